@@ -35,7 +35,7 @@ struct plan_item *plan_add(struct plan *plan, enum plan_kind kind, uint64_t serv
     return item;
 }
 
-void plan_item_say(struct plan_item *item, char *text)
+void plan_item_add_event(struct plan_item *item, char *text)
 {
     item->events = mem_resize(item->events, item->event_count + 1, sizeof *item->events);
     item->events[item->event_count++] = text;

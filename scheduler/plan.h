@@ -12,7 +12,7 @@
 
 #include "scheduler/service/traffic_shift.h"
 
-/* Most tasks in an item. Its command is applied in one piece, which must not block a leader for
+/* Maximum tasks per item. Its command is applied in one step, which must not block the leader for
  * long. */
 #define PLAN_TASKS_MAX 250u
 
@@ -31,9 +31,11 @@ struct plan_item {
     uint64_t token; /* For view_release(), once the command was applied or refused. */
     uint64_t service_seq;
 
-    uint64_t deployment_seq; /* PLAN_START: the tasks'. PLAN_NOTE: one that has completed, or 0. */
-    uint64_t *seqs;          /* PLAN_START: a worker for each task. PLAN_STOP: tasks. PLAN_NOTE:
-                              * deployments that end and have no task left. */
+    /* PLAN_START: the tasks' deployment. PLAN_NOTE: a deployment that has completed, or 0. */
+    uint64_t deployment_seq;
+    /* PLAN_START: a worker for each task. PLAN_STOP: tasks. PLAN_NOTE: ending deployments with no
+     * tasks left. */
+    uint64_t *seqs;
     size_t count;
     char *reason; /* PLAN_STOP: the tasks' stop reason, "Scaling activity initiated by (deployment
                    * ecs-svc/N)". PLAN_MOVE: a service event, or "". */
@@ -44,7 +46,7 @@ struct plan_item {
     bool gone;              /* PLAN_NOTE: a draining service has no task left. */
     uint32_t desired_count; /* PLAN_NOTE: new count of a DAEMON service. */
     uint64_t healthy_seq;   /* PLAN_NOTE: a deployment with a task that became healthy; 0: none. */
-    bool shifts;            /* PLAN_NOTE: `shift` is the traffic's state after `from_step`. */
+    bool shifts; /* PLAN_NOTE: `shift` is the traffic shift's next state after `from_step`. */
     struct shift_next shift;
     uint32_t from_step;
 };
@@ -54,17 +56,18 @@ struct plan {
     struct plan_item *items;
     size_t count;
     size_t cap;
-    uint64_t next_wakeup_ms; /* When to call schedule() again at the latest, or PLAN_NEVER. */
+    uint64_t next_wakeup_ms; /* The latest time to call schedule() again, or PLAN_NEVER. */
 };
 
 void plan_fini(struct plan *plan);
 
-/* Append an item with these values, otherwise all zeroes. Borrowed until the next call. */
+/* Append an item with these values and all other fields zero. The result is valid until the next
+ * call. */
 struct plan_item *plan_add(struct plan *plan, enum plan_kind kind, uint64_t service_seq,
                            uint64_t token);
 
-/* Add a service event to a PLAN_NOTE. Takes text. */
-void plan_item_say(struct plan_item *item, char *text);
+/* Add a service event to a PLAN_NOTE. Takes ownership of `text`. */
+void plan_item_add_event(struct plan_item *item, char *text);
 
 static inline void plan_fini_scoped(struct plan *plan)
 {

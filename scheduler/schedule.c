@@ -7,7 +7,7 @@
 
 void schedule(struct view *view, uint64_t now_ms, uint32_t budget, struct plan *out)
 {
-    uint64_t empty_ms = empty_workers(view, now_ms, out);
+    uint64_t empty_ms = evict_tasks(view, now_ms, out);
     uint64_t silent_ms = silent_workers(view, now_ms, out);
     uint64_t spent = 0;
 

@@ -1,5 +1,5 @@
 /*
- * `cais`: one binary, a table of verbs.
+ * The `cais` binary and its table of commands.
  */
 #include <argp.h>
 #include <stdio.h>
@@ -27,53 +27,53 @@
 
 static int images_main(int argc, char **argv)
 {
-    static const struct verb images[] = {
-        {"list", "--dir DIR", "what there is, and how many tasks use it", images_list_main},
+    static const struct cli_command images[] = {
+        {"list", "--dir DIR", "list images and how many tasks use each", images_list_main},
         {"pull", "--dir DIR IMAGE…", "fetch images before tasks need them", images_pull_main},
         {"remove", "--dir DIR IMAGE…", "remove images that no task uses", images_remove_main},
     };
 
-    return verb_run("cais images", "The container images of the worker on this machine.", images,
-                    sizeof images / sizeof *images, argc, argv);
+    return cli_dispatch("cais images", "The container images of the worker on this machine.",
+                        images, sizeof images / sizeof *images, argc, argv);
 }
 
-static const struct verb verbs[] = {
+static const struct cli_command verbs[] = {
     {"setup", "manager|worker …", "make this machine a member of a cluster", setup_main},
     {"manager", "--dir DIR --name NAME …", "run a manager", manager_main},
     {"worker", "--dir DIR --name NAME …", "run a worker", worker_main},
-    {"lab", "VERB …", "a laboratory: a cluster on this machine, to break", lab_main},
+    {"lab", "COMMAND …", "run a test cluster on this machine and inject faults", lab_main},
     {"run", "IMAGE", "run an image as a web service, at one address", run_image_main},
-    {"status", "[--endpoint URL]", "who leads, and how far the managers are", status_main},
-    {"workers", "VERB …", "the workers: list, drain, activate", workers_main},
-    {"zone", "VERB …", "the zones: list, evacuate, fence, return", zone_main},
-    {"managers", "VERB …", "the managers: list, remove, promote, demote, transfer", managers_main},
-    {"token", "VERB …", "what newcomers join with: create, rotate, revoke, list", token_main},
-    {"keys", "VERB …", "what clients of the API sign with: create, delete, list", keys_main},
-    {"logs", "TASK", "what a task's containers wrote", logs_main},
-    {"exec", "TASK COMMAND …", "a command in a task's container", exec_main},
-    {"top", "[SERVICE]", "which tasks use most", top_main},
-    {"cost", "[VERB] …", "what services reserve and use, what it costs, and advice", cost_main},
-    {"images", "VERB …", "the container images of a worker: list, pull, remove", images_main},
-    {"storage", "check DIR", "what a manager keeps on its disk", storage_main},
-    {"events", "[-f]", "what happened to tasks, workers, services and deployments", events_main},
-    {"audit", "[--user NAME]", "who has changed what, from where, and with what result",
-     audit_main},
-    {"backup", "[verify] FILE", "the cluster's state in a file; is it whole", backup_main},
-    {"backups", NULL, "the backups that the schedule has made", backup_list_main},
-    {"restore", "FILE DIR", "a manager's directory from a backup", restore_main},
+    {"status", "[--endpoint URL]", "show the leader and each manager's progress", status_main},
+    {"workers", "COMMAND …", "manage workers: list, drain, activate", workers_main},
+    {"zone", "COMMAND …", "manage zones: list, evacuate, fence, return", zone_main},
+    {"managers", "COMMAND …", "manage managers: list, remove, promote, demote, transfer",
+     managers_main},
+    {"token", "COMMAND …", "manage join tokens: create, rotate, revoke, list", token_main},
+    {"keys", "COMMAND …", "manage API access keys: create, delete, list", keys_main},
+    {"logs", "TASK", "show the output of a task's containers", logs_main},
+    {"exec", "TASK COMMAND …", "run a command in a task's container", exec_main},
+    {"top", "[SERVICE]", "show the tasks that use the most resources", top_main},
+    {"cost", "[COMMAND] …", "show reservations, usage, cost and sizing advice", cost_main},
+    {"images", "COMMAND …", "manage a worker's container images: list, pull, remove", images_main},
+    {"storage", "check DIR", "inspect a manager's data on disk", storage_main},
+    {"events", "[-f]", "show task, worker, service and deployment events", events_main},
+    {"audit", "[--user NAME]", "show who changed what, from where, and the result", audit_main},
+    {"backup", "[verify] FILE", "save the cluster's state to a file, or verify one", backup_main},
+    {"backups", NULL, "list scheduled backups", backup_list_main},
+    {"restore", "FILE DIR", "restore a manager's directory from a backup", restore_main},
     {"shim", NULL, NULL, shim_main},
     {"task", NULL, NULL, task_main},
-    {"beside", NULL, NULL, beside_main},
+    {"beside", NULL, NULL, exec_process_main},
     {"enter", NULL, NULL, enter_main},
     {"hold", NULL, NULL, pause_process_main},
     {"names", NULL, NULL, name_server_main},
     {"relay", NULL, NULL, udp_relay_main},
-    {"sabotage", NULL, NULL, saboteur_main},
+    {"sabotage", NULL, NULL, fault_process_main},
     {"version", "[--check]", "print the version; compare it with the cluster's", version_main},
 };
 
-/* Take a --config in front of the verb out of the arguments. */
-static void take_config(int *argc, char ***argv)
+/* Consume a --config option that precedes the command. */
+static void parse_config_option(int *argc, char ***argv)
 {
     int last = 1;
     const char *file = *argc > 1 ? settings_config_at(*argc, *argv, &last) : NULL;
@@ -86,12 +86,13 @@ static void take_config(int *argc, char ***argv)
     *argv += last;
 }
 
-/* Nodes and their helpers only write logs, which are escaped by themselves (server/base/log.h). */
+/* Nodes and their helpers only write logs, which do their own escaping (server/base/log.h). */
 static bool prints_for_people(const char *name)
 {
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
         if (strcmp(verbs[i].name, name) == 0)
-            return verbs[i].what && verbs[i].main != manager_main && verbs[i].main != worker_main;
+            return verbs[i].summary && verbs[i].main != manager_main &&
+                   verbs[i].main != worker_main;
     return true;
 }
 
@@ -100,12 +101,12 @@ int main(int argc, char **argv)
     static const char what[] = "Amazon ECS for your own machines: replicated managers, workers in "
                                "zones, and a\nlaboratory that breaks them on purpose.";
 
-    heap_stops_when_empty();
+    heap_abort_on_oom();
     argp_err_exit_status = EXIT_USAGE;
-    take_config(&argc, &argv);
+    parse_config_option(&argc, &argv);
     if (argc < 2 || prints_for_people(argv[1]))
         output_guard();
     if (argc == 2 && (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0))
         return version_main(1, argv);
-    return verb_run("cais", what, verbs, sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais", what, verbs, sizeof verbs / sizeof *verbs, argc, argv);
 }

@@ -16,11 +16,11 @@ enum { CHUNK_BYTES = 128 << 10 };
 struct backup {
     struct snapshot_reader *reader;
     struct snapshot_position position;
-    const struct disk_lock *lock; /* NULL: it is not enciphered. */
+    const struct disk_kek *kek; /* NULL: not encrypted. */
     struct sealer *sealer;
     EVP_MD_CTX *digest;
     char cluster[BACKUP_CLUSTER_MAX + 1];
-    enum { AT_HEADER, AT_CHUNKS, AT_TRAILER, AT_END } at;
+    enum { AT_HEADER, AT_CHUNKS, AT_TRAILER, AT_END } stage;
 };
 
 bool backup_cluster_is_valid(const char *cluster, size_t len)
@@ -49,7 +49,7 @@ static int read_cluster(struct env *env, char out[BACKUP_CLUSTER_MAX + 1])
     return 0;
 }
 
-int backup_open(struct env *env, const struct disk_lock *lock, struct backup **out)
+int backup_open(struct env *env, const struct disk_kek *kek, struct backup **out)
 {
     scope(backup_free) struct backup *backup = mem_new(struct backup);
     int r = read_cluster(env, backup->cluster);
@@ -62,8 +62,8 @@ int backup_open(struct env *env, const struct disk_lock *lock, struct backup **o
     if (snapshot_reader_index(backup->reader) == 0)
         return BACKUP_NOTHING;
     backup->digest = backup_digest_new();
-    backup->lock = lock;
-    backup->sealer = lock ? sealer_new(lock->keys) : NULL;
+    backup->kek = kek;
+    backup->sealer = kek ? sealer_new(kek->keys) : NULL;
     *out = steal(backup);
     return 0;
 }
@@ -82,7 +82,8 @@ EVP_MD_CTX *backup_digest_new(void)
 {
     EVP_MD_CTX *digest = EVP_MD_CTX_new();
 
-    must(digest != NULL); /* These fail for want of memory, or of SHA-256 in the library. */
+    /* These calls only fail without memory, or without SHA-256 in the library. */
+    must(digest != NULL);
     must_do(EVP_DigestInit_ex(digest, EVP_sha256(), NULL) == 1);
     return digest;
 }
@@ -103,11 +104,11 @@ static void add_header(const struct backup *backup, struct buffer *out)
     uint8_t *at = buffer_extend(out, BACKUP_HEADER_BYTES);
 
     memcpy(at, backup_magic, BACKUP_MAGIC_BYTES);
-    be32_put(at + BACKUP_MAGIC_BYTES, backup->lock ? BACKUP_FORMAT_SEALED : BACKUP_FORMAT);
+    be32_put(at + BACKUP_MAGIC_BYTES, backup->kek ? BACKUP_FORMAT_SEALED : BACKUP_FORMAT);
     at[BACKUP_MAGIC_BYTES + 4] = (uint8_t)len;
     buffer_append(out, backup->cluster, len);
-    if (backup->lock)
-        buffer_append(out, backup->lock->salt, DISK_SALT_BYTES);
+    if (backup->kek)
+        buffer_append(out, backup->kek->salt, DISK_SALT_BYTES);
 }
 
 static int read_chunk(struct backup *backup, struct buffer *out, bool *out_last)
@@ -115,7 +116,7 @@ static int read_chunk(struct backup *backup, struct buffer *out, bool *out_last)
     struct snapshot_position next;
     int r = snapshot_read(backup->reader, &backup->position, CHUNK_BYTES, out, &next, out_last);
 
-    must(r <= 0); /* The position is the reader's own. */
+    must(r <= 0); /* The position came from this reader. */
     if (r == 0 && !*out_last)
         backup->position = next;
     return err_up(r);
@@ -127,7 +128,7 @@ static int read_sealed_chunk(struct backup *backup, struct buffer *out, bool *ou
     int r = read_chunk(backup, &chunk, out_last);
 
     if (r == 0)
-        sealer_seal_to(backup->sealer, backup_about, (struct bytes){chunk.base, chunk.len}, out);
+        sealer_seal_to(backup->sealer, backup_aad, (struct bytes){chunk.base, chunk.len}, out);
     return err_up(r);
 }
 
@@ -139,14 +140,14 @@ static int add_chunk(struct backup *backup, struct buffer *out)
     int r;
 
     buffer_extend(out, BACKUP_FRAME_BYTES);
-    r = backup->lock ? read_sealed_chunk(backup, out, &last) : read_chunk(backup, out, &last);
+    r = backup->kek ? read_sealed_chunk(backup, out, &last) : read_chunk(backup, out, &last);
     if (r < 0)
         return err_up(r);
     at = out->base + from;
     be32_put(at, (uint32_t)(out->len - from - BACKUP_FRAME_BYTES));
     be32_put(at + 4, crc32c(0, at + BACKUP_FRAME_BYTES, out->len - from - BACKUP_FRAME_BYTES));
     if (last)
-        backup->at = AT_TRAILER;
+        backup->stage = AT_TRAILER;
     return 0;
 }
 
@@ -164,10 +165,10 @@ int backup_read(struct backup *backup, struct buffer *out)
     size_t from = out->len;
     int r;
 
-    switch (backup->at) {
+    switch (backup->stage) {
     case AT_HEADER:
         add_header(backup, out);
-        backup->at = AT_CHUNKS;
+        backup->stage = AT_CHUNKS;
         break;
     case AT_CHUNKS:
         r = add_chunk(backup, out);
@@ -176,7 +177,7 @@ int backup_read(struct backup *backup, struct buffer *out)
         break;
     case AT_TRAILER:
         add_trailer(backup, out);
-        backup->at = AT_END;
+        backup->stage = AT_END;
         return 0;
     default:
         return BACKUP_END;
@@ -185,12 +186,12 @@ int backup_read(struct backup *backup, struct buffer *out)
     return 0;
 }
 
-int backup_write(struct env *env, const struct disk_lock *lock,
+int backup_write(struct env *env, const struct disk_kek *kek,
                  int (*write)(void *context, struct bytes bytes), void *context)
 {
     scope(backup_free) struct backup *backup = NULL;
     scope(buffer_fini) struct buffer bytes = {0};
-    int r = backup_open(env, lock, &backup);
+    int r = backup_open(env, kek, &backup);
 
     if (r != 0)
         return r < 0 ? err_up(r) : BACKUP_NOTHING;

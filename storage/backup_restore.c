@@ -1,5 +1,5 @@
 /*
- * Restores a backup into a directory from which a manager can begin.
+ * Restores a backup into a directory from which a manager can start.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -13,20 +13,21 @@
 #include "proto/base/mem.h"
 #include "storage/backup_inner.h"
 
-/* Size of the map at first. It grows while the environment is filled, and a manager maps what it
- * wants. */
+/* Initial map size. It grows while the environment is filled, and a manager later maps its own
+ * size. */
 static const size_t MAP_BYTES = (size_t)256 << 20;
 
-/* As large as a manager makes it: programs that know nothing of ciphers are told by it. */
+/* The same size as a manager's. The journal's version tells programs without encryption support
+ * that they cannot use the directory. */
 enum { JOURNAL_BYTES = 4 << 20 };
 
 struct restore {
     const char *dir;
     struct bytes secret;
-    struct disk_key *key; /* If the backup is enciphered. */
+    struct disk_key *key; /* Set if the backup is encrypted. */
     backup_check *check;
-    int dir_fd; /* Locked. */
-    bool made;  /* The directory was not there. */
+    int dir_fd;   /* Locked. */
+    bool created; /* The directory did not exist before. */
     char *incoming;
     char *state;
     struct snapshot_writer *writer;
@@ -46,14 +47,14 @@ static void restore_fini(struct restore *restore)
 
 /* ---- the directory */
 
-static bool is_there(int dir_fd, const char *name)
+static bool entry_exists(int dir_fd, const char *name)
 {
     struct stat found;
 
     return fstatat(dir_fd, name, &found, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* Sync the parent, so that the directory's name survives a power cut. */
+/* Sync the parent, so that the directory entry survives a power failure. */
 static int sync_parent(const struct restore *restore)
 {
     int fd = openat(restore->dir_fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -67,7 +68,7 @@ static int sync_parent(const struct restore *restore)
 static int open_directory(struct restore *restore)
 {
     if (mkdir(restore->dir, 0700) == 0)
-        restore->made = true;
+        restore->created = true;
     else if (errno != EEXIST)
         return err_new(-errno);
     restore->dir_fd = open(restore->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -75,9 +76,9 @@ static int open_directory(struct restore *restore)
         return err_new(-errno);
     if (flock(restore->dir_fd, LOCK_EX | LOCK_NB) < 0)
         return errno == EWOULDBLOCK ? BACKUP_BUSY : err_new(-errno);
-    if (is_there(restore->dir_fd, "state") || is_there(restore->dir_fd, "data.mdb"))
+    if (entry_exists(restore->dir_fd, "state") || entry_exists(restore->dir_fd, "data.mdb"))
         return BACKUP_EXISTS;
-    return restore->made ? err_up(sync_parent(restore)) : 0;
+    return restore->created ? err_up(sync_parent(restore)) : 0;
 }
 
 /* ---- the state */
@@ -92,14 +93,14 @@ static int each_chunk(void *context, struct bytes chunk, uint32_t crc)
     return err_up(r);
 }
 
-/* Refuse numbers so large that a manager could not count on from them. */
-static bool is_possible(const struct log_applied *applied)
+/* Reject numbers so large that a manager could not keep counting from them. */
+static bool is_plausible(const struct log_applied *applied)
 {
     return applied->index > 0 && applied->index < INT64_MAX && applied->term > 0 &&
            applied->term < INT64_MAX && applied->configuration_index <= applied->index;
 }
 
-static int mark(struct txn *txn, const struct backup_report *report)
+static int mark_restored(struct txn *txn, const struct backup_report *report)
 {
     struct log_vote vote = {.term = report->applied.term + BACKUP_TERMS};
     int r = log_vote_put(txn, &vote);
@@ -122,14 +123,14 @@ static int finish(struct restore *restore, struct backup_report *report)
     int r = env_write(restore->env, &txn);
 
     if (r == 0)
-        r = mark(txn, report);
+        r = mark_restored(txn, report);
     if (r == 0)
         r = check_state(restore, txn, report);
     if (r != 0)
         return r < 0 ? err_up(r) : r;
     r = txn_commit(steal(txn));
     if (r == 0 && restore->key)
-        r = env_journal(restore->env, JOURNAL_BYTES);
+        r = env_journal_enable(restore->env, JOURNAL_BYTES);
     return err_up(r);
 }
 
@@ -139,7 +140,7 @@ static int build(struct restore *restore, int fd, struct backup_report *report)
 
     if (mkdir(restore->incoming, 0700) < 0)
         return err_new(-errno);
-    r = report->sealed ? disk_key_make(restore->dir, restore->secret, NULL, &restore->key) : 0;
+    r = report->sealed ? disk_key_create(restore->dir, restore->secret, NULL, &restore->key) : 0;
     if (r == 0)
         r = snapshot_writer_open(restore->incoming, MAP_BYTES, true,
                                  restore->key ? restore->key->keys : NULL, &restore->writer);
@@ -151,12 +152,12 @@ static int build(struct restore *restore, int fd, struct backup_report *report)
     r = backup_scan(fd, restore->secret, each_chunk, restore, report);
     if (r != 0)
         return r < 0 ? err_up(r) : r;
-    r = is_possible(&report->applied) ? snapshot_finish(restore->writer, &restore->env)
-                                      : SNAPSHOT_BAD;
+    r = is_plausible(&report->applied) ? snapshot_finish(restore->writer, &restore->env)
+                                       : SNAPSHOT_BAD;
     if (r > 0) {
         report->problem =
-            mem_string(r == SNAPSHOT_MISMATCH ? "its tables are not those that were backed up"
-                                              : "its image is not complete");
+            mem_string(r == SNAPSHOT_MISMATCH ? "its tables do not match those that were backed up"
+                                              : "its snapshot is incomplete");
         return BACKUP_BAD;
     }
     r = r < 0 ? err_up(r) : finish(restore, report);
@@ -165,7 +166,7 @@ static int build(struct restore *restore, int fd, struct backup_report *report)
 
 static int restore_in(struct restore *restore, int fd, struct backup_report *report)
 {
-    int r = env_remove(restore->incoming); /* Of an attempt that was cut short. */
+    int r = env_remove(restore->incoming); /* Left over from an interrupted attempt. */
 
     if (r < 0)
         return err_up(r);
@@ -173,7 +174,7 @@ static int restore_in(struct restore *restore, int fd, struct backup_report *rep
     snapshot_writer_free(steal(restore->writer));
     env_free(steal(restore->env));
     if (r == 0)
-        r = env_place(restore->incoming, restore->state);
+        r = env_rename(restore->incoming, restore->state);
     if (r != 0)
         env_remove(restore->incoming); /* If this fails, the next attempt removes it. */
     if (r != 0 && restore->key)
@@ -197,14 +198,14 @@ int backup_restore(int fd, const char *dir, struct bytes secret, backup_check *c
     *out = (struct backup_report){0};
     r = r < 0 ? err_new(r) : backup_verify(fd, secret, out);
     if (r == 0 && out->sealed && secret.len == 0) {
-        out->problem = mem_string("it is enciphered: its key is needed (--disk-key FILE)");
+        out->problem = mem_string("it is encrypted: its key is needed (--disk-key FILE)");
         r = BACKUP_BAD;
     }
     if (r == 0)
         r = open_directory(&restore);
     if (r == 0)
         r = restore_in(&restore, fd, out);
-    if (r != 0 && restore.made)
+    if (r != 0 && restore.created)
         rmdir(dir);
     restore_fini(&restore);
     return r < 0 ? err_up(r) : r;

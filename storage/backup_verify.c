@@ -1,5 +1,5 @@
 /*
- * Reads and checks a backup's file from its first byte to its last.
+ * Reads and checks a whole backup file.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -18,12 +18,12 @@ struct scan {
     EVP_MD_CTX *digest;
     struct buffer chunk;
     struct backup_report *report;
-    bool headed; /* The snapshot's head was read. */
+    bool has_header; /* The snapshot's header was read. */
 
-    /* Of an enciphered backup. */
+    /* Fields for an encrypted backup. */
     struct bytes secret;
-    struct disk_lock *lock; /* Made of the secret, if one was given. */
-    struct sealer *sealer;  /* NULL: its chunks stay closed. */
+    struct disk_kek *kek;  /* Derived from the secret, if one was given. */
+    struct sealer *sealer; /* NULL: the chunks are not decrypted. */
     struct buffer plain;
     int (*each)(void *context, struct bytes chunk, uint32_t crc);
     void *context;
@@ -35,24 +35,24 @@ static void scan_fini(struct scan *scan)
     buffer_fini(&scan->chunk);
     buffer_fini(&scan->plain);
     sealer_free(scan->sealer);
-    disk_lock_free(scan->lock);
+    disk_kek_free(scan->kek);
 }
 
-/* Takes the sentence. */
-static int bad(struct scan *scan, char *problem)
+/* Takes ownership of `problem`. */
+static int fail(struct scan *scan, char *problem)
 {
     free(scan->report->problem);
     scan->report->problem = problem;
     return BACKUP_BAD;
 }
 
-static int cut_short(struct scan *scan)
+static int fail_truncated(struct scan *scan)
 {
-    return bad(
-        scan, mem_format("it was cut short: it ends after %" PRIu64 " bytes", scan->report->bytes));
+    return fail(
+        scan, mem_format("it is truncated: it ends after %" PRIu64 " bytes", scan->report->bytes));
 }
 
-/* Read len bytes; fewer only at the end of the file. */
+/* Read `len` bytes, or fewer at the end of the file. */
 static int read_up_to(struct scan *scan, void *base, size_t len, size_t *out)
 {
     size_t got = 0;
@@ -81,19 +81,19 @@ static int read_exactly(struct scan *scan, void *base, size_t len)
     if (r < 0)
         return err_up(r);
     if (got < len)
-        return cut_short(scan);
+        return fail_truncated(scan);
     backup_digest_add(scan->digest, base, len);
     return 0;
 }
 
-static int scan_lock(struct scan *scan)
+static int scan_salt(struct scan *scan)
 {
     uint8_t salt[DISK_SALT_BYTES];
     int r = read_exactly(scan, salt, sizeof salt);
 
     if (r == 0 && scan->secret.len > 0) {
-        scan->lock = disk_lock_new(scan->secret, salt);
-        scan->sealer = sealer_new(scan->lock->keys);
+        scan->kek = disk_kek_new(scan->secret, salt);
+        scan->sealer = sealer_new(scan->kek->keys);
     }
     return r < 0 ? err_up(r) : r;
 }
@@ -112,57 +112,57 @@ static int scan_header(struct scan *scan)
     if (r < 0)
         return err_up(r);
     if (got == 0)
-        return bad(scan, mem_string("it is empty"));
+        return fail(scan, mem_string("it is empty"));
     if (memcmp(header, backup_magic, BACKUP_MAGIC_BYTES) != 0)
-        return bad(scan, mem_string("it is no backup of a cluster's state"));
+        return fail(scan, mem_string("it is not a backup of a cluster's state"));
     if (got < sizeof header)
-        return cut_short(scan);
+        return fail_truncated(scan);
     if (!is_format(be32_get(header + BACKUP_MAGIC_BYTES)))
-        return bad(scan, mem_format("it is of format %" PRIu32 ", and this program reads formats "
-                                    "up to %d",
-                                    be32_get(header + BACKUP_MAGIC_BYTES), BACKUP_FORMAT_SEALED));
+        return fail(scan,
+                    mem_format("it has format %" PRIu32 ", and this program reads formats up to %d",
+                               be32_get(header + BACKUP_MAGIC_BYTES), BACKUP_FORMAT_SEALED));
     scan->report->sealed = be32_get(header + BACKUP_MAGIC_BYTES) == BACKUP_FORMAT_SEALED;
     backup_digest_add(scan->digest, header, sizeof header);
     len = header[BACKUP_MAGIC_BYTES + 4];
     if (len > BACKUP_CLUSTER_MAX)
-        return bad(scan, mem_string("its header is damaged"));
+        return fail(scan, mem_string("its header is damaged"));
     r = read_exactly(scan, scan->report->cluster, len);
     if (r == 0 && !backup_cluster_is_valid(scan->report->cluster, len))
-        return bad(scan, mem_string("its header is damaged"));
+        return fail(scan, mem_string("its header is damaged"));
     if (r == 0 && scan->report->sealed)
-        r = scan_lock(scan);
+        r = scan_salt(scan);
     return r < 0 ? err_up(r) : r;
 }
 
-/* Decipher the chunk; its checksum fitted. */
+/* Decrypt a chunk whose checksum matched. */
 static int unseal(struct scan *scan, struct bytes *chunk)
 {
     buffer_clear(&scan->plain);
-    if (sealer_unseal_to(scan->sealer, backup_about, *chunk, &scan->plain) < 0)
-        return bad(scan, mem_string("this key does not open it"));
+    if (sealer_unseal_to(scan->sealer, backup_aad, *chunk, &scan->plain) < 0)
+        return fail(scan, mem_string("this key does not decrypt it"));
     *chunk = (struct bytes){scan->plain.base, scan->plain.len};
     return 0;
 }
 
-static int take_chunk(struct scan *scan, uint64_t at, uint32_t crc)
+static int process_chunk(struct scan *scan, uint64_t at, uint32_t crc)
 {
     struct bytes chunk = {scan->chunk.base, scan->chunk.len};
 
     if (crc32c(0, chunk.base, chunk.len) != crc)
-        return bad(scan, mem_format("at byte %" PRIu64 ": a chunk's checksum does not fit", at));
+        return fail(scan, mem_format("at byte %" PRIu64 ": a chunk's checksum does not match", at));
     if (scan->report->sealed && !scan->sealer) {
-        scan->headed = true;
+        scan->has_header = true;
         return 0;
     }
     if (scan->report->sealed && unseal(scan, &chunk) != 0)
         return BACKUP_BAD;
-    if (!scan->headed && snapshot_head(chunk, &scan->report->applied) != 0)
-        return bad(scan, mem_string("its image is of another version than this program's"));
-    scan->headed = true;
+    if (!scan->has_header && snapshot_head(chunk, &scan->report->applied) != 0)
+        return fail(scan, mem_string("its snapshot format is not supported by this version"));
+    scan->has_header = true;
     return scan->each ? scan->each(scan->context, chunk, crc32c(0, chunk.base, chunk.len)) : 0;
 }
 
-/* Read the next chunk. *out_end: there is none. */
+/* Read the next chunk, or set *out_end if there is none. */
 static int scan_chunk(struct scan *scan, bool *out_end)
 {
     uint64_t at = scan->report->bytes;
@@ -175,17 +175,17 @@ static int scan_chunk(struct scan *scan, bool *out_end)
     len = be32_get(frame);
     *out_end = len == 0;
     if (len > SNAPSHOT_CHUNK_MAX + SEAL_BYTES ||
-        (len == 0 && (be32_get(frame + 4) != 0 || !scan->headed)))
-        return bad(scan, mem_format("at byte %" PRIu64 ": no chunk begins here", at));
+        (len == 0 && (be32_get(frame + 4) != 0 || !scan->has_header)))
+        return fail(scan, mem_format("at byte %" PRIu64 ": invalid chunk header", at));
     if (len == 0)
         return 0;
     buffer_clear(&scan->chunk);
     r = read_exactly(scan, buffer_extend(&scan->chunk, len), len);
     if (r == 0)
-        r = take_chunk(scan, at, be32_get(frame + 4));
+        r = process_chunk(scan, at, be32_get(frame + 4));
     if (r == BACKUP_BAD && !scan->report->problem)
-        bad(scan,
-            mem_format("at byte %" PRIu64 ": a chunk does not follow from what is before it", at));
+        fail(scan, mem_format(
+                       "at byte %" PRIu64 ": a chunk is inconsistent with the preceding ones", at));
     return r < 0 ? err_up(r) : r;
 }
 
@@ -200,15 +200,15 @@ static int scan_trailer(struct scan *scan)
     if (r < 0)
         return err_up(r);
     if (got < BACKUP_DIGEST_BYTES)
-        return cut_short(scan);
+        return fail_truncated(scan);
     if (got > BACKUP_DIGEST_BYTES)
-        return bad(scan, mem_string("it goes on after its end"));
+        return fail(scan, mem_string("it has extra data after its end"));
     if (memcmp(expected, stored, sizeof expected) != 0)
-        return bad(scan, mem_string("its SHA-256 does not fit"));
+        return fail(scan, mem_string("its SHA-256 does not match"));
     return 0;
 }
 
-/* Ends the scan. */
+/* Also releases `scan`. */
 static int scan_file(struct scan *scan)
 {
     bool end = false;
@@ -236,9 +236,9 @@ int backup_scan(int fd, struct bytes secret,
     return r < 0 ? err_up(r) : r;
 }
 
-int backup_verify_locked(int fd, const struct disk_lock *lock, struct backup_report *out)
+int backup_verify_with_kek(int fd, const struct disk_kek *kek, struct backup_report *out)
 {
-    struct scan scan = {.fd = fd, .report = out, .sealer = lock ? sealer_new(lock->keys) : NULL};
+    struct scan scan = {.fd = fd, .report = out, .sealer = kek ? sealer_new(kek->keys) : NULL};
     int r = scan_file(&scan);
 
     return r < 0 ? err_up(r) : r;

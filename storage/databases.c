@@ -23,7 +23,7 @@ bool table_is_deferred(enum table table)
     /* Task definitions. */
     case TABLE_TASK_DEFINITION:
     case TABLE_FAMILY:
-    /* Services: their tasks change them, and a commit would hold up the first placement. */
+    /* Services: their tasks change them, and a commit would delay the first placement. */
     case TABLE_SERVICE:
     case TABLE_SERVICE_NAME:
     case TABLE_SERVICE_OF_CLUSTER:
@@ -31,7 +31,7 @@ bool table_is_deferred(enum table table)
     case TABLE_SERVICE_DEPLOYMENT:
     case TABLE_SERVICE_EVENT:
     case TABLE_DEPLOYMENT:
-    /* Tasks, and what counts, indexes or records them. */
+    /* Tasks, with their counters, indexes and history. */
     case TABLE_TASK:
     case TABLE_TASK_STATUS:
     case TABLE_TASK_ID:
@@ -46,7 +46,7 @@ bool table_is_deferred(enum table table)
     case TABLE_STATE_CHANGE:
     case TABLE_NETWORK_MEMBER:
     case TABLE_NETWORK_CHANGE:
-    /* Messages of queues, */
+    /* Queue messages. */
     case TABLE_QUEUE_COUNT:
     case TABLE_QUEUE_MESSAGE:
     case TABLE_QUEUE_BODY:
@@ -55,11 +55,11 @@ bool table_is_deferred(enum table table)
     case TABLE_QUEUE_ORDER:
     case TABLE_QUEUE_TOKEN:
     case TABLE_QUEUE_TIMER:
-    /* of topics, */
+    /* Topic messages. */
     case TABLE_TOPIC_MESSAGE:
     case TABLE_CURSOR:
     case TABLE_BACKLOG:
-    /* and of the event bus. */
+    /* Event bus messages. */
     case TABLE_BUS:
     case TABLE_BUS_EVENT:
     case TABLE_INVOCATION:
@@ -70,8 +70,8 @@ bool table_is_deferred(enum table table)
     }
 }
 
-/* Every entry changes Raft's own tables, which are durable through the journal. Counters in
- * TABLE_META are committed with what they count; the settings in it make their write urgent. */
+/* Every entry changes Raft's own tables, which the journal makes durable. Counters in TABLE_META
+ * are committed with what they count, and a change to its settings marks the write as urgent. */
 static bool is_bookkeeping(enum table table)
 {
     return table == TABLE_LOG || table == TABLE_META;

@@ -1,6 +1,6 @@
 /*
- * Names and order of a manager's databases: what storage knows of them without knowing what their
- * records mean. storage/format.md gives keys and values.
+ * The names and order of a manager's databases: what storage knows about them without knowing what
+ * their records mean. storage/format.md describes keys and values.
  */
 #pragma once
 
@@ -11,19 +11,18 @@
 
 struct txn;
 
-/* The databases in the order in which env_open gets their names, each with its keys -> values. A
- * new one comes last. */
+/* The databases in the order in which env_open gets their names, each with its keys -> values. Add
+ * new ones at the end. */
 #define DATABASES(X)                                                                               \
     X(META, meta)                 /* name -> Settings, counters, and what storage/log.h keeps. */  \
     X(LOG, log)                   /* Raft log; storage/log.h. */                                   \
     X(CLUSTER, cluster)           /* cluster seq -> state.Cluster */                               \
-    X(CLUSTER_NAME, cluster_name) /* name -> cluster seq, of the newest of this name */            \
+    X(CLUSTER_NAME, cluster_name) /* name -> seq of the newest cluster with this name */           \
     X(CLUSTER_COUNT, cluster_count)     /* cluster seq -> state.ClusterCount */                    \
     X(TASK_DEFINITION, task_definition) /* family, 0, revision -> state.TaskDefinition */          \
     X(FAMILY, family)   /* family -> newest revision ever, newest active revision or 0 */          \
     X(SERVICE, service) /* service seq -> state.Service */                                         \
-    X(SERVICE_NAME,                                                                                \
-      service_name) /* cluster seq, name -> service seq, of the newest of this name */             \
+    X(SERVICE_NAME, service_name) /* cluster seq, name -> seq of the newest such service */        \
     X(SERVICE_OF_CLUSTER, service_of_cluster) /* cluster seq, service seq -> nothing */            \
     X(DEPLOYMENT, deployment)       /* service seq, deployment seq -> state.Deployment */          \
     X(SERVICE_EVENT, service_event) /* service seq, event number -> state.ServiceEvent */          \
@@ -51,9 +50,9 @@ struct txn;
     X(SERVICE_DEPLOYMENT,                                                                          \
       service_deployment)         /* service seq, deployment seq -> state.ServiceDeployment */     \
     X(SECRET, secret)             /* name -> state.Secret */                                       \
-    X(SECRET_VALUE, secret_value) /* name, 0, number of its version -> state.SecretValue */        \
+    X(SECRET_VALUE, secret_value) /* name, 0, version number -> state.SecretValue */               \
     X(PARAMETER, parameter)       /* name -> state.Parameter */                                    \
-    X(ACCESS_KEY, access_key)     /* its id -> state.AccessKey */                                  \
+    X(ACCESS_KEY, access_key)     /* id -> state.AccessKey */                                      \
     X(SCALING, scaling)           /* service seq -> state.Scaling */                               \
     X(NAMESPACE, namespace)       /* namespace seq -> state.Namespace */                           \
     X(REGISTRY, registry)         /* registry seq -> state.Registry */                             \
@@ -64,9 +63,9 @@ struct txn;
     X(TARGET_GROUP, target_group)   /* target group seq -> state.TargetGroup */                    \
     X(BALANCING_NAME,                                                                              \
       balancing_name) /* kind (one byte), name -> seq of a load balancer or target group */        \
-    X(CERTIFICATE, certificate) /* id -> state.Certificate */                                      \
-    X(IDENTITY, identity)       /* kind (one byte), name in small letters -> state.Identity */     \
-    X(MANAGED_POLICY, managed_policy)     /* name in small letters -> state.ManagedPolicy */       \
+    X(CERTIFICATE, certificate)           /* id -> state.Certificate */                            \
+    X(IDENTITY, identity)                 /* kind (one byte), lower-case name -> state.Identity */ \
+    X(MANAGED_POLICY, managed_policy)     /* lower-case name -> state.ManagedPolicy */             \
     X(CODE_APPLICATION, code_application) /* name -> state.CodeApplication */                      \
     X(DEPLOYMENT_GROUP, deployment_group) /* application's id, 0, name -> state.DeploymentGroup */ \
     X(CODE_DEPLOYMENT, code_deployment)   /* id -> state.CodeDeployment */                         \
@@ -126,43 +125,45 @@ enum table {
 
 extern const char *const table_names[TABLE_COUNT];
 
-/* A manager commits a write before it answers it, so that all its threads see it. Only the tables
- * that databases.c lists as deferred may be committed later: they change with every task or
- * message, and a commit costs two syncs. */
+/* A manager commits a write before it responds, so that all its threads see it. Only the tables
+ * that databases.c lists as deferred may be committed later, because they change with every task or
+ * message and a commit costs two syncs. */
 bool table_is_deferred(enum table table);
 
-/* Has the write transaction changed anything that is not deferred? */
+/* Return whether the write transaction has changed anything that is not deferred. */
 bool tables_need_commit(const struct txn *txn);
 
-/* Has a read transaction read a deferred table that had uncommitted changes when it began? */
+/* Return whether a read transaction has read a deferred table that had uncommitted changes when it
+ * began. */
 bool tables_read_was_stale(const struct txn *txn);
 
-/* The records of TABLE_META that are part of the replicated state. All others are the Raft log's
- * (storage/log.h), and each manager has its own. */
+/* The records of TABLE_META that are part of the replicated state. All others belong to the Raft
+ * log (storage/log.h) and are local to each manager. */
 enum meta_state {
     META_SETTINGS,
-    META_LAST_CLUSTER, /* The last number handed out, of each kind. */
+    META_LAST_CLUSTER, /* The last number assigned, for each kind. */
     META_LAST_SERVICE,
     META_LAST_DEPLOYMENT,
     META_LAST_TASK,
     META_LAST_WORKER,
-    META_LAST_IDENTITY, /* Counts the changes of IAM's records. */
-    META_LAST_MESSAGE,  /* Of topics and queues; subscriptions and queues are counted with them. */
+    META_LAST_IDENTITY, /* Counts changes to IAM records. */
+    META_LAST_MESSAGE,  /* Numbers topic and queue messages, and also subscriptions and queues. */
     META_STATE_COUNT,
 };
 
-/* Is this record a number, such as a seq or two revisions, that tells no more than its key? Then it
- * is not enciphered. */
+/* Return whether this record is a number, such as a seq or two revisions, that reveals no more than
+ * its key. Such records are not encrypted. */
 bool record_is_number(enum table table, struct bytes value);
 
 extern const char *const meta_state_names[META_STATE_COUNT];
 bool meta_is_state(struct bytes name);
 
-/* What reads of records return beside 0 and -errno. */
+/* Results of record reads other than 0 and -errno. */
 enum table_outcome {
     TABLE_ABSENT = 1,
     TABLE_SEVERAL = 2,
 };
 
-/* One record of a walk over numbered ones. Returns 0 to go on, 1 to stop, -errno to fail. */
+/* Callback for a walk over numbered records. Returns 0 to continue, 1 to stop, or -errno to
+ * fail. */
 typedef int (*table_each_seq)(void *context, struct txn *txn, uint64_t seq);

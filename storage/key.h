@@ -1,8 +1,8 @@
 /*
- * Keys of the state tables: big-endian numbers, ids as 16 bytes, names as they are.
+ * Keys of the state tables: big-endian numbers, ids as 16 bytes, and names verbatim.
  *
- * The longest is 8 + 255 bytes; LMDB takes 511. What comes from outside is checked by
- * key_name_fits() or key_add_id() before it becomes part of one.
+ * The longest is 8 + 255 bytes; LMDB allows 511. External input is checked by key_name_fits() or
+ * key_id() before it becomes part of a key.
  */
 #pragma once
 
@@ -17,7 +17,7 @@
 #include "proto/limits/names.h"
 
 enum {
-    KEY_BYTES_MAX = 392, /* Of a repository's image: two names. */
+    KEY_BYTES_MAX = 392, /* The key of a repository's image, which has two names. */
     KEY_ID_BYTES = 16,
 };
 
@@ -76,7 +76,8 @@ static inline void key_seqs(struct key *key, uint64_t first, uint64_t second)
     key_add_u64(key, second);
 }
 
-/* May this text be (part of) a key: 1 to 255 bytes. NULL may not. */
+/* Return whether this string, which may be NULL, has 1 to 255 bytes and so may be (part of) a
+ * key. */
 static inline bool key_name_fits(const char *text)
 {
     return text && *text && strnlen(text, LIMIT_NAME_CHARS + 1) <= LIMIT_NAME_CHARS;
@@ -89,7 +90,7 @@ static inline int key_hex_digit(char c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-/* A task's or worker's id as its key. False: not 32 lower-case hex digits; NULL is not either. */
+/* Build the key for a task or worker id. Returns false unless `id` is 32 lower-case hex digits. */
 static inline bool key_id(struct key *key, const char *id)
 {
     key->len = 0;

@@ -19,9 +19,9 @@ enum {
     DATA_AT = 13,
 };
 
-enum { LOOKS = 5 };
+enum { MAX_ATTEMPTS = 5 };
 
-/* A META record of `count` integers under a name. Zeroes if there is none. */
+/* Read a META record of `count` integers, or zeroes if it is missing. */
 static int words_get(struct txn *txn, const char *name, uint64_t *words, size_t count)
 {
     struct bytes got;
@@ -43,7 +43,7 @@ static int words_put(struct txn *txn, const char *name, const uint64_t *words, s
     must(count <= 4);
     for (size_t i = 0; i < count; i++)
         be64_put(value + 8 * i, words[i]);
-    if (count == 1) /* Programs that know nothing of ciphers have to read the format. */
+    if (count == 1) /* Programs without encryption support must be able to read the format. */
         return err_up(txn_put_plain(txn, TABLE_META, text_bytes(name), (struct bytes){value, 8}));
     return err_up(txn_put(txn, TABLE_META, text_bytes(name), (struct bytes){value, count * 8}));
 }
@@ -196,8 +196,8 @@ int log_vote_put(struct txn *txn, const struct log_vote *vote)
 
     be64_put(value, vote->term);
     be64_put(value + 8, vote->voted_for);
-    return err_up(
-        txn_put_noted(txn, TABLE_META, text_bytes("vote"), (struct bytes){value, sizeof value}));
+    return err_up(txn_put_journaled(txn, TABLE_META, text_bytes("vote"),
+                                    (struct bytes){value, sizeof value}));
 }
 
 int log_applied_get(struct txn *txn, struct log_applied *out)
@@ -281,15 +281,15 @@ int log_append(struct txn *txn, uint64_t index, const struct log_entry *entry)
     if (entry->data.len > 0)
         memcpy(at + DATA_AT, entry->data.base, entry->data.len);
     be32_put(at + CRC_AT, crc32c(crc32c(0, at, CRC_AT), at + DATA_AT, entry->data.len));
-    return err_up(txn_append_noted(txn, TABLE_LOG, index_key(key, index),
-                                   (struct bytes){value.base, value.len}));
+    return err_up(txn_append_journaled(txn, TABLE_LOG, index_key(key, index),
+                                       (struct bytes){value.base, value.len}));
 }
 
 int log_truncate(struct txn *txn, uint64_t index)
 {
     uint8_t key[8];
 
-    return err_up(txn_cut_noted(txn, TABLE_LOG, index_key(key, index)));
+    return err_up(txn_truncate_journaled(txn, TABLE_LOG, index_key(key, index)));
 }
 
 int log_trim(struct txn *txn, uint64_t up_to, uint64_t max_count, uint64_t *out_removed)
@@ -377,34 +377,33 @@ int log_verify(struct txn *txn, uint64_t *out_index)
     return err_up(log_walk(txn, first, count_verified, out_index));
 }
 
-static int note_secured(void *context, const struct env_note *note)
+static int on_journal_op(void *context, const struct env_journal_op *op)
 {
-    struct log_secured *secured = context;
+    struct log_journaled *journaled = context;
 
-    if (note->db == TABLE_LOG && note->key.len == 8)
-        secured->last = be64_get(note->key.base) - (note->cuts ? 1 : 0);
-    if (note->db == TABLE_META && note->value.len == 16) {
-        secured->vote.term = be64_get(note->value.base);
-        secured->vote.voted_for = be64_get((const uint8_t *)note->value.base + 8);
+    if (op->db == TABLE_LOG && op->key.len == 8)
+        journaled->last = be64_get(op->key.base) - (op->truncates ? 1 : 0);
+    if (op->db == TABLE_META && op->value.len == 16) {
+        journaled->vote.term = be64_get(op->value.base);
+        journaled->vote.voted_for = be64_get((const uint8_t *)op->value.base + 8);
     }
     return 0;
 }
 
-/* Another process may write meanwhile, so that what is read is of two moments and does not fit:
- * look again. */
-int log_secured_get(struct env *env, struct log_secured *out)
+/* Retries, because another process may write meanwhile and make the read inconsistent. */
+int log_journaled_get(struct env *env, struct log_journaled *out)
 {
-    struct log_secured secured;
+    struct log_journaled journaled;
     int r = -EBADMSG;
 
-    for (int look = 0; r == -EBADMSG && look < LOOKS; look++) {
-        secured = (struct log_secured){0};
-        r = env_journal_look(env, &secured.batches, NULL);
+    for (int attempt = 0; r == -EBADMSG && attempt < MAX_ATTEMPTS; attempt++) {
+        journaled = (struct log_journaled){0};
+        r = env_journal_scan(env, &journaled.batches, NULL);
         if (r == 0)
-            r = env_journal_walk(env, note_secured, &secured);
+            r = env_journal_walk(env, on_journal_op, &journaled);
     }
     if (r == 0)
-        *out = secured;
+        *out = journaled;
     return err_up(r);
 }
 

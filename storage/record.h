@@ -1,6 +1,6 @@
 /*
- * Records under keys: packed messages, sequence numbers, and walks in key order. Used by the tables
- * of each API (tables*.c), and by nobody else.
+ * Records stored under keys: packed messages, sequence numbers, and walks in key order. Only for
+ * the tables of each API (tables*.c).
  */
 #pragma once
 
@@ -10,10 +10,11 @@
 #include "storage/env/env.h"
 #include "storage/key.h"
 
-/* Unpack the record. `out` is the address of a pointer to the message's type; gives. */
+/* Unpack a record. `out` is the address of a pointer to the message's type. The caller frees the
+ * message. */
 int record_get(struct txn *txn, enum table table, const struct key *key,
                const ProtobufCMessageDescriptor *type, void *out);
-/* record_get, with the message in `memory` instead of the heap. */
+/* Like record_get, but allocate the message from `memory` instead of the heap. */
 int record_get_in(ProtobufCAllocator *memory, struct txn *txn, enum table table,
                   const struct key *key, const ProtobufCMessageDescriptor *type, void *out);
 int record_put(struct txn *txn, enum table table, const struct key *key,
@@ -25,27 +26,27 @@ int record_put_seq(struct txn *txn, enum table table, const struct key *key, uin
 
 /* Store a key without a value. */
 int record_mark(struct txn *txn, enum table table, const struct key *key);
-/* Remove a key. -EUCLEAN: there was none, so the tables contradict themselves. */
+/* Remove a key. -EUCLEAN: it did not exist, so the tables are inconsistent. */
 int record_drop(struct txn *txn, enum table table, const struct key *key);
 
-/* Walk the keys that begin with the first prefix_len bytes of `from`, in order, beginning at the
- * first >= from. `each` returns 0 to go on, 1 to stop, -errno to fail; it may not write to `table`.
- * key and value are borrowed until it writes anywhere. */
+/* Walk the keys that start with the first `prefix_len` bytes of `from`, in order, from the first
+ * key >= `from`. `each` returns 0 to continue, 1 to stop, or -errno to fail, and must not write to
+ * `table`. `key` and `value` are valid until it writes anywhere. */
 typedef int (*record_each)(void *context, struct txn *txn, struct bytes key, struct bytes value);
 int record_walk(struct txn *txn, enum table table, const struct key *from, size_t prefix_len,
                 record_each each, void *context);
 
-/* Walk all keys below `before`, the highest first. */
+/* Walk all keys below `before`, highest first. */
 int record_walk_down(struct txn *txn, enum table table, const struct key *before, record_each each,
                      void *context);
 
-/* Walk keys of the form first, seq; newest first, those with a lower seq than `before`. */
+/* Walk the keys (first, seq) whose seq is below `before`, newest first. */
 int record_walk_back(struct txn *txn, enum table table, uint64_t first, uint64_t before,
                      record_each each, void *context);
 
-/* Walk keys of the form prefix, seq; those above after_seq. prefix may be empty. */
+/* Walk the keys (prefix, seq) whose seq is above `after_seq`. `prefix` may be empty. */
 int record_walk_seqs(struct txn *txn, enum table table, const struct key *prefix,
                      uint64_t after_seq, table_each_seq each, void *context);
 
-/* Unpack a walked value. Gives. */
+/* Unpack a value from a walk. The caller frees the message. */
 int record_unpack(struct bytes value, const ProtobufCMessageDescriptor *type, void *out);

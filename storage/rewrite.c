@@ -11,7 +11,7 @@ static bool is_plain(size_t db, struct bytes value)
 
 int state_rewrite(struct env *env, const char *incoming, struct keyring *keys)
 {
-    const struct env_rewrite about = {incoming, table_names, TABLE_COUNT, is_plain};
+    const struct env_rewrite config = {incoming, table_names, TABLE_COUNT, is_plain};
 
-    return err_up(env_rewrite(env, &about, keys));
+    return err_up(env_rewrite(env, &config, keys));
 }

@@ -1,9 +1,9 @@
 /*
- * Rewrites a manager's state into files of their own (storage/env/env_rewrite.h).
+ * Rewrites a manager's state into new files (storage/env/env_rewrite.h).
  */
 #pragma once
 
 #include "storage/env/env.h"
 
-/* As env_rewrite. incoming: a directory beside the state's. */
+/* Like env_rewrite. `incoming` is a sibling of the state's directory. */
 int state_rewrite(struct env *env, const char *incoming, struct keyring *keys);

@@ -1,6 +1,6 @@
 /*
- * Reads a snapshot from a picture of the state, chunk by chunk. A position holds all that the
- * reader needs to go on from there: the digest so far, and the key last read.
+ * Reads a snapshot chunk by chunk from a long read of the state. A position holds everything that
+ * the reader needs to continue: the digest so far and the last key read.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -12,12 +12,13 @@
 #include "storage/snapshot_inner.h"
 
 enum {
-    POSITION_KEY = 1 + SNAPSHOT_DIGEST_BYTES, /* Behind stage and digest: the key last read. */
+    /* Offset of the last key read, after the stage and the digest. */
+    POSITION_KEY = 1 + SNAPSHOT_DIGEST_BYTES,
     STAGE_END = 255,
 };
 
 struct snapshot_reader {
-    struct picture *picture;
+    struct long_read *long_read;
     struct log_applied applied;
 };
 
@@ -25,14 +26,14 @@ int snapshot_reader_open(struct env *env, struct snapshot_reader **out)
 {
     scope(snapshot_reader_free) struct snapshot_reader *reader = mem_new(struct snapshot_reader);
     struct txn *txn = NULL;
-    int r = env_picture(env, &reader->picture);
+    int r = env_long_read(env, &reader->long_read);
 
     if (r == 0)
-        r = picture_enter(reader->picture, &txn);
+        r = long_read_enter(reader->long_read, &txn);
     if (r < 0)
         return err_up(r);
     r = log_applied_get(txn, &reader->applied);
-    picture_leave(reader->picture);
+    long_read_leave(reader->long_read);
     if (r < 0)
         return err_up(r);
     *out = steal(reader);
@@ -43,7 +44,7 @@ void snapshot_reader_free(struct snapshot_reader *reader)
 {
     if (!reader)
         return;
-    picture_free(reader->picture);
+    long_read_free(reader->long_read);
     free(reader);
 }
 
@@ -63,9 +64,9 @@ static void put_position(struct snapshot_position *out, unsigned stage,
     out->len = POSITION_KEY + key.len;
 }
 
-/* The number of databases in the snapshot, up to the last that has a record. Databases of a newer
- * program are empty before all managers know them (proto/level/level.h), and an older one refuses a
- * snapshot that names them. */
+/* Count the databases in the snapshot, up to the last one that has a record. A newer program's
+ * databases stay empty until all managers know them (proto/level/level.h), and an older program
+ * refuses a snapshot that includes them. */
 static int count_tables(struct txn *txn, uint64_t counts[TABLE_COUNT], uint8_t *out)
 {
     int r = snapshot_counts(txn, counts);
@@ -104,9 +105,9 @@ static int read_head(const struct snapshot_reader *reader, struct txn *txn, stru
 }
 
 /* State while a chunk is being filled. */
-struct reading {
+struct chunk_builder {
     struct buffer *chunk;
-    size_t until; /* The chunk is full at this length. */
+    size_t full_at; /* The chunk is full at this length. */
     bool full;
     unsigned table;
     struct snapshot_digest digest;
@@ -114,84 +115,86 @@ struct reading {
     uint8_t key[KEY_MAX];
 };
 
-static void add_record(struct reading *reading, struct bytes key, struct bytes value)
+static void add_record(struct chunk_builder *chunk_builder, struct bytes key, struct bytes value)
 {
-    uint8_t *at = buffer_extend(reading->chunk, RECORD_BYTES);
+    uint8_t *at = buffer_extend(chunk_builder->chunk, RECORD_BYTES);
 
-    at[0] = (uint8_t)reading->table;
+    at[0] = (uint8_t)chunk_builder->table;
     at[1] = (uint8_t)(key.len >> 8);
     at[2] = (uint8_t)key.len;
     be32_put(at + 3, (uint32_t)value.len);
-    buffer_append(reading->chunk, key.base, key.len);
-    buffer_append(reading->chunk, value.base, value.len);
-    snapshot_digest_add(&reading->digest, reading->table, key, value);
-    reading->key_len = key.len;
-    memcpy(reading->key, key.base, key.len);
+    buffer_append(chunk_builder->chunk, key.base, key.len);
+    buffer_append(chunk_builder->chunk, value.base, value.len);
+    snapshot_digest_add(&chunk_builder->digest, chunk_builder->table, key, value);
+    chunk_builder->key_len = key.len;
+    memcpy(chunk_builder->key, key.base, key.len);
 }
 
-static bool is_after(const struct reading *reading, struct bytes key)
+static bool is_after(const struct chunk_builder *chunk_builder, struct bytes key)
 {
-    return key.len != reading->key_len || memcmp(key.base, reading->key, key.len) != 0;
+    return key.len != chunk_builder->key_len || memcmp(key.base, chunk_builder->key, key.len) != 0;
 }
 
-static int read_table(struct reading *reading, struct txn *txn)
+static int read_table(struct chunk_builder *chunk_builder, struct txn *txn)
 {
     scope(cursor_close) struct cursor *cursor = NULL;
     struct bytes key, value;
-    int r = cursor_open(txn, reading->table, &cursor);
+    int r = cursor_open(txn, chunk_builder->table, &cursor);
 
     if (r < 0)
         return err_up(r);
-    r = cursor_seek(cursor, (struct bytes){reading->key, reading->key_len}, &key, &value);
+    r = cursor_seek(cursor, (struct bytes){chunk_builder->key, chunk_builder->key_len}, &key,
+                    &value);
     for (; r == 0; r = cursor_next(cursor, &key, &value)) {
-        if (key.len > KEY_MAX || !is_after(reading, key) ||
-            (reading->table == TABLE_META && !meta_is_state(key)))
+        if (key.len > KEY_MAX || !is_after(chunk_builder, key) ||
+            (chunk_builder->table == TABLE_META && !meta_is_state(key)))
             continue;
-        if (reading->chunk->len >= reading->until) {
-            reading->full = true;
+        if (chunk_builder->chunk->len >= chunk_builder->full_at) {
+            chunk_builder->full = true;
             return 0;
         }
-        add_record(reading, key, value);
+        add_record(chunk_builder, key, value);
     }
     return r == ENV_ABSENT ? 0 : err_up(r);
 }
 
-static int read_records(struct reading *reading, struct txn *txn)
+static int read_records(struct chunk_builder *chunk_builder, struct txn *txn)
 {
-    for (; reading->table < TABLE_COUNT; reading->table++, reading->key_len = 0) {
-        int r = reading->table == TABLE_LOG ? 0 : read_table(reading, txn);
+    for (; chunk_builder->table < TABLE_COUNT; chunk_builder->table++, chunk_builder->key_len = 0) {
+        int r = chunk_builder->table == TABLE_LOG ? 0 : read_table(chunk_builder, txn);
 
         if (r < 0)
             return err_up(r);
-        if (reading->full)
+        if (chunk_builder->full)
             return 0;
     }
     return 0;
 }
 
-static int read_on(const struct snapshot_position *position, struct txn *txn, size_t max_bytes,
-                   struct buffer *chunk, struct snapshot_position *out_next)
+static int read_records_chunk(const struct snapshot_position *position, struct txn *txn,
+                              size_t max_bytes, struct buffer *chunk,
+                              struct snapshot_position *out_next)
 {
-    struct reading reading = {
+    struct chunk_builder chunk_builder = {
         .chunk = chunk,
-        .until = chunk->len + max_bytes,
+        .full_at = chunk->len + max_bytes,
         .table = position->at[0] - 1u,
         .key_len = position->len - POSITION_KEY,
     };
     int r;
 
-    memcpy(reading.key, position->at + POSITION_KEY, reading.key_len);
-    snapshot_digest_get(position->at + 1, &reading.digest);
+    memcpy(chunk_builder.key, position->at + POSITION_KEY, chunk_builder.key_len);
+    snapshot_digest_get(position->at + 1, &chunk_builder.digest);
     *buffer_extend(chunk, 1) = CHUNK_RECORDS;
-    r = read_records(&reading, txn);
+    r = read_records(&chunk_builder, txn);
     if (r < 0)
         return err_up(r);
-    put_position(out_next, reading.full ? reading.table + 1 : STAGE_END, &reading.digest,
-                 (struct bytes){reading.key, reading.key_len});
+    put_position(out_next, chunk_builder.full ? chunk_builder.table + 1 : STAGE_END,
+                 &chunk_builder.digest, (struct bytes){chunk_builder.key, chunk_builder.key_len});
     return 0;
 }
 
-/* The end has LMDB's own counts, to which what was read must add up. */
+/* The last chunk has LMDB's own counts, which the records read must match. */
 static int read_end(const struct snapshot_position *position, struct txn *txn, struct buffer *chunk)
 {
     uint64_t counts[TABLE_COUNT];
@@ -209,7 +212,7 @@ static int read_end(const struct snapshot_position *position, struct txn *txn, s
     return 0;
 }
 
-static bool is_position(const struct snapshot_position *position)
+static bool is_valid_position(const struct snapshot_position *position)
 {
     return position->len >= POSITION_KEY && position->len <= POSITION_KEY + KEY_MAX &&
            (position->at[0] == STAGE_END ||
@@ -223,17 +226,17 @@ int snapshot_read(struct snapshot_reader *reader, const struct snapshot_position
     struct txn *txn;
     int r;
 
-    if (position->len > 0 && !is_position(position))
+    if (position->len > 0 && !is_valid_position(position))
         return SNAPSHOT_BAD;
     *out_last = position->len > 0 && position->at[0] == STAGE_END;
-    r = picture_enter(reader->picture, &txn);
+    r = long_read_enter(reader->long_read, &txn);
     if (r < 0)
         return err_up(r);
     if (*out_last)
         r = read_end(position, txn, chunk);
     else
         r = position->len == 0 ? read_head(reader, txn, chunk, out_next)
-                               : read_on(position, txn, max_bytes, chunk, out_next);
-    picture_leave(reader->picture);
+                               : read_records_chunk(position, txn, max_bytes, chunk, out_next);
+    long_read_leave(reader->long_read);
     return err_up(r);
 }

@@ -1,9 +1,9 @@
 /*
- * A digest over all records of a snapshot, in order. If sender and receiver come to the same one,
- * the receiver's tables have what the sender read.
+ * A digest over all records of a snapshot, in order. If sender and receiver compute the same one,
+ * the receiver's tables hold what the sender read.
  *
- * Its state can be carried from chunk to chunk as bytes. 128 bits against mistakes and damage; not
- * against a forger: who sends is a member, by its certificate.
+ * Its state can be serialized between chunks. Its 128 bits protect against bugs and corruption, not
+ * forgery: the sender is a cluster member, authenticated by its certificate.
  */
 #pragma once
 
@@ -24,8 +24,8 @@ void snapshot_digest_add(struct snapshot_digest *digest, unsigned table, struct 
 void snapshot_digest_put(const struct snapshot_digest *digest, uint8_t out[SNAPSHOT_DIGEST_BYTES]);
 void snapshot_digest_get(const uint8_t in[SNAPSHOT_DIGEST_BYTES], struct snapshot_digest *out);
 
-/* How many records of each table belong to a snapshot. Cheap. */
+/* Count the records of each table that belong in a snapshot. Cheap. */
 int snapshot_counts(struct txn *txn, uint64_t out[TABLE_COUNT]);
 
-/* The digest that a snapshot of this state has. Reads everything. */
+/* Compute the digest that a snapshot of this state would have. Reads everything. */
 int snapshot_digest_of(struct txn *txn, struct snapshot_digest *out);

@@ -1,5 +1,5 @@
 /*
- * What reader and writer of a snapshot share: the layout of its chunks (storage/format.md).
+ * The layout of a snapshot's chunks (storage/format.md), shared by its reader and writer.
  */
 #pragma once
 
@@ -12,7 +12,7 @@ enum { CHUNK_HEAD = 1, CHUNK_RECORDS = 2, CHUNK_END = 3 };
 
 enum {
     FORMAT_WITHOUT_DIGEST = 1, /* Only read, from older backups. */
-    KEY_MAX = 511,             /* LMDB's. */
+    KEY_MAX = 511,             /* LMDB's limit. */
     HEAD_BYTES = 34,           /* kind, format, log format, database count, index, term, index */
     RECORD_BYTES = 7,          /* database, key length, value length */
     END_BYTES = 1 + SNAPSHOT_DIGEST_BYTES, /* kind, digest; then a count for each database */

@@ -1,6 +1,6 @@
 /*
- * Fills an environment with a snapshot, and checks what comes: the order of records at once, and at
- * the end the tables, read again, against the sender's digest.
+ * Fills an environment from a snapshot and validates it: the order of records as they arrive, and
+ * at the end the reread tables against the sender's digest.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -12,22 +12,22 @@
 #include "proto/base/mem.h"
 #include "storage/snapshot_inner.h"
 
-enum { COMMIT_BYTES = 4 << 20 }; /* Of one transaction. */
+enum { COMMIT_BYTES = 4 << 20 }; /* Per transaction. */
 
 struct snapshot_writer {
     struct env *env;
     bool map_grows;
     struct txn *txn;
-    size_t written;     /* In this transaction. */
-    uint8_t stage;      /* The kind of chunk last seen. */
-    uint32_t format;    /* Of the snapshot. */
-    size_t table_count; /* The sender's program knew no others. */
+    size_t written;     /* Bytes in the current transaction. */
+    uint8_t stage;      /* The kind of the last chunk. */
+    uint32_t format;    /* The snapshot's format. */
+    size_t table_count; /* Number of tables that the sender sent. */
     uint8_t table;
     size_t key_len;
     uint8_t key[KEY_MAX];
-    struct snapshot_digest said; /* The sender's, from the last chunk. */
-    uint64_t counts_said[TABLE_COUNT];
-    uint64_t count; /* Of a snapshot without a digest. */
+    struct snapshot_digest expected_digest; /* From the last chunk. */
+    uint64_t expected_counts[TABLE_COUNT];
+    uint64_t count; /* With `crc`, checks a snapshot that has no digest. */
     uint32_t crc;
 };
 
@@ -58,7 +58,7 @@ void snapshot_writer_free(struct snapshot_writer *writer)
     free(writer);
 }
 
-/* Commit now and then, to keep transactions small. Nothing is promised before the end. */
+/* Commit periodically to keep transactions small. Nothing is durable before the end. */
 static int commit(struct snapshot_writer *writer)
 {
     int r = writer->txn ? txn_commit(steal(writer->txn)) : 0;
@@ -66,7 +66,7 @@ static int commit(struct snapshot_writer *writer)
     writer->written = 0;
     if (r < 0 || !writer->map_grows)
         return err_up(r);
-    return err_up(env_make_room(writer->env));
+    return err_up(env_grow_if_needed(writer->env));
 }
 
 static bool is_format(uint32_t format)
@@ -117,7 +117,8 @@ static int put(struct txn *txn, enum table table, struct bytes key, struct bytes
 {
     bool number = record_is_number(table, value);
 
-    if (table == TABLE_META) /* It has other records, too, so this may not be the last key. */
+    /* This table has other records too, so this may not be the last key. */
+    if (table == TABLE_META)
         return err_up(number ? txn_put_plain(txn, table, key, value)
                              : txn_put(txn, table, key, value));
     return err_up(number ? txn_append_plain(txn, table, key, value)
@@ -172,7 +173,7 @@ static int check_end_without_digest(const struct snapshot_writer *writer, struct
     return 0;
 }
 
-static int take_end(struct snapshot_writer *writer, struct bytes chunk)
+static int read_end_chunk(struct snapshot_writer *writer, struct bytes chunk)
 {
     const uint8_t *at = chunk.base;
 
@@ -182,10 +183,10 @@ static int take_end(struct snapshot_writer *writer, struct bytes chunk)
         return check_end_without_digest(writer, chunk);
     if (chunk.len != END_BYTES + 8 * writer->table_count)
         return SNAPSHOT_BAD;
-    snapshot_digest_get(at + 1, &writer->said);
+    snapshot_digest_get(at + 1, &writer->expected_digest);
     at += END_BYTES;
     for (size_t table = 0; table < writer->table_count; table++)
-        writer->counts_said[table] = be64_get(at + 8 * table);
+        writer->expected_counts[table] = be64_get(at + 8 * table);
     return 0;
 }
 
@@ -197,7 +198,7 @@ static int write_chunk(struct snapshot_writer *writer, struct bytes chunk)
     case CHUNK_RECORDS:
         return write_records(writer, chunk);
     case CHUNK_END:
-        return take_end(writer, chunk);
+        return read_end_chunk(writer, chunk);
     default:
         return SNAPSHOT_BAD;
     }
@@ -228,7 +229,7 @@ int snapshot_flush(struct snapshot_writer *writer)
     return err_up(commit(writer));
 }
 
-/* Do the tables have what the sender read? */
+/* Check that the tables hold what the sender read. */
 static int compare(struct snapshot_writer *writer)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -240,12 +241,12 @@ static int compare(struct snapshot_writer *writer)
         r = snapshot_counts(txn, counts);
     if (r < 0)
         return err_up(r);
-    if (memcmp(counts, writer->counts_said, sizeof counts) != 0)
+    if (memcmp(counts, writer->expected_counts, sizeof counts) != 0)
         return SNAPSHOT_MISMATCH;
     r = snapshot_digest_of(txn, &digest);
     if (r < 0)
         return err_up(r);
-    return memcmp(&digest, &writer->said, sizeof digest) == 0 ? 0 : SNAPSHOT_MISMATCH;
+    return memcmp(&digest, &writer->expected_digest, sizeof digest) == 0 ? 0 : SNAPSHOT_MISMATCH;
 }
 
 int snapshot_finish(struct snapshot_writer *writer, struct env **out_env)
@@ -258,7 +259,7 @@ int snapshot_finish(struct snapshot_writer *writer, struct env **out_env)
     if (r == 0 && writer->format != FORMAT_WITHOUT_DIGEST)
         r = compare(writer);
     if (r == 0)
-        r = env_settle(writer->env);
+        r = env_finish_filling(writer->env);
     if (r != 0)
         return r < 0 ? err_up(r) : r;
     *out_env = steal(writer->env);

@@ -6,7 +6,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 
-static int order(struct bytes a, struct bytes b)
+static int compare_keys(struct bytes a, struct bytes b)
 {
     size_t common = a.len < b.len ? a.len : b.len;
     int r = memcmp(a.base, b.base, common);
@@ -14,7 +14,7 @@ static int order(struct bytes a, struct bytes b)
     return r != 0 ? r : (a.len > b.len) - (a.len < b.len);
 }
 
-/* Move to the first record that was not read yet. */
+/* Move to the first record that has not been read yet. */
 static int seek(const struct verify_records *at, struct cursor *cursor, struct bytes *out_key)
 {
     struct bytes value;
@@ -27,8 +27,8 @@ static int seek(const struct verify_records *at, struct cursor *cursor, struct b
 
 static char *unreadable(const struct verify_records *at)
 {
-    return mem_format("database %s: what follows its first %zu records cannot be read",
-                      table_names[at->table], at->count);
+    return mem_format("database %s: cannot read past its first %zu records", table_names[at->table],
+                      at->count);
 }
 
 static int end_table(struct verify_records *at, struct txn *txn, char **out_problem)
@@ -39,16 +39,16 @@ static int end_table(struct verify_records *at, struct txn *txn, char **out_prob
     if (r < 0)
         return err_up(r);
     if (count != at->count)
-        *out_problem = mem_format("database %s: %zu records can be reached, of %zu",
+        *out_problem = mem_format("database %s: only %zu of %zu records are reachable",
                                   table_names[at->table], at->count, count);
     *at = (struct verify_records){.table = at->table + 1};
     return 0;
 }
 
-static bool take(struct verify_records *at, struct bytes key, char **out_problem)
+static bool accept_key(struct verify_records *at, struct bytes key, char **out_problem)
 {
     if (key.len == 0 || key.len > VERIFY_KEY_MAX ||
-        (at->key_len > 0 && order((struct bytes){at->key, at->key_len}, key) >= 0)) {
+        (at->key_len > 0 && compare_keys((struct bytes){at->key, at->key_len}, key) >= 0)) {
         *out_problem = mem_format("database %s: the keys after its first %zu records do not ascend",
                                   table_names[at->table], at->count);
         return false;
@@ -59,7 +59,8 @@ static bool take(struct verify_records *at, struct bytes key, char **out_problem
     return true;
 }
 
-int verify_records(struct verify_records *at, struct txn *txn, size_t most, char **out_problem)
+int verify_records(struct verify_records *at, struct txn *txn, size_t max_records,
+                   char **out_problem)
 {
     scope(cursor_close) struct cursor *cursor = NULL;
     struct bytes key, value;
@@ -68,8 +69,8 @@ int verify_records(struct verify_records *at, struct txn *txn, size_t most, char
     *out_problem = NULL;
     if (r == 0)
         r = seek(at, cursor, &key);
-    while (r == 0 && most-- > 0) {
-        if (!take(at, key, out_problem))
+    while (r == 0 && max_records-- > 0) {
+        if (!accept_key(at, key, out_problem))
             return 0;
         r = cursor_next(cursor, &key, &value);
     }

@@ -1,23 +1,24 @@
 /*
- * Verifies every record of every database: is it what was put there, do the keys ascend, and are
- * there as many as LMDB counts? In portions, so that it can run in the background.
+ * Verifies every record of every database: that it matches its checksum, that the keys ascend, and
+ * that the count matches LMDB's. Works in batches, so that it can run in the background.
  */
 #pragma once
 
 #include "storage/databases.h"
 #include "storage/env/env.h"
 
-enum { VERIFY_KEY_MAX = 511 }; /* LMDB's. */
+enum { VERIFY_KEY_MAX = 511 }; /* LMDB's limit. */
 
-/* The position; all zeroes to begin with. A whole table has to be read in one picture
- * (storage/env/env.h). */
+/* The position of a verification, initially all zeroes. Each table must be read within one long
+ * read (storage/env/env.h). */
 struct verify_records {
-    unsigned table; /* TABLE_COUNT: it is done. */
-    size_t count;   /* Records of the table so far. */
-    size_t key_len; /* Of the key last read; 0: none of the table yet. */
+    unsigned table; /* TABLE_COUNT when finished. */
+    size_t count;   /* Records read so far in this table. */
+    size_t key_len; /* Length of the last key read; 0: none yet in this table. */
     uint8_t key[VERIFY_KEY_MAX];
 };
 
-/* Verify the next records of a table, at most `most`. Gives *out_problem, or NULL if nothing is
- * wrong; after a problem it is over. */
-int verify_records(struct verify_records *at, struct txn *txn, size_t most, char **out_problem);
+/* Verify up to `max_records` more records of a table. *out_problem is NULL, or an error message
+ * that the caller frees and that ends the verification. */
+int verify_records(struct verify_records *at, struct txn *txn, size_t max_records,
+                   char **out_problem);

@@ -74,7 +74,7 @@ def read(program: str, words: tuple[str, ...] = ("cais",), summary: str = "") ->
             command.options.append(Option(*option.groups("")))
         elif command.options and line.startswith(" " * 8):
             command.options[-1].help = f"{command.options[-1].help} {line.strip()}".strip()
-        elif command.forms[0].startswith("VERB") and (verb := VERB.fullmatch(line)):
+        elif command.forms[0].startswith("COMMAND") and (verb := VERB.fullmatch(line)):
             command.verbs.append(read_verb(program, command, *verb.groups()))
         elif re.match(r" +-", line):
             raise ValueError(f"`{command.name} --help` has a line of no known form: {line}")

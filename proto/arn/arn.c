@@ -26,8 +26,8 @@ bool id_is_valid(const char *id)
     return strspn(id, "0123456789abcdef") == ARN_ID_CHARS && !id[ARN_ID_CHARS];
 }
 
-static char *arn_of(const State__Settings *settings, const char *kind, const char *cluster,
-                    const char *last)
+static char *format_arn(const State__Settings *settings, const char *kind, const char *cluster,
+                        const char *last)
 {
     return mem_format("arn:aws:ecs:%s:%s:%s/%s/%s", settings->region, settings->account, kind,
                       cluster, last);
@@ -46,12 +46,12 @@ char *arn_task_definition(const State__Settings *settings, const char *family, u
 
 char *arn_service(const State__Settings *settings, const char *cluster, const char *service)
 {
-    return arn_of(settings, "service", cluster, service);
+    return format_arn(settings, "service", cluster, service);
 }
 
 char *arn_task(const State__Settings *settings, const char *cluster, const char *task_id)
 {
-    return arn_of(settings, "task", cluster, task_id);
+    return format_arn(settings, "task", cluster, task_id);
 }
 
 char *arn_container(const State__Settings *settings, const char *cluster, const char *task_id,
@@ -64,15 +64,16 @@ char *arn_container(const State__Settings *settings, const char *cluster, const 
 char *arn_container_instance(const State__Settings *settings, const char *cluster,
                              const char *worker_id)
 {
-    return arn_of(settings, "container-instance", cluster, worker_id);
+    return format_arn(settings, "container-instance", cluster, worker_id);
 }
 
 #define DEPLOYMENT_PREFIX         "ecs-svc/"
 /* Put before the number in a service deployment's id, which in ECS has at least 21 characters. */
 #define SERVICE_DEPLOYMENT_PREFIX "sd"
 
-static char *arn_of_rollout(const State__Settings *settings, const char *kind, const char *cluster,
-                            const char *service, const char *prefix, const char *deployment_id)
+static char *format_rollout_arn(const State__Settings *settings, const char *kind,
+                                const char *cluster, const char *service, const char *prefix,
+                                const char *deployment_id)
 {
     const char *slash = strrchr(deployment_id, '/');
 
@@ -83,14 +84,14 @@ static char *arn_of_rollout(const State__Settings *settings, const char *kind, c
 char *arn_service_revision(const State__Settings *settings, const char *cluster,
                            const char *service, const char *deployment_id)
 {
-    return arn_of_rollout(settings, "service-revision", cluster, service, "", deployment_id);
+    return format_rollout_arn(settings, "service-revision", cluster, service, "", deployment_id);
 }
 
 char *arn_service_deployment(const State__Settings *settings, const char *cluster,
                              const char *service, const char *deployment_id)
 {
-    return arn_of_rollout(settings, "service-deployment", cluster, service,
-                          SERVICE_DEPLOYMENT_PREFIX, deployment_id);
+    return format_rollout_arn(settings, "service-deployment", cluster, service,
+                              SERVICE_DEPLOYMENT_PREFIX, deployment_id);
 }
 
 char *arn_task_set(const State__Settings *settings, const char *cluster, const char *service,
@@ -100,7 +101,7 @@ char *arn_task_set(const State__Settings *settings, const char *cluster, const c
                       cluster, service, id);
 }
 
-/* The resource part of an ECS ARN, borrowed from the text; NULL if the text is not one. Region and
+/* Return a pointer to the resource part of an ECS ARN, or NULL if `text` is not one. Region and
  * account are not compared: an installation has one of each. */
 static const char *resource_of(const char *text)
 {
@@ -125,8 +126,8 @@ static bool is_arn(const char *text)
     return strncmp(text, "arn:", 4) == 0;
 }
 
-/* Accept any partition, and empty regions and accounts: some services leave them out. */
-const char *arn_behind(const char *text, const char *service)
+/* Accept any partition, and empty regions and accounts: some services omit them. */
+const char *arn_resource_part(const char *text, const char *service)
 {
     const char *at = is_arn(text) ? strchr(text + 4, ':') : NULL;
     size_t len = strlen(service);
@@ -138,7 +139,8 @@ const char *arn_behind(const char *text, const char *service)
     return at ? at + 1 : NULL;
 }
 
-/* The text after "kind/" in an ARN, borrowed; NULL if the ARN is malformed or of another kind. */
+/* Return a pointer to what follows "kind/" in an ARN, or NULL if the ARN is malformed or of another
+ * kind. */
 static const char *resource_of_kind(const char *arn, const char *kind)
 {
     const char *resource = resource_of(arn);
@@ -149,7 +151,7 @@ static const char *resource_of_kind(const char *arn, const char *kind)
     return resource + len + 1;
 }
 
-static int give_name(const char *name, char **out)
+static int copy_valid_name(const char *name, char **out)
 {
     if (!name || !name_is_valid(name))
         return ARN_MALFORMED;
@@ -161,7 +163,7 @@ int arn_parse_cluster(const char *text, char **out_name)
 {
     if (!text)
         text = "default";
-    return give_name(is_arn(text) ? resource_of_kind(text, "cluster") : text, out_name);
+    return copy_valid_name(is_arn(text) ? resource_of_kind(text, "cluster") : text, out_name);
 }
 
 int arn_parse_member(const char *text, const char *kind, char **out_id)
@@ -170,10 +172,10 @@ int arn_parse_member(const char *text, const char *kind, char **out_id)
     const char *slash = id ? strchr(id, '/') : NULL;
 
     if (!slash)
-        return give_name(id, out_id);
+        return copy_valid_name(id, out_id);
     if (!is_arn(text) || !is_name(id, (size_t)(slash - id)))
         return ARN_MALFORMED;
-    return give_name(slash + 1, out_id);
+    return copy_valid_name(slash + 1, out_id);
 }
 
 int arn_parse_rollout(const char *text, const char *kind, struct arn_rollout *out)
@@ -187,7 +189,7 @@ int arn_parse_rollout(const char *text, const char *kind, struct arn_rollout *ou
         !is_name(service + 1, (size_t)(number - service - 1)) || !name_is_valid(number + 1))
         return ARN_MALFORMED;
     if (strncmp(number + 1, SERVICE_DEPLOYMENT_PREFIX, prefix) != 0)
-        prefix = 0; /* Not an id of Cais: no deployment will be found. */
+        prefix = 0; /* Not a Cais id: no deployment will be found. */
     *out = (struct arn_rollout){
         .cluster = mem_format("%.*s", (int)(service - cluster), cluster),
         .service = mem_format("%.*s", (int)(number - service - 1), service + 1),
@@ -204,7 +206,7 @@ void arn_rollout_fini(struct arn_rollout *parts)
     *parts = (struct arn_rollout){0};
 }
 
-/* The text after the next slash; NULL if there is none. */
+/* Return what follows the next slash, or NULL if there is none. */
 static const char *after_slash(const char *text)
 {
     const char *slash = text ? strchr(text, '/') : NULL;

@@ -1,9 +1,9 @@
 /*
- * Writes and parses the ARNs of ECS, and the short forms (a name or an id) that ECS accepts in
- * their place.
+ * Formats and parses ECS ARNs, and the short forms (a name or an id) that ECS accepts in their
+ * place.
  *
  * Long format only (ECS since 2021): arn:aws:ecs:REGION:ACCOUNT:task/CLUSTER/ID and so on. Parsers
- * return 0 or ARN_MALFORMED, and give what they fill in.
+ * return 0 or ARN_MALFORMED. The caller frees their output strings.
  */
 #pragma once
 
@@ -20,7 +20,7 @@ enum arn_outcome {
     ARN_MALFORMED = 1,
 };
 
-/* Each gives a new string. */
+/* Format an ARN. The caller frees the result. */
 char *arn_cluster(const State__Settings *settings, const char *cluster);
 char *arn_task_definition(const State__Settings *settings, const char *family, uint32_t revision);
 char *arn_service(const State__Settings *settings, const char *cluster, const char *service);
@@ -30,8 +30,8 @@ char *arn_container(const State__Settings *settings, const char *cluster, const 
 char *arn_container_instance(const State__Settings *settings, const char *cluster,
                              const char *worker_id);
 
-/* The ARNs of a service revision and of the service deployment that began it. Both end with the
- * number N of the deployment's id, "ecs-svc/N". */
+/* Format the ARN of a service revision, or of the service deployment that started it. Both end with
+ * the number N of the deployment's id, "ecs-svc/N". */
 char *arn_service_revision(const State__Settings *settings, const char *cluster,
                            const char *service, const char *deployment_id);
 char *arn_service_deployment(const State__Settings *settings, const char *cluster,
@@ -41,11 +41,11 @@ char *arn_service_deployment(const State__Settings *settings, const char *cluste
 char *arn_task_set(const State__Settings *settings, const char *cluster, const char *service,
                    const char *id);
 
-/* A cluster: its name, its ARN, or NULL for "default". */
+/* Parse a cluster's name or ARN. NULL means "default". */
 int arn_parse_cluster(const char *text, char **out_name);
 
-/* A service, task or container instance: its name or id, or an ARN, long (kind/CLUSTER/ID) or
- * short (kind/ID). kind is "service", "task" or "container-instance". */
+/* Parse the name, id or ARN of a service, task or container instance. The ARN may be long
+ * (kind/CLUSTER/ID) or short (kind/ID). kind is "service", "task" or "container-instance". */
 int arn_parse_member(const char *text, const char *kind, char **out_id);
 
 /* Parse the ARN of a service revision or service deployment; kind is "service-revision" or
@@ -58,19 +58,19 @@ struct arn_rollout {
 int arn_parse_rollout(const char *text, const char *kind, struct arn_rollout *out);
 void arn_rollout_fini(struct arn_rollout *parts);
 
-/* A task set: its id, "ecs-svc/N", or its ARN. Gives the id. */
+/* Parse a task set's id, "ecs-svc/N", or its ARN. The caller frees *out_id. */
 int arn_parse_task_set(const char *text, char **out_id);
 
-/* FAMILY, FAMILY:REVISION, or an ARN. *out_revision is 0 if the text has none. */
+/* Parse FAMILY, FAMILY:REVISION, or an ARN. *out_revision is 0 if `text` has no revision. */
 int arn_parse_task_definition(const char *text, char **out_family, uint32_t *out_revision);
 
-/* The part of an ARN after the fifth colon, borrowed; NULL if the text is not an ARN of this
- * service ("ssm", "secretsmanager"). */
-const char *arn_behind(const char *text, const char *service);
+/* Return a pointer to the part of an ARN after the fifth colon, or NULL if `text` is not an ARN of
+ * this service ("ssm", "secretsmanager"). */
+const char *arn_resource_part(const char *text, const char *service);
 
-/* 1 to 255 letters, digits, - and _: names of clusters, families, services and containers. */
+/* Check a cluster, family, service or container name: 1 to 255 letters, digits, - and _. */
 bool name_is_valid(const char *name);
-/* 32 lower-case hex digits. */
+/* Check for 32 lower-case hex digits. */
 bool id_is_valid(const char *id);
 
 static inline void arn_rollout_fini_scoped(struct arn_rollout *parts)

@@ -5,7 +5,7 @@
 
 #include "proto/base/mem.h"
 
-/* The cluster in "kind/CLUSTER/NAME", a new string; NULL for a short ARN, "kind/NAME". The text
+/* Return a copy of the cluster in "kind/CLUSTER/NAME", or NULL for a short ARN, "kind/NAME". `text`
  * must be well-formed. */
 static char *cluster_of(const char *text)
 {

@@ -6,7 +6,8 @@
 
 enum {
     EXACT_MS = 128,
-    LONGEST_MS = 1 << 22, /* More than the longest idle timeout. So there are 1,089 times. */
+    /* More than the longest idle timeout. This allows 1,089 distinct times. */
+    MAX_TIME_MS = 1 << 22,
 };
 
 Balancer__Measurements *measurements_new(void)
@@ -23,8 +24,9 @@ void measurements_free(Balancer__Measurements *all)
         balancer__measurements__free_unpacked(all, NULL);
 }
 
-/* Make room for one more item at this index of an array. Takes and gives the array. */
-static void *with_gap(void *items, size_t count, size_t size, size_t index)
+/* Grow an array by one item, leaving a gap at `index`. Takes ownership of `items` and returns the
+ * new array. */
+static void *insert_gap(void *items, size_t count, size_t size, size_t index)
 {
     char *base = mem_resize(items, count + 1, size);
 
@@ -34,8 +36,8 @@ static void *with_gap(void *items, size_t count, size_t size, size_t index)
 
 /* ---- listeners and groups */
 
-/* Where the measurement is, or belongs. */
-static size_t index_of(Balancer__Measurement *const *items, size_t count, uint64_t seq)
+/* Return the index of the measurement, or the index at which to insert it. */
+static size_t lower_bound(Balancer__Measurement *const *items, size_t count, uint64_t seq)
 {
     size_t low = 0, high = count;
 
@@ -50,21 +52,21 @@ static size_t index_of(Balancer__Measurement *const *items, size_t count, uint64
     return low;
 }
 
-/* NULL: there is none, and the list has `most` already. */
+/* Return NULL if the measurement is missing and the list already has `max_count` items. */
 static Balancer__Measurement *find_or_add(Balancer__Measurement ***items, size_t *count,
-                                          uint64_t seq, size_t most)
+                                          uint64_t seq, size_t max_count)
 {
-    size_t index = index_of(*items, *count, seq);
+    size_t index = lower_bound(*items, *count, seq);
     Balancer__Measurement *added;
 
     if (index < *count && (*items)[index]->seq == seq)
         return (*items)[index];
-    if (*count >= most)
+    if (*count >= max_count)
         return NULL;
     added = mem_new(Balancer__Measurement);
     balancer__measurement__init(added);
     added->seq = seq;
-    *items = with_gap(*items, (*count)++, sizeof(Balancer__Measurement *), index);
+    *items = insert_gap(*items, (*count)++, sizeof(Balancer__Measurement *), index);
     (*items)[index] = added;
     return added;
 }
@@ -79,15 +81,15 @@ Balancer__Measurement *measurements_group(Balancer__Measurements *all, uint64_t 
     return find_or_add(&all->groups, &all->n_groups, seq, SIZE_MAX);
 }
 
-/* ---- one of them */
+/* ---- a single measurement */
 
-/* Keep the first seven binary digits. */
-static uint32_t rounded(uint32_t ms)
+/* Round to seven significant bits. */
+static uint32_t round_time(uint32_t ms)
 {
     uint32_t step = 1;
 
-    if (ms >= LONGEST_MS)
-        return LONGEST_MS;
+    if (ms >= MAX_TIME_MS)
+        return MAX_TIME_MS;
     while (ms / step >= EXACT_MS)
         step *= 2;
     return (ms + step / 2) / step * step;
@@ -95,43 +97,44 @@ static uint32_t rounded(uint32_t ms)
 
 void measurement_add_time(Balancer__Measurement *group, uint32_t ms, uint64_t count)
 {
-    size_t index = 0, known = group->n_times_ms;
+    size_t index = 0, time_count = group->n_times_ms;
 
-    ms = rounded(ms);
-    while (index < known && group->times_ms[index] < ms)
+    ms = round_time(ms);
+    while (index < time_count && group->times_ms[index] < ms)
         index++;
-    if (index == known || group->times_ms[index] != ms) {
-        group->times_ms = with_gap(group->times_ms, known, sizeof *group->times_ms, index);
-        group->time_counts = with_gap(group->time_counts, known, sizeof *group->time_counts, index);
-        group->n_times_ms = group->n_time_counts = known + 1;
+    if (index == time_count || group->times_ms[index] != ms) {
+        group->times_ms = insert_gap(group->times_ms, time_count, sizeof *group->times_ms, index);
+        group->time_counts =
+            insert_gap(group->time_counts, time_count, sizeof *group->time_counts, index);
+        group->n_times_ms = group->n_time_counts = time_count + 1;
         group->times_ms[index] = ms;
         group->time_counts[index] = 0;
     }
     group->time_counts[index] += count;
 }
 
-static void add_own(Balancer__Measurement *listener, size_t kind, uint64_t count)
+static void add_local_responses(Balancer__Measurement *listener, size_t kind, uint64_t count)
 {
     if (listener->n_own_answers == 0) {
-        listener->own_answers = mem_new_array(uint64_t, OWN_ANSWERS);
-        listener->n_own_answers = OWN_ANSWERS;
+        listener->own_answers = mem_new_array(uint64_t, LOCAL_RESPONSE_KINDS);
+        listener->n_own_answers = LOCAL_RESPONSE_KINDS;
     }
     listener->own_answers[kind] += count;
 }
 
-void measurement_add_answer(Balancer__Measurement *listener, unsigned status)
+void measurement_add_local_response(Balancer__Measurement *listener, unsigned status)
 {
     static const struct {
         unsigned low, high;
-    } statuses[OWN_ANSWERS] = {
-        [OWN_3XX] = {300, 399}, [OWN_4XX] = {400, 499}, [OWN_5XX] = {500, 599},
-        [OWN_500] = {500, 500}, [OWN_502] = {502, 502}, [OWN_503] = {503, 503},
-        [OWN_504] = {504, 504},
+    } statuses[LOCAL_RESPONSE_KINDS] = {
+        [LOCAL_3XX] = {300, 399}, [LOCAL_4XX] = {400, 499}, [LOCAL_5XX] = {500, 599},
+        [LOCAL_500] = {500, 500}, [LOCAL_502] = {502, 502}, [LOCAL_503] = {503, 503},
+        [LOCAL_504] = {504, 504},
     };
 
-    for (size_t i = 0; i < OWN_ANSWERS; i++)
+    for (size_t i = 0; i < LOCAL_RESPONSE_KINDS; i++)
         if (status >= statuses[i].low && status <= statuses[i].high)
-            add_own(listener, i, 1);
+            add_local_responses(listener, i, 1);
 }
 
 /* ---- sums */
@@ -142,8 +145,8 @@ static void add_counts(Balancer__Measurement *to, const Balancer__Measurement *f
 {
     to->new_connections += from->new_connections;
     to->bytes += from->bytes;
-    for (size_t i = 0; i < from->n_own_answers && i < OWN_ANSWERS; i++)
-        add_own(to, i, from->own_answers[i]);
+    for (size_t i = 0; i < from->n_own_answers && i < LOCAL_RESPONSE_KINDS; i++)
+        add_local_responses(to, i, from->own_answers[i]);
     for (size_t i = 0; i < from->n_times_ms && i < from->n_time_counts; i++)
         measurement_add_time(to, from->times_ms[i], from->time_counts[i]);
 }
@@ -157,7 +160,7 @@ static void add_list(Balancer__Measurement ***items, size_t *count,
                      Balancer__Measurement *const *from, size_t from_count, adder *add)
 {
     for (size_t i = 0; i < from_count; i++) {
-        Balancer__Measurement *to = find_or_add(items, count, from[i]->seq, MEASUREMENTS_MOST);
+        Balancer__Measurement *to = find_or_add(items, count, from[i]->seq, MEASUREMENTS_MAX);
 
         if (to)
             add(to, from[i]);

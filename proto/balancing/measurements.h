@@ -1,8 +1,8 @@
 /*
- * What nodes of load balancers measure for CloudWatch (balancer.Measurements). A node adds to one
- * such message until it calls its leader, and the leader adds up those of all nodes.
+ * CloudWatch measurements of load balancer nodes (balancer.Measurements). A node accumulates into
+ * one message until its next call to the leader, and the leader sums the messages of all nodes.
  *
- * Times are a histogram. They are exact below 128 ms, and rounded by less than 1 % above.
+ * Times form a histogram. They are exact below 128 ms, and rounded by less than 1 % above that.
  */
 #pragma once
 
@@ -11,25 +11,36 @@
 #include "proto/balancer.pb-c.h"
 #include "proto/base/scope.h"
 
-/* Answers of a load balancer itself, as CloudWatch counts them. A 502 is a 5XX, too. */
-enum own_answer { OWN_3XX, OWN_4XX, OWN_5XX, OWN_500, OWN_502, OWN_503, OWN_504, OWN_ANSWERS };
+/* Responses that the load balancer generated itself, as CloudWatch counts them. A 502 also counts
+ * as a 5XX. */
+enum local_response {
+    LOCAL_3XX,
+    LOCAL_4XX,
+    LOCAL_5XX,
+    LOCAL_500,
+    LOCAL_502,
+    LOCAL_503,
+    LOCAL_504,
+    LOCAL_RESPONSE_KINDS
+};
 
 Balancer__Measurements *measurements_new(void);
-void measurements_free(Balancer__Measurements *all); /* NULL is fine. */
+void measurements_free(Balancer__Measurements *all); /* Accepts NULL. */
 
-/* The measurement of a listener or target group, which is added if there is none. Borrowed. */
+/* Return the measurement for a listener or target group, adding it if missing. The result is owned
+ * by `all`. */
 Balancer__Measurement *measurements_listener(Balancer__Measurements *all, uint64_t seq);
 Balancer__Measurement *measurements_group(Balancer__Measurements *all, uint64_t seq);
 
-/* So many answers of targets have taken this long. */
+/* Record `count` target responses that took `ms`. */
 void measurement_add_time(Balancer__Measurement *group, uint32_t ms, uint64_t count);
 
-/* The load balancer has answered a request itself. */
-void measurement_add_answer(Balancer__Measurement *listener, unsigned status);
+/* Record a response that the load balancer generated itself. */
+void measurement_add_local_response(Balancer__Measurement *listener, unsigned status);
 
-/* Add what has happened, or the connections that are open, of a message with any content. There is
- * room for MEASUREMENTS_MOST listeners and as many groups, and further ones are left out. */
-enum { MEASUREMENTS_MOST = 16384 };
+/* Add the counters, or the open connections, from an unvalidated message. At most MEASUREMENTS_MAX
+ * listeners and as many groups are stored; further ones are dropped. */
+enum { MEASUREMENTS_MAX = 16384 };
 void measurements_add_counts(Balancer__Measurements *to, const Balancer__Measurements *from);
 void measurements_add_open(Balancer__Measurements *to, const Balancer__Measurements *from);
 

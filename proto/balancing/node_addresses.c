@@ -3,14 +3,14 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-/* From `first` to `last`, both included; in this machine's byte order. */
+/* An inclusive range, in host byte order. */
 struct range {
     uint32_t first, last;
 };
 
-/* Parse an address that ends before `end`, or at the text's end. Returns what follows it; NULL: it
- * is none. */
-static const char *take_address(const char *text, const char *end, uint32_t *out)
+/* Parse an address that ends at one of the characters in `end`, or at the end of the string.
+ * Returns what follows it, or NULL if it is invalid. */
+static const char *parse_address(const char *text, const char *end, uint32_t *out)
 {
     char copy[NODE_ADDRESS_CHARS + 1];
     size_t len = strcspn(text, end);
@@ -26,18 +26,19 @@ static const char *take_address(const char *text, const char *end, uint32_t *out
     return text + len;
 }
 
-static const char *take_range(const char *text, struct range *out)
+static const char *parse_range(const char *text, struct range *out)
 {
-    text = take_address(text, "-,+", &out->first);
+    text = parse_address(text, "-,+", &out->first);
     out->last = out->first;
     if (text && *text == '-')
-        text = take_address(text + 1, ",+", &out->last);
+        text = parse_address(text + 1, ",+", &out->last);
     return out->last < out->first ? NULL : text;
 }
 
-/* Find the address at `at`, if there is one, and the shared one, which is 0 if there is none; and
- * count all but that. 0: the text is not valid. */
-static uint64_t look(const char *text, uint64_t at, uint32_t *out, uint32_t *out_shared)
+/* Parse the list. Sets *out to the address at index `at` if there is one, and *out_shared to the
+ * shared address or 0. Returns the number of addresses without the shared one, or 0 if the list is
+ * invalid. */
+static uint64_t scan_addresses(const char *text, uint64_t at, uint32_t *out, uint32_t *out_shared)
 {
     uint64_t count = 0;
 
@@ -45,7 +46,7 @@ static uint64_t look(const char *text, uint64_t at, uint32_t *out, uint32_t *out
     for (;;) {
         struct range range = {0};
 
-        text = take_range(text, &range);
+        text = parse_range(text, &range);
         if (!text)
             return 0;
         if (at >= count && at - count <= range.last - range.first)
@@ -55,16 +56,16 @@ static uint64_t look(const char *text, uint64_t at, uint32_t *out, uint32_t *out
             break;
         text++;
     }
-    if (*text == '+' && !take_address(text + 1, "", out_shared))
+    if (*text == '+' && !parse_address(text + 1, "", out_shared))
         return 0;
-    return count <= NODE_ADDRESSES_MOST ? count : 0;
+    return count <= NODE_ADDRESSES_MAX ? count : 0;
 }
 
 uint32_t node_addresses_count(const char *text)
 {
     uint32_t address, shared;
 
-    return text ? (uint32_t)look(text, 0, &address, &shared) : 0;
+    return text ? (uint32_t)scan_addresses(text, 0, &address, &shared) : 0;
 }
 
 bool node_addresses_are_valid(const char *text)
@@ -72,23 +73,23 @@ bool node_addresses_are_valid(const char *text)
     return node_addresses_count(text) > 0;
 }
 
-bool node_addresses_have(const char *text, const char *address)
+bool node_addresses_contain(const char *text, const char *address)
 {
     uint32_t count = node_addresses_count(text), wanted;
 
-    if (!take_address(address, "", &wanted))
+    if (!parse_address(address, "", &wanted))
         return false;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t found = 0, shared;
 
-        look(text, i, &found, &shared);
+        scan_addresses(text, i, &found, &shared);
         if (found == wanted || (shared != 0 && shared == wanted))
             return true;
     }
     return false;
 }
 
-static bool write_out(uint32_t address, char out[NODE_ADDRESS_CHARS + 1])
+static bool format_address(uint32_t address, char out[NODE_ADDRESS_CHARS + 1])
 {
     const struct in_addr found = {.s_addr = htonl(address)};
 
@@ -98,19 +99,20 @@ static bool write_out(uint32_t address, char out[NODE_ADDRESS_CHARS + 1])
 bool node_address_at(const char *text, uint32_t place, char out[NODE_ADDRESS_CHARS + 1])
 {
     uint32_t address = 0, shared;
-    uint64_t count = text ? look(text, 0, &address, &shared) : 0;
+    uint64_t count = text ? scan_addresses(text, 0, &address, &shared) : 0;
 
     if (count == 0)
         return false;
-    look(text, place % count, &address, &shared);
-    return write_out(address, out);
+    scan_addresses(text, place % count, &address, &shared);
+    return format_address(address, out);
 }
 
 bool node_address_shared(const char *text, char out[NODE_ADDRESS_CHARS + 1])
 {
     uint32_t address, shared;
 
-    return text && look(text, 0, &address, &shared) > 0 && shared != 0 && write_out(shared, out);
+    return text && scan_addresses(text, 0, &address, &shared) > 0 && shared != 0 &&
+           format_address(shared, out);
 }
 
 /* ---- IPv6 */

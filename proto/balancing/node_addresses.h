@@ -1,43 +1,45 @@
 /*
- * The addresses at which a node of load balancers listens: those of `cais worker --balancer`, and
- * of the worker's attribute with that name. A list of IPv4 addresses and ranges of them:
- * "10.0.0.5,10.0.0.8-10.0.0.12". After a + there may be one more, which other nodes have, too:
- * "10.0.0.5+10.0.0.100". All load balancers are served there, as far as their ports differ.
+ * Parses the listen addresses of a load balancer node: the value of `cais worker --balancer` and of
+ * the worker attribute of that name. It is a list of IPv4 addresses and ranges:
+ * "10.0.0.5,10.0.0.8-10.0.0.12". A + may add one address that is shared with other nodes:
+ * "10.0.0.5+10.0.0.100". All load balancers are served on the shared address, as long as their
+ * ports differ.
  *
- * `--balancer-ipv6` names the IPv6 counterpart of the first address. The others have the IPv6
- * addresses that follow it, so two load balancers share one only if they share an IPv4 address.
+ * `--balancer-ipv6` gives the IPv6 counterpart of the first address. The other addresses map to the
+ * IPv6 addresses that follow it, so two load balancers share an IPv6 address only if they share an
+ * IPv4 address.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The worker's attributes. */
+/* Worker attribute names. */
 #define BALANCER_ATTRIBUTE      "cais.balancer"
 #define BALANCER_IPV6_ATTRIBUTE "cais.balancer-ipv6"
-#define BALANCER_UDP_ATTRIBUTE  "cais.capability.udp-listeners" /* Nodes of 0.2.0 lack it. */
+#define BALANCER_UDP_ATTRIBUTE  "cais.capability.udp-listeners" /* Missing on 0.2.0 nodes. */
 
-enum { NODE_ADDRESS_CHARS = 15, NODE_IPV6_CHARS = 45, NODE_ADDRESSES_MOST = 1024 };
+enum { NODE_ADDRESS_CHARS = 15, NODE_IPV6_CHARS = 45, NODE_ADDRESSES_MAX = 1024 };
 
-/* At least one address, and at most NODE_ADDRESSES_MOST. */
+/* Check that the list has 1 to NODE_ADDRESSES_MAX addresses. */
 bool node_addresses_are_valid(const char *text);
 
-/* How many there are, without the shared one. 0: the text is not valid. */
+/* Count the addresses, excluding the shared one. Returns 0 if the list is invalid. */
 uint32_t node_addresses_count(const char *text);
 
-/* Whether this is one of the addresses, or the shared one. */
-bool node_addresses_have(const char *text, const char *address);
+/* Return whether `address` is in the list or is the shared address. */
+bool node_addresses_contain(const char *text, const char *address);
 
-/* The address for a load balancer's place (state.LoadBalancer.place), counted from 0. Places beyond
- * the last address begin again with the first. False: the text is not valid. */
+/* Get the address for a load balancer's 0-based place (state.LoadBalancer.place). Places beyond the
+ * last address wrap around. Returns false if the list is invalid. */
 bool node_address_at(const char *text, uint32_t place, char out[NODE_ADDRESS_CHARS + 1]);
 
-/* The address that other nodes have, too. False: there is none. */
+/* Get the address that is shared with other nodes. Returns false if there is none. */
 bool node_address_shared(const char *text, char out[NODE_ADDRESS_CHARS + 1]);
 
-/* Whether this is a unicast IPv6 address that needs no zone index. NULL is not. */
+/* Check for a unicast IPv6 address that needs no zone index. NULL is invalid. */
 bool node_ipv6_is_valid(const char *first_ipv6);
 
-/* The IPv6 counterpart of node_address_at(). False: a text is NULL or not valid. */
+/* The IPv6 counterpart of node_address_at(). Returns false if either string is NULL or invalid. */
 bool node_ipv6_at(const char *text, const char *first_ipv6, uint32_t place,
                   char out[NODE_IPV6_CHARS + 1]);

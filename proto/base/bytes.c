@@ -8,11 +8,11 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-enum { BUFFER_FIRST = 256 };
+enum { BUFFER_INITIAL_BYTES = 256 };
 
 static void reserve(struct buffer *buffer, size_t more)
 {
-    size_t cap = buffer->cap ? buffer->cap : BUFFER_FIRST;
+    size_t cap = buffer->cap ? buffer->cap : BUFFER_INITIAL_BYTES;
 
     must(more <= SIZE_MAX / 4);
     while (cap < buffer->len + more)
@@ -38,7 +38,7 @@ uint8_t *buffer_extend(struct buffer *buffer, size_t len)
 {
     uint8_t *at;
 
-    if (len >= buffer->cap - buffer->len) /* Most appends have room. */
+    if (len >= buffer->cap - buffer->len) /* Most appends fit without growing. */
         reserve(buffer, len);
     at = buffer->base + buffer->len;
     buffer->len += len;
@@ -56,7 +56,7 @@ void buffer_append_text(struct buffer *buffer, const char *text)
     buffer_append(buffer, text, strlen(text));
 }
 
-/* An argument may point into the buffer, so the text is made beside it. */
+/* An argument may point into the buffer, so format into temporary memory first. */
 void buffer_append_format(struct buffer *buffer, const char *format, ...)
 {
     char start[FORMAT_SHORT_BYTES];

@@ -1,5 +1,5 @@
 /*
- * A borrowed run of bytes, and a buffer that grows.
+ * A borrowed byte slice, and a growable buffer.
  */
 #pragma once
 
@@ -29,7 +29,7 @@ void buffer_clear(struct buffer *buffer); /* Empties it, but keeps the memory. *
  * change. */
 uint8_t *buffer_extend(struct buffer *buffer, size_t len);
 
-/* Each appends a copy. */
+/* Append a copy of the data. */
 void buffer_append(struct buffer *buffer, const void *base, size_t len);
 void buffer_append_text(struct buffer *buffer, const char *text);
 void buffer_append_format(struct buffer *buffer, const char *format, ...)
@@ -38,7 +38,7 @@ void buffer_append_format(struct buffer *buffer, const char *format, ...)
 /* Remove the first len bytes; len may not exceed buffer->len. */
 void buffer_consume(struct buffer *buffer, size_t len);
 
-/* The contents with a NUL at the end, borrowed until the next change. */
+/* Return the contents as a NUL-terminated string, valid until the next change. */
 const char *buffer_text(struct buffer *buffer);
 
 bool buffer_equals(const struct buffer *a, const struct buffer *b);

@@ -6,5 +6,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Checksum of len bytes. Start with crc 0; pass the last result to go on with more bytes. */
+/* Compute the checksum of len bytes. Start with crc 0, and pass the previous result to continue
+ * with more bytes. */
 uint32_t crc32c(uint32_t crc, const void *base, size_t len);

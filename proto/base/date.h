@@ -1,5 +1,5 @@
 /*
- * Days of the calendar, counted from 1970-01-01, which is day 0.
+ * Converts between calendar dates and day numbers. Day 0 is 1970-01-01.
  */
 #pragma once
 
@@ -9,13 +9,13 @@ struct date {
     int year;
     int month;   /* From 1. */
     int day;     /* From 1. */
-    int weekday; /* From Sunday, 0. */
+    int weekday; /* 0 is Sunday. */
 };
 
-/* day: not before the year 0. */
+/* Convert a day number to a date. The day must not be before the year 0. */
 struct date date_of(int64_t day);
 
-/* A day of the month may be too large or 0: then it is one of another month. */
+/* Convert a date to a day number. `day` may be 0 or too large, and then falls in another month. */
 int64_t date_day(int year, int month, int day);
 
 int date_days_in_month(int year, int month);

@@ -11,7 +11,7 @@ void fair_queue_init(struct fair_queue *queue)
     list_init(&queue->items);
 }
 
-/* When the caller's waiting items will have been served. */
+/* Return the virtual time at which the caller's waiting items will have been served. */
 static uint64_t backlog_end(const struct fair_queue *queue, uint64_t caller)
 {
     for (struct list *link = queue->items.prev; link != &queue->items; link = link->prev)

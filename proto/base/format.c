@@ -8,14 +8,15 @@
 
 struct output {
     char *base;
-    size_t room; /* Without the NUL. */
-    size_t len;  /* Of the whole text, which may not fit. */
+    size_t capacity; /* Excludes the NUL. */
+    size_t len;      /* Untruncated length, which may exceed `capacity`. */
 };
 
 static void put(struct output *out, const char *text, size_t len)
 {
-    if (out->len < out->room)
-        memcpy(out->base + out->len, text, len < out->room - out->len ? len : out->room - out->len);
+    if (out->len < out->capacity)
+        memcpy(out->base + out->len, text,
+               len < out->capacity - out->len ? len : out->capacity - out->len);
     out->len += len;
 }
 
@@ -37,7 +38,7 @@ static void put_unsigned(struct output *out, unsigned value)
 }
 
 /* Returns false at the first conversion that is not %s or %u. */
-static bool join(struct output *out, const char *format, va_list args)
+static bool format_simple(struct output *out, const char *format, va_list args)
 {
     for (;;) {
         const char *percent = strchrnul(format, '%');
@@ -57,16 +58,16 @@ static bool join(struct output *out, const char *format, va_list args)
 
 size_t format_into(char *out, size_t size, const char *format, va_list args)
 {
-    struct output output = {.base = out, .room = size - 1};
+    struct output output = {.base = out, .capacity = size - 1};
     va_list copy;
-    bool is_joined;
+    bool is_formatted;
     int len;
 
     va_copy(copy, args);
-    is_joined = join(&output, format, copy);
+    is_formatted = format_simple(&output, format, copy);
     va_end(copy);
-    if (is_joined) {
-        out[output.len < output.room ? output.len : output.room] = '\0';
+    if (is_formatted) {
+        out[output.len < output.capacity ? output.len : output.capacity] = '\0';
         return output.len;
     }
     va_copy(copy, args);

@@ -1,15 +1,15 @@
 /*
- * printf for the formats that are used most. ARNs, names and records are joined from texts and
- * whole numbers for every request, and the C library takes ten times as long for that.
+ * A fast printf for the most common formats. Every request builds ARNs, names and records from
+ * strings and integers, and the C library takes ten times as long for that.
  */
 #pragma once
 
 #include <stdarg.h>
 #include <stddef.h>
 
-enum { FORMAT_SHORT_BYTES = 256 }; /* A buffer of this size holds most texts. */
+enum { FORMAT_SHORT_BYTES = 256 }; /* A buffer of this size holds most strings. */
 
-/* As vsnprintf(): write what fits into `size` bytes, with a NUL, and return the length of the whole
- * text. size is at least 1. args stays as it is, so that the caller can use it again. */
+/* Like vsnprintf(): write what fits into `size` bytes, with a NUL, and return the untruncated
+ * length. size must be at least 1. args is not consumed, so the caller can use it again. */
 size_t format_into(char *out, size_t size, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));

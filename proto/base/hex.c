@@ -23,7 +23,7 @@ static unsigned value_of(char digit)
 
 bool hex_get(const char *text, size_t len, uint8_t *out)
 {
-    for (size_t i = 0; i < 2 * len; i++) /* A NUL ends it, too. */
+    for (size_t i = 0; i < 2 * len; i++) /* Also stops at a NUL. */
         if (value_of(text[i]) == NO_DIGIT)
             return false;
     for (size_t i = 0; i < len; i++)

@@ -1,5 +1,5 @@
 /*
- * Bytes as lower-case hex digits, and back.
+ * Converts between bytes and lower-case hex digits.
  */
 #pragma once
 
@@ -10,6 +10,6 @@
 /* Write 2 * len digits and a NUL to out. Returns out. */
 char *hex_put(const uint8_t *bytes, size_t len, char *out);
 
-/* Read 2 * len lower-case digits; the text may go on after them. Returns false, with out
- * untouched, if one is anything else. */
+/* Decode 2 * len lower-case hex digits; the string may continue after them. Returns false, with out
+ * untouched, on any other character. */
 bool hex_get(const char *text, size_t len, uint8_t *out);

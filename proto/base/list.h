@@ -1,10 +1,10 @@
 /*
- * Intrusive doubly linked lists: a struct carries its own link, so being on a list costs
- * no allocation and leaving one costs no search.
+ * Intrusive doubly linked lists: a struct embeds its own link, so insertion needs no allocation and
+ * removal needs no search.
  *
  *     struct call { struct list link; ... };
  *     list_each(link, &core->calls) { struct call *call = list_entry(link, struct call, link); ...
- * }
+ *     }
  */
 #pragma once
 
@@ -23,7 +23,7 @@ struct list {
     for (struct list *link = (head)->next, *link##_next = (link)->next; (link) != (head);          \
          (link) = link##_next, link##_next = (link)->next)
 
-/* Make an empty head, or a link that is on no list. */
+/* Initialise an empty head, or a link that is on no list. */
 static inline void list_init(struct list *head)
 {
     head->next = head;
@@ -44,7 +44,7 @@ static inline void list_append(struct list *head, struct list *link)
     head->prev = link;
 }
 
-/* Remove a link from its list. Fine if it is initialised and on none. */
+/* Remove a link from its list. Harmless if it is initialised and on no list. */
 static inline void list_remove(struct list *link)
 {
     link->prev->next = link->next;

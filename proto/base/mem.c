@@ -9,34 +9,34 @@
 #include "proto/base/format.h"
 #include "proto/base/must.h"
 
-/* Set before abort(): the signal's handler cannot learn it otherwise. */
-static _Thread_local bool is_out;
+/* Set before abort(), because the signal handler has no other way to know. */
+static _Thread_local bool is_out_of_memory;
 
 bool mem_is_out(void)
 {
-    return is_out;
+    return is_out_of_memory;
 }
 
-/* Report it with fputs(), which allocates nothing here. */
-static void must_have(const void *memory, size_t size)
+/* Abort if `memory` is NULL. Uses fputs(), which allocates nothing here. */
+static void abort_if_null(const void *memory, size_t size)
 {
     if (memory)
         return;
-    is_out = size <= MEM_SANE;
+    is_out_of_memory = size <= MEM_SANE;
     fputs("out of memory\n", stderr);
     abort();
 }
 
 void mem_must_have(const void *memory)
 {
-    must_have(memory, 0);
+    abort_if_null(memory, 0);
 }
 
 void *mem_zeroed(size_t count, size_t size)
 {
     void *memory = calloc(count > 0 ? count : 1, size);
 
-    must_have(memory, size == 0 || count <= MEM_SANE / size ? 0 : SIZE_MAX);
+    abort_if_null(memory, size == 0 || count <= MEM_SANE / size ? 0 : SIZE_MAX);
     return memory;
 }
 
@@ -47,9 +47,9 @@ void *mem_resize(void *old, size_t count, size_t size)
 
     must(size > 0);
     must(count <= SIZE_MAX / size);
-    bytes = count > 0 ? count * size : 1;               /* So never NULL for count 0. */
+    bytes = count > 0 ? count * size : 1;               /* Ensures a non-NULL result for count 0. */
     memory = old ? realloc(old, bytes) : malloc(bytes); /* Faster than realloc(NULL). */
-    must_have(memory, count * size);
+    abort_if_null(memory, count * size);
     return memory;
 }
 

@@ -1,6 +1,6 @@
 /*
- * The type of a source of secure random bytes, which pure code is handed. Returns 0 or -errno. The
- * kernel's is random_bytes() (server/base/random_bytes.h).
+ * Function type for a source of secure random bytes, which is passed to pure code. Returns 0 or
+ * -errno. random_bytes() (server/base/random_bytes.h) implements it with the kernel's source.
  */
 #pragma once
 

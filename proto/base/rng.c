@@ -7,8 +7,8 @@
 #include "proto/base/hex.h"
 #include "proto/base/must.h"
 
-/* splitmix64: makes a good state of any seed, 0 included. */
-static uint64_t split(uint64_t *seed)
+/* splitmix64: derives a good state from any seed, including 0. */
+static uint64_t splitmix64(uint64_t *seed)
 {
     uint64_t z = (*seed += 0x9e3779b97f4a7c15u);
 
@@ -25,7 +25,7 @@ static uint64_t rotate(uint64_t value, int by)
 void rng_seed(struct rng *rng, uint64_t seed)
 {
     for (int i = 0; i < 4; i++)
-        rng->state[i] = split(&seed);
+        rng->state[i] = splitmix64(&seed);
 }
 
 uint64_t rng_next(struct rng *rng)
@@ -51,7 +51,8 @@ uint64_t rng_below(struct rng *rng, uint64_t bound)
     limit = UINT64_MAX - UINT64_MAX % bound;
     do
         value = rng_next(rng);
-    while (value >= limit); /* The last stretch is incomplete and would favour small numbers. */
+    /* Reject the incomplete last interval, which would favour small numbers. */
+    while (value >= limit);
     return value % bound;
 }
 
@@ -67,8 +68,8 @@ void rng_uuid(struct rng *rng, char out[37])
     uint64_t words[2] = {rng_next(rng), rng_next(rng)};
     char digits[33], *from = digits;
 
-    words[0] = htobe64((words[0] & ~UINT64_C(0xf000)) | 0x4000);          /* The version, */
-    words[1] = htobe64((words[1] & UINT64_MAX >> 2) | UINT64_C(1) << 63); /* and the variant. */
+    words[0] = htobe64((words[0] & ~UINT64_C(0xf000)) | 0x4000);          /* UUID version. */
+    words[1] = htobe64((words[1] & UINT64_MAX >> 2) | UINT64_C(1) << 63); /* UUID variant. */
     hex_put((const uint8_t *)words, sizeof words, digits);
     for (size_t i = 0; i < sizeof groups / sizeof *groups; i++) {
         memcpy(out, from, groups[i]);

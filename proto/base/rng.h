@@ -13,7 +13,7 @@ struct rng {
 void rng_seed(struct rng *rng, uint64_t seed);
 uint64_t rng_next(struct rng *rng);
 
-/* Uniform in 0..bound-1; bound > 0. */
+/* Return a uniform value in 0..bound-1. bound must be positive. */
 uint64_t rng_below(struct rng *rng, uint64_t bound);
 
 /* Write 32 hex digits, or a UUID of version 4, and a NUL. */

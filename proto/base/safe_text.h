@@ -1,9 +1,9 @@
 /*
- * Keeps others' texts from acting on a terminal or in a log.
+ * Sanitises untrusted strings so that they cannot control a terminal or forge log lines.
  *
- * Unsafe are the control characters (C0, DEL and C1), which begin lines and escape sequences; the
- * separators of lines and paragraphs; the controls of bidirectional text, which reorder what is
- * shown; and bytes that are not UTF-8.
+ * These are unsafe: control characters (C0, DEL and C1), which start lines and escape sequences;
+ * line and paragraph separators; bidirectional controls, which reorder the display; and bytes that
+ * are not UTF-8.
  */
 #pragma once
 
@@ -11,10 +11,11 @@
 
 enum { SAFE_TEXT_ESCAPE_BYTES = sizeof "\\u0000" };
 
-/* Look at the first character of a text, which ends with a NUL. Returns its length, at least 1.
- * Sets `escape` to "" if it is safe, and otherwise to what stands for it: \u001b, as in JSON, or
- * \xff for a byte that is not UTF-8. */
+/* Inspect the first character of a NUL-terminated string and return its length, at least 1. Sets
+ * `escape` to "" if it is safe, and otherwise to its replacement: \u001b, as in JSON, or \xff for a
+ * byte that is not UTF-8. */
 size_t safe_text_next(const char *text, char escape[SAFE_TEXT_ESCAPE_BYTES]);
 
-/* A copy for a cell or a part of a line: each unsafe character becomes `?`. Gives. */
+/* Return a copy for a table cell or part of a line, with each unsafe character replaced by `?`. The
+ * caller frees the result. */
 char *safe_text_masked(const char *text);

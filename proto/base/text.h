@@ -26,7 +26,7 @@ static inline bool text_ends_with(const char *text, const char *suffix)
     return len >= suffix_len && strcmp(text + len - suffix_len, suffix) == 0;
 }
 
-/* Whether a list that ends with NULL has the text. */
+/* Return whether a NULL-terminated list contains `text`. */
 static inline bool text_in_list(const char *text, const char *const *list)
 {
     while (*list && strcmp(*list, text) != 0)
@@ -34,7 +34,7 @@ static inline bool text_in_list(const char *text, const char *const *list)
     return *list != NULL;
 }
 
-/* Whether an array, such as a repeated field of a message, has the text. */
+/* Return whether an array, such as a repeated field of a message, contains `text`. */
 static inline bool text_in_array(const char *text, char *const *array, size_t count)
 {
     for (size_t i = 0; i < count; i++)
@@ -49,7 +49,7 @@ static inline int text_compare_indirect(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* The text without its NUL. Borrows it. */
+/* Return the string's bytes without the NUL. The result points into `text`. */
 static inline struct bytes text_bytes(const char *text)
 {
     return (struct bytes){text, strlen(text)};

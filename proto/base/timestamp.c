@@ -14,16 +14,16 @@ enum { DECIMAL = 10 };
 
 void timestamp_print(int64_t ms, struct buffer *out)
 {
-    int64_t of_day = ms % DAY_MS;
+    int64_t ms_of_day = ms % DAY_MS;
     struct date date = date_of(ms / DAY_MS);
 
     buffer_append_format(out,
                          "%04d-%02d-%02dT%02" PRId64 ":%02" PRId64 ":%02" PRId64 ".%03" PRId64 "Z",
-                         date.year, date.month, date.day, of_day / 3600000, of_day / 60000 % 60,
-                         of_day / 1000 % 60, of_day % 1000);
+                         date.year, date.month, date.day, ms_of_day / 3600000,
+                         ms_of_day / 60000 % 60, ms_of_day / 1000 % 60, ms_of_day % 1000);
 }
 
-/* Read a fraction of a second, cut to milliseconds. Returns the text after it. */
+/* Parse a fraction of a second, truncated to milliseconds. Returns what follows it. */
 static const char *read_fraction(const char *text, int64_t *out_ms)
 {
     int64_t weight = 100;
@@ -63,7 +63,7 @@ static bool read_seconds(const char *text, int64_t *out_ms)
     return true;
 }
 
-/* Read "2026-12-24T08:00:00"; *out is the text after it. Returns false if it is malformed. */
+/* Parse "2026-12-24T08:00:00" and set *out to what follows it. Returns false if it is malformed. */
 static bool read_date(const char *text, int64_t *out_s, const char **out)
 {
     static const char shape[] = "0000-00-00T00:00:00";

@@ -1,6 +1,5 @@
 /*
- * Prints and parses times as texts: ISO 8601 in UTC, as in forms and XML
- * ("2026-12-24T08:00:00.000Z").
+ * Prints and parses timestamps: ISO 8601 in UTC, as in forms and XML ("2026-12-24T08:00:00.000Z").
  */
 #pragma once
 

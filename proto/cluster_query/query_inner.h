@@ -22,39 +22,39 @@ enum test_subject {
 
 enum test_operation {
     TEST_EXISTS,
-    TEST_ONE_OF,  /* values */
-    TEST_ORDERED, /* orders; and values[0], or number */
-    TEST_PATTERN, /* pattern */
+    TEST_ONE_OF,  /* Uses `values`. */
+    TEST_ORDERED, /* Uses `orders`, and values[0] or `number`. */
+    TEST_PATTERN, /* Uses `pattern`. */
 };
 
-/* The order of an instance's value and the argument. */
+/* The result of comparing an instance's value with the argument. */
 enum test_order {
     ORDER_LESS = 1,
-    ORDER_SAME = 2,
-    ORDER_MORE = 4,
+    ORDER_EQUAL = 2,
+    ORDER_GREATER = 4,
 };
 
 struct test {
     enum test_subject subject;
     enum test_operation operation;
-    bool opposite;   /* !exists, !=, !in, !~ */
+    bool negated;    /* !exists, !=, !in, !~ */
     unsigned orders; /* The bits of enum test_order that match. */
     const char *attribute;
     const char **values;
     size_t value_count;
-    int64_t number; /* Of tasks, or of seconds since 1970. */
+    int64_t number; /* A task count, or seconds since 1970. */
     struct pattern *pattern;
 };
 
 enum node_kind {
     NODE_TEST,
-    NODE_BOTH,
-    NODE_EITHER,
+    NODE_AND,
+    NODE_OR,
 };
 
 struct node {
     enum node_kind kind;
-    bool inverted; /* A ! stands before it. */
+    bool inverted; /* Preceded by !. */
     size_t left;   /* Left and right are indexes into query.nodes. */
     size_t right;
     struct test test;
@@ -73,6 +73,6 @@ int value_compare(const char *one, const char *other);
 /* Parse a number of tasks: decimal digits only. */
 bool value_count_parse(const char *text, int64_t *out);
 
-/* Parse 2018-06-18 or 2018-06-18T22:28:28, the latter with Z or +00:00, too; in seconds since
+/* Parse 2018-06-18, or 2018-06-18T22:28:28 with an optional Z or +00:00, into seconds since
  * 1970. */
 bool value_time_parse(const char *text, int64_t *out_s);

@@ -2,17 +2,19 @@
 
 #include "proto/cluster_query/query_inner.h"
 
-struct matching {
+struct match_state {
     const struct query *query;
     const struct query_subject *subject;
-    bool gave_up; /* A pattern took too many steps; no other is tried. */
+    bool gave_up; /* A pattern took too many steps, so no further pattern is tried. */
 };
 
-static bool pattern_fits(struct matching *matching, const struct pattern *pattern, const char *text)
+static bool matches_pattern(struct match_state *match_state, const struct pattern *pattern,
+                            const char *text)
 {
-    enum pattern_answer answer = matching->gave_up ? PATTERN_GAVE_UP : pattern_match(pattern, text);
+    enum pattern_result answer =
+        match_state->gave_up ? PATTERN_GAVE_UP : pattern_match(pattern, text);
 
-    matching->gave_up = answer == PATTERN_GAVE_UP;
+    match_state->gave_up = answer == PATTERN_GAVE_UP;
     return answer == PATTERN_MATCHES;
 }
 
@@ -24,35 +26,38 @@ static bool is_one_of(const struct test *test, const char *text)
     return false;
 }
 
-static bool order_fits(const struct test *test, int64_t difference)
+static bool order_matches(const struct test *test, int64_t difference)
 {
-    enum test_order order = difference < 0 ? ORDER_LESS : difference == 0 ? ORDER_SAME : ORDER_MORE;
+    enum test_order order = difference < 0    ? ORDER_LESS
+                            : difference == 0 ? ORDER_EQUAL
+                                              : ORDER_GREATER;
 
     return (test->orders & order) != 0;
 }
 
-/* Apply the operator without its negation (test->opposite). */
-static bool text_fits(struct matching *matching, const struct test *test, const char *text)
+/* Apply the operator, ignoring test->negated. */
+static bool apply_operator(struct match_state *match_state, const struct test *test,
+                           const char *text)
 {
     switch (test->operation) {
     case TEST_ONE_OF:
         return is_one_of(test, text);
     case TEST_ORDERED:
-        return order_fits(test, value_compare(text, test->values[0]));
+        return order_matches(test, value_compare(text, test->values[0]));
     case TEST_PATTERN:
-        return pattern_fits(matching, test->pattern, text);
+        return matches_pattern(match_state, test->pattern, text);
     case TEST_EXISTS:
         break;
     }
     return true;
 }
 
-/* NULL: the instance has no such value, which matches !exists only. */
-static bool text_matches(struct matching *matching, const struct test *test, const char *text)
+/* A NULL `text` means that the instance has no such value, which matches only !exists. */
+static bool text_matches(struct match_state *match_state, const struct test *test, const char *text)
 {
     if (!text)
-        return test->operation == TEST_EXISTS && test->opposite;
-    return text_fits(matching, test, text) != test->opposite;
+        return test->operation == TEST_EXISTS && test->negated;
+    return apply_operator(match_state, test, text) != test->negated;
 }
 
 static const char *attribute_value(const struct query_subject *subject, const char *name)
@@ -73,59 +78,59 @@ static const char *attribute_value(const struct query_subject *subject, const ch
     return NULL;
 }
 
-static bool a_task_group_fits(struct matching *matching, const struct test *test)
+static bool any_task_group_matches(struct match_state *match_state, const struct test *test)
 {
-    for (size_t i = 0; i < matching->subject->task_group_count; i++)
-        if (text_fits(matching, test, matching->subject->task_groups[i]))
+    for (size_t i = 0; i < match_state->subject->task_group_count; i++)
+        if (apply_operator(match_state, test, match_state->subject->task_groups[i]))
             return true;
     return false;
 }
 
-static bool test_matches(struct matching *matching, const struct test *test)
+static bool test_matches(struct match_state *match_state, const struct test *test)
 {
-    const struct query_subject *subject = matching->subject;
+    const struct query_subject *subject = match_state->subject;
 
     switch (test->subject) {
     case SUBJECT_ATTRIBUTE:
-        return text_matches(matching, test, attribute_value(subject, test->attribute));
+        return text_matches(match_state, test, attribute_value(subject, test->attribute));
     case SUBJECT_AGENT_CONNECTED:
-        return text_matches(matching, test, subject->agent_connected ? "true" : "false");
+        return text_matches(match_state, test, subject->agent_connected ? "true" : "false");
     case SUBJECT_AGENT_VERSION:
-        return text_matches(matching, test, subject->agent_version);
+        return text_matches(match_state, test, subject->agent_version);
     case SUBJECT_INSTANCE_ID:
         if (test->operation == TEST_ONE_OF && subject->container_instance_id &&
             is_one_of(test, subject->container_instance_id))
-            return !test->opposite;
-        return text_matches(matching, test, subject->instance_id);
+            return !test->negated;
+        return text_matches(match_state, test, subject->instance_id);
     case SUBJECT_REGISTERED_AT:
-        return order_fits(test, (int64_t)(subject->registered_ms / 1000) - test->number);
+        return order_matches(test, (int64_t)(subject->registered_ms / 1000) - test->number);
     case SUBJECT_RUNNING_TASKS:
-        return order_fits(test, subject->running_tasks - test->number);
+        return order_matches(test, subject->running_tasks - test->number);
     case SUBJECT_TASK_GROUP:
-        return a_task_group_fits(matching, test) != test->opposite;
+        return any_task_group_matches(match_state, test) != test->negated;
     }
     return false;
 }
 
-static bool node_matches(struct matching *matching, size_t index)
+static bool node_matches(struct match_state *match_state, size_t index)
 {
-    const struct node *node = &matching->query->nodes[index];
+    const struct node *node = &match_state->query->nodes[index];
     bool matches;
 
     if (node->kind == NODE_TEST)
-        matches = test_matches(matching, &node->test);
-    else if (node->kind == NODE_BOTH)
-        matches = node_matches(matching, node->left) && node_matches(matching, node->right);
+        matches = test_matches(match_state, &node->test);
+    else if (node->kind == NODE_AND)
+        matches = node_matches(match_state, node->left) && node_matches(match_state, node->right);
     else
-        matches = node_matches(matching, node->left) || node_matches(matching, node->right);
+        matches = node_matches(match_state, node->left) || node_matches(match_state, node->right);
     return matches != node->inverted;
 }
 
 bool query_matches(const struct query *query, const struct query_subject *subject)
 {
-    struct matching matching = {.query = query, .subject = subject};
+    struct match_state match_state = {.query = query, .subject = subject};
 
-    return node_matches(&matching, query->root) && !matching.gave_up;
+    return node_matches(&match_state, query->root) && !match_state.gave_up;
 }
 
 bool query_is_static(const struct query *query)

@@ -12,7 +12,7 @@
 #define WORD_CHARS      ATTRIBUTE_CHARS ":"
 #define BLANKS          " \t\r\n"
 
-/* After the first problem no more tokens are taken, so that all loops end. */
+/* After the first error no more tokens are consumed, so that all loops end. */
 struct reader {
     const char *text;
     const char *at;
@@ -24,7 +24,7 @@ struct reader {
 static const struct subject {
     const char *name;
     enum test_subject subject;
-    const char *signs; /* The operators that it may have. */
+    const char *operators; /* The operators allowed for this subject. */
 } subjects[] = {
     {"agentConnected", SUBJECT_AGENT_CONNECTED, "== != in !in =~ !~"},
     {"agentVersion", SUBJECT_AGENT_VERSION, "== != < <= > >="},
@@ -40,19 +40,19 @@ static const struct subject {
     "runningTasksCount or task:group"
 
 static const struct comparison {
-    const char *sign;
+    const char *symbol;
     const char *word;
     enum test_operation operation;
-    bool opposite;
+    bool negated;
     unsigned orders;
 } comparisons[] = {
-    /* Longer signs come first: "<=" before "<". */
-    {"==", "equals", TEST_ONE_OF, false, ORDER_SAME},
-    {"!=", "not_equals", TEST_ONE_OF, true, ORDER_LESS | ORDER_MORE},
-    {"<=", "less_than_equal", TEST_ORDERED, false, ORDER_LESS | ORDER_SAME},
+    /* Longer operators come first: "<=" before "<". */
+    {"==", "equals", TEST_ONE_OF, false, ORDER_EQUAL},
+    {"!=", "not_equals", TEST_ONE_OF, true, ORDER_LESS | ORDER_GREATER},
+    {"<=", "less_than_equal", TEST_ORDERED, false, ORDER_LESS | ORDER_EQUAL},
     {"<", "less_than", TEST_ORDERED, false, ORDER_LESS},
-    {">=", "greater_than_equal", TEST_ORDERED, false, ORDER_MORE | ORDER_SAME},
-    {">", "greater_than", TEST_ORDERED, false, ORDER_MORE},
+    {">=", "greater_than_equal", TEST_ORDERED, false, ORDER_GREATER | ORDER_EQUAL},
+    {">", "greater_than", TEST_ORDERED, false, ORDER_GREATER},
     {"exists", "exists", TEST_EXISTS, false, 0},
     {"!exists", "not_exists", TEST_EXISTS, true, 0},
     {"in", "in", TEST_ONE_OF, false, 0},
@@ -63,7 +63,7 @@ static const struct comparison {
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
-static size_t characters(const char *from, const char *to)
+static size_t count_characters(const char *from, const char *to)
 {
     size_t count = 0;
 
@@ -72,8 +72,8 @@ static size_t characters(const char *from, const char *to)
     return count;
 }
 
-__attribute__((format(printf, 3, 4))) static void wrong(struct reader *reader, const char *at,
-                                                        const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void parse_error(struct reader *reader, const char *at,
+                                                              const char *format, ...)
 {
     char text[512];
     va_list args;
@@ -83,20 +83,20 @@ __attribute__((format(printf, 3, 4))) static void wrong(struct reader *reader, c
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    reader->problem = mem_format("column %zu: %s", characters(reader->text, at) + 1, text);
+    reader->problem = mem_format("column %zu: %s", count_characters(reader->text, at) + 1, text);
 }
 
-static const char *next(struct reader *reader)
+static const char *skip_blanks(struct reader *reader)
 {
     reader->at += strspn(reader->at, BLANKS);
     return reader->at;
 }
 
-/* Take the next token if it is this one; a word must match as a whole. */
-static bool take(struct reader *reader, const char *token)
+/* Consume the next token if it equals `token`. A word must match as a whole. */
+static bool accept_token(struct reader *reader, const char *token)
 {
     size_t length = strlen(token);
-    const char *at = next(reader);
+    const char *at = skip_blanks(reader);
 
     if (reader->problem || strncmp(at, token, length) != 0)
         return false;
@@ -106,8 +106,9 @@ static bool take(struct reader *reader, const char *token)
     return true;
 }
 
-/* Copy a part of the expression, with a NUL at its end; it lives as long as the query. */
-static const char *keep(struct reader *reader, const char *at, size_t length)
+/* Return a NUL-terminated part of the query's own copy of the expression. It lives as long as the
+ * query. */
+static const char *store_substring(struct reader *reader, const char *at, size_t length)
 {
     char *copy = reader->query->text + (at - reader->text);
 
@@ -120,15 +121,15 @@ static void read_attribute(struct reader *reader, struct test *test)
     size_t length = strspn(reader->at, ATTRIBUTE_CHARS);
 
     if (length == 0 || length > LIMIT_ATTRIBUTE_CHARS)
-        wrong(reader, reader->at, "expected an attribute's name of 1 to %u characters",
-              LIMIT_ATTRIBUTE_CHARS);
-    test->attribute = keep(reader, reader->at, length);
+        parse_error(reader, reader->at, "expected an attribute name of 1 to %u characters",
+                    LIMIT_ATTRIBUTE_CHARS);
+    test->attribute = store_substring(reader, reader->at, length);
     reader->at += length;
 }
 
 static const struct subject *read_subject(struct reader *reader, struct test *test)
 {
-    const char *at = next(reader);
+    const char *at = skip_blanks(reader);
     size_t length = strspn(at, WORD_CHARS);
 
     for (size_t i = 0; i < COUNT(subjects); i++) {
@@ -143,11 +144,11 @@ static const struct subject *read_subject(struct reader *reader, struct test *te
             read_attribute(reader, test);
         return &subjects[i];
     }
-    wrong(reader, at, "expected " SUBJECTS);
+    parse_error(reader, at, "expected " SUBJECTS);
     return NULL;
 }
 
-static bool has_sign(const char *signs, const char *sign)
+static bool has_operator(const char *signs, const char *sign)
 {
     size_t length = strlen(sign);
 
@@ -163,34 +164,35 @@ static bool has_sign(const char *signs, const char *sign)
 
 static const struct comparison *read_operator(struct reader *reader, const struct subject *subject)
 {
-    const char *at = next(reader);
+    const char *at = skip_blanks(reader);
 
     for (size_t i = 0; i < COUNT(comparisons); i++)
-        if (has_sign(subject->signs, comparisons[i].sign) &&
-            (take(reader, comparisons[i].sign) || take(reader, comparisons[i].word)))
+        if (has_operator(subject->operators, comparisons[i].symbol) &&
+            (accept_token(reader, comparisons[i].symbol) ||
+             accept_token(reader, comparisons[i].word)))
             return &comparisons[i];
-    wrong(reader, at, "expected one of %s", subject->signs);
+    parse_error(reader, at, "expected one of %s", subject->operators);
     return NULL;
 }
 
-enum place {
-    PLACE_ALONE,
-    PLACE_IN_LIST,
-    PLACE_PATTERN, /* Parentheses in pairs belong to it. */
+enum value_context {
+    VALUE_ALONE,
+    VALUE_IN_LIST,
+    VALUE_PATTERN, /* Balanced parentheses are part of the value. */
 };
 
-/* The length of a value without quotes. */
-static size_t bare_length(const char *text, enum place place)
+/* Return the length of an unquoted value. */
+static size_t unquoted_length(const char *text, enum value_context value_context)
 {
-    const char *ends = place == PLACE_IN_LIST ? BLANKS "()[],'\"" : BLANKS;
+    const char *ends = value_context == VALUE_IN_LIST ? BLANKS "()[],'\"" : BLANKS;
     const char *at = text;
     size_t open = 0;
 
     for (; *at && !strchr(ends, *at) && strncmp(at, "&&", 2) != 0 && strncmp(at, "||", 2) != 0;
          at++) {
-        if (place == PLACE_PATTERN && *at == '\\' && at[1])
+        if (value_context == VALUE_PATTERN && *at == '\\' && at[1])
             at++;
-        else if (*at == '(' && place == PLACE_PATTERN)
+        else if (*at == '(' && value_context == VALUE_PATTERN)
             open++;
         else if (*at == '(' || (*at == ')' && open == 0))
             break;
@@ -200,31 +202,32 @@ static size_t bare_length(const char *text, enum place place)
     return (size_t)(at - text);
 }
 
-/* Read a value; *out_at is where it begins in the text. */
-static const char *read_value(struct reader *reader, enum place place, const char **out_at)
+/* Parse a value, and set *out_at to its start in the expression. */
+static const char *read_value(struct reader *reader, enum value_context value_context,
+                              const char **out_at)
 {
-    const char *at = next(reader), *end;
+    const char *at = skip_blanks(reader), *end;
     bool is_quoted = *at == '\'' || *at == '"';
     size_t length;
 
     if (is_quoted) {
         end = strchr(at + 1, *at);
         if (!end)
-            wrong(reader, at, "expected a second %c somewhere behind this one", *at);
+            parse_error(reader, at, "expected a closing %c for this quote", *at);
         at++;
         length = end ? (size_t)(end - at) : 0;
     } else {
-        length = bare_length(at, place);
+        length = unquoted_length(at, value_context);
         if (length == 0)
-            wrong(reader, at, "expected a value");
+            parse_error(reader, at, "expected a value");
     }
     *out_at = at;
     reader->at = at + length + (is_quoted && !reader->problem);
-    return keep(reader, at, length);
+    return store_substring(reader, at, length);
 }
 
-/* What a value of this subject should look like, or NULL if it does. */
-static const char *unfit(struct test *test, const char *value)
+/* Return NULL if the value is valid for this subject, or else a description of what is expected. */
+static const char *check_value(struct test *test, const char *value)
 {
     switch (test->subject) {
     case SUBJECT_AGENT_CONNECTED:
@@ -242,38 +245,38 @@ static const char *unfit(struct test *test, const char *value)
     }
 }
 
-static void add_value(struct reader *reader, struct test *test, enum place place)
+static void add_value(struct reader *reader, struct test *test, enum value_context value_context)
 {
     const char *at;
-    const char *value = read_value(reader, place, &at);
-    const char *instead = unfit(test, value);
+    const char *value = read_value(reader, value_context, &at);
+    const char *expected = check_value(test, value);
 
-    if (instead)
-        wrong(reader, at, "expected %s", instead);
+    if (expected)
+        parse_error(reader, at, "expected %s", expected);
     test->values = mem_resize(test->values, test->value_count + 1, sizeof *test->values);
     test->values[test->value_count++] = value;
 }
 
 static void read_list(struct reader *reader, struct test *test)
 {
-    if (!take(reader, "["))
-        wrong(reader, next(reader), "expected [ and a list of values");
+    if (!accept_token(reader, "["))
+        parse_error(reader, skip_blanks(reader), "expected [ and a list of values");
     do
-        add_value(reader, test, PLACE_IN_LIST);
-    while (take(reader, ","));
-    if (!take(reader, "]"))
-        wrong(reader, next(reader), "expected , or ]");
+        add_value(reader, test, VALUE_IN_LIST);
+    while (accept_token(reader, ","));
+    if (!accept_token(reader, "]"))
+        parse_error(reader, skip_blanks(reader), "expected , or ]");
 }
 
 static void read_pattern(struct reader *reader, struct test *test)
 {
     const char *at;
-    const char *text = read_value(reader, PLACE_PATTERN, &at);
+    const char *text = read_value(reader, VALUE_PATTERN, &at);
     size_t offset = 0;
     char *problem = NULL;
 
     if (!reader->problem && pattern_parse(text, &test->pattern, &offset, &problem) != 0)
-        wrong(reader, at + offset, "expected a regular expression, but %s", problem);
+        parse_error(reader, at + offset, "expected a regular expression, but %s", problem);
     free(problem);
 }
 
@@ -291,17 +294,17 @@ static void read_test(struct reader *reader, struct test *test)
     if (!comparison)
         return;
     test->operation = comparison->operation;
-    test->opposite = comparison->opposite;
+    test->negated = comparison->negated;
     test->orders = comparison->orders;
     if (comparison->operation == TEST_PATTERN)
         read_pattern(reader, test);
     else if (comparison->operation == TEST_ONE_OF && !comparison->orders)
         read_list(reader, test);
     else if (comparison->operation != TEST_EXISTS)
-        add_value(reader, test, PLACE_ALONE);
+        add_value(reader, test, VALUE_ALONE);
     if (test->operation == TEST_ONE_OF && is_ordered(test)) { /* 1.0 equals 1.00. */
         test->operation = TEST_ORDERED;
-        test->opposite = false;
+        test->negated = false;
     }
 }
 
@@ -312,7 +315,7 @@ static size_t add_node(struct query *query, struct node node)
     return query->node_count++;
 }
 
-static size_t read_either(struct reader *reader);
+static size_t read_or(struct reader *reader);
 
 static size_t read_group(struct reader *reader)
 {
@@ -320,22 +323,23 @@ static size_t read_group(struct reader *reader)
     size_t node;
 
     if (++reader->depth > LIMIT_QUERY_DEPTH)
-        wrong(reader, at, "expected at most %u parentheses within each other", LIMIT_QUERY_DEPTH);
-    node = read_either(reader);
+        parse_error(reader, at, "expected at most %u levels of nested parentheses",
+                    LIMIT_QUERY_DEPTH);
+    node = read_or(reader);
     reader->depth--;
-    if (!take(reader, ")"))
-        wrong(reader, next(reader), "expected &&, || or )");
+    if (!accept_token(reader, ")"))
+        parse_error(reader, skip_blanks(reader), "expected &&, || or )");
     return node;
 }
 
-static size_t read_one(struct reader *reader)
+static size_t read_operand(struct reader *reader)
 {
     bool inverted = false;
     size_t index;
 
-    while (take(reader, "!") || take(reader, "not"))
+    while (accept_token(reader, "!") || accept_token(reader, "not"))
         inverted = !inverted;
-    if (take(reader, "(")) {
+    if (accept_token(reader, "(")) {
         index = read_group(reader);
     } else {
         struct node node = {.kind = NODE_TEST};
@@ -347,24 +351,24 @@ static size_t read_one(struct reader *reader)
     return index;
 }
 
-static size_t read_both(struct reader *reader)
+static size_t read_and(struct reader *reader)
 {
-    size_t left = read_one(reader);
+    size_t left = read_operand(reader);
 
-    while (take(reader, "&&") || take(reader, "and"))
-        left = add_node(reader->query,
-                        (struct node){.kind = NODE_BOTH, .left = left, .right = read_one(reader)});
+    while (accept_token(reader, "&&") || accept_token(reader, "and"))
+        left =
+            add_node(reader->query,
+                     (struct node){.kind = NODE_AND, .left = left, .right = read_operand(reader)});
     return left;
 }
 
-static size_t read_either(struct reader *reader)
+static size_t read_or(struct reader *reader)
 {
-    size_t left = read_both(reader);
+    size_t left = read_and(reader);
 
-    while (take(reader, "||") || take(reader, "or"))
-        left =
-            add_node(reader->query,
-                     (struct node){.kind = NODE_EITHER, .left = left, .right = read_both(reader)});
+    while (accept_token(reader, "||") || accept_token(reader, "or"))
+        left = add_node(reader->query,
+                        (struct node){.kind = NODE_OR, .left = left, .right = read_and(reader)});
     return left;
 }
 
@@ -386,16 +390,16 @@ int query_parse(const char *text, struct query **out, char **out_problem)
     struct reader reader = {.text = text, .at = text, .query = query};
 
     query->text = mem_string(text);
-    if (characters(text, text + strlen(text)) > LIMIT_QUERY_CHARS)
-        reader.problem = mem_format("column %u: expected the end, since an expression has at most "
-                                    "%u characters",
-                                    LIMIT_QUERY_CHARS + 1, LIMIT_QUERY_CHARS);
-    query->root = read_either(&reader);
-    if (*next(&reader))
-        wrong(&reader, reader.at, "expected &&, || or the end");
+    if (count_characters(text, text + strlen(text)) > LIMIT_QUERY_CHARS)
+        reader.problem =
+            mem_format("column %u: expected the end; an expression must have at most %u characters",
+                       LIMIT_QUERY_CHARS + 1, LIMIT_QUERY_CHARS);
+    query->root = read_or(&reader);
+    if (*skip_blanks(&reader))
+        parse_error(&reader, reader.at, "expected &&, || or the end");
     if (reader.problem) {
         *out_problem = reader.problem;
-        return QUERY_WRONG;
+        return QUERY_INVALID;
     }
     share_steps(query);
     *out = steal(query);

@@ -12,7 +12,7 @@ static int sign_of(long difference)
     return (difference > 0) - (difference < 0);
 }
 
-/* Compare two numbers of any length, and move both pointers behind them. */
+/* Compare two numbers of any length, and advance both pointers past them. */
 static int compare_digits(const char **one, const char **other)
 {
     size_t one_length, other_length;
@@ -42,8 +42,8 @@ int value_compare(const char *one, const char *other)
     return order;
 }
 
-/* Take exactly `count` digits with a value from low to high; otherwise take nothing. */
-static bool take_digits(const char **at, size_t count, int64_t low, int64_t high, int64_t *out)
+/* Consume exactly `count` digits with a value from low to high; otherwise consume nothing. */
+static bool read_digits(const char **at, size_t count, int64_t low, int64_t high, int64_t *out)
 {
     int64_t value = 0;
 
@@ -59,7 +59,7 @@ static bool take_digits(const char **at, size_t count, int64_t low, int64_t high
     return true;
 }
 
-static bool take_sign(const char **at, char sign)
+static bool accept_char(const char **at, char sign)
 {
     if (**at != sign)
         return false;
@@ -71,7 +71,7 @@ bool value_count_parse(const char *text, int64_t *out)
 {
     size_t length = strlen(text);
 
-    return length > 0 && length <= 10 && take_digits(&text, length, 0, UINT32_MAX, out);
+    return length > 0 && length <= 10 && read_digits(&text, length, 0, UINT32_MAX, out);
 }
 
 static bool is_leap(int64_t year)
@@ -97,40 +97,40 @@ static int64_t days_since_1970(int64_t year, int64_t month, int64_t day)
     return days + day - 1;
 }
 
-static bool take_date(const char **at, int64_t *out_s)
+static bool read_date(const char **at, int64_t *out_s)
 {
     int64_t year, month, day;
 
-    if (!take_digits(at, 4, 1, 9999, &year) || !take_sign(at, '-') ||
-        !take_digits(at, 2, 1, 12, &month) || !take_sign(at, '-') ||
-        !take_digits(at, 2, 1, days_of_month(year, month), &day))
+    if (!read_digits(at, 4, 1, 9999, &year) || !accept_char(at, '-') ||
+        !read_digits(at, 2, 1, 12, &month) || !accept_char(at, '-') ||
+        !read_digits(at, 2, 1, days_of_month(year, month), &day))
         return false;
     *out_s = days_since_1970(year, month, day) * 86400;
     return true;
 }
 
-static bool take_hours_and_minutes(const char **at, int64_t *out_s)
+static bool read_hours_and_minutes(const char **at, int64_t *out_s)
 {
     int64_t hours, minutes;
 
-    if (!take_digits(at, 2, 0, 23, &hours) || !take_sign(at, ':') ||
-        !take_digits(at, 2, 0, 59, &minutes))
+    if (!read_digits(at, 2, 0, 23, &hours) || !accept_char(at, ':') ||
+        !read_digits(at, 2, 0, 59, &minutes))
         return false;
     *out_s = hours * 3600 + minutes * 60;
     return true;
 }
 
 /* Read Z, +hh:mm, -hh:mm or nothing; *out_s is how far the zone is ahead of UTC. */
-static bool take_zone(const char **at, int64_t *out_s)
+static bool read_zone(const char **at, int64_t *out_s)
 {
     bool behind = **at == '-';
 
     *out_s = 0;
-    if (take_sign(at, 'Z') || !**at)
+    if (accept_char(at, 'Z') || !**at)
         return true;
-    if (!take_sign(at, '+') && !take_sign(at, '-'))
+    if (!accept_char(at, '+') && !accept_char(at, '-'))
         return false;
-    if (!take_hours_and_minutes(at, out_s))
+    if (!read_hours_and_minutes(at, out_s))
         return false;
     *out_s = behind ? -*out_s : *out_s;
     return true;
@@ -140,11 +140,11 @@ bool value_time_parse(const char *text, int64_t *out_s)
 {
     int64_t date, minutes = 0, seconds = 0, ahead = 0;
 
-    if (!take_date(&text, &date))
+    if (!read_date(&text, &date))
         return false;
-    if (take_sign(&text, 'T') &&
-        (!take_hours_and_minutes(&text, &minutes) || !take_sign(&text, ':') ||
-         !take_digits(&text, 2, 0, 59, &seconds) || !take_zone(&text, &ahead)))
+    if (accept_char(&text, 'T') &&
+        (!read_hours_and_minutes(&text, &minutes) || !accept_char(&text, ':') ||
+         !read_digits(&text, 2, 0, 59, &seconds) || !read_zone(&text, &ahead)))
         return false;
     if (*text)
         return false;

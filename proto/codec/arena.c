@@ -7,7 +7,7 @@
 
 enum {
     BLOCK_BYTES = 16 << 10,
-    ALIGNED_TO = _Alignof(max_align_t),
+    ALIGNMENT = _Alignof(max_align_t),
 };
 
 struct arena_block {
@@ -25,29 +25,30 @@ static struct arena_block *add_block(struct arena *arena, size_t size)
     return block;
 }
 
-static void *take(void *context, size_t size)
+static void *arena_alloc(void *context, size_t size)
 {
     struct arena *arena = context;
     struct arena_block *block = arena->newest;
-    size_t usual = arena->block_bytes ? arena->block_bytes : BLOCK_BYTES;
+    size_t default_size = arena->block_bytes ? arena->block_bytes : BLOCK_BYTES;
     void *memory;
 
-    size = (size + ALIGNED_TO - 1) / ALIGNED_TO * ALIGNED_TO;
+    size = (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
     if (!block || block->size - block->used < size)
-        block = add_block(arena, size > usual ? size : usual);
+        block = add_block(arena, size > default_size ? size : default_size);
     memory = block->bytes + block->used;
     block->used += size;
     return memory;
 }
 
-static void release(void *context, void *memory)
+static void arena_free_noop(void *context, void *memory)
 {
     (void)context, (void)memory;
 }
 
 ProtobufCAllocator arena_allocator(struct arena *arena)
 {
-    return (ProtobufCAllocator){.alloc = take, .free = release, .allocator_data = arena};
+    return (ProtobufCAllocator){
+        .alloc = arena_alloc, .free = arena_free_noop, .allocator_data = arena};
 }
 
 void arena_fini(struct arena *arena)

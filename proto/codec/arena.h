@@ -1,6 +1,6 @@
 /*
- * An allocator for a message that is unpacked, read and freed as a whole: its thousands of parts
- * are not allocated one by one. Nothing in it may be freed on its own, or outlive the arena.
+ * An allocator for a message that is unpacked, read and freed as a whole, so that its thousands of
+ * parts are not allocated one by one. Nothing in it may be freed separately or outlive the arena.
  */
 #pragma once
 
@@ -10,10 +10,11 @@
 
 struct arena {
     struct arena_block *newest; /* NULL: an empty arena. */
-    size_t block_bytes;         /* What is allocated at a time; 0: enough for large messages. */
+    size_t block_bytes;         /* Size of each block; 0: a default that suits large messages. */
 };
 
-/* The allocator to pass to ..._unpack(). Running out of memory stops the process. Borrows arena. */
+/* Return the allocator to pass to ..._unpack(). Running out of memory aborts the process. Borrows
+ * `arena`. */
 ProtobufCAllocator arena_allocator(struct arena *arena);
 
 void arena_fini(struct arena *arena);

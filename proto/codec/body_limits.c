@@ -5,7 +5,7 @@
 #include "proto/logs.pb-c.h"
 #include "proto/sqs.pb-c.h"
 
-/* A message of 1 MiB, each of whose bytes may take three in a form, and more in base64. */
+/* Fits a 1 MiB message, where each byte may take three in a form, and more in base64. */
 enum { SEND_BODY_BYTES = 5 << 20 };
 
 struct body_limits body_limits_of(const ProtobufCMessageDescriptor *request)

@@ -1,6 +1,6 @@
 /*
- * How large a request may be, for all codecs. Clients fill batches of log events, metrics and
- * messages up to AWS's limits, so these requests may have more than others.
+ * Request size limits, for all codecs. Clients fill batches of log events, metrics and messages up
+ * to AWS's limits, so these requests may be larger than others.
  */
 #pragma once
 
@@ -11,5 +11,5 @@ struct body_limits {
     unsigned values; /* At least LIMIT_JSON_NODES. */
 };
 
-/* request: NULL if it is not known. */
+/* Return the limits for a request type. `request` is NULL if the type is unknown. */
 struct body_limits body_limits_of(const ProtobufCMessageDescriptor *request);

@@ -88,8 +88,9 @@ static size_t dump_value(const ProtobufCFieldDescriptor *field, const void *at, 
     return 0;
 }
 
-/* Whether a scalar is set; without a presence flag (proto3): whether it is not zero. */
-static bool says_something(const ProtobufCFieldDescriptor *field, const void *at)
+/* Return whether a value is non-zero or non-empty. Used for fields without a presence flag
+ * (proto3). */
+static bool is_nonzero(const ProtobufCFieldDescriptor *field, const void *at)
 {
     switch (field->type) {
     case PROTOBUF_C_TYPE_BYTES:
@@ -113,7 +114,7 @@ static bool says_something(const ProtobufCFieldDescriptor *field, const void *at
     }
 }
 
-static bool is_there(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+static bool is_present(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
     const void *at = (const char *)message + field->offset;
 
@@ -123,7 +124,7 @@ static bool is_there(const ProtobufCMessage *message, const ProtobufCFieldDescri
         return message_const_member(message, uint32_t, field->quantifier_offset) == field->id;
     if (field->label == PROTOBUF_C_LABEL_OPTIONAL && field->quantifier_offset != 0)
         return message_const_member(message, protobuf_c_boolean, field->quantifier_offset);
-    return says_something(field, at);
+    return is_nonzero(field, at);
 }
 
 static void dump_list(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
@@ -140,8 +141,8 @@ static void dump_list(const ProtobufCMessage *message, const ProtobufCFieldDescr
     buffer_append_text(out, "]");
 }
 
-/* Keys of the cluster's certificate authority and of certificates, and values of secrets and
- * parameters. */
+/* Return whether the field is a private key of the authority or a certificate, or the value of a
+ * secret or parameter. */
 static bool is_secret(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *field)
 {
     static const char *const names[] = {"ca_key", "private_key", "secret", "secret_string",
@@ -158,22 +159,22 @@ static bool is_secret(const ProtobufCMessageDescriptor *type, const ProtobufCFie
 void dump_message(const ProtobufCMessage *message, struct buffer *out)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
-    const char *before = "";
+    const char *separator = "";
 
     buffer_append_text(out, "{");
     for (unsigned i = 0; i < type->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->fields[i];
 
-        if (!is_there(message, field))
+        if (!is_present(message, field))
             continue;
-        buffer_append_format(out, "%s\"%s\":", before, field->name);
+        buffer_append_format(out, "%s\"%s\":", separator, field->name);
         if (is_secret(type, field))
             buffer_append_text(out, "\"(not shown)\"");
         else if (field->label == PROTOBUF_C_LABEL_REPEATED)
             dump_list(message, field, out);
         else
             (void)dump_value(field, (const char *)message + field->offset, out);
-        before = ",";
+        separator = ",";
     }
     buffer_append_text(out, "}");
 }

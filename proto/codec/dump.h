@@ -1,7 +1,7 @@
 /*
- * Prints any message as JSON for operators: fields and enumeration values by their names in the
- * schema, bytes in hexadecimal, without members that have their default value. Hides private
- * keys, and the values of secrets and parameters. No code parses it.
+ * Prints any message as JSON for operators: fields and enum values by their schema names, bytes in
+ * hexadecimal, and no fields that have their default value. Redacts private keys and the values of
+ * secrets and parameters. No code parses the output.
  */
 #pragma once
 

@@ -4,49 +4,49 @@
 #include <stdbool.h>
 #include <string.h>
 
-struct exception {
-    const char *ours;
-    const char *ecs;
+struct irregular_name {
+    const char *schema_name;
+    const char *wire_name;
 };
 
-static const struct exception members[] = {
-    {"base_count", "base"}, /* Every generated struct has a member `base`. */
+static const struct irregular_name members[] = {
+    {"base_count", "base"}, /* Every generated struct already has a field `base`. */
     {"bind_ip", "bindIP"},        {"enable_ecs_managed_tags", "enableECSManagedTags"},
     {"size_in_gib", "sizeInGiB"}, {NULL, NULL},
 };
 
-static const struct exception discovery_members[] = {
+static const struct irregular_name discovery_members[] = {
     {"resource_arn", "ResourceARN"},
     {"soa", "SOA"},
     {"ttl", "TTL"},
     {NULL, NULL},
 };
 
-static const struct exception balancing_members[] = {
+static const struct irregular_name balancing_members[] = {
     {"dns_name", "DNSName"},
     {"private_ipv4_address", "PrivateIPv4Address"},
     {"ipv6_address", "IPv6Address"},
     {NULL, NULL},
 };
 
-static const struct exception network_members[] = {
+static const struct irregular_name network_members[] = {
     {"enable_resource_name_dns_aaaa_record", "EnableResourceNameDnsAAAARecord"},
     {NULL, NULL},
 };
 
-static const struct exception identity_members[] = {
+static const struct irregular_name identity_members[] = {
     {"aws_service_name", "AWSServiceName"},       {"mfa_devices", "MFADevices"},
     {"ssh_public_key_id", "SSHPublicKeyId"},      {"ssh_public_keys", "SSHPublicKeys"},
     {"virtual_mfa_devices", "VirtualMFADevices"}, {NULL, NULL},
 };
 
-static const struct exception alarm_members[] = {
+static const struct irregular_name alarm_members[] = {
     {"ok_actions", "OKActions"},
     {"resource_arn", "ResourceARN"},
     {NULL, NULL},
 };
 
-static const struct exception queue_members[] = {
+static const struct irregular_name queue_members[] = {
     {"aws_account_ids", "AWSAccountIds"},
     {"initial_tags", "tags"},
     {"md5_of_body", "MD5OfBody"},
@@ -58,48 +58,48 @@ static const struct exception queue_members[] = {
     {NULL, NULL},
 };
 
-static const struct exception event_members[] = {
+static const struct irregular_name event_members[] = {
     {"awsvpc_configuration", "awsvpcConfiguration"},
     {"enable_ecs_managed_tags", "EnableECSManagedTags"},
     {"resource_arn", "ResourceARN"},
     {NULL, NULL},
 };
 
-static const struct exception schedule_members[] = {
+static const struct irregular_name schedule_members[] = {
     {"enable_ecs_managed_tags", "EnableECSManagedTags"},
     {NULL, NULL},
 };
 
-static const struct exception certificate_members[] = {{"oid", "OID"}, {NULL, NULL}};
-static const struct exception arn_members[] = {{"arn", "ARN"}, {NULL, NULL}};
-static const struct exception none[] = {{NULL, NULL}};
+static const struct irregular_name certificate_members[] = {{"oid", "OID"}, {NULL, NULL}};
+static const struct irregular_name arn_members[] = {{"arn", "ARN"}, {NULL, NULL}};
+static const struct irregular_name no_members[] = {{NULL, NULL}};
 
-/* How a package's members are spelt. */
+/* The naming convention of a package's JSON members. */
 struct spelling {
     const char *package;
-    const struct exception *irregular;
-    bool is_small;    /* They begin with a small letter. */
-    bool ends_in_arn; /* FooARN, not FooArn. */
+    const struct irregular_name *irregular;
+    bool starts_lowercase; /* Names start with a lower-case letter. */
+    bool ends_in_arn;      /* FooARN, not FooArn. */
 };
 
 static const struct spelling spellings[] = {
     /* ECS, CodeDeploy, FIS, ECR, Logs, and Cais's own. */
-    {"ecs", members, .is_small = true},
-    {"codedeploy", members, .is_small = true},
-    {"fis", members, .is_small = true},
-    {"ecr", members, .is_small = true},
-    {"logs", members, .is_small = true},
-    {"command", members, .is_small = true},
-    {"state", members, .is_small = true},
-    {"operator", members, .is_small = true},
-    {"unsupported", members, .is_small = true},
-    {"ask", members, .is_small = true},
-    {"experiment", members, .is_small = true},
-    {"impair", members, .is_small = true},
-    {"oci", members, .is_small = true},
-    {"peer", members, .is_small = true},
-    {"supervise", members, .is_small = true},
-    {"worker", members, .is_small = true},
+    {"ecs", members, .starts_lowercase = true},
+    {"codedeploy", members, .starts_lowercase = true},
+    {"fis", members, .starts_lowercase = true},
+    {"ecr", members, .starts_lowercase = true},
+    {"logs", members, .starts_lowercase = true},
+    {"command", members, .starts_lowercase = true},
+    {"state", members, .starts_lowercase = true},
+    {"operator", members, .starts_lowercase = true},
+    {"unsupported", members, .starts_lowercase = true},
+    {"ask", members, .starts_lowercase = true},
+    {"experiment", members, .starts_lowercase = true},
+    {"impair", members, .starts_lowercase = true},
+    {"oci", members, .starts_lowercase = true},
+    {"peer", members, .starts_lowercase = true},
+    {"supervise", members, .starts_lowercase = true},
+    {"worker", members, .starts_lowercase = true},
     /* Services with irregular names. */
     {"acm", .irregular = certificate_members},
     {"cloudwatch", .irregular = alarm_members},
@@ -113,13 +113,13 @@ static const struct spelling spellings[] = {
     {"scheduler", .irregular = schedule_members},
     {"secrets", .irregular = arn_members},
     {"sqs", .irregular = queue_members},
-    {NULL, .irregular = none}, /* All other services. */
+    {NULL, .irregular = no_members}, /* All other services. */
 };
 
-/* Messages that are spelt as those of another package. */
+/* Messages that follow another package's naming convention. */
 static const struct {
     const char *message, *package;
-} unlike[] = {
+} spelling_overrides[] = {
     {"acm.Filters", "ecs"},
     {"codedeploy.DeploymentOverview", "sts"},
     {"codedeploy.TagResourceRequest", "sts"},
@@ -129,7 +129,7 @@ static const struct {
     {"sts.PolicyDescriptorType", "ecs"},
 };
 
-static const struct exception values[] = {
+static const struct irregular_name values[] = {
     {"json_file", "json-file"},
     {"container_instance", "container-instance"},
     {NULL, NULL},
@@ -137,25 +137,26 @@ static const struct exception values[] = {
 
 enum { NAME_MAX_BYTES = 96 }; /* Longer than any field's name in the schema. */
 
-/* Names are compared for each member of each message, and most differ in their first letter. */
+/* Compare the first letter inline: this runs for each field of each message, and most names differ
+ * there. */
 static bool is_same(const char *name, const char *other)
 {
     return *name == *other && strcmp(name, other) == 0;
 }
 
-static const char *ecs_of(const struct exception *table, const char *ours)
+static const char *to_wire_name(const struct irregular_name *table, const char *name)
 {
-    for (; table->ours; table++)
-        if (is_same(table->ours, ours))
-            return table->ecs;
+    for (; table->schema_name; table++)
+        if (is_same(table->schema_name, name))
+            return table->wire_name;
     return NULL;
 }
 
-static const char *ours_of(const struct exception *table, const char *ecs)
+static const char *to_schema_name(const struct irregular_name *table, const char *name)
 {
-    for (; table->ours; table++)
-        if (is_same(table->ecs, ecs))
-            return table->ours;
+    for (; table->schema_name; table++)
+        if (is_same(table->wire_name, name))
+            return table->schema_name;
     return NULL;
 }
 
@@ -164,11 +165,11 @@ static const struct spelling *spelling_of(const ProtobufCMessageDescriptor *type
     const struct spelling *spelling = spellings;
     const char *package = type->package_name;
 
-    if (is_same(package, spelling->package)) /* Most are ECS's. */
+    if (is_same(package, spelling->package)) /* Fast path: most messages are ECS's. */
         return spelling;
-    for (size_t i = 0; i < sizeof unlike / sizeof *unlike; i++)
-        if (is_same(unlike[i].message, type->name))
-            package = unlike[i].package;
+    for (size_t i = 0; i < sizeof spelling_overrides / sizeof *spelling_overrides; i++)
+        if (is_same(spelling_overrides[i].message, type->name))
+            package = spelling_overrides[i].package;
     while (spelling->package && !is_same(spelling->package, package))
         spelling++;
     return spelling;
@@ -179,7 +180,7 @@ static bool ends_with(const char *text, size_t len, const char *end)
     return len > strlen(end) && memcmp(text + len - strlen(end), end, strlen(end)) == 0;
 }
 
-static uint8_t capital(char letter)
+static uint8_t to_upper(char letter)
 {
     return (uint8_t)(letter >= 'a' && letter <= 'z' ? letter - 'a' + 'A' : letter);
 }
@@ -187,7 +188,7 @@ static uint8_t capital(char letter)
 void json_name_append(const ProtobufCMessageDescriptor *type, const char *field, struct buffer *out)
 {
     const struct spelling *spelling = spelling_of(type);
-    const char *irregular = ecs_of(spelling->irregular, field);
+    const char *irregular = to_wire_name(spelling->irregular, field);
     size_t len = strlen(field);
     uint8_t *at;
     size_t used = 0;
@@ -198,9 +199,9 @@ void json_name_append(const ProtobufCMessageDescriptor *type, const char *field,
     }
     at = buffer_extend(out, len);
     for (const char *from = field; *from; from++)
-        at[used++] = *from == '_' && from[1] ? capital(*++from) : (uint8_t)*from;
-    if (!spelling->is_small)
-        at[0] = capital(*field);
+        at[used++] = *from == '_' && from[1] ? to_upper(*++from) : (uint8_t)*from;
+    if (!spelling->starts_lowercase)
+        at[0] = to_upper(*field);
     if (spelling->ends_in_arn && ends_with(field, len, "_arn")) {
         at[used - 2] = 'R';
         at[used - 1] = 'N';
@@ -225,7 +226,7 @@ static bool to_snake(const char *member, char out[NAME_MAX_BYTES])
     return true;
 }
 
-/* The field for a name that ends with "ARN": resource_arn for ResourceARN. */
+/* Return the field for a name that ends with "ARN": resource_arn for ResourceARN. */
 static const ProtobufCFieldDescriptor *arn_field(const ProtobufCMessageDescriptor *type,
                                                  const char *member, size_t len)
 {
@@ -245,7 +246,7 @@ const ProtobufCFieldDescriptor *json_name_field(const ProtobufCMessageDescriptor
                                                 const char *member)
 {
     const struct spelling *spelling = spelling_of(type);
-    const char *irregular = ours_of(spelling->irregular, member);
+    const char *irregular = to_schema_name(spelling->irregular, member);
     size_t len = strlen(member);
     char text[NAME_MAX_BYTES], *name = text;
 
@@ -255,24 +256,24 @@ const ProtobufCFieldDescriptor *json_name_field(const ProtobufCMessageDescriptor
         return arn_field(type, member, len);
     if (spelling->ends_in_arn && ends_with(member, len, "Arn"))
         return NULL;
-    if (!to_snake(member, text) || (!spelling->is_small && *name++ != '_') ||
-        ecs_of(spelling->irregular, name))
+    if (!to_snake(member, text) || (!spelling->starts_lowercase && *name++ != '_') ||
+        to_wire_name(spelling->irregular, name))
         return NULL;
     return protobuf_c_message_descriptor_get_field_by_name(type, name);
 }
 
 const ProtobufCEnumValue *json_name_value(const ProtobufCEnumDescriptor *type, const char *text)
 {
-    const char *irregular = ours_of(values, text);
+    const char *irregular = to_schema_name(values, text);
 
-    if (!irregular && ecs_of(values, text))
+    if (!irregular && to_wire_name(values, text))
         return NULL;
     return protobuf_c_enum_descriptor_get_value_by_name(type, irregular ? irregular : text);
 }
 
 const char *json_name_of_value(const ProtobufCEnumValue *value)
 {
-    const char *irregular = ecs_of(values, value->name);
+    const char *irregular = to_wire_name(values, value->name);
 
     return irregular ? irregular : value->name;
 }

@@ -1,7 +1,7 @@
 /*
- * Converts names of fields from snake_case to JSON's camelCase, and back; both ways are unique.
- * Names that ECS spells against its rule are in a table. Other AWS services have a capital first
- * letter, and some spell ARN in capitals.
+ * Converts field names between snake_case and JSON's camelCase; the mapping is one-to-one. ECS's
+ * irregular names are in a table. Other AWS services capitalise the first letter, and some spell
+ * ARN in capitals.
  */
 #pragma once
 
@@ -13,10 +13,10 @@
 void json_name_append(const ProtobufCMessageDescriptor *type, const char *field,
                       struct buffer *out);
 
-/* The field for a JSON name; NULL if the message has none. */
+/* Return the field for a JSON name, or NULL if the message has none. */
 const ProtobufCFieldDescriptor *json_name_field(const ProtobufCMessageDescriptor *type,
                                                 const char *member);
 
-/* An enumeration value by its name in ECS, NULL if there is none; and the name of a value. */
+/* Look up an enum value by its ECS name (NULL if there is none), or get the ECS name of a value. */
 const ProtobufCEnumValue *json_name_value(const ProtobufCEnumDescriptor *type, const char *text);
 const char *json_name_of_value(const ProtobufCEnumValue *value);

@@ -1,9 +1,10 @@
 /*
- * Reads a text straight into a message.
+ * Parses JSON directly into a message.
  *
- * The reader takes what clients send: members that come once, and no escapes but of ASCII. Whatever
- * it refuses is parsed by jansson, which can say what is wrong with a text, and is read once more
- * as jansson writes it, without such difficulties. What is refused even then is the answer.
+ * The fast parser accepts what clients normally send: no duplicate members, and only ASCII escapes.
+ * Input that it refuses is parsed by jansson, which gives good syntax errors, and jansson's
+ * normalised output then goes through the fast parser again. If that also fails, its error is
+ * returned.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -27,14 +28,14 @@
 
 enum { DECIMAL = 10, HEX = 16, SEEN_BITS = 64 };
 
-/* json_decref() takes NULL. */
+/* json_decref() accepts NULL. */
 SCOPED(json_t *, json_decref);
 
 struct json {
     struct reader reader;
-    char *at, *end; /* A NUL is at the end. Strings are decoded where they are. */
+    char *at, *end; /* *end is a NUL. Strings are decoded in place. */
     unsigned depth;
-    bool is_rewritten; /* By jansson: no object has two members with one name. */
+    bool is_rewritten; /* Normalised by jansson, so no object has duplicate members. */
 };
 
 static bool refuse(struct json *json)
@@ -42,15 +43,15 @@ static bool refuse(struct json *json)
     return reader_refuse_text(&json->reader, "Malformed JSON");
 }
 
-/* The next byte that is no space. */
-static char look(struct json *json)
+/* Skip whitespace and return the next byte without consuming it. */
+static char peek_byte(struct json *json)
 {
     while (*json->at == ' ' || *json->at == '\n' || *json->at == '\r' || *json->at == '\t')
         json->at++;
     return *json->at;
 }
 
-static bool take_word(struct json *json, const char *word)
+static bool accept_word(struct json *json, const char *word)
 {
     size_t len = strlen(word);
 
@@ -60,9 +61,9 @@ static bool take_word(struct json *json, const char *word)
     return true;
 }
 
-/* ---- strings: each moves *from behind what it decodes, and *to behind the result */
+/* ---- strings: each function advances *from past its input and *to past its output */
 
-static bool take_escape(char **from, char **to)
+static bool decode_escape(char **from, char **to)
 {
     static const char letters[] = "\"\\/bfnrt", meanings[] = "\"\\/\b\f\n\r\t";
     const char *text = *from + 1;
@@ -83,7 +84,7 @@ static bool take_escape(char **from, char **to)
     return code > 0 && code < 0x80;
 }
 
-static bool take_sequence(char **from, char **to)
+static bool copy_utf8_sequence(char **from, char **to)
 {
     size_t len = (unsigned char)**from < 0x20 ? 0 : utf8_sequence((const unsigned char *)*from);
 
@@ -93,8 +94,8 @@ static bool take_sequence(char **from, char **to)
     return len > 0;
 }
 
-/* *out is borrowed from the text. */
-static bool take_string(struct json *json, const char **out)
+/* *out points into the input. */
+static bool parse_string(struct json *json, const char **out)
 {
     char *from = json->at + 1, *to = from;
 
@@ -102,13 +103,13 @@ static bool take_string(struct json *json, const char **out)
     for (;;) {
         size_t plain = json_plain_len(from, (size_t)(json->end - from));
 
-        if (to != from) /* An escape has become shorter. */
+        if (to != from) /* An earlier escape shortened the string. */
             memmove(to, from, plain);
         from += plain;
         to += plain;
         if (*from == '"')
             break;
-        if (*from == '\\' ? !take_escape(&from, &to) : !take_sequence(&from, &to))
+        if (*from == '\\' ? !decode_escape(&from, &to) : !copy_utf8_sequence(&from, &to))
             return refuse(json);
     }
     *to = '\0';
@@ -118,8 +119,8 @@ static bool take_string(struct json *json, const char **out)
 
 /* ---- numbers */
 
-/* Move behind digits. Returns their number. */
-static size_t pass_digits(const char **at)
+/* Skip digits and return their number. */
+static size_t skip_digits(const char **at)
 {
     size_t count = 0;
 
@@ -130,24 +131,24 @@ static size_t pass_digits(const char **at)
     return count;
 }
 
-/* Whether this is the rest of a real number, behind its first digits. */
+/* Return whether `at` is a valid fraction and exponent after a number's integer part. */
 static bool is_fraction(const char *at)
 {
     if (*at == '.') {
         at++;
-        if (pass_digits(&at) == 0)
+        if (skip_digits(&at) == 0)
             return false;
     }
     if (*at != 'e' && *at != 'E')
         return true;
     at += at[1] == '+' || at[1] == '-' ? 2 : 1;
-    return pass_digits(&at) > 0;
+    return skip_digits(&at) > 0;
 }
 
-static bool take_number(struct json *json, struct value *out)
+static bool parse_number(struct json *json, struct value *out)
 {
     const char *first = json->at + (*json->at == '-'), *at = first;
-    size_t digits = pass_digits(&at);
+    size_t digits = skip_digits(&at);
 
     if (digits == 0 || (digits > 1 && *first == '0'))
         return refuse(json);
@@ -164,47 +165,47 @@ static bool take_number(struct json *json, struct value *out)
 
 /* ---- lists and objects */
 
-struct within {
+struct container {
     char end;
-    bool has_begun;
+    bool has_items;
 };
 
-static bool enter(struct json *json, char end, struct within *out)
+static bool enter(struct json *json, char end, struct container *out)
 {
-    *out = (struct within){.end = end};
+    *out = (struct container){.end = end};
     json->at++;
     return ++json->depth <= LIMIT_JSON_DEPTH || refuse(json);
 }
 
-/* Whether another item follows; if not, moves behind the end of the list or object. Where a comma
- * is missing, nothing follows that could be read. */
-static bool has_next(struct json *json, struct within *within)
+/* Return whether another item follows; if not, consume the closing bracket. If a comma is missing,
+ * jump to the end of the input so that the next read fails. */
+static bool has_next(struct json *json, struct container *container)
 {
-    char next = look(json);
+    char next = peek_byte(json);
 
-    if (next == within->end) {
+    if (next == container->end) {
         json->at++;
         json->depth--;
         return false;
     }
-    if (within->has_begun)
+    if (container->has_items)
         json->at = next == ',' ? json->at + 1 : json->end;
-    within->has_begun = true;
-    look(json);
+    container->has_items = true;
+    peek_byte(json);
     return true;
 }
 
-/* Read the name of a member, up to its value. */
-static bool take_name(struct json *json, const char **out)
+/* Parse a member's name and the colon after it. */
+static bool parse_name(struct json *json, const char **out)
 {
     if (*json->at != '"')
         return refuse(json);
-    if (!take_string(json, out))
+    if (!parse_string(json, out))
         return false;
-    if (look(json) != ':')
+    if (peek_byte(json) != ':')
         return refuse(json);
     json->at++;
-    look(json);
+    peek_byte(json);
     return true;
 }
 
@@ -213,23 +214,22 @@ static bool take_name(struct json *json, const char **out)
 static bool read_message(struct json *json, const ProtobufCMessageDescriptor *type,
                          const struct place *place, ProtobufCMessage **out);
 
-/* Read a value that is no message. Lists, objects and null fit nowhere. */
-static bool take_value(struct json *json, struct value *out)
+/* Parse a scalar value. Lists, objects and null become VALUE_OTHER, which no field accepts. */
+static bool parse_scalar(struct json *json, struct value *out)
 {
     if (*json->at == '"') {
         out->kind = VALUE_TEXT;
-        return take_string(json, &out->text);
+        return parse_string(json, &out->text);
     }
     if (*json->at == '-' || isdigit((unsigned char)*json->at))
-        return take_number(json, out);
+        return parse_number(json, out);
     *out = (struct value){VALUE_BOOLEAN, .boolean = *json->at == 't'};
-    if (!take_word(json, "true") && !take_word(json, "false"))
+    if (!accept_word(json, "true") && !accept_word(json, "false"))
         out->kind = VALUE_OTHER;
     return true;
 }
 
-/* Read one value into the member at `at`, which has the field's type. Leaves nothing there if it
- * fails. */
+/* Parse one value into the field at `at`. Writes nothing on failure. */
 static bool read_value(struct json *json, const ProtobufCFieldDescriptor *field,
                        const struct place *place, void *at)
 {
@@ -237,28 +237,28 @@ static bool read_value(struct json *json, const ProtobufCFieldDescriptor *field,
 
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
         return read_message(json, field->descriptor, place, at);
-    return take_value(json, &value) && reader_put(&json->reader, field, &value, place, at);
+    return parse_scalar(json, &value) && reader_put(&json->reader, field, &value, place, at);
 }
 
-/* *count always is the number of complete elements, so that a message can be freed after an error.
- * The array of an empty list is not NULL, unlike that of an absent one. */
+/* *count is always the number of complete elements, so that the message can be freed after an
+ * error. An empty list has a non-NULL array, unlike an absent one. */
 static bool read_list(struct json *json, const ProtobufCFieldDescriptor *field,
                       const struct place *place, ProtobufCMessage *message)
 {
     size_t *count = &message_member(message, size_t, field->quantifier_offset);
     char **items = &message_member(message, char *, field->offset);
     size_t size = message_value_size(field->type);
-    struct within within;
+    struct container container;
 
     if (*json->at != '[')
         return reader_refuse_type(&json->reader, "list", place);
     *items = mem_zeroed(1, size);
-    if (!enter(json, ']', &within))
+    if (!enter(json, ']', &container))
         return false;
-    while (has_next(json, &within)) {
-        struct place element = {.up = place, .index = *count};
+    while (has_next(json, &container)) {
+        struct place element = {.parent = place, .index = *count};
 
-        *items = message_room(*items, *count, size);
+        *items = message_array_grow(*items, *count, size);
         if (!read_value(json, field, &element, *items + *count * size))
             return false;
         *count += 1;
@@ -268,16 +268,16 @@ static bool read_list(struct json *json, const ProtobufCFieldDescriptor *field,
 
 static bool read_entry(struct json *json, const struct place *place, Ecs__MapEntry *out)
 {
-    struct place entry = {.up = place};
+    struct place entry = {.parent = place};
     const char *value;
 
-    if (!take_name(json, &entry.member))
+    if (!parse_name(json, &entry.member))
         return false;
-    if (take_word(json, "null"))
+    if (accept_word(json, "null"))
         return json->is_rewritten || refuse(json);
     if (*json->at != '"')
         return reader_refuse_type(&json->reader, "string", &entry);
-    if (!take_string(json, &value))
+    if (!parse_string(json, &value))
         return false;
     out->key = mem_string(entry.member);
     out->value = mem_string(value);
@@ -289,17 +289,17 @@ static bool read_map(struct json *json, const ProtobufCFieldDescriptor *field,
 {
     size_t *count = &message_member(message, size_t, field->quantifier_offset);
     Ecs__MapEntry ***entries = &message_member(message, Ecs__MapEntry **, field->offset);
-    struct within within;
+    struct container container;
 
     if (*json->at != '{')
         return reader_refuse_type(&json->reader, "object", place);
-    *entries = mem_zeroed(1, sizeof **entries); /* As with lists. */
-    if (!enter(json, '}', &within))
+    *entries = mem_zeroed(1, sizeof **entries); /* Non-NULL even if empty, as for lists. */
+    if (!enter(json, '}', &container))
         return false;
-    while (has_next(json, &within)) {
+    while (has_next(json, &container)) {
         scope(message_free) ProtobufCMessage *entry = message_new(&ecs__map_entry__descriptor);
 
-        *entries = message_room(*entries, *count, sizeof **entries);
+        *entries = message_array_grow(*entries, *count, sizeof **entries);
         if (!read_entry(json, place, (Ecs__MapEntry *)entry))
             return false;
         if (((Ecs__MapEntry *)entry)->value)
@@ -308,8 +308,8 @@ static bool read_map(struct json *json, const ProtobufCFieldDescriptor *field,
     return reader_check_keys(&json->reader, *entries, *count, place);
 }
 
-/* An object of structures. A name that comes twice is left to the validator. As with lists, the
- * array of an empty one is not NULL. */
+/* Parse an object of structures. Duplicate names are left to the validator. As for lists, an empty
+ * object has a non-NULL array. */
 static bool read_keyed(struct json *json, const ProtobufCFieldDescriptor *field,
                        const struct place *place, ProtobufCMessage *message)
 {
@@ -317,22 +317,22 @@ static bool read_keyed(struct json *json, const ProtobufCFieldDescriptor *field,
     const ProtobufCFieldDescriptor *name = &type->fields[0], *value = &type->fields[1];
     size_t *count = &message_member(message, size_t, field->quantifier_offset);
     ProtobufCMessage ***entries = &message_member(message, ProtobufCMessage **, field->offset);
-    struct within within;
+    struct container container;
 
     if (*json->at != '{')
         return reader_refuse_type(&json->reader, "object", place);
     *entries = mem_zeroed(1, sizeof(ProtobufCMessage *));
-    if (!enter(json, '}', &within))
+    if (!enter(json, '}', &container))
         return false;
-    while (has_next(json, &within)) {
-        struct place at = {.up = place};
+    while (has_next(json, &container)) {
+        struct place at = {.parent = place};
         ProtobufCMessage *entry;
 
-        if (!take_name(json, &at.member))
+        if (!parse_name(json, &at.member))
             return false;
         entry = message_new(type);
         message_member(entry, char *, name->offset) = mem_string(at.member);
-        *entries = message_room(*entries, *count, sizeof(ProtobufCMessage *));
+        *entries = message_array_grow(*entries, *count, sizeof(ProtobufCMessage *));
         (*entries)[(*count)++] = entry;
         if (!read_message(json, value->descriptor, &at,
                           &message_member(entry, ProtobufCMessage *, value->offset)))
@@ -357,7 +357,7 @@ static bool read_field(struct json *json, const ProtobufCFieldDescriptor *field,
     return true;
 }
 
-/* The end of the value that begins here; NULL if it is nested too deeply. */
+/* Return the end of the value at json->at, or NULL if it is nested too deeply. */
 static char *end_of_value(const struct json *json)
 {
     unsigned depth = json->depth;
@@ -383,81 +383,82 @@ static char *end_of_value(const struct json *json)
     return at;
 }
 
-/* Handle a member that the message lacks. */
-static bool pass_over(struct json *json, const ProtobufCMessageDescriptor *type,
-                      const struct place *place)
+/* Handle a member that is not in the schema. */
+static bool skip_unknown_member(struct json *json, const ProtobufCMessageDescriptor *type,
+                                const struct place *place)
 {
     char *end = end_of_value(json);
     scope(json_decref) json_t *value =
         end ? json_loadb(json->at, (size_t)(end - json->at), JSON_DECODE_ANY, NULL) : NULL;
     scope(message_free) ProtobufCMessage *message = NULL;
-    const ProtobufCMessageDescriptor *rest;
+    const ProtobufCMessageDescriptor *extension;
 
     if (!value)
         return refuse(json);
-    if (!reader_pass_over(&json->reader, type, value, place, &rest))
+    if (!reader_skip_unknown(&json->reader, type, value, place, &extension))
         return false;
-    if (!rest) {
+    if (!extension) {
         json->at = end;
         return true;
     }
-    message = message_new(rest);
-    return read_field(json, json_name_field(rest, place->member), place, message);
+    message = message_new(extension);
+    return read_field(json, json_name_field(extension, place->member), place, message);
 }
 
-/* seen: a bit for each field that has come. */
+/* `seen` has a bit for each field that was already parsed. */
 static bool read_member(struct json *json, const struct place *up, ProtobufCMessage *message,
                         uint64_t *seen)
 {
     const ProtobufCFieldDescriptor *field;
-    struct place place = {.up = up};
+    struct place place = {.parent = up};
     uint64_t bit;
 
-    if (!take_name(json, &place.member))
+    if (!parse_name(json, &place.member))
         return false;
     field = json_name_field(message->descriptor, place.member);
     bit = field ? UINT64_C(1) << (field - message->descriptor->fields) % SEEN_BITS : 0;
     if (*seen & bit && !json->is_rewritten)
         return refuse(json);
     *seen |= bit;
-    if (take_word(json, "null"))
+    if (accept_word(json, "null"))
         return true;
     return field ? read_field(json, field, &place, message)
-                 : pass_over(json, message->descriptor, &place);
+                 : skip_unknown_member(json, message->descriptor, &place);
 }
 
 static bool read_message(struct json *json, const ProtobufCMessageDescriptor *type,
                          const struct place *place, ProtobufCMessage **out)
 {
     scope(message_free) ProtobufCMessage *message = NULL;
-    struct within within;
+    struct container container;
     uint64_t seen = 0;
 
     if (*json->at != '{')
         return reader_refuse_type(&json->reader, "object", place);
-    if (!enter(json, '}', &within))
+    if (!enter(json, '}', &container))
         return false;
     message = message_new(type);
-    while (has_next(json, &within))
+    while (has_next(json, &container))
         if (!read_member(json, place, message, &seen))
             return false;
     *out = steal(message);
     return true;
 }
 
-/* Reads the text, and changes it. Gives *out, or the problem. */
+/* Parse `text`, modifying it in place. Returns NULL and sets *out, or returns a problem. The caller
+ * frees either. */
 static Command__Problem *read_text(const ProtobufCMessageDescriptor *type, struct reader reader,
                                    char *text, size_t len, bool is_rewritten,
                                    ProtobufCMessage **out)
 {
-    static const struct place start;
+    static const struct place root;
     struct json json = {reader, text, text + len, .is_rewritten = is_rewritten};
     scope(message_free) ProtobufCMessage *message = NULL;
 
-    look(&json);
-    if (!read_message(&json, type, &start, &message))
+    peek_byte(&json);
+    if (!read_message(&json, type, &root, &message))
         return json.reader.problem;
-    look(&json);
+    peek_byte(&json);
     if (json.at == json.end)
         *out = steal(message);
     else
@@ -465,11 +466,11 @@ static Command__Problem *read_text(const ProtobufCMessageDescriptor *type, struc
     return json.reader.problem;
 }
 
-/* ---- what was refused */
+/* ---- fallback for refused input */
 
-/* Whether depth and number of values are within proto/limits. Counts brackets and commas outside
- * strings; jansson reports text that is not JSON. */
-static bool is_bounded(const char *text, size_t len, unsigned most_values)
+/* Return whether the depth and number of values are within proto/limits. Only counts brackets and
+ * commas outside strings; jansson reports invalid JSON. */
+static bool is_bounded(const char *text, size_t len, unsigned max_values)
 {
     size_t depth = 0, values = 1;
     bool quoted = false;
@@ -490,42 +491,45 @@ static bool is_bounded(const char *text, size_t len, unsigned most_values)
         } else if (c == ',') {
             values++;
         }
-        if (depth > LIMIT_JSON_DEPTH || values > most_values)
+        if (depth > LIMIT_JSON_DEPTH || values > max_values)
             return false;
     }
     return true;
 }
 
-static int text_before(const char *text, const char *end)
+static int length_before(const char *text, const char *end)
 {
     const char *found = strstr(text, end);
 
     return (int)(found ? (size_t)(found - text) : strlen(text));
 }
 
-/* Text near the error may be a secret. */
+/* Omit jansson's quote of the input near the error, which may be a secret. */
 static Command__Problem *syntax_problem(const json_error_t *error)
 {
     if (json_error_code(error) == json_error_null_character)
         return problem_new(COMMAND__ERROR_CODE__ERROR_SERIALIZATION,
-                           "Malformed JSON at byte %d: no text may have \\u0000", error->position);
+                           "Malformed JSON at byte %d: strings must not contain \\u0000",
+                           error->position);
     return problem_new(COMMAND__ERROR_CODE__ERROR_SERIALIZATION, "Malformed JSON at byte %d: %.*s",
-                       error->position, text_before(error->text, " near "), error->text);
+                       error->position, length_before(error->text, " near "), error->text);
 }
 
-/* As read_text(), for any text that is not too long. */
-static Command__Problem *read_again(const ProtobufCMessageDescriptor *type, struct reader reader,
-                                    struct bytes text, ProtobufCMessage **out)
+/* Like read_text(), but normalises the input with jansson first, so it handles any input within the
+ * limits. */
+static Command__Problem *read_normalized(const ProtobufCMessageDescriptor *type,
+                                         struct reader reader, struct bytes text,
+                                         ProtobufCMessage **out)
 {
     scope(json_decref) json_t *json = NULL;
     scope(text_free) char *rewritten = NULL;
-    unsigned most_values = body_limits_of(type).values;
+    unsigned max_values = body_limits_of(type).values;
     json_error_t error;
 
-    if (!is_bounded(text.base, text.len, most_values))
+    if (!is_bounded(text.base, text.len, max_values))
         return problem_new(COMMAND__ERROR_CODE__ERROR_SERIALIZATION,
-                           "Request body holds more than %u values or %u levels", most_values,
-                           LIMIT_JSON_DEPTH);
+                           "Request body has more than %u values or %u levels of nesting",
+                           max_values, LIMIT_JSON_DEPTH);
     json = json_loadb(text.base, text.len, 0, &error);
     if (!json)
         return syntax_problem(&error);
@@ -534,31 +538,31 @@ static Command__Problem *read_again(const ProtobufCMessageDescriptor *type, stru
     return read_text(type, reader, rewritten, strlen(rewritten), true, out);
 }
 
-/* ---- all of it */
+/* ---- entry points */
 
 static int parse(const ProtobufCMessageDescriptor *type, struct reader reader, struct bytes text,
                  ProtobufCMessage **out, Command__Problem **out_problem)
 {
     scope(problem_free) Command__Problem *first = NULL;
     scope(buffer_fini) struct buffer copy = {0};
-    const struct body_limits most = body_limits_of(type);
+    const struct body_limits limits = body_limits_of(type);
 
     if (text.len == 0)
         text = (struct bytes){"{}", 2};
-    if (text.len > most.bytes) {
+    if (text.len > limits.bytes) {
         *out_problem = problem_new(COMMAND__ERROR_CODE__ERROR_SERIALIZATION,
-                                   "Request body exceeds %u bytes", most.bytes);
+                                   "Request body exceeds %u bytes", limits.bytes);
         return JSON_REFUSED;
     }
-    /* A text with fewer bytes has fewer values. */
-    if (text.len < most.values || is_bounded(text.base, text.len, most.values)) {
+    /* The number of values cannot exceed the number of bytes. */
+    if (text.len < limits.values || is_bounded(text.base, text.len, limits.values)) {
         buffer_append(&copy, text.base, text.len);
         buffer_append(&copy, "", 1);
         first = read_text(type, reader, (char *)copy.base, text.len, false, out);
         if (!first)
             return 0;
     }
-    *out_problem = read_again(type, reader, text, out);
+    *out_problem = read_normalized(type, reader, text, out);
     return *out_problem ? JSON_REFUSED : 0;
 }
 

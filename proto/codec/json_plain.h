@@ -1,6 +1,6 @@
 /*
- * The bytes that stand for themselves in a string of JSON: ASCII, except for control characters,
- * the quotation mark and the backslash.
+ * Finds the bytes that need no escape in a JSON string: ASCII except control characters, the
+ * quotation mark and the backslash.
  */
 #pragma once
 
@@ -14,8 +14,8 @@ static inline bool json_is_plain(unsigned char c)
     return c >= 0x20 && c < 0x80 && c != '"' && c != '\\';
 }
 
-/* json_is_plain() of eight bytes at once. A byte's highest bit tells: it is set in bytes above
- * ASCII, and by subtracting from one that is smaller. */
+/* Apply json_is_plain() to eight bytes at once. A byte's top bit marks it as special: it is set in
+ * non-ASCII bytes, and by a subtraction that underflows. */
 static inline bool json_is_plain_word(const char *at)
 {
     const uint64_t ones = UINT64_C(0x0101010101010101);
@@ -27,7 +27,7 @@ static inline bool json_is_plain_word(const char *at)
             ones * 0x80) == 0;
 }
 
-/* With how many plain bytes these `len` bytes begin. */
+/* Return the number of plain bytes at the start of these `len` bytes. */
 static inline size_t json_plain_len(const char *text, size_t len)
 {
     size_t at = 0;

@@ -1,5 +1,5 @@
 /*
- * Prints into the buffer directly: nothing else is allocated, but for names, once.
+ * Prints directly into the buffer. The only other allocation is for each type's field names, once.
  */
 #include <math.h>
 #include <stdbool.h>
@@ -20,7 +20,7 @@
 #include "proto/ecs.pb-c.h"
 #include "proto/secrets.pb-c.h"
 
-/* The letter after the backslash in JSON's short escapes, or 0. */
+/* Return the letter after the backslash in a short JSON escape, or 0. */
 static char short_escape(unsigned char c)
 {
     switch (c) {
@@ -42,7 +42,7 @@ static char short_escape(unsigned char c)
     }
 }
 
-/* Append one character that needs an escape. Returns its length in the text. */
+/* Append one character that is not plain. Returns its length in the input. */
 static size_t print_special(const unsigned char *at, struct buffer *out)
 {
     static const char hex[] = "0123456789abcdef";
@@ -71,7 +71,7 @@ void json_print_text(const char *text, struct buffer *out)
     const unsigned char *at = (const unsigned char *)text;
     size_t len = strlen(text);
 
-    if (json_plain_len(text, len) == len) { /* Most texts. */
+    if (json_plain_len(text, len) == len) { /* Fast path: most strings need no escapes. */
         uint8_t *place = buffer_extend(out, len + 2);
 
         memcpy(place + 1, text, len + 1);
@@ -91,20 +91,20 @@ void json_print_text(const char *text, struct buffer *out)
     buffer_append(out, "\"", 1);
 }
 
-/* Append at least `least` digits. */
-static void print_digits(uint64_t value, size_t least, struct buffer *out)
+/* Append the number with at least `min_digits` digits. */
+static void print_digits(uint64_t value, size_t min_digits, struct buffer *out)
 {
     char digits[20];
     size_t at = sizeof digits;
 
-    while (value > 0 || sizeof digits - at < least) {
+    while (value > 0 || sizeof digits - at < min_digits) {
         digits[--at] = (char)('0' + value % 10);
         value /= 10;
     }
     buffer_append(out, digits + at, sizeof digits - at);
 }
 
-/* Append the sign, and return the number without it. */
+/* Append the sign, and return the absolute value. */
 static uint64_t print_sign(int64_t value, struct buffer *out)
 {
     if (value >= 0)
@@ -118,14 +118,14 @@ static void print_integer(int64_t value, struct buffer *out)
     print_digits(print_sign(value, out), 1, out);
 }
 
-/* Milliseconds as seconds with three decimals. */
+/* Print milliseconds as seconds with three decimals. */
 static void print_time(int64_t ms, struct buffer *out)
 {
-    uint64_t size = print_sign(ms, out);
+    uint64_t magnitude = print_sign(ms, out);
 
-    print_digits(size / 1000, 1, out);
+    print_digits(magnitude / 1000, 1, out);
     buffer_append(out, ".", 1);
-    print_digits(size % 1000, 3, out);
+    print_digits(magnitude % 1000, 3, out);
 }
 
 /* Print the shorter of two forms that parse back to the same number. JSON has no infinite
@@ -321,37 +321,37 @@ static void print_field(const ProtobufCMessage *message, const ProtobufCFieldDes
         print_list(field, *(const char *const *)(const void *)at, count, out);
 }
 
-/* The names of a type's fields, each as it stands in an object behind others: ,"name": */
-struct heads {
-    size_t offset;  /* Of the text, behind the ends. */
-    size_t ends[1]; /* In the text, of each field's name. */
+/* The JSON keys of a type's fields, each preformatted as ,"name": */
+struct field_keys {
+    size_t offset;  /* Offset of the key strings, which follow `ends`. */
+    size_t ends[1]; /* End offset of each field's key within the key strings. */
 };
 
-static void *heads_make(const ProtobufCMessageDescriptor *type)
+static void *field_keys_new(const ProtobufCMessageDescriptor *type)
 {
-    size_t offset = sizeof(struct heads) + type->n_fields * sizeof(size_t);
-    struct heads *heads = mem_zeroed(1, offset);
+    size_t offset = sizeof(struct field_keys) + type->n_fields * sizeof(size_t);
+    struct field_keys *field_keys = mem_zeroed(1, offset);
     scope(buffer_fini) struct buffer text = {0};
 
     for (unsigned i = 0; i < type->n_fields; i++) {
         buffer_append(&text, ",\"", 2);
         json_name_append(type, type->fields[i].name, &text);
         buffer_append(&text, "\":", 2);
-        heads->ends[i] = text.len;
+        field_keys->ends[i] = text.len;
     }
-    heads = mem_resize(heads, offset + text.len, 1);
-    heads->offset = offset;
+    field_keys = mem_resize(field_keys, offset + text.len, 1);
+    field_keys->offset = offset;
     if (text.len > 0)
-        memcpy((char *)heads + offset, text.base, text.len);
-    return heads;
+        memcpy((char *)field_keys + offset, text.base, text.len);
+    return field_keys;
 }
 
-static struct type_cache heads_known;
+static struct type_cache field_keys_cache;
 
 void json_print(const ProtobufCMessage *message, struct buffer *out)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
-    const struct heads *heads = type_cache_get(&heads_known, type, heads_make);
+    const struct field_keys *field_keys = type_cache_get(&field_keys_cache, type, field_keys_new);
     const enum printed_list *lists = printed_lists(type);
     size_t begin = out->len;
 
@@ -360,8 +360,9 @@ void json_print(const ProtobufCMessage *message, struct buffer *out)
 
         if (!member_is_printed(message, lists, i))
             continue;
-        from = i > 0 ? heads->ends[i - 1] : 0;
-        buffer_append(out, (const char *)heads + heads->offset + from, heads->ends[i] - from);
+        from = i > 0 ? field_keys->ends[i - 1] : 0;
+        buffer_append(out, (const char *)field_keys + field_keys->offset + from,
+                      field_keys->ends[i] - from);
         print_field(message, &type->fields[i], out);
     }
     if (out->len == begin)

@@ -15,7 +15,7 @@ ProtobufCMessage *message_new(const ProtobufCMessageDescriptor *type)
     return message;
 }
 
-/* The packed form has all of a message, so unpacking it gives a deep copy. */
+/* Make a deep copy by packing and unpacking. */
 static ProtobufCMessage *repack(const ProtobufCMessageDescriptor *type,
                                 const ProtobufCMessage *message)
 {
@@ -66,7 +66,7 @@ size_t message_value_size(ProtobufCType type)
 }
 
 /* The capacity is the next power of two. */
-void *message_room(void *items, size_t count, size_t size)
+void *message_array_grow(void *items, size_t count, size_t size)
 {
     return (count & (count - 1)) == 0 ? mem_resize(items, count ? 2 * count : 1, size) : items;
 }
@@ -100,7 +100,7 @@ bool message_has(const ProtobufCMessage *message, const ProtobufCFieldDescriptor
     return text && text != field->default_value && text != protobuf_c_empty_string;
 }
 
-bool message_says(const ProtobufCMessage *message, const char *name)
+bool message_has_value(const ProtobufCMessage *message, const char *name)
 {
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor, name);
@@ -123,15 +123,15 @@ bool message_says(const ProtobufCMessage *message, const char *name)
     }
 }
 
-static bool any_member_asks(const ProtobufCMessage *message)
+static bool any_field_non_default(const ProtobufCMessage *message)
 {
     for (unsigned i = 0; message && i < message->descriptor->n_fields; i++)
-        if (message_asks(message, message->descriptor->fields[i].name))
+        if (message_has_non_default(message, message->descriptor->fields[i].name))
             return true;
     return false;
 }
 
-bool message_asks(const ProtobufCMessage *message, const char *name)
+bool message_has_non_default(const ProtobufCMessage *message, const char *name)
 {
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor, name);
@@ -140,9 +140,10 @@ bool message_asks(const ProtobufCMessage *message, const char *name)
     if (field->label == PROTOBUF_C_LABEL_REPEATED)
         return message_const_member(message, size_t, field->quantifier_offset) > 0;
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
-        return any_member_asks(message_const_member(message, ProtobufCMessage *, field->offset));
+        return any_field_non_default(
+            message_const_member(message, ProtobufCMessage *, field->offset));
     if (field->type == PROTOBUF_C_TYPE_INT32 &&
         message_const_member(message, int32_t, field->offset) == 0)
         return false;
-    return message_says(message, name);
+    return message_has_value(message, name);
 }

@@ -1,5 +1,5 @@
 /*
- * Functions for messages of any type: free, copy, and access members by descriptor.
+ * Functions for protobuf messages of any type: free, copy, and access fields by descriptor.
  */
 #pragma once
 
@@ -10,7 +10,7 @@
 
 #include "proto/base/scope.h"
 
-/* Free a message that was parsed, unpacked, or built on the heap. NULL is fine. */
+/* Free a message that was parsed, unpacked, or built on the heap. Accepts NULL. */
 static inline void message_free(ProtobufCMessage *message)
 {
     if (message)
@@ -19,10 +19,10 @@ static inline void message_free(ProtobufCMessage *message)
 
 SCOPED(ProtobufCMessage *, message_free);
 
-/* Gives a new, empty message. */
+/* Create an empty message. The caller frees it. */
 ProtobufCMessage *message_new(const ProtobufCMessageDescriptor *type);
 
-/* Replace a string member of a message on the heap. Takes text. */
+/* Replace a string field of a heap-allocated message. Takes ownership of `text`. */
 static inline void message_set_text(char **member, char *text)
 {
     if (*member != (const char *)protobuf_c_empty_string)
@@ -30,35 +30,35 @@ static inline void message_set_text(char **member, char *text)
     *member = text;
 }
 
-/* Gives a deep copy. */
+/* Return a deep copy. The caller frees it. */
 ProtobufCMessage *message_copy(const ProtobufCMessage *message);
 
-/* Gives a deep copy as another type, whose fields have the same types where they have the same
- * numbers. What that type lacks is left out. */
+/* Return a deep copy as another type, dropping fields that `type` does not have. Fields with the
+ * same number must have the same type. The caller frees the result. */
 ProtobufCMessage *message_copy_as(const ProtobufCMessageDescriptor *type,
                                   const ProtobufCMessage *message);
 
-/* Are they of one type, with the same content? */
+/* Return whether two messages have the same type and content. */
 bool message_equals(const ProtobufCMessage *a, const ProtobufCMessage *b);
 
-/* Whether a member has a value, even an empty one. */
+/* Return whether a field is present, even if it is empty. */
 bool message_has(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field);
 
-/* Whether a member has a value other than an empty list, an empty string, or false. */
-bool message_says(const ProtobufCMessage *message, const char *field);
+/* Return whether a field has a value other than an empty list, an empty string, or false. */
+bool message_has_value(const ProtobufCMessage *message, const char *field);
 
-/* The size of a value of this type in a message, and in the array of a repeated member. */
+/* Return the size of a value of this type in a message, or in the array of a repeated field. */
 size_t message_value_size(ProtobufCType type);
 
-/* Make room for one more element after `count` of this size, in an array that only this function
- * has grown. Takes items; gives the array. */
-void *message_room(void *items, size_t count, size_t size);
+/* Make space for one more element in an array of `count` elements that only this function has
+ * grown. Takes ownership of `items` and returns the new array. */
+void *message_array_grow(void *items, size_t count, size_t size);
 
-/* Whether a member asks for something: as message_says(), but not for 0, or for a message none of
- * whose members asks for something. A list with elements always does. */
-bool message_asks(const ProtobufCMessage *message, const char *field);
+/* Like message_has_value(), but also false for 0 and for a message whose fields all have such
+ * default values. Always true for a non-empty list. */
+bool message_has_non_default(const ProtobufCMessage *message, const char *field);
 
-/* A member, as an lvalue of this C type, by its offset from the message's descriptor. */
+/* Access a field as an lvalue of this C type, using its offset from the message's descriptor. */
 #define message_member(message, type, offset) (*(type *)(void *)((char *)(message) + (offset)))
 #define message_const_member(message, type, offset)                                                \
     (*(type const *)(const void *)((const char *)(message) + (offset)))

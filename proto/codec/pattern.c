@@ -12,18 +12,18 @@
 enum {
     HEAP_KIB = 16 << 10,
     SEARCH_STEPS = 1000000,
-    STEP_CHARS = 16, /* Reading so many takes about as long as a step. */
+    STEP_CHARS = 16, /* Reading this many characters takes about as long as one step. */
 };
 
 struct pattern {
     pcre2_code *code;
     pcre2_match_context *limits;
-    size_t step_chars; /* What a step of pattern_search() counts as. */
+    size_t step_chars; /* Cost of one pattern_search() step, in characters. */
 };
 
-/* Find syntax that Java reads in another way. Returns an error message (static), or NULL;
- * *out_offset is the position. */
-static const char *foreign_part(const char *text, size_t *out_offset)
+/* Find syntax that Java interprets differently. Returns a static error message and sets
+ * *out_offset, or returns NULL. */
+static const char *find_unsupported_syntax(const char *text, size_t *out_offset)
 {
     bool in_class = false;
 
@@ -57,21 +57,21 @@ static const char *foreign_part(const char *text, size_t *out_offset)
 static int compile(const char *text, uint32_t options, struct pattern **out, size_t *out_offset,
                    char **out_problem)
 {
-    const char *foreign = foreign_part(text, out_offset);
+    const char *unsupported = find_unsupported_syntax(text, out_offset);
     PCRE2_UCHAR message[256];
     pcre2_code *code;
     int error;
 
-    if (foreign) {
-        *out_problem = mem_string(foreign);
-        return PATTERN_WRONG;
+    if (unsupported) {
+        *out_problem = mem_string(unsupported);
+        return PATTERN_INVALID;
     }
     code = pcre2_compile((PCRE2_SPTR)text, PCRE2_ZERO_TERMINATED,
                          options | PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C, &error, out_offset, NULL);
     if (!code) {
         (void)pcre2_get_error_message(error, message, sizeof message);
         *out_problem = mem_string((const char *)message);
-        return PATTERN_WRONG;
+        return PATTERN_INVALID;
     }
     *out = mem_new(struct pattern);
     (*out)->code = code;
@@ -106,7 +106,7 @@ void pattern_limit_memory(struct pattern *pattern)
     (void)pcre2_set_heap_limit(pattern->limits, HEAP_KIB);
 }
 
-static enum pattern_answer match(const pcre2_code *code, const char *value,
+static enum pattern_result match(const pcre2_code *code, const char *value,
                                  pcre2_match_context *limits)
 {
     pcre2_match_data *data = pcre2_match_data_create(1, NULL);
@@ -121,19 +121,19 @@ static enum pattern_answer match(const pcre2_code *code, const char *value,
         mem_must_have(NULL);
     if (r == PCRE2_ERROR_MATCHLIMIT || r == PCRE2_ERROR_DEPTHLIMIT || r == PCRE2_ERROR_HEAPLIMIT)
         return PATTERN_GAVE_UP;
-    return PATTERN_DIFFERS;
+    return PATTERN_NO_MATCH;
 }
 
-enum pattern_answer pattern_match(const struct pattern *pattern, const char *value)
+enum pattern_result pattern_match(const struct pattern *pattern, const char *value)
 {
     return match(pattern->code, value, pattern->limits);
 }
 
 /* ---- searching
  *
- * PCRE2 counts its steps anew at each place in the value, and one step may read all of the value.
- * So a callout before each item of the pattern counts the work of the whole search, in characters.
- */
+ * PCRE2 restarts its step count at each position in the value, and one step may read the whole
+ * value. So a callout before each item of the pattern counts the work of the whole search, in
+ * characters. */
 
 static uint32_t info(const pcre2_code *code, uint32_t what)
 {
@@ -143,7 +143,8 @@ static uint32_t info(const pcre2_code *code, uint32_t what)
     return value;
 }
 
-/* No callout sees how far an item such as a{5000} has read before it failed. */
+/* Return the largest repeat count. Callouts cannot see how far an item such as a{5000} read before
+ * it failed. */
 static size_t longest_repeat(const char *text)
 {
     size_t longest = 0;
@@ -151,7 +152,7 @@ static size_t longest_repeat(const char *text)
     for (const char *at = strchr(text, '{'); at; at = strchr(at + 1, '{')) {
         size_t count = strtoul(at + 1, NULL, 10);
 
-        if (count > longest && count <= UINT16_MAX) /* PCRE2 repeats nothing more often. */
+        if (count > longest && count <= UINT16_MAX) /* PCRE2's maximum repeat count. */
             longest = count;
     }
     return longest;
@@ -168,7 +169,7 @@ int pattern_parse_search(const char *text, struct pattern **out, size_t *out_off
     if (info(pattern->code, PCRE2_INFO_BACKREFMAX) > 0) { /* Their work cannot be counted. */
         *out_offset = 0;
         *out_problem = mem_string("back references are not supported");
-        return PATTERN_WRONG;
+        return PATTERN_INVALID;
     }
     pattern->step_chars = STEP_CHARS + longest_repeat(text) +
                           info(pattern->code, PCRE2_INFO_MAXLOOKBEHIND) +
@@ -181,11 +182,11 @@ int pattern_parse_search(const char *text, struct pattern **out, size_t *out_off
 
 struct search {
     size_t step_chars;
-    size_t at; /* In the value. */
+    size_t at; /* Position in the value. */
     size_t chars;
 };
 
-static int take_step(pcre2_callout_block *block, void *context)
+static int count_step(pcre2_callout_block *block, void *context)
 {
     struct search *search = context;
     const size_t at = block->current_position;
@@ -195,15 +196,15 @@ static int take_step(pcre2_callout_block *block, void *context)
     return search->chars <= (size_t)SEARCH_STEPS * STEP_CHARS ? 0 : PCRE2_ERROR_MATCHLIMIT;
 }
 
-enum pattern_answer pattern_search(const struct pattern *pattern, const char *value)
+enum pattern_result pattern_search(const struct pattern *pattern, const char *value)
 {
     pcre2_match_context *limits = pcre2_match_context_copy(pattern->limits);
     struct search search = {.step_chars = pattern->step_chars};
-    enum pattern_answer answer;
+    enum pattern_result result;
 
     mem_must_have(limits);
-    (void)pcre2_set_callout(limits, take_step, &search);
-    answer = match(pattern->code, value, limits);
+    (void)pcre2_set_callout(limits, count_step, &search);
+    result = match(pattern->code, value, limits);
     pcre2_match_context_free(limits);
-    return answer;
+    return result;
 }

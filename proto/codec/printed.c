@@ -15,10 +15,10 @@
 
 enum { KEPT_MAX = 5 };
 
-/* A type whose empty lists and maps are left out, but for some. */
+/* A type whose empty lists and maps are omitted, with exceptions. */
 struct terse_type {
     const ProtobufCMessageDescriptor *type;
-    const char *kept[KEPT_MAX]; /* Fields that are printed as [] or {} even so. */
+    const char *kept[KEPT_MAX]; /* Fields that are still printed as [] or {}. */
 };
 
 /* The parts of a task definition, which is returned as it was registered. */
@@ -37,8 +37,8 @@ static const struct terse_type as_given[] = {
     {&ecs__proxy_configuration__descriptor, {NULL}},
 };
 
-/* Messages in which members appear only if they have elements. All other messages print every empty
- * list, and no empty map. */
+/* Messages whose lists and maps appear only if they have elements. All other messages print every
+ * empty list, and no empty map. */
 static const struct terse_type terse[] = {
     {&ecs__task_definition__descriptor, {"volumes", "placement_constraints", "compatibilities"}},
     {&ecs__container_override__descriptor, {NULL}},
@@ -112,7 +112,7 @@ static enum printed_list list_rule(const ProtobufCMessageDescriptor *type,
     return (row ? is_kept(row, field) : !is_object(field)) ? PRINTED_ALWAYS : PRINTED_IF_FILLED;
 }
 
-static void *lists_make(const ProtobufCMessageDescriptor *type)
+static void *list_rules_new(const ProtobufCMessageDescriptor *type)
 {
     enum printed_list *lists = mem_new_array(enum printed_list, type->n_fields);
 
@@ -121,9 +121,9 @@ static void *lists_make(const ProtobufCMessageDescriptor *type)
     return lists;
 }
 
-static struct type_cache lists_known;
+static struct type_cache list_rules_cache;
 
 const enum printed_list *printed_lists(const ProtobufCMessageDescriptor *type)
 {
-    return type_cache_get(&lists_known, type, lists_make);
+    return type_cache_get(&list_rules_cache, type, list_rules_new);
 }

@@ -1,5 +1,5 @@
 /*
- * Which members of an answer are printed, for all codecs.
+ * Decides which fields of a response are printed, for all codecs.
  */
 #pragma once
 
@@ -8,22 +8,24 @@
 
 #include "proto/codec/message.h"
 
-/* Is this field an object of structures on the wire? Each of its elements has a name as its first
- * member, and a message as its second. */
+/* Return whether this field is an object of structures on the wire. Each element has a name as its
+ * first field and a message as its second. */
 bool field_is_keyed(const ProtobufCFieldDescriptor *field);
 
-/* When a list is printed. AWS leaves some empty ones out (the table in printed.c). */
+/* When a list is printed. AWS omits some empty lists (see the tables in printed.c). */
 enum printed_list {
-    PRINTED_NEVER, /* It is Cais's own. */
+    PRINTED_NEVER, /* Internal to Cais. */
     PRINTED_IF_FILLED,
-    PRINTED_IF_GIVEN, /* Also if it is empty, but has an array: as json_parse() leaves []. */
+    /* Also if it is empty but has an array, which is how json_parse() stores []. */
+    PRINTED_IF_GIVEN,
     PRINTED_ALWAYS,
 };
 
-/* That of each field of a type. The array lives until the process ends. */
+/* Return the rule for each field of a type. The array lives until the process exits. */
 const enum printed_list *printed_lists(const ProtobufCMessageDescriptor *type);
 
-/* Is the member with this index printed? `lists` is printed_lists() of the message's type. */
+/* Return whether the field with this index is printed. `lists` is printed_lists() for the message's
+ * type. */
 static inline bool member_is_printed(const ProtobufCMessage *message,
                                      const enum printed_list *lists, unsigned index)
 {

@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-/* Enough for all our messages; only a user's text in one may be cut. */
+/* Enough for all of Cais's messages; only quoted user input can cause truncation. */
 enum { TEXT_MAX = 2048 };
 
 static const char *const names[] = {

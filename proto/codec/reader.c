@@ -14,19 +14,19 @@
 #include "proto/codec/problem.h"
 #include "proto/codec/unsupported.h"
 
-/* A user's text in an error is cut to this. */
+/* Truncates user input that is quoted in an error. */
 #define QUOTED "%.64s"
 
 /* The latest timestamp: the end of the year 9999. */
 #define TIME_MAX_S INT64_C(253402300799)
 
-enum { DECIMAL = 10, TEXT_CHARS = 1024 }; /* A problem's greatest length. */
+enum { DECIMAL = 10, TEXT_CHARS = 1024 }; /* Maximum length of a problem's message. */
 
 static void append_place(const struct place *place, struct buffer *out)
 {
-    if (!place->up)
+    if (!place->parent)
         return;
-    append_place(place->up, out);
+    append_place(place->parent, out);
     if (!place->member) {
         buffer_append_format(out, "[%zu]", place->index);
         return;
@@ -81,17 +81,17 @@ static bool refuse_enum(struct reader *reader, const ProtobufCEnumDescriptor *ty
     return false;
 }
 
-bool reader_pass_over(struct reader *reader, const ProtobufCMessageDescriptor *type,
-                      const json_t *value, const struct place *place,
-                      const ProtobufCMessageDescriptor **out_rest)
+bool reader_skip_unknown(struct reader *reader, const ProtobufCMessageDescriptor *type,
+                         const json_t *value, const struct place *place,
+                         const ProtobufCMessageDescriptor **out_extension)
 {
     scope(buffer_fini) struct buffer path = {0};
 
-    *out_rest = NULL;
+    *out_extension = NULL;
     if (!reader->request)
         return true;
-    *out_rest = unsupported_rest(type, place->member);
-    if (!unsupported_is_asked(type, place->member, value))
+    *out_extension = unsupported_extension(type, place->member);
+    if (!unsupported_is_requested(type, place->member, value))
         return true;
     append_place(place, &path);
     reader->problem = problem_new(unsupported_code(reader->request), "%s is not supported by Cais.",
@@ -99,7 +99,7 @@ bool reader_pass_over(struct reader *reader, const ProtobufCMessageDescriptor *t
     return false;
 }
 
-static int by_key(const void *one, const void *other)
+static int compare_keys(const void *one, const void *other)
 {
     return strcmp((*(Ecs__MapEntry *const *)one)->key, (*(Ecs__MapEntry *const *)other)->key);
 }
@@ -108,34 +108,34 @@ bool reader_check_keys(struct reader *reader, Ecs__MapEntry *const *entries, siz
                        const struct place *place)
 {
     Ecs__MapEntry **sorted;
-    bool differ = true;
+    bool are_unique = true;
 
     if (count < 2)
         return true;
     sorted = mem_copy(entries, count * sizeof *sorted);
-    qsort(sorted, count, sizeof *sorted, by_key);
-    for (size_t i = 1; i < count && differ; i++)
-        differ = strcmp(sorted[i - 1]->key, sorted[i]->key) != 0;
+    qsort(sorted, count, sizeof *sorted, compare_keys);
+    for (size_t i = 1; i < count && are_unique; i++)
+        are_unique = strcmp(sorted[i - 1]->key, sorted[i]->key) != 0;
     free(sorted);
-    return differ || reader_refuse_type(reader, "each key once", place);
+    return are_unique || reader_refuse_type(reader, "unique keys", place);
 }
 
-/* ---- values, by the member's type */
+/* ---- values, by field type */
 
 static bool put_integer(struct reader *reader, const struct value *value, const struct place *place,
-                        int64_t least, int64_t most, int64_t *out)
+                        int64_t min, int64_t max, int64_t *out)
 {
     if (value->kind != VALUE_INTEGER)
         return reader_refuse_type(reader, "integer", place);
-    if (value->integer < least || value->integer > most)
+    if (value->integer < min || value->integer > max)
         return refuse_range(reader, "Integer", place);
     *out = value->integer;
     return true;
 }
 
-/* Round down to milliseconds, as Cais's own records are, so that what is recorded after this moment
- * never has an earlier time. First adds a little, as the double of many whole milliseconds is
- * slightly too small. */
+/* Round down to milliseconds, like Cais's own records, so that anything recorded after this moment
+ * never has an earlier time. Add a little first, because for many whole milliseconds the nearest
+ * double is slightly too small. */
 static int64_t milliseconds(double seconds)
 {
     double ms = seconds * 1000;
@@ -156,7 +156,7 @@ static bool put_time(struct reader *reader, const struct value *value, const str
     return true;
 }
 
-/* In JSON, SDKs send such numbers as texts. */
+/* In JSON, SDKs send NaN and the infinities as strings. */
 static bool is_not_finite(const struct value *value)
 {
     if (value->kind != VALUE_TEXT)
@@ -165,7 +165,7 @@ static bool is_not_finite(const struct value *value)
            strcmp(value->text + (*value->text == '-'), "Infinity") == 0;
 }
 
-/* CloudWatch reads NaN and the infinities, and refuses them as values. */
+/* CloudWatch parses NaN and the infinities, but refuses them as values. */
 static bool refuse_metric_value(struct reader *reader, const struct place *place)
 {
     scope(buffer_fini) struct buffer path = {0};
@@ -273,7 +273,7 @@ bool reader_put(struct reader *reader, const ProtobufCFieldDescriptor *field,
     return reader_refuse_type(reader, "object", place);
 }
 
-/* ---- texts as values of any type */
+/* ---- converting strings to values of any type */
 
 static struct value integer_of(const char *text)
 {
@@ -306,7 +306,7 @@ static struct value time_of(const char *text)
     return (struct value){VALUE_REAL, .real = (double)ms / 1000};
 }
 
-/* A text that does not fit the type stays a text, which reader_put() refuses. */
+/* A string that does not parse as the type stays a string, which reader_put() refuses. */
 static struct value value_of(ProtobufCType type, const char *text)
 {
     bool is_true = strcmp(text, "true") == 0;

@@ -1,9 +1,9 @@
 /*
- * Puts the values of a request into its message, for all codecs: checks type and range, and refuses
+ * Stores the values of a request in its message, for all codecs. Checks type and range, and refuses
  * a wrong value with the same error in every protocol.
  *
- * A place is the path to the value being read. It is a linked list on the stack, and becomes a text
- * only when an error names it.
+ * A `struct place` is the path to the value being read. It is a linked list on the stack, and is
+ * formatted as a string only for an error message.
  */
 #pragma once
 
@@ -18,8 +18,8 @@
 #include "proto/ecs.pb-c.h"
 
 struct place {
-    const struct place *up; /* NULL: the whole request. */
-    const char *member;     /* NULL: element `index` of a list. */
+    const struct place *parent; /* NULL: the whole request. */
+    const char *member;         /* NULL: element `index` of a list. */
     size_t index;
 };
 
@@ -43,21 +43,22 @@ struct value {
         int64_t integer;
         double real;
         bool boolean;
-        const char *text; /* Valid UTF-8; for a member of bytes it is base64. */
+        const char *text; /* Valid UTF-8; base64 for a bytes field. */
         struct bytes bytes;
     };
 };
 
-/* Copy one value into the member at `at`, which has the field's type and is not a message. Returns
- * false, with nothing written, if the value is refused. */
+/* Copy one value into the non-message field at `at`. Returns false, with nothing written, if the
+ * value is refused. */
 bool reader_put(struct reader *reader, const ProtobufCFieldDescriptor *field,
                 const struct value *value, const struct place *place, void *at);
 
-/* As reader_put(), for protocols in which all values are texts: forms, paths, headers. */
+/* Like reader_put(), for protocols in which all values are strings: forms, paths, headers. */
 bool reader_put_text(struct reader *reader, const ProtobufCFieldDescriptor *field, const char *text,
                      const struct place *place, void *at);
 
-/* Each refuses the request, and is false. The first names what is expected at this place. */
+/* Refuse the request and evaluate to false. reader_refuse_type() names the type that is expected at
+ * `place`. */
 #define reader_refuse_type(reader, expected, place)                                                \
     (reader_set_type_problem(reader, expected, place), false)
 #define reader_refuse_text(reader, ...) (reader_set_problem(reader, __VA_ARGS__), false)
@@ -67,14 +68,14 @@ void reader_set_type_problem(struct reader *reader, const char *expected,
 void reader_set_problem(struct reader *reader, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Refuse a map in which a key comes twice: code that reads maps relies on it. Returns false if
- * so. */
+/* Refuse a map with duplicate keys, and return false. Code that reads maps relies on unique
+ * keys. */
 bool reader_check_keys(struct reader *reader, Ecs__MapEntry *const *entries, size_t count,
                        const struct place *place);
 
-/* Handle a member that messages of this type lack. Returns false, with the request refused, if its
- * value asks for something. Otherwise *out_rest is a message type that has this member, to check
- * the value against; NULL if there is none. */
-bool reader_pass_over(struct reader *reader, const ProtobufCMessageDescriptor *type,
-                      const json_t *value, const struct place *place,
-                      const ProtobufCMessageDescriptor **out_rest);
+/* Handle a member that is not in this type's schema. Refuses the request and returns false if the
+ * member has a non-default value. Otherwise sets *out_extension to a message type against which the
+ * value can be checked, or to NULL if there is none. */
+bool reader_skip_unknown(struct reader *reader, const ProtobufCMessageDescriptor *type,
+                         const json_t *value, const struct place *place,
+                         const ProtobufCMessageDescriptor **out_extension);

@@ -15,8 +15,8 @@ const ProtobufCMessage *schema_checked(const ProtobufCMessageDescriptor *descrip
 void schema_free(const ProtobufCMessageDescriptor *descriptor, void *message,
                  ProtobufCAllocator *allocator);
 
-/* `message`, evaluated once. A pointer to another type is an error: the generated headers count as
- * system headers, where a mere warning would be suppressed. */
+/* Evaluate `message` once and check its type. A pointer to another type is a compile error, because
+ * a mere warning would be suppressed: the generated headers count as system headers. */
 /* clang-format off */
 #define SCHEMA_TYPED(type, message)                                                                \
     _Generic((message), type *: (message), const type *: (message), void *: (message),             \

@@ -5,9 +5,9 @@
 
 #include "proto/base/mem.h"
 
-struct type_fact {
+struct type_entry {
     const ProtobufCMessageDescriptor *type;
-    void *fact;
+    void *value;
 };
 
 /* Descriptors are static, and at least 16 bytes apart. */
@@ -18,31 +18,31 @@ static size_t first_slot(const ProtobufCMessageDescriptor *type)
     return (size_t)(hash >> 32) % TYPE_CACHE_SLOTS;
 }
 
-/* Put it into a free slot, unless another thread was first. Returns what is there. */
-static struct type_fact *add(_Atomic(struct type_fact *) *slot,
-                             const ProtobufCMessageDescriptor *type,
-                             void *(*make)(const ProtobufCMessageDescriptor *type))
+/* Fill an empty slot, unless another thread gets there first. Returns the slot's entry. */
+static struct type_entry *add(_Atomic(struct type_entry *) *slot,
+                              const ProtobufCMessageDescriptor *type,
+                              void *(*make)(const ProtobufCMessageDescriptor *type))
 {
-    struct type_fact *fresh = mem_new(struct type_fact), *there = NULL;
+    struct type_entry *fresh = mem_new(struct type_entry), *existing = NULL;
 
     fresh->type = type;
-    fresh->fact = make(type);
-    if (atomic_compare_exchange_strong(slot, &there, fresh))
+    fresh->value = make(type);
+    if (atomic_compare_exchange_strong(slot, &existing, fresh))
         return fresh;
-    free(fresh->fact);
+    free(fresh->value);
     free(fresh);
-    return there;
+    return existing;
 }
 
 const void *type_cache_get(struct type_cache *cache, const ProtobufCMessageDescriptor *type,
                            void *(*make)(const ProtobufCMessageDescriptor *type))
 {
     for (size_t at = first_slot(type);; at = (at + 1) % TYPE_CACHE_SLOTS) {
-        struct type_fact *known = atomic_load_explicit(&cache->slots[at], memory_order_acquire);
+        struct type_entry *entry = atomic_load_explicit(&cache->slots[at], memory_order_acquire);
 
-        if (!known)
-            known = add(&cache->slots[at], type, make);
-        if (known->type == type)
-            return known->fact;
+        if (!entry)
+            entry = add(&cache->slots[at], type, make);
+        if (entry->type == type)
+            return entry->value;
     }
 }

@@ -1,6 +1,6 @@
 /*
- * What was worked out of a message type once, such as the names of its fields in JSON. It never
- * changes, and stays until the process ends.
+ * A thread-safe cache of data computed once per message type, such as the JSON names of its fields.
+ * Entries never change and live until the process exits.
  *
  *     static struct type_cache names;
  *
@@ -11,13 +11,13 @@
 #include <protobuf-c/protobuf-c.h>
 #include <stdatomic.h>
 
-enum { TYPE_CACHE_SLOTS = 4096 }; /* Of which half are free: the schema has some 1,500 types. */
+enum { TYPE_CACHE_SLOTS = 4096 }; /* Over half stay free: the schema has about 1,500 types. */
 
 struct type_cache {
-    _Atomic(struct type_fact *) slots[TYPE_CACHE_SLOTS];
+    _Atomic(struct type_entry *) slots[TYPE_CACHE_SLOTS];
 };
 
-/* The fact about a type. make() gives one, on the heap; several threads may call it at once, and
- * all get the same one. */
+/* Return the cached value for a type, calling make() to create it on the heap if needed. Several
+ * threads may call this at once, and all get the same value. */
 const void *type_cache_get(struct type_cache *cache, const ProtobufCMessageDescriptor *type,
                            void *(*make)(const ProtobufCMessageDescriptor *type));

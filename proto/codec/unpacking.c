@@ -4,16 +4,16 @@
 
 #include "proto/base/mem.h"
 
-static void *take(void *context, size_t size)
+static void *unpack_alloc(void *context, size_t size)
 {
     (void)context;
     return mem_resize(NULL, size, 1);
 }
 
-static void release(void *context, void *memory)
+static void unpack_free(void *context, void *memory)
 {
     (void)context;
     free(memory);
 }
 
-ProtobufCAllocator unpacking = {.alloc = take, .free = release};
+ProtobufCAllocator unpacking = {.alloc = unpack_alloc, .free = unpack_free};

@@ -1,7 +1,7 @@
 /*
- * The allocator for unpacking messages: running out of memory stops the process, so NULL from
- * ..._unpack() means malformed bytes and nothing else (decision 0001). If one manager took a good
- * command for a damaged one and the others applied it, their states would differ.
+ * The allocator for unpacking messages. Running out of memory aborts the process, so NULL from
+ * ..._unpack() always means malformed bytes (decision 0001). If one manager treated a valid command
+ * as corrupt while the others applied it, their states would diverge.
  */
 #pragma once
 

@@ -7,10 +7,10 @@
 #include "proto/elbv2.pb-c.h"
 #include "proto/unsupported.pb-c.h"
 
-/* The messages in unsupported.proto that hold further members of a message. */
+/* Maps a message to the message in unsupported.proto that declares its additional members. */
 static const struct {
-    const ProtobufCMessageDescriptor *type, *rest;
-} rests[] = {
+    const ProtobufCMessageDescriptor *type, *extension;
+} extensions[] = {
     {&ecs__create_capacity_provider_request__descriptor,
      &unsupported__capacity_provider__descriptor},
     {&ecs__update_capacity_provider_request__descriptor,
@@ -24,7 +24,7 @@ static const struct {
     {&ecs__list_tasks_request__descriptor, &unsupported__listing__descriptor},
 };
 
-/* Values of members that the schema lacks, which ask for what Cais does anyway. */
+/* Values of unsupported members that match what Cais does anyway. */
 static const struct {
     const ProtobufCMessageDescriptor *type;
     const char *member;
@@ -64,7 +64,7 @@ static const ProtobufCMessageDescriptor *const with_own_code[] = {
     &ecs__update_task_set_request__descriptor,
 };
 
-/* Errors of the other services, by their package in the schema. */
+/* Error codes of the other services, by schema package. */
 static const struct {
     const char *package;
     Command__ErrorCode code;
@@ -84,22 +84,22 @@ static const struct {
     {"sts", COMMAND__ERROR_CODE__ERROR_VALIDATION},
 };
 
-static bool says_something(const json_t *value);
+static bool is_set(const json_t *value);
 
-/* A number in an object was set by somebody, even if it is 0. */
-static bool any_member_says(const json_t *value)
+/* A number inside an object counts as set, even if it is 0. */
+static bool any_member_set(const json_t *value)
 {
     for (void *at = json_object_iter((json_t *)value); at;
          at = json_object_iter_next((json_t *)value, at)) {
         const json_t *inner = json_object_iter_value(at);
 
-        if (json_is_number(inner) || says_something(inner))
+        if (json_is_number(inner) || is_set(inner))
             return true;
     }
     return false;
 }
 
-static bool says_something(const json_t *value)
+static bool is_set(const json_t *value)
 {
     switch (json_typeof(value)) {
     case JSON_NULL:
@@ -116,7 +116,7 @@ static bool says_something(const json_t *value)
     case JSON_ARRAY:
         return json_array_size(value) > 0;
     default:
-        return any_member_says(value);
+        return any_member_set(value);
     }
 }
 
@@ -132,18 +132,18 @@ static bool is_default(const ProtobufCMessageDescriptor *type, const char *membe
     return false;
 }
 
-bool unsupported_is_asked(const ProtobufCMessageDescriptor *type, const char *member,
-                          const json_t *value)
+bool unsupported_is_requested(const ProtobufCMessageDescriptor *type, const char *member,
+                              const json_t *value)
 {
-    return says_something(value) && !is_default(type, member, value);
+    return is_set(value) && !is_default(type, member, value);
 }
 
-const ProtobufCMessageDescriptor *unsupported_rest(const ProtobufCMessageDescriptor *type,
-                                                   const char *member)
+const ProtobufCMessageDescriptor *unsupported_extension(const ProtobufCMessageDescriptor *type,
+                                                        const char *member)
 {
-    for (size_t i = 0; i < sizeof rests / sizeof rests[0]; i++)
-        if (rests[i].type == type && json_name_field(rests[i].rest, member))
-            return rests[i].rest;
+    for (size_t i = 0; i < sizeof extensions / sizeof extensions[0]; i++)
+        if (extensions[i].type == type && json_name_field(extensions[i].extension, member))
+            return extensions[i].extension;
     return NULL;
 }
 

@@ -1,6 +1,6 @@
 /*
- * Members of a request that the schema lacks, because AWS added them later or Cais does not support
- * them. A request is refused if such a member asks for something.
+ * Handles request members that are not in the schema, because AWS added them later or Cais does not
+ * support them. A request is refused if such a member has a non-default value.
  */
 #pragma once
 
@@ -10,15 +10,17 @@
 
 #include "proto/command.pb-c.h"
 
-/* Whether a member that `type` lacks asks for something. These values do not: null, false, 0, empty
- * texts and lists, objects of such values but without numbers, and the defaults listed in
- * unsupported.c. */
-bool unsupported_is_asked(const ProtobufCMessageDescriptor *type, const char *member,
-                          const json_t *value);
+/* Return whether a member that is not in `type` requests a feature. These values do not: null,
+ * false, 0, empty strings and lists, objects of such values without numbers, and the defaults
+ * listed in unsupported.c. */
+bool unsupported_is_requested(const ProtobufCMessageDescriptor *type, const char *member,
+                              const json_t *value);
 
-/* The message in unsupported.proto that has the member, and so its type; NULL if there is none. */
-const ProtobufCMessageDescriptor *unsupported_rest(const ProtobufCMessageDescriptor *type,
-                                                   const char *member);
+/* Return the message in unsupported.proto that declares the member and its type, or NULL if there
+ * is none. */
+const ProtobufCMessageDescriptor *unsupported_extension(const ProtobufCMessageDescriptor *type,
+                                                        const char *member);
 
-/* The error that AWS's service model has for unsupported features in this operation. */
+/* Return the error code that AWS's service model uses for unsupported features in this
+ * operation. */
 Command__ErrorCode unsupported_code(const ProtobufCMessageDescriptor *request);

@@ -8,19 +8,19 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-/* libyaml's work is the square of the depth, and of the number of anchors. Aliases may lead in
- * circles, or make much of little. */
+/* libyaml's run time is quadratic in the depth and in the number of anchors. Aliases can form
+ * cycles, or expand a small input enormously. */
 enum { DEPTH_MAX = 32, ANCHORS_MAX = 256, NODES_MAX = 100000, TEXT_BYTES_MAX = 4 << 20 };
 
 #define TOO_DEEP "it is nested more than 32 levels deep"
 
-struct reading {
+struct yaml_reader {
     yaml_document_t *document;
     size_t nodes, text_bytes;
     const char *problem;
 };
 
-static json_t *read_word(const char *text)
+static json_t *read_plain_scalar(const char *text)
 {
     char *end;
     long long number = strtoll(text, &end, 10);
@@ -32,55 +32,55 @@ static json_t *read_word(const char *text)
     return !*text || !strcmp(text, "null") || !strcmp(text, "~") ? json_null() : json_string(text);
 }
 
-static json_t *read_node(struct reading *reading, int index, int depth);
+static json_t *read_node(struct yaml_reader *yaml_reader, int index, int depth);
 
-static json_t *read_list(struct reading *reading, const yaml_node_t *node, int depth)
+static json_t *read_list(struct yaml_reader *yaml_reader, const yaml_node_t *node, int depth)
 {
     json_t *list = json_array();
 
     for (const yaml_node_item_t *item = node->data.sequence.items.start;
          item < node->data.sequence.items.top; item++)
-        json_array_append_new(list, read_node(reading, *item, depth));
+        json_array_append_new(list, read_node(yaml_reader, *item, depth));
     return list;
 }
 
-static json_t *read_members(struct reading *reading, const yaml_node_t *node, int depth)
+static json_t *read_members(struct yaml_reader *yaml_reader, const yaml_node_t *node, int depth)
 {
     json_t *object = json_object();
 
     for (const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
          pair < node->data.mapping.pairs.top; pair++) {
-        const yaml_node_t *key = yaml_document_get_node(reading->document, pair->key);
+        const yaml_node_t *key = yaml_document_get_node(yaml_reader->document, pair->key);
 
-        if (!key || key->type != YAML_SCALAR_NODE || reading->problem)
+        if (!key || key->type != YAML_SCALAR_NODE || yaml_reader->problem)
             continue;
-        reading->text_bytes += key->data.scalar.length;
+        yaml_reader->text_bytes += key->data.scalar.length;
         json_object_set_new(object, (const char *)key->data.scalar.value,
-                            read_node(reading, pair->value, depth));
+                            read_node(yaml_reader, pair->value, depth));
     }
     return object;
 }
 
-static json_t *read_node(struct reading *reading, int index, int depth)
+static json_t *read_node(struct yaml_reader *yaml_reader, int index, int depth)
 {
-    const yaml_node_t *node = yaml_document_get_node(reading->document, index);
+    const yaml_node_t *node = yaml_document_get_node(yaml_reader->document, index);
 
     if (node && node->type == YAML_SCALAR_NODE)
-        reading->text_bytes += node->data.scalar.length;
+        yaml_reader->text_bytes += node->data.scalar.length;
     if (depth > DEPTH_MAX)
-        reading->problem = TOO_DEEP;
-    if (++reading->nodes > NODES_MAX || reading->text_bytes > TEXT_BYTES_MAX)
-        reading->problem = "it comes to more than 100,000 values or 4 MiB";
-    if (!node || reading->problem)
+        yaml_reader->problem = TOO_DEEP;
+    if (++yaml_reader->nodes > NODES_MAX || yaml_reader->text_bytes > TEXT_BYTES_MAX)
+        yaml_reader->problem = "it expands to more than 100,000 values or 4 MiB";
+    if (!node || yaml_reader->problem)
         return json_null();
     switch (node->type) {
     case YAML_SEQUENCE_NODE:
-        return read_list(reading, node, depth + 1);
+        return read_list(yaml_reader, node, depth + 1);
     case YAML_MAPPING_NODE:
-        return read_members(reading, node, depth + 1);
+        return read_members(yaml_reader, node, depth + 1);
     case YAML_SCALAR_NODE:
         return node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE
-                   ? read_word((const char *)node->data.scalar.value)
+                   ? read_plain_scalar((const char *)node->data.scalar.value)
                    : json_string((const char *)node->data.scalar.value);
     default:
         return json_null();
@@ -89,10 +89,10 @@ static json_t *read_node(struct reading *reading, int index, int depth)
 
 static json_t *read_document(yaml_document_t *document, const char **out_problem)
 {
-    struct reading reading = {.document = document};
-    json_t *json = yaml_document_get_root_node(document) ? read_node(&reading, 1, 0) : NULL;
+    struct yaml_reader yaml_reader = {.document = document};
+    json_t *json = yaml_document_get_root_node(document) ? read_node(&yaml_reader, 1, 0) : NULL;
 
-    *out_problem = json ? reading.problem : "it is empty";
+    *out_problem = json ? yaml_reader.problem : "it is empty";
     if (!*out_problem)
         return json;
     json_decref(json);
@@ -103,7 +103,7 @@ static void parser_init(yaml_parser_t *parser, struct bytes text)
 {
     int is_ready = yaml_parser_initialize(parser);
 
-    must(is_ready); /* Else memory has run out. */
+    must(is_ready); /* Fails only if memory runs out. */
     yaml_parser_set_input_string(parser, text.base, text.len);
 }
 
@@ -114,8 +114,9 @@ static bool has_anchor(const yaml_event_t *event)
            (event->type == YAML_MAPPING_START_EVENT && event->data.mapping_start.anchor);
 }
 
-/* Why the first document would be too costly to load, or NULL. Errors are left to the loading. */
-static const char *find_excess(struct bytes text)
+/* Return why the first document would be too expensive to load, or NULL. Syntax errors are left to
+ * the loader. */
+static const char *check_limits(struct bytes text)
 {
     yaml_event_type_t type = YAML_STREAM_START_EVENT;
     int depth = 0, anchors = 0;
@@ -139,7 +140,7 @@ static const char *find_excess(struct bytes text)
 
 json_t *yaml_read(struct bytes text, char **out_problem)
 {
-    const char *problem = find_excess(text);
+    const char *problem = check_limits(text);
     yaml_document_t document;
     yaml_parser_t parser;
     json_t *json = NULL;
@@ -152,7 +153,7 @@ json_t *yaml_read(struct bytes text, char **out_problem)
     if (!json && out_problem)
         *out_problem = parser.problem ? mem_format("%s in line %zu", parser.problem,
                                                    parser.problem_mark.line + 1)
-                                      : mem_string(problem ? problem : "it is no YAML");
+                                      : mem_string(problem ? problem : "it is not valid YAML");
     yaml_parser_delete(&parser);
     return json;
 }

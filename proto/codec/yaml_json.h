@@ -1,5 +1,5 @@
 /*
- * Reads YAML as JSON.
+ * Parses YAML into JSON values.
  */
 #pragma once
 
@@ -7,7 +7,8 @@
 
 #include "proto/base/bytes.h"
 
-/* Read the first document. Plain scalars become numbers and booleans if they look like them. Gives;
- * NULL: the text is no YAML, is empty, or is beyond the limits of depth, anchors and size.
- * *out_problem (NULL is fine) then says why and where; gives. */
+/* Parse the first document. Plain scalars become numbers and booleans if they look like them.
+ * Returns NULL if the input is invalid, empty, or exceeds the limits on depth, anchors and size;
+ * *out_problem then says why and where (out_problem may be NULL). The caller frees the result or
+ * the problem. */
 json_t *yaml_read(struct bytes text, char **out_problem);

@@ -55,17 +55,17 @@ bool efs_wants_iam(const Ecs__EFSVolumeConfiguration *efs)
            config->iam == ECS__EFSAUTHORIZATION_CONFIG_IAM__VALUE__ENABLED;
 }
 
-void efs_attribute(const char *id, const char *quality, char out[EFS_ATTRIBUTE_BYTES])
+void efs_attribute(const char *id, const char *suffix, char out[EFS_ATTRIBUTE_BYTES])
 {
     snprintf(out, EFS_ATTRIBUTE_BYTES, EFS_ATTRIBUTE "%.*s%s%s", EFS_ID_CHARS, id,
-             quality ? "." : "", quality ? quality : "");
+             suffix ? "." : "", suffix ? suffix : "");
 }
 
-static void add(struct efs_attributes *all, const char *id, const char *quality)
+static void add(struct efs_attributes *all, const char *id, const char *suffix)
 {
     char name[EFS_ATTRIBUTE_BYTES];
 
-    efs_attribute(id, quality, name);
+    efs_attribute(id, suffix, name);
     for (size_t i = 0; i < all->count; i++)
         if (strcmp(all->names[i], name) == 0)
             return;

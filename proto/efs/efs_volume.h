@@ -1,12 +1,12 @@
 /*
- * Volumes with an efsVolumeConfiguration: their ids and paths, and the attributes by which workers
- * say that they have them. Pure.
+ * Volumes with an efsVolumeConfiguration: their ids and paths, and the attributes with which
+ * workers advertise them. Pure.
  *
- *   cais.efs.fs-1              the worker has this file system,
- *   cais.efs.fs-1.encrypted    over an encrypted connection (transitEncryption),
- *   cais.efs.fs-1.any-role     and every role may use it (iam)
- *   cais.efs.fsap-1            it has this access point
- *   cais.efs.any               it is a lab's, and has whatever a task names
+ *   cais.efs.fs-1              the worker has this file system
+ *   cais.efs.fs-1.encrypted    it is reached over an encrypted connection (transitEncryption)
+ *   cais.efs.fs-1.any-role     every role may use it (iam)
+ *   cais.efs.fsap-1            the worker has this access point
+ *   cais.efs.any               a lab worker, which has any file system that a task names
  */
 #pragma once
 
@@ -15,7 +15,7 @@
 
 #include "proto/ecs.pb-c.h"
 
-#define EFS_FILE_SYSTEM  "fs-" /* What ids begin with. */
+#define EFS_FILE_SYSTEM  "fs-" /* Id prefixes. */
 #define EFS_ACCESS_POINT "fsap-"
 
 #define EFS_ATTRIBUTE     "cais.efs."
@@ -24,31 +24,33 @@
 #define EFS_ANY_ROLE      "any-role"
 
 enum {
-    EFS_ID_CHARS = 32, /* AWS makes ids of up to 22. */
+    EFS_ID_CHARS = 32, /* AWS's ids have up to 22 characters. */
     EFS_PATH_CHARS = 1024,
-    EFS_ATTRIBUTES_MAX = 16, /* Of a task definition: they have to fit into one expression. */
+    EFS_ATTRIBUTES_MAX = 16, /* Per task definition: they must fit into one expression. */
     EFS_ATTRIBUTE_BYTES = sizeof EFS_ATTRIBUTE + EFS_ID_CHARS + sizeof EFS_ENCRYPTED,
 };
 
-/* Whether an id is the prefix and then letters, digits, - and _. id may be NULL. */
+/* Return whether an id is the prefix followed by letters, digits, - and _. id may be NULL. */
 bool efs_id_is_valid(const char *id, const char *prefix);
 
-/* Gives a path as "/a/b", or "" for the root, however many slashes and "." it has. NULL: it has a
- * "..", or is too long. A path of NULL is the root. */
+/* Normalise a path to "/a/b", or "" for the root, removing extra slashes and ".". A NULL path is
+ * the root. Returns NULL if it contains ".." or is too long. The caller frees the result. */
 char *efs_path_normalize(const char *path);
 
-const char *efs_access_point(const Ecs__EFSVolumeConfiguration *efs); /* NULL: none. */
+/* Returns NULL if there is none. */
+const char *efs_access_point(const Ecs__EFSVolumeConfiguration *efs);
 bool efs_wants_encryption(const Ecs__EFSVolumeConfiguration *efs);
 bool efs_wants_iam(const Ecs__EFSVolumeConfiguration *efs);
 
-/* The name of the attribute for an id. quality: NULL, EFS_ENCRYPTED or EFS_ANY_ROLE. */
-void efs_attribute(const char *id, const char *quality, char out[EFS_ATTRIBUTE_BYTES]);
+/* Format the attribute name for an id. `suffix` is NULL, EFS_ENCRYPTED or EFS_ANY_ROLE. */
+void efs_attribute(const char *id, const char *suffix, char out[EFS_ATTRIBUTE_BYTES]);
 
 struct efs_attributes {
     char names[EFS_ATTRIBUTES_MAX][EFS_ATTRIBUTE_BYTES];
     size_t count;
-    bool overflows; /* There are more. Such a definition is not registered. */
+    /* More attributes are needed than fit. Such a definition cannot be registered. */
+    bool overflows;
 };
 
-/* The attributes that a definition's volumes need of a worker, each once. */
+/* List the worker attributes that a definition's volumes require, without duplicates. */
 void efs_attributes_of(const Ecs__RegisterTaskDefinitionRequest *spec, struct efs_attributes *out);

@@ -9,16 +9,17 @@
 #include "proto/base/rng.h"
 
 /*
- * Invocations and returns lie in a list in the order of time. From its front, an operation whose
- * invocation is met before any return may be next; it is then lifted out with its return. At a
- * return nothing more can be next: the last one lifted goes back, and its successor is tried.
- * What was lifted, as a set, and the object's value make a state: none is searched twice.
+ * Invocations and returns form a list in time order. Scanning from the front, any operation whose
+ * invocation comes before the first return may be linearized next; it is then lifted out of the
+ * list together with its return. On reaching a return the search backtracks: the last lifted
+ * operation is put back, and its successor is tried. A state is the set of lifted operations plus
+ * the object's value, and no state is searched twice.
  */
-struct moment {
+struct history_event {
     size_t op;
     bool is_return;
     uint64_t at;
-    struct moment *prev, *next;
+    struct history_event *prev, *next;
 };
 
 struct hash {
@@ -26,29 +27,30 @@ struct hash {
 };
 
 struct step {
-    struct moment *moment;
-    uint64_t value; /* Of the object, before. */
+    struct history_event *history_event;
+    uint64_t value; /* The object's value before this step. */
 };
 
 struct search {
     const struct linear_op *ops;
     size_t count;
-    struct moment *moments; /* 2 for each op: its invocation, its return. */
-    struct moment head;
-    struct hash *keys; /* One for each op: a set is the exclusive or of its members'. */
+    struct history_event *events; /* Two for each op: its invocation and its return. */
+    struct history_event head;
+    /* A random key for each op. The hash of a set is the XOR of its members' keys. */
+    struct hash *keys;
     struct hash lifted;
     bool *is_lifted;
     struct step *steps;
     size_t depth;
-    size_t owed; /* Operations that returned and are not lifted. */
+    size_t remaining; /* Number of operations that returned and are not lifted yet. */
     uint64_t value;
-    struct hash *seen; /* Open addressing; both 0: free. */
+    struct hash *seen; /* Hash set with open addressing; an all-zero slot is free. */
     size_t seen_count, seen_cap;
     size_t stuck;
-    size_t stuck_owed;
+    size_t stuck_remaining;
 };
 
-/* ---- what was tried */
+/* ---- visited states */
 
 static bool seen_put(struct hash *seen, size_t cap, struct hash hash)
 {
@@ -91,23 +93,23 @@ static bool is_new(struct search *s, struct hash lifted, uint64_t value)
 
 /* ---- the list */
 
-static void unlink_moment(struct moment *moment)
+static void unlink_event(struct history_event *history_event)
 {
-    if (moment->prev)
-        moment->prev->next = moment->next;
-    if (moment->next)
-        moment->next->prev = moment->prev;
+    if (history_event->prev)
+        history_event->prev->next = history_event->next;
+    if (history_event->next)
+        history_event->next->prev = history_event->prev;
 }
 
-static void relink_moment(struct moment *moment)
+static void relink_event(struct history_event *history_event)
 {
-    if (moment->prev)
-        moment->prev->next = moment;
-    if (moment->next)
-        moment->next->prev = moment;
+    if (history_event->prev)
+        history_event->prev->next = history_event;
+    if (history_event->next)
+        history_event->next->prev = history_event;
 }
 
-static bool returns(const struct linear_op *op)
+static bool has_returned(const struct linear_op *op)
 {
     return op->returned != LINEAR_UNKNOWN;
 }
@@ -119,36 +121,36 @@ static void toggle(struct search *s, size_t op)
     s->lifted.b ^= s->keys[op].b;
 }
 
-static void lift(struct search *s, struct moment *moment, uint64_t value)
+static void lift(struct search *s, struct history_event *history_event, uint64_t value)
 {
-    s->steps[s->depth++] = (struct step){moment, s->value};
+    s->steps[s->depth++] = (struct step){history_event, s->value};
     s->value = value;
-    toggle(s, moment->op);
-    unlink_moment(moment);
-    if (returns(&s->ops[moment->op])) {
-        unlink_moment(&s->moments[2 * moment->op + 1]);
-        s->owed--;
+    toggle(s, history_event->op);
+    unlink_event(history_event);
+    if (has_returned(&s->ops[history_event->op])) {
+        unlink_event(&s->events[2 * history_event->op + 1]);
+        s->remaining--;
     }
 }
 
-/* Gives what was lifted last. */
-static struct moment *put_back(struct search *s)
+/* Undo the last lift, and return its invocation. */
+static struct history_event *put_back(struct search *s)
 {
     struct step *step = &s->steps[--s->depth];
 
     s->value = step->value;
-    toggle(s, step->moment->op);
-    if (returns(&s->ops[step->moment->op])) {
-        relink_moment(&s->moments[2 * step->moment->op + 1]);
-        s->owed++;
+    toggle(s, step->history_event->op);
+    if (has_returned(&s->ops[step->history_event->op])) {
+        relink_event(&s->events[2 * step->history_event->op + 1]);
+        s->remaining++;
     }
-    relink_moment(step->moment);
-    return step->moment;
+    relink_event(step->history_event);
+    return step->history_event;
 }
 
 /* ---- the models */
 
-static bool fits(const struct linear_op *op, uint64_t value, uint64_t *out)
+static bool try_op(const struct linear_op *op, uint64_t value, uint64_t *out)
 {
     switch (op->kind) {
     case LINEAR_WRITE:
@@ -160,26 +162,26 @@ static bool fits(const struct linear_op *op, uint64_t value, uint64_t *out)
     case LINEAR_CREATE:
         *out = value ? value : op->value;
         return true;
-    case LINEAR_UPDATE: /* Not told of how it ended, it may have been refused. */
+    case LINEAR_UPDATE: /* If its outcome is unknown, it may have been refused. */
         *out = value ? op->value : 0;
-        return value || !returns(op);
+        return value || !has_returned(op);
     default:
         *out = value + 1;
-        return !returns(op) || *out == op->value;
+        return !has_returned(op) || *out == op->value;
     }
 }
 
-/* Of operations that are the same and never returned, the one begun first stands for all. */
-static bool stands_behind(const struct search *s, const struct moment *moment)
+/* Among identical operations that never returned, only the earliest needs to be tried. */
+static bool has_earlier_duplicate(const struct search *s, const struct history_event *history_event)
 {
-    const struct linear_op *op = &s->ops[moment->op];
+    const struct linear_op *op = &s->ops[history_event->op];
 
-    if (returns(op))
+    if (has_returned(op))
         return false;
-    for (const struct moment *m = moment->prev; m != &s->head; m = m->prev) {
+    for (const struct history_event *m = history_event->prev; m != &s->head; m = m->prev) {
         const struct linear_op *other = &s->ops[m->op];
 
-        if (!m->is_return && !returns(other) && other->kind == op->kind &&
+        if (!m->is_return && !has_returned(other) && other->kind == op->kind &&
             (op->kind == LINEAR_ADD || other->value == op->value))
             return true;
     }
@@ -190,21 +192,21 @@ static bool stands_behind(const struct search *s, const struct moment *moment)
 
 static void note_stuck(struct search *s, size_t op)
 {
-    if (s->owed <= s->stuck_owed) {
-        s->stuck_owed = s->owed;
+    if (s->remaining <= s->stuck_remaining) {
+        s->stuck_remaining = s->remaining;
         s->stuck = op;
     }
 }
 
 static enum linear_verdict run(struct search *s, uint64_t steps_max)
 {
-    struct moment *at = s->head.next;
+    struct history_event *at = s->head.next;
     uint64_t value;
 
-    for (uint64_t steps = 0; s->owed > 0; steps++) {
+    for (uint64_t steps = 0; s->remaining > 0; steps++) {
         if (steps == steps_max)
             return LINEAR_UNDECIDED;
-        must(at != NULL); /* A return is owed, and lies ahead. */
+        must(at != NULL); /* An unlifted return is still ahead in the list. */
         if (at->is_return) {
             note_stuck(s, at->op);
             if (s->depth == 0)
@@ -212,7 +214,7 @@ static enum linear_verdict run(struct search *s, uint64_t steps_max)
             at = put_back(s)->next;
             continue;
         }
-        if (fits(&s->ops[at->op], s->value, &value) && !stands_behind(s, at) &&
+        if (try_op(&s->ops[at->op], s->value, &value) && !has_earlier_duplicate(s, at) &&
             is_new(s,
                    (struct hash){s->lifted.a ^ s->keys[at->op].a, s->lifted.b ^ s->keys[at->op].b},
                    value)) {
@@ -225,31 +227,32 @@ static enum linear_verdict run(struct search *s, uint64_t steps_max)
     return LINEAR_YES;
 }
 
-/* ---- making ready */
+/* ---- preparation */
 
 static int compare(const void *a, const void *b)
 {
-    const struct moment *x = *(struct moment *const *)a, *y = *(struct moment *const *)b;
+    const struct history_event *x = *(struct history_event *const *)a,
+                               *y = *(struct history_event *const *)b;
 
     if (x->at != y->at)
         return x->at < y->at ? -1 : 1;
-    return x->is_return - y->is_return; /* At one time: as if they overlapped. */
+    return x->is_return - y->is_return; /* Equal times count as overlapping. */
 }
 
 static void make_list(struct search *s)
 {
-    struct moment **order = mem_new_array(struct moment *, 2 * s->count + 1);
+    struct history_event **order = mem_new_array(struct history_event *, 2 * s->count + 1);
     size_t count = 0;
 
     for (size_t i = 0; i < s->count; i++) {
-        s->moments[2 * i] = (struct moment){.op = i, .at = s->ops[i].invoked};
-        s->moments[2 * i + 1] =
-            (struct moment){.op = i, .at = s->ops[i].returned, .is_return = true};
-        order[count++] = &s->moments[2 * i];
-        if (returns(&s->ops[i]))
-            order[count++] = &s->moments[2 * i + 1];
+        s->events[2 * i] = (struct history_event){.op = i, .at = s->ops[i].invoked};
+        s->events[2 * i + 1] =
+            (struct history_event){.op = i, .at = s->ops[i].returned, .is_return = true};
+        order[count++] = &s->events[2 * i];
+        if (has_returned(&s->ops[i]))
+            order[count++] = &s->events[2 * i + 1];
     }
-    qsort(order, count, sizeof(struct moment *), compare);
+    qsort(order, count, sizeof(struct history_event *), compare);
     for (size_t i = 0; i < count; i++) {
         order[i]->prev = i > 0 ? order[i - 1] : &s->head;
         order[i]->prev->next = order[i];
@@ -257,9 +260,10 @@ static void make_list(struct search *s)
     free(order);
 }
 
-/* How often this value is written; and when a read of it returned first, if one did. */
-static size_t writes_of(const struct linear_op *ops, size_t count, uint64_t value,
-                        uint64_t *out_read)
+/* Count the writes of `value`, and set *out_read to the earliest return time of a read of it, or
+ * LINEAR_UNKNOWN. */
+static size_t count_writes(const struct linear_op *ops, size_t count, uint64_t value,
+                           uint64_t *out_read)
 {
     size_t writes = 0;
 
@@ -284,20 +288,21 @@ static bool has_conditions(const struct linear_op *ops, size_t count)
 
 static bool may_decide(const struct linear_op *op, uint64_t initial)
 {
-    return !returns(op) && op->kind != LINEAR_READ && op->kind != LINEAR_ADD &&
+    return !has_returned(op) && op->kind != LINEAR_READ && op->kind != LINEAR_ADD &&
            op->value != initial;
 }
 
-/* Nobody read what it wrote: need it be looked at? Not if nothing else can tell that it was done. A
- * change of what was there before and after cannot be told; but that something is there can. */
-static bool is_silent(const struct linear_op *op, bool conditions)
+/* Return whether an operation whose value was never read is unobservable, and so can be dropped. An
+ * update of an existing object is unobservable, but conditional operations can observe whether the
+ * object exists. */
+static bool is_unobservable(const struct linear_op *op, bool conditions)
 {
     return op->kind == LINEAR_UPDATE || (op->kind == LINEAR_WRITE && !conditions);
 }
 
-/* A write of unknown outcome, the only one of its value: if that was read, it was done by then;
- * if not, nothing tells whether it was, and it need not be looked at. Both take it out of the
- * search, which they would otherwise double, each of them. */
+/* Resolve writes with an unknown outcome that are the only write of their value. If the value was
+ * read, the write had happened by then. If not, it may be unobservable and can be dropped. Each
+ * such write would otherwise double the search. */
 static size_t decide_unknown(struct linear_op *ops, size_t count, size_t *origin, uint64_t initial)
 {
     bool conditions = has_conditions(ops, count);
@@ -307,16 +312,17 @@ static size_t decide_unknown(struct linear_op *ops, size_t count, size_t *origin
         struct linear_op op = ops[i];
         uint64_t read, before;
 
-        if (!returns(&op) && op.kind == LINEAR_READ)
+        if (!has_returned(&op) && op.kind == LINEAR_READ)
             continue;
-        if (may_decide(&op, initial) && writes_of(ops + i, count - i, op.value, &read) +
-                                                writes_of(ops, kept, op.value, &before) ==
+        if (may_decide(&op, initial) && count_writes(ops + i, count - i, op.value, &read) +
+                                                count_writes(ops, kept, op.value, &before) ==
                                             1) {
             op.returned = before < read ? before : read;
-            if (!returns(&op) && is_silent(&op, conditions))
+            if (!has_returned(&op) && is_unobservable(&op, conditions))
                 continue;
+            /* Read before it was written: the search will detect this. */
             if (op.returned < op.invoked)
-                op.returned = op.invoked + 1; /* Read before it was written: found by the search. */
+                op.returned = op.invoked + 1;
         }
         origin[kept] = origin[i];
         ops[kept++] = op;
@@ -339,21 +345,21 @@ enum linear_verdict linear_check(const struct linear_op *ops, size_t count, uint
         origin[i] = i;
     }
     s.count = decide_unknown(copy, count, origin, initial);
-    s.moments = mem_new_array(struct moment, 2 * s.count + 1);
+    s.events = mem_new_array(struct history_event, 2 * s.count + 1);
     s.keys = mem_new_array(struct hash, s.count + 1);
     s.is_lifted = mem_new_array(bool, s.count + 1);
     s.steps = mem_new_array(struct step, s.count + 1);
     rng_seed(&rng, 1);
     for (size_t i = 0; i < s.count; i++) {
         s.keys[i] = (struct hash){rng_next(&rng), rng_next(&rng)};
-        s.owed += returns(&copy[i]);
+        s.remaining += has_returned(&copy[i]);
     }
-    s.stuck_owed = s.owed;
+    s.stuck_remaining = s.remaining;
     make_list(&s);
     verdict = run(&s, steps_max);
     if (verdict == LINEAR_NO && out_stuck)
         *out_stuck = origin[s.stuck];
-    free(s.moments);
+    free(s.events);
     free(s.keys);
     free(s.is_lifted);
     free(s.steps);

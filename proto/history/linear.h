@@ -1,45 +1,47 @@
 /*
- * Is a history of one object linearizable? Could its operations, each at one moment between
- * its invocation and its return, have been done one after the other with these results?
+ * Checks whether the history of one object is linearizable: whether its operations could have
+ * produced these results by running one at a time, each at some instant between its invocation and
+ * its return.
  *
- * The search of Wing and Gong (1993) with Lowe's memory of what was tried (2017). Three models in
- * one: a register (writes, reads), a thing that may be absent, which is 0 (it is made, changed,
- * removed by a write of 0, read), and a counter that only grows (additions of one, reads). An
- * operation whose outcome is unknown may have been done at any time after it began, or never.
+ * Uses the search of Wing and Gong (1993) with Lowe's memoisation (2017). It covers three models: a
+ * register (write, read); a resource that may be absent, represented as 0 (create, update, delete
+ * by writing 0, read); and a counter (increment, read). An operation with an unknown outcome may
+ * have taken effect at any time after its invocation, or never.
  */
 #pragma once
 
 #include <stddef.h>
 #include <stdint.h>
 
-#define LINEAR_UNKNOWN UINT64_MAX /* As the time of return: nobody was told how it ended. */
+#define LINEAR_UNKNOWN UINT64_MAX /* As the return time: the outcome is unknown. */
 
 enum linear_kind {
-    LINEAR_WRITE, /* The object becomes value. */
-    LINEAR_READ,  /* The object was value. Ignored if it did not return. */
-    LINEAR_ADD,   /* The object grew by one, to value if it returned. */
-    /* Values are not 0. */
-    LINEAR_CREATE, /* An absent object becomes value; one that is there stays as it is. */
-    LINEAR_UPDATE, /* The object, which was there, becomes value. */
+    LINEAR_WRITE, /* Sets the object to `value`. */
+    LINEAR_READ,  /* Observed `value`. Ignored if it did not return. */
+    LINEAR_ADD,   /* Increments the object; the result is `value` if it returned. */
+    /* For the next two kinds, `value` is not 0. */
+    LINEAR_CREATE, /* Sets an absent object to `value`; an existing object is unchanged. */
+    LINEAR_UPDATE, /* Sets an existing object to `value`. */
 };
 
 struct linear_op {
     enum linear_kind kind;
     uint64_t value;
-    uint64_t invoked;  /* On one clock with returned, in any unit. */
+    uint64_t invoked;  /* On the same clock as `returned`, in any unit. */
     uint64_t returned; /* > invoked, or LINEAR_UNKNOWN. */
 };
 
 enum linear_verdict {
     LINEAR_YES,
     LINEAR_NO,
-    LINEAR_UNDECIDED, /* Too much to search: more than steps_max steps. */
+    LINEAR_UNDECIDED, /* The search exceeded steps_max steps. */
 };
 
-/* Borrows ops, in any order. `initial` is the object at first. *out_stuck: for LINEAR_NO, the
- * operation which returned first of those that could not be fitted in; NULL is fine.
+/* Check a history. `ops` may be in any order, and `initial` is the object's initial value. For
+ * LINEAR_NO, *out_stuck is the earliest-returning operation that could not be linearized; out_stuck
+ * may be NULL.
  *
- * What was tried is remembered by 128 bits of a hash, so that LINEAR_NO could be wrong, by a
- * chance of about 2^-64 even for a thousand million steps; LINEAR_YES cannot. */
+ * Visited states are stored as 128-bit hashes, so LINEAR_NO can be wrong, with a probability of
+ * about 2^-64 even for a billion steps. LINEAR_YES is always right. */
 enum linear_verdict linear_check(const struct linear_op *ops, size_t count, uint64_t initial,
                                  uint64_t steps_max, size_t *out_stuck);

@@ -7,41 +7,41 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 
-static uint32_t find(const struct level_row *rows, size_t count, const void *type, const char *what)
+static uint32_t find(const struct level_row *rows, size_t count, const void *type, const char *name)
 {
     for (size_t i = 0; i < count; i++) {
         const struct level_row *row = &rows[i];
 
-        if (row->type == type && !row->what == !what && (!what || strcmp(row->what, what) == 0))
+        if (row->type == type && !row->name == !name && (!name || strcmp(row->name, name) == 0))
             return row->level;
     }
     return 0;
 }
 
-/* 0: older programs pass over it, or know it. */
-static uint32_t refused_before(const struct levels *levels, const void *type, const char *what)
+/* Return the level below which programs refuse it, or 0 if older programs ignore or support it. */
+static uint32_t refused_before(const struct levels *levels, const void *type, const char *name)
 {
-    return find(levels->refused, levels->refused_count, type, what);
+    return find(levels->refused, levels->refused_count, type, name);
 }
 
-/* The level that added a member or an enumeration value; with NULL as its name, the type itself. 0:
- * there from the start. */
-static uint32_t since(const struct levels *levels, const void *type, const char *what)
+/* Return the level that added a field or enum value or, if `name` is NULL, the type itself. 0: it
+ * has always existed. */
+static uint32_t added_in(const struct levels *levels, const void *type, const char *name)
 {
-    uint32_t level = find(levels->rows, levels->row_count, type, what);
+    uint32_t level = find(levels->rows, levels->row_count, type, name);
 
-    return level ? level : refused_before(levels, type, what);
+    return level ? level : refused_before(levels, type, name);
 }
 
-static uint32_t higher(uint32_t a, uint32_t b)
+static uint32_t max_level(uint32_t a, uint32_t b)
 {
     return a > b ? a : b;
 }
 
-/* ---- members, by descriptor */
+/* ---- field access by descriptor */
 
-/* A member without a presence flag counts as set if it is not zero or empty. */
-static bool is_filled(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+/* A field without a presence flag counts as set if it is not zero or empty. */
+static bool is_nonzero(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
     static const char zeroes[sizeof(ProtobufCBinaryData)];
     const char *member = &message_const_member(message, char, field->offset);
@@ -56,7 +56,7 @@ static bool is_filled(const ProtobufCMessage *message, const ProtobufCFieldDescr
     return memcmp(member, zeroes, message_value_size(field->type)) != 0;
 }
 
-static bool is_there(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+static bool is_present(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
     if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
         return message_const_member(message, uint32_t, field->quantifier_offset) == field->id;
@@ -67,10 +67,10 @@ static bool is_there(const ProtobufCMessage *message, const ProtobufCFieldDescri
         return message_const_member(message, void *, field->offset) != NULL;
     if (field->label == PROTOBUF_C_LABEL_OPTIONAL)
         return message_const_member(message, protobuf_c_boolean, field->quantifier_offset);
-    return is_filled(message, field);
+    return is_nonzero(message, field);
 }
 
-/* The messages in a member that is set. */
+/* Get the nested messages in a field that is set, and return their number. */
 static size_t messages_in(ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
                           ProtobufCMessage ***out)
 {
@@ -84,18 +84,18 @@ static size_t messages_in(ProtobufCMessage *message, const ProtobufCFieldDescrip
     return message_member(message, size_t, field->quantifier_offset);
 }
 
-/* ---- what is needed */
+/* ---- required level */
 
-static uint32_t value_since(const struct levels *levels, const ProtobufCEnumDescriptor *type,
-                            int number)
+static uint32_t value_added_in(const struct levels *levels, const ProtobufCEnumDescriptor *type,
+                               int number)
 {
     const ProtobufCEnumValue *value = protobuf_c_enum_descriptor_get_value(type, number);
 
-    return value ? since(levels, type, value->name) : LEVEL_UNKNOWN;
+    return value ? added_in(levels, type, value->name) : LEVEL_UNKNOWN;
 }
 
-static uint32_t values_since(const struct levels *levels, const ProtobufCMessage *message,
-                             const ProtobufCFieldDescriptor *field)
+static uint32_t values_added_in(const struct levels *levels, const ProtobufCMessage *message,
+                                const ProtobufCFieldDescriptor *field)
 {
     const int *values = &message_const_member(message, int, field->offset);
     uint32_t level = 0;
@@ -106,26 +106,25 @@ static uint32_t values_since(const struct levels *levels, const ProtobufCMessage
         count = message_const_member(message, size_t, field->quantifier_offset);
     }
     for (size_t i = 0; i < count; i++)
-        level = higher(level, value_since(levels, field->descriptor, values[i]));
+        level = max_level(level, value_added_in(levels, field->descriptor, values[i]));
     return level;
 }
 
-/* The highest of the levels that added the member, its type, and the enumeration value that it
- * holds. */
-static uint32_t field_since(const struct levels *levels, const ProtobufCMessage *message,
-                            const ProtobufCFieldDescriptor *field)
+/* Return the highest of the levels that added the field, its type, and its enum value. */
+static uint32_t field_added_in(const struct levels *levels, const ProtobufCMessage *message,
+                               const ProtobufCFieldDescriptor *field)
 {
-    uint32_t level = since(levels, message->descriptor, field->name);
+    uint32_t level = added_in(levels, message->descriptor, field->name);
 
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
-        return higher(level, since(levels, field->descriptor, NULL));
+        return max_level(level, added_in(levels, field->descriptor, NULL));
     if (field->type == PROTOBUF_C_TYPE_ENUM)
-        return higher(level, values_since(levels, message, field));
+        return max_level(level, values_added_in(levels, message, field));
     return level;
 }
 
-static uint32_t text_since(const struct levels *levels, const ProtobufCMessage *message,
-                           const ProtobufCFieldDescriptor *field)
+static uint32_t text_added_in(const struct levels *levels, const ProtobufCMessage *message,
+                              const ProtobufCFieldDescriptor *field)
 {
     for (size_t i = 0; i < levels->text_count; i++) {
         const struct level_text *row = &levels->texts[i];
@@ -137,38 +136,38 @@ static uint32_t text_since(const struct levels *levels, const ProtobufCMessage *
     return 0;
 }
 
-static uint32_t field_needs(const struct levels *levels, const ProtobufCMessage *message,
-                            const ProtobufCFieldDescriptor *field)
+static uint32_t field_level_needed(const struct levels *levels, const ProtobufCMessage *message,
+                                   const ProtobufCFieldDescriptor *field)
 {
     uint32_t level =
-        higher(field_since(levels, message, field), text_since(levels, message, field));
+        max_level(field_added_in(levels, message, field), text_added_in(levels, message, field));
     ProtobufCMessage **inner = NULL;
     size_t count = messages_in((ProtobufCMessage *)message, field, &inner);
 
     for (size_t i = 0; i < count; i++)
-        level = higher(level, level_needed(levels, inner[i], NULL));
+        level = max_level(level, level_needed(levels, inner[i], NULL));
     return level;
 }
 
-/* A boolean member that older programs refuse needs the newer level only if it is true. */
+/* A boolean field that older programs refuse needs the newer level only if it is true. */
 static bool is_switched_off(const struct levels *levels, const ProtobufCMessage *message,
                             const ProtobufCFieldDescriptor *field)
 {
     return field->type == PROTOBUF_C_TYPE_BOOL && field->label != PROTOBUF_C_LABEL_REPEATED &&
-           !is_filled(message, field) && refused_before(levels, message->descriptor, field->name);
+           !is_nonzero(message, field) && refused_before(levels, message->descriptor, field->name);
 }
 
 uint32_t level_needed(const struct levels *levels, const ProtobufCMessage *message,
                       const char **out_field)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
-    uint32_t highest = message->n_unknown_fields > 0 ? LEVEL_UNKNOWN : since(levels, type, NULL);
+    uint32_t highest = message->n_unknown_fields > 0 ? LEVEL_UNKNOWN : added_in(levels, type, NULL);
     const char *which = NULL;
 
     for (unsigned i = 0; i < type->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->fields[i];
-        bool counts = is_there(message, field) && !is_switched_off(levels, message, field);
-        uint32_t level = counts ? field_needs(levels, message, field) : 0;
+        bool counts = is_present(message, field) && !is_switched_off(levels, message, field);
+        uint32_t level = counts ? field_level_needed(levels, message, field) : 0;
 
         if (level <= highest)
             continue;
@@ -180,18 +179,18 @@ uint32_t level_needed(const struct levels *levels, const ProtobufCMessage *messa
     return highest;
 }
 
-/* ---- taking out */
+/* ---- trimming */
 
 static void swap(void *a, void *b, size_t size)
 {
-    char kept[sizeof(ProtobufCBinaryData)];
+    char saved[sizeof(ProtobufCBinaryData)];
 
-    memcpy(kept, a, size);
+    memcpy(saved, a, size);
     memcpy(a, b, size);
-    memcpy(b, kept, size);
+    memcpy(b, saved, size);
 }
 
-/* Move a member into an empty message, which is then freed with it. */
+/* Swap a field between two messages. Used to move it into an empty message that is then freed. */
 static void swap_member(ProtobufCMessage *a, ProtobufCMessage *b,
                         const ProtobufCFieldDescriptor *field)
 {
@@ -215,27 +214,28 @@ static ProtobufCMessage *message_empty(const ProtobufCMessageDescriptor *type)
 
 static void drop_unknown(ProtobufCMessage *message)
 {
-    ProtobufCMessage *waste;
+    ProtobufCMessage *scratch;
 
     if (message->n_unknown_fields == 0)
         return;
-    waste = message_empty(message->descriptor);
-    waste->n_unknown_fields = message->n_unknown_fields;
-    waste->unknown_fields = message->unknown_fields;
+    scratch = message_empty(message->descriptor);
+    scratch->n_unknown_fields = message->n_unknown_fields;
+    scratch->unknown_fields = message->unknown_fields;
     message->n_unknown_fields = 0;
     message->unknown_fields = NULL;
-    message_free(waste);
+    message_free(scratch);
 }
 
 static void drop_member(ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
-    ProtobufCMessage *waste = message_empty(message->descriptor);
+    ProtobufCMessage *scratch = message_empty(message->descriptor);
 
-    swap_member(message, waste, field);
-    message_free(waste);
+    swap_member(message, scratch, field);
+    message_free(scratch);
 }
 
-/* Does the member, or the value that it holds, have to stay, so that older programs refuse it? */
+/* Return whether older programs refuse the field or its value, in which case it must not be
+ * trimmed. */
 static bool is_refused(const struct levels *levels, const ProtobufCMessage *message,
                        const ProtobufCFieldDescriptor *field)
 {
@@ -258,9 +258,9 @@ void level_trim(const struct levels *levels, uint32_t level, ProtobufCMessage *m
         ProtobufCMessage **inner = NULL;
         size_t count;
 
-        if (!is_there(message, field) || is_refused(levels, message, field))
+        if (!is_present(message, field) || is_refused(levels, message, field))
             continue;
-        if (field_since(levels, message, field) > level) {
+        if (field_added_in(levels, message, field) > level) {
             drop_member(message, field);
             continue;
         }

@@ -1,10 +1,12 @@
 /*
- * The levels that this program knows, and what each added after the first. Whoever changes what
- * commands hold, or how they are applied, adds a level (one per release) and a row for each new
- * message, member and value. Code that applies a command in a new way asks the settings for the
- * level first (apply_settings). Rows stay until `lowest` has passed them.
+ * The levels that this program supports, and what each added after the first. When you change what
+ * commands contain or how they are applied, add a level (one per release) and a row for each new
+ * message, field and value. Code that applies a command in a new way must check the level in the
+ * settings first (apply_settings). Rows stay until `lowest` has passed them.
  *
- * 1  0.1.0, the first release. 2  0.2.0. 3  0.3.0.
+ *   1  0.1.0, the first release.
+ *   2  0.2.0.
+ *   3  0.3.0.
  */
 #include "proto/acm.pb-c.h"
 #include "proto/cloudwatch.pb-c.h"
@@ -372,7 +374,7 @@ static const struct level_row rows[] = {
     {&ec2__modify_subnet_attribute_request__descriptor, "private_dns_hostname_type_on_launch", 3},
 };
 
-/* Members and values that the releases before their level refuse. */
+/* Fields and values that releases before their level refuse. */
 static const struct level_row refused[] = {
     {&ecs__create_service_request__descriptor, "load_balancers", 2},
     {&ecs__create_service_request__descriptor, "role", 2},
@@ -380,7 +382,7 @@ static const struct level_row refused[] = {
     {&ecs__update_service_request__descriptor, "health_check_grace_period_seconds", 2},
     {&ecs__create_task_set_request__descriptor, "load_balancers", 2},
     {&ecs__service_connect_configuration__descriptor, "enabled", 2},
-    /* It comes with a metric that 0.1.0 refuses. */
+    /* Only used together with a metric that 0.1.0 refuses. */
     {&scaling__predefined_metric_specification__descriptor, "resource_label", 2},
     {&ecs__deployment_controller_type__value__descriptor, "CODE_DEPLOY", 2},
     {&ecs__container_definition__descriptor, "firelens_configuration", 2},

@@ -1,6 +1,5 @@
 /*
- * Lengths of names and ids that widely used structs hold. A change here recompiles half of all
- * files.
+ * Lengths of names and ids in widely used structs. A change here recompiles half of all files.
  */
 #pragma once
 

@@ -1,5 +1,5 @@
 /*
- * Limits on repositories of images.
+ * Limits on image repositories.
  */
 #pragma once
 

@@ -34,9 +34,9 @@ const char *firelens_attribute(const Ecs__ContainerDefinition *router)
 
 const char *firelens_router_option(const Ecs__ContainerDefinition *router, const char *key)
 {
-    const Ecs__FirelensConfiguration *asked = router->firelens_configuration;
+    const Ecs__FirelensConfiguration *configuration = router->firelens_configuration;
 
-    return asked ? find(asked->options, asked->n_options, key) : NULL;
+    return configuration ? find(configuration->options, configuration->n_options, key) : NULL;
 }
 
 const char *firelens_object(const Ecs__ContainerDefinition *container)

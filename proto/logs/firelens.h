@@ -1,6 +1,6 @@
 /*
- * What a task definition says of FireLens: one container is the log router (Fluent Bit or Fluentd),
- * and containers with the log driver awsfirelens send their lines to it. Pure.
+ * Reads the FireLens settings of a task definition. One container is the log router (Fluent Bit or
+ * Fluentd), and containers with the awsfirelens log driver send their lines to it. Pure.
  *
  * All results are borrowed from the arguments.
  */
@@ -31,34 +31,35 @@ enum {
     FIRELENS_BUFFER_LINES_MAX = 1 << 29,
 };
 
-/* The task's log router; NULL: it has none. */
+/* Return the task's log router, or NULL if it has none. */
 const Ecs__ContainerDefinition *
 firelens_router(const Ecs__RegisterTaskDefinitionRequest *definition);
 
-/* Whether a router is Fluentd. If not, it is Fluent Bit. */
+/* Return true for Fluentd, false for Fluent Bit. */
 bool firelens_is_fluentd(const Ecs__ContainerDefinition *router);
 
-/* The attribute that a worker needs for this router. */
+/* Return the attribute that a worker needs for this router. */
 const char *firelens_attribute(const Ecs__ContainerDefinition *router);
 
-/* An option of a router's firelensConfiguration; NULL: it is not given. */
+/* Return an option of a router's firelensConfiguration, or NULL if it is not set. */
 const char *firelens_router_option(const Ecs__ContainerDefinition *router, const char *key);
 
-/* The ARN of the configuration file that this container needs from S3; NULL: it needs none. */
+/* Return the ARN of the configuration file that this container needs from S3, or NULL if it needs
+ * none. */
 const char *firelens_object(const Ecs__ContainerDefinition *container);
 
-/* The container's logConfiguration, if its driver is awsfirelens; otherwise NULL. */
+/* Return the container's logConfiguration if its driver is awsfirelens, otherwise NULL. */
 const Ecs__LogConfiguration *firelens_logging(const Ecs__ContainerDefinition *container);
 
-/* One of its options, and whether one of its secretOptions has this name. NULL: not given. */
+/* Return a log driver option (NULL if it is not set), or whether secretOptions has this name. */
 const char *firelens_option(const Ecs__LogConfiguration *logging, const char *key);
 bool firelens_has_secret(const Ecs__LogConfiguration *logging, const char *name);
 
-/* The option that names the output's plugin. */
+/* Return the key of the option that names the output plugin. */
 const char *firelens_plugin_key(const Ecs__ContainerDefinition *router);
 
-/* Whether the option is passed on to that plugin. */
+/* Return whether the option is passed on to the output plugin. */
 bool firelens_is_for_plugin(const Ecs__ContainerDefinition *router, const char *key);
 
-/* How many lines may wait for the router; 0: the option is malformed. */
+/* Return how many lines may be buffered for the router, or 0 if the option is malformed. */
 uint32_t firelens_buffer_limit(const Ecs__LogConfiguration *logging);

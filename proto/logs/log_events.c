@@ -7,13 +7,13 @@
 #include "proto/base/mem.h"
 #include "proto/base/utf8.h"
 
-enum { LOOKED_AT = 1024, STEPS = 100000 };
+enum { MATCHED_BYTES = 1024, STEPS = 100000 };
 
-/* What the parts of a time look like. */
+/* The regular expression for each strftime directive. */
 static const struct {
     char letter;
-    const char *looks;
-} parts[] = {
+    const char *regex;
+} directives[] = {
     {'a', "(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)"},
     {'A', "(?:Mon|Tues|Wednes|Thurs|Fri|Satur|Sun)day"},
     {'b', "(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)"},
@@ -45,17 +45,17 @@ static const char *option(const Ecs__LogConfiguration *logging, const char *name
     return NULL;
 }
 
-static void append_part(char letter, struct buffer *out)
+static void append_directive(char letter, struct buffer *out)
 {
-    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-        if (parts[i].letter == letter)
-            buffer_append_format(out, "(?:%s)", parts[i].looks);
+    for (size_t i = 0; i < sizeof directives / sizeof *directives; i++)
+        if (directives[i].letter == letter)
+            buffer_append_format(out, "(?:%s)", directives[i].regex);
     if (letter == '%')
         buffer_append_text(out, "%");
 }
 
-/* Whether this "[" has a part of a time before its "]", and so cannot mean a class. */
-static bool encloses_part(const char *bracket)
+/* Return whether this "[" has a directive before its "]", and so cannot be a character class. */
+static bool encloses_directive(const char *bracket)
 {
     const char *end = bracket + strcspn(bracket, "]");
     const char *percent = strchr(bracket, '%');
@@ -63,15 +63,17 @@ static bool encloses_part(const char *bracket)
     return percent && percent + 1 < end;
 }
 
-/* Append the format with its parts expanded, and the rest as a regular expression or as text. */
-static void append_format(const char *format, bool is_text, struct buffer *out)
+/* Append the format with its directives expanded, treating the rest as a regular expression or as
+ * literal text. */
+static void append_format(const char *format, bool is_literal, struct buffer *out)
 {
     for (const char *at = format; *at; at++) {
         if (*at == '%' && at[1]) {
-            append_part(*++at, out);
+            append_directive(*++at, out);
             continue;
         }
-        if (is_text ? strchr("\\^$.|?*+()[]{}", *at) != NULL : *at == '[' && encloses_part(at))
+        if (is_literal ? strchr("\\^$.|?*+()[]{}", *at) != NULL
+                       : *at == '[' && encloses_directive(at))
             buffer_append_text(out, "\\");
         else if (*at == '\\' && at[1] && at[1] != '%')
             buffer_append(out, at++, 1);
@@ -79,7 +81,7 @@ static void append_format(const char *format, bool is_text, struct buffer *out)
     }
 }
 
-/* Whether it is well-formed, and does not find every line. */
+/* Return whether the expression is valid and does not match every line. */
 static bool is_useful(const char *begins)
 {
     scope(pattern_free) struct pattern *pattern = NULL;
@@ -88,8 +90,8 @@ static bool is_useful(const char *begins)
     return log_events_parse(begins, &pattern, &problem) == 0 && !log_event_begins(pattern, "", 0);
 }
 
-/* Docker reads the format as a regular expression. Lines that have it as plain text count too, as
- * formats such as "[%d/%b/%Y]" are meant. */
+/* Docker reads the format as a regular expression. Also match it as literal text, which is what
+ * formats such as "[%d/%b/%Y]" intend. */
 static char *pattern_of_time(const char *format)
 {
     scope(buffer_fini) struct buffer out = {0};
@@ -104,7 +106,7 @@ static char *pattern_of_time(const char *format)
     return mem_string(buffer_text(&out));
 }
 
-char *log_events_begin(const Ecs__LogConfiguration *logging)
+char *log_events_start_pattern(const Ecs__LogConfiguration *logging)
 {
     const char *pattern = option(logging, "awslogs-multiline-pattern");
     const char *time = option(logging, "awslogs-datetime-format");
@@ -129,9 +131,9 @@ int log_events_parse(const char *begins, struct pattern **out, char **out_proble
 
 bool log_event_begins(const struct pattern *begins, const char *line, size_t len)
 {
-    char text[LOOKED_AT + 1];
+    char text[MATCHED_BYTES + 1];
 
-    len = len < LOOKED_AT ? len : utf8_cut(line, LOOKED_AT);
+    len = len < MATCHED_BYTES ? len : utf8_cut(line, MATCHED_BYTES);
     memcpy(text, line, len);
     text[len] = '\0';
     return pattern_match(begins, text) == PATTERN_MATCHES;

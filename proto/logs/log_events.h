@@ -1,7 +1,7 @@
 /*
- * Which lines of a container begin an event, as its log driver's options say: awslogs-multiline-
- * pattern, or the times that awslogs-datetime-format describes. Other lines belong to the event
- * before. Pure.
+ * Decides which of a container's lines start a log event, based on the log driver option
+ * awslogs-multiline-pattern or awslogs-datetime-format. Other lines belong to the previous event.
+ * Pure.
  */
 #pragma once
 
@@ -10,11 +10,12 @@
 #include "proto/codec/pattern.h"
 #include "proto/ecs.pb-c.h"
 
-/* A regular expression, found anywhere in such a line. Gives; NULL: each line is an event. */
-char *log_events_begin(const Ecs__LogConfiguration *logging);
+/* Return a regular expression that matches anywhere in a line that starts an event, or NULL if
+ * every line is an event. The caller frees the result. */
+char *log_events_start_pattern(const Ecs__LogConfiguration *logging);
 
-/* Read it: as pattern_parse(), for log_event_begins(). */
+/* Compile that expression for log_event_begins(). Results are as for pattern_parse(). */
 int log_events_parse(const char *begins, struct pattern **out, char **out_problem);
 
-/* Does this line begin an event? Only its first kilobyte is looked at. */
+/* Return whether this line starts an event. Only its first kilobyte is inspected. */
 bool log_event_begins(const struct pattern *begins, const char *line, size_t len);

@@ -5,7 +5,7 @@
 uint64_t log_id_source(const char *task_id, const char *container, bool errors)
 {
     scope(text_free) char *name = mem_format("%s/%s/%d", task_id, container, errors);
-    uint64_t hash = 14695981039346656037u; /* FNV-1a, mixed. */
+    uint64_t hash = 14695981039346656037u; /* FNV-1a, with a final mixing step. */
 
     for (const char *at = name; *at; at++)
         hash = (hash ^ (uint8_t)*at) * 1099511628211u;

@@ -1,11 +1,11 @@
 /*
- * The ids of lines that containers write. The high half of one tells the output that it is from,
- * and the low half is its position there. Pure.
+ * Ids of container log lines. The high half identifies the output stream, and the low half is the
+ * line's position in it. Pure.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The high half, for a container's standard output or its standard error. */
+/* Return the high half of the id for a container's standard output or standard error. */
 uint64_t log_id_source(const char *task_id, const char *container, bool errors);

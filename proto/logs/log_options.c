@@ -8,17 +8,17 @@
 enum {
     FILE_BYTES = 10 << 20,
     FILES = 3,
-    FILES_MOST = 100,
-    FILE_BYTES_LEAST = 32 << 10, /* By max-buffer-size. */
-    DIGITS_MOST = 9,
+    FILES_MAX = 100,
+    FILE_BYTES_MIN = 32 << 10, /* Lower bound when the size is derived from max-buffer-size. */
+    DIGITS_MAX = 9,
 };
 
-/* Read a number and return the text after it; NULL if there is none, or it is 0 or too long. */
+/* Parse a number and return what follows it, or NULL if it is missing, 0 or too long. */
 static const char *parse_number(const char *text, uint64_t *out)
 {
     size_t digits = strspn(text, "0123456789");
 
-    *out = digits <= DIGITS_MOST ? strtoul(text, NULL, 10) : 0;
+    *out = digits <= DIGITS_MAX ? strtoul(text, NULL, 10) : 0;
     return *out > 0 ? text + digits : NULL;
 }
 
@@ -45,46 +45,46 @@ static int parse_count(const char *text, uint32_t *out)
     uint64_t count;
     const char *rest = parse_number(text, &count);
 
-    if (!rest || *rest || count > FILES_MOST)
+    if (!rest || *rest || count > FILES_MAX)
         return LOG_OPTIONS_COUNT;
     *out = (uint32_t)count;
     return 0;
 }
 
-/* Lines of awslogs wait in the files. The newest may just have been begun, so the others have to
- * hold as much as is asked for. Any value was taken once, and so none is refused. */
+/* Lines for awslogs are buffered in the files. The newest file may be almost empty, so the others
+ * must hold the requested size. Invalid values are ignored, because they used to be accepted. */
 static void bound_by_buffer(const char *text, struct log_bounds *out)
 {
     uint64_t size;
 
     if (parse_size(text, &size) == 0)
-        out->max_bytes =
-            size / (FILES - 1) > FILE_BYTES_LEAST ? size / (FILES - 1) : FILE_BYTES_LEAST;
+        out->max_bytes = size / (FILES - 1) > FILE_BYTES_MIN ? size / (FILES - 1) : FILE_BYTES_MIN;
 }
 
-int log_options_bounds(const Ecs__LogConfiguration *asked, struct log_bounds *out)
+int log_options_bounds(const Ecs__LogConfiguration *logging, struct log_bounds *out)
 {
-    bool is_awslogs =
-        asked && asked->has_log_driver && asked->log_driver == ECS__LOG_DRIVER__VALUE__awslogs;
-    int worst = 0;
+    bool is_awslogs = logging && logging->has_log_driver &&
+                      logging->log_driver == ECS__LOG_DRIVER__VALUE__awslogs;
+    int result = 0;
 
     *out = (struct log_bounds){.max_bytes = FILE_BYTES, .max_files = FILES};
-    for (size_t i = 0; asked && i < asked->n_options; i++) {
-        const char *key = asked->options[i]->key ? asked->options[i]->key : "";
-        const char *value = asked->options[i]->value ? asked->options[i]->value : "";
+    for (size_t i = 0; logging && i < logging->n_options; i++) {
+        const char *key = logging->options[i]->key ? logging->options[i]->key : "";
+        const char *value = logging->options[i]->value ? logging->options[i]->value : "";
         int r = strcmp(key, "max-size") == 0   ? parse_size(value, &out->max_bytes)
                 : strcmp(key, "max-file") == 0 ? parse_count(value, &out->max_files)
                                                : 0;
 
         if (r != 0)
-            worst = r;
+            result = r;
         if (is_awslogs && strcmp(key, "max-buffer-size") == 0)
             bound_by_buffer(value, out);
         if (is_awslogs && strcmp(key, "mode") == 0)
             out->blocking = strcmp(value, "blocking") == 0;
     }
-    /* The agent holds back an unfinished event. In small files that could block its own end. */
+    /* The agent holds back an unfinished event. With small files, that could block the container
+     * before it writes the event's end. */
     if (out->blocking && out->max_bytes < FILE_BYTES)
         out->max_bytes = FILE_BYTES;
-    return worst;
+    return result;
 }

@@ -1,5 +1,5 @@
 /*
- * The options of `logConfiguration` that limit how much of a container's logs is kept: Docker's
+ * Parses the `logConfiguration` options that limit how much of a container's logs is kept: Docker's
  * max-size ("10m") and max-file, and for awslogs max-buffer-size and mode. Pure.
  */
 #pragma once
@@ -20,6 +20,6 @@ struct log_bounds {
     bool blocking;      /* No file is removed before the managers have its lines. */
 };
 
-/* Read the limits of a container; asked may be NULL. Returns 0 or LOG_OPTIONS_*. An option that is
- * missing or malformed has its default in *out: 10 MiB, 3 files. */
-int log_options_bounds(const Ecs__LogConfiguration *asked, struct log_bounds *out);
+/* Parse a container's log limits; `logging` may be NULL. Returns 0 or LOG_OPTIONS_*. An option that
+ * is missing or malformed gets its default in *out: 10 MiB, 3 files. */
+int log_options_bounds(const Ecs__LogConfiguration *logging, struct log_bounds *out);

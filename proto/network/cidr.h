@@ -1,5 +1,5 @@
 /*
- * Blocks of IPv4 or IPv6 addresses, as EC2 writes them, and the addresses of tasks.
+ * IPv4 and IPv6 CIDR blocks in EC2's notation, and the addresses of tasks.
  */
 #pragma once
 
@@ -13,38 +13,42 @@ enum {
 struct cidr {
     bool is_ipv6;
     uint8_t prefix;
-    uint8_t bytes[16]; /* In network order, without host bits. IPv4 has the first four. */
+    uint8_t bytes[16]; /* In network order, without host bits. IPv4 uses the first four. */
 };
 
-/* Read "10.0.0.0/16" or "2001:db8::/56". Host bits are cleared, as EC2 does. False: it is none. */
+/* Parse "10.0.0.0/16" or "2001:db8::/56". Host bits are cleared, as in EC2. Returns false if it is
+ * invalid. */
 bool cidr_parse(const char *text, struct cidr *out);
 
-/* The block of one address, "10.0.0.1" or "2001:db8::1". False: it is none. */
+/* Parse a single address, "10.0.0.1" or "2001:db8::1", as a block. Returns false if it is
+ * invalid. */
 bool cidr_of_address(const char *text, struct cidr *out);
 
-/* How many of `bytes` the family has. */
+/* Return the address length in bytes. */
 static inline unsigned cidr_len(const struct cidr *cidr)
 {
     return cidr->is_ipv6 ? 16 : 4;
 }
 
-/* Returns out. */
+/* Format the block. Returns out. */
 char *cidr_print(const struct cidr *cidr, char out[CIDR_TEXT_BYTES]);
 
-/* Whether every address of `inner` is in `outer`. Blocks of different families have none alike. */
+/* Return whether every address of `inner` is in `outer`. Blocks of different families never
+ * overlap. */
 bool cidr_covers(const struct cidr *outer, const struct cidr *inner);
 bool cidrs_overlap(const struct cidr *a, const struct cidr *b);
 
-/* An IPv4 address as a number, and back. ipv4_print() returns out. */
+/* Convert between an IPv4 address string and a number. ipv4_print() returns out. */
 bool ipv4_parse(const char *text, uint32_t *out);
 char *ipv4_print(uint32_t address, char out[CIDR_TEXT_BYTES]);
 
-/* The IPv6 addresses of tasks are unique local ones (RFC 4193) that end in their IPv4 addresses, so
- * that workers have to agree on those alone: a worker's /22 is a /118. */
+/* Tasks have unique local IPv6 addresses (RFC 4193) that end in their IPv4 addresses, so workers
+ * only need to agree on IPv4 ranges: a worker's /22 maps to a /118. */
 #define VPC_IPV6_ADDRESSES "fd0c:a15::a40:0/106"
 
-/* The IPv6 address of the task, or gateway, with this IPv4 address. Returns out. */
+/* Format the IPv6 address of the task or gateway with this IPv4 address. Returns out. */
 char *ipv6_of_task(uint32_t address, char out[CIDR_TEXT_BYTES]);
 
-/* An IPv4 block without host bits, or the IPv6 addresses of the tasks in it. */
+/* Return an IPv4 block or, with is_ipv6, the block of its tasks' IPv6 addresses. `first` has no
+ * host bits. */
 struct cidr cidr_of_tasks(uint32_t first, uint8_t ipv4_prefix, bool is_ipv6);

@@ -13,7 +13,7 @@ void map_free(Network__Map *map)
         network__map__free_unpacked(map, NULL);
 }
 
-/* ---- soundness */
+/* ---- validation */
 
 static bool is_sorted(const uint64_t *seqs, size_t count)
 {
@@ -23,7 +23,7 @@ static bool is_sorted(const uint64_t *seqs, size_t count)
     return true;
 }
 
-static bool layout_is_sound(const Network__Layout *layout)
+static bool layout_is_valid(const Network__Layout *layout)
 {
     for (size_t i = 1; i < layout->n_subnets; i++)
         if (strcmp(layout->subnets[i - 1]->id, layout->subnets[i]->id) >= 0)
@@ -37,9 +37,9 @@ static bool layout_is_sound(const Network__Layout *layout)
     return layout->default_subnet != NULL;
 }
 
-bool map_is_sound(const Network__Map *map)
+bool map_is_valid(const Network__Map *map)
 {
-    if (!map->version || (map->layout ? !layout_is_sound(map->layout) : map->complete))
+    if (!map->version || (map->layout ? !layout_is_valid(map->layout) : map->complete))
         return false;
     for (size_t i = 0; i < map->n_cohorts; i++)
         if (!map->cohorts[i]->attachment ||
@@ -61,12 +61,12 @@ static int compare_seqs(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
-static bool is_among(uint64_t seq, const uint64_t *seqs, size_t count)
+static bool contains_seq(uint64_t seq, const uint64_t *seqs, size_t count)
 {
     return count > 0 && bsearch(&seq, seqs, count, sizeof *seqs, compare_seqs);
 }
 
-/* The subnet decides the VPC. */
+/* The subnet determines the VPC, so vpc_id is not compared. */
 static int compare_attachments(const Network__Attachment *a, const Network__Attachment *b)
 {
     int order = strcmp(a->subnet_id, b->subnet_id);
@@ -110,7 +110,7 @@ static void cohort_remove(Network__Cohort *cohort, const Network__Map *change)
     size_t kept = 0;
 
     for (size_t i = 0; i < cohort->n_task_seqs; i++) {
-        if (is_among(cohort->task_seqs[i], change->tasks_gone, change->n_tasks_gone))
+        if (contains_seq(cohort->task_seqs[i], change->tasks_gone, change->n_tasks_gone))
             continue;
         cohort->task_seqs[kept] = cohort->task_seqs[i];
         cohort->addresses[kept++] = cohort->addresses[i];
@@ -148,7 +148,7 @@ static void merge_cohorts(Network__Map *map, const Network__Map *change)
     map->n_cohorts = kept;
 }
 
-/* Takes the change's peers. */
+/* Takes ownership of the peers in `change`. */
 static void merge_peers(Network__Map *map, Network__Map *change)
 {
     Network__Peer **peers = mem_new_array(Network__Peer *, map->n_peers + change->n_peers + 1);
@@ -160,7 +160,7 @@ static void merge_peers(Network__Map *map, Network__Map *change)
         while (next < change->n_peers && change->peers[next]->seq <= old->seq)
             peers[count++] = change->peers[next++];
         if ((count > 0 && peers[count - 1]->seq == old->seq) ||
-            is_among(old->seq, change->peers_gone, change->n_peers_gone))
+            contains_seq(old->seq, change->peers_gone, change->n_peers_gone))
             message_free(&old->base);
         else
             peers[count++] = old;
@@ -173,11 +173,11 @@ static void merge_peers(Network__Map *map, Network__Map *change)
     map->n_peers = count;
 }
 
-bool map_merge(Network__Map **map, Network__Map *answer)
+bool map_merge(Network__Map **map, Network__Map *response)
 {
-    scope(map_free) Network__Map *change = answer;
+    scope(map_free) Network__Map *change = response;
 
-    if (answer->complete) {
+    if (response->complete) {
         map_free(*map);
         *map = steal(change);
         return true;
@@ -195,7 +195,7 @@ bool map_merge(Network__Map **map, Network__Map *answer)
     return true;
 }
 
-/* ---- finding */
+/* ---- lookups */
 
 const Network__Peer *map_peer(const Network__Map *map, const char *worker_id)
 {
@@ -234,5 +234,5 @@ const Network__Subnet *layout_subnet(const Network__Layout *layout,
 
     if (found)
         return *found;
-    return vpc_id_is_made(attachment->subnet_id) ? NULL : layout->default_subnet;
+    return vpc_id_is_user_created(attachment->subnet_id) ? NULL : layout->default_subnet;
 }

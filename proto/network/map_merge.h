@@ -1,5 +1,5 @@
 /*
- * Brings a map of the network (network.proto) up to date with an answer to Watch.
+ * Updates a network map (network.proto) with a Watch response.
  */
 #pragma once
 
@@ -8,32 +8,34 @@
 #include "proto/base/scope.h"
 #include "proto/network.pb-c.h"
 
-/* NULL is fine. */
+/* Accepts NULL. */
 void map_free(Network__Map *map);
 SCOPED(Network__Map *, map_free);
 
-/* Whether an answer has all that its readers rely on: every message that is not said to be absent
- * at times, lists of one length, and the order that network.proto states. */
-bool map_is_sound(const Network__Map *map);
+/* Check that a response has everything that its readers rely on: all messages that are not
+ * documented as optional, parallel lists of equal length, and the sort order that network.proto
+ * specifies. */
+bool map_is_valid(const Network__Map *map);
 
-/* Merge a sound answer into *map, which is NULL or complete, and is complete afterwards. Takes
- * answer. False: it is a change, and there is no map to change. */
-bool map_merge(Network__Map **map, Network__Map *answer);
+/* Merge a valid response into *map, which must be NULL or complete, and is complete afterwards.
+ * Takes ownership of `response`. Returns false if it is a delta and there is no map yet. */
+bool map_merge(Network__Map **map, Network__Map *response);
 
-/* The cohort with this attachment, which is added if there is none. It keeps the cohorts sorted,
- * and relies on that. Copies attachment. */
+/* Return the cohort with this attachment, adding it if missing. Requires and preserves the sort
+ * order of the cohorts. Copies `attachment`. */
 Network__Cohort *map_cohort(Network__Map *map, const Network__Attachment *attachment);
 
-/* These borrow from the map. NULL: there is none. */
+/* Look up an entry. Returns a pointer into the map, or NULL. */
 const Network__Peer *map_peer(const Network__Map *map, const char *worker_id);
 const Network__Group *layout_group(const Network__Layout *layout, const char *id);
 
-/* The subnet of a task, or the one that stands for it. NULL: the layout is older than the task. */
+/* Return a task's subnet, or the default subnet that represents it. Returns NULL if the layout is
+ * older than the task. */
 const Network__Subnet *layout_subnet(const Network__Layout *layout,
                                      const Network__Attachment *attachment);
 
-/* A listener that no group guards is listed with port 0: outbound rules and routes of tasks still
- * have to know that its address is a load balancer's. */
+/* A listener that no security group protects is listed with port 0, because tasks' outbound rules
+ * and routes still need to know that its address is a load balancer's. */
 static inline bool listener_is_guarded(const Network__Listener *listener)
 {
     return listener->port != 0;

@@ -1,6 +1,6 @@
 /*
- * The subnets that workers give to their tasks, and sets of them. 10.64.0.0/10 has 4,096, and each
- * is known by its first address.
+ * The subnets from which workers assign task addresses, and sets of them. 10.64.0.0/10 has 4,096
+ * such subnets, each identified by its first address.
  */
 #pragma once
 
@@ -20,7 +20,7 @@ static inline bool worker_subnet_is_valid(uint32_t subnet)
     return vpc_has_address(subnet) && subnet % WORKER_SUBNET_ADDRESSES == 0;
 }
 
-/* Of the subnet that an address of 10.64.0.0/10 is in. */
+/* Return the index of the subnet that contains an address in 10.64.0.0/10. */
 static inline unsigned worker_subnet_index(uint32_t address)
 {
     return address / WORKER_SUBNET_ADDRESSES % WORKER_SUBNETS;
@@ -30,7 +30,7 @@ struct subnet_set {
     bool has[WORKER_SUBNETS];
 };
 
-/* Add the subnet that an address is in, if it is in any. */
+/* Add the subnet that contains an address, if there is one. */
 static inline void subnet_set_add(struct subnet_set *set, uint32_t address)
 {
     if (vpc_has_address(address))

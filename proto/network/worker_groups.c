@@ -14,7 +14,8 @@ static bool add(struct worker_groups *groups, const char *word, size_t len)
 {
     scope(text_free) char *id = mem_format("%.*s", (int)len, word);
 
-    if (strcmp(id, DEFAULT_GROUP_ID) != 0 && !(security_group_is_of_aws(id) && vpc_id_is_made(id)))
+    if (strcmp(id, DEFAULT_GROUP_ID) != 0 &&
+        !(security_group_is_aws_id(id) && vpc_id_is_user_created(id)))
         return false;
     for (size_t i = 0; i < groups->count; i++)
         if (strcmp(groups->ids[i], id) == 0)

@@ -13,17 +13,18 @@
 #define WORKER_GROUPS_ATTRIBUTE "security-groups"
 
 struct worker_groups {
-    char ids[LIMIT_SECURITY_GROUPS][sizeof DEFAULT_GROUP_ID]; /* Sorted, each once. */
+    char ids[LIMIT_SECURITY_GROUPS][sizeof DEFAULT_GROUP_ID]; /* Sorted, without duplicates. */
     size_t count;
 };
 
-/* Read ids between commas, spaces or colons: ECS allows no comma in an attribute. False: there is
- * none, or too many, or something else. An id of AWS does not stand for the default group here,
- * since a mistyped id would then open the machine. */
+/* Parse ids separated by commas, spaces or colons (ECS allows no comma in an attribute). Returns
+ * false if there are no ids, too many, or an invalid one. An AWS id does not mean the default group
+ * here, because a mistyped id would then expose the machine. */
 bool worker_groups_parse(const char *text, struct worker_groups *out);
 
-/* As the attribute's value. Gives. */
+/* Format the groups as the attribute's value. The caller frees the result. */
 char *worker_groups_print(const struct worker_groups *groups);
 
-/* A worker has none if the attribute does not parse: in 0.1.0 it could mean anything. */
+/* Get a worker's groups. It has none if the attribute does not parse, because in 0.1.0 the
+ * attribute could mean anything. */
 void worker_groups_of(const State__Worker *worker, struct worker_groups *out);

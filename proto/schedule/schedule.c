@@ -12,20 +12,20 @@ enum {
     MINUTE_S = 60,
     HOUR_S = 60 * MINUTE_S,
     DAY_S = 24 * HOUR_S,
-    SKIPPED_S = 3 * HOUR_S, /* More than clocks skip at once. */
+    SKIPPED_S = 3 * HOUR_S, /* More than any single clock change skips. */
     WEEK_DAYS = 7,
     FIRST_YEAR = 1970,
     LAST_YEAR = 2199,
     WORD_BITS = 64,
     DECIMAL = 10,
-    RATE_MOST = 1000000,
+    RATE_MAX = 1000000,
 };
 
-/* ---- cron's fields */
+/* ---- cron fields */
 
 struct field {
-    int least, most;
-    const char *names; /* Of three letters each, from the least value on; NULL: none. */
+    int min, max;
+    const char *names; /* Three letters for each value, starting at `min`; NULL: no names. */
 };
 
 static const struct field minute = {0, 59, NULL}, hour = {0, 23, NULL},
@@ -34,43 +34,43 @@ static const struct field minute = {0, 59, NULL}, hour = {0, 23, NULL},
                           day_of_week = {1, WEEK_DAYS, "SUNMONTUEWEDTHUFRISAT"},
                           year = {FIRST_YEAR, LAST_YEAR, NULL};
 
-static bool has(const uint64_t *set, int bit)
+static bool has_bit(const uint64_t *set, int bit)
 {
     return set[bit / WORD_BITS] >> bit % WORD_BITS & 1;
 }
 
-static void add(uint64_t *set, int bit)
+static void set_bit(uint64_t *set, int bit)
 {
     set[bit / WORD_BITS] |= 1ULL << bit % WORD_BITS;
 }
 
-static bool read_number(const char **text, int most, int *out)
+static bool read_number(const char **text, int max, int *out)
 {
     int value = 0;
 
     if (!isdigit((unsigned char)**text))
         return false;
-    for (; isdigit((unsigned char)**text) && value <= most; ++*text)
+    for (; isdigit((unsigned char)**text) && value <= max; ++*text)
         value = value * DECIMAL + (**text - '0');
     *out = value;
-    return value <= most;
+    return value <= max;
 }
 
 static bool read_value(const char **text, const struct field *field, int *out)
 {
-    for (int i = 0; field->names && i <= field->most - field->least; i++)
+    for (int i = 0; field->names && i <= field->max - field->min; i++)
         if (strncasecmp(*text, field->names + 3 * (ptrdiff_t)i, 3) == 0) {
             *text += 3;
-            *out = field->least + i;
+            *out = field->min + i;
             return true;
         }
-    return read_number(text, field->most, out) && *out >= field->least;
+    return read_number(text, field->max, out) && *out >= field->min;
 }
 
-/* "*", "5", "1-5", "MON-FRI", "10/15", "0-30/10". A range may go over the end: "FRI-MON". */
+/* Parse "*", "5", "1-5", "MON-FRI", "10/15" or "0-30/10". A range may wrap around: "FRI-MON". */
 static bool read_item(const char **text, const struct field *field, uint64_t *set)
 {
-    int from = field->least, to = field->most, step = 1, size = field->most - field->least + 1;
+    int from = field->min, to = field->max, step = 1, size = field->max - field->min + 1;
 
     if (**text == '*') {
         ++*text;
@@ -91,7 +91,7 @@ static bool read_item(const char **text, const struct field *field, uint64_t *se
             return false;
     }
     for (int i = 0; i <= (to - from + size) % size; i += step)
-        add(set, (from - field->least + i) % size);
+        set_bit(set, (from - field->min + i) % size);
     return true;
 }
 
@@ -128,7 +128,7 @@ static bool read_weekdays(const char *text, struct cron *out)
     if (!read_value(&at, &day_of_week, &weekday))
         return read_set(text, &day_of_week, &out->weekdays);
     if (strcasecmp(at, "L") == 0) {
-        add(&out->last_weekday, weekday - 1);
+        set_bit(&out->last_weekday, weekday - 1);
         return true;
     }
     if (*at == '#') {
@@ -141,7 +141,7 @@ static bool read_weekdays(const char *text, struct cron *out)
 
 enum { CRON_FIELDS = 6, FIELD_CHARS = 128 };
 
-/* Cut the text into words. False: there is another number of them. */
+/* Split the string into CRON_FIELDS words. Returns false if it has more or fewer. */
 static bool split(const char *text, char words[CRON_FIELDS][FIELD_CHARS])
 {
     static const char blanks[] = " \t";
@@ -165,15 +165,16 @@ static bool parse_cron(const char *text, struct cron *out, const char **out_why)
     char words[CRON_FIELDS][FIELD_CHARS];
     bool any_day, any_weekday;
 
-    *out_why = "cron has six fields: minutes, hours, day of month, month, day of week and year";
+    *out_why =
+        "cron must have six fields: minutes, hours, day of month, month, day of week and year";
     if (!split(text, words))
         return false;
     any_day = strcmp(words[2], "?") == 0;
     any_weekday = strcmp(words[4], "?") == 0;
-    *out_why = "of day of month and day of week one is ?";
+    *out_why = "exactly one of day of month and day of week must be ?";
     if (any_day == any_weekday)
         return false;
-    *out_why = "a field of cron has a value that it cannot have";
+    *out_why = "a cron field has an invalid value";
     return read_set(words[0], &minute, &out->minutes) && read_set(words[1], &hour, &out->hours) &&
            (any_day || read_days(words[2], out)) && read_set(words[3], &month, &out->months) &&
            (any_weekday || read_weekdays(words[4], out)) && read_set(words[5], &year, out->years);
@@ -204,7 +205,7 @@ static bool parse_rate(const char *text, int64_t *out)
         {"minute", "minutes", MINUTE_S}, {"hour", "hours", HOUR_S}, {"day", "days", DAY_S}};
     int value;
 
-    if (!read_number(&text, RATE_MOST, &value) || value == 0 || *text != ' ')
+    if (!read_number(&text, RATE_MAX, &value) || value == 0 || *text != ' ')
         return false;
     text += strspn(text, " ");
     for (size_t i = 0; i < sizeof units / sizeof *units; i++)
@@ -215,8 +216,8 @@ static bool parse_rate(const char *text, int64_t *out)
     return false;
 }
 
-/* "at(...)": what is in the brackets. */
-static bool is_in(const char *text, const char *name, char inside[CRON_FIELDS * FIELD_CHARS])
+/* If `text` has the form "name(...)", copy what is inside the parentheses. */
+static bool unwrap_call(const char *text, const char *name, char inside[CRON_FIELDS * FIELD_CHARS])
 {
     size_t len = strlen(name), all = strlen(text);
 
@@ -233,23 +234,24 @@ bool schedule_parse(const char *text, struct schedule *out, const char **out_why
     char inside[CRON_FIELDS * FIELD_CHARS];
 
     *out = (struct schedule){0};
-    if (is_in(text, "at", inside)) {
-        *out_why = "at has a date and a time: at(2026-12-24T18:00:00)";
+    if (unwrap_call(text, "at", inside)) {
+        *out_why = "at must have a date and a time: at(2026-12-24T18:00:00)";
         return parse_at(inside, &out->at_s);
     }
-    if (is_in(text, "rate", inside)) {
+    if (unwrap_call(text, "rate", inside)) {
         out->kind = SCHEDULE_RATE;
-        *out_why = "rate has a number and a unit: rate(5 minutes), hours or days";
+        *out_why = "rate must have a number and a unit: rate(5 minutes), hours or days";
         return parse_rate(inside, &out->rate_s);
     }
     out->kind = SCHEDULE_CRON;
-    *out_why = "it is at(...), rate(...) or cron(...)";
-    return is_in(text, "cron", inside) && parse_cron(inside, &out->cron, out_why);
+    *out_why = "it must be at(...), rate(...) or cron(...)";
+    return unwrap_call(text, "cron", inside) && parse_cron(inside, &out->cron, out_why);
 }
 
 /* ---- times */
 
-/* The day from Monday to Friday that is next to this one in its month. */
+/* Return the workday (Monday to Friday) nearest to `day` within the month, or 0 if the month is too
+ * short. */
 static int workday_near(const struct date *date, int day, int last)
 {
     int weekday;
@@ -264,31 +266,31 @@ static int workday_near(const struct date *date, int day, int last)
     return day;
 }
 
-static bool is_day(const struct cron *cron, const struct date *date)
+static bool matches_day(const struct cron *cron, const struct date *date)
 {
     int last;
 
-    if (!has(&cron->months, date->month - 1) || !has(cron->years, date->year - FIRST_YEAR))
+    if (!has_bit(&cron->months, date->month - 1) || !has_bit(cron->years, date->year - FIRST_YEAR))
         return false;
     last = date_days_in_month(date->year, date->month);
-    return has(&cron->days, date->day - 1) || has(&cron->weekdays, date->weekday) ||
+    return has_bit(&cron->days, date->day - 1) || has_bit(&cron->weekdays, date->weekday) ||
            (cron->last_day && date->day == last) ||
            (cron->last_workday && date->day == workday_near(date, last, last)) ||
            (cron->near_day && date->day == workday_near(date, cron->near_day, last)) ||
-           (has(&cron->last_weekday, date->weekday) && date->day + WEEK_DAYS > last) ||
+           (has_bit(&cron->last_weekday, date->weekday) && date->day + WEEK_DAYS > last) ||
            (cron->nth && date->weekday == cron->nth_weekday &&
             (date->day - 1) / WEEK_DAYS + 1 == cron->nth);
 }
 
-/* The first time of this day that is after an instant; 0: none. */
+/* Return this day's first scheduled time after after_s, or 0. */
 static int64_t next_of_day(const struct cron *cron, const struct time_zone *zone, int64_t day_s,
                            int64_t after_s)
 {
     for (int h = 0; h < 24; h++)
-        for (int m = 0; m < 60 && has(&cron->hours, h); m++) {
+        for (int m = 0; m < 60 && has_bit(&cron->hours, h); m++) {
             int64_t at_s;
 
-            if (!has(&cron->minutes, m))
+            if (!has_bit(&cron->minutes, m))
                 continue;
             at_s = time_zone_instant(zone, day_s + h * HOUR_S + m * MINUTE_S);
             if (at_s > after_s)
@@ -299,11 +301,11 @@ static int64_t next_of_day(const struct cron *cron, const struct time_zone *zone
 
 static int64_t next_cron(const struct cron *cron, const struct time_zone *zone, int64_t after_s)
 {
-    int64_t shown_s = after_s + time_zone_offset(zone, after_s) - SKIPPED_S;
-    int64_t day = shown_s > 0 ? shown_s / DAY_S : 0;
+    int64_t local_s = after_s + time_zone_offset(zone, after_s) - SKIPPED_S;
+    int64_t day = local_s > 0 ? local_s / DAY_S : 0;
 
     for (struct date date; date = date_of(day), date.year <= LAST_YEAR; day++) {
-        int64_t at_s = is_day(cron, &date) ? next_of_day(cron, zone, day * DAY_S, after_s) : 0;
+        int64_t at_s = matches_day(cron, &date) ? next_of_day(cron, zone, day * DAY_S, after_s) : 0;
 
         if (at_s)
             return at_s;
@@ -331,7 +333,7 @@ int64_t schedule_last(const struct schedule *schedule, const struct time_zone *z
 {
     int64_t last = SCHEDULE_NEVER, next;
 
-    /* Of a long time only its end is looked at first: there may be one for each minute. */
+    /* For a long interval, search its last day first, since a schedule may fire every minute. */
     if (until_s - after_s > DAY_S) {
         last = schedule_last(schedule, zone, begin_s, until_s - DAY_S, until_s);
         if (last != SCHEDULE_NEVER)

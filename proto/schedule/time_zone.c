@@ -16,31 +16,31 @@ enum {
     HOUR_S = 3600,
     DAY_S = 24 * HOUR_S,
     WEEK_DAYS = 7,
-    RULE_S = 2 * HOUR_S, /* When a day's change is, unless it says. */
+    RULE_S = 2 * HOUR_S, /* Default time of day for a transition. */
     OFFSET_HOURS = 24,
     CHANGE_HOURS = 167,
     DECIMAL = 10,
 };
 
-/* "M3.5.0/2", "J60", "59": the day of a year on which clocks change, and when they do. */
-struct change_rule {
-    char kind; /* 'M', 'J', or 'D' for the last of these. */
+/* "M3.5.0/2", "J60", "59": the day of the year and the time of a transition. */
+struct transition_rule {
+    char kind; /* 'M', 'J', or 'D' for a plain day number. */
     int month, week, day;
     int32_t at_s;
 };
 
-/* What holds after the last change that the file lists. */
+/* The rule that applies after the last transition listed in the file. */
 struct year_rule {
-    int32_t usual_s, summer_s;
+    int32_t standard_s, summer_s;
     bool has_summer;
-    struct change_rule begin, end;
+    struct transition_rule begin, end;
 };
 
 struct time_zone {
     size_t count;
-    int64_t *since_s; /* Changes, in order, and what is ahead from then on. */
+    int64_t *since_s; /* Transition times in order, and the UTC offset from each one on. */
     int32_t *offset_s;
-    int32_t first_s; /* Before them. */
+    int32_t first_s; /* Offset before the first transition. */
     bool has_rule;
     struct year_rule rule;
 };
@@ -61,20 +61,20 @@ void time_zone_free(struct time_zone *zone)
 
 /* ---- the rule: "CET-1CEST,M3.5.0,M10.5.0/3" */
 
-static bool read_number(const char **text, int most, int *out)
+static bool read_number(const char **text, int max, int *out)
 {
     int value = 0;
 
     if (!isdigit((unsigned char)**text))
         return false;
-    for (; isdigit((unsigned char)**text) && value <= most; ++*text)
+    for (; isdigit((unsigned char)**text) && value <= max; ++*text)
         value = value * DECIMAL + (**text - '0');
     *out = value;
-    return value <= most;
+    return value <= max;
 }
 
 /* "[+-]hh[:mm[:ss]]" */
-static bool read_time(const char **text, int hours_most, int32_t *out)
+static bool read_time(const char **text, int max_hours, int32_t *out)
 {
     bool is_negative = **text == '-';
     int part, unit = HOUR_S;
@@ -82,8 +82,8 @@ static bool read_time(const char **text, int hours_most, int32_t *out)
     *out = 0;
     if (**text == '-' || **text == '+')
         ++*text;
-    for (int most = hours_most; unit > 0; most = 59, unit /= 60) {
-        if (!read_number(text, most, &part))
+    for (int max = max_hours; unit > 0; max = 59, unit /= 60) {
+        if (!read_number(text, max, &part))
             return false;
         *out += part * unit;
         if (**text != ':')
@@ -94,8 +94,8 @@ static bool read_time(const char **text, int hours_most, int32_t *out)
     return true;
 }
 
-/* "CET" or "<+0330>": nobody asks for it. */
-static bool pass_name(const char **text)
+/* Skip a zone abbreviation, "CET" or "<+0330>". */
+static bool skip_name(const char **text)
 {
     const char *begin = *text;
 
@@ -108,7 +108,7 @@ static bool pass_name(const char **text)
     return *text > begin;
 }
 
-static bool read_change(const char **text, struct change_rule *out)
+static bool read_transition_rule(const char **text, struct transition_rule *out)
 {
     bool is_read;
 
@@ -133,30 +133,31 @@ static bool read_rule(const char *text, struct year_rule *out)
 {
     int32_t west;
 
-    if (!pass_name(&text) || !read_time(&text, OFFSET_HOURS, &west))
+    if (!skip_name(&text) || !read_time(&text, OFFSET_HOURS, &west))
         return false;
-    out->usual_s = -west;
+    out->standard_s = -west;
     if (!*text)
         return true;
     out->has_summer = true;
-    out->summer_s = out->usual_s + HOUR_S;
-    if (!pass_name(&text))
+    out->summer_s = out->standard_s + HOUR_S;
+    if (!skip_name(&text))
         return false;
     if (*text != ',') {
         if (!read_time(&text, OFFSET_HOURS, &west))
             return false;
         out->summer_s = -west;
     }
-    return read_change(&text, &out->begin) && read_change(&text, &out->end) && !*text;
+    return read_transition_rule(&text, &out->begin) && read_transition_rule(&text, &out->end) &&
+           !*text;
 }
 
-/* What the clock shows when it changes in this year. */
-static int64_t change_in(const struct change_rule *rule, int year)
+/* Return the local time of the transition in this year. */
+static int64_t transition_time(const struct transition_rule *rule, int year)
 {
     int64_t first = date_day(year, rule->kind == 'M' ? rule->month : 1, 1);
     int day = rule->day, in_month;
 
-    if (rule->kind == 'J') { /* It never counts the 29th of February. */
+    if (rule->kind == 'J') { /* 'J' never counts February 29. */
         day--;
         if (day >= 59 && date_days_in_month(year, 2) == 29)
             day++;
@@ -172,21 +173,21 @@ static int64_t change_in(const struct change_rule *rule, int year)
 
 static int32_t offset_by_rule(const struct year_rule *rule, int64_t at_s)
 {
-    int year = date_of((at_s + rule->usual_s) / DAY_S).year;
+    int year = date_of((at_s + rule->standard_s) / DAY_S).year;
     int64_t begin, end;
     bool is_summer;
 
     if (!rule->has_summer)
-        return rule->usual_s;
-    begin = change_in(&rule->begin, year) - rule->usual_s;
-    end = change_in(&rule->end, year) - rule->summer_s;
+        return rule->standard_s;
+    begin = transition_time(&rule->begin, year) - rule->standard_s;
+    end = transition_time(&rule->end, year) - rule->summer_s;
     is_summer = begin < end ? at_s >= begin && at_s < end : at_s >= begin || at_s < end;
-    return is_summer ? rule->summer_s : rule->usual_s;
+    return is_summer ? rule->summer_s : rule->standard_s;
 }
 
 /* ---- the file */
 
-/* A block of it: counts, and then arrays. */
+/* A TZif data block: counts followed by arrays. */
 struct block {
     uint32_t utc_marks, standard_marks, leaps, times, types, chars;
     const uint8_t *data;
@@ -214,7 +215,7 @@ static bool read_block(struct bytes file, size_t time_bytes, struct block *out)
     return out->len <= file.len - HEAD_BYTES && out->types > 0;
 }
 
-static bool take_changes(const struct block *block, struct time_zone *zone)
+static bool read_transitions(const struct block *block, struct time_zone *zone)
 {
     const uint8_t *kinds = block->data + 8 * (size_t)block->times;
     const uint8_t *types = kinds + block->times;
@@ -232,8 +233,8 @@ static bool take_changes(const struct block *block, struct time_zone *zone)
     return true;
 }
 
-/* A line by itself, which may be empty. */
-static bool take_rule(struct bytes rest, struct time_zone *zone)
+/* Parse the footer: one line with the rule, which may be empty. */
+static bool read_footer(struct bytes rest, struct time_zone *zone)
 {
     const char *text = rest.base, *end = rest.len > 1 ? memchr(text + 1, '\n', rest.len - 1) : NULL;
     scope(text_free) char *line = NULL;
@@ -250,23 +251,24 @@ struct time_zone *time_zone_read(struct bytes file)
     scope(time_zone_free) struct time_zone *zone = mem_new(struct time_zone);
     const uint8_t *base = file.base;
     struct block block;
-    size_t passed;
+    size_t consumed;
 
     if (!read_block(file, 4, &block) || base[4] < '2')
         return NULL;
-    passed = HEAD_BYTES + block.len;
-    if (!read_block((struct bytes){base + passed, file.len - passed}, 8, &block) ||
-        !take_changes(&block, zone))
+    consumed = HEAD_BYTES + block.len;
+    if (!read_block((struct bytes){base + consumed, file.len - consumed}, 8, &block) ||
+        !read_transitions(&block, zone))
         return NULL;
-    passed += HEAD_BYTES + block.len;
-    return take_rule((struct bytes){base + passed, file.len - passed}, zone) ? steal(zone) : NULL;
+    consumed += HEAD_BYTES + block.len;
+    return read_footer((struct bytes){base + consumed, file.len - consumed}, zone) ? steal(zone)
+                                                                                   : NULL;
 }
 
-/* ---- what clocks show */
+/* ---- conversions */
 
 int32_t time_zone_offset(const struct time_zone *zone, int64_t at_s)
 {
-    size_t low = 0, high = zone->count; /* The first change after at_s. */
+    size_t low = 0, high = zone->count; /* Binary search for the first transition after at_s. */
 
     while (low < high) {
         size_t middle = low + (high - low) / 2;
@@ -281,11 +283,11 @@ int32_t time_zone_offset(const struct time_zone *zone, int64_t at_s)
     return low > 0 ? zone->offset_s[low - 1] : zone->first_s;
 }
 
-int64_t time_zone_instant(const struct time_zone *zone, int64_t shown_s)
+int64_t time_zone_instant(const struct time_zone *zone, int64_t local_s)
 {
-    int32_t before = time_zone_offset(zone, shown_s - DAY_S);
-    int32_t after = time_zone_offset(zone, shown_s + DAY_S);
-    int64_t first = shown_s - before, second = shown_s - after;
+    int32_t before = time_zone_offset(zone, local_s - DAY_S);
+    int32_t after = time_zone_offset(zone, local_s + DAY_S);
+    int64_t first = local_s - before, second = local_s - after;
 
     if (time_zone_offset(zone, first) == before || time_zone_offset(zone, second) != after)
         return first;

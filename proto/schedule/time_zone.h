@@ -1,7 +1,7 @@
 /*
- * Time zones of IANA's database, from their files (TZif, RFC 9636; time_zone_file.h finds them).
- * All times are seconds since 1970; a wall clock's are those that it shows, read as if it stood in
- * UTC.
+ * Time zones from IANA's database, parsed from TZif files (RFC 9636; time_zone_file.h finds them).
+ * All times are seconds since 1970. A local time is the wall clock reading interpreted as if it
+ * were UTC.
  */
 #pragma once
 
@@ -12,17 +12,17 @@
 
 struct time_zone;
 
-/* Gives. */
+/* Return UTC. The caller frees the result. */
 struct time_zone *time_zone_utc(void);
-/* A zone from what its file has. NULL: it is damaged. Gives. */
+/* Parse a TZif file. Returns NULL if it is corrupt. The caller frees the result. */
 struct time_zone *time_zone_read(struct bytes file);
 void time_zone_free(struct time_zone *zone);
 
-/* What a wall clock there is ahead of UTC at this instant. */
+/* Return the zone's offset ahead of UTC at this instant, in seconds. */
 int32_t time_zone_offset(const struct time_zone *zone, int64_t at_s);
 
-/* When a wall clock there shows this. Of a time that it shows twice, the first; one that it skips
- * is as much later as it skips. */
-int64_t time_zone_instant(const struct time_zone *zone, int64_t shown_s);
+/* Convert a local time to an instant. A repeated time gives its first occurrence; a skipped time is
+ * delayed by the length of the gap. */
+int64_t time_zone_instant(const struct time_zone *zone, int64_t local_s);
 
 SCOPED(struct time_zone *, time_zone_free);

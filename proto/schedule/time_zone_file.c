@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FOLDER "/usr/share/zoneinfo/"
+#define ZONEINFO_DIR "/usr/share/zoneinfo/"
 
 enum { NAME_CHARS = 64, FILE_BYTES = 64 << 10 };
 
-/* Users choose it, and it becomes a path. */
+/* Validate the name, because it is user input and becomes a path. */
 static bool is_name(const char *name)
 {
     static const char others[] = "_+-/";
@@ -24,7 +24,7 @@ static bool is_name(const char *name)
 
 struct time_zone *time_zone_open(const char *name)
 {
-    char path[sizeof FOLDER + NAME_CHARS];
+    char path[sizeof ZONEINFO_DIR + NAME_CHARS];
     scope(buffer_fini) struct buffer content = {0};
     uint8_t *base;
     size_t len;
@@ -34,12 +34,12 @@ struct time_zone *time_zone_open(const char *name)
         return time_zone_utc();
     if (!is_name(name))
         return NULL;
-    snprintf(path, sizeof path, FOLDER "%s", name);
+    snprintf(path, sizeof path, ZONEINFO_DIR "%s", name);
     file = fopen(path, "re");
     if (!file)
         return NULL;
     base = buffer_extend(&content, FILE_BYTES);
-    len = fread(base, 1, FILE_BYTES, file); /* Of a folder: nothing. */
+    len = fread(base, 1, FILE_BYTES, file); /* Reads nothing from a directory. */
     fclose(file);
     return time_zone_read((struct bytes){base, len});
 }

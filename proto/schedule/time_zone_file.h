@@ -1,11 +1,12 @@
 /*
- * Finds a time zone among those that Debian's package tzdata has installed.
+ * Loads a time zone from those that Debian's tzdata package installs.
  *
- * Machines may have other versions of them, so what applies commands never asks here.
+ * Machines may have different tzdata versions, so code that applies commands must never call this.
  */
 #pragma once
 
 #include "proto/schedule/time_zone.h"
 
-/* "Europe/Berlin"; NULL and "": UTC. NULL: this machine knows no such zone. Gives. */
+/* Load a zone such as "Europe/Berlin"; NULL and "" mean UTC. Returns NULL if this machine has no
+ * such zone. The caller frees the result. */
 struct time_zone *time_zone_open(const char *name);

@@ -10,8 +10,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 
-/* Between a name and its value while pairs are sorted: lower than any byte of a name. */
-#define BEFORE_ALL '\1'
+/* Separates a name from its value during sorting. It is lower than any byte of a name. */
+#define SORT_SEPARATOR '\1'
 
 static const char signature_name[] = "X-Amz-Signature";
 
@@ -63,16 +63,16 @@ static void append_path(struct buffer *out, const char *path, size_t len)
         buffer_append(out, "/", 1);
 }
 
-/* ---- what is encoded already */
+/* ---- re-encoding */
 
 static int digit_of(char c)
 {
     return isdigit((unsigned char)c) ? c - '0' : (c | 0x20) - 'a' + 10;
 }
 
-/* Decode text and encode it again, so that it does not matter how the client did. `kept` stays as
- * it is; in a query '+' is a space. */
-static void append_again(struct buffer *out, const char *text, size_t len, char kept)
+/* Decode and re-encode a string, so that the client's choice of encoding does not matter. The
+ * character `kept` is left as it is; in a query '+' is a space. */
+static void append_reencoded(struct buffer *out, const char *text, size_t len, char kept)
 {
     for (size_t i = 0; i < len; i++) {
         bool escaped = text[i] == '%' && i + 2 < len && isxdigit((unsigned char)text[i + 1]) &&
@@ -91,17 +91,17 @@ static void append_again(struct buffer *out, const char *text, size_t len, char 
 
 /* ---- the query */
 
-/* A pair of name and value, for sorting. Gives. */
+/* Build a sortable name-value pair. The caller frees the result. */
 static char *pair_of(const char *text, size_t len)
 {
     const char *equals = memchr(text, '=', len);
     size_t name = equals ? (size_t)(equals - text) : len;
     struct buffer pair = {0};
 
-    append_again(&pair, text, name, 0);
-    buffer_append(&pair, (char[1]){BEFORE_ALL}, 1);
+    append_reencoded(&pair, text, name, 0);
+    buffer_append(&pair, (char[1]){SORT_SEPARATOR}, 1);
     if (equals)
-        append_again(&pair, equals + 1, len - name - 1, 0);
+        append_reencoded(&pair, equals + 1, len - name - 1, 0);
     buffer_append(&pair, "", 1);
     return (char *)pair.base;
 }
@@ -110,12 +110,12 @@ static bool is_signature(const char *pair)
 {
     size_t len = strlen(signature_name);
 
-    return strncmp(pair, signature_name, len) == 0 && pair[len] == BEFORE_ALL;
+    return strncmp(pair, signature_name, len) == 0 && pair[len] == SORT_SEPARATOR;
 }
 
 static void append_pair(struct buffer *out, char *pair, bool is_first)
 {
-    *strchr(pair, BEFORE_ALL) = '=';
+    *strchr(pair, SORT_SEPARATOR) = '=';
     buffer_append_text(out, is_first ? "" : "&");
     buffer_append_text(out, pair);
 }
@@ -161,7 +161,7 @@ char *canonical_next_name(struct bytes *list)
     return name;
 }
 
-/* Append a header's value without spaces around it, and with one where there are several. */
+/* Append a header's value, trimmed and with runs of spaces collapsed. */
 static void append_value(struct buffer *out, const char *value)
 {
     bool space = false, begun = false;
@@ -191,25 +191,25 @@ static void append_header(struct buffer *out, const char *name, const struct htt
     buffer_append(out, "\n", 1);
 }
 
-void canonical_hash(struct buffer *out, struct bytes of)
+void canonical_hash(struct buffer *out, struct bytes data)
 {
     uint8_t hash[SHA256_DIGEST_LENGTH];
     char digits[2 * SHA256_DIGEST_LENGTH + 1];
 
-    SHA256(of.base, of.len, hash);
+    SHA256(data.base, data.len, hash);
     buffer_append_text(out, hex_put(hash, sizeof hash, digits));
 }
 
-/* ---- S3: a key may have any form, and a body is signed by what a header says of it */
+/* ---- S3: a key may have any form, and the payload hash comes from a header */
 
-static bool is_of_s3(const struct sigv4 *parts)
+static bool is_s3(const struct sigv4 *parts)
 {
     return parts->service.len == 2 && memcmp(parts->service.base, "s3", 2) == 0;
 }
 
-void canonical_path_of_s3(struct buffer *out, struct bytes path)
+void canonical_s3_path(struct buffer *out, struct bytes path)
 {
-    append_again(out, path.base, path.len, '/');
+    append_reencoded(out, path.base, path.len, '/');
 }
 
 static void append_payload(const struct http_request *request, struct buffer *out)
@@ -227,8 +227,8 @@ void canonical_request(const struct sigv4 *parts, const struct http_request *req
     char *name;
 
     buffer_append_format(out, "%s\n", request->method);
-    if (is_of_s3(parts))
-        canonical_path_of_s3(out, (struct bytes){request->uri, path});
+    if (is_s3(parts))
+        canonical_s3_path(out, (struct bytes){request->uri, path});
     else
         append_path(out, request->uri, path);
     buffer_append(out, "\n", 1);
@@ -239,7 +239,7 @@ void canonical_request(const struct sigv4 *parts, const struct http_request *req
     buffer_append(out, "\n", 1);
     buffer_append(out, parts->signed_headers.base, parts->signed_headers.len);
     buffer_append(out, "\n", 1);
-    if (is_of_s3(parts))
+    if (is_s3(parts))
         append_payload(request, out);
     else
         canonical_hash(out, request->body);

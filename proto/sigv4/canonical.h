@@ -1,9 +1,9 @@
 /*
- * Writes a request in canonical form, so that client and server sign the same text however it was
- * sent ("Create a signed AWS API request" in the IAM User Guide).
+ * Builds the canonical form of a request, so that client and server sign the same string however it
+ * was sent ("Create a signed AWS API request" in the IAM User Guide).
  *
- * S3's form differs: its paths are encoded once and not twice, dots and empty segments stay, and in
- * place of the body's hash stands what x-amz-content-sha256 says, which may be UNSIGNED-PAYLOAD.
+ * S3's form differs: paths are encoded once instead of twice, dots and empty segments are kept, and
+ * the body's hash is replaced by the value of x-amz-content-sha256, which may be UNSIGNED-PAYLOAD.
  */
 #pragma once
 
@@ -11,15 +11,16 @@
 #include "proto/sigv4/sigv4.h"
 #include "proto/wire/rest.h"
 
-/* Append the canonical request, with the headers that parts name, and the body as it was sent. */
+/* Append the canonical request, using the headers listed in `parts` and the body as it was sent. */
 void canonical_request(const struct sigv4 *parts, const struct http_request *request,
                        struct buffer *out);
 
-/* Append an encoded path as S3 has it in its canonical form. */
-void canonical_path_of_s3(struct buffer *out, struct bytes path);
+/* Append an encoded path in S3's canonical form. */
+void canonical_s3_path(struct buffer *out, struct bytes path);
 
-/* The next name of a list with semicolons, as a text; NULL: there is none. Gives. */
+/* Consume the next name of a semicolon-separated list. Returns NULL at the end. The caller frees
+ * the result. */
 char *canonical_next_name(struct bytes *list);
 
 /* Append the SHA-256 of these bytes, in hex. */
-void canonical_hash(struct buffer *out, struct bytes of);
+void canonical_hash(struct buffer *out, struct bytes data);

@@ -26,7 +26,7 @@ bool signature_covers(const struct sigv4 *parts, const char *name)
 
 /* ---- the signature */
 
-static void append_what_is_signed(struct buffer *out, const struct sigv4 *parts,
+static void append_string_to_sign(struct buffer *out, const struct sigv4 *parts,
                                   const struct http_request *request, const char *date)
 {
     scope(buffer_fini) struct buffer canonical = {0};
@@ -80,7 +80,7 @@ void signature_make(const struct sigv4 *parts, const struct http_request *reques
     uint8_t key[SIGNATURE_KEY_BYTES];
 
     signature_key(parts, secret, key);
-    append_what_is_signed(&subject, parts, request, date);
+    append_string_to_sign(&subject, parts, request, date);
     signature_of_text(key, buffer_text(&subject), out);
     OPENSSL_cleanse(key, sizeof key);
 }

@@ -11,15 +11,15 @@
 
 enum { SIGNATURE_CHARS = 64, SIGNATURE_KEY_BYTES = 32 };
 
-/* Is this header, in lower case, one of those that were signed? */
+/* Return whether this lower-case header name is among the signed headers. */
 bool signature_covers(const struct sigv4 *parts, const char *name);
 
-/* The signature by this secret, in hex, of a request with this X-Amz-Date. */
+/* Compute the hex signature of a request with this X-Amz-Date and secret. */
 void signature_make(const struct sigv4 *parts, const struct http_request *request, const char *date,
                     const char *secret, char out[SIGNATURE_CHARS + 1]);
 
-/* The key with which all is signed in the scope of parts. */
+/* Derive the signing key for the scope in `parts`. */
 void signature_key(const struct sigv4 *parts, const char *secret, uint8_t out[SIGNATURE_KEY_BYTES]);
-/* Sign a text with such a key. */
+/* Sign a string with a signing key. */
 void signature_of_text(const uint8_t key[SIGNATURE_KEY_BYTES], const char *text,
                        char out[SIGNATURE_CHARS + 1]);

@@ -15,15 +15,15 @@ enum {
     SCOPE_PARTS = 5, /* key id, date, region, service, "aws4_request" */
     DATE_CHARS = 8,
     SIGNATURE_CHARS = 64,
-    QUOTE_CHARS = 100, /* Of the user's own text in an answer. */
+    QUOTE_CHARS = 100, /* Maximum length of user input quoted in an error. */
 };
 
-static bool is(struct bytes part, const char *text)
+static bool bytes_equal(struct bytes part, const char *text)
 {
     return part.len == strlen(text) && memcmp(part.base, text, part.len) == 0;
 }
 
-static bool all(struct bytes part, int (*test)(int))
+static bool all_chars(struct bytes part, int (*test)(int))
 {
     const unsigned char *c = part.base;
 
@@ -43,8 +43,8 @@ static struct bytes trimmed(const char *from, const char *to)
     return (struct bytes){from, (size_t)(to - from)};
 }
 
-/* One `Name=value` of the comma-separated list. Names other than these three are ignored. */
-static void take_parameter(struct bytes text, struct bytes *credential, struct sigv4 *out)
+/* Parse one `Name=value` of the comma-separated list. Names other than these three are ignored. */
+static void parse_parameter(struct bytes text, struct bytes *credential, struct sigv4 *out)
 {
     const char *base = text.base;
     const char *equals = memchr(base, '=', text.len);
@@ -54,20 +54,20 @@ static void take_parameter(struct bytes text, struct bytes *credential, struct s
         return;
     name = trimmed(base, equals);
     value = trimmed(equals + 1, base + text.len);
-    if (is(name, "Credential"))
+    if (bytes_equal(name, "Credential"))
         *credential = value;
-    else if (is(name, "SignedHeaders"))
+    else if (bytes_equal(name, "SignedHeaders"))
         out->signed_headers = value;
-    else if (is(name, "Signature"))
+    else if (bytes_equal(name, "Signature"))
         out->signature = value;
 }
 
-static void take_parameters(const char *list, struct bytes *credential, struct sigv4 *out)
+static void parse_parameters(const char *list, struct bytes *credential, struct sigv4 *out)
 {
     for (;;) {
         const char *end = strchrnul(list, ',');
 
-        take_parameter(trimmed(list, end), credential, out);
+        parse_parameter(trimmed(list, end), credential, out);
         if (!*end)
             return;
         list = end + 1;
@@ -75,7 +75,7 @@ static void take_parameters(const char *list, struct bytes *credential, struct s
 }
 
 /* Split at slashes into exactly five parts. */
-static bool take_scope(struct bytes credential, struct sigv4 *out)
+static bool parse_scope(struct bytes credential, struct sigv4 *out)
 {
     struct bytes parts[SCOPE_PARTS];
     const char *at = credential.base;
@@ -95,16 +95,17 @@ static bool take_scope(struct bytes credential, struct sigv4 *out)
     out->date = parts[1];
     out->region = parts[2];
     out->service = parts[3];
-    return out->date.len == DATE_CHARS && all(out->date, isdigit) && is(parts[4], "aws4_request");
+    return out->date.len == DATE_CHARS && all_chars(out->date, isdigit) &&
+           bytes_equal(parts[4], "aws4_request");
 }
 
-/* All that is missing at once, in the words AWS uses. */
-static bool is_whole(const struct sigv4 *parts, struct bytes credential, const char *date,
-                     char why[SIGV4_WHY_CHARS])
+/* Check that all parts are present. Reports all missing ones at once, in AWS's wording. */
+static bool check_complete(const struct sigv4 *parts, struct bytes credential, const char *date,
+                           char why[SIGV4_WHY_CHARS])
 {
-    bool whole = credential.len && parts->signed_headers.len && parts->signature.len && date;
+    bool is_complete = credential.len && parts->signed_headers.len && parts->signature.len && date;
 
-    if (!whole)
+    if (!is_complete)
         snprintf(
             why, SIGV4_WHY_CHARS, "%s%s%s%s",
             credential.len ? "" : "Authorization header requires 'Credential' parameter. ",
@@ -114,7 +115,7 @@ static bool is_whole(const struct sigv4 *parts, struct bytes credential, const c
             date ? ""
                  : "Authorization header requires existence of either a 'X-Amz-Date' or a "
                    "'Date' header. ");
-    return whole;
+    return is_complete;
 }
 
 int sigv4_parse(const char *authorization, const char *date, struct sigv4 *out,
@@ -133,10 +134,10 @@ int sigv4_parse(const char *authorization, const char *date, struct sigv4 *out,
         return SIGV4_INCOMPLETE;
     }
 
-    take_parameters(authorization + algorithm, &credential, &parts);
-    if (!is_whole(&parts, credential, date, out_why))
+    parse_parameters(authorization + algorithm, &credential, &parts);
+    if (!check_complete(&parts, credential, date, out_why))
         return SIGV4_INCOMPLETE;
-    if (!take_scope(credential, &parts)) {
+    if (!parse_scope(credential, &parts)) {
         snprintf(out_why, SIGV4_WHY_CHARS,
                  "Credential must have exactly 5 slash-delimited elements, "
                  "keyid/yyyymmdd/region/service/aws4_request, got '%.*s'.",
@@ -144,7 +145,7 @@ int sigv4_parse(const char *authorization, const char *date, struct sigv4 *out,
                  (const char *)credential.base);
         return SIGV4_INCOMPLETE;
     }
-    if (parts.signature.len != SIGNATURE_CHARS || !all(parts.signature, isxdigit)) {
+    if (parts.signature.len != SIGNATURE_CHARS || !all_chars(parts.signature, isxdigit)) {
         snprintf(out_why, SIGV4_WHY_CHARS, "Signature must be %d hexadecimal digits.",
                  SIGNATURE_CHARS);
         return SIGV4_INCOMPLETE;

@@ -1,8 +1,8 @@
 /*
- * Parses the Authorization header of AWS Signature Version 4, or what a presigned request has in
- * its query instead.
+ * Parses the Authorization header of AWS Signature Version 4, or the equivalent query parameters of
+ * a presigned request.
  *
- * Form only: whether the signature is right is signature.h's to say.
+ * Checks only the syntax. The signature itself is verified with signature.h.
  */
 #pragma once
 
@@ -10,13 +10,13 @@
 
 enum sigv4_outcome {
     SIGV4_MISSING = 1,    /* No header at all. */
-    SIGV4_INCOMPLETE = 2, /* Not what SigV4 prescribes; out_why says in which way. */
+    SIGV4_INCOMPLETE = 2, /* Malformed; out_why has the error message. */
 };
 
-/* Each part is borrowed from the header. */
+/* Each part points into the header. */
 struct sigv4 {
     struct bytes access_key;
-    struct bytes date; /* Of the scope: YYYYMMDD. */
+    struct bytes date; /* The scope's date: YYYYMMDD. */
     struct bytes region;
     struct bytes service;
     struct bytes signed_headers;
@@ -25,19 +25,19 @@ struct sigv4 {
 
 enum { SIGV4_WHY_CHARS = 400 };
 
-/* Parse `authorization`; date is the X-Amz-Date or Date header. Either may be NULL. Borrows both.
- * out_why gets a sentence for the user with SIGV4_INCOMPLETE only. */
+/* Parse `authorization`; date is the X-Amz-Date or Date header. Either may be NULL, and both are
+ * borrowed. out_why gets a user-facing error message only with SIGV4_INCOMPLETE. */
 int sigv4_parse(const char *authorization, const char *date, struct sigv4 *out,
                 char out_why[SIGV4_WHY_CHARS]);
 
-/* The query of a presigned request, as the headers that it stands for. */
+/* The query parameters of a presigned request, converted to the equivalent headers. */
 struct presigned {
     char *authorization; /* NULL: the query has no X-Amz-Algorithm, and is not presigned. */
-    char *date;          /* These may be NULL. */
+    char *date;          /* This and the following fields may be NULL. */
     char *expires;       /* Seconds. */
-    char *token;         /* A session's. */
+    char *token;         /* Session token. */
 };
 
-/* Read a query as it was sent. Gives out's texts. */
+/* Parse a query as it was sent. Free *out with presigned_fini(). */
 void presigned_read(struct bytes query, struct presigned *out);
 void presigned_fini(struct presigned *presigned);

@@ -14,7 +14,7 @@ struct attributes {
     size_t count;
 };
 
-/* Add an attribute, unless one has this name. */
+/* Add an attribute unless the name is already present. */
 static void add(struct attributes *all, const char *name, const char *value)
 {
     size_t at = all->count;

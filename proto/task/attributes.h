@@ -1,8 +1,8 @@
 /*
  * The attributes of a container instance: names, with or without values.
  *
- * The worker registers some, and users add others with PutAttributes; if both have one name, the
- * user's value counts. Names that begin with ecs. or cais. are set by Cais alone.
+ * The worker registers some, and users add others with PutAttributes; if both use the same name,
+ * the user's value wins. Only Cais sets names that start with ecs. or cais.
  */
 #pragma once
 
@@ -12,14 +12,14 @@
 #include "proto/cluster_query/query.h"
 #include "proto/state.pb-c.h"
 
-/* All attributes of a worker, sorted by name (strcmp), each name once, as query_subject needs them.
- * Free the array with free(); names and values belong to the worker. */
+/* Return all attributes of a worker, sorted by name (strcmp) and without duplicates, as
+ * query_subject needs them. The caller frees the array; names and values belong to the worker. */
 struct query_attribute *attributes_of(const State__Worker *worker, size_t *out_count);
-/* With one more, whose texts are the caller's. */
+/* Like attributes_of(), with one extra attribute whose strings are borrowed from the caller. */
 struct query_attribute *attributes_with(const State__Worker *worker,
                                         const struct query_attribute *more, size_t *out_count);
 
-/* The attribute of this name that counts, borrowed from the worker; NULL: it has none. */
+/* Return the effective attribute with this name, borrowed from the worker, or NULL. */
 const Ecs__Attribute *attribute_find(const State__Worker *worker, const char *name);
 
 /* Whether ECS accepts this name, or value. */

@@ -3,17 +3,17 @@
 #include <string.h>
 #include <strings.h>
 
-static const char every[] = "CAP_ALL";
+static const char all_keyword[] = "CAP_ALL";
 
-static const char *const of_docker[] = {
+static const char *const docker_defaults[] = {
     "CAP_AUDIT_WRITE", "CAP_CHOWN",   "CAP_DAC_OVERRIDE", "CAP_FOWNER",           "CAP_FSETID",
     "CAP_KILL",        "CAP_MKNOD",   "CAP_NET_RAW",      "CAP_NET_BIND_SERVICE", "CAP_SETFCAP",
     "CAP_SETGID",      "CAP_SETPCAP", "CAP_SETUID",       "CAP_SYS_CHROOT",       NULL};
 
 /* Capabilities beyond Docker's defaults that work in a user namespace. Of the defaults, CAP_MKNOD
  * does not. */
-static const char *const of_container[] = {"CAP_DAC_READ_SEARCH", "CAP_IPC_OWNER",  "CAP_NET_ADMIN",
-                                           "CAP_NET_BROADCAST",   "CAP_SYS_PTRACE", NULL};
+static const char *const namespaced[] = {"CAP_DAC_READ_SEARCH", "CAP_IPC_OWNER",  "CAP_NET_ADMIN",
+                                         "CAP_NET_BROADCAST",   "CAP_SYS_PTRACE", NULL};
 
 static const char *const all[] = {
     "CAP_AUDIT_CONTROL",   "CAP_AUDIT_READ",   "CAP_AUDIT_WRITE",
@@ -53,10 +53,10 @@ static bool is_in(const char *const *list, const char *name)
 
 bool capability_is_known(const char *name)
 {
-    return is_in(all, name) || is_same(name, every);
+    return is_in(all, name) || is_same(name, all_keyword);
 }
 
-static bool names(char *const *list, size_t count, const char *capability)
+static bool list_contains(char *const *list, size_t count, const char *capability)
 {
     for (size_t i = 0; i < count; i++)
         if (is_same(list[i], capability))
@@ -64,28 +64,28 @@ static bool names(char *const *list, size_t count, const char *capability)
     return false;
 }
 
-bool capability_is_given(const Ecs__ContainerDefinition *definition, const char *capability)
+bool capability_is_granted(const Ecs__ContainerDefinition *definition, const char *capability)
 {
     const Ecs__LinuxParameters *parameters = definition->linux_parameters;
-    const Ecs__KernelCapabilities *asked = parameters ? parameters->capabilities : NULL;
+    const Ecs__KernelCapabilities *requested = parameters ? parameters->capabilities : NULL;
 
-    if (asked && names(asked->add, asked->n_add, capability))
+    if (requested && list_contains(requested->add, requested->n_add, capability))
         return true;
-    if (asked &&
-        (names(asked->drop, asked->n_drop, capability) || names(asked->drop, asked->n_drop, every)))
+    if (requested && (list_contains(requested->drop, requested->n_drop, capability) ||
+                      list_contains(requested->drop, requested->n_drop, all_keyword)))
         return false;
-    return definition->privileged || is_in(of_docker, capability) ||
-           (asked && names(asked->add, asked->n_add, every));
+    return definition->privileged || is_in(docker_defaults, capability) ||
+           (requested && list_contains(requested->add, requested->n_add, all_keyword));
 }
 
-bool capability_is_of_machine(const Ecs__ContainerDefinition *definition)
+bool capability_needs_host(const Ecs__ContainerDefinition *definition)
 {
     const Ecs__LinuxParameters *parameters = definition->linux_parameters;
-    const Ecs__KernelCapabilities *asked = parameters ? parameters->capabilities : NULL;
+    const Ecs__KernelCapabilities *requested = parameters ? parameters->capabilities : NULL;
 
-    for (size_t i = 0; asked && i < asked->n_add; i++)
-        if (is_same(asked->add[i], "CAP_MKNOD") ||
-            !(is_in(of_docker, asked->add[i]) || is_in(of_container, asked->add[i])))
+    for (size_t i = 0; requested && i < requested->n_add; i++)
+        if (is_same(requested->add[i], "CAP_MKNOD") ||
+            !(is_in(docker_defaults, requested->add[i]) || is_in(namespaced, requested->add[i])))
             return true;
     return false;
 }
@@ -95,7 +95,7 @@ bool capability_is_added(const Ecs__ContainerDefinition *definition, const char 
     Ecs__ContainerDefinition unprivileged = *definition;
 
     unprivileged.privileged = false;
-    return capability_is_given(&unprivileged, capability) && !is_in(of_docker, capability);
+    return capability_is_granted(&unprivileged, capability) && !is_in(docker_defaults, capability);
 }
 
 const char *capability_short_name(const char *name)

@@ -17,9 +17,9 @@ struct walk {
 static void walk_message(const struct walk *walk, ProtobufCMessage *message, const char *path);
 
 static void walk_field(const struct walk *walk, ProtobufCMessage *message,
-                       const ProtobufCFieldDescriptor *field, const char *above)
+                       const ProtobufCFieldDescriptor *field, const char *parent_path)
 {
-    scope(text_free) char *path = mem_format("%s%u", above, field->id);
+    scope(text_free) char *path = mem_format("%s%u", parent_path, field->id);
     void **member = &message_member(message, void *, field->offset);
     size_t count;
 
@@ -28,7 +28,7 @@ static void walk_field(const struct walk *walk, ProtobufCMessage *message,
         return;
     }
     count = message_member(message, size_t, field->quantifier_offset);
-    if (count == 0 && *above) /* The request's own lists have their rules. */
+    if (count == 0 && *parent_path) /* Top-level lists have their own printing rules. */
         walk->visit(walk->spec, path, member);
     for (size_t i = 0; field->type == PROTOBUF_C_TYPE_MESSAGE && i < count; i++) {
         scope(text_free) char *item = mem_format("%s.%zu", path, i);
@@ -39,30 +39,30 @@ static void walk_field(const struct walk *walk, ProtobufCMessage *message,
 
 static void walk_message(const struct walk *walk, ProtobufCMessage *message, const char *path)
 {
-    scope(text_free) char *above = mem_format("%s%s", path, *path ? "." : "");
+    scope(text_free) char *parent_path = mem_format("%s%s", path, *path ? "." : "");
 
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
 
         if (field->label == PROTOBUF_C_LABEL_REPEATED ||
             (field->type == PROTOBUF_C_TYPE_MESSAGE && message_has(message, field)))
-            walk_field(walk, message, field, above);
+            walk_field(walk, message, field, parent_path);
     }
 }
 
-static void note(Ecs__RegisterTaskDefinitionRequest *spec, const char *path, void **items)
+static void record_path(Ecs__RegisterTaskDefinitionRequest *spec, const char *path, void **items)
 {
     if (!*items)
         return;
-    spec->empty_lists = message_room(spec->empty_lists, spec->n_empty_lists, sizeof(char *));
+    spec->empty_lists = message_array_grow(spec->empty_lists, spec->n_empty_lists, sizeof(char *));
     spec->empty_lists[spec->n_empty_lists++] = mem_string(path);
 }
 
-void empty_lists_note(Ecs__RegisterTaskDefinitionRequest *spec)
+void empty_lists_record(Ecs__RegisterTaskDefinitionRequest *spec)
 {
-    while (spec->n_empty_lists > 0) /* Clients have no say in it. */
+    while (spec->n_empty_lists > 0) /* Discard any value that the client sent. */
         free(spec->empty_lists[--spec->n_empty_lists]);
-    walk_message(&(struct walk){spec, note}, &spec->base, "");
+    walk_message(&(struct walk){spec, record_path}, &spec->base, "");
     if (spec->n_empty_lists > 0)
         qsort(spec->empty_lists, spec->n_empty_lists, sizeof(char *), text_compare_indirect);
 }

@@ -4,7 +4,7 @@
 
 #include "proto/base/mem.h"
 
-static bool is_spread(const int32_t *codes, size_t count)
+static bool is_zero_interleaved(const int32_t *codes, size_t count)
 {
     for (size_t i = 1; i < count; i += 2)
         if (codes[i] != 0)
@@ -12,7 +12,7 @@ static bool is_spread(const int32_t *codes, size_t count)
     return count > 1;
 }
 
-static void spread(Ecs__ContainerRestartPolicy *policy)
+static void interleave_zeros(Ecs__ContainerRestartPolicy *policy)
 {
     size_t count = policy->n_ignored_exit_codes;
     int32_t *codes = mem_new_array(int32_t, 2 * count);
@@ -29,14 +29,14 @@ void exit_codes_store(Ecs__RegisterTaskDefinitionRequest *spec)
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         Ecs__ContainerRestartPolicy *policy = spec->container_definitions[i]->restart_policy;
 
-        if (policy && is_spread(policy->ignored_exit_codes, policy->n_ignored_exit_codes))
-            spread(policy);
+        if (policy && is_zero_interleaved(policy->ignored_exit_codes, policy->n_ignored_exit_codes))
+            interleave_zeros(policy);
     }
 }
 
 size_t exit_codes_read(int32_t *codes, size_t count)
 {
-    if (!is_spread(codes, count))
+    if (!is_zero_interleaved(codes, count))
         return count;
     for (size_t i = 0; 2 * i < count; i++)
         codes[i] = codes[2 * i];

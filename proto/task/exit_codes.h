@@ -1,11 +1,11 @@
 /*
  * The ignored exit codes of a restart policy, as stored in task definitions.
  *
- * 0.1.0 had a bug: it stored [1, 2, 3] as [1, 0, 2], with a zero after each code and the list cut
- * to its old length. So a stored list in which every second code is 0 is read without these zeros;
- * codes that were cut off are lost. If a user's own list looks like that, it is stored with zeros
- * added, and whole. Workers of 0.1.0 read these as codes, which changes nothing: 0 is in such a
- * list anyway.
+ * 0.1.0 had a bug: it stored [1, 2, 3] as [1, 0, 2], with a zero after each code and the list
+ * truncated to its original length. So a stored list in which every second code is 0 is read
+ * without these zeros; truncated codes are lost. If a user's own list looks like that, it is stored
+ * in full with zeros inserted. 0.1.0 workers read those zeros as codes, which is harmless because
+ * such a list contains 0 anyway.
  */
 #pragma once
 
@@ -14,8 +14,8 @@
 
 #include "proto/ecs.pb-c.h"
 
-/* Change the lists of a new, valid task definition into their stored form. */
+/* Convert the lists of a new, valid task definition to their stored form. */
 void exit_codes_store(Ecs__RegisterTaskDefinitionRequest *spec);
 
-/* Change a stored list into the codes that it stands for, in place. Returns their number. */
+/* Convert a stored list to the actual codes, in place. Returns their number. */
 size_t exit_codes_read(int32_t *codes, size_t count);

@@ -9,7 +9,7 @@ static bool has_size(uint32_t cpu, uint32_t memory)
 {
     static const struct {
         uint32_t cpu;
-        uint32_t least, most, step; /* Memory. */
+        uint32_t min, max, step; /* Memory sizes. */
     } sizes[] = {
         {256, 1024, 2048, 1024},      {512, 1024, 4096, 1024},   {1024, 2048, 8192, 1024},
         {2048, 4096, 16384, 1024},    {4096, 8192, 30720, 1024}, {8192, 16384, 61440, 4096},
@@ -20,12 +20,12 @@ static bool has_size(uint32_t cpu, uint32_t memory)
         return true;
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
         if (sizes[i].cpu == cpu)
-            return memory >= sizes[i].least && memory <= sizes[i].most &&
-                   (memory - sizes[i].least) % sizes[i].step == 0;
+            return memory >= sizes[i].min && memory <= sizes[i].max &&
+                   (memory - sizes[i].min) % sizes[i].step == 0;
     return false;
 }
 
-bool fargate_runs(const char *cpu, const char *memory)
+bool fargate_accepts(const char *cpu, const char *memory)
 {
     uint32_t units, mib;
 

@@ -1,9 +1,9 @@
 /*
- * Which task definitions Fargate accepts: those with one of its sizes.
+ * Checks whether a task definition has one of the sizes that Fargate accepts.
  */
 #pragma once
 
 #include <stdbool.h>
 
-/* cpu and memory of the task as in its definition; NULL: not given. */
-bool fargate_runs(const char *cpu, const char *memory);
+/* `cpu` and `memory` are the strings in the task definition, or NULL if not given. */
+bool fargate_accepts(const char *cpu, const char *memory);

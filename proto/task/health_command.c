@@ -6,9 +6,9 @@
 
 static const char blanks[] = " \t,";
 
-/* The text after a word and the blanks or commas behind it; NULL if the text does not begin with
- * the word, or ends there. */
-static const char *after(const char *text, const char *word)
+/* Return what follows `word` and the spaces or commas after it, or NULL if `text` does not start
+ * with the word or has nothing after it. */
+static const char *skip_keyword(const char *text, const char *word)
 {
     size_t len = strlen(word);
     const char *rest = text + len;
@@ -19,7 +19,7 @@ static const char *after(const char *text, const char *word)
     return *rest ? rest : NULL;
 }
 
-static int give(const char *const *argv, size_t argc, const char ***out_argv, size_t *out_argc)
+static int copy_argv(const char *const *argv, size_t argc, const char ***out_argv, size_t *out_argc)
 {
     if (argc == 0 || *argv[0] == '\0')
         return HEALTH_COMMAND_MALFORMED;
@@ -31,14 +31,14 @@ static int give(const char *const *argv, size_t argc, const char ***out_argv, si
 /* Read a command that is a single string, with or without CMD or CMD-SHELL. */
 static int read_line(const char *text, bool *out_shell, const char ***out_argv, size_t *out_argc)
 {
-    const char *line = after(text, "CMD-SHELL");
+    const char *line = skip_keyword(text, "CMD-SHELL");
 
     if (!line)
-        line = after(text, "CMD");
+        line = skip_keyword(text, "CMD");
     if (!line)
         line = text;
     *out_shell = strpbrk(line, " \t") != NULL;
-    return give(&line, 1, out_argv, out_argc);
+    return copy_argv(&line, 1, out_argv, out_argc);
 }
 
 int health_command_read(const Ecs__HealthCheck *check, bool *out_shell, const char ***out_argv,
@@ -52,8 +52,8 @@ int health_command_read(const Ecs__HealthCheck *check, bool *out_shell, const ch
     if (count == 1 && strcmp(words[0], "NONE") == 0)
         return HEALTH_COMMAND_NONE;
     if (shell || (count > 0 && strcmp(words[0], "CMD") == 0))
-        return give(words + 1, count - 1, out_argv, out_argc);
+        return copy_argv(words + 1, count - 1, out_argv, out_argc);
     if (count == 1)
         return read_line(words[0], out_shell, out_argv, out_argc);
-    return give(words, count, out_argv, out_argc);
+    return copy_argv(words, count, out_argv, out_argc);
 }

@@ -1,10 +1,10 @@
 /*
- * Parses the command of a health check. ECS's documentation wants CMD and arguments, or CMD-SHELL
- * and a line for the shell; ECS also accepts:
+ * Parses the command of a health check. ECS's documentation requires CMD and arguments, or
+ * CMD-SHELL and a shell command line. ECS also accepts:
  *
- *   ["NONE"]                               no check
- *   ["/healthcheck", "--quick"]            arguments, without CMD
- *   ["curl -f http://localhost/ || exit 1"]    a line, without CMD-SHELL
+ *   ["NONE"]                                   no check
+ *   ["/healthcheck", "--quick"]                arguments, without CMD
+ *   ["curl -f http://localhost/ || exit 1"]    a command line, without CMD-SHELL
  *   ["CMD-SHELL, curl -f http://localhost/"]   one string, as entered in AWS's console
  */
 #pragma once
@@ -15,11 +15,12 @@
 #include "proto/ecs.pb-c.h"
 
 enum health_command {
-    HEALTH_COMMAND_NONE = 1, /* No health check, on purpose. */
+    HEALTH_COMMAND_NONE = 1, /* The health check is explicitly disabled. */
     HEALTH_COMMAND_MALFORMED,
 };
 
-/* Returns 0 or HEALTH_COMMAND_*. *out_argv is what to execute, or one line for the container's
- * shell if *out_shell; free() the array, but not its texts. */
+/* Parse the command. Returns 0 or HEALTH_COMMAND_*. *out_argv is the argument list or, if
+ * *out_shell, one line for the container's shell. The caller frees the array, but not its
+ * strings. */
 int health_command_read(const Ecs__HealthCheck *check, bool *out_shell, const char ***out_argv,
                         size_t *out_argc);

@@ -102,7 +102,7 @@ char *host_access_attribute(enum host_kind kind, const char *name)
     return mem_format("cais.%s%s%s", host_access_setting(kind), name ? "." : "", name ? name : "");
 }
 
-/* No worker allows what cannot be the name of an attribute. */
+/* Skip names that are invalid as attribute names, since no worker can allow them. */
 static void add_alternative(const struct host_item *request, size_t len, struct buffer *out)
 {
     scope(text_free) char *name = mem_format("%.*s", (int)len, request->name);
@@ -113,7 +113,7 @@ static void add_alternative(const struct host_item *request, size_t len, struct 
         buffer_append_format(out, " || attribute:%s %s", attribute, writes ? "== rw" : "exists");
 }
 
-/* A path is allowed by itself, and by each directory above it. */
+/* A path is allowed if it, or any directory above it, is allowed. */
 void host_access_query(const struct host_item *request, struct buffer *out)
 {
     scope(text_free) char *restricted = host_access_attribute(request->kind, NULL);

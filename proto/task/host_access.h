@@ -1,10 +1,10 @@
 /*
- * What a task definition asks of the machine beyond an ordinary container: host paths, host
+ * The host access that a task definition requests beyond an ordinary container: host paths, host
  * namespaces, devices and added capabilities. Pure.
  *
- * A worker has a setting for each kind. If that restricts it, the worker has the attribute
- * cais.SETTING, and cais.SETTING.NAME for each item that it allows. The scheduler goes by these;
- * the worker has the last word (server/worker/spec/host_policy.h).
+ * A worker has a setting for each kind. If the setting restricts that kind, the worker has the
+ * attribute cais.SETTING, and cais.SETTING.NAME for each allowed item. The scheduler uses these
+ * attributes, but the worker makes the final decision (server/worker/spec/host_policy.h).
  */
 #pragma once
 
@@ -18,10 +18,11 @@ enum host_kind { HOST_PATH, HOST_NAMESPACE, HOST_DEVICE, HOST_CAPABILITY, HOST_K
 
 struct host_item {
     enum host_kind kind;
-    char *name;        /* "/srv/data", "network", "/dev/fuse", "SYS_ADMIN". Paths are normalized, */
-    bool is_malformed; /* unless they have ".." or are too long. No setting can allow these. */
-    bool read_only;    /* Of a path. */
-    const char *volume; /* Of a path that a definition asks for; borrowed from that. */
+    /* "/srv/data", "network", "/dev/fuse", "SYS_ADMIN". Paths are normalised unless malformed. */
+    char *name;
+    bool is_malformed;  /* A path with ".." or one that is too long. No setting can allow it. */
+    bool read_only;     /* For a path. */
+    const char *volume; /* For a requested path: the volume's name, borrowed from the definition. */
 };
 
 /* All zeroes is empty. */
@@ -30,7 +31,7 @@ struct host_items {
     size_t count;
 };
 
-/* Append an item. Copies name. The result is borrowed until the next call. */
+/* Append an item. Copies `name`. The result is valid until the next call. */
 struct host_item *host_items_add(struct host_items *items, enum host_kind kind, const char *name);
 void host_items_fini(struct host_items *items);
 
@@ -39,15 +40,15 @@ static inline void host_items_fini_scoped(struct host_items *items)
     host_items_fini(items);
 }
 
-/* Append all that the definition asks for. A volume that no container mounts asks for nothing. */
+/* Append everything that the definition requests. Volumes that no container mounts are ignored. */
 void host_access_requests(const Ecs__RegisterTaskDefinitionRequest *definition,
                           struct host_items *out);
 
-/* The name of the worker's setting: "allow-host-paths". */
+/* Return the name of the worker's setting: "allow-host-paths". */
 const char *host_access_setting(enum host_kind kind);
 
-/* The attribute for an allowed item; with the name NULL, for a restricted kind. Gives. The value of
- * an item's attribute is "ro" or "rw". */
+/* Return the attribute name for an allowed item or, if `name` is NULL, for a restricted kind. The
+ * caller frees the result. The value of an item's attribute is "ro" or "rw". */
 char *host_access_attribute(enum host_kind kind, const char *name);
 
 /* Append a cluster query that selects the workers which allow this request. */

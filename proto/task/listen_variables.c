@@ -26,7 +26,7 @@ bool listen_variables_is_valid(const char *value)
     return !value || strcmp(value, "on") == 0 || strcmp(value, "off") == 0;
 }
 
-bool listen_variables_are_off(const char *value, bool otherwise)
+bool listen_variables_are_off(const char *value, bool default_off)
 {
-    return value ? strcmp(value, "off") == 0 : otherwise;
+    return value ? strcmp(value, "off") == 0 : default_off;
 }

@@ -5,11 +5,11 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 
-struct strategy strategy_choose(struct strategy asked, bool has_launch_type,
+struct strategy strategy_choose(struct strategy requested, bool has_launch_type,
                                 const State__Cluster *cluster)
 {
-    if (asked.count > 0 || has_launch_type)
-        return asked;
+    if (requested.count > 0 || has_launch_type)
+        return requested;
     return (struct strategy){cluster->n_default_strategy, cluster->default_strategy};
 }
 
@@ -17,7 +17,8 @@ bool service_is_fargate(const Ecs__CreateServiceRequest *spec)
 {
     if (!spec)
         return false;
-    if (spec->n_capacity_provider_strategy > 0) /* A strategy is all Fargate or not at all. */
+    /* A strategy never mixes Fargate with other providers. */
+    if (spec->n_capacity_provider_strategy > 0)
         return provider_is_fargate(spec->capacity_provider_strategy[0]->capacity_provider);
     return spec->has_launch_type && spec->launch_type == ECS__LAUNCH_TYPE__VALUE__FARGATE;
 }

@@ -1,8 +1,9 @@
 /*
  * Capacity providers: their names, and the pool of workers that each uses.
  *
- * FARGATE and FARGATE_SPOT always exist; their pools have the same names. Any other names an Auto
- * Scaling group by its ARN or name, whose last part is the pool. A worker says in which pool it is.
+ * FARGATE and FARGATE_SPOT always exist, and their pools have the same names. Any other provider
+ * refers to an Auto Scaling group by ARN or name, whose last part is the pool. Each worker declares
+ * its pool.
  */
 #pragma once
 
@@ -21,7 +22,7 @@
  */
 #define LEVEL_SCALE_IN 2u
 
-enum { PROVIDER_WARMUP_S = 300 }; /* instanceWarmupPeriod, unless it is given. */
+enum { PROVIDER_WARMUP_S = 300 }; /* Default instanceWarmupPeriod. */
 
 enum provider_outcome {
     PROVIDER_MALFORMED = 1,
@@ -33,9 +34,9 @@ struct strategy {
     Ecs__CapacityProviderStrategyItem *const *items;
 };
 
-/* The strategy for a request: its own, or the cluster's default if it has neither a strategy nor a
- * launch type. */
-struct strategy strategy_choose(struct strategy asked, bool has_launch_type,
+/* Return the strategy for a request: its own, or the cluster's default if it has neither a strategy
+ * nor a launch type. */
+struct strategy strategy_choose(struct strategy requested, bool has_launch_type,
                                 const State__Cluster *cluster);
 
 /* Whether the service's tasks run on Fargate. */
@@ -44,11 +45,11 @@ bool service_is_fargate(const Ecs__CreateServiceRequest *spec);
 /* Whether the name is FARGATE or FARGATE_SPOT. */
 bool provider_is_fargate(const char *name);
 
-/* The pool of a provider that a user created, borrowed from spec; "" if it names no group. */
+/* Return the pool of a user-created provider, borrowed from spec, or "" if it names no group. */
 const char *provider_pool(const Ecs__CreateCapacityProviderRequest *spec);
 
-/* Gives a new string. */
+/* Format a provider's ARN. The caller frees the result. */
 char *provider_arn(const State__Settings *settings, const char *name);
 
-/* Parse a name or an ARN. Returns 0 or PROVIDER_MALFORMED; gives *out. */
+/* Parse a name or an ARN. Returns 0 or PROVIDER_MALFORMED. The caller frees *out. */
 int provider_parse(const char *text, char **out);

@@ -17,9 +17,9 @@ uint32_t quantity_of(State__Quantity *const *list, size_t count, const char *nam
 
 uint32_t quantity_offered(State__Quantity *const *list, size_t count, const char *name)
 {
-    uint32_t has = quantity_of(list, count, name);
+    uint32_t available = quantity_of(list, count, name);
 
-    return has == 0 && strcmp(name, QUANTITY_ENI) == 0 ? UINT32_MAX : has;
+    return available == 0 && strcmp(name, QUANTITY_ENI) == 0 ? UINT32_MAX : available;
 }
 
 static State__Quantity *quantity_new(const char *name, uint32_t count)
@@ -47,25 +47,25 @@ static void drop(State__Quantity **list, size_t *count, size_t at)
     memmove(list + at, list + at + 1, (*count - at) * sizeof *list);
 }
 
-bool quantity_change(State__Quantity ***list, size_t *count, const char *name, int64_t by)
+bool quantity_change(State__Quantity ***list, size_t *count, const char *name, int64_t delta)
 {
     size_t at = 0;
-    bool there;
-    int64_t now;
+    bool is_listed;
+    int64_t new_count;
 
     while (at < *count && strcmp((*list)[at]->name, name) < 0)
         at++;
-    there = at < *count && strcmp((*list)[at]->name, name) == 0;
-    now = (there ? (int64_t)(*list)[at]->count : 0) + by;
-    if (now < 0)
+    is_listed = at < *count && strcmp((*list)[at]->name, name) == 0;
+    new_count = (is_listed ? (int64_t)(*list)[at]->count : 0) + delta;
+    if (new_count < 0)
         return false;
-    if (now > UINT32_MAX)
-        now = UINT32_MAX;
-    if (!there && now > 0)
-        insert(list, count, at, quantity_new(name, (uint32_t)now));
-    else if (there && now > 0)
-        (*list)[at]->count = (uint32_t)now;
-    else if (there)
+    if (new_count > UINT32_MAX)
+        new_count = UINT32_MAX;
+    if (!is_listed && new_count > 0)
+        insert(list, count, at, quantity_new(name, (uint32_t)new_count));
+    else if (is_listed && new_count > 0)
+        (*list)[at]->count = (uint32_t)new_count;
+    else if (is_listed)
         drop(*list, count, at);
     return true;
 }

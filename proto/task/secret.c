@@ -15,16 +15,16 @@ char *secret_arn(const State__Settings *settings, const char *name, const char *
 
 /* ---- references */
 
-/* The part of an ARN after "kind", borrowed; NULL if the text is not an ARN of this service and
- * kind. */
-static const char *named(const char *text, const char *service, const char *kind)
+/* Return a pointer to what follows `kind` in an ARN, or NULL if `text` is not an ARN of this
+ * service and kind. */
+static const char *arn_name(const char *text, const char *service, const char *kind)
 {
-    const char *resource = arn_behind(text, service);
+    const char *resource = arn_resource_part(text, service);
 
     return resource && strncmp(resource, kind, strlen(kind)) == 0 ? resource + strlen(kind) : NULL;
 }
 
-/* Return the text up to the next colon, a new string, and move *at behind the colon. */
+/* Return a copy of the string up to the next colon, and advance *at past the colon. */
 static char *next_part(const char **at)
 {
     size_t len = strcspn(*at, ":");
@@ -36,8 +36,8 @@ static char *next_part(const char **at)
 
 void secret_reference_read(const char *text, struct secret_reference *out)
 {
-    const char *parameter = named(text, "ssm", "parameter/");
-    const char *secret = named(text, "secretsmanager", "secret:");
+    const char *parameter = arn_name(text, "ssm", "parameter/");
+    const char *secret = arn_name(text, "secretsmanager", "secret:");
     const char *none = "";
 
     *out = (struct secret_reference){.is_arn = secret, .is_parameter = parameter};

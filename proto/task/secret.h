@@ -1,5 +1,5 @@
 /*
- * Names, ARNs and versions of secrets, which the managers keep as AWS Secrets Manager does.
+ * Names, ARNs and versions of secrets, which the managers store like AWS Secrets Manager.
  */
 #pragma once
 
@@ -18,8 +18,8 @@ enum { SECRET_SUFFIX_CHARS = 6 };
 #define SECRET_DELETED                                                                             \
     "You can't perform this operation on the secret because it was marked for deletion."
 
-/* arn:aws:secretsmanager:REGION:ACCOUNT:secret:NAME-SUFFIX, or without "-SUFFIX" if suffix is "".
- * Gives a new string. */
+/* Format arn:aws:secretsmanager:REGION:ACCOUNT:secret:NAME-SUFFIX, without "-SUFFIX" if suffix is
+ * "". The caller frees the result. */
 char *secret_arn(const State__Settings *settings, const char *name, const char *suffix);
 
 /* A parsed `valueFrom` of a task definition:
@@ -31,25 +31,26 @@ char *secret_arn(const State__Settings *settings, const char *name, const char *
  * Region and account are not compared: an installation has one of each. */
 struct secret_reference {
     char *name; /* With the suffix, if there is one. */
-    char *key;  /* "" if there is none; so are stage and version. */
+    char *key;  /* `key`, `stage` and `version` are "" if absent. */
     char *stage;
     char *version;
-    bool is_arn;       /* Of Secrets Manager. */
-    bool is_parameter; /* An ARN of the Parameter Store. */
+    bool is_arn;       /* A Secrets Manager ARN. */
+    bool is_parameter; /* A Parameter Store ARN. */
 };
 
-/* Parse any text: one that is not an ARN is a name. Free *out with secret_reference_fini(). */
+/* Parse any string; one that is not an ARN is a name. Free *out with secret_reference_fini(). */
 void secret_reference_read(const char *text, struct secret_reference *out);
 void secret_reference_fini(struct secret_reference *reference);
 
-/* The version of a secret with this id and this staging label; "" matches any. If both are "", the
- * version labelled AWSCURRENT. Borrowed from the secret; NULL if there is none. */
+/* Return the version of a secret with this id and staging label; "" matches any. If both are "",
+ * return the AWSCURRENT version. The result is borrowed from the secret, or NULL if there is
+ * none. */
 State__SecretVersion *secret_version(const State__Secret *secret, const char *id,
                                      const char *stage);
 bool secret_version_has(const State__SecretVersion *version, const char *stage);
 
-/* A member of the JSON object in text: a string without its quotes, anything else as JSON. Gives a
- * new string; NULL if text is not an object or has no such member. */
+/* Return a member of the JSON object in `text`: a string without its quotes, anything else as JSON.
+ * Returns NULL if `text` is not an object or has no such member. The caller frees the result. */
 char *secret_member(const char *text, const char *key);
 
 static inline void secret_reference_fini_scoped(struct secret_reference *reference)

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
-/* HAProxy asks for SRV records if a name begins with an underscore. */
+/* HAProxy queries SRV records if a name starts with an underscore. */
 char *connect_targets_name(uint64_t registry_seq, uint8_t share)
 {
     return mem_format("_%" PRIx64 "-%x." CONNECT_DOMAIN, registry_seq, share);

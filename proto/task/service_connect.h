@@ -1,5 +1,5 @@
 /*
- * What managers and workers both know of Service Connect (docs/reference/service-connect.md).
+ * Service Connect definitions that managers and workers share (docs/reference/service-connect.md).
  */
 #pragma once
 
@@ -8,13 +8,15 @@
 
 #include "proto/ecs.pb-c.h"
 
-#define CONNECT_ATTRIBUTE "ecs.capability.service-connect-v1" /* Of workers that have a proxy. */
-#define CONNECT_PROXY     "ecs-service-connect" /* The proxy's name, where logs have a container's. */
+/* Set on workers that have a proxy. */
+#define CONNECT_ATTRIBUTE "ecs.capability.service-connect-v1"
+#define CONNECT_PROXY     "ecs-service-connect" /* The proxy's container name in logs. */
 #define CONNECT_DOMAIN    "connect.cais.internal"
 
 enum {
-    CONNECT_ENDPOINTS_MOST = 200, /* In a namespace. */
-    CONNECT_TARGETS_MOST = 24,    /* That one proxy is told of: they fit into an answer by UDP. */
+    CONNECT_ENDPOINTS_MAX = 200, /* Per namespace. */
+    /* Targets sent to one proxy, so that they fit into a UDP DNS answer. */
+    CONNECT_TARGETS_MAX = 24,
     CONNECT_SHARES = 256,
 };
 
@@ -25,9 +27,9 @@ static inline bool connect_is_on(const Ecs__CreateServiceRequest *spec)
            spec->service_connect_configuration->enabled;
 }
 
-/* The name whose SRV records are the targets of an endpoint. Of a service with many tasks a proxy
- * gets a part, which depends on `share`. Gives. */
+/* Return the DNS name whose SRV records are an endpoint's targets. If the service has many tasks, a
+ * proxy gets a subset that depends on `share`. The caller frees the result. */
 char *connect_targets_name(uint64_t registry_seq, uint8_t share);
 
-/* False: this is no such name. */
+/* Parse such a name. Returns false for any other name. */
 bool connect_targets_parse(const char *name, uint64_t *out_registry_seq, uint8_t *out_share);

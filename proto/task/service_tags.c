@@ -6,9 +6,8 @@
 
 static const char *read_lost_after(const char *value, struct service_tags *out)
 {
-    static const char wrong[] =
-        "The tag cais:lost-after is a number of seconds, from 1 to 2592000, "
-        "or never.";
+    static const char error_message[] =
+        "The tag cais:lost-after must be a number of seconds from 1 to 2592000, or never.";
     uint64_t seconds = 0;
     size_t len = strspn(value, "0123456789");
 
@@ -17,11 +16,11 @@ static const char *read_lost_after(const char *value, struct service_tags *out)
         return NULL;
     }
     if (len == 0 || len > 7 || value[len])
-        return wrong;
+        return error_message;
     for (size_t i = 0; i < len; i++)
         seconds = seconds * 10 + (uint64_t)(value[i] - '0');
-    if (seconds == 0 || seconds > SERVICE_TAG_SECONDS)
-        return wrong;
+    if (seconds == 0 || seconds > SERVICE_TAG_MAX_SECONDS)
+        return error_message;
     out->lost_after_ms = seconds * 1000;
     return NULL;
 }
@@ -41,7 +40,7 @@ static const char *read_stop_first(const char *value, struct service_tags *out)
             return NULL;
         }
     }
-    return "The tag cais:stop-first is oldest, newest, fullest or balanced.";
+    return "The tag cais:stop-first must be oldest, newest, fullest or balanced.";
 }
 
 static const char *read_rebalance(const char *value, struct service_tags *out)
@@ -49,7 +48,7 @@ static const char *read_rebalance(const char *value, struct service_tags *out)
     out->rebalance = strcmp(value, "on") == 0;
     if (out->rebalance || strcmp(value, "off") == 0)
         return NULL;
-    return "The tag cais:rebalance is on or off.";
+    return "The tag cais:rebalance must be on or off.";
 }
 
 static const char *read_one(const char *name, const char *value, struct service_tags *out)
@@ -60,7 +59,8 @@ static const char *read_one(const char *name, const char *value, struct service_
         return read_stop_first(value, out);
     if (strcmp(name, "rebalance") == 0)
         return read_rebalance(value, out);
-    return "Tags that begin with cais: are cais:lost-after, cais:rebalance and cais:stop-first.";
+    return "A tag that begins with cais: must be cais:lost-after, cais:rebalance or "
+           "cais:stop-first.";
 }
 
 const char *service_tags_read(size_t count, Ecs__Tag *const *tags, struct service_tags *out)

@@ -1,9 +1,9 @@
 /*
- * Tags of a service that set what ECS has no parameter for. Every unmodified client can set tags:
- * the aws CLI, boto3, Terraform (decision 35).
+ * Service tags for settings that ECS has no parameter for. Any unmodified client can set tags: the
+ * aws CLI, boto3, Terraform (decision 35).
  *
  * cais:lost-after: SECONDS, or `never`. How long a worker may be silent before the service's tasks
- * on it are replaced; never less than the managers wait for any worker.
+ * on it are replaced; never less than the managers' timeout for all workers.
  *
  * cais:stop-first: `oldest`, `newest`, `fullest` (on the worker with the most tasks) or `balanced`,
  * the default. Which task is stopped when there are too many.
@@ -19,8 +19,8 @@
 
 #include "proto/ecs.pb-c.h"
 
-#define SERVICE_TAG_NEVER   UINT64_MAX
-#define SERVICE_TAG_SECONDS 2592000u /* 30 days: the most for cais:lost-after. */
+#define SERVICE_TAG_NEVER       UINT64_MAX
+#define SERVICE_TAG_MAX_SECONDS 2592000u /* 30 days: the maximum for cais:lost-after. */
 
 enum service_stop_first {
     STOP_FIRST_BALANCED,
@@ -36,5 +36,5 @@ struct service_tags {
     bool rebalance;
 };
 
-/* Returns NULL, or an error message for the user: static. */
+/* Parse the tags. Returns NULL, or a static error message for the user. */
 const char *service_tags_read(size_t count, Ecs__Tag *const *tags, struct service_tags *out);

@@ -16,8 +16,8 @@ enum {
     HEALTH_RETRIES = 3,
 };
 
-/* Read "12", "12.5" or ".5"; *out is the number times 1,024. Returns how many characters it has, 0
- * if it is malformed or not a whole number of units. */
+/* Parse "12", "12.5" or ".5"; *out is the number times 1,024. Returns the number of characters
+ * consumed, or 0 if it is malformed or not a whole number of units. */
 static size_t read_decimal(const char *text, uint64_t *out)
 {
     size_t whole = strspn(text, "0123456789");
@@ -74,8 +74,8 @@ static int32_t container_memory(const Ecs__ContainerDefinition *container)
     return container->has_memory ? container->memory : 0;
 }
 
-/* Add, up to UINT32_MAX; a negative number counts as 0. */
-static uint32_t add(uint32_t sum, int32_t more)
+/* Add, saturating at UINT32_MAX. A negative number counts as 0. */
+static uint32_t add_saturating(uint32_t sum, int32_t more)
 {
     uint64_t total = (uint64_t)sum + (more > 0 ? (uint32_t)more : 0);
 
@@ -90,8 +90,8 @@ int task_definition_needs(const Ecs__RegisterTaskDefinitionRequest *spec, uint32
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
 
-        cpu = add(cpu, container->has_cpu ? container->cpu : 0);
-        memory = add(memory, container_memory(container));
+        cpu = add_saturating(cpu, container->has_cpu ? container->cpu : 0);
+        memory = add_saturating(memory, container_memory(container));
     }
     if (spec->cpu && task_cpu_parse(spec->cpu, &cpu) != 0)
         return TASK_DEFINITION_MALFORMED;
@@ -141,7 +141,7 @@ int task_definition_ports(const Ecs__PortMapping *mapping, uint32_t *out_first, 
 }
 
 /* In these network modes a port is not translated, so host port and container port are equal. */
-static bool ports_are_the_hosts(const Ecs__RegisterTaskDefinitionRequest *spec)
+static bool ports_are_untranslated(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     return spec->has_network_mode && (spec->network_mode == ECS__NETWORK_MODE__VALUE__host ||
                                       spec->network_mode == ECS__NETWORK_MODE__VALUE__awsvpc);
@@ -152,7 +152,7 @@ uint32_t task_definition_host_port(const Ecs__RegisterTaskDefinitionRequest *spe
 {
     int32_t port = mapping->has_host_port ? mapping->host_port : 0;
 
-    if (port == 0 && ports_are_the_hosts(spec) && mapping->has_container_port)
+    if (port == 0 && ports_are_untranslated(spec) && mapping->has_container_port)
         port = mapping->container_port;
     return port > 0 && port <= UINT16_MAX ? (uint32_t)port : 0;
 }
@@ -203,7 +203,7 @@ static uint32_t read_gpus(const char *text)
         return 0;
     for (size_t i = 0; i < digits; i++)
         count = count * 10 + (uint32_t)(text[i] - '0');
-    return count <= LIMIT_PIECES ? count : 0;
+    return count <= LIMIT_RESOURCE_UNITS ? count : 0;
 }
 
 uint32_t container_gpus(const Ecs__ContainerDefinition *container)
@@ -249,20 +249,20 @@ static bool add_requirement(const Ecs__RegisterTaskDefinitionRequest *spec,
 static bool add_resources(const Ecs__RegisterTaskDefinitionRequest *spec, size_t *count,
                           State__Quantity ***list)
 {
-    bool well = true;
+    bool is_valid = true;
 
-    for (size_t i = 0; i < spec->n_inference_accelerators && well; i++) {
+    for (size_t i = 0; i < spec->n_inference_accelerators && is_valid; i++) {
         const char *type = spec->inference_accelerators[i]->device_type;
 
-        well = type && *type && quantity_change(list, count, type, 1);
+        is_valid = type && *type && quantity_change(list, count, type, 1);
     }
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
 
-        for (size_t j = 0; j < container->n_resource_requirements && well; j++)
-            well = add_requirement(spec, container->resource_requirements[j], count, list);
+        for (size_t j = 0; j < container->n_resource_requirements && is_valid; j++)
+            is_valid = add_requirement(spec, container->resource_requirements[j], count, list);
     }
-    return well;
+    return is_valid;
 }
 
 int task_definition_resources(const Ecs__RegisterTaskDefinitionRequest *spec, size_t *out_count,
@@ -292,18 +292,18 @@ static void port_defaults(const Ecs__RegisterTaskDefinitionRequest *spec, Ecs__P
     }
 }
 
-static void fill(protobuf_c_boolean *has, int32_t *value, int32_t unless_given)
+static void fill_default(protobuf_c_boolean *has, int32_t *value, int32_t default_value)
 {
     if (!*has)
-        *value = unless_given;
+        *value = default_value;
     *has = true;
 }
 
 void health_check_defaults(Ecs__HealthCheck *check)
 {
-    fill(&check->has_interval, &check->interval, HEALTH_INTERVAL_S);
-    fill(&check->has_timeout, &check->timeout, HEALTH_TIMEOUT_S);
-    fill(&check->has_retries, &check->retries, HEALTH_RETRIES);
+    fill_default(&check->has_interval, &check->interval, HEALTH_INTERVAL_S);
+    fill_default(&check->has_timeout, &check->timeout, HEALTH_TIMEOUT_S);
+    fill_default(&check->has_retries, &check->retries, HEALTH_RETRIES);
 }
 
 void task_definition_defaults(Ecs__RegisterTaskDefinitionRequest *spec)

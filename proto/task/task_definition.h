@@ -1,6 +1,7 @@
 /*
- * What a task definition needs of a worker (CPU, memory, ports, GPUs), and the defaults that ECS
- * fills in. Pure. Functions that return int: 0 or TASK_DEFINITION_MALFORMED.
+ * The resources that a task definition needs on a worker (CPU, memory, ports, GPUs), and the
+ * defaults that ECS fills in. Pure. Functions that return int return 0 or
+ * TASK_DEFINITION_MALFORMED.
  */
 #pragma once
 
@@ -21,35 +22,35 @@ enum task_definition_outcome {
 int task_cpu_parse(const char *text, uint32_t *out);
 int task_memory_parse(const char *text, uint32_t *out);
 
-/* The CPU units and MiB that one task takes: the task's own cpu and memory if given, otherwise the
- * sum over its containers (memoryReservation before memory). */
+/* Compute the CPU units and MiB that one task reserves: the task's own cpu and memory if given,
+ * otherwise the sum over its containers (preferring memoryReservation to memory). */
 int task_definition_needs(const Ecs__RegisterTaskDefinitionRequest *spec, uint32_t *out_cpu,
                           uint32_t *out_memory);
 
-/* The container ports of a mapping: one, or a containerPortRange such as "8000-8010". */
+/* Get the container ports of a mapping: one port, or a containerPortRange such as "8000-8010". */
 int task_definition_ports(const Ecs__PortMapping *mapping, uint32_t *out_first,
                           uint32_t *out_count);
 
-/* The host port that a mapping fixes; 0 if it is chosen when the task starts. With awsvpc it is the
- * container's port, at the task's own address. */
+/* Return a mapping's fixed host port, or 0 if it is chosen when the task starts. With awsvpc it is
+ * the container's port, at the task's own address. */
 uint32_t task_definition_host_port(const Ecs__RegisterTaskDefinitionRequest *spec,
                                    const Ecs__PortMapping *mapping);
 
-/* All fixed host ports, in the order of the containers. Returns their number. Gives *out, an array
- * of messages on the heap, ready for a State__TaskDefinition; NULL if there are none. */
+/* List all fixed host ports in container order, and return their number. *out is a heap array of
+ * messages, ready for a State__TaskDefinition, or NULL if there are none. The caller owns it. */
 size_t task_definition_host_ports(const Ecs__RegisterTaskDefinitionRequest *spec,
                                   State__Port ***out);
 
-/* The number of GPUs that a container asks for. */
+/* Return the number of GPUs that a container requests. */
 uint32_t container_gpus(const Ecs__ContainerDefinition *container);
 
-/* The countable resources that one task takes: GPUs of its containers and inference accelerators,
- * by type. Gives *out, sorted by name, for quantities_free(). */
+/* List the countable resources that one task reserves: its containers' GPUs, and inference
+ * accelerators by type. *out is sorted by name; the caller frees it with quantities_free(). */
 int task_definition_resources(const Ecs__RegisterTaskDefinitionRequest *spec, size_t *out_count,
                               State__Quantity ***out);
 
-/* Fill in what ECS answers for missing members: cpu 0, essential true, protocol tcp, hostPort (0,
- * or the container's port where the network mode fixes it), health checks. */
+/* Fill in ECS's defaults for missing members: cpu 0, essential true, protocol tcp, hostPort (0, or
+ * the container's port where the network mode fixes it), health checks. */
 void task_definition_defaults(Ecs__RegisterTaskDefinitionRequest *spec);
 
 /* Fill in a health check's missing members: every 30 s, a timeout of 5 s, 3 retries. */

@@ -53,31 +53,31 @@ const char *subnet_zone(const char *subnet)
 }
 
 /* Whether an id has AWS's form: the prefix and 8 hexadecimal digits, or 17 since 2016. */
-static bool is_of_aws(const char *id, const char *before)
+static bool is_aws_id(const char *id, const char *id_prefix)
 {
-    size_t length = strlen(before);
-    size_t digits = strncmp(id, before, length) ? 0 : strspn(id + length, "0123456789abcdef");
+    size_t length = strlen(id_prefix);
+    size_t digits = strncmp(id, id_prefix, length) ? 0 : strspn(id + length, "0123456789abcdef");
 
     return (digits == 8 || digits == 17) && id[length + digits] == '\0';
 }
 
-bool security_group_is_of_aws(const char *group)
+bool security_group_is_aws_id(const char *group)
 {
-    return is_of_aws(group, "sg-");
+    return is_aws_id(group, "sg-");
 }
 
-static bool is_of_default(const char *id)
+static bool is_default_subnet_id(const char *id)
 {
-    return is_of_aws(id, prefix) &&
+    return is_aws_id(id, prefix) &&
            strncmp(id + strlen(prefix), VPC_PREFIX, strlen(VPC_PREFIX)) == 0;
 }
 
-bool vpc_id_is_made(const char *id)
+bool vpc_id_is_user_created(const char *id)
 {
     const char *digits = strchr(id, '-');
 
-    return digits && strlen(digits + 1) == strlen(VPC_DIGITS) && is_of_aws(digits, "-") &&
-           strncmp(digits + 1, VPC_MADE_PREFIX, strlen(VPC_MADE_PREFIX)) == 0;
+    return digits && strlen(digits + 1) == strlen(VPC_DIGITS) && is_aws_id(digits, "-") &&
+           strncmp(digits + 1, VPC_USER_PREFIX, strlen(VPC_USER_PREFIX)) == 0;
 }
 
 unsigned subnet_part_of_zone(const char *zone)
@@ -99,14 +99,15 @@ char *subnet_id_of_zone(const char *zone)
                       digest[2], digest[3], digest[4], digest[5]);
 }
 
-bool subnet_is_of_cais(const char *subnet)
+bool subnet_is_cais_id(const char *subnet)
 {
-    return is_of_default(subnet) || (is_of_aws(subnet, prefix) && vpc_id_is_made(subnet));
+    return is_default_subnet_id(subnet) ||
+           (is_aws_id(subnet, prefix) && vpc_id_is_user_created(subnet));
 }
 
-bool subnet_is_of_aws(const char *subnet)
+bool subnet_is_aws_id(const char *subnet)
 {
-    return is_of_aws(subnet, prefix) && !subnet_is_of_cais(subnet);
+    return is_aws_id(subnet, prefix) && !subnet_is_cais_id(subnet);
 }
 
 char *subnet_of_zone(const char *zone)
@@ -123,7 +124,7 @@ bool subnet_is_named_after(const char *subnet, const char *zone)
 
 bool subnet_is_of_zone(const char *subnet, const char *zone)
 {
-    scope(text_free) char *id = is_of_default(subnet) ? subnet_id_of_zone(zone) : NULL;
+    scope(text_free) char *id = is_default_subnet_id(subnet) ? subnet_id_of_zone(zone) : NULL;
 
     return subnet_is_named_after(subnet, zone) || (id && strcmp(id, subnet) == 0);
 }
@@ -138,8 +139,8 @@ bool subnets_include(const Ecs__NetworkConfiguration *network, const char *zone)
     return !vpc;
 }
 
-const char *network_obstacle(const Ecs__RegisterTaskDefinitionRequest *spec,
-                             const Ecs__NetworkConfiguration *network)
+const char *network_config_error(const Ecs__RegisterTaskDefinitionRequest *spec,
+                                 const Ecs__NetworkConfiguration *network)
 {
     bool given = network && network->awsvpc_configuration;
 

@@ -6,37 +6,38 @@
 #include "proto/base/mem.h"
 #include "proto/task/task_definition.h"
 
-static void replace(char **text, const char *by)
+static void replace(char **text, const char *value)
 {
-    if (!by)
+    if (!value)
         return;
     free(*text);
-    *text = mem_string(by);
+    *text = mem_string(value);
 }
 
-static void resize(Ecs__ContainerDefinition *container, const Ecs__ContainerOverride *by)
+static void resize(Ecs__ContainerDefinition *container, const Ecs__ContainerOverride *override)
 {
-    if (by->has_cpu) {
+    if (override->has_cpu) {
         container->has_cpu = true;
-        container->cpu = by->cpu;
+        container->cpu = override->cpu;
     }
-    if (by->has_memory) {
+    if (override->has_memory) {
         container->has_memory = true;
-        container->memory = by->memory;
+        container->memory = override->memory;
     }
-    if (by->has_memory_reservation) {
+    if (override->has_memory_reservation) {
         container->has_memory_reservation = true;
-        container->memory_reservation = by->memory_reservation;
+        container->memory_reservation = override->memory_reservation;
     }
 }
 
-static void resize_named(Ecs__RegisterTaskDefinitionRequest *spec, const Ecs__ContainerOverride *by)
+static void resize_named(Ecs__RegisterTaskDefinitionRequest *spec,
+                         const Ecs__ContainerOverride *override)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         Ecs__ContainerDefinition *container = spec->container_definitions[i];
 
-        if (container->name && by->name && strcmp(container->name, by->name) == 0)
-            resize(container, by);
+        if (container->name && override->name && strcmp(container->name, override->name) == 0)
+            resize(container, override);
     }
 }
 

@@ -42,7 +42,7 @@ static bool has_read_only(const Ecs__ContainerDefinition *container)
 static bool is_isolated(const Ecs__ContainerDefinition *container)
 {
     for (size_t i = 0; i < sizeof isolation / sizeof *isolation; i++)
-        if (message_says(&container->base, isolation[i]))
+        if (message_has_value(&container->base, isolation[i]))
             return true;
     return has_read_only(container);
 }
@@ -98,7 +98,7 @@ static bool needs_fluentd(const Ecs__RegisterTaskDefinitionRequest *spec)
     return router && firelens_is_fluentd(router);
 }
 
-bool task_definition_names_secrets(const Ecs__RegisterTaskDefinitionRequest *spec)
+bool task_definition_uses_secrets(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
@@ -111,7 +111,7 @@ bool task_definition_names_secrets(const Ecs__RegisterTaskDefinitionRequest *spe
     return false;
 }
 
-bool task_definition_names_registries(const Ecs__RegisterTaskDefinitionRequest *spec)
+bool task_definition_uses_registries(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         const char *image = spec->container_definitions[i]->image;
@@ -122,7 +122,7 @@ bool task_definition_names_registries(const Ecs__RegisterTaskDefinitionRequest *
     return false;
 }
 
-bool task_definition_names_files(const Ecs__RegisterTaskDefinitionRequest *spec)
+bool task_definition_uses_files(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++)
         if (spec->container_definitions[i]->n_environment_files > 0 ||
@@ -140,8 +140,8 @@ static const struct rule rules[] = {
     {{FIRELENS_FLUENTBIT_ATTRIBUTE, NULL, NULL, true}, needs_fluentbit},
     {{FIRELENS_FLUENTD_ATTRIBUTE, NULL, NULL, true}, needs_fluentd},
     {{"ecs.capability.secrets.asm.environment-variables", NULL, NULL, false},
-     task_definition_names_secrets},
-    {{"ecs.capability.env-files.s3", NULL, NULL, false}, task_definition_names_files},
+     task_definition_uses_secrets},
+    {{"ecs.capability.env-files.s3", NULL, NULL, false}, task_definition_uses_files},
 };
 
 size_t task_definition_requires(const Ecs__RegisterTaskDefinitionRequest *spec,

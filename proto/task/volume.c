@@ -10,7 +10,7 @@ static const char *const memory_options[] = {
     "noexec", "suid",       "nosuid",     "dev",   "nodev", "sync", "async", "noatime", "relatime",
 };
 
-/* A driver option's value; NULL if it is not given. */
+/* Return a driver option's value, or NULL if it is not set. */
 static const char *option(const Ecs__DockerVolumeConfiguration *docker, const char *key)
 {
     for (size_t i = 0; docker && i < docker->n_driver_opts; i++)

@@ -1,7 +1,7 @@
 /*
- * A data item is a head, which has the kind and a number, and the content after it. The parser
- * reads head by head and puts the content straight into the message. Only a member that the message
- * lacks is converted to JSON first, as reader_pass_over() needs it.
+ * A data item is a head, which has the major type and a number, followed by its content. The parser
+ * reads head by head and stores the content directly in the message. Only a member that is not in
+ * the schema is converted to JSON first, for reader_skip_unknown().
  */
 #include "proto/wire/cbor.h"
 
@@ -38,7 +38,7 @@ struct head {
 struct cbor {
     struct reader reader;
     const uint8_t *start, *at, *end;
-    struct body_limits most;
+    struct body_limits limits;
     size_t items;
     unsigned depth;
 };
@@ -56,7 +56,7 @@ static size_t left(const struct cbor *cbor)
     return (size_t)(cbor->end - cbor->at);
 }
 
-static bool take_number(struct cbor *cbor, size_t width, uint64_t *out)
+static bool read_number(struct cbor *cbor, size_t width, uint64_t *out)
 {
     if (left(cbor) < width)
         return refuse(cbor);
@@ -70,7 +70,7 @@ static bool may_be_indefinite(enum major major)
     return major >= BYTES && major <= MAP;
 }
 
-static bool take_head(struct cbor *cbor, struct head *out)
+static bool read_head(struct cbor *cbor, struct head *out)
 {
     if (left(cbor) == 0)
         return refuse(cbor);
@@ -82,59 +82,59 @@ static bool take_head(struct cbor *cbor, struct head *out)
     cbor->at++;
     if (out->info < ONE_BYTE || out->info == INDEFINITE)
         return true;
-    if (!take_number(cbor, (size_t)1 << (out->info - ONE_BYTE), &out->number))
+    if (!read_number(cbor, (size_t)1 << (out->info - ONE_BYTE), &out->number))
         return false;
     return out->major != SIMPLE || out->info != ONE_BYTE || out->number >= SIMPLE_MIN ||
            refuse(cbor);
 }
 
 /* Read the next item's head, skipping its tags. */
-static bool take_item(struct cbor *cbor, struct head *out)
+static bool read_item(struct cbor *cbor, struct head *out)
 {
     do {
-        if (!take_head(cbor, out))
+        if (!read_head(cbor, out))
             return false;
     } while (out->major == TAG);
-    if (++cbor->items > cbor->most.values)
-        return reader_refuse_text(&cbor->reader, "Request body holds more than %u values",
-                                  cbor->most.values);
+    if (++cbor->items > cbor->limits.values)
+        return reader_refuse_text(&cbor->reader, "Request body has more than %u values",
+                                  cbor->limits.values);
     return true;
 }
 
 /* The list or map that is being read. */
-struct within {
+struct container {
     uint64_t left;
     bool indefinite;
 };
 
-static bool enter(struct cbor *cbor, const struct head *head, struct within *out)
+static bool enter(struct cbor *cbor, const struct head *head, struct container *out)
 {
-    *out = (struct within){head->number, head->info == INDEFINITE};
+    *out = (struct container){head->number, head->info == INDEFINITE};
     if (++cbor->depth > LIMIT_JSON_DEPTH)
-        return reader_refuse_text(&cbor->reader, "Request body holds more than %u levels",
+        return reader_refuse_text(&cbor->reader, "Request body has more than %u levels of nesting",
                                   LIMIT_JSON_DEPTH);
     return true;
 }
 
-/* Whether another item follows; if not, moves behind the end of the list or map. */
-static bool has_next(struct cbor *cbor, struct within *within)
+/* Return whether another item follows; if not, consume the end of the list or map. */
+static bool has_next(struct cbor *cbor, struct container *container)
 {
-    bool ends = within->indefinite ? left(cbor) > 0 && *cbor->at == BREAK : within->left == 0;
+    bool ends = container->indefinite ? left(cbor) > 0 && *cbor->at == BREAK : container->left == 0;
 
     if (!ends) {
-        within->left--;
+        container->left--;
         return true;
     }
-    cbor->at += within->indefinite;
+    cbor->at += container->indefinite;
     cbor->depth--;
     return false;
 }
 
 /* ---- strings */
 
-/* Read a byte or text string. One of indefinite length is put together in `pieces`. */
-static bool take_run(struct cbor *cbor, const struct head *head, struct buffer *pieces,
-                     struct bytes *out)
+/* Read a byte or text string. One of indefinite length is assembled in `pieces`. */
+static bool read_bytes(struct cbor *cbor, const struct head *head, struct buffer *pieces,
+                       struct bytes *out)
 {
     struct head piece;
 
@@ -146,11 +146,11 @@ static bool take_run(struct cbor *cbor, const struct head *head, struct buffer *
         return true;
     }
     while (left(cbor) > 0 && *cbor->at != BREAK) {
-        if (!take_head(cbor, &piece))
+        if (!read_head(cbor, &piece))
             return false;
         if (piece.major != head->major || piece.info == INDEFINITE)
             return refuse(cbor);
-        if (!take_run(cbor, &piece, NULL, out))
+        if (!read_bytes(cbor, &piece, NULL, out))
             return false;
         buffer_append(pieces, out->base, out->len);
     }
@@ -161,35 +161,35 @@ static bool take_run(struct cbor *cbor, const struct head *head, struct buffer *
     return true;
 }
 
-/* Gives *out. */
-static bool take_text(struct cbor *cbor, const struct head *head, char **out)
+/* Read a text string. The caller frees *out. */
+static bool read_string(struct cbor *cbor, const struct head *head, char **out)
 {
     scope(buffer_fini) struct buffer pieces = {0};
     struct bytes run;
     scope(text_free) char *text = NULL;
 
-    if (!take_run(cbor, head, &pieces, &run))
+    if (!read_bytes(cbor, head, &pieces, &run))
         return false;
     text = mem_zeroed(1, run.len + 1);
     if (run.len > 0)
         memcpy(text, run.base, run.len);
     if (utf8_length(text) != run.len)
         return reader_refuse_text(&cbor->reader,
-                                  "The text before byte %zu is no UTF-8, or has a NUL",
+                                  "The string before byte %zu is not valid UTF-8 or contains a NUL",
                                   (size_t)(cbor->at - cbor->start));
     *out = steal(text);
     return true;
 }
 
-static bool take_key(struct cbor *cbor, char **out)
+static bool read_key(struct cbor *cbor, char **out)
 {
     struct head head;
 
-    return take_head(cbor, &head) && (head.major == TEXT || refuse(cbor)) &&
-           take_text(cbor, &head, out);
+    return read_head(cbor, &head) && (head.major == TEXT || refuse(cbor)) &&
+           read_string(cbor, &head, out);
 }
 
-/* ---- numbers and the like */
+/* ---- numbers and simple values */
 
 /* Decode a half-precision number: RFC 8949, appendix D. */
 static double half_of(uint64_t bits)
@@ -221,7 +221,7 @@ static double double_of(uint64_t bits)
     return real;
 }
 
-/* The value of an item that consists of its head alone. */
+/* Return the value of an item that has only a head. */
 static struct value value_of(const struct head *head)
 {
     bool fits = head->number <= INT64_MAX;
@@ -253,9 +253,9 @@ static struct value value_of(const struct head *head)
     }
 }
 
-/* ---- items as JSON: each gives it, or refuses the request and returns NULL */
+/* ---- items as JSON: each returns a new value, or refuses the request and returns NULL */
 
-static json_t *take_json(struct cbor *cbor);
+static json_t *read_json(struct cbor *cbor);
 
 static json_t *json_of_real(double real)
 {
@@ -278,15 +278,15 @@ static json_t *json_of_value(const struct value *value)
     }
 }
 
-static json_t *json_of_run(struct cbor *cbor, const struct head *head)
+static json_t *json_of_string(struct cbor *cbor, const struct head *head)
 {
     scope(buffer_fini) struct buffer pieces = {0}, base64 = {0};
     scope(text_free) char *text = NULL;
     struct bytes run;
 
     if (head->major == TEXT)
-        return take_text(cbor, head, &text) ? json_string(text) : NULL;
-    if (!take_run(cbor, head, &pieces, &run))
+        return read_string(cbor, head, &text) ? json_string(text) : NULL;
+    if (!read_bytes(cbor, head, &pieces, &run))
         return NULL;
     base64_append(run, &base64);
     return json_string(buffer_text(&base64));
@@ -295,12 +295,12 @@ static json_t *json_of_run(struct cbor *cbor, const struct head *head)
 static json_t *json_of_list(struct cbor *cbor, const struct head *head)
 {
     scope(json_decref) json_t *list = json_array();
-    struct within within;
+    struct container container;
 
-    if (!enter(cbor, head, &within))
+    if (!enter(cbor, head, &container))
         return NULL;
-    while (has_next(cbor, &within))
-        if (json_array_append_new(list, take_json(cbor)) != 0)
+    while (has_next(cbor, &container))
+        if (json_array_append_new(list, read_json(cbor)) != 0)
             return NULL;
     return steal(list);
 }
@@ -308,28 +308,28 @@ static json_t *json_of_list(struct cbor *cbor, const struct head *head)
 static json_t *json_of_map(struct cbor *cbor, const struct head *head)
 {
     scope(json_decref) json_t *map = json_object();
-    struct within within;
+    struct container container;
 
-    if (!enter(cbor, head, &within))
+    if (!enter(cbor, head, &container))
         return NULL;
-    while (has_next(cbor, &within)) {
+    while (has_next(cbor, &container)) {
         scope(text_free) char *key = NULL;
 
-        if (!take_key(cbor, &key) || json_object_set_new(map, key, take_json(cbor)) != 0)
+        if (!read_key(cbor, &key) || json_object_set_new(map, key, read_json(cbor)) != 0)
             return NULL;
     }
     return steal(map);
 }
 
-static json_t *take_json(struct cbor *cbor)
+static json_t *read_json(struct cbor *cbor)
 {
     struct value value;
     struct head head;
 
-    if (!take_item(cbor, &head))
+    if (!read_item(cbor, &head))
         return NULL;
     if (head.major == BYTES || head.major == TEXT)
-        return json_of_run(cbor, &head);
+        return json_of_string(cbor, &head);
     if (head.major == LIST)
         return json_of_list(cbor, &head);
     if (head.major == MAP)
@@ -350,7 +350,7 @@ static bool read_text(struct cbor *cbor, const struct head *head,
     scope(text_free) char *text = NULL;
     struct value value = {.kind = VALUE_TEXT};
 
-    if (!take_text(cbor, head, &text))
+    if (!read_string(cbor, head, &text))
         return false;
     if (field->type == PROTOBUF_C_TYPE_STRING) {
         *(char **)at = steal(text);
@@ -360,8 +360,7 @@ static bool read_text(struct cbor *cbor, const struct head *head,
     return reader_put(&cbor->reader, field, &value, place, at);
 }
 
-/* Read one value into the member at `at`, which has the field's type. Leaves nothing there if it
- * fails. */
+/* Parse one value into the field at `at`. Writes nothing on failure. */
 static bool read_value(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
                        const struct place *place, void *at)
 {
@@ -369,7 +368,7 @@ static bool read_value(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
     struct value value;
     struct head head;
 
-    if (!take_item(cbor, &head))
+    if (!read_item(cbor, &head))
         return false;
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
         return read_message(cbor, &head, field->descriptor, place, at);
@@ -378,34 +377,34 @@ static bool read_value(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
     value = value_of(&head);
     if (head.major == BYTES) {
         value.kind = VALUE_BYTES;
-        if (!take_run(cbor, &head, &pieces, &value.bytes))
+        if (!read_bytes(cbor, &head, &pieces, &value.bytes))
             return false;
     }
     return reader_put(&cbor->reader, field, &value, place, at);
 }
 
-/* *count always is the number of complete elements, so that a message can be freed after an error.
- * The array of an empty list is not NULL, unlike that of an absent one. */
+/* *count is always the number of complete elements, so that the message can be freed after an
+ * error. An empty list has a non-NULL array, unlike an absent one. */
 static bool read_list(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
                       const struct place *place, ProtobufCMessage *message)
 {
     size_t *count = &message_member(message, size_t, field->quantifier_offset);
     char **items = &message_member(message, char *, field->offset);
     size_t size = message_value_size(field->type);
-    struct within within;
+    struct container container;
     struct head head;
 
-    if (!take_item(cbor, &head))
+    if (!read_item(cbor, &head))
         return false;
     if (head.major != LIST)
         return reader_refuse_type(&cbor->reader, "list", place);
     *items = mem_zeroed(1, size);
-    if (!enter(cbor, &head, &within))
+    if (!enter(cbor, &head, &container))
         return false;
-    while (has_next(cbor, &within)) {
-        struct place element = {.up = place, .index = *count};
+    while (has_next(cbor, &container)) {
+        struct place element = {.parent = place, .index = *count};
 
-        *items = message_room(*items, *count, size);
+        *items = message_array_grow(*items, *count, size);
         if (!read_value(cbor, field, &element, *items + *count * size))
             return false;
         *count += 1;
@@ -413,7 +412,7 @@ static bool read_list(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
     return true;
 }
 
-static bool take_null(struct cbor *cbor)
+static bool accept_null(struct cbor *cbor)
 {
     bool is_null = left(cbor) > 0 && (*cbor->at == (SIMPLE << 5 | IS_NULL) ||
                                       *cbor->at == (SIMPLE << 5 | IS_UNDEFINED));
@@ -424,19 +423,19 @@ static bool take_null(struct cbor *cbor)
 
 static bool read_entry(struct cbor *cbor, const struct place *place, Ecs__MapEntry *out)
 {
-    struct place entry = {.up = place};
+    struct place entry = {.parent = place};
     struct head head;
 
-    if (!take_key(cbor, &out->key))
+    if (!read_key(cbor, &out->key))
         return false;
     entry.member = out->key;
-    if (take_null(cbor))
+    if (accept_null(cbor))
         return true;
-    if (!take_item(cbor, &head))
+    if (!read_item(cbor, &head))
         return false;
     if (head.major != TEXT)
         return reader_refuse_type(&cbor->reader, "string", &entry);
-    return take_text(cbor, &head, &out->value);
+    return read_string(cbor, &head, &out->value);
 }
 
 static bool read_map(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
@@ -444,30 +443,30 @@ static bool read_map(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
 {
     size_t *count = &message_member(message, size_t, field->quantifier_offset);
     Ecs__MapEntry ***entries = &message_member(message, Ecs__MapEntry **, field->offset);
-    struct within within;
+    struct container container;
     struct head head;
 
-    if (!take_item(cbor, &head))
+    if (!read_item(cbor, &head))
         return false;
     if (head.major != MAP)
         return reader_refuse_type(&cbor->reader, "object", place);
-    *entries = mem_zeroed(1, sizeof **entries); /* As with lists. */
-    if (!enter(cbor, &head, &within))
+    *entries = mem_zeroed(1, sizeof **entries); /* Non-NULL even if empty, as for lists. */
+    if (!enter(cbor, &head, &container))
         return false;
-    while (has_next(cbor, &within)) {
+    while (has_next(cbor, &container)) {
         scope(message_free) ProtobufCMessage *entry = message_new(&ecs__map_entry__descriptor);
 
         if (!read_entry(cbor, place, (Ecs__MapEntry *)entry))
             return false;
         if (!((Ecs__MapEntry *)entry)->value)
             continue;
-        *entries = message_room(*entries, *count, sizeof **entries);
+        *entries = message_array_grow(*entries, *count, sizeof **entries);
         (*entries)[(*count)++] = (Ecs__MapEntry *)steal(entry);
     }
     return reader_check_keys(&cbor->reader, *entries, *count, place);
 }
 
-/* A map of structures. A name that comes twice is left to the validator. */
+/* Parse a map of structures. Duplicate names are left to the validator. */
 static bool read_keyed(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
                        const struct place *place, ProtobufCMessage *message)
 {
@@ -475,24 +474,24 @@ static bool read_keyed(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
     const ProtobufCFieldDescriptor *value = &type->fields[1];
     size_t *count = &message_member(message, size_t, field->quantifier_offset);
     ProtobufCMessage ***entries = &message_member(message, ProtobufCMessage **, field->offset);
-    struct within within;
+    struct container container;
     struct head head;
 
-    if (!take_item(cbor, &head))
+    if (!read_item(cbor, &head))
         return false;
     if (head.major != MAP)
         return reader_refuse_type(&cbor->reader, "object", place);
-    if (!enter(cbor, &head, &within))
+    if (!enter(cbor, &head, &container))
         return false;
-    while (has_next(cbor, &within)) {
+    while (has_next(cbor, &container)) {
         ProtobufCMessage *entry = message_new(type);
         char **name = &message_member(entry, char *, type->fields[0].offset);
 
-        *entries = message_room(*entries, *count, sizeof(ProtobufCMessage *));
+        *entries = message_array_grow(*entries, *count, sizeof(ProtobufCMessage *));
         (*entries)[(*count)++] = entry;
-        if (!take_key(cbor, name) || !take_item(cbor, &head) ||
+        if (!read_key(cbor, name) || !read_item(cbor, &head) ||
             !read_message(cbor, &head, value->descriptor,
-                          &(struct place){.up = place, .member = *name},
+                          &(struct place){.parent = place, .member = *name},
                           &message_member(entry, ProtobufCMessage *, value->offset)))
             return false;
     }
@@ -517,43 +516,43 @@ static bool read_field(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
     return true;
 }
 
-/* Read a member that the message lacks, and refuse it if it asks for something. "__type", which may
- * name a union's type, is ignored. */
-static bool pass_over(struct cbor *cbor, const ProtobufCMessageDescriptor *type,
-                      const struct place *place)
+/* Read a member that is not in the schema, and refuse it if it has a non-default value. "__type",
+ * which may name a union's type, is ignored. */
+static bool skip_unknown_member(struct cbor *cbor, const ProtobufCMessageDescriptor *type,
+                                const struct place *place)
 {
     const uint8_t *at = cbor->at;
-    scope(json_decref) json_t *json = take_json(cbor);
+    scope(json_decref) json_t *json = read_json(cbor);
     scope(message_free) ProtobufCMessage *message = NULL;
-    const ProtobufCMessageDescriptor *rest;
+    const ProtobufCMessageDescriptor *extension;
 
     if (!json)
         return false;
     if (strcmp(place->member, "__type") == 0)
         return true;
-    if (!reader_pass_over(&cbor->reader, type, json, place, &rest))
+    if (!reader_skip_unknown(&cbor->reader, type, json, place, &extension))
         return false;
-    if (!rest)
+    if (!extension)
         return true;
     cbor->at = at;
-    message = message_new(rest);
-    return read_field(cbor, json_name_field(rest, place->member), place, message);
+    message = message_new(extension);
+    return read_field(cbor, json_name_field(extension, place->member), place, message);
 }
 
 static bool read_member(struct cbor *cbor, const struct place *up, ProtobufCMessage *message)
 {
     scope(text_free) char *key = NULL;
     const ProtobufCFieldDescriptor *field;
-    struct place place = {.up = up};
+    struct place place = {.parent = up};
 
-    if (!take_key(cbor, &key))
+    if (!read_key(cbor, &key))
         return false;
-    if (take_null(cbor))
+    if (accept_null(cbor))
         return true;
     place.member = key;
     field = json_name_field(message->descriptor, key);
     return field ? read_field(cbor, field, &place, message)
-                 : pass_over(cbor, message->descriptor, &place);
+                 : skip_unknown_member(cbor, message->descriptor, &place);
 }
 
 static bool read_message(struct cbor *cbor, const struct head *head,
@@ -561,40 +560,41 @@ static bool read_message(struct cbor *cbor, const struct head *head,
                          ProtobufCMessage **out)
 {
     scope(message_free) ProtobufCMessage *message = NULL;
-    struct within within;
+    struct container container;
 
     if (head->major != MAP)
         return reader_refuse_type(&cbor->reader, "object", place);
-    if (!enter(cbor, head, &within))
+    if (!enter(cbor, head, &container))
         return false;
     message = message_new(type);
-    while (has_next(cbor, &within))
+    while (has_next(cbor, &container))
         if (!read_member(cbor, place, message))
             return false;
     *out = steal(message);
     return true;
 }
 
-/* ---- all of it */
+/* ---- entry points */
 
 static struct cbor cbor_of(struct bytes bytes, const ProtobufCMessageDescriptor *type)
 {
     const uint8_t *start = bytes.base;
 
     return (struct cbor){
-        .start = start, .at = start, .end = start + bytes.len, .most = body_limits_of(type)};
+        .start = start, .at = start, .end = start + bytes.len, .limits = body_limits_of(type)};
 }
 
 static bool read_request(struct cbor *cbor, const ProtobufCMessageDescriptor *type,
                          ProtobufCMessage **out)
 {
-    static const struct place start;
+    static const struct place root;
     scope(message_free) ProtobufCMessage *message = NULL;
     struct head head;
 
-    if (left(cbor) > cbor->most.bytes)
-        return reader_refuse_text(&cbor->reader, "Request body exceeds %u bytes", cbor->most.bytes);
-    if (!take_item(cbor, &head) || !read_message(cbor, &head, type, &start, &message))
+    if (left(cbor) > cbor->limits.bytes)
+        return reader_refuse_text(&cbor->reader, "Request body exceeds %u bytes",
+                                  cbor->limits.bytes);
+    if (!read_item(cbor, &head) || !read_message(cbor, &head, type, &root, &message))
         return false;
     if (left(cbor) > 0)
         return refuse(cbor);
@@ -621,7 +621,7 @@ int cbor_parse(const ProtobufCMessageDescriptor *type, struct bytes request, Pro
 json_t *cbor_to_json(struct bytes item)
 {
     struct cbor cbor = cbor_of(item, NULL);
-    json_t *json = take_json(&cbor);
+    json_t *json = read_json(&cbor);
 
     if (json && left(&cbor) > 0) {
         json_decref(json);

@@ -14,8 +14,8 @@
 #include "proto/secrets.pb-c.h"
 #include "proto/wire/cbor.h"
 
-/* The first byte of a head is the kind here plus the number, if that is below 24, or plus 24 to 27
- * if the number is in the next 1, 2, 4 or 8 bytes. */
+/* The first byte of a head is one of these major types plus the number, if that is below 24, or
+ * plus 24 to 27 if the number is in the next 1, 2, 4 or 8 bytes. */
 enum { UNSIGNED = 0, NEGATIVE = 0x20, BYTES = 0x40, TEXT = 0x60, LIST = 0x80, MAP = 0xa0 };
 enum { TIME = 0xc1, IS_FALSE = 0xf4, IS_TRUE, IS_NULL, SINGLE = 0xfa, DOUBLE };
 enum { IMMEDIATE = 24 };
@@ -53,27 +53,27 @@ void cbor_print_list(size_t count, struct buffer *out)
     print_head(LIST, count, out);
 }
 
-/* ---- texts */
+/* ---- strings */
 
 static const char replacement[] = "\xef\xbf\xbd"; /* U+FFFD */
 
-/* Append a text, with each byte that is not UTF-8 replaced. */
-static void print_mended(const char *text, struct buffer *out)
+/* Append a string, replacing each byte that is not valid UTF-8. */
+static void print_sanitized(const char *text, struct buffer *out)
 {
-    scope(buffer_fini) struct buffer mended = {0};
+    scope(buffer_fini) struct buffer sanitized = {0};
 
     while (*text) {
         size_t len = utf8_length(text);
 
-        buffer_append(&mended, text, len);
+        buffer_append(&sanitized, text, len);
         text += len;
         if (!*text)
             break;
-        buffer_append_text(&mended, replacement);
+        buffer_append_text(&sanitized, replacement);
         text++;
     }
-    print_head(TEXT, mended.len, out);
-    buffer_append(out, mended.base, mended.len);
+    print_head(TEXT, sanitized.len, out);
+    buffer_append(out, sanitized.base, sanitized.len);
 }
 
 void cbor_print_text(const char *text, struct buffer *out)
@@ -81,7 +81,7 @@ void cbor_print_text(const char *text, struct buffer *out)
     size_t len = utf8_length(text);
 
     if (text[len]) {
-        print_mended(text, out);
+        print_sanitized(text, out);
         return;
     }
     print_head(TEXT, len, out);
@@ -117,7 +117,7 @@ static void print_integer(int64_t value, struct buffer *out)
         print_head(UNSIGNED, (uint64_t)value, out);
 }
 
-/* Like JSON, answers have no infinite numbers or NaN. */
+/* As in JSON, responses contain no infinities or NaN. */
 static void print_real(double value, struct buffer *out)
 {
     uint64_t bits;

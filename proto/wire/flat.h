@@ -1,6 +1,6 @@
 /*
- * SQS's lists and maps are flat in forms and XML. They have no element around them, and each item
- * stands under a name of its own:
+ * SQS's lists and maps are flattened in forms and XML. They have no wrapper element, and each item
+ * has its own name:
  *
  *   Attribute.1.Name=DelaySeconds&Attribute.1.Value=5
  *   <QueueUrl>…</QueueUrl><QueueUrl>…</QueueUrl>
@@ -9,10 +9,10 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-/* The name of this member's items; NULL: it is not flat. Static. */
+/* Return the static name of this field's items, or NULL if it is not flattened. */
 const char *flat_name(const ProtobufCMessageDescriptor *type,
                       const ProtobufCFieldDescriptor *field);
 
-/* The member whose items have this name; NULL: there is none. */
+/* Return the field whose items have this name, or NULL. */
 const ProtobufCFieldDescriptor *flat_field(const ProtobufCMessageDescriptor *type,
                                            const char *name);

@@ -1,6 +1,6 @@
 /*
- * The names are first put into a tree of JSON objects, since list elements come in any order; then
- * each object becomes the member that the message's descriptor has in its place.
+ * List elements may come in any order, so the parameters are first collected in a tree of JSON
+ * objects. Each object is then converted to the matching field of the message.
  */
 #include "proto/wire/form.h"
 
@@ -22,14 +22,14 @@
 #include "proto/limits/api.h"
 #include "proto/wire/flat.h"
 
-enum { DECIMAL = 10, HEXADECIMAL = 16, NO_TEXT = 0xff };
+enum { DECIMAL = 10, HEXADECIMAL = 16, INVALID_UTF8_BYTE = 0xff };
 
 SCOPED(json_t *, json_decref);
 
 /* ---- name=value pairs */
 
-/* Decode percent-encoding; a '%' without two digits stands for itself. A NUL becomes a byte that is
- * not UTF-8, so that the text is refused. Gives a new string. */
+/* Decode percent-encoding. A '%' without two hex digits is literal. A NUL becomes an invalid UTF-8
+ * byte, so that the string is refused. The caller frees the result. */
 static char *decode(const char *from, size_t len, bool plus)
 {
     char *out = mem_zeroed(1, len + 1);
@@ -44,10 +44,12 @@ static char *decode(const char *from, size_t len, bool plus)
 
             out[used] = (char)strtoul(digits, NULL, HEXADECIMAL);
             if (out[used++] == '\0')
-                out[used - 1] = (char)NO_TEXT;
+                out[used - 1] = (char)INVALID_UTF8_BYTE;
             i += 2;
         } else {
-            out[used++] = plus && from[i] == '+' ? ' ' : from[i] ? from[i] : (char)NO_TEXT;
+            out[used++] = plus && from[i] == '+' ? ' '
+                          : from[i]              ? from[i]
+                                                 : (char)INVALID_UTF8_BYTE;
         }
     }
     return out;
@@ -74,7 +76,7 @@ static void pair_fini(struct pair *pair)
     free(pair->value);
 }
 
-/* Take the next pair and give both texts. Returns false at the end. */
+/* Consume the next pair. Returns false at the end. Free *out with pair_fini(). */
 static bool next_pair(struct bytes *rest, struct pair *out)
 {
     const char *text = rest->base;
@@ -105,11 +107,11 @@ char *form_value(struct bytes form, const char *name)
     return found;
 }
 
-/* ---- the tree: objects, with texts as leaves */
+/* ---- the tree: objects, with strings as leaves */
 
-/* Put a value into the tree. Returns false if its name leads through another value or is too deep,
- * or if a text is not UTF-8. */
-static bool put(json_t *tree, char *name, const char *value)
+/* Insert a value into the tree. Returns false if its name conflicts with another value or is too
+ * deep, or if a string is not UTF-8. */
+static bool tree_insert(json_t *tree, char *name, const char *value)
 {
     char *rest = name, *part = strsep(&rest, ".");
 
@@ -124,77 +126,77 @@ static bool put(json_t *tree, char *name, const char *value)
            json_object_set_new(tree, part, json_string(value)) == 0;
 }
 
-static bool is_nobodys(const char *name)
+static bool is_protocol_parameter(const char *name)
 {
     return !*name || strcmp(name, "Action") == 0 || strcmp(name, "Version") == 0 ||
            strncmp(name, "X-Amz-", strlen("X-Amz-")) == 0;
 }
 
-static json_t *read_tree(struct bytes form, unsigned most_values)
+static json_t *read_tree(struct bytes form, unsigned max_values)
 {
     scope(json_decref) json_t *tree = json_object();
     struct pair pair;
     size_t count = 0;
-    bool fits = true;
+    bool is_ok = true;
 
-    while (fits && next_pair(&form, &pair)) {
-        fits =
-            ++count <= most_values && (is_nobodys(pair.name) || put(tree, pair.name, pair.value));
+    while (is_ok && next_pair(&form, &pair)) {
+        is_ok = ++count <= max_values &&
+                (is_protocol_parameter(pair.name) || tree_insert(tree, pair.name, pair.value));
         pair_fini(&pair);
     }
-    return fits ? steal(tree) : NULL;
+    return is_ok ? steal(tree) : NULL;
 }
 
 /* ---- lists */
 
-/* A list element's number; 0 if the name is not a number. */
-static unsigned long place_of(const char *name)
+/* Return a list element's number, or 0 if the name is not a number. */
+static unsigned long element_number(const char *name)
 {
     return strspn(name, "0123456789") == strlen(name) ? strtoul(name, NULL, DECIMAL) : 0;
 }
 
-static int by_place(const void *one, const void *other)
+static int compare_element_numbers(const void *one, const void *other)
 {
-    unsigned long left = place_of(*(const char *const *)one);
-    unsigned long right = place_of(*(const char *const *)other);
+    unsigned long left = element_number(*(const char *const *)one);
+    unsigned long right = element_number(*(const char *const *)other);
 
     return (left > right) - (left < right);
 }
 
-/* The names of a list's elements, sorted by number; NULL if it is not a list. Gives the array; the
- * names are borrowed. */
-static const char **places(json_t *tree, size_t *out_count)
+/* Return the names of a list's elements, sorted by number, or NULL if it is not a list. The caller
+ * frees the array; the names are borrowed. */
+static const char **sorted_element_names(json_t *tree, size_t *out_count)
 {
     const char **names = mem_new_array(const char *, json_object_size(tree) + 1);
     const char *name;
     json_t *value;
-    bool fits = json_is_object(tree);
+    bool is_ok = json_is_object(tree);
 
     *out_count = 0;
     json_object_foreach(tree, name, value)
     {
         names[(*out_count)++] = name;
-        fits = fits && place_of(name) > 0;
+        is_ok = is_ok && element_number(name) > 0;
     }
-    qsort(names, *out_count, sizeof *names, by_place);
-    if (fits)
+    qsort(names, *out_count, sizeof *names, compare_element_numbers);
+    if (is_ok)
         return names;
     free(names);
     return NULL;
 }
 
-/* As places(), of the elements within "member" or "entry" if there is such an object. "Tags=" is an
- * empty list. */
-static const char **members_of(json_t **tree, const char *within, size_t *out_count)
+/* Like sorted_element_names(), but descends into a "member" or "entry" object if there is one.
+ * "Tags=" is an empty list. */
+static const char **list_element_names(json_t **tree, const char *wrapper, size_t *out_count)
 {
-    json_t *inner = json_object_get(*tree, within);
+    json_t *inner = json_object_get(*tree, wrapper);
 
     *out_count = 0;
     if (json_is_string(*tree) && !*json_string_value(*tree))
         return mem_new_array(const char *, 1);
     if (inner && json_object_size(*tree) == 1)
         *tree = inner;
-    return places(*tree, out_count);
+    return sorted_element_names(*tree, out_count);
 }
 
 /* ---- messages: each returns false if it refuses the request */
@@ -214,34 +216,35 @@ static bool read_value(struct reader *reader, const ProtobufCFieldDescriptor *fi
     return reader_put_text(reader, field, json_string_value(tree), place, at);
 }
 
-/* *done always is the number of complete elements, so that a message can be freed after an
+/* *done is always the number of complete elements, so that the message can be freed after an
  * error. */
 static bool read_list(struct reader *reader, const ProtobufCFieldDescriptor *field, json_t *tree,
                       const struct place *place, ProtobufCMessage *message)
 {
     size_t *done = &message_member(message, size_t, field->quantifier_offset);
     size_t size = message_value_size(field->type), count;
-    bool is_map = json_is_object(json_object_get(tree, "entry")); /* One of structures. */
-    const char **names = members_of(&tree, is_map ? "entry" : "member", &count);
-    bool fits = true;
+    bool is_map = json_is_object(json_object_get(tree, "entry")); /* A map of structures. */
+    const char **names = list_element_names(&tree, is_map ? "entry" : "member", &count);
+    bool is_ok = true;
     char *items;
 
     if (!names)
         return reader_refuse_type(reader, "list", place);
     items = mem_zeroed(count + 1, size);
     message_member(message, void *, field->offset) = items;
-    for (size_t i = 0; i < count && fits; i++) {
-        struct place element = {.up = place, .index = i};
+    for (size_t i = 0; i < count && is_ok; i++) {
+        struct place element = {.parent = place, .index = i};
 
-        fits =
+        is_ok =
             read_value(reader, field, json_object_get(tree, names[i]), &element, items + i * size);
-        *done += fits;
+        *done += is_ok;
     }
     free(names);
-    return fits;
+    return is_ok;
 }
 
-/* Gives a new entry; NULL if the object is not a key with a value. */
+/* Create a map entry. Returns NULL if the object is not a key with a value. The caller frees the
+ * result. */
 static Ecs__MapEntry *read_entry(json_t *tree)
 {
     json_t *key = json_object_get(tree, "key"), *value = json_object_get(tree, "value");
@@ -265,19 +268,19 @@ static bool read_map(struct reader *reader, const ProtobufCFieldDescriptor *fiel
                      const struct place *place, ProtobufCMessage *message)
 {
     size_t *done = &message_member(message, size_t, field->quantifier_offset), count;
-    const char **names = members_of(&tree, "entry", &count);
+    const char **names = list_element_names(&tree, "entry", &count);
     Ecs__MapEntry **entries = mem_new_array(Ecs__MapEntry *, count + 1);
-    bool fits = names != NULL;
+    bool is_ok = names != NULL;
 
     message_member(message, void *, field->offset) = entries;
-    for (size_t i = 0; i < count && fits; i++) {
+    for (size_t i = 0; i < count && is_ok; i++) {
         entries[i] = read_entry(json_object_get(tree, names[i]));
-        fits = entries[i] != NULL;
-        *done += fits;
+        is_ok = entries[i] != NULL;
+        *done += is_ok;
     }
     free(names);
-    return fits ? reader_check_keys(reader, entries, *done, place)
-                : reader_refuse_type(reader, "entries with a key and a value", place);
+    return is_ok ? reader_check_keys(reader, entries, *done, place)
+                 : reader_refuse_type(reader, "entries with a key and a value", place);
 }
 
 static bool read_field(struct reader *reader, const ProtobufCFieldDescriptor *field, json_t *tree,
@@ -294,8 +297,9 @@ static bool read_field(struct reader *reader, const ProtobufCFieldDescriptor *fi
     return true;
 }
 
-/* What would be there in JSON, as far as it asks for nothing. Gives. */
-static json_t *meaning_of(json_t *tree)
+/* Convert the strings "false" and "0" to JSON values, so that they are recognised as defaults. The
+ * caller frees the result. */
+static json_t *to_typed_json(json_t *tree)
 {
     const char *text = json_string_value(tree), *name;
     json_t *out, *value;
@@ -305,24 +309,24 @@ static json_t *meaning_of(json_t *tree)
     if (text)
         return strcmp(text, "0") == 0 ? json_integer(0) : json_incref(tree);
     out = json_object();
-    json_object_foreach(tree, name, value) json_object_set_new(out, name, meaning_of(value));
+    json_object_foreach(tree, name, value) json_object_set_new(out, name, to_typed_json(value));
     return out;
 }
 
-/* A member that the message lacks. */
-static bool pass_over(struct reader *reader, const ProtobufCMessageDescriptor *type, json_t *tree,
-                      const struct place *place)
+/* Handle a member that is not in the schema. */
+static bool skip_unknown_member(struct reader *reader, const ProtobufCMessageDescriptor *type,
+                                json_t *tree, const struct place *place)
 {
-    scope(json_decref) json_t *meaning = meaning_of(tree);
-    const ProtobufCMessageDescriptor *rest;
+    scope(json_decref) json_t *typed = to_typed_json(tree);
+    const ProtobufCMessageDescriptor *extension;
     scope(message_free) ProtobufCMessage *message = NULL;
 
-    if (!reader_pass_over(reader, type, meaning, place, &rest))
+    if (!reader_skip_unknown(reader, type, typed, place, &extension))
         return false;
-    if (!rest)
+    if (!extension)
         return true;
-    message = message_new(rest);
-    return read_field(reader, json_name_field(rest, place->member), tree, place, message);
+    message = message_new(extension);
+    return read_field(reader, json_name_field(extension, place->member), tree, place, message);
 }
 
 static bool read_message(struct reader *reader, const ProtobufCMessageDescriptor *type,
@@ -338,7 +342,7 @@ static bool read_message(struct reader *reader, const ProtobufCMessageDescriptor
     json_object_foreach(tree, name, value)
     {
         const ProtobufCFieldDescriptor *field = json_name_field(type, name);
-        struct place member = {.up = place, .member = name};
+        struct place member = {.parent = place, .member = name};
 
         if (!field)
             field = flat_field(type, name);
@@ -346,7 +350,7 @@ static bool read_message(struct reader *reader, const ProtobufCMessageDescriptor
             message_member(message, void *, field->offset))
             return reader_refuse_type(reader, "the list under one name", &member);
         if (field ? !read_field(reader, field, value, &member, message)
-                  : !pass_over(reader, type, value, &member))
+                  : !skip_unknown_member(reader, type, value, &member))
             return false;
     }
     *out = steal(message);
@@ -356,16 +360,17 @@ static bool read_message(struct reader *reader, const ProtobufCMessageDescriptor
 int form_parse(const ProtobufCMessageDescriptor *type, struct bytes form, ProtobufCMessage **out,
                Command__Problem **out_problem)
 {
-    static const struct place start;
-    unsigned most_values = body_limits_of(type).values;
-    scope(json_decref) json_t *tree = read_tree(form, most_values);
+    static const struct place root;
+    unsigned max_values = body_limits_of(type).values;
+    scope(json_decref) json_t *tree = read_tree(form, max_values);
     struct reader reader = {.request = type};
 
     if (!tree)
-        reader_set_problem(&reader,
-                           "The body is no form, or holds more than %u values or %u levels",
-                           most_values, LIMIT_JSON_DEPTH);
-    else if (read_message(&reader, type, tree, &start, out))
+        reader_set_problem(
+            &reader,
+            "The body is not a valid form, or has more than %u values or %u levels of nesting",
+            max_values, LIMIT_JSON_DEPTH);
+    else if (read_message(&reader, type, tree, &root, out))
         return 0;
     *out_problem = reader.problem;
     return JSON_REFUSED;

@@ -16,15 +16,17 @@
 #include "proto/base/bytes.h"
 #include "proto/command.pb-c.h"
 
-/* The decoded value of a name, a new string; NULL if the form does not have it. */
+/* Return the decoded value for a name, or NULL if the form does not have it. The caller frees the
+ * result. */
 char *form_value(struct bytes form, const char *name);
 
-/* Decode a percent-encoded name or value; `plus`: '+' is a space, as in forms and queries but not
- * in paths. Gives a new string; NULL if it is not UTF-8 or has a NUL. */
+/* Decode a percent-encoded name or value. With `plus`, '+' is a space, as in forms and queries but
+ * not in paths. Returns NULL if the result is not UTF-8 or contains a NUL. The caller frees the
+ * result. */
 char *form_decode(struct bytes encoded, bool plus);
 
-/* Parse a request, as json_parse() does, for the same messages. Ignores Action, Version and
- * X-Amz-..., which sign a link. Returns JSON_REFUSED and gives *out_problem if the form is
- * malformed, or where json_parse() would. */
+/* Parse a request like json_parse(), for the same messages. Ignores Action, Version and the
+ * X-Amz-... parameters of a presigned URL. Returns JSON_REFUSED and sets *out_problem, which the
+ * caller frees, if the form is malformed or where json_parse() would. */
 int form_parse(const ProtobufCMessageDescriptor *type, struct bytes form, ProtobufCMessage **out,
                Command__Problem **out_problem);

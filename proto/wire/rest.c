@@ -29,13 +29,13 @@ static const char *end_of(struct bytes text)
     return (const char *)text.base + text.len;
 }
 
-/* The text up to the first of these characters, or to its end. */
+/* Return the string up to the first of these characters, or to its end. */
 static struct bytes until(const char *text, const char *ends)
 {
     return (struct bytes){text, strcspn(text, ends)};
 }
 
-/* Gives a new string. */
+/* Copy the bytes into a string. The caller frees the result. */
 static char *text_of(struct bytes part)
 {
     char *text = strndup(part.base, part.len);
@@ -56,8 +56,8 @@ static bool is_greedy(struct bytes part)
 
 /* ---- paths */
 
-/* Take one segment off each path, if they match; *out_label is the template's label, empty if it
- * has a plain word there. Returns false if the segments differ or a path has ended. */
+/* Consume one segment of the template and of the path. *out_label is the template's label, or empty
+ * if the segment is a literal. Returns false if the segments differ or a path has ended. */
 static bool next_segment(const char **template, const char **path, struct bytes *out_label,
                          struct bytes *out_value)
 {
@@ -75,8 +75,8 @@ static bool next_segment(const char **template, const char **path, struct bytes 
                           : part.len == value.len && memcmp(part.base, value.base, part.len) == 0;
 }
 
-/* Move the template past its method, if it is this one. Returns false otherwise. */
-static bool take_method(const char **template, const char *method)
+/* Advance the template past its method. Returns false if it has another method. */
+static bool accept_method(const char **template, const char *method)
 {
     size_t len = strlen(method);
 
@@ -86,16 +86,16 @@ static bool take_method(const char **template, const char *method)
     return true;
 }
 
-static bool ends(const char *text, const char *at_these)
+static bool ends(const char *text, const char *terminators)
 {
-    return !*text || strchr(at_these, *text);
+    return !*text || strchr(terminators, *text);
 }
 
 bool rest_matches(const char *template, const char *method, const char *uri)
 {
     struct bytes label, value;
 
-    if (!take_method(&template, method))
+    if (!accept_method(&template, method))
         return false;
     while (next_segment(&template, &uri, &label, &value))
         if (ends(template, "?\n") && ends(uri, "?"))
@@ -111,7 +111,7 @@ static bool put_item(struct rest *rest, const ProtobufCFieldDescriptor *field, c
     size_t *count = &message_member(rest->message, size_t, field->quantifier_offset);
     char **items = &message_member(rest->message, char *, field->offset);
     size_t size = message_value_size(field->type);
-    struct place element = {.up = place, .index = *count};
+    struct place element = {.parent = place, .index = *count};
 
     *items = mem_resize(*items, *count + 1, size);
     if (!reader_put_text(&rest->reader, field, text, &element, *items + *count * size))
@@ -135,41 +135,41 @@ static bool put_member(struct rest *rest, const ProtobufCFieldDescriptor *field,
     return true;
 }
 
-static const struct place start;
+static const struct place root_place;
 
-/* Handle a parameter or header that stands for no member. */
-static bool pass_over(struct rest *rest, const char *name, const char *text)
+/* Handle a parameter or header that maps to no field. */
+static bool skip_unknown_member(struct rest *rest, const char *name, const char *text)
 {
     const ProtobufCMessageDescriptor *unused;
     scope(json_decref) json_t *value = json_string(text);
-    struct place place = {.up = &start, .member = name};
+    struct place place = {.parent = &root_place, .member = name};
 
-    return reader_pass_over(&rest->reader, rest->message->descriptor, value, &place, &unused);
+    return reader_skip_unknown(&rest->reader, rest->message->descriptor, value, &place, &unused);
 }
 
-/* Put a text into the member that a label, "{Name}" or "{Name+}", names. */
-static bool put(struct rest *rest, struct bytes label, const char *text)
+/* Store a string in the field named by a label, "{Name}" or "{Name+}". */
+static bool put_label(struct rest *rest, struct bytes label, const char *text)
 {
     scope(text_free) char *name =
         text_of((struct bytes){(const char *)label.base + 1, label.len - 2 - is_greedy(label)});
     const ProtobufCFieldDescriptor *field = json_name_field(rest->message->descriptor, name);
-    struct place place = {.up = &start, .member = name};
+    struct place place = {.parent = &root_place, .member = name};
 
-    return field ? put_member(rest, field, text, &place) : pass_over(rest, name, text);
+    return field ? put_member(rest, field, text, &place) : skip_unknown_member(rest, name, text);
 }
 
 /* ---- path, query and headers */
 
-static bool refuse_bytes(struct rest *rest)
+static bool refuse_encoding(struct rest *rest)
 {
-    return reader_refuse_text(&rest->reader, "The path or the query holds what is no UTF-8");
+    return reader_refuse_text(&rest->reader, "The path or query is not valid UTF-8");
 }
 
 static bool put_decoded(struct rest *rest, struct bytes label, struct bytes value, bool plus)
 {
     scope(text_free) char *text = form_decode(value, plus);
 
-    return text ? put(rest, label, text) : refuse_bytes(rest);
+    return text ? put_label(rest, label, text) : refuse_encoding(rest);
 }
 
 static bool read_path(struct rest *rest, const char **template, const char **uri)
@@ -182,7 +182,7 @@ static bool read_path(struct rest *rest, const char **template, const char **uri
     return true;
 }
 
-/* The label that the template's query has for a parameter; empty if there is none. */
+/* Return the template's label for a query parameter, or empty bytes if there is none. */
 static struct bytes label_of(const char *query, struct bytes name)
 {
     for (const char *at = query; *at && *at != '\n'; at++) {
@@ -198,7 +198,7 @@ static struct bytes label_of(const char *query, struct bytes name)
     return (struct bytes){0};
 }
 
-/* X-Amz-... parameters sign a link and are no members. */
+/* X-Amz-... parameters belong to a presigned URL and are not request members. */
 static bool is_signing(struct bytes name)
 {
     return name.len > 6 && memcmp(name.base, "X-Amz-", 6) == 0;
@@ -218,7 +218,7 @@ static bool read_parameter(struct rest *rest, const char *template, struct bytes
         return put_decoded(rest, label, value, true);
     unknown = form_decode(name, true);
     text = form_decode(value, true);
-    return unknown && text ? pass_over(rest, unknown, text) : refuse_bytes(rest);
+    return unknown && text ? skip_unknown_member(rest, unknown, text) : refuse_encoding(rest);
 }
 
 static bool read_query(struct rest *rest, const char *template, const char *query)
@@ -233,7 +233,7 @@ static bool read_query(struct rest *rest, const char *template, const char *quer
     return true;
 }
 
-/* Read the headers that the template names, one on each further line. */
+/* Read the headers that the template lists, one per line after the first. */
 static bool read_headers(struct rest *rest, const char *template,
                          const struct http_request *request)
 {
@@ -242,7 +242,7 @@ static bool read_headers(struct rest *rest, const char *template,
         scope(text_free) char *text = text_of(name);
         const char *value = request->header ? request->header(request->context, text, 0) : NULL;
 
-        if (value && !put(rest, until(end_of(name) + 2, "\n"), value))
+        if (value && !put_label(rest, until(end_of(name) + 2, "\n"), value))
             return false;
     }
     return true;

@@ -1,14 +1,14 @@
 /*
- * Parses requests of AWS's protocol REST-JSON, in which method and path name the operation, and the
- * request's members are in the path, the query, headers and a JSON body. A template says which
- * member is where. It looks like such a request, with JSON names of members in braces:
+ * Parses requests in AWS's REST-JSON protocol, where method and path select the operation, and the
+ * request's members are in the path, the query, headers and a JSON body. A template defines where
+ * each member is. It looks like such a request, with the members' JSON names in braces:
  *
  *   PUT /schedules/{Name}?groupName={GroupName}
  *   X-Trace: {TraceId}
  *
- * A label such as {Name} matches one segment of the path, {Name+} the rest of the path. A query
- * parameter that comes several times is a list. Values in paths, queries and headers are texts as
- * in forms (proto/wire/form.h).
+ * A label such as {Name} matches one path segment, and {Name+} the rest of the path. A repeated
+ * query parameter is a list. Values in paths, queries and headers are strings, as in forms
+ * (proto/wire/form.h).
  */
 #pragma once
 
@@ -22,8 +22,8 @@ struct http_request {
     const char *method;
     const char *uri; /* Path and query, still encoded. */
     struct bytes body;
-    /* Return the value number `index`, from 0, of a header; names are compared without regard to
-     * case. NULL: there are no more. */
+    /* Return a header's value with this 0-based index, or NULL if there are no more. Names are
+     * case-insensitive. */
     const char *(*header)(const void *context, const char *name, size_t index);
     const void *context;
 };
@@ -31,8 +31,8 @@ struct http_request {
 /* Whether a request with this method and path matches the template. */
 bool rest_matches(const char *template, const char *method, const char *uri);
 
-/* Parse a request that matches the template, as json_parse() does. A query parameter that the
- * template lacks is refused by its name. */
+/* Parse a request that matches the template, like json_parse(). A query parameter that is not in
+ * the template is refused by name. */
 int rest_parse(const ProtobufCMessageDescriptor *type, const char *template,
                const struct http_request *request, ProtobufCMessage **out,
                Command__Problem **out_problem);

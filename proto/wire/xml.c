@@ -14,7 +14,7 @@
 #include "proto/ecs.pb-c.h"
 #include "proto/wire/flat.h"
 
-/* The character's escape; NULL if it needs none. */
+/* Return the character's escape, or NULL if it needs none. */
 static const char *escape_of(unsigned char c)
 {
     switch (c) {
@@ -26,14 +26,14 @@ static const char *escape_of(unsigned char c)
         return "&gt;";
     case '"':
         return "&quot;";
-    case '\r': /* An XML parser would make it a line feed. */
+    case '\r': /* An XML parser would convert it to a line feed. */
         return "&#13;";
     default:
         return c < 0x20 && c != '\t' && c != '\n' ? "\xef\xbf\xbd" : NULL;
     }
 }
 
-/* Whether XML may hold the character: not U+FFFE and U+FFFF. */
+/* Return whether XML allows the character, which excludes U+FFFE and U+FFFF. */
 static bool is_character(const unsigned char *at, size_t len)
 {
     return len > 0 && !(len == 3 && at[0] == 0xef && at[1] == 0xbf && at[2] >= 0xbe);
@@ -150,7 +150,7 @@ static void print_flat(const ProtobufCMessage *message, const ProtobufCFieldDesc
     }
 }
 
-static bool is_there(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+static bool is_present(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
     if (field->label == PROTOBUF_C_LABEL_REPEATED)
         return field->descriptor != &cloudwatch__number__descriptor ||
@@ -182,7 +182,7 @@ void xml_print(const ProtobufCMessage *message, enum xml_dialect dialect, struct
 
         if (flat)
             print_flat(message, field, flat, out);
-        if (flat || !is_there(message, field))
+        if (flat || !is_present(message, field))
             continue;
         print_tag(message, field, dialect, "<", out);
         if (field->label == PROTOBUF_C_LABEL_REPEATED)

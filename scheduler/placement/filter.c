@@ -4,41 +4,42 @@
 
 static bool ports_taken(const struct worker *worker, const struct need *need)
 {
-    return port_set_meets(&need->ports, &worker->ports_used) ||
-           port_set_meets(&need->ports, &worker->ports_held);
+    return port_set_intersects(&need->ports, &worker->ports_used) ||
+           port_set_intersects(&need->ports, &worker->ports_held);
 }
 
-/* The first resource of which the worker has too little, or NULL. */
-static const struct piece *piece_short(const struct worker *worker, const struct need *need)
+/* Return the first resource that the worker is short of, or NULL. */
+static const struct resource_amount *find_short_resource(const struct worker *worker,
+                                                         const struct need *need)
 {
-    for (size_t i = 0; i < need->pieces.count; i++) {
-        const struct piece *piece = &need->pieces.pieces[i];
+    for (size_t i = 0; i < need->resources.count; i++) {
+        const struct resource_amount *amount = &need->resources.resources[i];
 
-        int64_t taken = piece_set_get(&worker->pieces_used, piece->name) +
-                        piece_set_get(&worker->pieces_held, piece->name);
+        int64_t taken = resource_set_get(&worker->resources_used, amount->name) +
+                        resource_set_get(&worker->resources_held, amount->name);
 
-        if (piece_set_get(&worker->pieces, piece->name) - taken < piece->count)
-            return piece;
+        if (resource_set_get(&worker->resources, amount->name) - taken < amount->count)
+            return amount;
     }
     return NULL;
 }
 
-static enum place_reason check_room(const struct worker *worker, const struct need *need)
+static enum place_reason check_capacity(const struct worker *worker, const struct need *need)
 {
     if (worker_cpu_left(worker) < need->cpu)
         return PLACE_CPU;
     if (worker_memory_left(worker) < need->memory)
         return PLACE_MEMORY;
-    if (need->pieces.count && piece_short(worker, need))
-        return PLACE_PIECES;
+    if (need->resources.count && find_short_resource(worker, need))
+        return PLACE_RESOURCES;
     if (need->ports.count && ports_taken(worker, need))
         return PLACE_PORTS;
     return PLACE_OK;
 }
 
-bool filter_has_room(const struct worker *worker, const struct need *need)
+bool filter_has_capacity(const struct worker *worker, const struct need *need)
 {
-    return check_room(worker, need) == PLACE_OK;
+    return check_capacity(worker, need) == PLACE_OK;
 }
 
 static uint32_t in_group(const struct group_counts *group_counts, const struct worker *worker)
@@ -48,8 +49,8 @@ static uint32_t in_group(const struct group_counts *group_counts, const struct w
     return presence ? presence->tasks + presence->leaving + presence->in_flight : 0;
 }
 
-/* Tasks of the service or task group on the worker, including those in flight. */
-static uint32_t companions(const struct place_group *group, const struct worker *worker)
+/* Count the tasks of the service or task group on the worker, including those in flight. */
+static uint32_t count_group_tasks(const struct place_group *group, const struct worker *worker)
 {
     uint32_t count = 0;
 
@@ -78,7 +79,7 @@ static enum place_reason check_rules(const struct view *view, const struct place
 {
     enum place_reason reason = check_attributes(view, group->rules, worker);
 
-    if (reason == PLACE_OK && group->rules->distinct && companions(group, worker) > 0)
+    if (reason == PLACE_OK && group->rules->distinct && count_group_tasks(group, worker) > 0)
         return PLACE_DISTINCT;
     return reason;
 }
@@ -86,33 +87,33 @@ static enum place_reason check_rules(const struct view *view, const struct place
 static bool is_in_pools(const struct shares *shares, const struct worker *worker)
 {
     if (shares->count == 0)
-        return pool_takes(POOL_COMMON, worker->pool);
+        return pool_matches(POOL_COMMON, worker->pool);
     for (size_t i = 0; i < shares->count; i++)
         if (shares->items[i].pool == worker->pool)
             return true;
     return false;
 }
 
-bool filter_is_for(const struct view *view, const struct service *service,
-                   const struct worker *worker)
+bool filter_is_eligible(const struct view *view, const struct service *service,
+                        const struct worker *worker)
 {
     return worker->active && worker->connected && is_in_pools(&service->shares, worker) &&
            check_attributes(view, &service->primary->rules, worker) == PLACE_OK;
 }
 
-/* Checks what is cheap first. */
+/* The cheap checks come first. */
 bool filter_allows(const struct view *view, const struct place_group *group,
                    const struct worker *worker)
 {
-    return worker->active && worker->connected && pool_takes(group->need->pool, worker->pool) &&
-           filter_has_room(worker, group->need) && check_rules(view, group, worker) == PLACE_OK;
+    return worker->active && worker->connected && pool_matches(group->need->pool, worker->pool) &&
+           filter_has_capacity(worker, group->need) && check_rules(view, group, worker) == PLACE_OK;
 }
 
 bool filter_avoids(const struct place_group *group, const struct worker *worker)
 {
     const struct deployment *deployment = group->deployment;
 
-    if (worker->impaired && worker->cluster->fit > 0)
+    if (worker->impaired && worker->cluster->healthy_workers > 0)
         return true;
     for (size_t i = 0; deployment && i < deployment->avoided_count; i++)
         if (deployment->avoided[i].worker_seq == worker->seq)
@@ -132,7 +133,7 @@ bool filter_avoids_all(const struct view *view, const struct place_group *group)
                  worker->connected && !worker->impaired &&
                  group->now_ms < deployment->avoided[i].until_ms;
     }
-    return count > 0 && count >= group->cluster->fit;
+    return count > 0 && count >= group->cluster->healthy_workers;
 }
 
 enum place_reason filter_worker(const struct view *view, const struct place_group *group,
@@ -140,18 +141,18 @@ enum place_reason filter_worker(const struct view *view, const struct place_grou
 {
     enum place_reason reason;
 
-    if (!pool_takes(group->need->pool, worker->pool))
+    if (!pool_matches(group->need->pool, worker->pool))
         return PLACE_POOL;
     if (!worker->active)
         return PLACE_INACTIVE;
     if (!worker->connected)
         return PLACE_AGENT;
     reason = check_rules(view, group, worker);
-    return reason != PLACE_OK ? reason : check_room(worker, group->need);
+    return reason != PLACE_OK ? reason : check_capacity(worker, group->need);
 }
 
-/* How much the worker has left of the resource that the reason names. */
-static int64_t left_of(const struct worker *worker, enum place_reason reason)
+/* Return how much the worker has left of the resource that `reason` names. */
+static int64_t resource_left(const struct worker *worker, enum place_reason reason)
 {
     switch (reason) {
     case PLACE_CPU:
@@ -163,19 +164,19 @@ static int64_t left_of(const struct worker *worker, enum place_reason reason)
     }
 }
 
-static bool closer(const struct worker *a, const struct worker *b, enum place_reason reason)
+static bool is_closer(const struct worker *a, const struct worker *b, enum place_reason reason)
 {
-    int64_t left_a = left_of(a, reason), left_b = left_of(b, reason);
+    int64_t left_a = resource_left(a, reason), left_b = resource_left(b, reason);
 
     return left_a != left_b ? left_a > left_b : a->seq < b->seq;
 }
 
-const char *filter_lacks(const struct view *view, const struct worker *worker,
-                         const struct need *need)
+const char *filter_missing_resource(const struct view *view, const struct worker *worker,
+                                    const struct need *need)
 {
-    const struct piece *piece = piece_short(worker, need);
+    const struct resource_amount *amount = find_short_resource(worker, need);
 
-    return piece ? view->piece_names[piece->name] : NULL;
+    return amount ? view->resource_names[amount->name] : NULL;
 }
 
 void filter_explain(const struct view *view, const struct place_group *group,
@@ -192,18 +193,19 @@ void filter_explain(const struct view *view, const struct place_group *group,
 
         if (reason == PLACE_POOL)
             continue;
-        if (reason == PLACE_OK) /* It has just got a task, and may take no second. */
+        if (reason == PLACE_OK) /* It just got a task, and may not take a second one. */
             reason = PLACE_DISTINCT;
         if (!best || reason > best_reason ||
-            (reason == best_reason && closer(worker, best, reason))) {
+            (reason == best_reason && is_closer(worker, best, reason))) {
             best = worker;
             best_reason = reason;
         }
     }
     out->reason = best_reason;
-    out->lacks = best_reason == PLACE_PIECES ? filter_lacks(view, best, group->need) : NULL;
+    out->missing =
+        best_reason == PLACE_RESOURCES ? filter_missing_resource(view, best, group->need) : NULL;
     if (best_reason == PLACE_ATTRIBUTE)
-        out->lacks = expression_text(group->rules->platform);
+        out->missing = expression_text(group->rules->platform);
     out->closest_seq = best ? best->seq : 0;
     memcpy(out->closest_id, best ? best->id : "", best ? sizeof best->id : 1);
 }

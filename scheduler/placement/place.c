@@ -31,36 +31,37 @@ static const char *const reason_names[] = {
     [PLACE_DISTINCT] = "DistinctInstance placement constraint unsatisfied.",
     [PLACE_CPU] = "RESOURCE:CPU",
     [PLACE_MEMORY] = "RESOURCE:MEMORY",
-    [PLACE_PIECES] = "RESOURCE:",
+    [PLACE_RESOURCES] = "RESOURCE:",
     [PLACE_PORTS] = "RESOURCE:PORTS",
 };
 
-char *place_reason_text(enum place_reason reason, const char *lacks)
+char *place_reason_text(enum place_reason reason, const char *missing)
 {
     must((size_t)reason < sizeof reason_names / sizeof *reason_names);
     if (reason == PLACE_NO_FARGATE)
-        return mem_format("%s%s (cais worker --capacity-provider %s)", reason_names[reason], lacks,
-                          lacks);
-    return mem_format("%s%s", reason_names[reason], reason == PLACE_PIECES ? lacks : "");
+        return mem_format("%s%s (cais worker --capacity-provider %s)", reason_names[reason],
+                          missing, missing);
+    return mem_format("%s%s", reason_names[reason], reason == PLACE_RESOURCES ? missing : "");
 }
 
-static const char zones_begin[] = "attribute:ecs.availability-zone in [";
+static const char zones_prefix[] = "attribute:ecs.availability-zone in [";
 
-static char *mend_attribute(const char *lacks)
+static char *attribute_hint(const char *missing)
 {
-    const char *zones = strstr(lacks, zones_begin);
+    const char *zones = strstr(missing, zones_prefix);
 
     if (!zones)
-        return mem_format("It needs a worker of which this is true: %s.", lacks);
-    zones += strlen(zones_begin);
+        return mem_format("It needs a worker of which this is true: %s.", missing);
+    zones += strlen(zones_prefix);
     return mem_format("Its subnets are in %.*s: if `cais workers list` shows no worker there, "
                       "name other subnets. Otherwise the workers there lack some of this: %s.",
-                      (int)strcspn(zones, "]"), zones, lacks);
+                      (int)strcspn(zones, "]"), zones, missing);
 }
 
-/* Gives a sentence with the flags of `cais worker` that decide on these attributes, or "". A task
- * with subnets more likely lacks a worker in their zones than one that runs containers. */
-static char *name_flags(const char *lacks)
+/* Return a hint that lists the `cais worker` flags which control these attributes, or "". The
+ * caller frees the result. A task with subnets is more likely missing a worker in their zones than
+ * one that runs containers. */
+static char *flags_hint(const char *missing)
 {
     static const char runc[] = "--runtime runc";
     static const struct {
@@ -81,45 +82,46 @@ static char *name_flags(const char *lacks)
     scope(buffer_fini) struct buffer list = {0};
 
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
-        if (strstr(lacks, flags[i].attribute) && !strstr(buffer_text(&list), flags[i].flag) &&
-            !(flags[i].flag == runc && strstr(lacks, zones_begin)))
+        if (strstr(missing, flags[i].attribute) && !strstr(buffer_text(&list), flags[i].flag) &&
+            !(flags[i].flag == runc && strstr(missing, zones_prefix)))
             buffer_append_format(&list, "%s%s", list.len ? ", " : "", flags[i].flag);
     if (list.len == 0)
         return mem_string("");
     return mem_format("Check these settings of the workers: %s.%s ", buffer_text(&list),
-                      strstr(lacks, CONNECT_ATTRIBUTE) ? " Service Connect needs haproxy there."
-                                                       : "");
+                      strstr(missing, CONNECT_ATTRIBUTE) ? " Service Connect needs haproxy there."
+                                                         : "");
 }
 
-/* Gives a text that goes before the others, which may be long enough to be cut. */
-static char *mend_file_systems(const char *lacks)
+/* Return the file system hint, which the caller frees. It goes first, because the other hints may
+ * be long enough to be truncated. */
+static char *file_system_hint(const char *missing)
 {
-    if (!strstr(lacks, EFS_ATTRIBUTE))
+    if (!strstr(missing, EFS_ATTRIBUTE))
         return mem_string("");
     return mem_format("Workers have the file systems that `cais worker --file-system "
                       "fs-ID=HOST:/EXPORT` names%s.%s%s ",
-                      strstr(lacks, EFS_ATTRIBUTE EFS_ACCESS_POINT)
+                      strstr(missing, EFS_ATTRIBUTE EFS_ACCESS_POINT)
                           ? ", and the access points of `--access-point fsap-ID=fs-ID:/PATH`"
                           : "",
-                      strstr(lacks, "." EFS_ENCRYPTED)
+                      strstr(missing, "." EFS_ENCRYPTED)
                           ? " transitEncryption needs the option xprtsec=tls or sec=krb5p, or "
                             "`" EFS_ENCRYPTED "` if something else encrypts the connection."
                           : "",
-                      strstr(lacks, "." EFS_ANY_ROLE) ? " iam needs the option `" EFS_ANY_ROLE
-                                                        "`, since no policy is checked."
-                                                      : "");
+                      strstr(missing, "." EFS_ANY_ROLE) ? " iam needs the option `" EFS_ANY_ROLE
+                                                          "`, since no policy is checked."
+                                                        : "");
 }
 
-static char *mend_lack(const char *lacks)
+static char *missing_attribute_hint(const char *missing)
 {
-    scope(text_free) char *file_systems = mend_file_systems(lacks);
-    scope(text_free) char *flags = name_flags(lacks);
-    scope(text_free) char *attribute = mend_attribute(lacks);
+    scope(text_free) char *file_systems = file_system_hint(missing);
+    scope(text_free) char *flags = flags_hint(missing);
+    scope(text_free) char *attribute = attribute_hint(missing);
 
     return mem_format("%s%s%s", file_systems, flags, attribute);
 }
 
-char *place_mend_text(enum place_reason reason, const char *lacks)
+char *place_hint_text(enum place_reason reason, const char *missing)
 {
     switch (reason) {
     case PLACE_NO_WORKERS:
@@ -128,7 +130,7 @@ char *place_mend_text(enum place_reason reason, const char *lacks)
     case PLACE_NO_FARGATE:
         return mem_string("A lab has some unless --workers or --capacity-providers say otherwise.");
     case PLACE_ATTRIBUTE:
-        return lacks ? mend_lack(lacks) : NULL;
+        return missing ? missing_attribute_hint(missing) : NULL;
     default:
         return NULL;
     }
@@ -148,9 +150,9 @@ struct place_group place_group_of(struct deployment *deployment, uint64_t now_ms
                                 .now_ms = now_ms};
 }
 
-/* Make flight and result with the first task that is placed. */
-static struct flight *begin(struct view *view, const struct place_group *group,
-                            struct place_result *out)
+/* Create the flight and the result when the first task is placed. */
+static struct flight *start_flight(struct view *view, const struct place_group *group,
+                                   struct place_result *out)
 {
     struct flight *flight = flight_begin(view, group->service, group->need);
 
@@ -170,7 +172,7 @@ static void pick_all(struct view *view, const struct place_group *group, struct 
     pick_init(&pick, view, group);
     while (out->unplaced && (worker = pick_next(&pick))) {
         if (!*flight)
-            *flight = begin(view, group, out);
+            *flight = start_flight(view, group, out);
         flight_hold(*flight, worker);
         pick_taken(&pick);
         out->workers[out->placed++] = worker->seq;
@@ -179,16 +181,16 @@ static void pick_all(struct view *view, const struct place_group *group, struct 
     pick_fini(&pick);
 }
 
-/* Place the remaining tasks on avoided workers: better there than nowhere. */
+/* Place the remaining tasks on avoided workers, as a last resort. */
 static void pick_avoided(struct view *view, const struct place_group *group, struct flight **flight,
                          struct place_result *out)
 {
-    bool some = view->impaired || (group->deployment && group->deployment->avoided_count);
+    bool has_avoided = view->impaired || (group->deployment && group->deployment->avoided_count);
     struct place_group rest = *group;
 
-    if (!some || group->never_those)
+    if (!has_avoided || group->never_avoided)
         return;
-    rest.avoided = true;
+    rest.only_avoided = true;
     pick_all(view, &rest, flight, out);
 }
 
@@ -207,12 +209,12 @@ void place_group(struct view *view, const struct place_group *group, struct plac
 
 /* ---- place() */
 
-static void remember(struct view *view, const struct rules *rules)
+static void cache_expressions(struct view *view, const struct rules *rules)
 {
     if (rules->platform)
-        expression_remember(view, rules->platform);
+        expression_cache(view, rules->platform);
     for (size_t i = 0; i < rules->member_count; i++)
-        expression_remember(view, rules->members[i]);
+        expression_cache(view, rules->members[i]);
 }
 
 void place(struct view *view, const struct place_request *request, struct place_result *out)
@@ -232,17 +234,17 @@ void place(struct view *view, const struct place_request *request, struct place_
 
     must(request->count > 0);
     port_set_copy(&need.ports, request->ports, request->port_count);
-    piece_set_copy(view, &need.pieces, request->pieces, request->piece_count);
+    resource_set_copy(view, &need.resources, request->resources, request->resource_count);
     rules_set(view, &rules, &request->rules);
     if (group.service)
         group.deployment = view_deployment(group.service, request->deployment_seq);
     else
         group.task_group = task_group_hold(view, request->cluster_seq, request->group);
     shares_set(view, &shares, request->shares, request->share_count);
-    share_out(view, &group, &shares, out);
+    place_by_shares(view, &group, &shares, out);
     free(shares.items);
-    task_group_let_go(view, group.task_group);
-    remember(view, &rules);
+    task_group_release(view, group.task_group);
+    cache_expressions(view, &rules);
     rules_fini(view, &rules);
     need_fini(&need);
 }

@@ -13,32 +13,32 @@ struct machines {
     uint32_t pool;
     const struct worker **workers;
     uint32_t count;
-    uint32_t busy; /* With a task that is not a daemon's. */
+    uint32_t busy; /* Machines with a non-daemon task. */
     uint32_t cpu;
     uint32_t memory;
 };
 
-/* What the tasks without room ask for. */
+/* The demand of the tasks that wait for capacity. */
 struct shortfall {
     bool any;          /* There are such tasks, even if no machine would help them. */
-    uint64_t machines; /* For the deployment that needs most. */
-    uint64_t cpu;      /* Of all deployments together, as is the memory. */
+    uint64_t machines; /* Machines for the deployment that needs the most. */
+    uint64_t cpu;      /* `cpu` and `memory` are totals over all deployments. */
     uint64_t memory;
 };
 
-static uint64_t least(uint64_t a, uint64_t b)
+static uint64_t min(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
 
-static uint64_t most(uint64_t a, uint64_t b)
+static uint64_t max(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;
 }
 
-static uint64_t machines_for(uint64_t amount, uint64_t each_has)
+static uint64_t machines_for(uint64_t amount, uint64_t per_machine)
 {
-    return each_has ? (amount + each_has - 1) / each_has : 0;
+    return per_machine ? (amount + per_machine - 1) / per_machine : 0;
 }
 
 static bool is_busy(const struct worker *worker)
@@ -46,13 +46,13 @@ static bool is_busy(const struct worker *worker)
     list_each (link, &worker->residents) {
         const struct task *task = list_entry(link, struct task, on_worker);
 
-        if (!task->deployment || !daemon_is(task->deployment->service))
+        if (!task->deployment || !service_is_daemon(task->deployment->service))
             return true;
     }
     return worker->in_flight > 0;
 }
 
-static void look_at(struct machines *machines, const struct worker *worker)
+static void add_machine(struct machines *machines, const struct worker *worker)
 {
     if (worker->pool != machines->pool || !worker->active || !worker->connected)
         return;
@@ -64,27 +64,27 @@ static void look_at(struct machines *machines, const struct worker *worker)
         machines->memory = worker->memory;
 }
 
-/* How many tasks of the deployment an empty machine like this one has room for. */
+/* Return how many of the deployment's tasks fit on an empty machine like this one. */
 static uint64_t tasks_on(const struct worker *worker, const struct deployment *deployment)
 {
     const struct need *need = &deployment->need;
     uint64_t tasks = need->ports.count || deployment->rules.distinct ? 1 : UINT32_MAX;
 
     if (need->cpu)
-        tasks = least(tasks, worker->cpu / need->cpu);
+        tasks = min(tasks, worker->cpu / need->cpu);
     if (need->memory)
-        tasks = least(tasks, worker->memory / need->memory);
-    for (size_t i = 0; i < need->pieces.count; i++) {
-        const struct piece *piece = &need->pieces.pieces[i];
+        tasks = min(tasks, worker->memory / need->memory);
+    for (size_t i = 0; i < need->resources.count; i++) {
+        const struct resource_amount *amount = &need->resources.resources[i];
 
-        if (piece->count > 0)
-            tasks = least(tasks,
-                          (uint64_t)(piece_set_get(&worker->pieces, piece->name) / piece->count));
+        if (amount->count > 0)
+            tasks = min(tasks, (uint64_t)(resource_set_get(&worker->resources, amount->name) /
+                                          amount->count));
     }
     return tasks;
 }
 
-/* The same for the best of the machines that the deployment's constraints allow. */
+/* Like tasks_on(), for the best machine that the deployment's constraints allow. */
 static uint64_t tasks_on_best(const struct view *view, const struct machines *machines,
                               const struct deployment *deployment)
 {
@@ -93,7 +93,7 @@ static uint64_t tasks_on_best(const struct view *view, const struct machines *ma
     for (uint32_t i = 0; i < machines->count; i++) {
         uint64_t tasks = tasks_on(machines->workers[i], deployment);
 
-        if (tasks > best && filter_is_for(view, deployment->service, machines->workers[i]))
+        if (tasks > best && filter_is_eligible(view, deployment->service, machines->workers[i]))
             best = tasks;
     }
     return best;
@@ -105,27 +105,28 @@ static void add_waiting(const struct view *view, const struct machines *machines
     uint64_t tasks = share_missing(deployment, machines->pool), each;
 
     shortfall->any |= tasks > 0;
-    /* Room has come, and the scheduler has yet to say how many tasks are left over. */
-    if (tasks == 0 || deployment->shortage.room || deployment->service->flights > 0)
+    /* Capacity has appeared, and the scheduler has not yet determined how many tasks still wait. */
+    if (tasks == 0 || deployment->shortage.may_fit || deployment->service->flights > 0)
         return;
-    /* An empty machine does not take them, for whatever reason: another one would not either. */
+    /* If an empty machine does not take the tasks, for whatever reason, another would not
+     * either. */
     if (machines->busy < machines->count)
         return;
     each = tasks_on_best(view, machines, deployment);
     if (each == 0)
         return;
-    shortfall->machines = most(shortfall->machines, machines_for(tasks, each));
+    shortfall->machines = max(shortfall->machines, machines_for(tasks, each));
     shortfall->cpu += tasks * deployment->need.cpu;
     shortfall->memory += tasks * deployment->need.memory;
 }
 
-static uint32_t needed(const struct machines *machines, const struct shortfall *shortfall)
+static uint32_t machines_needed(const struct machines *machines, const struct shortfall *shortfall)
 {
     uint64_t more =
-        most(shortfall->machines, most(machines_for(shortfall->cpu, machines->cpu),
-                                       machines_for(shortfall->memory, machines->memory)));
+        max(shortfall->machines, max(machines_for(shortfall->cpu, machines->cpu),
+                                     machines_for(shortfall->memory, machines->memory)));
 
-    return (uint32_t)least(most(machines->busy + more, shortfall->any), UINT32_MAX);
+    return (uint32_t)min(max(machines->busy + more, shortfall->any), UINT32_MAX);
 }
 
 static uint32_t index_of(const struct view *view, const char *pool)
@@ -148,11 +149,11 @@ void reservation_of(const struct view *view, uint64_t cluster_seq, const char *p
         return;
     machines.workers = mem_new_array(const struct worker *, cluster->worker_count + 1);
     for (size_t i = 0; i < cluster->worker_count; i++)
-        look_at(&machines, cluster->workers[i]);
+        add_machine(&machines, cluster->workers[i]);
     list_each (link, &cluster->waiting)
         add_waiting(view, &machines, list_entry(link, struct deployment, waiting), &shortfall);
     out->machines = machines.count;
-    out->needed = needed(&machines, &shortfall);
+    out->needed = machines_needed(&machines, &shortfall);
     free(machines.workers);
 }
 

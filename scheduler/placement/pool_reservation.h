@@ -1,10 +1,10 @@
 /*
- * Computes ECS's CapacityProviderReservation of a pool, the metric by which pools are scaled.
+ * Computes ECS's CapacityProviderReservation, the metric by which a pool is scaled.
  *
- * `machines` is how many take tasks; `needed` how many would do for the running tasks and for those
- * without room. Tasks of daemons need no machine of their own. Tasks that none of the pool's
- * machines could take even if it were empty ask for no more of them. They keep one, since a pool
- * without machines tells nothing about their size, and would grow again.
+ * `machines` is the number of machines that accept tasks. `needed` is the number required for the
+ * running tasks and for those waiting for capacity. Daemon tasks need no machine of their own.
+ * Tasks that would not fit even on an empty machine of the pool do not add machines. They do keep
+ * one, because the machine size of an empty pool is unknown and it would grow again.
  */
 #pragma once
 
@@ -20,5 +20,6 @@ struct reservation {
 void reservation_of(const struct view *view, uint64_t cluster_seq, const char *pool,
                     struct reservation *out);
 
-/* needed / machines * 100; without machines 100 if none is needed, and 200 otherwise. */
+/* Return needed / machines * 100. Without machines, return 100 if none is needed and 200
+ * otherwise. */
 double reservation_percent(const struct reservation *reservation);

@@ -5,7 +5,7 @@
 
 #include "proto/base/mem.h"
 
-enum { FIRST_STEP = 2 }; /* From no machine, whose size could tell how many are needed. */
+enum { FIRST_STEP = 2 }; /* Step for an empty pool, where the machine size is unknown. */
 
 static uint64_t count_ready(const struct pool *pool)
 {
@@ -16,7 +16,7 @@ static uint64_t count_ready(const struct pool *pool)
     return count;
 }
 
-/* A target below 100 asks for room to spare, which a pool without machines has not. */
+/* A target below 100 requires spare capacity, and so at least one machine. */
 static uint64_t count_wanted(const struct pool *pool)
 {
     uint64_t target = pool->rules.target_percent;
@@ -25,8 +25,9 @@ static uint64_t count_wanted(const struct pool *pool)
     return count == 0 && target < 100 ? 1 : count;
 }
 
-/* What becomes of a machine whatever the pool's size is. */
-static enum machine_action own_action(const struct pool *pool, const struct pool_machine *machine)
+/* Return the action that a machine needs regardless of the pool's size. */
+static enum machine_action required_action(const struct pool *pool,
+                                           const struct pool_machine *machine)
 {
     bool may_drain = pool->rules.drains && machine->is_connected && machine->has_tasks &&
                      machine->state_ms < POOL_DRAIN_MS;
@@ -41,8 +42,8 @@ static enum machine_action own_action(const struct pool *pool, const struct pool
 
 /* ---- scaling out */
 
-/* Machines that cannot be removed are used again, or each rise of the load would add new ones. */
-static bool take_back(struct pool *pool)
+/* Reactivate machines that could not be removed; otherwise each rise in load would add new ones. */
+static bool reactivate_machines(struct pool *pool)
 {
     bool any = false;
 
@@ -58,7 +59,8 @@ static bool take_back(struct pool *pool)
     return any;
 }
 
-static bool warms_up(const struct pool *pool, const struct pool_memory *memory, uint64_t now_ms)
+static bool is_warming_up(const struct pool *pool, const struct pool_memory *memory,
+                          uint64_t now_ms)
 {
     uint64_t warmup_ms = pool->rules.warmup_ms;
     uint64_t arrival_ms = warmup_ms > POOL_ARRIVAL_MS ? warmup_ms : POOL_ARRIVAL_MS;
@@ -66,22 +68,22 @@ static bool warms_up(const struct pool *pool, const struct pool_memory *memory, 
     for (size_t i = 0; i < pool->machine_count; i++)
         if (pool->machines[i].state != MACHINE_LEAVING && pool->machines[i].age_ms < warmup_ms)
             return true;
-    return memory->asked > 0 && now_ms < memory->asked_ms + arrival_ms;
+    return memory->requested > 0 && now_ms < memory->requested_ms + arrival_ms;
 }
 
 static uint32_t step_out(const struct pool *pool, uint64_t ready, uint64_t wanted)
 {
     uint64_t step = ready == 0 && pool->needed > 0 ? FIRST_STEP : wanted - ready;
 
-    if (step < pool->rules.least_step)
-        step = pool->rules.least_step;
-    return step < pool->rules.most_step ? (uint32_t)step : pool->rules.most_step;
+    if (step < pool->rules.min_step)
+        step = pool->rules.min_step;
+    return step < pool->rules.max_step ? (uint32_t)step : pool->rules.max_step;
 }
 
 /* ---- scaling in */
 
-/* For each machine the number of ready ones in its zone is at counts[first[i]], where first[i] is
- * the zone's first machine. */
+/* The number of ready machines in machine i's zone is counts[first[i]], where first[i] is the
+ * zone's first machine. */
 struct zones {
     size_t *first;
     size_t *counts;
@@ -100,7 +102,8 @@ static struct zones zones_of(const struct pool *pool)
     return zones;
 }
 
-/* Drains the first spare machine of the zone that has the most. False: there is none. */
+/* Drain the first spare machine in the zone with the most machines. Returns false if there is
+ * none. */
 static bool drain_one(struct pool *pool, struct zones *zones)
 {
     struct pool_machine *chosen = NULL;
@@ -123,7 +126,7 @@ static bool drain_one(struct pool *pool, struct zones *zones)
     return true;
 }
 
-/* One step takes less than half of the machines, but at least one. */
+/* One step drains fewer than half of the machines, but at least one. */
 static void step_in(struct pool *pool, uint64_t ready, uint64_t wanted)
 {
     struct zones zones = zones_of(pool);
@@ -144,24 +147,24 @@ uint32_t pool_decide(struct pool *pool, struct pool_memory *memory, uint64_t now
     uint64_t ready = count_ready(pool), wanted = count_wanted(pool);
 
     for (size_t i = 0; i < pool->machine_count; i++)
-        pool->machines[i].action = own_action(pool, &pool->machines[i]);
-    if (pool->machine_count >= memory->asked || ready > wanted)
-        memory->asked = 0;
+        pool->machines[i].action = required_action(pool, &pool->machines[i]);
+    if (pool->machine_count >= memory->requested || ready > wanted)
+        memory->requested = 0;
     if (!memory->is_too_large)
         memory->shrink_ms = now_ms + pool->in_after_ms;
     memory->is_too_large = ready > wanted;
 
-    if (ready < wanted && !take_back(pool) && !warms_up(pool, memory, now_ms))
+    if (ready < wanted && !reactivate_machines(pool) && !is_warming_up(pool, memory, now_ms))
         return (uint32_t)pool->machine_count + step_out(pool, ready, wanted);
     if (ready > wanted && now_ms >= memory->shrink_ms) {
         step_in(pool, ready, wanted);
-        memory->shrink_ms = now_ms + pool->in_after_ms / POOL_LOOKS;
+        memory->shrink_ms = now_ms + pool->in_after_ms / POOL_SCALE_IN_STEPS;
     }
     return 0;
 }
 
-void pool_asked(struct pool_memory *memory, uint32_t total, uint64_t now_ms)
+void pool_record_request(struct pool_memory *memory, uint32_t total, uint64_t now_ms)
 {
-    memory->asked = total;
-    memory->asked_ms = now_ms;
+    memory->requested = total;
+    memory->requested_ms = now_ms;
 }

@@ -1,9 +1,9 @@
 /*
- * Taking tasks one by one from the fullest zone and worker is the same as sorting. A worker with c
- * tasks gives them up in a fixed order, the first when it has c tasks, the next when it has c - 1,
- * and so on: that number is the task's level. Within a zone, higher levels go first. So a zone,
- * too, gives up its tasks in a fixed order, at levels z, z - 1, ... of its own; and so on for
- * larger groups.
+ * Taking tasks one by one from the fullest zone and worker is equivalent to sorting. A worker with
+ * c tasks loses them in a fixed order: the first when it has c tasks, the next when it has c - 1,
+ * and so on. That number is the task's level. Within a zone, higher levels go first. So a zone also
+ * loses its tasks in a fixed order, at its own levels z, z - 1, ..., and likewise for larger
+ * groups.
  */
 #include "scheduler/placement/scale_in.h"
 
@@ -20,7 +20,7 @@ static int compare(uint64_t a, uint64_t b)
 /* Not RUNNING before RUNNING, then newest first. */
 static int by_task(const void *left, const void *right)
 {
-    const struct shrinkable *a = left, *b = right;
+    const struct stop_candidate *a = left, *b = right;
     int order = compare(a->task->phase == VIEW_TASK_RUNNING, b->task->phase == VIEW_TASK_RUNNING);
 
     return order ? order : compare(b->task->seq, a->task->seq);
@@ -28,28 +28,29 @@ static int by_task(const void *left, const void *right)
 
 static int by_node(const void *left, const void *right)
 {
-    const struct shrinkable *a = left, *b = right;
+    const struct stop_candidate *a = left, *b = right;
 
     return a->node != b->node ? compare(a->node, b->node) : compare(a->rank, b->rank);
 }
 
 static int by_level(const void *left, const void *right)
 {
-    const struct shrinkable *a = left, *b = right;
+    const struct stop_candidate *a = left, *b = right;
 
     return a->level != b->level ? compare(b->level, a->level) : compare(a->rank, b->rank);
 }
 
-static void sort(struct shrinkable *tasks, size_t count, int (*by)(const void *, const void *))
+static void sort(struct stop_candidate *tasks, size_t count, int (*by)(const void *, const void *))
 {
     qsort(tasks, count, sizeof *tasks, by);
     for (size_t i = 0; i < count; i++)
         tasks[i].rank = i;
 }
 
-/* Compute levels and sort by them. `node` is the tasks' worker or group, and `level` holds how many
- * tasks of it stay; each node's tasks are numbered down to 1 above that. */
-static void take_turns(struct shrinkable *tasks, size_t count)
+/* Compute levels and sort by them. On entry, `node` is the task's worker or group and `level` is
+ * the number of its tasks that stay. Each node's tasks are numbered downwards, ending at 1 above
+ * that number. */
+static void sort_by_levels(struct stop_candidate *tasks, size_t count)
 {
     qsort(tasks, count, sizeof *tasks, by_node);
     for (size_t first = 0, end; first < count; first = end) {
@@ -63,22 +64,22 @@ static void take_turns(struct shrinkable *tasks, size_t count)
 
 /* ---- workers */
 
-static void by_fullest_worker(struct shrinkable *tasks, size_t count,
-                              const struct deployment *beside)
+static void by_fullest_worker(struct stop_candidate *tasks, size_t count,
+                              const struct deployment *staying)
 {
     for (size_t i = 0; i < count; i++) {
         const struct worker *worker = tasks[i].task->worker;
         const struct presence *presence =
-            beside ? group_counts_on(&beside->group_counts, worker) : NULL;
+            staying ? group_counts_on(&staying->group_counts, worker) : NULL;
 
         tasks[i].node = worker->seq;
         tasks[i].level = presence ? presence->tasks : 0;
     }
-    take_turns(tasks, count);
+    sort_by_levels(tasks, count);
 }
 
-/* With each task that a worker loses it has more left, so it loses the next one, too. */
-static void by_emptiest_worker(struct shrinkable *tasks, size_t count, enum order_part part)
+/* A worker that loses a task has even more free resources, so it also loses the next one. */
+static void by_emptiest_worker(struct stop_candidate *tasks, size_t count, enum order_part part)
 {
     for (size_t i = 0; i < count; i++) {
         const struct worker *worker = tasks[i].task->worker;
@@ -91,28 +92,29 @@ static void by_emptiest_worker(struct shrinkable *tasks, size_t count, enum orde
     sort(tasks, count, by_level);
 }
 
-static void by_worker(const struct order *order, struct shrinkable *tasks, size_t count,
-                      const struct deployment *beside)
+static void by_worker(const struct order *order, struct stop_candidate *tasks, size_t count,
+                      const struct deployment *staying)
 {
     enum order_part part = order->parts[0];
 
     if (part == ORDER_CPU || part == ORDER_MEMORY)
         by_emptiest_worker(tasks, count, part);
     else
-        by_fullest_worker(tasks, count, beside);
+        by_fullest_worker(tasks, count, staying);
 }
 
 /* ---- zones and other attributes */
 
 static void by_branches(const struct view *view, const struct order *order,
-                        struct shrinkable *tasks, size_t count, const struct deployment *beside)
+                        struct stop_candidate *tasks, size_t count,
+                        const struct deployment *staying)
 {
     struct spread spread;
     uint64_t *stay;
 
     spread_init(&spread, view, order);
-    stay = beside ? spread_weigh(&spread, &beside->group_counts)
-                  : mem_new_array(uint64_t, spread.count);
+    stay = staying ? spread_weigh(&spread, &staying->group_counts)
+                   : mem_new_array(uint64_t, spread.count);
     for (size_t up = 0; up < order->level_count; up++) {
         for (size_t i = 0; i < count; i++) {
             uint32_t branch = up > 0 ? spread.parents[tasks[i].node]
@@ -121,49 +123,49 @@ static void by_branches(const struct view *view, const struct order *order,
             tasks[i].node = branch;
             tasks[i].level = stay[branch];
         }
-        take_turns(tasks, count);
+        sort_by_levels(tasks, count);
     }
     free(stay);
     spread_fini(&spread);
 }
 
-void shrink_order(const struct view *view, const struct order *order, struct shrinkable *tasks,
-                  size_t count, const struct deployment *beside)
+void shrink_order(const struct view *view, const struct order *order, struct stop_candidate *tasks,
+                  size_t count, const struct deployment *staying)
 {
     if (count == 0)
         return;
     sort(tasks, count, by_task);
-    by_worker(order, tasks, count, beside);
-    by_branches(view, order, tasks, count, beside);
+    by_worker(order, tasks, count, staying);
+    by_branches(view, order, tasks, count, staying);
 }
 
 /* ---- by the service's tag */
 
-static int by_start(const struct shrinkable *a, const struct shrinkable *b)
+static int by_running(const struct stop_candidate *a, const struct stop_candidate *b)
 {
     return compare(a->task->phase == VIEW_TASK_RUNNING, b->task->phase == VIEW_TASK_RUNNING);
 }
 
 static int oldest_first(const void *left, const void *right)
 {
-    int order = by_start(left, right);
+    int order = by_running(left, right);
 
     return order ? order
-                 : compare(((const struct shrinkable *)left)->task->seq,
-                           ((const struct shrinkable *)right)->task->seq);
+                 : compare(((const struct stop_candidate *)left)->task->seq,
+                           ((const struct stop_candidate *)right)->task->seq);
 }
 
 static int fullest_first(const void *left, const void *right)
 {
-    const struct shrinkable *a = left, *b = right;
-    int order = by_start(a, b);
+    const struct stop_candidate *a = left, *b = right;
+    int order = by_running(a, b);
 
     if (order == 0)
         order = compare(b->task->worker->tasks, a->task->worker->tasks);
     return order ? order : by_task(a, b);
 }
 
-void shrink_by_wish(enum service_stop_first first, struct shrinkable *tasks, size_t count)
+void shrink_order_by_tag(enum service_stop_first first, struct stop_candidate *tasks, size_t count)
 {
     static int (*const orders[])(const void *, const void *) = {
         [STOP_FIRST_OLDEST] = oldest_first,

@@ -6,32 +6,32 @@
 #include "scheduler/placement/filter.h"
 
 /* Range of the random numbers. */
-#define CHANCE_BITS 20u
+#define RANDOM_BITS 20u
 
-/* For standalone tasks without strategies: a zone's weight is the count of tasks placed now, then
- * of all. */
+/* For standalone tasks without strategies, zones are ordered by the tasks placed now, then by all
+ * tasks. */
 #define WEIGHT_OF_GROUP ((uint64_t)1 << 32)
 
 /* ---- comparing candidates */
 
-static uint32_t draw(uint64_t seed, uint64_t turn)
+static uint32_t random_value(uint64_t seed, uint64_t turn)
 {
     uint64_t mixed = (seed + turn) * 0x9e3779b97f4a7c15u;
 
     mixed = (mixed ^ mixed >> 32) * 0xd6e8feb86659fd93u;
-    return (uint32_t)(mixed >> (64 - CHANCE_BITS)) + 1;
+    return (uint32_t)(mixed >> (64 - RANDOM_BITS)) + 1;
 }
 
-static void draw_again(const struct pick *pick, struct candidate *candidate)
+static void redraw_random(const struct pick *pick, struct candidate *candidate)
 {
     uint64_t seed = pick->group->seed ^ candidate->worker->seq << 32;
-    uint32_t step = pick->by_lot ? draw(seed, candidate->mine) : 0;
+    uint32_t step = pick->is_random ? random_value(seed, candidate->group_tasks) : 0;
 
-    if (candidate->chance < UINT32_MAX - step)
-        candidate->chance += step;
+    if (candidate->random_key < UINT32_MAX - step)
+        candidate->random_key += step;
 }
 
-static uint32_t within(int64_t number)
+static uint32_t clamp_u32(int64_t number)
 {
     return number < 0 ? 0 : number > UINT32_MAX ? UINT32_MAX : (uint32_t)number;
 }
@@ -39,17 +39,17 @@ static uint32_t within(int64_t number)
 static uint32_t part_of(const struct candidate *candidate, enum order_part part)
 {
     switch (part) {
-    case ORDER_MINE:
-        return candidate->mine;
+    case ORDER_GROUP_TASKS:
+        return candidate->group_tasks;
     case ORDER_TASKS:
-        return within((int64_t)worker_load(candidate->worker));
+        return clamp_u32((int64_t)worker_load(candidate->worker));
     case ORDER_CPU:
-        return within(worker_cpu_left(candidate->worker));
+        return clamp_u32(worker_cpu_left(candidate->worker));
     case ORDER_MEMORY:
-        return within(worker_memory_left(candidate->worker));
-    case ORDER_CHANCE:
+        return clamp_u32(worker_memory_left(candidate->worker));
+    case ORDER_RANDOM:
     default:
-        return candidate->chance;
+        return candidate->random_key;
     }
 }
 
@@ -114,7 +114,7 @@ static int compare_branches(const struct order *order, const struct branch *a,
 
 /* ---- a heap of candidates */
 
-static void sink(struct branch *leaf, size_t at)
+static void sift_down(struct branch *leaf, size_t at)
 {
     struct candidate *heap = leaf->candidates;
     struct candidate moved = heap[at];
@@ -166,13 +166,13 @@ static void take_best(struct branch *leaf)
 {
     if (leaf->count == 0 || leaf->best != leaf->candidates) {
         leaf->run_first++;
-        if (leaf->run_first + WORKER_AHEAD < leaf->run_end)
-            worker_fetch(leaf->run[leaf->run_first + WORKER_AHEAD].worker);
+        if (leaf->run_first + WORKER_PREFETCH_DISTANCE < leaf->run_end)
+            worker_prefetch(leaf->run[leaf->run_first + WORKER_PREFETCH_DISTANCE].worker);
         return;
     }
     leaf->candidates[0] = leaf->candidates[--leaf->count];
     if (leaf->count)
-        sink(leaf, 0);
+        sift_down(leaf, 0);
 }
 
 /* Append the candidate to the run if that stays sorted, else add it to the heap. */
@@ -193,7 +193,7 @@ static void put_back(struct branch *leaf, const struct candidate *candidate)
 
 /* ---- a heap of branches */
 
-static void sink_branch(const struct order *order, struct branch *parent, size_t at)
+static void sift_down_branch(const struct order *order, struct branch *parent, size_t at)
 {
     struct branch **heap = parent->children;
     struct branch *moved = heap[at];
@@ -217,11 +217,12 @@ static bool is_empty(const struct branch *branch)
 
 /* ---- finding candidates */
 
-static struct candidate candidate_of(const struct pick *pick, struct worker *worker, uint32_t mine)
+static struct candidate candidate_of(const struct pick *pick, struct worker *worker,
+                                     uint32_t group_tasks)
 {
-    struct candidate candidate = {.seq = worker->seq, .worker = worker, .mine = mine};
+    struct candidate candidate = {.seq = worker->seq, .worker = worker, .group_tasks = group_tasks};
 
-    draw_again(pick, &candidate);
+    redraw_random(pick, &candidate);
     set_key(pick, &candidate);
     return candidate;
 }
@@ -236,17 +237,17 @@ static uint32_t tasks_of(const struct pick *pick, const struct worker *worker)
 
 static bool may_take(const struct pick *pick, const struct worker *worker)
 {
-    return filter_avoids(pick->group, worker) == pick->group->avoided &&
+    return filter_avoids(pick->group, worker) == pick->group->only_avoided &&
            filter_allows(pick->view, pick->group, worker);
 }
 
-/* Read workers from the index until the next one cannot come before the best candidate, even if it
- * has no task of the group. */
+/* Read workers from the index until the next one cannot beat the best candidate, even with no tasks
+ * of the group. */
 static void refill(const struct pick *pick, struct branch *leaf)
 {
     for (; leaf->next < leaf->end; leaf->next++) {
         struct candidate next = candidate_of(pick, leaf->next->worker, 0);
-        uint32_t mine;
+        uint32_t group_tasks;
 
         if (leaf->next->key == UINT64_MAX) {
             leaf->next = leaf->end;
@@ -254,13 +255,13 @@ static void refill(const struct pick *pick, struct branch *leaf)
         }
         if (leaf->best && compare_candidates(leaf->best, &next) < 0)
             return;
-        if (leaf->next + WORKER_AHEAD < leaf->end)
-            worker_fetch(leaf->next[WORKER_AHEAD].worker);
+        if (leaf->next + WORKER_PREFETCH_DISTANCE < leaf->end)
+            worker_prefetch(leaf->next[WORKER_PREFETCH_DISTANCE].worker);
         if (!may_take(pick, next.worker))
             continue;
-        mine = tasks_of(pick, next.worker);
-        if (mine)
-            next = candidate_of(pick, next.worker, mine);
+        group_tasks = tasks_of(pick, next.worker);
+        if (group_tasks)
+            next = candidate_of(pick, next.worker, group_tasks);
         insert(leaf, &next);
         choose_best(leaf);
     }
@@ -277,8 +278,9 @@ static enum worker_order worker_order_of(const struct order *order)
     return WORKERS_BY_TASKS;
 }
 
-/* The index key below which workers have too little of the resource that it is sorted by. */
-static uint64_t least_key(const struct need *need, enum worker_order order)
+/* Return the index key below which workers have too little of the resource that the index is sorted
+ * by. */
+static uint64_t min_key(const struct need *need, enum worker_order order)
 {
     switch (order) {
     case WORKERS_BY_CPU:
@@ -290,7 +292,7 @@ static uint64_t least_key(const struct need *need, enum worker_order order)
     }
 }
 
-static void look_at_indexes(struct pick *pick)
+static void scan_indexes(struct pick *pick)
 {
     const struct place_group *group = pick->group;
     enum worker_order order = worker_order_of(&group->rules->order);
@@ -301,12 +303,12 @@ static void look_at_indexes(struct pick *pick)
         if (!group->cluster->worker_indexes[zone])
             continue;
         leaf->next = worker_index_walk(group->cluster->worker_indexes[zone], order,
-                                       least_key(group->need, order), &leaf->end);
+                                       min_key(group->need, order), &leaf->end);
         refill(pick, leaf);
     }
 }
 
-static void look_at_all(struct pick *pick)
+static void scan_all_workers(struct pick *pick)
 {
     const struct cluster *cluster = pick->group->cluster;
 
@@ -341,7 +343,7 @@ static void weigh(struct pick *pick)
     pick->step = 1;
     if (pick->group_counts) {
         weigh_group(pick);
-    } else if (!group->rules->order.asked) {
+    } else if (!group->rules->order.is_explicit) {
         pick->step = WEIGHT_OF_GROUP + 1;
         for (size_t zone = 0; zone < group->cluster->worker_index_count; zone++)
             if (group->cluster->worker_indexes[zone])
@@ -351,8 +353,8 @@ static void weigh(struct pick *pick)
 
 /* ---- the tree */
 
-/* Give each branch memory for its children, and compute its level. */
-static void deal_children(struct pick *pick)
+/* Allocate each branch's array of children, and compute its level. */
+static void allocate_branches(struct pick *pick)
 {
     const struct spread *spread = &pick->spread;
     struct branch **next;
@@ -372,17 +374,17 @@ static void deal_children(struct pick *pick)
 
 /* Build the heaps from the leaves to the root, since children have higher numbers than their
  * parents. */
-static void grow(struct pick *pick)
+static void build_heaps(struct pick *pick)
 {
     for (size_t i = pick->spread.count; i-- > 0;) {
         struct branch *branch = &pick->branches[i];
         struct branch *parent = &pick->branches[pick->spread.parents[i]];
 
         for (size_t at = branch->count / 2; at-- > 0;)
-            sink(branch, at);
+            sift_down(branch, at);
         choose_best(branch);
         for (size_t at = branch->child_count / 2; at-- > 0;)
-            sink_branch(&pick->group->rules->order, branch, at);
+            sift_down_branch(&pick->group->rules->order, branch, at);
         if (i != SPREAD_ROOT && !is_empty(branch))
             parent->children[parent->child_count++] = branch;
     }
@@ -392,7 +394,8 @@ static const struct group_counts *group_counts_of(const struct place_group *grou
 {
     if (group->deployment)
         return &group->deployment->group_counts;
-    return group->task_group && group->rules->order.asked ? &group->task_group->group_counts : NULL;
+    return group->task_group && group->rules->order.is_explicit ? &group->task_group->group_counts
+                                                                : NULL;
 }
 
 void pick_init(struct pick *pick, const struct view *view, const struct place_group *group)
@@ -402,18 +405,18 @@ void pick_init(struct pick *pick, const struct view *view, const struct place_gr
     *pick = (struct pick){.view = view,
                           .group = group,
                           .group_counts = group_counts_of(group),
-                          .by_lot = order_has(order, ORDER_CHANCE)};
+                          .is_random = order_has(order, ORDER_RANDOM)};
     for (size_t zone = 0; zone < group->cluster->worker_index_count; zone++)
         if (group->cluster->worker_indexes[zone])
-            worker_index_settle(group->cluster->worker_indexes[zone]);
+            worker_index_refresh(group->cluster->worker_indexes[zone]);
     spread_init(&pick->spread, view, order);
-    deal_children(pick);
-    if (order_is_by_zone(order) && !pick->by_lot)
-        look_at_indexes(pick);
+    allocate_branches(pick);
+    if (order_is_by_zone(order) && !pick->is_random)
+        scan_indexes(pick);
     else
-        look_at_all(pick);
+        scan_all_workers(pick);
     weigh(pick);
-    grow(pick);
+    build_heaps(pick);
 }
 
 void pick_fini(struct pick *pick)
@@ -433,17 +436,17 @@ struct worker *pick_next(const struct pick *pick)
                                                   : best_of(&pick->branches[SPREAD_ROOT])->worker;
 }
 
-/* The leaf's best candidate has got a task: compute its key again, and insert it. */
+/* The leaf's best candidate just got a task: recompute its key and reinsert it. */
 static void update_leaf(const struct pick *pick, struct branch *leaf)
 {
     const struct place_group *group = pick->group;
     struct candidate taken = *leaf->best;
 
     take_best(leaf);
-    taken.mine++;
-    draw_again(pick, &taken);
+    taken.group_tasks++;
+    redraw_random(pick, &taken);
     set_key(pick, &taken);
-    if (!group->rules->distinct && filter_has_room(taken.worker, group->need))
+    if (!group->rules->distinct && filter_has_capacity(taken.worker, group->need))
         put_back(leaf, &taken);
     choose_best(leaf);
     refill(pick, leaf);
@@ -451,19 +454,19 @@ static void update_leaf(const struct pick *pick, struct branch *leaf)
 
 void pick_taken(struct pick *pick)
 {
-    struct branch *way[ORDER_LEVELS + 1]; /* From the root to the leaf. */
+    struct branch *path[ORDER_LEVELS + 1]; /* From the root to the leaf. */
     size_t at = 0;
 
-    for (way[0] = &pick->branches[SPREAD_ROOT]; way[at]->child_count; at++)
-        way[at + 1] = way[at]->children[0];
-    update_leaf(pick, way[at]);
+    for (path[0] = &pick->branches[SPREAD_ROOT]; path[at]->child_count; at++)
+        path[at + 1] = path[at]->children[0];
+    update_leaf(pick, path[at]);
     for (; at > 0; at--) {
-        struct branch *parent = way[at - 1];
+        struct branch *parent = path[at - 1];
 
-        way[at]->weight += pick->step;
-        if (is_empty(way[at]))
+        path[at]->weight += pick->step;
+        if (is_empty(path[at]))
             parent->children[0] = parent->children[--parent->child_count];
         if (parent->child_count)
-            sink_branch(&pick->group->rules->order, parent, 0);
+            sift_down_branch(&pick->group->rules->order, parent, 0);
     }
 }

@@ -11,7 +11,7 @@ static void by_zone(struct spread *spread, const struct view *view)
     spread->parents = mem_new_array(uint32_t, spread->count);
 }
 
-/* The branch for an attribute's value below `parent`, found by the key "PARENT/VALUE". */
+/* Find or add the branch for an attribute value below `parent`. Its key is "PARENT/VALUE". */
 static uint32_t branch_at(struct spread *spread, struct textmap *branches, uint32_t parent,
                           const char *value)
 {

@@ -22,19 +22,19 @@ bool order_is_by_zone(const struct order *order)
     return order->level_count == 0 || (order->level_count == 1 && !order->levels[0].attribute);
 }
 
-/* Does nothing if an earlier part decides already. */
+/* Does nothing if an earlier part already decides the order. */
 static void add_part(struct order *order, enum order_part part)
 {
-    if (order_has(order, part) || order_has(order, ORDER_CHANCE))
+    if (order_has(order, part) || order_has(order, ORDER_RANDOM))
         return;
     must(order->part_count < ORDER_PARTS);
     order->parts[order->part_count++] = part;
 }
 
-/* attribute NULL: the zone. */
+/* A NULL attribute means the zone. */
 static void add_level(struct order *order, const char *attribute)
 {
-    if (order->level_count == ORDER_LEVELS || order_has(order, ORDER_CHANCE))
+    if (order->level_count == ORDER_LEVELS || order_has(order, ORDER_RANDOM))
         return;
     order->levels[order->level_count++] =
         (struct order_level){.attribute = mem_string(attribute), .after = order->part_count};
@@ -43,7 +43,7 @@ static void add_level(struct order *order, const char *attribute)
 static void add_spread(struct order *order, const char *field)
 {
     if (strcasecmp(field, "instanceId") == 0 || strcasecmp(field, "host") == 0) {
-        add_part(order, ORDER_MINE);
+        add_part(order, ORDER_GROUP_TASKS);
         return;
     }
     if (strncmp(field, "attribute:", 10) == 0)
@@ -62,31 +62,31 @@ static void add(struct order *order, const struct view_strategy *strategy)
         break;
     case VIEW_RANDOM:
     default:
-        add_part(order, ORDER_CHANCE);
+        add_part(order, ORDER_RANDOM);
         break;
     }
 }
 
 /* Add parts that break ties. */
-static void add_rest(struct order *order)
+static void add_tie_breakers(struct order *order)
 {
     if (order_has(order, ORDER_CPU) || order_has(order, ORDER_MEMORY)) {
         add_part(order, ORDER_CPU);
         add_part(order, ORDER_MEMORY);
     } else {
-        add_part(order, ORDER_MINE);
+        add_part(order, ORDER_GROUP_TASKS);
         add_part(order, ORDER_TASKS);
     }
 }
 
 void order_init(struct order *order, const struct view_strategy *strategies, size_t count)
 {
-    *order = (struct order){.asked = count > 0};
+    *order = (struct order){.is_explicit = count > 0};
     if (count == 0)
         add_level(order, NULL);
     for (size_t i = 0; i < count; i++)
         add(order, &strategies[i]);
-    add_rest(order);
+    add_tie_breakers(order);
 }
 
 void order_fini(struct order *order)

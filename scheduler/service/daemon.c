@@ -12,9 +12,9 @@
 #include "scheduler/view/in_flight.h"
 
 /* The daemon's tasks on one worker. */
-struct post {
-    const struct task *fresh; /* Of the primary deployment. */
-    const struct task *old;   /* Of an older deployment, or one that has to be replaced. */
+struct assignment {
+    const struct task *fresh; /* A task of the primary deployment. */
+    const struct task *old;   /* A task of an older deployment, or one that must be replaced. */
     bool stopping;            /* There is a task that is stopping. */
 };
 
@@ -24,15 +24,16 @@ struct round {
     struct service *service;
     uint64_t now_ms;
     struct plan *plan;
-    struct post *posts; /* By worker->slot. */
-    uint64_t *starts;   /* Workers. */
+    struct assignment *assignments; /* Indexed by worker->slot. */
+    uint64_t *starts;               /* Seqs of the workers to start tasks on. */
     size_t start_count;
-    uint64_t *stops; /* Tasks. */
+    uint64_t *stops; /* Seqs of the tasks to stop. */
     size_t stop_count;
     uint32_t desired; /* Workers that should have a task. */
-    uint32_t ready;   /* Those of them with a healthy task of the primary deployment. */
-    uint32_t serving; /* Those with a healthy task, new or old. */
-    uint32_t moving;  /* Tasks that start, stop or are not healthy yet, and planned changes. */
+    uint32_t ready;   /* Desired workers with a healthy task of the primary deployment. */
+    uint32_t serving; /* Desired workers with a healthy task, new or old. */
+    /* Tasks that are starting, stopping or not healthy yet, plus planned changes. */
+    uint32_t changing;
     struct place_result unplaced;
 };
 
@@ -40,15 +41,15 @@ static void stop(struct round *round, const struct task *task)
 {
     if (!task)
         return;
-    round->moving++;
+    round->changing++;
     if (round->stop_count < PLAN_TASKS_MAX)
         round->stops[round->stop_count++] = task->seq;
 }
 
-/* ---- the tasks that exist */
+/* ---- existing tasks */
 
-/* Set *place to the first task; stop others. */
-static void keep(struct round *round, const struct task **place, const struct task *task)
+/* Store the first task in *place, and stop any further ones. */
+static void keep_first(struct round *round, const struct task **place, const struct task *task)
 {
     if (!*place)
         *place = task;
@@ -56,38 +57,38 @@ static void keep(struct round *round, const struct task **place, const struct ta
         stop(round, task);
 }
 
-static void see_task(struct round *round, const struct task *task)
+static void collect_task(struct round *round, const struct task *task)
 {
     const struct worker *worker = task->worker;
     bool stays = task->phase == VIEW_TASK_PENDING || task->phase == VIEW_TASK_RUNNING;
-    struct post *post;
+    struct assignment *assignment;
 
-    round->moving += task->phase != VIEW_TASK_RUNNING || !task->healthy;
+    round->changing += task->phase != VIEW_TASK_RUNNING || !task->healthy;
     if (worker->cluster != round->service->cluster) {
         if (stays)
             stop(round, task);
         return;
     }
-    post = &round->posts[worker->slot];
+    assignment = &round->assignments[worker->slot];
     if (!stays)
-        post->stopping = true;
+        assignment->stopping = true;
     else if (task->deployment == round->service->primary && !task->leaving)
-        keep(round, &post->fresh, task);
+        keep_first(round, &assignment->fresh, task);
     else
-        keep(round, &post->old, task);
+        keep_first(round, &assignment->old, task);
 }
 
-static void see_tasks(struct round *round)
+static void collect_tasks(struct round *round)
 {
     list_each (link, &round->service->deployments) {
         struct deployment *deployment = list_entry(link, struct deployment, link);
 
         list_each (at, &deployment->tasks)
-            see_task(round, list_entry(at, struct task, link));
+            collect_task(round, list_entry(at, struct task, link));
     }
 }
 
-/* ---- the tasks that should exist */
+/* ---- desired tasks */
 
 /* After a failed rollout nothing is started, and old tasks stay. */
 static bool has_failed(const struct round *round)
@@ -110,77 +111,78 @@ static void start(struct round *round, struct worker *worker)
     if (reason != PLACE_OK) {
         if (round->unplaced.unplaced++ == 0) {
             round->unplaced.reason = reason;
-            round->unplaced.lacks =
-                filter_lacks(round->view, worker, &round->service->primary->need);
+            round->unplaced.missing =
+                filter_missing_resource(round->view, worker, &round->service->primary->need);
             snprintf(round->unplaced.closest_id, sizeof round->unplaced.closest_id, "%s",
                      worker->id);
         }
         return;
     }
-    round->moving++;
+    round->changing++;
     if (round->start_count < PLAN_TASKS_MAX)
         round->starts[round->start_count++] = worker->seq;
 }
 
-static void man(struct round *round, struct worker *worker, const struct post *post)
+static void reconcile_worker(struct round *round, struct worker *worker,
+                             const struct assignment *assignment)
 {
     if (!daemon_matches(round->view, round->service, worker)) {
-        if (daemon_stays(worker) && (post->fresh || post->old)) {
+        if (daemon_stays(worker) && (assignment->fresh || assignment->old)) {
             round->desired++; /* Daemons are stopped last. */
-            round->ready += serves(post->fresh) || serves(post->old);
+            round->ready += serves(assignment->fresh) || serves(assignment->old);
             return;
         }
-        stop(round, post->fresh);
-        stop(round, post->old);
+        stop(round, assignment->fresh);
+        stop(round, assignment->old);
         return;
     }
     round->desired++;
-    round->ready += serves(post->fresh);
-    round->serving += serves(post->fresh) || serves(post->old);
-    if (post->fresh)
-        stop(round, post->old);
-    else if (!post->old && !post->stopping)
+    round->ready += serves(assignment->fresh);
+    round->serving += serves(assignment->fresh) || serves(assignment->old);
+    if (assignment->fresh)
+        stop(round, assignment->old);
+    else if (!assignment->old && !assignment->stopping)
         start(round, worker);
 }
 
-/* Task protection: look again when it ends. */
+/* Check task protection, and queue the service for when it ends. */
 static bool is_protected(struct round *round, const struct task *task)
 {
     if (task->protected_until_ms <= round->now_ms)
         return false;
     work_queue_add_at(round->view, round->service, task->protected_until_ms);
-    round->moving++;
+    round->changing++;
     return true;
 }
 
 /* Stop old tasks on as many workers as the minimum percent allows, so that new ones can start. */
-static void relieve(struct round *round)
+static void stop_old_tasks(struct round *round)
 {
     const struct cluster *cluster = round->service->cluster;
     uint64_t percent = round->service->minimum_healthy_percent;
-    uint64_t least = (round->desired * (percent < 100 ? percent : 100) + 99) / 100;
+    uint64_t min_healthy = (round->desired * (percent < 100 ? percent : 100) + 99) / 100;
 
     for (size_t i = 0; i < cluster->worker_count; i++) {
-        const struct post *post = &round->posts[i];
+        const struct assignment *assignment = &round->assignments[i];
 
-        if (!post->old || post->fresh || has_failed(round) ||
+        if (!assignment->old || assignment->fresh || has_failed(round) ||
             !daemon_matches(round->view, round->service, cluster->workers[i]) ||
-            is_protected(round, post->old))
+            is_protected(round, assignment->old))
             continue;
-        if (serves(post->old)) {
-            if (round->serving <= least)
+        if (serves(assignment->old)) {
+            if (round->serving <= min_healthy)
                 continue;
             round->serving--;
-        } else if (post->old->phase == VIEW_TASK_RUNNING && round->serving < least) {
+        } else if (assignment->old->phase == VIEW_TASK_RUNNING && round->serving < min_healthy) {
             continue; /* It may be serving, or soon will. */
         }
-        stop(round, post->old);
+        stop(round, assignment->old);
     }
 }
 
 /* ---- events */
 
-static char *tell_unplaced(struct round *round)
+static char *unplaced_event(struct round *round)
 {
     struct shortage *shortage = &round->service->primary->shortage;
 
@@ -188,17 +190,17 @@ static char *tell_unplaced(struct round *round)
         *shortage = (struct shortage){0};
         return NULL;
     }
-    if (shortage->said && round->now_ms < shortage->said_ms + SCHEDULE_REPEAT_MS) {
-        work_queue_add_at(round->view, round->service, shortage->said_ms + SCHEDULE_REPEAT_MS);
+    if (shortage->reported && round->now_ms < shortage->reported_ms + SCHEDULE_REPEAT_MS) {
+        work_queue_add_at(round->view, round->service, shortage->reported_ms + SCHEDULE_REPEAT_MS);
         return NULL;
     }
-    shortage->said = true;
-    shortage->said_ms = round->now_ms;
-    work_queue_add_at(round->view, round->service, shortage->said_ms + SCHEDULE_REPEAT_MS);
+    shortage->reported = true;
+    shortage->reported_ms = round->now_ms;
+    work_queue_add_at(round->view, round->service, shortage->reported_ms + SCHEDULE_REPEAT_MS);
     return event_unplaced(round->service->name, &round->unplaced);
 }
 
-static bool older_left(const struct service *service)
+static bool has_older_tasks(const struct service *service)
 {
     list_each (link, &service->deployments) {
         struct deployment *deployment = list_entry(link, struct deployment, link);
@@ -209,44 +211,45 @@ static bool older_left(const struct service *service)
     return false;
 }
 
-/* The event that the minimum percent lets no old task be stopped. */
-static char *tell_stuck(struct round *round, bool older)
+/* Return the event for a rollout that the minimum percent blocks, or NULL. */
+static char *stuck_event(struct round *round, bool older)
 {
     struct service *service = round->service;
-    bool stuck = older && !round->moving && !round->unplaced.unplaced &&
+    bool stuck = older && !round->changing && !round->unplaced.unplaced &&
                  round->ready < round->desired && !has_failed(round);
-    char *text = stuck && !service->stuck_said ? event_stuck(service->name) : NULL;
+    char *text = stuck && !service->stuck_reported ? event_stuck(service->name) : NULL;
 
-    service->stuck_said = stuck;
+    service->stuck_reported = stuck;
     return text;
 }
 
-static void note(struct round *round)
+static void add_note(struct round *round)
 {
     struct service *service = round->service;
-    bool older = older_left(service);
-    bool whole = !older && !round->moving && round->ready == round->desired && !has_failed(round) &&
-                 !bake_goes_on(round->view, service->primary, round->now_ms);
-    bool completes = whole && service->primary->rollout == DEPLOY_GOING;
-    char *unplaced = tell_unplaced(round);
-    char *stuck = tell_stuck(round, older);
+    bool older = has_older_tasks(service);
+    bool is_steady = !older && !round->changing && round->ready == round->desired &&
+                     !has_failed(round) &&
+                     !bake_is_pending(round->view, service->primary, round->now_ms);
+    bool completes = is_steady && service->primary->rollout == DEPLOY_IN_PROGRESS;
+    char *unplaced = unplaced_event(round);
+    char *stuck = stuck_event(round, older);
     struct plan_item *item;
 
-    if (!unplaced && !stuck && !completes && whole == service->steady &&
+    if (!unplaced && !stuck && !completes && is_steady == service->steady &&
         round->desired == service->desired_count)
         return;
     item = plan_add(round->plan, PLAN_NOTE, service->seq,
                     flight_begin(round->view, service, NULL)->token);
     if (unplaced)
-        plan_item_say(item, unplaced);
+        plan_item_add_event(item, unplaced);
     if (stuck)
-        plan_item_say(item, stuck);
+        plan_item_add_event(item, stuck);
     if (completes)
-        plan_item_say(item, event_completed(service->name, service->primary->id));
-    if (whole && !service->steady)
-        plan_item_say(item, event_steady(service->name));
+        plan_item_add_event(item, event_completed(service->name, service->primary->id));
+    if (is_steady && !service->steady)
+        plan_item_add_event(item, event_steady(service->name));
     item->deployment_seq = completes ? service->primary->seq : 0;
-    item->steady = whole;
+    item->steady = is_steady;
     item->desired_count = round->desired;
 }
 
@@ -282,20 +285,20 @@ uint32_t daemon_reconcile(struct view *view, struct service *service, uint64_t n
         .service = service,
         .now_ms = now_ms,
         .plan = plan,
-        .posts = mem_new_array(struct post, cluster->worker_count + 1),
+        .assignments = mem_new_array(struct assignment, cluster->worker_count + 1),
         .starts = mem_new_array(uint64_t, PLAN_TASKS_MAX),
         .stops = mem_new_array(uint64_t, PLAN_TASKS_MAX),
     };
 
-    see_tasks(&round);
+    collect_tasks(&round);
     for (size_t i = 0; i < cluster->worker_count; i++)
-        man(&round, cluster->workers[i], &round.posts[i]);
-    relieve(&round);
+        reconcile_worker(&round, cluster->workers[i], &round.assignments[i]);
+    stop_old_tasks(&round);
     add_items(&round);
-    note(&round);
+    add_note(&round);
     if (now_ms < service->primary->start_after_ms)
         work_queue_add_at(view, service, service->primary->start_after_ms);
-    free(round.posts);
+    free(round.assignments);
     free(round.starts);
     free(round.stops);
     return (uint32_t)(1 + cluster->worker_count / 16 + round.start_count + round.stop_count);

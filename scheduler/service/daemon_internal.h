@@ -6,14 +6,14 @@
 #include "scheduler/placement/place.h"
 #include "scheduler/service/daemon.h"
 
-/* Whether the worker should have a task of the service, regardless of room. */
+/* Return whether the worker should have a task of the service, regardless of capacity. */
 bool daemon_matches(const struct view *view, struct service *service, const struct worker *worker);
 
-/* Whether the worker has room for the daemon's task, and for tasks of older daemons that it still
- * lacks. */
+/* Check whether the worker has capacity for the daemon's task, in addition to its missing tasks of
+ * older daemons. */
 enum place_reason daemon_fits(const struct view *view, struct service *service,
                               struct worker *worker);
 
-/* Whether the worker is being left, but still has tasks of other services: the daemon's stays until
- * these are gone. */
+/* Return whether the worker is being vacated but still has tasks of other services. The daemon's
+ * task stays until they are gone. */
 bool daemon_stays(const struct worker *worker);

@@ -1,13 +1,13 @@
 /*
- * Holds room for daemons: the resources for a worker's missing daemons are added to cpu_held and
- * the like, as flights do, so that placement needs no special case.
+ * Reserves capacity for daemons. The resources of a worker's missing daemons are added to cpu_held
+ * and the related fields, as for flights, so that placement needs no special case.
  */
 #include "scheduler/placement/filter.h"
 #include "scheduler/service/daemon_internal.h"
 
-static const struct need nothing;
+static const struct need no_need;
 
-/* Add to what is held; times -1 subtracts. */
+/* Add `need` to the worker's held resources, or subtract it if `times` is -1. */
 static void hold(struct worker *worker, const struct need *need, int times)
 {
     worker->cpu_held += (uint64_t)(times * (int64_t)need->cpu);
@@ -16,7 +16,7 @@ static void hold(struct worker *worker, const struct need *need, int times)
         port_set_add(&worker->ports_held, &need->ports);
     else
         port_set_remove(&worker->ports_held, &need->ports);
-    piece_set_add(&worker->pieces_held, &need->pieces, times);
+    resource_set_add(&worker->resources_held, &need->resources, times);
     worker_index_touch(worker);
 }
 
@@ -25,16 +25,16 @@ static void reserve_for(struct worker *worker, const struct need *need)
     worker->reserved.cpu += need->cpu;
     worker->reserved.memory += need->memory;
     port_set_add(&worker->reserved.ports, &need->ports);
-    piece_set_add(&worker->reserved.pieces, &need->pieces, 1);
+    resource_set_add(&worker->reserved.resources, &need->resources, 1);
 }
 
-/* Whether the worker could run this daemon and those with reserved room, if it had no other
- * tasks. */
+/* Return whether the worker could run this daemon and those already reserved for, if it had no
+ * other tasks. */
 static bool could_fit(const struct worker *worker, const struct need *need)
 {
     return (uint64_t)worker->reserved.cpu + need->cpu <= worker->cpu &&
            (uint64_t)worker->reserved.memory + need->memory <= worker->memory &&
-           !port_set_meets(&worker->reserved.ports, &need->ports);
+           !port_set_intersects(&worker->reserved.ports, &need->ports);
 }
 
 bool daemon_matches(const struct view *view, struct service *service, const struct worker *worker)
@@ -45,9 +45,9 @@ bool daemon_matches(const struct view *view, struct service *service, const stru
     if (!service->primary || service->status != VIEW_SERVICE_ACTIVE)
         return false;
     group = place_group_of(service->primary, 0, 1);
-    group.need = &nothing;
+    group.need = &no_need;
     reason = filter_worker(view, &group, worker);
-    /* Ignore lack of room, and distinctInstance: the task there may be this daemon's own. */
+    /* Ignore a lack of capacity, and distinctInstance: the task there may be this daemon's own. */
     return reason == PLACE_OK || reason >= PLACE_DISTINCT;
 }
 
@@ -59,23 +59,24 @@ static bool has_task(const struct service *service, const struct worker *worker)
     return false;
 }
 
-static bool lacks(const struct view *view, struct service *service, const struct worker *worker)
+static bool is_missing_task(const struct view *view, struct service *service,
+                            const struct worker *worker)
 {
     return daemon_matches(view, service, worker) && !has_task(service, worker);
 }
 
-/* Hold room for missing daemons that are older than this seq. */
+/* Reserve capacity for missing daemons that are older than `before_seq`. */
 static void reserve(const struct view *view, struct worker *worker, uint64_t before_seq)
 {
     hold(worker, &worker->reserved, -1);
     need_fini(&worker->reserved);
-    worker->reserved = nothing;
+    worker->reserved = no_need;
     if (!worker->cluster)
         return;
     list_each (link, &worker->cluster->daemons) {
         struct service *service = list_entry(link, struct service, daemon);
 
-        if (service->seq < before_seq && lacks(view, service, worker) &&
+        if (service->seq < before_seq && is_missing_task(view, service, worker) &&
             could_fit(worker, &service->primary->need))
             reserve_for(worker, &service->primary->need);
     }
@@ -101,21 +102,21 @@ bool daemon_stays(const struct worker *worker)
     list_each (link, &worker->residents) {
         const struct task *task = list_entry(link, struct task, on_worker);
 
-        if (!task->deployment || !daemon_is(task->deployment->service))
+        if (!task->deployment || !service_is_daemon(task->deployment->service))
             return true;
     }
     return false;
 }
 
 /* Whether the service has to start or stop a task on this worker. */
-static bool calls(const struct view *view, struct service *service, struct worker *worker)
+static bool needs_action(const struct view *view, struct service *service, struct worker *worker)
 {
     if (has_task(service, worker))
         return !daemon_matches(view, service, worker) && !daemon_stays(worker);
-    return lacks(view, service, worker) && daemon_fits(view, service, worker) == PLACE_OK;
+    return is_missing_task(view, service, worker) && daemon_fits(view, service, worker) == PLACE_OK;
 }
 
-void daemon_see_worker(struct view *view, struct worker *worker)
+void daemon_on_worker_changed(struct view *view, struct worker *worker)
 {
     uint32_t matched = worker->daemons;
 
@@ -130,7 +131,7 @@ void daemon_see_worker(struct view *view, struct worker *worker)
     list_each (link, &worker->cluster->daemons) {
         struct service *service = list_entry(link, struct service, daemon);
 
-        if (worker->daemons != matched || calls(view, service, worker))
+        if (worker->daemons != matched || needs_action(view, service, worker))
             work_queue_add(view, service);
     }
 }
@@ -146,22 +147,22 @@ static void link_in_order(struct cluster *cluster, struct service *service)
     list_append(before, &service->daemon);
 }
 
-void daemon_see_service(struct view *view, struct service *service, bool is_daemon)
+void daemon_on_service_changed(struct view *view, struct service *service, bool is_daemon)
 {
     struct cluster *cluster = service->cluster;
     uint64_t reserve_for = is_daemon && service->primary && service->status == VIEW_SERVICE_ACTIVE
                                ? service->primary->seq
                                : 0;
 
-    if (!is_daemon && !daemon_is(service))
+    if (!is_daemon && !service_is_daemon(service))
         return;
     if (!is_daemon)
         list_remove(&service->daemon);
-    else if (!daemon_is(service))
+    else if (!service_is_daemon(service))
         link_in_order(cluster, service);
     else if (service->reserved_for == reserve_for)
         return; /* Nothing has changed. */
     service->reserved_for = reserve_for;
     for (size_t i = 0; i < cluster->worker_count; i++)
-        daemon_see_worker(view, cluster->workers[i]);
+        daemon_on_worker_changed(view, cluster->workers[i]);
 }

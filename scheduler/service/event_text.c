@@ -5,8 +5,8 @@
 
 #include "proto/base/mem.h"
 
-/* The closest worker's obstacle. Gives. */
-static char *shortcoming(const struct place_result *result)
+/* Describe why the closest worker does not fit. The caller frees the result. */
+static char *describe_mismatch(const struct place_result *result)
 {
     char *reason, *text;
 
@@ -20,15 +20,16 @@ static char *shortcoming(const struct place_result *result)
     case PLACE_ATTRIBUTE:
         return mem_string("is missing an attribute required by your task");
     default:
-        reason = place_reason_text(result->reason, result->lacks);
+        reason = place_reason_text(result->reason, result->missing);
         text = mem_format("encountered error \"%s\"", reason);
         free(reason);
         return text;
     }
 }
 
-/* The text for reasons without a closest worker. Gives; NULL: there is one. */
-static char *event_nobody(const struct place_result *result)
+/* Return the text for a reason without a closest worker, or NULL if there is such a worker. The
+ * caller frees the result. */
+static char *event_no_worker(const struct place_result *result)
 {
     if (result->reason == PLACE_NO_WORKERS || result->reason == PLACE_INACTIVE)
         return mem_string("was unable to place a task because no container instance met all of "
@@ -38,7 +39,7 @@ static char *event_nobody(const struct place_result *result)
         return mem_string("was unable to place a task. Reason: No Container Instances were found "
                           "in your capacity provider.");
     if (!*result->closest_id) {
-        scope(text_free) char *reason = place_reason_text(result->reason, result->lacks);
+        scope(text_free) char *reason = place_reason_text(result->reason, result->missing);
         size_t length = strlen(reason);
 
         return mem_format("was unable to place a task. Reason: %s%s", reason,
@@ -49,7 +50,7 @@ static char *event_nobody(const struct place_result *result)
 
 static char *event_closest(const struct place_result *result)
 {
-    scope(text_free) char *what = shortcoming(result);
+    scope(text_free) char *what = describe_mismatch(result);
 
     return mem_format("was unable to place a task because no container instance met all of its "
                       "requirements. Reason: The closest matching (container-instance %s) %s.",
@@ -58,13 +59,13 @@ static char *event_closest(const struct place_result *result)
 
 char *event_unplaced(const char *service, const struct place_result *result)
 {
-    scope(text_free) char *nobody = event_nobody(result);
-    scope(text_free) char *closest = nobody ? NULL : event_closest(result);
-    scope(text_free) char *mend = place_mend_text(result->reason, result->lacks);
+    scope(text_free) char *no_worker = event_no_worker(result);
+    scope(text_free) char *closest = no_worker ? NULL : event_closest(result);
+    scope(text_free) char *hint = place_hint_text(result->reason, result->missing);
 
     return mem_format("(service %s) %s%s%s For more information, see the Troubleshooting section "
                       "of the Amazon ECS Developer Guide.",
-                      service, nobody ? nobody : closest, mend ? " " : "", mend ? mend : "");
+                      service, no_worker ? no_worker : closest, hint ? " " : "", hint ? hint : "");
 }
 
 char *event_stuck(const char *service)

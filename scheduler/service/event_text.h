@@ -1,5 +1,5 @@
 /*
- * The texts of service events and stop reasons, as in ECS. Each function gives the text.
+ * The text of service events and stop reasons, as in ECS. The caller frees each result.
  */
 #pragma once
 

@@ -6,9 +6,9 @@
 #include "scheduler/service/event_text.h"
 #include "scheduler/view/in_flight.h"
 
-/* The tasks to stop on all due workers. Those of a service are stopped together, so that many
- * workers do not need more commands than one. */
-struct haul {
+/* The tasks to stop on all due workers. A service's tasks are stopped together, so that many
+ * workers need no more commands than one. */
+struct batch {
     const struct task **tasks;
     size_t count;
     size_t cap;
@@ -19,8 +19,8 @@ static const struct service *service_of(const struct task *task)
     return task->deployment ? task->deployment->service : NULL;
 }
 
-/* Whether to wait until an earlier plan for the task's service, or for standalone tasks, was
- * applied. */
+/* Return whether an earlier plan for the task's service, or for standalone tasks, is still waiting
+ * to be applied. */
 static bool in_flight(const struct view *view, const struct task *task)
 {
     const struct service *service = service_of(task);
@@ -28,25 +28,25 @@ static bool in_flight(const struct view *view, const struct task *task)
     return service ? service->flights > 0 : seqmap_get(&view->flights, view->emptying_token) != 0;
 }
 
-static void add(struct haul *haul, const struct task *task)
+static void add(struct batch *batch, const struct task *task)
 {
-    if (haul->count == haul->cap) {
-        haul->cap = haul->cap ? haul->cap * 2 : 64;
-        haul->tasks = mem_resize(haul->tasks, haul->cap, sizeof *haul->tasks);
+    if (batch->count == batch->cap) {
+        batch->cap = batch->cap ? batch->cap * 2 : 64;
+        batch->tasks = mem_resize(batch->tasks, batch->cap, sizeof *batch->tasks);
     }
-    haul->tasks[haul->count++] = task;
+    batch->tasks[batch->count++] = task;
 }
 
-static void collect(const struct view *view, const struct worker *worker, struct haul *haul)
+static void collect(const struct view *view, const struct worker *worker, struct batch *batch)
 {
     list_each (link, &worker->residents) {
         const struct task *task = list_entry(link, struct task, on_worker);
 
-        if (haul->count == EMPTY_TASKS_MAX)
+        if (batch->count == EVICT_TASKS_MAX)
             return;
         if ((task->phase == VIEW_TASK_PENDING || task->phase == VIEW_TASK_RUNNING) &&
             !in_flight(view, task))
-            add(haul, task);
+            add(batch, task);
     }
 }
 
@@ -72,8 +72,8 @@ static int by_item(const void *left, const void *right)
     return order ? order : compare(a->seq, b->seq);
 }
 
-/* Whether both can be in one item. */
-static bool together(const struct task *a, const struct task *b)
+/* Return whether both tasks can be in one plan item. */
+static bool is_same_item(const struct task *a, const struct task *b)
 {
     return service_of(a) == service_of(b) && a->worker->emptying == b->worker->emptying;
 }
@@ -93,9 +93,9 @@ static void stop(struct view *view, const struct task *const *tasks, size_t coun
         item->seqs[item->count++] = tasks[i]->seq;
 }
 
-uint64_t empty_workers(struct view *view, uint64_t now_ms, struct plan *plan)
+uint64_t evict_tasks(struct view *view, uint64_t now_ms, struct plan *plan)
 {
-    struct haul haul = {0};
+    struct batch batch = {0};
     uint64_t next_ms = PLAN_NEVER;
 
     list_each (link, &view->emptying) {
@@ -104,19 +104,19 @@ uint64_t empty_workers(struct view *view, uint64_t now_ms, struct plan *plan)
         if (worker->tasks == 0)
             continue;
         if (now_ms >= worker->empty_by_ms)
-            collect(view, worker, &haul);
+            collect(view, worker, &batch);
         else if (worker->empty_by_ms < next_ms)
             next_ms = worker->empty_by_ms;
     }
-    if (haul.count > 0)
-        qsort(haul.tasks, haul.count, sizeof *haul.tasks, by_item);
-    for (size_t first = 0, end; first < haul.count; first = end) {
-        for (end = first + 1; end < haul.count && end - first < PLAN_TASKS_MAX &&
-                              together(haul.tasks[first], haul.tasks[end]);
+    if (batch.count > 0)
+        qsort(batch.tasks, batch.count, sizeof *batch.tasks, by_item);
+    for (size_t first = 0, end; first < batch.count; first = end) {
+        for (end = first + 1; end < batch.count && end - first < PLAN_TASKS_MAX &&
+                              is_same_item(batch.tasks[first], batch.tasks[end]);
              end++)
             ;
-        stop(view, haul.tasks + first, end - first, plan);
+        stop(view, batch.tasks + first, end - first, plan);
     }
-    free(haul.tasks);
-    return haul.count == EMPTY_TASKS_MAX ? now_ms : next_ms;
+    free(batch.tasks);
+    return batch.count == EVICT_TASKS_MAX ? now_ms : next_ms;
 }

@@ -18,12 +18,12 @@
 #include "scheduler/view/in_flight.h"
 
 enum {
-    RIPEN_TOGETHER_MS = 50, /* Tasks that become healthy within this time are handled together. */
+    HEALTH_BATCH_MS = 50, /* Tasks that become healthy within this time are handled together. */
 };
 
-/* The state of reconcile(): for one service, or for one of its deployments at a time if they are
- * apart. */
-struct look {
+/* The state of reconcile(), for one service or, if its deployments are independent, for one of them
+ * at a time. */
+struct context {
     struct view *view;
     struct service *service;
     struct deployment *primary; /* The deployment that should have the tasks. NULL until known. */
@@ -32,16 +32,17 @@ struct look {
     struct plan *plan;
     struct deploy_now now;
     struct deploy_next next;
-    char **events; /* Until a note takes them. */
+    char **events; /* Service events that are not yet in a PLAN_NOTE. */
     size_t event_count;
     uint32_t cost;
 };
 
-/* Add a service event. Takes text. */
-static void say(struct look *look, char *text)
+/* Add a service event. Takes ownership of `text`. */
+static void add_event(struct context *context, char *text)
 {
-    look->events = mem_resize(look->events, look->event_count + 1, sizeof *look->events);
-    look->events[look->event_count++] = text;
+    context->events =
+        mem_resize(context->events, context->event_count + 1, sizeof *context->events);
+    context->events[context->event_count++] = text;
 }
 
 static void count(struct deploy_count *sum, const uint32_t by_phase[VIEW_TASK_PHASES],
@@ -53,130 +54,133 @@ static void count(struct deploy_count *sum, const uint32_t by_phase[VIEW_TASK_PH
     sum->stopping += by_phase[VIEW_TASK_STOPPING];
 }
 
-/* Tasks become healthy as time passes: queue the service for when the next ones do. */
-static void ripen(struct look *look)
+/* Mark tasks as healthy when their time has come, and queue the service for the next ones. */
+static void update_health(struct context *context)
 {
     uint64_t next_ms = VIEW_NEVER;
 
-    list_each (link, &look->service->deployments) {
-        uint64_t at_ms = view_ripen(list_entry(link, struct deployment, link), look->now_ms);
+    list_each (link, &context->service->deployments) {
+        uint64_t at_ms =
+            view_update_health(list_entry(link, struct deployment, link), context->now_ms);
 
         if (at_ms < next_ms)
             next_ms = at_ms;
     }
     if (next_ms != VIEW_NEVER)
-        work_queue_add_at(look->view, look->service, next_ms + RIPEN_TOGETHER_MS);
+        work_queue_add_at(context->view, context->service, next_ms + HEALTH_BATCH_MS);
 }
 
-static uint32_t desired_count(const struct look *look)
+static uint32_t desired_count(const struct context *context)
 {
-    if (look->service->status != VIEW_SERVICE_ACTIVE)
+    if (context->service->status != VIEW_SERVICE_ACTIVE)
         return 0;
-    return look->alone ? look->primary->desired_count : look->service->desired_count;
+    return context->alone ? context->primary->desired_count : context->service->desired_count;
 }
 
-static bool concerns(const struct look *look, const struct deployment *deployment)
+static bool is_in_scope(const struct context *context, const struct deployment *deployment)
 {
-    return !look->alone || deployment == look->primary;
+    return !context->alone || deployment == context->primary;
 }
 
-/* A deleted service loses all its tasks, however its last rollout went. */
-static enum deploy_rollout rollout(const struct look *look)
+/* A deleted service loses all its tasks, whatever the state of its last rollout. */
+static enum deploy_rollout rollout(const struct context *context)
 {
-    if (look->service->status != VIEW_SERVICE_ACTIVE || !look->primary)
-        return DEPLOY_GOING;
-    return look->primary->rollout;
+    if (context->service->status != VIEW_SERVICE_ACTIVE || !context->primary)
+        return DEPLOY_IN_PROGRESS;
+    return context->primary->rollout;
 }
 
-static void decide(struct look *look)
+static void decide(struct context *context)
 {
-    struct service *service = look->service;
+    struct service *service = context->service;
 
-    look->now = (struct deploy_now){
-        .desired_count = desired_count(look),
-        .minimum_percent = balance_moves(service) ? 100 : service->minimum_healthy_percent,
+    context->now = (struct deploy_now){
+        .desired_count = desired_count(context),
+        .minimum_percent = balance_is_moving(service) ? 100 : service->minimum_healthy_percent,
         .maximum_percent = service->maximum_percent,
-        .rollout = rollout(look),
+        .rollout = rollout(context),
     };
     list_each (link, &service->deployments) {
         struct deployment *deployment = list_entry(link, struct deployment, link);
 
-        if (!concerns(look, deployment))
+        if (!is_in_scope(context, deployment))
             continue;
-        count(deployment == look->primary ? &look->now.primary : &look->now.older,
+        count(deployment == context->primary ? &context->now.primary : &context->now.older,
               deployment->count, deployment->unproven);
-        count(&look->now.older, deployment->leaving_count, deployment->leaving_unproven);
+        count(&context->now.older, deployment->leaving_count, deployment->leaving_unproven);
     }
-    deploy_decide(&look->now, &look->next);
+    deploy_decide(&context->now, &context->next);
 }
 
 /* ---- starts */
 
-static void wait_for_room(struct look *look, const struct place_result *result)
+static void wait_for_capacity(struct context *context, const struct place_result *result)
 {
-    struct shortage *shortage = &look->primary->shortage;
-    uint32_t leaving = look->now.primary.stopping + look->now.older.stopping;
+    struct shortage *shortage = &context->primary->shortage;
+    uint32_t leaving = context->now.primary.stopping + context->now.older.stopping;
 
-    if (!shortage->here)
-        *shortage = (struct shortage){.here = true, .since_ms = look->now_ms};
-    shortage->room = false;
-    view_deployment_wait(look->primary);
-    if (!shortage->said && leaving && look->now_ms < shortage->since_ms + SCHEDULE_PATIENCE_MS) {
-        shortage->retry_ms = shortage->since_ms + SCHEDULE_PATIENCE_MS;
-    } else if (!shortage->said || look->now_ms >= shortage->said_ms + SCHEDULE_REPEAT_MS) {
-        say(look, event_unplaced(look->service->name, result));
-        shortage->said = true;
-        shortage->said_ms = look->now_ms;
-        shortage->retry_ms = look->now_ms + SCHEDULE_REPEAT_MS;
+    if (!shortage->active)
+        *shortage = (struct shortage){.active = true, .since_ms = context->now_ms};
+    shortage->may_fit = false;
+    view_deployment_wait(context->primary);
+    if (!shortage->reported && leaving &&
+        context->now_ms < shortage->since_ms + SCHEDULE_STOP_WAIT_MS) {
+        shortage->retry_ms = shortage->since_ms + SCHEDULE_STOP_WAIT_MS;
+    } else if (!shortage->reported ||
+               context->now_ms >= shortage->reported_ms + SCHEDULE_REPEAT_MS) {
+        add_event(context, event_unplaced(context->service->name, result));
+        shortage->reported = true;
+        shortage->reported_ms = context->now_ms;
+        shortage->retry_ms = context->now_ms + SCHEDULE_REPEAT_MS;
     }
 }
 
-static void place_tasks(struct look *look, uint32_t wanted)
+static void place_tasks(struct context *context, uint32_t wanted)
 {
-    struct service *service = look->service;
-    struct place_group group = place_group_of(look->primary, look->now_ms,
+    struct service *service = context->service;
+    struct place_group group = place_group_of(context->primary, context->now_ms,
                                               wanted < PLAN_TASKS_MAX ? wanted : PLAN_TASKS_MAX);
     struct place_result result;
 
-    share_out(look->view, &group, &service->shares, &result);
-    look->cost += (uint32_t)(result.placed + service->cluster->worker_count / 16);
+    place_by_shares(context->view, &group, &service->shares, &result);
+    context->cost += (uint32_t)(result.placed + service->cluster->worker_count / 16);
     if (result.placed) {
-        struct plan_item *item = plan_add(look->plan, PLAN_START, service->seq, result.token);
+        struct plan_item *item = plan_add(context->plan, PLAN_START, service->seq, result.token);
 
-        item->deployment_seq = look->primary->seq;
+        item->deployment_seq = context->primary->seq;
         item->seqs = steal(result.workers);
         item->count = result.placed;
     }
     if (result.unplaced)
-        wait_for_room(look, &result);
+        wait_for_capacity(context, &result);
     else
-        view_deployment_unwait(look->primary);
+        view_deployment_unwait(context->primary);
     place_result_fini(&result);
 }
 
-static void start(struct look *look)
+static void start(struct context *context)
 {
-    struct deployment *primary = look->primary;
+    struct deployment *primary = context->primary;
     const struct shortage *shortage = &primary->shortage;
 
-    if (look->next.start == 0) {
+    if (context->next.start == 0) {
         view_deployment_unwait(primary);
         return;
     }
-    if (look->now_ms < primary->start_after_ms) { /* Do not try before. */
-        work_queue_add_at(look->view, look->service, primary->start_after_ms);
+    if (context->now_ms < primary->start_after_ms) { /* Back off until then. */
+        work_queue_add_at(context->view, context->service, primary->start_after_ms);
         return;
     }
-    if (!shortage->here || shortage->room || look->now_ms >= shortage->retry_ms)
-        place_tasks(look, look->next.start);
-    if (shortage->here)
-        work_queue_add_at(look->view, look->service, shortage->retry_ms);
+    if (!shortage->active || shortage->may_fit || context->now_ms >= shortage->retry_ms)
+        place_tasks(context, context->next.start);
+    if (shortage->active)
+        work_queue_add_at(context->view, context->service, shortage->retry_ms);
 }
 
 /* ---- stops */
 
-/* Stop at most `wanted` tasks of the primary deployment, or of those that it replaces, in these
- * phases. */
+/* Stop at most `wanted` tasks in these phases, from the primary deployment or from those that it
+ * replaces. */
 struct stop_rule {
     bool primary;
     bool pending;
@@ -185,9 +189,10 @@ struct stop_rule {
     uint32_t wanted;
 };
 
-static bool may_stop(const struct look *look, const struct stop_rule *rule, const struct task *task)
+static bool may_stop(const struct context *context, const struct stop_rule *rule,
+                     const struct task *task)
 {
-    bool replaced = task->deployment != look->primary || task_leaves(task);
+    bool replaced = task->deployment != context->primary || task_leaves(task);
 
     if (replaced == rule->primary)
         return false;
@@ -196,32 +201,35 @@ static bool may_stop(const struct look *look, const struct stop_rule *rule, cons
     return rule->pending && task->phase == VIEW_TASK_PENDING;
 }
 
-/* Task protection holds unless the service is deleted: look again when it ends. */
-static bool is_protected(const struct look *look, const struct task *task)
+/* Check task protection, and queue the service for when it ends. It does not apply to a deleted
+ * service. */
+static bool is_protected(const struct context *context, const struct task *task)
 {
-    if (task->protected_until_ms <= look->now_ms || look->service->status == VIEW_SERVICE_DRAINING)
+    if (task->protected_until_ms <= context->now_ms ||
+        context->service->status == VIEW_SERVICE_DRAINING)
         return false;
-    work_queue_add_at(look->view, look->service, task->protected_until_ms);
+    work_queue_add_at(context->view, context->service, task->protected_until_ms);
     return true;
 }
 
-/* Gives an array of all tasks that the rule allows to be stopped. */
-static struct shrinkable *stoppable(const struct look *look, const struct stop_rule *rule,
-                                    size_t *out_count)
+/* Return an array of all tasks that the rule allows to be stopped. The caller frees it. */
+static struct stop_candidate *stoppable(const struct context *context, const struct stop_rule *rule,
+                                        size_t *out_count)
 {
-    const struct deploy_count *most = rule->primary ? &look->now.primary : &look->now.older;
-    struct shrinkable *tasks = mem_new_array(struct shrinkable, most->pending + most->running);
+    const struct deploy_count *counts = rule->primary ? &context->now.primary : &context->now.older;
+    struct stop_candidate *tasks =
+        mem_new_array(struct stop_candidate, counts->pending + counts->running);
     size_t found = 0;
 
-    list_each (link, &look->service->deployments) {
+    list_each (link, &context->service->deployments) {
         struct deployment *deployment = list_entry(link, struct deployment, link);
 
-        if (!concerns(look, deployment))
+        if (!is_in_scope(context, deployment))
             continue;
         list_each (at, &deployment->tasks) {
             const struct task *task = list_entry(at, struct task, link);
 
-            if (may_stop(look, rule, task) && !is_protected(look, task))
+            if (may_stop(context, rule, task) && !is_protected(context, task))
                 tasks[found++].task = task;
         }
     }
@@ -229,42 +237,44 @@ static struct shrinkable *stoppable(const struct look *look, const struct stop_r
     return tasks;
 }
 
-static void stop_by(struct look *look, const struct stop_rule *rule, uint64_t *seqs, size_t *at)
+static void stop_by(struct context *context, const struct stop_rule *rule, uint64_t *seqs,
+                    size_t *at)
 {
     static const struct order none = {0};
-    const struct deployment *primary = look->primary;
-    struct shrinkable *tasks;
+    const struct deployment *primary = context->primary;
+    struct stop_candidate *tasks;
     size_t found;
 
     if (rule->wanted == 0 || *at == PLAN_TASKS_MAX)
         return;
-    tasks = stoppable(look, rule, &found);
-    shrink_order(look->view, primary ? &primary->rules.order : &none, tasks, found,
+    tasks = stoppable(context, rule, &found);
+    shrink_order(context->view, primary ? &primary->rules.order : &none, tasks, found,
                  rule->primary ? NULL : primary);
-    if (rule->primary) { /* Of older deployments, all are stopped in the end. */
-        shrink_by_wish(look->service->tags.stop_first, tasks, found);
-        share_order(primary, tasks, found, rule->wanted);
+    if (rule->primary) { /* Older deployments lose all their tasks eventually. */
+        shrink_order_by_tag(context->service->tags.stop_first, tasks, found);
+        share_sort_stops(primary, tasks, found, rule->wanted);
     }
     for (size_t i = 0; i < found && i < rule->wanted && *at < PLAN_TASKS_MAX; i++)
         seqs[(*at)++] = tasks[i].task->seq;
-    look->cost += (uint32_t)(found / 16);
+    context->cost += (uint32_t)(found / 16);
     free(tasks);
 }
 
-static const char *initiator(const struct look *look)
+static const char *initiator(const struct context *context)
 {
-    const struct deployment *deployment = look->primary;
+    const struct deployment *deployment = context->primary;
 
     if (!deployment)
-        deployment = list_entry(look->service->deployments.prev, struct deployment, link);
+        deployment = list_entry(context->service->deployments.prev, struct deployment, link);
     return deployment->id ? deployment->id : "";
 }
 
-static void stop(struct look *look)
+static void stop(struct context *context)
 {
-    const struct deploy_next *next = &look->next;
-    uint32_t unproven = look->now.older.unproven < next->stop_old_running ? look->now.older.unproven
-                                                                          : next->stop_old_running;
+    const struct deploy_next *next = &context->next;
+    uint32_t unproven = context->now.older.unproven < next->stop_old_running
+                            ? context->now.older.unproven
+                            : next->stop_old_running;
     const struct stop_rule rules[] = {
         {true, .pending = true, .healthy = true, .unproven = true, .wanted = next->stop_surplus},
         {.pending = true, .wanted = next->stop_old_pending},
@@ -280,211 +290,215 @@ static void stop(struct look *look)
         return;
     seqs = mem_new_array(uint64_t, all < PLAN_TASKS_MAX ? all : PLAN_TASKS_MAX);
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
-        stop_by(look, &rules[i], seqs, &count);
+        stop_by(context, &rules[i], seqs, &count);
     if (count == 0) { /* All are protected. */
         free(seqs);
         return;
     }
-    item = plan_add(look->plan, PLAN_STOP, look->service->seq,
-                    flight_begin(look->view, look->service, NULL)->token);
+    item = plan_add(context->plan, PLAN_STOP, context->service->seq,
+                    flight_begin(context->view, context->service, NULL)->token);
     item->seqs = seqs;
     item->count = count;
-    item->reason = event_scaling(initiator(look));
-    look->cost += (uint32_t)count;
+    item->reason = event_scaling(initiator(context));
+    context->cost += (uint32_t)count;
 }
 
-static void replace_unhealthy(struct look *look)
+static void replace_unhealthy(struct context *context)
 {
-    look->cost += unhealthy_replace(look->view, look->primary, desired_count(look),
-                                    look->next.start > 0, look->now_ms, look->plan);
+    context->cost += unhealthy_replace(context->view, context->primary, desired_count(context),
+                                       context->next.start > 0, context->now_ms, context->plan);
 }
 
 /* ---- notes */
 
-static struct plan_item *note(struct look *look)
+static struct plan_item *add_note(struct context *context)
 {
-    struct service *service = look->service;
-    struct plan_item *item = plan_add(look->plan, PLAN_NOTE, service->seq,
-                                      flight_begin(look->view, service, NULL)->token);
+    struct service *service = context->service;
+    struct plan_item *item = plan_add(context->plan, PLAN_NOTE, service->seq,
+                                      flight_begin(context->view, service, NULL)->token);
 
-    for (size_t i = 0; i < look->event_count; i++)
-        plan_item_say(item, look->events[i]);
-    free(look->events);
+    for (size_t i = 0; i < context->event_count; i++)
+        plan_item_add_event(item, context->events[i]);
+    free(context->events);
     item->steady = service->steady;
     return item;
 }
 
-static void tell_stuck(struct look *look)
+static void report_stuck(struct context *context)
 {
-    struct service *service = look->service;
+    struct service *service = context->service;
 
-    if (look->next.stuck && !service->stuck_said)
-        say(look, event_stuck(service->name));
-    service->stuck_said = look->next.stuck;
+    if (context->next.stuck && !service->stuck_reported)
+        add_event(context, event_stuck(service->name));
+    service->stuck_reported = context->next.stuck;
 }
 
 /* Whether a healthy task must be reported, since it resets the circuit breaker. */
-static bool cheers(const struct deployment *deployment)
+static bool has_health_to_report(const struct deployment *deployment)
 {
     return deployment->breaker_active && deployment->became_healthy;
 }
 
-static void tell(struct look *look)
+static void report_progress(struct context *context)
 {
-    const struct service *service = look->service;
-    const struct deploy_next *next = &look->next;
+    const struct service *service = context->service;
+    const struct deploy_next *next = &context->next;
     struct plan_item *item;
 
-    tell_stuck(look);
+    report_stuck(context);
     if (next->complete)
-        say(look, event_completed(service->name, look->primary->id));
+        add_event(context, event_completed(service->name, context->primary->id));
     if (next->steady && !service->steady)
-        say(look, event_steady(service->name));
-    if (look->event_count == 0 && next->steady == service->steady && !cheers(look->primary))
+        add_event(context, event_steady(service->name));
+    if (context->event_count == 0 && next->steady == service->steady &&
+        !has_health_to_report(context->primary))
         return;
-    item = note(look);
-    item->healthy_seq = cheers(look->primary) ? look->primary->seq : 0;
-    look->primary->became_healthy = false;
-    item->deployment_seq = next->complete ? look->primary->seq : 0;
+    item = add_note(context);
+    item->healthy_seq = has_health_to_report(context->primary) ? context->primary->seq : 0;
+    context->primary->became_healthy = false;
+    item->deployment_seq = next->complete ? context->primary->seq : 0;
     item->steady = next->steady;
 }
 
-/* ---- services whose deployments are apart */
+/* ---- services with independent deployments */
 
-/* What to note about them. */
-struct news {
-    uint64_t *ended; /* Deployments that end and have no task left. */
+/* The changes to report in one PLAN_NOTE. */
+struct updates {
+    uint64_t *ended; /* Ending deployments with no tasks left. */
     size_t ended_count;
-    struct deployment *cheering; /* The first with a healthy task to report. */
-    bool shifts;                 /* The traffic shift has a new state, or is over. */
+    struct deployment *newly_healthy; /* The first deployment with a healthy task to report. */
+    bool shifts;                      /* The traffic shift has a new state, or is over. */
     struct shift_next shift;
 };
 
-static void look_at_one(struct look *look, struct deployment *deployment, struct news *news)
+static void reconcile_deployment(struct context *context, struct deployment *deployment,
+                                 struct updates *updates)
 {
-    look->primary = deployment;
-    decide(look);
-    start(look);
-    stop(look);
-    replace_unhealthy(look);
-    if (!news->cheering && cheers(deployment))
-        news->cheering = deployment;
-    if (!look->next.steady || !deployment->ends)
+    context->primary = deployment;
+    decide(context);
+    start(context);
+    stop(context);
+    replace_unhealthy(context);
+    if (!updates->newly_healthy && has_health_to_report(deployment))
+        updates->newly_healthy = deployment;
+    if (!context->next.steady || !deployment->ends)
         return;
-    news->ended = mem_resize(news->ended, news->ended_count + 1, sizeof *news->ended);
-    news->ended[news->ended_count++] = deployment->seq;
+    updates->ended = mem_resize(updates->ended, updates->ended_count + 1, sizeof *updates->ended);
+    updates->ended[updates->ended_count++] = deployment->seq;
 }
 
-static void tell_news(struct look *look, const struct news *news, bool steady)
+static void report_updates(struct context *context, const struct updates *updates, bool steady)
 {
     struct plan_item *item;
 
-    if (steady && !look->service->steady)
-        say(look, event_steady(look->service->name));
-    if (look->event_count == 0 && news->ended_count == 0 && !news->cheering && !news->shifts &&
-        steady == look->service->steady)
+    if (steady && !context->service->steady)
+        add_event(context, event_steady(context->service->name));
+    if (context->event_count == 0 && updates->ended_count == 0 && !updates->newly_healthy &&
+        !updates->shifts && steady == context->service->steady)
         return;
-    item = note(look);
+    item = add_note(context);
     item->steady = steady;
-    item->shifts = news->shifts;
-    item->shift = news->shift;
-    item->from_step = news->shifts ? look->service->shift->step : 0;
-    item->seqs = news->ended;
-    item->count = news->ended_count;
-    if (!news->cheering)
+    item->shifts = updates->shifts;
+    item->shift = updates->shift;
+    item->from_step = updates->shifts ? context->service->shift->step : 0;
+    item->seqs = updates->ended;
+    item->count = updates->ended_count;
+    if (!updates->newly_healthy)
         return;
-    item->healthy_seq = news->cheering->seq;
-    news->cheering->became_healthy = false;
+    item->healthy_seq = updates->newly_healthy->seq;
+    updates->newly_healthy->became_healthy = false;
 }
 
 /* Compute the next state of the traffic shift. */
-static void look_at_shift(struct look *look, struct news *news)
+static void reconcile_shift(struct context *context, struct updates *updates)
 {
-    struct service *service = look->service;
-    struct shift_next *next = &news->shift;
+    struct service *service = context->service;
+    struct shift_next *next = &updates->shift;
 
-    shifting_decide(service, look->now_ms, next);
-    news->shifts = next->moves || next->end;
-    if (next->end == SHIFT_SUCCEEDED || next->end == SHIFT_WENT_BACK)
-        say(look, event_completed(service->name, service->primary->id));
-    if (!news->shifts && next->look_at_ms != SHIFT_NEVER)
-        work_queue_add_at(look->view, service, next->look_at_ms);
+    shifting_decide(service, context->now_ms, next);
+    updates->shifts = next->moves || next->end;
+    if (next->end == SHIFT_SUCCEEDED || next->end == SHIFT_ROLLED_BACK)
+        add_event(context, event_completed(service->name, service->primary->id));
+    if (!updates->shifts && next->wake_ms != SHIFT_NEVER)
+        work_queue_add_at(context->view, service, next->wake_ms);
 }
 
-/* The service is steady if all its deployments are, and traffic is not being shifted; never without
- * deployments. */
-static void look_at_each(struct look *look)
+/* Reconcile each deployment. The service is steady if it has deployments, all are steady, and no
+ * traffic is being shifted. */
+static void reconcile_each_deployment(struct context *context)
 {
-    const struct service *service = look->service;
+    const struct service *service = context->service;
     bool steady = !service->shift && !list_is_empty(&service->deployments);
-    struct news news = {0};
+    struct updates updates = {0};
 
-    look->alone = true;
+    context->alone = true;
     list_each (link, &service->deployments) {
-        look_at_one(look, list_entry(link, struct deployment, link), &news);
-        steady = steady && look->next.steady;
+        reconcile_deployment(context, list_entry(link, struct deployment, link), &updates);
+        steady = steady && context->next.steady;
     }
     if (service->shift)
-        look_at_shift(look, &news);
-    tell_news(look, &news, steady);
+        reconcile_shift(context, &updates);
+    report_updates(context, &updates, steady);
 }
 
 /* ---- the service */
 
-static void drain(struct look *look)
+static void drain(struct context *context)
 {
-    view_service_unwait(look->service);
-    decide(look);
-    if (look->next.steady) /* As desired: no task is left. */
-        note(look)->gone = true;
+    view_service_unwait(context->service);
+    decide(context);
+    if (context->next.steady) /* Steady means that no task is left. */
+        add_note(context)->gone = true;
     else
-        stop(look);
+        stop(context);
 }
 
-static void look_at(struct look *look)
+static void reconcile_service(struct context *context)
 {
-    struct service *service = look->service;
+    struct service *service = context->service;
 
     if (!service->known || service->flights || service->status == VIEW_SERVICE_INACTIVE)
         return;
-    if (look->now_ms < service->hold_until_ms) {
-        work_queue_add_at(look->view, service, service->hold_until_ms);
+    if (context->now_ms < service->hold_until_ms) {
+        work_queue_add_at(context->view, service, service->hold_until_ms);
         return;
     }
-    ripen(look);
-    if (service->status == VIEW_SERVICE_ACTIVE && service->primary && daemon_is(service)) {
-        look->cost += daemon_reconcile(look->view, service, look->now_ms, look->plan);
-        replace_unhealthy(look);
+    update_health(context);
+    if (service->status == VIEW_SERVICE_ACTIVE && service->primary && service_is_daemon(service)) {
+        context->cost += daemon_reconcile(context->view, service, context->now_ms, context->plan);
+        replace_unhealthy(context);
         return;
     }
     if (service->status == VIEW_SERVICE_DRAINING) {
-        drain(look);
-    } else if (service->apart) {
-        look_at_each(look);
+        drain(context);
+    } else if (service->independent) {
+        reconcile_each_deployment(context);
     } else if (service->primary) {
-        decide(look);
-        if (look->next.complete && bake_goes_on(look->view, look->primary, look->now_ms))
-            look->next.complete = look->next.steady = false;
-        start(look);
-        stop(look);
-        replace_unhealthy(look);
-        tell(look);
-        if (look->next.steady && service->flights == 0)
-            look->cost += balance(look->view, service, look->now_ms, look->plan);
-        if (look->next.steady && service->flights == 0)
-            look->cost += rebalance(look->view, service, look->now_ms, look->plan);
+        decide(context);
+        if (context->next.complete &&
+            bake_is_pending(context->view, context->primary, context->now_ms))
+            context->next.complete = context->next.steady = false;
+        start(context);
+        stop(context);
+        replace_unhealthy(context);
+        report_progress(context);
+        if (context->next.steady && service->flights == 0)
+            context->cost += balance_zones(context->view, service, context->now_ms, context->plan);
+        if (context->next.steady && service->flights == 0)
+            context->cost +=
+                rebalance_workers(context->view, service, context->now_ms, context->plan);
     }
 }
 
 uint32_t reconcile(struct view *view, struct service *service, uint64_t now_ms, struct plan *plan)
 {
-    struct look look = {.view = view,
-                        .service = service,
-                        .primary = service->primary,
-                        .now_ms = now_ms,
-                        .plan = plan,
-                        .cost = 1};
+    struct context context = {.view = view,
+                              .service = service,
+                              .primary = service->primary,
+                              .now_ms = now_ms,
+                              .plan = plan,
+                              .cost = 1};
 
-    look_at(&look);
-    return look.cost;
+    reconcile_service(&context);
+    return context.cost;
 }

@@ -6,6 +6,6 @@
 #include "scheduler/plan.h"
 #include "scheduler/view/view_internal.h"
 
-/* Append what to do for the service, and queue it for the time when it has to be looked at again.
- * Returns the cost in schedule()'s units, at least 1. */
+/* Append what to do for the service, and queue it for when it must be checked again. Returns the
+ * cost in schedule()'s units, at least 1. */
 uint32_t reconcile(struct view *view, struct service *service, uint64_t now_ms, struct plan *plan);

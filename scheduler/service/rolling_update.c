@@ -5,8 +5,8 @@ static uint64_t min(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* a - b, or 0. */
-static uint64_t above(uint64_t a, uint64_t b)
+/* Saturating subtraction: a - b, or 0. */
+static uint64_t sub_or_zero(uint64_t a, uint64_t b)
 {
     return a > b ? a - b : 0;
 }
@@ -30,8 +30,8 @@ static uint64_t staying(const struct deploy_count *count)
 
 static uint64_t starts(const struct deploy_now *now)
 {
-    uint64_t missing = above(now->desired_count, staying(&now->primary));
-    uint64_t room = above(upper_of(now), staying(&now->primary) + staying(&now->older));
+    uint64_t missing = sub_or_zero(now->desired_count, staying(&now->primary));
+    uint64_t room = sub_or_zero(upper_of(now), staying(&now->primary) + staying(&now->older));
 
     return min(missing, room);
 }
@@ -41,43 +41,43 @@ static uint64_t healthy(const struct deploy_count *count)
     return count->running - count->unproven;
 }
 
-/* How many old RUNNING tasks can be stopped so that `lower` healthy ones stay, even if all surplus
- * tasks that are stopped are healthy. */
-static uint64_t old_spared(const struct deploy_now *now, uint64_t surplus, uint64_t lower)
+/* Return how many old RUNNING tasks can be stopped while `lower` healthy tasks remain, even if all
+ * stopped surplus tasks are healthy. */
+static uint64_t old_stoppable(const struct deploy_now *now, uint64_t surplus, uint64_t lower)
 {
-    uint64_t serving = above(healthy(&now->primary), surplus) + healthy(&now->older);
+    uint64_t serving = sub_or_zero(healthy(&now->primary), surplus) + healthy(&now->older);
 
     if (serving < lower)
         return 0;
     return min(now->older.running, serving - lower + now->older.unproven);
 }
 
-static bool none(const struct deploy_count *count)
+static bool is_empty(const struct deploy_count *count)
 {
     return count->pending + count->running + count->stopping == 0;
 }
 
 static bool rolled_out(const struct deploy_now *now)
 {
-    return none(&now->older) && now->primary.pending == 0 &&
+    return is_empty(&now->older) && now->primary.pending == 0 &&
            now->primary.running == now->desired_count && now->primary.unproven == 0;
 }
 
-static void decide_going(const struct deploy_now *now, struct deploy_next *out)
+static void decide_in_progress(const struct deploy_now *now, struct deploy_next *out)
 {
     uint64_t start = starts(now);
-    uint64_t surplus = above(staying(&now->primary), now->desired_count);
-    uint64_t spared = old_spared(now, surplus, lower_of(now));
-    bool moves = start || surplus || spared || now->older.pending || now->primary.pending ||
+    uint64_t surplus = sub_or_zero(staying(&now->primary), now->desired_count);
+    uint64_t stoppable = old_stoppable(now, surplus, lower_of(now));
+    bool moves = start || surplus || stoppable || now->older.pending || now->primary.pending ||
                  now->primary.unproven || now->older.unproven;
 
     *out = (struct deploy_next){
         .start = (uint32_t)start,
         .stop_surplus = (uint32_t)surplus,
         .stop_old_pending = now->older.pending,
-        .stop_old_running = (uint32_t)spared,
+        .stop_old_running = (uint32_t)stoppable,
         .stuck = now->older.running && !moves,
-        .complete = rolled_out(now) && now->rollout == DEPLOY_GOING,
+        .complete = rolled_out(now) && now->rollout == DEPLOY_IN_PROGRESS,
         .steady = rolled_out(now) && now->primary.stopping == 0,
     };
 }
@@ -87,12 +87,12 @@ static void decide_going(const struct deploy_now *now, struct deploy_next *out)
 static void decide_failed(const struct deploy_now *now, struct deploy_next *out)
 {
     uint64_t all = staying(&now->primary) + staying(&now->older);
-    uint64_t surplus = above(staying(&now->primary), now->desired_count);
+    uint64_t surplus = sub_or_zero(staying(&now->primary), now->desired_count);
 
     *out = (struct deploy_next){
         .stop_surplus = (uint32_t)surplus,
-        .stop_old_pending = (uint32_t)min(now->older.pending, above(all, now->desired_count)),
-        .stop_old_running = (uint32_t)old_spared(now, surplus, now->desired_count),
+        .stop_old_pending = (uint32_t)min(now->older.pending, sub_or_zero(all, now->desired_count)),
+        .stop_old_running = (uint32_t)old_stoppable(now, surplus, now->desired_count),
     };
 }
 
@@ -101,5 +101,5 @@ void deploy_decide(const struct deploy_now *now, struct deploy_next *out)
     if (now->rollout == DEPLOY_FAILED)
         decide_failed(now, out);
     else
-        decide_going(now, out);
+        decide_in_progress(now, out);
 }

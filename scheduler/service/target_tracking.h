@@ -1,14 +1,15 @@
 /*
- * Target tracking scaling policies of Application Auto Scaling: computes how many tasks keep a
- * service's load near a target. Pure.
+ * Target tracking policies of Application Auto Scaling: computes how many tasks keep a service's
+ * load near a target. Pure.
  *
- * Load is what all tasks have together, so tasks that were requested but do not run yet are not
+ * Load is the total over all tasks, so tasks that were requested but are not running yet are not
  * requested twice.
  *
- * Scales out if all measurements of `out_after_ms` were above the target, to what the average load
- * of that time needs. Scales in if all of `in_after_ms` were below nine tenths of it, to the most
- * that was needed in that time; and only if all tasks were measured. Without measurements nothing
- * is scaled, so at least one task always stays: with none there would be nothing to measure.
+ * Scales out if all measurements for `out_after_ms` were above the target, to the count that the
+ * average load of that time needs. Scales in if all measurements for `in_after_ms` were below 90 %
+ * of the target and covered all tasks, to the highest count needed in that time. Without
+ * measurements nothing is scaled, so at least one task always remains: with none there would be
+ * nothing to measure.
  */
 #pragma once
 
@@ -17,12 +18,12 @@
 
 struct track_rules {
     uint64_t out_after_ms, in_after_ms;
-    uint64_t warm_up_ms; /* What a task uses is not measured before it has run for so long. */
+    uint64_t warm_up_ms; /* A task's usage is not measured until it has run this long. */
 };
 
-/* Sums up the needed counts of several measurements. */
+/* Aggregate of the needed task counts of several measurements. */
 struct track_span {
-    double sum, most;
+    double sum, max;
     unsigned count;
 };
 
@@ -30,28 +31,29 @@ struct track_span {
  * rule's time, and older ones are dropped. */
 struct track_side {
     uint64_t since_ms; /* 0: the load is not on this side. */
-    uint64_t span_ms;  /* Beginning of `span`. */
+    uint64_t span_ms;  /* Start time of `span`. */
     struct track_span span, last;
 };
 
-/* The memory of one policy. All zeroes at first. */
+/* The state of one policy; initially all zeroes. */
 struct track {
     struct track_side above, below;
 };
 
 struct track_load {
-    double sum;     /* Of all tasks, in the target's unit: percent of a task, requests a minute. */
-    uint32_t tasks; /* Count of measured tasks; not 0. */
-    bool is_part;   /* Other tasks run, too, or the count is about to change. */
+    /* Total over all tasks, in the target's unit: percent of a task, or requests per minute. */
+    double sum;
+    uint32_t tasks;  /* Count of measured tasks; not 0. */
+    bool is_partial; /* Some running tasks were not measured, or the count is about to change. */
 };
 
-/* Add a measurement, with the target for a task. now_ms: of the monotonic clock, not 0. */
-void track_note(struct track *track, const struct track_rules *rules, uint64_t now_ms,
-                const struct track_load *load, double target);
+/* Add a measurement. `target` is per task. now_ms is from the monotonic clock, and not 0. */
+void track_record(struct track *track, const struct track_rules *rules, uint64_t now_ms,
+                  const struct track_load *load, double target);
 
-/* Forget all measurements, after the service was scaled or when there is nothing to measure. */
-void track_forget(struct track *track);
+/* Discard all measurements, after the service was scaled or when there is nothing to measure. */
+void track_reset(struct track *track);
 
-/* How many tasks the service should have; `desired` if that is right. */
+/* Return how many tasks the service should have, which is `desired` if no change is needed. */
 uint32_t track_wanted(const struct track *track, const struct track_rules *rules, uint64_t now_ms,
                       uint32_t desired);

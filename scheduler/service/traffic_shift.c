@@ -7,12 +7,12 @@ static uint64_t later(uint64_t a, uint64_t b)
 
 /* ---- revisions */
 
-static bool is_whole(const struct shift_now *now, const struct shift_revision *revision)
+static bool is_complete(const struct shift_now *now, const struct shift_revision *revision)
 {
     return revision->healthy >= now->desired_count;
 }
 
-/* Whether it is better than no tasks at all. */
+/* Return whether the revision is better than no tasks at all. */
 static bool can_serve(const struct shift_now *now, const struct shift_revision *revision)
 {
     return revision->healthy > 0 || now->desired_count == 0;
@@ -30,8 +30,8 @@ bool shift_green_runs(const struct shift_at *at)
 
 /* ---- waiting */
 
-/* When the bake time of the present stage is over. */
-static uint64_t baked_ms(const struct shift_now *now)
+/* Return when the current stage's bake time ends. */
+static uint64_t bake_end_ms(const struct shift_now *now)
 {
     const struct shift_at *at = &now->at;
 
@@ -59,7 +59,7 @@ static bool any_hook(const struct shift_now *now, enum shift_hook_state state)
     return false;
 }
 
-/* When the first hook times out. */
+/* Return when the first hook times out. */
 static uint64_t next_expiry_ms(const struct shift_now *now)
 {
     uint64_t next = SHIFT_NEVER;
@@ -71,23 +71,23 @@ static uint64_t next_expiry_ms(const struct shift_now *now)
     return next;
 }
 
-/* When the stage has taken too long; its bake time does not count. */
+/* Return when the stage times out. Its bake time does not count. */
 static uint64_t overdue_ms(const struct shift_now *now)
 {
-    uint64_t due = baked_ms(now);
+    uint64_t due = bake_end_ms(now);
 
     for (size_t i = 0; i < now->hook_count; i++)
         due = later(due, now->hooks[i].expires_ms);
-    return due + (now->config.patience_ms ? now->config.patience_ms : SHIFT_PATIENCE_MS);
+    return due + (now->config.timeout_ms ? now->config.timeout_ms : SHIFT_TIMEOUT_MS);
 }
 
-static bool tasks_are_there(const struct shift_now *now)
+static bool tasks_are_ready(const struct shift_now *now)
 {
     switch (now->at.stage) {
     case SHIFT_RECONCILE_SERVICE:
         return now->others_left == 0;
     case SHIFT_SCALE_UP:
-        return is_whole(now, &now->green);
+        return is_complete(now, &now->green);
     case SHIFT_CLEAN_UP:
         return now->blue.left == 0;
     default:
@@ -100,7 +100,7 @@ static bool tasks_are_there(const struct shift_now *now)
 static void end(struct shift_next *out, enum shift_end how)
 {
     out->end = how;
-    out->look_at_ms = SHIFT_NEVER;
+    out->wake_ms = SHIFT_NEVER;
 }
 
 static void enter(const struct shift_now *now, const struct shift_at *at, struct shift_next *out)
@@ -108,19 +108,19 @@ static void enter(const struct shift_now *now, const struct shift_at *at, struct
     out->moves = true;
     out->at = *at;
     out->at.since_ms = now->now_ms;
-    out->look_at_ms = now->now_ms;
+    out->wake_ms = now->now_ms;
 }
 
-/* Green's production traffic after the next step. */
-static uint32_t stepped(const struct shift_now *now)
+/* Return green's production traffic after the next step. */
+static uint32_t next_production_weight(const struct shift_now *now)
 {
-    uint32_t has = now->at.production;
-    uint32_t step = has == 0 ? now->config.first_step : now->config.later_step;
+    uint32_t current = now->at.production;
+    uint32_t step = current == 0 ? now->config.first_step : now->config.later_step;
 
-    return now->first || step > SHIFT_ALL - has ? SHIFT_ALL : has + step;
+    return now->first || step > SHIFT_ALL - current ? SHIFT_ALL : current + step;
 }
 
-static struct shift_at following(const struct shift_now *now)
+static struct shift_at next_stage(const struct shift_now *now)
 {
     struct shift_at at = now->at;
 
@@ -131,7 +131,7 @@ static struct shift_at following(const struct shift_now *now)
     if (at.stage == SHIFT_TEST_TRAFFIC_SHIFT)
         at.test = SHIFT_ALL;
     if (at.stage == SHIFT_PRODUCTION_TRAFFIC_SHIFT)
-        at.production = stepped(now);
+        at.production = next_production_weight(now);
     return at;
 }
 
@@ -142,9 +142,8 @@ static bool relies_on_green(const struct shift_at *from, const struct shift_at *
            to->stage == SHIFT_CLEAN_UP;
 }
 
-/* The stage is over, apart from its bake time: go to the next, or wait for green to be complete
- * again. */
-static void go_on(const struct shift_now *now, struct shift_next *out)
+/* The stage has finished: go to the next one, or wait for green to be complete again. */
+static void advance_stage(const struct shift_now *now, struct shift_next *out)
 {
     struct shift_at at;
 
@@ -152,9 +151,9 @@ static void go_on(const struct shift_now *now, struct shift_next *out)
         end(out, SHIFT_SUCCEEDED);
         return;
     }
-    at = following(now);
-    if (relies_on_green(&now->at, &at) && !is_whole(now, &now->green))
-        out->look_at_ms = overdue_ms(now);
+    at = next_stage(now);
+    if (relies_on_green(&now->at, &at) && !is_complete(now, &now->green))
+        out->wake_ms = overdue_ms(now);
     else
         enter(now, &at, out);
 }
@@ -162,13 +161,13 @@ static void go_on(const struct shift_now *now, struct shift_next *out)
 static void go_forward(const struct shift_now *now, struct shift_next *out)
 {
     if (any_hook(now, SHIFT_HOOK_WAITS))
-        out->look_at_ms = next_expiry_ms(now);
-    else if (now->now_ms < baked_ms(now))
-        out->look_at_ms = baked_ms(now);
-    else if (!tasks_are_there(now) && now->now_ms < overdue_ms(now))
-        out->look_at_ms = overdue_ms(now);
+        out->wake_ms = next_expiry_ms(now);
+    else if (now->now_ms < bake_end_ms(now))
+        out->wake_ms = bake_end_ms(now);
+    else if (!tasks_are_ready(now) && now->now_ms < overdue_ms(now))
+        out->wake_ms = overdue_ms(now);
     else
-        go_on(now, out);
+        advance_stage(now, out);
 }
 
 /* ---- rolling back */
@@ -186,9 +185,9 @@ static bool took_too_long(const struct shift_now *now)
     return now->at.stage != SHIFT_CLEAN_UP && now->now_ms >= overdue_ms(now);
 }
 
-static bool must_turn(const struct shift_now *now)
+static bool must_roll_back(const struct shift_now *now)
 {
-    return now->give_up || any_hook(now, SHIFT_HOOK_GOES_BACK) || took_too_long(now) ||
+    return now->give_up || any_hook(now, SHIFT_HOOK_ROLLS_BACK) || took_too_long(now) ||
            (!now->first && green_is_dead(now));
 }
 
@@ -197,7 +196,7 @@ static void return_traffic(const struct shift_now *now, struct shift_next *out)
     enter(now, &(struct shift_at){.stage = SHIFT_CLEAN_UP, .back = true}, out);
 }
 
-static void turn(const struct shift_now *now, struct shift_next *out)
+static void start_rollback(const struct shift_now *now, struct shift_next *out)
 {
     struct shift_at at = now->at;
 
@@ -212,17 +211,17 @@ static void turn(const struct shift_now *now, struct shift_next *out)
     }
 }
 
-static void go_back(const struct shift_now *now, struct shift_next *out)
+static void continue_rollback(const struct shift_now *now, struct shift_next *out)
 {
-    bool late = now->now_ms >= now->at.since_ms + SHIFT_PATIENCE_MS;
+    bool late = now->now_ms >= now->at.since_ms + SHIFT_TIMEOUT_MS;
 
     if (now->at.stage == SHIFT_CLEAN_UP) {
         if (now->green.left == 0 || late)
-            end(out, SHIFT_WENT_BACK);
-    } else if (is_whole(now, &now->blue) || green_is_dead(now)) {
+            end(out, SHIFT_ROLLED_BACK);
+    } else if (is_complete(now, &now->blue) || green_is_dead(now)) {
         return_traffic(now, out);
     } else if (late) {
-        end(out, SHIFT_BACK_FAILED);
+        end(out, SHIFT_ROLLBACK_FAILED);
     }
 }
 
@@ -230,13 +229,13 @@ static void go_back(const struct shift_now *now, struct shift_next *out)
 
 void shift_decide(const struct shift_now *now, struct shift_next *out)
 {
-    *out = (struct shift_next){.at = now->at, .look_at_ms = now->at.since_ms + SHIFT_PATIENCE_MS};
+    *out = (struct shift_next){.at = now->at, .wake_ms = now->at.since_ms + SHIFT_TIMEOUT_MS};
     if (now->now_ms < now->held_until_ms)
-        out->look_at_ms = now->held_until_ms;
+        out->wake_ms = now->held_until_ms;
     else if (now->at.back)
-        go_back(now, out);
-    else if (must_turn(now))
-        turn(now, out);
+        continue_rollback(now, out);
+    else if (must_roll_back(now))
+        start_rollback(now, out);
     else
         go_forward(now, out);
 }

@@ -1,9 +1,9 @@
 /*
  * The state machine of deployments that shift traffic: BLUE_GREEN, LINEAR and CANARY. Pure.
  *
- * The green revision is started beside the blue one. When it is complete, traffic moves to it in
- * steps, both run on for the bake time, and then blue is stopped. Up to that point, rolling back is
- * immediate; afterwards blue has to be scaled up again first.
+ * The green revision is started alongside the blue one. When it is complete, traffic moves to it in
+ * steps, both keep running for the bake time, and then blue is stopped. Up to that point, rolling
+ * back is immediate; afterwards blue has to be scaled up again first.
  *
  *     stage                          blue  green  ends when
  *     RECONCILE_SERVICE              runs  -      no third revision has a task left
@@ -22,7 +22,7 @@
  * and blue is only stopped, while green is complete. A service's first deployment has no blue
  * revision: green gets all traffic in one step, without a bake time.
  *
- * The caller records where a deployment stands; this module only computes the next state.
+ * The caller stores a deployment's state; this module only computes the next state.
  */
 #pragma once
 
@@ -34,7 +34,7 @@
 #define SHIFT_NEVER UINT64_MAX /* Waiting will not change anything. */
 
 /* A stage that waits longer for tasks fails, as in ECS. */
-#define SHIFT_PATIENCE_MS (UINT64_C(24) * 60 * 60 * 1000)
+#define SHIFT_TIMEOUT_MS (UINT64_C(24) * 60 * 60 * 1000)
 
 /* In the order of a successful deployment. */
 enum shift_stage {
@@ -54,32 +54,32 @@ enum shift_stage {
 
 /* The strategy. BLUE_GREEN: one step. LINEAR: equal steps. CANARY: a small step, then the rest. */
 struct shift_config {
-    uint32_t first_step; /* Part of all traffic: 1 to SHIFT_ALL, like the next. */
+    uint32_t first_step; /* Share of all traffic: 1 to SHIFT_ALL, as for `later_step`. */
     uint32_t later_step;
     uint64_t step_bake_ms; /* After each step but the last. */
     uint64_t bake_ms;      /* After the last step. */
-    uint64_t patience_ms;  /* How long a stage may wait for tasks. 0: SHIFT_PATIENCE_MS. */
+    uint64_t timeout_ms;   /* How long a stage may wait for tasks. 0: SHIFT_TIMEOUT_MS. */
 };
 
 /* The state of a deployment. */
 struct shift_at {
     enum shift_stage stage;
     uint64_t since_ms;
-    uint32_t production; /* Green's part of the traffic; blue has the rest. */
+    uint32_t production; /* Green's share of the traffic; blue has the rest. */
     uint32_t test;
-    bool back; /* Rolling back: only passes SCALE_UP, of blue, and CLEAN_UP, of green. */
+    bool back; /* Rolling back, which has only the stages SCALE_UP (blue) and CLEAN_UP (green). */
 };
 
 enum shift_hook_state {
     SHIFT_HOOK_WAITS,
     SHIFT_HOOK_CONTINUES,
-    SHIFT_HOOK_GOES_BACK,
+    SHIFT_HOOK_ROLLS_BACK,
 };
 
-/* A lifecycle hook that pauses the present stage. */
+/* A lifecycle hook that pauses the current stage. */
 struct shift_hook {
     enum shift_hook_state state;
-    enum shift_hook_state on_timeout; /* SHIFT_HOOK_CONTINUES or SHIFT_HOOK_GOES_BACK. */
+    enum shift_hook_state on_timeout; /* SHIFT_HOOK_CONTINUES or SHIFT_HOOK_ROLLS_BACK. */
     uint64_t expires_ms;
 };
 
@@ -95,30 +95,32 @@ struct shift_now {
     uint32_t desired_count;
     struct shift_revision blue;
     struct shift_revision green;
-    uint32_t others_left;   /* Tasks of all other revisions. */
-    bool first;             /* There is no blue revision. */
-    bool give_up;           /* Roll back, as the user or the circuit breaker wants. */
-    uint64_t held_until_ms; /* No step before: the last one could not be taken. 0: at any time. */
+    uint32_t others_left; /* Tasks of all other revisions. */
+    bool first;           /* There is no blue revision. */
+    bool give_up;         /* The user or the circuit breaker requested a rollback. */
+    /* Earliest time of the next step, after one that could not be taken. 0: any time. */
+    uint64_t held_until_ms;
     const struct shift_hook *hooks;
     size_t hook_count;
 };
 
 enum shift_end {
-    SHIFT_GOES_ON,
+    SHIFT_IN_PROGRESS,
     SHIFT_SUCCEEDED,
-    SHIFT_WENT_BACK,
-    SHIFT_BACK_FAILED, /* Blue did not become complete again; green keeps its traffic. */
-    SHIFT_STOPPED,     /* It failed, and there is no blue revision to roll back to. */
+    SHIFT_ROLLED_BACK,
+    SHIFT_ROLLBACK_FAILED, /* Blue did not become complete again; green keeps its traffic. */
+    SHIFT_STOPPED,         /* It failed, and there is no blue revision to roll back to. */
 };
 
 struct shift_next {
-    bool moves; /* Record `at`, which is the next state. */
+    bool moves; /* `at` is a new state that the caller must store. */
     struct shift_at at;
-    enum shift_end end;  /* If not SHIFT_GOES_ON, the deployment is over, and `at` unchanged. */
-    uint64_t look_at_ms; /* Call again by then even if nothing changes. SHIFT_NEVER: no need. */
+    /* If not SHIFT_IN_PROGRESS, the deployment has ended and `at` is unchanged. */
+    enum shift_end end;
+    uint64_t wake_ms; /* Call again by then even if nothing changes. SHIFT_NEVER: no need. */
 };
 
-/* Compute the next state, at most one step further: record it, and call again. */
+/* Compute the next state, at most one step ahead. Store it, then call again. */
 void shift_decide(const struct shift_now *now, struct shift_next *out);
 
 /* Whether the revision should have the service's desired count of tasks; otherwise it should have

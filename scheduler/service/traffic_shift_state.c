@@ -9,7 +9,7 @@ static uint32_t tasks_left(const struct deployment *deployment)
     return left;
 }
 
-/* Tasks that leave count: they serve until they are replaced. */
+/* Leaving tasks count, because they serve until they are replaced. */
 static struct shift_revision revision_of(const struct deployment *deployment)
 {
     if (!deployment)

@@ -9,7 +9,7 @@
 #include "scheduler/view/worker_class.h"
 
 enum {
-    PACKED_MOST = 4, /* A worker with more tasks of the service is left alone. */
+    PACKED_MAX = 4, /* A worker with more tasks of the service is left alone. */
 };
 
 /* Tasks of one worker that may be moved. */
@@ -18,11 +18,11 @@ struct trial {
     struct service *service;
     uint64_t now_ms;
     const struct presence *from;
-    const struct task *tasks[PACKED_MOST];
+    const struct task *tasks[PACKED_MAX];
     size_t count;
 };
 
-/* ---- placing replacements as a trial */
+/* ---- trial placement */
 
 /* Count the tasks as leaving, or undo that, so that the trial ignores where they are. */
 static void pretend_to_leave(const struct trial *trial, bool leave)
@@ -35,19 +35,20 @@ static void pretend_to_leave(const struct trial *trial, bool leave)
     }
 }
 
-static void place_instead(const struct trial *trial, struct place_result *out)
+static void place_replacements(const struct trial *trial, struct place_result *out)
 {
     struct place_group group = place_group_of(trial->service->primary, trial->now_ms, trial->count);
 
-    group.never_those = !filter_avoids_all(trial->view, &group);
+    group.never_avoided = !filter_avoids_all(trial->view, &group);
     pretend_to_leave(trial, true);
-    share_out(trial->view, &group, &trial->service->shares, out);
+    place_by_shares(trial->view, &group, &trial->service->shares, out);
     pretend_to_leave(trial, false);
 }
 
-/* ---- does it help? */
+/* ---- evaluating a move */
 
-/* The resource by which the service packs; ORDER_MINE: it spreads over workers. */
+/* Return the resource by which the service packs, or ORDER_GROUP_TASKS if it spreads over
+ * workers. */
 static enum order_part measure_of(const struct service *service)
 {
     return service->primary->rules.order.parts[0];
@@ -61,16 +62,16 @@ static uint32_t use_of(const struct worker *worker, enum order_part measure)
 static bool is_better(const struct trial *trial, const struct worker *to)
 {
     enum order_part measure = measure_of(trial->service);
-    const struct presence *there = group_counts_on(&trial->service->primary->group_counts, to);
+    const struct presence *on_target = group_counts_on(&trial->service->primary->group_counts, to);
 
     if (to == trial->from->worker)
         return false;
-    if (measure == ORDER_MINE)
-        return (there ? there->tasks : 0) + 2 <= trial->from->tasks;
+    if (measure == ORDER_GROUP_TASKS)
+        return (on_target ? on_target->tasks : 0) + 2 <= trial->from->tasks;
     return use_of(to, measure) >= use_of(trial->from->worker, measure);
 }
 
-/* Count a move between two zones. False: it would make them less even. */
+/* Account for a move between two zones. Returns false if it would make them less even. */
 static bool keeps_even(uint32_t *zones, uint32_t from, uint32_t to)
 {
     if (from == to)
@@ -82,7 +83,7 @@ static bool keeps_even(uint32_t *zones, uint32_t from, uint32_t to)
     return true;
 }
 
-/* The service's tasks by zone index. Gives. */
+/* Count the service's tasks by zone index. The caller frees the result. */
 static uint32_t *count_zones(const struct trial *trial)
 {
     uint32_t *zones = mem_new_array(uint32_t, trial->view->zone_count);
@@ -113,7 +114,7 @@ static bool helps(const struct trial *trial, const struct place_result *places)
 
 /* ---- tasks to move */
 
-/* For a service that spreads: the newest task on the zone's worker with the most. */
+/* For a service that spreads, select the newest task on the zone's fullest worker. */
 static void try_fullest(struct trial *trial, uint32_t zone)
 {
     const struct task *best = NULL;
@@ -135,8 +136,8 @@ static void try_fullest(struct trial *trial, uint32_t zone)
     trial->count = 1;
 }
 
-/* All tasks of the service on a worker if they are few and may be moved, otherwise none. */
-static void take_all(struct trial *trial, const struct presence *presence)
+/* Select all of the service's tasks on a worker if they are few and movable, otherwise none. */
+static void select_all(struct trial *trial, const struct presence *presence)
 {
     trial->from = presence;
     trial->count = 0;
@@ -145,7 +146,7 @@ static void take_all(struct trial *trial, const struct presence *presence)
 
         if (task->presence != presence)
             continue;
-        if (trial->count == PACKED_MOST || !balance_may_move(task, trial->now_ms)) {
+        if (trial->count == PACKED_MAX || !balance_may_move(task, trial->now_ms)) {
             trial->count = 0;
             return;
         }
@@ -153,7 +154,7 @@ static void take_all(struct trial *trial, const struct presence *presence)
     }
 }
 
-/* For a service that packs: its tasks on the zone's least used worker that has any. */
+/* For a service that packs, select its tasks on the zone's least used worker that has any. */
 static void try_emptiest(struct trial *trial, uint32_t zone)
 {
     enum order_part measure = measure_of(trial->service);
@@ -170,7 +171,7 @@ static void try_emptiest(struct trial *trial, uint32_t zone)
             best = presence;
     }
     if (best)
-        take_all(trial, best);
+        select_all(trial, best);
 }
 
 /* ---- moving */
@@ -184,30 +185,30 @@ static void move(const struct trial *trial, uint64_t token, struct plan *plan)
     item->count = trial->count;
     for (size_t i = 0; i < trial->count; i++)
         item->seqs[i] = trial->tasks[i]->seq;
-    item->reason = state->said ? mem_string("")
-                               : mem_format("(service %s) is not balanced over its container "
-                                            "instances. Rebalancing in progress.",
-                                            trial->service->name);
-    state->said = true;
+    item->reason = state->reported ? mem_string("")
+                                   : mem_format("(service %s) is not balanced over its container "
+                                                "instances. Rebalancing in progress.",
+                                                trial->service->name);
+    state->reported = true;
     state->from_seq = trial->from->worker->seq;
-    state->had = trial->from->tasks;
+    state->tasks_before = trial->from->tasks;
     state->desired_count = trial->service->desired_count;
 }
 
-/* If the move helps, the replacements' room is held until the command was applied. */
+/* If the move helps, the replacements' capacity stays reserved until the command is applied. */
 static bool try_zone(struct trial *trial, uint32_t zone, struct plan *plan)
 {
     struct place_result places;
     bool good;
 
     trial->count = 0;
-    if (measure_of(trial->service) == ORDER_MINE)
+    if (measure_of(trial->service) == ORDER_GROUP_TASKS)
         try_fullest(trial, zone);
     else
         try_emptiest(trial, zone);
     if (trial->count == 0 || trial->count > balance_headroom(trial->service))
         return false;
-    place_instead(trial, &places);
+    place_replacements(trial, &places);
     good = helps(trial, &places);
     if (good)
         move(trial, places.token, plan);
@@ -228,48 +229,49 @@ static bool try_all(struct view *view, struct service *service, uint64_t now_ms,
 }
 
 /* Whether the last move did not help: the worker has as many tasks as before. */
-static bool was_vain(const struct view *view, const struct service *service)
+static bool was_ineffective(const struct view *view, const struct service *service)
 {
     const struct rebalancing *state = &service->rebalancing;
     const struct worker *from = seqmap_get(&view->workers, state->from_seq);
     const struct presence *presence =
         from ? group_counts_on(&service->primary->group_counts, from) : NULL;
 
-    return presence && presence->tasks >= state->had &&
+    return presence && presence->tasks >= state->tasks_before &&
            state->desired_count == service->desired_count;
 }
 
-static uint64_t next_look(struct view *view, struct service *service, uint64_t now_ms,
-                          struct plan *plan)
+static uint64_t try_rebalance(struct view *view, struct service *service, uint64_t now_ms,
+                              struct plan *plan)
 {
     struct rebalancing *state = &service->rebalancing;
 
-    if (was_vain(view, service)) {
+    if (was_ineffective(view, service)) {
         state->from_seq = 0;
         return now_ms + BALANCE_PAUSE_MS;
     }
     if (try_all(view, service, now_ms, plan))
-        return now_ms + REBALANCE_PATIENCE_MS;
+        return now_ms + REBALANCE_DELAY_MS;
     state->from_seq = 0;
-    state->said = false;
+    state->reported = false;
     return now_ms + REBALANCE_REPEAT_MS;
 }
 
-uint32_t rebalance(struct view *view, struct service *service, uint64_t now_ms, struct plan *plan)
+uint32_t rebalance_workers(struct view *view, struct service *service, uint64_t now_ms,
+                           struct plan *plan)
 {
     struct rebalancing *state = &service->rebalancing;
     uint32_t cost = 0;
 
-    if (!service->tags.rebalance || measure_of(service) == ORDER_CHANCE) {
+    if (!service->tags.rebalance || measure_of(service) == ORDER_RANDOM) {
         *state = (struct rebalancing){0};
         return 0;
     }
-    if (state->look_ms == 0) {
-        state->look_ms = now_ms + REBALANCE_PATIENCE_MS;
-    } else if (now_ms >= state->look_ms) {
-        state->look_ms = next_look(view, service, now_ms, plan);
+    if (state->check_ms == 0) {
+        state->check_ms = now_ms + REBALANCE_DELAY_MS;
+    } else if (now_ms >= state->check_ms) {
+        state->check_ms = try_rebalance(view, service, now_ms, plan);
         cost = service->desired_count / 16 + 1;
     }
-    work_queue_add_at(view, service, state->look_ms);
+    work_queue_add_at(view, service, state->check_ms);
     return cost;
 }

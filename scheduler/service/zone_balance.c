@@ -12,42 +12,42 @@
 #include "scheduler/view/worker_class.h"
 
 enum {
-    MOVES_LEAST = 2, /* Tasks to move at a time: a twentieth of the service, within these limits. */
-    MOVES_MOST = 50,
-    MOVES_PART = 20,
+    MOVES_MIN = 2, /* Tasks to move at a time: a twentieth of the service, within these limits. */
+    MOVES_MAX = 50,
+    MOVES_DIVISOR = 20,
 };
 
-/* ---- zones that take tasks */
+/* ---- zones that accept tasks */
 
-static void count_able(struct cluster *cluster, uint32_t zone, int by)
+static void count_available(struct cluster *cluster, uint32_t zone, int by)
 {
-    if (zone >= cluster->able_count) {
-        cluster->able = mem_resize(cluster->able, zone + 1, sizeof *cluster->able);
-        while (cluster->able_count <= zone)
-            cluster->able[cluster->able_count++] = 0;
+    if (zone >= cluster->available_count) {
+        cluster->available = mem_resize(cluster->available, zone + 1, sizeof *cluster->available);
+        while (cluster->available_count <= zone)
+            cluster->available[cluster->available_count++] = 0;
     }
-    cluster->able[zone] += (uint32_t)by;
+    cluster->available[zone] += (uint32_t)by;
 }
 
-static bool takes_tasks(const struct cluster *cluster, uint32_t zone)
+static bool accepts_tasks(const struct cluster *cluster, uint32_t zone)
 {
-    return zone < cluster->able_count && cluster->able[zone] > 0;
+    return zone < cluster->available_count && cluster->available[zone] > 0;
 }
 
-static void look_again(struct view *view, const struct cluster *cluster)
+static void reset_and_queue_services(struct view *view, const struct cluster *cluster)
 {
     struct service *service;
 
     for (size_t at = 0; (service = seqmap_next(&view->services, &at));) {
         if (service->cluster != cluster || !service->balances)
             continue;
-        service->uneven.look_ms = 0;
+        service->uneven.check_ms = 0;
         work_queue_add(view, service);
     }
 }
 
-/* Queue all services that rebalance: one may be able to run in a zone where it could not before. */
-static void tell_all(struct view *view, const struct cluster *cluster)
+/* Queue all services that rebalance, since one may now be able to run in a new zone. */
+static void queue_services(struct view *view, const struct cluster *cluster)
 {
     struct service *service;
 
@@ -56,39 +56,39 @@ static void tell_all(struct view *view, const struct cluster *cluster)
             work_queue_add(view, service);
 }
 
-void balance_worker(struct view *view, struct worker *worker)
+void balance_on_worker_changed(struct view *view, struct worker *worker)
 {
     struct cluster *cluster = worker->cluster;
-    bool able = cluster && worker->active && worker->connected;
+    bool is_available = cluster && worker->active && worker->connected;
 
-    if (worker->able_in &&
-        (!able || worker->able_in != cluster || worker->able_zone != worker->class->zone)) {
-        count_able(worker->able_in, worker->able_zone, -1);
-        worker->able_in = NULL;
+    if (worker->available_in && (!is_available || worker->available_in != cluster ||
+                                 worker->available_zone != worker->class->zone)) {
+        count_available(worker->available_in, worker->available_zone, -1);
+        worker->available_in = NULL;
     }
-    if (!able || worker->able_in)
+    if (!is_available || worker->available_in)
         return;
-    worker->able_in = cluster;
-    worker->able_zone = worker->class->zone;
-    count_able(cluster, worker->class->zone, 1);
-    if (cluster->able[worker->class->zone] == 1)
-        look_again(view, cluster);
-    else if (cluster->able_differs)
-        tell_all(view, cluster);
+    worker->available_in = cluster;
+    worker->available_zone = worker->class->zone;
+    count_available(cluster, worker->class->zone, 1);
+    if (cluster->available[worker->class->zone] == 1)
+        reset_and_queue_services(view, cluster);
+    else if (cluster->availability_differs)
+        queue_services(view, cluster);
 }
 
 void balance_cluster_fini(struct cluster *cluster)
 {
-    free(cluster->able);
+    free(cluster->available);
 }
 
-/* ---- how even the zones are */
+/* ---- measuring imbalance */
 
-struct tally {
+struct zone_counts {
     const struct view *view;
     const struct service *service;
-    uint32_t *tasks; /* By zone index. */
-    bool *takes;     /* The zone can take more tasks of the service. */
+    uint32_t *tasks; /* Indexed by zone, as are the next two fields. */
+    bool *accepts;   /* The zone can accept more tasks of the service. */
     bool *fixed;     /* No task there may be moved. */
 };
 
@@ -98,91 +98,92 @@ bool balance_may_move(const struct task *task, uint64_t now_ms)
            task->protected_until_ms <= now_ms;
 }
 
-static void tally_init(struct tally *tally, const struct view *view, const struct service *service)
+static void zone_counts_init(struct zone_counts *zone_counts, const struct view *view,
+                             const struct service *service)
 {
-    *tally = (struct tally){.view = view, .service = service};
-    tally->tasks = mem_new_array(uint32_t, view->zone_count);
-    tally->fixed = mem_new_array(bool, view->zone_count);
-    tally->takes = mem_new_array(bool, view->zone_count);
+    *zone_counts = (struct zone_counts){.view = view, .service = service};
+    zone_counts->tasks = mem_new_array(uint32_t, view->zone_count);
+    zone_counts->fixed = mem_new_array(bool, view->zone_count);
+    zone_counts->accepts = mem_new_array(bool, view->zone_count);
     for (size_t i = 0; i < view->zone_count; i++)
-        tally->takes[i] = takes_tasks(service->cluster, (uint32_t)i);
+        zone_counts->accepts[i] = accepts_tasks(service->cluster, (uint32_t)i);
     list_each (link, &service->primary->tasks) {
         const struct task *task = list_entry(link, struct task, link);
 
-        tally->tasks[task->worker->class->zone] += task->phase == VIEW_TASK_RUNNING;
+        zone_counts->tasks[task->worker->class->zone] += task->phase == VIEW_TASK_RUNNING;
     }
 }
 
-static void tally_fini(struct tally *tally)
+static void zone_counts_fini(struct zone_counts *zone_counts)
 {
-    free(tally->tasks);
-    free(tally->fixed);
-    free(tally->takes);
+    free(zone_counts->tasks);
+    free(zone_counts->fixed);
+    free(zone_counts->accepts);
 }
 
-/* Exclude zones that take no tasks of this service, because of its capacity providers and
- * constraints. */
-static void tally_narrow(struct tally *tally)
+/* Exclude zones that cannot run this service because of its capacity providers and constraints. */
+static void zone_counts_narrow(struct zone_counts *zone_counts)
 {
-    struct cluster *cluster = tally->service->cluster;
+    struct cluster *cluster = zone_counts->service->cluster;
     size_t left = 0;
 
-    for (size_t i = 0; i < tally->view->zone_count; i++) {
-        left += tally->takes[i];
-        tally->takes[i] = false;
+    for (size_t i = 0; i < zone_counts->view->zone_count; i++) {
+        left += zone_counts->accepts[i];
+        zone_counts->accepts[i] = false;
     }
     for (size_t i = 0; i < cluster->worker_count && left > 0; i++) {
         const struct worker *worker = cluster->workers[i];
-        bool *takes = &tally->takes[worker->class->zone];
+        bool *accepts = &zone_counts->accepts[worker->class->zone];
 
-        if (*takes || !filter_is_for(tally->view, tally->service, worker))
+        if (*accepts || !filter_is_eligible(zone_counts->view, zone_counts->service, worker))
             continue;
-        *takes = true;
+        *accepts = true;
         left--;
     }
     if (left > 0)
-        cluster->able_differs = true;
+        cluster->availability_differs = true;
 }
 
-static bool is_of_interest(const struct tally *tally, size_t zone)
+static bool is_relevant(const struct zone_counts *zone_counts, size_t zone)
 {
-    return tally->tasks[zone] > 0 || tally->takes[zone];
+    return zone_counts->tasks[zone] > 0 || zone_counts->accepts[zone];
 }
 
-/* Between the fullest and the emptiest zone that takes tasks. */
-static uint32_t difference(const struct tally *tally)
+/* Return the difference between the fullest zone and the emptiest zone that accepts tasks. */
+static uint32_t difference(const struct zone_counts *zone_counts)
 {
-    uint32_t most = 0, least = UINT32_MAX;
+    uint32_t max = 0, min = UINT32_MAX;
 
-    for (size_t i = 0; i < tally->view->zone_count; i++) {
-        if (tally->tasks[i] > most)
-            most = tally->tasks[i];
-        if (tally->takes[i] && tally->tasks[i] < least)
-            least = tally->tasks[i];
+    for (size_t i = 0; i < zone_counts->view->zone_count; i++) {
+        if (zone_counts->tasks[i] > max)
+            max = zone_counts->tasks[i];
+        if (zone_counts->accepts[i] && zone_counts->tasks[i] < min)
+            min = zone_counts->tasks[i];
     }
-    return most > least ? most - least : 0;
+    return max > min ? max - min : 0;
 }
 
-/* The sum of squares, which each move to a zone with at least two fewer tasks makes smaller. */
-static uint64_t unevenness(const struct tally *tally)
+/* Return the sum of squares, which decreases with each move to a zone with at least two fewer
+ * tasks. */
+static uint64_t unevenness(const struct zone_counts *zone_counts)
 {
     uint64_t sum = 0;
 
-    for (size_t i = 0; i < tally->view->zone_count; i++)
-        sum += (uint64_t)tally->tasks[i] * tally->tasks[i];
+    for (size_t i = 0; i < zone_counts->view->zone_count; i++)
+        sum += (uint64_t)zone_counts->tasks[i] * zone_counts->tasks[i];
     return sum;
 }
 
 /* ---- events */
 
-/* The zone that follows by name; zone_count: begins, and ends. */
-static size_t next_zone(const struct tally *tally, size_t after)
+/* Return the next zone in name order. zone_count marks both the start and the end. */
+static size_t next_zone(const struct zone_counts *zone_counts, size_t after)
 {
-    const struct view *view = tally->view;
+    const struct view *view = zone_counts->view;
     size_t best = view->zone_count;
 
     for (size_t i = 0; i < view->zone_count; i++)
-        if (is_of_interest(tally, i) &&
+        if (is_relevant(zone_counts, i) &&
             (after == view->zone_count || strcmp(view->zones[i], view->zones[after]) > 0) &&
             (best == view->zone_count || strcmp(view->zones[i], view->zones[best]) < 0))
             best = i;
@@ -190,37 +191,39 @@ static size_t next_zone(const struct tally *tally, size_t after)
 }
 
 /* "4 tasks in us-east-1a, 0 tasks in us-east-1b" */
-static void add_zones(const struct tally *tally, struct buffer *out)
+static void add_zones(const struct zone_counts *zone_counts, struct buffer *out)
 {
-    const struct view *view = tally->view;
-    const char *between = "";
+    const struct view *view = zone_counts->view;
+    const char *separator = "";
 
-    for (size_t zone = view->zone_count; (zone = next_zone(tally, zone)) < view->zone_count;) {
-        buffer_append_format(out, "%s%u tasks in %s", between, tally->tasks[zone],
+    for (size_t zone = view->zone_count;
+         (zone = next_zone(zone_counts, zone)) < view->zone_count;) {
+        buffer_append_format(out, "%s%u tasks in %s", separator, zone_counts->tasks[zone],
                              view->zones[zone]);
-        between = ", ";
+        separator = ", ";
     }
 }
 
-/* The text of an event. Gives. */
-static char *say(const struct tally *tally, const char *is, const char *end)
+/* Format an event. The caller frees the result. */
+static char *format_event(const struct zone_counts *zone_counts, const char *verdict,
+                          const char *end)
 {
     scope(buffer_fini) struct buffer text = {0};
 
-    buffer_append_format(&text, "(service %s) %s with ", tally->service->name, is);
-    add_zones(tally, &text);
+    buffer_append_format(&text, "(service %s) %s with ", zone_counts->service->name, verdict);
+    add_zones(zone_counts, &text);
     buffer_append_text(&text, end);
     return mem_string(buffer_text(&text));
 }
 
-static void tell_even(struct view *view, struct service *service, const struct tally *tally,
-                      struct plan *plan)
+static void report_balanced(struct view *view, struct service *service,
+                            const struct zone_counts *zone_counts, struct plan *plan)
 {
     struct plan_item *item;
 
-    if (service->uneven.said) {
+    if (service->uneven.reported) {
         item = plan_add(plan, PLAN_NOTE, service->seq, flight_begin(view, service, NULL)->token);
-        plan_item_say(item, say(tally, "is AZ balanced", "."));
+        plan_item_add_event(item, format_event(zone_counts, "is AZ balanced", "."));
         item->steady = service->steady;
     }
     service->uneven = (struct uneven){0};
@@ -228,14 +231,15 @@ static void tell_even(struct view *view, struct service *service, const struct t
 
 /* ---- tasks to move */
 
-/* The zone with the most tasks of which one may be moved. */
-static size_t fullest(const struct tally *tally)
+/* Return the fullest zone that has a movable task. */
+static size_t fullest(const struct zone_counts *zone_counts)
 {
-    size_t best = tally->view->zone_count;
+    size_t best = zone_counts->view->zone_count;
 
-    for (size_t i = 0; i < tally->view->zone_count; i++)
-        if (!tally->fixed[i] && tally->tasks[i] > 0 &&
-            (best == tally->view->zone_count || tally->tasks[i] > tally->tasks[best]))
+    for (size_t i = 0; i < zone_counts->view->zone_count; i++)
+        if (!zone_counts->fixed[i] && zone_counts->tasks[i] > 0 &&
+            (best == zone_counts->view->zone_count ||
+             zone_counts->tasks[i] > zone_counts->tasks[best]))
             best = i;
     return best;
 }
@@ -248,13 +252,13 @@ static bool is_chosen(const uint64_t *seqs, size_t count, uint64_t seq)
     return false;
 }
 
-/* A task of the zone: from the worker with the most, the newest. 0: none. */
-static uint64_t pick_task(const struct tally *tally, size_t zone, uint64_t now_ms,
+/* Return the seq of the newest task on the zone's fullest worker, or 0 if there is none. */
+static uint64_t pick_task(const struct zone_counts *zone_counts, size_t zone, uint64_t now_ms,
                           const uint64_t *chosen, size_t count)
 {
     const struct task *best = NULL;
 
-    list_each (link, &tally->service->primary->tasks) {
+    list_each (link, &zone_counts->service->primary->tasks) {
         const struct task *task = list_entry(link, struct task, link);
 
         if (task->worker->class->zone != zone || !balance_may_move(task, now_ms) ||
@@ -273,32 +277,34 @@ static void try_places(struct view *view, struct service *service, uint64_t now_
 {
     struct place_group group = place_group_of(service->primary, now_ms, count);
 
-    group.never_those = !filter_avoids_all(view, &group);
-    share_out(view, &group, &service->shares, out);
+    group.never_avoided = !filter_avoids_all(view, &group);
+    place_by_shares(view, &group, &service->shares, out);
     view_release(view, out->token, 0);
 }
 
-/* Choose a task for each place that makes the zones more even. Gives. */
-static uint64_t *choose(struct tally *tally, const struct place_result *places, uint64_t now_ms,
-                        size_t *out_count)
+/* Choose a task to move for each placement that makes the zones more even. The caller frees the
+ * result. */
+static uint64_t *choose(struct zone_counts *zone_counts, const struct place_result *places,
+                        uint64_t now_ms, size_t *out_count)
 {
     uint64_t *seqs = mem_new_array(uint64_t, places->placed + 1);
     size_t count = 0;
 
     while (count < places->placed) {
-        const struct worker *worker = seqmap_get(&tally->view->workers, places->workers[count]);
-        size_t from = fullest(tally);
+        const struct worker *worker =
+            seqmap_get(&zone_counts->view->workers, places->workers[count]);
+        size_t from = fullest(zone_counts);
 
-        if (from == tally->view->zone_count ||
-            tally->tasks[from] < tally->tasks[worker->class->zone] + 2)
+        if (from == zone_counts->view->zone_count ||
+            zone_counts->tasks[from] < zone_counts->tasks[worker->class->zone] + 2)
             break;
-        seqs[count] = pick_task(tally, from, now_ms, seqs, count);
+        seqs[count] = pick_task(zone_counts, from, now_ms, seqs, count);
         if (seqs[count] == 0) {
-            tally->fixed[from] = true;
+            zone_counts->fixed[from] = true;
             continue;
         }
-        tally->tasks[from]--;
-        tally->tasks[worker->class->zone]++;
+        zone_counts->tasks[from]--;
+        zone_counts->tasks[worker->class->zone]++;
         count++;
     }
     *out_count = count;
@@ -314,37 +320,37 @@ uint64_t balance_headroom(const struct service *service)
 
 static size_t moves_at_a_time(const struct service *service)
 {
-    size_t part = service->desired_count / MOVES_PART, room = balance_headroom(service);
+    size_t part = service->desired_count / MOVES_DIVISOR, headroom = balance_headroom(service);
 
-    if (part < MOVES_LEAST)
-        part = MOVES_LEAST;
-    if (part > MOVES_MOST)
-        part = MOVES_MOST;
-    return part < room ? part : room;
+    if (part < MOVES_MIN)
+        part = MOVES_MIN;
+    if (part > MOVES_MAX)
+        part = MOVES_MAX;
+    return part < headroom ? part : headroom;
 }
 
 /* Whether the last move did not help. */
-static bool was_vain(const struct service *service, const struct tally *tally)
+static bool was_ineffective(const struct service *service, const struct zone_counts *zone_counts)
 {
     const struct uneven *uneven = &service->uneven;
 
     return uneven->before > 0 && uneven->desired_count == service->desired_count &&
-           unevenness(tally) >= uneven->before;
+           unevenness(zone_counts) >= uneven->before;
 }
 
-static void move(struct view *view, struct service *service, uint64_t now_ms, struct tally *tally,
-                 struct plan *plan)
+static void move(struct view *view, struct service *service, uint64_t now_ms,
+                 struct zone_counts *zone_counts, struct plan *plan)
 {
     struct uneven *uneven = &service->uneven;
-    uint64_t before = unevenness(tally);
-    char *text = say(tally, "is not AZ balanced", ". AZ Rebalancing in progress.");
+    uint64_t before = unevenness(zone_counts);
+    char *text = format_event(zone_counts, "is not AZ balanced", ". AZ Rebalancing in progress.");
     struct place_result places;
     struct plan_item *item;
     uint64_t *seqs;
     size_t count;
 
     try_places(view, service, now_ms, moves_at_a_time(service), &places);
-    seqs = choose(tally, &places, now_ms, &count);
+    seqs = choose(zone_counts, &places, now_ms, &count);
     place_result_fini(&places);
     if (count == 0) {
         free(seqs);
@@ -354,15 +360,15 @@ static void move(struct view *view, struct service *service, uint64_t now_ms, st
     item = plan_add(plan, PLAN_MOVE, service->seq, flight_begin(view, service, NULL)->token);
     item->seqs = seqs;
     item->count = count;
-    item->reason = uneven->said ? mem_string("") : mem_string(text);
+    item->reason = uneven->reported ? mem_string("") : mem_string(text);
     free(text);
-    uneven->said = true;
+    uneven->reported = true;
     uneven->before = before;
     uneven->desired_count = service->desired_count;
-    uneven->look_ms = now_ms; /* As soon as the service is steady again. */
+    uneven->check_ms = now_ms; /* Check again as soon as the service is steady. */
 }
 
-bool balance_moves(const struct service *service)
+bool balance_is_moving(const struct service *service)
 {
     uint32_t moving = 0, older = 0;
 
@@ -378,33 +384,34 @@ bool balance_moves(const struct service *service)
     return moving > 0 && moving == older;
 }
 
-uint32_t balance(struct view *view, struct service *service, uint64_t now_ms, struct plan *plan)
+uint32_t balance_zones(struct view *view, struct service *service, uint64_t now_ms,
+                       struct plan *plan)
 {
     struct uneven *uneven = &service->uneven;
-    struct tally tally;
+    struct zone_counts zone_counts;
 
     if (!service->balances || balance_headroom(service) == 0)
         return 0;
-    if (now_ms < uneven->look_ms) {
-        work_queue_add_at(view, service, uneven->look_ms);
+    if (now_ms < uneven->check_ms) {
+        work_queue_add_at(view, service, uneven->check_ms);
         return 0;
     }
-    tally_init(&tally, view, service);
-    if (uneven->said || difference(&tally) >= 2)
-        tally_narrow(&tally);
-    if (difference(&tally) < 2) {
-        tell_even(view, service, &tally, plan);
-    } else if (uneven->look_ms == 0) {
-        uneven->look_ms = now_ms + BALANCE_PATIENCE_MS;
-    } else if (was_vain(service, &tally)) {
+    zone_counts_init(&zone_counts, view, service);
+    if (uneven->reported || difference(&zone_counts) >= 2)
+        zone_counts_narrow(&zone_counts);
+    if (difference(&zone_counts) < 2) {
+        report_balanced(view, service, &zone_counts, plan);
+    } else if (uneven->check_ms == 0) {
+        uneven->check_ms = now_ms + BALANCE_DELAY_MS;
+    } else if (was_ineffective(service, &zone_counts)) {
         uneven->before = 0;
-        uneven->look_ms = now_ms + BALANCE_PAUSE_MS;
+        uneven->check_ms = now_ms + BALANCE_PAUSE_MS;
     } else {
-        uneven->look_ms = now_ms + BALANCE_REPEAT_MS;
-        move(view, service, now_ms, &tally, plan);
+        uneven->check_ms = now_ms + BALANCE_REPEAT_MS;
+        move(view, service, now_ms, &zone_counts, plan);
     }
-    if (uneven->look_ms > now_ms)
-        work_queue_add_at(view, service, uneven->look_ms);
-    tally_fini(&tally);
+    if (uneven->check_ms > now_ms)
+        work_queue_add_at(view, service, uneven->check_ms);
+    zone_counts_fini(&zone_counts);
     return service->desired_count / 16 + 1;
 }

@@ -2,13 +2,13 @@
  * Availability zone rebalancing: moves tasks of steady services from the fullest zone to the
  * emptiest.
  *
- * A zone that was lost or closed is empty when it returns, and stays so while services are steady.
- * So when a service was steady for a while, its zones' counts differ by more than one, and the
- * emptier zone has room, a few of its tasks are told to move (command.MoveTasks): they are replaced
- * before they are stopped, whatever the minimum percent is. When the service is steady again, the
- * next few follow.
+ * A zone that was lost or closed is empty when it returns, and would stay empty while services are
+ * steady. So when a service has been steady for a while, its zones' counts differ by more than one,
+ * and the emptier zone has capacity, a few of its tasks are marked to move (command.MoveTasks).
+ * They are replaced before they are stopped, whatever the minimum percent is. When the service is
+ * steady again, the next few follow.
  *
- * This ends, since each move makes the difference between two zones smaller. If replacements ended
+ * This terminates, since each move reduces the difference between two zones. If replacements ended
  * up elsewhere, there is a long pause before the next attempt.
  */
 #pragma once
@@ -16,19 +16,20 @@
 #include "scheduler/plan.h"
 #include "scheduler/view/view_internal.h"
 
-/* How long zones must differ first; interval of attempts without room; and pause after a move that
- * did not help. */
-#define BALANCE_PATIENCE_MS 5000u
-#define BALANCE_REPEAT_MS   30000u
-#define BALANCE_PAUSE_MS    600000u
+/* How long zones must differ before a move; the retry interval without capacity; and the pause
+ * after a move that did not help. */
+#define BALANCE_DELAY_MS  5000u
+#define BALANCE_REPEAT_MS 30000u
+#define BALANCE_PAUSE_MS  600000u
 
 /* Append the tasks to move. Only for a steady service without flights. Returns the cost in
  * schedule()'s units. */
-uint32_t balance(struct view *view, struct service *service, uint64_t now_ms, struct plan *plan);
+uint32_t balance_zones(struct view *view, struct service *service, uint64_t now_ms,
+                       struct plan *plan);
 
-/* Whether all tasks that are to be replaced are told to move. Then none is stopped before its
+/* Return whether all tasks to be replaced are marked to move. If so, none is stopped before its
  * replacement is healthy, whatever the minimum percent is. */
-bool balance_moves(const struct service *service);
+bool balance_is_moving(const struct service *service);
 
 /* Whether the task may be moved for balance. */
 bool balance_may_move(const struct task *task, uint64_t now_ms);
@@ -36,7 +37,7 @@ bool balance_may_move(const struct task *task, uint64_t now_ms);
 /* How many tasks above the desired count the service may have for a while. */
 uint64_t balance_headroom(const struct service *service);
 
-/* Call when a worker's state has changed. If its zone takes tasks from now on, queues the services
- * that rebalance. */
-void balance_worker(struct view *view, struct worker *worker);
+/* Call when a worker's state has changed. If its zone now accepts tasks, queues the services that
+ * rebalance. */
+void balance_on_worker_changed(struct view *view, struct worker *worker);
 void balance_cluster_fini(struct cluster *cluster);

@@ -49,7 +49,7 @@ void port_set_remove(struct port_set *set, const struct port_set *less)
         remove_one(set, less->keys[i]);
 }
 
-bool port_set_meets(const struct port_set *a, const struct port_set *b)
+bool port_set_intersects(const struct port_set *a, const struct port_set *b)
 {
     for (size_t i = 0; i < a->count; i++)
         for (size_t j = 0; j < b->count; j++)
@@ -60,53 +60,53 @@ bool port_set_meets(const struct port_set *a, const struct port_set *b)
 
 /* ---- countable resources */
 
-void piece_set_fini(struct piece_set *set)
+void resource_set_fini(struct resource_set *set)
 {
-    free(set->pieces);
-    *set = (struct piece_set){0};
+    free(set->resources);
+    *set = (struct resource_set){0};
 }
 
-static struct piece *piece_at(struct piece_set *set, uint32_t name)
+static struct resource_amount *resource_at(struct resource_set *set, uint32_t name)
 {
     for (size_t i = 0; i < set->count; i++)
-        if (set->pieces[i].name == name)
-            return &set->pieces[i];
+        if (set->resources[i].name == name)
+            return &set->resources[i];
     if (set->count == set->cap) {
         set->cap = set->cap ? set->cap * 2 : 2;
-        set->pieces = mem_resize(set->pieces, set->cap, sizeof *set->pieces);
+        set->resources = mem_resize(set->resources, set->cap, sizeof *set->resources);
     }
-    set->pieces[set->count] = (struct piece){.name = name};
-    return &set->pieces[set->count++];
+    set->resources[set->count] = (struct resource_amount){.name = name};
+    return &set->resources[set->count++];
 }
 
-void piece_set_copy(struct view *view, struct piece_set *set, const struct view_quantity *from,
-                    size_t count)
+void resource_set_copy(struct view *view, struct resource_set *set,
+                       const struct view_quantity *from, size_t count)
 {
     set->count = 0;
     for (size_t i = 0; i < count; i++)
-        piece_at(set, view_piece_at(view, from[i].name))->count += from[i].count;
+        resource_at(set, view_resource_at(view, from[i].name))->count += from[i].count;
 }
 
-void piece_set_add(struct piece_set *set, const struct piece_set *more, int times)
+void resource_set_add(struct resource_set *set, const struct resource_set *more, int times)
 {
     for (size_t i = 0; i < more->count; i++)
-        piece_at(set, more->pieces[i].name)->count += more->pieces[i].count * times;
+        resource_at(set, more->resources[i].name)->count += more->resources[i].count * times;
 }
 
-int64_t piece_set_get(const struct piece_set *set, uint32_t name)
+int64_t resource_set_get(const struct resource_set *set, uint32_t name)
 {
     for (size_t i = 0; i < set->count; i++)
-        if (set->pieces[i].name == name)
-            return set->pieces[i].count;
+        if (set->resources[i].name == name)
+            return set->resources[i].count;
     return 0;
 }
 
-/* ---- all of it */
+/* ---- a task's total need */
 
 void need_fini(struct need *need)
 {
     port_set_fini(&need->ports);
-    piece_set_fini(&need->pieces);
+    resource_set_fini(&need->resources);
 }
 
 void need_copy(struct need *to, const struct need *from)
@@ -114,5 +114,5 @@ void need_copy(struct need *to, const struct need *from)
     to->cpu = from->cpu;
     to->memory = from->memory;
     port_set_add(&to->ports, &from->ports);
-    piece_set_add(&to->pieces, &from->pieces, 1);
+    resource_set_add(&to->resources, &from->resources, 1);
 }

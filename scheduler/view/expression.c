@@ -40,7 +40,7 @@ const char *expression_text(const struct expression *expression)
     return expression->text;
 }
 
-void expression_let_go(struct view *view, struct expression *expression)
+void expression_release(struct view *view, struct expression *expression)
 {
     if (!expression || --expression->refs > 0)
         return;
@@ -51,25 +51,25 @@ void expression_let_go(struct view *view, struct expression *expression)
     free(expression);
 }
 
-void expression_remember(struct view *view, struct expression *expression)
+void expression_cache(struct view *view, struct expression *expression)
 {
     struct expression **slot = &view->recent[text_hash(expression->text) % EXPRESSIONS_RECENT];
 
     if (*slot == expression)
         return;
     expression->refs++;
-    expression_let_go(view, *slot);
+    expression_release(view, *slot);
     *slot = expression;
 }
 
 void expressions_fini(struct view *view)
 {
     for (size_t i = 0; i < EXPRESSIONS_RECENT; i++)
-        expression_let_go(view, view->recent[i]);
+        expression_release(view, view->recent[i]);
     textmap_fini(&view->expressions);
 }
 
-void expressions_forget(struct view *view, uint32_t worker_class_index)
+void expressions_clear_class(struct view *view, uint32_t worker_class_index)
 {
     for (size_t i = 0; i < view->expressions.cap; i++) {
         struct expression *expression = view->expressions.slots[i].value;
@@ -81,7 +81,7 @@ void expressions_forget(struct view *view, uint32_t worker_class_index)
 
 /* ---- evaluation */
 
-static bool judge_class(struct expression *expression, const struct worker_class *class)
+static bool evaluate_class(struct expression *expression, const struct worker_class *class)
 {
     struct query_subject subject = {.attributes = class->attributes,
                                     .attribute_count = class->attribute_count};
@@ -100,7 +100,7 @@ static unsigned char *verdict_at(const struct view *view, struct expression *exp
     return &expression->verdicts[worker_class_index];
 }
 
-/* The groups of the worker's tasks, one entry for each task. Gives. */
+/* Return the groups of the worker's tasks, one entry per task. The caller frees the array. */
 static const char **groups_on(const struct worker *worker, size_t *out_count)
 {
     const char **groups = NULL;
@@ -120,7 +120,7 @@ static const char **groups_on(const struct worker *worker, size_t *out_count)
     return groups;
 }
 
-static bool judge_worker(const struct expression *expression, const struct worker *worker)
+static bool evaluate_worker(const struct expression *expression, const struct worker *worker)
 {
     struct query_subject subject = {
         .instance_id = worker->name,
@@ -151,9 +151,9 @@ bool expression_allows(const struct view *view, struct expression *expression,
     if (!expression->query)
         return false;
     if (!expression->is_static)
-        return judge_worker(expression, worker);
+        return evaluate_worker(expression, worker);
     verdict = verdict_at(view, expression, worker->class->index);
     if (*verdict == UNKNOWN)
-        *verdict = judge_class(expression, worker->class) ? ALLOWED : REFUSED;
+        *verdict = evaluate_class(expression, worker->class) ? ALLOWED : REFUSED;
     return *verdict == ALLOWED;
 }

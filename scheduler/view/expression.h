@@ -1,7 +1,7 @@
 /*
- * Expressions of the cluster query language (proto/cluster_query/query.h) in placement constraints.
+ * Cluster query expressions (proto/cluster_query/query.h) in placement constraints.
  *
- * Equal texts are parsed once, and the result for each class of workers is cached. Expressions that
+ * Equal strings are parsed once, and the result for each worker class is cached. Expressions that
  * use more than attributes are evaluated for each worker every time.
  */
 #pragma once
@@ -9,17 +9,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* How many expressions of recent place() calls are kept. */
+/* Number of expressions from recent place() calls that stay cached. */
 #define EXPRESSIONS_RECENT 256u
 
 struct expression;
 struct view;
 struct worker;
 
-/* Get a reference to an expression, to be released by expression_let_go(). An invalid text allows
- * no worker. */
+/* Get a reference to an expression; release it with expression_release(). An invalid expression
+ * allows no worker. */
 struct expression *expression_hold(struct view *view, const char *text);
-void expression_let_go(struct view *view, struct expression *expression);
+void expression_release(struct view *view, struct expression *expression);
 
 /* Borrowed from the expression. */
 const char *expression_text(const struct expression *expression);
@@ -27,11 +27,11 @@ const char *expression_text(const struct expression *expression);
 bool expression_allows(const struct view *view, struct expression *expression,
                        const struct worker *worker);
 
-/* Keep a reference for a while, in case the text is used again. */
-void expression_remember(struct view *view, struct expression *expression);
+/* Keep a reference for a while, in case the expression is used again. */
+void expression_cache(struct view *view, struct expression *expression);
 
-/* Clear the cached results of a class, whose index another one gets. */
-void expressions_forget(struct view *view, uint32_t worker_class_index);
+/* Clear the cached results for a class index that is being reused. */
+void expressions_clear_class(struct view *view, uint32_t worker_class_index);
 
-/* Release the expressions that are kept; for view_free(). */
+/* Release the cached expressions; for view_free(). */
 void expressions_fini(struct view *view);

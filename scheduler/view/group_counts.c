@@ -39,7 +39,7 @@ struct presence *group_counts_hold(struct group_counts *group_counts, struct wor
     return presence;
 }
 
-void group_counts_let_go(struct group_counts *group_counts, struct presence *presence)
+void group_counts_release(struct group_counts *group_counts, struct presence *presence)
 {
     if (--presence->refs > 0)
         return;
@@ -71,7 +71,7 @@ struct task_group *task_group_hold(struct view *view, uint64_t cluster_seq, cons
     return task_group;
 }
 
-void task_group_let_go(struct view *view, struct task_group *task_group)
+void task_group_release(struct view *view, struct task_group *task_group)
 {
     if (!task_group || --task_group->refs > 0)
         return;

@@ -14,8 +14,8 @@ struct worker;
 struct presence {
     struct list link; /* group->presences */
     struct worker *worker;
-    uint32_t tasks;     /* PENDING and RUNNING tasks that stay. */
-    uint32_t leaving;   /* PENDING and RUNNING tasks that leave. */
+    uint32_t tasks;     /* PENDING and RUNNING tasks that are not leaving. */
+    uint32_t leaving;   /* PENDING and RUNNING tasks that are leaving. */
     uint32_t in_flight; /* Standalone tasks in flight. */
     size_t refs;        /* Tasks in any phase, and those in flight. */
 };
@@ -28,22 +28,22 @@ struct group_counts {
 void group_counts_init(struct group_counts *group_counts);
 void group_counts_fini(struct group_counts *group_counts);
 
-/* NULL: the group has no tasks there. */
+/* Return the group's presence on a worker, or NULL if it has no tasks there. */
 struct presence *group_counts_on(const struct group_counts *group_counts,
                                  const struct worker *worker);
 
-/* Get the presence on a worker with another reference, to be released by group_counts_let_go(). */
+/* Get a reference to the presence on a worker; release it with group_counts_release(). */
 struct presence *group_counts_hold(struct group_counts *group_counts, struct worker *worker);
-void group_counts_let_go(struct group_counts *group_counts, struct presence *presence);
+void group_counts_release(struct group_counts *group_counts, struct presence *presence);
 
 /* A task group of standalone tasks. */
 struct task_group {
     char *key;  /* "CLUSTER_SEQ/NAME" */
-    char *name; /* Within key. */
+    char *name; /* Points into `key`. */
     struct group_counts group_counts;
     size_t refs;
 };
 
-/* Get the task group with another reference. NULL if name is NULL. */
+/* Get a reference to the task group. Returns NULL if `name` is NULL or empty. */
 struct task_group *task_group_hold(struct view *view, uint64_t cluster_seq, const char *name);
-void task_group_let_go(struct view *view, struct task_group *task_group); /* NULL is fine. */
+void task_group_release(struct view *view, struct task_group *task_group); /* Accepts NULL. */

@@ -37,35 +37,35 @@ void flight_hold(struct flight *flight, struct worker *worker)
     worker->cpu_held += flight->need.cpu;
     worker->memory_held += flight->need.memory;
     port_set_add(&worker->ports_held, &flight->need.ports);
-    piece_set_add(&worker->pieces_held, &flight->need.pieces, 1);
+    resource_set_add(&worker->resources_held, &flight->need.resources, 1);
     worker->in_flight++;
     if (flight->task_group)
         group_counts_hold(&flight->task_group->group_counts, worker)->in_flight++;
     worker_index_touch(worker);
 }
 
-static void leave_spot(struct group_counts *group_counts, const struct worker *worker)
+static void release_presence(struct group_counts *group_counts, const struct worker *worker)
 {
     struct presence *presence = group_counts_on(group_counts, worker);
 
     presence->in_flight--;
-    group_counts_let_go(group_counts, presence);
+    group_counts_release(group_counts, presence);
 }
 
-static void let_go(struct view *view, const struct flight *flight, struct worker *worker)
+static void release_worker(struct view *view, const struct flight *flight, struct worker *worker)
 {
     worker->cpu_held -= flight->need.cpu;
     worker->memory_held -= flight->need.memory;
     port_set_remove(&worker->ports_held, &flight->need.ports);
-    piece_set_add(&worker->pieces_held, &flight->need.pieces, -1);
+    resource_set_add(&worker->resources_held, &flight->need.resources, -1);
     worker->in_flight--;
     if (flight->task_group)
-        leave_spot(&flight->task_group->group_counts, worker);
+        release_presence(&flight->task_group->group_counts, worker);
     view_worker_changed(view, worker);
     view_worker_drop(view, worker);
 }
 
-static void settle(struct view *view, struct service *service, uint64_t retry_ms)
+static void release_service(struct view *view, struct service *service, uint64_t retry_ms)
 {
     service->flights--;
     if (retry_ms > service->hold_until_ms)
@@ -79,16 +79,16 @@ static void release(struct view *view, struct flight *flight, uint64_t retry_ms)
     struct service *service = seqmap_get(&view->services, flight->service_seq);
 
     for (size_t i = 0; i < flight->count; i++)
-        let_go(view, flight, flight->workers[i]);
+        release_worker(view, flight, flight->workers[i]);
     if (service)
-        settle(view, service, retry_ms);
-    task_group_let_go(view, flight->task_group);
+        release_service(view, service, retry_ms);
+    task_group_release(view, flight->task_group);
     need_fini(&flight->need);
     free(flight->workers);
     free(flight);
 }
 
-void flight_tie(struct view *view, uint64_t token, uint64_t also)
+void flight_chain(struct view *view, uint64_t token, uint64_t also)
 {
     struct flight *flight = seqmap_get(&view->flights, token);
 

@@ -1,6 +1,6 @@
 /*
- * Flights: what was planned but not yet applied. Until its token is released, a flight holds room
- * on workers and keeps its service from being planned again.
+ * Flights: changes that were planned but not yet applied. Until its token is released, a flight
+ * reserves capacity on workers and blocks further planning for its service.
  */
 #pragma once
 
@@ -10,21 +10,22 @@ struct flight {
     uint64_t token;
     uint64_t also;                 /* Another flight that is released with this one; 0: none. */
     uint64_t service_seq;          /* 0: standalone. */
-    struct need need;              /* Of each task. */
-    struct task_group *task_group; /* Of standalone tasks, or NULL. */
+    struct need need;              /* The need of each task. */
+    struct task_group *task_group; /* For standalone tasks, or NULL. */
     struct worker **workers;       /* One for each task; not freed during the flight. */
     size_t count;
     size_t cap;
 };
 
-/* Begin a flight. need: what each task takes; NULL: it holds no room. Borrowed until released. */
+/* Start a flight. `need` is what each task needs, or NULL to reserve no capacity. The result is
+ * valid until the flight is released. */
 struct flight *flight_begin(struct view *view, struct service *service, const struct need *need);
 
 /* Set the task group of standalone tasks. Call before flight_hold(). */
 void flight_join(struct flight *flight, struct task_group *task_group);
 
 /* Release flight `also` together with flight `token`. Both must exist, or `also` is 0. */
-void flight_tie(struct view *view, uint64_t token, uint64_t also);
+void flight_chain(struct view *view, uint64_t token, uint64_t also);
 
-/* Hold room for another task on a worker. */
+/* Reserve capacity for another task on a worker. */
 void flight_hold(struct flight *flight, struct worker *worker);

@@ -5,13 +5,13 @@
 #include "proto/base/mem.h"
 #include "scheduler/view/view.h"
 
-/* Replace an expression. The new one is held before the old one is released, so that an equal text
- * is not parsed again. */
-static struct expression *exchange(struct view *view, struct expression *was, const char *text)
+/* Replace an expression. The new one is acquired before the old one is released, so that an
+ * unchanged string is not parsed again. */
+static struct expression *exchange(struct view *view, struct expression *old, const char *text)
 {
     struct expression *expression = text ? expression_hold(view, text) : NULL;
 
-    expression_let_go(view, was);
+    expression_release(view, old);
     return expression;
 }
 
@@ -22,7 +22,7 @@ void rules_set(struct view *view, struct rules *rules, const struct view_rules *
     for (size_t i = 0; i < to->member_count; i++)
         members[i] = expression_hold(view, to->members[i]);
     for (size_t i = 0; i < rules->member_count; i++)
-        expression_let_go(view, rules->members[i]);
+        expression_release(view, rules->members[i]);
     free(rules->members);
     rules->members = members;
     rules->member_count = to->member_count;
@@ -35,9 +35,9 @@ void rules_set(struct view *view, struct rules *rules, const struct view_rules *
 void rules_fini(struct view *view, struct rules *rules)
 {
     for (size_t i = 0; i < rules->member_count; i++)
-        expression_let_go(view, rules->members[i]);
+        expression_release(view, rules->members[i]);
     free(rules->members);
-    expression_let_go(view, rules->platform);
+    expression_release(view, rules->platform);
     order_fini(&rules->order);
     *rules = (struct rules){0};
 }

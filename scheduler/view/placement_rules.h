@@ -15,6 +15,6 @@ struct rules {
     struct order order;
 };
 
-/* Replace the rules. Copies. */
+/* Replace the rules with a copy of `to`. */
 void rules_set(struct view *view, struct rules *rules, const struct view_rules *to);
 void rules_fini(struct view *view, struct rules *rules);

@@ -7,15 +7,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Values of need.pool beside an index in view.pools. */
-#define POOL_COMMON 0u         /* Any but Fargate's. */
-#define POOL_ANY    UINT32_MAX /* Any. */
+/* Special values of need.pool, which is otherwise an index into view.pools. */
+#define POOL_COMMON 0u         /* Any pool except Fargate's. */
+#define POOL_ANY    UINT32_MAX /* Any pool. */
 
-/* Indices of Fargate's pools, whose workers only take tasks that ask for them. */
+/* Indexes of Fargate's pools, whose workers only take tasks that request them. */
 #define POOL_FARGATE 1u
 #define POOL_SPOT    2u
 
-/* A pool's part in a capacity provider strategy. */
+/* A pool's share in a capacity provider strategy. */
 struct share {
     uint32_t pool;
     uint32_t base;
@@ -27,15 +27,15 @@ struct shares {
     size_t count;
 };
 
-/* Whether users do not see the pool's workers. */
+/* Return whether the pool's workers are hidden from users. */
 static inline bool pool_is_hidden(uint32_t pool)
 {
     return pool == POOL_FARGATE || pool == POOL_SPOT;
 }
 
-static inline bool pool_takes(uint32_t asked, uint32_t pool)
+static inline bool pool_matches(uint32_t requested, uint32_t pool)
 {
-    if (asked == POOL_COMMON)
+    if (requested == POOL_COMMON)
         return !pool_is_hidden(pool);
-    return asked == POOL_ANY || asked == pool;
+    return requested == POOL_ANY || requested == pool;
 }

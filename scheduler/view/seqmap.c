@@ -13,7 +13,7 @@ static size_t home(const struct seqmap *map, uint64_t seq)
     return (size_t)((seq * 0x9e3779b97f4a7c15u) >> 32) & (map->cap - 1);
 }
 
-/* The slot of seq, or the free one where it belongs. */
+/* Return the slot with this seq, or the free slot where it belongs. */
 static struct seqmap_slot *probe(const struct seqmap *map, uint64_t seq)
 {
     size_t at = home(map, seq);
@@ -59,7 +59,8 @@ void seqmap_add(struct seqmap *map, uint64_t seq, void *value)
     map->count++;
 }
 
-/* Fills the gap: later entries move up, unless they would then be before their home. */
+/* Backward-shift deletion: later entries move into the gap, unless that would put them before their
+ * home slot. */
 void seqmap_remove(struct seqmap *map, uint64_t seq)
 {
     size_t mask = map->cap - 1;

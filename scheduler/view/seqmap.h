@@ -13,7 +13,7 @@ struct seqmap_slot {
     void *value; /* NULL: free. */
 };
 
-/* All zeroes is an empty one. */
+/* All zeroes is an empty map. */
 struct seqmap {
     struct seqmap_slot *slots;
     size_t cap; /* 0 or a power of two. */
@@ -29,7 +29,7 @@ void *seqmap_get(const struct seqmap *map, uint64_t seq);
 /* The seq must be new, and value not NULL. */
 void seqmap_add(struct seqmap *map, uint64_t seq, void *value);
 
-/* Fine if there is no such seq. */
+/* Does nothing if there is no such seq. */
 void seqmap_remove(struct seqmap *map, uint64_t seq);
 
 /* Visit all entries: start with *at = 0; returns NULL at the end. The map must not change

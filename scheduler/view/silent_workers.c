@@ -9,11 +9,11 @@
 static uint64_t due_ms(const struct task *task)
 {
     const struct deployment *deployment = task->deployment;
-    uint64_t patience_ms = deployment ? deployment->service->tags.lost_after_ms : 0;
+    uint64_t timeout_ms = deployment ? deployment->service->tags.lost_after_ms : 0;
 
     if (task->phase == VIEW_TASK_STOPPING)
         return 0;
-    return patience_ms == SERVICE_TAG_NEVER ? PLAN_NEVER : task->worker->silent_ms + patience_ms;
+    return timeout_ms == SERVICE_TAG_NEVER ? PLAN_NEVER : task->worker->silent_ms + timeout_ms;
 }
 
 static bool is_due(const struct worker *worker, uint64_t now_ms)
@@ -42,15 +42,15 @@ uint64_t silent_workers(struct view *view, uint64_t now_ms, struct plan *plan)
 
         if (list_is_empty(&worker->residents))
             continue;
-        if (worker->silent_look_ms == 0) {
-            worker->silent_look_ms = now_ms + SILENT_GRACE_MS;
-        } else if (now_ms >= worker->silent_look_ms) {
-            worker->silent_look_ms = now_ms + SILENT_LOOK_MS;
+        if (worker->silent_check_ms == 0) {
+            worker->silent_check_ms = now_ms + SILENT_GRACE_MS;
+        } else if (now_ms >= worker->silent_check_ms) {
+            worker->silent_check_ms = now_ms + SILENT_CHECK_MS;
             if (is_due(worker, now_ms))
                 lose(view, worker, plan);
         }
-        if (worker->silent_look_ms < next_ms)
-            next_ms = worker->silent_look_ms;
+        if (worker->silent_check_ms < next_ms)
+            next_ms = worker->silent_check_ms;
     }
     return next_ms;
 }
@@ -58,5 +58,5 @@ uint64_t silent_workers(struct view *view, uint64_t now_ms, struct plan *plan)
 void silent_reset(struct view *view)
 {
     list_each (link, &view->silent)
-        list_entry(link, struct worker, silent_link)->silent_look_ms = 0;
+        list_entry(link, struct worker, silent_link)->silent_check_ms = 0;
 }

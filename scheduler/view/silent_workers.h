@@ -1,22 +1,23 @@
 /*
- * Workers that do not respond, but still have tasks.
+ * Handles workers that do not respond but still have tasks.
  *
  * The managers declare a silent worker lost after a while, which stops its tasks. A service can
- * wait longer (tag cais:lost-after): its tasks stay, and count, until that time is over. Then the
- * worker is declared lost again (command.LoseWorkers), which stops these tasks. So it is with tasks
- * that were told to stop, since the worker cannot report that they did.
+ * wait longer (tag cais:lost-after): its tasks stay, and are counted, until that time is over. Then
+ * the worker is declared lost again (command.LoseWorkers), which stops those tasks. The same
+ * happens for tasks that were ordered to stop, since the worker cannot report that they did.
  */
 #pragma once
 
 #include "scheduler/plan.h"
 #include "scheduler/view/view_internal.h"
 
-/* Interval of checks; and how long silent workers have to contact a new leader. */
-#define SILENT_LOOK_MS  1000u
+/* Interval between checks, and how long silent workers have to contact a new leader. */
+#define SILENT_CHECK_MS 1000u
 #define SILENT_GRACE_MS 5000u
 
 /* Append the workers to be declared lost. Returns when to call again; PLAN_NEVER: no need. */
 uint64_t silent_workers(struct view *view, uint64_t now_ms, struct plan *plan);
 
-/* This manager no longer leads: silent workers get SILENT_GRACE_MS again when it next does. */
+/* Call when this manager loses leadership, so that silent workers get SILENT_GRACE_MS again when it
+ * next leads. */
 void silent_reset(struct view *view);

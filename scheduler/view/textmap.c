@@ -22,7 +22,7 @@ static size_t home(const struct textmap *map, uint64_t hash)
     return (size_t)(hash ^ hash >> 32) & (map->cap - 1);
 }
 
-/* The slot of the key, or the free one where it belongs. */
+/* Return the slot with this key, or the free slot where it belongs. */
 static struct textmap_slot *probe(const struct textmap *map, const char *key, uint64_t hash)
 {
     size_t at = home(map, hash);
@@ -70,7 +70,8 @@ void textmap_add(struct textmap *map, const char *key, void *value)
     map->count++;
 }
 
-/* Fills the gap: later entries move up, unless they would then be before their home. */
+/* Backward-shift deletion: later entries move into the gap, unless that would put them before their
+ * home slot. */
 void textmap_remove(struct textmap *map, const char *key)
 {
     size_t mask = map->cap - 1;

@@ -1,5 +1,5 @@
 /*
- * A hash map from texts to pointers, with open addressing and linear probing.
+ * A hash map from strings to pointers, with open addressing and linear probing.
  *
  * Keys are borrowed, and must not change while they are in the map.
  */
@@ -14,7 +14,7 @@ struct textmap_slot {
     void *value;
 };
 
-/* All zeroes is an empty one. */
+/* All zeroes is an empty map. */
 struct textmap {
     struct textmap_slot *slots;
     size_t cap; /* 0 or a power of two. */
@@ -30,7 +30,7 @@ void *textmap_get(const struct textmap *map, const char *key);
 /* The key must be new. */
 void textmap_add(struct textmap *map, const char *key, void *value);
 
-/* Fine if there is no such key. */
+/* Does nothing if there is no such key. */
 void textmap_remove(struct textmap *map, const char *key);
 
 /* FNV-1a. */

@@ -58,16 +58,16 @@ static void join(struct cluster *cluster, struct worker *worker)
     worker_index_add(worker);
 }
 
-static void count_fit(struct worker *worker)
+static void count_healthy(struct worker *worker)
 {
-    bool fit = worker->active && worker->connected && !worker->impaired;
-    struct cluster *cluster = fit ? worker->cluster : NULL;
+    bool is_healthy = worker->active && worker->connected && !worker->impaired;
+    struct cluster *cluster = is_healthy ? worker->cluster : NULL;
 
-    if (worker->fit_in)
-        worker->fit_in->fit--;
+    if (worker->healthy_in)
+        worker->healthy_in->healthy_workers--;
     if (cluster)
-        cluster->fit++;
-    worker->fit_in = cluster;
+        cluster->healthy_workers++;
+    worker->healthy_in = cluster;
 }
 
 static void leave(struct view *view, struct worker *worker)
@@ -82,8 +82,8 @@ static void leave(struct view *view, struct worker *worker)
     cluster->workers[worker->slot] = last;
     last->slot = worker->slot;
     worker->cluster = NULL;
-    count_fit(worker);
-    balance_worker(view, worker);
+    count_healthy(worker);
+    balance_on_worker_changed(view, worker);
     view_cluster_drop(view, cluster);
 }
 
@@ -104,9 +104,9 @@ uint32_t view_zone_at(struct view *view, const char *name)
     return index_of(&view->zones, &view->zone_count, name);
 }
 
-uint32_t view_piece_at(struct view *view, const char *name)
+uint32_t view_resource_at(struct view *view, const char *name)
 {
-    return index_of(&view->piece_names, &view->piece_name_count, name);
+    return index_of(&view->resource_names, &view->resource_name_count, name);
 }
 
 uint32_t view_pool_at(struct view *view, const char *name)
@@ -135,11 +135,11 @@ static void worker_free(struct view *view, struct worker *worker)
 {
     port_set_fini(&worker->ports_used);
     port_set_fini(&worker->ports_held);
-    piece_set_fini(&worker->pieces);
-    piece_set_fini(&worker->pieces_used);
-    piece_set_fini(&worker->pieces_held);
+    resource_set_fini(&worker->resources);
+    resource_set_fini(&worker->resources_used);
+    resource_set_fini(&worker->resources_held);
     need_fini(&worker->reserved);
-    worker_class_let_go(view, worker->class);
+    worker_class_release(view, worker->class);
     free(worker->name);
     free(worker->version);
     free(worker);
@@ -165,10 +165,10 @@ void view_worker_changed(struct view *view, struct worker *worker)
         struct deployment *deployment = list_entry(link, struct deployment, waiting);
         struct place_group group = place_group_of(deployment, 0, 1);
 
-        if (deployment->shortage.room || !filter_allows(view, &group, worker) ||
+        if (deployment->shortage.may_fit || !filter_allows(view, &group, worker) ||
             (deployment->service->shares.count && !share_missing(deployment, worker->pool)))
-            continue; /* Already known to have room, or the worker cannot take its tasks. */
-        deployment->shortage.room = true;
+            continue; /* Already known to have capacity, or the worker cannot take its tasks. */
+        deployment->shortage.may_fit = true;
         work_queue_add(view, deployment->service);
     }
 }
@@ -191,7 +191,7 @@ static void move_to(struct view *view, struct worker *worker, uint64_t cluster_s
 
     if (!stays)
         leave(view, worker);
-    worker_class_let_go(view, worker->class);
+    worker_class_release(view, worker->class);
     worker->class = class;
     if (!stays)
         join(view_cluster_at(view, cluster_seq), worker);
@@ -208,7 +208,7 @@ static void set_text(char **kept, const char *text)
 static void set_silent(struct view *view, struct worker *worker, const struct view_worker *from)
 {
     if (from->connected || worker->silent_ms != from->silent_ms)
-        worker->silent_look_ms = 0;
+        worker->silent_check_ms = 0;
     worker->silent_ms = from->silent_ms;
     list_remove(&worker->silent_link);
     if (!from->connected)
@@ -236,14 +236,15 @@ void view_put_worker(struct view *view, const struct view_worker *from)
     port_set_copy(&worker->ports_used, from->ports_used, from->port_count);
     set_emptying(view, worker, from);
     set_silent(view, worker, from);
-    piece_set_copy(view, &worker->pieces, from->pieces, from->piece_count);
-    piece_set_copy(view, &worker->pieces_used, from->pieces_used, from->piece_used_count);
+    resource_set_copy(view, &worker->resources, from->resources, from->resource_count);
+    resource_set_copy(view, &worker->resources_used, from->resources_used,
+                      from->resource_used_count);
     move_to(view, worker, from->cluster_seq, worker_class_hold(view, worker->class, from));
     worker->known = true;
     view_worker_leaving(view, worker, from->leaving);
-    daemon_see_worker(view, worker);
-    count_fit(worker);
-    balance_worker(view, worker);
+    daemon_on_worker_changed(view, worker);
+    count_healthy(worker);
+    balance_on_worker_changed(view, worker);
     view_worker_changed(view, worker);
 }
 
@@ -256,7 +257,7 @@ void view_use_worker(struct view *view, uint64_t worker_seq, const struct view_u
     worker->cpu_used = use->cpu;
     worker->memory_used = use->memory;
     port_set_copy(&worker->ports_used, use->ports, use->port_count);
-    piece_set_copy(view, &worker->pieces_used, use->pieces, use->piece_count);
+    resource_set_copy(view, &worker->resources_used, use->resources, use->resource_count);
     view_worker_changed(view, worker);
 }
 
@@ -267,7 +268,7 @@ void view_remove_worker(struct view *view, uint64_t worker_seq)
     if (!worker)
         return;
     leave(view, worker);
-    daemon_see_worker(view, worker);
+    daemon_on_worker_changed(view, worker);
     worker->known = false;
     view_worker_drop(view, worker);
 }
@@ -322,7 +323,7 @@ void view_free(struct view *view)
     must(view->task_groups.count == 0);
     textmap_fini(&view->task_groups);
     names_free(view->zones, view->zone_count);
-    names_free(view->piece_names, view->piece_name_count);
+    names_free(view->resource_names, view->resource_name_count);
     names_free(view->pools, view->pool_count);
     free(view);
 }

@@ -1,13 +1,13 @@
 /*
  * The scheduler's view of clusters: workers, services, and the tasks that are not STOPPED.
  *
- * Every manager keeps a view and feeds it the changes of applied commands, so that a new leader can
- * plan in its first turn. The tables are the truth: a record that is put replaces the one with its
- * seq. Records may come in any order; one that is named before it is known, such as a task's
- * worker, gets an empty placeholder.
+ * Every manager maintains a view and feeds it the changes from applied commands, so that a new
+ * leader can plan in its first turn. The tables are the source of truth: putting a record replaces
+ * the one with the same seq. Records may come in any order. One that is referenced before it is
+ * known, such as a task's worker, gets an empty placeholder.
  *
- * A changed record queues the services that it concerns; schedule() only looks at queued ones. For
- * one thread at a time.
+ * A changed record queues the services that it affects, and schedule() only checks queued services.
+ * Not thread-safe.
  */
 #pragma once
 
@@ -35,7 +35,7 @@ struct view_port {
 /* Why the tasks on a worker are stopped, even without replacement. */
 enum view_emptying {
     VIEW_STAYS,
-    VIEW_DRAINED,      /* Its time to drain is over. */
+    VIEW_DRAINED,      /* Its drain deadline has passed. */
     VIEW_FENCED,       /* Its zone is fenced. */
     VIEW_DEREGISTERED, /* It was deregistered with force. */
 };
@@ -60,20 +60,20 @@ struct view_worker {
     uint64_t empty_by_ms; /* If emptying: when to stop its tasks. */
     bool connected;
     uint64_t silent_ms; /* If not connected: since when. */
-    bool impaired;      /* It can hardly start tasks: a last resort. */
+    bool impaired;      /* It can hardly start tasks, so it is a last resort. */
     uint32_t cpu;
     uint32_t memory;
     uint32_t cpu_used;
     uint32_t memory_used;
     const struct view_port *ports_used;
     size_t port_count;
-    const struct view_quantity *pieces; /* Its countable resources, */
-    size_t piece_count;
-    const struct view_quantity *pieces_used; /* and what tasks use of them. */
-    size_t piece_used_count;
+    const struct view_quantity *resources; /* Its countable resources. */
+    size_t resource_count;
+    const struct view_quantity *resources_used; /* The countable resources that tasks use. */
+    size_t resource_used_count;
     const struct query_attribute *attributes; /* Sorted by name (strcmp), without duplicates. */
     size_t attribute_count;
-    const char *version; /* Of the agent. */
+    const char *version; /* The agent's version. */
     uint64_t registered_ms;
 };
 
@@ -96,7 +96,7 @@ struct view_rules {
     const char *platform;       /* What the task definition requires of a worker; NULL: nothing. */
     const char *const *members; /* memberOf. */
     size_t member_count;
-    const struct view_strategy *strategies; /* The first counts most. */
+    const struct view_strategy *strategies; /* In order of precedence. */
     size_t strategy_count;
 };
 
@@ -109,11 +109,12 @@ struct view_share {
 
 enum view_service_status {
     VIEW_SERVICE_ACTIVE,
-    VIEW_SERVICE_DRAINING, /* Deleted: its tasks are stopped, then it is noted as gone. */
+    VIEW_SERVICE_DRAINING, /* Deleted: its tasks are stopped, then a PLAN_NOTE marks it as gone. */
     VIEW_SERVICE_INACTIVE, /* Nothing is planned for it. */
 };
 
-/* A worker on which tasks of a deployment keep failing: a last resort for it until then. */
+/* A worker on which a deployment's tasks keep failing. It is a last resort for that deployment
+ * before until_ms. */
 struct view_avoided {
     uint64_t worker_seq;
     uint64_t until_ms;
@@ -126,18 +127,19 @@ struct view_deployment {
     enum deploy_rollout rollout;
     bool breaker_active; /* The circuit breaker counts its failures until a task is healthy. */
     uint64_t bake_ms;    /* Its rollout completes this long after it has replaced all tasks. */
-    uint32_t cpu;        /* Of one task. */
+    uint32_t cpu;        /* This and the following resources are per task. */
     uint32_t memory;
     const struct view_port *ports;
     size_t port_count;
-    const struct view_quantity *pieces;
-    size_t piece_count;
+    const struct view_quantity *resources;
+    size_t resource_count;
     struct view_rules rules;
-    uint64_t start_after_ms; /* Back-off after failed starts: start no task before. 0: at once. */
+    /* Back-off after failed starts: the earliest time to start a task. 0: immediately. */
+    uint64_t start_after_ms;
     const struct view_avoided *avoided;
     size_t avoided_count;
-    uint32_t desired_count; /* If view_service.apart. */
-    bool ends;              /* If view_service.apart: note when no task is left. */
+    uint32_t desired_count; /* Only with view_service.independent. */
+    bool ends;              /* Only with view_service.independent: report when no task is left. */
 };
 
 /* A traffic shift between two deployments (scheduler/service/traffic_shift.h). */
@@ -159,28 +161,31 @@ struct view_service {
     const char *name;
     enum view_service_status status;
     bool daemon;            /* DAEMON: one task on each matching worker. */
-    uint32_t desired_count; /* Of a daemon: the last noted count. */
+    uint32_t desired_count; /* For a daemon: the last recorded count. */
     uint32_t minimum_healthy_percent;
     uint32_t maximum_percent; /* Below 100 counts as 100, or the service could never be complete. */
     bool steady;              /* state.Service.steady */
-    uint64_t grace_ms;        /* No task is replaced as unhealthy for its load balancers before. */
+    /* Grace period in which no task is replaced as unhealthy for its load balancers. */
+    uint64_t grace_ms;
     const struct view_share *shares; /* Empty: any worker but Fargate's. */
     size_t share_count;
-    bool apart; /* Deployments have desired counts of their own, and do not replace each other. */
-    const struct view_shift *shift; /* A traffic shift, with `apart` set; or NULL. */
+    bool
+        independent; /* Deployments have their own desired counts, and do not replace each other. */
+    const struct view_shift *shift; /* A traffic shift, with `independent` set; or NULL. */
     bool balances; /* Availability zone rebalancing (scheduler/service/zone_balance.h). */
     struct service_tags tags;
-    const struct view_deployment *deployments; /* All of them; at most one primary. */
+    const struct view_deployment *deployments; /* All of its deployments; at most one is primary. */
     size_t deployment_count;
 };
 
 #define VIEW_NEVER UINT64_MAX
 
-/* A task's life as far as planning needs it, from view_task_phase(). */
+/* A task's lifecycle phase for planning, from view_task_phase(). */
 enum view_phase {
-    VIEW_TASK_PENDING,  /* Desired RUNNING, but not yet. */
-    VIEW_TASK_RUNNING,  /* Desired RUNNING, and RUNNING. */
-    VIEW_TASK_STOPPING, /* Told to stop, or ending by itself; still uses its worker's resources. */
+    VIEW_TASK_PENDING, /* Desired RUNNING, but not RUNNING yet. */
+    VIEW_TASK_RUNNING, /* Desired RUNNING, and RUNNING. */
+    /* Ordered to stop, or stopping by itself; still uses its worker's resources. */
+    VIEW_TASK_STOPPING,
     VIEW_TASK_STOPPED,
     VIEW_TASK_PHASES,
 };
@@ -191,56 +196,58 @@ struct view_task {
     uint64_t service_seq;    /* 0: standalone. */
     uint64_t deployment_seq; /* 0: standalone. */
     enum view_phase phase;
-    uint64_t cluster_seq;        /* Only needed for a standalone task, like its group. */
-    const char *group;           /* NULL: none. */
-    bool leaving;                /* It has to be replaced (state.TaskStatus.leaving). */
-    uint64_t healthy_ms;         /* When a RUNNING task counts as healthy. 0: now; VIEW_NEVER. */
-    uint64_t protected_until_ms; /* No scaling in or deployment stops it before. */
-    bool unhealthy; /* By its own checks or its load balancers (scheduler/service/unhealthy.h). */
-    uint64_t started_ms; /* Of a target of load balancers, when it became RUNNING; else 0. */
+    uint64_t cluster_seq; /* This and `group` are only needed for a standalone task. */
+    const char *group;    /* NULL: none. */
+    bool leaving;         /* It has to be replaced (state.TaskStatus.leaving). */
+    uint64_t healthy_ms;  /* When a RUNNING task counts as healthy. 0: now. May be VIEW_NEVER. */
+    uint64_t protected_until_ms; /* Scale-in and deployments do not stop it before this time. */
+    /* According to its own checks or its load balancers (scheduler/service/unhealthy.h). */
+    bool unhealthy;
+    uint64_t started_ms; /* For a load balancer target, when it became RUNNING; otherwise 0. */
 };
 
-/* The phase for a state (state.TaskState as a number) and the desired status. */
+/* Return the phase for a state (state.TaskState as a number) and the desired status. */
 enum view_phase view_task_phase(int state, bool desired_stopped);
 
-/* Gives. */
+/* Create an empty view. The caller frees it with view_free(). */
 struct view *view_new(void);
 void view_free(struct view *view);
 
-/* Put a record, new or replacing the one with its seq. Copies. */
+/* Add a record, or replace the one with the same seq. The record is copied. */
 void view_put_worker(struct view *view, const struct view_worker *worker);
 
-/* Update the resources that tasks use of a worker. Fine if the seq is unknown. */
+/* Update the resources that tasks use on a worker. Does nothing if the seq is unknown. */
 struct view_use {
     uint32_t cpu;
     uint32_t memory;
     const struct view_port *ports;
     size_t port_count;
-    const struct view_quantity *pieces;
-    size_t piece_count;
+    const struct view_quantity *resources;
+    size_t resource_count;
 };
 void view_use_worker(struct view *view, uint64_t worker_seq, const struct view_use *use);
 void view_put_service(struct view *view, const struct view_service *service);
 /* Removes the task if its phase is VIEW_TASK_STOPPED. */
 void view_put_task(struct view *view, const struct view_task *task);
 
-/* Remove a record. Fine if the seq is unknown. */
+/* Remove a record. Does nothing if the seq is unknown. */
 void view_remove_worker(struct view *view, uint64_t worker_seq);
 void view_remove_service(struct view *view, uint64_t service_seq);
 void view_remove_task(struct view *view, uint64_t task_seq);
 
 /*
- * Flights: what was planned but not yet applied.
+ * Release a flight: a change that was planned but not yet applied.
  *
- * place() and each item of a plan have a token. Until it is released, the view holds the room for
- * new tasks, and schedule() does not plan for the service again. When the command was applied or
- * refused, first feed its changes to the view, then release the token. retry_ms: when schedule()
- * may plan for the service again, if the command was refused and would be again; 0: at once. Fine
- * if the token is unknown or 0.
+ * place() and each plan item have a token. Until it is released, the view reserves the capacity for
+ * new tasks, and schedule() does not plan for the service again. When the command has been applied
+ * or refused, first feed its changes to the view, then release the token. If the command was
+ * refused and would be again, retry_ms is when schedule() may plan for the service again; 0 means
+ * immediately. Does nothing if the token is unknown or 0.
  */
 void view_release(struct view *view, uint64_t token, uint64_t retry_ms);
 
-/* Release all tokens, when this manager no longer leads and will not hear of its commands. */
+/* Release all tokens. Call when this manager loses leadership and will not get the results of its
+ * commands. */
 void view_release_all(struct view *view);
 
 /* For metrics and tests. Tasks are those not STOPPED. */
@@ -250,7 +257,7 @@ struct view_size {
     size_t services;
     size_t tasks;
     size_t flights;
-    size_t queued; /* Services that the next schedule() will look at. */
+    size_t queued; /* Services that the next schedule() will check. */
 };
 void view_size(const struct view *view, struct view_size *out);
 

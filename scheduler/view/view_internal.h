@@ -6,7 +6,7 @@
  *
  * A presence counts the tasks of a deployment or task group on a worker
  * (scheduler/view/group_counts.h). Workers, services and deployments that are not `known` are
- * placeholders for records that have not come yet, or were removed before their tasks. They are
+ * placeholders for records that have not arrived yet, or were removed before their tasks. They are
  * freed with the last task or flight that refers to them.
  */
 #pragma once
@@ -26,21 +26,22 @@ struct worker_class;
 
 struct cluster {
     uint64_t seq;
-    struct worker **workers; /* The known ones, unsorted. */
+    struct worker **workers; /* Only known workers, unsorted. */
     size_t worker_count;
     size_t worker_cap;
-    struct worker_index **worker_indexes; /* The workers by zone; NULL: never any. */
+    struct worker_index **worker_indexes; /* Indexed by zone; NULL: the zone never had a worker. */
     size_t worker_index_count;
     size_t service_count;
-    struct list waiting; /* Deployments that wait for room. */
-    struct list daemons; /* DAEMON services, by seq. */
-    uint32_t *able; /* Workers that take tasks, by zone index (scheduler/service/zone_balance.h). */
-    size_t able_count;
-    bool able_differs; /* For some service, fewer zones are possible than in `able`. */
-    uint32_t fit;      /* Count of workers that take tasks and are not impaired. */
+    struct list waiting; /* Deployments that wait for capacity. */
+    struct list daemons; /* DAEMON services, sorted by seq. */
+    /* Number of workers that accept tasks, by zone index (scheduler/service/zone_balance.h). */
+    uint32_t *available;
+    size_t available_count;
+    bool availability_differs; /* Some service can use fewer zones than `available` suggests. */
+    uint32_t healthy_workers;  /* Number of workers that accept tasks and are not impaired. */
 };
 
-/* Begins with the members that the search for room reads and changes, in two cache lines. */
+/* The fields that placement reads and changes come first, in two cache lines. */
 struct worker {
     uint64_t seq;
     bool known;
@@ -53,46 +54,46 @@ struct worker {
     uint32_t memory;
     uint32_t cpu_used;
     uint32_t memory_used;
-    uint32_t tasks;     /* PENDING and RUNNING. */
-    uint32_t running;   /* RUNNING. */
-    uint32_t in_flight; /* Planned, but not yet applied. */
+    uint32_t tasks;     /* PENDING and RUNNING tasks. */
+    uint32_t running;   /* RUNNING tasks. */
+    uint32_t in_flight; /* Tasks that are planned, but not yet applied. */
     uint64_t cpu_held;  /* Held by flights and for daemons. */
     uint64_t memory_held;
-    struct worker_class *class;        /* Until known: the class of zone "" without attributes. */
-    struct cluster *cluster;           /* NULL until known. */
-    struct list touched;               /* In its index's list of workers that may have to move. */
-    uint64_t rank_keys[WORKER_ORDERS]; /* The keys by which it was sorted last, */
-    uint64_t load_counted;             /* and the load that was counted then. */
+    struct worker_class *class; /* Until known: the class of zone "" without attributes. */
+    struct cluster *cluster;    /* NULL until known. */
+    struct list touched;        /* In its index's list of workers that may need re-sorting. */
+    uint64_t rank_keys[WORKER_ORDERS]; /* The keys by which it was last sorted. */
+    uint64_t load_counted;             /* The load that its index last counted. */
 
     size_t slot; /* Index in cluster->workers. */
     struct port_set ports_used;
     struct port_set ports_held;
-    struct piece_set pieces; /* All that it has. */
-    struct piece_set pieces_used;
-    struct piece_set pieces_held;
-    struct list residents; /* In any phase. */
+    struct resource_set resources; /* Its total countable resources. */
+    struct resource_set resources_used;
+    struct resource_set resources_held;
+    struct list residents; /* Its tasks in any phase. */
     enum view_emptying emptying;
     uint64_t empty_by_ms;
-    struct list emptying_link; /* In view->emptying, if it is emptying. */
-    struct need reserved;      /* The part of what is held that is for missing daemons. */
-    uint32_t daemons;          /* Count of DAEMON services that match it. */
-    uint64_t silent_ms;        /* Since when it is not connected, */
-    uint64_t silent_look_ms;   /* and when to check its tasks; 0: not set yet. */
-    struct list silent_link;   /* In view->silent, if it is not connected. */
-    struct cluster *fit_in;    /* The cluster that counts it in `fit`; or NULL. */
-    struct cluster *able_in;   /* The cluster that counts it in `able`, or NULL, */
-    uint32_t able_zone;        /* and in which zone. */
+    struct list emptying_link;    /* In view->emptying, if it is emptying. */
+    struct need reserved;         /* The part of the held resources that is for missing daemons. */
+    uint32_t daemons;             /* Count of DAEMON services that match it. */
+    uint64_t silent_ms;           /* When it was disconnected. */
+    uint64_t silent_check_ms;     /* When to check its tasks next; 0: not set yet. */
+    struct list silent_link;      /* In view->silent, if it is not connected. */
+    struct cluster *healthy_in;   /* The cluster that counts it in `healthy_workers`, or NULL. */
+    struct cluster *available_in; /* The cluster that counts it in `available`, or NULL. */
+    uint32_t available_zone;      /* The zone in which it is counted there. */
     char id[33];
     char *name, *version;
     uint64_t registered_ms;
 };
 
-/* A large cluster's workers do not fit into the processor's cache: loops over them prefetch the one
- * that comes this many later. */
-#define WORKER_AHEAD 8u
+/* A large cluster's workers do not fit in the CPU cache, so loops over them prefetch this many
+ * workers ahead. */
+#define WORKER_PREFETCH_DISTANCE 8u
 
-/* Prefetch the members that are used when a task is placed on the worker. */
-static inline void worker_fetch(const struct worker *worker)
+/* Prefetch the fields that are used when a task is placed on the worker. */
+static inline void worker_prefetch(const struct worker *worker)
 {
     const size_t cache_line = 64;
 
@@ -100,13 +101,13 @@ static inline void worker_fetch(const struct worker *worker)
         __builtin_prefetch((const char *)worker + at, 1);
 }
 
-/* A deployment's lack of room. */
+/* The state of a deployment that is short of capacity. */
 struct shortage {
-    bool here;
-    bool said;
-    bool room; /* A worker has changed, so that a task may fit. */
+    bool active;
+    bool reported;
+    bool may_fit; /* A worker has changed, so that a task may fit. */
     uint64_t since_ms;
-    uint64_t said_ms;
+    uint64_t reported_ms;
     uint64_t retry_ms;
 };
 
@@ -118,9 +119,10 @@ struct deployment {
     bool listed; /* Only used within view_put_service(). */
     enum deploy_rollout rollout;
     uint64_t bake_ms;
-    uint64_t baked_ms; /* When its bake time ends; 0: that has not begun. */
+    uint64_t bake_end_ms; /* When its bake time ends; 0: not started. */
     bool breaker_active;
-    bool became_healthy; /* A task did; not proposed yet. Resets the circuit breaker. */
+    /* A task became healthy and that is not proposed yet. Resets the circuit breaker. */
+    bool became_healthy;
     char *id;
     struct need need;
     struct rules rules;
@@ -129,34 +131,35 @@ struct deployment {
     size_t avoided_count;
     uint32_t desired_count;
     bool ends;
-    struct list waiting; /* In cluster->waiting while shortage.here. */
+    struct list waiting; /* In cluster->waiting while shortage.active. */
     struct shortage shortage;
     struct list tasks;
-    uint32_t count[VIEW_TASK_PHASES];         /* Tasks by phase, without those that leave. */
-    uint32_t leaving_count[VIEW_TASK_PHASES]; /* Those: replaced as if of an older revision. */
+    uint32_t count[VIEW_TASK_PHASES]; /* Tasks by phase, excluding leaving ones. */
+    /* Leaving tasks by phase. They are replaced like tasks of an older revision. */
+    uint32_t leaving_count[VIEW_TASK_PHASES];
     uint32_t unproven; /* RUNNING tasks in `count` that are not healthy yet. */
     uint32_t leaving_unproven;
     struct list awaiting_health; /* Tasks with a future healthy_ms, roughly sorted by it. */
     uint32_t moving;    /* PENDING and RUNNING tasks that leave although their worker does not. */
-    uint32_t unhealthy; /* RUNNING tasks that are so. */
+    uint32_t unhealthy; /* RUNNING tasks that are unhealthy. */
     struct group_counts group_counts;
 };
 
-/* Zone rebalancing of a service whose zones' counts differ by more than one. */
+/* Zone rebalancing state of a service whose zones' counts differ by more than one. */
 struct uneven {
-    uint64_t look_ms;       /* When to act; 0: not set yet. */
-    uint64_t before;        /* The unevenness before the last move; 0: there was none, */
-    uint32_t desired_count; /* and the desired count then. */
-    bool said;
+    uint64_t check_ms;      /* When to act; 0: not set yet. */
+    uint64_t before;        /* The unevenness before the last move; 0: there was no move. */
+    uint32_t desired_count; /* The desired count at the last move. */
+    bool reported;
 };
 
 /* Rebalancing among workers (scheduler/service/worker_balance.h). */
 struct rebalancing {
-    uint64_t look_ms;       /* When to act; 0: not set yet. */
-    uint64_t from_seq;      /* The worker that tasks last moved away from; 0: none, */
-    uint32_t had;           /* how many tasks it had before, */
-    uint32_t desired_count; /* and the desired count then. */
-    bool said;
+    uint64_t check_ms;      /* When to act; 0: not set yet. */
+    uint64_t from_seq;      /* The worker that tasks last moved away from; 0: none. */
+    uint32_t tasks_before;  /* That worker's task count before the move. */
+    uint32_t desired_count; /* The desired count at the last move. */
+    bool reported;
 };
 
 struct service {
@@ -171,17 +174,17 @@ struct service {
     uint32_t maximum_percent;
     bool steady;
     uint64_t grace_ms;
-    bool apart;
+    bool independent;
     struct view_shift *shift;   /* NULL: none. Owns its hooks. */
-    struct list deployments;    /* By seq. */
+    struct list deployments;    /* Sorted by seq. */
     struct deployment *primary; /* NULL until known. */
     struct shares shares;
     uint32_t flights;       /* Items in flight; while there are any, nothing is planned. */
     uint64_t hold_until_ms; /* Plan nothing before then. */
     struct service_work work;
-    bool stuck_said;       /* An event said that percentages block the rollout. */
+    bool stuck_reported;   /* An event has reported that the percentages block the rollout. */
     struct list daemon;    /* In cluster->daemons, if it is a DAEMON. */
-    uint64_t reserved_for; /* Deployment for which room was held on workers; 0: none. */
+    uint64_t reserved_for; /* The deployment for which capacity was reserved on workers; 0: none. */
     bool balances;
     struct service_tags tags;
     struct uneven uneven;
@@ -193,8 +196,8 @@ struct task {
     enum view_phase phase;
     struct worker *worker;
     struct deployment *deployment; /* NULL: standalone. */
-    struct task_group *task_group; /* Of a standalone task, or NULL. */
-    struct presence *presence;     /* Of its deployment or task group. */
+    struct task_group *task_group; /* For a standalone task, or NULL. */
+    struct presence *presence;     /* The presence of its deployment or task group on its worker. */
     bool leaving;                  /* Set for this task; see also task_leaves(). */
     bool healthy;
     bool unhealthy; /* As in struct view_task. */
@@ -211,7 +214,8 @@ static inline bool task_leaves(const struct task *task)
     return task->leaving || task->worker->leaving;
 }
 
-/* Free resources of a worker; negative if it came back with less than its tasks use. */
+/* Return a worker's free resources, which are negative if it came back with less than its tasks
+ * use. */
 static inline int64_t worker_cpu_left(const struct worker *worker)
 {
     return (int64_t)worker->cpu - (int64_t)worker->cpu_used - (int64_t)worker->cpu_held;
@@ -222,7 +226,7 @@ static inline int64_t worker_memory_left(const struct worker *worker)
     return (int64_t)worker->memory - (int64_t)worker->memory_used - (int64_t)worker->memory_held;
 }
 
-/* Tasks that are to run, including those in flight. */
+/* Return the number of tasks that should run, including those in flight. */
 static inline uint64_t worker_load(const struct worker *worker)
 {
     return (uint64_t)worker->tasks + worker->in_flight;
@@ -247,27 +251,27 @@ struct view {
     size_t zone_count;
     char **pools; /* Names; the first ones are POOL_COMMON ("") and Fargate's. */
     size_t pool_count;
-    char **piece_names;
-    size_t piece_name_count;
-    struct worker_class **worker_classes; /* By index; NULL: free. */
+    char **resource_names;
+    size_t resource_name_count;
+    struct worker_class **worker_classes; /* Indexed by class index; NULL: free. */
     size_t worker_class_count;
     struct textmap worker_class_map;
     struct textmap task_groups;
     struct textmap expressions;
     struct expression *recent[EXPRESSIONS_RECENT];
     struct work_queue work_queue;
-    size_t impaired;         /* Workers. */
-    struct list emptying;    /* Workers that must be empty by a time (evict.h). */
+    size_t impaired;         /* Number of impaired workers. */
+    struct list emptying;    /* Workers that must be empty by a deadline (evict.h). */
     struct list silent;      /* Workers that are not connected (silent_workers.h). */
-    uint64_t emptying_token; /* Flight of the last stop of their standalone tasks. */
+    uint64_t emptying_token; /* Flight of the last eviction of standalone tasks. */
 };
 
-/* The index of a name; a new name gets one. */
+/* Return the index of a name, adding it if it is new. */
 uint32_t view_zone_at(struct view *view, const char *name);
-uint32_t view_piece_at(struct view *view, const char *name);
+uint32_t view_resource_at(struct view *view, const char *name);
 uint32_t view_pool_at(struct view *view, const char *name);
 
-/* Find the record, or make a placeholder. */
+/* Find the record, or create a placeholder. */
 struct worker *view_worker_at(struct view *view, uint64_t seq);
 struct service *view_service_at(struct view *view, uint64_t seq);
 struct deployment *view_deployment_at(struct service *service, uint64_t seq);
@@ -276,26 +280,27 @@ struct cluster *view_cluster_at(struct view *view, uint64_t seq);
 /* NULL if there is none. */
 struct deployment *view_deployment(struct service *service, uint64_t seq);
 
-/* Free a placeholder that nothing refers to any more; a cluster once it has no worker and no
- * service. */
+/* Free a placeholder that nothing refers to any more, or a cluster that has no workers and no
+ * services. */
 void view_worker_drop(struct view *view, struct worker *worker);
 void view_service_drop(struct view *view, struct service *service);
 void view_deployment_drop(struct view *view, struct deployment *deployment);
 void view_cluster_drop(struct view *view, struct cluster *cluster);
 
-/* Make tasks healthy whose time has come. Returns when the next one is due; VIEW_NEVER: none. */
-uint64_t view_ripen(struct deployment *deployment, uint64_t now_ms);
+/* Mark tasks as healthy once their healthy_ms has passed. Returns when the next one is due, or
+ * VIEW_NEVER. */
+uint64_t view_update_health(struct deployment *deployment, uint64_t now_ms);
 
-/* Call when a worker may have more room: queues waiting services that could use it. */
+/* Call when a worker may have more capacity. Queues waiting services that could use it. */
 void view_worker_changed(struct view *view, struct worker *worker);
 
-/* Set whether the worker's tasks leave. */
+/* Set whether the worker's tasks are leaving. */
 void view_worker_leaving(struct view *view, struct worker *worker, bool leaving);
 
-/* Add a deployment to those that wait for room, or remove it. */
+/* Add a deployment to the list of those that wait for capacity, or remove it. */
 void view_deployment_wait(struct deployment *deployment);
 void view_deployment_unwait(struct deployment *deployment);
-void view_service_unwait(struct service *service); /* All of its deployments. */
+void view_service_unwait(struct service *service); /* Removes all of its deployments. */
 
 /* Free everything; for view_free(). */
 void view_services_free(struct view *view);

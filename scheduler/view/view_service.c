@@ -7,7 +7,7 @@
 #include "scheduler/service/daemon.h"
 #include "scheduler/view/view_internal.h"
 
-/* Keep an equal text: records are put often, and their texts rarely change. */
+/* Replace a string only if it differs: records are put often, and their strings rarely change. */
 static void set_text(char **text, const char *to)
 {
     if (*text && strcmp(*text, to) == 0)
@@ -95,7 +95,7 @@ static void put_deployment(struct view *view, struct service *service,
     deployment->need.cpu = from->cpu;
     deployment->need.memory = from->memory;
     port_set_copy(&deployment->need.ports, from->ports, from->port_count);
-    piece_set_copy(view, &deployment->need.pieces, from->pieces, from->piece_count);
+    resource_set_copy(view, &deployment->need.resources, from->resources, from->resource_count);
     rules_set(view, &deployment->rules, &from->rules);
     deployment->start_after_ms = from->start_after_ms;
     set_avoided(deployment, from);
@@ -122,10 +122,10 @@ static void set_primary(struct service *service, struct deployment *primary)
 {
     if (service->primary == primary)
         return;
-    if (service->primary && !service->apart)
+    if (service->primary && !service->independent)
         view_deployment_unwait(service->primary);
     service->primary = primary;
-    service->stuck_said = false;
+    service->stuck_reported = false;
 }
 
 static void put_deployments(struct view *view, struct service *service,
@@ -226,7 +226,7 @@ static void leave_cluster(struct view *view, struct service *service)
     view_service_unwait(service);
     if (!cluster)
         return;
-    daemon_see_service(view, service, false);
+    daemon_on_service_changed(view, service, false);
     service->cluster = NULL;
     cluster->service_count--;
     view_cluster_drop(view, cluster);
@@ -256,9 +256,9 @@ void view_put_service(struct view *view, const struct view_service *from)
     service->maximum_percent = from->maximum_percent;
     service->steady = from->steady;
     service->grace_ms = from->grace_ms;
-    if (service->apart != from->apart)
+    if (service->independent != from->independent)
         view_service_unwait(service);
-    service->apart = from->apart;
+    service->independent = from->independent;
     put_shift(service, from->shift);
     service->balances = from->balances;
     service->tags = from->tags;
@@ -267,7 +267,7 @@ void view_put_service(struct view *view, const struct view_service *from)
     shares_set(view, &service->shares, from->shares, from->share_count);
     if (service->primary)
         service->primary->need.pool = from->share_count ? POOL_ANY : POOL_COMMON;
-    daemon_see_service(view, service, from->daemon);
+    daemon_on_service_changed(view, service, from->daemon);
     work_queue_add(view, service);
 }
 

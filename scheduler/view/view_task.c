@@ -5,7 +5,7 @@
 #include "scheduler/service/daemon.h"
 #include "scheduler/view/view_internal.h"
 
-/* Values of state.TaskState: lower ones than RUNNING are starting, higher ones ending. */
+/* Values of state.TaskState. Those below RUNNING are starting, and those above it are stopping. */
 #define STATE_RUNNING 3
 #define STATE_STOPPED 7
 
@@ -64,7 +64,7 @@ static void count_out(struct task *task)
     count(task, UINT32_MAX); /* Minus one. */
 }
 
-/* ---- health: only of RUNNING tasks in a deployment */
+/* ---- health: only for RUNNING tasks in a deployment */
 
 static void become_healthy(struct task *task)
 {
@@ -87,7 +87,7 @@ static void set_health(struct task *task, uint64_t healthy_ms)
         list_append(&task->deployment->awaiting_health, &task->awaiting_health);
 }
 
-uint64_t view_ripen(struct deployment *deployment, uint64_t now_ms)
+uint64_t view_update_health(struct deployment *deployment, uint64_t now_ms)
 {
     list_each (link, &deployment->awaiting_health) {
         struct task *task = list_entry(link, struct task, awaiting_health);
@@ -103,7 +103,7 @@ uint64_t view_ripen(struct deployment *deployment, uint64_t now_ms)
 
 /* ---- tasks */
 
-static void mark_owner(struct view *view, const struct task *task)
+static void queue_owner(struct view *view, const struct task *task)
 {
     if (task->deployment)
         work_queue_add(view, task->deployment->service);
@@ -142,8 +142,8 @@ static void insert(struct view *view, const struct view_task *from)
         task->presence = group_counts_hold(group_counts_of(task), task->worker);
     seqmap_add(&view->tasks, task->seq, task);
     count_in(task);
-    mark_owner(view, task);
-    daemon_see_worker(view, task->worker);
+    queue_owner(view, task);
+    daemon_on_worker_changed(view, task->worker);
 }
 
 static void leave_deployment(struct view *view, struct task *task)
@@ -160,12 +160,12 @@ static void task_free(struct view *view, struct task *task)
     count_out(task);
     list_remove(&task->awaiting_health);
     if (task->presence)
-        group_counts_let_go(group_counts_of(task), task->presence);
+        group_counts_release(group_counts_of(task), task->presence);
     if (task->deployment)
         leave_deployment(view, task);
-    task_group_let_go(view, task->task_group);
+    task_group_release(view, task->task_group);
     list_remove(&task->on_worker);
-    daemon_see_worker(view, task->worker);
+    daemon_on_worker_changed(view, task->worker);
     view_worker_drop(view, task->worker);
     free(task);
 }
@@ -176,7 +176,7 @@ void view_remove_task(struct view *view, uint64_t task_seq)
 
     if (!task)
         return;
-    mark_owner(view, task);
+    queue_owner(view, task);
     seqmap_remove(&view->tasks, task_seq);
     task_free(view, task);
 }
@@ -201,7 +201,7 @@ void view_put_task(struct view *view, const struct view_task *from)
         task->started_ms = from->started_ms;
         set_health(task, from->healthy_ms);
         count_in(task);
-        mark_owner(view, task);
+        queue_owner(view, task);
     }
 }
 
@@ -216,7 +216,7 @@ void view_worker_leaving(struct view *view, struct worker *worker, bool leaving)
         struct task *task = list_entry(link, struct task, on_worker);
 
         count_in(task);
-        mark_owner(view, task);
+        queue_owner(view, task);
     }
 }
 

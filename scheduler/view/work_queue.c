@@ -13,9 +13,9 @@ void work_queue_fini(struct work_queue *work_queue)
     *work_queue = (struct work_queue){0};
 }
 
-/* Only a leader takes services from the queue: on others, services that are gone would pile up in
- * it. */
-static void forget_gone(struct view *view)
+/* Only the leader takes services from the queue, so on other managers deleted services would pile
+ * up in it. */
+static void drop_stale_entries(struct view *view)
 {
     struct work_queue *work_queue = &view->work_queue;
     size_t kept = 0;
@@ -29,11 +29,11 @@ static void forget_gone(struct view *view)
     work_queue->next_count = kept;
 }
 
-static void make_room(struct view *view)
+static void reserve_next(struct view *view)
 {
     struct work_queue *work_queue = &view->work_queue;
 
-    forget_gone(view);
+    drop_stale_entries(view);
     if (work_queue->next_count * 2 < work_queue->next_cap)
         return;
     work_queue->next_cap = work_queue->next_cap ? work_queue->next_cap * 2 : 16;
@@ -47,7 +47,7 @@ void work_queue_add(struct view *view, struct service *service)
     if (service->work.queued || service->flights)
         return;
     if (work_queue->next_count == work_queue->next_cap)
-        make_room(view);
+        reserve_next(view);
     work_queue->next[work_queue->next_count++] = service->seq;
     service->work.queued = true;
     work_queue->queued++;

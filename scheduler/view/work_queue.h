@@ -1,8 +1,8 @@
 /*
- * The queue of services that schedule() has to look at, now or at a later time.
+ * The queue of services that schedule() has to check, now or at a later time.
  *
- * Services are taken in rounds, in ascending seq. One that is queued again after it was taken waits
- * for the next round, so that none is starved.
+ * Services are taken in rounds, in ascending seq. A service that is queued again after it was taken
+ * waits for the next round, so that none is starved.
  */
 #pragma once
 
@@ -13,7 +13,7 @@
 struct service;
 struct view;
 
-/* Of each service. */
+/* Per-service queue state. */
 struct service_work {
     bool queued;
     uint64_t wake_ms; /* Earliest wake-up in the heap; 0: none. */
@@ -35,7 +35,7 @@ struct work_queue {
     struct work_wake *wakes; /* A heap, earliest first; outdated entries are skipped. */
     size_t wake_count;
     size_t wake_cap;
-    size_t queued; /* Services that are queued. */
+    size_t queued; /* Number of queued services. */
 };
 
 void work_queue_fini(struct work_queue *work_queue);
@@ -55,5 +55,5 @@ void work_queue_wake(struct view *view, uint64_t now_ms);
 /* Take the next service out of the queue. NULL: it is empty. */
 struct service *work_queue_take(struct view *view);
 
-/* Time of the next wake-up; UINT64_MAX: none. */
+/* Return the time of the next wake-up, or UINT64_MAX if there is none. */
 uint64_t work_queue_wakeup_ms(const struct view *view);

@@ -12,8 +12,8 @@ static bool equal_texts(const char *a, const char *b)
     return a == b || (a && b && strcmp(a, b) == 0);
 }
 
-static bool is_kind(const struct view *view, const struct worker_class *class,
-                    const struct view_worker *worker)
+static bool is_same_class(const struct view *view, const struct worker_class *class,
+                          const struct view_worker *worker)
 {
     if (class->attribute_count != worker->attribute_count ||
         strcmp(view->zones[class->zone], worker->zone) != 0)
@@ -25,7 +25,7 @@ static bool is_kind(const struct view *view, const struct worker_class *class,
     return true;
 }
 
-/* Append a text with its length, so that different lists never give equal keys. */
+/* Append a string with its length, so that different lists never give equal keys. */
 static void append(struct buffer *key, const char *text)
 {
     if (text)
@@ -34,7 +34,7 @@ static void append(struct buffer *key, const char *text)
         buffer_append_format(key, "-");
 }
 
-/* Gives. */
+/* Build the class key. The caller frees the result. */
 static char *key_of(const struct view_worker *worker)
 {
     struct buffer key = {0};
@@ -50,7 +50,7 @@ static char *key_of(const struct view_worker *worker)
     return text;
 }
 
-static uint32_t free_index(struct view *view)
+static uint32_t allocate_index(struct view *view)
 {
     uint32_t index = 0;
 
@@ -61,17 +61,17 @@ static uint32_t free_index(struct view *view)
     }
     while (view->worker_classes[index])
         index++;
-    expressions_forget(view, index);
+    expressions_clear_class(view, index);
     return index;
 }
 
-/* Takes key. */
+/* Takes ownership of `key`. */
 static struct worker_class *worker_class_new(struct view *view, const struct view_worker *worker,
                                              char *key)
 {
     struct worker_class *class = mem_new(struct worker_class);
 
-    class->index = free_index(view);
+    class->index = allocate_index(view);
     view->worker_classes[class->index] = class;
     class->zone = view_zone_at(view, worker->zone);
     class->key = key;
@@ -95,16 +95,17 @@ static struct worker_class *find(struct view *view, const struct view_worker *wo
     return class;
 }
 
-struct worker_class *worker_class_hold(struct view *view, struct worker_class *like,
+struct worker_class *worker_class_hold(struct view *view, struct worker_class *current,
                                        const struct view_worker *worker)
 {
-    struct worker_class *class = like && is_kind(view, like, worker) ? like : find(view, worker);
+    struct worker_class *class =
+        current && is_same_class(view, current, worker) ? current : find(view, worker);
 
     class->workers++;
     return class;
 }
 
-void worker_class_let_go(struct view *view, struct worker_class *class)
+void worker_class_release(struct view *view, struct worker_class *class)
 {
     if (--class->workers > 0)
         return;

@@ -10,17 +10,17 @@
 /* If more workers than this percentage have to move, sorting is cheaper. */
 #define SORT_PERCENT 4u
 
-static uint64_t low_and_high(int64_t high, int64_t low)
+static uint64_t pack_key(int64_t high, int64_t low)
 {
-    uint64_t most = UINT32_MAX;
+    uint64_t max = UINT32_MAX;
 
-    return (high < 0                ? 0
-            : (uint64_t)high > most ? most
-                                    : (uint64_t)high)
+    return (high < 0               ? 0
+            : (uint64_t)high > max ? max
+                                   : (uint64_t)high)
                << 32 |
-           (low < 0                ? 0
-            : (uint64_t)low > most ? most
-                                   : (uint64_t)low);
+           (low < 0               ? 0
+            : (uint64_t)low > max ? max
+                                  : (uint64_t)low);
 }
 
 static uint64_t key_of(const struct worker *worker, enum worker_order order)
@@ -29,9 +29,9 @@ static uint64_t key_of(const struct worker *worker, enum worker_order order)
         return UINT64_MAX;
     switch (order) {
     case WORKERS_BY_CPU:
-        return low_and_high(worker_cpu_left(worker), worker_memory_left(worker));
+        return pack_key(worker_cpu_left(worker), worker_memory_left(worker));
     case WORKERS_BY_MEMORY:
-        return low_and_high(worker_memory_left(worker), worker_cpu_left(worker));
+        return pack_key(worker_memory_left(worker), worker_cpu_left(worker));
     case WORKERS_BY_TASKS:
     default:
         return worker_load(worker);
@@ -50,7 +50,7 @@ static int by_rank(const void *left, const void *right)
     return compare(left, right);
 }
 
-/* The position of the first worker that is not before this key and seq. */
+/* Return the position of the first worker that is not before this key and seq. */
 static size_t position(const struct worker_index *worker_index, enum worker_order order,
                        uint64_t key, uint64_t seq)
 {
@@ -69,7 +69,7 @@ static size_t position(const struct worker_index *worker_index, enum worker_orde
     return low;
 }
 
-/* ---- coming and going */
+/* ---- adding and removing */
 
 static struct worker_index *worker_index_of(const struct worker *worker)
 {
@@ -165,7 +165,7 @@ void worker_index_touch(struct worker *worker)
     worker_index->touched_count++;
 }
 
-/* ---- sorting again */
+/* ---- re-sorting */
 
 /* Move a worker to its new position; shifts only what is between. */
 static void move(struct worker_index *worker_index, enum worker_order order, struct worker *worker)
@@ -196,8 +196,8 @@ static void sort(struct worker_index *worker_index, enum worker_order order)
     if (!ranks)
         return;
     for (size_t i = 0; i < worker_index->count; i++) {
-        if (i + WORKER_AHEAD < worker_index->count)
-            worker_fetch(ranks[i + WORKER_AHEAD].worker);
+        if (i + WORKER_PREFETCH_DISTANCE < worker_index->count)
+            worker_prefetch(ranks[i + WORKER_PREFETCH_DISTANCE].worker);
         ranks[i].key = key_of(ranks[i].worker, order);
         ranks[i].worker->rank_keys[order] = ranks[i].key;
         sorted = sorted && (i == 0 || compare(&ranks[i - 1], &ranks[i]) < 0);
@@ -212,24 +212,24 @@ static void count(struct worker_index *worker_index, struct worker *worker)
     worker->load_counted = worker_load(worker);
 }
 
-/* Sort all orders, since many workers have changed: reading them in a row is faster than following
- * the list. */
-static void settle_all(struct worker_index *worker_index)
+/* Sort all orders. When many workers have changed, a sequential scan is faster than following the
+ * list. */
+static void refresh_all(struct worker_index *worker_index)
 {
     const struct rank *ranks = worker_index->ranks[WORKERS_BY_TASKS];
 
     for (enum worker_order order = 0; order < WORKER_ORDERS; order++)
         sort(worker_index, order);
     for (size_t i = 0; i < worker_index->count; i++) {
-        if (i + WORKER_AHEAD < worker_index->count)
-            worker_fetch(ranks[i + WORKER_AHEAD].worker);
+        if (i + WORKER_PREFETCH_DISTANCE < worker_index->count)
+            worker_prefetch(ranks[i + WORKER_PREFETCH_DISTANCE].worker);
         count(worker_index, ranks[i].worker);
         list_init(&ranks[i].worker->touched);
     }
     list_init(&worker_index->touched);
 }
 
-static void settle_touched(struct worker_index *worker_index)
+static void refresh_touched(struct worker_index *worker_index)
 {
     list_each (link, &worker_index->touched) {
         struct worker *worker = list_entry(link, struct worker, touched);
@@ -241,18 +241,18 @@ static void settle_touched(struct worker_index *worker_index)
     }
 }
 
-void worker_index_settle(struct worker_index *worker_index)
+void worker_index_refresh(struct worker_index *worker_index)
 {
     if (worker_index->touched_count * 100 > worker_index->count * SORT_PERCENT + 100)
-        settle_all(worker_index);
+        refresh_all(worker_index);
     else
-        settle_touched(worker_index);
+        refresh_touched(worker_index);
     worker_index->touched_count = 0;
 }
 
 /* ---- reading */
 
-/* Make an order that was not needed before, from the workers of the one that always exists. */
+/* Build an order on first use, from the order that always exists. */
 static void build(struct worker_index *worker_index, enum worker_order order)
 {
     worker_index->ranks[order] = mem_new_array(struct rank, worker_index->cap);

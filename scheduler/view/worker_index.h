@@ -1,9 +1,10 @@
 /*
- * The workers of a cluster in one zone, sorted for the search for room, which so ends with the
- * first worker that fits.
+ * The workers of a cluster in one zone, sorted so that a search for capacity can stop at the first
+ * worker that fits.
  *
- * worker_index_touch() only records that a worker's place may have changed. worker_index_settle()
- * then moves a few workers one by one, or sorts many. Nothing moves during a search.
+ * worker_index_touch() only records that a worker's position may have changed.
+ * worker_index_refresh() then moves a few workers individually, or sorts if there are many. Nothing
+ * moves during a search.
  */
 #pragma once
 
@@ -23,13 +24,13 @@ enum worker_order {
 };
 
 struct rank {
-    uint64_t key; /* UINT64_MAX, which sorts last: takes no tasks. */
-    uint64_t seq; /* The worker's; a copy for faster comparisons. */
+    uint64_t key; /* UINT64_MAX, which sorts last: the worker accepts no tasks. */
+    uint64_t seq; /* Copy of worker->seq, for faster comparisons. */
     struct worker *worker;
 };
 
 struct worker_index {
-    uint64_t tasks;                    /* Of all workers, with those in flight; once settled. */
+    uint64_t tasks; /* Total tasks, including those in flight; valid after a refresh. */
     struct rank *ranks[WORKER_ORDERS]; /* Ascending by key, then seq. NULL: not needed so far. */
     size_t count;
     size_t cap;
@@ -37,19 +38,19 @@ struct worker_index {
     size_t touched_count;
 };
 
-void worker_index_free(struct worker_index *worker_index); /* NULL is fine. */
+void worker_index_free(struct worker_index *worker_index); /* Accepts NULL. */
 
-/* Add a worker to the index of its cluster and zone, and remove it. */
+/* Add a worker to the index of its cluster and zone, or remove it. */
 void worker_index_add(struct worker *worker);
 void worker_index_remove(struct worker *worker);
 
-/* Call when the worker's tasks, its free resources, or whether it takes tasks have changed. */
+/* Call when the worker's tasks, its free resources, or whether it accepts tasks have changed. */
 void worker_index_touch(struct worker *worker);
 
-/* Sort again what has changed. */
-void worker_index_settle(struct worker_index *worker_index);
+/* Re-sort the workers that have changed. */
+void worker_index_refresh(struct worker_index *worker_index);
 
-/* The settled index's workers in this order, without those whose key is below `from`. Borrowed
- * until a worker is added, or the next worker_index_settle(). */
+/* Return the refreshed index's workers in this order, skipping those whose key is below `from`.
+ * Valid until a worker is added, or the next worker_index_refresh(). */
 const struct rank *worker_index_walk(struct worker_index *worker_index, enum worker_order order,
                                      uint64_t from, const struct rank **out_end);

@@ -22,26 +22,26 @@ void access_fini(struct access *access)
     access->needs = NULL;
 }
 
-static void *take(struct access *access, size_t size)
+static void *alloc_zeroed(struct access *access, size_t size)
 {
     ProtobufCAllocator memory = arena_allocator(&access->arena);
 
     return memset(memory.alloc(memory.allocator_data, size), 0, size);
 }
 
-/* ---- texts */
+/* ---- strings */
 
-static const char *format_text(struct access *access, const char *before, const char *format,
+static const char *format_text(struct access *access, const char *prefix, const char *format,
                                va_list args) __attribute__((format(printf, 3, 0)));
 
-static const char *format_text(struct access *access, const char *before, const char *format,
+static const char *format_text(struct access *access, const char *prefix, const char *format,
                                va_list args)
 {
     char none[1];
     size_t len = format_into(none, sizeof none, format, args);
-    char *out = take(access, strlen(before) + len + 1);
+    char *out = alloc_zeroed(access, strlen(prefix) + len + 1);
 
-    format_into(stpcpy(out, before), len + 1, format, args);
+    format_into(stpcpy(out, prefix), len + 1, format, args);
     return out;
 }
 
@@ -58,27 +58,28 @@ const char *access_text(struct access *access, const char *format, ...)
 
 const char *access_arn(struct access *access, const char *service, const char *format, ...)
 {
-    const char *text, *before = access_text(access, "arn:aws:%s:%s:%s:", service,
+    const char *text, *prefix = access_text(access, "arn:aws:%s:%s:%s:", service,
                                             access->settings->region, access->settings->account);
     va_list args;
 
     va_start(args, format);
-    text = format_text(access, before, format, args);
+    text = format_text(access, prefix, format, args);
     va_end(args);
     return text;
 }
 
 const char *access_own_arn(struct access *access, const char *arn)
 {
-    const char *service = access->operation->api->service, *behind = arn_behind(arn, service);
+    const char *service = access->operation->api->service,
+               *resource = arn_resource_part(arn, service);
 
-    return behind ? access_arn(access, service, "%s", behind) : access_text(access, "%s", arn);
+    return resource ? access_arn(access, service, "%s", resource) : access_text(access, "%s", arn);
 }
 
 /* ---- the request's members */
 
-static const ProtobufCFieldDescriptor *texts_named(const ProtobufCMessage *message,
-                                                   const char *name, bool repeated)
+static const ProtobufCFieldDescriptor *find_string_field(const ProtobufCMessage *message,
+                                                         const char *name, bool repeated)
 {
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor, name);
@@ -91,7 +92,7 @@ static const ProtobufCFieldDescriptor *texts_named(const ProtobufCMessage *messa
 
 const char *access_text_in(const ProtobufCMessage *message, const char *name)
 {
-    const ProtobufCFieldDescriptor *field = texts_named(message, name, false);
+    const ProtobufCFieldDescriptor *field = find_string_field(message, name, false);
     const char *text = field ? message_const_member(message, char *, field->offset) : NULL;
 
     return text && *text ? text : NULL;
@@ -104,7 +105,7 @@ const char *access_member(const struct access *access, const char *name)
 
 size_t access_members(const struct access *access, const char *name, char *const **out)
 {
-    const ProtobufCFieldDescriptor *field = texts_named(access->request, name, true);
+    const ProtobufCFieldDescriptor *field = find_string_field(access->request, name, true);
 
     if (!field)
         return 0;
@@ -117,7 +118,7 @@ struct values {
     size_t count;
 };
 
-/* A single value of a member that is no message. NULL: an empty text, or of another type. */
+/* Convert one scalar value to a string. Returns NULL for an empty string or an unsupported type. */
 static const char *value_text(struct access *access, const ProtobufCFieldDescriptor *field,
                               const void *value)
 {
@@ -170,7 +171,7 @@ size_t access_values(struct access *access, const char *path, const char *const 
     struct values counted = {0}, found = {0};
 
     find_values(access, access->request, path, &counted);
-    found.texts = take(access, (counted.count + 1) * sizeof *found.texts);
+    found.texts = alloc_zeroed(access, (counted.count + 1) * sizeof *found.texts);
     find_values(access, access->request, path, &found);
     *out = found.texts;
     return found.count;
@@ -178,13 +179,13 @@ size_t access_values(struct access *access, const char *path, const char *const 
 
 /* ---- needs */
 
-/* Room for keys grows by so many. */
-enum { KEYS_AT_ONCE = 16 };
+/* The key array grows in steps of this size. */
+enum { KEYS_STEP = 16 };
 
 static void copy_keys(struct access *access, const struct access_need *from, struct access_need *to)
 {
-    size_t room = (from->key_count / KEYS_AT_ONCE + 1) * KEYS_AT_ONCE;
-    struct policy_key *keys = take(access, room * sizeof *keys);
+    size_t capacity = (from->key_count / KEYS_STEP + 1) * KEYS_STEP;
+    struct policy_key *keys = alloc_zeroed(access, capacity * sizeof *keys);
 
     if (from->key_count > 0)
         memcpy(keys, from->keys, from->key_count * sizeof *keys);
@@ -194,7 +195,7 @@ static void copy_keys(struct access *access, const struct access_need *from, str
 
 struct access_need *access_action(struct access *access, const char *action, const char *resource)
 {
-    struct access_need *need = take(access, sizeof *need);
+    struct access_need *need = alloc_zeroed(access, sizeof *need);
 
     need->action = action;
     need->resource = resource;
@@ -204,37 +205,38 @@ struct access_need *access_action(struct access *access, const char *action, con
     return need;
 }
 
-struct access_need *access_instead(struct access *access, struct access_need *need,
-                                   const char *action, const char *resource)
+struct access_need *access_add_alternative(struct access *access, struct access_need *need,
+                                           const char *action, const char *resource)
 {
-    struct access_need *other = take(access, sizeof *other);
+    struct access_need *other = alloc_zeroed(access, sizeof *other);
 
-    *other = (struct access_need){.action = action, .resource = resource, .instead = need->instead};
+    *other = (struct access_need){
+        .action = action, .resource = resource, .alternative = need->alternative};
     copy_keys(access, need, other);
-    need->instead = other;
+    need->alternative = other;
     return other;
 }
 
 const struct access_need *access_decide(const struct access_need *need,
                                         const struct policy_set *set,
-                                        struct policy_question *question,
+                                        struct policy_request *question,
                                         struct policy_decision *out)
 {
     const struct access_need *deciding = NULL;
-    struct policy_question asked = *question;
+    struct policy_request query = *question;
 
-    for (; need; need = need->instead) {
+    for (; need; need = need->alternative) {
         struct policy_decision decision;
 
-        asked.action = need->action;
-        asked.resource = need->resource;
-        asked.keys = need->keys;
-        asked.key_count = need->key_count;
-        policy_decide(set, &asked, &decision);
+        query.action = need->action;
+        query.resource = need->resource;
+        query.keys = need->keys;
+        query.key_count = need->key_count;
+        policy_decide(set, &query, &decision);
         if (!deciding || decision.verdict == POLICY_DENIED ||
             (decision.verdict == POLICY_ALLOWED && out->verdict != POLICY_ALLOWED)) {
             deciding = need;
-            *question = asked;
+            *question = query;
             *out = decision;
         }
         if (decision.verdict == POLICY_DENIED)
@@ -266,7 +268,7 @@ static struct policy_key *find_key(struct access_need *need, const char *name)
 
 static struct policy_key *add_key(struct access *access, struct access_need *need, const char *name)
 {
-    if (need->key_count % KEYS_AT_ONCE == 0)
+    if (need->key_count % KEYS_STEP == 0)
         copy_keys(access, need, need);
     need->keys[need->key_count].name = name;
     return &need->keys[need->key_count++];
@@ -283,7 +285,7 @@ void access_key_values(struct access *access, struct access_need *need, const ch
     key = find_key(need, name);
     if (!key)
         key = add_key(access, need, name);
-    all = take(access, (key->count + count) * sizeof *all);
+    all = alloc_zeroed(access, (key->count + count) * sizeof *all);
     if (key->count > 0)
         memcpy(all, key->values, key->count * sizeof *all);
     memcpy(all + key->count, values, count * sizeof *all);
@@ -305,7 +307,7 @@ bool access_wants(const struct access *access, const char *name)
     return !access->wanted;
 }
 
-/* The services that have a key of their own for the tags of a resource. */
+/* The services' own condition keys for resource tags. */
 static const char *const tag_keys[] = {
     "ec2:ResourceTag/", "ecr:ResourceTag/",
     "ecs:ResourceTag/", "elasticloadbalancing:ResourceTag/",
@@ -326,7 +328,7 @@ static const char *own_tag_key(const char *resource)
     const char *service = strncmp(resource, "arn:aws:", 8) == 0 ? resource + 8 : "";
 
     for (size_t i = 0; i < sizeof tag_keys / sizeof *tag_keys; i++)
-        if (key_is_of_service(tag_keys[i], service))
+        if (key_belongs_to_service(tag_keys[i], service))
             return tag_keys[i];
     return NULL;
 }
@@ -347,17 +349,17 @@ void access_tags(struct access *access, struct access_need *need, size_t count, 
     }
 }
 
-/* A role is found by its name in any case, and whatever account its ARN names. */
-int access_role(struct access *access, const char *action, const char *asked,
+/* A role is found by its name, ignoring case and the account in its ARN. */
+int access_role(struct access *access, const char *action, const char *role_name,
                 struct access_need **out)
 {
     scope(identity_record_free) State__Identity *role = NULL;
     scope(text_free) char *arn = NULL;
-    int r = task_role(access->txn, asked, &role);
+    int r = task_role(access->txn, role_name, &role);
 
     if (r < 0)
         return err_up(r);
-    arn = role ? identity_arn(access->settings, role) : mem_string(asked);
+    arn = role ? identity_arn(access->settings, role) : mem_string(role_name);
     *out = access_action(access, action, access_text(access, "%s", arn));
     if (role)
         ACCESS_TAGS(access, *out, role);
@@ -380,7 +382,7 @@ int access_any(struct access *access)
     return 0;
 }
 
-int access_free(struct access *access)
+int access_unrestricted(struct access *access)
 {
     (void)access;
     return 0;

@@ -1,11 +1,11 @@
 /*
- * What a call needs of its caller's policies: actions on resources, and the condition keys that
- * hold for them.
+ * Determines what a call requires of its caller's policies: actions on resources, and the condition
+ * keys that apply to them.
  *
- * Each operation's row has an `access` that says it. It reads the request, which is valid, and the
- * tables where the request does not name the resource itself. What exists is not its business: a
- * caller may be refused what is not there. Callers without policies, such as the operator, are not
- * asked, and cost nothing.
+ * Each operation's row has an `access` function for this. It reads the validated request, and the
+ * tables if the request does not name the resource itself. It does not check that resources exist,
+ * so a caller may be denied access to one that does not. Callers without policies, such as the
+ * operator, are not checked and cost nothing.
  *
  *     int access_update_service(struct access *access)
  *     {
@@ -28,8 +28,8 @@
 #include "server/policy/policy.h"
 #include "storage/env/env.h"
 
-/* From this level on apply, too, decides with all condition keys and denies by unsupported ones,
- * and trust policies follow their users and roles. */
+/* From this level on, apply also evaluates all condition keys and denies on unsupported ones, and
+ * trust policies follow their users and roles. */
 #define LEVEL_STRICT_POLICIES 3u
 
 struct operation;
@@ -40,104 +40,109 @@ struct access_need {
     const char *resource; /* An ARN, or "*" */
     struct policy_key *keys;
     size_t key_count;
-    const char *trust_policy;    /* A role's, which has to consent as well; or NULL. */
-    const char *resource_policy; /* A topic's, which may allow or deny it; or NULL. */
-    struct access_need *instead; /* An alternative: one has to be allowed, and none denied. */
+    const char *trust_policy;    /* A role's trust policy, which must also allow it; or NULL. */
+    const char *resource_policy; /* A topic's policy, which may allow or deny it; or NULL. */
+    /* The next alternative. One alternative must be allowed, and none denied. */
+    struct access_need *alternative;
 };
 
 struct access {
     const struct operation *operation;
-    const ProtobufCMessage *request; /* NULL: it is no message, but: */
-    const void *subject;             /* a struct that the operation's own `access` knows. */
+    const ProtobufCMessage *request; /* NULL if the call is not a message; see `subject`. */
+    /* Without a request: a struct that the operation's `access` function understands. */
+    const void *subject;
     const State__Settings *settings;
     struct txn *txn;
-    struct arena arena;              /* Of all that is said. */
-    struct access_need request_keys; /* Each need begins with the keys of this one. */
+    struct arena arena;              /* Holds all needs, keys and strings. */
+    struct access_need request_keys; /* Each need starts with a copy of these keys. */
     struct access_need *needs, *last;
-    const char *created; /* The ARN of what is created, if the action is about something else. */
-    char *const *wanted; /* The condition keys that the policies name; NULL: any may be. */
+    /* ARN of the resource being created, if the action refers to another resource. */
+    const char *created;
+    char *const *wanted; /* The condition keys that the policies use; NULL: any key may be used. */
     size_t wanted_count;
-    bool lacks_definition; /* The call starts a task definition that these tables do not have. */
+    bool is_definition_missing; /* The call starts a task definition that is not in these tables. */
 };
 
-/* Says what a call needs, by the functions below. Returns 0 or -errno. */
-typedef int access_asker(struct access *access);
+/* Declares what a call needs, using the functions below. Returns 0 or -errno. */
+typedef int access_collector(struct access *access);
 
-/* For operations that concern no resource in particular: their policies name "*". */
-access_asker access_any;
-/* For operations that everybody may call who has a valid key. */
-access_asker access_free;
+/* For operations without a specific resource: their policies use "*". */
+access_collector access_any;
+/* For operations that anyone with a valid key may call. */
+access_collector access_unrestricted;
 
-/* Find all that a call needs: what its operation says, with the condition keys and tags of its
- * request, and the right to tag what it creates (access_request.c). */
-int access_ask(struct access *access);
+/* Collect everything that a call needs: what its operation declares, with the request's condition
+ * keys and tags, and permission to tag what it creates (access_request.c). */
+int access_collect(struct access *access);
 
-/* Decide a need and its alternatives. question: who asks; gets the rest. Returns the one that
- * decided. */
+/* Evaluate a need and its alternatives, and return the one that decided. The caller sets the
+ * principal in `question`; this function fills in the rest. */
 const struct access_need *access_decide(const struct access_need *need,
                                         const struct policy_set *set,
-                                        struct policy_question *question,
+                                        struct policy_request *question,
                                         struct policy_decision *out);
 
 void access_fini(struct access *access);
 
-/* "ecs:RunTask", of the operation that is called. */
+/* Return the action of the called operation, such as "ecs:RunTask". */
 const char *access_own_action(struct access *access);
 
-/* The operation's own action on a resource, which stays valid as long as access does. Borrowed from
- * access, as all that these functions return. */
+/* Require the operation's own action on a resource. `resource` must live as long as `access`. The
+ * result, like all results of these functions, is owned by `access`. */
 struct access_need *access_need(struct access *access, const char *resource);
-/* Another action: "iam:PassRole". */
+/* Require another action, such as "iam:PassRole". */
 struct access_need *access_action(struct access *access, const char *action, const char *resource);
-/* Add an alternative to a need, with the keys that it has now. */
-struct access_need *access_instead(struct access *access, struct access_need *need,
-                                   const char *action, const char *resource);
+/* Add an alternative to a need, with a copy of the need's current keys. */
+struct access_need *access_add_alternative(struct access *access, struct access_need *need,
+                                           const char *action, const char *resource);
 
-/* Whoever hands a role to a service needs iam:PassRole on it. role: its ARN or name; NULL and "":
- * none. */
+/* Require iam:PassRole for a role that is passed to a service. `role` is an ARN or name; NULL and
+ * "" mean no role. */
 int access_pass_role(struct access *access, const char *role, const char *service);
-/* An action on the role that this ARN or name means; one that is not there stays as it is. */
-int access_role(struct access *access, const char *action, const char *asked,
+/* Require an action on the role with this ARN or name. If there is no such role, the string is used
+ * unchanged. */
+int access_role(struct access *access, const char *action, const char *role_name,
                 struct access_need **out);
 
-/* What a condition key has. Copies neither text: both have to outlive access. NULL: nothing. A key
- * that is named again has several values. */
+/* Add a value to a condition key; repeated calls add more values. Neither string is copied, so both
+ * must outlive `access`. A NULL value is ignored. */
 void access_key(struct access *access, struct access_need *need, const char *name,
                 const char *value);
-/* The same for many values. Each call copies the list so far, so a long one is given at once. */
+/* Add several values. Each call copies the list so far, so pass a long list in one call. */
 void access_key_values(struct access *access, struct access_need *need, const char *name,
                        const char *const *values, size_t count);
 
-/* The resource has these tags: aws:ResourceTag/KEY, and the service's own key for the same. tags:
- * messages with a key and a value. Copies. */
+/* Add the resource's tags as aws:ResourceTag/KEY and as the service's equivalent key. `tags` is an
+ * array of messages with a key and a value, which are copied. */
 void access_tags(struct access *access, struct access_need *need, size_t count, const void *tags);
 #define ACCESS_TAGS(access, need, owner) access_tags(access, need, (owner)->n_tags, (owner)->tags)
-/* False: no policy names a resource's tags, so they need not be looked up. */
+/* Return whether any policy uses resource tags. If not, they need not be looked up. */
 bool access_wants_tags(const struct access *access);
 
-/* Does a policy name this condition key, or one that begins so? What none names need not be found
- * out. */
+/* Return whether a policy uses this condition key, or one with this prefix. Unused keys need not be
+ * computed. */
 bool access_wants(const struct access *access, const char *name);
 
-/* A new text. */
+/* Format a string that is owned by `access`. */
 const char *access_text(struct access *access, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* arn:aws:SERVICE:REGION:ACCOUNT: and this. */
+/* Format an ARN: arn:aws:SERVICE:REGION:ACCOUNT: followed by `format`. */
 const char *access_arn(struct access *access, const char *service, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* An ARN of the operation's service with this cluster's region and account: what a request names
- * is found whatever it says there, so policies must not see that. */
+/* Rewrite an ARN of the operation's service with this cluster's region and account. Resource lookup
+ * ignores those parts, so policies must not see the request's values. */
 const char *access_own_arn(struct access *access, const char *arn);
 
-/* A message's member of this name, if it is a text that is not empty; else NULL. */
+/* Return a message's field with this name if it is a non-empty string, otherwise NULL. */
 const char *access_text_in(const ProtobufCMessage *message, const char *name);
-/* The same, of the request. */
+/* Like access_text_in(), for the request. */
 const char *access_member(const struct access *access, const char *name);
-/* The texts of a repeated member; 0: it has none, or there is no such member. */
+/* Get the strings of a repeated request member. Returns their number, or 0 if there is no such
+ * member. */
 size_t access_members(const struct access *access, const char *name, char *const **out);
 
-/* The values of the request at a path of members, as texts: "subnet_mappings.subnet_id". Lists on
- * the way are walked. Returns their number, 0 also if there is no such member. A NULL follows the
- * last one. */
+/* Get the request's values at a member path, such as "subnet_mappings.subnet_id", as a
+ * NULL-terminated array of strings. Lists along the path are expanded. Returns the number of
+ * values, or 0 if there is no such member. */
 size_t access_values(struct access *access, const char *path, const char *const **out);

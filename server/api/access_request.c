@@ -1,7 +1,7 @@
 /*
- * What all APIs have in common for policies: the tags of a request, the right to tag what it
- * creates, and the condition keys that are plain members of it. The tables follow AWS's service
- * authorization reference.
+ * The policy inputs that all APIs share: a request's tags, permission to tag what it creates, and
+ * condition keys that come directly from its members. The tables follow AWS's service authorization
+ * reference.
  */
 #include <string.h>
 
@@ -13,8 +13,8 @@
 #include "server/api/text.h"
 #include "server/policy/keys.h"
 
-/* Whether the operation that is called is among these names, which have blanks between them. */
-static bool is_among(const struct access *access, const char *names)
+/* Return whether the called operation is in this space-separated list of names. */
+static bool operation_is_in(const struct access *access, const char *names)
 {
     const char *name = access->operation->name + strlen(access->operation->api->prefix);
     size_t len = strlen(name);
@@ -25,7 +25,7 @@ static bool is_among(const struct access *access, const char *names)
     return false;
 }
 
-/* ---- keys that are members */
+/* ---- condition keys from request members */
 
 #define ECS_SERVICES "CreateService UpdateService"
 #define ECS_EXPRESS  "CreateExpressGatewayService UpdateExpressGatewayService"
@@ -38,9 +38,10 @@ static bool is_among(const struct access *access, const char *names)
 
 static const struct member_key {
     const char *key;
-    const char *operations; /* Of the key's service. */
-    const char *path;       /* As access_values() takes it. */
-    const char *absent;     /* The value if the request has none; NULL: then the key is missing. */
+    const char *operations; /* Operations of the key's service. */
+    const char *path;       /* A member path for access_values(). */
+    /* The default if the request has no value; NULL: the key is then missing. */
+    const char *default_value;
 } member_keys[] = {
     {"application-autoscaling:scalable-dimension", SCALING, "scalable_dimension", NULL},
     {"application-autoscaling:service-namespace", SCALING, "service_namespace", NULL},
@@ -97,13 +98,13 @@ static void put_member_keys(struct access *access)
         const char *const *values;
         size_t count;
 
-        if (!key_is_of_service(row->key, access->operation->api->service) ||
-            !access_wants(access, row->key) || !is_among(access, row->operations))
+        if (!key_belongs_to_service(row->key, access->operation->api->service) ||
+            !access_wants(access, row->key) || !operation_is_in(access, row->operations))
             continue;
         count = access_values(access, row->path, &values);
         access_key_values(access, &access->request_keys, row->key, values, count);
         if (count == 0)
-            access_key(access, &access->request_keys, row->key, row->absent);
+            access_key(access, &access->request_keys, row->key, row->default_value);
     }
 }
 
@@ -115,7 +116,7 @@ static void put_key(struct access *access, const char *name, const char *value)
         access_key(access, &access->request_keys, name, value);
 }
 
-/* The tags that a request brings, whatever type its API has for them. Returns their number. */
+/* Get the request's tags, whatever message type its API uses for them. Returns their number. */
 static size_t request_tags(const struct access *access, const ProtobufCMessage *const **out)
 {
     const ProtobufCMessageDescriptor *type = access->request->descriptor;
@@ -152,12 +153,12 @@ static void put_request_tags(struct access *access)
     }
 }
 
-/* The actions that tags at creation need. Other services have TagResource, and EC2 has tags of its
- * own kind. */
+/* The actions required for tagging at creation. Other services use TagResource, and EC2 has its own
+ * kind of tags. */
 static const struct tagging {
     const char *action;
-    const char *operations; /* Of the action's service; NULL: all. */
-    const char *key;        /* Has the name of the operation that creates; NULL: there is none. */
+    const char *operations; /* Operations of the action's service; NULL: all. */
+    const char *key;        /* Condition key that gets the creating operation's name; NULL: none. */
 } taggings[] = {
     {"acm:AddTagsToCertificate", NULL, NULL},
     {"ecs:TagResource", NULL, "ecs:CreateAction"},
@@ -175,22 +176,23 @@ static struct tagging tagging_of(struct access *access)
     const char *service = access->operation->api->service;
 
     for (size_t i = 0; i < sizeof taggings / sizeof *taggings; i++)
-        if (key_is_of_service(taggings[i].action, service) &&
-            (!taggings[i].operations || is_among(access, taggings[i].operations)))
+        if (key_belongs_to_service(taggings[i].action, service) &&
+            (!taggings[i].operations || operation_is_in(access, taggings[i].operations)))
             return taggings[i];
     return (struct tagging){.action = access_text(access, "%s:TagResource", service)};
 }
 
-/* Logs takes its older action as well, and policies name a group with or without ":*". */
+/* CloudWatch Logs also accepts its older action, and policies name a group with or without ":*". */
 static void allow_log_group_forms(struct access *access, struct access_need *need)
 {
-    access_instead(access, need, "logs:TagLogGroup", need->resource);
-    access_instead(
+    access_add_alternative(access, need, "logs:TagLogGroup", need->resource);
+    access_add_alternative(
         access, need, need->action,
         access_arn(access, "logs", "log-group:%s", access_member(access, "log_group_name")));
 }
 
-/* On what is created, and under the keys and policies of the operation's own action. */
+/* Require permission to tag the created resource, with the keys and policies of the operation's own
+ * action. */
 static void need_tagging(struct access *access)
 {
     const char *action = access_own_action(access), *name = strchr(action, ':') + 1;
@@ -217,7 +219,7 @@ static void need_tagging(struct access *access)
         allow_log_group_forms(access, need);
 }
 
-int access_ask(struct access *access)
+int access_collect(struct access *access)
 {
     int r;
 

@@ -1,4 +1,4 @@
-/* The APIs that Cais serves: a new one is a folder, and a row here. */
+/* The APIs that Cais serves. A new API needs a directory and an entry here. */
 #include "server/api/acm/api.h"
 #include "server/api/autoscaling/api.h"
 #include "server/api/cloudmap/api.h"

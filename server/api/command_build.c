@@ -9,7 +9,7 @@
 #include "proto/codec/message.h"
 #include "proto/task/secret.h"
 
-/* The clientToken member of a request, or NULL where it has none. */
+/* Return the address of a request's clientToken field, or NULL if it has none. */
 static char **token_of(ProtobufCMessage *request)
 {
     const ProtobufCFieldDescriptor *field =
@@ -43,9 +43,9 @@ void command_digest(const ProtobufCMessage *request, ProtobufCBinaryData *out)
 /* The first digit is not 0. */
 char *new_service_deployment_id(struct rng *rng)
 {
-    const uint64_t least = 1000000000000000000u;
+    const uint64_t min = 1000000000000000000u;
 
-    return mem_format("ecs-svc/%llu", (unsigned long long)(least + rng_below(rng, 9 * least)));
+    return mem_format("ecs-svc/%llu", (unsigned long long)(min + rng_below(rng, 9 * min)));
 }
 
 static char *uuid(struct rng *rng)
@@ -56,9 +56,9 @@ static char *uuid(struct rng *rng)
     return mem_string(text);
 }
 
-/* The member of a body that takes such a request: its `request`, or one of several. */
-static const ProtobufCFieldDescriptor *place_in(const ProtobufCFieldDescriptor *body,
-                                                const ProtobufCMessageDescriptor *request)
+/* Return the field of a body that holds this request type: its `request`, or a oneof field. */
+static const ProtobufCFieldDescriptor *request_field_in(const ProtobufCFieldDescriptor *body,
+                                                        const ProtobufCMessageDescriptor *request)
 {
     const ProtobufCMessageDescriptor *type = body->descriptor;
 
@@ -70,38 +70,38 @@ static const ProtobufCFieldDescriptor *place_in(const ProtobufCFieldDescriptor *
     return NULL;
 }
 
-/* Takes the request. */
-static void hold(Command__Command *out, ProtobufCMessage *request)
+/* Takes ownership of `request`. */
+static void set_request(Command__Command *out, ProtobufCMessage *request)
 {
-    const ProtobufCFieldDescriptor *body = out->base.descriptor->fields, *place;
+    const ProtobufCFieldDescriptor *body = out->base.descriptor->fields, *request_field;
     const ProtobufCMessageDescriptor *type;
     ProtobufCMessage *message;
 
-    while (!(place = place_in(body, request->descriptor))) {
+    while (!(request_field = request_field_in(body, request->descriptor))) {
         body++;
         must(body < out->base.descriptor->fields + out->base.descriptor->n_fields);
     }
     type = body->descriptor;
     message = mem_zeroed(1, type->sizeof_message);
     protobuf_c_message_init(type, message);
-    if (place->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
-        message_member(message, uint32_t, place->quantifier_offset) = place->id;
-    message_member(message, ProtobufCMessage *, place->offset) = request;
+    if (request_field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
+        message_member(message, uint32_t, request_field->quantifier_offset) = request_field->id;
+    message_member(message, ProtobufCMessage *, request_field->offset) = request;
     message_member(out, ProtobufCMessage *, body->offset) = message;
     out->body_case = (Command__Command__BodyCase)body->id;
 }
 
-void command_hold(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
+void command_wrap_request(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
     (void)rng;
-    hold(out, message_copy(request));
+    set_request(out, message_copy(request));
 }
 
 void build_start_task(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
     Command__StartTask *body;
 
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     body = out->start_task;
     body->n_task_ids = body->request->n_container_instances;
     body->task_ids = mem_new_array(char *, body->n_task_ids);
@@ -115,7 +115,7 @@ void build_start_task(Command__Command *out, const ProtobufCMessage *request, st
 
 void build_create_service(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     command_digest(request, &out->create_service->digest);
     out->create_service->deployment_id = new_service_deployment_id(rng);
     out->create_service->event_id = uuid(rng);
@@ -123,51 +123,51 @@ void build_create_service(Command__Command *out, const ProtobufCMessage *request
 
 void build_update_service(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     out->update_service->deployment_id = new_service_deployment_id(rng);
     out->update_service->event_id = uuid(rng);
 }
 
 void build_delete_service(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     out->delete_service->event_id = uuid(rng);
 }
 
 void build_create_task_set(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     out->create_task_set->deployment_id = new_service_deployment_id(rng);
 }
 
 void build_update_cluster_settings(Command__Command *out, const ProtobufCMessage *request,
                                    struct rng *rng)
 {
-    const Ecs__UpdateClusterSettingsRequest *asked =
+    const Ecs__UpdateClusterSettingsRequest *settings_request =
         (const Ecs__UpdateClusterSettingsRequest *)request;
-    Ecs__UpdateClusterRequest same = ECS__UPDATE_CLUSTER_REQUEST__INIT;
+    Ecs__UpdateClusterRequest update = ECS__UPDATE_CLUSTER_REQUEST__INIT;
 
-    same.cluster = asked->cluster;
-    same.n_settings = asked->n_settings;
-    same.settings = asked->settings;
-    command_hold(out, &same.base, rng);
+    update.cluster = settings_request->cluster;
+    update.n_settings = settings_request->n_settings;
+    update.settings = settings_request->settings;
+    command_wrap_request(out, &update.base, rng);
 }
 
 void build_change_secret(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    static const char signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
     char suffix[SECRET_SUFFIX_CHARS + 1] = "";
 
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     for (size_t i = 0; i < SECRET_SUFFIX_CHARS; i++)
-        suffix[i] = signs[rng_below(rng, sizeof signs - 1)];
+        suffix[i] = alphabet[rng_below(rng, sizeof alphabet - 1)];
     out->change_secret->suffix = mem_string(suffix);
     out->change_secret->version_id = uuid(rng);
 }
 
 void build_change_balancing(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     out->change_balancing->id = mem_format("%016llx", (unsigned long long)rng_next(rng));
 }
 
@@ -197,14 +197,14 @@ Command__Command *command_build(const struct operation *operation, const Protobu
 {
     Command__Command *command = mem_new(Command__Command);
 
-    must(operation->way == OPERATION_CHANGES);
+    must(operation->kind == OPERATION_CHANGES);
     must(request->descriptor == operation->request);
     command__command__init(command);
     command->time_ms = stamp->time_ms;
     if (operation->build)
         operation->build(command, request, stamp->rng);
     else
-        hold(command, (ProtobufCMessage *)request); /* Borrowed. */
+        set_request(command, (ProtobufCMessage *)request); /* Borrowed. */
     return command;
 }
 
@@ -213,9 +213,10 @@ void command_release(Command__Command *command, const ProtobufCMessage *request)
     const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(
         command->base.descriptor, (unsigned)command->body_case);
     ProtobufCMessage *body = message_member(command, ProtobufCMessage *, field->offset);
-    const ProtobufCFieldDescriptor *place = place_in(field, request->descriptor);
+    const ProtobufCFieldDescriptor *request_field = request_field_in(field, request->descriptor);
 
-    if (place && message_member(body, const ProtobufCMessage *, place->offset) == request)
-        message_member(body, ProtobufCMessage *, place->offset) = NULL;
+    if (request_field &&
+        message_member(body, const ProtobufCMessage *, request_field->offset) == request)
+        message_member(body, ProtobufCMessage *, request_field->offset) = NULL;
     command__command__free_unpacked(command, NULL);
 }

@@ -8,7 +8,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/type_cache.h"
 
-/* Members that hold names, kinds and the like, in whatever message. In order. */
+/* Fields that hold names, kinds and the like, in any message. Must be sorted. */
 static const char *const shown[] = {
     "action",
     "actions",
@@ -99,7 +99,7 @@ static const char *const shown[] = {
     "zone",
 };
 
-/* Members with a name that says nothing, by their message. */
+/* Fields with generic names, which are shown only in these messages. */
 static const struct {
     const char *message, *field;
 } shown_here[] = {
@@ -134,8 +134,8 @@ static int compare(const void *name, const void *row)
     return strcmp(name, *(const char *const *)row);
 }
 
-/* Is it the name of something, or are these names? */
-static bool ends_as_name(const char *field)
+/* Return whether the field's suffix marks it as an identifier or a list of them. */
+static bool has_identifier_suffix(const char *field)
 {
     static const char *const ends[] = {"_arn",  "_arns",  "_id",   "_ids",
                                        "_name", "_names", "_type", "_status"};
@@ -156,21 +156,21 @@ bool is_shown(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescri
             strcmp(shown_here[i].message, type->name) == 0)
             return true;
     return field->type == PROTOBUF_C_TYPE_STRING &&
-           (ends_as_name(field->name) ||
+           (has_identifier_suffix(field->name) ||
             bsearch(field->name, shown, sizeof shown / sizeof *shown, sizeof *shown, compare));
 }
 
-/* Which fields of a type are hidden. */
-static void *hidden_make(const ProtobufCMessageDescriptor *type)
+/* Compute which fields of a type are redacted. */
+static void *redacted_fields_new(const ProtobufCMessageDescriptor *type)
 {
-    bool *hidden = mem_new_array(bool, type->n_fields + 1);
+    bool *redacted = mem_new_array(bool, type->n_fields + 1);
 
     for (unsigned i = 0; i < type->n_fields; i++)
-        hidden[i] = !is_shown(type, &type->fields[i]);
-    return hidden;
+        redacted[i] = !is_shown(type, &type->fields[i]);
+    return redacted;
 }
 
-static struct type_cache hidden_known;
+static struct type_cache redacted_fields_cache;
 
 /* ---- a message's values */
 
@@ -180,13 +180,13 @@ static bool may_hold_text(const ProtobufCFieldDescriptor *field)
            field->type == PROTOBUF_C_TYPE_MESSAGE;
 }
 
-/* Calls each() for a message's texts, bytes and messages, and for each of them in a list. */
+/* Call each() for every string, bytes and message value in a message, including list elements. */
 static bool walk(ProtobufCMessage *message, void *context,
                  bool (*each)(void *context, void *value, const ProtobufCFieldDescriptor *field,
-                              bool is_hidden))
+                              bool is_redacted))
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
-    const bool *hidden = type_cache_get(&hidden_known, type, hidden_make);
+    const bool *redacted = type_cache_get(&redacted_fields_cache, type, redacted_fields_new);
 
     for (unsigned i = 0; i < type->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->fields[i];
@@ -201,58 +201,59 @@ static bool walk(ProtobufCMessage *message, void *context,
         values = is_list ? message_member(message, char *, field->offset)
                          : &message_member(message, char, field->offset);
         for (size_t n = 0; n < count; n++)
-            if (each(context, values + n * message_value_size(field->type), field, hidden[i]))
+            if (each(context, values + n * message_value_size(field->type), field, redacted[i]))
                 return true;
     }
     return false;
 }
 
-/* ---- hiding */
+/* ---- redacting */
 
-static void hide_text(char **text, bool is_hidden)
+static void redact_text(char **text, bool is_redacted)
 {
-    if (*text && is_hidden)
-        message_set_text(text, mem_string(HIDDEN_TEXT));
-    else if (*text && strlen(*text) > SHOWN_TEXT_MOST)
-        message_set_text(text, mem_format("%.*s...", SHOWN_TEXT_MOST, *text));
+    if (*text && is_redacted)
+        message_set_text(text, mem_string(REDACTED_TEXT));
+    else if (*text && strlen(*text) > SHOWN_TEXT_MAX)
+        message_set_text(text, mem_format("%.*s...", SHOWN_TEXT_MAX, *text));
 }
 
-static bool hide_value(void *context, void *value, const ProtobufCFieldDescriptor *field,
-                       bool is_hidden)
+static bool redact_value(void *context, void *value, const ProtobufCFieldDescriptor *field,
+                         bool is_redacted)
 {
     (void)context;
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
-        hide_secrets(*(ProtobufCMessage **)value);
+        redact_secrets(*(ProtobufCMessage **)value);
     else if (field->type == PROTOBUF_C_TYPE_STRING)
-        hide_text(value, is_hidden);
-    else if (field->type == PROTOBUF_C_TYPE_BYTES && is_hidden)
+        redact_text(value, is_redacted);
+    else if (field->type == PROTOBUF_C_TYPE_BYTES && is_redacted)
         ((ProtobufCBinaryData *)value)->len = 0; /* Its memory is freed with the message. */
     return false;
 }
 
-void hide_secrets(ProtobufCMessage *message)
+void redact_secrets(ProtobufCMessage *message)
 {
-    walk(message, NULL, hide_value);
+    walk(message, NULL, redact_value);
 }
 
-/* ---- finding */
+/* ---- finding quoted secrets */
 
-/* Texts quote no more of a value than this, and shorter values are in any text. */
-enum { QUOTED_MOST = 32, QUOTED_LEAST = 4 };
+/* Messages quote at most QUOTED_MAX characters of a value. Values shorter than QUOTED_MIN would
+ * match by accident. */
+enum { QUOTED_MAX = 32, QUOTED_MIN = 4 };
 
 static bool is_quoted(void *text, void *value, const ProtobufCFieldDescriptor *field,
-                      bool is_hidden)
+                      bool is_redacted)
 {
     const char *secret;
     size_t len;
 
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
         return quotes_secret(*(ProtobufCMessage **)value, text);
-    if (field->type != PROTOBUF_C_TYPE_STRING || !is_hidden)
+    if (field->type != PROTOBUF_C_TYPE_STRING || !is_redacted)
         return false;
     secret = *(char **)value;
-    len = secret ? strnlen(secret, QUOTED_MOST) : 0;
-    return len >= QUOTED_LEAST && memmem(text, strlen(text), secret, len);
+    len = secret ? strnlen(secret, QUOTED_MAX) : 0;
+    return len >= QUOTED_MIN && memmem(text, strlen(text), secret, len);
 }
 
 bool quotes_secret(const ProtobufCMessage *message, const char *text)

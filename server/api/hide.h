@@ -1,26 +1,27 @@
 /*
- * Takes out of a message what must not be written down: values of secrets and of environment
+ * Redacts data that must not be recorded from a message: values of secrets and environment
  * variables, keys, tokens, commands.
  *
- * Texts and bytes are hidden unless their member is listed in hide.c, or ends like the name of
- * something ("_arn", "_id", "_name"). So a member that is new is hidden until somebody lists it.
- * Numbers, switches and enumeration values stay.
+ * Strings and bytes are redacted unless their field is listed in redact.c or has an identifier
+ * suffix ("_arn", "_id", "_name"). So a new field is redacted until someone lists it. Numbers,
+ * booleans and enum values are kept.
  */
 #pragma once
 
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 
-/* What stands for a hidden text, as in CloudTrail. */
-#define HIDDEN_TEXT "HIDDEN_DUE_TO_SECURITY_REASONS"
+/* The replacement for a redacted string, as in CloudTrail. */
+#define REDACTED_TEXT "HIDDEN_DUE_TO_SECURITY_REASONS"
 
-enum { SHOWN_TEXT_MOST = 8192 }; /* A policy has room in it. Longer texts are cut. */
+enum { SHOWN_TEXT_MAX = 8192 }; /* Large enough for a policy. Longer strings are truncated. */
 
-/* Change a message on the heap. */
-void hide_secrets(ProtobufCMessage *message);
+/* Redact a heap-allocated message in place. */
+void redact_secrets(ProtobufCMessage *message);
 
-/* Is this member of these messages shown? */
+/* Return whether this field of this message type is shown. */
 bool is_shown(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *field);
 
-/* Does this text quote something that is hidden in the message? An error's text may. */
+/* Return whether `text`, such as an error message, quotes a value that would be redacted from the
+ * message. */
 bool quotes_secret(const ProtobufCMessage *message, const char *text);

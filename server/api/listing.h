@@ -1,5 +1,5 @@
 /*
- * Pages of ARNs, for listings that walk records by their sequence numbers.
+ * Builds pages of ARNs, for listings that iterate over records by sequence number.
  */
 #pragma once
 
@@ -8,23 +8,24 @@
 /* A page of ARNs that is being filled. */
 struct listing {
     struct render *render;
-    char name[64];    /* Names the listing in its tokens. */
-    uint64_t after;   /* Where it begins. */
-    size_t max;       /* Entries a page. */
-    size_t looked_at; /* Records so far, fitting or not. */
-    uint64_t last;    /* Sequence number of the last of them. */
-    bool more;        /* The walk stopped before the end. */
-    char **arns;      /* Room for max; the response's from the start. */
+    char name[64];  /* Identifies the listing in its tokens. */
+    uint64_t after; /* The page starts after this seq. */
+    size_t max;     /* Entries per page. */
+    size_t scanned; /* Records scanned so far, matching or not. */
+    uint64_t last;  /* Seq of the last scanned record. */
+    bool more;      /* The scan stopped before the end. */
+    char **arns;    /* Capacity for `max` entries; owned by the response from the start. */
     size_t *n_arns;
 };
 
-/* Begin a page of operation `action` within a cluster (seq 0: of everything). */
+/* Start a page of operation `action` within a cluster (seq 0: all clusters). */
 int listing_begin(struct listing *listing, struct render *render, const char *action,
                   uint64_t cluster_seq, const char *next_token, int32_t max);
-/* May another record be looked at? No: the walk must stop before it. A page may also end before
- * it is full, so that a filter that fits little does not make a long transaction. */
-bool listing_goes_on(struct listing *listing);
-/* The record was looked at; arn (takes) is NULL if it does not fit what was asked for. */
+/* Return whether another record may be scanned; if not, the scan must stop before it. A page may
+ * end before it is full, so that a selective filter does not cause a long transaction. */
+bool listing_can_continue(struct listing *listing);
+/* Record that a record was scanned. `arn` is NULL if it does not match the request. Takes ownership
+ * of `arn`. */
 void listing_add(struct listing *listing, uint64_t seq, char *arn);
-/* nextToken, or NULL on the last page. Gives. */
+/* Return nextToken, or NULL on the last page. The caller frees the result. */
 char *listing_token(const struct listing *listing);

@@ -13,20 +13,20 @@
 
 enum { TARGET_CHARS = 100 };
 
-/* What follows the beginning; NULL if the text has another. */
-static const char *behind(const char *text, const char *beginning)
+/* Return what follows `prefix`, or NULL if `text` does not start with it. */
+static const char *skip_prefix(const char *text, const char *prefix)
 {
-    size_t length = strlen(beginning);
+    size_t length = strlen(prefix);
 
-    return strncmp(text, beginning, length) == 0 ? text + length : NULL;
+    return strncmp(text, prefix, length) == 0 ? text + length : NULL;
 }
 
 static const struct operation *find(const struct api_definition *api, const char *name)
 {
-    size_t before = strlen(api->prefix);
+    size_t prefix_len = strlen(api->prefix);
 
     for (size_t i = 0; i < api->operation_count; i++)
-        if (strcmp(api->operations[i].name + before, name) == 0)
+        if (strcmp(api->operations[i].name + prefix_len, name) == 0)
             return &api->operations[i];
     return NULL;
 }
@@ -36,10 +36,10 @@ const struct operation *operation_named(const char *name)
     const struct operation *found = NULL;
 
     for (size_t i = 0; i < api_count; i++) {
-        const char *alone = behind(name, apis[i]->prefix);
+        const char *unqualified = skip_prefix(name, apis[i]->prefix);
 
-        if (alone && !found)
-            found = find(apis[i], alone);
+        if (unqualified && !found)
+            found = find(apis[i], unqualified);
     }
     return found;
 }
@@ -50,7 +50,7 @@ static const char *without_namespace(const char *target)
 {
     const char *service = target;
 
-    if (!behind(target, "com.amazonaws."))
+    if (!skip_prefix(target, "com.amazonaws."))
         return target;
     for (const char *at = target; (at = strchr(at, '.')); at++)
         if (strchr(at + 1, '.'))
@@ -62,14 +62,14 @@ const struct api_definition *api_of_target(const char *target)
 {
     target = without_namespace(target);
     for (size_t i = 0; i < api_count; i++)
-        if (apis[i]->target && behind(target, apis[i]->target))
+        if (apis[i]->target && skip_prefix(target, apis[i]->target))
             return apis[i];
     return NULL;
 }
 
-/* ---- by target */
+/* ---- lookup by target */
 
-/* FNV-1a, of one text after the other. */
+/* FNV-1a, continued over another string. */
 static uint32_t hash_more(uint32_t hash, const char *text)
 {
     for (; *text; text++)
@@ -79,7 +79,7 @@ static uint32_t hash_more(uint32_t hash, const char *text)
 
 static bool has_target(const struct operation *operation, const char *target)
 {
-    const char *name = behind(target, operation->api->target);
+    const char *name = skip_prefix(target, operation->api->target);
 
     return name && strcmp(name, operation_action(operation)) == 0;
 }
@@ -115,7 +115,7 @@ const struct operation *operation_of_target(const struct operation_targets *targ
     return found && (operators || !found->api->operators) ? found : NULL;
 }
 
-/* Where the last four segments of a path begin, or NULL. */
+/* Return the start of a path's last four segments, or NULL. */
 static const char *last_segments(const char *path, size_t len)
 {
     size_t slashes = 0;
@@ -130,7 +130,7 @@ const struct operation *operation_of_path(const struct operation_targets *target
 {
     const char *at = last_segments(path, strcspn(path, "?"));
     char service[TARGET_CHARS + 1], name[TARGET_CHARS + 1], target[2 * TARGET_CHARS + 2];
-    const char *alone;
+    const char *unqualified;
     int end = 0;
 
     if (!at ||
@@ -138,12 +138,12 @@ const struct operation *operation_of_path(const struct operation_targets *target
             2 ||
         (at[end] && at[end] != '?'))
         return NULL;
-    alone = strrchr(service, '.'); /* Drops the model's namespace, if any. */
-    snprintf(target, sizeof target, "%s.%s", alone ? alone + 1 : service, name);
+    unqualified = strrchr(service, '.'); /* Drops the model's namespace, if any. */
+    snprintf(target, sizeof target, "%s.%s", unqualified ? unqualified + 1 : service, name);
     return operation_of_target(targets, target, operators);
 }
 
-/* Does the path have an ARN of this service? */
+/* Return whether the path contains an ARN of this service. */
 static bool has_arn_of(const char *uri, const char *service)
 {
     scope(text_free) char *plain = mem_format("aws:%s:", service);
@@ -152,7 +152,7 @@ static bool has_arn_of(const char *uri, const char *service)
     return strstr(uri, plain) || strcasestr(uri, encoded);
 }
 
-/* Several APIs have their tags at one path, and only the ARN tells them apart. */
+/* Several APIs use the same path for tags, and only the ARN distinguishes them. */
 const struct operation *operation_of_rest(const char *method, const char *uri)
 {
     const struct operation *first = NULL;
@@ -191,7 +191,7 @@ const char *operation_error(const struct operation *operation, Command__ErrorCod
     return problem_name(code);
 }
 
-/* The caller is unknown, or has no right. */
+/* Return whether the error is an authentication or authorisation failure. */
 static bool is_forbidden(Command__ErrorCode code)
 {
     return code == COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED ||
@@ -210,7 +210,7 @@ unsigned operation_error_status(const struct operation *operation, Command__Erro
         if (strcmp(api->statuses[i].name, name) == 0)
             return api->statuses[i].status;
     if (api && (api->version || api->protocol == API_REST) && is_forbidden(code))
-        return 403; /* Only the APIs that have always spoken JSON answer 400 for these. */
+        return 403; /* Only the APIs that have always used JSON return 400 for these. */
     return (unsigned)problem_status(code);
 }
 
@@ -236,11 +236,11 @@ const struct operation *operation_at(size_t index)
 
 size_t operation_index(const struct operation *operation)
 {
-    size_t before = 0;
+    size_t offset = 0;
 
     for (size_t i = 0; apis[i] != operation->api; i++)
-        before += apis[i]->operation_count;
-    return before + (size_t)(operation - operation->api->operations);
+        offset += apis[i]->operation_count;
+    return offset + (size_t)(operation - operation->api->operations);
 }
 
 size_t operation_count(void)
@@ -252,7 +252,7 @@ size_t operation_count(void)
     return count;
 }
 
-access_asker *operation_access(const struct operation *operation)
+access_collector *operation_access(const struct operation *operation)
 {
     if (operation->access)
         return operation->access;
@@ -290,8 +290,8 @@ static const struct operation *find_request(const struct api_definition *api,
     return NULL;
 }
 
-/* Each write asks this several times, and there are hundreds of operations. The API whose requests
- * are of the same package nearly always has it, so that one is asked first. */
+/* Each write calls this several times, and there are hundreds of operations. So search the API with
+ * the request's package first, which nearly always has it. */
 const struct operation *operation_of_request(const ProtobufCMessageDescriptor *type)
 {
     const struct operation *found = NULL;

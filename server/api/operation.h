@@ -1,7 +1,8 @@
 /*
- * What Cais serves: a row for each operation, and a struct for each API. Whatever has to know an
- * operation walks these rows: the API's front, the checks of what managers forward, the commands of
- * the log, the space that is kept free, the metrics, the tests. docs/dev/adding-an-operation.md
+ * The registry of everything that Cais serves: a row for each operation, and a struct for each API.
+ * All code that needs to know about operations uses these rows: the API front end, the checks on
+ * forwarded calls, Raft commands, the disk space reserve, metrics and tests. See
+ * docs/dev/adding-an-operation.md.
  */
 #pragma once
 
@@ -15,109 +16,118 @@
 #include "server/api/render.h"
 #include "server/api/validate_check.h"
 
-/* How the leader carries it out (calls.c). */
-enum operation_way {
-    OPERATION_READS,    /* It only reads. */
-    OPERATION_CHANGES,  /* By a command that is made from the request alone. */
-    OPERATION_PLACES,   /* By a command with tasks, for which the leader chooses workers first. */
-    OPERATION_COMPOSES, /* Not at all: the API's front makes other requests of it (composed.h). */
-    OPERATION_MANAGES, /* It is about the managers, and no command of the log (member_changes.h). */
-    OPERATION_ASKS,    /* It reads what each manager keeps by itself (members/inquiries.h). */
-    OPERATION_TELLS,   /* Each manager keeps what it says, by itself. */
+/* How the leader executes an operation (calls.c). */
+enum operation_kind {
+    OPERATION_READS,   /* It only reads. */
+    OPERATION_CHANGES, /* With a command that is built from the request alone. */
+    /* With a command that has tasks, for which the leader first chooses workers. */
+    OPERATION_PLACES,
+    OPERATION_COMPOSES, /* The API front end turns it into other requests (composed.h). */
+    OPERATION_MANAGES,  /* It acts on the managers, and is not a Raft command (member_changes.h). */
+    OPERATION_READS_LOCAL,  /* It reads data that each manager stores locally (members/inquiries.h).
+                             */
+    OPERATION_WRITES_LOCAL, /* It writes data that each manager stores locally. */
 };
 
-/* Whether the audit trail has the calls of an operation. */
+/* Whether the audit trail records the calls of an operation. */
 enum operation_record {
     RECORD_CHANGES, /* If it changes something. */
-    RECORD_ALWAYS,  /* It only reads, but gives credentials, or the whole state. */
-    RECORD_NEVER,   /* It changes nothing, whatever its way is. */
+    RECORD_ALWAYS,  /* It only reads, but returns credentials or the whole state. */
+    RECORD_NEVER,   /* It changes nothing, whatever its kind is. */
 };
 
-/* By which connections an operation may be called. */
+/* The connections on which an operation may be called. */
 enum operation_reach {
     REACH_ANY,
-    REACH_PRIVATE, /* By HTTPS, or within this machine: it carries secrets. */
-    REACH_SOCKET,  /* By the operator's socket alone: managers call it for themselves. */
+    REACH_PRIVATE, /* Only over HTTPS or from this machine, because it carries secrets. */
+    REACH_SOCKET,  /* Only on the operator's socket: managers call it internally. */
 };
 
-/* Finds the next request that is missing for all to be as render->request asks. *out stays NULL if
- * nothing is; otherwise gives a request of another operation. `step` counts those that were carried
- * out for this call. Outcomes: enum render_outcome. */
+/* Find the next request that is needed to fulfil render->request. Sets *out to a request for
+ * another operation, which the caller frees, or leaves it NULL if nothing more is needed. `step`
+ * counts the requests already executed for this call. Outcomes: enum render_outcome. */
 typedef int operation_composer(struct render *render, unsigned step, ProtobufCMessage **out);
 
 struct operation {
     const struct api_definition *api;
-    const char *name; /* With its API's prefix: "secretsmanager.CreateSecret"; ECS's and operators'
-                         have none. Managers name it so to each other. */
+    /* Includes its API's prefix: "secretsmanager.CreateSecret". ECS and operator operations have no
+     * prefix. Managers use this name with each other. */
+    const char *name;
     const ProtobufCMessageDescriptor *request;
     const ProtobufCMessageDescriptor *response;
     validate_operation *validate; /* Runs after its API's rules. May be NULL. */
-    int (*render)(
-        struct render *render); /* Outcomes: enum render_outcome. render_managed: apply
-                                   answers. NULL: a stream (Backup, or one that upgrades). */
-    enum operation_way way;
-    bool grows; /* Adds to the state: refused while the managers lack disk space. */
-    /* Called before validation: puts into the request what the manager itself adds, such as a new
-     * secret. NULL: nothing. */
+    /* Outcomes: enum render_outcome. With render_managed, apply builds the response. NULL: the
+     * response is a stream (Backup, or an upgraded connection). */
+    int (*render)(struct render *render);
+    enum operation_kind kind;
+    /* It adds to the state, so it is refused while the managers are short of disk space. */
+    bool grows;
+    /* Called before validation to add the manager's own values to the request, such as a new
+     * secret. May be NULL. */
     int (*prepare)(ProtobufCMessage *request, random_source *random_fill,
                    char secret[TOKEN_SECRET_TEXT]);
-    command_builder *build;      /* NULL: command_hold(). */
-    operation_composer *compose; /* Of one that OPERATION_COMPOSES. */
-    const char *rest;            /* API_REST: its template. Of two that fit the first row counts. */
-    access_asker *access;        /* What it needs of its caller's policies. NULL: as its API. */
+    command_builder *build;      /* NULL: command_wrap_request(). */
+    operation_composer *compose; /* For OPERATION_COMPOSES. */
+    const char *rest;            /* API_REST: its template. If two match, the first row wins. */
+    /* Declares what it requires of the caller's policies. NULL: use the API's default. */
+    access_collector *access;
     const struct api_resource *resource; /* For render_resource_tags() (kit/resource.h). */
     enum operation_record record;
     enum operation_reach reach;
-    /* What each manager answers if it is asked or told; NULL: the response. */
+    /* The message that each manager returns for OPERATION_READS_LOCAL and OPERATION_WRITES_LOCAL;
+     * NULL: the response type. */
     const ProtobufCMessageDescriptor *finding;
     bool upgrades; /* Its connection becomes a session (operator/sessions.h). */
-    bool open;     /* Also without a signature: what the request names proves its sender's right. */
-    bool polls; /* It waits until there is something to change (server/manager/queues/polls.h). */
-    /* Adds to a rendered response what needs no table. Unlike the renderer of a write it does not
-     * run on the core's thread. NULL: nothing. */
+    /* Allowed without a signature, because the request's contents authorise the sender. */
+    bool open;
+    /* It long-polls until there is something to change (server/manager/queues/polls.h). */
+    bool polls;
+    /* Adds data that needs no table to a rendered response. Unlike a write's renderer, it does not
+     * run on the core's thread. May be NULL. */
     void (*complete)(const void *request, void *response);
 };
 
-/* A server's error has these words if the call may be sent again, whatever it changes. */
+/* A server error contains this phrase if the call is safe to retry, whatever it changes. */
 #define NOTHING_DONE "nothing was done"
 
-/* What a call of it needs of policies. */
-access_asker *operation_access(const struct operation *operation);
+/* Return the function that declares the operation's policy requirements. */
+access_collector *operation_access(const struct operation *operation);
 
 static inline bool operation_reads(const struct operation *operation)
 {
-    return operation->way == OPERATION_READS || operation->way == OPERATION_ASKS;
+    return operation->kind == OPERATION_READS || operation->kind == OPERATION_READS_LOCAL;
 }
 
-/* Whether it is about what managers keep by themselves: the core has no part in it. */
-static inline bool operation_goes_round(const struct operation *operation)
+/* Return whether the operation uses data that managers store locally, without involving the
+ * core. */
+static inline bool operation_fans_out(const struct operation *operation)
 {
-    return operation->way == OPERATION_ASKS || operation->way == OPERATION_TELLS;
+    return operation->kind == OPERATION_READS_LOCAL || operation->kind == OPERATION_WRITES_LOCAL;
 }
 
-/* Whether the core is asked to change something. */
+/* Return whether the operation asks the core to change something. */
 static inline bool operation_writes(const struct operation *operation)
 {
-    return !operation_reads(operation) && operation->way != OPERATION_COMPOSES &&
-           operation->way != OPERATION_TELLS;
+    return !operation_reads(operation) && operation->kind != OPERATION_COMPOSES &&
+           operation->kind != OPERATION_WRITES_LOCAL;
 }
 
-/* Whether the audit trail has its calls. */
+/* Return whether the audit trail records its calls. */
 static inline bool operation_is_recorded(const struct operation *operation)
 {
     return operation->record == RECORD_ALWAYS ||
            (operation->record == RECORD_CHANGES && !operation_reads(operation));
 }
 
-/* What an API calls an error. A typed SDK knows only those that the service's model lists for the
- * operation; tables and apply have one code for each thing that goes wrong. */
+/* An API's name for an error. A typed SDK knows only the errors that the service model lists for
+ * the operation, whereas the tables and apply use one code for each kind of failure. */
 struct error_row {
-    const char *operation; /* Without prefix; NULL: all. The first row that fits counts. */
+    const char *operation; /* Without prefix; NULL: all operations. The first matching row wins. */
     Command__ErrorCode code;
     const char *name;
 };
 
-/* An error that clients of forms know by another code than its name. */
+/* An error whose code in the query protocol differs from its name. */
 struct query_error {
     const char *name; /* "QueueDoesNotExist" */
     const char *code; /* "AWS.SimpleQueueService.NonExistentQueue" */
@@ -129,21 +139,23 @@ struct error_status {
     unsigned status;
 };
 
-/* How clients speak. An API is served in each protocol for which its struct has what tells the
- * operation. */
+/* Wire protocols. An API is served in each protocol for which its struct has the fields that
+ * identify the operation. */
 enum api_protocol {
-    API_JSON,  /* The operation is in X-Amz-Target; JSON there and back. */
-    API_CBOR,  /* /service/TARGET/operation/NAME; CBOR there and back (proto/wire/cbor.h). */
-    API_QUERY, /* A form there (proto/wire/form.h), in which Action is the operation; XML back. */
-    API_EC2,   /* As API_QUERY, in EC2's own dialect of both. */
-    API_REST,  /* Method and path are the operation (proto/wire/rest.h); JSON there and back. */
+    API_JSON, /* The operation is in X-Amz-Target; requests and responses are JSON. */
+    /* /service/TARGET/operation/NAME; requests and responses are CBOR (proto/wire/cbor.h). */
+    API_CBOR,
+    /* The request is a form (proto/wire/form.h) whose Action is the operation; the response is
+     * XML. */
+    API_QUERY,
+    API_EC2,  /* Like API_QUERY, in EC2's own dialect of forms and XML. */
+    API_REST, /* Method and path select the operation (proto/wire/rest.h); bodies are JSON. */
 };
 
 struct apply;
 struct tables_check;
 
-/* Applies a command of the log, whose body is `message`. Returns 0, enum apply_outcome or -errno.
- */
+/* Applies a Raft command whose body is `message`. Returns 0, enum apply_outcome or -errno. */
 typedef int command_applier(struct apply *a, const void *message);
 
 struct command_row {
@@ -159,10 +171,10 @@ struct record_row {
 
 struct api_definition {
     const char *service;        /* Its name in IAM and in signatures: "ssm". */
-    enum api_protocol protocol; /* Its clients' protocol; if they have several, the first. */
+    enum api_protocol protocol; /* Its clients' protocol; the primary one if there are several. */
     const char *target;  /* API_JSON, API_CBOR: the service's name in its model, and a dot. */
     const char *version; /* API_QUERY: "2011-06-15". */
-    const char *prefix;  /* Before it in operation.name. */
+    const char *prefix;  /* The prefix of operation.name. */
     const struct operation *operations;
     size_t operation_count;
     const struct error_row *errors;
@@ -175,21 +187,23 @@ struct api_definition {
     size_t command_count;
     const struct record_row *records;
     size_t record_count;
-    const struct record_table *const *tables; /* Instead of records (kit/table.h); NULL ends it. */
-    const struct field_rule *rules;           /* The form of its requests (kit/rules.h). */
-    Command__ErrorCode invalid;               /* The error of a rule's own message, and of... */
-    const char *bad_token;                    /* ...this message for a bad page token. */
-    int (*check)(struct tables_check *check); /* Compares its tables. May be NULL. */
-    access_asker *access; /* Of its operations that have none. NULL: access_any(). */
-    bool operators;       /* Cais's own, for operators: tasks may not call it. */
-    bool readable;        /* Read-only access keys may call those of its operations that list. */
+    /* Alternative to `records` (kit/table.h); NULL-terminated. */
+    const struct record_table *const *tables;
+    const struct field_rule *rules; /* Validation rules for its requests (kit/rules.h). */
+    Command__ErrorCode invalid;     /* Error code for a rule's own message and for `bad_token`. */
+    const char *bad_token;          /* Error message for an invalid page token. */
+    /* Checks the consistency of its tables. May be NULL. */
+    int (*check)(struct tables_check *check);
+    access_collector *access; /* Default for operations without their own. NULL: access_any(). */
+    bool operators;           /* Cais's own API for operators; tasks may not call it. */
+    bool readable;            /* Read-only access keys may call its listing operations. */
 };
 
-/* In an api_definition: the array of this name, and its length. */
+/* In an api_definition, set the array with this name and its length. */
 #define API_ROWS(name, count) .name = (name), .count = sizeof(name) / sizeof *(name)
 #define API_TABLES(...)       .tables = ((const struct record_table *const[]){__VA_ARGS__, NULL})
 
-/* Its name without the API's prefix: "CreateSecret". */
+/* Return the operation's name without the API's prefix: "CreateSecret". */
 static inline const char *operation_action(const struct operation *operation)
 {
     return operation->name + strlen(operation->api->prefix);
@@ -204,54 +218,57 @@ static inline bool operation_only_lists(const struct operation *operation)
                                      : operation_reads(operation);
 }
 
-/* All of them (apis.c). */
+/* All APIs (apis.c). */
 extern const struct api_definition *const apis[];
 extern const size_t api_count;
 
-/* The row of this command; NULL: this program does not know it. */
+/* Return the row for this command, or NULL if this program does not know it. */
 const struct command_row *command_row_of(Command__Command__BodyCase body);
-/* The type of this table's records; NULL: they are no messages. */
+/* Return the type of this table's records, or NULL if they are not messages. */
 const ProtobufCMessageDescriptor *record_type(enum table table);
 
-/* The operation of this name, with its prefix; NULL: there is none. */
+/* Return the operation with this name, including its prefix, or NULL. */
 const struct operation *operation_named(const char *name);
-/* All operations by their X-Amz-Target, in a hash table: each request is looked up in it. */
+/* A hash table of all operations by X-Amz-Target, in which each request is looked up. */
 enum { OPERATION_SLOTS = 1024 };
 struct operation_targets {
     const struct operation *slots[OPERATION_SLOTS]; /* NULL: free. */
 };
 void operation_targets_init(struct operation_targets *targets);
-/* NULL: there is none. operators: the operator's operations count too. */
+/* Look up an operation by X-Amz-Target, or return NULL. With `operators`, operator operations are
+ * included. */
 const struct operation *operation_of_target(const struct operation_targets *targets,
                                             const char *target, bool operators);
 
-/* The API's name for an error: "ClusterNotFoundException". operation NULL: it is not known. */
+/* Return the API's name for an error: "ClusterNotFoundException". `operation` is NULL if it is
+ * unknown. */
 const char *operation_error(const struct operation *operation, Command__ErrorCode code);
-/* The HTTP status of an error of this name. */
+/* Return the HTTP status for the error with this name. */
 unsigned operation_error_status(const struct operation *operation, Command__ErrorCode code,
                                 const char *name);
-/* The code of an error, by its name, for clients of forms. operation NULL: none is known. */
+/* Return the query protocol's code for the error with this name. `operation` is NULL if it is
+ * unknown. */
 const char *operation_query_error(const struct operation *operation, const char *name);
 
-/* By the type of its request; NULL: there is none. */
+/* Look up an operation by its request type, or return NULL. */
 const struct operation *operation_of_request(const ProtobufCMessageDescriptor *type);
 
-/* All of them, from 0; NULL: there are no more. */
+/* Return the operation with this 0-based index, or NULL past the end. */
 const struct operation *operation_at(size_t index);
 size_t operation_index(const struct operation *operation);
 size_t operation_count(void);
 
-/* By a path "/service/TARGET/operation/NAME", before which there may be more. */
+/* Look up an operation by a path that ends in "/service/TARGET/operation/NAME". */
 const struct operation *operation_of_path(const struct operation_targets *targets, const char *path,
                                           bool operators);
 
-/* By a method and a path, as operation.rest has them. */
+/* Look up an operation by method and path, using operation.rest. */
 const struct operation *operation_of_rest(const char *method, const char *uri);
 
-/* By a form's Action and its Version, which tells the API. */
+/* Look up an operation by a form's Action and Version. The version selects the API. */
 const struct operation *operation_of_form(const char *action, const char *version);
 
-/* The API of an X-Amz-Target; NULL: Cais does not serve it. */
+/* Return the API for an X-Amz-Target, or NULL if Cais does not serve it. */
 const struct api_definition *api_of_target(const char *target);
 
 enum validate_outcome {
@@ -259,7 +276,7 @@ enum validate_outcome {
     VALIDATE_NO_ID = 2, /* A malformed id. ECS first reports a missing cluster. */
 };
 
-/* Is this request well formed? Its type tells the operation. Form only: what the tables hold is
- * looked at by apply. Gives *out_problem, the first one found, with the API's code and manner.
- * Outcomes: enum validate_outcome. */
+/* Check that a request is well-formed; its type determines the operation. Apply does the checks
+ * that need the tables. On failure, *out_problem is the first problem found, with the API's code
+ * and wording; the caller frees it. Outcomes: enum validate_outcome. */
 int validate_request(const ProtobufCMessage *request, Command__Problem **out_problem);

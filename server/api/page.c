@@ -40,7 +40,7 @@ char *page_token(const char *listing, struct bytes position)
     return token;
 }
 
-/* Base64 to bytes; the length counts what padding stands for, which EVP_DecodeBlock does not. */
+/* Decode base64. Unlike EVP_DecodeBlock's result, *out_len excludes the padding. */
 static int decode(const char *token, uint8_t out[BYTES_MAX + 2], size_t *out_len)
 {
     size_t chars = strlen(token);
@@ -55,23 +55,23 @@ static int decode(const char *token, uint8_t out[BYTES_MAX + 2], size_t *out_len
     return 0;
 }
 
-/* A token is what page_token() would have said, to the last bit: base64 has several texts for some
- * runs of bytes. */
+/* Re-encode and compare, so that only the exact output of page_token() is accepted: base64 has
+ * several encodings for some byte strings. */
 int page_position(const char *listing, const char *token, uint8_t out[PAGE_POSITION_MAX],
                   size_t *out_len)
 {
     uint8_t raw[BYTES_MAX + 2];
     struct bytes position;
     size_t len = 0;
-    char *again;
+    char *reencoded;
     bool same;
 
     if (decode(token, raw, &len) != 0 || len < CHECK_BYTES || len > BYTES_MAX)
         return PAGE_BAD_TOKEN;
     position = (struct bytes){raw + CHECK_BYTES, len - CHECK_BYTES};
-    again = page_token(listing, position);
-    same = strcmp(again, token) == 0;
-    free(again);
+    reencoded = page_token(listing, position);
+    same = strcmp(reencoded, token) == 0;
+    free(reencoded);
     if (!same)
         return PAGE_BAD_TOKEN;
     memcpy(out, position.base, position.len);

@@ -1,10 +1,10 @@
 /*
- * nextToken: an opaque text that says where the next page of a listing begins.
+ * nextToken: an opaque string that says where the next page of a listing starts.
  *
- * A token holds the position of the last thing shown and a checksum over it and the listing it
- * belongs to, so that one which was made up, cut short, or taken from another listing is refused.
- * It is not a secret and grants nothing: positions are keys of what the user may list anyway. It
- * needs no state on the server: any manager continues what another began.
+ * A token holds the position of the last item shown, and a checksum over that position and the
+ * listing, so that a made-up or truncated token, or one from another listing, is refused. It is not
+ * a secret and grants nothing: positions are keys of items that the user may list anyway. It needs
+ * no server state, so any manager can continue a listing that another started.
  */
 #pragma once
 
@@ -17,16 +17,16 @@ enum page_outcome {
     PAGE_BAD_TOKEN = 1,
 };
 
-enum { PAGE_POSITION_MAX = 300 }; /* A family and a revision. */
+enum { PAGE_POSITION_MAX = 300 }; /* Fits a family and a revision. */
 
-/* The token that continues `listing` (any text that names it) after position, which is at most
- * PAGE_POSITION_MAX long. Gives. */
+/* Create the token that continues `listing` (any string that identifies it) after `position`, which
+ * has at most PAGE_POSITION_MAX bytes. The caller frees the result. */
 char *page_token(const char *listing, struct bytes position);
 
-/* The position a token of this listing holds; *out_len of out is set. */
+/* Decode a token of this listing into `out` and *out_len. Returns 0 or PAGE_BAD_TOKEN. */
 int page_position(const char *listing, const char *token, uint8_t out[PAGE_POSITION_MAX],
                   size_t *out_len);
 
-/* Tokens for listings in the order of sequence numbers. A token of NULL is the beginning: 0. */
+/* Tokens for listings that are ordered by sequence number. A NULL token means the start: 0. */
 char *page_token_seq(const char *listing, uint64_t seq);
 int page_seq(const char *listing, const char *token, uint64_t *out);

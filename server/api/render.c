@@ -13,7 +13,7 @@
 #include "server/api/listing.h"
 #include "server/api/page.h"
 
-enum { LOOKED_AT_MAX = 10000 };
+enum { SCANNED_MAX = 10000 };
 
 Ecs__Failure *render_failure(char *arn, const char *reason)
 {
@@ -36,11 +36,12 @@ Ecs__MapEntry *render_entry(const char *key, char *value)
 
 int render_gone(struct render *render)
 {
-    return render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVER,
-                         "It was done, but what it made is already gone.");
+    return render_refuse(
+        render, COMMAND__ERROR_CODE__ERROR_SERVER,
+        "The request succeeded, but the resource that it created no longer exists.");
 }
 
-/* Apply or the leader has made the response: unpack it into its place. */
+/* Unpack the response that apply or the leader built into render->response. */
 int render_managed(struct render *render)
 {
     ProtobufCMessage *response = render->response;
@@ -50,21 +51,22 @@ int render_managed(struct render *render)
         protobuf_c_message_unpack(type, &unpacking, answer->len, answer->data);
 
     if (!unpacked)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVER,
-                             "The leader's answer cannot be read: is it another version?");
+        return render_refuse(
+            render, COMMAND__ERROR_CODE__ERROR_SERVER,
+            "The leader's response cannot be parsed. The leader may be running another version.");
     memcpy(response, unpacked, type->sizeof_message);
     free(unpacked);
     return 0;
 }
 
-int render_cluster(struct render *render, const char *asked, State__Cluster **out)
+int render_cluster(struct render *render, const char *name_or_arn, State__Cluster **out)
 {
     char *name = NULL;
     int r;
 
-    if (arn_parse_cluster(asked, &name) == ARN_MALFORMED)
+    if (arn_parse_cluster(name_or_arn, &name) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid cluster: '%s'.", asked);
+                             "Invalid cluster: '%s'.", name_or_arn);
     r = table_cluster_by_name(render->txn, name, out);
     free(name);
     if (r == TABLE_ABSENT ||
@@ -77,15 +79,15 @@ int render_cluster(struct render *render, const char *asked, State__Cluster **ou
 int render_definition(struct render *render, const char *family, uint32_t revision,
                       const State__TaskDefinition **out)
 {
-    State__TaskDefinition *kept = render->definition;
+    State__TaskDefinition *cached = render->definition;
     int r;
 
-    if (kept && kept->revision == revision && strcmp(kept->family, family) == 0) {
-        *out = kept;
+    if (cached && cached->revision == revision && strcmp(cached->family, family) == 0) {
+        *out = cached;
         return 0;
     }
-    if (kept)
-        state__task_definition__free_unpacked(kept, NULL);
+    if (cached)
+        state__task_definition__free_unpacked(cached, NULL);
     render->definition = NULL;
     r = table_task_definition(render->txn, family, revision, &render->definition);
     if (r < 0)
@@ -121,15 +123,15 @@ int listing_begin(struct listing *listing, struct render *render, const char *ac
     return 0;
 }
 
-bool listing_goes_on(struct listing *listing)
+bool listing_can_continue(struct listing *listing)
 {
-    listing->more = *listing->n_arns == listing->max || listing->looked_at == LOOKED_AT_MAX;
+    listing->more = *listing->n_arns == listing->max || listing->scanned == SCANNED_MAX;
     return !listing->more;
 }
 
 void listing_add(struct listing *listing, uint64_t seq, char *arn)
 {
-    listing->looked_at++;
+    listing->scanned++;
     listing->last = seq;
     if (arn)
         listing->arns[(*listing->n_arns)++] = arn;

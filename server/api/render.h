@@ -1,10 +1,10 @@
 /*
- * Builds answers from the tables: what the renderers of all operations (read*.c and describe.c of
- * each API) share.
+ * Builds responses from the tables. Shared by the renderers of all operations (read*.c and
+ * describe.c of each API).
  *
- * A renderer reads the request and a read transaction, for a write also the result of applying it,
- * and fills the response, whose memory is malloc's and is freed whole. Records that are read may be
- * taken apart: their lists move into the response instead of being copied.
+ * A renderer reads the request, a read transaction and, for a write, the result of applying it. It
+ * fills in the response, which is allocated with malloc and freed as a whole. Records that are read
+ * may be taken apart: their lists move into the response instead of being copied.
  */
 #pragma once
 
@@ -23,58 +23,63 @@
 #include "server/api/state/tables.h"
 
 enum render_outcome {
-    RENDER_PROBLEM = 1, /* render->problem is set, and is the answer. */
-    RENDER_LEFT = 2,    /* It met a mistake of this program (guard.h). No renderer returns this. */
+    RENDER_PROBLEM = 1, /* render->problem is set, and is the response. */
+    /* Rendering was aborted by a bug (guard.h). No renderer returns this itself. */
+    RENDER_ABORTED = 2,
 };
 
 enum caller_kind {
-    CALLER_OPERATOR, /* At his socket; or anybody, where any key is taken. */
-    CALLER_KEY,      /* With a key of `cais keys`: he may do everything, or read. */
-    CALLER_USER,     /* Of IAM, whose policies say what he may do; as the next one's do. */
-    CALLER_ROLE,     /* In a session. */
-    CALLER_ANYBODY,  /* Of an operation that is open, without a signature. */
+    CALLER_OPERATOR,  /* On the operator's socket; or anyone, if any key is accepted. */
+    CALLER_KEY,       /* With a key from `cais keys`, which has full or read-only access. */
+    CALLER_USER,      /* An IAM user, limited by policies. */
+    CALLER_ROLE,      /* A role session, limited by policies. */
+    CALLER_ANONYMOUS, /* An unsigned call to an open operation. */
 };
 
-/* Who has signed a request. */
+/* The identity that signed a request. */
 struct caller {
     enum caller_kind kind;
     char key[ACCESS_KEY_ID_CHARS + 1];          /* "": the caller needs no key, as in a lab. */
-    char name[LIMIT_NAME_CHARS + 1];            /* The key's, user's or role's. */
-    char id[ACCESS_KEY_ID_CHARS + 2];           /* The role's. */
+    char name[LIMIT_NAME_CHARS + 1];            /* Name of the key, user or role. */
+    char id[ACCESS_KEY_ID_CHARS + 2];           /* The role's id. */
     char session[LIMIT_SESSION_NAME_CHARS + 1]; /* The session's name. */
     bool read_only;
 };
 
-/* What one manager has answered to an operation that OPERATION_ASKS, or OPERATION_TELLS. */
+/* One manager's response to an OPERATION_READS_LOCAL or OPERATION_WRITES_LOCAL operation. */
 struct manager_part {
     const char *manager;
-    const ProtobufCMessage *response; /* A finding (operation.h); NULL: it did not answer. */
+    /* Of type operation.finding (operation.h); NULL: the manager did not respond. */
+    const ProtobufCMessage *response;
 };
 
 struct render {
     struct txn *txn;
     const State__Settings *settings;
-    const void *request;                  /* Of the operation's own type. */
-    const Command__CommandResult *result; /* Of a write; otherwise NULL. */
+    const void *request;                  /* Has the operation's request type. */
+    const Command__CommandResult *result; /* For a write; otherwise NULL. */
     const struct caller *caller;
-    const Sts__Session *session; /* The caller's; NULL: he is in none. */
-    const char *registry;        /* The host of images, as the operator names it; or NULL. */
-    const char *origin; /* How the caller has named the API: "https://host:4510"; or NULL. */
-    const char *secret; /* Of a token that was made; otherwise "". */
-    const struct backup_plan *backups; /* This manager's (operator/backups.h); or NULL. */
-    const struct manager_part *parts;  /* Of an operation that goes round all managers. */
+    const Sts__Session *session; /* The caller's session, or NULL. */
+    const char *registry; /* The image registry's host, as configured by the operator; or NULL. */
+    /* The API's origin as the caller addressed it: "https://host:4510"; or NULL. */
+    const char *origin;
+    const char *secret; /* The secret of a newly created token; otherwise "". */
+    /* This manager's backup plan (operator/backups.h); or NULL. */
+    const struct backup_plan *backups;
+    const struct manager_part *parts; /* For an operation that fans out to all managers. */
     size_t part_count;
     uint64_t now_ms; /* Since the epoch. */
     random_source *random_fill;
-    void *response; /* Of the operation's own type, with no member set yet. */
+    void *response; /* Has the operation's response type, with no fields set yet. */
     Command__Problem *problem;
-    State__TaskDefinition *definition; /* The one read last: tasks of a page mostly share theirs. */
+    /* Cache of the last definition read, since the tasks on a page mostly share one. */
+    State__TaskDefinition *definition;
 };
 
 /* Set an optional scalar. */
 #define SET(message, member, value) ((message)->has_##member = 1, (message)->member = (value))
 
-/* Append to a repeated member. Takes item. */
+/* Append to a repeated field. Takes ownership of `item`. */
 #define ADD(message, member, item)                                                                 \
     do {                                                                                           \
         (message)->member =                                                                        \
@@ -82,16 +87,16 @@ struct render {
         (message)->member[(message)->n_##member++] = (item);                                       \
     } while (0)
 
-/* Move a repeated member from one message to another that has none. */
+/* Move a repeated field to another message, in which it must be empty. */
 #define MOVE_LIST(to, to_member, from, from_member)                                                \
     ((to)->n_##to_member = (from)->n_##from_member, (to)->to_member = (from)->from_member,         \
      (from)->n_##from_member = 0, (from)->from_member = NULL)
 
-/* Refuse: sets the problem and returns RENDER_PROBLEM. */
+/* Refuse the request: set the problem and evaluate to RENDER_PROBLEM. */
 #define render_refuse(render, code, ...)                                                           \
     ((render)->problem = problem_new((code), __VA_ARGS__), RENDER_PROBLEM)
 
-/* Pass up a failure or an outcome, whichever it is. */
+/* Propagate an error or an outcome. */
 static inline int render_up_at(int r, const char *file, int line, const char *func)
 {
     return r < 0 ? err_up_at(r, file, line, func) : r;
@@ -99,29 +104,29 @@ static inline int render_up_at(int r, const char *file, int line, const char *fu
 
 #define render_up(r) render_up_at((r), __FILE__, __LINE__, __func__)
 
-/* A time of the tables; 0 stays absent. */
+/* Set a timestamp from the tables; 0 leaves it absent. */
 #define SET_TIME(message, member, ms)                                                              \
     do {                                                                                           \
         if ((ms) != 0)                                                                             \
             SET(message, member, (int64_t)(ms));                                                   \
     } while (0)
 
-/* A counter of the tables as ECS's integer. */
+/* Clamp a counter from the tables to ECS's integer type. */
 static inline int32_t as_count(uint32_t value)
 {
     return value > INT32_MAX ? INT32_MAX : (int32_t)value;
 }
 
-/* An entry of a map. Copies the key and takes the value. */
+/* Create a map entry. Copies `key` and takes ownership of `value`. */
 Ecs__MapEntry *render_entry(const char *key, char *value);
 
-/* Refuse: what the write has made was removed again before its answer was rendered. */
+/* Refuse a write whose new resource was removed before the response was rendered. */
 int render_gone(struct render *render);
 
-/* Results of a walk's `each`. */
-enum { WALK_ON = 0, WALK_STOP = 1 };
+/* Return values of an `each` callback. */
+enum { WALK_CONTINUE = 0, WALK_STOP = 1 };
 
-/* Records of the tables, freed when they leave scope. */
+/* Define scope() cleanup for a table record type. */
 #define RECORD(Type, type)                                                                         \
     static inline void type##_record_free(State__##Type *record)                                   \
     {                                                                                              \
@@ -143,6 +148,6 @@ RECORD(Worker, worker);
 RECORD(WorkerUsage, worker_usage);
 RECORD(CapacityProvider, capacity_provider);
 
-/* The renderer of operations that apply or the leader answers. Without an answer of theirs, the
- * response is empty. */
+/* The renderer for operations whose response is built by apply or the leader. If they built none,
+ * the response is empty. */
 int render_managed(struct render *render);

@@ -1,12 +1,12 @@
 /*
- * Text members of messages, of which an absent one is like an empty one.
+ * Helpers for string fields of messages, which treat an absent string as empty.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <string.h>
 
-/* The text, or fallback if it is absent or empty. */
+/* Return `text`, or `fallback` if it is absent or empty. */
 static inline const char *text_or(const char *text, const char *fallback)
 {
     return text && *text ? text : fallback;

@@ -32,22 +32,22 @@ void check_refuse(struct check *check, Command__ErrorCode code, const char *form
     check->problem = problem_new(code, "%s", text);
 }
 
-void check_unsupported(struct check *check, bool asked, const char *member)
+void check_unsupported(struct check *check, bool is_requested, const char *member)
 {
-    if (asked)
+    if (is_requested)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
                      "%s is not supported by Cais.", member);
 }
 
-void check_unsupported_fields(struct check *check, const ProtobufCMessage *message, const char *of,
-                              const char *const *fields, size_t count)
+void check_unsupported_fields(struct check *check, const ProtobufCMessage *message,
+                              const char *prefix, const char *const *fields, size_t count)
 {
     for (size_t i = 0; i < count && !check->problem; i++) {
         scope(buffer_fini) struct buffer name = {0};
 
-        if (!message_asks(message, fields[i]))
+        if (!message_has_non_default(message, fields[i]))
             continue;
-        buffer_append_text(&name, of);
+        buffer_append_text(&name, prefix);
         json_name_append(message->descriptor, fields[i], &name);
         check_unsupported(check, true, buffer_text(&name));
     }
@@ -61,16 +61,16 @@ void check_range(struct check *check, const char *member, bool has, int64_t valu
                         member, (long long)value, (long long)low, (long long)high);
 }
 
-void check_length(struct check *check, const char *member, const char *text, size_t most)
+void check_length(struct check *check, const char *member, const char *text, size_t max)
 {
-    if (text && strlen(text) > most)
-        check_parameter(check, "%s longer than %zu.", member, most);
+    if (text && strlen(text) > max)
+        check_parameter(check, "%s longer than %zu.", member, max);
 }
 
-void check_count(struct check *check, const char *member, size_t count, size_t most)
+void check_count(struct check *check, const char *member, size_t count, size_t max)
 {
-    if (count > most)
-        check_parameter(check, "%s cannot have more than %zu elements.", member, most);
+    if (count > max)
+        check_parameter(check, "%s cannot have more than %zu elements.", member, max);
 }
 
 void check_name(struct check *check, const char *member, const char *name)
@@ -107,8 +107,8 @@ void check_service(struct check *check, const char *service)
     free(name);
 }
 
-/* ECS tells a malformed id by its length; ids of its first years were UUIDs of 36 characters, of
- * which there is none here, so they are merely not found. */
+/* ECS detects a malformed id by its length. Early ECS ids were 36-character UUIDs; Cais has none,
+ * so they are accepted here and simply not found. */
 static void check_id(struct check *check, const char *what, const char *kind, const char *text)
 {
     bool is_first = !check->problem;
@@ -159,8 +159,8 @@ void check_page(struct check *check, bool has_max_results, int32_t max_results)
     check_range(check, "maxResults", has_max_results, max_results, 1, LIMIT_PAGE);
 }
 
-/* ECS allows letters, numbers and spaces of any script, and _ . : / = + - @: of ASCII just these.
- */
+/* ECS allows letters, numbers and spaces of any script, and _ . : / = + - @. Only ASCII characters
+ * are checked. */
 static bool is_tag_text(const char *text)
 {
     for (; *text; text++) {
@@ -174,8 +174,8 @@ static bool is_tag_text(const char *text)
     return true;
 }
 
-/* The number of code points, which is what ECS limits. */
-static size_t characters(const char *text)
+/* Count code points, which is what ECS limits. */
+static size_t count_characters(const char *text)
 {
     size_t count = 0;
 
@@ -198,9 +198,9 @@ static void check_tag(struct check *check, const Ecs__Tag *tag)
         check_parameter(check, "Tag key can not be blank.");
         return;
     }
-    if (characters(tag->key) > LIMIT_TAG_KEY_CHARS)
+    if (count_characters(tag->key) > LIMIT_TAG_KEY_CHARS)
         check_parameter(check, "Tag key longer than %u.", LIMIT_TAG_KEY_CHARS);
-    if (characters(value) > LIMIT_TAG_VALUE_CHARS)
+    if (count_characters(value) > LIMIT_TAG_VALUE_CHARS)
         check_parameter(check, "Tag value longer than %u.", LIMIT_TAG_VALUE_CHARS);
     check_tag_key(check, tag->key);
     if (!is_tag_text(tag->key) || !is_tag_text(value))
@@ -217,7 +217,7 @@ void check_tags(struct check *check, size_t count, Ecs__Tag *const *tags)
                 check_parameter(check, "Duplicate tag keys found: " QUOTED, tags[i]->key);
     }
     if (!listen_variables_is_valid(listen_variables_tag(count, tags)))
-        check_parameter(check, "The tag " LISTEN_VARIABLES_TAG " is on or off.");
+        check_parameter(check, "The tag " LISTEN_VARIABLES_TAG " must be on or off.");
 }
 
 void check_plain_tags(struct check *check, size_t count, Secrets__Tag *const *tags)
@@ -236,9 +236,9 @@ void check_plain_tags(struct check *check, size_t count, Secrets__Tag *const *ta
     check_tags(check, count, list);
 }
 
-void check_client_token(struct check *check, const char *token, size_t most)
+void check_client_token(struct check *check, const char *token, size_t max)
 {
-    check_length(check, "clientToken", token, most);
+    check_length(check, "clientToken", token, max);
     for (const char *at = token ? token : ""; *at; at++)
         if (*at < '!' || *at > '~')
             check_parameter(check, "clientToken contains invalid characters.");
@@ -259,11 +259,11 @@ void check_platform_version(struct check *check, const char *version, bool may_b
         check_parameter(check, "The platform version must be null when specifying an EC2 launch "
                                "type.");
     if (strcmp(version, "LATEST") != 0 && strcmp(version, "1.4.0") != 0)
-        check_parameter(check, "The specified platform version does not exist: there are LATEST "
-                               "and 1.4.0.");
+        check_parameter(check,
+                        "The specified platform version does not exist: use LATEST or 1.4.0.");
 }
 
-/* Whether the task definition wants one is known when it is applied. */
+/* Whether the task definition needs a network configuration is checked by apply. */
 void check_network(struct check *check, const Ecs__NetworkConfiguration *network,
                    bool may_be_fargate)
 {
@@ -277,12 +277,12 @@ void check_network(struct check *check, const Ecs__NetworkConfiguration *network
     for (size_t i = 0; i < vpc->n_subnets && !check->problem; i++)
         if (!subnet_zone(vpc->subnets[i]))
             check_parameter(check,
-                            "The subnet ID '" QUOTED "' does not exist: that of a zone is "
-                            "subnet-ZONE.",
+                            "The subnet ID '" QUOTED
+                            "' does not exist: a zone's subnet is named subnet-ZONE.",
                             vpc->subnets[i]);
     check_count(check, "securityGroups", vpc->n_security_groups, LIMIT_SECURITY_GROUPS);
     for (size_t i = 0; i < vpc->n_security_groups && !check->problem; i++)
-        if (!security_group_is_of_aws(vpc->security_groups[i]))
+        if (!security_group_is_aws_id(vpc->security_groups[i]))
             check_parameter(check, "The security group ID '" QUOTED "' does not exist.",
                             vpc->security_groups[i]);
     if (!may_be_fargate && vpc->has_assign_public_ip &&

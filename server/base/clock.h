@@ -6,7 +6,8 @@
 #include <stdint.h>
 #include <time.h>
 
-/* Any clock of clock_gettime(2); 0 if it cannot be read, as that of a thread that has ended. */
+/* Read any clock_gettime(2) clock. Return 0 if it cannot be read, like the CPU clock of a thread
+ * that has exited. */
 static inline uint64_t clock_read_ns(clockid_t id)
 {
     struct timespec now = {0};
@@ -35,7 +36,7 @@ static inline uint64_t clock_steady_ms(void)
     return clock_read_ms(CLOCK_MONOTONIC);
 }
 
-/* The monotonic time after_ms from now, for pthread_cond_timedwait(). */
+/* Return the monotonic time `after_ms` from now, for pthread_cond_timedwait(). */
 static inline struct timespec clock_deadline(uint64_t after_ms)
 {
     uint64_t ns = clock_read_ns(CLOCK_MONOTONIC) + after_ms * 1000000;
@@ -43,12 +44,12 @@ static inline struct timespec clock_deadline(uint64_t after_ms)
     return (struct timespec){(time_t)(ns / 1000000000), (long)(ns % 1000000000)};
 }
 
-/* How far this machine's clock, now at now_ms, is ahead of another machine's; negative if it is
- * behind. their_ms was read there some time within the last waited_ms, so this is the least
- * difference that fits. */
+/* Return how far this machine's clock (`now_ms`) is ahead of another machine's; negative if it is
+ * behind. `their_ms` was read at some point in the last `waited_ms`, so the result is the smallest
+ * offset consistent with that. */
 static inline int64_t clock_ahead_ms(uint64_t now_ms, uint64_t waited_ms, uint64_t their_ms)
 {
-    int64_t most = (int64_t)(now_ms - their_ms), least = (int64_t)(now_ms - their_ms - waited_ms);
+    int64_t upper = (int64_t)(now_ms - their_ms), lower = (int64_t)(now_ms - their_ms - waited_ms);
 
-    return least > 0 ? least : most < 0 ? most : 0;
+    return lower > 0 ? lower : upper < 0 ? upper : 0;
 }

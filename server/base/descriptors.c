@@ -2,15 +2,15 @@
 
 #include <sys/resource.h>
 
-enum { USUAL = 1024 };
+enum { DEFAULT_LIMIT = 1024 };
 
-void descriptors_set(uint64_t most)
+void descriptors_set(uint64_t max_files)
 {
     struct rlimit limit;
 
     if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
         return;
-    limit.rlim_cur = most < limit.rlim_max ? most : limit.rlim_max;
+    limit.rlim_cur = max_files < limit.rlim_max ? max_files : limit.rlim_max;
     setrlimit(RLIMIT_NOFILE, &limit);
 }
 
@@ -21,5 +21,5 @@ void descriptors_raise(void)
 
 void descriptors_lower(void)
 {
-    descriptors_set(USUAL);
+    descriptors_set(DEFAULT_LIMIT);
 }

@@ -1,16 +1,16 @@
 /*
- * The limit of open files of this process (RLIMIT_NOFILE).
+ * This process's limit on open files (RLIMIT_NOFILE).
  */
 #pragma once
 
 #include <stdint.h>
 
-/* Set it, as far as the hard limit allows. */
-void descriptors_set(uint64_t most);
+/* Set the soft limit, capped at the hard limit. */
+void descriptors_set(uint64_t max_files);
 
-/* Raise it to the hard limit. Child processes inherit it. */
+/* Raise the soft limit to the hard limit. Child processes inherit it. */
 void descriptors_raise(void);
 
-/* Lower it to 1,024, the usual default, since programs that use select() fail with more. The hard
- * limit stays, so that a program may raise it again. */
+/* Lower the soft limit to the usual default of 1,024, because programs that use select() fail above
+ * that. The hard limit is unchanged, so a program can raise it again. */
 void descriptors_lower(void);

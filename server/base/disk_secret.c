@@ -14,8 +14,8 @@
 
 extern char **environ;
 
-/* False: it is to be given up. stop -1: it never is. */
-static bool await_more(int fd, int stop)
+/* Wait for `fd` to become readable. Return false if cancelled by `stop`, which may be -1. */
+static bool wait_readable(int fd, int stop)
 {
     struct pollfd both[] = {{.fd = fd, .events = POLLIN}, {.fd = stop, .events = POLLIN}};
 
@@ -24,17 +24,17 @@ static bool await_more(int fd, int stop)
     return both[1].revents == 0;
 }
 
-/* Read to the end, or one byte more than it may have. */
+/* Read until EOF, or until one byte past the maximum size. */
 static int read_to_end(int fd, int stop, struct buffer *out)
 {
-    while (out->len <= DISK_SECRET_MOST) {
-        size_t room = DISK_SECRET_MOST + 1 - out->len;
+    while (out->len <= DISK_SECRET_MAX) {
+        size_t space = DISK_SECRET_MAX + 1 - out->len;
         ssize_t n;
 
-        if (!await_more(fd, stop))
+        if (!wait_readable(fd, stop))
             return -ECANCELED;
-        n = read(fd, buffer_extend(out, room), room);
-        out->len -= room - (n > 0 ? (size_t)n : 0);
+        n = read(fd, buffer_extend(out, space), space);
+        out->len -= space - (n > 0 ? (size_t)n : 0);
         if (n == 0)
             return 0;
         if (n < 0 && errno != EINTR)
@@ -43,14 +43,14 @@ static int read_to_end(int fd, int stop, struct buffer *out)
     return 0;
 }
 
-static char *unfit(const char *where, struct buffer *secret)
+static char *trim_and_check(const char *where, struct buffer *secret)
 {
     if (secret->len > 0 && secret->base[secret->len - 1] == '\n')
         secret->len--;
-    if (secret->len < DISK_SECRET_LEAST)
-        return mem_format("%s: a key has at least %d characters", where, DISK_SECRET_LEAST);
-    if (secret->len > DISK_SECRET_MOST)
-        return mem_format("%s: a key has at most %d bytes", where, DISK_SECRET_MOST);
+    if (secret->len < DISK_SECRET_MIN)
+        return mem_format("%s: a key must have at least %d characters", where, DISK_SECRET_MIN);
+    if (secret->len > DISK_SECRET_MAX)
+        return mem_format("%s: a key must have at most %d bytes", where, DISK_SECRET_MAX);
     return NULL;
 }
 
@@ -61,10 +61,10 @@ static char *read_file(const char *file, int stop, struct buffer *out)
 
     if (fd >= 0)
         close(fd);
-    return r < 0 ? mem_format("%s: %s", file, strerror(-r)) : unfit(file, out);
+    return r < 0 ? mem_format("%s: %s", file, strerror(-r)) : trim_and_check(file, out);
 }
 
-/* Start the command with its output in a pipe, of which *out_fd is the other end. */
+/* Start the command with its stdout on a pipe, whose read end is returned in *out_fd. */
 static int start(const char *command, pid_t *out_child, int *out_fd)
 {
     const char *const argv[] = {"sh", "-c", command, NULL};
@@ -102,9 +102,9 @@ static char *run(const char *command, int stop, struct buffer *out)
         return mem_format("%s: %s", command, strerror(-r));
     if (status != 0)
         return WIFEXITED(status)
-                   ? mem_format("%s: it ended with status %d", command, WEXITSTATUS(status))
-                   : mem_format("%s: it was ended by signal %d", command, WTERMSIG(status));
-    return unfit(command, out);
+                   ? mem_format("%s: exited with status %d", command, WEXITSTATUS(status))
+                   : mem_format("%s: killed by signal %d", command, WTERMSIG(status));
+    return trim_and_check(command, out);
 }
 
 char *disk_secret_await(const char *file, const char *command, int stop, struct buffer *out)

@@ -11,18 +11,18 @@ static const struct {
 
 enum { UNITS = sizeof units / sizeof units[0] };
 
-static const int64_t MOST_S = INT64_C(1000000) * 86400;
+static const int64_t MAX_S = INT64_C(1000000) * 86400;
 
 int64_t duration_seconds(const char *text)
 {
     uint64_t count;
-    const char *unit = number_scan(text, 1, (uint64_t)MOST_S, &count);
+    const char *unit = number_scan(text, 1, (uint64_t)MAX_S, &count);
 
     for (size_t i = 0; unit && i < UNITS; i++)
         if (unit[0] == units[i].letter && unit[1] == '\0') {
             int64_t seconds = (int64_t)count * units[i].seconds;
 
-            return seconds <= MOST_S ? seconds : 0;
+            return seconds <= MAX_S ? seconds : 0;
         }
     return 0;
 }

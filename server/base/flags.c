@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "server/base/settings.h"
 
-enum { FIRST_KEY = 256 }; /* argp takes lower keys for letters. */
+enum { FIRST_KEY = 256 }; /* argp treats lower keys as short options. */
 
 static int key_of(const struct flag *flags, const struct flag *flag)
 {
@@ -35,31 +35,30 @@ static bool is_auto(const struct argp_state *state, const char *name, const char
     bool found = strcmp(value, "auto") == 0;
 
     if (!found && strcmp(value, "off") != 0)
-        settings_error(state, "--%s: \"%s\" is neither auto nor off", name, value);
+        settings_error(state, "--%s: \"%s\" must be auto or off", name, value);
     return found;
 }
 
-static error_t set_member(const struct argp_state *state, const struct flag *flag,
-                          const char *value)
+static error_t set_field(const struct argp_state *state, const struct flag *flag, const char *value)
 {
-    void *member = (char *)state->input + flag->offset;
+    void *field = (char *)state->input + flag->offset;
 
     switch (flag->type) {
     case FLAG_TEXT:
-        *(const char **)member = value;
+        *(const char **)field = value;
         return 0;
     case FLAG_BOOL:
-        *(bool *)member = !flag->value || is_auto(state, flag->name, value);
+        *(bool *)field = !flag->value || is_auto(state, flag->name, value);
         return 0;
     case FLAG_NUMBER:
-        *(unsigned *)member =
+        *(unsigned *)field =
             settings_number(state, flag->name, value, (unsigned)flag->min, (unsigned)flag->max);
         return 0;
     case FLAG_PORT:
-        *(uint16_t *)member = (uint16_t)settings_number(state, flag->name, value, 1, UINT16_MAX);
+        *(uint16_t *)field = (uint16_t)settings_number(state, flag->name, value, 1, UINT16_MAX);
         return 0;
     case FLAG_DURATION:
-        *(int64_t *)member = settings_duration(state, flag->name, value, flag->min, flag->max);
+        *(int64_t *)field = settings_duration(state, flag->name, value, flag->min, flag->max);
         return 0;
     case FLAG_IGNORED:
         return 0;
@@ -73,7 +72,7 @@ error_t flags_set(struct argp_state *state, const struct flag *flags, int key, c
         if (key_of(flags, flag) != key)
             continue;
         if (!flag->set)
-            return set_member(state, flag, value);
+            return set_field(state, flag, value);
         flag->set(state, value);
         return 0;
     }
@@ -90,7 +89,7 @@ char **flags_parse(const struct flag *flags, struct argp argp, int argc, char **
     if (settings_arguments(table, SETTINGS_FILE, argc, argv, &argc, &arguments) < 0)
         exit(2);
     if (argp_parse(&argp, argc, arguments, 0, NULL, options) != 0) {
-        fprintf(stderr, "%s: out of memory\n", argv[0]); /* argp reports all else itself. */
+        fprintf(stderr, "%s: out of memory\n", argv[0]); /* argp reports all other errors itself. */
         exit(EXIT_FAILURE);
     }
     free(table);

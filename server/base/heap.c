@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-static void *take(size_t size)
+static void *allocate(size_t size)
 {
     return mem_resize(NULL, size, 1);
 }
@@ -17,12 +17,12 @@ static void *resize(void *old, size_t size)
     return mem_resize(old, size, 1);
 }
 
-/* OpenSSL may ask for 0 bytes, and expects NULL. */
-static void *crypto_take(size_t size, const char *file, int line)
+/* OpenSSL may request 0 bytes, and then expects NULL. */
+static void *crypto_allocate(size_t size, const char *file, int line)
 {
     (void)file;
     (void)line;
-    return size > 0 ? take(size) : NULL;
+    return size > 0 ? allocate(size) : NULL;
 }
 
 static void *crypto_resize(void *old, size_t size, const char *file, int line)
@@ -42,8 +42,8 @@ static void crypto_release(void *memory, const char *file, int line)
     free(memory);
 }
 
-void heap_stops_when_empty(void)
+void heap_abort_on_oom(void)
 {
-    must_succeed(uv_replace_allocator(take, resize, mem_zeroed, free));
-    must_do(CRYPTO_set_mem_functions(crypto_take, crypto_resize, crypto_release) == 1);
+    must_succeed(uv_replace_allocator(allocate, resize, mem_zeroed, free));
+    must_do(CRYPTO_set_mem_functions(crypto_allocate, crypto_resize, crypto_release) == 1);
 }

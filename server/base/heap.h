@@ -1,8 +1,8 @@
 /*
- * Makes libuv and OpenSSL stop the process when memory runs out, as our own allocations do
+ * Makes libuv and OpenSSL abort the process when memory runs out, as Cais's own allocations do
  * (decision 0001), instead of returning errors that no test covers.
  */
 #pragma once
 
-/* Call once, before any other function of libuv or OpenSSL. */
-void heap_stops_when_empty(void);
+/* Call once, before any other libuv or OpenSSL function. */
+void heap_abort_on_oom(void);

@@ -13,17 +13,17 @@
 
 enum {
     LINE_MAX_BYTES = 4096,
-    QUOTA_SAID = 10, /* Events admitted within: */
-    QUOTA_EVERY_MS = 60000,
+    QUOTA_EVENTS = 10, /* Events allowed per window. */
+    QUOTA_WINDOW_MS = 60000,
 };
 
 static const char *log_node = "cais";
-static enum log_level log_least = LOG_INFO;
-static void (*log_take)(void *context, enum log_level level, const char *event);
+static enum log_level log_min_level = LOG_INFO;
+static void (*log_sink)(void *context, enum log_level level, const char *event);
 static void *log_context;
 static bool log_to_journal;
 
-/* Whether standard error is systemd's journal, which reads a line's level from its beginning
+/* Return whether standard error is the systemd journal, which reads the level from a line's prefix
  * (sd-daemon(3)). */
 static bool is_journal(void)
 {
@@ -35,16 +35,16 @@ static bool is_journal(void)
            fstat(STDERR_FILENO, &st) == 0 && st.st_dev == device && st.st_ino == inode;
 }
 
-void log_setup(const char *node, enum log_level least)
+void log_setup(const char *node, enum log_level min_level)
 {
     log_node = node;
-    log_least = least;
+    log_min_level = min_level;
     log_to_journal = is_journal();
 }
 
-void log_divert(void (*take)(void *context, enum log_level level, const char *event), void *context)
+void log_divert(void (*sink)(void *context, enum log_level level, const char *event), void *context)
 {
-    log_take = take;
+    log_sink = sink;
     log_context = context;
 }
 
@@ -63,7 +63,8 @@ static int line_head(char *line, size_t size, enum log_level level)
                     names[level]);
 }
 
-/* Whether this quote ends a value: the line's end or the next key must follow. */
+/* Return whether this quote closes a value, in which case the end of the line or the next key
+ * follows. */
 static bool ends_value(const char *quote)
 {
     const char *key = quote + 2;
@@ -73,11 +74,11 @@ static bool ends_value(const char *quote)
     return quote[1] == ' ' && key[strspn(key, "abcdefghijklmnopqrstuvwxyz_")] == '=' && *key != '=';
 }
 
-/* Escape what is unsafe, so that an event is one line of text; and quotes within values, so that
- * each value ends at its own quote. */
+/* Escape unsafe characters, so that an event is one line of text, and quotes inside values, so that
+ * each value ends at its closing quote. */
 static size_t escape_event(const char *body, char *out, size_t size)
 {
-    bool is_inside = false, is_marked = false; /* is_marked: by a backslash. */
+    bool is_inside = false, is_escaped = false; /* is_escaped: preceded by a backslash. */
     char escape[SAFE_TEXT_ESCAPE_BYTES];
     char *to = out;
 
@@ -86,12 +87,12 @@ static size_t escape_event(const char *body, char *out, size_t size)
 
         if (*at == '"' && !is_inside) {
             is_inside = at > body && at[-1] == '=';
-        } else if (*at == '"' && !is_marked) {
+        } else if (*at == '"' && !is_escaped) {
             is_inside = !ends_value(at);
             if (is_inside)
                 *to++ = '\\';
         }
-        is_marked = *at == '\\' && !is_marked;
+        is_escaped = *at == '\\' && !is_escaped;
         to = *escape ? stpcpy(to, escape) : mempcpy(to, at, len);
         at += len;
     }
@@ -103,16 +104,16 @@ void log_relay(enum log_level level, const char *event)
     char line[LINE_MAX_BYTES];
     size_t len;
 
-    if (level < log_least)
+    if (level < log_min_level)
         return;
-    if (log_take) {
-        log_take(log_context, level, event);
+    if (log_sink) {
+        log_sink(log_context, level, event);
         return;
     }
     len = (size_t)line_head(line, sizeof line, level);
     len += escape_event(event, line + len, sizeof line - len - 1);
     line[len++] = '\n';
-    fwrite(line, 1, len, stderr); /* One write, so that lines do not mix. */
+    fwrite(line, 1, len, stderr); /* A single write, so that lines do not interleave. */
 }
 
 void log_event(enum log_level level, const char *format, ...)
@@ -121,7 +122,7 @@ void log_event(enum log_level level, const char *format, ...)
     va_list args;
     int r;
 
-    if (level < log_least)
+    if (level < log_min_level)
         return;
     va_start(args, format);
     r = vsnprintf(body, sizeof body, format, args);
@@ -130,7 +131,7 @@ void log_event(enum log_level level, const char *format, ...)
         log_relay(level, body);
 }
 
-size_t log_ahead(char *out, size_t size, const char *format, ...)
+size_t log_preformat(char *out, size_t size, const char *format, ...)
 {
     va_list args;
     size_t len;
@@ -147,17 +148,17 @@ size_t log_ahead(char *out, size_t size, const char *format, ...)
     return len;
 }
 
-bool log_quota_admits(struct log_quota *quota, uint64_t now_ms, uint64_t *out_unsaid)
+bool log_quota_admits(struct log_quota *quota, uint64_t now_ms, uint64_t *out_suppressed)
 {
-    if (now_ms >= quota->since_ms + QUOTA_EVERY_MS) {
+    if (now_ms >= quota->since_ms + QUOTA_WINDOW_MS) {
         quota->since_ms = now_ms;
-        quota->said = 0;
+        quota->count = 0;
     }
-    if (quota->said++ >= QUOTA_SAID) {
-        quota->unsaid++;
+    if (quota->count++ >= QUOTA_EVENTS) {
+        quota->suppressed++;
         return false;
     }
-    *out_unsaid = quota->unsaid;
-    quota->unsaid = 0;
+    *out_suppressed = quota->suppressed;
+    quota->suppressed = 0;
     return true;
 }

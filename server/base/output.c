@@ -8,7 +8,7 @@
 #include "proto/base/text.h"
 #include "storage/files/file.h"
 
-/* Whether these last bytes are only the beginning of a character, or of CR LF. */
+/* Return whether these trailing bytes are an incomplete character or an incomplete CR LF. */
 static bool is_unfinished(const char *at, size_t len)
 {
     unsigned char first = (unsigned char)*at;
@@ -20,9 +20,9 @@ static bool is_unfinished(const char *at, size_t len)
     return len < needed;
 }
 
-/* Move the pending characters that are complete to `to`, which gets at most one escape for each of
- * their bytes. Returns its new end. */
-static char *take_pending(struct output *output, char *to)
+/* Move the complete pending characters to `to`, writing at most one escape per byte. Return the new
+ * end of `to`. */
+static char *flush_pending(struct output *output, char *to)
 {
     char *text = output->pending;
 
@@ -38,7 +38,7 @@ static char *take_pending(struct output *output, char *to)
     return to;
 }
 
-/* This allocates nothing: it also has to print that memory has run out. */
+/* This must not allocate, because it also prints the out-of-memory message. */
 static ssize_t output_write(void *cookie, const char *base, size_t len)
 {
     char safe[BUFSIZ + OUTPUT_CHARACTER_BYTES * SAFE_TEXT_ESCAPE_BYTES];
@@ -50,7 +50,7 @@ static ssize_t output_write(void *cookie, const char *base, size_t len)
         for (; at < len && to < safe + BUFSIZ; at++) {
             output->pending[output->pending_len++] = base[at];
             output->pending[output->pending_len] = '\0';
-            to = take_pending(output, to);
+            to = flush_pending(output, to);
         }
         if (file_write_all(output->fd, (struct bytes){safe, (size_t)(to - safe)}) < 0)
             return 0;

@@ -1,8 +1,8 @@
 /*
- * Standard output and standard error of the commands that people run. Much of what they print was
- * written by others, so these streams escape all that is unsafe (proto/base/safe_text.h), except
- * for tabs and the ends of lines. JSON keeps its meaning. A text that must stay within its line is
- * masked by whoever prints it.
+ * Standard output and standard error for interactive commands. Much of what they print is
+ * untrusted, so these streams escape everything unsafe (proto/base/safe_text.h) except tabs and
+ * line endings. JSON keeps its meaning. Callers must themselves mask a string that has to stay on
+ * one line.
  */
 #pragma once
 
@@ -13,20 +13,22 @@
 
 enum { OUTPUT_CHARACTER_BYTES = 4 };
 
-/* Starts as zeros, but for the descriptor. */
+/* Initialize with zeros, except for `fd`. */
 struct output {
     int fd;
-    char pending[OUTPUT_CHARACTER_BYTES + 1]; /* A character that the next write may complete. */
+    /* A partial character that the next write may complete. */
+    char pending[OUTPUT_CHARACTER_BYTES + 1];
     size_t pending_len;
 };
 
-/* A stream that escapes what it writes. Borrows output until it is closed. Gives. */
+/* Open a stream that escapes what it writes. The caller closes it; `output` must stay valid until
+ * then. */
 FILE *output_open(struct output *output);
 
-/* Replace stdout and stderr by such streams. Call before anything is printed. */
+/* Replace stdout and stderr with such streams. Call this before printing anything. */
 void output_guard(void);
 
-/* Write bytes as they are, after all that was printed: a container's output, or this program's own
- * escape sequences. False: that failed. */
+/* Flush stdout, then write bytes unescaped: a container's output, or this program's own escape
+ * sequences. Return false on failure. */
 bool output_raw(int fd, struct bytes bytes);
 void output_raw_text(int fd, const char *text);

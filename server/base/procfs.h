@@ -1,5 +1,5 @@
 /*
- * Reads what /proc says about processes. A process may end at any moment and its pid be reused; to
+ * Reads process information from /proc. A process may exit at any moment and its pid be reused; to
  * signal one safely, see server/worker/supervisor/process.h.
  */
 #pragma once
@@ -11,34 +11,34 @@
 
 #include "proto/base/bytes.h"
 
-enum { PROCFS_NAME_SIZE = 16 }; /* The kernel cuts longer names. */
+enum { PROCFS_NAME_SIZE = 16 }; /* The kernel truncates longer names. */
 
 /* Fields of /proc/PID/stat; see proc(5). */
 struct procfs_stat {
     pid_t pid, parent, group;
     char state;     /* 'T': stopped by a signal. */
-    bool has_ended; /* It is a zombie. */
+    bool has_ended; /* The process is a zombie. */
     char name[PROCFS_NAME_SIZE];
     uint64_t start_time; /* In clock ticks since boot. With the pid, it identifies the process. */
-    uint64_t cpu_ticks;  /* User and system time, with that of the children it has reaped. */
+    uint64_t cpu_ticks;  /* User and system time, including that of reaped children. */
     uint64_t resident_pages;
 };
 
-/* -ESRCH: there is no such process. */
+/* Return -ESRCH if there is no such process. */
 int procfs_read_stat(pid_t pid, struct procfs_stat *out);
 
 /* Call each(context, pid) for every process. */
 void procfs_each(void (*each)(void *context, pid_t pid), void *context);
 
-/* Read the start of /proc/PID/name, and add a NUL. False, and `out` is "": the file is empty, the
- * process has gone, or we may not read it. */
+/* Read the start of /proc/PID/name and NUL-terminate it. Return false, with `out` empty, if the
+ * file is empty or unreadable, or the process has exited. */
 bool procfs_read_text(pid_t pid, const char *name, char *out, size_t size);
 
 /* Open /proc/PID/name for reading; NULL on failure. The caller closes it. */
 FILE *procfs_open(pid_t pid, const char *name);
 
-/* Read the environment that a process was started with; it is empty if that fails. */
+/* Read the environment that a process was started with. It is empty on failure. */
 void procfs_read_environment(pid_t pid, struct buffer *out);
 
-/* The NAME=VALUE after `variable`, or the first if that is NULL. NULL at the end. */
+/* Return the NAME=VALUE after `variable` (the first one if that is NULL), or NULL at the end. */
 const char *procfs_next_variable(const struct buffer *environment, const char *variable);

@@ -1,6 +1,6 @@
 /*
- * Standard input, output and error are files in memory (memfd), not pipes: while the program runs
- * there is only its end to wait for.
+ * Standard input, output and error are memfds rather than pipes, so the only thing to wait for is
+ * the program's exit.
  */
 #include "server/base/program.h"
 
@@ -26,7 +26,7 @@
 enum {
     PROBLEM_MAX_BYTES = 1000,
     OUTPUT_MAX_BYTES = 16 << 20,
-    STEP_MS = 200, /* Interval between calls of goes_on(). */
+    STEP_MS = 200, /* Interval between calls to should_continue(). */
 };
 
 /* Standard input, output and error. */
@@ -54,11 +54,11 @@ static int files_open(struct files *out, struct bytes input)
     return 0;
 }
 
-/* Append the file's content, at most its last `most` bytes. */
-static void read_back(int fd, size_t most, struct buffer *out)
+/* Append at most the last `max_bytes` bytes of the file. */
+static void read_tail(int fd, size_t max_bytes, struct buffer *out)
 {
     off_t size = lseek(fd, 0, SEEK_END);
-    size_t len = size < 0 ? 0 : (size_t)size < most ? (size_t)size : most;
+    size_t len = size < 0 ? 0 : (size_t)size < max_bytes ? (size_t)size : max_bytes;
 
     (void)file_read_at(fd, (uint64_t)size - len, len, out);
 }
@@ -94,21 +94,21 @@ static int start(const struct program *program, const struct files *files, pid_t
     return spawn_start(&spawn, out);
 }
 
-/* Wait a step for the process's end. 1: it has ended; 0: not yet; -ETIME: time is up, or goes_on()
- * said no. */
-static int poll_end(const struct program *program, pid_t pid, int pidfd, uint64_t until_ms)
+/* Wait one interval for the process to exit. Return 1 if it has, 0 if not yet, or -ETIME on timeout
+ * or if should_continue() returned false. */
+static int poll_exit(const struct program *program, pid_t pid, int pidfd, uint64_t until_ms)
 {
     struct pollfd ended = {.fd = pidfd, .events = POLLIN};
     uint64_t now_ms = clock_steady_ms(), left_ms = until_ms > now_ms ? until_ms - now_ms : 0;
     int r;
 
-    if (program->goes_on && left_ms > STEP_MS)
+    if (program->should_continue && left_ms > STEP_MS)
         left_ms = STEP_MS;
     r = poll(&ended, 1, (int)(left_ms < INT_MAX ? left_ms : INT_MAX));
     if (r != 0)
         return r < 0 && errno == EINTR ? 0 : r;
     if (clock_steady_ms() >= until_ms ||
-        (program->goes_on && !program->goes_on(program->context, pid)))
+        (program->should_continue && !program->should_continue(program->context, pid)))
         return -ETIME;
     return 0;
 }
@@ -120,7 +120,7 @@ bool program_await(const struct program *program, pid_t pid, int *out_status)
     int r = pidfd < 0 ? -errno : 0;
 
     while (r == 0)
-        r = poll_end(program, pid, pidfd, until_ms);
+        r = poll_exit(program, pid, pidfd, until_ms);
     if (pidfd >= 0)
         close(pidfd);
     if (r < 0)
@@ -135,21 +135,22 @@ struct foreign {
     const struct files *files;
 };
 
-static bool foreign_goes_on(void *context, pid_t pid)
+static bool foreign_should_continue(void *context, pid_t pid)
 {
     const struct foreign *foreign = context;
     const struct program *program = foreign->program;
 
     return !files_overflow(foreign->files) &&
-           (!program->goes_on || program->goes_on(program->context, pid));
+           (!program->should_continue || program->should_continue(program->context, pid));
 }
 
 static bool await_foreign(const struct program *program, const struct files *files, pid_t pid,
                           int *out_status)
 {
     struct foreign foreign = {program, files};
-    const struct program watched = {
-        .timeout_ms = program->timeout_ms, .goes_on = foreign_goes_on, .context = &foreign};
+    const struct program watched = {.timeout_ms = program->timeout_ms,
+                                    .should_continue = foreign_should_continue,
+                                    .context = &foreign};
     bool ended = program_await(&watched, pid, out_status);
 
     for (int i = 0; i < 3; i++)
@@ -159,16 +160,16 @@ static bool await_foreign(const struct program *program, const struct files *fil
 
 static char *problem_text(const char *name, const struct files *files, int status)
 {
-    scope(buffer_fini) struct buffer said = {0};
+    scope(buffer_fini) struct buffer error_output = {0};
 
-    read_back(files->fds[2], PROBLEM_MAX_BYTES, &said);
-    while (said.len && strchr("\n ", said.base[said.len - 1]))
-        said.len--;
-    if (said.len)
-        return mem_format("%s: %s", name, buffer_text(&said));
+    read_tail(files->fds[2], PROBLEM_MAX_BYTES, &error_output);
+    while (error_output.len && strchr("\n ", error_output.base[error_output.len - 1]))
+        error_output.len--;
+    if (error_output.len)
+        return mem_format("%s: %s", name, buffer_text(&error_output));
     if (WIFSIGNALED(status))
         return mem_format("%s: killed by signal %d", name, WTERMSIG(status));
-    return mem_format("%s: ended with %d", name, WEXITSTATUS(status));
+    return mem_format("%s: exited with status %d", name, WEXITSTATUS(status));
 }
 
 int program_run(const struct program *program, struct buffer *output, char **out_problem)
@@ -189,14 +190,14 @@ int program_run(const struct program *program, struct buffer *output, char **out
     ended = program->is_foreign ? await_foreign(program, &files, pid, &status)
                                 : program_await(program, pid, &status);
     if (output)
-        read_back(files.fds[1], OUTPUT_MAX_BYTES, output);
+        read_tail(files.fds[1], OUTPUT_MAX_BYTES, output);
     if (!ended && files_overflow(&files)) {
         *out_problem = mem_format("%s: wrote more than %d MiB", name, OUTPUT_MAX_BYTES >> 20);
         return PROGRAM_FAILED;
     }
     if (!ended) {
-        *out_problem =
-            mem_format("%s: not done after %llu ms", name, (unsigned long long)program->timeout_ms);
+        *out_problem = mem_format("%s: timed out after %llu ms", name,
+                                  (unsigned long long)program->timeout_ms);
         return PROGRAM_FAILED;
     }
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)

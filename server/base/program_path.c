@@ -10,14 +10,14 @@
 char *program_path(const char *name)
 {
     const char *path = getenv("PATH");
-    scope(text_free) char *folders =
+    scope(text_free) char *dirs =
         mem_format("%s:/usr/sbin:/usr/local/sbin", path ? path : "/usr/bin");
-    char *rest = folders;
+    char *rest = dirs;
 
-    for (const char *folder; (folder = strsep(&rest, ":"));) {
-        scope(text_free) char *file = mem_format("%s/%s", folder, name);
+    for (const char *dir; (dir = strsep(&rest, ":"));) {
+        scope(text_free) char *file = mem_format("%s/%s", dir, name);
 
-        if (*folder == '/' && access(file, X_OK) == 0)
+        if (*dir == '/' && access(file, X_OK) == 0)
             return steal(file);
     }
     return NULL;

@@ -1,9 +1,9 @@
 /*
- * Finds the programs that Cais starts. Administrators' programs are found, too, which ordinary
- * users do not have in their PATH.
+ * Finds the programs that Cais starts, including those in sbin directories, which ordinary users do
+ * not have in their PATH.
  */
 #pragma once
 
-/* The file of a program in PATH, or where Debian has those for administrators. Gives; NULL: it is
- * not there. */
+/* Return the path of a program in PATH or in Debian's sbin directories, or NULL if it is not found.
+ * The caller frees the result. */
 char *program_path(const char *name);

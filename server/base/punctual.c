@@ -3,7 +3,7 @@
 #include <sched.h>
 #include <sys/prctl.h>
 
-void punctual_begin(void)
+void low_latency_enable(void)
 {
     prctl(PR_SET_TIMERSLACK, 1L);
     sched_setscheduler(0, SCHED_FIFO | SCHED_RESET_ON_FORK,

@@ -1,8 +1,8 @@
 /*
- * For threads that carry others' traffic, and must let it go at the right time.
+ * Low-latency scheduling for threads that forward traffic and must send it on time.
  */
 #pragma once
 
-/* Let the calling thread wake when it is due. If it may have real-time priority it does so even
- * while all processors are busy, and must then never spin while it waits for another thread. */
-void punctual_begin(void);
+/* Make the calling thread wake up on time. If real-time priority is permitted, it does so even
+ * while all CPUs are busy; it must then never spin while waiting for another thread. */
+void low_latency_enable(void);

@@ -5,5 +5,5 @@
 
 #include <stddef.h>
 
-/* Fill out. -EIO: the kernel gives none. */
+/* Fill `out`. Return -EIO if the kernel provides no random bytes. */
 int random_bytes(void *out, size_t len);

@@ -17,8 +17,8 @@
 #include "server/base/duration.h"
 #include "storage/files/file.h"
 
-/* The arguments for argp, and the source of each setting. The sources are kept in the same array,
- * behind the NULL that ends the arguments, where argp does not look. */
+/* The arguments for argp, and the source of each setting. The sources end up in the same array,
+ * after the NULL that terminates the arguments, where argp does not look. */
 struct arguments {
     char **items;
     int count;
@@ -33,14 +33,14 @@ static void add_to(char ***items, int *count, char *text)
     (*items)[*count] = NULL;
 }
 
-static bool ends(const struct argp_option *option)
+static bool is_terminator(const struct argp_option *option)
 {
     return !option->name && !option->key && !option->doc && !option->group;
 }
 
 static const struct argp_option *find(const struct argp_option *options, const char *name)
 {
-    for (const struct argp_option *at = options; !ends(at); at++)
+    for (const struct argp_option *at = options; !is_terminator(at); at++)
         if (at->name && strcmp(at->name, name) == 0)
             return at;
     return NULL;
@@ -54,7 +54,7 @@ static bool is_one_of(const char *text, const char *const *words)
     return false;
 }
 
-/* Add a setting of a line or variable; `source` names that. */
+/* Add a setting from a line or variable, which `source` names. */
 static int add_setting(struct arguments *arguments, const struct argp_option *option,
                        const char *value, const char *source)
 {
@@ -64,7 +64,7 @@ static int add_setting(struct arguments *arguments, const struct argp_option *op
     if (!option->arg && is_one_of(value, off))
         return 0;
     if (!option->arg && !is_one_of(value, on)) {
-        fprintf(stderr, "%s: %s is true or false, and not \"%s\"\n", source, option->name, value);
+        fprintf(stderr, "%s: %s must be true or false, not \"%s\"\n", source, option->name, value);
         return err_new(-EINVAL);
     }
     add_to(&arguments->items, &arguments->count,
@@ -76,7 +76,8 @@ static int add_setting(struct arguments *arguments, const struct argp_option *op
 
 /* ---- the file */
 
-/* Length of the space at this place, or 0. Text copied from a web page may have no-break spaces. */
+/* Return the length of the whitespace character at `text`, or 0. Text copied from a web page may
+ * contain no-break spaces. */
 static size_t space_at(const char *text)
 {
     if (strncmp(text, "\xc2\xa0", 2) == 0)
@@ -100,7 +101,7 @@ static char *trim(char *text)
     return text;
 }
 
-/* Strip quotes, or a comment at the end. */
+/* Strip quotes or a trailing comment. */
 static char *plain_value(char *text)
 {
     char *value = trim(text);
@@ -127,7 +128,7 @@ const char *settings_split(char *line, char **out_name, char **out_value)
 
     *out_name = *out_value = NULL;
     if (strchr(name, '\r'))
-        return "lines end with CR alone: save it with LF or CRLF";
+        return "the file has CR line endings: save it with LF or CRLF";
     if (*name == '\0' || *name == '#')
         return NULL;
     if (!equals)
@@ -135,7 +136,7 @@ const char *settings_split(char *line, char **out_name, char **out_value)
     *equals = '\0';
     *out_name = trim(name);
     *out_value = plain_value(equals + 1);
-    return strcmp(*out_name, "config") == 0 ? "a file of settings cannot name another one" : NULL;
+    return strcmp(*out_name, "config") == 0 ? "a settings file cannot include another one" : NULL;
 }
 
 static int add_line(struct arguments *arguments, const struct argp_option *options, char *line,
@@ -154,9 +155,9 @@ static int add_line(struct arguments *arguments, const struct argp_option *optio
     option = find(options, name);
     if (option)
         return err_up(add_setting(arguments, option, value, source));
-    if (settings_know(name))
+    if (settings_is_known(name))
         return 0;
-    fprintf(stderr, "%s: no verb of cais knows a setting \"%s\"\n", source, name);
+    fprintf(stderr, "%s: unknown setting \"%s\"\n", source, name);
     return err_new(-EINVAL);
 }
 
@@ -216,21 +217,22 @@ char *settings_value(const char *file, const char *name)
     return found;
 }
 
-/* ---- which file */
+/* ---- choosing the file */
 
 const char *settings_config_at(int argc, char **argv, int *at)
 {
     const char *word = argv[*at];
     size_t len = strcspn(word, "=");
 
-    if (len < strlen("--co") || strncmp(word, "--config", len) != 0) /* As argp abbreviates. */
+    /* Accept the same abbreviations as argp. */
+    if (len < strlen("--co") || strncmp(word, "--config", len) != 0)
         return NULL;
     if (word[len] == '=')
         return word + len + 1;
     return *at + 1 < argc ? argv[++*at] : NULL;
 }
 
-/* The file of --config or CAIS_CONFIG; NULL: neither is given. */
+/* Return the file named by --config or CAIS_CONFIG, or NULL if neither is set. */
 static const char *chosen_file(int argc, char **argv)
 {
     const char *set = getenv(SETTINGS_VARIABLE), *chosen = set && *set ? set : NULL;
@@ -259,13 +261,13 @@ int settings_choose(const char *file)
 
 static bool is_known(const struct argp_option *options, const char *variable)
 {
-    for (const struct argp_option *at = options; !ends(at); at++) {
+    for (const struct argp_option *at = options; !is_terminator(at); at++) {
         scope(text_free) char *own = at->name ? settings_variable(at->name) : NULL;
 
         if (own && strcmp(own, variable) == 0)
             return true;
     }
-    return settings_know_variable(variable);
+    return settings_is_known_variable(variable);
 }
 
 static int check_environment(const struct argp_option *options)
@@ -275,7 +277,7 @@ static int check_environment(const struct argp_option *options)
 
         if (!text_starts_with(name, "CAIS_") || is_known(options, name))
             continue;
-        fprintf(stderr, "%s: no verb of cais and no task knows this variable\n", name);
+        fprintf(stderr, "%s: unknown environment variable\n", name);
         return err_new(-EINVAL);
     }
     return 0;
@@ -285,7 +287,7 @@ static int add_environment(struct arguments *arguments, const struct argp_option
 {
     int r = check_environment(options);
 
-    for (const struct argp_option *at = options; r == 0 && !ends(at); at++) {
+    for (const struct argp_option *at = options; r == 0 && !is_terminator(at); at++) {
         scope(text_free) char *name = at->name ? settings_variable(at->name) : NULL;
         const char *value = name ? getenv(name) : NULL;
 
@@ -310,7 +312,7 @@ void settings_free(char **argv)
     free(argv);
 }
 
-/* Append the sources behind the arguments: the n-th belongs to argument n + 1. */
+/* Append the sources after the arguments. Source n belongs to argument n + 1. */
 static char **join(struct arguments *arguments)
 {
     size_t count = (size_t)arguments->count + 1, sources = (size_t)arguments->source_count;
@@ -347,9 +349,9 @@ int settings_arguments(const struct argp_option *options, const char *file, int 
 
 /* ---- errors */
 
-/* Whether an error's text, which begins with a flag, is about this argument and quotes its
+/* Return whether an error message, which starts with a flag, is about this argument and quotes its
  * value. */
-static bool speaks_of(const char *text, const char *argument)
+static bool is_about(const char *text, const char *argument)
 {
     size_t len = strspn(text, "-abcdefghijklmnopqrstuvwxyz");
     scope(text_free) char *quoted = NULL;
@@ -360,13 +362,14 @@ static bool speaks_of(const char *text, const char *argument)
     return strstr(text, quoted) != NULL;
 }
 
-/* The line or variable that the text is about; NULL: a flag was typed. */
+/* Return the line or variable that the message is about, or NULL if the flag was given on the
+ * command line. */
 static const char *source_of(const struct argp_state *state, const char *text)
 {
     char *const *sources = state->argv + state->argc + 1;
 
     for (int i = 1; i < state->argc && sources[i - 1]; i++)
-        if (speaks_of(text, state->argv[i]))
+        if (is_about(text, state->argv[i]))
             return sources[i - 1];
     return NULL;
 }
@@ -387,24 +390,24 @@ void settings_error(const struct argp_state *state, const char *format, ...)
 }
 
 unsigned settings_number(const struct argp_state *state, const char *flag, const char *text,
-                         unsigned least, unsigned most)
+                         unsigned min, unsigned max)
 {
     unsigned value = 0;
 
-    if (!number_parse_u32(text, least, most, &value))
-        settings_error(state, "--%s: \"%s\" is not a number from %u to %u", flag, text, least,
-                       most);
+    if (!number_parse_u32(text, min, max, &value))
+        settings_error(state, "--%s: \"%s\" is not a number from %u to %u", flag, text, min, max);
     return value;
 }
 
 int64_t settings_duration(const struct argp_state *state, const char *flag, const char *text,
-                          int64_t least_s, int64_t most_s)
+                          int64_t min_s, int64_t max_s)
 {
     int64_t seconds = duration_seconds(text);
-    char least[DURATION_TEXT], most[DURATION_TEXT];
+    char min_text[DURATION_TEXT], max_text[DURATION_TEXT];
 
-    if (seconds < least_s || seconds > most_s)
-        settings_error(state, "--%s: \"%s\" is not a time such as 90m, 24h or 30d, from %s to %s",
-                       flag, text, duration_text(least_s, least), duration_text(most_s, most));
+    if (seconds < min_s || seconds > max_s)
+        settings_error(state,
+                       "--%s: \"%s\" is not a duration (such as 90m, 24h or 30d) from %s to %s",
+                       flag, text, duration_text(min_s, min_text), duration_text(max_s, max_text));
     return seconds;
 }

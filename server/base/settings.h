@@ -1,10 +1,10 @@
 /*
- * Reads settings from a file, CAIS_* variables and flags; later ones win. The file is
+ * Reads settings from a file, CAIS_* variables and flags, in increasing precedence. The file is
  * /etc/cais/cais.conf, unless --config or CAIS_CONFIG names another.
  *
- * All three have the same names: flag --api-port, variable CAIS_API_PORT, line `api-port = 4510`.
- * The file's and the variables' settings are put in front of the flags as arguments, so that one
- * parser checks all of them and reports errors in one form.
+ * All three use the same names: flag --api-port, variable CAIS_API_PORT, line `api-port = 4510`.
+ * Settings from the file and variables are inserted as arguments before the flags, so that one
+ * parser checks them all and reports errors in one format.
  */
 #pragma once
 
@@ -12,56 +12,59 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Build the arguments for argp_parse: a program's settings, then argv. Uses the long options in
- * `options`; settings of other programs are ignored. An option without an argument is a switch,
- * whose setting is on or off. Gives *out_argv, with *out_argc strings and a final NULL; argp
- * returns pointers into it, so free it when the parsed options are no longer used.
+/* Build the arguments for argp_parse: the program's settings, then argv. Settings are matched
+ * against the long options in `options`; those of other programs are ignored. An option without an
+ * argument is a switch, whose setting is on or off. *out_argv has *out_argc strings and a final
+ * NULL. argp returns pointers into it, so free it only when the parsed options are no longer used.
  *
- * `file` is read if it exists and no other is chosen. The parser has to accept SETTINGS_OPTION, and
- * need do nothing about it.
+ * `file` is read if it exists and no other file is chosen. The parser must accept SETTINGS_OPTION,
+ * and can ignore it.
  *
- * -EINVAL: a line of the file is not `name = value`, the name of a line or variable is unknown, or
- * a switch has another value; other errors: the file exists and cannot be read. Prints each error
- * on standard error, with the line. */
+ * Return -EINVAL if a line of the file is not `name = value`, a line or variable has an unknown
+ * name, or a switch has an invalid value. Other errors mean that the file exists but cannot be
+ * read. Each error is printed to standard error, with its line. */
 int settings_arguments(const struct argp_option *options, const char *file, int argc, char **argv,
                        int *out_argc, char ***out_argv);
-void settings_free(char **argv); /* NULL is fine. */
+void settings_free(char **argv); /* Accepts NULL. */
 
-/* If argv[*at] is --config, returns its file and moves *at to the flag's last word; else NULL. */
+/* If argv[*at] is --config, return its file and advance *at to the flag's last argument. Otherwise
+ * return NULL. */
 const char *settings_config_at(int argc, char **argv, int *at);
 
-/* Make this the file of all later calls of settings_arguments(), also in child processes. Prints
- * why if it cannot be read. */
+/* Use this file in all later calls to settings_arguments(), including in child processes. Prints an
+ * error if it cannot be read. */
 int settings_choose(const char *file);
 
-/* Split a line of a file, in place. Both outputs are NULL for an empty line or a comment. Returns
- * NULL, or what is wrong with the line. */
+/* Split a line of a settings file in place. Both outputs are NULL for an empty line or a comment.
+ * Return NULL, or a static error message. */
 const char *settings_split(char *line, char **out_name, char **out_value);
 
-/* The last value of a setting in a file. Gives; NULL: it has none, or cannot be read. */
+/* Return the last value of a setting in a file, or NULL if it is not set or the file cannot be
+ * read. The caller frees the result. */
 char *settings_value(const char *file, const char *name);
 
-/* Whether any program has a setting of this name; whether a CAIS_* variable is known
+/* Return whether any program has a setting with this name, or knows this CAIS_* variable
  * (settings_known.c). */
-bool settings_know(const char *name);
-bool settings_know_variable(const char *variable);
-char *settings_variable(const char *name); /* "CAIS_API_PORT" for "api-port". Gives. */
+bool settings_is_known(const char *name);
+bool settings_is_known_variable(const char *variable);
+/* Return "CAIS_API_PORT" for "api-port". The caller frees the result. */
+char *settings_variable(const char *name);
 
-/* argp_error() for arguments of settings_arguments(). The text must begin with the flag; if the
- * value came from a line or a variable, names that, too. */
+/* argp_error() for arguments from settings_arguments(). The message must start with the flag. If
+ * the value came from a file or a variable, that source is printed too. */
 void settings_error(const struct argp_state *state, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* For an argp parser: parse a flag's argument as a number, or call settings_error() with the flag's
+/* For argp parsers: parse a flag's argument as a number, or call settings_error() with the flag's
  * name. */
 unsigned settings_number(const struct argp_state *state, const char *flag, const char *text,
-                         unsigned least, unsigned most);
+                         unsigned min, unsigned max);
 
-/* As settings_number(), for a duration (duration.h), in seconds. */
+/* Like settings_number(), but for a duration in seconds (duration.h). */
 int64_t settings_duration(const struct argp_state *state, const char *flag, const char *text,
-                          int64_t least_s, int64_t most_s);
+                          int64_t min_s, int64_t max_s);
 
-#ifdef __clang_analyzer__ /* It exits: none of our programs uses ARGP_NO_EXIT. */
+#ifdef __clang_analyzer__ /* These exit, because no Cais program uses ARGP_NO_EXIT. */
 void argp_error(const struct argp_state *restrict state, const char *restrict format, ...)
     __attribute__((analyzer_noreturn));
 void settings_error(const struct argp_state *state, const char *format, ...)
@@ -70,13 +73,14 @@ void settings_error(const struct argp_state *state, const char *format, ...)
 
 #define SETTINGS_DIR          "/etc/cais"
 #define SETTINGS_FILE         SETTINGS_DIR "/cais.conf"
-#define SETTINGS_MANAGER_FILE SETTINGS_DIR "/manager.conf" /* Of the units, and `cais setup`. */
+/* Used by the systemd units and `cais setup`. */
+#define SETTINGS_MANAGER_FILE SETTINGS_DIR "/manager.conf"
 #define SETTINGS_WORKER_FILE  SETTINGS_DIR "/worker.conf"
 #define SETTINGS_VARIABLE     "CAIS_CONFIG"
 
-enum { SETTINGS_KEY = 0x7000 }; /* What argp calls --config. */
+enum { SETTINGS_KEY = 0x7000 }; /* The argp key of --config. */
 
 #define SETTINGS_OPTION                                                                            \
     {                                                                                              \
-        "config", SETTINGS_KEY, "FILE", 0, "read settings from this file, and from no other", 0    \
+        "config", SETTINGS_KEY, "FILE", 0, "read settings from this file only", 0                  \
     }

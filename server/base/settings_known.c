@@ -1,4 +1,4 @@
-/* The names of all settings: all programs share one file and one environment. */
+/* The names of all settings. All programs share one file and one environment. */
 #include <ctype.h>
 #include <string.h>
 
@@ -6,7 +6,7 @@
 #include "proto/base/text.h"
 #include "server/base/settings.h"
 
-/* Of cais manager, cais worker, and the operator's verbs. */
+/* Settings of cais manager, cais worker and the operator commands. */
 static const char *const names[] = {
     "access-point",
     "account",
@@ -124,7 +124,7 @@ static const char *const names[] = {
     NULL,
 };
 
-/* Other CAIS_* variables: of tasks, of the lab, and of the project's tests. */
+/* Other CAIS_* variables, used by tasks, the lab and the project's tests. */
 static const char *const variables[] = {
     "CAIS_BROWSER_TOOLS",
     "CAIS_CLOCK_AHEAD_S",
@@ -162,7 +162,7 @@ static const char *const variables[] = {
     NULL,
 };
 
-bool settings_know(const char *name)
+bool settings_is_known(const char *name)
 {
     return text_in_list(name, names);
 }
@@ -176,7 +176,7 @@ char *settings_variable(const char *name)
     return variable;
 }
 
-bool settings_know_variable(const char *variable)
+bool settings_is_known_variable(const char *variable)
 {
     for (size_t i = 0; names[i]; i++) {
         scope(text_free) char *known = settings_variable(names[i]);

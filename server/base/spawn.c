@@ -17,7 +17,7 @@ static void set_actions(const struct spawn *spawn, posix_spawn_file_actions_t *o
 
         if (fd->from == SPAWN_DEV_NULL)
             posix_spawn_file_actions_addopen(out, fd->to, "/dev/null", O_RDONLY, 0);
-        else /* dup2() onto itself clears FD_CLOEXEC here. */
+        else /* In posix_spawn, dup2() onto the same descriptor clears FD_CLOEXEC. */
             posix_spawn_file_actions_adddup2(out, fd->from, fd->to);
     }
     if (spawn->is_isolated)

@@ -1,6 +1,6 @@
 /*
- * Starts a program as a child process, without fork(). To run one to its end with a time limit, use
- * program.h; to watch one from a loop, uv_spawn().
+ * Starts a program as a child process, without fork(). To run one to completion with a timeout, use
+ * program.h; to watch one from an event loop, use uv_spawn().
  */
 #pragma once
 
@@ -12,7 +12,7 @@
 
 enum { SPAWN_DEV_NULL = -1 }; /* For `from`: /dev/null, opened for reading. */
 
-/* The child has our descriptor `from` as `to`. They may be equal. */
+/* The parent's descriptor `from` becomes `to` in the child. They may be equal. */
 struct spawn_fd {
     int from, to;
 };
@@ -21,18 +21,20 @@ struct spawn_fd {
 enum spawn_group { SPAWN_SAME_GROUP, SPAWN_NEW_GROUP, SPAWN_NEW_SESSION };
 
 struct spawn {
-    const char *path;               /* NULL: argv[0] is looked up in PATH. */
-    const char *const *argv;        /* Ends with NULL. */
-    const char *const *environment; /* Complete, and ends with NULL. NULL: ours. */
-    const char *dir;                /* The working directory. NULL: ours. */
-    const struct spawn_fd *fds;     /* Applied in this order. */
+    const char *path;        /* If NULL, argv[0] is looked up in PATH. */
+    const char *const *argv; /* NULL-terminated. */
+    /* The complete NULL-terminated environment, or NULL to inherit. */
+    const char *const *environment;
+    const char *dir;            /* The working directory, or NULL to inherit. */
+    const struct spawn_fd *fds; /* Applied in this order. */
     size_t fd_count;
     enum spawn_group group;
-    bool is_isolated; /* It gets no descriptor above 2, and ignores no signal because we do. */
+    bool is_isolated; /* The child inherits no descriptor above 2 and no ignored signals. */
 };
 
-/* The caller reaps the child. -errno, also if the program could not be executed. */
+/* Start the program; the caller reaps it. Return -errno on failure, including a failed exec. */
 int spawn_start(const struct spawn *spawn, pid_t *out_pid);
 
-/* Wait for a child to end, and reap it. Returns its status as of waitpid(); -1: it is not ours. */
+/* Wait for a child to exit, and reap it. Return its waitpid() status, or -1 if it is not a child of
+ * this process. */
 int spawn_wait(pid_t pid);

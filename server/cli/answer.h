@@ -1,9 +1,9 @@
 /*
- * Parses an HTTP/1.1 response piece by piece, without I/O: bytes in, status and body out.
+ * Incremental HTTP/1.1 response parser without I/O: bytes in, status and body out.
  *
- * Enough for our own managers and proxies in front of them: the body ends by its length or with the
- * connection. Chunked bodies are refused unless the caller asks for them. Interim answers, such as
- * 100 and 103, are passed over.
+ * It supports what managers and the proxies in front of them send: a body ends at its
+ * Content-Length or when the connection closes. Chunked bodies are refused unless the caller
+ * enables them. Interim responses, such as 100 and 103, are skipped.
  */
 #pragma once
 
@@ -14,47 +14,51 @@
 #include "proto/base/bytes.h"
 
 enum {
-    ANSWER_HEAD_MAX = 16 << 10,
-    ANSWER_BODY_MAX = 32 << 20, /* A page of a hundred tasks is far smaller. */
+    RESPONSE_PARSER_HEAD_MAX = 16 << 10,
+    RESPONSE_PARSER_BODY_MAX = 32 << 20, /* A page of a hundred tasks is far smaller. */
 };
 
-enum answer_outcome {
-    ANSWER_PARTIAL = 1, /* More bytes are needed. */
+enum response_parser_outcome {
+    RESPONSE_PARTIAL = 1, /* More bytes are needed. */
 };
 
-/* What a chunked body goes on with. */
-enum answer_chunks { CHUNKS_NONE, CHUNKS_SIZE, CHUNKS_DATA, CHUNKS_TRAILER };
+/* What comes next in a chunked body. */
+enum response_chunk_state { CHUNKS_NONE, CHUNKS_SIZE, CHUNKS_DATA, CHUNKS_TRAILER };
 
-/* All zeroes is an empty answer. */
-struct answer {
-    bool takes_chunks; /* Set by the caller. The body is decoded in place. */
-    bool drops_body;   /* Set by the caller. The body is not kept, and may have any length. */
+/* Initialize with zeroes. */
+struct response_parser {
+    bool
+        accepts_chunks; /* Set by the caller to accept a chunked body, which is decoded in place. */
+    bool drops_body;    /* Set by the caller to discard the body, which may then have any length. */
     struct buffer bytes;
-    size_t interim_len; /* Of the interim answers, which are not among the bytes. */
-    size_t head_len;    /* 0: the head is incomplete. */
+    size_t interim_len; /* Total length of the interim responses, which are not kept in `bytes`. */
+    size_t head_len;    /* 0 while the head is incomplete. */
     size_t body_len;
-    bool until_end;   /* There is no length: the body ends with the connection. */
-    bool keeps_alive; /* The connection can be used again. */
+    bool until_close; /* There is no Content-Length, so the body ends when the connection closes. */
+    bool keeps_alive; /* The connection can be reused. */
     int status;
-    enum answer_chunks chunks;
+    enum response_chunk_state chunks;
     size_t chunk_left;
 };
 
-/* Add received bytes. Returns 0 when the answer is complete, ANSWER_PARTIAL, or -EPROTO. */
-int answer_take(struct answer *answer, const void *base, size_t len);
+/* Feed received bytes. Return 0 when the response is complete, RESPONSE_PARTIAL, or -EPROTO. */
+int response_parser_feed(struct response_parser *parser, const void *base, size_t len);
 
-/* The connection has ended. Returns 0 if the answer is complete, else -EPROTO. */
-int answer_end(struct answer *answer);
+/* Signal that the connection has closed. Return 0 if the response is complete, otherwise
+ * -EPROTO. */
+int response_parser_end(struct response_parser *parser);
 
-/* The value of a header of a complete head. It ends with "\r"; NULL: there is none. Borrowed. */
-const char *answer_header(const struct answer *answer, const char *name);
+/* Return a header's value, terminated by "\r", or NULL if it is absent. The head must be complete.
+ * The result points into the parser's buffer. */
+const char *response_parser_header(const struct response_parser *parser, const char *name);
 
-/* Parse the body of a complete answer as JSON; -EPROTO if it is invalid. Gives. */
-int answer_json(const struct answer *answer, json_t **out);
+/* Parse the body of a complete response as JSON; return -EPROTO if it is invalid. The caller frees
+ * *out. */
+int response_parser_json(const struct response_parser *parser, json_t **out);
 
-void answer_fini(struct answer *answer);
+void response_parser_fini(struct response_parser *parser);
 
-static inline void answer_fini_scoped(struct answer *answer)
+static inline void response_parser_fini_scoped(struct response_parser *parser)
 {
-    answer_fini(answer);
+    response_parser_fini(parser);
 }

@@ -10,40 +10,40 @@
 
 struct parsing {
     const struct arguments *arguments;
-    size_t count; /* Of words. */
+    size_t count; /* Number of positional arguments. */
 };
 
-static error_t take_flag(const struct arguments_flag *flag, char *text, struct argp_state *state)
+static error_t handle_flag(const struct arguments_flag *flag, char *text, struct argp_state *state)
 {
     if (!flag->argument) {
         *flag->set = true;
     } else if (flag->text) {
         *flag->text = text;
     } else {
-        if (*flag->count == flag->most)
-            argp_error(state, "--%s: %zu at most", flag->name, flag->most);
+        if (*flag->count == flag->max)
+            argp_error(state, "--%s can be given at most %zu times", flag->name, flag->max);
         flag->texts[(*flag->count)++] = text;
     }
     return 0;
 }
 
-static error_t take_word(struct parsing *parsing, char *text, struct argp_state *state)
+static error_t add_positional(struct parsing *parsing, char *text, struct argp_state *state)
 {
-    if (parsing->count == parsing->arguments->most)
+    if (parsing->count == parsing->arguments->max)
         argp_error(state, "unexpected argument: %s", text);
-    parsing->arguments->words[parsing->count++] = text;
+    parsing->arguments->positional[parsing->count++] = text;
     return 0;
 }
 
-/* Take all remaining arguments as words. */
-static error_t take_words(struct parsing *parsing, struct argp_state *state)
+/* Treat all remaining arguments as positional. */
+static error_t add_remaining_positional(struct parsing *parsing, struct argp_state *state)
 {
     while (state->next < state->argc)
-        take_word(parsing, state->argv[state->next++], state);
+        add_positional(parsing, state->argv[state->next++], state);
     return 0;
 }
 
-/* What argp calls a flag: its letter, or a number that is none. */
+/* Return a flag's argp key: its letter, or a number outside the range of letters. */
 static int key_of(const struct arguments *arguments, size_t flag)
 {
     return arguments->flags[flag].letter ? arguments->flags[flag].letter : 256 + (int)flag;
@@ -55,19 +55,20 @@ static error_t parse(int key, char *text, struct argp_state *state)
     const struct arguments *arguments = parsing->arguments;
 
     if (key == ARGP_KEY_ARG) {
-        take_word(parsing, text, state);
-        return arguments->in_order && parsing->count > 1 ? take_words(parsing, state) : 0;
+        add_positional(parsing, text, state);
+        return arguments->in_order && parsing->count > 1 ? add_remaining_positional(parsing, state)
+                                                         : 0;
     }
     if (key == SETTINGS_KEY) {
         if (settings_choose(text) < 0)
             exit(EXIT_USAGE);
         return 0;
     }
-    if (key == ARGP_KEY_END && parsing->count < arguments->least)
-        argp_error(state, "%s", arguments->questions[parsing->count]);
+    if (key == ARGP_KEY_END && parsing->count < arguments->min)
+        argp_error(state, "%s", arguments->missing_errors[parsing->count]);
     for (size_t i = 0; i < arguments->flag_count; i++)
         if (key_of(arguments, i) == key)
-            return take_flag(&arguments->flags[i], text, state);
+            return handle_flag(&arguments->flags[i], text, state);
     return key == ARGP_KEY_END ? 0 : ARGP_ERR_UNKNOWN;
 }
 
@@ -75,7 +76,7 @@ size_t arguments_parse(int argc, char **argv, const struct arguments *arguments)
 {
     struct argp_option options[ARGUMENTS_FLAGS + 2] = {0};
     const struct argp argp = {
-        .options = options, .parser = parse, .args_doc = arguments->form, .doc = arguments->doc};
+        .options = options, .parser = parse, .args_doc = arguments->usage, .doc = arguments->doc};
     struct parsing parsing = {.arguments = arguments};
 
     must(arguments->flag_count <= ARGUMENTS_FLAGS);

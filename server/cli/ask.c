@@ -13,16 +13,16 @@
 #include "server/cli/verb.h"
 #include "server/net/local.h"
 
-enum { OPEN_MS = 10000 }; /* More than a manager itself waits. */
+enum { OPEN_MS = 10000 }; /* Longer than the manager's own timeout. */
 
 static void pack_frame(const Ask__Frame *frame, struct buffer *out)
 {
     ask__frame__pack(frame, frame_open(out, ask__frame__get_packed_size(frame)));
 }
 
-/* ---- by the socket */
+/* ---- through the socket */
 
-static char *asker(void)
+static char *user_name(void)
 {
     const char *sudo = getenv("SUDO_USER");
     const char *user = getenv("USER");
@@ -32,19 +32,19 @@ static char *asker(void)
     return user && *user ? mem_string(user) : mem_format("uid %u", (unsigned)getuid());
 }
 
-static void send_question(struct ask *ask, Ask__Question *question)
+static void send_question(struct query_client *client, Ask__Question *question)
 {
     Ask__Frame frame = ASK__FRAME__INIT;
-    scope(text_free) char *by = asker();
+    scope(text_free) char *by = user_name();
 
     question->by = by;
     frame.body_case = ASK__FRAME__BODY_QUESTION;
     frame.question = question;
-    ask_send(ask, &frame);
+    query_client_send(client, &frame);
     question->by = (char *)protobuf_c_empty_string;
 }
 
-/* ---- by an endpoint */
+/* ---- through an endpoint */
 
 static const char *target_of(const Ask__Question *question)
 {
@@ -60,7 +60,7 @@ static const char *target_of(const Ask__Question *question)
     }
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static json_t *request_of(const Ask__Question *question)
 {
     scope(buffer_fini) struct buffer packed = {0}, text = {0};
@@ -82,7 +82,8 @@ static void pack_refusal(const char *problem, struct buffer *out)
     pack_frame(&frame, out);
 }
 
-static int upgrade(struct ask *ask, struct contact *contact, const Ask__Question *question)
+static int upgrade(struct query_client *client, struct contact *contact,
+                   const Ask__Question *question)
 {
     struct contact_stream stream = {.channel = CHANNEL_CLOSED};
     json_t *request = request_of(question);
@@ -91,85 +92,86 @@ static int upgrade(struct ask *ask, struct contact *contact, const Ask__Question
     json_decref(request);
     if (r == CONTACT_REFUSED)
         pack_refusal(contact_problem(contact), &stream.first);
-    ask->channel = stream.channel;
-    frame_feed(&ask->reader, (struct bytes){stream.first.base, stream.first.len});
+    client->channel = stream.channel;
+    frame_feed(&client->reader, (struct bytes){stream.first.base, stream.first.len});
     buffer_fini(&stream.first);
     return r < 0 ? r : 0;
 }
 
-/* ---- either */
+/* ---- both transports */
 
-bool ask_open(const char *program, struct contact *contact, Ask__Question *question,
-              struct ask *out)
+bool query_client_open(const char *program, struct contact *contact, Ask__Question *question,
+                       struct query_client *out)
 {
     const bool is_local = contact_is_local(contact);
     int r;
 
-    *out = (struct ask){.program = program, .channel = CHANNEL_CLOSED};
+    *out = (struct query_client){.program = program, .channel = CHANNEL_CLOSED};
     r = is_local ? contact_dial_local(contact, ASK_SOCKET, &out->channel)
                  : upgrade(out, contact, question);
     if (r < 0 && program)
-        verb_failed(program, "%s", contact_problem(contact));
+        cli_failed(program, "%s", contact_problem(contact));
     if (r == 0 && is_local)
         send_question(out, question);
     return r == 0;
 }
 
-void ask_close(struct ask *ask)
+void query_client_close(struct query_client *client)
 {
-    channel_close(&ask->channel);
-    frame_reader_fini(&ask->reader);
+    channel_close(&client->channel);
+    frame_reader_fini(&client->reader);
 }
 
-static int failed(const struct ask *ask, int r)
+static int failed(const struct query_client *client, int r)
 {
-    if (ask->program)
-        verb_failed(ask->program, "the manager has gone: %s", r ? strerror(-r) : "try another one");
+    if (client->program)
+        cli_failed(client->program, "lost the connection to the manager: %s",
+                   r ? strerror(-r) : "try another manager");
     return r ? r : -ECONNRESET;
 }
 
-void ask_send(struct ask *ask, const Ask__Frame *frame)
+void query_client_send(struct query_client *client, const Ask__Frame *frame)
 {
     scope(buffer_fini) struct buffer packed = {0};
 
     pack_frame(frame, &packed);
-    if (channel_send(&ask->channel, (struct bytes){packed.base, packed.len}, CHANNEL_NEVER) < 0)
-        shutdown(ask->channel.fd, SHUT_RDWR);
+    if (channel_send(&client->channel, (struct bytes){packed.base, packed.len}, CHANNEL_NEVER) < 0)
+        shutdown(client->channel.fd, SHUT_RDWR);
 }
 
-static int receive(struct ask *ask)
+static int receive(struct query_client *client)
 {
     scope(buffer_fini) struct buffer bytes = {0};
-    int r = channel_take(&ask->channel, &bytes);
+    int r = channel_receive(&client->channel, &bytes);
 
     if (r == CHANNEL_WAIT)
-        return ASK_WAIT;
+        return QUERY_CLIENT_WAIT;
     if (r != 0)
-        return failed(ask, r < 0 ? r : 0);
-    frame_feed(&ask->reader, (struct bytes){bytes.base, bytes.len});
+        return failed(client, r < 0 ? r : 0);
+    frame_feed(&client->reader, (struct bytes){bytes.base, bytes.len});
     return 0;
 }
 
-int ask_take(struct ask *ask, Ask__Frame **out)
+int query_client_read(struct query_client *client, Ask__Frame **out)
 {
     struct bytes message;
-    int r = frame_next(&ask->reader, &message);
+    int r = frame_next(&client->reader, &message);
 
     while (r == FRAME_PARTIAL) {
-        r = receive(ask);
+        r = receive(client);
         if (r != 0)
             return r;
-        r = frame_next(&ask->reader, &message);
+        r = frame_next(&client->reader, &message);
     }
     *out = r == 0 ? ask__frame__unpack(&unpacking, message.len, message.base) : NULL;
-    return *out ? 0 : failed(ask, -EPROTO);
+    return *out ? 0 : failed(client, -EPROTO);
 }
 
-int ask_next(struct ask *ask, Ask__Frame **out)
+int query_client_next(struct query_client *client, Ask__Frame **out)
 {
     int r;
 
-    while ((r = ask_take(ask, out)) == ASK_WAIT)
-        poll(&(struct pollfd){.fd = ask->channel.fd, .events = POLLIN}, 1, -1);
+    while ((r = query_client_read(client, out)) == QUERY_CLIENT_WAIT)
+        poll(&(struct pollfd){.fd = client->channel.fd, .events = POLLIN}, 1, -1);
     return r;
 }

@@ -1,6 +1,6 @@
 /*
- * Asks a manager about running tasks (proto/ask.proto): by the socket in its directory, or by an
- * upgraded connection to its API. Blocks; for the command line only.
+ * Queries a manager about running tasks (proto/ask.proto), through the socket in its directory or
+ * an upgraded connection to its API. All calls block, so this is for the CLI only.
  */
 #pragma once
 
@@ -10,29 +10,32 @@
 #include "server/cli/contact/contact.h"
 #include "server/net/grpc/frame.h"
 
-enum ask_outcome {
-    ASK_WAIT = 1, /* No complete frame yet: poll ask.channel.fd. */
+enum query_client_outcome {
+    QUERY_CLIENT_WAIT = 1, /* No complete frame yet: poll channel.fd. */
 };
 
-struct ask {
+struct query_client {
     const char *program;
     struct channel channel;
     struct frame_reader reader;
 };
 
-/* Connect and send the question. Returns false after printing why; a manager's refusal is no
- * failure here, but the answer's End. Borrows program and question. program NULL: print nothing,
- * also later. Frames may have come already: call ask_take() before polling. */
-bool ask_open(const char *program, struct contact *contact, Ask__Question *question,
-              struct ask *out);
-void ask_close(struct ask *ask);
+/* Connect and send the query. Return false after printing an error. A refusal by the manager is not
+ * a failure here; it arrives as an End frame. Borrows `program` and `question`. If `program` is
+ * NULL, neither this nor later calls print anything. Frames may already be buffered, so call
+ * query_client_read() before polling. */
+bool query_client_open(const char *program, struct contact *contact, Ask__Question *question,
+                       struct query_client *out);
+void query_client_close(struct query_client *client);
 
-/* If this fails, ask_take() does too, but only behind the frames that have come: a manager closes
- * the connection after its last frame, whatever is still on the way to it. */
-void ask_send(struct ask *ask, const Ask__Frame *frame);
+/* If sending fails, query_client_read() fails too, but only after returning the frames already
+ * received: a manager closes the connection after its last frame, even if data is still in flight
+ * to it. */
+void query_client_send(struct query_client *client, const Ask__Frame *frame);
 
-/* Read the next frame, without waiting. Gives *out. ASK_WAIT; -errno, after printing why. */
-int ask_take(struct ask *ask, Ask__Frame **out);
+/* Read the next frame without blocking. The caller frees *out. Return QUERY_CLIENT_WAIT if there is
+ * none yet, or -errno after printing an error. */
+int query_client_read(struct query_client *client, Ask__Frame **out);
 
-/* ask_take() that waits. */
-int ask_next(struct ask *ask, Ask__Frame **out);
+/* Blocking version of query_client_read(). */
+int query_client_next(struct query_client *client, Ask__Frame **out);

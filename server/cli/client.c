@@ -15,16 +15,16 @@
 #define HTTP  "http://"
 #define HTTPS "https://"
 
-enum { PORT_DIGITS = 5, PORT_MOST = 65535 };
+enum { PORT_DIGITS = 5, PORT_MAX = 65535 };
 
 /* ---- endpoints */
 
-static bool begins(const char *text, const char *scheme)
+static bool starts_with_nocase(const char *text, const char *scheme)
 {
     return strncasecmp(text, scheme, strlen(scheme)) == 0;
 }
 
-/* How much of the text is a name, an IPv4 address, or an IPv6 address in brackets. */
+/* Return the length of the leading host name, IPv4 address or bracketed IPv6 address. */
 static size_t host_length(const char *text)
 {
     size_t len = 0;
@@ -38,14 +38,14 @@ static size_t host_length(const char *text)
     return len;
 }
 
-int client_url_read(const char *endpoint, struct client_url *out)
+int client_url_parse(const char *endpoint, struct client_url *out)
 {
-    bool is_secure = begins(endpoint, HTTPS), has_port;
+    bool is_secure = starts_with_nocase(endpoint, HTTPS), has_port;
     const char *host, *end;
     size_t len, digits, brackets;
     long port;
 
-    if (!is_secure && !begins(endpoint, HTTP))
+    if (!is_secure && !starts_with_nocase(endpoint, HTTP))
         return err_new(-EINVAL);
     host = endpoint + strlen(is_secure ? HTTPS : HTTP);
     len = host_length(host);
@@ -54,7 +54,7 @@ int client_url_read(const char *endpoint, struct client_url *out)
     port = digits > 0 ? strtol(host + len + 1, NULL, 10) : is_secure ? 443 : 80;
     end = host + len + has_port + digits;
     if (len == 0 || len > CLIENT_HOST_CHARS || has_port != (digits > 0) || digits > PORT_DIGITS ||
-        port < 1 || port > PORT_MOST || end[strspn(end, "/")])
+        port < 1 || port > PORT_MAX || end[strspn(end, "/")])
         return err_new(-EINVAL);
     brackets = *host == '[';
     out->is_secure = is_secure;
@@ -81,42 +81,44 @@ int client_dial(const struct client_url *url, const struct channel_trust *trust,
     return 0;
 }
 
-/* ---- answers */
+/* ---- responses */
 
-/* Read until the answer is complete. */
-static int receive_answer(struct channel *channel, int64_t deadline_ms, struct answer *answer)
+/* Read until the response is complete. */
+static int receive_response(struct channel *channel, int64_t deadline_ms,
+                            struct response_parser *parser)
 {
-    int r = ANSWER_PARTIAL;
+    int r = RESPONSE_PARTIAL;
 
-    while (r == ANSWER_PARTIAL) {
+    while (r == RESPONSE_PARTIAL) {
         scope(buffer_fini) struct buffer bytes = {0};
 
         r = channel_await(channel, deadline_ms, &bytes);
         if (r == CHANNEL_END)
-            return answer->bytes.len == 0 ? err_new(-ECONNRESET) : err_up(answer_end(answer));
+            return parser->bytes.len == 0 ? err_new(-ECONNRESET)
+                                          : err_up(response_parser_end(parser));
         if (r == 0)
-            r = answer_take(answer, bytes.base, bytes.len);
+            r = response_parser_feed(parser, bytes.base, bytes.len);
     }
     return err_up(r);
 }
 
-/* first: what has come of it already. */
+/* `first` is the part of the response that was already received. */
 static int receive_json(struct channel *channel, struct bytes first, int64_t deadline_ms,
-                        struct client_answer *out)
+                        struct client_response *out)
 {
-    scope(answer_fini) struct answer answer = {0};
-    int r = first.len > 0 ? answer_take(&answer, first.base, first.len) : ANSWER_PARTIAL;
+    scope(response_parser_fini) struct response_parser parser = {0};
+    int r = first.len > 0 ? response_parser_feed(&parser, first.base, first.len) : RESPONSE_PARTIAL;
 
-    if (r == ANSWER_PARTIAL)
-        r = receive_answer(channel, deadline_ms, &answer);
+    if (r == RESPONSE_PARTIAL)
+        r = receive_response(channel, deadline_ms, &parser);
     if (r == 0)
-        r = answer_json(&answer, &out->body);
-    out->status = answer.status;
+        r = response_parser_json(&parser, &out->body);
+    out->status = parser.status;
     return err_up(r);
 }
 
 int client_exchange(struct channel *channel, struct bytes request, unsigned timeout_ms,
-                    struct client_answer *out)
+                    struct client_response *out)
 {
     int64_t deadline_ms = channel_deadline(timeout_ms);
     int r = channel_send(channel, request, deadline_ms);
@@ -124,15 +126,15 @@ int client_exchange(struct channel *channel, struct bytes request, unsigned time
     return r < 0 ? err_up(r) : err_up(receive_json(channel, (struct bytes){0}, deadline_ms, out));
 }
 
-/* Read the head, and maybe a part of the body. */
+/* Read the head, and possibly part of the body. */
 static int receive_head(struct channel *channel, int64_t deadline_ms, struct buffer *out,
                         size_t *out_head)
 {
     const uint8_t *end = NULL;
 
     while (!end) {
-        int r = out->len > ANSWER_HEAD_MAX ? err_new(-EPROTO)
-                                           : channel_await(channel, deadline_ms, out);
+        int r = out->len > RESPONSE_PARSER_HEAD_MAX ? err_new(-EPROTO)
+                                                    : channel_await(channel, deadline_ms, out);
 
         if (r != 0)
             return r < 0 ? err_up(r) : err_new(out->len > 0 ? -EPROTO : -ECONNRESET);
@@ -146,11 +148,12 @@ static bool has_status(const char *head, size_t len, int status)
 {
     const size_t version = strlen("HTTP/1.1 ");
 
-    return len > version && begins(head, "HTTP/1.") && strtol(head + version, NULL, 10) == status;
+    return len > version && starts_with_nocase(head, "HTTP/1.") &&
+           strtol(head + version, NULL, 10) == status;
 }
 
 int client_begin(struct channel *channel, struct bytes request, int status, unsigned timeout_ms,
-                 struct buffer *out_first, struct client_answer *out)
+                 struct buffer *out_first, struct client_response *out)
 {
     scope(buffer_fini) struct buffer bytes = {0};
     int64_t deadline_ms = channel_deadline(timeout_ms);
@@ -165,14 +168,14 @@ int client_begin(struct channel *channel, struct bytes request, int status, unsi
         return err_up(
             receive_json(channel, (struct bytes){bytes.base, bytes.len}, deadline_ms, out));
     buffer_append(out_first, bytes.base + head, bytes.len - head);
-    *out = (struct client_answer){.status = status};
+    *out = (struct client_response){.status = status};
     return 0;
 }
 
-/* ---- whole calls */
+/* ---- complete calls */
 
-static int ask_url(const struct client_url *url, const struct channel_trust *trust,
-                   const char *request, unsigned timeout_ms, struct client_answer *out)
+static int call_url(const struct client_url *url, const struct channel_trust *trust,
+                    const char *request, unsigned timeout_ms, struct client_response *out)
 {
     scope(channel_close) struct channel channel = CHANNEL_CLOSED;
     int r = client_dial(url, trust, timeout_ms, &channel);
@@ -181,8 +184,8 @@ static int ask_url(const struct client_url *url, const struct channel_trust *tru
                  : err_up(client_exchange(&channel, text_bytes(request), timeout_ms, out));
 }
 
-static int ask_local(const char *dir, const char *request, unsigned timeout_ms,
-                     struct client_answer *out)
+static int call_local(const char *dir, const char *request, unsigned timeout_ms,
+                      struct client_response *out)
 {
     scope(channel_close) struct channel channel = CHANNEL_CLOSED;
     int r = local_dial(dir, OPERATOR_SOCKET, &channel.fd);
@@ -191,14 +194,14 @@ static int ask_local(const char *dir, const char *request, unsigned timeout_ms,
                  : err_up(client_exchange(&channel, text_bytes(request), timeout_ms, out));
 }
 
-/* Each gives. */
-static char *get_of(const char *host, const char *path)
+/* The caller frees the result of each. */
+static char *format_get(const char *host, const char *path)
 {
     return mem_format("GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n", path, host);
 }
 
-static char *post_of(const char *host, const char *target, const char *headers,
-                     const json_t *request)
+static char *format_post(const char *host, const char *target, const char *headers,
+                         const json_t *request)
 {
     scope(text_free) char *body = json_dumps(request, JSON_COMPACT);
 
@@ -209,34 +212,34 @@ static char *post_of(const char *host, const char *target, const char *headers,
 }
 
 int client_get_trusting(const char *endpoint, const struct channel_trust *trust, const char *path,
-                        unsigned timeout_ms, struct client_answer *out)
+                        unsigned timeout_ms, struct client_response *out)
 {
     scope(text_free) char *request = NULL;
     struct client_url url;
-    int r = client_url_read(endpoint, &url);
+    int r = client_url_parse(endpoint, &url);
 
     if (r < 0)
         return err_up(r);
-    request = get_of(url.host_header, path);
-    return err_up(ask_url(&url, trust, request, timeout_ms, out));
+    request = format_get(url.host_header, path);
+    return err_up(call_url(&url, trust, request, timeout_ms, out));
 }
 
 int client_get(const char *endpoint, const char *path, unsigned timeout_ms,
-               struct client_answer *out)
+               struct client_response *out)
 {
     return err_up(client_get_trusting(endpoint, &(struct channel_trust){0}, path, timeout_ms, out));
 }
 
 int client_get_local(const char *dir, const char *path, unsigned timeout_ms,
-                     struct client_answer *out)
+                     struct client_response *out)
 {
-    scope(text_free) char *request = get_of("localhost", path);
+    scope(text_free) char *request = format_get("localhost", path);
 
-    return err_up(ask_local(dir, request, timeout_ms, out));
+    return err_up(call_local(dir, request, timeout_ms, out));
 }
 
 int client_call(const char *endpoint, const char *target, bool stale, const json_t *request,
-                unsigned timeout_ms, struct client_answer *out)
+                unsigned timeout_ms, struct client_response *out)
 {
     scope(text_free) char *text = NULL;
     scope(text_free) char *headers =
@@ -245,49 +248,50 @@ int client_call(const char *endpoint, const char *target, bool stale, const json
                    "SignedHeaders=host;x-amz-date, Signature=%064d\r\n%s",
                    0, stale ? "X-Cais-Consistency: stale\r\n" : "");
     struct client_url url;
-    int r = client_url_read(endpoint, &url);
+    int r = client_url_parse(endpoint, &url);
 
     if (r < 0)
         return err_up(r);
-    text = post_of(url.host_header, target, headers, request);
-    return err_up(ask_url(&url, &(struct channel_trust){0}, text, timeout_ms, out));
+    text = format_post(url.host_header, target, headers, request);
+    return err_up(call_url(&url, &(struct channel_trust){0}, text, timeout_ms, out));
 }
 
 int client_ecs(const char *endpoint, const char *action, bool stale, const json_t *request,
-               unsigned timeout_ms, struct client_answer *out)
+               unsigned timeout_ms, struct client_response *out)
 {
     scope(text_free) char *target = mem_format("AmazonEC2ContainerServiceV20141113.%s", action);
 
     return err_up(client_call(endpoint, target, stale, request, timeout_ms, out));
 }
 
-int client_fetch(const char *host, const char *path, unsigned timeout_ms, struct answer *answer)
+int client_fetch(const char *host, const char *path, unsigned timeout_ms,
+                 struct response_parser *parser)
 {
-    scope(text_free) char *request = get_of(host, path);
+    scope(text_free) char *request = format_get(host, path);
     scope(channel_close) struct channel channel = CHANNEL_CLOSED;
     int64_t deadline_ms = channel_deadline(timeout_ms);
     int r = channel_dial(host, deadline_ms, &channel);
 
-    answer->takes_chunks = true;
+    parser->accepts_chunks = true;
     if (r == 0)
         r = channel_send(&channel, text_bytes(request), deadline_ms);
-    return err_up(r < 0 ? r : receive_answer(&channel, deadline_ms, answer));
+    return err_up(r < 0 ? r : receive_response(&channel, deadline_ms, parser));
 }
 
-bool client_is_answered(const char *host, unsigned timeout_ms)
+bool client_responds(const char *host, unsigned timeout_ms)
 {
-    scope(answer_fini) struct answer answer = {0};
+    scope(response_parser_fini) struct response_parser parser = {0};
 
-    return client_fetch(host, "/", timeout_ms, &answer) == 0 && answer.status < 400;
+    return client_fetch(host, "/", timeout_ms, &parser) == 0 && parser.status < 400;
 }
 
 int client_operator(const char *dir, const char *action, const json_t *request, unsigned timeout_ms,
-                    struct client_answer *out)
+                    struct client_response *out)
 {
     scope(text_free) char *target = mem_format("Cais.%s", action);
-    scope(text_free) char *text = post_of("localhost", target, "", request);
+    scope(text_free) char *text = format_post("localhost", target, "", request);
 
-    return err_up(ask_local(dir, text, timeout_ms, out));
+    return err_up(call_local(dir, text, timeout_ms, out));
 }
 
 const char *client_reason(int r)
@@ -298,19 +302,20 @@ const char *client_reason(int r)
     case -ENXIO:
         return "no such host";
     case -EPROTO:
-        return "what answers there is no manager";
+        return "the server there is not a Cais manager";
     case -ENOKEY:
-        return "the file of --authority or AWS_CA_BUNDLE cannot be read, or holds no certificate";
+        return "the file named by --authority or AWS_CA_BUNDLE cannot be read or contains no "
+               "certificate";
     case -EKEYREJECTED:
-        return "its certificate does not hold here: --authority or AWS_CA_BUNDLE names the "
-               "authority's, which is DIR/identity/ca.pem of a manager";
+        return "its certificate is not trusted: set --authority or AWS_CA_BUNDLE to the cluster's "
+               "CA certificate, DIR/identity/ca.pem on a manager";
     case -EADDRNOTAVAIL:
-        return "its certificate is for another host: ask it as the other managers do, or add this "
-               "name to its --api-names";
+        return "its certificate is for another host: use the address that the other managers use, "
+               "or add this name to its --api-names";
     case -EKEYEXPIRED:
-        return "its certificate is not valid at this time: is the clock right?";
+        return "its certificate is expired or not yet valid: check the clock";
     case -ETIMEDOUT:
-        return "no answer in time";
+        return "timed out waiting for a response";
     default:
         return strerror(-r);
     }

@@ -1,5 +1,5 @@
 /*
- * `cais backup` and `cais restore`: write the state to a file, check such a file, and make a
+ * `cais backup` and `cais restore`: write the state to a file, verify such a file, and create a
  * manager's directory from it.
  */
 #include <errno.h>
@@ -23,15 +23,15 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-static const char *const questions[] = {"which file?", "which directory?"};
+static const char *const missing_errors[] = {"missing FILE argument", "missing DIR argument"};
 
-/* Returns -1 after printing why. */
+/* Return -1 after printing an error. */
 static int open_file(const char *program, const char *name)
 {
     int fd = open(name, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0)
-        verb_failed(program, "%s: %s", name, strerror(errno));
+        cli_failed(program, "%s: %s", name, strerror(errno));
     return fd;
 }
 
@@ -43,14 +43,15 @@ static struct bytes bytes_of(const struct buffer *buffer)
 static void print_report(const struct backup_report *report)
 {
     if (report->applied.index == 0) {
-        printf("cluster %s, enciphered\n", report->cluster);
+        printf("cluster %s, encrypted\n", report->cluster);
         return;
     }
     printf("cluster %s, as of index %" PRIu64 " (term %" PRIu64 ")\n", report->cluster,
            report->applied.index, report->applied.term);
 }
 
-/* dir: where it was restored, or NULL. Without its key an enciphered backup has no index. */
+/* `dir` is where the backup was restored, or NULL. The index of an encrypted backup is unknown
+ * without its key. */
 static void print_json(const struct backup_report *report, const char *file, const char *dir)
 {
     json_t *all = json_pack("{s:o, s:o, s:I}", "file", reply_string(file), "cluster",
@@ -62,15 +63,15 @@ static void print_json(const struct backup_report *report, const char *file, con
     }
     if (dir)
         json_object_set_new(all, "dir", reply_string(dir));
-    reply_give(all);
+    reply_print_and_free(all);
 }
 
-static int say_failed(const char *program, const char *file, const struct backup_report *report,
-                      int r)
+static int report_failure(const char *program, const char *file, const struct backup_report *report,
+                          int r)
 {
     if (r == BACKUP_BAD)
-        return verb_failed(program, "%s: %s", file, report->problem);
-    return verb_failed(program, "%s: %s", file, strerror(-r));
+        return cli_failed(program, "%s: %s", file, report->problem);
+    return cli_failed(program, "%s: %s", file, strerror(-r));
 }
 
 static int verify_main(int argc, char **argv)
@@ -79,16 +80,15 @@ static int verify_main(int argc, char **argv)
     scope(unlock_fini) struct unlock unlock = {0};
     bool json = false;
     struct arguments_flag flags[1 + UNLOCK_FLAGS] = {reply_json_flag(&json)};
-    const struct arguments arguments = {
-        .flags = flags,
-        .flag_count = sizeof flags / sizeof *flags,
-        .form = "FILE",
-        .doc = "Verify a backup: that every byte is what was written, that nothing is missing, and "
-               "what it is as of.",
-        .words = &name,
-        .least = 1,
-        .most = 1,
-        .questions = questions};
+    const struct arguments arguments = {.flags = flags,
+                                        .flag_count = sizeof flags / sizeof *flags,
+                                        .usage = "FILE",
+                                        .doc = "Verify that a backup is complete and uncorrupted, "
+                                               "and show the log index at which it was taken.",
+                                        .positional = &name,
+                                        .min = 1,
+                                        .max = 1,
+                                        .missing_errors = missing_errors};
     scope(disk_secret_fini) struct buffer secret = {0};
     struct backup_report report = {0};
     int fd, r;
@@ -104,23 +104,24 @@ static int verify_main(int argc, char **argv)
         print_json(&report, name, NULL);
     } else if (r == 0) {
         print_report(&report);
-        printf("whole, %" PRIu64 " bytes\n", report.bytes);
+        printf("intact, %" PRIu64 " bytes\n", report.bytes);
     } else {
-        say_failed(argv[0], name, &report, r);
+        report_failure(argv[0], name, &report, r);
     }
     backup_report_fini(&report);
     return r == 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
-/* ---- making a backup */
+/* ---- creating a backup */
 
-static int write_piece(void *context, struct bytes bytes)
+static int write_chunk(void *context, struct bytes bytes)
 {
     return file_write_all(*(const int *)context, bytes);
 }
 
-/* Rename the file to its final name once it is complete and synced. */
-static int keep_file(int fd, const char *draft, const char *name, struct backup_report *report)
+/* Sync and verify the temporary file, then rename it to its final name. */
+static int commit_file(int fd, const char *temp_path, const char *name,
+                       struct backup_report *report)
 {
     int r;
 
@@ -129,55 +130,58 @@ static int keep_file(int fd, const char *draft, const char *name, struct backup_
     r = backup_verify(fd, (struct bytes){0}, report);
     if (r != 0)
         return r;
-    return rename(draft, name) < 0 ? -errno : directory_sync_parent(name);
+    return rename(temp_path, name) < 0 ? -errno : directory_sync_parent(name);
 }
 
-static int fetch_into(const char *program, const struct operate *operate, int fd, const char *draft)
+static int fetch_into(const char *program, const struct operate *operate, int fd,
+                      const char *temp_path)
 {
     const char *name = operate->names[0];
     struct backup_report report = {0};
     int r;
 
-    if (!operate_stream(program, operate, "Backup", write_piece, &fd))
+    if (!operate_stream(program, operate, "Backup", write_chunk, &fd))
         return EXIT_FAILED;
-    r = keep_file(fd, draft, name, &report);
+    r = commit_file(fd, temp_path, name, &report);
     if (r == 0 && operate->json) {
         print_json(&report, name, NULL);
     } else if (r == 0) {
         print_report(&report);
         printf("%" PRIu64 " bytes in %s\n", report.bytes, name);
     } else if (r == BACKUP_BAD) {
-        verb_failed(program, "what came is no whole backup (%s): try again", report.problem);
+        cli_failed(program, "the downloaded backup is incomplete or damaged (%s): try again",
+                   report.problem);
     } else {
-        verb_failed(program, "%s: %s", name, strerror(-r));
+        cli_failed(program, "%s: %s", name, strerror(-r));
     }
     backup_report_fini(&report);
     return r == 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
-static int make_main(int argc, char **argv)
+static int create_main(int argc, char **argv)
 {
     struct operate operate = {0};
-    char *draft;
+    char *temp_path;
     int code, fd;
 
     operate_parse(argc, argv, OPERATE_JSON | OPERATE_STALE | OPERATE_DISK_KEY, "FILE",
-                  "Back up the cluster's state to FILE, which may not exist, while everything runs "
-                  "on. It has all that was acknowledged before. With `verify FILE`: is one whole.",
+                  "Back up the cluster's state to FILE, which must not exist, while the cluster "
+                  "keeps running. The backup contains every change acknowledged before it. Use "
+                  "`verify FILE` to check a backup.",
                   &operate);
-    draft = mem_format("%s.part", operate.names[0]);
-    fd = open(draft, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    temp_path = mem_format("%s.part", operate.names[0]);
+    fd = open(temp_path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (access(operate.names[0], F_OK) == 0)
-        code = verb_failed(argv[0], "%s: it is there already", operate.names[0]);
+        code = cli_failed(argv[0], "%s: file already exists", operate.names[0]);
     else if (fd < 0)
-        code = verb_failed(argv[0], "%s: %s", draft, strerror(errno));
+        code = cli_failed(argv[0], "%s: %s", temp_path, strerror(errno));
     else
-        code = fetch_into(argv[0], &operate, fd, draft);
+        code = fetch_into(argv[0], &operate, fd, temp_path);
     if (fd >= 0) {
         close(fd);
-        unlink(draft);
+        unlink(temp_path);
     }
-    free(draft);
+    free(temp_path);
     operate_fini(&operate);
     return code;
 }
@@ -186,22 +190,20 @@ int backup_main(int argc, char **argv)
 {
     static char verify_name[] = "cais backup verify";
 
-    if (!verb_is("verify", argc, argv))
-        return make_main(argc, argv);
+    if (!cli_command_is("verify", argc, argv))
+        return create_main(argc, argv);
     argv[1] = verify_name;
     return verify_main(argc - 1, argv + 1);
 }
 
 /* ---- restoring */
 
-static int say_refused(const char *program, const char *dir, int r)
+static int report_refusal(const char *program, const char *dir, int r)
 {
     if (r == BACKUP_EXISTS)
-        return verb_failed(program,
-                           "%s: a manager's state is here already; restore into another "
-                           "directory",
-                           dir);
-    return verb_failed(program, "%s: another process is at work here", dir);
+        return cli_failed(
+            program, "%s: already contains a manager's state; restore into another directory", dir);
+    return cli_failed(program, "%s: another process is using this directory", dir);
 }
 
 int restore_main(int argc, char **argv)
@@ -213,13 +215,13 @@ int restore_main(int argc, char **argv)
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .form = "FILE DIR",
-        .words = names,
-        .least = 2,
-        .most = 2,
-        .questions = questions,
-        .doc = "Make a manager's directory from a backup, which is verified first. DIR may not "
-               "hold a state; if anything fails, it holds none afterwards. Then start a manager "
+        .usage = "FILE DIR",
+        .positional = names,
+        .min = 2,
+        .max = 2,
+        .missing_errors = missing_errors,
+        .doc = "Verify a backup and create a manager's directory from it. DIR must not already "
+               "contain a manager's state, and contains none after a failure. Then start a manager "
                "there with --bootstrap."};
     scope(disk_secret_fini) struct buffer secret = {0};
     struct backup_report report = {0};
@@ -236,14 +238,14 @@ int restore_main(int argc, char **argv)
         print_json(&report, names[0], names[1]);
     } else if (r == 0) {
         print_report(&report);
-        printf("Restored in %s. Start the first manager there by `cais setup manager --force`,\n"
-               "or by `cais manager --bootstrap`; the others join it with empty directories.\n"
-               "No manager of the time before may be started again.\n",
+        printf("Restored in %s. Start the first manager there with `cais setup manager --force`\n"
+               "or `cais manager --bootstrap`; the others join it with empty directories.\n"
+               "Do not restart any manager from before the restore.\n",
                names[1]);
     } else if (r == BACKUP_EXISTS || r == BACKUP_BUSY) {
-        say_refused(argv[0], names[1], r);
+        report_refusal(argv[0], names[1], r);
     } else {
-        say_failed(argv[0], r == BACKUP_BAD ? names[0] : names[1], &report, r);
+        report_failure(argv[0], r == BACKUP_BAD ? names[0] : names[1], &report, r);
     }
     backup_report_fini(&report);
     return r == 0 ? EXIT_DONE : EXIT_FAILED;

@@ -1,4 +1,4 @@
-/* `cais events`: what has happened to tasks, workers, services and deployments. */
+/* `cais events`: shows what has happened to tasks, workers, services and deployments. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +13,8 @@
 #include "server/cli/verb.h"
 
 enum {
-    SHOWN = 50, /* Unless --after says otherwise. */
-    FOLLOW_EACH_US = 250000,
+    DEFAULT_COUNT = 50, /* Events shown without --after. */
+    FOLLOW_INTERVAL_US = 250000,
 };
 
 struct reading {
@@ -22,8 +22,8 @@ struct reading {
     struct operate operate;
     bool follow;
     bool aws;          /* Print EventBridge's JSON. */
-    json_int_t cursor; /* The number of the last event that was shown; -1: not known yet. */
-    json_int_t last;   /* That of the newest, as of the last answer. */
+    json_int_t cursor; /* Number of the last event shown; -1 if not known yet. */
+    json_int_t last;   /* Number of the newest event, as of the last response. */
 };
 
 /* ---- printing */
@@ -61,20 +61,20 @@ static void print_line(const json_t *event)
         printf(" agent=%s", json_is_true(connected) ? "connected" : "silent");
 }
 
-/* Print a page, and move the cursor behind it. Takes the answer. */
-static void take_page(struct reading *reading, json_t *answer)
+/* Print a page and advance the cursor past it. Takes ownership of `response`. */
+static void print_page(struct reading *reading, json_t *response)
 {
     const json_t *event;
     size_t i;
 
-    reading->last = reply_number(answer, "last");
+    reading->last = reply_number(response, "last");
     if (reading->cursor > reading->last)
         fprintf(stderr, "%s: the log ends at %lld, before %lld: was the cluster restored?\n",
                 reading->program, reading->last, reading->cursor);
-    if (reply_number(answer, "lost") > 0)
-        fprintf(stderr, "%s: %lld events are missing here: the log keeps only the newest\n",
-                reading->program, reply_number(answer, "lost"));
-    json_array_foreach(json_object_get(answer, "events"), i, event)
+    if (reply_number(response, "lost") > 0)
+        fprintf(stderr, "%s: %lld events are missing here: the log keeps only the newest events\n",
+                reading->program, reply_number(response, "lost"));
+    json_array_foreach(json_object_get(response, "events"), i, event)
     {
         if (reading->aws && !reply_text(event, "aws"))
             continue;
@@ -86,57 +86,59 @@ static void take_page(struct reading *reading, json_t *answer)
             print_line(event);
         putchar('\n');
     }
-    reading->cursor = reply_number(answer, "cursor");
-    json_decref(answer);
+    reading->cursor = reply_number(response, "cursor");
+    json_decref(response);
 }
 
-/* ---- asking */
+/* ---- requests */
 
-/* Gives. */
+/* The caller frees the result. */
 static json_t *next_request(const struct reading *reading)
 {
     return reading->cursor < 0
-               ? json_pack("{s:i,s:b}", "latest", SHOWN, "aws", reading->aws)
+               ? json_pack("{s:i,s:b}", "latest", DEFAULT_COUNT, "aws", reading->aws)
                : json_pack("{s:I,s:b}", "after", reading->cursor, "aws", reading->aws);
 }
 
-/* Gives the next page; NULL after printing why there is none. */
-static json_t *ask_page(const struct reading *reading)
+/* Return the next page, which the caller frees, or NULL after printing an error. */
+static json_t *fetch_page(const struct reading *reading)
 {
-    return operate_ask(reading->program, &reading->operate, "ListEvents", next_request(reading));
+    return operate_request(reading->program, &reading->operate, "ListEvents",
+                           next_request(reading));
 }
 
-/* Gives the next page, however long the managers are without a leader, or this one is away. Only
- * the first failure is printed. */
+/* Return the next page, which the caller frees. Retries for as long as there is no leader or the
+ * manager is unreachable, and prints only the first failure. */
 static json_t *await_page(const struct reading *reading)
 {
-    json_t *answer = ask_page(reading);
+    json_t *response = fetch_page(reading);
 
-    if (answer)
-        return answer;
-    while (!answer) {
-        usleep(FOLLOW_EACH_US);
-        answer = operate_try(&reading->operate, "ListEvents", next_request(reading));
+    if (response)
+        return response;
+    while (!response) {
+        usleep(FOLLOW_INTERVAL_US);
+        response = operate_try(&reading->operate, "ListEvents", next_request(reading));
     }
-    fprintf(stderr, "%s: the manager answers again\n", reading->program);
-    return answer;
+    fprintf(stderr, "%s: the manager is responding again\n", reading->program);
+    return response;
 }
 
-/* Without --follow it ends at the newest event of the first answer, however fast others come. */
+/* Without --follow, stop at the newest event of the first response, however fast new events
+ * arrive. */
 static int show(struct reading *reading)
 {
-    json_t *answer = ask_page(reading);
-    json_int_t end = reply_number(answer, "last");
+    json_t *response = fetch_page(reading);
+    json_int_t end = reply_number(response, "last");
 
-    while (answer) {
-        take_page(reading, answer);
+    while (response) {
+        print_page(reading, response);
         if (fflush(stdout) != 0)
-            return verb_failed(reading->program, "standard output cannot be written");
+            return cli_failed(reading->program, "cannot write to standard output");
         if (!reading->follow && (reading->cursor >= end || reading->cursor >= reading->last))
             return EXIT_DONE;
         if (reading->cursor >= reading->last)
-            usleep(FOLLOW_EACH_US);
-        answer = reading->follow ? await_page(reading) : ask_page(reading);
+            usleep(FOLLOW_INTERVAL_US);
+        response = reading->follow ? await_page(reading) : fetch_page(reading);
     }
     return EXIT_FAILED;
 }
@@ -161,13 +163,19 @@ int events_main(int argc, char **argv)
         CONTACT_FLAGS(&contact),
         {.name = "after",
          .argument = "NUMBER",
-         .help = "all after the event of this number; 0: all that are kept [the latest 50]",
+         .help = "show all events after this number; 0 shows all that are kept [the latest 50]",
          .text = &after},
         {.name = "aws",
-         .help = "as rules get them: EventBridge's JSON, an event a line",
+         .help = "print EventBridge JSON as rules receive it, one event per line",
          .set = &reading.aws},
-        {.name = "follow", .letter = 'f', .help = "go on with new ones", .set = &reading.follow},
-        {.name = "json", .letter = 'j', .help = "an object a line", .set = &reading.operate.json},
+        {.name = "follow",
+         .letter = 'f',
+         .help = "keep printing new events",
+         .set = &reading.follow},
+        {.name = "json",
+         .letter = 'j',
+         .help = "print one JSON object per line",
+         .set = &reading.operate.json},
     };
     const struct arguments arguments = {
         .flags = flags,
@@ -178,7 +186,7 @@ int events_main(int argc, char **argv)
 
     arguments_parse(argc, argv, &arguments);
     if (after && !read_cursor(after, &reading.cursor)) {
-        verb_failed(argv[0], "--after %s: the number of an event, or 0, is expected", after);
+        cli_failed(argv[0], "--after %s: expected an event number or 0", after);
         return EXIT_USAGE;
     }
     reading.operate.contact = contact_find(argv[0], &contact);

@@ -1,5 +1,5 @@
 /*
- * `cais exec`: runs a command in the surroundings of a task's container, at this terminal or in a
+ * `cais exec`: runs a command in the environment of a task's container, on this terminal or in a
  * pipe.
  */
 #include <errno.h>
@@ -22,37 +22,38 @@
 #include "server/cli/verb.h"
 
 enum {
-    WORDS_MAX = 1000,
-    KEYS_BYTES = 16 << 10,
-    WAITING_BYTES = 48 << 10, /* Limit of input that was sent but not read. */
-    AGAIN_MS = 300,
-    LOST_MS = 25000, /* A little less than the command waits for us. */
+    ARGS_MAX = 1000,
+    INPUT_CHUNK_BYTES = 16 << 10,
+    UNREAD_INPUT_BYTES = 48 << 10, /* Maximum input that has been sent but not yet read. */
+    RETRY_MS = 300,
+    RECONNECT_TIMEOUT_MS =
+        25000, /* Slightly less than the time the remote command waits for a reconnect. */
     SESSION_BYTES = 16,
 };
 
 struct options {
-    const char *words[WORDS_MAX]; /* The task, then the command. */
-    size_t word_count;
+    const char *args[ARGS_MAX]; /* The task, then the command. */
+    size_t arg_count;
     struct contact_options contact;
     const char *cluster;
     const char *container;
-    bool plain; /* Do not use the terminal. */
+    bool no_terminal; /* Do not use the terminal. */
 };
 
 struct session {
     const char *program;
     struct contact *contact;
     char id[2 * SESSION_BYTES + 1];
-    char *task; /* For resuming the session; NULL: impossible. */
-    struct ask ask;
+    char *task; /* Task ID for resuming the session; NULL if it cannot be resumed. */
+    struct query_client client;
     struct screen screen;
     bool terminal;
-    bool typing;        /* Standard input is open. */
-    struct buffer sent; /* Input that was sent but not read by the command, */
-    uint64_t taken;     /* and the count of bytes that it has read before. */
-    uint64_t heard;     /* Bytes of output received. */
+    bool stdin_open;    /* Standard input is open. */
+    struct buffer sent; /* Input that was sent but that the command has not read yet. */
+    uint64_t consumed;  /* Bytes of input that the command has read. */
+    uint64_t received;  /* Bytes of output received. */
     bool lost;          /* The connection broke. */
-    int code;           /* Exit status; -1: still running. */
+    int code;           /* Exit status; -1 while the command is running. */
 };
 
 /* ---- sending */
@@ -63,20 +64,20 @@ static void send_bytes(struct session *session, const uint8_t *base, size_t len)
 
     frame.body_case = ASK__FRAME__BODY_INPUT;
     frame.input = (ProtobufCBinaryData){len, (uint8_t *)(uintptr_t)base};
-    ask_send(&session->ask, &frame);
+    query_client_send(&session->client, &frame);
 }
 
 static void send_input(struct session *session)
 {
-    uint8_t room[KEYS_BYTES];
-    ssize_t n = read(STDIN_FILENO, room, sizeof room);
+    uint8_t chunk[INPUT_CHUNK_BYTES];
+    ssize_t n = read(STDIN_FILENO, chunk, sizeof chunk);
 
     if (n < 0 && (errno == EINTR || errno == EAGAIN))
         return;
-    session->typing = n > 0;
+    session->stdin_open = n > 0;
     if (n > 0)
-        buffer_append(&session->sent, room, (size_t)n);
-    send_bytes(session, room, n > 0 ? (size_t)n : 0);
+        buffer_append(&session->sent, chunk, (size_t)n);
+    send_bytes(session, chunk, n > 0 ? (size_t)n : 0);
 }
 
 static void send_signal(struct session *session, int number)
@@ -94,22 +95,22 @@ static void send_signal(struct session *session, int number)
         frame.body_case = ASK__FRAME__BODY_SIGNAL;
         frame.signal = (uint32_t)number;
     }
-    ask_send(&session->ask, &frame);
+    query_client_send(&session->client, &frame);
 }
 
 /* ---- receiving */
 
-static void take_taken(struct session *session, uint64_t len)
+static void handle_consumed(struct session *session, uint64_t len)
 {
-    size_t most = session->sent.len;
+    size_t max_len = session->sent.len;
 
-    buffer_consume(&session->sent, len < most ? (size_t)len : most);
-    session->taken += len;
+    buffer_consume(&session->sent, len < max_len ? (size_t)len : max_len);
+    session->consumed += len;
 }
 
-static bool take_some(struct session *session, const Ask__Output *output)
+static bool write_output(struct session *session, const Ask__Output *output)
 {
-    session->heard += output->data.len;
+    session->received += output->data.len;
     if (output_raw(output->error ? STDERR_FILENO : STDOUT_FILENO,
                    (struct bytes){output->data.data, output->data.len}))
         return true;
@@ -117,7 +118,7 @@ static bool take_some(struct session *session, const Ask__Output *output)
     return false;
 }
 
-static void take_end(struct session *session, const Ask__End *end)
+static void handle_end(struct session *session, const Ask__End *end)
 {
     if (end->again && session->task) {
         session->lost = true;
@@ -127,31 +128,31 @@ static void take_end(struct session *session, const Ask__End *end)
     if (!*end->problem)
         return;
     screen_close(&session->screen);
-    session->code = verb_failed(session->program, "%s", end->problem);
+    session->code = cli_failed(session->program, "%s", end->problem);
 }
 
 /* Handle all output that has arrived. */
-static bool take_output(struct session *session)
+static bool handle_frames(struct session *session)
 {
     Ask__Frame *frame;
     int r;
 
     while (session->code < 0 && !session->lost &&
-           (r = ask_take(&session->ask, &frame)) != ASK_WAIT) {
-        bool taken = true;
+           (r = query_client_read(&session->client, &frame)) != QUERY_CLIENT_WAIT) {
+        bool written = true;
 
         if (r < 0)
             return false;
         if (frame->body_case == ASK__FRAME__BODY_OUTPUT)
-            taken = take_some(session, frame->output);
+            written = write_output(session, frame->output);
         else if (frame->body_case == ASK__FRAME__BODY_TAKEN)
-            take_taken(session, frame->taken);
+            handle_consumed(session, frame->taken);
         else if (frame->body_case == ASK__FRAME__BODY_REACHED && !session->task)
             session->task = mem_string(frame->reached->task);
         else if (frame->body_case == ASK__FRAME__BODY_END)
-            take_end(session, frame->end);
+            handle_end(session, frame->end);
         ask__frame__free_unpacked(frame, NULL);
-        if (!taken)
+        if (!written)
             return false;
     }
     return true;
@@ -159,22 +160,22 @@ static bool take_output(struct session *session)
 
 /* ---- resuming the session */
 
-/* The session is resumed: send the input again that did not arrive. */
+/* After resuming the session, resend the input that did not arrive. */
 static void resend_input(struct session *session, const Ask__Reached *reached)
 {
-    uint64_t came;
+    uint64_t arrived;
 
-    if (reached->taken > session->taken)
-        take_taken(session, reached->taken - session->taken);
-    came = reached->input > session->taken ? reached->input - session->taken : 0;
-    if (came < session->sent.len)
-        send_bytes(session, session->sent.base + came, session->sent.len - (size_t)came);
-    if (!session->typing)
+    if (reached->taken > session->consumed)
+        handle_consumed(session, reached->taken - session->consumed);
+    arrived = reached->input > session->consumed ? reached->input - session->consumed : 0;
+    if (arrived < session->sent.len)
+        send_bytes(session, session->sent.base + arrived, session->sent.len - (size_t)arrived);
+    if (!session->stdin_open)
         send_bytes(session, NULL, 0);
     send_signal(session, SIGWINCH);
 }
 
-static bool ask_again(struct session *session)
+static bool try_resume(struct session *session)
 {
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Exec exec = ASK__EXEC__INIT;
@@ -183,61 +184,62 @@ static bool ask_again(struct session *session)
 
     exec.session = session->id;
     exec.resume = true;
-    exec.heard = session->heard;
+    exec.heard = session->received;
     question.what_case = ASK__QUESTION__WHAT_EXEC;
     question.exec = &exec;
     question.task = session->task;
-    ask_close(&session->ask);
-    if (!ask_open(NULL, session->contact, &question, &session->ask) ||
-        ask_next(&session->ask, &frame) != 0)
+    query_client_close(&session->client);
+    if (!query_client_open(NULL, session->contact, &question, &session->client) ||
+        query_client_next(&session->client, &frame) != 0)
         return false;
     is_reached = frame->body_case == ASK__FRAME__BODY_REACHED;
     if (is_reached)
         resend_input(session, frame->reached);
     if (frame->body_case == ASK__FRAME__BODY_END &&
-        frame->end->code != 0) { /* The worker says that the command is gone. */
-        take_end(session, frame->end);
+        frame->end->code != 0) { /* The worker reports that the command no longer exists. */
+        handle_end(session, frame->end);
         is_reached = true;
     }
     ask__frame__free_unpacked(frame, NULL);
     return is_reached;
 }
 
-/* Resume the session, maybe by another manager. Returns false after printing that it is
- * impossible. */
-static bool reach_again(struct session *session)
+/* Resume the session, possibly through another manager. Return false after printing an error. */
+static bool reconnect(struct session *session)
 {
-    for (int waited_ms = 0; session->task && waited_ms < LOST_MS; waited_ms += AGAIN_MS) {
+    for (int waited_ms = 0; session->task && waited_ms < RECONNECT_TIMEOUT_MS;
+         waited_ms += RETRY_MS) {
         struct pollfd signals = {.fd = session->screen.signals, .events = POLLIN};
 
-        if (ask_again(session)) {
+        if (try_resume(session)) {
             session->lost = false;
             return true;
         }
-        if (poll(&signals, 1, AGAIN_MS) > 0 && screen_signal(&session->screen) != SIGWINCH)
+        if (poll(&signals, 1, RETRY_MS) > 0 && screen_signal(&session->screen) != SIGWINCH)
             break;
     }
     screen_close(&session->screen);
-    verb_failed(session->program, "the manager has gone: try another one");
+    cli_failed(session->program, "lost the connection to the manager: try another manager");
     return false;
 }
 
-static int converse(struct session *session)
+static int run_session(struct session *session)
 {
-    bool goes_on = take_output(session);
+    bool is_connected = handle_frames(session);
 
     while (session->code < 0) {
         struct pollfd ready[] = {
-            {.fd = session->ask.channel.fd, .events = POLLIN},
+            {.fd = session->client.channel.fd, .events = POLLIN},
             {.fd = session->screen.signals, .events = POLLIN},
-            {.fd = session->typing && session->sent.len < WAITING_BYTES ? STDIN_FILENO : -1,
+            {.fd =
+                 session->stdin_open && session->sent.len < UNREAD_INPUT_BYTES ? STDIN_FILENO : -1,
              .events = POLLIN},
         };
 
-        if (!goes_on || session->lost) {
-            if (!reach_again(session))
+        if (!is_connected || session->lost) {
+            if (!reconnect(session))
                 return EXIT_FAILED;
-            goes_on = take_output(session);
+            is_connected = handle_frames(session);
             continue;
         }
         poll(ready, 3, -1);
@@ -246,7 +248,7 @@ static int converse(struct session *session)
         if (ready[2].revents)
             send_input(session);
         if (ready[0].revents)
-            goes_on = take_output(session);
+            is_connected = handle_frames(session);
     }
     return session->code;
 }
@@ -265,30 +267,32 @@ static int run(const char *program, const struct options *options)
     Ask__Exec exec = ASK__EXEC__INIT;
     Ask__Size size = ASK__SIZE__INIT;
     scope(contact_free) struct contact *contact = contact_find(program, &options->contact);
-    struct session session = {.program = program, .contact = contact, .typing = true, .code = -1};
+    struct session session = {
+        .program = program, .contact = contact, .stdin_open = true, .code = -1};
     const char *term = getenv("TERM");
     int code = EXIT_FAILED;
 
-    session.terminal = !options->plain && screen_is_there();
+    session.terminal = !options->no_terminal && screen_is_terminal();
     screen_size(&size.columns, &size.rows);
-    exec.argv = (char **)(uintptr_t)(options->words + 1);
-    exec.n_argv = options->word_count - 1;
+    exec.argv = (char **)(uintptr_t)(options->args + 1);
+    exec.n_argv = options->arg_count - 1;
     exec.terminal = session.terminal ? &size : NULL;
     exec.term = (char *)(term ? term : "");
     make_id(&session);
     exec.session = session.id;
     question.what_case = ASK__QUESTION__WHAT_EXEC;
     question.exec = &exec;
-    question.task = (char *)options->words[0];
+    question.task = (char *)options->args[0];
     question.cluster = (char *)options->cluster;
     question.container = (char *)options->container;
-    if (!ask_open(program, contact, &question, &session.ask))
+    if (!query_client_open(program, contact, &question, &session.client))
         return EXIT_FAILED;
-    session.ask.program = NULL; /* If the manager goes, another one is asked. */
+    /* Print nothing if the manager goes away, because another one is tried. */
+    session.client.program = NULL;
     screen_open(&session.screen, session.terminal);
-    code = converse(&session);
+    code = run_session(&session);
     screen_close(&session.screen);
-    ask_close(&session.ask);
+    query_client_close(&session.client);
     buffer_fini(&session.sent);
     free(session.task);
     return code;
@@ -297,37 +301,38 @@ static int run(const char *program, const struct options *options)
 int exec_main(int argc, char **argv)
 {
     struct options options = {.cluster = "", .container = ""};
-    static const char *const questions[] = {"in which task?", "which command?"};
+    static const char *const missing_errors[] = {"missing TASK argument",
+                                                 "missing COMMAND argument"};
     const struct arguments_flag flags[] = {
         CONTACT_FLAGS(&options.contact),
         {.name = "container",
          .letter = 'c',
          .argument = "NAME",
-         .help = "In this container's surroundings: needed if there are several",
+         .help = "The container to run in; required if the task has several",
          .text = &options.container},
         {.name = "cluster",
          .letter = 'C',
          .argument = "NAME",
-         .help = "Of the service [default]",
+         .help = "The service's cluster [default]",
          .text = &options.cluster},
         {.name = "no-terminal",
          .letter = 'T',
-         .help = "As in a pipe, also at a terminal",
-         .set = &options.plain},
+         .help = "Do not allocate a terminal, even when run from one",
+         .set = &options.no_terminal},
     };
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .form = "TASK COMMAND [ARGUMENT...]",
-        .doc = "Run a command beside a task's container: with its files, environment, user and "
-               "limits. TASK is the task's id, the beginning of it, its ARN, or the name of a "
-               "service: its newest task that runs. Exits as the command does.",
-        .words = options.words,
-        .least = 2,
-        .most = WORDS_MAX,
-        .questions = questions,
+        .usage = "TASK COMMAND [ARGUMENT...]",
+        .doc = "Run a command in a task's container, with its files, environment, user and limits. "
+               "TASK is a task ID, an ID prefix, an ARN, or a service name, which selects the "
+               "service's newest running task. Exits with the command's status.",
+        .positional = options.args,
+        .min = 2,
+        .max = ARGS_MAX,
+        .missing_errors = missing_errors,
         .in_order = true};
 
-    options.word_count = arguments_parse(argc, argv, &arguments);
+    options.arg_count = arguments_parse(argc, argv, &arguments);
     return run(argv[0], &options);
 }

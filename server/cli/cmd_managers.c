@@ -12,7 +12,7 @@
 
 /* ---- list */
 
-/* "standby, held": the operator has set that role. */
+/* "held", as in "standby, held", means that the operator set the role. */
 static void add_role(struct table *table, const json_t *one)
 {
     bool held = json_is_true(json_object_get(one, "held"));
@@ -27,55 +27,56 @@ static void add_role(struct table *table, const json_t *one)
 
 static void add_row(struct table *table, const json_t *one)
 {
-    char *heard = mem_format("%lld ms ago", (long long)reply_number(one, "silentMs"));
+    char *last_seen = mem_format("%lld ms ago", (long long)reply_number(one, "silentMs"));
     bool leads = json_is_true(json_object_get(one, "leader"));
     const char *release = reply_text(one, "release");
 
     table_add(table, reply_text(one, "name"));
     table_add(table, reply_text(one, "zone"));
     add_role(table, one);
-    table_add(table, leads ? "now" : heard);
+    table_add(table, leads ? "now" : last_seen);
     table_add_number(table, reply_number(one, "matchIndex"));
     table_add_number(table, reply_number(one, "lag"));
     table_add(table, release ? release : "?");
     table_add(table, reply_text(one, "address"));
     table_add_time(table, json_number_value(json_object_get(one, "certificateEndsAt")));
     table_add(table, reply_text(one, "id"));
-    free(heard);
+    free(last_seen);
 }
 
-static void print_managers(const json_t *answer)
+static void print_managers(const json_t *response)
 {
     scope(table_free) struct table *table =
-        table_new("MANAGER", "ZONE", "ROLE", "HEARD", "HAS", "LAG", "VERSION", "ADDRESS",
-                  "CERTIFIED UNTIL (UTC)", "ID", NULL);
+        table_new("MANAGER", "ZONE", "ROLE", "LAST SEEN", "INDEX", "LAG", "VERSION", "ADDRESS",
+                  "CERT EXPIRES (UTC)", "ID", NULL);
     const json_t *one;
     size_t i;
 
-    printf("leader %s, term %lld, applied %lld, level %lld\n\n", reply_text(answer, "leader"),
-           (long long)reply_number(answer, "term"), (long long)reply_number(answer, "appliedIndex"),
-           (long long)reply_number(answer, "level"));
-    json_array_foreach(json_object_get(answer, "managers"), i, one) add_row(table, one);
+    printf("leader %s, term %lld, applied %lld, level %lld\n\n", reply_text(response, "leader"),
+           (long long)reply_number(response, "term"),
+           (long long)reply_number(response, "appliedIndex"),
+           (long long)reply_number(response, "level"));
+    json_array_foreach(json_object_get(response, "managers"), i, one) add_row(table, one);
     table_print(table, stdout);
 }
 
 static int list_main(int argc, char **argv)
 {
     struct operate operate = {0};
-    json_t *answer;
+    json_t *response;
 
     operate_parse(argc, argv, OPERATE_JSON, NULL,
-                  "List the managers, as the leader sees them: when it last heard of each, how far "
-                  "in the log each is, and how many entries behind.",
+                  "List the managers as the leader sees them: when each last responded, its "
+                  "position in the log, and how many entries it lags behind.",
                   &operate);
-    answer = operate_ask(argv[0], &operate, "ListManagers", json_object());
-    if (answer && operate.json)
-        reply_print(answer);
-    else if (answer)
-        print_managers(answer);
+    response = operate_request(argv[0], &operate, "ListManagers", json_object());
+    if (response && operate.json)
+        reply_print(response);
+    else if (response)
+        print_managers(response);
     operate_fini(&operate);
-    json_decref(answer);
-    return answer ? EXIT_DONE : EXIT_FAILED;
+    json_decref(response);
+    return response ? EXIT_DONE : EXIT_FAILED;
 }
 
 /* ---- changes */
@@ -91,11 +92,11 @@ static json_t *request_of(const struct operate *operate)
     return request;
 }
 
-static int change(char **argv, struct operate *operate, const char *action, const char *said)
+static int change(char **argv, struct operate *operate, const char *action, const char *done_text)
 {
-    json_t *answer = operate_ask(argv[0], operate, action, request_of(operate));
+    json_t *response = operate_request(argv[0], operate, action, request_of(operate));
 
-    return operate_finish(operate, answer, operate->names[0], said);
+    return operate_finish(operate, response, operate->names[0], done_text);
 }
 
 static int remove_main(int argc, char **argv)
@@ -103,7 +104,7 @@ static int remove_main(int argc, char **argv)
     struct operate operate = {0};
 
     operate_parse(argc, argv, OPERATE_JSON | OPERATE_FORCE, "NAME",
-                  "Remove a manager for good: it can only come back as a new one.", &operate);
+                  "Remove a manager permanently. It can only rejoin as a new manager.", &operate);
     return change(argv, &operate, "RemoveManager", "is removed");
 }
 
@@ -112,7 +113,7 @@ static int promote_main(int argc, char **argv)
     struct operate operate = {0};
 
     operate_parse(argc, argv, OPERATE_JSON, "NAME",
-                  "Make a stand-by vote, also one that was demoted.", &operate);
+                  "Make a standby a voter, even if it was demoted.", &operate);
     return change(argv, &operate, "PromoteManager", "votes");
 }
 
@@ -121,35 +122,35 @@ static int demote_main(int argc, char **argv)
     struct operate operate = {0};
 
     operate_parse(argc, argv, OPERATE_JSON | OPERATE_FORCE, "NAME",
-                  "Make a manager a stand-by: it keeps the state and does not vote, until it is "
-                  "promoted again, even if voters are too few.",
+                  "Make a manager a standby. It keeps replicating the state but does not vote "
+                  "until it is promoted again, even if there are too few voters.",
                   &operate);
-    return change(argv, &operate, "DemoteManager", "is a stand-by");
+    return change(argv, &operate, "DemoteManager", "is a standby");
 }
 
 static int transfer_main(int argc, char **argv)
 {
     struct operate operate = {0};
-    json_t *answer;
+    json_t *response;
 
     operate_parse(argc, argv, OPERATE_JSON, "[NAME]",
-                  "Hand leadership to NAME, or to whoever has most of the log. Returns when it "
-                  "leads; calls that arrive meanwhile wait.",
+                  "Transfer leadership to NAME, or to the manager with the longest log. Returns "
+                  "once that manager leads; calls that arrive meanwhile wait.",
                   &operate);
-    answer = operate_ask(argv[0], &operate, "TransferLeadership", request_of(&operate));
-    return operate_finish(&operate, answer, reply_text(answer, "leader"), "leads");
+    response = operate_request(argv[0], &operate, "TransferLeadership", request_of(&operate));
+    return operate_finish(&operate, response, reply_text(response, "leader"), "leads");
 }
 
 int managers_main(int argc, char **argv)
 {
-    static const struct verb verbs[] = {
-        {"list", NULL, "who they are, who leads, how far each is", list_main},
-        {"remove", "NAME [--force]", "remove one for good", remove_main},
-        {"promote", "NAME", "make a stand-by vote", promote_main},
-        {"demote", "NAME [--force]", "make a voter a stand-by", demote_main},
-        {"transfer", "[NAME]", "hand leadership on", transfer_main},
+    static const struct cli_command verbs[] = {
+        {"list", NULL, "list the managers, their roles and log positions", list_main},
+        {"remove", "NAME [--force]", "remove a manager permanently", remove_main},
+        {"promote", "NAME", "make a standby a voter", promote_main},
+        {"demote", "NAME [--force]", "make a voter a standby", demote_main},
+        {"transfer", "[NAME]", "transfer leadership to another manager", transfer_main},
     };
 
-    return verb_run("cais managers", "The managers of this cluster.", verbs,
-                    sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais managers", "Manage this cluster's managers.", verbs,
+                        sizeof verbs / sizeof *verbs, argc, argv);
 }

@@ -1,6 +1,6 @@
 /*
- * `cais status`: asks each given manager for its own view and shows all of them, so that
- * differences can be seen.
+ * `cais status`: queries each given manager for its own view and shows them all, so that
+ * differences are visible.
  */
 #include <inttypes.h>
 #include <stdbool.h>
@@ -18,27 +18,27 @@
 
 enum { TIMEOUT_MS = 3000 };
 
-/* Ask a manager, and add its answer or the error to the list. Returns whether it answered. */
-static bool ask(struct contact *contact, size_t index, json_t *managers)
+/* Query a manager, and add its response or the error to the list. Return whether it responded. */
+static bool query_manager(struct contact *contact, size_t index, json_t *managers)
 {
-    struct client_answer answer = {0};
-    int r = contact_get(contact, index, "/cais/status", TIMEOUT_MS, &answer);
-    json_t *endpoint = reply_string(contact_place(contact, index));
+    struct client_response response = {0};
+    int r = contact_get(contact, index, "/cais/status", TIMEOUT_MS, &response);
+    json_t *endpoint = reply_string(contact_target(contact, index));
 
-    if (r == 0 && answer.status == 200 && json_is_object(answer.body)) {
-        json_object_set_new(answer.body, "endpoint", endpoint);
-        json_array_append_new(managers, answer.body);
+    if (r == 0 && response.status == 200 && json_is_object(response.body)) {
+        json_object_set_new(response.body, "endpoint", endpoint);
+        json_array_append_new(managers, response.body);
         return true;
     }
     json_array_append_new(
         managers, json_pack("{s:o, s:s}", "endpoint", endpoint, "error",
-                            r < 0 ? contact_problem(contact) : "the manager refused to answer"));
-    json_decref(answer.body);
+                            r < 0 ? contact_problem(contact) : "the manager refused the request"));
+    json_decref(response.body);
     return false;
 }
 
-/* Whether the manager can serve requests. Followers forward them to the leader; `ready` is only set
- * by the leader. */
+/* Return whether the manager can serve requests. Followers forward them to the leader, and only the
+ * leader sets `ready`. */
 static bool serves(const json_t *one)
 {
     const char *member = reply_text(one, "member");
@@ -55,7 +55,7 @@ static const char *ready_text(const json_t *one)
     return json_is_true(json_object_get(one, "disk_full")) ? "yes, disk full" : "yes";
 }
 
-/* The manager with the latest term knows best who leads. */
+/* Return the manager with the highest term, which has the most recent knowledge of the leader. */
 static const json_t *best_informed(const json_t *managers)
 {
     const json_t *best = NULL, *one;
@@ -126,24 +126,24 @@ int status_main(int argc, char **argv)
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .doc = "Show who leads, in which term, and how far each manager is."};
+        .doc = "Show the leader, the term, and each manager's position in the log."};
     json_t *managers = json_array();
     scope(contact_free) struct contact *contact = NULL;
-    bool answered = true;
+    bool all_responded = true;
 
     arguments_parse(argc, argv, &arguments);
     contact = contact_find(argv[0], &options);
-    for (size_t i = 0; contact_place(contact, i); i++) {
-        if (ask(contact, i, managers))
+    for (size_t i = 0; contact_target(contact, i); i++) {
+        if (query_manager(contact, i, managers))
             continue;
-        answered = false;
-        verb_failed(argv[0], "%s: %s", contact_place(contact, i),
-                    reply_text(json_array_get(managers, i), "error"));
+        all_responded = false;
+        cli_failed(argv[0], "%s: %s", contact_target(contact, i),
+                   reply_text(json_array_get(managers, i), "error"));
     }
     if (json)
         print_json(managers);
     else
         print_text(managers);
     json_decref(managers);
-    return answered ? EXIT_DONE : EXIT_FAILED;
+    return all_responded ? EXIT_DONE : EXIT_FAILED;
 }

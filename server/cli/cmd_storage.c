@@ -1,8 +1,9 @@
 /*
- * `cais storage check`: checks a manager's files and shows what is in them. Read-only, also while
- * the manager runs.
+ * `cais storage check`: verifies a manager's files and shows what they contain. It is read-only,
+ * and works while the manager runs.
  *
- * A child process reads the files: LMDB trusts its pages, so a damaged one may crash the reader.
+ * A child process reads the files, because LMDB trusts its pages and a damaged one may crash the
+ * reader.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -34,12 +35,11 @@ struct options {
 /* ---- results */
 
 static const char how_to_recover[] =
-    "If other managers are well: stop this one, take its directory away, and let it join them "
-    "anew.\n"
-    "If none is: restore a backup, or start the manager whose storage is whole with --recover.\n";
+    "If other managers are healthy: stop this one, remove its directory, and let it join again.\n"
+    "If none is: restore a backup, or start a manager whose storage is intact with --recover.\n";
 
 static void print_json(const char *dir, const struct storage_report *report,
-                       const struct log_secured *secured)
+                       const struct log_journaled *secured)
 {
     scope(buffer_fini) struct buffer out = {0};
 
@@ -69,25 +69,25 @@ static void print_json(const char *dir, const struct storage_report *report,
     fwrite(out.base, 1, out.len, stdout);
 }
 
-static void print_secured(const struct log_secured *secured)
+static void print_secured(const struct log_journaled *secured)
 {
     if (secured->batches == 0)
         return;
-    printf("journal: %zu batches behind that", secured->batches);
+    printf("journal: %zu further batches", secured->batches);
     if (secured->last > 0)
         printf(", log to %" PRIu64, secured->last);
     if (secured->vote.term > 0)
         printf(", term %" PRIu64, secured->vote.term);
-    printf(" (counts; the manager begins with it)\n");
+    printf(" (valid; the manager replays it at startup)\n");
 }
 
-static void print_text(const struct storage_report *report, const struct log_secured *secured)
+static void print_text(const struct storage_report *report, const struct log_journaled *secured)
 {
     printf("%-20s %12s\n", "DATABASE", "RECORDS");
     for (size_t i = 0; i < TABLE_COUNT; i++)
         printf("%-20s %12zu\n", table_names[i], report->records[i]);
-    printf("\nformat %" PRIu64 ", of manager %" PRIx64 ", term %" PRIu64 "\n",
-           report->identity.format, report->identity.owner, report->vote.term);
+    printf("\nformat %" PRIu64 ", manager %" PRIx64 ", term %" PRIu64 "\n", report->identity.format,
+           report->identity.owner, report->vote.term);
     if (report->log_last > 0)
         printf("log from %" PRIu64 " to %" PRIu64 ", ", report->log_first, report->log_last);
     else
@@ -98,7 +98,7 @@ static void print_text(const struct storage_report *report, const struct log_sec
     if (report->problem)
         printf("DAMAGED: %s\n", report->problem);
     else
-        printf("whole\n");
+        printf("intact\n");
 }
 
 static int print_line(void *context, struct bytes json)
@@ -111,7 +111,7 @@ static int print_line(void *context, struct bytes json)
 
 /* ---- reading */
 
-/* Open the directory's key, if one was named. False, after printing why, if that failed. */
+/* Open the directory's key, if one was given. Return false after printing an error. */
 static bool open_key(const char *program, const struct options *options, struct disk_key **out)
 {
     scope(disk_secret_fini) struct buffer secret = {0};
@@ -122,13 +122,13 @@ static bool open_key(const char *program, const struct options *options, struct 
     r = secret.len > 0 ? disk_key_open(options->dir, (struct bytes){secret.base, secret.len}, out)
                        : 0;
     if (r == DISK_KEY_REFUSED)
-        verb_failed(program, "this key does not open %s/disk.key", options->dir);
+        cli_failed(program, "this key does not open %s/disk.key", options->dir);
     if (r < 0)
-        verb_failed(program, "%s/disk.key: %s", options->dir, strerror(-r));
+        cli_failed(program, "%s/disk.key: %s", options->dir, strerror(-r));
     return r == 0 || r == DISK_KEY_ABSENT;
 }
 
-enum { OPENED_AGAIN = 100 }; /* A manager that runs may let its database grow meanwhile. */
+enum { OPEN_RETRIES = 100 }; /* A running manager may grow its database in the meantime. */
 
 static const char *reason(int r)
 {
@@ -136,22 +136,24 @@ static const char *reason(int r)
     case -EUCLEAN:
         return "the database is damaged";
     case -EBADMSG:
-        return "the journal is damaged, or of a newer state";
+        return "the journal is damaged, or belongs to a newer state";
     case -ENOKEY:
-        return "it is enciphered: its key is needed (--disk-key FILE), and its disk.key beside it";
+        return "it is encrypted: pass its key with --disk-key FILE, and keep its disk.key next to "
+               "it";
     default:
         return strerror(-r);
     }
 }
 
-/* Gives the environment and a read transaction of it; on failure too, as far as it came. */
+/* Open the environment and a read transaction. The caller releases whatever was opened, even on
+ * failure. */
 static int open_state(const char *dir, struct keyring *keys, struct env **env,
-                      struct log_secured *secured, struct txn **txn)
+                      struct log_journaled *secured, struct txn **txn)
 {
     int r = env_open_readonly(dir, table_names, TABLE_COUNT, keys, env);
 
     if (r == 0)
-        r = log_secured_get(*env, secured);
+        r = log_journaled_get(*env, secured);
     return r == 0 ? env_read(*env, txn) : r;
 }
 
@@ -161,35 +163,35 @@ static int check(const char *program, const struct options *options, const char 
     scope(env_free) struct env *env = NULL;
     scope(txn_abort) struct txn *txn = NULL;
     struct storage_report report = {0};
-    struct log_secured secured = {0};
-    bool whole;
+    struct log_journaled secured = {0};
+    bool is_intact;
     int r;
 
     if (!open_key(program, options, &key))
         return EXIT_FAILED;
     r = open_state(dir, key ? key->keys : NULL, &env, &secured, &txn);
-    for (int again = 0; r == -EAGAIN && again < OPENED_AGAIN; again++) {
+    for (int retry = 0; r == -EAGAIN && retry < OPEN_RETRIES; retry++) {
         env_free(steal(env));
         r = open_state(dir, key ? key->keys : NULL, &env, &secured, &txn);
     }
     if (r == 0)
         r = options->dump ? storage_dump(txn, print_line, NULL) : storage_verify(txn, &report);
     if (r == -ENOENT)
-        return verb_failed(program, "%s: no manager keeps its state here", dir);
+        return cli_failed(program, "%s: no manager state found", dir);
     if (r < 0)
-        return verb_failed(program, "%s: %s", dir, reason(r));
+        return cli_failed(program, "%s: %s", dir, reason(r));
     if (options->dump)
         return EXIT_DONE;
-    whole = !report.problem;
+    is_intact = !report.problem;
     if (options->json)
         print_json(dir, &report, &secured);
     else
         print_text(&report, &secured);
     fflush(stdout);
-    if (!whole)
+    if (!is_intact)
         fputs(how_to_recover, stderr);
     storage_report_fini(&report);
-    return whole ? EXIT_DONE : EXIT_FAILED;
+    return is_intact ? EXIT_DONE : EXIT_FAILED;
 }
 
 static int check_in_a_child(const char *program, const struct options *options, const char *dir)
@@ -200,7 +202,7 @@ static int check_in_a_child(const char *program, const struct options *options, 
     fflush(stdout);
     child = fork();
     if (child < 0)
-        return verb_failed(program, "no process to read in: %s", strerror(errno));
+        return cli_failed(program, "cannot start the reader process: %s", strerror(errno));
     if (child == 0) {
         int code = check(program, options, dir);
 
@@ -209,16 +211,17 @@ static int check_in_a_child(const char *program, const struct options *options, 
     }
     while (waitpid(child, &status, 0) < 0)
         if (errno != EINTR)
-            return verb_failed(program, "%s", strerror(errno));
+            return cli_failed(program, "%s", strerror(errno));
     if (WIFEXITED(status))
         return WEXITSTATUS(status);
-    verb_failed(program, "%s: data.mdb is damaged so that it cannot be read (%s)", dir,
-                strsignal(WTERMSIG(status)));
+    cli_failed(program, "%s: data.mdb is too damaged to be read (%s)", dir,
+               strsignal(WTERMSIG(status)));
     fputs(how_to_recover, stderr);
     return EXIT_FAILED;
 }
 
-/* Gives the database's directory: `state` in a manager's directory, or the given one itself. */
+/* Return the database directory: `state` inside a manager's directory, or else `dir` itself. The
+ * caller frees the result. */
 static char *database_in(const char *dir)
 {
     char *inner = mem_format("%s/state", dir);
@@ -233,24 +236,24 @@ static char *database_in(const char *dir)
 static int check_main(int argc, char **argv)
 {
     struct options options = {0};
-    static const char *const questions[] = {"which directory?"};
+    static const char *const missing_errors[] = {"missing DIR argument"};
     struct arguments_flag flags[2 + UNLOCK_FLAGS] = {
         {.name = "json", .letter = 'j', .help = "Print JSON", .set = &options.json},
         {.name = "dump",
          .letter = 'd',
-         .help = "Print every log entry and every record, a line of JSON each, instead",
+         .help = "Print every log entry and record instead, as one line of JSON each",
          .set = &options.dump},
     };
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .form = "DIR",
-        .doc = "Verify what a manager keeps in DIR: the format, every log entry and its checksum, "
-               "and the tables against themselves. Changes nothing; the manager may run.",
-        .words = &options.dir,
-        .least = 1,
-        .most = 1,
-        .questions = questions};
+        .usage = "DIR",
+        .doc = "Verify a manager's storage in DIR: the format, every log entry and its checksum, "
+               "and the consistency of the tables. Changes nothing, so the manager may be running.",
+        .positional = &options.dir,
+        .min = 1,
+        .max = 1,
+        .missing_errors = missing_errors};
     char *dir;
     int code;
 
@@ -265,10 +268,10 @@ static int check_main(int argc, char **argv)
 
 int storage_main(int argc, char **argv)
 {
-    static const struct verb verbs[] = {
-        {"check", "DIR [--json|--dump]", "is it whole, and what is in it", check_main},
+    static const struct cli_command verbs[] = {
+        {"check", "DIR [--json|--dump]", "verify the storage and show its contents", check_main},
     };
 
-    return verb_run(argv[0], "What a manager keeps on its disk.", verbs,
-                    sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch(argv[0], "Inspect a manager's storage on disk.", verbs,
+                        sizeof verbs / sizeof *verbs, argc, argv);
 }

@@ -1,4 +1,4 @@
-/* `cais token`: tokens with which nodes join the cluster. */
+/* `cais token`: the tokens that nodes use to join the cluster. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,59 +10,61 @@
 #include "server/cli/table.h"
 #include "server/cli/verb.h"
 
-static int make(int argc, char **argv, const char *action, const char *doc)
+static int create_token(int argc, char **argv, const char *action, const char *doc)
 {
     struct operate operate = {0};
     json_t *request = json_object();
-    json_t *answer = NULL;
-    bool fits = true;
+    json_t *response = NULL;
+    bool is_valid = true;
 
     operate_parse(argc, argv, OPERATE_JSON | OPERATE_TTL, "manager|worker", doc, &operate);
     json_object_set_new(request, "role", json_string(operate.names[0]));
     if (operate.ttl) {
-        fits = duration_seconds(operate.ttl) > 0;
+        is_valid = duration_seconds(operate.ttl) > 0;
         json_object_set_new(request, "ttlSeconds", json_integer(duration_seconds(operate.ttl)));
     }
-    if (fits)
-        answer = operate_ask(argv[0], &operate, action, request);
+    if (is_valid)
+        response = operate_request(argv[0], &operate, action, request);
     else
-        fprintf(stderr, "%s: --ttl: \"%s\" is not a time such as 90m, 24h or 30d\n", argv[0],
+        fprintf(stderr, "%s: --ttl: \"%s\" is not a duration such as 90m, 24h or 30d\n", argv[0],
                 operate.ttl);
-    if (answer && operate.json)
-        reply_print(answer);
-    else if (answer)
-        printf("%s\n", reply_text(answer, "token"));
-    if (!fits)
+    if (response && operate.json)
+        reply_print(response);
+    else if (response)
+        printf("%s\n", reply_text(response, "token"));
+    if (!is_valid)
         json_decref(request);
     operate_fini(&operate);
-    json_decref(answer);
-    return answer ? EXIT_DONE : fits ? EXIT_FAILED : EXIT_USAGE;
+    json_decref(response);
+    return response ? EXIT_DONE : is_valid ? EXIT_FAILED : EXIT_USAGE;
 }
 
 static int create_main(int argc, char **argv)
 {
-    return make(argc, argv, "CreateToken",
-                "Make a token with which managers, or workers, may join, and print it: it is "
-                "shown this once.");
+    return create_token(
+        argc, argv, "CreateToken",
+        "Create a join token for managers or for workers, and print it. It is shown only once.");
 }
 
 static int rotate_main(int argc, char **argv)
 {
-    return make(argc, argv, "RotateToken",
-                "Make a token and revoke all older ones of the same role, in one step.");
+    return create_token(
+        argc, argv, "RotateToken",
+        "Create a token and revoke all older tokens of the same role, in one step.");
 }
 
 static int revoke_main(int argc, char **argv)
 {
     struct operate operate = {0};
-    json_t *answer;
+    json_t *response;
 
     operate_parse(argc, argv, OPERATE_JSON, "ID",
-                  "Revoke a token: nobody joins with it from now on. Who has joined stays.",
+                  "Revoke a token, so that no more nodes can join with it. Nodes that have already "
+                  "joined stay.",
                   &operate);
-    answer =
-        operate_ask(argv[0], &operate, "RevokeToken", json_pack("{s:s}", "id", operate.names[0]));
-    return operate_finish(&operate, answer, operate.names[0], "is revoked");
+    response = operate_request(argv[0], &operate, "RevokeToken",
+                               json_pack("{s:s}", "id", operate.names[0]));
+    return operate_finish(&operate, response, operate.names[0], "is revoked");
 }
 
 /* ---- list */
@@ -88,31 +90,31 @@ static void print_tokens(const json_t *tokens)
 static int list_main(int argc, char **argv)
 {
     struct operate operate = {0};
-    json_t *answer;
+    json_t *response;
 
     operate_parse(argc, argv, OPERATE_JSON, NULL,
-                  "List the tokens, without their secrets, which nobody has but who made them.",
+                  "List the tokens. Their secrets are not stored, so they cannot be shown.",
                   &operate);
-    answer = operate_ask(argv[0], &operate, "ListTokens", json_object());
-    if (answer && operate.json)
-        reply_print(answer);
-    else if (answer)
-        print_tokens(json_object_get(answer, "tokens"));
+    response = operate_request(argv[0], &operate, "ListTokens", json_object());
+    if (response && operate.json)
+        reply_print(response);
+    else if (response)
+        print_tokens(json_object_get(response, "tokens"));
     operate_fini(&operate);
-    json_decref(answer);
-    return answer ? EXIT_DONE : EXIT_FAILED;
+    json_decref(response);
+    return response ? EXIT_DONE : EXIT_FAILED;
 }
 
 int token_main(int argc, char **argv)
 {
-    static const struct verb verbs[] = {
-        {"create", "manager|worker [--ttl TIME]", "make one and print it, this once", create_main},
-        {"rotate", "manager|worker [--ttl TIME]", "make one and revoke all older ones",
+    static const struct cli_command verbs[] = {
+        {"create", "manager|worker [--ttl TIME]", "create a token and print it once", create_main},
+        {"rotate", "manager|worker [--ttl TIME]", "create a token and revoke all older ones",
          rotate_main},
-        {"revoke", "ID", "nobody joins with it any more", revoke_main},
-        {"list", NULL, "those there are, without their secrets", list_main},
+        {"revoke", "ID", "revoke a token", revoke_main},
+        {"list", NULL, "list the tokens, without their secrets", list_main},
     };
 
-    return verb_run("cais token", "What newcomers show to join this cluster.", verbs,
-                    sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais token", "Manage the tokens that new nodes use to join this cluster.",
+                        verbs, sizeof verbs / sizeof *verbs, argc, argv);
 }

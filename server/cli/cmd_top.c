@@ -1,5 +1,5 @@
 /*
- * `cais top`: shows the tasks that use most, repeatedly if on a terminal.
+ * `cais top`: shows the tasks that use the most resources, and keeps refreshing on a terminal.
  */
 #include <inttypes.h>
 #include <jansson.h>
@@ -22,10 +22,11 @@
 
 enum {
     REFRESH_MS = 3000,
-    AGAIN_MS = 200, /* Retry while there is no leader, or workers have not reported to it yet, */
-    PATIENCE_MS = 4000, /* for this long. */
-    HEAD_LINES = 4,     /* Lines of the screen above the tasks. */
-    ID_SHOWN = 20,      /* The first 12 characters tell when the task was made. */
+    /* Retry interval while there is no leader, or workers have not reported to it yet. */
+    RETRY_MS = 200,
+    RETRY_TIMEOUT_MS = 4000, /* How long to keep retrying. */
+    HEAD_LINES = 4,          /* Screen lines above the task list. */
+    ID_SHOWN = 20,           /* The first 12 characters only encode the task's creation time. */
 };
 
 struct options {
@@ -39,7 +40,7 @@ struct options {
     Ask__Top__By by;
 };
 
-/* ---- figures */
+/* ---- formatting */
 
 static char *bytes_text(uint64_t bytes)
 {
@@ -134,9 +135,9 @@ static void print_json(const Ask__Usages *usages)
     json_decref(all);
 }
 
-/* ---- asking */
+/* ---- requests */
 
-/* Append the next part of the answer. Takes more. */
+/* Append the next part of the response, stealing the lines of `more`. */
 static void add_lines(Ask__Usages *usages, Ask__Usages *more)
 {
     usages->lines =
@@ -147,13 +148,13 @@ static void add_lines(Ask__Usages *usages, Ask__Usages *more)
     usages->more = more->more;
 }
 
-/* Read the remaining parts of the answer. Returns false after printing why. */
-static bool take_rest(struct ask *ask, Ask__Usages *usages)
+/* Read the remaining parts of the response. Return false after printing an error. */
+static bool read_remaining(struct query_client *client, Ask__Usages *usages)
 {
     while (usages->more) {
         Ask__Frame *next;
 
-        if (ask_next(ask, &next) < 0)
+        if (query_client_next(client, &next) < 0)
             return false;
         if (next->body_case == ASK__FRAME__BODY_USAGES)
             add_lines(usages, next->usages);
@@ -162,66 +163,69 @@ static bool take_rest(struct ask *ask, Ask__Usages *usages)
     return true;
 }
 
-/* Ask once. Gives the frame, a Usages or an End; NULL after printing why. */
-static Ask__Frame *ask_once(const char *program, const struct options *options, uint32_t most)
+/* Query once. Return a Usages or End frame that the caller frees, or NULL after printing an
+ * error. */
+static Ask__Frame *query_once(const char *program, const struct options *options,
+                              uint32_t max_lines)
 {
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Top top = ASK__TOP__INIT;
     Ask__Frame *frame = NULL;
-    struct ask ask;
+    struct query_client client;
 
     top.by = options->by;
-    top.most = most;
+    top.most = max_lines;
     top.containers = options->containers;
     question.what_case = ASK__QUESTION__WHAT_TOP;
     question.top = &top;
     question.task = (char *)options->service;
     question.cluster = (char *)options->cluster;
-    if (ask_open(program, options->contact, &question, &ask))
-        ask_next(&ask, &frame);
-    if (frame && frame->body_case == ASK__FRAME__BODY_USAGES && !take_rest(&ask, frame->usages)) {
+    if (query_client_open(program, options->contact, &question, &client))
+        query_client_next(&client, &frame);
+    if (frame && frame->body_case == ASK__FRAME__BODY_USAGES &&
+        !read_remaining(&client, frame->usages)) {
         ask__frame__free_unpacked(frame, NULL);
         frame = NULL;
-        ask_close(&ask);
+        query_client_close(&client);
         return NULL;
     }
-    ask_close(&ask);
+    query_client_close(&client);
     return frame;
 }
 
-static bool is_for_now(const Ask__Frame *frame)
+static bool should_retry(const Ask__Frame *frame)
 {
     return frame->body_case == ASK__FRAME__BODY_USAGES ? frame->usages->silent > 0
            : frame->body_case == ASK__FRAME__BODY_END  ? frame->end->again
                                                        : false;
 }
 
-/* Ask, and retry for a moment while the answer is incomplete, unless a signal arrives. Gives the
- * frame, a Usages; NULL after printing why. */
-static Ask__Frame *ask_usages(const char *program, const struct options *options, uint32_t most,
-                              int signals)
+/* Query, and retry briefly while the response is incomplete, unless a signal arrives. Return a
+ * Usages frame that the caller frees, or NULL after printing an error. */
+static Ask__Frame *query_usages(const char *program, const struct options *options,
+                                uint32_t max_lines, int signals)
 {
     struct pollfd ready = {.fd = signals, .events = POLLIN};
-    Ask__Frame *frame = ask_once(program, options, most);
+    Ask__Frame *frame = query_once(program, options, max_lines);
 
-    for (int ms = 0; frame && is_for_now(frame) && ms < PATIENCE_MS; ms += AGAIN_MS) {
-        if (poll(&ready, 1, AGAIN_MS) > 0)
+    for (int ms = 0; frame && should_retry(frame) && ms < RETRY_TIMEOUT_MS; ms += RETRY_MS) {
+        if (poll(&ready, 1, RETRY_MS) > 0)
             break;
         ask__frame__free_unpacked(frame, NULL);
-        frame = ask_once(program, options, most);
+        frame = query_once(program, options, max_lines);
     }
     if (!frame || frame->body_case == ASK__FRAME__BODY_USAGES)
         return frame;
-    verb_failed(program, "%s",
-                frame->body_case == ASK__FRAME__BODY_END ? frame->end->problem
-                                                         : "the manager answers something else");
+    cli_failed(program, "%s",
+               frame->body_case == ASK__FRAME__BODY_END ? frame->end->problem
+                                                        : "unexpected response from the manager");
     ask__frame__free_unpacked(frame, NULL);
     return NULL;
 }
 
 static int show_once(const char *program, const struct options *options)
 {
-    Ask__Frame *frame = ask_usages(program, options, 0, -1);
+    Ask__Frame *frame = query_usages(program, options, 0, -1);
 
     if (!frame)
         return EXIT_FAILED;
@@ -234,21 +238,21 @@ static int show_once(const char *program, const struct options *options)
 }
 
 /* Refresh until a signal arrives. */
-static int show_on(const char *program, const struct options *options)
+static int show_live(const char *program, const struct options *options)
 {
     struct screen screen;
-    bool goes_on = true;
+    bool keep_running = true;
 
     screen_open(&screen, false);
-    output_raw_text(STDOUT_FILENO, "\033[?7l"); /* Cut long lines instead of wrapping them. */
-    while (goes_on) {
+    output_raw_text(STDOUT_FILENO, "\033[?7l"); /* Truncate long lines instead of wrapping them. */
+    while (keep_running) {
         struct pollfd signals = {.fd = screen.signals, .events = POLLIN};
         uint32_t columns, rows;
         Ask__Frame *frame;
 
         screen_size(&columns, &rows);
-        frame =
-            ask_usages(program, options, rows > HEAD_LINES ? rows - HEAD_LINES : 1, screen.signals);
+        frame = query_usages(program, options, rows > HEAD_LINES ? rows - HEAD_LINES : 1,
+                             screen.signals);
         if (!frame)
             break;
         output_raw_text(STDOUT_FILENO, "\033[H\033[2J"); /* Clear the screen. */
@@ -256,11 +260,11 @@ static int show_on(const char *program, const struct options *options)
         fflush(stdout);
         ask__frame__free_unpacked(frame, NULL);
         if (poll(&signals, 1, REFRESH_MS) > 0)
-            goes_on = screen_signal(&screen) == SIGWINCH;
+            keep_running = screen_signal(&screen) == SIGWINCH;
     }
     output_raw_text(STDOUT_FILENO, "\033[?7h");
     screen_close(&screen);
-    return goes_on ? EXIT_FAILED : EXIT_DONE;
+    return keep_running ? EXIT_FAILED : EXIT_DONE;
 }
 
 static bool read_sort(struct options *options)
@@ -278,43 +282,47 @@ static bool read_sort(struct options *options)
 int top_main(int argc, char **argv)
 {
     struct options options = {.service = "", .cluster = "", .sort = "cpu"};
-    struct contact_options asked = {0};
+    struct contact_options contact_options = {0};
     scope(contact_free) struct contact *contact = NULL;
     const struct arguments_flag flags[] = {
-        CONTACT_FLAGS(&asked),
+        CONTACT_FLAGS(&contact_options),
         {.name = "sort",
          .letter = 's',
          .argument = "BY",
-         .help = "cpu, memory, network or disk [cpu]",
+         .help = "Sort by cpu, memory, network or disk [cpu]",
          .text = &options.sort},
         {.name = "containers",
          .letter = 'c',
-         .help = "A line for each container, not for each task",
+         .help = "Show one line per container instead of per task",
          .set = &options.containers},
         {.name = "cluster",
          .letter = 'C',
          .argument = "NAME",
-         .help = "Of this cluster alone [all]",
+         .help = "Show only this cluster [all]",
          .text = &options.cluster},
-        {.name = "once", .letter = '1', .help = "Print all of them once", .set = &options.once},
-        {.name = "json", .letter = 'j', .help = "The same as JSON", .set = &options.json},
+        {.name = "once",
+         .letter = '1',
+         .help = "Print all tasks once and exit",
+         .set = &options.once},
+        {.name = "json", .letter = 'j', .help = "Like --once, as JSON", .set = &options.json},
     };
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .form = "[SERVICE]",
-        .doc = "Show which tasks use most, of all or of a service, every few seconds; once if the "
-               "output is no terminal. CPU is of one core.",
-        .words = &options.service,
-        .most = 1};
+        .usage = "[SERVICE]",
+        .doc = "Show the tasks that use the most resources, across all services or for one. "
+               "Refreshes every few seconds, or prints once if the output is not a terminal. CPU "
+               "is a percentage of one core.",
+        .positional = &options.service,
+        .max = 1};
 
     arguments_parse(argc, argv, &arguments);
     if (!read_sort(&options)) {
-        verb_failed(argv[0], "--sort %s: cpu, memory, network or disk is expected", options.sort);
+        cli_failed(argv[0], "--sort %s: expected cpu, memory, network or disk", options.sort);
         return EXIT_USAGE;
     }
-    options.contact = contact = contact_find(argv[0], &asked);
-    if (options.json || options.once || !screen_is_there())
+    options.contact = contact = contact_find(argv[0], &contact_options);
+    if (options.json || options.once || !screen_is_terminal())
         return show_once(argv[0], &options);
-    return show_on(argv[0], &options);
+    return show_live(argv[0], &options);
 }

@@ -1,4 +1,4 @@
-/* `cais workers`: lists workers, drains and checks them. */
+/* `cais workers`: lists, drains and checks workers. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +16,8 @@
 
 static const char *pool_of(const json_t *worker)
 {
-    const char *pool = reply_text(worker, "capacityProvider"); /* Older managers lack it. */
+    /* Older managers do not send this member. */
+    const char *pool = reply_text(worker, "capacityProvider");
 
     return pool && *pool ? pool : "-";
 }
@@ -28,7 +29,7 @@ static const char *agent_of(const json_t *worker)
     return reply_text(worker, "impairment") ? "impaired" : "connected";
 }
 
-/* "auto:4514". Gives. */
+/* Return a string such as "auto:4514". The caller frees it. */
 static char *overlay_of(const json_t *worker)
 {
     const char *overlay = reply_text(worker, "overlay");
@@ -41,7 +42,7 @@ static void print_workers(const json_t *workers)
 {
     scope(table_free) struct table *table =
         table_new("WORKER", "CLUSTER", "ZONE", "POOL", "STATUS", "AGENT", "RUNNING", "PENDING",
-                  "STOPS REST AT (UTC)", "ID", "SUBNET", "OVERLAY", NULL);
+                  "DRAIN DEADLINE (UTC)", "ID", "SUBNET", "OVERLAY", NULL);
     const json_t *one;
     size_t i;
 
@@ -69,39 +70,39 @@ static void print_workers(const json_t *workers)
 static int list_main(int argc, char **argv)
 {
     struct operate operate = {0};
-    json_t *answer;
+    json_t *response;
 
     operate_parse(argc, argv, OPERATE_JSON, NULL,
-                  "List the workers of all clusters, with how many tasks each has.", &operate);
-    answer = operate_ask(argv[0], &operate, "ListWorkers", json_object());
-    if (answer && operate.json)
-        reply_print(answer);
-    else if (answer)
-        print_workers(json_object_get(answer, "workers"));
+                  "List the workers of all clusters, with their task counts.", &operate);
+    response = operate_request(argv[0], &operate, "ListWorkers", json_object());
+    if (response && operate.json)
+        reply_print(response);
+    else if (response)
+        print_workers(json_object_get(response, "workers"));
     operate_fini(&operate);
-    json_decref(answer);
-    return answer ? EXIT_DONE : EXIT_FAILED;
+    json_decref(response);
+    return response ? EXIT_DONE : EXIT_FAILED;
 }
 
 /* ---- drain, activate */
 
 static int change(char **argv, struct operate *operate, const char *action, json_t *request,
-                  const char *said)
+                  const char *done_text)
 {
-    json_t *answer = operate_ask(argv[0], operate, action, request);
-    const json_t *worker = json_object_get(answer, "worker");
+    json_t *response = operate_request(argv[0], operate, action, request);
+    const json_t *worker = json_object_get(response, "worker");
 
-    if (answer && operate->json)
-        reply_print(answer);
-    else if (answer)
-        printf("%s %s: %lld tasks\n", reply_text(worker, "name"), said,
+    if (response && operate->json)
+        reply_print(response);
+    else if (response)
+        printf("%s %s: %lld tasks\n", reply_text(worker, "name"), done_text,
                reply_number(worker, "runningTasks") + reply_number(worker, "pendingTasks"));
     operate_fini(operate);
-    json_decref(answer);
-    return answer ? EXIT_DONE : EXIT_FAILED;
+    json_decref(response);
+    return response ? EXIT_DONE : EXIT_FAILED;
 }
 
-/* Add a duration to the request. Returns false, after printing why, if it is invalid. */
+/* Add a duration to the request. If it is invalid, print an error and return false. */
 static bool add_deadline(const char *program, const char *flag, const char *text, json_t *request)
 {
     long long seconds = duration_seconds(text);
@@ -110,7 +111,8 @@ static bool add_deadline(const char *program, const char *flag, const char *text
         json_object_set_new(request, "deadlineSeconds", json_integer(seconds));
         return true;
     }
-    fprintf(stderr, "%s: %s: \"%s\" is not a time such as 90s, 10m or 2h\n", program, flag, text);
+    fprintf(stderr, "%s: %s: \"%s\" is not a duration such as 90s, 10m or 2h\n", program, flag,
+            text);
     return false;
 }
 
@@ -120,9 +122,9 @@ static int drain_main(int argc, char **argv)
     json_t *request;
 
     operate_parse(argc, argv, OPERATE_JSON | OPERATE_DEADLINE, "NAME",
-                  "Let a worker get no more tasks. Those of services are replaced elsewhere, as "
-                  "their deployment configurations allow, and then stopped; others run on, unless "
-                  "there is a deadline. NAME may be its id.",
+                  "Stop placing tasks on a worker. Service tasks are replaced elsewhere, as their "
+                  "deployment configurations allow, and then stopped. Other tasks keep running "
+                  "unless there is a deadline. NAME may be the worker's ID.",
                   &operate);
     request = json_pack("{s:s}", "name", operate.names[0]);
     if (operate.deadline && !add_deadline(argv[0], "--deadline", operate.deadline, request)) {
@@ -139,9 +141,9 @@ static int reclaim_main(int argc, char **argv)
     json_t *request;
 
     operate_parse(argc, argv, OPERATE_JSON | OPERATE_NOTICE, "NAME",
-                  "Take a machine back, as Amazon does with Spot capacity: its tasks are replaced "
-                  "elsewhere at once, and what is still there when the notice is over is stopped. "
-                  "Their stop code is SpotInterruption. NAME may be the worker's id.",
+                  "Reclaim a machine, as AWS does with Spot capacity. Its tasks are replaced "
+                  "elsewhere immediately, and any that remain when the notice period ends are "
+                  "stopped. Their stop code is SpotInterruption. NAME may be the worker's ID.",
                   &operate);
     request = json_pack("{s:s, s:b}", "name", operate.names[0], "reclaim", true);
     if (!add_deadline(argv[0], "--notice", operate.notice, request)) {
@@ -157,7 +159,7 @@ static int activate_main(int argc, char **argv)
     struct operate operate = {0};
 
     operate_parse(argc, argv, OPERATE_JSON, "NAME",
-                  "Let a worker that drains get tasks again, and keep those it still has.",
+                  "Let a draining worker receive tasks again and keep the ones it still has.",
                   &operate);
     return change(argv, &operate, "ActivateWorker", json_pack("{s:s}", "name", operate.names[0]),
                   "is active");
@@ -167,20 +169,20 @@ static int remove_main(int argc, char **argv)
 {
     struct operate operate = {0};
 
-    operate_parse(
-        argc, argv, OPERATE_JSON, "NAME",
-        "Remove a worker for good: its tasks are replaced at once, its certificate and its "
-        "key are of no use any more. The machine may join anew with an empty directory and "
-        "a token. NAME may be its id.",
-        &operate);
+    operate_parse(argc, argv, OPERATE_JSON, "NAME",
+                  "Remove a worker permanently. Its tasks are replaced immediately, and its "
+                  "certificate and key are revoked. The machine can join again with an empty "
+                  "directory and a token. NAME may be the worker's ID.",
+                  &operate);
     return change(argv, &operate, "RemoveWorker", json_pack("{s:s}", "name", operate.names[0]),
                   "is removed");
 }
 
 /* ---- check */
 
-/* The next word of a line; moves on behind the spaces that follow it. Gives. */
-static json_t *take_word(const char **line)
+/* Return the next word of a line as a JSON string, and advance past the spaces after it. The caller
+ * frees the result. */
+static json_t *next_word(const char **line)
 {
     const struct bytes word = {*line, strcspn(*line, " \n")};
 
@@ -188,24 +190,24 @@ static json_t *take_word(const char **line)
     return reply_bytes(word);
 }
 
-/* Workers of all versions report in lines of a verdict, a subject and a text. */
+/* Workers of every version report lines that consist of a verdict, a subject and a message. */
 static void print_checks(const char *report, bool works)
 {
     json_t *checks = json_array();
 
     while (*report) {
-        json_t *verdict = take_word(&report), *subject = take_word(&report);
+        json_t *verdict = next_word(&report), *subject = next_word(&report);
         const struct bytes text = {report, strcspn(report, "\n")};
 
         json_array_append_new(checks, json_pack("{s:o, s:o, s:o}", "verdict", verdict, "subject",
                                                 subject, "text", reply_bytes(text)));
         report += text.len + (report[text.len] == '\n');
     }
-    reply_give(json_pack("{s:b, s:o}", "works", works, "checks", checks));
+    reply_print_and_free(json_pack("{s:b, s:o}", "works", works, "checks", checks));
 }
 
-/* Returns the worker's exit code; -1 after printing why there is none. */
-static int hear_report(struct ask *ask, struct buffer *out)
+/* Return the worker's exit code, or -1 after printing an error. */
+static int receive_report(struct query_client *client, struct buffer *out)
 {
     enum { REPORT_BYTES = 1 << 20, NOT_YET = -2 };
     int code = NOT_YET;
@@ -213,58 +215,60 @@ static int hear_report(struct ask *ask, struct buffer *out)
     while (code == NOT_YET) {
         Ask__Frame *frame;
 
-        if (ask_next(ask, &frame) < 0)
+        if (query_client_next(client, &frame) < 0)
             return -1;
         if (frame->body_case == ASK__FRAME__BODY_OUTPUT && out->len < REPORT_BYTES)
             buffer_append(out, frame->output->data.data, frame->output->data.len);
         if (frame->body_case == ASK__FRAME__BODY_END)
-            code = *frame->end->problem ? -verb_failed(ask->program, "%s", frame->end->problem)
+            code = *frame->end->problem ? -cli_failed(client->program, "%s", frame->end->problem)
                                         : frame->end->code != 0;
         ask__frame__free_unpacked(frame, NULL);
     }
     return code;
 }
 
-/* Ask the worker itself, in the same way as about its tasks. */
+/* The query goes to the worker itself, the same way as queries about its tasks. */
 static int check_main(int argc, char **argv)
 {
     struct operate operate = {0};
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Check check = ASK__CHECK__INIT;
     scope(buffer_fini) struct buffer report = {0};
-    struct ask ask;
+    struct query_client client;
     int code;
 
     operate_parse(
         argc, argv, OPERATE_JSON, "NAME",
-        "Ask a worker what its machine can do, and what to do about the rest. NAME may be "
-        "its id. Exits with 1 if something keeps it from working.",
+        "Check which features a worker's machine supports, and show how to fix what is missing. "
+        "NAME may be the worker's ID. Exits with 1 if a problem prevents it from running tasks.",
         &operate);
     question.what_case = ASK__QUESTION__WHAT_CHECK;
     question.check = &check;
     question.worker = (char *)(uintptr_t)operate.names[0];
-    code = ask_open(argv[0], operate.contact, &question, &ask) ? hear_report(&ask, &report) : -1;
+    code = query_client_open(argv[0], operate.contact, &question, &client)
+               ? receive_report(&client, &report)
+               : -1;
     if (!operate.json)
         fputs(buffer_text(&report), stdout);
     else if (code >= 0)
         print_checks(buffer_text(&report), code == EXIT_DONE);
-    ask_close(&ask);
+    query_client_close(&client);
     operate_fini(&operate);
     return code < 0 ? EXIT_FAILED : code;
 }
 
 int workers_main(int argc, char **argv)
 {
-    static const struct verb verbs[] = {
-        {"list", NULL, "who they are, and what they have", list_main},
-        {"drain", "NAME [--deadline TIME]", "move its tasks elsewhere", drain_main},
-        {"reclaim", "NAME [--notice TIME]", "take the machine back, as a Spot interruption does",
+    static const struct cli_command verbs[] = {
+        {"list", NULL, "list the workers and their task counts", list_main},
+        {"drain", "NAME [--deadline TIME]", "move a worker's tasks elsewhere", drain_main},
+        {"reclaim", "NAME [--notice TIME]", "reclaim a machine, like a Spot interruption",
          reclaim_main},
-        {"activate", "NAME", "give it tasks again", activate_main},
-        {"check", "NAME", "what its machine can do", check_main},
-        {"remove", "NAME", "it is none any more, nor is who has its key", remove_main},
+        {"activate", "NAME", "let a draining worker receive tasks again", activate_main},
+        {"check", "NAME", "check what a worker's machine supports", check_main},
+        {"remove", "NAME", "remove a worker and revoke its key", remove_main},
     };
 
-    return verb_run("cais workers", "The workers, which run the tasks.", verbs,
-                    sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais workers", "Manage the workers, which run the tasks.", verbs,
+                        sizeof verbs / sizeof *verbs, argc, argv);
 }

@@ -1,4 +1,4 @@
-/* `cais zone`: evacuates a zone, fences it, and lets it return. */
+/* `cais zone`: evacuates, fences and reopens zones. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,8 +12,8 @@
 #include "server/cli/verb.h"
 
 enum {
-    LOOK_EVERY_MS = 500,
-    STUCK_LOOKS = 60, /* Without a change; then a hint is printed. */
+    POLL_INTERVAL_MS = 500,
+    STUCK_POLLS = 60, /* Polls without progress before a hint is printed. */
 };
 
 /* ---- list */
@@ -40,74 +40,76 @@ static void print_zones(const json_t *zones)
 static int list_main(int argc, char **argv)
 {
     struct operate operate = {0};
-    json_t *answer;
+    json_t *response;
 
-    operate_parse(argc, argv, OPERATE_JSON, NULL, "List the zones that workers are in.", &operate);
-    answer = operate_ask(argv[0], &operate, "ListZones", json_object());
-    if (answer && operate.json)
-        reply_print(answer);
-    else if (answer)
-        print_zones(json_object_get(answer, "zones"));
+    operate_parse(argc, argv, OPERATE_JSON, NULL, "List the zones that have workers.", &operate);
+    response = operate_request(argv[0], &operate, "ListZones", json_object());
+    if (response && operate.json)
+        reply_print(response);
+    else if (response)
+        print_zones(json_object_get(response, "zones"));
     operate_fini(&operate);
-    json_decref(answer);
-    return answer ? EXIT_DONE : EXIT_FAILED;
+    json_decref(response);
+    return response ? EXIT_DONE : EXIT_FAILED;
 }
 
 /* ---- waiting for a zone to become empty */
 
 struct progress {
     const struct operate *operate;
-    const char *count; /* The member that has to become 0. */
+    const char *count; /* The JSON member that must reach 0. */
     long long left;
-    unsigned looks; /* Since the last change. */
+    unsigned polls; /* Polls since the last change. */
 };
 
-/* The zone's present state. Gives; NULL: no answer now, as when the leader changes. */
-static json_t *look(const struct operate *operate)
+/* Fetch the zone's current state, which the caller frees. Return NULL if there is no response, for
+ * example during a leader change. */
+static json_t *fetch_zone(const struct operate *operate)
 {
-    json_t *answer = operate_try(operate, "ListZones", json_object());
+    json_t *response = operate_try(operate, "ListZones", json_object());
     json_t *one, *found = NULL;
     size_t i;
 
-    json_array_foreach(json_object_get(answer, "zones"), i, one)
+    json_array_foreach(json_object_get(response, "zones"), i, one)
     {
         if (strcmp(reply_text(one, "name"), operate->names[0]) == 0)
             found = json_incref(one);
     }
-    json_decref(answer);
+    json_decref(response);
     return found;
 }
 
-static void tell(struct progress *progress, long long left)
+static void print_progress(struct progress *progress, long long left)
 {
     if (progress->operate->json)
         return;
     if (left != progress->left) {
         printf("%s: %lld to go\n", progress->operate->names[0], left);
-        progress->looks = 0;
-    } else if (++progress->looks == STUCK_LOOKS) {
-        printf("%s: nothing has changed for half a minute. Is there room elsewhere? A service's "
-               "events say what it lacks; protected tasks stay until they may go.\n",
+        progress->polls = 0;
+    } else if (++progress->polls == STUCK_POLLS) {
+        printf("%s: no progress for 30 seconds. Is there spare capacity elsewhere? A service's "
+               "events show what it needs; protected tasks stay until their protection ends.\n",
                progress->operate->names[0]);
     }
     progress->left = left;
     fflush(stdout);
 }
 
-/* Wait until the count is 0, or another command has changed the zone's status. Takes zone, the
- * answer to the request; gives its last state. */
+/* Wait until the count is 0, or until another command changes the zone's status. Takes ownership of
+ * `zone`, from the response to the request. Return the zone's last state, which the caller
+ * frees. */
 static json_t *wait_until_empty(const struct operate *operate, const char *count, json_t *zone)
 {
-    const struct timespec pause = {0, LOOK_EVERY_MS * 1000000L};
+    const struct timespec pause = {0, POLL_INTERVAL_MS * 1000000L};
     struct progress progress = {.operate = operate, .count = count, .left = -1};
     char *status = mem_string(reply_text(zone, "status"));
 
     while (reply_number(zone, count) > 0 && strcmp(reply_text(zone, "status"), status) == 0) {
         json_t *next;
 
-        tell(&progress, reply_number(zone, count));
+        print_progress(&progress, reply_number(zone, count));
         nanosleep(&pause, NULL);
-        next = look(operate);
+        next = fetch_zone(operate);
         if (!next)
             continue;
         json_decref(zone);
@@ -119,7 +121,7 @@ static json_t *wait_until_empty(const struct operate *operate, const char *count
 
 /* ---- evacuate, fence, return */
 
-static void print_end(const struct operate *operate, const json_t *zone, const char *said)
+static void print_end(const struct operate *operate, const json_t *zone, const char *done_text)
 {
     const char *status = reply_text(zone, "status");
     long long tasks = reply_number(zone, "tasks");
@@ -128,19 +130,20 @@ static void print_end(const struct operate *operate, const json_t *zone, const c
         reply_print(zone);
         return;
     }
-    printf("%s %s", reply_text(zone, "name"), said);
+    printf("%s %s", reply_text(zone, "name"), done_text);
     if (tasks > 0 && strcmp(status, "EVACUATING") == 0 && reply_number(zone, "serviceTasks") == 0)
-        printf("; %lld tasks of no service stay there", tasks);
+        printf("; %lld standalone tasks remain there", tasks);
     putchar('\n');
 }
 
-static int set(char **argv, struct operate *operate, const char *status, const char *said)
+static int set_status(char **argv, struct operate *operate, const char *status,
+                      const char *done_text)
 {
     bool opens = strcmp(status, "OPEN") == 0, evacuates = strcmp(status, "EVACUATING") == 0;
-    json_t *answer =
-        operate_ask(argv[0], operate, "SetZone",
-                    json_pack("{s:s, s:s}", "name", operate->names[0], "status", status));
-    json_t *zone = json_incref(json_object_get(answer, "zone"));
+    json_t *response =
+        operate_request(argv[0], operate, "SetZone",
+                        json_pack("{s:s, s:s}", "name", operate->names[0], "status", status));
+    json_t *zone = json_incref(json_object_get(response, "zone"));
     bool done = zone != NULL;
 
     if (zone && !opens && !operate->no_wait) {
@@ -148,12 +151,12 @@ static int set(char **argv, struct operate *operate, const char *status, const c
         done = strcmp(reply_text(zone, "status"), status) == 0;
     }
     if (done)
-        print_end(operate, zone, operate->no_wait ? "is being emptied" : said);
+        print_end(operate, zone, operate->no_wait ? "is being emptied" : done_text);
     else if (zone)
-        verb_failed(argv[0], "%s is %s meanwhile", reply_text(zone, "name"),
-                    reply_text(zone, "status"));
+        cli_failed(argv[0], "%s has changed to %s in the meantime", reply_text(zone, "name"),
+                   reply_text(zone, "status"));
     json_decref(zone);
-    json_decref(answer);
+    json_decref(response);
     operate_fini(operate);
     return done ? EXIT_DONE : EXIT_FAILED;
 }
@@ -162,14 +165,13 @@ static int evacuate_main(int argc, char **argv)
 {
     struct operate operate = {0};
 
-    operate_parse(
-        argc, argv, OPERATE_JSON | OPERATE_NO_WAIT, "ZONE",
-        "Move all services out of a zone: each task is replaced elsewhere first and then "
-        "stopped, as the service's deployment configuration allows. The zone gets nothing "
-        "until it returns. Goes on whatever becomes of this command, and may be asked "
-        "again to see how far it is.",
-        &operate);
-    return set(argv, &operate, "EVACUATING", "is evacuated");
+    operate_parse(argc, argv, OPERATE_JSON | OPERATE_NO_WAIT, "ZONE",
+                  "Move all services out of a zone. Each task is replaced elsewhere and then "
+                  "stopped, as its service's deployment configuration allows. The zone gets no new "
+                  "tasks until `cais zone return`. The evacuation continues even if this command "
+                  "is interrupted; run it again to see the progress.",
+                  &operate);
+    return set_status(argv, &operate, "EVACUATING", "is evacuated");
 }
 
 static int fence_main(int argc, char **argv)
@@ -178,10 +180,10 @@ static int fence_main(int argc, char **argv)
 
     operate_parse(
         argc, argv, OPERATE_JSON | OPERATE_NO_WAIT, "ZONE",
-        "Stop everything in a zone at once, and give it nothing until it returns. Services "
-        "replace what they lose. Workers that come back are told so as well.",
+        "Stop all tasks in a zone immediately, and place none there until `cais zone return`. "
+        "Services replace the tasks they lose. Workers that reconnect later are fenced too.",
         &operate);
-    return set(argv, &operate, "FENCED", "is fenced and empty");
+    return set_status(argv, &operate, "FENCED", "is fenced and empty");
 }
 
 static int return_main(int argc, char **argv)
@@ -189,19 +191,21 @@ static int return_main(int argc, char **argv)
     struct operate operate = {0};
 
     operate_parse(argc, argv, OPERATE_JSON, "ZONE",
-                  "Open a zone again. Services that balance themselves come back to it.", &operate);
-    return set(argv, &operate, "OPEN", "is open");
+                  "Reopen a zone. Services with zone rebalancing move tasks back to it.", &operate);
+    return set_status(argv, &operate, "OPEN", "is open");
 }
 
 int zone_main(int argc, char **argv)
 {
-    static const struct verb verbs[] = {
-        {"list", NULL, "which there are, and what they have", list_main},
-        {"evacuate", "ZONE [--no-wait]", "replace all elsewhere, then stop it", evacuate_main},
-        {"fence", "ZONE [--no-wait]", "stop all of it at once", fence_main},
-        {"return", "ZONE", "open it again", return_main},
+    static const struct cli_command verbs[] = {
+        {"list", NULL, "list the zones with their workers and tasks", list_main},
+        {"evacuate", "ZONE [--no-wait]", "replace a zone's tasks elsewhere, then stop them",
+         evacuate_main},
+        {"fence", "ZONE [--no-wait]", "stop all tasks in a zone immediately", fence_main},
+        {"return", "ZONE", "reopen a zone", return_main},
     };
 
-    return verb_run("cais zone", "The availability zones, which fail as a whole.", verbs,
-                    sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais zone",
+                        "Manage availability zones, the groups of machines that fail together.",
+                        verbs, sizeof verbs / sizeof *verbs, argc, argv);
 }

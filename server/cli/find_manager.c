@@ -14,19 +14,19 @@
 
 struct arguments_flag find_manager_flag(const char **dir)
 {
-    return (struct arguments_flag){
-        .name = "dir",
-        .letter = 'd',
-        .argument = "DIR",
-        .help = "The directory of a manager of this machine, or one that holds some, as a lab's "
-                "[" MANAGERS_DIR ", or the lab's]",
-        .text = dir};
+    return (struct arguments_flag){.name = "dir",
+                                   .letter = 'd',
+                                   .argument = "DIR",
+                                   .help =
+                                       "A local manager's directory, or one that contains several, "
+                                       "such as a lab's [" MANAGERS_DIR ", or the lab's]",
+                                   .text = dir};
 }
 
 char *find_setting(const char *name, bool *out_is_in_file)
 {
     const struct argp_option known[] = {{.name = name, .arg = "VALUE"}, {0}};
-    /* If we may not read the file, it is not for our managers. */
+    /* A file that this user cannot read is not about this user's managers. */
     const char *file = access(SETTINGS_FILE, R_OK) == 0 ? SETTINGS_FILE : "/dev/null";
     scope(text_free) char *variable = settings_variable(name);
     char *nothing[] = {"cais", NULL}, **settings, *found = NULL;
@@ -50,7 +50,7 @@ char *find_manager_setting(const char *dir)
     return dir ? mem_string(dir) : find_setting("dir", NULL);
 }
 
-static bool serves(const char *dir, const char *socket)
+static bool is_listening(const char *dir, const char *socket)
 {
     int fd;
 
@@ -62,26 +62,26 @@ static bool serves(const char *dir, const char *socket)
 
 static char *find_in(const char *dir, const char *socket)
 {
-    scope(directory_close) DIR *folder = NULL;
+    scope(directory_close) DIR *listing = NULL;
 
-    if (serves(dir, socket))
+    if (is_listening(dir, socket))
         return mem_string(dir);
-    folder = opendir(dir);
-    for (const char *entry; (entry = directory_read(folder));) {
+    listing = opendir(dir);
+    for (const char *entry; (entry = directory_read(listing));) {
         scope(text_free) char *one = mem_format("%s/%s", dir, entry);
 
-        if (*entry != '.' && serves(one, socket))
+        if (*entry != '.' && is_listening(one, socket))
             return steal(one);
     }
     return NULL;
 }
 
-/* The manager of this machine's unit may have its directory anywhere. */
+/* The manager run by this machine's systemd unit may have its directory anywhere. */
 static char *find_configured(const char *socket)
 {
     scope(text_free) char *dir = settings_value(SETTINGS_MANAGER_FILE, "dir");
 
-    return dir && serves(dir, socket) ? steal(dir) : NULL;
+    return dir && is_listening(dir, socket) ? steal(dir) : NULL;
 }
 
 char *find_manager(const char *dir, const char *socket)

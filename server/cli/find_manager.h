@@ -1,5 +1,6 @@
 /*
- * Finds the directory of a manager on this machine: a part of the rule of contact/contact.h.
+ * Finds the directory of a manager on this machine, as one step of the lookup described in
+ * contact/contact.h.
  */
 #pragma once
 
@@ -7,17 +8,20 @@
 
 #define MANAGERS_DIR "/var/lib/cais"
 
-/* The flag --dir of commands that ask a manager of this machine. */
+/* The --dir flag of commands that talk to a local manager. */
 struct arguments_flag find_manager_flag(const char **dir);
 
-/* The value of a setting, from its variable or else the file. Gives; NULL: it has none, or an empty
- * one. Errors in the settings end the process. out_is_in_file may be NULL. */
+/* Return a setting from its variable or else the settings file, or NULL if it is unset or empty.
+ * The caller frees the result. Exits the process on an error in the settings. `out_is_in_file` may
+ * be NULL. */
 char *find_setting(const char *name, bool *out_is_in_file);
 
-/* dir if it is not NULL, else the setting. Gives; NULL: neither. */
+/* Return a copy of `dir`, or the `dir` setting if that is NULL, or NULL if neither is set. The
+ * caller frees the result. */
 char *find_manager_setting(const char *dir);
 
-/* Find a process that serves a socket of this name (server/net/local.h), in `dir` or a directory in
- * it. dir NULL: tries the lab named by CAIS_LAB_DIR, the `dir` of SETTINGS_MANAGER_FILE,
- * MANAGERS_DIR, and the running lab, in this order. Gives the directory; NULL: none. */
+/* Find a process that listens on a socket with this name (server/net/local.h) in `dir` or one of
+ * its subdirectories. If `dir` is NULL, try in order: the lab named by CAIS_LAB_DIR, the `dir` in
+ * SETTINGS_MANAGER_FILE, MANAGERS_DIR, and the running lab. Return the directory, which the caller
+ * frees, or NULL. */
 char *find_manager(const char *dir, const char *socket);

@@ -11,10 +11,10 @@
 #include "server/cli/verb.h"
 
 enum {
-    TIMEOUT_MS = 10000, /* More than a manager itself waits. */
+    TIMEOUT_MS = 10000, /* Longer than the manager's own timeout. */
 };
 
-static const char *const questions[] = {"an argument is missing"};
+static const char *const missing_errors[] = {"missing argument"};
 
 static size_t add_flags(unsigned flags, struct operate *operate, struct arguments_flag *out)
 {
@@ -23,54 +23,57 @@ static size_t add_flags(unsigned flags, struct operate *operate, struct argument
     if (flags & OPERATE_JSON)
         out[count++] = reply_json_flag(&operate->json);
     if (flags & OPERATE_FORCE)
-        out[count++] =
-            (struct arguments_flag){.name = "force",
-                                    .letter = 'f',
-                                    .help = "Also if no majority of the others can be reached",
-                                    .set = &operate->force};
+        out[count++] = (struct arguments_flag){
+            .name = "force",
+            .letter = 'f',
+            .help = "Proceed even if a majority of the other managers is unreachable",
+            .set = &operate->force};
     if (flags & OPERATE_TTL)
         out[count++] = (struct arguments_flag){
             .name = "ttl",
             .letter = 't',
             .argument = "TIME",
-            .help = "How long it is valid: 90m, 24h, 30d, at most 366d [24h]",
+            .help = "How long the token is valid: 90m, 24h, 30d, at most 366d [24h]",
             .text = &operate->ttl};
     if (flags & OPERATE_DEADLINE)
-        out[count++] =
-            (struct arguments_flag){.name = "deadline",
-                                    .letter = 'D',
-                                    .argument = "TIME",
-                                    .help = "Stop what is left after so long: 90s, 10m, 2h",
-                                    .text = &operate->deadline};
+        out[count++] = (struct arguments_flag){
+            .name = "deadline",
+            .letter = 'D',
+            .argument = "TIME",
+            .help = "Stop any remaining tasks after this time: 90s, 10m, 2h",
+            .text = &operate->deadline};
     if (flags & OPERATE_NOTICE)
-        out[count++] = (struct arguments_flag){.name = "notice",
-                                               .letter = 'n',
-                                               .argument = "TIME",
-                                               .help = "How long its tasks have left: 30s, 2m [2m]",
-                                               .text = &operate->notice};
+        out[count++] =
+            (struct arguments_flag){.name = "notice",
+                                    .letter = 'n',
+                                    .argument = "TIME",
+                                    .help = "How long its tasks may keep running: 30s, 2m [2m]",
+                                    .text = &operate->notice};
     if (flags & OPERATE_NO_WAIT)
-        out[count++] = (struct arguments_flag){.name = "no-wait",
-                                               .letter = 'n',
-                                               .help = "Return at once, not when it is done",
-                                               .set = &operate->no_wait};
+        out[count++] =
+            (struct arguments_flag){.name = "no-wait",
+                                    .letter = 'n',
+                                    .help = "Return immediately instead of waiting for completion",
+                                    .set = &operate->no_wait};
     if (flags & OPERATE_READ_ONLY)
-        out[count++] = (struct arguments_flag){.name = "read-only",
-                                               .letter = 'r',
-                                               .help = "For describing and listing, and no secrets",
-                                               .set = &operate->read_only};
+        out[count++] = (struct arguments_flag){
+            .name = "read-only",
+            .letter = 'r',
+            .help = "Allow only describing and listing, with no access to secrets",
+            .set = &operate->read_only};
     if (flags & OPERATE_DISK_KEY)
         out[count++] = (struct arguments_flag){
             .name = "disk-key",
             .letter = 'k',
             .argument = "FILE",
-            .help = "Encipher it by the key or passphrase in this file [as the manager is]",
+            .help = "Encrypt it with the key or passphrase in this file [same as the manager]",
             .text = &operate->disk_key};
     if (flags & OPERATE_STALE)
-        out[count++] =
-            (struct arguments_flag){.name = "stale",
-                                    .letter = 's',
-                                    .help = "Of what this manager has, also without a majority",
-                                    .set = &operate->stale};
+        out[count++] = (struct arguments_flag){
+            .name = "stale",
+            .letter = 's',
+            .help = "Use this manager's own state, which works without a majority",
+            .set = &operate->stale};
     must(CONTACT_FLAG_COUNT + count + operate->own_count <= ARGUMENTS_FLAGS);
     for (size_t i = 0; i < operate->own_count; i++)
         out[count++] = operate->own[i];
@@ -85,12 +88,12 @@ void operate_parse(int argc, char **argv, unsigned flags, const char *args, cons
     const struct arguments arguments = {
         .flags = known,
         .flag_count = CONTACT_FLAG_COUNT + add_flags(flags, out, known + CONTACT_FLAG_COUNT),
-        .form = args,
+        .usage = args,
         .doc = doc,
-        .words = out->names,
-        .least = args && args[0] != '[',
-        .most = args ? 1 : 0,
-        .questions = questions};
+        .positional = out->names,
+        .min = args && args[0] != '[',
+        .max = args ? 1 : 0,
+        .missing_errors = missing_errors};
 
     out->name_count = arguments_parse(argc, argv, &arguments);
     out->contact = contact_find(argv[0], &contact);
@@ -101,34 +104,35 @@ void operate_fini(struct operate *operate)
     contact_free(operate->contact);
 }
 
-json_t *operate_ask(const char *program, const struct operate *operate, const char *action,
-                    json_t *request)
+json_t *operate_request(const char *program, const struct operate *operate, const char *action,
+                        json_t *request)
 {
     scope(text_free) char *target = mem_format("Cais.%s", action);
 
-    return contact_ask(program, operate->contact, target, request, TIMEOUT_MS);
+    return contact_request(program, operate->contact, target, request, TIMEOUT_MS);
 }
 
 json_t *operate_try(const struct operate *operate, const char *action, json_t *request)
 {
-    return operate_ask(NULL, operate, action, request);
+    return operate_request(NULL, operate, action, request);
 }
 
-int operate_finish(struct operate *operate, json_t *answer, const char *subject, const char *said)
+int operate_finish(struct operate *operate, json_t *response, const char *subject,
+                   const char *done_text)
 {
-    const int code = answer ? EXIT_DONE : EXIT_FAILED;
+    const int code = response ? EXIT_DONE : EXIT_FAILED;
 
-    if (answer && operate->json)
-        reply_print(answer);
-    else if (answer)
-        printf("%s %s\n", subject, said);
-    json_decref(answer);
+    if (response && operate->json)
+        reply_print(response);
+    else if (response)
+        printf("%s %s\n", subject, done_text);
+    json_decref(response);
     operate_fini(operate);
     return code;
 }
 
-/* Append the header with the key of --disk-key, if there is one. Gives a sentence if it cannot be
- * read, or NULL. */
+/* Append the header that carries the --disk-key key, if one was given. Return NULL, or an error
+ * message that the caller frees. */
 static char *add_disk_key(const struct operate *operate, struct buffer *headers)
 {
     scope(disk_secret_fini) struct buffer secret = {0};
@@ -143,14 +147,14 @@ static char *add_disk_key(const struct operate *operate, struct buffer *headers)
     return NULL;
 }
 
-/* Takes the stream. */
-static int take_all(struct contact_stream *stream, int (*take)(void *context, struct bytes bytes),
-                    void *context)
+/* Takes ownership of `stream`. */
+static int read_stream(struct contact_stream *stream,
+                       int (*on_data)(void *context, struct bytes bytes), void *context)
 {
     int r = 0;
 
     while (r == 0) {
-        r = take(context, (struct bytes){stream->first.base, stream->first.len});
+        r = on_data(context, (struct bytes){stream->first.base, stream->first.len});
         buffer_clear(&stream->first);
         if (r == 0)
             r = channel_await(&stream->channel, channel_deadline(TIMEOUT_MS), &stream->first);
@@ -161,7 +165,7 @@ static int take_all(struct contact_stream *stream, int (*take)(void *context, st
 }
 
 bool operate_stream(const char *program, const struct operate *operate, const char *action,
-                    int (*take)(void *context, struct bytes bytes), void *context)
+                    int (*on_data)(void *context, struct bytes bytes), void *context)
 {
     scope(disk_secret_fini) struct buffer headers = {0};
     scope(text_free) char *problem = add_disk_key(operate, &headers);
@@ -173,11 +177,11 @@ bool operate_stream(const char *program, const struct operate *operate, const ch
         buffer_append_text(&headers, "X-Cais-Consistency: stale\r\n");
     if (problem || contact_download(operate->contact, target, buffer_text(&headers), TIMEOUT_MS,
                                     &stream) != 0) {
-        verb_failed(program, "%s", problem ? problem : contact_problem(operate->contact));
+        cli_failed(program, "%s", problem ? problem : contact_problem(operate->contact));
         return false;
     }
-    r = take_all(&stream, take, context);
+    r = read_stream(&stream, on_data, context);
     if (r < 0)
-        verb_failed(program, "it was broken off: %s", client_reason(r));
+        cli_failed(program, "the transfer was interrupted: %s", client_reason(r));
     return r == 0;
 }

@@ -1,5 +1,5 @@
 /*
- * Shared by the operator's commands that call one action of a manager.
+ * Shared by the operator commands that call one action on a manager.
  */
 #pragma once
 
@@ -26,7 +26,7 @@ struct operate {
     const char *disk_key;    /* --disk-key */
     const char *names[1];    /* What the command acts on. */
     size_t name_count;
-    /* Set before operate_parse(): flags that only this command has. Borrowed. */
+    /* Flags specific to this command, set before operate_parse(). Borrowed. */
     const struct arguments_flag *own;
     size_t own_count;
 };
@@ -43,24 +43,28 @@ enum operate_flag {
     OPERATE_DISK_KEY = 1 << 8,
 };
 
-/* Parse a command's arguments; errors end the process with 2. flags: the flags of enum operate_flag
- * that it has beside CONTACT_FLAGS. args and doc: as for argp. */
+/* Parse a command's arguments, exiting with status 2 on error. `flags` is the set of enum
+ * operate_flag that the command accepts in addition to CONTACT_FLAGS. `args` and `doc` are as for
+ * argp. */
 void operate_parse(int argc, char **argv, unsigned flags, const char *args, const char *doc,
                    struct operate *out);
 void operate_fini(struct operate *operate);
 
-/* Call an action. Returns the answer (gives), or NULL after printing why. Takes the request. */
-json_t *operate_ask(const char *program, const struct operate *operate, const char *action,
-                    json_t *request);
+/* Call an action. Takes ownership of `request`. Return the response, which the caller frees, or
+ * NULL after printing an error. */
+json_t *operate_request(const char *program, const struct operate *operate, const char *action,
+                        json_t *request);
 
-/* End a command whose answer says little: print it for --json, and else "SUBJECT SAID". Takes
- * answer, which may be NULL, and calls operate_fini(). Returns the exit code. */
-int operate_finish(struct operate *operate, json_t *answer, const char *subject, const char *said);
+/* Finish a command that has a simple response: print the response for --json, otherwise `subject`
+ * and `done_text`. Takes ownership of `response`, which may be NULL, and calls operate_fini().
+ * Return the exit code. */
+int operate_finish(struct operate *operate, json_t *response, const char *subject,
+                   const char *done_text);
 
-/* operate_ask() that prints nothing: NULL if it fails, maybe only for now. */
+/* Like operate_call(), but print nothing. Return NULL on failure, which may be temporary. */
 json_t *operate_try(const struct operate *operate, const char *action, json_t *request);
 
-/* Call an action whose answer is not JSON: its body is passed to take() as it arrives, which may
- * return -errno. Returns false, after printing why, if the answer is missing or broken off. */
+/* Call an action whose response is not JSON. The body is passed to on_data() as it arrives, which
+ * may return -errno. If the response is missing or truncated, print an error and return false. */
 bool operate_stream(const char *program, const struct operate *operate, const char *action,
-                    int (*take)(void *context, struct bytes bytes), void *context);
+                    int (*on_data)(void *context, struct bytes bytes), void *context);

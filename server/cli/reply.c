@@ -30,7 +30,7 @@ void reply_print(const json_t *reply)
     putchar('\n');
 }
 
-void reply_give(json_t *reply)
+void reply_print_and_free(json_t *reply)
 {
     reply_print(reply);
     json_decref(reply);

@@ -1,5 +1,5 @@
 /*
- * Reads and prints the managers' JSON answers. Texts are borrowed from the answer.
+ * Reads and prints the managers' JSON responses. Returned strings point into the response.
  */
 #pragma once
 
@@ -8,21 +8,23 @@
 #include "proto/base/bytes.h"
 #include "server/cli/arguments.h"
 
-/* The value of a key; NULL, or 0, if it is missing or of another type. */
+/* Return a member's value, or NULL or 0 if it is missing or has another type. */
 const char *reply_text(const json_t *object, const char *key);
 json_int_t reply_number(const json_t *object, const char *key);
 
-/* Print a text of others within a line, on standard output (proto/base/safe_text.h). */
+/* Print an untrusted string to standard output, masked so that it stays on one line
+ * (proto/base/safe_text.h). */
 void reply_print_text(const char *text);
 
-/* Print for --json: indented, on standard output. */
+/* Print indented JSON to standard output, for --json. */
 void reply_print(const json_t *reply);
-/* The same, but it takes the reply. */
-void reply_give(json_t *reply);
+/* Like reply_print(), but takes ownership of `reply`. */
+void reply_print_and_free(json_t *reply);
 
-/* A JSON string of any bytes: what is not UTF-8 is replaced by U+FFFD. Gives. */
+/* Create a JSON string from arbitrary bytes, replacing invalid UTF-8 with U+FFFD. The caller frees
+ * the result. */
 json_t *reply_string(const char *text);
 json_t *reply_bytes(struct bytes bytes);
 
-/* The flag --json. */
+/* The --json flag. */
 struct arguments_flag reply_json_flag(bool *json);

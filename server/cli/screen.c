@@ -7,17 +7,17 @@
 #include <termios.h>
 #include <unistd.h>
 
-static struct termios before; /* For the handler of exit(), which has no argument. */
+static struct termios saved_termios; /* Global because the atexit() handler takes no argument. */
 static bool is_changed;
 
 static void restore(void)
 {
     if (is_changed)
-        tcsetattr(STDIN_FILENO, TCSADRAIN, &before);
+        tcsetattr(STDIN_FILENO, TCSADRAIN, &saved_termios);
     is_changed = false;
 }
 
-bool screen_is_there(void)
+bool screen_is_terminal(void)
 {
     return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
 }
@@ -31,7 +31,7 @@ void screen_size(uint32_t *out_columns, uint32_t *out_rows)
     *out_rows = size.ws_row;
 }
 
-void screen_open(struct screen *screen, bool keys)
+void screen_open(struct screen *screen, bool raw_mode)
 {
     struct termios raw;
     sigset_t set;
@@ -43,9 +43,9 @@ void screen_open(struct screen *screen, bool keys)
     sigaddset(&set, SIGQUIT);
     sigprocmask(SIG_BLOCK, &set, NULL);
     screen->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    if (!keys || tcgetattr(STDIN_FILENO, &before) < 0)
+    if (!raw_mode || tcgetattr(STDIN_FILENO, &saved_termios) < 0)
         return;
-    raw = before;
+    raw = saved_termios;
     cfmakeraw(&raw);
     atexit(restore);
     is_changed = tcsetattr(STDIN_FILENO, TCSADRAIN, &raw) == 0;

@@ -1,6 +1,6 @@
 /*
- * This program's terminal while a remote program uses it: passes keys on unprocessed, and reports
- * changes of its size.
+ * Manages the local terminal while a remote program uses it: passes keystrokes through unprocessed,
+ * and reports size changes.
  */
 #pragma once
 
@@ -8,17 +8,17 @@
 #include <stdint.h>
 
 struct screen {
-    int signals; /* Readable after SIGWINCH, or a signal that would end the program. */
+    int signals; /* A signalfd that is readable after SIGWINCH or a terminating signal. */
 };
 
-/* Whether standard input and output are a terminal. */
-bool screen_is_there(void);
+/* Return whether standard input and output are both terminals. */
+bool screen_is_terminal(void);
 
 void screen_size(uint32_t *out_columns, uint32_t *out_rows);
 
-/* Catch signals; with `keys`, also switch to raw mode, which exit() undoes. */
-void screen_open(struct screen *screen, bool keys);
+/* Catch signals. If `raw_mode`, also switch the terminal to raw mode, which exit() undoes. */
+void screen_open(struct screen *screen, bool raw_mode);
 void screen_close(struct screen *screen);
 
-/* The next signal, such as SIGWINCH. 0: none. */
+/* Return the next pending signal, such as SIGWINCH, or 0 if there is none. */
 int screen_signal(const struct screen *screen);

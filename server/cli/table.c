@@ -75,7 +75,7 @@ void table_free(struct table *table)
     free(table);
 }
 
-/* Count characters: UTF-8's continuation bytes have no width. */
+/* Count characters, skipping UTF-8 continuation bytes. */
 static size_t width(const char *text)
 {
     size_t count = 0;
@@ -102,12 +102,12 @@ void table_print(const struct table *table, FILE *to)
     must(table->count % table->columns == 0);
     for (size_t i = 0; i < table->count; i++) {
         size_t column = i % table->columns;
-        size_t room = column_width(table, column) + GAP;
+        size_t padded_width = column_width(table, column) + GAP;
 
         fputs(table->cells[i], to);
         if (column + 1 == table->columns)
             fputc('\n', to);
         else
-            fprintf(to, "%*s", (int)(room - width(table->cells[i])), "");
+            fprintf(to, "%*s", (int)(padded_width - width(table->cells[i])), "");
     }
 }

@@ -12,13 +12,14 @@ void unlock_flags(struct unlock *unlock, struct arguments_flag out[UNLOCK_FLAGS]
     out[0] = (struct arguments_flag){.name = "disk-key",
                                      .letter = 'k',
                                      .argument = "FILE",
-                                     .help = "With the key or passphrase by which it is enciphered",
+                                     .help = "Read the encryption key or passphrase from this file",
                                      .text = &unlock->file};
-    out[1] = (struct arguments_flag){.name = "disk-key-command",
-                                     .letter = 'K',
-                                     .argument = "COMMAND",
-                                     .help = "The same, with what this command prints",
-                                     .text = &unlock->command};
+    out[1] = (struct arguments_flag){
+        .name = "disk-key-command",
+        .letter = 'K',
+        .argument = "COMMAND",
+        .help = "Read the encryption key or passphrase from this command's output",
+        .text = &unlock->command};
 }
 
 void unlock_parse(int argc, char **argv, const struct arguments *arguments, struct unlock *unlock)
@@ -41,7 +42,7 @@ bool unlock_read(const char *program, const struct unlock *unlock, struct buffer
         return true;
     problem = disk_secret_read(unlock->file, unlock->command, out);
     if (problem)
-        verb_failed(program, "%s", problem);
+        cli_failed(program, "%s", problem);
     return !problem;
 }
 

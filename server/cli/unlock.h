@@ -1,6 +1,6 @@
 /*
- * The key of a directory or a backup that is enciphered, for the verbs that read one: a file, or a
- * command that prints it, from flags, variables or settings, as `cais manager` has them.
+ * The key for commands that read an encrypted directory or backup. It comes from a file or a
+ * command's output, named by the same flags, variables or settings as for `cais manager`.
  */
 #pragma once
 
@@ -13,16 +13,16 @@ enum { UNLOCK_FLAGS = 2 };
 
 struct unlock {
     const char *file, *command;
-    char **arguments; /* Owns the texts. */
+    char **arguments; /* Owns the strings. */
 };
 
-/* Write the flags that set it. */
+/* Fill in the flags that set the key's source. */
 void unlock_flags(struct unlock *unlock, struct arguments_flag out[UNLOCK_FLAGS]);
 
-/* arguments_parse, with the settings in front of argv. */
+/* Like arguments_parse(), with the settings inserted before argv. */
 void unlock_parse(int argc, char **argv, const struct arguments *arguments, struct unlock *unlock);
 
-/* Read the key; nothing, if none was named. False, after printing why, if that failed. */
+/* Read the key, if one was named. Return false after printing an error. */
 bool unlock_read(const char *program, const struct unlock *unlock, struct buffer *out);
 
 void unlock_fini(struct unlock *unlock);

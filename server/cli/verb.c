@@ -7,7 +7,7 @@
 
 #include "proto/base/mem.h"
 
-enum { WHAT_COLUMN = 34, GAP = 2 }; /* deploy/manual finds the second column by the gap. */
+enum { SUMMARY_COLUMN = 34, GAP = 2 }; /* deploy/manual uses the gap to find the second column. */
 
 static int columns_of(const char *text)
 {
@@ -18,124 +18,127 @@ static int columns_of(const char *text)
     return columns;
 }
 
-static void print_verb(FILE *to, const struct verb *verb)
+static void print_command(FILE *to, const struct cli_command *command)
 {
-    scope(text_free) char *form = mem_format("  %s %s", verb->name, verb->args ? verb->args : "");
-    int left = WHAT_COLUMN - columns_of(form);
+    scope(text_free) char *form =
+        mem_format("  %s %s", command->name, command->args ? command->args : "");
+    int left = SUMMARY_COLUMN - columns_of(form);
 
-    fprintf(to, "%s%*s%s\n", form, left > GAP ? left : GAP, "", verb->what);
+    fprintf(to, "%s%*s%s\n", form, left > GAP ? left : GAP, "", command->summary);
 }
 
-static void print_help(FILE *to, const char *program, const char *what, const struct verb *verbs,
-                       size_t count)
+static void print_help(FILE *to, const char *program, const char *summary,
+                       const struct cli_command *commands, size_t count)
 {
-    fprintf(to, "Usage: %s VERB [OPTION...]\n%s\n\n", program, what);
+    fprintf(to, "Usage: %s COMMAND [OPTION...]\n%s\n\n", program, summary);
     for (size_t i = 0; i < count; i++) {
-        if (verbs[i].what)
-            print_verb(to, &verbs[i]);
+        if (commands[i].summary)
+            print_command(to, &commands[i]);
     }
-    fprintf(to, "\n`%s VERB --help` tells about one verb.\n", program);
+    fprintf(to, "\nRun `%s COMMAND --help` for details on a command.\n", program);
 }
 
-static const struct verb *find(const struct verb *verbs, size_t count, const char *name)
+static const struct cli_command *find(const struct cli_command *commands, size_t count,
+                                      const char *name)
 {
     for (size_t i = 0; i < count; i++) {
-        if (strcmp(verbs[i].name, name) == 0)
-            return &verbs[i];
+        if (strcmp(commands[i].name, name) == 0)
+            return &commands[i];
     }
     return NULL;
 }
 
-static int run(const struct verb *verb, const char *program, int argc, char **argv)
+static int run(const struct cli_command *command, const char *program, int argc, char **argv)
 {
-    char *name = mem_format("%s %s", program, verb->name);
+    char *name = mem_format("%s %s", program, command->name);
     int code;
 
     argv[1] = name;
-    code = verb->main(argc - 1, argv + 1);
+    code = command->main(argc - 1, argv + 1);
     free(name);
     return code;
 }
 
-static bool asks_for_help(const char *word)
+static bool asks_for_help(const char *arg)
 {
-    return strcmp(word, "--help") == 0 || strcmp(word, "-?") == 0 || strcmp(word, "-h") == 0 ||
-           strcmp(word, "help") == 0;
+    return strcmp(arg, "--help") == 0 || strcmp(arg, "-?") == 0 || strcmp(arg, "-h") == 0 ||
+           strcmp(arg, "help") == 0;
 }
 
-/* How many words the flag at the head of these has; 0: it is none that may stand before a verb. */
-static int words_of_flag(char *const *words)
+/* Return how many arguments the flag at args[0] uses, or 0 if it is not allowed before a
+ * command. */
+static int flag_arg_count(char *const *args)
 {
     static const char *const valued[] = {"--endpoint", "--profile", "--authority", "--dir",
                                          "--config"};
-    size_t len = strcspn(words[0], "=");
+    size_t len = strcspn(args[0], "=");
 
     for (size_t i = 0; i < sizeof valued / sizeof *valued; i++)
-        if (strlen(valued[i]) == len && strncmp(words[0], valued[i], len) == 0)
-            return words[0][len] ? 1 : 2;
-    return strcmp(words[0], "--json") == 0;
+        if (strlen(valued[i]) == len && strncmp(args[0], valued[i], len) == 0)
+            return args[0][len] ? 1 : 2;
+    return strcmp(args[0], "--json") == 0;
 }
 
-/* Where the verb is, behind such flags; argc or more: there is none. */
-static int place_of_verb(int argc, char **argv)
+/* Return the index of the command after such flags, or at least argc if there is none. */
+static int command_index(int argc, char **argv)
 {
-    int at = 1, words;
+    int at = 1, arg_count;
 
-    while (at < argc && (words = words_of_flag(argv + at)) > 0)
-        at += words;
+    while (at < argc && (arg_count = flag_arg_count(argv + at)) > 0)
+        at += arg_count;
     return at;
 }
 
-/* Put the verb in front of those flags. False: there is no verb. */
-static bool bring_forward(int argc, char **argv)
+/* Move the command in front of those flags. Return false if there is no command. */
+static bool move_command_first(int argc, char **argv)
 {
-    int at = place_of_verb(argc, argv);
-    char *verb = at < argc ? argv[at] : NULL;
+    int at = command_index(argc, argv);
+    char *command = at < argc ? argv[at] : NULL;
 
-    if (!verb)
+    if (!command)
         return false;
     memmove(argv + 2, argv + 1, (size_t)(at - 1) * sizeof *argv);
-    argv[1] = verb;
+    argv[1] = command;
     return true;
 }
 
-bool verb_is_left_out(int argc, char **argv)
+bool cli_command_is_omitted(int argc, char **argv)
 {
-    int at = place_of_verb(argc, argv);
+    int at = command_index(argc, argv);
 
     return at >= argc || (argv[at][0] == '-' && !asks_for_help(argv[at]));
 }
 
-bool verb_is(const char *name, int argc, char **argv)
+bool cli_command_is(const char *name, int argc, char **argv)
 {
-    int at = place_of_verb(argc, argv);
+    int at = command_index(argc, argv);
 
-    return at < argc && strcmp(argv[at], name) == 0 && bring_forward(argc, argv);
+    return at < argc && strcmp(argv[at], name) == 0 && move_command_first(argc, argv);
 }
 
-int verb_run(const char *program, const char *what, const struct verb *verbs, size_t count,
-             int argc, char **argv)
+int cli_dispatch(const char *program, const char *summary, const struct cli_command *commands,
+                 size_t count, int argc, char **argv)
 {
-    const struct verb *verb;
+    const struct cli_command *command;
 
-    if (!bring_forward(argc, argv)) {
-        print_help(stderr, program, what, verbs, count);
+    if (!move_command_first(argc, argv)) {
+        print_help(stderr, program, summary, commands, count);
         return EXIT_USAGE;
     }
     if (asks_for_help(argv[1])) {
-        print_help(stdout, program, what, verbs, count);
+        print_help(stdout, program, summary, commands, count);
         return EXIT_DONE;
     }
-    verb = find(verbs, count, argv[1]);
-    if (!verb) {
+    command = find(commands, count, argv[1]);
+    if (!command) {
         fprintf(stderr, "%s: unknown %s: %s\nTry `%s --help`.\n", program,
-                argv[1][0] == '-' ? "option" : "verb", argv[1], program);
+                argv[1][0] == '-' ? "option" : "command", argv[1], program);
         return EXIT_USAGE;
     }
-    return run(verb, program, argc, argv);
+    return run(command, program, argc, argv);
 }
 
-int verb_failed(const char *program, const char *format, ...)
+int cli_failed(const char *program, const char *format, ...)
 {
     va_list args;
 

@@ -1,8 +1,8 @@
 /*
- * Dispatches `cais VERB …` and `cais lab VERB …`, with help in one form.
+ * Dispatches `cais COMMAND …` and `cais lab COMMAND …`, and prints help in a uniform format.
  *
- * A program is a table of verbs. The main of each verb gets its own arguments, with the full
- * command in argv[0] ("cais lab up"), which argp uses in help and errors.
+ * A program is a table of commands. Each command's main gets its own arguments, with the full
+ * command name in argv[0] ("cais lab up"), which argp uses in help and errors.
  *
  * Exit codes: 0 success, 1 failure, 2 invalid arguments.
  */
@@ -13,23 +13,26 @@
 
 enum { EXIT_DONE = 0, EXIT_FAILED = 1, EXIT_USAGE = 2 };
 
-struct verb {
+struct cli_command {
     const char *name;
-    const char *args; /* Its arguments in the help, or NULL. */
-    const char *what; /* One line of help; NULL: internal, and hidden. */
+    const char *args;    /* Its arguments in the help, or NULL. */
+    const char *summary; /* One line of help; NULL for a hidden, internal command. */
     int (*main)(int argc, char **argv);
 };
 
-/* Run the verb that argv[1] names, or print the help. Returns the exit code. Flags that say which
- * cluster is meant, and --json, may stand before the verb: it gets them as its first. */
-int verb_run(const char *program, const char *what, const struct verb *verbs, size_t count,
-             int argc, char **argv);
+/* Run the command that argv[1] names, or print the help. Return the exit code. Flags that select
+ * the cluster, and --json, may come before the command, which then gets them as its first
+ * arguments. */
+int cli_dispatch(const char *program, const char *summary, const struct cli_command *commands,
+                 size_t count, int argc, char **argv);
 
-/* For a program with a default verb: the arguments name none, and do not ask for the help. */
-bool verb_is_left_out(int argc, char **argv);
+/* For a program with a default command: return whether the arguments neither name a command nor ask
+ * for help. */
+bool cli_command_is_omitted(int argc, char **argv);
 
-/* For a program that takes words beside its one verb: is it this verb? Then it is argv[1] now. */
-bool verb_is(const char *name, int argc, char **argv);
+/* For a program that has both positional arguments and one subcommand: return whether that
+ * subcommand was given, and if so move it to argv[1]. */
+bool cli_command_is(const char *name, int argc, char **argv);
 
-/* Print an error after the verb's name. Returns EXIT_FAILED. */
-int verb_failed(const char *program, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Print an error prefixed with the command's name. Return EXIT_FAILED. */
+int cli_failed(const char *program, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -7,10 +7,10 @@ void disk_options_check(const struct argp_state *state, const struct disk_option
     bool has_key = options->key || options->command;
 
     if (options->key && options->command)
-        settings_error(state, "--disk-key and --disk-key-command: one of them is enough");
-    if (!has_key && (options->old_key || options->decipher))
-        settings_error(state, "--%s is of use with --disk-key or --disk-key-command only",
-                       options->decipher ? "decipher" : "old-disk-key");
-    if (options->old_key && options->decipher)
-        settings_error(state, "--old-disk-key changes the key, and --decipher needs none then");
+        settings_error(state, "--disk-key and --disk-key-command cannot be used together");
+    if (!has_key && (options->old_key || options->decrypt))
+        settings_error(state, "--%s requires --disk-key or --disk-key-command",
+                       options->decrypt ? "decipher" : "old-disk-key");
+    if (options->old_key && options->decrypt)
+        settings_error(state, "--old-disk-key and --decipher cannot be used together");
 }

@@ -1,5 +1,5 @@
 /*
- * The flags about encryption at rest, which `cais manager` and `cais worker` have in common.
+ * The encryption-at-rest flags that `cais manager` and `cais worker` share.
  */
 #pragma once
 
@@ -9,31 +9,30 @@
 #include "server/base/flags.h"
 
 struct disk_options {
-    const char *key;     /* The file with the operator's key; or: */
-    const char *command; /* what prints it. Both NULL: nothing is enciphered. */
-    const char *old_key; /* With one of these: the file with the key until now. */
-    bool decipher;       /* Likewise: be plain again. */
+    const char *key;     /* The file that holds the operator's key. */
+    const char *command; /* Or a command that prints it. If both are NULL, nothing is encrypted. */
+    const char *old_key; /* With `key` or `command`: the file that holds the previous key. */
+    bool decrypt;        /* With `key` or `command`: decrypt the directory. */
 };
 
-/* Rows for the flags of a program whose options have these as the member `disk`. */
+/* Flag table rows for a program whose options struct has these in its field `disk`. */
 /* clang-format off */
 #define DISK_FLAGS(options)                                                                        \
     {"disk-key", "FILE",                                                                           \
-     "encipher what DIR holds by the key or passphrase in this file, which each start needs from " \
-     "then on [it is not enciphered]", FLAG_FIELD(options, disk.key)},                             \
-    {"disk-key-command", "COMMAND", "the same, with what this command prints",                     \
+     "encrypt DIR with the key or passphrase in this file, which every later start needs [not encrypted]", FLAG_FIELD(options, disk.key)},                             \
+    {"disk-key-command", "COMMAND", "like --disk-key, with the key that this command prints",                     \
      FLAG_FIELD(options, disk.command)},                                                           \
-    {"old-disk-key", "FILE", "with one of these: the key until now, to change it",                 \
+    {"old-disk-key", "FILE", "with --disk-key or --disk-key-command: the previous key, in order to change it",                 \
      FLAG_FIELD(options, disk.old_key)},                                                           \
     {"decipher", NULL,                                                                             \
-     "with --disk-key or --disk-key-command: be plain again; no start needs a key then",           \
-     FLAG_FIELD(options, disk.decipher)}
+     "with --disk-key or --disk-key-command: decrypt DIR, so that later starts need no key",           \
+     FLAG_FIELD(options, disk.decrypt)}
 /* clang-format on */
 
-/* End the program, by settings_error(), if flags are there that do not go together. */
+/* Exit through settings_error() if conflicting flags were given. */
 void disk_options_check(const struct argp_state *state, const struct disk_options *options);
 
-static inline bool disk_options_encipher(const struct disk_options *options)
+static inline bool disk_options_want_encryption(const struct disk_options *options)
 {
-    return (options->key || options->command) && !options->decipher;
+    return (options->key || options->command) && !options->decrypt;
 }

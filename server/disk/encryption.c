@@ -15,9 +15,9 @@ static struct bytes bytes_of(const struct buffer *buffer)
 
 /* ---- unlocking */
 
-/* The sentence for what disk_key_open returned, or NULL if it opened it, or there is nothing yet.
- */
-static char *problem_of(const struct encryption *encryption, int r)
+/* Return the error message for a disk_key_open() result, or NULL if the key was opened or does not
+ * exist yet. */
+static char *open_error(const struct encryption *encryption, int r)
 {
     const char *dir = encryption->dir, *program = encryption->program;
 
@@ -26,16 +26,15 @@ static char *problem_of(const struct encryption *encryption, int r)
     case DISK_KEY_ABSENT:
         return NULL;
     case DISK_KEY_REFUSED:
-        return mem_format(
-            "this key does not open %s/disk.key: start this %s with the one that it was enciphered "
-            "by; to change it, name that one by --old-disk-key",
-            dir, program);
+        return mem_format("this key does not open %s/disk.key: start this %s with the key that "
+                          "encrypted it; to change the key, pass the old one with --old-disk-key",
+                          dir, program);
     case -EUCLEAN:
-        return mem_format("%s/disk.key is damaged, and nothing here can be read without it: put a "
-                          "copy of it back, or let this %s join anew with an empty directory",
+        return mem_format("%s/disk.key is damaged, and nothing here can be read without it: "
+                          "restore a copy of it, or let this %s join again with an empty directory",
                           dir, program);
     case -EPROTONOSUPPORT:
-        return mem_format("%s/disk.key was written by a newer version: start that one", dir);
+        return mem_format("%s/disk.key was written by a newer version: use that version", dir);
     default:
         return mem_format("%s/disk.key: %s", dir, strerror(-r));
     }
@@ -48,7 +47,7 @@ static char *open_former(struct encryption *encryption)
 
     if (problem)
         return problem;
-    return problem_of(encryption,
+    return open_error(encryption,
                       disk_key_open(encryption->dir, bytes_of(&old), &encryption->former));
 }
 
@@ -66,7 +65,7 @@ char *encryption_unlock(struct encryption *encryption)
     r = disk_key_open(encryption->dir, bytes_of(&encryption->secret), &encryption->key);
     if (r == DISK_KEY_REFUSED && options->old_key)
         return open_former(encryption);
-    return problem_of(encryption, r);
+    return open_error(encryption, r);
 }
 
 struct keyring *encryption_keys(const struct encryption *encryption)
@@ -76,30 +75,29 @@ struct keyring *encryption_keys(const struct encryption *encryption)
     return key ? key->keys : NULL;
 }
 
-char *encryption_locked(const struct encryption *encryption)
+char *encryption_locked_error(const struct encryption *encryption)
 {
-    if (disk_key_is_there(encryption->dir))
-        return mem_format("%s is enciphered: start this %s with its key, by --disk-key or "
-                          "--disk-key-command",
-                          encryption->dir, encryption->program);
-    return mem_format("%s is enciphered, and its disk.key is missing, without which nothing here "
-                      "can be read: put it back, or let this %s join anew with an empty directory",
+    if (disk_key_exists(encryption->dir))
+        return mem_format(
+            "%s is encrypted: start this %s with its key, using --disk-key or --disk-key-command",
+            encryption->dir, encryption->program);
+    return mem_format("%s is encrypted, and nothing here can be read because its disk.key is "
+                      "missing: restore it, or let this %s join again with an empty directory",
                       encryption->dir, encryption->program);
 }
 
-/* ---- settling */
+/* ---- converting */
 
-static int make_key(struct encryption *encryption)
+static int create_key(struct encryption *encryption)
 {
     int r = encryption->key ? 0
-                            : disk_key_make(encryption->dir, bytes_of(&encryption->secret),
-                                            encryption->former, &encryption->key);
+                            : disk_key_create(encryption->dir, bytes_of(&encryption->secret),
+                                              encryption->former, &encryption->key);
 
     if (r == -EMLINK)
-        log_error(
-            "disk.many_keys dir=\"%s\" error=\"it has too many former keys: start this %s once "
-            "with --disk-key as --old-disk-key is now, and change the key after that\"",
-            encryption->dir, encryption->program);
+        log_error("disk.many_keys dir=\"%s\" error=\"too many previous keys: start this %s once "
+                  "with the current --old-disk-key as --disk-key, then change the key\"",
+                  encryption->dir, encryption->program);
     return err_up(r);
 }
 
@@ -109,13 +107,13 @@ static int write_files(const struct encryption_parts *parts, struct keyring *fro
     return parts->write_files ? err_up(parts->write_files(parts->context, from, to)) : 0;
 }
 
-/* The state first, and then the other files: so the state tells that there is something to read by
- * a key. Where there is no room to be rid of former keys, which open nothing without the present
- * one, the program begins all the same. */
-static int encipher(struct encryption *encryption, const struct env *env,
-                    const struct encryption_parts *parts)
+/* Encrypt the state first and then the other files, so that the state shows whether anything needs
+ * a key. If there is no space to get rid of previous keys, the program starts anyway, since they
+ * open nothing without the current one. */
+static int encrypt_all(struct encryption *encryption, const struct env *env,
+                       const struct encryption_parts *parts)
 {
-    int r = make_key(encryption);
+    int r = create_key(encryption);
     bool changes = r == 0 && disk_key_has_former(encryption->key);
     bool can_wait = changes && env_keys(env) == encryption->key->keys;
 
@@ -135,9 +133,9 @@ static int encipher(struct encryption *encryption, const struct env *env,
     return err_up(r);
 }
 
-/* And the other way round. */
-static int decipher(struct encryption *encryption, const struct env *env,
-                    const struct encryption_parts *parts)
+/* Decrypt in the opposite order. */
+static int decrypt_all(struct encryption *encryption, const struct env *env,
+                       const struct encryption_parts *parts)
 {
     int r = encryption->key ? write_files(parts, encryption->key->keys, NULL) : 0;
 
@@ -145,30 +143,31 @@ static int decipher(struct encryption *encryption, const struct env *env,
         log_info("disk.deciphering dir=\"%s\"", encryption->dir);
         r = parts->write_state(parts->context, NULL);
     }
-    if (r == 0) /* Also one that was made, and came to nothing. */
+    if (r == 0) /* Also remove a key that was created but never used. */
         r = disk_key_remove(encryption->dir);
     return err_up(r);
 }
 
-int encryption_settle(struct encryption *encryption, const struct env *env,
-                      const struct encryption_parts *parts)
+int encryption_apply(struct encryption *encryption, const struct env *env,
+                     const struct encryption_parts *parts)
 {
-    int r = disk_options_encipher(&encryption->options) ? encipher(encryption, env, parts)
-                                                        : decipher(encryption, env, parts);
+    int r = disk_options_want_encryption(&encryption->options)
+                ? encrypt_all(encryption, env, parts)
+                : decrypt_all(encryption, env, parts);
 
-    if (r == 0) /* Or the state still reads by it. */
+    if (r == 0) /* Otherwise the state is still read with it. */
         disk_key_free(steal(encryption->former));
     disk_secret_fini(&encryption->secret);
     return err_up(r);
 }
 
-/* ---- changing the key meanwhile */
+/* ---- changing the key at run time */
 
 static enum encryption_change change(struct encryption *encryption, struct bytes secret,
                                      char **out_problem)
 {
-    scope(disk_key_free) struct disk_key *present = NULL;
-    int r = disk_key_open(encryption->dir, secret, &present);
+    scope(disk_key_free) struct disk_key *current = NULL;
+    int r = disk_key_open(encryption->dir, secret, &current);
 
     if (r == 0)
         return ENCRYPTION_SAME;
@@ -176,12 +175,12 @@ static enum encryption_change change(struct encryption *encryption, struct bytes
         r = disk_key_change(encryption->dir, secret, encryption->key);
     if (r == 0)
         return ENCRYPTION_CHANGED;
-    *out_problem = r == DISK_KEY_FULL
-                       ? mem_format("it was changed %d times since this %s has started: start it "
-                                    "again first",
-                                    KEYRING_MOST - 2, encryption->program)
-                       : mem_format("%s/disk.key: %s", encryption->dir,
-                                    r < 0 ? strerror(-r) : "it is not there");
+    *out_problem =
+        r == DISK_KEY_FULL
+            ? mem_format("the key was changed %d times since this %s started: restart it first",
+                         KEYRING_MAX_KEYS - 2, encryption->program)
+            : mem_format("%s/disk.key: %s", encryption->dir,
+                         r < 0 ? strerror(-r) : "file not found");
     return ENCRYPTION_FAILED;
 }
 

@@ -1,7 +1,7 @@
 /*
- * Encryption at rest: what a manager or a worker keeps in its directory is enciphered, or plain, as
- * its flags say. It is unlocked before anything is touched, and made what it should be before the
- * program begins: the state is written anew, so that no file has what the old ones had
+ * Encryption at rest: a manager's or worker's directory is encrypted or plain, according to its
+ * flags. It is unlocked before anything is touched, and converted to the requested form before the
+ * program starts. Conversion rewrites the state, so that no file retains the old content
  * (docs/dev/decisions/0070).
  */
 #pragma once
@@ -11,54 +11,58 @@
 #include "storage/env/env.h"
 
 struct encryption {
-    const char *program; /* "manager" or "worker". Borrowed for good, as the next two. */
+    /* "manager" or "worker". This and the next two fields are borrowed for the struct's
+     * lifetime. */
+    const char *program;
     const char *dir;
     struct disk_options options;
-    struct disk_key *key;    /* NULL: nothing is enciphered. */
-    struct disk_key *former; /* The key is to be changed; until encryption_settle. */
-    struct buffer secret;    /* The operator's; likewise. */
+    struct disk_key *key;    /* NULL if nothing is encrypted. */
+    struct disk_key *former; /* The previous key during a key change, until encryption_apply(). */
+    struct buffer secret;    /* The operator's secret, until encryption_apply(). */
 };
 
-/* Read the operator's key, and by it the directory's, if it has one. Gives a sentence if that is
- * not to be had, or NULL. Changes nothing. The first three members are set. */
+/* Read the operator's key and use it to open the directory's key, if there is one. Return NULL, or
+ * an error message that the caller frees. Changes nothing on disk. The first three fields must be
+ * set. */
 char *encryption_unlock(struct encryption *encryption);
 
-/* By which the state may be enciphered now; or NULL. */
+/* Return the keys with which the state may currently be encrypted, or NULL. */
 struct keyring *encryption_keys(const struct encryption *encryption);
 
-/* The state turned out to be enciphered, and the keys are not there: why, as a sentence. Gives. */
-char *encryption_locked(const struct encryption *encryption);
+/* Return the error message for a state that turned out to be encrypted when its keys are
+ * unavailable. The caller frees it. */
+char *encryption_locked_error(const struct encryption *encryption);
 
-/* What the directory has. */
+/* Callbacks that rewrite the directory's contents. */
 struct encryption_parts {
-    /* Write the state anew, enciphered by these keys; NULL: plain. */
+    /* Rewrite the state, encrypted with `keys`, or plain if that is NULL. */
     int (*write_state)(void *context, struct keyring *keys);
 
-    /* Write other files with secrets anew: enciphered by `to`, or plain if it is NULL. from: what
-     * they may be enciphered by now. Those that are as they should be stay. NULL: there are none.
-     */
+    /* Rewrite the other files that contain secrets, encrypted with `to`, or plain if that is NULL.
+     * `from` has the keys with which they may currently be encrypted. Files already in the right
+     * form are left alone. NULL if there are no such files. */
     int (*write_files)(void *context, struct keyring *from, struct keyring *to);
     void *context;
 };
 
-/* Make all of it what the flags ask for. env: the state. A start that was cut short goes on from
- * where it was. Whatever fails, all of it can be read by the same key again. */
-int encryption_settle(struct encryption *encryption, const struct env *env,
-                      const struct encryption_parts *parts);
+/* Convert the directory to what the flags request. `env` is the state. An interrupted conversion
+ * resumes at the next start. After any failure, everything can still be read with the same key. */
+int encryption_apply(struct encryption *encryption, const struct env *env,
+                     const struct encryption_parts *parts);
 
 enum encryption_change {
     ENCRYPTION_CHANGED,
-    ENCRYPTION_SAME, /* It is the key that the directory has. */
+    ENCRYPTION_SAME, /* The directory already has this key. */
     ENCRYPTION_FAILED,
 };
 
-/* Read the operator's key again, where the flags say, while the program runs: if it is another one,
- * it takes the place of the former from now on. What was written before stays sealed by a key that
- * the new one opens, until the next start writes all of it anew. In any thread, one at a time; may
- * take as long as the operator's command does, or until `stop` becomes readable. Gives a sentence
- * in *out_problem if it failed: all is as it was then. */
+/* Reread the operator's key from the source that the flags name, while the program runs. If it has
+ * changed, it replaces the previous key from now on. Existing data stays encrypted with a key that
+ * the new one opens, until the next start rewrites it. Callable from any thread, one call at a
+ * time. Blocks for as long as the operator's command runs, or until `stop` becomes readable. On
+ * failure nothing has changed, and *out_problem is an error message that the caller frees. */
 enum encryption_change encryption_change(struct encryption *encryption, int stop,
                                          char **out_problem);
 
-/* After the environment was freed. */
+/* Call after freeing the environment. */
 void encryption_fini(struct encryption *encryption);

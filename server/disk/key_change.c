@@ -20,8 +20,9 @@ struct key_change {
     uv_signal_t signal;
     uv_work_t work;
     bool is_busy, is_closed;
-    bool again; /* Another signal came meanwhile: the key may be another one by now. */
-    int stop;   /* Readable when the thread is to give up. */
+    bool
+        is_pending; /* Another signal arrived in the meantime, so the key may have changed again. */
+    int stop;       /* An eventfd that becomes readable when the thread must give up. */
     enum encryption_change outcome;
     char *problem;
 };
@@ -33,14 +34,14 @@ static void release(struct key_change *change)
     free(change);
 }
 
-static void read_again(uv_work_t *work)
+static void reread_key(uv_work_t *work)
 {
     struct key_change *change = work->data;
 
     change->outcome = encryption_change(change->encryption, change->stop, &change->problem);
 }
 
-static void tell(const struct key_change *change)
+static void log_outcome(const struct key_change *change)
 {
     const char *dir = change->encryption->dir;
 
@@ -52,13 +53,13 @@ static void tell(const struct key_change *change)
         log_error("disk.key_unchanged dir=\"%s\" reason=\"%s\"", dir, change->problem);
 }
 
-static void begin(struct key_change *change);
+static void start_reread(struct key_change *change);
 
-static void done(uv_work_t *work, int status)
+static void on_reread_done(uv_work_t *work, int status)
 {
     struct key_change *change = work->data;
 
-    (void)status; /* It is never cancelled. */
+    (void)status; /* The work is never cancelled. */
     change->is_busy = false;
     if (change->is_closed) {
         release(change);
@@ -66,25 +67,25 @@ static void done(uv_work_t *work, int status)
     }
     if (change->outcome == ENCRYPTION_CHANGED && change->changed)
         change->changed(change->context);
-    tell(change);
+    log_outcome(change);
     free(steal(change->problem));
-    if (change->again)
-        begin(change);
+    if (change->is_pending)
+        start_reread(change);
 }
 
-static void begin(struct key_change *change)
+static void start_reread(struct key_change *change)
 {
-    change->again = change->is_busy;
+    change->is_pending = change->is_busy;
     if (change->is_busy)
         return;
     change->is_busy = true;
-    must_succeed(uv_queue_work(change->signal.loop, &change->work, read_again, done));
+    must_succeed(uv_queue_work(change->signal.loop, &change->work, reread_key, on_reread_done));
 }
 
-static void asked(uv_signal_t *signal, int number)
+static void on_sighup(uv_signal_t *signal, int number)
 {
     (void)number;
-    begin(signal->data);
+    start_reread(signal->data);
 }
 
 int key_change_open(uv_loop_t *loop, struct encryption *encryption, void (*changed)(void *context),
@@ -103,7 +104,7 @@ int key_change_open(uv_loop_t *loop, struct encryption *encryption, void (*chang
     change->work.data = change;
     must_succeed(uv_signal_init(loop, &change->signal));
     change->signal.data = change;
-    must_succeed(uv_signal_start(&change->signal, asked, SIGHUP));
+    must_succeed(uv_signal_start(&change->signal, on_sighup, SIGHUP));
     *out = change;
     return 0;
 }

@@ -1,6 +1,6 @@
 /*
- * Changes the operator's key while the program runs: on SIGHUP it is read again, in a thread, since
- * the operator's command may take long.
+ * Changes the operator's key at run time. On SIGHUP the key is reread in a worker thread, because
+ * the operator's command may be slow.
  */
 #pragma once
 
@@ -9,11 +9,10 @@
 struct encryption;
 struct key_change;
 
-/* Listen for SIGHUP. changed: called in the loop when another key has taken the place of the former
- * one; NULL: nothing is to be done then. Borrows encryption until the loop has ended. Gives *out.
- */
+/* Listen for SIGHUP. `changed` (may be NULL) is called on the loop after a new key has replaced the
+ * previous one. Borrows `encryption` until the loop has ended. The caller closes *out. */
 int key_change_open(uv_loop_t *loop, struct encryption *encryption, void (*changed)(void *context),
                     void *context, struct key_change **out);
 
-/* Takes change; freed by a later iteration of the loop. NULL is fine. */
+/* Close `change`, which a later loop iteration frees. Accepts NULL. */
 void key_change_close(struct key_change *change);

@@ -16,14 +16,15 @@ static char *rest_of(const char *line, int at)
     return mem_format("%.*s", (int)strcspn(line + at, "\n"), line + at);
 }
 
-/* Find the first line that begins with BAD, as in "BAD   limits      what is missing", and what is
- * said of the filter unless that is "ok". */
+/* Find the first line that starts with BAD, as in "BAD limits what is missing", and the message of
+ * the `filter` line unless its grade is "ok". */
 static char *first_bad(FILE *lines, char **out_unfiltered)
 {
     char *found = NULL, *line = NULL;
     size_t size = 0;
 
-    while (getline(&line, &size, lines) > 0) { /* To the end, so that the writer gets no SIGPIPE. */
+    /* Read to the end, so that the writer gets no SIGPIPE. */
+    while (getline(&line, &size, lines) > 0) {
         char grade[8], subject[16];
         int at = 0;
 
@@ -65,6 +66,7 @@ char *containers_missing(const char *dir, char **out_unfiltered)
     if (!error)
         status = spawn_wait(pid);
     if (!missing && status != 0)
-        missing = mem_string(error ? strerror(error) : "the worker's check ended without a word");
+        missing =
+            mem_string(error ? strerror(error) : "the worker's check failed without a message");
     return missing;
 }

@@ -1,9 +1,9 @@
 /*
- * Tests whether this machine can run containers, by a worker's own check, which starts one.
+ * Tests whether this machine can run containers, using the worker's own check, which starts one.
  */
 #pragma once
 
-/* Returns NULL, or gives a text that says what is missing and what to do about it. dir: the lab's
- * future directory. *out_unfiltered has to be NULL, and is given such a text if containers would
- * not be filtered. Blocks. */
+/* Return NULL, or a message that says what is missing and how to fix it. `dir` is the directory
+ * that the lab will use. *out_unfiltered must be NULL on entry, and is set to such a message if
+ * container traffic would not be filtered. The caller frees both. Blocks. */
 char *containers_missing(const char *dir, char **out_unfiltered);

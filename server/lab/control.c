@@ -21,11 +21,11 @@ struct control_call {
     struct control *control;
     uv_pipe_t pipe;
     uv_write_t write;
-    struct buffer question;
-    char *answer;
-    bool asked; /* The request is complete. */
+    struct buffer request;
+    char *response;
+    bool is_complete; /* The request is complete. */
     bool closing;
-    bool owned; /* The owner still has to answer. */
+    bool owned; /* The owner has yet to respond. */
     char bytes[READ_BYTES];
 };
 
@@ -50,7 +50,7 @@ static int path_of(const char *dir, struct sockaddr_un *out)
 
 /* ---- calls */
 
-static void free_when_over(struct control *control)
+static void free_if_done(struct control *control)
 {
     if (!control->closed || control->call_count > 0)
         return;
@@ -58,18 +58,18 @@ static void free_when_over(struct control *control)
     free(control);
 }
 
-static void call_free_when_over(struct control_call *call)
+static void call_free_if_done(struct control_call *call)
 {
     struct control *control = call->control;
 
     if (call->owned)
-        return; /* The connection is closed; the owner's answer will be dropped. */
+        return; /* The connection is closed, so the owner's response will be dropped. */
     list_remove(&call->link);
-    buffer_fini(&call->question);
-    free(call->answer);
+    buffer_fini(&call->request);
+    free(call->response);
     free(call);
     control->call_count--;
-    free_when_over(control);
+    free_if_done(control);
 }
 
 static void call_closed(uv_handle_t *handle)
@@ -77,7 +77,7 @@ static void call_closed(uv_handle_t *handle)
     struct control_call *call = handle->data;
 
     call->closing = false;
-    call_free_when_over(call);
+    call_free_if_done(call);
 }
 
 static void call_close(struct control_call *call)
@@ -94,41 +94,42 @@ static void call_written(uv_write_t *write, int status)
     call_close(write->data);
 }
 
-void control_answer(struct control_call *call, json_t *answer)
+void control_respond(struct control_call *call, json_t *response)
 {
     uv_buf_t buffer;
-    bool gone = uv_is_closing((uv_handle_t *)&call->pipe);
+    bool is_closed = uv_is_closing((uv_handle_t *)&call->pipe);
 
     must(call->owned);
-    must(answer);
+    must(response);
     call->owned = false;
-    call->answer = json_dumps(answer, JSON_COMPACT);
-    json_decref(answer);
-    must(call->answer);
-    if (gone) {
+    call->response = json_dumps(response, JSON_COMPACT);
+    json_decref(response);
+    must(call->response);
+    if (is_closed) {
         if (!call->closing)
-            call_free_when_over(call);
+            call_free_if_done(call);
         return;
     }
-    buffer = uv_buf_init(call->answer, (unsigned)strlen(call->answer));
+    buffer = uv_buf_init(call->response, (unsigned)strlen(call->response));
     call->write.data = call;
     if (uv_write(&call->write, (uv_stream_t *)&call->pipe, &buffer, 1, call_written) < 0)
         call_close(call);
 }
 
-static void call_ask(struct control_call *call)
+static void call_dispatch(struct control_call *call)
 {
-    json_t *question =
-        json_loadb((char *)call->question.base, call->question.len, JSON_REJECT_DUPLICATES, NULL);
+    json_t *request =
+        json_loadb((char *)call->request.base, call->request.len, JSON_REJECT_DUPLICATES, NULL);
     struct control *control = call->control;
 
-    call->asked = true;
+    call->is_complete = true;
     call->owned = true;
-    if (json_is_object(question))
-        control->options.asked(control->options.owner, call, question);
+    if (json_is_object(request))
+        control->options.on_request(control->options.owner, call, request);
     else
-        control_answer(call, json_pack("{s:b, s:s}", "ok", 0, "error", "not a question"));
-    json_decref(question);
+        control_respond(
+            call, json_pack("{s:b, s:s}", "ok", 0, "error", "the request is not a JSON object"));
+    json_decref(request);
 }
 
 static void call_alloc(uv_handle_t *handle, size_t wanted, uv_buf_t *out)
@@ -143,15 +144,15 @@ static void call_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 {
     struct control_call *call = stream->data;
 
-    if (n == 0 || (n > 0 && call->asked)) /* Input behind the request is ignored. */
+    if (n == 0 || (n > 0 && call->is_complete)) /* Input after the request is ignored. */
         return;
-    if (n < 0 || call->question.len + (size_t)n > CONTROL_LINE_MAX) {
+    if (n < 0 || call->request.len + (size_t)n > CONTROL_LINE_MAX) {
         call_close(call);
         return;
     }
-    buffer_append(&call->question, buffer->base, (size_t)n);
+    buffer_append(&call->request, buffer->base, (size_t)n);
     if (memchr(buffer->base, '\n', (size_t)n))
-        call_ask(call);
+        call_dispatch(call);
 }
 
 static void connected(uv_stream_t *stream, int status)
@@ -173,21 +174,22 @@ static void connected(uv_stream_t *stream, int status)
         call_close(call);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void control_closed(uv_handle_t *handle)
 {
     struct control *control = handle->data;
 
     control->closed = true;
-    free_when_over(control);
+    free_if_done(control);
 }
 
 static int bind_and_listen(struct control *control)
 {
     int r;
 
-    unlink(control->path); /* Left from a killed lab: we hold the lab's lock. */
+    /* A stale socket from a killed lab. This process holds the lab's lock. */
+    unlink(control->path);
     r = uv_pipe_bind(&control->pipe, control->path);
     if (r < 0)
         return err_new(r);
@@ -228,16 +230,16 @@ void control_close(struct control *control)
     list_each (link, &control->calls) {
         struct control_call *call = list_entry(link, struct control_call, link);
 
-        if (!call->answer) /* A pending answer closes its call itself. */
+        if (!call->response) /* A call with a pending response closes itself. */
             call_close(call);
     }
 }
 
-/* ---- for commands */
+/* ---- client side */
 
 static int dial(const char *dir, unsigned timeout_ms, int *out_fd)
 {
-    struct timeval bound = {.tv_sec = timeout_ms / 1000, .tv_usec = timeout_ms % 1000 * 1000};
+    struct timeval timeout = {.tv_sec = timeout_ms / 1000, .tv_usec = timeout_ms % 1000 * 1000};
     struct sockaddr_un at;
     int r = path_of(dir, &at);
     int fd;
@@ -247,8 +249,8 @@ static int dial(const char *dir, unsigned timeout_ms, int *out_fd)
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return err_new(-errno);
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &bound, sizeof bound);
-    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &bound, sizeof bound);
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
     if (connect(fd, (const struct sockaddr *)&at, sizeof at) < 0) {
         r = -errno;
         close(fd);
@@ -260,9 +262,9 @@ static int dial(const char *dir, unsigned timeout_ms, int *out_fd)
     return 0;
 }
 
-static int send_question(int fd, const json_t *question)
+static int send_request(int fd, const json_t *request)
 {
-    char *text = json_dumps(question, JSON_COMPACT);
+    char *text = json_dumps(request, JSON_COMPACT);
     struct buffer line = {0};
     ssize_t n;
 
@@ -276,8 +278,8 @@ static int send_question(int fd, const json_t *question)
     return 0;
 }
 
-/* The answer ends with the connection. */
-static int receive_answer(int fd, json_t **out)
+/* The response ends when the connection closes. */
+static int receive_response(int fd, json_t **out)
 {
     scope(buffer_fini) struct buffer text = {0};
     ssize_t n;
@@ -292,16 +294,16 @@ static int receive_answer(int fd, json_t **out)
     return *out ? 0 : err_new(-ECONNRESET);
 }
 
-int control_ask(const char *dir, const json_t *question, unsigned timeout_ms, json_t **out)
+int control_request(const char *dir, const json_t *request, unsigned timeout_ms, json_t **out)
 {
     int fd = -1;
     int r = dial(dir, timeout_ms, &fd);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;
-    r = send_question(fd, question);
+    r = send_request(fd, request);
     if (r == 0)
-        r = receive_answer(fd, out);
+        r = receive_response(fd, out);
     close(fd);
     return err_up(r);
 }

@@ -1,8 +1,8 @@
 /*
- * The lab's control socket, DIR/control.sock: a request and its answer, each one line of JSON.
+ * The lab's control socket, DIR/control.sock. A request and its response are each one line of JSON.
  *
- * Whoever can enter the directory controls the lab; the socket's mode is set accordingly. The lab's
- * side runs in the loop, the commands' side blocks.
+ * Anyone who can enter the directory controls the lab, and the socket's mode is set accordingly.
+ * The daemon's side runs on the event loop; the commands' side blocks.
  */
 #pragma once
 
@@ -18,28 +18,30 @@ enum {
 };
 
 struct control_options {
-    const char *dir; /* Copies. */
-    /* A request has arrived, a JSON object, borrowed. Answer the call now or later. */
-    void (*asked)(void *owner, struct control_call *call, const json_t *question);
+    const char *dir; /* Copied. */
+    /* Called with each request, a borrowed JSON object. The owner responds to the call now or
+     * later. */
+    void (*on_request)(void *owner, struct control_call *call, const json_t *request);
     void *owner;
 };
 
-/* Listen. Gives *out. -ENAMETOOLONG: the directory's path is too long for a socket. */
+/* Start listening. The caller closes *out. Return -ENAMETOOLONG if the directory's path is too long
+ * for a socket. */
 int control_open(uv_loop_t *loop, const struct control_options *options, struct control **out);
 
-/* Remove the socket and end all calls, after pending answers were sent. Takes the control; freed by
- * a later iteration of the loop. NULL is fine. */
+/* Remove the socket and close all calls, after sending pending responses. A later loop iteration
+ * frees `control`. Accepts NULL. */
 void control_close(struct control *control);
 
-/* Answer a call. Takes both. */
-void control_answer(struct control_call *call, json_t *answer);
+/* Respond to a call. Takes ownership of both arguments. */
+void control_respond(struct control_call *call, json_t *response);
 
-/* ---- for commands */
+/* ---- client side */
 
 enum control_outcome {
     CONTROL_ABSENT = 1, /* No lab runs in this directory. */
 };
 
-/* Send a request to the lab in this directory. Borrows the question, gives the answer. -ETIMEDOUT;
- * -ECONNRESET: the lab has ended meanwhile. */
-int control_ask(const char *dir, const json_t *question, unsigned timeout_ms, json_t **out);
+/* Send a request to the lab in `dir`. Borrows `request`; the caller frees *out. May return
+ * -ETIMEDOUT, or -ECONNRESET if the lab exited in the meantime. */
+int control_request(const char *dir, const json_t *request, unsigned timeout_ms, json_t **out);

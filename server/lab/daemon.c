@@ -24,13 +24,13 @@
 
 enum {
     STEP_MS = 20,
-    NODES_MS = 3000, /* Time for nodes to end after SIGTERM; then SIGKILL. */
-    TASKS_MS = 3000, /* Time for tasks to end after SIGTERM. */
+    NODES_MS = 3000, /* Time for nodes to exit after SIGTERM, before SIGKILL. */
+    TASKS_MS = 3000, /* Time for tasks to exit after SIGTERM. */
     WATCH_MS = 2000,
 };
 
-/* Some faults need managers to be undone. Nodes end before tasks, so that no agent starts another
- * task. */
+/* Faults go first because undoing some of them needs the managers. Nodes stop before tasks, so that
+ * no agent starts another task. */
 enum down_phase { DOWN_FAULTS, DOWN_NODES, DOWN_TASKS };
 
 struct down {
@@ -38,7 +38,7 @@ struct down {
     enum down_phase phase;
     uint64_t deadline_ms;
     uv_timer_t timer;
-    struct control_call *call; /* NULL: a signal asked for it. */
+    struct control_call *call; /* NULL if a signal triggered the shutdown. */
 };
 
 char *daemon_node_dir(const struct daemon *daemon, size_t node)
@@ -51,7 +51,7 @@ char *daemon_node_dir(const struct daemon *daemon, size_t node)
 static void close_all(struct daemon *daemon)
 {
     filters_close(daemon->filters);
-    ledger_close(daemon->ledger);
+    active_faults_close(daemon->active_faults);
     traffic_close(daemon->traffic);
     control_close(daemon->control);
     hardware_close(daemon->hardware);
@@ -70,52 +70,53 @@ static void down_done(struct down *down)
     struct daemon *daemon = down->daemon;
 
     if (down->call)
-        control_answer(down->call, json_pack("{s:b, s:[s]}", "ok", 1, "said", "the lab is down"));
+        control_respond(down->call, json_pack("{s:b, s:[s]}", "ok", 1, "said", "the lab is down"));
     uv_close((uv_handle_t *)&down->timer, NULL);
     close_all(daemon);
 }
 
-static size_t for_workers(const struct daemon *daemon, size_t (*what)(const char *worker_dir))
+static size_t for_workers(const struct daemon *daemon, size_t (*action)(const char *worker_dir))
 {
     size_t sum = 0;
 
     for (size_t i = daemon->layout->manager_count; i < daemon->layout->node_count; i++) {
         char *dir = daemon_node_dir(daemon, i);
 
-        sum += what(dir);
+        sum += action(dir);
         free(dir);
     }
     return sum;
 }
 
-static void end_nodes(struct daemon *daemon, int signal)
+static void signal_nodes(struct daemon *daemon, int signal)
 {
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
         if (supervisor_state(daemon->supervisor, i) == PROC_GONE)
             continue;
         supervisor_signal(daemon->supervisor, i, signal);
-        supervisor_signal(daemon->supervisor, i, SIGCONT); /* Or SIGTERM would have to wait. */
+        /* A stopped process would not handle SIGTERM. */
+        supervisor_signal(daemon->supervisor, i, SIGCONT);
     }
 }
 
-static void down_ticked(uv_timer_t *timer)
+static void on_down_tick(uv_timer_t *timer)
 {
     struct down *down = timer->data;
     struct daemon *daemon = down->daemon;
     bool late = uv_now(&daemon->loop) >= down->deadline_ms;
 
     if (down->phase == DOWN_FAULTS) {
-        if (!errands_are_over(daemon->errands))
+        if (!fault_jobs_are_done(daemon->jobs))
             return;
         down->phase = DOWN_NODES;
         down->deadline_ms = uv_now(&daemon->loop) + NODES_MS;
-        end_nodes(daemon, SIGTERM);
+        signal_nodes(daemon, SIGTERM);
         return;
     }
     if (down->phase == DOWN_NODES) {
         if (supervisor_running(daemon->supervisor) > 0) {
             if (late)
-                end_nodes(daemon, SIGKILL);
+                signal_nodes(daemon, SIGKILL);
             return;
         }
         down->phase = DOWN_TASKS;
@@ -128,46 +129,46 @@ static void down_ticked(uv_timer_t *timer)
     if (for_workers(daemon, machine_task_count) > 0)
         return;
     for_workers(daemon, machine_destroy_balancer);
-    remains_clear(daemon->dir);
+    leftovers_clear(daemon->dir);
     down_done(down);
 }
 
-void daemon_go_down(struct daemon *daemon, struct control_call *call)
+void daemon_shut_down(struct daemon *daemon, struct control_call *call)
 {
     struct down *down = mem_new(struct down);
 
     must(!daemon->down);
     log_info("lab.down");
     daemon->down = down;
-    errands_hurry(daemon->errands);
-    ledger_heal(daemon->ledger, "", NULL);
+    fault_jobs_stop_retrying(daemon->jobs);
+    active_faults_heal(daemon->active_faults, "", NULL);
     down->daemon = daemon;
     down->call = call;
     uv_timer_init(&daemon->loop, &down->timer);
     down->timer.data = down;
-    uv_timer_start(&down->timer, down_ticked, 0, STEP_MS);
+    uv_timer_start(&down->timer, on_down_tick, 0, STEP_MS);
 }
 
-static void signalled(uv_signal_t *handle, int signal)
+static void on_signal(uv_signal_t *handle, int signal)
 {
     struct daemon *daemon = handle->data;
 
     (void)signal;
     if (!daemon->down)
-        daemon_go_down(daemon, NULL);
+        daemon_shut_down(daemon, NULL);
 }
 
-static void watched(uv_timer_t *timer)
+static void on_watch_timer(uv_timer_t *timer)
 {
     struct daemon *daemon = timer->data;
 
-    if (daemon->down || !home_is_lost(daemon->dir))
+    if (daemon->down || !lab_dir_is_lost(daemon->dir))
         return;
     log_error("lab.lost dir=\"%s\"", daemon->dir);
-    daemon_go_down(daemon, NULL);
+    daemon_shut_down(daemon, NULL);
 }
 
-/* ---- start */
+/* ---- startup */
 
 static void node_changed(void *owner, size_t node, bool running)
 {
@@ -184,9 +185,9 @@ static char **node_environment(void *owner, size_t node)
     return hardware_environment(daemon->hardware, node);
 }
 
-static void asked(void *owner, struct control_call *call, const json_t *question)
+static void on_request(void *owner, struct control_call *call, const json_t *request)
 {
-    orders_take(owner, call, question);
+    orders_handle(owner, call, request);
 }
 
 static char *failure(const char *what, int r)
@@ -202,18 +203,18 @@ static void catch_signals(struct daemon *daemon)
     for (size_t i = 0; i < 2; i++) {
         uv_signal_init(&daemon->loop, &daemon->signals[i]);
         daemon->signals[i].data = daemon;
-        uv_signal_start(&daemon->signals[i], signalled, numbers[i]);
+        uv_signal_start(&daemon->signals[i], on_signal, numbers[i]);
     }
 }
 
-static void watch_home(struct daemon *daemon)
+static void watch_dir(struct daemon *daemon)
 {
     uv_timer_init(&daemon->loop, &daemon->watch);
     daemon->watch.data = daemon;
-    uv_timer_start(&daemon->watch, watched, WATCH_MS, WATCH_MS);
+    uv_timer_start(&daemon->watch, on_watch_timer, WATCH_MS, WATCH_MS);
 }
 
-static void make_supervisor(struct daemon *daemon)
+static void create_supervisor(struct daemon *daemon)
 {
     struct supervisor_options options = {
         .layout = daemon->layout,
@@ -228,7 +229,7 @@ static void make_supervisor(struct daemon *daemon)
     daemon->supervisor = supervisor_new(&daemon->loop, &options);
 }
 
-/* ready_wait() finds a worker dead that could not be started. */
+/* ready_wait() reports a worker that could not be started as dead. */
 void daemon_admit_workers(struct daemon *daemon, size_t count)
 {
     for (; daemon->admitted < MIN(count, daemon->layout->options.workers); daemon->admitted++) {
@@ -244,10 +245,10 @@ void daemon_admit_workers(struct daemon *daemon, size_t count)
 
 static char *start_nodes(struct daemon *daemon)
 {
-    daemon->admitted = LAYOUT_CROWD;
+    daemon->admitted = LAYOUT_WORKER_BATCH;
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
-        bool is_later =
-            i >= daemon->layout->manager_count + LAYOUT_CROWD && !daemon->layout->nodes[i].spare;
+        bool is_later = i >= daemon->layout->manager_count + LAYOUT_WORKER_BATCH &&
+                        !daemon->layout->nodes[i].spare;
         int r =
             is_later || spare_is_unused(daemon, i) ? 0 : supervisor_start(daemon->supervisor, i);
 
@@ -257,20 +258,20 @@ static char *start_nodes(struct daemon *daemon)
     return NULL;
 }
 
-/* A lab is of use without its panel. */
+/* The lab is still usable without its panel. */
 static void open_panel(struct daemon *daemon)
 {
     int r = panel_open(daemon->dir, &daemon->layout->options, &daemon->panel);
 
     if (r < 0)
         log_warning("lab.no_panel port=%u error=\"%s\"",
-                    daemon->layout->options.api_port + LAYOUT_PANEL_BEHIND, strerror(-r));
+                    daemon->layout->options.api_port + LAYOUT_PANEL_PORT_OFFSET, strerror(-r));
 }
 
-/* Start the lab. Returns NULL, or gives a sentence that says what went wrong. */
-static char *come_up(struct daemon *daemon)
+/* Start the lab. Return NULL, or an error message that the caller frees. */
+static char *start_lab(struct daemon *daemon)
 {
-    struct control_options control = {daemon->dir, asked, daemon};
+    struct control_options control = {daemon->dir, on_request, daemon};
     int r = control_open(&daemon->loop, &control, &daemon->control);
 
     if (r < 0)
@@ -279,7 +280,7 @@ static char *come_up(struct daemon *daemon)
     if (r < 0)
         return failure("the fabric", r);
     fabric_attach(daemon->fabric, daemon->traffic);
-    relay_process_attach(&daemon->relay, &daemon->roster, daemon->traffic);
+    relay_process_attach(&daemon->relay, &daemon->inventory, daemon->traffic);
     r = front_open(&daemon->loop, daemon->layout, FRONT_WAIT_MS, &daemon->front);
     if (r < 0)
         return failure("the endpoint", r);
@@ -290,7 +291,7 @@ static char *come_up(struct daemon *daemon)
     return start_nodes(daemon);
 }
 
-static void tell(int fd, const char *problem)
+static void report_startup(int fd, const char *problem)
 {
     json_t *json =
         problem ? json_pack("{s:b, s:s}", "ok", 0, "error", problem) : json_pack("{s:b}", "ok", 1);
@@ -300,7 +301,7 @@ static void tell(int fd, const char *problem)
     close(fd);
 }
 
-/* The path of this program, which the nodes run, too. */
+/* Find the path of this program, which the nodes run too. */
 static int find_binary(char *out, size_t size)
 {
     ssize_t len = readlink("/proc/self/exe", out, size - 1);
@@ -316,38 +317,38 @@ static int run(struct daemon *daemon, int ready_fd)
     char *problem;
     int r;
 
-    daemon->record->options.balancers = machine_balances();
+    daemon->record->options.balancers = machine_has_haproxy();
     daemon->layout = layout_new(&daemon->record->options);
     r = relay_process_start(daemon->layout, daemon->dir, &daemon->relay);
     uv_loop_init(&daemon->loop);
     catch_signals(daemon);
-    watch_home(daemon);
+    watch_dir(daemon);
     daemon->faults = faults_new(daemon->layout);
-    daemon->ledger = ledger_new(daemon);
-    daemon->errands = errands_new(daemon);
+    daemon->active_faults = active_faults_new(daemon);
+    daemon->jobs = fault_jobs_new(daemon);
     daemon->power = power_new(daemon);
     daemon->traffic = traffic_new(daemon);
     daemon->filters = filters_new(daemon);
-    roster_init(&daemon->roster, daemon->layout, daemon->dir);
+    lab_inventory_init(&daemon->inventory, daemon->layout, daemon->dir);
     daemon->hardware = hardware_new(daemon);
-    make_supervisor(daemon);
-    problem = r < 0 ? failure("the relay", r) : come_up(daemon);
+    create_supervisor(daemon);
+    problem = r < 0 ? failure("the relay", r) : start_lab(daemon);
     if (problem) {
-        daemon_go_down(daemon, NULL);
+        daemon_shut_down(daemon, NULL);
     } else {
         log_info("lab.up managers=%u workers=%u zones=%u", daemon->layout->options.managers,
                  daemon->layout->options.workers, daemon->layout->options.zones);
-        tell(ready_fd, NULL);
+        report_startup(ready_fd, NULL);
     }
     uv_run(&daemon->loop, UV_RUN_DEFAULT);
-    panel_close(daemon->panel); /* Its threads may have waited for the loop. */
+    panel_close(daemon->panel); /* Its threads may have been waiting for the loop. */
     must_do(uv_loop_close(&daemon->loop) == 0);
     if (problem)
-        tell(ready_fd, problem);
+        report_startup(ready_fd, problem);
     supervisor_free(daemon->supervisor);
-    errands_free(daemon->errands);
+    fault_jobs_free(daemon->jobs);
     power_free(daemon->power);
-    roster_fini(&daemon->roster);
+    lab_inventory_fini(&daemon->inventory);
     fault_log_fini(&daemon->fault_log);
     faults_free(daemon->faults);
     layout_free(daemon->layout);
@@ -368,7 +369,7 @@ int daemon_run(const char *dir, int ready_fd)
     descriptors_raise(); /* Each relay needs two descriptors, and nodes inherit the limit. */
     fcntl(ready_fd, F_SETFD, FD_CLOEXEC);
     if (record_load(dir, &record) != 0 || find_binary(binary, sizeof binary) < 0) {
-        tell(ready_fd, "the lab's record cannot be read");
+        report_startup(ready_fd, "the lab's record cannot be read");
         return 1;
     }
     daemon.record = record;

@@ -1,10 +1,10 @@
 /*
- * The lab's daemon: a process with a loop that runs the endpoint, the nodes' supervisor and the
- * control socket, beside the fabric's thread.
+ * The lab daemon. Its event loop runs the endpoint, the node supervisor and the control socket,
+ * alongside the fabric's thread.
  *
- * `cais lab up` starts it as `cais lab daemon`, detached, with its output in DIR/lab.log. It ends
- * by a command or SIGTERM, and ends everything that it has started, including the workers' tasks.
- * It also ends when its directory is removed, since no command could reach it any more.
+ * `cais lab up` starts it detached as `cais lab daemon`, with its output in DIR/lab.log. It exits
+ * on a command or SIGTERM, and stops everything that it started, including the workers' tasks. It
+ * also exits when its directory is removed, because no command could reach it any more.
  */
 #pragma once
 
@@ -30,48 +30,49 @@ struct down;
 struct filters;
 struct throttle;
 
-/* Shared with the requests' handlers (server/lab/orders.h). */
+/* The daemon's state, shared with the request handlers (server/lab/orders.h). */
 struct daemon {
     uv_loop_t loop;
     const char *dir;
     const char *binary;
     struct record *record;
     struct layout *layout;
-    struct faults *faults; /* Of the links between nodes, by plain orders. */
-    struct ledger *ledger; /* All other faults. */
-    struct roster roster;  /* Taken by the ledger. */
-    struct errands *errands;
+    struct faults *faults;          /* Faults on the links between nodes, set by plain orders. */
+    struct active *active_faults;   /* All other faults. */
+    struct lab_inventory inventory; /* Refreshed by the active fault list. */
+    struct fault_jobs *jobs;
     struct power *power;
     struct traffic *traffic;
     struct relay_process relay;
     struct fault_log fault_log;
-    struct filters *filters; /* Of containers' packets. */
+    struct filters *filters; /* Packet filters for containers. */
     struct fabric *fabric;
     struct front *front;
     struct supervisor *supervisor;
-    size_t admitted; /* So many workers have had their first start. */
+    size_t admitted; /* Number of workers that have been started for the first time. */
     struct hardware *hardware;
-    struct throttle *throttle; /* NULL: no processor time is stolen. */
+    struct throttle *throttle; /* NULL while no CPU time is being stolen. */
     struct control *control;
-    struct panel *panel; /* NULL: its port was taken. */
-    struct down *down;   /* Shutdown under way; or NULL. */
+    struct panel *panel; /* NULL if its port was in use. */
+    struct down *down;   /* The shutdown in progress, or NULL. */
     uv_signal_t signals[2];
-    uv_timer_t watch; /* Checks that the directory exists. */
+    uv_timer_t watch; /* Periodically checks that the directory still exists. */
 };
 
-/* Run the lab recorded in the directory until it is taken down. When it runs, or has failed, writes
- * one line of JSON to ready_fd, {"ok":true} or {"ok":false,"error":...}, and closes it. Returns the
+/* Run the lab recorded in `dir` until it is taken down. Once it is running or has failed, write one
+ * line of JSON to `ready_fd`, {"ok":true} or {"ok":false,"error":...}, and close it. Return the
  * exit code. */
 int daemon_run(const char *dir, int ready_fd);
 
-/* Start more workers for the first time, so that `count` have been. The daemon itself starts only
- * LAYOUT_CROWD: a thousand that call in vain would leave the managers no processor. */
+/* Start further workers for the first time, until `count` have been started. The daemon itself
+ * starts only LAYOUT_WORKER_BATCH, because a thousand workers retrying their connections would
+ * starve the managers of CPU. */
 void daemon_admit_workers(struct daemon *daemon, size_t count);
 
-/* Shut down: faults first, then nodes, tasks and the daemon. The call, if any, is answered at the
- * end. */
+/* Shut down: faults first, then nodes, tasks and the daemon. `call`, if not NULL, gets its response
+ * at the end. */
 struct control_call;
-void daemon_go_down(struct daemon *daemon, struct control_call *call);
+void daemon_shut_down(struct daemon *daemon, struct control_call *call);
 
-/* A node's directory, DIR/<name>. Gives. */
+/* Return a node's directory, DIR/<name>. The caller frees the result. */
 char *daemon_node_dir(const struct daemon *daemon, size_t node);

@@ -28,14 +28,14 @@ static void pause_ms(long ms)
     nanosleep(&pause, NULL);
 }
 
-char *home_dir(const char *program, const char *asked)
+char *lab_dir_path(const char *program, const char *requested)
 {
-    char *dir = asked ? mem_string(asked) : task_files_lab_dir();
+    char *dir = requested ? mem_string(requested) : task_files_lab_dir();
     char *here, *absolute;
 
     if (!dir || !*dir) {
         free(dir);
-        verb_failed(program, asked ? "--dir is empty" : "HOME is not set: say --dir");
+        cli_failed(program, requested ? "--dir is empty" : "HOME is not set: pass --dir");
         return NULL;
     }
     for (size_t len = strlen(dir); len > 1 && dir[len - 1] == '/'; len--)
@@ -45,48 +45,48 @@ char *home_dir(const char *program, const char *asked)
     here = getcwd(NULL, 0);
     absolute = here ? mem_format("%s/%s", here, dir) : NULL;
     if (!here)
-        verb_failed(program, "the working directory: %s", strerror(errno));
+        cli_failed(program, "the working directory: %s", strerror(errno));
     free(here);
     free(dir);
     return absolute;
 }
 
-/* What an `up` or a purge leaves that was killed while there was no record. */
+/* Files left behind when `up` or a purge is killed while there is no record. */
 static bool is_ignored(const char *name)
 {
     return strcmp(name, "lab.lock") == 0 || strcmp(name, ".lab.json") == 0;
 }
 
-static bool is_empty(DIR *folder)
+static bool is_empty(DIR *listing)
 {
-    for (const char *entry; (entry = directory_read(folder));) {
+    for (const char *entry; (entry = directory_read(listing));) {
         if (!is_ignored(entry))
             return false;
     }
     return true;
 }
 
-int home_look(const char *dir)
+int lab_dir_check(const char *dir)
 {
     scope(record_free) struct record *record = NULL;
-    scope(directory_close) DIR *folder = opendir(dir);
+    scope(directory_close) DIR *listing = opendir(dir);
 
-    if (!folder)
+    if (!listing)
         return errno == ENOENT ? 0 : err_new(-errno);
-    return is_empty(folder) || record_load(dir, &record) == 0 ? 0 : HOME_OTHER;
+    return is_empty(listing) || record_load(dir, &record) == 0 ? 0 : LAB_DIR_FOREIGN;
 }
 
-int home_make(const char *dir, size_t *out_made)
+int lab_dir_create(const char *dir, size_t *out_created)
 {
     char *path = mem_string(dir);
-    size_t made = 0;
+    size_t created = 0;
     int r = 0;
 
     for (char *slash = strchr(path + 1, '/');; slash = strchr(slash + 1, '/')) {
         if (slash)
             *slash = '\0';
         if (mkdir(path, slash ? 0755 : 0700) == 0)
-            made++;
+            created++;
         else if (errno != EEXIST)
             r = -errno;
         if (slash)
@@ -98,23 +98,23 @@ int home_make(const char *dir, size_t *out_made)
     if (r == 0 && access(dir, R_OK | W_OK | X_OK) < 0)
         r = -errno;
     if (r < 0) {
-        home_unmake(dir, made);
+        lab_dir_undo_create(dir, created);
         return err_new(r);
     }
-    *out_made = made;
+    *out_created = created;
     return 0;
 }
 
-/* Removes the innermost first; those that do not exist do not count. */
-void home_unmake(const char *dir, size_t made)
+/* Remove the innermost directory first. Directories that do not exist are not counted. */
+void lab_dir_undo_create(const char *dir, size_t created)
 {
     char *path = mem_string(dir);
 
-    while (made > 0) {
+    while (created > 0) {
         char *slash = strrchr(path, '/');
 
         if (rmdir(path) == 0)
-            made--;
+            created--;
         else if (errno != ENOENT && errno != ENOTDIR)
             break;
         if (!slash || slash == path)
@@ -124,7 +124,7 @@ void home_unmake(const char *dir, size_t made)
     free(path);
 }
 
-int home_lock(const char *dir, int *out_fd)
+int lab_dir_lock(const char *dir, int *out_fd)
 {
     char *path = mem_format("%s/lab.lock", dir);
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -136,21 +136,21 @@ int home_lock(const char *dir, int *out_fd)
     if (flock(fd, LOCK_EX | LOCK_NB) < 0) {
         r = -errno;
         close(fd);
-        return r == -EWOULDBLOCK ? HOME_HELD : err_new(r);
+        return r == -EWOULDBLOCK ? LAB_DIR_HELD : err_new(r);
     }
     *out_fd = fd;
     return 0;
 }
 
-int home_wait_free(const char *dir, unsigned bound_ms)
+int lab_dir_wait_unlocked(const char *dir, unsigned timeout_ms)
 {
-    for (unsigned waited = 0; waited <= bound_ms; waited += STEP_MS) {
+    for (unsigned waited = 0; waited <= timeout_ms; waited += STEP_MS) {
         int fd = -1;
-        int r = home_lock(dir, &fd);
+        int r = lab_dir_lock(dir, &fd);
 
         if (r == 0)
             close(fd);
-        if (r != HOME_HELD)
+        if (r != LAB_DIR_HELD)
             return r < 0 ? err_up(r) : 0;
         pause_ms(STEP_MS);
     }
@@ -168,14 +168,14 @@ static int remove_inner(const char *path, const struct stat *st, int kind, struc
     return at->level > 0 ? remove_any(path, st, kind, at) : 0;
 }
 
-static int remove_but_record(const char *path, const struct stat *st, int kind, struct FTW *at)
+static int remove_except_record(const char *path, const struct stat *st, int kind, struct FTW *at)
 {
     bool stays = at->level == 1 && strcmp(path + at->base, "lab.json") == 0;
 
     return stays ? 0 : remove_inner(path, st, kind, at);
 }
 
-/* Does not follow symbolic links, or enter other file systems. */
+/* Does not follow symbolic links or cross into other file systems. */
 static int remove_tree(const char *dir, __nftw_func_t each)
 {
     int r = nftw(dir, each, FILES_OPEN, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
@@ -185,22 +185,22 @@ static int remove_tree(const char *dir, __nftw_func_t each)
     return err_new(r);
 }
 
-/* The record goes last, so that what is left at any moment is still known as a lab. */
-int home_empty(const char *dir)
+/* The record is removed last, so that a partly removed directory is still recognized as a lab. */
+int lab_dir_clear(const char *dir)
 {
-    int r = remove_tree(dir, remove_but_record);
+    int r = remove_tree(dir, remove_except_record);
 
     return err_up(r < 0 ? r : remove_tree(dir, remove_inner));
 }
 
-int home_purge(const char *dir)
+int lab_dir_purge(const char *dir)
 {
-    int r = home_empty(dir);
+    int r = lab_dir_clear(dir);
 
     return err_up(r < 0 ? r : remove_tree(dir, remove_any));
 }
 
-bool home_is_lost(const char *dir)
+bool lab_dir_is_lost(const char *dir)
 {
     char *path = mem_format("%s/lab.json", dir);
     bool lost = access(path, F_OK) < 0 && (errno == ENOENT || errno == ENOTDIR);
@@ -224,7 +224,7 @@ static bool has_tasks(const struct layout *layout, const char *dir)
     return count > 0;
 }
 
-bool home_has_remains(const char *dir, const struct record *record)
+bool lab_dir_has_leftovers(const char *dir, const struct record *record)
 {
     scope(layout_free) struct layout *layout = layout_new(&record->options);
 

@@ -1,8 +1,8 @@
 /*
- * The lab's directory: checks, locks and removes it.
+ * Checks, locks and removes the lab's directory.
  *
- * DIR/lab.lock is locked while a lab runs in DIR, by its daemon, and while it is being started or
- * cleaned up. The lock ends with the process that holds it.
+ * DIR/lab.lock is locked by the daemon while a lab runs in DIR, and also while the lab is being
+ * started or cleaned up. The lock is released when its holder exits.
  */
 #pragma once
 
@@ -11,34 +11,37 @@
 
 #include "server/lab/rehearsal/record.h"
 
-enum home_outcome {
-    HOME_HELD = 1,  /* A lab runs there. */
-    HOME_OTHER = 2, /* It has other files, and no lab. */
+enum lab_dir_outcome {
+    LAB_DIR_HELD = 1,    /* A lab is running there. */
+    LAB_DIR_FOREIGN = 2, /* The directory has other files and no lab. */
 };
 
-/* The absolute path of the given or the default directory. Gives; NULL after printing why. */
-char *home_dir(const char *program, const char *asked);
+/* Return the absolute path of `requested` or of the default directory, or NULL after printing an
+ * error. The caller frees the result. */
+char *lab_dir_path(const char *program, const char *requested);
 
-/* 0: it is missing, empty or a lab's. HOME_OTHER, or -errno. */
-int home_look(const char *dir);
+/* Return 0 if the directory is missing, empty or a lab's. Otherwise return LAB_DIR_FOREIGN or
+ * -errno. */
+int lab_dir_check(const char *dir);
 
-/* Make the directory and its parents. *out_made: how many were new, for home_unmake(). On failure
- * nothing is left. */
-int home_make(const char *dir, size_t *out_made);
-void home_unmake(const char *dir, size_t made);
+/* Create the directory and its parents. *out_created is the number created, for
+ * lab_dir_undo_create(). On failure nothing is left behind. */
+int lab_dir_create(const char *dir, size_t *out_created);
+void lab_dir_undo_create(const char *dir, size_t created);
 
-/* Lock the directory. Gives *out_fd, close-on-exec. HOME_HELD; -errno. */
-int home_lock(const char *dir, int *out_fd);
+/* Lock the directory. The caller closes *out_fd, which is close-on-exec. May return LAB_DIR_HELD or
+ * -errno. */
+int lab_dir_lock(const char *dir, int *out_fd);
 
-/* Wait until the lock is free, at most bound_ms. -ETIMEDOUT. */
-int home_wait_free(const char *dir, unsigned bound_ms);
+/* Wait until the lock is free. Return -ETIMEDOUT after `timeout_ms`. */
+int lab_dir_wait_unlocked(const char *dir, unsigned timeout_ms);
 
-/* Remove the directory's content; purge: and the directory. */
-int home_empty(const char *dir);
-int home_purge(const char *dir);
+/* Remove the directory's contents. lab_dir_purge() also removes the directory. */
+int lab_dir_clear(const char *dir);
+int lab_dir_purge(const char *dir);
 
-/* Whether the directory of a running lab was removed. */
-bool home_is_lost(const char *dir);
+/* Return whether the directory of a running lab was removed. */
+bool lab_dir_is_lost(const char *dir);
 
-/* Whether a process in the record, or a task of one of its workers, is alive. */
-bool home_has_remains(const char *dir, const struct record *record);
+/* Return whether any process in the record, or any task of its workers, is still alive. */
+bool lab_dir_has_leftovers(const char *dir, const struct record *record);

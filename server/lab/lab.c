@@ -43,40 +43,42 @@ int daemon_main(int argc, char **argv)
 
     argp_parse(&argp, argc, argv, 0, NULL, &dir);
     if (fcntl(LOCK_FD, F_SETFD, FD_CLOEXEC) < 0 || fcntl(READY_FD, F_GETFD) < 0 || chdir("/") < 0)
-        return verb_failed(argv[0], "is started by `cais lab up`");
+        return cli_failed(argv[0], "this command is only started by `cais lab up`");
     signal(SIGPIPE, SIG_IGN);
     return daemon_run(dir, READY_FD);
 }
 
 int lab_main(int argc, char **argv)
 {
-    static const char what[] =
-        "A laboratory: a whole multi-zone cluster on this machine, and what to break it with.";
-    static const struct verb verbs[] = {
-        {"up", "[OPTION...]", "start a lab, or one that was taken down", up_main},
-        {"status", "[--json]", "its nodes, who leads, what is wrong", lab_status_main},
-        {"serve", "NAME -- PROGRAM", "run a program as a service, at one address", serve_main},
+    static const char summary[] =
+        "Run a complete multi-zone cluster on this machine, and inject faults into it.";
+    static const struct cli_command commands[] = {
+        {"up", "[OPTION...]", "start a new lab, or restart a stopped one", up_main},
+        {"status", "[--json]", "show the nodes, the leader and active faults", lab_status_main},
+        {"serve", "NAME -- PROGRAM", "run a program as a service behind one address", serve_main},
         {"open", "SERVICE", "give a service an address", open_main},
-        {"faults", "[--json]", "the kinds of faults, and what this machine can do", faults_main},
-        {"inject", "FAULT [for TIME]", "begin a fault of any kind", order_main},
+        {"faults", "[--json]", "list the fault kinds and which work on this machine", faults_main},
+        {"inject", "FAULT [for TIME]", "inject a fault of any kind", order_main},
         {"kill", "NODES|TASKS", "SIGKILL", order_main},
         {"stop", "NODES|TASKS", "SIGSTOP", order_main},
         {"cont", "NODES|TASKS", "SIGCONT", order_main},
-        {"start", "NODE|zone:ZONE", "start again what is dead", order_main},
-        {"cut", "A B", "let nothing pass between A and B", order_main},
-        {"heal", "[A B]", "mend what lies between A and B, or all", order_main},
-        {"delay", "A B MS [JITTER]", "delay what passes between A and B", order_main},
-        {"reset", "A B", "break the connections there are", order_main},
-        {"fail-zone", "ZONE", "cut the power of a zone", order_main},
-        {"restore-zone", "ZONE", "switch it on again", order_main},
-        {"capacity", "grow|remove ...", "what managed scaling calls", order_main},
-        {"run", "FILE.lab|DIR...", "do what scenarios say, and see what holds", run_main},
-        {"down", "[--force] [--purge]", "end everything", down_main},
+        {"start", "NODE|zone:ZONE", "restart dead nodes", order_main},
+        {"cut", "A B", "block all traffic between A and B", order_main},
+        {"heal", "[A B]", "remove the faults between A and B, or all faults", order_main},
+        {"delay", "A B MS [JITTER]", "delay the traffic between A and B", order_main},
+        {"reset", "A B", "reset the connections between A and B", order_main},
+        {"fail-zone", "ZONE", "cut a zone's power", order_main},
+        {"restore-zone", "ZONE", "restore a zone's power", order_main},
+        {"capacity", "grow|remove ...", "add or remove workers (called by managed scaling)",
+         order_main},
+        {"run", "FILE.lab|DIR...", "run scenarios and check their expectations", run_main},
+        {"down", "[--force] [--purge]", "stop the lab and all its tasks", down_main},
         {"daemon", NULL, NULL, daemon_main},
         {"sample", NULL, NULL, sample_main},
         {"container", NULL, NULL, container_main},
         {"tap", NULL, NULL, tap_main},
     };
 
-    return verb_run("cais lab", what, verbs, sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais lab", summary, commands, sizeof commands / sizeof *commands, argc,
+                        argv);
 }

@@ -1,8 +1,8 @@
 /*
- * `cais lab VERB`: runs a cluster with several zones on one machine, and injects faults.
+ * `cais lab COMMAND`: runs a multi-zone cluster on one machine, and injects faults.
  *
  * `up` starts a daemon (server/lab/daemon.h), which starts real `cais manager` and `cais worker`
- * processes; all other verbs call the daemon by its control socket.
+ * processes. All other commands call the daemon through its control socket.
  */
 #pragma once
 

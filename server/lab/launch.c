@@ -23,7 +23,7 @@ static const char *text_of(struct in_addr address, char out[INET_ADDRSTRLEN])
     return inet_ntop(AF_INET, &address, out, INET_ADDRSTRLEN);
 }
 
-/* Takes text. */
+/* Takes ownership of `text`. */
 static void add(struct launch *launch, char *text)
 {
     launch->argv = mem_resize(launch->argv, launch->count + 2, sizeof(char *));
@@ -31,29 +31,29 @@ static void add(struct launch *launch, char *text)
     launch->argv[launch->count] = NULL;
 }
 
-/* Takes value. */
+/* Takes ownership of `value`. */
 static void add_flag(struct launch *launch, const char *flag, char *value)
 {
     add(launch, mem_string(flag));
     add(launch, value);
 }
 
-/* The managers' addresses for workers: FACE:PORT,... */
+/* Return the managers' addresses for workers: PROXY:PORT,... */
 static char *rpc_addresses(const struct layout *layout)
 {
     scope(buffer_fini) struct buffer list = {0};
     char text[INET_ADDRSTRLEN];
 
     for (size_t i = 0; i < layout->manager_count; i++)
-        buffer_append_format(&list, "%s%s:%u", i ? "," : "", text_of(layout->nodes[i].face, text),
+        buffer_append_format(&list, "%s%s:%u", i ? "," : "", text_of(layout->nodes[i].proxy, text),
                              layout->options.api_port + 1);
     return mem_string(buffer_text(&list));
 }
 
-/* The first manager makes the cluster and a join token for the others. Managers that exist already
- * ignore these flags. */
-static void add_beginning(struct launch *launch, const struct layout *layout, size_t node,
-                          const char *dir)
+/* The first manager creates the cluster and a join token for the others. Existing managers ignore
+ * these flags. */
+static void add_bootstrap_or_join(struct launch *launch, const struct layout *layout, size_t node,
+                                  const char *dir)
 {
     char text[INET_ADDRSTRLEN];
 
@@ -65,11 +65,11 @@ static void add_beginning(struct launch *launch, const struct layout *layout, si
     }
     add_flag(
         launch, "--join",
-        mem_format("%s:%u", text_of(layout->nodes[0].face, text), layout->options.api_port + 2));
+        mem_format("%s:%u", text_of(layout->nodes[0].proxy, text), layout->options.api_port + 2));
     add_flag(launch, "--token-file", mem_format("%s/%s/manager.token", dir, layout->nodes[0].name));
 }
 
-/* Append a word for the shell, and a space. */
+/* Append a shell-quoted word and a space. */
 static void append_quoted(struct buffer *line, const char *word)
 {
     buffer_append_text(line, "'");
@@ -82,7 +82,7 @@ static void append_quoted(struct buffer *line, const char *word)
     buffer_append_text(line, "' ");
 }
 
-/* Variables of the lab's environment win over these flags. */
+/* Variables in the lab's environment take precedence over these flags. */
 static void add_capacity(struct launch *launch, const char *dir)
 {
     scope(buffer_fini) struct buffer line = {0};
@@ -107,18 +107,18 @@ static void add_manager(struct launch *launch, const struct layout *layout, size
     add_flag(launch, "--api-port", mem_format("%u", options->api_port));
     add_flag(launch, "--rpc-port", mem_format("%u", options->api_port + 1));
     add_flag(launch, "--peer-port", mem_format("%u", options->api_port + 2));
-    add_flag(launch, "--advertise", mem_string(text_of(layout->nodes[node].face, text)));
+    add_flag(launch, "--advertise", mem_string(text_of(layout->nodes[node].proxy, text)));
     add_flag(
-        launch, "--api-names", /* Clients ask it directly, or by the lab's endpoint. */
+        launch, "--api-names", /* Clients connect directly or through the lab's endpoint. */
         mem_format("%s,%s", text_of(layout->nodes[node].real, text), layout->options.api_host));
     add(launch, mem_string("--any-key"));
-    add_flag(
-        launch, "--lab-panel",
-        mem_format("http://%s:%u", options->api_host, options->api_port + LAYOUT_PANEL_BEHIND));
+    add_flag(launch, "--lab-panel",
+             mem_format("http://%s:%u", options->api_host,
+                        options->api_port + LAYOUT_PANEL_PORT_OFFSET));
     if (!getenv("CAIS_BACKUP_SCHEDULE"))
         add_flag(launch, "--backup-schedule", mem_string("off"));
     add_flag(launch, "--registry-name", mem_format("%s:%u", options->api_host, options->api_port));
-    /* Whoever uses the lab's API is on this machine, and may call it himself. */
+    /* Anyone who uses the lab's API is on this machine, and could call these addresses directly. */
     if (!getenv("CAIS_NOTIFY"))
         add_flag(launch, "--notify", mem_string("127.0.0.0/8,[::1]"));
     add_flag(launch, "--notify-url",
@@ -130,10 +130,11 @@ static void add_manager(struct launch *launch, const struct layout *layout, size
         add_flag(launch, "--experiment-limit", mem_string("100"));
     if (options->spare_workers > 0)
         add_capacity(launch, dir);
-    add_beginning(launch, layout, node, dir);
+    add_bootstrap_or_join(launch, layout, node, dir);
 }
 
-/* The next item of a list, in turn; "" if the list is empty. Gives. */
+/* Return the item of a comma-separated list at `turn`, round-robin, or "" if the list is empty. The
+ * caller frees the result. */
 static char *provider_of(const char *list, size_t turn)
 {
     size_t count = 1, at = 0;
@@ -145,7 +146,8 @@ static char *provider_of(const char *list, size_t turn)
     return mem_format("%.*s", (int)strcspn(list + at, ","), list + at);
 }
 
-/* A worker's capacity provider. Gives; NULL: none was asked for. */
+/* Return a worker's capacity provider, or NULL if none was requested. The caller frees the
+ * result. */
 static char *pool_of(const struct layout *layout, size_t node)
 {
     const struct layout_options *options = &layout->options;
@@ -212,7 +214,7 @@ char *launch_dir(const struct layout *layout, size_t node, const char *dir)
     return mem_format("%s/%s", dir, layout->nodes[node].name);
 }
 
-/* The rest of the line is run by this. */
+/* `cais lab tap` runs the rest of the command line. */
 static void add_tap(struct launch *launch, const char *binary, const char *dir, size_t node)
 {
     add(launch, mem_string(binary));

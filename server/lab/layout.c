@@ -15,8 +15,8 @@
 #include "proto/limits/consensus.h"
 #include "server/lab/traffic/latencies.h"
 
-enum { REAL_MANAGER = 1, REAL_WORKER = 2, FACE = 100, BALANCER = 110, BALANCER_NETS = 100 };
-enum { USUAL_PORT = 4510, PORT_STEP = 5 }; /* Labs that run side by side have ports of their own. */
+enum { REAL_MANAGER = 1, REAL_WORKER = 2, PROXY = 100, BALANCER = 110, BALANCER_NETS = 100 };
+enum { DEFAULT_PORT = 4510, PORT_STEP = 5 }; /* Labs that run side by side use different ports. */
 
 enum { ZONE_SPARES = 4 };
 
@@ -46,11 +46,13 @@ void layout_add_fargate(struct layout_options *options)
 
 void layout_add_spares(struct layout_options *options)
 {
-    unsigned most = options->zones * LAYOUT_ZONE_WORKERS_MAX, wanted = options->zones * ZONE_SPARES;
+    unsigned max_workers = options->zones * LAYOUT_ZONE_WORKERS_MAX,
+             wanted = options->zones * ZONE_SPARES;
 
-    if (options->zones > LAYOUT_ZONES_MAX || options->workers > most)
+    if (options->zones > LAYOUT_ZONES_MAX || options->workers > max_workers)
         return; /* layout_problem() reports it. */
-    options->spare_workers = wanted < most - options->workers ? wanted : most - options->workers;
+    options->spare_workers =
+        wanted < max_workers - options->workers ? wanted : max_workers - options->workers;
 }
 
 int layout_parse_api(const char *text, struct layout_options *out)
@@ -96,7 +98,7 @@ static int is_region_char(int c)
     return islower(c) || isdigit(c) || c == '-';
 }
 
-static char *problem_of_names(const struct layout_options *options)
+static char *check_names(const struct layout_options *options)
 {
     if (!is_runtime(options->runtime))
         return mem_format("--runtime %s: expected auto, mixed, process, runc or hollow",
@@ -109,7 +111,7 @@ static char *problem_of_names(const struct layout_options *options)
     return NULL;
 }
 
-static char *problem_of_latencies(const struct layout_options *options)
+static char *check_latencies(const struct layout_options *options)
 {
     struct latencies latencies;
     scope(text_free) char *problem =
@@ -142,18 +144,18 @@ char *layout_problem(const struct layout_options *options)
                           options->workers, options->zones * LAYOUT_ZONE_WORKERS_MAX,
                           LAYOUT_ZONE_WORKERS_MAX, options->zones);
     if (options->spare_workers > options->zones * LAYOUT_ZONE_WORKERS_MAX - options->workers)
-        return mem_format("--spare-workers %u: expected at most %u (a zone has %d workers at most)",
-                          options->spare_workers,
-                          options->zones * LAYOUT_ZONE_WORKERS_MAX - options->workers,
-                          LAYOUT_ZONE_WORKERS_MAX);
+        return mem_format(
+            "--spare-workers %u: expected at most %u (a zone can have at most %d workers)",
+            options->spare_workers, options->zones * LAYOUT_ZONE_WORKERS_MAX - options->workers,
+            LAYOUT_ZONE_WORKERS_MAX);
     if (options->fargate_workers > options->workers)
-        return mem_format("%u workers of Fargate's: expected at most %u", options->fargate_workers,
+        return mem_format("%u Fargate workers: expected at most %u", options->fargate_workers,
                           options->workers);
     if (options->api_port < 1 || options->api_port > UINT16_MAX - LAYOUT_PORTS + 1)
         return mem_format("--api %s:%u: the port and the two above it must be at most 65535",
                           options->api_host, options->api_port);
-    problem = problem_of_names(options);
-    return problem ? problem : problem_of_latencies(options);
+    problem = check_names(options);
+    return problem ? problem : check_latencies(options);
 }
 
 static struct in_addr loopback(unsigned zone, unsigned net, unsigned number)
@@ -163,7 +165,7 @@ static struct in_addr loopback(unsigned zone, unsigned net, unsigned number)
     return (struct in_addr){.s_addr = htonl(address)};
 }
 
-static void deal(struct layout *layout, bool manager, unsigned index)
+static void add_node(struct layout *layout, bool manager, unsigned index)
 {
     struct layout_node *node = &layout->nodes[layout->node_count++];
     unsigned net = manager ? REAL_MANAGER : REAL_WORKER;
@@ -177,7 +179,7 @@ static void deal(struct layout *layout, bool manager, unsigned index)
     else
         snprintf(node->name, sizeof node->name, "%c%u", manager ? 'm' : 'w', index + 1);
     node->real = loopback(node->zone, net, number);
-    node->face = loopback(node->zone, FACE + net, number);
+    node->proxy = loopback(node->zone, PROXY + net, number);
 }
 
 struct layout *layout_new(const struct layout_options *options)
@@ -192,10 +194,10 @@ struct layout *layout_new(const struct layout_options *options)
     for (unsigned i = 0; i < options->zones; i++)
         snprintf(layout->zones[i], LAYOUT_ZONE_SIZE, "%s%c", options->region, (char)('a' + i));
     for (unsigned i = 0; i < options->managers; i++)
-        deal(layout, true, i);
+        add_node(layout, true, i);
     layout->manager_count = layout->node_count;
     for (unsigned i = 0; i < workers; i++)
-        deal(layout, false, i);
+        add_node(layout, false, i);
     return layout;
 }
 
@@ -207,7 +209,8 @@ void layout_free(struct layout *layout)
     free(layout);
 }
 
-static struct sockaddr_in at(const struct layout *layout, struct in_addr address, unsigned port)
+static struct sockaddr_in socket_address(const struct layout *layout, struct in_addr address,
+                                         unsigned port)
 {
     must(port < LAYOUT_PORTS);
     return (struct sockaddr_in){
@@ -220,13 +223,13 @@ static struct sockaddr_in at(const struct layout *layout, struct in_addr address
 struct sockaddr_in layout_real(const struct layout *layout, size_t node, unsigned port)
 {
     must(node < layout->node_count);
-    return at(layout, layout->nodes[node].real, port);
+    return socket_address(layout, layout->nodes[node].real, port);
 }
 
-struct sockaddr_in layout_face(const struct layout *layout, size_t node, unsigned port)
+struct sockaddr_in layout_proxy(const struct layout *layout, size_t node, unsigned port)
 {
     must(node < layout->node_count);
-    return at(layout, layout->nodes[node].face, port);
+    return socket_address(layout, layout->nodes[node].proxy, port);
 }
 
 char *layout_balancer(const struct layout *layout, size_t node)
@@ -235,13 +238,13 @@ char *layout_balancer(const struct layout *layout, size_t node)
     size_t index = node - layout->manager_count;
     unsigned zone = layout->nodes[node].zone + 1;
     unsigned net = BALANCER + options->api_port / PORT_STEP % BALANCER_NETS;
-    bool is_usual = options->api_port == USUAL_PORT;
+    bool is_default_port = options->api_port == DEFAULT_PORT;
 
     if (!options->balancers || layout->nodes[node].manager || index >= options->zones ||
         index >= options->workers - options->fargate_workers)
         return NULL;
     return mem_format("127.%u.%u.1-127.%u.%u.%d+127.0.0.%u", zone, net, zone, net,
-                      LAYOUT_ZONE_WORKERS_MAX, is_usual ? 1 : net);
+                      LAYOUT_ZONE_WORKERS_MAX, is_default_port ? 1 : net);
 }
 
 int layout_find(const struct layout *layout, const char *name, size_t *out)

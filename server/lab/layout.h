@@ -1,18 +1,18 @@
 /*
- * The layout of a lab: its managers and workers, their zones and addresses. Pure.
+ * The layout of a lab: its managers and workers, and their zones and addresses. No I/O.
  *
- * Equal options give the same layout, so a lab that was taken down can be started again. Zones,
- * counted from 1, have the networks 127.<zone>.0.0/16:
+ * Equal options give the same layout, so a lab that was taken down can be started again. Zones are
+ * numbered from 1 and use the networks 127.<zone>.0.0/16:
  *
- *     127.<zone>.1.<n>    the manager itself          127.<zone>.2.<n>    the worker itself
- *     127.<zone>.101.<n>  the manager's face          127.<zone>.102.<n>  the worker's face
- *     127.<zone>.<b>.<n>  load balancer <n>, with b from 110 to 209 by the lab's port
+ *     127.<zone>.1.<n>    a manager's own address     127.<zone>.2.<n>    a worker's own address
+ *     127.<zone>.101.<n>  its proxy address           127.<zone>.102.<n>  its proxy address
+ *     127.<zone>.<b>.<n>  load balancer <n>; b is from 110 to 209, depending on the lab's port
  *
- * A node listens on its own address, and connects from it. Other nodes only know its face: there
- * the fabric listens for a manager, and from there it connects on behalf of a node. So all
- * connections pass through the fabric. Managers and workers are assigned to zones in turn. A
- * manager's ports are P (API), P + 1 (worker RPC) and P + 2 (peers), with P the port of the lab's
- * endpoint: labs with different ports can run side by side.
+ * A node listens on its own address and connects from it. Other nodes know only its proxy address,
+ * where the fabric listens on behalf of a manager, and from which it connects on behalf of a node.
+ * So all connections pass through the fabric. Managers and workers are assigned to zones
+ * round-robin. A manager's ports are P (API), P + 1 (worker RPC) and P + 2 (peers), where P is the
+ * port of the lab's endpoint, so labs with different ports can run side by side.
  */
 #pragma once
 
@@ -26,10 +26,11 @@
 
 enum {
     LAYOUT_ZONES_MAX = 9,          /* Letters a to i. */
-    LAYOUT_ZONE_WORKERS_MAX = 250, /* The last octet of an address. */
-    LAYOUT_CROWD = 100,      /* More workers than this can take all processors from the managers. */
-    LAYOUT_PORTS = 3,        /* API, worker RPC, peers. */
-    LAYOUT_PANEL_BEHIND = 1, /* The panel (panel/panel.h) is at the port after the endpoint's. */
+    LAYOUT_ZONE_WORKERS_MAX = 250, /* Limited by the last octet of an address. */
+    LAYOUT_WORKER_BATCH = 100,     /* More workers than this can starve the managers of CPU. */
+    LAYOUT_PORTS = 3,              /* API, worker RPC, peers. */
+    LAYOUT_PANEL_PORT_OFFSET =
+        1, /* The panel (panel/panel.h) uses the port after the endpoint's. */
     LAYOUT_NAME_SIZE = 16,
     LAYOUT_ZONE_SIZE = 48,
 };
@@ -38,46 +39,48 @@ enum layout_outcome {
     LAYOUT_UNKNOWN = 1, /* There is no such node or zone. */
 };
 
-/* The user's choices; layout_options_default() sets the defaults. */
+/* The user's options. layout_options_default() sets the defaults. */
 struct layout_options {
     unsigned managers;
     unsigned zones;
     unsigned workers;
-    unsigned fargate_workers; /* The last of `workers`: half FARGATE, half FARGATE_SPOT. */
-    unsigned spare_workers;   /* Beyond `workers`: managed scaling starts them (spares.h). */
+    /* The last workers counted in `workers`: half FARGATE, half FARGATE_SPOT. */
+    unsigned fargate_workers;
+    unsigned spare_workers; /* In addition to `workers`. Managed scaling starts them (spares.h). */
     char runtime[16];
-    char capacity_providers[256]; /* "A,B": assigned in turn to the workers of a zone. */
-    char insecure_registry[256];  /* HOST:PORT; "": none. */
+    char capacity_providers[256]; /* "A,B": assigned round-robin to the workers of a zone. */
+    char insecure_registry[256];  /* HOST:PORT, or "" for none. */
     char api_host[16];            /* An IPv4 address. */
     unsigned api_port;
     char region[32];
     char account[16];
-    bool relay;          /* What processes say passes the lab (relay/relay_process.h). */
-    char latencies[512]; /* As traffic/latencies.h reads them; "": none. */
-    bool preload_tasks;  /* Tasks get the library that breaks disks and clocks (hardware/). */
-    bool balancers; /* Load balancers are served. Not the user's choice: it follows from what the
-                       machine has. */
+    bool relay; /* Traffic of process tasks passes through the lab (relay/relay_process.h). */
+    char latencies[512]; /* In the format of traffic/latencies.h, or "" for none. */
+    bool preload_tasks;  /* Preload the library for disk and clock faults into tasks (hardware/). */
+    /* Load balancers are served. Not a user option: it depends on what is installed. */
+    bool balancers;
 };
 
 /* The workers of a capacity provider in one cluster. */
 struct layout_pool {
     char cluster[LIMIT_NAME_CHARS + 1];
-    char name[LIMIT_NAME_CHARS + 1]; /* "": none. */
+    char name[LIMIT_NAME_CHARS + 1]; /* "" for none. */
 };
 
 struct layout_node {
-    bool manager;  /* Else a worker, */
-    bool spare;    /* maybe one of the spare ones. */
+    bool manager;  /* False for a worker. */
+    bool spare;    /* The worker is a spare. */
     unsigned zone; /* Index into layout.zones. */
     char name[LAYOUT_NAME_SIZE];
     struct in_addr real;
-    struct in_addr face;
+    struct in_addr proxy;
 };
 
 struct layout {
     struct layout_options options;
     char zones[LAYOUT_ZONES_MAX][LAYOUT_ZONE_SIZE];
-    struct layout_node *nodes; /* Managers first: number i is nodes[i - 1]. Spare workers last. */
+    /* Managers come first (manager i is nodes[i - 1]), spare workers last. */
+    struct layout_node *nodes;
     size_t node_count;
     size_t manager_count;
 };
@@ -87,43 +90,45 @@ void layout_options_default(struct layout_options *out);
 /* Add two Fargate workers to each zone, one of each kind. */
 void layout_add_fargate(struct layout_options *options);
 
-/* Add four spare workers to each zone, as far as it has addresses. */
+/* Add four spare workers to each zone, as far as there are free addresses. */
 void layout_add_spares(struct layout_options *options);
 
-/* Parse HOST:PORT; HOST is an IPv4 address or `localhost`. -EINVAL: invalid. */
+/* Parse HOST:PORT, where HOST is an IPv4 address or `localhost`. Return -EINVAL if it is
+ * invalid. */
 int layout_parse_api(const char *text, struct layout_options *out);
 
-/* Check the options. Returns NULL, or gives a sentence that names the wrong option. */
+/* Check the options. Return NULL, or an error message that names the bad option and that the caller
+ * frees. */
 char *layout_problem(const struct layout_options *options);
 
-/* Whether tasks can be containers. */
+/* Return whether tasks can be containers. */
 bool layout_has_containers(const struct layout_options *options);
 
-/* Whether a relay is asked for, and there can be tasks that are processes. */
+/* Return whether a relay was requested and tasks can be plain processes. */
 bool layout_has_relay(const struct layout_options *options);
 
-/* Make the layout. The options must have passed layout_problem(). Gives. */
+/* Create the layout. The options must have passed layout_problem(). The caller frees the result. */
 struct layout *layout_new(const struct layout_options *options);
 void layout_free(struct layout *layout);
 
-/* A manager's own address, and its face's. port: index from 0. */
+/* Return a manager's own address or its proxy address. `port` is an offset from the API port. */
 struct sockaddr_in layout_real(const struct layout *layout, size_t node, unsigned port);
-struct sockaddr_in layout_face(const struct layout *layout, size_t node, unsigned port);
+struct sockaddr_in layout_proxy(const struct layout *layout, size_t node, unsigned port);
 
-/* Where a worker serves load balancers (proto/balancing/node_addresses.h): the first ordinary one
- * of each zone does. All of them share one more address, which is 127.0.0.1 for a lab at the usual
- * port. Gives; NULL: it serves none. */
+/* Return the addresses at which a worker serves load balancers (proto/balancing/node_addresses.h),
+ * or NULL if it serves none. The first ordinary worker of each zone serves them. They all share one
+ * more address, which is 127.0.0.1 for a lab on the default port. The caller frees the result. */
 char *layout_balancer(const struct layout *layout, size_t node);
 
-/* Find a node by its name, or by its own address. LAYOUT_UNKNOWN. */
+/* Find a node by name or by its own address. May return LAYOUT_UNKNOWN. */
 int layout_find(const struct layout *layout, const char *name, size_t *out);
 int layout_find_address(const struct layout *layout, struct in_addr address, size_t *out);
 
-/* Find a zone by its full name (us-east-1a) or last letter. LAYOUT_UNKNOWN. */
+/* Find a zone by its full name (us-east-1a) or last letter. May return LAYOUT_UNKNOWN. */
 int layout_find_zone(const struct layout *layout, const char *name, unsigned *out);
 
-/* Mark the nodes that a word means in an array of node_count: a node's name, zone:ZONE or `*`.
- * LAYOUT_UNKNOWN: nothing is marked. */
+/* Mark the nodes that `word` selects (a node's name, zone:ZONE or `*`) in an array of node_count
+ * entries. On LAYOUT_UNKNOWN nothing is marked. */
 int layout_select(const struct layout *layout, const char *word, bool *out_members);
 
 static inline const char *layout_zone_of(const struct layout *layout, size_t node)

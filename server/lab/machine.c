@@ -17,7 +17,7 @@
 
 enum {
     STEP_MS = 2,
-    STEPS_MAX = 200, /* If a process survives SIGKILL for longer, it hangs in the kernel. */
+    STEPS_MAX = 200, /* A process that survives SIGKILL for longer is stuck in the kernel. */
 };
 
 static void pause_ms(long ms)
@@ -42,8 +42,8 @@ size_t machine_task_count(const char *worker_dir)
     return count;
 }
 
-/* Identify a task's supervisor. Checks the lock again afterwards: then the identity belongs to its
- * holder. */
+/* Identify a task's supervisor. The lock is checked again afterwards, to be sure that the identity
+ * is its holder's. */
 static bool identify(const char *path, struct proc *out)
 {
     pid_t pid = task_files_supervisor(path);
@@ -68,8 +68,8 @@ size_t machine_stop_tasks(const char *worker_dir)
     return count;
 }
 
-/* Stop the supervisor first: then it reacts to nothing, and as a subreaper keeps all descendants,
- * which can be killed before it. */
+/* Stop the supervisor first. It then reacts to nothing and, as a subreaper, keeps all its
+ * descendants, so they can be killed before it. */
 static bool destroy(const struct proc *shim)
 {
     if (proc_signal(shim, SIGSTOP) < 0)
@@ -91,13 +91,13 @@ static void destroy_one(void *context, const char *path)
         ++*count;
 }
 
-/* `cais task down` processes for tasks of real containers, run side by side. */
+/* Parallel `cais task down` processes for tasks with real containers. */
 struct clearing {
     pid_t *pids;
     size_t count;
 };
 
-static void begin_clearing(void *context, const char *path)
+static void start_clearing(void *context, const char *path)
 {
     struct clearing *clearing = context;
     char *containers = mem_format("%s/containers", path);
@@ -115,7 +115,7 @@ void machine_clear_tasks(const char *worker_dir)
 {
     struct clearing clearing = {0};
 
-    task_files_each(worker_dir, begin_clearing, &clearing);
+    task_files_each(worker_dir, start_clearing, &clearing);
     for (size_t i = 0; i < clearing.count; i++)
         spawn_wait(clearing.pids[i]);
     free(clearing.pids);
@@ -150,7 +150,7 @@ size_t machine_destroy_tasks(const char *worker_dir)
 
 /* ---- supervisors whose directory is gone */
 
-struct hunt {
+struct stray_search {
     const char *dir;
     size_t count;
 };
@@ -160,58 +160,58 @@ static bool is_below(const char *path, const char *dir)
     return text_starts_with(path, dir) && path[strlen(dir)] == '/';
 }
 
-/* Whether these are the words of HAProxy's master, which adds some before those it was started
- * with: `haproxy ... -f DIR/...`. */
-static bool balances_below(const char *words, const char *dir)
+/* Return whether these are the arguments of an HAProxy master, `haproxy ... -f DIR/...`. The master
+ * inserts arguments before those it was started with. */
+static bool is_haproxy_below(const char *args, const char *dir)
 {
-    const char *name = strrchr(words, '/');
+    const char *name = strrchr(args, '/');
 
-    if (strcmp(name ? name + 1 : words, "haproxy") != 0)
+    if (strcmp(name ? name + 1 : args, "haproxy") != 0)
         return false;
-    for (const char *word = words; *word; word += strlen(word) + 1)
-        if (is_below(word, dir))
+    for (const char *arg = args; *arg; arg += strlen(arg) + 1)
+        if (is_below(arg, dir))
             return true;
     return false;
 }
 
-/* Whether the process was started as `cais shim DIR/...`, `cais names DIR/...` or `cais task VERB
- * DIR/...`, or is a HAProxy or UDP relay of a node there. */
+/* Return whether the process was started as `cais shim DIR/...`, `cais names DIR/...` or `cais task
+ * COMMAND DIR/...`, or is an HAProxy or UDP relay of a node under DIR. */
 static bool supervises_below(pid_t pid, const char *dir)
 {
-    char words[PROC_COMMAND_SIZE];
-    const char *verb, *next;
+    char args[PROC_COMMAND_SIZE];
+    const char *command, *next;
 
-    if (proc_command(pid, words) < 0)
+    if (proc_command(pid, args) < 0)
         return false;
-    verb = words + strlen(words) + 1; /* There are three more NULs behind the end. */
-    next = verb + strlen(verb) + 1;
-    if (strcmp(words, "cais") != 0)
-        return balances_below(words, dir);
-    if (strcmp(verb, "task") == 0)
+    command = args + strlen(args) + 1; /* Three more NULs follow the end. */
+    next = command + strlen(command) + 1;
+    if (strcmp(args, "cais") != 0)
+        return is_haproxy_below(args, dir);
+    if (strcmp(command, "task") == 0)
         return is_below(next + strlen(next) + 1, dir);
-    return (strcmp(verb, "shim") == 0 || strcmp(verb, "names") == 0 ||
-            strcmp(verb, "relay") == 0) &&
+    return (strcmp(command, "shim") == 0 || strcmp(command, "names") == 0 ||
+            strcmp(command, "relay") == 0) &&
            is_below(next, dir);
 }
 
 static void destroy_stray(void *context, pid_t pid)
 {
-    struct hunt *hunt = context;
+    struct stray_search *search = context;
     struct proc shim;
 
-    if (proc_identify(pid, &shim) == 0 && supervises_below(pid, hunt->dir) && destroy(&shim))
-        hunt->count++;
+    if (proc_identify(pid, &shim) == 0 && supervises_below(pid, search->dir) && destroy(&shim))
+        search->count++;
 }
 
 size_t machine_destroy_strays(const char *dir)
 {
-    struct hunt hunt = {dir, 0};
+    struct stray_search search = {dir, 0};
 
-    procfs_each(destroy_stray, &hunt);
-    return hunt.count;
+    procfs_each(destroy_stray, &search);
+    return search.count;
 }
 
-bool machine_balances(void)
+bool machine_has_haproxy(void)
 {
     scope(text_free) char *program = program_path("haproxy");
 

@@ -1,39 +1,37 @@
 /*
- * Ends the tasks of a lab's worker from outside.
+ * Stops the tasks of a lab's worker from outside.
  *
- * If a worker's agent is killed, its tasks run on, as on a real machine. If the machine itself
- * fails, or the lab is taken down, they must end, too: the lab finds their supervisors by the locks
- * that these hold (server/cli/logs/task_files.h).
+ * If a worker's agent is killed, its tasks keep running, as on a real machine. If the machine
+ * itself fails, or the lab is taken down, they must stop too. The lab finds their supervisors
+ * through the locks that they hold (server/cli/logs/task_files.h).
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Count of tasks in this worker's directory whose supervisor runs. */
+/* Count the tasks in this worker's directory whose supervisor is running. */
 size_t machine_task_count(const char *worker_dir);
 
-/* Ask every supervisor to stop its task (SIGTERM). Returns how many there are. */
+/* Send SIGTERM to every supervisor, so that it stops its task. Return how many were signalled. */
 size_t machine_stop_tasks(const char *worker_dir);
 
-/* Kill the tasks as in a power cut: no process can react, and no supervisor records an exit. Also
- * removes networks and control groups of real containers, and kills the HAProxy of a node of load
- * balancers. Kill the agent before. Blocks until all
- * are gone, which takes well under a second for plain processes; returns how many supervisors were
- * killed. */
+/* Kill the tasks as a power cut would: no process can react, and no supervisor records an exit.
+ * Also remove the networks and cgroups of real containers, and kill the HAProxy of a load balancer
+ * node. Kill the agent first. Blocks until all are gone, which takes well under a second for plain
+ * processes. Return how many supervisors were killed. */
 size_t machine_destroy_tasks(const char *worker_dir);
 
-/* Only remove what real containers have left whose supervisors are gone. Blocks. */
+/* Only clean up after real containers whose supervisors are gone. Blocks. */
 void machine_clear_tasks(const char *worker_dir);
 
-/* Kill the HAProxy of a node whose agent has ended, and remove the rules that guard its listeners.
- * Returns how many were killed. */
+/* Kill the HAProxy of a node whose agent has exited, and remove the rules that guard its listeners.
+ * Return how many processes were killed. */
 size_t machine_destroy_balancer(const char *worker_dir);
 
-/* machine_destroy_tasks() for all supervisors of tasks, name servers and HAProxies, below this
- * directory, found by their command lines: for when the directory, and with it the locks, is gone.
- */
+/* Like machine_destroy_tasks(), for all task supervisors, DNS servers and HAProxies under `dir`,
+ * found by their command lines. This is for when the directory, and with it the locks, is gone. */
 size_t machine_destroy_strays(const char *dir);
 
-/* Whether this machine can serve load balancers. */
-bool machine_balances(void);
+/* Return whether this machine can serve load balancers. */
+bool machine_has_haproxy(void);

@@ -24,7 +24,7 @@
 
 enum { ARGS_MAX = 4, DELAY_MAX_MS = 60 * 1000 };
 
-/* A request, and the answer that is being made. */
+/* A request, and the response being built for it. */
 struct order {
     struct daemon *daemon;
     const char *verb;
@@ -33,22 +33,24 @@ struct order {
     bool one_way;
     bool tasks;
     struct control_call *call;
-    json_t *question; /* Holds the verb and the arguments. */
-    json_t *said;
-    char chosen[TARGET_PLACE_SIZE]; /* By a fault's `leader` or `random`. */
-    char *error;                    /* The first error. */
+    json_t *request; /* Owns the strings of `verb` and `args`. */
+    json_t *output;
+    /* The target that a fault's `leader` or `random` resolved to. */
+    char chosen[TARGET_PLACE_SIZE];
+    char *error; /* The first error. */
 };
 
-static void say(struct order *order, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void add_output(struct order *order, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 static void refuse(struct order *order, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-static void say(struct order *order, const char *format, ...)
+static void add_output(struct order *order, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    json_array_append_new(order->said, json_vsprintf(format, args));
+    json_array_append_new(order->output, json_vsprintf(format, args));
     va_end(args);
 }
 
@@ -75,7 +77,7 @@ static const char *name_of(const struct order *order, size_t node)
 
 /* ---- processes */
 
-/* Gives "zone:ZONE"; NULL after setting the error. */
+/* Return "zone:ZONE", which the caller frees, or NULL after setting the error. */
 static char *zone_of_leader(struct order *order)
 {
     int leader = front_leader(order->daemon->front);
@@ -86,7 +88,8 @@ static char *zone_of_leader(struct order *order)
     return NULL;
 }
 
-/* Gives an array of marks by node; NULL, after setting the error, if the word means no node. */
+/* Return an array that marks the selected nodes, which the caller frees, or NULL after setting the
+ * error if the argument selects none. */
 static bool *targets(struct order *order)
 {
     struct daemon *daemon = order->daemon;
@@ -119,23 +122,23 @@ static size_t destroy_tasks(struct order *order, size_t node)
     return count;
 }
 
-/* An action on a node. False: it does not apply, and *out_why says why. */
+/* An action on a node. Returns false, with the reason in *out_why, if it does not apply. */
 typedef bool (*node_action)(struct order *order, size_t node, const char **out_why);
 
 static bool kill_node(struct order *order, size_t node, const char **out_why)
 {
-    bool lives = supervisor_state(order->daemon->supervisor, node) != PROC_GONE;
+    bool is_alive = supervisor_state(order->daemon->supervisor, node) != PROC_GONE;
     pid_t pid = supervisor_pid(order->daemon->supervisor, node);
     size_t tasks = 0;
 
-    if (lives && supervisor_signal(order->daemon->supervisor, node, SIGKILL) == 0)
-        say(order, "%s killed (pid %d)", name_of(order, node), (int)pid);
+    if (is_alive && supervisor_signal(order->daemon->supervisor, node, SIGKILL) == 0)
+        add_output(order, "%s killed (pid %d)", name_of(order, node), (int)pid);
     if (order->tasks && !order->daemon->layout->nodes[node].manager)
         tasks = destroy_tasks(order, node);
     if (tasks > 0)
-        say(order, "%s lost %zu tasks", name_of(order, node), tasks);
-    *out_why = "is dead already";
-    return lives || tasks > 0;
+        add_output(order, "%s lost %zu tasks", name_of(order, node), tasks);
+    *out_why = "is already dead";
+    return is_alive || tasks > 0;
 }
 
 static bool signal_node(struct order *order, size_t node, enum proc_state when, int signal)
@@ -149,12 +152,12 @@ static bool signal_node(struct order *order, size_t node, enum proc_state when, 
 static bool stop_node(struct order *order, size_t node, const char **out_why)
 {
     *out_why = supervisor_state(order->daemon->supervisor, node) == PROC_STOPPED
-                   ? "is stopped already"
+                   ? "is already stopped"
                    : "is dead";
     if (!signal_node(order, node, PROC_RUNNING, SIGSTOP))
         return false;
-    say(order, "%s stopped (pid %d)", name_of(order, node),
-        (int)supervisor_pid(order->daemon->supervisor, node));
+    add_output(order, "%s stopped (pid %d)", name_of(order, node),
+               (int)supervisor_pid(order->daemon->supervisor, node));
     return true;
 }
 
@@ -163,14 +166,14 @@ static bool cont_node(struct order *order, size_t node, const char **out_why)
     *out_why = supervisor_state(order->daemon->supervisor, node) == PROC_RUNNING
                    ? "is not stopped"
                    : "is dead: start it";
-    if (pause_of_node(order->daemon->ledger, node)) {
+    if (pause_of_node(order->daemon->active_faults, node)) {
         *out_why = "is held by a pause: use `heal pause`";
         return false;
     }
     if (!signal_node(order, node, PROC_STOPPED, SIGCONT))
         return false;
-    say(order, "%s goes on (pid %d)", name_of(order, node),
-        (int)supervisor_pid(order->daemon->supervisor, node));
+    add_output(order, "%s resumed (pid %d)", name_of(order, node),
+               (int)supervisor_pid(order->daemon->supervisor, node));
     return true;
 }
 
@@ -180,30 +183,29 @@ static bool start_node(struct order *order, size_t node, const char **out_why)
     enum proc_state state = supervisor_state(daemon->supervisor, node);
     int r;
 
-    *out_why = state == PROC_STOPPED ? "is stopped: use cont" : "is running already";
+    *out_why = state == PROC_STOPPED ? "is stopped: use cont" : "is already running";
     if (state != PROC_GONE || supervisor_pid(daemon->supervisor, node) > 0)
         return false;
     *out_why = "is a spare worker, which managed scaling starts";
     if (spare_is_unused(daemon, node))
         return false;
     *out_why = "is in a zone without power: use restore-zone";
-    if (faults_is_dark(daemon->faults, daemon->layout->nodes[node].zone))
+    if (faults_zone_has_failed(daemon->faults, daemon->layout->nodes[node].zone))
         return false;
-    *out_why = "has lost its power by a fault: use heal";
+    *out_why = "has lost power because of a fault: use heal";
     if (power_is_cut(daemon->power, node))
         return false;
     r = supervisor_start(daemon->supervisor, node);
     if (r < 0)
         refuse(order, "%s cannot be started: %s", name_of(order, node), strerror(-r));
     else
-        say(order, "%s started (pid %d)", name_of(order, node),
-            (int)supervisor_pid(daemon->supervisor, node));
+        add_output(order, "%s started (pid %d)", name_of(order, node),
+                   (int)supervisor_pid(daemon->supervisor, node));
     return true;
 }
 
-/* Apply an action to all nodes that are meant. It is an error, with a reason, if it applies to
- * none. */
-static void act(struct order *order, node_action action)
+/* Apply an action to all selected nodes. It is an error, with a reason, if it applies to none. */
+static void apply_to_nodes(struct order *order, node_action action)
 {
     bool *members = targets(order);
     const char *why = NULL;
@@ -227,22 +229,22 @@ static void act(struct order *order, node_action action)
 
 static void order_kill(struct order *order)
 {
-    act(order, kill_node);
+    apply_to_nodes(order, kill_node);
 }
 
 static void order_stop(struct order *order)
 {
-    act(order, stop_node);
+    apply_to_nodes(order, stop_node);
 }
 
 static void order_cont(struct order *order)
 {
-    act(order, cont_node);
+    apply_to_nodes(order, cont_node);
 }
 
 static void order_start(struct order *order)
 {
-    act(order, start_node);
+    apply_to_nodes(order, start_node);
 }
 
 /* ---- links */
@@ -252,7 +254,7 @@ static struct faults_between between(const struct order *order)
     return (struct faults_between){order->args[0], order->args[1], order->one_way};
 }
 
-static bool takes(struct order *order, int outcome)
+static bool check_link_outcome(struct order *order, int outcome)
 {
     switch (outcome) {
     case FAULTS_UNKNOWN_A:
@@ -264,7 +266,7 @@ static bool takes(struct order *order, int outcome)
         refuse(order, "no link runs between %s and %s", order->args[0], order->args[1]);
         return false;
     case FAULTS_TOO_MANY:
-        refuse(order, "there are %d faults already; heal some", FAULTS_MAX);
+        refuse(order, "there are already %d faults; heal some", FAULTS_MAX);
         return false;
     default:
         fabric_refresh(order->daemon->fabric);
@@ -272,14 +274,14 @@ static bool takes(struct order *order, int outcome)
     }
 }
 
-/* Tasks' traffic is a matter of faults/kinds/traffic.c. */
-#define NOT_TASKS " (managers and workers; `all` after the verb includes tasks)"
+/* Task traffic is handled by faults/kinds/traffic.c. */
+#define NOT_TASKS " (managers and workers; add `all` after the command to include tasks)"
 
 static void order_cut(struct order *order)
 {
-    if (takes(order, faults_cut(order->daemon->faults, between(order))))
-        say(order, "cut: %s %s %s" NOT_TASKS, order->args[0], order->one_way ? "->" : "<->",
-            order->args[1]);
+    if (check_link_outcome(order, faults_cut(order->daemon->faults, between(order))))
+        add_output(order, "cut: %s %s %s" NOT_TASKS, order->args[0], order->one_way ? "->" : "<->",
+                   order->args[1]);
 }
 
 static void order_heal(struct order *order)
@@ -289,15 +291,15 @@ static void order_heal(struct order *order)
         return;
     }
     if (order->arg_count == 0) {
-        ledger_heal(order->daemon->ledger, "", order->said);
+        active_faults_heal(order->daemon->active_faults, "", order->output);
         faults_heal_all(order->daemon->faults);
         fabric_refresh(order->daemon->fabric);
-        say(order, "every link is healed");
+        add_output(order, "every link is healed");
         return;
     }
-    if (takes(order, faults_heal(order->daemon->faults, between(order))))
-        say(order, "healed: %s %s %s", order->args[0], order->one_way ? "->" : "<->",
-            order->args[1]);
+    if (check_link_outcome(order, faults_heal(order->daemon->faults, between(order))))
+        add_output(order, "healed: %s %s %s", order->args[0], order->one_way ? "->" : "<->",
+                   order->args[1]);
 }
 
 static bool read_ms(struct order *order, const char *text, unsigned *out)
@@ -316,9 +318,10 @@ static void order_delay(struct order *order)
         return;
     if (order->arg_count == 4 && !read_ms(order, order->args[3], &jitter_ms))
         return;
-    if (takes(order, faults_delay(order->daemon->faults, between(order), delay_ms, jitter_ms)))
-        say(order, "delay: %s %s %s, %u ms + 0..%u ms" NOT_TASKS, order->args[0],
-            order->one_way ? "->" : "<->", order->args[1], delay_ms, jitter_ms);
+    if (check_link_outcome(
+            order, faults_delay(order->daemon->faults, between(order), delay_ms, jitter_ms)))
+        add_output(order, "delay: %s %s %s, %u ms + 0..%u ms" NOT_TASKS, order->args[0],
+                   order->one_way ? "->" : "<->", order->args[1], delay_ms, jitter_ms);
 }
 
 static void order_reset(struct order *order)
@@ -327,8 +330,8 @@ static void order_reset(struct order *order)
     size_t n = daemon->layout->node_count;
     bool *pairs = mem_new_array(bool, n *n);
 
-    if (takes(order, faults_pairs(daemon->layout, between(order), pairs)))
-        say(order, "%zu connections reset" NOT_TASKS, fabric_reset(daemon->fabric, pairs));
+    if (check_link_outcome(order, faults_pairs(daemon->layout, between(order), pairs)))
+        add_output(order, "%zu connections reset" NOT_TASKS, fabric_reset(daemon->fabric, pairs));
     free(pairs);
 }
 
@@ -348,7 +351,7 @@ static bool find_zone(struct order *order, unsigned *out)
     return false;
 }
 
-/* Cuts the zone's connections first, so that no node notices the processes' end. */
+/* Cut the zone's connections first, so that no node notices the processes dying. */
 static void order_fail_zone(struct order *order)
 {
     struct daemon *daemon = order->daemon;
@@ -357,22 +360,22 @@ static void order_fail_zone(struct order *order)
 
     if (!find_zone(order, &zone))
         return;
-    if (faults_is_dark(daemon->faults, zone)) {
-        refuse(order, "%s has failed already", daemon->layout->zones[zone]);
+    if (faults_zone_has_failed(daemon->faults, zone)) {
+        refuse(order, "%s has already failed", daemon->layout->zones[zone]);
         return;
     }
-    faults_set_dark(daemon->faults, zone, true);
+    faults_set_zone_failed(daemon->faults, zone, true);
     fabric_refresh(daemon->fabric);
     order->tasks = true;
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
         if (daemon->layout->nodes[i].zone == zone)
             kill_node(order, i, &why);
     }
-    say(order, "%s has no power", daemon->layout->zones[zone]);
+    add_output(order, "%s has no power", daemon->layout->zones[zone]);
 }
 
-/* Resets old connections, which a restarted machine would not know, before it heals the zone and
- * starts the processes. */
+/* Reset the old connections, which a restarted machine would not know, before healing the zone and
+ * starting its processes. */
 static void order_restore_zone(struct order *order)
 {
     struct daemon *daemon = order->daemon;
@@ -381,11 +384,11 @@ static void order_restore_zone(struct order *order)
 
     if (!find_zone(order, &zone))
         return;
-    if (!faults_is_dark(daemon->faults, zone)) {
+    if (!faults_zone_has_failed(daemon->faults, zone)) {
         refuse(order, "%s has not failed", daemon->layout->zones[zone]);
         return;
     }
-    faults_set_dark(daemon->faults, zone, false);
+    faults_set_zone_failed(daemon->faults, zone, false);
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
         if (daemon->layout->nodes[i].zone == zone)
             fabric_reset_node(daemon->fabric, i);
@@ -397,36 +400,37 @@ static void order_restore_zone(struct order *order)
         start_node(order, i, &why);
         if (power_is_cut(daemon->power, i) && !spare_is_unused(daemon, i)) {
             power_start(daemon->power, i);
-            say(order, "%s starts when its outage is healed", name_of(order, i));
+            add_output(order, "%s starts when its outage is healed", name_of(order, i));
         }
     }
 }
 
-/* ---- faults of the ledger */
+/* ---- all other faults */
 
 static void order_inject(struct order *order)
 {
-    const json_t *seed = json_object_get(order->question, "seed");
-    const char *old = json_string_value(json_object_get(order->question, "old"));
-    struct ledger_request request = {
+    const json_t *seed = json_object_get(order->request, "seed");
+    const char *old = json_string_value(json_object_get(order->request, "old"));
+    struct fault_request injection = {
         .statement = order->args[0],
         .old = old ? old : "",
         .seed = seed ? (uint64_t)json_integer_value(seed) : uv_hrtime(),
     };
 
-    order->error = ledger_inject(order->daemon->ledger, &request, order->said, order->chosen);
+    order->error = active_faults_inject(order->daemon->active_faults, &injection, order->output,
+                                        order->chosen);
 }
 
 static void order_withdraw(struct order *order)
 {
     struct daemon *daemon = order->daemon;
-    unsigned number = (unsigned)reply_number(order->question, "number");
+    unsigned number = (unsigned)reply_number(order->request, "number");
 
     if (number)
-        roster_take(&daemon->roster);
-    if (number ? !ledger_end(daemon->ledger, number, order->said)
-               : ledger_heal(daemon->ledger, order->args[0], order->said) == 0)
-        refuse(order, "%s: no such fault is in force", order->args[0]);
+        lab_inventory_refresh(&daemon->inventory);
+    if (number ? !active_faults_end(daemon->active_faults, number, order->output)
+               : active_faults_heal(daemon->active_faults, order->args[0], order->output) == 0)
+        refuse(order, "%s: no such fault is active", order->args[0]);
 }
 
 /* ---- managed scaling */
@@ -459,12 +463,12 @@ static void order_capacity(struct order *order)
         refuse(order, "%s: expected grow or remove", order->args[0]);
 }
 
-/* ---- the table of verbs */
+/* ---- the table of orders */
 
 static const struct {
     const char *verb;
-    size_t least, most; /* Arguments. */
-    void (*carry_out)(struct order *order);
+    size_t min_args, max_args; /* Number of arguments. */
+    void (*execute)(struct order *order);
 } orders[] = {
     {"kill", 1, 1, order_kill},
     {"stop", 1, 1, order_stop},
@@ -481,14 +485,14 @@ static const struct {
     {"capacity", 4, 4, order_capacity},
 };
 
-static bool read_order(struct order *order, const json_t *question)
+static bool read_order(struct order *order, const json_t *request)
 {
-    const json_t *args = json_object_get(question, "args"), *arg;
+    const json_t *args = json_object_get(request, "args"), *arg;
     size_t i;
 
-    order->verb = json_string_value(json_object_get(question, "verb"));
-    order->one_way = json_is_true(json_object_get(question, "one_way"));
-    order->tasks = json_is_true(json_object_get(question, "tasks"));
+    order->verb = json_string_value(json_object_get(request, "verb"));
+    order->one_way = json_is_true(json_object_get(request, "one_way"));
+    order->tasks = json_is_true(json_object_get(request, "tasks"));
     if (!order->verb || json_array_size(args) > ARGS_MAX)
         return false;
     json_array_foreach(args, i, arg)
@@ -500,18 +504,18 @@ static bool read_order(struct order *order, const json_t *question)
     return true;
 }
 
-static void carry_out(struct order *order)
+static void execute(struct order *order)
 {
     for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
         if (strcmp(orders[i].verb, order->verb) != 0)
             continue;
-        if (order->arg_count < orders[i].least || order->arg_count > orders[i].most)
+        if (order->arg_count < orders[i].min_args || order->arg_count > orders[i].max_args)
             refuse(order, "%s: wrong number of arguments", order->verb);
         else
-            orders[i].carry_out(order);
+            orders[i].execute(order);
         return;
     }
-    refuse(order, "%s: unknown verb", order->verb);
+    refuse(order, "%s: unknown command", order->verb);
 }
 
 static void log_order(const struct order *order)
@@ -521,68 +525,68 @@ static void log_order(const struct order *order)
              order->error ? order->error : "done");
 }
 
-/* Takes the order. problem: of one of its errands. */
-static void answer_order(void *context, const char *problem)
+/* Takes ownership of the order. `problem` is the error from one of its background jobs. */
+static void finish_order(void *context, const char *problem)
 {
     struct order *order = context;
-    json_t *answer;
+    json_t *response;
 
     if (problem)
         refuse(order, "%s", problem);
     log_order(order);
     if (!order->error && strcmp(order->verb, "capacity") != 0)
-        panel_note_order(order->daemon->panel, order->question);
-    answer = json_pack("{s:b, s:o}", "ok", !order->error, "said", order->said);
+        panel_note_order(order->daemon->panel, order->request);
+    response = json_pack("{s:b, s:o}", "ok", !order->error, "said", order->output);
     if (order->error)
-        json_object_set_new(answer, "error", reply_string(order->error));
+        json_object_set_new(response, "error", reply_string(order->error));
     if (*order->chosen)
-        json_object_set_new(answer, "chosen", json_string(order->chosen));
-    filters_answer(order->daemon->filters, order->call, answer);
-    json_decref(order->question);
+        json_object_set_new(response, "chosen", json_string(order->chosen));
+    filters_respond(order->daemon->filters, order->call, response);
+    json_decref(order->request);
     free(order->error);
     free(order);
 }
 
-static bool is_verb(const json_t *question, const char *verb)
+static bool is_verb(const json_t *request, const char *verb)
 {
-    return text_equals(reply_text(question, "verb"), verb);
+    return text_equals(reply_text(request, "verb"), verb);
 }
 
-void orders_take(struct daemon *daemon, struct control_call *call, const json_t *question)
+void orders_handle(struct daemon *daemon, struct control_call *call, const json_t *request)
 {
     struct order *order;
 
-    if (!daemon->down && is_verb(question, "down")) {
-        daemon_go_down(daemon, call);
+    if (!daemon->down && is_verb(request, "down")) {
+        daemon_shut_down(daemon, call);
         return;
     }
-    if (!daemon->down && is_verb(question, "status")) {
-        fault_log_settle(daemon);
-        control_answer(call, json_pack("{s:b, s:o}", "ok", 1, "status", status_of(daemon)));
+    if (!daemon->down && is_verb(request, "status")) {
+        fault_log_update(daemon);
+        control_respond(call, json_pack("{s:b, s:o}", "ok", 1, "status", status_of(daemon)));
         return;
     }
-    if (!daemon->down && is_verb(question, "admit")) {
-        daemon_admit_workers(daemon, (size_t)reply_number(question, "count"));
-        control_answer(call, json_pack("{s:b}", "ok", 1));
+    if (!daemon->down && is_verb(request, "admit")) {
+        daemon_admit_workers(daemon, (size_t)reply_number(request, "count"));
+        control_respond(call, json_pack("{s:b}", "ok", 1));
         return;
     }
-    if (!daemon->down && is_verb(question, "faultLog")) {
-        control_answer(call,
-                       json_pack("{s:b, s:o}", "ok", 1, "faultLog", fault_log_describe(daemon)));
+    if (!daemon->down && is_verb(request, "faultLog")) {
+        control_respond(call,
+                        json_pack("{s:b, s:o}", "ok", 1, "faultLog", fault_log_describe(daemon)));
         return;
     }
     order = mem_new(struct order);
     *order = (struct order){
-        .daemon = daemon, .call = call, .question = json_deep_copy(question), .said = json_array()};
-    if (!read_order(order, order->question)) {
+        .daemon = daemon, .call = call, .request = json_deep_copy(request), .output = json_array()};
+    if (!read_order(order, order->request)) {
         order->verb = "?";
-        refuse(order, "not an order");
+        refuse(order, "malformed request");
     } else if (daemon->down) {
         refuse(order, "the lab is being taken down");
     } else {
         fault_log_before_order(daemon);
-        carry_out(order);
-        fault_log_after_order(daemon, order->error ? NULL : question);
+        execute(order);
+        fault_log_after_order(daemon, order->error ? NULL : request);
     }
-    errands_await(daemon->errands, order->said, answer_order, order);
+    fault_jobs_await(daemon->jobs, order->output, finish_order, order);
 }

@@ -1,13 +1,13 @@
 /*
- * Handles the commands' requests in the lab's daemon.
+ * Handles orders, the requests that lab commands send to the daemon.
  *
- * A request is {"verb": NAME, "args": [...], flags...}. The answer is {"ok": true, ...} with
- * "said", lines for the user, or with "status"; or {"ok": false, "error": sentence}.
+ * A request is {"verb": NAME, "args": [...], flags...}. The response is {"ok": true, ...} with
+ * either "said" (lines for the user) or "status", or else {"ok": false, "error": message}.
  *
- * `inject` has a statement of faults/fault.h as its one argument, and may have "seed" and "old";
- * its answer may have "chosen" (faults/ledger.h). `withdraw` ends the faults that begin with its
- * words, or the one that "number" names. `faultLog` is answered with a member of that name
- * (faults/fault_log.h). `admit` has the "count" of daemon_admit_workers().
+ * `inject` takes a statement (faults/fault.h) as its only argument, and may have "seed" and "old";
+ * its response may have "chosen" (faults/active_faults.h). `withdraw` ends the faults that start
+ * with its argument, or the one given by "number". The response to `faultLog` has a member of that
+ * name (faults/fault_log.h). `admit` has the "count" for daemon_admit_workers().
  */
 #pragma once
 
@@ -16,6 +16,6 @@
 struct daemon;
 struct control_call;
 
-/* Handle a request and answer the call: at once, or when its errands (faults/errands.h) or `down`
- * are done. Borrows the question. */
-void orders_take(struct daemon *daemon, struct control_call *call, const json_t *question);
+/* Handle a request and respond to the call, either immediately or when its background jobs
+ * (faults/fault_jobs.h) or `down` have finished. Borrows `request`. */
+void orders_handle(struct daemon *daemon, struct control_call *call, const json_t *request);

@@ -49,12 +49,12 @@ int proc_signal(const struct proc *proc, int signal)
     return err_new(r);
 }
 
-int proc_kill(const struct proc *proc, unsigned bound_ms)
+int proc_kill(const struct proc *proc, unsigned timeout_ms)
 {
     struct pollfd end = {.fd = proc->pid > 0 ? pidfd_open(proc->pid, 0) : -1, .events = POLLIN};
     int r = end.fd < 0 ? err_new(-ESRCH) : proc_signal(proc, SIGKILL);
 
-    while (r == 0 && poll(&end, 1, (int)bound_ms) < 0 && errno == EINTR)
+    while (r == 0 && poll(&end, 1, (int)timeout_ms) < 0 && errno == EINTR)
         ;
     if (end.fd >= 0)
         close(end.fd);
@@ -92,7 +92,7 @@ void proc_table_fini(struct proc_table *table)
     free(table->rows);
 }
 
-void proc_table_mark_below(struct proc_table *table, pid_t ancestor)
+void proc_table_mark_descendants(struct proc_table *table, pid_t ancestor)
 {
     pid_t *parents = mem_new_array(pid_t, table->count + 1);
     size_t count = 0;
@@ -130,7 +130,7 @@ size_t proc_signal_descendants(const struct proc *proc, int signal)
     size_t alive;
 
     proc_table_init(&table);
-    proc_table_mark_below(&table, proc->pid);
+    proc_table_mark_descendants(&table, proc->pid);
     alive = proc_table_signal(&table, signal);
     proc_table_fini(&table);
     return alive;

@@ -1,6 +1,6 @@
 /*
- * Identifies and signals processes. A pid may be reused, so a process is known by its pid and start
- * time, and signalled through a pidfd.
+ * Identifies and signals processes. Because pids are reused, a process is identified by its pid and
+ * start time, and signalled through a pidfd.
  */
 #pragma once
 
@@ -10,39 +10,40 @@
 #include <sys/types.h>
 
 struct proc {
-    pid_t pid;           /* 0: none. */
-    uint64_t start_time; /* In clock ticks since boot, as /proc tells. */
+    pid_t pid;           /* 0 for none. */
+    uint64_t start_time; /* In clock ticks since boot, as reported by /proc. */
 };
 
 enum proc_state {
-    PROC_GONE, /* Gone, replaced by another process, or a zombie. */
+    PROC_GONE, /* Exited, replaced by another process, or a zombie. */
     PROC_RUNNING,
-    PROC_STOPPED, /* By SIGSTOP. */
+    PROC_STOPPED, /* Stopped by SIGSTOP. */
 };
 
-/* Identify the process that has this pid now. -ESRCH: none. */
+/* Identify the process that currently has this pid. Return -ESRCH if there is none. */
 int proc_identify(pid_t pid, struct proc *out);
 
 enum proc_state proc_state(const struct proc *proc);
 
-/* Send a signal. -ESRCH: the process has gone. */
+/* Send a signal. Return -ESRCH if the process is gone. */
 int proc_signal(const struct proc *proc, int signal);
 
-/* Send SIGKILL, and wait at most so long for the end of the last thread. Only then are its locks
- * and ports free; proc_state() tells of the first thread. -ESRCH: the process has gone. */
-int proc_kill(const struct proc *proc, unsigned bound_ms);
+/* Send SIGKILL, and wait up to `timeout_ms` for the last thread to exit. Only then are the
+ * process's locks and ports free; proc_state() reflects only the first thread. Return -ESRCH if the
+ * process is gone. */
+int proc_kill(const struct proc *proc, unsigned timeout_ms);
 
-/* Read the arguments of a process, each followed by a NUL, and three more NULs at the end. Longer
- * ones are cut. -ESRCH. */
+/* Read a process's arguments, each followed by a NUL, with three more NULs at the end. A longer
+ * command line is truncated. May return -ESRCH. */
 enum { PROC_COMMAND_SIZE = 4096 };
 int proc_command(pid_t pid, char out[PROC_COMMAND_SIZE]);
 
-/* Send a signal to all descendants of a process, in whatever session or group, but not to itself.
- * Returns how many were alive. Finds all if the process is stopped (SIGSTOP) and a child subreaper,
- * as a task's supervisor is. */
+/* Send a signal to all descendants of a process, in any session or group, but not to the process
+ * itself. Return how many were alive. This finds all of them if the process is stopped (SIGSTOP)
+ * and is a child subreaper, like a task's supervisor. */
 size_t proc_signal_descendants(const struct proc *proc, int signal);
 
-/* ---- all processes at one moment, for those who signal many */
+/* ---- a snapshot of all processes, for signalling many at once */
 
 struct proc_row {
     struct proc proc;
@@ -59,8 +60,9 @@ struct proc_table {
 void proc_table_init(struct proc_table *table); /* Reads /proc. */
 void proc_table_fini(struct proc_table *table);
 
-/* Mark all descendants of a process. The search does not go on below one that is marked already. */
-void proc_table_mark_below(struct proc_table *table, pid_t ancestor);
+/* Mark all descendants of a process. The search does not descend below a process that is already
+ * marked. */
+void proc_table_mark_descendants(struct proc_table *table, pid_t ancestor);
 
-/* Signal the marked processes. Returns how many were alive; for SIGSTOP, how many of them ran. */
+/* Signal the marked processes. Return how many were alive, or for SIGSTOP how many were running. */
 size_t proc_table_signal(const struct proc_table *table, int signal);

@@ -28,21 +28,21 @@
 
 enum {
     STEP_MS = 50,
-    ASK_MS = 5000,
-    JOINING_MAX = 32, /* Of the workers beyond LAYOUT_CROWD. */
-    RESTS = 8,        /* Times the length of a look. */
-    REST_MAX_MS = 3000,
+    REQUEST_TIMEOUT_MS = 5000,
+    JOINING_MAX = 32,   /* Workers beyond LAYOUT_WORKER_BATCH that may be joining at a time. */
+    BACKOFF_FACTOR = 8, /* The backoff as a multiple of a poll's duration. */
+    BACKOFF_MAX_MS = 3000,
     DOWN_MS = 30 * 1000,
     ENDED_MS = 5000,
     LINE_SIZE = 512,
-    LOCK_FD = 3, /* In the daemon. */
+    LOCK_FD = 3, /* Descriptor numbers in the daemon. */
     READY_FD = 4,
-    VOTERS = 3, /* Managers want this many voters. */
+    VOTERS = 3, /* The number of voters that the managers aim for. */
 };
 
 /* ---- signals */
 
-static void held_signals(sigset_t *out)
+static void blocked_signals(sigset_t *out)
 {
     sigemptyset(out);
     sigaddset(out, SIGINT);
@@ -50,20 +50,20 @@ static void held_signals(sigset_t *out)
     sigaddset(out, SIGHUP);
 }
 
-void ready_hold_signals(void)
+void ready_block_signals(void)
 {
     sigset_t set;
 
-    held_signals(&set);
+    blocked_signals(&set);
     sigprocmask(SIG_BLOCK, &set, NULL);
 }
 
-/* The signal stays pending, so that everybody who asks learns of it. */
+/* The signal stays pending, so that every caller sees it. */
 bool ready_is_interrupted(void)
 {
     sigset_t held, pending;
 
-    held_signals(&held);
+    blocked_signals(&held);
     sigpending(&pending);
     sigandset(&pending, &pending, &held);
     return !sigisemptyset(&pending);
@@ -77,14 +77,17 @@ bool ready_pause(void)
     return ready_is_interrupted();
 }
 
-unsigned ready_rest_ms(const struct layout *layout, int64_t took_ms)
+unsigned ready_backoff_ms(const struct layout *layout, int64_t took_ms)
 {
-    return layout->options.workers > LAYOUT_CROWD ? (unsigned)MIN(RESTS * took_ms, REST_MAX_MS) : 0;
+    return layout->options.workers > LAYOUT_WORKER_BATCH
+               ? (unsigned)MIN(BACKOFF_FACTOR * took_ms, BACKOFF_MAX_MS)
+               : 0;
 }
 
 /* ---- starting the daemon */
 
-/* Ours, with this mark in place of another lab's. Gives the array; its texts are borrowed. */
+/* Return this process's environment, with `mark` replacing any other lab's. The caller frees the
+ * array; its strings are borrowed. */
 static char **environment_with(char *mark)
 {
     size_t count = 0, kept = 0;
@@ -95,16 +98,17 @@ static char **environment_with(char *mark)
     all = mem_new_array(char *, count + 2);
     all[kept++] = mark;
     for (size_t i = 0; i < count; i++)
-        if (!text_starts_with(environ[i], HUNT_VARIABLE "="))
+        if (!text_starts_with(environ[i], LAB_MARKER_VARIABLE "="))
             all[kept++] = environ[i];
     return all;
 }
 
-/* The lock and the pipe are first moved to higher numbers, since they may have each other's. */
+/* The lock and the pipe are first moved to higher descriptors, because each may occupy the other's
+ * target number. */
 static int spawn_daemon(const char *dir, int lock_fd, int ready_fd)
 {
     scope(text_free) char *path = mem_format("%s/lab.log", dir);
-    scope(text_free) char *mark = hunt_mark(dir);
+    scope(text_free) char *mark = force_kill_marker(dir);
     scope(file_close) int lock = fcntl(lock_fd, F_DUPFD_CLOEXEC, READY_FD + 1);
     scope(file_close) int ready = fcntl(ready_fd, F_DUPFD_CLOEXEC, READY_FD + 1);
     scope(file_close) int log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
@@ -131,8 +135,9 @@ static int spawn_daemon(const char *dir, int lock_fd, int ready_fd)
     return err_up(r);
 }
 
-/* Read the daemon's report. Returns NULL if it runs; else gives the problem. */
-static char *hear(int fd)
+/* Read the daemon's startup report. Return NULL if it is running, or an error message that the
+ * caller frees. */
+static char *read_report(int fd)
 {
     char line[LINE_SIZE];
     size_t len = 0;
@@ -144,7 +149,7 @@ static char *hear(int fd)
         len += (size_t)n;
     json = json_loadb(line, len, 0, NULL);
     if (!json)
-        problem = mem_string("the lab's daemon ended without a word; lab.log may tell");
+        problem = mem_string("the lab's daemon exited without a message; see lab.log");
     else if (!json_is_true(json_object_get(json, "ok")))
         problem = mem_string(json_string_value(json_object_get(json, "error")));
     json_decref(json);
@@ -161,28 +166,29 @@ int ready_start_daemon(const char *dir, int lock_fd, char **out_problem)
     r = spawn_daemon(dir, lock_fd, ends[1]);
     close(ends[1]);
     if (r == 0)
-        *out_problem = hear(ends[0]);
+        *out_problem = read_report(ends[0]);
     close(ends[0]);
     return err_up(r);
 }
 
 /* ---- waiting */
 
-/* Gives the lab's status; NULL: no answer. */
-static json_t *ask_status(const char *dir)
+/* Return the lab's status, which the caller frees, or NULL if there is no response. */
+static json_t *fetch_status(const char *dir)
 {
-    json_t *question = json_pack("{s:s}", "verb", "status");
-    json_t *answer = NULL;
+    json_t *request = json_pack("{s:s}", "verb", "status");
+    json_t *response = NULL;
     json_t *status = NULL;
 
-    if (control_ask(dir, question, ASK_MS, &answer) == 0)
-        status = json_incref(json_object_get(answer, "status"));
-    json_decref(question);
-    json_decref(answer);
+    if (control_request(dir, request, REQUEST_TIMEOUT_MS, &response) == 0)
+        status = json_incref(json_object_get(response, "status"));
+    json_decref(request);
+    json_decref(response);
     return status;
 }
 
-/* The last line of a node's log that contains this text; NULL: there is none. Gives. */
+/* Return the last line of a node's log that contains `text`, or NULL. The caller frees the
+ * result. */
 static char *last_logged(const char *dir, const char *node, const char *text)
 {
     scope(text_free) char *path = mem_format("%s/%s/log", dir, node);
@@ -200,15 +206,16 @@ static char *last_logged(const char *dir, const char *node, const char *text)
     return found;
 }
 
-static char *tell_dead(const char *dir, const char *node)
+static char *dead_node_error(const char *dir, const char *node)
 {
-    scope(text_free) char *words = last_logged(dir, node, "");
+    scope(text_free) char *last_line = last_logged(dir, node, "");
 
-    return mem_format("%s ended right after it was started%s%s", node,
-                      words ? "; the last it said: " : "", words ? words : "");
+    return mem_format("%s exited right after it was started%s%s", node,
+                      last_line ? "; its last log line: " : "", last_line ? last_line : "");
 }
 
-/* To join again it needs an empty directory, so the log is that of the same member. */
+/* A removed node needs an empty directory to join again, so the log always belongs to the same
+ * member. */
 static bool was_removed(const char *dir, const char *node, bool is_manager)
 {
     scope(text_free) char *line =
@@ -217,43 +224,45 @@ static bool was_removed(const char *dir, const char *node, bool is_manager)
     return line != NULL;
 }
 
-/* Spare workers come and go, and so do nodes that a user has joined to the lab. */
-static bool is_lasting(const struct layout *layout, const char *name)
+/* Return whether the node is permanent. Spare workers come and go, as do nodes that a user has
+ * joined to the lab. */
+static bool is_permanent(const struct layout *layout, const char *name)
 {
     size_t node;
 
     return name && layout_find(layout, name, &node) == 0 && !layout->nodes[node].spare;
 }
 
-/* How many lasting nodes in a list of the leader's have this flag; 0 if it does not answer. */
-static size_t count_listed(const struct layout *layout, const char *home, const char *operation,
-                           const char *list, const char *flag)
+/* Count the permanent nodes that have this flag in one of the leader's lists. Return 0 if it does
+ * not respond. */
+static size_t count_listed(const struct layout *layout, const char *leader_dir,
+                           const char *operation, const char *list, const char *flag)
 {
     json_t *request = json_object();
-    struct client_answer answer = {0};
+    struct client_response response = {0};
     size_t count = 0, i;
     const json_t *one;
 
-    if (client_operator(home, operation, request, ASK_MS, &answer) == 0) {
-        json_array_foreach(json_object_get(answer.body, list), i, one)
+    if (client_operator(leader_dir, operation, request, REQUEST_TIMEOUT_MS, &response) == 0) {
+        json_array_foreach(json_object_get(response.body, list), i, one)
         {
             count += json_is_true(json_object_get(one, flag)) &&
-                     is_lasting(layout, reply_text(one, "name"));
+                     is_permanent(layout, reply_text(one, "name"));
         }
     }
     json_decref(request);
-    json_decref(answer.body);
+    json_decref(response.body);
     return count;
 }
 
-/* What is still missing before the lab can be used. */
+/* Progress towards a usable lab. */
 struct progress {
-    bool leads;
+    bool has_leader;
     size_t members, voters;    /* Managers that have joined, and those that vote. */
-    size_t held, removed;      /* Those that the operator has demoted, and removed. */
+    size_t held, removed;      /* Managers that the operator has demoted, and removed. */
     size_t started, connected; /* Workers. */
-    size_t awaited;            /* Those that only the stored state calls connected. */
-    char *failed;              /* Set if waiting is useless: a sentence. */
+    size_t awaited;            /* Workers that are connected only according to the stored state. */
+    char *failed;              /* An error message, set once further waiting is pointless. */
 };
 
 static void count_members(const json_t *managers, struct progress *out)
@@ -270,31 +279,31 @@ static void count_members(const json_t *managers, struct progress *out)
     }
 }
 
-static bool is_whole(const struct layout *layout, const struct progress *progress)
+static bool managers_are_ready(const struct layout *layout, const struct progress *progress)
 {
     size_t members = layout->manager_count - progress->removed;
     size_t voters = members < VOTERS + progress->held ? 1 : VOTERS;
 
-    return progress->leads && progress->members == members && progress->voters >= voters;
+    return progress->has_leader && progress->members == members && progress->voters >= voters;
 }
 
-/* The count of workers that have spoken to this leader. */
-static size_t heard_of(const struct progress *progress)
+/* Return the number of workers that have contacted this leader. */
+static size_t reached_count(const struct progress *progress)
 {
     return progress->connected - MIN(progress->awaited, progress->connected);
 }
 
-static void ask_leader(const char *dir, const struct layout *layout, const json_t *status,
-                       struct progress *out)
+static void query_leader(const char *dir, const struct layout *layout, const json_t *status,
+                         struct progress *out)
 {
-    scope(text_free) char *home = mem_format("%s/%s", dir, reply_text(status, "leader"));
+    scope(text_free) char *leader_dir = mem_format("%s/%s", dir, reply_text(status, "leader"));
 
-    out->held = count_listed(layout, home, "ListManagers", "managers", "held");
-    out->connected = count_listed(layout, home, "ListWorkers", "workers", "connected");
+    out->held = count_listed(layout, leader_dir, "ListManagers", "managers", "held");
+    out->connected = count_listed(layout, leader_dir, "ListWorkers", "workers", "connected");
     out->awaited = (size_t)reply_number(status, "workers_awaited");
 }
 
-/* Of the first `count` nodes, which are no spare workers. */
+/* Check the first `count` nodes, none of which is a spare worker. */
 static void note_dead(const char *dir, const json_t *nodes, size_t count, struct progress *out)
 {
     for (size_t i = 0; i < MIN(count, json_array_size(nodes)) && !out->failed; i++) {
@@ -306,33 +315,33 @@ static void note_dead(const char *dir, const json_t *nodes, size_t count, struct
         if (was_removed(dir, name, true))
             out->removed++;
         else
-            out->failed = tell_dead(dir, name);
+            out->failed = dead_node_error(dir, name);
     }
 }
 
-static void look(const char *dir, const struct layout *layout, struct progress *out)
+static void poll_progress(const char *dir, const struct layout *layout, struct progress *out)
 {
-    json_t *status = ask_status(dir);
+    json_t *status = fetch_status(dir);
 
     *out = (struct progress){.started = out->started};
     if (!status) {
-        out->failed = mem_string("the lab's daemon does not answer; lab.log may tell why");
+        out->failed = mem_string("the lab's daemon does not respond; see lab.log");
         return;
     }
     note_dead(dir, json_object_get(status, "managers"), layout->manager_count, out);
     note_dead(dir, json_object_get(status, "workers"), out->started, out);
     count_members(json_object_get(status, "managers"), out);
-    out->leads = reply_text(status, "leader") != NULL;
-    if (out->leads && !out->failed)
-        ask_leader(dir, layout, status, out);
+    out->has_leader = reply_text(status, "leader") != NULL;
+    if (out->has_leader && !out->failed)
+        query_leader(dir, layout, status, out);
     json_decref(status);
 }
 
-/* A worker that the operator has removed runs on, but is refused. */
-static bool have_arrived(const char *dir, const struct layout *layout,
-                         const struct progress *progress)
+/* A worker that the operator has removed keeps running, but is refused. */
+static bool workers_are_ready(const char *dir, const struct layout *layout,
+                              const struct progress *progress)
 {
-    size_t workers = layout->options.workers, count = heard_of(progress);
+    size_t workers = layout->options.workers, count = reached_count(progress);
 
     if (progress->started < workers)
         return false;
@@ -344,19 +353,19 @@ static bool have_arrived(const char *dir, const struct layout *layout,
 static void start_more(const char *dir, const struct layout *layout, struct progress *progress)
 {
     size_t count = MIN(layout->options.workers, progress->connected + JOINING_MAX);
-    json_t *question, *answer = NULL;
+    json_t *request, *response = NULL;
 
     if (count <= progress->started)
         return;
-    question = json_pack("{s:s, s:I}", "verb", "admit", "count", (json_int_t)count);
-    if (control_ask(dir, question, READY_BOUND_MS, &answer) == 0)
+    request = json_pack("{s:s, s:I}", "verb", "admit", "count", (json_int_t)count);
+    if (control_request(dir, request, READY_TIMEOUT_MS, &response) == 0)
         progress->started = count;
-    json_decref(question);
-    json_decref(answer);
+    json_decref(request);
+    json_decref(response);
 }
 
-/* Returns ready_is_interrupted(). */
-static bool rest_until(uint64_t until_ms)
+/* Return ready_is_interrupted(). */
+static bool sleep_until(uint64_t until_ms)
 {
     bool is_interrupted;
 
@@ -368,46 +377,47 @@ static bool rest_until(uint64_t until_ms)
 
 char *ready_wait(const char *dir, const struct layout *layout)
 {
-    uint64_t deadline = clock_steady_ms() + READY_BOUND_MS;
+    uint64_t deadline = clock_steady_ms() + READY_TIMEOUT_MS;
     size_t workers = layout->options.workers;
-    size_t most_heard = 0;
-    struct progress progress = {.started = MIN(workers, LAYOUT_CROWD)};
+    size_t max_reached = 0;
+    struct progress progress = {.started = MIN(workers, LAYOUT_WORKER_BATCH)};
 
     while (!progress.failed) {
         uint64_t began_ms = clock_steady_ms(), took_ms;
 
-        look(dir, layout, &progress);
+        poll_progress(dir, layout, &progress);
         took_ms = clock_steady_ms() - began_ms;
         if (progress.failed ||
-            (is_whole(layout, &progress) && have_arrived(dir, layout, &progress)))
+            (managers_are_ready(layout, &progress) && workers_are_ready(dir, layout, &progress)))
             break;
         start_more(dir, layout, &progress);
-        if (heard_of(&progress) > most_heard) {
-            most_heard = heard_of(&progress);
-            deadline = clock_steady_ms() + READY_BOUND_MS;
+        if (reached_count(&progress) > max_reached) {
+            max_reached = reached_count(&progress);
+            deadline = clock_steady_ms() + READY_TIMEOUT_MS;
         }
-        if (rest_until(clock_steady_ms() + ready_rest_ms(layout, (int64_t)took_ms)))
+        if (sleep_until(clock_steady_ms() + ready_backoff_ms(layout, (int64_t)took_ms)))
             progress.failed = mem_string("interrupted");
-        else if (clock_steady_ms() >= deadline && !progress.leads)
-            progress.failed = mem_format("no leader after %d s", READY_BOUND_MS / 1000);
-        else if (clock_steady_ms() >= deadline && !is_whole(layout, &progress))
+        else if (clock_steady_ms() >= deadline && !progress.has_leader)
+            progress.failed = mem_format("no leader after %d s", READY_TIMEOUT_MS / 1000);
+        else if (clock_steady_ms() >= deadline && !managers_are_ready(layout, &progress))
             progress.failed = mem_format(
                 "%zu of %zu managers have joined, and %zu vote, after %d s", progress.members,
-                layout->manager_count, progress.voters, READY_BOUND_MS / 1000);
+                layout->manager_count, progress.voters, READY_TIMEOUT_MS / 1000);
         else if (clock_steady_ms() >= deadline)
-            progress.failed = mem_format("%zu of %zu workers are connected after %d s",
-                                         heard_of(&progress), workers, READY_BOUND_MS / 1000);
+            progress.failed =
+                mem_format("%zu of %zu workers are connected after %d s", reached_count(&progress),
+                           workers, READY_TIMEOUT_MS / 1000);
     }
     return progress.failed;
 }
 
-void ready_end_daemon(const char *dir)
+void ready_stop_daemon(const char *dir)
 {
-    json_t *question = json_pack("{s:s}", "verb", "down");
-    json_t *answer = NULL;
+    json_t *request = json_pack("{s:s}", "verb", "down");
+    json_t *response = NULL;
 
-    control_ask(dir, question, DOWN_MS, &answer);
-    json_decref(question);
-    json_decref(answer);
-    home_wait_free(dir, ENDED_MS);
+    control_request(dir, request, DOWN_MS, &response);
+    json_decref(request);
+    json_decref(response);
+    lab_dir_wait_unlocked(dir, ENDED_MS);
 }

@@ -16,22 +16,23 @@ bool spare_is_unused(const struct daemon *daemon, size_t node)
     return daemon->layout->nodes[node].spare && !*record_spare(daemon->record, node)->name;
 }
 
-static bool is_of(const struct daemon *daemon, size_t node, const struct layout_pool *pool)
+static bool is_in_pool(const struct daemon *daemon, size_t node, const struct layout_pool *pool)
 {
-    struct layout_pool its = daemon->layout->nodes[node].spare ? *record_spare(daemon->record, node)
-                                                               : launch_pool(daemon->layout, node);
+    struct layout_pool node_pool = daemon->layout->nodes[node].spare
+                                       ? *record_spare(daemon->record, node)
+                                       : launch_pool(daemon->layout, node);
 
-    return strcmp(its.name, pool->name) == 0 && strcmp(its.cluster, pool->cluster) == 0;
+    return strcmp(node_pool.name, pool->name) == 0 && strcmp(node_pool.cluster, pool->cluster) == 0;
 }
 
-/* A spare worker that was killed stays the pool's until it is removed, as a broken machine does. */
+/* A killed spare worker stays in its pool until it is removed, like a broken machine. */
 static bool counts_for(const struct daemon *daemon, size_t node, const struct layout_pool *pool)
 {
-    return is_of(daemon, node, pool) &&
+    return is_in_pool(daemon, node, pool) &&
            (daemon->layout->nodes[node].spare || supervisor_pid(daemon->supervisor, node) > 0);
 }
 
-/* False: none is left in a zone that has power. */
+/* Return false if no spare worker is left in a zone with power. */
 static bool choose(const struct daemon *daemon, const unsigned *in_zone, size_t *out)
 {
     const struct layout *layout = daemon->layout;
@@ -41,7 +42,7 @@ static bool choose(const struct daemon *daemon, const unsigned *in_zone, size_t 
         unsigned zone = layout->nodes[i].zone;
 
         if (!spare_is_unused(daemon, i) || !faults_has_power(daemon->faults, i) ||
-            supervisor_pid(daemon->supervisor, i) > 0 /* Its end has not been noticed yet. */)
+            supervisor_pid(daemon->supervisor, i) > 0 /* Its exit has not been noticed yet. */)
             continue;
         if (!found || in_zone[zone] < in_zone[layout->nodes[*out].zone])
             *out = i;
@@ -50,19 +51,19 @@ static bool choose(const struct daemon *daemon, const unsigned *in_zone, size_t 
     return found;
 }
 
-/* A worker stays in the cluster that it has joined: for another one it needs a new directory. */
+/* A worker stays in the cluster that it joined, so it needs a new directory to join another. */
 static int start(struct daemon *daemon, size_t node, const struct layout_pool *pool)
 {
     scope(text_free) char *dir = daemon_node_dir(daemon, node);
-    struct layout_pool *its = record_spare(daemon->record, node);
-    int r = strcmp(its->cluster, pool->cluster) == 0 ? 0 : home_purge(dir);
+    struct layout_pool *node_pool = record_spare(daemon->record, node);
+    int r = strcmp(node_pool->cluster, pool->cluster) == 0 ? 0 : lab_dir_purge(dir);
 
     if (r < 0)
         return err_up(r);
-    *its = *pool;
+    *node_pool = *pool;
     r = supervisor_start(daemon->supervisor, node);
     if (r < 0)
-        *its->name = '\0';
+        *node_pool->name = '\0';
     return err_up(r);
 }
 
@@ -100,7 +101,7 @@ void spares_remove(struct daemon *daemon, const struct layout_pool *pool, const 
     int r;
 
     if (layout_find(daemon->layout, name, &node) == LAYOUT_UNKNOWN ||
-        daemon->layout->nodes[node].manager || !is_of(daemon, node, pool))
+        daemon->layout->nodes[node].manager || !is_in_pool(daemon, node, pool))
         return;
     if (supervisor_pid(daemon->supervisor, node) > 0)
         supervisor_signal(daemon->supervisor, node, SIGKILL);

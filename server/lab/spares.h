@@ -1,7 +1,7 @@
 /*
- * The lab's side of managed scaling: spare workers, which run only while a pool has them.
+ * The lab's side of managed scaling: spare workers, which run only while they belong to a pool.
  *
- * The lab's managers have `cais lab capacity` as their --capacity-command
+ * The lab's managers use `cais lab capacity` as their --capacity-command
  * (docs/reference/scheduling.md).
  */
 #pragma once
@@ -13,12 +13,12 @@
 
 struct daemon;
 
-/* Whether the node is a spare worker that no pool has. */
+/* Return whether the node is a spare worker that belongs to no pool. */
 bool spare_is_unused(const struct daemon *daemon, size_t node);
 
-/* Start spare workers, each in the zone where the pool has the fewest, until it has `total`.
- * Returns NULL, or gives a sentence that says why it has fewer. */
+/* Start spare workers, each in the zone where the pool has the fewest, until the pool has `total`.
+ * Return NULL, or a message that says why it has fewer, which the caller frees. */
 char *spares_grow(struct daemon *daemon, const struct layout_pool *pool, unsigned total);
 
-/* End the pool's worker of this name and its tasks, if there is one. */
+/* Kill the pool's worker with this name, if there is one, and its tasks. */
 void spares_remove(struct daemon *daemon, const struct layout_pool *pool, const char *name);

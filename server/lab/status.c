@@ -32,7 +32,7 @@ static json_t *pid_of(const struct daemon *daemon, size_t node)
     return pid > 0 ? json_integer(pid) : json_null();
 }
 
-/* The manager's last reported role; unknown if it does not run. */
+/* Return the manager's last reported role, or "unknown" if it is not running. */
 static const char *role_of(const struct daemon *daemon, size_t node)
 {
     const struct health *health = front_health(daemon->front, node);
@@ -41,7 +41,7 @@ static const char *role_of(const struct daemon *daemon, size_t node)
     return runs && health->answering ? health->role : "unknown";
 }
 
-/* Whether it votes, in the same way. */
+/* Return its last reported membership in the same way. */
 static const char *member_of(const struct daemon *daemon, size_t node)
 {
     const struct health *health = front_health(daemon->front, node);
@@ -91,8 +91,8 @@ json_t *status_of(const struct daemon *daemon)
     json_t *faults = faults_describe(daemon->faults);
     json_t *status;
 
-    if (daemon->ledger)
-        ledger_describe(daemon->ledger, faults);
+    if (daemon->active_faults)
+        active_faults_describe(daemon->active_faults, faults);
     for (size_t i = 0; i < layout->node_count; i++) {
         if (layout->nodes[i].manager)
             json_array_append_new(managers, manager_json(daemon, i));
@@ -112,7 +112,7 @@ json_t *status_of(const struct daemon *daemon)
     return status;
 }
 
-/* ---- for people */
+/* ---- human-readable output */
 
 static void add_number(struct table *table, const json_t *object, const char *key)
 {
@@ -124,14 +124,14 @@ static void add_number(struct table *table, const json_t *object, const char *ke
         table_add(table, NULL);
 }
 
-/* One word for a manager: leader, voter, stand-by. */
-static const char *standing(const json_t *manager)
+/* Return one word for a manager's role: leader, voter or standby. */
+static const char *role_label(const json_t *manager)
 {
     const char *role = reply_text(manager, "role"), *member = reply_text(manager, "member");
 
     if (strcmp(role, "leader") == 0 || !member)
         return role;
-    return strcmp(member, "standby") == 0 ? "stand-by" : member;
+    return strcmp(member, "standby") == 0 ? "standby" : member;
 }
 
 static void print_managers(const json_t *managers, FILE *to)
@@ -146,7 +146,7 @@ static void print_managers(const json_t *managers, FILE *to)
         table_add(table, reply_text(one, "name"));
         table_add(table, reply_text(one, "zone"));
         table_add(table, reply_text(one, "state"));
-        table_add(table, standing(one));
+        table_add(table, role_label(one));
         add_number(table, one, "pid");
         table_add(table, reply_text(one, "api"));
     }
@@ -181,7 +181,7 @@ static void print_fault(const json_t *fault, FILE *to)
 
     if (reply_text(fault, "statement")) {
         fprintf(to, "  %s%s\n", reply_text(fault, "statement"),
-                reply_number(fault, "part_of") ? " (a part of the next fault)" : "");
+                reply_number(fault, "part_of") ? " (part of the next fault)" : "");
         return;
     }
     if (reply_text(fault, "zone")) {

@@ -1,5 +1,5 @@
 /*
- * The output of `cais lab status`. Scripts rely on the form of the JSON:
+ * The output of `cais lab status`. Scripts rely on the JSON format:
  *
  *     {"endpoint": "http://127.0.0.1:4510", "leader": "m1" or null, "term": 3,
  *      "managers": [{"name", "zone", "pid", "state", "api": "127.1.1.1:4510", "role",
@@ -7,11 +7,11 @@
  *      "workers": [{"name", "zone", "pid", "state", "tasks"}],
  *      "faults": [{"kind", "a", "b", "one_way"}, ...], "workers_awaited": 0}
  *
- * state is running, stopped or dead; pid is null for a dead one; role is leader, follower,
- * candidate, or unknown while the manager does not answer; member is voter, standby, none (it has
- * not joined yet) or unknown; tasks is the count of running ones. Spare workers are there while
- * a pool has them, and have its name as "pool". workers_awaited, if there is a leader, counts the
- * workers that it takes for connected, but has not heard from yet.
+ * `state` is running, stopped or dead, and `pid` is null for a dead node. `role` is leader,
+ * follower, candidate, or unknown while the manager does not respond. `member` is voter, standby,
+ * none (not joined yet) or unknown. `tasks` counts the running tasks. Spare workers are listed
+ * while they belong to a pool, whose name is in "pool". If there is a leader, `workers_awaited`
+ * counts the workers that it considers connected but has not heard from yet.
  */
 #pragma once
 
@@ -20,8 +20,8 @@
 
 struct daemon;
 
-/* Gives. */
+/* The caller frees the result. */
 json_t *status_of(const struct daemon *daemon);
 
-/* Print it for people. Borrows. */
+/* Print the status in human-readable form. */
 void status_print(const json_t *status, FILE *to);

@@ -18,7 +18,7 @@
 
 enum {
     STEP_MS = 1,
-    STEPS_MAX = 1000, /* While the kernel stops or continues a process. */
+    STEPS_MAX = 1000, /* Steps to wait while the kernel stops or continues a process. */
     KILL_MS = 3000,   /* A thread may be waiting for the disk. */
 };
 
@@ -33,8 +33,8 @@ struct child {
 struct supervisor {
     uv_loop_t *loop;
     struct supervisor_options options;
-    struct child **children; /* By node; NULL: it does not run. */
-    uint64_t *failed_ms;     /* By node. */
+    struct child **children; /* Indexed by node; NULL if it is not running. */
+    uint64_t *failed_ms;     /* Indexed by node. */
 };
 
 struct supervisor *supervisor_new(uv_loop_t *loop, const struct supervisor_options *options)
@@ -76,8 +76,8 @@ static void child_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
-/* The node has ended; called once, by whatever notices that first. */
-static void forget(struct supervisor *supervisor, size_t node)
+/* Record that the node has exited. Called once, by whichever code notices first. */
+static void mark_exited(struct supervisor *supervisor, size_t node)
 {
     supervisor->children[node] = NULL;
     supervisor->options.record->nodes[node] = (struct proc){0};
@@ -95,7 +95,7 @@ static void child_exited(uv_process_t *process, int64_t status, int signal)
                  name_of(supervisor, child->node), process->pid, (long long)status, signal);
         if (status != 0 || (signal != 0 && signal != SIGKILL && signal != SIGTERM))
             supervisor->failed_ms[child->node] = uv_now(supervisor->loop);
-        forget(supervisor, child->node);
+        mark_exited(supervisor, child->node);
     }
     uv_close((uv_handle_t *)process, child_closed);
 }
@@ -135,13 +135,13 @@ static int spawn(struct child *child, char **argv, int log_fd)
     return err_new(r);
 }
 
-/* Each election makes all workers connect anew. If that took the processors from the managers, the
- * next election would follow, and so on for ever. */
+/* Every election makes all workers reconnect. If that starved the managers of CPU, another election
+ * would follow, and so on forever. */
 static void yield_to_managers(const struct child *child)
 {
     const struct layout *layout = child->supervisor->options.layout;
 
-    if (!layout->nodes[child->node].manager && layout->options.workers > LAYOUT_CROWD)
+    if (!layout->nodes[child->node].manager && layout->options.workers > LAYOUT_WORKER_BATCH)
         sched_setscheduler(child->process.pid, SCHED_IDLE, &(struct sched_param){0});
 }
 
@@ -167,7 +167,7 @@ static int start_in(struct supervisor *supervisor, size_t node, const char *dir)
     child->process.data = child;
     r = spawn(child, launch->argv, log_fd);
     close(log_fd);
-    if (r < 0) { /* libuv has initialised the handle even so. */
+    if (r < 0) { /* libuv has initialised the handle despite the failure. */
         uv_close((uv_handle_t *)&child->process, child_closed);
         return err_up(r);
     }
@@ -188,7 +188,8 @@ int supervisor_start(struct supervisor *supervisor, size_t node)
     free(dir);
     if (r < 0)
         return err_up(r);
-    /* Works even if it has ended, since it is our child and not reaped yet. */
+    /* This works even if the process has exited, because it is a child that has not been reaped
+     * yet. */
     r = proc_identify(supervisor->children[node]->process.pid, proc);
     must(r == 0);
     save(supervisor);
@@ -197,7 +198,7 @@ int supervisor_start(struct supervisor *supervisor, size_t node)
     return 0;
 }
 
-static bool shows(enum proc_state state, int signal)
+static bool signal_took_effect(enum proc_state state, int signal)
 {
     switch (signal) {
     case SIGSTOP:
@@ -217,11 +218,11 @@ int supervisor_signal(struct supervisor *supervisor, size_t node, int signal)
 
     if (r < 0)
         return err_up(r);
-    for (int i = 0; i < STEPS_MAX && !shows(proc_state(&proc), signal); i++)
+    for (int i = 0; i < STEPS_MAX && !signal_took_effect(proc_state(&proc), signal); i++)
         nanosleep(&step, NULL);
     if (signal == SIGKILL && supervisor->children[node]) {
         log_info("node.killed node=%s pid=%d", name_of(supervisor, node), (int)proc.pid);
-        forget(supervisor, node);
+        mark_exited(supervisor, node);
     }
     return 0;
 }

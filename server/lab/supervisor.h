@@ -1,9 +1,9 @@
 /*
- * Starts the processes of the lab's nodes, notices when they end, and signals them.
+ * Starts the processes of the lab's nodes, notices when they exit, and signals them.
  *
- * A node that ends stays dead until it is started again: an automatic restart would hide what the
- * lab is to show. The running processes are recorded (server/lab/rehearsal/record.h) at each
- * change.
+ * A node that exits stays dead until it is started again, because an automatic restart would hide
+ * what the lab is meant to show. The running processes are recorded (server/lab/rehearsal/record.h)
+ * on every change.
  */
 #pragma once
 
@@ -18,44 +18,45 @@
 struct supervisor;
 
 struct supervisor_options {
-    const struct layout *layout; /* Borrowed until supervisor_free(), as all members. */
+    const struct layout *layout; /* Like all fields, borrowed until supervisor_free(). */
     const char *dir;    /* A node's files are in DIR/<name>, its output in DIR/<name>/log. */
-    const char *binary; /* Path of the program `cais`. */
+    const char *binary; /* Path of the `cais` program. */
     struct record *record;
 
-    /* A node has started or ended. */
+    /* Called when a node has started or exited. */
     void (*changed)(void *owner, size_t node, bool running);
 
-    /* Gives the environment of a node that starts: an array and its strings. */
+    /* Returns the environment for a starting node. The supervisor frees the array and its
+     * strings. */
     char **(*environment)(void *owner, size_t node);
     void *owner;
 };
 
-/* Gives. */
+/* The caller frees the result. */
 struct supervisor *supervisor_new(uv_loop_t *loop, const struct supervisor_options *options);
 
-/* All nodes must have ended. NULL is fine. */
+/* All nodes must have exited. Accepts NULL. */
 void supervisor_free(struct supervisor *supervisor);
 
-/* Start a node that does not run. 0 or -errno. */
+/* Start a node that is not running. Return 0 or -errno. */
 int supervisor_start(struct supervisor *supervisor, size_t node);
 
-/* Signal a node, and wait a moment for the effect: that it has ended, or is stopped. -ESRCH: it
- * does not run. */
+/* Signal a node, and wait briefly until it has exited or stopped. Return -ESRCH if it is not
+ * running. */
 int supervisor_signal(struct supervisor *supervisor, size_t node, int signal);
 
 enum proc_state supervisor_state(const struct supervisor *supervisor, size_t node);
 
-/* A process is stopped for a moment only (server/lab/steal/throttle.h), or no longer. If it is a
- * node's, the node counts as running meanwhile. */
+/* Record that a process is stopped only briefly (server/lab/steal/throttle.h), or no longer is. If
+ * it is a node's process, the node still counts as running. */
 void supervisor_note_held(struct supervisor *supervisor, pid_t pid, bool is_held);
 
-/* The node's pid, or 0. */
+/* Return the node's pid, or 0. */
 pid_t supervisor_pid(const struct supervisor *supervisor, size_t node);
 
-/* When a node that does not run has failed, by the loop's clock. 0: it runs, was killed, or has
- * ended in order. */
+/* Return the loop time at which a node failed, or 0 if it is running, was killed, or exited
+ * cleanly. */
 uint64_t supervisor_failed_ms(const struct supervisor *supervisor, size_t node);
 
-/* Count of running nodes, including stopped ones (SIGSTOP). */
+/* Count the running nodes, including stopped ones (SIGSTOP). */
 size_t supervisor_running(const struct supervisor *supervisor);

@@ -1,9 +1,9 @@
 /*
- * Renews the token with which the lab's workers join. A token lasts a day, and managed scaling may
- * start a spare worker for the first time long after that.
+ * Renews the join token of the lab's workers. A token lasts a day, and managed scaling may first
+ * start a spare worker long after that.
  */
 #pragma once
 
-/* Replace the token's file in the lab of this directory if it is half a day old. Blocks. Returns
- * NULL, or gives a sentence that says what went wrong. */
+/* Replace the token file of the lab in `dir` if it is half a day old. Blocks. Return NULL, or an
+ * error message that the caller frees. */
 char *token_renew(const char *dir);

@@ -1,6 +1,6 @@
 /*
- * `cais lab up`: checks everything that could fail before it makes anything, and undoes everything
- * if the start fails after all.
+ * `cais lab up`: checks everything that could fail before it creates anything, and undoes
+ * everything if the start fails anyway.
  */
 #include <argp.h>
 #include <arpa/inet.h>
@@ -48,7 +48,7 @@ enum {
     OPT_API,
     OPT_REGION,
     OPT_ACCOUNT,
-    SOCKET_PATH_MAX = 92, /* So that DIR/control.sock fits into a socket's address. */
+    SOCKET_PATH_MAX = 92, /* DIR/control.sock must fit into a socket address. */
 };
 
 enum given {
@@ -67,19 +67,22 @@ enum given {
 
 struct up {
     const char *program;
-    const char *asked_dir;
+    const char *requested_dir;
     unsigned given; /* The options that were given. */
     struct layout_options options;
     char *dir;
-    char *missing;    /* Why tasks are not containers, if they could have been. NULL: no reason. */
-    char *unfiltered; /* That containers are not filtered, and why. NULL: nobody has said so. */
+    /* Why tasks cannot be containers, if the runtime was chosen automatically; or NULL. */
+    char *missing;
+    /* Why container traffic is not filtered, or NULL if no such problem was reported. */
+    char *unfiltered;
     struct layout *layout;
     bool resumes;
-    size_t made; /* Count of directories. */
+    size_t created; /* Number of directories created. */
     int lock;
     bool is_quiet;
     bool json;
-    bool holds; /* We or our daemon hold the lock: undo() may remove the content. */
+    bool holds_lock; /* This process or its daemon holds the lock, so undo() may remove the
+                        contents. */
 };
 
 static const struct argp_option flags[] = {
@@ -87,41 +90,42 @@ static const struct argp_option flags[] = {
      "Where the lab keeps its files (default $CAIS_LAB_DIR, or $XDG_STATE_HOME/cais/lab, or "
      "~/.local/state/cais/lab)",
      0},
-    {"managers", OPT_MANAGERS, "N", 0, "1 to 7, of which 3 vote (default 3)", 0},
-    {"zones", OPT_ZONES, "N", 0, "Availability zones (default 3)", 0},
+    {"managers", OPT_MANAGERS, "N", 0, "Number of managers: 1 to 7, of which 3 vote (default 3)",
+     0},
+    {"zones", OPT_ZONES, "N", 0, "Number of availability zones (default 3)", 0},
     {"workers", OPT_WORKERS, "N", 0,
-     "0 is a control plane alone (default 6, and in each zone one of FARGATE and one of "
-     "FARGATE_SPOT)",
+     "Number of workers; 0 runs only the control plane (default 6, plus one FARGATE and one "
+     "FARGATE_SPOT worker per zone)",
      0},
     {"spare-workers", OPT_SPARES, "N", 0,
-     "How many more workers managed scaling of capacity providers may start; with 0 it starts and "
-     "ends none (default 4 in each zone)",
+     "How many more workers the managed scaling of capacity providers may start; with 0 it starts "
+     "and stops none (default 4 per zone)",
      0},
     {"runtime", OPT_RUNTIME, "NAME", 0,
-     "How workers run tasks: process; runc (containers, as root); mixed (containers, but for tasks "
-     "that name no image); hollow, which runs nothing; or auto, which is mixed where this machine "
-     "can, and else process (default auto)",
+     "How workers run tasks: process; runc (containers, as root); mixed (containers, except for "
+     "tasks that name no image); hollow (runs nothing); or auto (mixed if this machine supports "
+     "it, otherwise process) (default auto)",
      0},
     {"capacity-providers", OPT_PROVIDERS, "NAME,NAME,...", 0,
-     "The pools that workers are of, in turn in each zone: FARGATE,FARGATE_SPOT, say; an empty one "
-     "is none (default: see --workers)",
+     "Pools to assign the workers of each zone to, round-robin, such as FARGATE,FARGATE_SPOT; an "
+     "empty name means no pool (default: see --workers)",
      0},
     {"preload-tasks", OPT_PRELOAD, NULL, 0,
-     "Let faults of disks and clocks reach tasks, too, which get a library by LD_PRELOAD for that",
+     "Let disk and clock faults affect tasks too, by loading a library into them with LD_PRELOAD",
      0},
     {"relay", OPT_RELAY, NULL, 0,
-     "Let faults of traffic reach tasks that are plain processes, whose connections pass the lab "
-     "for that",
+     "Let traffic faults affect tasks that are plain processes, by relaying their connections "
+     "through the lab",
      0},
-    {"no-relay", OPT_NO_RELAY, NULL, 0, "Take that back, in a lab that comes up again", 0},
+    {"no-relay", OPT_NO_RELAY, NULL, 0, "Turn the relay off again when restarting a lab", 0},
     {"latencies", OPT_LATENCIES, "PRESET|PAIRS", 0,
-     "Round trips between zones: same-city, us-east, eu-us, none, or pairs such as "
+     "Round-trip times between zones: same-city, us-east, eu-us, none, or pairs such as "
      "a-b=1ms,a-c=40ms. Implies --relay",
      0},
     {"api", OPT_API, "HOST:PORT", 0,
-     "The endpoint; the lab uses the three ports above it too (default 127.0.0.1:4510)", 0},
-    {"region", OPT_REGION, "NAME", 0, "Of zones and ARNs (default us-east-1)", 0},
-    {"account", OPT_ACCOUNT, "DIGITS", 0, "Of ARNs (default 000000000000)", 0},
+     "The API endpoint; the lab also uses the three ports above it (default 127.0.0.1:4510)", 0},
+    {"region", OPT_REGION, "NAME", 0, "Region for zone names and ARNs (default us-east-1)", 0},
+    {"account", OPT_ACCOUNT, "DIGITS", 0, "Account ID for ARNs (default 000000000000)", 0},
     {"json", 'j', NULL, 0, "Print JSON", 0},
     {0},
 };
@@ -155,7 +159,7 @@ static error_t parse(int key, char *text, struct argp_state *state)
         up->json = true;
         return 0;
     case 'd':
-        up->asked_dir = text;
+        up->requested_dir = text;
         return 0;
     case OPT_MANAGERS:
         up->given |= GIVEN_MANAGERS;
@@ -215,8 +219,8 @@ static error_t parse(int key, char *text, struct argp_state *state)
     }
 }
 
-/* A setting for workers. It stays with the lab until it is given again; "" removes it. */
-static void take_registry(struct layout_options *options)
+/* A worker setting that the lab keeps until it is given again. "" removes it. */
+static void read_registry_setting(struct layout_options *options)
 {
     const char *given = getenv("CAIS_INSECURE_REGISTRY");
 
@@ -231,69 +235,69 @@ static bool chooses_runtime(const struct layout_options *options)
     return strcmp(options->runtime, "auto") == 0;
 }
 
-/* The name of an option that differs from the existing lab, or NULL. */
-static const char *differing(unsigned given, const struct layout_options *asked,
-                             const struct layout_options *there)
+/* Return the name of an option that differs from the existing lab's, or NULL. */
+static const char *differing(unsigned given, const struct layout_options *requested,
+                             const struct layout_options *existing)
 {
-    if ((given & GIVEN_MANAGERS) && asked->managers != there->managers)
+    if ((given & GIVEN_MANAGERS) && requested->managers != existing->managers)
         return "--managers";
-    if ((given & GIVEN_ZONES) && asked->zones != there->zones)
+    if ((given & GIVEN_ZONES) && requested->zones != existing->zones)
         return "--zones";
-    if ((given & GIVEN_WORKERS) && asked->workers != there->workers)
+    if ((given & GIVEN_WORKERS) && requested->workers != existing->workers)
         return "--workers";
-    if ((given & GIVEN_SPARES) && asked->spare_workers != there->spare_workers)
+    if ((given & GIVEN_SPARES) && requested->spare_workers != existing->spare_workers)
         return "--spare-workers";
-    if ((given & GIVEN_RUNTIME) && !chooses_runtime(asked) &&
-        strcmp(asked->runtime, there->runtime) != 0)
+    if ((given & GIVEN_RUNTIME) && !chooses_runtime(requested) &&
+        strcmp(requested->runtime, existing->runtime) != 0)
         return "--runtime";
     if ((given & GIVEN_PROVIDERS) &&
-        strcmp(asked->capacity_providers, there->capacity_providers) != 0)
+        strcmp(requested->capacity_providers, existing->capacity_providers) != 0)
         return "--capacity-providers";
-    if ((given & GIVEN_API) &&
-        (asked->api_port != there->api_port || strcmp(asked->api_host, there->api_host) != 0))
+    if ((given & GIVEN_API) && (requested->api_port != existing->api_port ||
+                                strcmp(requested->api_host, existing->api_host) != 0))
         return "--api";
-    if ((given & GIVEN_REGION) && strcmp(asked->region, there->region) != 0)
+    if ((given & GIVEN_REGION) && strcmp(requested->region, existing->region) != 0)
         return "--region";
-    if ((given & GIVEN_ACCOUNT) && strcmp(asked->account, there->account) != 0)
+    if ((given & GIVEN_ACCOUNT) && strcmp(requested->account, existing->account) != 0)
         return "--account";
     return NULL;
 }
 
-/* Relay and latencies stay with the lab until they are given again. */
-static void keep_traffic(struct up *up, const struct layout_options *asked)
+/* The lab keeps its relay and latency options until they are given again. */
+static void update_traffic_options(struct up *up, const struct layout_options *requested)
 {
     if (up->given & GIVEN_RELAY)
-        up->options.relay = asked->relay;
+        up->options.relay = requested->relay;
     if (up->given & GIVEN_LATENCIES)
-        memcpy(up->options.latencies, asked->latencies, sizeof asked->latencies);
+        memcpy(up->options.latencies, requested->latencies, sizeof requested->latencies);
 }
 
-/* An existing lab is started again with its old options. */
+/* An existing lab is restarted with its previous options. */
 static int check_resumed(struct up *up, const struct record *record)
 {
     const char *flag = differing(up->given, &up->options, &record->options);
-    struct layout_options asked = up->options;
+    struct layout_options requested = up->options;
     bool preloads = up->options.preload_tasks || record->options.preload_tasks;
     int lock = -1;
 
-    if (home_lock(up->dir, &lock) == HOME_HELD)
-        return verb_failed(up->program, "a lab is running in %s already", up->dir);
+    if (lab_dir_lock(up->dir, &lock) == LAB_DIR_HELD)
+        return cli_failed(up->program, "a lab is already running in %s", up->dir);
     if (lock >= 0)
         close(lock);
     if (flag)
-        return verb_failed(up->program,
-                           "%s differs from the lab that is in %s; leave it out, or remove that "
-                           "lab with `cais lab down --purge`",
-                           flag, up->dir);
-    if (home_has_remains(up->dir, record))
-        return verb_failed(up->program,
-                           "processes of a lab whose daemon was killed still run in %s; end them "
-                           "with `cais lab down`",
-                           up->dir);
+        return cli_failed(up->program,
+                          "%s differs from the existing lab in %s; omit it, or remove that lab "
+                          "with `cais lab down --purge`",
+                          flag, up->dir);
+    if (lab_dir_has_leftovers(up->dir, record))
+        return cli_failed(up->program,
+                          "processes of a lab whose daemon was killed are still running in %s; "
+                          "stop them with `cais lab down`",
+                          up->dir);
     up->options = record->options;
     up->options.preload_tasks = preloads;
-    keep_traffic(up, &asked);
-    take_registry(&up->options);
+    update_traffic_options(up, &requested);
+    read_registry_setting(&up->options);
     up->resumes = true;
     return EXIT_DONE;
 }
@@ -301,15 +305,15 @@ static int check_resumed(struct up *up, const struct record *record)
 static int check_dir(struct up *up)
 {
     scope(record_free) struct record *record = NULL;
-    int r = home_look(up->dir);
+    int r = lab_dir_check(up->dir);
 
-    if (r == HOME_OTHER)
-        return verb_failed(up->program, "%s is not empty, and holds no lab", up->dir);
+    if (r == LAB_DIR_FOREIGN)
+        return cli_failed(up->program, "%s is not empty, and holds no lab", up->dir);
     if (r < 0)
-        return verb_failed(up->program, "%s: %s", up->dir, strerror(-r));
+        return cli_failed(up->program, "%s: %s", up->dir, strerror(-r));
     if (strlen(up->dir) > SOCKET_PATH_MAX)
-        return verb_failed(up->program, "%s: the path is too long; at most %d bytes", up->dir,
-                           SOCKET_PATH_MAX);
+        return cli_failed(up->program, "%s: the path is too long; it must have at most %d bytes",
+                          up->dir, SOCKET_PATH_MAX);
     r = record_load(up->dir, &record);
     return r == 0 ? check_resumed(up, record) : EXIT_DONE;
 }
@@ -320,11 +324,10 @@ static int check_user(const struct up *up)
 
     if (geteuid() == 0 || options->workers == 0 || !layout_has_containers(options))
         return EXIT_DONE;
-    return verb_failed(
-        up->program,
-        "the workers of this lab run containers (--runtime %s): start it as root, or "
-        "within deploy/rootless (docs/reference/containers.md)",
-        options->runtime);
+    return cli_failed(up->program,
+                      "the workers of this lab run containers (--runtime %s): start it as root, or "
+                      "within deploy/rootless (docs/reference/containers.md)",
+                      options->runtime);
 }
 
 static int check_traffic(struct up *up)
@@ -335,29 +338,28 @@ static int check_traffic(struct up *up)
         latencies_parse(options->latencies, options->zones, &latencies);
 
     if (problem)
-        return verb_failed(up->program, "--latencies %s", problem);
+        return cli_failed(up->program, "--latencies %s", problem);
     if (!latencies_are_none(&latencies)) {
         if ((up->given & GIVEN_RELAY) && !options->relay)
-            return verb_failed(up->program, "--no-relay: latencies need the relay; add "
-                                            "--latencies none");
+            return cli_failed(up->program, "--no-relay: latencies need the relay; add "
+                                           "--latencies none");
         options->relay = true;
     }
-    problem = layout_has_relay(options) ? tap_lack() : NULL;
+    problem = layout_has_relay(options) ? tap_check_support() : NULL;
     if (problem)
-        return verb_failed(up->program, "no relay for the traffic of processes: %s", problem);
+        return cli_failed(up->program, "cannot relay the traffic of processes: %s", problem);
     return EXIT_DONE;
 }
 
-static int check_place(const struct up *up, struct sockaddr_in at, const char *whose)
+static int check_address(const struct up *up, struct sockaddr_in at, const char *label)
 {
     char text[INET_ADDRSTRLEN];
-    int r = gate_try(&at);
+    int r = acceptor_probe(&at);
 
     if (r == 0)
         return EXIT_DONE;
     inet_ntop(AF_INET, &at.sin_addr, text, sizeof text);
-    return verb_failed(up->program, "%s:%u (%s): %s", text, ntohs(at.sin_port), whose,
-                       strerror(-r));
+    return cli_failed(up->program, "%s:%u (%s): %s", text, ntohs(at.sin_port), label, strerror(-r));
 }
 
 static int check_manager(const struct up *up, size_t node)
@@ -365,39 +367,39 @@ static int check_manager(const struct up *up, size_t node)
     static const char *const ports[] = {"API", "worker RPC", "peers"};
 
     for (unsigned port = 0; port < LAYOUT_PORTS; port++) {
-        char *whose = mem_format("%s, %s", up->layout->nodes[node].name, ports[port]);
-        int code = check_place(up, layout_real(up->layout, node, port), whose);
+        char *label = mem_format("%s, %s", up->layout->nodes[node].name, ports[port]);
+        int code = check_address(up, layout_real(up->layout, node, port), label);
 
         if (code == EXIT_DONE)
-            code = check_place(up, layout_face(up->layout, node, port), whose);
-        free(whose);
+            code = check_address(up, layout_proxy(up->layout, node, port), label);
+        free(label);
         if (code != EXIT_DONE)
             return code;
     }
     return EXIT_DONE;
 }
 
-static int check_places(const struct up *up)
+static int check_addresses(const struct up *up)
 {
     struct sockaddr_in front = {.sin_family = AF_INET,
                                 .sin_port = htons((uint16_t)up->options.api_port)};
     int code;
 
     must_do(inet_pton(AF_INET, up->options.api_host, &front.sin_addr) == 1);
-    code = check_place(up, front, "the endpoint");
+    code = check_address(up, front, "the endpoint");
     for (size_t i = 0; i < up->layout->node_count && code == EXIT_DONE; i++) {
         struct sockaddr_in worker = {.sin_family = AF_INET, .sin_addr = up->layout->nodes[i].real};
 
         code = up->layout->nodes[i].manager ? check_manager(up, i)
-                                            : check_place(up, worker, up->layout->nodes[i].name);
+                                            : check_address(up, worker, up->layout->nodes[i].name);
     }
     return code;
 }
 
 /* ---- starting */
 
-/* Choose the runtime of a new lab. It never changes, since what tasks leave must be cleaned up by
- * the runtime that started them. */
+/* Choose the runtime of a new lab. It never changes, because only the runtime that started a task
+ * can clean up after it. */
 static void choose_runtime(struct up *up)
 {
     struct layout_options *options = &up->options;
@@ -425,19 +427,19 @@ static struct record *first_record(const struct up *up)
 static int prepare(struct up *up)
 {
     scope(record_free) struct record *record = first_record(up);
-    int r = home_make(up->dir, &up->made);
+    int r = lab_dir_create(up->dir, &up->created);
 
     if (r < 0)
-        return verb_failed(up->program, "%s: %s", up->dir, strerror(-r));
-    r = home_lock(up->dir, &up->lock);
-    if (r == HOME_HELD)
-        return verb_failed(up->program, "a lab is running in %s already", up->dir);
-    up->holds = r == 0;
-    if (up->holds && up->resumes)
-        remains_clear(up->dir);
+        return cli_failed(up->program, "%s: %s", up->dir, strerror(-r));
+    r = lab_dir_lock(up->dir, &up->lock);
+    if (r == LAB_DIR_HELD)
+        return cli_failed(up->program, "a lab is already running in %s", up->dir);
+    up->holds_lock = r == 0;
+    if (up->holds_lock && up->resumes)
+        leftovers_clear(up->dir);
     if (r == 0)
         r = record_save(up->dir, record);
-    return r < 0 ? verb_failed(up->program, "%s: %s", up->dir, strerror(-r)) : EXIT_DONE;
+    return r < 0 ? cli_failed(up->program, "%s: %s", up->dir, strerror(-r)) : EXIT_DONE;
 }
 
 static int start_daemon(struct up *up)
@@ -447,9 +449,9 @@ static int start_daemon(struct up *up)
 
     close(up->lock); /* The daemon has inherited it. */
     if (r < 0)
-        return verb_failed(up->program, "the lab's daemon: %s", strerror(-r));
+        return cli_failed(up->program, "the lab's daemon: %s", strerror(-r));
     if (problem)
-        r = verb_failed(up->program, "%s", problem);
+        r = cli_failed(up->program, "%s", problem);
     free(problem);
     return r;
 }
@@ -460,7 +462,7 @@ static int wait_ready(struct up *up)
 
     if (!problem)
         return EXIT_DONE;
-    verb_failed(up->program, "%s", problem);
+    cli_failed(up->program, "%s", problem);
     free(problem);
     return EXIT_FAILED;
 }
@@ -468,12 +470,12 @@ static int wait_ready(struct up *up)
 /* Undo the start. An existing lab keeps its files. */
 static void undo(struct up *up)
 {
-    if (up->holds) {
-        ready_end_daemon(up->dir);
+    if (up->holds_lock) {
+        ready_stop_daemon(up->dir);
         if (!up->resumes)
-            home_empty(up->dir);
+            lab_dir_clear(up->dir);
     }
-    home_unmake(up->dir, up->made);
+    lab_dir_undo_create(up->dir, up->created);
 }
 
 static void print_tasks(const struct up *up)
@@ -483,10 +485,10 @@ static void print_tasks(const struct up *up)
     if (up->options.workers == 0)
         return;
     printf("  tasks     %s%s%s\n",
-           strcmp(runtime, "mixed") == 0    ? "containers; those that name no image are processes"
+           strcmp(runtime, "mixed") == 0    ? "containers; tasks that name no image are processes"
            : strcmp(runtime, "runc") == 0   ? "containers"
-           : strcmp(runtime, "hollow") == 0 ? "none really run"
-                                            : "processes of this machine",
+           : strcmp(runtime, "hollow") == 0 ? "simulated; nothing really runs"
+                                            : "processes on this machine",
            up->missing ? ", not containers: " : "", up->missing ? up->missing : "");
 }
 
@@ -511,12 +513,12 @@ static void print_traffic(const struct layout_options *options)
     struct latencies latencies;
     scope(text_free) char *trips = NULL;
 
-    free(latencies_parse(options->latencies, options->zones, &latencies)); /* It was checked. */
+    free(latencies_parse(options->latencies, options->zones, &latencies)); /* Already validated. */
     trips = latencies_text(&latencies);
     if (!latencies_are_none(&latencies))
         printf("  zones     round trips: %s\n", trips);
     if (layout_has_relay(options))
-        printf("  traffic   the TCP connections of processes pass the lab's relay\n");
+        printf("  traffic   the TCP connections of processes go through the lab's relay\n");
 }
 
 static void print_result(const struct up *up, double seconds)
@@ -526,18 +528,19 @@ static void print_result(const struct up *up, double seconds)
     char fargate[48] = "";
 
     if (o->fargate_workers > 0)
-        snprintf(fargate, sizeof fargate, " and %u of Fargate's", o->fargate_workers);
+        snprintf(fargate, sizeof fargate, " and %u for Fargate", o->fargate_workers);
     printf("The lab is up: %u manager%s, %u zone%s, %u worker%s%s, in %.1f s%s.\n\n"
            "  endpoint  http://%s:%u\n"
            "  console   http://%s:%u/console\n"
            "  files     %s\n",
            o->managers, o->managers == 1 ? "" : "s", o->zones, o->zones == 1 ? "" : "s", plain,
-           plain == 1 ? "" : "s", fargate, seconds, up->resumes ? ", with the state it had" : "",
+           plain == 1 ? "" : "s", fargate, seconds, up->resumes ? ", with its previous state" : "",
            o->api_host, o->api_port, o->api_host, o->api_port, up->dir);
     print_tasks(up);
     print_network(up);
     print_traffic(o);
-    printf("\nAny key will do, the lab does not check signatures:\n\n"
+    printf("\n"
+           "Any key works, because the lab does not check signatures:\n\n"
            "  export AWS_ACCESS_KEY_ID=cais AWS_SECRET_ACCESS_KEY=cais\n"
            "  export AWS_DEFAULT_REGION=%s\n"
            "  aws --endpoint-url http://%s:%u ecs list-clusters\n",
@@ -549,21 +552,21 @@ static void print_json(const struct up *up, double seconds)
     const struct layout_options *o = &up->options;
     scope(text_free) char *endpoint = mem_format("http://%s:%u", o->api_host, o->api_port);
 
-    reply_give(json_pack("{s:s, s:o, s:s, s:i, s:i, s:i, s:s, s:o, s:o, s:b, s:f}", "endpoint",
-                         endpoint, "dir", reply_string(up->dir), "region", o->region, "managers",
-                         (int)o->managers, "zones", (int)o->zones, "workers", (int)o->workers,
-                         "runtime", o->runtime, "noContainers", reply_string(up->missing),
-                         "unfiltered", reply_string(up->unfiltered), "resumed", up->resumes,
-                         "seconds", seconds));
+    reply_print_and_free(
+        json_pack("{s:s, s:o, s:s, s:i, s:i, s:i, s:s, s:o, s:o, s:b, s:f}", "endpoint", endpoint,
+                  "dir", reply_string(up->dir), "region", o->region, "managers", (int)o->managers,
+                  "zones", (int)o->zones, "workers", (int)o->workers, "runtime", o->runtime,
+                  "noContainers", reply_string(up->missing), "unfiltered",
+                  reply_string(up->unfiltered), "resumed", up->resumes, "seconds", seconds));
 }
 
-/* Tell how other commands find this lab, if it is not in the default directory. */
-static void print_place(const struct up *up)
+/* Print how other commands can find this lab, if it is not in the default directory. */
+static void print_dir_hint(const struct up *up)
 {
     char *known = task_files_lab_dir();
 
     if (!known || strcmp(known, up->dir) != 0)
-        printf("\nOther verbs find this lab by its directory:\n\n  export CAIS_LAB_DIR=%s\n",
+        printf("\nOther commands find this lab by its directory:\n\n  export CAIS_LAB_DIR=%s\n",
                up->dir);
     free(known);
 }
@@ -578,7 +581,7 @@ static int bring_up(struct up *up)
     double began = now_s();
     int code;
 
-    ready_hold_signals();
+    ready_block_signals();
     code = prepare(up);
     if (code == EXIT_DONE)
         code = start_daemon(up);
@@ -590,7 +593,7 @@ static int bring_up(struct up *up)
         print_json(up, now_s() - began);
     else if (!up->is_quiet) {
         print_result(up, now_s() - began);
-        print_place(up);
+        print_dir_hint(up);
     }
     return code;
 }
@@ -601,7 +604,7 @@ static int check_and_bring_up(struct up *up)
     int code;
 
     if (problem) {
-        verb_failed(up->program, "%s", problem);
+        cli_failed(up->program, "%s", problem);
         free(problem);
         return EXIT_USAGE;
     }
@@ -613,7 +616,7 @@ static int check_and_bring_up(struct up *up)
     if (code != EXIT_DONE)
         return code;
     up->layout = layout_new(&up->options);
-    code = check_places(up);
+    code = check_addresses(up);
     if (code == EXIT_DONE) {
         choose_runtime(up);
         code = bring_up(up);
@@ -630,10 +633,10 @@ int up_main(int argc, char **argv)
         flags,
         parse,
         NULL,
-        "Start a lab: real managers and workers on loopback addresses, in zones of their own, "
-        "every link between them through a fabric that can break it. Returns when a leader is "
-        "elected, all managers have joined and all workers are connected. A lab that was taken "
-        "down comes up as it was.",
+        "Start a lab: real managers and workers on loopback addresses in separate zones, with "
+        "every link between them routed through a fabric that can inject faults. Returns when a "
+        "leader is elected, all managers have joined and all workers are connected. A lab that was "
+        "taken down restarts with its previous state.",
         NULL,
         NULL,
         NULL};
@@ -643,12 +646,12 @@ int up_main(int argc, char **argv)
     layout_options_default(&up.options);
     snprintf(up.options.runtime, sizeof up.options.runtime, "auto");
     argp_parse(&argp, argc, argv, 0, NULL, &up);
-    take_registry(&up.options);
+    read_registry_setting(&up.options);
     if (!(up.given & (GIVEN_WORKERS | GIVEN_PROVIDERS)))
         layout_add_fargate(&up.options);
     if (!(up.given & GIVEN_SPARES))
         layout_add_spares(&up.options);
-    up.dir = home_dir(argv[0], up.asked_dir);
+    up.dir = lab_dir_path(argv[0], up.requested_dir);
     if (!up.dir)
         return EXIT_FAILED;
     code = check_and_bring_up(&up);

@@ -23,8 +23,8 @@ uint64_t core_loop_wall_ms(void)
 }
 
 /* libuv runs timers before it polls. Wake the loop instead of running a turn here, so that input is
- * read first: after a long turn the leader's heartbeat may be waiting in it. */
-static void timer_due(uv_timer_t *timer)
+ * read first: after a long turn, it may contain the leader's heartbeat. */
+static void on_timer(uv_timer_t *timer)
 {
     core_loop_wake(timer->data);
 }
@@ -35,7 +35,7 @@ static void set_timer(struct core_loop *core_loop)
     uint64_t now = core_loop_now_ms();
 
     uv_update_time(core_loop->timer.loop);
-    uv_timer_start(&core_loop->timer, timer_due, at > now ? at - now : 0, 0);
+    uv_timer_start(&core_loop->timer, on_timer, at > now ? at - now : 0, 0);
 }
 
 static void turn_if_due(struct core_loop *core_loop)
@@ -47,7 +47,7 @@ static void turn_if_due(struct core_loop *core_loop)
     core_loop->due = false;
     r = core_turn(core_loop->core, core_loop_now_ms(), core_loop_wall_ms());
     core_poll_done(core_loop->core, core_loop_now_ms());
-    core_loop->turned(core_loop->context, r);
+    core_loop->after_turn(core_loop->context, r);
     if (r == 0)
         set_timer(core_loop);
 }
@@ -62,16 +62,16 @@ static void after_poll(uv_check_t *handle)
     turn_if_due(handle->data);
 }
 
-static void woken(uv_async_t *handle)
+static void on_wake(uv_async_t *handle)
 {
     core_loop_due(handle->data);
 }
 
 void core_loop_init(struct core_loop *core_loop, uv_loop_t *loop,
-                    void (*turned)(void *context, int r), void *context)
+                    void (*after_turn)(void *context, int r), void *context)
 {
-    *core_loop = (struct core_loop){.turned = turned, .context = context};
-    must_succeed(uv_async_init(loop, &core_loop->wake, woken));
+    *core_loop = (struct core_loop){.after_turn = after_turn, .context = context};
+    must_succeed(uv_async_init(loop, &core_loop->wake, on_wake));
     must_succeed(uv_timer_init(loop, &core_loop->timer));
     must_succeed(uv_prepare_init(loop, &core_loop->before_poll));
     must_succeed(uv_check_init(loop, &core_loop->after_poll));
@@ -110,7 +110,7 @@ void core_loop_wake(struct core_loop *core_loop)
     uv_async_send(&core_loop->wake);
 }
 
-/* ---- work beside this thread */
+/* ---- work on the thread pool */
 
 static void do_work(uv_work_t *request)
 {
@@ -119,7 +119,7 @@ static void do_work(uv_work_t *request)
     work->run(work);
 }
 
-static void work_ended(uv_work_t *request, int status)
+static void on_work_done(uv_work_t *request, int status)
 {
     struct queued_work *queued = request->data;
 
@@ -136,5 +136,5 @@ void core_loop_work(struct core_loop *core_loop, struct core_work *work)
     queued->request.data = queued;
     queued->core_loop = core_loop;
     queued->work = work;
-    must_succeed(uv_queue_work(core_loop->timer.loop, &queued->request, do_work, work_ended));
+    must_succeed(uv_queue_work(core_loop->timer.loop, &queued->request, do_work, on_work_done));
 }

@@ -9,85 +9,85 @@
 
 #include "server/base/log.h"
 
-enum { WORDS_BYTES = 2048 };
+enum { MESSAGE_BYTES = 2048 };
 
-struct last_words {
+struct crash_message {
     int signal;
     struct sigaction before; /* The default action, or a sanitizer's. */
     bool prepared;
     size_t len;
-    char text[WORDS_BYTES];
+    char text[MESSAGE_BYTES];
 };
 
-/* Static, since a signal handler gets no context. */
-static struct last_words all[] = {{.signal = SIGBUS},
-                                  {.signal = SIGSEGV},
-                                  {.signal = SIGABRT},
-                                  {.signal = SIGFPE},
-                                  {.signal = SIGILL}};
-static _Thread_local last_chance *chance;
+/* Static, because a signal handler gets no context. */
+static struct crash_message messages[] = {{.signal = SIGBUS},
+                                          {.signal = SIGSEGV},
+                                          {.signal = SIGABRT},
+                                          {.signal = SIGFPE},
+                                          {.signal = SIGILL}};
+static _Thread_local crash_hook *thread_hook;
 
-last_chance *crash_handler_chance(last_chance *mine)
+crash_hook *crash_handler_set_hook(crash_hook *hook)
 {
-    last_chance *before = chance;
+    crash_hook *before = thread_hook;
 
-    chance = mine;
+    thread_hook = hook;
     return before;
 }
 
-/* Puts the previous action back: on return the fault happens again, and ends the process. */
-static void speak(int signal, siginfo_t *info, void *context)
+/* Restores the previous action, so the fault recurs on return and terminates the process. */
+static void on_fatal_signal(int signal, siginfo_t *info, void *context)
 {
     (void)context;
-    if (chance)
-        chance(signal, info);
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
-        if (all[i].signal != signal)
+    if (thread_hook)
+        thread_hook(signal, info);
+    for (size_t i = 0; i < sizeof messages / sizeof *messages; i++) {
+        if (messages[i].signal != signal)
             continue;
-        sigaction(signal, &all[i].before, NULL);
-        if (all[i].len > 0 && write(STDERR_FILENO, all[i].text, all[i].len) < 0)
+        sigaction(signal, &messages[i].before, NULL);
+        if (messages[i].len > 0 && write(STDERR_FILENO, messages[i].text, messages[i].len) < 0)
             return;
     }
 }
 
-#define SEE "cais storage check %s tells whether it is whole"
+#define SEE "run cais storage check %s to verify the state"
 
-static void write_ahead(struct last_words *words, const char *dir)
+static void format_message(struct crash_message *message, const char *dir)
 {
-    if (words->signal == SIGBUS)
-        words->len =
-            log_ahead(words->text, sizeof words->text,
-                      "storage.unreadable dir=\"%s\" help=\"the disk does not give what is "
-                      "stored there, or data.mdb was cut short; when the disk is well, " SEE "\"",
-                      dir, dir);
+    if (message->signal == SIGBUS)
+        message->len =
+            log_preformat(message->text, sizeof message->text,
+                          "storage.unreadable dir=\"%s\" help=\"the disk cannot read the stored "
+                          "data, or data.mdb was truncated; once the disk works, " SEE "\"",
+                          dir, dir);
     else
-        words->len = log_ahead(words->text, sizeof words->text,
-                               "manager.crashed signal=SIG%s dir=\"%s\" help=\"a mistake of this "
-                               "program, or a state that was damaged on the disk: " SEE "\"",
-                               sigabbrev_np(words->signal), dir, dir);
+        message->len = log_preformat(message->text, sizeof message->text,
+                                     "manager.crashed signal=SIG%s dir=\"%s\" help=\"a bug in "
+                                     "Cais, or corrupt state on disk: " SEE "\"",
+                                     sigabbrev_np(message->signal), dir, dir);
 }
 
-/* A handler may be left for good, by siglongjmp: so it blocks nothing, and stays in place. */
-static void take_signal(struct last_words *words)
+/* The handler may be left with siglongjmp(), so it blocks no signal and stays installed. */
+static void install_handler(struct crash_message *message)
 {
-    struct sigaction action = {.sa_sigaction = speak,
+    struct sigaction action = {.sa_sigaction = on_fatal_signal,
                                .sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER};
 
     sigemptyset(&action.sa_mask);
-    if (!words->prepared)
-        must_succeed(sigaction(words->signal, &action, &words->before));
-    words->prepared = true;
+    if (!message->prepared)
+        must_succeed(sigaction(message->signal, &action, &message->before));
+    message->prepared = true;
 }
 
 void crash_handler_prepare(const char *dir)
 {
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
-#ifndef __SANITIZE_ADDRESS__ /* The sanitizer says more. */
-        write_ahead(&all[i], dir);
+    for (size_t i = 0; i < sizeof messages / sizeof *messages; i++) {
+#ifndef __SANITIZE_ADDRESS__ /* The sanitizer's report is more detailed. */
+        format_message(&messages[i], dir);
 #else
-        (void)write_ahead;
+        (void)format_message;
         (void)dir;
 #endif
-        take_signal(&all[i]);
+        install_handler(&messages[i]);
     }
 }

@@ -21,37 +21,37 @@
 #include "storage/files/file.h"
 
 enum {
-    STACK_BYTES = 64 << 10,   /* For the signal handler, which walks the stack. */
-    FRAMES = 24,              /* Of the backtrace, */
-    FRAMES_TOLD = 6,          /* and of it in the log. */
-    CAUSE_CHARS = 400,        /* Of the cause in the log. */
-    NULL_BYTES = 64 << 10,    /* No lower address is ever mapped. */
-    DEEPEST_BYTES = 64 << 20, /* No stack is larger. */
-    LOSSES_MOST = 10000,
-    LOST_PAGES_MOST = 512 << 8, /* Of 4 KiB. */
+    STACK_BYTES = 64 << 10,     /* For the signal handler, which walks the stack. */
+    FRAMES = 24,                /* Depth of the backtrace. */
+    FRAMES_LOGGED = 6,          /* Number of those frames that are logged. */
+    CAUSE_CHARS = 400,          /* Maximum length of the logged cause. */
+    NULL_BYTES = 64 << 10,      /* No lower address is ever mapped. */
+    STACK_MAX_BYTES = 64 << 20, /* No stack is larger. */
+    LEAKS_MAX = 10000,
+    LEAKED_PAGES_MAX = 512 << 8, /* Pages of 4 KiB. */
 };
 
 struct guarded {
-    sigjmp_buf way_out;
+    sigjmp_buf jump;
     enum guard_place place;
-    last_chance *before; /* The thread's last chance outside of guard_run(). */
-    struct txn *txn;     /* Of guard_read(). */
+    crash_hook *previous_hook; /* The thread's crash hook outside guard_run(). */
+    struct txn *txn;           /* From guard_read(). */
     bool holds_lock;
-    const char *expr, *file; /* The must() that did not hold; or: */
+    const char *expr, *file; /* The failed must(), unless `signal` is set. */
     int line;
     int signal;
-    int frame_count; /* From the frame that got the signal outwards. */
+    int frame_count; /* Counted outwards from the frame that got the signal. */
     void *frames[FRAMES];
 };
 
 /* For must() and signal handlers, which get no context. */
 static _Thread_local struct guarded *guarded;
 
-/* For the whole process, like the memory that is lost. */
-static atomic_ulong losses, pages_at_first;
-static atomic_bool is_worn;
+/* Process-wide, like the leaked memory. */
+static atomic_ulong leak_count, pages_at_first_leak;
+static atomic_bool needs_restart;
 
-/* ---- a stack for handlers, one a thread, made when it is first guarded */
+/* ---- alternate signal stacks, one per thread, created on its first guarded call */
 
 static pthread_key_t stack_key;
 static pthread_once_t stack_once = PTHREAD_ONCE_INIT;
@@ -69,7 +69,7 @@ static void prepare_process(void)
     void *frame;
 
     must_succeed(pthread_key_create(&stack_key, drop_stack));
-    backtrace(&frame, 1); /* The first call loads a library, which no handler may. */
+    backtrace(&frame, 1); /* The first call loads a library, which a signal handler must not do. */
 }
 
 static void prepare_thread(void)
@@ -83,24 +83,24 @@ static void prepare_thread(void)
     must_succeed(pthread_once(&stack_once, prepare_process));
     must_succeed(sigaltstack(NULL, &stack));
     if (!(stack.ss_flags & SS_DISABLE))
-        return; /* A sanitizer's. */
+        return; /* A sanitizer has installed one. */
     stack = (stack_t){.ss_sp = mem_zeroed(1, STACK_BYTES), .ss_size = STACK_BYTES};
     must_succeed(sigaltstack(&stack, NULL));
     must_succeed(pthread_setspecific(stack_key, stack.ss_sp));
 }
 
-/* ---- the ways out */
+/* ---- abandoning work */
 
-static void leave_must(const char *expr, const char *file, int line)
+static void on_must_failed(const char *expr, const char *file, int line)
 {
-    struct guarded *left = guarded;
+    struct guarded *state = guarded;
 
-    if (left->holds_lock)
+    if (state->holds_lock)
         return;
-    left->expr = expr;
-    left->file = file;
-    left->line = line;
-    siglongjmp(left->way_out, 1);
+    state->expr = expr;
+    state->file = file;
+    state->line = line;
+    siglongjmp(state->jump, 1);
 }
 
 static const void *module_of(const void *code)
@@ -110,37 +110,38 @@ static const void *module_of(const void *code)
     return dladdr(code, &info) ? info.dli_fbase : NULL;
 }
 
-/* A return address may lie in the next function already: look one byte before it. */
+/* A return address may already be in the next function, so use the byte before it. */
 static const void *caller(void *frame)
 {
     return (const char *)frame - 1;
 }
 
-/* Keep the frames from where the signal came outwards, without the handler's: between them lies a
- * frame of libc, to which handlers return. */
-static void look_at_frames(struct guarded *left)
+/* Save the frames from the signal's origin outwards, skipping the handler's frames and libc's
+ * signal trampoline. */
+static void capture_frames(struct guarded *state)
 {
     void *frames[FRAMES];
-    const void *own = module_of((const void *)look_at_frames);
+    const void *own = module_of((const void *)capture_frames);
     int count = backtrace(frames, FRAMES);
     int at = 0;
 
     while (at < count && module_of(caller(frames[at])) != own)
-        at++; /* A sanitizer's backtrace(). */
+        at++; /* Skip a sanitizer's backtrace(). */
     while (at < count && module_of(caller(frames[at])) == own)
         at++;
     at++;
-    left->frame_count = at < count ? count - at : 0;
-    memcpy(left->frames, frames + at, (size_t)left->frame_count * sizeof *frames);
+    state->frame_count = at < count ? count - at : 0;
+    memcpy(state->frames, frames + at, (size_t)state->frame_count * sizeof *frames);
 }
 
-/* Was it met in the allocator, or did libc stop the program other than by abort() and assert()? */
-static bool memory_is_damaged(const struct guarded *left)
+/* Return whether the signal came from the allocator, or libc aborted other than through abort() or
+ * assert(). */
+static bool memory_is_corrupt(const struct guarded *state)
 {
-    const void *own = module_of((const void *)look_at_frames);
+    const void *own = module_of((const void *)capture_frames);
     const void *libc = module_of((const void *)abort);
-#ifdef __SANITIZE_ADDRESS__ /* The sanitizer finds that itself, and its strlen() lies beside its   \
-                               free(). */
+/* The sanitizer detects that itself, and its strlen() is in the same module as its free(). */
+#ifdef __SANITIZE_ADDRESS__
     const void *allocator = libc;
 #else
     const void *allocator = module_of((const void *)free);
@@ -148,10 +149,10 @@ static bool memory_is_damaged(const struct guarded *left)
     const char *called = NULL;
     bool in_libc = true;
 
-    for (int i = 0; i < left->frame_count; i++) {
+    for (int i = 0; i < state->frame_count; i++) {
         Dl_info info;
 
-        if (!dladdr(caller(left->frames[i]), &info) || info.dli_fbase == own)
+        if (!dladdr(caller(state->frames[i]), &info) || info.dli_fbase == own)
             break;
         if (allocator != libc && info.dli_fbase == allocator)
             return true;
@@ -159,51 +160,51 @@ static bool memory_is_damaged(const struct guarded *left)
         if (in_libc)
             called = info.dli_sname;
     }
-    return left->signal == SIGABRT &&
+    return state->signal == SIGABRT &&
            (!called || (strcmp(called, "abort") != 0 && !text_starts_with(called, "__assert")));
 }
 
-/* Faults that damaged memory does not cause: a division by zero, a null pointer, a stack overflow.
- */
-static bool is_plain(const struct guarded *left, const siginfo_t *info)
+/* Return whether this is a fault that memory corruption does not cause: a division by zero, a null
+ * pointer or a stack overflow. */
+static bool is_benign_fault(const struct guarded *state, const siginfo_t *info)
 {
     uintptr_t at = (uintptr_t)info->si_addr;
-    uintptr_t stack = (uintptr_t)left;
+    uintptr_t stack = (uintptr_t)state;
 
-    if (left->signal != SIGSEGV || info->si_code == SI_KERNEL)
-        return left->signal == SIGFPE;
-    return at < NULL_BYTES || (at < stack && stack - at < DEEPEST_BYTES);
+    if (state->signal != SIGSEGV || info->si_code == SI_KERNEL)
+        return state->signal == SIGFPE;
+    return at < NULL_BYTES || (at < stack && stack - at < STACK_MAX_BYTES);
 }
 
-static bool may_leave(struct guarded *left, const siginfo_t *info)
+static bool can_recover(struct guarded *state, const siginfo_t *info)
 {
-    bool was_sent = left->signal == SIGABRT ? info->si_code != SI_TKILL : info->si_code <= 0;
+    bool was_sent = state->signal == SIGABRT ? info->si_code != SI_TKILL : info->si_code <= 0;
 
-    if (left->holds_lock || was_sent ||
-        (left->signal == SIGBUS && info->si_code != SI_KERNEL && info->si_code != BUS_ADRALN))
+    if (state->holds_lock || was_sent ||
+        (state->signal == SIGBUS && info->si_code != SI_KERNEL && info->si_code != BUS_ADRALN))
         return false;
-    if (left->place == GUARD_CORE && !is_plain(left, info))
+    if (state->place == GUARD_CORE && !is_benign_fault(state, info))
         return false;
-    look_at_frames(left);
-    return !memory_is_damaged(left);
+    capture_frames(state);
+    return !memory_is_corrupt(state);
 }
 
-/* A second signal, on the way out, finds nobody guarded. */
-static void leave_signal(int signal, const siginfo_t *info)
+/* Clears `guarded` first, so that a second signal during this function is fatal. */
+static void on_signal(int signal, const siginfo_t *info)
 {
-    struct guarded *left = guarded;
+    struct guarded *state = guarded;
 
-    if (!left)
+    if (!state)
         return;
     guarded = NULL;
-    left->signal = signal;
-    if (may_leave(left, info))
-        siglongjmp(left->way_out, 1);
-    if (left->before)
-        left->before(signal, info);
+    state->signal = signal;
+    if (can_recover(state, info))
+        siglongjmp(state->jump, 1);
+    if (state->previous_hook)
+        state->previous_hook(signal, info);
 }
 
-/* ---- what was lost */
+/* ---- leak accounting and logging */
 
 static unsigned long pages_now(void)
 {
@@ -214,27 +215,27 @@ static unsigned long pages_now(void)
     return sscanf(text, "%*u %lu", &resident) == 1 ? resident : 0;
 }
 
-static void count_loss(void)
+static void count_leak(void)
 {
     unsigned long now = pages_now(), none = 0;
 
-    atomic_compare_exchange_strong(&pages_at_first, &none, now);
-    if (atomic_fetch_add(&losses, 1) + 1 >= LOSSES_MOST ||
-        now > atomic_load(&pages_at_first) + LOST_PAGES_MOST)
-        atomic_store(&is_worn, true);
+    atomic_compare_exchange_strong(&pages_at_first_leak, &none, now);
+    if (atomic_fetch_add(&leak_count, 1) + 1 >= LEAKS_MAX ||
+        now > atomic_load(&pages_at_first_leak) + LEAKED_PAGES_MAX)
+        atomic_store(&needs_restart, true);
 }
 
-bool guard_is_worn(void)
+bool guard_needs_restart(void)
 {
-    return atomic_load(&is_worn);
+    return atomic_load(&needs_restart);
 }
 
-static void tell_frames(const struct guarded *left, char *out, size_t size)
+static void format_frames(const struct guarded *state, char *out, size_t size)
 {
-    size_t len = (size_t)snprintf(out, size, "SIG%s at", sigabbrev_np(left->signal));
+    size_t len = (size_t)snprintf(out, size, "SIG%s at", sigabbrev_np(state->signal));
 
-    for (int i = 0; i < left->frame_count && i < FRAMES_TOLD && len < size; i++) {
-        const char *frame = left->frames[i];
+    for (int i = 0; i < state->frame_count && i < FRAMES_LOGGED && len < size; i++) {
+        const char *frame = state->frames[i];
         Dl_info info = {0};
         const char *name = dladdr(frame, &info) ? strrchr(info.dli_fname, '/') : NULL;
 
@@ -243,15 +244,15 @@ static void tell_frames(const struct guarded *left, char *out, size_t size)
     }
 }
 
-static void tell(const struct guarded *left, const char *what)
+static void log_failure(const struct guarded *state, const char *what)
 {
     char cause[CAUSE_CHARS];
 
-    if (left->signal)
-        tell_frames(left, cause, sizeof cause);
+    if (state->signal)
+        format_frames(state, cause, sizeof cause);
     else
-        snprintf(cause, sizeof cause, "must(%s) does not hold at %s:%d", left->expr, left->file,
-                 left->line);
+        snprintf(cause, sizeof cause, "must(%s) does not hold at %s:%d", state->expr, state->file,
+                 state->line);
     log_error("answer.failed action=%s cause=\"%s\"", what, cause);
 }
 
@@ -259,59 +260,59 @@ static void tell(const struct guarded *left, const char *what)
 
 bool guard_run(enum guard_place place, const char *what, void (*work)(void *context), void *context)
 {
-    struct guarded mine;
-    must_way_out *way_out;
-    bool left;
+    struct guarded state;
+    must_handler *previous_handler;
+    bool was_abandoned;
 
     must(!guarded);
     prepare_thread();
-    mine.place = place;
-    mine.txn = NULL;
-    mine.holds_lock = false;
-    mine.signal = 0;
-    mine.frame_count = 0;
-    mine.before = crash_handler_chance(leave_signal);
-    way_out = must_leave_by(leave_must);
-    left = sigsetjmp(mine.way_out, 0) != 0;
-    if (!left) {
-        guarded = &mine;
+    state.place = place;
+    state.txn = NULL;
+    state.holds_lock = false;
+    state.signal = 0;
+    state.frame_count = 0;
+    state.previous_hook = crash_handler_set_hook(on_signal);
+    previous_handler = must_set_handler(on_must_failed);
+    was_abandoned = sigsetjmp(state.jump, 0) != 0;
+    if (!was_abandoned) {
+        guarded = &state;
         work(context);
     }
     guarded = NULL;
-    must_leave_by(way_out);
-    crash_handler_chance(mine.before);
-    if (!left)
+    must_set_handler(previous_handler);
+    crash_handler_set_hook(state.previous_hook);
+    if (!was_abandoned)
         return true;
-    txn_abort(mine.txn);
-    count_loss();
-    tell(&mine, what);
+    txn_abort(state.txn);
+    count_leak();
+    log_failure(&state, what);
     return false;
 }
 
 int guard_read(struct env *env, struct txn **out)
 {
-    struct guarded *mine = guarded;
+    struct guarded *state = guarded;
     int r;
 
-    if (mine)
-        mine->holds_lock = true;
+    if (state)
+        state->holds_lock = true;
     r = read_stale(env, out);
-    if (mine) {
-        mine->txn = r == 0 ? *out : NULL;
-        mine->holds_lock = false;
+    if (state) {
+        state->txn = r == 0 ? *out : NULL;
+        state->holds_lock = false;
     }
     return err_up(r);
 }
 
 void guard_read_end(struct txn *txn)
 {
-    struct guarded *mine = guarded;
+    struct guarded *state = guarded;
 
-    if (mine)
-        mine->holds_lock = true;
+    if (state)
+        state->holds_lock = true;
     txn_abort(txn);
-    if (mine) {
-        mine->txn = NULL;
-        mine->holds_lock = false;
+    if (state) {
+        state->txn = NULL;
+        state->holds_lock = false;
     }
 }

@@ -1,32 +1,31 @@
 /*
- * Runs work for one client, so that a mistake of this program costs that client's answer, and not
- * the process.
+ * Runs work for one client so that a bug fails only that client's request, not the process.
  *
- * What reads, checks and prints for a client runs in guard_run(). If a must() in it fails, or it
- * gets SIGSEGV, SIGBUS, SIGFPE, SIGILL or SIGABRT, it is left where it stands, by a long jump. One
- * line is logged (answer.failed), and the caller answers that the request failed. Signals are
- * handled on a stack of their own (crash_handler.h), so a stack overflow is survived as well.
+ * Code that parses, validates and renders for a client runs in guard_run(). If a must() in it
+ * fails, or it gets SIGSEGV, SIGBUS, SIGFPE, SIGILL or SIGABRT, it is abandoned with a long jump.
+ * One line is logged (answer.failed), and the caller responds with an error. Signals are handled on
+ * an alternate stack (crash_handler.h), so a stack overflow is survived too.
  *
- * What the abandoned work held:
- * - Memory is lost. When the process has grown by 512 MiB since the first loss, or after 10,000 of
- *   them, guard_is_worn(): the manager hands on leadership and ends, to be started anew
- *   (retire.h).
- * - A read transaction is ended, if guard_read() began it: its reader's slot would keep LMDB from
- *   using pages again. Its cursors are memory.
- * - A lock would stay locked. So guarded work takes none but within guard_read() and
- *   guard_read_end(); a signal in there, or in the allocator, ends the process. Nor does guarded
- *   work suspend connections or queue answers: its caller does.
+ * What happens to the abandoned work's resources:
+ * - Memory leaks. Once the process has grown by 512 MiB since the first leak, or after 10,000
+ *   leaks, guard_needs_restart() is true: the manager transfers leadership and exits to be
+ *   restarted (retire.h).
+ * - A read transaction from guard_read() is aborted, because its reader slot would keep LMDB from
+ *   reusing pages. Its cursors leak.
+ * - A lock would stay locked. So guarded work takes no locks except inside guard_read() and
+ *   guard_read_end(); a signal there, or in the allocator, terminates the process. Guarded work
+ *   does not suspend connections or queue responses either; its caller does.
  *
- * The process ends as ever when libc finds memory damaged, when somebody sent the signal, and when
- * the disk does not give a page of the state: other managers have it. On the core's thread, whose
- * memory holds what was applied, GUARD_CORE survives only faults that damaged memory does not
- * cause: a must(), a null pointer, a stack overflow.
+ * The process still terminates if libc detects memory corruption, if the signal was sent to it, or
+ * if the disk cannot read a page of the state (other managers have a copy). The core's thread holds
+ * applied state in memory, so GUARD_CORE survives only faults that do not come from memory
+ * corruption: a failed must(), a null pointer or a stack overflow.
  *
- * Guarded are all that the API does with a request between libmicrohttpd and the core, and answers
- * by DNS. Not guarded, since they hold locks or what outlives them, are /metrics, backups, calls of
- * workers, operators' questions about tasks, and the core's turn. A loop without end is not left:
- * it costs its thread, one of ENTRANCE_LANES, with the clients that share it. Renderers look at a
- * bounded number of records (listing_goes_on).
+ * Everything that the API does with a request between libmicrohttpd and the core is guarded, and so
+ * are DNS answers. /metrics, backups, worker calls, operators' task queries and the core's turn are
+ * not, because they hold locks or state that outlives them. An infinite loop is not interrupted: it
+ * blocks its thread, one of API_LISTENER_THREADS, and the clients that share it. Renderers scan a
+ * bounded number of records (listing_can_continue).
  */
 #pragma once
 
@@ -36,18 +35,17 @@
 
 enum guard_place { GUARD_THREAD, GUARD_CORE };
 
-/* Call work(context). False: it was left, and whatever it had made or changed must be forgotten,
- * not freed. `what` names it in the log. Calls do not nest. */
+/* Call work(context). Returns false if it was abandoned; anything that it allocated or changed must
+ * then be dropped without being freed. `what` names the work in the log. Calls must not nest. */
 bool guard_run(enum guard_place place, const char *what, void (*work)(void *context),
                void *context);
 
-/* read_stale() and txn_abort() for work that may be guarded; one transaction at a time. NULL is
- * fine.
- */
+/* read_stale() and txn_abort() for work that may be guarded, with one transaction at a time.
+ * guard_read_end() accepts NULL. */
 int guard_read(struct env *env, struct txn **out);
 void guard_read_end(struct txn *txn);
 
-/* Was too much memory lost? From any thread. */
-bool guard_is_worn(void);
+/* Return whether abandoned work has leaked too much memory. Thread-safe. */
+bool guard_needs_restart(void);
 
 SCOPED(struct txn *, guard_read_end);

@@ -101,38 +101,38 @@ char *manager_identity_describe(const struct manager_options *options, struct me
     if (!options->zone)
         return mem_string("--zone is missing");
     if (is_wildcard(host))
-        return mem_format("%s is nowhere that others could reach: --advertise is missing", host);
+        return mem_format("other managers cannot reach %s: --advertise is missing", host);
     if (strlen(host) > MEMBER_HOST_CHARS)
-        return mem_string("--advertise is too long for a host");
+        return mem_string("the host in --advertise is too long");
     snprintf(member.name, sizeof member.name, "%s", options->name);
     snprintf(member.zone, sizeof member.zone, "%s", options->zone);
     snprintf(member.host, sizeof member.host, "%s", host);
     if (!member_is_valid(&member))
-        return mem_format("\"%s\" is not a host", host);
+        return mem_format("\"%s\" is not a valid host", host);
     *out = member;
     return NULL;
 }
 
-static char *differs(const char *flag, const char *said, const char *stored)
+static char *differs(const char *flag, const char *given, const char *stored)
 {
-    if (!said || strcmp(said, stored) == 0)
+    if (!given || strcmp(given, stored) == 0)
         return NULL;
-    return mem_format("--%s says \"%s\", but this manager is known to its cluster with \"%s\"; "
-                      "leave the flag out, or remove this manager and join anew",
-                      flag, said, stored);
+    return mem_format("--%s is \"%s\", but the cluster knows this manager with \"%s\"; omit the "
+                      "flag, or remove this manager and join again",
+                      flag, given, stored);
 }
 
-static char *port_differs(const char *flag, uint16_t said, uint16_t stored)
+static char *port_differs(const char *flag, uint16_t given, uint16_t stored)
 {
     char text[2][8];
 
-    snprintf(text[0], sizeof text[0], "%u", said);
+    snprintf(text[0], sizeof text[0], "%u", given);
     snprintf(text[1], sizeof text[1], "%u", stored);
-    return said ? differs(flag, text[0], text[1]) : NULL;
+    return given ? differs(flag, text[0], text[1]) : NULL;
 }
 
-char *manager_identity_contradiction(const struct manager_options *options,
-                                     const struct manager_identity *self)
+char *manager_identity_check_flags(const struct manager_options *options,
+                                   const struct manager_identity *self)
 {
     const struct member *member = &self->member;
     char *problem = differs("name", options->name, member->name);
@@ -150,7 +150,7 @@ char *manager_identity_contradiction(const struct manager_options *options,
     return problem;
 }
 
-int manager_identity_begin(const struct member *described, struct manager_identity *out)
+int manager_identity_create(const struct member *described, struct manager_identity *out)
 {
     struct manager_identity self = {.member = *described};
     uint8_t name[CLUSTER_BYTES];

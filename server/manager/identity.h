@@ -1,6 +1,6 @@
 /*
- * This manager's identity: its member record and its cluster. Set once, when it bootstraps or
- * joins, and stored with its state; flags may repeat it, not change it.
+ * This manager's identity: its member record and its cluster. It is set once, at bootstrap or join,
+ * and stored with the state. Flags may repeat it but not change it.
  */
 #pragma once
 
@@ -8,33 +8,35 @@
 #include "server/manager/members/member.h"
 #include "storage/env/env.h"
 
-enum { MANAGER_CLUSTER_CHARS = 65 }; /* Room for a cluster's name and its NUL. */
+enum { MANAGER_CLUSTER_CHARS = 65 }; /* Size of a cluster name, including the NUL. */
 
 enum manager_identity_outcome {
-    MANAGER_IDENTITY_NONE = 1, /* Nothing is stored: it has neither bootstrapped nor joined. */
+    /* Nothing is stored: the manager has neither bootstrapped nor joined. */
+    MANAGER_IDENTITY_NONE = 1,
 };
 
 struct manager_identity {
-    struct member member; /* Always a MEMBER_VOTER: Raft's configuration has its role. */
+    struct member member; /* Always MEMBER_VOTER; the real role is in Raft's configuration. */
     char cluster[MANAGER_CLUSTER_CHARS];
 };
 
-/* -EUCLEAN: what is stored is no identity. */
+/* Returns -EUCLEAN if the stored identity is invalid. */
 int manager_identity_load(struct env *env, struct manager_identity *out);
 int manager_identity_save(struct env *env, const struct manager_identity *self);
 
-/* The name of the cluster whose backup was restored here, if no manager has gone on from it yet.
- * MANAGER_IDENTITY_NONE: there is none. */
+/* Get the name of the cluster whose backup was restored here, provided that no manager has run on
+ * it yet. Otherwise returns MANAGER_IDENTITY_NONE. */
 int manager_identity_restored(struct env *env, char out_cluster[MANAGER_CLUSTER_CHARS]);
 
-/* The member that the flags describe, without id and key. Gives a sentence if they do not suffice,
- * or NULL. */
+/* Build a member from the flags, without id and key. Returns NULL, or an error message that the
+ * caller frees. */
 char *manager_identity_describe(const struct manager_options *options, struct member *out);
 
-/* How the flags contradict the stored identity, as a sentence; NULL if they do not. Gives. */
-char *manager_identity_contradiction(const struct manager_options *options,
-                                     const struct manager_identity *self);
+/* Return NULL, or an error message if the flags contradict the stored identity. The caller frees
+ * it. */
+char *manager_identity_check_flags(const struct manager_options *options,
+                                   const struct manager_identity *self);
 
-/* Begin a new cluster of this manager alone: draw its id and the cluster's name. -EIO: no random
- * numbers. */
-int manager_identity_begin(const struct member *described, struct manager_identity *out);
+/* Create the identity for a new cluster of this manager alone, with a random id and cluster name.
+ * Returns -EIO if no random numbers are available. */
+int manager_identity_create(const struct member *described, struct manager_identity *out);

@@ -26,45 +26,46 @@ static int resolve(const char *host, uint16_t port, struct sockaddr_storage *out
     return r < 0 ? err_new(r) : 0;
 }
 
-static int open_door(struct listeners *doors, enum door door, uv_loop_t *loop, const char *host,
-                     uint16_t port)
+static int open_listener(struct listeners *listeners, enum listener_kind kind, uv_loop_t *loop,
+                         const char *host, uint16_t port)
 {
-    int r = resolve(host, port, &doors->at[door]);
+    int r = resolve(host, port, &listeners->at[kind]);
 
-    return r < 0 ? err_up(r) : err_up(port_hold(loop, &doors->at[door], &doors->ports[door]));
+    return r < 0 ? err_up(r)
+                 : err_up(port_hold(loop, &listeners->at[kind], &listeners->ports[kind]));
 }
 
-int listeners_open(struct listeners *doors, uv_loop_t *loop, const char *bind,
-                   const struct member *self, struct listeners_trouble *out)
+int listeners_open(struct listeners *listeners, uv_loop_t *loop, const char *bind,
+                   const struct member *self, struct listeners_error *out)
 {
     const uint16_t ports[LISTENER_COUNT] = {self->peer_port, self->rpc_port, self->api_port};
     const char *host = bind ? bind : self->host;
-    int r = resolve(host, 0, &doors->source);
+    int r = resolve(host, 0, &listeners->source);
 
     out->what = "find the address to listen on";
     snprintf(out->where, sizeof out->where, "%s", host);
-    for (int door = 0; r == 0 && door < LISTENER_COUNT; door++) {
-        out->what = purposes[door];
+    for (int kind = 0; r == 0 && kind < LISTENER_COUNT; kind++) {
+        out->what = purposes[kind];
         snprintf(out->where, sizeof out->where, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host,
-                 ports[door]);
-        r = open_door(doors, (enum door)door, loop, host, ports[door]);
+                 ports[kind]);
+        r = open_listener(listeners, (enum listener_kind)kind, loop, host, ports[kind]);
     }
     return err_up(r);
 }
 
-bool listeners_are_open(const struct listeners *doors)
+bool listeners_are_open(const struct listeners *listeners)
 {
-    return doors->ports[LISTENER_COUNT - 1] != NULL;
+    return listeners->ports[LISTENER_COUNT - 1] != NULL;
 }
 
-int listeners_take(struct listeners *doors, enum door door)
+int listeners_take(struct listeners *listeners, enum listener_kind kind)
 {
-    must(doors->ports[door]);
-    return port_take(steal(doors->ports[door]));
+    must(listeners->ports[kind]);
+    return port_take(steal(listeners->ports[kind]));
 }
 
-void listeners_close(struct listeners *doors)
+void listeners_close(struct listeners *listeners)
 {
-    for (int door = 0; door < LISTENER_COUNT; door++)
-        port_drop(steal(doors->ports[door]));
+    for (int kind = 0; kind < LISTENER_COUNT; kind++)
+        port_drop(steal(listeners->ports[kind]));
 }

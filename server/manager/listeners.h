@@ -1,6 +1,6 @@
 /*
- * The ports of a manager: for peers, for workers and for the API's clients. It binds them before it
- * asks to join, or makes a cluster, so that a port in use changes nothing anywhere.
+ * A manager's listening ports: for peers, workers and API clients. They are bound before the
+ * manager joins or creates a cluster, so that a port conflict leaves nothing changed.
  */
 #pragma once
 
@@ -12,28 +12,28 @@
 
 struct port;
 
-enum door { LISTENER_PEERS, LISTENER_WORKERS, LISTENER_API, LISTENER_COUNT };
+enum listener_kind { LISTENER_PEERS, LISTENER_WORKERS, LISTENER_API, LISTENER_COUNT };
 
 struct listeners {
     struct sockaddr_storage at[LISTENER_COUNT];
     struct sockaddr_storage source;     /* For outgoing connections (port 0). */
-    struct port *ports[LISTENER_COUNT]; /* NULL: not bound yet, or handed on. */
+    struct port *ports[LISTENER_COUNT]; /* NULL if not bound yet, or already taken by its server. */
 };
 
-struct listeners_trouble {
-    const char *what; /* "listen for peers" */
+struct listeners_error {
+    const char *what; /* For example "listen for peers". */
     char where[MEMBER_ADDRESS];
 };
 
-/* Bind all ports at the address `bind`, or at self's host if it is NULL. On failure *out says what
- * failed where, and the ports that were bound stay so until listeners_close(). */
-int listeners_open(struct listeners *doors, uv_loop_t *loop, const char *bind,
-                   const struct member *self, struct listeners_trouble *out);
+/* Bind all ports on the address `bind`, or on self's host if that is NULL. On failure, *out
+ * describes what failed, and the ports already bound stay bound until listeners_close(). */
+int listeners_open(struct listeners *listeners, uv_loop_t *loop, const char *bind,
+                   const struct member *self, struct listeners_error *out);
 
-bool listeners_are_open(const struct listeners *doors);
+bool listeners_are_open(const struct listeners *listeners);
 
-/* Hand a port on to its server. Gives the listening socket. */
-int listeners_take(struct listeners *doors, enum door door);
+/* Hand a port over to its server. The caller owns the returned listening socket. */
+int listeners_take(struct listeners *listeners, enum listener_kind kind);
 
 /* Close the ports that were not taken. */
-void listeners_close(struct listeners *doors);
+void listeners_close(struct listeners *listeners);

@@ -51,41 +51,42 @@
 int manager_failed(const struct manager *manager, const char *what, const char *where, int r)
 {
     char *trace = mem_string(err_trace());
-    char *why = start_problem(manager->store.env, r);
+    char *message = start_problem(manager->store.env, r);
 
     log_error("manager.start_failed what=\"%s\" where=\"%s\" error=\"%s\" trace=\"%s\"", what,
-              where, why, trace);
-    free(why);
+              where, message, trace);
+    free(message);
     free(trace);
     return r;
 }
 
-static int claim(void *context, const struct member *self)
+static int bind_listeners(void *context, const struct member *self)
 {
     struct manager *manager = context;
-    struct listeners_trouble trouble;
-    int r = listeners_open(&manager->doors, &manager->loop, manager->options.bind, self, &trouble);
+    struct listeners_error error;
+    int r =
+        listeners_open(&manager->listeners, &manager->loop, manager->options.bind, self, &error);
 
     if (r < 0)
-        manager_failed(manager, trouble.what, trouble.where, r);
+        manager_failed(manager, error.what, error.where, r);
     return r < 0 ? STARTUP_FAILED : 0;
 }
 
-static int say_taken(const char *dir)
+static int log_storage_in_use(const char *dir)
 {
     scope(text_free) char *state = mem_format("%s/state", dir);
-    scope(text_free) char *holder = master_of(state);
+    scope(text_free) char *holder = directory_lock_holder(state);
 
     log_error("manager.start_failed what=\"open the storage\" where=\"%s\" error=\"another process "
-              "is using it: %s\" help=\"stop that one, or give this manager another --dir\"",
+              "is using it: %s\" help=\"stop that process, or give this manager another --dir\"",
               dir, holder);
     return -EUSERS;
 }
 
-int manager_refused(char *why)
+int manager_refused(char *message)
 {
-    fprintf(stderr, "cais manager: %s\n", why);
-    free(why);
+    fprintf(stderr, "cais manager: %s\n", message);
+    free(message);
     return STARTUP_FAILED;
 }
 
@@ -100,11 +101,11 @@ static int write_identity(void *context, struct keyring *from, struct keyring *t
 {
     const struct manager_store *store = context;
 
-    return err_up(credentials_encipher(store->dir, from, to));
+    return err_up(credentials_reencrypt(store->dir, from, to));
 }
 
-/* Otherwise the next start does it. */
-static void key_changed(void *context)
+/* If this fails, the next start re-encrypts the identity. */
+static void on_key_changed(void *context)
 {
     struct manager *manager = context;
     struct keyring *keys = manager->encryption.key->keys;
@@ -121,25 +122,25 @@ static int open_storage(struct manager *manager)
                                encryption_keys(&manager->encryption));
 
     if (r == -EUSERS)
-        return say_taken(options->dir);
+        return log_storage_in_use(options->dir);
     if (r == -ENOKEY)
-        return manager_refused(encryption_locked(&manager->encryption));
+        return manager_refused(encryption_locked_error(&manager->encryption));
     if (r < 0)
         return manager_failed(manager, "open the storage", options->dir, r);
-    r = encryption_settle(&manager->encryption, manager->store.env,
-                          &(struct encryption_parts){write_state, write_identity, &manager->store});
-    if (r == 0 && disk_options_encipher(&options->disk))
-        r = key_change_open(&manager->loop, &manager->encryption, key_changed, manager,
+    r = encryption_apply(&manager->encryption, manager->store.env,
+                         &(struct encryption_parts){write_state, write_identity, &manager->store});
+    if (r == 0 && disk_options_want_encryption(&options->disk))
+        r = key_change_open(&manager->loop, &manager->encryption, on_key_changed, manager,
                             &manager->key_change);
-    return r < 0 ? manager_failed(manager, "encipher or decipher the storage", options->dir, r) : 0;
+    return r < 0 ? manager_failed(manager, "encrypt or decrypt the storage", options->dir, r) : 0;
 }
 
-/* Open the storage and start (startup.h). Returns 0, a startup_outcome or -errno. */
-static int begin(struct manager *manager)
+/* Open the storage and run the startup (startup.h). Returns 0, a startup_outcome or -errno. */
+static int start_up(struct manager *manager)
 {
-    const struct startup_claim how = {claim, manager, &manager->doors.source};
+    const struct startup_claim how = {bind_listeners, manager, &manager->listeners.source};
     const struct manager_options *options = &manager->options;
-    char *refusal = manager_store_refusal(options->dir, options->bootstrap || options->join);
+    char *refusal = manager_store_check_dir(options->dir, options->bootstrap || options->join);
     int r;
 
     manager->encryption =
@@ -151,20 +152,20 @@ static int begin(struct manager *manager)
     r = open_storage(manager);
     if (r != 0)
         return r;
-    r = become(&manager->loop, &manager->options, manager->store.env, &how, &manager->become);
+    r = startup_run(&manager->loop, &manager->options, manager->store.env, &how, &manager->startup);
     if (r < 0)
         return manager_failed(manager, "load the state", manager->options.dir, r);
     return r;
 }
 
-/* Not 0: the reason was logged. */
+/* A nonzero result has already been logged. */
 static int open_all(struct manager *manager)
 {
-    int r = certificate_open(&manager->certificate, &manager->become.credentials,
-                             &manager->become.self);
+    int r = certificate_open(&manager->certificate, &manager->startup.credentials,
+                             &manager->startup.self);
 
     if (r < 0)
-        return manager_failed(manager, "take up the identity of this manager", manager->options.dir,
+        return manager_failed(manager, "load the identity of this manager", manager->options.dir,
                               r);
     manager_open_metrics(manager);
     manager_open_audit(manager);
@@ -172,16 +173,17 @@ static int open_all(struct manager *manager)
     if (r < 0)
         return manager_failed(manager, "load the state", manager->options.dir, r);
     manager_open_logs(manager);
-    r = certificate_tend(&manager->certificate, manager->options.dir, &manager->become.credentials,
-                         manager->options.certificate_life_s, &manager->core_loop);
+    r = certificate_start_renewal(&manager->certificate, manager->options.dir,
+                                  &manager->startup.credentials,
+                                  manager->options.certificate_life_s, &manager->core_loop);
     if (r < 0)
-        return manager_failed(manager, "draw random numbers", manager->options.dir, r);
-    if (!listeners_are_open(&manager->doors))
-        r = claim(manager, &manager->become.self.member);
-    return r != 0 ? r : manager_open_doors(manager);
+        return manager_failed(manager, "generate random numbers", manager->options.dir, r);
+    if (!listeners_are_open(&manager->listeners))
+        r = bind_listeners(manager, &manager->startup.self.member);
+    return r != 0 ? r : manager_open_servers(manager);
 }
 
-/* ---- stopping: whoever may still call somebody goes first */
+/* ---- stopping: callers are closed before what they call */
 
 static void close_threads(struct manager *manager)
 {
@@ -191,7 +193,8 @@ static void close_threads(struct manager *manager)
         core_stop(manager->core);
     runner_stop(manager->runner);
     outbound_close(&manager->outbound);
-    rpc_server_close(manager->rpc); /* It brings tasks' connections to the API. */
+    /* Closed before the API, to which it passes tasks' connections. */
+    rpc_server_close(manager->rpc);
     api_close(manager->api);
     api_close(manager->operators);
     image_registry_free(manager->gateway.images);
@@ -206,19 +209,19 @@ static void close_loop(struct manager *manager)
     key_change_close(manager->key_change);
     core_loop_close(&manager->core_loop);
     missed_close(manager->missed);
-    tallies_close(manager->tallies);
-    peer_mailbox_close(manager->post);
+    tallies_close(manager->counters);
+    peer_mailbox_close(manager->mailbox);
     manager->transport.inquiries = NULL;
     inquiries_close(manager->inquiries);
-    listeners_close(&manager->doors);
-    manager_store_leave(&manager->store);
-    certificate_leave(&manager->certificate);
+    listeners_close(&manager->listeners);
+    manager_store_stop_maintenance(&manager->store);
+    certificate_stop_renewal(&manager->certificate);
     transport_close(&manager->transport);
     uv_run(&manager->loop, UV_RUN_DEFAULT);
     must_succeed(uv_loop_close(&manager->loop));
 }
 
-static void asked_to_stop(uv_signal_t *handle, int number)
+static void on_stop_signal(uv_signal_t *handle, int number)
 {
     struct manager *manager = handle->data;
 
@@ -226,8 +229,8 @@ static void asked_to_stop(uv_signal_t *handle, int number)
     uv_stop(&manager->loop);
 }
 
-/* Unless it is stopping anyway. */
-static void retired(void *context)
+/* Stop the loop, unless the manager is already stopping. */
+static void on_retired(void *context)
 {
     struct manager *manager = context;
 
@@ -237,9 +240,9 @@ static void retired(void *context)
 
 static void init_loop(struct manager *manager)
 {
-    manager->retirement = (struct retirement){.ready = retired, .context = manager};
+    manager->retirement = (struct retirement){.ready = on_retired, .context = manager};
     must_succeed(uv_loop_init(&manager->loop));
-    core_loop_init(&manager->core_loop, &manager->loop, manager_turned, manager);
+    core_loop_init(&manager->core_loop, &manager->loop, manager_after_turn, manager);
     transport_init(&manager->transport, &manager->core_loop);
     must_succeed(uv_signal_init(&manager->loop, &manager->term));
     must_succeed(uv_signal_init(&manager->loop, &manager->interrupt));
@@ -249,36 +252,36 @@ static void init_loop(struct manager *manager)
     manager->traffic = group_traffic_new(manager->options.scale_out_after_ms < TRAFFIC_SPAN_MS
                                              ? manager->options.scale_out_after_ms
                                              : TRAFFIC_SPAN_MS);
-    manager->post = peer_mailbox_open(&manager->loop, manager_send, manager);
-    must_succeed(uv_signal_start(&manager->term, asked_to_stop, SIGTERM));
-    must_succeed(uv_signal_start(&manager->interrupt, asked_to_stop, SIGINT));
+    manager->mailbox = peer_mailbox_open(&manager->loop, manager_send, manager);
+    must_succeed(uv_signal_start(&manager->term, on_stop_signal, SIGTERM));
+    must_succeed(uv_signal_start(&manager->interrupt, on_stop_signal, SIGINT));
 }
 
 static void run(struct manager *manager)
 {
-    const struct member *self = &manager->become.self.member;
+    const struct member *self = &manager->startup.self.member;
 
-    manager_store_tend(&manager->store, &manager->loop);
+    manager_store_start_maintenance(&manager->store, &manager->loop);
     log_info("manager.started id=%" PRIu64 " zone=%s host=%s api=%u", self->id, self->zone,
              self->host, self->api_port);
     uv_run(&manager->loop, UV_RUN_DEFAULT);
 }
 
 /* Returns the exit status. */
-static int live(struct manager *manager)
+static int start_and_run(struct manager *manager)
 {
-    int r = begin(manager);
+    int r = start_up(manager);
 
     if (r == STARTUP_DONE)
         return EXIT_SUCCESS;
     if (r != 0)
         return EXIT_FAILURE;
-    log_setup(manager->become.self.member.name, LOG_INFO);
+    log_setup(manager->startup.self.member.name, LOG_INFO);
     crash_handler_prepare(manager->options.dir);
     if (open_all(manager) != 0)
         return EXIT_FAILURE;
     run(manager);
-    return manager->transport.removed || manager->retirement.began ? EXIT_FAILURE : EXIT_SUCCESS;
+    return manager->transport.removed || manager->retirement.started ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 int manager_main(int argc, char **argv)
@@ -290,19 +293,19 @@ int manager_main(int argc, char **argv)
     log_setup(manager->options.name ? manager->options.name : "manager", LOG_INFO);
     crash_handler_prepare(manager->options.dir);
     signal(SIGPIPE, SIG_IGN);
-    descriptors_raise(); /* Each worker, client and long poll takes one. */
-    curtain_init(&manager->curtain);
+    descriptors_raise(); /* Each worker, client and long poll needs a descriptor. */
+    pause_gate_init(&manager->pause_gate);
     init_loop(manager);
-    status = live(manager);
+    status = start_and_run(manager);
     close_threads(manager);
     close_loop(manager);
     runner_free(manager->runner);
     backups_close(manager->backups);
-    curtain_fini(&manager->curtain);
+    pause_gate_fini(&manager->pause_gate);
     audit_trail_close(manager->audit);
     metrics_close(manager->metrics);
-    log_keeper_close(manager->logs);
-    tallies_free(manager->tallies);
+    log_service_close(manager->logs);
+    tallies_free(manager->counters);
     usages_free(manager->usages);
     group_traffic_free(manager->traffic);
     core_free(manager->core);
@@ -310,7 +313,7 @@ int manager_main(int argc, char **argv)
     manager_store_close(&manager->store);
     encryption_fini(&manager->encryption);
     certificate_close(&manager->certificate);
-    startup_fini(&manager->become);
+    startup_fini(&manager->startup);
     manager_options_fini(&manager->options);
     free(manager);
     return status;

@@ -1,10 +1,10 @@
 /*
  * `cais manager`: a member of the replicated control plane.
  *
- * Wires the core to a uv loop, to its peers, to the API's threads and to the worker RPC's thread,
- * and takes them down in the order in which they need each other.
+ * Connects the core to a uv loop, its peers, the API's threads and the worker RPC thread, and shuts
+ * them down in dependency order.
  */
 #pragma once
 
-/* The verb. Returns the exit code. */
+/* Run the command. Returns the exit code. */
 int manager_main(int argc, char **argv);

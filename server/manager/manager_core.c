@@ -25,16 +25,16 @@
 #include "server/manager/transport.h"
 
 enum {
-    WORKER_HEARTBEATS = 3,           /* Within the silence after which a worker is given up, */
-    WORKER_HEARTBEAT_MAX_MS = 10000, /* and no longer apart than this. */
+    WORKER_HEARTBEATS = 3, /* Heartbeats within the timeout after which a worker counts as lost. */
+    WORKER_HEARTBEAT_MAX_MS = 10000, /* Maximum interval between heartbeats. */
     JOURNAL_BYTES = 4 << 20,
     RESERVE_BYTES = 8 << 20,
 };
 
-/* ---- the turn in the loop */
+/* ---- callbacks of the loop and the core */
 
-/* It rises once all managers are upgraded (proto/level/level.h); each records that it has seen it.
- */
+/* The level rises once all managers are upgraded (proto/level/level.h); each manager records that
+ * in its audit trail. */
 static void record_level(struct manager *manager, const struct core_status *status)
 {
     scope(text_free) char *detail = NULL;
@@ -45,46 +45,49 @@ static void record_level(struct manager *manager, const struct core_status *stat
     if (!manager->audit || !has_risen)
         return;
     detail = mem_format("{\"level\":%u}", status->level);
-    audit_event_print("RaiseLevel", core_loop_wall_ms(), manager->become.self.member.name, detail,
+    audit_event_print("RaiseLevel", core_loop_wall_ms(), manager->startup.self.member.name, detail,
                       &line);
     audit_trail_add(manager->audit, &line);
 }
 
-static void show_status(struct manager *manager)
+static void publish_status(struct manager *manager)
 {
     struct core_status status;
 
     core_status(manager->core, &status);
-    if (status.leader != manager->shown.leader || status.term != manager->shown.term)
+    if (status.leader != manager->logged_status.leader ||
+        status.term != manager->logged_status.term)
         log_info("raft.leader term=%" PRIu64 " leader=%" PRIu64, status.term, status.leader);
-    if (status.ready && !manager->shown.ready)
+    if (status.ready && !manager->logged_status.ready)
         log_info("raft.leads term=%" PRIu64 " index=%" PRIu64, status.term, status.commit_index);
     runner_notify(manager->runner, &status);
-    if (manager->transport.blackout && status.applied_index != manager->shown.applied_index)
+    if (manager->transport.blackout && status.applied_index != manager->logged_status.applied_index)
         blackout_wake(manager->transport.blackout);
     record_level(manager, &status);
-    manager->shown = status;
+    manager->logged_status = status;
 }
 
-/* What libraft holds in memory is ahead of the disk: only opening the directory again is safe. */
-static _Noreturn void give_up(struct manager *manager, int r)
+/* libraft's memory is ahead of the disk, so the only safe option is to exit and reopen the
+ * directory. */
+static _Noreturn void exit_on_core_error(struct manager *manager, int r)
 {
     char *trace = mem_string(err_trace());
-    char *why = start_problem(manager->store.env, r);
+    char *message = start_problem(manager->store.env, r);
 
-    log_error("core.failed error=\"%s\" trace=\"%s\" dir=\"%s\"", why, trace, manager->options.dir);
+    log_error("core.failed error=\"%s\" trace=\"%s\" dir=\"%s\"", message, trace,
+              manager->options.dir);
     fatal_note_failed(manager->fatal_note, r);
     _Exit(EXIT_FAILURE);
 }
 
-void manager_turned(void *context, int r)
+void manager_after_turn(void *context, int r)
 {
     struct manager *manager = context;
 
     if (r < 0)
-        give_up(manager, r);
-    show_status(manager);
-    retire_if_worn(&manager->retirement, manager->core);
+        exit_on_core_error(manager, r);
+    publish_status(manager);
+    retire_if_needed(&manager->retirement, manager->core);
 }
 
 static void wake(void *context)
@@ -97,7 +100,7 @@ static int applying(void *context, uint64_t index, uint64_t term)
     return fatal_note_applying(((struct manager *)context)->fatal_note, index, term);
 }
 
-static void work_beside(void *context, struct core_work *work)
+static void queue_work(void *context, struct core_work *work)
 {
     core_loop_work(&((struct manager *)context)->core_loop, work);
 }
@@ -112,35 +115,35 @@ static void push_to_peers(void *context)
     transport_push(&((struct manager *)context)->transport);
 }
 
-static void answer_newcomer(void *context, uint64_t guest, struct bytes frame)
+static void reply_to_joiner(void *context, uint64_t guest, struct bytes frame)
 {
     transport_answer(&((struct manager *)context)->transport, guest, frame);
 }
 
 static void members_changed(void *context, const struct member *members, size_t count)
 {
-    transport_set(&((struct manager *)context)->transport, members, count);
+    transport_set_members(&((struct manager *)context)->transport, members, count);
 }
 
-static void certified(void *context, const char *problem, struct bytes certificate)
+static void on_certified(void *context, const char *problem, struct bytes certificate)
 {
     struct manager *manager = context;
     struct tls_files files;
 
-    if (!certificate_take(&manager->certificate, problem, certificate))
+    if (!certificate_install(&manager->certificate, problem, certificate))
         return;
-    files = credentials_files(&manager->become.credentials);
+    files = credentials_files(&manager->startup.credentials);
     rpc_server_renew(manager->rpc, &files);
 }
 
-static void token_made(void *context)
+static void on_token_created(void *context)
 {
     struct manager *manager = context;
     int r;
 
-    /* The authority's key is in the log: it came there before the token. */
-    credentials_forget(manager->options.dir);
-    r = startup_write_tokens(manager->options.dir, &manager->become);
+    /* The authority's key is already in the log, because it was committed before the token. */
+    credentials_remove_authority_key(manager->options.dir);
+    r = startup_write_tokens(manager->options.dir, &manager->startup);
 
     if (r < 0)
         log_warning("manager.token_unwritten dir=\"%s\" error=\"%s\"", manager->options.dir,
@@ -149,15 +152,16 @@ static void token_made(void *context)
 
 /* ---- opening */
 
-/* With thousands of workers the operator may allow longer silence: heartbeats are rarer then. */
+/* With thousands of workers the operator may raise the timeout, which makes heartbeats less
+ * frequent. */
 static unsigned worker_heartbeat_ms(unsigned lost_ms)
 {
-    unsigned each_ms = lost_ms / WORKER_HEARTBEATS;
+    unsigned interval_ms = lost_ms / WORKER_HEARTBEATS;
 
-    return each_ms < WORKER_HEARTBEAT_MAX_MS ? each_ms : WORKER_HEARTBEAT_MAX_MS;
+    return interval_ms < WORKER_HEARTBEAT_MAX_MS ? interval_ms : WORKER_HEARTBEAT_MAX_MS;
 }
 
-/* A full disk may have no room for the note: the manager works without. */
+/* A full disk may have no space for the note; the manager runs without it. */
 static void note_fatal_entries(struct manager *manager, struct core_config *config)
 {
     int r = fatal_note_open(manager->options.dir, &config->fatal, &manager->fatal_note);
@@ -171,12 +175,12 @@ static void note_fatal_entries(struct manager *manager, struct core_config *conf
 
 int manager_open_core(struct manager *manager)
 {
-    const struct startup *become = &manager->become;
+    const struct startup *startup = &manager->startup;
     struct core_config config = {
-        .id = become->self.member.id,
-        .first = &become->self.member,
-        .first_count = become->first ? 1 : 0,
-        .cluster = become->self.cluster,
+        .id = startup->self.member.id,
+        .first = &startup->self.member,
+        .first_count = startup->first ? 1 : 0,
+        .cluster = startup->self.cluster,
         .region = manager->options.region,
         .account = manager->options.account,
         .registry = manager->options.registry_name,
@@ -193,34 +197,34 @@ int manager_open_core(struct manager *manager)
         .worker_lost_ms = manager->options.worker_lost_ms,
         .healthy_after_ms = manager->options.healthy_after_ms,
         .manager_lost_ms = manager->options.manager_lost_ms,
-        .reservations_ms = capacity_scaler_every_ms(&manager->options),
+        .reservations_ms = capacity_scaler_interval_ms(&manager->options),
         .voters = manager->options.voters,
         .levels = levels_known,
         .highest_level = manager->options.max_level,
         .send = manager_send,
         .push = push_to_peers,
         .members_changed = members_changed,
-        .answer = answer_newcomer,
-        .certified = certified,
+        .answer = reply_to_joiner,
+        .certified = on_certified,
         .certificate_life_s = manager->options.certificate_life_s,
-        .token_made = token_made,
-        .authority = {become->credentials.authority.base, become->credentials.authority.len},
-        .authority_key = {become->authority_key.base, become->authority_key.len},
+        .token_made = on_token_created,
+        .authority = {startup->credentials.authority.base, startup->credentials.authority.len},
+        .authority_key = {startup->authority_key.base, startup->authority_key.len},
         .wake = wake,
-        .work = work_beside,
+        .work = queue_work,
         .context = manager,
     };
     struct core_status status;
     int r;
 
-    if (become->first) {
-        config.record = member_format(&become->self.member, manager->record);
-        config.token_id = become->token.id;
-        tokens_digest((struct bytes){become->token.secret, sizeof become->token.secret},
+    if (startup->first) {
+        config.record = member_format(&startup->self.member, manager->record);
+        config.token_id = startup->token.id;
+        tokens_digest((struct bytes){startup->token.secret, sizeof startup->token.secret},
                       config.token_digest);
-        config.worker_token_id = become->worker_token.id;
+        config.worker_token_id = startup->worker_token.id;
         tokens_digest(
-            (struct bytes){become->worker_token.secret, sizeof become->worker_token.secret},
+            (struct bytes){startup->worker_token.secret, sizeof startup->worker_token.secret},
             config.worker_token_digest);
     }
     if (getrandom(&config.seed, sizeof config.seed, 0) != sizeof config.seed)

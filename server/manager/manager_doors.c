@@ -1,4 +1,4 @@
-/* Opens what serves peers, clients, workers and the operator, and what acts by itself. */
+/* Opens the servers for peers, clients, workers and the operator, and starts the controllers. */
 #include <string.h>
 
 #include "proto/base/err.h"
@@ -31,24 +31,24 @@
 static int open_peers(struct manager *manager)
 {
     const struct peers_config config = {
-        .self = manager->become.self.member,
-        .cluster = manager->become.self.cluster,
+        .self = manager->startup.self.member,
+        .cluster = manager->startup.self.cluster,
         .identity = manager->certificate.identity,
-        .listen = &manager->doors.at[LISTENER_PEERS],
-        .socket = listeners_take(&manager->doors, LISTENER_PEERS),
-        .source = &manager->doors.source,
+        .listen = &manager->listeners.at[LISTENER_PEERS],
+        .socket = listeners_take(&manager->listeners, LISTENER_PEERS),
+        .source = &manager->listeners.source,
         .highest_level = manager->options.max_level,
     };
 
     return err_up(transport_open(&manager->transport, &config));
 }
 
-static void play_dead(void *context, bool is_dead)
+static void set_blackout(void *context, bool is_dead)
 {
     struct manager *manager = context;
 
     manager->transport.is_silent = is_dead;
-    curtain_set(&manager->curtain, is_dead);
+    pause_gate_set(&manager->pause_gate, is_dead);
 }
 
 static void send_vigil(void *context, uint64_t to, struct bytes frame)
@@ -62,7 +62,7 @@ static void open_blackout(struct manager *manager)
         .core = manager->core,
         .env = manager->store.env,
         .is_allowed = manager->options.fault_injection,
-        .switched = play_dead,
+        .on_switch = set_blackout,
         .send = send_vigil,
         .context = manager,
     };
@@ -70,11 +70,11 @@ static void open_blackout(struct manager *manager)
     manager->transport.blackout = blackout_open(&manager->loop, &config);
 }
 
-/* What the API's port and the operator's socket have in common. */
+/* Return the configuration shared by the API port and the operator's socket. */
 static struct api_config api_config(const struct manager *manager)
 {
     return (struct api_config){
-        .door = CORE_DOOR(manager->core),
+        .door = CORE_HANDLE(manager->core),
         .env = manager->store.env,
         .disk_key = env_keys(manager->store.env) ? manager->encryption.key : NULL,
         .operator_dir = manager->options.dir,
@@ -84,8 +84,8 @@ static struct api_config api_config(const struct manager *manager)
         .audit = manager->audit,
         .metrics = manager->metrics,
         .inquiries = manager->inquiries,
-        .name = manager->become.self.member.name,
-        .zone = manager->become.self.member.zone,
+        .name = manager->startup.self.member.name,
+        .zone = manager->startup.self.member.zone,
         .registry = manager->options.registry_name,
     };
 }
@@ -96,9 +96,9 @@ static struct https_config https_config(const struct manager *manager)
 
     return (struct https_config){
         .env = manager->store.env,
-        .host = manager->become.self.member.host,
+        .host = manager->startup.self.member.host,
         .names = options->api_names,
-        .life_s = options->certificate_life_s,
+        .lifetime_s = options->certificate_life_s,
         .certificate = options->certificate,
         .key = options->certificate_key,
     };
@@ -112,7 +112,7 @@ static void log_unsupported(void *context, const char *owner, const char *policy
                 policy, key, denies ? "denies" : "none");
 }
 
-/* Older versions took policies that are refused now. */
+/* Log stored policies that older versions accepted and that are refused now. */
 static void report_policies(struct env *env)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -132,8 +132,8 @@ static int open_api(struct manager *manager)
     report_policies(config.env);
     config.https = &https;
     config.https_only = manager->options.https_only;
-    config.listen = (const struct sockaddr *)&manager->doors.at[LISTENER_API];
-    config.socket = listeners_take(&manager->doors, LISTENER_API);
+    config.listen = (const struct sockaddr *)&manager->listeners.at[LISTENER_API];
+    config.socket = listeners_take(&manager->listeners, LISTENER_API);
     config.usages = manager->usages;
     config.traffic = manager->traffic;
     config.notifications = &manager->outbound.notification_counts;
@@ -143,7 +143,7 @@ static int open_api(struct manager *manager)
     config.any_key = manager->options.any_key;
     config.lab_panel = manager->options.lab_panel;
     config.gateway = manager->gateway;
-    config.curtain = &manager->curtain;
+    config.pause_gate = &manager->pause_gate;
     return err_up(api_open(&config, &manager->api));
 }
 
@@ -154,51 +154,52 @@ static int open_operators(struct manager *manager)
     return err_up(api_open(&config, &manager->operators));
 }
 
-static const char *where(const struct manager *manager, enum door door, char out[ADDRESS_TEXT])
+static const char *listener_address(const struct manager *manager, enum listener_kind kind,
+                                    char out[ADDRESS_TEXT])
 {
-    return address_format(&manager->doors.at[door], out);
+    return address_format(&manager->listeners.at[kind], out);
 }
 
-static bool take_task(void *context, int fd)
+static bool accept_task_connection(void *context, int fd)
 {
-    return api_take(context, fd);
+    return api_adopt_connection(context, fd);
 }
 
 static int open_rpc(struct manager *manager)
 {
-    const struct task_api_door api = {take_task, manager->api};
-    const struct tls_files files = credentials_files(&manager->become.credentials);
+    const struct task_api_server api = {accept_task_connection, manager->api};
+    const struct tls_files files = credentials_files(&manager->startup.credentials);
     const struct remote_broker_config remote_broker = {
-        .self = manager->become.self.member.id,
+        .self = manager->startup.self.member.id,
         .core = manager->core,
         .env = manager->store.env,
-        .post = manager->post,
+        .mailbox = manager->mailbox,
         .dir = manager->options.dir,
         .usages = manager->usages,
     };
     const struct rpc_server_config config = {
         .core = manager->core,
-        .listen = &manager->doors.at[LISTENER_WORKERS],
-        .socket = listeners_take(&manager->doors, LISTENER_WORKERS),
+        .listen = &manager->listeners.at[LISTENER_WORKERS],
+        .socket = listeners_take(&manager->listeners, LISTENER_WORKERS),
         .files = &files,
-        .cluster = manager->become.self.cluster,
+        .cluster = manager->startup.self.cluster,
         .certificate_life_s = manager->options.certificate_life_s,
         .env = manager->store.env,
         .traffic = manager->traffic,
         .logs = manager->logs,
-        .zone = manager->become.self.member.zone,
+        .zone = manager->startup.self.member.zone,
         .remote_broker = &remote_broker,
         .api = &api,
-        .curtain = &manager->curtain,
+        .pause_gate = &manager->pause_gate,
     };
     int r = rpc_server_open(&config, &manager->rpc);
 
     if (r == 0)
-        manager->transport.remote_broker = rpc_server_asks(manager->rpc);
+        manager->transport.remote_broker = rpc_server_broker(manager->rpc);
     return err_up(r);
 }
 
-/* The controllers that cannot fail to be made. */
+/* Add the controllers whose creation cannot fail. */
 static void add_controllers(struct manager *manager)
 {
     const struct manager_options *options = &manager->options;
@@ -221,41 +222,42 @@ static void add_controllers(struct manager *manager)
         runner_add(manager->runner, measurer_new(&measurer));
 }
 
-/* A DNS port that is taken is no reason not to start, unless --dns-port asked for it. */
+/* A DNS port in use does not prevent startup, unless it was given with --dns-port. */
 static int open_dns(struct manager *manager)
 {
     uint32_t port = manager->options.dns_port;
-    struct sockaddr_storage at = manager->doors.at[LISTENER_API];
+    struct sockaddr_storage at = manager->listeners.at[LISTENER_API];
     char text[ADDRESS_TEXT];
     int r;
 
     if (port == MANAGER_DNS_NONE)
         return 0;
     address_set_port(&at,
-                     port ? (uint16_t)port : (uint16_t)(address_port(&at) + MANAGER_DNS_BEHIND));
-    r = dns_server_open(&(struct dns_server_config){manager->store.env, &at, &manager->curtain},
+                     port ? (uint16_t)port : (uint16_t)(address_port(&at) + MANAGER_DNS_OFFSET));
+    r = dns_server_open(&(struct dns_server_config){manager->store.env, &at, &manager->pause_gate},
                         &manager->dns);
     if (r < 0 && port != 0)
         return manager_failed(manager, "listen for DNS", address_format(&at, text), r);
     if (r < 0)
-        log_warning("dns.unheard at=%s error=\"%s\" help=\"give it another port: --dns-port\"",
+        log_warning("dns.unheard at=%s error=\"%s\" help=\"choose another port with --dns-port\"",
                     address_format(&at, text), strerror(-r));
     return 0;
 }
 
-/* The servers to which requests go on. */
+/* Open the upstream servers that requests are forwarded to. */
 static int open_gateway(struct manager *manager)
 {
     const struct manager_options *options = &manager->options;
     const struct image_registry_config images = {options->registry, options->registry_login,
                                                  options->registry_authority};
     const struct s3_store_config s3 = {options->s3, options->s3_keys, options->s3_authority};
-    char *why = options->registry ? image_registry_open(&images, &manager->gateway.images) : NULL;
+    char *message =
+        options->registry ? image_registry_open(&images, &manager->gateway.images) : NULL;
 
-    if (!why && options->s3)
-        why = s3_store_open(&s3, &manager->gateway.s3);
+    if (!message && options->s3)
+        message = s3_store_open(&s3, &manager->gateway.s3);
 
-    return why ? manager_refused(why) : 0;
+    return message ? manager_refused(message) : 0;
 }
 
 static int open_backups(struct manager *manager)
@@ -263,41 +265,43 @@ static int open_backups(struct manager *manager)
     const struct backups_config config = {
         .options = &manager->options.backup,
         .manager_dir = manager->options.dir,
-        .manager = manager->become.self.member.name,
-        .cluster = manager->become.self.cluster,
+        .manager = manager->startup.self.member.name,
+        .cluster = manager->startup.self.cluster,
         .runner = manager->runner,
         .env = manager->store.env,
         .disk_key = env_keys(manager->store.env) ? manager->encryption.key : NULL,
     };
-    char *why = backups_open(&config, &manager->backups);
+    char *message = backups_open(&config, &manager->backups);
 
-    return why ? manager_refused(why) : 0;
+    return message ? manager_refused(message) : 0;
 }
 
 static int open_outbound(struct manager *manager)
 {
     const struct outbound_config config = {.options = &manager->options,
-                                           .self = &manager->become.self.member,
+                                           .self = &manager->startup.self.member,
                                            .runner = manager->runner,
                                            .metrics = manager->metrics};
-    char *why = outbound_open(&manager->outbound, &config);
+    char *message = outbound_open(&manager->outbound, &config);
 
-    return why ? manager_refused(why) : 0;
+    return message ? manager_refused(message) : 0;
 }
 
-int manager_open_doors(struct manager *manager)
+int manager_open_servers(struct manager *manager)
 {
     char at[ADDRESS_TEXT];
     int r = open_peers(manager);
 
     if (r < 0)
-        return manager_failed(manager, "listen for peers", where(manager, LISTENER_PEERS, at), r);
+        return manager_failed(manager, "listen for peers",
+                              listener_address(manager, LISTENER_PEERS, at), r);
     r = https_check(&(struct https_config){.certificate = manager->options.certificate,
                                            .key = manager->options.certificate_key});
     if (r < 0)
-        return manager_failed(manager, "take up --api-certificate and --api-key",
+        return manager_failed(manager, "load --api-certificate and --api-key",
                               manager->options.certificate, r);
-    manager->runner = runner_new(CORE_DOOR(manager->core), manager->store.env, manager->inquiries);
+    manager->runner =
+        runner_new(CORE_HANDLE(manager->core), manager->store.env, manager->inquiries);
     r = open_gateway(manager);
     if (r == 0)
         r = open_backups(manager);
@@ -306,11 +310,12 @@ int manager_open_doors(struct manager *manager)
     add_controllers(manager);
     r = open_api(manager);
     if (r < 0)
-        return manager_failed(manager, "listen for the API", where(manager, LISTENER_API, at), r);
+        return manager_failed(manager, "listen for the API",
+                              listener_address(manager, LISTENER_API, at), r);
     r = open_rpc(manager);
     if (r < 0)
-        return manager_failed(manager, "listen for workers", where(manager, LISTENER_WORKERS, at),
-                              r);
+        return manager_failed(manager, "listen for workers",
+                              listener_address(manager, LISTENER_WORKERS, at), r);
     r = open_operators(manager);
     if (r < 0)
         return manager_failed(manager, "listen for the operator", manager->options.dir, r);

@@ -1,5 +1,5 @@
 /*
- * All the parts of a running manager, for the files that wire them together (manager.h).
+ * The state of a running manager, shared by the files that connect its parts (manager.h).
  */
 #pragma once
 
@@ -20,8 +20,8 @@
 
 struct manager {
     struct manager_options options;
-    struct listeners doors;
-    struct startup become;
+    struct listeners listeners;
+    struct startup startup;
     char record[MEMBER_TEXT];
 
     uv_loop_t loop;
@@ -29,52 +29,54 @@ struct manager {
     uv_signal_t term, interrupt;
 
     struct encryption encryption;
-    struct key_change *key_change; /* NULL: nothing is enciphered. */
+    struct key_change *key_change; /* NULL if nothing is encrypted. */
     struct manager_store store;
     struct fatal_note *fatal_note;
     struct core *core;
     struct certificate certificate;
     struct transport transport;
-    struct curtain curtain;
+    struct pause_gate pause_gate;
     struct gateway gateway;
     struct api *api;
     struct api *operators;
     struct rpc_server *rpc;
-    struct peer_mailbox *post;
-    struct audit_trail *audit; /* NULL: calls are not recorded. */
-    struct metrics *metrics;   /* NULL: this manager keeps none. */
-    struct log_keeper *logs;   /* NULL: it keeps no log lines. */
-    struct tallies *tallies;
+    struct peer_mailbox *mailbox;
+    struct audit_trail *audit; /* NULL if calls are not recorded. */
+    struct metrics *metrics;   /* NULL if this manager stores no metrics. */
+    struct log_service *logs;  /* NULL if this manager stores no logs. */
+    struct tallies *counters;
     struct inquiries *inquiries;
     struct runner *runner;
-    struct controller *capacity; /* The runner's; NULL: there is none. */
+    struct controller *capacity; /* Owned by the runner; may be NULL. */
     struct backups *backups;
     struct usages *usages;
     struct group_traffic *traffic;
-    struct missed *missed; /* NULL: no metrics are kept here. */
+    struct missed *missed; /* NULL if this manager stores no metrics. */
     struct outbound outbound;
-    struct dns_server *dns; /* NULL: there is none. */
+    struct dns_server *dns; /* NULL if DNS is not served. */
 
-    struct core_status shown; /* As last logged. */
-    uint32_t level;           /* As last seen; 0: not yet. */
+    struct core_status logged_status; /* The status as last logged. */
+    uint32_t level;                   /* The level as last seen; 0 before that. */
     struct retirement retirement;
 };
 
-/* manager.c: log which step of the start has failed, and what to do. Returns r. */
+/* manager.c: log which startup step failed, and what to do. Returns `r`. */
 int manager_failed(const struct manager *manager, const char *what, const char *where, int r);
-/* Print why this manager does not start. Takes the sentence. Returns STARTUP_FAILED. */
-int manager_refused(char *why);
+/* Print why this manager refuses to start. Takes ownership of `message`. Returns STARTUP_FAILED. */
+int manager_refused(char *message);
 
-/* manager_core.c: open the core, and give it its turns in the loop. */
+/* manager_core.c: open the core and run its turns on the loop. */
 int manager_open_core(struct manager *manager);
-/* Callbacks, with the manager as their context: after each turn, and for a frame to a peer. */
-void manager_turned(void *context, int r);
+/* Callbacks whose context is the manager: after each turn, and to send a frame to a peer. */
+void manager_after_turn(void *context, int r);
 void manager_send(void *context, uint64_t to, struct bytes frame);
 
-/* manager_records.c: a failure is logged, and the manager works without: its disk may be full. */
+/* manager_records.c: on failure, such as a full disk, these log an error and the manager runs
+ * without the feature. */
 void manager_open_metrics(struct manager *manager);
 void manager_open_audit(struct manager *manager);
 void manager_open_logs(struct manager *manager);
 
-/* manager_doors.c: begin to serve, and start the controllers. Not 0: the reason was logged. */
-int manager_open_doors(struct manager *manager);
+/* manager_servers.c: start serving, and start the controllers. A nonzero result has already been
+ * logged. */
+int manager_open_servers(struct manager *manager);

@@ -1,6 +1,6 @@
 /*
- * The options of `cais manager`, from flags, settings and environment, checked as far as possible
- * without the stored state. Unset texts are NULL, and unset ports 0.
+ * The options of `cais manager`, from flags, settings and the environment, validated as far as
+ * possible without the stored state. Unset strings are NULL, and unset ports are 0.
  */
 #pragma once
 
@@ -12,7 +12,7 @@
 #include "server/manager/backups/backup_options.h"
 
 struct manager_options {
-    char **arguments; /* What the texts point into. */
+    char **arguments; /* Storage that the strings point into. */
     const char *dir;
     const char *name;
     const char *zone;
@@ -21,40 +21,41 @@ struct manager_options {
     uint16_t api_port;
     uint16_t rpc_port;
     uint16_t peer_port;
-    uint32_t dns_port; /* 0: MANAGER_DNS_BEHIND the API's. */
+    uint32_t dns_port; /* 0 means the API port plus MANAGER_DNS_OFFSET. */
 
-    /* How it starts; none of these if it has a state already. */
+    /* How to start; none of these is needed if the manager already has a state. */
     bool bootstrap;
-    bool new_authority;     /* With bootstrap from a restored backup. */
+    bool new_authority;     /* With `bootstrap`, from a restored backup. */
     const char *join;       /* HOST or HOST:PORT. */
-    const char *token;      /* With join, or: */
-    const char *token_file; /* where the token is. */
+    const char *token;      /* With `join`. */
+    const char *token_file; /* With `join`: a file with the token, instead of `token`. */
     bool recover;
 
     struct disk_options disk; /* Encryption at rest. */
     struct backup_options backup;
 
     /* The API. */
-    bool fault_injection;    /* Experiments may silence it. */
-    bool any_key;            /* Signatures are not checked. */
-    const char *lab_panel;   /* A URL; NULL: it is not part of a lab. */
-    bool https_only;         /* Except from this machine. */
-    const char *api_names;   /* Further names by which clients reach it; or: */
-    const char *certificate; /* PEM files of a certificate to use instead. */
+    bool fault_injection;  /* Experiments may silence this manager. */
+    bool any_key;          /* Signatures are not checked. */
+    const char *lab_panel; /* A URL; NULL if the manager is not part of a lab. */
+    bool https_only;       /* Requests from this machine are exempt. */
+    const char *api_names; /* Additional names for the API's certificate. */
+    /* PEM files of a certificate and key to use instead of the generated one. */
+    const char *certificate;
     const char *certificate_key;
 
-    /* The registry of images that requests go on to. */
-    const char *registry; /* Its URL; NULL: there is none. */
+    /* The upstream image registry that requests are forwarded to. */
+    const char *registry; /* Its URL, or NULL. */
     const char *registry_login;
     const char *registry_authority;
-    const char *registry_name; /* HOST[:PORT], where clients find this manager's. */
+    const char *registry_name; /* HOST[:PORT] at which clients reach this manager's registry. */
 
-    /* The store of objects that requests for S3 go on to. */
-    const char *s3; /* Its URL; NULL: there is none. */
+    /* The upstream object store that S3 requests are forwarded to. */
+    const char *s3; /* Its URL, or NULL. */
     const char *s3_keys;
     const char *s3_authority;
 
-    /* Notifications (notifications.h has their rules). */
+    /* Notifications; see notifications.h for the rules. */
     const char *notify;
     const char *notify_url;
     const char *smtp;
@@ -67,18 +68,18 @@ struct manager_options {
     const char *prometheus_job;
 
     /* Managed scaling of capacity providers. */
-    const char *capacity_command; /* NULL: no machines are added or removed. */
+    const char *capacity_command; /* If NULL, no machines are added or removed. */
     unsigned capacity_timeout_ms;
     unsigned capacity_in_after_ms;
 
     const char *region;
     const char *account;
     unsigned voters;
-    uint32_t max_level;  /* The highest that the cluster may rise to (proto/level/level.h). */
-    unsigned map_mb;     /* 0: as much as is needed. */
-    unsigned audit_mb;   /* 0: calls are not recorded. */
-    unsigned logs_mb;    /* 0: it keeps no log lines. */
-    unsigned metrics_mb; /* 0: no metrics are kept. */
+    uint32_t max_level;  /* The highest level that the cluster may rise to (proto/level/level.h). */
+    unsigned map_mb;     /* 0 means no limit. */
+    unsigned audit_mb;   /* If 0, calls are not recorded. */
+    unsigned logs_mb;    /* If 0, no logs are stored. */
+    unsigned metrics_mb; /* If 0, no metrics are stored. */
     unsigned metrics_every_ms;
     unsigned commit_delay_ms;
     unsigned election_ms;
@@ -93,12 +94,12 @@ struct manager_options {
 
 enum {
     MANAGER_PEER_PORT = 4512,
-    MANAGER_DNS_BEHIND = 3,   /* Added to the API's port: 4513. */
+    MANAGER_DNS_OFFSET = 3,   /* Added to the API port, giving 4513 by default. */
     MANAGER_DNS_NONE = 65536, /* No DNS server. */
 };
 
 extern const struct flag manager_flags[];
 
-/* Parse and check. An error is printed and ends the process with status 2. */
+/* Parse and validate the options. On error, prints a message and exits with status 2. */
 void manager_options_parse(int argc, char **argv, struct manager_options *out);
 void manager_options_fini(struct manager_options *out);

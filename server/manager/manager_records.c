@@ -1,4 +1,5 @@
-/* Opens what each manager keeps by itself, beside Raft: metrics, log lines and the audit trail. */
+/* Opens the data that each manager stores locally, outside Raft: metrics, logs and the audit
+ * trail. */
 #include <errno.h>
 #include <string.h>
 
@@ -15,30 +16,33 @@
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
 
-/* Rooms are asked in turn. */
-static int answer_inquiry(void *context, const struct question *question, struct buffer *out)
+/* Offer the query to each handler until one supports it. */
+static int handle_query(void *context, const struct peer_query *query, struct buffer *out)
 {
     const struct manager *manager = context;
-    struct cost_room cost = {manager->metrics, manager->store.env};
+    struct cost_context cost = {manager->metrics, manager->store.env};
     const struct {
-        answer_question *answer;
-        void *room;
-    } rooms[] = {
-        {audit_lookup, manager->audit}, {metric_answers, manager->metrics}, {cost_answers, &cost},
-        {log_answers, manager->logs},   {tallies_answer, manager->tallies},
+        peer_query_handler *answer;
+        void *context;
+    } handlers[] = {
+        {audit_lookup, manager->audit},
+        {metric_query_handler, manager->metrics},
+        {cost_answers, &cost},
+        {log_service_answer, manager->logs},
+        {tallies_answer, manager->counters},
     };
     int r = -ENOSYS;
 
-    for (size_t i = 0; i < sizeof rooms / sizeof *rooms && r == -ENOSYS; i++)
-        r = rooms[i].answer(rooms[i].room, question, out);
+    for (size_t i = 0; i < sizeof handlers / sizeof *handlers && r == -ENOSYS; i++)
+        r = handlers[i].answer(handlers[i].context, query, out);
     return err_up(r);
 }
 
 void manager_open_metrics(struct manager *manager)
 {
     struct metrics_config config = {.manager_dir = manager->options.dir,
-                                    .most_bytes = (uint64_t)manager->options.metrics_mb << 20,
-                                    .enciphers = env_keys(manager->store.env) != NULL};
+                                    .max_bytes = (uint64_t)manager->options.metrics_mb << 20,
+                                    .encrypts = env_keys(manager->store.env) != NULL};
     uint8_t key[SEAL_KEY_BYTES];
     int r = credentials_log_key(manager->options.dir, env_keys(manager->store.env), key);
 
@@ -46,23 +50,22 @@ void manager_open_metrics(struct manager *manager)
         config.key = key;
     if (r == -ENOENT)
         r = 0;
-    if (r == 0 && config.most_bytes > 0)
+    if (r == 0 && config.max_bytes > 0)
         r = metrics_open(&config, &manager->metrics);
     explicit_bzero(key, sizeof key);
     if (r < 0)
-        log_error(
-            "metrics.unavailable dir=\"%s/metrics\" error=\"%s\" help=\"this manager keeps no "
-            "metrics until it is started again\"",
-            manager->options.dir, strerror(-r));
+        log_error("metrics.unavailable dir=\"%s/metrics\" error=\"%s\" help=\"this manager stores "
+                  "no metrics until it is restarted\"",
+                  manager->options.dir, strerror(-r));
 }
 
 void manager_open_logs(struct manager *manager)
 {
-    struct log_keeper_config config = {.manager_dir = manager->options.dir,
-                                       .most_bytes = (uint64_t)manager->options.logs_mb << 20,
-                                       .core = manager->core,
-                                       .env = manager->store.env,
-                                       .enciphers = env_keys(manager->store.env) != NULL};
+    struct log_service_config config = {.manager_dir = manager->options.dir,
+                                        .max_bytes = (uint64_t)manager->options.logs_mb << 20,
+                                        .core = manager->core,
+                                        .env = manager->store.env,
+                                        .encrypts = env_keys(manager->store.env) != NULL};
     uint8_t key[SEAL_KEY_BYTES];
     int r = credentials_log_key(manager->options.dir, env_keys(manager->store.env), key);
 
@@ -70,29 +73,29 @@ void manager_open_logs(struct manager *manager)
         config.key = key;
     if (r == -ENOENT)
         r = 0;
-    config.tallies = manager->tallies = tallies_open(
+    config.tallies = manager->counters = tallies_open(
         &manager->loop, manager->inquiries, manager->metrics, manager->options.metrics_every_ms);
-    if (r == 0 && config.most_bytes > 0)
-        r = log_keeper_open(&config, &manager->logs);
+    if (r == 0 && config.max_bytes > 0)
+        r = log_service_open(&config, &manager->logs);
     explicit_bzero(key, sizeof key);
     if (r < 0)
-        log_error("logs.unavailable dir=\"%s/logs\" error=\"%s\" help=\"this manager keeps no log "
-                  "lines until it is started again\"",
+        log_error("logs.unavailable dir=\"%s/logs\" error=\"%s\" help=\"this manager stores no "
+                  "logs until it is restarted\"",
                   manager->options.dir, strerror(-r));
 }
 
 void manager_open_audit(struct manager *manager)
 {
-    const struct inquiries_config config = {.self = manager->become.self.member.id,
-                                            .answer = answer_inquiry,
+    const struct inquiries_config config = {.self = manager->startup.self.member.id,
+                                            .answer = handle_query,
                                             .send = manager_send,
                                             .context = manager};
-    uint64_t most_bytes = (uint64_t)manager->options.audit_mb << 20;
-    int r = most_bytes ? audit_trail_open(manager->options.dir, most_bytes, &manager->audit) : 0;
+    uint64_t max_bytes = (uint64_t)manager->options.audit_mb << 20;
+    int r = max_bytes ? audit_trail_open(manager->options.dir, max_bytes, &manager->audit) : 0;
 
     if (r < 0)
         log_error("audit.unavailable dir=\"%s/audit\" error=\"%s\" help=\"calls are not recorded "
-                  "until this manager is started again\"",
+                  "until this manager is restarted\"",
                   manager->options.dir, strerror(-r));
     manager->inquiries = inquiries_open(&manager->loop, &config);
     manager->transport.inquiries = manager->inquiries;

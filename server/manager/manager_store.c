@@ -13,36 +13,34 @@
 #include "server/net/master.h"
 #include "storage/files/directory.h"
 
-enum { REAP_READERS_EVERY_MS = 60000 };
+enum { REAP_INTERVAL_MS = 60000 };
 
-/* The map's size if there is no limit. Address space, not memory: LMDB maps the file, which grows
- * only as it is used. */
+/* The map size if there is no limit. This is address space, not memory: LMDB's file grows only as
+ * it is used. */
 static const size_t MAP_BYTES = (size_t)64 << 30;
 
-/* A manager and a worker that share a directory already may go on. */
-char *manager_store_refusal(const char *dir, bool begins)
+/* A manager and a worker that already share a directory may continue to do so. */
+char *manager_store_check_dir(const char *dir, bool may_create)
 {
     bool is_worker = directory_has(dir, "db/data.mdb");
 
     if (directory_has(dir, "state")) {
         if (is_worker)
-            log_warning(
-                "manager.shares_dir dir=\"%s\" help=\"a worker has its state here, too: give "
-                "each a directory of its own\"",
-                dir);
+            log_warning("manager.shares_dir dir=\"%s\" help=\"a worker also has its state here: "
+                        "give each its own directory\"",
+                        dir);
         return NULL;
     }
     if (is_worker)
         return mem_format("%s is a worker's directory: give this manager another (--dir)", dir);
-    if (!begins)
-        return mem_format("%s holds no state to go on from: --bootstrap begins a new cluster, "
-                          "--join joins one",
-                          dir);
+    if (!may_create)
+        return mem_format(
+            "%s holds no state: use --bootstrap to create a cluster, or --join to join one", dir);
     return NULL;
 }
 
-/* Also removes what is left of a snapshot that was not adopted, or of the state that one replaced;
- * but only once env_open has made sure that no other process works here. */
+/* Also removes the remains of a snapshot that was not adopted, or of the state that a snapshot
+ * replaced, but only after env_open() has ensured that no other process uses the directory. */
 int manager_store_open(struct manager_store *store, const char *dir, size_t map_bytes,
                        struct keyring *keys)
 {
@@ -69,26 +67,26 @@ static void reap_readers(uv_timer_t *timer)
         log_warning("storage.reap_failed error=\"%s\"", strerror(-r));
 }
 
-/* Answers from a damaged state may be wrong, and other managers have it whole. */
-static void damage_found(void *context, const char *problem)
+/* Exit, because responses from a corrupt state may be wrong, and other managers have an intact
+ * copy. */
+static void on_corruption(void *context, const char *problem)
 {
     const struct manager_store *store = context;
 
-    log_error("storage.damaged dir=\"%s\" what=\"%s\" help=\"" START_PROBLEM_MEND "\"", store->dir,
-              problem);
+    log_error("storage.damaged dir=\"%s\" what=\"%s\" help=\"" START_PROBLEM_ADVICE "\"",
+              store->dir, problem);
     _Exit(EXIT_FAILURE);
 }
 
-void manager_store_tend(struct manager_store *store, uv_loop_t *loop)
+void manager_store_start_maintenance(struct manager_store *store, uv_loop_t *loop)
 {
     store->reap.data = store;
     must_succeed(uv_timer_init(loop, &store->reap));
-    must_succeed(
-        uv_timer_start(&store->reap, reap_readers, REAP_READERS_EVERY_MS, REAP_READERS_EVERY_MS));
-    scrub_open(loop, store->env, damage_found, store, &store->scrub);
+    must_succeed(uv_timer_start(&store->reap, reap_readers, REAP_INTERVAL_MS, REAP_INTERVAL_MS));
+    scrub_open(loop, store->env, on_corruption, store, &store->scrub);
 }
 
-void manager_store_leave(struct manager_store *store)
+void manager_store_stop_maintenance(struct manager_store *store)
 {
     if (!store->scrub)
         return;

@@ -1,6 +1,6 @@
 /*
- * The storage in a manager's directory: opens it, and looks after it while the manager runs, by
- * reaping dead readers and by scrubbing. If that finds damage, the process ends.
+ * The storage in a manager's directory. Opens it, and maintains it while the manager runs by
+ * reaping dead readers and scrubbing. If scrubbing finds corruption, the process exits.
  */
 #pragma once
 
@@ -11,27 +11,27 @@
 struct scrub;
 
 struct manager_store {
-    const char *dir; /* The manager's. Borrowed for good. */
-    char *incoming;  /* Where a fetched snapshot is put together. */
+    const char *dir; /* The manager's directory. Borrowed permanently. */
+    char *incoming;  /* Directory in which a fetched snapshot is assembled. */
     struct env *env;
     struct scrub *scrub;
     uv_timer_t reap;
 };
 
-/* Why no manager may start in this directory, as a sentence, or NULL. Call it before anything is
- * made there. begins: a new manager may. Gives. */
-char *manager_store_refusal(const char *dir, bool begins);
+/* Return NULL if a manager may start in this directory, or else an error message that the caller
+ * frees. Call it before creating anything there. `may_create` allows a new manager. */
+char *manager_store_check_dir(const char *dir, bool may_create);
 
-/* Open the state in this directory, or create it. map_bytes 0: no limit. keys, -ENOKEY: as
- * env_open_sealed. Call manager_store_close after a failure, too. */
+/* Open or create the state in this directory. A `map_bytes` of 0 means no limit. For `keys` and
+ * -ENOKEY, see env_open_sealed(). Call manager_store_close() even after a failure. */
 int manager_store_open(struct manager_store *store, const char *dir, size_t map_bytes,
                        struct keyring *keys);
 
-/* Begin to reap and scrub, in this loop. */
-void manager_store_tend(struct manager_store *store, uv_loop_t *loop);
+/* Start reaping and scrubbing on this loop. */
+void manager_store_start_maintenance(struct manager_store *store, uv_loop_t *loop);
 
-/* Stop that. The loop has to run until it has ended. */
-void manager_store_leave(struct manager_store *store);
+/* Stop reaping and scrubbing. The loop must keep running until they have finished. */
+void manager_store_stop_maintenance(struct manager_store *store);
 
-/* Call it once nothing uses env any more. */
+/* Call this once nothing uses `env` any more. */
 void manager_store_close(struct manager_store *store);

@@ -5,17 +5,18 @@
 
 #include "proto/base/mem.h"
 
-/* 0: there is none. */
+/* Returns 0 if DNS is disabled. */
 static uint16_t dns_port(const struct outbound_config *config)
 {
-    uint32_t asked = config->options->dns_port;
+    uint32_t configured = config->options->dns_port;
 
-    if (asked == MANAGER_DNS_NONE)
+    if (configured == MANAGER_DNS_NONE)
         return 0;
-    return (uint16_t)(asked ? asked : (uint32_t)config->self->api_port + MANAGER_DNS_BEHIND);
+    return (uint16_t)(configured ? configured
+                                 : (uint32_t)config->self->api_port + MANAGER_DNS_OFFSET);
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static char *url_of(const struct outbound_config *config)
 {
     const struct manager_options *options = config->options;
@@ -62,19 +63,19 @@ static char *new_remote_write(struct outbound *outbound, const struct outbound_c
 char *outbound_open(struct outbound *outbound, const struct outbound_config *config)
 {
     struct controller *notifications, *remote_write = NULL;
-    char *why;
+    char *error;
 
     outbound->url = url_of(config);
-    why = new_notifications(outbound, config, &notifications);
-    if (why)
-        return why;
+    error = new_notifications(outbound, config, &notifications);
+    if (error)
+        return error;
     runner_add(config->runner, notifications);
     runner_add(config->runner,
                events_new(notifications_allowed(notifications), &outbound->event_counts));
     if (config->options->prometheus && config->metrics)
-        why = new_remote_write(outbound, config, &remote_write);
+        error = new_remote_write(outbound, config, &remote_write);
     runner_add(config->runner, remote_write);
-    return why;
+    return error;
 }
 
 void outbound_close(struct outbound *outbound)

@@ -1,7 +1,6 @@
 /*
- * What a manager sends to other servers by itself while it leads: the messages of topics, the
- * events of rules and schedules, and metrics for Prometheus. It is set up as the manager's options
- * say.
+ * What the leader sends to other servers on its own: topic messages, the events of rules and
+ * schedules, and metrics for Prometheus. Configured from the manager's options.
  */
 #pragma once
 
@@ -12,22 +11,24 @@
 #include "server/manager/notifications/notifications.h"
 #include "server/manager/prometheus/remote_write.h"
 
-/* All zeroes at first. The counts may be read before it is opened, and after it is closed. */
+/* Initialize to all zeroes. The counts may be read before opening and after closing. */
 struct outbound {
-    char *url; /* Where people reach the API. */
+    char *url; /* URL at which users reach the API. */
     struct notification_counts notification_counts;
     struct event_counts event_counts;
     struct remote_write_counts remote_write_counts;
 };
 
 struct outbound_config {
-    const struct manager_options *options; /* Borrowed until outbound_close(), as all this. */
+    /* Borrowed until outbound_close(), like all these fields. */
+    const struct manager_options *options;
     const struct member *self;
-    struct runner *runner;   /* Gets the controllers. */
-    struct metrics *metrics; /* NULL: this manager keeps none, and so sends none. */
+    struct runner *runner;   /* The controllers are added to it. */
+    struct metrics *metrics; /* NULL if this manager stores no metrics, and so sends none. */
 };
 
-/* Returns NULL, or gives what is wrong with the options. It has to be closed either way. */
+/* Return NULL, or an error message about the options that the caller frees. Call outbound_close()
+ * either way. */
 char *outbound_open(struct outbound *outbound, const struct outbound_config *config);
-/* After runner_stop(). */
+/* Call after runner_stop(). */
 void outbound_close(struct outbound *outbound);

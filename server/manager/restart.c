@@ -12,9 +12,9 @@
 #include "proto/base/mem.h"
 #include "storage/files/file.h"
 
-/* Static, since a signal handler gets no context. */
+/* Static, because a signal handler gets no context. */
 static char program[PATH_MAX];
-static char **arguments; /* NULL: not prepared. */
+static char **arguments; /* NULL until prepared. */
 
 static int read_arguments(struct buffer *out)
 {
@@ -25,20 +25,20 @@ static int read_arguments(struct buffer *out)
 
 int restart_prepare(void)
 {
-    struct buffer words = {0}; /* Kept for good, each argument with its NUL. */
+    struct buffer cmdline = {0}; /* Never freed. Each argument ends with a NUL. */
     ssize_t len = readlink("/proc/self/exe", program, sizeof program - 1);
     size_t count = 0;
-    int r = len < 0 ? err_new(-errno) : read_arguments(&words);
+    int r = len < 0 ? err_new(-errno) : read_arguments(&cmdline);
 
     if (r < 0) {
-        buffer_fini(&words);
+        buffer_fini(&cmdline);
         return err_up(r);
     }
-    for (size_t i = 0; i < words.len; i++)
-        count += words.base[i] == '\0';
+    for (size_t i = 0; i < cmdline.len; i++)
+        count += cmdline.base[i] == '\0';
     arguments = mem_new_array(char *, count + 1);
     for (size_t i = 0, at = 0; i < count; i++) {
-        arguments[i] = (char *)words.base + at;
+        arguments[i] = (char *)cmdline.base + at;
         at += strlen(arguments[i]) + 1;
     }
     return 0;
@@ -52,8 +52,8 @@ void restart_now(void)
         return;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
-    /* Files close at exec, not now: other threads still run, and some abort when theirs are gone.
-     */
+    /* Close files at exec and not now: other threads are still running, and some abort if their
+     * descriptors disappear. */
     close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
     execv(program, arguments);
 }

@@ -1,15 +1,14 @@
 /*
- * Restarts this program in its own place, by exec: the same process, arguments and environment, and
- * nothing else of what there was. For a process whose memory cannot be trusted any more, and which
- * may have no supervisor.
+ * Restarts this program in place with exec, keeping only the pid, arguments and environment. This
+ * is for a process whose memory can no longer be trusted and that may have no supervisor.
  *
- * Every other thread ends, and every file is closed, so that storage, ports and locks are as free
- * as after a death.
+ * All other threads end and all files are closed, so storage, ports and locks are released as if
+ * the process had exited.
  */
 #pragma once
 
-/* Look up what restart_now() needs. Once a process. -errno. */
+/* Look up what restart_now() needs. Call once per process. Returns 0 or -errno. */
 int restart_prepare(void);
 
-/* May be called by a signal's handler. Returns if it was not prepared or the system refuses. */
+/* Async-signal-safe. Returns only if restart_prepare() was not called or exec fails. */
 void restart_now(void);

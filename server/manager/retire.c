@@ -5,9 +5,8 @@
 #include "server/base/log.h"
 #include "server/manager/guard.h"
 
-/* Whether another leads now, or nobody could take over: in either case there is no use in waiting.
- */
-static void handed_on(struct call *call)
+/* Whether or not another manager took over, there is no point in waiting longer. */
+static void on_transfer_done(struct call *call)
 {
     struct retirement *retirement = list_entry(call, struct retirement, call);
 
@@ -16,16 +15,15 @@ static void handed_on(struct call *call)
     retirement->ready(retirement->context);
 }
 
-void retire_if_worn(struct retirement *retirement, struct core *core)
+void retire_if_needed(struct retirement *retirement, struct core *core)
 {
     struct core_status status;
 
-    if (retirement->began || !guard_is_worn())
+    if (retirement->started || !guard_needs_restart())
         return;
-    retirement->began = true;
-    log_error(
-        "manager.worn help=\"too many answers failed: see answer.failed; this manager ends, to "
-        "be started anew\"");
+    retirement->started = true;
+    log_error("manager.worn help=\"too many requests failed: see answer.failed; this manager exits "
+              "so that it can be restarted\"");
     core_status(core, &status);
     if (status.leader != status.id) {
         retirement->ready(retirement->context);
@@ -35,7 +33,7 @@ void retire_if_worn(struct retirement *retirement, struct core *core)
     retirement->call = (struct call){.operation = operation_named("TransferLeadership"),
                                      .write = true,
                                      .request = &retirement->request.base,
-                                     .done = handed_on};
+                                     .done = on_transfer_done};
     list_init(&retirement->call.link);
     core_submit(core, &retirement->call);
 }

@@ -1,6 +1,6 @@
 /*
- * Ends a manager that has lost too much memory to failed answers (guard.h), in good order, so that
- * its supervisor starts it anew. If it leads, it hands on leadership first.
+ * Cleanly stops a manager that has leaked too much memory in failed requests (guard.h), so that its
+ * supervisor restarts it. A leader transfers leadership first.
  */
 #pragma once
 
@@ -12,10 +12,11 @@
 struct retirement {
     struct call call;
     Operator__TransferLeadershipRequest request;
-    void (*ready)(void *context); /* Called on the core's thread when the manager may end. */
+    void (*ready)(void *context); /* Called on the core's thread when the manager may exit. */
     void *context;
-    bool began;
+    bool started;
 };
 
-/* On the core's thread, after each turn. Borrows both until `ready`, or the end of the core. */
-void retire_if_worn(struct retirement *retirement, struct core *core);
+/* Call on the core's thread after each turn. Borrows both arguments until `ready` is called or the
+ * core stops. */
+void retire_if_needed(struct retirement *retirement, struct core *core);

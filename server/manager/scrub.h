@@ -1,7 +1,7 @@
 /*
- * Reads everything that is stored, beside a manager's work: some seconds after its start, and every
- * few hours. A damaged record is noticed whenever it is read; one that cannot be found any more,
- * since LMDB's pages have no checksums, is noticed here (docs/dev/decisions/0029).
+ * Reads all stored data in the background, a few seconds after the manager starts and then every
+ * few hours. A corrupt record is detected whenever it is read, but LMDB's pages have no checksums,
+ * so a record that can no longer be found is detected only here (docs/dev/decisions/0029).
  */
 #pragma once
 
@@ -11,9 +11,10 @@
 
 struct scrub;
 
-/* `found` is called on the loop's thread if something is damaged, with a sentence (borrowed).
- * Borrows env until scrub_close. Gives *out. */
-void scrub_open(uv_loop_t *loop, struct env *env, void (*found)(void *context, const char *problem),
-                void *context, struct scrub **out);
-/* Takes it; the loop has to run until it has ended. NULL is fine. */
+/* If corruption is found, `on_corruption` is called on the loop's thread with a borrowed message.
+ * Borrows `env` until scrub_close(). The caller closes *out. */
+void scrub_open(uv_loop_t *loop, struct env *env,
+                void (*on_corruption)(void *context, const char *problem), void *context,
+                struct scrub **out);
+/* Stop and free the scrub; the loop must keep running until it has finished. Accepts NULL. */
 void scrub_close(struct scrub *scrub);

@@ -19,15 +19,16 @@ static int find_damage(struct env *env, uint64_t *out_index)
     return r < 0 ? err_up(r) : err_up(log_verify(txn, out_index));
 }
 
-static char *damaged(struct env *env)
+static char *describe_corruption(struct env *env)
 {
     uint64_t index = 0;
 
     if (env && find_damage(env, &index) == -EUCLEAN && index > 0)
-        return mem_format("log entry %" PRIu64 " is damaged: its checksum does not fit, or it is "
-                          "missing; " START_PROBLEM_MEND,
-                          index);
-    return mem_string("its content is damaged; " START_PROBLEM_MEND);
+        return mem_format(
+            "log entry %" PRIu64
+            " is damaged: its checksum does not match, or it is missing; " START_PROBLEM_ADVICE,
+            index);
+    return mem_string("its content is damaged; " START_PROBLEM_ADVICE);
 }
 
 static int read_format(struct env *env, uint64_t *out)
@@ -42,18 +43,19 @@ static int read_format(struct env *env, uint64_t *out)
     return err_up(r);
 }
 
-static char *other_format(struct env *env, const char *written_by)
+static char *describe_wrong_format(struct env *env, const char *written_by)
 {
     uint64_t format = 0;
 
     if (read_format(env, &format) < 0)
         format = 0;
-    return mem_format("it is of format %" PRIu64 ", written by %s; this one reads format %d",
+    return mem_format("the state has format %" PRIu64
+                      ", written by %s; this version reads format %d",
                       format, written_by, LOG_FORMAT);
 }
 
-/* The stored level may be older: the entry that raises it may not be applied yet. */
-static char *other_level(struct env *env)
+/* The stored level may be out of date, because the entry that raises it may not be applied yet. */
+static char *describe_wrong_level(struct env *env)
 {
     scope(txn_abort) struct txn *txn = NULL;
     State__Settings *settings = NULL;
@@ -64,12 +66,12 @@ static char *other_level(struct env *env)
     if (settings)
         state__settings__free_unpacked(settings, NULL);
     if (level < levels_known.lowest)
-        return mem_format("its cluster is of level %u, and this version of cais knows the levels "
-                          "from %u on: upgrade all managers by a version between the two first",
+        return mem_format("the cluster is at level %u, and this version of cais supports levels "
+                          "from %u: first upgrade all managers to an intermediate version",
                           level, levels_known.lowest);
-    return mem_format("its cluster has risen to a level that this manager does not go along with: "
-                      "start the newer version of cais again, and without a --max-level below it "
-                      "(this one knows levels up to %u)",
+    return mem_format("the cluster has risen to a level that this manager does not support: start "
+                      "the newer version of cais again, without a lower --max-level (this version "
+                      "supports levels up to %u)",
                       levels_known.highest);
 }
 
@@ -82,26 +84,26 @@ char *start_problem(struct env *env, int r)
         return mem_string("this machine has no such address: --bind is where this manager listens, "
                           "--advertise where others reach it");
     case -EPROTONOSUPPORT:
-        return other_format(env, "a newer version: start that one");
+        return describe_wrong_format(env, "a newer version: start that one");
     case -EPROTOTYPE:
-        return other_format(env, "an older version, before managers could join and leave");
+        return describe_wrong_format(env, "an older version, before managers could join and leave");
     case -ENOPKG:
-        return other_level(env);
+        return describe_wrong_level(env);
     case -EPERM:
         return mem_string("it is the state of another manager");
     case -ENOKEY:
-        return mem_string("it is enciphered by another key than its disk.key holds: put its own "
-                          "disk.key back");
+        return mem_string("the state is encrypted with a different key than the one in its "
+                          "disk.key: restore the original disk.key");
     case -EUCLEAN:
-        return damaged(env);
+        return describe_corruption(env);
     case -EBADMSG:
-        return mem_string("its journal is damaged, or belongs to a newer state than is "
-                          "there; " START_PROBLEM_MEND);
+        return mem_string("its journal is damaged, or belongs to a newer state than the stored "
+                          "one; " START_PROBLEM_ADVICE);
     case -EIO:
-        return mem_format("%s: the disk failed; start this manager again when it, or a whole copy "
-                          "of the directory on another, is there, or let it join anew with an "
-                          "empty one",
-                          strerror(EIO));
+        return mem_format(
+            "%s: the disk failed; restart this manager once the disk works or an intact copy of "
+            "the directory is on another disk, or join again with an empty directory",
+            strerror(EIO));
     default:
         return mem_string(strerror(-r));
     }

@@ -5,12 +5,11 @@
 
 #include "storage/env/env.h"
 
-/* Advice for a damaged state. */
-#define START_PROBLEM_MEND                                                                         \
-    "if other managers are well, take this directory away and join them anew; if none is, "        \
-    "restore "                                                                                     \
-    "a backup (cais restore), or recover the manager whose storage is whole (cais storage check)"
+/* Advice for a corrupt state. */
+#define START_PROBLEM_ADVICE                                                                       \
+    "if other managers are healthy, remove this directory and join them again; otherwise restore " \
+    "a backup (cais restore), or recover a manager whose storage is intact (cais storage check)"
 
-/* r: what opening or loading returned (-errno); env may be NULL. Names the log entry if one is
- * damaged. Gives. */
+/* Return a message for `r`, the -errno from opening or loading the state. It names the log entry if
+ * one is corrupt. `env` may be NULL. The caller frees the result. */
 char *start_problem(struct env *env, int r);

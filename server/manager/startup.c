@@ -22,7 +22,7 @@
 #include "server/net/tls/pem.h"
 #include "storage/files/file.h"
 
-/* Takes the sentence. */
+/* Takes ownership of `problem`. */
 static int failed(char *problem)
 {
     fprintf(stderr, "cais manager: %s\n", problem);
@@ -37,8 +37,9 @@ static int failed_at(const char *what, const char *where, int r)
 
 /* ---- a manager that has a state */
 
-/* Why this program must not touch a cluster of this level; NULL if it may. Gives. */
-static char *unknown_level(struct env *env)
+/* Return NULL if this program supports the cluster's level, or else an error message that the
+ * caller frees. */
+static char *check_level(struct env *env)
 {
     scope(txn_abort) struct txn *txn = NULL;
     State__Settings *settings = NULL;
@@ -57,7 +58,7 @@ static int recover(const struct manager_options *options, struct env *env,
                    const struct manager_identity *self)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    char *problem = unknown_level(env);
+    char *problem = check_level(env);
     uint64_t index = 0;
     int r;
 
@@ -67,8 +68,8 @@ static int recover(const struct manager_options *options, struct env *env,
     if (r == 0)
         r = raft_node_recover(txn, &self->member, &index);
     if (r == RAFT_NODE_ABSENT)
-        return failed(mem_format("%s: it has joined a cluster and has nothing of its state yet: "
-                                 "recover another manager",
+        return failed(mem_format("%s: this manager joined a cluster but has not received any state "
+                                 "yet: recover another manager",
                                  options->dir));
     if (r == 0)
         r = txn_commit(steal(txn));
@@ -77,9 +78,9 @@ static int recover(const struct manager_options *options, struct env *env,
     log_setup(self->member.name, LOG_INFO);
     log_info("manager.recovered id=%" PRIu64 " name=%s index=%" PRIu64, self->member.id,
              self->member.name, index);
-    printf("The manager %s is the only one of its cluster now, with all that it has, up to index "
-           "%" PRIu64 ".\nStart it without --recover. The lost ones must not be started again: "
-           "give them empty directories\nand let them join.\n",
+    printf("The manager %s is now the only member of its cluster, with all its data up to index "
+           "%" PRIu64 ".\nStart it without --recover. The lost managers must not be started again: "
+                      "give them empty directories\nand let them join.\n",
            self->member.name, index);
     return STARTUP_DONE;
 }
@@ -89,7 +90,7 @@ static struct bytes bytes_of(const struct buffer *buffer)
     return (struct bytes){buffer->base, buffer->len};
 }
 
-/* Has the first leader stored it with the cluster's state? */
+/* Return whether the first leader has stored the authority with the cluster's state. */
 static bool is_stored(struct env *env, const struct buffer *authority)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -103,39 +104,41 @@ static bool is_stored(struct env *env, const struct buffer *authority)
     return found;
 }
 
-static int take_up_credentials(const struct manager_options *options, struct env *env,
-                               struct startup *out)
+static int load_credentials(const struct manager_options *options, struct env *env,
+                            struct startup *out)
 {
     int r = credentials_load(options->dir, &out->credentials);
 
     if (r == -ENOENT)
-        return failed(mem_format("%s/identity lacks a file: without its key and certificates no "
-                                 "other manager would speak to this one; give it an empty "
-                                 "directory and let it join anew",
-                                 options->dir));
+        return failed(mem_format(
+            "%s/identity is missing a file: without its key and certificates, other managers will "
+            "not accept this one; give it an empty directory and join again",
+            options->dir));
     if (r == 0 && is_stored(env, &out->credentials.authority))
-        credentials_forget(options->dir);
+        credentials_remove_authority_key(options->dir);
     if (r == 0)
-        r = credentials_kept(options->dir, out->credentials.keys, &out->authority_key);
+        r = credentials_load_authority_key(options->dir, out->credentials.keys,
+                                           &out->authority_key);
     if (r < 0 && r != -ENOENT)
         return failed_at("the identity of this manager", options->dir, r);
     return 0;
 }
 
-static int go_on(const struct manager_options *options, struct env *env, struct startup *out)
+static int resume(const struct manager_options *options, struct env *env, struct startup *out)
 {
-    char *problem = manager_identity_contradiction(options, &out->self);
+    char *problem = manager_identity_check_flags(options, &out->self);
 
     if (problem)
         return failed(problem);
     return options->recover ? recover(options, env, &out->self)
-                            : take_up_credentials(options, env, out);
+                            : load_credentials(options, env, out);
 }
 
 /* ---- a new manager */
 
-static int describe(const struct manager_options *options, const struct startup_claim *claim,
-                    struct credentials *credentials, struct buffer *out_request, struct member *out)
+static int prepare_new_member(const struct manager_options *options,
+                              const struct startup_claim *claim, struct credentials *credentials,
+                              struct buffer *out_request, struct member *out)
 {
     char *problem = manager_identity_describe(options, out);
     int r;
@@ -145,11 +148,11 @@ static int describe(const struct manager_options *options, const struct startup_
     r = claim->claim(claim->context, out);
     if (r != 0)
         return r;
-    r = credentials_begin(options->dir, credentials, out_request, out->key);
+    r = credentials_prepare_key(options->dir, credentials, out_request, out->key);
     return r < 0 ? failed_at("the key of this manager", options->dir, r) : 0;
 }
 
-static int make_token(enum token_role role, struct token *out)
+static int create_token(enum token_role role, struct token *out)
 {
     struct token token = {.role = role};
 
@@ -162,7 +165,7 @@ static int make_token(enum token_role role, struct token *out)
     return 0;
 }
 
-/* The authority that a backup holds. -ENOENT: none. */
+/* Load the authority from a restored backup. Returns -ENOENT if there is none. */
 static int find_authority(struct env *env, struct startup *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -184,27 +187,27 @@ static int find_authority(struct env *env, struct startup *out)
 }
 
 /* Issue this manager's certificate, with the authority's key. */
-static int sign(const struct startup *become, int64_t life_s, struct bytes request,
+static int sign(const struct startup *startup, int64_t life_s, struct bytes request,
                 struct buffer *out)
 {
     scope(authority_free) struct authority *authority = NULL;
     const struct authority_grant grant = {
-        .cluster = become->self.cluster,
+        .cluster = startup->self.cluster,
         .role = IDENTITY_MANAGER,
-        .id = become->self.member.id,
+        .id = startup->self.member.id,
         .now_s = time(NULL),
         .life_s = life_s,
     };
 
-    if (authority_open(bytes_of(&become->credentials.authority), bytes_of(&become->authority_key),
+    if (authority_open(bytes_of(&startup->credentials.authority), bytes_of(&startup->authority_key),
                        &authority) != 0 ||
         authority_issue(authority, &grant, request, out) != 0)
         return err_new(-EUCLEAN);
     return 0;
 }
 
-/* Make the certificate authority of a new cluster and its first manager's certificate. restored:
- * the state with the authority to keep, unless a new one is wanted; or NULL. */
+/* Create a new cluster's certificate authority and its first manager's certificate. If `restored`
+ * is not NULL, that state's authority is reused unless --new-authority was given. */
 static int certify(const struct manager_options *options, struct env *restored,
                    struct bytes request, struct startup *out)
 {
@@ -221,28 +224,29 @@ static int certify(const struct manager_options *options, struct env *restored,
     if (r == 0)
         r = credentials_save(options->dir, credentials);
     if (r == 0)
-        r = credentials_keep(options->dir, credentials->keys, bytes_of(&out->authority_key));
+        r = credentials_save_authority_key(options->dir, credentials->keys,
+                                           bytes_of(&out->authority_key));
     if (r == 0 && identity_pem_digest(bytes_of(&credentials->authority), out->token.authority) != 0)
         r = err_new(-EUCLEAN);
     memcpy(out->worker_token.authority, out->token.authority, sizeof out->token.authority);
     return r < 0 ? err_up(r) : 0;
 }
 
-/* restored: name of the cluster whose backup was restored here, or NULL. */
+/* `restored` is the name of the cluster whose backup was restored here, or NULL. */
 static int bootstrap(const struct manager_options *options, struct env *env,
                      const struct startup_claim *claim, const char *restored, struct startup *out)
 {
     scope(buffer_fini) struct buffer request = {0};
     struct member described;
-    int r = describe(options, claim, &out->credentials, &request, &described);
+    int r = prepare_new_member(options, claim, &out->credentials, &request, &described);
 
     if (r != 0)
         return r;
-    r = manager_identity_begin(&described, &out->self);
+    r = manager_identity_create(&described, &out->self);
     if (r == 0)
-        r = make_token(TOKEN_MANAGER, &out->token);
+        r = create_token(TOKEN_MANAGER, &out->token);
     if (r == 0)
-        r = make_token(TOKEN_WORKER, &out->worker_token);
+        r = create_token(TOKEN_WORKER, &out->worker_token);
     if (r == 0 && restored)
         snprintf(out->self.cluster, sizeof out->self.cluster, "%s", restored);
     if (r == 0)
@@ -260,38 +264,38 @@ static int join_cluster(uv_loop_t *loop, const struct manager_options *options, 
 {
     scope(buffer_fini) struct buffer request = {0};
     struct member described;
-    struct join_newcomer newcomer = {.described = &described};
-    int r = describe(options, claim, &out->credentials, &request, &described);
+    struct join_applicant joiner = {.member = &described};
+    int r = prepare_new_member(options, claim, &out->credentials, &request, &described);
 
     if (r != 0)
         return r;
-    newcomer.request = bytes_of(&request);
-    r = join_run(loop, options, &newcomer, claim->source, &out->credentials, &out->self);
+    joiner.request = bytes_of(&request);
+    r = join_run(loop, options, &joiner, claim->source, &out->credentials, &out->self);
     if (r != 0)
         return r == JOIN_STOPPED ? STARTUP_DONE : STARTUP_FAILED;
     r = credentials_save(options->dir, &out->credentials);
     if (r == 0)
         r = manager_identity_save(env, &out->self);
     if (r < 0)
-        return failed_at("cannot store who it is", options->dir, r);
+        return failed_at("cannot store the identity of this manager", options->dir, r);
     log_info("manager.joined id=%" PRIu64 " cluster=%s", out->self.member.id, out->self.cluster);
     return 0;
 }
 
-/* A restored backup can begin a cluster, not join one. */
-static int begin_restored(const struct manager_options *options, struct env *env,
+/* A restored backup can create a cluster, but not join one. */
+static int start_restored(const struct manager_options *options, struct env *env,
                           const struct startup_claim *claim, const char *cluster,
                           struct startup *out)
 {
     if (!options->bootstrap)
-        return failed(mem_format("%s holds a restored backup: start it with --bootstrap, and a new "
-                                 "cluster goes on from there",
-                                 options->dir));
+        return failed(mem_format(
+            "%s holds a restored backup: start it with --bootstrap to create a new cluster from it",
+            options->dir));
     return bootstrap(options, env, claim, cluster, out);
 }
 
-int become(uv_loop_t *loop, const struct manager_options *options, struct env *env,
-           const struct startup_claim *claim, struct startup *out)
+int startup_run(uv_loop_t *loop, const struct manager_options *options, struct env *env,
+                const struct startup_claim *claim, struct startup *out)
 {
     char restored[MANAGER_CLUSTER_CHARS];
     int r = manager_identity_load(env, &out->self);
@@ -300,40 +304,40 @@ int become(uv_loop_t *loop, const struct manager_options *options, struct env *e
     if (r < 0)
         return err_up(r);
     if (r == 0)
-        return go_on(options, env, out);
+        return resume(options, env, out);
     r = manager_identity_restored(env, restored);
     if (r < 0)
         return err_up(r);
     if (r == 0)
-        return begin_restored(options, env, claim, restored, out);
+        return start_restored(options, env, claim, restored, out);
     if (options->bootstrap)
         return bootstrap(options, env, claim, NULL, out);
     if (options->join)
         return join_cluster(loop, options, env, claim, out);
-    return failed(mem_format("%s holds no state to go on from: --bootstrap begins a new cluster, "
-                             "--join joins one",
-                             options->dir));
+    return failed(
+        mem_format("%s holds no state: use --bootstrap to create a cluster, or --join to join one",
+                   options->dir));
 }
 
-void startup_fini(struct startup *become)
+void startup_fini(struct startup *startup)
 {
-    credentials_fini(&become->credentials);
-    pem_wipe(&become->authority_key);
+    credentials_fini(&startup->credentials);
+    pem_wipe(&startup->authority_key);
 }
 
 static int write_token(const char *dir, const char *name, const struct token *token)
 {
-    scope(text_free) char *draft = mem_format("%s/.%s", dir, name);
+    scope(text_free) char *temp_path = mem_format("%s/.%s", dir, name);
     scope(text_free) char *path = mem_format("%s/%s", dir, name);
     char text[TOKEN_TEXT];
     scope(text_free) char *line = mem_format("%s\n", token_format(token, text));
 
-    return err_up(file_replace_via(path, draft, text_bytes(line), 0600, FILE_FSYNC));
+    return err_up(file_replace_via(path, temp_path, text_bytes(line), 0600, FILE_FSYNC));
 }
 
-int startup_write_tokens(const char *dir, const struct startup *become)
+int startup_write_tokens(const char *dir, const struct startup *startup)
 {
-    int r = write_token(dir, "worker.token", &become->worker_token);
+    int r = write_token(dir, "worker.token", &startup->worker_token);
 
-    return r < 0 ? err_up(r) : err_up(write_token(dir, "manager.token", &become->token));
+    return r < 0 ? err_up(r) : err_up(write_token(dir, "manager.token", &startup->token));
 }

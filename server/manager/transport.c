@@ -24,7 +24,7 @@ void transport_send_vigil(struct transport *transport, uint64_t to, struct bytes
 void transport_push(struct transport *transport)
 {
     if (transport->peers)
-        peers_push(transport->peers);
+        peers_flush(transport->peers);
 }
 
 void transport_answer(struct transport *transport, uint64_t guest, struct bytes frame)
@@ -33,19 +33,19 @@ void transport_answer(struct transport *transport, uint64_t guest, struct bytes 
         peers_answer(transport->peers, guest, frame);
 }
 
-void transport_set(struct transport *transport, const struct member *members, size_t count)
+void transport_set_members(struct transport *transport, const struct member *members, size_t count)
 {
     memcpy(transport->members, members, count * sizeof *members);
     transport->member_count = count;
     if (transport->inquiries)
-        inquiries_set(transport->inquiries, members, count);
+        inquiries_set_members(transport->inquiries, members, count);
     if (transport->peers)
         peers_set(transport->peers, members, count);
 }
 
 /* ---- to the core */
 
-static void received(void *context, Peer__PeerFrame *frame)
+static void on_frame(void *context, Peer__PeerFrame *frame)
 {
     struct transport *transport = context;
     bool is_vigil = frame->body_case == PEER__PEER_FRAME__BODY_VIGIL;
@@ -68,7 +68,7 @@ static void received(void *context, Peer__PeerFrame *frame)
     core_loop_due(transport->core_loop);
 }
 
-static void lost(void *context, uint64_t peer)
+static void on_peer_lost(void *context, uint64_t peer)
 {
     struct transport *transport = context;
 
@@ -77,20 +77,20 @@ static void lost(void *context, uint64_t peer)
     if (transport->remote_broker)
         remote_broker_lost(transport->remote_broker, peer);
     if (transport->inquiries)
-        inquiries_lost(transport->inquiries, peer);
+        inquiries_on_lost(transport->inquiries, peer);
     core_peer_lost(transport->core_loop->core, peer);
     core_loop_due(transport->core_loop);
 }
 
-static void greeted(void *context, uint64_t peer, const Peer__Hello *hello)
+static void on_hello(void *context, uint64_t peer, const Peer__Hello *hello)
 {
     struct transport *transport = context;
 
     if (!transport->core_loop->core)
         return;
     if (transport->inquiries)
-        inquiries_greeted(transport->inquiries, peer, hello);
-    core_greeted(transport->core_loop->core, peer, hello);
+        inquiries_on_hello(transport->inquiries, peer, hello);
+    core_peer_hello(transport->core_loop->core, peer, hello);
     core_loop_due(transport->core_loop);
 }
 
@@ -101,7 +101,7 @@ static bool is_removed(void *context, uint64_t id)
     return transport->core_loop->core && core_has_removed(transport->core_loop->core, id);
 }
 
-static void goodbye(void *context, uint64_t from, const char *reason)
+static void on_goodbye(void *context, uint64_t from, const char *reason)
 {
     struct transport *transport = context;
 
@@ -115,7 +115,7 @@ static void goodbye(void *context, uint64_t from, const char *reason)
     uv_stop(transport->core_loop->timer.loop);
 }
 
-static void joining(void *context, uint64_t guest, Peer__PeerFrame *frame)
+static void on_join_request(void *context, uint64_t guest, Peer__PeerFrame *frame)
 {
     struct transport *transport = context;
 
@@ -127,7 +127,7 @@ static void joining(void *context, uint64_t guest, Peer__PeerFrame *frame)
     core_loop_due(transport->core_loop);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 void transport_init(struct transport *transport, struct core_loop *core_loop)
 {
@@ -136,23 +136,23 @@ void transport_init(struct transport *transport, struct core_loop *core_loop)
 
 int transport_open(struct transport *transport, const struct peers_config *config)
 {
-    struct peers_config whole = *config;
+    struct peers_config full_config = *config;
     int r;
 
-    whole.received = received;
-    whole.lost = lost;
-    whole.greeted = greeted;
-    whole.is_removed = is_removed;
-    whole.goodbye = goodbye;
-    whole.joining = joining;
-    whole.context = transport;
-    r = peers_open(transport->core_loop->timer.loop, &whole, &transport->peers);
+    full_config.received = on_frame;
+    full_config.lost = on_peer_lost;
+    full_config.on_hello = on_hello;
+    full_config.is_removed = is_removed;
+    full_config.goodbye = on_goodbye;
+    full_config.joining = on_join_request;
+    full_config.context = transport;
+    r = peers_open(transport->core_loop->timer.loop, &full_config, &transport->peers);
     if (r == 0)
         peers_set(transport->peers, transport->members, transport->member_count);
     return err_up(r);
 }
 
-static void closed(void *context)
+static void on_closed(void *context)
 {
     struct transport *transport = context;
 
@@ -162,5 +162,5 @@ static void closed(void *context)
 void transport_close(struct transport *transport)
 {
     if (transport->peers)
-        peers_close(transport->peers, closed, transport);
+        peers_close(transport->peers, on_closed, transport);
 }

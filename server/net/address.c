@@ -10,16 +10,16 @@
 #include "proto/base/err.h"
 #include "proto/base/must.h"
 
-enum { HOST_MAX = 255 }; /* Characters of a DNS name. */
+enum { HOST_MAX = 255 }; /* Max length of a DNS name. */
 
-static int complain(char *problem, int r, const char *text, const char *why)
+static int fail(char *problem, int r, const char *text, const char *error)
 {
     if (problem)
-        snprintf(problem, ADDRESS_PROBLEM, "address \"%.200s\" %s", text, why);
+        snprintf(problem, ADDRESS_PROBLEM, "address \"%.200s\" %s", text, error);
     return err_new(r);
 }
 
-/* Parse the port behind the last colon; false if it is not 0 to 65535. */
+/* Parse the port after the last colon; return false if it is not 0 to 65535. */
 static bool parse_port(const char *text, uint16_t *out)
 {
     unsigned value = 0;
@@ -35,7 +35,7 @@ static bool parse_port(const char *text, uint16_t *out)
     return true;
 }
 
-/* Split "[host]:port" or "host:port". Returns NULL, or a text that says what is wrong. */
+/* Split "[host]:port" or "host:port". Return NULL, or a static error message. */
 static const char *split(const char *text, char host[HOST_MAX + 1], bool *bracketed,
                          uint16_t *out_port)
 {
@@ -56,9 +56,9 @@ static const char *split(const char *text, char host[HOST_MAX + 1], bool *bracke
     if (end == begin)
         return "has no host, host:port is needed";
     if (end - begin > HOST_MAX)
-        return "has too long a host";
+        return "has a host name that is too long";
     if (!parse_port(colon + 1, out_port))
-        return "has no port from 0 to 65535";
+        return "must have a port from 0 to 65535";
     memcpy(host, begin, (size_t)(end - begin));
     host[end - begin] = '\0';
     return NULL;
@@ -85,22 +85,22 @@ int address_parse(const char *text, struct sockaddr_storage *out, char *problem)
     char host[HOST_MAX + 1];
     bool bracketed;
     uint16_t port;
-    const char *why = split(text, host, &bracketed, &port);
+    const char *error = split(text, host, &bracketed, &port);
     int r;
 
-    if (why)
-        return complain(problem, -EINVAL, text, why);
+    if (error)
+        return fail(problem, -EINVAL, text, error);
     r = resolve(host, bracketed ? AF_INET6 : AF_UNSPEC, AI_NUMERICHOST, &found);
     if (r != 0 && bracketed)
-        return complain(problem, -EINVAL, text, "holds no IPv6 address in its brackets");
+        return fail(problem, -EINVAL, text, "must have an IPv6 address in its brackets");
     if (r != 0)
         r = resolve(host, AF_INET, 0, &found);
     if (r != 0 && r != EAI_AGAIN)
         r = resolve(host, AF_INET6, 0, &found);
     if (r == EAI_AGAIN)
-        return complain(problem, -EAGAIN, text, "could not be resolved just now");
+        return fail(problem, -EAGAIN, text, "could not be resolved just now");
     if (r != 0)
-        return complain(problem, -ENXIO, text, "names a host that has no address");
+        return fail(problem, -ENXIO, text, "names a host that has no address");
     address_set_port(&found, port);
     *out = found;
     return 0;
@@ -120,10 +120,10 @@ const char *address_host(const struct sockaddr_storage *address, char out[ADDRES
 const char *address_format(const struct sockaddr_storage *address, char out[ADDRESS_TEXT])
 {
     char host[ADDRESS_TEXT];
-    bool six = address->ss_family == AF_INET6;
+    bool is_v6 = address->ss_family == AF_INET6;
 
     address_host(address, host);
-    snprintf(out, ADDRESS_TEXT, "%s%.48s%s:%u", six ? "[" : "", host, six ? "]" : "",
+    snprintf(out, ADDRESS_TEXT, "%s%.48s%s:%u", is_v6 ? "[" : "", host, is_v6 ? "]" : "",
              address_port(address));
     return out;
 }
@@ -146,7 +146,7 @@ void address_set_port(struct sockaddr_storage *address, uint16_t port)
     ((struct sockaddr_in *)address)->sin_port = htons(port);
 }
 
-bool address_is(const struct sockaddr_storage *a, const struct sockaddr_storage *b)
+bool address_equals(const struct sockaddr_storage *a, const struct sockaddr_storage *b)
 {
     const struct sockaddr_in *a4 = (const struct sockaddr_in *)a;
     const struct sockaddr_in *b4 = (const struct sockaddr_in *)b;
@@ -159,13 +159,13 @@ bool address_is(const struct sockaddr_storage *a, const struct sockaddr_storage 
                   &((const struct sockaddr_in6 *)b)->sin6_addr, sizeof(struct in6_addr)) == 0;
 }
 
-bool address_is_loopback(const struct sockaddr *of)
+bool address_is_loopback(const struct sockaddr *socket_address)
 {
     static const uint8_t mapped[] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127};
-    const uint8_t *address = ((const struct sockaddr_in6 *)of)->sin6_addr.s6_addr;
+    const uint8_t *address = ((const struct sockaddr_in6 *)socket_address)->sin6_addr.s6_addr;
 
-    if (of->sa_family == AF_INET)
-        return ntohl(((const struct sockaddr_in *)of)->sin_addr.s_addr) >> 24 == 127;
+    if (socket_address->sa_family == AF_INET)
+        return ntohl(((const struct sockaddr_in *)socket_address)->sin_addr.s_addr) >> 24 == 127;
     return IN6_IS_ADDR_LOOPBACK((const struct in6_addr *)address) ||
            memcmp(address, mapped, sizeof mapped) == 0;
 }

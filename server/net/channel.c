@@ -1,4 +1,4 @@
-/* OpenSSL works on memory here, and never on the socket: so no write raises SIGPIPE. */
+/* OpenSSL works on memory BIOs here, never on the socket, so no write raises SIGPIPE. */
 #include "server/net/channel.h"
 
 #include <arpa/inet.h>
@@ -18,7 +18,7 @@
 #include "server/net/address.h"
 #include "server/net/tcp.h"
 
-enum { READ_BYTES = 64 << 10, DEAD_S = 15 };
+enum { READ_BYTES = 64 << 10, KEEPALIVE_S = 15 };
 
 /* ---- the socket */
 
@@ -72,7 +72,7 @@ int channel_dial(const char *address, int64_t deadline_ms, struct channel *out)
         close(fd);
         return err_up(r);
     }
-    tcp_probe(fd, DEAD_S);
+    tcp_set_keepalive(fd, KEEPALIVE_S);
     *out = (struct channel){.fd = fd};
     return 0;
 }
@@ -95,7 +95,7 @@ static int send_plain(int fd, struct bytes bytes, int64_t deadline_ms)
 }
 
 /* Outcomes: enum channel_outcome. */
-static int take_plain(int fd, struct buffer *out)
+static int receive_plain(int fd, struct buffer *out)
 {
     uint8_t bytes[READ_BYTES];
     ssize_t n = recv(fd, bytes, sizeof bytes, 0);
@@ -108,7 +108,7 @@ static int take_plain(int fd, struct buffer *out)
 
 /* ---- TLS */
 
-/* Send the records that OpenSSL has made. */
+/* Send the records that OpenSSL has produced. */
 static int flush(const struct channel *channel, int64_t deadline_ms)
 {
     BIO *records = SSL_get_wbio(channel->tls);
@@ -120,11 +120,11 @@ static int flush(const struct channel *channel, int64_t deadline_ms)
     return err_up(r);
 }
 
-/* Give OpenSSL the records that have come. Outcomes: enum channel_outcome. */
+/* Feed OpenSSL the records that have arrived. Outcomes: enum channel_outcome. */
 static int fill(const struct channel *channel)
 {
     scope(buffer_fini) struct buffer records = {0};
-    int r = take_plain(channel->fd, &records);
+    int r = receive_plain(channel->fd, &records);
 
     if (r == 0)
         must_do(BIO_write(SSL_get_rbio(channel->tls), records.base, (int)records.len) > 0);
@@ -148,7 +148,7 @@ static int failure(const SSL *tls)
     }
 }
 
-static int shake_hands(const struct channel *channel, int64_t deadline_ms)
+static int handshake(const struct channel *channel, int64_t deadline_ms)
 {
     for (;;) {
         int result = SSL_connect(channel->tls), r;
@@ -166,7 +166,7 @@ static int shake_hands(const struct channel *channel, int64_t deadline_ms)
     }
 }
 
-/* Gives; NULL: the file has no certificate. */
+/* Return NULL if the file has no certificate. The caller frees the result. */
 static SSL *new_client(const struct channel_trust *trust)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
@@ -177,7 +177,8 @@ static SSL *new_client(const struct channel_trust *trust)
     SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
     if (!trust->file)
         SSL_CTX_set_default_verify_paths(context);
-    else if (!trust->is_all) /* The machine's bundle is slow to read; its directory has the same. */
+    /* The system's bundle is slow to read; its directory has the same certificates. */
+    else if (!trust->is_exclusive)
         SSL_CTX_set_default_verify_dir(context);
     if (!trust->file || SSL_CTX_load_verify_file(context, trust->file) == 1) {
         tls = SSL_new(context);
@@ -209,12 +210,12 @@ int channel_secure(struct channel *channel, const char *host, const struct chann
     if (!channel->tls)
         return err_new(-ENOKEY);
     SSL_set_bio(channel->tls, new_memory(), new_memory());
-    return expect_host(channel->tls, host) ? err_up(shake_hands(channel, deadline_ms))
+    return expect_host(channel->tls, host) ? err_up(handshake(channel, deadline_ms))
                                            : err_new(-EINVAL);
 }
 
 /* Outcomes: enum channel_outcome. */
-static int take_secure(const struct channel *channel, struct buffer *out)
+static int receive_secure(const struct channel *channel, struct buffer *out)
 {
     uint8_t bytes[READ_BYTES];
     size_t before = out->len;
@@ -232,7 +233,7 @@ static int take_secure(const struct channel *channel, struct buffer *out)
     return n == SSL_ERROR_WANT_READ ? CHANNEL_WAIT : CHANNEL_END;
 }
 
-/* ---- either */
+/* ---- with or without TLS */
 
 bool channel_is_private(const struct channel *channel)
 {
@@ -254,9 +255,9 @@ int channel_send(struct channel *channel, struct bytes bytes, int64_t deadline_m
     return err_up(flush(channel, deadline_ms));
 }
 
-int channel_take(struct channel *channel, struct buffer *out)
+int channel_receive(struct channel *channel, struct buffer *out)
 {
-    int r = channel->tls ? take_secure(channel, out) : take_plain(channel->fd, out);
+    int r = channel->tls ? receive_secure(channel, out) : receive_plain(channel->fd, out);
 
     return r < 0 ? err_up(r) : r;
 }
@@ -265,7 +266,7 @@ int channel_await(struct channel *channel, int64_t deadline_ms, struct buffer *o
 {
     int r;
 
-    while ((r = channel_take(channel, out)) == CHANNEL_WAIT) {
+    while ((r = channel_receive(channel, out)) == CHANNEL_WAIT) {
         r = wait_for(channel->fd, POLLIN, deadline_ms);
         if (r < 0)
             break;

@@ -1,6 +1,6 @@
 /*
- * A client's connection, with TLS or without, for programs that may block: the command line.
- * Nothing is kept back within it, so whoever polls `fd` misses no bytes.
+ * A client connection, with or without TLS, for programs that may block, such as the command line.
+ * It buffers no input, so polling `fd` misses no bytes.
  */
 #pragma once
 
@@ -10,48 +10,48 @@
 #include "proto/base/bytes.h"
 
 enum channel_outcome {
-    CHANNEL_WAIT = 1, /* Nothing has come: poll fd. */
-    CHANNEL_END = 2,  /* The other end has closed it. */
+    CHANNEL_WAIT = 1, /* Nothing has arrived; poll `fd`. */
+    CHANNEL_END = 2,  /* The other end has closed the connection. */
 };
 
 struct channel {
-    int fd;             /* Non-blocking; -1: closed. */
-    struct ssl_st *tls; /* NULL: plain. */
+    int fd;             /* Non-blocking; -1 when closed. */
+    struct ssl_st *tls; /* NULL for plaintext. */
 };
 
 #define CHANNEL_CLOSED ((struct channel){.fd = -1})
-#define CHANNEL_NEVER  INT64_MAX /* A deadline. */
+#define CHANNEL_NEVER  INT64_MAX /* A deadline that never expires. */
 
-/* Whose certificates are believed. */
+/* Which certificates are trusted. */
 struct channel_trust {
-    const char *file; /* Of authorities, in PEM; or NULL. */
-    bool is_all;      /* Those that this machine trusts do not count beside it. */
+    const char *file;  /* A PEM file of CA certificates, or NULL. */
+    bool is_exclusive; /* Trust only `file`, not the system's trust store as well. */
 };
 
-/* The deadline so long from now. */
+/* Return the deadline `timeout_ms` from now. */
 int64_t channel_deadline(unsigned timeout_ms);
 
 /* Connect to HOST:PORT. Errors are those of address_parse() and connect(), and -ETIMEDOUT. */
 int channel_dial(const char *address, int64_t deadline_ms, struct channel *out);
 
-/* Go on with TLS. host: a name or an IP address. -ENOKEY: trust->file has no certificate;
- * -EKEYREJECTED: the server's is of another authority; -EADDRNOTAVAIL: it is not for this host;
- * -EKEYEXPIRED; -EPROTO. */
+/* Start TLS. `host` is a name or an IP address. Return -ENOKEY if trust->file has no certificate,
+ * -EKEYREJECTED if the server's certificate is from another authority, -EADDRNOTAVAIL if it is not
+ * for this host, -EKEYEXPIRED, or -EPROTO. */
 int channel_secure(struct channel *channel, const char *host, const struct channel_trust *trust,
                    int64_t deadline_ms);
 
-/* Can nobody listen? It has TLS, or stays within this machine. */
+/* Return whether the channel is safe from eavesdropping: it uses TLS or stays on this machine. */
 bool channel_is_private(const struct channel *channel);
 
 int channel_send(struct channel *channel, struct bytes bytes, int64_t deadline_ms);
 
-/* Append what has come, without waiting. Outcomes: enum channel_outcome. */
-int channel_take(struct channel *channel, struct buffer *out);
+/* Append the bytes that have arrived, without blocking. Outcomes: enum channel_outcome. */
+int channel_receive(struct channel *channel, struct buffer *out);
 
-/* The same, but it waits in place of CHANNEL_WAIT. -ETIMEDOUT. */
+/* Like channel_receive(), but block instead of returning CHANNEL_WAIT. May return -ETIMEDOUT. */
 int channel_await(struct channel *channel, int64_t deadline_ms, struct buffer *out);
 
-/* A closed one is fine. */
+/* Accepts a closed channel. */
 void channel_close(struct channel *channel);
 
 static inline void channel_close_scoped(struct channel *channel)

@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-enum { JOIN_BYTES = 16 << 10 }; /* Copying fewer bytes is cheaper than another chunk. */
+enum { JOIN_BYTES = 16 << 10 }; /* Below this size, copying is cheaper than another chunk. */
 
 static struct buffer *chunks_add(struct chunks *chunks)
 {
@@ -68,7 +68,7 @@ void chunks_take(struct chunks *chunks, struct buffer *buffer)
     buffer_fini(buffer);
 }
 
-uv_buf_t *chunks_pieces(const struct chunks *chunks)
+uv_buf_t *chunks_to_bufs(const struct chunks *chunks)
 {
     uv_buf_t *pieces = mem_new_array(uv_buf_t, chunks->count);
 

@@ -1,6 +1,6 @@
 /*
- * A queue of bytes to be sent, in chunks: small writes are joined, large buffers taken without a
- * copy, and all chunks can be sent by one writev().
+ * A queue of bytes to send, in chunks. Small writes are coalesced, large buffers are adopted
+ * without a copy, and one writev() can send all chunks.
  */
 #pragma once
 
@@ -8,25 +8,26 @@
 
 #include "proto/base/bytes.h"
 
-/* All zeroes is empty. */
+/* A zeroed struct is empty. */
 struct chunks {
     struct buffer *all;
     size_t count;
     size_t cap;
-    size_t bytes; /* In all of them. */
+    size_t bytes; /* Total over all chunks. */
 };
 
 void chunks_fini(struct chunks *chunks);
 void chunks_clear(struct chunks *chunks); /* Keeps the array. */
 
-/* Drop `count` bytes from the front, or all if there are fewer. */
+/* Drop the first `count` chunks, which must exist. */
 void chunks_drop(struct chunks *chunks, size_t count);
 
-/* Append. Copies. */
+/* Append a copy of `bytes`. */
 void chunks_append(struct chunks *chunks, struct bytes bytes);
 
-/* Append. Takes the contents of the buffer and leaves it empty. */
+/* Append the contents of `buffer`, taking ownership of them and leaving it empty. */
 void chunks_take(struct chunks *chunks, struct buffer *buffer);
 
-/* The chunks, `count` of them, for uv_write(). Borrows the bytes; gives the array, for free(). */
-uv_buf_t *chunks_pieces(const struct chunks *chunks);
+/* Return the `count` chunks as an array for uv_write(). The caller frees the array; the bytes are
+ * borrowed. */
+uv_buf_t *chunks_to_bufs(const struct chunks *chunks);

@@ -13,9 +13,9 @@ enum { BACKLOG = 512 };
 struct listener {
     struct listener_config config;
     uv_tcp_t tcp;
-    unsigned accepted; /* Streams that are not freed yet: they point to the listener. */
+    unsigned accepted; /* Streams that have not been freed yet; they point to the listener. */
     bool is_closed;
-    bool is_full; /* That was logged. */
+    bool is_full; /* The limit was reached, and that has been logged. */
     void (*closed)(void *context);
     void *closed_context;
 };
@@ -26,7 +26,7 @@ static void listener_release(struct listener *listener)
         free(listener);
 }
 
-static void stream_gone(void *context)
+static void on_stream_freed(void *context)
 {
     struct listener *listener = context;
 
@@ -37,7 +37,7 @@ static void stream_gone(void *context)
     listener_release(listener);
 }
 
-static void turn_away(struct listener *listener, struct stream *stream)
+static void reject(struct listener *listener, struct stream *stream)
 {
     char peer[ADDRESS_TEXT];
 
@@ -48,13 +48,13 @@ static void turn_away(struct listener *listener, struct stream *stream)
     stream_close(stream, NULL, NULL);
 }
 
-static void listener_ready(uv_stream_t *tcp, int status)
+static void on_connection(uv_stream_t *tcp, int status)
 {
     struct listener *listener = tcp->data;
     struct stream *stream = NULL;
-    int r = status < 0
-                ? status
-                : stream_accept(&listener->tcp, &listener->config, stream_gone, listener, &stream);
+    int r = status < 0 ? status
+                       : stream_accept(&listener->tcp, &listener->config, on_stream_freed, listener,
+                                       &stream);
 
     if (r < 0) {
         log_warning("net.accept_failed port=%u error=\"%s\"", listener_port(listener),
@@ -62,12 +62,12 @@ static void listener_ready(uv_stream_t *tcp, int status)
         return;
     }
     if (listener->accepted++ >= listener->config.connections_max)
-        turn_away(listener, stream);
+        reject(listener, stream);
     else
         listener->config.accepted(listener->config.context, stream);
 }
 
-static void listener_gone(uv_handle_t *handle)
+static void on_listener_closed(uv_handle_t *handle)
 {
     struct listener *listener = handle->data;
     void (*closed)(void *context) = listener->closed;
@@ -79,7 +79,7 @@ static void listener_gone(uv_handle_t *handle)
         closed(context);
 }
 
-static int take_place(struct listener *listener, const struct listener_config *config)
+static int bind_or_adopt(struct listener *listener, const struct listener_config *config)
 {
     int r;
 
@@ -107,9 +107,9 @@ int listener_open(uv_loop_t *loop, const struct listener_config *config, struct 
     listener->config = *config;
     listener->config.at = NULL; /* Borrowed during this call only. */
     listener->tcp.data = listener;
-    r = take_place(listener, config);
+    r = bind_or_adopt(listener, config);
     if (r == 0)
-        r = uv_listen((uv_stream_t *)&listener->tcp, BACKLOG, listener_ready);
+        r = uv_listen((uv_stream_t *)&listener->tcp, BACKLOG, on_connection);
     if (r < 0) {
         listener_close(listener, NULL, NULL);
         return err_new(r);
@@ -122,7 +122,7 @@ void listener_close(struct listener *listener, void (*closed)(void *context), vo
 {
     listener->closed = closed;
     listener->closed_context = context;
-    uv_close((uv_handle_t *)&listener->tcp, listener_gone);
+    uv_close((uv_handle_t *)&listener->tcp, on_listener_closed);
 }
 
 uint16_t listener_port(const struct listener *listener)

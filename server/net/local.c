@@ -10,19 +10,20 @@
 
 #include "proto/base/err.h"
 
-/* Build the address. *out_dir is a descriptor to keep open while it is used, or -1 if the path is
- * short enough. */
+/* Build the address. *out_dir is a descriptor that must stay open while the address is used, or -1
+ * if the path is short enough. */
 static int make_address(const char *dir, const char *name, struct sockaddr_un *out, int *out_dir)
 {
-    size_t room = sizeof out->sun_path;
+    size_t path_size = sizeof out->sun_path;
     int fd = -1;
 
     *out = (struct sockaddr_un){.sun_family = AF_UNIX};
-    if ((size_t)snprintf(out->sun_path, room, "%s/%s", dir, name) >= room) {
+    if ((size_t)snprintf(out->sun_path, path_size, "%s/%s", dir, name) >= path_size) {
         fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
         if (fd < 0)
             return err_new(-errno);
-        if ((size_t)snprintf(out->sun_path, room, "/proc/self/fd/%d/%s", fd, name) >= room) {
+        if ((size_t)snprintf(out->sun_path, path_size, "/proc/self/fd/%d/%s", fd, name) >=
+            path_size) {
             close(fd);
             return err_new(-ENAMETOOLONG);
         }
@@ -54,9 +55,9 @@ static int dial(int fd, const struct sockaddr_un *address, int backlog)
     return 0;
 }
 
-/* Open a socket and call how() with its address. */
+/* Open a socket and call `attach` with its address. */
 static int open_socket(const char *dir, const char *name,
-                       int (*how)(int fd, const struct sockaddr_un *address, int backlog),
+                       int (*attach)(int fd, const struct sockaddr_un *address, int backlog),
                        int backlog, int *out)
 {
     struct sockaddr_un address;
@@ -66,7 +67,7 @@ static int open_socket(const char *dir, const char *name,
     if (r < 0)
         return err_up(r);
     fd = new_socket();
-    r = fd < 0 ? err_new(-errno) : how(fd, &address, backlog);
+    r = fd < 0 ? err_new(-errno) : attach(fd, &address, backlog);
     if (dir_fd >= 0)
         close(dir_fd);
     if (r < 0 && fd >= 0)

@@ -1,21 +1,22 @@
 /*
- * Unix domain sockets by directory and name, to reach processes on this machine.
+ * Unix domain sockets by directory and name, for reaching processes on this machine.
  *
- * A socket's address has at most 107 bytes. Longer paths are reached through /proc/self/fd with an
- * open descriptor of the directory, so any directory will do.
+ * A socket address has at most 107 bytes. Longer paths go through /proc/self/fd with an open
+ * descriptor of the directory, so any directory works.
  */
 #pragma once
 
 #define OPERATOR_SOCKET "operator.sock" /* In a manager's directory: HTTP. */
 #define ASK_SOCKET      "ask.sock"      /* In a manager's directory: proto/ask.proto. */
-#define ASK_PROTOCOL    "cais-ask/1"    /* The same, on an upgraded connection to the API. */
+#define ASK_PROTOCOL    "cais-ask/1"    /* ask.proto on an upgraded connection to the API. */
 
-/* Listen on DIR/NAME, for the owner alone (mode 0600). Replaces an existing socket, so call it only
- * if no other process can be serving there. *out is non-blocking. */
+/* Listen on DIR/NAME, for the owner only (mode 0600). Replaces an existing socket, so call this
+ * only if no other process can be serving there. *out is non-blocking. */
 int local_listen(const char *dir, const char *name, int backlog, int *out);
 
-/* Connect to DIR/NAME. *out is non-blocking. -ENOENT, -ECONNREFUSED: no process serves there. */
+/* Connect to DIR/NAME. *out is non-blocking. -ENOENT or -ECONNREFUSED means that no process is
+ * serving there. */
 int local_dial(const char *dir, const char *name, int *out);
 
-/* Remove the socket. Fine if there is none. */
+/* Remove the socket, if it exists. */
 void local_remove(const char *dir, const char *name);

@@ -12,15 +12,15 @@
 
 bool directory_has(const char *path, const char *name)
 {
-    char *whole = mem_format("%s/%s", path, name);
-    bool has = access(whole, F_OK) == 0;
+    char *full_path = mem_format("%s/%s", path, name);
+    bool has = access(full_path, F_OK) == 0;
 
-    free(whole);
+    free(full_path);
     return has;
 }
 
-/* Find the pid in /proc/locks, with lines as "1: FLOCK  ADVISORY  WRITE 4711 fe:01:1234 0 EOF". 0:
- * none. */
+/* Return the pid from /proc/locks, or 0. Lines look like "1: FLOCK  ADVISORY  WRITE 4711 fe:01:1234
+ * 0 EOF". */
 static int find_holder(FILE *locks, unsigned long long inode)
 {
     char line[256];
@@ -36,7 +36,7 @@ static int find_holder(FILE *locks, unsigned long long inode)
     return 0;
 }
 
-char *master_of(const char *path)
+char *directory_lock_holder(const char *path)
 {
     scope(file_fclose) FILE *locks = fopen("/proc/locks", "re");
     struct stat st;

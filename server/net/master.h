@@ -1,13 +1,14 @@
 /*
- * Tells whether a directory is a manager's or a worker's, and which process uses it.
+ * Helpers for finding out whether a directory is a manager's or a worker's, and which process has
+ * locked it.
  */
 #pragma once
 
 #include <stdbool.h>
 
-/* Whether the directory `path` has such a file or directory; name may be a path below it. */
+/* Return whether the directory `path` contains `name`, which may be a relative path. */
 bool directory_has(const char *path, const char *name);
 
-/* The process that holds the directory's lock (flock): "process 4711 (cais)", or "another process"
- * if it cannot be found. Gives. */
-char *master_of(const char *path);
+/* Describe the process that holds the directory's flock: "process 4711 (cais)", or "another
+ * process" if it cannot be found. The caller frees the result. */
+char *directory_lock_holder(const char *path);

@@ -2,63 +2,62 @@
 
 #include "proto/base/must.h"
 
-enum {
-    PORTION_BYTES = 256 << 10
-}; /* Bytes to encrypt at a time, or one chunk if that is larger. */
+enum { BATCH_BYTES = 256 << 10 }; /* Bytes to encrypt at a time, or one chunk if that is larger. */
 
-void outflow_fini(struct outflow *outflow)
+void output_queue_fini(struct output_queue *output_queue)
 {
-    chunks_fini(&outflow->waiting);
-    chunks_fini(&outflow->sending);
+    chunks_fini(&output_queue->waiting);
+    chunks_fini(&output_queue->sending);
 }
 
-size_t outflow_queued(const struct outflow *outflow)
+size_t output_queue_bytes(const struct output_queue *output_queue)
 {
-    return outflow->waiting.bytes + outflow->sending_owned;
+    return output_queue->waiting.bytes + output_queue->sending_owned;
 }
 
-bool outflow_has(const struct outflow *outflow, const struct tls *tls, bool is_open)
+bool output_queue_has_data(const struct output_queue *output_queue, const struct tls *tls,
+                           bool is_open)
 {
-    return (is_open && outflow->waiting.count > 0) || (tls && tls_has_output(tls));
+    return (is_open && output_queue->waiting.count > 0) || (tls && tls_has_output(tls));
 }
 
-static int encipher(struct outflow *outflow, struct tls *tls)
+static int encrypt_batch(struct output_queue *output_queue, struct tls *tls)
 {
     size_t count = 0, bytes = 0;
     int r = 0;
 
-    while (r == 0 && count < outflow->waiting.count && bytes < PORTION_BYTES) {
-        const struct buffer *chunk = &outflow->waiting.all[count++];
+    while (r == 0 && count < output_queue->waiting.count && bytes < BATCH_BYTES) {
+        const struct buffer *chunk = &output_queue->waiting.all[count++];
 
         bytes += chunk->len;
         r = tls_write(tls, (struct bytes){chunk->base, chunk->len});
     }
-    chunks_drop(&outflow->waiting, count);
-    outflow->sending_owned = bytes;
+    chunks_drop(&output_queue->waiting, count);
+    output_queue->sending_owned = bytes;
     return r;
 }
 
-int outflow_begin(struct outflow *outflow, struct tls *tls, bool is_open)
+int output_queue_begin(struct output_queue *output_queue, struct tls *tls, bool is_open)
 {
-    struct chunks empty = outflow->sending;
+    struct chunks empty = output_queue->sending;
     struct buffer out = {0};
     int r;
 
     must(empty.count == 0);
     if (!tls) {
-        outflow->sending = outflow->waiting;
-        outflow->sending_owned = outflow->sending.bytes;
-        outflow->waiting = empty;
+        output_queue->sending = output_queue->waiting;
+        output_queue->sending_owned = output_queue->sending.bytes;
+        output_queue->waiting = empty;
         return 0;
     }
-    r = is_open ? encipher(outflow, tls) : 0;
+    r = is_open ? encrypt_batch(output_queue, tls) : 0;
     tls_take_output(tls, &out);
-    chunks_take(&outflow->sending, &out);
+    chunks_take(&output_queue->sending, &out);
     return r;
 }
 
-void outflow_sent(struct outflow *outflow)
+void output_queue_sent(struct output_queue *output_queue)
 {
-    chunks_clear(&outflow->sending);
-    outflow->sending_owned = 0;
+    chunks_clear(&output_queue->sending);
+    output_queue->sending_owned = 0;
 }

@@ -1,9 +1,9 @@
 /*
- * The output of a connection: bytes of its owner that wait, and the portion that the kernel has to
- * send.
+ * A connection's send queue: the owner's waiting bytes, and the batch that is being handed to the
+ * kernel.
  *
- * With TLS, bytes are encrypted only when they move from one to the other, so that few are in
- * memory twice. Messages of TLS itself go first.
+ * With TLS, bytes are encrypted only when they move from the first to the second, so that few are
+ * in memory twice. TLS's own messages go first.
  */
 #pragma once
 
@@ -12,25 +12,26 @@
 #include "server/net/chunks.h"
 #include "server/net/tls/tls.h"
 
-/* All zeroes is empty. */
-struct outflow {
+/* A zeroed struct is empty. */
+struct output_queue {
     struct chunks waiting;
     struct chunks sending;
-    size_t sending_owned; /* Count of the owner's bytes in it. */
+    size_t sending_owned; /* How many of the owner's bytes `sending` holds. */
 };
 
-void outflow_fini(struct outflow *outflow);
+void output_queue_fini(struct output_queue *output_queue);
 
-/* The owner's bytes that were not sent yet. */
-size_t outflow_queued(const struct outflow *outflow);
+/* Return how many of the owner's bytes have not been sent yet. */
+size_t output_queue_bytes(const struct output_queue *output_queue);
 
-/* Whether there is something to send. tls: NULL without TLS; is_open: the owner's bytes may be
- * sent. */
-bool outflow_has(const struct outflow *outflow, const struct tls *tls, bool is_open);
+/* Return whether there is something to send. `tls` is NULL without TLS; `is_open` means that the
+ * owner's bytes may be sent. */
+bool output_queue_has_data(const struct output_queue *output_queue, const struct tls *tls,
+                           bool is_open);
 
-/* Move what waits, or a portion of it, to `sending`, which must be empty. Negative: TLS failed; its
- * alert may still be in `sending`. */
-int outflow_begin(struct outflow *outflow, struct tls *tls, bool is_open);
+/* Move all or part of the waiting bytes to `sending`, which must be empty. A negative result means
+ * that TLS failed; `sending` may still hold its alert. */
+int output_queue_begin(struct output_queue *output_queue, struct tls *tls, bool is_open);
 
-/* The portion was sent. */
-void outflow_sent(struct outflow *outflow);
+/* Report that `sending` has been sent. */
+void output_queue_sent(struct output_queue *output_queue);

@@ -38,7 +38,7 @@ static int listen_at(const struct sockaddr_storage *at, int *out)
     return 0;
 }
 
-static void hang_up(uv_poll_t *poll, int status, int events)
+static void reject_connections(uv_poll_t *poll, int status, int events)
 {
     const struct port *port = poll->data;
     int fd;
@@ -65,7 +65,7 @@ int port_hold(uv_loop_t *loop, const struct sockaddr_storage *at, struct port **
         return err_up(r);
     }
     port->poll.data = port;
-    must_succeed(uv_poll_start(&port->poll, UV_READABLE, hang_up));
+    must_succeed(uv_poll_start(&port->poll, UV_READABLE, reject_connections));
     *out = port;
     return 0;
 }

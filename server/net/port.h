@@ -1,7 +1,7 @@
 /*
- * Reserves a port until its server is ready: a socket listens on it, so that no other process can
- * have the port, and connections are closed at once. The server later takes the socket over.
- * Belongs to one loop.
+ * Reserves a port until its server is ready. A socket listens on it, so no other process can bind
+ * it, and connections are closed immediately. The server later takes over the socket. Belongs to
+ * one loop.
  */
 #pragma once
 
@@ -10,12 +10,12 @@
 
 struct port;
 
-/* Reserve the port. Gives *out. -EADDRINUSE, -EADDRNOTAVAIL, -EACCES, ... */
+/* Reserve the port. The caller releases *out. Errors: -EADDRINUSE, -EADDRNOTAVAIL, -EACCES, ... */
 int port_hold(uv_loop_t *loop, const struct sockaddr_storage *at, struct port **out);
 
-/* Hand the port over. Takes port. Gives the socket, which listens, is non-blocking, and
- * close-on-exec. */
+/* Free `port` and return its listening socket, which is non-blocking and close-on-exec. The caller
+ * owns the socket. */
 int port_take(struct port *port);
 
-/* Release the port. Takes port; NULL is fine. */
+/* Release the port and free `port`. Accepts NULL. */
 void port_drop(struct port *port);

@@ -12,7 +12,7 @@ struct queue {
     void (*closed)(void *context);
     void *closed_context;
 
-    uv_mutex_t mutex; /* Guards the fields below, and keeps a closed handle from being woken. */
+    uv_mutex_t mutex; /* Guards the fields below, and prevents waking a closed handle. */
     struct list items;
     size_t count;
     bool is_closed;
@@ -29,11 +29,11 @@ static void deliver(struct queue *queue)
     uv_mutex_unlock(&queue->mutex);
     if (list_is_empty(&items))
         return;
-    queue->config.took(queue->config.context, &items);
+    queue->config.on_items(queue->config.context, &items);
     must(list_is_empty(&items));
 }
 
-static void woken(uv_async_t *wake)
+static void on_wake(uv_async_t *wake)
 {
     struct queue *queue = wake->data;
 
@@ -46,11 +46,11 @@ int queue_open(uv_loop_t *loop, const struct queue_config *config, struct queue 
     struct queue *queue = mem_new(struct queue);
     int r;
 
-    must(config->took);
+    must(config->on_items);
     queue->config = *config;
     queue->wake.data = queue;
     list_init(&queue->items);
-    r = uv_async_init(loop, &queue->wake, woken);
+    r = uv_async_init(loop, &queue->wake, on_wake);
     if (r < 0) {
         free(queue);
         return err_new(r);
@@ -62,17 +62,17 @@ int queue_open(uv_loop_t *loop, const struct queue_config *config, struct queue 
 
 bool queue_push(struct queue *queue, struct list *item)
 {
-    bool room;
+    bool has_space;
 
     uv_mutex_lock(&queue->mutex);
-    room = !queue->is_closed && queue->count < queue->config.max;
-    if (room) {
+    has_space = !queue->is_closed && queue->count < queue->config.max;
+    if (has_space) {
         list_append(&queue->items, item);
         if (queue->count++ == 0) /* Only the first link has to wake the loop. */
             must_do(uv_async_send(&queue->wake) == 0);
     }
     uv_mutex_unlock(&queue->mutex);
-    return room;
+    return has_space;
 }
 
 static void wake_closed(uv_handle_t *handle)

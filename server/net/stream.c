@@ -14,18 +14,19 @@
 
 /*
  * Written bytes wait in `out`. The first write starts an idle handle, which runs before the loop
- * polls again and sends all of them in one request; while that is under way, others wait. This is
- * an idle handle and not a prepare handle because the loop does not block while one is active: so
- * bytes that another prepare callback writes, as at the end of a turn, are sent at once, too.
+ * polls again and sends them all in one request; further bytes wait while that is in progress. It
+ * is an idle handle rather than a prepare handle because the loop does not block while one is
+ * active. So bytes that another prepare callback writes, as at the end of a turn, are also sent
+ * immediately.
  *
- * If a call of the owner finds that the connection has failed, `reason` is set, and the idle handle
- * tells the owner.
+ * If one of the owner's calls finds that the connection has failed, `reason` is set, and the idle
+ * handle notifies the owner.
  */
 
 enum {
     READ_BYTES = 64 << 10,
-    CROWD = 64,      /* Handshakes that may always begin in one iteration of the loop. */
-    BEHIND_MS = 200, /* An iteration that has taken this long is overloaded. */
+    HANDSHAKE_BURST = 64, /* Handshakes that may always start in one loop iteration. */
+    OVERLOAD_MS = 200,    /* An iteration that has taken this long means overload. */
 };
 
 struct stream {
@@ -36,30 +37,30 @@ struct stream {
     uv_timer_t timer;
     uv_connect_t connecting;
     uv_write_t writing;
-    struct tls *tls; /* NULL: plain. */
+    struct tls *tls; /* NULL for plaintext. */
     uint64_t handshake_ms;
-    struct outflow out;
-    int reason;        /* Why it ended; the owner was not told yet. */
+    struct output_queue out;
+    int reason;        /* Why it ended; the owner may not have been notified yet. */
     bool is_connected; /* TCP is connected. */
     bool is_open;      /* The owner's bytes can be sent. */
     bool is_sending;
-    bool is_asked;
-    bool is_late;        /* Timed out, but for input that has already arrived. */
-    bool may_be_refused; /* Accepted, and nothing was received yet. */
+    bool wants_writable;
+    bool is_late;        /* Timed out, unless input has already arrived. */
+    bool may_be_refused; /* Accepted, and nothing has been received yet. */
     bool is_ended;       /* ended() was called. */
     bool is_closing;
     unsigned handles; /* Handles that are not closed yet. */
     void (*closed)(void *context);
     void *closed_context;
-    void (*gone)(void *context); /* For the listener; NULL: a stream_connect(). */
-    void *gone_context;
+    void (*on_freed)(void *context); /* For the listener; NULL after stream_connect(). */
+    void *on_freed_context;
 };
 
 static void stream_free(struct stream *stream)
 {
-    if (stream->gone)
-        stream->gone(stream->gone_context);
-    outflow_fini(&stream->out);
+    if (stream->on_freed)
+        stream->on_freed(stream->on_freed_context);
+    output_queue_fini(&stream->out);
     tls_free(stream->tls);
     free(stream);
 }
@@ -82,32 +83,32 @@ static bool is_over(const struct stream *stream)
     return stream->is_ended || stream->is_closing || stream->reason < 0;
 }
 
-/* Whether bytes can be passed to the kernel. */
+/* Return whether bytes can be passed to the kernel. */
 static bool may_send(const struct stream *stream)
 {
     return stream->is_connected && !stream->is_sending && !is_over(stream);
 }
 
-/* Whether to call the owner's writable(). */
-static bool may_ask(const struct stream *stream)
+/* Return whether to call the owner's writable(). */
+static bool should_call_writable(const struct stream *stream)
 {
-    return stream->is_open && stream->is_asked && stream->out.waiting.count == 0;
+    return stream->is_open && stream->wants_writable && stream->out.waiting.count == 0;
 }
 
-static bool has_to_send(const struct stream *stream)
+static bool has_output(const struct stream *stream)
 {
-    return outflow_has(&stream->out, stream->tls, stream->is_open);
+    return output_queue_has_data(&stream->out, stream->tls, stream->is_open);
 }
 
-static void stream_turn(uv_idle_t *idle);
+static void on_idle(uv_idle_t *idle);
 
 static void schedule(struct stream *stream)
 {
     if (!stream->is_ended && !stream->is_closing)
-        must_do(uv_idle_start(&stream->idle, stream_turn) == 0);
+        must_do(uv_idle_start(&stream->idle, on_idle) == 0);
 }
 
-/* The connection is over: stop reading. stream_tell() tells the owner. */
+/* Mark the connection as ended and stop reading. notify_ended() notifies the owner. */
 static void stream_end(struct stream *stream, int reason)
 {
     must(reason < 0);
@@ -118,8 +119,8 @@ static void stream_end(struct stream *stream, int reason)
     uv_timer_stop(&stream->timer);
 }
 
-/* Call ended() if the connection is over. Only from the loop. */
-static void stream_tell(struct stream *stream)
+/* Call ended() if the connection has ended. Call this only from the loop. */
+static void notify_ended(struct stream *stream)
 {
     if (stream->reason == 0 || stream->is_ended || stream->is_closing)
         return;
@@ -128,67 +129,69 @@ static void stream_tell(struct stream *stream)
     stream->owner.ended(stream->owner.context, stream->reason);
 }
 
-static void written(uv_write_t *request, int status)
+static void on_written(uv_write_t *request, int status)
 {
     struct stream *stream = request->data;
 
     stream->is_sending = false;
-    outflow_sent(&stream->out);
+    output_queue_sent(&stream->out);
     if (status < 0 && !stream->is_closing)
         stream_end(stream, status);
-    if (has_to_send(stream) || stream->is_asked)
+    if (has_output(stream) || stream->wants_writable)
         schedule(stream);
-    stream_tell(stream);
+    notify_ended(stream);
 }
 
-/* Pass to the kernel what it accepts at once. Returns how many pieces it took entirely, and
- * shortens the next one by what was taken of that. Negative: the connection failed. */
-static int offer(struct stream *stream, uv_buf_t *pieces, unsigned count)
+/* Write what the kernel accepts immediately. Return how many buffers were written completely, and
+ * advance the next one past its written part. A negative result means that the connection
+ * failed. */
+static int try_write(struct stream *stream, uv_buf_t *bufs, unsigned count)
 {
-    int r = uv_try_write((uv_stream_t *)&stream->tcp, pieces, count);
-    size_t gone = r > 0 ? (size_t)r : 0;
+    int r = uv_try_write((uv_stream_t *)&stream->tcp, bufs, count);
+    size_t written_bytes = r > 0 ? (size_t)r : 0;
     int whole = 0;
 
     if (r < 0 && r != UV_EAGAIN)
         return r;
-    while (gone > 0 && gone >= pieces[whole].len)
-        gone -= pieces[whole++].len;
-    if (gone > 0) {
-        pieces[whole].base += gone;
-        pieces[whole].len -= gone;
+    while (written_bytes > 0 && written_bytes >= bufs[whole].len)
+        written_bytes -= bufs[whole++].len;
+    if (written_bytes > 0) {
+        bufs[whole].base += written_bytes;
+        bufs[whole].len -= written_bytes;
     }
     return whole;
 }
 
-/* Send a portion. True: it was sent, and the next may follow. */
-static bool send_portion(struct stream *stream)
+/* Send one batch. Return true if it was sent and the next may follow. */
+static bool send_batch(struct stream *stream)
 {
-    uv_buf_t *pieces;
+    uv_buf_t *bufs;
     unsigned count;
-    int r = outflow_begin(&stream->out, stream->tls, stream->is_open), taken;
+    int r = output_queue_begin(&stream->out, stream->tls, stream->is_open), taken;
 
-    pieces = chunks_pieces(&stream->out.sending);
+    bufs = chunks_to_bufs(&stream->out.sending);
     count = (unsigned)stream->out.sending.count;
-    taken = offer(stream, pieces, count);
+    taken = try_write(stream, bufs, count);
     if (taken >= 0 && (unsigned)taken < count) {
         stream->is_sending = true;
-        taken = uv_write(&stream->writing, (uv_stream_t *)&stream->tcp, pieces + taken,
-                         count - (unsigned)taken, written);
+        taken = uv_write(&stream->writing, (uv_stream_t *)&stream->tcp, bufs + taken,
+                         count - (unsigned)taken, on_written);
         if (taken < 0)
             stream->is_sending = false;
     }
-    free(pieces);
+    free(bufs);
     if (taken < 0 || r < 0)
         stream_end(stream, r < 0 ? r : taken);
     if (!stream->is_sending)
-        outflow_sent(&stream->out);
+        output_queue_sent(&stream->out);
     return may_send(stream);
 }
 
-/* Send all that waits. All output goes through here, as all input through stream_read(). */
+/* Send everything that is waiting. All output goes through here, as all input goes through
+ * stream_read(). */
 static void stream_flush(struct stream *stream)
 {
-    while (has_to_send(stream) && send_portion(stream))
+    while (has_output(stream) && send_batch(stream))
         ;
 }
 
@@ -198,24 +201,24 @@ void stream_push(struct stream *stream)
         stream_flush(stream);
 }
 
-static void stream_turn(uv_idle_t *idle)
+static void on_idle(uv_idle_t *idle)
 {
     struct stream *stream = idle->data;
 
-    if (may_send(stream) && may_ask(stream)) {
-        stream->is_asked = false;
+    if (may_send(stream) && should_call_writable(stream)) {
+        stream->wants_writable = false;
         stream->owner.writable(stream->owner.context);
     }
     uv_idle_stop(idle);
     if (may_send(stream)) {
         stream_flush(stream);
-        if (stream->is_open && stream->is_asked && !stream->is_sending)
+        if (stream->is_open && stream->wants_writable && !stream->is_sending)
             schedule(stream);
     }
-    stream_tell(stream);
+    notify_ended(stream);
 }
 
-static void stream_room(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
 {
     (void)handle;
     (void)suggested;
@@ -227,29 +230,29 @@ static void stream_opened(struct stream *stream)
 {
     stream->is_open = true;
     uv_timer_stop(&stream->timer);
-    if (stream->out.waiting.count > 0 || stream->is_asked)
+    if (stream->out.waiting.count > 0 || stream->wants_writable)
         schedule(stream);
     if (stream->owner.opened)
         stream->owner.opened(stream->owner.context);
 }
 
-/* Pass decrypted input to the owner. Negative: TLS failed, or the peer closed. */
-static int decipher(struct stream *stream)
+/* Pass decrypted input to the owner. A negative result means that TLS failed or the peer closed. */
+static int deliver_decrypted(struct stream *stream)
 {
-    uint8_t *room = mem_resize(NULL, READ_BYTES, 1);
+    uint8_t *buf = mem_resize(NULL, READ_BYTES, 1);
     int got = 1;
 
     while (got > 0 && !is_over(stream)) {
-        got = tls_read(stream->tls, room, READ_BYTES);
+        got = tls_read(stream->tls, buf, READ_BYTES);
         if (got > 0)
-            stream->owner.received(stream->owner.context, (struct bytes){room, (size_t)got});
+            stream->owner.received(stream->owner.context, (struct bytes){buf, (size_t)got});
     }
-    free(room);
+    free(buf);
     return got < 0 ? got : 0;
 }
 
-/* Refuse a new client if the loop is overloaded with handshakes: those that were begun are finished
- * in time, and the others know at once that they should try again. */
+/* Refuse a new client if the loop is overloaded with handshakes. Those in progress then finish in
+ * time, and the other clients know immediately that they should retry. */
 static bool is_refused(struct stream *stream)
 {
     struct bytes alert = tls_busy();
@@ -257,15 +260,16 @@ static bool is_refused(struct stream *stream)
     bool was_first = stream->may_be_refused;
 
     stream->may_be_refused = false;
-    if (!was_first || tls_begin(stream->tls, uv_now(stream->tcp.loop)) <= CROWD ||
-        uv_hrtime() / 1000000 < uv_now(stream->tcp.loop) + BEHIND_MS)
+    if (!was_first ||
+        tls_count_handshake(stream->tls, uv_now(stream->tcp.loop)) <= HANDSHAKE_BURST ||
+        uv_hrtime() / 1000000 < uv_now(stream->tcp.loop) + OVERLOAD_MS)
         return false;
     uv_try_write((uv_stream_t *)&stream->tcp, &piece, 1);
     stream_end(stream, -EBUSY);
     return true;
 }
 
-/* Pass input to TLS. Its answer, even an alert, is sent at once. */
+/* Pass input to TLS. Its output, even an alert, is sent immediately. */
 static void stream_feed(struct stream *stream, struct bytes bytes)
 {
     int r = tls_feed(stream->tls, bytes);
@@ -273,29 +277,29 @@ static void stream_feed(struct stream *stream, struct bytes bytes)
     if (r == 0 && tls_is_open(stream->tls) && !stream->is_open)
         stream_opened(stream);
     if (r == 0)
-        r = decipher(stream);
+        r = deliver_decrypted(stream);
     if (may_send(stream) && tls_has_output(stream->tls))
         stream_flush(stream);
     if (r < 0)
         stream_end(stream, r);
 }
 
-static void stream_read(uv_stream_t *tcp, ssize_t got, const uv_buf_t *room)
+static void stream_read(uv_stream_t *tcp, ssize_t got, const uv_buf_t *buf)
 {
     struct stream *stream = tcp->data;
 
     if (got < 0)
         stream_end(stream, (int)got);
     if (got > 0 && !is_over(stream)) {
-        struct bytes bytes = {room->base, (size_t)got};
+        struct bytes bytes = {buf->base, (size_t)got};
 
         if (stream->tls && !is_refused(stream))
             stream_feed(stream, bytes);
         else if (!stream->tls)
             stream->owner.received(stream->owner.context, bytes);
     }
-    free(room->base);
-    stream_tell(stream);
+    free(buf->base);
+    notify_ended(stream);
 }
 
 void stream_pause(struct stream *stream)
@@ -307,10 +311,10 @@ void stream_pause(struct stream *stream)
 void stream_resume(struct stream *stream)
 {
     if (stream->is_connected && !is_over(stream))
-        (void)uv_read_start((uv_stream_t *)&stream->tcp, stream_room, stream_read);
+        (void)uv_read_start((uv_stream_t *)&stream->tcp, on_alloc, stream_read);
 }
 
-void stream_pass(struct stream *stream, const struct stream_owner *owner)
+void stream_set_owner(struct stream *stream, const struct stream_owner *owner)
 {
     must(!stream->is_closing);
     must(owner->received);
@@ -318,21 +322,21 @@ void stream_pass(struct stream *stream, const struct stream_owner *owner)
     stream->owner = *owner;
 }
 
-/* TCP is connected: read, and begin the handshake with TLS. */
+/* TCP is connected: start reading, and start the TLS handshake if there is one. */
 static void stream_start(struct stream *stream)
 {
-    int r = uv_read_start((uv_stream_t *)&stream->tcp, stream_room, stream_read);
+    int r = uv_read_start((uv_stream_t *)&stream->tcp, on_alloc, stream_read);
 
     stream->is_connected = true;
     stream->is_open = !stream->tls;
     if (r < 0)
         stream_end(stream, r);
-    if (r < 0 || has_to_send(stream) || stream->is_asked)
+    if (r < 0 || has_output(stream) || stream->wants_writable)
         schedule(stream);
 }
 
-/* The loop runs timers before it reads: so input that arrived while the loop was busy is read
- * before the timeout counts. */
+/* The loop runs timers before it reads, so wait one more iteration: input that arrived while the
+ * loop was busy is then read before the timeout counts. */
 static void stream_expired(uv_timer_t *timer)
 {
     struct stream *stream = timer->data;
@@ -343,7 +347,7 @@ static void stream_expired(uv_timer_t *timer)
         return;
     }
     stream_end(stream, -ETIMEDOUT);
-    stream_tell(stream);
+    notify_ended(stream);
 }
 
 static void stream_connected(uv_connect_t *request, int status)
@@ -354,7 +358,7 @@ static void stream_connected(uv_connect_t *request, int status)
         return;
     if (status < 0) {
         stream_end(stream, status);
-        stream_tell(stream);
+        notify_ended(stream);
         return;
     }
     if (stream->tls && stream->handshake_ms > 0) {
@@ -366,7 +370,7 @@ static void stream_connected(uv_connect_t *request, int status)
         stream_opened(stream);
 }
 
-/* A stream for a new socket of this family, or for none yet (AF_UNSPEC). */
+/* Create a stream with a new socket of this family, or with none yet for AF_UNSPEC. */
 static int stream_new(uv_loop_t *loop, unsigned family, struct stream **out)
 {
     struct stream *stream = mem_new(struct stream);
@@ -399,7 +403,7 @@ int stream_connect(uv_loop_t *loop, const struct stream_connect_config *config, 
     stream->peer = *config->to;
     r = tcp_set_options(&stream->tcp, STREAM_DEAD_MS);
     if (r == 0 && config->source)
-        r = tcp_leave_from(&stream->tcp, config->source);
+        r = tcp_bind_source(&stream->tcp, config->source);
     if (r < 0) {
         stream_close(stream, NULL, NULL);
         return err_up(r);
@@ -422,7 +426,7 @@ int stream_connect(uv_loop_t *loop, const struct stream_connect_config *config, 
 }
 
 int stream_accept(uv_tcp_t *listening, const struct listener_config *config,
-                  void (*gone)(void *context), void *context, struct stream **out)
+                  void (*on_freed)(void *context), void *context, struct stream **out)
 {
     struct stream *stream = NULL;
     int len = sizeof stream->peer;
@@ -439,9 +443,9 @@ int stream_accept(uv_tcp_t *listening, const struct listener_config *config,
         stream_close(stream, NULL, NULL);
         return err_new(r);
     }
-    stream->gone = gone;
-    stream->gone_context = context;
-    stream->tls = config->tls ? tls_answer(config->tls, config->is_rpc) : NULL;
+    stream->on_freed = on_freed;
+    stream->on_freed_context = context;
+    stream->tls = config->tls ? tls_accept(config->tls, config->is_rpc) : NULL;
     stream->may_be_refused = config->is_rpc;
     stream->handshake_ms = config->handshake_ms ? config->handshake_ms : TLS_HANDSHAKE_MS;
     *out = stream;
@@ -450,7 +454,7 @@ int stream_accept(uv_tcp_t *listening, const struct listener_config *config,
 
 void stream_own(struct stream *stream, const struct stream_owner *owner)
 {
-    must(stream->gone);
+    must(stream->on_freed);
     must(!stream->is_connected);
     must(owner->received);
     must(owner->ended);
@@ -460,8 +464,8 @@ void stream_own(struct stream *stream, const struct stream_owner *owner)
     stream_start(stream);
 }
 
-/* Send all that is queued, and TLS's close_notify, as far as the kernel accepts it now. */
-static void stream_say_goodbye(struct stream *stream)
+/* Send all queued bytes and TLS's close_notify, as far as the kernel accepts them now. */
+static void flush_before_close(struct stream *stream)
 {
     if (may_send(stream))
         stream_flush(stream);
@@ -474,7 +478,7 @@ static void stream_say_goodbye(struct stream *stream)
 void stream_close(struct stream *stream, void (*closed)(void *context), void *context)
 {
     must(!stream->is_closing);
-    stream_say_goodbye(stream);
+    flush_before_close(stream);
     stream->is_closing = true;
     stream->closed = closed;
     stream->closed_context = context;
@@ -483,7 +487,7 @@ void stream_close(struct stream *stream, void (*closed)(void *context), void *co
     uv_close((uv_handle_t *)&stream->timer, handle_closed);
 }
 
-/* Whether len more bytes may be queued. Returns 0 or -ENOBUFS. */
+/* Check that `len` more bytes may be queued. Return 0 or -ENOBUFS. */
 static int stream_admit(struct stream *stream, size_t len)
 {
     must(!stream->is_closing);
@@ -521,14 +525,14 @@ int stream_write_buffer(struct stream *stream, struct buffer *buffer)
 
 size_t stream_queued(const struct stream *stream)
 {
-    return outflow_queued(&stream->out);
+    return output_queue_bytes(&stream->out);
 }
 
-void stream_ask(struct stream *stream)
+void stream_request_writable(struct stream *stream)
 {
     must(stream->owner.writable);
     must(!stream->is_closing);
-    stream->is_asked = true;
+    stream->wants_writable = true;
     if (stream->is_open && !stream->is_sending)
         schedule(stream);
 }

@@ -1,16 +1,16 @@
 /*
- * A TCP connection, with or without TLS, and the listener that accepts such. All connections to
+ * A TCP connection, with or without TLS, and the listener that accepts them. All connections to
  * other processes use this.
  *
- * All of it belongs to one uv loop and its thread. The owner is called back from the loop, never
- * from within a call of its own, and may call any function here from any callback, stream_close()
- * too. The life of a stream:
+ * Everything belongs to one uv loop and its thread. The owner is called back from the loop, never
+ * from within its own calls, and may call any function here from any callback, including
+ * stream_close(). The lifecycle of a stream:
  *
  *   stream_connect ──> opened ──┐
  *   accepted ──> stream_own ────┴─> received*, writable* ──> ended ──> stream_close
  *
- * ended() is called at most once, also for a connection that failed, and is the last callback
- * except that of stream_close(). Every stream needs a stream_close(), at any time.
+ * ended() is called at most once, also for a failed connection, and is the last callback except
+ * that of stream_close(). Every stream needs a stream_close(), which may come at any time.
  *
  * The first stream makes the process ignore SIGPIPE, which child processes inherit unless they
  * reset it.
@@ -34,112 +34,123 @@ enum {
     STREAM_DEAD_MS = 10000,
 };
 
-/* Callbacks to the owner. received() and ended() are needed, the others may be NULL. */
+/* The owner's callbacks. received() and ended() are required; the others may be NULL. */
 struct stream_owner {
-    /* Connected; with TLS, also for accepted streams: the handshake is complete. */
+    /* The connection is established. With TLS this means that the handshake is complete, and it is
+     * also called for accepted streams. */
     void (*opened)(void *context);
-    void (*received)(void *context, struct bytes bytes); /* Borrows. Never empty. */
-    void (*writable)(void *context);                     /* See stream_ask(). */
+    /* Borrows `bytes`, which is never empty. */
+    void (*received)(void *context, struct bytes bytes);
+    void (*writable)(void *context); /* See stream_request_writable(). */
 
-    /* The connection is over. reason: -ECONNRESET, -ECONNREFUSED, -ETIMEDOUT (connecting, the
-     * handshake or the peer took too long), another -errno, or STREAM_EOF. With TLS also -EACCES
-     * (one side refuses the other's certificate), -EBUSY (the listener is overloaded) and -EPROTO.
-     * stream_error() has details. */
+    /* The connection has ended. `reason` is -ECONNRESET, -ECONNREFUSED, -ETIMEDOUT (connecting, the
+     * handshake or the peer took too long), another -errno, or STREAM_EOF. With TLS it may also be
+     * -EACCES (one side rejected the other's certificate), -EBUSY (the listener is overloaded) or
+     * -EPROTO. stream_error() has details. */
     void (*ended)(void *context, int reason);
     void *context;
 };
 
 enum {
-    /* The peer has closed the connection in order. Negative, and no errno. An attacker on the
-     * network can forge this, even with TLS, so protocols on streams must mark their own end. */
+    /* The peer closed the connection cleanly. Negative, but not an errno. A network attacker can
+     * forge this even with TLS, so protocols on streams must mark their own end. */
     STREAM_EOF = UV_EOF,
 };
 
 struct stream_connect_config {
-    const struct sockaddr_storage *to;     /* Copies. */
+    const struct sockaddr_storage *to;     /* Copied. */
     const struct sockaddr_storage *source; /* Local address (port 0), or NULL. */
-    uint64_t timeout_ms;                   /* For connecting and handshake; 0: STREAM_DEAD_MS. */
-    uint64_t handshake_ms;      /* Not 0: for the handshake alone, once TCP is connected. */
-    const struct tls_dial *tls; /* Copies, but borrows the identity. NULL: no TLS. */
-    struct stream_owner owner;  /* Copies. */
+    uint64_t timeout_ms; /* For connecting and the handshake; 0 means STREAM_DEAD_MS. */
+    /* If nonzero, the timeout for the handshake alone, once TCP is connected. */
+    uint64_t handshake_ms;
+    const struct tls_dial *tls; /* Copied, but its identity is borrowed. NULL for no TLS. */
+    struct stream_owner owner;  /* Copied. */
 };
 
-/* Begin to connect. Gives *out. What is written before opened() is sent afterwards. The TLS
- * identity must live until opened() or ended(); reloading it later has no effect on this stream. */
+/* Start connecting. The caller closes *out. Bytes written before opened() are sent afterwards. The
+ * TLS identity must live until opened() or ended(); reloading it later does not affect this
+ * stream. */
 int stream_connect(uv_loop_t *loop, const struct stream_connect_config *config,
                    struct stream **out);
 
-/* Take over an accepted stream, and begin to read. Call once, in accepted() or later. */
+/* Take over an accepted stream and start reading. Call this once, in accepted() or later. */
 void stream_own(struct stream *stream, const struct stream_owner *owner);
 
-/* Close. Takes the stream. Queued bytes are offered to the kernel once, without waiting. No
- * callback follows but closed(), in a later iteration of the loop; it may be NULL. */
+/* Close and free the stream. Queued bytes are offered to the kernel once, without waiting. The only
+ * further callback is closed(), in a later loop iteration; it may be NULL. */
 void stream_close(struct stream *stream, void (*closed)(void *context), void *context);
 
-/* Queue bytes; all that is queued in one iteration of the loop is sent by one writev(). Copies.
- * -ENOBUFS: more than LIMIT_STREAM_QUEUED_BYTES would wait, since the peer does not read; nothing
- * is queued, and the owner should close. After ended(), bytes are dropped. */
+/* Queue a copy of `bytes`. Everything queued in one loop iteration is sent by one writev(). Return
+ * -ENOBUFS, and queue nothing, if more than LIMIT_STREAM_QUEUED_BYTES would be waiting because the
+ * peer is not reading; the owner should then close. After ended(), bytes are dropped. */
 int stream_write(struct stream *stream, struct bytes bytes);
 
-/* stream_write() without a copy. Takes the buffer's contents, on failure too, and leaves it
- * empty. */
+/* Like stream_write(), without a copy. Takes ownership of the buffer's contents, even on failure,
+ * and leaves it empty. */
 int stream_write_buffer(struct stream *stream, struct buffer *buffer);
 
-/* Pass queued bytes to the kernel as far as it accepts them now. For an owner that is about to
+/* Pass queued bytes to the kernel, as far as it accepts them now. For an owner that is about to
  * block. */
 void stream_push(struct stream *stream);
 
-/* Stop receiving, or go on. What was read already still comes: 64 KiB at most. A peer whose bytes
- * are not read for STREAM_DEAD_MS may take this end for dead. */
+/* Pause or resume receiving. Up to 64 KiB that were already read are still delivered. A peer whose
+ * bytes are not read for STREAM_DEAD_MS may consider this end dead. */
 void stream_pause(struct stream *stream);
 void stream_resume(struct stream *stream);
 
-/* Have another owner from now on. In opened() or received() what follows goes to it. */
-void stream_pass(struct stream *stream, const struct stream_owner *owner);
+/* Replace the owner. If called in opened() or received(), subsequent data goes to the new owner. */
+void stream_set_owner(struct stream *stream, const struct stream_owner *owner);
 
-/* Bytes that the kernel does not have yet. */
+/* Return the number of bytes that the kernel does not have yet. */
 size_t stream_queued(const struct stream *stream);
 
 /* Request one call of writable(), when the stream is open and nothing is queued. For owners that
  * produce data only when it can be sent. */
-void stream_ask(struct stream *stream);
+void stream_request_writable(struct stream *stream);
 
-/* Whether the owner's bytes can be sent: without TLS since stream_own(), else since opened(). */
+/* Return whether the owner's bytes can be sent: without TLS from stream_own() on, otherwise from
+ * opened() on. */
 bool stream_is_open(const struct stream *stream);
 
-/* The other end's address. Borrowed from the stream. */
+/* Return the peer's address, borrowed from the stream. */
 const struct sockaddr_storage *stream_peer(const struct stream *stream);
 
-/* The protocol agreed on, and the other end's identity, after opened(). TLS_NONE and NULL without
- * TLS; NULL if it has no certificate. Borrowed from the stream. */
+/* Return the negotiated protocol and the peer's identity, after opened(). Without TLS they are
+ * TLS_NONE and NULL; the identity is also NULL if the peer has no certificate. Borrowed from the
+ * stream. */
 enum tls_protocol stream_protocol(const struct stream *stream);
 const struct identity *stream_identity(const struct stream *stream);
 
-/* The reason of ended() as text for the log, with details about certificates. Borrowed from the
+/* Return the reason of ended() as a log message, with details about certificates. Borrowed from the
  * stream. */
 const char *stream_error(const struct stream *stream, int reason);
 
 struct listener_config {
-    const struct sockaddr_storage *at; /* Copies. Port 0: the kernel chooses. */
-    int socket; /* A listening socket to use instead (port.h): takes it, on failure too. 0: none. */
-    struct tls_identity *tls; /* Our certificate; outlives the listener. NULL: no TLS. */
-    bool is_rpc;              /* As in tls_answer(). Besides, an overloaded listener refuses new
-                               * clients at once, so that handshakes which have begun can be
-                               * finished. */
-    uint64_t handshake_ms;    /* Timeout of a handshake; 0: TLS_HANDSHAKE_MS. */
-    unsigned connections_max; /* More are closed at once. */
-    void (*accepted)(void *context, struct stream *stream); /* Gives. Own or close stream. */
+    const struct sockaddr_storage *at; /* Copied. With port 0 the kernel chooses. */
+    /* A listening socket to use instead (port.h), or 0. The listener takes ownership, even on
+     * failure. */
+    int socket;
+    /* The local certificate, which must outlive the listener. NULL for no TLS. */
+    struct tls_identity *tls;
+    /* As in tls_accept(). In addition, an overloaded listener refuses new clients immediately, so
+     * that handshakes in progress can finish. */
+    bool is_rpc;
+    uint64_t handshake_ms;    /* Handshake timeout; 0 means TLS_HANDSHAKE_MS. */
+    unsigned connections_max; /* Further connections are closed immediately. */
+    /* The callback must call stream_own() or stream_close(). */
+    void (*accepted)(void *context, struct stream *stream);
     void *context;
 };
 
-/* Listen. Gives *out. -EADDRINUSE, -EADDRNOTAVAIL, -EACCES, ... */
+/* Start listening. The caller closes *out. Errors: -EADDRINUSE, -EADDRNOTAVAIL, -EACCES, ... */
 int listener_open(uv_loop_t *loop, const struct listener_config *config, struct listener **out);
 
-/* Stop listening. Takes the listener; accepted streams live on. closed() may be NULL. */
+/* Stop listening and free the listener; accepted streams stay open. closed() may be NULL. */
 void listener_close(struct listener *listener, void (*closed)(void *context), void *context);
 
 uint16_t listener_port(const struct listener *listener);
 
-/* For listener.c: accept a connection. Gives *out; gone() is called when the stream is freed. */
+/* For listener.c: accept a connection. The caller closes *out; on_freed() is called when the stream
+ * is freed. */
 int stream_accept(uv_tcp_t *listening, const struct listener_config *config,
-                  void (*gone)(void *context), void *context, struct stream **out);
+                  void (*on_freed)(void *context), void *context, struct stream **out);

@@ -34,7 +34,7 @@ int tcp_set_options(uv_tcp_t *tcp, int dead_ms)
     return err_up(r);
 }
 
-int tcp_leave_from(uv_tcp_t *tcp, const struct sockaddr_storage *source)
+int tcp_bind_source(uv_tcp_t *tcp, const struct sockaddr_storage *source)
 {
     uv_os_fd_t fd;
     int r = uv_fileno((uv_handle_t *)tcp, &fd);
@@ -46,7 +46,7 @@ int tcp_leave_from(uv_tcp_t *tcp, const struct sockaddr_storage *source)
     return r < 0 ? err_new(r) : 0;
 }
 
-void tcp_probe(int fd, int dead_s)
+void tcp_set_keepalive(int fd, int dead_s)
 {
     const int each_s = dead_s / (PROBES + 1);
 

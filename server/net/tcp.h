@@ -1,5 +1,5 @@
 /*
- * Options of our TCP connections: send small writes at once, and detect dead peers.
+ * Options for Cais's TCP connections: send small writes immediately, and detect dead peers.
  */
 #pragma once
 
@@ -12,8 +12,9 @@ int tcp_set_options(uv_tcp_t *tcp, int dead_ms);
 
 /* Bind to a local address before connecting. The kernel chooses the port at connect(), so that
  * connections to different peers can share ports. */
-int tcp_leave_from(uv_tcp_t *tcp, const struct sockaddr_storage *source);
+int tcp_bind_source(uv_tcp_t *tcp, const struct sockaddr_storage *source);
 
-/* For a connection whose peer may rightly read nothing for long: disable Nagle's algorithm, and end
- * it only when keepalive probes get no answer, about dead_s after the last traffic. */
-void tcp_probe(int fd, int dead_s);
+/* For a connection whose peer may legitimately read nothing for a long time: disable Nagle's
+ * algorithm, and end it only when keepalive probes get no answer, about dead_s after the last
+ * traffic. */
+void tcp_set_keepalive(int fd, int dead_s);

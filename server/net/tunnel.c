@@ -21,24 +21,24 @@ struct tunnel {
     struct stream *stream;
     uv_timer_t idle;
     uv_write_t write;
-    struct buffer writing; /* To the local side; */
-    struct buffer waiting; /* it goes next. */
+    struct buffer writing; /* Being written to the local side. */
+    struct buffer waiting; /* To be written to the local side next. */
     bool is_writing;
-    bool is_full;        /* The stream is paused. */
-    bool local_is_over;  /* What it has sent is still on its way, */
-    bool stream_is_over; /* or what the other side has. */
-    bool is_ended;       /* ended() was called. */
+    bool is_full;         /* The stream is paused. */
+    bool local_ended;     /* The local side has closed; its last bytes may still be in flight. */
+    bool is_stream_ended; /* The stream has ended; its last bytes may still be in flight. */
+    bool is_ended;        /* ended() was called. */
     bool is_closing;
     void (*ended)(void *context);
     void *context;
-    unsigned open; /* Handles, and the stream. */
+    unsigned open; /* Handles and the stream that are not closed yet. */
     void (*closed)(void *context);
     void *closed_context;
 };
 
-/* ---- the end */
+/* ---- closing */
 
-static void part_gone(void *context)
+static void on_part_closed(void *context)
 {
     struct tunnel *tunnel = context;
     void (*closed)(void *context) = tunnel->closed;
@@ -53,12 +53,12 @@ static void part_gone(void *context)
         closed(closed_context);
 }
 
-static void handle_gone(uv_handle_t *handle)
+static void on_handle_closed(uv_handle_t *handle)
 {
-    part_gone(handle->data);
+    on_part_closed(handle->data);
 }
 
-/* Call from the loop alone. */
+/* Call this only from the loop. */
 static void end(struct tunnel *tunnel)
 {
     if (tunnel->is_ended || tunnel->is_closing)
@@ -68,41 +68,41 @@ static void end(struct tunnel *tunnel)
     tunnel->ended(tunnel->context);
 }
 
-static void expired(uv_timer_t *timer)
+static void on_idle_timeout(uv_timer_t *timer)
 {
     end(timer->data);
 }
 
-static void moved(struct tunnel *tunnel)
+static void reset_idle_timer(struct tunnel *tunnel)
 {
     uv_timer_again(&tunnel->idle);
 }
 
 /* ---- from the stream to the local side */
 
-static void write_on(struct tunnel *tunnel);
+static void write_next(struct tunnel *tunnel);
 
-static void written(uv_write_t *write, int status)
+static void on_written(uv_write_t *write, int status)
 {
     struct tunnel *tunnel = write->data;
 
     tunnel->is_writing = false;
     if (tunnel->is_closing)
         return;
-    moved(tunnel);
+    reset_idle_timer(tunnel);
     if (status < 0)
         end(tunnel);
     else
-        write_on(tunnel);
+        write_next(tunnel);
 }
 
-static void write_on(struct tunnel *tunnel)
+static void write_next(struct tunnel *tunnel)
 {
     struct buffer sent = tunnel->writing;
     uv_buf_t piece;
 
     if (tunnel->waiting.len == 0) {
-        if (tunnel->stream_is_over)
+        if (tunnel->is_stream_ended)
             end(tunnel);
         return;
     }
@@ -110,7 +110,7 @@ static void write_on(struct tunnel *tunnel)
     tunnel->waiting = sent;
     buffer_clear(&tunnel->waiting);
     piece = uv_buf_init((char *)tunnel->writing.base, (unsigned)tunnel->writing.len);
-    if (uv_write(&tunnel->write, &tunnel->local.any, &piece, 1, written) < 0) {
+    if (uv_write(&tunnel->write, &tunnel->local.any, &piece, 1, on_written) < 0) {
         end(tunnel);
         return;
     }
@@ -126,10 +126,10 @@ static void stream_received(void *context, struct bytes bytes)
 
     if (tunnel->is_ended)
         return;
-    moved(tunnel);
+    reset_idle_timer(tunnel);
     buffer_append(&tunnel->waiting, bytes.base, bytes.len);
     if (!tunnel->is_writing)
-        write_on(tunnel);
+        write_next(tunnel);
     if (tunnel->waiting.len < TUNNEL_WAITING_BYTES || tunnel->is_full)
         return;
     tunnel->is_full = true;
@@ -141,32 +141,32 @@ static void stream_ended(void *context, int reason)
     struct tunnel *tunnel = context;
 
     (void)reason;
-    tunnel->stream_is_over = true;
+    tunnel->is_stream_ended = true;
     if (!tunnel->is_writing)
         end(tunnel);
 }
 
 /* ---- from the local side to the stream */
 
-static void give_room(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
 {
     (void)handle, (void)suggested;
     *out = uv_buf_init(mem_resize(NULL, PIECE_BYTES, 1), PIECE_BYTES);
 }
 
-static void local_received(uv_stream_t *local, ssize_t n, const uv_buf_t *room)
+static void local_received(uv_stream_t *local, ssize_t n, const uv_buf_t *buf)
 {
     struct tunnel *tunnel = local->data;
 
     if (n > 0) {
-        moved(tunnel);
-        must_succeed(stream_write(tunnel->stream, (struct bytes){room->base, (size_t)n}));
+        reset_idle_timer(tunnel);
+        must_succeed(stream_write(tunnel->stream, (struct bytes){buf->base, (size_t)n}));
     }
-    free(room->base);
-    tunnel->local_is_over |= n < 0;
+    free(buf->base);
+    tunnel->local_ended |= n < 0;
     if (n < 0 || stream_queued(tunnel->stream) >= TUNNEL_WAITING_BYTES) {
         uv_read_stop(local);
-        stream_ask(tunnel->stream);
+        stream_request_writable(tunnel->stream);
     }
 }
 
@@ -177,14 +177,14 @@ static void stream_writable(void *context)
 
     if (tunnel->is_ended)
         return;
-    moved(tunnel);
-    if (tunnel->local_is_over)
+    reset_idle_timer(tunnel);
+    if (tunnel->local_ended)
         end(tunnel);
     else
-        (void)uv_read_start(&tunnel->local.any, give_room, local_received);
+        (void)uv_read_start(&tunnel->local.any, on_alloc, local_received);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static int open_local(uv_loop_t *loop, struct tunnel *tunnel, int fd)
 {
@@ -222,13 +222,13 @@ int tunnel_open(uv_loop_t *loop, const struct tunnel_config *config, struct tunn
     tunnel->context = config->context;
     tunnel->open = HANDLES + 1;
     if (r == 0)
-        r = uv_read_start(&tunnel->local.any, give_room, local_received);
+        r = uv_read_start(&tunnel->local.any, on_alloc, local_received);
     if (r < 0) {
         tunnel_close(tunnel, NULL, NULL);
         return err_new(r);
     }
-    stream_pass(tunnel->stream, &owner);
-    uv_timer_start(&tunnel->idle, expired, config->idle_ms, config->idle_ms);
+    stream_set_owner(tunnel->stream, &owner);
+    uv_timer_start(&tunnel->idle, on_idle_timeout, config->idle_ms, config->idle_ms);
     *out = tunnel;
     return 0;
 }
@@ -239,7 +239,7 @@ void tunnel_close(struct tunnel *tunnel, void (*closed)(void *context), void *co
     tunnel->is_closing = true;
     tunnel->closed = closed;
     tunnel->closed_context = context;
-    stream_close(tunnel->stream, part_gone, tunnel);
-    uv_close((uv_handle_t *)&tunnel->local, handle_gone);
-    uv_close((uv_handle_t *)&tunnel->idle, handle_gone);
+    stream_close(tunnel->stream, on_part_closed, tunnel);
+    uv_close((uv_handle_t *)&tunnel->local, on_handle_closed);
+    uv_close((uv_handle_t *)&tunnel->idle, on_handle_closed);
 }

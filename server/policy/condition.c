@@ -13,7 +13,7 @@ struct comparison {
     bool is_negated;
 };
 
-/* What IAM calls them, without a set operator before and IfExists behind. */
+/* IAM's operator names, without the set operator prefix and the IfExists suffix. */
 static const struct comparison comparisons[] = {
     {"StringEquals", OPERAND_TEXT, EQUAL, false},
     {"StringNotEquals", OPERAND_TEXT, EQUAL, true},
@@ -37,7 +37,7 @@ static const struct comparison comparisons[] = {
     {"DateLessThanEquals", OPERAND_TIME, LESS_OR_EQUAL, false},
     {"DateGreaterThan", OPERAND_TIME, GREATER, false},
     {"DateGreaterThanEquals", OPERAND_TIME, GREATER_OR_EQUAL, false},
-    {"Bool", OPERAND_TRUTH, EQUAL, false},
+    {"Bool", OPERAND_BOOL, EQUAL, false},
     {"BinaryEquals", OPERAND_BINARY, EQUAL, false},
     {"IpAddress", OPERAND_NETWORK, EQUAL, false},
     {"NotIpAddress", OPERAND_NETWORK, EQUAL, true},
@@ -45,18 +45,21 @@ static const struct comparison comparisons[] = {
 
 /* How many of the request's values must hold. */
 enum quantifier {
-    AS_ONE, /* The key has one value. Of several, one matches, or with Not none does. */
+    /* The key should have one value. With several, one must match, or for a negated operator
+     * none. */
+    SINGLE_VALUE,
     ANY_VALUE,
     ALL_VALUES,
 };
 
 struct condition {
-    const struct comparison *comparison; /* NULL: Null. */
+    const struct comparison *comparison; /* NULL for the Null operator. */
     enum quantifier quantifier;
     bool if_exists;
     const char *key;
-    const char *unsupported;       /* Its key or a variable's, if no request has that; or NULL. */
-    const union operand *operands; /* For Null: truth. */
+    /* Its key or a variable's key, if Cais does not support it; or NULL. */
+    const char *unsupported;
+    const union operand *operands; /* Booleans for the Null operator. */
     size_t count;
 };
 
@@ -70,8 +73,8 @@ static const struct comparison *find_comparison(const char *name, size_t len)
     return NULL;
 }
 
-/* Parse "ForAnyValue:StringLikeIfExists" into the first members of *out. */
-static bool parse_operator(struct reading *reading, const char *name, struct condition *out)
+/* Parse an operator such as "ForAnyValue:StringLikeIfExists" into the first fields of *out. */
+static bool parse_operator(struct policy_parser *parser, const char *name, struct condition *out)
 {
     static const char any[] = "ForAnyValue:", all[] = "ForAllValues:", if_exists[] = "IfExists";
     const char *at = name;
@@ -93,43 +96,43 @@ static bool parse_operator(struct reading *reading, const char *name, struct con
         len -= strlen(if_exists);
     }
     out->comparison = find_comparison(at, len);
-    return out->comparison || refuse(reading, "there is no condition operator \"%.64s\"", name);
+    return out->comparison || refuse(parser, "there is no condition operator \"%.64s\"", name);
 }
 
-/* A value as text. Quotes are optional around numbers and truth values. Returns NULL for others. */
-static const char *text_of(const json_t *json, enum operand_type type, char room[32])
+/* Return a value as a string, or NULL for another type. Numbers and booleans need not be quoted. */
+static const char *text_of(const json_t *json, enum operand_type type, char buf[32])
 {
     if (json_is_string(json))
         return json_string_value(json);
     if (json_is_boolean(json))
         return json_is_true(json) ? "true" : "false";
     if (json_is_integer(json))
-        snprintf(room, 32, "%" JSON_INTEGER_FORMAT, json_integer_value(json));
+        snprintf(buf, 32, "%" JSON_INTEGER_FORMAT, json_integer_value(json));
     else if (json_is_real(json) && type == OPERAND_NUMBER)
-        snprintf(room, 32, "%.17g", json_real_value(json));
+        snprintf(buf, 32, "%.17g", json_real_value(json));
     else
         return NULL;
-    return room;
+    return buf;
 }
 
-static bool parse_values(struct reading *reading, const char *name, json_t *json,
+static bool parse_values(struct policy_parser *parser, const char *name, json_t *json,
                          struct condition *condition)
 {
-    enum operand_type type = condition->comparison ? condition->comparison->type : OPERAND_TRUTH;
+    enum operand_type type = condition->comparison ? condition->comparison->type : OPERAND_BOOL;
     union operand *operands;
 
-    if (!reading_count(reading, condition->key, json, &condition->count))
+    if (!policy_parser_count(parser, condition->key, json, &condition->count))
         return false;
-    operands = reading_take(reading, condition->count, sizeof *operands);
+    operands = policy_parser_alloc(parser, condition->count, sizeof *operands);
     for (size_t i = 0; i < condition->count; i++) {
-        const char *why = "a string was expected";
-        char room[32];
-        const char *text = text_of(many_at(json, i), type, room);
+        const char *error = "a string was expected";
+        char buf[32];
+        const char *text = text_of(many_at(json, i), type, buf);
 
         if (!text ||
-            !operand_parse(type, text, reading->has_variables, reading->arena, &operands[i], &why))
-            return refuse(reading, "%.64s of %.128s: \"%.128s\": %s", name, condition->key,
-                          text ? text : "", why);
+            !operand_parse(type, text, parser->has_variables, parser->arena, &operands[i], &error))
+            return refuse(parser, "%.64s of %.128s: \"%.128s\": %s", name, condition->key,
+                          text ? text : "", error);
     }
     condition->operands = operands;
     return true;
@@ -158,34 +161,34 @@ static size_t count_tests(json_t *json)
     return count;
 }
 
-/* Parse the tests of one operator. *count is how many are in items. */
-static bool parse_tests(struct reading *reading, const char *name, json_t *tests,
+/* Parse the tests of one operator. *count is the number of used `items`. */
+static bool parse_tests(struct policy_parser *parser, const char *name, json_t *tests,
                         struct condition *items, size_t *count)
 {
     struct condition shape;
     const char *key;
     json_t *values;
 
-    if (!parse_operator(reading, name, &shape))
+    if (!parse_operator(parser, name, &shape))
         return false;
     if (!json_is_object(tests))
-        return refuse(reading, "%.64s is an object of condition keys and their values", name);
+        return refuse(parser, "%.64s must be an object of condition keys and their values", name);
     json_object_foreach(tests, key, values)
     {
         struct condition *condition = &items[(*count)++];
 
         *condition = shape;
-        condition->key = reading_copy(reading, key);
+        condition->key = policy_parser_copy(parser, key);
         if (!key_is_known(key))
-            return refuse(reading, "there is no condition key \"%.128s\"", key);
-        if (!parse_values(reading, name, values, condition))
+            return refuse(parser, "there is no condition key \"%.128s\"", key);
+        if (!parse_values(parser, name, values, condition))
             return false;
-        each_key(condition, key_note_unsupported, &condition->unsupported);
+        each_key(condition, key_record_unsupported, &condition->unsupported);
     }
     return true;
 }
 
-bool conditions_parse(struct reading *reading, json_t *json, struct conditions *out)
+bool conditions_parse(struct policy_parser *parser, json_t *json, struct conditions *out)
 {
     struct condition *items;
     const char *name;
@@ -193,11 +196,11 @@ bool conditions_parse(struct reading *reading, json_t *json, struct conditions *
     size_t count = 0;
 
     if (!json_is_object(json))
-        return refuse(reading, "Condition is an object of operators");
-    items = reading_take(reading, count_tests(json), sizeof *items);
+        return refuse(parser, "Condition must be an object of operators");
+    items = policy_parser_alloc(parser, count_tests(json), sizeof *items);
     json_object_foreach(json, name, tests)
     {
-        if (!parse_tests(reading, name, tests, items, &count))
+        if (!parse_tests(parser, name, tests, items, &count))
             return false;
     }
     *out = (struct conditions){items, count};
@@ -218,17 +221,18 @@ const char *conditions_unsupported_key(const struct conditions *conditions)
     return NULL;
 }
 
-/* ---- deciding */
+/* ---- evaluation */
 
-/* Whether one value of the request holds: it matches one of the policy's, or with Not none. */
+/* Return whether one value of the request holds: it matches one of the policy's values, or for a
+ * negated operator none. */
 static bool holds_for(const struct condition *condition, const char *value,
-                      const struct policy_question *question)
+                      const struct policy_request *request)
 {
     const struct comparison *comparison = condition->comparison;
 
     for (size_t i = 0; i < condition->count; i++)
         if (operand_matches(comparison->type, comparison->relation, &condition->operands[i], value,
-                            question))
+                            request))
             return !comparison->is_negated;
     return comparison->is_negated;
 }
@@ -236,7 +240,7 @@ static bool holds_for(const struct condition *condition, const char *value,
 static bool holds_absent(const struct condition *condition)
 {
     switch (condition->quantifier) {
-    case AS_ONE:
+    case SINGLE_VALUE:
         return condition->if_exists || condition->comparison->is_negated;
     case ANY_VALUE:
         return condition->if_exists;
@@ -246,46 +250,46 @@ static bool holds_absent(const struct condition *condition)
     return false;
 }
 
-static bool is_null_as_said(const struct condition *condition, bool is_null)
+static bool null_test_holds(const struct condition *condition, bool is_null)
 {
     for (size_t i = 0; i < condition->count; i++)
-        if (condition->operands[i].truth == is_null)
+        if (condition->operands[i].boolean == is_null)
             return true;
     return false;
 }
 
-static bool holds(const struct condition *condition, const struct policy_question *question)
+static bool holds(const struct condition *condition, const struct policy_request *request)
 {
-    const struct policy_key *key = key_of_question(question, condition->key);
+    const struct policy_key *key = key_in_request(request, condition->key);
     bool needs_all;
 
     if (!condition->comparison)
-        return is_null_as_said(condition, !key);
+        return null_test_holds(condition, !key);
     if (!key)
         return holds_absent(condition);
     needs_all = condition->quantifier == ALL_VALUES ||
-                (condition->quantifier == AS_ONE && condition->comparison->is_negated);
+                (condition->quantifier == SINGLE_VALUE && condition->comparison->is_negated);
     for (size_t i = 0; i < key->count; i++)
-        if (holds_for(condition, key->values[i], question) != needs_all)
+        if (holds_for(condition, key->values[i], request) != needs_all)
             return !needs_all;
     return needs_all;
 }
 
-/* Requests to other services lack the key in AWS as well. */
-static bool is_undecidable(const struct condition *condition,
-                           const struct policy_question *question)
+/* Requests to other services do not have the key in AWS either. */
+static bool is_undecidable(const struct condition *condition, const struct policy_request *request)
 {
-    return condition->unsupported && key_is_of_service(condition->unsupported, question->action) &&
-           !key_of_question(question, condition->unsupported);
+    return condition->unsupported &&
+           key_belongs_to_service(condition->unsupported, request->action) &&
+           !key_in_request(request, condition->unsupported);
 }
 
-bool conditions_hold(const struct conditions *conditions, const struct policy_question *question,
+bool conditions_hold(const struct conditions *conditions, const struct policy_request *request,
                      bool fail_closed)
 {
     for (size_t i = 0; i < conditions->count; i++) {
         const struct condition *condition = &conditions->items[i];
 
-        if (!(fail_closed && is_undecidable(condition, question)) && !holds(condition, question))
+        if (!(fail_closed && is_undecidable(condition, request)) && !holds(condition, request))
             return false;
     }
     return true;

@@ -1,5 +1,6 @@
 /*
- * One test of a statement's Condition: an operator, a key and the values it is compared with.
+ * The tests in a statement's Condition. Each has an operator, a key, and the values to compare
+ * with.
  */
 #pragma once
 
@@ -13,16 +14,16 @@ struct conditions {
     size_t count;
 };
 
-/* Parse a Condition element. Returns false if it was refused. */
-bool conditions_parse(struct reading *reading, json_t *json, struct conditions *out);
+/* Parse a Condition element. Return false if it was refused. */
+bool conditions_parse(struct policy_parser *parser, json_t *json, struct conditions *out);
 
-/* Tell each key that they name, also as a variable. */
+/* Call `seen` for each key that the conditions name, including in variables. */
 void conditions_each_key(const struct conditions *conditions, policy_key_seen *seen, void *context);
 
-/* The first unsupported key that they name (keys.h), or NULL. Borrowed. */
+/* Return the first unsupported key that the conditions name (keys.h), or NULL. Borrowed. */
 const char *conditions_unsupported_key(const struct conditions *conditions);
 
-/* Whether all of them hold for the question. fail_closed: one that cannot be decided, since its key
- * is unsupported, holds. */
-bool conditions_hold(const struct conditions *conditions, const struct policy_question *question,
+/* Return whether all conditions hold for the request. With `fail_closed`, a condition that cannot
+ * be decided because its key is unsupported counts as holding. */
+bool conditions_hold(const struct conditions *conditions, const struct policy_request *request,
                      bool fail_closed);

@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "server/policy/keys.h"
 
-/* Bytes of a compiled text that no text in UTF-8 holds. */
+/* Bytes of a compiled pattern that never occur in UTF-8. */
 enum {
     ANY = 0xff,      /* '*' */
     ONE = 0xfe,      /* '?' */
@@ -14,20 +14,20 @@ enum {
 };
 
 enum {
-    VARIABLES_MAX = 16, /* In one text. */
+    VARIABLES_MAX = 16, /* Per pattern. */
     ARN_PARTS = 6,
 };
 
 struct glob_variable {
     const char *key;
-    const char *otherwise; /* NULL: no default. */
+    const char *default_value; /* NULL if there is no default. */
 };
 
 /* ---- compiling */
 
 struct compiler {
     const char *at;
-    unsigned char *end; /* Of what is compiled. */
+    unsigned char *end; /* The end of the compiled output. */
     struct arena *arena;
     struct glob_variable *variables;
     unsigned variable_count;
@@ -43,8 +43,8 @@ static char *copy(struct arena *arena, const char *text, size_t len)
     return copied;
 }
 
-/* Read the default of a variable, from the comma on. Returns false if it is malformed. */
-static bool take_default(struct compiler *compiler, const char **out)
+/* Parse a variable's default, starting at the comma. Return false if it is malformed. */
+static bool compile_default(struct compiler *compiler, const char **out)
 {
     const char *from = compiler->at + 1, *to;
 
@@ -57,21 +57,21 @@ static bool take_default(struct compiler *compiler, const char **out)
     return true;
 }
 
-static const char *take_variable(struct compiler *compiler)
+static const char *compile_variable(struct compiler *compiler)
 {
     const char *name = compiler->at + strlen("${");
     size_t len = strcspn(name, ",}");
     struct glob_variable variable = {.key = copy(compiler->arena, name, len)};
 
     compiler->at = name + len;
-    if (*compiler->at == ',' && !take_default(compiler, &variable.otherwise))
-        return "a variable's default stands in single quotes: ${aws:username, 'nobody'}";
+    if (*compiler->at == ',' && !compile_default(compiler, &variable.default_value))
+        return "a variable's default must be in single quotes: ${aws:username, 'nobody'}";
     if (*compiler->at != '}')
-        return "a variable ends with }";
+        return "a variable must end with }";
     if (!key_is_known(variable.key))
-        return "a variable is a condition key, like ${aws:username}";
+        return "a variable must be a condition key, like ${aws:username}";
     if (compiler->variable_count == VARIABLES_MAX)
-        return "a text has at most 16 variables";
+        return "a string must have at most 16 variables";
     *compiler->end++ = VARIABLE;
     *compiler->end++ = (unsigned char)compiler->variable_count;
     compiler->variables[compiler->variable_count++] = variable;
@@ -79,7 +79,7 @@ static const char *take_variable(struct compiler *compiler)
     return NULL;
 }
 
-static bool take_special(struct compiler *compiler)
+static bool compile_escape(struct compiler *compiler)
 {
     const char *at = compiler->at;
 
@@ -90,7 +90,7 @@ static bool take_special(struct compiler *compiler)
     return true;
 }
 
-static void take_character(struct compiler *compiler, unsigned syntax)
+static void compile_character(struct compiler *compiler, unsigned syntax)
 {
     unsigned char c = (unsigned char)*compiler->at++;
 
@@ -111,43 +111,44 @@ struct glob_ends glob_ends_of(struct bytes text)
     return ends;
 }
 
-/* Note what is known of the ends of texts that match: as much as is plain. */
-static void note_ends(struct glob *glob)
+/* Record the literal bytes at the ends of matching strings. */
+static void record_ends(struct glob *glob)
 {
     static const char all[] = "\xff\xff\xff\xff\xff\xff\xff\xff";
     const char *text = glob->text.base;
-    size_t behind = glob->before == glob->text.len ? glob->before : glob->behind;
-    struct bytes tail = {text + glob->text.len - behind, behind};
+    size_t suffix_len = glob->prefix_len == glob->text.len ? glob->prefix_len : glob->suffix_len;
+    struct bytes tail = {text + glob->text.len - suffix_len, suffix_len};
 
-    glob->ends.head = glob_ends_of((struct bytes){text, glob->before}).head;
+    glob->ends.head = glob_ends_of((struct bytes){text, glob->prefix_len}).head;
     glob->ends.tail = glob_ends_of(tail).tail;
-    glob->known.head = glob_ends_of((struct bytes){all, glob->before < 8 ? glob->before : 8}).head;
-    glob->known.tail = glob_ends_of((struct bytes){all, behind < 8 ? behind : 8}).tail;
+    glob->mask.head =
+        glob_ends_of((struct bytes){all, glob->prefix_len < 8 ? glob->prefix_len : 8}).head;
+    glob->mask.tail = glob_ends_of((struct bytes){all, suffix_len < 8 ? suffix_len : 8}).tail;
 }
 
-/* Find the plain text at both ends. */
+/* Find the literal prefix and suffix. */
 static void measure(struct glob *glob)
 {
     const unsigned char *text = glob->text.base;
     size_t len = glob->text.len, last = len;
 
-    glob->before = len;
+    glob->prefix_len = len;
     for (size_t i = 0; i < len; i++) {
         if (text[i] < VARIABLE)
             continue;
         if (last == len)
-            glob->before = i;
+            glob->prefix_len = i;
         last = i;
         i += text[i] == VARIABLE;
     }
     if (last < len && text[last] == ANY)
-        glob->behind = len - last - 1;
+        glob->suffix_len = len - last - 1;
     if (!glob->is_caseless)
-        note_ends(glob);
+        record_ends(glob);
 }
 
 bool glob_parse(const char *text, unsigned syntax, struct arena *arena, struct glob *out,
-                const char **out_why)
+                const char **out_error)
 {
     ProtobufCAllocator allocator = arena_allocator(arena);
     unsigned char *compiled = allocator.alloc(allocator.allocator_data, strlen(text) + 1);
@@ -156,14 +157,14 @@ bool glob_parse(const char *text, unsigned syntax, struct arena *arena, struct g
         .at = text, .end = compiled, .arena = arena, .variables = variables};
 
     while (*compiler.at) {
-        const char *why = NULL;
+        const char *error = NULL;
 
         if (!(syntax & GLOB_VARIABLES) || strncmp(compiler.at, "${", 2) != 0)
-            take_character(&compiler, syntax);
-        else if (!take_special(&compiler))
-            why = take_variable(&compiler);
-        if (why) {
-            *out_why = why;
+            compile_character(&compiler, syntax);
+        else if (!compile_escape(&compiler))
+            error = compile_variable(&compiler);
+        if (error) {
+            *out_error = error;
             return false;
         }
     }
@@ -184,12 +185,12 @@ bool glob_parse(const char *text, unsigned syntax, struct arena *arena, struct g
 struct matcher {
     const unsigned char *pattern, *pattern_end;
     const unsigned char *text, *text_end;
-    const struct bytes *values; /* Of the variables. */
+    const struct bytes *values; /* The variables' values. */
     bool is_caseless;
 };
 
-/* The first byte behind a character. */
-static const unsigned char *behind_character(const unsigned char *at, const unsigned char *end)
+/* Return the first byte after a character. */
+static const unsigned char *skip_character(const unsigned char *at, const unsigned char *end)
 {
     for (at++; at < end && (*at & 0xc0) == 0x80; at++)
         ;
@@ -207,7 +208,7 @@ static bool match_bytes(struct matcher *matcher, const void *bytes, size_t len)
     return true;
 }
 
-/* Match one element of the pattern, which is no '*', and move behind it. */
+/* Match one pattern element other than '*', and advance past it. */
 static bool match_next(struct matcher *matcher)
 {
     unsigned char element = *matcher->pattern++;
@@ -221,12 +222,12 @@ static bool match_next(struct matcher *matcher)
         return match_bytes(matcher, &element, 1);
     if (matcher->text == matcher->text_end)
         return false;
-    matcher->text = behind_character(matcher->text, matcher->text_end);
+    matcher->text = skip_character(matcher->text, matcher->text_end);
     return true;
 }
 
-/* What comes before the last '*' that was met has matched as early as it could, so only that one
- * need take more. */
+/* Everything before the most recent '*' has matched as early as possible, so only that '*' needs to
+ * backtrack. */
 static bool match(struct matcher matcher)
 {
     const unsigned char *retry = NULL, *retry_text = NULL;
@@ -247,20 +248,20 @@ static bool match(struct matcher matcher)
         }
         if (!retry || retry_text == matcher.text_end)
             return false;
-        retry_text = behind_character(retry_text, matcher.text_end);
+        retry_text = skip_character(retry_text, matcher.text_end);
         matcher.text = retry_text;
         matcher.pattern = retry;
     }
 }
 
-/* Look up the variables. Returns false if one has no value. */
-static bool resolve(const struct glob *glob, const struct policy_question *question,
+/* Look up the variables. Return false if one has no value. */
+static bool resolve(const struct glob *glob, const struct policy_request *request,
                     struct bytes values[VARIABLES_MAX])
 {
     for (unsigned i = 0; i < glob->variable_count; i++) {
         const struct glob_variable *variable = &glob->variables[i];
-        const struct policy_key *key = key_of_question(question, variable->key);
-        const char *value = key && key->count == 1 ? key->values[0] : variable->otherwise;
+        const struct policy_key *key = key_in_request(request, variable->key);
+        const char *value = key && key->count == 1 ? key->values[0] : variable->default_value;
 
         if (!value)
             return false;
@@ -284,73 +285,75 @@ static struct matcher matcher_of(const struct glob *glob, struct bytes text,
     };
 }
 
-/* Whether the text begins and ends like the pattern. */
+/* Return whether the string has the pattern's literal prefix and suffix. */
 static bool has_ends(const struct glob *glob, struct bytes text)
 {
     const char *at = text.base, *pattern = glob->text.base;
 
-    return text.len >= glob->before + glob->behind && memcmp(at, pattern, glob->before) == 0 &&
-           memcmp(at + text.len - glob->behind, pattern + glob->text.len - glob->behind,
-                  glob->behind) == 0;
+    return text.len >= glob->prefix_len + glob->suffix_len &&
+           memcmp(at, pattern, glob->prefix_len) == 0 &&
+           memcmp(at + text.len - glob->suffix_len, pattern + glob->text.len - glob->suffix_len,
+                  glob->suffix_len) == 0;
 }
 
-/* What is between the ends; all of a caseless pattern. */
+/* Return a matcher for the part between prefix and suffix, or for the whole of a caseless
+ * pattern. */
 static struct matcher matcher_between(const struct glob *glob, struct bytes text,
                                       const struct bytes *values)
 {
     struct matcher matcher = matcher_of(glob, text, values);
 
     if (!glob->is_caseless) {
-        matcher.pattern += glob->before;
-        matcher.text += glob->before;
-        matcher.pattern_end -= glob->behind;
-        matcher.text_end -= glob->behind;
+        matcher.pattern += glob->prefix_len;
+        matcher.text += glob->prefix_len;
+        matcher.pattern_end -= glob->suffix_len;
+        matcher.text_end -= glob->suffix_len;
     }
     return matcher;
 }
 
-/* Apart, since room for values costs more than most patterns. */
+/* Not inlined, since stack space for the values costs more than matching most patterns. */
 static __attribute__((noinline)) bool match_resolved(const struct glob *glob, struct bytes text,
-                                                     const struct policy_question *question)
+                                                     const struct policy_request *request)
 {
     struct bytes values[VARIABLES_MAX];
 
-    return resolve(glob, question, values) && match(matcher_between(glob, text, values));
+    return resolve(glob, request, values) && match(matcher_between(glob, text, values));
 }
 
-bool glob_match(const struct glob *glob, struct bytes text, const struct policy_question *question)
+bool glob_match(const struct glob *glob, struct bytes text, const struct policy_request *request)
 {
     static const struct bytes none = {0};
-    const unsigned char *special = (const unsigned char *)glob->text.base + glob->before;
-    size_t between = glob->text.len - glob->before - glob->behind;
+    const unsigned char *special = (const unsigned char *)glob->text.base + glob->prefix_len;
+    size_t between = glob->text.len - glob->prefix_len - glob->suffix_len;
 
     if (!glob->is_caseless) {
         if (!has_ends(glob, text))
             return false;
         if (between == 0)
-            return text.len == glob->before;
+            return text.len == glob->prefix_len;
         if (between == 1 && *special == ANY)
             return true;
     }
     if (glob->variable_count > 0)
-        return match_resolved(glob, text, question);
+        return match_resolved(glob, text, request);
     return match(matcher_between(glob, text, &none));
 }
 
-/* The end of the part that begins here; NULL if no colon ends it. A variable's index is below any
- * colon. */
+/* Return the end of the part that starts here, or NULL if no colon ends it. A variable's index is
+ * always less than ':'. */
 static const unsigned char *end_of_part(const unsigned char *at, const unsigned char *end)
 {
     return memchr(at, ':', (size_t)(end - at));
 }
 
 bool glob_match_arn(const struct glob *glob, struct bytes text,
-                    const struct policy_question *question)
+                    const struct policy_request *request)
 {
     struct bytes values[VARIABLES_MAX];
     struct matcher whole, part;
 
-    if (!resolve(glob, question, values))
+    if (!resolve(glob, request, values))
         return false;
     whole = part = matcher_of(glob, text, values);
     for (int i = 1; i < ARN_PARTS; i++) {
@@ -385,7 +388,7 @@ size_t glob_arn_resource(const struct glob *glob)
     return (size_t)(at - begin);
 }
 
-bool glob_has_variable_before(const struct glob *glob, size_t place)
+bool glob_has_variable_before(const struct glob *glob, size_t offset)
 {
-    return memchr(glob->text.base, VARIABLE, place ? place : glob->text.len) != NULL;
+    return memchr(glob->text.base, VARIABLE, offset ? offset : glob->text.len) != NULL;
 }

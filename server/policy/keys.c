@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* AWS's global condition keys. Where the end is '/', the key of a tag follows. */
+/* AWS's global condition keys. A key that ends with '/' is followed by a tag key. */
 static const char *const global[] = {
     "AssumedRoot",
     "CalledVia",
@@ -56,9 +56,9 @@ static const char *const global[] = {
     "username",
 };
 
-/* Those of S3 that Cais knows of a request (server/api/s3). Others are about what only the store
- * knows, such as an object's tags: a Deny with one would deny nothing. */
-static const char *const of_s3[] = {
+/* The S3 keys that Cais can determine for a request (server/api/s3). The others concern what only
+ * the store knows, such as an object's tags, so a Deny with one would deny nothing. */
+static const char *const s3_keys[] = {
     "ResourceAccount",
     "VersionId",
     "authType",
@@ -77,7 +77,7 @@ static const char *const of_s3[] = {
     "x-amz-storage-class",
 };
 
-/* The services that Cais serves, but for S3. */
+/* The services that Cais serves, except S3. */
 static const char *const served[] = {
     "acm",
     "application-autoscaling",
@@ -102,7 +102,7 @@ static const char *const served[] = {
     "sts",
 };
 
-/* Their keys that requests have here (server/api/access.h). */
+/* The keys of those services that Cais sets in requests (server/api/access.h). */
 static const char *const supported[] = {
     "application-autoscaling:scalable-dimension",
     "application-autoscaling:service-namespace",
@@ -210,12 +210,12 @@ bool key_is_known(const char *name)
         if (!isalnum((unsigned char)*at) && *at != '-')
             return false;
     if (strncasecmp(name, "s3:", 3) == 0)
-        return is_in(of_s3, sizeof of_s3 / sizeof *of_s3, colon + 1);
+        return is_in(s3_keys, sizeof s3_keys / sizeof *s3_keys, colon + 1);
     return strncasecmp(name, "aws:", 4) != 0 ||
            is_in(global, sizeof global / sizeof *global, colon + 1);
 }
 
-bool key_is_of_service(const char *name, const char *action)
+bool key_belongs_to_service(const char *name, const char *action)
 {
     size_t len = strcspn(action, ":");
 
@@ -225,12 +225,12 @@ bool key_is_of_service(const char *name, const char *action)
 bool key_is_unsupported(const char *name)
 {
     for (size_t i = 0; i < sizeof served / sizeof *served; i++)
-        if (key_is_of_service(name, served[i]))
+        if (key_belongs_to_service(name, served[i]))
             return !is_in(supported, sizeof supported / sizeof *supported, name);
     return false;
 }
 
-void key_note_unsupported(void *context, const char *key)
+void key_record_unsupported(void *context, const char *key)
 {
     const char **first = context;
 
@@ -243,10 +243,10 @@ const char *key_supported_at(size_t index)
     return index < sizeof supported / sizeof *supported ? supported[index] : NULL;
 }
 
-const struct policy_key *key_of_question(const struct policy_question *question, const char *name)
+const struct policy_key *key_in_request(const struct policy_request *request, const char *name)
 {
-    for (size_t i = 0; i < question->key_count; i++)
-        if (strcasecmp(question->keys[i].name, name) == 0)
-            return question->keys[i].count > 0 ? &question->keys[i] : NULL;
+    for (size_t i = 0; i < request->key_count; i++)
+        if (strcasecmp(request->keys[i].name, name) == 0)
+            return request->keys[i].count > 0 ? &request->keys[i] : NULL;
     return NULL;
 }

@@ -1,5 +1,6 @@
 /*
- * Condition keys: aws:SourceIp, ecs:cluster, aws:RequestTag/team. Their case does not matter.
+ * Condition keys, such as aws:SourceIp, ecs:cluster and aws:RequestTag/team. They are
+ * case-insensitive.
  */
 #pragma once
 
@@ -7,20 +8,22 @@
 
 #include "server/policy/policy.h"
 
-/* Whether a document may name this key: a global one of AWS, one of S3 that requests have here, or
- * any of another service's own. */
+/* Return whether a document may name this key: one of AWS's global keys, an S3 key that Cais
+ * supports, or any key of another service. */
 bool key_is_known(const char *name);
 
-/* Whether a known key belongs to a service that Cais serves, and no request has it here. */
+/* Return whether a known key belongs to a service that Cais serves, but is never set in requests
+ * here. */
 bool key_is_unsupported(const char *name);
-/* A policy_key_seen that keeps the first unsupported key in *context, a const char *. */
-void key_note_unsupported(void *context, const char *key);
-/* The keys of served services that requests have, but S3's, from 0; NULL: there are no more. Where
- * one ends with '/', the key of a tag follows. */
+/* A policy_key_seen callback that stores the first unsupported key in *context, a const char *. */
+void key_record_unsupported(void *context, const char *key);
+/* Return a supported key of the served services except S3, by index from 0, or NULL at the end. A
+ * key that ends with '/' is followed by a tag key. */
 const char *key_supported_at(size_t index);
 
-/* Whether a key belongs to the service of this action, or of this name. */
-bool key_is_of_service(const char *name, const char *action);
+/* Return whether a key belongs to the service of `action`, which may also be a bare service
+ * name. */
+bool key_belongs_to_service(const char *name, const char *action);
 
-/* What the question has for a key; NULL if it has nothing. */
-const struct policy_key *key_of_question(const struct policy_question *question, const char *name);
+/* Return the request's values for a key, or NULL if it has none. */
+const struct policy_key *key_in_request(const struct policy_request *request, const char *name);

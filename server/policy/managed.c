@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-/* ---- the parts of documents; macros, as a document is one literal */
+/* ---- document fragments; these are macros because a document is one string literal */
 
-#define LIST(...)       #__VA_ARGS__ /* Strings, as JSON has them. */
+#define LIST(...)       #__VA_ARGS__ /* JSON strings. */
 #define BOTH(a, b)      a "," b
 #define THREE(a, b, c)  a "," b "," c
 #define DOCUMENT(rules) "{\"Version\":\"2012-10-17\",\"Statement\":[" rules "]}"
@@ -62,17 +62,17 @@ static const struct managed_policy policies[] = {
        ALLOW(THREE(PULL_IMAGES, SEE_REPOSITORIES,
                    LIST("ecr:InitiateLayerUpload", "ecr:UploadLayerPart", "ecr:CompleteLayerUpload",
                         "ecr:PutImage")))),
-    AT("/", "AmazonEC2ContainerRegistryReadOnly", "To pull images, and to see what there is",
+    AT("/", "AmazonEC2ContainerRegistryReadOnly", "To pull and list images",
        ALLOW(BOTH(PULL_IMAGES, SEE_REPOSITORIES))),
     AT(ROLE, "AmazonEC2ContainerServiceAutoscaleRole",
-       "For autoscaling: to change the counts of services, and to keep alarms",
+       "For autoscaling: to change the desired counts of services, and to manage alarms",
        ALLOW(LIST("ecs:DescribeServices", "ecs:UpdateService", "cloudwatch:DescribeAlarms",
                   "cloudwatch:PutMetricAlarm"))),
     AT(ROLE, "AmazonEC2ContainerServiceEventsRole", "For rules and schedules that run tasks",
        THREE(ALLOW(LIST("ecs:RunTask")), PASS_ROLE_TO(LIST("ecs-tasks.amazonaws.com")),
              ALLOW_IF("ecs:CreateAction", LIST("RunTask"), LIST("ecs:TagResource")))),
     AT(ROLE, "AmazonEC2ContainerServiceforEC2Role",
-       "For container instances: what the agent of ECS calls",
+       "For container instances: the calls that the ECS agent makes",
        BOTH(
            ALLOW(THREE(LIST("ecs:CreateCluster", "ecs:DeregisterContainerInstance",
                             "ecs:DiscoverPollEndpoint", "ecs:Poll", "ecs:RegisterContainerInstance",
@@ -89,7 +89,7 @@ static const struct managed_policy policies[] = {
                   "elasticloadbalancing:RegisterTargets", "elasticloadbalancing:DeregisterTargets",
                   "elasticloadbalancing:ModifyListener", "elasticloadbalancing:ModifyRule"))),
     AT(ROLE, "AmazonECSInfrastructureRoleforExpressGatewayServices",
-       "For express services: to make and remove what stands around them",
+       "For express services: to create and delete their supporting resources",
        THREE(ALLOW(LIST("elasticloadbalancing:DescribeListeners",
                         "elasticloadbalancing:DescribeLoadBalancers",
                         "elasticloadbalancing:DescribeRules",
@@ -121,7 +121,7 @@ static const struct managed_policy policies[] = {
     AT(ROLE, "AmazonECSTaskExecutionRolePolicy",
        "For starting tasks: to pull images and to write logs",
        ALLOW(BOTH(PULL_IMAGES, WRITE_LOGS))),
-    AT("/", "AmazonECS_FullAccess", "Everything in ECS, and what its services need around them",
+    AT("/", "AmazonECS_FullAccess", "Everything in ECS, and the resources that its services need",
        THREE(
            ALLOW(LIST(
                "application-autoscaling:DeleteScalingPolicy",
@@ -201,7 +201,7 @@ static const struct managed_policy policies[] = {
                   "ec2:DescribeInstances", "ec2:DescribeInternetGateways",
                   "ec2:DescribeNetworkInterfaces", "ec2:DescribeRouteTables",
                   "ec2:DescribeSecurityGroups", "ec2:DescribeSubnets", "ec2:DescribeVpcs"))),
-    AT("/", "IAMFullAccess", "Everything in IAM, and by that in the end everything",
+    AT("/", "IAMFullAccess", "Everything in IAM, which can grant everything else",
        ALLOW(LIST("iam:*"))),
     AT("/", "IAMReadOnlyAccess", "To see users, roles and policies",
        ALLOW(LIST("iam:Get*", "iam:List*", "iam:SimulateCustomPolicy",

@@ -1,8 +1,9 @@
 /*
- * AWS's managed policies that people attach to the identities of ECS: in the program, read-only.
+ * The AWS managed policies that are commonly attached to ECS identities. They are built in and
+ * read-only.
  *
- * They are written after what AWS documents of them, for the services that Cais has. Their ARNs are
- * AWS's, so that what names them works unchanged.
+ * They follow AWS's documentation, for the services that Cais has. Their ARNs are AWS's, so that
+ * existing references work unchanged.
  */
 #pragma once
 
@@ -11,15 +12,15 @@
 struct managed_policy {
     const char *arn;         /* "arn:aws:iam::aws:policy/service-role/NAME" */
     const char *path;        /* "/service-role/" */
-    const char *name;        /* The end of arn. */
+    const char *name;        /* The last part of `arn`. */
     const char *description; /* One sentence. */
-    const char *document;    /* JSON; policy_parse() takes it as POLICY_IDENTITY. */
+    const char *document;    /* JSON that policy_parse() accepts as POLICY_IDENTITY. */
 };
 
 size_t managed_policy_count(void);
 
-/* In the order of their names; index is below managed_policy_count(). */
+/* Policies are sorted by name. `index` must be less than managed_policy_count(). */
 const struct managed_policy *managed_policy_at(size_t index);
 
-/* NULL if there is none with this ARN. */
+/* Return NULL if no policy has this ARN. */
 const struct managed_policy *managed_policy_find(const char *arn);

@@ -13,13 +13,13 @@
 
 enum {
     DECIMAL = 10,
-    V4_PREFIX = 96, /* Of ::ffff:0:0/96. */
+    V4_PREFIX = 96, /* Prefix length of ::ffff:0:0/96. */
     V6_BITS = 128,
 };
 
-/* ---- each reads one type of value, from a policy or a request, or returns false */
+/* ---- parsers for each type of value, from a policy or a request; each returns false on failure */
 
-/* -12, 1.5 and 1e3, but not 0x10 or inf. */
+/* Accepts -12, 1.5 and 1e3, but not 0x10 or inf. */
 static bool read_number(const char *text, double *out)
 {
     char *end;
@@ -30,8 +30,8 @@ static bool read_number(const char *text, double *out)
     return !*end && isfinite(*out);
 }
 
-/* The forms of ISO 8601 from a year to a fraction of a second, or seconds since 1970. Four digits
- * are a year. */
+/* Accepts ISO 8601 at any precision from a year to a fraction of a second, or seconds since 1970.
+ * Four digits are a year. */
 static bool read_time(const char *text, int64_t *out_ms)
 {
     static const char rest[] = "0000-01-01T00:00:00Z";
@@ -52,7 +52,7 @@ static bool read_time(const char *text, int64_t *out_ms)
     return timestamp_read(text, out_ms);
 }
 
-static bool read_truth(const char *text, bool *out)
+static bool read_bool(const char *text, bool *out)
 {
     *out = strcasecmp(text, "true") == 0;
     return *out || strcasecmp(text, "false") == 0;
@@ -69,7 +69,7 @@ static bool read_address(const char *text, struct network *out)
     return inet_pton(AF_INET, text, out->address + sizeof v4) == 1;
 }
 
-/* An address, or a range of them in CIDR form. */
+/* Accepts an address, or a range in CIDR form. */
 static bool read_network(const char *text, struct network *out)
 {
     const char *slash = strchr(text, '/');
@@ -91,58 +91,58 @@ static bool read_network(const char *text, struct network *out)
     return isdigit((unsigned char)slash[1]) && !*end && end - slash <= 4 && out->prefix <= V6_BITS;
 }
 
-/* ---- those of a policy */
+/* ---- a policy's values */
 
 static bool parse_binary(const char *text, struct arena *arena, union operand *out)
 {
     scope(buffer_fini) struct buffer binary = {0}, again = {0};
-    const char *why;
+    const char *error;
 
     if (!base64_read(text, &binary))
         return false;
     base64_append((struct bytes){binary.base, binary.len}, &again);
-    return glob_parse(buffer_text(&again), 0, arena, &out->glob, &why);
+    return glob_parse(buffer_text(&again), 0, arena, &out->glob, &error);
 }
 
 static bool parse_arn(const char *text, unsigned syntax, struct arena *arena, union operand *out,
-                      const char **out_why)
+                      const char **out_error)
 {
     if (strcmp(text, "*") == 0)
         text = "*:*:*:*:*:*";
-    if (!glob_parse(text, syntax, arena, &out->glob, out_why))
+    if (!glob_parse(text, syntax, arena, &out->glob, out_error))
         return false;
-    *out_why = "an ARN has six parts, with colons between them";
+    *out_error = "an ARN must have six parts, separated by colons";
     return glob_arn_resource(&out->glob) > 0;
 }
 
 bool operand_parse(enum operand_type type, const char *text, bool has_variables,
-                   struct arena *arena, union operand *out, const char **out_why)
+                   struct arena *arena, union operand *out, const char **out_error)
 {
     unsigned variables = has_variables ? GLOB_VARIABLES : 0;
 
     switch (type) {
     case OPERAND_TEXT:
-        return glob_parse(text, variables, arena, &out->glob, out_why);
+        return glob_parse(text, variables, arena, &out->glob, out_error);
     case OPERAND_CASELESS:
-        return glob_parse(text, variables | GLOB_CASELESS, arena, &out->glob, out_why);
+        return glob_parse(text, variables | GLOB_CASELESS, arena, &out->glob, out_error);
     case OPERAND_PATTERN:
-        return glob_parse(text, variables | GLOB_WILDCARDS, arena, &out->glob, out_why);
+        return glob_parse(text, variables | GLOB_WILDCARDS, arena, &out->glob, out_error);
     case OPERAND_ARN:
-        return parse_arn(text, variables | GLOB_WILDCARDS, arena, out, out_why);
+        return parse_arn(text, variables | GLOB_WILDCARDS, arena, out, out_error);
     case OPERAND_NUMBER:
-        *out_why = "a number was expected";
+        *out_error = "a number was expected";
         return read_number(text, &out->number);
     case OPERAND_TIME:
-        *out_why = "a time was expected, like 2026-12-24T08:00:00Z";
+        *out_error = "a time was expected, like 2026-12-24T08:00:00Z";
         return read_time(text, &out->ms);
-    case OPERAND_TRUTH:
-        *out_why = "true or false was expected";
-        return read_truth(text, &out->truth);
+    case OPERAND_BOOL:
+        *out_error = "true or false was expected";
+        return read_bool(text, &out->boolean);
     case OPERAND_BINARY:
-        *out_why = "base64 was expected";
+        *out_error = "base64 was expected";
         return parse_binary(text, arena, out);
     case OPERAND_NETWORK:
-        *out_why = "an address or a range was expected, like 203.0.113.0/24";
+        *out_error = "an address or a range was expected, like 203.0.113.0/24";
         return read_network(text, &out->network);
     }
     return false;
@@ -150,8 +150,9 @@ bool operand_parse(enum operand_type type, const char *text, bool has_variables,
 
 /* ---- comparing */
 
-/* order is below, equal to or above 0, as the request's value is less, equal or greater. */
-static bool stands(enum relation relation, int order)
+/* `order` is negative, zero or positive if the request's value is less than, equal to or greater
+ * than the policy's. */
+static bool relation_holds(enum relation relation, int order)
 {
     switch (relation) {
     case EQUAL:
@@ -186,29 +187,30 @@ static bool network_has(const struct network *network, const struct network *add
 }
 
 bool operand_matches(enum operand_type type, enum relation relation, const union operand *operand,
-                     const char *value, const struct policy_question *question)
+                     const char *value, const struct policy_request *request)
 {
     struct bytes text = {value, strlen(value)};
     struct network address;
     double number;
     int64_t ms;
-    bool truth;
+    bool boolean;
 
     switch (type) {
     case OPERAND_TEXT:
     case OPERAND_CASELESS:
     case OPERAND_PATTERN:
     case OPERAND_BINARY:
-        return glob_match(&operand->glob, text, question);
+        return glob_match(&operand->glob, text, request);
     case OPERAND_ARN:
-        return glob_match_arn(&operand->glob, text, question);
+        return glob_match_arn(&operand->glob, text, request);
     case OPERAND_NUMBER:
         return read_number(value, &number) &&
-               stands(relation, (number > operand->number) - (number < operand->number));
+               relation_holds(relation, (number > operand->number) - (number < operand->number));
     case OPERAND_TIME:
-        return read_time(value, &ms) && stands(relation, (ms > operand->ms) - (ms < operand->ms));
-    case OPERAND_TRUTH:
-        return read_truth(value, &truth) && truth == operand->truth;
+        return read_time(value, &ms) &&
+               relation_holds(relation, (ms > operand->ms) - (ms < operand->ms));
+    case OPERAND_BOOL:
+        return read_bool(value, &boolean) && boolean == operand->boolean;
     case OPERAND_NETWORK:
         return read_address(value, &address) && network_has(&operand->network, &address);
     }

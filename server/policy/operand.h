@@ -1,5 +1,5 @@
 /*
- * The values that conditions compare with: texts, numbers, times, addresses and so on.
+ * The values that conditions compare with: strings, numbers, times, addresses and so on.
  */
 #pragma once
 
@@ -8,7 +8,7 @@
 
 #include "server/policy/glob.h"
 
-/* Those up to OPERAND_ARN, and OPERAND_BINARY, are compared by a glob. */
+/* The types up to OPERAND_ARN, and OPERAND_BINARY, are compared with a glob. */
 enum operand_type {
     OPERAND_TEXT,
     OPERAND_CASELESS,
@@ -16,12 +16,13 @@ enum operand_type {
     OPERAND_ARN,
     OPERAND_NUMBER,
     OPERAND_TIME,
-    OPERAND_TRUTH,
+    OPERAND_BOOL,
     OPERAND_BINARY,
     OPERAND_NETWORK,
 };
 
-/* How the request's value must stand to the policy's. Types without an order know EQUAL alone. */
+/* The required relation of the request's value to the policy's. Unordered types support only
+ * EQUAL. */
 enum relation {
     EQUAL,
     LESS,
@@ -40,14 +41,15 @@ union operand {
     struct glob glob; /* Also binary values, as base64. */
     double number;
     int64_t ms;
-    bool truth;
+    bool boolean;
     struct network network;
 };
 
-/* Parse a policy's value. Returns false and says what it should have been. */
+/* Parse a policy's value. On failure, return false and set *out_error to what was expected. */
 bool operand_parse(enum operand_type type, const char *text, bool has_variables,
-                   struct arena *arena, union operand *out, const char **out_why);
+                   struct arena *arena, union operand *out, const char **out_error);
 
-/* Whether a request's value stands in this relation to a policy's. One of another type does not. */
+/* Return whether a request's value has this relation to a policy's. False for a value of another
+ * type. */
 bool operand_matches(enum operand_type type, enum relation relation, const union operand *operand,
-                     const char *value, const struct policy_question *question);
+                     const char *value, const struct policy_request *request);

@@ -1,9 +1,9 @@
 /*
- * Who may do what: the order in which policies count.
+ * Policy evaluation, and the order in which policies count.
  *
- * A Deny anywhere ends it. Then the policy of a resource may allow on its own, if it names the very
- * one who asks. Else a policy of the identity must allow, and so must the boundary and the policies
- * of the session, where there are any.
+ * A Deny anywhere is final. Otherwise a resource's policy can allow on its own if it names the
+ * exact caller. Failing that, an identity policy must allow, and so must the boundary and the
+ * session policies, if there are any.
  */
 #include <ctype.h>
 #include <string.h>
@@ -14,7 +14,7 @@
 
 enum { ACTION_CHARS = 256 };
 
-/* What follows if nothing in a part of the set allows. */
+/* The verdict if nothing in a part of the set allows. */
 static const enum policy_verdict refusal[POLICY_PARTS] = {
     [POLICY_OF_IDENTITY] = POLICY_NOT_ALLOWED,
     [POLICY_OF_BOUNDARY] = POLICY_NOT_ALLOWED_BY_BOUNDARY,
@@ -23,74 +23,74 @@ static const enum policy_verdict refusal[POLICY_PARTS] = {
     [POLICY_OF_TRUST] = POLICY_NOT_ALLOWED_BY_TRUST,
 };
 
-/* A question, made ready to be compared with many patterns. */
-struct asked {
-    const struct policy_question *question;
+/* A request, prepared for matching against many patterns. */
+struct prepared {
+    const struct policy_request *request;
     char lower[ACTION_CHARS];
     struct bytes action, resource;
     struct glob_ends action_ends, resource_ends;
 };
 
-/* What one policy says of a question. */
-struct opinion {
-    const struct statement *deny;  /* The first that applies, or NULL. */
-    const struct statement *allow; /* The one that allows most. */
-    enum consent consent;          /* Of allow; CONSENT_DIRECT in identities' policies. */
+/* One policy's result for a request. */
+struct evaluation {
+    const struct statement *deny;  /* The first Deny that applies, or NULL. */
+    const struct statement *allow; /* The Allow with the strongest consent. */
+    enum consent consent; /* The consent of `allow`; CONSENT_DIRECT in identity policies. */
 };
 
 /* ---- one policy */
 
 static bool globs_match(const struct globs *globs, struct bytes text, const struct glob_ends *ends,
-                        const struct policy_question *question)
+                        const struct policy_request *request)
 {
     for (size_t i = 0; i < globs->count; i++)
-        if (glob_may_match(&globs->items[i], ends) && glob_match(&globs->items[i], text, question))
+        if (glob_may_match(&globs->items[i], ends) && glob_match(&globs->items[i], text, request))
             return !globs->is_except;
     return globs->is_except;
 }
 
-/* How a statement applies: CONSENT_NONE if it does not. */
+/* Return how a statement applies, or CONSENT_NONE if it does not. */
 static enum consent applies(const struct statement *statement, enum policy_kind kind,
-                            const struct asked *asked)
+                            const struct prepared *prepared)
 {
-    const struct policy_question *question = asked->question;
+    const struct policy_request *request = prepared->request;
     enum consent consent = CONSENT_DIRECT;
 
     if (kind != POLICY_TRUST &&
-        !globs_match(&statement->resources, asked->resource, &asked->resource_ends, question))
+        !globs_match(&statement->resources, prepared->resource, &prepared->resource_ends, request))
         return CONSENT_NONE;
-    if (!globs_match(&statement->actions, asked->action, &asked->action_ends, question))
+    if (!globs_match(&statement->actions, prepared->action, &prepared->action_ends, request))
         return CONSENT_NONE;
     if (kind != POLICY_IDENTITY)
-        consent = principals_name(&statement->principals, &question->principal);
-    if (consent == CONSENT_NONE || !conditions_hold(&statement->conditions, question,
-                                                    statement->is_deny && !question->lenient))
+        consent = principals_match(&statement->principals, &request->principal);
+    if (consent == CONSENT_NONE ||
+        !conditions_hold(&statement->conditions, request, statement->is_deny && !request->lenient))
         return CONSENT_NONE;
     return consent;
 }
 
-static struct opinion ask(const struct policy *policy, const struct asked *asked)
+static struct evaluation evaluate(const struct policy *policy, const struct prepared *prepared)
 {
-    struct opinion opinion = {0};
+    struct evaluation evaluation = {0};
 
-    for (size_t i = 0; i < policy->count && !opinion.deny; i++) {
+    for (size_t i = 0; i < policy->count && !evaluation.deny; i++) {
         const struct statement *statement = &policy->statements[i];
         enum consent consent;
 
-        if (!statement->is_deny && opinion.consent == CONSENT_DIRECT)
+        if (!statement->is_deny && evaluation.consent == CONSENT_DIRECT)
             continue;
-        consent = applies(statement, policy->kind, asked);
+        consent = applies(statement, policy->kind, prepared);
         if (statement->is_deny && consent != CONSENT_NONE) {
-            opinion.deny = statement;
-        } else if (consent > opinion.consent) {
-            opinion.allow = statement;
-            opinion.consent = consent;
+            evaluation.deny = statement;
+        } else if (consent > evaluation.consent) {
+            evaluation.allow = statement;
+            evaluation.consent = consent;
         }
     }
-    return opinion;
+    return evaluation;
 }
 
-/* ---- those of one part of the set */
+/* ---- one part of the set */
 
 struct part {
     const struct policy_named *policies;
@@ -110,52 +110,53 @@ static void decide(struct part *part, enum policy_verdict verdict, const struct 
         part->decision.unsupported_key = conditions_unsupported_key(&statement->conditions);
 }
 
-/* Ask a part's policies, one of which suffices to allow. Returns whether one denies. */
-static bool denies(struct part *part, const struct asked *asked)
+/* Evaluate a part's policies, any one of which suffices to allow. Return whether one denies. */
+static bool denies(struct part *part, const struct prepared *prepared)
 {
     for (size_t i = 0; i < part->count; i++) {
         const struct policy_named *named = &part->policies[i];
-        struct opinion opinion = ask(named->policy, asked);
+        struct evaluation evaluation = evaluate(named->policy, prepared);
 
-        if (opinion.deny) {
-            decide(part, POLICY_DENIED, named, opinion.deny);
+        if (evaluation.deny) {
+            decide(part, POLICY_DENIED, named, evaluation.deny);
             return true;
         }
-        if (opinion.consent > part->consent) {
-            decide(part, POLICY_ALLOWED, named, opinion.allow);
-            part->consent = opinion.consent;
+        if (evaluation.consent > part->consent) {
+            decide(part, POLICY_ALLOWED, named, evaluation.allow);
+            part->consent = evaluation.consent;
         }
     }
     return false;
 }
 
-/* ---- all */
+/* ---- the whole set */
 
-/* Returns false if a text is longer than any pattern should be tried on. */
-static bool prepare(const struct policy_question *question, struct asked *out)
+/* Return false if a string is too long to match patterns against. */
+static bool prepare(const struct policy_request *request, struct prepared *out)
 {
-    size_t len = strlen(question->action);
+    size_t len = strlen(request->action);
 
-    *out = (struct asked){
-        .question = question,
+    *out = (struct prepared){
+        .request = request,
         .action = {out->lower, len},
-        .resource = {question->resource, strlen(question->resource)},
+        .resource = {request->resource, strlen(request->resource)},
     };
     if (len > sizeof out->lower || out->resource.len > LIMIT_POLICY_TEXT_BYTES)
         return false;
     for (size_t i = 0; i < len; i++)
-        out->lower[i] = (char)tolower((unsigned char)question->action[i]);
+        out->lower[i] = (char)tolower((unsigned char)request->action[i]);
     out->action_ends = glob_ends_of(out->action);
     out->resource_ends = glob_ends_of(out->resource);
-    for (size_t i = 0; i < question->key_count; i++)
-        for (size_t n = 0; n < question->keys[i].count; n++)
-            if (strlen(question->keys[i].values[n]) > LIMIT_POLICY_TEXT_BYTES)
+    for (size_t i = 0; i < request->key_count; i++)
+        for (size_t n = 0; n < request->keys[i].count; n++)
+            if (strlen(request->keys[i].values[n]) > LIMIT_POLICY_TEXT_BYTES)
                 return false;
     return true;
 }
 
-/* Find the part that decides when none denies. Each says what it would answer. */
-static const struct part *deciding(const struct part parts[POLICY_PARTS])
+/* Return the part that decides when none denies. Each part holds the decision that it would
+ * give. */
+static const struct part *deciding_part(const struct part parts[POLICY_PARTS])
 {
     const struct part *resource = &parts[POLICY_OF_RESOURCE], *trust = &parts[POLICY_OF_TRUST];
     enum consent consent = trust->count > 0 ? trust->consent : resource->consent;
@@ -174,7 +175,7 @@ static const struct part *deciding(const struct part parts[POLICY_PARTS])
     return &parts[POLICY_OF_IDENTITY];
 }
 
-void policy_decide(const struct policy_set *set, const struct policy_question *question,
+void policy_decide(const struct policy_set *set, const struct policy_request *request,
                    struct policy_decision *out)
 {
     bool is_trust = set->resource && set->resource->policy->kind == POLICY_TRUST;
@@ -185,21 +186,22 @@ void policy_decide(const struct policy_set *set, const struct policy_question *q
         [POLICY_OF_RESOURCE] = {.policies = set->resource, .count = set->resource && !is_trust},
         [POLICY_OF_TRUST] = {.policies = set->resource, .count = is_trust},
     };
-    struct asked asked;
+    struct prepared prepared;
 
-    must_imply(set->resource, set->resource->policy->kind != POLICY_IDENTITY); /* Names nobody. */
+    /* An identity policy has no Principal. */
+    must_imply(set->resource, set->resource->policy->kind != POLICY_IDENTITY);
     for (int i = 0; i < POLICY_PARTS; i++)
         parts[i].decision =
             (struct policy_decision){.verdict = refusal[i], .part = (enum policy_part)i};
     *out = parts[POLICY_OF_IDENTITY].decision;
-    if (!prepare(question, &asked))
+    if (!prepare(request, &prepared))
         return;
     for (int i = 0; i < POLICY_PARTS; i++)
-        if (denies(&parts[i], &asked)) {
+        if (denies(&parts[i], &prepared)) {
             *out = parts[i].decision;
-            if (question->lenient)
+            if (request->lenient)
                 out->unsupported_key = NULL;
             return;
         }
-    *out = deciding(parts)->decision;
+    *out = deciding_part(parts)->decision;
 }

@@ -2,7 +2,8 @@
 
 #include "server/policy/policy.h"
 
-/* How AWS calls the kinds of policies, after "no" and after "with an explicit deny in". */
+/* AWS's names for the kinds of policies, as used after "no" and after "with an explicit deny
+ * in". */
 static const struct {
     const char *none, *one;
 } names[POLICY_PARTS] = {
@@ -25,19 +26,19 @@ static void name_statement(const struct policy_decision *decision, struct buffer
                              decision->unsupported_key);
 }
 
-void policy_explain(const struct policy_question *question, const struct policy_decision *decision,
+void policy_explain(const struct policy_request *request, const struct policy_decision *decision,
                     struct buffer *out)
 {
-    const struct policy_principal *principal = &question->principal;
+    const struct policy_principal *principal = &request->principal;
     const char *who = principal->arn ? principal->arn : principal->service;
 
     buffer_append_format(out, "User: %s is not authorized to perform: %s on resource: %s ",
-                         who ? who : "anonymous", question->action, question->resource);
+                         who ? who : "anonymous", request->action, request->resource);
     if (decision->verdict == POLICY_DENIED) {
         buffer_append_format(out, "with an explicit deny in %s", names[decision->part].one);
         name_statement(decision, out);
         return;
     }
     buffer_append_format(out, "because no %s allows the %s action", names[decision->part].none,
-                         question->action);
+                         request->action);
 }

@@ -1,5 +1,5 @@
 /*
- * A parsed document from within: for what parses it and what decides with it.
+ * The internals of a parsed document, for the parser and the evaluator.
  */
 #pragma once
 
@@ -13,20 +13,20 @@
 struct globs {
     const struct glob *items;
     size_t count;
-    bool is_except; /* Not...: what is listed is left out. */
+    bool is_except; /* NotAction or NotResource: the listed items are excluded. */
 };
 
 struct statement {
-    const char *sid; /* NULL: none. */
+    const char *sid; /* May be NULL. */
     bool is_deny;
     struct globs actions; /* In lower case. */
     struct globs resources;
-    struct principals principals; /* Empty in an identity's policy. */
+    struct principals principals; /* Empty in an identity policy. */
     struct conditions conditions;
 };
 
 struct policy {
-    struct arena arena; /* Of all below. */
+    struct arena arena; /* Owns everything below. */
     enum policy_kind kind;
     size_t chars;
     const struct statement *statements;

@@ -1,5 +1,5 @@
 /*
- * From a document's text to what decisions are made with.
+ * Parses a policy document into the form that is evaluated.
  */
 #include <ctype.h>
 #include <jansson.h>
@@ -14,204 +14,209 @@
 
 enum { ARENA_BLOCK = 2048 }; /* Most documents are short. */
 
-/* json_decref() takes NULL. */
+/* json_decref() accepts NULL. */
 SCOPED(json_t *, json_decref);
 
-/* ---- elements, each of which returns false if it was refused */
+/* ---- elements; each parser returns false if the element was refused */
 
-/* Whether a text, up to its end, has letters, digits and these others only. */
-static bool is_of(const char *text, const char *end, const char *others)
+/* Return whether the string up to `end` has only letters, digits and the characters in `others`. */
+static bool consists_of(const char *text, const char *end, const char *others)
 {
     while (text < end && (isalnum((unsigned char)*text) || strchr(others, *text)))
         text++;
     return text == end;
 }
 
-static bool check_action(struct reading *reading, const char *text)
+static bool check_action(struct policy_parser *parser, const char *text)
 {
     const char *colon = strchr(text, ':'), *end = text + strlen(text);
 
     if (strcmp(text, "*") == 0)
         return true;
-    if (!colon || colon == text || !colon[1] || !is_of(colon + 1, end, "-*?"))
-        return refuse(reading, "Action \"%.128s\" is not like ecs:RunTask", text);
-    return strncmp(text, "*:", 2) == 0 || is_of(text, colon, "-") ||
-           refuse(reading, "Action \"%.128s\" names its service in part", text);
+    if (!colon || colon == text || !colon[1] || !consists_of(colon + 1, end, "-*?"))
+        return refuse(parser, "Action \"%.128s\" must have the form ecs:RunTask", text);
+    return strncmp(text, "*:", 2) == 0 || consists_of(text, colon, "-") ||
+           refuse(parser, "Action \"%.128s\" must name its service in full", text);
 }
 
-static bool parse_action(struct reading *reading, const char *text, struct glob *out)
+static bool parse_action(struct policy_parser *parser, const char *text, struct glob *out)
 {
-    char *lower = reading_take(reading, strlen(text) + 1, 1);
-    const char *why;
+    char *lower = policy_parser_alloc(parser, strlen(text) + 1, 1);
+    const char *error;
 
-    if (!check_action(reading, text))
+    if (!check_action(parser, text))
         return false;
-    if (reading->kind == POLICY_TRUST && strncasecmp(text, "sts:", 4) != 0)
-        return refuse(reading, "Action \"%.128s\": a trust policy is about sts:AssumeRole", text);
+    if (parser->kind == POLICY_TRUST && strncasecmp(text, "sts:", 4) != 0)
+        return refuse(
+            parser,
+            "Action \"%.128s\": a trust policy may only have sts: actions, such as sts:AssumeRole",
+            text);
     for (size_t i = 0; text[i]; i++)
         lower[i] = (char)tolower((unsigned char)text[i]);
-    return glob_parse(lower, GLOB_WILDCARDS, reading->arena, out, &why);
+    return glob_parse(lower, GLOB_WILDCARDS, parser->arena, out, &error);
 }
 
 /* Refuse an ARN that could match nothing, or whose service is not a plain name. */
-static bool check_resource(struct reading *reading, const char *text)
+static bool check_resource(struct policy_parser *parser, const char *text)
 {
     const char *service = strncmp(text, "arn:", 4) == 0 ? strchr(text + 4, ':') : NULL;
 
     if (!service)
-        return refuse(reading, "Resource \"%.128s\" is neither an ARN nor \"*\"", text);
+        return refuse(parser, "Resource \"%.128s\" is neither an ARN nor \"*\"", text);
     service++;
     if (strcspn(service, "*?$") < strcspn(service, ":") || *service == ':')
-        return refuse(reading, "Resource \"%.128s\": an ARN names its service in full", text);
+        return refuse(parser, "Resource \"%.128s\": an ARN must name its service in full", text);
     return true;
 }
 
-static bool parse_resource(struct reading *reading, const char *text, struct glob *out)
+static bool parse_resource(struct policy_parser *parser, const char *text, struct glob *out)
 {
-    unsigned variables = reading->has_variables ? GLOB_VARIABLES : 0;
-    const char *why;
+    unsigned variables = parser->has_variables ? GLOB_VARIABLES : 0;
+    const char *error;
 
-    if (strcmp(text, "*") != 0 && !check_resource(reading, text))
+    if (strcmp(text, "*") != 0 && !check_resource(parser, text))
         return false;
-    if (!glob_parse(text, GLOB_WILDCARDS | variables, reading->arena, out, &why))
-        return refuse(reading, "Resource \"%.128s\": %s", text, why);
+    if (!glob_parse(text, GLOB_WILDCARDS | variables, parser->arena, out, &error))
+        return refuse(parser, "Resource \"%.128s\": %s", text, error);
     if (glob_arn_resource(out) == 0 && text[strlen(text) - 1] != '*')
-        return refuse(reading, "Resource \"%.128s\": an ARN has six parts, or ends with *", text);
+        return refuse(parser, "Resource \"%.128s\": an ARN must have six parts, or end with *",
+                      text);
     return !glob_has_variable_before(out, glob_arn_resource(out)) ||
-           refuse(reading, "Resource \"%.128s\": a variable stands behind the fifth colon", text);
+           refuse(parser, "Resource \"%.128s\": a variable must come after the fifth colon", text);
 }
 
-typedef bool parse_glob(struct reading *reading, const char *text, struct glob *out);
+typedef bool parse_glob(struct policy_parser *parser, const char *text, struct glob *out);
 
-static bool parse_globs(struct reading *reading, const char *name, json_t *json, parse_glob *parse,
-                        struct globs *out)
+static bool parse_globs(struct policy_parser *parser, const char *name, json_t *json,
+                        parse_glob *parse, struct globs *out)
 {
     struct glob *items;
     size_t count;
 
-    if (!reading_count(reading, name, json, &count))
+    if (!policy_parser_count(parser, name, json, &count))
         return false;
-    items = reading_take(reading, count, sizeof *items);
+    items = policy_parser_alloc(parser, count, sizeof *items);
     for (size_t i = 0; i < count; i++) {
         const char *text = json_string_value(many_at(json, i));
 
         if (!text)
-            return refuse(reading, "%s is a string or a list of them", name);
-        if (!parse(reading, text, &items[i]))
+            return refuse(parser, "%s must be a string or a list of strings", name);
+        if (!parse(parser, text, &items[i]))
             return false;
     }
     *out = (struct globs){items, count, strncmp(name, "Not", 3) == 0};
     return true;
 }
 
-static bool parse_sid(struct reading *reading, json_t *json, struct statement *out)
+static bool parse_sid(struct policy_parser *parser, json_t *json, struct statement *out)
 {
     const char *sid = json_string_value(json);
 
     if (!sid)
-        return refuse(reading, "Sid is a string");
-    for (const char *at = sid; *at && reading->kind != POLICY_RESOURCE; at++)
+        return refuse(parser, "Sid must be a string");
+    for (const char *at = sid; *at && parser->kind != POLICY_RESOURCE; at++)
         if (!isalnum((unsigned char)*at))
-            return refuse(reading, "Sid \"%.128s\" has letters and digits only", sid);
-    out->sid = *sid ? reading_copy(reading, sid) : NULL;
+            return refuse(parser, "Sid \"%.128s\" must have letters and digits only", sid);
+    out->sid = *sid ? policy_parser_copy(parser, sid) : NULL;
     return true;
 }
 
-static bool parse_effect(struct reading *reading, json_t *json, struct statement *out)
+static bool parse_effect(struct policy_parser *parser, json_t *json, struct statement *out)
 {
     const char *effect = json_string_value(json);
 
     out->is_deny = effect && strcmp(effect, "Deny") == 0;
     return out->is_deny || (effect && strcmp(effect, "Allow") == 0) ||
-           refuse(reading, "Effect is \"Allow\" or \"Deny\"");
+           refuse(parser, "Effect must be \"Allow\" or \"Deny\"");
 }
 
 /* ---- statements */
 
-static bool parse_element(struct reading *reading, const char *name, json_t *json,
+static bool parse_element(struct policy_parser *parser, const char *name, json_t *json,
                           struct statement *out)
 {
     if (strcmp(name, "Sid") == 0)
-        return parse_sid(reading, json, out);
+        return parse_sid(parser, json, out);
     if (strcmp(name, "Effect") == 0)
-        return parse_effect(reading, json, out);
+        return parse_effect(parser, json, out);
     if (strcmp(name, "Action") == 0 || strcmp(name, "NotAction") == 0)
-        return parse_globs(reading, name, json, parse_action, &out->actions);
+        return parse_globs(parser, name, json, parse_action, &out->actions);
     if (strcmp(name, "Resource") == 0 || strcmp(name, "NotResource") == 0)
-        return parse_globs(reading, name, json, parse_resource, &out->resources);
+        return parse_globs(parser, name, json, parse_resource, &out->resources);
     if (strcmp(name, "Principal") == 0 || strcmp(name, "NotPrincipal") == 0)
-        return principals_parse(reading, name, json, &out->principals);
+        return principals_parse(parser, name, json, &out->principals);
     if (strcmp(name, "Condition") == 0)
-        return conditions_parse(reading, json, &out->conditions);
-    return refuse(reading, "there is no element \"%.64s\"", name);
+        return conditions_parse(parser, json, &out->conditions);
+    return refuse(parser, "there is no element \"%.64s\"", name);
 }
 
-/* Check that one of an element and its opposite is there if the kind of policy needs it, and none
- * if it must not have it. */
-static bool check_pair(struct reading *reading, const json_t *json, const char *element,
+/* Check that exactly one of an element and its Not form is present if this kind of policy needs it,
+ * and neither otherwise. */
+static bool check_pair(struct policy_parser *parser, const json_t *json, const char *element,
                        bool is_needed)
 {
     scope(text_free) char *opposite = mem_format("Not%s", element);
     bool has = json_object_get(json, element), has_opposite = json_object_get(json, opposite);
 
     if (has && has_opposite)
-        return refuse(reading, "%s and %s exclude each other", element, opposite);
+        return refuse(parser, "%s and %s are mutually exclusive", element, opposite);
     if (is_needed && !has && !has_opposite)
-        return refuse(reading, "%s is missing", element);
+        return refuse(parser, "%s is missing", element);
     if (!is_needed && (has || has_opposite))
-        return refuse(reading, "%s has no place in %s", has ? element : opposite,
-                      reading->kind == POLICY_TRUST ? "a role's trust policy"
-                                                    : "an identity's policy");
+        return refuse(parser, "%s is not allowed in %s", has ? element : opposite,
+                      parser->kind == POLICY_TRUST ? "a role's trust policy"
+                                                   : "an identity's policy");
     return true;
 }
 
-static bool check_elements(struct reading *reading, const json_t *json,
+static bool check_elements(struct policy_parser *parser, const json_t *json,
                            const struct statement *statement)
 {
     if (!json_object_get(json, "Effect"))
-        return refuse(reading, "Effect is missing");
-    if (!check_pair(reading, json, "Action", true) ||
-        !check_pair(reading, json, "Resource", reading->kind != POLICY_TRUST) ||
-        !check_pair(reading, json, "Principal", reading->kind != POLICY_IDENTITY))
+        return refuse(parser, "Effect is missing");
+    if (!check_pair(parser, json, "Action", true) ||
+        !check_pair(parser, json, "Resource", parser->kind != POLICY_TRUST) ||
+        !check_pair(parser, json, "Principal", parser->kind != POLICY_IDENTITY))
         return false;
-    if (statement->principals.is_except && reading->kind == POLICY_TRUST)
-        return refuse(reading, "NotPrincipal has no place in a role's trust policy");
+    if (statement->principals.is_except && parser->kind == POLICY_TRUST)
+        return refuse(parser, "NotPrincipal is not allowed in a role's trust policy");
     return !statement->principals.is_except || statement->is_deny ||
-           refuse(reading, "NotPrincipal with Allow would allow everybody else");
+           refuse(parser, "NotPrincipal with Allow would allow everybody else");
 }
 
-static bool parse_statement(struct reading *reading, json_t *json, struct statement *out)
+static bool parse_statement(struct policy_parser *parser, json_t *json, struct statement *out)
 {
     const char *name;
     json_t *element;
 
     if (!json_is_object(json))
-        return refuse(reading, "a statement is an object");
+        return refuse(parser, "a statement must be an object");
     json_object_foreach(json, name, element)
     {
-        if (!parse_element(reading, name, element, out))
+        if (!parse_element(parser, name, element, out))
             return false;
     }
-    return check_elements(reading, json, out);
+    return check_elements(parser, json, out);
 }
 
-static bool parse_statements(struct reading *reading, json_t *json, struct policy *policy)
+static bool parse_statements(struct policy_parser *parser, json_t *json, struct policy *policy)
 {
     struct statement *statements;
 
     if (!json || many_count(json) == 0)
-        return refuse(reading, "A policy needs a Statement");
+        return refuse(parser, "A policy needs a Statement");
     if (many_count(json) > LIMIT_POLICY_STATEMENTS)
-        return refuse(reading, "A policy has at most %u statements", LIMIT_POLICY_STATEMENTS);
+        return refuse(parser, "A policy must have at most %u statements", LIMIT_POLICY_STATEMENTS);
     policy->count = many_count(json);
-    policy->statements = statements = reading_take(reading, policy->count, sizeof *statements);
+    policy->statements = statements =
+        policy_parser_alloc(parser, policy->count, sizeof *statements);
     for (size_t i = 0; i < policy->count; i++) {
-        reading->statement = i + 1;
-        if (!parse_statement(reading, many_at(json, i), &statements[i]))
+        parser->statement = i + 1;
+        if (!parse_statement(parser, many_at(json, i), &statements[i]))
             return false;
         for (size_t n = 0; n < i && statements[i].sid; n++)
             if (statements[n].sid && strcmp(statements[n].sid, statements[i].sid) == 0)
-                return refuse(reading, "Sid \"%.128s\" is taken by statement %zu",
+                return refuse(parser, "Sid \"%.128s\" is already used by statement %zu",
                               statements[i].sid, n + 1);
     }
     return true;
@@ -219,36 +224,36 @@ static bool parse_statements(struct reading *reading, json_t *json, struct polic
 
 /* ---- documents */
 
-static bool parse_version(struct reading *reading, const json_t *json)
+static bool parse_version(struct policy_parser *parser, const json_t *json)
 {
     const char *version = json ? json_string_value(json) : "2008-10-17";
 
-    reading->has_variables = version && strcmp(version, "2012-10-17") == 0;
-    return reading->has_variables || (version && strcmp(version, "2008-10-17") == 0) ||
-           refuse(reading, "Version is 2012-10-17 or 2008-10-17");
+    parser->has_variables = version && strcmp(version, "2012-10-17") == 0;
+    return parser->has_variables || (version && strcmp(version, "2008-10-17") == 0) ||
+           refuse(parser, "Version must be 2012-10-17 or 2008-10-17");
 }
 
-static bool parse_document(struct reading *reading, json_t *json, struct policy *policy)
+static bool parse_document(struct policy_parser *parser, json_t *json, struct policy *policy)
 {
     const char *name;
     json_t *element;
 
     if (!json_is_object(json))
-        return refuse(reading, "A policy is a JSON object");
+        return refuse(parser, "A policy must be a JSON object");
     json_object_foreach(json, name, element)
     {
         if (strcmp(name, "Id") == 0 && !json_is_string(element))
-            return refuse(reading, "Id is a string");
+            return refuse(parser, "Id must be a string");
         if (strcmp(name, "Version") != 0 && strcmp(name, "Id") != 0 &&
             strcmp(name, "Statement") != 0)
-            return refuse(reading, "A policy has no element \"%.64s\"", name);
+            return refuse(parser, "A policy has no element \"%.64s\"", name);
     }
-    return parse_version(reading, json_object_get(json, "Version")) &&
-           parse_statements(reading, json_object_get(json, "Statement"), policy);
+    return parse_version(parser, json_object_get(json, "Version")) &&
+           parse_statements(parser, json_object_get(json, "Statement"), policy);
 }
 
-/* Load JSON, which editors may have begun with a byte order mark. */
-static json_t *load(struct reading *reading, struct bytes text)
+/* Load JSON, skipping a byte order mark that an editor may have added. */
+static json_t *load(struct policy_parser *parser, struct bytes text)
 {
     static const char mark[] = "\xef\xbb\xbf";
     const char *begin = text.len > 0 ? text.base : "";
@@ -258,12 +263,12 @@ static json_t *load(struct reading *reading, struct bytes text)
     json_t *json;
 
     if (text.len > LIMIT_POLICY_BYTES) {
-        refuse(reading, "A policy has at most %u bytes", LIMIT_POLICY_BYTES);
+        refuse(parser, "A policy must have at most %u bytes", LIMIT_POLICY_BYTES);
         return NULL;
     }
     json = json_loadb(begin + skipped, text.len - skipped, JSON_REJECT_DUPLICATES, &error);
     if (!json)
-        refuse(reading, "Line %d, column %d: %s", error.line, error.column, error.text);
+        refuse(parser, "Line %d, column %d: %s", error.line, error.column, error.text);
     return json;
 }
 
@@ -277,17 +282,17 @@ static size_t count_chars(struct bytes text)
     return count;
 }
 
-int policy_parse(struct bytes text, enum policy_kind kind, struct policy **out, char **out_why)
+int policy_parse(struct bytes text, enum policy_kind kind, struct policy **out, char **out_error)
 {
     scope(policy_free) struct policy *policy = mem_new(struct policy);
-    struct reading reading = {.kind = kind, .arena = &policy->arena};
-    scope(json_decref) json_t *json = load(&reading, text);
+    struct policy_parser parser = {.kind = kind, .arena = &policy->arena};
+    scope(json_decref) json_t *json = load(&parser, text);
 
     policy->arena.block_bytes = ARENA_BLOCK;
     policy->kind = kind;
     policy->chars = count_chars(text);
-    if (!json || !parse_document(&reading, json, policy)) {
-        *out_why = reading.why;
+    if (!json || !parse_document(&parser, json, policy)) {
+        *out_error = parser.error;
         return POLICY_MALFORMED;
     }
     *out = steal(policy);
@@ -317,7 +322,7 @@ const char *policy_unsupported_key(const struct policy *policy, bool in_deny_onl
     const char *key = NULL;
 
     if (!in_deny_only)
-        policy_each_key(policy, key_note_unsupported, &key);
+        policy_each_key(policy, key_record_unsupported, &key);
     for (size_t i = 0; i < policy->count && !key; i++)
         if (policy->statements[i].is_deny)
             key = conditions_unsupported_key(&policy->statements[i].conditions);

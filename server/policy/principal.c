@@ -9,10 +9,10 @@ enum { ACCOUNT_CHARS = 12 };
 
 enum principal_kind {
     EVERYBODY,
-    ACCOUNT, /* text: its id. */
-    ENTITY,  /* A user, role or session; text: its ARN. */
-    SERVICE, /* text: its name. */
-    DELETED, /* A user or role that is gone, so nobody; text: its unique id. */
+    ACCOUNT, /* `text` is its id. */
+    ENTITY,  /* A user, role or session; `text` is its ARN. */
+    SERVICE, /* `text` is its name. */
+    DELETED, /* A deleted user or role, which matches nobody; `text` is its unique id. */
 };
 
 struct principal {
@@ -27,9 +27,9 @@ static bool is_account(const char *text)
     return strlen(text) == ACCOUNT_CHARS && strspn(text, "0123456789") == ACCOUNT_CHARS;
 }
 
-/* The place behind "arn:aws:SERVICE::ACCOUNT:", where the account has twelve digits; NULL if the
- * text begins otherwise. *out_account is its place. */
-static const char *behind_account(const char *text, const char *service, const char **out_account)
+/* Return the position after "arn:aws:SERVICE::ACCOUNT:", where the account has twelve digits, or
+ * NULL if `text` starts differently. Set *out_account to the account's position. */
+static const char *skip_account(const char *text, const char *service, const char **out_account)
 {
     scope(text_free) char *before = mem_format("arn:aws:%s::", service);
     size_t len = strlen(before);
@@ -48,12 +48,12 @@ static bool begins_with(const char *text, const char *beginning)
     return strncmp(text, beginning, len) == 0 && text[len];
 }
 
-static bool parse_aws(struct reading *reading, const char *text, struct principal *out)
+static bool parse_aws(struct policy_parser *parser, const char *text, struct principal *out)
 {
     const char *account, *rest;
     char *id;
 
-    *out = (struct principal){ENTITY, reading_copy(reading, text)};
+    *out = (struct principal){ENTITY, policy_parser_copy(parser, text)};
     if (strcmp(text, "*") == 0) {
         out->kind = EVERYBODY;
         return true;
@@ -63,54 +63,56 @@ static bool parse_aws(struct reading *reading, const char *text, struct principa
         return true;
     }
     if (strpbrk(text, "*?"))
-        return refuse(reading, "Principal \"%.128s\": a wildcard stands alone or not at all", text);
-    if (reading->kind == POLICY_TRUST && (begins_with(text, "AIDA") || begins_with(text, "AROA"))) {
+        return refuse(parser, "Principal \"%.128s\": a wildcard must stand alone", text);
+    if (parser->kind == POLICY_TRUST && (begins_with(text, "AIDA") || begins_with(text, "AROA"))) {
         out->kind = DELETED;
         return true;
     }
-    rest = behind_account(text, "iam", &account);
+    rest = skip_account(text, "iam", &account);
     if (rest && strcmp(rest, "root") == 0) {
-        id = reading_take(reading, ACCOUNT_CHARS + 1, 1);
+        id = policy_parser_alloc(parser, ACCOUNT_CHARS + 1, 1);
         *out = (struct principal){ACCOUNT, memcpy(id, account, ACCOUNT_CHARS)};
         return true;
     }
     if (rest && (begins_with(rest, "user/") || begins_with(rest, "role/")))
         return true;
-    rest = behind_account(text, "sts", &account);
+    rest = skip_account(text, "sts", &account);
     if (rest && begins_with(rest, "assumed-role/") && strchr(rest + strlen("assumed-role/"), '/'))
         return true;
-    return refuse(
-        reading, "Principal \"%.128s\" is no account, and no ARN of a user, role or session", text);
+    return refuse(parser,
+                  "Principal \"%.128s\" must be an account, or the ARN of a user, role or session",
+                  text);
 }
 
-static bool parse_service(struct reading *reading, const char *text, struct principal *out)
+static bool parse_service(struct policy_parser *parser, const char *text, struct principal *out)
 {
     static const char domain[] = ".amazonaws.com";
     size_t len = strlen(text);
 
-    *out = (struct principal){SERVICE, reading_copy(reading, text)};
+    *out = (struct principal){SERVICE, policy_parser_copy(parser, text)};
     return (len > strlen(domain) && strcmp(text + len - strlen(domain), domain) == 0 &&
             !strpbrk(text, "*?")) ||
-           refuse(reading, "Service \"%.128s\" is not like ecs-tasks.amazonaws.com", text);
+           refuse(parser, "Service \"%.128s\" must have the form ecs-tasks.amazonaws.com", text);
 }
 
-/* Parse the principals of one type into items, *count of which are taken. */
-static bool parse_type(struct reading *reading, const char *type, json_t *json,
+/* Parse the principals of one type into `items`, of which *count are used. */
+static bool parse_type(struct policy_parser *parser, const char *type, json_t *json,
                        struct principal *items, size_t *count)
 {
     bool is_aws = strcmp(type, "AWS") == 0;
     size_t more;
 
     if (!is_aws && strcmp(type, "Service") != 0)
-        return refuse(reading, "Principal has AWS and Service; \"%.64s\" is not supported", type);
-    if (!reading_count(reading, type, json, &more))
+        return refuse(parser, "Principal may only have AWS and Service; \"%.64s\" is not supported",
+                      type);
+    if (!policy_parser_count(parser, type, json, &more))
         return false;
     for (size_t i = 0; i < more; i++) {
         const char *text = json_string_value(many_at(json, i));
 
         if (!text)
-            return refuse(reading, "%s of Principal is a string or a list of them", type);
-        if (!(is_aws ? parse_aws : parse_service)(reading, text, &items[(*count)++]))
+            return refuse(parser, "%s of Principal must be a string or a list of strings", type);
+        if (!(is_aws ? parse_aws : parse_service)(parser, text, &items[(*count)++]))
             return false;
     }
     return true;
@@ -126,7 +128,7 @@ static size_t count_principals(json_t *json)
     return count;
 }
 
-bool principals_parse(struct reading *reading, const char *name, json_t *json,
+bool principals_parse(struct policy_parser *parser, const char *name, json_t *json,
                       struct principals *out)
 {
     bool is_everybody = json_is_string(json) && strcmp(json_string_value(json), "*") == 0;
@@ -136,13 +138,13 @@ bool principals_parse(struct reading *reading, const char *name, json_t *json,
     size_t count = 0;
 
     if (!is_everybody && json_object_size(json) == 0)
-        return refuse(reading, "%s is \"*\" or like {\"AWS\": \"arn:aws:iam::...\"}", name);
-    items = reading_take(reading, is_everybody ? 1 : count_principals(json), sizeof *items);
+        return refuse(parser, "%s must be \"*\" or like {\"AWS\": \"arn:aws:iam::...\"}", name);
+    items = policy_parser_alloc(parser, is_everybody ? 1 : count_principals(json), sizeof *items);
     if (is_everybody)
         items[count++] = (struct principal){.kind = EVERYBODY};
     json_object_foreach(json, type, texts)
     {
-        if (!parse_type(reading, type, texts, items, &count))
+        if (!parse_type(parser, type, texts, items, &count))
             return false;
     }
     *out = (struct principals){items, count, strcmp(name, "NotPrincipal") == 0};
@@ -157,10 +159,10 @@ const char *principals_deleted(const struct principals *principals)
     return NULL;
 }
 
-/* ---- deciding */
+/* ---- matching */
 
-/* Whether the account of an ARN is this one. */
-static bool is_of_account(const char *arn, const char *account)
+/* Return whether an ARN belongs to this account. */
+static bool is_in_account(const char *arn, const char *account)
 {
     for (int colons = 0; colons < 4; colons++) {
         arn = strchr(arn, ':');
@@ -176,28 +178,28 @@ static bool is_same(const char *text, const char *other)
     return other && strcmp(text, other) == 0;
 }
 
-static enum consent consent_of(const struct principal *named, const struct policy_principal *asking)
+static enum consent consent_of(const struct principal *named, const struct policy_principal *caller)
 {
     switch (named->kind) {
     case EVERYBODY:
         return CONSENT_DIRECT;
     case ACCOUNT:
-        return asking->arn && is_of_account(asking->arn, named->text) ? CONSENT_ACCOUNT
+        return caller->arn && is_in_account(caller->arn, named->text) ? CONSENT_ACCOUNT
                                                                       : CONSENT_NONE;
     case ENTITY:
-        if (is_same(named->text, asking->role))
+        if (is_same(named->text, caller->role))
             return CONSENT_ROLE;
-        return is_same(named->text, asking->arn) ? CONSENT_DIRECT : CONSENT_NONE;
+        return is_same(named->text, caller->arn) ? CONSENT_DIRECT : CONSENT_NONE;
     case SERVICE:
-        return is_same(named->text, asking->service) ? CONSENT_DIRECT : CONSENT_NONE;
+        return is_same(named->text, caller->service) ? CONSENT_DIRECT : CONSENT_NONE;
     case DELETED:
         break;
     }
     return CONSENT_NONE;
 }
 
-enum consent principals_name(const struct principals *principals,
-                             const struct policy_principal *principal)
+enum consent principals_match(const struct principals *principals,
+                              const struct policy_principal *principal)
 {
     enum consent best = CONSENT_NONE;
 

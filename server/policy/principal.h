@@ -1,5 +1,5 @@
 /*
- * Whom a statement is about: its Principal or NotPrincipal.
+ * A statement's Principal or NotPrincipal.
  */
 #pragma once
 
@@ -13,9 +13,8 @@ struct principals {
     bool is_except; /* NotPrincipal */
 };
 
-/* How a resource's policy speaks of the one who asks. What allows a session's role is limited by
- * boundary and session policies. What allows an account leaves it to the account's own policies.
- */
+/* How a resource's policy names the caller. An Allow for a session's role is limited by the
+ * boundary and session policies. An Allow for an account defers to the account's own policies. */
 enum consent {
     CONSENT_NONE,
     CONSENT_ACCOUNT,
@@ -23,13 +22,13 @@ enum consent {
     CONSENT_DIRECT,
 };
 
-/* Parse the element of this name. Returns false if it was refused. */
-bool principals_parse(struct reading *reading, const char *name, json_t *json,
+/* Parse the element called `name`. Return false if it was refused. */
+bool principals_parse(struct policy_parser *parser, const char *name, json_t *json,
                       struct principals *out);
 
-/* The first unique id that stands for a deleted user or role, or NULL. Borrowed. */
+/* Return the first unique id that stands for a deleted user or role, or NULL. Borrowed. */
 const char *principals_deleted(const struct principals *principals);
 
-/* How a statement is about the principal; CONSENT_NONE: not at all. */
-enum consent principals_name(const struct principals *principals,
-                             const struct policy_principal *principal);
+/* Return how a statement names the principal, or CONSENT_NONE if it does not. */
+enum consent principals_match(const struct principals *principals,
+                              const struct policy_principal *principal);

@@ -1,5 +1,5 @@
 /*
- * A document that is being parsed, and the first thing in it that was refused.
+ * The state of parsing a policy document, including its first error.
  */
 #pragma once
 
@@ -10,28 +10,29 @@
 #include "proto/codec/arena.h"
 #include "server/policy/policy.h"
 
-struct reading {
+struct policy_parser {
     enum policy_kind kind;
-    bool has_variables; /* Its Version knows them. */
+    bool has_variables; /* The document's Version supports variables. */
     struct arena *arena;
-    size_t statement; /* From 1; 0: outside of statements. */
-    size_t values;    /* So far. */
-    char *why;        /* NULL as long as nothing was refused. */
+    size_t statement; /* From 1; 0 outside of statements. */
+    size_t values;    /* Values seen so far. */
+    char *error;      /* NULL until something is refused. */
 };
 
-/* Say what is wrong, and in which statement. Returns false. The first call counts. */
-bool refuse(struct reading *reading, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Record an error with its statement number, and return false. Only the first call counts. */
+bool refuse(struct policy_parser *parser, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
-/* Zeroed memory of the arena. */
-void *reading_take(struct reading *reading, size_t count, size_t size);
+/* Allocate zeroed memory from the arena. */
+void *policy_parser_alloc(struct policy_parser *parser, size_t count, size_t size);
 
-/* A copy of a string, in the arena. */
-const char *reading_copy(struct reading *reading, const char *text);
+/* Copy a string into the arena. */
+const char *policy_parser_copy(struct policy_parser *parser, const char *text);
 
-/* A list, or a single value in place of one. */
+/* Access a list, or a single value as a list of one. */
 size_t many_count(const json_t *json);
 json_t *many_at(json_t *json, size_t index);
 
-/* Count the values of a list. Returns false if there are none, or too many in the document. */
-bool reading_count(struct reading *reading, const char *element, const json_t *json,
-                   size_t *out_count);
+/* Count the values of a list. Return false if there are none, or the document has too many. */
+bool policy_parser_count(struct policy_parser *parser, const char *element, const json_t *json,
+                         size_t *out_count);

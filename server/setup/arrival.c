@@ -13,14 +13,15 @@
 enum {
     WAIT_S = 120,
     UNANSWERED_MS = 10000, /* Long enough for an election. */
-    LOOK_EVERY_MS = 100,
-    PAUSE_MOST_MS = 2000,
+    POLL_INTERVAL_MS = 100,
+    MAX_PAUSE_MS = 2000,
     STATUS_MS = 2000,
 };
 
 enum meaning { OTHER, STARTED, LEFT, UNANSWERED, REFUSED };
 
-/* After these errors a worker goes on trying. A manager ends by itself. */
+/* Log events that show progress. A worker keeps retrying after these errors; a manager exits by
+ * itself. */
 static const struct {
     const char *event;
     enum meaning meaning;
@@ -31,16 +32,17 @@ static const struct {
     {"worker.stopping", LEFT},
 };
 
-struct arrival {
-    size_t read;        /* Bytes of the log. */
-    struct buffer told; /* The lines that were passed on. */
+struct join_wait {
+    size_t log_offset;       /* Bytes of the log consumed so far. */
+    struct buffer forwarded; /* The lines already forwarded to standard error. */
     bool started, refused;
-    uint64_t unanswered_ms; /* Since when; 0: it is not. */
+    uint64_t unanswered_ms; /* When the managers were first found unreachable; 0 if never. */
 };
 
 /* ---- the log */
 
-/* "LEVEL event ..." of a line "TIME NODE LEVEL event ..."; NULL: the line is plain text. */
+/* Return the "LEVEL event ..." part of a line "TIME NODE LEVEL event ...", or NULL if the line is
+ * plain text. */
 static char *level_of(char *line)
 {
     int start = 0;
@@ -49,7 +51,7 @@ static char *level_of(char *line)
     return start > 0 ? line + start : NULL;
 }
 
-static enum meaning meaning_of(const char *level)
+static enum meaning classify_event(const char *level)
 {
     char event[64] = "";
 
@@ -60,51 +62,52 @@ static enum meaning meaning_of(const char *level)
     return OTHER;
 }
 
-static void pass_on(struct arrival *arrival, const char *text)
+static void forward_line(struct join_wait *join_wait, const char *text)
 {
     const char *trace = strstr(text, " trace=\"");
     scope(text_free) char *line =
         mem_format("  %.*s\n", (int)(trace ? (size_t)(trace - text) : strlen(text)), text);
 
-    if (strstr(buffer_text(&arrival->told), line))
+    if (strstr(buffer_text(&join_wait->forwarded), line))
         return;
-    buffer_append_text(&arrival->told, line);
+    buffer_append_text(&join_wait->forwarded, line);
     fputs(line, stderr);
 }
 
-static void take_line(struct arrival *arrival, char *line)
+static void handle_line(struct join_wait *join_wait, char *line)
 {
     char *level = level_of(line);
-    enum meaning meaning = level ? meaning_of(level) : OTHER;
+    enum meaning meaning = level ? classify_event(level) : OTHER;
 
-    arrival->started |= meaning == STARTED;
-    arrival->refused |= meaning == REFUSED;
-    if (meaning == UNANSWERED && !arrival->unanswered_ms)
-        arrival->unanswered_ms = clock_steady_ms();
+    join_wait->started |= meaning == STARTED;
+    join_wait->refused |= meaning == REFUSED;
+    if (meaning == UNANSWERED && !join_wait->unanswered_ms)
+        join_wait->unanswered_ms = clock_steady_ms();
     if (!level || !text_starts_with(level, "info "))
-        pass_on(arrival, level ? level : line);
+        forward_line(join_wait, level ? level : line);
 }
 
-static char *read_log(struct arrival *arrival, const struct node_service *service)
+static char *read_log(struct join_wait *join_wait, const struct node_service *service)
 {
     scope(buffer_fini) struct buffer log = {0};
     char *problem = node_service_log(service, &log);
 
-    while (!problem && arrival->read < log.len) {
-        char *line = (char *)log.base + arrival->read;
-        char *end = memchr(line, '\n', log.len - arrival->read);
+    while (!problem && join_wait->log_offset < log.len) {
+        char *line = (char *)log.base + join_wait->log_offset;
+        char *end = memchr(line, '\n', log.len - join_wait->log_offset);
 
         if (!end)
             break;
         *end = '\0';
-        arrival->read += (size_t)(end - line) + 1;
-        take_line(arrival, line);
+        join_wait->log_offset += (size_t)(end - line) + 1;
+        handle_line(join_wait, line);
     }
     return problem;
 }
 
-/* A worker that ran before is a member unless it has logged otherwise since it last registered. */
-static char *read_recent_log(struct arrival *arrival, const struct node_service *service,
+/* A worker that was already running counts as joined, unless it has logged otherwise since it last
+ * registered. */
+static char *read_recent_log(struct join_wait *join_wait, const struct node_service *service,
                              const char *dir)
 {
     scope(buffer_fini) struct buffer log = {0};
@@ -114,18 +117,18 @@ static char *read_recent_log(struct arrival *arrival, const struct node_service 
 
     while ((line = strstr(rest, " info worker.registered ")))
         rest = line + 1;
-    arrival->started = true;
-    arrival->refused = false;
+    join_wait->started = true;
+    join_wait->refused = false;
     while ((line = strsep(&rest, "\n"))) {
         const char *level = level_of(line);
-        enum meaning meaning = level ? meaning_of(level) : OTHER;
+        enum meaning meaning = level ? classify_event(level) : OTHER;
 
         if (meaning == OTHER || meaning == STARTED)
             continue;
-        arrival->started = false;
+        join_wait->started = false;
         if (meaning == LEFT)
-            arrival->refused = false; /* That was a former process. */
-        take_line(arrival, line);
+            join_wait->refused = false; /* The refusal was logged by an earlier process. */
+        handle_line(join_wait, line);
     }
     return problem;
 }
@@ -143,7 +146,7 @@ static sigset_t stop_signals(void)
     return set;
 }
 
-void arrival_hold_signals(void)
+void join_wait_block_signals(void)
 {
     const sigset_t set = stop_signals();
 
@@ -151,16 +154,17 @@ void arrival_hold_signals(void)
     signal(SIGPIPE, SIG_IGN);
 }
 
-/* Each look runs journalctl, which must not take a small machine's processor from the node.
- * A signal stays pending, so that it ends any later wait, too. */
-static bool pause_is_interrupted(uint64_t look_ms)
+/* Sleep between polls, and return whether a signal arrived. Each poll runs journalctl, so slow
+ * polls are spaced out to leave a small machine's CPU to the node. The signal stays pending, so
+ * that it also interrupts any later wait. */
+static bool pause_is_interrupted(uint64_t poll_duration_ms)
 {
     const sigset_t set = stop_signals();
-    uint64_t ms = LOOK_EVERY_MS + 3 * look_ms;
+    uint64_t ms = POLL_INTERVAL_MS + 3 * poll_duration_ms;
     int number;
 
-    if (ms > PAUSE_MOST_MS)
-        ms = PAUSE_MOST_MS;
+    if (ms > MAX_PAUSE_MS)
+        ms = MAX_PAUSE_MS;
     number = sigtimedwait(&set, NULL,
                           &(struct timespec){(time_t)(ms / 1000), (long)(ms % 1000) * 1000000});
     if (number > 0)
@@ -168,9 +172,9 @@ static bool pause_is_interrupted(uint64_t look_ms)
     return number > 0;
 }
 
-bool arrival_manager_serves(const char *dir)
+bool join_wait_manager_serves(const char *dir)
 {
-    struct client_answer answer = {0};
+    struct client_response answer = {0};
     bool serves = client_get_local(dir, "/cais/status", STATUS_MS, &answer) == 0 &&
                   json_is_true(json_object_get(answer.body, "serves"));
 
@@ -178,49 +182,49 @@ bool arrival_manager_serves(const char *dir)
     return serves;
 }
 
-/* Why there is no use in waiting on; NULL: there is. Gives. */
-static char *why_give_up(const struct arrival *arrival, const struct setup_request *request,
-                         uint64_t began_ms)
+/* Return NULL to keep waiting, or the reason to give up, which the caller frees. */
+static char *give_up_reason(const struct join_wait *join_wait, const struct setup_request *request,
+                            uint64_t start_ms)
 {
     int64_t wait_s = request->wait_s ? request->wait_s : WAIT_S;
 
-    if (arrival->refused && !arrival->started)
+    if (join_wait->refused && !join_wait->started)
         return mem_format("the %s cannot join", request->role_name);
-    if (!request->wait_s && !arrival->started && arrival->unanswered_ms &&
-        clock_steady_ms() - arrival->unanswered_ms >= UNANSWERED_MS)
-        return mem_string("no manager that leads answers; is the address right, and are the ports "
-                          "4511 and 4512 open? --wait TIME keeps trying");
-    if (clock_steady_ms() - began_ms >= (uint64_t)wait_s * 1000)
-        return mem_format(arrival->started ? "the %s has no leader after %lld s"
-                                           : "the %s is no member after %lld s",
+    if (!request->wait_s && !join_wait->started && join_wait->unanswered_ms &&
+        clock_steady_ms() - join_wait->unanswered_ms >= UNANSWERED_MS)
+        return mem_string("no leader responds; is the address correct, and are ports 4511 and 4512 "
+                          "open? Use --wait TIME to keep trying");
+    if (clock_steady_ms() - start_ms >= (uint64_t)wait_s * 1000)
+        return mem_format(join_wait->started ? "the %s has no leader after %lld s"
+                                             : "the %s has not joined after %lld s",
                           request->role_name, (long long)wait_s);
     return NULL;
 }
 
-char *arrival_await(const struct node_service *service, const char *dir, bool is_fresh)
+char *join_wait_run(const struct node_service *service, const char *dir, bool is_fresh)
 {
     const struct setup_request *request = service->request;
-    struct arrival arrival = {.started = !is_fresh};
-    uint64_t began_ms = clock_steady_ms();
+    struct join_wait join_wait = {.started = !is_fresh};
+    uint64_t start_ms = clock_steady_ms();
     char *problem = NULL;
 
     while (!problem) {
-        uint64_t looked_ms = clock_steady_ms();
-        bool has_ended = proc_state(&service->proc) == PROC_GONE; /* Then the log is complete. */
+        uint64_t poll_start_ms = clock_steady_ms();
+        bool has_exited = proc_state(&service->proc) == PROC_GONE; /* If so, the log is complete. */
 
         if (is_fresh)
-            problem = read_log(&arrival, service);
+            problem = read_log(&join_wait, service);
         else if (request->role == TOKEN_WORKER)
-            problem = read_recent_log(&arrival, service, dir);
-        if (!problem && has_ended)
-            problem = mem_format("the %s has ended", request->role_name);
+            problem = read_recent_log(&join_wait, service, dir);
+        if (!problem && has_exited)
+            problem = mem_format("the %s has exited", request->role_name);
         if (problem ||
-            (arrival.started && (request->role == TOKEN_WORKER || arrival_manager_serves(dir))))
+            (join_wait.started && (request->role == TOKEN_WORKER || join_wait_manager_serves(dir))))
             break;
-        problem = why_give_up(&arrival, request, began_ms);
-        if (!problem && pause_is_interrupted(clock_steady_ms() - looked_ms))
+        problem = give_up_reason(&join_wait, request, start_ms);
+        if (!problem && pause_is_interrupted(clock_steady_ms() - poll_start_ms))
             problem = mem_string("interrupted");
     }
-    buffer_fini(&arrival.told);
+    buffer_fini(&join_wait.forwarded);
     return problem;
 }

@@ -1,7 +1,7 @@
 /*
- * Waits until a node is a member of its cluster, by what it logs (docs/reference/log-reference.md)
- * and, for a manager, by its status. The node's warnings and errors are passed on to standard error
- * as they come, so the operator reads why it fails in the node's own words.
+ * Waits until a node has joined its cluster, by watching its log (docs/reference/log-reference.md)
+ * and, for a manager, its status. The node's warnings and errors are forwarded to standard error as
+ * they appear, so the operator sees why it fails.
  */
 #pragma once
 
@@ -9,12 +9,14 @@
 
 #include "server/setup/service.h"
 
-/* From now on SIGINT, SIGTERM and SIGHUP end arrival_await() instead of the process. */
-void arrival_hold_signals(void);
+/* Block SIGINT, SIGTERM and SIGHUP, so that they interrupt join_wait_run() instead of killing the
+ * process. */
+void join_wait_block_signals(void);
 
-/* Whether a manager runs in this directory, and has a leader. */
-bool arrival_manager_serves(const char *dir);
+/* Return whether a manager is running in `dir` and has a leader. */
+bool join_wait_manager_serves(const char *dir);
 
-/* is_fresh: we have started it; else it ran before, and of a worker the end of its log is read.
- * Returns NULL for a member, or gives why it is none. */
-char *arrival_await(const struct node_service *service, const char *dir, bool is_fresh);
+/* Wait until the node has joined. `is_fresh` is true if this process started the node; otherwise it
+ * was already running, and for a worker the tail of its log is read. Return NULL on success, or an
+ * error message that the caller frees. */
+char *join_wait_run(const struct node_service *service, const char *dir, bool is_fresh);

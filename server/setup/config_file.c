@@ -6,12 +6,12 @@
 #include "proto/base/mem.h"
 #include "server/base/settings.h"
 
-static const char passing_mark[] = " # cais setup removes this line";
+static const char temporary_mark[] = " # cais setup removes this line";
 
 struct line {
     char *text;         /* Without its LF. */
-    char *parts;        /* A copy that owns: */
-    char *name, *value; /* NULL: it is no setting. */
+    char *parts;        /* A copy of `text` that `name` and `value` point into. */
+    char *name, *value; /* NULL if the line is not a setting. */
 };
 
 struct config_file {
@@ -21,7 +21,7 @@ struct config_file {
 
 /* ---- lines */
 
-/* Takes the text. */
+/* Takes ownership of `text`. */
 static void insert(struct config_file *file, size_t index, char *text)
 {
     struct line line = {.text = text, .parts = mem_string(text)};
@@ -47,7 +47,8 @@ static bool is_named(const struct line *line, const char *name)
     return line->name && strcmp(line->name, name) == 0;
 }
 
-/* The plainest line that is read as this value. Gives; NULL: there is none. */
+/* Return the line with the least quoting that parses back to `value`, or NULL if there is none. The
+ * caller frees the result. */
 static char *format_line(const char *name, const char *value)
 {
     static const char *const quotes[] = {"", "\"", "'"};
@@ -131,17 +132,17 @@ bool config_file_can_hold(const char *value)
     return text != NULL;
 }
 
-void config_file_add_passing(struct config_file *file, const char *name, const char *value)
+void config_file_add_temporary(struct config_file *file, const char *name, const char *value)
 {
-    insert(file, file->count, mem_format("%s = %s%s", name, value, passing_mark));
+    insert(file, file->count, mem_format("%s = %s%s", name, value, temporary_mark));
 }
 
-bool config_file_drop_passing(struct config_file *file)
+bool config_file_drop_temporary(struct config_file *file)
 {
     size_t before = file->count;
 
     for (size_t i = file->count; i-- > 0;)
-        if (strstr(file->lines[i].text, passing_mark))
+        if (strstr(file->lines[i].text, temporary_mark))
             drop(file, i);
     return file->count < before;
 }

@@ -24,7 +24,8 @@
 
 /* ---- this machine */
 
-/* The host name up to its first dot, as a valid name. Gives. */
+/* Return the host name up to its first dot, converted to a valid node name. The caller frees the
+ * result. */
 static char *machine_name(void)
 {
     char name[HOST_NAME_MAX + 1] = "";
@@ -37,9 +38,9 @@ static char *machine_name(void)
     return mem_string(name);
 }
 
-/* The address that packets to HOST:PORT would come from; none is sent. Returns NULL, or gives why
- * there is none. */
-static char *address_towards(const char *peer, char out[ADDRESS_TEXT])
+/* Find the source address for packets to `peer` (HOST:PORT), without sending any. Return NULL, or
+ * an error message that the caller frees. */
+static char *source_address_for(const char *peer, char out[ADDRESS_TEXT])
 {
     char problem[ADDRESS_PROBLEM];
     struct sockaddr_storage to, from;
@@ -56,7 +57,8 @@ static char *address_towards(const char *peer, char out[ADDRESS_TEXT])
     return NULL;
 }
 
-/* The interface of the preferred default route, which the kernel lists first; "": none. */
+/* Find the interface of the preferred default route, which the kernel lists first. Stores "" if
+ * there is none. */
 static void find_default_interface(char out[IF_NAMESIZE])
 {
     scope(file_fclose) FILE *routes = fopen("/proc/net/route", "re");
@@ -71,8 +73,8 @@ static void find_default_interface(char out[IF_NAMESIZE])
             memcpy(out, name, IF_NAMESIZE);
 }
 
-/* The first IPv4 address of the interface with the default route, or else the machine's only one.
- * Returns NULL, or gives why there is none. */
+/* Find the first IPv4 address of the interface with the default route, or else the machine's only
+ * IPv4 address. Return NULL, or an error message that the caller frees. */
 static char *main_address(char out[ADDRESS_TEXT])
 {
     char interface[IF_NAMESIZE];
@@ -81,7 +83,7 @@ static char *main_address(char out[ADDRESS_TEXT])
 
     find_default_interface(interface);
     if (getifaddrs(&all) < 0)
-        return mem_format("this machine's addresses: %s", strerror(errno));
+        return mem_format("cannot list this machine's addresses: %s", strerror(errno));
     for (const struct ifaddrs *at = all; at; at = at->ifa_next) {
         if (!at->ifa_addr || at->ifa_addr->sa_family != AF_INET || at->ifa_flags & IFF_LOOPBACK ||
             !(at->ifa_flags & IFF_UP) || (*interface && strcmp(at->ifa_name, interface) != 0))
@@ -93,7 +95,8 @@ static char *main_address(char out[ADDRESS_TEXT])
     freeifaddrs(all);
     if (count == 1 || (count > 1 && *interface))
         return NULL;
-    return mem_string("cannot tell at which address others reach this machine: give --address");
+    return mem_string(
+        "cannot determine the address at which other nodes reach this machine: specify --address");
 }
 
 /* ---- managers' addresses */
@@ -109,14 +112,16 @@ char *setup_with_port(const char *host, unsigned port)
     return mem_format("%s:%u", host, port);
 }
 
-char *setup_manager_address(const struct config_file *file, const char *port_name, unsigned usual)
+char *setup_manager_address(const struct config_file *file, const char *port_name,
+                            unsigned default_port)
 {
     const char *host = config_file_get(file, "advertise");
     const char *port = config_file_get(file, port_name);
 
     if (!host)
         host = config_file_get(file, "bind");
-    return setup_with_port(host ? host : "127.0.0.1", port ? (unsigned)number_prefix(port) : usual);
+    return setup_with_port(host ? host : "127.0.0.1",
+                           port ? (unsigned)number_prefix(port) : default_port);
 }
 
 struct config_file *setup_local_manager(void)
@@ -129,7 +134,7 @@ struct config_file *setup_local_manager(void)
 
 /* ---- defaults */
 
-static void offer(struct config_file *file, const char *name, const char *value)
+static void set_default(struct config_file *file, const char *name, const char *value)
 {
     if (value && !config_file_get(file, name))
         config_file_set(file, name, &value, 1);
@@ -146,9 +151,9 @@ static char *add_manager_defaults(const struct setup_request *request, struct co
 
     if (config_file_get(file, missing))
         return NULL;
-    problem = peer ? address_towards(peer, address) : main_address(address);
+    problem = peer ? source_address_for(peer, address) : main_address(address);
     if (!problem)
-        offer(file, missing, address);
+        set_default(file, missing, address);
     return problem;
 }
 
@@ -159,14 +164,14 @@ static char *add_worker_address(struct config_file *file)
     char address[ADDRESS_TEXT], *problem;
 
     if (!managers)
-        return mem_string("this machine has no manager: give --join and --token, as `cais setup "
-                          "manager` prints them on a manager's machine");
+        return mem_string("this machine has no manager: specify --join and --token, as printed by "
+                          "`cais setup manager` on a manager's machine");
     if (config_file_get(file, "address"))
         return NULL;
     first = mem_format("%.*s", (int)strcspn(managers, ","), managers);
-    problem = address_towards(first, address);
+    problem = source_address_for(first, address);
     if (!problem)
-        offer(file, "address", address);
+        set_default(file, "address", address);
     return problem;
 }
 
@@ -178,30 +183,30 @@ static char *add_worker_defaults(const struct setup_request *request, struct con
     const char *programs[OCI_PROGRAMS];
     char *problem;
 
-    offer(file, "zone", config_file_get(manager, "zone"));
-    offer(file, "managers", config_file_get(manager, "dir") ? local : NULL);
+    set_default(file, "zone", config_file_get(manager, "zone"));
+    set_default(file, "managers", config_file_get(manager, "dir") ? local : NULL);
     problem = add_worker_address(file);
     if (problem)
         return problem;
-    offer(file, "runtime", oci_find(programs) > 0 ? "runc" : "process");
+    set_default(file, "runtime", oci_find(programs) > 0 ? "runc" : "process");
     if (!request->no_balancer && !no_balancer && !strchr(config_file_get(file, "address"), ':'))
-        offer(file, "balancer", config_file_get(file, "address"));
+        set_default(file, "balancer", config_file_get(file, "address"));
     return NULL;
 }
 
 char *setup_add_defaults(const struct setup_request *request, struct config_file *file)
 {
     scope(text_free) char *machine = machine_name();
-    scope(text_free) char *further =
+    scope(text_free) char *instance_name =
         request->instance ? mem_format("%s-%s", machine, request->instance) : NULL;
     scope(text_free) char *dir = mem_format(MANAGERS_DIR "/%s", request->id);
     char *problem;
 
-    offer(file, "dir", dir);
-    offer(file, "name", further ? further : machine);
+    set_default(file, "dir", dir);
+    set_default(file, "name", instance_name ? instance_name : machine);
     problem = request->role == TOKEN_MANAGER ? add_manager_defaults(request, file)
                                              : add_worker_defaults(request, file);
-    offer(file, "zone", machine);
+    set_default(file, "zone", machine);
     return problem;
 }
 
@@ -212,5 +217,5 @@ void setup_confine_tasks(struct config_file *file)
     if (!runtime || strcmp(runtime, "runc") != 0)
         return;
     for (enum host_kind kind = 0; kind < HOST_KINDS; kind++)
-        offer(file, host_access_setting(kind), "none");
+        set_default(file, host_access_setting(kind), "none");
 }

@@ -1,6 +1,6 @@
 /*
- * The settings that a node gets if the operator names none: from this machine's name, its routes,
- * its programs, and the manager that it may have.
+ * Default settings for a node, derived from this machine's host name, routes and installed
+ * programs, and from its local manager if it has one.
  */
 #pragma once
 
@@ -9,19 +9,23 @@
 
 enum { SETUP_API_PORT = 4510, SETUP_RPC_PORT = 4511 };
 
-/* Add what a node needs and its file lacks. Returns NULL, or gives why that cannot be done. */
+/* Add the required settings that are missing from `file`. Return NULL, or an error message that the
+ * caller frees. */
 char *setup_add_defaults(const struct setup_request *request, struct config_file *file);
 
-/* For a new worker that runs containers: allow tasks nothing of the machine that the file does not
- * name. */
+/* For a new worker that runs containers: deny tasks all host access that `file` does not explicitly
+ * allow. */
 void setup_confine_tasks(struct config_file *file);
 
-/* HOST:PORT, from that or from HOST, which may be an IPv6 address. Gives. */
+/* Return HOST:PORT, appending `port` unless `host` already has one. HOST may be an IPv6 address.
+ * The caller frees the result. */
 char *setup_with_port(const char *host, unsigned port);
 
-/* Where others reach the manager that has these settings: HOST:PORT, with the port that the setting
- * `port_name` has, or else `usual`. Gives. */
-char *setup_manager_address(const struct config_file *file, const char *port_name, unsigned usual);
+/* Return the HOST:PORT at which other nodes reach the manager configured by `file`. The port is the
+ * setting `port_name`, or else `default_port`. The caller frees the result. */
+char *setup_manager_address(const struct config_file *file, const char *port_name,
+                            unsigned default_port);
 
-/* The settings of this machine's manager; empty if it has none. Gives. */
+/* Load the settings of this machine's manager, which are empty if it has none. The caller frees the
+ * result. */
 struct config_file *setup_local_manager(void);

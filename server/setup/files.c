@@ -14,7 +14,7 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-enum { READ_MOST_BYTES = 1 << 20 };
+enum { MAX_READ_BYTES = 1 << 20 };
 
 int setup_file_read(const char *path, off_t offset, struct buffer *out)
 {
@@ -22,10 +22,10 @@ int setup_file_read(const char *path, off_t offset, struct buffer *out)
 
     if (fd < 0 || lseek(fd, offset, SEEK_SET) < 0)
         return err_new(-errno);
-    return err_up(file_read_fd(fd, READ_MOST_BYTES, out));
+    return err_up(file_read_fd(fd, MAX_READ_BYTES, out));
 }
 
-static int fill(int fd, const char *path, const char *text)
+static int write_content(int fd, const char *path, const char *text)
 {
     struct stat old;
 
@@ -39,24 +39,25 @@ int setup_file_write(const char *path, const char *text)
 {
     scope(text_free) char *real = realpath(path, NULL);
     const char *target = real ? real : path;
-    scope(text_free) char *draft = mem_format("%s.XXXXXX", target);
-    scope(file_close) int fd = mkostemp(draft, O_CLOEXEC);
+    scope(text_free) char *temp_path = mem_format("%s.XXXXXX", target);
+    scope(file_close) int fd = mkostemp(temp_path, O_CLOEXEC);
     int r;
 
     if (fd < 0)
         return err_new(-errno);
-    r = fill(fd, target, text);
-    if (r == 0 && rename(draft, target) < 0)
+    r = write_content(fd, target, text);
+    if (r == 0 && rename(temp_path, target) < 0)
         r = err_new(-errno);
     if (r < 0) {
-        unlink(draft);
+        unlink(temp_path);
         return err_up(r);
     }
     return err_up(directory_sync_parent(target));
 }
 
-/* Whatever the umask is: containers with users of their own have to pass through. */
-static int make_one(const char *path, mode_t mode)
+/* Create one directory with exactly `mode`, regardless of the umask: containers in user namespaces
+ * must be able to traverse it. */
+static int create_directory(const char *path, mode_t mode)
 {
     scope(text_free) char *copy = mem_string(path);
 
@@ -65,16 +66,16 @@ static int make_one(const char *path, mode_t mode)
     return chmod(path, mode) < 0 ? err_new(-errno) : err_up(directory_sync(dirname(copy)));
 }
 
-int setup_folder_make(const char *path, mode_t mode)
+int setup_directory_create(const char *path, mode_t mode)
 {
     int r = 0;
 
     for (const char *at = path + 1; r == 0 && *at; at++) {
         if (*at == '/' && at[strspn(at, "/")] != '\0') {
-            scope(text_free) char *above = mem_format("%.*s", (int)(at - path), path);
+            scope(text_free) char *parent = mem_format("%.*s", (int)(at - path), path);
 
-            r = make_one(above, 0755);
+            r = create_directory(parent, 0755);
         }
     }
-    return r < 0 ? err_up(r) : err_up(make_one(path, mode));
+    return r < 0 ? err_up(r) : err_up(create_directory(path, mode));
 }

@@ -1,5 +1,5 @@
 /*
- * Reads and replaces the small files of `cais setup`, whole.
+ * Reads and replaces whole small files for `cais setup`.
  */
 #pragma once
 
@@ -7,12 +7,12 @@
 
 #include "proto/base/bytes.h"
 
-/* Append what the file holds from `offset` on. -EFBIG: that is more than a mebibyte. */
+/* Append the file's content from `offset` on to `out`. Return -EFBIG if that exceeds 1 MiB. */
 int setup_file_read(const char *path, off_t offset, struct buffer *out);
 
-/* Replace the content, durably and in one step. A file that exists keeps its owner and mode, and a
- * symbolic link stays one; a new file is for its owner alone. */
+/* Replace the file's content atomically and durably. An existing file keeps its owner and mode, and
+ * a symlink is preserved. A new file is accessible only to its owner. */
 int setup_file_write(const char *path, const char *text);
 
-/* Make a directory, and missing ones above it, which all may enter. It may exist. */
-int setup_folder_make(const char *path, mode_t mode);
+/* Create a directory if it does not exist. Missing parents are created with mode 0755. */
+int setup_directory_create(const char *path, mode_t mode);

@@ -1,5 +1,6 @@
 /*
- * What further nodes need from a manager of this machine: a token, and the command to join with.
+ * Provides what other nodes need to join through this machine's manager: a token and the join
+ * command.
  */
 #pragma once
 
@@ -8,9 +9,10 @@
 #include "server/net/tls/join_token.h"
 #include "server/setup/config_file.h"
 
-/* A token of the manager in this directory: the one in DIR/ROLE.token while that is good for an
- * hour more, or else a new one, which is put there. Returns NULL, or gives why there is none. */
+/* Get a join token from the manager in `dir`. Reuses DIR/ROLE.token if it is valid for at least
+ * another hour; otherwise creates a token and saves it there. Return NULL, or an error message that
+ * the caller frees. */
 char *invitation_token(const char *dir, const char *role, char out[TOKEN_TEXT]);
 
-/* Print what comes next, for the manager with these settings. */
+/* Print the next steps for the manager configured by `file`. */
 void invitation_print(const struct config_file *file);

@@ -28,7 +28,7 @@ static char *read_file(struct setup_plan *plan, const struct setup_request *requ
     if (r < 0 && r != -ENOENT)
         return mem_format("%s: %s", request->file, strerror(-r));
     if (strlen(buffer_text(&text)) != text.len)
-        return mem_format("%s has NUL bytes: save it as UTF-8", request->file);
+        return mem_format("%s contains NUL bytes: save it as UTF-8", request->file);
     if (r == 0)
         plan->old_text = mem_string(buffer_text(&text));
     else
@@ -41,8 +41,8 @@ static char *read_file(struct setup_plan *plan, const struct setup_request *requ
     return NULL;
 }
 
-/* Put the request's values of one setting into the file. Appends a line to `changes` if that
- * replaces others. */
+/* Copy the request's values for one setting into the file. Append a line to `changes` if they
+ * replace different values. */
 static void put_setting(struct setup_plan *plan, const struct setup_request *request,
                         const char *name, struct buffer *changes)
 {
@@ -55,7 +55,8 @@ static void put_setting(struct setup_plan *plan, const struct setup_request *req
             values[count++] = request->settings[i].value;
     if (!config_file_has(plan->file, name, values, count)) {
         if (old)
-            buffer_append_format(changes, "  %s = %s, and not %s\n", name, old, values[count - 1]);
+            buffer_append_format(changes, "  %s = %s (requested: %s)\n", name, old,
+                                 values[count - 1]);
         config_file_set(plan->file, name, values, count);
     }
     free((void *)values);
@@ -67,15 +68,15 @@ static char *put_settings(struct setup_plan *plan, const struct setup_request *r
     const char *balancer = config_file_get(plan->file, "balancer");
 
     if (request->no_balancer && balancer) {
-        buffer_append_format(&changes, "  balancer = %s, and not none\n", balancer);
+        buffer_append_format(&changes, "  balancer = %s (requested: none)\n", balancer);
         config_file_set(plan->file, "balancer", NULL, 0);
         config_file_set(plan->file, "balancer-ipv6", NULL, 0);
     }
     for (size_t i = 0; i < request->setting_count; i++)
         put_setting(plan, request, request->settings[i].name, &changes);
     if (changes.len > 0 && !request->force)
-        return mem_format("%s has\n%sNothing was changed. --force replaces these lines, and keeps "
-                          "all others",
+        return mem_format("%s has different settings:\n%sNothing was changed. Use --force to "
+                          "replace these lines and keep all others",
                           request->file, buffer_text(&changes));
     return NULL;
 }
@@ -92,7 +93,7 @@ static bool holds_node(const char *dir, enum token_role role)
     return role == TOKEN_MANAGER ? setup_holds_manager(dir) : directory_has(dir, "db/data.mdb");
 }
 
-/* False: it is not known. */
+/* Read the digest of the node's authority. Return false if it is unknown. */
 static bool read_authority(const char *dir, enum token_role role, uint8_t out[TOKEN_CA_BYTES])
 {
     scope(text_free) char *path = mem_format(
@@ -115,15 +116,16 @@ static char *check_cluster(const char *dir, const struct setup_request *request)
         !read_authority(dir, request->role, authority) ||
         memcmp(authority, token.authority, sizeof authority) == 0)
         return NULL;
-    return mem_format("%s holds a %s of another cluster than this token's. Nothing was changed. To "
-                      "leave that cluster, stop it (`cais setup stop`) and move the directory and "
-                      "%s away",
-                      dir, request->role_name, request->file);
+    return mem_format(
+        "%s holds a %s of a different cluster than the token's. Nothing was changed. To leave that "
+        "cluster, stop the node (`cais setup stop`) and move the directory and %s away",
+        dir, request->role_name, request->file);
 }
 
 /* ---- joining */
 
-/* A file that names an empty directory may be that of a member whose disk is gone. */
+/* A settings file that names an empty directory may belong to a member that has lost its disk, so
+ * bootstrapping then requires --force. */
 static char *plan_bootstrap(struct setup_plan *plan, const struct setup_request *request,
                             bool is_unfinished)
 {
@@ -131,14 +133,14 @@ static char *plan_bootstrap(struct setup_plan *plan, const struct setup_request 
         return NULL;
     if (plan->old_dir && !is_unfinished && !request->force)
         return directory_has(plan->dir, MANAGER_STATE_FILE)
-                   ? mem_format("%s holds a state without a manager, as `cais restore` leaves it. "
-                                "Stop all managers of the time before; then --force begins the "
+                   ? mem_format("%s holds state but no manager, as left by `cais restore`. Stop "
+                                "all managers of the old cluster; then use --force to start the "
                                 "cluster from this state",
                                 plan->dir)
-                   : mem_format("%s is there, but %s holds no manager. Give --join to join a "
-                                "cluster, or --force to begin a new one",
+                   : mem_format("%s exists, but %s holds no manager. Use --join to join a cluster, "
+                                "or --force to start a new one",
                                 request->file, plan->dir);
-    config_file_add_passing(plan->file, "bootstrap", "true");
+    config_file_add_temporary(plan->file, "bootstrap", "true");
     return NULL;
 }
 
@@ -148,7 +150,7 @@ static char *plan_manager(struct setup_plan *plan, const struct setup_request *r
     scope(text_free) char *peer = NULL;
 
     if (!request->join && *request->token)
-        return mem_string("a token is of use with --join only");
+        return mem_string("a token can only be used with --join");
     if (!request->join)
         return plan->is_new ? plan_bootstrap(plan, request, is_unfinished) : NULL;
     if (!*request->token)
@@ -157,12 +159,13 @@ static char *plan_manager(struct setup_plan *plan, const struct setup_request *r
     if (!plan->is_new && !is_unfinished)
         return NULL;
     peer = setup_with_port(request->join, MANAGER_PEER_PORT);
-    config_file_add_passing(plan->file, "join", peer);
+    config_file_add_temporary(plan->file, "join", peer);
     memcpy(plan->token, request->token, TOKEN_TEXT);
     return NULL;
 }
 
-/* What `cais worker --check` finds, if that keeps the worker from working. */
+/* Return the findings of `cais worker --check` if they prevent the worker from running, or else
+ * NULL. */
 static char *check_worker(const struct setup_plan *plan)
 {
     const char *runtime = config_file_get(plan->file, "runtime");
@@ -170,17 +173,19 @@ static char *check_worker(const struct setup_plan *plan)
         .dir = plan->dir,
         .oci = config_file_get(plan->file, "oci-runtime"),
         .containers = runtime && (!strcmp(runtime, "runc") || !strcmp(runtime, "mixed")),
-        .balances = config_file_get(plan->file, "balancer") != NULL};
+        .serves_balancers = config_file_get(plan->file, "balancer") != NULL};
     scope(buffer_fini) struct buffer lines = {0};
 
     if (check_machine(&config, &lines))
         return NULL;
-    return mem_format("this machine is not ready for a worker:\n%sMend what is BAD%s",
+    return mem_format("this machine is not ready for a worker:\n%sFix the items marked BAD%s",
                       buffer_text(&lines),
-                      config.containers ? ", or do without containers by --runtime process" : "");
+                      config.containers ? ", or use --runtime process to run without containers"
+                                        : "");
 }
 
-/* Only a new worker gets a token: by one of another cluster any worker would change over. */
+/* Only a new worker gets a token: given another cluster's token, an existing worker would switch
+ * clusters. */
 static char *plan_worker(struct setup_plan *plan, const struct setup_request *request,
                          bool is_unfinished)
 {
@@ -206,21 +211,22 @@ static char *plan_worker(struct setup_plan *plan, const struct setup_request *re
 
 static char *plan_settings(struct setup_plan *plan, const struct setup_request *request)
 {
-    scope(text_free) char *usual = mem_format(MANAGERS_DIR "/%s", request->id);
-    const char *named = config_file_get(plan->file, "dir");
-    const char *dir = named ? named : usual;
+    scope(text_free) char *default_dir = mem_format(MANAGERS_DIR "/%s", request->id);
+    const char *configured_dir = config_file_get(plan->file, "dir");
+    const char *dir = configured_dir ? configured_dir : default_dir;
     char *problem = check_cluster(dir, request);
 
     if (problem)
         return problem;
     if (*dir != '/')
-        return mem_format("%s: `dir` has to be an absolute path", request->file);
+        return mem_format("%s: `dir` must be an absolute path", request->file);
     plan->is_new = !holds_node(dir, request->role);
     if (plan->is_new && plan->old_dir && holds_node(plan->old_dir, request->role))
-        return mem_format("the %s has its state in %s: stop it (`cais setup stop`), and move that "
-                          "to %s first",
+        return mem_format("the %s has its state in %s: stop it (`cais setup stop`) and move that "
+                          "directory to %s first",
                           request->role_name, plan->old_dir, dir);
-    /* What the file of a member lacks, the operator may have taken out. */
+    /* Add no defaults to an existing member's file: the operator may have removed those settings on
+     * purpose. */
     problem = plan->is_new || !plan->old_dir ? setup_add_defaults(request, plan->file) : NULL;
     if (plan->is_new && request->role == TOKEN_WORKER)
         setup_confine_tasks(plan->file);
@@ -238,7 +244,7 @@ char *setup_plan_init(struct setup_plan *plan, const struct setup_request *reque
     if (problem)
         return problem;
     before = config_file_text(plan->file);
-    is_unfinished = config_file_drop_passing(plan->file);
+    is_unfinished = config_file_drop_temporary(plan->file);
     problem = plan->old_dir ? check_cluster(plan->old_dir, request) : NULL;
     if (!problem)
         problem = put_settings(plan, request);
@@ -247,12 +253,12 @@ char *setup_plan_init(struct setup_plan *plan, const struct setup_request *reque
     if (problem)
         return problem;
     plan->dir = config_file_get(plan->file, "dir");
-    plan->lasting_text = config_file_text(plan->file);
-    plan->is_changed = plan->is_new || strcmp(before, plan->lasting_text) != 0;
+    plan->final_text = config_file_text(plan->file);
+    plan->is_changed = plan->is_new || strcmp(before, plan->final_text) != 0;
     problem = request->role == TOKEN_MANAGER ? plan_manager(plan, request, is_unfinished)
                                              : plan_worker(plan, request, is_unfinished);
     if (!problem && *plan->token)
-        config_file_add_passing(plan->file, "token-file", request->token_file);
+        config_file_add_temporary(plan->file, "token-file", request->token_file);
     return problem;
 }
 
@@ -261,5 +267,5 @@ void setup_plan_fini(struct setup_plan *plan)
     config_file_free(plan->file);
     free(plan->old_text);
     free(plan->old_dir);
-    free(plan->lasting_text);
+    free(plan->final_text);
 }

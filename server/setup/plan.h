@@ -1,7 +1,7 @@
 /*
- * What `cais setup` is going to do, worked out from its request and from what is on the machine,
- * before anything is changed. Here it refuses what would do harm: another value for a setting that
- * the file has, and a token of another cluster than the directory's.
+ * Computes what `cais setup` will do, from its request and the machine's state, before anything is
+ * changed. Harmful requests are refused here: a different value for a setting that is already in
+ * the file, and a token for a different cluster than the one the directory belongs to.
  */
 #pragma once
 
@@ -10,24 +10,25 @@
 #include "server/setup/config_file.h"
 #include "server/setup/request.h"
 
-/* In a worker's directory: the digest of its cluster's authority, as tokens have it. The worker
- * has the certificate in its database, where only it can read it. */
+/* File in a worker's directory with the digest of its cluster's authority, in the form that tokens
+ * carry. The certificate itself is in the worker's database, which only the worker can read. */
 #define SETUP_AUTHORITY_FILE "authority"
 
 struct setup_plan {
-    char *old_text;           /* Of the file; NULL: there is none. */
-    char *old_dir;            /* What that names; or NULL. */
-    char *lasting_text;       /* Of the file, once the node is a member. */
-    struct config_file *file; /* The same, with what it needs to become one. */
+    char *old_text;           /* Current content of the settings file; NULL if it does not exist. */
+    char *old_dir;            /* The `dir` setting in `old_text`, or NULL. */
+    char *final_text;         /* Content of the settings file once the node has joined. */
+    struct config_file *file; /* `final_text` plus the temporary settings needed to join. */
     const char *dir;
-    char token[TOKEN_TEXT]; /* For request->token_file; "": it needs none. */
+    char token[TOKEN_TEXT]; /* To be written to request->token_file; "" if no token is needed. */
     bool is_new;            /* The directory holds no node yet. */
-    bool is_changed;        /* A node that runs has to be started again. */
+    bool is_changed;        /* A running node must be restarted. */
 };
 
-/* Returns NULL, or gives why not. setup_plan_fini() is due on failure too. */
+/* Return NULL, or an error message that the caller frees. Call setup_plan_fini() even on
+ * failure. */
 char *setup_plan_init(struct setup_plan *plan, const struct setup_request *request);
 void setup_plan_fini(struct setup_plan *plan);
 
-/* Whether the directory holds a manager that a cluster has certified. */
+/* Return whether `dir` holds a manager that a cluster has certified. */
 bool setup_holds_manager(const char *dir);

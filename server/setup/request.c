@@ -28,54 +28,63 @@ enum {
     OPT_JSON,
     OPT_PLAIN,
     OPT_WAIT,
-    OPT_OF_NODE = 1024, /* And above: the node's other flags. */
-    WAIT_MOST_S = 24 * 60 * 60,
+    OPT_NODE_FIRST = 1024, /* First key for the node's own flags. */
+    MAX_WAIT_S = 24 * 60 * 60,
 };
 
 static const struct argp_option common_flags[] = {
-    {"name", 'n', "NAME", 0, "its name in the cluster [this machine's]", 0},
+    {"name", 'n', "NAME", 0, "the node's name in the cluster [this machine's name]", 0},
     {"address", 'a', "ADDRESS", 0,
-     "where others reach it [this machine's on the way to --join, or to its gateway]", 0},
-    {"token", OPT_TOKEN, "TOKEN", 0, "to join with", 0},
-    {"token-file", OPT_TOKEN_FILE, "FILE", 0, "the same, in a file; -: standard input", 0},
-    {"force", OPT_FORCE, NULL, 0, "replace lines of its file that say otherwise", 0},
-    {"plain", OPT_PLAIN, NULL, 0, "run it in the background, also where there is systemd", 0},
+     "address at which other nodes reach it [this machine's source address towards --join, or "
+     "towards its gateway]",
+     0},
+    {"token", OPT_TOKEN, "TOKEN", 0, "the join token", 0},
+    {"token-file", OPT_TOKEN_FILE, "FILE", 0,
+     "read the join token from a file; - for standard input", 0},
+    {"force", OPT_FORCE, NULL, 0, "replace conflicting lines in the settings file", 0},
+    {"plain", OPT_PLAIN, NULL, 0,
+     "run the node as a background process, even if systemd is available", 0},
     {"wait", OPT_WAIT, "TIME", 0,
-     "how long it may take to join, also if no manager answers yet [2m; 10s without an answer]", 0},
+     "how long to wait for the node to join, even if no manager responds yet [2m; 10s without a "
+     "response]",
+     0},
     {"json", OPT_JSON, NULL, 0, "print JSON", 0},
     SETTINGS_OPTION,
     {0},
 };
 
 static const struct argp_option own_manager_flags[] = {
-    {"join", OPT_JOIN, "HOST[:PORT]", 0, "a manager of the cluster [begin a new cluster]", 0},
-    {"zone", 'z', "ZONE", 0, "its availability zone [this machine's name]", 0},
-    {"dir", 'd', "DIR", 0, "where it keeps its state [/var/lib/cais/manager]", 0},
+    {"join", OPT_JOIN, "HOST[:PORT]", 0, "a manager of the cluster to join [start a new cluster]",
+     0},
+    {"zone", 'z', "ZONE", 0, "the node's availability zone [this machine's name]", 0},
+    {"dir", 'd', "DIR", 0, "state directory [/var/lib/cais/manager]", 0},
     {0},
 };
 
 static const struct argp_option own_worker_flags[] = {
     {"join", OPT_JOIN, "HOST[:PORT],…", 0,
-     "managers of the cluster [the manager of this machine, which needs no token]", 0},
+     "managers of the cluster to join [this machine's manager, which needs no token]", 0},
     {"zone", 'z', "ZONE", 0,
-     "its availability zone [that of this machine's manager, or this machine's name]", 0},
-    {"dir", 'd', "DIR", 0, "where it keeps its state and its tasks [/var/lib/cais/worker]", 0},
+     "the node's availability zone [the zone of this machine's manager, or this machine's name]",
+     0},
+    {"dir", 'd', "DIR", 0, "directory for state and tasks [/var/lib/cais/worker]", 0},
     {"runtime", 'r', "process|runc|mixed", 0,
-     "how it runs tasks [runc if crun or runc is installed, else process]", 0},
+     "how to run tasks [runc if crun or runc is installed, else process]", 0},
     {"no-balancer", OPT_NO_BALANCER, NULL, 0,
-     "do not serve load balancers [it does at --address, if haproxy is installed]", 0},
+     "do not serve load balancers [serve them at --address if haproxy is installed]", 0},
     {"instance", OPT_INSTANCE, "NAME", 0,
-     "a further worker of this machine, with a file, a directory and a unit of its own", 0},
+     "set up an additional worker on this machine, with its own settings file, directory and unit",
+     0},
     {0},
 };
 
-/* Flags that are for one start only. */
+/* Flags that apply to a single start and must not be saved in the settings file. */
 static const char *const one_time_flags[] = {"bootstrap",    "recover", "decipher",
                                              "old-disk-key", "check",   NULL};
 
 struct parsing {
     struct setup_request *request;
-    struct argp_option *options; /* Ends with zeroes. */
+    struct argp_option *options; /* Terminated by a zeroed entry. */
     size_t count;
 };
 
@@ -95,7 +104,8 @@ static void add_setting(struct setup_request *request, const char *name, char *v
     request->settings[request->setting_count++] = (struct setup_setting){name, value};
 }
 
-/* The node has another working directory than we have. Gives. */
+/* Return the value to save for an option. Paths are made absolute, because the node has a different
+ * working directory. The caller frees the result. */
 static char *value_of(const struct argp_option *option, const char *text)
 {
     scope(text_free) char *cwd = getcwd(NULL, 0);
@@ -107,29 +117,30 @@ static char *value_of(const struct argp_option *option, const char *text)
     return mem_string(text);
 }
 
-static void take_setting(struct argp_state *state, struct setup_request *request,
-                         const struct argp_option *option, const char *text)
+static void parse_setting(struct argp_state *state, struct setup_request *request,
+                          const struct argp_option *option, const char *text)
 {
     bool is_bind = request->role == TOKEN_MANAGER && option->key == 'a';
     char *value = value_of(option, text);
 
     if (strcmp(option->name, "new-authority") == 0)
-        argp_error(state,
-                   "--new-authority is for one run of `cais manager`: docs/guides/recovery.md has "
-                   "the steps, under \"With a new authority\"");
+        argp_error(state, "--new-authority applies to a single run of `cais manager`: see \"With a "
+                          "new authority\" in docs/guides/recovery.md");
     for (const char *const *name = one_time_flags; *name; name++)
         if (strcmp(*name, option->name) == 0)
-            argp_error(state, "--%s is for one run of `cais %s`, and not for its file", *name,
-                       request->role_name);
+            argp_error(state,
+                       "--%s applies to a single run of `cais %s` and cannot be saved in its "
+                       "settings file",
+                       *name, request->role_name);
     if (text && !*text)
-        argp_error(state, "--%s is empty", option->name);
+        argp_error(state, "--%s must not be empty", option->name);
     if (!config_file_can_hold(value))
-        argp_error(state, "--%s: a file of settings cannot hold this value", option->name);
+        argp_error(state, "--%s: this value cannot be saved in a settings file", option->name);
     add_setting(request, is_bind ? "bind" : option->name, value,
                 strstr(option->doc, "may be repeated") != NULL);
 }
 
-static void take_join(struct argp_state *state, struct setup_request *request, const char *text)
+static void parse_join(struct argp_state *state, struct setup_request *request, const char *text)
 {
     scope(text_free) char *list = mem_string(text);
     scope(buffer_fini) struct buffer managers = {0};
@@ -151,21 +162,22 @@ static void take_join(struct argp_state *state, struct setup_request *request, c
 
 /* ---- the token */
 
-static void take_token(struct argp_state *state, struct setup_request *request, const char *text)
+static void parse_token(struct argp_state *state, struct setup_request *request, const char *text)
 {
     scope(text_free) char *given = mem_string(text);
     struct token token;
 
     snprintf(request->token, sizeof request->token, "%s", token_trim(given));
     if (token_parse(request->token, &token) != 0)
-        argp_error(state, "this is not a whole token: CAIS1-%s-... is needed", request->role_name);
+        argp_error(state, "the token is incomplete or invalid: expected CAIS1-%s-...",
+                   request->role_name);
     if (token.role != request->role)
-        argp_error(state, "this token is not a %s's: `cais token create %s` makes one",
+        argp_error(state, "this is not a %s token: create one with `cais token create %s`",
                    request->role_name, request->role_name);
 }
 
-static void take_token_file(struct argp_state *state, struct setup_request *request,
-                            const char *path)
+static void parse_token_file(struct argp_state *state, struct setup_request *request,
+                             const char *path)
 {
     FILE *in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
     char line[2 * TOKEN_TEXT];
@@ -174,7 +186,7 @@ static void take_token_file(struct argp_state *state, struct setup_request *requ
         argp_error(state, "--token-file %s: %s", path, strerror(errno));
         return;
     }
-    take_token(state, request, fgets(line, sizeof line, in) ? line : "");
+    parse_token(state, request, fgets(line, sizeof line, in) ? line : "");
     if (in != stdin)
         fclose(in);
 }
@@ -190,13 +202,13 @@ static error_t parse(int key, char *text, struct argp_state *state)
     case SETTINGS_KEY:
         return 0;
     case OPT_JOIN:
-        take_join(state, request, text);
+        parse_join(state, request, text);
         return 0;
     case OPT_TOKEN:
-        take_token(state, request, text);
+        parse_token(state, request, text);
         return 0;
     case OPT_TOKEN_FILE:
-        take_token_file(state, request, text);
+        parse_token_file(state, request, text);
         return 0;
     case OPT_INSTANCE:
         request->instance = text;
@@ -214,14 +226,14 @@ static error_t parse(int key, char *text, struct argp_state *state)
         request->plain = true;
         return 0;
     case OPT_WAIT:
-        request->wait_s = settings_duration(state, "wait", text, 1, WAIT_MOST_S);
+        request->wait_s = settings_duration(state, "wait", text, 1, MAX_WAIT_S);
         return 0;
     default:
         break;
     }
     for (size_t i = 0; i < parsing->count; i++) {
         if (parsing->options[i].key == key) {
-            take_setting(state, request, &parsing->options[i], text);
+            parse_setting(state, request, &parsing->options[i], text);
             return 0;
         }
     }
@@ -236,16 +248,18 @@ static bool has_option(const struct parsing *parsing, const char *name)
     return false;
 }
 
-/* of_node: they are left out of the help, and get keys that are not ours. */
-static void add_options(struct parsing *parsing, const struct argp_option *options, bool of_node)
+/* With `is_node_flags`, the options are hidden from the help and get keys that do not collide with
+ * setup's own. */
+static void add_options(struct parsing *parsing, const struct argp_option *options,
+                        bool is_node_flags)
 {
     for (const struct argp_option *at = options; at->name; at++) {
         struct argp_option option = *at;
 
         if (has_option(parsing, at->name))
             continue;
-        if (of_node) {
-            option.key = OPT_OF_NODE + (int)parsing->count;
+        if (is_node_flags) {
+            option.key = OPT_NODE_FIRST + (int)parsing->count;
             option.flags |= OPTION_HIDDEN;
         }
         parsing->options = mem_resize(parsing->options, parsing->count + 2, sizeof option);
@@ -254,10 +268,11 @@ static void add_options(struct parsing *parsing, const struct argp_option *optio
     }
 }
 
-static void name_files(struct setup_request *request)
+static void set_file_paths(struct setup_request *request)
 {
     if (request->instance && (request->role != TOKEN_WORKER || !name_is_valid(request->instance))) {
-        verb_failed(request->program, "--instance is a worker's, of letters, digits, - and _");
+        cli_failed(request->program,
+                   "--instance is only for workers, and must consist of letters, digits, - and _");
         exit(EXIT_USAGE);
     }
     request->id = request->instance ? mem_format("worker-%s", request->instance)
@@ -268,31 +283,31 @@ static void name_files(struct setup_request *request)
 
 void setup_request_parse(enum token_role role, int argc, char **argv, struct setup_request *out)
 {
-    static const char manager_doc[] =
-        "Make this machine a manager: write " SETTINGS_MANAGER_FILE ", enable and start its unit, "
-        "and wait until it is a member. The same command again does no harm.\v"
-        "The other flags of `cais manager` are taken too, and written into the file.";
-    static const char worker_doc[] =
-        "Make this machine a worker: write " SETTINGS_WORKER_FILE ", enable and start its unit, "
-        "and wait until it is a member. The same command again does no harm.\v"
-        "The other flags of `cais worker` are taken too, and written into the file.";
+    static const char manager_doc[] = "Make this machine a manager: write " SETTINGS_MANAGER_FILE
+                                      ", enable and start its unit, and wait until it has joined. "
+                                      "It is safe to repeat the command.\vThe other flags of `cais "
+                                      "manager` are also accepted, and are written to the file.";
+    static const char worker_doc[] = "Make this machine a worker: write " SETTINGS_WORKER_FILE
+                                     ", enable and start its unit, and wait until it has joined. "
+                                     "It is safe to repeat the command.\vThe other flags of `cais "
+                                     "worker` are also accepted, and are written to the file.";
     bool is_manager = role == TOKEN_MANAGER;
     struct argp argp = {.parser = parse, .doc = is_manager ? manager_doc : worker_doc};
-    struct argp_option *of_node = flags_to_argp(is_manager ? manager_flags : worker_flags);
+    struct argp_option *node_options = flags_to_argp(is_manager ? manager_flags : worker_flags);
     struct parsing parsing = {.request = out};
 
     *out = (struct setup_request){
         .program = argv[0], .role = role, .role_name = is_manager ? "manager" : "worker"};
     add_options(&parsing, is_manager ? own_manager_flags : own_worker_flags, false);
     add_options(&parsing, common_flags, false);
-    add_options(&parsing, of_node, true);
-    free(of_node);
+    add_options(&parsing, node_options, true);
+    free(node_options);
     argp.options = parsing.options;
     if (settings_arguments(parsing.options, "/dev/null", argc, argv, &argc, &out->arguments) < 0)
         exit(EXIT_USAGE);
     argp_parse(&argp, argc, out->arguments, 0, NULL, &parsing);
     free(parsing.options);
-    name_files(out);
+    set_file_paths(out);
 }
 
 void setup_request_parse_stop(int argc, char **argv, struct setup_request *out)
@@ -300,28 +315,29 @@ void setup_request_parse_stop(int argc, char **argv, struct setup_request *out)
     static const char *const questions[] = {"the manager or the worker?"};
     const struct arguments_flag flags[] = {{.name = "instance",
                                             .argument = "NAME",
-                                            .help = "A further worker of this machine",
+                                            .help = "An additional worker on this machine",
                                             .text = &out->instance},
                                            reply_json_flag(&out->json)};
 
     *out = (struct setup_request){.program = argv[0]};
-    arguments_parse(argc, argv,
-                    &(struct arguments){
-                        .flags = flags,
-                        .flag_count = sizeof flags / sizeof *flags,
-                        .form = "manager|worker",
-                        .doc = "Stop what `cais setup` has started, and disable its unit. Its file "
-                               "and its directory stay, and a worker's tasks run on.",
-                        .words = &out->role_name,
-                        .least = 1,
-                        .most = 1,
-                        .questions = questions});
+    arguments_parse(
+        argc, argv,
+        &(struct arguments){
+            .flags = flags,
+            .flag_count = sizeof flags / sizeof *flags,
+            .usage = "manager|worker",
+            .doc = "Stop the node that `cais setup` started, and disable its unit. Its settings "
+                   "file and directory are kept, and a worker's tasks keep running.",
+            .positional = &out->role_name,
+            .min = 1,
+            .max = 1,
+            .missing_errors = questions});
     out->role = strcmp(out->role_name, "manager") == 0 ? TOKEN_MANAGER : TOKEN_WORKER;
     if (out->role == TOKEN_WORKER && strcmp(out->role_name, "worker") != 0) {
-        verb_failed(argv[0], "\"%s\" is neither manager nor worker", out->role_name);
+        cli_failed(argv[0], "\"%s\" is neither manager nor worker", out->role_name);
         exit(EXIT_USAGE);
     }
-    name_files(out);
+    set_file_paths(out);
 }
 
 void setup_request_fini(struct setup_request *request)

@@ -1,5 +1,5 @@
 /*
- * The command line of `cais setup`: which node is meant, and the settings that it is to have.
+ * The command line of `cais setup`: which node to set up, and its settings.
  */
 #pragma once
 
@@ -10,31 +10,31 @@
 #include "server/net/tls/join_token.h"
 
 struct setup_setting {
-    const char *name; /* A constant. */
+    const char *name; /* A static string. */
     char *value;
 };
 
 struct setup_request {
-    const char *program; /* For messages. */
+    const char *program; /* Program name, for messages. */
     enum token_role role;
     const char *role_name;
-    const char *instance; /* Of a further worker; or NULL. */
-    char *id;             /* "manager", "worker" or "worker-INSTANCE": its files are named so. */
-    char *file;           /* Its settings. */
-    char *token_file;     /* Its token, while it joins. */
+    const char *instance; /* Instance name of an additional worker, or NULL. */
+    char *id;   /* "manager", "worker" or "worker-INSTANCE"; the base name of the node's files. */
+    char *file; /* Path of the settings file. */
+    char *token_file; /* Path of the file that holds the token while the node joins. */
 
-    const char *join;       /* Of a manager; a worker's is its setting `managers`. */
-    char token[TOKEN_TEXT]; /* Of the right role; or "". */
+    const char *join;       /* Managers only; a worker's --join becomes its `managers` setting. */
+    char token[TOKEN_TEXT]; /* A token that matches `role`, or "". */
     bool force, plain, no_balancer, json;
-    int64_t wait_s; /* 0: not given. */
+    int64_t wait_s; /* 0 if not given. */
 
-    struct setup_setting *settings; /* Only one that may be repeated is here twice. */
+    struct setup_setting *settings; /* Only repeatable settings appear more than once. */
     size_t setting_count;
-    char **arguments; /* Owns the borrowed texts. */
+    char **arguments; /* Owns the strings that the other fields borrow. */
 };
 
-/* Parse the arguments of `cais setup ROLE`, and of `cais setup stop`. Errors are printed, and end
- * the process with EXIT_USAGE. */
+/* Parse the arguments of `cais setup ROLE` and of `cais setup stop`. On error, print a message and
+ * exit with EXIT_USAGE. */
 void setup_request_parse(enum token_role role, int argc, char **argv, struct setup_request *out);
 void setup_request_parse_stop(int argc, char **argv, struct setup_request *out);
 void setup_request_fini(struct setup_request *request);

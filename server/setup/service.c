@@ -20,9 +20,9 @@
 #include "storage/files/file.h"
 
 enum {
-    SYSTEMD_MS = 120000, /* More than systemd waits for a unit to stop. */
+    SYSTEMD_MS = 120000, /* Longer than systemd waits for a unit to stop. */
     STOP_MS = 30000,
-    LOOK_EVERY_MS = 20,
+    POLL_INTERVAL_MS = 20,
     RECENT_BYTES = 256 << 10,
 };
 
@@ -42,11 +42,11 @@ static char *systemctl(const struct node_service *service, const char *verb)
     return run((const char *const[]){"systemctl", verb, service->unit, NULL}, NULL);
 }
 
-/* Append the unit's properties, each as "\nNAME=VALUE\n", and note whether it runs. */
-static char *look_at_unit(struct node_service *service, struct buffer *out)
+/* Append the unit's properties, each as "\nNAME=VALUE\n", and record whether it is running. */
+static char *query_unit(struct node_service *service, struct buffer *out)
 {
     static const char main_pid[] = "\nMainPID=";
-    const char *shown, *pid;
+    const char *properties, *pid;
     char *problem;
 
     buffer_append_text(out, "\n");
@@ -56,10 +56,10 @@ static char *look_at_unit(struct node_service *service, struct buffer *out)
                   out);
     if (problem)
         return problem;
-    shown = buffer_text(out);
-    pid = strstr(shown, main_pid);
-    service->is_active =
-        !strstr(shown, "\nActiveState=inactive\n") && !strstr(shown, "\nActiveState=failed\n");
+    properties = buffer_text(out);
+    pid = strstr(properties, main_pid);
+    service->is_active = !strstr(properties, "\nActiveState=inactive\n") &&
+                         !strstr(properties, "\nActiveState=failed\n");
     if (!pid || proc_identify((pid_t)strtol(pid + strlen(main_pid), NULL, 10), &service->proc) < 0)
         service->proc = (struct proc){0};
     return NULL;
@@ -68,22 +68,22 @@ static char *look_at_unit(struct node_service *service, struct buffer *out)
 static char *init_unit(struct node_service *service)
 {
     const struct setup_request *request = service->request;
-    scope(buffer_fini) struct buffer shown = {0};
+    scope(buffer_fini) struct buffer properties = {0};
     char *problem;
 
     service->unit = request->instance ? mem_format("cais-worker@%s.service", request->instance)
                                       : mem_format("cais-%s.service", request->role_name);
-    problem = look_at_unit(service, &shown);
+    problem = query_unit(service, &properties);
     if (problem)
         return problem;
-    if (strstr(buffer_text(&shown), "\nLoadState=masked\n"))
-        return mem_format("%s is masked: `systemctl unmask %s`", service->unit, service->unit);
-    if (!strstr(buffer_text(&shown), "\nLoadState=loaded\n"))
-        return mem_format("systemd has no usable unit %s: install the package of Cais, which has "
-                          "it, or do without by --plain",
+    if (strstr(buffer_text(&properties), "\nLoadState=masked\n"))
+        return mem_format("%s is masked: run `systemctl unmask %s`", service->unit, service->unit);
+    if (!strstr(buffer_text(&properties), "\nLoadState=loaded\n"))
+        return mem_format("systemd has no usable unit %s: install the Cais package, which provides "
+                          "it, or use --plain to run without systemd",
                           service->unit);
-    if (!strstr(buffer_text(&shown), request->file))
-        return mem_format("%s is a unit of your own, which does not read %s: go on with it by "
+    if (!strstr(buffer_text(&properties), request->file))
+        return mem_format("%s is a custom unit that does not read %s: keep managing it with "
                           "systemctl, or remove it (`systemctl cat %s` shows where it is)",
                           service->unit, request->file, service->unit);
     return NULL;
@@ -91,12 +91,12 @@ static char *init_unit(struct node_service *service)
 
 static char *start_unit(struct node_service *service)
 {
-    scope(buffer_fini) struct buffer shown = {0};
+    scope(buffer_fini) struct buffer properties = {0};
     char *problem;
 
     clock_gettime(CLOCK_REALTIME, &service->since);
     problem = systemctl(service, "start");
-    return problem ? problem : look_at_unit(service, &shown);
+    return problem ? problem : query_unit(service, &properties);
 }
 
 static char *read_journal(const struct node_service *service, struct buffer *out)
@@ -104,7 +104,8 @@ static char *read_journal(const struct node_service *service, struct buffer *out
     scope(text_free) char *since = mem_format("--since=@%jd.%06ld", (intmax_t)service->since.tv_sec,
                                               service->since.tv_nsec / 1000);
 
-    if (proc_state(&service->proc) == PROC_GONE) /* Its last words may still be on their way. */
+    /* Its last lines may not have reached the journal yet. */
+    if (proc_state(&service->proc) == PROC_GONE)
         free(run((const char *const[]){"journalctl", "--sync", NULL}, NULL));
     return run((const char *const[]){"journalctl", "--quiet", "--output=cat", "--identifier=cais",
                                      since, "--unit", service->unit, NULL},
@@ -147,7 +148,8 @@ static void find_process(struct node_service *service)
         service->proc = proc;
 }
 
-/* As a unit, it gets nothing of our environment: variables would win over its file. */
+/* Like a unit, the node inherits none of this process's environment: variables would override its
+ * settings file. */
 static int spawn_node(const struct setup_request *request, const char *program, int log, pid_t *out)
 {
     static const char *const environment[] = {
@@ -195,27 +197,28 @@ static char *start_process(struct node_service *service, const char *dir)
     return r < 0 ? mem_format("%s: %s", service->pid_file, strerror(-r)) : NULL;
 }
 
-static bool ends_by(const struct proc *proc, int signal)
+static bool signal_and_wait(const struct proc *proc, int signal)
 {
     (void)proc_signal(proc, signal);
-    for (unsigned ms = 0; ms < STOP_MS && proc_state(proc) != PROC_GONE; ms += LOOK_EVERY_MS)
-        uv_sleep(LOOK_EVERY_MS);
+    for (unsigned ms = 0; ms < STOP_MS && proc_state(proc) != PROC_GONE; ms += POLL_INTERVAL_MS)
+        uv_sleep(POLL_INTERVAL_MS);
     return proc_state(proc) == PROC_GONE;
 }
 
 static char *stop_process(const struct node_service *service)
 {
-    if (!ends_by(&service->proc, SIGTERM) && !ends_by(&service->proc, SIGKILL))
-        return mem_format("process %d does not end", (int)service->proc.pid);
+    if (!signal_and_wait(&service->proc, SIGTERM) && !signal_and_wait(&service->proc, SIGKILL))
+        return mem_format("process %d did not exit", (int)service->proc.pid);
     unlink(service->pid_file);
     return NULL;
 }
 
-/* ---- either */
+/* ---- unit or plain process */
 
 char *node_service_init(struct node_service *service, const struct setup_request *request)
 {
-    bool has_systemd = access("/run/systemd/system", F_OK) == 0; /* As sd_booted(3) tells. */
+    /* The same test as sd_booted(3). */
+    bool has_systemd = access("/run/systemd/system", F_OK) == 0;
 
     *service = (struct node_service){.request = request,
                                      .pid_file = mem_format("/run/cais-%s.pid", request->id)};
@@ -272,10 +275,10 @@ char *node_service_describe(const struct node_service *service, const char *dir)
     const struct setup_request *request = service->request;
 
     if (service->unit)
-        return mem_format("It runs as %s; `journalctl -u %s` has its log.", service->unit,
+        return mem_format("It runs as %s; `journalctl -u %s` shows its log.", service->unit,
                           service->unit);
-    return mem_format("It runs as process %d and logs to %s/log. Without systemd nothing starts it "
-                      "again\nbut this command; `cais setup stop %s%s%s` stops it.",
+    return mem_format("It runs as process %d and logs to %s/log. Without systemd, only this "
+                      "command\nrestarts it; `cais setup stop %s%s%s` stops it.",
                       (int)service->proc.pid, dir, request->role_name,
                       request->instance ? " --instance " : "",
                       request->instance ? request->instance : "");

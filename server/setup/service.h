@@ -1,8 +1,8 @@
 /*
- * The process of a node: a unit of systemd or, where there is none, a plain process in the
- * background, whose log is DIR/log and which nothing starts again.
+ * Controls a node's process: a systemd unit or, without systemd, a plain background process that
+ * logs to DIR/log and is not restarted automatically.
  *
- * Functions that return a text return NULL, or give why they failed.
+ * Functions that return a string return NULL on success, or an error message that the caller frees.
  */
 #pragma once
 
@@ -16,33 +16,36 @@
 
 struct node_service {
     const struct setup_request *request;
-    char *unit; /* NULL: a plain process. */
+    char *unit; /* NULL for a plain process. */
     char *pid_file;
-    bool is_active;   /* It runs, or systemd is about to start it again. */
-    struct proc proc; /* pid 0: none runs. */
+    bool is_active;   /* The node is running, or systemd is about to restart it. */
+    struct proc proc; /* The pid is 0 if the node is not running. */
 
-    /* Where the log of the last start begins. */
+    /* Position in the log where the most recent start begins. */
     struct timespec since;
     char *log_file;
     off_t log_offset;
 };
 
-/* Find out how the node runs here, and whether. Fails if its unit is missing, or is one of the
- * operator's that does not read the node's file. Borrows the request until node_service_fini(),
- * which is due on failure too. */
+/* Find out how the node is run on this machine, and whether it is running. Fails if its unit is
+ * missing, or is a custom unit that does not read the node's settings file. Borrows `request` until
+ * node_service_fini(), which must be called even on failure. */
 char *node_service_init(struct node_service *service, const struct setup_request *request);
 void node_service_fini(struct node_service *service);
 
 char *node_service_start(struct node_service *service, const char *dir);
-char *node_service_stop(struct node_service *service); /* Returns when the process has ended. */
-char *node_service_enable(const struct node_service *service, bool on); /* At each boot. */
+char *node_service_stop(struct node_service *service); /* Returns once the process has exited. */
+/* Enable or disable starting at boot. */
+char *node_service_enable(const struct node_service *service, bool on);
 
-/* Append all that the node has written since node_service_start(). */
+/* Append everything that the node has logged since node_service_start(). */
 char *node_service_log(const struct node_service *service, struct buffer *out);
 
-/* Append the end of the log of a node that ran before. The first line may be cut. */
+/* Append the tail of the log of a node that was already running. The first line may be
+ * truncated. */
 char *node_service_recent_log(const struct node_service *service, const char *dir,
                               struct buffer *out);
 
-/* A sentence that says how it runs, and where its log is. Gives. */
+/* Return a sentence that describes how the node runs and where its log is. The caller frees the
+ * result. */
 char *node_service_describe(const struct node_service *service, const char *dir);

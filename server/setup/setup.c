@@ -23,7 +23,8 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-/* Functions that return a text return NULL, or give why they failed. */
+/* Functions that return a string return NULL on success, or an error message that the caller
+ * frees. */
 
 struct setup {
     struct setup_request request;
@@ -31,8 +32,8 @@ struct setup {
     struct setup_plan plan;
     bool was_active;
     bool had_dir;
-    bool had_content; /* In the directory. */
-    bool was_enciphered;
+    bool had_content; /* The directory was not empty. */
+    bool was_encrypted;
 };
 
 static char *write_file(const char *path, const char *text)
@@ -42,10 +43,10 @@ static char *write_file(const char *path, const char *text)
     return r < 0 ? mem_format("%s: %s", path, strerror(-r)) : NULL;
 }
 
-/* Takes the problem. Returns the exit code. */
+/* Print `problem`, if any, and free it. Return the exit code. */
 static int report(const struct setup_request *request, char *problem)
 {
-    int code = problem ? verb_failed(request->program, "%s", problem) : EXIT_DONE;
+    int code = problem ? cli_failed(request->program, "%s", problem) : EXIT_DONE;
 
     free(problem);
     return code;
@@ -55,9 +56,9 @@ static int report(const struct setup_request *request, char *problem)
 
 static bool has_content(const char *dir)
 {
-    scope(directory_close) DIR *folder = opendir(dir);
+    scope(directory_close) DIR *stream = opendir(dir);
 
-    return folder ? directory_read(folder) != NULL : errno != ENOENT;
+    return stream ? directory_read(stream) != NULL : errno != ENOENT;
 }
 
 static char *write_files(const struct setup *setup)
@@ -65,7 +66,7 @@ static char *write_files(const struct setup *setup)
     const struct setup_request *request = &setup->request;
     const struct setup_plan *plan = &setup->plan;
     scope(text_free) char *text = config_file_text(plan->file);
-    int r = setup_folder_make(plan->dir, request->role == TOKEN_MANAGER ? 0700 : 0755);
+    int r = setup_directory_create(plan->dir, request->role == TOKEN_MANAGER ? 0700 : 0755);
     char *problem;
 
     if (r < 0)
@@ -82,12 +83,12 @@ static char *start(struct setup *setup)
         problem = write_files(setup);
     if (!problem)
         problem = node_service_start(&setup->service, setup->plan.dir);
-    return problem ? problem : arrival_await(&setup->service, setup->plan.dir, true);
+    return problem ? problem : join_wait_run(&setup->service, setup->plan.dir, true);
 }
 
-/* ---- it is a member */
+/* ---- after a successful join */
 
-static char *note_authority(const struct setup_plan *plan)
+static char *save_authority(const struct setup_plan *plan)
 {
     scope(text_free) char *path = mem_format("%s/" SETUP_AUTHORITY_FILE, plan->dir);
     char digits[2 * TOKEN_CA_BYTES + 1];
@@ -98,15 +99,16 @@ static char *note_authority(const struct setup_plan *plan)
     return write_file(path, hex_put(token.authority, sizeof token.authority, digits));
 }
 
-/* Without `bootstrap` in its file, a manager that loses its disk cannot begin a second cluster. */
-static char *settle(const struct setup *setup)
+/* Write the final settings file and enable the unit. Without `bootstrap` in its file, a manager
+ * that loses its disk cannot start a second cluster. */
+static char *finalize(const struct setup *setup)
 {
     const struct setup_request *request = &setup->request;
     const struct setup_plan *plan = &setup->plan;
-    char *problem = request->role == TOKEN_WORKER ? note_authority(plan) : NULL;
+    char *problem = request->role == TOKEN_WORKER ? save_authority(plan) : NULL;
 
     if (!problem && plan->is_changed)
-        problem = write_file(request->file, plan->lasting_text);
+        problem = write_file(request->file, plan->final_text);
     unlink(request->token_file);
     return problem ? problem : node_service_enable(&setup->service, true);
 }
@@ -118,7 +120,7 @@ static const char *setting(const struct setup *setup, const char *name, const ch
     return value ? value : absent;
 }
 
-/* Gives; null: there is none. */
+/* Return a new reference to the token, or to JSON null if there is none. */
 static json_t *token_of(const struct setup *setup, const char *role)
 {
     char token[TOKEN_TEXT];
@@ -127,7 +129,7 @@ static json_t *token_of(const struct setup *setup, const char *role)
     return reply_string(problem ? NULL : token);
 }
 
-static void tell_json(const struct setup *setup)
+static void print_summary_json(const struct setup *setup)
 {
     const struct setup_request *request = &setup->request;
     bool is_manager = request->role == TOKEN_MANAGER;
@@ -142,17 +144,17 @@ static void tell_json(const struct setup *setup)
         json_object_set_new(all, "managerToken", token_of(setup, "manager"));
         json_object_set_new(all, "workerToken", token_of(setup, "worker"));
     }
-    reply_give(all);
+    reply_print_and_free(all);
 }
 
-static void tell(const struct setup *setup, const char *state)
+static void print_summary(const struct setup *setup, const char *state)
 {
     const struct setup_request *request = &setup->request;
     scope(text_free) char *how = node_service_describe(&setup->service, setup->plan.dir);
     bool is_manager = request->role == TOKEN_MANAGER;
 
     if (request->json) {
-        tell_json(setup);
+        print_summary_json(setup);
         return;
     }
     printf("The %s %s %s: zone %s, address %s", request->role_name, setting(setup, "name", "here"),
@@ -171,30 +173,30 @@ static void tell(const struct setup *setup, const char *state)
                setting(setup, "balancer", NULL) ? ", and `cais run IMAGE` runs a web service" : "");
 }
 
-/* ---- it is none */
+/* ---- after a failed join */
 
 /* The directory itself may be a mount point. */
 static char *clear_dir(const struct setup *setup)
 {
     const char *dir = setup->plan.dir;
-    scope(directory_close) DIR *folder = opendir(dir);
+    scope(directory_close) DIR *stream = opendir(dir);
     int r = 0;
 
-    for (const char *entry; r == 0 && (entry = directory_read(folder));) {
+    for (const char *entry; r == 0 && (entry = directory_read(stream));) {
         scope(text_free) char *path = mem_format("%s/%s", dir, entry);
 
         r = tree_remove(path);
     }
-    if (r == 0 && folder && !setup->had_dir && rmdir(dir) < 0)
+    if (r == 0 && stream && !setup->had_dir && rmdir(dir) < 0)
         r = -errno;
     return r < 0 ? mem_format("%s: %s", dir, strerror(-r)) : NULL;
 }
 
-/* Whether the node has begun to encipher its directory, which it cannot open without the key from
- * then on. */
+/* Return whether the node has started to encrypt its directory, which from then on cannot be opened
+ * without the key. */
 static bool needs_new_key(const struct setup *setup)
 {
-    return !setup->was_enciphered && disk_key_is_there(setup->plan.dir);
+    return !setup->was_encrypted && disk_key_exists(setup->plan.dir);
 }
 
 static char *restore_file(const struct setup *setup)
@@ -238,20 +240,20 @@ static char *undo(struct setup *setup)
     return problem;
 }
 
-/* The operator's next command may need the node. */
-static void await_return(const struct setup *setup)
+/* Wait for the restarted node, because the operator's next command may need it. */
+static void wait_for_restart(const struct setup *setup)
 {
-    scope(text_free) char *problem = arrival_await(&setup->service, former_dir(&setup->plan), true);
+    scope(text_free) char *problem = join_wait_run(&setup->service, former_dir(&setup->plan), true);
 
     if (problem)
-        fprintf(stderr, "It was started with the settings that it had, but is not back: %s.\n",
+        fprintf(stderr, "It was restarted with its previous settings, but has not come back: %s.\n",
                 problem);
     else
-        fprintf(stderr, "It was started again with the settings that it had.\n");
+        fprintf(stderr, "It was restarted with its previous settings.\n");
 }
 
-/* Whether the node is in its cluster's books, and only lacks a leader: then it must stay. A cluster
- * may need this very manager for its majority. */
+/* Return whether the node is already a registered member and only lacks a leader. It must then be
+ * kept: the cluster may need this manager for its majority. */
 static bool must_stay(const struct setup *setup)
 {
     const struct setup_request *request = &setup->request;
@@ -261,63 +263,64 @@ static bool must_stay(const struct setup *setup)
     return !setup->plan.is_changed && proc_state(&setup->service.proc) != PROC_GONE;
 }
 
-/* Takes the problem. */
+/* Takes ownership of `problem`. */
 static int fail(struct setup *setup, char *problem)
 {
     const struct setup_request *request = &setup->request;
     bool stays = must_stay(setup);
 
     report(request, problem);
-    problem = stays ? settle(setup) : undo(setup);
+    problem = stays ? finalize(setup) : undo(setup);
     if (problem)
         report(request, problem);
     else if (stays)
-        fprintf(stderr,
-                "The %s has joined before this, so it is set up and left to go on trying.\n",
+        fprintf(stderr, "The %s had already joined, so it stays set up and keeps retrying.\n",
                 request->role_name);
     else if (setup->was_active)
-        await_return(setup);
+        wait_for_restart(setup);
     else if (setup->had_content)
-        fprintf(stderr, "It is stopped. %s was not empty, and stays.\n", setup->plan.dir);
+        fprintf(stderr, "It is stopped. %s was not empty and has been kept.\n", setup->plan.dir);
     else
         fprintf(stderr, "Nothing of it is left on this machine.\n");
     if (needs_new_key(setup))
-        fprintf(stderr, "It has begun to encipher %s, and needs the disk key from now on%s.\n",
-                setup->plan.dir, !problem && setup->plan.old_text ? ": its file keeps that" : "");
+        fprintf(stderr, "It has started to encrypt %s and needs the disk key from now on%s.\n",
+                setup->plan.dir,
+                !problem && setup->plan.old_text ? ": that setting stays in its file" : "");
     return EXIT_FAILED;
 }
 
-/* ---- the verbs */
+/* ---- commands */
 
 static int confirm(struct setup *setup)
 {
     char *problem = node_service_enable(&setup->service, true);
 
     if (!problem)
-        problem = arrival_await(&setup->service, setup->plan.dir, false);
+        problem = join_wait_run(&setup->service, setup->plan.dir, false);
     if (!problem)
-        tell(setup, "is set up already");
+        print_summary(setup, "is set up already");
     return report(&setup->request, problem);
 }
 
-/* A restored cluster has the id and the authority of the old one, so its tokens fit a manager that
- * it does not know. Nobody answers that manager, and it cannot tell this from an outage. */
+/* A restored cluster has the id and authority of the old one, so its tokens also match a manager
+ * that it does not know. That manager gets no responses, and cannot distinguish this from an
+ * outage. */
 static void warn_of_old_state(const struct setup *setup)
 {
     const struct setup_plan *plan = &setup->plan;
 
     if (setup->request.role != TOKEN_MANAGER || !setup->request.join || plan->is_new ||
-        *plan->token || arrival_manager_serves(plan->dir))
+        *plan->token || join_wait_manager_serves(plan->dir))
         return;
     fprintf(stderr,
-            "%s holds a manager already, which goes on as it was and does not join anew.\n"
-            "If the cluster was restored or recovered without it, it is no member any more, and "
-            "must not run.\nThen run `cais setup stop manager`, move %s away, and repeat this "
-            "command.\n",
+            "%s already holds a manager, which continues unchanged and does not join again.\n"
+            "If the cluster was restored or recovered without it, it is no longer a member and "
+            "must not run.\n"
+            "In that case run `cais setup stop manager`, move %s away, and repeat this command.\n",
             plan->dir, plan->dir);
 }
 
-static int carry_out(struct setup *setup)
+static int execute_plan(struct setup *setup)
 {
     const struct setup_plan *plan = &setup->plan;
     char *problem;
@@ -328,25 +331,27 @@ static int carry_out(struct setup *setup)
     setup->was_active = setup->service.is_active;
     setup->had_dir = access(plan->dir, F_OK) == 0;
     setup->had_content = has_content(plan->dir);
-    setup->was_enciphered = disk_key_is_there(plan->dir);
-    arrival_hold_signals();
+    setup->was_encrypted = disk_key_exists(plan->dir);
+    join_wait_block_signals();
     problem = start(setup);
     if (problem)
         return fail(setup, problem);
-    problem = settle(setup);
+    problem = finalize(setup);
     if (!problem)
-        tell(setup, "is a member");
+        print_summary(setup, "is a member");
     return report(&setup->request, problem);
 }
 
-/* One run at a time: another one would take our half-made directory for its own. Gives *out. */
+/* Allow one run at a time: a concurrent run would mistake the half-created directory for its own.
+ * The caller closes *out. */
 static char *lock(int *out)
 {
     int r;
 
     if (geteuid() != 0)
-        return mem_string("this needs root; `cais lab up` makes a cluster for any user");
-    r = setup_folder_make(SETTINGS_DIR, 0755);
+        return mem_string(
+            "this command must be run as root; `cais lab up` creates a cluster as any user");
+    r = setup_directory_create(SETTINGS_DIR, 0755);
     if (r < 0)
         return mem_format(SETTINGS_DIR ": %s", strerror(-r));
     *out = open(SETTINGS_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -358,17 +363,17 @@ static char *lock(int *out)
 static int set_up(enum token_role role, int argc, char **argv)
 {
     struct setup setup = {0};
-    scope(file_close) int held = -1;
+    scope(file_close) int lock_fd = -1;
     char *problem;
     int code;
 
     setup_request_parse(role, argc, argv, &setup.request);
-    problem = lock(&held);
+    problem = lock(&lock_fd);
     if (!problem)
         problem = node_service_init(&setup.service, &setup.request);
     if (!problem)
         problem = setup_plan_init(&setup.plan, &setup.request);
-    code = problem ? report(&setup.request, problem) : carry_out(&setup);
+    code = problem ? report(&setup.request, problem) : execute_plan(&setup);
     setup_plan_fini(&setup.plan);
     node_service_fini(&setup.service);
     setup_request_fini(&setup.request);
@@ -394,13 +399,15 @@ static char *stop(struct node_service *service)
     if (!problem)
         problem = node_service_stop(service);
     if (!problem && request->json)
-        reply_give(json_pack("{s:s, s:b}", "role", request->role_name, "ran", was_active));
+        reply_print_and_free(
+            json_pack("{s:s, s:b}", "role", request->role_name, "ran", was_active));
     else if (!problem && !was_active)
-        printf("The %s does not run.\n", request->role_name);
+        printf("The %s is not running.\n", request->role_name);
     else if (!problem)
         printf("The %s is stopped%s. `cais setup %s%s%s` starts it again.\n", request->role_name,
-               request->role == TOKEN_WORKER ? ", and its tasks run on" : "", request->role_name,
-               request->instance ? " --instance " : "", request->instance ? request->instance : "");
+               request->role == TOKEN_WORKER ? ", and its tasks keep running" : "",
+               request->role_name, request->instance ? " --instance " : "",
+               request->instance ? request->instance : "");
     return problem;
 }
 
@@ -408,12 +415,12 @@ static int stop_main(int argc, char **argv)
 {
     struct setup_request request;
     struct node_service service = {0};
-    scope(file_close) int held = -1;
+    scope(file_close) int lock_fd = -1;
     char *problem;
     int code;
 
     setup_request_parse_stop(argc, argv, &request);
-    problem = lock(&held);
+    problem = lock(&lock_fd);
     if (!problem)
         problem = node_service_init(&service, &request);
     code = report(&request, problem ? problem : stop(&service));
@@ -424,12 +431,12 @@ static int stop_main(int argc, char **argv)
 
 int setup_main(int argc, char **argv)
 {
-    static const struct verb verbs[] = {
-        {"manager", "[--join HOST]", "begin a cluster, or join one as a manager", set_up_manager},
+    static const struct cli_command verbs[] = {
+        {"manager", "[--join HOST]", "start a cluster, or join one as a manager", set_up_manager},
         {"worker", "[--join HOST]", "join a cluster as a worker", set_up_worker},
-        {"stop", "manager|worker", "stop it, and keep its settings and its state", stop_main},
+        {"stop", "manager|worker", "stop the node, and keep its settings and state", stop_main},
     };
 
-    return verb_run("cais setup", "Make this machine a member of a cluster.", verbs,
-                    sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais setup", "Make this machine a member of a cluster.", verbs,
+                        sizeof verbs / sizeof *verbs, argc, argv);
 }

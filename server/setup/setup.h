@@ -1,10 +1,10 @@
 /*
- * `cais setup`: makes this machine a manager or a worker of a cluster, by one command.
+ * `cais setup`: makes this machine a manager or a worker of a cluster with a single command.
  *
- * It turns its arguments (request.h) and defaults (defaults.h) into a file of settings
- * (config_file.h), starts the node (service.h), reads the node's log until it is a member
- * (arrival.h), and says what comes next (invitation.h). If the node does not become a member, all
- * is put back as it was.
+ * It turns its arguments (request.h) and defaults (defaults.h) into a settings file
+ * (config_file.h), starts the node (service.h), watches the node's log until it has joined
+ * (join_wait.h), and prints the next steps (invitation.h). If the node fails to join, all changes
+ * are rolled back.
  */
 #pragma once
 

@@ -1,9 +1,9 @@
 /*
- * Measures what this worker's tasks use, and whether the worker can start more of them, and reports
- * both to the leader.
+ * Measures the resource usage of this worker's tasks, checks whether the worker can start more
+ * tasks, and reports both to the leader.
  *
- * Measurements run in the loop's thread pool. One measurement or report is under way at a time; a
- * failed report is not repeated, the next measurement replaces it.
+ * Measurements run in the loop's thread pool. At most one measurement or report is in progress. A
+ * failed report is not retried; the next measurement replaces it.
  */
 #pragma once
 
@@ -17,21 +17,21 @@ struct meter;
 struct oci_choice;
 
 struct meter_config {
-    struct manager_link *link;       /* Borrowed until meter_close(), as the next two. */
-    const char *dir;                 /* The worker's. */
-    const struct oci_choice *choice; /* The OCI runtime in use; NULL: no containers. */
+    struct manager_link *link;       /* Borrowed until meter_close(), as are `dir` and `choice`. */
+    const char *dir;                 /* The worker's directory. */
+    const struct oci_choice *choice; /* The OCI runtime in use; NULL without containers. */
     const Worker__RegisterRequest *identity;
-    /* Called after each look with what keeps the worker from starting tasks, or "". The text is
-     * borrowed. May be NULL. */
-    void (*looked)(void *context, const char *impairment);
+    /* Called after each check with the reason why the worker cannot start tasks, or "". The string
+     * is borrowed. May be NULL. */
+    void (*on_checked)(void *context, const char *impairment);
     void *context;
 };
 
-/* Gives the meter. */
+/* Free the result with meter_close(). */
 struct meter *meter_new(uv_loop_t *loop, const struct meter_config *config);
 
-/* Call each turn; starts measuring once the worker is registered with a leader. */
+/* Call on each turn. Measuring starts once the worker is registered with a leader. */
 void meter_turn(struct meter *meter, bool is_registered);
 
-/* Takes meter; freed by a later iteration of the loop. NULL is fine. */
+/* Close `meter`, which may be NULL. It is freed in a later iteration of the loop. */
 void meter_close(struct meter *meter);

@@ -14,56 +14,58 @@
 enum {
     FILE_BYTES = 4096,
     PATH_BYTES = 64,
-    DEPTH_MAX = 64, /* Generations between a process and its container's main one. */
+    DEPTH_MAX = 64, /* Maximum generations between a process and its container's main process. */
 };
 
-struct look {
-    struct procfs_stat *seen;
-    size_t count, room;
+struct scan {
+    struct procfs_stat *processes;
+    size_t count, capacity;
 };
 
-static void see(void *context, pid_t pid)
+static void collect_process(void *context, pid_t pid)
 {
-    struct look *look = context;
-    struct procfs_stat seen;
+    struct scan *scan = context;
+    struct procfs_stat process;
 
-    if (procfs_read_stat(pid, &seen) < 0)
+    if (procfs_read_stat(pid, &process) < 0)
         return;
-    if (seen.parent == getpid()) /* Only our own child may say whose it is. */
-        (void)sscanf(seen.name, STRESS_NAME, &seen.group);
-    if (look->count == look->room) {
-        look->room = look->room ? 2 * look->room : 256;
-        look->seen = mem_resize(look->seen, look->room, sizeof *look->seen);
+    /* Only a direct child is trusted to name its container in its process name. */
+    if (process.parent == getpid())
+        (void)sscanf(process.name, STRESS_NAME, &process.group);
+    if (scan->count == scan->capacity) {
+        scan->capacity = scan->capacity ? 2 * scan->capacity : 256;
+        scan->processes = mem_resize(scan->processes, scan->capacity, sizeof *scan->processes);
     }
-    look->seen[look->count++] = seen;
+    scan->processes[scan->count++] = process;
 }
 
 /* ---- which container a process belongs to */
 
-static int by_pid(const void *one, const void *other)
+static int compare_pids(const void *one, const void *other)
 {
     pid_t a = *(const pid_t *)one, b = *(const pid_t *)other;
 
     return (a > b) - (a < b);
 }
 
-/* `struct usage` begins with the pid, too, so that by_pid() compares both. */
+/* `struct usage` also begins with the pid, so compare_pids() works for both structs. */
 static struct usage *find_root(struct usage *items, size_t count, pid_t pid)
 {
-    return bsearch(&pid, items, count, sizeof *items, by_pid);
+    return bsearch(&pid, items, count, sizeof *items, compare_pids);
 }
 
-static struct usage *owner_of(const struct look *look, const struct procfs_stat *seen,
+static struct usage *owner_of(const struct scan *scan, const struct procfs_stat *process,
                               struct usage *items, size_t count)
 {
-    for (int depth = 0; seen && depth < DEPTH_MAX; depth++) {
-        struct usage *owner = find_root(items, count, seen->pid);
+    for (int depth = 0; process && depth < DEPTH_MAX; depth++) {
+        struct usage *owner = find_root(items, count, process->pid);
 
         if (!owner)
-            owner = find_root(items, count, seen->group);
+            owner = find_root(items, count, process->group);
         if (owner)
             return owner;
-        seen = bsearch(&seen->parent, look->seen, look->count, sizeof *seen, by_pid);
+        process =
+            bsearch(&process->parent, scan->processes, scan->count, sizeof *process, compare_pids);
     }
     return NULL;
 }
@@ -75,13 +77,13 @@ static uint64_t number_after(const char *text, const char *name)
     return at ? number_prefix(at + strlen(name)) : 0;
 }
 
-static void add(struct usage *owner, const struct procfs_stat *seen)
+static void add_process_usage(struct usage *owner, const struct procfs_stat *process)
 {
     char io[FILE_BYTES];
 
-    owner->cpu_ms += seen->cpu_ticks * 1000 / (uint64_t)sysconf(_SC_CLK_TCK);
-    owner->memory += seen->resident_pages * (uint64_t)sysconf(_SC_PAGESIZE);
-    if (!procfs_read_text(seen->pid, "io", io, sizeof io))
+    owner->cpu_ms += process->cpu_ticks * 1000 / (uint64_t)sysconf(_SC_CLK_TCK);
+    owner->memory += process->resident_pages * (uint64_t)sysconf(_SC_PAGESIZE);
+    if (!procfs_read_text(process->pid, "io", io, sizeof io))
         return;
     owner->read += number_after(io, "\nread_bytes: ");
     owner->written += number_after(io, "\nwrite_bytes: ");
@@ -89,46 +91,47 @@ static void add(struct usage *owner, const struct procfs_stat *seen)
 
 void usage_measure(struct usage *items, size_t count)
 {
-    struct look look = {0};
+    struct scan scan = {0};
     struct usage *sorted;
 
     if (count == 0)
         return;
-    procfs_each(see, &look);
-    if (look.count > 0)
-        qsort(look.seen, look.count, sizeof *look.seen, by_pid);
+    procfs_each(collect_process, &scan);
+    if (scan.count > 0)
+        qsort(scan.processes, scan.count, sizeof *scan.processes, compare_pids);
     sorted = mem_copy(items, count * sizeof *items);
-    qsort(sorted, count, sizeof *sorted, by_pid);
-    for (size_t i = 0; i < look.count; i++) {
-        struct usage *owner = owner_of(&look, &look.seen[i], sorted, count);
+    qsort(sorted, count, sizeof *sorted, compare_pids);
+    for (size_t i = 0; i < scan.count; i++) {
+        struct usage *owner = owner_of(&scan, &scan.processes[i], sorted, count);
 
         if (owner)
-            add(owner, &look.seen[i]);
+            add_process_usage(owner, &scan.processes[i]);
     }
     for (size_t i = 0; i < count; i++)
         items[i] = *find_root(sorted, count, items[i].root);
     free(sorted);
-    free(look.seen);
+    free(scan.processes);
 }
 
 /* ---- networks */
 
-/* Id of the process's network namespace. 0: it is our own, or the process is gone. */
-static uint64_t own_network(pid_t pid)
+/* Return the ID of the process's network namespace, or 0 if it is the caller's or the process is
+ * gone. */
+static uint64_t separate_namespace_id(pid_t pid)
 {
     char path[PATH_BYTES];
-    struct stat ours, its;
+    struct stat ours, theirs;
 
     snprintf(path, sizeof path, "/proc/%d/ns/net", (int)pid);
-    return stat("/proc/self/ns/net", &ours) == 0 && stat(path, &its) == 0 &&
-                   ours.st_ino != its.st_ino
-               ? its.st_ino
+    return stat("/proc/self/ns/net", &ours) == 0 && stat(path, &theirs) == 0 &&
+                   ours.st_ino != theirs.st_ino
+               ? theirs.st_ino
                : 0;
 }
 
 bool usage_network(pid_t pid, struct usage_network *out)
 {
-    struct usage_network network = {.id = own_network(pid)};
+    struct usage_network network = {.id = separate_namespace_id(pid)};
     char text[FILE_BYTES];
 
     if (!network.id || !procfs_read_text(pid, "net/dev", text, sizeof text))

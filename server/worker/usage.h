@@ -1,10 +1,10 @@
 /*
- * Measures what containers use, from /proc: this works with control groups of any version or none,
- * and for containers as for plain processes.
+ * Measures the resource usage of containers from /proc. This works with any cgroup version or none,
+ * and for containers and plain processes alike.
  *
- * A process belongs to the container whose main process is its ancestor, or whose process group it
- * is in. CPU time of children that have ended counts for their parents. An experiment's stress
- * counts for the container at which it is aimed.
+ * A process belongs to the container whose main process is its ancestor or leads its process group.
+ * CPU time of exited children is charged to their parents. An experiment's stress process is
+ * charged to the container that it targets.
  */
 #pragma once
 
@@ -19,34 +19,34 @@ struct usage {
     pid_t root; /* Input: the container's main process. */
     uint64_t cpu_ms;
     uint64_t memory;        /* Resident bytes. */
-    uint64_t read, written; /* Bytes from and to disks; 0 if we may not read them. */
+    uint64_t read, written; /* Bytes of disk I/O; 0 if the counters are not readable. */
 };
 
 /* Measure all containers in one pass over /proc. */
 void usage_measure(struct usage *items, size_t count);
 
 struct usage_network {
-    uint64_t id;             /* Of the network namespace: equal for all processes in it. */
-    uint64_t received, sent; /* Bytes, on all interfaces but loopback. */
+    uint64_t id;             /* ID of the network namespace; the same for all processes in it. */
+    uint64_t received, sent; /* Bytes on all interfaces except loopback. */
 };
 
-/* Measure the network namespace of a process. False: the process is gone, or it is in our own
- * namespace. */
+/* Measure the network namespace of a process. Return false if the process is gone or shares the
+ * caller's namespace. */
 bool usage_network(pid_t pid, struct usage_network *out);
 
-/* Measure all tasks of the worker in DIR, and whether its disk is nearly full. `out` must be
- * initialised; free its contents with free_unpacked. Reads a few files for each process. For any
- * thread. */
+/* Measure all tasks of the worker in `dir`, and whether its disk is nearly full. `out` must be
+ * initialised; free its contents with free_unpacked. Reads a few files per process. Thread-safe. */
 void usage_of_worker(const char *dir, Worker__Usage *out);
 
-/* Caches usage_of_worker() for a second, for callers that ask often. For any thread; while one
- * thread measures, others wait. */
+/* Caches usage_of_worker() for one second, for frequent callers. Thread-safe; while one thread
+ * measures, the others wait. */
 struct usage_look;
 
-struct usage_look *usage_look_new(const char *dir); /* Copies. Gives. */
-void usage_look_free(struct usage_look *look);      /* NULL is fine. */
+struct usage_look *
+usage_cache_new(const char *dir);                /* Copies `dir`. The caller frees the result. */
+void usage_cache_free(struct usage_look *cache); /* Accepts NULL. */
 
-/* Locks the cache: the same thread must call usage_look_done(), and may use the result until
- * then. */
-const Worker__Usage *usage_look(struct usage_look *look);
-void usage_look_done(struct usage_look *look);
+/* Lock the cache and return the usage, which is valid until the same thread calls
+ * usage_cache_unlock(). */
+const Worker__Usage *usage_cache(struct usage_look *cache);
+void usage_cache_unlock(struct usage_look *cache);

@@ -7,56 +7,56 @@
 #include "server/base/clock.h"
 #include "server/worker/usage.h"
 
-enum { FRESH_MS = 1000 };
+enum { MAX_AGE_MS = 1000 };
 
 struct usage_look {
     pthread_mutex_t lock;
     char *dir;
-    Worker__Usage *usage; /* NULL: not looked yet. */
-    uint64_t at_ms;
+    Worker__Usage *usage; /* NULL before the first measurement. */
+    uint64_t measured_ms;
 };
 
-struct usage_look *usage_look_new(const char *dir)
+struct usage_look *usage_cache_new(const char *dir)
 {
-    struct usage_look *look = mem_new(struct usage_look);
+    struct usage_look *cache = mem_new(struct usage_look);
 
-    must_succeed(pthread_mutex_init(&look->lock, NULL));
-    look->dir = mem_string(dir);
-    return look;
+    must_succeed(pthread_mutex_init(&cache->lock, NULL));
+    cache->dir = mem_string(dir);
+    return cache;
 }
 
-static void forget(struct usage_look *look)
+static void clear_usage(struct usage_look *cache)
 {
-    if (look->usage)
-        worker__usage__free_unpacked(steal(look->usage), NULL);
+    if (cache->usage)
+        worker__usage__free_unpacked(steal(cache->usage), NULL);
 }
 
-void usage_look_free(struct usage_look *look)
+void usage_cache_free(struct usage_look *cache)
 {
-    if (!look)
+    if (!cache)
         return;
-    forget(look);
-    pthread_mutex_destroy(&look->lock);
-    free(look->dir);
-    free(look);
+    clear_usage(cache);
+    pthread_mutex_destroy(&cache->lock);
+    free(cache->dir);
+    free(cache);
 }
 
-const Worker__Usage *usage_look(struct usage_look *look)
+const Worker__Usage *usage_cache(struct usage_look *cache)
 {
     uint64_t now_ms = clock_steady_ms();
 
-    pthread_mutex_lock(&look->lock);
-    if (look->usage && now_ms < look->at_ms + FRESH_MS)
-        return look->usage;
-    forget(look);
-    look->usage = mem_new(Worker__Usage);
-    worker__usage__init(look->usage);
-    usage_of_worker(look->dir, look->usage);
-    look->at_ms = clock_steady_ms();
-    return look->usage;
+    pthread_mutex_lock(&cache->lock);
+    if (cache->usage && now_ms < cache->measured_ms + MAX_AGE_MS)
+        return cache->usage;
+    clear_usage(cache);
+    cache->usage = mem_new(Worker__Usage);
+    worker__usage__init(cache->usage);
+    usage_of_worker(cache->dir, cache->usage);
+    cache->measured_ms = clock_steady_ms();
+    return cache->usage;
 }
 
-void usage_look_done(struct usage_look *look)
+void usage_cache_unlock(struct usage_look *cache)
 {
-    pthread_mutex_unlock(&look->lock);
+    pthread_mutex_unlock(&cache->lock);
 }

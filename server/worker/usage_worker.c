@@ -1,4 +1,4 @@
-/* Builds one message about the usage of all tasks, from the worker's task directories. */
+/* Builds one message with the usage of all tasks, from the worker's task directories. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,16 +11,16 @@
 
 enum { ID_BYTES = 16, KIB = 1024 };
 
-struct measuring {
+struct measurement {
     const char *dir;
     Worker__Usage *out;
-    struct usage *items; /* Of all containers, in the order of the tasks. */
+    struct usage *items; /* One per container, in task order. */
     size_t count;
 };
 
 /* ---- tasks and containers to measure */
 
-static uint32_t group_of(Worker__Usage *out, const Worker__Assignment *assignment)
+static uint32_t find_or_add_group(Worker__Usage *out, const Worker__Assignment *assignment)
 {
     const char *cluster = assignment ? assignment->cluster : "";
     scope(text_free) char *name = !assignment ? mem_string("")
@@ -42,7 +42,7 @@ static uint32_t group_of(Worker__Usage *out, const Worker__Assignment *assignmen
     return (uint32_t)(out->n_groups - 1);
 }
 
-static void add_container(struct measuring *measuring, Worker__TaskUsage *task,
+static void add_container(struct measurement *measurement, Worker__TaskUsage *task,
                           const State__Container *reported)
 {
     Worker__ContainerUsage *container = mem_new(Worker__ContainerUsage);
@@ -51,8 +51,9 @@ static void add_container(struct measuring *measuring, Worker__TaskUsage *task,
     worker__container_usage__init(container);
     container->name = mem_string(reported->name);
     task->containers[task->n_containers++] = container;
-    measuring->items = mem_resize(measuring->items, measuring->count + 1, sizeof *measuring->items);
-    measuring->items[measuring->count++] = (struct usage){.root = pid};
+    measurement->items =
+        mem_resize(measurement->items, measurement->count + 1, sizeof *measurement->items);
+    measurement->items[measurement->count++] = (struct usage){.root = pid};
 }
 
 static bool is_running(const State__Container *container)
@@ -60,42 +61,42 @@ static bool is_running(const State__Container *container)
     return container->state == STATE__TASK_STATE__TASK_RUNNING && *container->runtime_id;
 }
 
-static void add_task(struct measuring *measuring, const char *id, const char *path,
+static void add_task(struct measurement *measurement, const char *id, const char *path,
                      const Supervise__Spec *spec, const Command__TaskReport *report)
 {
-    Worker__Usage *out = measuring->out;
+    Worker__Usage *out = measurement->out;
     Worker__TaskUsage *task = mem_new(Worker__TaskUsage);
 
     worker__task_usage__init(task);
     task->id = (ProtobufCBinaryData){ID_BYTES, mem_zeroed(1, ID_BYTES)};
     hex_get(id, ID_BYTES, task->id.data);
-    task->group = group_of(out, spec->assignment);
-    task->proxy = spec->proxy_log ? connect_usage_ask(path) : NULL;
+    task->group = find_or_add_group(out, spec->assignment);
+    task->proxy = spec->proxy_log ? connect_usage_query(path) : NULL;
     task->containers = mem_new_array(Worker__ContainerUsage *, report->n_containers);
     for (size_t i = 0; i < report->n_containers; i++)
         if (is_running(report->containers[i]))
-            add_container(measuring, task, report->containers[i]);
+            add_container(measurement, task, report->containers[i]);
     out->tasks = mem_resize(out->tasks, out->n_tasks + 1, sizeof *out->tasks);
     out->tasks[out->n_tasks++] = task;
 }
 
 static void each_task(void *context, const char *id)
 {
-    struct measuring *measuring = context;
-    scope(text_free) char *path = task_dir_path(measuring->dir, id);
+    struct measurement *measurement = context;
+    scope(text_free) char *path = task_dir_path(measurement->dir, id);
     Supervise__Spec *spec = NULL;
     Supervise__State *state = NULL;
 
     if (task_dir_read_state(path, &state) == 0 && task_dir_read_spec(path, &spec) == 0 &&
         state->report->state != STATE__TASK_STATE__TASK_STOPPED)
-        add_task(measuring, id, path, spec, state->report);
+        add_task(measurement, id, path, spec, state->report);
     if (state)
         supervise__state__free_unpacked(state, NULL);
     if (spec)
         supervise__spec__free_unpacked(spec, NULL);
 }
 
-/* ---- what they use */
+/* ---- filling in the usage */
 
 /* A network namespace that several containers share counts once for the task. */
 static void fill_networks(Worker__TaskUsage *task, const struct usage *items)
@@ -112,7 +113,7 @@ static void fill_networks(Worker__TaskUsage *task, const struct usage *items)
         container->sent = network.sent;
         if (network.id == counted || network.received + network.sent == 0)
             continue;
-        counted = network.id; /* Containers share one or have none. */
+        counted = network.id; /* A task's containers share one namespace or have none. */
         task->received += network.received;
         task->sent += network.sent;
     }
@@ -133,16 +134,16 @@ static void fill_task(Worker__TaskUsage *task, const struct usage *items)
 
 void usage_of_worker(const char *dir, Worker__Usage *out)
 {
-    struct measuring measuring = {.dir = dir, .out = out};
+    struct measurement measurement = {.dir = dir, .out = out};
     uint64_t free_mib;
     size_t at = 0;
 
-    task_dir_each(dir, each_task, &measuring);
-    usage_measure(measuring.items, measuring.count);
+    task_dir_each(dir, each_task, &measurement);
+    usage_measure(measurement.items, measurement.count);
     for (size_t i = 0; i < out->n_tasks; i++) {
-        fill_task(out->tasks[i], measuring.items + at);
+        fill_task(out->tasks[i], measurement.items + at);
         at += out->tasks[i]->n_containers;
     }
-    free(measuring.items);
+    free(measurement.items);
     out->disk_short = check_disk_free(dir, &free_mib) && free_mib < CHECK_DISK_MIB;
 }

@@ -37,26 +37,27 @@
 
 struct worker {
     struct store *store;
-    struct key_change *key_change; /* NULL: nothing is enciphered. */
+    struct key_change *key_change; /* NULL if nothing is encrypted. */
     struct enrolment *enrolment;
     struct runtime *runtime;
     struct manager_link *link;
     struct worker_core *core;
-    struct remote_listener *asked;
+    struct remote_listener *remote_listener;
     struct meter *meter;
-    struct log_shipper *shipper; /* NULL: nothing here writes logs, or the power is cut. */
-    struct oci_choice *choice;   /* NULL: tasks are plain processes. */
-    struct metadata *metadata;   /* NULL: not served. */
-    struct balancer *balancer;   /* NULL: this is no node of load balancers. */
-    struct name_agent *names;    /* NULL: tasks have no networks of their own. */
-    struct routes *routes;       /* Until the map has taken it. */
+    /* NULL if nothing here writes logs, or during a simulated power cut. */
+    struct log_shipper *shipper;
+    struct oci_choice *choice; /* NULL if tasks are plain processes. */
+    struct metadata *metadata; /* NULL if the endpoint is not served. */
+    struct balancer *balancer; /* NULL unless this worker is a load balancer node. */
+    struct name_agent *names;  /* NULL if tasks have no networks of their own. */
+    struct routes *routes;     /* Owned here until it is handed to `map`. */
     struct map_watch *map;
-    struct impairer *impairer; /* NULL: it takes no faults. */
-    bool is_off;               /* An experiment has cut its power: the core gets no turns. */
-    bool balances;             /* These three are kept to open the balancer again. */
-    bool hides;
+    struct impairer *impairer; /* NULL if fault injection is disabled. */
+    bool is_powered_off;   /* An experiment is simulating a power cut, so the core gets no turns. */
+    bool serves_balancers; /* These three fields are saved for reopening the balancer. */
+    bool encrypts;
     bool has_containers;
-    bool runs_programs; /* Tasks that are not hollow, or a load balancer. */
+    bool runs_programs; /* The worker runs real (not hollow) tasks or a load balancer. */
     char *dir;
     uv_prepare_t turn; /* Runs after the loop's callbacks, before it waits. */
     uv_timer_t deadline;
@@ -66,7 +67,7 @@ struct worker {
 /* ---- turns */
 
 /* Only wakes the loop; the prepare handle then runs the turn. */
-static void deadline_came(uv_timer_t *timer)
+static void on_deadline(uv_timer_t *timer)
 {
     (void)timer;
 }
@@ -77,19 +78,19 @@ static void set_deadline(struct worker *worker, uint64_t now_ms)
 
     uv_timer_stop(&worker->deadline);
     if (at_ms != UINT64_MAX)
-        uv_timer_start(&worker->deadline, deadline_came, at_ms > now_ms ? at_ms - now_ms : 0, 0);
+        uv_timer_start(&worker->deadline, on_deadline, at_ms > now_ms ? at_ms - now_ms : 0, 0);
 }
 
-static void take_turn(uv_prepare_t *prepare)
+static void run_turn(uv_prepare_t *prepare)
 {
     struct worker *worker = prepare->data;
     uint64_t now_ms = clock_steady_ms();
     bool is_registered;
 
-    if (!worker->is_off)
+    if (!worker->is_powered_off)
         worker_core_turn(worker->core, now_ms, clock_wall_ms());
-    is_registered = !worker->is_off && worker_core_is_registered(worker->core);
-    remote_listener_turn(worker->asked, is_registered);
+    is_registered = !worker->is_powered_off && worker_core_is_registered(worker->core);
+    remote_listener_turn(worker->remote_listener, is_registered);
     meter_turn(worker->meter, is_registered);
     map_watch_turn(worker->map, is_registered);
     if (worker->names)
@@ -98,28 +99,28 @@ static void take_turn(uv_prepare_t *prepare)
         balancer_turn(worker->balancer, is_registered);
     if (worker->impairer)
         impairer_turn(worker->impairer, is_registered);
-    if (!worker->is_off)
+    if (!worker->is_powered_off)
         set_deadline(worker, now_ms);
 }
 
-static void link_answered(void *context, const struct manager_answer *answer)
+static void on_link_response(void *context, const struct manager_reply *answer)
 {
     struct worker *worker = context;
 
-    apis_note(worker->deadline.loop, worker->dir, answer);
-    worker_core_answered(worker->core, clock_steady_ms(), clock_wall_ms(), answer);
+    manager_apis_update(worker->deadline.loop, worker->dir, answer);
+    worker_core_on_reply(worker->core, clock_steady_ms(), clock_wall_ms(), answer);
 }
 
-static void link_lost(void *context, const char *why, bool silent)
+static void on_link_lost(void *context, const char *why, bool silent)
 {
     struct worker *worker = context;
 
-    worker_core_lost(worker->core, clock_steady_ms(), why, silent);
+    worker_core_on_lost(worker->core, clock_steady_ms(), why, silent);
 }
 
 /* ---- opening */
 
-static int keep_credentials(void *context, const Supervise__Credentials *credentials)
+static int save_credentials(void *context, const Supervise__Credentials *credentials)
 {
     struct worker *worker = context;
 
@@ -134,25 +135,25 @@ static int open_enrolment(struct worker *worker, const struct worker_config *con
         .token = config->token,
         .token_file = config->token_file,
         .seed = config->seed,
-        .keep = keep_credentials,
+        .save = save_credentials,
         .context = worker,
     };
-    Supervise__Credentials *kept = NULL;
-    int r = config->tls ? store_get_credentials(worker->store, &kept) : STORE_ABSENT;
+    Supervise__Credentials *saved = NULL;
+    int r = config->tls ? store_get_credentials(worker->store, &saved) : STORE_ABSENT;
 
     if (r < 0 || !config->tls)
         return r < 0 ? err_up(r) : 0;
-    enrolment.kept = kept;
+    enrolment.saved = saved;
     r = enrolment_new(&enrolment, &worker->enrolment);
-    if (kept)
-        supervise__credentials__free_unpacked(kept, NULL);
+    if (saved)
+        supervise__credentials__free_unpacked(saved, NULL);
     return err_up(r);
 }
 
 static int open_link(struct worker *worker, uv_loop_t *loop, const struct worker_config *config)
 {
     struct manager_link_config link = {
-        .owner = {.answered = link_answered, .lost = link_lost, .context = worker},
+        .owner = {.on_reply = on_link_response, .on_lost = on_link_lost, .context = worker},
         .managers = config->managers,
         .addresses = config->addresses,
         .manager_count = config->manager_count,
@@ -169,7 +170,7 @@ static int open_link(struct worker *worker, uv_loop_t *loop, const struct worker
     return 0;
 }
 
-/* A failure is logged alone: tasks run without the endpoint, too. */
+/* A failure is only logged, because tasks can run without the endpoint. */
 static void open_metadata(struct worker *worker, uv_loop_t *loop,
                           const struct worker_config *config)
 {
@@ -185,9 +186,9 @@ static void open_metadata(struct worker *worker, uv_loop_t *loop,
         log_warning("metadata.unheard task=all error=\"%s\"", strerror(-r));
 }
 
-static bool hides(const struct worker_config *config)
+static bool encrypts(const struct worker_config *config)
 {
-    return config->encryption && disk_options_encipher(&config->encryption->options);
+    return config->encryption && disk_options_want_encryption(&config->encryption->options);
 }
 
 static int open_runtime(struct worker *worker, uv_loop_t *loop, const struct worker_config *config)
@@ -212,7 +213,7 @@ static int open_runtime(struct worker *worker, uv_loop_t *loop, const struct wor
         .host_policy = config->host_policy,
         .own_users = config->own_users,
         .cgroups = config->cgroups,
-        .hides = hides(config),
+        .uses_private_files = encrypts(config),
         .ended_log_bytes = config->ended_log_bytes,
         .seed = config->seed,
     };
@@ -220,7 +221,7 @@ static int open_runtime(struct worker *worker, uv_loop_t *loop, const struct wor
     return err_up(config->open_runtime(loop, &runtime, &worker->runtime));
 }
 
-/* The overlay's key follows from the worker's own, so it is on no disk. */
+/* The overlay key is derived from the worker's own key, so it is never written to disk. */
 static void open_routes(struct worker *worker, const struct worker_config *config)
 {
     uint8_t key[ENROLMENT_SECRET_BYTES];
@@ -229,7 +230,7 @@ static void open_routes(struct worker *worker, const struct worker_config *confi
         .zone = config->zone,
         .address = config->address,
         .has_containers = config->oci != NULL,
-        .balances = config->balances,
+        .is_balancer_node = config->serves_balancers,
         .overlay = config->overlay,
         .overlay_port = config->overlay_port,
         .private_key = worker->enrolment ? key : NULL,
@@ -270,15 +271,15 @@ static int open_core(struct worker *worker, const struct worker_config *config)
     return err_up(worker_core_open(&core, clock_wall_ms(), &worker->core));
 }
 
-/* Secrets of tasks lie in memory if the directory is enciphered. */
-static int keep_private(const struct worker *worker, const struct worker_config *config)
+/* Keep tasks' secrets in memory if the directory is encrypted. */
+static int set_up_private_files(const struct worker *worker, const struct worker_config *config)
 {
     scope(text_free) char *problem = NULL;
 
-    if (hides(config))
+    if (encrypts(config))
         problem = private_files_open(config->dir, store_worker_id(worker->store));
     else
-        private_files_leave(config->dir);
+        private_files_close(config->dir);
     if (problem)
         log_error("worker.open_failed error=\"%s\"", problem);
     return problem ? WORKER_REFUSED : 0;
@@ -291,10 +292,10 @@ static int open_parts(struct worker *worker, uv_loop_t *loop, const struct worke
     if (r == 0)
         r = store_open_sealed(config->dir, config->seed, config->encryption, &worker->store);
     if (r == 0)
-        store_keep_space(worker->store);
+        store_reserve_space(worker->store);
     if (r == 0)
-        r = keep_private(worker, config);
-    if (r == 0 && hides(config))
+        r = set_up_private_files(worker, config);
+    if (r == 0 && encrypts(config))
         r = key_change_open(loop, config->encryption, NULL, NULL, &worker->key_change);
     if (r == 0)
         r = open_enrolment(worker, config);
@@ -311,13 +312,13 @@ static int open_parts(struct worker *worker, uv_loop_t *loop, const struct worke
     return r < 0 ? err_up(r) : r;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* For parts that have no handles of this worker's, or close them by themselves. */
+/* Close the components, which have no uv handles or close their own. */
 static void close_parts(struct worker *worker)
 {
     impairer_close(worker->impairer);
-    remote_listener_close(worker->asked);
+    remote_listener_close(worker->remote_listener);
     meter_close(worker->meter);
     log_shipper_close(worker->shipper);
     balancer_close(worker->balancer);
@@ -336,7 +337,7 @@ static void close_parts(struct worker *worker)
     store_free(worker->store);
 }
 
-static void handle_closed(uv_handle_t *handle)
+static void on_handle_closed(uv_handle_t *handle)
 {
     struct worker *worker = handle->data;
 
@@ -346,18 +347,18 @@ static void handle_closed(uv_handle_t *handle)
     free(worker);
 }
 
-static void looked(void *context, const char *impairment)
+static void on_health_checked(void *context, const char *impairment)
 {
     struct worker *worker = context;
 
-    worker_core_impaired(worker->core, impairment);
+    worker_core_set_impairment(worker->core, impairment);
 }
 
-static void chose(void *context, const char *oci)
+static void on_oci_changed(void *context, const char *oci)
 {
     struct worker *worker = context;
 
-    runtime_process_use(worker->runtime, oci);
+    runtime_process_set_oci(worker->runtime, oci);
 }
 
 static void open_choice(struct worker *worker, uv_loop_t *loop, const struct worker_config *config)
@@ -365,24 +366,24 @@ static void open_choice(struct worker *worker, uv_loop_t *loop, const struct wor
     const struct oci_choice_config choice = {.dir = config->dir,
                                              .first = config->oci,
                                              .is_fixed = config->is_oci_fixed,
-                                             .changed = chose,
+                                             .changed = on_oci_changed,
                                              .context = worker};
 
     if (config->oci)
         worker->choice = oci_choice_new(loop, &choice);
 }
 
-/* A failure is logged alone: tasks run without it, too. */
+/* A failure is only logged, because tasks can run without the balancer. */
 static void open_balancer(struct worker *worker, uv_loop_t *loop)
 {
     const struct balancer_config balancer = {.link = worker->link,
                                              .identity = worker_core_identity(worker->core),
                                              .dir = worker->dir,
-                                             .hides = worker->hides,
+                                             .keys_in_memory = worker->encrypts,
                                              .has_containers = worker->has_containers};
-    int r = worker->balances ? balancer_open(loop, &balancer, &worker->balancer) : 0;
+    int r = worker->serves_balancers ? balancer_open(loop, &balancer, &worker->balancer) : 0;
 
-    if (!worker->balances)
+    if (!worker->serves_balancers)
         balancer_leave(loop, worker->dir);
     if (r < 0)
         log_error("balancer.open_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
@@ -393,17 +394,17 @@ static void open_names(struct worker *worker, uv_loop_t *loop, const struct work
     const struct name_agent_config names = {worker->link, worker_core_managers(worker->core),
                                             worker->dir};
 
-    if (config->resolves)
+    if (config->serves_dns)
         worker->names = name_agent_open(loop, &names);
 }
 
 static void open_map(struct worker *worker, uv_loop_t *loop, const struct worker_config *config)
 {
-    const struct filter_keeper_config filter = {
+    const struct filter_reconciler_config filter = {
         .dir = worker->dir,
         .identity = worker_core_identity(worker->core),
         .runs_containers = config->oci != NULL,
-        .balances = config->balances,
+        .serves_balancers = config->serves_balancers,
         .impairment = config->filter_impairment,
     };
     const struct map_watch_config watch = {
@@ -411,13 +412,13 @@ static void open_map(struct worker *worker, uv_loop_t *loop, const struct worker
         .identity = worker_core_identity(worker->core),
         .dir = worker->dir,
         .has_readers = worker->runs_programs,
-        .keepers =
+        .reconcilers =
             {
-                filter_keeper_open(&filter),
-                network_keeper(worker->dir),
-                routes_keeper(steal(worker->routes)),
-                public_keeper(worker->dir),
-                worker->names ? name_agent_keeper(worker->dir) : (struct map_keeper){0},
+                filter_reconciler_open(&filter),
+                network_reconciler(worker->dir),
+                routes_reconciler(steal(worker->routes)),
+                public_reconciler(worker->dir),
+                worker->names ? name_agent_reconciler(worker->dir) : (struct map_reconciler){0},
             },
     };
 
@@ -435,15 +436,17 @@ static void open_shipper(struct worker *worker, uv_loop_t *loop)
         worker->shipper = log_shipper_new(loop, &shipper);
 }
 
-/* The session is told of its lost connection only afterwards, or it would look for another. */
+/* Start or end a simulated power cut. The session is notified of the lost connection only when
+ * power returns; otherwise it would reconnect. */
 static void switch_power(void *context, bool is_on)
 {
     struct worker *worker = context;
     uv_loop_t *loop = worker->deadline.loop;
 
-    worker->is_off = !is_on;
+    worker->is_powered_off = !is_on;
     if (is_on) {
-        worker_core_lost(worker->core, clock_steady_ms(), "an experiment had cut the power", false);
+        worker_core_on_lost(worker->core, clock_steady_ms(), "an experiment had cut the power",
+                            false);
         open_shipper(worker, loop);
         open_balancer(worker, loop);
         return;
@@ -460,20 +463,21 @@ static void open_impairer(struct worker *worker, uv_loop_t *loop)
                                              .managers = worker_core_managers(worker->core),
                                              .worker_id = store_worker_id(worker->store),
                                              .dir = worker->dir,
-                                             .switched = switch_power,
+                                             .on_power_changed = switch_power,
                                              .context = worker};
 
     worker->impairer = impairer_open(loop, &impairer);
 }
 
-/* Open what calls the leader outside the session: usage reports, metadata, remote commands, load
- * balancers, the map of the network, faults. */
-static void open_beside(struct worker *worker, uv_loop_t *loop, const struct worker_config *config)
+/* Open the components that call the leader outside the session: usage reports, metadata, remote
+ * commands, load balancers, the network map and fault injection. */
+static void open_side_channels(struct worker *worker, uv_loop_t *loop,
+                               const struct worker_config *config)
 {
     const Worker__RegisterRequest *identity = worker_core_identity(worker->core);
 
     open_choice(worker, loop, config);
-    worker->asked =
+    worker->remote_listener =
         remote_listener_new(loop, &(struct remote_listener_config){.link = worker->link,
                                                                    .dir = worker->dir,
                                                                    .identity = identity,
@@ -482,16 +486,16 @@ static void open_beside(struct worker *worker, uv_loop_t *loop, const struct wor
                                                            .dir = worker->dir,
                                                            .choice = worker->choice,
                                                            .identity = identity,
-                                                           .looked = looked,
+                                                           .on_checked = on_health_checked,
                                                            .context = worker});
-    worker->runs_programs = config->open_runtime != runtime_hollow_open || config->balances;
+    worker->runs_programs = config->open_runtime != runtime_hollow_open || config->serves_balancers;
     open_shipper(worker, loop);
     if (worker->metadata)
         metadata_use(worker->metadata, worker->link, worker_core_managers(worker->core), identity);
     open_balancer(worker, loop);
     open_names(worker, loop, config);
     open_map(worker, loop, config);
-    if (config->takes_faults)
+    if (config->accepts_faults)
         open_impairer(worker, loop);
 }
 
@@ -506,16 +510,16 @@ int worker_open(uv_loop_t *loop, const struct worker_config *config, struct work
         return r < 0 ? err_up(r) : r;
     }
     worker->dir = mem_string(config->dir);
-    worker->balances = config->balances;
-    worker->hides = hides(config);
+    worker->serves_balancers = config->serves_balancers;
+    worker->encrypts = encrypts(config);
     worker->has_containers = config->oci != NULL;
-    open_beside(worker, loop, config);
+    open_side_channels(worker, loop, config);
     uv_prepare_init(loop, &worker->turn);
     uv_timer_init(loop, &worker->deadline);
     worker->open_handles = 2;
     worker->turn.data = worker;
     worker->deadline.data = worker;
-    uv_prepare_start(&worker->turn, take_turn);
+    uv_prepare_start(&worker->turn, run_turn);
     *out = worker;
     return 0;
 }
@@ -523,7 +527,7 @@ int worker_open(uv_loop_t *loop, const struct worker_config *config, struct work
 void worker_close(struct worker *worker)
 {
     close_parts(worker);
-    private_files_leave(worker->dir); /* If there are no tasks. */
-    uv_close((uv_handle_t *)&worker->turn, handle_closed);
-    uv_close((uv_handle_t *)&worker->deadline, handle_closed);
+    private_files_close(worker->dir); /* Has an effect only if there are no tasks. */
+    uv_close((uv_handle_t *)&worker->turn, on_handle_closed);
+    uv_close((uv_handle_t *)&worker->deadline, on_handle_closed);
 }

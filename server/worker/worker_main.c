@@ -25,7 +25,7 @@
 #include "server/worker/worker.h"
 #include "server/worker/worker_options.h"
 
-enum { LOCK_TRIES = 40, LOCK_AGAIN_MS = 25, NEIGHBOURS = 16384 };
+enum { LOCK_TRIES = 40, LOCK_RETRY_MS = 25, NEIGHBOURS = 16384 };
 
 struct run {
     uv_loop_t loop;
@@ -33,7 +33,7 @@ struct run {
     struct worker *worker;
 };
 
-static void signalled(uv_signal_t *signal, int number)
+static void on_signal(uv_signal_t *signal, int number)
 {
     struct run *run = signal->data;
 
@@ -43,15 +43,15 @@ static void signalled(uv_signal_t *signal, int number)
     uv_close((uv_handle_t *)&run->interrupt, NULL);
 }
 
-static void listen_to(struct run *run, uv_signal_t *handle, int number)
+static void watch_signal(struct run *run, uv_signal_t *handle, int number)
 {
     uv_signal_init(&run->loop, handle);
     handle->data = run;
-    uv_signal_start(handle, signalled, number);
+    uv_signal_start(handle, on_signal, number);
 }
 
-/* Make the directory. Gives its absolute path, since supervisors and containers have other working
- * directories; NULL: see errno. */
+/* Create the directory and return its absolute path, because supervisors and containers have other
+ * working directories. The caller frees the result. On failure, return NULL and set errno. */
 static char *make_dir(const char *dir)
 {
     if (mkdir(dir, 0755) < 0 && errno != EEXIST)
@@ -59,26 +59,26 @@ static char *make_dir(const char *dir)
     return realpath(dir, NULL);
 }
 
-static char *explain(const struct worker_options *options, const struct encryption *encryption,
-                     int r)
+static char *describe_error(const struct worker_options *options,
+                            const struct encryption *encryption, int r)
 {
     scope(text_free) char *database = mem_format("%s/db", options->dir);
     scope(text_free) char *holder = NULL;
 
     if (r == -ENOKEY)
-        return encryption_locked(encryption);
+        return encryption_locked_error(encryption);
     if (r != -EUSERS)
         return mem_string(strerror(-r));
-    holder = master_of(database);
+    holder = directory_lock_holder(database);
     return mem_format("another worker uses it: %s", holder);
 }
 
-/* WORKER_REFUSED was logged. */
-static int complain(const struct worker_options *options, const struct encryption *encryption,
-                    int r)
+/* Report a failure to open. WORKER_REFUSED has already been logged. */
+static int report_open_failure(const struct worker_options *options,
+                               const struct encryption *encryption, int r)
 {
     scope(text_free) char *trace = mem_string(err_trace());
-    scope(text_free) char *why = r < 0 ? explain(options, encryption, r) : NULL;
+    scope(text_free) char *why = r < 0 ? describe_error(options, encryption, r) : NULL;
 
     if (why) {
         fprintf(stderr, "cais worker: --dir %s: %s\n", options->dir, why);
@@ -87,28 +87,28 @@ static int complain(const struct worker_options *options, const struct encryptio
     return EXIT_FAILURE;
 }
 
-/* Whether this is a manager's directory, in which a new worker refuses to start. One that has its
- * state there already goes on, with a warning. */
-static bool is_managers(const char *dir)
+/* Return whether `dir` is a manager's directory, in which a new worker must not start. A worker
+ * that already has its state there continues with a warning. */
+static bool is_manager_dir(const char *dir)
 {
     if (!directory_has(dir, "state/data.mdb"))
         return false;
     if (!directory_has(dir, "db/data.mdb")) {
         fprintf(stderr,
-                "cais worker: %s is a manager's directory: give this worker another (--dir)\n",
+                "cais worker: %s is a manager's directory: give this worker a different --dir\n",
                 dir);
         return true;
     }
-    log_warning(
-        "worker.shares_dir dir=\"%s\" help=\"a manager has its state here, too: give each a "
-        "directory of its own\"",
-        dir);
+    log_warning("worker.shares_dir dir=\"%s\" help=\"a manager also stores its state here: give "
+                "each its own directory\"",
+                dir);
     return false;
 }
 
-/* Retry while the directory is locked: a child that a killed worker was about to start may hold its
+/* Retry while the directory is locked: a child that a killed worker had just forked may hold the
  * lock a moment longer. */
-static int open_patiently(uv_loop_t *loop, const struct worker_config *config, struct worker **out)
+static int open_with_retries(uv_loop_t *loop, const struct worker_config *config,
+                             struct worker **out)
 {
     int r;
 
@@ -116,13 +116,13 @@ static int open_patiently(uv_loop_t *loop, const struct worker_config *config, s
         r = worker_open(loop, config, out);
         if (r != -EUSERS)
             return r;
-        uv_sleep(LOCK_AGAIN_MS);
+        uv_sleep(LOCK_RETRY_MS);
     }
     return r;
 }
 
-/* The kernel has one table of neighbours for all network namespaces, by default of 1,024 entries.
- * Each task takes two, and one more for each task of the machine that it talks to. */
+/* The kernel has one neighbour table for all network namespaces, with 1,024 entries by default.
+ * Each task uses two, plus one for each local task that it talks to. */
 static void enlarge_neighbour_tables(void)
 {
     static const char *const tables[] = {"ipv4/neigh", "ipv6/neigh"};
@@ -140,27 +140,27 @@ static void enlarge_neighbour_tables(void)
 static int run_worker(const struct worker_options *options, const struct worker_config *config)
 {
     struct run run;
-    int r = options->oci ? image_options_keep(&options->images, config->dir) : 0;
+    int r = options->oci ? image_options_save(&options->images, config->dir) : 0;
 
     if (r == 0 && options->oci)
         r = public_settings_write(config->dir, options->public_addresses, options->balancer);
     if (r == 0)
         r = uv_loop_init(&run.loop);
     if (r < 0)
-        return complain(options, config->encryption, r);
+        return report_open_failure(options, config->encryption, r);
     if (options->oci)
         enlarge_neighbour_tables();
-    r = open_patiently(&run.loop, config, &run.worker);
+    r = open_with_retries(&run.loop, config, &run.worker);
     if (r == 0) {
-        listen_to(&run, &run.terminate, SIGTERM);
-        listen_to(&run, &run.interrupt, SIGINT);
+        watch_signal(&run, &run.terminate, SIGTERM);
+        watch_signal(&run, &run.interrupt, SIGINT);
     }
     uv_run(&run.loop, UV_RUN_DEFAULT);
     must_do(uv_loop_close(&run.loop) == 0);
-    return r != 0 ? complain(options, config->encryption, r) : EXIT_SUCCESS;
+    return r != 0 ? report_open_failure(options, config->encryption, r) : EXIT_SUCCESS;
 }
 
-static int run_unlocked(const struct worker_options *options, struct worker_config *config)
+static int unlock_and_run(const struct worker_options *options, struct worker_config *config)
 {
     struct encryption encryption = {
         .program = "worker", .dir = config->dir, .options = options->disk};
@@ -177,24 +177,24 @@ static int run_unlocked(const struct worker_options *options, struct worker_conf
     return status;
 }
 
-/* Call while the process has one thread. */
+/* Must be called while the process is single-threaded. */
 static bool can_have_own_users(const struct worker_options *options, const char *dir)
 {
-    scope(text_free) char *why_not = NULL;
+    scope(text_free) char *reason = NULL;
 
     if (!options->oci || !options->own_users)
         return false;
-    why_not = task_users_impaired(dir);
-    if (why_not)
-        log_warning("worker.shares_users reason=\"%s\"", why_not);
-    return !why_not;
+    reason = task_users_unavailable_reason(dir);
+    if (reason)
+        log_warning("worker.shares_users reason=\"%s\"", reason);
+    return !reason;
 }
 
 static bool has_networks(const struct worker_options *options)
 {
-    scope(text_free) char *why_not = NULL;
+    scope(text_free) char *reason = NULL;
 
-    return options->oci && network_offers(ECS__NETWORK_MODE__VALUE__awsvpc, &why_not);
+    return options->oci && network_offers(ECS__NETWORK_MODE__VALUE__awsvpc, &reason);
 }
 
 static uint64_t make_seed(void)
@@ -210,13 +210,13 @@ int worker_main(int argc, char **argv)
     scope(text_free) char *dir = NULL;
     int r;
 
-    if (check_is_asked(argc, argv))
+    if (check_is_requested(argc, argv))
         return check_main(argc, argv);
     worker_options_parse(argc, argv, &options);
     log_setup(options.name, LOG_INFO);
     signal(SIGPIPE, SIG_IGN);
-    descriptors_raise(); /* A task takes one, or two. */
-    if (is_managers(options.dir)) {
+    descriptors_raise(); /* Each task needs one or two descriptors. */
+    if (is_manager_dir(options.dir)) {
         worker_options_fini(&options);
         return EXIT_FAILURE;
     }
@@ -256,18 +256,18 @@ int worker_main(int argc, char **argv)
             .cgroups = options.cgroups,
             .ended_log_bytes = (uint64_t)options.ended_logs_mib << 20,
             .metadata = strcmp(options.runtime, "hollow") != 0,
-            .balances = options.balancer != NULL,
-            .resolves = has_networks(&options),
+            .serves_balancers = options.balancer != NULL,
+            .serves_dns = has_networks(&options),
             .filter_impairment = options.filter_impairment,
-            .takes_faults = options.fault_injection,
+            .accepts_faults = options.fault_injection,
             .overlay = options.overlay,
             .overlay_port = options.overlay_port,
             .seed = make_seed(),
         };
 
-        r = run_unlocked(&options, &config);
+        r = unlock_and_run(&options, &config);
     } else {
-        r = complain(&options, NULL, err_new(r));
+        r = report_open_failure(&options, NULL, err_new(r));
     }
     worker_options_fini(&options);
     return r;

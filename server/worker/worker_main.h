@@ -1,8 +1,8 @@
 /*
- * The program `cais worker`.
+ * The `cais worker` program.
  */
 #pragma once
 
-/* Run a worker until SIGTERM or SIGINT; its tasks go on running. Returns the exit status: 0, 1 if
- * it could not start, 2 for invalid flags. */
+/* Run a worker until SIGTERM or SIGINT; its tasks keep running. Return the exit status: 0, 1 if it
+ * could not start, or 2 for invalid flags. */
 int worker_main(int argc, char **argv);

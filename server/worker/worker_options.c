@@ -33,16 +33,16 @@
 #include "server/worker/oci/oci.h"
 
 enum {
-    CPU_UNITS = 1024, /* A core. */
-    CPU_MOST = 1024 * 1024,
-    MEMORY_MOST = 1 << 30,
+    CPU_UNITS = 1024, /* CPU units per core. */
+    MAX_CPU = 1024 * 1024,
+    MAX_MEMORY = 1 << 30,
     ENDED_LOGS_MIB = 1024,
-    ENDED_LOGS_MOST = 1 << 30,
-    IMAGE_PULLS_MOST = 100,
-    IMAGE_GB_MOST = 1 << 20,
-    IMAGE_KEEP_MOST_S = 10000 * 24 * 3600,
-    BUILT_IN_MOST = 16, /* Attributes that the worker adds after its options. */
-    NAME_MOST = 128,    /* Of an attribute's name and value, as in ECS. */
+    MAX_ENDED_LOGS_MIB = 1 << 30,
+    MAX_IMAGE_PULLS = 100,
+    MAX_IMAGE_GB = 1 << 20,
+    MAX_IMAGE_KEEP_S = 10000 * 24 * 3600,
+    MAX_BUILT_IN = 16,    /* Number of attributes that the worker adds after parsing its options. */
+    MAX_NAME_CHARS = 128, /* Maximum length of an attribute's name and value, as in ECS. */
 };
 
 static void append_attribute(struct worker_options *out, char *name, const char *value)
@@ -60,15 +60,17 @@ static void add_attribute(struct argp_state *state, const char *text)
     struct worker_options *out = state->input;
     const char *equals = strchr(text, '=');
 
-    if (!equals || equals == text || equals - text > NAME_MOST || strlen(equals + 1) > NAME_MOST)
+    if (!equals || equals == text || equals - text > MAX_NAME_CHARS ||
+        strlen(equals + 1) > MAX_NAME_CHARS)
         settings_error(state, "--attribute: \"%s\" is not NAME=VALUE of at most %d characters each",
-                       text, NAME_MOST);
+                       text, MAX_NAME_CHARS);
     if (out->attribute_count == LIMIT_ATTRIBUTES)
-        settings_error(state, "--attribute: more than %u", LIMIT_ATTRIBUTES);
+        settings_error(state, "--attribute: at most %u are allowed", LIMIT_ATTRIBUTES);
     append_attribute(out, mem_format("%.*s", (int)(equals - text), text), equals + 1);
 }
 
-/* Attributes that ECS's agent sets itself; a given --attribute wins. */
+/* Add an attribute that the ECS agent would set itself. An explicit --attribute takes
+ * precedence. */
 static void add_built_in(struct worker_options *out, const char *name, const char *value)
 {
     for (size_t i = 0; i < out->attribute_count; i++)
@@ -80,7 +82,8 @@ static void add_built_in(struct worker_options *out, const char *name, const cha
 
 static void add_machine(struct worker_options *out)
 {
-    bool has_loopback_tasks = strcmp(out->runtime, "process") == 0 && loopback_is(out->address);
+    bool has_loopback_tasks =
+        strcmp(out->runtime, "process") == 0 && loopback_contains(out->address);
     struct utsname machine;
 
     add_built_in(out, "ecs.os-type", "linux");
@@ -128,7 +131,7 @@ static void add_balancer(struct worker_options *out)
         add_built_in(out, BALANCER_IPV6_ATTRIBUTE, out->balancer_ipv6);
 }
 
-/* Repeated names add their values. */
+/* The counts of repeated names are added up. */
 static void add_resource(struct argp_state *state, const char *text)
 {
     struct worker_options *out = state->input;
@@ -136,18 +139,19 @@ static void add_resource(struct argp_state *state, const char *text)
     uint32_t count = 0;
     char *name;
 
-    if (!equals || equals == text || equals - text > NAME_MOST || strlen(equals + 1) > 4 ||
-        !number_parse_u32(equals + 1, 0, LIMIT_PIECES, &count))
-        settings_error(state, "--resource: \"%s\" is not NAME=COUNT with at most %u of them", text,
-                       LIMIT_PIECES);
+    if (!equals || equals == text || equals - text > MAX_NAME_CHARS || strlen(equals + 1) > 4 ||
+        !number_parse_u32(equals + 1, 0, LIMIT_RESOURCE_UNITS, &count))
+        settings_error(state, "--resource: \"%s\" is not NAME=COUNT with a count of at most %u",
+                       text, LIMIT_RESOURCE_UNITS);
     name = mem_format("%.*s", (int)(equals - text), text);
     (void)quantity_change(&out->resources, &out->resource_count, name, count);
     free(name);
-    if (out->resource_count >= LIMIT_RESOURCES) /* One place is kept for network addresses. */
-        settings_error(state, "--resource: more than %u names", LIMIT_RESOURCES - 1);
+    if (out->resource_count >= LIMIT_RESOURCES) /* One slot is reserved for network addresses. */
+        settings_error(state, "--resource: at most %u names are allowed", LIMIT_RESOURCES - 1);
 }
 
-/* The groups travel as an attribute. Where there is no room for that, they must not get lost. */
+/* Security groups are sent as an attribute. If the attribute does not fit, fail instead of silently
+ * dropping them. */
 static void add_groups(struct argp_state *state, struct worker_options *out)
 {
     scope(text_free) char *value = NULL;
@@ -158,36 +162,36 @@ static void add_groups(struct argp_state *state, struct worker_options *out)
         return;
     if (!worker_groups_parse(out->security_groups, &groups))
         settings_error(state,
-                       "--security-groups: \"%s\" is not a list of 1 to %u ids of this "
-                       "cluster's groups, as `aws ec2 describe-security-groups` shows them",
+                       "--security-groups: \"%s\" is not a list of 1 to %u security group ids of "
+                       "this cluster, as shown by `aws ec2 describe-security-groups`",
                        out->security_groups, LIMIT_SECURITY_GROUPS);
     value = worker_groups_print(&groups);
     attribute = mem_format(WORKER_GROUPS_ATTRIBUTE "=%s", value);
     for (size_t i = 0; i < out->attribute_count; i++)
         if (strcmp(out->attributes[i]->name, WORKER_GROUPS_ATTRIBUTE) == 0)
             settings_error(state, "--security-groups and --attribute " WORKER_GROUPS_ATTRIBUTE
-                                  ": one of them is enough");
+                                  ": specify only one of them");
     add_attribute(state, attribute);
 }
 
-/* Exits if there is a problem. */
-static void complain(struct argp_state *state, const char *flag, const char *problem)
+/* Print `problem` and exit, unless it is NULL. */
+static void fail_on_problem(struct argp_state *state, const char *flag, const char *problem)
 {
     if (problem)
         settings_error(state, "%s: %s", flag, problem);
 }
 
-/* Where there is no room for the attribute, the file system must not get lost. */
+/* If the attribute does not fit, fail instead of silently dropping the file system. */
 static void add_efs_attribute(struct argp_state *state, struct worker_options *out, const char *id,
                               const char *quality)
 {
     char name[EFS_ATTRIBUTE_BYTES];
 
-    if (out->attribute_count + BUILT_IN_MOST >= LIMIT_ATTRIBUTES)
+    if (out->attribute_count + MAX_BUILT_IN >= LIMIT_ATTRIBUTES)
         settings_error(state,
                        "--file-system: more than %u file systems, access points and attributes; "
                        "each of " EFS_ENCRYPTED " and " EFS_ANY_ROLE " counts as one more",
-                       LIMIT_ATTRIBUTES - BUILT_IN_MOST);
+                       LIMIT_ATTRIBUTES - MAX_BUILT_IN);
     efs_attribute(id, quality, name);
     add_built_in(out, name, NULL);
 }
@@ -199,8 +203,8 @@ static void add_file_system(struct argp_state *state, struct worker_options *out
 
     if (file_system_is_export(setting->file_system) && !out->oci)
         settings_error(state,
-                       "--file-system: %s is an export, which only containers mount (--runtime "
-                       "runc): mount it on the machine, and name that directory",
+                       "--file-system: %s is an NFS export, which only containers can mount "
+                       "(--runtime runc): mount it on the machine and specify that directory",
                        id);
     if (file_system_is_export(setting->file_system) && access("/sbin/mount.nfs", X_OK) < 0)
         settings_error(state, "--file-system: %s needs mount.nfs (Debian package nfs-common)", id);
@@ -227,13 +231,13 @@ static void add_file_systems(struct argp_state *state, struct worker_options *ou
         const Supervise__FileSystem *point = all->access_points[i];
 
         if (!all->lab && !file_system_settings_find(all, point->id))
-            settings_error(state, "--access-point: %s is in %s, which no --file-system names",
+            settings_error(state, "--access-point: %s is in %s, which no --file-system defines",
                            point->access_point, point->id);
         add_efs_attribute(state, out, point->access_point, NULL);
     }
 }
 
-static void forget_managers(struct worker_options *out)
+static void clear_managers(struct worker_options *out)
 {
     while (out->manager_count > 0)
         free(out->managers[--out->manager_count]);
@@ -246,12 +250,12 @@ static void set_managers(struct argp_state *state, const char *list)
     char *text = mem_string(list);
     char *rest = text, *item;
 
-    forget_managers(out);
+    clear_managers(out);
     while ((item = strsep(&rest, ","))) {
         char problem[ADDRESS_PROBLEM];
 
         if (out->manager_count == LIMIT_MANAGERS)
-            settings_error(state, "--managers: more than %u", LIMIT_MANAGERS);
+            settings_error(state, "--managers: at most %u are allowed", LIMIT_MANAGERS);
         if (address_parse(item, &out->addresses[out->manager_count], problem) < 0)
             settings_error(state, "--managers: %s", problem);
         out->managers[out->manager_count++] = mem_string(item);
@@ -283,9 +287,9 @@ static void add_host_attribute(struct argp_state *state, struct worker_options *
 {
     scope(text_free) char *attribute = host_access_attribute(kind, name);
 
-    if (out->attribute_count + BUILT_IN_MOST >= LIMIT_ATTRIBUTES)
+    if (out->attribute_count + MAX_BUILT_IN >= LIMIT_ATTRIBUTES)
         settings_error(state, "--%s: more than %u allowed items, file systems and attributes",
-                       host_access_setting(kind), LIMIT_ATTRIBUTES - BUILT_IN_MOST);
+                       host_access_setting(kind), LIMIT_ATTRIBUTES - MAX_BUILT_IN);
     add_built_in(out, attribute, value);
 }
 
@@ -294,16 +298,17 @@ static void restrict_host(struct argp_state *state, struct worker_options *out, 
     scope(text_free) char *flag = mem_format("--%s", host_access_setting(kind));
     scope(text_free) char *problem = host_policy_set(&out->host_policy, kind, out->allow[kind]);
 
-    complain(state, flag, problem);
+    fail_on_problem(state, flag, problem);
     if (!out->host_policy.restricts[kind])
         return;
     if (is_one_of(out->runtime, "process", "mixed"))
-        complain(state, flag,
-                 "nothing confines plain processes: give --runtime runc, or set this to all");
+        fail_on_problem(
+            state, flag,
+            "plain processes cannot be confined: use --runtime runc, or set this to all");
     add_host_attribute(state, out, kind, NULL, NULL);
 }
 
-/* Of two attributes with one name the first counts, so those for writing go first. */
+/* If two attributes have the same name the first wins, so read-write items are added first. */
 static void add_host_policy(struct argp_state *state, struct worker_options *out)
 {
     const struct host_items *allowed = &out->host_policy.allowed;
@@ -323,32 +328,33 @@ static bool runs_containers(const char *runtime)
     return is_one_of(runtime, "runc", "mixed");
 }
 
-static void forget_oci(struct worker_options *out)
+static void clear_oci(struct worker_options *out)
 {
     free(out->oci);
     free(out->filter_impairment);
     out->oci = NULL;
 }
 
-/* Set how many addresses tasks can get: all, unless --resource names fewer. */
+/* Set how many addresses tasks can get: all of them, unless --resource specifies fewer. */
 static void count_addresses(struct argp_state *state, struct worker_options *out)
 {
-    uint32_t asked = quantity_of(out->resources, out->resource_count, QUANTITY_ENI);
+    uint32_t requested = quantity_of(out->resources, out->resource_count, QUANTITY_ENI);
 
-    if (asked > PLACE_ADDRESSES)
-        settings_error(state, "--resource: a worker has no more than %d " QUANTITY_ENI,
-                       PLACE_ADDRESSES);
-    if (asked == 0)
-        (void)quantity_change(&out->resources, &out->resource_count, QUANTITY_ENI, PLACE_ADDRESSES);
+    if (requested > WORKER_NET_ADDRESSES)
+        settings_error(state, "--resource: a worker can have at most %d " QUANTITY_ENI,
+                       WORKER_NET_ADDRESSES);
+    if (requested == 0)
+        (void)quantity_change(&out->resources, &out->resource_count, QUANTITY_ENI,
+                              WORKER_NET_ADDRESSES);
 }
 
 static void check_containers(struct argp_state *state, struct worker_options *out)
 {
     const char *installed[OCI_PROGRAMS];
-    char *why_not = NULL;
+    char *reason = NULL;
 
     if (geteuid() != 0)
-        settings_error(state, "--runtime: containers need a worker that runs as root, be it only "
+        settings_error(state, "--runtime: containers need a worker that runs as root, at least "
                               "within deploy/rootless (docs/reference/containers.md)");
     if (!out->cgroups)
         settings_error(state, "--runtime: containers need control groups (--cgroup auto)");
@@ -358,34 +364,34 @@ static void check_containers(struct argp_state *state, struct worker_options *ou
         out->oci = mem_string(installed[0]);
     if (!out->oci)
         settings_error(state, "--runtime: neither crun nor runc is installed");
-    if (!network_offers(ECS__NETWORK_MODE__VALUE__awsvpc, &why_not))
-        settings_error(state, "--runtime: %s", why_not);
+    if (!network_offers(ECS__NETWORK_MODE__VALUE__awsvpc, &reason))
+        settings_error(state, "--runtime: %s", reason);
     count_addresses(state, out);
 }
 
-/* Checks the token's form alone, without a manager. */
+/* Check only the token's format, without contacting a manager. */
 static void check_token(struct argp_state *state, const struct worker_options *out)
 {
     struct token token;
 
     if (out->token && out->token_file)
-        settings_error(state, "--token and --token-file: one of them is enough");
+        settings_error(state, "--token and --token-file: specify only one of them");
     if (out->token && token_parse(out->token, &token) != 0)
-        settings_error(state, "--token: this is not a token: CAIS1-worker-... is needed");
+        settings_error(state, "--token: invalid token: expected CAIS1-worker-...");
     if (out->token && token.role != TOKEN_WORKER)
-        settings_error(state, "--token: this is a manager's token; a worker's is needed");
+        settings_error(state, "--token: this is a manager token, but a worker token is required");
 }
 
 static void check_balancer(struct argp_state *state, const struct worker_options *out)
 {
-    scope(text_free) char *why_not = out->balancer ? balancer_impaired() : NULL;
+    scope(text_free) char *reason = out->balancer ? balancer_impaired() : NULL;
 
     if (out->balancer &&
-        (strlen(out->balancer) > NAME_MOST || !node_addresses_are_valid(out->balancer)))
+        (strlen(out->balancer) > MAX_NAME_CHARS || !node_addresses_are_valid(out->balancer)))
         settings_error(state,
                        "--balancer: \"%s\" is not a list of IPv4 addresses and ranges, such as "
                        "10.0.0.5,10.0.0.8-10.0.0.12, of at most %d characters",
-                       out->balancer, NAME_MOST);
+                       out->balancer, MAX_NAME_CHARS);
     if (out->balancer_ipv6 && !node_ipv6_is_valid(out->balancer_ipv6))
         settings_error(state,
                        "--balancer-ipv6: \"%s\" must be a unicast IPv6 address that is not "
@@ -393,8 +399,8 @@ static void check_balancer(struct argp_state *state, const struct worker_options
                        out->balancer_ipv6);
     if (out->balancer_ipv6 && !out->balancer)
         settings_error(state, "--balancer-ipv6 needs --balancer");
-    if (why_not)
-        settings_error(state, "--balancer: %s", why_not);
+    if (reason)
+        settings_error(state, "--balancer: %s", reason);
 }
 
 static void check_public(struct argp_state *state, const struct worker_options *out)
@@ -405,18 +411,18 @@ static void check_public(struct argp_state *state, const struct worker_options *
     if (problem)
         settings_error(state, "--public-addresses: %s", problem);
     if (out->public_addresses && !out->oci)
-        settings_error(state, "--public-addresses: only containers get them (--runtime runc)");
+        settings_error(state, "--public-addresses: requires containers (--runtime runc)");
 }
 
 static void check_overlay(struct argp_state *state, const struct worker_options *out)
 {
-    scope(text_free) char *why_not =
+    scope(text_free) char *reason =
         out->overlay == NETWORK__OVERLAY__OVERLAY_ALWAYS && (out->oci || out->balancer)
-            ? overlay_impaired()
+            ? overlay_unavailable_reason()
             : NULL;
 
-    if (why_not)
-        settings_error(state, "--overlay always: %s", why_not);
+    if (reason)
+        settings_error(state, "--overlay always: %s", reason);
 }
 
 static void check(struct argp_state *state, struct worker_options *out)
@@ -434,15 +440,17 @@ static void check(struct argp_state *state, struct worker_options *out)
     if (!out->manager_count)
         settings_error(state, "--managers is missing");
     if (!name_is_valid(out->name))
-        settings_error(state, "--name: \"%s\" is not a name (letters, digits, - and _)", out->name);
+        settings_error(state, "--name: \"%s\" is not a valid name (letters, digits, - and _)",
+                       out->name);
     if (!name_is_valid(out->zone))
-        settings_error(state, "--zone: \"%s\" is not a zone (letters, digits, - and _)", out->zone);
+        settings_error(state, "--zone: \"%s\" is not a valid zone (letters, digits, - and _)",
+                       out->zone);
     if (!name_is_valid(out->cluster))
-        settings_error(state, "--cluster: \"%s\" is not a name (letters, digits, - and _)",
+        settings_error(state, "--cluster: \"%s\" is not a valid name (letters, digits, - and _)",
                        out->cluster);
     if (*out->capacity_provider && !name_is_valid(out->capacity_provider))
         settings_error(state,
-                       "--capacity-provider: \"%s\" is not a name (letters, digits, - and _)",
+                       "--capacity-provider: \"%s\" is not a valid name (letters, digits, - and _)",
                        out->capacity_provider);
     if (inet_pton(AF_INET, out->address, numeric) != 1 &&
         inet_pton(AF_INET6, out->address, numeric) != 1)
@@ -453,7 +461,7 @@ static void check(struct argp_state *state, struct worker_options *out)
     if (runs_containers(out->runtime))
         check_containers(state, out);
     else
-        forget_oci(out);
+        clear_oci(out);
     disk_options_check(state, &out->disk);
     check_token(state, out);
     check_balancer(state, out);
@@ -465,22 +473,22 @@ static void parse_file_system(struct argp_state *state, const char *value)
 {
     struct worker_options *out = state->input;
 
-    complain(state, "--file-system", file_system_settings_add(&out->file_systems, value));
+    fail_on_problem(state, "--file-system", file_system_settings_add(&out->file_systems, value));
 }
 
 static void parse_access_point(struct argp_state *state, const char *value)
 {
     struct worker_options *out = state->input;
 
-    complain(state, "--access-point",
-             file_system_settings_add_access_point(&out->file_systems, value));
+    fail_on_problem(state, "--access-point",
+                    file_system_settings_add_access_point(&out->file_systems, value));
 }
 
 static void set_oci(struct argp_state *state, const char *value)
 {
     struct worker_options *out = state->input;
 
-    forget_oci(out);
+    clear_oci(out);
     out->oci = mem_string(value);
     out->is_oci_fixed = true;
 }
@@ -503,134 +511,141 @@ static void add_insecure_registry(struct argp_state *state, const char *value)
 
 const struct flag worker_flags[] = {
     FLAG_CONFIG,
-    {"dir", "DIR", "where this worker keeps its state and its tasks (made if absent)", FIELD(dir),
+    {"dir", "DIR", "directory for this worker's state and tasks (created if missing)", FIELD(dir),
      .letter = 'd'},
-    {"name", "NAME", "what operators call it", FIELD(name), .letter = 'n'},
-    {"zone", "ZONE", "its availability zone", FIELD(zone), .letter = 'z'},
+    {"name", "NAME", "the worker's name", FIELD(name), .letter = 'n'},
+    {"zone", "ZONE", "the worker's availability zone", FIELD(zone), .letter = 'z'},
     {"address", "ADDRESS",
-     "numeric; where its tasks are reached (their HOST), and where it dials from", FIELD(address),
-     .letter = 'a'},
-    {"managers", "HOST:PORT,…", "worker RPC of the managers; one that answers is enough",
-     .set = set_managers, .letter = 'm'},
+     "numeric address at which its tasks are reached (their HOST), and source address of its "
+     "connections",
+     FIELD(address), .letter = 'a'},
+    {"managers", "HOST:PORT,…",
+     "worker RPC addresses of the managers; one reachable manager is enough", .set = set_managers,
+     .letter = 'm'},
     {"token", "TOKEN",
-     "to join with, once: `cais token create worker` makes one, and the first manager leaves one "
-     "in DIR/worker.token",
+     "token for the first join: `cais token create worker` creates one, and the first manager "
+     "writes one to DIR/worker.token",
      FIELD(token)},
-    {"token-file", "FILE", "the same, in a file; waited for if it is absent", FIELD(token_file)},
-    {"cluster", "NAME", "the cluster it belongs to [default]", FIELD(cluster)},
-    {"cpu", "UNITS", "cpu it offers, 1024 a core [this machine's]", FIELD(cpu), 1, CPU_MOST},
-    {"memory", "MIB", "memory it offers [this machine's]", FIELD(memory), 1, MEMORY_MOST},
+    {"token-file", "FILE", "read the join token from a file; waits for the file if it is missing",
+     FIELD(token_file)},
+    {"cluster", "NAME", "the cluster that the worker belongs to [default]", FIELD(cluster)},
+    {"cpu", "UNITS", "CPU to offer, 1024 units per core [all of this machine's]", FIELD(cpu), 1,
+     MAX_CPU},
+    {"memory", "MIB", "memory to offer [all of this machine's]", FIELD(memory), 1, MAX_MEMORY},
     {"runtime", "process|runc|mixed|hollow",
-     "run tasks as processes, as containers (by crun or runc, whichever there is; as root), as "
-     "containers but for those that name no image, or only pretend to, for tests of scale "
+     "process: run tasks as processes; runc: as containers (with crun or runc, as root); mixed: as "
+     "containers, except those without an image; hollow: only simulate tasks, for scale tests "
      "[process]",
      FIELD(runtime), .letter = 'r'},
     {"oci-runtime", "PROGRAM",
-     "with --runtime runc: what starts containers, an absolute path [crun, or else runc]",
+     "with --runtime runc: absolute path of the program that starts containers [crun, or else "
+     "runc]",
      .set = set_oci},
     {"fault-injection", NULL,
-     "let experiments do faults inside its tasks, and kill them all as a loss of power does",
+     "allow experiments to inject faults into its tasks, and to kill them all to simulate a power "
+     "loss",
      FIELD(fault_injection)},
     {"privileged", NULL,
-     "with --runtime runc: take tasks with privileged containers, which may do all that root may",
+     "with --runtime runc: accept tasks with privileged containers, which can do everything that "
+     "root can",
      FIELD(privileged)},
     {"allow-host-paths", "PATH[:ro],…",
-     "with --runtime runc: the paths of this machine, and all below them, that tasks may have as "
-     "volumes; or none [all]",
+     "with --runtime runc: host paths (including everything below them) that tasks may mount as "
+     "volumes, or none [all]",
      FIELD(allow[HOST_PATH])},
     {"allow-host-namespaces", "NAME,…",
-     "with --runtime runc: which of network, pid and ipc tasks may share with this machine; or "
-     "none [all]",
+     "with --runtime runc: which of the network, pid and ipc namespaces tasks may share with the "
+     "host, or none [all]",
      FIELD(allow[HOST_NAMESPACE])},
     {"allow-devices", "PATH,…",
-     "with --runtime runc: the devices, or directories in /dev, that tasks may have; or none [all]",
+     "with --runtime runc: devices, or directories in /dev, that tasks may use, or none [all]",
      FIELD(allow[HOST_DEVICE])},
     {"allow-capabilities", "NAME,…",
-     "with --runtime runc: the capabilities that tasks may add to Docker's 14; or none [all]",
+     "with --runtime runc: capabilities that tasks may add to Docker's default 14, or none [all]",
      FIELD(allow[HOST_CAPABILITY])},
     {"user-namespaces", "auto|off",
-     "with --runtime runc: where it can be had, give containers users of their own, so that root "
-     "in "
-     "one is nobody on the machine [auto]",
+     "with --runtime runc: run containers in user namespaces if available, so that root in a "
+     "container is unprivileged on the machine [auto]",
      FIELD(own_users)},
     {"secrets", "DIR",
-     "where this machine keeps secrets of its own, a file each: they go before the managers' "
+     "directory of local secrets, one per file; they take precedence over the managers' secrets "
      "[none]",
      FIELD(secrets)},
     {"environment-files", "DIR",
-     "where it keeps environmentFiles: DIR/BUCKET/KEY is arn:aws:s3:::BUCKET/KEY [none]",
+     "directory of local environmentFiles: DIR/BUCKET/KEY is arn:aws:s3:::BUCKET/KEY [none]",
      FIELD(environment_files)},
     {"file-system", "fs-ID=SOURCE",
-     "what a fileSystemId of EFS volumes is here: HOST:/EXPORT of NFS, or a directory where a "
-     "shared file system is mounted; options follow after commas; may be repeated",
+     "map an EFS fileSystemId to an NFS HOST:/EXPORT, or to a directory where a shared file system "
+     "is mounted; options follow after commas; may be repeated",
      .set = parse_file_system},
     {"access-point", "fsap-ID=fs-ID:/PATH",
-     "what an accessPointId is here; user=UID:GID, create=MODE and owner=UID:GID follow after "
+     "map an accessPointId to a path; user=UID:GID, create=MODE and owner=UID:GID follow after "
      "commas; may be repeated",
      .set = parse_access_point},
     {"lab-file-systems", "DIR|off",
-     "for workers of one machine: any other fileSystemId is a directory in DIR, made when it is "
-     "first used [off]",
+     "for workers that share one machine: map any other fileSystemId to a directory in DIR, "
+     "created on first use [off]",
      FIELD(file_systems.lab)},
     {"cgroup", "auto|off",
-     "limit tasks by control groups where they can be had; otherwise memory is limited for each "
-     "process by RLIMIT_DATA, and cpu is not [auto]",
+     "limit tasks with control groups if available; otherwise memory is limited per process by "
+     "RLIMIT_DATA, and CPU is not limited [auto]",
      FIELD(cgroups)},
     {"ended-logs", "MIB",
-     "how much of the disk the logs of tasks that are over may take, all together; the oldest go "
-     "first, and beyond 100 tasks in any case; 0: no limit [1024]",
-     FIELD(ended_logs_mib), 0, ENDED_LOGS_MOST},
+     "total disk space for the logs of stopped tasks; the oldest are deleted first, and at most "
+     "100 tasks are kept; 0 for no size limit [1024]",
+     FIELD(ended_logs_mib), 0, MAX_ENDED_LOGS_MIB},
     {"balancer", "ADDRESS,…",
      "serve load balancers at these IPv4 addresses of this machine, or ranges of them: "
      "10.0.0.5,10.0.0.8-10.0.0.12; needs haproxy [none]",
      FIELD(balancer)},
     {"balancer-ipv6", "ADDRESS",
-     "serve dualstack load balancers at this IPv6 address too; if --balancer has several "
-     "addresses, at as many from this one on [none]",
+     "also serve dualstack load balancers at this IPv6 address; if --balancer has several "
+     "addresses, at as many consecutive addresses starting here [none]",
      FIELD(balancer_ipv6)},
     {"security-groups", "ID,…",
-     "the security groups of this machine, which guard the ports of its bridge and host tasks "
-     "[none: they are open]",
+     "security groups of this machine, which protect the ports of its bridge and host tasks [none: "
+     "the ports are open]",
      FIELD(security_groups)},
     {"public-addresses", "ADDRESS,…",
-     "with --runtime runc: IPv4 addresses that no machine has, or ranges of them, for tasks with "
-     "assignPublicIp: 192.0.2.100-192.0.2.120; without them such tasks get ports of --address "
-     "[none]",
+     "with --runtime runc: unused IPv4 addresses or ranges for tasks with assignPublicIp: "
+     "192.0.2.100-192.0.2.120; without them such tasks get ports on --address [none]",
      FIELD(public_addresses)},
     {"overlay", "auto|always|never",
-     "reach the tasks of other machines through WireGuard: of those on other segments, of all, or "
-     "of none [auto]",
+     "use WireGuard to reach tasks on other machines: only on other segments (auto), always or "
+     "never [auto]",
      .set = set_overlay},
-    {"overlay-port", "PORT", "WireGuard's UDP port; if it is taken, one of the next 15 [4514]",
+    {"overlay-port", "PORT", "WireGuard's UDP port; if it is in use, one of the next 15 [4514]",
      FIELD(overlay_port)},
     {"capacity-provider", "NAME",
-     "the pool it is of: FARGATE, FARGATE_SPOT, or the Auto Scaling group that a capacity provider "
-     "names [none]",
+     "the worker's capacity pool: FARGATE, FARGATE_SPOT, or the Auto Scaling group of a capacity "
+     "provider [none]",
      FIELD(capacity_provider)},
-    {"attribute", "NAME=VALUE", "for placement constraints; may be repeated", .set = add_attribute,
-     .letter = 'A'},
+    {"attribute", "NAME=VALUE", "an attribute for placement constraints; may be repeated",
+     .set = add_attribute, .letter = 'A'},
     {"resource", "NAME=COUNT",
-     "what it has by the piece, for resourceRequirements: GPU=2; may be repeated",
+     "a countable resource for resourceRequirements, such as GPU=2; may be repeated",
      .set = add_resource},
     {"check", NULL,
-     "say what this machine can do for a worker, and what to do about the rest, and end",
+     "report which worker requirements this machine meets and how to fix the rest, then exit",
      .set = NULL /* See check.h. */},
     {"image-pull", "default|always|once|prefer-cached",
-     "when to ask a registry for an image that is there, as ECS_IMAGE_PULL_BEHAVIOR [default]",
+     "when to query the registry for an image that is already cached, like ECS_IMAGE_PULL_BEHAVIOR "
+     "[default]",
      .set = set_image_pull},
-    {"image-pulls", "COUNT", "images fetched at once [3]", FIELD(images.pulls), 1,
-     IMAGE_PULLS_MOST},
+    {"image-pulls", "COUNT", "maximum concurrent image pulls [3]", FIELD(images.pulls), 1,
+     MAX_IMAGE_PULLS},
     {"insecure-registry", "HOST:PORT",
-     "a registry that may speak plain HTTP or show any certificate; may be repeated",
+     "a registry that may use plain HTTP or any certificate; may be repeated",
      .set = add_insecure_registry},
-    {"registry-auth", "FILE", "logins of registries, as `skopeo login --authfile` writes them",
+    {"registry-auth", "FILE", "registry credentials, as written by `skopeo login --authfile`",
      FIELD(images.auth_file)},
-    {"image-limit-gb", "GIB", "what one image may take unpacked [32]", FIELD(images.limit_gb), 1,
-     IMAGE_GB_MOST},
-    {"image-free", "PERCENT", "of the disk; when less is free, unused images are removed [10]",
+    {"image-limit-gb", "GIB", "maximum unpacked size of one image [32]", FIELD(images.limit_gb), 1,
+     MAX_IMAGE_GB},
+    {"image-free", "PERCENT",
+     "remove unused images when less than this share of the disk is free [10]",
      FIELD(images.free_percent), 1, 99},
-    {"image-keep", "TIME", "an unused image is removed after that [7d]", FIELD(images.keep_s), 1,
-     IMAGE_KEEP_MOST_S},
+    {"image-keep", "TIME", "remove an image that has been unused for this long [7d]",
+     FIELD(images.keep_s), 1, MAX_IMAGE_KEEP_S},
     DISK_FLAGS(struct worker_options),
     {0},
 };
@@ -640,8 +655,10 @@ static int parse(int key, char *arg, struct argp_state *state)
     struct worker_options *out = state->input;
 
     if (key == ARGP_KEY_ARG)
-        argp_error(state, "this runs a worker, and takes flags only. Is `cais workers %s` meant?",
-                   arg);
+        argp_error(
+            state,
+            "this command runs a worker and takes only flags. Did you mean `cais workers %s`?",
+            arg);
     if (key != ARGP_KEY_END)
         return flags_set(state, worker_flags, key, arg);
     check(state, out);
@@ -671,12 +688,11 @@ void worker_options_parse(int argc, char **argv, struct worker_options *out)
 {
     static const struct argp argp = {
         .parser = parse,
-        .doc = "Run a worker: it runs the tasks that the managers assign to it. They do not end "
-               "with it: the "
-               "next worker on the same directory adopts them.\v"
-               "Each flag may also be a line `flag = value` of " SETTINGS_FILE
-               " or of the file that --config names, or a variable CAIS_FLAG; flags win, then "
-               "variables.",
+        .doc = "Run a worker, which runs the tasks that the managers assign to it. Tasks outlive "
+               "the worker: the next worker on the same directory adopts them.\vEach flag can also "
+               "be set by a line `flag = value` in " SETTINGS_FILE
+               " or in the --config file, or by an environment variable CAIS_FLAG. Flags take "
+               "precedence, then variables.",
     };
 
     *out = (struct worker_options){
@@ -698,7 +714,7 @@ void worker_options_parse(int argc, char **argv, struct worker_options *out)
 
 void worker_options_fini(struct worker_options *out)
 {
-    forget_managers(out);
+    clear_managers(out);
     for (size_t i = 0; i < out->attribute_count; i++)
         ecs__attribute__free_unpacked(out->attributes[i], NULL);
     quantities_free(out->resources, out->resource_count);

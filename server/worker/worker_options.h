@@ -19,30 +19,31 @@
 #include "server/worker/volumes/file_system_settings.h"
 
 struct worker_options {
-    char **arguments; /* Owns the texts below. */
+    char **arguments; /* Owns the strings that the fields below point to. */
     const char *dir;
     const char *name;
     const char *zone;
     const char *address;
     const char *cluster;
-    const char *token; /* Join token; NULL: none. */
+    const char *token; /* Join token, or NULL. */
     const char *token_file;
     const char *runtime;
     char *oci;           /* With --runtime runc: the OCI runtime. */
     bool is_oci_fixed;   /* --oci-runtime was given. */
-    const char *secrets; /* Directories, or NULL. */
+    const char *secrets; /* This and `environment_files` are directories, or NULL. */
     const char *environment_files;
-    const char *capacity_provider; /* "": none. */
-    const char *balancer;          /* Addresses for load balancers; NULL: this is no node. */
-    const char *balancer_ipv6;     /* The first of their IPv6 counterparts; NULL: none. */
-    char *filter_impairment;       /* As in worker_config. */
-    const char *security_groups;   /* NULL: none. */
-    const char *public_addresses;  /* The pool for assignPublicIp; NULL: none. */
+    const char *capacity_provider; /* "" for none. */
+    /* Addresses for load balancers; NULL if this worker is not a balancer node. */
+    const char *balancer;
+    const char *balancer_ipv6;    /* The first of the corresponding IPv6 addresses, or NULL. */
+    char *filter_impairment;      /* As in worker_config. */
+    const char *security_groups;  /* May be NULL. */
+    const char *public_addresses; /* The address pool for assignPublicIp, or NULL. */
     Network__Overlay overlay;
     uint16_t overlay_port;
     uint32_t cpu;
     uint32_t memory;
-    uint32_t ended_logs_mib; /* 0: no limit. */
+    uint32_t ended_logs_mib; /* 0 for no limit. */
     bool cgroups;
     bool privileged;
     bool fault_injection;
@@ -53,7 +54,7 @@ struct worker_options {
     Ecs__Attribute *attributes[LIMIT_ATTRIBUTES];
     size_t attribute_count;
     struct file_system_settings file_systems;
-    const char *allow[HOST_KINDS]; /* The texts of --allow-...; NULL: not given. */
+    const char *allow[HOST_KINDS]; /* Values of the --allow-... flags; NULL if not given. */
     struct host_policy host_policy;
     struct image_options images;
     struct disk_options disk;
@@ -63,6 +64,6 @@ struct worker_options {
 
 extern const struct flag worker_flags[];
 
-/* Parse and check. On an error, prints it and exits with 2. */
+/* Parse and validate the options. On error, print a message and exit with 2. */
 void worker_options_parse(int argc, char **argv, struct worker_options *out);
 void worker_options_fini(struct worker_options *options);

@@ -19,45 +19,45 @@ enum {
     FORMAT_AT = 8,
     SALT_AT = 12,
     SEALED_AT = SALT_AT + DISK_SALT_BYTES,
-    KEY_AT = 2, /* Behind its number. */
+    KEY_AT = 2, /* Offset of a key, after its number. */
     ENTRY_BYTES = KEY_AT + SEAL_KEY_BYTES,
-    FILE_MOST = SEALED_AT + SEAL_BYTES + KEYRING_MOST * ENTRY_BYTES,
-    FIRST = 1, /* Number of a directory's first key. */
+    FILE_MAX_BYTES = SEALED_AT + SEAL_BYTES + KEYRING_MAX_KEYS * ENTRY_BYTES,
+    FIRST_KEY_NUMBER = 1, /* Number of a directory's first key. */
 
-    SCRYPT_N = 1 << 15, /* 32 MiB with 8 as r. */
+    SCRYPT_N = 1 << 15, /* 32 MiB with r = 8. */
     SCRYPT_R = 8,
     SCRYPT_P = 1,
     SCRYPT_MEMORY = 64 << 20,
 };
 
 static const char magic[8] = {'C', 'A', 'I', 'S', 'D', 'K', 'E', 'Y'};
-static const struct bytes about = {"disk.key", 8};
+static const struct bytes aad = {"disk.key", 8};
 
-struct disk_lock *disk_lock_new(struct bytes secret, const uint8_t *salt)
+struct disk_kek *disk_kek_new(struct bytes secret, const uint8_t *salt)
 {
-    struct disk_lock *lock = mem_new(struct disk_lock);
+    struct disk_kek *kek = mem_new(struct disk_kek);
     uint8_t key[SEAL_KEY_BYTES];
 
     if (salt)
-        memcpy(lock->salt, salt, DISK_SALT_BYTES);
+        memcpy(kek->salt, salt, DISK_SALT_BYTES);
     else
-        must_do(getrandom(lock->salt, DISK_SALT_BYTES, 0) == DISK_SALT_BYTES);
-    must_do(EVP_PBE_scrypt(secret.base, secret.len, lock->salt, DISK_SALT_BYTES, SCRYPT_N, SCRYPT_R,
+        must_do(getrandom(kek->salt, DISK_SALT_BYTES, 0) == DISK_SALT_BYTES);
+    must_do(EVP_PBE_scrypt(secret.base, secret.len, kek->salt, DISK_SALT_BYTES, SCRYPT_N, SCRYPT_R,
                            SCRYPT_P, SCRYPT_MEMORY, key, sizeof key) == 1);
-    lock->keys = keyring_new();
-    keyring_add(lock->keys, 0, key);
+    kek->keys = keyring_new();
+    keyring_add(kek->keys, 0, key);
     explicit_bzero(key, sizeof key);
-    return lock;
+    return kek;
 }
 
-void disk_lock_free(struct disk_lock *lock)
+void disk_kek_free(struct disk_kek *kek)
 {
-    while (lock) {
-        struct disk_lock *former = lock->former;
+    while (kek) {
+        struct disk_kek *former = kek->former;
 
-        keyring_free(lock->keys);
-        free(lock);
-        lock = former;
+        keyring_free(kek->keys);
+        free(kek);
+        kek = former;
     }
 }
 
@@ -68,17 +68,17 @@ static char *path_in(const char *dir, const char *name)
     return mem_format("%s/%s", dir, name);
 }
 
-bool disk_key_is_there(const char *dir)
+bool disk_key_exists(const char *dir)
 {
     scope(text_free) char *path = path_in(dir, "disk.key");
 
     return access(path, F_OK) == 0;
 }
 
-static int read_file(const char *dir, uint8_t out[FILE_MOST], size_t *out_len)
+static int read_file(const char *dir, uint8_t out[FILE_MAX_BYTES], size_t *out_len)
 {
     scope(text_free) char *path = path_in(dir, "disk.key");
-    ssize_t len = file_read_into(path, out, FILE_MOST);
+    ssize_t len = file_read_into(path, out, FILE_MAX_BYTES);
 
     if (len < 0)
         return len == -ENOENT ? DISK_KEY_ABSENT : err_up((int)len);
@@ -88,10 +88,10 @@ static int read_file(const char *dir, uint8_t out[FILE_MOST], size_t *out_len)
 
 static int write_file(const char *dir, struct bytes bytes)
 {
-    scope(text_free) char *draft = path_in(dir, ".disk.key");
+    scope(text_free) char *temp_path = path_in(dir, ".disk.key");
     scope(text_free) char *path = path_in(dir, "disk.key");
 
-    return err_up(file_replace_via(path, draft, bytes, 0600, FILE_FSYNC));
+    return err_up(file_replace_via(path, temp_path, bytes, 0600, FILE_FSYNC));
 }
 
 int disk_key_remove(const char *dir)
@@ -103,13 +103,13 @@ int disk_key_remove(const char *dir)
     return err_up(directory_sync(dir));
 }
 
-/* ---- what is in it */
+/* ---- the keys in the file */
 
 static struct disk_key *disk_key_new(struct bytes secret, const uint8_t *salt)
 {
     struct disk_key *key = mem_new(struct disk_key);
 
-    key->lock = disk_lock_new(secret, salt);
+    key->kek = disk_kek_new(secret, salt);
     key->keys = keyring_new();
     return key;
 }
@@ -125,15 +125,15 @@ void disk_key_free(struct disk_key *key)
 {
     if (!key)
         return;
-    disk_lock_free(key->lock);
+    disk_kek_free(key->kek);
     keyring_free(key->keys);
-    wipe(&key->numbered);
+    wipe(&key->entries);
     free(key);
 }
 
 static void add_all(struct disk_key *key, const uint8_t *entries, size_t len)
 {
-    buffer_append(&key->numbered, entries, len);
+    buffer_append(&key->entries, entries, len);
     for (size_t at = 0; at < len; at += ENTRY_BYTES)
         keyring_add(key->keys, (uint16_t)(entries[at] << 8 | entries[at + 1]),
                     entries + at + KEY_AT);
@@ -141,10 +141,10 @@ static void add_all(struct disk_key *key, const uint8_t *entries, size_t len)
 
 static int unseal(struct disk_key *key, struct bytes sealed)
 {
-    scope(sealer_free) struct sealer *sealer = sealer_new(key->lock->keys);
-    uint8_t entries[KEYRING_MOST * ENTRY_BYTES];
+    scope(sealer_free) struct sealer *sealer = sealer_new(key->kek->keys);
+    uint8_t entries[KEYRING_MAX_KEYS * ENTRY_BYTES];
     size_t len = sealed.len - SEAL_BYTES;
-    int r = sealer_unseal(sealer, about, sealed, entries);
+    int r = sealer_unseal(sealer, aad, sealed, entries);
 
     if (r == 0 && (len == 0 || len % ENTRY_BYTES != 0))
         r = err_new(-EUCLEAN);
@@ -157,7 +157,7 @@ static int unseal(struct disk_key *key, struct bytes sealed)
 int disk_key_open(const char *dir, struct bytes secret, struct disk_key **out)
 {
     scope(disk_key_free) struct disk_key *key = NULL;
-    uint8_t file[FILE_MOST];
+    uint8_t file[FILE_MAX_BYTES];
     size_t len = 0;
     int r = read_file(dir, file, &len);
 
@@ -175,50 +175,50 @@ int disk_key_open(const char *dir, struct bytes secret, struct disk_key **out)
     return 0;
 }
 
-static int save(const char *dir, const struct disk_lock *lock, const struct buffer *numbered)
+static int save(const char *dir, const struct disk_kek *kek, const struct buffer *entries)
 {
-    scope(sealer_free) struct sealer *sealer = sealer_new(lock->keys);
+    scope(sealer_free) struct sealer *sealer = sealer_new(kek->keys);
     scope(buffer_fini) struct buffer file = {0};
 
     buffer_append(&file, magic, sizeof magic);
     be32_put(buffer_extend(&file, 4), FORMAT);
-    buffer_append(&file, lock->salt, DISK_SALT_BYTES);
-    sealer_seal_to(sealer, about, (struct bytes){numbered->base, numbered->len}, &file);
+    buffer_append(&file, kek->salt, DISK_SALT_BYTES);
+    sealer_seal_to(sealer, aad, (struct bytes){entries->base, entries->len}, &file);
     return err_up(write_file(dir, (struct bytes){file.base, file.len}));
 }
 
-/* The key that seals, with its number. */
+/* Return the entry of the key that encrypts. */
 static const uint8_t *newest(const struct disk_key *key)
 {
-    return key->numbered.base + key->numbered.len - ENTRY_BYTES;
+    return key->entries.base + key->entries.len - ENTRY_BYTES;
 }
 
-/* Draw a key, with the number behind the last one's. */
-static void draw(const struct disk_key *former, uint8_t out[ENTRY_BYTES])
+/* Generate a random key with the next number. */
+static void generate_entry(const struct disk_key *former, uint8_t out[ENTRY_BYTES])
 {
-    const uint8_t *last = former ? newest(former) : (const uint8_t[]){0, FIRST - 1};
+    const uint8_t *last = former ? newest(former) : (const uint8_t[]){0, FIRST_KEY_NUMBER - 1};
 
     out[1] = (uint8_t)(last[1] + 1);
     out[0] = (uint8_t)(last[0] + (out[1] == 0));
     must_do(getrandom(out + KEY_AT, SEAL_KEY_BYTES, 0) == SEAL_KEY_BYTES);
 }
 
-int disk_key_make(const char *dir, struct bytes secret, const struct disk_key *former,
-                  struct disk_key **out)
+int disk_key_create(const char *dir, struct bytes secret, const struct disk_key *former,
+                    struct disk_key **out)
 {
     scope(disk_key_free) struct disk_key *key = NULL;
     uint8_t entry[ENTRY_BYTES];
     int r;
 
-    if (former && former->numbered.len >= (size_t)KEYRING_MOST * ENTRY_BYTES)
+    if (former && former->entries.len >= (size_t)KEYRING_MAX_KEYS * ENTRY_BYTES)
         return err_new(-EMLINK);
     key = disk_key_new(secret, NULL);
-    draw(former, entry);
+    generate_entry(former, entry);
     if (former)
-        add_all(key, former->numbered.base, former->numbered.len);
+        add_all(key, former->entries.base, former->entries.len);
     add_all(key, entry, sizeof entry);
     explicit_bzero(entry, sizeof entry);
-    r = save(dir, key->lock, &key->numbered);
+    r = save(dir, key->kek, &key->entries);
     if (r < 0)
         return err_up(r);
     *out = steal(key);
@@ -227,23 +227,25 @@ int disk_key_make(const char *dir, struct bytes secret, const struct disk_key *f
 
 int disk_key_change(const char *dir, struct bytes secret, struct disk_key *key)
 {
-    scope(disk_lock_free) struct disk_lock *lock = NULL;
-    struct buffer numbered = {0};
+    scope(disk_kek_free) struct disk_kek *kek = NULL;
+    struct buffer entries = {0};
     uint8_t entry[ENTRY_BYTES];
     int r;
 
-    if (key->numbered.len >= (size_t)(KEYRING_MOST - 1) * ENTRY_BYTES) /* One for disk_key_make. */
+    /* Leave one slot for disk_key_create. */
+    if (key->entries.len >= (size_t)(KEYRING_MAX_KEYS - 1) * ENTRY_BYTES)
         return DISK_KEY_FULL;
-    lock = disk_lock_new(secret, NULL);
-    draw(key, entry);
-    buffer_append(&numbered, key->numbered.base, key->numbered.len);
-    buffer_append(&numbered, entry, sizeof entry);
-    r = save(dir, lock, &numbered);
-    wipe(&numbered);
-    if (r == 0) { /* Only now: nothing is sealed by a key that the disk does not have. */
+    kek = disk_kek_new(secret, NULL);
+    generate_entry(key, entry);
+    buffer_append(&entries, key->entries.base, key->entries.len);
+    buffer_append(&entries, entry, sizeof entry);
+    r = save(dir, kek, &entries);
+    wipe(&entries);
+    /* Switch only now, so that nothing is encrypted with a key that is not on disk. */
+    if (r == 0) {
         add_all(key, entry, sizeof entry);
-        lock->former = key->lock;
-        key->lock = steal(lock);
+        kek->former = key->kek;
+        key->kek = steal(kek);
     }
     explicit_bzero(entry, sizeof entry);
     return err_up(r);
@@ -251,15 +253,15 @@ int disk_key_change(const char *dir, struct bytes secret, struct disk_key *key)
 
 bool disk_key_has_former(const struct disk_key *key)
 {
-    return key->numbered.len > ENTRY_BYTES;
+    return key->entries.len > ENTRY_BYTES;
 }
 
 int disk_key_forget_former(const char *dir, struct disk_key *key)
 {
     int r;
 
-    buffer_consume(&key->numbered, key->numbered.len - ENTRY_BYTES);
-    r = save(dir, key->lock, &key->numbered);
+    buffer_consume(&key->entries, key->entries.len - ENTRY_BYTES);
+    r = save(dir, key->kek, &key->entries);
     if (r == 0)
         keyring_forget_former(key->keys);
     return err_up(r);

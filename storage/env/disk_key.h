@@ -1,13 +1,13 @@
 /*
- * The key of a directory whose files are enciphered. It is random, and lies in DIR/disk.key, sealed
- * by the operator's secret: a passphrase, or whatever else a key file holds.
+ * The key of a directory whose files are encrypted. It is random, and is stored in DIR/disk.key,
+ * encrypted with the operator's secret: a passphrase, or whatever else a key file holds.
  *
- * The secret is stretched by scrypt, which takes a tenth of a second and 32 MiB, so that a
- * passphrase cannot be guessed fast. What it comes to with the file's salt seals the key and
- * backups; the key seals all else.
+ * The secret is stretched with scrypt (a tenth of a second and 32 MiB), so that a passphrase cannot
+ * be guessed quickly. The result, with the file's salt, is the key-encryption key (KEK). It
+ * encrypts the directory's key and backups; the directory's key encrypts everything else.
  *
- * disk.key: `CAISDKEY`, format u32 (1), salt (16 bytes), and sealed (storage/env/seal.h, about
- * `disk.key`) for each key its number u16 and 32 bytes; integers big-endian.
+ * disk.key: `CAISDKEY`, format u32 (1), salt (16 bytes), and then sealed (storage/env/seal.h,
+ * associated data `disk.key`) each key's number u16 and 32 bytes. Integers are big-endian.
  */
 #pragma once
 
@@ -16,55 +16,56 @@
 enum { DISK_SALT_BYTES = 16 };
 
 enum disk_key_outcome {
-    DISK_KEY_ABSENT = 1, /* There is no such file: nothing is enciphered here. */
-    DISK_KEY_REFUSED,    /* The secret does not open it. */
-    DISK_KEY_FULL,       /* It has as many former keys as it can have. */
+    DISK_KEY_ABSENT = 1, /* The file does not exist, so nothing here is encrypted. */
+    DISK_KEY_REFUSED,    /* The secret does not decrypt it. */
+    DISK_KEY_FULL,       /* It already has the maximum number of former keys. */
 };
 
-/* What the operator's secret comes to with a salt: it seals a directory's key, and backups. */
-struct disk_lock {
+/* The key-encryption key, derived from the operator's secret and a salt. It encrypts a directory's
+ * key and backups. */
+struct disk_kek {
     uint8_t salt[DISK_SALT_BYTES];
     struct keyring *keys;
-    struct disk_lock *former; /* Of disk_key_change. */
+    struct disk_kek *former; /* The previous KEK, kept by disk_key_change. */
 };
 
-/* salt NULL: draw one. */
-struct disk_lock *disk_lock_new(struct bytes secret, const uint8_t *salt);
-void disk_lock_free(struct disk_lock *lock); /* NULL is fine. */
+/* A NULL `salt` generates a random one. */
+struct disk_kek *disk_kek_new(struct bytes secret, const uint8_t *salt);
+void disk_kek_free(struct disk_kek *kek); /* Accepts NULL. */
 
 struct disk_key {
-    struct disk_lock *_Atomic lock; /* Whoever reads it may go on using it. */
-    struct keyring *keys;           /* The last one seals, former ones still open. */
-    struct buffer numbered;         /* They, as the file has them. */
+    struct disk_kek *_Atomic kek; /* A pointer read from here stays valid after a change. */
+    struct keyring *keys;         /* The newest key encrypts; former ones still decrypt. */
+    struct buffer entries;        /* The keys and their numbers, as in the file. */
 };
 
-bool disk_key_is_there(const char *dir);
+bool disk_key_exists(const char *dir);
 
-/* Open the key of this directory. -EUCLEAN: the file is damaged. -EPROTONOSUPPORT: it is a newer
- * version's. Gives *out. */
+/* Load the key of this directory. The caller frees *out. -EUCLEAN: the file is damaged.
+ * -EPROTONOSUPPORT: it is from a newer version. */
 int disk_key_open(const char *dir, struct bytes secret, struct disk_key **out);
 
-/* Make a key and store it, durably, in the place of one that is there. former: the directory's key
- * until now, which the new one keeps besides; or NULL. -EMLINK: it has as many former keys as it
- * can have, and nothing was done. Gives *out. */
-int disk_key_make(const char *dir, struct bytes secret, const struct disk_key *former,
-                  struct disk_key **out);
+/* Generate a key and store it durably, replacing any existing one. `former` is the directory's
+ * current key, which is retained alongside the new one, or NULL. The caller frees *out. -EMLINK:
+ * there are too many former keys, and nothing was done. */
+int disk_key_create(const char *dir, struct bytes secret, const struct disk_key *former,
+                    struct disk_key **out);
 
-/* Have another secret open this directory, durably, and seal by a new key from then on: the secret
- * until now opens no copy of what is written later. Whatever fails, or is cut short, the one secret
- * or the other opens the file, and so all of the directory. For one thread at a time, while others
- * use the key. DISK_KEY_FULL: nothing was done. */
+/* Durably change the directory's secret and switch to a new key, so that the old secret cannot
+ * decrypt any copy of later writes. After a failure or interruption, one of the two secrets
+ * decrypts the file, and so the whole directory. Call from one thread at a time; others may use the
+ * key meanwhile. DISK_KEY_FULL: nothing was done. */
 int disk_key_change(const char *dir, struct bytes secret, struct disk_key *key);
 
-/* Does the file hold former keys? Then forget them, once nothing is sealed by them, and while no
- * other thread uses the key. */
+/* Check for former keys in the file, and remove them. Remove them only once nothing is encrypted
+ * with them, and while no other thread uses the key. */
 bool disk_key_has_former(const struct disk_key *key);
 int disk_key_forget_former(const char *dir, struct disk_key *key);
 
-void disk_key_free(struct disk_key *key); /* NULL is fine. */
+void disk_key_free(struct disk_key *key); /* Accepts NULL. */
 
-/* Remove it, once nothing is sealed by it any more. */
+/* Remove the key file. Call once nothing is encrypted with it. */
 int disk_key_remove(const char *dir);
 
-SCOPED(struct disk_lock *, disk_lock_free);
+SCOPED(struct disk_kek *, disk_kek_free);
 SCOPED(struct disk_key *, disk_key_free);

@@ -13,18 +13,18 @@
 
 enum { FULL_BLOCKS = 64 };
 
-/* A database beside the caller's, which each environment has: it says that values have checksums.
- */
-static const char mark[] = "checked";
-/* Another, which those have whose values are enciphered. */
-static const char sealed_mark[] = "sealed";
+/* Name of an empty marker database that every environment has. It shows that values have
+ * checksums. */
+static const char checksum_marker[] = "checked";
+/* Name of the marker database in environments whose values are encrypted. */
+static const char sealed_marker[] = "sealed";
 
 struct cursor {
     MDB_cursor *mdb;
     struct txn *txn;
     size_t db;
     bool keys_only;
-    struct buffer value; /* Deciphered. */
+    struct buffer value; /* The decrypted value. */
 };
 
 int env_errno(int rc)
@@ -49,7 +49,7 @@ int env_errno(int rc)
     }
 }
 
-/* env_errno for calls that write: also notes whether the map or the disk was full. */
+/* Like env_errno, for calls that write. Also records whether the map or the disk was full. */
 static int write_errno(struct env *env, int rc)
 {
     if (rc == MDB_MAP_FULL || rc == ENOSPC)
@@ -79,8 +79,9 @@ static int begin(struct env *env, unsigned flags, struct txn **out)
 
     txn->env = env;
     env_hold(env);
-    pthread_mutex_lock(&env->lock); /* Before the snapshot is taken: a commit may come between. */
-    memcpy(txn->behind, env->uncommitted, sizeof txn->behind);
+    /* Do this before taking the snapshot, because a commit may come in between. */
+    pthread_mutex_lock(&env->lock);
+    memcpy(txn->missed, env->uncommitted, sizeof txn->missed);
     pthread_mutex_unlock(&env->lock);
     r = env_errno(mdb_txn_begin(env->mdb, NULL, flags, &txn->mdb));
     if (r < 0) {
@@ -128,7 +129,7 @@ static void end(struct txn *txn)
     }
     value_end(txn);
     env_release(txn->env);
-    buffer_fini(&txn->notes);
+    buffer_fini(&txn->journal_ops);
     free(txn);
 }
 
@@ -164,7 +165,7 @@ bool txn_changed_db(const struct txn *txn, size_t db)
 
 bool txn_missed_changes(const struct txn *txn, size_t db)
 {
-    return txn->accessed[db] && txn->behind[db];
+    return txn->accessed[db] && txn->missed[db];
 }
 
 void txn_set_urgent(struct txn *txn)
@@ -196,8 +197,8 @@ static void mark_changed(struct txn *txn, size_t db)
     pthread_mutex_unlock(&env->lock);
 }
 
-/* Check the record that a cursor has come to; none is fine. */
-static int check_there(size_t db, int rc, MDB_val k, MDB_val v)
+/* Verify the record at a cursor's position, if there is one. */
+static int check_record(size_t db, int rc, MDB_val k, MDB_val v)
 {
     struct bytes value;
 
@@ -205,11 +206,11 @@ static int check_there(size_t db, int rc, MDB_val k, MDB_val v)
         return 0;
     if (rc != 0)
         return err_new(env_errno(rc));
-    return err_up(env_check_take(db, from_val(k), from_val(v), &value));
+    return err_up(env_checksum_verify(db, from_val(k), from_val(v), &value));
 }
 
-/* A key is missing: check its neighbours, since a key that was damaged stands next to where it is
- * looked for. */
+/* Verify the neighbours of a missing key, because a damaged key sits next to where the lookup
+ * lands. */
 static int check_absence(struct txn *txn, size_t db, struct bytes key)
 {
     MDB_val k = to_val(key), v = {0};
@@ -220,10 +221,10 @@ static int check_absence(struct txn *txn, size_t db, struct bytes key)
     if (rc != 0)
         return err_new(env_errno(rc));
     rc = mdb_cursor_get(cursor, &k, &v, MDB_SET_RANGE);
-    r = check_there(db, rc, k, v);
+    r = check_record(db, rc, k, v);
     if (r == 0) {
         rc = mdb_cursor_get(cursor, &k, &v, rc == 0 ? MDB_PREV : MDB_LAST);
-        r = check_there(db, rc, k, v);
+        r = check_record(db, rc, k, v);
     }
     mdb_cursor_close(cursor);
     return err_up(r);
@@ -250,7 +251,7 @@ int txn_get(struct txn *txn, size_t db, struct bytes key, struct bytes *out)
 
     if (r != 0)
         return r < 0 ? err_up(r) : ENV_ABSENT;
-    return err_up(value_keep(txn, db, key, from_val(v), out));
+    return err_up(value_read_retained(txn, db, key, from_val(v), out));
 }
 
 int txn_peek(struct txn *txn, size_t db, struct bytes key, struct bytes *out)
@@ -274,7 +275,7 @@ static int put(struct txn *txn, size_t db, struct bytes key, struct bytes value,
     mark_changed(txn, db);
     if (r == 0)
         value_write(txn->env, db, key, value, plain, v.mv_data);
-    value_forget(txn);
+    value_free_retained(txn);
     return err_new(r);
 }
 
@@ -385,7 +386,7 @@ static int move(struct cursor *cursor, MDB_val k, MDB_cursor_op op, struct bytes
     *out_key = from_val(k);
     if (cursor->keys_only) {
         *out = (struct bytes){"", 0};
-        return err_up(check_there(cursor->db, rc, k, v));
+        return err_up(check_record(cursor->db, rc, k, v));
     }
     return err_up(value_read(cursor->txn, cursor->db, *out_key, from_val(v), &cursor->value, out));
 }
@@ -425,24 +426,25 @@ static bool is_new(struct txn *txn)
            stat.ms_entries == 0;
 }
 
-/* Open the mark, which every environment has: without it this is none of ours. */
-static int find_mark(struct txn *txn, bool readonly, MDB_dbi *out)
+/* Open the marker database. An environment without it was not created by Cais. */
+static int open_checksum_marker(struct txn *txn, bool readonly, MDB_dbi *out)
 {
-    bool makes = !readonly && is_new(txn);
-    int rc = mdb_dbi_open(txn->mdb, mark, makes ? MDB_CREATE : 0, out);
+    bool creates = !readonly && is_new(txn);
+    int rc = mdb_dbi_open(txn->mdb, checksum_marker, creates ? MDB_CREATE : 0, out);
 
-    txn->changed = txn->changed || makes;
+    txn->changed = txn->changed || creates;
     if (rc == MDB_NOTFOUND)
         return is_new(txn) ? 0 : err_new(-EUCLEAN);
     return err_new(env_errno(rc));
 }
 
-/* Is this environment enciphered, or a new one that is to be? */
-static int find_sealed_mark(struct txn *txn, bool is_made)
+/* Determine whether this environment is encrypted, or is new and should be. */
+static int open_sealed_marker(struct txn *txn, bool is_created)
 {
     struct env *env = txn->env;
     MDB_dbi found;
-    int rc = mdb_dbi_open(txn->mdb, sealed_mark, is_made && env->keys ? MDB_CREATE : 0, &found);
+    int rc =
+        mdb_dbi_open(txn->mdb, sealed_marker, is_created && env->keys ? MDB_CREATE : 0, &found);
 
     if (rc == MDB_NOTFOUND) {
         value_end(txn);
@@ -472,20 +474,21 @@ int env_open_databases(struct env *env, bool readonly, const char *const names[]
     must(name_count <= DATABASES_MAX);
     r = begin(env, readonly ? MDB_RDONLY : 0, &txn);
     if (r == 0)
-        r = find_mark(txn, readonly, &empty);
+        r = open_checksum_marker(txn, readonly, &empty);
     if (r == 0)
-        r = find_sealed_mark(txn, txn->changed);
+        r = open_sealed_marker(txn, txn->changed);
     for (size_t i = 0; r == 0 && i < name_count; i++) {
         r = open_database(txn, readonly, names[i], &env->dbs[i]);
-        if (r == -ENOENT && i > 0) { /* An older program did not have this database: read the mark,
-                                        which is empty. */
+        /* An older program did not create this database, so read the empty marker instead. */
+        if (r == -ENOENT && i > 0) {
             env->dbs[i] = empty;
             r = 0;
         }
         env->names[i] = mem_string(names[i]);
         env->db_count = i + 1;
     }
-    if (r == 0 && txn->changed) /* The commit voids what was secured: so it must contain that. */
+    /* The commit invalidates the journal, so it must include the journaled changes. */
+    if (r == 0 && txn->changed)
         r = txn_replay(txn);
     if (r < 0)
         return err_up(r);

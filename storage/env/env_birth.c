@@ -11,7 +11,7 @@
 #include "proto/base/err.h"
 #include "storage/env/env.h"
 
-static const char unborn[] = "birth.mdb";
+static const char temp_name[] = "birth.mdb";
 
 static int errno_of(int rc)
 {
@@ -26,7 +26,7 @@ static int write_empty(int dir_fd)
 
     if (r < 0)
         return err_new(r);
-    snprintf(path, sizeof path, "/proc/self/fd/%d/%s", dir_fd, unborn);
+    snprintf(path, sizeof path, "/proc/self/fd/%d/%s", dir_fd, temp_name);
     r = errno_of(mdb_env_open(mdb, path, MDB_NOSUBDIR | MDB_NOLOCK | MDB_NOTLS, 0600));
     if (r == 0)
         r = errno_of(mdb_env_sync(mdb, 1));
@@ -34,19 +34,20 @@ static int write_empty(int dir_fd)
     return err_new(r);
 }
 
-int env_birth(int dir_fd)
+int env_create_data_file(int dir_fd)
 {
     struct stat stat;
     int r;
 
     if (fstatat(dir_fd, "data.mdb", &stat, 0) == 0 && stat.st_size > 0)
         return 0;
-    if (unlinkat(dir_fd, unborn, 0) < 0 && errno != ENOENT) /* Of an attempt that was cut short. */
+    /* Left over from an interrupted attempt. */
+    if (unlinkat(dir_fd, temp_name, 0) < 0 && errno != ENOENT)
         return err_new(-errno);
     r = write_empty(dir_fd);
     if (r < 0)
         return err_up(r);
-    if (renameat(dir_fd, unborn, dir_fd, "data.mdb") < 0 || fsync(dir_fd) < 0)
+    if (renameat(dir_fd, temp_name, dir_fd, "data.mdb") < 0 || fsync(dir_fd) < 0)
         return err_new(-errno);
     return 0;
 }
@@ -63,7 +64,7 @@ int env_remove(const char *dir)
     for (size_t i = 0; r == 0 && i < sizeof files / sizeof *files; i++)
         if (unlinkat(fd, files[i], 0) < 0 && errno != ENOENT)
             r = err_new(-errno);
-    if (r == 0 && fsync(fd) < 0) /* What was in them is not to come back. */
+    if (r == 0 && fsync(fd) < 0) /* Their contents must not reappear. */
         r = err_new(-errno);
     close(fd);
     if (r == 0 && rmdir(dir) < 0)

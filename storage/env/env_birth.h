@@ -3,7 +3,7 @@
  */
 #pragma once
 
-/* If the directory has no data file, make an empty one: whole or not at all, whenever the power is
- * cut. Left to itself, LMDB writes the first pages in place and unsynced, and a cut can leave
- * some of their sectors, a file that it then refuses for ever. */
-int env_birth(int dir_fd);
+/* If the directory has no data file, create an empty one atomically, even across a power failure.
+ * LMDB itself writes the first pages in place without a sync, so a power failure can leave a
+ * partial file that it then always refuses. */
+int env_create_data_file(int dir_fd);

@@ -1,19 +1,19 @@
 /*
- * A checksum behind every value, since LMDB has none over its pages: CRC-32C of the database's
- * number, the key and the value, big-endian. A record that is not what was put, or lies under
- * another key, is noticed when it is read; a key that cannot be found any more is not.
+ * A checksum after every value, because LMDB has none over its pages: the big-endian CRC-32C of the
+ * database's number, the key and the value. A read detects a record that was changed or is under
+ * the wrong key, but not a key that has been lost.
  */
 #pragma once
 
 #include "proto/base/bytes.h"
 
-enum { ENV_CHECK_BYTES = 4 };
+enum { ENV_CHECKSUM_BYTES = 4 };
 
-/* Write value and checksum where LMDB has made room for both. */
-void env_check_put(uint8_t *to, size_t db, struct bytes key, struct bytes value);
+/* Write the value and its checksum to the space that LMDB has reserved. */
+void env_checksum_put(uint8_t *to, size_t db, struct bytes key, struct bytes value);
 
-/* Add the checksum to a value of len bytes that is there. */
-void env_check_add(uint8_t *value, size_t len, size_t db, struct bytes key);
+/* Append the checksum to a value of `len` bytes that is already in place. */
+void env_checksum_append(uint8_t *value, size_t len, size_t db, struct bytes key);
 
-/* Take the checksum off a stored value. -EUCLEAN: it does not fit. */
-int env_check_take(size_t db, struct bytes key, struct bytes stored, struct bytes *out);
+/* Verify and strip the checksum of a stored value. -EUCLEAN: it does not match. */
+int env_checksum_verify(size_t db, struct bytes key, struct bytes stored, struct bytes *out);

@@ -1,5 +1,5 @@
 /*
- * Locks an environment: transactions share it; growth and adoption hold it alone.
+ * Locking of an environment: transactions share it, and growing or swapping locks it exclusively.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,20 +14,20 @@
 #include "storage/env/env_value.h"
 #include "storage/files/directory.h"
 
-enum { RESTS = 1000 }; /* Of a millisecond each. */
+enum { MAX_SLEEPS = 1000 }; /* Sleeps of one millisecond each. */
 
-/* A read transaction that somebody else may end: its MDB_txn changes only while the
- * environment is held alone, or by whoever made it. */
-struct picture {
+/* A read transaction that another thread may abort. Its MDB_txn changes only under the exclusive
+ * lock, or in its creator. */
+struct long_read {
     struct list link;
-    struct txn txn; /* mdb is NULL once it was taken away. */
+    struct txn txn; /* txn.mdb is NULL once aborted. */
 };
 
 void env_hold(struct env *env)
 {
     pthread_mutex_lock(&env->lock);
-    while (env->alone)
-        pthread_cond_wait(&env->opened, &env->lock);
+    while (env->is_exclusive)
+        pthread_cond_wait(&env->unlocked, &env->lock);
     env->holders++;
     pthread_mutex_unlock(&env->lock);
 }
@@ -40,11 +40,11 @@ void env_release(struct env *env)
     pthread_mutex_unlock(&env->lock);
 }
 
-/* Wait a limited number of short rests, since there is no clock here. No new holder comes in
+/* Wait for a bounded number of short sleeps, because there is no clock here. No new holder enters
  * meanwhile. */
 static bool wait_for_holders(struct env *env)
 {
-    for (int rest = 0; env->holders > 0 && rest < RESTS; rest++) {
+    for (int sleeps = 0; env->holders > 0 && sleeps < MAX_SLEEPS; sleeps++) {
         pthread_mutex_unlock(&env->lock);
         poll(NULL, 0, 1);
         pthread_mutex_lock(&env->lock);
@@ -52,116 +52,116 @@ static bool wait_for_holders(struct env *env)
     return env->holders == 0;
 }
 
-static void take_pictures_away(struct env *env)
+static void abort_long_reads(struct env *env)
 {
-    list_each (link, &env->pictures) {
-        struct picture *picture = list_entry(link, struct picture, link);
+    list_each (link, &env->long_reads) {
+        struct long_read *long_read = list_entry(link, struct long_read, link);
 
-        if (picture->txn.mdb)
-            mdb_txn_abort(steal(picture->txn.mdb));
+        if (long_read->txn.mdb)
+            mdb_txn_abort(steal(long_read->txn.mdb));
     }
 }
 
-static void release_alone(struct env *env)
+static void unlock_exclusive(struct env *env)
 {
     pthread_mutex_lock(&env->lock);
-    env->alone = false;
-    pthread_cond_broadcast(&env->opened);
+    env->is_exclusive = false;
+    pthread_cond_broadcast(&env->unlocked);
     pthread_mutex_unlock(&env->lock);
 }
 
-static int load_alone(struct env *env)
+static int lock_exclusive(struct env *env)
 {
     bool held;
 
     pthread_mutex_lock(&env->lock);
-    must(!env->alone); /* Only the writing thread grows and adopts. */
-    env->alone = true;
+    must(!env->is_exclusive); /* Only the writing thread grows and swaps. */
+    env->is_exclusive = true;
     held = wait_for_holders(env);
     if (held)
-        take_pictures_away(env);
+        abort_long_reads(env);
     pthread_mutex_unlock(&env->lock);
     if (!held) {
-        release_alone(env);
+        unlock_exclusive(env);
         return err_new(-EBUSY);
     }
     return 0;
 }
 
-/* ---- pictures */
+/* ---- long reads */
 
-int env_picture(struct env *env, struct picture **out)
+int env_long_read(struct env *env, struct long_read **out)
 {
-    struct picture *picture = mem_new(struct picture);
+    struct long_read *long_read = mem_new(struct long_read);
     int r;
 
     env_hold(env);
-    picture->txn.env = env;
-    r = env_errno(mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &picture->txn.mdb));
+    long_read->txn.env = env;
+    r = env_errno(mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &long_read->txn.mdb));
     if (r == 0) {
-        value_begin(&picture->txn, false);
+        value_begin(&long_read->txn, false);
         pthread_mutex_lock(&env->lock);
-        list_append(&env->pictures, &picture->link);
+        list_append(&env->long_reads, &long_read->link);
         pthread_mutex_unlock(&env->lock);
     }
     env_release(env);
     if (r < 0) {
-        free(picture);
+        free(long_read);
         return err_new(r);
     }
-    *out = picture;
+    *out = long_read;
     return 0;
 }
 
-int picture_enter(struct picture *picture, struct txn **out)
+int long_read_enter(struct long_read *long_read, struct txn **out)
 {
-    env_hold(picture->txn.env);
-    if (!picture->txn.mdb) {
-        env_release(picture->txn.env);
+    env_hold(long_read->txn.env);
+    if (!long_read->txn.mdb) {
+        env_release(long_read->txn.env);
         return err_new(-ESTALE);
     }
-    *out = &picture->txn;
+    *out = &long_read->txn;
     return 0;
 }
 
-void picture_leave(struct picture *picture)
+void long_read_leave(struct long_read *long_read)
 {
-    value_forget(&picture->txn);
-    env_release(picture->txn.env);
+    value_free_retained(&long_read->txn);
+    env_release(long_read->txn.env);
 }
 
-void picture_free(struct picture *picture)
+void long_read_free(struct long_read *long_read)
 {
     struct env *env;
 
-    if (!picture)
+    if (!long_read)
         return;
-    env = picture->txn.env;
+    env = long_read->txn.env;
     env_hold(env);
     pthread_mutex_lock(&env->lock);
-    list_remove(&picture->link);
+    list_remove(&long_read->link);
     pthread_mutex_unlock(&env->lock);
-    if (picture->txn.mdb)
-        mdb_txn_abort(picture->txn.mdb);
-    value_end(&picture->txn);
+    if (long_read->txn.mdb)
+        mdb_txn_abort(long_read->txn.mdb);
+    value_end(&long_read->txn);
     env_release(env);
-    free(picture);
+    free(long_read);
 }
 
 /* ---- growth */
 
 int env_grow(struct env *env, size_t map_size)
 {
-    int r = load_alone(env);
+    int r = lock_exclusive(env);
 
     if (r < 0)
         return err_up(r);
     r = env_errno(mdb_env_set_mapsize(env->mdb, map_size));
-    release_alone(env);
+    unlock_exclusive(env);
     return err_new(r);
 }
 
-bool env_lacks_room(struct env *env)
+bool env_map_is_nearly_full(struct env *env)
 {
     size_t used, map;
 
@@ -169,12 +169,12 @@ bool env_lacks_room(struct env *env)
     return used / 3 > map / 4;
 }
 
-int env_make_room(struct env *env)
+int env_grow_if_needed(struct env *env)
 {
-    return env_lacks_room(env) ? err_up(env_grow(env, 2 * env_mapped(env))) : 0;
+    return env_map_is_nearly_full(env) ? err_up(env_grow(env, 2 * env_mapped(env))) : 0;
 }
 
-/* ---- adoption */
+/* ---- swapping */
 
 static int sync_parent(const char *dir)
 {
@@ -191,7 +191,7 @@ static int rename_durably(const char *from, const char *to, unsigned flags)
     if (renameat2(AT_FDCWD, from, AT_FDCWD, to, flags) < 0)
         return err_new(-errno);
     r = sync_parent(to);
-    /* Not -ENOSPC, which promises that nothing was done: this is done, or half done. */
+    /* -ENOSPC would promise that nothing was done, but the rename is done or half done. */
     return r == -ENOSPC ? err_new(-EIO) : err_up(r);
 }
 
@@ -220,23 +220,23 @@ static void exchange(struct env *a, struct env *b)
     memcpy(b->dbs, dbs, sizeof dbs);
 }
 
-int env_adopt(struct env *env, struct env *next)
+int env_swap(struct env *env, struct env *next)
 {
     int r;
 
     must(next->holders == 0);
-    must(list_is_empty(&next->pictures));
-    r = load_alone(env);
+    must(list_is_empty(&next->long_reads));
+    r = lock_exclusive(env);
     if (r < 0)
         return err_up(r);
     r = rename_durably(next->dir, env->dir, RENAME_EXCHANGE);
     if (r == 0)
         exchange(env, next);
-    release_alone(env);
+    unlock_exclusive(env);
     return err_up(r);
 }
 
-int env_place(const char *from, const char *to)
+int env_rename(const char *from, const char *to)
 {
     return err_up(rename_durably(from, to, RENAME_NOREPLACE));
 }

@@ -12,10 +12,10 @@
 #include "storage/env/seal.h"
 
 enum {
-    READERS_MAX = 256, /* Transactions at once, not threads: the environment is opened NOTLS. */
+    READERS_MAX = 256, /* Concurrent transactions, not threads, because of MDB_NOTLS. */
 };
 
-/* LMDB would let a second process write in turns; two managers on one directory must not. */
+/* LMDB would let two processes take turns writing, but two managers must not share a directory. */
 static int lock_directory(struct env *env)
 {
     env->dir_fd = open(env->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -45,8 +45,8 @@ static struct env *new_env(const char *dir, struct keyring *keys)
     struct env *env = mem_new(struct env);
 
     must_succeed(pthread_mutex_init(&env->lock, NULL));
-    must_succeed(pthread_cond_init(&env->opened, NULL));
-    list_init(&env->pictures);
+    must_succeed(pthread_cond_init(&env->unlocked, NULL));
+    list_init(&env->long_reads);
     env->dir = mem_string(dir);
     env->dir_fd = -1;
     env->keys = keys;
@@ -65,7 +65,7 @@ static int open_to_write(const char *dir, size_t map_size, unsigned flags,
     r = lock_directory(env);
     if (r < 0)
         return err_up(r);
-    r = env_birth(env->dir_fd);
+    r = env_create_data_file(env->dir_fd);
     if (r < 0)
         return err_up(r);
     r = open_mdb(env, flags, map_size);
@@ -80,7 +80,7 @@ static int open_to_write(const char *dir, size_t map_size, unsigned flags,
     r = env_open_databases(env, false, names, name_count);
     if (r < 0)
         return err_up(r);
-    if (fsync(env->dir_fd) < 0) /* The files' names must survive a power cut too. */
+    if (fsync(env->dir_fd) < 0) /* The directory entries must survive a power failure too. */
         return err_new(-errno);
     *out = steal(env);
     return 0;
@@ -104,7 +104,7 @@ int env_open_filling(const char *dir, size_t map_size, const char *const names[]
     return err_up(open_to_write(dir, map_size, MDB_NOSYNC, names, name_count, keys, out));
 }
 
-int env_settle(struct env *env)
+int env_finish_filling(struct env *env)
 {
     int r = env_errno(mdb_env_sync(env->mdb, 1));
 
@@ -119,7 +119,7 @@ int env_open_readonly(const char *dir, const char *const names[], size_t name_co
                       struct keyring *keys, struct env **out)
 {
     scope(env_free) struct env *env = new_env(dir, keys);
-    int r = open_mdb(env, MDB_RDONLY, 1); /* LMDB maps what there is, however much. */
+    int r = open_mdb(env, MDB_RDONLY, 1); /* LMDB maps the whole file, however large. */
 
     if (r == 0)
         r = env_open_databases(env, true, names, name_count);
@@ -136,7 +136,7 @@ void env_free(struct env *env)
     if (!env)
         return;
     must(env->holders == 0);
-    must(list_is_empty(&env->pictures));
+    must(list_is_empty(&env->long_reads));
     if (env->mdb)
         mdb_env_close(env->mdb);
     journal_free(env->journal);
@@ -146,7 +146,7 @@ void env_free(struct env *env)
     for (size_t i = 0; i < env->db_count; i++)
         free(env->names[i]);
     pthread_mutex_destroy(&env->lock);
-    pthread_cond_destroy(&env->opened);
+    pthread_cond_destroy(&env->unlocked);
     free(env->dir);
     free(env);
 }

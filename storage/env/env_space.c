@@ -1,5 +1,5 @@
 /*
- * Free space on the disk, and the reserve that is kept for a full one.
+ * Free disk space, and the reserve for when the disk is full.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,7 +22,7 @@ int env_space(const struct env *env, uint64_t *out)
     return 0;
 }
 
-static int take(const struct env *env, uint64_t size)
+static int allocate_reserve(const struct env *env, uint64_t size)
 {
     int fd = openat(env->dir_fd, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     int r;
@@ -45,7 +45,7 @@ int env_reserve(struct env *env, uint64_t size)
     if (fstatat(env->dir_fd, name, &stat, 0) == 0 && (uint64_t)stat.st_size >= size &&
         (uint64_t)stat.st_blocks * 512 >= size)
         return 0;
-    return err_up(take(env, size));
+    return err_up(allocate_reserve(env, size));
 }
 
 bool env_release_reserve(struct env *env)

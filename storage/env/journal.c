@@ -16,13 +16,13 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-/* The head: magic (8 bytes), version (4), checksum of all but itself (4), salt (8). A batch: magic
- * (4), checksum of what follows it (4), salt (8), transaction (8), number (8), length (4), bytes.
- */
+/* The header: magic (8 bytes), version (4), checksum of the other fields (4), salt (8). A batch:
+ * magic (4), checksum of what follows it (4), salt (8), transaction (8), number (8), length (4),
+ * bytes. */
 enum {
     PAGE = 4096,
     VERSION = 1,
-    VERSION_SEALED = 2, /* Its batches are enciphered. */
+    VERSION_SEALED = 2, /* The batches are encrypted. */
     HEAD_VERSION_AT = 8,
     HEAD_CRC_AT = 12,
     HEAD_SALT_AT = 16,
@@ -37,16 +37,16 @@ enum {
 };
 
 static const char name[] = "journal";
-static const char unborn[] = "journal.birth";
+static const char temp_name[] = "journal.birth";
 static const char magic[8] = {'c', 'a', 'i', 's', 'j', 'r', 'n', 'l'};
 
 struct journal {
     int fd;
-    size_t size; /* Of the file, in whole pages. */
+    size_t size; /* File size, rounded down to whole pages. */
     size_t tail; /* Where the next batch goes. */
     uint64_t salt;
     uint64_t count;
-    struct buffer batch; /* Being written. */
+    struct buffer batch; /* The batch being written. */
 };
 
 static size_t whole_pages(size_t len)
@@ -78,7 +78,7 @@ static int read_all(int fd, uint8_t *base, size_t len, size_t at)
         if (n < 0 && errno == EINTR)
             continue;
         if (n <= 0)
-            return err_new(n < 0 ? -errno : -EBADMSG); /* The file is shorter than its size. */
+            return err_new(n < 0 ? -errno : -EBADMSG); /* Unexpected end of file. */
         base += n;
         at += (size_t)n;
         len -= (size_t)n;
@@ -86,7 +86,7 @@ static int read_all(int fd, uint8_t *base, size_t len, size_t at)
     return 0;
 }
 
-/* ---- the head */
+/* ---- the header */
 
 static uint32_t head_crc(const uint8_t *head)
 {
@@ -143,8 +143,8 @@ int journal_open(int dir_fd, bool readonly, struct journal **out)
     return 0;
 }
 
-/* Write the file in full, so that writing in place allocates nothing: no other write is as fast,
- * and none fails for lack of space. */
+/* Write the whole file, so that later in-place writes allocate nothing. They are then fastest, and
+ * cannot fail for lack of space. */
 static int write_empty(int fd, size_t size, bool sealed)
 {
     static const uint8_t zeroes[16 * PAGE];
@@ -167,9 +167,9 @@ static int write_empty(int fd, size_t size, bool sealed)
     return fsync(fd) < 0 ? err_new(-errno) : 0;
 }
 
-static int write_beside(int dir_fd, size_t size, bool sealed)
+static int write_temp_file(int dir_fd, size_t size, bool sealed)
 {
-    int fd = openat(dir_fd, unborn, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int fd = openat(dir_fd, temp_name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     int r;
 
     if (fd < 0)
@@ -177,20 +177,20 @@ static int write_beside(int dir_fd, size_t size, bool sealed)
     r = write_empty(fd, size, sealed);
     close(fd);
     if (r < 0)
-        unlinkat(dir_fd, unborn, 0); /* Give back what it took of a full disk. */
+        unlinkat(dir_fd, temp_name, 0); /* Release the space on a full disk. */
     return err_up(r);
 }
 
-int journal_make(int dir_fd, size_t room, bool sealed, struct journal **out)
+int journal_create(int dir_fd, size_t capacity, bool sealed, struct journal **out)
 {
     int r;
 
     if (faccessat(dir_fd, name, F_OK, 0) == 0)
         return err_new(-EEXIST);
-    r = write_beside(dir_fd, PAGE + whole_pages(room), sealed);
+    r = write_temp_file(dir_fd, PAGE + whole_pages(capacity), sealed);
     if (r < 0)
         return err_up(r);
-    if (renameat(dir_fd, unborn, dir_fd, name) < 0 || fsync(dir_fd) < 0)
+    if (renameat(dir_fd, temp_name, dir_fd, name) < 0 || fsync(dir_fd) < 0)
         return err_new(-errno);
     return err_up(journal_open(dir_fd, false, out));
 }
@@ -218,7 +218,8 @@ static uint32_t batch_crc(const uint8_t *at, size_t len)
     return crc32c(0, at + BATCH_SALT_AT, BATCH_DATA_AT - BATCH_SALT_AT + len);
 }
 
-/* Is there a whole batch at this page? left: bytes to the end of the file. */
+/* Decode a complete batch at this page, if there is one. `left` is the number of bytes to the end
+ * of the file. */
 static bool batch_decode(const struct journal *journal, const uint8_t *at, size_t left,
                          struct batch *out)
 {
@@ -233,8 +234,8 @@ static bool batch_decode(const struct journal *journal, const uint8_t *at, size_
     return true;
 }
 
-/* Check J1 and J2 (journal.h) behind the last batch that counts. */
-static int look_behind(const struct journal *journal, const uint8_t *file, uint64_t transaction)
+/* Check J1 and J2 (journal.h) in the pages after the last valid batch. */
+static int check_remainder(const struct journal *journal, const uint8_t *file, uint64_t transaction)
 {
     struct batch batch;
 
@@ -264,7 +265,7 @@ static int read_batches(struct journal *journal, const uint8_t *file, uint64_t t
         journal->count++;
         journal->tail += whole_pages(BATCH_DATA_AT + batch.bytes.len);
     }
-    return err_up(look_behind(journal, file, transaction));
+    return err_up(check_remainder(journal, file, transaction));
 }
 
 int journal_read(struct journal *journal, uint64_t transaction,

@@ -1,21 +1,21 @@
 /*
- * The journal of an environment: makes changes durable before the next commit, by one write.
+ * An environment's journal, which makes changes durable before the next commit with a single write.
  *
- * A commit of LMDB syncs twice, pages and then the page that says which they are. A batch in the
- * journal is durable by one synced write in place; the commit may then come later, for many batches
- * at once. Batches belong to the write transaction they were made in, by its id, which grows by one
- * with each commit: once that is on disk they are void, and the file is written from its beginning
- * again. Nothing is ever erased.
+ * An LMDB commit syncs twice: the data pages, then the meta page. A journal batch is durable after
+ * one synced in-place write, so the commit can come later and cover many batches. A batch belongs
+ * to the write transaction that made it, identified by its id, which grows by one with each commit.
+ * Once that commit is on disk its batches are obsolete, and the file is overwritten from the start.
+ * Nothing is ever erased.
  *
  * The file, in pages of 4 KiB (storage/format.md):
- *   head | batch 0 of transaction n | batch 1 | ... | batches of transaction n - 1, void | ...
+ *   header | batch 0 of transaction n | batch 1 | ... | obsolete batches of transaction n - 1 | ...
  *
- * J1  Batch k + 1 is written when batch k is durable. So a batch that does not fit its checksum is
- *     the last one, cut short, and nobody was promised anything; if a later one of the same
- *     transaction is found behind it, the file is damaged.
- * J2  A batch of a transaction to come means that commits were lost: the data file is not the one
- *     that belongs to this journal.
- * J3  Each batch carries the file's own random number: bytes that a user sent never pass for one.
+ *   J1  Batch k + 1 is written only after batch k is durable. So a batch with a bad checksum is
+ *       the last one, torn and never acknowledged. If a later batch of the same transaction
+ *       follows it, the file is damaged.
+ *   J2  A batch of a future transaction means that commits were lost: the data file does not
+ *       belong to this journal.
+ *   J3  Each batch carries the file's random salt, so user data is never mistaken for a batch.
  */
 #pragma once
 
@@ -29,32 +29,32 @@
 struct journal;
 
 enum journal_outcome {
-    JOURNAL_ABSENT = 1, /* There is none. */
-    JOURNAL_FULL = 2,   /* There is no room for this batch: commit instead. */
+    JOURNAL_ABSENT = 1, /* There is no journal. */
+    JOURNAL_FULL = 2,   /* There is no space for this batch: commit instead. */
 };
 
-/* Open a directory's journal, or make it, durably, with room for so many bytes or more. sealed: its
- * batches will be enciphered, which older programs have to know. Gives *out.
- * -EBADMSG: the file is no journal; -EPROTONOSUPPORT: a newer version's. */
-int journal_open(int dir_fd, bool readonly, struct journal **out); /* JOURNAL_ABSENT */
-int journal_make(int dir_fd, size_t room, bool sealed,
-                 struct journal **out);     /* -EEXIST: there is one. */
-void journal_free(struct journal *journal); /* NULL is fine. */
+/* Open a directory's journal, or durably create one with at least `capacity` bytes. `sealed` marks
+ * its batches as encrypted, so that older programs refuse it. The caller frees *out. -EBADMSG: the
+ * file is not a journal. -EPROTONOSUPPORT: it is from a newer version. */
+int journal_open(int dir_fd, bool readonly, struct journal **out); /* May return JOURNAL_ABSENT. */
+int journal_create(int dir_fd, size_t capacity, bool sealed,
+                   struct journal **out);   /* -EEXIST: it already exists. */
+void journal_free(struct journal *journal); /* Accepts NULL. */
 
-/* Hand over the batches of a transaction, in order; the next one goes behind them. Borrowed during
- * the call; each() returns 0 to go on or -errno, which is passed up. -EBADMSG: J1 or J2 is broken.
- * NULL for each: only look. */
+/* Pass a transaction's batches to `each` in order, and position the next write after them. A batch
+ * is valid during the call. `each` returns 0 to continue or an -errno that is passed up, and may be
+ * NULL to only scan. -EBADMSG: J1 or J2 is violated. */
 int journal_read(struct journal *journal, uint64_t transaction,
                  int (*each)(void *context, struct bytes batch), void *context);
 
-/* Write one more batch; durable on return. JOURNAL_FULL. After another failure it may or may not be
- * there; the next one takes its place. */
+/* Write one more batch, which is durable on return, or return JOURNAL_FULL. After any other failure
+ * it may or may not be on disk, and the next batch overwrites it. */
 int journal_write(struct journal *journal, uint64_t transaction, struct bytes batch);
 
-/* The transaction was committed: what was written is void. */
+/* Mark all batches as obsolete, after their transaction was committed. */
 void journal_clear(struct journal *journal);
 
-/* Batches written or found since it was last cleared, and their bytes. */
+/* Return the number and total size of the batches written or found since the last clear. */
 size_t journal_count(const struct journal *journal);
 size_t journal_bytes(const struct journal *journal);
 

@@ -9,7 +9,7 @@
 
 enum {
     SLOTS = 1024,
-    TEXT_MOST = 2048,
+    PLAINTEXT_MAX = 2048,
     HEAD_BYTES = 16,
     TAG_BYTES = SEAL_BYTES - HEAD_BYTES,
 };
@@ -17,30 +17,31 @@ enum {
 struct slot {
     uint8_t head[HEAD_BYTES];
     uint8_t tag[TAG_BYTES];
-    uint32_t about_len, text_len;
-    uint32_t room;
-    uint8_t *both; /* What it is about, and the text; NULL: nothing yet. */
+    uint32_t aad_len, plaintext_len;
+    uint32_t capacity;
+    uint8_t *data; /* The associated data followed by the plaintext; NULL: empty slot. */
 };
 
-struct memo {
+struct decrypt_cache {
     struct slot slots[SLOTS];
 };
 
-struct memo *memo_new(void)
+struct decrypt_cache *decrypt_cache_new(void)
 {
-    return mem_new(struct memo);
+    return mem_new(struct decrypt_cache);
 }
 
-void memo_free(struct memo *memo)
+void decrypt_cache_free(struct decrypt_cache *decrypt_cache)
 {
-    if (!memo)
+    if (!decrypt_cache)
         return;
     for (size_t i = 0; i < SLOTS; i++)
-        free(memo->slots[i].both);
-    free(memo);
+        free(decrypt_cache->slots[i].data);
+    free(decrypt_cache);
 }
 
-/* By the number of the value in its run, the last part of the head: the newest ones do not meet. */
+/* Index by the value's counter, the last part of the header, so that recent values do not
+ * collide. */
 static size_t slot_of(struct bytes sealed)
 {
     return be32_get((const uint8_t *)sealed.base + HEAD_BYTES - 4) % SLOTS;
@@ -51,33 +52,36 @@ static const uint8_t *tag_of(struct bytes sealed)
     return (const uint8_t *)sealed.base + sealed.len - TAG_BYTES;
 }
 
-void memo_put(struct memo *memo, struct bytes about, struct bytes sealed, struct bytes text)
+void decrypt_cache_put(struct decrypt_cache *decrypt_cache, struct bytes aad, struct bytes sealed,
+                       struct bytes plaintext)
 {
-    struct slot *slot = &memo->slots[slot_of(sealed)];
-    size_t len = about.len + text.len;
+    struct slot *slot = &decrypt_cache->slots[slot_of(sealed)];
+    size_t len = aad.len + plaintext.len;
 
-    if (text.len > TEXT_MOST)
+    if (plaintext.len > PLAINTEXT_MAX)
         return;
-    if (len > slot->room) {
-        slot->both = mem_resize(slot->both, len, 1);
-        slot->room = (uint32_t)len;
+    if (len > slot->capacity) {
+        slot->data = mem_resize(slot->data, len, 1);
+        slot->capacity = (uint32_t)len;
     }
     memcpy(slot->head, sealed.base, HEAD_BYTES);
     memcpy(slot->tag, tag_of(sealed), TAG_BYTES);
-    memcpy(slot->both, about.base, about.len);
-    memcpy(slot->both + about.len, text.base, text.len);
-    slot->about_len = (uint32_t)about.len;
-    slot->text_len = (uint32_t)text.len;
+    memcpy(slot->data, aad.base, aad.len);
+    memcpy(slot->data + aad.len, plaintext.base, plaintext.len);
+    slot->aad_len = (uint32_t)aad.len;
+    slot->plaintext_len = (uint32_t)plaintext.len;
 }
 
-bool memo_find(const struct memo *memo, struct bytes about, struct bytes sealed, struct buffer *out)
+bool decrypt_cache_find(const struct decrypt_cache *decrypt_cache, struct bytes aad,
+                        struct bytes sealed, struct buffer *out)
 {
-    const struct slot *slot = &memo->slots[slot_of(sealed)];
+    const struct slot *slot = &decrypt_cache->slots[slot_of(sealed)];
 
-    if (!slot->both || memcmp(slot->head, sealed.base, HEAD_BYTES) != 0 ||
-        memcmp(slot->tag, tag_of(sealed), TAG_BYTES) != 0 || slot->about_len != about.len ||
-        memcmp(slot->both, about.base, about.len) != 0 || slot->text_len != sealed.len - SEAL_BYTES)
+    if (!slot->data || memcmp(slot->head, sealed.base, HEAD_BYTES) != 0 ||
+        memcmp(slot->tag, tag_of(sealed), TAG_BYTES) != 0 || slot->aad_len != aad.len ||
+        memcmp(slot->data, aad.base, aad.len) != 0 ||
+        slot->plaintext_len != sealed.len - SEAL_BYTES)
         return false;
-    buffer_append(out, slot->both + about.len, slot->text_len);
+    buffer_append(out, slot->data + aad.len, slot->plaintext_len);
     return true;
 }

@@ -1,9 +1,9 @@
 /*
- * Remembers what sealed values came to. To open one costs half a microsecond, which is ten times
- * what it costs to read it otherwise, and the same ones are read again and again.
+ * Caches decrypted values. Decrypting one costs half a microsecond, ten times as much as the rest
+ * of a read, and the same values are read repeatedly.
  *
- * No two values are sealed alike (seal.h), so nothing that is remembered is ever out of date. Only
- * the head and the tag are compared: whoever asks has checked the rest for damage.
+ * No two values have the same ciphertext (seal.h), so an entry is never stale. Only the header and
+ * the tag are compared; the caller has checked the rest for damage.
  */
 #pragma once
 
@@ -11,14 +11,15 @@
 
 #include "proto/base/bytes.h"
 
-struct memo;
+struct decrypt_cache;
 
-struct memo *memo_new(void);
-void memo_free(struct memo *memo); /* NULL is fine. */
+struct decrypt_cache *decrypt_cache_new(void);
+void decrypt_cache_free(struct decrypt_cache *decrypt_cache); /* Accepts NULL. */
 
-/* Keep a copy, in the place of another one. What is long is not kept. */
-void memo_put(struct memo *memo, struct bytes about, struct bytes sealed, struct bytes text);
+/* Store a copy, evicting another entry. Long values are not cached. */
+void decrypt_cache_put(struct decrypt_cache *decrypt_cache, struct bytes aad, struct bytes sealed,
+                       struct bytes plaintext);
 
-/* Append the text; false if it is not known. */
-bool memo_find(const struct memo *memo, struct bytes about, struct bytes sealed,
-               struct buffer *out);
+/* Append the plaintext, or return false if it is not cached. */
+bool decrypt_cache_find(const struct decrypt_cache *decrypt_cache, struct bytes aad,
+                        struct bytes sealed, struct buffer *out);

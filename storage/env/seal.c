@@ -16,12 +16,12 @@
 #include "storage/env/memo.h"
 
 enum {
-    RUN_BYTES = 12, /* Number of the key, and the random bits. */
+    RUN_BYTES = 12, /* The key number and the random bits. */
     COUNT_AT = RUN_BYTES,
     TEXT_AT = 16,
     TAG_BYTES = SEAL_BYTES - TEXT_AT,
     NONCE_BYTES = 12,
-    RUNS_KEPT = 8,
+    RUNS_CACHED = 8,
 };
 
 struct key {
@@ -29,16 +29,16 @@ struct key {
     uint8_t key[SEAL_KEY_BYTES];
 };
 
-/* Keys are only added, and found without the lock: work that is guarded (server/manager/guard.h)
- * reads, and may take none. */
+/* Keys are only added, and are looked up without the lock, because guarded work
+ * (server/manager/guard.h) reads them and must not take locks. */
 struct keyring {
-    struct key keys[KEYRING_MOST];
+    struct key keys[KEYRING_MAX_KEYS];
     _Atomic size_t count;
     pthread_mutex_t lock;
-    struct list idle; /* Sealers to lend; the last one was used last. */
+    struct list idle; /* Pool of idle sealers, most recently used last. */
 };
 
-/* A cipher under a run's own key. */
+/* A cipher context with a run's derived key. */
 struct run {
     uint8_t name[RUN_BYTES];
     EVP_CIPHER_CTX *cipher; /* NULL: none yet. */
@@ -48,10 +48,10 @@ struct sealer {
     struct list link;
     struct keyring *keys;
     struct run own;
-    uint32_t count; /* Values sealed in it. */
-    struct run others[RUNS_KEPT];
-    size_t next; /* The one to forget first. */
-    struct memo *memo;
+    uint32_t count; /* Values sealed in its own run. */
+    struct run others[RUNS_CACHED];
+    size_t next; /* The entry of `others` to evict next. */
+    struct decrypt_cache *cache;
 };
 
 /* ---- keys */
@@ -82,7 +82,7 @@ void keyring_free(struct keyring *keys)
 
 void keyring_add(struct keyring *keys, uint16_t number, const uint8_t key[SEAL_KEY_BYTES])
 {
-    must(keys->count < KEYRING_MOST);
+    must(keys->count < KEYRING_MAX_KEYS);
     keys->keys[keys->count].number = number;
     memcpy(keys->keys[keys->count].key, key, SEAL_KEY_BYTES);
     keys->count++;
@@ -101,7 +101,7 @@ void keyring_forget_former(struct keyring *keys)
     keys->count = 1;
 }
 
-/* NULL: there is none. */
+/* Returns NULL if there is no such key. */
 static const struct key *find_key(const struct keyring *keys, uint32_t number)
 {
     for (size_t i = 0; i < keys->count; i++)
@@ -110,7 +110,7 @@ static const struct key *find_key(const struct keyring *keys, uint32_t number)
     return NULL;
 }
 
-struct sealer *keyring_lend(struct keyring *keys)
+struct sealer *keyring_borrow_sealer(struct keyring *keys)
 {
     struct sealer *sealer = NULL;
 
@@ -123,7 +123,7 @@ struct sealer *keyring_lend(struct keyring *keys)
     return sealer ? sealer : sealer_new(keys);
 }
 
-void keyring_take_back(struct sealer *sealer)
+void keyring_return_sealer(struct sealer *sealer)
 {
     struct keyring *keys = sealer->keys;
 
@@ -139,7 +139,7 @@ static uint32_t run_key(const uint8_t name[RUN_BYTES])
     return (uint32_t)name[0] << 8 | name[1];
 }
 
-/* OpenSSL's calls fail for want of memory, or of AES in the library. */
+/* OpenSSL's calls only fail without memory, or without AES in the library. */
 static void run_begin(struct run *run, const uint8_t name[RUN_BYTES], const struct key *key,
                       bool seals)
 {
@@ -155,12 +155,12 @@ static void run_begin(struct run *run, const uint8_t name[RUN_BYTES], const stru
     explicit_bzero(own, sizeof own);
 }
 
-bool keyring_seals_so(const struct keyring *keys, struct bytes sealed)
+bool keyring_is_newest_key(const struct keyring *keys, struct bytes sealed)
 {
     return sealed.len >= SEAL_BYTES && run_key(sealed.base) == newest(keys)->number;
 }
 
-static void draw_run(struct sealer *sealer)
+static void start_new_run(struct sealer *sealer)
 {
     const struct key *key = newest(sealer->keys);
     uint8_t name[RUN_BYTES];
@@ -177,7 +177,7 @@ static int find_run(struct sealer *sealer, const uint8_t name[RUN_BYTES], struct
     const struct key *key;
     struct run *run;
 
-    for (size_t i = 0; i < RUNS_KEPT; i++) {
+    for (size_t i = 0; i < RUNS_CACHED; i++) {
         run = &sealer->others[i];
         if (run->cipher && memcmp(run->name, name, RUN_BYTES) == 0) {
             *out = run;
@@ -188,7 +188,7 @@ static int find_run(struct sealer *sealer, const uint8_t name[RUN_BYTES], struct
     if (!key)
         return err_new(-ENOKEY);
     run = &sealer->others[sealer->next];
-    sealer->next = (sealer->next + 1) % RUNS_KEPT;
+    sealer->next = (sealer->next + 1) % RUNS_CACHED;
     run_begin(run, name, key, false);
     *out = run;
     return 0;
@@ -210,48 +210,48 @@ void sealer_free(struct sealer *sealer)
     if (!sealer)
         return;
     EVP_CIPHER_CTX_free(sealer->own.cipher);
-    for (size_t i = 0; i < RUNS_KEPT; i++)
+    for (size_t i = 0; i < RUNS_CACHED; i++)
         EVP_CIPHER_CTX_free(sealer->others[i].cipher);
-    memo_free(sealer->memo);
+    decrypt_cache_free(sealer->cache);
     free(sealer);
 }
 
-struct memo *sealer_memo(struct sealer *sealer)
+struct decrypt_cache *sealer_cache(struct sealer *sealer)
 {
-    if (!sealer->memo)
-        sealer->memo = memo_new();
-    return sealer->memo;
+    if (!sealer->cache)
+        sealer->cache = decrypt_cache_new();
+    return sealer->cache;
 }
 
-static void begin(EVP_CIPHER_CTX *cipher, const uint8_t *count, struct bytes about)
+static void begin_value(EVP_CIPHER_CTX *cipher, const uint8_t *count, struct bytes aad)
 {
     uint8_t nonce[NONCE_BYTES] = {0};
     int len;
 
     memcpy(nonce + NONCE_BYTES - 4, count, 4);
     must_do(EVP_CipherInit_ex(cipher, NULL, NULL, NULL, nonce, -1) == 1);
-    must_do(EVP_CipherUpdate(cipher, NULL, &len, about.base, (int)about.len) == 1);
+    must_do(EVP_CipherUpdate(cipher, NULL, &len, aad.base, (int)aad.len) == 1);
 }
 
-void sealer_seal(struct sealer *sealer, struct bytes about, struct bytes text, uint8_t *to)
+void sealer_seal(struct sealer *sealer, struct bytes aad, struct bytes plaintext, uint8_t *to)
 {
     int len = 0, rest = 0;
 
-    must(text.len <= INT32_MAX);
+    must(plaintext.len <= INT32_MAX);
     if (!sealer->own.cipher || sealer->count == UINT32_MAX ||
         run_key(sealer->own.name) != newest(sealer->keys)->number)
-        draw_run(sealer);
+        start_new_run(sealer);
     memcpy(to, sealer->own.name, RUN_BYTES);
     be32_put(to + COUNT_AT, sealer->count++);
-    begin(sealer->own.cipher, to + COUNT_AT, about);
-    must_do(EVP_EncryptUpdate(sealer->own.cipher, to + TEXT_AT, &len, text.base, (int)text.len) ==
-            1);
+    begin_value(sealer->own.cipher, to + COUNT_AT, aad);
+    must_do(EVP_EncryptUpdate(sealer->own.cipher, to + TEXT_AT, &len, plaintext.base,
+                              (int)plaintext.len) == 1);
     must_do(EVP_EncryptFinal_ex(sealer->own.cipher, to + TEXT_AT + len, &rest) == 1);
     must_do(EVP_CIPHER_CTX_ctrl(sealer->own.cipher, EVP_CTRL_GCM_GET_TAG, TAG_BYTES,
-                                to + TEXT_AT + text.len) == 1);
+                                to + TEXT_AT + plaintext.len) == 1);
 }
 
-int sealer_unseal(struct sealer *sealer, struct bytes about, struct bytes sealed, uint8_t *to)
+int sealer_unseal(struct sealer *sealer, struct bytes aad, struct bytes sealed, uint8_t *to)
 {
     const uint8_t *at = sealed.base;
     uint8_t tag[TAG_BYTES];
@@ -265,20 +265,20 @@ int sealer_unseal(struct sealer *sealer, struct bytes about, struct bytes sealed
     if (r < 0)
         return err_up(r);
     memcpy(tag, at + sealed.len - TAG_BYTES, TAG_BYTES);
-    begin(run->cipher, at + COUNT_AT, about);
+    begin_value(run->cipher, at + COUNT_AT, aad);
     must_do(EVP_DecryptUpdate(run->cipher, to, &len, at + TEXT_AT,
                               (int)(sealed.len - SEAL_BYTES)) == 1);
     must_do(EVP_CIPHER_CTX_ctrl(run->cipher, EVP_CTRL_GCM_SET_TAG, TAG_BYTES, tag) == 1);
     return EVP_DecryptFinal_ex(run->cipher, to + len, &rest) == 1 ? 0 : err_new(-EUCLEAN);
 }
 
-void sealer_seal_to(struct sealer *sealer, struct bytes about, struct bytes text,
+void sealer_seal_to(struct sealer *sealer, struct bytes aad, struct bytes plaintext,
                     struct buffer *out)
 {
-    sealer_seal(sealer, about, text, buffer_extend(out, text.len + SEAL_BYTES));
+    sealer_seal(sealer, aad, plaintext, buffer_extend(out, plaintext.len + SEAL_BYTES));
 }
 
-int sealer_unseal_to(struct sealer *sealer, struct bytes about, struct bytes sealed,
+int sealer_unseal_to(struct sealer *sealer, struct bytes aad, struct bytes sealed,
                      struct buffer *out)
 {
     size_t before = out->len;
@@ -286,7 +286,7 @@ int sealer_unseal_to(struct sealer *sealer, struct bytes about, struct bytes sea
 
     if (sealed.len < SEAL_BYTES)
         return err_new(-EUCLEAN);
-    r = sealer_unseal(sealer, about, sealed, buffer_extend(out, sealed.len - SEAL_BYTES));
+    r = sealer_unseal(sealer, aad, sealed, buffer_extend(out, sealed.len - SEAL_BYTES));
     if (r < 0)
         out->len = before;
     return err_up(r);

@@ -1,13 +1,14 @@
 /*
- * Enciphers what lies on a disk: AES-256-GCM, under keys that a keyring holds.
+ * Encrypts ("seals") data on disk with AES-256-GCM, using keys from a keyring.
  *
- * No key ever sees one nonce twice, whatever is copied, restored or cut short. Whoever seals draws
- * 80 random bits, its run, at its first value and after every 2^32; the run's own key is derived
- * from the newest key of the ring, and under that key a nonce is the number of the value.
+ * No key is ever used twice with the same nonce, whatever is copied, restored or interrupted. A
+ * sealer starts a "run" by drawing 80 random bits for its first value and after every 2^32 values.
+ * The run's key is derived from the keyring's newest key, and the nonce is the value's counter
+ * within the run.
  *
- * What is sealed: number of the key (2 bytes), run (10), number of the value (4), the text
- * enciphered, tag (12). `about` says what the text belongs to; it is not stored, and has to be the
- * same again.
+ * Sealed format: key number (2 bytes), run (10), counter (4), ciphertext, tag (12). `aad` is
+ * associated data that identifies what the plaintext belongs to. It is not stored, and must be the
+ * same when unsealing.
  */
 #pragma once
 
@@ -19,50 +20,50 @@
 #include "proto/base/scope.h"
 
 enum {
-    SEAL_BYTES = 28, /* How much longer it is than the text. */
+    SEAL_BYTES = 28, /* Overhead over the plaintext. */
     SEAL_KEY_BYTES = 32,
-    KEYRING_MOST = 64,
+    KEYRING_MAX_KEYS = 64,
 };
 
-/* Keys by number. Any thread may use it while one adds a key. */
+/* Keys by number. Any thread may use the keyring while one thread adds a key. */
 struct keyring;
 
 struct keyring *keyring_new(void);
-void keyring_free(struct keyring *keys); /* After its sealers. NULL is fine. */
+void keyring_free(struct keyring *keys); /* Free its sealers first. Accepts NULL. */
 
-/* Add a key, by which sealing goes on. A ring has at most KEYRING_MOST. */
+/* Add a key, which is used for sealing from now on. A keyring holds at most KEYRING_MAX_KEYS. */
 void keyring_add(struct keyring *keys, uint16_t number, const uint8_t key[SEAL_KEY_BYTES]);
 
-/* Keep only the key by which sealing goes on. While no other thread uses the ring. */
+/* Drop all keys but the newest. No other thread may be using the keyring. */
 void keyring_forget_former(struct keyring *keys);
 
-/* Was this sealed by the key by which sealing goes on? */
-bool keyring_seals_so(const struct keyring *keys, struct bytes sealed);
+/* Return whether this data was sealed with the newest key. */
+bool keyring_is_newest_key(const struct keyring *keys, struct bytes sealed);
 
-/* Seals and opens, for one thread at a time. */
+/* Seals and unseals data. For one thread at a time. */
 struct sealer;
 
-struct sealer *sealer_new(struct keyring *keys); /* Borrows keys. */
-void sealer_free(struct sealer *sealer);         /* NULL is fine. */
+struct sealer *sealer_new(struct keyring *keys); /* Borrows `keys`. */
+void sealer_free(struct sealer *sealer);         /* Accepts NULL. */
 
-/* What it was told to remember (storage/env/memo.h). Borrowed. */
-struct memo *sealer_memo(struct sealer *sealer);
+/* Return the sealer's cache (storage/env/decrypt_cache.h). Borrowed. */
+struct decrypt_cache *sealer_cache(struct sealer *sealer);
 
-/* Borrow one of the keyring's own, to open with, and return it. Cheaper than a new one. */
-struct sealer *keyring_lend(struct keyring *keys);
-void keyring_take_back(struct sealer *sealer);
+/* Borrow a sealer from the keyring's pool, and return it. Cheaper than creating one. */
+struct sealer *keyring_borrow_sealer(struct keyring *keys);
+void keyring_return_sealer(struct sealer *sealer);
 
-/* Write text.len + SEAL_BYTES. */
-void sealer_seal(struct sealer *sealer, struct bytes about, struct bytes text, uint8_t *to);
+/* Write plaintext.len + SEAL_BYTES bytes to `to`. */
+void sealer_seal(struct sealer *sealer, struct bytes aad, struct bytes plaintext, uint8_t *to);
 
-/* Write sealed.len - SEAL_BYTES. -EUCLEAN: it is not what was sealed, or belongs to something else.
- * -ENOKEY: its key is not in the ring. */
-int sealer_unseal(struct sealer *sealer, struct bytes about, struct bytes sealed, uint8_t *to);
+/* Write sealed.len - SEAL_BYTES bytes to `to`. -EUCLEAN: the data was modified, or `aad` differs.
+ * -ENOKEY: its key is not in the keyring. */
+int sealer_unseal(struct sealer *sealer, struct bytes aad, struct bytes sealed, uint8_t *to);
 
-/* The same, appended to a buffer. */
-void sealer_seal_to(struct sealer *sealer, struct bytes about, struct bytes text,
+/* The same, appending to a buffer. */
+void sealer_seal_to(struct sealer *sealer, struct bytes aad, struct bytes plaintext,
                     struct buffer *out);
-int sealer_unseal_to(struct sealer *sealer, struct bytes about, struct bytes sealed,
+int sealer_unseal_to(struct sealer *sealer, struct bytes aad, struct bytes sealed,
                      struct buffer *out);
 
 SCOPED(struct keyring *, keyring_free);

@@ -20,7 +20,7 @@ int directory_sync(const char *path)
     return err_new(r);
 }
 
-/* The directory it is in: not path/.., for path may be a link. */
+/* Return the parent directory. path/.. would be wrong if `path` is a symlink. */
 static char *parent_of(const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -38,14 +38,14 @@ int directory_sync_parent(const char *path)
     return err_up(directory_sync(parent));
 }
 
-static int make_above(const char *path)
+static int make_parent(const char *path)
 {
     if (mkdir(path, 0700) < 0)
         return errno == EEXIST ? 0 : err_new(-errno);
     return err_up(directory_sync_parent(path));
 }
 
-/* Sync even a directory that is there: whoever made it may have ended before. */
+/* Sync even if the directory exists, because its creator may have died before syncing. */
 static int make_last(const char *path)
 {
     if (mkdir(path, 0700) < 0 && errno != EEXIST)
@@ -64,7 +64,7 @@ int directory_make(const char *path)
         if (*at != '/' || at[-1] == '/')
             continue;
         *at = '\0';
-        r = make_above(copy);
+        r = make_parent(copy);
         *at = '/';
     }
     if (r == 0)

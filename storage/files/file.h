@@ -30,12 +30,12 @@ SCOPED(FILE *, file_fclose);
 
 /* ---- reading */
 
-/* Append a file to `out`, to its end. -EFBIG: it has more than max_bytes, which may be SIZE_MAX.
- * What was read stays in `out` on failure too. */
+/* Append a whole file to `out`. -EFBIG: it has more than `max_bytes`, which may be SIZE_MAX. On
+ * failure, what was read stays in `out`. */
 int file_read(const char *path, size_t max_bytes, struct buffer *out);
 int file_read_fd(int fd, size_t max_bytes, struct buffer *out);
 
-/* Append len bytes from `offset` on, or fewer if the file ends before. */
+/* Append `len` bytes from `offset`, or fewer if the file ends first. */
 int file_read_at(int fd, uint64_t offset, size_t len, struct buffer *out);
 
 /* Read the first `size` bytes with a single read(), and return their count. For small files and
@@ -56,9 +56,9 @@ int file_write(const char *path, int flags, mode_t mode, struct bytes content);
 /* Write to a file that exists, such as a setting in /proc or /sys. */
 int file_write_setting(const char *path, const char *value);
 
-/* What file_replace() does so that the new content survives a power cut. */
+/* How file_replace() makes the new content survive a power failure. */
 enum file_sync {
-    FILE_NO_SYNC,   /* Nothing: after a power cut the file may be old, empty or missing. */
+    FILE_NO_SYNC,   /* No sync: after a power failure the file may be old, empty or missing. */
     FILE_FSYNC,     /* fsync() of the file before the rename, and of its directory afterwards. */
     FILE_FDATASYNC, /* The same, with fdatasync() for the file. */
 };

@@ -13,7 +13,7 @@
 
 static const char magic[8] = "CAISLOG1";
 
-enum { LEVEL_FIRST = 1, LEVEL_LAST = 3 }; /* zstd's. */
+enum { LEVEL_FAST = 1, LEVEL_FINAL = 3 }; /* zstd compression levels. */
 
 static void append_filter(const struct log_batch *lines, struct buffer *out)
 {
@@ -27,17 +27,18 @@ static void append_filter(const struct log_batch *lines, struct buffer *out)
         word_filter_add_name(filter, len, lines->streams[i].name);
 }
 
-/* The head's numbers of 32 bits, as they are on the disk from NUMBERS_AT on. */
+/* The header's 32-bit numbers, as stored from NUMBERS_AT on. */
 enum { NUMBERS = 8, NUMBERS_AT = 32, SUM_AT = CHUNK_HEAD_BYTES - 4 };
 
-#define DELETES     1u
-#define SEALED      2u
-#define DIFFERENCES 4u
+#define HAS_DELETIONS 1u
+#define SEALED        2u
+#define DELTA_ENCODED 4u
 
 static void put_head(const struct chunk_head *head, uint8_t *to)
 {
-    const uint32_t flags = (head->deletes ? DELETES : 0u) | (head->is_sealed ? SEALED : 0u) |
-                           (head->has_differences ? DIFFERENCES : 0u);
+    const uint32_t flags = (head->has_deletions ? HAS_DELETIONS : 0u) |
+                           (head->is_sealed ? SEALED : 0u) |
+                           (head->is_delta_encoded ? DELTA_ENCODED : 0u);
     const uint32_t numbers[NUMBERS] = {
         head->lines,     head->filter_len,  head->streams_len, head->streams_plain,
         head->lines_len, head->lines_plain, head->crc,         flags};
@@ -61,7 +62,7 @@ int chunk_read_head(const uint8_t *from, struct chunk_head *out)
         return err_new(-EUCLEAN);
     for (size_t i = 0; i < NUMBERS; i++) {
         numbers[i] = be32_get(from + NUMBERS_AT + 4 * i);
-        if (i > 0 && i < 6 && numbers[i] > CHUNK_MOST_BYTES)
+        if (i > 0 && i < 6 && numbers[i] > CHUNK_MAX_BYTES)
             return err_new(-EUCLEAN);
     }
     *out = (struct chunk_head){be64_get(from + 8),
@@ -74,9 +75,9 @@ int chunk_read_head(const uint8_t *from, struct chunk_head *out)
                                numbers[4],
                                numbers[5],
                                numbers[6],
-                               (numbers[7] & DELETES) != 0,
+                               (numbers[7] & HAS_DELETIONS) != 0,
                                (numbers[7] & SEALED) != 0,
-                               (numbers[7] & DIFFERENCES) != 0};
+                               (numbers[7] & DELTA_ENCODED) != 0};
     return 0;
 }
 
@@ -84,34 +85,34 @@ int chunk_read_head(const uint8_t *from, struct chunk_head *out)
 
 enum part { FILTER, STREAMS, LINES };
 
-struct about {
+struct aad {
     uint8_t bytes[9];
 };
 
-static struct about about_of(uint64_t group, enum part part)
+static struct aad aad_of(uint64_t group, enum part part)
 {
-    struct about about;
+    struct aad aad;
 
-    be64_put(about.bytes, group);
-    about.bytes[8] = (uint8_t)part;
-    return about;
+    be64_put(aad.bytes, group);
+    aad.bytes[8] = (uint8_t)part;
+    return aad;
 }
 
-/* Seal what was appended from `at` on. Returns its length. */
+/* Seal what was appended from `at` on, and return its length. */
 static uint32_t end_part(uint64_t group, enum part part, size_t at, struct keyring *keys,
                          struct buffer *out)
 {
-    const struct about about = about_of(group, part);
+    const struct aad aad = aad_of(group, part);
     scope(buffer_fini) struct buffer text = {0};
     struct sealer *sealer;
 
     if (keys && out->len > at) {
         buffer_append(&text, out->base + at, out->len - at);
         out->len = at;
-        sealer = keyring_lend(keys);
-        sealer_seal_to(sealer, (struct bytes){&about, sizeof about},
+        sealer = keyring_borrow_sealer(keys);
+        sealer_seal_to(sealer, (struct bytes){&aad, sizeof aad},
                        (struct bytes){text.base, text.len}, out);
-        keyring_take_back(sealer);
+        keyring_return_sealer(sealer);
     }
     return (uint32_t)(out->len - at);
 }
@@ -119,7 +120,7 @@ static uint32_t end_part(uint64_t group, enum part part, size_t at, struct keyri
 static int read_part(const struct chunk_head *head, enum part part, struct bytes text,
                      struct keyring *keys, struct buffer *out)
 {
-    const struct about about = about_of(head->group, part);
+    const struct aad aad = aad_of(head->group, part);
     struct sealer *sealer;
     int r;
 
@@ -129,29 +130,29 @@ static int read_part(const struct chunk_head *head, enum part part, struct bytes
     }
     if (!keys)
         return err_new(-ENOKEY);
-    sealer = keyring_lend(keys);
+    sealer = keyring_borrow_sealer(keys);
     r = text.len < SEAL_BYTES
             ? err_new(-EUCLEAN)
-            : sealer_unseal_to(sealer, (struct bytes){&about, sizeof about}, text, out);
-    keyring_take_back(sealer);
+            : sealer_unseal_to(sealer, (struct bytes){&aad, sizeof aad}, text, out);
+    keyring_return_sealer(sealer);
     return err_up(r);
 }
 
 /* ---- writing */
 
-/* Append compressed. Returns the length before. */
+/* Append the compressed data, and return its uncompressed length. */
 static uint32_t compress(const struct buffer *plain, int level, struct buffer *out)
 {
-    size_t room = ZSTD_compressBound(plain->len);
-    size_t len = ZSTD_compress(buffer_extend(out, room), room, plain->base, plain->len, level);
+    size_t bound = ZSTD_compressBound(plain->len);
+    size_t len = ZSTD_compress(buffer_extend(out, bound), bound, plain->base, plain->len, level);
 
     must(!ZSTD_isError(len));
-    out->len -= room - len;
+    out->len -= bound - len;
     return (uint32_t)plain->len;
 }
 
-void chunk_append(uint64_t group, const struct log_batch *lines, bool is_last, struct keyring *keys,
-                  struct buffer *out)
+void chunk_append(uint64_t group, const struct log_batch *lines, bool is_final,
+                  struct keyring *keys, struct buffer *out)
 {
     scope(buffer_fini) struct buffer streams = {0}, plain = {0};
     struct chunk_head head = {.group = group,
@@ -159,13 +160,13 @@ void chunk_append(uint64_t group, const struct log_batch *lines, bool is_last, s
                               .newest_ms = lines->newest_ms,
                               .lines = (uint32_t)lines->count,
                               .is_sealed = keys != NULL,
-                              .has_differences = true};
+                              .is_delta_encoded = true};
     size_t at = out->len, body;
-    int level = is_last ? LEVEL_LAST : LEVEL_FIRST;
+    int level = is_final ? LEVEL_FINAL : LEVEL_FAST;
 
     buffer_extend(out, CHUNK_HEAD_BYTES);
     body = out->len;
-    if (is_last)
+    if (is_final)
         append_filter(lines, out);
     head.filter_len = end_part(group, FILTER, body, keys, out);
     log_batch_pack_streams(lines, &streams);
@@ -176,13 +177,13 @@ void chunk_append(uint64_t group, const struct log_batch *lines, bool is_last, s
     head.lines_len = end_part(group, LINES, body + head.filter_len + head.streams_len, keys, out);
     head.crc = crc32c(0, out->base + body, out->len - body);
     for (size_t i = 0; i < lines->stream_count; i++)
-        head.deletes |= lines->streams[i].deleted_ms > 0;
+        head.has_deletions |= lines->streams[i].deleted_ms > 0;
     put_head(&head, out->base + at);
 }
 
 /* ---- reading */
 
-/* Append the streams or the lines, as they were before they were compressed and sealed. */
+/* Append the streams or the lines, decrypted and decompressed. */
 static int decompress(const struct chunk_head *head, enum part part, struct bytes packed,
                       struct keyring *keys, struct buffer *out)
 {
@@ -222,7 +223,7 @@ int chunk_read_streams(const struct chunk_head *head, struct bytes body, struct 
                  : err_up(log_batch_unpack_streams((struct bytes){plain.base, plain.len}, out));
 }
 
-static void forget_lines(struct chunk_lines *lines)
+static void clear_lines(struct chunk_lines *lines)
 {
     lines->lines.items = NULL;
     lines->lines.text = (struct buffer){0};
@@ -232,7 +233,7 @@ static void forget_lines(struct chunk_lines *lines)
 
 void chunk_lines_fini(struct chunk_lines *lines)
 {
-    forget_lines(lines);
+    clear_lines(lines);
     buffer_fini(&lines->plain);
 }
 
@@ -243,7 +244,7 @@ int chunk_read_lines(const struct chunk_head *head, struct bytes body, struct ke
                                head->lines_len};
     int r;
 
-    forget_lines(out);
+    clear_lines(out);
     if (body.len != chunk_body_len(head) || crc32c(0, body.base, body.len) != head->crc)
         return err_new(-EUCLEAN);
     r = chunk_read_streams(head, body, keys, &out->lines);
@@ -252,5 +253,5 @@ int chunk_read_lines(const struct chunk_head *head, struct bytes body, struct ke
     out->lines.oldest_ms = head->oldest_ms;
     out->lines.newest_ms = head->newest_ms;
     return r < 0 ? err_up(r)
-                 : err_up(log_batch_view(&out->plain, head->has_differences, &out->lines));
+                 : err_up(log_batch_view(&out->plain, head->is_delta_encoded, &out->lines));
 }

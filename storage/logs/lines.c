@@ -6,7 +6,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "what is packed is little-endian");
+_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the packed format is little-endian");
 
 void log_batch_fini(struct log_batch *lines)
 {
@@ -69,19 +69,19 @@ struct log_stream_entry *log_batch_entry(struct log_batch *lines, const char *na
     return &lines->streams[index];
 }
 
-static void note_newer(uint64_t ms, uint64_t *newest)
+static void keep_newest(uint64_t ms, uint64_t *newest)
 {
     if (ms > *newest)
         *newest = ms;
 }
 
-static void note_older(uint64_t ms, uint64_t *oldest)
+static void keep_oldest(uint64_t ms, uint64_t *oldest)
 {
     if (ms > 0 && (*oldest == 0 || ms < *oldest))
         *oldest = ms;
 }
 
-/* Returns the index here of each stream there; free() it. */
+/* Return, for each stream in `more`, its index in `lines`. The caller frees the result. */
 static uint32_t *merge_streams(struct log_batch *lines, const struct log_batch *more)
 {
     uint32_t *at = mem_new_array(uint32_t, more->stream_count + 1);
@@ -92,11 +92,11 @@ static uint32_t *merge_streams(struct log_batch *lines, const struct log_batch *
 
         at[i] = log_batch_stream(lines, from->name);
         to = &lines->streams[at[i]];
-        note_newer(from->created_ms, &to->created_ms);
-        note_newer(from->deleted_ms, &to->deleted_ms);
-        note_older(from->oldest_ms, &to->oldest_ms);
-        note_newer(from->newest_ms, &to->newest_ms);
-        note_newer(from->ingested_ms, &to->ingested_ms);
+        keep_newest(from->created_ms, &to->created_ms);
+        keep_newest(from->deleted_ms, &to->deleted_ms);
+        keep_oldest(from->oldest_ms, &to->oldest_ms);
+        keep_newest(from->newest_ms, &to->newest_ms);
+        keep_newest(from->ingested_ms, &to->ingested_ms);
     }
     return at;
 }
@@ -119,11 +119,11 @@ void log_batch_add(struct log_batch *lines, const struct log_line *line, struct 
     buffer_append(&lines->text, text.base, text.len);
     lines->items[lines->count] = *line;
     lines->items[lines->count++].end = (uint32_t)lines->text.len;
-    note_older(line->time_ms, &lines->oldest_ms);
-    note_newer(line->time_ms, &lines->newest_ms);
-    note_older(line->time_ms, &stream->oldest_ms);
-    note_newer(line->time_ms, &stream->newest_ms);
-    note_newer(line->ingested_ms, &stream->ingested_ms);
+    keep_oldest(line->time_ms, &lines->oldest_ms);
+    keep_newest(line->time_ms, &lines->newest_ms);
+    keep_oldest(line->time_ms, &stream->oldest_ms);
+    keep_newest(line->time_ms, &stream->newest_ms);
+    keep_newest(line->ingested_ms, &stream->ingested_ms);
 }
 
 struct bytes log_batch_text(const struct log_batch *lines, size_t index)
@@ -152,7 +152,7 @@ struct head {
     uint32_t lines, text;
 };
 
-/* A stream's times, and then its name, whose length comes last here. */
+/* A packed stream is its five times, the length of its name, and the name. */
 enum { STREAM_NUMBERS = 6 };
 
 void log_batch_pack_streams(const struct log_batch *lines, struct buffer *out)
@@ -168,7 +168,7 @@ void log_batch_pack_streams(const struct log_batch *lines, struct buffer *out)
     }
 }
 
-static struct log_line difference(const struct log_line *line, const struct log_line *before)
+static struct log_line delta(const struct log_line *line, const struct log_line *before)
 {
     return (struct log_line){line->time_ms - before->time_ms,
                              line->ingested_ms - before->ingested_ms,
@@ -177,7 +177,7 @@ static struct log_line difference(const struct log_line *line, const struct log_
                              line->end - before->end};
 }
 
-static void add_up(struct log_line *items, size_t count)
+static void decode_deltas(struct log_line *items, size_t count)
 {
     for (size_t i = 1; i < count; i++) {
         items[i].time_ms += items[i - 1].time_ms;
@@ -196,15 +196,15 @@ void log_batch_pack(const struct log_batch *lines, struct buffer *out)
     buffer_append(out, &head, sizeof head);
     for (size_t i = 0; i < lines->count; i++) {
         const struct log_line line =
-            i > 0 ? difference(&lines->items[i], &lines->items[i - 1]) : lines->items[0];
+            i > 0 ? delta(&lines->items[i], &lines->items[i - 1]) : lines->items[0];
 
         buffer_append(out, &line, sizeof line);
     }
     buffer_append(out, lines->text.base, lines->text.len);
 }
 
-/* Take the next bytes. False: there are not as many. */
-static bool take(struct bytes *from, void *to, size_t len)
+/* Consume the next `len` bytes. Returns false if there are too few. */
+static bool read_bytes(struct bytes *from, void *to, size_t len)
 {
     if (from->len < len)
         return false;
@@ -215,34 +215,35 @@ static bool take(struct bytes *from, void *to, size_t len)
     return true;
 }
 
-static bool take_stream(struct bytes *from, struct log_batch *out)
+static bool read_stream(struct bytes *from, struct log_batch *out)
 {
     uint64_t numbers[STREAM_NUMBERS], len;
     char name[LOG_STREAM_CHARS + 1];
     uint32_t index;
 
-    if (!take(from, numbers, sizeof numbers))
+    if (!read_bytes(from, numbers, sizeof numbers))
         return false;
     len = numbers[STREAM_NUMBERS - 1];
-    if (len == 0 || len > LOG_STREAM_CHARS || !take(from, name, len) || memchr(name, '\0', len))
+    if (len == 0 || len > LOG_STREAM_CHARS || !read_bytes(from, name, len) ||
+        memchr(name, '\0', len))
         return false;
     name[len] = '\0';
     index = log_batch_stream(out, name);
     out->streams[index] = (struct log_stream_entry){
         out->streams[index].name, numbers[0], numbers[1], numbers[2], numbers[3], numbers[4]};
-    return index + 1 == out->stream_count; /* Each has a name of its own. */
+    return index + 1 == out->stream_count; /* Names must be unique. */
 }
 
 int log_batch_unpack_streams(struct bytes packed, struct log_batch *out)
 {
     while (packed.len > 0)
-        if (!take_stream(&packed, out))
+        if (!read_stream(&packed, out))
             return err_new(-EUCLEAN);
     return 0;
 }
 
-/* Do streams and ends make sense? */
-static bool are_sound(const struct log_batch *lines)
+/* Return whether all stream indexes and text offsets are valid. */
+static bool lines_are_valid(const struct log_batch *lines)
 {
     uint32_t end = 0;
 
@@ -256,18 +257,18 @@ static bool are_sound(const struct log_batch *lines)
 
 _Static_assert(sizeof(struct head) % _Alignof(struct log_line) == 0, "lines are read in place");
 
-int log_batch_view(struct buffer *packed, bool has_differences, struct log_batch *out)
+int log_batch_view(struct buffer *packed, bool is_delta_encoded, struct log_batch *out)
 {
     struct bytes rest = {packed->base, packed->len};
     struct head head;
 
-    if (!take(&rest, &head, sizeof head) || rest.len / sizeof *out->items < head.lines ||
+    if (!read_bytes(&rest, &head, sizeof head) || rest.len / sizeof *out->items < head.lines ||
         rest.len - head.lines * sizeof *out->items != head.text)
         return err_new(-EUCLEAN);
     out->items = (void *)(packed->base + sizeof head);
     out->count = head.lines;
-    if (has_differences)
-        add_up(out->items, out->count);
+    if (is_delta_encoded)
+        decode_deltas(out->items, out->count);
     out->text = (struct buffer){.base = packed->base + packed->len - head.text, .len = head.text};
-    return are_sound(out) ? 0 : err_new(-EUCLEAN);
+    return lines_are_valid(out) ? 0 : err_new(-EUCLEAN);
 }

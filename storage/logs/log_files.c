@@ -21,15 +21,15 @@ char *store_file_path(const char *dir, uint64_t number, bool is_finished)
 
 /* ---- reading */
 
-int chunk_place_read(const char *dir, const struct chunk_place *place, size_t len,
-                     struct buffer *out)
+int chunk_location_read(const char *dir, const struct chunk_location *location, size_t len,
+                        struct buffer *out)
 {
-    scope(text_free) char *path = store_file_path(dir, place->file, true);
+    scope(text_free) char *path = store_file_path(dir, location->file, true);
     scope(file_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0)
         return err_new(-errno);
-    return err_up(file_read_at(fd, place->at + CHUNK_HEAD_BYTES, len, out));
+    return err_up(file_read_at(fd, location->at + CHUNK_HEAD_BYTES, len, out));
 }
 
 /* ---- the index */
@@ -41,7 +41,7 @@ static void add_chunk(struct store_files *files, const struct chunk_head *head, 
         files->chunk_cap = files->chunk_cap ? 2 * files->chunk_cap : 64;
         files->chunks = mem_resize(files->chunks, files->chunk_cap, sizeof *files->chunks);
     }
-    files->chunks[files->chunk_count++] = (struct chunk_place){*head, file, at};
+    files->chunks[files->chunk_count++] = (struct chunk_location){*head, file, at};
 }
 
 static void add_file(struct store_files *files, uint64_t number)
@@ -52,7 +52,7 @@ static void add_file(struct store_files *files, uint64_t number)
         files->last = number;
 }
 
-/* What a chunk takes of a finished file: whole blocks, so that it can be cut out. */
+/* Return a chunk's size in a finished file. It uses whole blocks, so that it can be punched out. */
 static uint64_t chunk_bytes(const struct chunk_head *head)
 {
     uint64_t bytes = CHUNK_HEAD_BYTES + chunk_body_len(head);
@@ -68,7 +68,7 @@ static bool is_zero(const uint8_t *head)
     return true;
 }
 
-/* Find the chunks of a finished file by their heads. Where one was cut out there are zeroes. */
+/* Find the chunks of a finished file by their headers. A removed chunk reads as zeroes. */
 static void index_chunks(struct store_files *files, uint64_t number, int fd)
 {
     struct store_file *file = &files->files[files->file_count - 1];
@@ -116,7 +116,7 @@ static int compare(const void *a, const void *b)
     return (*first > *second) - (*first < *second);
 }
 
-/* The files of one kind, by number. */
+/* List the numbers of the finished or unfinished files, sorted. */
 static int list_files(const char *path, bool is_finished, struct numbers *out)
 {
     scope(directory_close) DIR *dir = opendir(path);
@@ -148,28 +148,28 @@ static bool is_among(const struct numbers *numbers, uint64_t number)
 int store_files_open(const char *dir, struct store_files *out,
                      int (*open_file)(void *context, uint64_t number), void *context)
 {
-    struct numbers finished = {0}, others = {0};
+    struct numbers finished = {0}, unfinished = {0};
     int r = directory_make(dir);
 
     *out = (struct store_files){.dir = mem_string(dir)};
     if (r == 0)
         r = list_files(dir, true, &finished);
     if (r == 0)
-        r = list_files(dir, false, &others);
+        r = list_files(dir, false, &unfinished);
     for (size_t i = 0; r == 0 && i < finished.count; i++)
         index_file(out, finished.items[i]);
-    for (size_t i = 0; r == 0 && i < others.count; i++) {
-        scope(text_free) char *path = store_file_path(dir, others.items[i], false);
+    for (size_t i = 0; r == 0 && i < unfinished.count; i++) {
+        scope(text_free) char *path = store_file_path(dir, unfinished.items[i], false);
 
-        if (others.items[i] > out->last)
-            out->last = others.items[i];
-        if (is_among(&finished, others.items[i]))
-            unlink(path); /* All that it has is in the finished file. */
+        if (unfinished.items[i] > out->last)
+            out->last = unfinished.items[i];
+        if (is_among(&finished, unfinished.items[i]))
+            unlink(path); /* The finished file has all its lines. */
         else
-            r = open_file(context, others.items[i]);
+            r = open_file(context, unfinished.items[i]);
     }
     free(finished.items);
-    free(others.items);
+    free(unfinished.items);
     if (r < 0)
         store_files_close(out);
     return err_up(r);
@@ -201,10 +201,10 @@ int store_file_append(int fd, struct bytes bytes)
 
 void store_file_pad(struct buffer *chunks)
 {
-    size_t over = chunks->len % STORE_BLOCK;
+    size_t remainder = chunks->len % STORE_BLOCK;
 
-    if (over > 0)
-        memset(buffer_extend(chunks, STORE_BLOCK - over), 0, STORE_BLOCK - over);
+    if (remainder > 0)
+        memset(buffer_extend(chunks, STORE_BLOCK - remainder), 0, STORE_BLOCK - remainder);
 }
 
 int store_files_add(struct store_files *files, uint64_t number, struct bytes chunks)
@@ -228,8 +228,8 @@ uint64_t store_files_bytes(const struct store_files *files)
     return bytes;
 }
 
-/* Chunks of a file that is gone leave the index. Returns how many lines they had. */
-static uint64_t forget_file(struct store_files *files, size_t index)
+/* Remove a file, and drop its chunks from the index. Returns how many lines they had. */
+static uint64_t remove_file(struct store_files *files, size_t index)
 {
     scope(text_free) char *path = store_file_path(files->dir, files->files[index].number, true);
     uint64_t number = files->files[index].number, lines = 0;
@@ -251,23 +251,23 @@ static uint64_t forget_file(struct store_files *files, size_t index)
 
 uint64_t store_files_drop_oldest(struct store_files *files)
 {
-    return files->file_count > 0 ? forget_file(files, 0) : 0;
+    return files->file_count > 0 ? remove_file(files, 0) : 0;
 }
 
-/* The head first, so that half of a chunk is never found again. Where a file system cannot give the
- * space back, that waits until the whole file goes. */
-static bool cut_out(const char *dir, const struct chunk_place *place)
+/* Zero the header first, so that a partial chunk is never found again. If the file system cannot
+ * punch holes, the space is freed when the whole file is removed. */
+static bool punch_out(const char *dir, const struct chunk_location *location)
 {
-    static const uint8_t nothing[CHUNK_HEAD_BYTES];
-    scope(text_free) char *path = store_file_path(dir, place->file, true);
+    static const uint8_t zeroes[CHUNK_HEAD_BYTES];
+    scope(text_free) char *path = store_file_path(dir, location->file, true);
     int fd = open(path, O_WRONLY | O_CLOEXEC);
-    bool is_cut = fd >= 0 && pwrite(fd, nothing, sizeof nothing, (off_t)place->at) > 0 &&
-                  fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)place->at,
-                            (off_t)chunk_bytes(&place->head)) == 0;
+    bool is_punched = fd >= 0 && pwrite(fd, zeroes, sizeof zeroes, (off_t)location->at) > 0 &&
+                      fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)location->at,
+                                (off_t)chunk_bytes(&location->head)) == 0;
 
     if (fd >= 0)
         close(fd);
-    return is_cut;
+    return is_punched;
 }
 
 static struct store_file *file_of(struct store_files *files, uint64_t number)
@@ -286,24 +286,25 @@ static bool has_chunks(const struct store_files *files, uint64_t number)
     return false;
 }
 
-void store_files_cut(struct store_files *files,
-                     bool (*is_gone)(void *context, const struct chunk_head *head), void *context)
+void store_files_remove_chunks(struct store_files *files,
+                               bool (*is_expired)(void *context, const struct chunk_head *head),
+                               void *context)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < files->chunk_count; i++) {
-        const struct chunk_place *place = &files->chunks[i];
-        struct store_file *file = file_of(files, place->file);
+        const struct chunk_location *location = &files->chunks[i];
+        struct store_file *file = file_of(files, location->file);
 
-        if (!is_gone(context, &place->head))
-            files->chunks[kept++] = *place;
-        else if (cut_out(files->dir, place) && file)
-            file->bytes -= chunk_bytes(&place->head);
+        if (!is_expired(context, &location->head))
+            files->chunks[kept++] = *location;
+        else if (punch_out(files->dir, location) && file)
+            file->bytes -= chunk_bytes(&location->head);
     }
     if (kept == files->chunk_count)
         return;
     files->chunk_count = kept;
     for (size_t i = files->file_count; i-- > 0;)
         if (!has_chunks(files, files->files[i].number))
-            forget_file(files, i);
+            remove_file(files, i);
 }

@@ -1,4 +1,4 @@
-/* Searches of a log store, and what it knows of streams. */
+/* Searches a log store, and lists its streams. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +15,8 @@ static bool wants_stream(const struct log_search *search, const char *name)
     return !search->wants_stream || search->wants_stream(search->context, name);
 }
 
-/* For each stream, from which time of arrival on its lines count; UINT64_MAX: they do not. */
+/* Return, for each stream, the ingestion time after which its lines count, or UINT64_MAX if none
+ * do. */
 static uint64_t *find_wanted(const struct log_search *search, const struct log_batch *lines,
                              struct log_batch *deleted)
 {
@@ -32,7 +33,7 @@ static uint64_t *find_wanted(const struct log_search *search, const struct log_b
     return wanted;
 }
 
-/* The line that has this byte of the text. */
+/* Return the line that contains this byte of the text. */
 static size_t line_at(const struct log_batch *lines, size_t at)
 {
     size_t low = 0, high = lines->count;
@@ -48,7 +49,7 @@ static size_t line_at(const struct log_batch *lines, size_t at)
     return low;
 }
 
-/* The first line from this one on that may have the words that are sought. */
+/* Return the first line from `from` on that may contain the search words. */
 static size_t next_line(const struct log_search *search, const struct log_batch *lines, size_t from)
 {
     size_t begin = from > 0 ? lines->items[from - 1].end : 0;
@@ -56,8 +57,8 @@ static size_t next_line(const struct log_search *search, const struct log_batch 
 
     if (search->word_count == 0 || from >= lines->count || lines->text.len == 0)
         return from;
-    found = piece_find((struct bytes){lines->text.base + begin, lines->text.len - begin},
-                       (struct bytes){search->words[0], strlen(search->words[0])});
+    found = substring_find((struct bytes){lines->text.base + begin, lines->text.len - begin},
+                           (struct bytes){search->words[0], strlen(search->words[0])});
     return found ? line_at(lines, (size_t)(found - lines->text.base)) : lines->count;
 }
 
@@ -79,7 +80,8 @@ static void search_lines(const struct log_search *search, const struct log_batch
     free(wanted);
 }
 
-/* The filter has whole words. Those at the ends of a piece may be parts of longer ones. */
+/* The filter holds whole words, and those at the ends of a search string may be parts of longer
+ * ones. */
 static bool filter_admits(const struct log_search *search, struct bytes filter)
 {
     for (size_t i = 0; i < search->word_count; i++) {
@@ -93,32 +95,32 @@ static bool filter_admits(const struct log_search *search, struct bytes filter)
     return !search->stream || word_filter_admits_name(filter, search->stream);
 }
 
-/* What a store had of a group at one time. Files may be finished or go meanwhile. */
-struct sight {
+/* A snapshot of a store's data for one group. Files may be finished or removed meanwhile. */
+struct group_view {
     struct log_batch deleted;
-    struct open_view open[2]; /* The older one first. Of all groups. */
-    struct chunk_place *places;
-    size_t place_count;
+    struct open_view open[2]; /* The older one first. They hold all groups. */
+    struct chunk_location *locations;
+    size_t location_count;
 };
 
 static int by_oldest(const void *a, const void *b)
 {
-    const struct chunk_place *first = a, *second = b;
+    const struct chunk_location *first = a, *second = b;
 
     return (first->head.oldest_ms > second->head.oldest_ms) -
            (first->head.oldest_ms < second->head.oldest_ms);
 }
 
-static void find_places(const struct store_files *files, uint64_t group, struct sight *out)
+static void find_locations(const struct store_files *files, uint64_t group, struct group_view *out)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < files->chunk_count; i++)
         count += files->chunks[i].head.group == group;
-    out->places = mem_new_array(struct chunk_place, count + 1);
+    out->locations = mem_new_array(struct chunk_location, count + 1);
     for (size_t i = 0; i < files->chunk_count; i++)
         if (files->chunks[i].head.group == group)
-            out->places[out->place_count++] = files->chunks[i];
+            out->locations[out->location_count++] = files->chunks[i];
 }
 
 /* Call with the lock held. */
@@ -130,27 +132,28 @@ static void add_deleted(const struct log_store *store, uint64_t group, struct lo
         log_batch_merge_streams(out, deleted);
 }
 
-static void sight_init(struct sight *sight, struct log_store *store, uint64_t group)
+static void group_view_init(struct group_view *group_view, struct log_store *store, uint64_t group)
 {
     pthread_mutex_lock(&store->lock);
-    add_deleted(store, group, &sight->deleted);
-    sight->open[0] = open_file_view(store->full);
-    sight->open[1] = open_file_view(store->current);
-    find_places(&store->files, group, sight);
+    add_deleted(store, group, &group_view->deleted);
+    group_view->open[0] = open_file_view(store->full);
+    group_view->open[1] = open_file_view(store->current);
+    find_locations(&store->files, group, group_view);
     pthread_mutex_unlock(&store->lock);
-    qsort(sight->places, sight->place_count, sizeof *sight->places, by_oldest);
+    qsort(group_view->locations, group_view->location_count, sizeof *group_view->locations,
+          by_oldest);
 }
 
-static void sight_fini(struct sight *sight)
+static void group_view_fini(struct group_view *group_view)
 {
-    log_batch_fini(&sight->deleted);
-    open_file_release(sight->open[0].file);
-    open_file_release(sight->open[1].file);
-    free(sight->places);
+    log_batch_fini(&group_view->deleted);
+    open_file_release(group_view->open[0].file);
+    open_file_release(group_view->open[1].file);
+    free(group_view->locations);
 }
 
-/* A chunk whose file has gone meanwhile is not damaged. */
-static void note_damaged(struct log_store *store, int r)
+/* A chunk whose file was removed meanwhile is not damaged. */
+static void count_damaged(struct log_store *store, int r)
 {
     if (r == -ENOENT)
         return;
@@ -159,12 +162,12 @@ static void note_damaged(struct log_store *store, int r)
     pthread_mutex_unlock(&store->lock);
 }
 
-/* A search under way. Its memory serves one chunk after the other. */
+/* A search in progress. The buffers are reused from chunk to chunk. */
 struct scan {
     struct log_store *store;
     const struct log_search *search;
     struct log_page *page;
-    struct sight sight;
+    struct group_view group_view;
     struct buffer body, filter;
     struct chunk_lines chunk;
 };
@@ -175,41 +178,41 @@ static bool wants_span(const struct scan *scan, uint64_t oldest_ms, uint64_t new
            log_page_wants(scan->page, oldest_ms, newest_ms);
 }
 
-/* Read the beginning of a chunk's body, in place of the last one. */
-static int read_body(struct scan *scan, const struct chunk_place *place, size_t len,
+/* Read the start of a chunk's body, replacing the previous one. */
+static int read_body(struct scan *scan, const struct chunk_location *location, size_t len,
                      struct bytes *out)
 {
     int r;
 
     buffer_clear(&scan->body);
-    r = chunk_place_read(scan->store->dir, place, len, &scan->body);
+    r = chunk_location_read(scan->store->dir, location, len, &scan->body);
     *out = (struct bytes){scan->body.base, scan->body.len};
     return err_up(r);
 }
 
-static void search_chunk(struct scan *scan, const struct chunk_place *place)
+static void search_chunk(struct scan *scan, const struct chunk_location *location)
 {
     struct keyring *keys = scan->store->config.keys;
     struct bytes body;
-    int r = read_body(scan, place, place->head.filter_len, &body);
+    int r = read_body(scan, location, location->head.filter_len, &body);
 
     buffer_clear(&scan->filter);
     if (r == 0)
-        r = chunk_read_filter(&place->head, body, keys, &scan->filter);
+        r = chunk_read_filter(&location->head, body, keys, &scan->filter);
     if (r == 0 && !filter_admits(scan->search, (struct bytes){scan->filter.base, scan->filter.len}))
         return;
     if (r == 0)
-        r = read_body(scan, place, chunk_body_len(&place->head), &body);
+        r = read_body(scan, location, chunk_body_len(&location->head), &body);
     if (r == 0)
-        r = chunk_read_lines(&place->head, body, keys, &scan->chunk);
+        r = chunk_read_lines(&location->head, body, keys, &scan->chunk);
     if (r < 0)
-        note_damaged(scan->store, r);
+        count_damaged(scan->store, r);
     else
-        search_lines(scan->search, &scan->chunk.lines, &scan->sight.deleted, scan->page);
+        search_lines(scan->search, &scan->chunk.lines, &scan->group_view.deleted, scan->page);
 }
 
-/* Chunks are in the order of their oldest lines, so the rest has none before this one's. */
-static void stop_if_due(struct scan *scan, const struct chunk_place *next)
+/* Chunks are sorted by their oldest line, so no remaining chunk has an earlier line than `next`. */
+static void stop_if_due(struct scan *scan, const struct chunk_location *next)
 {
     const struct log_search *search = scan->search;
     uint64_t oldest_ms = next->head.oldest_ms;
@@ -221,17 +224,17 @@ static void stop_if_due(struct scan *scan, const struct chunk_place *next)
 
 static void search_finished(struct scan *scan)
 {
-    size_t count = scan->sight.place_count;
+    size_t count = scan->group_view.location_count;
 
     for (size_t i = 0; i < count; i++) {
-        const struct chunk_place *place =
-            &scan->sight.places[scan->page->backward ? count - 1 - i : i];
+        const struct chunk_location *location =
+            &scan->group_view.locations[scan->page->backward ? count - 1 - i : i];
 
-        if (!wants_span(scan, place->head.oldest_ms, place->head.newest_ms))
+        if (!wants_span(scan, location->head.oldest_ms, location->head.newest_ms))
             continue;
-        stop_if_due(scan, place);
-        if (log_page_wants(scan->page, place->head.oldest_ms, place->head.newest_ms))
-            search_chunk(scan, place);
+        stop_if_due(scan, location);
+        if (log_page_wants(scan->page, location->head.oldest_ms, location->head.newest_ms))
+            search_chunk(scan, location);
     }
 }
 
@@ -240,23 +243,23 @@ static void search_open(struct scan *scan, const struct open_view *view)
     for (const struct held_batch *batch = view->first; batch; batch = open_view_next(view, batch))
         if (batch->group == scan->search->group &&
             wants_span(scan, batch->lines.oldest_ms, batch->lines.newest_ms))
-            search_lines(scan->search, &batch->lines, &scan->sight.deleted, scan->page);
+            search_lines(scan->search, &batch->lines, &scan->group_view.deleted, scan->page);
 }
 
-/* It begins at the end that the page wants, which is then full early and passes over the rest. */
+/* Starts at the end that the page wants, so that it fills early and the rest is skipped. */
 void log_store_search(struct log_store *store, const struct log_search *search,
                       struct log_page *page)
 {
     struct scan scan = {.store = store, .search = search, .page = page};
 
-    sight_init(&scan.sight, store, search->group);
+    group_view_init(&scan.group_view, store, search->group);
     if (!page->backward)
         search_finished(&scan);
-    search_open(&scan, &scan.sight.open[page->backward]);
-    search_open(&scan, &scan.sight.open[!page->backward]);
+    search_open(&scan, &scan.group_view.open[page->backward]);
+    search_open(&scan, &scan.group_view.open[!page->backward]);
     if (page->backward)
         search_finished(&scan);
-    sight_fini(&scan.sight);
+    group_view_fini(&scan.group_view);
     buffer_fini(&scan.body);
     buffer_fini(&scan.filter);
     chunk_lines_fini(&scan.chunk);
@@ -264,15 +267,16 @@ void log_store_search(struct log_store *store, const struct log_search *search,
 
 /* ---- streams */
 
-int log_store_read_streams(const struct log_store *store, const struct chunk_place *place,
+int log_store_read_streams(const struct log_store *store, const struct chunk_location *location,
                            struct log_batch *out)
 {
     scope(buffer_fini) struct buffer body = {0};
-    int r = chunk_place_read(store->dir, place,
-                             (size_t)place->head.filter_len + place->head.streams_len, &body);
+    int r =
+        chunk_location_read(store->dir, location,
+                            (size_t)location->head.filter_len + location->head.streams_len, &body);
 
     return r < 0 ? err_up(r)
-                 : err_up(chunk_read_streams(&place->head, (struct bytes){body.base, body.len},
+                 : err_up(chunk_read_streams(&location->head, (struct bytes){body.base, body.len},
                                              store->config.keys, out));
 }
 
@@ -286,7 +290,7 @@ static void add_open_streams(const struct open_view *view, uint64_t group, struc
 void log_store_streams(struct log_store *store, uint64_t group, bool only_deleted,
                        struct log_batch *out)
 {
-    struct sight sight = {0};
+    struct group_view group_view = {0};
 
     if (only_deleted) {
         pthread_mutex_lock(&store->lock);
@@ -294,18 +298,18 @@ void log_store_streams(struct log_store *store, uint64_t group, bool only_delete
         pthread_mutex_unlock(&store->lock);
         return;
     }
-    sight_init(&sight, store, group);
-    log_batch_merge_streams(out, &sight.deleted);
-    add_open_streams(&sight.open[0], group, out);
-    add_open_streams(&sight.open[1], group, out);
-    for (size_t i = 0; i < sight.place_count; i++) {
+    group_view_init(&group_view, store, group);
+    log_batch_merge_streams(out, &group_view.deleted);
+    add_open_streams(&group_view.open[0], group, out);
+    add_open_streams(&group_view.open[1], group, out);
+    for (size_t i = 0; i < group_view.location_count; i++) {
         scope(log_batch_fini) struct log_batch streams = {0};
-        int r = log_store_read_streams(store, &sight.places[i], &streams);
+        int r = log_store_read_streams(store, &group_view.locations[i], &streams);
 
         if (r < 0)
-            note_damaged(store, r);
+            count_damaged(store, r);
         else
             log_batch_merge_streams(out, &streams);
     }
-    sight_fini(&sight);
+    group_view_fini(&group_view);
 }

@@ -9,13 +9,15 @@
 #include "proto/base/must.h"
 
 enum {
-    FILES_LEAST = 4, /* A small store has about so many, so that the oldest is not all it has. */
-    OVERFULL = 2,    /* So many times memory_bytes may come before the file is finished. */
+    /* A small store has about this many files, so that the oldest is not all of it. */
+    FILES_MIN = 4,
+    /* An open file may grow to this multiple of memory_bytes before it is finished. */
+    OVERFULL = 2,
 };
 
 static struct keyring *sealing_keys(const struct log_store *store)
 {
-    return store->config.enciphers ? store->config.keys : NULL;
+    return store->config.encrypts ? store->config.keys : NULL;
 }
 
 /* ---- deleted streams */
@@ -39,8 +41,8 @@ static struct log_batch *get_deleted(struct log_store *store, uint64_t group)
     return &store->deleted[store->deleted_count++].streams;
 }
 
-/* Remember which streams were deleted: a search has to know, whatever chunks it looks at. */
-static void note_deleted(struct log_store *store, uint64_t group, const struct log_batch *lines)
+/* Record which streams were deleted. A search needs that, whichever chunks it reads. */
+static void record_deleted(struct log_store *store, uint64_t group, const struct log_batch *lines)
 {
     for (size_t i = 0; i < lines->stream_count; i++) {
         const struct log_stream_entry *from = &lines->streams[i];
@@ -56,19 +58,20 @@ static void note_deleted(struct log_store *store, uint64_t group, const struct l
 
 /* ---- appending */
 
-/* Write to the current file, and let searches see the lines. Takes batch, on failure too. Gives a
- * reference to the file. */
+/* Write to the current file, and make the lines visible to searches. Takes ownership of `batch`,
+ * even on failure. The caller releases *out. */
 static int write_batch(struct log_store *store, struct bytes chunk, struct held_batch *batch,
                        struct open_file **out)
 {
     int r;
 
     pthread_mutex_lock(&store->writing);
-    r = store->current->weight >= store->most_weight ? err_new(-ENOBUFS)
-                                                     : open_file_write(store->current, chunk);
+    r = store->current->memory_bytes >= store->max_memory_bytes
+            ? err_new(-ENOBUFS)
+            : open_file_write(store->current, chunk);
     if (r == 0) {
         pthread_mutex_lock(&store->lock);
-        note_deleted(store, batch->group, &batch->lines);
+        record_deleted(store, batch->group, &batch->lines);
         store->counts.lines += batch->lines.count;
         open_file_add(store->current, chunk.len, steal(batch));
         *out = open_file_view(store->current).file;
@@ -101,13 +104,13 @@ bool log_store_is_full(struct log_store *store)
     bool is_full;
 
     pthread_mutex_lock(&store->lock);
-    is_full = store->full || store->current->weight >= store->config.memory_bytes;
+    is_full = store->full || store->current->memory_bytes >= store->config.memory_bytes;
     pthread_mutex_unlock(&store->lock);
     return is_full;
 }
 
-/* Let lines go to a new file, if there are some in this one. */
-static int begin_file(struct log_store *store)
+/* Switch to a new file, unless the current one is empty. */
+static int rotate_file(struct log_store *store)
 {
     struct open_file *next;
     bool is_empty;
@@ -130,7 +133,7 @@ static int begin_file(struct log_store *store)
     return 0;
 }
 
-/* Write the lines of an open file to a finished one, which takes its place on the disk. */
+/* Write the lines of an open file to a finished file, which replaces it on disk. */
 static int write_finished(const struct log_store *store, const struct open_file *file,
                           struct store_files *files)
 {
@@ -146,12 +149,12 @@ static int write_finished(const struct log_store *store, const struct open_file 
     return err_up(r);
 }
 
-/* Returns how many lines had to go. */
-static uint64_t bound_files(const struct log_store *store, struct store_files *files)
+/* Enforce the size limit. Returns how many lines were dropped. */
+static uint64_t enforce_size_limit(const struct log_store *store, struct store_files *files)
 {
     uint64_t dropped = 0;
 
-    while (files->file_count > 1 && store_files_bytes(files) > store->config.most_bytes)
+    while (files->file_count > 1 && store_files_bytes(files) > store->config.max_bytes)
         dropped += store_files_drop_oldest(files);
     return dropped;
 }
@@ -169,7 +172,7 @@ int log_store_finish(struct log_store *store)
     scope(store_files_close) struct store_files files = {0};
     struct open_file *finished;
     uint64_t dropped;
-    int r = store->full ? 0 : begin_file(store);
+    int r = store->full ? 0 : rotate_file(store);
 
     if (r < 0 || !store->full)
         return err_up(r);
@@ -177,7 +180,7 @@ int log_store_finish(struct log_store *store)
     r = write_finished(store, store->full, &files);
     if (r < 0)
         return err_up(r);
-    dropped = bound_files(store, &files);
+    dropped = enforce_size_limit(store, &files);
     pthread_mutex_lock(&store->lock);
     swap_files(&store->files, &files);
     finished = steal(store->full);
@@ -187,29 +190,29 @@ int log_store_finish(struct log_store *store)
     return 0;
 }
 
-/* ---- what is over */
+/* ---- expiry */
 
-struct tidying {
+struct expiry {
     uint64_t (*keep_from_ms)(void *context, uint64_t group);
     void *context;
 };
 
-static bool is_gone(void *context, const struct chunk_head *head)
+static bool is_expired(void *context, const struct chunk_head *head)
 {
-    const struct tidying *tidying = context;
-    uint64_t from_ms = tidying->keep_from_ms(tidying->context, head->group);
+    const struct expiry *expiry = context;
+    uint64_t from_ms = expiry->keep_from_ms(expiry->context, head->group);
 
     return from_ms == UINT64_MAX || (head->lines > 0 && head->newest_ms < from_ms);
 }
 
-void log_store_tidy(struct log_store *store,
-                    uint64_t (*keep_from_ms)(void *context, uint64_t group), void *context)
+void log_store_expire(struct log_store *store,
+                      uint64_t (*keep_from_ms)(void *context, uint64_t group), void *context)
 {
     scope(store_files_close) struct store_files files = {0};
-    struct tidying tidying = {keep_from_ms, context};
+    struct expiry expiry = {keep_from_ms, context};
 
     store_files_copy(&store->files, &files);
-    store_files_cut(&files, is_gone, &tidying);
+    store_files_remove_chunks(&files, is_expired, &expiry);
     pthread_mutex_lock(&store->lock);
     swap_files(&store->files, &files);
     pthread_mutex_unlock(&store->lock);
@@ -225,10 +228,10 @@ void log_store_counts(struct log_store *store, struct log_store_counts *out)
     pthread_mutex_unlock(&store->lock);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* Finish a file of an earlier process. */
-static int take_over(void *context, uint64_t number)
+/* Finish a file that an earlier process left open. */
+static int recover_file(void *context, uint64_t number)
 {
     struct log_store *store = context;
     struct open_file *file =
@@ -243,16 +246,16 @@ static void find_deleted(struct log_store *store)
 {
     for (size_t i = 0; i < store->files.chunk_count; i++) {
         scope(log_batch_fini) struct log_batch streams = {0};
-        const struct chunk_place *place = &store->files.chunks[i];
+        const struct chunk_location *place = &store->files.chunks[i];
 
-        if (place->head.deletes && log_store_read_streams(store, place, &streams) == 0)
-            note_deleted(store, place->head.group, &streams);
+        if (place->head.has_deletions && log_store_read_streams(store, place, &streams) == 0)
+            record_deleted(store, place->head.group, &streams);
     }
 }
 
-static size_t default_memory(uint64_t most_bytes)
+static size_t default_memory(uint64_t max_bytes)
 {
-    uint64_t share = most_bytes / FILES_LEAST + 1;
+    uint64_t share = max_bytes / FILES_MIN + 1;
 
     return share < LOG_STORE_MEMORY ? (size_t)share : LOG_STORE_MEMORY;
 }
@@ -264,15 +267,15 @@ int log_store_open(const struct log_store_config *config, struct log_store **out
 
     store->config = *config;
     store->dir = mem_string(config->dir);
-    store->most_weight =
+    store->max_memory_bytes =
         OVERFULL * (config->memory_bytes ? config->memory_bytes : LOG_STORE_MEMORY);
     if (store->config.memory_bytes == 0)
-        store->config.memory_bytes = default_memory(config->most_bytes);
+        store->config.memory_bytes = default_memory(config->max_bytes);
     must_succeed(pthread_mutex_init(&store->writing, NULL));
     must_succeed(pthread_mutex_init(&store->lock, NULL));
-    r = store_files_open(store->dir, &store->files, take_over, store);
+    r = store_files_open(store->dir, &store->files, recover_file, store);
     if (r == 0) {
-        store->counts.dropped = bound_files(store, &store->files);
+        store->counts.dropped = enforce_size_limit(store, &store->files);
         find_deleted(store);
         r = open_file_create(store->dir, store->files.last + 1, &store->current);
     }

@@ -12,8 +12,8 @@
 #include "storage/logs/log_files.h"
 
 enum {
-    CHUNK_TEXT_BYTES = 4 << 20, /* Of a large chunk, but for its last batch. */
-    BATCH_BYTES = 512,          /* What a batch and a stream take of memory beside their lines. */
+    CHUNK_TEXT_BYTES = 4 << 20, /* Text in a large chunk, not counting its last batch. */
+    BATCH_BYTES = 512,          /* Memory overhead of a batch and of a stream. */
     STREAM_BYTES = 128,
 };
 
@@ -45,8 +45,8 @@ void open_file_add(struct open_file *file, size_t chunk_len, struct held_batch *
         file->first = batch;
     file->last = batch;
     file->written += chunk_len;
-    file->weight += BATCH_BYTES + lines->text.cap + lines->cap * sizeof *lines->items +
-                    lines->stream_count * STREAM_BYTES;
+    file->memory_bytes += BATCH_BYTES + lines->text.cap + lines->cap * sizeof *lines->items +
+                          lines->stream_count * STREAM_BYTES;
 }
 
 struct open_view open_file_view(struct open_file *file)
@@ -123,7 +123,7 @@ void open_file_release(struct open_file *file)
     free(file);
 }
 
-/* What a failed write has left is cut off, or else the next one writes over it. */
+/* Truncates what a failed write left behind; failing that, the next write overwrites it. */
 int open_file_write(struct open_file *file, struct bytes chunk)
 {
     int r = lseek(file->fd, (off_t)file->written, SEEK_SET) < 0
@@ -147,15 +147,15 @@ static void end_chunk(uint64_t group, struct log_batch *lines, struct keyring *k
     log_batch_fini(lines);
 }
 
-/* A batch of a file, and which one it is. */
-struct turn {
+/* A batch and its position in the file, for a stable sort. */
+struct sort_entry {
     const struct held_batch *batch;
     size_t index;
 };
 
 static int by_group(const void *a, const void *b)
 {
-    const struct turn *first = a, *second = b;
+    const struct sort_entry *first = a, *second = b;
 
     if (first->batch->group != second->batch->group)
         return first->batch->group < second->batch->group ? -1 : 1;
@@ -165,23 +165,23 @@ static int by_group(const void *a, const void *b)
 void open_file_pack(const struct open_file *file, struct keyring *keys, struct buffer *out)
 {
     struct log_batch lines = {0};
-    struct turn *turns;
+    struct sort_entry *entries;
     size_t count = 0;
 
     for (const struct held_batch *batch = file->first; batch; batch = batch->next)
         count++;
-    turns = mem_new_array(struct turn, count + 1);
+    entries = mem_new_array(struct sort_entry, count + 1);
     count = 0;
     for (const struct held_batch *batch = file->first; batch; batch = batch->next, count++)
-        turns[count] = (struct turn){batch, count};
-    qsort(turns, count, sizeof *turns, by_group);
+        entries[count] = (struct sort_entry){batch, count};
+    qsort(entries, count, sizeof *entries, by_group);
     for (size_t i = 0; i < count; i++) {
-        const struct held_batch *batch = turns[i].batch;
+        const struct held_batch *batch = entries[i].batch;
 
         log_batch_merge(&lines, &batch->lines);
         if (lines.text.len >= CHUNK_TEXT_BYTES || i + 1 == count ||
-            turns[i + 1].batch->group != batch->group)
+            entries[i + 1].batch->group != batch->group)
             end_chunk(batch->group, &lines, keys, out);
     }
-    free(turns);
+    free(entries);
 }

@@ -5,7 +5,7 @@
 
 #include "proto/base/mem.h"
 
-enum { LINE_BYTES = 48 }; /* What a line costs beside its text. */
+enum { LINE_BYTES = 48 }; /* Overhead of a line besides its text. */
 
 static void found_fini(struct log_found *found)
 {
@@ -31,20 +31,20 @@ int log_line_compare(const struct log_line *a, const struct log_line *b)
     return (a->id.low > b->id.low) - (a->id.low < b->id.low);
 }
 
-static int forward(const void *a, const void *b)
+static int compare_forward(const void *a, const void *b)
 {
     return log_line_compare(&((const struct log_found *)a)->line,
                             &((const struct log_found *)b)->line);
 }
 
-static int backward(const void *a, const void *b)
+static int compare_backward(const void *a, const void *b)
 {
-    return forward(b, a);
+    return compare_forward(b, a);
 }
 
 bool log_page_wants(const struct log_page *page, uint64_t oldest_ms, uint64_t newest_ms)
 {
-    if (!page->is_cut)
+    if (!page->is_truncated)
         return true;
     return page->backward ? newest_ms >= page->bound.time_ms : oldest_ms <= page->bound.time_ms;
 }
@@ -54,14 +54,15 @@ static size_t cost(const struct log_found *found)
     return LINE_BYTES + found->len + strlen(found->stream);
 }
 
-/* Sort, drop what is there twice, and what is too much. */
-static void settle(struct log_page *page)
+/* Sort, and drop duplicates and lines over the limits. */
+static void compact(struct log_page *page)
 {
     size_t kept = 0, bytes = 0, i;
 
     if (page->count == 0)
         return;
-    qsort(page->items, page->count, sizeof *page->items, page->backward ? backward : forward);
+    qsort(page->items, page->count, sizeof *page->items,
+          page->backward ? compare_backward : compare_forward);
     for (i = 0; i < page->count; i++) {
         struct log_found *found = &page->items[i];
 
@@ -69,13 +70,13 @@ static void settle(struct log_page *page)
             found_fini(found);
             continue;
         }
-        if (kept == page->most_lines || (kept > 0 && bytes + cost(found) > page->most_bytes))
+        if (kept == page->max_lines || (kept > 0 && bytes + cost(found) > page->max_bytes))
             break;
         bytes += cost(found);
         page->items[kept++] = *found;
     }
     if (i < page->count) {
-        page->is_cut = true;
+        page->is_truncated = true;
         page->is_stopped = false;
         page->bound = page->items[kept - 1].line;
     }
@@ -90,7 +91,7 @@ void log_page_add(struct log_page *page, const struct log_line *line, const char
 {
     struct log_found *found;
 
-    if (page->is_cut && (log_line_compare(line, &page->bound) > 0) != page->backward)
+    if (page->is_truncated && (log_line_compare(line, &page->bound) > 0) != page->backward)
         return;
     if (page->count == page->cap) {
         page->cap = page->cap ? 2 * page->cap : 64;
@@ -103,8 +104,8 @@ void log_page_add(struct log_page *page, const struct log_line *line, const char
         memcpy(found->text, text.base, text.len);
     found->text[text.len] = '\0';
     page->bytes += cost(found);
-    if (page->count > 2 * page->most_lines || page->bytes > 2 * page->most_bytes + found->len)
-        settle(page);
+    if (page->count > 2 * page->max_lines || page->bytes > 2 * page->max_bytes + found->len)
+        compact(page);
 }
 
 struct log_line log_time_end(uint64_t time_ms)
@@ -114,14 +115,14 @@ struct log_line log_time_end(uint64_t time_ms)
 
 void log_page_stop_at(struct log_page *page, uint64_t time_ms)
 {
-    settle(page);
-    if (page->is_cut && page->bound.time_ms <= time_ms)
+    compact(page);
+    if (page->is_truncated && page->bound.time_ms <= time_ms)
         return;
     while (page->count > 0 && page->items[page->count - 1].line.time_ms > time_ms) {
         page->bytes -= cost(&page->items[--page->count]);
         found_fini(&page->items[page->count]);
     }
-    page->is_cut = page->is_stopped = true;
+    page->is_truncated = page->is_stopped = true;
     page->bound = log_time_end(time_ms);
 }
 
@@ -134,7 +135,7 @@ bool log_page_was_stopped(const struct log_page *page, uint64_t *out_ms)
 
 void log_page_end(struct log_page *page)
 {
-    settle(page);
+    compact(page);
     for (size_t i = 0; page->backward && i < page->count / 2; i++) {
         struct log_found other = page->items[i];
 

@@ -1,6 +1,7 @@
 /*
- * The first lines of a search, or the last ones: by time, then by id, each once. A page holds a
- * bounded number of them, however many it is given, and says from when on it wants no more.
+ * The first or last lines of a search, ordered by time and then id, without duplicates. A page
+ * holds a bounded number of lines however many it is given, and reports which times it no longer
+ * wants.
  */
 #pragma once
 
@@ -10,46 +11,47 @@
 #include "storage/logs/lines.h"
 
 struct log_found {
-    struct log_line line; /* stream and end mean nothing. */
+    struct log_line line; /* Its `stream` and `end` are unused. */
     char *stream;
     char *text;
     size_t len;
 };
 
 struct log_page {
-    size_t most_lines; /* At least 1. */
-    size_t most_bytes; /* Of texts and names; one line may be longer. */
-    bool backward;     /* The last lines, not the first. */
+    size_t max_lines; /* At least 1. */
+    size_t max_bytes; /* Limit on texts and names. A single line may exceed it. */
+    bool backward;    /* Keep the last lines instead of the first. */
 
-    struct log_found *items; /* In order, once log_page_end() was called. */
+    struct log_found *items; /* Sorted once log_page_end() has been called. */
     size_t count;
-    bool is_cut; /* There was more than it holds. */
+    bool is_truncated; /* There were more lines than it holds. */
 
-    size_t cap, bytes; /* This and the rest are the page's own. */
+    size_t cap, bytes; /* The fields from here on are private. */
     struct log_line bound;
-    bool is_stopped; /* `bound` is the end of a time, and no line. */
+    bool is_stopped; /* `bound` is the end of a millisecond, not a line. */
 };
 
 void log_page_fini(struct log_page *page);
 
-/* Has it room for lines of this time? */
+/* Return whether the page still accepts lines in this time range. */
 bool log_page_wants(const struct log_page *page, uint64_t oldest_ms, uint64_t newest_ms);
 
-/* Copies. */
+/* Add a copy of a line. */
 void log_page_add(struct log_page *page, const struct log_line *line, const char *stream,
                   struct bytes text);
 
-/* Of a page that goes forward: hold no lines after this time, as if it were full with those. */
+/* Make a forward page hold no lines after this time, as if it were full. */
 void log_page_stop_at(struct log_page *page, uint64_t time_ms);
 
-/* Did it end where log_page_stop_at() said, and not before? Then *out_ms is that time. */
+/* If the page ended where log_page_stop_at() said and not earlier, store that time and return
+ * true. */
 bool log_page_was_stopped(const struct log_page *page, uint64_t *out_ms);
 
-/* Put its lines in order, the oldest first. */
+/* Sort the lines, oldest first. */
 void log_page_end(struct log_page *page);
 
-/* By time, then by id. */
+/* Compare by time, then by id. */
 int log_line_compare(const struct log_line *a, const struct log_line *b);
 
-/* The place behind all lines of this time. */
+/* Return the position after all lines of this time. */
 struct log_line log_time_end(uint64_t time_ms);

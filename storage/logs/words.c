@@ -5,16 +5,16 @@
 #include "proto/base/text.h"
 
 enum {
-    TEXT_PER_BYTE = 64, /* A byte of the filter for so many of the text. */
-    LEAST_BYTES = 64,
-    MOST_BYTES = 1 << 20,
+    TEXT_PER_BYTE = 64, /* Bytes of text per byte of filter. */
+    FILTER_MIN_BYTES = 64,
+    FILTER_MAX_BYTES = 1 << 20,
     HASHES = 3,
 };
 
-static bool is_in_word(uint8_t sign)
+static bool is_in_word(uint8_t byte)
 {
-    return sign >= 0x80 || sign == '_' || (sign >= '0' && sign <= '9') ||
-           ((sign | 0x20) >= 'a' && (sign | 0x20) <= 'z');
+    return byte >= 0x80 || byte == '_' || (byte >= '0' && byte <= '9') ||
+           ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
 }
 
 bool word_next(struct bytes text, size_t *at, struct bytes *out)
@@ -31,41 +31,42 @@ bool word_next(struct bytes text, size_t *at, struct bytes *out)
     return out->len > 0;
 }
 
-/* Sixteen bytes that are compared at once, on any processor that can. */
+/* Sixteen bytes that are compared at once, with SIMD where available. */
 typedef uint8_t lanes __attribute__((vector_size(16)));
 
-/* Might one of the sixteen places from here on begin the piece, by its first and last byte? */
-static bool may_begin(const uint8_t *at, const uint8_t *piece, size_t len)
+/* Return whether the needle may start at one of the next sixteen positions, judging by its first
+ * and last byte. */
+static bool may_begin(const uint8_t *at, const uint8_t *needle, size_t len)
 {
     lanes first, last, both;
     uint64_t halves[2];
 
     memcpy(&first, at, sizeof first);
     memcpy(&last, at + len - 1, sizeof last);
-    both = (lanes)((first == piece[0]) & (last == piece[len - 1]));
+    both = (lanes)((first == needle[0]) & (last == needle[len - 1]));
     memcpy(halves, &both, sizeof halves);
     return (halves[0] | halves[1]) != 0;
 }
 
-const uint8_t *piece_find(struct bytes text, struct bytes piece)
+const uint8_t *substring_find(struct bytes text, struct bytes needle)
 {
-    const uint8_t *base = text.base, *sought = piece.base;
+    const uint8_t *base = text.base, *sought = needle.base;
     size_t at = 0, tried = 0;
 
-    /* Where many places look like it, memmem() has the better worst case. */
-    for (; at + sizeof(lanes) + piece.len <= text.len && tried <= at / 8 + 16;
+    /* With many false candidates, switch to memmem(), which has a better worst case. */
+    for (; at + sizeof(lanes) + needle.len <= text.len && tried <= at / 8 + 16;
          at += sizeof(lanes)) {
-        if (!may_begin(base + at, sought, piece.len))
+        if (!may_begin(base + at, sought, needle.len))
             continue;
         for (size_t i = at; i < at + sizeof(lanes); i++) {
-            if (base[i] != sought[0] || base[i + piece.len - 1] != sought[piece.len - 1])
+            if (base[i] != sought[0] || base[i + needle.len - 1] != sought[needle.len - 1])
                 continue;
-            if (memcmp(base + i, sought, piece.len) == 0)
+            if (memcmp(base + i, sought, needle.len) == 0)
                 return base + i;
             tried++;
         }
     }
-    return at < text.len ? memmem(base + at, text.len - at, sought, piece.len) : NULL;
+    return at < text.len ? memmem(base + at, text.len - at, sought, needle.len) : NULL;
 }
 
 static uint64_t hash_of(struct bytes word, uint64_t seed)
@@ -79,13 +80,13 @@ static uint64_t hash_of(struct bytes word, uint64_t seed)
     return hash ^ hash >> 29;
 }
 
-/* The bits of a hash: by its halves, one step after the other. */
-static size_t bit_of(uint64_t hash, unsigned turn, size_t filter_len)
+/* Return a hash's nth bit position, by double hashing with its two halves. */
+static size_t bit_of(uint64_t hash, unsigned nth, size_t filter_len)
 {
-    return (size_t)((uint32_t)hash + turn * (uint32_t)(hash >> 32 | 1)) % (8 * filter_len);
+    return (size_t)((uint32_t)hash + nth * (uint32_t)(hash >> 32 | 1)) % (8 * filter_len);
 }
 
-static void put(uint8_t *filter, size_t len, uint64_t hash)
+static void add_hash(uint8_t *filter, size_t len, uint64_t hash)
 {
     for (unsigned i = 0; i < HASHES; i++) {
         size_t bit = bit_of(hash, i, len);
@@ -94,7 +95,7 @@ static void put(uint8_t *filter, size_t len, uint64_t hash)
     }
 }
 
-static bool has(struct bytes filter, uint64_t hash)
+static bool has_hash(struct bytes filter, uint64_t hash)
 {
     const uint8_t *base = filter.base;
 
@@ -107,13 +108,15 @@ static bool has(struct bytes filter, uint64_t hash)
     return true;
 }
 
-enum { OF_TEXT = 0, OF_NAME = 1 };
+enum { TEXT_SEED = 0, NAME_SEED = 1 };
 
 size_t word_filter_len(size_t text_len, size_t name_count)
 {
     size_t len = text_len / TEXT_PER_BYTE + 2 * name_count;
 
-    return len < LEAST_BYTES ? LEAST_BYTES : len > MOST_BYTES ? MOST_BYTES : len;
+    return len < FILTER_MIN_BYTES   ? FILTER_MIN_BYTES
+           : len > FILTER_MAX_BYTES ? FILTER_MAX_BYTES
+                                    : len;
 }
 
 void word_filter_add(uint8_t *filter, size_t len, struct bytes text)
@@ -122,20 +125,20 @@ void word_filter_add(uint8_t *filter, size_t len, struct bytes text)
     size_t at = 0;
 
     while (word_next(text, &at, &word))
-        put(filter, len, hash_of(word, OF_TEXT));
+        add_hash(filter, len, hash_of(word, TEXT_SEED));
 }
 
 void word_filter_add_name(uint8_t *filter, size_t len, const char *name)
 {
-    put(filter, len, hash_of(text_bytes(name), OF_NAME));
+    add_hash(filter, len, hash_of(text_bytes(name), NAME_SEED));
 }
 
 bool word_filter_admits(struct bytes filter, struct bytes word)
 {
-    return has(filter, hash_of(word, OF_TEXT));
+    return has_hash(filter, hash_of(word, TEXT_SEED));
 }
 
 bool word_filter_admits_name(struct bytes filter, const char *name)
 {
-    return has(filter, hash_of(text_bytes(name), OF_NAME));
+    return has_hash(filter, hash_of(text_bytes(name), NAME_SEED));
 }

@@ -1,7 +1,6 @@
 /*
- * Words of log lines: letters, digits, underscores, and all that is not ASCII. And a small filter
- * that says which words a chunk of lines does not have (a Bloom filter), so that a search passes it
- * over.
+ * Splits log lines into words of letters, digits, underscores and non-ASCII bytes. Also provides a
+ * small Bloom filter of a chunk's words, so that a search can skip chunks without them.
  */
 #pragma once
 
@@ -11,18 +10,19 @@
 
 #include "proto/base/bytes.h"
 
-/* The next word at or behind *at, which is moved behind it. False: there are no more. */
+/* Find the next word at or after *at, and move *at past it. Returns false if there are no more. */
 bool word_next(struct bytes text, size_t *at, struct bytes *out);
 
-/* Where the text first has `piece`, which is not empty; NULL: nowhere. As memmem(), but several
- * times as fast for short pieces. */
-const uint8_t *piece_find(struct bytes text, struct bytes piece);
+/* Return the first occurrence of the non-empty `needle` in `text`, or NULL. Like memmem(), but
+ * several times faster for short needles. */
+const uint8_t *substring_find(struct bytes text, struct bytes needle);
 
-/* A filter for so much text and so many names: zeroes, to which texts and whole names are added. */
+/* Return the filter size for this much text and this many names. Zero a filter, then add texts and
+ * whole names to it. */
 size_t word_filter_len(size_t text_len, size_t name_count);
 void word_filter_add(uint8_t *filter, size_t len, struct bytes text);
 void word_filter_add_name(uint8_t *filter, size_t len, const char *name);
 
-/* May be in a text or among names, as the filter has it. An empty filter admits all. */
+/* Return whether the word or name may have been added. An empty filter admits everything. */
 bool word_filter_admits(struct bytes filter, struct bytes word);
 bool word_filter_admits_name(struct bytes filter, const char *name);

@@ -16,25 +16,26 @@ size_t cell_length(const uint8_t head[CELL_HEAD_BYTES])
     return CELL_HEAD_BYTES + (size_t)(be32_get(head) & ~IS_SEALED);
 }
 
-void cell_append(struct keyring *keys, const char *about, struct bytes text, struct buffer *out)
+void cell_append(struct keyring *keys, const char *aad, struct bytes payload, struct buffer *out)
 {
-    const struct bytes to = {about, strlen(about)};
+    const struct bytes aad_bytes = {aad, strlen(aad)};
     struct sealer *sealer;
 
     be32_put(buffer_extend(out, CELL_HEAD_BYTES),
-             (uint32_t)(text.len + (keys ? SEAL_BYTES : CRC_BYTES)) | (keys ? IS_SEALED : 0));
+             (uint32_t)(payload.len + (keys ? SEAL_BYTES : CRC_BYTES)) | (keys ? IS_SEALED : 0));
     if (keys) {
-        sealer = keyring_lend(keys);
-        sealer_seal_to(sealer, to, text, out);
-        keyring_take_back(sealer);
+        sealer = keyring_borrow_sealer(keys);
+        sealer_seal_to(sealer, aad_bytes, payload, out);
+        keyring_return_sealer(sealer);
     } else {
-        buffer_append(out, text.base, text.len);
+        buffer_append(out, payload.base, payload.len);
         be32_put(buffer_extend(out, CRC_BYTES),
-                 crc32c(crc32c(0, to.base, to.len), text.base, text.len));
+                 crc32c(crc32c(0, aad_bytes.base, aad_bytes.len), payload.base, payload.len));
     }
 }
 
-static int unseal(struct keyring *keys, struct bytes to, struct bytes sealed, struct buffer *out)
+static int unseal(struct keyring *keys, struct bytes aad_bytes, struct bytes sealed,
+                  struct buffer *out)
 {
     struct sealer *sealer;
     int r;
@@ -43,15 +44,15 @@ static int unseal(struct keyring *keys, struct bytes to, struct bytes sealed, st
         return err_new(-ENOKEY);
     if (sealed.len < SEAL_BYTES)
         return err_new(-EUCLEAN);
-    sealer = keyring_lend(keys);
-    r = sealer_unseal_to(sealer, to, sealed, out);
-    keyring_take_back(sealer);
+    sealer = keyring_borrow_sealer(keys);
+    r = sealer_unseal_to(sealer, aad_bytes, sealed, out);
+    keyring_return_sealer(sealer);
     return err_up(r);
 }
 
-int cell_read(struct keyring *keys, const char *about, struct bytes cell, struct buffer *out)
+int cell_read(struct keyring *keys, const char *aad, struct bytes cell, struct buffer *out)
 {
-    const struct bytes to = {about, strlen(about)};
+    const struct bytes aad_bytes = {aad, strlen(aad)};
     const uint8_t *from = (const uint8_t *)cell.base + CELL_HEAD_BYTES;
     size_t len;
 
@@ -59,9 +60,9 @@ int cell_read(struct keyring *keys, const char *about, struct bytes cell, struct
         return err_new(-EUCLEAN);
     len = cell.len - CELL_HEAD_BYTES;
     if (be32_get(cell.base) & IS_SEALED)
-        return err_up(unseal(keys, to, (struct bytes){from, len}, out));
+        return err_up(unseal(keys, aad_bytes, (struct bytes){from, len}, out));
     len -= CRC_BYTES;
-    if (crc32c(crc32c(0, to.base, to.len), from, len) != be32_get(from + len))
+    if (crc32c(crc32c(0, aad_bytes.base, aad_bytes.len), from, len) != be32_get(from + len))
         return err_new(-EUCLEAN);
     buffer_append(out, from, len);
     return 0;

@@ -1,7 +1,6 @@
 /*
- * A run of bytes as it lies in a file: a head `u32` with its length, whose highest bit says that it
- * is enciphered, and the bytes with their CRC-32C behind them, or enciphered. Whoever reads a
- * damaged one is told.
+ * A cell is a framed record in a file. Its `u32` header holds the length, whose highest bit means
+ * encrypted. The payload follows, either with a CRC-32C or sealed. Reads detect damage.
  */
 #pragma once
 
@@ -10,16 +9,16 @@
 
 enum {
     CELL_HEAD_BYTES = 4,
-    CELL_BYTES_MOST = 256 << 20, /* A longer one is damaged. */
+    CELL_MAX_BYTES = 256 << 20, /* A longer cell is treated as damaged. */
 };
 
-/* The length of a cell with this head, and of the head. */
+/* Return the total length of a cell with this header, including the header. */
 size_t cell_length(const uint8_t head[CELL_HEAD_BYTES]);
 
-/* about: what the cell belongs to, such as its file's name; it has to be the same again. keys NULL:
- * it is not enciphered. */
-void cell_append(struct keyring *keys, const char *about, struct bytes text, struct buffer *out);
+/* Append a cell, encrypted unless `keys` is NULL. `aad` identifies what it belongs to, such as its
+ * file's name, and must be the same when reading. */
+void cell_append(struct keyring *keys, const char *aad, struct bytes payload, struct buffer *out);
 
-/* Append the text of a cell. -EUCLEAN: it is damaged, or another one; -ENOKEY: its key is not
- * there. */
-int cell_read(struct keyring *keys, const char *about, struct bytes cell, struct buffer *out);
+/* Append a cell's payload to `out`. -EUCLEAN: it is damaged, or `aad` differs. -ENOKEY: its key is
+ * missing. */
+int cell_read(struct keyring *keys, const char *aad, struct bytes cell, struct buffer *out);

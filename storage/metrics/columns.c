@@ -8,17 +8,17 @@
 #include "proto/base/mem.h"
 
 enum {
-    GROUP = 32,        /* Numbers that are packed with equal width. */
-    DECIMALS_MOST = 9, /* Of numbers that are kept as integers. */
-    AS_BYTES = 15,     /* In the place of how many decimals there are. */
+    GROUP = 32,       /* Numbers per group, which share one bit width. */
+    DECIMALS_MAX = 9, /* Most decimals of a number that is stored as an integer. */
+    AS_BYTES = 15,    /* Stored instead of the number of decimals. */
     REAL_BYTES = 8,
-    ALL_BUCKETS_MOST = 1 << 20, /* Of all sets. */
+    TOTAL_BUCKETS_MAX = 1 << 20, /* Total over all sets. */
 };
 
-enum { ALL_EQUAL, BY_SMALLEST, BY_NEIGHBOUR }; /* How a column of integers is packed. */
+enum { ALL_EQUAL, BY_SMALLEST, BY_NEIGHBOUR }; /* Encodings of a column of integers. */
 enum { ARE_SINGLE = 1, HAVE_BUCKETS = 2 };     /* Flags of sets. */
 
-static const double powers[DECIMALS_MOST + 1] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9};
+static const double powers[DECIMALS_MAX + 1] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9};
 
 /* ---- single numbers */
 
@@ -48,27 +48,27 @@ uint64_t unpack_number(struct packed *packed)
     return 0;
 }
 
-static uint64_t fold(int64_t number)
+static uint64_t zigzag(int64_t number)
 {
     return (uint64_t)number << 1 ^ (uint64_t)(number >> 63);
 }
 
-static int64_t unfold(uint64_t folded)
+static int64_t unzigzag(uint64_t encoded)
 {
-    return (int64_t)(folded >> 1 ^ (0 - (folded & 1)));
+    return (int64_t)(encoded >> 1 ^ (0 - (encoded & 1)));
 }
 
 void pack_signed(int64_t number, struct buffer *out)
 {
-    pack_number(fold(number), out);
+    pack_number(zigzag(number), out);
 }
 
 int64_t unpack_signed(struct packed *packed)
 {
-    return unfold(unpack_number(packed));
+    return unzigzag(unpack_number(packed));
 }
 
-/* The number as an integer with so many decimals. False: it is not exactly one. */
+/* Convert the number to an integer with this many decimals. Returns false if that is not exact. */
 static bool as_decimal(double number, int decimals, int64_t *out)
 {
     double scaled = number * powers[decimals];
@@ -87,7 +87,7 @@ static uint64_t bits_of(double number)
     return bits;
 }
 
-/* Whatever the bytes are, a finite number. */
+/* Convert bits to a double. A non-finite one yields 0 and marks the data as bad. */
 static double number_of(uint64_t bits, struct packed *packed)
 {
     double number;
@@ -99,7 +99,7 @@ static double number_of(uint64_t bits, struct packed *packed)
     return 0;
 }
 
-static bool has(struct packed *packed, size_t len)
+static bool has_bytes(struct packed *packed, size_t len)
 {
     if ((size_t)(packed->end - packed->at) < len)
         packed->is_bad = true;
@@ -111,9 +111,9 @@ void pack_real(double number, struct buffer *out)
     int64_t integer = 0;
     int decimals = 0;
 
-    while (decimals <= DECIMALS_MOST && !as_decimal(number, decimals, &integer))
+    while (decimals <= DECIMALS_MAX && !as_decimal(number, decimals, &integer))
         decimals++;
-    if (decimals <= DECIMALS_MOST) {
+    if (decimals <= DECIMALS_MAX) {
         buffer_append(out, &(uint8_t){(uint8_t)decimals}, 1);
         pack_signed(integer, out);
     } else {
@@ -124,11 +124,11 @@ void pack_real(double number, struct buffer *out)
 
 double unpack_real(struct packed *packed)
 {
-    uint8_t decimals = has(packed, 1) ? *packed->at++ : 0;
+    uint8_t decimals = has_bytes(packed, 1) ? *packed->at++ : 0;
 
-    if (decimals <= DECIMALS_MOST)
+    if (decimals <= DECIMALS_MAX)
         return (double)unpack_signed(packed) / powers[decimals];
-    if (!has(packed, REAL_BYTES))
+    if (!has_bytes(packed, REAL_BYTES))
         return 0;
     packed->at += REAL_BYTES;
     return number_of(be64_get(packed->at - REAL_BYTES), packed);
@@ -138,22 +138,22 @@ double unpack_real(struct packed *packed)
 
 struct bits {
     struct buffer *out;
-    uint64_t held;
-    unsigned count; /* Of held ones, below 8 between calls. */
+    uint64_t pending;
+    unsigned count; /* Number of pending bits; below 8 between calls. */
 };
 
 /* Append the lower bits of a number. */
 static void put_bits(struct bits *bits, uint64_t number, unsigned width)
 {
     while (width > 0) {
-        unsigned some = width < 32 ? width : 32;
+        unsigned step = width < 32 ? width : 32;
 
-        width -= some;
-        bits->held = bits->held << some | (number >> width & (((uint64_t)1 << some) - 1));
-        bits->count += some;
+        width -= step;
+        bits->pending = bits->pending << step | (number >> width & (((uint64_t)1 << step) - 1));
+        bits->count += step;
         while (bits->count >= 8) {
             bits->count -= 8;
-            buffer_append(bits->out, &(uint8_t){(uint8_t)(bits->held >> bits->count)}, 1);
+            buffer_append(bits->out, &(uint8_t){(uint8_t)(bits->pending >> bits->count)}, 1);
         }
     }
 }
@@ -169,11 +169,11 @@ static uint64_t get_bits(const uint8_t *from, size_t *at, unsigned width)
     uint64_t number = 0;
 
     while (width > 0) {
-        unsigned left = 8 - (unsigned)(*at & 7), some = width < left ? width : left;
+        unsigned left = 8 - (unsigned)(*at & 7), step = width < left ? width : left;
 
-        number = number << some | ((unsigned)from[*at >> 3] >> (left - some) & ((1u << some) - 1));
-        *at += some;
-        width -= some;
+        number = number << step | ((unsigned)from[*at >> 3] >> (left - step) & ((1u << step) - 1));
+        *at += step;
+        width -= step;
     }
     return number;
 }
@@ -194,41 +194,41 @@ static int64_t smallest(const int64_t *numbers, size_t count)
     return low;
 }
 
-/* Write one group: its width, and what of each number is left if what all have is taken away. */
-static void pack_group(const uint64_t *rests, size_t count, struct buffer *out)
+/* Write one group: its bit width, then each number's residual. */
+static void pack_group(const uint64_t *residuals, size_t count, struct buffer *out)
 {
     struct bits bits = {.out = out};
     uint64_t all = 0;
 
     for (size_t i = 0; i < count; i++)
-        all |= rests[i];
+        all |= residuals[i];
     buffer_append(out, &(uint8_t){(uint8_t)width_of(all)}, 1);
     for (size_t i = 0; i < count; i++)
-        put_bits(&bits, rests[i], width_of(all));
+        put_bits(&bits, residuals[i], width_of(all));
     end_bits(&bits);
 }
 
-static void pack_groups(const int64_t *numbers, size_t count, int way, struct buffer *out)
+static void pack_groups(const int64_t *numbers, size_t count, int encoding, struct buffer *out)
 {
-    uint64_t rests[GROUP];
+    uint64_t residuals[GROUP];
     int64_t before = 0;
 
-    buffer_append(out, &(uint8_t){(uint8_t)way}, 1);
+    buffer_append(out, &(uint8_t){(uint8_t)encoding}, 1);
     for (size_t from = 0; from < count; from += GROUP) {
-        size_t some = count - from < GROUP ? count - from : GROUP;
-        int64_t low = way == BY_SMALLEST ? smallest(numbers + from, some) : 0;
+        size_t step = count - from < GROUP ? count - from : GROUP;
+        int64_t low = encoding == BY_SMALLEST ? smallest(numbers + from, step) : 0;
 
-        if (way == BY_SMALLEST)
+        if (encoding == BY_SMALLEST)
             pack_signed((int64_t)((uint64_t)low - (uint64_t)before), out);
-        for (size_t i = 0; i < some; i++) {
+        for (size_t i = 0; i < step; i++) {
             uint64_t number = (uint64_t)numbers[from + i];
 
-            rests[i] = way == BY_SMALLEST ? number - (uint64_t)low
-                                          : fold((int64_t)(number - (uint64_t)before));
-            before = way == BY_SMALLEST ? before : numbers[from + i];
+            residuals[i] = encoding == BY_SMALLEST ? number - (uint64_t)low
+                                                   : zigzag((int64_t)(number - (uint64_t)before));
+            before = encoding == BY_SMALLEST ? before : numbers[from + i];
         }
-        before = way == BY_SMALLEST ? low : before;
-        pack_group(rests, some, out);
+        before = encoding == BY_SMALLEST ? low : before;
+        pack_group(residuals, step, out);
     }
 }
 
@@ -260,67 +260,70 @@ static void pack_integers(const int64_t *numbers, size_t count, struct buffer *o
     }
 }
 
-static void unpack_group(struct packed *packed, int way, int64_t *before, int64_t *out,
+static void unpack_group(struct packed *packed, int encoding, int64_t *before, int64_t *out,
                          size_t count)
 {
-    int64_t low =
-        way == BY_SMALLEST ? (int64_t)((uint64_t)*before + (uint64_t)unpack_signed(packed)) : 0;
-    unsigned width = has(packed, 1) ? *packed->at++ : 0;
+    int64_t low = encoding == BY_SMALLEST
+                      ? (int64_t)((uint64_t)*before + (uint64_t)unpack_signed(packed))
+                      : 0;
+    unsigned width = has_bytes(packed, 1) ? *packed->at++ : 0;
     size_t len = (count * width + 7) / 8, at = 0;
 
-    if (width > 64 || !has(packed, len)) {
+    if (width > 64 || !has_bytes(packed, len)) {
         packed->is_bad = true;
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        uint64_t rest = get_bits(packed->at, &at, width);
+        uint64_t residual = get_bits(packed->at, &at, width);
 
-        if (way == BY_NEIGHBOUR)
-            *before = out[i] = (int64_t)((uint64_t)*before + (uint64_t)unfold(rest));
+        if (encoding == BY_NEIGHBOUR)
+            *before = out[i] = (int64_t)((uint64_t)*before + (uint64_t)unzigzag(residual));
         else
-            out[i] = (int64_t)((uint64_t)low + rest);
+            out[i] = (int64_t)((uint64_t)low + residual);
     }
-    if (way == BY_SMALLEST)
+    if (encoding == BY_SMALLEST)
         *before = low;
     packed->at += len;
 }
 
 static void unpack_integers(struct packed *packed, int64_t *out, size_t count)
 {
-    int way = count > 0 && has(packed, 1) ? *packed->at++ : ALL_EQUAL;
+    int encoding = count > 0 && has_bytes(packed, 1) ? *packed->at++ : ALL_EQUAL;
     int64_t before = 0;
 
     if (count == 0)
         return;
-    if (way == ALL_EQUAL) {
+    if (encoding == ALL_EQUAL) {
         before = unpack_signed(packed);
         for (size_t i = 0; i < count; i++)
             out[i] = before;
-    } else if (way > BY_NEIGHBOUR) {
+    } else if (encoding > BY_NEIGHBOUR) {
         packed->is_bad = true;
     }
-    for (size_t from = 0; way != ALL_EQUAL && from < count && !packed->is_bad; from += GROUP)
-        unpack_group(packed, way, &before, out + from, count - from < GROUP ? count - from : GROUP);
+    for (size_t from = 0; encoding != ALL_EQUAL && from < count && !packed->is_bad; from += GROUP)
+        unpack_group(packed, encoding, &before, out + from,
+                     count - from < GROUP ? count - from : GROUP);
 }
 
 /* ---- columns of reals */
 
-/* How many decimals all of them have at most; AS_BYTES: too many. */
+/* Return the decimals needed for all numbers, or AS_BYTES if that is too many. */
 static int decimals_of(const double *numbers, int64_t *integers, size_t count)
 {
     int decimals = 0;
 
     for (size_t i = 0; i < count; i++)
         while (!as_decimal(numbers[i], decimals, &integers[i]))
-            if (++decimals > DECIMALS_MOST)
+            if (++decimals > DECIMALS_MAX)
                 return AS_BYTES;
-    for (size_t i = 0; i < count; i++) /* The first ones may have been taken with fewer. */
+    /* The first ones may have been converted with fewer decimals. */
+    for (size_t i = 0; i < count; i++)
         if (!as_decimal(numbers[i], decimals, &integers[i]))
             return AS_BYTES;
     return decimals;
 }
 
-/* Write the bytes in which a number differs from the one before. */
+/* Write the bytes in which a number differs from the previous one. */
 static void pack_bytes(uint64_t bits, struct buffer *out)
 {
     unsigned low = bits ? (unsigned)__builtin_ctzll(bits) / 8 : 0;
@@ -333,11 +336,11 @@ static void pack_bytes(uint64_t bits, struct buffer *out)
 
 static uint64_t unpack_bytes(struct packed *packed)
 {
-    uint8_t head = has(packed, 1) ? *packed->at++ : 0;
+    uint8_t head = has_bytes(packed, 1) ? *packed->at++ : 0;
     unsigned low = head >> 4, len = head & 15;
     uint64_t bits = 0;
 
-    if (low + len > REAL_BYTES || !has(packed, len)) {
+    if (low + len > REAL_BYTES || !has_bytes(packed, len)) {
         packed->is_bad = true;
         return 0;
     }
@@ -346,7 +349,7 @@ static uint64_t unpack_bytes(struct packed *packed)
     return bits;
 }
 
-/* integers: room for as many. */
+/* `integers` is scratch space for `count` numbers. */
 static void pack_reals(const double *numbers, int64_t *integers, size_t count, struct buffer *out)
 {
     int decimals = decimals_of(numbers, integers, count);
@@ -365,10 +368,10 @@ static void pack_reals(const double *numbers, int64_t *integers, size_t count, s
 
 static void unpack_reals(struct packed *packed, int64_t *integers, double *out, size_t count)
 {
-    uint8_t decimals = has(packed, 1) ? *packed->at++ : 0;
+    uint8_t decimals = has_bytes(packed, 1) ? *packed->at++ : 0;
     uint64_t before = 0;
 
-    if (decimals <= DECIMALS_MOST) {
+    if (decimals <= DECIMALS_MAX) {
         unpack_integers(packed, integers, count);
         for (size_t i = 0; i < count && !packed->is_bad; i++)
             out[i] = (double)integers[i] / powers[decimals];
@@ -395,7 +398,8 @@ void unpack_buckets(struct packed *packed, struct metric_set *out)
 {
     uint64_t count = unpack_number(packed);
 
-    if (count > BUCKETS_MOST || !has(packed, 4 * count)) /* Each takes four bytes at least. */
+    if (count > SET_BUCKETS_MAX ||
+        !has_bytes(packed, 4 * count)) /* Each takes four bytes at least. */
         packed->is_bad = true;
     if (packed->is_bad || count == 0)
         return;
@@ -407,7 +411,7 @@ void unpack_buckets(struct packed *packed, struct metric_set *out)
     }
 }
 
-/* What is laid out for one column at a time. */
+/* Scratch space for one column. */
 struct column {
     double *reals;
     int64_t *integers;
@@ -424,22 +428,22 @@ static void column_free(struct column *column)
     free(column->integers);
 }
 
-static const size_t members[] = {
+static const size_t field_offsets[] = {
     offsetof(struct metric_set, count),
     offsetof(struct metric_set, sum),
     offsetof(struct metric_set, min),
     offsetof(struct metric_set, max),
 };
 
-static double *member(struct metric_set *set, size_t index)
+static double *set_field(struct metric_set *set, size_t index)
 {
-    return (double *)(void *)((char *)set + members[index]);
+    return (double *)(void *)((char *)set + field_offsets[index]);
 }
 
-/* The last member alone says all of a single sample. */
-enum { MEMBERS = 4, ONLY_MEMBER = MEMBERS - 1 };
+/* A single sample is fully described by the last field. */
+enum { FIELDS = 4, SINGLE_FIELD = FIELDS - 1 };
 
-/* Spreads that nobody would read again are left out: percentiles are not known then. */
+/* Histograms too large to be read back are omitted, which makes percentiles unknown. */
 static uint8_t flags_of(const struct metric_sets *sets, size_t count)
 {
     uint8_t flags = ARE_SINGLE;
@@ -452,11 +456,11 @@ static uint8_t flags_of(const struct metric_sets *sets, size_t count)
             flags &= (uint8_t)~ARE_SINGLE;
         buckets += set->bucket_count;
     }
-    return buckets > 0 && buckets <= ALL_BUCKETS_MOST ? flags | HAVE_BUCKETS : flags;
+    return buckets > 0 && buckets <= TOTAL_BUCKETS_MAX ? flags | HAVE_BUCKETS : flags;
 }
 
-/* The buckets of all sets, one after the other: how many each has, their values, and counts. */
-static void pack_spreads(const struct metric_sets *sets, size_t count, struct buffer *out)
+/* Pack the buckets of all sets as three columns: the number per set, the values and the counts. */
+static void pack_histograms(const struct metric_sets *sets, size_t count, struct buffer *out)
 {
     struct column column;
     size_t total = 0, at = 0;
@@ -490,7 +494,7 @@ static void pack_times(const struct metric_sets *sets, size_t count, int64_t *in
 
 void columns_append(const struct metric_sets *sets, struct buffer *out)
 {
-    size_t count = sets->count < COLUMN_SETS_MOST ? sets->count : COLUMN_SETS_MOST;
+    size_t count = sets->count < COLUMN_SETS_MAX ? sets->count : COLUMN_SETS_MAX;
     uint8_t flags = flags_of(sets, count);
     struct column column;
 
@@ -500,17 +504,17 @@ void columns_append(const struct metric_sets *sets, struct buffer *out)
     column = column_new(count);
     buffer_append(out, &flags, 1);
     pack_times(sets, count, column.integers, out);
-    for (size_t m = flags & ARE_SINGLE ? ONLY_MEMBER : 0; m < MEMBERS; m++) {
+    for (size_t m = flags & ARE_SINGLE ? SINGLE_FIELD : 0; m < FIELDS; m++) {
         for (size_t i = 0; i < count; i++)
-            column.reals[i] = *member(&sets->items[i], m);
+            column.reals[i] = *set_field(&sets->items[i], m);
         pack_reals(column.reals, column.integers, count, out);
     }
     if (flags & HAVE_BUCKETS)
-        pack_spreads(sets, count, out);
+        pack_histograms(sets, count, out);
     column_free(&column);
 }
 
-/* How many buckets all sets have, of which each gets its own; 0: what is there makes no sense. */
+/* Allocate each set's buckets. Returns their total number, or 0 if the data is invalid. */
 static size_t unpack_bucket_counts(struct packed *packed, struct metric_set *sets, size_t count,
                                    int64_t *integers)
 {
@@ -518,7 +522,7 @@ static size_t unpack_bucket_counts(struct packed *packed, struct metric_set *set
 
     unpack_integers(packed, integers, count);
     for (size_t i = 0; i < count && !packed->is_bad; i++) {
-        if (integers[i] < 0 || integers[i] > BUCKETS_MOST || total > ALL_BUCKETS_MOST)
+        if (integers[i] < 0 || integers[i] > SET_BUCKETS_MAX || total > TOTAL_BUCKETS_MAX)
             packed->is_bad = true;
         else
             total += (size_t)integers[i];
@@ -531,8 +535,8 @@ static size_t unpack_bucket_counts(struct packed *packed, struct metric_set *set
     return packed->is_bad ? 0 : total;
 }
 
-static void unpack_spreads(struct packed *packed, struct metric_set *sets, size_t count,
-                           int64_t *integers)
+static void unpack_histograms(struct packed *packed, struct metric_set *sets, size_t count,
+                              int64_t *integers)
 {
     size_t total = unpack_bucket_counts(packed, sets, count, integers), at = 0;
     struct column values = column_new(total + 1), counts = column_new(total + 1);
@@ -559,38 +563,38 @@ static void unpack_times(struct packed *packed, struct metric_set *sets, size_t 
     }
 }
 
-static void unpack_members(struct packed *packed, uint8_t flags, struct metric_set *sets,
-                           size_t count, struct column *column)
+static void unpack_fields(struct packed *packed, uint8_t flags, struct metric_set *sets,
+                          size_t count, struct column *column)
 {
     bool are_single = flags & ARE_SINGLE;
 
-    for (size_t m = are_single ? ONLY_MEMBER : 0; m < MEMBERS && !packed->is_bad; m++) {
+    for (size_t m = are_single ? SINGLE_FIELD : 0; m < FIELDS && !packed->is_bad; m++) {
         unpack_reals(packed, column->integers, column->reals, count);
         for (size_t i = 0; i < count; i++)
-            *member(&sets[i], m) = column->reals[i];
+            *set_field(&sets[i], m) = column->reals[i];
     }
     for (size_t i = 0; are_single && i < count; i++) {
         sets[i].count = 1;
         sets[i].sum = sets[i].min = sets[i].max;
     }
     if (flags & HAVE_BUCKETS && !packed->is_bad)
-        unpack_spreads(packed, sets, count, column->integers);
+        unpack_histograms(packed, sets, count, column->integers);
 }
 
 bool columns_read(struct bytes bytes, struct metric_sets *out)
 {
     struct packed packed = {.at = bytes.base, .end = (const uint8_t *)bytes.base + bytes.len};
     uint64_t count = unpack_number(&packed);
-    uint8_t flags = count > 0 && has(&packed, 1) ? *packed.at++ : 0;
+    uint8_t flags = count > 0 && has_bytes(&packed, 1) ? *packed.at++ : 0;
     struct metric_set *sets;
     struct column column;
 
-    if (packed.is_bad || count == 0 || count > COLUMN_SETS_MOST)
+    if (packed.is_bad || count == 0 || count > COLUMN_SETS_MAX)
         return !packed.is_bad && count == 0;
     sets = mem_new_array(struct metric_set, count);
     column = column_new(count);
     unpack_times(&packed, sets, count, column.integers);
-    unpack_members(&packed, flags, sets, count, &column);
+    unpack_fields(&packed, flags, sets, count, &column);
     column_free(&column);
     for (size_t i = 0; i < count; i++) {
         if (!packed.is_bad)

@@ -1,10 +1,10 @@
 /*
- * Packs sets of one metric, column by column: on disks, and between managers.
+ * Packs the sets of one metric column by column, for storage and for transfer between managers.
  *
- * Numbers that have few decimals are kept as integers: what all have in common, and then as many
- * bits as the difference to their neighbour takes, or to the smallest one. Others are kept as bytes
- * that differ from the number before. A column of equal numbers takes some bytes, however long. So
- * a sample each ten seconds of a thing that hums along takes one to two bytes.
+ * Numbers with few decimals are stored as integers: a common base, and then just enough bits for
+ * the difference from the previous or the smallest number. Others are stored as the bytes that
+ * differ from the previous number. A constant column takes a few bytes, however long it is. So a
+ * steady metric sampled every ten seconds takes one to two bytes per sample.
  */
 #pragma once
 
@@ -16,30 +16,30 @@
 #include "storage/metrics/set.h"
 
 enum {
-    COLUMN_SETS_MOST = 1 << 17, /* More are not packed. */
-    BUCKETS_MOST = 1 << 16,     /* Of a set that is read. */
+    COLUMN_SETS_MAX = 1 << 17, /* Further sets are not packed. */
+    SET_BUCKETS_MAX = 1 << 16, /* Limit per set when reading. */
 };
 
 void columns_append(const struct metric_sets *sets, struct buffer *out);
 
-/* Append the sets. False: the bytes are none that columns_append() makes; what was read before
- * stays. No bytes do any harm. */
+/* Append the unpacked sets. Returns false if the data is not from columns_append(); earlier
+ * contents of `out` stay. Safe for any input. */
 bool columns_read(struct bytes packed, struct metric_sets *out);
 
-/* ---- what others pack by the same means */
+/* ---- encodings shared with other modules */
 
-/* Where one reads. */
+/* A read cursor over packed data. */
 struct packed {
     const uint8_t *at, *end;
-    bool is_bad; /* It has ended too early, or says what cannot be. */
+    bool is_bad; /* The data was truncated or invalid. */
 };
 
-void pack_number(uint64_t number, struct buffer *out); /* Of 1 to 10 bytes. */
+void pack_number(uint64_t number, struct buffer *out); /* A varint of 1 to 10 bytes. */
 uint64_t unpack_number(struct packed *packed);
-/* A number that may be below 0, but is near it. */
+/* Zigzag encoding, for signed numbers near 0. */
 void pack_signed(int64_t number, struct buffer *out);
 int64_t unpack_signed(struct packed *packed);
-/* Any number; one with few decimals takes few bytes. Never gives NaN or an infinite one. */
+/* Any double; one with few decimals takes few bytes. Unpacking never yields NaN or infinity. */
 void pack_real(double number, struct buffer *out);
 double unpack_real(struct packed *packed);
 /* The buckets of a set. */

@@ -18,13 +18,13 @@
 #include "storage/metrics/columns.h"
 
 enum {
-    ENTRY_BYTES = 16,        /* Of the index: id `u32`, length `u32` and offset `u64` of a cell. */
-    ENTRIES_A_CELL = 256,    /* Of the index. */
-    WRITTEN_BYTES = 1 << 20, /* Are gathered before they are written. */
+    ENTRY_BYTES = 16,       /* An index entry: a cell's id `u32`, length `u32` and offset `u64`. */
+    ENTRIES_PER_CELL = 256, /* Entries per index cell. */
+    WRITE_BUFFER_BYTES = 1 << 20, /* Bytes buffered before a write. */
     END_BYTES = 4,
 };
 
-/* Where a cell of the index is, and the id that it begins with. */
+/* The location of an index cell, and its first id. */
 struct part_index {
     uint32_t first_id, len;
     uint64_t offset;
@@ -55,12 +55,12 @@ bool metric_part_parse(const char *file, struct metric_part_name *out)
 /* ---- writing */
 
 struct part_writer {
-    char *dir, *path, *unfinished;
-    const char *about;
+    char *dir, *path, *temp_path;
+    const char *file_name;
     struct keyring *keys;
     int fd;
-    struct buffer waiting, index, packed;
-    uint64_t offset; /* Of the next cell. */
+    struct buffer pending, index, packed;
+    uint64_t offset; /* Offset of the next cell. */
     uint32_t series_count, oldest_s, newest_s;
 };
 
@@ -70,14 +70,14 @@ void part_writer_abort(struct part_writer *writer)
         return;
     if (writer->fd >= 0) {
         close(writer->fd);
-        unlink(writer->unfinished);
+        unlink(writer->temp_path);
     }
-    buffer_fini(&writer->waiting);
+    buffer_fini(&writer->pending);
     buffer_fini(&writer->index);
     buffer_fini(&writer->packed);
     free(writer->dir);
     free(writer->path);
-    free(writer->unfinished);
+    free(writer->temp_path);
     free(writer);
 }
 
@@ -90,33 +90,33 @@ int part_writer_open(const char *dir, const struct metric_part_name *name, struc
 
     writer->dir = mem_string(dir);
     writer->path = metric_part_path(dir, name);
-    writer->about = strrchr(writer->path, '/') + 1;
-    writer->unfinished = mem_format("%s.new", writer->path);
+    writer->file_name = strrchr(writer->path, '/') + 1;
+    writer->temp_path = mem_format("%s.new", writer->path);
     writer->keys = keys;
     writer->oldest_s = UINT32_MAX;
-    writer->fd = open(writer->unfinished, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    writer->fd = open(writer->temp_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (writer->fd < 0)
         return err_new(-errno);
     *out = steal(writer);
     return 0;
 }
 
-static int write_waiting(struct part_writer *writer)
+static int write_pending(struct part_writer *writer)
 {
-    int r = file_write_all(writer->fd, (struct bytes){writer->waiting.base, writer->waiting.len});
+    int r = file_write_all(writer->fd, (struct bytes){writer->pending.base, writer->pending.len});
 
     if (r == 0)
-        buffer_clear(&writer->waiting);
+        buffer_clear(&writer->pending);
     return err_up(r);
 }
 
 /* Returns the cell's length. */
-static uint32_t add_cell(struct part_writer *writer, struct bytes text)
+static uint32_t add_cell(struct part_writer *writer, struct bytes payload)
 {
-    size_t before = writer->waiting.len, len;
+    size_t before = writer->pending.len, len;
 
-    cell_append(writer->keys, writer->about, text, &writer->waiting);
-    len = writer->waiting.len - before;
+    cell_append(writer->keys, writer->file_name, payload, &writer->pending);
+    len = writer->pending.len - before;
     writer->offset += len;
     return (uint32_t)len;
 }
@@ -142,11 +142,11 @@ int part_writer_add(struct part_writer *writer, uint32_t id, const struct metric
     writer->series_count++;
     writer->oldest_s = oldest_s < writer->oldest_s ? oldest_s : writer->oldest_s;
     writer->newest_s = newest_s > writer->newest_s ? newest_s : writer->newest_s;
-    return writer->waiting.len >= WRITTEN_BYTES ? err_up(write_waiting(writer)) : 0;
+    return writer->pending.len >= WRITE_BUFFER_BYTES ? err_up(write_pending(writer)) : 0;
 }
 
-/* The cells of the index, and the last one: oldest, newest, count of series, and for each cell of
- * the index an entry. */
+/* Add the index cells, and the last cell: oldest and newest time, number of series, and an entry
+ * for each index cell. */
 static void add_index(struct part_writer *writer)
 {
     scope(buffer_fini) struct buffer last = {0};
@@ -155,16 +155,16 @@ static void add_index(struct part_writer *writer)
     be32_put(buffer_extend(&last, 4), writer->oldest_s);
     be32_put(buffer_extend(&last, 4), writer->newest_s);
     be32_put(buffer_extend(&last, 4), writer->series_count);
-    for (size_t at = 0; at < writer->index.len; at += ENTRIES_A_CELL * ENTRY_BYTES) {
-        size_t left = writer->index.len - at, most = ENTRIES_A_CELL * ENTRY_BYTES;
+    for (size_t at = 0; at < writer->index.len; at += ENTRIES_PER_CELL * ENTRY_BYTES) {
+        size_t left = writer->index.len - at, max_len = ENTRIES_PER_CELL * ENTRY_BYTES;
         const uint8_t *entries = writer->index.base + at;
         uint64_t offset = writer->offset;
 
-        len = add_cell(writer, (struct bytes){entries, left < most ? left : most});
+        len = add_cell(writer, (struct bytes){entries, left < max_len ? left : max_len});
         add_entry(&last, be32_get(entries), len, offset);
     }
     len = add_cell(writer, (struct bytes){last.base, last.len});
-    be32_put(buffer_extend(&writer->waiting, END_BYTES), len);
+    be32_put(buffer_extend(&writer->pending, END_BYTES), len);
 }
 
 int part_writer_end(struct part_writer *taken)
@@ -173,10 +173,10 @@ int part_writer_end(struct part_writer *taken)
     int r;
 
     add_index(writer);
-    r = write_waiting(writer);
+    r = write_pending(writer);
     if (r == 0 && fdatasync(writer->fd) < 0)
         r = err_new(-errno);
-    if (r == 0 && rename(writer->unfinished, writer->path) < 0)
+    if (r == 0 && rename(writer->temp_path, writer->path) < 0)
         r = err_new(-errno);
     if (r < 0)
         return err_up(r);
@@ -195,19 +195,19 @@ static int read_at(int fd, uint64_t offset, size_t len, struct buffer *out)
     return r == 0 && out->len < end ? err_new(-EUCLEAN) : err_up(r);
 }
 
-/* Append the text of the cell at this place, of which a damaged index may say anything. */
+/* Append the payload of the cell at this offset, which is arbitrary if the index is damaged. */
 static int read_cell(const struct metric_part *part, struct keyring *keys, uint64_t offset,
                      uint32_t len, struct buffer *out)
 {
     scope(buffer_fini) struct buffer cell = {0};
     int r;
 
-    if (len < CELL_HEAD_BYTES || len > CELL_BYTES_MOST || offset > part->bytes ||
+    if (len < CELL_HEAD_BYTES || len > CELL_MAX_BYTES || offset > part->bytes ||
         len > part->bytes - offset)
         return err_new(-EUCLEAN);
     r = read_at(part->fd, offset, len, &cell);
     if (r == 0)
-        r = cell_read(keys, part->about, (struct bytes){cell.base, len}, out);
+        r = cell_read(keys, part->file_name, (struct bytes){cell.base, len}, out);
     return err_up(r);
 }
 
@@ -252,7 +252,7 @@ void metric_part_free(struct metric_part *part)
         return;
     if (part->fd >= 0)
         close(part->fd);
-    free(part->about);
+    free(part->file_name);
     free(part->index);
     free(part);
 }
@@ -269,7 +269,7 @@ int metric_part_open(const char *dir, const struct metric_part_name *name, struc
 
     part->name = *name;
     part->references = 1;
-    part->about = mem_string(strrchr(path, '/') + 1);
+    part->file_name = mem_string(strrchr(path, '/') + 1);
     part->fd = open(path, O_RDONLY | O_CLOEXEC);
     if (part->fd < 0 || fstat(part->fd, &info) < 0)
         return err_new(-errno);
@@ -281,7 +281,7 @@ int metric_part_open(const char *dir, const struct metric_part_name *name, struc
     return 0;
 }
 
-/* The entries of one cell of the index. */
+/* Read the entries of one index cell. */
 static int read_entries(const struct metric_part *part, struct keyring *keys, size_t cell,
                         struct buffer *out)
 {
@@ -313,7 +313,7 @@ int metric_part_read(const struct metric_part *part, struct keyring *keys, uint3
     size_t low = 0, high = part->index_count;
     int r;
 
-    while (low < high) { /* Behind the last cell that does not begin after it. */
+    while (low < high) { /* Find the first cell that starts after `id`. */
         size_t middle = (low + high) / 2;
 
         if (part->index[middle].first_id <= id)
@@ -332,9 +332,9 @@ int metric_part_read(const struct metric_part *part, struct keyring *keys, uint3
     return 0;
 }
 
-/* ---- all of them */
+/* ---- cursors */
 
-static int settle(struct part_cursor *cursor)
+static int load_current(struct part_cursor *cursor)
 {
     int r = 0;
 
@@ -354,18 +354,18 @@ int part_cursor_begin(struct part_cursor *cursor, const struct metric_part *part
                       struct keyring *keys)
 {
     *cursor = (struct part_cursor){.part = part, .keys = keys};
-    return err_up(settle(cursor));
+    return err_up(load_current(cursor));
 }
 
-int part_cursor_take(struct part_cursor *cursor, struct metric_sets *out)
+int part_cursor_next(struct part_cursor *cursor, struct metric_sets *out)
 {
     int r = read_sets(cursor->part, cursor->keys,
                       cursor->entries.base + cursor->entry * ENTRY_BYTES, out);
-    int behind;
+    int advanced;
 
     cursor->entry++;
-    behind = settle(cursor);
-    return err_up(r < 0 ? r : behind);
+    advanced = load_current(cursor);
+    return err_up(r < 0 ? r : advanced);
 }
 
 void part_cursor_fini(struct part_cursor *cursor)

@@ -1,6 +1,7 @@
 /*
- * Samples that are in no part yet, in NUMBER.journal: cells (cell.h) with records. A record is the
- * series' id, doubled, and one more if its key follows; and the sample.
+ * The journal NUMBER.journal holds samples that are not in a part yet, as cells (cell.h) of
+ * records. A record is the series id times two, plus one if the series' key follows; then the
+ * sample.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -55,7 +56,7 @@ int sample_journal_open(struct metric_store *store)
 int sample_journal_write(struct metric_store *store, struct bytes records)
 {
     scope(buffer_fini) struct buffer cell = {0};
-    scope(text_free) char *about = name_of(store->journal);
+    scope(text_free) char *file_name = name_of(store->journal);
     struct stat before;
     int r = sample_journal_open(store);
 
@@ -63,18 +64,18 @@ int sample_journal_write(struct metric_store *store, struct bytes records)
         return err_up(r);
     if (fstat(store->journal_fd, &before) < 0)
         return err_new(-errno);
-    cell_append(store_seals(store), about, records, &cell);
+    cell_append(store_write_keys(store), file_name, records, &cell);
     r = file_write_all(store->journal_fd, (struct bytes){cell.base, cell.len});
     if (r == 0 && fdatasync(store->journal_fd) < 0)
         r = err_new(-errno);
     if (r < 0)
         (void)!ftruncate(store->journal_fd,
-                         before.st_size); /* If not, what follows is lost, too. */
+                         before.st_size); /* If this fails, later records are lost too. */
     return err_up(r);
 }
 
-void sample_journal_note(const struct metric_series *series, bool is_new,
-                         const struct sample *sample, struct buffer *out)
+void sample_journal_add_record(const struct metric_series *series, bool is_new,
+                               const struct sample *sample, struct buffer *out)
 {
     pack_number((uint64_t)series->id << 1 | (is_new ? 1 : 0), out);
     if (is_new) {
@@ -93,14 +94,14 @@ int sample_journal_remove(struct metric_store *store, uint64_t number)
 
 /* ---- reading */
 
-/* The series of a record; NULL: the record is damaged. One that is known already, from the file of
- * names, may come with its key again. If that file has the key under another id, that series was
- * forgotten after the file was written, and is so again by the next flush. */
+/* Return a record's series, or NULL if the record is damaged. A series already known from the names
+ * file may come with its key again. If that file has the key under another id, that series was
+ * dropped after the file was written, and the next flush drops it again. */
 static struct metric_series *read_series(struct metric_store *store, struct packed *packed)
 {
     uint64_t number = unpack_number(packed), len;
     uint32_t id = (uint32_t)(number >> 1);
-    struct metric_series *series, *forgotten;
+    struct metric_series *series, *dropped;
     struct bytes key;
 
     if (packed->is_bad || id == 0 || number >> 1 >= UINT32_MAX)
@@ -115,9 +116,9 @@ static struct metric_series *read_series(struct metric_store *store, struct pack
     packed->at += len;
     if (series)
         return series;
-    forgotten = series_find(&store->series, key);
-    if (forgotten)
-        forgotten->newest_s = 0;
+    dropped = series_find(&store->series, key);
+    if (dropped)
+        dropped->newest_s = 0;
     return series_add(&store->series, key, id);
 }
 
@@ -131,7 +132,7 @@ static bool replay_cell(struct metric_store *store, const struct buffer *records
         bool is_read = series && sample_unpack(&packed, 0, &sample);
 
         if (is_read)
-            store_keep(store, series, &sample);
+            store_add_to_memory(store, series, &sample);
         free(sample.set.buckets);
         if (!is_read)
             return false;
@@ -141,7 +142,7 @@ static bool replay_cell(struct metric_store *store, const struct buffer *records
 
 int sample_journal_replay(struct metric_store *store, uint64_t number)
 {
-    scope(text_free) char *path = path_of(store, number), *about = name_of(number);
+    scope(text_free) char *path = path_of(store, number), *file_name = name_of(number);
     scope(buffer_fini) struct buffer file = {0};
     size_t at = 0;
     int r = file_read(path, SIZE_MAX, &file);
@@ -152,17 +153,17 @@ int sample_journal_replay(struct metric_store *store, uint64_t number)
         size_t len = left < CELL_HEAD_BYTES ? SIZE_MAX : cell_length(file.base + at);
 
         if (len > left) {
-            r = -EUCLEAN; /* A crash has cut it short. */
+            r = -EUCLEAN; /* Truncated by a crash. */
             break;
         }
-        r = cell_read(store->config.keys, about, (struct bytes){file.base + at, len}, &records);
+        r = cell_read(store->config.keys, file_name, (struct bytes){file.base + at, len}, &records);
         if (r == 0 && !replay_cell(store, &records))
             r = -EUCLEAN;
         if (r == 0)
             at += len;
     }
     if (r == -EUCLEAN) {
-        store_damaged(store, about, r);
+        store_report_damage(store, file_name, r);
         return truncate(path, (off_t)at) < 0 ? err_new(-errno) : 0;
     }
     return err_up(r);

@@ -6,13 +6,13 @@
 #include "proto/base/crc32c.h"
 #include "proto/base/mem.h"
 
-enum { SLOTS_LEAST = 64 };
+enum { SLOTS_MIN = 64 };
 
 static void series_fini(struct metric_series *series)
 {
     free(series->key);
     buffer_fini(&series->fresh);
-    buffer_fini(&series->leaving);
+    buffer_fini(&series->flushing);
 }
 
 void series_table_fini(struct series_table *table)
@@ -25,7 +25,7 @@ void series_table_fini(struct series_table *table)
     *table = (struct series_table){0};
 }
 
-/* ---- by key */
+/* ---- lookup by key */
 
 static bool is_key(const struct metric_series *series, struct bytes key, uint32_t hash)
 {
@@ -49,7 +49,7 @@ struct metric_series *series_find(const struct series_table *table, struct bytes
     return NULL;
 }
 
-static void take_slot(struct series_table *table, size_t item)
+static void insert_slot(struct series_table *table, size_t item)
 {
     const struct metric_series *series = &table->items[item];
     const struct bytes key = {series->key, series->key_len};
@@ -60,13 +60,13 @@ static void take_slot(struct series_table *table, size_t item)
     table->slots[at] = (uint32_t)item + 1;
 }
 
-static void hash_all(struct series_table *table, size_t slot_count)
+static void rehash(struct series_table *table, size_t slot_count)
 {
     free(table->slots);
     table->slots = mem_new_array(uint32_t, slot_count);
     table->slot_count = slot_count;
     for (size_t i = 0; i < table->count; i++)
-        take_slot(table, i);
+        insert_slot(table, i);
 }
 
 struct metric_series *series_add(struct series_table *table, struct bytes key, uint32_t id)
@@ -77,9 +77,9 @@ struct metric_series *series_add(struct series_table *table, struct bytes key, u
         id = table->next_id ? table->next_id : 1;
     if (id < table->next_id || id == UINT32_MAX)
         return NULL;
-    if (table->count == table->room) {
-        table->room = table->room ? 2 * table->room : SLOTS_LEAST;
-        table->items = mem_resize(table->items, table->room, sizeof *table->items);
+    if (table->count == table->capacity) {
+        table->capacity = table->capacity ? 2 * table->capacity : SLOTS_MIN;
+        table->items = mem_resize(table->items, table->capacity, sizeof *table->items);
     }
     series = &table->items[table->count++];
     *series =
@@ -92,9 +92,9 @@ struct metric_series *series_add(struct series_table *table, struct bytes key, u
     table->next_id = id + 1;
     word_index_add(&table->words, key, (uint32_t)table->count - 1);
     if (2 * table->count > table->slot_count)
-        hash_all(table, table->slot_count ? 2 * table->slot_count : SLOTS_LEAST);
+        rehash(table, table->slot_count ? 2 * table->slot_count : SLOTS_MIN);
     else
-        take_slot(table, table->count - 1);
+        insert_slot(table, table->count - 1);
     return series;
 }
 
@@ -113,29 +113,29 @@ struct metric_series *series_of_id(const struct series_table *table, uint32_t id
     return low < table->count && table->items[low].id == id ? &table->items[low] : NULL;
 }
 
-void series_forget(struct series_table *table, uint32_t before_s, uint32_t transient_before_s)
+void series_drop_old(struct series_table *table, uint32_t before_s, uint32_t transient_before_s)
 {
-    uint32_t *places = mem_new_array(uint32_t, table->count + 1), count = 0;
+    uint32_t *new_indexes = mem_new_array(uint32_t, table->count + 1), count = 0;
 
     for (size_t i = 0; i < table->count; i++) {
         struct metric_series *series = &table->items[i];
 
         if (series->newest_s >= (series->is_transient ? transient_before_s : before_s) ||
-            series->fresh.base || series->leaving.base) {
-            places[i] = count;
+            series->fresh.base || series->flushing.base) {
+            new_indexes[i] = count;
             table->items[count++] = *series;
             continue;
         }
-        places[i] = WORD_INDEX_GONE;
+        new_indexes[i] = WORD_INDEX_REMOVED;
         table->transient_count -= series->is_transient;
         series_fini(series);
     }
     if (count < table->count) {
         table->count = count;
-        hash_all(table, table->slot_count);
-        word_index_renumber(&table->words, places);
+        rehash(table, table->slot_count);
+        word_index_renumber(&table->words, new_indexes);
     }
-    free(places);
+    free(new_indexes);
 }
 
 static int compare_times(const void *a, const void *b)
@@ -162,7 +162,7 @@ uint32_t series_transient_cutoff(const struct series_table *table, size_t left)
     return cutoff_s;
 }
 
-/* ---- names in a file */
+/* ---- the names file */
 
 void series_pack(const struct series_table *table, struct buffer *out)
 {
@@ -205,16 +205,17 @@ bool series_unpack(struct series_table *table, struct bytes from)
 
 /* ---- samples */
 
-enum { IS_FINE = 1, IS_SINGLE = 2 };
+enum { IS_HIGH_RESOLUTION = 1, IS_SINGLE = 2 };
 
 void sample_pack(const struct sample *sample, uint32_t before_s, struct buffer *out)
 {
     const struct metric_set *set = &sample->set;
     bool is_single = set->count == 1 && set->min == set->max && set->sum == set->max;
 
-    buffer_append(
-        out, &(uint8_t){(uint8_t)((sample->is_fine ? IS_FINE : 0) | (is_single ? IS_SINGLE : 0))},
-        1);
+    buffer_append(out,
+                  &(uint8_t){(uint8_t)((sample->is_high_resolution ? IS_HIGH_RESOLUTION : 0) |
+                                       (is_single ? IS_SINGLE : 0))},
+                  1);
     pack_signed((int64_t)set->at_s - before_s, out);
     pack_real(set->max, out);
     if (is_single)
@@ -231,7 +232,7 @@ bool sample_unpack(struct packed *packed, uint32_t before_s, struct sample *out)
     int64_t at_s = before_s + unpack_signed(packed) % UINT32_MAX;
     struct metric_set *set = &out->set;
 
-    *out = (struct sample){.is_fine = flags & IS_FINE};
+    *out = (struct sample){.is_high_resolution = flags & IS_HIGH_RESOLUTION};
     set->max = set->min = set->sum = unpack_real(packed);
     set->count = 1;
     if (!(flags & IS_SINGLE)) {
@@ -241,5 +242,6 @@ bool sample_unpack(struct packed *packed, uint32_t before_s, struct sample *out)
         unpack_buckets(packed, set);
     }
     set->at_s = (uint32_t)at_s;
-    return !packed->is_bad && flags <= (IS_FINE | IS_SINGLE) && at_s >= 0 && at_s <= UINT32_MAX;
+    return !packed->is_bad && flags <= (IS_HIGH_RESOLUTION | IS_SINGLE) && at_s >= 0 &&
+           at_s <= UINT32_MAX;
 }

@@ -1,8 +1,8 @@
 /*
- * The series of a store: what each is called, and its newest samples.
+ * The series of a store: their keys and their newest samples.
  *
- * A series' key is any run of bytes that tells what it is. Its id stands for it in files; ids are
- * never used again.
+ * A series' key is any byte string that identifies it. Its id represents it in files. Ids are never
+ * reused.
  */
 #pragma once
 
@@ -18,50 +18,52 @@ struct metric_series {
     uint8_t *key;
     uint32_t key_len, hash;
     uint32_t id;
-    uint32_t newest_s;     /* Of all its samples. */
-    uint32_t before_s;     /* Of the sample that was added last to `fresh`. */
-    bool is_transient;     /* See store.h. */
-    struct buffer fresh;   /* Samples since the last flush, one after the other. */
-    struct buffer leaving; /* Those before, until they are in parts. */
+    uint32_t newest_s;      /* Time of its newest sample. */
+    uint32_t before_s;      /* Time of the sample last added to `fresh`. */
+    bool is_transient;      /* See store.h. */
+    struct buffer fresh;    /* Packed samples since the last flush. */
+    struct buffer flushing; /* Earlier samples, until they are in parts. */
 };
 
 struct series_table {
-    struct metric_series *items; /* By id. */
-    size_t count, room;
-    uint32_t *slots; /* A hash table of places in `items`, from 1; 0 is free. */
+    struct metric_series *items; /* Sorted by id. */
+    size_t count, capacity;
+    uint32_t *slots; /* Hash table of 1-based indexes into `items`; 0 is free. */
     size_t slot_count;
-    struct word_index words; /* Of places in `items`, from 0. */
+    struct word_index words; /* Maps words to 0-based indexes into `items`. */
     uint32_t next_id;
-    bool (*is_transient)(struct bytes key); /* NULL: none is. */
+    bool (*is_transient)(struct bytes key); /* NULL: no series is transient. */
     size_t transient_count;
 };
 
 void series_table_fini(struct series_table *table);
 
-/* NULL: there is none. Borrowed until the table changes. */
+/* Return the series with this key, or NULL. Valid until the table changes. */
 struct metric_series *series_find(const struct series_table *table, struct bytes key);
-/* Add one. id 0: the next one. NULL: the id is not greater than all others. An older one with this
- * key is not found by it any more. */
+/* Add a series; `id` 0 means the next id. Returns NULL if `id` is not greater than all others. It
+ * hides any older series with the same key. */
 struct metric_series *series_add(struct series_table *table, struct bytes key, uint32_t id);
 struct metric_series *series_of_id(const struct series_table *table, uint32_t id);
 
-/* Forget those without newer samples; transient ones have a time of their own. */
-void series_forget(struct series_table *table, uint32_t before_s, uint32_t transient_before_s);
-/* The time for series_forget() that leaves about so many transient series; 0: there are no more. */
+/* Drop series with no samples since `before_s`, or since `transient_before_s` if they are
+ * transient. */
+void series_drop_old(struct series_table *table, uint32_t before_s, uint32_t transient_before_s);
+/* Return the time for series_drop_old() that leaves about `left` transient series, or 0 if there
+ * are no more than that. */
 uint32_t series_transient_cutoff(const struct series_table *table, size_t left);
 
-/* Packs all names; and adds those that are packed to an empty table. */
+/* Pack the names of all series, and unpack them into an empty table. */
 void series_pack(const struct series_table *table, struct buffer *out);
 bool series_unpack(struct series_table *table, struct bytes packed);
 
-/* ---- single samples, as the journal and `fresh` have them */
+/* ---- single samples, as stored in the journal and in `fresh` */
 
 struct sample {
     struct metric_set set;
-    bool is_fine; /* Its time is exact to the second, not to the minute. */
+    bool is_high_resolution; /* Its time has a resolution of a second instead of a minute. */
 };
 
-/* before_s: the time of the sample before it, or 0. */
+/* `before_s` is the time of the previous sample, or 0. */
 void sample_pack(const struct sample *sample, uint32_t before_s, struct buffer *out);
-/* Gives out->set.buckets, on failure too. */
+/* The caller frees out->set.buckets, even on failure. */
 bool sample_unpack(struct packed *packed, uint32_t before_s, struct sample *out);

@@ -19,12 +19,12 @@ void metric_sets_fini(struct metric_sets *sets)
     *sets = (struct metric_sets){0};
 }
 
-/* Takes its buckets. */
+/* Takes ownership of the set's buckets. */
 static void append(struct metric_sets *sets, const struct metric_set *set)
 {
-    if (sets->count == sets->room) {
-        sets->room = sets->room ? 2 * sets->room : 16;
-        sets->items = mem_resize(sets->items, sets->room, sizeof *sets->items);
+    if (sets->count == sets->capacity) {
+        sets->capacity = sets->capacity ? 2 * sets->capacity : 16;
+        sets->items = mem_resize(sets->items, sets->capacity, sizeof *sets->items);
     }
     sets->items[sets->count++] = *set;
 }
@@ -58,9 +58,10 @@ void metric_sets_add_value(struct metric_sets *sets, uint32_t at_s, double value
                .at_s = at_s, .count = count, .sum = value * count, .min = value, .max = value});
 }
 
-/* ---- the spread */
+/* ---- histograms */
 
-/* Samples with the same number may count as one value: their first 6 binary digits are equal. */
+/* Return a value's bucket. Values share one if their exponent and first 6 mantissa bits are
+ * equal. */
 static uint64_t bucket_of(double value)
 {
     uint64_t bits;
@@ -69,8 +70,8 @@ static uint64_t bucket_of(double value)
     return bits >> (DBL_MANT_DIG - 1 - BUCKET_BITS);
 }
 
-/* Is it known, of samples that may have percentiles? */
-static bool is_spread_known(const struct metric_set *set)
+/* Return whether the distribution is known and there are no negative samples. */
+static bool is_distribution_known(const struct metric_set *set)
 {
     return set->min >= 0 && (set->bucket_count > 0 || set->min == set->max);
 }
@@ -82,7 +83,7 @@ static int by_value(const void *a, const void *b)
     return (first->value > second->value) - (first->value < second->value);
 }
 
-/* Put those of a kind together, in place. Returns how many are left. */
+/* Merge equal buckets in place. Returns how many are left. */
 static uint32_t merge_buckets(struct metric_bucket *buckets, size_t count)
 {
     uint32_t left = 0;
@@ -102,7 +103,8 @@ static uint32_t merge_buckets(struct metric_bucket *buckets, size_t count)
     return left;
 }
 
-/* Give the buckets of some sets together; of a set that has none they follow from the rest. */
+/* Return the combined buckets of several sets, which the caller frees. A set without buckets counts
+ * as one bucket. */
 static struct metric_bucket *join_buckets(const struct metric_set *sets, size_t count,
                                           uint32_t *out_count)
 {
@@ -130,7 +132,7 @@ bool metric_set_percentile(const struct metric_set *set, double percent, double 
 {
     double wanted = set->count * percent / 100, seen = 0, value = set->max;
 
-    if (!is_spread_known(set))
+    if (!is_distribution_known(set))
         return false;
     for (uint32_t i = 0; i < set->bucket_count; i++) {
         seen += set->buckets[i].count;
@@ -145,10 +147,10 @@ bool metric_set_percentile(const struct metric_set *set, double percent, double 
     return true;
 }
 
-/* ---- adding up */
+/* ---- aggregation */
 
-/* 0.1 + 0.2 is 0.30000000000000004, which takes eight bytes to keep where 0.3 takes one. A sum that
- * is so near to a number of millionths is taken to be it. */
+/* 0.1 + 0.2 is 0.30000000000000004, which takes eight bytes to store where 0.3 takes one. So round
+ * a sum that is this close to a multiple of one millionth. */
 static double without_noise(double sum)
 {
     double decimal = round(sum * 1e6) / 1e6;
@@ -156,11 +158,11 @@ static double without_noise(double sum)
     return fabs(sum) < 1e9 && fabs(decimal - sum) <= fabs(sum) * 1e-14 ? decimal : sum;
 }
 
-/* Return the sum of some sets of one period, and free their buckets. */
-static struct metric_set add_up(struct metric_set *sets, size_t count)
+/* Return the sum of several sets of one period, and free their buckets. */
+static struct metric_set sum_sets(struct metric_set *sets, size_t count)
 {
     struct metric_set sum = sets[0];
-    bool is_known = is_spread_known(&sum);
+    bool is_known = is_distribution_known(&sum);
 
     if (count == 1)
         return sum;
@@ -169,7 +171,7 @@ static struct metric_set add_up(struct metric_set *sets, size_t count)
         sum.sum += sets[i].sum;
         sum.min = sets[i].min < sum.min ? sets[i].min : sum.min;
         sum.max = sets[i].max > sum.max ? sets[i].max : sum.max;
-        is_known = is_known && is_spread_known(&sets[i]);
+        is_known = is_known && is_distribution_known(&sets[i]);
     }
     sum.sum = without_noise(sum.sum);
     sum.buckets = NULL;
@@ -197,7 +199,7 @@ static void sort(struct metric_sets *sets)
         }
 }
 
-void metric_sets_join(struct metric_sets *sets, uint32_t origin_s, uint32_t step_s)
+void metric_sets_aggregate(struct metric_sets *sets, uint32_t origin_s, uint32_t step_s)
 {
     uint32_t phase_s = origin_s % step_s;
     size_t count = 0;
@@ -213,12 +215,12 @@ void metric_sets_join(struct metric_sets *sets, uint32_t origin_s, uint32_t step
         for (same = 1; i + same < sets->count; same++)
             if (sets->items[i + same].at_s != sets->items[i].at_s)
                 break;
-        sets->items[count++] = add_up(&sets->items[i], same);
+        sets->items[count++] = sum_sets(&sets->items[i], same);
     }
     sets->count = count;
 }
 
-void metric_sets_drop_spreads(struct metric_sets *sets)
+void metric_sets_drop_histograms(struct metric_sets *sets)
 {
     for (size_t i = 0; i < sets->count; i++) {
         free(steal(sets->items[i].buckets));
@@ -226,7 +228,7 @@ void metric_sets_drop_spreads(struct metric_sets *sets)
     }
 }
 
-void metric_sets_cut(struct metric_sets *sets, uint32_t from_s, uint32_t to_s)
+void metric_sets_clip(struct metric_sets *sets, uint32_t from_s, uint32_t to_s)
 {
     size_t count = 0;
 

@@ -1,10 +1,10 @@
 /*
- * What is kept of a metric's samples: one set for each period, that says how many there were, their
- * sum, the smallest and the greatest, and how they are spread, for percentiles.
+ * Statistic sets, the stored form of a metric's samples. There is one set per period, with the
+ * count, sum, minimum, maximum and a histogram for percentiles.
  *
- * Sets of one period add up. The spread is a histogram: values that are within 2 % of each other
- * may count as one of them. It is not kept where it follows from the rest: if all samples are
- * equal. Sets that were made elsewhere have none, and then no percentiles.
+ * Sets of the same period can be added together. In the histogram, values within 2% of each other
+ * may share a bucket. It is omitted if all samples are equal, because it then follows from the
+ * rest. Sets that were aggregated elsewhere have no histogram, and so no percentiles.
  */
 #pragma once
 
@@ -13,21 +13,21 @@
 #include <stdint.h>
 
 struct metric_bucket {
-    double value; /* Of one of its samples. */
+    double value; /* The value of one of its samples. */
     double count;
 };
 
 struct metric_set {
-    uint32_t at_s; /* The beginning of its period, since the epoch. */
+    uint32_t at_s; /* Start of its period, in seconds since the epoch. */
     double count, sum, min, max;
-    struct metric_bucket *buckets; /* In the order of their values. Owned by the sets. */
+    struct metric_bucket *buckets; /* Sorted by value. Owned by the list of sets. */
     uint32_t bucket_count;
 };
 
-/* A list of sets; all zeroes is an empty one. */
+/* A list of sets. All zeroes is an empty list. */
 struct metric_sets {
     struct metric_set *items;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 void metric_sets_fini(struct metric_sets *sets);
@@ -36,29 +36,28 @@ static inline void metric_sets_fini_scoped(struct metric_sets *sets)
     metric_sets_fini(sets);
 }
 
-/* Count one more sample in a set that has no spread; all zeroes is one without samples. */
+/* Add a sample to a set that has no histogram. All zeroes is a set without samples. */
 void metric_set_add_sample(struct metric_set *set, double value);
 
-/* Append a set, whose buckets are copied. */
+/* Append a set, copying its buckets. */
 void metric_sets_add(struct metric_sets *sets, const struct metric_set *set);
 
-/* Append a sample that came `count` times, with its spread. */
+/* Append a set for a value that occurred `count` times. Its distribution is known. */
 void metric_sets_add_value(struct metric_sets *sets, uint32_t at_s, double value, double count);
 
-/* Make sets of the periods that are `step_s` long, counted from `origin_s`: those of one period are
- * added up, and all are in order. */
-void metric_sets_join(struct metric_sets *sets, uint32_t origin_s, uint32_t step_s);
+/* Aggregate the sets into periods of `step_s`, aligned to `origin_s`, and sort them. */
+void metric_sets_aggregate(struct metric_sets *sets, uint32_t origin_s, uint32_t step_s);
 
-/* Forget how the samples of each set are spread. */
-void metric_sets_drop_spreads(struct metric_sets *sets);
+/* Discard each set's histogram. */
+void metric_sets_drop_histograms(struct metric_sets *sets);
 
-/* Leave out all that are not in [from_s, to_s). */
-void metric_sets_cut(struct metric_sets *sets, uint32_t from_s, uint32_t to_s);
+/* Remove all sets outside [from_s, to_s). */
+void metric_sets_clip(struct metric_sets *sets, uint32_t from_s, uint32_t to_s);
 
-/* Take over what another manager has for the same periods: of two sets for one period the one with
- * more samples stays. Both are joined, by the same step. */
+/* Merge in another manager's sets. Of two sets for one period, the one with more samples is kept.
+ * Both lists must be aggregated with the same step. */
 void metric_sets_merge(struct metric_sets *sets, const struct metric_sets *other);
 
-/* The value below which `percent` of the samples are. False: the spread is not known, or there are
- * samples below 0. */
+/* Compute the value below which `percent` of the samples lie. Returns false if the distribution is
+ * unknown or there are negative samples. */
 bool metric_set_percentile(const struct metric_set *set, double percent, double *out);

@@ -18,15 +18,15 @@
 
 enum {
     FLUSH_S = 3600,
-    RETRY_S = 30,           /* After a flush has failed. */
-    FLUSH_BYTES = 32 << 20, /* Samples in memory, at which a flush is due; */
-    FRESH_MOST = 128 << 20, /* and beyond which no more are taken. */
+    RETRY_S = 30,                /* Delay after a failed flush. */
+    FLUSH_BYTES = 32 << 20,      /* Bytes of samples in memory at which a flush is due. */
+    FRESH_MAX_BYTES = 128 << 20, /* Bytes of samples in memory above which new ones are rejected. */
 };
 
 /* ---- adding */
 
-void store_keep(struct metric_store *store, struct metric_series *series,
-                const struct sample *sample)
+void store_add_to_memory(struct metric_store *store, struct metric_series *series,
+                         const struct sample *sample)
 {
     size_t before = series->fresh.len;
 
@@ -42,8 +42,8 @@ static bool has_room_for(const struct metric_store *store, struct bytes key)
     const struct series_table *table = &store->series;
 
     if (table->is_transient && table->is_transient(key))
-        return table->transient_count < store->config.transient_most;
-    return table->count - table->transient_count < store->config.series_most;
+        return table->transient_count < store->config.max_transient;
+    return table->count - table->transient_count < store->config.max_series;
 }
 
 /* Call with the lock held. */
@@ -52,7 +52,7 @@ static int add_sample(struct metric_store *store, struct bytes key, const struct
     struct metric_series *series = series_find(&store->series, key);
     bool is_new = !series;
 
-    if (store->fresh_bytes > FRESH_MOST || (is_new && !has_room_for(store, key))) {
+    if (store->fresh_bytes > FRESH_MAX_BYTES || (is_new && !has_room_for(store, key))) {
         store->dropped++;
         return METRIC_STORE_FULL;
     }
@@ -60,19 +60,19 @@ static int add_sample(struct metric_store *store, struct bytes key, const struct
         series = series_add(&store->series, key, 0);
     if (!series) /* All ids are used up. */
         return METRIC_STORE_FULL;
-    store_keep(store, series, sample);
-    sample_journal_note(series, is_new, sample, &store->waiting);
+    store_add_to_memory(store, series, sample);
+    sample_journal_add_record(series, is_new, sample, &store->pending);
     return 0;
 }
 
 int metric_store_add(struct metric_store *store, struct bytes key, const struct metric_set *set,
-                     bool is_fine)
+                     bool is_high_resolution)
 {
-    struct sample sample = {.set = *set, .is_fine = is_fine};
+    struct sample sample = {.set = *set, .is_high_resolution = is_high_resolution};
     int r;
 
     must(key.len > 0);
-    if (!is_fine)
+    if (!is_high_resolution)
         sample.set.at_s -= set->at_s % 60;
     pthread_mutex_lock(&store->lock);
     r = add_sample(store, key, &sample);
@@ -80,7 +80,8 @@ int metric_store_add(struct metric_store *store, struct bytes key, const struct 
     return r;
 }
 
-/* Is the set newer than all of its series? Mostly it is. Call with the lock held. */
+/* Return whether `at_s` is newer than all samples of the series, as it usually is. Call with the
+ * lock held. */
 static bool is_newest(struct metric_store *store, struct bytes key, uint32_t at_s)
 {
     const struct metric_series *series = series_find(&store->series, key);
@@ -105,35 +106,36 @@ int metric_store_add_once(struct metric_store *store, struct bytes key,
         pthread_mutex_lock(&store->lock);
         series = series_find(&store->series, key);
         if (series) { /* Another thread may have added it while the parts were read. */
-            samples_read(&series->leaving, &second, &known);
+            samples_read(&series->flushing, &second, &known);
             samples_read(&series->fresh, &second, &known);
         }
     }
-    r = known.count > 0 ? METRIC_STORE_KNOWN
-                        : add_sample(store, key, &(struct sample){.set = *set, .is_fine = true});
+    r = known.count > 0
+            ? METRIC_STORE_DUPLICATE
+            : add_sample(store, key, &(struct sample){.set = *set, .is_high_resolution = true});
     pthread_mutex_unlock(&store->lock);
     return r;
 }
 
 /* ---- reading */
 
-/* The longest step of which the periods consist. */
-static const struct metric_step *step_for(const struct metric_ladder *ladder,
+/* Return the longest step that the range's periods are made of. */
+static const struct metric_step *step_for(const struct metric_tiers *tiers,
                                           const struct metric_range *range)
 {
-    const struct metric_step *step = &ladder->steps[ladder->count - 1];
+    const struct metric_step *step = &tiers->steps[tiers->count - 1];
 
-    while (step > ladder->steps &&
+    while (step > tiers->steps &&
            (range->step_s % step->step_s != 0 || range->from_s % step->step_s != 0))
         step--;
     return step;
 }
 
-/* What a reader takes with him, so that he holds up nobody. */
+/* A reader's private copy of a series' state, so that it blocks nobody. */
 struct view {
     uint32_t id; /* 0: there is no such series. */
     bool is_transient;
-    struct buffer leaving, fresh;
+    struct buffer flushing, fresh;
     struct metric_part **parts;
     size_t part_count;
 };
@@ -155,7 +157,7 @@ static void view_begin(struct metric_store *store, struct bytes key, uint32_t st
     if (series) {
         out->id = series->id;
         out->is_transient = series->is_transient;
-        copy_samples(&series->leaving, &out->leaving);
+        copy_samples(&series->flushing, &out->flushing);
         copy_samples(&series->fresh, &out->fresh);
         out->parts = mem_new_array(struct metric_part *, store->part_count + 1);
     }
@@ -178,33 +180,33 @@ static void view_end(struct metric_store *store, struct view *view)
         store_release(store, view->parts[i]);
     pthread_mutex_unlock(&store->lock);
     free(view->parts);
-    buffer_fini(&view->leaving);
+    buffer_fini(&view->flushing);
     buffer_fini(&view->fresh);
 }
 
 void metric_store_read(struct metric_store *store, struct bytes key,
                        const struct metric_range *range, struct metric_sets *out)
 {
-    const struct metric_step *step = step_for(&store->ladder, range);
-    struct metric_range kept = *range;
+    const struct metric_step *step = step_for(&store->tiers, range);
+    struct metric_range retained = *range;
     struct view view;
 
-    if (range->now_s > step->kept_s && kept.from_s < range->now_s - step->kept_s)
-        kept.from_s = range->now_s - step->kept_s;
-    view_begin(store, key, step->step_s, &kept, &view);
+    if (range->now_s > step->retention_s && retained.from_s < range->now_s - step->retention_s)
+        retained.from_s = range->now_s - step->retention_s;
+    view_begin(store, key, step->step_s, &retained, &view);
     for (size_t i = 0; i < view.part_count; i++) {
         int r = metric_part_read(view.parts[i], store->config.keys, view.id, out);
 
         if (r < 0)
-            store_damaged(store, view.parts[i]->about, r);
+            store_report_damage(store, view.parts[i]->file_name, r);
     }
-    samples_read(&view.leaving, &kept, out);
-    samples_read(&view.fresh, &kept, out);
+    samples_read(&view.flushing, &retained, out);
+    samples_read(&view.fresh, &retained, out);
     view_end(store, &view);
-    metric_sets_cut(out, kept.from_s, kept.to_s);
-    metric_sets_join(out, range->from_s, range->step_s);
+    metric_sets_clip(out, retained.from_s, retained.to_s);
+    metric_sets_aggregate(out, range->from_s, range->step_s);
     if (view.is_transient)
-        metric_sets_drop_spreads(out);
+        metric_sets_drop_histograms(out);
 }
 
 void metric_store_each(struct metric_store *store,
@@ -252,7 +254,7 @@ void metric_store_each_with(struct metric_store *store, const char *const *words
 void metric_store_size(struct metric_store *store, struct metric_store_size *out)
 {
     pthread_mutex_lock(&store->lock);
-    *out = (struct metric_store_size){.most_bytes = store->config.most_bytes,
+    *out = (struct metric_store_size){.max_bytes = store->config.max_bytes,
                                       .series = store->series.count,
                                       .dropped = store->dropped};
     for (size_t i = 0; i < store->part_count; i++)
@@ -260,38 +262,39 @@ void metric_store_size(struct metric_store *store, struct metric_store_size *out
     pthread_mutex_unlock(&store->lock);
 }
 
-/* ---- tending */
+/* ---- maintenance */
 
-/* Before what has come meanwhile: a series' key is in its first record alone. */
-static void take_back(struct metric_store *store, struct buffer *records)
+/* Requeue unwritten records ahead of newer ones, because a series' key is only in its first
+ * record. */
+static void requeue_records(struct metric_store *store, struct buffer *records)
 {
     pthread_mutex_lock(&store->lock);
-    if (store->waiting.len > 0)
-        buffer_append(records, store->waiting.base, store->waiting.len);
-    buffer_fini(&store->waiting);
-    store->waiting = *records;
+    if (store->pending.len > 0)
+        buffer_append(records, store->pending.base, store->pending.len);
+    buffer_fini(&store->pending);
+    store->pending = *records;
     pthread_mutex_unlock(&store->lock);
     *records = (struct buffer){0};
 }
 
-static int write_waiting(struct metric_store *store)
+static int write_pending(struct metric_store *store)
 {
     struct buffer records;
     int r;
 
     pthread_mutex_lock(&store->lock);
-    records = store->waiting;
-    store->waiting = (struct buffer){0};
+    records = store->pending;
+    store->pending = (struct buffer){0};
     pthread_mutex_unlock(&store->lock);
     r = records.len > 0 ? sample_journal_write(store, (struct bytes){records.base, records.len})
                         : 0;
     if (r < 0)
-        take_back(store, &records);
+        requeue_records(store, &records);
     buffer_fini(&records);
     return err_up(r);
 }
 
-/* A flush also makes room for transient series. */
+/* A flush also frees slots for transient series. */
 static bool is_flush_due(struct metric_store *store, uint32_t now_s)
 {
     size_t fresh_bytes, transient_count;
@@ -301,15 +304,15 @@ static bool is_flush_due(struct metric_store *store, uint32_t now_s)
     fresh_bytes = store->fresh_bytes;
     transient_count = store->series.transient_count;
     pthread_mutex_unlock(&store->lock);
-    return store->leaving > 0 || fresh_bytes > FLUSH_BYTES ||
+    return store->flushing > 0 || fresh_bytes > FLUSH_BYTES ||
            (fresh_bytes > 0 && since_s >= store->config.flush_s) ||
-           (transient_count > store->config.transient_most / 8 * 7 &&
-            since_s >= TRANSIENT_SILENT_S);
+           (transient_count > store->config.max_transient / 8 * 7 &&
+            since_s >= TRANSIENT_MIN_IDLE_S);
 }
 
-int metric_store_tend(struct metric_store *store, uint32_t now_s)
+int metric_store_maintain(struct metric_store *store, uint32_t now_s)
 {
-    int r = write_waiting(store);
+    int r = write_pending(store);
 
     if (store->flushed_s == 0 || now_s < store->flushed_s)
         store->flushed_s = now_s;
@@ -325,9 +328,9 @@ int metric_store_tend(struct metric_store *store, uint32_t now_s)
     return err_up(r);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* -ENOENT: there are none. */
+/* -ENOENT: there is no names file. */
 static int read_names(struct metric_store *store)
 {
     scope(text_free) char *path = mem_format("%s/series", store->dir);
@@ -352,7 +355,7 @@ static int compare_numbers(const void *a, const void *b)
     return (first > second) - (first < second);
 }
 
-/* Give the numbers of the journals, in their order. */
+/* List the journals' numbers in order. The caller frees *out. */
 static int find_journals(const struct metric_store *store, uint64_t **out, size_t *out_count)
 {
     scope(directory_close) DIR *dir = opendir(store->dir);
@@ -373,17 +376,17 @@ static int find_journals(const struct metric_store *store, uint64_t **out, size_
     return 0;
 }
 
-static bool is_begun(const struct metric_store *store, uint64_t journal)
+static bool is_flush_started(const struct metric_store *store, uint64_t journal)
 {
-    for (size_t i = 0; i < store->ladder.count; i++)
-        if (store_covers(store, store->ladder.steps[i].step_s, journal))
+    for (size_t i = 0; i < store->tiers.count; i++)
+        if (store_covers(store, store->tiers.steps[i].step_s, journal))
             return true;
     return false;
 }
 
-/* The newest journal is gone on with. One that a flush was about is flushed first: the parts that
- * it lacks are made. */
-static int take_up_journals(struct metric_store *store)
+/* Replay the journals and continue the newest. One whose flush was interrupted is flushed first,
+ * which creates its missing parts. */
+static int recover_journals(struct metric_store *store)
 {
     uint64_t *numbers = NULL;
     size_t count = 0;
@@ -392,14 +395,14 @@ static int take_up_journals(struct metric_store *store)
     for (size_t i = 0; r == 0 && i < count; i++) {
         store->journal = numbers[i];
         r = sample_journal_replay(store, numbers[i]);
-        if (r == 0 && (i + 1 < count || is_begun(store, numbers[i])))
+        if (r == 0 && (i + 1 < count || is_flush_started(store, numbers[i])))
             r = store_flush(store, 0);
     }
     free(numbers);
     return err_up(r);
 }
 
-/* Behind all that parts have. */
+/* Return the number after the last journal that any part covers. */
 static uint64_t first_journal(const struct metric_store *store)
 {
     uint64_t number = 0;
@@ -410,22 +413,23 @@ static uint64_t first_journal(const struct metric_store *store)
     return number + 1;
 }
 
-static int take_up(struct metric_store *store)
+static int load_store(struct metric_store *store)
 {
-    int r = directory_make(store->dir), named;
+    int r = directory_make(store->dir), names_result;
 
     if (r < 0)
         return err_up(r);
-    named = read_names(store);
-    if (named < 0 && named != -ENOENT)
-        store_damaged(store, "series", named);
+    names_result = read_names(store);
+    if (names_result < 0 && names_result != -ENOENT)
+        store_report_damage(store, "series", names_result);
     r = store_open_parts(store);
     if (r < 0)
         return err_up(r);
     store->journal = first_journal(store);
-    if (named < 0) /* Nothing says whose samples are in parts: all begins anew. */
+    /* Without names, the samples in the parts cannot be attributed, so start over. */
+    if (names_result < 0)
         store_remove_parts(store);
-    return err_up(take_up_journals(store));
+    return err_up(recover_journals(store));
 }
 
 static void store_free(struct metric_store *store)
@@ -436,7 +440,7 @@ static void store_free(struct metric_store *store)
     if (store->journal_fd >= 0)
         close(store->journal_fd);
     series_table_fini(&store->series);
-    buffer_fini(&store->waiting);
+    buffer_fini(&store->pending);
     pthread_mutex_destroy(&store->lock);
     free(store->dir);
     free(store);
@@ -448,14 +452,14 @@ int metric_store_open(const struct metric_store_config *config, struct metric_st
     int r;
 
     store->config = *config;
-    store->ladder = config->ladder ? *config->ladder : cloudwatch_ladder;
+    store->tiers = config->tiers ? *config->tiers : cloudwatch_tiers;
     if (config->flush_s == 0)
         store->config.flush_s = FLUSH_S;
     store->dir = mem_string(config->dir);
     store->series.is_transient = config->is_transient;
     store->journal_fd = -1;
     must_succeed(pthread_mutex_init(&store->lock, NULL));
-    r = take_up(store);
+    r = load_store(store);
     if (r < 0) {
         store_free(store);
         return err_up(r);
@@ -468,6 +472,6 @@ void metric_store_close(struct metric_store *store)
 {
     if (!store)
         return;
-    (void)write_waiting(store);
+    (void)write_pending(store);
     store_free(store);
 }

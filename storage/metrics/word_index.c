@@ -6,7 +6,7 @@
 #include "proto/base/crc32c.h"
 #include "proto/base/mem.h"
 
-/* 200,000 keys, each with a word of its own, are a dozen in a bucket. */
+/* With 200,000 keys that each have a unique word, a bucket holds about a dozen. */
 enum { BUCKET_COUNT = 1 << 14 };
 
 void word_index_fini(struct word_index *index)
@@ -26,9 +26,9 @@ static void bucket_add(struct word_bucket *bucket, uint32_t number)
 {
     if (bucket->count > 0 && bucket->numbers[bucket->count - 1] == number)
         return;
-    if (bucket->count == bucket->room) {
-        bucket->room += bucket->room / 2 + 4;
-        bucket->numbers = mem_resize(bucket->numbers, bucket->room, sizeof *bucket->numbers);
+    if (bucket->count == bucket->capacity) {
+        bucket->capacity += bucket->capacity / 2 + 4;
+        bucket->numbers = mem_resize(bucket->numbers, bucket->capacity, sizeof *bucket->numbers);
     }
     bucket->numbers[bucket->count++] = number;
 }
@@ -48,12 +48,12 @@ static void bucket_renumber(struct word_bucket *bucket, const uint32_t *renumber
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < bucket->count; i++)
-        if (renumbered[bucket->numbers[i]] != WORD_INDEX_GONE)
+        if (renumbered[bucket->numbers[i]] != WORD_INDEX_REMOVED)
             bucket->numbers[count++] = renumbered[bucket->numbers[i]];
     bucket->count = count;
-    if (count < bucket->room / 2) { /* Words come and go, as the ids of tasks do. */
-        bucket->room = count + 1;
-        bucket->numbers = mem_resize(bucket->numbers, bucket->room, sizeof *bucket->numbers);
+    if (count < bucket->capacity / 2) { /* Shrink, because words such as task ids come and go. */
+        bucket->capacity = count + 1;
+        bucket->numbers = mem_resize(bucket->numbers, bucket->capacity, sizeof *bucket->numbers);
     }
 }
 

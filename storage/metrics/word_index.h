@@ -1,8 +1,9 @@
 /*
- * Finds keys by the words in them. A word is a text with its NUL, and a key is known by a number.
+ * Finds keys by the words in them. A word is a NUL-terminated string, and a key is identified by a
+ * number.
  *
- * Words are not kept: a key is listed in the bucket of each word's hash. So a bucket has all keys
- * with a word, and a few others.
+ * Words are not stored: a key is listed in the bucket of each word's hash. So a bucket has all keys
+ * with a given word, and a few others.
  */
 #pragma once
 
@@ -11,14 +12,14 @@
 
 #include "proto/base/bytes.h"
 
-#define WORD_INDEX_GONE UINT32_MAX
+#define WORD_INDEX_REMOVED UINT32_MAX
 
 struct word_bucket {
-    uint32_t *numbers; /* In the order in which they were added. */
-    uint32_t count, room;
+    uint32_t *numbers; /* In insertion order. */
+    uint32_t count, capacity;
 };
 
-/* All zeroes is an empty one. */
+/* All zeroes is an empty index. */
 struct word_index {
     struct word_bucket *buckets;
 };
@@ -26,10 +27,10 @@ struct word_index {
 void word_index_fini(struct word_index *index);
 
 void word_index_add(struct word_index *index, struct bytes key, uint32_t number);
-/* Change each number n to renumbered[n], or remove it if that is WORD_INDEX_GONE. */
+/* Change each number n to renumbered[n], or remove it if that is WORD_INDEX_REMOVED. */
 void word_index_renumber(struct word_index *index, const uint32_t *renumbered);
 
-/* The smallest bucket that has all keys with all of these words, of which there is at least one.
- * Borrowed until the index changes. */
+/* Return the smallest bucket that has all keys with all of these words. `count` must be at least 1.
+ * Valid until the index changes. */
 struct word_bucket word_index_find(const struct word_index *index, const char *const *words,
                                    size_t count);

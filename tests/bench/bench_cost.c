@@ -1,10 +1,11 @@
 /*
- * The ledger of costs alone: bench_cost [SERVICES [DAYS]], 1,000 and 365 unless they are given.
+ * Benchmark of the cost usage store in isolation: bench_cost [SERVICES [DAYS]]. The defaults are
+ * 1,000 and 365.
  *
- * Each service has ten tasks in three zones. The ledger gets one stretch a day, with a day's
- * amounts, and is written to files after each; its days then take the room that they take in a
- * manager, in a few files less. Prints the milliseconds of processor time for keeping a stretch
- * and for some reports.
+ * Each service has ten tasks in three zones. The store gets one interval per day, holding a whole
+ * day's amounts, and is flushed to files after each. The days then take the same space as in a
+ * manager, in slightly fewer files. Prints the milliseconds of CPU time to store an interval and to
+ * produce some reports.
  */
 #include <ftw.h>
 #include <stdio.h>
@@ -19,7 +20,7 @@
 
 enum { ZONES = 3, BEGIN_S = 1700006400 };
 
-static double processor_ms(void)
+static double cpu_time_ms(void)
 {
     struct timespec now;
 
@@ -33,10 +34,10 @@ static int remove_one(const char *path, const struct stat *info, int kind, struc
     return remove(path);
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static Metrics__Ledger *accounts_of(unsigned services)
 {
-    Metrics__Ledger *told = (void *)message_new(&metrics__ledger__descriptor);
+    Metrics__Ledger *usage = (void *)message_new(&metrics__ledger__descriptor);
 
     for (unsigned i = 0; i < services * ZONES; i++) {
         Metrics__LedgerEntry *entry = (void *)message_new(&metrics__ledger_entry__descriptor);
@@ -47,57 +48,57 @@ static Metrics__Ledger *accounts_of(unsigned services)
         entry->task_ms = entry->measured_ms = task_s * 1000;
         entry->cpu = task_s * 512;
         entry->memory = task_s * 1024;
-        ADD(told, entries, entry);
+        ADD(usage, entries, entry);
     }
-    return told;
+    return usage;
 }
 
 static void fill(struct metric_store *ledger, unsigned services, unsigned days)
 {
-    Metrics__Ledger *told = accounts_of(services);
+    Metrics__Ledger *usage = accounts_of(services);
     struct rng rng;
-    double keeping_ms = 0;
+    double storing_ms = 0;
 
     rng_seed(&rng, 1);
     for (unsigned day = 0; day < days; day++) {
         double begin_ms;
 
-        told->from_s = BEGIN_S + day * COST_DAY_S;
-        told->to_s = told->from_s + 60;
-        for (size_t i = 0; i < told->n_entries; i++) {
-            Metrics__LedgerEntry *entry = told->entries[i];
+        usage->from_s = BEGIN_S + day * COST_DAY_S;
+        usage->to_s = usage->from_s + 60;
+        for (size_t i = 0; i < usage->n_entries; i++) {
+            Metrics__LedgerEntry *entry = usage->entries[i];
 
             entry->used_cpu = rng_below(&rng, entry->cpu);
             entry->used_memory = rng_below(&rng, entry->memory);
             entry->peak_cpu = (uint32_t)rng_below(&rng, 512);
             entry->peak_memory = (uint32_t)rng_below(&rng, 1024);
         }
-        begin_ms = processor_ms();
-        must_succeed(ledger_keep(ledger, told));
-        keeping_ms += processor_ms() - begin_ms;
-        must_succeed(metric_store_tend(ledger, told->to_s));
+        begin_ms = cpu_time_ms();
+        must_succeed(usage_store_add(ledger, usage));
+        storing_ms += cpu_time_ms() - begin_ms;
+        must_succeed(metric_store_maintain(ledger, usage->to_s));
     }
-    printf("cost_accounts: %zu\ncost_store_ms: %.1f\n", told->n_entries, keeping_ms / days);
-    message_free(&told->base);
+    printf("cost_accounts: %zu\ncost_store_ms: %.1f\n", usage->n_entries, storing_ms / days);
+    message_free(&usage->base);
 }
 
-static void report(struct metric_store *ledger, unsigned days, unsigned asked_days, char *period)
+static void report(struct metric_store *ledger, unsigned days, unsigned query_days, char *period)
 {
     const Operator__GetPricesResponse prices = OPERATOR__GET_PRICES_RESPONSE__INIT;
     Operator__GetCostRequest request = OPERATOR__GET_COST_REQUEST__INIT;
     const uint64_t end_ms = (BEGIN_S + (uint64_t)days * COST_DAY_S) * 1000;
     char service[] = "service", *group_by[] = {service};
-    double begin_ms = processor_ms();
+    double begin_ms = cpu_time_ms();
     Operator__GetCostResponse *response;
 
-    SET(&request, since, (int64_t)(end_ms - (uint64_t)asked_days * COST_DAY_S * 1000));
+    SET(&request, since, (int64_t)(end_ms - (uint64_t)query_days * COST_DAY_S * 1000));
     request.period = period;
     request.group_by = group_by;
     request.n_group_by = period ? 0 : 1;
-    response = cost_report(ledger, &(struct cost_question){&request, &prices, end_ms - 1, NULL});
+    response = cost_report(ledger, &(struct cost_query){&request, &prices, end_ms - 1, NULL});
     must(response != NULL);
-    printf("cost_%u_days_by_%s_ms: %.0f\n", asked_days, period ? period : service,
-           processor_ms() - begin_ms);
+    printf("cost_%u_days_by_%s_ms: %.0f\n", query_days, period ? period : service,
+           cpu_time_ms() - begin_ms);
     must(response->n_rows > 0);
     message_free(&response->base);
 }
@@ -107,10 +108,10 @@ int main(int argc, char **argv)
     unsigned services = argc > 1 ? (unsigned)strtoul(argv[1], NULL, 10) : 1000;
     unsigned days = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 10) : 365;
     char dir[] = "/tmp/bench-cost-XXXXXX", month[] = "month";
-    const struct metric_store_config config = {.ladder = &ledger_ladder,
+    const struct metric_store_config config = {.tiers = &usage_store_ladder,
                                                .dir = mkdtemp(dir),
-                                               .most_bytes = UINT64_MAX,
-                                               .series_most = LEDGER_SERIES_MOST};
+                                               .max_bytes = UINT64_MAX,
+                                               .max_series = USAGE_STORE_SERIES_MAX};
     struct metric_store *ledger;
     struct metric_store_size size;
 

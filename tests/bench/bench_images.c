@@ -1,8 +1,9 @@
 /*
- * How long a task waits for its image: `bench_images REFERENCE [INSECURE_REGISTRY]`, as root.
+ * Measures how long a task waits for its image: `bench_images REFERENCE [INSECURE_REGISTRY]`, as
+ * root.
  *
- * First when it has to be fetched and unpacked, then when it is there and a registry is asked
- * nevertheless, then when it is there. tests/e2e/container_images.py makes an image to try.
+ * Three cases: the image must be fetched and unpacked; it is cached but the registry is still
+ * checked; it is cached. tests/e2e/container_images.py builds an image to test with.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +15,7 @@
 #include "server/worker/runtime/tree.h"
 #include "tests/bench/size.h"
 
-enum { PULLS = 9, ASKS = 51, USES = 10001 };
+enum { PULLS = 9, CHECKS = 51, USES = 10001 };
 
 static char dir[] = "/tmp/bench_images.XXXXXX";
 
@@ -33,9 +34,9 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static void end(const char *why)
+static void die(const char *message)
 {
-    fprintf(stderr, "bench_images: %s\n", why);
+    fprintf(stderr, "bench_images: %s\n", message);
     tree_remove(dir);
     exit(1);
 }
@@ -48,7 +49,7 @@ static void configure(Oci__PullBehavior behavior, char *registry)
     settings.insecure_registries = &registry;
     settings.n_insecure_registries = registry != NULL;
     if (image_configure(dir, &settings) < 0)
-        end("the store cannot be made");
+        die("the store cannot be made");
 }
 
 static double acquire(const char *reference)
@@ -56,34 +57,34 @@ static double acquire(const char *reference)
     struct image_request request = {.reference = reference, .task_id = "1"};
     Oci__Image *image = NULL;
     char *problem = NULL;
-    double began = now_us();
+    double start_us = now_us();
 
     if (image_acquire(dir, &request, &image, &problem) != 0)
-        end(problem);
-    began = now_us() - began;
+        die(problem);
+    start_us = now_us() - start_us;
     image_free(image);
-    return began;
+    return start_us;
 }
 
-static void empty(void)
+static void empty_store(void)
 {
     struct image_store store;
     size_t count;
 
     if (image_release(dir, "1") < 0 || image_store_open(dir, &store) < 0 ||
         image_collect(&store, true, &count) < 0 || count != 1)
-        end("the image is not removed");
+        die("the image is not removed");
     image_store_fini(&store);
 }
 
-static void measure(const char *what, const char *reference, size_t count, bool anew)
+static void measure(const char *what, const char *reference, size_t count, bool remove_each_time)
 {
     static double times[USES];
 
     for (size_t i = 0; i < count; i++) {
         times[i] = acquire(reference);
-        if (anew)
-            empty();
+        if (remove_each_time)
+            empty_store();
     }
     qsort(times, count, sizeof *times, compare);
     printf("images_%s_p50_us: %.0f\nimages_%s_p99_us: %.0f\n", what, times[count / 2], what,
@@ -101,7 +102,7 @@ int main(int argc, char **argv)
     configure(OCI__PULL_BEHAVIOR__ALWAYS, registry);
     measure("fetched", argv[1], bench_size(PULLS, 1), true);
     acquire(argv[1]);
-    measure("checked", argv[1], bench_size(ASKS, 1), false);
+    measure("checked", argv[1], bench_size(CHECKS, 1), false);
     configure(OCI__PULL_BEHAVIOR__ONCE, registry);
     measure("cached", argv[1], bench_size(USES, 1), false);
     return tree_remove(dir) < 0;

@@ -1,7 +1,7 @@
 /*
- * What a store of log lines does: bench_logs DIR MIB appends so many MiB of lines of 120 bytes from
- * 100 streams, as workers send them, and searches them by a word that a few have, and by one that
- * is in every chunk. Times are those of the processor.
+ * Benchmark of the log store. `bench_logs DIR MIB` appends MIB MiB of 120-byte lines from 100
+ * streams, as workers send them. It then searches for a rare word and for a word that is in every
+ * chunk. Times are CPU time.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,14 +24,14 @@ static double now_s(void)
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
-/* As an access log has them: much is alike, and each has an id. */
+/* Format a line like an access log's: mostly repetitive, with a unique id. */
 static void print_line(struct rng *rng, uint64_t number, char out[LINE_BYTES + 1])
 {
-    static const char *const verbs[] = {"GET", "POST", "PUT", "DELETE"};
+    static const char *const methods[] = {"GET", "POST", "PUT", "DELETE"};
     int len = snprintf(out, LINE_BYTES + 1,
                        "level=%s method=%s path=/api/carts/%" PRIu64
                        " status=%u request=%016" PRIx64 " ms=%" PRIu64 " %s ",
-                       number % 100 == 7 ? "error" : "info", verbs[rng_below(rng, 4)],
+                       number % 100 == 7 ? "error" : "info", methods[rng_below(rng, 4)],
                        rng_below(rng, 10000), number % 100 == 7 ? 500 : 200, rng_next(rng),
                        rng_below(rng, 900), number % 1000003 == 77 ? "needle" : "hay");
 
@@ -59,26 +59,26 @@ static void append(struct log_store *store, struct rng *rng, uint64_t first)
         exit(EXIT_FAILURE);
 }
 
-static bool wants(void *context, const struct log_line *line, struct bytes text)
+static bool line_matches(void *context, const struct log_line *line, struct bytes text)
 {
     (void)line;
-    return log_pattern_fits(context, text);
+    return log_pattern_matches(context, text);
 }
 
-/* Returns the seconds that it took. */
+/* Return the search time in seconds. */
 static double search(struct log_store *store, const char *text, size_t *out_count)
 {
     scope(log_pattern_free) struct log_pattern *pattern = NULL;
     char *problem = NULL;
-    struct log_search sought = {.group = GROUP, .until_ms = UINT64_MAX, .wants = wants};
-    struct log_page page = {.most_lines = 1000000, .most_bytes = 1 << 30};
+    struct log_search query = {.group = GROUP, .until_ms = UINT64_MAX, .wants = line_matches};
+    struct log_page page = {.max_lines = 1000000, .max_bytes = 1 << 30};
     double began = now_s();
 
     if (log_pattern_parse(text, &pattern, &problem) != 0)
         exit(EXIT_FAILURE);
-    sought.context = pattern;
-    sought.word_count = log_pattern_words(pattern, &sought.words);
-    log_store_search(store, &sought, &page);
+    query.context = pattern;
+    query.word_count = log_pattern_words(pattern, &query.words);
+    log_store_search(store, &query, &page);
     log_page_end(&page);
     *out_count = page.count;
     log_page_fini(&page);
@@ -88,7 +88,7 @@ static double search(struct log_store *store, const char *text, size_t *out_coun
 int main(int argc, char **argv)
 {
     const struct log_store_config config = {.dir = argc > 1 ? argv[1] : "",
-                                            .most_bytes = 1ull << 40};
+                                            .max_bytes = 1ull << 40};
     uint64_t bytes = argc > 2 ? strtoull(argv[2], NULL, 10) << 20 : 0, lines = 0;
     struct log_store *store;
     struct log_store_counts counts;

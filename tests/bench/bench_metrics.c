@@ -1,12 +1,12 @@
 /*
- * The store of samples alone. Prints:
+ * Benchmark of the metric store in isolation. Prints:
  *
- * - for 80,000 series (8 of each of 10,000 containers) that get a sample each ten seconds, the
- *   processor time in percent of one core, and the bytes on disk of a sample of a second;
- * - the bytes of all files for each sample that was added, after three hours, when the store has
- *   them in all four periods, and after a day; after 15 days of a sample each minute; and
- *   after a day of series that have percentiles, as those of applications do;
- * - the milliseconds to read a day of one of 10,000 series with a point each minute.
+ * - for 80,000 series (8 for each of 10,000 containers) sampled every ten seconds, the CPU time
+ *   in percent of one core, and the bytes on disk per sample at one-second resolution;
+ * - the total file size per added sample: after three hours, when the store holds samples at all
+ *   four periods; after a day; after 15 days of one sample per minute; and after a day of series
+ *   with percentiles, as application series have;
+ * - the milliseconds to read one day of one of 10,000 series with a point per minute.
  */
 #include <dirent.h>
 #include <fcntl.h>
@@ -27,8 +27,8 @@
 enum {
     KINDS = 8,
     HOUR_S = 3600,
-    SPAN_S = 1200, /* Of all containers. */
-    FLUSH_S = 700, /* How often the samples of all containers are too many for memory. */
+    SPAN_S = 1200, /* Simulated duration of the run with all containers. */
+    FLUSH_S = 700, /* How often the samples of all containers outgrow memory and are flushed. */
     DAY_S = 24 * HOUR_S,
     READS = 201,
     BEGIN_S = 1700006400,
@@ -36,7 +36,7 @@ enum {
 
 static struct rng rng;
 static struct metric_store *store;
-static bool are_of_tasks = true; /* Or of an application, whose series have percentiles. */
+static bool use_task_series = true; /* False: application series, which have percentiles. */
 static char dir[] = "/tmp/bench-metrics-XXXXXX";
 
 static double now_ms(clockid_t clock)
@@ -53,19 +53,19 @@ static int remove_one(const char *path, const struct stat *info, int kind, struc
     return remove(path);
 }
 
-static bool is_of_task(struct bytes key)
+static bool is_task_series(struct bytes key)
 {
     (void)key;
-    return are_of_tasks;
+    return use_task_series;
 }
 
 static void open_store(unsigned flush_s)
 {
     const struct metric_store_config config = {.dir = dir,
-                                               .most_bytes = (uint64_t)8 << 30,
-                                               .series_most = 200000,
-                                               .transient_most = 400000,
-                                               .is_transient = is_of_task,
+                                               .max_bytes = (uint64_t)8 << 30,
+                                               .max_series = 200000,
+                                               .max_transient = 400000,
+                                               .is_transient = is_task_series,
                                                .flush_s = flush_s};
 
     strcpy(dir + sizeof dir - 7, "XXXXXX");
@@ -79,13 +79,13 @@ static void close_store(void)
     nftw(dir, remove_one, 16, FTW_DEPTH | FTW_PHYS);
 }
 
-static double noise(double most)
+static double noise(double max)
 {
-    return most * (double)rng_below(&rng, 10000) / 10000;
+    return max * (double)rng_below(&rng, 10000) / 10000;
 }
 
-/* What a container uses: a processor and networks that vary, disks that are mostly quiet, memory
- * that grows now and then, and two numbers that stay. As a manager rounds it. */
+/* Return a simulated container metric, rounded as a manager does: varying CPU and network use,
+ * mostly idle disks, slowly growing memory, and two constants. */
 static double value_of(unsigned container, unsigned kind, uint32_t at_s)
 {
     double load = 30 + 20 * sin((double)(at_s + container) / 700);
@@ -119,8 +119,8 @@ static void add(unsigned container, unsigned kind, uint32_t at_s, bool is_fine)
     must_succeed(metric_store_add(store, (struct bytes){key, (size_t)len}, &set, is_fine));
 }
 
-/* Bytes of the files whose names begin so. */
-static double bytes_of(const char *begin)
+/* Return the total size of the files whose names start with `prefix`. */
+static double bytes_of(const char *prefix)
 {
     DIR *files = opendir(dir);
     const struct dirent *file;
@@ -129,7 +129,7 @@ static double bytes_of(const char *begin)
 
     must(files != NULL);
     while ((file = readdir(files)))
-        if (strstr(file->d_name, ".sets") && strncmp(file->d_name, begin, strlen(begin)) == 0 &&
+        if (strstr(file->d_name, ".sets") && strncmp(file->d_name, prefix, strlen(prefix)) == 0 &&
             fstatat(dirfd(files), file->d_name, &info, 0) == 0)
             bytes += (double)info.st_size;
     closedir(files);
@@ -148,32 +148,32 @@ static void measure_containers(void)
     for (; at_s < BEGIN_S + SPAN_S; at_s += 10) {
         for (unsigned i = 0; i < containers * KINDS; i++)
             add(i / KINDS, i % KINDS, at_s, true);
-        must_succeed(metric_store_tend(store, at_s));
+        must_succeed(metric_store_maintain(store, at_s));
     }
-    must_succeed(metric_store_tend(store, at_s + HOUR_S));
+    must_succeed(metric_store_maintain(store, at_s + HOUR_S));
     used_ms = now_ms(CLOCK_PROCESS_CPUTIME_ID) - begin_ms;
     printf("metrics_core_percent: %.2f\n", used_ms / SPAN_S / 10);
     printf("metrics_sample_bytes: %.2f\n", bytes_of("1-") / samples);
     close_store();
 }
 
-/* Bytes of all parts for each sample in them, after so long. A series costs the same among few as
- * among many, if it is flushed as often. */
+/* Return the total file size per sample after `full_span_s`. The cost of a series does not depend
+ * on the number of series, as long as it is flushed equally often. */
 static double measure_ladder(uint32_t every_s, unsigned flush_s, uint32_t full_span_s)
 {
-    const unsigned few = bench_size(20, 1); /* Containers that stand for all of them. */
+    const unsigned few = bench_size(20, 1); /* A few containers represent all of them. */
     const uint32_t span_s = bench_size(full_span_s, 2 * flush_s);
     uint32_t at_s = BEGIN_S;
     double samples = few * KINDS * ((double)span_s / every_s), bytes;
 
     open_store(flush_s);
     for (; at_s < BEGIN_S + span_s; at_s += every_s) {
-        if ((at_s - BEGIN_S) % flush_s == 0) /* Each tending waits for the disk. */
-            must_succeed(metric_store_tend(store, at_s));
+        if ((at_s - BEGIN_S) % flush_s == 0) /* Each maintenance run waits for the disk. */
+            must_succeed(metric_store_maintain(store, at_s));
         for (unsigned i = 0; i < few * KINDS; i++)
             add(i / KINDS, i % KINDS, at_s, every_s < 60);
     }
-    must_succeed(metric_store_tend(store, at_s + flush_s));
+    must_succeed(metric_store_maintain(store, at_s + flush_s));
     bytes = bytes_of("");
     close_store();
     return bytes / samples;
@@ -202,15 +202,15 @@ static double read_day(unsigned service)
 
 static void measure_reads(void)
 {
-    const unsigned services = bench_size(10000, 2), tend_s = bench_size(60, 6 * HOUR_S);
+    const unsigned services = bench_size(10000, 2), maintain_s = bench_size(60, 6 * HOUR_S);
     double took[READS];
 
     open_store(0);
     for (uint32_t at_s = BEGIN_S; at_s < BEGIN_S + DAY_S; at_s += 60) {
         for (unsigned i = 0; i < services; i++)
             add(i, 0, at_s, false);
-        if ((at_s - BEGIN_S) % tend_s == 0)
-            must_succeed(metric_store_tend(store, at_s));
+        if ((at_s - BEGIN_S) % maintain_s == 0)
+            must_succeed(metric_store_maintain(store, at_s));
     }
     for (unsigned i = 0; i < READS; i++)
         took[i] = read_day((unsigned)rng_below(&rng, services));
@@ -226,7 +226,7 @@ int main(void)
     printf("metrics_ladder_3h_bytes: %.2f\n", measure_ladder(10, FLUSH_S, 3 * HOUR_S));
     printf("metrics_ladder_day_bytes: %.2f\n", measure_ladder(10, FLUSH_S, DAY_S));
     printf("metrics_ladder_minutes_bytes: %.2f\n", measure_ladder(60, HOUR_S, 15 * DAY_S));
-    are_of_tasks = false;
+    use_task_series = false;
     printf("metrics_ladder_percentiles_bytes: %.2f\n", measure_ladder(10, FLUSH_S, DAY_S));
     measure_reads();
     return 0;

@@ -1,9 +1,9 @@
 /*
- * How long it takes to give a task a network, and to take it back: `bench_network COUNT
+ * Measures how long it takes to set up and tear down a task's network: `bench_network COUNT
  * [CONTAINERS]`.
  *
- * Tasks of one worker and of so many containers, with a published port each, one after the other,
- * in a network and a /run of their own.
+ * The tasks belong to one worker and run one after another, in a private network namespace with a
+ * private /run. Each has CONTAINERS containers with one published port each.
  */
 #include <errno.h>
 #include <net/if.h>
@@ -44,13 +44,13 @@ static void print_times(const char *what, double *times, unsigned count)
            times[count - 1]);
 }
 
-static void end(const char *what, const char *why)
+static void die(const char *what, const char *message)
 {
-    fprintf(stderr, "bench_network: %s: %s\n", what, why);
+    fprintf(stderr, "bench_network: %s: %s\n", what, message);
     exit(1);
 }
 
-static void open_machine(void)
+static void enter_namespaces(void)
 {
     struct ifreq lo = {.ifr_name = "lo", .ifr_flags = IFF_UP};
     int fd;
@@ -58,14 +58,14 @@ static void open_machine(void)
     if (unshare(CLONE_NEWNET | CLONE_NEWNS) < 0 ||
         mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
         mount("none", "/run", "tmpfs", 0, NULL) < 0)
-        end("a network of its own", strerror(errno));
+        die("a network of its own", strerror(errno));
     fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || ioctl(fd, SIOCSIFFLAGS, &lo) < 0)
-        end("its loopback", strerror(errno));
+        die("its loopback", strerror(errno));
     close(fd);
 }
 
-static size_t container_count = 1; /* Of each task. */
+static size_t container_count = 1; /* Per task. */
 
 static void up(const char *task_id)
 {
@@ -95,14 +95,14 @@ static void up(const char *task_id)
         definitions[i].port_mappings = mappings;
     }
     if (network_up(&request, &network, &problem) != 0)
-        end(task_id, problem ? problem : "failed");
+        die(task_id, problem ? problem : "failed");
     supervise__network__free_unpacked(network, NULL);
 }
 
 static void down(const char *task_id)
 {
     if (network_down("/run", task_id) < 0)
-        end(task_id, "was not removed");
+        die(task_id, "was not removed");
 }
 
 static void run(const char *what, void (*work)(const char *task_id), unsigned count)
@@ -121,7 +121,8 @@ static void run(const char *what, void (*work)(const char *task_id), unsigned co
     free(times);
 }
 
-/* All at once, in a process each, as a worker is told to start them. */
+/* Run all tasks concurrently, one process each, as when a worker is ordered to start them
+ * together. */
 static void run_together(const char *what, void (*work)(const char *task_id), unsigned count)
 {
     double began = now_ms();
@@ -139,7 +140,7 @@ static void run_together(const char *what, void (*work)(const char *task_id), un
     while (wait(&status) > 0)
         failed += status != 0;
     if (failed)
-        end(what, "failed in a process of its own");
+        die(what, "failed in a process of its own");
     printf("network_%s_together_ms: %.0f\n", what, now_ms() - began);
 }
 
@@ -149,13 +150,13 @@ int main(int argc, char **argv)
     char *why_not;
 
     if (!network_offers(ECS__NETWORK_MODE__VALUE__bridge, &why_not))
-        end("skipped", why_not);
+        die("skipped", why_not);
     container_count = argc > 2 ? strtoul(argv[2], NULL, 10) : 1;
     if (container_count < 1 || container_count > LIMIT_CONTAINERS)
-        end("CONTAINERS", "a task has 1 to 10");
-    if (count < 1 || count * container_count > PLACE_ADDRESSES)
-        end("COUNT", "a worker has 1 to 1021 containers with an address");
-    open_machine();
+        die("CONTAINERS", "a task has 1 to 10");
+    if (count < 1 || count * container_count > WORKER_NET_ADDRESSES)
+        die("COUNT", "a worker has 1 to 1021 containers with an address");
+    enter_namespaces();
     run("up", up, count);
     run("down", down, count);
     fflush(stdout);

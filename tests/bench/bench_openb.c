@@ -1,10 +1,11 @@
 /*
- * Packing a production cluster: the nodes and pods of tests/bench/data/openb.txt, arrivals only.
+ * Bin-packing benchmark on a production trace: the nodes and pods of tests/bench/data/openb.txt,
+ * arrivals only.
  *
- * Pods arrive one by one, the list over again, until the first finds no place; what is allocated by
- * then tells how well was packed. `binpack` is the scheduler's strategy, by cpu; the others are
- * plain loops: the first node that has room, the one with the least cpu left, any. GPUs are left
- * out: they would be gone long before the rest. A decision is one place() of one task.
+ * Pods arrive one by one, repeating the list, until one does not fit. The share allocated by then
+ * measures packing quality. `binpack` is the scheduler's strategy, by CPU. The others are simple
+ * loops: first fit, least CPU left, and random. GPUs are ignored because they would run out long
+ * before the rest. A decision is one place() call for one task.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,7 +19,7 @@
 #include "proto/base/rng.h"
 #include "scheduler/placement/place.h"
 
-enum { CLUSTER = 1, ZONES = 3, LINES_MOST = 10000, DECISIONS_MOST = 100000 };
+enum { CLUSTER = 1, ZONES = 3, LINES_MAX = 10000, DECISIONS_MAX = 100000 };
 
 struct size {
     uint32_t cpu; /* In thousandths of a core. */
@@ -26,16 +27,16 @@ struct size {
 };
 
 struct trace {
-    struct size nodes[LINES_MOST];
+    struct size nodes[LINES_MAX];
     size_t node_count;
-    struct size pods[LINES_MOST]; /* In the order of their arrival. */
+    struct size pods[LINES_MAX]; /* In arrival order. */
     size_t pod_count;
 };
 
 struct cluster {
     const struct trace *trace;
-    struct size used[LINES_MOST];
-    struct view *view; /* Of binpack. */
+    struct size used[LINES_MAX];
+    struct view *view; /* Only used by binpack. */
     uint64_t *decisions_ns;
     size_t placed;
     struct rng rng;
@@ -52,8 +53,8 @@ static void read_trace(const char *path, struct trace *out)
         exit(1);
     }
     while (fscanf(file, "%7s %u %u %*u", kind, &size.cpu, &size.memory) == 3) {
-        must(out->node_count < LINES_MOST);
-        must(out->pod_count < LINES_MOST);
+        must(out->node_count < LINES_MAX);
+        must(out->pod_count < LINES_MAX);
         if (strcmp(kind, "node") == 0)
             out->nodes[out->node_count++] = size;
         else
@@ -70,7 +71,7 @@ static bool fits(const struct cluster *cluster, size_t node, struct size pod)
            cluster->used[node].memory + pod.memory <= cluster->trace->nodes[node].memory;
 }
 
-/* ---- who chooses the node; node_count: there is none */
+/* ---- node selection strategies; they return node_count if no node fits */
 
 static size_t first_fit(struct cluster *cluster, struct size pod)
 {
@@ -85,20 +86,20 @@ static size_t best_fit(struct cluster *cluster, struct size pod)
 {
     const struct trace *trace = cluster->trace;
     size_t best = trace->node_count;
-    uint32_t least = UINT32_MAX;
+    uint32_t min_left = UINT32_MAX;
 
     for (size_t node = 0; node < trace->node_count; node++) {
         uint32_t left = trace->nodes[node].cpu - cluster->used[node].cpu;
 
-        if (left < least && fits(cluster, node, pod)) {
-            least = left;
+        if (left < min_left && fits(cluster, node, pod)) {
+            min_left = left;
             best = node;
         }
     }
     return best;
 }
 
-static size_t any_fit(struct cluster *cluster, struct size pod)
+static size_t random_fit(struct cluster *cluster, struct size pod)
 {
     const struct trace *trace = cluster->trace;
     size_t chosen = trace->node_count, found = 0;
@@ -135,7 +136,8 @@ static uint64_t now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 }
 
-/* What the one before took is told first: the view hears of it as of an applied command. */
+/* Place a pod with the scheduler, then update the view with the new usage, as an applied command
+ * would. */
 static size_t binpack(struct cluster *cluster, struct size pod)
 {
     static const struct view_strategy strategy = {VIEW_BINPACK, "cpu"};
@@ -149,7 +151,7 @@ static size_t binpack(struct cluster *cluster, struct size pod)
     size_t node;
 
     place(cluster->view, &request, &result);
-    must(cluster->placed < DECISIONS_MOST);
+    must(cluster->placed < DECISIONS_MAX);
     cluster->decisions_ns[cluster->placed] = now_ns() - began;
     if (result.placed == 0)
         return cluster->trace->node_count;
@@ -181,7 +183,7 @@ static void fill(struct cluster *cluster, size_t (*choose)(struct cluster *, str
     }
 }
 
-static void tell(const char *name, const struct cluster *cluster)
+static void print_allocation(const char *name, const struct cluster *cluster)
 {
     double cpu = 0, memory = 0, cpu_used = 0, memory_used = 0;
 
@@ -203,7 +205,7 @@ static void compare_with(const char *name, const struct trace *trace,
     cluster->trace = trace;
     rng_seed(&cluster->rng, 1);
     fill(cluster, choose);
-    tell(name, cluster);
+    print_allocation(name, cluster);
     free(cluster);
 }
 
@@ -221,7 +223,7 @@ static void run_binpack(const struct trace *trace)
 
     cluster->trace = trace;
     cluster->view = view_new();
-    cluster->decisions_ns = mem_new_array(uint64_t, DECISIONS_MOST);
+    cluster->decisions_ns = mem_new_array(uint64_t, DECISIONS_MAX);
     for (size_t node = 0; node < trace->node_count; node++)
         put_node(cluster, node);
     fill(cluster, binpack);
@@ -230,7 +232,7 @@ static void run_binpack(const struct trace *trace)
     last = cluster->placed * 99 / 100;
     printf("openb_decision_p50_us: %.1f\nopenb_decision_p99_us: %.1f\n",
            (double)cluster->decisions_ns[middle] / 1e3, (double)cluster->decisions_ns[last] / 1e3);
-    tell("", cluster);
+    print_allocation("", cluster);
     free(cluster->decisions_ns);
     view_free(cluster->view);
     free(cluster);
@@ -248,7 +250,7 @@ int main(int argc, char **argv)
     run_binpack(trace);
     compare_with("best_fit_", trace, best_fit);
     compare_with("first_fit_", trace, first_fit);
-    compare_with("random_", trace, any_fit);
+    compare_with("random_", trace, random_fit);
     free(trace);
     return 0;
 }

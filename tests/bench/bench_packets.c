@@ -1,10 +1,10 @@
 /*
- * What impaired traffic can carry, and how exact its delay is: bench_packets SECONDS. Needs root.
+ * Measures the throughput of impaired traffic and the accuracy of its delay: bench_packets SECONDS.
+ * Needs root.
  *
- * All that comes into one namespace is delayed by a millisecond. The load is first 100,000
- * datagrams a second, then one TCP connection that sends all it can. Beside it a probe sends one
- * datagram after the other, and notes how late each is. Prints a line "NAME: VALUE" for each
- * figure.
+ * All traffic into one namespace is delayed by a millisecond. The load is first 100,000 datagrams
+ * per second, then one TCP connection at full speed. Meanwhile a probe sends datagrams one at a
+ * time and records how late each is. Prints a line "NAME: VALUE" for each figure.
  */
 #include <poll.h>
 #include <pthread.h>
@@ -23,7 +23,7 @@ struct load {
     struct pair pair;
     uint64_t until_ns;
     uint64_t received; /* Bytes or messages. */
-    uint64_t used_ns;  /* Processor time of the thread that makes it. */
+    uint64_t used_ns;  /* CPU time of the thread that generates the load. */
 };
 
 static uint64_t used_ns(clockid_t clock)
@@ -82,22 +82,22 @@ static int compare(const void *left, const void *right)
     return (*a > *b) - (*a < *b);
 }
 
-/* The probe has real-time priority, or it would measure how long it waits for a processor. */
+/* The probe runs at real-time priority; otherwise it would measure its own wait for a CPU. */
 static void probe(const char *name, struct pair pair, uint64_t until_ns, uint64_t duration_ns)
 {
-    size_t most = duration_ns / 1000 / DELAY_US + 1, count = 0;
-    double *late_us = mem_new_array(double, most);
-    struct timeval patience = {.tv_sec = 1};
+    size_t max_count = duration_ns / 1000 / DELAY_US + 1, count = 0;
+    double *late_us = mem_new_array(double, max_count);
+    struct timeval timeout = {.tv_sec = 1};
     uint64_t sent_ns;
 
-    setsockopt(pair.caller, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    setsockopt(pair.caller, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     pthread_setschedparam(pthread_self(), SCHED_FIFO, &(struct sched_param){.sched_priority = 2});
     do {
         sent_ns = lane_now_ns();
         send(pair.callee, &sent_ns, sizeof sent_ns, 0);
         recv(pair.caller, &sent_ns, sizeof sent_ns, 0);
         late_us[count++] = (double)(lane_now_ns() - sent_ns) / 1000 - DELAY_US;
-    } while (count < most && lane_now_ns() < until_ns);
+    } while (count < max_count && lane_now_ns() < until_ns);
     pthread_setschedparam(pthread_self(), SCHED_OTHER, &(struct sched_param){0});
     qsort(late_us, count, sizeof *late_us, compare);
     printf("packets_%s_late_min_us: %.0f\n", name, late_us[0]);
@@ -106,7 +106,7 @@ static void probe(const char *name, struct pair pair, uint64_t until_ns, uint64_
     free(late_us);
 }
 
-/* Returns what was received in a second. */
+/* Return the bytes or messages received per second. */
 static double measure(const char *name, void *(*stream)(void *), struct pair pair,
                       struct pair probed, uint64_t duration_ns)
 {

@@ -1,6 +1,7 @@
 /*
- * How long it takes to decide a request of a user with ten attached policies: managed ones, and
- * such as are as long as IAM allows. In nanoseconds of processor time, the best of some tries.
+ * Measures how long it takes to authorize a request from a user with ten attached policies: first
+ * managed policies, then policies of IAM's maximum length. Reports nanoseconds of CPU time, the
+ * best of several tries.
  */
 #include <stdio.h>
 #include <string.h>
@@ -14,9 +15,9 @@
 
 enum { ATTACHED = 10, TRIES = 7 };
 
-#define ANN     "arn:aws:iam::000000000000:user/ann"
-#define TASK    "arn:aws:ecs:us-east-1:000000000000:task/default/0123456789abcdef0123456789abcdef"
-#define NOWHERE "arn:aws:s3:::bucket/key"
+#define ANN           "arn:aws:iam::000000000000:user/ann"
+#define TASK          "arn:aws:ecs:us-east-1:000000000000:task/default/0123456789abcdef0123456789abcdef"
+#define UNRELATED_ARN "arn:aws:s3:::bucket/key"
 
 static uint64_t now_ns(void)
 {
@@ -29,13 +30,13 @@ static uint64_t now_ns(void)
 static struct policy *parse(struct bytes text)
 {
     struct policy *policy;
-    char *why;
+    char *error;
 
-    must(policy_parse(text, POLICY_IDENTITY, &policy, &why) == 0);
+    must(policy_parse(text, POLICY_IDENTITY, &policy, &error) == 0);
     return policy;
 }
 
-/* What a request brings along. */
+/* The request's condition keys. */
 static const struct policy_key keys[] = {
     {"aws:PrincipalArn", (const char *const[]){ANN}, 1},
     {"aws:PrincipalAccount", (const char *const[]){"000000000000"}, 1},
@@ -53,7 +54,7 @@ static const struct policy_key keys[] = {
 static void measure(const char *name, const struct policy_set *set, const char *action,
                     const char *resource, enum policy_verdict expected)
 {
-    const struct policy_question question = {
+    const struct policy_request question = {
         .principal = {.arn = ANN},
         .action = action,
         .resource = resource,
@@ -103,8 +104,8 @@ static void attach_managed(struct policy_named attached[ATTACHED])
     }
 }
 
-/* Attach policies of 6,144 characters, as long as they may be: a statement for each task that names
- * it, with a condition. */
+/* Attach policies of the maximum length, 6,144 characters, with one conditional statement per
+ * task. */
 static void attach_long(struct policy_named attached[ATTACHED])
 {
     for (int i = 0; i < ATTACHED; i++) {
@@ -142,7 +143,7 @@ int main(void)
 
     attach_managed(attached);
     measure("policy_allowed", &set, "ecs:RunTask", TASK, POLICY_ALLOWED);
-    measure("policy_refused", &set, "s3:GetObject", NOWHERE, POLICY_NOT_ALLOWED);
+    measure("policy_refused", &set, "s3:GetObject", UNRELATED_ARN, POLICY_NOT_ALLOWED);
     measure("policy_refused_last", &set, "ecr:PutImage", TASK, POLICY_NOT_ALLOWED);
     for (size_t i = 0; i < ATTACHED; i++)
         policy_free((struct policy *)(uintptr_t)attached[i].policy);

@@ -1,12 +1,12 @@
 /*
- * The two tasks of the relay's benchmark.
+ * The two tasks of the relay benchmark.
  *
- *     bench_relay serve                                 at $HOST:$PORT
+ *     bench_relay serve                                 listens on $HOST:$PORT
  *     bench_relay bulk|messages|paced HOST PORT SECONDS
  *
- * `bulk` sends what one connection takes. `messages` keeps a message under way on each of its
- * connections. `paced` sends them at a steady rate, and tells how long they took to the server's
- * socket, by the kernel's time stamp there. Prints `name: value` lines.
+ * `bulk` saturates one connection. `messages` keeps one message in flight on each connection.
+ * `paced` sends messages at a steady rate and reports their latency to the server's socket, using
+ * the kernel's receive timestamp. Prints `name: value` lines.
  */
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -25,7 +25,7 @@ enum { CONNECTIONS = 64, PACED_PER_S = 10000, BULK_BYTES = 256 << 10, USAGE = 2 
 
 #define NS_PER_S INT64_C(1000000000)
 
-/* Bulk is all zeroes, and is not answered. */
+/* Bulk data is all zeroes and gets no response. */
 struct message {
     int64_t sent_ns;
     int64_t arrived_ns;
@@ -64,7 +64,7 @@ static int watch(int epoll, int fd)
 
 /* ---- the server */
 
-static void answer(int fd)
+static void echo_messages(int fd)
 {
     static struct message messages[BULK_BYTES / sizeof(struct message)];
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct timespec))];
@@ -89,19 +89,19 @@ static void answer(int fd)
 static _Noreturn void serve(void)
 {
     struct sockaddr_in at = address_of(getenv("HOST"), getenv("PORT"));
-    int epoll = epoll_create1(0), door = socket(AF_INET, SOCK_STREAM, 0);
+    int epoll = epoll_create1(0), listener = socket(AF_INET, SOCK_STREAM, 0);
     struct epoll_event events[CONNECTIONS];
 
-    setsockopt(door, SOL_SOCKET, SO_TIMESTAMPNS, &(int){1}, sizeof(int));
-    must_do(bind(door, (struct sockaddr *)&at, sizeof at) == 0);
-    must_do(listen(door, 2 * CONNECTIONS) == 0);
-    watch(epoll, door);
+    setsockopt(listener, SOL_SOCKET, SO_TIMESTAMPNS, &(int){1}, sizeof(int));
+    must_do(bind(listener, (struct sockaddr *)&at, sizeof at) == 0);
+    must_do(listen(listener, 2 * CONNECTIONS) == 0);
+    watch(epoll, listener);
     for (;;) {
         for (int i = epoll_wait(epoll, events, CONNECTIONS, -1); i-- > 0;) {
-            if (events[i].data.fd == door)
-                watch(epoll, accept(door, NULL, NULL));
+            if (events[i].data.fd == listener)
+                watch(epoll, accept(listener, NULL, NULL));
             else
-                answer(events[i].data.fd);
+                echo_messages(events[i].data.fd);
         }
     }
 }
@@ -115,19 +115,19 @@ struct client {
     int64_t began_ns;
 };
 
-static bool goes_on(const struct client *client)
+static bool has_time_left(const struct client *client)
 {
     return now_ns() < client->began_ns + client->ms * (NS_PER_S / 1000);
 }
 
-static void say(int fd)
+static void send_message(int fd)
 {
     struct message message = {.sent_ns = now_ns()};
 
     must_do(send(fd, &message, sizeof message, 0) == sizeof message);
 }
 
-static struct message hear(int fd)
+static struct message receive_message(int fd)
 {
     struct message message;
 
@@ -140,7 +140,7 @@ static void bulk(const struct client *client)
     static const char zeroes[BULK_BYTES];
     size_t sent = 0;
 
-    for (; goes_on(client); sent += sizeof zeroes)
+    for (; has_time_left(client); sent += sizeof zeroes)
         must_do(send(client->fds[0], zeroes, sizeof zeroes, 0) == sizeof zeroes);
     printf("count: %zu\n", 8 * sent);
 }
@@ -151,11 +151,11 @@ static void messages(const struct client *client)
     size_t count = 0;
 
     for (size_t i = 0; i < CONNECTIONS; i++)
-        say(client->fds[i]);
-    while (goes_on(client)) {
+        send_message(client->fds[i]);
+    while (has_time_left(client)) {
         for (int i = epoll_wait(client->epoll, events, CONNECTIONS, -1); i-- > 0; count += 2) {
-            hear(events[i].data.fd);
-            say(events[i].data.fd);
+            receive_message(events[i].data.fd);
+            send_message(events[i].data.fd);
         }
     }
     printf("count: %zu\n", count);
@@ -169,22 +169,22 @@ static int compare(const void *a, const void *b)
 
 static void paced(const struct client *client)
 {
-    size_t total = (size_t)client->ms * PACED_PER_S / 1000, sent = 0, heard = 0;
+    size_t total = (size_t)client->ms * PACED_PER_S / 1000, sent = 0, received = 0;
     int64_t *took_ns = mem_new_array(int64_t, total);
     struct epoll_event events[CONNECTIONS];
 
-    while (heard < total) {
+    while (received < total) {
         int64_t wait_ns = client->began_ns + (int64_t)sent * NS_PER_S / PACED_PER_S - now_ns();
 
         if (sent < total && wait_ns > 0)
             nanosleep(&(struct timespec){.tv_nsec = wait_ns}, NULL);
         if (sent < total)
-            say(client->fds[sent++ % CONNECTIONS]);
+            send_message(client->fds[sent++ % CONNECTIONS]);
         for (int i = epoll_wait(client->epoll, events, CONNECTIONS, sent < total ? 0 : -1);
              i-- > 0;) {
-            struct message message = hear(events[i].data.fd);
+            struct message message = receive_message(events[i].data.fd);
 
-            took_ns[heard++] = message.arrived_ns - message.sent_ns;
+            took_ns[received++] = message.arrived_ns - message.sent_ns;
         }
     }
     qsort(took_ns, total, sizeof *took_ns, compare);

@@ -1,14 +1,14 @@
 /*
- * Which requests cost a manager most? Performs each operation against a large state
- * (requests_state.h), as its row has it (requests_cases.h) and with its lists and texts grown until
- * the API refuses them.
+ * Finds the requests that cost a manager most. Performs each operation against a large state
+ * (requests_state.h), first as given in its row (requests_cases.h), then with its lists and strings
+ * grown to the largest size that the API accepts.
  *
  *     bench_requests DIR [OPERATION...]     the state goes into DIR; OPERATION: "ecs:RunTask"
  *
- * Each request runs in a process of its own and is rolled back. Times are processor time, the less
- * of two rounds after a first for memory; they leave out the log, the commit, and what the leader
- * does about a change. Memory is the peak of the request itself, without the mapped state and
- * without the steps that follow it. Prints `name: value` lines.
+ * Each request runs in its own process and is rolled back. Times are CPU time, the minimum of two
+ * rounds after a first round that measures memory. They exclude the log, the commit, and the
+ * leader's reaction to a change. Memory is the peak of the request itself, without the mapped state
+ * and follow-up steps. Prints `name: value` lines.
  */
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -23,12 +23,12 @@ static const size_t MAP_BYTES = (size_t)16 << 30;
 struct cost {
     char name[96];
     double raft_ms, api_ms, mb;
-    char refusal[160]; /* "": it is covered. */
+    char refusal[160]; /* Empty if the operation is covered. */
 };
 
-/* Between this process and its children. */
+/* Memory shared between this process and its children. */
 static struct shared {
-    uint64_t index, time_ms; /* As the fill has left them. */
+    uint64_t index, time_ms; /* Values after filling the state. */
     struct rng rng;
     char body[LIMIT_BODY_BYTES + 1];
     struct outcome outcome;
@@ -59,7 +59,7 @@ static bool in_child(void (*work)(const void *argument), const void *argument)
     return status == 0;
 }
 
-/* A line of /proc/self/status. */
+/* Return a field of /proc/self/status, in MB. */
 static double status_mb(const char *name)
 {
     FILE *file = fopen("/proc/self/status", "r");
@@ -140,7 +140,7 @@ static void begin(const struct trial *trial)
         perform_step(&trial->row->before[i]);
 }
 
-/* Also an answer that lists failures is no success. */
+/* Perform the request and roll it back. A response that lists failures also counts as a refusal. */
 static struct outcome attempt(const struct trial *trial, const char *body, bool with_steps)
 {
     struct outcome outcome = {0};
@@ -162,7 +162,8 @@ static void measure(const void *trial)
 {
     double before_mb = status_mb("RssAnon:");
 
-    attempt(trial, shared->body, false); /* Its steps would pile up pages that a manager commits. */
+    /* Skip the follow-up steps: they would accumulate dirty pages that a manager commits. */
+    attempt(trial, shared->body, false);
     shared->mb = status_mb("VmHWM:") - mapped_mb() - before_mb;
     shared->outcome = attempt(trial, shared->body, true);
     for (int i = 1; i < ROUNDS && !*shared->outcome.refusal; i++) {
@@ -177,7 +178,7 @@ static void measure(const void *trial)
 
 static bool is_valid(const struct trial *trial)
 {
-    scope(waiting_fini) struct waiting waiting = {.operation = trial->operation};
+    scope(waiting_fini) struct pending_call waiting = {.operation = trial->operation};
     scope(text_free) char *body = json_dumps(trial->request, JSON_COMPACT);
 
     return parse_request(&waiting, body, &(struct outcome){0});
@@ -193,7 +194,7 @@ static bool succeeds(const struct trial *trial)
 /* Values that grow together: one member of all elements of a list. */
 struct column {
     json_t *values, *originals;
-    bool distinct; /* Elements that are added to a list differ in their first text. */
+    bool distinct; /* Give each element added to a list a unique first string. */
 };
 
 static void append_text(json_t *text, const char *before, const char *more)
@@ -214,7 +215,7 @@ static json_t *another_element(const json_t *first, size_t number, bool distinct
     return copy;
 }
 
-/* Make each value so many characters or elements longer than it was at first. */
+/* Make each value `extra` characters or elements longer than its original. */
 static void resize(const struct column *column, size_t extra)
 {
     scope(text_free) char *padding = memset(mem_zeroed(1, extra + 1), 'x', extra);
@@ -251,12 +252,14 @@ static size_t search(const struct trial *trial, const struct column *column, siz
     return good;
 }
 
-/* Validation is cheap and knows most limits, so it is asked first. False: it cannot grow. */
+/* Grow the values as far as possible. Validation is cheap and enforces most limits, so it is tried
+ * first. Return false if they cannot grow. */
 static bool grow_column(const struct trial *trial, json_t *values, bool distinct)
 {
     scope(json_decref) json_t *originals = json_deep_copy(values);
     const struct column column = {values, originals, distinct};
-    size_t most = json_is_string(json_array_get(values, 0)) ? LIMIT_BODY_BYTES : LIMIT_JSON_NODES;
+    size_t max_size =
+        json_is_string(json_array_get(values, 0)) ? LIMIT_BODY_BYTES : LIMIT_JSON_NODES;
     size_t extra;
 
     resize(&column, 1);
@@ -264,8 +267,8 @@ static bool grow_column(const struct trial *trial, json_t *values, bool distinct
         resize(&column, 0);
         return false;
     }
-    extra = search(trial, &column, MAX(bench_size((unsigned)most, 4) / json_array_size(values), 2),
-                   is_valid);
+    extra = search(trial, &column,
+                   MAX(bench_size((unsigned)max_size, 4) / json_array_size(values), 2), is_valid);
     if (!succeeds(trial))
         search(trial, &column, MAX(extra, 2), succeeds);
     return true;
@@ -293,7 +296,7 @@ static void grow(const struct trial *trial, json_t *values)
     }
 }
 
-/* The trial's request, with tags if it takes any. Those in a map are all added here. */
+/* Return the trial's request, with tags if it accepts any. Tags in a map are all added here. */
 static json_t *tagged_request(const struct trial *trial)
 {
     scope(json_decref) json_t *members = members_of(trial->operation, trial->row->members);
@@ -315,7 +318,7 @@ static void share_request(const struct trial *trial)
     shared->body[len] = '\0';
 }
 
-/* Requests are made after begin(), which sets variables. */
+/* Requests are built after begin(), which sets variables. */
 static void make_plain(const void *argument)
 {
     struct trial trial = *(const struct trial *)argument;
@@ -356,12 +359,12 @@ static void try_case(const struct operation *operation, const struct request_cas
     }
 }
 
-/* Why an operation cannot be performed on the tables alone, or NULL. */
-static const char *obstacle(const struct operation *operation)
+/* Return the reason why an operation cannot be performed on the tables alone, or NULL. */
+static const char *skip_reason(const struct operation *operation)
 {
-    if (operation_goes_round(operation))
+    if (operation_fans_out(operation))
         return "it uses each manager's own files, and no command";
-    if (operation->way == OPERATION_MANAGES)
+    if (operation->kind == OPERATION_MANAGES)
         return "it is about Raft's members";
     return operation->render ? NULL : "it is a stream or a session";
 }
@@ -369,7 +372,7 @@ static const char *obstacle(const struct operation *operation)
 static bool is_case_of(const struct request_case *row, const struct operation *operation)
 {
     scope(text_free) char *list = mem_format(" %s ", row->operations);
-    scope(text_free) char *word = mem_format(" %s ", operation_alone(operation));
+    scope(text_free) char *word = mem_format(" %s ", operation_short_name(operation));
 
     return strcmp(row->service, operation->api->service) == 0 && strstr(list, word);
 }
@@ -378,8 +381,8 @@ static void try_operation(const struct operation *operation, struct cost *cost)
 {
     bool has_case = false;
 
-    if (obstacle(operation)) {
-        strcpy(cost->refusal, obstacle(operation));
+    if (skip_reason(operation)) {
+        strcpy(cost->refusal, skip_reason(operation));
         return;
     }
     for (int i = 0; i < ROWS(request_cases); i++) {
@@ -449,7 +452,7 @@ int main(int argc, char **argv)
             argc > 2 ? operation_called(argv[i + 2]) : operation_at(i);
 
         snprintf(costs[i].name, sizeof costs[i].name, "%s:%s", operation->api->service,
-                 operation_alone(operation));
+                 operation_short_name(operation));
         try_operation(operation, &costs[i]);
     }
     print_report(costs, count);

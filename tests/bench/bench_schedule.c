@@ -1,15 +1,16 @@
 /*
- * How fast the scheduler decides, alone: workers in three zones, ten racks and four types each.
+ * Benchmark of the scheduler in isolation: workers in three zones, each with ten racks and four
+ * instance types.
  *
  *   spread       services of 10,000 tasks on 5,000 workers, zones balanced
  *   constrained  the same, on the workers of half of the types, packed by memory in each zone
- *   single       RunTask of one task after the other, each a group with a constraint of its own
- *   N workers    the first again with two tasks a worker, from 1,000 to 50,000 workers
+ *   single       RunTask of one task at a time, each in its own group with its own constraint
+ *   N workers    spread again with two tasks per worker, from 1,000 to 50,000 workers
  *
- * `per_s` counts what the leader's thread spends: the decision, and letting it go once it was
- * applied. `fed_per_s` counts what every manager spends as well, telling the view what each task
- * changed. What came out is checked: every task placed, no worker overfull, zones within one,
- * constraints kept.
+ * `per_s` counts the leader thread's time: the decision, and releasing it once applied. `fed_per_s`
+ * adds the time that every manager spends updating the view for each task. The result is checked:
+ * every task placed, no worker overcommitted, zones within one task of each other, constraints
+ * satisfied.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -32,7 +33,7 @@ enum {
     TRIES = 5,
     TASK_CPU = 64,
     TASK_MEMORY = 32,
-    ROOM = 128, /* Tasks that fit a worker. */
+    TASKS_PER_WORKER = 128, /* Tasks that fit on a worker. */
 };
 
 #define WORKERS bench_size(5000, 120)
@@ -56,7 +57,7 @@ static uint64_t now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 }
 
-/* ---- telling the view */
+/* ---- updating the view */
 
 static uint64_t zone_of(uint64_t worker_seq)
 {
@@ -82,7 +83,7 @@ static void put_worker(struct world *world, uint64_t seq)
     };
     char id[33];
 
-    must(tasks <= ROOM);
+    must(tasks <= TASKS_PER_WORKER);
     snprintf(id, sizeof id, "%032llx", (unsigned long long)seq);
     view_put_worker(world->view, &(struct view_worker){
                                      .seq = seq,
@@ -91,8 +92,8 @@ static void put_worker(struct world *world, uint64_t seq)
                                      .zone = zones[zone_of(seq)],
                                      .active = true,
                                      .connected = true,
-                                     .cpu = ROOM * TASK_CPU,
-                                     .memory = ROOM * TASK_MEMORY,
+                                     .cpu = TASKS_PER_WORKER * TASK_CPU,
+                                     .memory = TASKS_PER_WORKER * TASK_MEMORY,
                                      .cpu_used = tasks * TASK_CPU,
                                      .memory_used = tasks * TASK_MEMORY,
                                      .attributes = attributes,
@@ -112,11 +113,11 @@ static void put_service(struct world *world, uint64_t seq)
                                                          .deployment_count = 1});
 }
 
-/* Each worker once, however many tasks it got: as applied changes come. */
+/* Update the view as applied changes do: each worker once, however many tasks it got. */
 static void feed(struct world *world, const struct place_request *request,
                  const struct place_result *result)
 {
-    bool *told = mem_new_array(bool, world->worker_count);
+    bool *updated = mem_new_array(bool, world->worker_count);
 
     for (size_t i = 0; i < result->placed; i++) {
         world->on_worker[result->workers[i] - 1]++;
@@ -129,11 +130,11 @@ static void feed(struct world *world, const struct place_request *request,
                                                        .phase = VIEW_TASK_PENDING});
     }
     for (size_t i = 0; i < result->placed; i++) {
-        if (!told[result->workers[i] - 1])
+        if (!updated[result->workers[i] - 1])
             put_worker(world, result->workers[i]);
-        told[result->workers[i] - 1] = true;
+        updated[result->workers[i] - 1] = true;
     }
-    free(told);
+    free(updated);
 }
 
 static void world_init(struct world *world, size_t worker_count)
@@ -178,7 +179,7 @@ static void place_and_feed(struct world *world, const struct place_request *requ
     world->feeding_ns += fed - decided;
 }
 
-static void tell(const char *name, const struct world *world)
+static void print_rates(const char *name, const struct world *world)
 {
     double tasks = (double)world->task_count;
 
@@ -253,7 +254,7 @@ static void measure(const char *name, void (*run)(struct world *world))
 
     world_init(&world, WORKERS);
     run(&world);
-    tell(name, &world);
+    print_rates(name, &world);
     world_fini(&world);
 }
 
@@ -270,8 +271,9 @@ static double ns_per_task(size_t worker_count)
     return (double)world.deciding_ns / (double)world.task_count;
 }
 
-/* How the cost of a task grows with the cluster: a few milliseconds each, so the best of some. */
-static void grow(size_t worker_count)
+/* Measure the cost per task at one cluster size. A run takes only a few milliseconds, so report the
+ * best of several. */
+static void measure_scaling(size_t worker_count)
 {
     double best = ns_per_task(worker_count);
 
@@ -291,6 +293,6 @@ int main(void)
     measure("constrained", constrained);
     measure("single", single);
     for (size_t i = 0; i < bench_size(sizeof sizes / sizeof *sizes, 1); i++)
-        grow(sizes[i]);
+        measure_scaling(sizes[i]);
     return 0;
 }

@@ -1,10 +1,11 @@
 /*
- * TLS alone, in memory: two ends in one thread, as many handshakes and bytes as there is time for.
+ * Benchmark of TLS in memory: two endpoints in one thread do as many handshakes, and transfer as
+ * many bytes, as time allows.
  *
  *     bench_tls SECONDS
  *
- * What is counted is processor time, so that what else the machine does matters little. A handshake
- * is both ends' work, with both certificates; bytes are enciphered by one end and deciphered by the
+ * It measures CPU time, so other load on the machine matters little. A handshake includes both
+ * endpoints' work, with both certificates. Bytes are encrypted by one endpoint and decrypted by the
  * other. Prints `name: value` lines.
  */
 #include <stdio.h>
@@ -17,10 +18,10 @@
 #include "server/net/tls/pem.h"
 #include "server/net/tls/tls.h"
 
-enum { PORTION_BYTES = 256 << 10, USAGE = 2 };
+enum { CHUNK_BYTES = 256 << 10, USAGE = 2 };
 
 struct ends {
-    struct tls *dialled, *answers;
+    struct tls *client, *server;
 };
 
 static struct bytes bytes_of(const struct buffer *buffer)
@@ -33,17 +34,17 @@ static struct tls_identity *identity_new(const struct authority *authority,
 {
     const struct authority_grant grant = {
         .cluster = "bench", .role = IDENTITY_MANAGER, .id = id, .now_s = time(NULL)};
-    struct buffer key = {0}, request = {0}, ours = {0};
+    struct buffer key = {0}, request = {0}, issued = {0};
     struct tls_identity *identity;
     struct tls_files files;
 
     authority_request(&key, &request);
-    must_succeed(authority_issue(authority, &grant, bytes_of(&request), &ours));
-    files = (struct tls_files){bytes_of(certificate), bytes_of(&ours), bytes_of(&key)};
+    must_succeed(authority_issue(authority, &grant, bytes_of(&request), &issued));
+    files = (struct tls_files){bytes_of(certificate), bytes_of(&issued), bytes_of(&key)};
     must_succeed(tls_identity_new(&files, &identity));
     pem_wipe(&key);
     buffer_fini(&request);
-    buffer_fini(&ours);
+    buffer_fini(&issued);
     return identity;
 }
 
@@ -55,31 +56,31 @@ static double cpu_s(void)
     return (double)used.tv_sec + (double)used.tv_nsec / 1e9;
 }
 
-/* Carry what one end has to say to the other. */
-static void carry(struct tls *from, struct tls *to, struct buffer *wire)
+/* Move one endpoint's pending output to the other. */
+static void transfer(struct tls *from, struct tls *to, struct buffer *wire)
 {
     buffer_clear(wire);
     tls_take_output(from, wire);
     must(tls_feed(to, bytes_of(wire)) == 0);
 }
 
-static struct ends shake_hands(struct tls_identity *one, struct tls_identity *other,
-                               struct buffer *wire)
+static struct ends handshake(struct tls_identity *one, struct tls_identity *other,
+                             struct buffer *wire)
 {
     const struct tls_dial dial = {.protocol = TLS_PEER, .identity = one};
-    struct ends ends = {tls_dial(&dial), tls_answer(other, false)};
+    struct ends ends = {tls_dial(&dial), tls_accept(other, false)};
 
-    while (!tls_is_open(ends.dialled) || !tls_is_open(ends.answers)) {
-        carry(ends.dialled, ends.answers, wire);
-        carry(ends.answers, ends.dialled, wire);
+    while (!tls_is_open(ends.client) || !tls_is_open(ends.server)) {
+        transfer(ends.client, ends.server, wire);
+        transfer(ends.server, ends.client, wire);
     }
     return ends;
 }
 
-static void end(struct ends ends)
+static void free_ends(struct ends ends)
 {
-    tls_free(ends.dialled);
-    tls_free(ends.answers);
+    tls_free(ends.client);
+    tls_free(ends.server);
 }
 
 static void measure_handshakes(struct tls_identity *one, struct tls_identity *other, double seconds)
@@ -89,7 +90,7 @@ static void measure_handshakes(struct tls_identity *one, struct tls_identity *ot
     unsigned count = 0;
 
     do {
-        end(shake_hands(one, other, &wire));
+        free_ends(handshake(one, other, &wire));
         count++;
         used = cpu_s() - began;
     } while (used < seconds);
@@ -100,23 +101,23 @@ static void measure_handshakes(struct tls_identity *one, struct tls_identity *ot
 
 static void measure_bytes(struct tls_identity *one, struct tls_identity *other, double seconds)
 {
-    static uint8_t portion[PORTION_BYTES], room[PORTION_BYTES];
+    static uint8_t chunk[CHUNK_BYTES], read_buffer[CHUNK_BYTES];
     struct buffer wire = {0};
-    struct ends ends = shake_hands(one, other, &wire);
+    struct ends ends = handshake(one, other, &wire);
     double began = cpu_s(), used;
     size_t got = 0;
 
     do {
         int r;
 
-        must_succeed(tls_write(ends.dialled, (struct bytes){portion, sizeof portion}));
-        carry(ends.dialled, ends.answers, &wire);
-        while ((r = tls_read(ends.answers, room, sizeof room)) > 0)
+        must_succeed(tls_write(ends.client, (struct bytes){chunk, sizeof chunk}));
+        transfer(ends.client, ends.server, &wire);
+        while ((r = tls_read(ends.server, read_buffer, sizeof read_buffer)) > 0)
             got += (size_t)r;
         must(r == 0);
         used = cpu_s() - began;
     } while (used < seconds);
-    end(ends);
+    free_ends(ends);
     buffer_fini(&wire);
     printf("tls_mib_per_cpu_s: %.0f\n", (double)got / used / (1 << 20));
 }

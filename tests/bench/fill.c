@@ -1,13 +1,13 @@
 /*
- * Fills a stopped manager's state, as if a large installation had been asked of it: workers,
- * services, and tasks that run on them, by the same commands and the same apply as a live one.
+ * Fills a stopped manager's state to resemble a large installation: workers, services and running
+ * tasks. It uses the same commands and the same apply code as a live manager.
  *
  *     bench_fill DIR TASKS WORKERS SERVICES
- *     bench_fill DIR messages COUNT        instead, messages in the queue "waiting", which exists
- *     bench_fill DIR definitions MEGABYTES instead, task definitions until the state is so large
+ *     bench_fill DIR messages COUNT        instead, messages in the existing queue "waiting"
+ *     bench_fill DIR definitions MEGABYTES instead, task definitions until the state has this size
  *
  * DIR holds the LMDB environment of a manager that has started at least once. The log is emptied,
- * as after a trimming. Prints `name: value` lines.
+ * as if it had been trimmed. Prints `name: value` lines.
  */
 #include <errno.h>
 #include <raft.h>
@@ -26,12 +26,12 @@
 enum {
     USAGE = 2,
     SESSION = 1,
-    COMMANDS_A_COMMIT = 100,
-    TASKS_A_COMMAND = 500,
+    COMMANDS_PER_COMMIT = 100,
+    TASKS_PER_COMMAND = 500,
     WORKER_CPU = 1 << 20,
     WORKER_MEMORY = 1 << 20,
     ZONES = 3,
-    PAYLOAD_BYTES = 256, /* Of a message, and of the text that a definition is padded with. */
+    PAYLOAD_BYTES = 256, /* Size of a message, and of the padding in a task definition. */
 };
 
 static const size_t MAP_BYTES = (size_t)64 << 30;
@@ -44,9 +44,9 @@ struct fill {
     unsigned uncommitted;
     uint64_t now_ms;
 
-    uint64_t tasks, workers, services; /* How many are wanted. */
+    uint64_t tasks, workers, services; /* Desired counts. */
     uint64_t *worker_seqs;
-    Command__CommandResult *result; /* Of the last command. */
+    Command__CommandResult *result; /* Result of the last command. */
 };
 
 static void die(const char *what, int r)
@@ -88,11 +88,11 @@ static void apply_command(struct fill *fill, Command__Command *command)
         fprintf(stderr, "bench_fill: refused: %s\n", fill->result->problem->text);
         exit(EXIT_FAILURE);
     }
-    if (++fill->uncommitted == COMMANDS_A_COMMIT)
+    if (++fill->uncommitted == COMMANDS_PER_COMMIT)
         commit(fill);
 }
 
-/* ---- what is there */
+/* ---- creating resources */
 
 static void add_definition(struct fill *fill, char *family, char *padding)
 {
@@ -178,21 +178,21 @@ static uint64_t add_service(struct fill *fill, uint64_t number, uint64_t desired
 }
 
 struct batch {
-    Command__Placement placements[TASKS_A_COMMAND];
-    Command__Placement *placement_list[TASKS_A_COMMAND];
-    Command__TaskReport reports[TASKS_A_COMMAND];
-    Command__TaskReport *report_list[TASKS_A_COMMAND];
-    char ids[TASKS_A_COMMAND][33];
+    Command__Placement placements[TASKS_PER_COMMAND];
+    Command__Placement *placement_list[TASKS_PER_COMMAND];
+    Command__TaskReport reports[TASKS_PER_COMMAND];
+    Command__TaskReport *report_list[TASKS_PER_COMMAND];
+    char ids[TASKS_PER_COMMAND][33];
 };
 
-/* The tasks of a batch all go to one worker, so that one report tells of them. */
+/* All tasks of a batch go to one worker, so that one report covers them. */
 static void add_tasks(struct fill *fill, struct batch *batch, uint64_t service, uint64_t deployment,
                       uint64_t first, size_t count)
 {
-    uint64_t worker = fill->worker_seqs[first / TASKS_A_COMMAND % fill->workers];
-    Command__Command place = COMMAND__COMMAND__INIT, tell = COMMAND__COMMAND__INIT;
+    uint64_t worker = fill->worker_seqs[first / TASKS_PER_COMMAND % fill->workers];
+    Command__Command place = COMMAND__COMMAND__INIT, report_command = COMMAND__COMMAND__INIT;
     Command__PlaceTasks placing = COMMAND__PLACE_TASKS__INIT;
-    Command__ReportTasks telling = COMMAND__REPORT_TASKS__INIT;
+    Command__ReportTasks reporting = COMMAND__REPORT_TASKS__INIT;
 
     for (size_t i = 0; i < count; i++) {
         snprintf(batch->ids[i], sizeof batch->ids[i], "%016llx%016llx",
@@ -216,13 +216,13 @@ static void add_tasks(struct fill *fill, struct batch *batch, uint64_t service, 
     place.body_case = COMMAND__COMMAND__BODY_PLACE_TASKS;
     place.place_tasks = &placing;
     apply_command(fill, &place);
-    telling.worker_seq = worker;
-    telling.session = SESSION;
-    telling.reports = batch->report_list;
-    telling.n_reports = count;
-    tell.body_case = COMMAND__COMMAND__BODY_REPORT_TASKS;
-    tell.report_tasks = &telling;
-    apply_command(fill, &tell);
+    reporting.worker_seq = worker;
+    reporting.session = SESSION;
+    reporting.reports = batch->report_list;
+    reporting.n_reports = count;
+    report_command.body_case = COMMAND__COMMAND__BODY_REPORT_TASKS;
+    report_command.report_tasks = &reporting;
+    apply_command(fill, &report_command);
 }
 
 static void fill_tasks(struct fill *fill)
@@ -238,7 +238,7 @@ static void fill_tasks(struct fill *fill)
         uint64_t service = add_service(fill, i, until - done, &deployment);
 
         while (done < until) {
-            size_t count = until - done < TASKS_A_COMMAND ? until - done : TASKS_A_COMMAND;
+            size_t count = until - done < TASKS_PER_COMMAND ? until - done : TASKS_PER_COMMAND;
 
             add_tasks(fill, batch, service, deployment, done, count);
             done += count;
@@ -262,7 +262,7 @@ static void fill_definitions(struct fill *fill, uint64_t megabytes)
     memset(padding, 'x', PAYLOAD_BYTES);
     for (unsigned number = 0; state_mb(fill) < megabytes; number++) {
         snprintf(family, sizeof family, "filled-%08u", number);
-        for (unsigned i = 0; i < COMMANDS_A_COMMIT; i++)
+        for (unsigned i = 0; i < COMMANDS_PER_COMMIT; i++)
             add_definition(fill, family, padding);
     }
 }
@@ -309,7 +309,8 @@ static void open_state(struct fill *fill, const char *dir)
         die("nothing was ever applied here", -EINVAL);
 }
 
-/* What was applied here never was in the log: leave it as after a trimming, with one entry. */
+/* The commands applied here were never in the log, so leave the log as if trimmed, with one
+ * entry. */
 static void trim_log(struct fill *fill)
 {
     struct log_entry barrier = {.term = fill->applied.term, .type = RAFT_BARRIER};
@@ -336,8 +337,8 @@ static uint64_t number(const char *text)
 int main(int argc, char **argv)
 {
     struct fill fill = {0};
-    const bool of_messages = argc == 4 && strcmp(argv[2], "messages") == 0;
-    const bool of_definitions = argc == 4 && strcmp(argv[2], "definitions") == 0;
+    const bool wants_messages = argc == 4 && strcmp(argv[2], "messages") == 0;
+    const bool wants_definitions = argc == 4 && strcmp(argv[2], "definitions") == 0;
     struct timespec now;
 
     if (argc == 5) {
@@ -345,7 +346,7 @@ int main(int argc, char **argv)
         fill.workers = number(argv[3]);
         fill.services = number(argv[4]);
         fill.worker_seqs = mem_new_array(uint64_t, fill.workers);
-    } else if (!of_messages && !of_definitions) {
+    } else if (!wants_messages && !wants_definitions) {
         fputs("usage: bench_fill DIR TASKS WORKERS SERVICES\n"
               "       bench_fill DIR messages COUNT\n"
               "       bench_fill DIR definitions MEGABYTES\n",
@@ -355,9 +356,9 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_REALTIME, &now);
     fill.now_ms = (uint64_t)now.tv_sec * 1000;
     open_state(&fill, argv[1]);
-    if (of_messages)
+    if (wants_messages)
         fill_messages(&fill, number(argv[3]));
-    else if (of_definitions)
+    else if (wants_definitions)
         fill_definitions(&fill, number(argv[3]));
     else
         fill_tasks(&fill);

@@ -1,15 +1,14 @@
 /*
- * Thousands of workers in one process: the mind of each is the product's own, and so are its
- * session, its connection, what it says beside that, and its runtime that runs nothing (hollow).
- * What they lack is a disk.
+ * Runs thousands of workers in one process. Each uses the product's own agent, session, manager
+ * connection, side channels and no-op (hollow) runtime. They have no disk.
  *
  *     bench_hollow ZONE FIRST COUNT MANAGER[,MANAGER...] TOKEN [measure]
  *
- * Each joins by the token and has a certificate of its own. Their names are wFIRST and so on, each
- * has room for WORKER_CPU and WORKER_MEMORY. When a task of a service whose name begins with PROBE
- * arrives, a line tells the service and when that was, in microseconds of CLOCK_MONOTONIC; another
- * one, `registered-ZONE`, when the last worker has found a leader, again. With `measure` they
- * report what their tasks use (hollow_usage.h).
+ * Each joins with the token and has its own certificate. They are named wFIRST and so on, and each
+ * has a capacity of WORKER_CPU and WORKER_MEMORY. When a task arrives for a service whose name
+ * starts with PROBE, a line with the service and the time is printed, in microseconds of
+ * CLOCK_MONOTONIC. A `registered-ZONE` line is printed each time the last worker has found a
+ * leader. With `measure` they report their tasks' usage (hollow_usage.h).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,26 +36,29 @@ enum {
     WORKERS_MAX = 100000,
     WORKER_CPU = 64 * 1024,
     WORKER_MEMORY = 64 * 1024,
-    BEGUN_MOST = 20, /* That have no leader yet: all are certified on the same processors. */
+    /* Limit on started workers without a leader yet: all their certificates are issued on the same
+     * CPUs. */
+    STARTING_MAX = 20,
 };
 
 static const char PROBE[] = "probe-";
-static const char NO_DIR[] = "/nonexistent"; /* So nothing is measured, and that is told. */
+/* Nothing is measured there, so empty usage is reported. */
+static const char NO_DIR[] = "/nonexistent";
 
-struct herd {
+struct fleet {
     uv_loop_t loop;
     const char *zone, *token;
     char *managers[MANAGERS_MAX];
     struct sockaddr_storage addresses[MANAGERS_MAX];
     size_t manager_count;
-    uv_prepare_t turn; /* When the loop has done all it can and is about to wait. */
-    struct list due;   /* Workers to which something has happened. */
-    unsigned first, count, begun, registered;
+    uv_prepare_t turn; /* Runs just before the loop blocks. */
+    struct list due;   /* Workers with pending events. */
+    unsigned first, count, started, registered;
     bool measures;
 };
 
 struct worker {
-    struct herd *herd;
+    struct fleet *fleet;
     struct list due;
     Worker__RegisterRequest identity;
     char id[33], name[16], address[16];
@@ -65,24 +67,24 @@ struct worker {
     struct runtime *runtime;
     struct manager_link *link;
     struct session *session;
-    struct remote_listener *asked;
+    struct remote_listener *listener;
     struct meter *meter;
     struct hollow_usage *usage; /* NULL: nothing is measured. */
     uv_timer_t deadline;
     bool is_registered;
 };
 
-/* ---- turns: as worker_core.c has them, without its store */
+/* ---- turns: like worker_core.c, without its store */
 
-static void is_due(struct worker *worker)
+static void mark_due(struct worker *worker)
 {
     if (list_is_empty(&worker->due))
-        list_append(&worker->herd->due, &worker->due);
+        list_append(&worker->fleet->due, &worker->due);
 }
 
-static void deadline_came(uv_timer_t *timer)
+static void on_deadline(uv_timer_t *timer)
 {
-    is_due(timer->data);
+    mark_due(timer->data);
 }
 
 static void set_deadline(struct worker *worker, uint64_t now_ms)
@@ -91,35 +93,36 @@ static void set_deadline(struct worker *worker, uint64_t now_ms)
 
     uv_timer_stop(&worker->deadline);
     if (at_ms != UINT64_MAX)
-        uv_timer_start(&worker->deadline, deadline_came, at_ms > now_ms ? at_ms - now_ms : 0, 0);
+        uv_timer_start(&worker->deadline, on_deadline, at_ms > now_ms ? at_ms - now_ms : 0, 0);
 }
 
-static void begin(struct herd *herd, unsigned number);
+static void start_worker(struct fleet *fleet, unsigned number);
 
-/* At first; those that lose their leader later come back as they like. */
-static void begin_some(struct herd *herd)
+/* Start more workers, up to the limit. Workers that lose their leader later reconnect without
+ * throttling. */
+static void start_more_workers(struct fleet *fleet)
 {
-    while (herd->begun < herd->count && herd->begun < herd->registered + BEGUN_MOST)
-        begin(herd, herd->first + herd->begun++);
+    while (fleet->started < fleet->count && fleet->started < fleet->registered + STARTING_MAX)
+        start_worker(fleet, fleet->first + fleet->started++);
 }
 
 static void count_registered(struct worker *worker)
 {
-    struct herd *herd = worker->herd;
+    struct fleet *fleet = worker->fleet;
 
     if (worker->is_registered == session_is_registered(worker->session))
         return;
     worker->is_registered = !worker->is_registered;
     if (worker->is_registered)
-        herd->registered++;
+        fleet->registered++;
     else
-        herd->registered--;
-    begin_some(herd);
-    if (herd->registered == herd->count)
-        printf("registered-%s %llu\n", herd->zone, (unsigned long long)uv_hrtime() / 1000);
+        fleet->registered--;
+    start_more_workers(fleet);
+    if (fleet->registered == fleet->count)
+        printf("registered-%s %llu\n", fleet->zone, (unsigned long long)uv_hrtime() / 1000);
 }
 
-static void take_turn(struct worker *worker)
+static void run_turn(struct worker *worker)
 {
     uint64_t now_ms = clock_steady_ms();
     Command__TaskReport *report;
@@ -130,35 +133,35 @@ static void take_turn(struct worker *worker)
         report_free(report);
     }
     session_report(worker->session);
-    remote_listener_turn(worker->asked, session_is_registered(worker->session));
+    remote_listener_turn(worker->listener, session_is_registered(worker->session));
     meter_turn(worker->meter, session_is_registered(worker->session));
     count_registered(worker);
     set_deadline(worker, now_ms);
 }
 
-static void take_turns(uv_prepare_t *turn)
+static void run_turns(uv_prepare_t *turn)
 {
-    struct herd *herd = turn->data;
+    struct fleet *fleet = turn->data;
 
-    list_each (link, &herd->due) {
+    list_each (link, &fleet->due) {
         list_remove(link);
-        take_turn(list_entry(link, struct worker, due));
+        run_turn(list_entry(link, struct worker, due));
     }
 }
 
-/* ---- what the session and the link tell */
+/* ---- session and link callbacks */
 
-static void heard_term(void *context, uint64_t term)
+static void on_term(void *context, uint64_t term)
 {
     (void)context, (void)term;
 }
 
-static void heard_managers(void *context, char *const *managers, size_t count)
+static void on_managers(void *context, char *const *managers, size_t count)
 {
     (void)context, (void)managers, (void)count;
 }
 
-static void tell_probe(const Worker__Assignment *assignment)
+static void print_probe(const Worker__Assignment *assignment)
 {
     if (strncmp(assignment->service, PROBE, sizeof PROBE - 1) == 0)
         printf("%s %llu\n", assignment->service, (unsigned long long)uv_hrtime() / 1000);
@@ -166,14 +169,14 @@ static void tell_probe(const Worker__Assignment *assignment)
 
 static void note_usage(struct hollow_usage *usage, const struct agent_action *action)
 {
-    if (action->verb == AGENT_START)
+    if (action->kind == AGENT_START)
         hollow_usage_start(usage, action->assignment->task_id, action->assignment->service,
                            action->definition->spec->container_definitions[0]->name);
-    else if (action->verb == AGENT_STOP)
+    else if (action->kind == AGENT_STOP)
         hollow_usage_stop(usage, action->task_id);
 }
 
-static int pulled(void *context, uint64_t pull, const Worker__PullResponse *response)
+static int on_pull(void *context, uint64_t pull, const Worker__PullResponse *response)
 {
     struct worker *worker = context;
     struct agent_plan plan = {0};
@@ -184,36 +187,36 @@ static int pulled(void *context, uint64_t pull, const Worker__PullResponse *resp
 
         if (worker->usage)
             note_usage(worker->usage, action);
-        if (action->verb == AGENT_START) {
-            tell_probe(action->assignment);
+        if (action->kind == AGENT_START) {
+            print_probe(action->assignment);
             worker->runtime->ops->start(worker->runtime, action->assignment,
                                         action->definition->spec, &(struct given_secrets){0});
-        } else if (action->verb == AGENT_STOP) {
+        } else if (action->kind == AGENT_STOP) {
             worker->runtime->ops->stop(worker->runtime, action->task_id);
         }
     }
-    agent_carry_out(worker->agent, &plan, clock_wall_ms());
+    agent_apply_plan(worker->agent, &plan, clock_wall_ms());
     agent_plan_fini(&plan);
     return 0;
 }
 
-static void answered(void *context, const struct manager_answer *answer)
+static void on_response(void *context, const struct manager_reply *answer)
 {
     struct worker *worker = context;
 
-    session_answered(worker->session, clock_steady_ms(), answer);
-    is_due(worker);
+    session_on_reply(worker->session, clock_steady_ms(), answer);
+    mark_due(worker);
 }
 
-static void lost(void *context, const char *why, bool silent)
+static void on_lost(void *context, const char *reason, bool silent)
 {
     struct worker *worker = context;
 
-    session_lost(worker->session, clock_steady_ms(), why, silent);
-    is_due(worker);
+    session_on_lost(worker->session, clock_steady_ms(), reason, silent);
+    mark_due(worker);
 }
 
-/* ---- beginning */
+/* ---- startup */
 
 static void fill_identity(struct worker *worker, unsigned number, struct rng *rng)
 {
@@ -226,7 +229,7 @@ static void fill_identity(struct worker *worker, unsigned number, struct rng *rn
     identity->session = rng_next(rng) | 1;
     identity->cluster = "default";
     identity->name = worker->name;
-    identity->zone = (char *)worker->herd->zone;
+    identity->zone = (char *)worker->fleet->zone;
     snprintf(worker->address, sizeof worker->address, "127.%u.%u.%u", number >> 16 & 0xff,
              number >> 8 & 0xff, number & 0xff);
     identity->address = worker->address;
@@ -234,7 +237,7 @@ static void fill_identity(struct worker *worker, unsigned number, struct rng *rn
     identity->memory = WORKER_MEMORY;
 }
 
-static int keep(void *context, const Supervise__Credentials *credentials)
+static int save_credentials(void *context, const Supervise__Credentials *credentials)
 {
     (void)context, (void)credentials;
     return 0;
@@ -242,60 +245,60 @@ static int keep(void *context, const Supervise__Credentials *credentials)
 
 static void open_link(struct worker *worker, uint64_t seed)
 {
-    const struct herd *herd = worker->herd;
+    const struct fleet *fleet = worker->fleet;
     struct manager_link_config link = {
-        .owner = {.answered = answered, .lost = lost, .context = worker},
-        .managers = (const char *const *)herd->managers,
-        .addresses = herd->addresses,
-        .manager_count = herd->manager_count,
+        .owner = {.on_reply = on_response, .on_lost = on_lost, .context = worker},
+        .managers = (const char *const *)fleet->managers,
+        .addresses = fleet->addresses,
+        .manager_count = fleet->manager_count,
         .connect_timeout_ms = CONNECT_TIMEOUT_MS,
     };
     const struct enrolment_config enrolment = {
-        .worker_id = worker->id, .token = herd->token, .seed = seed, .keep = keep};
+        .worker_id = worker->id, .token = fleet->token, .seed = seed, .save = save_credentials};
 
     must_succeed(enrolment_new(&enrolment, &worker->enrolment));
     link.enrolment = worker->enrolment;
     must_succeed(address_parse("127.0.0.1:0", &link.source, NULL));
-    worker->link = manager_link_grpc_new(&worker->herd->loop, &link);
+    worker->link = manager_link_grpc_new(&worker->fleet->loop, &link);
 }
 
-static void begin(struct herd *herd, unsigned number)
+static void start_worker(struct fleet *fleet, unsigned number)
 {
     struct worker *worker = mem_new(struct worker);
     struct session_config session = {
-        .managers = (const char *const *)herd->managers,
-        .manager_count = herd->manager_count,
+        .managers = (const char *const *)fleet->managers,
+        .manager_count = fleet->manager_count,
         .identity = &worker->identity,
-        .heard_term = heard_term,
-        .heard_managers = heard_managers,
-        .pulled = pulled,
+        .on_term = on_term,
+        .on_managers = on_managers,
+        .on_pull_response = on_pull,
         .context = worker,
     };
     struct runtime_config runtime = {0};
     struct rng rng;
 
     rng_seed(&rng, uv_hrtime() ^ (uint64_t)number << 32);
-    worker->herd = herd;
+    worker->fleet = fleet;
     list_init(&worker->due);
     fill_identity(worker, number, &rng);
     open_link(worker, rng_next(&rng));
-    must_succeed(runtime_hollow_open(&herd->loop, &runtime, &worker->runtime));
+    must_succeed(runtime_hollow_open(&fleet->loop, &runtime, &worker->runtime));
     session.agent = worker->agent = agent_new(0);
     session.link = worker->link;
     session.seed = rng_next(&rng);
     worker->session = session_new(&session);
-    worker->asked = remote_listener_new(
-        &herd->loop, &(struct remote_listener_config){
-                         .link = worker->link, .dir = NO_DIR, .identity = &worker->identity});
-    worker->usage = herd->measures ? hollow_usage_new() : NULL;
+    worker->listener = remote_listener_new(
+        &fleet->loop, &(struct remote_listener_config){
+                          .link = worker->link, .dir = NO_DIR, .identity = &worker->identity});
+    worker->usage = fleet->measures ? hollow_usage_new() : NULL;
     worker->meter = meter_new(
-        &herd->loop,
+        &fleet->loop,
         &(struct meter_config){.link = worker->link,
                                .dir = worker->usage ? hollow_usage_dir(worker->usage) : NO_DIR,
                                .identity = &worker->identity});
-    must_succeed(uv_timer_init(&herd->loop, &worker->deadline));
+    must_succeed(uv_timer_init(&fleet->loop, &worker->deadline));
     worker->deadline.data = worker;
-    is_due(worker);
+    mark_due(worker);
 }
 
 /* ---- arguments */
@@ -308,7 +311,7 @@ static _Noreturn void usage(const char *problem)
     exit(USAGE);
 }
 
-static unsigned number_of(const char *text)
+static unsigned parse_number(const char *text)
 {
     char *end;
     unsigned long value = strtoul(text, &end, 10);
@@ -318,37 +321,37 @@ static unsigned number_of(const char *text)
     return (unsigned)value;
 }
 
-static void take_managers(struct herd *herd, char *rest)
+static void parse_managers(struct fleet *fleet, char *rest)
 {
     for (char *one = strsep(&rest, ","); one; one = strsep(&rest, ",")) {
         char problem[ADDRESS_PROBLEM];
 
-        if (herd->manager_count == MANAGERS_MAX)
+        if (fleet->manager_count == MANAGERS_MAX)
             usage("too many managers");
-        if (address_parse(one, &herd->addresses[herd->manager_count], problem) < 0)
+        if (address_parse(one, &fleet->addresses[fleet->manager_count], problem) < 0)
             usage(problem);
-        herd->managers[herd->manager_count++] = one;
+        fleet->managers[fleet->manager_count++] = one;
     }
 }
 
 int main(int argc, char **argv)
 {
-    struct herd herd = {0};
+    struct fleet fleet = {0};
 
-    herd.measures = argc == 7 && strcmp(argv[6], "measure") == 0;
-    if (argc != 6 && !herd.measures)
+    fleet.measures = argc == 7 && strcmp(argv[6], "measure") == 0;
+    if (argc != 6 && !fleet.measures)
         usage("five arguments, and perhaps \"measure\"");
-    herd.zone = argv[1];
-    herd.first = number_of(argv[2]);
-    herd.count = number_of(argv[3]);
-    take_managers(&herd, argv[4]);
-    herd.token = argv[5];
+    fleet.zone = argv[1];
+    fleet.first = parse_number(argv[2]);
+    fleet.count = parse_number(argv[3]);
+    parse_managers(&fleet, argv[4]);
+    fleet.token = argv[5];
     setvbuf(stdout, NULL, _IOLBF, 0);
-    list_init(&herd.due);
-    must_succeed(uv_loop_init(&herd.loop));
-    must_succeed(uv_prepare_init(&herd.loop, &herd.turn));
-    herd.turn.data = &herd;
-    uv_prepare_start(&herd.turn, take_turns);
-    begin_some(&herd);
-    return uv_run(&herd.loop, UV_RUN_DEFAULT); /* Until it is killed. */
+    list_init(&fleet.due);
+    must_succeed(uv_loop_init(&fleet.loop));
+    must_succeed(uv_prepare_init(&fleet.loop, &fleet.turn));
+    fleet.turn.data = &fleet;
+    uv_prepare_start(&fleet.turn, run_turns);
+    start_more_workers(&fleet);
+    return uv_run(&fleet.loop, UV_RUN_DEFAULT); /* Until it is killed. */
 }

@@ -75,7 +75,8 @@ void hollow_usage_stop(struct hollow_usage *usage, const char *task_id)
     pthread_mutex_unlock(&usage->lock);
 }
 
-/* out->groups has room for one more. */
+/* Return the index of the task's group, adding it if needed. out->groups must have space for one
+ * more. */
 static uint32_t group_of(const struct task *task, Worker__Usage *out)
 {
     Worker__Group *group;

@@ -1,17 +1,17 @@
 /*
- * What the tasks of hollow workers use: numbers that vary, for each task that was started. The
- * linker puts them in the place of usage_of_worker(), which the product's meter calls.
+ * Simulated usage for the tasks of hollow workers: varying numbers for each started task. The
+ * linker substitutes this for usage_of_worker(), which the product's meter calls.
  */
 #pragma once
 
 struct hollow_usage;
 
-/* Gives, for good. */
+/* The result is never freed. */
 struct hollow_usage *hollow_usage_new(void);
-/* The `dir` for a meter that is to report these tasks. Borrowed. */
+/* Return the `dir` to give a meter so that it reports these tasks. `usage` owns the string. */
 const char *hollow_usage_dir(const struct hollow_usage *usage);
 
-/* A task of a service in the cluster "default", with one container. Copies. */
+/* Add a task with one container, for a service in the cluster "default". Copies the strings. */
 void hollow_usage_start(struct hollow_usage *usage, const char *task_id, const char *service,
                         const char *container);
 void hollow_usage_stop(struct hollow_usage *usage, const char *task_id);

@@ -1,18 +1,18 @@
 /*
- * A load: clients that each make one call after the other on a connection of their own.
+ * Load generator: each client makes one call at a time on its own connection.
  *
  *     load http HOST:PORT[,HOST:PORT...] CLIENTS[@RATE] SECONDS OPERATION [WHAT]
  *     load grpc HOST:PORT[,HOST:PORT...] CLIENTS[@RATE] SECONDS put|get [KEY]
  *
- * Without a rate the loop is closed: a client calls again when it has its answer. With one it is
- * open: so many calls a second arrive, some each millisecond, and wait for a client that is free;
- * a latency then begins with the arrival, however late the call was made. Clients are dealt to the
- * servers in turn. After a warm-up of a fifth of the time, what ends within SECONDS is counted. A
- * call that fails is followed by another on a new connection; what failed first is told on standard
- * error. Prints lines of `name: value`; latencies are those of acknowledged calls, from the moment
- * the request is handed to the connection. A call that has been out for longer than STUCK_MS when
- * time is up counts as an error. At the smallest size, counting goes on until a call has been
- * acknowledged, for at most FIRST_ANSWER_MS.
+ * Without a rate the loop is closed: a client calls again when it has its response. With a rate it
+ * is open: RATE calls per second arrive, a few each millisecond, and wait for a free client;
+ * latency is then measured from the arrival, however late the call was made. Clients are assigned
+ * to servers round-robin. After a warm-up of a fifth of the time, calls that end within SECONDS are
+ * counted. A failed call is followed by another on a new connection, and the first failure is
+ * printed to standard error. Prints `name: value` lines; latencies cover acknowledged calls, from
+ * the moment the request is handed to the connection. A call outstanding for longer than STUCK_MS
+ * when time is up counts as an error. At the smallest size, counting continues until a call has
+ * been acknowledged, for at most FIRST_ANSWER_MS.
  */
 #include <errno.h>
 #include <stdbool.h>
@@ -34,7 +34,7 @@ enum {
     RATE_MAX = 1000000,
     TICK_MS = 1,
     WARM_UP_SHARE = 5,
-    PAUSE_MS = 10, /* After a failure, so that a server that refuses is not besieged. */
+    PAUSE_MS = 10, /* Pause after a failure, so as not to flood a server that refuses. */
     STUCK_MS = 5000,
     FIRST_ANSWER_MS = 60000,
     USAGE = 2,
@@ -43,9 +43,9 @@ enum {
 struct client {
     struct load *load;
     unsigned number;
-    void *caller; /* NULL: it failed, and pauses. */
+    void *caller; /* NULL while pausing after a failure. */
     uint64_t began_ns;
-    bool is_idle; /* Has a caller, and no call. */
+    bool is_idle; /* Has a caller but no outstanding call. */
     uv_timer_t pause;
 };
 
@@ -60,14 +60,15 @@ struct load {
     char prefix[LOAD_PREFIX_CHARS + 1];
     uint64_t next_call;
 
-    uint64_t rate; /* 0: a closed loop. */
+    uint64_t rate; /* 0 for a closed loop. */
     uv_timer_t ticks;
-    uint64_t first_tick_ns, arrived, called; /* Calls since then. */
+    /* Time of the first tick, and the calls that have arrived and been made since. */
+    uint64_t first_tick_ns, arrived, called;
 
     uv_timer_t timer;
-    uint64_t counting_ns; /* Since when calls count; 0: not yet. */
+    uint64_t counting_ns; /* When counting started; 0 during warm-up. */
     uint64_t errors;
-    bool has_told;
+    bool has_printed_failure;
     uint32_t *latencies_us;
     size_t latency_count, latency_cap;
 };
@@ -90,9 +91,9 @@ static void count_failed(struct load *load, const char *failure)
 {
     if (load->counting_ns != 0)
         load->errors++;
-    if (!load->has_told)
+    if (!load->has_printed_failure)
         fprintf(stderr, "load: %s\n", failure);
-    load->has_told = true;
+    load->has_printed_failure = true;
 }
 
 static int by_value(const void *a, const void *b)
@@ -102,7 +103,7 @@ static int by_value(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* The latency that this share of calls, in thousandths, stayed within. */
+/* Return the latency at a quantile given in thousandths. */
 static unsigned percentile(const struct load *load, size_t thousandths)
 {
     size_t rank = load->latency_count * thousandths / 1000;
@@ -135,7 +136,7 @@ static void client_call(struct client *client, uint64_t since_ns)
     client->load->protocol->call(client->caller, client->load->next_call++);
 }
 
-/* When the call of this number arrived: with a whole tick. */
+/* Return the arrival time of call `number`, rounded to a tick. */
 static uint64_t arrival_ns(const struct load *load, uint64_t number)
 {
     uint64_t tick = (number * 1000 + load->rate - 1) / load->rate / TICK_MS;
@@ -143,8 +144,8 @@ static uint64_t arrival_ns(const struct load *load, uint64_t number)
     return load->first_tick_ns + tick * TICK_MS * 1000000;
 }
 
-/* Free for the next call. */
-static void client_go_on(struct client *client)
+/* Make the client's next call, or mark it idle. */
+static void client_continue(struct client *client)
 {
     struct load *load = client->load;
 
@@ -164,10 +165,10 @@ static void tick(uv_timer_t *timer)
     load->arrived = since_ms * load->rate / 1000 + 1;
     for (size_t i = 0; i < load->client_count && load->called < load->arrived; i++)
         if (load->clients[i].is_idle)
-            client_go_on(&load->clients[i]);
+            client_continue(&load->clients[i]);
 }
 
-static void client_paused(uv_timer_t *timer)
+static void on_pause_over(uv_timer_t *timer)
 {
     client_open(timer->data);
 }
@@ -181,7 +182,7 @@ static void client_fail(struct client *client, const char *failure)
         load->protocol->close(client->caller);
     client->caller = NULL;
     client->is_idle = false;
-    uv_timer_start(&client->pause, client_paused, PAUSE_MS, 0);
+    uv_timer_start(&client->pause, on_pause_over, PAUSE_MS, 0);
 }
 
 static void client_open(struct client *client)
@@ -191,7 +192,7 @@ static void client_open(struct client *client)
 
     client->caller = load->protocol->open(target, client->number, client);
     if (client->caller)
-        client_go_on(client);
+        client_continue(client);
     else
         client_fail(client, strerror(errno));
 }
@@ -205,7 +206,7 @@ static void client_done(void *context, const char *failure)
         return;
     }
     count_acknowledged(client->load, uv_hrtime() - client->began_ns);
-    client_go_on(client);
+    client_continue(client);
 }
 
 /* ---- the run */
@@ -291,7 +292,7 @@ static uint64_t number_within(const char *text, uint64_t max)
     return value;
 }
 
-static void take_clients(struct load *load, char *text)
+static void parse_clients(struct load *load, char *text)
 {
     char *rate = text;
 
@@ -317,7 +318,7 @@ static const char *operation_of(const struct load_protocol *protocol, const char
     usage("an unknown operation");
 }
 
-static void take_servers(struct load *load, char *list, const struct load_target *common)
+static void parse_servers(struct load *load, char *list, const struct load_target *common)
 {
     char *rest = list;
 
@@ -349,7 +350,7 @@ int main(int argc, char **argv)
     if (argc < 6 || argc > 7)
         usage("five or six arguments");
     load.protocol = protocol_named(argv[1]);
-    take_clients(&load, argv[3]);
+    parse_clients(&load, argv[3]);
     load.ms = bench_parse_ms(argv[4], SECONDS_MAX);
     if (load.ms == 0)
         usage("SECONDS must be 0.01 to 600");
@@ -358,7 +359,7 @@ int main(int argc, char **argv)
     if (strstr(target.operation, "-tasks") && !target.argument)
         usage("this operation needs a task");
     make_prefix(load.prefix);
-    take_servers(&load, argv[2], &target);
+    parse_servers(&load, argv[2], &target);
     must_succeed(uv_loop_init(&load.loop));
     run(&load);
     return 0;

@@ -1,6 +1,6 @@
 /*
- * What a load is made of: callers, each with one connection to one server and one call at a time,
- * and the result of each call. load.c counts; load_http.c and load_grpc.c know what is said.
+ * Interface of the load generator. Each caller has one connection to one server and makes one call
+ * at a time. load.c counts the results; load_http.c and load_grpc.c implement the protocols.
  */
 #pragma once
 
@@ -11,34 +11,37 @@
 enum {
     LOAD_CLIENTS_MAX = 1024,
     LOAD_SERVERS_MAX = 8,
-    LOAD_PAYLOAD_BYTES = 256, /* Of a small write: the body of a request, the value of a key. */
+    LOAD_PAYLOAD_BYTES = 256, /* Size of a small write: a request body or a key's value. */
     LOAD_PREFIX_CHARS = 8,
 };
 
-/* The call that is out ended: NULL if it was acknowledged, else what was wrong, borrowed. After a
- * failure the caller makes no more calls and is to be closed; that may be done from here. */
+/* Called when the outstanding call ends. `failure` is NULL if it was acknowledged, otherwise a
+ * borrowed error message. After a failure the caller makes no more calls and must be closed, which
+ * this callback may do. */
 typedef void load_done_fn(void *context, const char *failure);
 
 struct load_target {
     uv_loop_t *loop;
     struct sockaddr_storage to;
     const char *operation;
-    const char *argument; /* What it is done to; NULL: the default of the operation. */
-    const char *prefix;   /* New with every run: names that begin with it are new. */
+    const char *argument; /* The operation's target; NULL for its default. */
+    const char *prefix;   /* Unique to each run, so names that start with it are unused. */
     load_done_fn *done;
 };
 
 struct load_protocol {
     const char *name;
-    const char *const *operations; /* Ends with NULL. */
+    const char *const *operations; /* NULL-terminated. */
 
-    /* Begin to connect. Borrows target until close. Gives the caller, NULL with errno. */
+    /* Start connecting. Borrows `target` until close. Return a new caller, or NULL with errno
+     * set. */
     void *(*open)(const struct load_target *target, unsigned client, void *context);
 
-    /* Make the call with this number, as soon as the connection stands. None may be out. */
+    /* Make the call with this number as soon as the connection is established. No call may be
+     * outstanding. */
     void (*call)(void *caller, uint64_t number);
 
-    /* Takes the caller. A call that is out ends unheard. */
+    /* Free the caller. An outstanding call is dropped without a callback. */
     void (*close)(void *caller);
 };
 

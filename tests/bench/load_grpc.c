@@ -1,6 +1,6 @@
 /*
- * etcd over its own gRPC API: rpc Put(PutRequest) and Range(RangeRequest) of service
- * etcdserverpb.KV. The messages have two fields, so they are written by hand.
+ * Load for etcd over its gRPC API: Put(PutRequest) and Range(RangeRequest) of service
+ * etcdserverpb.KV. The messages have only two fields, so they are encoded by hand.
  */
 #include <errno.h>
 #include <stdbool.h>
@@ -17,7 +17,7 @@
 enum {
     NO_LIMIT = 0,
     FAILURE_CHARS = 400,
-    KEY = 1, /* Field numbers, of PutRequest and RangeRequest alike. */
+    KEY = 1, /* Field numbers, the same in PutRequest and RangeRequest. */
     VALUE = 2,
     BYTES = 2, /* The wire type. */
 };
@@ -74,7 +74,8 @@ static void caller_free(struct grpc_caller *caller)
     free(caller);
 }
 
-static void called(void *context, enum grpc_status status, const char *text, struct bytes reply)
+static void on_call_done(void *context, enum grpc_status status, const char *text,
+                         struct bytes reply)
 {
     struct grpc_caller *caller = context;
     char failure[FAILURE_CHARS];
@@ -105,9 +106,9 @@ static void *grpc_open(const struct load_target *target, unsigned client, void *
     return NULL;
 }
 
-static void grpc_call(void *held, uint64_t number)
+static void grpc_call(void *handle, uint64_t number)
 {
-    struct grpc_caller *caller = held;
+    struct grpc_caller *caller = handle;
     const char *path = "/etcdserverpb.KV/Range";
 
     buffer_clear(&caller->message);
@@ -119,17 +120,17 @@ static void grpc_call(void *held, uint64_t number)
     }
     caller->is_calling = true;
     grpc_client_call(caller->client, path,
-                     (struct bytes){caller->message.base, caller->message.len}, NO_LIMIT, called,
-                     caller);
+                     (struct bytes){caller->message.base, caller->message.len}, NO_LIMIT,
+                     on_call_done, caller);
 }
 
-static void grpc_close(void *held)
+static void grpc_close(void *handle)
 {
-    struct grpc_caller *caller = held;
+    struct grpc_caller *caller = handle;
 
     grpc_client_close(caller->client);
     caller->is_closed = true;
-    if (!caller->is_calling) /* Otherwise `called` is still to come. */
+    if (!caller->is_calling) /* Otherwise on_call_done() frees it. */
         caller_free(caller);
 }
 

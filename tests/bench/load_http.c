@@ -1,6 +1,6 @@
 /*
- * The ECS API over keep-alive HTTP/1.1, as an SDK speaks it. The signature has the right form and
- * is nobody's, unless LOAD_KEY=ID:SECRET is in the environment: then it is that key's.
+ * Load for the ECS API over keep-alive HTTP/1.1, as an SDK sends it. The signature is a well-formed
+ * dummy, unless LOAD_KEY=ID:SECRET is in the environment, in which case that key signs.
  */
 #include <errno.h>
 #include <stdbool.h>
@@ -18,7 +18,7 @@
 #include "server/net/stream.h"
 #include "tests/bench/load.h"
 
-enum { ANSWER_MAX = 4 << 20, FAILURE_CHARS = 400, DAY_CHARS = 8 };
+enum { RESPONSE_MAX = 4 << 20, FAILURE_CHARS = 400, DAY_CHARS = 8 };
 
 #define REGION         "us-east-1"
 #define SERVICE        "ecs"
@@ -27,12 +27,12 @@ enum { ANSWER_MAX = 4 << 20, FAILURE_CHARS = 400, DAY_CHARS = 8 };
 #define SIGNED_HEADERS "content-type;host;x-amz-date;x-amz-target"
 #define ZEROES         "0000000000000000000000000000000000000000000000000000000000000000"
 
-/* What is signed beside the body. */
+/* Header values needed for the signature. */
 struct head {
     char host[ADDRESS_TEXT];
     char target[64];
     char date[17];
-    char key[64]; /* Its id. */
+    char key[64]; /* Access key id. */
     char signature[SIGNATURE_CHARS + 1];
 };
 
@@ -49,7 +49,7 @@ struct http_caller {
     unsigned client;
     struct stream *stream;
     struct buffer request;
-    struct buffer answer;
+    struct buffer response;
     bool is_calling;
     void *context;
 };
@@ -67,9 +67,9 @@ static const struct operation operations[] = {
 static const char *const operation_names[] = {
     "register", "create", "run", "describe", "stale", "describe-tasks", "stale-tasks", NULL};
 
-/* ---- what is said */
+/* ---- requests */
 
-/* A revision of a family that is the client's own, padded to the size of a small write. */
+/* Build a new revision of the client's own family, padded to the size of a small write. */
 static void body_register(struct buffer *body, const struct http_caller *caller)
 {
     static const char end[] = "\"}]}]}";
@@ -169,7 +169,7 @@ static void make_request(struct http_caller *caller, uint64_t number)
     buffer_append(&caller->request, body.base, body.len);
 }
 
-/* ---- what is answered */
+/* ---- responses */
 
 static void finish(struct http_caller *caller, const char *failure)
 {
@@ -177,7 +177,8 @@ static void finish(struct http_caller *caller, const char *failure)
     caller->target->done(caller->context, failure);
 }
 
-/* The head's length, 0 while it is not whole. Its end is no NUL: text is the whole answer's. */
+/* Return the length of the headers, or 0 while they are incomplete. `text` is the whole response,
+ * so the headers are not NUL-terminated. */
 static size_t head_len(const char *text)
 {
     const char *end = strstr(text, "\r\n\r\n");
@@ -185,7 +186,7 @@ static size_t head_len(const char *text)
     return end ? (size_t)(end + 4 - text) : 0;
 }
 
-/* The value of Content-Length in a whole head; false if there is none. */
+/* Read Content-Length from complete headers. Return false if it is missing. */
 static bool content_len(const char *head, size_t len, size_t *out)
 {
     static const char name[] = "\r\ncontent-length:";
@@ -196,48 +197,48 @@ static bool content_len(const char *head, size_t len, size_t *out)
         return false;
     errno = 0;
     *out = strtoul(field + sizeof name - 1, &end, 10);
-    return *end == '\r' && errno == 0 && *out < ANSWER_MAX;
+    return *end == '\r' && errno == 0 && *out < RESPONSE_MAX;
 }
 
-/* 200, and nothing in the list of what could not be done or found. */
-static bool is_acknowledged(const char *answer, const char *body)
+/* Return whether the status is 200 and the "failures" list is empty or absent. */
+static bool is_acknowledged(const char *response, const char *body)
 {
     const char *failures = strstr(body, "\"failures\":");
 
-    return strncmp(answer, "HTTP/1.1 200", 12) == 0 &&
+    return strncmp(response, "HTTP/1.1 200", 12) == 0 &&
            (!failures || strncmp(failures, "\"failures\":[]", 13) == 0);
 }
 
-static void answered(struct http_caller *caller, const char *answer, const char *body)
+static void handle_response(struct http_caller *caller, const char *response, const char *body)
 {
     char failure[FAILURE_CHARS];
 
-    if (is_acknowledged(answer, body)) {
+    if (is_acknowledged(response, body)) {
         finish(caller, NULL);
         return;
     }
-    snprintf(failure, sizeof failure, "%.12s %s", answer, body);
+    snprintf(failure, sizeof failure, "%.12s %s", response, body);
     finish(caller, failure);
 }
 
-static void received(void *context, struct bytes bytes)
+static void on_data(void *context, struct bytes bytes)
 {
     struct http_caller *caller = context;
     const char *text;
     size_t head, content;
 
-    buffer_append(&caller->answer, bytes.base, bytes.len);
-    text = buffer_text(&caller->answer);
+    buffer_append(&caller->response, bytes.base, bytes.len);
+    text = buffer_text(&caller->response);
     head = head_len(text);
-    if (!caller->is_calling || caller->answer.len > ANSWER_MAX)
+    if (!caller->is_calling || caller->response.len > RESPONSE_MAX)
         finish(caller, "the server says more than was asked");
     else if (head > 0 && !content_len(text, head, &content))
         finish(caller, "an answer without a length");
-    else if (head > 0 && caller->answer.len >= head + content)
-        answered(caller, text, text + head);
+    else if (head > 0 && caller->response.len >= head + content)
+        handle_response(caller, text, text + head);
 }
 
-static void ended(void *context, int reason)
+static void on_end(void *context, int reason)
 {
     finish(context, reason == STREAM_EOF ? "the server closed the connection" : strerror(-reason));
 }
@@ -256,7 +257,7 @@ static void *http_open(const struct load_target *target, unsigned client, void *
 {
     struct http_caller *caller = mem_new(struct http_caller);
     struct stream_connect_config config = {
-        .to = &target->to, .owner = {.received = received, .ended = ended, .context = caller}};
+        .to = &target->to, .owner = {.received = on_data, .ended = on_end, .context = caller}};
     int r;
 
     caller->target = target;
@@ -271,11 +272,11 @@ static void *http_open(const struct load_target *target, unsigned client, void *
     return NULL;
 }
 
-static void http_call(void *held, uint64_t number)
+static void http_call(void *handle, uint64_t number)
 {
-    struct http_caller *caller = held;
+    struct http_caller *caller = handle;
 
-    buffer_clear(&caller->answer);
+    buffer_clear(&caller->response);
     buffer_clear(&caller->request);
     make_request(caller, number);
     caller->is_calling = true;
@@ -283,18 +284,18 @@ static void http_call(void *held, uint64_t number)
         stream_write(caller->stream, (struct bytes){caller->request.base, caller->request.len}));
 }
 
-static void http_freed(void *held)
+static void http_freed(void *handle)
 {
-    struct http_caller *caller = held;
+    struct http_caller *caller = handle;
 
     buffer_fini(&caller->request);
-    buffer_fini(&caller->answer);
+    buffer_fini(&caller->response);
     free(caller);
 }
 
-static void http_close(void *held)
+static void http_close(void *handle)
 {
-    struct http_caller *caller = held;
+    struct http_caller *caller = handle;
 
     stream_close(caller->stream, http_freed, caller);
 }

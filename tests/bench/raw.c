@@ -1,13 +1,13 @@
 /*
- * The core without HTTP: three managers, a process each, on one disk and over loopback, and the
- * leader given all the commands it takes by callers in its own process.
+ * Benchmark of the core without HTTP: three managers, one process each, on one disk and over
+ * loopback. Callers in the leader's process submit as many commands as it accepts.
  *
  *     bench_raw DIR SECONDS CALLS [plain|tls]
  *
- * CALLS are out at a time. A command is RegisterTaskDefinition, a new revision each, 200 bytes in
- * the log; it counts when its result is known: stored by a majority, applied by the leader. The
- * links are plain, which a manager's never are, or enciphered as those are. Prints `name: value`
- * lines.
+ * CALLS calls are outstanding at a time. Each command is a RegisterTaskDefinition of a new
+ * revision, 200 bytes in the log. It counts when its result is known: stored by a majority and
+ * applied by the leader. The links are either plaintext, which real managers never use, or
+ * encrypted like real ones. Prints `name: value` lines.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -61,16 +61,16 @@ struct node {
     struct env *env;
     struct core *core;
     struct peers *peers;
-    struct tls_identity *identity; /* NULL: links are plain. */
+    struct tls_identity *identity; /* NULL for plaintext links. */
     struct member members[MANAGERS];
 
     uint64_t ms;
     size_t caller_count;
-    struct submitter *callers; /* NULL until it leads. */
+    struct submitter *callers; /* NULL until this node is the leader. */
     Ecs__RegisterTaskDefinitionRequest *request;
     bool counting, over;
     uint64_t done, failed, latency_ns;
-    double used_s; /* Processor time, before it is counted. */
+    double used_s; /* CPU time used before counting started. */
 };
 
 static _Noreturn void die(const char *what, int r)
@@ -174,7 +174,8 @@ static void phase_over(uv_timer_t *timer)
     }
     node->over = true;
     report(node);
-    /* The parent ends the others. Calls fail in an election, which a busy machine can cause. */
+    /* The parent kills the other nodes. Calls fail during an election, which a busy machine can
+     * cause. */
     _exit(node->failed && !bench_is_smallest() ? EXIT_FAILURE : EXIT_SUCCESS);
 }
 
@@ -198,7 +199,7 @@ static void load_if_leading(struct node *node)
 
 /* ---- a manager's loop without its API */
 
-static void turned(void *context, int r)
+static void on_turn(void *context, int r)
 {
     if (r < 0)
         die("turn", r);
@@ -223,7 +224,7 @@ static void push_to_peers(void *context)
     struct node *node = context;
 
     if (node->peers)
-        peers_push(node->peers);
+        peers_flush(node->peers);
 }
 
 static void peer_received(void *context, Peer__PeerFrame *frame)
@@ -330,7 +331,7 @@ static void open_peers(struct node *node, unsigned number)
 
 struct pki {
     struct buffer certificate;
-    struct authority *authority; /* NULL: links are plain. */
+    struct authority *authority; /* NULL for plaintext links. */
 };
 
 static struct bytes bytes_of(const struct buffer *buffer)
@@ -351,17 +352,17 @@ static struct tls_identity *identity_new(const struct pki *pki, uint64_t id)
 {
     const struct authority_grant grant = {
         .cluster = "raw", .role = IDENTITY_MANAGER, .id = id, .now_s = time(NULL)};
-    struct buffer key = {0}, request = {0}, ours = {0};
+    struct buffer key = {0}, request = {0}, issued = {0};
     struct tls_identity *identity;
     struct tls_files files;
 
     authority_request(&key, &request);
-    must_succeed(authority_issue(pki->authority, &grant, bytes_of(&request), &ours));
-    files = (struct tls_files){bytes_of(&pki->certificate), bytes_of(&ours), bytes_of(&key)};
+    must_succeed(authority_issue(pki->authority, &grant, bytes_of(&request), &issued));
+    files = (struct tls_files){bytes_of(&pki->certificate), bytes_of(&issued), bytes_of(&key)};
     must_succeed(tls_identity_new(&files, &identity));
     buffer_fini(&key);
     buffer_fini(&request);
-    buffer_fini(&ours);
+    buffer_fini(&issued);
     return identity;
 }
 
@@ -384,7 +385,7 @@ static _Noreturn void run_node(const char *dir, unsigned number, const struct pk
     if (r < 0)
         die(path, r);
     must_succeed(uv_loop_init(&node->loop));
-    core_loop_init(&node->core_loop, &node->loop, turned, node);
+    core_loop_init(&node->core_loop, &node->loop, on_turn, node);
     must_succeed(uv_timer_init(&node->loop, &node->phase));
     node->phase.data = node;
     if (pki->authority)
@@ -396,7 +397,7 @@ static _Noreturn void run_node(const char *dir, unsigned number, const struct pk
     die("loop", -EPROTO);
 }
 
-static void end_all(const pid_t *children)
+static void kill_all(const pid_t *children)
 {
     for (unsigned i = 0; i < MANAGERS; i++)
         if (children[i] > 0)
@@ -439,13 +440,13 @@ int main(int argc, char **argv)
         if (children[i] == 0)
             run_node(argv[1], i, &pki, ms, callers);
     }
-    alarm((unsigned)((GIVE_UP_MS + ms) / 1000)); /* The children end with us. */
+    alarm((unsigned)((GIVE_UP_MS + ms) / 1000)); /* The children die with this process. */
     do
         first = waitpid(-1, &status, 0);
     while (first < 0 && errno == EINTR);
     for (unsigned i = 0; i < MANAGERS; i++)
         if (children[i] == first)
             children[i] = 0;
-    end_all(children);
+    kill_all(children);
     return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE;
 }

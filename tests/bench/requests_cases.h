@@ -1,7 +1,7 @@
 /*
- * The requests of bench_requests.c that differ from those of tests/unit/access_rows.h, which need
- * only be valid: these have to succeed, and aim at what is largest in requests_state.h. An
- * operation may be in several rows.
+ * Requests for bench_requests.c that differ from those in tests/unit/access_rows.h, which only need
+ * to be valid. These must succeed, and they target the largest resources in requests_state.h. An
+ * operation may appear in several rows.
  */
 #pragma once
 
@@ -38,8 +38,8 @@
     }
 
 static const struct request_case {
-    const char *service, *operations; /* With blanks between them. */
-    const char *members;              /* In place of those of access_rows.h. */
+    const char *service, *operations; /* Operations are separated by spaces. */
+    const char *members;              /* These override the members in access_rows.h. */
     struct fixture before[4];         /* Performed first. */
 } request_cases[] = {
     {"application-autoscaling", "DeleteScalingPolicy", .members = "{'policy_name':'p0'}"},

@@ -1,9 +1,8 @@
 /*
- * The large state of bench_requests.c: each kind of thing a few short of its limit in
+ * The large state for bench_requests.c. Each resource type is a few short of its limit in
  * docs/reference/limits.md, so that more can be created. Where the disk is the only limit, the
- * number is AWS's quota or the size of a large installation. The fixtures' own resources, which the
- * requests name, get the most children. Records have everyday sizes, except those that are
- * walked.
+ * count is AWS's quota or the size of a large installation. The fixtures' own resources, which the
+ * requests name, get the most children. Records have typical sizes, except those that are scanned.
  */
 #pragma once
 
@@ -28,7 +27,8 @@ static inline unsigned scaled(unsigned full)
     return bench_size(full, MIN(full, SMALLEST_COUNT));
 }
 
-/* Set a variable to `piece`, so many times, between two texts. In all three ' stands for ". */
+/* Set a variable to `first`, `times` copies of `piece`, and `last`. In all three, ' stands for
+ * ". */
 static inline void set_repeated(const char *name, const char *first, const char *piece,
                                 unsigned times, const char *last)
 {
@@ -57,7 +57,7 @@ static inline void set_large_texts(void)
     set_repeated("numbers", "{'n':[", "0,", 130000, "0]}");
 }
 
-/* ---- what requests cannot make, or only in quadratic time */
+/* ---- state that requests cannot create, or only in quadratic time */
 
 static inline void add_worker(unsigned number)
 {
@@ -127,7 +127,7 @@ static inline void add_access_key(unsigned number)
     ck_assert_int_eq(table_add_access_key(txn, &key), 0);
 }
 
-/* A copy of the fixtures' group, for a service of another name. */
+/* Add a copy of the fixtures' deployment group, for a different service. */
 static inline void add_deployment_group(unsigned number)
 {
     scope(code_application_record_free) State__CodeApplication *application = NULL;
@@ -141,7 +141,8 @@ static inline void add_deployment_group(unsigned number)
     ck_assert_int_eq(table_put_deployment_group(txn, group), 0);
 }
 
-/* The first ones have the alarm hot in their rules, and change with it. */
+/* The first RULE_PARENTS alarms reference the alarm "hot" in their rules, and change state with
+ * it. */
 static inline void add_composite_alarm(unsigned number)
 {
     scope(buffer_fini) struct buffer request = {0};
@@ -156,7 +157,7 @@ static inline void add_composite_alarm(unsigned number)
         &(struct fixture){"cloudwatch:PutCompositeAlarm", buffer_text(&request), NULL, NULL});
 }
 
-/* A run of the rule daily: one more event waits for each of its targets. */
+/* Fire the rule "daily" once, which queues one more event for each of its targets. */
 static inline void add_invocations(unsigned number)
 {
     scope(event_rule_record_free) State__EventRule *rule = NULL;
@@ -176,7 +177,7 @@ static inline void add_invocations(unsigned number)
     APPLY(INVOKE_TARGETS, invoke_targets, &body);
 }
 
-/* ---- all of it */
+/* ---- the whole state */
 
 #define ZEROS   "0000000000000000000000000000000000000000000000000000000000"
 #define BODY    "','message_body':'" HEX32 HEX32 "'}"
@@ -197,7 +198,7 @@ static inline void add_invocations(unsigned number)
 static const struct fill {
     unsigned count;
     struct fixture steps[3];
-    void (*add)(unsigned number); /* In place of steps. */
+    void (*add)(unsigned number); /* Used instead of steps. */
 } fills[] = {
     {45, .steps = {{"ec2:CreateVpc"}, {"ec2:CreateInternetGateway"}}},
     {490, .steps = {{"ec2:CreateSubnet", "{'cidr_block':'10.0.<.>/28'}"}}},

@@ -1,13 +1,13 @@
 /*
- * Carries out requests for bench_requests.c as a manager does, but in one thread and within one
- * write transaction, on the fixtures of the unit tests (tests/unit/access_rows.h).
+ * Executes requests for bench_requests.c as a manager does, but in one thread and one write
+ * transaction, on the unit tests' fixtures (tests/unit/access_rows.h).
  */
 #pragma once
 
 #include <check.h>
 #include <err.h>
 
-/* The fixtures' assertions end the program, since it runs no suite. */
+/* There is no test suite here, so the fixtures' assertions exit the program. */
 #undef ck_assert
 #undef ck_assert_msg
 #undef ck_abort_msg
@@ -24,15 +24,15 @@
 #include "server/manager/http/composed.h"
 #include "tests/unit/access_rows.h"
 
-enum { TIMER_STEPS = 500, COMPOSED_STEPS_MOST = 250 };
+enum { TIMER_STEPS = 500, COMPOSED_STEPS_MAX = 250 };
 
 static struct txn *txn;
 
-/* What came of a request. Times are processor time. */
+/* The result of a request. Times are CPU time. */
 struct outcome {
-    double raft_ms;    /* The longest command, with the answer that is rendered from its result. */
+    double raft_ms;    /* The longest command, including rendering the response from its result. */
     double api_ms;     /* Parsing, validation, rendering of a read, and printing. */
-    char refusal[160]; /* "": it succeeded. */
+    char refusal[160]; /* Empty on success. */
 };
 
 static inline double thread_ms(void)
@@ -76,7 +76,7 @@ static inline Command__CommandResult *apply_command(Command__Command *command)
     return result;
 }
 
-/* Apply a command of the leader's, which has to succeed. */
+/* Apply a leader command, which must succeed. */
 #define APPLY(CASE, member, body)                                                                  \
     apply_done(&(Command__Command){.base = PROTOBUF_C_MESSAGE_INIT(&command__command__descriptor), \
                                    .body_case = COMMAND__COMMAND__BODY_##CASE,                     \
@@ -90,7 +90,7 @@ static inline void apply_done(Command__Command *command)
     command__command_result__free_unpacked(result, NULL);
 }
 
-/* Apply the steps that a request has left for later: of a fan-out, a purge or a deletion. */
+/* Apply the steps that a request deferred: fan-out, purge or deletion. */
 static inline void finish_steps(struct outcome *outcome)
 {
     Command__AdvanceQueues body = COMMAND__ADVANCE_QUEUES__INIT;
@@ -107,32 +107,32 @@ static inline void finish_steps(struct outcome *outcome)
 
 /* ---- requests */
 
-static inline void waiting_fini_scoped(struct waiting *waiting)
+static inline void waiting_fini_scoped(struct pending_call *waiting)
 {
     message_free(waiting->request);
     message_free(waiting->response);
     problem_free(waiting->problem);
 }
 
-static inline bool render_answer(struct waiting *waiting, const Command__CommandResult *result,
-                                 struct outcome *outcome)
+static inline bool render_response(struct pending_call *waiting,
+                                   const Command__CommandResult *result, struct outcome *outcome)
 {
     waiting->call.operation = waiting->operation;
-    waiting_collect(&waiting->call, result, txn);
+    pending_call_collect(&waiting->call, result, txn);
     ck_assert_msg(waiting->rendered == 0 || waiting->problem, "%s cannot be answered",
                   waiting->operation->name);
     return !refused(outcome, waiting->problem);
 }
 
-static inline bool write_request(struct waiting *waiting, struct outcome *outcome)
+static inline bool write_request(struct pending_call *waiting, struct outcome *outcome)
 {
     const struct stamp stamp = {.time_ms = world.time_ms, .rng = &world.rng};
     double since_ms = thread_ms();
-    Command__Command *command = waiting->operation->way == OPERATION_PLACES
+    Command__Command *command = waiting->operation->kind == OPERATION_PLACES
                                     ? run_task_command(waiting->request)
                                     : command_build(waiting->operation, waiting->request, &stamp);
     Command__CommandResult *result = apply_command(command);
-    bool done = !refused(outcome, result->problem) && render_answer(waiting, result, outcome);
+    bool done = !refused(outcome, result->problem) && render_response(waiting, result, outcome);
 
     command_release(command, waiting->request);
     command__command_result__free_unpacked(result, NULL);
@@ -140,11 +140,11 @@ static inline bool write_request(struct waiting *waiting, struct outcome *outcom
     return done;
 }
 
-/* Write the requests of other operations that this one consists of. */
-static inline bool write_composed(struct waiting *waiting, struct outcome *outcome)
+/* Execute the sub-requests that a composed operation consists of. */
+static inline bool write_composed(struct pending_call *waiting, struct outcome *outcome)
 {
-    for (unsigned step = 0; step < COMPOSED_STEPS_MOST; step++) {
-        scope(waiting_fini) struct waiting next = {0};
+    for (unsigned step = 0; step < COMPOSED_STEPS_MAX; step++) {
+        scope(waiting_fini) struct pending_call next = {0};
 
         composed_next(waiting->operation, waiting->request, step, txn, &next.request,
                       &next.problem);
@@ -157,7 +157,8 @@ static inline bool write_composed(struct waiting *waiting, struct outcome *outco
     ck_abort_msg("%s does not end", waiting->operation->name);
 }
 
-static inline bool parse_request(struct waiting *waiting, const char *body, struct outcome *outcome)
+static inline bool parse_request(struct pending_call *waiting, const char *body,
+                                 struct outcome *outcome)
 {
     const struct http_request request = {.body = {body, strlen(body)}};
 
@@ -170,12 +171,12 @@ static inline bool parse_request(struct waiting *waiting, const char *body, stru
     return !refused(outcome, waiting->problem);
 }
 
-/* The answer, which the caller frees; NULL: the request was refused. */
+/* Return the response, which the caller frees, or NULL if the request was refused. */
 static inline char *perform(const struct operation *operation, const char *body,
                             struct outcome *outcome)
 {
-    scope(waiting_fini) struct waiting waiting = {.operation = operation};
-    struct buffer answer = {0};
+    scope(waiting_fini) struct pending_call waiting = {.operation = operation};
+    struct buffer response = {0};
     double since_ms = thread_ms();
     bool done = parse_request(&waiting, body, outcome);
 
@@ -185,16 +186,17 @@ static inline char *perform(const struct operation *operation, const char *body,
     else if (done && operation_writes(operation))
         done = write_request(&waiting, outcome);
     since_ms = thread_ms();
-    if (!done || (!waiting.response && !render_answer(&waiting, NULL, outcome)))
+    if (!done || (!waiting.response && !render_response(&waiting, NULL, outcome)))
         return NULL;
     if (operation->complete)
         operation->complete(waiting.request, waiting.response);
-    json_print(waiting.response, &answer);
+    json_print(waiting.response, &response);
     outcome->api_ms += thread_ms() - since_ms;
-    return (char *)(uintptr_t)buffer_text(&answer);
+    return (char *)(uintptr_t)buffer_text(&response);
 }
 
-/* The operation's request of access_rows.h, with these members in place of its own. */
+/* Return the operation's request from access_rows.h, with the members in `more` overriding its
+ * own. */
 static inline json_t *request_of(const struct operation *operation, const char *more)
 {
     scope(json_decref) json_t *members = members_of(operation, more);
@@ -202,19 +204,20 @@ static inline json_t *request_of(const struct operation *operation, const char *
     return message_of(operation->request, members);
 }
 
-/* Perform a request that has to succeed, and set its variable. */
+/* Perform a request that must succeed, and set its variable. */
 static inline void perform_step(const struct fixture *step)
 {
     const struct operation *operation = operation_called(step->operation);
     scope(json_decref) json_t *request = request_of(operation, step->request), *json = NULL;
-    scope(text_free) char *body = json_dumps(request, JSON_COMPACT), *answer = NULL;
+    scope(text_free) char *body = json_dumps(request, JSON_COMPACT), *response = NULL;
     struct outcome outcome = {0};
 
-    answer = perform(operation, body, &outcome);
-    ck_assert_msg(answer, "%s %.300s: %s", step->operation, body, outcome.refusal);
+    response = perform(operation, body, &outcome);
+    ck_assert_msg(response, "%s %.300s: %s", step->operation, body, outcome.refusal);
     if (!step->variable)
         return;
-    json = json_loads(answer, 0, NULL);
-    ck_assert_msg(at(json, step->path), "%s: no %s in %.900s", step->operation, step->path, answer);
+    json = json_loads(response, 0, NULL);
+    ck_assert_msg(at(json, step->path), "%s: no %s in %.900s", step->operation, step->path,
+                  response);
     json_object_set(variables, step->variable, at(json, step->path));
 }

@@ -14,7 +14,7 @@
 
 enum { CHUNK_BYTES = 700 };
 
-static int read_image(struct adoption *adoption, struct snapshot_reader *reader)
+static int read_snapshot(struct adoption *adoption, struct snapshot_reader *reader)
 {
     struct snapshot_position position = {0};
     bool last = false;
@@ -42,7 +42,7 @@ int adoption_begin(struct adoption *adoption, struct env *env, const char *dir)
 
     must(adoption->incoming == NULL);
     if (r == 0)
-        r = read_image(adoption, reader);
+        r = read_snapshot(adoption, reader);
     if (r < 0)
         return err_up(r);
     adoption->incoming = mem_format("%s/incoming", dir);

@@ -1,8 +1,7 @@
 /*
- * An image that is received beside a manager's turns and takes the place of what it has:
- * DIR/incoming is filled, becomes DIR/state by env_adopt, and what was there before is removed. In
- * steps, between which turns are taken, so that the disk holds something half done of each at any
- * cut.
+ * Receives a snapshot between a manager's turns and replaces the manager's state with it:
+ * DIR/incoming is filled, env_swap makes it DIR/state, and the old state is removed. This happens
+ * in steps with turns in between, so that a power cut can find both half done.
  */
 #pragma once
 
@@ -15,29 +14,29 @@
 enum { ADOPTION_CHUNKS_MAX = 4096 };
 
 struct adoption {
-    char *incoming; /* NULL: none is under way. */
+    char *incoming; /* NULL if no adoption is in progress. */
     struct buffer *chunks;
     size_t chunk_count;
     size_t written;
-    uint64_t index; /* Of what was applied. */
+    uint64_t index; /* The snapshot's applied index. */
     struct snapshot_writer *writer;
-    struct env *next; /* What is complete; once adopted, what was there before. */
+    struct env *next; /* The completed snapshot; after adoption, the old state. */
 };
 
-/* Take the image of env, as another manager had it, and begin to fill DIR/incoming with it. */
+/* Take a snapshot of `env`, as if from another manager, and start filling DIR/incoming with it. */
 int adoption_begin(struct adoption *adoption, struct env *env, const char *dir);
 
-/* Some chunks more. */
+/* Write up to `count` more chunks. */
 int adoption_write(struct adoption *adoption, size_t count);
 
-/* After the last chunk: durable, and ready for env_adopt. */
+/* Make the snapshot durable and ready for env_swap. Call after the last chunk. */
 int adoption_finish(struct adoption *adoption);
 
-/* Make it this manager's own: one commit more. */
+/* Store this manager's id and vote in the snapshot, with one more commit. */
 int adoption_own(struct adoption *adoption, uint64_t owner, const struct log_vote *vote);
 
-/* Leave it, however far it got, as a process that ends does. */
+/* Abandon the adoption at any stage and leave its files, as an exiting process does. */
 void adoption_drop(struct adoption *adoption);
 
-/* The same, and remove what is in DIR/incoming now. */
+/* Like adoption_drop(), but also remove DIR/incoming. */
 int adoption_end(struct adoption *adoption);

@@ -1,9 +1,9 @@
 /*
- * Loaded into a program (LD_PRELOAD), has its clock CAIS_CLOCK_AHEAD_S seconds ahead of the
- * machine's, or behind it below 0. Steady clocks stay as they are, as on a machine whose clock is
+ * LD_PRELOAD library that puts a program's wall clock CAIS_CLOCK_AHEAD_S seconds ahead of the
+ * machine's (behind it if negative). Monotonic clocks are unchanged, as on a machine whose clock is
  * wrong.
  *
- * With TEST_CLOCK_FILE the clock stands still at that file's modification time, which a test sets.
+ * With TEST_CLOCK_FILE, the clock is frozen at that file's modification time, which a test sets.
  */
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -17,9 +17,9 @@ static const char *file;
 
 __attribute__((constructor)) static void start(void)
 {
-    const char *said = getenv("CAIS_CLOCK_AHEAD_S");
+    const char *value = getenv("CAIS_CLOCK_AHEAD_S");
 
-    ahead_s = said ? atoll(said) : 0;
+    ahead_s = value ? atoll(value) : 0;
     file = getenv("TEST_CLOCK_FILE");
 }
 

@@ -25,7 +25,7 @@ struct change {
     uint64_t offset;
     uint8_t *data;
     size_t len;
-    uint64_t node; /* TRACE_FILE and TRACE_DIR: what is made. */
+    uint64_t node; /* For TRACE_FILE and TRACE_DIR, the node that is created. */
     char *name;
     char *to_name;
 };
@@ -46,7 +46,7 @@ struct node {
 
 struct disk {
     enum disk_mutant mutant;
-    struct node *nodes; /* A node's name in the trace is 1 + its place here. */
+    struct node *nodes; /* A node's id in the trace is its index here plus 1. */
     size_t node_count;
     size_t pending;
 };
@@ -119,7 +119,7 @@ static void entry_set(struct node *dir, const char *name, uint64_t node)
     dir->entries[dir->entry_count++] = (struct entry){mem_string(name), node};
 }
 
-/* The node it was; 0 if there was none. */
+/* Remove an entry. Return its node, or 0 if it did not exist. */
 static uint64_t entry_remove(struct node *dir, const char *name)
 {
     struct entry *entry = entry_find(dir, name);
@@ -190,7 +190,7 @@ static void file_change(struct buffer *bytes, const struct change *change)
 
 /* ---- the trace */
 
-static void settle(struct disk *disk, struct node *node)
+static void make_durable(struct disk *disk, struct node *node)
 {
     for (size_t i = 0; i < node->change_count; i++) {
         if (node->is_dir)
@@ -209,11 +209,11 @@ static void sync_node(struct disk *disk, struct node *node)
         return;
     if (disk->mutant == DISK_NO_DIR_SYNC && node->is_dir)
         return;
-    settle(disk, node);
+    make_durable(disk, node);
 }
 
 /* The last `count` writes returned through O_DSYNC. */
-static void written(struct disk *disk, struct node *node, uint64_t count)
+static void on_dsync_write(struct disk *disk, struct node *node, uint64_t count)
 {
     bool all = true;
 
@@ -224,7 +224,7 @@ static void written(struct disk *disk, struct node *node, uint64_t count)
         all &= node->changes[i].durable;
     }
     if (all)
-        settle(disk, node);
+        make_durable(disk, node);
 }
 
 static void node_add(struct disk *disk, bool is_dir)
@@ -236,10 +236,11 @@ static void node_add(struct disk *disk, bool is_dir)
 static void change_add(struct disk *disk, uint64_t node, const struct trace_event *event,
                        struct disk_bytes bytes)
 {
-    struct node *of = &disk->nodes[node - 1];
+    struct node *target = &disk->nodes[node - 1];
 
-    of->changes = mem_resize(of->changes, of->change_count + 1, sizeof *of->changes);
-    of->changes[of->change_count++] = (struct change){
+    target->changes =
+        mem_resize(target->changes, target->change_count + 1, sizeof *target->changes);
+    target->changes[target->change_count++] = (struct change){
         .kind = event->kind,
         .offset = event->offset,
         .data = mem_copy(bytes.data, event->data_len),
@@ -251,7 +252,7 @@ static void change_add(struct disk *disk, uint64_t node, const struct trace_even
     disk->pending++;
 }
 
-static bool node_is_there(const struct disk *disk, uint64_t node)
+static bool node_exists(const struct disk *disk, uint64_t node)
 {
     return node > 0 && node <= disk->node_count;
 }
@@ -261,7 +262,7 @@ static const char *feed_new(struct disk *disk, const struct trace_event *event,
 {
     if (event->node != disk->node_count + 1)
         return "nodes are not numbered in order";
-    if (event->kind != TRACE_ROOT && !node_is_there(disk, event->other))
+    if (event->kind != TRACE_ROOT && !node_exists(disk, event->other))
         return "made in a directory that is not there";
     node_add(disk, event->kind != TRACE_FILE);
     if (event->kind != TRACE_ROOT)
@@ -277,7 +278,7 @@ const char *disk_feed(struct disk *disk, const struct trace_event *event, struct
         return NULL;
     if (event->kind == TRACE_UNKNOWN)
         return "the program did something that is not modelled";
-    if (!node_is_there(disk, event->node))
+    if (!node_exists(disk, event->node))
         return "a change to what is not there";
     switch (event->kind) {
     case TRACE_RENAME:
@@ -291,7 +292,7 @@ const char *disk_feed(struct disk *disk, const struct trace_event *event, struct
         change_add(disk, event->node, event, bytes);
         return NULL;
     case TRACE_WRITTEN:
-        written(disk, &disk->nodes[event->node - 1], event->offset);
+        on_dsync_write(disk, &disk->nodes[event->node - 1], event->offset);
         return NULL;
     case TRACE_SYNC:
         sync_node(disk, &disk->nodes[event->node - 1]);
@@ -303,24 +304,24 @@ const char *disk_feed(struct disk *disk, const struct trace_event *event, struct
 
 /* ---- one state */
 
-/* What is being written, and how it is decided what is there. */
-struct writing {
+/* Context for writing out one state: decides which pending changes survive. */
+struct state_writer {
     const struct disk *disk;
     enum disk_choice choice;
     struct rng *rng;
-    unsigned percent; /* DISK_CHANCE: how much of what is pending is there. */
+    unsigned percent; /* For DISK_RANDOM, the percentage of pending changes that survive. */
 };
 
-static bool is_there(struct writing *w)
+static bool survives(struct state_writer *w)
 {
-    if (w->choice != DISK_CHANCE)
+    if (w->choice != DISK_RANDOM)
         return w->choice == DISK_EVERYTHING;
     return rng_below(w->rng, 100) < w->percent;
 }
 
-/* Any sectors of it. Where one is missing the old contents stay, and the file is no longer for it
- * unless a later sector made it so. */
-static void write_torn(struct writing *w, struct buffer *bytes, const struct change *change)
+/* Apply a random subset of a write's sectors. A missing sector keeps the old contents, and extends
+ * the file only if a later sector does. */
+static void write_torn(struct state_writer *w, struct buffer *bytes, const struct change *change)
 {
     size_t at = 0;
 
@@ -335,16 +336,16 @@ static void write_torn(struct writing *w, struct buffer *bytes, const struct cha
     }
 }
 
-static void pending_write(struct writing *w, struct buffer *bytes, const struct change *change)
+static void pending_write(struct state_writer *w, struct buffer *bytes, const struct change *change)
 {
-    if (w->choice == DISK_CHANCE && !change->durable && change->kind == TRACE_WRITE &&
+    if (w->choice == DISK_RANDOM && !change->durable && change->kind == TRACE_WRITE &&
         rng_below(w->rng, 4) == 0)
         write_torn(w, bytes, change);
-    else if (change->durable || is_there(w))
+    else if (change->durable || survives(w))
         file_change(bytes, change);
 }
 
-static int write_file(struct writing *w, const struct node *node, const char *path)
+static int write_file(struct state_writer *w, const struct node *node, const char *path)
 {
     scope(buffer_fini) struct buffer bytes = {0};
     int fd, r = 0;
@@ -362,9 +363,9 @@ static int write_file(struct writing *w, const struct node *node, const char *pa
     return r;
 }
 
-static int write_dir(struct writing *w, const struct node *node, const char *path);
+static int write_dir(struct state_writer *w, const struct node *node, const char *path);
 
-static int write_entry(struct writing *w, const struct entry *entry, const char *dir)
+static int write_entry(struct state_writer *w, const struct entry *entry, const char *dir)
 {
     const struct node *node = &w->disk->nodes[entry->node - 1];
     char path[PATH_BYTES];
@@ -377,34 +378,34 @@ static int write_entry(struct writing *w, const struct entry *entry, const char 
     return err_up(write_dir(w, node, path));
 }
 
-/* The changes to it up to some point. */
-static size_t names_there(struct writing *w, const struct node *node)
+/* Return how many of a directory's pending changes survive. */
+static size_t surviving_change_count(struct state_writer *w, const struct node *node)
 {
-    if (w->choice == DISK_CHANCE)
+    if (w->choice == DISK_RANDOM)
         return (size_t)rng_below(w->rng, node->change_count + 1);
     return w->choice == DISK_EVERYTHING ? node->change_count : 0;
 }
 
-static int write_dir(struct writing *w, const struct node *node, const char *path)
+static int write_dir(struct state_writer *w, const struct node *node, const char *path)
 {
-    struct node there = {.is_dir = true};
-    size_t count = names_there(w, node);
+    struct node result = {.is_dir = true};
+    size_t count = surviving_change_count(w, node);
     int r = 0;
 
     for (size_t i = 0; i < node->entry_count; i++)
-        entry_set(&there, node->entries[i].name, node->entries[i].node);
+        entry_set(&result, node->entries[i].name, node->entries[i].node);
     for (size_t i = 0; i < count; i++)
-        dir_change(&there, &node->changes[i]);
-    for (size_t i = 0; i < there.entry_count && r == 0; i++)
-        r = write_entry(w, &there.entries[i], path);
-    entries_free(there.entries, there.entry_count);
+        dir_change(&result, &node->changes[i]);
+    for (size_t i = 0; i < result.entry_count && r == 0; i++)
+        r = write_entry(w, &result.entries[i], path);
+    entries_free(result.entries, result.entry_count);
     return r < 0 ? err_up(r) : 0;
 }
 
 int disk_write(const struct disk *disk, enum disk_choice choice, struct rng *rng, const char *path)
 {
     static const unsigned percents[] = {5, 50, 50, 95};
-    struct writing w = {disk, choice, rng, percents[rng_below(rng, 4)]};
+    struct state_writer w = {disk, choice, rng, percents[rng_below(rng, 4)]};
 
     must(disk->node_count > 0);
     return err_up(write_dir(&w, &disk->nodes[0], path));

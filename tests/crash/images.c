@@ -1,10 +1,11 @@
 /*
- * Cuts the power: `crash_images TRACE SCRATCH IMAGES SEED [--jobs N] [--mutant NAME] [--only N]`
- * replays a trace of workload.c, writes IMAGES states the disk may be in, spread over all of its
- * points, and looks at each of them as a manager does that starts again.
+ * Simulates power cuts. `crash_images TRACE SCRATCH IMAGES SEED [--jobs N] [--mutant NAME] [--only
+ * N]` replays a trace of workload.c, writes IMAGES possible disk states spread over the whole
+ * trace, and checks each one as a restarting manager would.
  *
- * Image n depends on the trace, SEED and n alone, so that `--only n` shows a failure again. Images
- * are looked at in children: one that is killed by what it reads counts as a failure, not as ours.
+ * Image n depends only on the trace, SEED and n, so `--only n` reproduces a failure. Images are
+ * checked in child processes, so a crash caused by an image counts as a failure and does not end
+ * this program.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -29,20 +30,20 @@
 enum {
     JOBS_MAX = 64,
     IMAGE_SECONDS = 20,
-    SHOWN_MAX = 10, /* Failures told in full. */
+    SHOWN_MAX = 10, /* Number of failures printed in full. */
 };
 
 enum verdict {
-    VERDICT_WELL,
-    VERDICT_LOST,       /* What was acknowledged is not there. */
+    VERDICT_OK,
+    VERDICT_LOST,       /* Acknowledged data is missing. */
     VERDICT_UNOPENABLE, /* It does not open, or is damaged. */
-    VERDICT_STUCK,      /* It opens, but cannot go on. */
+    VERDICT_STUCK,      /* It opens, but cannot accept further writes. */
     VERDICT_COUNT,
 };
 
 /* Shared with the children. */
 struct job {
-    uint64_t image; /* Looked at now. */
+    uint64_t image; /* The image being checked. */
     uint64_t done;
     uint64_t seen[VERDICT_COUNT];
 };
@@ -60,10 +61,10 @@ struct options {
 struct trace {
     const uint8_t *base;
     size_t len;
-    uint64_t points; /* Where the power may be cut: behind each event. */
+    uint64_t points; /* Number of points where power may be cut: one after each event. */
 };
 
-/* What has been promised up to a point. */
+/* The durability guarantees given up to a point in the trace. */
 struct promise {
     struct story_mark acknowledged; /* turn 0: nothing yet. */
     struct story_mark intended;
@@ -73,7 +74,7 @@ struct promise {
 
 struct finding {
     enum verdict verdict;
-    char *text; /* NULL: well. */
+    char *text; /* NULL if the image is fine. */
 };
 
 static struct finding found(enum verdict verdict, char *text)
@@ -95,14 +96,14 @@ static bool same_state(const struct story_state *a, const struct story_mark *mar
     return mark->turn > 0 && a->digest == mark->state.digest;
 }
 
-static struct finding judge(const struct story_state *state, const struct promise *promise)
+static struct finding evaluate(const struct story_state *state, const struct promise *promise)
 {
     const struct story_state *promised = &promise->acknowledged.state;
 
     if (same_state(state, &promise->acknowledged) || same_state(state, &promise->intended))
-        return found(VERDICT_WELL, NULL);
+        return found(VERDICT_OK, NULL);
     if (promise->acknowledged.turn == 0 && state->last == 0 && state->term == 0)
-        return found(VERDICT_WELL, NULL); /* Nothing was promised, and nothing is there. */
+        return found(VERDICT_OK, NULL); /* Nothing was promised, and nothing is there. */
     return found(VERDICT_LOST,
                  mem_format("acknowledged turn %u: term %llu last %llu applied %llu; found: term "
                             "%llu last %llu applied %llu",
@@ -112,8 +113,8 @@ static struct finding judge(const struct story_state *state, const struct promis
                             (unsigned long long)state->last, (unsigned long long)state->applied));
 }
 
-static struct finding open_and_look(const char *dir, const struct promise *promise,
-                                    struct env **out_env)
+static struct finding open_and_check(const char *dir, const struct promise *promise,
+                                     struct env **out_env)
 {
     struct story_state state;
     struct finding finding;
@@ -122,13 +123,13 @@ static struct finding open_and_look(const char *dir, const struct promise *promi
 
     if (r < 0)
         return failed(VERDICT_UNOPENABLE, "open", r, NULL);
-    r = story_look_again(*out_env, &state, &text);
+    r = story_inspect_env(*out_env, &state, &text);
     if (r < 0)
         return failed(VERDICT_UNOPENABLE, "look", r, text);
-    finding = judge(&state, promise);
-    if (finding.verdict != VERDICT_WELL)
+    finding = evaluate(&state, promise);
+    if (finding.verdict != VERDICT_OK)
         return finding;
-    r = story_go_on(*out_env, &text);
+    r = story_continue(*out_env, &text);
     return r < 0 ? failed(VERDICT_STUCK, "go on", r, text) : finding;
 }
 
@@ -146,21 +147,21 @@ static void clear(const char *dir)
 
 /* ---- all images of one job */
 
-struct cutting {
+struct job_context {
     const struct options *options;
     struct disk *disk;
     struct promise promise;
     struct job *job;
-    uint64_t number; /* Of the job. */
-    uint64_t begin;  /* First image to look at. */
-    uint64_t next;   /* Image to write next, of all jobs. */
+    uint64_t number; /* This job's number. */
+    uint64_t begin;  /* First image to check. */
+    uint64_t next;   /* Next image to write, counted across all jobs. */
     uint64_t point;
     char *dir;
 };
 
 static const char *const verdict_names[] = {"well", "lost", "unopenable", "stuck"};
 
-static void tell(const struct cutting *c, uint64_t image, struct finding finding)
+static void print_finding(const struct job_context *c, uint64_t image, struct finding finding)
 {
     if (c->job->seen[finding.verdict] <= SHOWN_MAX)
         fprintf(stderr, "image %llu of %llu, seed %llu, event %llu, turn %u: %s: %s\n",
@@ -169,7 +170,7 @@ static void tell(const struct cutting *c, uint64_t image, struct finding finding
                 c->promise.intended.turn, verdict_names[finding.verdict], finding.text);
 }
 
-static void cut(struct cutting *c, uint64_t image)
+static void cut(struct job_context *c, uint64_t image)
 {
     scope(env_free) struct env *env = NULL;
     struct finding finding;
@@ -180,11 +181,11 @@ static void cut(struct cutting *c, uint64_t image)
     kind = rng_below(&rng, 12);
     c->job->image = image;
     alarm(IMAGE_SECONDS);
-    must(disk_write(c->disk, kind < 2 ? (enum disk_choice)kind : DISK_CHANCE, &rng, c->dir) == 0);
-    finding = open_and_look(c->dir, &c->promise, &env);
+    must(disk_write(c->disk, kind < 2 ? (enum disk_choice)kind : DISK_RANDOM, &rng, c->dir) == 0);
+    finding = open_and_check(c->dir, &c->promise, &env);
     c->job->seen[finding.verdict]++;
-    if (finding.verdict != VERDICT_WELL)
-        tell(c, image, finding);
+    if (finding.verdict != VERDICT_OK)
+        print_finding(c, image, finding);
     free(finding.text);
     env_free(steal(env));
     if (c->options->only == UINT64_MAX)
@@ -192,8 +193,8 @@ static void cut(struct cutting *c, uint64_t image)
     c->job->done++;
 }
 
-/* The images that fall on this point. */
-static void cut_here(struct cutting *c, uint64_t points)
+/* Check the images that fall on this point. */
+static void cut_here(struct job_context *c, uint64_t points)
 {
     const struct options *options = c->options;
 
@@ -215,7 +216,7 @@ static void note_mark(struct promise *promise, const void *data)
         promise->intended = mark;
 }
 
-/* Read one event at *at. Its names are copied; data is borrowed of the trace. */
+/* Read one event at *at. Its names are copied; `data` points into the trace. */
 static bool next_event(const struct trace *trace, size_t *at, struct trace_event *event,
                        char **name, char **to_name, const uint8_t **data)
 {
@@ -235,32 +236,32 @@ static bool next_event(const struct trace *trace, size_t *at, struct trace_event
     return true;
 }
 
-/* NULL, or why the trace cannot be replayed. */
-static const char *replay(const struct trace *trace, struct cutting *c)
+/* Return NULL, or an error message if the trace cannot be replayed. */
+static const char *replay(const struct trace *trace, struct job_context *c)
 {
     struct trace_event event;
-    const char *why = NULL;
+    const char *error = NULL;
     const uint8_t *data;
     size_t at = 0;
 
     c->disk = disk_new(c->options->mutant);
-    for (c->point = 0; at < trace->len && !why; c->point++) {
+    for (c->point = 0; at < trace->len && !error; c->point++) {
         char *name, *to_name;
 
         if (!next_event(trace, &at, &event, &name, &to_name, &data))
             return "it is cut short";
-        why = disk_feed(c->disk, &event, (struct disk_bytes){name, to_name, data});
-        if (why && name)
+        error = disk_feed(c->disk, &event, (struct disk_bytes){name, to_name, data});
+        if (error && name)
             fprintf(stderr, "%s\n", name);
         free(name);
         free(to_name);
         if (event.kind == TRACE_MARK && event.data_len == sizeof(struct story_mark))
             note_mark(&c->promise, data);
-        if (!why && trace->points > 0)
+        if (!error && trace->points > 0)
             cut_here(c, trace->points);
     }
     disk_free(steal(c->disk));
-    return why;
+    return error;
 }
 
 static struct trace trace_read(const char *path)
@@ -282,8 +283,8 @@ static struct trace trace_read(const char *path)
 static pid_t job_start(const struct options *options, const struct trace *trace, struct job *job,
                        uint64_t number, uint64_t begin)
 {
-    struct cutting c = {.options = options, .job = job, .number = number, .begin = begin};
-    const char *why;
+    struct job_context c = {.options = options, .job = job, .number = number, .begin = begin};
+    const char *error;
     pid_t pid = fork();
 
     must(pid >= 0);
@@ -292,18 +293,18 @@ static pid_t job_start(const struct options *options, const struct trace *trace,
     c.dir = mem_format("%s/job%llu", options->scratch, (unsigned long long)number);
     (void)mkdir(c.dir, 0700);
     clear(c.dir);
-    why = replay(trace, &c);
-    if (why)
-        fprintf(stderr, "crash_images: %s\n", why);
+    error = replay(trace, &c);
+    if (error)
+        fprintf(stderr, "crash_images: %s\n", error);
     if (options->only == UINT64_MAX)
         rmdir(c.dir);
     free(c.dir);
-    exit(why != NULL);
+    exit(error != NULL);
 }
 
-/* Wait for a job to end; one that was killed goes on behind the image that killed it. */
-static bool job_end(const struct options *options, const struct trace *trace, struct job *job,
-                    uint64_t number, pid_t pid)
+/* Wait for a job to finish. A job that was killed is restarted after the image that killed it. */
+static bool job_wait(const struct options *options, const struct trace *trace, struct job *job,
+                     uint64_t number, pid_t pid)
 {
     int status;
 
@@ -332,7 +333,7 @@ static int cut_all(const struct options *options, const struct trace *trace)
     for (uint64_t i = 0; i < options->jobs; i++)
         pids[i] = job_start(options, trace, &jobs[i], i, 0);
     for (uint64_t i = 0; i < options->jobs; i++) {
-        replayed &= job_end(options, trace, &jobs[i], i, pids[i]);
+        replayed &= job_wait(options, trace, &jobs[i], i, pids[i]);
         sum.done += jobs[i].done;
         for (int v = 0; v < VERDICT_COUNT; v++)
             sum.seen[v] += jobs[i].seen[v];
@@ -343,7 +344,7 @@ static int cut_all(const struct options *options, const struct trace *trace)
            (unsigned long long)sum.seen[VERDICT_UNOPENABLE],
            (unsigned long long)sum.seen[VERDICT_STUCK]);
     munmap(jobs, sizeof *jobs * JOBS_MAX);
-    return !replayed || sum.seen[VERDICT_WELL] != sum.done;
+    return !replayed || sum.seen[VERDICT_OK] != sum.done;
 }
 
 static enum disk_mutant mutant_named(const char *name)
@@ -393,14 +394,14 @@ int main(int argc, char **argv)
 {
     struct options options;
     struct trace trace;
-    struct cutting counting = {.options = &options};
-    const char *why;
+    struct job_context counting = {.options = &options};
+    const char *error;
 
     parse(argc, argv, &options);
     trace = trace_read(options.trace);
-    why = replay(&trace, &counting);
-    if (why) {
-        fprintf(stderr, "crash_images: %s: %s\n", options.trace, why);
+    error = replay(&trace, &counting);
+    if (error) {
+        fprintf(stderr, "crash_images: %s: %s\n", options.trace, error);
         return 1;
     }
     trace.points = counting.point;

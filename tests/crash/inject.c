@@ -1,14 +1,15 @@
 /*
- * Loaded into a program (LD_PRELOAD), lets the k-th call of a kind fail.
+ * LD_PRELOAD library that makes the k-th call of a given kind fail.
  *
- * CAIS_INJECT is KIND:ERRNO:K, K counted from 1. For all kinds but memory only calls on files under
- * CAIS_INJECT_UNDER count, an absolute path without links. When it happens "injected" is written
- * to CAIS_INJECT_TOLD, so that who started the program knows whether there were K calls at all.
- * With K = 0 none fails, and their number is written there when the program ends.
+ * CAIS_INJECT is KIND:ERRNO:K, with K counted from 1. For all kinds except memory, only calls on
+ * files under CAIS_INJECT_UNDER count; it must be an absolute path without symlinks. When the
+ * failure is injected, "injected" is written to CAIS_INJECT_TOLD, so that the test knows whether
+ * there were K calls at all. With K = 0 no call fails, and the number of calls is written there at
+ * exit.
  *
- * Where CAIS_INJECT_WHEN names a file, calls count from when it is there; with CAIS_INJECT_ON=1 all
- * calls after the k-th fail too. The kind "disk" is all kinds but memory: a disk that dies is
- * disk:5:1 with both.
+ * If CAIS_INJECT_WHEN names a file, calls count only once it exists. With CAIS_INJECT_ON=1, all
+ * calls after the k-th fail too. The kind "disk" covers all kinds except memory: disk:5:1 with both
+ * variables simulates a dying disk.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -28,7 +29,7 @@ static char kind[16];
 static int error;
 static unsigned long countdown;
 static bool only_counts;
-static bool goes_on;
+static bool keeps_failing;
 static const char *under, *when;
 
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
@@ -41,7 +42,7 @@ __attribute__((constructor)) static void start(void)
 
     under = getenv("CAIS_INJECT_UNDER");
     when = getenv("CAIS_INJECT_WHEN");
-    goes_on = getenv("CAIS_INJECT_ON") != NULL;
+    keeps_failing = getenv("CAIS_INJECT_ON") != NULL;
     if (!plan || !under || sscanf(plan, "%15[a-z]:%d:%lu", kind, &e, &k) != 3)
         return;
     error = e;
@@ -49,10 +50,10 @@ __attribute__((constructor)) static void start(void)
     __atomic_store_n(&countdown, k, __ATOMIC_SEQ_CST);
 }
 
-static void tell(const char *text, size_t len)
+static void write_report(const char *text, size_t len)
 {
-    const char *told = getenv("CAIS_INJECT_TOLD");
-    int fd = told ? REAL(open)(told, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    const char *path = getenv("CAIS_INJECT_TOLD");
+    int fd = path ? REAL(open)(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
 
     if (fd < 0)
         return;
@@ -61,14 +62,14 @@ static void tell(const char *text, size_t len)
     close(fd);
 }
 
-__attribute__((destructor)) static void end(void)
+__attribute__((destructor)) static void report_count(void)
 {
     char text[32];
     bool counts = error != 0 && only_counts;
 
     error = 0;
     if (counts)
-        tell(text, (size_t)snprintf(text, sizeof text, "%lu\n", -countdown));
+        write_report(text, (size_t)snprintf(text, sizeof text, "%lu\n", -countdown));
 }
 
 static bool is_kind(const char *what)
@@ -76,29 +77,29 @@ static bool is_kind(const char *what)
     return strcmp(what, kind) == 0 || (strcmp(kind, "disk") == 0 && strcmp(what, "memory") != 0);
 }
 
-static bool is_time(void)
+static bool is_armed(void)
 {
     int before = errno;
-    bool there = !when || access(when, F_OK) == 0;
+    bool armed = !when || access(when, F_OK) == 0;
 
     errno = before;
-    return there;
+    return armed;
 }
 
-/* Is it the call, or after it? */
+/* Count a call. Return whether it is the k-th, or a later one that must fail too. */
 static bool is_due(void)
 {
     unsigned long left = __atomic_fetch_sub(&countdown, 1, __ATOMIC_SEQ_CST);
 
     if (left == 1)
-        tell("injected\n", 9);
-    return left == 1 || (goes_on && !only_counts && (long)left < 1);
+        write_report("injected\n", 9);
+    return left == 1 || (keeps_failing && !only_counts && (long)left < 1);
 }
 
-/* Of the calls of this kind that count, is this the one? errno is then set. */
+/* Return whether this call must fail, and set errno if so. */
 static bool fails(const char *what, bool counts)
 {
-    if (error == 0 || !counts || !is_kind(what) || !is_time() || !is_due())
+    if (error == 0 || !counts || !is_kind(what) || !is_armed() || !is_due())
         return false;
     errno = error;
     return true;
@@ -180,7 +181,7 @@ FAILING(void *, mmap64, (void *at, size_t len, int protection, int flags, int fd
 OPEN(open)
 OPEN(open64)
 
-/* glibc's own names: dlsym() may itself ask for memory. */
+/* Use glibc's internal names, because dlsym() may itself allocate memory. */
 void *__libc_malloc(size_t size);
 void *__libc_calloc(size_t count, size_t size);
 void *__libc_realloc(void *old, size_t size);

@@ -1,14 +1,14 @@
 /*
- * Loaded into a program (LD_PRELOAD), notes everything that it does to files under one directory,
- * for disk.c to cut the power at any point of it.
+ * LD_PRELOAD library that records everything a program does to files under one directory, so that
+ * disk.c can simulate a power cut at any point.
  *
- * CAIS_RECORD_UNDER is the directory, an absolute path without links; CAIS_RECORD_TO the trace.
- * One lock is held over each call and its event, so that the trace has the order of the calls.
- * A program that changes a file in a way not modelled (a writable shared mapping, links, ...)
- * leaves TRACE_UNKNOWN, and the replay says so and fails: silence would be a false proof.
+ * CAIS_RECORD_UNDER is the directory, an absolute path without symlinks; CAIS_RECORD_TO is the
+ * trace file. One lock is held across each call and its event, so the trace is in call order.
+ * Changing a file in a way that is not modelled (a writable shared mapping, links, ...) records
+ * TRACE_UNKNOWN, which makes the replay fail; ignoring it would give a false pass.
  *
- * LMDB's lock file is such a mapping, and so is what a manager notes of the entry that it applies:
- * these are the exceptions, since nobody counts on them after a power cut.
+ * Two such mappings are exempt, because nothing relies on them after a power cut: LMDB's lock file,
+ * and the file in which a manager notes the entry that it is applying.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -34,9 +34,9 @@ static int trace_fd = -1;
 static struct {
     dev_t device;
     ino_t inode;
-    bool free_form; /* Its contents are not followed: LMDB's lock file. */
+    bool untracked; /* Contents are not tracked, as for LMDB's lock file. */
 } nodes[NODES_MAX];
-static uint64_t node_count; /* A node's name in the trace is 1 + its place here. */
+static uint64_t node_count; /* A node's id in the trace is its index here plus 1. */
 
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
 
@@ -53,7 +53,7 @@ static void put(const void *base, size_t len)
         if (done < 0 && errno == EINTR)
             continue;
         if (done <= 0)
-            abort(); /* Half a trace would prove half of what it seems to. */
+            abort(); /* A truncated trace would silently prove less than it seems to. */
         at += done;
         len -= (size_t)done;
     }
@@ -77,9 +77,9 @@ static void unknown(const char *what)
     event((struct trace_event){.kind = TRACE_UNKNOWN}, what, NULL, NULL);
 }
 
-/* ---- which files are followed */
+/* ---- tracked files */
 
-/* Backwards: an inode number may have been used before. */
+/* Search backwards, because inode numbers can be reused. */
 static uint64_t node_find(const struct stat *stat)
 {
     for (uint64_t i = node_count; i > 0; i--)
@@ -96,16 +96,16 @@ static uint64_t node_of_fd(int fd)
     if (trace_fd < 0 || fd == trace_fd || fstat(fd, &stat) < 0)
         return 0;
     node = node_find(&stat);
-    return node && !nodes[node - 1].free_form ? node : 0;
+    return node && !nodes[node - 1].untracked ? node : 0;
 }
 
-static uint64_t node_add(const struct stat *stat, bool free_form)
+static uint64_t node_add(const struct stat *stat, bool untracked)
 {
     if (node_count == NODES_MAX)
         abort();
     nodes[node_count].device = stat->st_dev;
     nodes[node_count].inode = stat->st_ino;
-    nodes[node_count].free_form = free_form;
+    nodes[node_count].untracked = untracked;
     return ++node_count;
 }
 
@@ -124,7 +124,7 @@ __attribute__((constructor)) static void start(void)
           NULL, NULL);
 }
 
-/* A path's directory, and its last part; directory 0: not one that is followed. */
+/* A path's directory and last component. `dir` is 0 if the directory is not tracked. */
 struct place {
     uint64_t dir;
     char path[PATH_MAX];
@@ -161,14 +161,14 @@ static uint64_t place_of(int dir_fd, const char *path, struct place *out)
     return out->dir;
 }
 
-/* ---- opening and making */
+/* ---- opening and creating */
 
-static bool is_no_promise(const char *name)
+static bool is_exempt(const char *name)
 {
     return strcmp(name, "lock.mdb") == 0 || strcmp(name, "applying") == 0;
 }
 
-static int note_open(int fd, const struct place *place, bool was_there, int flags)
+static int note_open(int fd, const struct place *place, bool existed, int flags)
 {
     struct stat stat;
     uint64_t node;
@@ -177,8 +177,8 @@ static int note_open(int fd, const struct place *place, bool was_there, int flag
         return fd;
     if (flags & (O_TMPFILE & ~O_DIRECTORY))
         unknown("O_TMPFILE");
-    if (!was_there) {
-        node = node_add(&stat, is_no_promise(place->name));
+    if (!existed) {
+        node = node_add(&stat, is_exempt(place->name));
         event((struct trace_event){.kind = TRACE_FILE, .node = node, .other = place->dir},
               place->name, NULL, NULL);
     } else if (flags & O_TRUNC) {
@@ -191,13 +191,13 @@ static int open_any(int dir_fd, const char *path, int flags, mode_t mode)
 {
     struct place place;
     struct stat stat;
-    bool was_there;
+    bool existed;
     int fd;
 
     pthread_mutex_lock(&lock);
     place_of(dir_fd, path, &place);
-    was_there = place.dir && fstatat(dir_fd, path, &stat, 0) == 0;
-    fd = note_open(REAL(openat)(dir_fd, path, flags, mode), &place, was_there, flags);
+    existed = place.dir && fstatat(dir_fd, path, &stat, 0) == 0;
+    fd = note_open(REAL(openat)(dir_fd, path, flags, mode), &place, existed, flags);
     pthread_mutex_unlock(&lock);
     return fd;
 }
@@ -325,7 +325,7 @@ int link(const char *from, const char *to)
 
 /* ---- contents */
 
-static off_t write_begun(int fd, uint64_t node, const struct iovec *parts, int count, off_t offset)
+static off_t record_write(int fd, uint64_t node, const struct iovec *parts, int count, off_t offset)
 {
     struct stat stat;
     off_t at = offset >= 0 ? offset : lseek(fd, 0, SEEK_CUR);
@@ -343,7 +343,7 @@ static off_t write_begun(int fd, uint64_t node, const struct iovec *parts, int c
     return at;
 }
 
-/* Offset -1: where the descriptor stands. */
+/* An offset of -1 means the descriptor's current position. */
 static ssize_t write_any(int fd, const struct iovec *parts, int count, off_t offset)
 {
     uint64_t node;
@@ -354,7 +354,7 @@ static ssize_t write_any(int fd, const struct iovec *parts, int count, off_t off
     for (int i = 0; i < count; i++)
         wanted += (ssize_t)parts[i].iov_len;
     if (node)
-        write_begun(fd, node, parts, count, offset);
+        record_write(fd, node, parts, count, offset);
     done = offset >= 0 ? REAL(pwritev)(fd, parts, count, offset) : REAL(writev)(fd, parts, count);
     if (node && done != wanted)
         unknown("a write that failed or fell short");
@@ -415,7 +415,7 @@ int ftruncate64(int fd, off64_t size)
     return resize_any(fd, size);
 }
 
-/* Space for a file is at most a larger size of it: what it holds is zeroes. */
+/* Allocating space can only grow the file, with zeroes. */
 int posix_fallocate(int fd, off_t offset, off_t len)
 {
     struct stat before = {0}, after = {0};
@@ -469,7 +469,7 @@ int fallocate(int fd, int mode, off_t offset, off_t len)
                                 "a writable shared mapping",
                                 REAL(mmap64)(at, len, protection, flags, fd, offset))
 
-    /* ---- what makes it durable */
+    /* ---- syncing */
 
     static int note_sync(int fd, int r)
 {

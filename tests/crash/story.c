@@ -43,7 +43,7 @@ int story_start(const char *dir, size_t map_bytes, struct env **out)
     return err_up(r);
 }
 
-/* FNV-1a over whole words: every bit of each counts, in order. */
+/* FNV-1a over whole words, so every bit and the order both matter. */
 static void mix(uint64_t *digest, uint64_t word)
 {
     for (int i = 0; i < 64; i += 8)
@@ -59,7 +59,7 @@ static int mix_entry(void *context, uint64_t index, const struct log_entry *entr
     return 0;
 }
 
-static int look_at_log(struct txn *txn, struct story_state *state)
+static int inspect_log(struct txn *txn, struct story_state *state)
 {
     int r = log_bounds(txn, &state->first, &state->last);
 
@@ -70,7 +70,7 @@ static int look_at_log(struct txn *txn, struct story_state *state)
     return err_up(log_walk(txn, state->first, mix_entry, &state->digest));
 }
 
-static int look_at_meta(struct txn *log, struct txn *txn, struct story_state *state)
+static int inspect_meta(struct txn *log, struct txn *txn, struct story_state *state)
 {
     struct log_vote vote;
     struct log_applied applied;
@@ -97,15 +97,15 @@ static int look_at_meta(struct txn *log, struct txn *txn, struct story_state *st
     return 0;
 }
 
-int story_look(struct txn *log, struct txn *tables, struct story_state *out, char **out_text)
+int story_inspect(struct txn *log, struct txn *tables, struct story_state *out, char **out_text)
 {
     struct story_state state = {.digest = UINT64_C(0xcbf29ce484222325)};
     uint64_t hash;
-    int r = look_at_log(log, &state);
+    int r = inspect_log(log, &state);
 
     if (r < 0)
         return err_up(r);
-    r = look_at_meta(log, tables, &state);
+    r = inspect_meta(log, tables, &state);
     if (r < 0)
         return err_up(r);
     r = tables_check(tables, out_text);
@@ -121,12 +121,12 @@ int story_look(struct txn *log, struct txn *tables, struct story_state *out, cha
     return 0;
 }
 
-int story_look_again(struct env *env, struct story_state *out, char **out_text)
+int story_inspect_env(struct env *env, struct story_state *out, char **out_text)
 {
     scope(txn_abort) struct txn *txn = NULL;
     int r = env_write(env, &txn);
 
-    return r < 0 ? err_up(r) : err_up(story_look(txn, txn, out, out_text));
+    return r < 0 ? err_up(r) : err_up(story_inspect(txn, txn, out, out_text));
 }
 
 static int apply_entry(struct txn *txn, uint64_t index, struct log_applied *applied)
@@ -138,7 +138,8 @@ static int apply_entry(struct txn *txn, uint64_t index, struct log_applied *appl
 
     if (r != 0)
         return err_new(r < 0 ? r : -EUCLEAN);
-    buffer_append(&command, entry.data.base, entry.data.len); /* Its page may be written to. */
+    /* Copy it, because apply may overwrite its page. */
+    buffer_append(&command, entry.data.base, entry.data.len);
     r = apply(txn, index, (struct bytes){command.base, command.len}, &changes, NULL);
     changes_fini(&changes);
     applied->index = index;
@@ -160,7 +161,7 @@ int story_apply(struct txn *txn, uint64_t until)
 
 void story_command(unsigned number, struct buffer *out)
 {
-    ops_furnish(number % OPS_FURNISH, out);
+    ops_setup(number % OPS_SETUP, out);
 }
 
 static int append_one(struct txn *txn, uint64_t *out_index)
@@ -168,7 +169,7 @@ static int append_one(struct txn *txn, uint64_t *out_index)
     scope(buffer_fini) struct buffer command = {0};
     struct story_state state = {0};
     struct log_applied applied;
-    int r = look_at_log(txn, &state);
+    int r = inspect_log(txn, &state);
 
     if (r < 0)
         return err_up(r);
@@ -198,7 +199,7 @@ static int commit_one(struct env *env, uint64_t *out_index)
     return err_up(txn_commit(steal(txn)));
 }
 
-int story_go_on(struct env *env, char **out_text)
+int story_continue(struct env *env, char **out_text)
 {
     struct story_state state;
     uint64_t index;
@@ -206,7 +207,7 @@ int story_go_on(struct env *env, char **out_text)
 
     if (r < 0)
         return err_up(r);
-    r = story_look_again(env, &state, out_text);
+    r = story_inspect_env(env, &state, out_text);
     if (r < 0)
         return err_up(r);
     return state.last == index && state.applied == index ? 0 : err_new(-EUCLEAN);

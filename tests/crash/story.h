@@ -1,13 +1,12 @@
 /*
- * A manager's storage in use, and how to tell that it is as it should be: made by workload.c,
- * looked at again by images.c after the power was cut.
+ * Helpers to use a manager's storage and verify it. workload.c writes the storage, and images.c
+ * checks it after a power cut.
  *
- * A state of the storage is told by a digest over all that is promised: term and vote, the
- * entries of the log, what was applied, the configuration, and the tables. A turn ends with a
- * commit, which promises all of it, or secures what it did to the log, and leaves the rest as the
- * last commit had it. What is found after a cut is the state after the last turn that was
- * acknowledged, or after the one that was under way: nothing between, and nothing else. To adopt an
- * image counts as a turn.
+ * A storage state is identified by a digest of everything that must be durable: term and vote, log
+ * entries, applied position, configuration and tables. A turn either commits, which makes all of it
+ * durable, or secures only its changes to the log, and leaves the rest as of the last commit. The
+ * state found after a cut must be exactly the state after the last acknowledged turn or after the
+ * turn in progress. Adopting a snapshot counts as a turn.
  */
 #pragma once
 
@@ -21,13 +20,13 @@ enum { STORY_MAP_BYTES = 64 << 20 };
 struct story_state {
     uint64_t term;
     uint64_t voted_for;
-    uint64_t first, last; /* Of the log; 0 and 0 when it is empty. */
+    uint64_t first, last; /* Log bounds; both 0 when it is empty. */
     uint64_t applied;
-    uint64_t digest; /* Of all there is. */
+    uint64_t digest; /* Digest of the whole state. */
 };
 
-/* What the workload says: before a turn's commit, and when it returned. */
-enum story_word {
+/* The workload's marks: one before a turn's commit, one after it returns. */
+enum story_mark_kind {
     STORY_INTENDS = 1,
     STORY_ACKNOWLEDGED,
 };
@@ -38,27 +37,29 @@ struct story_mark {
     struct story_state state;
 };
 
-/* By which the storage is enciphered; NULL: it is not. The variable CAIS_DISK_KEY, which managers
- * know, too, says that it is; whatever its value, the keys are the same. */
+/* Return the keys that encrypt the storage, or NULL if it is not encrypted. Setting CAIS_DISK_KEY,
+ * which managers also read, turns encryption on; the keys are the same whatever its value. */
 struct keyring *story_keys(void);
 
-/* As a manager starts in DIR: DIR/state is made if it is not there, and opened, and DIR/incoming,
- * which is of no use, is removed. Gives *out, on failure too. */
+/* Open DIR as a starting manager does: create DIR/state if needed, open it, and remove any leftover
+ * DIR/incoming. The caller frees *out, even on failure. */
 int story_start(const char *dir, size_t map_bytes, struct env **out);
 
-/* What is there: term, vote and entries as one transaction has them, the rest as another has (they
- * may be the same). -EUCLEAN: the log or a table is damaged; *out_text (gives) says how. */
-int story_look(struct txn *log, struct txn *tables, struct story_state *out, char **out_text);
+/* Read the state: term, vote and entries from `log`, the rest from `tables` (which may be the same
+ * transaction). Return -EUCLEAN if the log or a table is damaged, with details in *out_text, which
+ * the caller frees. */
+int story_inspect(struct txn *log, struct txn *tables, struct story_state *out, char **out_text);
 
-/* The same of what the next turn would begin with. */
-int story_look_again(struct env *env, struct story_state *out, char **out_text);
+/* Like story_inspect(), for the state that the next turn would start with. */
+int story_inspect_env(struct env *env, struct story_state *out, char **out_text);
 
-/* Store one more entry behind the last, apply all there is, and commit. */
-int story_go_on(struct env *env, char **out_text);
+/* Append one more entry, apply all entries, and commit. */
+int story_continue(struct env *env, char **out_text);
 
 /* Apply the entries up to an index. */
 int story_apply(struct txn *txn, uint64_t until);
 
-/* The n-th command that every history begins with: for entries that do something. Gives. */
+/* Pack into `out` the n-th of the commands that every history starts with, so that entries have an
+ * effect. */
 struct buffer;
 void story_command(unsigned number, struct buffer *out);

@@ -1,28 +1,28 @@
 /*
- * What a program did to the files under one directory, in order: written by record.c, which is
- * loaded into the program, and replayed by disk.c.
+ * Format of a trace of what a program did to the files under one directory, in order. record.c,
+ * which is preloaded into the program, writes it, and disk.c replays it.
  *
- * A file of events, each a header and its bytes: a first name, a second name, data. Files and
- * directories are named by inode, so that a rename moves what was written with what it was
- * written to. Machine byte order: a trace is read where it was made.
+ * A trace is a file of events, each a header followed by a first name, a second name and data.
+ * Files and directories are identified by inode, so written data follows a file through a rename.
+ * It uses host byte order, because a trace is read on the machine that recorded it.
  */
 #pragma once
 
 #include <stdint.h>
 
 enum trace_kind {
-    TRACE_ROOT = 1, /* node: the directory that is watched; empty at this time. */
-    TRACE_FILE,     /* node: made in directory `other` under name. */
+    TRACE_ROOT = 1, /* node is the watched directory, empty at this point. */
+    TRACE_FILE,     /* File node was created in directory `other` under name. */
     TRACE_DIR,      /* The same for a directory. */
-    TRACE_UNLINK,   /* name in directory node, a file or an empty directory. */
+    TRACE_UNLINK,   /* name, a file or an empty directory, was removed from directory node. */
     TRACE_RENAME,   /* name in directory node becomes to_name in directory other. */
-    TRACE_EXCHANGE, /* The same two change places. */
-    TRACE_WRITE,    /* data at offset of node: begun. */
-    TRACE_WRITTEN,  /* That write returned, through a descriptor that makes it durable. */
+    TRACE_EXCHANGE, /* Like TRACE_RENAME, but the two names are swapped. */
+    TRACE_WRITE,    /* A write of data at offset of node was started. */
+    TRACE_WRITTEN,  /* That write returned, on an O_DSYNC or O_SYNC descriptor. */
     TRACE_SIZE,     /* node has `offset` bytes from now on. */
     TRACE_SYNC,     /* fsync, fdatasync or msync of node returned. */
-    TRACE_MARK,     /* data: what the program says of itself. */
-    TRACE_UNKNOWN,  /* name: something that the model of the disk does not know. */
+    TRACE_MARK,     /* data is a mark left by the program itself. */
+    TRACE_UNKNOWN,  /* name describes an operation that the disk model does not support. */
 };
 
 struct trace_event {

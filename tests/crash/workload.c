@@ -1,8 +1,8 @@
 /*
- * A manager's storage at work: `crash_workload DIR SEED TURNS` makes DIR/state and takes turns as
- * the core does, each with what Raft keeps, secured or committed, and what was applied, which waits
- * for a commit; now and then an image is received meanwhile, and adopted. Says by marks what each
- * turn will have done and when it is durable; record.c, when loaded, notes all of it.
+ * Exercises a manager's storage. `crash_workload DIR SEED TURNS` creates DIR/state and runs turns
+ * as the core does. Each turn secures or commits Raft's data, and applies entries, whose effects
+ * wait for a commit. Occasionally a snapshot is received and adopted in between. Marks announce the
+ * result of each turn and when it is durable; record.c, if preloaded, records everything.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -23,30 +23,30 @@
 #include "tests/fuzz/apply_ops.h"
 
 enum {
-    CHANCE_BYTES = 1 << 16,
+    RANDOM_BYTES = 1 << 16,
     APPENDED_MAX = 12,
-    BIG_BYTES = 20000, /* More than a page: as a large task definition. */
+    BIG_BYTES = 20000, /* More than a page, like a large task definition. */
     OWNER = 7,
-    FIRST_IMAGE = 2, /* After this turn, and then by chance. */
-    JOURNAL_ROOM = 48 << 10,
+    FIRST_SNAPSHOT = 2, /* The first snapshot starts after this turn, later ones at random. */
+    JOURNAL_CAPACITY = 48 << 10,
 };
 
 struct work {
     const char *dir;
     struct env *env;
     struct adoption adoption;
-    bool adopted;       /* What is still in DIR/incoming is what was there before. */
+    bool adopted;       /* DIR/incoming now holds the old state. */
     struct txn *txn;    /* Kept from one turn to the next, or NULL. */
-    struct txn *reader; /* Held over some turns: pages it can see are not used again. */
+    struct txn *reader; /* Held across several turns, so that the pages it sees are not reused. */
     struct rng rng;
-    uint8_t chance[CHANCE_BYTES];
+    uint8_t random_bytes[RANDOM_BYTES];
     size_t map_bytes;
     uint32_t turn;
     struct log_vote vote;
     uint64_t applied;
-    uint64_t committed; /* What is applied as of the last commit. */
+    uint64_t committed; /* Applied index as of the last commit. */
     uint64_t last;
-    uint64_t made; /* Commands, counted from 0. */
+    uint64_t command_count; /* Number of commands generated. */
 };
 
 static bool one_in(struct work *work, unsigned n)
@@ -54,7 +54,7 @@ static bool one_in(struct work *work, unsigned n)
     return rng_below(&work->rng, n) == 0;
 }
 
-static int say(struct work *work, enum story_word word, const struct story_state *state)
+static int emit_mark(struct work *work, enum story_mark_kind word, const struct story_state *state)
 {
     __typeof__(&trace_mark) record_mark = dlsym(RTLD_DEFAULT, "trace_mark");
     struct story_mark mark = {.word = word, .turn = work->turn, .state = *state};
@@ -67,8 +67,8 @@ static int say(struct work *work, enum story_word word, const struct story_state
     return 0;
 }
 
-/* A flipped bit can make a command of one that no program here knows: a manager ends at such,
- * rather than pass it over. */
+/* A flipped bit can produce a command that this version does not know, and a manager exits on such
+ * a command instead of skipping it. */
 static bool is_known(const struct buffer *bytes)
 {
     Command__Command *command = command__command__unpack(NULL, bytes->len, bytes->base);
@@ -91,14 +91,14 @@ static void next_command(struct work *work, struct buffer *out)
         return;
     }
     for (size_t i = 0; i < 512; i++)
-        work->chance[i] = (uint8_t)rng_next(&work->rng);
-    source.at = work->chance;
+        work->random_bytes[i] = (uint8_t)rng_next(&work->rng);
+    source.at = work->random_bytes;
     source.left = 512;
-    if (work->made >= OPS_FURNISH)
+    if (work->command_count >= OPS_SETUP)
         ops_next(&source, out);
-    if (work->made < OPS_FURNISH || !is_known(out))
-        story_command((unsigned)work->made, out);
-    work->made++;
+    if (work->command_count < OPS_SETUP || !is_known(out))
+        story_command((unsigned)work->command_count, out);
+    work->command_count++;
 }
 
 static int append_some(struct work *work, struct txn *txn)
@@ -117,7 +117,7 @@ static int append_some(struct work *work, struct txn *txn)
     return err_up(r);
 }
 
-/* A new leader, whose log differs from ours behind what is committed. */
+/* Follow a new leader whose log differs from the local one after the committed entries. */
 static int follow_another(struct work *work, struct txn *txn)
 {
     uint64_t from = work->applied + 1 + rng_below(&work->rng, work->last - work->applied + 1);
@@ -137,7 +137,7 @@ static int apply_some(struct work *work, struct txn *txn)
     return err_up(story_apply(txn, work->applied));
 }
 
-/* The beginning of the log, which what was applied stands for. */
+/* Trim some of the entries that have been applied. */
 static int trim(struct work *work, struct txn *txn)
 {
     uint64_t removed;
@@ -166,7 +166,7 @@ static int change_log(struct work *work, struct txn *txn)
     return err_up(r);
 }
 
-/* What a commit alone makes durable. */
+/* Make the changes that only a commit makes durable. */
 static int change_rest(struct work *work, struct txn *txn)
 {
     int r = apply_some(work, txn);
@@ -178,32 +178,33 @@ static int change_rest(struct work *work, struct txn *txn)
     return err_up(r);
 }
 
-static int must_look(struct txn *log, struct txn *tables, struct story_state *out)
+static int must_inspect(struct txn *log, struct txn *tables, struct story_state *out)
 {
     char *text = NULL;
-    int r = story_look(log, tables, out, &text);
+    int r = story_inspect(log, tables, out, &text);
 
     must(text == NULL);
     return err_up(r);
 }
 
-/* The turn's transaction, promised and kept. */
+/* Commit the turn's transaction, with a mark before and after. */
 static int commit(struct work *work)
 {
     struct story_state state = {0};
     int r = change_rest(work, work->txn);
 
     if (r == 0)
-        r = must_look(work->txn, work->txn, &state);
+        r = must_inspect(work->txn, work->txn, &state);
     if (r < 0)
         return err_up(r);
-    say(work, STORY_INTENDS, &state);
+    emit_mark(work, STORY_INTENDS, &state);
     r = txn_commit(steal(work->txn));
     work->committed = work->applied;
-    return r < 0 ? err_up(r) : say(work, STORY_ACKNOWLEDGED, &state);
+    return r < 0 ? err_up(r) : emit_mark(work, STORY_ACKNOWLEDGED, &state);
 }
 
-/* What it did to the log, likewise; what is applied afterwards is promised by nobody. */
+/* Secure only the turn's log changes, with the same marks. What is applied afterwards is not
+ * guaranteed to be durable. */
 static int secure(struct work *work)
 {
     scope(txn_abort) struct txn *committed = NULL;
@@ -211,17 +212,17 @@ static int secure(struct work *work)
     int r = env_read(work->env, &committed);
 
     if (r == 0)
-        r = must_look(work->txn, committed, &state);
+        r = must_inspect(work->txn, committed, &state);
     if (r < 0)
         return err_up(r);
     txn_abort(steal(committed));
-    say(work, STORY_INTENDS, &state);
-    r = txn_secure(work->txn);
-    if (r == ENV_NO_ROOM)
+    emit_mark(work, STORY_INTENDS, &state);
+    r = txn_sync_journal(work->txn);
+    if (r == ENV_JOURNAL_FULL)
         return err_up(commit(work));
     if (r < 0)
         return err_up(r);
-    say(work, STORY_ACKNOWLEDGED, &state);
+    emit_mark(work, STORY_ACKNOWLEDGED, &state);
     return err_up(apply_some(work, work->txn));
 }
 
@@ -248,18 +249,18 @@ static void read_for_a_while(struct work *work)
         must(env_read(work->env, &work->reader) == 0);
 }
 
-/* ---- images */
+/* ---- snapshots */
 
-static int look_at_next(struct work *work, struct story_state *out)
+static int inspect_snapshot(struct work *work, struct story_state *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
     int r = env_read(work->adoption.next, &txn);
 
-    return r < 0 ? err_up(r) : err_up(must_look(txn, txn, out));
+    return r < 0 ? err_up(r) : err_up(must_inspect(txn, txn, out));
 }
 
-/* A manager's own term and vote come with it. Sometimes they do not here: their commit would make
- * durable what should be so already. */
+/* A manager stores its own term and vote in the snapshot. This sometimes skips that, because their
+ * commit would make durable what should be durable already. */
 static int finish(struct work *work)
 {
     int r = adoption_finish(&work->adoption);
@@ -272,8 +273,8 @@ static int finish(struct work *work)
     return 0;
 }
 
-/* As for any step that needs the environment alone. */
-static int settle(struct work *work)
+/* Commit any open transaction, before a step that needs the environment exclusively. */
+static int commit_if_open(struct work *work)
 {
     return work->txn ? err_up(commit(work)) : 0;
 }
@@ -281,51 +282,51 @@ static int settle(struct work *work)
 static int adopt(struct work *work)
 {
     struct story_state state = {0};
-    int r = settle(work);
+    int r = commit_if_open(work);
 
     if (r == 0)
         r = finish(work);
     if (r == 0)
-        r = look_at_next(work, &state);
+        r = inspect_snapshot(work, &state);
     if (r < 0)
         return err_up(r);
     txn_abort(steal(work->reader));
-    say(work, STORY_INTENDS, &state);
-    r = env_adopt(work->env, work->adoption.next);
+    emit_mark(work, STORY_INTENDS, &state);
+    r = env_swap(work->env, work->adoption.next);
     if (r < 0)
         return err_up(r);
     work->applied = work->committed = work->last = work->adoption.index;
     work->adopted = true;
-    say(work, STORY_ACKNOWLEDGED, &state);
-    return err_up(env_journal(work->env, JOURNAL_ROOM));
+    emit_mark(work, STORY_ACKNOWLEDGED, &state);
+    return err_up(env_journal_enable(work->env, JOURNAL_CAPACITY));
 }
 
-/* Encipher what is plain, or the other way round: it stays what it was. */
+/* Encrypt a plaintext state or decrypt an encrypted one. Its contents must not change. */
 static int rewrite(struct work *work)
 {
     struct story_state state = {0};
     char *incoming;
-    int r = settle(work);
+    int r = commit_if_open(work);
 
     if (r == 0)
         r = env_write(work->env, &work->txn);
     if (r == 0)
-        r = must_look(work->txn, work->txn, &state);
+        r = must_inspect(work->txn, work->txn, &state);
     txn_abort(steal(work->txn));
     txn_abort(steal(work->reader));
     if (r < 0)
         return err_up(r);
-    say(work, STORY_INTENDS, &state);
+    emit_mark(work, STORY_INTENDS, &state);
     incoming = mem_format("%s/incoming", work->dir);
     r = state_rewrite(work->env, incoming, env_keys(work->env) ? NULL : story_keys());
     free(incoming);
     if (r < 0)
         return err_up(r);
-    say(work, STORY_ACKNOWLEDGED, &state);
-    return err_up(env_journal(work->env, JOURNAL_ROOM));
+    emit_mark(work, STORY_ACKNOWLEDGED, &state);
+    return err_up(env_journal_enable(work->env, JOURNAL_CAPACITY));
 }
 
-/* One step of what is under way. */
+/* Advance the snapshot transfer by one step. */
 static int receive(struct work *work)
 {
     struct adoption *adoption = &work->adoption;
@@ -333,10 +334,10 @@ static int receive(struct work *work)
     if (!adoption->incoming && story_keys() && one_in(work, 12))
         return err_up(rewrite(work));
     if (!adoption->incoming)
-        return work->turn == FIRST_IMAGE || one_in(work, 12)
+        return work->turn == FIRST_SNAPSHOT || one_in(work, 12)
                    ? err_up(adoption_begin(adoption, work->env, work->dir))
                    : 0;
-    if (work->adopted || one_in(work, 20)) { /* Or whoever sent it is gone. */
+    if (work->adopted || one_in(work, 20)) { /* Or the sender has disappeared. */
         work->adopted = false;
         return err_up(adoption_end(adoption));
     }
@@ -350,10 +351,10 @@ static int start(struct work *work)
 {
     int r = story_start(work->dir, work->map_bytes, &work->env);
 
-    return r < 0 ? err_up(r) : err_up(env_journal(work->env, JOURNAL_ROOM));
+    return r < 0 ? err_up(r) : err_up(env_journal_enable(work->env, JOURNAL_CAPACITY));
 }
 
-/* The process was killed. */
+/* Reopen the storage as if the process had been killed. */
 static int open_again(struct work *work)
 {
     txn_abort(steal(work->txn));
@@ -376,15 +377,15 @@ static int between_turns(struct work *work)
         return err_up(open_again(work));
     if (work->reader || !one_in(work, 100))
         return 0;
-    r = settle(work);
+    r = commit_if_open(work);
     return r < 0 ? err_up(r) : err_up(env_grow(work->env, work->map_bytes += 1 << 20));
 }
 
-static int run(struct work *work, uint32_t core_loop)
+static int run(struct work *work, uint32_t turn_count)
 {
     int r = start(work);
 
-    while (r == 0 && work->turn < core_loop) {
+    while (r == 0 && work->turn < turn_count) {
         r = turn(work);
         if (r == 0)
             r = between_turns(work);
@@ -392,8 +393,8 @@ static int run(struct work *work, uint32_t core_loop)
     return err_up(r);
 }
 
-/* Say what is there, and go on with it. */
-static int look(const char *dir)
+/* Print the state found in `dir`, and check that it accepts further writes. */
+static int inspect_dir(const char *dir)
 {
     scope(env_free) struct env *env = NULL;
     struct story_state state = {0};
@@ -401,9 +402,9 @@ static int look(const char *dir)
     int r = story_start(dir, STORY_MAP_BYTES, &env);
 
     if (r == 0)
-        r = story_look_again(env, &state, &text);
+        r = story_inspect_env(env, &state, &text);
     if (r == 0)
-        r = story_go_on(env, &text);
+        r = story_continue(env, &text);
     free(text);
     if (r < 0)
         return err_up(r);
@@ -424,7 +425,7 @@ int main(int argc, char **argv)
     work->dir = argv[1];
     work->map_bytes = STORY_MAP_BYTES;
     rng_seed(&work->rng, strtoull(argv[2], NULL, 10));
-    r = argc == 3 ? look(argv[1]) : run(work, (uint32_t)strtoul(argv[3], NULL, 10));
+    r = argc == 3 ? inspect_dir(argv[1]) : run(work, (uint32_t)strtoul(argv[3], NULL, 10));
     if (r < 0)
         fprintf(stderr, "workload: turn %u: %s (%s)\n", work->turn, strerror(-r), err_trace());
     txn_abort(work->txn);

@@ -70,7 +70,7 @@ def test_logs_of_a_service_are_those_of_all_its_tasks(lab):
     assert said("--stderr", "--tail", "1") == ([f"{line.split()[0]} | wrong" for line in said("--stderr")[0]], "")
     roll_out("echo no such table >&2; exit 3", ecs.update_service, service="many")
     hint = wait_until("it says what fails", lambda: said()[1])
-    assert "failed lately" in hint and "no such table" in hint and hint.count("\n") == 1, hint
+    assert "failed recently" in hint and "no such table" in hint and hint.count("\n") == 1, hint
     assert lab.verb("logs", *hint.split("cais logs ")[-1].split()).stdout == "no such table\n", "as it says"
     ecs.delete_service(service="many", force=True)
 
@@ -174,7 +174,7 @@ def test_commands_run_beside_a_container_at_a_terminal_or_not(lab):
     assert line["task"] == task.rsplit("/", 1)[1] and line["group"] == "family:sleeper" and line["memoryBytes"] > 0
     lab.client().stop_task(task=task)
     wait_until("it is over", lambda: lab.verb(*beside, "true").returncode == 1)
-    assert "does not run" in lab.verb(*beside, "true").stderr
+    assert "is not running" in lab.verb(*beside, "true").stderr
 
 
 def test_late_input_does_not_hide_the_exit_status(lab):

@@ -137,7 +137,7 @@ def test_on_changed_and_off_while_it_serves(cluster, keys, tmp_path):
     caller.end()
     value = cluster.client("m2", service="secretsmanager").get_secret_value(SecretId="db")["SecretString"]
     assert value == LATER
-    assert "whole" in subprocess.run([harness.CAIS, "storage", "check", cluster.path / "m1"], check=True, text=True,
+    assert "intact" in subprocess.run([harness.CAIS, "storage", "check", cluster.path / "m1"], check=True, text=True,
                                      stdout=subprocess.PIPE).stdout
 
 
@@ -167,21 +167,21 @@ def test_it_is_enciphered_from_its_first_day(cluster, keys, tmp_path):
     assert not found_in(cluster.path, texts)
 
     file = tmp_path / "backup"
-    assert "enciphered" in cluster.verb(leader, "backup", file)
+    assert "encrypted" in cluster.verb(leader, "backup", file)
     assert not found_in(file, texts)
     own = tmp_path / "own.backup"
     cluster.verb(leader, "backup", own, "--disk-key", other)
     checks(0, "index", "backup", "verify", own, "--disk-key", other)
-    checks(1, "this key does not open it", "backup", "verify", own, "--disk-key", key)
+    checks(1, "this key does not decrypt it", "backup", "verify", own, "--disk-key", key)
 
     restored = cluster.path / "m4"
-    checks(1, "it is enciphered", "restore", file, restored)
-    checks(1, "this key does not open it", "restore", file, restored, "--disk-key", other)
+    checks(1, "it is encrypted", "restore", file, restored)
+    checks(1, "this key does not decrypt it", "restore", file, restored, "--disk-key", other)
     assert not restored.exists()
     checks(0, "Restored", "restore", file, restored, "--disk-key", key)
     assert not found_in(restored, texts)
-    checks(1, "it is enciphered", "storage", "check", restored)
-    checks(0, "whole", "storage", "check", restored, "--disk-key", key)
+    checks(1, "it is encrypted", "storage", "check", restored)
+    checks(0, "intact", "storage", "check", restored, "--disk-key", key)
     cluster.end()
     cluster.bootstrap("m4", "a")
     harness.wait_until("m4 leads", lambda: cluster.quiet("m4").get("ready"))
@@ -201,10 +201,10 @@ def test_who_cannot_unlock_it_says_so_and_touches_nothing(cluster, keys, tmp_pat
     cluster.bootstrap("m1", "a", "--disk-key", key)
     cluster.leader()
     cluster.stop("m1")
-    assert "is enciphered: start this manager with its key" in refused(cluster, "m1")
+    assert "is encrypted: start this manager with its key" in refused(cluster, "m1")
     assert "this key does not open" in refused(cluster, "m1", "--disk-key", other)
     assert "No such file" in refused(cluster, "m1", "--disk-key", tmp_path / "missing")
-    assert "it ended with status 3" in refused(cluster, "m1", "--disk-key-command", "exit 3")
+    assert "exited with status 3" in refused(cluster, "m1", "--disk-key-command", "exit 3")
     assert "at least 8 characters" in refused(cluster, "m1", "--disk-key-command", "echo short")
     (cluster.path / "m1" / "disk.key").rename(tmp_path / "disk.key")
     assert "its disk.key is missing" in refused(cluster, "m1", "--disk-key", key)

@@ -92,7 +92,7 @@ def test_each_manager_tells_what_all_have_recorded(lab):
 
     lab.cais("kill", "m3")
     records, complaint = audit(lab, "--name", "PutAccountSetting", where="m1")
-    assert "manager m3 does not answer" in complaint
+    assert "manager m3 is not responding" in complaint
     assert [each["additionalEventData"]["manager"] for each in records] == ["m1", "m2"]
     lab.cais("start", "m3")
     wait_until("it tells again what it has recorded",

@@ -66,13 +66,13 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
     writer.join()
     assert f"bytes in {file}" in said
     assert stat.S_IMODE(file.stat().st_mode) == 0o600
-    assert "whole" in cais("backup", "verify", file)
+    assert "intact" in cais("backup", "verify", file)
     client(cluster, "m1").create_cluster(clusterName="after")
     term = cluster.status("m1")["term"]
     for name in ("m1", "m2", "m3"):
         cluster.kill(name)
 
-    assert "state is here already" in cais("restore", file, cluster.path / "m1", fails=True)
+    assert "already contains a manager's state" in cais("restore", file, cluster.path / "m1", fails=True)
     cais("restore", file, cluster.path / "m4")
     cluster.start("m4")
     assert cluster.wait_end("m4") != 0
@@ -89,7 +89,7 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
     cluster.kill("m4")  # Restarted, it is like any other.
     cluster.again("m4")
     assert clusters(cluster, cluster.leader()) == kept | {"new"}
-    assert cais("storage", "check", cluster.path / "m4").endswith("whole\n")
+    assert cais("storage", "check", cluster.path / "m4").endswith("intact\n")
 
 
 def test_healthy_tasks_outlive_a_restore(cluster, tmp_path):
@@ -166,10 +166,10 @@ def test_what_is_no_whole_backup_is_told_and_not_restored(cluster, tmp_path):
     file = tmp_path / "one.backup"
     backup(cluster, "m1", file)
     assert file.stat().st_size > 24 * 40000
-    assert "it is there already" in cais("backup", file, "--dir", cluster.path / "m1", fails=True)
+    assert "file already exists" in cais("backup", file, "--dir", cluster.path / "m1", fails=True)
     whole = file.read_bytes()
-    for damaged, said in ((whole[:-5], "cut short"), (whole[:200] + b"X" + whole[201:], "checksum does not fit"),
-                          (whole + b"more", "goes on after its end"), (b"hello", "is no backup"), (b"", "is empty")):
+    for damaged, said in ((whole[:-5], "is truncated"), (whole[:200] + b"X" + whole[201:], "checksum does not match"),
+                          (whole + b"more", "extra data after its end"), (b"hello", "is not a backup"), (b"", "is empty")):
         file.write_bytes(damaged)
         assert said in cais("backup", "verify", file, fails=True)
         assert said in cais("restore", file, tmp_path / "none", fails=True)
@@ -190,7 +190,7 @@ def test_a_manager_that_is_cut_off_backs_up_what_it_has_if_told_so(cluster, tmp_
     assert "No leader is known" in said or "Leadership was lost" in said
     assert not list(tmp_path.glob("cut*"))
     cais("backup", tmp_path / "cut", "--stale", "--dir", cluster.path / "m1")
-    assert "whole" in cais("backup", "verify", tmp_path / "cut")
+    assert "intact" in cais("backup", "verify", tmp_path / "cut")
 
 
 def test_a_damaged_log_entry_is_named_at_the_start(cluster):
@@ -202,5 +202,5 @@ def test_a_damaged_log_entry_is_named_at_the_start(cluster):
     path.write_bytes(path.read_bytes().replace(b"to-be-damaged", b"to-be-dXmaged"))
     cluster.again("m1")
     assert cluster.wait_end("m1") != 0
-    assert "is damaged: its checksum does not fit" in cluster.log("m1")
+    assert "is damaged: its checksum does not match" in cluster.log("m1")
     assert "log entry " in cluster.log("m1") and "restore a backup" in cluster.log("m1")

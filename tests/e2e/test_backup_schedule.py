@@ -145,7 +145,7 @@ def test_a_cluster_goes_on_from_the_copy_of_a_server_that_has_hung(cluster, serv
     cluster.leader()
     cluster.client("m1").create_cluster(clusterName="a-name-that-nobody-may-read")
     failure = wait_until("it is told", lambda: listed(cluster, "m1").get("copyFailure"))
-    assert failure["reason"] == "rclone: not done after 1000 ms" and failure["manager"] == "m1"
+    assert failure["reason"] == "rclone: timed out after 1000 ms" and failure["manager"] == "m1"
     wait_until("backups go on", lambda: len(made_by(cluster, "m1")) > 1)
     cluster.stop("m1")
 
@@ -185,7 +185,7 @@ def test_what_cannot_work_is_told(cluster, tmp_path):
     cluster.again("m1")
     cluster.leader()
     wait_until("the first backup, which had failed, is made up for", lambda: made_by(cluster, "m1"))
-    assert "The schedule is 12h, and keeps 5; the next is due at " in cluster.verb("m1", "backups")
+    assert "The schedule is 12h and keeps 5 backups; the next is due at " in cluster.verb("m1", "backups")
     with contextlib.chdir(cluster.path):
         cluster.verb("m1", "backup", "list")  # As in 0.1.0, that word names a file.
     assert (cluster.path / "list").is_file()

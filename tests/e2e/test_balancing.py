@@ -38,7 +38,7 @@ def test_a_version_that_does_not_start_leaves_the_old_one(lab, address):
     before = answering(address)
     refused = serve(lab, "--port", 8080, program=("/bin/sh", "-c", "echo no such module >&2; exit 3"), check=False)
     assert refused.returncode == 1
-    assert "did not start, and what ran before goes on" in refused.stderr and "no such module" in refused.stderr
+    assert "did not start, and the previous version keeps running" in refused.stderr and "no such module" in refused.stderr
     assert complete(lab, 3) == answering(address) == before
 
 
@@ -50,13 +50,13 @@ def test_a_first_version_that_does_not_start_leaves_nothing(fresh_lab):
 
 def test_an_argument_that_json_cannot_hold_is_refused(lab, address):
     refused = serve(lab, program=("/bin/echo", "caf\udce9"), check=False)  # As Latin-1 has it.
-    assert refused.returncode == 1 and "arguments and variables are UTF-8" in refused.stderr
+    assert refused.returncode == 1 and "arguments and variables must be UTF-8" in refused.stderr
 
 
 def test_each_port_leads_to_one_service(lab, address):
     lab.web(3)
     taken = lab.cais("open", "web", "--port", address[1], check=False)
-    assert taken.returncode == 1 and f"port {address[1]} leads to hello already" in taken.stderr
+    assert taken.returncode == 1 and f"port {address[1]} is already used by hello" in taken.stderr
     opened = lab.cais("open", "web").stdout
     assert opened == f"web runs 3 times: http://{address[0]}:{address[1] + 1}\n"
     assert answering((address[0], address[1] + 1)) == {task.id for task in lab.tasks()}
@@ -64,7 +64,7 @@ def test_each_port_leads_to_one_service(lab, address):
     with socket.socket() as holder:
         holder.bind((address[0], address[1] + 2))  # Somebody has the port, and nobody listens.
         deaf = lab.cais("open", "web", "--port", address[1] + 2, check=False)
-    assert deaf.returncode == 1 and f"nobody listens at http://{address[0]}:{address[1] + 2};" in deaf.stderr
+    assert deaf.returncode == 1 and f"nothing is listening at http://{address[0]}:{address[1] + 2};" in deaf.stderr
     lab.client().delete_service(service="web", force=True)
 
 

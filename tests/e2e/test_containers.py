@@ -205,13 +205,13 @@ def test_limits_and_file_capabilities_are_as_in_docker(lab, tmp_path):
 
 def test_a_limit_that_cannot_be_granted_is_named(tasks):
     task = tasks.wait(tasks.run("true", ulimits=[{"name": "nofile", "softLimit": 1, "hardLimit": 2**31 - 1}]), "STOPPED")[0]
-    assert f"nofile is above {resource.getrlimit(resource.RLIMIT_NOFILE)[1]}" in task.raw["containers"][0]["reason"]
+    assert f"nofile is above the worker's own limit of {resource.getrlimit(resource.RLIMIT_NOFILE)[1]}" in task.raw["containers"][0]["reason"]
 
 
 def test_a_volume_that_cannot_be_mounted_is_named(lab, image, tmp_path):
     tasks = Tasks(lab, image, "none", volumes=[{"name": "users", "host": {"sourcePath": f"{tmp_path}/missing"}}])
     task = tasks.wait(tasks.run("true", mountPoints=[{"sourceVolume": "users", "containerPath": "/etc/passwd"}]), "STOPPED")[0]
-    assert f"volume users ({tmp_path}/missing of the machine, which is made as a directory" in task.raw["containers"][0]["reason"]
+    assert f"volume users ({tmp_path}/missing on the host, which is created as a directory" in task.raw["containers"][0]["reason"]
 
 
 def test_a_deployment_runs_one_image(tasks, lab, tmp_path):

@@ -49,7 +49,7 @@ def test_costs_are_those_of_the_tasks_own_times(lab):
     seen_stopped = {short: time.time()}
     assert "cais cost prices set" in cost(lab).stderr
     assert "needs --currency" in cost(lab, "prices", "set", "--vcpu", "1", code=1).stderr
-    assert "with a point" in cost(lab, "prices", "set", "--vcpu", "0,04", code=2).stderr
+    assert "with a decimal point" in cost(lab, "prices", "set", "--vcpu", "0,04", code=2).stderr
     assert "launch-type" in cost(lab, "--by", "team", code=2).stderr
     cost(lab, "prices", "set", "--currency", "eur", "--vcpu", "3600", "--gb", "360")  # 1 and 0.1 a second.
     assert "1800" in cost(lab, "prices", "set", "--spot", "--vcpu", "1800").stdout

@@ -78,7 +78,7 @@ def test_a_damaged_entry_is_refused_by_name_and_joining_anew_helps(managers):
     managers.again("m3")
     assert managers.wait_end("m3") == 1
     last = last_line(managers)
-    assert f"{entry} is damaged" in last and "take this directory away and join them anew" in last, last
+    assert f"{entry} is damaged" in last and "remove this directory and join them again" in last, last
     assert str(managers.path / "m3") in last
     do_as_it_says(managers)
 
@@ -96,7 +96,7 @@ def test_a_damaged_record_is_never_served_and_found(managers, table):
     assert stale.describe_clusters(clusters=["kept-3"])["clusters"][0]["clusterName"] == "kept-3"
     assert managers.children.pop("m3").wait(harness.HANG_S) == 1
     last = last_line(managers)
-    assert "storage.damaged" in last and f"database {table}: " in last and "join them anew" in last, last
+    assert "storage.damaged" in last and f"database {table}: " in last and "join them again" in last, last
     do_as_it_says(managers)
 
 

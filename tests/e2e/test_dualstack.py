@@ -116,7 +116,7 @@ def test_an_ipv6_address_that_cannot_be_opened_leaves_ipv4_served(cluster, targe
     create(elb, "second", "TCP", target, IpAddressType="dualstack")
     with socket.create_server((FIRST, PORT), family=socket.AF_INET6):
         assert elb.set_ip_address_type(LoadBalancerArn=first["LoadBalancerArn"], IpAddressType="dualstack")["IpAddressType"] == "dualstack"
-        for reason in (f"another program listens at [{FIRST}]:{PORT}", f"{SECOND} is not an address of this machine"):
+        for reason in (f"another program is listening at [{FIRST}]:{PORT}", f"{SECOND} is not an address of this machine"):
             wait_until(reason, lambda: reason in cluster.log("w60"))
         wait_until("IPv4 is served", lambda: get(cluster.host("m50"))[0] == get(cluster.host("m51"))[0] == "none")
     wait_until("IPv6 is served once the port is free", lambda: get(FIRST)[0] == "none")

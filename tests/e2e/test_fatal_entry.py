@@ -60,7 +60,7 @@ def test_it_is_passed_over_by_all_whatever_ends_them(cluster):
         harness.wait_until(f"{name} has every write", lambda name=name: clusters_of(cluster, name) == sorted(written))
         assert cluster.log(name).count("entry.passed_over") == len(MISTAKES)
         assert cluster.children[name].pid == pids[name] and cluster.children[name].poll() is None
-    with pytest.raises(botocore.exceptions.ClientError, match="entry .* of the log.*: it is refused for ten minutes"):
+    with pytest.raises(botocore.exceptions.ClientError, match="log entry .*: it is refused for ten minutes"):
         cluster.client(cluster.leader()).create_cluster(clusterName=f"ends-by-{MISTAKES[0]}")
 
 

@@ -211,7 +211,7 @@ def test_a_server_that_hangs_fails_its_task_alone(site):
         waits = site.start("true", {"fileSystemId": "fs-hangs"})
         assert asked.wait(harness.HANG_S)
         assert site.run("true", {"fileSystemId": "fs-data"}) == 0
-        assert site.end(waits) == f"ResourceInitializationError: volume v (fs-hangs, {site.top}/hangs): it did not answer within 1 s"
+        assert site.end(waits) == f"ResourceInitializationError: volume v (fs-hangs, {site.top}/hangs): it did not respond within 1 s"
 
 
 @containers

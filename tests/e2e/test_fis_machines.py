@@ -154,7 +154,7 @@ def test_what_cannot_be_done_fails_with_the_reason(lab, fis):
     lab.web(1)
     latency = in_tasks(fis, "web", {"network-latency": {"duration": LONG}})
     kill = in_tasks(fis, "web", {"kill-process": {"processName": "nobody"}})
-    assert "it uses the machine's network" in ends(fis, latency, "failed")
+    assert "it uses the host network" in ends(fis, latency, "failed")
     assert "it has no process named nobody" in ends(fis, kill, "failed")
 
 

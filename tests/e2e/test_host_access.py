@@ -65,7 +65,7 @@ def test_allowed_paths_are_mounted(site):
 
 def test_a_symbolic_link_does_not_lead_out(site):
     site.register(path="data/link")
-    assert "symbolic link is absolute or leads out of" in site.start()
+    assert "symbolic link is absolute or points outside" in site.start()
 
 
 @pytest.mark.parametrize("flag, asked", [

@@ -51,7 +51,7 @@ def test_a_typed_client_learns_what_is_wrong(lab, files):
     certificate, key = (files / "cert.pem").read_bytes(), (files / "key.pem").read_bytes()
     with pytest.raises(acm.exceptions.ClientError, match="PrivateKey does not belong to the certificate"):
         acm.import_certificate(Certificate=certificate, PrivateKey=(files / "root.key").read_bytes())
-    with pytest.raises(acm.exceptions.ClientError, match="The others belong into CertificateChain"):
+    with pytest.raises(acm.exceptions.ClientError, match="The others belong in CertificateChain"):
         acm.import_certificate(Certificate=certificate + (files / "root.pem").read_bytes(), PrivateKey=key)
     with pytest.raises(acm.exceptions.ResourceNotFoundException):
         acm.describe_certificate(CertificateArn=f"arn:aws:acm:us-east-1:000000000000:certificate/{'0' * 8}-0000-0000-0000-{'0' * 12}")

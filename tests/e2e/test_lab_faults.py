@@ -94,7 +94,7 @@ def test_a_stopped_task_is_a_hung_program(lab, image, service):
     pids = [task.runtime_id, *wait_until("its two children", lambda: len(found := sleepers(task)) == 2 and found)]
     assert says(lab, f"stop {service} in {task.zone[-1]}") == f"1 task of {service} in {task.zone} hangs (pid {task.runtime_id})\n"
     wait_until("all hang", lambda: all(hangs(pid) for pid in pids))
-    assert "goes on" in lab.cais("cont", f"one of {service}").stdout
+    assert "resumes" in lab.cais("cont", f"one of {service}").stdout
     assert not any(hangs(pid) for pid in pids) and lab.status()["faults"] == []
 
     says(lab, f"inject pause {service}")
@@ -131,7 +131,7 @@ def test_a_new_lab_can_do_what_was_said_before_it_was_there(lab, tmp_path):
 
 def test_a_bad_version_fails_and_is_taken_back(lab, image, service):
     task = start(lab, service, image)
-    assert "there is no service nobody" in refusal(lab, "inject bad-version nobody")
+    assert "service nobody does not exist" in refusal(lab, "inject bad-version nobody")
     family, revision = task.definition.split(":")
     assert f"{service} deploys {family}:" in says(lab, f"inject bad-version {service}")
     assert "already" in refusal(lab, f"inject bad-version {service}")
@@ -218,7 +218,7 @@ def test_zones_fail_and_brown_out(lab):
     lab.leader()
     said = says(lab, "inject brown-out zone:c")
     kinds = [fault["kind"] for fault in lab.status()["faults"]]
-    assert "steal-cpu" in kinds and all(kind in kinds or f"left out: {kind}" in said for kind in ("delay", "slow-disk"))
+    assert "steal-cpu" in kinds and all(kind in kinds or f"skipped: {kind}" in said for kind in ("delay", "slow-disk"))
     says(lab, "heal brown-out")
     assert lab.status()["faults"] == []
 

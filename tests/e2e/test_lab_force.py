@@ -235,5 +235,5 @@ def test_a_copy_of_a_lab_that_runs_does_not_end_it(neighbour, tmp_path):
     copy = harness.Lab(tmp_path, port=1)
     shutil.copy(neighbour.directory / "lab.json", tmp_path)
     for words in ((), ("--force", "--purge")):
-        assert f"is a copy of the lab that runs in {neighbour.directory}," in copy.cais("down", *words, check=False).stderr
+        assert f"is a copy of the lab running in {neighbour.directory}," in copy.cais("down", *words, check=False).stderr
     assert neighbour.workers()["w1"]["state"] == "running"

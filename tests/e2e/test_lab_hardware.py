@@ -170,7 +170,7 @@ def described(lab, kind, *words):
 
 
 def test_the_list_of_faults_says_what_this_lab_misses(lab, tmp_path):
-    assert "in Go" in described(lab, "slow-disk")["misses"] and "--relay" in described(lab, "loss")["misses"]
+    assert "Go programs" in described(lab, "slow-disk")["misses"] and "--relay" in described(lab, "loss")["misses"]
     assert "--preload-tasks" in described(lab, "slow-disk", "--dir", tmp_path)["misses"]
     assert "with a space" in described(lab, "slow-disk", "--dir", tmp_path / "my lab")["why_not"]
     if not harness.no_containers():  # So it may mount.
@@ -291,7 +291,7 @@ def test_expired_certificates_are_replaced(lab, probes):
     before = {node: len(log(lab, node)) for node in (victim, "w1")}
     processes = harness.processes_of_tasks()
     for node in before:
-        wait_until(f"{node} has joined", lambda node=node: "ran out a day ago" in inject(lab, f"expire-certificate {node}", check=False))
+        wait_until(f"{node} has joined", lambda node=node: "expired a day ago" in inject(lab, f"expire-certificate {node}", check=False))
     says(lab, victim, "certificate.expired", before[victim])
     says(lab, victim, "by=itself", before[victim])
     assert any("certificate has expired" in log(lab, node) for node in lab.managers())

@@ -114,7 +114,7 @@ def test_a_lost_zone_s_requests_go_to_other_tasks_and_a_store_keeps_its_writes(t
         expect sieve kept its writes             # no
         """)
     assert re.search(r"answered at once, [1-9]\d* by another task", said), said
-    assert re.search(r"NO: \d+ of \d+ acknowledged writes are gone", said), said
+    assert re.search(r"NO: \d+ of \d+ acknowledged writes were lost", said), said
 
 
 def test_one_s_own_service_is_deployed_and_rolled_back(tmp_path):
@@ -149,7 +149,7 @@ def test_one_s_own_service_is_deployed_and_rolled_back(tmp_path):
 @pytest.mark.parametrize("content, problem", [
     (None, "No such file"),
     (b'{"family": "x",\n}', "line 2 is not JSON"),
-    ("{}".encode("utf-16"), "it is UTF-16"),
+    ("{}".encode("utf-16"), "the file is UTF-16"),
     (b"[]", "expected a task definition"),
     (b'{"containerDefinitions": [{"image": "nginx"}]}', "`runtime mixed`"),
 ])

@@ -53,12 +53,12 @@ def test_a_front_finds_its_backs_also_after_deployments(shop):
         """))
     said = shop.cais("run", shop.home / "shop.lab", timeout=2 * HANG_S).stdout
     assert len(re.findall(rf"STOCK_LIST_URL=http://[\d.]+:{shop.port + 5}\n", said)) == 2
-    assert "stock-list:2 rolls out" in said
+    assert "rolling out stock-list:2" in said
 
 
 @pytest.mark.parametrize("command, reason", [
     ("python3 -c 'import no_such_module'", "No module named 'no_such_module'"),
-    ("sleep 600", "a program has to listen at $HOST and $PORT"),
+    ("sleep 600", "the program must listen on $HOST and $PORT"),
 ])
 def test_a_load_says_why_it_waits(shop, command, reason):
     (shop.home / "shop.lab").write_text(f"service app count 1 runs {command}\nload app 1/s\n")

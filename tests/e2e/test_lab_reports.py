@@ -99,7 +99,7 @@ def test_an_interrupted_run_writes_its_reports(project):
         running.send_signal(signal.SIGTERM)
         out = running.stdout.read()
         assert running.wait(HANG_S) == 1
-    assert out.endswith("\n2 scenarios: 0 held, 0 did not, 1 interrupted, 1 not played\n")
+    assert out.endswith("\n2 scenarios: 0 held, 0 did not, 1 interrupted, 1 not run\n")
     report = json.loads((project / "r.json").read_text())
     assert [one["outcome"] for one in report["scenarios"][0]["statements"]] == ["held", "interrupted"]
     assert report["commit"] == subprocess.check_output([*git, "rev-parse", "HEAD"], text=True).strip()
@@ -108,12 +108,12 @@ def test_an_interrupted_run_writes_its_reports(project):
 
 
 @pytest.mark.parametrize("words, code, said", [
-    ("a.lab -r new.html --json-file old.json --markdown no/r.md", 1, "no/r.md: No such file or directory; make its directory first"),
-    ("a.lab -r new.html --junit ./new.html", 1, "--report and --junit need a file each"),
-    ("--junit a.lab a.lab", 2, "that is a scenario's name"),
-    ("a.lab --compare old.json", 2, "it is no report"),
-    ("a.lab bad.lab missing.lab -r new.html", 2, "bad.lab: line 1: kil: there is no such word\ncais lab run: missing.lab: No such"),
-    ("rehearsals/", 2, "has no scenario"),
+    ("a.lab -r new.html --json-file old.json --markdown no/r.md", 1, "no/r.md: No such file or directory; create its directory first"),
+    ("a.lab -r new.html --junit ./new.html", 1, "--report and --junit must use different files"),
+    ("--junit a.lab a.lab", 2, "that is a scenario file"),
+    ("a.lab --compare old.json", 2, "not a report written by"),
+    ("a.lab bad.lab missing.lab -r new.html", 2, "bad.lab: line 1: kil: unknown statement\ncais lab run: missing.lab: No such"),
+    ("rehearsals/", 2, "contains no scenario files"),
 ])
 def test_a_mistake_starts_and_changes_nothing(project, words, code, said):
     files = {"a.lab": "heal\n", "bad.lab": "kil leader\n", "old.json": "{}"}

@@ -51,7 +51,7 @@ def test_what_does_not_hold_is_told_and_the_rest_goes_on(run):
     assert done.returncode == 1, done.stdout + done.stderr
     assert "3 held, 2 did not" in done.stdout
     assert "line 5, expect every task of web answers: task " in done.stdout
-    assert "line 6, kill w1: w1 is dead already" in done.stdout
+    assert "line 6, kill w1: w1 is already dead" in done.stdout
     assert "web did not answer for up to" in done.stdout
 
 
@@ -65,10 +65,10 @@ def test_chance_is_repeated(run):
 def test_a_file_that_makes_no_sense_starts_nothing(run):
     done = run("service web count 2\nkil leader\n")
     assert (done.returncode, done.stdout) == (2, "")
-    assert "line 2: kil: there is no such word" in done.stderr
+    assert "line 2: kil: unknown statement" in done.stderr
     done = run("service web count 2\nwait until wbe stable\n")
     assert (done.returncode, done.stdout) == (2, "")
-    assert "line 2: wbe: no such service; the scenario makes web" in done.stderr
+    assert "line 2: wbe: no such service; the scenario creates web" in done.stderr
 
 
 def test_an_interrupted_run_clears_up(tmp_path):
@@ -85,7 +85,7 @@ def test_nobody_has_to_read_to_the_end(tmp_path):
     (tmp_path / "short.lab").write_text("managers 1; workers 0\nheal; heal\n")
     with subprocess.Popen([CAIS, "lab", "run", tmp_path / "short.lab"], stdout=subprocess.PIPE, text=True,
                           env={**os.environ, "TMPDIR": str(tmp_path)}) as running:
-        assert running.stdout.readline().startswith("A lab starts in")
+        assert running.stdout.readline().startswith("Starting a lab in")
         running.stdout.close()
         assert running.wait(HANG_S) == 0
     nothing_is_left(tmp_path)
@@ -95,7 +95,7 @@ def test_a_lab_that_runs_is_used_and_runs_on(lab, run, tmp_path):
     done = run("workers 6\nservice web count 3\nwait until web running 3\n", "--dir", lab.directory)
     assert done.returncode == 0, done.stdout + done.stderr
     wait_until("its tasks run on", lambda: len(lab.tasks()) == 3)
-    assert "the lab that runs has 6" in run("workers 2\nheal\n", "--dir", lab.directory).stderr
+    assert "the running lab has 6" in run("workers 2\nheal\n", "--dir", lab.directory).stderr
     assert "there is no service wbe; the cluster default has web" in run("expect wbe stable\n", "--dir", lab.directory).stdout
     nowhere = run("heal\n", "--dir", Lab(tmp_path / "nowhere").directory)
     assert nowhere.returncode == 1

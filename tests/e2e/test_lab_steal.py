@@ -89,6 +89,6 @@ def test_a_manager_gets_its_limit_back(lab):
     before = resource.prlimit(pid, resource.RLIMIT_DATA)
     lab.cais("inject", "steal-memory", "m1", "50%")
     assert resource.prlimit(pid, resource.RLIMIT_DATA) != before
-    assert "not taken yet" in lab.cais("inject", "steal-memory", "m1", check=False).stderr
+    assert "not already limited" in lab.cais("inject", "steal-memory", "m1", check=False).stderr
     lab.cais("heal")
     assert resource.prlimit(pid, resource.RLIMIT_DATA) == before

@@ -224,7 +224,7 @@ def test_a_fault_says_that_it_misses_udp(lab, app):
         "portMappings": [{"containerPort": lab.port + 7, "protocol": "udp"}]}])
     ecs.create_service(serviceName="dns", taskDefinition="dns", desiredCount=1)
     wait_until("it runs", lambda: [task for task in lab.tasks(service="dns") if task.status == "RUNNING"])
-    assert "UDP of plain processes passes" in lab.cais("cut", "app", "dns").stdout
+    assert "UDP of plain processes is not affected" in lab.cais("cut", "app", "dns").stdout
     assert "UDP" not in lab.cais("cut", "app", "db").stdout
 
 
@@ -291,4 +291,4 @@ def test_without_a_relay_only_links_are_reached(lab):
     assert not lab.cais("reset", "all", "m1", "w1").stdout.startswith("0 ")
     refusal = lab.cais("cut", "tasks", "zone:a", check=False)
     assert refusal.returncode == 1 and "cais lab up --relay" in refusal.stderr
-    assert "only in part" in lab.cais("inject", "bandwidth", "zone:a", "1gbit").stdout
+    assert "only partly applied" in lab.cais("inject", "bandwidth", "zone:a", "1gbit").stdout

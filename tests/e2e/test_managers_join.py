@@ -50,7 +50,7 @@ def test_a_restart_needs_the_directory_alone_and_takes_no_other_name(cluster):
     cluster.kill("m2")
     cluster.start("m2", "--name", "m9")
     assert cluster.wait_end("m2") != 0
-    assert "--name says \"m9\"" in cluster.log("m2")
+    assert "--name is \"m9\"" in cluster.log("m2")
     cluster.again("m2")
     cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
     cluster.kill("m1")
@@ -66,13 +66,13 @@ def test_who_has_no_right_to_join_does_not(cluster):
     wrong = cluster.token_file().read_text().strip().rpartition("-")[0] + "-" + "1" * 32
     cluster.join("m4", "d", token=["--token", wrong])
     assert cluster.wait_end("m4") != 0
-    assert "this token lets nobody in" in cluster.log("m4")
+    assert "this token is not valid" in cluster.log("m4")
     cluster.join("m5", "d", called="m2")
     assert cluster.wait_end("m5") != 0
-    assert "there is a manager called m2 already" in cluster.log("m5")
+    assert "a manager called m2 already exists" in cluster.log("m5")
     cluster.start("m6")
     assert cluster.wait_end("m6") != 0
-    assert "holds no state to go on from" in cluster.log("m6")
+    assert "holds no state: use --bootstrap" in cluster.log("m6")
 
 
 def test_who_cannot_reach_the_cluster_keeps_trying_and_says_so_once(cluster):
@@ -96,7 +96,7 @@ def test_one_of_three_goes_on_alone_and_others_join_it(cluster):
     cluster.kill("m1")
     term = 1 << 20
     status, said = cluster.recover("m1")
-    assert status == 0 and "the only one of its cluster" in said
+    assert status == 0 and "the only member of its cluster" in said
     cluster.again("m1")
     assert cluster.leader() == "m1"
     assert cluster.status("m1")["term"] > term

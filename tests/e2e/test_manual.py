@@ -41,7 +41,7 @@ def helps():
 
 
 def verbs_in(text):
-    return set(re.findall(r"^  ([a-z][a-z0-9-]*) ", text, re.M)) if " VERB " in text.splitlines()[0] else set()
+    return set(re.findall(r"^  ([a-z][a-z0-9-]*) ", text, re.M)) if " COMMAND [OPTION...]" in text.splitlines()[0] else set()
 
 
 def flags_in(text):

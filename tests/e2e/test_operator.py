@@ -87,16 +87,16 @@ def test_events_are_followed_across_a_change_of_leaders(lab, tmp_path):
     dump = lab.verb("storage", "check", lab.directory / beside, "--dump").stdout.splitlines()
     stored = [entry for row in map(json.loads, dump) if row.get("table") == "state_change" for entry in row["value"]]
     assert [entry["id"] for entry in stored[:len(events)]] == [event.get("id", "") for event in events]
-    assert "the number of an event" in operate(lab, beside, "events", "--after", "x", fails=True)
+    assert "expected an event number" in operate(lab, beside, "events", "--after", "x", fails=True)
 
 
 def test_a_voter_steps_back_until_it_is_told_to_vote_whoever_leads(lab):
     leader = lab.leader()
     one, other = lab.followers()
-    assert operate(lab, other, "managers", "demote", one) == f"{one} is a stand-by\n"
-    assert operate(lab, other, "managers", "demote", one) == f"{one} is a stand-by\n"  # As said before.
+    assert operate(lab, other, "managers", "demote", one) == f"{one} is a standby\n"
+    assert operate(lab, other, "managers", "demote", one) == f"{one} is a standby\n"  # As said before.
     # Three voters are wanted, and it lacks nothing, but what the operator says counts: through another leader too.
-    assert "it has to be promoted" in operate(lab, leader, "managers", "transfer", one, fails=True)
+    assert "it must be promoted" in operate(lab, leader, "managers", "transfer", one, fails=True)
     assert operate(lab, one, "managers", "transfer", other) == f"{other} leads\n"
     lab.cais("kill", one)
     lab.cais("start", one)
@@ -142,7 +142,7 @@ def test_what_is_wrong_is_said(lab):
                   ("token", "create", "manager", "--ttl", "5x"), ("managers", "fly"), ("token",)):
         assert lab.verb(*words).returncode == 2, words
     none = lab.verb("managers", "list", "--dir", lab.directory / "no-such")
-    assert none.returncode == 1 and "no manager runs there" in none.stderr
+    assert none.returncode == 1 and "no manager is running there" in none.stderr
 
 
 def test_the_majority_is_guarded_and_force_is_force(lab):
@@ -152,7 +152,7 @@ def test_the_majority_is_guarded_and_force_is_force(lab):
     wait_until("it is missed", lambda: listed(lab, leader)[1][gone]["silentMs"] > 2000)
     said = operate(lab, leader, "managers", "remove", kept, fails=True)
     assert f"removing {kept} would leave 1 of 2 voters reachable, fewer than a majority" in said
-    assert "it could not take over" in operate(lab, leader, "managers", "transfer", gone, fails=True)
+    assert "so it cannot take over" in operate(lab, leader, "managers", "transfer", gone, fails=True)
     assert operate(lab, kept, "managers", "remove", gone) == f"{gone} is removed\n"
     assert sorted(listed(lab, kept)[1]) == sorted([leader, kept])
     with Writers(lab, prefix="two") as writers:

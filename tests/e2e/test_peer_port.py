@@ -71,8 +71,8 @@ def test_the_authoritys_certificate_is_not_enough(cluster, tmp_path):
     """Role and cluster are looked at in the handshake; who it is, against the list of members."""
     name = re.search(r"cluster=(\w+)", cluster.log("m1"))[1]
     authority = authority_of(cluster, tmp_path)
-    for subject, reason in ((f"/O={name}/OU=worker/CN={7:032x}", "the certificate is of role worker, not manager"),
-                            (f"/O={'0' * 32}/OU=manager/CN={7:016x}", f"the certificate is of cluster {'0' * 32}, not {name}"),
+    for subject, reason in ((f"/O={name}/OU=worker/CN={7:032x}", "the certificate has role worker, not manager"),
+                            (f"/O={'0' * 32}/OU=manager/CN={7:016x}", f"the certificate is for cluster {'0' * 32}, not {name}"),
                             (f"/O={name}/OU=manager/OU=worker/CN={7:016x}", "the certificate is not a node's"),
                             (f"/O={name}/OU=manager/CN=m1", "the certificate is not a node's")):
         assert "alert" in s_client(cluster, "-alpn", "cais-peer/1", *signed(tmp_path, subject, authority))
@@ -133,4 +133,4 @@ def test_the_identity_is_its_owners_alone_and_nobody_starts_without_it(cluster):
     (identity / "cert.pem").unlink()
     cluster.again("m2")
     assert cluster.wait_end("m2") != 0
-    assert "identity lacks a file" in cluster.log("m2")
+    assert "identity is missing a file" in cluster.log("m2")

@@ -106,7 +106,7 @@ def test_tasks_are_reached_at_an_address_of_the_pool_or_of_their_worker(world):
         metadata = await_answer(task, lambda: harness.fetch((address, 80)))
         assert metadata["Networks"][0]["IPv4Addresses"] == [machines.address_of(task)]
     (line,) = (line for line in world.a.agent.log().splitlines() if "network.public" in line)
-    assert machines.id_of(world.late) in line and "used up" in line
+    assert machines.id_of(world.late) in line and "is exhausted" in line
 
 
 def test_a_group_lets_its_members_in_at_private_addresses_alone(world):

@@ -302,7 +302,7 @@ def test_keys_are_found_where_the_aws_command_has_them(lab, laptop, authority, a
         f"aws_session_token = {key['SessionToken']}\r\n")
     bare = Laptop(tmp_path, laptop.endpoint)
     assert bare.json("--profile", "work", "zone", "list") == bare.json("zone", "list", AWS_PROFILE="work")
-    assert "there is no access key" in bare.refusal("zone", "list")
+    assert "no access key found" in bare.refusal("zone", "list")
     assert "--authority or AWS_CA_BUNDLE" in bare.having(key).refusal("zone", "list")
     assert bare.having(key).json("zone", "list", "--authority", authority)["zones"]
 
@@ -322,10 +322,10 @@ def test_one_rule_finds_the_cluster(lab, laptop, tmp_path):
     assert asks("--config", settings) == "endpoint"
     assert asks(CAIS_CONFIG=settings, CAIS_LAB_DIR=lab.directory) == "socket"
     assert asks(CAIS_ENDPOINT=nobody.endpoint, CAIS_LAB_DIR=lab.directory) == "socket"
-    assert "no manager runs there" in asks(CAIS_ENDPOINT=nobody.endpoint, CAIS_DIR=tmp_path)
+    assert "no manager is running there" in asks(CAIS_ENDPOINT=nobody.endpoint, CAIS_DIR=tmp_path)
     settings.write_text(f"dir = {tmp_path}\n")
     assert asks(CAIS_ENDPOINT=nobody.endpoint, CAIS_CONFIG=settings) == "endpoint"
-    assert "no manager runs there" in asks(AWS_ENDPOINT_URL=nobody.endpoint, CAIS_CONFIG=settings)
+    assert "no manager is running there" in asks(AWS_ENDPOINT_URL=nobody.endpoint, CAIS_CONFIG=settings)
     assert "expected an endpoint such as" in asks("--endpoint", "m1:4510")
     assert "is the port missing" in asks("--endpoint", "https://127.0.0.1/")
     assert "Connection refused" in asks("--endpoint", NOBODY)
@@ -347,7 +347,7 @@ def test_a_change_that_may_have_been_done_is_not_sent_again(admin):
                     client.recv(65536)
         threading.Thread(target=hang_up, daemon=True).start()
         both = f"http://127.0.0.1:{mute.getsockname()[1]},{admin.endpoint}"
-        assert "may have been done" in admin.refusal("keys", "create", "twice", endpoint=both)
+        assert "may have been executed" in admin.refusal("keys", "create", "twice", endpoint=both)
         assert "twice" not in [key["name"] for key in admin.json("keys", "list", endpoint=both)["keys"]]
 
 
@@ -383,7 +383,7 @@ def test_secrets_do_not_cross_a_network_in_the_clear(tmp_path):
             ann, board = (laptop.having({"AccessKeyId": key["key"]["id"], "SecretAccessKey": key["secret"]}) for key in made)
 
             assert ann.json("token", "create", "worker")["token"] and ann.json("token", "list", endpoint=plain)["tokens"]
-            assert "has to be https://" in ann.refusal("token", "create", "worker", endpoint=plain)
+            assert "must be https://" in ann.refusal("token", "create", "worker", endpoint=plain)
             signed = subprocess.run(
                 ["curl", "-sS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:cais", "--user", f"{made[0]['key']['id']}:{made[0]['secret']}",
                  "-H", "X-Amz-Target: Cais.Backup", "-H", "Content-Type: application/x-amz-json-1.1", "-d", "{}", plain + "/"],

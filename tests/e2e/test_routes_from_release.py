@@ -41,7 +41,7 @@ def test_a_contested_subnet_is_given_up_when_its_tasks_have_ended(tmp_path):
         ecs = site.client()
         (refused,) = ecs.start_task(containerInstances=[site.instance(loser.name)], **AWSVPC)["tasks"]
         reason = wait_until("it is refused", lambda: ecs.describe_tasks(tasks=[refused["taskArn"]])["tasks"][0].get("stoppedReason"))
-        assert "is another worker's" in reason
+        assert "belongs to another worker" in reason
 
         ecs.stop_task(task=tasks[loser.name]["taskArn"])
         subnet = wait_until("it has moved", lambda: next(

@@ -140,7 +140,7 @@ def test_a_hook_that_stalls_or_fails_holds_up_no_other(lab, events, web):
     assert web.heard["/later"] == [("t", 1), ("t", 1), ("t", 2)]
     assert {body["detail"]["n"] for _, body in web.heard["/stalls"]} == {1}
     wait_until("both are dead letters", lambda: [event["detail"] for event in dead.bodies()] == [{"n": 1}, {"n": 2}])
-    assert dead.messages[0]["MessageAttributes"]["ERROR_MESSAGE"]["StringValue"] == "the answer is 404"
+    assert dead.messages[0]["MessageAttributes"]["ERROR_MESSAGE"]["StringValue"] == "the response status is 404"
     assert "target.given_up source=arn:aws:events:us-east-1:000000000000:rule/hooks" in (lab.directory / lab.leader() / "log").read_text()
     wait_until("only the stalled ones wait", lambda: counted(lab, "waiting") == 2)
     events.remove_targets(Rule="hooks", Ids=["0", "1", "2"])

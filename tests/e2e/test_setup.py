@@ -111,9 +111,9 @@ def test_edits_stay_and_a_bad_setting_is_taken_back(site):
     file = c.file("/etc/cais/worker.conf")
     edited = file.read_text() + "# For the database.\r\nended-logs = 100 # MiB\r\n"
     file.write_bytes(edited.encode())
-    assert "ended-logs = 100, and not 200" in refusal(c, "cais setup worker --ended-logs 200")
+    assert "ended-logs = 100 (requested: 200)" in refusal(c, "cais setup worker --ended-logs 200")
     said = refusal(c, "cais setup worker --overlay sometimes")
-    assert '"sometimes" is not auto, always or never' in said and "with the settings that it had" in said
+    assert '"sometimes" is not auto, always or never' in said and "with its previous settings" in said
     assert file.read_bytes() == edited.encode()
     assert "is a member" in shell(c, "cais setup worker --force --ended-logs 200 --attribute 'rack=7 # left' --attribute ssd=yes").stdout
     assert file.read_bytes().decode() == edited.replace("100 # MiB\r", "200") + 'attribute = "rack=7 # left"\nattribute = ssd=yes\n'
@@ -121,7 +121,7 @@ def test_edits_stay_and_a_bad_setting_is_taken_back(site):
 
 def test_a_manager_whose_setting_was_taken_back_answers_at_once(site):
     done = shell(site.machines["c"], "cais setup manager --backup-key /run/absent.key; cais status --json", check=False)
-    assert "It was started again with the settings that it had." in done.stderr
+    assert "It was restarted with its previous settings." in done.stderr
     assert "term" in json.loads(done.stdout)["managers"][0]
 
 
@@ -133,11 +133,11 @@ def test_a_machine_that_cannot_join_is_told_why_and_left_as_it_was(site):
     for words, why in (
             (f"worker --runtime process --join 192.168.1.11 --token {revoked}", "this token was revoked"),
             (f"worker --runtime process --join 192.168.1.11:9 --wait 3s --token {worker}", "connection refused"),
-            (f"manager --join 192.168.1.11 --name b --token {manager}", "there is a manager called b already"),
+            (f"manager --join 192.168.1.11 --name b --token {manager}", "a manager called b already exists"),
             ("manager --address 192.168.1.99", "this machine has no such address"),
-            (f"worker --join 192.168.1.11 --token {manager}", "not a worker's"),
-            (f"worker --join 192.168.1.11 --token {worker[:-1]}", "not a whole token"),
-            ("worker", "give --join and --token")):
+            (f"worker --join 192.168.1.11 --token {manager}", "not a worker token"),
+            (f"worker --join 192.168.1.11 --token {worker[:-1]}", "the token is incomplete or invalid"),
+            ("worker", "specify --join and --token")):
         assert why in refusal(d, f"cais setup {words}"), words
         assert traces(d) == "", words
 
@@ -167,21 +167,21 @@ def test_another_cluster_is_not_overwritten(site):
     before = traces(d)
     for role in ("manager", "worker"):
         said = refusal(d, f"cais setup {role} --force --join 192.168.1.11 --token-file -", input=f"\ufeff{token(site, role)}\r\n")
-        assert "of another cluster" in said
+        assert "of a different cluster" in said
     assert "has its state in /var/lib/cais/far/away" in refusal(d, "cais setup manager --force --dir /var/lib/cais/manager")
     assert traces(d) == before
 
     shell(d, "cais setup stop worker && cais setup stop manager && rm -r /var/lib/cais/far")
     assert "--config" not in traces(d)
     assert "holds no manager" in refusal(d, "cais setup manager")
-    assert "left to go on trying" in refusal(d, "cais setup worker --wait 1s")
+    assert "stays set up and keeps retrying" in refusal(d, "cais setup worker --wait 1s")
     assert "worker.conf" in shell(d, "pgrep -af 'cais worke[r]'").stdout
 
 
 def test_a_worker_that_runs_without_its_cluster_is_not_called_set_up(site):
     d = site.machines["d"]
     before = traces(d)
-    assert "the worker is no member after 1 s" in refusal(d, "cais setup worker --wait 1s")
+    assert "the worker has not joined after 1 s" in refusal(d, "cais setup worker --wait 1s")
     assert traces(d) == before
 
 
@@ -230,7 +230,7 @@ def test_the_cluster_goes_on_from_a_backup(site):
     for machine in (a, b, c):
         shell(machine, "cais setup stop manager && mv /var/lib/cais/manager /var/lib/cais/manager.old")
     assert "`cais setup manager --force`" in shell(a, "cais restore /run/monday.backup /var/lib/cais/manager").stdout
-    assert "--force begins the cluster from this state" in refusal(a, "cais setup manager")
+    assert "--force to start the cluster from this state" in refusal(a, "cais setup manager")
     join = re.search(r"cais setup manager --join .*", shell(a, "cais setup manager --force").stdout).group()
     assert "is a member" in shell(b, join).stdout
     wait_until("a worker tells of its tasks again", lambda: "service:nginx" in shell(b, "cais top", check=False).stdout)

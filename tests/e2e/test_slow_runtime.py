@@ -93,7 +93,7 @@ def test_a_start_that_hangs_can_be_stopped(slow):
     slow.ecs.stop_task(task=arn)
     task = slow.wait(arn, "STOPPED")
     assert task.raw["stopCode"] == "UserInitiated"
-    assert task.raw["containers"][0]["reason"].endswith("/runtime took too long, and was killed")
+    assert task.raw["containers"][0]["reason"].endswith("/runtime timed out and was killed")
 
 
 def test_a_runtime_that_starts_nothing_is_told(fresh_lab, tmp_path, monkeypatch):
@@ -111,4 +111,4 @@ def test_a_runtime_that_starts_nothing_is_told(fresh_lab, tmp_path, monkeypatch)
         return described["containerInstances"][0]["healthStatus"]["overallStatus"]
 
     wait_until("it is impaired", lambda: health() == "IMPAIRED")
-    assert f"worker.impaired reason=\"{runtime} starts no containers here: no such luck\"" in (fresh_lab.directory / "w1" / "log").read_text()
+    assert f"worker.impaired reason=\"{runtime} cannot start containers on this machine: no such luck\"" in (fresh_lab.directory / "w1" / "log").read_text()

@@ -63,7 +63,7 @@ def test_a_damaged_entry_is_named(filled):
     path.write_bytes(whole.replace(b"kept-19", b"kept-1X"))
     done = check(filled, "m3")
     assert done.returncode == 1
-    assert "checksum does not fit" in done.stdout
+    assert "checksum mismatch" in done.stdout
     assert "join" in done.stderr and "--recover" in done.stderr
     path.write_bytes(whole)
     assert check(filled, "m3").returncode == 0
@@ -81,4 +81,4 @@ def test_a_file_of_noise_is_refused(filled, tmp_path):
 def test_a_directory_without_state_is_refused(filled, tmp_path):
     done = filled.verb("storage", "check", tmp_path / "nothing")
     assert done.returncode == 1
-    assert "no manager keeps its state here" in done.stderr
+    assert "no manager state found" in done.stderr

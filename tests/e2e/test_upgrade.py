@@ -62,7 +62,7 @@ def test_one_manager_at_a_time_while_everything_runs_on(cluster):
         for name, left in (("m3", "m1 and m2, or start them"), ("m1", "m2, or start it")):
             replace(cluster, name, NEXT)
             writer.wait_for(10)
-            assert refused(cluster, name) == ("TagResource has to wait until all managers know it: upgrade "
+            assert refused(cluster, name) == ("TagResource has to wait until all managers support it: upgrade "
                                               f"{left} without --max-level.")
             assert listed(cluster)["level"] == LEVEL
         replace(cluster, "m2", NEXT)
@@ -91,15 +91,15 @@ def test_the_way_back_is_open_until_the_level_rises(cluster):
     stop(cluster, "m3")
     cluster.programs["m3"] = harness.CAIS
     status, said = cluster.recover("m3")
-    assert status != 0 and "its cluster has risen to a level" in said
+    assert status != 0 and "the cluster has risen to a level" in said
     for program, more in ((harness.CAIS, ()), (NEXT, ("--max-level", LEVEL))):
         cluster.programs["m3"] = program
         cluster.start("m3", *more)
         assert cluster.wait_end("m3") != 0
-        assert "its cluster has risen to a level that this manager does not go along with" in cluster.log("m3").splitlines()[-1]
+        assert "the cluster has risen to a level that this manager does not support" in cluster.log("m3").splitlines()[-1]
     cluster.join("m4", "d")  # Of the older program.
     assert cluster.wait_end("m4") != 0
-    assert f"its program is older than this cluster's: it knows level {LEVEL}, and level {LEVEL + 1} is needed" in cluster.log("m4")
+    assert f"its version is older than the cluster's: it supports level {LEVEL}, and level {LEVEL + 1} is needed" in cluster.log("m4")
     assert not harness.absent_clusters(cluster.client("m1"), ["meanwhile"])
 
 
@@ -110,5 +110,5 @@ def test_a_backup_of_a_later_level_is_left_to_its_program(cluster):
     cluster.verb("m1", "backup", cluster.path / "new.backup")
     done = harness.Lab.verb("restore", cluster.path / "new.backup", cluster.path / "m9")
     assert done.returncode != 0
-    assert f"it is of level {LEVEL + 1}, and this version of cais knows levels up to {LEVEL}: restore it with a newer one" in done.stderr
+    assert f"it is at level {LEVEL + 1}, but this version of cais supports levels up to {LEVEL}: restore it with a newer version" in done.stderr
     assert not (cluster.path / "m9").exists()

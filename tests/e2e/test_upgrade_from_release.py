@@ -175,7 +175,7 @@ def test_a_directory_goes_back_until_the_level_rises(old, state):
     state.programs["m1"] = old
     state.start("m1")
     assert state.wait_end("m1") != 0
-    assert "its cluster has risen to a level" in state.log("m1").splitlines()[-1]
+    assert "the cluster has risen to a level" in state.log("m1").splitlines()[-1]
     restored = subprocess.run([old, "restore", state.path / "new.backup", state.path / "m2"], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=harness.HANG_S, env=harness.environment_for(old))
     assert restored.returncode != 0 and not (state.path / "m2").exists()
@@ -210,7 +210,7 @@ def test_an_older_manager_is_named_where_its_records_are_missing(cluster):
     asked = subprocess.run([NEW, "audit", "--json", "--dir", cluster.path / "m1"], stdin=subprocess.DEVNULL, capture_output=True,
                            text=True, timeout=harness.HANG_S, check=True)
     assert [json.loads(line)["requestParameters"]["clusterName"] for line in asked.stdout.splitlines()] == ["new"]
-    assert "manager m3 does not answer" in asked.stderr
+    assert "manager m3 is not responding" in asked.stderr
     for name in ("m3", "m1"):
         replace(cluster, name, NEW)
     harness.wait_until("the level rises", lambda: listed(cluster)["level"] > 1)

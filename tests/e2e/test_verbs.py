@@ -81,7 +81,7 @@ STEPS = [tuple(part.strip() for part in line.split(":", 1)) for line in SCRIPT.s
 def walk(*verb):
     """The help of each verb below this one, by its words."""
     text = harness.Lab.verb(*verb, "--help").stdout
-    if " VERB [OPTION...]" not in text.splitlines()[0]:
+    if " COMMAND [OPTION...]" not in text.splitlines()[0]:
         return {" ".join(verb): text}
     return {words: page for name in re.findall(r"^  ([a-z][a-z-]*) ", text, re.M) for words, page in walk(*verb, name).items()}
 
@@ -97,7 +97,7 @@ def has(page, flag):
 
 def test_the_tables_of_verbs_have_the_flags(pages):
     assert {verb for verb, page in pages.items() if not has(page, "--json")} == WITHOUT_RESULT
-    asking = {verb for verb, page in pages.items() if "directory of a manager" in " ".join(page.split()) and not verb.startswith("lab ")}
+    asking = {verb for verb, page in pages.items() if "local manager's directory" in " ".join(page.split()) and not verb.startswith("lab ")}
     assert {"zone list", "logs", "exec"} < asking
     assert [verb for verb in asking if not all(has(pages[verb], flag) for flag in ("--endpoint", "--profile", "--authority"))] == []
     assert set(pages) - WITHOUT_RESULT - NOT_RUN == {verb for verb, _ in STEPS}, "SCRIPT has a line for each verb"

@@ -124,7 +124,7 @@ def go_through(cluster, task, keys, meanwhile=lambda: None):
     assert not cluster.found()
 
     assert "this key does not open" in refused(cluster, "--disk-key", second)
-    assert "is enciphered: start this worker with its key" in refused_again(cluster)
+    assert "is encrypted: start this worker with its key" in refused_again(cluster)
     cluster.agent("--disk-key", second, "--old-disk-key", first)
     new = cluster.run("new")
     assert cluster.main_process(new) and not cluster.found()

@@ -23,6 +23,6 @@ def test_the_runtime_that_one_wants_is_tried_and_no_other(tmp_path):
     broken.write_text("#!/bin/sh\necho I start nothing >&2\nexit 1\n")
     broken.chmod(0o755)
     said, status = verdicts(tmp_path, "--oci-runtime", broken)
-    assert said["containers"][0] == "less" and said["containers"][1].startswith(f"{broken} starts none here: "), said
+    assert said["containers"][0] == "less" and said["containers"][1].startswith(f"{broken} cannot start containers here: "), said
     assert status == 0
     assert verdicts(tmp_path)[0]["containers"][0] == "ok"

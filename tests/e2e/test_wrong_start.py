@@ -25,14 +25,14 @@ def says(cluster, name, *words):
 def test_a_directory_has_one_master(cluster):
     new, m1 = cluster.path / "new", cluster.path / "m1"
     done = harness.Lab.verb("manager", "--dir", new, "--name", "new", "--zone", "a")
-    assert done.returncode != 0 and "holds no state to go on from" in done.stderr
+    assert done.returncode != 0 and "holds no state: use --bootstrap" in done.stderr
     assert not new.exists() or not list(new.iterdir())
 
     done = harness.Lab.verb("worker", "--dir", m1, "--name", "w1", "--zone", "a", "--address", cluster.host("w2"),
                             "--managers", cluster.api("m1"))
-    assert done.returncode != 0 and "is a manager's directory: give this worker another (--dir)" in done.stderr
+    assert done.returncode != 0 and "is a manager's directory: give this worker a different --dir" in done.stderr
     done = harness.Lab.verb("images", "list", "--dir", m1)
-    assert done.returncode != 0 and "this is no worker's directory" in done.stderr
+    assert done.returncode != 0 and "not a worker's directory" in done.stderr
     assert not (m1 / "images").exists() and not (m1 / "db").exists()
 
     done = harness.Lab.verb("manager", "--dir", m1)
@@ -51,7 +51,7 @@ def test_a_manager_that_joins_at_another_port(cluster, behind):
     cluster.start(name, *cluster.first_words(name, "b"), "--join", f"{cluster.host('m1')}:{cluster.port + behind}",
                   "--token-file", cluster.token_file())
     assert cluster.wait_end(name) != 0
-    says(cluster, name, "another protocol is spoken at that port", "--join wants the port of the managers among themselves")
+    says(cluster, name, "that port uses another protocol", "--join needs the managers' peer port")
 
 
 @pytest.mark.parametrize("behind", [0, 2])
@@ -59,7 +59,7 @@ def test_a_worker_that_is_given_another_port(cluster, behind):
     name = f"w{6 + behind}"
     cluster.worker(name, "--managers", f"{cluster.host('m1')}:{cluster.port + behind}", "--token-file",
                    cluster.path / "m1" / "worker.token")
-    says(cluster, name, "another protocol is spoken at that port", "--managers wants the managers' port for workers")
+    says(cluster, name, "that port uses another protocol", "--managers must use the managers' port for workers")
     cluster.kill_worker(name)
 
 

@@ -62,5 +62,5 @@ def test_a_fenced_zone_is_empty_at_once(lab):
     reasons = {task["stoppedReason"] for task in lab.client().describe_tasks(tasks=[t.arn for t in there])["tasks"]}
     assert reasons == {"The Availability Zone was fenced."}
     wait_until("all of it runs elsewhere", lambda: sum(lab.zones()) == 18 and lab.zones()[1] == 0)
-    assert "there is no worker in a zone" in operate(lab, "zone", "fence", "us-east-1x", fails=True)
+    assert "there are no workers in zone" in operate(lab, "zone", "fence", "us-east-1x", fails=True)
     operate(lab, "zone", "return", ZONES[1])

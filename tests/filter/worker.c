@@ -1,14 +1,14 @@
 /*
- * What a worker does to its packet filter, one step for each call, for tests/filter/run and the
- * benchmark `filter`. Messages come packed on standard input.
+ * Performs a worker's packet filter operations, one step per invocation, for tests/filter/run and
+ * the `filter` benchmark. Packed messages are read from standard input.
  *
- *   filter_worker                         fails, and says why, if this machine cannot filter
+ *   filter_worker                         fails with a reason if this machine cannot filter
  *   filter_worker DIR begin               the agent starts; its id is "own"
- *   filter_worker DIR map <Map            the map changes; prints the processor time that this took
- *   filter_worker DIR check               the agent's round by the clock
+ *   filter_worker DIR map <Map            the map changes; prints the CPU time that this took
+ *   filter_worker DIR check               the agent's periodic check
  *   filter_worker DIR up ID MODE PORT <Attachment     prints the task's network as JSON
  *   filter_worker DIR down ID
- *   filter_worker DIR end                 the node's listeners have ended
+ *   filter_worker DIR end                 the node's listeners have stopped
  */
 #include <stdio.h>
 #include <string.h>
@@ -40,14 +40,14 @@ static ProtobufCMessage *read_input(const ProtobufCMessageDescriptor *type)
     return message;
 }
 
-/* Of this process and its children, in the kernel too. */
-static long processor_us(void)
+/* Return the user and kernel CPU time of this process and its children. */
+static long cpu_time_us(void)
 {
-    static const int whose[] = {RUSAGE_SELF, RUSAGE_CHILDREN};
+    static const int targets[] = {RUSAGE_SELF, RUSAGE_CHILDREN};
     struct rusage usage;
     long sum = 0;
 
-    for (size_t i = 0; i < 2 && getrusage(whose[i], &usage) == 0; i++)
+    for (size_t i = 0; i < 2 && getrusage(targets[i], &usage) == 0; i++)
         sum += (usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) * 1000000 + usage.ru_utime.tv_usec +
                usage.ru_stime.tv_usec;
     return sum;
@@ -59,18 +59,18 @@ static int begin(const char *dir)
     int r = task_dir_init(dir);
 
     worker.worker_id = "own";
-    return r < 0 ? r : filter_begin(dir, &worker, true);
+    return r < 0 ? r : filter_enable(dir, &worker, true);
 }
 
 static int change_map(const char *dir)
 {
     scope(message_free) ProtobufCMessage *map = read_input(&network__map__descriptor);
-    long began_us = processor_us();
+    long began_us = cpu_time_us();
     int r = message_file_write(dir, "network-map", map);
 
     if (r == 0)
         r = filter_update(dir, (Network__Map *)map, false, &problem);
-    printf("%ld\n", processor_us() - began_us);
+    printf("%ld\n", cpu_time_us() - began_us);
     return r;
 }
 
@@ -94,7 +94,7 @@ static int up(const char *dir, const char *id, const char *mode, const char *por
         .containers = containers,
     };
     Supervise__Network *network;
-    int r = task_dir_make(dir, id);
+    int r = task_dir_create(dir, id);
 
     mapping.has_container_port = mapping.has_host_port = true;
     mapping.container_port = mapping.host_port = (int32_t)strtol(port, NULL, 10);
@@ -111,21 +111,21 @@ static int up(const char *dir, const char *id, const char *mode, const char *por
     return 0;
 }
 
-static int act(int argc, char **argv)
+static int run_command(int argc, char **argv)
 {
-    const char *dir = argv[1], *verb = argv[2];
+    const char *dir = argv[1], *command = argv[2];
 
-    if (!strcmp(verb, "begin"))
+    if (!strcmp(command, "begin"))
         return begin(dir);
-    if (!strcmp(verb, "map"))
+    if (!strcmp(command, "map"))
         return change_map(dir);
-    if (!strcmp(verb, "check"))
+    if (!strcmp(command, "check"))
         return filter_update(dir, NULL, true, &problem);
-    if (!strcmp(verb, "end"))
+    if (!strcmp(command, "end"))
         return filter_end_listeners(dir, &problem);
-    if (!strcmp(verb, "up") && argc == 6)
+    if (!strcmp(command, "up") && argc == 6)
         return up(dir, argv[3], argv[4], argv[5]);
-    if (!strcmp(verb, "down") && argc == 4)
+    if (!strcmp(command, "down") && argc == 4)
         return network_down(dir, argv[3]);
     exit(2);
 }
@@ -138,7 +138,7 @@ int main(int argc, char **argv)
         problem = filter_impaired();
         r = problem != NULL || !network_offers(ECS__NETWORK_MODE__VALUE__awsvpc, &problem);
     } else {
-        r = act(argc, argv);
+        r = run_command(argc, argv);
     }
     if (r != 0)
         fprintf(stderr, "%s\n", r < 0 ? strerror(-r) : problem);

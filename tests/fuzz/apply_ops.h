@@ -1,7 +1,7 @@
 /*
- * Commands out of bytes, for fuzzing apply and for its long random test: any body, filled by
- * descriptor. Members whose names we know get values that often make sense together (two
- * clusters, three workers, ten tasks), so that sequences of commands lead somewhere.
+ * Generates commands from bytes, for fuzzing apply and for its long random test. Any command body
+ * is filled in from its descriptor. Fields with known names get values that often fit together (two
+ * clusters, three workers, ten tasks), so that command sequences reach interesting states.
  */
 #pragma once
 
@@ -18,7 +18,7 @@
 struct source {
     const uint8_t *at;
     size_t left;
-    uint64_t service_seq; /* Last given. */
+    uint64_t service_seq; /* The last one generated. */
 };
 
 static inline uint8_t source_byte(struct source *source)
@@ -36,7 +36,8 @@ static inline bool name_has(const char *name, const char *part)
     return strstr(name, part) != NULL;
 }
 
-/* What Elastic Load Balancing calls things, of which there are few; NULL: it is none of them. */
+/* Return one of a few Elastic Load Balancing identifiers, or NULL if field `name` is not such a
+ * field. */
 static inline char *ops_balancing_text(const char *name, uint8_t byte)
 {
     static const char before[] = "arn:aws:elasticloadbalancing:us-east-1:000000000000:";
@@ -68,7 +69,7 @@ static inline char *ops_text(struct source *source, const char *name)
     char *found;
 
     if (byte == 255)
-        return mem_format("%0600d", 7); /* Longer than any name, and than any key. */
+        return mem_format("%0600d", 7); /* Longer than any name or key. */
     found = ops_balancing_text(name, byte);
     if (found)
         return found;
@@ -76,7 +77,7 @@ static inline char *ops_text(struct source *source, const char *name)
         return mem_format("arn:aws:ecs:us-east-1:000000000000:%s", resources[byte % 4]);
     if (strcmp(name, "resource_id") == 0)
         return mem_string(byte % 4 ? "service/default/web" : "service/default/api");
-    if (strcmp(name, "secret") == 0) /* Of an access key, whose id is as long as the next. */
+    if (strcmp(name, "secret") == 0) /* An access key's secret. The next case generates its id. */
         return mem_format("%040d", byte % 4);
     if (strcmp(name, "id") == 0 && byte >= 224)
         return mem_format("%020d", byte % 4);
@@ -93,7 +94,7 @@ static inline char *ops_text(struct source *source, const char *name)
     if (name_has(name, "service"))
         return mem_string(byte % 2 ? "web" : "api");
     if (strcmp(name, "suffix") == 0)
-        return mem_string("AbCdEf"); /* Of a secret: any other length is refused. */
+        return mem_string("AbCdEf"); /* A secret's suffix; any other length is refused. */
     if (name_has(name, "deployment_id"))
         return mem_string("ecs-svc/1000000000000000001");
     return mem_string(any[byte % 8]);
@@ -110,7 +111,7 @@ static inline uint64_t ops_number(struct source *source, const char *name)
     if (name_has(name, "task_seq"))
         return byte % 24;
     if (strcmp(name, "deployment_seq") == 0 && byte % 4)
-        return source->service_seq; /* As it is when a service has had no second deployment. */
+        return source->service_seq; /* They are equal until a service has a second deployment. */
     if (strcmp(name, "service_seq") == 0)
         return source->service_seq = byte % 16 ? 1 + byte % 2 : byte / 16;
     if (name_has(name, "worker_seq"))
@@ -163,7 +164,7 @@ static inline void ops_value(struct source *source, const ProtobufCFieldDescript
         *(ProtobufCMessage **)out = ops_message(source, field->descriptor, depth + 1);
         break;
     case PROTOBUF_C_TYPE_BYTES:
-        /* A secret's digest is as long as SHA-256 makes it; any other is refused. */
+        /* A secret's digest must have the length of SHA-256; any other is refused. */
         half = name_has(field->name, "secret") ? 32 : 1;
         *(ProtobufCBinaryData *)out = (ProtobufCBinaryData){half, mem_zeroed(1, half)};
         ((ProtobufCBinaryData *)out)->data[0] = source_byte(source) % 4;
@@ -196,7 +197,7 @@ static inline void ops_list(struct source *source, const ProtobufCFieldDescripto
     message_member(message, void *, field->offset) = items;
 }
 
-/* One of several members. */
+/* Maybe set a field of a oneof. */
 static inline void ops_choice(struct source *source, const ProtobufCFieldDescriptor *field,
                               int depth, ProtobufCMessage *message)
 {
@@ -223,7 +224,7 @@ static inline void ops_field(struct source *source, const ProtobufCFieldDescript
         ops_list(source, field, depth, message);
         return;
     }
-    /* A member of the command itself is nearly always there, one further in as often as not. */
+    /* The command's own fields are nearly always set, and nested ones half of the time. */
     if (source_byte(source) % (depth <= 2 ? 16 : 2) == 1)
         return;
     if (field->quantifier_offset && field->label == PROTOBUF_C_LABEL_OPTIONAL && !message_type &&
@@ -251,7 +252,7 @@ static inline void ops_pack(Command__Command *command, struct buffer *out)
     command__command__pack(command, buffer_extend(out, command__command__get_packed_size(command)));
 }
 
-static inline void ops_furnish_definition(const char *family, int host_port, struct buffer *out)
+static inline void ops_setup_definition(const char *family, int host_port, struct buffer *out)
 {
     Ecs__PortMapping mapping = ECS__PORT_MAPPING__INIT, *mappings[] = {&mapping};
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
@@ -276,7 +277,7 @@ static inline void ops_furnish_definition(const char *family, int host_port, str
     ops_pack(&command, out);
 }
 
-static inline void ops_furnish_worker(unsigned number, struct buffer *out)
+static inline void ops_setup_worker(unsigned number, struct buffer *out)
 {
     Command__RegisterWorker body = COMMAND__REGISTER_WORKER__INIT;
     Command__Command command = COMMAND__COMMAND__INIT;
@@ -291,7 +292,7 @@ static inline void ops_furnish_worker(unsigned number, struct buffer *out)
     ops_pack(&command, out);
 }
 
-static inline void ops_furnish_service(const char *name, struct buffer *out)
+static inline void ops_setup_service(const char *name, struct buffer *out)
 {
     Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
     Command__CreateService body = COMMAND__CREATE_SERVICE__INIT;
@@ -307,28 +308,29 @@ static inline void ops_furnish_service(const char *name, struct buffer *out)
     ops_pack(&command, out);
 }
 
-enum { OPS_FURNISH = 7 };
+enum { OPS_SETUP = 7 };
 
-/* The first commands of every history: workers 1 to 3 in "default", services web and api. */
-static inline void ops_furnish(unsigned step, struct buffer *out)
+/* Pack one of the setup commands that start every history: workers 1 to 3 in "default", services
+ * web and api. */
+static inline void ops_setup(unsigned step, struct buffer *out)
 {
     if (step < 3)
-        ops_furnish_worker(step + 1, out);
+        ops_setup_worker(step + 1, out);
     else if (step < 5)
-        ops_furnish_definition(step == 3 ? "web" : "api", step == 3 ? 0 : 8080, out);
+        ops_setup_definition(step == 3 ? "web" : "api", step == 3 ? 0 : 8080, out);
     else
-        ops_furnish_service(step == 5 ? "web" : "api", out);
+        ops_setup_service(step == 5 ? "web" : "api", out);
 }
 
-/* How often each body is wanted, in the order of the fields: tasks make up most of life. Of the
- * later ones there are secrets, parameters and scaling, and now and then any. */
+/* Choose a command body. `weights` is in field order and favours task commands. Among the later
+ * fields, secrets, parameters and scaling are favoured, and occasionally any field is chosen. */
 static inline const ProtobufCFieldDescriptor *ops_body(struct source *source)
 {
     static const char *const later[] = {"change_secret",  "change_secret",    "change_secret",
                                         "change_secret",  "change_parameter", "change_parameter",
                                         "change_scaling", "change_balancing", "change_discovery",
                                         "scale_service"};
-    static const uint8_t often[] = {1, 1, 1, 1, 1, 7, 3, 2, 3, 1, 5, 1, 16, 14, 3, 3, 2, 2, 1};
+    static const uint8_t weights[] = {1, 1, 1, 1, 1, 7, 3, 2, 3, 1, 5, 1, 16, 14, 3, 3, 2, 2, 1};
     const ProtobufCMessageDescriptor *type = &command__command__descriptor;
     unsigned at = source_byte(source) % 90u, row = 0;
 
@@ -336,12 +338,12 @@ static inline const ProtobufCFieldDescriptor *ops_body(struct source *source)
         return &type->fields[1 + source_byte(source) % (type->n_fields - 1)];
     if (at >= 68)
         return protobuf_c_message_descriptor_get_field_by_name(type, later[at - 68]);
-    while (row + 1 < sizeof often && at >= often[row])
-        at -= often[row++];
+    while (row + 1 < sizeof weights && at >= weights[row])
+        at -= weights[row++];
     return &type->fields[1 + row]; /* Field 0 is the time. */
 }
 
-/* The next command, packed into out. Now and then one byte of it is flipped. */
+/* Pack the next command into `out`. Occasionally one byte is corrupted. */
 static inline void ops_next(struct source *source, struct buffer *out)
 {
     Command__Command *command = (Command__Command *)mem_zeroed(1, sizeof *command);

@@ -1,5 +1,5 @@
-/* Sequences of commands, from bytes: apply never fails, the tables always agree with themselves,
- * a refusal changes nothing, and the same commands give the same tables. */
+/* Fuzzes sequences of commands: apply never fails, the tables stay consistent, a refusal changes
+ * nothing, and the same commands produce the same tables. */
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -12,12 +12,12 @@
 
 enum {
     COMMANDS_MAX = 64,
-    RAW = 0xee, /* First byte of an input that is one command as it stands. */
+    RAW = 0xee, /* An input that starts with this byte is one raw command. */
 };
 
 static struct env *env;
 
-/* Opened once, with the files unlinked at once: nothing is ever committed. */
+/* Open the environment once and unlink its files immediately; nothing is ever committed. */
 static void open_once(void)
 {
     char dir[] = "/tmp/fuzz-apply-XXXXXX", path[64];
@@ -41,7 +41,7 @@ static uint64_t hash_of(struct txn *txn)
     return hash;
 }
 
-static void must_agree(struct txn *txn)
+static void must_be_consistent(struct txn *txn)
 {
     char *text = NULL;
 
@@ -58,13 +58,13 @@ static void apply_one(struct txn *txn, uint64_t index, struct bytes command)
     uint64_t before = hash_of(txn);
 
     if (apply(txn, index, command, &changes, &result) == -ENOPKG)
-        return; /* As of a newer program: nothing else may fail. */
+        return; /* A command of a newer version. This is the only failure allowed. */
     must(result != NULL);
     if (result->problem) {
         must(changes.count == 0);
         must(hash_of(txn) == before);
     }
-    must_agree(txn);
+    must_be_consistent(txn);
     changes_fini(&changes);
     command__command_result__free_unpacked(result, NULL);
 }
@@ -76,9 +76,9 @@ static uint64_t run(const uint8_t *data, size_t len)
     struct source source = {.at = data, .left = len};
 
     must(env_write(env, &txn) == 0);
-    for (unsigned i = 0; i < COMMANDS_MAX && (i < OPS_FURNISH || source.left > 0); i++) {
-        if (i < OPS_FURNISH)
-            ops_furnish(i, &command);
+    for (unsigned i = 0; i < COMMANDS_MAX && (i < OPS_SETUP || source.left > 0); i++) {
+        if (i < OPS_SETUP)
+            ops_setup(i, &command);
         else
             ops_next(&source, &command);
         apply_one(txn, i + 1, (struct bytes){command.base, command.len});

@@ -1,5 +1,5 @@
-/* A backup's file, from bytes: verifying it and restoring it end in a result, and nothing but a
- * whole one becomes a state. The digest is made to fit, so that what is inside is reached. */
+/* Fuzzes backup files: verify and restore must return a result, and only an intact backup may
+ * become a state. The digest is fixed up so that the fuzzer reaches the contents. */
 #include <openssl/evp.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -20,8 +20,8 @@ enum { HEADER = 13 + 4, FRAME = 8, DIGEST = 32 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* The frames' checksums, as far as their lengths lead. */
-static void fit(uint8_t *file, size_t size)
+/* Fix up the frames' checksums, as far as their lengths are valid, and the digest. */
+static void fix_checksums(uint8_t *file, size_t size)
 {
     size_t at = HEADER;
 
@@ -46,7 +46,7 @@ static void remove_in(const char *dir, const char *name)
     free(path);
 }
 
-static void verify_as_it_is(const uint8_t *data, size_t size)
+static void verify_unmodified(const uint8_t *data, size_t size)
 {
     struct backup_report report;
     int fd = memfd_create("backup", MFD_CLOEXEC);
@@ -57,7 +57,7 @@ static void verify_as_it_is(const uint8_t *data, size_t size)
     close(fd);
 }
 
-static void restore_made_to_fit(const uint8_t *data, size_t size)
+static void restore_with_fixed_checksums(const uint8_t *data, size_t size)
 {
     char dir[] = "/dev/shm/fuzz-backup-XXXXXX";
     uint8_t *file = mem_zeroed(1, HEADER + size + DIGEST);
@@ -70,7 +70,7 @@ static void restore_made_to_fit(const uint8_t *data, size_t size)
     memcpy(file, "CAISBAK\n\0\0\0\1\4blue", HEADER);
     memcpy(file + HEADER, data, size);
     size += HEADER + DIGEST;
-    fit(file, size);
+    fix_checksums(file, size);
     must(mkdtemp(dir) != NULL && fd >= 0 && write(fd, file, size) == (ssize_t)size);
     state = mem_format("%s/state", dir);
     r = backup_restore(fd, dir, (struct bytes){0}, storage_check_restored, &report);
@@ -88,7 +88,7 @@ static void restore_made_to_fit(const uint8_t *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    verify_as_it_is(data, size);
-    restore_made_to_fit(data, size);
+    verify_unmodified(data, size);
+    restore_with_fixed_checksums(data, size);
     return 0;
 }

@@ -1,5 +1,5 @@
-/* Any request line becomes a canonical request of its own lines, and the same one again when it is
- * sent as the canonical query has it. */
+/* Any request line must yield a canonical request with the expected number of lines, and
+ * canonicalizing the canonical query again must not change it. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,8 +23,8 @@ static void canonical_of(const char *uri, struct buffer *out)
     canonical_request(&parts, &request, out);
 }
 
-/* The canonical query behind a path without anything. Gives. */
-static char *again(const char *canonical)
+/* Return a URI of "/" with the canonical query. The caller frees the result. */
+static char *uri_from_canonical(const char *canonical)
 {
     const char *query = strchr(strchr(canonical, '\n') + 1, '\n') + 1;
     size_t len = strcspn(query, "\n");
@@ -48,9 +48,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < first.len; i++)
         lines += first.base[i] == '\n';
     must(lines == 6);
-    sorted = again(buffer_text(&first));
+    sorted = uri_from_canonical(buffer_text(&first));
     canonical_of(sorted, &second);
-    same = again(buffer_text(&second));
+    same = uri_from_canonical(buffer_text(&second));
     must(strcmp(sorted, same) == 0);
     free(uri);
     free(sorted);

@@ -1,5 +1,5 @@
-/* Any CBOR as the request of any operation: read or refused with a text; and what is read comes
- * back from its own CBOR. */
+/* Any CBOR, as the request of any operation, must be parsed or refused with an error message. A
+ * parsed request must parse again after being printed as CBOR. */
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
@@ -8,7 +8,7 @@
 
 enum {
     SHORT = 16384
-}; /* No more than a request may hold, with the empty lists that are printed. */
+}; /* Small enough for a request, even with the empty lists that printing adds. */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

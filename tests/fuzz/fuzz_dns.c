@@ -1,5 +1,4 @@
-/* Any bytes as a question by DNS: an answer that can be read, and no longer than allowed, or none.
- */
+/* Any bytes as a DNS query must get either no answer or a parsable one within the size limit. */
 #include <ldns/ldns.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -9,7 +8,7 @@
 #include "server/api/state/tables_write.h"
 #include "server/manager/controllers/dns_answer.h"
 
-static struct dns_oracle *oracle;
+static struct dns_answerer *oracle;
 
 static void fill(struct env *env)
 {
@@ -58,7 +57,7 @@ static void open_once(void)
     must(mkdtemp(dir) != NULL);
     must(env_open(dir, (size_t)16 << 20, table_names, TABLE_COUNT, &env) == 0);
     fill(env);
-    oracle = dns_oracle_new(env);
+    oracle = dns_answerer_new(env);
     snprintf(path, sizeof path, "%s/data.mdb", dir);
     unlink(path);
     snprintf(path, sizeof path, "%s/lock.mdb", dir);
@@ -76,7 +75,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     must(dns_answer(oracle, 1, (struct bytes){data, len}, DNS_UDP_BYTES, &out) == 0);
     if (out.len == 0)
         return 0;
-    must(out.len <= DNS_UDP_MOST);
+    must(out.len <= DNS_UDP_MAX);
     must(ldns_wire2pkt(&answer, out.base, out.len) == LDNS_STATUS_OK);
     must(ldns_pkt_qr(answer) && ldns_pkt_id(answer) == (data[0] << 8 | data[1]));
     ldns_pkt_free(answer);

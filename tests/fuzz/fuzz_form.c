@@ -1,5 +1,5 @@
-/* Any form as the request of any operation: read or refused with a text, and what is read prints as
- * XML. */
+/* Any form, as the request of any operation, must be parsed or refused with an error message. A
+ * parsed request must print as XML. */
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"

@@ -1,4 +1,5 @@
-/* Any bytes, cut anywhere: frames come out the same as uncut, and none exceeds its limit. */
+/* Any bytes must yield the same frames however they are split, and no frame may exceed the
+ * limit. */
 #include <stdint.h>
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /*
- * Any bytes into the server's side of a gRPC connection, in pieces, while the clock runs: no
- * must, no leak, no touch of what is gone. The first byte chooses the size of the pieces and
- * whether calls are answered at once, later, or after the session is gone. The preface of
- * HTTP/2 comes first: nobody guesses that.
+ * Feeds any bytes, in pieces, to the server side of a gRPC connection while the clock advances: no
+ * failed assertion, leak or use after free. The first byte selects the piece size and whether calls
+ * are answered immediately, later, or after the session is freed. The HTTP/2 preface is sent first,
+ * because the fuzzer would never guess it.
  */
 #include <stdint.h>
 #include <string.h>
@@ -15,7 +15,7 @@ enum { HELD_MAX = 64, ROUNDS_MAX = 64 };
 struct owner {
     struct grpc_call *held[HELD_MAX];
     size_t held_count;
-    unsigned manner;
+    unsigned reply_mode;
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -28,19 +28,19 @@ static void end_call(struct grpc_call *call, struct bytes message)
         grpc_fail(call, GRPC_UNIMPLEMENTED, "an even message");
 }
 
-static void called(void *context, struct grpc_call *call, const char *path, struct bytes message)
+static void on_call(void *context, struct grpc_call *call, const char *path, struct bytes message)
 {
     struct owner *owner = context;
 
     must(path[0] == '/' || path[0] == '*');
     must(!grpc_call_is_gone(call));
-    if (owner->manner == 0 || owner->held_count == HELD_MAX)
+    if (owner->reply_mode == 0 || owner->held_count == HELD_MAX)
         end_call(call, message);
     else
         owner->held[owner->held_count++] = call;
 }
 
-static void answered(void *context)
+static void on_reply(void *context)
 {
     (void)context;
 }
@@ -52,8 +52,8 @@ static void end_held(struct owner *owner)
     owner->held_count = 0;
 }
 
-/* Let the session say what it has to say, as long as it is not too long. */
-static void listen_to(struct http2 *http2)
+/* Drain the session's output, up to ROUNDS_MAX pieces. */
+static void drain_output(struct http2 *http2)
 {
     struct bytes bytes;
 
@@ -65,9 +65,9 @@ static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct owner owner = {.manner = size > 0 ? data[0] % 3u : 0};
+    struct owner owner = {.reply_mode = size > 0 ? data[0] % 3u : 0};
     const struct grpc_session_owner session_owner = {
-        .called = called, .answered = answered, .context = &owner};
+        .called = on_call, .answered = on_reply, .context = &owner};
     struct grpc_session *session = grpc_session_new(&session_owner);
     struct http2 *http2 = grpc_session_http2(session);
     size_t step = size > 0 ? 1 + (size_t)data[0] * 4 : 1;
@@ -79,9 +79,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         if (http2_receive(http2, piece) < 0)
             break;
-        grpc_session_move(session, now_ms);
-        listen_to(http2);
-        if (owner.manner == 1)
+        grpc_session_process(session, now_ms);
+        drain_output(http2);
+        if (owner.reply_mode == 1)
             end_held(&owner);
     }
     grpc_session_free(session);

@@ -1,4 +1,5 @@
-/* Any bytes as a certificate, as a request, and as PEM of either: nobody, or somebody whole. */
+/* Any bytes as a certificate, a certificate request, or the PEM of either must yield no identity or
+ * a fully valid one. */
 #include <openssl/err.h>
 #include <openssl/x509.h>
 #include <stdint.h>
@@ -10,7 +11,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void look_at(const struct identity *identity)
+static void check_identity(const struct identity *identity)
 {
     must(identity_cluster_is_valid(identity->cluster));
     must(identity->id != 0);
@@ -27,10 +28,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char key[IDENTITY_KEY_CHARS + 1];
 
     if (certificate && identity_of(certificate, &identity) == 0)
-        look_at(&identity);
+        check_identity(&identity);
     X509_free(certificate);
     if (identity_of_pem((struct bytes){data, size}, &identity) == 0)
-        look_at(&identity);
+        check_identity(&identity);
     (void)identity_pem_digest((struct bytes){data, size}, digest);
     if (authority_request_key((struct bytes){data, size}, key) == 0)
         must(strlen(key) == IDENTITY_KEY_CHARS);

@@ -1,5 +1,5 @@
-/* Notes of a journal, from bytes: a batch that is whole, of whatever content. A manager begins with
- * it, or does not begin; nothing else. */
+/* Fuzzes journal records: an intact batch with arbitrary content. A manager must either start with
+ * it or refuse to start. */
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -13,8 +13,8 @@
 
 enum {
     MAP_BYTES = 4 << 20,
-    ROOM = 1 << 16,
-    SECOND_TRANSACTION = 2, /* The first one has made the databases. */
+    JOURNAL_CAPACITY = 1 << 16,
+    SECOND_TRANSACTION = 2, /* The first one created the databases. */
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -30,16 +30,16 @@ static void write_batch(const char *dir, const uint8_t *data, size_t size)
     close(fd);
 }
 
-static void begin(const char *dir)
+static void start_from(const char *dir)
 {
     scope(env_free) struct env *env = NULL;
     scope(txn_abort) struct txn *txn = NULL;
-    struct log_secured secured;
+    struct log_journaled secured;
     uint64_t first, last;
 
     if (env_open(dir, MAP_BYTES, table_names, TABLE_COUNT, &env) < 0)
         return;
-    (void)log_secured_get(env, &secured);
+    (void)log_journaled_get(env, &secured);
     if (env_write(env, &txn) == 0)
         (void)log_bounds(txn, &first, &last);
 }
@@ -53,10 +53,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     must(mkdtemp(dir) != NULL);
     must(env_open(dir, MAP_BYTES, table_names, TABLE_COUNT, &env) == 0);
-    must(env_journal(env, ROOM) == 0);
+    must(env_journal_enable(env, JOURNAL_CAPACITY) == 0);
     env_free(env);
     write_batch(dir, data, size);
-    begin(dir);
+    start_from(dir);
     must(env_remove(dir) == 0);
     return 0;
 }

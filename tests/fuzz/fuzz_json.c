@@ -1,6 +1,6 @@
 /*
- * Any bytes as the body of a request: refused with a problem, or read into a message that prints
- * as JSON which reads back as the same JSON.
+ * Any bytes as a request body must be refused with a problem, or parsed into a message that
+ * round-trips through JSON.
  */
 #include <string.h>
 

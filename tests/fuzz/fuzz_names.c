@@ -1,5 +1,5 @@
-/* Any bytes as a task's query, and as the answer of a manager or an outside server: what the worker
- * makes of them answers that query, and is no longer than allowed. */
+/* Any bytes as a task's DNS query, and as the answer of a manager or an upstream server: the
+ * worker's reply must match that query and stay within the size limit. */
 #include "proto/base/must.h"
 #include "server/worker/network/names/dns_reply.h"
 
@@ -23,7 +23,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         must_answer(&query, &out);
     }
     if (dns_query_of_answer(message, &query)) {
-        dns_reply_write(&(struct dns_reply){.query = &query, .answer = message, .turn = len}, &out);
+        dns_reply_write(&(struct dns_reply){.query = &query, .answer = message, .rotation = len},
+                        &out);
         must_answer(&query, &out);
     }
     return 0;

@@ -1,4 +1,4 @@
-/* Whatever a peer sends, in whatever state: the node takes it or refuses it, and goes on. */
+/* Whatever a peer sends, in any state, the node must accept or refuse it and continue. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +18,7 @@ enum {
     KEEP_ENTRIES = 4,
 };
 
-/* What the bytes choose. */
+/* The fuzz input, consumed to make choices. */
 struct source {
     const uint8_t *at;
     size_t left;
@@ -29,7 +29,8 @@ struct world {
     struct raft_node *node;
     struct txn *txn;
     uint64_t now_ms;
-    uint64_t committed, term, round; /* The highest seen; the newest read. */
+    /* The highest commit index and term seen, and the latest read round. */
+    uint64_t committed, term, round;
 };
 
 static const char *const records[MEMBERS] = {"m1 a h1 3 2 1 -", "m2 b h2 3 2 1 -",
@@ -37,7 +38,7 @@ static const char *const records[MEMBERS] = {"m1 a h1 3 2 1 -", "m2 b h2 3 2 1 -
 static struct member members[MEMBERS] = {{.id = 1, .role = MEMBER_VOTER},
                                          {.id = 2, .role = MEMBER_VOTER},
                                          {.id = 3, .role = MEMBER_VOTER}};
-static struct raft_buffer configurations[CONFIGURATIONS]; /* Any of them may come. */
+static struct raft_buffer configurations[CONFIGURATIONS]; /* Frames may carry any of these. */
 static struct env *env;
 
 static void encode_configurations(void)
@@ -52,7 +53,7 @@ static void encode_configurations(void)
     raft_node_configuration_encode(others, MEMBERS, &configurations[3]);
 }
 
-/* Opened once, with the files unlinked at once: nothing is ever committed. */
+/* Open the environment once and unlink its files immediately; nothing is ever committed. */
 static void open_once(void)
 {
     char dir[] = "/dev/shm/fuzz-peer-XXXXXX", path[64];
@@ -79,7 +80,7 @@ static uint8_t byte(struct source *source)
     return *source->at++;
 }
 
-/* A number near one that matters, or an absurd one. */
+/* Return a number close to `near`, or an extreme one. */
 static uint64_t number(struct source *source, uint64_t near)
 {
     uint8_t choice = byte(source);
@@ -89,14 +90,14 @@ static uint64_t number(struct source *source, uint64_t near)
     return choice < 0xf0 ? choice & 0xf : UINT64_MAX - (choice & 0xf);
 }
 
-static void sent(void *context, uint64_t to, const Peer__PeerFrame *frame)
+static void on_send(void *context, uint64_t to, const Peer__PeerFrame *frame)
 {
     (void)context;
     must(to != 1);
     must(peer__peer_frame__get_packed_size(frame) > 0);
 }
 
-/* A configuration, or whatever comes. */
+/* Return a valid configuration or raw input bytes. */
 static ProtobufCBinaryData configuration(struct source *source)
 {
     uint8_t choice = byte(source);
@@ -256,7 +257,7 @@ static void receive_ping(struct world *world, Peer__PeerFrame *frame)
     receive(world, frame);
 }
 
-/* Kinds that are not Raft's: they are for others. */
+/* Send a frame kind that is not Raft's and is meant for other modules. */
 static void receive_other(struct world *world, Peer__PeerFrame *frame)
 {
     static const Peer__PeerFrame__BodyCase kinds[] = {
@@ -268,12 +269,12 @@ static void receive_other(struct world *world, Peer__PeerFrame *frame)
     };
 
     frame->body_case = kinds[byte(&world->source) % (sizeof kinds / sizeof *kinds)];
-    must(raft_node_receive(world->node, frame) == 0); /* Without a look into them. */
+    must(raft_node_receive(world->node, frame) == 0); /* It must not inspect the body. */
 }
 
 /* ---- the turn */
 
-/* Outcomes are fine, whichever; failures are not. */
+/* Run a random management operation. Any outcome is fine, but not an error. */
 static void manage(struct world *world)
 {
     uint8_t what = byte(&world->source);
@@ -297,12 +298,12 @@ static void manage(struct world *world)
         must(raft_node_transfer(world->node, what & 0x80 ? 0 : id) >= 0);
         return;
     case 5:
-        raft_node_hold(world->node,
-                       what & 0x80 ? UINT64_MAX : raft_node_applied_index(world->node));
+        raft_node_retain_after(world->node,
+                               what & 0x80 ? UINT64_MAX : raft_node_applied_index(world->node));
         return;
     case 6:
         index = number(&world->source, raft_node_last_index(world->node));
-        must(raft_node_installs(world->node, index, 1, &installs) == 0);
+        must(raft_node_may_install(world->node, index, 1, &installs) == 0);
         return;
     default:
         if (raft_node_snapshot_wanted(world->node, &leader, &index))
@@ -318,7 +319,7 @@ static void submit(struct world *world)
 
     must(raft_node_submit(world->node, &command, 1, &index) >= 0);
     must(raft_node_read(world->node, &world->round, &index) >= 0);
-    raft_node_tell_commit(world->node, 2, raft_node_commit_index(world->node));
+    raft_node_notify_commit(world->node, 2, raft_node_commit_index(world->node));
 }
 
 static void act(struct world *world)
@@ -353,8 +354,8 @@ static void apply(struct world *world)
     must(r == RAFT_NODE_NONE);
 }
 
-/* What holds whatever has come. */
-static void look(struct world *world)
+/* Check the invariants that hold whatever was received. */
+static void check_invariants(struct world *world)
 {
     const struct raft_node *node = world->node;
     uint64_t index;
@@ -386,7 +387,7 @@ static void turn(struct world *world)
     must(raft_node_tick(world->node) == 0);
     apply(world);
     must(raft_node_end(world->node) == 0);
-    look(world);
+    check_invariants(world);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -401,7 +402,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         .heartbeat_ms = 50,
         .seed = 1,
         .keep_entries = KEEP_ENTRIES,
-        .send = sent,
+        .send = on_send,
     };
 
     open_once();

@@ -1,4 +1,5 @@
-/* Any text is an expression or has a problem with a column, and matching ends, with one answer. */
+/* Any string must parse as an expression or fail with a column number. Matching must terminate and
+ * be deterministic. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,7 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     mem_must_have(text);
     memcpy(text, data, size);
     text[size] = '\0';
-    if (query_parse(text, &query, &problem) == QUERY_WRONG) {
+    if (query_parse(text, &query, &problem) == QUERY_INVALID) {
         must(sscanf(problem, "column %u: expected ", &column) == 1); /* NOLINT(cert-err34-c) */
         must(column >= 1 && column <= size + 1);
     } else {

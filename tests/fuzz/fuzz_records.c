@@ -1,4 +1,4 @@
-/* Whatever is in the files of an audit trail, a search finds events in it or none, and ends. */
+/* Whatever an audit trail's files contain, a search must terminate, with or without events. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -21,14 +21,14 @@ static void search(struct bytes line, const char *key, const char *value)
     request.n_lookup_attributes = *key != '\0';
     request.lookup_attributes = &list;
     lookup_begin(&lookup, &request);
-    lookup_take(&lookup, line);
-    lookup_take(&lookup, line);
+    lookup_add_line(&lookup, line);
+    lookup_add_line(&lookup, line);
     lookup_end(&lookup, (Cloudtrail__LookupEventsResponse *)response);
     must(protobuf_c_message_get_packed_size(response) <= 8 * line.len + 4096);
     message_free(response);
 }
 
-/* With the beginning of a record, without which hardly an input gets far. */
+/* Also try the input after a valid record prefix, without which few inputs get far. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char head[] = RECORD_HEAD "01a2a92c-e164-7988-b6f4-4fde2399d9ac\",";

@@ -1,5 +1,5 @@
-/* Any path, query and body as a request of REST-JSON: it matches or not, and is read or refused
- * with a text. */
+/* Any path, query and body as a REST-JSON request: if it matches, it must be parsed or refused with
+ * an error message. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

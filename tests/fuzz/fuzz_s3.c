@@ -1,5 +1,5 @@
-/* Any bytes as a request for S3, as a body that says what is needed, and as one in chunks. What is
- * passed on is again what was judged. */
+/* Fuzzes S3 requests, bodies that are parsed for authorization, and chunked bodies. The forwarded
+ * request must be the one that was authorized. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -37,7 +37,7 @@ static bool is_same(const char *one, const char *other)
     return one == other || (one && other && strcmp(one, other) == 0);
 }
 
-/* The store, which reads what it is sent, must take it for the same bucket and key. */
+/* The store parses the forwarded URI itself, and must find the same bucket and key. */
 static void read_again(const struct http_request *http, const struct s3_request *request)
 {
     struct http_request again = *http;
@@ -64,7 +64,7 @@ static void read_body(const struct http_request *http, struct bytes bytes)
     int r = s3_body_open(http, &signing, &body, &refusal);
 
     while (r == 0 && bytes.len > 0) {
-        r = s3_body_take(body, &bytes, &out, &refusal);
+        r = s3_body_feed(body, &bytes, &out, &refusal);
         passed += r == 0 ? out.len : 0;
         must(passed < 20);
     }
@@ -76,8 +76,8 @@ static void read_body(const struct http_request *http, struct bytes bytes)
     s3_body_free(body);
 }
 
-/* The first byte chooses; then come the URI, a source to copy from, and the body, between newlines.
- */
+/* The first byte selects the method and payload type. The URI, the copy source and the body follow,
+ * separated by newlines. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const payloads[] = {"UNSIGNED-PAYLOAD", "STREAMING-UNSIGNED-PAYLOAD-TRAILER",
@@ -104,7 +104,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         must(refusal.text && *refusal.text);
     else {
         read_again(&http, &request);
-        if (request.row->collects)
+        if (request.row->buffers_body)
             s3_read_body(&request, (struct bytes){body, strlen(body)}, "us-east-1", &refusal);
     }
     s3_refusal_fini(&refusal);

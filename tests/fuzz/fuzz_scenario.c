@@ -1,5 +1,5 @@
-/* Any bytes as a scenario: it is refused with a line, or it makes a report. As an earlier report
- * they are refused, or compared with. */
+/* Any bytes as a scenario must be refused with a line number, or produce a report. As an earlier
+ * report, they must be refused or be usable for comparison. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -11,11 +11,11 @@
 /* earlier: NULL for none. */
 static void report_on(const struct scenario *scenario, const char *about, const json_t *earlier)
 {
-    const struct account account = {0};
+    const struct timeline account = {0};
     const struct watched watched = {0};
     json_t *report = report_begin(&(struct report_subject){.version = "1", .command = "run"});
     json_t *result = result_of(
-        &(struct playing){"a.lab", about, "run", scenario, &account, &watched, PLAYING_WHOLE});
+        &(struct scenario_run){"a.lab", about, "run", scenario, &account, &watched, RUN_COMPLETE});
     scope(buffer_fini) struct buffer out = {0};
 
     if (earlier) {

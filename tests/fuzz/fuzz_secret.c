@@ -1,6 +1,6 @@
 /*
- * Any text as a valueFrom: its parts say the same when they are put together again. And as base64:
- * refused, or bytes that give the same text.
+ * Any string as a valueFrom must parse to the same parts after they are joined again. As base64, it
+ * must be refused or round-trip.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "proto/base/must.h"
 #include "proto/task/secret.h"
 
-static void must_agree(const char *text)
+static void must_round_trip(const char *text)
 {
     scope(secret_reference_fini) struct secret_reference first = {0}, again = {0};
     scope(text_free) char *arn = NULL;
@@ -37,7 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     scope(text_free) char *text = mem_format("%.*s", (int)size, size ? (const char *)data : "");
     scope(buffer_fini) struct buffer bytes = {0}, again = {0};
 
-    must_agree(text);
+    must_round_trip(text);
     if (!base64_read(text, &bytes))
         return 0;
     base64_append((struct bytes){bytes.base, bytes.len}, &again);

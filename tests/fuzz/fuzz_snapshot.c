@@ -1,5 +1,5 @@
-/* Chunks of an image, from bytes: every one ends in a result, and the writer goes on to none after
- * a bad one. The first two bytes of each stretch are its length; its checksum is made to fit. */
+/* Fuzzes snapshot chunks: each write must return a result, and writing stops after a bad chunk. The
+ * first two bytes of each chunk are its length; its checksum is computed to match. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char dir[] = "/tmp/fuzz-snapshot-XXXXXX";
     struct snapshot_writer *writer = NULL;
-    struct env *image = NULL;
+    struct env *restored = NULL;
     int r = 0;
 
     must(mkdtemp(dir) != NULL);
@@ -43,8 +43,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     must(r >= 0);
     if (r == 0)
-        must(snapshot_finish(writer, &image) >= 0);
-    env_free(image);
+        must(snapshot_finish(writer, &restored) >= 0);
+    env_free(restored);
     snapshot_writer_free(writer);
     return 0;
 }

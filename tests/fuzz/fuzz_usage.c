@@ -1,4 +1,5 @@
-/* Whatever a worker says its tasks use, the leader sorts it, sums it up and tells it in frames. */
+/* Whatever task usage a worker reports, the leader must be able to sort it, sum it and fit it into
+ * frames. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -14,7 +15,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void drop(const char *dir, const char *name)
+static void unlink_in(const char *dir, const char *name)
 {
     char path[64];
 
@@ -22,7 +23,7 @@ static void drop(const char *dir, const char *name)
     must(unlink(path) == 0);
 }
 
-/* Of an installation in which nothing has happened yet; its files are gone once they are open. */
+/* Return the tables of an empty installation. Its files are unlinked once open. */
 static struct env *tables(void)
 {
     static struct env *env;
@@ -31,8 +32,8 @@ static struct env *tables(void)
     if (!env) {
         must(mkdtemp(dir) != NULL);
         must(env_open(dir, 1 << 20, table_names, TABLE_COUNT, &env) == 0);
-        drop(dir, "data.mdb");
-        drop(dir, "lock.mdb");
+        unlink_in(dir, "data.mdb");
+        unlink_in(dir, "lock.mdb");
         must(rmdir(dir) == 0);
     }
     return env;
@@ -40,15 +41,15 @@ static struct env *tables(void)
 
 static void top(struct usages *usages, bool containers)
 {
-    Ask__Question question = ASK__QUESTION__INIT;
-    Ask__Top asked = ASK__TOP__INIT;
+    Ask__Question query = ASK__QUESTION__INIT;
+    Ask__Top top_request = ASK__TOP__INIT;
     Ask__Usages *found;
 
-    asked.containers = containers;
-    question.what_case = ASK__QUESTION__WHAT_TOP;
-    question.top = &asked;
-    must(usages_top(usages, tables(), &question, 1500, &found) == 0);
-    for (size_t i = 0; i < found->n_lines; i++) /* A thousand of them are a frame. */
+    top_request.containers = containers;
+    query.what_case = ASK__QUESTION__WHAT_TOP;
+    query.top = &top_request;
+    must(usages_top(usages, tables(), &query, 1500, &found) == 0);
+    for (size_t i = 0; i < found->n_lines; i++) /* A thousand lines must fit in a frame. */
         must(ask__usage_line__get_packed_size(found->lines[i]) < LIMIT_FRAME_BYTES / 1000);
     ask__usages__free_unpacked(found, NULL);
 }

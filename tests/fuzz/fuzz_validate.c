@@ -1,6 +1,6 @@
 /*
- * Any JSON as the request of any operation: let through or refused with a text, and a task
- * definition that is let through has a size.
+ * Any JSON, as the request of any operation, must be accepted or refused with an error message. An
+ * accepted task definition must have a size.
  */
 #include <stdlib.h>
 

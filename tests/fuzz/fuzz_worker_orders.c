@@ -1,4 +1,5 @@
-/* Whatever a manager answers to a Pull, the worker decides, composes and carries on. */
+/* Whatever response a manager sends to a Pull, the worker must make a plan, build the specs and
+ * continue. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -30,7 +31,7 @@ static void spec_source(const struct agent_action *action)
     char *problem = NULL;
 
     spec_limits(&in, &limits);
-    if (spec_make(&in, &spec, &problem) == 0) {
+    if (spec_build(&in, &spec, &problem) == 0) {
         must(spec->n_containers > 0);
         supervise__spec__free_unpacked(spec, NULL);
     } else {
@@ -39,15 +40,15 @@ static void spec_source(const struct agent_action *action)
     free(problem);
 }
 
-static void obey(struct agent *agent, const Worker__PullResponse *response)
+static void handle_orders(struct agent *agent, const Worker__PullResponse *response)
 {
     struct agent_plan plan = {0};
 
     agent_decide(agent, agent_pull(agent), response, &plan);
     for (size_t i = 0; i < plan.count; i++)
-        if (plan.actions[i].verb == AGENT_START)
+        if (plan.actions[i].kind == AGENT_START)
             spec_source(&plan.actions[i]);
-    agent_carry_out(agent, &plan, 1);
+    agent_apply_plan(agent, &plan, 1);
     agent_plan_fini(&plan);
 }
 
@@ -71,7 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     agent = agent_new(0);
     for (int i = 0; i < 3; i++) {
-        obey(agent, response);
+        handle_orders(agent, response);
         report(agent);
         response->complete = !response->complete;
     }

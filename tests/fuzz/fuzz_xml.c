@@ -1,5 +1,5 @@
-/* Any answer of any operation as XML, in both dialects: each element begins and ends as it should,
- * and its name is one. */
+/* Any response of any operation must print as well-formed XML with valid element names, in both
+ * dialects. */
 #include <ctype.h>
 #include <string.h>
 
@@ -10,12 +10,13 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { DEEPEST = 128 };
+enum { DEPTH_MAX = 128 };
 
-/* Reads the elements from here on until one ends that began outside. */
+/* Check elements from `at` up to the closing tag of the enclosing element, and return that
+ * position. */
 static const char *check_elements(const char *at, unsigned depth)
 {
-    must(depth < DEEPEST);
+    must(depth < DEPTH_MAX);
     while (*(at += strcspn(at, "<")) && at[1] != '/') {
         const char *name = at + 1;
         size_t len = strcspn(name, ">");

@@ -1,7 +1,7 @@
 /*
- * Runs a fuzz target without libFuzzer: upon its corpus, and upon what a few thousand small changes
- * make of it, always the same. So every run of the tests has a look at each target, built as the
- * rest is; tests/run --fuzz goes on where this ends.
+ * Runs a fuzz target without libFuzzer, on its corpus and on a few thousand deterministic mutations
+ * of it. So every test run exercises each target, built like the other tests; tests/run --fuzz does
+ * the longer fuzzing.
  *
  * Usage: TARGET RUNS CORPUS
  */
@@ -18,8 +18,8 @@
 
 enum {
     SEED_BYTES = 1 << 16,
-    CHANGES_MOST = 8,
-    GROWTH_MOST = 64,
+    MUTATIONS_MAX = 8,
+    GROWTH_MAX = 64,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -46,7 +46,7 @@ static void add_seed(struct seeds *seeds, const char *path)
     seeds->items[seeds->count++] = seed;
 }
 
-/* In the order of their names, so that each run is the same. */
+/* Read the files in name order, so that runs are reproducible. */
 static void read_corpus(const char *path, struct seeds *out)
 {
     struct dirent **entries = NULL;
@@ -62,7 +62,7 @@ static void read_corpus(const char *path, struct seeds *out)
     free(entries);
 }
 
-static void change(struct buffer *input, struct rng *rng)
+static void mutate(struct buffer *input, struct rng *rng)
 {
     size_t at = input->len > 0 ? rng_below(rng, input->len) : 0;
     uint8_t *bytes = input->base;
@@ -74,18 +74,18 @@ static void change(struct buffer *input, struct rng *rng)
     case 1:
         bytes[at] = (uint8_t)rng_below(rng, 256);
         break;
-    case 2: /* The end is missing, or a part. */
+    case 2: /* Delete a range. */
         memmove(bytes + at, bytes + at + (input->len - at) / 2,
                 input->len - at - (input->len - at) / 2);
         input->len -= (input->len - at) / 2;
         break;
     default:
-        for (uint64_t more = 1 + rng_below(rng, GROWTH_MOST); more > 0; more--)
+        for (uint64_t more = 1 + rng_below(rng, GROWTH_MAX); more > 0; more--)
             buffer_append(input, &(uint8_t){(uint8_t)rng_below(rng, 256)}, 1);
     }
 }
 
-/* A copy on the heap of just this size: whoever reads behind its end is noticed. */
+/* Run the target on an exact-size heap copy, so that reads past the end are detected. */
 static void run(const struct buffer *input)
 {
     uint8_t *copy = malloc(input->len > 0 ? input->len : 1);
@@ -116,8 +116,8 @@ int main(int argc, char **argv)
             if (seed->len > 0)
                 buffer_append(&input, seed->base, seed->len);
         }
-        for (uint64_t left = 1 + rng_below(&rng, CHANGES_MOST); left > 0; left--)
-            change(&input, &rng);
+        for (uint64_t left = 1 + rng_below(&rng, MUTATIONS_MAX); left > 0; left--)
+            mutate(&input, &rng);
         run(&input);
     }
     for (size_t i = 0; i < seeds.count; i++)

@@ -1,11 +1,12 @@
 /*
- * `history_check FILE`: are the histories in it linearizable? One operation a line,
+ * `history_check FILE` checks that the histories in FILE are linearizable. Each line is one
+ * operation:
  *
  *     OBJECT write|read|add|create|update VALUE INVOKED RETURNED
  *
- * with times in one unit of one clock and `-` for RETURNED when the outcome is unknown; every
- * object is 0 at first. Prints what was found of each object that is not, and counts; exits 0
- * only if all are.
+ * All times use one clock and one unit; RETURNED is `-` when the outcome is unknown. Every object
+ * starts at 0. Prints each object that is not shown to be linearizable, then the counts. Exits 0
+ * only if all are linearizable.
  */
 #include <inttypes.h>
 #include <stdio.h>

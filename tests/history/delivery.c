@@ -5,7 +5,7 @@
 
 #include "proto/base/mem.h"
 
-/* All that was done with a message: its sends, then each receive followed by its deletes. */
+/* All operations on a message: its sends, then each receive followed by its deletes. */
 struct message {
     const struct delivery_op *const *ops;
     size_t count;
@@ -43,10 +43,11 @@ static int by_group(const void *a, const void *b)
 
 /* ---- one message */
 
-/* deleted: when a delete of the earlier receive was first answered. That delete did nothing if the
- * message had been received again by then, which takes its timeout. */
-static enum delivery_verdict check_again(const struct delivery_op *earlier, uint64_t deleted,
-                                         const struct delivery_op *later)
+/* Check a redelivery. `deleted` is when a delete of the earlier receive first returned. That delete
+ * had no effect if the message had been received again by then, which requires its visibility
+ * timeout to have passed. */
+static enum delivery_verdict check_redelivery(const struct delivery_op *earlier, uint64_t deleted,
+                                              const struct delivery_op *later)
 {
     uint64_t visible_from = earlier->invoked + earlier->hidden;
     bool is_next = later->attempt == earlier->attempt + 1;
@@ -55,15 +56,15 @@ static enum delivery_verdict check_again(const struct delivery_op *earlier, uint
         return DELIVERY_AFTER_DELETE;
     if (later->attempt == earlier->attempt || later->returned < visible_from)
         return DELIVERY_WHILE_HIDDEN;
-    return DELIVERY_RIGHT;
+    return DELIVERY_OK;
 }
 
-/* Sets its deleted_from. */
+/* Check one message's operations, and set message->deleted_from. */
 static struct finding check_message(struct message *message)
 {
     const struct delivery_op *first = message->ops[0], *received = NULL;
     uint64_t deleted = DELIVERY_UNKNOWN;
-    bool is_owed = false;
+    bool was_acknowledged = false;
 
     message->deleted_from = DELIVERY_UNKNOWN;
     if (first->kind != DELIVERY_SEND)
@@ -72,14 +73,14 @@ static struct finding check_message(struct message *message)
         const struct delivery_op *op = message->ops[i];
 
         if (op->kind == DELIVERY_SEND) {
-            is_owed |= op->returned != DELIVERY_UNKNOWN;
+            was_acknowledged |= op->returned != DELIVERY_UNKNOWN;
         } else if (op->kind == DELIVERY_RECEIVE) {
             enum delivery_verdict verdict =
-                received ? check_again(received, deleted, op) : DELIVERY_RIGHT;
+                received ? check_redelivery(received, deleted, op) : DELIVERY_OK;
 
             if (op->returned < first->invoked)
                 verdict = DELIVERY_INVENTED;
-            if (verdict != DELIVERY_RIGHT)
+            if (verdict != DELIVERY_OK)
                 return (struct finding){verdict, op};
             received = op;
             deleted = message->deleted_from = DELIVERY_UNKNOWN;
@@ -89,14 +90,14 @@ static struct finding check_message(struct message *message)
                 message->deleted_from = op->invoked;
         }
     }
-    if ((is_owed || received) && message->deleted_from == DELIVERY_UNKNOWN)
+    if ((was_acknowledged || received) && message->deleted_from == DELIVERY_UNKNOWN)
         return (struct finding){DELIVERY_LOST, received ? received : first};
-    return (struct finding){DELIVERY_RIGHT, NULL};
+    return (struct finding){DELIVERY_OK, NULL};
 }
 
 /* ---- groups */
 
-/* Did the call of this receive give the message, too, and before? */
+/* Return whether the call that made `receive` also returned `message`, earlier in its response. */
 static bool came_first(const struct message *message, const struct delivery_op *receive)
 {
     for (size_t i = 0; i < message->count; i++) {
@@ -118,13 +119,14 @@ static struct finding check_order(const struct message *before, const struct mes
             !came_first(before, op))
             return (struct finding){DELIVERY_OUT_OF_ORDER, op};
     }
-    return (struct finding){DELIVERY_RIGHT, NULL};
+    return (struct finding){DELIVERY_OK, NULL};
 }
 
-/* Each message is right by itself. So one that was not deleted never was in the queue. */
+/* Check FIFO order. Each message has passed its own check, so one that was not deleted was never in
+ * the queue. */
 static struct finding check_groups(struct message *messages, size_t count)
 {
-    struct finding found = {DELIVERY_RIGHT, NULL};
+    struct finding found = {DELIVERY_OK, NULL};
     const struct message *before = NULL;
 
     qsort(messages, count, sizeof *messages, by_group);
@@ -146,7 +148,7 @@ enum delivery_verdict delivery_check(const struct delivery_op *ops, size_t count
 {
     const struct delivery_op **sorted = mem_new_array(const struct delivery_op *, count + 1);
     struct message *messages = mem_new_array(struct message, count + 1);
-    struct finding found = {DELIVERY_RIGHT, NULL};
+    struct finding found = {DELIVERY_OK, NULL};
     size_t message_count = 0;
 
     for (size_t i = 0; i < count; i++)
@@ -171,7 +173,7 @@ enum delivery_verdict delivery_check(const struct delivery_op *ops, size_t count
 const char *delivery_verdict_name(enum delivery_verdict verdict)
 {
     static const char *const names[] = {
-        [DELIVERY_RIGHT] = "right",
+        [DELIVERY_OK] = "right",
         [DELIVERY_INVENTED] = "invented",
         [DELIVERY_WHILE_HIDDEN] = "delivered while hidden",
         [DELIVERY_AFTER_DELETE] = "delivered after its delete",

@@ -1,12 +1,13 @@
 /*
- * `delivery_check FILE`: is the history of a queue in it right (delivery.h)? One message a line,
+ * `delivery_check FILE` checks the queue history in FILE (delivery.h). Each line is about one
+ * message:
  *
  *     send    MESSAGE INVOKED RETURNED GROUP
  *     receive MESSAGE INVOKED RETURNED ATTEMPT HIDDEN
  *     delete  MESSAGE INVOKED RETURNED ATTEMPT
  *
- * with `-` for RETURNED when the outcome is unknown. Prints the first thing that is wrong, and
- * exits 0 only if there is none.
+ * RETURNED is `-` when the outcome is unknown. Prints the first violation, and exits 0 only if
+ * there is none.
  */
 #include <inttypes.h>
 #include <stdbool.h>
@@ -22,14 +23,14 @@ static bool parse(const char *text, struct delivery_op *out)
     struct delivery_op op = {0};
     char kind[8], returned[24];
     uint64_t number;
-    int words = sscanf(text, "%7s %" SCNu64 " %" SCNu64 " %23s %" SCNu64 " %" SCNu64, kind,
-                       &op.message, &op.invoked, returned, &number, &op.hidden);
+    int field_count = sscanf(text, "%7s %" SCNu64 " %" SCNu64 " %23s %" SCNu64 " %" SCNu64, kind,
+                             &op.message, &op.invoked, returned, &number, &op.hidden);
 
-    if (words == 5 && strcmp(kind, "send") == 0)
+    if (field_count == 5 && strcmp(kind, "send") == 0)
         op.kind = DELIVERY_SEND;
-    else if (words == 6 && strcmp(kind, "receive") == 0)
+    else if (field_count == 6 && strcmp(kind, "receive") == 0)
         op.kind = DELIVERY_RECEIVE;
-    else if (words == 5 && strcmp(kind, "delete") == 0)
+    else if (field_count == 5 && strcmp(kind, "delete") == 0)
         op.kind = DELIVERY_DELETE;
     else
         return false;
@@ -39,17 +40,17 @@ static bool parse(const char *text, struct delivery_op *out)
     return op.invoked < op.returned;
 }
 
-static int judge(const struct delivery_op *ops, size_t count)
+static int check_and_print(const struct delivery_op *ops, size_t count)
 {
     size_t index = 0;
     enum delivery_verdict verdict = delivery_check(ops, count, &index);
 
-    if (verdict == DELIVERY_RIGHT)
+    if (verdict == DELIVERY_OK)
         printf("%zu operations are right\n", count);
     else
         printf("line %zu: message %" PRIu64 " is %s\n", index + 1, ops[index].message,
                delivery_verdict_name(verdict));
-    return verdict != DELIVERY_RIGHT;
+    return verdict != DELIVERY_OK;
 }
 
 int main(int argc, char **argv)
@@ -57,7 +58,7 @@ int main(int argc, char **argv)
     FILE *file = argc == 2 ? fopen(argv[1], "re") : NULL;
     struct delivery_op *ops = NULL;
     size_t count = 0, cap = 0;
-    bool is_read = true;
+    bool parsed = true;
     char text[256];
     int r = 2;
 
@@ -65,18 +66,18 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: delivery_check FILE\n");
         return 2;
     }
-    while (is_read && fgets(text, sizeof text, file)) {
+    while (parsed && fgets(text, sizeof text, file)) {
         if (count == cap)
             ops = mem_resize(ops, cap = cap ? cap * 2 : 1024, sizeof *ops);
-        is_read = parse(text, &ops[count++]);
+        parsed = parse(text, &ops[count++]);
     }
     fclose(file);
-    if (!is_read)
+    if (!parsed)
         fprintf(stderr, "delivery_check: line %zu makes no sense\n", count);
     else if (count == 0)
         fprintf(stderr, "delivery_check: the history is empty\n");
     else
-        r = judge(ops, count);
+        r = check_and_print(ops, count);
     free(ops);
     return r;
 }

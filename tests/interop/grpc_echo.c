@@ -1,6 +1,6 @@
 /*
- * A gRPC server for other people's clients: serves the echo application on a port of 127.0.0.1
- * that it prints, until its standard input ends.
+ * A gRPC server for testing third-party clients. Serves the echo application on 127.0.0.1 and
+ * prints the port. Runs until standard input is closed.
  */
 #include <stdio.h>
 #include <uv.h>
@@ -15,20 +15,20 @@ struct program {
     uv_pipe_t input;
 };
 
-static void input_room(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
 {
-    static char room[256];
+    static char buffer[256];
 
     (void)handle;
     (void)suggested;
-    *out = uv_buf_init(room, sizeof room);
+    *out = uv_buf_init(buffer, sizeof buffer);
 }
 
-static void input_read(uv_stream_t *input, ssize_t got, const uv_buf_t *room)
+static void on_input(uv_stream_t *input, ssize_t got, const uv_buf_t *buffer)
 {
     struct program *program = input->data;
 
-    (void)room;
+    (void)buffer;
     if (got >= 0)
         return;
     echo_release(&program->echo);
@@ -50,7 +50,7 @@ int main(void)
     must(uv_pipe_open(&program.input, 0) == 0);
     must(grpc_server_open(&loop, &config, &program.server) == 0);
     program.input.data = &program;
-    must(uv_read_start((uv_stream_t *)&program.input, input_room, input_read) == 0);
+    must(uv_read_start((uv_stream_t *)&program.input, on_alloc, on_input) == 0);
     printf("%u\n", grpc_server_port(program.server));
     fflush(stdout);
     uv_run(&loop, UV_RUN_DEFAULT);

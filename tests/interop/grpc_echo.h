@@ -1,5 +1,6 @@
 /*
- * A small gRPC application for tests: echoes, fails, answers at length, and keeps calls waiting.
+ * A small gRPC application for tests. Its methods echo, fail, return a large reply, or hold the
+ * call.
  */
 #pragma once
 
@@ -32,7 +33,8 @@ static inline void echo_called(void *context, struct grpc_call *call, const char
 
         grpc_fail(call, GRPC_FAILED_PRECONDITION, text);
         free(text);
-    } else if (strcmp(path, "/test.Echo/Size") == 0) { /* The message is how many bytes. */
+        /* The message is the reply's size in bytes. */
+    } else if (strcmp(path, "/test.Echo/Size") == 0) {
         char *digits = mem_format("%.*s", (int)message.len, (const char *)message.base);
         size_t size = strtoul(digits, NULL, 10);
         char *reply = mem_zeroed(1, size + 1);

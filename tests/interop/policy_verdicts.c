@@ -1,13 +1,14 @@
 /*
- * Decides requests: reads one as JSON from each line of standard input, and prints the answer.
+ * Evaluates IAM policies: reads one JSON request per line of standard input, and prints the
+ * decision.
  *
  *     {"identity": [TEXT...], "boundary": [TEXT], "session": [TEXT...], "resource": [TEXT],
  *      "trust": [TEXT], "arn": "...", "role": "...", "service": "...", "action": "ecs:RunTask",
  *      "on": "*", "keys": {"aws:username": ["ann"]}}
  *
- * The texts are documents. An answer is a verdict, the part that gave it, and the indexes of the
- * policy and the statement: "denied boundary 0 1". Documents that are refused make it "malformed",
- * and why.
+ * Each TEXT is a policy document. A decision is the verdict, the part that gave it, and the indexes
+ * of the policy and the statement: "denied boundary 0 1". An invalid document gives "malformed" and
+ * the error message.
  */
 #include <jansson.h>
 #include <stdio.h>
@@ -37,10 +38,10 @@ struct request {
     struct policy_set set;
     const char *values[KEYS_MAX][VALUES_MAX];
     struct policy_key keys[KEYS_MAX];
-    struct policy_question question;
+    struct policy_request question;
 };
 
-/* Parse the documents of one part. Returns false if one is refused, having printed why. */
+/* Parse the documents of one part. If one is invalid, print the error and return false. */
 static bool parse_part(struct request *request, const json_t *json, enum policy_part part,
                        const struct policy_named **out, size_t *out_count)
 {
@@ -56,12 +57,12 @@ static bool parse_part(struct request *request, const json_t *json, enum policy_
     json_array_foreach(texts, index, text)
     {
         struct bytes document = {json_string_value(text), json_string_length(text)};
-        char *why;
+        char *error;
 
         must(request->count < POLICIES_MAX);
-        if (policy_parse(document, kinds[part], &request->policies[request->count], &why) != 0) {
-            printf("malformed %s\n", why);
-            free(why);
+        if (policy_parse(document, kinds[part], &request->policies[request->count], &error) != 0) {
+            printf("malformed %s\n", error);
+            free(error);
             return false;
         }
         request->named[request->count].policy = request->policies[request->count];
@@ -87,14 +88,14 @@ static const char *text_of(const json_t *json, const char *name)
     return json_string_value(json_object_get(json, name));
 }
 
-static void read_question(struct request *request, const json_t *json)
+static void read_query(struct request *request, const json_t *json)
 {
-    struct policy_question *question = &request->question;
+    struct policy_request *question = &request->question;
     const char *name;
     json_t *values, *value;
     size_t index;
 
-    *question = (struct policy_question){
+    *question = (struct policy_request){
         .principal = {text_of(json, "arn"), text_of(json, "role"), text_of(json, "service")},
         .action = text_of(json, "action"),
         .resource = text_of(json, "on"),
@@ -112,13 +113,13 @@ static void read_question(struct request *request, const json_t *json)
     }
 }
 
-static void answer(const json_t *json)
+static void print_decision(const json_t *json)
 {
     struct request *request = mem_new(struct request);
     struct policy_decision decision;
 
     if (parse_set(request, json)) {
-        read_question(request, json);
+        read_query(request, json);
         policy_decide(&request->set, &request->question, &decision);
         printf("%s %s", verdicts[decision.verdict], parts[decision.part]);
         if (decision.by) {
@@ -138,14 +139,14 @@ static void answer(const json_t *json)
 int main(void)
 {
     char *line = NULL;
-    size_t room = 0;
+    size_t capacity = 0;
     ssize_t len;
 
-    while ((len = getline(&line, &room, stdin)) > 0) {
+    while ((len = getline(&line, &capacity, stdin)) > 0) {
         json_t *json = json_loadb(line, (size_t)len, 0, NULL);
 
         must(json);
-        answer(json);
+        print_decision(json);
         json_decref(json);
     }
     free(line);

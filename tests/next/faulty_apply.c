@@ -1,6 +1,7 @@
 /*
- * A `cais` with mistakes in apply: the entry that makes a cluster of one of these names ends every
- * manager that applies it. Its program is linked with --wrap=apply (tests/e2e/test_fatal_entry.py).
+ * A `cais` with bugs in apply: the entry that creates a cluster with one of these names crashes or
+ * hangs every manager that applies it. The program is linked with --wrap=apply
+ * (tests/e2e/test_fatal_entry.py).
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -16,26 +17,26 @@ int __wrap_apply(struct txn *txn, uint64_t index, struct bytes command, struct c
                  Command__CommandResult **out);
 
 #pragma GCC diagnostic ignored "-Winfinite-recursion"
-static int fall(volatile int deep) /* NOLINT(misc-no-recursion): without end. */
+static int overflow_stack(volatile int depth) /* NOLINT(misc-no-recursion): without end. */
 {
-    volatile char room[4096];
+    volatile char frame[4096];
 
-    room[deep % 4096] = 0;
-    return fall(deep + 1) + room[0];
+    frame[depth % 4096] = 0;
+    return overflow_stack(depth + 1) + frame[0];
 }
 
-static int err(const char *how)
+static int misbehave(const char *how)
 {
-    volatile int *nowhere = NULL;
+    volatile int *null_pointer = NULL;
 
     if (strcmp(how, "must") == 0)
         must(!"a mistake");
     if (strcmp(how, "abort") == 0)
         abort();
     if (strcmp(how, "null") == 0)
-        return *nowhere;
+        return *null_pointer;
     if (strcmp(how, "recursion") == 0)
-        return fall(0);
+        return overflow_stack(0);
     if (strcmp(how, "error") == 0)
         return err_new(-EUCLEAN);
     for (volatile int round = 0; strcmp(how, "loop") == 0;)
@@ -51,7 +52,7 @@ int __wrap_apply(struct txn *txn, uint64_t index, struct bytes command, struct c
     const char *name = body && body->body_case == COMMAND__COMMAND__BODY_CREATE_CLUSTER
                            ? body->create_cluster->request->cluster_name
                            : "";
-    int r = strncmp(name, prefix, sizeof prefix - 1) == 0 ? err(name + sizeof prefix - 1) : 0;
+    int r = strncmp(name, prefix, sizeof prefix - 1) == 0 ? misbehave(name + sizeof prefix - 1) : 0;
 
     if (body)
         command__command__free_unpacked(body, NULL);

@@ -1,7 +1,7 @@
 /*
- * What the next version of cais would know: one level more, with which the tags of resources come
- * as if they were new. Linked into a program of its own in place of proto/level/level_known.c, so
- * that an upgrade is tried with two real programs (tests/e2e/test_upgrade.py).
+ * The levels that a future version of cais would know: one more level, which treats resource tags
+ * as a new feature. It replaces proto/level/level_known.c in a separate program, so that an upgrade
+ * is tested with two real programs (tests/e2e/test_upgrade.py).
  */
 #include "proto/ecs.pb-c.h"
 #include "proto/level/level.h"

@@ -23,9 +23,9 @@
 enum {
     TICK_US = 200 * SIM_MS,
     CONNECT_US = 2 * SIM_S,
-    ANSWER_US = 10 * SIM_S,
-    EVENT_US = 10 * SIM_S, /* Between two events, on average; */
-    FLIP_US = 100 * SIM_S, /* and between two moves of the metric. */
+    RESPONSE_TIMEOUT_US = 10 * SIM_S,
+    EVENT_US = 10 * SIM_S, /* Average time between two events. */
+    FLIP_US = 100 * SIM_S, /* Average time between two changes of the metric. */
 };
 
 struct automation {
@@ -33,14 +33,14 @@ struct automation {
     struct rng rng;
     size_t host;
     struct event tick;
-    struct pipe *pipe; /* A call is under way. */
-    uint64_t asked_us;
+    struct pipe *pipe; /* Non-NULL while a call is in progress. */
+    uint64_t sent_us;
     size_t steps_done;
-    uint64_t event_us, flip_us; /* When the next is due. */
+    uint64_t event_us, flip_us; /* When the next event and the next metric change are due. */
     uint64_t events;
-    bool breaches, is_calm;
+    bool breaches, is_quiet;
 
-    /* As of the last command that was seen. */
+    /* State as of the last command seen. */
     uint64_t index, message_seq, run_ms;
     State__AlarmState alarm_state;
 };
@@ -50,7 +50,7 @@ static uint64_t now_us(const struct automation *automation)
     return automation->world->sim.now_us;
 }
 
-/* ---- setting up. In these texts ' stands for ", ` for \", and $ for what lookup() returns. */
+/* ---- setup. In these strings ' stands for ", ` for \", and $ for the result of lookup(). */
 
 #define TOPIC  "'arn:aws:sns:us-east-1:000000000000:sim'"
 #define ROLE   "'arn:aws:iam::000000000000:role/sim'"
@@ -75,7 +75,7 @@ static int find_policies(void *context, const State__Scaling *scaling)
     return WALK_STOP;
 }
 
-/* The lookups return NULL while the tables lack what an earlier step has made. */
+/* The lookups return NULL until the tables contain what an earlier step created. */
 
 static char *lookup_connection(struct txn *txn, const State__Settings *settings)
 {
@@ -160,8 +160,8 @@ enum { STEPS = sizeof steps / sizeof *steps };
 
 /* ---- calls */
 
-/* A step that is repeated, since its answer was lost, may find that it is done. */
-static bool is_done(const struct answer *answer)
+/* A step that is retried after a lost response may find that it was already done. */
+static bool is_done(const struct sim_response *answer)
 {
     const Command__Problem *problem = answer->result ? answer->result->problem : NULL;
 
@@ -169,10 +169,10 @@ static bool is_done(const struct answer *answer)
                                             strstr(problem->text, "not idempotent"));
 }
 
-static void received(void *context, struct packet *packet)
+static void on_response(void *context, struct packet *packet)
 {
     struct automation *automation = context;
-    const struct answer *answer = packet->message;
+    const struct sim_response *answer = packet->message;
     const Command__CommandResult *result = answer->result;
 
     sim_trace(&automation->world->sim, "automation -> outcome=%d problem=\"%s\"",
@@ -182,7 +182,7 @@ static void received(void *context, struct packet *packet)
     pipe_close(steal(automation->pipe));
 }
 
-static void ended(void *context, enum net_reason reason)
+static void on_closed(void *context, enum net_reason reason)
 {
     (void)reason;
     ((struct automation *)context)->pipe = NULL;
@@ -203,23 +203,23 @@ static void append_json(const char *text, const char *value, struct buffer *out)
 static void call(struct automation *automation, struct sim_manager *leader, const struct step *step,
                  const char *value)
 {
-    struct pipe_owner owner = {.received = received, .ended = ended, .context = automation};
+    struct pipe_owner owner = {.received = on_response, .ended = on_closed, .context = automation};
     scope(problem_free) Command__Problem *problem = NULL;
     scope(buffer_fini) struct buffer json = {0};
-    struct ask *ask = mem_new(struct ask);
+    struct sim_request *ask = mem_new(struct sim_request);
 
     buffer_append_text(&json, "{");
     append_json(step->members, value, &json);
     buffer_append_text(&json, "}");
     sim_trace(&automation->world->sim, "automation asks %s", step->action);
-    *ask = (struct ask){.action = step->action, .write = true};
+    *ask = (struct sim_request){.action = step->action, .write = true};
     must_succeed(json_parse(operation_named(step->action)->request,
                             (struct bytes){json.base, json.len}, &ask->request, &problem));
     must_succeed(validate_request(ask->request, &problem));
-    automation->asked_us = now_us(automation);
+    automation->sent_us = now_us(automation);
     automation->pipe = net_dial(automation->world->net, automation->host, sim_manager_host(leader),
                                 NET_API, CONNECT_US, &owner);
-    pipe_send(automation->pipe, &(struct parcel){.message = ask, .message_free = ask_free});
+    pipe_send(automation->pipe, &(struct parcel){.message = ask, .message_free = sim_request_free});
 }
 
 static void set_up(struct automation *automation, struct sim_manager *leader)
@@ -253,8 +253,8 @@ static void flip_metric(struct automation *automation)
 {
     automation->breaches = !automation->breaches;
     automation->flip_us = now_us(automation) + sim_around(&automation->rng, FLIP_US);
-    world_tell(automation->world,
-               &(struct fact){.kind = FACT_METRIC, .output.value = automation->breaches});
+    world_report_fact(automation->world,
+                      &(struct fact){.kind = FACT_METRIC, .output.value = automation->breaches});
 }
 
 static void tick_due(struct event *event)
@@ -263,12 +263,12 @@ static void tick_due(struct event *event)
     struct sim_manager *leader = world_leader(automation->world);
     const uint64_t at_us = now_us(automation);
 
-    if (automation->is_calm)
+    if (automation->is_quiet)
         return;
     sim_set(&automation->world->sim, event, at_us + TICK_US);
     if (automation->steps_done == STEPS && at_us >= automation->flip_us)
         flip_metric(automation);
-    if (automation->pipe && at_us > automation->asked_us + ANSWER_US)
+    if (automation->pipe && at_us > automation->sent_us + RESPONSE_TIMEOUT_US)
         pipe_close(steal(automation->pipe));
     if (automation->pipe || !leader)
         return;
@@ -278,7 +278,7 @@ static void tick_due(struct event *event)
         put_event(automation, leader);
 }
 
-/* ---- what commands have done */
+/* ---- facts from applied commands */
 
 struct applied {
     struct automation *automation;
@@ -286,16 +286,16 @@ struct applied {
     struct txn *txn;
 };
 
-static void tell(const struct applied *applied, enum fact_kind kind, enum fact_source source,
+static void emit(const struct applied *applied, enum fact_kind kind, enum fact_source source,
                  uint64_t value, uint64_t seq)
 {
-    world_tell(
+    world_report_fact(
         applied->automation->world,
         &(struct fact){.kind = kind, .output = {applied->command->time_ms, source, value, seq}});
 }
 
 /* The bus is never full here, so every entry of a request that is not refused is accepted. */
-static void tell_command(const struct applied *applied)
+static void emit_command(const struct applied *applied)
 {
     const Command__Command *command = applied->command;
     const Command__ChangeScaling *scaling = command->change_scaling;
@@ -304,21 +304,21 @@ static void tell_command(const struct applied *applied)
 
     if (command->body_case == COMMAND__COMMAND__BODY_CHANGE_RULES &&
         rules->request_case == COMMAND__CHANGE_RULES__REQUEST_PUT_EVENTS)
-        tell(applied, FACT_EMITTED, SOURCE_EVENT,
+        emit(applied, FACT_EMITTED, SOURCE_EVENT,
              strtoull(strchr(rules->put_events->entries[0]->detail, ':') + 1, NULL, 10), 0);
     if (command->body_case == COMMAND__COMMAND__BODY_CHANGE_SCALING &&
         scaling->request_case == COMMAND__CHANGE_SCALING__REQUEST_RUN_SCHEDULED_ACTION)
-        tell(applied, FACT_EMITTED, SOURCE_ACTION, scaling->run_scheduled_action->at_ms, 0);
+        emit(applied, FACT_EMITTED, SOURCE_ACTION, scaling->run_scheduled_action->at_ms, 0);
     if (command->body_case == COMMAND__COMMAND__BODY_SCALE_SERVICE)
-        tell(applied, FACT_SCALED, SOURCE_ALARM,
+        emit(applied, FACT_SCALED, SOURCE_ALARM,
              command->scale_service->to > command->scale_service->from, 0);
     if (command->body_case == COMMAND__COMMAND__BODY_CHANGE_TOPIC &&
         topic->request_case == COMMAND__CHANGE_TOPIC__REQUEST_END_DELIVERIES)
         for (size_t i = 0; i < topic->end_deliveries->n_messages; i++)
-            tell(applied, FACT_REMOVED, 0, 0, topic->end_deliveries->messages[i]);
+            emit(applied, FACT_REMOVED, 0, 0, topic->end_deliveries->messages[i]);
 }
 
-static void tell_schedule(const struct applied *applied)
+static void emit_schedule(const struct applied *applied)
 {
     scope(schedule_record_free) State__Schedule *schedule = NULL;
     struct automation *automation = applied->automation;
@@ -327,10 +327,10 @@ static void tell_schedule(const struct applied *applied)
         schedule->timing->last_ms == automation->run_ms)
         return;
     automation->run_ms = schedule->timing->last_ms;
-    tell(applied, FACT_EMITTED, SOURCE_SCHEDULE, automation->run_ms, 0);
+    emit(applied, FACT_EMITTED, SOURCE_SCHEDULE, automation->run_ms, 0);
 }
 
-static void tell_alarm(const struct applied *applied)
+static void emit_alarm(const struct applied *applied)
 {
     struct automation *automation = applied->automation;
     State__Alarm *alarm;
@@ -338,14 +338,14 @@ static void tell_alarm(const struct applied *applied)
     if (table_alarm(applied->txn, "sim", &alarm) != 0)
         return;
     if (alarm->state != automation->alarm_state)
-        tell(applied, FACT_EMITTED, SOURCE_ALARM, alarm->state == STATE__ALARM_STATE__ALARM_ALARM,
+        emit(applied, FACT_EMITTED, SOURCE_ALARM, alarm->state == STATE__ALARM_STATE__ALARM_ALARM,
              0);
     automation->alarm_state = alarm->state;
     state__alarm__free_unpacked(alarm, NULL);
 }
 
 /* A message is an alarm's JSON, a schedule's time, or an event's number. */
-static void tell_message(struct applied *applied, const State__TopicMessage *message)
+static void emit_message(struct applied *applied, const State__TopicMessage *message)
 {
     const char *text = message->message;
     int64_t at_ms;
@@ -354,12 +354,12 @@ static void tell_message(struct applied *applied, const State__TopicMessage *mes
     if (message->subscription_seq != 0)
         return;
     if (*text == '{')
-        tell(applied, FACT_PUBLISHED, SOURCE_ALARM,
+        emit(applied, FACT_PUBLISHED, SOURCE_ALARM,
              strstr(text, "\"NewStateValue\":\"ALARM\"") != NULL, message->seq);
     else if (strchr(text, 'T') && timestamp_read(text, &at_ms))
-        tell(applied, FACT_PUBLISHED, SOURCE_SCHEDULE, (uint64_t)at_ms, message->seq);
+        emit(applied, FACT_PUBLISHED, SOURCE_SCHEDULE, (uint64_t)at_ms, message->seq);
     else
-        tell(applied, FACT_PUBLISHED, SOURCE_EVENT, strtoull(text, NULL, 10), message->seq);
+        emit(applied, FACT_PUBLISHED, SOURCE_EVENT, strtoull(text, NULL, 10), message->seq);
 }
 
 void automation_applied(struct automation *automation, uint64_t index, struct bytes bytes,
@@ -378,24 +378,24 @@ void automation_applied(struct automation *automation, uint64_t index, struct by
     must(command);
     applied.command = (const Command__Command *)command;
     if (!result->problem)
-        tell_command(&applied);
-    tell_schedule(&applied);
-    tell_alarm(&applied);
+        emit_command(&applied);
+    emit_schedule(&applied);
+    emit_alarm(&applied);
     for (messages.key = key_number(automation->message_seq); scan_next(&messages, &message);)
-        tell_message(&applied, message);
+        emit_message(&applied, message);
     must_succeed(messages.error);
 }
 
 /* ---- for the controllers' host */
 
-void automation_calm(struct automation *automation)
+void automation_quiesce(struct automation *automation)
 {
-    automation->is_calm = true;
+    automation->is_quiet = true;
 }
 
-bool automation_is_calm(const struct automation *automation)
+bool automation_is_quiet(const struct automation *automation)
 {
-    return automation->is_calm;
+    return automation->is_quiet;
 }
 
 struct rng *automation_rng(struct automation *automation)
@@ -413,7 +413,7 @@ uint64_t automation_receiver(const State__Subscription *subscription)
     return strtoull(strrchr(subscription->endpoint, '/') + 1, NULL, 10);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct automation *automation_new(struct world *world)
 {

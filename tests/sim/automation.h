@@ -1,6 +1,6 @@
 /*
- * The work of a simulated cluster's controllers (sim_controllers.h), and the facts that come of it.
- * A client sets this up by the API:
+ * The workload for a simulated cluster's controllers (sim_controllers.h), and the facts that it
+ * produces. A client sets this up through the API:
  *
  *     PutEvents ──> rule ──┬──> API destination
  *                          v
@@ -8,7 +8,7 @@
  *                          ^
  *     metric ──> alarm ────┴──> step policies ──> a service's desired count <── scheduled action
  *
- * Then, until it is calm, it puts numbered events, and moves the metric across the alarm's
+ * Then, until automation_quiesce(), it puts numbered events and moves the metric across the alarm's
  * threshold. The service has no tasks, so its count is only a number.
  */
 #pragma once
@@ -23,18 +23,19 @@ struct world;
 
 /* Borrows world until automation_free(). */
 struct automation *automation_new(struct world *world);
-void automation_free(struct automation *automation); /* NULL is fine. */
+void automation_free(struct automation *automation); /* Accepts NULL. */
 
-/* From now on no event is put, the metric stays, and receivers take everything. */
-void automation_calm(struct automation *automation);
-bool automation_is_calm(const struct automation *automation);
+/* From now on no events are put, the metric is constant, and receivers accept everything. */
+void automation_quiesce(struct automation *automation);
+bool automation_is_quiet(const struct automation *automation);
 
-/* For the receivers and the store of metrics. */
+/* Accessors for the simulated receivers and metric store. */
 struct rng *automation_rng(struct automation *automation);
 double automation_metric(const struct automation *automation);
-uint64_t automation_receiver(const State__Subscription *subscription); /* As in FACT_POSTED. */
+/* The receiver number used in FACT_POSTED. */
+uint64_t automation_receiver(const State__Subscription *subscription);
 
-/* A manager has applied a command, and txn shows the tables after it. The first manager to apply an
- * index yields the facts, so these have the order of the log. */
+/* Call when a manager has applied a command; `txn` shows the tables after it. Only the first
+ * manager to apply an index produces facts, so they are in log order. */
 void automation_applied(struct automation *automation, uint64_t index, struct bytes command,
                         const Command__CommandResult *result, struct txn *txn);

@@ -17,33 +17,33 @@ enum {
     NODES = 2,
     TICK_US = 500 * SIM_MS,
     CONNECT_US = 2 * SIM_S,
-    ANSWER_US = 6 * SIM_S,
-    JUDGED_US = 2 * SIM_S,    /* The first check has ended. */
-    SICKENS_US = 60 * SIM_S,  /* Of tasks that get ill: after their start. */
-    REQUESTS_US = 10 * SIM_S, /* The longest. */
+    RESPONSE_TIMEOUT_US = 6 * SIM_S,
+    FIRST_CHECK_US = 2 * SIM_S,      /* Time until the first health check has finished. */
+    UNHEALTHY_AFTER_US = 60 * SIM_S, /* Time from a task's start until it may turn unhealthy. */
+    REQUESTS_US = 10 * SIM_S,        /* Maximum duration of a request. */
     VERSION = 1,
 };
 
 /* A task, as the nodes know it. */
-struct served {
+struct task_state {
     bool runs;
-    bool is_sick;   /* As a script says. */
-    bool is_called; /* It has requests. */
-    uint64_t begun_us;
-    uint64_t drains_us; /* 0: it does not drain. */
+    bool is_unhealthy; /* Set by a script. */
+    bool has_requests; /* Has requests in flight. */
+    uint64_t started_us;
+    uint64_t drains_us; /* When draining started; 0 if it has not. */
 };
 
 struct balance {
     struct world *world;
     struct event tick;
     size_t host;
-    struct idmap tasks; /* struct served */
+    struct idmap tasks; /* struct task_state */
     struct verdicts *verdicts;
-    struct sim_manager *leader; /* Whose verdicts these are, */
-    uint64_t term;              /* and of when. */
-    struct pipe *pipe;          /* A call is under way. */
-    uint64_t asked_us;
-    bool is_silent, all_sick;
+    struct sim_manager *leader; /* The manager that `verdicts` belongs to. */
+    uint64_t term;              /* The term that `verdicts` belongs to. */
+    struct pipe *pipe;          /* Non-NULL while a call is in progress. */
+    uint64_t sent_us;
+    bool is_silent, all_unhealthy;
 };
 
 static uint64_t now_us(const struct balance *balance)
@@ -53,142 +53,145 @@ static uint64_t now_us(const struct balance *balance)
 
 /* ---- tasks */
 
-static void tell(struct balance *balance, enum fact_kind kind, struct fact_id id)
+static void emit(struct balance *balance, enum fact_kind kind, struct fact_id id)
 {
-    world_tell(balance->world, &(struct fact){.kind = kind, .run = {.id = id}});
+    world_report_fact(balance->world, &(struct fact){.kind = kind, .run = {.id = id}});
 }
 
-static void set_called(struct balance *balance, struct served *task, struct fact_id id, bool is_so)
+static void set_has_requests(struct balance *balance, struct task_state *task, struct fact_id id,
+                             bool value)
 {
-    if (task->is_called != is_so)
-        tell(balance, is_so ? FACT_CALLED : FACT_ANSWERED, id);
-    task->is_called = is_so;
+    if (task->has_requests != value)
+        emit(balance, value ? FACT_CALLED : FACT_ANSWERED, id);
+    task->has_requests = value;
 }
 
-void balance_see(struct balance *balance, const struct fact *fact)
+void balance_on_fact(struct balance *balance, const struct fact *fact)
 {
-    struct served *task;
+    struct task_state *task;
 
     if (fact->kind != FACT_START && fact->kind != FACT_END)
         return;
-    task = idmap_make(&balance->tasks, fact->run.id);
+    task = idmap_find_or_add(&balance->tasks, fact->run.id);
     task->runs = fact->kind == FACT_START;
-    task->begun_us = now_us(balance);
+    task->started_us = now_us(balance);
     if (!task->runs)
-        set_called(balance, task, fact->run.id, false);
+        set_has_requests(balance, task, fact->run.id, false);
 }
 
-void balance_sicken(struct balance *balance, const struct fact_id *id)
+void balance_set_unhealthy(struct balance *balance, const struct fact_id *id)
 {
     if (id)
-        ((struct served *)idmap_make(&balance->tasks, *id))->is_sick = true;
+        ((struct task_state *)idmap_find_or_add(&balance->tasks, *id))->is_unhealthy = true;
     else
-        balance->all_sick = true;
+        balance->all_unhealthy = true;
 }
 
-void balance_cure(struct balance *balance)
+void balance_set_healthy(struct balance *balance)
 {
-    balance->all_sick = false;
+    balance->all_unhealthy = false;
     for (size_t i = 0; i < balance->tasks.count; i++)
-        ((struct served *)idmap_at(&balance->tasks, i, &(struct fact_id){0}))->is_sick = false;
+        ((struct task_state *)idmap_at(&balance->tasks, i, &(struct fact_id){0}))->is_unhealthy =
+            false;
 }
 
-void balance_hush(struct balance *balance, bool is_silent)
+void balance_set_silent(struct balance *balance, bool is_silent)
 {
     balance->is_silent = is_silent;
 }
 
-/* Some of them get ill after a while, each by its id, and none in quiet. */
-static bool is_sick(const struct balance *balance, const struct served *task, struct fact_id id)
+/* Some tasks, chosen by id, turn unhealthy after a while, but none in the quiet phase. */
+static bool is_unhealthy(const struct balance *balance, const struct task_state *task,
+                         struct fact_id id)
 {
-    return balance->all_sick || task->is_sick ||
-           (!balance->world->is_quiet && now_us(balance) > task->begun_us + SICKENS_US &&
+    return balance->all_unhealthy || task->is_unhealthy ||
+           (!balance->world->is_quiet && now_us(balance) > task->started_us + UNHEALTHY_AFTER_US &&
             id.low % 1000000 < balance->world->plan.targets_sick_ppm);
 }
 
-/* ---- what a node says */
+/* ---- node reports */
 
-struct looking {
+struct report_context {
     struct balance *balance;
     struct txn *txn;
     Balancer__BalanceRequest *request;
     uint64_t group_seq;
 };
 
-static State__HealthState judge(const struct balance *balance, const struct served *task,
-                                struct fact_id id)
+static State__HealthState health_of(const struct balance *balance, const struct task_state *task,
+                                    struct fact_id id)
 {
-    if (task->runs && now_us(balance) < task->begun_us + JUDGED_US)
+    if (task->runs && now_us(balance) < task->started_us + FIRST_CHECK_US)
         return STATE__HEALTH_STATE__HEALTH_UNKNOWN;
-    return task->runs && !is_sick(balance, task, id) ? STATE__HEALTH_STATE__HEALTH_HEALTHY
-                                                     : STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
+    return task->runs && !is_unhealthy(balance, task, id) ? STATE__HEALTH_STATE__HEALTH_HEALTHY
+                                                          : STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
 }
 
-static void see_target(struct balance *balance, const struct target *target, struct fact_id id,
-                       Balancer__TargetReport *report)
+static void report_target(struct balance *balance, const struct target *target, struct fact_id id,
+                          Balancer__TargetReport *report)
 {
-    struct served *task = idmap_make(&balance->tasks, id);
+    struct task_state *task = idmap_find_or_add(&balance->tasks, id);
 
-    report->health = judge(balance, task, id);
+    report->health = health_of(balance, task, id);
     if (target->drain_until_ms != 0 && task->drains_us == 0)
         task->drains_us = now_us(balance);
     report->idle =
         task->drains_us != 0 && now_us(balance) >= task->drains_us + id.low % REQUESTS_US;
     if (report->idle)
-        set_called(balance, task, id, false);
+        set_has_requests(balance, task, id, false);
     else if (task->drains_us == 0 && report->health == STATE__HEALTH_STATE__HEALTH_HEALTHY)
-        set_called(balance, task, id, true);
+        set_has_requests(balance, task, id, true);
 }
 
 static int each_target(void *context, const struct target *target)
 {
-    struct looking *looking = context;
+    struct report_context *report_context = context;
     Balancer__TargetReport *report = mem_new(Balancer__TargetReport);
     scope(task_record_free) State__Task *task = NULL;
     struct fact_id id;
 
     balancer__target_report__init(report);
-    report->group_seq = looking->group_seq;
+    report->group_seq = report_context->group_seq;
     report->number = target_number(target);
     report->reason = mem_string("Target.Timeout");
     report->description = mem_string("");
     report->idle = true;
-    if (target->task_seq != 0 && table_task(looking->txn, target->task_seq, &task) == 0 &&
+    if (target->task_seq != 0 && table_task(report_context->txn, target->task_seq, &task) == 0 &&
         fact_id_parse(task->id, &id))
-        see_target(looking->balance, target, id, report);
-    ADD(looking->request, targets, report);
-    return WALK_ON;
+        report_target(report_context->balance, target, id, report);
+    ADD(report_context->request, targets, report);
+    return WALK_CONTINUE;
 }
 
 static int each_group(void *context, const State__TargetGroup *group)
 {
-    struct looking *looking = context;
+    struct report_context *report_context = context;
 
-    looking->group_seq = group->seq;
-    return targets_read(looking->txn, group, each_target, looking);
+    report_context->group_seq = group->seq;
+    return targets_read(report_context->txn, group, each_target, report_context);
 }
 
-static void hear_nodes(struct balance *balance, struct txn *txn)
+static void receive_reports(struct balance *balance, struct txn *txn)
 {
     for (uint64_t node = 1; node <= NODES; node++) {
         Balancer__BalanceRequest *request = mem_new(Balancer__BalanceRequest);
-        struct looking looking = {.balance = balance, .txn = txn, .request = request};
+        struct report_context report_context = {.balance = balance, .txn = txn, .request = request};
 
         balancer__balance_request__init(request);
         request->version = VERSION;
-        must_succeed(table_target_groups(txn, 0, each_group, &looking));
+        must_succeed(table_target_groups(txn, 0, each_group, &report_context));
         verdicts_expect(balance->verdicts, node, VERSION, now_us(balance) / SIM_MS);
-        verdicts_hear(balance->verdicts, node, request, now_us(balance) / SIM_MS);
+        verdicts_record(balance->verdicts, node, request, now_us(balance) / SIM_MS);
         balancer__balance_request__free_unpacked(request, NULL);
     }
 }
 
 /* ---- calls */
 
-static void received(void *context, struct packet *packet)
+static void on_response(void *context, struct packet *packet)
 {
     struct balance *balance = context;
-    const struct answer *answer = packet->message;
+    const struct sim_response *answer = packet->message;
     const Command__CommandResult *result = answer->result;
 
     sim_trace(&balance->world->sim, "balance -> outcome=%d problem=\"%s\"", (int)answer->outcome,
@@ -196,30 +199,31 @@ static void received(void *context, struct packet *packet)
     pipe_close(steal(balance->pipe));
 }
 
-static void ended(void *context, enum net_reason reason)
+static void on_closed(void *context, enum net_reason reason)
 {
     (void)reason;
     ((struct balance *)context)->pipe = NULL;
 }
 
-/* Takes request. */
+/* Send a request to the leader. Takes ownership of `request`. */
 static void ask(struct balance *balance, const struct operation *operation,
                 ProtobufCMessage *request)
 {
-    struct pipe_owner owner = {.received = received, .ended = ended, .context = balance};
-    struct ask *ask = mem_new(struct ask);
+    struct pipe_owner owner = {.received = on_response, .ended = on_closed, .context = balance};
+    struct sim_request *ask = mem_new(struct sim_request);
 
-    *ask = (struct ask){
+    *ask = (struct sim_request){
         .action = operation->name, .operation = operation, .write = true, .request = request};
     sim_trace(&balance->world->sim, "balance asks %s", operation->name);
-    balance->asked_us = now_us(balance);
+    balance->sent_us = now_us(balance);
     balance->pipe = net_dial(balance->world->net, balance->host, sim_manager_host(balance->leader),
                              NET_API, CONNECT_US, &owner);
-    pipe_send(balance->pipe, &(struct parcel){.message = ask, .message_free = ask_free});
+    pipe_send(balance->pipe, &(struct parcel){.message = ask, .message_free = sim_request_free});
 }
 
-/* Ask for one thing that is missing between clients and tasks. Takes body. */
-static bool make(struct balance *balance, const char *name, char *body)
+/* Request the creation of one missing load balancing resource, and return false. Takes ownership of
+ * `body`. */
+static bool request_resource(struct balance *balance, const char *name, char *body)
 {
     const struct operation *operation = operation_named(name);
     Command__Problem *problem = NULL;
@@ -236,29 +240,32 @@ static bool make(struct balance *balance, const char *name, char *body)
 
 static bool make_group(struct balance *balance)
 {
-    return make(balance, "elasticloadbalancing.CreateTargetGroup",
-                mem_string("{\"Name\":\"" BALANCE_GROUP "\",\"Protocol\":\"HTTP\",\"Port\":80,"
-                           "\"VpcId\":\"vpc-1\"}"));
+    return request_resource(balance, "elasticloadbalancing.CreateTargetGroup",
+                            mem_string("{\"Name\":\"" BALANCE_GROUP
+                                       "\",\"Protocol\":\"HTTP\",\"Port\":80,"
+                                       "\"VpcId\":\"vpc-1\"}"));
 }
 
-/* Longer than clocks jump. */
+/* Make the deregistration delay longer than any clock jump. */
 static bool lengthen_delay(struct balance *balance, const char *group)
 {
-    return make(balance, "elasticloadbalancing.ModifyTargetGroupAttributes",
-                mem_format("{\"TargetGroupArn\":\"%s\",\"Attributes\":[{\"Key\":"
-                           "\"deregistration_delay.timeout_seconds\",\"Value\":\"3600\"}]}",
-                           group));
+    return request_resource(
+        balance, "elasticloadbalancing.ModifyTargetGroupAttributes",
+        mem_format("{\"TargetGroupArn\":\"%s\",\"Attributes\":[{\"Key\":"
+                   "\"deregistration_delay.timeout_seconds\",\"Value\":\"3600\"}]}",
+                   group));
 }
 
 static bool make_listener(struct balance *balance, const char *balancer, const char *group)
 {
-    return make(balance, "elasticloadbalancing.CreateListener",
-                mem_format("{\"LoadBalancerArn\":\"%s\",\"Protocol\":\"HTTP\",\"Port\":80,"
-                           "\"DefaultActions\":[{\"Type\":\"forward\",\"TargetGroupArn\":\"%s\"}]}",
-                           balancer, group));
+    return request_resource(
+        balance, "elasticloadbalancing.CreateListener",
+        mem_format("{\"LoadBalancerArn\":\"%s\",\"Protocol\":\"HTTP\",\"Port\":80,"
+                   "\"DefaultActions\":[{\"Type\":\"forward\",\"TargetGroupArn\":\"%s\"}]}",
+                   balancer, group));
 }
 
-static bool is_made(struct balance *balance, struct txn *txn)
+static bool ensure_resources(struct balance *balance, struct txn *txn)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(target_group_record_free) State__TargetGroup *group = NULL;
@@ -269,8 +276,8 @@ static bool is_made(struct balance *balance, struct txn *txn)
     if (table_settings(txn, &settings) != 0)
         return false;
     if (table_load_balancer_by_name(txn, BALANCE_GROUP, &balancer) != 0)
-        return make(balance, "elasticloadbalancing.CreateLoadBalancer",
-                    mem_string("{\"Name\":\"" BALANCE_GROUP "\"}"));
+        return request_resource(balance, "elasticloadbalancing.CreateLoadBalancer",
+                                mem_string("{\"Name\":\"" BALANCE_GROUP "\"}"));
     if (table_target_group_by_name(txn, BALANCE_GROUP, &group) != 0)
         return make_group(balance);
     group_arn = target_group_arn(settings, group);
@@ -287,7 +294,7 @@ static bool is_made(struct balance *balance, struct txn *txn)
 
 static const struct operation report_targets = {.name = "ReportTargets",
                                                 .request = &command__report_targets__descriptor,
-                                                .way = OPERATION_CHANGES,
+                                                .kind = OPERATION_CHANGES,
                                                 .build = build_report_targets};
 
 static void decide(struct balance *balance, struct txn *txn)
@@ -298,13 +305,13 @@ static void decide(struct balance *balance, struct txn *txn)
     bool drains;
 
     if (!balance->is_silent)
-        hear_nodes(balance, txn);
+        receive_reports(balance, txn);
     must_succeed(verdicts_decide(balance->verdicts, txn, time, &command, &drains));
     if (command)
         ask(balance, &report_targets, &command->base);
 }
 
-/* Another manager leads: it knows nothing of what the last one was told. */
+/* Reset the verdicts when the leader changes: a new leader knows nothing of earlier reports. */
 static void follow_leader(struct balance *balance)
 {
     struct sim_manager *leader = world_leader(balance->world);
@@ -328,22 +335,22 @@ static void tick_due(struct event *event)
 
     sim_set(&balance->world->sim, event, now_us(balance) + TICK_US);
     follow_leader(balance);
-    if (balance->pipe && now_us(balance) > balance->asked_us + ANSWER_US)
+    if (balance->pipe && now_us(balance) > balance->sent_us + RESPONSE_TIMEOUT_US)
         pipe_close(steal(balance->pipe));
     if (balance->pipe || !balance->leader || sim_manager_read(balance->leader, &txn) < 0)
         return;
-    if (is_made(balance, txn))
+    if (ensure_resources(balance, txn))
         decide(balance, txn);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct balance *balance_new(struct world *world)
 {
     struct balance *balance = mem_new(struct balance);
 
     balance->world = world;
-    balance->tasks.size = sizeof(struct served);
+    balance->tasks.size = sizeof(struct task_state);
     balance->host = net_add_host(world->net, "balance", world_zone(world, 0));
     balance->tick.due = tick_due;
     net_listen(world->net, balance->host, NULL, NULL);

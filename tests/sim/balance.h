@@ -1,31 +1,31 @@
 /*
- * Load balancers of a simulated cluster: two nodes that are always up, and what asks for verdicts
- * at the manager that leads (server/manager/balancing/node_calls.c). Verdicts and tables are the
- * real ones.
+ * Load balancers of a simulated cluster: two nodes that are always up, and the part of the leader
+ * that requests verdicts (server/manager/balancing/node_calls.c). The verdict code and the tables
+ * are the real ones.
  *
- * They make a target group of their own, `web`, by the API. A healthy target always has requests;
- * the last of them ends some seconds after it has begun to drain.
+ * They create their own target group, `web`, through the API. A healthy target always has requests
+ * in flight; the last one ends a few seconds after the target starts draining.
  */
 #pragma once
 
 #include "tests/sim/fact.h"
 
-#define BALANCE_GROUP "web" /* Its name. */
+#define BALANCE_GROUP "web" /* The target group's name. */
 
 struct balance;
 struct world;
 
 /* Borrows world until balance_free(). */
 struct balance *balance_new(struct world *world);
-void balance_free(struct balance *balance); /* NULL is fine. */
+void balance_free(struct balance *balance); /* Accepts NULL. */
 
-/* What happens to tasks. */
-void balance_see(struct balance *balance, const struct fact *fact);
+/* Notify the load balancers of a fact about a task. */
+void balance_on_fact(struct balance *balance, const struct fact *fact);
 
-/* From now on the nodes find all tasks unhealthy that they have found healthy, or only this one;
- * and none of them any more. */
-void balance_sicken(struct balance *balance, const struct fact_id *task);
-void balance_cure(struct balance *balance);
+/* Make the nodes report `task` as unhealthy from now on, or all tasks if it is NULL.
+ * balance_set_healthy() undoes this for all tasks. */
+void balance_set_unhealthy(struct balance *balance, const struct fact_id *task);
+void balance_set_healthy(struct balance *balance);
 
-/* The nodes say nothing, until they do again. */
-void balance_hush(struct balance *balance, bool is_silent);
+/* Stop or resume the nodes' reports. */
+void balance_set_silent(struct balance *balance, bool is_silent);

@@ -9,7 +9,7 @@
 #include "proto/command.pb-c.h"
 #include "tests/sim/check_inner.h"
 
-/* Causes before consequences: of what one fact shows, the first to find it gives its name. */
+/* Causes come before consequences: the first checker to object to a fact names the violation. */
 static const struct checker_type *const types[] = {
     &check_agreement,    &check_one_leader, &check_majority, &check_growth,    &check_fence,
     &check_stopped,      &check_one_place,  &check_capacity, &check_taking,    &check_token,
@@ -25,12 +25,13 @@ struct check {
     struct check_config config;
     struct picture picture;
     struct checker *checkers[TYPES];
-    struct checker *wants[FACT_KINDS][TYPES + 1]; /* Of each kind, up to a NULL. */
+    /* For each kind of fact, a NULL-terminated list of the checkers that want it. */
+    struct checker *wants[FACT_KINDS][TYPES + 1];
     struct check_finding found;
     unsigned undecided;
-    uint64_t leads_us;       /* When a manager last began to lead. */
-    uint64_t reserved_index; /* The newest entry that may have changed what is reserved. */
-    uint64_t looked_index;   /* Workers were looked at, as of there. */
+    uint64_t leads_us;        /* When a manager last became leader. */
+    uint64_t reserved_index;  /* The newest entry that may have changed reservations. */
+    uint64_t inspected_index; /* Index of the last inspection of workers. */
 };
 
 struct check *check_new(const struct check_config *config)
@@ -44,8 +45,8 @@ struct check *check_new(const struct check_config *config)
 
         checker->check = check;
         checker->type = types[i];
-        if (types[i]->begin)
-            types[i]->begin(checker);
+        if (types[i]->init)
+            types[i]->init(checker);
         check->checkers[i] = checker;
     }
     for (size_t kind = 0; kind < FACT_KINDS; kind++)
@@ -69,7 +70,8 @@ void check_free(struct check *check)
     free(check);
 }
 
-/* Commands that place tasks or change what a worker has; those that free are not worth a look. */
+/* Return whether a command places tasks or changes a worker's capacity. Commands that only free
+ * resources need no inspection. */
 static bool may_reserve(uint64_t kind)
 {
     return kind == COMMAND__COMMAND__BODY_RUN_TASK || kind == COMMAND__COMMAND__BODY_PLACE_TASKS ||
@@ -83,26 +85,26 @@ static void note(struct check *check, const struct fact *fact)
         check->reserved_index = fact->entry.index;
     if (fact->kind == FACT_LEADS)
         check->leads_us = fact->at_us;
-    if (fact->kind == FACT_LOOKED && fact->at.index > check->looked_index)
-        check->looked_index = fact->at.index;
+    if (fact->kind == FACT_LOOKED && fact->at.index > check->inspected_index)
+        check->inspected_index = fact->at.index;
 }
 
-void check_tell(struct check *check, const struct fact *fact)
+void check_feed(struct check *check, const struct fact *fact)
 {
     must(fact->kind < FACT_KINDS);
     if (fact->at_us > check->picture.now_us)
         check->picture.now_us = fact->at_us;
     for (struct checker **each = check->wants[fact->kind]; *each && !check->found.name; each++)
-        (*each)->type->tell(*each, fact);
+        (*each)->type->on_fact(*each, fact);
     note(check, fact);
     picture_add(&check->picture, fact);
 }
 
-enum check_look check_wants(const struct check *check, uint32_t manager)
+enum check_inspection check_wants(const struct check *check, uint32_t manager)
 {
     const struct seen_manager *seen = &check->picture.managers[manager % (FACT_MANAGERS_MAX + 1)];
 
-    return check->reserved_index > check->looked_index && seen->applied >= check->reserved_index
+    return check->reserved_index > check->inspected_index && seen->applied >= check->reserved_index
                ? CHECK_WORKERS
                : CHECK_NOTHING;
 }

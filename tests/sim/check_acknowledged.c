@@ -1,11 +1,11 @@
 /*
- * S1: an acknowledged write is never lost, and reads are linearizable, for each object by itself.
+ * S1: an acknowledged write is never lost, and reads are linearizable, for each object separately.
  *
- * A register's history is kept, and searched (proto/history/linear.h) when it has doubled and in
- * the end. An object that only grows needs no search: a call that begins after another returned
- * must not see less. The same holds for the log itself: an answer rests on an index, and never on
- * a lower one than any answer that was there before the call began. That finds a read by a manager
- * that does not lead any more, whatever it reads.
+ * A register's history is stored, and searched (proto/history/linear.h) each time it has doubled
+ * and at the end. A monotonic object needs no search: a call that starts after another returned
+ * must not see a lower value. The same holds for the log: a response is based on an index, which
+ * must not be lower than that of any response that returned before the call started. This catches
+ * any read served by a deposed leader.
  */
 #include <stdlib.h>
 
@@ -15,56 +15,56 @@
 
 enum {
     SEARCH_FIRST = 64,
-    SEARCH_STEPS = 1 << 16, /* On the way, and */
-    SEARCH_LAST = 1 << 22,  /* in the end. */
-    MADE_LEVEL = 1,         /* Of a task: it is there. */
+    SEARCH_STEPS = 1 << 16, /* Step limit during the run. */
+    SEARCH_LAST = 1 << 22,  /* Step limit at the end. */
+    EXISTS_LEVEL = 1,       /* The level of a task that exists. */
 };
 
-/* One that is searched. */
+/* An object whose history is searched. */
 struct register_history {
     struct linear_op *ops;
-    uint64_t *calls; /* Of each. */
-    size_t count, room;
+    uint64_t *calls; /* The call number of each operation. */
+    size_t count, capacity;
     size_t search_at;
     char *name;
 };
 
-/* One that grows. */
-struct grown {
+/* An object whose value only grows. */
+struct monotonic {
     uint64_t level;
-    uint64_t call; /* That was the first to return with it. */
+    uint64_t call; /* The first call that returned this level. */
     uint64_t at_us;
 };
 
 struct open_call {
     uint64_t op;
-    struct register_history *history; /* NULL: of another kind. */
-    size_t place;                     /* In the history. */
-    struct grown *grown;
+    struct register_history *history; /* NULL if the object is not a register. */
+    size_t position;                  /* Position in the history. */
+    struct monotonic *monotonic;
     uint64_t value;
-    struct grown floor; /* As the object was when it began. */
+    struct monotonic floor; /* The object's state when the call started. */
     uint64_t floor_index;
 };
 
 struct acknowledged {
     struct checker checker;
     struct idmap registers; /* struct register_history, by name. */
-    struct idmap grown;     /* struct grown, by name or id. */
+    struct idmap monotonic; /* struct monotonic, by name or id. */
     struct idmap calls;     /* struct open_call, by number. */
     uint64_t moment;        /* Counts calls and returns. */
-    uint64_t index;         /* The highest that a returned answer rests on. */
+    uint64_t index;         /* The highest index that a returned response was based on. */
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     struct acknowledged *a = (struct acknowledged *)checker;
 
     a->registers.size = sizeof(struct register_history);
-    a->grown.size = sizeof(struct grown);
+    a->monotonic.size = sizeof(struct monotonic);
     a->calls.size = sizeof(struct open_call);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     struct acknowledged *a = (struct acknowledged *)checker;
 
@@ -76,7 +76,7 @@ static void finish_memory(struct checker *checker)
         free(history->name);
     }
     idmap_fini(&a->registers);
-    idmap_fini(&a->grown);
+    idmap_fini(&a->monotonic);
     idmap_fini(&a->calls);
 }
 
@@ -100,7 +100,7 @@ static enum linear_kind linear_kind_of(uint64_t op)
 
 static struct register_history *history_of(struct acknowledged *a, const char *object)
 {
-    struct register_history *history = idmap_make(&a->registers, id_of_text(object));
+    struct register_history *history = idmap_find_or_add(&a->registers, id_of_text(object));
 
     if (!history->name) {
         history->name = mem_string(object);
@@ -112,10 +112,10 @@ static struct register_history *history_of(struct acknowledged *a, const char *o
 static size_t history_add(struct register_history *history, const struct fact *fact,
                           uint64_t moment)
 {
-    if (history->count == history->room) {
-        history->room = history->room ? 2 * history->room : 64;
-        history->ops = mem_resize(history->ops, history->room, sizeof *history->ops);
-        history->calls = mem_resize(history->calls, history->room, sizeof *history->calls);
+    if (history->count == history->capacity) {
+        history->capacity = history->capacity ? 2 * history->capacity : 64;
+        history->ops = mem_resize(history->ops, history->capacity, sizeof *history->ops);
+        history->calls = mem_resize(history->calls, history->capacity, sizeof *history->calls);
     }
     history->calls[history->count] = fact->call.call;
     history->ops[history->count] = (struct linear_op){
@@ -127,7 +127,7 @@ static size_t history_add(struct register_history *history, const struct fact *f
     return history->count++;
 }
 
-/* The object was absent, or is not known to have been touched: a read that saw nothing. */
+/* Turn `op` into a read of 0, for a call that found the object absent or had no effect. */
 static void set_read(struct linear_op *op, uint64_t returned)
 {
     *op = (struct linear_op){LINEAR_READ, 0, op->invoked, returned};
@@ -170,20 +170,20 @@ static enum linear_verdict search(struct acknowledged *a, struct register_histor
     return verdict;
 }
 
-/* ---- what grows */
+/* ---- monotonic objects */
 
-/* A task, which calls also name by its id, or something else. */
-static struct grown *grown_of(struct acknowledged *a, const char *object)
+/* Find or create a monotonic object. A task is keyed by its id, anything else by its name. */
+static struct monotonic *monotonic_of(struct acknowledged *a, const char *object)
 {
     struct fact_id id;
 
-    return idmap_make(&a->grown, fact_id_parse(object, &id) ? id : id_of_text(object));
+    return idmap_find_or_add(&a->monotonic, fact_id_parse(object, &id) ? id : id_of_text(object));
 }
 
-static void grow(struct acknowledged *a, struct grown *grown, uint64_t level, uint64_t call)
+static void grow(struct acknowledged *a, struct monotonic *monotonic, uint64_t level, uint64_t call)
 {
-    if (level > grown->level)
-        *grown = (struct grown){level, call, check_picture(&a->checker)->now_us};
+    if (level > monotonic->level)
+        *monotonic = (struct monotonic){level, call, check_picture(&a->checker)->now_us};
 }
 
 /* A task is forgotten some time after it stopped. */
@@ -192,35 +192,36 @@ static bool may_be_forgotten(const struct acknowledged *a, const struct open_cal
 {
     uint64_t kept_us = check_configuration(&a->checker)->kept_ms * 1000;
 
-    return seen == 0 && call->floor.level > MADE_LEVEL && kept_us != 0 &&
+    return seen == 0 && call->floor.level > EXISTS_LEVEL && kept_us != 0 &&
            check_picture(&a->checker)->now_us - call->floor.at_us >= kept_us;
 }
 
-static void see_level(struct acknowledged *a, const struct open_call *call, const struct fact *fact,
-                      uint64_t level)
+static void check_seen_level(struct acknowledged *a, const struct open_call *call,
+                             const struct fact *fact, uint64_t level)
 {
     if (level < call->floor.level && !may_be_forgotten(a, call, level))
         check_fail(&a->checker,
                    "call %" PRIu64 " of client %u sees %" PRIu64 " of what was %" PRIu64
                    " for call %" PRIu64 ", which had returned by then",
                    fact->returned.call, fact->node, level, call->floor.level, call->floor.call);
-    grow(a, call->grown, level, fact->returned.call);
+    grow(a, call->monotonic, level, fact->returned.call);
 }
 
-static void return_grown(struct acknowledged *a, const struct open_call *call,
-                         const struct fact *fact)
+static void return_monotonic(struct acknowledged *a, const struct open_call *call,
+                             const struct fact *fact)
 {
     if (fact->returned.outcome == RETURN_ABSENT)
-        see_level(a, call, fact, 0);
+        check_seen_level(a, call, fact, 0);
     else if (fact->returned.outcome == RETURN_DONE && call->op == OP_SEE)
-        see_level(a, call, fact, fact->returned.value);
+        check_seen_level(a, call, fact, fact->returned.value);
     else if (fact->returned.outcome == RETURN_DONE)
-        grow(a, call->grown, call->value, fact->returned.call);
+        grow(a, call->monotonic, call->value, fact->returned.call);
 }
 
 /* ---- the log */
 
-static void see_index(struct acknowledged *a, const struct open_call *call, const struct fact *fact)
+static void check_index(struct acknowledged *a, const struct open_call *call,
+                        const struct fact *fact)
 {
     uint64_t index = fact->returned.index;
 
@@ -237,9 +238,9 @@ static void see_index(struct acknowledged *a, const struct open_call *call, cons
 
 /* ---- */
 
-static void see_call(struct acknowledged *a, const struct fact *fact)
+static void on_call(struct acknowledged *a, const struct fact *fact)
 {
-    struct open_call *call = idmap_make(&a->calls, id_of_number(fact->call.call));
+    struct open_call *call = idmap_find_or_add(&a->calls, id_of_number(fact->call.call));
 
     a->moment++;
     *call =
@@ -247,43 +248,43 @@ static void see_call(struct acknowledged *a, const struct fact *fact)
     if (fact->call.op == OP_RUN)
         return;
     if (fact->call.op == OP_GROW || fact->call.op == OP_SEE) {
-        call->grown = grown_of(a, fact->call.object);
-        call->floor = *call->grown;
+        call->monotonic = monotonic_of(a, fact->call.object);
+        call->floor = *call->monotonic;
         return;
     }
     call->history = history_of(a, fact->call.object);
-    call->place = history_add(call->history, fact, a->moment);
+    call->position = history_add(call->history, fact, a->moment);
 }
 
-static void see_return(struct acknowledged *a, const struct fact *fact)
+static void on_return(struct acknowledged *a, const struct fact *fact)
 {
     struct open_call *call = idmap_find(&a->calls, id_of_number(fact->returned.call));
 
     if (!call)
         return;
     a->moment++;
-    see_index(a, call, fact);
-    if (call->grown)
-        return_grown(a, call, fact);
+    check_index(a, call, fact);
+    if (call->monotonic)
+        return_monotonic(a, call, fact);
     if (!call->history)
         return;
-    history_return(&call->history->ops[call->place], fact, a->moment);
+    history_return(&call->history->ops[call->position], fact, a->moment);
     if (call->history->count < call->history->search_at)
         return;
     call->history->search_at = 2 * call->history->count;
     search(a, call->history, SEARCH_STEPS);
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct acknowledged *a = (struct acknowledged *)checker;
 
     if (fact->kind == FACT_CALL)
-        see_call(a, fact);
+        on_call(a, fact);
     else if (fact->kind == FACT_RETURN)
-        see_return(a, fact);
+        on_return(a, fact);
     else
-        grow(a, idmap_make(&a->grown, fact->made.id), MADE_LEVEL, fact->made.call);
+        grow(a, idmap_find_or_add(&a->monotonic, fact->made.id), EXISTS_LEVEL, fact->made.call);
 }
 
 static void finish(struct checker *checker)
@@ -301,8 +302,8 @@ const struct checker_type check_acknowledged = {
     .name = "S1",
     .size = sizeof(struct acknowledged),
     .kinds = FACT_BIT(FACT_CALL) | FACT_BIT(FACT_RETURN) | FACT_BIT(FACT_MADE),
-    .begin = begin,
-    .tell = tell,
+    .init = init,
+    .on_fact = on_fact,
     .finish = finish,
-    .fini = finish_memory,
+    .fini = fini,
 };

@@ -1,11 +1,11 @@
 /*
- * S2: at an index there is one value, on whatever manager, and one state after it. So an entry that
- * was once known to be committed is never replaced.
+ * S2: every manager has the same entry at an index, and the same state after it. So an entry once
+ * known to be committed is never replaced.
  */
 #include "tests/sim/check_inner.h"
 
 struct value {
-    uint32_t node; /* Who told first. 0: nobody yet. */
+    uint32_t node; /* The first manager to report it; 0 if none has. */
     uint64_t term, hash;
 };
 
@@ -15,14 +15,14 @@ struct agreement {
     struct idmap states;  /* struct value, by index; without a term. */
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     struct agreement *a = (struct agreement *)checker;
 
     a->entries.size = a->states.size = sizeof(struct value);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     struct agreement *a = (struct agreement *)checker;
 
@@ -30,9 +30,9 @@ static void finish_memory(struct checker *checker)
     idmap_fini(&a->states);
 }
 
-static void see_entry(struct agreement *a, const struct fact *fact)
+static void on_entry(struct agreement *a, const struct fact *fact)
 {
-    struct value *value = idmap_make(&a->entries, id_of_number(fact->entry.index));
+    struct value *value = idmap_find_or_add(&a->entries, id_of_number(fact->entry.index));
 
     if (value->node == 0)
         *value = (struct value){fact->node, fact->entry.term, fact->entry.hash};
@@ -44,9 +44,9 @@ static void see_entry(struct agreement *a, const struct fact *fact)
                    fact->entry.hash, fact->node);
 }
 
-static void see_state(struct agreement *a, const struct fact *fact)
+static void on_state(struct agreement *a, const struct fact *fact)
 {
-    struct value *value = idmap_make(&a->states, id_of_number(fact->state.index));
+    struct value *value = idmap_find_or_add(&a->states, id_of_number(fact->state.index));
 
     if (value->node == 0)
         *value = (struct value){.node = fact->node, .hash = fact->state.hash};
@@ -57,21 +57,21 @@ static void see_state(struct agreement *a, const struct fact *fact)
                    fact->state.index, value->node, value->hash, fact->node, fact->state.hash);
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct agreement *a = (struct agreement *)checker;
 
     if (fact->kind == FACT_COMMITTED)
-        see_entry(a, fact);
+        on_entry(a, fact);
     else
-        see_state(a, fact);
+        on_state(a, fact);
 }
 
 const struct checker_type check_agreement = {
     .name = "S2",
     .size = sizeof(struct agreement),
     .kinds = FACT_BIT(FACT_COMMITTED) | FACT_BIT(FACT_STATE),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

@@ -1,22 +1,22 @@
 /*
- * S17: an alarm changes to a state only if its metric has called for that since the last change. A
- * policy scales only in a direction that the alarm has called for since the last scaling, and not
- * within its cooldown.
+ * S17: an alarm changes to a state only if its metric has called for that state since the last
+ * change. A policy scales only in a direction that the alarm has called for since the last scaling,
+ * and not within its cooldown.
  *
- * A leader decides some time before its command is applied, so what is true at that moment proves
- * nothing. But it decides after the last change, or apply refuses the command.
+ * A leader decides some time before its command is applied, so the state at apply time proves
+ * nothing. But it must decide after the last change, or apply refuses the command.
  */
 #include "tests/sim/check_inner.h"
 
 /* The values, 0 and 1, that a cause has had since its last effect. */
 struct cause {
-    unsigned now, since; /* Bits. */
+    unsigned now, since; /* Bit masks: 1 for the value 0, 2 for the value 1. */
 };
 
 struct alarmed {
     struct checker checker;
     struct cause metric, alarm;
-    uint64_t out_ms, in_ms; /* The last scaling of each direction; 0: none. */
+    uint64_t out_ms, in_ms; /* Time of the last scaling in each direction; 0 if there was none. */
 };
 
 static void cause_set(struct cause *cause, uint64_t value)
@@ -25,7 +25,7 @@ static void cause_set(struct cause *cause, uint64_t value)
     cause->since |= cause->now;
 }
 
-/* An effect has come: did the cause have this value? */
+/* Record an effect, and return whether the cause has had `value` since the previous one. */
 static bool cause_explains(struct cause *cause, uint64_t value)
 {
     bool explains = cause->since & (value ? 2 : 1);
@@ -39,7 +39,7 @@ static bool is_cooling(uint64_t since_ms, uint64_t time_ms)
     return since_ms != 0 && time_ms < since_ms + FACT_COOLDOWN_MS;
 }
 
-static void judge_scaling(struct alarmed *c, bool is_out, uint64_t time_ms)
+static void check_scaling(struct alarmed *c, bool is_out, uint64_t time_ms)
 {
     const char *direction = is_out ? "out" : "in";
 
@@ -50,7 +50,7 @@ static void judge_scaling(struct alarmed *c, bool is_out, uint64_t time_ms)
     *(is_out ? &c->out_ms : &c->in_ms) = time_ms;
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct alarmed *c = (struct alarmed *)checker;
     const uint64_t value = fact->output.value;
@@ -58,7 +58,7 @@ static void tell(struct checker *checker, const struct fact *fact)
     if (fact->kind == FACT_METRIC) {
         cause_set(&c->metric, value);
     } else if (fact->kind == FACT_SCALED) {
-        judge_scaling(c, value != 0, fact->output.time_ms);
+        check_scaling(c, value != 0, fact->output.time_ms);
     } else if (fact->output.source == SOURCE_ALARM) {
         if (!cause_explains(&c->metric, value))
             check_fail(checker, "the alarm changes to %s against its metric",
@@ -67,7 +67,7 @@ static void tell(struct checker *checker, const struct fact *fact)
     }
 }
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     cause_set(&((struct alarmed *)checker)->metric, 0);
 }
@@ -76,6 +76,6 @@ const struct checker_type check_alarmed = {
     .name = "S17",
     .size = sizeof(struct alarmed),
     .kinds = FACT_BIT(FACT_METRIC) | FACT_BIT(FACT_EMITTED) | FACT_BIT(FACT_SCALED),
-    .begin = begin,
-    .tell = tell,
+    .init = init,
+    .on_fact = on_fact,
 };

@@ -1,42 +1,42 @@
 /*
- * S5: what is reserved of a worker is no more than it has, by the record of its usage and by its
- * tasks added up; and the two agree, as all tables do.
+ * S5: a worker's reservations do not exceed its capacity, according to both its usage record and
+ * the sum of its tasks. The two must agree, and all tables must be consistent.
  */
 #include "proto/state.pb-c.h"
 #include "tests/sim/check_inner.h"
 
 struct sum {
-    size_t look; /* What follows was added up in this one. */
+    size_t inspection; /* The inspection in which the sums were computed. */
     uint64_t cpu, memory;
 };
 
 struct capacity {
     struct checker checker;
     struct idmap sums; /* struct sum, by worker's seq. */
-    size_t looks;
+    size_t inspections;
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     ((struct capacity *)checker)->sums.size = sizeof(struct sum);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     idmap_fini(&((struct capacity *)checker)->sums);
 }
 
 static struct sum *sum_of(struct capacity *c, uint64_t worker_seq)
 {
-    struct sum *sum = idmap_make(&c->sums, id_of_number(worker_seq));
+    struct sum *sum = idmap_find_or_add(&c->sums, id_of_number(worker_seq));
 
-    if (sum->look != c->looks)
-        *sum = (struct sum){.look = c->looks};
+    if (sum->inspection != c->inspections)
+        *sum = (struct sum){.inspection = c->inspections};
     return sum;
 }
 
-static void judge(struct capacity *c, const struct fact *row, uint64_t cpu, uint64_t memory,
-                  const char *by)
+static void check_within_capacity(struct capacity *c, const struct fact *row, uint64_t cpu,
+                                  uint64_t memory, const char *by)
 {
     if (cpu > row->worker.cpu || memory > row->worker.memory)
         check_fail(&c->checker,
@@ -64,7 +64,7 @@ static void compare(struct capacity *c)
         const struct fact *row = &rows->workers[i];
         const struct sum *sum = sum_of(c, row->worker.seq);
 
-        judge(c, row, sum->cpu, sum->memory, "by its tasks");
+        check_within_capacity(c, row, sum->cpu, sum->memory, "by its tasks");
         if (sum->cpu != row->worker.cpu_used || sum->memory != row->worker.memory_used)
             check_fail(&c->checker,
                        "worker %" PRIu64 " counts cpu %" PRIu64 " and memory %" PRIu64
@@ -75,14 +75,15 @@ static void compare(struct capacity *c)
     }
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct capacity *c = (struct capacity *)checker;
 
     if (fact->kind == FACT_LOOK)
-        c->looks++;
+        c->inspections++;
     else if (fact->kind == FACT_WORKER)
-        judge(c, fact, fact->worker.cpu_used, fact->worker.memory_used, "by its record");
+        check_within_capacity(c, fact, fact->worker.cpu_used, fact->worker.memory_used,
+                              "by its record");
     else if (fact->kind == FACT_TASK)
         add_up(c, fact);
     else if (fact->kind == FACT_DAMAGE)
@@ -96,7 +97,7 @@ const struct checker_type check_capacity = {
     .size = sizeof(struct capacity),
     .kinds = FACT_BIT(FACT_LOOK) | FACT_BIT(FACT_WORKER) | FACT_BIT(FACT_TASK) |
              FACT_BIT(FACT_DAMAGE) | FACT_BIT(FACT_LOOKED),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

@@ -1,15 +1,16 @@
 /*
- * L8: in quiet every message reaches a client. Clients then send nothing and delete what they get,
- * so the queues become empty.
+ * L8: in the quiet phase every message reaches a client. Clients then send nothing and delete what
+ * they receive, so the queues become empty.
  */
 #include "tests/sim/check_inner.h"
 
 struct consumed {
     struct checker checker;
-    uint64_t held[2]; /* Of the standard and the FIFO queue, each with its dead letters. */
+    /* Message counts of the standard and the FIFO queue, each including its dead letters. */
+    uint64_t held[2];
 };
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     ((struct consumed *)checker)->held[(fact->message.queue & FACT_QUEUE_FIFO) != 0] =
         fact->message.held;
@@ -31,6 +32,6 @@ const struct checker_type check_consumed = {
     .name = "L8",
     .size = sizeof(struct consumed),
     .kinds = FACT_BIT(FACT_HELD),
-    .tell = tell,
+    .on_fact = on_fact,
     .finish = finish,
 };

@@ -1,12 +1,12 @@
 /*
- * L9: in quiet the controllers do all that is due. What was emitted is published and delivered, the
- * alarm follows its metric, and schedules and policies keep acting.
+ * L9: in the quiet phase the controllers do all work that is due. Everything emitted is published
+ * and delivered, the alarm follows its metric, and schedules and policies keep acting.
  */
 #include "tests/sim/check_inner.h"
 
 enum duty_kind {
     DUTY_PUBLISH,                      /* One for each source. */
-    DUTY_RUN = DUTY_PUBLISH + SOURCES, /* Likewise. */
+    DUTY_RUN = DUTY_PUBLISH + SOURCES, /* One for each source. */
     DUTY_DELIVER = DUTY_RUN + SOURCES,
     DUTY_INVOKE,
     DUTY_FOLLOW,
@@ -28,14 +28,15 @@ static const char *const duty_texts[DUTY_KINDS] = {
 
 struct controlled {
     struct checker checker;
-    struct idmap duties; /* By kind and value: since when it is due, in us; 0: it is done. */
+    /* By kind and value: the time in us since which it has been due; 0 if it is done. */
+    struct idmap duties;
     uint64_t metric, alarm;
     bool is_set_up;
 };
 
 static void set_duty(struct controlled *c, uint64_t kind, uint64_t value, bool is_due)
 {
-    uint64_t *since_us = idmap_make(&c->duties, (struct fact_id){kind, value});
+    uint64_t *since_us = idmap_find_or_add(&c->duties, (struct fact_id){kind, value});
 
     *since_us = is_due ? check_picture(&c->checker)->now_us : 0;
 }
@@ -52,7 +53,7 @@ static void note_emitted(struct controlled *c, uint64_t source, uint64_t value)
         set_duty(c, DUTY_RUN + source, 0, true);
 }
 
-/* The metric first moves when everything is set up. */
+/* The metric first changes once setup is complete. */
 static void note_metric(struct controlled *c, uint64_t value)
 {
     if (!c->is_set_up) {
@@ -64,7 +65,7 @@ static void note_metric(struct controlled *c, uint64_t value)
     c->metric = value;
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct controlled *c = (struct controlled *)checker;
     const uint64_t source = fact->output.source % SOURCES, value = fact->output.value;
@@ -112,7 +113,7 @@ static void finish(struct checker *checker)
     }
 }
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     ((struct controlled *)checker)->duties.size = sizeof(uint64_t);
 }
@@ -127,8 +128,8 @@ const struct checker_type check_controlled = {
     .size = sizeof(struct controlled),
     .kinds = FACT_BIT(FACT_METRIC) | FACT_BIT(FACT_EMITTED) | FACT_BIT(FACT_PUBLISHED) |
              FACT_BIT(FACT_REMOVED) | FACT_BIT(FACT_SCALED) | FACT_BIT(FACT_POSTED),
-    .begin = begin,
-    .tell = tell,
+    .init = init,
+    .on_fact = on_fact,
     .finish = finish,
     .fini = fini,
 };

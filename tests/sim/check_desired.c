@@ -1,52 +1,52 @@
 /*
- * L2: a service has as many tasks as desired, of its newest revision and no other, and so many run
- * on workers. One that cannot have them, for want of room, has no more than desired.
+ * L2: a service has exactly its desired number of tasks, all of its newest revision and all running
+ * on workers. A service that lacks capacity has no more than desired.
  *
- * And in quiet, when nobody lowers what is desired, no task is placed beyond it, not even to be
- * stopped again at once: a plan is made once.
+ * Also, in the quiet phase, when no desired count is lowered, no task is placed beyond that count,
+ * even if it is stopped again at once: a plan is carried out only once.
  */
 #include "proto/state.pb-c.h"
 #include "tests/sim/check_inner.h"
 
 struct service_state {
-    uint64_t since_us; /* It is not as desired. */
-    uint64_t live;     /* Tasks that run on workers, in the look of this number. */
-    size_t look;
+    uint64_t since_us; /* Since when it has not been as desired. */
+    uint64_t live;     /* Tasks running on workers, as of `inspection`. */
+    size_t inspection;
 };
 
 struct desired {
     struct checker checker;
     struct idmap services; /* struct service_state, by seq. */
-    size_t looks;
+    size_t inspections;
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     ((struct desired *)checker)->services.size = sizeof(struct service_state);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     idmap_fini(&((struct desired *)checker)->services);
 }
 
 static struct service_state *state_of(struct desired *d, uint64_t seq)
 {
-    struct service_state *state = idmap_make(&d->services, id_of_number(seq));
+    struct service_state *state = idmap_find_or_add(&d->services, id_of_number(seq));
 
-    if (state->look != d->looks) {
-        state->look = d->looks;
+    if (state->inspection != d->inspections) {
+        state->inspection = d->inspections;
         state->live = 0;
     }
     return state;
 }
 
-/* What runs is counted by workers, whatever the tables say of its state. */
+/* Count the tasks that really run on workers, whatever state the tables show. */
 static void count_live(struct desired *d)
 {
     struct picture *picture = check_picture(&d->checker);
 
-    d->looks++;
+    d->inspections++;
     for (size_t i = 0; i < picture->rows.task_count; i++) {
         const struct fact *task = &picture->rows.tasks[i];
         const struct seen_run *run = idmap_find(&picture->runs, task->task.id);
@@ -56,7 +56,7 @@ static void count_live(struct desired *d)
     }
 }
 
-static bool is_short_of_room(struct desired *d, const struct fact *service)
+static bool lacks_capacity(struct desired *d, const struct fact *service)
 {
     const struct seen_rows *rows = &check_picture(&d->checker)->rows;
 
@@ -65,7 +65,7 @@ static bool is_short_of_room(struct desired *d, const struct fact *service)
     if (service->service.ports)
         return true;
     for (size_t i = 0; i < rows->worker_count; i++)
-        if (row_has_room(&rows->workers[i], service->service.cpu, service->service.memory))
+        if (row_has_capacity(&rows->workers[i], service->service.cpu, service->service.memory))
             return false;
     return true;
 }
@@ -78,13 +78,13 @@ static bool is_wrong(struct desired *d, const struct fact *service, uint64_t liv
     if (service->service.status != STATE__SERVICE_STATUS__SERVICE_ACTIVE ||
         service->service.failures)
         return false;
-    if (is_short_of_room(d, service))
+    if (lacks_capacity(d, service))
         return all > service->service.desired && service->service.older == 0;
     return service->service.running != service->service.desired ||
            all != service->service.desired || live != service->service.desired;
 }
 
-static void see_service(struct desired *d, const struct fact *service)
+static void on_service(struct desired *d, const struct fact *service)
 {
     struct service_state *state = state_of(d, service->service.seq);
 
@@ -99,7 +99,7 @@ static void see_service(struct desired *d, const struct fact *service)
                    state->live, state->since_us);
 }
 
-static void see_placed(struct desired *d, const struct fact *fact)
+static void on_placed(struct desired *d, const struct fact *fact)
 {
     const struct picture *picture = check_picture(&d->checker);
     uint64_t settled_us = check_configuration(&d->checker)->leader_ms * 1000;
@@ -113,27 +113,27 @@ static void see_placed(struct desired *d, const struct fact *fact)
                    fact->placed.index);
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct desired *d = (struct desired *)checker;
     const struct seen_rows *rows = &check_picture(checker)->rows;
 
     if (fact->kind == FACT_PLACED) {
-        see_placed(d, fact);
+        on_placed(d, fact);
         return;
     }
     if (fact->at.some)
         return;
     count_live(d);
     for (size_t i = 0; i < rows->service_count; i++)
-        see_service(d, &rows->services[i]);
+        on_service(d, &rows->services[i]);
 }
 
 const struct checker_type check_desired = {
     .name = "L2",
     .size = sizeof(struct desired),
     .kinds = FACT_BIT(FACT_LOOKED) | FACT_BIT(FACT_PLACED),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

@@ -1,51 +1,52 @@
 /*
- * S13: a task is told to stop when load balancers have no request left at it, unless its worker was
- * given up.
+ * S13: a task is told to stop only when load balancers have no requests in flight to it, unless its
+ * worker was declared lost.
  */
 #include "tests/sim/check_inner.h"
 
 struct drained {
     struct checker checker;
-    struct idmap called; /* bool, by task: it has requests. */
+    struct idmap has_requests; /* bool, by task: whether it has requests in flight. */
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
-    ((struct drained *)checker)->called.size = sizeof(bool);
+    ((struct drained *)checker)->has_requests.size = sizeof(bool);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
-    idmap_fini(&((struct drained *)checker)->called);
+    idmap_fini(&((struct drained *)checker)->has_requests);
 }
 
-/* Nobody waits for what runs there. */
-static void see_lost(struct drained *d, const struct fact *fact)
+/* Tasks on a lost worker need not be drained. */
+static void on_lost(struct drained *d, const struct fact *fact)
 {
     struct picture *picture = check_picture(&d->checker);
     const struct seen_worker *worker = idmap_find(&picture->workers, fact->lost.id);
 
-    for (size_t i = 0; worker && i < d->called.count; i++) {
+    for (size_t i = 0; worker && i < d->has_requests.count; i++) {
         struct fact_id id;
-        bool *called = idmap_at(&d->called, i, &id);
+        bool *has_requests = idmap_at(&d->has_requests, i, &id);
         const struct seen_run *run = idmap_find(&picture->runs, id);
 
-        *called = *called && run && run->node != worker->node;
+        *has_requests = *has_requests && run && run->node != worker->node;
     }
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct drained *d = (struct drained *)checker;
-    const bool *called = fact->kind == FACT_TOLD ? idmap_find(&d->called, fact->run.id) : NULL;
+    const bool *has_requests =
+        fact->kind == FACT_TOLD ? idmap_find(&d->has_requests, fact->run.id) : NULL;
 
     if (fact->kind == FACT_LOST)
-        see_lost(d, fact);
+        on_lost(d, fact);
     else if (fact->kind == FACT_CALLED)
-        *(bool *)idmap_make(&d->called, fact->run.id) = true;
+        *(bool *)idmap_find_or_add(&d->has_requests, fact->run.id) = true;
     else if (fact->kind == FACT_ANSWERED)
-        *(bool *)idmap_make(&d->called, fact->run.id) = false;
-    else if (called && *called)
+        *(bool *)idmap_find_or_add(&d->has_requests, fact->run.id) = false;
+    else if (has_requests && *has_requests)
         check_fail(checker, "task " ID_FORMAT " is told to stop on w%u, and has requests",
                    ID_ARGS(fact->run.id), fact->node);
 }
@@ -55,7 +56,7 @@ const struct checker_type check_drained = {
     .size = sizeof(struct drained),
     .kinds =
         FACT_BIT(FACT_TOLD) | FACT_BIT(FACT_LOST) | FACT_BIT(FACT_CALLED) | FACT_BIT(FACT_ANSWERED),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

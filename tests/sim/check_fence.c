@@ -1,6 +1,6 @@
 /*
- * S8: a worker obeys no leader of an older term than it has obeyed, whatever happened to its agent
- * in between; and nobody who never led.
+ * S8: a worker never obeys a term older than one it has obeyed, whatever happened to its agent in
+ * between, nor a term that had no leader.
  */
 #include "tests/sim/check_inner.h"
 
@@ -11,7 +11,7 @@ struct fence {
     bool any_led;
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     struct fence *f = (struct fence *)checker;
 
@@ -19,7 +19,7 @@ static void begin(struct checker *checker)
     f->led.size = sizeof(bool);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     struct fence *f = (struct fence *)checker;
 
@@ -27,16 +27,16 @@ static void finish_memory(struct checker *checker)
     idmap_fini(&f->led);
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct fence *f = (struct fence *)checker;
     uint64_t *obeyed;
 
     if (fact->kind == FACT_LEADS) {
-        *(bool *)idmap_make(&f->led, id_of_number(fact->leads.term)) = f->any_led = true;
+        *(bool *)idmap_find_or_add(&f->led, id_of_number(fact->leads.term)) = f->any_led = true;
         return;
     }
-    obeyed = idmap_make(&f->obeyed, id_of_number(fact->node));
+    obeyed = idmap_find_or_add(&f->obeyed, id_of_number(fact->node));
     if (fact->order.term < *obeyed)
         check_fail(checker, "w%u obeys term %" PRIu64 " after term %" PRIu64, fact->node,
                    fact->order.term, *obeyed);
@@ -50,7 +50,7 @@ const struct checker_type check_fence = {
     .name = "S8",
     .size = sizeof(struct fence),
     .kinds = FACT_BIT(FACT_ORDER) | FACT_BIT(FACT_LEADS),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

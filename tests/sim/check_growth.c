@@ -1,24 +1,24 @@
 /*
- * S7: numbers that say how new something is only grow: what a manager has committed and applied
- * within a life and across restarts, terms, the versions of tasks, and those of orders.
+ * S7: indexes and versions only grow: a manager's committed and applied indexes, within a process
+ * and across restarts, terms, task versions and order versions.
  */
 #include "tests/sim/check_inner.h"
 
-/* Of a task, as last seen. */
+/* A task's version and state, as last seen. */
 struct version {
-    uint64_t index; /* Of the look. */
+    uint64_t index; /* Index of the inspection. */
     uint64_t version, state, desired_stopped;
 };
 
 struct growth {
     struct checker checker;
-    uint64_t durable[FACT_MANAGERS_MAX + 1]; /* Applied, as read transactions showed it. */
-    uint64_t led[FACT_MANAGERS_MAX + 1];     /* The newest term. */
+    uint64_t durable[FACT_MANAGERS_MAX + 1]; /* Applied index, as read transactions showed it. */
+    uint64_t led[FACT_MANAGERS_MAX + 1];     /* The newest term that each manager has led. */
     struct idmap tasks;                      /* struct version, by id. */
     struct idmap orders;                     /* uint64_t, a version, by worker's number. */
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     struct growth *g = (struct growth *)checker;
 
@@ -26,7 +26,7 @@ static void begin(struct checker *checker)
     g->orders.size = sizeof(uint64_t);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     struct growth *g = (struct growth *)checker;
 
@@ -34,7 +34,7 @@ static void finish_memory(struct checker *checker)
     idmap_fini(&g->orders);
 }
 
-static void see_applied(struct growth *g, const struct fact *fact)
+static void on_applied(struct growth *g, const struct fact *fact)
 {
     uint64_t *durable = &g->durable[fact->node];
 
@@ -44,7 +44,7 @@ static void see_applied(struct growth *g, const struct fact *fact)
     *durable = fact->at.index;
 }
 
-static void see_committed(struct growth *g, const struct fact *fact)
+static void on_committed(struct growth *g, const struct fact *fact)
 {
     const struct seen_manager *manager = &check_picture(&g->checker)->managers[fact->node];
 
@@ -53,7 +53,7 @@ static void see_committed(struct growth *g, const struct fact *fact)
                    fact->node, fact->entry.index, manager->committed);
 }
 
-static void see_leader(struct growth *g, const struct fact *fact)
+static void on_leader(struct growth *g, const struct fact *fact)
 {
     uint64_t *led = &g->led[fact->node];
 
@@ -68,13 +68,13 @@ static bool same(const struct version *seen, const struct fact *fact)
     return seen->state == fact->task.state && seen->desired_stopped == fact->task.desired_stopped;
 }
 
-static void see_task(struct growth *g, const struct fact *fact)
+static void on_task(struct growth *g, const struct fact *fact)
 {
     uint64_t index = check_picture(&g->checker)->rows.index;
-    struct version *seen = idmap_make(&g->tasks, fact->task.id);
+    struct version *seen = idmap_find_or_add(&g->tasks, fact->task.id);
 
     if (seen->version != 0 && index < seen->index)
-        return; /* An older picture, of another manager. */
+        return; /* An older state, from another manager. */
     if (fact->task.version < seen->version ||
         (fact->task.version == seen->version && !same(seen, fact)))
         check_fail(&g->checker,
@@ -85,9 +85,9 @@ static void see_task(struct growth *g, const struct fact *fact)
         (struct version){index, fact->task.version, fact->task.state, fact->task.desired_stopped};
 }
 
-static void see_order(struct growth *g, const struct fact *fact)
+static void on_order(struct growth *g, const struct fact *fact)
 {
-    uint64_t *version = idmap_make(&g->orders, id_of_number(fact->node));
+    uint64_t *version = idmap_find_or_add(&g->orders, id_of_number(fact->node));
 
     if (fact->order.version < *version)
         check_fail(&g->checker, "w%u obeys version %" PRIu64 " after %" PRIu64, fact->node,
@@ -95,22 +95,22 @@ static void see_order(struct growth *g, const struct fact *fact)
     *version = fact->order.version;
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct growth *g = (struct growth *)checker;
 
     if (fact->kind == FACT_TASK)
-        see_task(g, fact);
+        on_task(g, fact);
     else if (fact->kind == FACT_ORDER)
-        see_order(g, fact);
+        on_order(g, fact);
     else if (!picture_manager(check_picture(checker), fact->node))
         return;
     else if (fact->kind == FACT_COMMITTED)
-        see_committed(g, fact);
+        on_committed(g, fact);
     else if (fact->kind == FACT_LEADS)
-        see_leader(g, fact);
+        on_leader(g, fact);
     else
-        see_applied(g, fact);
+        on_applied(g, fact);
 }
 
 const struct checker_type check_growth = {
@@ -118,7 +118,7 @@ const struct checker_type check_growth = {
     .size = sizeof(struct growth),
     .kinds = FACT_BIT(FACT_UP) | FACT_BIT(FACT_APPLIED) | FACT_BIT(FACT_COMMITTED) |
              FACT_BIT(FACT_LEADS) | FACT_BIT(FACT_TASK) | FACT_BIT(FACT_ORDER),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

@@ -1,5 +1,5 @@
 /*
- * What a checker is made of, between check.c and check_*.c.
+ * Internal interface between check.c and the checkers in check_*.c.
  */
 #pragma once
 
@@ -8,7 +8,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/picture.h"
 
-/* A checker: a struct of its own that begins with a struct checker, all zeroes at first. */
+/* Base of a checker. Each checker is its own struct that starts with this one, initially zeroed. */
 struct checker {
     struct check *check;
     const struct checker_type *type;
@@ -17,16 +17,16 @@ struct checker {
 struct checker_type {
     const char *name; /* "S4" */
     size_t size;
-    uint64_t kinds;                         /* Of the facts it wants: bits FACT_BIT. */
-    void (*begin)(struct checker *checker); /* NULL: nothing to do. */
-    void (*tell)(struct checker *checker, const struct fact *fact);
-    void (*finish)(struct checker *checker); /* NULL: nothing to say then. */
-    void (*fini)(struct checker *checker);   /* NULL: nothing to free. */
+    uint64_t kinds;                        /* The facts that it wants, as a mask of FACT_BIT. */
+    void (*init)(struct checker *checker); /* May be NULL. */
+    void (*on_fact)(struct checker *checker, const struct fact *fact);
+    void (*finish)(struct checker *checker); /* Final check; may be NULL. */
+    void (*fini)(struct checker *checker);   /* May be NULL. */
 };
 
 #define FACT_BIT(kind) (UINT64_C(1) << (kind))
 
-/* How an id is printed: cut, as no two will have the same beginning. */
+/* printf format and arguments for an id. */
 #define ID_FORMAT  "%016" PRIx64 "%016" PRIx64
 #define ID_ARGS(i) (i).high, (i).low
 
@@ -58,23 +58,23 @@ extern const struct checker_type check_raised;                       /* L7 */
 extern const struct checker_type check_consumed;                     /* L8 */
 extern const struct checker_type check_controlled;                   /* L9 */
 
-/* For a checker's use. */
+/* Accessors for checkers. */
 const struct check_config *check_configuration(const struct checker *checker);
 struct picture *check_picture(const struct checker *checker);
 
-/* It does not hold. The first of all is kept. */
+/* Report a violation. Only the first one, across all checkers, is kept. */
 void check_fail(struct checker *checker, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* It was given up to find out whether a history holds. */
+/* Report that the search of a history ended without a result. */
 void check_give_up(struct checker *checker);
 
-/* Has one leader worked since then with nothing in its way? That is in quiet, when the last fault
- * has had its effects. */
+/* Return whether one leader has worked unimpeded since `since_us`: in the quiet phase, after the
+ * effects of the last fault have passed. */
 bool check_is_undisturbed(const struct checker *checker, uint64_t since_us);
 
-/* The longest that something has been wrong, while it is wrong: keep *since at 0, and call this
- * with each look. True once it was wrong for more than bound_ms, all of them in quiet. A bound of 0
- * is never exceeded. */
+/* Track how long a condition has been wrong. Initialize *since_us to 0 and call this at each
+ * inspection. Return true once it has been wrong for more than bound_ms, all within the quiet
+ * phase. A bound of 0 is never exceeded. */
 bool check_overdue(const struct checker *checker, uint64_t *since_us, bool wrong,
                    uint64_t bound_ms);

@@ -1,10 +1,11 @@
-/* L1: a while after the last fault there is a leader that is ready, and from then on always. */
+/* L1: shortly after the last fault there is a ready leader, and there always is one from then
+ * on. */
 #include "tests/sim/check_inner.h"
 
 struct leader {
     struct checker checker;
-    uint64_t none_us; /* Since when there is none. */
-    bool some;
+    uint64_t leaderless_us; /* Since when there has been no ready leader. */
+    bool has_leader;
 };
 
 static bool is_ready(struct picture *picture, const struct fact *fact)
@@ -18,33 +19,33 @@ static bool is_ready(struct picture *picture, const struct fact *fact)
     return fact && fact->kind == FACT_LEADS && fact->leads.ready;
 }
 
-/* Judged when that time ends, or at a look within it. */
-static void judge(struct leader *l)
+/* Check the time without a leader, when it ends or at an inspection during it. */
+static void check_leaderless_time(struct leader *l)
 {
     const struct picture *picture = check_picture(&l->checker);
     uint64_t bound_us = check_configuration(&l->checker)->leader_ms * 1000;
-    uint64_t from_us = l->none_us > picture->quiet_us ? l->none_us : picture->quiet_us;
+    uint64_t from_us = l->leaderless_us > picture->quiet_us ? l->leaderless_us : picture->quiet_us;
 
-    if (!l->some && picture->quiet && bound_us && picture->now_us - from_us > bound_us)
+    if (!l->has_leader && picture->quiet && bound_us && picture->now_us - from_us > bound_us)
         check_fail(&l->checker, "no manager is a ready leader, since %" PRIu64 " us of quiet",
                    picture->now_us - from_us);
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct leader *l = (struct leader *)checker;
-    bool moves = fact->kind != FACT_LOOKED && fact->kind != FACT_NOISE;
-    bool some = is_ready(check_picture(checker), moves ? fact : NULL);
+    bool changes_role = fact->kind != FACT_LOOKED && fact->kind != FACT_NOISE;
+    bool has_leader = is_ready(check_picture(checker), changes_role ? fact : NULL);
 
-    judge(l);
-    if (l->some && !some)
-        l->none_us = fact->at_us;
-    l->some = some;
+    check_leaderless_time(l);
+    if (l->has_leader && !has_leader)
+        l->leaderless_us = fact->at_us;
+    l->has_leader = has_leader;
 }
 
 static void finish(struct checker *checker)
 {
-    judge((struct leader *)checker);
+    check_leaderless_time((struct leader *)checker);
 }
 
 const struct checker_type check_leader = {
@@ -52,6 +53,6 @@ const struct checker_type check_leader = {
     .size = sizeof(struct leader),
     .kinds = FACT_BIT(FACT_LEADS) | FACT_BIT(FACT_FOLLOWS) | FACT_BIT(FACT_DOWN) |
              FACT_BIT(FACT_UP) | FACT_BIT(FACT_LOOKED) | FACT_BIT(FACT_NOISE),
-    .tell = tell,
+    .on_fact = on_fact,
     .finish = finish,
 };

@@ -1,18 +1,18 @@
 /*
- * L6: a manager that votes comes to have applied what the leader had, whatever it missed: by the
- * log, or by an image.
+ * L6: a voter eventually applies what the leader had applied, whatever it missed, from the log or a
+ * snapshot.
  */
 #include "tests/sim/check_inner.h"
 
 struct level {
     struct checker checker;
     struct {
-        uint64_t index;    /* To be applied next: what the leader had applied at some look. */
-        uint64_t since_us; /* It is not. */
+        uint64_t index;    /* The index to reach: what the leader had applied at some inspection. */
+        uint64_t since_us; /* Since when it has been behind that index. */
     } managers[FACT_MANAGERS_MAX + 1];
 };
 
-static void see_manager(struct level *l, uint32_t node, bool votes)
+static void on_manager(struct level *l, uint32_t node, bool votes)
 {
     const struct picture *picture = check_picture(&l->checker);
     uint64_t applied = picture->managers[node].applied;
@@ -28,7 +28,7 @@ static void see_manager(struct level *l, uint32_t node, bool votes)
                    l->managers[node].since_us);
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct level *l = (struct level *)checker;
     const struct seen_manager *leader = picture_manager(check_picture(checker), fact->node);
@@ -36,12 +36,12 @@ static void tell(struct checker *checker, const struct fact *fact)
     if (fact->at.some || !leader || !leader->leads)
         return;
     for (uint32_t i = 1; i <= FACT_MANAGERS_MAX; i++)
-        see_manager(l, i, leader->voters >> (i - 1) & 1);
+        on_manager(l, i, leader->voters >> (i - 1) & 1);
 }
 
 const struct checker_type check_level = {
     .name = "L6",
     .size = sizeof(struct level),
     .kinds = FACT_BIT(FACT_LOOKED),
-    .tell = tell,
+    .on_fact = on_fact,
 };

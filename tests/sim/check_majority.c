@@ -1,11 +1,11 @@
 /*
- * S1: what is committed lies on the disks of a majority, at the moment when somebody first knows
- * it; and nobody shows a state beyond what is committed.
+ * S1: an entry is on the disks of a majority when any manager first knows it to be committed, and
+ * no manager shows a state beyond the committed index.
  *
- * Of each disk only the last entry is known. That is enough to refute: terms in a log never fall,
- * so a disk with an entry has a last one at no lower index and of no lower term. Which majority is
- * meant depends on the configuration, which may be changing: one of the two newest that the teller
- * had, or that a leader had, must bear it out.
+ * Only the last entry of each disk is known. That is enough to detect a violation: terms in a log
+ * never decrease, so a disk that has an entry has a last entry with no lower index and no lower
+ * term. The majority depends on the configuration, which may be changing: one of the two newest
+ * configurations of the reporting manager, or of a leader, must have such a majority.
  */
 #include "tests/sim/check_inner.h"
 
@@ -13,12 +13,12 @@ struct majority {
     struct checker checker;
 };
 
-static bool has(const struct seen_manager *manager, const struct fact *fact)
+static bool has_entry(const struct seen_manager *manager, const struct fact *fact)
 {
     return manager->stored_index >= fact->entry.index && manager->stored_term >= fact->entry.term;
 }
 
-static bool bears(struct picture *picture, uint64_t voters, const struct fact *fact)
+static bool majority_has_entry(struct picture *picture, uint64_t voters, const struct fact *fact)
 {
     unsigned all = 0, having = 0;
 
@@ -26,12 +26,12 @@ static bool bears(struct picture *picture, uint64_t voters, const struct fact *f
         if (!(voters >> (i - 1) & 1))
             continue;
         all++;
-        having += has(&picture->managers[i], fact);
+        having += has_entry(&picture->managers[i], fact);
     }
     return having * 2 > all;
 }
 
-static void see_applied(struct checker *checker, const struct fact *fact)
+static void on_applied(struct checker *checker, const struct fact *fact)
 {
     uint64_t committed = check_picture(checker)->committed;
 
@@ -42,7 +42,7 @@ static void see_applied(struct checker *checker, const struct fact *fact)
                    fact->node, fact->at.index, committed);
 }
 
-static void see_committed(struct checker *checker, const struct fact *fact)
+static void on_committed(struct checker *checker, const struct fact *fact)
 {
     struct picture *picture = check_picture(checker);
     bool known = false;
@@ -55,8 +55,8 @@ static void see_committed(struct checker *checker, const struct fact *fact)
         if ((i != fact->node && !manager->leads) || manager->voters == 0)
             continue;
         known = true;
-        if (bears(picture, manager->voters, fact) ||
-            (manager->voters_before && bears(picture, manager->voters_before, fact)))
+        if (majority_has_entry(picture, manager->voters, fact) ||
+            (manager->voters_before && majority_has_entry(picture, manager->voters_before, fact)))
             return;
     }
     if (known)
@@ -66,17 +66,17 @@ static void see_committed(struct checker *checker, const struct fact *fact)
                    fact->node, fact->entry.index, fact->entry.term);
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     if (fact->kind == FACT_APPLIED)
-        see_applied(checker, fact);
+        on_applied(checker, fact);
     else
-        see_committed(checker, fact);
+        on_committed(checker, fact);
 }
 
 const struct checker_type check_majority = {
     .name = "S1",
     .size = sizeof(struct majority),
     .kinds = FACT_BIT(FACT_COMMITTED) | FACT_BIT(FACT_APPLIED),
-    .tell = tell,
+    .on_fact = on_fact,
 };

@@ -1,6 +1,6 @@
 /*
- * S11: no manager applies a command of a later level than its program knows, and there is none in
- * the log before the cluster has risen to that level, which it does once.
+ * S11: no manager applies a command of a higher level than its program knows. The log has no such
+ * command before the cluster has risen to that level, which happens only once.
  */
 #include "tests/sim/check_inner.h"
 
@@ -8,11 +8,12 @@ enum { LEVELS = 16 };
 
 struct older {
     struct checker checker;
-    uint64_t knows[FACT_MANAGERS_MAX + 1]; /* 0: not told. */
-    uint64_t risen[LEVELS];                /* To it or a later one, at this index; 0: not yet. */
+    uint64_t knows[FACT_MANAGERS_MAX + 1]; /* 0 if not reported yet. */
+    /* The index at which the cluster rose to this level or a higher one; 0 if it has not. */
+    uint64_t risen[LEVELS];
 };
 
-static void see_raised(struct older *o, const struct fact *fact)
+static void on_raised(struct older *o, const struct fact *fact)
 {
     uint64_t level = fact->level.level % LEVELS;
 
@@ -25,7 +26,7 @@ static void see_raised(struct older *o, const struct fact *fact)
         o->risen[level] = fact->level.index;
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct older *o = (struct older *)checker;
     uint64_t *knows = &o->knows[fact->node % (FACT_MANAGERS_MAX + 1)];
@@ -41,7 +42,7 @@ static void tell(struct checker *checker, const struct fact *fact)
                    ", and its program knows %" PRIu64,
                    fact->node, level, fact->level.index, *knows);
     if (fact->kind == FACT_RAISED)
-        see_raised(o, fact);
+        on_raised(o, fact);
     else if (o->risen[level] == 0 || fact->level.index < o->risen[level])
         check_fail(checker,
                    "there is a command of level %" PRIu64 " at index %" PRIu64
@@ -53,5 +54,5 @@ const struct checker_type check_older = {
     .name = "S11",
     .size = sizeof(struct older),
     .kinds = FACT_BIT(FACT_KNOWS) | FACT_BIT(FACT_NEEDED) | FACT_BIT(FACT_RAISED),
-    .tell = tell,
+    .on_fact = on_fact,
 };

@@ -1,6 +1,6 @@
 /*
- * S2: a term has one leader. So a manager votes for one candidate in a term, and does not forget
- * that: neither its term nor its vote goes back, as far as its disk is seen.
+ * S2: a term has one leader. So a manager votes for one candidate per term and remembers it:
+ * neither its term nor its vote goes back in any observed state of its disk.
  */
 #include "tests/sim/check_inner.h"
 
@@ -10,17 +10,17 @@ struct one_leader {
     uint64_t terms[FACT_MANAGERS_MAX + 1], votes[FACT_MANAGERS_MAX + 1];
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     ((struct one_leader *)checker)->leaders.size = sizeof(uint32_t);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     idmap_fini(&((struct one_leader *)checker)->leaders);
 }
 
-static void see_vote(struct one_leader *o, const struct fact *fact)
+static void on_vote(struct one_leader *o, const struct fact *fact)
 {
     uint64_t *term = &o->terms[fact->node], *vote = &o->votes[fact->node];
 
@@ -35,9 +35,9 @@ static void see_vote(struct one_leader *o, const struct fact *fact)
     *vote = fact->vote.voted_for;
 }
 
-static void see_leader(struct one_leader *o, const struct fact *fact)
+static void on_leader(struct one_leader *o, const struct fact *fact)
 {
-    uint32_t *leader = idmap_make(&o->leaders, id_of_number(fact->leads.term));
+    uint32_t *leader = idmap_find_or_add(&o->leaders, id_of_number(fact->leads.term));
 
     if (*leader == 0)
         *leader = fact->node;
@@ -46,19 +46,19 @@ static void see_leader(struct one_leader *o, const struct fact *fact)
                    *leader, fact->node);
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     if (fact->kind == FACT_LEADS)
-        see_leader((struct one_leader *)checker, fact);
+        on_leader((struct one_leader *)checker, fact);
     else if (picture_manager(check_picture(checker), fact->node))
-        see_vote((struct one_leader *)checker, fact);
+        on_vote((struct one_leader *)checker, fact);
 }
 
 const struct checker_type check_one_leader = {
     .name = "S2",
     .size = sizeof(struct one_leader),
     .kinds = FACT_BIT(FACT_LEADS) | FACT_BIT(FACT_VOTE),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

@@ -1,11 +1,11 @@
-/* S4: a task runs on at most one worker, ever, and once at a time. */
+/* S4: a task runs on at most one worker, ever, and never twice at the same time. */
 #include "tests/sim/check_inner.h"
 
 struct one_place {
     struct checker checker;
 };
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     const struct seen_run *run = idmap_find(&check_picture(checker)->runs, fact->run.id);
 
@@ -24,5 +24,5 @@ const struct checker_type check_one_place = {
     .name = "S4",
     .size = sizeof(struct one_place),
     .kinds = FACT_BIT(FACT_START),
-    .tell = tell,
+    .on_fact = on_fact,
 };

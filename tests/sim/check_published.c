@@ -1,6 +1,6 @@
 /*
- * S15: each event that was accepted, each run of a schedule and each change of an alarm's state is
- * published to its topic once, and in the order of its source.
+ * S15: each accepted event, schedule run and alarm state change is published to its topic exactly
+ * once, in its source's order.
  */
 #include <stdlib.h>
 
@@ -18,7 +18,7 @@ struct published {
     struct emitted sources[SOURCES];
 };
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct emitted *from = &((struct published *)checker)->sources[fact->output.source % SOURCES];
     const char *name = fact_source_name(fact->output.source);
@@ -47,6 +47,6 @@ const struct checker_type check_published = {
     .name = "S15",
     .size = sizeof(struct published),
     .kinds = FACT_BIT(FACT_EMITTED) | FACT_BIT(FACT_PUBLISHED),
-    .tell = tell,
+    .on_fact = on_fact,
     .fini = fini,
 };

@@ -1,16 +1,16 @@
 /*
- * L7: the cluster rises to the level that the programs of all managers know.
+ * L7: the cluster rises to the level that all managers' programs know.
  */
 #include "tests/sim/check_inner.h"
 
 struct raised {
     struct checker checker;
-    uint64_t knows[FACT_MANAGERS_MAX + 1]; /* 0: not told. */
-    uint64_t level;                        /* As anybody has applied. */
-    uint64_t since_us;                     /* It could be higher. */
+    uint64_t knows[FACT_MANAGERS_MAX + 1]; /* 0 if not reported yet. */
+    uint64_t level;                        /* The highest level that any manager has applied. */
+    uint64_t since_us;                     /* Since when the level could have been higher. */
 };
 
-/* Of those that are there. */
+/* Return the highest level that all running managers know. */
 static uint64_t common_level(struct raised *r)
 {
     uint64_t common = UINT64_MAX;
@@ -21,14 +21,15 @@ static uint64_t common_level(struct raised *r)
     return common;
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct raised *r = (struct raised *)checker;
 
     if (fact->kind == FACT_KNOWS) {
         r->knows[fact->node % (FACT_MANAGERS_MAX + 1)] = fact->level.level;
+        /* The first leader's level; all managers start with the same one. */
         if (r->level == 0)
-            r->level = fact->level.level; /* The first leader's: they begin alike. */
+            r->level = fact->level.level;
     } else if (fact->kind == FACT_RAISED) {
         r->level = fact->level.level > r->level ? fact->level.level : r->level;
     } else if (r->level != 0 && check_overdue(checker, &r->since_us, r->level < common_level(r),
@@ -44,5 +45,5 @@ const struct checker_type check_raised = {
     .name = "L7",
     .size = sizeof(struct raised),
     .kinds = FACT_BIT(FACT_KNOWS) | FACT_BIT(FACT_RAISED) | FACT_BIT(FACT_LOOKED),
-    .tell = tell,
+    .on_fact = on_fact,
 };

@@ -1,14 +1,15 @@
 /*
- * L3: the tasks of a deployment are spread over zones, within one of each other.
+ * L3: the tasks of a deployment are spread over zones, with counts within one of each other.
  *
- * Only what was placed in peace can be held to that, as tasks are not moved when a zone comes back:
- * deployments that are first seen in quiet, once every ACTIVE worker was there at two looks in a
- * row, and all are still. And every zone must have had room for all of its tasks, at the look
- * before and at the first one: a full zone holds nobody up. Nothing moves tasks later, so that an
- * eighth of the bound is patience enough.
+ * Tasks are not moved when a zone comes back, so this applies only to deployments placed in a
+ * stable cluster: those first seen in the quiet phase, after every ACTIVE worker was connected at
+ * two inspections in a row, and while all still are. Every zone must also have had capacity for all
+ * of the deployment's tasks, at its first inspection and the one before, because a full zone does
+ * not block placement. Nothing moves tasks later, so an eighth of the bound is a sufficient
+ * timeout.
  *
- * A deployment that was left uneven grows where it is thin: a zone that was given tasks in peace
- * has at most one more than any other.
+ * An uneven deployment grows in its emptiest zones: a zone that was given tasks while the cluster
+ * was stable has at most one more than any other.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,14 +22,15 @@
 enum { ZONES_MAX = 16, ZONE_CHARS = 64 };
 
 struct service_state {
-    uint64_t deployment_seq; /* The newest seen. */
-    bool in_peace;           /* It was first seen so. */
-    uint64_t since_us;       /* It is not spread. */
-    bool is_counted;         /* At the look before, this deployment: */
+    uint64_t deployment_seq;  /* The newest seen. */
+    bool placed_while_stable; /* First seen while the cluster was stable. */
+    uint64_t since_us;        /* Since when it has been skewed. */
+    /* Whether `tasks` holds this deployment's counts from the previous inspection. */
+    bool is_counted;
     uint64_t tasks[ZONES_MAX];
 };
 
-/* A worker, as of the look before. */
+/* A worker, as of the previous inspection. */
 struct before {
     struct fact row;
     char zone[ZONE_CHARS];
@@ -38,13 +40,13 @@ struct spread {
     struct checker checker;
     struct before *before;
     size_t before_count;
-    struct idmap services; /* struct service_state, by seq. */
-    unsigned calm_looks;   /* In a row at which everything was there. */
+    struct idmap services;       /* struct service_state, by seq. */
+    unsigned stable_inspections; /* Consecutive inspections at which all workers were connected. */
 };
 
 struct zone {
     const char *name;
-    uint64_t tasks, room;
+    uint64_t tasks, capacity;
 };
 
 struct zones {
@@ -52,18 +54,18 @@ struct zones {
     size_t count;
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     ((struct spread *)checker)->services.size = sizeof(struct service_state);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     idmap_fini(&((struct spread *)checker)->services);
     free(((struct spread *)checker)->before);
 }
 
-static bool all_there(const struct spread *s)
+static bool all_connected(const struct spread *s)
 {
     const struct picture *picture = check_picture(&s->checker);
 
@@ -87,12 +89,12 @@ static struct zone *zone_of(struct zones *zones, const char *name)
     return &zones->items[zones->count++];
 }
 
-/* How many tasks of this size a worker would take. */
-static uint64_t room_of(const struct fact *worker, const struct fact *service)
+/* Return how many of the service's tasks would fit on a worker. */
+static uint64_t capacity_of(const struct fact *worker, const struct fact *service)
 {
     uint64_t by_cpu = UINT64_MAX, by_memory = UINT64_MAX;
 
-    if (!row_has_room(worker, service->service.cpu, service->service.memory))
+    if (!row_has_capacity(worker, service->service.cpu, service->service.memory))
         return 0;
     if (service->service.cpu)
         by_cpu = (worker->worker.cpu - worker->worker.cpu_used) / service->service.cpu;
@@ -101,12 +103,13 @@ static uint64_t room_of(const struct fact *worker, const struct fact *service)
     return by_cpu < by_memory ? by_cpu : by_memory;
 }
 
-static void zone_add(struct zones *zones, const char *name, uint64_t room)
+static void zone_add(struct zones *zones, const char *name, uint64_t capacity)
 {
     struct zone *zone = zone_of(zones, name);
 
     if (zone)
-        zone->room = zone->room + room < room ? UINT64_MAX : zone->room + room;
+        zone->capacity =
+            zone->capacity + capacity < capacity ? UINT64_MAX : zone->capacity + capacity;
 }
 
 static void count_zones(const struct seen_rows *rows, const struct fact *service,
@@ -114,10 +117,10 @@ static void count_zones(const struct seen_rows *rows, const struct fact *service
 {
     for (size_t i = 0; i < rows->worker_count; i++) {
         const struct fact *worker = &rows->workers[i];
-        uint64_t room = room_of(worker, service);
+        uint64_t capacity = capacity_of(worker, service);
 
-        if (room)
-            zone_add(zones, worker->worker.zone, room);
+        if (capacity)
+            zone_add(zones, worker->worker.zone, capacity);
     }
 }
 
@@ -142,30 +145,30 @@ static void count_tasks(const struct picture *picture, const struct fact *servic
     }
 }
 
-/* The thinnest zone that has room for all, and the fullest. */
+/* Compare the emptiest zone that has capacity for all tasks with the fullest zone. */
 static bool is_skewed(const struct zones *zones, const struct fact *service,
-                      const struct zone **out_thin, const struct zone **out_full)
+                      const struct zone **out_emptiest, const struct zone **out_full)
 {
-    *out_thin = *out_full = NULL;
+    *out_emptiest = *out_full = NULL;
     for (size_t i = 0; i < zones->count; i++) {
         const struct zone *zone = &zones->items[i];
 
-        if (zone->room >= service->service.desired &&
-            (!*out_thin || zone->tasks < (*out_thin)->tasks))
-            *out_thin = zone;
+        if (zone->capacity >= service->service.desired &&
+            (!*out_emptiest || zone->tasks < (*out_emptiest)->tasks))
+            *out_emptiest = zone;
         if (!*out_full || zone->tasks > (*out_full)->tasks)
             *out_full = zone;
     }
-    return *out_thin && (*out_full)->tasks > (*out_thin)->tasks + 1;
+    return *out_emptiest && (*out_full)->tasks > (*out_emptiest)->tasks + 1;
 }
 
-/* It was given tasks where it has more than elsewhere. Zones are in the order of the workers, which
- * is the same at each look. */
-static void see_growth(struct spread *s, struct service_state *state, const struct fact *service,
-                       bool is_roomy)
+/* Fail if the service was given tasks in a zone that already had more than another. Zones are in
+ * worker order, which is the same at each inspection. */
+static void check_new_tasks(struct spread *s, struct service_state *state,
+                            const struct fact *service, bool has_capacity)
 {
     const struct seen_rows *rows = &check_picture(&s->checker)->rows;
-    const struct zone *thin = NULL, *grown = NULL;
+    const struct zone *emptiest = NULL, *grown = NULL;
     struct zones zones = {.count = 0};
     bool has_shrunk = false;
 
@@ -176,49 +179,52 @@ static void see_growth(struct spread *s, struct service_state *state, const stru
         const struct zone *zone = &zones.items[i];
 
         has_shrunk = has_shrunk || zone->tasks < state->tasks[i];
-        if (!thin || zone->tasks < thin->tasks)
-            thin = zone;
+        if (!emptiest || zone->tasks < emptiest->tasks)
+            emptiest = zone;
         if (zone->tasks > state->tasks[i] && (!grown || zone->tasks > grown->tasks))
             grown = zone;
     }
-    if (state->is_counted && is_roomy && !has_shrunk && grown && grown->tasks > thin->tasks + 1)
+    if (state->is_counted && has_capacity && !has_shrunk && grown &&
+        grown->tasks > emptiest->tasks + 1)
         check_fail(&s->checker,
                    "service %s was given tasks in zone %s, where it has %" PRIu64
                    " now, and has %" PRIu64 " in zone %s",
-                   service->service.name, grown->name, grown->tasks, thin->tasks, thin->name);
+                   service->service.name, grown->name, grown->tasks, emptiest->tasks,
+                   emptiest->name);
     for (size_t i = 0; i < zones.count; i++)
         state->tasks[i] = zones.items[i].tasks;
-    state->is_counted = s->calm_looks > 2;
+    state->is_counted = s->stable_inspections > 2;
 }
 
-static bool is_judged(const struct spread *s, const struct service_state *state,
-                      const struct fact *service)
+static bool is_checked(const struct spread *s, const struct service_state *state,
+                       const struct fact *service)
 {
-    return state->in_peace && s->calm_looks > 0 && service->service.ports == 0 &&
+    return state->placed_while_stable && s->stable_inspections > 0 && service->service.ports == 0 &&
            service->service.status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
            service->service.running == service->service.desired && service->service.pending == 0 &&
            service->service.older == 0;
 }
 
-/* Every zone that has workers takes all tasks of the service, now and at the look before. */
-static bool is_roomy(const struct spread *s, const struct fact *service)
+/* Return whether every zone with workers has capacity for all of the service's tasks, both now and
+ * at the previous inspection. */
+static bool all_zones_have_capacity(const struct spread *s, const struct fact *service)
 {
     const struct seen_rows *rows = &check_picture(&s->checker)->rows;
     struct zones now = {.count = 0}, then = {.count = 0};
-    bool roomy = s->before_count == rows->worker_count;
+    bool enough = s->before_count == rows->worker_count;
 
-    for (size_t i = 0; i < rows->worker_count && roomy; i++) {
-        zone_add(&now, rows->workers[i].worker.zone, room_of(&rows->workers[i], service));
-        zone_add(&then, s->before[i].zone, room_of(&s->before[i].row, service));
+    for (size_t i = 0; i < rows->worker_count && enough; i++) {
+        zone_add(&now, rows->workers[i].worker.zone, capacity_of(&rows->workers[i], service));
+        zone_add(&then, s->before[i].zone, capacity_of(&s->before[i].row, service));
     }
     for (size_t i = 0; i < now.count; i++)
-        roomy = roomy && now.items[i].room >= service->service.desired;
+        enough = enough && now.items[i].capacity >= service->service.desired;
     for (size_t i = 0; i < then.count; i++)
-        roomy = roomy && then.items[i].room >= service->service.desired;
-    return roomy;
+        enough = enough && then.items[i].capacity >= service->service.desired;
+    return enough;
 }
 
-static void keep_workers(struct spread *s)
+static void save_workers(struct spread *s)
 {
     const struct seen_rows *rows = &check_picture(&s->checker)->rows;
 
@@ -230,52 +236,55 @@ static void keep_workers(struct spread *s)
     }
 }
 
-static void see_service(struct spread *s, const struct fact *service)
+static void on_service(struct spread *s, const struct fact *service)
 {
-    struct service_state *state = idmap_make(&s->services, id_of_number(service->service.seq));
+    struct service_state *state =
+        idmap_find_or_add(&s->services, id_of_number(service->service.seq));
     struct zones zones = {.count = 0};
-    const struct zone *thin = NULL, *full = NULL;
+    const struct zone *emptiest = NULL, *full = NULL;
     bool skewed = false, late;
 
     if (state->deployment_seq != service->service.deployment_seq)
         *state = (struct service_state){.deployment_seq = service->service.deployment_seq,
-                                        .in_peace = s->calm_looks > 2 && is_roomy(s, service)};
-    see_growth(s, state, service, s->calm_looks > 2 && is_roomy(s, service));
-    if (s->calm_looks == 0)
-        state->in_peace = false;
-    if (is_judged(s, state, service)) {
+                                        .placed_while_stable = s->stable_inspections > 2 &&
+                                                               all_zones_have_capacity(s, service)};
+    check_new_tasks(s, state, service,
+                    s->stable_inspections > 2 && all_zones_have_capacity(s, service));
+    if (s->stable_inspections == 0)
+        state->placed_while_stable = false;
+    if (is_checked(s, state, service)) {
         count_zones(&check_picture(&s->checker)->rows, service, &zones);
         count_tasks(check_picture(&s->checker), service, &zones);
-        skewed = is_skewed(&zones, service, &thin, &full);
+        skewed = is_skewed(&zones, service, &emptiest, &full);
     }
     late = check_overdue(&s->checker, &state->since_us, skewed,
                          check_configuration(&s->checker)->desired_ms / 8);
-    if (late && thin && full)
+    if (late && emptiest && full)
         check_fail(&s->checker,
                    "service %s has %" PRIu64 " tasks in zone %s and %" PRIu64
                    " in zone %s, since %" PRIu64 " us",
-                   service->service.name, full->tasks, full->name, thin->tasks, thin->name,
+                   service->service.name, full->tasks, full->name, emptiest->tasks, emptiest->name,
                    state->since_us);
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct spread *s = (struct spread *)checker;
     const struct seen_rows *rows = &check_picture(checker)->rows;
 
     if (fact->at.some)
         return;
-    s->calm_looks = all_there(s) ? s->calm_looks + 1 : 0;
+    s->stable_inspections = all_connected(s) ? s->stable_inspections + 1 : 0;
     for (size_t i = 0; i < rows->service_count; i++)
-        see_service(s, &rows->services[i]);
-    keep_workers(s);
+        on_service(s, &rows->services[i]);
+    save_workers(s);
 }
 
 const struct checker_type check_spread = {
     .name = "L3",
     .size = sizeof(struct spread),
     .kinds = FACT_BIT(FACT_LOOKED),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

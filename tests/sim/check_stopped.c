@@ -1,13 +1,13 @@
 /*
- * S10: what was stopped never runs again: not on the worker where it ended, and not in the tables,
- * where a task's state and what is desired of it only move towards STOPPED.
+ * S10: a stopped task never runs again: neither on the worker where it ended, nor in the tables,
+ * where its state and desired state only move towards STOPPED.
  *
- * A task that is STOPPED in the tables because its worker was given up may still be started there,
- * by an answer that was on its way: it must then vanish (L5).
+ * A task that is STOPPED in the tables because its worker was declared lost may still be started
+ * there by a response that was in flight. It must then disappear (L5).
  */
 #include "tests/sim/check_inner.h"
 
-/* Of a task, as last seen in tables. */
+/* A task, as last seen in the tables. */
 struct row {
     uint64_t index;
     uint64_t state, desired_stopped;
@@ -18,17 +18,17 @@ struct stopped {
     struct idmap rows; /* struct row, by id. */
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     ((struct stopped *)checker)->rows.size = sizeof(struct row);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     idmap_fini(&((struct stopped *)checker)->rows);
 }
 
-static void see_start(struct stopped *s, const struct fact *fact)
+static void on_start(struct stopped *s, const struct fact *fact)
 {
     const struct seen_run *run = idmap_find(&check_picture(&s->checker)->runs, fact->run.id);
 
@@ -38,10 +38,10 @@ static void see_start(struct stopped *s, const struct fact *fact)
                    ID_ARGS(fact->run.id), fact->node, run->ended_us);
 }
 
-static void see_row(struct stopped *s, const struct fact *fact)
+static void on_row(struct stopped *s, const struct fact *fact)
 {
     uint64_t index = check_picture(&s->checker)->rows.index;
-    struct row *row = idmap_make(&s->rows, fact->task.id);
+    struct row *row = idmap_find_or_add(&s->rows, fact->task.id);
 
     if (index < row->index)
         return;
@@ -58,19 +58,19 @@ static void see_row(struct stopped *s, const struct fact *fact)
     *row = (struct row){index, fact->task.state, fact->task.desired_stopped};
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     if (fact->kind == FACT_START)
-        see_start((struct stopped *)checker, fact);
+        on_start((struct stopped *)checker, fact);
     else
-        see_row((struct stopped *)checker, fact);
+        on_row((struct stopped *)checker, fact);
 }
 
 const struct checker_type check_stopped = {
     .name = "S10",
     .size = sizeof(struct stopped),
     .kinds = FACT_BIT(FACT_START) | FACT_BIT(FACT_TASK),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

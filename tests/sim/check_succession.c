@@ -1,14 +1,14 @@
 /*
- * S12: a task that writes to a volume is begun when all others that write to it there, and were
- * told to stop, have ended.
+ * S12: a task that writes to a volume starts only after all other writers of that volume on its
+ * worker that were told to stop have ended.
  */
 #include "tests/sim/check_inner.h"
 
-/* A task that was begun. */
+/* A task that was started. */
 struct writer {
     uint64_t volume;
     uint32_t node;
-    bool told;
+    bool told_to_stop;
 };
 
 struct succession {
@@ -16,12 +16,12 @@ struct succession {
     struct idmap writers; /* struct writer, by id. */
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     ((struct succession *)checker)->writers.size = sizeof(struct writer);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     idmap_fini(&((struct succession *)checker)->writers);
 }
@@ -33,7 +33,7 @@ static bool runs(const struct succession *s, struct fact_id id)
     return run && run->live;
 }
 
-static void see_begun(struct succession *s, const struct fact *fact)
+static void on_begun(struct succession *s, const struct fact *fact)
 {
     struct writer *writer;
 
@@ -41,33 +41,33 @@ static void see_begun(struct succession *s, const struct fact *fact)
         struct fact_id id;
 
         writer = idmap_at(&s->writers, i, &id);
-        if (writer->told && writer->volume == fact->run.volume && writer->node == fact->node &&
-            runs(s, id))
+        if (writer->told_to_stop && writer->volume == fact->run.volume &&
+            writer->node == fact->node && runs(s, id))
             check_fail(&s->checker,
                        "task " ID_FORMAT " is begun on w%u, where " ID_FORMAT
                        ", which was told to stop, writes to its volume",
                        ID_ARGS(fact->run.id), fact->node, ID_ARGS(id));
     }
-    writer = idmap_make(&s->writers, fact->run.id);
+    writer = idmap_find_or_add(&s->writers, fact->run.id);
     *writer = (struct writer){.volume = fact->run.volume, .node = fact->node};
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct succession *s = (struct succession *)checker;
     struct writer *writer = idmap_find(&s->writers, fact->run.id);
 
     if (fact->kind == FACT_BEGUN && fact->run.volume)
-        see_begun(s, fact);
+        on_begun(s, fact);
     else if (fact->kind == FACT_TOLD && writer)
-        writer->told = true;
+        writer->told_to_stop = true;
 }
 
 const struct checker_type check_succession = {
     .name = "S12",
     .size = sizeof(struct succession),
     .kinds = FACT_BIT(FACT_BEGUN) | FACT_BIT(FACT_TOLD),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

@@ -1,11 +1,11 @@
 /*
- * S5: a worker that takes no tasks is given none: one that is DRAINING, was deregistered, or is
- * lost, as of the command that would have placed it.
+ * S5: no task is placed on a worker that is DRAINING, deregistered or lost as of the placing
+ * command.
  */
 #include "proto/state.pb-c.h"
 #include "tests/sim/check_inner.h"
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     if (fact->given.status == STATE__WORKER_STATUS__WORKER_ACTIVE && fact->given.connected)
         return;
@@ -22,5 +22,5 @@ const struct checker_type check_taking = {
     .name = "S5",
     .size = sizeof(struct checker),
     .kinds = FACT_BIT(FACT_GIVEN),
-    .tell = tell,
+    .on_fact = on_fact,
 };

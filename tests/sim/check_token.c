@@ -1,6 +1,6 @@
 /*
- * S6: RunTask happens at most once for a clientToken of a cluster, and every retry gets the same
- * answer: the same tasks in the same order.
+ * S6: RunTask runs at most once per clientToken and cluster, and every retry gets the same
+ * response: the same tasks in the same order.
  */
 #include <string.h>
 
@@ -8,27 +8,27 @@
 
 struct token {
     bool answered;
-    struct fact_id answer; /* Of the tasks, in order. */
+    struct fact_id response_hash; /* Hash of the task ids, in order. */
     uint64_t answered_count;
-    uint64_t asked; /* The most that a call asked for. */
-    uint64_t made;  /* Tasks in tables that say they were started by it. */
+    uint64_t requested; /* The largest count that a call requested. */
+    uint64_t created;   /* Tasks in the tables whose startedBy is this token. */
 };
 
 struct open_call {
-    struct token *token; /* NULL: none was given. */
-    struct fact_id answer;
+    struct token *token; /* NULL if the call had no token. */
+    struct fact_id response_hash;
     uint64_t count;
 };
 
 struct tokens {
     struct checker checker;
     struct idmap tokens; /* struct token, by cluster and token. */
-    struct idmap names;  /* struct token *, by token alone, which startedBy says. */
+    struct idmap names;  /* struct token *, by token alone, as it appears in startedBy. */
     struct idmap calls;  /* struct open_call, by call. */
     struct idmap tasks;  /* bool: counted, by id. */
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     struct tokens *t = (struct tokens *)checker;
 
@@ -38,7 +38,7 @@ static void begin(struct checker *checker)
     t->tasks.size = sizeof(bool);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     struct tokens *t = (struct tokens *)checker;
 
@@ -48,7 +48,7 @@ static void finish_memory(struct checker *checker)
     idmap_fini(&t->tasks);
 }
 
-static void see_call(struct tokens *t, const struct fact *fact)
+static void on_call(struct tokens *t, const struct fact *fact)
 {
     struct fact_id name;
     struct open_call *call;
@@ -57,45 +57,45 @@ static void see_call(struct tokens *t, const struct fact *fact)
     if (fact->call.op != OP_RUN || !fact->call.token || !*fact->call.token)
         return;
     name = id_of_text(fact->call.token);
-    token = idmap_make(&t->tokens, id_of_both(id_of_text(fact->call.object), name));
-    if (fact->call.value > token->asked)
-        token->asked = fact->call.value;
-    *(struct token **)idmap_make(&t->names, name) = token;
-    call = idmap_make(&t->calls, id_of_number(fact->call.call));
+    token = idmap_find_or_add(&t->tokens, id_combine(id_of_text(fact->call.object), name));
+    if (fact->call.value > token->requested)
+        token->requested = fact->call.value;
+    *(struct token **)idmap_find_or_add(&t->names, name) = token;
+    call = idmap_find_or_add(&t->calls, id_of_number(fact->call.call));
     *call = (struct open_call){.token = token};
 }
 
-static void see_made(struct tokens *t, const struct fact *fact)
+static void on_made(struct tokens *t, const struct fact *fact)
 {
     struct open_call *call = idmap_find(&t->calls, id_of_number(fact->made.call));
 
     if (!call)
         return;
-    call->answer = id_of_both(call->answer, fact->made.id);
+    call->response_hash = id_combine(call->response_hash, fact->made.id);
     call->count++;
 }
 
-static void see_return(struct tokens *t, const struct fact *fact)
+static void on_return(struct tokens *t, const struct fact *fact)
 {
     struct open_call *call = idmap_find(&t->calls, id_of_number(fact->returned.call));
     struct token *token = call ? call->token : NULL;
 
     if (!token || fact->returned.outcome != RETURN_DONE)
         return;
-    if (call->count > token->asked)
+    if (call->count > token->requested)
         check_fail(&t->checker, "call %" PRIu64 " asked for %" PRIu64 " tasks and got %" PRIu64,
-                   fact->returned.call, token->asked, call->count);
-    if (token->answered && !fact_id_same(token->answer, call->answer))
+                   fact->returned.call, token->requested, call->count);
+    if (token->answered && !fact_id_same(token->response_hash, call->response_hash))
         check_fail(&t->checker,
                    "call %" PRIu64 " of client %u got other tasks (%" PRIu64
                    ") than an earlier one with its token (%" PRIu64 ")",
                    fact->returned.call, fact->node, call->count, token->answered_count);
     token->answered = true;
-    token->answer = call->answer;
+    token->response_hash = call->response_hash;
     token->answered_count = call->count;
 }
 
-static void see_task(struct tokens *t, const struct fact *fact)
+static void on_task(struct tokens *t, const struct fact *fact)
 {
     struct token **token;
     bool *counted;
@@ -103,29 +103,30 @@ static void see_task(struct tokens *t, const struct fact *fact)
     if (!*fact->task.token)
         return;
     token = idmap_find(&t->names, id_of_text(fact->task.token));
-    counted = idmap_make(&t->tasks, fact->task.id);
+    counted = idmap_find_or_add(&t->tasks, fact->task.id);
     if (!token || *counted)
         return;
     *counted = true;
-    if (++(*token)->made > (*token)->asked)
+    if (++(*token)->created > (*token)->requested)
         check_fail(&t->checker,
                    "%" PRIu64 " tasks were started by token %s, for %" PRIu64
                    " that were asked for: the last is " ID_FORMAT,
-                   (*token)->made, fact->task.token, (*token)->asked, ID_ARGS(fact->task.id));
+                   (*token)->created, fact->task.token, (*token)->requested,
+                   ID_ARGS(fact->task.id));
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct tokens *t = (struct tokens *)checker;
 
     if (fact->kind == FACT_CALL)
-        see_call(t, fact);
+        on_call(t, fact);
     else if (fact->kind == FACT_MADE)
-        see_made(t, fact);
+        on_made(t, fact);
     else if (fact->kind == FACT_RETURN)
-        see_return(t, fact);
+        on_return(t, fact);
     else
-        see_task(t, fact);
+        on_task(t, fact);
 }
 
 const struct checker_type check_token = {
@@ -133,7 +134,7 @@ const struct checker_type check_token = {
     .size = sizeof(struct tokens),
     .kinds =
         FACT_BIT(FACT_CALL) | FACT_BIT(FACT_MADE) | FACT_BIT(FACT_RETURN) | FACT_BIT(FACT_TASK),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

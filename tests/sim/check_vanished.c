@@ -1,19 +1,20 @@
 /*
- * L5: what was deleted or stopped is gone from the workers: whatever runs is a task that the tables
- * have, and want. And a deleted service comes to its end.
+ * L5: deleted and stopped tasks disappear from the workers: every running task is in the tables and
+ * desired to run. A deleted service also finishes draining.
  */
 #include "proto/state.pb-c.h"
 #include "tests/sim/check_inner.h"
 
 struct vanished {
     struct checker checker;
-    struct idmap wanted;   /* size_t: the number of the look that wanted it, by task's id. */
-    struct idmap runs;     /* uint64_t: since when it is not wanted, by task's id. */
-    struct idmap services; /* uint64_t: since when it drains, by seq. */
-    size_t looks;
+    /* size_t, by task id: the number of the last inspection at which it was desired to run. */
+    struct idmap wanted;
+    struct idmap runs;     /* uint64_t, by task id: since when it has been running unwanted. */
+    struct idmap services; /* uint64_t, by seq: since when the service has been draining. */
+    size_t inspections;
 };
 
-static void begin(struct checker *checker)
+static void init(struct checker *checker)
 {
     struct vanished *v = (struct vanished *)checker;
 
@@ -21,7 +22,7 @@ static void begin(struct checker *checker)
     v->runs.size = v->services.size = sizeof(uint64_t);
 }
 
-static void finish_memory(struct checker *checker)
+static void fini(struct checker *checker)
 {
     struct vanished *v = (struct vanished *)checker;
 
@@ -34,16 +35,16 @@ static void note_wanted(struct vanished *v)
 {
     const struct seen_rows *rows = &check_picture(&v->checker)->rows;
 
-    v->looks++;
+    v->inspections++;
     for (size_t i = 0; i < rows->task_count; i++) {
         const struct fact *task = &rows->tasks[i];
 
         if (!task->task.desired_stopped && task->task.state != STATE__TASK_STATE__TASK_STOPPED)
-            *(size_t *)idmap_make(&v->wanted, task->task.id) = v->looks;
+            *(size_t *)idmap_find_or_add(&v->wanted, task->task.id) = v->inspections;
     }
 }
 
-static void see_runs(struct vanished *v)
+static void on_runs(struct vanished *v)
 {
     const struct picture *picture = check_picture(&v->checker);
     uint64_t bound_ms = check_configuration(&v->checker)->vanish_ms;
@@ -56,21 +57,21 @@ static void see_runs(struct vanished *v)
 
         if (!run->live)
             continue;
-        since_us = idmap_make(&v->runs, id);
-        if (check_overdue(&v->checker, since_us, !wanted || *wanted != v->looks, bound_ms))
+        since_us = idmap_find_or_add(&v->runs, id);
+        if (check_overdue(&v->checker, since_us, !wanted || *wanted != v->inspections, bound_ms))
             check_fail(&v->checker,
                        "task " ID_FORMAT " runs on w%u, and nobody wants it since %" PRIu64 " us",
                        ID_ARGS(id), run->node, *since_us);
     }
 }
 
-static void see_services(struct vanished *v)
+static void on_services(struct vanished *v)
 {
     const struct seen_rows *rows = &check_picture(&v->checker)->rows;
 
     for (size_t i = 0; i < rows->service_count; i++) {
         const struct fact *service = &rows->services[i];
-        uint64_t *since_us = idmap_make(&v->services, id_of_number(service->service.seq));
+        uint64_t *since_us = idmap_find_or_add(&v->services, id_of_number(service->service.seq));
 
         if (check_overdue(&v->checker, since_us,
                           service->service.status == STATE__SERVICE_STATUS__SERVICE_DRAINING,
@@ -80,22 +81,22 @@ static void see_services(struct vanished *v)
     }
 }
 
-static void tell(struct checker *checker, const struct fact *fact)
+static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct vanished *v = (struct vanished *)checker;
 
     if (fact->at.some)
         return;
     note_wanted(v);
-    see_runs(v);
-    see_services(v);
+    on_runs(v);
+    on_services(v);
 }
 
 const struct checker_type check_vanished = {
     .name = "L5",
     .size = sizeof(struct vanished),
     .kinds = FACT_BIT(FACT_LOOKED),
-    .begin = begin,
-    .tell = tell,
-    .fini = finish_memory,
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
 };

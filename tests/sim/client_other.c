@@ -13,52 +13,55 @@
 #include "tests/unit/request_make.h"
 
 enum {
-    DUE_PPM = 80000, /* Of what clients do. */
-    MAKES = 4,       /* So much more often than others. */
-    TRIES = 8,       /* For a request that is valid. */
+    DUE_PPM = 80000,   /* Share of all client requests. */
+    CREATE_WEIGHT = 4, /* Weight of operations that create resources, relative to the others. */
+    TRIES = 8,         /* Attempts to generate a valid request. */
 };
 
 struct others {
-    struct maker maker;
+    struct generator maker;
 };
 
-/* Those of other services have a name with a dot. Rather one that makes what others change. */
+/* Pick a random operation of another service; their names contain a dot. Favour operations that
+ * create resources for the others to change. */
 static const char *any_action(struct rng *rng)
 {
     const struct operation *operation;
     const char *found = NULL;
-    uint64_t met = 0;
+    uint64_t total = 0;
 
     for (size_t i = 0; (operation = operation_at(i)); i++) {
-        const char *dot = operation->way == OPERATION_CHANGES ? strchr(operation->name, '.') : NULL;
-        bool makes = dot && (strncmp(dot, ".Create", 7) == 0 || strncmp(dot, ".Put", 4) == 0 ||
-                             strncmp(dot, ".Register", 9) == 0);
-        uint64_t weight = makes ? MAKES : dot != NULL;
+        const char *dot =
+            operation->kind == OPERATION_CHANGES ? strchr(operation->name, '.') : NULL;
+        bool creates = dot && (strncmp(dot, ".Create", 7) == 0 || strncmp(dot, ".Put", 4) == 0 ||
+                               strncmp(dot, ".Register", 9) == 0);
+        uint64_t weight = creates ? CREATE_WEIGHT : dot != NULL;
 
-        met += weight;
-        if (weight > 0 && rng_below(rng, met) < weight)
+        total += weight;
+        if (weight > 0 && rng_below(rng, total) < weight)
             found = operation->name;
     }
     return found;
 }
 
-static const char *beginning(struct rng *rng, const char *type)
+static const char *base_request(struct rng *rng, const char *type)
 {
     const char *found = "{}";
-    uint64_t met = 0;
+    uint64_t total = 0;
 
-    for (size_t i = 0; i < sizeof begins / sizeof *begins; i++)
-        if (strncmp(type, begins[i].type, strlen(begins[i].type)) == 0 &&
-            strcmp(type + strlen(begins[i].type), "Request") == 0 && rng_below(rng, ++met) == 0)
-            found = begins[i].json;
+    for (size_t i = 0; i < sizeof request_seeds / sizeof *request_seeds; i++)
+        if (strncmp(type, request_seeds[i].type, strlen(request_seeds[i].type)) == 0 &&
+            strcmp(type + strlen(request_seeds[i].type), "Request") == 0 &&
+            rng_below(rng, ++total) == 0)
+            found = request_seeds[i].json;
     return found;
 }
 
-/* Gives a valid request, or NULL. */
-static ProtobufCMessage *make_valid(struct maker *maker, const ProtobufCMessageDescriptor *type,
+/* Return a valid request, which the caller frees, or NULL. */
+static ProtobufCMessage *make_valid(struct generator *maker, const ProtobufCMessageDescriptor *type,
                                     unsigned changes)
 {
-    char *body = make_request(maker, type, beginning(&maker->rng, type->name), changes);
+    char *body = make_request(maker, type, base_request(&maker->rng, type->name), changes);
     scope(problem_free) Command__Problem *problem = NULL;
     scope(message_free) ProtobufCMessage *request = NULL;
     bool is_valid = json_parse(type, (struct bytes){body, strlen(body)}, &request, &problem) == 0 &&
@@ -68,7 +71,8 @@ static ProtobufCMessage *make_valid(struct maker *maker, const ProtobufCMessageD
     return is_valid ? steal(request) : NULL;
 }
 
-/* Its service is one of those that there are, and keeps its desired count. */
+/* Point a scaling request at an existing service, with limits that leave its desired count
+ * unchanged. */
 static void set_target(struct rng *rng, ProtobufCMessage *request, size_t services)
 {
     const ProtobufCFieldDescriptor *id =
@@ -92,10 +96,10 @@ bool others_are_due(struct others *others)
     return sim_chance(&others->maker.rng, DUE_PPM);
 }
 
-struct ask *others_ask(struct others *others, size_t services)
+struct sim_request *others_next_request(struct others *others, size_t services)
 {
     struct rng *rng = &others->maker.rng;
-    struct ask *ask = mem_new(struct ask);
+    struct sim_request *ask = mem_new(struct sim_request);
 
     ask->write = true;
     while (!ask->request) {
@@ -108,12 +112,12 @@ struct ask *others_ask(struct others *others, size_t services)
     return ask;
 }
 
-/* Changes of Cloud Map's are answered by the id of an operation, which says what was changed. */
-static void learn_operation(struct pool *pool, const ProtobufCBinaryData *answer)
+/* Cloud Map responds to a change with an operation id, which identifies what was changed. */
+static void learn_operation(struct pool *pool, const ProtobufCBinaryData *packed)
 {
     const struct noun within = {"namespace", "_id"}, registry = {"registry", "_id"};
     Discovery__UpdateServiceResponse *response =
-        discovery__update_service_response__unpack(&unpacking, answer->len, answer->data);
+        discovery__update_service_response__unpack(&unpacking, packed->len, packed->data);
     Discovery__Operation *operation =
         response && response->operation_id ? discovery_operation(response->operation_id) : NULL;
 
@@ -127,27 +131,27 @@ static void learn_operation(struct pool *pool, const ProtobufCBinaryData *answer
 }
 
 static void learn_as(struct pool *pool, const ProtobufCMessageDescriptor *type,
-                     const ProtobufCBinaryData *answer)
+                     const ProtobufCBinaryData *packed)
 {
     scope(message_free) ProtobufCMessage *response =
-        protobuf_c_message_unpack(type, &unpacking, answer->len, answer->data);
+        protobuf_c_message_unpack(type, &unpacking, packed->len, packed->data);
 
     if (response)
         pool_learn(pool, response);
 }
 
-void others_learn(struct others *others, const ProtobufCMessageDescriptor *asked,
+void others_learn(struct others *others, const ProtobufCMessageDescriptor *request_type,
                   const Command__CommandResult *result)
 {
     struct pool *pool = &others->maker.pool;
 
     if (!result || result->problem)
         return;
-    if (asked == &discovery__create_service_request__descriptor)
+    if (request_type == &discovery__create_service_request__descriptor)
         learn_as(pool, &discovery__create_service_response__descriptor, &result->answer);
-    else if (strcmp(asked->package_name, "discovery") == 0)
+    else if (strcmp(request_type->package_name, "discovery") == 0)
         learn_operation(pool, &result->answer);
-    else if (strcmp(asked->package_name, "secrets") == 0)
+    else if (strcmp(request_type->package_name, "secrets") == 0)
         learn_as(pool, &secrets__create_secret_response__descriptor, &result->answer);
 }
 

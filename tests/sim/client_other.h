@@ -1,9 +1,10 @@
 /*
- * What simulated clients change in the other services that managers serve: secrets, parameters,
- * scaling, names. No checker knows of it; all managers must make the same of it, and go on.
+ * Simulated clients' changes to the other services that managers serve: secrets, parameters,
+ * scaling and discovery. No checker models them; all managers must reach the same state and keep
+ * running.
  *
- * Requests are made up as for the units (tests/unit/request_make.h), for each command that there
- * is of those services, from a stream of their own.
+ * Requests are generated as in the unit tests (tests/unit/request_make.h), for every command of
+ * those services, from a separate random stream.
  */
 #pragma once
 
@@ -12,13 +13,15 @@
 
 struct others;
 
-struct others *others_new(const struct sim *sim); /* Of all clients. */
-void others_free(struct others *others);          /* NULL is fine. */
+struct others *others_new(const struct sim *sim); /* Shared by all clients. */
+void others_free(struct others *others);          /* Accepts NULL. */
 
-/* Is it time for one? */
+/* Decide at random whether the next request goes to one of these services. */
 bool others_are_due(struct others *others);
-/* The next request. `services` as in the plan. Gives. */
-struct ask *others_ask(struct others *others, size_t services);
-/* What became of a request of this type: it may name what later ones are about. */
-void others_learn(struct others *others, const ProtobufCMessageDescriptor *asked,
+/* Generate the next request. `services` is the plan's number of services. The caller frees the
+ * result. */
+struct sim_request *others_next_request(struct others *others, size_t services);
+/* Record the result of a request of this type, so that later requests can refer to the resources
+ * that it names. */
+void others_learn(struct others *others, const ProtobufCMessageDescriptor *request_type,
                   const Command__CommandResult *result);

@@ -11,8 +11,8 @@ struct size {
     int32_t cpu, memory;
 };
 
-/* What a task takes. Of the families f1, f2, ..., which clients draw: some are small, and of some
- * few go on a worker, for want of cpu or of memory. */
+/* Return a task's resource needs. Among the families f1, f2, ..., which clients pick at random,
+ * some are small, and some need so much CPU or memory that few fit on a worker. */
 static struct size size_of(const struct sim_client_order *order)
 {
     static const struct size drawn[] = {{256, 128}, {512, 128}, {2500, 256}, {256, 3000}};
@@ -73,7 +73,7 @@ static ProtobufCMessage *register_definition(const struct sim_client_order *orde
     return &request->base;
 }
 
-/* What makes each creation another one: the same content twice would be the same service. */
+/* Add a tag that makes each creation distinct; identical requests would name the same service. */
 static void add_tag(Ecs__CreateServiceRequest *request, const char *value)
 {
     Ecs__Tag *tag = mem_new(Ecs__Tag);
@@ -112,7 +112,7 @@ static ProtobufCMessage *create_service(const struct sim_client_order *order)
     request->task_definition = mem_string(order->family);
     request->has_desired_count = 1;
     request->desired_count = (int32_t)order->amount;
-    if (order->unmoved) {
+    if (order->no_rebalancing) {
         request->has_availability_zone_rebalancing = true;
         request->availability_zone_rebalancing =
             ECS__AVAILABILITY_ZONE_REBALANCING__VALUE__DISABLED;
@@ -174,7 +174,8 @@ static ProtobufCMessage *stop_task(const struct sim_client_order *order)
     return &request->base;
 }
 
-/* By its name, as operators call it: both become UpdateContainerInstancesState. */
+/* Drain a worker by name, as operators do. This and activate_worker() both become
+ * UpdateContainerInstancesState. */
 static ProtobufCMessage *drain_worker(const struct sim_client_order *order)
 {
     Operator__DrainWorkerRequest *request = mem_new(Operator__DrainWorkerRequest);
@@ -197,8 +198,8 @@ static ProtobufCMessage *activate_worker(const struct sim_client_order *order)
 
 /* ---- what a read sees */
 
-static uint64_t desired_and_one(const struct ask *ask, const Command__CommandResult *result,
-                                struct txn *txn)
+static uint64_t desired_plus_one(const struct sim_request *ask,
+                                 const Command__CommandResult *result, struct txn *txn)
 {
     State__Cluster *cluster = NULL;
     State__Service *service = NULL;
@@ -216,7 +217,7 @@ static uint64_t desired_and_one(const struct ask *ask, const Command__CommandRes
     return seen;
 }
 
-static uint64_t newest_revision(const struct ask *ask, const Command__CommandResult *result,
+static uint64_t newest_revision(const struct sim_request *ask, const Command__CommandResult *result,
                                 struct txn *txn)
 {
     State__TaskDefinition *definition = NULL;
@@ -230,14 +231,15 @@ static uint64_t newest_revision(const struct ask *ask, const Command__CommandRes
     return seen;
 }
 
-/* ---- the table of verbs */
+/* ---- the table of operations */
 
 static const struct {
     const char *action;
     ProtobufCMessage *(*request)(const struct sim_client_order *order); /* NULL: a read. */
-    uint64_t (*look)(const struct ask *ask, const Command__CommandResult *result, struct txn *txn);
+    uint64_t (*read_value)(const struct sim_request *ask, const Command__CommandResult *result,
+                           struct txn *txn);
     enum fact_op op;
-} verbs[CLIENT_VERBS] = {
+} operations[CLIENT_VERBS] = {
     [CLIENT_REGISTER] = {"RegisterTaskDefinition", register_definition, NULL, OP_ADD},
     [CLIENT_CREATE] = {"CreateService", create_service, NULL, OP_CREATE},
     [CLIENT_SCALE] = {"UpdateService", update_service, NULL, OP_UPDATE},
@@ -245,11 +247,12 @@ static const struct {
     [CLIENT_DELETE] = {"DeleteService", delete_service, NULL, OP_DELETE},
     [CLIENT_RUN] = {"RunTask", run_task, NULL, OP_RUN},
     [CLIENT_STOP] = {"StopTask", stop_task, NULL, OP_GROW},
-    [CLIENT_READ] = {"DescribeServices", NULL, desired_and_one, OP_READ},
+    [CLIENT_READ] = {"DescribeServices", NULL, desired_plus_one, OP_READ},
     [CLIENT_SEE] = {"DescribeTaskDefinition", NULL, newest_revision, OP_SEE},
     [CLIENT_DRAIN] = {"DrainWorker", drain_worker, NULL, OP_GROW},
     [CLIENT_ACTIVATE] = {"ActivateWorker", activate_worker, NULL, OP_GROW},
-    [CLIENT_OTHER] = {"another service's", NULL, NULL, OP_GROW}, /* Others make the request. */
+    /* client_other.c builds the request. */
+    [CLIENT_OTHER] = {"another service's", NULL, NULL, OP_GROW},
 };
 
 static bool is_about_family(const struct sim_client_order *order)
@@ -262,16 +265,16 @@ static bool is_about_worker(const struct sim_client_order *order)
     return order->verb == CLIENT_DRAIN || order->verb == CLIENT_ACTIVATE;
 }
 
-struct ask *client_request_new(const struct sim_client_order *order)
+struct sim_request *client_request_new(const struct sim_client_order *order)
 {
-    struct ask *ask = mem_new(struct ask);
+    struct sim_request *ask = mem_new(struct sim_request);
 
-    ask->action = verbs[order->verb].action;
+    ask->action = operations[order->verb].action;
     ask->stale = order->stale;
-    ask->look = verbs[order->verb].look;
-    ask->write = verbs[order->verb].request != NULL;
+    ask->extract = operations[order->verb].read_value;
+    ask->write = operations[order->verb].request != NULL;
     if (ask->write)
-        ask->request = verbs[order->verb].request(order);
+        ask->request = operations[order->verb].request(order);
     snprintf(ask->name, sizeof ask->name, "%s",
              is_about_family(order) ? order->family : order->name);
     return ask;
@@ -279,7 +282,7 @@ struct ask *client_request_new(const struct sim_client_order *order)
 
 const char *client_request_action(const struct sim_client_order *order)
 {
-    return verbs[order->verb].action;
+    return operations[order->verb].action;
 }
 
 const char *client_request_object(const struct sim_client_order *order)
@@ -294,10 +297,10 @@ const char *client_request_object(const struct sim_client_order *order)
 
 enum fact_op client_request_op(const struct sim_client_order *order)
 {
-    return verbs[order->verb].op;
+    return operations[order->verb].op;
 }
 
-/* 0 is an absent service: its desired count and one. */
+/* For a service the value is its desired count plus one, because 0 means absent. */
 uint64_t client_request_value(const struct sim_client_order *order)
 {
     if (order->verb == CLIENT_CREATE || order->verb == CLIENT_SCALE)
@@ -309,7 +312,7 @@ static enum fact_outcome outcome_of_problem(const struct sim_client_order *order
                                             const Command__Problem *problem)
 {
     switch (problem->code) {
-    case COMMAND__ERROR_CODE__ERROR_SERVER: /* A full disk: it may have been done. */
+    case COMMAND__ERROR_CODE__ERROR_SERVER: /* A full disk: the call may have taken effect. */
         return RETURN_UNKNOWN;
     case COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_FOUND:
     case COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_ACTIVE:

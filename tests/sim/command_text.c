@@ -7,7 +7,7 @@
 #include "proto/codec/unpacking.h"
 #include "proto/command.pb-c.h"
 
-/* The name of the message that a command carries, "?" for one that carries none. */
+/* Return the name of a command's body message, or "?" if it has none. */
 static const char *body_name(const Command__Command *command)
 {
     const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(
@@ -98,14 +98,14 @@ char *command_text(struct bytes packed)
 {
     Command__Command *command = command__command__unpack(&unpacking, packed.len, packed.base);
     struct buffer text = {0};
-    char *made;
+    char *result;
 
     if (!command)
         return mem_string("?");
     buffer_append_text(&text, body_name(command));
     add_details(&text, command);
-    made = mem_string(buffer_text(&text));
+    result = mem_string(buffer_text(&text));
     buffer_fini(&text);
     command__command__free_unpacked(command, NULL);
-    return made;
+    return result;
 }

@@ -1,9 +1,9 @@
 /*
- * A command of the log in a few words, for whoever reads a trace: "PlaceTasks ID".
+ * Short descriptions of log commands for people who read a trace, such as "PlaceTasks ID".
  */
 #pragma once
 
 #include "proto/base/bytes.h"
 
-/* Gives. */
+/* The caller frees the result. */
 char *command_text(struct bytes packed);

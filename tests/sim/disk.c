@@ -8,19 +8,19 @@
 
 enum {
     SECURE_SHARE = 2, /* One sync instead of two. */
-    SPARED = 400,     /* Changes. */
+    SPARED = 400,     /* Number of changes that the reserve allows. */
 };
 #define FREE_BYTES (UINT64_C(1) << 40)
 
-static struct disk *current; /* One thread, and one manager at work in it. */
+static struct disk *current; /* There is one thread, and one manager runs in it at a time. */
 
 void disk_use(struct disk *disk)
 {
     current = disk;
 }
 
-/* May this change be made? 0, or how it fails. */
-static int ask(void)
+/* Return 0 if the next change may be made, or the error that it fails with. */
+static int before_change(void)
 {
     if (!current)
         return 0;
@@ -36,8 +36,9 @@ static int ask(void)
     return 0;
 }
 
-/* It was made, and took so much of the time of a commit. */
-static int tell(unsigned share)
+/* Account for a change that took 1/share of a commit's time. Return -EIO if the process dies
+ * now. */
+static int after_change(unsigned share)
 {
     if (!current)
         return 0;
@@ -60,12 +61,12 @@ int __wrap_txn_secure(struct txn *txn);
 
 int __wrap_txn_secure(struct txn *txn)
 {
-    int r = ask();
+    int r = before_change();
 
     if (r < 0)
         return err_new(r);
     r = __real_txn_secure(txn);
-    return r != 0 ? r : err_new(tell(SECURE_SHARE));
+    return r != 0 ? r : err_new(after_change(SECURE_SHARE));
 }
 
 int __wrap_txn_commit(struct txn *txn)
@@ -74,23 +75,23 @@ int __wrap_txn_commit(struct txn *txn)
 
     if (!txn_changed(txn) && !(current && current->death == DISK_DEAD))
         return __real_txn_commit(txn); /* Nothing is written. */
-    r = ask();
+    r = before_change();
     if (r < 0) {
         txn_abort(txn);
         return err_new(r);
     }
     r = __real_txn_commit(txn);
-    return r < 0 ? r : err_new(tell(1));
+    return r < 0 ? r : err_new(after_change(1));
 }
 
 int __wrap_env_adopt(struct env *env, struct env *next)
 {
-    int r = ask();
+    int r = before_change();
 
     if (r < 0)
         return err_new(r);
     r = __real_env_adopt(env, next);
-    return r < 0 ? r : err_new(tell(1));
+    return r < 0 ? r : err_new(after_change(1));
 }
 
 int __real_env_space(const struct env *env, uint64_t *out);
@@ -140,11 +141,12 @@ int __wrap_apply(struct txn *txn, uint64_t index, struct bytes command, struct c
 int __wrap_apply(struct txn *txn, uint64_t index, struct bytes command, struct changes *changes,
                  Command__CommandResult **out)
 {
-    bool tells = current && current->applied;
-    void *copy = tells ? mem_copy(command.base, command.len) : NULL; /* Writing may take it away. */
+    bool notifies = current && current->applied;
+    /* A write may invalidate `command`. */
+    void *copy = notifies ? mem_copy(command.base, command.len) : NULL;
     int r = __real_apply(txn, index, command, changes, out);
 
-    if (r == 0 && tells)
+    if (r == 0 && notifies)
         current->applied(current->context, index, (struct bytes){copy, command.len}, *out, txn);
     free(copy);
     return r;

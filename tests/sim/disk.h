@@ -1,13 +1,12 @@
 /*
- * The disk under one simulated manager or worker: how long its commits take, when it is full or
- * fails, and at which commit the process dies. What a manager keeps in reserve (env_reserve) is not
- * really taken: it is room for so many changes more.
+ * The disk of one simulated manager or worker: how long commits take, when it is full or fails, and
+ * at which commit the process dies. A manager's reserve (env_reserve) is not really allocated; it
+ * just allows a fixed number of further changes.
  *
- * Storage is the real one. What it does for good (a commit, an entry secured, the exchange of an
- * environment) passes through here, since the linker puts our functions in the place of storage's
- * (--wrap); one that is not made is taken back, so that opening the directory again shows what a
- * crash would have left. Applying passes through as well: whoever wants to see the tables as of
- * each index can.
+ * The storage code is the real one. Its durable operations (commit, securing an entry, replacing an
+ * environment) pass through here, because the linker wraps them (--wrap). A failed operation is
+ * rolled back, so reopening the directory shows what a crash would have left. Apply is wrapped too,
+ * so that a callback can see the tables at each index.
  */
 #pragma once
 
@@ -17,29 +16,30 @@
 
 enum disk_death {
     DISK_LIVES,
-    DISK_DIES_BEFORE, /* The next change for good: it is not made. */
-    DISK_DIES_AFTER,  /* It is made, and whoever made it does not hear of it. */
-    DISK_DEAD,        /* Nothing is made any more. */
+    DISK_DIES_BEFORE, /* The process dies before the next durable change. */
+    /* The next durable change is made, but the process dies before it learns that. */
+    DISK_DIES_AFTER,
+    DISK_DEAD, /* No more changes are made. */
 };
 
 struct disk {
-    uint64_t commit_us; /* On average. */
-    uint64_t slow_us;   /* On top, now. */
-    bool full;          /* -ENOSPC, unless some are spared: */
+    uint64_t commit_us; /* Average duration of a commit. */
+    uint64_t slow_us;   /* Current extra delay per commit. */
+    bool full;          /* Changes fail with -ENOSPC once `spared` is 0. */
     bool has_reserve;
-    unsigned spared; /* Changes that there is room for still, or again with the reserve. */
+    unsigned spared; /* Changes that still fit on a full disk. Releasing the reserve adds more. */
     bool fails;      /* -EIO */
     enum disk_death death;
-    uint64_t spent_us; /* Since whoever reads it has set it to 0. */
-    uint64_t changes;  /* Made for good. */
+    uint64_t spent_us; /* Time spent since the reader last reset it to 0. */
+    uint64_t changes;  /* Number of durable changes. */
     struct rng rng;
 
-    /* A command was applied, and the tables in txn are as of this index. NULL: nobody asks. */
+    /* Called after a command was applied; `txn` shows the tables at this index. May be NULL. */
     void (*applied)(void *context, uint64_t index, struct bytes command,
                     const Command__CommandResult *result, struct txn *txn);
     void *context;
 };
 
-/* What storage does from now on, in this thread, it does to this disk. NULL: to none of ours, and
- * nothing fails. Borrows until the next call. */
+/* Direct this thread's storage operations to `disk` from now on. With NULL, no disk is simulated
+ * and nothing fails. Borrows `disk` until the next call. */
 void disk_use(struct disk *disk);

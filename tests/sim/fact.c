@@ -1,6 +1,6 @@
 /*
- * Facts as text. One table says which fields a kind has, where they lie and what they are; both
- * directions follow it.
+ * Printing and parsing of facts. Both use one table that lists each kind's fields with their
+ * offsets and types.
  */
 #include "tests/sim/fact.h"
 
@@ -28,7 +28,7 @@ struct field {
 
 enum { FIELDS_MAX = 14 };
 
-/* A number, an id, a text, of the member of the union that the kind has. */
+/* Describe a number (N), id (I) or string (T) field in the kind's union member. */
 #define N(part, name)                                                                              \
     {                                                                                              \
 #name, FIELD_NUMBER, offsetof(struct fact, part.name)                                      \
@@ -151,9 +151,9 @@ bool fact_id_parse(const char *text, struct fact_id *out)
     return true;
 }
 
-/* ---- out */
+/* ---- printing */
 
-/* Blanks, '%' and '=' as %XX, so that a line falls apart at its blanks. */
+/* Escape whitespace, '%' and '=' as %XX, so that a line can be split at spaces. */
 static void print_text(struct buffer *line, const char *text)
 {
     for (; text && *text; text++)
@@ -188,7 +188,7 @@ char *fact_print(const struct fact *fact)
     return mem_string(buffer_text(&line));
 }
 
-/* ---- in */
+/* ---- parsing */
 
 static bool parse_number(const char *text, uint64_t *out)
 {
@@ -243,7 +243,7 @@ static bool parse_field(char *word, struct fact *out)
     return false;
 }
 
-/* Texts that are not told are empty ones. */
+/* Default all string fields to "". */
 static void clear_texts(struct fact *fact)
 {
     for (size_t i = 0; i < FIELDS_MAX && kinds[fact->kind].fields[i].name; i++)

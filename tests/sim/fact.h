@@ -1,13 +1,14 @@
 /*
- * What happened to a cluster, as a stream of plain records: what the checkers read (check.h).
+ * Facts: a stream of plain records of what happened to a cluster, which the checkers read
+ * (check.h).
  *
- * A fact is numbers and borrowed texts. Whoever watches a cluster tells them in the order in which
- * they happened: the simulator, a debug build, or a file, a fact a line (fact_print, fact_parse).
- * Managers, workers and clients are numbered apart, each from 1; tasks and workers have the
- * 128 bits of their ids.
+ * A fact consists of numbers and borrowed strings. The observer reports facts in the order in which
+ * they happened; it is the simulator, a debug build, or a file with one fact per line (fact_print,
+ * fact_parse). Managers, workers and clients are numbered separately, each from 1. Tasks and
+ * workers also have 128-bit ids.
  *
  * Within one turn of a manager the order is: FACT_STORED, FACT_VOTE, FACT_VOTERS, FACT_LEADS or
- * FACT_FOLLOWS, FACT_COMMITTED, FACT_APPLIED, a look, then what the turn let out.
+ * FACT_FOLLOWS, FACT_COMMITTED, FACT_APPLIED, an inspection, then the turn's output.
  */
 #pragma once
 
@@ -19,81 +20,89 @@ enum { FACT_MANAGERS_MAX = 64 };
 
 /* There are four queues, and these bits number them. */
 enum { FACT_QUEUE_DEAD = 1, FACT_QUEUE_FIFO = 2 };
-enum { FACT_MAX_RECEIVES = 2 }; /* After so many, a message goes to its dead letter queue. */
+/* After this many receives, a message goes to its dead letter queue. */
+enum { FACT_MAX_RECEIVES = 2 };
 
 /* What controllers work on (automation.h). Receivers 0 and 1 are the topic's subscriptions. */
 enum fact_source { SOURCE_EVENT, SOURCE_SCHEDULE, SOURCE_ALARM, SOURCE_ACTION, SOURCES };
 enum { FACT_DESTINATION = 2, FACT_RECEIVERS };
-enum { FACT_PERIOD_MS = 60000, FACT_COOLDOWN_MS = 90000 }; /* Of schedules; of policies. */
+/* The period of schedules, and the cooldown of policies. */
+enum { FACT_PERIOD_MS = 60000, FACT_COOLDOWN_MS = 90000 };
 
 enum fact_kind {
-    /* A manager; node is its number. */
-    FACT_UP,        /* at: it runs, from what its disk had, which was applied so far. */
-    FACT_DOWN,      /* It ended, was killed, or lost its power. */
-    FACT_STORED,    /* entry: the last one on its disk. Told when it changed. */
-    FACT_VOTE,      /* vote: as its disk has it. Each change that was seen. */
-    FACT_VOTERS,    /* voters: those of the newest configuration that it has, if they changed. */
-    FACT_LEADS,     /* leads: it says so; told when it begins, and when it is ready. */
-    FACT_FOLLOWS,   /* It leads no more. */
-    FACT_COMMITTED, /* entry: it knows it to be committed. Each once in a life, ascending. */
-    FACT_APPLIED,   /* at: its read transactions show the state as of there. Each change. */
-    FACT_LOST,      /* lost: the command at this index gave a worker up. */
-    FACT_PLACED,    /* placed: the command at this index placed tasks of a service. By who leads. */
-    FACT_GIVEN,     /* given: the command at this index gave a worker a task. By who leads. */
-    FACT_KNOWS,     /* level: its program knows this one, and none above. After FACT_UP. */
-    FACT_NEEDED,    /* level: it has applied a command that came with this level. */
-    FACT_RAISED,    /* level: it has applied the command by which the cluster rose to it. */
-    FACT_UNHEARD,   /* From here on something keeps workers and it from hearing each other. */
-    FACT_HEARD,     /* Nothing does any more. */
+    /* Facts about a manager; node is its number. Below, a name before a colon is the member of the
+     * union in struct fact. */
+    FACT_UP,      /* at: it started from its disk, with this applied index. */
+    FACT_DOWN,    /* It exited, was killed, or lost power. */
+    FACT_STORED,  /* entry: the last entry on its disk. Reported on change. */
+    FACT_VOTE,    /* vote: the vote on its disk. Reported for each observed change. */
+    FACT_VOTERS,  /* voters: the voters of its newest configuration. Reported on change. */
+    FACT_LEADS,   /* leads: it claims leadership. Reported at the start, and when it is ready. */
+    FACT_FOLLOWS, /* It is no longer the leader. */
+    /* entry: it knows that the entry is committed. Once per entry and process, ascending. */
+    FACT_COMMITTED,
+    FACT_APPLIED, /* at: its read transactions show the state at this index. Reported on change. */
+    FACT_LOST,    /* lost: the command at this index declared a worker lost. */
+    /* placed: the command at this index placed tasks of a service. Reported by the leader. */
+    FACT_PLACED,
+    FACT_GIVEN, /* given: the command at this index gave a worker a task. Reported by the leader. */
+    FACT_KNOWS, /* level: the highest level that its program knows. Follows FACT_UP. */
+    FACT_NEEDED,  /* level: it applied a command that was introduced at this level. */
+    FACT_RAISED,  /* level: it applied the command that raised the cluster to this level. */
+    FACT_UNHEARD, /* From now on a fault keeps it and the workers from reaching each other. */
+    FACT_HEARD,   /* That fault is over. */
 
-    /* A look at a manager's tables, as of one index; node is its number. See look.h. */
-    FACT_LOOK,    /* at: what follows, up to FACT_LOOKED, is of these tables. */
-    FACT_STATE,   /* state: the hash over all of it. */
-    FACT_DAMAGE,  /* note: the tables do not agree with themselves. */
+    /* An inspection of a manager's tables at one index; node is its number. See look.h. */
+    FACT_LOOK,    /* at: the facts up to FACT_LOOKED describe these tables. */
+    FACT_STATE,   /* state: the hash of all tables. */
+    FACT_DAMAGE,  /* note: the tables are inconsistent. */
     FACT_WORKER,  /* worker: one row. */
     FACT_SERVICE, /* service */
     FACT_TASK,    /* task */
-    FACT_LOOKED,  /* at: all rows have been told, unless at.some. */
+    FACT_LOOKED,  /* at: all rows have been reported, unless at.some is set. */
 
     /* An API call; node is the client. */
-    FACT_CALL,   /* call: begun. */
-    FACT_MADE,   /* made: its answer names this task. Before FACT_RETURN, one for each. */
-    FACT_RETURN, /* returned: the client has the answer. A call that never returns may do so. */
+    FACT_CALL,   /* call: the call started. */
+    FACT_MADE,   /* made: the response names this task. One per task, before FACT_RETURN. */
+    FACT_RETURN, /* returned: the client has the response. A call may also never return. */
 
     /* A worker; node is its number. */
-    FACT_AGENT,    /* agent: it began. */
-    FACT_GONE,     /* The agent ended; its tasks may run on. */
-    FACT_ORDER,    /* order: an answer to a Pull is being obeyed. */
-    FACT_TOLD,     /* run: it has the answer by which this task is to stop. Once. */
+    FACT_AGENT,    /* agent: the agent started. */
+    FACT_GONE,     /* The agent exited; its tasks may keep running. */
+    FACT_ORDER,    /* order: it is acting on a response to a Pull. */
+    FACT_TOLD,     /* run: it received the order to stop this task. Reported once. */
     FACT_BEGUN,    /* run: the agent orders this task to be started. */
     FACT_START,    /* run: a task was started. */
-    FACT_END,      /* run: a task runs no more. */
-    FACT_HINDERED, /* From here on something may keep it from being heard: itself or its links. */
-    FACT_FREE,     /* Nothing does any more. */
+    FACT_END,      /* run: a task has ended. */
+    FACT_HINDERED, /* From now on a fault in the worker or its links may cut it off. */
+    FACT_FREE,     /* That fault is over. */
 
     /* The world; node 0. */
-    FACT_FAULT,  /* note: this begins. For whoever reads. */
-    FACT_MENDED, /* note: this is over. */
-    FACT_QUIET,  /* All faults are over and clients change nothing: all must come right in time. */
-    FACT_NOISE,  /* Not any more. */
+    FACT_FAULT,  /* note: a fault starts. Only for human readers. */
+    FACT_MENDED, /* note: a fault ends. */
+    /* The quiet phase starts: no faults, no client changes. The cluster must converge in time. */
+    FACT_QUIET,
+    FACT_NOISE, /* The quiet phase ends. */
 
     /* Load balancers; node 0. */
-    FACT_CALLED,   /* run: this task has requests. */
-    FACT_ANSWERED, /* run: it has none any more, and gets none. */
+    FACT_CALLED,   /* run: this task has requests in flight. */
+    FACT_ANSWERED, /* run: it has no requests left, and gets no new ones. */
 
     /* A command about queues (queue_facts.h); node is the manager that was first to apply it. */
-    FACT_SENT,     /* message: a send is answered by this id. */
-    FACT_RECEIVED, /* message: a receive gives it. One for each, in their order. */
+    FACT_SENT,     /* message: a send returns this id. */
+    FACT_RECEIVED, /* message: a receive returns this message. One per message, in order. */
     FACT_DELETED,  /* message: a delete with this handle succeeds. */
     FACT_HIDDEN,   /* message: a change of visibility with this handle succeeds. */
-    FACT_HELD,     /* message: the command ends, and so many are there. */
+    FACT_HELD,     /* message: the command is finished, and this many messages remain. */
 
     /* A client of queues; node is its number. */
-    FACT_ACKNOWLEDGED, /* message: it was told what a fact of this kind says. */
+    /* message: it received a response that confirms a fact of kind message.kind. */
+    FACT_ACKNOWLEDGED,
 
-    /* The controllers' work; node 0. The value of an event is its number, of a run the time of its
-     * schedule, and of an alarm 1 for ALARM and 0 for OK. */
-    FACT_METRIC,    /* output: from now on it breaches the alarm's threshold (1), or not (0). */
+    /* The controllers' work; node 0. The value is the number for an event, the scheduled time for a
+     * run, and 1 (ALARM) or 0 (OK) for an alarm. */
+    /* output: from now on the metric breaches the alarm's threshold (1), or not (0). */
+    FACT_METRIC,
     FACT_EMITTED,   /* output: a command accepted an event, made a run or changed the alarm. */
     FACT_PUBLISHED, /* output: a command added the message of this source to the topic, as seq. */
     FACT_REMOVED,   /* output: a command removed the message seq from the topic. */
@@ -106,50 +115,50 @@ struct fact_id {
     uint64_t high, low;
 };
 
-/* What a call does to its object. An object is one thing that is read and written by itself: the
- * desired count of a service, its revision, the revisions of a family, a task. One call of the API
- * may be several calls here, of several objects, with the same times. 0 is an absent object. */
+/* What a call does to its object. An object is a value that is read and written independently: a
+ * service's desired count, its revision, a family's revisions, a task. One API call may be several
+ * calls here, on several objects, with the same times. The value 0 means absent. */
 enum fact_op {
     OP_WRITE,  /* The object becomes value, whatever it was. */
     OP_CREATE, /* It becomes value if it is absent. */
-    OP_UPDATE, /* It becomes value if it is there. */
+    OP_UPDATE, /* It becomes value if it exists. */
     OP_DELETE, /* It becomes absent. */
-    OP_READ,   /* It is value (of the return). */
-    OP_ADD,    /* It grows by one, to value (of the return). */
+    OP_READ,   /* It is read; the return has the value. */
+    OP_ADD,    /* It is incremented; the return has the new value. */
     OP_GROW,   /* It becomes value if it was less. */
-    OP_SEE,    /* It is value (of the return): a read of an object that only grows. */
-    OP_RUN,    /* RunTask; the tasks of its answer are told by FACT_MADE. */
+    OP_SEE,    /* Like OP_READ, for an object that only grows. */
+    OP_RUN,    /* RunTask; FACT_MADE reports the tasks in its response. */
 };
 
 enum fact_outcome {
     RETURN_DONE,
-    RETURN_ABSENT,  /* Refused, since the object is absent: nothing was done. */
-    RETURN_PRESENT, /* Refused, since it is there. */
-    RETURN_REFUSED, /* Refused for what it asks, or another reason: nothing was done. */
+    RETURN_ABSENT,  /* Refused because the object is absent; nothing was done. */
+    RETURN_PRESENT, /* Refused because the object exists. */
+    RETURN_REFUSED, /* Refused for another reason; nothing was done. */
     RETURN_NOTHING, /* No leader: nothing was done. */
     RETURN_UNKNOWN, /* It may have been done, or may yet be. */
-    RETURN_STALE,   /* A read that need not be new. */
+    RETURN_STALE,   /* A read that may be stale. */
 };
 
 enum fact_end {
-    END_ASKED, /* A manager wanted it so. */
-    END_SELF,  /* It exited, failed to start or was killed by its own health check. */
-    END_POWER, /* The machine lost its power. */
+    END_ORDERED, /* A manager ordered it to stop. */
+    END_SELF,    /* It exited, failed to start or was killed by its own health check. */
+    END_POWER,   /* The machine lost its power. */
 };
 
-/* States of rows are those of proto/state.proto, as numbers. */
+/* Row states are the numeric values from proto/state.proto. */
 struct fact {
-    uint64_t at_us; /* Since the world began; never less than that of the fact before. */
+    uint64_t at_us; /* Time since the simulation started; never decreases. */
     enum fact_kind kind;
     uint32_t node;
     union {
         struct {
             uint64_t index;
-            uint64_t some; /* FACT_LOOK, FACT_LOOKED: 1: workers' rows only. */
+            uint64_t some; /* FACT_LOOK, FACT_LOOKED: 1 if only workers' rows are reported. */
         } at;
         struct {
             uint64_t index, term;
-            uint64_t hash; /* Over term, type and bytes. FACT_STORED: 0. */
+            uint64_t hash; /* Hash of term, type and bytes; 0 for FACT_STORED. */
             uint64_t kind; /* The number of the command's body in proto/command.proto; 0: none. */
         } entry;
         struct {
@@ -157,33 +166,34 @@ struct fact {
             uint64_t voted_for; /* A manager's id; 0: nobody. */
         } vote;
         struct {
-            uint64_t bits;  /* 1 << (number - 1) for each. */
-            uint64_t index; /* Of the entry that says so. */
+            uint64_t bits;  /* 1 << (number - 1) for each voter. */
+            uint64_t index; /* Index of the configuration entry. */
         } voters;
         struct {
             uint64_t term;
-            uint64_t ready; /* 1: has committed an entry of it. */
+            uint64_t ready; /* 1 once it has committed an entry in this term. */
         } leads;
         struct {
             uint64_t index;
-            struct fact_id id; /* Of the worker. */
+            struct fact_id id; /* The worker's id. */
         } lost;
         struct {
             uint64_t index;
             uint64_t service_seq;
-            uint64_t tasks;   /* Of the deployment, with these: pending or running. */
-            uint64_t desired; /* Of the service. */
+            /* The deployment's pending and running tasks, including the new ones. */
+            uint64_t tasks;
+            uint64_t desired; /* The service's desired count. */
         } placed;
         struct {
             uint64_t index;
-            struct fact_id id; /* Of the task. */
+            struct fact_id id; /* The task's id. */
             uint64_t worker_seq;
-            uint64_t status; /* The worker's, as of then. */
+            uint64_t status; /* The worker's status at that index. */
             uint64_t connected;
         } given;
         struct {
             uint64_t level;
-            uint64_t index; /* Of the command. */
+            uint64_t index; /* The command's index. */
         } level;
         struct {
             uint64_t index;
@@ -198,21 +208,21 @@ struct fact {
             const char *zone;
             uint64_t status;
             uint64_t connected;
-            uint64_t cpu, memory;           /* Of it. */
-            uint64_t cpu_used, memory_used; /* By the record of its usage. */
+            uint64_t cpu, memory;           /* The worker's capacity. */
+            uint64_t cpu_used, memory_used; /* From its usage record. */
         } worker;
         struct {
             uint64_t seq;
             const char *name;
             uint64_t status;
             uint64_t desired;
-            uint64_t deployment_seq;   /* The primary one. */
-            uint64_t running, pending; /* Of it. */
-            uint64_t stopping;         /* Of it. */
-            uint64_t older;            /* Tasks of all older ones. */
-            uint64_t failures;         /* In a row: it is being started less and less often. */
-            uint64_t cpu, memory;      /* Of one task. */
-            uint64_t ports;            /* Fixed ones, of each task: one on a worker then. */
+            uint64_t deployment_seq;   /* The primary deployment. */
+            uint64_t running, pending; /* Task counts of the primary deployment. */
+            uint64_t stopping;         /* Stopping tasks of the primary deployment. */
+            uint64_t older;            /* Tasks of all older deployments. */
+            uint64_t failures;         /* Consecutive failures, which make starts back off. */
+            uint64_t cpu, memory;      /* Per task. */
+            uint64_t ports; /* Fixed ports per task; with any, only one task fits on a worker. */
         } service;
         struct {
             uint64_t seq;
@@ -221,18 +231,19 @@ struct fact {
             uint64_t state;
             uint64_t desired_stopped;
             uint64_t stop_code;
-            uint64_t has_reason; /* A text says why it stopped. */
+            uint64_t has_reason; /* Whether it has a stopped reason. */
             uint64_t version;
             uint64_t cpu, memory;
             uint64_t stopped_ms; /* On the managers' wall clock. 0: not yet. */
-            const char *token;   /* startedBy: who uses tokens says the token there. "" is none. */
+            /* startedBy, where clients that use tokens put the token; "" if none. */
+            const char *token;
         } task;
         struct {
-            uint64_t call; /* A number of its own. */
+            uint64_t call; /* A unique number. */
             uint64_t op;
             const char *object; /* OP_RUN: the cluster. */
             const char *token;  /* OP_RUN: clientToken. "" is none. */
-            uint64_t value;     /* To be written; OP_RUN: so many tasks. */
+            uint64_t value;     /* The value to write; for OP_RUN, the number of tasks. */
         } call;
         struct {
             uint64_t call;
@@ -241,8 +252,8 @@ struct fact {
         struct {
             uint64_t call;
             uint64_t outcome;
-            uint64_t value; /* Read, or grown to. */
-            uint64_t index; /* Of the log, that the answer rests on; 0: not told. */
+            uint64_t value; /* The value read, or the value after an increment. */
+            uint64_t index; /* The log index that the response is based on; 0 if not reported. */
         } returned;
         struct {
             struct fact_id id;
@@ -250,18 +261,18 @@ struct fact {
         } agent;
         struct {
             uint64_t term;
-            uint64_t version; /* Of the answer. */
+            uint64_t version; /* The response's version. */
         } order;
         struct {
             struct fact_id id;
             uint64_t how;    /* FACT_END: enum fact_end. */
-            uint64_t volume; /* FACT_BEGUN: that it writes to. 0: none. */
+            uint64_t volume; /* FACT_BEGUN: the volume that it writes to; 0 if none. */
         } run;
         struct {
-            uint64_t time_ms; /* Of the command. */
+            uint64_t time_ms; /* The command's time. */
             uint64_t queue;
             struct fact_id id;
-            uint64_t seq, receipt; /* What a receipt handle says. */
+            uint64_t seq, receipt; /* The contents of a receipt handle. */
             uint64_t body, group;  /* 0: it has no group. */
             uint64_t token;        /* Its deduplication id; 0: none. */
             uint64_t for_ms;       /* Its delay, or its visibility timeout. */
@@ -269,7 +280,7 @@ struct fact {
             uint64_t kind;
         } message;
         struct {
-            uint64_t time_ms; /* Of the command. */
+            uint64_t time_ms; /* The command's time. */
             uint64_t source;
             uint64_t value;
             uint64_t seq;
@@ -277,18 +288,18 @@ struct fact {
         struct {
             uint64_t receiver;
             uint64_t id;   /* A message's seq; at the API destination an event's number. */
-            uint64_t term; /* In which the sender leads, as far as it knows. */
+            uint64_t term; /* The term in which the sender believes it is the leader. */
             uint64_t taken;
         } posted;
     };
 };
 
-/* "LOST": static. NULL for a number that is no kind. */
+/* Return a static name such as "LOST", or NULL if `kind` is invalid. */
 const char *fact_name(enum fact_kind kind);
 
-const char *fact_source_name(uint64_t source); /* "event": static. */
+const char *fact_source_name(uint64_t source); /* Returns a static name such as "event". */
 
-/* 32 hex digits. False, and *out untouched, if it is something else. */
+/* Parse 32 hex digits. For anything else, return false and leave *out unchanged. */
 bool fact_id_parse(const char *text, struct fact_id *out);
 
 static inline bool fact_id_same(struct fact_id a, struct fact_id b)
@@ -296,9 +307,10 @@ static inline bool fact_id_same(struct fact_id a, struct fact_id b)
     return a.high == b.high && a.low == b.low;
 }
 
-/* One line, without its end: time, kind, node, then name=value for each field. Gives. */
+/* Format a fact as one line without a newline: time, kind, node, then name=value for each field.
+ * The caller frees the result. */
 char *fact_print(const struct fact *fact);
 
-/* The same read back: *out borrows texts, which lie in `line`; it is written into. Fields may be in
- * any order; those left out are 0, or "". False: it makes no sense. */
+/* Parse a line from fact_print(). Modifies `line`, and the strings in *out point into it. Fields
+ * may be in any order; omitted ones are 0 or "". Return false if the line is malformed. */
 bool fact_parse(char *line, struct fact *out);

@@ -1,8 +1,8 @@
 /*
- * `facts_check [NAME=MILLISECONDS...] FILE`: does what a file tells of a cluster hold? One fact a
- * line, as fact_print writes them (fact.h); lines that begin with # are skipped. NAME is a bound of
- * check.h: leader, desired, vanish, hindered, kept. Prints `S4 at 12.345 s: ...` or `holds`; exits
- * 0 only then.
+ * `facts_check [NAME=MILLISECONDS...] FILE` checks the invariants on a recorded cluster history.
+ * FILE has one fact per line, as fact_print writes them (fact.h); lines that start with # are
+ * skipped. NAME is a bound from check.h: leader, desired, vanish, hindered, kept. Prints a
+ * violation such as `S4 at 12.345 s: ...`, or prints `holds` and exits 0.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -36,13 +36,13 @@ static int set_bound(struct check_config *config, const char *argument)
     return -1;
 }
 
-static int tell_lines(struct check *check, FILE *file, size_t *out_count)
+static int feed_lines(struct check *check, FILE *file, size_t *out_count)
 {
     char *line = NULL;
-    size_t room = 0, number = 0;
+    size_t capacity = 0, number = 0;
     int r = 0;
 
-    while (r == 0 && !check_found(check) && getline(&line, &room, file) >= 0) {
+    while (r == 0 && !check_found(check) && getline(&line, &capacity, file) >= 0) {
         struct fact fact;
 
         number++;
@@ -50,7 +50,7 @@ static int tell_lines(struct check *check, FILE *file, size_t *out_count)
         if (line[0] == '#' || line[0] == '\0')
             continue;
         if (fact_parse(line, &fact)) {
-            check_tell(check, &fact);
+            check_feed(check, &fact);
             ++*out_count;
         } else {
             fprintf(stderr, "facts_check: line %zu makes no sense\n", number);
@@ -61,12 +61,12 @@ static int tell_lines(struct check *check, FILE *file, size_t *out_count)
     return r;
 }
 
-static int judge(const struct check_config *config, FILE *file)
+static int check_file(const struct check_config *config, FILE *file)
 {
     scope(check_free) struct check *check = check_new(config);
     const struct check_finding *found;
     size_t count = 0;
-    int r = tell_lines(check, file, &count);
+    int r = feed_lines(check, file, &count);
 
     if (r != 0)
         return r;
@@ -97,7 +97,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: facts_check [NAME=MILLISECONDS...] FILE\n");
         return 2;
     }
-    r = judge(&config, file);
+    r = check_file(&config, file);
     fclose(file);
     return r;
 }

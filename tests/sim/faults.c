@@ -9,7 +9,7 @@
 enum {
     WORKERS_ALL = UINT32_MAX,
     HURRY_ELECTIONS = 2,
-    FLAPS = 3, /* In an election timeout. */
+    FLAPS = 3, /* Per election timeout. */
 };
 
 struct fault {
@@ -17,26 +17,26 @@ struct fault {
     struct faults *faults;
     struct plan_fault plan;
     struct event begin, end;
-    struct event flap; /* Workers lose their connections once more, and look for a leader. */
+    struct event flap; /* Drops the workers' connections again, so that they search for a leader. */
     size_t cuts[2];
     size_t cut_count;
     bool begun;
-    bool hinders; /* The workers of these numbers, from 0. */
+    bool hinders; /* Whether it disrupts the workers in the range below (indexes from 0). */
     uint32_t hindered_from, hindered_to;
-    uint32_t unheard; /* The manager of this number, by workers among others; 0: none. */
+    uint32_t unheard; /* Number of the manager that it isolates, also from workers; 0 if none. */
 };
 
 struct faults {
     struct world *world;
     struct list all;
-    unsigned hindered[PLAN_WORKERS]; /* By so many. */
+    unsigned hindered[PLAN_WORKERS]; /* Number of faults that disrupt each worker. */
     unsigned unheard[PLAN_MANAGERS + 1];
-    bool gone[PLAN_WORKERS]; /* For good. */
+    bool permanently_off[PLAN_WORKERS]; /* Permanently powered off. */
 };
 
 /* ---- facts */
 
-static void note(struct faults *faults, enum fact_kind kind, const struct plan_fault *plan)
+static void report_fault(struct faults *faults, enum fact_kind kind, const struct plan_fault *plan)
 {
     char text[96];
     struct fact fact = {.kind = kind};
@@ -44,14 +44,14 @@ static void note(struct faults *faults, enum fact_kind kind, const struct plan_f
     snprintf(text, sizeof text, "%s %u %u %llu", sim_plan_fault_name(plan->kind), plan->a + 1,
              plan->b + 1, (unsigned long long)plan->amount);
     fact.note.text = text;
-    world_tell(faults->world, &fact);
+    world_report_fact(faults->world, &fact);
 }
 
-static void tell_worker(struct faults *faults, uint32_t worker, enum fact_kind kind)
+static void report_worker(struct faults *faults, uint32_t worker, enum fact_kind kind)
 {
     struct fact fact = {.kind = kind, .node = worker + 1};
 
-    world_tell(faults->world, &fact);
+    world_report_fact(faults->world, &fact);
 }
 
 static void hinder(struct fault *fault, uint32_t worker)
@@ -63,40 +63,40 @@ static void hinder(struct fault *fault, uint32_t worker)
     fault->hindered_to = worker == WORKERS_ALL ? (uint32_t)count : worker + 1;
     for (uint32_t i = fault->hindered_from; i < fault->hindered_to && i < count; i++)
         if (fault->faults->hindered[i]++ == 0)
-            tell_worker(fault->faults, i, FACT_HINDERED);
+            report_worker(fault->faults, i, FACT_HINDERED);
 }
 
-static void unhear(struct fault *fault, uint32_t manager)
+static void mark_unheard(struct fault *fault, uint32_t manager)
 {
     struct fact fact = {.kind = FACT_UNHEARD, .node = manager};
 
     fault->unheard = manager;
     if (fault->faults->unheard[manager]++ == 0)
-        world_tell(fault->faults->world, &fact);
+        world_report_fact(fault->faults->world, &fact);
 }
 
-static void hear_again(struct fault *fault)
+static void clear_unheard(struct fault *fault)
 {
     struct fact fact = {.kind = FACT_HEARD, .node = fault->unheard};
 
     if (fault->unheard != 0 && --fault->faults->unheard[fault->unheard] == 0)
-        world_tell(fault->faults->world, &fact);
+        world_report_fact(fault->faults->world, &fact);
     fault->unheard = 0;
 }
 
 static void unhinder(struct fault *fault)
 {
-    hear_again(fault);
+    clear_unheard(fault);
     if (!fault->hinders)
         return;
     for (uint32_t i = fault->hindered_from;
          i < fault->hindered_to && i < fault->faults->world->plan.workers; i++)
         if (--fault->faults->hindered[i] == 0)
-            tell_worker(fault->faults, i, FACT_FREE);
+            report_worker(fault->faults, i, FACT_FREE);
     fault->hinders = false;
 }
 
-/* ---- who is meant */
+/* ---- fault targets */
 
 static struct sim_manager *manager_of(const struct fault *fault, uint32_t index)
 {
@@ -127,7 +127,8 @@ static void cut(struct fault *fault, const struct net_group *a, const struct net
         fault->cuts[fault->cut_count++] = net_cut(net, b, a);
 }
 
-/* Connections that end are known to have ended; those that are only cut fall silent. */
+/* Reset the connections if the fault asks for it. Both ends notice a reset; a connection that is
+ * only cut goes silent. */
 static void break_between(struct fault *fault, const struct net_group *a, const struct net_group *b)
 {
     struct world *world = fault->faults->world;
@@ -155,8 +156,8 @@ static void add_managers(struct world *world, struct net_group *group)
         add_host(group, world->managers[i]);
 }
 
-/* Everybody who is not in it. */
-static void others(const struct net_group *group, struct net_group *out)
+/* Set `out` to all hosts that are not in `group`. */
+static void complement_group(const struct net_group *group, struct net_group *out)
 {
     for (size_t i = 0; i < NET_HOSTS; i++)
         out->has[i] = !group->has[i];
@@ -180,8 +181,8 @@ static void cut_manager(struct fault *fault)
 
     add_host(&a, manager_of(fault, fault->plan.a));
     if (fault->plan.b == 0) {
-        others(&a, &b);
-        unhear(fault, fault->plan.a + 1); /* It may be the only voter, and lead on. */
+        complement_group(&a, &b);
+        mark_unheard(fault, fault->plan.a + 1); /* It may be the only voter and remain leader. */
     } else {
         add_managers(fault->faults->world, &b);
         b.has[sim_manager_host(manager_of(fault, fault->plan.a))] = false;
@@ -214,7 +215,7 @@ static void cut_zone(struct fault *fault)
     for (size_t i = 0; i < world->plan.workers; i++)
         a.has[sim_worker_host(world->workers[i])] =
             is_in_zone(fault, sim_worker_host(world->workers[i]), fault->plan.a);
-    others(&a, &b);
+    complement_group(&a, &b);
     hinder(fault, WORKERS_ALL); /* The leader may be on either side. */
     cut(fault, &a, &b, true);
 }
@@ -277,7 +278,7 @@ static void power_zone(struct fault *fault, bool off)
             continue;
         if (off)
             sim_worker_power_off(world->workers[i]);
-        else if (!fault->faults->gone[i])
+        else if (!fault->faults->permanently_off[i])
             sim_worker_start(world->workers[i]);
     }
 }
@@ -288,7 +289,7 @@ static void start_all(struct world *world)
         start_manager(world, world->managers[i]);
 }
 
-/* ---- a fault begins */
+/* ---- injecting faults */
 
 static void begin_manager(struct fault *fault, struct sim_manager *manager)
 {
@@ -326,7 +327,7 @@ static void begin_manager(struct fault *fault, struct sim_manager *manager)
 static void power_off_worker(struct fault *fault, struct sim_worker *worker)
 {
     if (fault->plan.amount == 1)
-        fault->faults->gone[fault->plan.a] = true;
+        fault->faults->permanently_off[fault->plan.a] = true;
     sim_worker_power_off(worker);
 }
 
@@ -393,7 +394,7 @@ static void begin_world(struct fault *fault)
         world_operate(world, "TransferLeadership", plan->a);
         break;
     case FAULT_FATAL_ENTRY:
-        world_plant(world, plan->b ? 0 : plan->a + 1);
+        world_add_fatal_entry(world, plan->b ? 0 : plan->a + 1);
         break;
     case FAULT_UPGRADE:
         if (manager_of(fault, plan->a))
@@ -404,20 +405,20 @@ static void begin_world(struct fault *fault)
     }
 }
 
-static bool is_of_manager(enum plan_fault_kind kind)
+static bool is_manager_fault(enum plan_fault_kind kind)
 {
     return kind == FAULT_CRASH || kind == FAULT_PAUSE || kind == FAULT_SLOW ||
            kind == FAULT_DISK_SLOW || kind == FAULT_DISK_FULL || kind == FAULT_DISK_FAILS ||
            kind == FAULT_WALL_JUMP;
 }
 
-static bool is_of_worker(enum plan_fault_kind kind)
+static bool is_worker_fault(enum plan_fault_kind kind)
 {
     return kind == FAULT_KILL_AGENT || kind == FAULT_POWER_WORKER || kind == FAULT_PAUSE_AGENT ||
            kind == FAULT_WORKER_DISK;
 }
 
-/* From now on it is the one that leads now, if there is one. */
+/* Point the fault at the current leader, or at the first manager if there is no leader. */
 static void find_leader(struct fault *fault)
 {
     struct world *world = fault->faults->world;
@@ -429,7 +430,7 @@ static void find_leader(struct fault *fault)
             fault->plan.a = i;
 }
 
-/* What faults lead to is seen by who asks while it happens. */
+/* Make clients send more requests, since a fault's effects show only in requests made during it. */
 static void hurry_clients(struct fault *fault)
 {
     struct world *world = fault->faults->world;
@@ -453,11 +454,11 @@ static void begin(struct fault *fault)
         find_leader(fault);
     if (hurries(fault->plan.kind))
         hurry_clients(fault);
-    note(fault->faults, FACT_FAULT, &fault->plan);
-    if (is_of_worker(fault->plan.kind)) {
+    report_fault(fault->faults, FACT_FAULT, &fault->plan);
+    if (is_worker_fault(fault->plan.kind)) {
         if (worker_of(fault))
             begin_worker(fault, worker_of(fault));
-    } else if (is_of_manager(fault->plan.kind)) {
+    } else if (is_manager_fault(fault->plan.kind)) {
         if (manager_of(fault, fault->plan.a))
             begin_manager(fault, manager_of(fault, fault->plan.a));
     } else {
@@ -465,9 +466,9 @@ static void begin(struct fault *fault)
     }
 }
 
-/* ---- and is mended */
+/* ---- repairing faults */
 
-static void mend_manager(struct fault *fault, struct sim_manager *manager)
+static void repair_manager(struct fault *fault, struct sim_manager *manager)
 {
     struct disk *disk = sim_manager_disk(manager);
 
@@ -480,18 +481,18 @@ static void mend_manager(struct fault *fault, struct sim_manager *manager)
     sim_manager_resume(manager);
 }
 
-static void mend_worker(struct faults *faults, uint32_t index)
+static void repair_worker(struct faults *faults, uint32_t index)
 {
     struct sim_worker *worker = faults->world->workers[index];
 
-    if (faults->gone[index])
+    if (faults->permanently_off[index])
         return;
     sim_worker_disk(worker)->full = false;
     sim_worker_start(worker);
     sim_worker_resume(worker);
 }
 
-static void mend(struct fault *fault)
+static void repair(struct fault *fault)
 {
     if (!fault->begun)
         return;
@@ -499,20 +500,20 @@ static void mend(struct fault *fault)
     for (size_t i = 0; i < fault->cut_count; i++)
         net_heal(fault->faults->world->net, fault->cuts[i]);
     fault->cut_count = 0;
-    if (is_of_worker(fault->plan.kind) && worker_of(fault))
-        mend_worker(fault->faults, fault->plan.a);
-    else if (is_of_manager(fault->plan.kind) && manager_of(fault, fault->plan.a))
-        mend_manager(fault, manager_of(fault, fault->plan.a));
+    if (is_worker_fault(fault->plan.kind) && worker_of(fault))
+        repair_worker(fault->faults, fault->plan.a);
+    else if (is_manager_fault(fault->plan.kind) && manager_of(fault, fault->plan.a))
+        repair_manager(fault, manager_of(fault, fault->plan.a));
     else if (fault->plan.kind == FAULT_CRASH_ALL)
         start_all(fault->faults->world);
     else if (fault->plan.kind == FAULT_POWER_ZONE)
         power_zone(fault, false);
-    note(fault->faults, FACT_MENDED, &fault->plan);
+    report_fault(fault->faults, FACT_MENDED, &fault->plan);
     if (fault->plan.kind != FAULT_POWER_WORKER || fault->plan.amount != 1)
         unhinder(fault);
 }
 
-/* ---- time */
+/* ---- timers */
 
 static void begin_due(struct event *event)
 {
@@ -525,7 +526,7 @@ static void begin_due(struct event *event)
 
 static void end_due(struct event *event)
 {
-    mend(list_entry(event, struct fault, end));
+    repair(list_entry(event, struct fault, end));
 }
 
 static void flap_due(struct event *event)
@@ -566,16 +567,16 @@ void faults_begin(struct faults *faults, const struct plan_fault *plan)
     begin(fault);
 }
 
-/* One that was cut off, or off, while every manager was replaced has not heard of any that is
- * there: its operator starts it again, and names them. */
-static void start_agents_anew(struct world *world)
+/* Restart the agents with the current list of managers, as an operator would. A worker that was cut
+ * off or down while all managers were replaced knows none of the new ones. */
+static void restart_agents(struct world *world)
 {
-    bool managers_went = false;
+    bool managers_removed = false;
 
     for (size_t i = 0; i < world->plan.fault_count; i++)
-        managers_went = managers_went ||
-                        (world->plan.faults[i].kind == FAULT_REMOVE && !world->plan.faults[i].off);
-    for (size_t i = 0; managers_went && i < world->plan.workers; i++) {
+        managers_removed = managers_removed || (world->plan.faults[i].kind == FAULT_REMOVE &&
+                                                !world->plan.faults[i].off);
+    for (size_t i = 0; managers_removed && i < world->plan.workers; i++) {
         sim_worker_name_managers(world->workers[i]);
         sim_worker_kill_agent(world->workers[i]);
     }
@@ -591,13 +592,13 @@ void faults_end_all(struct faults *faults)
         sim_unset(&world->sim, &fault->begin);
         sim_unset(&world->sim, &fault->end);
         sim_unset(&world->sim, &fault->flap);
-        mend(fault);
+        repair(fault);
     }
     net_heal_all(world->net);
     start_all(world);
-    start_agents_anew(world);
+    restart_agents(world);
     for (uint32_t i = 0; i < world->plan.workers; i++)
-        mend_worker(faults, i);
+        repair_worker(faults, i);
 }
 
 struct faults *faults_new(struct world *world)

@@ -1,5 +1,5 @@
 /*
- * The faults of a plan, as they happen to a world and are mended.
+ * Injects the faults of a plan into a simulated world and repairs them.
  */
 #pragma once
 
@@ -8,12 +8,12 @@
 struct world;
 struct faults;
 
-/* Set every fault of the world's plan that is not off. Gives. */
+/* Schedule every enabled fault of the world's plan. The caller frees the result. */
 struct faults *faults_new(struct world *world);
 void faults_free(struct faults *faults);
 
-/* One fault, now; mended after its for_us, or with all others. */
+/* Inject one fault now. It is repaired after its for_us, or by faults_end_all. */
 void faults_begin(struct faults *faults, const struct plan_fault *fault);
 
-/* Everything is mended, and what is down is started; those to come do not come. */
+/* Repair all faults, start every process that is down, and cancel the faults still scheduled. */
 void faults_end_all(struct faults *faults);

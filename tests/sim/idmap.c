@@ -28,7 +28,7 @@ void idmap_fini(struct idmap *map)
     *map = (struct idmap){.size = map->size};
 }
 
-/* Where the id is, or would be put. */
+/* Return the slot that holds the id, or the free slot where it belongs. */
 static size_t slot_of(const struct idmap *map, struct fact_id id)
 {
     size_t at = mix(id.high ^ mix(id.low)) & (map->slot_count - 1);
@@ -51,15 +51,15 @@ void *idmap_find(const struct idmap *map, struct fact_id id)
 static void grow(struct idmap *map)
 {
     map->slot_count = map->slot_count ? map->slot_count * 2 : 64;
-    map->room = map->slot_count / 2;
-    map->items = mem_resize(map->items, map->room, sizeof *map->items);
+    map->capacity = map->slot_count / 2;
+    map->items = mem_resize(map->items, map->capacity, sizeof *map->items);
     free(map->slots);
     map->slots = mem_new_array(size_t, map->slot_count);
     for (size_t i = 0; i < map->count; i++)
         map->slots[slot_of(map, map->items[i]->id)] = i + 1;
 }
 
-void *idmap_make(struct idmap *map, struct fact_id id)
+void *idmap_find_or_add(struct idmap *map, struct fact_id id)
 {
     void *found = idmap_find(map, id);
     struct idmap_item *item;
@@ -67,7 +67,7 @@ void *idmap_make(struct idmap *map, struct fact_id id)
     must(map->size > 0);
     if (found)
         return found;
-    if (map->count == map->room)
+    if (map->count == map->capacity)
         grow(map);
     item = mem_zeroed(1, sizeof *item + map->size);
     item->id = id;
@@ -100,7 +100,7 @@ struct fact_id id_of_text(const char *text)
     return id;
 }
 
-struct fact_id id_of_both(struct fact_id a, struct fact_id b)
+struct fact_id id_combine(struct fact_id a, struct fact_id b)
 {
     return (struct fact_id){mix(a.high + mix(b.low)), mix(a.low ^ mix(b.high + 1))};
 }

@@ -1,6 +1,6 @@
 /*
- * A map from ids to records of one size, which stay where they are until the map is freed. Nothing
- * is ever taken out.
+ * A map from ids to fixed-size records. Records keep their address until the map is freed and are
+ * never removed.
  */
 #pragma once
 
@@ -9,29 +9,29 @@
 
 #include "tests/sim/fact.h"
 
-/* All zeroes but for `size`, the bytes of a record, is an empty one. Records are walked in the
- * order in which they were made. */
+/* An empty map is all zeroes except for `size`, the record size in bytes. Records are iterated in
+ * insertion order. */
 struct idmap {
     size_t size;
     struct idmap_item **items;
-    size_t count, room;
+    size_t count, capacity;
     size_t *slots; /* Index of an item plus one; 0 is free. */
     size_t slot_count;
 };
 
 void idmap_fini(struct idmap *map);
 
-/* The record under this id. NULL: there is none. */
+/* Return the record with this id, or NULL. */
 void *idmap_find(const struct idmap *map, struct fact_id id);
 
-/* The same; a new one is all zeroes. */
-void *idmap_make(struct idmap *map, struct fact_id id);
+/* Return the record with this id, adding a zeroed one if it is missing. */
+void *idmap_find_or_add(struct idmap *map, struct fact_id id);
 
-/* The n-th made, and its id. */
+/* Return the n-th record added, and its id. */
 void *idmap_at(const struct idmap *map, size_t n, struct fact_id *out_id);
 
-/* A number, or a text, as an id; texts by 128 bits of a hash. */
+/* Convert a number or a string to an id. Strings are hashed to 128 bits. */
 struct fact_id id_of_number(uint64_t number);
 struct fact_id id_of_text(const char *text);
-/* What both together are. */
-struct fact_id id_of_both(struct fact_id a, struct fact_id b);
+/* Combine two ids into one. */
+struct fact_id id_combine(struct fact_id a, struct fact_id b);

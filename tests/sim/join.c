@@ -14,9 +14,9 @@
 
 enum {
     CONNECT_US = 2000 * SIM_MS,
-    ANSWER_US = 8000 * SIM_MS,
+    RESPONSE_TIMEOUT_US = 8000 * SIM_MS,
     RETRY_FIRST_US = 50 * SIM_MS,
-    RETRY_MOST_US = 3000 * SIM_MS,
+    RETRY_MAX_US = 3000 * SIM_MS,
     TOKEN_ID = 1,
 };
 
@@ -24,11 +24,11 @@ static const struct token token = {.role = TOKEN_MANAGER, .id = TOKEN_ID, .secre
 
 struct join {
     struct join_config config;
-    struct member described;
+    struct member member;
     struct pipe *pipe;
-    size_t to; /* Whom it asks. */
+    size_t to; /* The host being contacted. */
     struct event timer;
-    bool asking;
+    bool in_progress;
     uint64_t retry_us;
 };
 
@@ -38,47 +38,47 @@ uint32_t join_token(uint8_t out_digest[32])
     return TOKEN_ID;
 }
 
-static void hang_up(struct join *join)
+static void disconnect(struct join *join)
 {
     pipe_close(steal(join->pipe));
-    join->asking = false;
+    join->in_progress = false;
 }
 
 static void retry(struct join *join)
 {
-    hang_up(join);
+    disconnect(join);
     join->to = join->config.via;
     sim_set(join->config.sim, &join->timer, join->config.sim->now_us + join->retry_us);
-    join->retry_us = join->retry_us * 2 < RETRY_MOST_US ? join->retry_us * 2 : RETRY_MOST_US;
+    join->retry_us = join->retry_us * 2 < RETRY_MAX_US ? join->retry_us * 2 : RETRY_MAX_US;
 }
 
-static void ask(struct join *join);
+static void connect_and_request(struct join *join);
 
-/* "HOST:PORT" of the leader. */
-static void follow(struct join *join, char *address)
+/* Follow a redirect. `address` is the leader's "HOST:PORT". */
+static void follow_redirect(struct join *join, char *address)
 {
-    hang_up(join);
+    disconnect(join);
     *strchrnul(address, ':') = '\0';
     join->to = join->config.find(join->config.context, address);
-    ask(join);
+    connect_and_request(join);
 }
 
-static void take_answer(struct join *join, const Peer__Joined *answer)
+static void handle_response(struct join *join, const Peer__Joined *response)
 {
-    struct manager_identity self = {.member = join->described};
+    struct manager_identity self = {.member = join->member};
 
-    if (*answer->leader) {
-        follow(join, answer->leader);
-    } else if (answer->id != 0) {
-        hang_up(join);
+    if (*response->leader) {
+        follow_redirect(join, response->leader);
+    } else if (response->id != 0) {
+        disconnect(join);
         sim_unset(join->config.sim, &join->timer);
-        self.member.id = answer->id;
-        snprintf(self.cluster, sizeof self.cluster, "%s", answer->cluster);
+        self.member.id = response->id;
+        snprintf(self.cluster, sizeof self.cluster, "%s", response->cluster);
         join->config.joined(join->config.context, &self);
-    } else if (answer->is_final) {
-        hang_up(join);
+    } else if (response->is_final) {
+        disconnect(join);
         sim_unset(join->config.sim, &join->timer);
-        sim_trace(join->config.sim, "m%u is refused: %s", join->config.number, answer->problem);
+        sim_trace(join->config.sim, "m%u is refused: %s", join->config.number, response->problem);
         join->config.refused(join->config.context);
     } else {
         retry(join);
@@ -91,7 +91,7 @@ static void received(void *context, struct packet *packet)
 
     must(frame);
     must(frame->body_case == PEER__PEER_FRAME__BODY_JOINED);
-    take_answer(context, frame->joined);
+    handle_response(context, frame->joined);
     peer__peer_frame__free_unpacked(frame, NULL);
 }
 
@@ -114,7 +114,7 @@ static void send_join(struct join *join)
 
     body.version = PEERS_VERSION;
     body.token = (char *)token_format(&token, text);
-    body.record = (char *)member_format(&join->described, record);
+    body.record = (char *)member_format(&join->member, record);
     body.request.data = (uint8_t *)join_requests[join->config.number - 1];
     body.request.len = strlen(join_requests[join->config.number - 1]);
     frame.body_case = PEER__PEER_FRAME__BODY_JOIN;
@@ -126,25 +126,25 @@ static void send_join(struct join *join)
     free(packed);
 }
 
-static void ask(struct join *join)
+static void connect_and_request(struct join *join)
 {
     struct pipe_owner owner = {.received = received, .ended = ended, .context = join};
 
     join->pipe =
         net_dial(join->config.net, join->config.host, join->to, NET_PEER, CONNECT_US, &owner);
-    join->asking = true;
+    join->in_progress = true;
     send_join(join);
-    sim_set(join->config.sim, &join->timer, join->config.sim->now_us + ANSWER_US);
+    sim_set(join->config.sim, &join->timer, join->config.sim->now_us + RESPONSE_TIMEOUT_US);
 }
 
 static void timer_due(struct event *event)
 {
     struct join *join = list_entry(event, struct join, timer);
 
-    if (join->asking)
+    if (join->in_progress)
         retry(join);
     else
-        ask(join);
+        connect_and_request(join);
 }
 
 struct join *join_new(const struct join_config *config)
@@ -157,9 +157,8 @@ struct join *join_new(const struct join_config *config)
     join->to = config->via;
     join->retry_us = RETRY_FIRST_US;
     join->timer.due = timer_due;
-    sim_manager_describe(config->number, config->zone, &join->described);
-    must_succeed(
-        authority_request_key((struct bytes){request, strlen(request)}, join->described.key));
+    sim_manager_describe(config->number, config->zone, &join->member);
+    must_succeed(authority_request_key((struct bytes){request, strlen(request)}, join->member.key));
     sim_set(config->sim, &join->timer, 0);
     return join;
 }

@@ -1,6 +1,6 @@
 /*
- * A simulated manager that is none yet asks to become one, as server/manager/members/join.h does:
- * it goes where it is told the leader is, and asks again until it is let in or refused for good.
+ * The join request of a new simulated manager. Like server/manager/members/join.h, it follows
+ * redirects to the leader and retries until it is admitted or permanently refused.
  */
 #pragma once
 
@@ -13,21 +13,22 @@ struct join;
 struct join_config {
     struct sim *sim;
     struct net *net;
-    size_t host, via; /* It is here, and asks there first. */
+    size_t host, via; /* The joining manager's host, and the host to contact first. */
     uint32_t number;
     const char *zone;
     size_t (*find)(void *context, const char *host_name);
-    void (*joined)(void *context, const struct manager_identity *self); /* The join is to be freed
-                                                               then, or with what it belongs to. */
+    /* The owner frees the join in this callback, or when it is freed itself. */
+    void (*joined)(void *context, const struct manager_identity *self);
     void (*refused)(void *context);
     void *context;
 };
 
 struct join *join_new(const struct join_config *config);
-void join_free(struct join *join); /* After net_stop, or once it has said something. */
+/* Call after net_stop, or once a callback has reported the result. */
+void join_free(struct join *join);
 
-/* The token that lets in, which the first leader makes: its id and the digest of its secret. */
+/* Return the id of the join token that the first leader creates, and the digest of its secret. */
 uint32_t join_token(uint8_t out_digest[32]);
 
-/* By number, from 0. PEM. */
+/* Certificate requests in PEM, indexed by manager number minus 1. */
 extern const char *const join_requests[PLAN_MANAGERS];

@@ -1,6 +1,6 @@
 /*
- * Requests for certificates, as newcomers show them: made once by authority_request(). The keys
- * they prove are nobody's any more; their digests are in the log, so they must not be random.
+ * Certificate requests for joining managers, generated once by authority_request(). The private
+ * keys were discarded. The key digests go into the log, so they must not be random.
  */
 #include "tests/sim/join.h"
 

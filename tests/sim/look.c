@@ -13,26 +13,26 @@
 #include "storage/log.h"
 
 enum {
-    ENTRY_COMMAND = 1, /* As Raft's library numbers types of entries. */
-    FIELD_TIME = 1,    /* Of command.Command: what is not its body. */
+    ENTRY_COMMAND = 1, /* Entry type number in the Raft library. */
+    FIELD_TIME = 1,    /* The field of command.Command that is not its body. */
 };
 
-/* A look that goes on: what a walk of tables hands to each row. */
+/* Context that a table scan passes to each row callback. */
 struct walk {
-    struct look *look;
+    struct inspector *inspector;
     uint64_t at_us;
 };
 
-static void tell(struct look *look, uint64_t at_us, struct fact *fact)
+static void report_fact(struct inspector *inspector, uint64_t at_us, struct fact *fact)
 {
     fact->at_us = at_us;
-    fact->node = look->manager;
-    look->tell(look->context, fact);
+    fact->node = inspector->manager;
+    inspector->report(inspector->context, fact);
 }
 
 /* ---- the log */
 
-static bool take_varint(const struct bytes *bytes, size_t *at, uint64_t *out)
+static bool read_varint(const struct bytes *bytes, size_t *at, uint64_t *out)
 {
     const uint8_t *base = bytes->base;
 
@@ -47,16 +47,16 @@ static bool take_varint(const struct bytes *bytes, size_t *at, uint64_t *out)
     return false;
 }
 
-/* The number of its body: behind its time, which is a number. */
-uint64_t look_command(struct bytes command)
+/* The body's field number follows the time field, which is a varint. */
+uint64_t inspect_command_kind(struct bytes command)
 {
     uint64_t tag, skipped;
     size_t at = 0;
 
-    while (take_varint(&command, &at, &tag)) {
+    while (read_varint(&command, &at, &tag)) {
         if (tag >> 3 != FIELD_TIME)
             return tag >> 3;
-        if (!take_varint(&command, &at, &skipped))
+        if (!read_varint(&command, &at, &skipped))
             break;
     }
     return 0;
@@ -64,7 +64,7 @@ uint64_t look_command(struct bytes command)
 
 static uint64_t kind_of(const struct log_entry *entry)
 {
-    return entry->type == ENTRY_COMMAND ? look_command(entry->data) : 0;
+    return entry->type == ENTRY_COMMAND ? inspect_command_kind(entry->data) : 0;
 }
 
 static uint64_t hash_of(const struct log_entry *entry)
@@ -74,33 +74,35 @@ static uint64_t hash_of(const struct log_entry *entry)
     return (crc << 32 | entry->data.len) ^ (uint64_t)entry->type << 56;
 }
 
-static int tell_committed(struct look *look, struct txn *txn, uint64_t at_us, uint64_t up_to)
+static int report_committed(struct inspector *inspector, struct txn *txn, uint64_t at_us,
+                            uint64_t up_to)
 {
-    while (look->committed < up_to) {
-        uint64_t index = look->committed + 1;
+    while (inspector->committed < up_to) {
+        uint64_t index = inspector->committed + 1;
         struct fact fact = {.kind = FACT_COMMITTED};
         struct log_entry entry;
         int r = log_get(txn, index, &entry);
 
         if (r < 0)
             return err_up(r);
-        look->committed = index;
-        if (r == LOG_ABSENT) /* In an image, or trimmed already. */
+        inspector->committed = index;
+        if (r == LOG_ABSENT) /* In a snapshot, or already trimmed. */
             continue;
         fact.entry.index = index;
         fact.entry.term = entry.term;
         fact.entry.hash = hash_of(&entry);
         fact.entry.kind = kind_of(&entry);
-        if (fact.entry.kind == COMMAND__COMMAND__BODY_LOSE_WORKERS && look->lose_from == 0)
-            look->lose_from = index;
-        tell(look, at_us, &fact);
+        if (fact.entry.kind == COMMAND__COMMAND__BODY_LOSE_WORKERS && inspector->lose_from == 0)
+            inspector->lose_from = index;
+        report_fact(inspector, at_us, &fact);
     }
     return 0;
 }
 
-/* The tables say whether it came to that: one that registered again meanwhile was not lost. */
-static int tell_lost_worker(struct look *look, struct txn *txn, uint64_t at_us, uint64_t index,
-                            uint64_t worker_seq)
+/* Report FACT_LOST only if the tables confirm it: a worker that has registered again meanwhile was
+ * not lost. */
+static int report_lost_worker(struct inspector *inspector, struct txn *txn, uint64_t at_us,
+                              uint64_t index, uint64_t worker_seq)
 {
     struct fact fact = {.kind = FACT_LOST};
     State__WorkerUsage *usage = NULL;
@@ -112,14 +114,15 @@ static int tell_lost_worker(struct look *look, struct txn *txn, uint64_t at_us, 
     if (r == 0 && !usage->connected) {
         fact.lost.index = index;
         if (fact_id_parse(worker->id, &fact.lost.id))
-            tell(look, at_us, &fact);
+            report_fact(inspector, at_us, &fact);
     }
     state__worker__free_unpacked(worker, NULL);
     state__worker_usage__free_unpacked(usage, NULL);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int tell_lost_by(struct look *look, struct txn *txn, uint64_t at_us, uint64_t index)
+static int report_lost_by(struct inspector *inspector, struct txn *txn, uint64_t at_us,
+                          uint64_t index)
 {
     Command__Command *command;
     struct log_entry entry;
@@ -133,12 +136,12 @@ static int tell_lost_by(struct look *look, struct txn *txn, uint64_t at_us, uint
     if (!command)
         return 0;
     for (size_t i = 0; i < command->lose_workers->n_worker_seqs && r == 0; i++)
-        r = tell_lost_worker(look, txn, at_us, index, command->lose_workers->worker_seqs[i]);
+        r = report_lost_worker(inspector, txn, at_us, index, command->lose_workers->worker_seqs[i]);
     command__command__free_unpacked(command, NULL);
     return err_up(r);
 }
 
-int look_applied(struct look *look, struct txn *txn, uint64_t at_us)
+int inspect_applied(struct inspector *inspector, struct txn *txn, uint64_t at_us)
 {
     struct fact fact = {.kind = FACT_APPLIED};
     struct log_applied applied;
@@ -146,19 +149,19 @@ int look_applied(struct look *look, struct txn *txn, uint64_t at_us)
 
     if (r < 0)
         return err_up(r);
-    if (applied.index == look->applied)
+    if (applied.index == inspector->applied)
         return 0;
-    look->applied = applied.index;
+    inspector->applied = applied.index;
     fact.at.index = applied.index;
-    tell(look, at_us, &fact);
-    for (uint64_t i = look->lose_from; i != 0 && i <= applied.index && r == 0; i++)
-        r = tell_lost_by(look, txn, at_us, i);
-    if (look->lose_from <= applied.index)
-        look->lose_from = 0;
+    report_fact(inspector, at_us, &fact);
+    for (uint64_t i = inspector->lose_from; i != 0 && i <= applied.index && r == 0; i++)
+        r = report_lost_by(inspector, txn, at_us, i);
+    if (inspector->lose_from <= applied.index)
+        inspector->lose_from = 0;
     return err_up(r);
 }
 
-/* The last entry; with an empty log, the one that the tables end with: an image. */
+/* Find the last log entry. If the log is empty (after a snapshot), use the last applied entry. */
 static int find_last(struct txn *txn, uint64_t *out_index, uint64_t *out_term)
 {
     struct log_applied applied;
@@ -178,7 +181,8 @@ static int find_last(struct txn *txn, uint64_t *out_index, uint64_t *out_term)
     return err_up(r);
 }
 
-static int tell_stored(struct look *look, struct txn *txn, uint64_t at_us, uint64_t *out_last)
+static int report_stored(struct inspector *inspector, struct txn *txn, uint64_t at_us,
+                         uint64_t *out_last)
 {
     struct fact fact = {.kind = FACT_STORED};
     uint64_t term = 0;
@@ -186,15 +190,15 @@ static int tell_stored(struct look *look, struct txn *txn, uint64_t at_us, uint6
 
     if (r < 0)
         return err_up(r);
-    if (*out_last == look->stored_index && term == look->stored_term)
+    if (*out_last == inspector->stored_index && term == inspector->stored_term)
         return 0;
-    look->stored_index = fact.entry.index = *out_last;
-    look->stored_term = fact.entry.term = term;
-    tell(look, at_us, &fact);
+    inspector->stored_index = fact.entry.index = *out_last;
+    inspector->stored_term = fact.entry.term = term;
+    report_fact(inspector, at_us, &fact);
     return 0;
 }
 
-static int tell_vote(struct look *look, struct txn *txn, uint64_t at_us)
+static int report_vote(struct inspector *inspector, struct txn *txn, uint64_t at_us)
 {
     struct fact fact = {.kind = FACT_VOTE};
     struct log_vote vote;
@@ -202,32 +206,34 @@ static int tell_vote(struct look *look, struct txn *txn, uint64_t at_us)
 
     if (r < 0)
         return err_up(r);
-    if (vote.term == look->vote_term && vote.voted_for == look->voted_for)
+    if (vote.term == inspector->vote_term && vote.voted_for == inspector->voted_for)
         return 0;
-    look->vote_term = fact.vote.term = vote.term;
-    look->voted_for = fact.vote.voted_for = vote.voted_for;
-    tell(look, at_us, &fact);
+    inspector->vote_term = fact.vote.term = vote.term;
+    inspector->voted_for = fact.vote.voted_for = vote.voted_for;
+    report_fact(inspector, at_us, &fact);
     return 0;
 }
 
-int look_stored(struct look *look, struct txn *txn, uint64_t at_us, uint64_t commit_index)
+int inspect_stored(struct inspector *inspector, struct txn *txn, uint64_t at_us,
+                   uint64_t commit_index)
 {
     uint64_t last = 0;
-    int r = tell_stored(look, txn, at_us, &last);
+    int r = report_stored(inspector, txn, at_us, &last);
 
     if (r == 0)
-        r = tell_vote(look, txn, at_us);
+        r = report_vote(inspector, txn, at_us);
 
     if (r < 0)
         return err_up(r);
-    return err_up(tell_committed(look, txn, at_us, commit_index < last ? commit_index : last));
+    return err_up(
+        report_committed(inspector, txn, at_us, commit_index < last ? commit_index : last));
 }
 
-int look_log(struct look *look, struct txn *txn, uint64_t at_us, uint64_t commit_index)
+int inspect_log(struct inspector *inspector, struct txn *txn, uint64_t at_us, uint64_t commit_index)
 {
-    int r = look_stored(look, txn, at_us, commit_index);
+    int r = inspect_stored(inspector, txn, at_us, commit_index);
 
-    return r < 0 ? err_up(r) : err_up(look_applied(look, txn, at_us));
+    return r < 0 ? err_up(r) : err_up(inspect_applied(inspector, txn, at_us));
 }
 
 /* ---- tables */
@@ -252,7 +258,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
         fact.worker.memory = worker->memory;
         fact.worker.cpu_used = usage->cpu;
         fact.worker.memory_used = usage->memory;
-        tell(walk->look, walk->at_us, &fact);
+        report_fact(walk->inspector, walk->at_us, &fact);
     }
     state__worker__free_unpacked(worker, NULL);
     state__worker_usage__free_unpacked(usage, NULL);
@@ -275,8 +281,8 @@ static int each_deployment(void *context, const State__Deployment *deployment)
     return 0;
 }
 
-/* What a task of the primary deployment takes. */
-static int fill_need(struct txn *txn, const State__Service *service, struct fact *fact)
+/* Fill in the resources that a task of the primary deployment needs. */
+static int fill_requirements(struct txn *txn, const State__Service *service, struct fact *fact)
 {
     State__TaskDefinition *definition = NULL;
     State__Deployment *primary = NULL;
@@ -314,10 +320,10 @@ static int each_service(void *context, const State__Service *service)
     fact.service.deployment_seq = service->primary_deployment_seq;
     r = table_deployments(services->txn, service->seq, each_deployment, &fact);
     if (r == 0)
-        r = fill_need(services->txn, service, &fact);
+        r = fill_requirements(services->txn, service, &fact);
     if (r < 0)
         return err_up(r);
-    tell(services->walk.look, services->walk.at_us, &fact);
+    report_fact(services->walk.inspector, services->walk.at_us, &fact);
     return 0;
 }
 
@@ -351,14 +357,15 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
         r = table_task_status(txn, seq, &status);
     if (r == 0) {
         fill_task(&fact, task, status);
-        tell(walk->look, walk->at_us, &fact);
+        report_fact(walk->inspector, walk->at_us, &fact);
     }
     state__task__free_unpacked(task, NULL);
     state__task_status__free_unpacked(status, NULL);
     return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
-static int tell_whole(struct look *look, struct txn *txn, uint64_t at_us, uint64_t index)
+static int report_hash_and_damage(struct inspector *inspector, struct txn *txn, uint64_t at_us,
+                                  uint64_t index)
 {
     struct fact state = {.kind = FACT_STATE}, damage = {.kind = FACT_DAMAGE};
     char *text = NULL;
@@ -369,17 +376,17 @@ static int tell_whole(struct look *look, struct txn *txn, uint64_t at_us, uint64
     if (r < 0)
         return err_up(r);
     state.state.index = index;
-    tell(look, at_us, &state);
+    report_fact(inspector, at_us, &state);
     damage.note.text = text;
     if (text)
-        tell(look, at_us, &damage);
+        report_fact(inspector, at_us, &damage);
     free(text);
     return 0;
 }
 
-static int tell_rows(struct look *look, struct txn *txn, uint64_t at_us)
+static int report_rows(struct inspector *inspector, struct txn *txn, uint64_t at_us)
 {
-    struct service_walk services = {{look, at_us}, txn};
+    struct service_walk services = {{inspector, at_us}, txn};
     int r = table_services(txn, 0, 0, each_service, &services);
 
     if (r == 0)
@@ -387,9 +394,10 @@ static int tell_rows(struct look *look, struct txn *txn, uint64_t at_us)
     return err_up(r);
 }
 
-int look_tables(struct look *look, struct txn *txn, uint64_t at_us, enum look_depth depth)
+int inspect_tables(struct inspector *inspector, struct txn *txn, uint64_t at_us,
+                   enum inspect_depth depth)
 {
-    struct walk walk = {look, at_us};
+    struct walk walk = {inspector, at_us};
     struct fact begin = {.kind = FACT_LOOK}, end = {.kind = FACT_LOOKED};
     struct log_applied applied;
     int r = log_applied_get(txn, &applied);
@@ -397,16 +405,16 @@ int look_tables(struct look *look, struct txn *txn, uint64_t at_us, enum look_de
     if (r < 0)
         return err_up(r);
     begin.at.index = end.at.index = applied.index;
-    begin.at.some = end.at.some = depth == LOOK_WORKERS;
-    tell(look, at_us, &begin);
-    if (depth == LOOK_ALL)
-        r = tell_whole(look, txn, at_us, applied.index);
+    begin.at.some = end.at.some = depth == INSPECT_WORKERS;
+    report_fact(inspector, at_us, &begin);
+    if (depth == INSPECT_ALL)
+        r = report_hash_and_damage(inspector, txn, at_us, applied.index);
     if (r == 0)
         r = table_all_workers(txn, 0, each_worker, &walk);
-    if (r == 0 && depth != LOOK_WORKERS)
-        r = tell_rows(look, txn, at_us);
+    if (r == 0 && depth != INSPECT_WORKERS)
+        r = report_rows(inspector, txn, at_us);
     if (r < 0)
         return err_up(r);
-    tell(look, at_us, &end);
+    report_fact(inspector, at_us, &end);
     return 0;
 }

@@ -1,10 +1,10 @@
 /*
- * A packet is an event: it arrives when it is due. In order means that none of a pipe is due before
- * the one that was sent before it. What is sent over a cut waits at the end that it was sent to
- * until the cut is healed, since a sender sends again for as long as it is not answered.
+ * A packet is an event that fires on arrival. To keep order, no packet of a pipe is due before the
+ * one sent before it. A packet sent across a cut waits at its destination end until the cut heals,
+ * since a real sender retransmits until it gets a response.
  *
- * A connection is two ends in one block of memory. It is freed when nobody holds either end and no
- * packet is on its way.
+ * A connection is two ends in one allocation. It is freed when neither end has an owner and no
+ * packet is in flight.
  */
 #include "tests/sim/net.h"
 
@@ -16,18 +16,18 @@
 
 enum { CUTS = 64 };
 
-/* What travels beside packets of the owners, which count from 0. */
+/* Kinds of control packets. The owners' own kinds count from 0. */
 enum { KIND_OPEN = 250, KIND_OPENED, KIND_END, KIND_REFUSED };
 
 struct pipe {
     struct connection *connection;
     size_t host;
-    bool held;            /* Somebody holds this end. */
-    bool known;           /* To its machine: it dialled, or has been dialled. */
-    uint64_t arrives_us;  /* The last packet to this end. */
-    struct list flying;   /* Packets to this end. */
-    struct list waiting;  /* Packets to this end that a cut holds up. */
-    struct event silence; /* Set while what this end sent is unanswered: it gives up then. */
+    bool held;  /* This end has an owner. */
+    bool known; /* Its host knows the connection: it dialled, or the open packet arrived. */
+    uint64_t arrives_us;   /* Arrival time of the last packet to this end. */
+    struct list in_flight; /* Packets to this end. */
+    struct list waiting;   /* Packets to this end that are blocked by a cut. */
+    struct event timeout;  /* Timeout, scheduled while data sent from this end is unacknowledged. */
     struct pipe_owner owner;
 };
 
@@ -35,8 +35,8 @@ struct connection {
     struct net *net;
     struct list link;
     enum net_port port;
-    bool busy;           /* A packet is being handed over. */
-    struct pipe ends[2]; /* Of who dialled, and of who was dialled. */
+    bool busy;           /* A packet is being delivered. */
+    struct pipe ends[2]; /* The dialling end, then the accepting end. */
 };
 
 struct host {
@@ -47,7 +47,7 @@ struct host {
     net_accept *accept;
     void *context;
     uint64_t slow_us;
-    struct rng delay, loss, doubled, overtaken;
+    struct rng delay, loss, duplicate, reorder;
 };
 
 struct cut {
@@ -61,7 +61,7 @@ struct net {
     struct host hosts[NET_HOSTS];
     size_t host_count;
     struct cut cuts[CUTS];
-    size_t cut_count; /* That are set. */
+    size_t cut_count; /* Number of active cuts. */
     struct list connections;
 };
 
@@ -92,15 +92,15 @@ static void drop_all(struct net *net, struct list *packets)
 
 static bool is_idle(const struct pipe *pipe)
 {
-    return !pipe->held && list_is_empty(&pipe->flying) && list_is_empty(&pipe->waiting);
+    return !pipe->held && list_is_empty(&pipe->in_flight) && list_is_empty(&pipe->waiting);
 }
 
 static void connection_free(struct connection *connection)
 {
     for (size_t i = 0; i < 2; i++) {
-        drop_all(connection->net, &connection->ends[i].flying);
+        drop_all(connection->net, &connection->ends[i].in_flight);
         drop_all(connection->net, &connection->ends[i].waiting);
-        sim_unset(connection->net->sim, &connection->ends[i].silence);
+        sim_unset(connection->net->sim, &connection->ends[i].timeout);
     }
     list_remove(&connection->link);
     free(connection);
@@ -146,7 +146,7 @@ static uint64_t delay(struct net *net, size_t from, size_t to)
            sim_around(&host->delay, quality->jitter_us);
 }
 
-static void fly(struct packet *packet, uint64_t after_us)
+static void schedule_arrival(struct packet *packet, uint64_t after_us)
 {
     struct pipe *to = packet->to;
     struct net *net = net_of(to);
@@ -156,11 +156,11 @@ static void fly(struct packet *packet, uint64_t after_us)
         at_us = to->arrives_us;
     to->arrives_us = at_us;
     list_remove(&packet->link);
-    list_append(&to->flying, &packet->link);
+    list_append(&to->in_flight, &packet->link);
     sim_set(net->sim, &packet->event, at_us);
 }
 
-/* Would what this end sends, or an answer to it, be held up? */
+/* Return whether packets from this end, or responses to them, would be blocked. */
 static bool is_blocked(const struct net *net, struct pipe *pipe)
 {
     size_t from = pipe->host, to = other(pipe)->host;
@@ -168,29 +168,29 @@ static bool is_blocked(const struct net *net, struct pipe *pipe)
     return !net->hosts[to].has_power || net_is_cut(net, from, to) || net_is_cut(net, to, from);
 }
 
-/* What waited is sent again, some time after the link is whole. */
-static void release(struct net *net, struct pipe *pipe)
+/* Retransmit the waiting packets, some time after the link has healed. */
+static void resend_waiting(struct net *net, struct pipe *pipe)
 {
     struct pipe *sender = other(pipe);
     uint64_t after_us;
 
     if (pipe->held && !is_blocked(net, sender))
-        sim_unset(net->sim, &sender->silence);
+        sim_unset(net->sim, &sender->timeout);
     if (list_is_empty(&pipe->waiting) || !net->hosts[pipe->host].has_power ||
         net_is_cut(net, sender->host, pipe->host))
         return;
     after_us = sim_around(&net->hosts[sender->host].loss, net->quality.resend_us);
     list_each (link, &pipe->waiting)
-        fly(list_entry(link, struct packet, link), after_us);
+        schedule_arrival(list_entry(link, struct packet, link), after_us);
 }
 
-static void release_all(struct net *net)
+static void resend_all_waiting(struct net *net)
 {
     list_each (link, &net->connections) {
         struct connection *connection = list_entry(link, struct connection, link);
 
-        release(net, &connection->ends[0]);
-        release(net, &connection->ends[1]);
+        resend_waiting(net, &connection->ends[0]);
+        resend_waiting(net, &connection->ends[1]);
     }
 }
 
@@ -201,7 +201,7 @@ void net_heal(struct net *net, size_t cut)
         return;
     net->cuts[cut].set = false;
     net->cut_count--;
-    release_all(net);
+    resend_all_waiting(net);
 }
 
 void net_heal_all(struct net *net)
@@ -211,7 +211,7 @@ void net_heal_all(struct net *net)
     net->cut_count = 0;
     for (size_t i = 0; i < net->host_count; i++)
         net->hosts[i].slow_us = 0;
-    release_all(net);
+    resend_all_waiting(net);
 }
 
 void net_slow(struct net *net, size_t host, uint64_t us)
@@ -219,7 +219,7 @@ void net_slow(struct net *net, size_t host, uint64_t us)
     net->hosts[host].slow_us = us;
 }
 
-/* ---- the end of a connection, as one side sees it */
+/* ---- ending one side of a connection */
 
 static void end(struct pipe *pipe, enum net_reason reason)
 {
@@ -227,24 +227,24 @@ static void end(struct pipe *pipe, enum net_reason reason)
 
     must(pipe->held);
     pipe->held = false;
-    sim_unset(net_of(pipe)->sim, &pipe->silence);
-    drop_all(net_of(pipe), &pipe->flying);
+    sim_unset(net_of(pipe)->sim, &pipe->timeout);
+    drop_all(net_of(pipe), &pipe->in_flight);
     drop_all(net_of(pipe), &pipe->waiting);
     if (reason == NET_SILENT)
-        drop_all(net_of(pipe), &other(pipe)->waiting); /* Nobody sends it again. */
+        drop_all(net_of(pipe), &other(pipe)->waiting); /* They are no longer retransmitted. */
     free_if_idle(pipe->connection);
     owner.ended(owner.context, reason);
 }
 
-static void gave_up(struct event *event)
+static void on_timeout(struct event *event)
 {
-    end(list_entry(event, struct pipe, silence), NET_SILENT);
+    end(list_entry(event, struct pipe, timeout), NET_SILENT);
 }
 
-static void silent_since(struct pipe *pipe, uint64_t wait_us)
+static void arm_timeout(struct pipe *pipe, uint64_t wait_us)
 {
-    if (pipe->held && !sim_is_set(&pipe->silence))
-        sim_set(net_of(pipe)->sim, &pipe->silence, net_of(pipe)->sim->now_us + wait_us);
+    if (pipe->held && !sim_is_set(&pipe->timeout))
+        sim_set(net_of(pipe)->sim, &pipe->timeout, net_of(pipe)->sim->now_us + wait_us);
 }
 
 /* ---- packets */
@@ -268,7 +268,7 @@ static struct packet *packet_new(struct pipe *to, const struct parcel *parcel)
     return packet;
 }
 
-/* Put it on its way, or where it waits. */
+/* Put the packet in flight, or queue it if the link is blocked. */
 static void dispatch(struct packet *packet, uint64_t after_us)
 {
     struct pipe *to = packet->to;
@@ -276,58 +276,58 @@ static void dispatch(struct packet *packet, uint64_t after_us)
     const struct host *host = &net->hosts[to->host];
 
     if (is_blocked(net, other(to)))
-        silent_since(other(to), (uint64_t)NET_DEAD_MS * SIM_MS);
+        arm_timeout(other(to), (uint64_t)NET_DEAD_MS * SIM_MS);
     if (net_is_cut(net, other(to)->host, to->host) || !host->has_power ||
         !list_is_empty(&to->waiting))
         list_append(&to->waiting, &packet->link);
     else
-        fly(packet, after_us);
+        schedule_arrival(packet, after_us);
 }
 
-/* To the other side, behind what was sent before. */
-static void say(struct pipe *pipe, uint8_t kind)
+/* Send a control packet to the other end, after everything sent before. */
+static void send_control(struct pipe *pipe, uint8_t kind)
 {
     dispatch(packet_new(other(pipe), &(struct parcel){.kind = kind}), 0);
 }
 
-/* Somebody's process answers, or his kernel for him. */
-static void be_dialled(struct pipe *pipe)
+/* Accept the connection if a process is listening; otherwise refuse it as the kernel would. */
+static void on_dialled(struct pipe *pipe)
 {
     struct net *net = net_of(pipe);
     const struct host *host = &net->hosts[pipe->host];
 
     pipe->known = true;
     if (!host->listens) {
-        say(pipe, KIND_REFUSED);
+        send_control(pipe, KIND_REFUSED);
         return;
     }
     pipe->held = true;
-    say(pipe, KIND_OPENED);
+    send_control(pipe, KIND_OPENED);
     host->accept(host->context, pipe, pipe->connection->port);
 }
 
-static void be_opened(struct pipe *pipe)
+static void on_opened(struct pipe *pipe)
 {
-    sim_unset(net_of(pipe)->sim, &pipe->silence);
+    sim_unset(net_of(pipe)->sim, &pipe->timeout);
     if (pipe->owner.opened)
         pipe->owner.opened(pipe->owner.context);
 }
 
-/* Whoever sends to an end that nobody holds is told so. */
-static void be_answered(struct pipe *pipe, uint8_t kind)
+/* Reset the sender of data that arrives at an end without an owner. */
+static void reset_sender(struct pipe *pipe, uint8_t kind)
 {
     if (kind < KIND_OPEN && other(pipe)->held && pipe->known)
-        say(pipe, KIND_REFUSED);
+        send_control(pipe, KIND_REFUSED);
 }
 
-static void hand_over(struct pipe *pipe, struct packet *packet)
+static void deliver(struct pipe *pipe, struct packet *packet)
 {
     switch (packet->kind) {
     case KIND_OPEN:
-        be_dialled(pipe);
+        on_dialled(pipe);
         break;
     case KIND_OPENED:
-        be_opened(pipe);
+        on_opened(pipe);
         break;
     case KIND_END:
         end(pipe, NET_CLOSED);
@@ -350,9 +350,9 @@ static void arrived(struct event *event)
     list_remove(&packet->link);
     connection->busy = true;
     if (net->hosts[pipe->host].has_power && (pipe->held || packet->kind == KIND_OPEN))
-        hand_over(pipe, packet);
+        deliver(pipe, packet);
     else if (net->hosts[pipe->host].has_power)
-        be_answered(pipe, packet->kind);
+        reset_sender(pipe, packet->kind);
     connection->busy = false;
     if (packet->message)
         packet->message_free(packet->message);
@@ -360,40 +360,42 @@ static void arrived(struct event *event)
     free_if_idle(connection);
 }
 
-/* One more of the same, which comes when it likes. */
-static void stray(struct pipe *to, const struct parcel *parcel, uint64_t after_us)
+/* Send a copy of the packet that arrives after after_us, regardless of order. */
+static void send_unordered(struct pipe *to, const struct parcel *parcel, uint64_t after_us)
 {
     struct parcel copy = *parcel;
     struct packet *packet;
 
     must(!parcel->message);
     packet = packet_new(to, &copy);
-    list_append(&to->flying, &packet->link);
+    list_append(&to->in_flight, &packet->link);
     sim_set(net_of(to)->sim, &packet->event, net_of(to)->sim->now_us + after_us);
 }
 
-/* What a loose packet has to suffer. True: it does not travel with the others. */
-static bool suffers(struct pipe *pipe, const struct parcel *parcel)
+/* Apply random loss, duplication and reordering. Return true if the packet was lost or sent out of
+ * order, so the caller must not send it. */
+static bool apply_packet_faults(struct pipe *pipe, const struct parcel *parcel)
 {
     struct net *net = net_of(pipe);
     const struct net_quality *quality = &net->quality;
     struct host *host = &net->hosts[pipe->host];
     uint64_t usual_us = parcel->after_us + quality->far_us;
 
-    if (parcel->care == NET_SURE || is_blocked(net, pipe))
+    if (parcel->delivery == NET_RELIABLE || is_blocked(net, pipe))
         return false;
     if (quality->lost_ppm && sim_chance(&host->loss, quality->lost_ppm)) {
         if (parcel->message)
             parcel->message_free(parcel->message);
         return true;
     }
-    if (parcel->care != NET_REPEATED)
+    if (parcel->delivery != NET_LOSSY_UNORDERED)
         return false;
-    if (quality->doubled_ppm && sim_chance(&host->doubled, quality->doubled_ppm))
-        stray(other(pipe), parcel, usual_us + sim_around(&host->doubled, quality->overtaken_us));
-    if (!quality->overtaken_ppm || !sim_chance(&host->overtaken, quality->overtaken_ppm))
+    if (quality->duplicated_ppm && sim_chance(&host->duplicate, quality->duplicated_ppm))
+        send_unordered(other(pipe), parcel,
+                       usual_us + sim_around(&host->duplicate, quality->reorder_us));
+    if (!quality->reordered_ppm || !sim_chance(&host->reorder, quality->reordered_ppm))
         return false;
-    stray(other(pipe), parcel, usual_us + sim_around(&host->overtaken, quality->overtaken_us));
+    send_unordered(other(pipe), parcel, usual_us + sim_around(&host->reorder, quality->reorder_us));
     return true;
 }
 
@@ -410,7 +412,7 @@ void pipe_send(struct pipe *pipe, const struct parcel *parcel)
 
     must(pipe->held);
     must(parcel->kind < KIND_OPEN);
-    if (!suffers(pipe, parcel))
+    if (!apply_packet_faults(pipe, parcel))
         dispatch(packet_new(other(pipe), parcel),
                  parcel->after_us + resent_after_us(net, &net->hosts[pipe->host]));
 }
@@ -435,9 +437,9 @@ static void pipe_init(struct connection *connection, size_t end, size_t host)
 
     pipe->connection = connection;
     pipe->host = host;
-    pipe->silence.due = gave_up;
+    pipe->timeout.due = on_timeout;
     pipe->owner = (struct pipe_owner){.received = no_owner_received, .ended = no_owner_ended};
-    list_init(&pipe->flying);
+    list_init(&pipe->in_flight);
     list_init(&pipe->waiting);
 }
 
@@ -455,8 +457,8 @@ struct pipe *net_dial(struct net *net, size_t from, size_t to, enum net_port por
     pipe->held = true;
     pipe->known = true;
     pipe->owner = *owner;
-    silent_since(pipe, timeout_us);
-    say(pipe, KIND_OPEN);
+    arm_timeout(pipe, timeout_us);
+    send_control(pipe, KIND_OPEN);
     return pipe;
 }
 
@@ -475,12 +477,12 @@ size_t pipe_peer(const struct pipe *pipe)
     return other((struct pipe *)pipe)->host;
 }
 
-/* This end is let go of, and nobody there hears of it. */
-static void let_go(struct pipe *pipe)
+/* Release this end without calling its owner. */
+static void release_end(struct pipe *pipe)
 {
     pipe->held = false;
-    sim_unset(net_of(pipe)->sim, &pipe->silence);
-    drop_all(net_of(pipe), &pipe->flying);
+    sim_unset(net_of(pipe)->sim, &pipe->timeout);
+    drop_all(net_of(pipe), &pipe->in_flight);
     drop_all(net_of(pipe), &pipe->waiting);
 }
 
@@ -489,8 +491,8 @@ void pipe_close(struct pipe *pipe)
     if (!pipe)
         return;
     must(pipe->held);
-    say(pipe, KIND_END);
-    let_go(pipe);
+    send_control(pipe, KIND_END);
+    release_end(pipe);
 }
 
 void net_break(struct net *net, size_t a, size_t b)
@@ -503,7 +505,7 @@ void net_break(struct net *net, size_t a, size_t b)
             continue;
         for (size_t i = 0; i < 2; i++)
             if (ends[i].held)
-                say(&ends[!i], KIND_REFUSED);
+                send_control(&ends[!i], KIND_REFUSED);
     }
 }
 
@@ -524,8 +526,8 @@ size_t net_add_host(struct net *net, const char *name, const char *zone)
             host->zone_index = net->hosts[i].zone_index;
     sim_stream(net->sim, SIM_DELAY, at, &host->delay);
     sim_stream(net->sim, SIM_LOSS, at, &host->loss);
-    sim_stream(net->sim, SIM_DUPLICATE, at, &host->doubled);
-    sim_stream(net->sim, SIM_REORDER, at, &host->overtaken);
+    sim_stream(net->sim, SIM_DUPLICATE, at, &host->duplicate);
+    sim_stream(net->sim, SIM_REORDER, at, &host->reorder);
     return at;
 }
 
@@ -542,7 +544,7 @@ const char *net_host_zone(const struct net *net, size_t host)
 void net_power(struct net *net, size_t host)
 {
     net->hosts[host].has_power = true;
-    release_all(net);
+    resend_all_waiting(net);
 }
 
 void net_listen(struct net *net, size_t host, net_accept *accept, void *context)
@@ -553,19 +555,19 @@ void net_listen(struct net *net, size_t host, net_accept *accept, void *context)
     net_power(net, host);
 }
 
-/* The kernel, which has power, says that the process is gone. One without power says nothing, and
- * what it had yet to send is gone: the other side asks itself after a while. */
+/* With power, the kernel tells the peer that the process is gone. Without power, the host sends
+ * nothing and loses its unsent packets, and the peer times out after a while. */
 static void stop_pipe(struct pipe *pipe, bool has_power)
 {
     if (!pipe->held)
         return;
     if (has_power) {
-        say(pipe, KIND_END);
+        send_control(pipe, KIND_END);
     } else {
         drop_all(net_of(pipe), &other(pipe)->waiting);
-        silent_since(other(pipe), (uint64_t)NET_DEAD_MS * SIM_MS);
+        arm_timeout(other(pipe), (uint64_t)NET_DEAD_MS * SIM_MS);
     }
-    let_go(pipe);
+    release_end(pipe);
 }
 
 void net_stop(struct net *net, size_t host, bool has_power)
@@ -582,7 +584,7 @@ void net_stop(struct net *net, size_t host, bool has_power)
     }
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct net *net_new(struct sim *sim, const struct net_quality *quality)
 {

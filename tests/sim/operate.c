@@ -20,7 +20,7 @@ struct operate {
 static void received(void *context, struct packet *packet)
 {
     struct operate *operate = context;
-    const struct answer *answer = packet->message;
+    const struct sim_response *answer = packet->message;
     const Command__CommandResult *result = answer->result;
 
     sim_trace(operate->sim, "operator -> outcome=%d problem=\"%s\"", (int)answer->outcome,
@@ -34,11 +34,11 @@ static void ended(void *context, enum net_reason reason)
     ((struct operate *)context)->pipe = NULL;
 }
 
-/* An action, and its request with the name in it. */
+/* The request type of each action. */
 static const struct {
     const char *action;
     const ProtobufCMessageDescriptor *type;
-    size_t name; /* Where it is in the request. */
+    size_t name; /* Offset of the name field in the request. */
 } actions[] = {
     {"RemoveManager", &operator__remove_manager_request__descriptor,
      offsetof(Operator__RemoveManagerRequest, name)},
@@ -66,10 +66,10 @@ static ProtobufCMessage *request_of(const char *action, const char *name)
     return NULL;
 }
 
-void operate_ask(struct operate *operate, const char *action, const char *name, size_t host)
+void operate_request(struct operate *operate, const char *action, const char *name, size_t host)
 {
     struct pipe_owner owner = {.received = received, .ended = ended, .context = operate};
-    struct ask *ask = mem_new(struct ask);
+    struct sim_request *ask = mem_new(struct sim_request);
 
     ask->action = action;
     ask->write = true;
@@ -77,7 +77,7 @@ void operate_ask(struct operate *operate, const char *action, const char *name, 
     pipe_close(operate->pipe);
     operate->pipe = net_dial(operate->net, operate->host, host, NET_API, CONNECT_US, &owner);
     sim_trace(operate->sim, "operator %s name=%s", action, name);
-    pipe_send(operate->pipe, &(struct parcel){.message = ask, .message_free = ask_free});
+    pipe_send(operate->pipe, &(struct parcel){.message = ask, .message_free = sim_request_free});
 }
 
 struct operate *operate_new(struct sim *sim, struct net *net, const char *zone)

@@ -1,6 +1,6 @@
 /*
- * The operator of a simulated cluster: one order about managers at a time, asked of whichever
- * leads, and not asked again.
+ * The operator of a simulated cluster. It sends one request about managers at a time to the leader,
+ * and never retries.
  */
 #pragma once
 
@@ -10,7 +10,7 @@
 struct operate;
 
 struct operate *operate_new(struct sim *sim, struct net *net, const char *zone);
-void operate_free(struct operate *operate); /* NULL is fine. */
+void operate_free(struct operate *operate); /* Accepts NULL. */
 
-/* The action of operator.proto, of the manager called `name`, asked of `host`. */
-void operate_ask(struct operate *operate, const char *action, const char *name, size_t host);
+/* Send an action of operator.proto about the manager called `name` to `host`. */
+void operate_request(struct operate *operate, const char *action, const char *name, size_t host);

@@ -14,7 +14,7 @@ void picture_init(struct picture *picture)
     };
 }
 
-static void forget_texts(struct seen_rows *rows)
+static void free_strings(struct seen_rows *rows)
 {
     while (rows->text_count > 0)
         free(rows->texts[--rows->text_count]);
@@ -27,7 +27,7 @@ void picture_fini(struct picture *picture)
     idmap_fini(&picture->workers);
     idmap_fini(&picture->nodes);
     idmap_fini(&picture->runs);
-    forget_texts(rows);
+    free_strings(rows);
     free(rows->texts);
     free(rows->workers);
     free(rows->services);
@@ -52,7 +52,7 @@ static void add_manager(struct picture *picture, const struct fact *fact)
         manager->up = true;
         manager->leads = manager->ready = false;
         manager->committed = manager->applied = fact->at.index;
-        if (fact->at.index > picture->committed) /* By a history that is not told. */
+        if (fact->at.index > picture->committed) /* Committed in a history that was not reported. */
             picture->committed = fact->at.index;
         break;
     case FACT_DOWN:
@@ -99,8 +99,8 @@ static struct seen_worker *worker_of(struct picture *picture, uint32_t node)
 
 static void add_agent(struct picture *picture, const struct fact *fact)
 {
-    struct fact_id *id = idmap_make(&picture->nodes, id_of_number(fact->node));
-    struct seen_worker *worker = idmap_make(&picture->workers, fact->agent.id);
+    struct fact_id *id = idmap_find_or_add(&picture->nodes, id_of_number(fact->node));
+    struct seen_worker *worker = idmap_find_or_add(&picture->workers, fact->agent.id);
 
     if (worker->node == 0)
         worker->free_us = fact->at_us;
@@ -110,7 +110,7 @@ static void add_agent(struct picture *picture, const struct fact *fact)
 
 static void add_run(struct picture *picture, const struct fact *fact)
 {
-    struct seen_run *run = idmap_make(&picture->runs, fact->run.id);
+    struct seen_run *run = idmap_find_or_add(&picture->runs, fact->run.id);
 
     if (fact->kind == FACT_START) {
         *run = (struct seen_run){.node = fact->node, .live = true, .started_us = fact->at_us};
@@ -124,50 +124,50 @@ static void add_run(struct picture *picture, const struct fact *fact)
 
 /* ---- rows */
 
-static void add_row(struct fact **rows, size_t *count, size_t *room, const struct fact *fact)
+static void add_row(struct fact **rows, size_t *count, size_t *capacity, const struct fact *fact)
 {
-    if (*count == *room) {
-        *room = *room ? 2 * *room : 64;
-        *rows = mem_resize(*rows, *room, sizeof **rows);
+    if (*count == *capacity) {
+        *capacity = *capacity ? 2 * *capacity : 64;
+        *rows = mem_resize(*rows, *capacity, sizeof **rows);
     }
     (*rows)[(*count)++] = *fact;
 }
 
-static const char *keep_text(struct seen_rows *rows, const char *text)
+static const char *save_string(struct seen_rows *rows, const char *text)
 {
     if (!text || !*text)
         return "";
-    if (rows->text_count == rows->text_room) {
-        rows->text_room = rows->text_room ? 2 * rows->text_room : 64;
-        rows->texts = mem_resize(rows->texts, rows->text_room, sizeof *rows->texts);
+    if (rows->text_count == rows->text_capacity) {
+        rows->text_capacity = rows->text_capacity ? 2 * rows->text_capacity : 64;
+        rows->texts = mem_resize(rows->texts, rows->text_capacity, sizeof *rows->texts);
     }
     return rows->texts[rows->text_count++] = mem_string(text);
 }
 
 static void begin_rows(struct seen_rows *rows, const struct fact *fact)
 {
-    forget_texts(rows);
+    free_strings(rows);
     rows->manager = fact->node;
     rows->index = fact->at.index;
-    rows->some = fact->at.some != 0;
+    rows->workers_only = fact->at.some != 0;
     rows->worker_count = rows->service_count = rows->task_count = 0;
 }
 
-static void add_look(struct seen_rows *rows, const struct fact *fact)
+static void add_inspection(struct seen_rows *rows, const struct fact *fact)
 {
     struct fact row = *fact;
 
     if (fact->kind == FACT_LOOK) {
         begin_rows(rows, fact);
     } else if (fact->kind == FACT_WORKER) {
-        row.worker.zone = keep_text(rows, fact->worker.zone);
-        add_row(&rows->workers, &rows->worker_count, &rows->worker_room, &row);
+        row.worker.zone = save_string(rows, fact->worker.zone);
+        add_row(&rows->workers, &rows->worker_count, &rows->worker_capacity, &row);
     } else if (fact->kind == FACT_SERVICE) {
-        row.service.name = keep_text(rows, fact->service.name);
-        add_row(&rows->services, &rows->service_count, &rows->service_room, &row);
+        row.service.name = save_string(rows, fact->service.name);
+        add_row(&rows->services, &rows->service_count, &rows->service_capacity, &row);
     } else if (fact->kind == FACT_TASK) {
-        row.task.token = keep_text(rows, fact->task.token);
-        add_row(&rows->tasks, &rows->task_count, &rows->task_room, &row);
+        row.task.token = save_string(rows, fact->task.token);
+        add_row(&rows->tasks, &rows->task_count, &rows->task_capacity, &row);
     }
 }
 
@@ -209,7 +209,7 @@ void picture_add(struct picture *picture, const struct fact *fact)
     case FACT_WORKER:
     case FACT_SERVICE:
     case FACT_TASK:
-        add_look(&picture->rows, fact);
+        add_inspection(&picture->rows, fact);
         break;
     default:
         if (fact->kind < FACT_LOST)
@@ -226,7 +226,7 @@ const struct fact *picture_worker_row(const struct picture *picture, uint64_t wo
     return NULL;
 }
 
-bool row_has_room(const struct fact *worker, uint64_t cpu, uint64_t memory)
+bool row_has_capacity(const struct fact *worker, uint64_t cpu, uint64_t memory)
 {
     return worker->worker.status == STATE__WORKER_STATUS__WORKER_ACTIVE &&
            worker->worker.connected && worker->worker.cpu_used + cpu <= worker->worker.cpu &&

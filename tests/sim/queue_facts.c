@@ -11,7 +11,7 @@
 #include "tests/sim/idmap.h"
 
 /* One command, and what all of its facts have in common. */
-struct telling {
+struct reporter {
     const struct queue_listener *to;
     const Command__CommandResult *result;
     struct txn *txn;
@@ -45,24 +45,24 @@ static uint64_t number_of(const char *text)
     return text ? strtoull(text, NULL, 10) : 0;
 }
 
-static void tell(const struct telling *telling, enum fact_kind kind, struct fact fact)
+static void report_fact(const struct reporter *reporter, enum fact_kind kind, struct fact fact)
 {
     fact.kind = kind;
-    telling->to->tell(telling->to->context, &fact);
+    reporter->to->report(reporter->to->context, &fact);
 }
 
-/* Note which queue it is. False: it is none of ours. */
-static bool find_queue(struct telling *telling, const char *url)
+/* Record which queue the URL names. Return false if it is not one of the simulator's queues. */
+static bool find_queue(struct reporter *reporter, const char *url)
 {
     for (uint64_t queue = 0; url && queue < QUEUE_FACTS_QUEUES; queue++) {
-        telling->common.message.queue = queue;
+        reporter->common.message.queue = queue;
         if (strcmp(url, queue_facts_name(queue)) == 0)
             return true;
     }
     return false;
 }
 
-/* ---- what is held */
+/* ---- message counts */
 
 static uint64_t held_in(struct txn *txn, uint64_t which)
 {
@@ -76,33 +76,34 @@ static uint64_t held_in(struct txn *txn, uint64_t which)
     return count->visible + count->in_flight + count->delayed;
 }
 
-static void tell_held(const struct telling *telling, uint64_t queue)
+static void report_held(const struct reporter *reporter, uint64_t queue)
 {
-    struct fact fact = telling->common;
+    struct fact fact = reporter->common;
 
     fact.message.queue = queue;
     fact.message.held =
-        held_in(telling->txn, queue) + held_in(telling->txn, queue | FACT_QUEUE_DEAD);
-    tell(telling, FACT_HELD, fact);
+        held_in(reporter->txn, queue) + held_in(reporter->txn, queue | FACT_QUEUE_DEAD);
+    report_fact(reporter, FACT_HELD, fact);
 }
 
 /* ---- requests */
 
-static void tell_sent(const struct telling *telling, const Sqs__SendMessageRequest *request)
+static void report_sent(const struct reporter *reporter, const Sqs__SendMessageRequest *request)
 {
-    struct fact fact = telling->common;
+    struct fact fact = reporter->common;
 
-    fact.message.id = queue_facts_sent_id(telling->result);
+    fact.message.id = queue_facts_sent_id(reporter->result);
     fact.message.body = number_of(request->message_body);
     fact.message.group = number_of(request->message_group_id);
     fact.message.token = number_of(request->message_deduplication_id);
     fact.message.for_ms = (uint64_t)request->delay_seconds * 1000;
-    tell(telling, FACT_SENT, fact);
+    report_fact(reporter, FACT_SENT, fact);
 }
 
-static void tell_received(const struct telling *telling, const Sqs__ReceiveMessageRequest *request)
+static void report_received(const struct reporter *reporter,
+                            const Sqs__ReceiveMessageRequest *request)
 {
-    const ProtobufCBinaryData *answer = &telling->result->answer;
+    const ProtobufCBinaryData *answer = &reporter->result->answer;
     scope(queue_receipt_record_free) State__QueueReceipt *receipt =
         state__queue_receipt__unpack(&unpacking, answer->len, answer->data);
 
@@ -110,59 +111,59 @@ static void tell_received(const struct telling *telling, const Sqs__ReceiveMessa
     for (size_t i = 0; i < receipt->n_messages; i++) {
         const State__QueueMessage *message = receipt->messages[i];
         scope(queue_body_record_free) State__QueueBody *body = NULL;
-        struct fact fact = telling->common;
+        struct fact fact = reporter->common;
 
-        if (table_queue_body(telling->txn, message->body_seq, &body) == 0)
+        if (table_queue_body(reporter->txn, message->body_seq, &body) == 0)
             fact.message.body = number_of(body->body);
         fact.message.id = id_of_text(message->id);
         fact.message.seq = message->seq;
         fact.message.receipt = message->receipt;
         fact.message.for_ms = (uint64_t)request->visibility_timeout * 1000;
-        tell(telling, FACT_RECEIVED, fact);
+        report_fact(reporter, FACT_RECEIVED, fact);
     }
 }
 
-static void tell_handled(const struct telling *telling, enum fact_kind kind, const char *handle,
-                         int32_t timeout_s)
+static void report_handled(const struct reporter *reporter, enum fact_kind kind, const char *handle,
+                           int32_t timeout_s)
 {
     scope(queue_record_free) State__Queue *queue = NULL;
-    struct fact fact = telling->common;
+    struct fact fact = reporter->common;
     struct receipt receipt;
     bool is_handle;
 
-    must_succeed(table_queue(telling->txn, queue_facts_name(fact.message.queue), &queue));
+    must_succeed(table_queue(reporter->txn, queue_facts_name(fact.message.queue), &queue));
     is_handle = receipt_read(queue->id, handle, &receipt);
     must(is_handle);
     fact.message.seq = receipt.message_seq;
     fact.message.receipt = receipt.index;
     fact.message.for_ms = (uint64_t)timeout_s * 1000;
-    tell(telling, kind, fact);
+    report_fact(reporter, kind, fact);
 }
 
-/* False: it is not about our messages. */
-static bool tell_request(struct telling *telling, const Command__ChangeQueue *change)
+/* Return false if the request does not concern messages in the simulator's queues. */
+static bool report_request(struct reporter *reporter, const Command__ChangeQueue *change)
 {
     switch (change->request_case) {
     case COMMAND__CHANGE_QUEUE__REQUEST_SEND_MESSAGE:
-        if (!find_queue(telling, change->send_message->queue_url))
+        if (!find_queue(reporter, change->send_message->queue_url))
             return false;
-        tell_sent(telling, change->send_message);
+        report_sent(reporter, change->send_message);
         return true;
     case COMMAND__CHANGE_QUEUE__REQUEST_RECEIVE_MESSAGE:
-        if (!find_queue(telling, change->receive_message->queue_url))
+        if (!find_queue(reporter, change->receive_message->queue_url))
             return false;
-        tell_received(telling, change->receive_message);
+        report_received(reporter, change->receive_message);
         return true;
     case COMMAND__CHANGE_QUEUE__REQUEST_DELETE_MESSAGE:
-        if (!find_queue(telling, change->delete_message->queue_url))
+        if (!find_queue(reporter, change->delete_message->queue_url))
             return false;
-        tell_handled(telling, FACT_DELETED, change->delete_message->receipt_handle, 0);
+        report_handled(reporter, FACT_DELETED, change->delete_message->receipt_handle, 0);
         return true;
     case COMMAND__CHANGE_QUEUE__REQUEST_CHANGE_MESSAGE_VISIBILITY:
-        if (!find_queue(telling, change->change_message_visibility->queue_url))
+        if (!find_queue(reporter, change->change_message_visibility->queue_url))
             return false;
-        tell_handled(telling, FACT_HIDDEN, change->change_message_visibility->receipt_handle,
-                     change->change_message_visibility->visibility_timeout);
+        report_handled(reporter, FACT_HIDDEN, change->change_message_visibility->receipt_handle,
+                       change->change_message_visibility->visibility_timeout);
         return true;
     default:
         return false;
@@ -172,13 +173,13 @@ static bool tell_request(struct telling *telling, const Command__ChangeQueue *ch
 void queue_facts_applied(const struct queue_listener *to, const Command__Command *command,
                          const Command__CommandResult *result, struct txn *txn)
 {
-    struct telling telling = {
+    struct reporter reporter = {
         to, result, txn, {.node = to->node, .message = {.time_ms = command->time_ms}}};
 
     if (command->body_case == COMMAND__COMMAND__BODY_ADVANCE_QUEUES) {
-        tell_held(&telling, 0);
-        tell_held(&telling, FACT_QUEUE_FIFO);
-    } else if (!result->problem && tell_request(&telling, command->change_queue)) {
-        tell_held(&telling, telling.common.message.queue & FACT_QUEUE_FIFO);
+        report_held(&reporter, 0);
+        report_held(&reporter, FACT_QUEUE_FIFO);
+    } else if (!result->problem && report_request(&reporter, command->change_queue)) {
+        report_held(&reporter, reporter.common.message.queue & FACT_QUEUE_FIFO);
     }
 }

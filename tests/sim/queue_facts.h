@@ -1,5 +1,5 @@
 /*
- * What commands and answers say of the queues of queue_user.h, as facts.
+ * Derives facts about the queues of queue_user.h from commands and their results.
  */
 #pragma once
 
@@ -9,18 +9,19 @@
 
 enum { QUEUE_FACTS_QUEUES = 4 };
 
-/* queue: bits FACT_QUEUE_. Static. */
+/* Return the queue's name, a static string. `queue` is a set of FACT_QUEUE_ bits. */
 const char *queue_facts_name(uint64_t queue);
 
 struct queue_listener {
-    void (*tell)(void *context, const struct fact *fact);
+    void (*report)(void *context, const struct fact *fact);
     void *context;
     uint32_t node;
 };
 
-/* A ChangeQueue or an AdvanceQueues was applied, and txn shows the tables after it. */
+/* Report the facts of an applied ChangeQueue or AdvanceQueues. txn shows the tables after the
+ * command. */
 void queue_facts_applied(const struct queue_listener *to, const Command__Command *command,
                          const Command__CommandResult *result, struct txn *txn);
 
-/* The id in the answer to a SendMessage. */
+/* Return the message id in a SendMessage response. */
 struct fact_id queue_facts_sent_id(const Command__CommandResult *result);

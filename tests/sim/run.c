@@ -1,6 +1,6 @@
 /*
- * Try seeds; what tests/sim/run starts. Each is a process of its own, so that one that dies, or
- * never ends, is a finding like any other.
+ * The program that tests/sim/run starts to try seeds. Each seed runs in its own process, so a crash
+ * or a hang is reported like any other finding.
  */
 #include <errno.h>
 #include <signal.h>
@@ -18,11 +18,11 @@
 enum {
     JOBS_MAX = 64,
     SHRINK_TRIES = 200,
-    SHOWN_MAX = 20, /* Violations; more are counted. */
+    SHOWN_MAX = 20, /* Further violations are only counted. */
 };
 
 struct job {
-    int pid; /* 0: none. */
+    int pid; /* 0 if the slot is free. */
     int fd;
     struct trial_config config;
 };
@@ -35,7 +35,7 @@ struct run {
     uint64_t next, seeds, violations, undecided, sim_us;
 };
 
-/* The checker's file, by the invariant that it names. */
+/* The checker's source file for each invariant. */
 static const struct {
     const char *finding, *file;
 } files[] = {
@@ -54,24 +54,24 @@ static const char *file_of(const char *finding)
     return finding;
 }
 
-/* ---- a finding */
+/* ---- findings */
 
 static void print_replay(const struct run *run, const struct trial_config *config,
-                         const struct swarm_less *less)
+                         const struct swarm_reduction *reduction)
 {
-    char *text = swarm_less_text(less);
-    const struct swarm_wish *wish = &config->wish;
+    char *text = swarm_reduction_text(reduction);
+    const struct swarm_overrides *overrides = &config->overrides;
 
     printf("  tests/sim/run --seed %llu", (unsigned long long)config->seed);
     if (run->options.hours > 0)
         printf(" --seeds %llu --hours %llu", (unsigned long long)run->options.seeds,
                (unsigned long long)run->options.hours);
-    if (wish->managers)
-        printf(" --managers %zu", wish->managers);
-    if (wish->workers)
-        printf(" --workers %zu", wish->workers);
-    if (wish->clients)
-        printf(" --clients %zu", wish->clients);
+    if (overrides->managers)
+        printf(" --managers %zu", overrides->managers);
+    if (overrides->workers)
+        printf(" --workers %zu", overrides->workers);
+    if (overrides->clients)
+        printf(" --clients %zu", overrides->clients);
     printf("%s --trace -\n", text);
     free(text);
 }
@@ -80,15 +80,15 @@ static void shrink_and_print(const struct run *run, const struct trial_config *c
                              const struct trial *trial)
 {
     static struct sim_plan plan;
-    struct swarm_less less;
+    struct swarm_reduction reduction;
     struct trial last;
 
-    shrink(config, trial, SHRINK_TRIES, &less, &last);
-    swarm_draw(config->seed, &config->wish, &plan);
-    swarm_reduce(&plan, &less);
+    shrink(config, trial, SHRINK_TRIES, &reduction, &last);
+    swarm_draw(config->seed, &config->overrides, &plan);
+    swarm_reduce(&plan, &reduction);
     printf("the smallest that was found: %s: %s\n", last.finding, last.text);
     swarm_print(&plan, stdout);
-    print_replay(run, config, &less);
+    print_replay(run, config, &reduction);
 }
 
 static void print_finding(const struct run *run, const struct trial_config *config,
@@ -99,7 +99,7 @@ static void print_finding(const struct run *run, const struct trial_config *conf
     printf("  %s at %llu.%06llu s: %s\n", trial->finding,
            (unsigned long long)(trial->at_us / SIM_S), (unsigned long long)(trial->at_us % SIM_S),
            trial->text);
-    print_replay(run, config, &config->less);
+    print_replay(run, config, &config->reduction);
     if (!run->options.no_shrink)
         shrink_and_print(run, config, trial);
     fflush(stdout);
@@ -113,7 +113,7 @@ static void print_trial(const struct trial_config *config, const struct trial *t
            "%llu\n",
            (unsigned long long)config->seed, (unsigned long long)trial->hash,
            (unsigned long long)(trial->sim_us / SIM_S), (unsigned long long)trial->events,
-           (unsigned long long)trial->core_loop, (unsigned long long)trial->facts,
+           (unsigned long long)trial->turn_count, (unsigned long long)trial->facts,
            (unsigned long long)trial->done, (unsigned long long)trial->calls);
     fflush(stdout);
 }
@@ -127,13 +127,13 @@ static void print_undecided(const struct trial_config *config, const struct tria
     fflush(stdout);
 }
 
-static void take_trial(struct run *run, const struct trial_config *config,
-                       const struct trial *trial)
+static void record_trial(struct run *run, const struct trial_config *config,
+                         const struct trial *trial)
 {
     run->seeds++;
     run->sim_us += trial->sim_us;
     run->undecided += trial->undecided;
-    if (run->options.verbose || run->options.one)
+    if (run->options.verbose || run->options.single_seed)
         print_trial(config, trial);
     if (trial->undecided > 0 && !run->options.json)
         print_undecided(config, trial);
@@ -143,7 +143,7 @@ static void take_trial(struct run *run, const struct trial_config *config,
         print_finding(run, config, trial);
 }
 
-static void begin(struct run *run)
+static void start_trial(struct run *run)
 {
     struct job *job = run->jobs;
 
@@ -151,14 +151,14 @@ static void begin(struct run *run)
         job++;
     job->config = run->options.trial;
     job->config.dir = run->dir;
-    if (!run->options.one)
+    if (!run->options.single_seed)
         job->config.seed = run->options.first + run->next;
     run->next++;
     must_succeed(trial_begin(&job->config, &job->pid, &job->fd));
     run->running++;
 }
 
-static void end(struct run *run)
+static void wait_for_trial(struct run *run)
 {
     struct trial trial;
     int status;
@@ -171,45 +171,45 @@ static void end(struct run *run)
         trial_end(&job->config, pid, job->fd, status, &trial);
         job->pid = 0;
         run->running--;
-        take_trial(run, &job->config, &trial);
+        record_trial(run, &job->config, &trial);
     }
 }
 
-/* Their findings are nobody's. */
-static void end_all(struct run *run)
+/* Kill all running trials, without printing their findings. */
+static void kill_all_trials(struct run *run)
 {
     for (struct job *job = run->jobs; job < run->jobs + JOBS_MAX; job++)
         if (job->pid != 0)
             kill(job->pid, SIGKILL);
     run->options.json = run->options.no_shrink = true;
     while (run->running > 0)
-        end(run);
+        wait_for_trial(run);
 }
 
 static bool wants_more(const struct run *run)
 {
     if (run->options.until_found && run->violations > 0)
         return false;
-    return run->next < (run->options.one ? 1 : run->options.seeds);
+    return run->next < (run->options.single_seed ? 1 : run->options.seeds);
 }
 
-/* False: it was stopped. */
+/* Return false if the run was interrupted. */
 static bool try_all(struct run *run)
 {
     while (wants_more(run) || run->running > 0) {
         if (trial_is_stopped()) {
-            end_all(run);
+            kill_all_trials(run);
             return false;
         }
         if (wants_more(run) && run->running < run->options.jobs)
-            begin(run);
+            start_trial(run);
         else
-            end(run);
+            wait_for_trial(run);
     }
     return true;
 }
 
-/* ---- figures */
+/* ---- statistics */
 
 static double seconds(struct timeval time)
 {
@@ -237,8 +237,8 @@ static void print_totals(const struct run *run)
         {"sim_hours", sim_s / 3600, 1},
         {"sim_violations", (double)run->violations, 0},
         {"sim_undecided", (double)run->undecided,
-         0}, /* Histories that no search came to an end of. */
-        {"sim_speed", cpu_s > 0 ? sim_s / cpu_s : 0, 0}, /* Simulated seconds in one of the CPU. */
+         0}, /* Histories for which the linearizability search gave up. */
+        {"sim_speed", cpu_s > 0 ? sim_s / cpu_s : 0, 0}, /* Simulated seconds per CPU second. */
         {"sim_cpu_seconds", cpu_s, 1},
     };
 
@@ -259,7 +259,7 @@ int main(int argc, char **argv)
 
     run_options_parse(argc, argv, &run.options);
     if (run.options.story_count > 0)
-        return stories_play(run.options.stories, run.options.story_count, &run.options.story) > 0;
+        return stories_run(run.options.stories, run.options.story_count, &run.options.story) > 0;
     strcpy(run.dir, "/dev/shm/cais-sim-XXXXXX");
     must(mkdtemp(run.dir) != NULL);
     trial_catch_signals();

@@ -10,7 +10,7 @@ enum {
     JOBS_MAX = 64,
     SEEDS_DEFAULT = 100,
     CPU_S = 120,
-    QUIET_S = 310, /* As swarm.c draws it, and the calm before. */
+    QUIET_S = 310, /* The quiet period that swarm.c chooses, plus the calm period before it. */
 };
 
 enum option_value {
@@ -39,7 +39,7 @@ enum option_value {
     PRINT,
 };
 
-static const struct option words[] = {
+static const struct option long_options[] = {
     {"seeds", required_argument, NULL, SEEDS},
     {"hours", required_argument, NULL, HOURS},
     {"seed", required_argument, NULL, SEED},
@@ -83,66 +83,66 @@ static const char usage[] =
     "comes\n"
     "in their place, --print shows it.\n";
 
-static _Noreturn void misuse(const char *why)
+static _Noreturn void usage_error(const char *message)
 {
-    fprintf(stderr, "tests/sim/run: %s\n%s", why, usage);
+    fprintf(stderr, "tests/sim/run: %s\n%s", message, usage);
     exit(2);
 }
 
-static uint64_t number(const char *text, uint64_t most)
+static uint64_t number(const char *text, uint64_t max)
 {
     char *end;
     unsigned long long value = strtoull(text, &end, 10);
 
-    if (*text == '\0' || *end != '\0' || value > most)
-        misuse("a number is missing, or too large");
+    if (*text == '\0' || *end != '\0' || value > max)
+        usage_error("a number is missing, or too large");
     return value;
 }
 
 /* "3,7,9" or "none". */
-static void choose_faults(const char *text, struct swarm_less *less)
+static void choose_faults(const char *text, struct swarm_reduction *reduction)
 {
-    less->chosen = true;
+    reduction->chosen = true;
     while (*text && strcmp(text, "none") != 0) {
         char *end;
         unsigned long long fault = strtoull(text, &end, 10);
 
         if (end == text || fault >= PLAN_FAULTS || (*end && *end != ','))
-            misuse("--faults takes numbers and commas");
-        less->faults[fault] = true;
+            usage_error("--faults takes numbers and commas");
+        reduction->faults[fault] = true;
         text = *end ? end + 1 : end;
     }
 }
 
-static bool take_size(int option, const char *text, struct trial_config *trial)
+static bool parse_trial_option(int option, const char *text, struct trial_config *trial)
 {
     switch (option) {
     case MANAGERS:
-        trial->wish.managers = number(text, LIMIT_MANAGERS);
+        trial->overrides.managers = number(text, LIMIT_MANAGERS);
         return true;
     case WORKERS:
-        trial->wish.workers = number(text, PLAN_WORKERS);
+        trial->overrides.workers = number(text, PLAN_WORKERS);
         return true;
     case CLIENTS:
-        trial->wish.clients = number(text, PLAN_CLIENTS);
+        trial->overrides.clients = number(text, PLAN_CLIENTS);
         return true;
     case KEEP_MANAGERS:
-        trial->less.managers = number(text, PLAN_MANAGERS);
+        trial->reduction.managers = number(text, PLAN_MANAGERS);
         return true;
     case KEEP_WORKERS:
-        trial->less.workers = number(text, PLAN_WORKERS);
+        trial->reduction.workers = number(text, PLAN_WORKERS);
         return true;
     case KEEP_CLIENTS:
-        trial->less.clients = number(text, PLAN_CLIENTS);
+        trial->reduction.clients = number(text, PLAN_CLIENTS);
         return true;
     case END:
-        trial->less.noise_us = number(text, UINT32_MAX) * SIM_S;
+        trial->reduction.noise_us = number(text, UINT32_MAX) * SIM_S;
         return true;
     case CALM:
-        trial->less.calm = (unsigned)number(text, 15);
+        trial->reduction.calm = (unsigned)number(text, 15);
         return true;
     case FAULTS:
-        choose_faults(text, &trial->less);
+        choose_faults(text, &trial->reduction);
         return true;
     case TRACE:
         trial->trace = text;
@@ -155,7 +155,7 @@ static bool take_size(int option, const char *text, struct trial_config *trial)
     }
 }
 
-static void take(int option, const char *text, struct run_options *out)
+static void parse_option(int option, const char *text, struct run_options *out)
 {
     switch (option) {
     case SEEDS:
@@ -165,7 +165,7 @@ static void take(int option, const char *text, struct run_options *out)
         out->hours = number(text, UINT32_MAX);
         break;
     case SEED:
-        out->one = true;
+        out->single_seed = true;
         out->trial.seed = number(text, UINT64_MAX);
         break;
     case FIRST:
@@ -201,8 +201,8 @@ static void take(int option, const char *text, struct run_options *out)
     }
 }
 
-/* So many hours over so many seeds, each of which has its quiet end. */
-static void share_hours(struct run_options *out)
+/* Divide the hours among the seeds, allowing for each seed's final quiet period. */
+static void divide_hours(struct run_options *out)
 {
     uint64_t each_s;
 
@@ -210,8 +210,8 @@ static void share_hours(struct run_options *out)
         return;
     each_s = out->hours * 3600 / out->seeds + 1;
     if (each_s <= QUIET_S + 60)
-        misuse("that is less than six minutes for each seed");
-    out->trial.wish.noise_us = (each_s - QUIET_S) * SIM_S;
+        usage_error("that is less than six minutes for each seed");
+    out->trial.overrides.noise_us = (each_s - QUIET_S) * SIM_S;
 }
 
 void run_options_parse(int argc, char **argv, struct run_options *out)
@@ -220,17 +220,17 @@ void run_options_parse(int argc, char **argv, struct run_options *out)
 
     *out = (struct run_options){.seeds = SEEDS_DEFAULT, .first = 1, .jobs = 1, .commit = "?"};
     out->trial.cpu_s = CPU_S;
-    while ((option = getopt_long(argc, argv, "h", words, NULL)) != -1)
-        if (!take_size(option, optarg, &out->trial))
-            take(option, optarg, out);
+    while ((option = getopt_long(argc, argv, "h", long_options, NULL)) != -1)
+        if (!parse_trial_option(option, optarg, &out->trial))
+            parse_option(option, optarg, out);
     out->stories = (const char *const *)argv + optind;
     out->story_count = (unsigned)(argc - optind);
     for (unsigned i = 0; i < out->story_count; i++)
-        if (!story_is(out->stories[i]))
-            misuse("there are no such words");
+        if (!story_is_path(out->stories[i]))
+            usage_error("there are no such words");
     if (out->seeds == 0 || out->jobs == 0)
-        misuse("none is too few");
-    if (!out->one && (out->trial.trace || out->trial.facts))
-        misuse("--trace and --facts are for one --seed");
-    share_hours(out);
+        usage_error("none is too few");
+    if (!out->single_seed && (out->trial.trace || out->trial.facts))
+        usage_error("--trace and --facts are for one --seed");
+    divide_hours(out);
 }

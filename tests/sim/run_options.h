@@ -7,17 +7,17 @@
 #include "tests/sim/trial.h"
 
 struct run_options {
-    bool one; /* The seed of `trial`, and no other. */
+    bool single_seed; /* Run only the seed in `trial`. */
     uint64_t first, seeds, hours;
     unsigned jobs;
     bool json, verbose, no_shrink;
-    bool until_found; /* Nothing more is tried after the first finding. */
+    bool until_found; /* Stop after the first finding. */
     const char *commit;
-    struct trial_config trial;  /* What is the same for all. */
-    const char *const *stories; /* If there are any: these, and no seeds. */
+    struct trial_config trial;  /* Settings shared by all trials. */
+    const char *const *stories; /* Scenario files. If any are given, they run instead of seeds. */
     unsigned story_count;
     struct story_options story;
 };
 
-/* Says what is wrong, and ends the process, if the options make no sense. */
+/* Parse the options. If they are invalid, print an error and exit. */
 void run_options_parse(int argc, char **argv, struct run_options *out);

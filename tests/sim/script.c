@@ -8,8 +8,8 @@
 #include "tests/sim/script_inner.h"
 
 enum {
-    WITHIN_US = 30 * SIM_S, /* `run until` without `within`. */
-    STEP_US = 10 * SIM_MS,  /* Conditions are looked at so often. */
+    WITHIN_US = 30 * SIM_S, /* Timeout of `run until` without `within`. */
+    STEP_US = 10 * SIM_MS,  /* Interval between checks of a condition. */
 };
 
 void script_fail(struct script *script, const char *format, ...)
@@ -25,7 +25,7 @@ void script_fail(struct script *script, const char *format, ...)
     va_end(args);
 }
 
-/* ---- words */
+/* ---- parsing arguments */
 
 uint64_t script_number(struct script *script, const char *word)
 {
@@ -67,7 +67,7 @@ static size_t index_of(const struct world *world, const struct sim_manager *mana
     return SIZE_MAX;
 }
 
-/* The first that lives, votes and does not lead. */
+/* Return the first running voter that is not the leader. */
 static size_t find_follower(const struct world *world)
 {
     for (size_t i = 0; i < world->manager_count; i++) {
@@ -110,11 +110,11 @@ struct sim_worker *script_worker(struct script *script, const char *word)
 
 /* ---- time */
 
-/* Facts that make a line of their own. Within a line of facts time stands still. */
+/* Trace the facts that get their own line. Time does not advance within a line of facts. */
 static void trace_fact(struct sim *sim, const struct fact *fact)
 {
     static const char *const ends[] = {
-        [END_ASKED] = "asked", [END_SELF] = "by itself", [END_POWER] = "without power"};
+        [END_ORDERED] = "asked", [END_SELF] = "by itself", [END_POWER] = "without power"};
 
     switch (fact->kind) {
     case FACT_UP:
@@ -160,7 +160,7 @@ static void trace_voters(struct sim *sim, const struct fact *fact)
     buffer_fini(&text);
 }
 
-static void took_fact(void *context, const struct fact *fact)
+static void on_fact(void *context, const struct fact *fact)
 {
     struct script *script = context;
 
@@ -174,8 +174,8 @@ static void took_fact(void *context, const struct fact *fact)
     if (fact->kind == FACT_RETURN &&
         (fact->returned.outcome == RETURN_NOTHING || fact->returned.outcome == RETURN_UNKNOWN))
         script->lost++;
-    if (fact->kind == FACT_MADE && fact->node == 1 && script->made_count < MADE_MAX)
-        script->made[script->made_count++] = fact->made.id;
+    if (fact->kind == FACT_MADE && fact->node == 1 && script->created_count < CREATED_MAX)
+        script->created[script->created_count++] = fact->made.id;
 }
 
 void script_begin(struct script *script)
@@ -183,7 +183,7 @@ void script_begin(struct script *script)
     struct world_config config = {.plan = &script->plan,
                                   .dir = script->dir,
                                   .trace = script->transcript.trace,
-                                  .told = took_fact,
+                                  .on_fact = on_fact,
                                   .context = script};
 
     if (script->world)
@@ -193,12 +193,12 @@ void script_begin(struct script *script)
     sim_client_idle(script->world->clients[0]);
 }
 
-void script_pass(struct script *script, uint64_t until_us)
+void script_advance(struct script *script, uint64_t until_us)
 {
     struct world *world = script->world;
 
     while (!*script->failure && sim_step(&world->sim, until_us)) {
-        script_look_for_answer(script);
+        script_poll_response(script);
         if (world_found(world))
             script_fail(script, "%s: %s", world_found(world)->name, world_found(world)->text);
     }
@@ -206,11 +206,12 @@ void script_pass(struct script *script, uint64_t until_us)
 
 /* ---- run, expect */
 
-static void say(struct script *script, const struct statement *statement, const char *word)
+static void record_condition(struct script *script, const struct statement *statement,
+                             const char *word)
 {
     const char *what = strstr(statement->shown, word);
 
-    transcript_say(&script->transcript, "-- %s", what ? what + strlen(word) + 1 : "");
+    transcript_add_line(&script->transcript, "-- %s", what ? what + strlen(word) + 1 : "");
 }
 
 /* "run until CONDITION [within DURATION]" */
@@ -219,18 +220,18 @@ static void run_until(struct script *script, const struct statement *statement)
     struct sim *sim = &script->world->sim;
     uint64_t within_us = WITHIN_US, end_us;
     size_t end = 2;
-    bool is_so;
+    bool holds;
 
-    is_so = script_holds(script, statement, 2, &end);
+    holds = script_holds(script, statement, 2, &end);
     if (!*script->failure && statement->count == end + 2)
         within_us = script_duration_us(script, statement->words[end + 1]);
     end_us = sim->now_us + within_us;
-    while (!is_so && !*script->failure && sim->now_us < end_us) {
-        script_pass(script, sim->now_us + STEP_US);
-        is_so = script_holds(script, statement, 2, &end);
+    while (!holds && !*script->failure && sim->now_us < end_us) {
+        script_advance(script, sim->now_us + STEP_US);
+        holds = script_holds(script, statement, 2, &end);
     }
-    if (is_so)
-        say(script, statement, "until");
+    if (holds)
+        record_condition(script, statement, "until");
     else
         script_fail(script, "it did not come: %s", statement->shown);
 }
@@ -240,8 +241,8 @@ static void run(struct script *script, const struct statement *statement)
     if (statement->count > 2 && !strcmp(statement->words[1], "until"))
         run_until(script, statement);
     else if (statement->count == 2)
-        script_pass(script,
-                    script->world->sim.now_us + script_duration_us(script, statement->words[1]));
+        script_advance(script,
+                       script->world->sim.now_us + script_duration_us(script, statement->words[1]));
     else
         script_fail(script, "run for how long, or until what?");
 }
@@ -253,12 +254,12 @@ static void expect(struct script *script, const struct statement *statement)
     if (statement->count < 2 || !script_holds(script, statement, 1, &end))
         script_fail(script, "it is not so: %s", statement->shown);
     else
-        transcript_say(&script->transcript, "-- %s", statement->shown);
+        transcript_add_line(&script->transcript, "-- %s", statement->shown);
 }
 
 /* ---- statements */
 
-static void take(struct script *script, const struct statement *statement)
+static void run_statement(struct script *script, const struct statement *statement)
 {
     if (statement->count == 0 || script_setup(script, statement))
         return;
@@ -271,7 +272,7 @@ static void take(struct script *script, const struct statement *statement)
         script_fail(script, "there is no such word: %s", statement->words[0]);
 }
 
-/* The words between `from` and `end`, which are few enough or a failure. */
+/* Split the text between `from` and `end` into words. Fails the script if the text is too long. */
 static void split(struct script *script, const char *from, const char *end, struct statement *out)
 {
     char *rest = NULL;
@@ -300,14 +301,14 @@ static void run_statements(struct script *script, const char *text)
 
         if (*at != '#') {
             split(script, at, end, &statement);
-            take(script, &statement);
+            run_statement(script, &statement);
         }
         script->line += *end == '\n';
         at = *end ? end + 1 : end;
     }
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void set_defaults(struct sim_plan *plan)
 {
@@ -347,7 +348,7 @@ static void finish(struct script *script)
                     world_found(script->world)->text);
     if (check_undecided(script->world->check) > 0)
         script_fail(script, "nobody can say whether the calls are linearizable");
-    script->transcript.topic_count = 0; /* That it ends is no part of the story. */
+    script->transcript.topic_count = 0; /* Keep the shutdown out of the transcript. */
     world_free(script->world);
 }
 
@@ -355,7 +356,7 @@ bool script_run(const char *text, const char *dir, struct buffer *out,
                 char out_failure[SCRIPT_FAILURE_CHARS])
 {
     struct script *script = mem_new(struct script);
-    bool is_well;
+    bool ok;
 
     set_defaults(&script->plan);
     script->dir = dir;
@@ -365,9 +366,9 @@ bool script_run(const char *text, const char *dir, struct buffer *out,
     run_statements(script, text);
     finish(script);
     buffer_append(out, script->transcript.lines.base, script->transcript.lines.len);
-    is_well = !*script->failure;
+    ok = !*script->failure;
     snprintf(out_failure, SCRIPT_FAILURE_CHARS, "%s", script->failure);
     transcript_fini(&script->transcript);
     free(script);
-    return is_well;
+    return ok;
 }

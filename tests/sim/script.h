@@ -1,9 +1,9 @@
 /*
- * A script: what happens to a simulated cluster, in words (docs/dev/simulator.md has them all),
- * and the lines that come of it.
+ * Runs a script, which describes what happens to a simulated cluster, and produces its transcript.
+ * docs/dev/simulator.md lists all statements.
  *
- * Statements are separated by line ends and semicolons. First comes what the cluster is; the first
- * order begins time, and only `run`, and orders that wait for an answer, let it pass.
+ * Statements are separated by newlines and semicolons. The cluster setup comes first. The first
+ * action starts the clock, and time advances only in `run` and in actions that wait for a response.
  */
 #pragma once
 
@@ -13,8 +13,8 @@
 
 enum { SCRIPT_FAILURE_CHARS = 400 };
 
-/* Carry it out; dir is made for its state, and removed (NULL: one in /dev/shm). Appends the
- * transcript to *out, on failure too. False: something that the script expects is not so, it makes
- * no sense, or a checker found something; out_failure says what. */
+/* Run a script. `dir` is created for its state and removed afterwards (NULL: a directory in
+ * /dev/shm). Appends the transcript to *out, even on failure. Returns false, with a message in
+ * out_failure, if an expectation fails, the script is invalid, or a checker finds a violation. */
 bool script_run(const char *text, const char *dir, struct buffer *out,
                 char out_failure[SCRIPT_FAILURE_CHARS]);

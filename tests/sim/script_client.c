@@ -1,5 +1,6 @@
 /*
- * What the client c1 asks of the cluster. It waits for the answer, unless the order is to `begin`.
+ * Statements that make client c1 send a request. They wait for the response unless prefixed with
+ * `begin`.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -7,9 +8,9 @@
 #include "proto/base/must.h"
 #include "tests/sim/script_inner.h"
 
-enum { ANSWER_US = 20 * SIM_S, COUNT_DEFAULT = 1 };
+enum { RESPONSE_TIMEOUT_US = 20 * SIM_S, COUNT_DEFAULT = 1 };
 
-/* ---- answers */
+/* ---- responses */
 
 static const char *outcome_text(int outcome)
 {
@@ -26,28 +27,28 @@ static const char *outcome_text(int outcome)
     return texts[outcome];
 }
 
-/* What was read or made: "4 tasks", "revision 2", "t1 t2". */
+/* Append what was read or created: "4 tasks", "revision 2", "t1 t2". */
 static void add_value(struct script *script, int outcome, uint64_t value, struct buffer *out)
 {
     enum sim_client_verb verb = script->order.verb;
-    bool is_well = outcome == RETURN_DONE || outcome == RETURN_STALE;
+    bool ok = outcome == RETURN_DONE || outcome == RETURN_STALE;
 
-    if (is_well && verb == CLIENT_READ && value > 0)
+    if (ok && verb == CLIENT_READ && value > 0)
         buffer_append_format(out, ", %llu tasks wanted", (unsigned long long)value - 1);
-    else if (is_well && verb == CLIENT_READ)
+    else if (ok && verb == CLIENT_READ)
         buffer_append_text(out, ", no such service");
-    else if (is_well && verb == CLIENT_REGISTER)
+    else if (ok && verb == CLIENT_REGISTER)
         buffer_append_format(out, ", revision %llu", (unsigned long long)value);
-    for (size_t i = 0; is_well && i < script->made_count; i++) {
+    for (size_t i = 0; ok && i < script->created_count; i++) {
         char id[33];
 
-        snprintf(id, sizeof id, "%016llx%016llx", (unsigned long long)script->made[i].high,
-                 (unsigned long long)script->made[i].low);
+        snprintf(id, sizeof id, "%016llx%016llx", (unsigned long long)script->created[i].high,
+                 (unsigned long long)script->created[i].low);
         buffer_append_format(out, "%s %s", i ? "" : ",", id);
     }
 }
 
-void script_look_for_answer(struct script *script)
+void script_poll_response(struct script *script)
 {
     scope(buffer_fini) struct buffer value = {0};
     uint64_t number;
@@ -55,28 +56,28 @@ void script_look_for_answer(struct script *script)
 
     if (!script->is_waiting)
         return;
-    outcome = sim_client_answer(script->world->clients[0], &number);
+    outcome = sim_client_response(script->world->clients[0], &number);
     if (outcome < 0)
         return;
     script->is_waiting = false;
     add_value(script, outcome, number, &value);
-    transcript_say(&script->transcript, "c1 %s: %s%s", script->order_text, outcome_text(outcome),
-                   buffer_text(&value));
+    transcript_add_line(&script->transcript, "c1 %s: %s%s", script->order_text,
+                        outcome_text(outcome), buffer_text(&value));
 }
 
-static void wait_for_answer(struct script *script)
+static void wait_for_response(struct script *script)
 {
-    uint64_t until_us = script->world->sim.now_us + ANSWER_US;
+    uint64_t until_us = script->world->sim.now_us + RESPONSE_TIMEOUT_US;
 
     while (script->is_waiting && !*script->failure && script->world->sim.now_us < until_us)
-        script_pass(script, script->world->sim.now_us + SIM_MS);
+        script_advance(script, script->world->sim.now_us + SIM_MS);
     if (script->is_waiting)
         script_fail(script, "no answer came");
 }
 
-/* ---- orders */
+/* ---- requests */
 
-/* The value of `key VALUE` among the words, or NULL. */
+/* Return the VALUE of `key VALUE` in the statement, or NULL. */
 static const char *option(const struct statement *statement, size_t from, const char *key)
 {
     for (size_t i = from; i + 1 < statement->count; i++)
@@ -93,7 +94,8 @@ static bool has(const struct statement *statement, const char *word)
     return false;
 }
 
-/* Whom to ask: as said, or whoever leads, or the first that lives. */
+/* Choose the manager to contact: the one named by `at`, else the leader, else the first that is
+ * up. */
 static size_t manager_for(struct script *script, const struct statement *statement)
 {
     const char *at = option(statement, 1, "at");
@@ -109,28 +111,28 @@ static size_t manager_for(struct script *script, const struct statement *stateme
     return SIZE_MAX;
 }
 
-static void ask(struct script *script, const struct statement *statement, bool waits)
+static void send_request(struct script *script, const struct statement *statement, bool waits)
 {
     size_t manager = manager_for(script, statement);
 
     if (manager == SIZE_MAX || *script->failure)
         return;
-    script->made_count = 0;
+    script->created_count = 0;
     snprintf(script->order.mark, sizeof script->order.mark, "m%llu",
              (unsigned long long)++script->marks);
-    if (!sim_client_ask(script->world->clients[0], &script->order,
-                        script->world->manager_hosts[manager])) {
+    if (!sim_client_request(script->world->clients[0], &script->order,
+                            script->world->manager_hosts[manager])) {
         script_fail(script, "the client waits for another answer still");
         return;
     }
     script->is_waiting = true;
     if (waits)
-        wait_for_answer(script);
+        wait_for_response(script);
 }
 
 #define NAME(field, word) snprintf(script->order.field, sizeof script->order.field, "%s", word)
 
-/* A service has its tasks' definition registered first: a call of its own. */
+/* Register a service's task definition first, in a separate call. */
 static void register_first(struct script *script, const struct statement *statement,
                            const char *family)
 {
@@ -141,16 +143,16 @@ static void register_first(struct script *script, const struct statement *statem
     if (cpu)
         script->order.amount = (uint32_t)script_number(script, cpu);
     snprintf(script->order_text, sizeof script->order_text, "register %s", family);
-    ask(script, statement, true);
+    send_request(script, statement, true);
 }
 
-/* Fill in the order. False: it is none of a client. */
+/* Fill in script->order. Return false if this is not a client statement. */
 static bool read_order(struct script *script, const struct statement *statement)
 {
     static const struct {
         const char *word;
         enum sim_client_verb verb;
-        size_t least;
+        size_t min_words;
     } verbs[] = {
         {"register", CLIENT_REGISTER, 2}, {"service", CLIENT_CREATE, 2},
         {"scale", CLIENT_SCALE, 3},       {"deploy", CLIENT_DEPLOY, 2},
@@ -160,18 +162,18 @@ static bool read_order(struct script *script, const struct statement *statement)
     };
     const char *name = statement->words[1];
     char family[24];
-    bool is_of_service;
+    bool needs_definition;
 
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
         if (strcmp(verbs[i].word, statement->words[0]) != 0)
             continue;
-        if (statement->count < verbs[i].least) {
+        if (statement->count < verbs[i].min_words) {
             script_fail(script, "%s: too few words", verbs[i].word);
             return true;
         }
-        is_of_service = verbs[i].verb == CLIENT_CREATE || verbs[i].verb == CLIENT_DEPLOY;
-        snprintf(family, sizeof family, is_of_service ? "%.16s-family" : "%.23s", name);
-        if (is_of_service)
+        needs_definition = verbs[i].verb == CLIENT_CREATE || verbs[i].verb == CLIENT_DEPLOY;
+        snprintf(family, sizeof family, needs_definition ? "%.16s-family" : "%.23s", name);
+        if (needs_definition)
             register_first(script, statement, family);
         script->order = (struct sim_client_order){.verb = verbs[i].verb};
         NAME(name, name);
@@ -202,7 +204,7 @@ static void read_details(struct script *script, const struct statement *statemen
     if (option(statement, 2, "grace"))
         order->grace_s = (uint32_t)script_number(script, option(statement, 2, "grace"));
     order->stale = has(statement, "stale");
-    order->unmoved = has(statement, "unmoved");
+    order->no_rebalancing = has(statement, "unmoved");
     if (order->verb == CLIENT_STOP) {
         const char *id = transcript_task(&script->transcript, statement->words[1]);
 
@@ -213,8 +215,8 @@ static void read_details(struct script *script, const struct statement *statemen
     }
 }
 
-/* The order without its first word. */
-static struct statement behind(const struct statement *statement)
+/* Return the statement without its first word. */
+static struct statement without_first_word(const struct statement *statement)
 {
     struct statement rest = *statement;
 
@@ -226,7 +228,7 @@ static struct statement behind(const struct statement *statement)
     return rest;
 }
 
-static bool carry_out(struct script *script, const struct statement *statement, bool waits)
+static bool run_request(struct script *script, const struct statement *statement, bool waits)
 {
     bool is_again = !strcmp(statement->words[0], "again");
 
@@ -237,7 +239,7 @@ static bool carry_out(struct script *script, const struct statement *statement, 
     }
     snprintf(script->order_text, sizeof script->order_text, "%s", statement->shown);
     if (!*script->failure)
-        ask(script, statement, waits);
+        send_request(script, statement, waits);
     return true;
 }
 
@@ -246,8 +248,8 @@ bool script_client(struct script *script, const struct statement *statement)
     struct statement rest;
 
     if (strcmp(statement->words[0], "begin") != 0 || statement->count < 2)
-        return carry_out(script, statement, true);
-    rest = behind(statement);
-    transcript_say(&script->transcript, "c1 %s: begun", rest.shown);
-    return carry_out(script, &rest, false);
+        return run_request(script, statement, true);
+    rest = without_first_word(statement);
+    transcript_add_line(&script->transcript, "c1 %s: begun", rest.shown);
+    return run_request(script, &rest, false);
 }

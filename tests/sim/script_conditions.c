@@ -1,5 +1,5 @@
 /*
- * What may be waited for, and expected. What the cluster knows is read from its leader's tables.
+ * Conditions for `run until` and `expect`. Cluster state is read from the leader's tables.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 
 struct counts {
     uint64_t running, older, desired;
-    bool is_steady, is_there;
+    bool is_steady, exists;
 };
 
 struct counting {
@@ -40,7 +40,7 @@ static void count_service(struct txn *txn, const char *name, struct counts *out)
         table_service_by_name(txn, cluster->seq, name, &service) == 0) {
         struct counting counting = {out, service->primary_deployment_seq};
 
-        out->is_there = service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE;
+        out->exists = service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE;
         out->desired = service->desired_count;
         out->is_steady = service->steady;
         must_succeed(table_deployments(txn, service->seq, count_deployment, &counting));
@@ -51,8 +51,8 @@ static void count_service(struct txn *txn, const char *name, struct counts *out)
         state__cluster__free_unpacked(cluster, NULL);
 }
 
-/* The leader's tables, or nothing. */
-static struct txn *look(struct script *script)
+/* Open a read transaction on the leader's tables, or return NULL. */
+static struct txn *read_leader_tables(struct script *script)
 {
     struct sim_manager *leader = world_leader(script->world);
     struct txn *txn = NULL;
@@ -64,7 +64,7 @@ static struct txn *look(struct script *script)
 
 static struct counts counts_of(struct script *script, const char *name)
 {
-    scope(txn_abort) struct txn *txn = look(script);
+    scope(txn_abort) struct txn *txn = read_leader_tables(script);
     struct counts counts = {0};
 
     if (txn)
@@ -76,14 +76,14 @@ static struct counts counts_of(struct script *script, const char *name)
 
 static bool task_is(struct script *script, const char *name, const char *state)
 {
-    scope(txn_abort) struct txn *txn = look(script);
+    scope(txn_abort) struct txn *txn = read_leader_tables(script);
     const char *id = transcript_task(&script->transcript, name);
     State__TaskStatus *status = NULL;
     State__TaskState wanted = !strcmp(state, "running")  ? STATE__TASK_STATE__TASK_RUNNING
                               : !strcmp(state, "drains") ? STATE__TASK_STATE__TASK_DEACTIVATING
                                                          : STATE__TASK_STATE__TASK_STOPPED;
     uint64_t seq;
-    bool is_so;
+    bool matches;
 
     if (!id) {
         script_fail(script, "%s: no such task was shown", name);
@@ -91,9 +91,9 @@ static bool task_is(struct script *script, const char *name, const char *state)
     }
     if (!txn || table_task_seq(txn, id, &seq) != 0 || table_task_status(txn, seq, &status) != 0)
         return false;
-    is_so = status->state == wanted;
+    matches = status->state == wanted;
     state__task_status__free_unpacked(status, NULL);
-    return is_so;
+    return matches;
 }
 
 /* ---- a manager */
@@ -111,7 +111,7 @@ static uint64_t term_of(const struct script *script)
     return term;
 }
 
-static bool is_level(struct script *script, const struct core_status *status)
+static bool is_caught_up(struct script *script, const struct core_status *status)
 {
     struct core_status leading;
     struct sim_manager *leader = world_leader(script->world);
@@ -143,7 +143,7 @@ static bool manager_is(struct script *script, const char *name, const char *how)
     if (!strcmp(how, "elected"))
         return status.leader == status.id;
     if (!strcmp(how, "level"))
-        return is_level(script, &status);
+        return is_caught_up(script, &status);
     if (strcmp(how, "up") != 0)
         script_fail(script, "a manager cannot be %s", how);
     return true;
@@ -161,7 +161,7 @@ static bool managers_are(struct script *script, const char *how)
     return true;
 }
 
-/* "m5 term 3": it is in this one, or in a later one. */
+/* "m5 term 3": the manager is in this term or a later one. */
 static bool has_term(struct script *script, const char *name, const char *term)
 {
     size_t index = script_manager(script, name);
@@ -192,7 +192,7 @@ static bool worker_is(struct script *script, struct sim_worker *worker, const ch
     return false;
 }
 
-/* ---- the words */
+/* ---- parsing conditions */
 
 static bool service_is(struct script *script, const struct statement *statement, size_t at,
                        size_t *out_end)
@@ -202,11 +202,11 @@ static bool service_is(struct script *script, const struct statement *statement,
 
     *out_end = at + 2;
     if (!strcmp(how, "steady"))
-        return counts.is_there && counts.is_steady;
+        return counts.exists && counts.is_steady;
     if (!strcmp(how, "deployed"))
-        return counts.is_there && counts.older == 0 && counts.running == counts.desired;
+        return counts.exists && counts.older == 0 && counts.running == counts.desired;
     if (!strcmp(how, "gone"))
-        return !counts.is_there && counts.running == 0;
+        return !counts.exists && counts.running == 0;
     if (strcmp(how, "running") != 0 || !statement->words[at + 2]) {
         script_fail(script, "nothing can be %s", how);
         return false;
@@ -225,7 +225,7 @@ static bool number_is(struct script *script, const char *what, uint64_t number)
     return script->lost == number;
 }
 
-static bool is_number_of(const char *word)
+static bool is_counter_name(const char *word)
 {
     return !strcmp(word, "workers") || !strcmp(word, "starts") || !strcmp(word, "lost");
 }
@@ -263,7 +263,7 @@ bool script_holds(struct script *script, const struct statement *statement, size
     *out_end = at + 2;
     if (!strcmp(word, "new") && !strcmp(next, "leader"))
         return leader_is_new(script);
-    if (is_number_of(word))
+    if (is_counter_name(word))
         return number_is(script, word, script_number(script, next));
     if (!strcmp(word, "balancers"))
         return *script->world->group != '\0';

@@ -1,7 +1,7 @@
 /*
- * What the parts of the script share: script.c reads statements and lets time pass,
- * script_setup.c says what the cluster is, script_orders.c what is done to it, script_client.c what
- * clients ask, script_conditions.c what may be waited for.
+ * Shared by the parts of the script interpreter: script.c parses statements and advances time,
+ * script_setup.c configures the cluster, script_orders.c runs faults and operator actions,
+ * script_client.c sends client requests, and script_conditions.c evaluates conditions.
  */
 #pragma once
 
@@ -12,71 +12,72 @@
 enum {
     WORDS_MAX = 24,
     STATEMENT_CHARS = 240,
-    MADE_MAX = 16,
+    CREATED_MAX = 16,
 };
 
-/* One statement, in words. */
+/* One statement, split into words. */
 struct statement {
-    char text[STATEMENT_CHARS]; /* With each word ended. */
+    char text[STATEMENT_CHARS]; /* Each word is NUL-terminated. */
     char shown[STATEMENT_CHARS];
-    const char *words[WORDS_MAX + 1]; /* NULL behind the last one. */
+    const char *words[WORDS_MAX + 1]; /* NULL-terminated. */
     size_t count;
 };
 
 struct script {
     struct sim_plan plan;
-    struct world *world; /* NULL: time has not begun. */
+    struct world *world; /* NULL until the clock starts. */
     const char *dir;
     struct transcript transcript;
-    char failure[SCRIPT_FAILURE_CHARS]; /* "": none. */
-    unsigned line;                      /* Of the statement that is being carried out. */
+    char failure[SCRIPT_FAILURE_CHARS]; /* Empty if there is no failure. */
+    unsigned line;                      /* Line of the current statement. */
 
-    /* Of the client that is given orders. */
+    /* State of the client that the script controls. */
     struct sim_client_order order;
     char order_text[STATEMENT_CHARS];
     bool is_waiting;
     uint64_t marks;
-    struct fact_id made[MADE_MAX]; /* Tasks of its last answer. */
-    size_t made_count;
+    struct fact_id created[CREATED_MAX]; /* Tasks created by its last call. */
+    size_t created_count;
 
-    uint64_t lost;   /* Calls without an answer that says what became of them. */
-    uint64_t starts; /* Of tasks. */
-    uint64_t term;   /* The highest one at the last order. */
-    size_t old;      /* Whoever led when `leader` was last meant. */
+    uint64_t lost;   /* Calls that got no response confirming their outcome. */
+    uint64_t starts; /* Number of task starts. */
+    uint64_t term;   /* The highest term at the time of the last action. */
+    size_t old;      /* The manager that `leader` last referred to. */
     bool is_hindered;
 };
 
-/* The first failure stands. */
+/* Record a failure. Only the first is kept. */
 void script_fail(struct script *script, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Time begins, if it has not. */
+/* Create the world and start the clock, unless already done. */
 void script_begin(struct script *script);
 
-/* Let time pass, until then or until a checker has found something. */
-void script_pass(struct script *script, uint64_t until_us);
+/* Advance time to until_us, or until a checker finds a violation. */
+void script_advance(struct script *script, uint64_t until_us);
 
-/* What a word says, or a failure. */
+/* Parse a word, or fail the script. */
 uint64_t script_number(struct script *script, const char *word);
 uint64_t script_duration_us(struct script *script, const char *word); /* "300ms", "20s". */
 
-/* A manager: m1, leader (who is `old` from then on), old, follower. SIZE_MAX, and a failure, if
- * there is none. */
+/* Resolve a manager name: m1, leader (which also sets `old`), old or follower. If there is no such
+ * manager, fail the script and return SIZE_MAX. */
 size_t script_manager(struct script *script, const char *word);
 bool script_is_manager(const char *word);
-struct sim_worker *script_worker(struct script *script, const char *word); /* Or NULL. */
+/* NULL if there is no such worker. */
+struct sim_worker *script_worker(struct script *script, const char *word);
 
-/* Each takes a statement if it is one of its own: false, it is not. */
+/* Each runs the statement if it recognizes it, and returns false otherwise. */
 bool script_setup(struct script *script, const struct statement *statement);
 bool script_order(struct script *script, const struct statement *statement);
 bool script_client(struct script *script, const struct statement *statement);
 
-/* Is it so? From words[at] on; *out_end is behind what was read. */
+/* Evaluate the condition that starts at words[at]. *out_end is the index after its last word. */
 bool script_holds(struct script *script, const struct statement *statement, size_t at,
                   size_t *out_end);
 
-/* `new leader` is one of a later term than any now: at each order. */
+/* Record the highest current term; `new leader` needs a later one. Called at each action. */
 void script_note_term(struct script *script);
 
-/* Of the client: an answer has come since. Shows it. */
-void script_look_for_answer(struct script *script);
+/* If the client has received its response, add it to the transcript. */
+void script_poll_response(struct script *script);

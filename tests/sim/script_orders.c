@@ -1,5 +1,6 @@
 /*
- * What is done to the cluster: faults in the lab's words, and the operator's orders about managers.
+ * Statements that act on the cluster: faults, named as in the lab, and operator actions on
+ * managers.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,12 +10,12 @@
 
 enum {
     DEAD_BY_NEXT_COMMIT_US = 1100 * SIM_MS,
-    SPARED_CHANGES = 1000, /* Before a disk that is nearly full is full. */
+    SPARED_CHANGES = 1000, /* Changes that a nearly full disk still accepts. */
 };
 
-/* ---- who is meant */
+/* ---- targets */
 
-/* What a target means: "m1", "w2", "zone:a", "all", "leader", ... */
+/* The nodes that a target names: "m1", "w2", "zone:a", "all", "leader", ... */
 struct targets {
     size_t managers[PLAN_MANAGERS];
     size_t manager_count;
@@ -79,15 +80,16 @@ static struct sim_manager *manager_at(struct script *script, size_t index)
     return script->world->managers[index];
 }
 
-/* From here on workers may have good reasons not to be heard. */
-static void hinder(struct script *script, bool is_so)
+/* Tell the checkers whether workers may be legitimately unreachable from now on. */
+static void hinder(struct script *script, bool hindered)
 {
-    if (script->is_hindered == is_so)
+    if (script->is_hindered == hindered)
         return;
-    script->is_hindered = is_so;
+    script->is_hindered = hindered;
     for (uint32_t i = 0; i < script->world->plan.workers; i++)
-        world_tell(script->world,
-                   &(struct fact){.kind = is_so ? FACT_HINDERED : FACT_FREE, .node = i + 1});
+        world_report_fact(
+            script->world,
+            &(struct fact){.kind = hindered ? FACT_HINDERED : FACT_FREE, .node = i + 1});
 }
 
 /* ---- processes */
@@ -155,7 +157,7 @@ static void continue_targets(struct script *script, const struct statement *stat
         sim_worker_resume(targets.workers[i]);
 }
 
-/* The power goes, of everything that is meant. */
+/* Cut the power of all targets. */
 static void power_off(struct script *script, const struct targets *targets)
 {
     hinder(script, true);
@@ -191,12 +193,13 @@ static void restore_zone(struct script *script, const struct statement *statemen
         sim_worker_start(targets.workers[i]);
 }
 
-/* Of one manager, or of all. */
+/* The entry is fatal to one manager, or to all. */
 static void plant_fatal_entry(struct script *script, const struct statement *statement)
 {
     struct targets targets = targets_of(script, statement->words[1]);
 
-    world_plant(script->world, targets.manager_count == 1 ? (uint32_t)targets.managers[0] + 1 : 0);
+    world_add_fatal_entry(script->world,
+                          targets.manager_count == 1 ? (uint32_t)targets.managers[0] + 1 : 0);
 }
 
 static void exit_task(struct script *script, const struct statement *statement)
@@ -209,7 +212,8 @@ static void exit_task(struct script *script, const struct statement *statement)
     script_fail(script, "%s runs nowhere", statement->words[1]);
 }
 
-/* "sicken t1|tasks", "cure", "hush", "speak": what the nodes of load balancers find, and say. */
+/* "sicken t1|tasks", "cure", "hush", "speak": control the health that load balancer nodes detect,
+ * and whether they report it. */
 static void balance(struct script *script, const struct statement *statement)
 {
     struct balance *balance = script->world->balance;
@@ -220,16 +224,16 @@ static void balance(struct script *script, const struct statement *statement)
     if (!balance)
         script_fail(script, "%s: there are no load balancers", word);
     else if (!strcmp(word, "sicken"))
-        balance_sicken(balance, id && fact_id_parse(id, &parsed) ? &parsed : NULL);
+        balance_set_unhealthy(balance, id && fact_id_parse(id, &parsed) ? &parsed : NULL);
     else if (!strcmp(word, "cure"))
-        balance_cure(balance);
+        balance_set_healthy(balance);
     else
-        balance_hush(balance, !strcmp(word, "hush"));
+        balance_set_silent(balance, !strcmp(word, "hush"));
 }
 
 /* ---- links */
 
-/* "cut A B [one-way]": without B everybody else. */
+/* "cut A B [one-way]": B defaults to all other hosts. */
 static void cut(struct script *script, const struct statement *statement)
 {
     bool is_one_way = !strcmp(statement->words[statement->count - 1], "one-way");
@@ -257,7 +261,7 @@ static void heal(struct script *script, const struct statement *statement)
     net_heal_all(script->world->net);
 }
 
-/* "delay A DURATION": 0ms ends it. */
+/* "delay A DURATION": 0ms removes the delay. */
 static void delay(struct script *script, const struct statement *statement)
 {
     struct targets targets = targets_of(script, statement->words[1]);
@@ -357,7 +361,7 @@ static void operate(struct script *script, const struct statement *statement)
             script_fail(script, "nobody leads who could %s", actions[i].word);
 }
 
-/* "upgrade m1": it goes on with the next program. */
+/* "upgrade m1": the manager continues with the next version of the program. */
 static void upgrade(struct script *script, const struct statement *statement)
 {
     struct targets targets = targets_of(script, statement->words[1]);
@@ -366,34 +370,34 @@ static void upgrade(struct script *script, const struct statement *statement)
         sim_manager_upgrade(manager_at(script, targets.managers[i]), any_host(script->world));
 }
 
-/* ---- the end */
+/* ---- final phase */
 
-/* "quiet DURATION": everything is mended, and must come right. */
+/* "quiet DURATION": repair all faults; the cluster must then recover. */
 static void quiet(struct script *script, const struct statement *statement)
 {
     struct world *world = script->world;
     uint64_t us = script_duration_us(script, statement->words[1]);
 
     world_calm(world);
-    script_pass(script, world->sim.now_us + CLIENTS_CALM_US);
+    script_advance(script, world->sim.now_us + CLIENTS_CALM_US);
     hinder(script, false);
     world_quiet(world);
-    script_pass(script, world->sim.now_us + us);
+    script_advance(script, world->sim.now_us + us);
 }
 
 static void calm(struct script *script, const struct statement *statement)
 {
     (void)statement;
     world_calm(script->world);
-    script_pass(script, script->world->sim.now_us + CLIENTS_CALM_US);
+    script_advance(script, script->world->sim.now_us + CLIENTS_CALM_US);
 }
 
-/* ---- the table */
+/* ---- statement table */
 
 static const struct {
     const char *word;
-    size_t least, most;
-    void (*take)(struct script *script, const struct statement *statement);
+    size_t min_words, max_words;
+    void (*run)(struct script *script, const struct statement *statement);
 } orders[] = {
     {"kill", 2, 4, kill_targets},
     {"start", 2, 2, start_targets},
@@ -424,8 +428,8 @@ static const struct {
     {"calm", 1, 1, calm},
 };
 
-/* "kill leader (m2)": who is meant by a word that is not a name. */
-static void say_order(struct script *script, const struct statement *statement)
+/* Add the statement to the transcript with any alias resolved: "kill leader (m2)". */
+static void record_statement(struct script *script, const struct statement *statement)
 {
     const char *word = statement->count > 1 ? statement->words[1] : "";
     size_t index = SIZE_MAX;
@@ -433,9 +437,9 @@ static void say_order(struct script *script, const struct statement *statement)
     if (!strcmp(word, "leader") || !strcmp(word, "old") || !strcmp(word, "follower"))
         index = script_manager(script, word);
     if (index == SIZE_MAX)
-        transcript_say(&script->transcript, "-- %s", statement->shown);
+        transcript_add_line(&script->transcript, "-- %s", statement->shown);
     else
-        transcript_say(&script->transcript, "-- %s (m%zu)", statement->shown, index + 1);
+        transcript_add_line(&script->transcript, "-- %s (m%zu)", statement->shown, index + 1);
 }
 
 bool script_order(struct script *script, const struct statement *statement)
@@ -443,14 +447,14 @@ bool script_order(struct script *script, const struct statement *statement)
     for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
         if (strcmp(orders[i].word, statement->words[0]) != 0)
             continue;
-        if (statement->count < orders[i].least || statement->count > orders[i].most) {
+        if (statement->count < orders[i].min_words || statement->count > orders[i].max_words) {
             script_fail(script, "%s: too few words, or too many", statement->words[0]);
             return true;
         }
-        say_order(script, statement);
+        record_statement(script, statement);
         script_note_term(script);
         if (!*script->failure)
-            orders[i].take(script, statement);
+            orders[i].run(script, statement);
         return true;
     }
     return false;

@@ -3,20 +3,20 @@
 
 #include "tests/sim/script_inner.h"
 
-/* ---- who there is */
+/* ---- nodes */
 
-/* "3 in a b c": how many, and each one's zone; those given are repeated. */
-static size_t take_count(struct script *script, const struct statement *statement, uint8_t *zones,
-                         size_t most)
+/* Parse "3 in a b c": the count and each node's zone. The given zones repeat cyclically. */
+static size_t parse_count(struct script *script, const struct statement *statement, uint8_t *zones,
+                          size_t max_count)
 {
     size_t count = (size_t)script_number(script, statement->words[1]);
     size_t given = statement->count > 3 ? statement->count - 3 : 0;
 
-    if (count == 0 || count > most || (statement->count > 2 && !given)) {
+    if (count == 0 || count > max_count || (statement->count > 2 && !given)) {
         script_fail(script, "%s: how many, and where", statement->words[0]);
         return 1;
     }
-    for (size_t i = 0; i < most; i++)
+    for (size_t i = 0; i < max_count; i++)
         zones[i] = given ? (uint8_t)(statement->words[3 + i % given][0] - 'a') : (uint8_t)(i % 3);
     for (size_t i = 0; i < given; i++)
         if (zones[i] >= PLAN_ZONES)
@@ -27,15 +27,15 @@ static size_t take_count(struct script *script, const struct statement *statemen
 static void set_managers(struct script *script, const struct statement *statement)
 {
     script->plan.managers =
-        take_count(script, statement, script->plan.manager_zones, PLAN_MANAGERS);
+        parse_count(script, statement, script->plan.manager_zones, PLAN_MANAGERS);
 }
 
 static void set_workers(struct script *script, const struct statement *statement)
 {
-    script->plan.workers = take_count(script, statement, script->plan.worker_zones, PLAN_WORKERS);
+    script->plan.workers = parse_count(script, statement, script->plan.worker_zones, PLAN_WORKERS);
 }
 
-/* Beside the one that is given orders. */
+/* The count excludes the client that the script controls. */
 static void set_clients(struct script *script, const struct statement *statement)
 {
     script->plan.clients = 1 + (size_t)script_number(script, statement->words[1]);
@@ -65,7 +65,7 @@ static void hide(struct script *script, const struct statement *statement)
 
 enum unit { NUMBER, MS, US, PPM };
 
-/* What is of `plan`; the lower ones may be set at any time. */
+/* Settable fields of `plan`. Those with any_time may also be set after the clock starts. */
 static const struct {
     const char *name;
     size_t offset, size;
@@ -135,12 +135,12 @@ static void set(struct script *script, const struct statement *statement)
     script_fail(script, "there is no such setting: %s", statement->words[1]);
 }
 
-/* ---- the table */
+/* ---- statement table */
 
 static const struct {
     const char *word;
-    size_t least, most;
-    void (*take)(struct script *script, const struct statement *statement);
+    size_t min_words, max_words;
+    void (*run)(struct script *script, const struct statement *statement);
     bool any_time;
 } statements[] = {
     {"managers", 2, WORDS_MAX, set_managers, false},
@@ -157,12 +157,13 @@ bool script_setup(struct script *script, const struct statement *statement)
     for (size_t i = 0; i < sizeof statements / sizeof *statements; i++) {
         if (strcmp(statements[i].word, statement->words[0]) != 0)
             continue;
-        if (statement->count < statements[i].least || statement->count > statements[i].most)
+        if (statement->count < statements[i].min_words ||
+            statement->count > statements[i].max_words)
             script_fail(script, "%s: too few words, or too many", statement->words[0]);
         else if (script->world && !statements[i].any_time)
             script_fail(script, "%s is said before time begins", statement->words[0]);
         else
-            statements[i].take(script, statement);
+            statements[i].run(script, statement);
         return true;
     }
     return false;

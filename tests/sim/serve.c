@@ -6,57 +6,57 @@
 #include "proto/base/must.h"
 #include "server/api/operation.h"
 
-/* A connection that somebody has dialled. Calls on it may outlive it. */
-struct visitor {
+/* An incoming connection. Its calls may outlive it. */
+struct connection {
     struct list link;
     struct serve *serve;
-    struct pipe *pipe; /* NULL: hung up. */
+    struct pipe *pipe; /* NULL once disconnected. */
     enum net_port port;
     size_t calls;
 };
 
 struct served_call {
     struct call call;
-    struct visitor *visitor;
-    struct ask *ask;
+    struct connection *connection;
+    struct sim_request *request;
     uint64_t number;
     uint64_t seen;
 };
 
 struct served_rpc {
     struct rpc rpc;
-    struct visitor *visitor;
+    struct connection *connection;
     uint64_t number;
 };
 
 struct serve {
     struct serve_config config;
-    struct list visitors;
+    struct list connections;
     bool stopped;
 };
 
-/* ---- what travels */
+/* ---- messages */
 
-void ask_free(void *context)
+void sim_request_free(void *context)
 {
-    struct ask *ask = context;
+    struct sim_request *request = context;
 
-    if (!ask)
+    if (!request)
         return;
-    if (ask->request)
-        protobuf_c_message_free_unpacked(ask->request, NULL);
-    free(ask);
+    if (request->request)
+        protobuf_c_message_free_unpacked(request->request, NULL);
+    free(request);
 }
 
-void answer_free(void *context)
+void sim_response_free(void *context)
 {
-    struct answer *answer = context;
+    struct sim_response *response = context;
 
-    if (!answer)
+    if (!response)
         return;
-    if (answer->result)
-        command__command_result__free_unpacked(answer->result, NULL);
-    free(answer);
+    if (response->result)
+        command__command_result__free_unpacked(response->result, NULL);
+    free(response);
 }
 
 static void parcel_message_free(void *message)
@@ -64,36 +64,36 @@ static void parcel_message_free(void *message)
     protobuf_c_message_free_unpacked(message, NULL);
 }
 
-/* ---- visitors */
+/* ---- connections */
 
-static void visitor_free_if_done(struct visitor *visitor)
+static void connection_free_if_done(struct connection *connection)
 {
-    if (visitor->pipe || visitor->calls > 0)
+    if (connection->pipe || connection->calls > 0)
         return;
-    list_remove(&visitor->link);
-    free(visitor);
+    list_remove(&connection->link);
+    free(connection);
 }
 
-static void answer_visitor(struct visitor *visitor, struct parcel *parcel)
+static void send_response(struct connection *connection, struct parcel *parcel)
 {
-    struct serve *serve = visitor->serve;
+    struct serve *serve = connection->serve;
 
-    visitor->calls--;
+    connection->calls--;
     parcel->after_us = *serve->config.after_us;
-    if (visitor->pipe && !serve->stopped)
-        pipe_send(visitor->pipe, parcel);
+    if (connection->pipe && !serve->stopped)
+        pipe_send(connection->pipe, parcel);
     else if (parcel->message)
         parcel->message_free(parcel->message);
-    visitor_free_if_done(visitor);
+    connection_free_if_done(connection);
 }
 
-static void visitor_ended(void *context, enum net_reason reason)
+static void connection_ended(void *context, enum net_reason reason)
 {
-    struct visitor *visitor = context;
+    struct connection *connection = context;
 
     (void)reason;
-    visitor->pipe = NULL;
-    visitor_free_if_done(visitor);
+    connection->pipe = NULL;
+    connection_free_if_done(connection);
 }
 
 /* ---- the API */
@@ -102,53 +102,54 @@ static void collect(struct call *call, const Command__CommandResult *result, str
 {
     struct served_call *served = list_entry(call, struct served_call, call);
 
-    served->seen = served->ask->look(served->ask, result, txn);
+    served->seen = served->request->extract(served->request, result, txn);
 }
 
-static void look_at_read(struct served_call *served)
+static void extract_read_value(struct served_call *served)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
-    if (env_read(served->visitor->serve->config.env, &txn) == 0)
-        served->seen = served->ask->look(served->ask, NULL, txn);
+    if (env_read(served->connection->serve->config.env, &txn) == 0)
+        served->seen = served->request->extract(served->request, NULL, txn);
 }
 
 static void call_done(struct call *call)
 {
     struct served_call *served = list_entry(call, struct served_call, call);
-    struct answer *answer = mem_new(struct answer);
+    struct sim_response *response = mem_new(struct sim_response);
     bool is_read = !call->write && (call->outcome == CALL_DONE || call->outcome == CALL_STALE);
 
-    if (is_read && served->ask->look && !served->visitor->serve->stopped)
-        look_at_read(served);
-    *answer = (struct answer){.outcome = call->outcome,
-                              .result = call->result,
-                              .index = call->index,
-                              .seen = served->seen};
-    answer_visitor(
-        served->visitor,
-        &(struct parcel){.number = served->number, .message = answer, .message_free = answer_free});
-    ask_free(served->ask);
+    if (is_read && served->request->extract && !served->connection->serve->stopped)
+        extract_read_value(served);
+    *response = (struct sim_response){.outcome = call->outcome,
+                                      .result = call->result,
+                                      .index = call->index,
+                                      .seen = served->seen};
+    send_response(served->connection, &(struct parcel){.number = served->number,
+                                                       .message = response,
+                                                       .message_free = sim_response_free});
+    sim_request_free(served->request);
     free(served);
 }
 
-static void take_call(struct visitor *visitor, struct packet *packet)
+static void handle_call(struct connection *connection, struct packet *packet)
 {
     struct served_call *served = mem_new(struct served_call);
-    struct ask *ask = steal(packet->message);
+    struct sim_request *request = steal(packet->message);
 
-    served->visitor = visitor;
+    served->connection = connection;
     served->number = packet->number;
-    served->ask = ask;
-    served->call.operation = ask->operation ? ask->operation : operation_named(ask->action);
-    served->call.write = ask->write;
-    served->call.stale = ask->stale;
-    served->call.request = ask->request;
+    served->request = request;
+    served->call.operation =
+        request->operation ? request->operation : operation_named(request->action);
+    served->call.write = request->write;
+    served->call.stale = request->stale;
+    served->call.request = request->request;
     served->call.done = call_done;
-    if (ask->write && ask->look)
+    if (request->write && request->extract)
         served->call.collect = collect;
-    visitor->calls++;
-    core_submit(visitor->serve->config.core, &served->call);
+    connection->calls++;
+    core_submit(connection->serve->config.core, &served->call);
 }
 
 /* ---- workers */
@@ -161,47 +162,47 @@ static void rpc_done(struct rpc *rpc)
                             .message = rpc->response,
                             .message_free = parcel_message_free};
 
-    answer_visitor(served->visitor, &parcel);
+    send_response(served->connection, &parcel);
     protobuf_c_message_free_unpacked(rpc->request, NULL);
     free(served);
 }
 
-static void take_rpc(struct visitor *visitor, struct packet *packet)
+static void handle_rpc(struct connection *connection, struct packet *packet)
 {
     struct served_rpc *served = mem_new(struct served_rpc);
 
-    served->visitor = visitor;
+    served->connection = connection;
     served->number = packet->number;
     served->rpc.kind = (enum rpc_kind)packet->kind;
     served->rpc.request = steal(packet->message);
     served->rpc.done = rpc_done;
-    visitor->calls++;
-    core_rpc(visitor->serve->config.core, &served->rpc);
+    connection->calls++;
+    core_rpc(connection->serve->config.core, &served->rpc);
 }
 
-static void visitor_received(void *context, struct packet *packet)
+static void connection_received(void *context, struct packet *packet)
 {
-    struct visitor *visitor = context;
+    struct connection *connection = context;
 
     must(packet->message);
-    if (visitor->port == NET_API)
-        take_call(visitor, packet);
+    if (connection->port == NET_API)
+        handle_call(connection, packet);
     else
-        take_rpc(visitor, packet);
+        handle_rpc(connection, packet);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 void serve_accept(struct serve *serve, struct pipe *pipe, enum net_port port)
 {
-    struct visitor *visitor = mem_new(struct visitor);
+    struct connection *connection = mem_new(struct connection);
     struct pipe_owner owner = {
-        .received = visitor_received, .ended = visitor_ended, .context = visitor};
+        .received = connection_received, .ended = connection_ended, .context = connection};
 
-    visitor->serve = serve;
-    visitor->pipe = pipe;
-    visitor->port = port;
-    list_append(&serve->visitors, &visitor->link);
+    connection->serve = serve;
+    connection->pipe = pipe;
+    connection->port = port;
+    list_append(&serve->connections, &connection->link);
     pipe_own(pipe, &owner);
 }
 
@@ -210,18 +211,18 @@ struct serve *serve_new(const struct serve_config *config)
     struct serve *serve = mem_new(struct serve);
 
     serve->config = *config;
-    list_init(&serve->visitors);
+    list_init(&serve->connections);
     return serve;
 }
 
 void serve_stop(struct serve *serve)
 {
     serve->stopped = true;
-    list_each (link, &serve->visitors) {
-        struct visitor *visitor = list_entry(link, struct visitor, link);
+    list_each (link, &serve->connections) {
+        struct connection *connection = list_entry(link, struct connection, link);
 
-        visitor->pipe = NULL;
-        visitor_free_if_done(visitor);
+        connection->pipe = NULL;
+        connection_free_if_done(connection);
     }
 }
 
@@ -229,6 +230,6 @@ void serve_free(struct serve *serve)
 {
     if (!serve)
         return;
-    must(list_is_empty(&serve->visitors));
+    must(list_is_empty(&serve->connections));
     free(serve);
 }

@@ -1,9 +1,9 @@
 /*
- * What a simulated manager does for others: workers' calls and API calls, each over a connection,
- * given to the core as the threads of a real manager would give them.
+ * The server side of a simulated manager. It receives worker RPCs and API calls over connections
+ * and passes them to the core, as the threads of a real manager would.
  *
- * A request and its answer travel by reference. Whoever hangs up hears nothing any more; the core
- * carries on all the same.
+ * Requests and responses are passed by reference. A caller that disconnects gets no response, but
+ * the core still completes the call.
  */
 #pragma once
 
@@ -12,48 +12,50 @@
 
 /* ---- the API */
 
-/* What a client asks. Belongs to the packet, and then to the manager. */
-struct ask {
+/* A client's request. Owned by the packet, and then by the manager. */
+struct sim_request {
     const char *action;                /* Static. */
-    const struct operation *operation; /* NULL: that of the action. Static, too. */
+    const struct operation *operation; /* Static. If NULL, it is looked up from `action`. */
     bool write, stale;
     ProtobufCMessage *request; /* NULL for reads. */
 
-    /* On the manager, when the core has answered well: what the client wants to know, from a read
-     * transaction (reads) or the core's own (writes; result is set). The client's own function and
-     * values: it knows nothing of this manager. */
-    uint64_t (*look)(const struct ask *ask, const Command__CommandResult *result, struct txn *txn);
+    /* Extract the value that the client wants. Runs on the manager after the core has answered
+     * successfully, in a read transaction (reads) or the core's transaction (writes, with `result`
+     * set). The function and its inputs come from the client and know nothing about this
+     * manager. */
+    uint64_t (*extract)(const struct sim_request *sim_request, const Command__CommandResult *result,
+                        struct txn *txn);
     uint64_t about;
     char name[40];
 };
 
-struct answer {
+struct sim_response {
     enum call_outcome outcome;
     Command__CommandResult *result; /* May be NULL. */
-    uint64_t index;                 /* Of the log, that it rests on. */
-    uint64_t seen;                  /* What look said. */
+    uint64_t index;                 /* The log index that the response is based on. */
+    uint64_t seen;                  /* The result of the request's extract callback. */
 };
 
-void ask_free(void *ask);
-void answer_free(void *answer);
+void sim_request_free(void *sim_request);
+void sim_response_free(void *sim_response);
 
-/* ---- of a manager */
+/* ---- the manager's server */
 
 struct serve;
 
 struct serve_config {
-    struct core *core; /* Until serve_stop. */
+    struct core *core; /* Valid until serve_stop. */
     struct env *env;
-    uint64_t *after_us; /* How far the turn has come: answers leave then. Borrowed. */
+    uint64_t *after_us; /* Time elapsed in the current turn, which delays responses. Borrowed. */
 };
 
 struct serve *serve_new(const struct serve_config *config);
 
-/* The process ends: net_stop, this, core_free, serve_free. */
+/* When the process stops, call net_stop, serve_stop, core_free and serve_free, in that order. */
 void serve_stop(struct serve *serve);
 void serve_free(struct serve *serve);
 
-/* Somebody has dialled. Packets: to NET_RPC kind is enum rpc_kind and the message the request, to
- * NET_API the message is a struct ask; answers have the number of what they answer, and carry the
- * response or a struct answer. */
+/* Accept a connection. On NET_RPC, a packet's kind is an enum rpc_kind and its message is the
+ * request. On NET_API, the message is a struct sim_request. A reply has the number of its request
+ * and carries the RPC response or a struct sim_response. */
 void serve_accept(struct serve *serve, struct pipe *pipe, enum net_port port);

@@ -3,14 +3,14 @@
 #include <string.h>
 
 struct shrink {
-    struct trial_config config; /* Its `less` is the smallest so far. */
+    struct trial_config config; /* Its `reduction` is the smallest failing one so far. */
     const char *finding;
     struct trial *last;
     unsigned tries;
 };
 
-/* Does this still fail? Then it is the smallest. */
-static bool try(struct shrink *shrink, const struct swarm_less *less)
+/* Run a trial with this reduction. If it still fails, save it as the smallest and return true. */
+static bool try(struct shrink *shrink, const struct swarm_reduction *reduction)
 {
     struct trial_config config = shrink->config;
     struct trial trial;
@@ -18,84 +18,85 @@ static bool try(struct shrink *shrink, const struct swarm_less *less)
     if (shrink->tries == 0 || trial_is_stopped())
         return false;
     shrink->tries--;
-    config.less = *less;
+    config.reduction = *reduction;
     trial_run(&config, &trial);
     if (strcmp(trial.finding, shrink->finding) != 0)
         return false;
-    shrink->config.less = *less;
+    shrink->config.reduction = *reduction;
     *shrink->last = trial;
     return true;
 }
 
-/* Nothing after it was found can matter, unless it is a bound that was missed. */
+/* Shorten the run. Nothing after the violation can matter, unless it is a missed deadline. */
 static void end_sooner(struct shrink *shrink)
 {
-    struct swarm_less less = shrink->config.less;
+    struct swarm_reduction reduction = shrink->config.reduction;
     uint64_t at_us = shrink->last->at_us;
 
     if (at_us == 0)
         return;
-    less.noise_us = at_us + SIM_S;
-    try(shrink, &less);
-    for (unsigned i = 0; i < 4; i++) { /* Liveness: the quiet may begin sooner. */
-        less = shrink->config.less;
-        less.noise_us = (less.noise_us ? less.noise_us : at_us) / 2;
-        if (less.noise_us < 20 * SIM_S || !try(shrink, &less))
+    reduction.noise_us = at_us + SIM_S;
+    try(shrink, &reduction);
+    /* For liveness violations, start the quiet period earlier. */
+    for (unsigned i = 0; i < 4; i++) {
+        reduction = shrink->config.reduction;
+        reduction.noise_us = (reduction.noise_us ? reduction.noise_us : at_us) / 2;
+        if (reduction.noise_us < 20 * SIM_S || !try(shrink, &reduction))
             return;
     }
 }
 
-/* Delta debugging: leave out halves, quarters, and at last one fault at a time. */
+/* Delta debugging: omit halves, then quarters, and finally one fault at a time. */
 static void fewer_faults(struct shrink *shrink, size_t count)
 {
-    struct swarm_less less = shrink->config.less;
+    struct swarm_reduction reduction = shrink->config.reduction;
 
-    if (!less.chosen) {
-        less.chosen = true;
+    if (!reduction.chosen) {
+        reduction.chosen = true;
         for (size_t i = 0; i < count; i++)
-            less.faults[i] = true;
-        shrink->config.less = less;
+            reduction.faults[i] = true;
+        shrink->config.reduction = reduction;
     }
     for (size_t width = count; width > 0; width /= 2) {
         for (size_t from = 0; from < count; from += width) {
             bool any = false;
 
-            less = shrink->config.less;
+            reduction = shrink->config.reduction;
             for (size_t i = from; i < from + width && i < count; i++) {
-                any = any || less.faults[i];
-                less.faults[i] = false;
+                any = any || reduction.faults[i];
+                reduction.faults[i] = false;
             }
             if (any)
-                try(shrink, &less);
+                try(shrink, &reduction);
         }
     }
 }
 
-static void fewer(struct shrink *shrink, size_t offset, size_t have, size_t least)
+static void fewer(struct shrink *shrink, size_t offset, size_t count, size_t min_count)
 {
-    while (have > least) {
-        struct swarm_less less = shrink->config.less;
-        size_t fewer = have / 2 > least ? have / 2 : least;
+    while (count > min_count) {
+        struct swarm_reduction reduction = shrink->config.reduction;
+        size_t fewer = count / 2 > min_count ? count / 2 : min_count;
 
-        memcpy((char *)&less + offset, &fewer, sizeof fewer);
-        if (!try(shrink, &less))
+        memcpy((char *)&reduction + offset, &fewer, sizeof fewer);
+        if (!try(shrink, &reduction))
             return;
-        have = fewer;
+        count = fewer;
     }
 }
 
-static void calmer(struct shrink *shrink)
+static void reduce_noise(struct shrink *shrink)
 {
     for (unsigned what = 1; what <= CALM_TASKS; what *= 2) {
-        struct swarm_less less = shrink->config.less;
+        struct swarm_reduction reduction = shrink->config.reduction;
 
-        less.calm |= what;
-        try(shrink, &less);
+        reduction.calm |= what;
+        try(shrink, &reduction);
     }
 }
 
 void shrink(const struct trial_config *config, const struct trial *first, unsigned tries,
-            struct swarm_less *out, struct trial *last)
+            struct swarm_reduction *out, struct trial *last)
 {
     static struct sim_plan plan;
     struct shrink shrink = {
@@ -103,14 +104,14 @@ void shrink(const struct trial_config *config, const struct trial *first, unsign
 
     *last = *first;
     shrink.config.trace = shrink.config.facts = NULL;
-    swarm_draw(config->seed, &config->wish, &plan);
+    swarm_draw(config->seed, &config->overrides, &plan);
     end_sooner(&shrink);
-    calmer(&shrink);
+    reduce_noise(&shrink);
     fewer_faults(&shrink, plan.fault_count);
-    fewer(&shrink, offsetof(struct swarm_less, clients), plan.clients, 1);
-    fewer(&shrink, offsetof(struct swarm_less, workers), plan.workers, 1);
-    fewer(&shrink, offsetof(struct swarm_less, managers), plan.managers, 3);
+    fewer(&shrink, offsetof(struct swarm_reduction, clients), plan.clients, 1);
+    fewer(&shrink, offsetof(struct swarm_reduction, workers), plan.workers, 1);
+    fewer(&shrink, offsetof(struct swarm_reduction, managers), plan.managers, 3);
     end_sooner(&shrink);
     fewer_faults(&shrink, plan.fault_count);
-    *out = shrink.config.less;
+    *out = shrink.config.reduction;
 }

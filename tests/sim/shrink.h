@@ -1,11 +1,12 @@
 /*
- * A seed that fails is made smaller: fewer faults, shorter, fewer nodes and clients, less noise on
- * links, as long as the same checker still finds something.
+ * Shrinks a failing seed (fewer faults, nodes and clients, a shorter run, less link noise) as long
+ * as the same checker still finds a violation.
  */
 #pragma once
 
 #include "tests/sim/trial.h"
 
-/* Tries at most so often. *out is what still fails, and `last` what came of it. */
+/* Run at most `tries` trials. *out is the smallest reduction that still fails, and `last` is its
+ * result. */
 void shrink(const struct trial_config *config, const struct trial *first, unsigned tries,
-            struct swarm_less *out, struct trial *last);
+            struct swarm_reduction *out, struct trial *last);

@@ -14,47 +14,47 @@ void sim_init(struct sim *sim, uint64_t seed, FILE *trace)
 void sim_fini(struct sim *sim)
 {
     for (size_t i = 0; i < sim->count; i++)
-        sim->queue[i]->place = 0;
+        sim->queue[i]->position = 0;
     free(sim->queue);
     sim->queue = NULL;
-    sim->count = sim->room = 0;
+    sim->count = sim->capacity = 0;
 }
 
-/* ---- the queue, a binary heap whose elements know where they are */
+/* ---- the queue, a binary heap whose elements store their position */
 
 static bool before(const struct event *a, const struct event *b)
 {
     return a->at_us != b->at_us ? a->at_us < b->at_us : a->order < b->order;
 }
 
-static void put(struct sim *sim, size_t place, struct event *event)
+static void put(struct sim *sim, size_t position, struct event *event)
 {
-    sim->queue[place - 1] = event;
-    event->place = place;
+    sim->queue[position - 1] = event;
+    event->position = position;
 }
 
-static void rise(struct sim *sim, struct event *event)
+static void sift_up(struct sim *sim, struct event *event)
 {
-    size_t place = event->place;
+    size_t position = event->position;
 
-    for (; place > 1 && before(event, sim->queue[place / 2 - 1]); place /= 2)
-        put(sim, place, sim->queue[place / 2 - 1]);
-    put(sim, place, event);
+    for (; position > 1 && before(event, sim->queue[position / 2 - 1]); position /= 2)
+        put(sim, position, sim->queue[position / 2 - 1]);
+    put(sim, position, event);
 }
 
-static void sink(struct sim *sim, struct event *event)
+static void sift_down(struct sim *sim, struct event *event)
 {
-    size_t place = event->place;
+    size_t position = event->position;
 
-    for (size_t child = 2 * place; child <= sim->count; child = 2 * place) {
+    for (size_t child = 2 * position; child <= sim->count; child = 2 * position) {
         if (child < sim->count && before(sim->queue[child], sim->queue[child - 1]))
             child++;
         if (!before(sim->queue[child - 1], event))
             break;
-        put(sim, place, sim->queue[child - 1]);
-        place = child;
+        put(sim, position, sim->queue[child - 1]);
+        position = child;
     }
-    put(sim, place, event);
+    put(sim, position, event);
 }
 
 void sim_unset(struct sim *sim, struct event *event)
@@ -65,11 +65,11 @@ void sim_unset(struct sim *sim, struct event *event)
         return;
     last = sim->queue[--sim->count];
     if (last != event) {
-        put(sim, event->place, last);
-        rise(sim, last);
-        sink(sim, last);
+        put(sim, event->position, last);
+        sift_up(sim, last);
+        sift_down(sim, last);
     }
-    event->place = 0;
+    event->position = 0;
 }
 
 void sim_set(struct sim *sim, struct event *event, uint64_t at_us)
@@ -77,12 +77,12 @@ void sim_set(struct sim *sim, struct event *event, uint64_t at_us)
     sim_unset(sim, event);
     event->at_us = at_us > sim->now_us ? at_us : sim->now_us;
     event->order = ++sim->order;
-    if (sim->count == sim->room) {
-        sim->room = sim->room ? 2 * sim->room : 64;
-        sim->queue = mem_resize(sim->queue, sim->room, sizeof(struct event *));
+    if (sim->count == sim->capacity) {
+        sim->capacity = sim->capacity ? 2 * sim->capacity : 64;
+        sim->queue = mem_resize(sim->queue, sim->capacity, sizeof(struct event *));
     }
     put(sim, ++sim->count, event);
-    rise(sim, event);
+    sift_up(sim, event);
 }
 
 bool sim_step(struct sim *sim, uint64_t until_us)
@@ -102,7 +102,7 @@ bool sim_step(struct sim *sim, uint64_t until_us)
     return true;
 }
 
-/* ---- chance */
+/* ---- randomness */
 
 void sim_stream(const struct sim *sim, enum sim_stream stream, uint64_t node, struct rng *out)
 {
@@ -123,8 +123,8 @@ bool sim_chance(struct rng *rng, uint64_t per_million)
     return rng_below(rng, 1000000) < per_million;
 }
 
-/* The square of an even number is like a delay: often small, seldom large. No floating point, so
- * that every build draws the same. */
+/* The square of a uniform number resembles a delay: often small, rarely large. Avoids floating
+ * point, so that every build draws the same values. */
 uint64_t sim_around(struct rng *rng, uint64_t mean)
 {
     uint64_t x = rng_below(rng, 1001);
@@ -134,7 +134,7 @@ uint64_t sim_around(struct rng *rng, uint64_t mean)
     return mean * x / 1000 * x / 1000 * 3;
 }
 
-/* ---- what happened */
+/* ---- hash and trace */
 
 void sim_mix(struct sim *sim, uint64_t value)
 {

@@ -1,10 +1,10 @@
 /*
- * A simulated world's time and chance: one queue of events, many streams of random numbers, and
- * the trace of what happened.
+ * Time and randomness of a simulated world: one event queue, many random number streams, and the
+ * trace.
  *
- * Nothing else moves the clock, and nothing else is random: the same seed gives the same events in
- * the same order. Each concern, and each node in it, draws from a stream of its own, so that
- * turning one fault off does not shift all others.
+ * Nothing else advances the clock or is random, so the same seed gives the same events in the same
+ * order. Each concern has a separate stream for each node, so turning one fault off does not shift
+ * all the others.
  */
 #pragma once
 
@@ -17,15 +17,15 @@
 #include "proto/base/rng.h"
 
 enum {
-    SIM_MS = 1000, /* Time is in microseconds since the world began. */
+    SIM_MS = 1000, /* Time is in microseconds since the simulation started. */
     SIM_S = 1000000,
 };
 
-/* Something that is going to happen. Part of whatever it happens to. */
+/* A scheduled event, embedded in the object that it concerns. */
 struct event {
     uint64_t at_us;
-    uint64_t order; /* Of two at the same time, the one that was set first. */
-    size_t place;   /* In the queue, counted from 1; 0: it is not set. */
+    uint64_t order;  /* Breaks ties: the event scheduled first fires first. */
+    size_t position; /* Position in the queue, from 1; 0 if not scheduled. */
     void (*due)(struct event *event);
 };
 
@@ -33,32 +33,34 @@ struct sim {
     uint64_t now_us;
     uint64_t seed;
     uint64_t order;
-    uint64_t events; /* That happened. */
-    uint64_t hash;   /* Over all that was told to sim_mix. */
+    uint64_t events; /* Number of events fired. */
+    uint64_t hash;   /* Hash of everything passed to sim_mix. */
     struct event **queue;
-    size_t count, room;
-    FILE *trace;         /* NULL: nobody reads it. */
-    const char *speaker; /* The node whose code runs: what it logs is its. */
+    size_t count, capacity;
+    FILE *trace;              /* NULL if tracing is off. */
+    const char *current_node; /* The node whose code is running; log lines are attributed to it. */
 };
 
 /* Borrows the file until sim_fini. */
 void sim_init(struct sim *sim, uint64_t seed, FILE *trace);
-void sim_fini(struct sim *sim); /* Events that are set stay as they are. */
+void sim_fini(struct sim *sim); /* Scheduled events are neither fired nor freed. */
 
-/* Set it, or set it anew. A time that has passed is now. */
+/* Schedule or reschedule an event. A time in the past means now. */
 void sim_set(struct sim *sim, struct event *event, uint64_t at_us);
-void sim_unset(struct sim *sim, struct event *event); /* One that is not set is fine. */
+void sim_unset(struct sim *sim, struct event *event); /* Accepts an event that is not scheduled. */
 static inline bool sim_is_set(const struct event *event)
 {
-    return event->place != 0;
+    return event->position != 0;
 }
 
-/* Let the next event happen if it is due by then. False: there is none, and it is then. */
+/* Fire the next event if it is due by until_us. Otherwise advance the clock to until_us and return
+ * false. */
 bool sim_step(struct sim *sim, uint64_t until_us);
 
-/* ---- chance */
+/* ---- randomness */
 
-/* What draws numbers. Add at the end: the numbers of the others stay what they are. */
+/* The concerns that draw random numbers. Add new ones at the end, so that existing streams do not
+ * change. */
 enum sim_stream {
     SIM_PLAN,
     SIM_DELAY,
@@ -81,22 +83,23 @@ enum sim_stream {
     SIM_AUTOMATION,
 };
 
-/* The stream of one concern and one node of it. */
+/* Seed `out` with the stream for one concern and one node. */
 void sim_stream(const struct sim *sim, enum sim_stream stream, uint64_t node, struct rng *out);
 
-/* Drawn by everybody: from..to, both included; once in a million times `per_million`; and with a
- * mean, most of them shorter than it, cut at ten times as much. */
+/* Common distributions. sim_between is uniform over from..to, inclusive. sim_chance is true
+ * `per_million` times in a million. sim_around has roughly the given mean, is usually below it, and
+ * is at most ten times the mean. */
 uint64_t sim_between(struct rng *rng, uint64_t from, uint64_t to);
 bool sim_chance(struct rng *rng, uint64_t per_million);
 uint64_t sim_around(struct rng *rng, uint64_t mean);
 
-/* ---- what happened */
+/* ---- hash and trace */
 
-/* Let the hash know. What is mixed in must not depend on addresses or on the build. */
+/* Add a value to the hash. It must not depend on addresses or on the build. */
 void sim_mix(struct sim *sim, uint64_t value);
 void sim_mix_text(struct sim *sim, const char *text);
 
-/* One line, after "[ seconds] ". Costs nothing if nobody reads. */
+/* Print one line, prefixed with "[ seconds] ". Costs nothing if tracing is off. */
 #define sim_trace(sim, ...)                                                                        \
     do {                                                                                           \
         if ((sim)->trace)                                                                          \

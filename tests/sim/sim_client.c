@@ -13,13 +13,14 @@
 
 enum {
     CONNECT_US = 2000 * SIM_MS,
-    ANSWER_US = 6000 * SIM_MS, /* A manager answers sooner, whatever became of a call. */
-    TASKS_MAX = 16,            /* That it has run and may stop. */
-    STAY_PPM = 900000,         /* It asks the same manager again. */
-    ANEW_PPM = 200000,         /* It asks again though it was answered, as one that forgot. */
-    HURRY = 10,                /* It thinks so much less. */
-    DEADLINE_PPM = 300000,     /* A worker that it drains is to be empty within a time, */
-    DEADLINE_MAX_S = 120,      /* of so much at most. */
+    RESPONSE_TIMEOUT_US =
+        6000 * SIM_MS,     /* A manager responds sooner than this, whatever the outcome. */
+    TASKS_MAX = 16,        /* Number of started tasks that it remembers and may stop. */
+    STAY_PPM = 900000,     /* Probability of using the same manager again. */
+    REPEAT_PPM = 200000,   /* Probability of repeating a request that succeeded. */
+    HURRY = 10,            /* Divisor of the think time while hurried. */
+    DEADLINE_PPM = 300000, /* Probability that a drain has a deadline. */
+    DEADLINE_MAX_S = 120,  /* Maximum drain deadline. */
 };
 
 struct sim_client {
@@ -27,22 +28,23 @@ struct sim_client {
     char name[8];
     size_t host;
     struct rng rng;
-    const ProtobufCMessageDescriptor *asked; /* By CLIENT_OTHER. */
-    struct queue_user *queues;               /* NULL: it is no client of queues. */
+    const ProtobufCMessageDescriptor
+        *request_type;         /* Type of the last request, for CLIENT_OTHER. */
+    struct queue_user *queues; /* NULL unless it is a queue client. */
     struct pipe *pipe;
     size_t manager;
     struct event timer;
     bool calm, idle;
     uint64_t hurry_until_us;
-    unsigned deploys;    /* That it was asked for, and has not done. */
-    size_t grows;        /* Likewise. */
-    uint32_t drained;    /* The number of the worker that it has drained; 0: none. */
+    unsigned deploys;    /* Deployments requested and not yet made. */
+    size_t grows;        /* Scale-outs requested and not yet made. */
+    uint32_t drained;    /* Number of the worker that it drained; 0 if none. */
     uint32_t registered; /* Families that the first client has registered. */
     uint64_t marks;
 
-    struct sim_client_order order; /* The call under way, or the last one. */
-    uint64_t call;                 /* Its number; 0: none is under way. */
-    bool again;                    /* Its outcome is unknown: ask again. */
+    struct sim_client_order order; /* The call in progress, or the last one. */
+    uint64_t call;                 /* Its number; 0 if no call is in progress. */
+    bool again;                    /* Repeat the call, usually because its outcome is unknown. */
     int outcome;
     uint64_t value;
     char tasks[TASKS_MAX][33];
@@ -50,11 +52,11 @@ struct sim_client {
     uint64_t answered, done;
 };
 
-static void tell(struct sim_client *client, struct fact fact)
+static void report_fact(struct sim_client *client, struct fact fact)
 {
     fact.at_us = client->config.sim->now_us;
     fact.node = client->config.number;
-    client->config.tell(client->config.context, &fact);
+    client->config.report(client->config.context, &fact);
 }
 
 static void set_timer(struct sim_client *client, uint64_t after_us)
@@ -91,9 +93,9 @@ static void end_call(struct sim_client *client, enum fact_outcome outcome, uint6
     client->done += outcome == RETURN_DONE || outcome == RETURN_STALE;
     client->again =
         *client->order.token && (outcome == RETURN_UNKNOWN || outcome == RETURN_NOTHING ||
-                                 (outcome == RETURN_DONE && sim_chance(&client->rng, ANEW_PPM)));
+                                 (outcome == RETURN_DONE && sim_chance(&client->rng, REPEAT_PPM)));
     if (client_request_object(&client->order))
-        tell(client, fact);
+        report_fact(client, fact);
     sim_trace(client->config.sim, "%s %s -> outcome=%d value=%llu index=%llu", client->name,
               client_request_action(&client->order), (int)outcome, (unsigned long long)value,
               (unsigned long long)index);
@@ -101,48 +103,48 @@ static void end_call(struct sim_client *client, enum fact_outcome outcome, uint6
     think(client);
 }
 
-static void made(struct sim_client *client, const char *id)
+static void record_created_task(struct sim_client *client, const char *id)
 {
     struct fact fact = {.kind = FACT_MADE, .made = {.call = client->call}};
 
     if (!fact_id_parse(id, &fact.made.id))
         return;
-    tell(client, fact);
+    report_fact(client, fact);
     snprintf(client->tasks[client->task_count % TASKS_MAX], sizeof client->tasks[0], "%s", id);
     client->task_count++;
 }
 
-static void take_result(struct sim_client *client, const struct answer *answer)
+static void handle_result(struct sim_client *client, const struct sim_response *response)
 {
-    const Command__CommandResult *result = answer->result;
+    const Command__CommandResult *result = response->result;
     enum fact_outcome outcome = client_request_outcome(&client->order, result);
-    uint64_t value = answer->seen;
+    uint64_t value = response->seen;
 
     if (client->queues)
-        queue_user_learn(client->queues, result);
+        queue_user_on_response(client->queues, result);
     else if (client->order.verb == CLIENT_OTHER)
-        others_learn(client->config.others, client->asked, result);
+        others_learn(client->config.others, client->request_type, result);
     if (client->order.verb == CLIENT_REGISTER && result)
         value = result->revision;
     if (client->order.verb == CLIENT_RUN && outcome == RETURN_DONE)
         for (size_t i = 0; i < result->n_task_ids; i++)
-            made(client, result->task_ids[i]);
-    end_call(client, outcome, value, answer->index);
+            record_created_task(client, result->task_ids[i]);
+    end_call(client, outcome, value, response->index);
 }
 
 static void received(void *context, struct packet *packet)
 {
     struct sim_client *client = context;
-    const struct answer *answer = packet->message;
+    const struct sim_response *response = packet->message;
 
     if (client->call == 0 || packet->number != client->call)
-        return; /* Waited for too long. */
-    switch (answer->outcome) {
+        return; /* A late response to a call that timed out. */
+    switch (response->outcome) {
     case CALL_DONE:
-        take_result(client, answer);
+        handle_result(client, response);
         break;
     case CALL_STALE:
-        end_call(client, RETURN_STALE, answer->seen, answer->index);
+        end_call(client, RETURN_STALE, response->seen, response->index);
         break;
     case CALL_NO_LEADER:
     case CALL_THROTTLED:
@@ -154,7 +156,7 @@ static void received(void *context, struct packet *packet)
     }
 }
 
-static void lose(struct sim_client *client)
+static void end_call_unknown(struct sim_client *client)
 {
     if (client->call != 0)
         end_call(client, RETURN_UNKNOWN, 0, 0);
@@ -166,7 +168,7 @@ static void ended(void *context, enum net_reason reason)
 
     (void)reason;
     client->pipe = NULL;
-    lose(client);
+    end_call_unknown(client);
 }
 
 /* ---- the call */
@@ -182,25 +184,25 @@ static void connect_to(struct sim_client *client, size_t manager)
     client->pipe = net_dial(client->config.net, client->host, manager, NET_API, CONNECT_US, &owner);
 }
 
-/* Gives. */
-static struct ask *make_ask(struct sim_client *client)
+/* The caller frees the result. */
+static struct sim_request *build_request(struct sim_client *client)
 {
     if (client->queues)
-        return queue_user_ask(client->queues, client->calm);
+        return queue_user_next_request(client->queues, client->calm);
     if (client->order.verb == CLIENT_OTHER)
-        return others_ask(client->config.others, client->config.plan->services);
+        return others_next_request(client->config.others, client->config.plan->services);
     return client_request_new(&client->order);
 }
 
 static void begin_call(struct sim_client *client)
 {
     struct fact fact = {.kind = FACT_CALL};
-    struct ask *ask;
+    struct sim_request *request;
 
     client->order.balanced = client->config.plan->balanced;
     client->order.group = client->config.group;
-    ask = make_ask(client);
-    client->asked = ask->request ? ask->request->descriptor : NULL;
+    request = build_request(client);
+    client->request_type = request->request ? request->request->descriptor : NULL;
     client->call = ++*client->config.calls;
     client->outcome = -1;
     fact.call.call = client->call;
@@ -209,16 +211,18 @@ static void begin_call(struct sim_client *client)
     fact.call.token = client->order.token;
     fact.call.value = client_request_value(&client->order);
     if (fact.call.object)
-        tell(client, fact);
+        report_fact(client, fact);
     sim_trace(client->config.sim, "%s %s name=%s family=%s amount=%u to=%s", client->name,
-              ask->action, client->order.name, client->order.family, client->order.amount,
+              request->action, client->order.name, client->order.family, client->order.amount,
               net_host_name(client->config.net, client->manager));
-    pipe_send(client->pipe,
-              &(struct parcel){.number = client->call, .message = ask, .message_free = ask_free});
-    set_timer(client, ANSWER_US);
+    pipe_send(client->pipe, &(struct parcel){.number = client->call,
+                                             .message = request,
+                                             .message_free = sim_request_free});
+    set_timer(client, RESPONSE_TIMEOUT_US);
 }
 
-bool sim_client_ask(struct sim_client *client, const struct sim_client_order *order, size_t manager)
+bool sim_client_request(struct sim_client *client, const struct sim_client_order *order,
+                        size_t manager)
 {
     if (client->call != 0)
         return false;
@@ -228,7 +232,7 @@ bool sim_client_ask(struct sim_client *client, const struct sim_client_order *or
     return true;
 }
 
-/* ---- what it does by itself */
+/* ---- random workload */
 
 static void draw_service(struct sim_client *client, struct sim_client_order *order)
 {
@@ -243,11 +247,11 @@ static void draw_family(struct sim_client *client, struct sim_client_order *orde
     snprintf(order->family, sizeof order->family, "f%u", number);
 }
 
-/* So many in a hundred of what clients do. */
+/* The percentage of requests of each kind. */
 static const struct {
     enum sim_client_verb verb;
     unsigned share;
-} habits[] = {
+} request_mix[] = {
     {CLIENT_READ, 27},   {CLIENT_DRAIN, 3},    {CLIENT_SCALE, 20}, {CLIENT_RUN, 16},
     {CLIENT_CREATE, 12}, {CLIENT_STOP, 6},     {CLIENT_DELETE, 5}, {CLIENT_DEPLOY, 4},
     {CLIENT_SEE, 4},     {CLIENT_REGISTER, 3},
@@ -261,10 +265,10 @@ static enum sim_client_verb draw_verb(struct sim_client *client)
         return CLIENT_DRAIN;
     if (client->calm)
         return at < 80 ? CLIENT_READ : CLIENT_SEE;
-    for (size_t i = 0; i < sizeof habits / sizeof *habits; i++) {
-        if (at < habits[i].share)
-            return habits[i].verb;
-        at -= habits[i].share;
+    for (size_t i = 0; i < sizeof request_mix / sizeof *request_mix; i++) {
+        if (at < request_mix[i].share)
+            return request_mix[i].verb;
+        at -= request_mix[i].share;
     }
     return CLIENT_READ;
 }
@@ -297,7 +301,7 @@ static void draw_task(struct sim_client *client, struct sim_client_order *order)
         order->verb = CLIENT_READ;
 }
 
-/* One worker at a time: what it has drained is activated before another one is. */
+/* Drain one worker at a time: activate the drained worker before draining another. */
 static void draw_worker(struct sim_client *client, struct sim_client_order *order)
 {
     if (client->drained) {
@@ -306,14 +310,15 @@ static void draw_worker(struct sim_client *client, struct sim_client_order *orde
         client->drained = (uint32_t)rng_below(&client->rng, client->config.plan->workers) + 1;
         if (sim_chance(&client->rng, DEADLINE_PPM))
             order->amount = (uint32_t)sim_between(&client->rng, 1, DEADLINE_MAX_S);
-        if (client->config.plan->balanced) /* A deadline would end requests, which S13 forbids. */
+        if (client->config.plan->balanced) /* A deadline would abort requests, which S13 forbids. */
             order->amount = 0;
     }
     snprintf(order->name, sizeof order->name, "w%u", client->drained);
 }
 
-/* Controllers would act on what these requests make, and change services behind the checkers. */
-static bool asks_other(struct sim_client *client)
+/* Not used with controllers: they would act on the resources these requests create, and change
+ * services without the checkers knowing. */
+static bool wants_other_service(struct sim_client *client)
 {
     return !client->calm && !client->config.plan->has_controllers &&
            others_are_due(client->config.others);
@@ -321,7 +326,7 @@ static bool asks_other(struct sim_client *client)
 
 static void draw(struct sim_client *client, struct sim_client_order *order)
 {
-    if (client->queues || asks_other(client)) {
+    if (client->queues || wants_other_service(client)) {
         *order = (struct sim_client_order){.verb = CLIENT_OTHER};
         return;
     }
@@ -381,12 +386,12 @@ static void timer_due(struct event *event)
         return;
     }
     pipe_close(steal(client->pipe));
-    lose(client);
+    end_call_unknown(client);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* Of the workers that were drained some stay so, as they would. */
+/* Some drained workers stay drained, as in a real cluster. */
 void sim_client_calm(struct sim_client *client)
 {
     client->calm = true;
@@ -419,7 +424,7 @@ void sim_client_idle(struct sim_client *client)
         sim_unset(client->config.sim, &client->timer);
 }
 
-int sim_client_answer(const struct sim_client *client, uint64_t *out_value)
+int sim_client_response(const struct sim_client *client, uint64_t *out_value)
 {
     *out_value = client->value;
     return client->call == 0 ? client->outcome : -1;
@@ -443,7 +448,7 @@ struct sim_client *sim_client_new(const struct sim_client_config *config)
     sim_stream(config->sim, SIM_CLIENT, config->number, &client->rng);
     if (config->uses_queues)
         client->queues = queue_user_new(
-            config->sim, &(struct queue_listener){config->tell, config->context, config->number});
+            config->sim, &(struct queue_listener){config->report, config->context, config->number});
     net_listen(config->net, client->host, NULL, NULL);
     set_timer(client, SIM_S + rng_below(&client->rng, SIM_S));
     return client;

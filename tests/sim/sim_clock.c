@@ -27,12 +27,12 @@ uint64_t sim_clock_when_us(const struct sim_clock *clock, uint64_t steady_ms)
     if (us <= 0)
         return 0;
     at = (uint64_t)((__int128)us * MILLION / (MILLION + clock->drift_ppm));
-    while (sim_clock_steady_ms(clock, at) < steady_ms) /* What was rounded down. */
+    while (sim_clock_steady_ms(clock, at) < steady_ms) /* Compensate for rounding down. */
         at += 50;
     return at;
 }
 
-void sim_clock_begin(struct sim_clock *clock, uint64_t now_us)
+void sim_clock_boot(struct sim_clock *clock, uint64_t now_us)
 {
     clock->steady_us = FIRST_US - run_us(clock, now_us);
 }

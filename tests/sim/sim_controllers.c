@@ -14,11 +14,11 @@
 
 enum {
     CONTROLLERS = 4,
-    STEP_US = 20, /* The least between two steps of one controller. */
+    STEP_US = 20, /* Minimum time between two steps of one controller. */
     SCALE_AFTER_MS = 30000,
-    ANSWER_US = 300 * SIM_MS, /* On average. */
+    RESPONSE_US = 300 * SIM_MS, /* On average. */
     FAILS_PPM = 250000,
-    FAILURES_MOST = 2, /* Of one delivery. */
+    FAILURES_MAX = 2, /* Per delivery. */
 };
 
 struct hosted {
@@ -37,7 +37,7 @@ struct sim_controllers {
     struct notification_counts notification_counts;
 };
 
-static struct hosted *current; /* Whose step it is. */
+static struct hosted *current; /* The controller whose step is running. */
 
 /* ---- steps */
 
@@ -50,7 +50,7 @@ static void step_at(struct hosted *hosted, uint64_t at_us)
         sim_set(manager->config.sim, &hosted->step, at_us);
 }
 
-/* The core wakes a controller when its turn is over, which is after the time that its disk took. */
+/* The core wakes a controller at the end of its turn, which is after the simulated disk time. */
 static void wake(void *context)
 {
     struct hosted *hosted = context;
@@ -64,7 +64,7 @@ static uint64_t step(struct hosted *hosted)
     const struct sim_manager *manager = hosted->all->manager;
 
     current = hosted;
-    manager_speaks(manager);
+    manager_set_current(manager);
     return controller_step(hosted->controller, manager_steady_ms(manager),
                            manager_wall_ms(manager));
 }
@@ -100,19 +100,19 @@ void sim_controllers_resume(struct sim_controllers *all)
         step_at(&all->hosted[i], 0);
 }
 
-/* ---- the outside */
+/* ---- external dependencies */
 
 struct sender {
     struct hosted *owner;
     struct list transfers;
     size_t count;
-    unsigned failures; /* In a row, of the API destination. */
+    unsigned failures; /* Consecutive failures of the API destination. */
 };
 
 struct transfer {
     struct list link;
     struct sender *sender;
-    struct event answer; /* Not set: it has come. */
+    struct event response; /* Unscheduled once the response has arrived. */
     struct sent sent;
 };
 
@@ -121,40 +121,41 @@ static struct sim *sim_of(const struct sender *sender)
     return sender->owner->all->manager->config.sim;
 }
 
-static void answer_due(struct event *event)
+static void response_due(struct event *event)
 {
-    struct hosted *owner = list_entry(event, struct transfer, answer)->sender->owner;
+    struct hosted *owner = list_entry(event, struct transfer, response)->sender->owner;
 
     owner->controller->due_ms = 0; /* As the runner does after controller_type.wait. */
     step_at(owner, 0);
 }
 
-/* Returns whether the receiver has taken it. */
+/* Return whether the receiver accepted the request. */
 static bool post(struct sender *sender, struct sent sent, uint64_t receiver, uint64_t id,
                  unsigned failures)
 {
     struct sim_controllers *all = sender->owner->all;
     struct rng *rng = automation_rng(all->automation);
     struct transfer *transfer = mem_new(struct transfer);
-    bool is_taken = failures >= FAILURES_MOST || automation_is_calm(all->automation) ||
-                    !sim_chance(rng, FAILS_PPM);
+    bool is_accepted = failures >= FAILURES_MAX || automation_is_quiet(all->automation) ||
+                       !sim_chance(rng, FAILS_PPM);
 
-    sent.end = is_taken ? DELIVERY_DONE : DELIVERY_FAILED;
-    sent.status = is_taken ? 200 : 503;
-    *transfer = (struct transfer){.sender = sender, .answer.due = answer_due, .sent = sent};
+    sent.end = is_accepted ? DELIVERY_DONE : DELIVERY_FAILED;
+    sent.status = is_accepted ? 200 : 503;
+    *transfer = (struct transfer){.sender = sender, .response.due = response_due, .sent = sent};
     list_append(&sender->transfers, &transfer->link);
     sender->count++;
-    sim_set(sim_of(sender), &transfer->answer, sim_of(sender)->now_us + sim_around(rng, ANSWER_US));
-    manager_tell(
-        all->manager,
-        (struct fact){.kind = FACT_POSTED,
-                      .posted = {receiver, id, sender->owner->controller->status.term, is_taken}});
-    return is_taken;
+    sim_set(sim_of(sender), &transfer->response,
+            sim_of(sender)->now_us + sim_around(rng, RESPONSE_US));
+    manager_report_fact(
+        all->manager, (struct fact){.kind = FACT_POSTED,
+                                    .posted = {receiver, id, sender->owner->controller->status.term,
+                                               is_accepted}});
+    return is_accepted;
 }
 
 static void transfer_free(struct transfer *transfer)
 {
-    sim_unset(sim_of(transfer->sender), &transfer->answer);
+    sim_unset(sim_of(transfer->sender), &transfer->response);
     list_remove(&transfer->link);
     transfer->sender->count--;
     free(transfer);
@@ -194,7 +195,7 @@ size_t __wrap_sender_count(const struct sender *sender)
 }
 
 void __wrap_sender_send(struct sender *sender, const struct delivery *delivery,
-                        const State__Subscription *to, struct letter *letter)
+                        const State__Subscription *to, struct notification *letter)
 {
     (void)letter;
     post(sender, (struct sent){.delivery = *delivery}, automation_receiver(to),
@@ -203,10 +204,10 @@ void __wrap_sender_send(struct sender *sender, const struct delivery *delivery,
 
 void __wrap_sender_request(struct sender *sender, const struct sender_request *request)
 {
-    bool is_taken = post(sender, (struct sent){.context = request->context}, FACT_DESTINATION,
-                         strtoull(request->body, NULL, 10), sender->failures);
+    bool is_accepted = post(sender, (struct sent){.context = request->context}, FACT_DESTINATION,
+                            strtoull(request->body, NULL, 10), sender->failures);
 
-    sender->failures = is_taken ? 0 : sender->failures + 1;
+    sender->failures = is_accepted ? 0 : sender->failures + 1;
 }
 
 bool __wrap_sender_ended(struct sender *sender, struct sent *out)
@@ -214,7 +215,7 @@ bool __wrap_sender_ended(struct sender *sender, struct sent *out)
     list_each (link, &sender->transfers) {
         struct transfer *transfer = list_entry(link, struct transfer, link);
 
-        if (sim_is_set(&transfer->answer))
+        if (sim_is_set(&transfer->response))
             continue;
         *out = transfer->sent;
         transfer_free(transfer);
@@ -244,7 +245,7 @@ int __wrap_metrics_read(struct metrics *metrics, const struct metric_reading *re
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void host(struct sim_controllers *all, size_t index, struct controller *controller)
 {
@@ -252,7 +253,7 @@ static void host(struct sim_controllers *all, size_t index, struct controller *c
 
     *hosted = (struct hosted){all, controller, .step.due = step_due};
     controller_attach(controller,
-                      &(struct controller_host){CORE_DOOR(all->manager->core), all->manager->env,
+                      &(struct controller_host){CORE_HANDLE(all->manager->core), all->manager->env,
                                                 .wake = wake, .context = hosted});
     wake(hosted);
 }
@@ -261,7 +262,7 @@ struct sim_controllers *sim_controllers_new(struct sim_manager *manager,
                                             struct automation *automation)
 {
     struct sim_controllers *all = mem_new(struct sim_controllers);
-    struct metrics *metrics = (struct metrics *)all; /* Any that is not NULL. */
+    struct metrics *metrics = (struct metrics *)all; /* Any non-NULL pointer will do. */
     const struct notifications_config config = {.counts = &all->notification_counts, .url = ""};
     struct controller *notifications = NULL;
     char *problem = notifications_new(&config, &notifications);

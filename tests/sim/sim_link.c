@@ -10,17 +10,17 @@
 
 enum { CALLS = 3, HOST_CHARS = 24 };
 
-/* One kind of call, of which one at a time may be out. */
-struct waiting {
+/* The state of one kind of call. At most one of each kind is outstanding. */
+struct pending {
     struct sim_link *link;
     struct event timeout;
-    uint64_t number; /* 0: none is out. */
+    uint64_t number; /* 0 if no call is outstanding. */
 };
 
-/* What came while the process stood still. */
-struct late {
+/* Input that arrived while the process was paused. */
+struct deferred {
     struct list link;
-    struct packet *packet; /* A copy without bytes; NULL: the connection has ended. */
+    struct packet *packet; /* A copy without bytes; NULL means that the connection ended. */
     enum net_reason reason;
 };
 
@@ -28,11 +28,11 @@ struct sim_link {
     struct manager_link base;
     struct sim_link_config config;
     struct pipe *pipe;
-    struct waiting calls[CALLS];
+    struct pending calls[CALLS];
     uint64_t numbers;
-    struct list late;
+    struct list deferred;
     bool is_muted, is_paused;
-    bool is_over; /* The connection, though the session has not heard of it yet. */
+    bool is_disconnected; /* The connection has ended, but the session does not know yet. */
 };
 
 static const struct {
@@ -54,30 +54,31 @@ static void message_free(void *message)
     protobuf_c_message_free_unpacked(message, NULL);
 }
 
-/* ---- the ends of calls */
+/* ---- completing calls */
 
 static void answer(struct sim_link *link, enum manager_call call, enum grpc_status status,
                    const char *text, const ProtobufCMessage *response)
 {
-    struct manager_answer answer = {call, status, text, response};
+    struct manager_reply answer = {call, status, text, response};
 
     link->calls[call].number = 0;
     sim_unset(link->config.sim, &link->calls[call].timeout);
-    link->config.owner.answered(link->config.owner.context, &answer);
+    link->config.owner.on_reply(link->config.owner.context, &answer);
 }
 
 static void timed_out(struct event *event)
 {
-    struct waiting *waiting = list_entry(event, struct waiting, timeout);
-    struct sim_link *link = waiting->link;
+    struct pending *pending = list_entry(event, struct pending, timeout);
+    struct sim_link *link = pending->link;
 
     if (!link->is_paused)
-        answer(link, (enum manager_call)(waiting - link->calls), GRPC_DEADLINE_EXCEEDED,
-               "the time for this call is over", NULL);
+        answer(link, (enum manager_call)(pending - link->calls), GRPC_DEADLINE_EXCEEDED,
+               "the call timed out", NULL);
 }
 
-/* The first call that hears of it hangs up, as a rule; if there is none the session is told. */
-static void over(struct sim_link *link, enum net_reason reason)
+/* Fail the outstanding calls. Usually the first callback hangs up; if none does, notify the
+ * session. */
+static void on_connection_lost(struct sim_link *link, enum net_reason reason)
 {
     static const char *const texts[] = {
         [NET_CLOSED] = "end of file",
@@ -86,28 +87,28 @@ static void over(struct sim_link *link, enum net_reason reason)
     };
 
     for (size_t call = 0; call < CALLS; call++)
-        if (link->is_over && link->calls[call].number)
+        if (link->is_disconnected && link->calls[call].number)
             answer(link, (enum manager_call)call, GRPC_UNAVAILABLE, texts[reason], NULL);
-    if (link->is_over)
-        link->config.owner.lost(link->config.owner.context, texts[reason], reason == NET_SILENT);
+    if (link->is_disconnected)
+        link->config.owner.on_lost(link->config.owner.context, texts[reason], reason == NET_SILENT);
 }
 
-static void take(struct sim_link *link, enum rpc_kind kind, uint64_t number,
-                 const ProtobufCMessage *response)
+static void handle_response(struct sim_link *link, enum rpc_kind kind, uint64_t number,
+                            const ProtobufCMessage *response)
 {
     for (size_t call = 0; call < CALLS; call++)
         if (kinds[call].rpc == kind && link->calls[call].number == number)
             answer(link, (enum manager_call)call, GRPC_OK, "", response);
 }
 
-/* ---- what comes */
+/* ---- input */
 
-static struct late *be_late(struct sim_link *link)
+static struct deferred *defer(struct sim_link *link)
 {
-    struct late *late = mem_new(struct late);
+    struct deferred *deferred = mem_new(struct deferred);
 
-    list_append(&link->late, &late->link);
-    return late;
+    list_append(&link->deferred, &deferred->link);
+    return deferred;
 }
 
 static void received(void *context, struct packet *packet)
@@ -117,15 +118,15 @@ static void received(void *context, struct packet *packet)
     if (!packet->message)
         return;
     if (link->is_paused) {
-        struct late *late = be_late(link);
+        struct deferred *deferred = defer(link);
 
-        late->packet = mem_new(struct packet);
-        late->packet->kind = packet->kind;
-        late->packet->number = packet->number;
-        late->packet->message = steal(packet->message);
+        deferred->packet = mem_new(struct packet);
+        deferred->packet->kind = packet->kind;
+        deferred->packet->number = packet->number;
+        deferred->packet->message = steal(packet->message);
         return;
     }
-    take(link, (enum rpc_kind)packet->kind, packet->number, packet->message);
+    handle_response(link, (enum rpc_kind)packet->kind, packet->number, packet->message);
 }
 
 static void ended(void *context, enum net_reason reason)
@@ -133,30 +134,30 @@ static void ended(void *context, enum net_reason reason)
     struct sim_link *link = context;
 
     link->pipe = NULL;
-    link->is_over = true;
+    link->is_disconnected = true;
     if (link->is_paused)
-        be_late(link)->reason = reason;
+        defer(link)->reason = reason;
     else
-        over(link, reason);
+        on_connection_lost(link, reason);
 }
 
-static void late_free(struct late *late)
+static void deferred_free(struct deferred *deferred)
 {
-    list_remove(&late->link);
-    if (late->packet) {
-        message_free(late->packet->message);
-        free(late->packet);
+    list_remove(&deferred->link);
+    if (deferred->packet) {
+        message_free(deferred->packet->message);
+        free(deferred->packet);
     }
-    free(late);
+    free(deferred);
 }
 
-static void forget_late(struct sim_link *link)
+static void discard_deferred(struct sim_link *link)
 {
-    list_each (entry, &link->late)
-        late_free(list_entry(entry, struct late, link));
+    list_each (entry, &link->deferred)
+        deferred_free(list_entry(entry, struct deferred, link));
 }
 
-/* ---- what is asked for */
+/* ---- link operations */
 
 static bool sim_knows(struct manager_link *link, const char *manager)
 {
@@ -200,38 +201,38 @@ static void sim_call(struct manager_link *base, enum manager_call call,
                      const ProtobufCMessage *request, uint64_t timeout_ms)
 {
     struct sim_link *link = self(base);
-    struct waiting *waiting = &link->calls[call];
+    struct pending *pending = &link->calls[call];
     uint64_t now_us = link->config.sim->now_us;
     uint64_t by_ms = sim_clock_steady_ms(link->config.clock, now_us) + timeout_ms;
 
-    must(!waiting->number);
-    waiting->number = ++link->numbers;
-    sim_set(link->config.sim, &waiting->timeout, sim_clock_when_us(link->config.clock, by_ms));
+    must(!pending->number);
+    pending->number = ++link->numbers;
+    sim_set(link->config.sim, &pending->timeout, sim_clock_when_us(link->config.clock, by_ms));
     if (link->is_muted)
         return;
     link->config.called(link->config.context, call, request);
     if (link->pipe)
         pipe_send(link->pipe, &(struct parcel){.kind = (uint8_t)kinds[call].rpc,
-                                               .number = waiting->number,
+                                               .number = pending->number,
                                                .message = copy(kinds[call].request, request),
                                                .message_free = message_free});
 }
 
-static void give_up(struct sim_link *link)
+static void cancel_calls(struct sim_link *link)
 {
     for (size_t call = 0; call < CALLS; call++) {
         link->calls[call].number = 0;
         sim_unset(link->config.sim, &link->calls[call].timeout);
     }
-    forget_late(link);
-    link->is_over = false;
+    discard_deferred(link);
+    link->is_disconnected = false;
 }
 
 static void sim_hang_up(struct manager_link *base)
 {
     struct sim_link *link = self(base);
 
-    give_up(link);
+    cancel_calls(link);
     pipe_close(steal(link->pipe));
 }
 
@@ -242,7 +243,7 @@ static void sim_close(struct manager_link *base)
 }
 
 static const struct manager_link_ops sim_ops = {
-    .knows = sim_knows,
+    .can_dial = sim_knows,
     .dial = sim_dial,
     .call = sim_call,
     .hang_up = sim_hang_up,
@@ -261,29 +262,29 @@ void sim_link_pause(struct sim_link *link)
     link->is_paused = true;
 }
 
-static void take_late(struct sim_link *link)
+static void process_deferred(struct sim_link *link)
 {
-    while (!list_is_empty(&link->late)) {
-        struct late *late = list_entry(link->late.next, struct late, link);
-        struct packet *packet = steal(late->packet);
-        enum net_reason reason = late->reason;
+    while (!list_is_empty(&link->deferred)) {
+        struct deferred *deferred = list_entry(link->deferred.next, struct deferred, link);
+        struct packet *packet = steal(deferred->packet);
+        enum net_reason reason = deferred->reason;
 
-        late_free(late);
+        deferred_free(deferred);
         if (packet) {
-            take(link, (enum rpc_kind)packet->kind, packet->number, packet->message);
+            handle_response(link, (enum rpc_kind)packet->kind, packet->number, packet->message);
             message_free(packet->message);
             free(packet);
         } else {
-            over(link, reason);
+            on_connection_lost(link, reason);
         }
     }
 }
 
-/* What has arrived is read before anything is too late, as http2_link.c sees to. */
+/* Process queued input before any timeout fires, as http2_link.c does. */
 void sim_link_resume(struct sim_link *link)
 {
     link->is_paused = false;
-    take_late(link);
+    process_deferred(link);
     for (size_t call = 0; call < CALLS; call++)
         if (link->calls[call].number && !sim_is_set(&link->calls[call].timeout))
             sim_set(link->config.sim, &link->calls[call].timeout, link->config.sim->now_us);
@@ -294,7 +295,7 @@ void sim_link_abandon(struct sim_link *link)
     link->pipe = NULL;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct manager_link *sim_link_ops(struct sim_link *link)
 {
@@ -307,7 +308,7 @@ struct sim_link *sim_link_new(const struct sim_link_config *config)
 
     link->base.ops = &sim_ops;
     link->config = *config;
-    list_init(&link->late);
+    list_init(&link->deferred);
     for (size_t call = 0; call < CALLS; call++) {
         link->calls[call].link = link;
         link->calls[call].timeout.due = timed_out;

@@ -1,7 +1,7 @@
 /*
- * The link of a simulated worker to a manager (server/worker/session/manager_link.h), over the
- * simulated network. It stands for manager_link_grpc.c, and behaves as that does: calls that wait
- * too long end, and a connection that is over ends all of its calls first.
+ * A simulated worker's link to a manager (server/worker/session/manager_link.h), over the simulated
+ * network. It replaces manager_link_grpc.c and behaves the same way: calls time out, and a lost
+ * connection first fails all of its calls.
  */
 #pragma once
 
@@ -15,7 +15,7 @@ struct sim_link_config {
     struct sim *sim;
     struct net *net;
     size_t host;
-    const struct sim_clock *clock; /* By which calls wait. Borrowed. */
+    const struct sim_clock *clock; /* Measures call timeouts. Borrowed. */
     size_t (*find)(void *context, const char *host_name);
     void (*called)(void *context, enum manager_call call, const ProtobufCMessage *request);
     struct manager_link_owner owner;
@@ -23,14 +23,15 @@ struct sim_link_config {
 };
 
 struct sim_link *sim_link_new(const struct sim_link_config *config);
-struct manager_link *sim_link_ops(struct sim_link *link); /* Its close() frees all of it. */
+struct manager_link *sim_link_ops(struct sim_link *link); /* Its close() frees the whole link. */
 
-/* Nothing is sent any more, whoever calls. */
+/* Drop all outgoing traffic from now on. */
 void sim_link_mute(struct sim_link *link);
 
-/* The process stands still: what comes waits, and what waits too long ends when it goes on. */
+/* Pause the process. Incoming packets are queued, and calls that expire meanwhile time out when it
+ * resumes. */
 void sim_link_pause(struct sim_link *link);
 void sim_link_resume(struct sim_link *link);
 
-/* The process is no more, and the net was told (net_stop). */
+/* The process has died, and net_stop has already been called. */
 void sim_link_abandon(struct sim_link *link);

@@ -12,12 +12,12 @@
 #include "tests/sim/sim_manager_inner.h"
 
 enum {
-    HASTY_TURNS = 2000,         /* In a row, each wanted at once. */
-    TURN_US = 20,               /* The least that one takes. */
-    DOOMED_US = 1000 * SIM_MS,  /* A crash that waits for a commit waits no longer. */
-    RESTART_US = 1000 * SIM_MS, /* A process that ended by itself is started again. */
+    IMMEDIATE_TURNS_MAX = 2000,    /* Limit on consecutive turns that are due immediately. */
+    TURN_US = 20,                  /* Minimum duration of a turn. */
+    CRASH_WAIT_US = 1000 * SIM_MS, /* Longest time that a pending crash waits for a commit. */
+    RESTART_US = 1000 * SIM_MS,    /* Delay before restarting a process that exited by itself. */
     MAP_BYTES = 64 << 20,
-    WALL_US_HIGH = 1700000000, /* Seconds since the epoch when worlds begin. */
+    WALL_US_HIGH = 1700000000, /* Seconds since the epoch at the start of a simulation. */
 };
 
 /* ---- the turn */
@@ -40,8 +40,8 @@ static void set_next_turn(struct sim_manager *manager)
 
     if (at_us == UINT64_MAX)
         return;
-    manager->hasty_turns = at_us <= manager->busy_until_us ? manager->hasty_turns + 1 : 0;
-    must(manager->hasty_turns < HASTY_TURNS); /* It would keep a processor busy. */
+    manager->immediate_turns = at_us <= manager->busy_until_us ? manager->immediate_turns + 1 : 0;
+    must(manager->immediate_turns < IMMEDIATE_TURNS_MAX); /* Otherwise it would spin on a CPU. */
     if (at_us < manager->busy_until_us)
         at_us = manager->busy_until_us;
     if (!sim_is_set(&manager->turn) || manager->turn.at_us > at_us)
@@ -63,8 +63,8 @@ static void turn_due(struct event *event)
     struct sim_manager *manager = list_entry(event, struct sim_manager, turn);
     int r;
 
-    manager_speaks(manager);
-    manager->core_loop++;
+    manager_set_current(manager);
+    manager->turn_count++;
     manager->disk.spent_us = 0;
     disk_use(&manager->disk);
     r = core_turn(manager->core, manager_steady_ms(manager), manager_wall_ms(manager));
@@ -74,7 +74,7 @@ static void turn_due(struct event *event)
         manager_fail(manager, r);
         return;
     }
-    manager_tell_turn(manager);
+    manager_report_turn(manager);
     sim_controllers_notify(manager->controllers);
     set_next_turn(manager);
 }
@@ -92,7 +92,7 @@ static int start(struct sim_manager *manager)
     if (r < 0)
         return err_up(r);
     if (r == MANAGER_IDENTITY_NONE && manager->config.first_count == 0) {
-        manager_ask_to_join(manager);
+        manager_start_join(manager);
         return 0;
     }
     manager->is_first = r == MANAGER_IDENTITY_NONE;
@@ -105,17 +105,17 @@ void sim_manager_start(struct sim_manager *manager, size_t via)
 {
     int r;
 
-    if (manager->up && sim_is_set(&manager->doom))
-        manager_die(manager, manager->has_power); /* Sooner than it would have. */
+    if (manager->up && sim_is_set(&manager->pending_crash))
+        manager_die(manager, manager->has_power); /* Perform the pending crash now. */
     if (manager->up || manager->removed)
         return;
-    manager_speaks(manager);
+    manager_set_current(manager);
     manager->via = via;
     manager->up = true;
     manager->paused = false;
     if (manager->unpowered) {
         net_power(manager->config.net, manager->host);
-        sim_clock_begin(&manager->clock, manager_now_us(manager));
+        sim_clock_boot(&manager->clock, manager_now_us(manager));
     }
     manager->unpowered = false;
     sim_unset(manager->config.sim, &manager->restart);
@@ -135,20 +135,20 @@ static void restart_due(struct event *event)
     sim_manager_start(manager, manager->via);
 }
 
-/* ---- ends */
+/* ---- stopping and crashing */
 
 void manager_die(struct sim_manager *manager, bool has_power)
 {
     struct sim *sim = manager->config.sim;
 
-    manager_speaks(manager);
+    manager_set_current(manager);
     must(manager->up);
     manager->up = false;
     manager->unpowered = manager->unpowered || !has_power;
     if (!has_power)
         manager->fatal = (struct fatal_entry){0};
     sim_unset(sim, &manager->turn);
-    sim_unset(sim, &manager->doom);
+    sim_unset(sim, &manager->pending_crash);
     net_stop(manager->config.net, manager->host, has_power);
     join_free(steal(manager->join));
     if (manager->serve)
@@ -163,14 +163,14 @@ void manager_die(struct sim_manager *manager, bool has_power)
     serve_free(steal(manager->serve));
     sim_peers_free(steal(manager->peers));
     env_free(steal(manager->env));
-    if (manager->told_up)
-        manager_tell(manager, (struct fact){.kind = FACT_DOWN});
-    manager->told_up = false;
+    if (manager->reported_up)
+        manager_report_fact(manager, (struct fact){.kind = FACT_DOWN});
+    manager->reported_up = false;
 }
 
-static void doom_due(struct event *event)
+static void crash_due(struct event *event)
 {
-    struct sim_manager *manager = list_entry(event, struct sim_manager, doom);
+    struct sim_manager *manager = list_entry(event, struct sim_manager, pending_crash);
 
     manager_die(manager, manager->has_power);
 }
@@ -189,7 +189,7 @@ void sim_manager_crash(struct sim_manager *manager, enum plan_moment moment, boo
         return;
     }
     manager->disk.death = moment == MOMENT_BEFORE ? DISK_DIES_BEFORE : DISK_DIES_AFTER;
-    sim_set(manager->config.sim, &manager->doom, manager_now_us(manager) + DOOMED_US);
+    sim_set(manager->config.sim, &manager->pending_crash, manager_now_us(manager) + CRASH_WAIT_US);
 }
 
 void sim_manager_stop(struct sim_manager *manager)
@@ -240,7 +240,7 @@ struct disk *sim_manager_disk(struct sim_manager *manager)
     return &manager->disk;
 }
 
-/* ---- how it is */
+/* ---- state */
 
 bool sim_manager_is_up(const struct sim_manager *manager)
 {
@@ -277,10 +277,10 @@ size_t sim_manager_host(const struct sim_manager *manager)
 
 uint64_t sim_manager_turns(const struct sim_manager *manager)
 {
-    return manager->core_loop;
+    return manager->turn_count;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 void sim_manager_describe(uint32_t number, const char *zone, struct member *out)
 {
@@ -315,7 +315,7 @@ struct sim_manager *sim_manager_new(const struct sim_manager_config *config)
     snprintf(manager->name, sizeof manager->name, "m%u", config->number);
     make_directories(manager);
     manager->turn.due = turn_due;
-    manager->doom.due = doom_due;
+    manager->pending_crash.due = crash_due;
     manager->work_ends.due = manager_work_due;
     manager->restart.due = restart_due;
     manager->host = net_add_host(config->net, manager->name, config->zone);

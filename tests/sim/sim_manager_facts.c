@@ -1,6 +1,6 @@
 /*
- * What the checkers are told of a simulated manager: by looking at its core and its disk after each
- * turn, and at its tables now and then.
+ * Reports facts about a simulated manager to the checkers, by inspecting its core and disk after
+ * each turn and its tables occasionally.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -15,25 +15,25 @@
 #include "tests/sim/queue_facts.h"
 #include "tests/sim/sim_manager_inner.h"
 
-void manager_tell(struct sim_manager *manager, struct fact fact)
+void manager_report_fact(struct sim_manager *manager, struct fact fact)
 {
     fact.at_us = manager_now_us(manager);
     fact.node = manager->config.number;
-    manager->config.tell(manager->config.context, &fact);
+    manager->config.report(manager->config.context, &fact);
 }
 
-/* Of looks at the log all is passed on but who was given up, which is told as it is applied: by the
- * next look it may have registered again. */
-static void tell_looked(void *context, const struct fact *fact)
+/* Forward all inspection facts except FACT_LOST. That is reported during apply, since the worker
+ * may have registered again by the next inspection. */
+static void forward_inspection_fact(void *context, const struct fact *fact)
 {
     struct sim_manager *manager = context;
 
     if (fact->kind != FACT_LOST)
-        manager->config.tell(manager->config.context, fact);
+        manager->config.report(manager->config.context, fact);
 }
 
-static void tell_if_lost(struct sim_manager *manager, struct txn *txn, uint64_t index,
-                         uint64_t worker_seq)
+static void report_if_lost(struct sim_manager *manager, struct txn *txn, uint64_t index,
+                           uint64_t worker_seq)
 {
     struct fact fact = {.kind = FACT_LOST, .lost = {.index = index}};
     State__WorkerUsage *usage = NULL;
@@ -42,7 +42,7 @@ static void tell_if_lost(struct sim_manager *manager, struct txn *txn, uint64_t 
     if (table_worker(txn, worker_seq, &worker) == 0 &&
         table_worker_usage(txn, worker_seq, &usage) == 0 && !usage->connected &&
         fact_id_parse(worker->id, &fact.lost.id))
-        manager_tell(manager, fact);
+        manager_report_fact(manager, fact);
     state__worker__free_unpacked(worker, NULL);
     state__worker_usage__free_unpacked(usage, NULL);
 }
@@ -77,7 +77,7 @@ static int count_moving(void *context, struct txn *txn, uint64_t seq)
     return 0;
 }
 
-/* Those that are to be elsewhere: what was placed takes their place, and then they stop. */
+/* Count the tasks that are being moved: they stop once newly placed tasks have replaced them. */
 static uint64_t moving_tasks(struct txn *txn, const State__Deployment *deployment)
 {
     struct moving moving = {.deployment_seq = deployment->seq};
@@ -86,8 +86,8 @@ static uint64_t moving_tasks(struct txn *txn, const State__Deployment *deploymen
     return moving.tasks;
 }
 
-static void tell_if_placed(struct sim_manager *manager, struct txn *txn, uint64_t index,
-                           const Command__PlaceTasks *body)
+static void report_if_placed(struct sim_manager *manager, struct txn *txn, uint64_t index,
+                             const Command__PlaceTasks *body)
 {
     struct fact fact = {.kind = FACT_PLACED,
                         .placed = {.index = index, .service_seq = body->service_seq}};
@@ -99,15 +99,15 @@ static void tell_if_placed(struct sim_manager *manager, struct txn *txn, uint64_
         fact.placed.tasks =
             deployment->running_count + deployment->pending_count - moving_tasks(txn, deployment);
         fact.placed.desired = service->desired_count;
-        manager_tell(manager, fact);
+        manager_report_fact(manager, fact);
     }
     state__service__free_unpacked(service, NULL);
     state__deployment__free_unpacked(deployment, NULL);
 }
 
-/* Those that apply refused are in no table. */
-static void tell_given(struct sim_manager *manager, struct txn *txn, uint64_t index,
-                       Command__Placement *const *placements, size_t count)
+/* Placements that apply refused are not in the tables, and are skipped. */
+static void report_given(struct sim_manager *manager, struct txn *txn, uint64_t index,
+                         Command__Placement *const *placements, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct fact fact = {.kind = FACT_GIVEN, .given = {.index = index}};
@@ -121,14 +121,15 @@ static void tell_given(struct sim_manager *manager, struct txn *txn, uint64_t in
             fact.given.worker_seq = seq;
             fact.given.status = worker->status;
             fact.given.connected = usage->connected != 0;
-            manager_tell(manager, fact);
+            manager_report_fact(manager, fact);
         }
         state__worker__free_unpacked(worker, NULL);
         state__worker_usage__free_unpacked(usage, NULL);
     }
 }
 
-static void tell_level(struct sim_manager *manager, uint64_t index, const Command__Command *command)
+static void report_level(struct sim_manager *manager, uint64_t index,
+                         const Command__Command *command)
 {
     const struct levels newest = manager_levels(manager);
     struct fact fact = {.kind = FACT_NEEDED, .level = {.index = index}};
@@ -139,35 +140,35 @@ static void tell_level(struct sim_manager *manager, uint64_t index, const Comman
         fact.level.level = command->raise_level->level;
     }
     if (fact.level.level > 0)
-        manager_tell(manager, fact);
+        manager_report_fact(manager, fact);
 }
 
-/* What is gone by the next look at the tables. */
-static void tell_command(struct sim_manager *manager, struct txn *txn, uint64_t index,
-                         const Command__Command *command)
+/* Report the effects of a command that would no longer be visible at the next inspection. */
+static void report_command(struct sim_manager *manager, struct txn *txn, uint64_t index,
+                           const Command__Command *command)
 {
     const Command__PlaceTasks *place = command->place_tasks;
     const Command__RunTask *run = command->run_task;
 
     switch (command->body_case) {
     case COMMAND__COMMAND__BODY_PLACE_TASKS:
-        tell_given(manager, txn, index, place->placements, place->n_placements);
-        tell_if_placed(manager, txn, index, place);
+        report_given(manager, txn, index, place->placements, place->n_placements);
+        report_if_placed(manager, txn, index, place);
         break;
     case COMMAND__COMMAND__BODY_RUN_TASK:
-        tell_given(manager, txn, index, run->placements, run->n_placements);
+        report_given(manager, txn, index, run->placements, run->n_placements);
         break;
     case COMMAND__COMMAND__BODY_RAISE_LEVEL:
     case COMMAND__COMMAND__BODY_UPDATE_CONTAINER_INSTANCES_STATE:
-        tell_level(manager, index, command);
+        report_level(manager, index, command);
         break;
     default:
         for (size_t i = 0; i < command->lose_workers->n_worker_seqs; i++)
-            tell_if_lost(manager, txn, index, command->lose_workers->worker_seqs[i]);
+            report_if_lost(manager, txn, index, command->lose_workers->worker_seqs[i]);
     }
 }
 
-static bool is_told(const struct sim_manager *manager, uint64_t kind)
+static bool is_reported(const struct sim_manager *manager, uint64_t kind)
 {
     return kind == COMMAND__COMMAND__BODY_LOSE_WORKERS ||
            (manager->program > 0 &&
@@ -186,12 +187,12 @@ static void trace_applied(struct sim_manager *manager, uint64_t index, struct by
     free(text);
 }
 
-/* Whoever applies a command first tells of it, so the facts have the order of the log. */
-static void tell_of_queues(struct sim_manager *manager, uint64_t index, struct bytes bytes,
-                           const Command__CommandResult *result, struct txn *txn)
+/* The first manager to apply a command reports it, so the facts are in log order. */
+static void report_queue_facts(struct sim_manager *manager, uint64_t index, struct bytes bytes,
+                               const Command__CommandResult *result, struct txn *txn)
 {
     const struct sim_manager_config *config = &manager->config;
-    const struct queue_listener to = {config->tell, config->context, config->number};
+    const struct queue_listener to = {config->report, config->context, config->number};
     Command__Command *command;
 
     if (!config->queues_index || index <= *config->queues_index)
@@ -207,21 +208,21 @@ void manager_applied(void *context, uint64_t index, struct bytes bytes,
                      const Command__CommandResult *result, struct txn *txn)
 {
     struct sim_manager *manager = context;
-    const uint64_t kind = look_command(bytes);
+    const uint64_t kind = inspect_command_kind(bytes);
     Command__Command *command;
 
     if (manager->config.sim->trace)
         trace_applied(manager, index, bytes);
     if (kind == COMMAND__COMMAND__BODY_CHANGE_QUEUE ||
         kind == COMMAND__COMMAND__BODY_ADVANCE_QUEUES)
-        tell_of_queues(manager, index, bytes, result, txn);
+        report_queue_facts(manager, index, bytes, result, txn);
     if (manager->config.automation)
         automation_applied(manager->config.automation, index, bytes, result, txn);
-    if (!is_told(manager, kind))
+    if (!is_reported(manager, kind))
         return;
     command = command__command__unpack(&unpacking, bytes.len, bytes.base);
     must(command);
-    tell_command(manager, txn, index, command);
+    report_command(manager, txn, index, command);
     command__command__free_unpacked(command, NULL);
 }
 
@@ -230,7 +231,7 @@ static uint32_t number_of(const struct member *member)
     return (uint32_t)strtoul(member->name + 1, NULL, 10);
 }
 
-static void tell_voters(struct sim_manager *manager)
+static void report_voters(struct sim_manager *manager)
 {
     struct fact fact = {.kind = FACT_VOTERS};
     size_t count;
@@ -240,31 +241,31 @@ static void tell_voters(struct sim_manager *manager)
     for (size_t i = 0; i < count; i++)
         if (members[i].role == MEMBER_VOTER)
             fact.voters.bits |= (uint64_t)1 << (number_of(&members[i]) - 1);
-    if (count == 0 || fact.voters.index == manager->told_voters)
+    if (count == 0 || fact.voters.index == manager->reported_voters)
         return;
-    manager->told_voters = fact.voters.index;
-    manager_tell(manager, fact);
+    manager->reported_voters = fact.voters.index;
+    manager_report_fact(manager, fact);
 }
 
-static void tell_leader(struct sim_manager *manager)
+static void report_leader(struct sim_manager *manager)
 {
     const struct core *core = manager->core;
     bool leads = core->raft && core->leads;
 
-    if (manager->told_leads && (!leads || core->term != manager->told_term))
-        manager_tell(manager, (struct fact){.kind = FACT_FOLLOWS});
-    if (leads && (!manager->told_leads || core->term != manager->told_term ||
-                  core->ready != manager->told_ready))
-        manager_tell(manager,
-                     (struct fact){.kind = FACT_LEADS, .leads = {core->term, core->ready}});
-    manager->told_leads = leads;
-    manager->told_term = core->term;
-    manager->told_ready = core->ready;
+    if (manager->reported_leads && (!leads || core->term != manager->reported_term))
+        manager_report_fact(manager, (struct fact){.kind = FACT_FOLLOWS});
+    if (leads && (!manager->reported_leads || core->term != manager->reported_term ||
+                  core->ready != manager->reported_ready))
+        manager_report_fact(manager,
+                            (struct fact){.kind = FACT_LEADS, .leads = {core->term, core->ready}});
+    manager->reported_leads = leads;
+    manager->reported_term = core->term;
+    manager->reported_ready = core->ready;
 }
 
-/* As far as this index is committed. What is stored is secured by the end of a turn, though the
- * transaction may go on. */
-static void tell_log(struct sim_manager *manager, uint64_t index)
+/* Report the log, which is committed up to `index`. Stored entries are durable by the end of a
+ * turn, even if the transaction stays open. */
+static void report_log(struct sim_manager *manager, uint64_t index)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct txn *stored = manager->core->txn;
@@ -275,23 +276,23 @@ static void tell_log(struct sim_manager *manager, uint64_t index)
     manager->seen_index = index;
     must_succeed(env_read(manager->env, &txn));
     must_succeed(
-        look_stored(&manager->look, stored ? stored : txn, manager_now_us(manager), index));
-    must_succeed(look_applied(&manager->look, txn, manager_now_us(manager)));
+        inspect_stored(&manager->inspector, stored ? stored : txn, manager_now_us(manager), index));
+    must_succeed(inspect_applied(&manager->inspector, txn, manager_now_us(manager)));
 }
 
-void manager_tell_turn(struct sim_manager *manager)
+void manager_report_turn(struct sim_manager *manager)
 {
     if (manager->core->raft)
-        tell_voters(manager);
-    tell_leader(manager);
+        report_voters(manager);
+    report_leader(manager);
     if (!manager->core->raft)
         return;
-    tell_log(manager, raft_node_commit_index(manager->core->raft));
+    report_log(manager, raft_node_commit_index(manager->core->raft));
     if (check_wants(manager->config.check, manager->config.number) == CHECK_WORKERS)
-        must_succeed(sim_manager_look(manager, LOOK_WORKERS));
+        must_succeed(sim_manager_inspect(manager, INSPECT_WORKERS));
 }
 
-/* ---- a life begins */
+/* ---- startup */
 
 static uint64_t applied_on_disk(struct sim_manager *manager)
 {
@@ -303,29 +304,30 @@ static uint64_t applied_on_disk(struct sim_manager *manager)
     return found.index;
 }
 
-void manager_tell_life(struct sim_manager *manager)
+void manager_report_startup(struct sim_manager *manager)
 {
     struct fact fact = {.kind = FACT_UP, .at = {.index = applied_on_disk(manager)}};
 
-    manager->look = (struct look){.tell = tell_looked,
-                                  .context = manager,
-                                  .manager = manager->config.number,
-                                  .committed = fact.at.index};
-    manager->told_voters = manager->told_term = 0;
-    manager->told_leads = false;
-    manager->told_ready = false;
-    manager->told_up = true;
+    manager->inspector = (struct inspector){.report = forward_inspection_fact,
+                                            .context = manager,
+                                            .manager = manager->config.number,
+                                            .committed = fact.at.index};
+    manager->reported_voters = manager->reported_term = 0;
+    manager->reported_leads = false;
+    manager->reported_ready = false;
+    manager->reported_up = true;
     manager->seen_changes = UINT64_MAX;
-    manager_tell(manager, fact);
+    manager_report_fact(manager, fact);
     if (manager->program > 0)
-        manager_tell(manager, (struct fact){.kind = FACT_KNOWS, .level = {manager->program, 0}});
+        manager_report_fact(manager,
+                            (struct fact){.kind = FACT_KNOWS, .level = {manager->program, 0}});
     if (!manager->core->raft)
         return; /* Its disk is full. */
-    tell_voters(manager);
-    tell_log(manager, 0); /* What is committed it says in its first turn. */
+    report_voters(manager);
+    report_log(manager, 0); /* It reports its commit index in its first turn. */
 }
 
-/* ---- looks */
+/* ---- inspections */
 
 int sim_manager_read(struct sim_manager *manager, struct txn **out)
 {
@@ -334,16 +336,16 @@ int sim_manager_read(struct sim_manager *manager, struct txn **out)
     return err_up(env_read(manager->env, out));
 }
 
-int sim_manager_look(struct sim_manager *manager, enum look_depth depth)
+int sim_manager_inspect(struct sim_manager *manager, enum inspect_depth depth)
 {
     scope(txn_abort) struct txn *txn = NULL;
     int r = sim_manager_read(manager, &txn);
 
     return r < 0 ? err_up(r)
-                 : err_up(look_tables(&manager->look, txn, manager_now_us(manager), depth));
+                 : err_up(inspect_tables(&manager->inspector, txn, manager_now_us(manager), depth));
 }
 
-int sim_manager_tell_state(struct sim_manager *manager)
+int sim_manager_report_state(struct sim_manager *manager)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct fact fact = {.kind = FACT_STATE};
@@ -357,6 +359,6 @@ int sim_manager_tell_state(struct sim_manager *manager)
     if (r < 0)
         return err_up(r);
     fact.state.index = applied.index;
-    manager_tell(manager, fact);
+    manager_report_fact(manager, fact);
     return 0;
 }

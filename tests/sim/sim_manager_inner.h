@@ -1,5 +1,5 @@
 /*
- * What the parts of a simulated manager share: for sim_manager*.c only.
+ * Shared by the parts of a simulated manager; for sim_manager*.c only.
  */
 #pragma once
 
@@ -14,35 +14,35 @@
 struct sim_manager {
     struct sim_manager_config config;
     char name[8];
-    char base[96]; /* Has `state`, and `incoming` while an image is put together. */
+    char base[96]; /* Contains `state`, and `incoming` while a snapshot is assembled. */
     char state[112], incoming[112];
     char record[MEMBER_TEXT];
     size_t host, via;
     struct sim_clock clock;
     struct disk disk;
-    struct look look;
+    struct inspector inspector;
     struct rng rng;
 
-    uint32_t program;             /* The highest level that it knows. 0: levels are no matter. */
-    struct manager_identity self; /* Id 0: not a member yet. */
-    bool is_first;                /* It has nothing yet, and begins the cluster with others. */
+    uint32_t program; /* The highest level that it supports; 0 if levels are not used. */
+    struct manager_identity self; /* The id is 0 until it is a member. */
+    bool is_first; /* It has no state yet and is one of the cluster's initial members. */
     bool up, paused, removed;
-    bool has_power;    /* As the coming crash leaves it. */
-    bool unpowered;    /* The machine was off: its clock begins anew. */
-    struct env *env;   /* While it is up. */
-    struct core *core; /* While it is up and a member. */
-    struct join *join; /* While it asks to be one. */
+    bool has_power;    /* Whether the pending crash leaves the power on. */
+    bool unpowered;    /* The machine was off, so its clock restarts. */
+    struct env *env;   /* Set while it is up. */
+    struct core *core; /* Set while it is up and a member. */
+    struct join *join; /* Set while it is joining. */
     struct sim_peers *peers;
     struct serve *serve;
-    struct sim_controllers *controllers; /* While it has a core, if the plan has any. */
-    struct core_work *work;              /* Under way beside the core. */
-    struct fatal_entry fatal;            /* At which the process ended last; index 0: at none. */
-    struct event turn, doom, restart, work_ends;
+    struct sim_controllers *controllers; /* Set while it has a core, if the plan has controllers. */
+    struct core_work *work;              /* Background work in progress. */
+    struct fatal_entry fatal; /* The entry that last killed the process; index 0 if none. */
+    struct event turn, pending_crash, restart, work_ends;
     uint64_t busy_until_us;
-    uint64_t core_loop, hasty_turns;
-    uint64_t seen_changes, seen_index; /* As of the last look at the log. */
-    uint64_t told_voters, told_term;   /* By facts, in this life. */
-    bool told_leads, told_ready, told_up;
+    uint64_t turn_count, immediate_turns;
+    uint64_t seen_changes, seen_index;       /* As of the last inspection of the log. */
+    uint64_t reported_voters, reported_term; /* Last reported as facts since the process started. */
+    bool reported_leads, reported_ready, reported_up;
 };
 
 static inline uint64_t manager_now_us(const struct sim_manager *manager)
@@ -60,33 +60,34 @@ static inline uint64_t manager_wall_ms(const struct sim_manager *manager)
     return sim_clock_wall_ms(&manager->clock, manager_now_us(manager));
 }
 
-/* Its code runs now: what is logged is logged by it. */
-static inline void manager_speaks(const struct sim_manager *manager)
+/* Attribute log lines to this manager, whose code is about to run. */
+static inline void manager_set_current(const struct sim_manager *manager)
 {
-    manager->config.sim->speaker = manager->name;
+    manager->config.sim->current_node = manager->name;
 }
 
 /* ---- sim_manager.c: the process */
-void manager_wake(void *manager); /* A turn, as soon as the last one is over. */
-/* What is in memory is gone; what it would say now is not said, and nothing is written. */
+void manager_wake(void *manager); /* Schedule a turn as soon as the previous one has finished. */
+/* Kill the process. Its memory is lost, and nothing more is sent or written. */
 void manager_die(struct sim_manager *manager, bool has_power);
-/* What storage did was too much: the process ends, and is started again if nobody wanted that. */
+/* End the process after a storage failure, and restart it unless this was a planned crash. */
 void manager_fail(struct sim_manager *manager, int r);
 
-/* ---- sim_manager_open.c: the core, and whom it speaks to */
-/* The process is a manager from now on. < 0: it could not open what it has. */
+/* ---- sim_manager_open.c: the core and its connections */
+/* Start serving as a manager. A negative result means that its state could not be opened. */
 int manager_serve(struct sim_manager *manager);
-void manager_ask_to_join(struct sim_manager *manager);
-void manager_end_work(struct sim_manager *manager); /* What is under way beside the core. */
+void manager_start_join(struct sim_manager *manager);
+void manager_end_work(struct sim_manager *manager); /* Finish any background work. */
 void manager_work_due(struct event *event);
 
-/* What the newest program knows. An older one is the same, held back to its level. */
+/* Return the levels of the newest program. An older program is the same code, limited to its
+ * level. */
 struct levels manager_levels(const struct sim_manager *manager);
 
-/* ---- sim_manager_facts.c: what is told of it */
-void manager_tell(struct sim_manager *manager, struct fact fact);
-void manager_tell_life(struct sim_manager *manager); /* It is up. */
-void manager_tell_turn(struct sim_manager *manager);
-/* A command was applied on its disk. */
+/* ---- sim_manager_facts.c: reporting facts */
+void manager_report_fact(struct sim_manager *manager, struct fact fact);
+void manager_report_startup(struct sim_manager *manager); /* Report that it is up. */
+void manager_report_turn(struct sim_manager *manager);
+/* Called when a command was applied on its disk. */
 void manager_applied(void *manager, uint64_t index, struct bytes command,
                      const Command__CommandResult *result, struct txn *txn);

@@ -1,6 +1,6 @@
 /*
- * The core of a simulated manager, and whom it speaks to: other managers, workers and clients, the
- * work that it has done beside its thread.
+ * Opens the core of a simulated manager and connects it to other managers, workers, clients and its
+ * background work.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 
 static const char cluster_name[] = "sim";
 
-/* ---- what the core says */
+/* ---- callbacks from the core */
 
 static void core_sends(void *context, uint64_t to, struct bytes frame)
 {
@@ -49,7 +49,7 @@ static void core_made_token(void *context)
     (void)context;
 }
 
-/* Work beside the core's thread: done in one piece, some time later. */
+/* Simulate background work by running it all at once, after a delay. */
 static void core_works(void *context, struct core_work *work)
 {
     struct sim_manager *manager = context;
@@ -82,7 +82,7 @@ void manager_work_due(struct event *event)
     manager_wake(manager);
 }
 
-/* ---- what others say */
+/* ---- callbacks from peers */
 
 static size_t find(void *context, const char *host_name)
 {
@@ -91,11 +91,11 @@ static size_t find(void *context, const char *host_name)
     return manager->config.find(manager->config.context, host_name);
 }
 
-static void peer_said(void *context, Peer__PeerFrame *frame)
+static void on_peer_frame(void *context, Peer__PeerFrame *frame)
 {
     struct sim_manager *manager = context;
 
-    manager_speaks(manager);
+    manager_set_current(manager);
     core_receive(manager->core, frame);
     manager_wake(manager);
 }
@@ -104,7 +104,7 @@ static void peer_lost(void *context, uint64_t peer)
 {
     struct sim_manager *manager = context;
 
-    manager_speaks(manager);
+    manager_set_current(manager);
     core_peer_lost(manager->core, peer);
     manager_wake(manager);
 }
@@ -114,9 +114,9 @@ static void peer_greeted(void *context, uint64_t peer, const Peer__Hello *hello)
     struct sim_manager *manager = context;
 
     if (!manager->core)
-        return; /* It is ending. */
-    manager_speaks(manager);
-    core_greeted(manager->core, peer, hello);
+        return; /* The manager is shutting down. */
+    manager_set_current(manager);
+    core_peer_hello(manager->core, peer, hello);
     manager_wake(manager);
 }
 
@@ -125,7 +125,7 @@ static bool peer_is_removed(void *context, uint64_t id)
     return core_has_removed(((struct sim_manager *)context)->core, id);
 }
 
-static void peer_said_goodbye(void *context, uint64_t from)
+static void on_peer_goodbye(void *context, uint64_t from)
 {
     struct sim_manager *manager = context;
 
@@ -135,11 +135,11 @@ static void peer_said_goodbye(void *context, uint64_t from)
     manager_die(manager, true);
 }
 
-static void newcomer_asks(void *context, uint64_t guest, Peer__PeerFrame *frame)
+static void on_join_request(void *context, uint64_t guest, Peer__PeerFrame *frame)
 {
     struct sim_manager *manager = context;
 
-    manager_speaks(manager);
+    manager_set_current(manager);
     core_join(manager->core, guest, frame);
     manager_wake(manager);
 }
@@ -179,21 +179,21 @@ static void open_peers(struct sim_manager *manager)
         .self = manager->self.member,
         .cluster = cluster_name,
         .highest_level = manager->program,
-        .redial_most_us = (uint64_t)manager->config.plan->election_ms * SIM_MS,
+        .redial_max_us = (uint64_t)manager->config.plan->election_ms * SIM_MS,
         .find = find,
-        .received = peer_said,
+        .received = on_peer_frame,
         .lost = peer_lost,
         .greeted = peer_greeted,
         .is_removed = peer_is_removed,
-        .goodbye = peer_said_goodbye,
-        .joining = newcomer_asks,
+        .goodbye = on_peer_goodbye,
+        .joining = on_join_request,
         .context = manager,
     };
 
     manager->peers = sim_peers_new(&config);
 }
 
-/* The note outlives the process, and is no durable promise. */
+/* The record of a fatal entry survives the process, but is not durable. */
 static int applying(void *context, uint64_t index, uint64_t term)
 {
     struct sim_manager *manager = context;
@@ -203,7 +203,7 @@ static int applying(void *context, uint64_t index, uint64_t term)
         return 0;
     if (manager->fatal.index != index)
         manager->fatal = (struct fatal_entry){index, term, 0};
-    manager->fatal.deaths++;
+    manager->fatal.crashes++;
     return -ECANCELED;
 }
 
@@ -266,7 +266,7 @@ int manager_serve(struct sim_manager *manager)
     if (manager->config.automation)
         manager->controllers = sim_controllers_new(manager, manager->config.automation);
     net_listen(manager->config.net, manager->host, accepted, manager);
-    manager_tell_life(manager);
+    manager_report_startup(manager);
     manager->busy_until_us = manager_now_us(manager) + manager->disk.spent_us;
     manager_wake(manager);
     return 0;
@@ -277,7 +277,7 @@ static void joined(void *context, const struct manager_identity *self)
     struct sim_manager *manager = context;
     int r;
 
-    manager_speaks(manager);
+    manager_set_current(manager);
     manager->self = *self;
     manager->disk.spent_us = 0;
     disk_use(&manager->disk);
@@ -298,7 +298,7 @@ static void refused(void *context)
     manager_die(manager, true);
 }
 
-void manager_ask_to_join(struct sim_manager *manager)
+void manager_start_join(struct sim_manager *manager)
 {
     struct join_config config = {
         .sim = manager->config.sim,

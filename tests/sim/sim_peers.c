@@ -14,24 +14,24 @@ enum {
     REDIAL_FIRST_US = 20 * SIM_MS,
 };
 
-/* What we dialled, or are about to. */
+/* An outgoing connection, possibly waiting to be dialled. */
 struct link {
     struct list on_peers;
     struct sim_peers *peers;
     struct member member;
-    struct pipe *pipe; /* NULL: not now. */
+    struct pipe *pipe; /* NULL while disconnected. */
     bool open;
     struct event redial;
     uint64_t redial_us;
 };
 
-/* What a peer has dialled. */
+/* An incoming connection from a peer. */
 struct incoming {
     struct list on_peers;
     struct sim_peers *peers;
     struct pipe *pipe;
     uint64_t from;  /* 0 until its Hello. */
-    uint64_t guest; /* Of a newcomer: the number it is answered by. */
+    uint64_t guest; /* For a joining manager: the number that addresses the response. */
 };
 
 struct sim_peers {
@@ -100,7 +100,7 @@ static void link_lost(struct link *link)
     link->open = false;
     sim_set(config->sim, &link->redial, config->sim->now_us + link->redial_us);
     link->redial_us =
-        link->redial_us * 2 < config->redial_most_us ? link->redial_us * 2 : config->redial_most_us;
+        link->redial_us * 2 < config->redial_max_us ? link->redial_us * 2 : config->redial_max_us;
     config->lost(config->context, link->member.id);
 }
 
@@ -110,7 +110,7 @@ static void link_ended(void *context, enum net_reason reason)
     link_lost(context);
 }
 
-/* A peer has one thing to say here: that we are no member any more. */
+/* The only thing that a peer sends on this connection is a Goodbye: we are no longer a member. */
 static void link_received(void *context, struct packet *packet)
 {
     struct link *link = context;
@@ -124,7 +124,7 @@ static void link_received(void *context, struct packet *packet)
     pipe_close(steal(link->pipe));
     link_lost(link);
     if (removed)
-        config->goodbye(config->context, link->member.id); /* Ends us. */
+        config->goodbye(config->context, link->member.id); /* This ends the process. */
 }
 
 static void redial_due(struct event *event)
@@ -159,25 +159,25 @@ static void link_free(struct link *link)
     free(link);
 }
 
-/* What may happen on the way to a frame that is packed already: field 1 is a number, then comes the
- * body. Calls are not repeated: they would be carried out twice, which no connection does. */
-static enum net_care care_of(struct bytes packed)
+/* Choose the delivery guarantee for a packed frame, whose field 1 is a varint followed by the body.
+ * Calls are never duplicated: they would run twice, which no real connection causes. */
+static enum net_delivery delivery_of(struct bytes packed)
 {
     const uint8_t *at = packed.base;
     size_t i = 1;
     unsigned field;
 
     if (packed.len < 4 || at[0] != 0x08)
-        return NET_SURE;
+        return NET_RELIABLE;
     while (i < packed.len && (at[i] & 0x80))
         i++;
     i++;
     if (i >= packed.len || (at[i] & 0x80))
-        return NET_LOOSE;
+        return NET_LOSSY;
     field = at[i] >> 3;
     return field >= PEER__PEER_FRAME__BODY_VOTE && field <= PEER__PEER_FRAME__BODY_PONG
-               ? NET_REPEATED
-               : NET_LOOSE;
+               ? NET_LOSSY_UNORDERED
+               : NET_LOSSY;
 }
 
 void sim_peers_send(struct sim_peers *peers, uint64_t to, struct bytes packed, uint64_t after_us)
@@ -188,11 +188,11 @@ void sim_peers_send(struct sim_peers *peers, uint64_t to, struct bytes packed, u
         return;
     pipe_send(link->pipe, &(struct parcel){.bytes = packed.base,
                                            .len = packed.len,
-                                           .care = care_of(packed),
+                                           .delivery = delivery_of(packed),
                                            .after_us = after_us});
 }
 
-/* ---- being dialled */
+/* ---- incoming connections */
 
 static bool is_connected(const struct sim_peers *peers, uint64_t id)
 {
@@ -224,20 +224,20 @@ static void incoming_ended(void *context, enum net_reason reason)
     incoming_free(context);
 }
 
-static void say_goodbye(struct incoming *incoming)
+static void send_goodbye(struct incoming *incoming)
 {
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__Goodbye goodbye = PEER__GOODBYE__INIT;
 
-    goodbye.reason = (char *)"it is no member any more";
+    goodbye.reason = (char *)"it is no longer a member";
     frame.from = incoming->peers->config.self.id;
     frame.body_case = PEER__PEER_FRAME__BODY_GOODBYE;
     frame.goodbye = &goodbye;
     send_frame(incoming->pipe, &frame);
 }
 
-/* Nobody has told us yet who the members are: dial back whoever speaks up. */
-static void learn(struct sim_peers *peers, const Peer__PeerFrame *frame)
+/* While the members are still unknown, dial back any peer that connects. */
+static void dial_back(struct sim_peers *peers, const Peer__PeerFrame *frame)
 {
     struct member member = {.id = frame->from, .role = MEMBER_VOTER};
 
@@ -251,19 +251,19 @@ static bool admits(struct incoming *incoming, const Peer__PeerFrame *frame)
     const struct sim_peers_config *config = &peers->config;
 
     if (peers->member_count == 0) {
-        learn(peers, frame);
+        dial_back(peers, frame);
         return true;
     }
     if (member_find(peers->members, peers->member_count, frame->from))
         return true;
     if (config->is_removed(config->context, frame->from))
-        say_goodbye(incoming);
+        send_goodbye(incoming);
     return false;
 }
 
-/* A peer has one connection at a time: what an older one still holds must not be read after the
- * new one's. */
-static void end_older(struct incoming *newest)
+/* A peer has one connection at a time: data left on an older one must not be read after data from
+ * the new one. */
+static void close_older(struct incoming *newest)
 {
     list_each (at, &newest->peers->incoming) {
         struct incoming *old = list_entry(at, struct incoming, on_peers);
@@ -273,8 +273,9 @@ static void end_older(struct incoming *newest)
     }
 }
 
-/* Takes the frame, the first one. False: it is not let in. */
-static bool take_first(struct incoming *incoming, Peer__PeerFrame *frame)
+/* Handle a connection's first frame, taking ownership of it. Return false if the peer is not
+ * admitted. */
+static bool handle_first_frame(struct incoming *incoming, Peer__PeerFrame *frame)
 {
     const struct sim_peers_config *config = &incoming->peers->config;
     bool admitted = false;
@@ -288,7 +289,7 @@ static bool take_first(struct incoming *incoming, Peer__PeerFrame *frame)
         admitted = admits(incoming, frame);
     if (admitted) {
         incoming->from = frame->from;
-        end_older(incoming);
+        close_older(incoming);
         config->greeted(config->context, frame->from, frame->hello);
     }
     peer__peer_frame__free_unpacked(frame, NULL);
@@ -303,7 +304,7 @@ static void incoming_received(void *context, struct packet *packet)
     must(frame);
     if (incoming->from != 0)
         incoming->peers->config.received(incoming->peers->config.context, frame);
-    else if (!take_first(incoming, frame))
+    else if (!handle_first_frame(incoming, frame))
         incoming_end(incoming);
 }
 
@@ -342,7 +343,7 @@ static bool stays(const struct link *link, const struct member *members, size_t 
     return member && strcmp(member->host, link->member.host) == 0;
 }
 
-static void end_removed(struct sim_peers *peers)
+static void close_removed(struct sim_peers *peers)
 {
     list_each (at, &peers->links) {
         struct link *link = list_entry(at, struct link, on_peers);
@@ -357,7 +358,7 @@ static void end_removed(struct sim_peers *peers)
 
         if (incoming->from != 0 &&
             !member_find(peers->members, peers->member_count, incoming->from))
-            incoming_end(incoming); /* It dials again, and is told then. */
+            incoming_end(incoming); /* It is told of its removal when it dials again. */
     }
 }
 
@@ -367,14 +368,14 @@ void sim_peers_set(struct sim_peers *peers, const struct member *members, size_t
     memcpy(peers->members, members, count * sizeof *members);
     peers->member_count = count;
     if (count == 0)
-        return; /* Not told yet; what was learnt stays. */
-    end_removed(peers);
+        return; /* The members are not known yet; keep the links that were dialled back. */
+    close_removed(peers);
     for (size_t i = 0; i < count; i++)
         if (members[i].id != peers->config.self.id && !find_link(peers, members[i].id))
             link_new(peers, &members[i]);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct sim_peers *sim_peers_new(const struct sim_peers_config *config)
 {

@@ -1,11 +1,11 @@
 /*
- * The links between simulated managers, as server/manager/members/peers.h has them: each dials
- * every other and sends over what it dialled; what the others have to say arrives over what they
- * dialled.
+ * The links between simulated managers, modelled on server/manager/members/peers.h. Each manager
+ * dials every other, sends on the connections that it dialled and receives on those that it
+ * accepted.
  *
- * It stands for peers.c, whose libuv and TLS are not simulated, and must behave as that does: the
- * first frame says who speaks, a newer connection ends an older one, who has been removed is told,
- * and who knows no members yet listens to everybody and dials back.
+ * This replaces peers.c, whose libuv and TLS are not simulated, and must behave the same way: the
+ * first frame identifies the sender, a newer connection replaces an older one, a removed manager is
+ * told so, and a manager that knows no members yet accepts anyone and dials back.
  */
 #pragma once
 
@@ -21,10 +21,11 @@ struct sim_peers_config {
     struct net *net;
     size_t host;
     struct member self;
-    const char *cluster;                             /* Borrowed for good. */
-    uint32_t highest_level;                          /* Said in Hello. */
-    uint64_t redial_most_us;                         /* The longest pause between two attempts. */
-    size_t (*find)(void *context, const char *host); /* A host by the name in a record. */
+    const char *cluster;    /* Must outlive the peers. */
+    uint32_t highest_level; /* Sent in Hello. */
+    uint64_t redial_max_us; /* The longest delay between two connection attempts. */
+    /* Resolves the host name in a member record. */
+    size_t (*find)(void *context, const char *host);
     void (*received)(void *context, Peer__PeerFrame *frame);
     void (*lost)(void *context, uint64_t peer);
     void (*greeted)(void *context, uint64_t peer, const Peer__Hello *hello);
@@ -36,7 +37,7 @@ struct sim_peers_config {
 
 struct sim_peers *sim_peers_new(const struct sim_peers_config *config);
 
-/* The process ends: nothing is said to anybody, and the net has been told (net_stop). */
+/* Free the links without sending anything. Call when the process ends, after net_stop. */
 void sim_peers_free(struct sim_peers *peers);
 
 /* As in peers.h. */
@@ -45,5 +46,5 @@ void sim_peers_send(struct sim_peers *peers, uint64_t to, struct bytes packed, u
 void sim_peers_answer(struct sim_peers *peers, uint64_t guest, struct bytes packed,
                       uint64_t after_us);
 
-/* Somebody has dialled the port of peers. */
+/* Accept a connection on the peer port. */
 void sim_peers_accept(struct sim_peers *peers, struct pipe *pipe);

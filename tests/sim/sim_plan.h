@@ -1,7 +1,7 @@
 /*
- * What a simulated cluster goes through: how large it is, how it is set up, and every fault with
- * its time. A seed draws it (swarm.h) before anything happens, so that a part can be left out
- * without another one changing; a script may write it by hand.
+ * The plan of a simulation: the cluster's size, its settings, and every fault with its time. It is
+ * generated from a seed (swarm.h) before the run starts, so that one part can be omitted without
+ * changing the others. A script may also fill it in by hand.
  */
 #pragma once
 
@@ -12,42 +12,42 @@
 #include "tests/sim/net.h"
 
 enum {
-    PLAN_MANAGERS = 16, /* Those that join later included. */
+    PLAN_MANAGERS = 16, /* Including those that join later. */
     PLAN_WORKERS = 200,
     PLAN_CLIENTS = 50,
     PLAN_QUEUE_CLIENTS = 3,
     PLAN_ZONES = 4,
     PLAN_FAULTS = 512,
-    PLAN_LEADER = 98, /* As manager a: whoever leads when it begins. */
+    PLAN_LEADER = 98, /* As manager `a`: the leader at the time the fault starts. */
 };
 
-/* Each name is a word of the transcript. `a` and `b` are what the comment says, counted from 0. */
+/* Each name is printed in the transcript. The comments explain `a` and `b`, which count from 0. */
 #define PLAN_FAULT_KINDS(X)                                                                        \
-    X(CRASH, "crash")               /* Manager a, in its turn's commit: b (enum plan_moment). */   \
+    X(CRASH, "crash")               /* Manager a, at moment b (enum plan_moment). */               \
     X(CRASH_ALL, "crash-all")       /* Every manager at once. */                                   \
     X(POWER_ZONE, "power-zone")     /* Everything in zone a. */                                    \
     X(PAUSE, "pause")               /* Manager a. */                                               \
-    X(CUT, "cut")                   /* Managers a and b, both ways; amount 1: broken first. */     \
-    X(CUT_ONE_WAY, "cut-one-way")   /* What manager a sends to b. */                               \
-    X(CUT_MANAGER, "cut-manager")   /* Manager a and everybody; b: managers only. Likewise. */     \
-    X(CUT_GROUP, "cut-group")       /* The managers in the set a, and the others. Likewise. */     \
-    X(CUT_ZONE, "cut-zone")         /* Zone a and the others. */                                   \
-    X(CUT_WORKER, "cut-worker")     /* Worker a and every manager. */                              \
-    X(BREAK, "break")               /* The connections between managers a and b. */                \
+    X(CUT, "cut")                   /* Managers a and b, both ways; amount 1: reset first. */      \
+    X(CUT_ONE_WAY, "cut-one-way")   /* Packets from manager a to b. */                             \
+    X(CUT_MANAGER, "cut-manager")   /* Manager a from all; b: managers only. Amount as CUT. */     \
+    X(CUT_GROUP, "cut-group")       /* Managers in bit set a from the rest. Amount as CUT. */      \
+    X(CUT_ZONE, "cut-zone")         /* Zone a from the others. */                                  \
+    X(CUT_WORKER, "cut-worker")     /* Worker a from every manager. */                             \
+    X(BREAK, "break")               /* Reset connections between managers a and b. */              \
     X(SLOW, "slow")                 /* Manager a's packets, by `amount` us. */                     \
     X(DISK_SLOW, "disk-slow")       /* Manager a's commits, by `amount` us. */                     \
-    X(DISK_FULL, "disk-full")       /* Manager a's, after `amount` more changes. */                \
-    X(DISK_FAILS, "disk-fails")     /* Manager a's: its process ends. */                           \
-    X(FATAL_ENTRY, "fatal-entry")   /* The next entry ends manager a, or, b, all, if applied. */   \
-    X(WORKER_DISK, "worker-disk")   /* Worker a's is full. */                                      \
+    X(DISK_FULL, "disk-full")       /* Manager a, after `amount` more changes. */                  \
+    X(DISK_FAILS, "disk-fails")     /* Manager a; its process exits. */                            \
+    X(FATAL_ENTRY, "fatal-entry")   /* The next entry kills manager a, or all if b is set. */      \
+    X(WORKER_DISK, "worker-disk")   /* Worker a's disk is full. */                                 \
     X(WALL_JUMP, "wall-jump")       /* Manager a's wall clock, by `amount` ms, b: backwards. */    \
-    X(JOIN, "join")                 /* One more manager, by manager a's word. */                   \
+    X(JOIN, "join")                 /* A new manager joins through manager a. */                   \
     X(REMOVE, "remove")             /* Manager a. */                                               \
     X(PROMOTE, "promote")           /* Manager a. */                                               \
     X(DEMOTE, "demote")             /* Manager a. */                                               \
     X(TRANSFER, "transfer")         /* Leadership to manager a. */                                 \
-    X(UPGRADE, "upgrade")           /* Manager a goes on with the next program. */                 \
-    X(KILL_AGENT, "kill-agent")     /* Worker a's agent; its tasks run on. */                      \
+    X(UPGRADE, "upgrade")           /* Manager a switches to the next program version. */          \
+    X(KILL_AGENT, "kill-agent")     /* Worker a's agent; its tasks keep running. */                \
     X(POWER_WORKER, "power-worker") /* Worker a; amount 1: it never comes back. */                 \
     X(PAUSE_AGENT, "pause-agent")   /* Worker a's agent. */
 
@@ -59,19 +59,19 @@ enum plan_fault_kind {
 };
 
 enum plan_moment {
-    MOMENT_BETWEEN, /* Two turns: what was applied and not committed is lost. */
-    MOMENT_BEFORE,  /* The next commit: it is not made. */
-    MOMENT_AFTER,   /* It is made, and nothing said. */
+    MOMENT_BETWEEN, /* Between two turns: what was applied but not committed is lost. */
+    MOMENT_BEFORE,  /* Just before the next commit. */
+    MOMENT_AFTER,   /* Just after the next commit, before anything is sent. */
     MOMENTS
 };
 
 struct plan_fault {
     uint64_t at_us;
-    uint64_t for_us; /* Then it is mended. */
+    uint64_t for_us; /* Duration until it is repaired. */
     enum plan_fault_kind kind;
     uint32_t a, b;
     uint64_t amount;
-    bool off; /* Left out, by who looks for the smallest plan that fails. */
+    bool off; /* Disabled while shrinking a failing plan. */
 };
 
 struct sim_plan {
@@ -83,43 +83,44 @@ struct sim_plan {
     unsigned worker_heartbeat_ms, worker_lost_ms;
     unsigned manager_lost_ms, voters;
     uint64_t keep_entries;
-    unsigned level;       /* The highest that the programs of the first managers know, and the next
-                             ones one more (sim_manager.h). 0: there are no levels. */
+    /* The highest level that the initial managers' program supports; the next version supports one
+     * more (sim_manager.h). 0 disables levels. */
+    unsigned level;
     size_t journal_bytes; /* 0: every turn that stores something commits. */
-    unsigned reserve_mb;  /* Of each manager's disk. */
-    bool placed;          /* Zones are those below; else each zone has every so manieth. */
+    unsigned reserve_mb;  /* Reserved on each manager's disk. */
+    bool placed;          /* Use the zones below; otherwise assign zones round-robin. */
     uint8_t manager_zones[PLAN_MANAGERS], worker_zones[PLAN_WORKERS];
 
-    /* How the world is, at all times before the quiet. */
+    /* The environment until the quiet period. */
     struct net_quality net;
-    uint64_t disk_us;   /* A commit, on average. */
-    uint64_t work_us;   /* What is done beside a core's thread. 0: it is done in the turn. */
-    uint32_t drift_ppm; /* Clocks run so much faster or slower, at most. */
+    uint64_t disk_us;   /* Mean duration of a commit. */
+    uint64_t work_us;   /* Mean duration of a core's background work. 0: it is done in the turn. */
+    uint32_t drift_ppm; /* Maximum clock drift, in either direction. */
 
-    /* How tasks are. */
-    uint64_t task_start_us;  /* On average. */
-    uint32_t task_fails_ppm; /* Of starts. */
-    uint64_t task_life_us;   /* 0: they run until stopped. Else they exit, on average so late. */
-    uint32_t task_unhealthy_ppm; /* Of those that run. */
+    /* Task behaviour. */
+    uint64_t task_start_us;      /* On average. */
+    uint32_t task_fails_ppm;     /* Share of starts that fail. */
+    uint64_t task_life_us;       /* Mean time until a task exits; 0: tasks run until stopped. */
+    uint32_t task_unhealthy_ppm; /* Share of running tasks that become unhealthy. */
 
     /* Load balancers (balance.h). */
-    bool balanced; /* There are any, and all services that clients make are behind them. */
-    uint32_t targets_sick_ppm; /* Of tasks: they find them unhealthy after a while. */
+    bool balanced; /* Load balancers exist, and all services that clients create are behind them. */
+    uint32_t targets_sick_ppm; /* Share of tasks that eventually fail their health checks. */
 
-    bool has_controllers; /* Managers run them, and they have work (automation.h). */
+    bool has_controllers; /* Managers run controllers, which have work to do (automation.h). */
 
-    /* What clients do. */
+    /* Client behaviour. */
     uint64_t think_us; /* Between two calls of one client, on average. */
     size_t services, families;
-    size_t queue_clients; /* So many more use queues, and nothing else (queue_user.h). */
+    size_t queue_clients; /* Additional clients that use only queues (queue_user.h). */
 
-    uint64_t noise_us; /* Faults end by then. */
-    uint64_t quiet_us; /* And all is well in that time. */
+    uint64_t noise_us; /* Faults end by this time. */
+    uint64_t quiet_us; /* The cluster must then recover within this time. */
     struct plan_fault faults[PLAN_FAULTS];
     size_t fault_count;
 };
 
 const char *sim_plan_fault_name(enum plan_fault_kind kind);
 
-/* Add one; those beyond PLAN_FAULTS are not added. */
+/* Append a fault. Faults beyond PLAN_FAULTS are dropped. */
 void sim_plan_add(struct sim_plan *plan, struct plan_fault fault);

@@ -9,23 +9,23 @@
 #include "tests/sim/idmap.h"
 
 enum {
-    STOP_US = 100 * SIM_MS,    /* A stop takes so long, on average, */
-    SLOW_STOP_US = 10 * SIM_S, /* or so long, one in SLOW_STOPS. */
+    STOP_US = 100 * SIM_MS,    /* Mean duration of a stop. */
+    SLOW_STOP_US = 10 * SIM_S, /* Mean duration of a slow stop, one in SLOW_STOPS. */
     SLOW_STOPS = 10,
-    KILLED_US = 30 * SIM_S,  /* It is killed then. */
-    HEALTHY_US = 60 * SIM_S, /* What becomes unhealthy does so after this, on average. */
+    KILLED_US = 30 * SIM_S,  /* A stopping task is killed after this long. */
+    HEALTHY_US = 60 * SIM_S, /* Mean time until a task that will become unhealthy does so. */
 };
 
 struct sim_task {
-    struct list link; /* Of sim_runtime.tasks. */
-    struct list news; /* Of sim_runtime.news, or of none. */
+    struct list link;    /* In sim_runtime.tasks. */
+    struct list updates; /* In sim_runtime.updates, or unlinked. */
     struct sim_runtime *runtime;
     struct event next;
-    Command__TaskReport *report; /* How it is. */
-    bool is_known;               /* To the agent. */
-    bool is_asked;               /* To stop. */
-    bool is_unhealthy;           /* It will be found to be so. */
-    bool is_told;                /* The agent was given an answer that ends it. */
+    Command__TaskReport *report; /* Its current state. */
+    bool is_known;               /* The agent knows about it. */
+    bool stop_requested;
+    bool is_unhealthy; /* It will fail its health checks. */
+    bool stop_ordered; /* The agent received a response that orders it to stop. */
 };
 
 struct sim_runtime {
@@ -33,7 +33,7 @@ struct sim_runtime {
     struct sim_runtime_config config;
     struct rng rng;
     struct list tasks;
-    struct list news;
+    struct list updates;
     bool is_muted;
 };
 
@@ -44,24 +44,24 @@ static struct sim_runtime *self(struct runtime *runtime)
 
 /* ---- tasks */
 
-static void tell(struct sim_task *task, enum fact_kind kind, enum fact_end how)
+static void report_fact(struct sim_task *task, enum fact_kind kind, enum fact_end how)
 {
     struct fact fact = {.kind = kind};
 
     must(fact_id_parse(task->report->task_id, &fact.run.id));
     fact.run.how = how;
-    task->runtime->config.tell(task->runtime->config.context, fact);
+    task->runtime->config.report(task->runtime->config.context, fact);
 }
 
-static void be_news(struct sim_task *task)
+static void queue_update(struct sim_task *task)
 {
     struct sim_runtime *runtime = task->runtime;
 
     if (!task->is_known)
         return;
-    list_remove(&task->news);
-    list_append(&runtime->news, &task->news);
-    runtime->config.news(runtime->config.context);
+    list_remove(&task->updates);
+    list_append(&runtime->updates, &task->updates);
+    runtime->config.on_update(runtime->config.context);
 }
 
 static bool runs(const struct sim_task *task)
@@ -89,18 +89,18 @@ static void wait_for(struct sim_task *task, uint64_t us)
     sim_set(task->runtime->config.sim, &task->next, task->runtime->config.sim->now_us + us);
 }
 
-static void end(struct sim_task *task, enum fact_end how, State__StopCode code, const char *why)
+static void end(struct sim_task *task, enum fact_end how, State__StopCode code, const char *reason)
 {
     struct sim_runtime *runtime = task->runtime;
 
     sim_unset(runtime->config.sim, &task->next);
     if (runs(task))
-        tell(task, FACT_END, how);
+        report_fact(task, FACT_END, how);
     enter(task, STATE__TASK_STATE__TASK_STOPPED);
-    task->report->stop_code = task->is_asked ? STATE__STOP_CODE__STOP_NONE : code;
+    task->report->stop_code = task->stop_requested ? STATE__STOP_CODE__STOP_NONE : code;
     task->report->stopped_ms = runtime->config.wall_ms(runtime->config.context);
-    report_set_reason(task->report, task->is_asked ? "" : why);
-    be_news(task);
+    report_set_reason(task->report, task->stop_requested ? "" : reason);
+    queue_update(task);
 }
 
 static void fail_to_start(struct sim_task *task)
@@ -123,8 +123,8 @@ static void run(struct sim_task *task)
 
     task->report->started_ms = runtime->config.wall_ms(runtime->config.context);
     enter(task, STATE__TASK_STATE__TASK_RUNNING);
-    tell(task, FACT_START, END_ASKED);
-    be_news(task);
+    report_fact(task, FACT_START, END_ORDERED);
+    queue_update(task);
     task->is_unhealthy =
         plan->task_unhealthy_ppm && sim_chance(&runtime->rng, plan->task_unhealthy_ppm);
     if (task->is_unhealthy)
@@ -133,14 +133,14 @@ static void run(struct sim_task *task)
         wait_for(task, SIM_S + sim_around(&runtime->rng, plan->task_life_us));
 }
 
-/* It has started, or will not; it exits; it has stopped. */
+/* Advance the task: it starts or fails to start, exits, or finishes stopping. */
 static void task_due(struct event *event)
 {
     struct sim_task *task = list_entry(event, struct sim_task, next);
     struct sim_runtime *runtime = task->runtime;
 
-    if (task->is_asked)
-        end(task, END_ASKED, STATE__STOP_CODE__STOP_NONE, "");
+    if (task->stop_requested)
+        end(task, END_ORDERED, STATE__STOP_CODE__STOP_NONE, "");
     else if (task->report->state == STATE__TASK_STATE__TASK_RUNNING)
         exit_by_itself(task);
     else if (sim_chance(&runtime->rng, runtime->config.plan->task_fails_ppm))
@@ -163,7 +163,7 @@ static struct sim_task *find(const struct sim_runtime *runtime, const char *task
 static void drop(struct sim_task *task)
 {
     sim_unset(task->runtime->config.sim, &task->next);
-    list_remove(&task->news);
+    list_remove(&task->updates);
     list_remove(&task->link);
     report_free(task->report);
     free(task);
@@ -174,7 +174,7 @@ static void drop(struct sim_task *task)
 static bool is_obeyed(struct sim_runtime *runtime)
 {
     if (!runtime->is_muted)
-        runtime->config.ordered(runtime->config.context);
+        runtime->config.on_order(runtime->config.context);
     return !runtime->is_muted;
 }
 
@@ -192,7 +192,7 @@ static void add_containers(Command__TaskReport *report,
     }
 }
 
-/* Of the first container: the volume that its task writes to. */
+/* Identify the volume that the task writes to, from its first container. */
 static uint64_t volume_of(const Ecs__RegisterTaskDefinitionRequest *definition)
 {
     const char *path = definition->container_definitions[0]->working_directory;
@@ -214,14 +214,14 @@ static void sim_start(struct runtime *base, const Worker__Assignment *assignment
     must(!find(runtime, assignment->task_id));
     fact.run.volume = volume_of(definition);
     must(fact_id_parse(assignment->task_id, &fact.run.id));
-    runtime->config.tell(runtime->config.context, fact);
+    runtime->config.report(runtime->config.context, fact);
     task = mem_new(struct sim_task);
     task->runtime = runtime;
     task->is_known = true;
     task->next.due = task_due;
     task->report = report_new(assignment->task_id, STATE__TASK_STATE__TASK_PENDING);
     add_containers(task->report, definition);
-    list_init(&task->news);
+    list_init(&task->updates);
     list_append(&runtime->tasks, &task->link);
     wait_for(task, sim_around(&runtime->rng, runtime->config.plan->task_start_us));
 }
@@ -231,13 +231,13 @@ static void stop(struct sim_task *task)
     struct sim_runtime *runtime = task->runtime;
     uint64_t us;
 
-    if (has_ended(task) || task->is_asked)
+    if (has_ended(task) || task->stop_requested)
         return;
-    task->is_asked = true;
+    task->stop_requested = true;
     if (runs(task)) {
         enter(task, STATE__TASK_STATE__TASK_STOPPING);
         task->report->stopping_ms = runtime->config.wall_ms(runtime->config.context);
-        be_news(task);
+        queue_update(task);
     }
     us = sim_around(&runtime->rng, rng_below(&runtime->rng, SLOW_STOPS) ? STOP_US : SLOW_STOP_US);
     wait_for(task, us < KILLED_US ? us : KILLED_US);
@@ -261,13 +261,13 @@ static int sim_adopt(struct runtime *base, const char *task_id, const Command__T
         return RUNTIME_UNKNOWN;
     task->is_known = true;
     if (task->report->state > STATE__TASK_STATE__TASK_PENDING)
-        be_news(task);
+        queue_update(task);
     return 0;
 }
 
-static void sim_sweep(struct runtime *base, runtime_found *found, void *context)
+static void sim_sweep(struct runtime *base, runtime_found_fn *found, void *context)
 {
-    (void)found, (void)context; /* The store forgets no task that runs. */
+    (void)found, (void)context; /* The store never forgets a running task. */
     list_each (link, &self(base)->tasks) {
         struct sim_task *task = list_entry(link, struct sim_task, link);
 
@@ -287,14 +287,14 @@ static void sim_forget(struct runtime *base, const char *task_id)
     drop(task);
 }
 
-/* Where a container's workingDirectory is, its task writes. */
+/* A task writes to each container's workingDirectory. */
 static void sim_places(struct runtime *base, const Ecs__RegisterTaskDefinitionRequest *definition,
-                       struct places *out)
+                       struct locations *out)
 {
     (void)base;
     for (size_t i = 0; i < definition->n_container_definitions; i++)
         if (definition->container_definitions[i]->working_directory)
-            places_add(out, mem_string(definition->container_definitions[i]->working_directory));
+            locations_add(out, mem_string(definition->container_definitions[i]->working_directory));
 }
 
 static Command__TaskReport *sim_next(struct runtime *base)
@@ -302,10 +302,10 @@ static Command__TaskReport *sim_next(struct runtime *base)
     struct sim_runtime *runtime = self(base);
     struct sim_task *task;
 
-    if (list_is_empty(&runtime->news))
+    if (list_is_empty(&runtime->updates))
         return NULL;
-    task = list_entry(runtime->news.next, struct sim_task, news);
-    list_remove(&task->news);
+    task = list_entry(runtime->updates.next, struct sim_task, updates);
+    list_remove(&task->updates);
     return report_copy(task->report);
 }
 
@@ -321,7 +321,7 @@ static const struct runtime_ops sim_ops = {
     .adopt = sim_adopt,
     .sweep = sim_sweep,
     .forget = sim_forget,
-    .places = sim_places,
+    .writable_locations = sim_places,
     .next = sim_next,
     .close = sim_close,
 };
@@ -341,14 +341,15 @@ static bool is_ended_by(const Worker__PullResponse *response, const char *task_i
     return response->complete;
 }
 
-void sim_runtime_told(struct sim_runtime *runtime, const Worker__PullResponse *response)
+void sim_runtime_report_stop_orders(struct sim_runtime *runtime,
+                                    const Worker__PullResponse *response)
 {
     list_each (link, &runtime->tasks) {
         struct sim_task *task = list_entry(link, struct sim_task, link);
 
-        if (!task->is_told && is_ended_by(response, task->report->task_id)) {
-            task->is_told = true;
-            tell(task, FACT_TOLD, END_ASKED);
+        if (!task->stop_ordered && is_ended_by(response, task->report->task_id)) {
+            task->stop_ordered = true;
+            report_fact(task, FACT_TOLD, END_ORDERED);
         }
     }
 }
@@ -365,7 +366,7 @@ void sim_runtime_agent_died(struct sim_runtime *runtime)
         struct sim_task *task = list_entry(link, struct sim_task, link);
 
         task->is_known = false;
-        list_remove(&task->news);
+        list_remove(&task->updates);
     }
 }
 
@@ -375,7 +376,7 @@ void sim_runtime_power_off(struct sim_runtime *runtime)
         struct sim_task *task = list_entry(link, struct sim_task, link);
 
         if (runs(task))
-            tell(task, FACT_END, END_POWER);
+            report_fact(task, FACT_END, END_POWER);
         drop(task);
     }
 }
@@ -399,7 +400,7 @@ size_t sim_runtime_running(const struct sim_runtime *runtime)
     return count;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct sim_runtime *sim_runtime_new(const struct sim_runtime_config *config)
 {
@@ -408,7 +409,7 @@ struct sim_runtime *sim_runtime_new(const struct sim_runtime_config *config)
     runtime->runtime.ops = &sim_ops;
     runtime->config = *config;
     list_init(&runtime->tasks);
-    list_init(&runtime->news);
+    list_init(&runtime->updates);
     sim_stream(config->sim, SIM_TASK, config->number, &runtime->rng);
     return runtime;
 }

@@ -1,9 +1,9 @@
 /*
- * The tasks of one simulated machine, behind the vtable of server/worker/runtime/runtime.h: they
- * start slowly, fail, exit and become unhealthy as the plan has it.
+ * The tasks of a simulated machine, behind the vtable of server/worker/runtime/runtime.h. They
+ * start slowly, fail, exit and become unhealthy as the plan specifies.
  *
- * Tasks live on when the agent dies, and say how they are to the next one that adopts them; when
- * the machine loses its power they are gone.
+ * Tasks survive the agent's death and report their state to the next agent that adopts them. They
+ * are lost when the machine loses power.
  */
 #pragma once
 
@@ -16,34 +16,37 @@ struct sim_runtime;
 
 struct sim_runtime_config {
     struct sim *sim;
-    const struct sim_plan *plan; /* Borrowed for good. */
-    uint32_t number;             /* The worker's. */
+    const struct sim_plan *plan; /* Must outlive the runtime. */
+    uint32_t number;             /* The worker's number. */
     uint64_t (*wall_ms)(void *context);
-    void (*tell)(void *context, struct fact fact);
-    void (*ordered)(void *context); /* Before an order is carried out. */
-    void (*news)(void *context);    /* There is something to be taken with next(). */
+    void (*report)(void *context, struct fact fact);
+    void (*on_order)(void *context);  /* Called before an order is executed. */
+    void (*on_update)(void *context); /* Called when next() has a report to return. */
     void *context;
 };
 
 struct sim_runtime *sim_runtime_new(const struct sim_runtime_config *config);
-void sim_runtime_free(struct sim_runtime *runtime); /* NULL is fine. */
+void sim_runtime_free(struct sim_runtime *runtime); /* Accepts NULL. */
 
-/* For one agent after the other. Its close() does nothing that sim_runtime_agent_died does not. */
+/* Return the vtable, which successive agents share. Its close() is the same as
+ * sim_runtime_agent_died. */
 struct runtime *sim_runtime_ops(struct sim_runtime *runtime);
 
-/* What it had not taken it will never hear, and nobody knows the tasks until they are adopted. */
+/* Drop the reports that the agent has not fetched, and mark all tasks as unknown until they are
+ * adopted. */
 void sim_runtime_agent_died(struct sim_runtime *runtime);
 
-/* The agent is given this answer: tell which tasks that are here it ends. */
-void sim_runtime_told(struct sim_runtime *runtime, const Worker__PullResponse *response);
+/* Report which local tasks this response, given to the agent, orders it to stop. */
+void sim_runtime_report_stop_orders(struct sim_runtime *runtime,
+                                    const Worker__PullResponse *response);
 
-/* From now on orders have no effect, until the agent has died: as if it had, just before. */
+/* Ignore orders until the agent dies, as if it had already died. */
 void sim_runtime_mute(struct sim_runtime *runtime);
 
-/* Everything that ran ends, and is gone. */
+/* End and remove all tasks. */
 void sim_runtime_power_off(struct sim_runtime *runtime);
 
-/* Do to the task, wherever it is: an exit by itself. False: it does not run here. */
+/* Make a task exit by itself. Return false if it is not running here. */
 bool sim_runtime_exit(struct sim_runtime *runtime, const char *task_id);
 
 size_t sim_runtime_running(const struct sim_runtime *runtime);

@@ -20,12 +20,13 @@ enum {
     RPC_PORT = 4511,
     ADDRESS_CHARS = 24,
     PATH_CHARS = 80,
-    DOOMED_US = SIM_S,
-    AGAIN_US = SIM_S, /* An agent that could not begin is started again, as systemd does. */
-    DOOMS = 4, /* One death of an agent in so many comes between a commit and what follows it. */
-    CLOCK_NODE = 1000, /* Its clock's stream is not that of a manager. */
+    CRASH_WAIT_US = SIM_S,
+    RESTART_US =
+        SIM_S, /* Delay before restarting an agent that failed to start, as systemd would. */
+    DELAYED_CRASH_ONE_IN = 4, /* One in this many agent deaths happens right after a commit. */
+    CLOCK_NODE = 1000, /* Offset that keeps its random streams distinct from the managers'. */
 };
-#define WALL_US_HIGH 1700000000 /* In seconds: the managers' clocks say the same. */
+#define WALL_US_HIGH 1700000000 /* In seconds; the same as the managers' clocks. */
 
 struct sim_worker {
     struct sim_worker_config config;
@@ -34,19 +35,19 @@ struct sim_worker {
     size_t host;
     struct rng rng;
     struct sim_clock clock;
-    struct event turn, doom, again;
+    struct event turn, pending_crash, restart;
     struct disk disk;
     struct sim_runtime *runtime;
     unsigned boots;
-    bool has_power, is_up, is_paused, is_doomed;
-    size_t told_of; /* Managers that its operator names. */
+    bool has_power, is_up, is_paused, is_crash_pending;
+    size_t known_managers; /* Number of managers that it is configured with. */
 
-    /* Of the agent that is up. */
+    /* State of the running agent. */
     struct store *store;
     struct sim_link *link;
     struct worker_core *core;
-    uint64_t term, version; /* Of the answer to a Pull that is being dealt with. */
-    bool is_obeying;        /* It has not been told yet that it is. */
+    uint64_t term, version; /* From the Pull response being processed. */
+    bool is_obeying;        /* FACT_ORDER has not yet been reported for that response. */
 };
 
 static uint64_t now_us(const struct sim_worker *worker)
@@ -66,19 +67,19 @@ static uint64_t wall_ms(void *context)
     return sim_clock_wall_ms(&worker->clock, now_us(worker));
 }
 
-/* Its code runs now: what is logged is logged by it. */
-static void speak(const struct sim_worker *worker)
+/* Attribute log lines to this worker, whose code is about to run. */
+static void set_current(const struct sim_worker *worker)
 {
-    worker->config.sim->speaker = worker->name;
+    worker->config.sim->current_node = worker->name;
 }
 
-static void tell(void *context, struct fact fact)
+static void report_fact(void *context, struct fact fact)
 {
     struct sim_worker *worker = context;
 
     fact.at_us = now_us(worker);
     fact.node = worker->config.number;
-    worker->config.tell(worker->config.context, &fact);
+    worker->config.report(worker->config.context, &fact);
 }
 
 /* ---- turns */
@@ -98,39 +99,40 @@ static void turn_due(struct event *event)
 
     if (worker->is_paused)
         return;
-    speak(worker);
+    set_current(worker);
     disk_use(&worker->disk);
     worker_core_turn(worker->core, steady_ms(worker), wall_ms(worker));
     disk_use(NULL);
     at_us = sim_clock_when_us(&worker->clock, worker_core_deadline_ms(worker->core));
     if (at_us != UINT64_MAX)
         sim_set(worker->config.sim, &worker->turn, at_us);
-    if (worker->is_doomed)
-        sim_set(worker->config.sim, &worker->doom, now_us(worker));
+    if (worker->is_crash_pending)
+        sim_set(worker->config.sim, &worker->pending_crash, now_us(worker));
 }
 
-/* ---- what the link says */
+/* ---- callbacks from the link */
 
-static void obeys(void *context)
+static void report_obeyed(void *context)
 {
     struct sim_worker *worker = context;
 
     if (worker->is_obeying)
-        tell(worker, (struct fact){.kind = FACT_ORDER, .order = {worker->term, worker->version}});
+        report_fact(worker,
+                    (struct fact){.kind = FACT_ORDER, .order = {worker->term, worker->version}});
     worker->is_obeying = false;
 }
 
-/* Whoever asks for the next answer has obeyed the last one. */
+/* A Pull for the next response implies that the previous one was obeyed. */
 static void link_called(void *context, enum manager_call call, const ProtobufCMessage *request)
 {
     struct sim_worker *worker = context;
 
     if (call == LINK_PULL && worker->version &&
         ((const Worker__PullRequest *)request)->version == worker->version)
-        obeys(worker);
+        report_obeyed(worker);
 }
 
-static void link_answered(void *context, const struct manager_answer *answer)
+static void link_answered(void *context, const struct manager_reply *answer)
 {
     struct sim_worker *worker = context;
 
@@ -141,11 +143,11 @@ static void link_answered(void *context, const struct manager_answer *answer)
         worker->version = response->version;
         worker->is_obeying = true;
         if (response->outcome == WORKER__OUTCOME__OK)
-            sim_runtime_told(worker->runtime, response);
+            sim_runtime_report_stop_orders(worker->runtime, response);
     }
-    speak(worker);
+    set_current(worker);
     disk_use(&worker->disk);
-    worker_core_answered(worker->core, steady_ms(worker), wall_ms(worker), answer);
+    worker_core_on_reply(worker->core, steady_ms(worker), wall_ms(worker), answer);
     disk_use(NULL);
     worker->is_obeying = false;
     wake(worker);
@@ -155,8 +157,8 @@ static void link_lost(void *context, const char *why, bool silent)
 {
     struct sim_worker *worker = context;
 
-    speak(worker);
-    worker_core_lost(worker->core, steady_ms(worker), why, silent);
+    set_current(worker);
+    worker_core_on_lost(worker->core, steady_ms(worker), why, silent);
     wake(worker);
 }
 
@@ -167,7 +169,7 @@ static size_t find(void *context, const char *host_name)
     return worker->config.find(worker->config.context, host_name);
 }
 
-/* ---- the agent begins */
+/* ---- starting the agent */
 
 static void open_link(struct sim_worker *worker)
 {
@@ -178,14 +180,14 @@ static void open_link(struct sim_worker *worker)
         .clock = &worker->clock,
         .find = find,
         .called = link_called,
-        .owner = {.answered = link_answered, .lost = link_lost, .context = worker},
+        .owner = {.on_reply = link_answered, .on_lost = link_lost, .context = worker},
         .context = worker,
     };
 
     worker->link = sim_link_new(&config);
 }
 
-/* -ENOSPC: its disk is full. */
+/* Returns -ENOSPC if the disk is full. */
 static int open_core(struct sim_worker *worker, uint64_t seed)
 {
     char addresses[PLAN_MANAGERS][ADDRESS_CHARS];
@@ -204,7 +206,7 @@ static int open_core(struct sim_worker *worker, uint64_t seed)
         .cpu = CPU,
         .memory = MEMORY,
         .managers = managers,
-        .manager_count = worker->told_of,
+        .manager_count = worker->known_managers,
         .seed = seed,
     };
 
@@ -221,7 +223,7 @@ static int open_core(struct sim_worker *worker, uint64_t seed)
     return r;
 }
 
-static void tell_agent(struct sim_worker *worker, uint64_t seed)
+static void report_agent(struct sim_worker *worker, uint64_t seed)
 {
     struct fact fact = {.kind = FACT_AGENT};
     struct rng rng;
@@ -229,7 +231,7 @@ static void tell_agent(struct sim_worker *worker, uint64_t seed)
     rng_seed(&rng, seed);
     must(fact_id_parse(store_worker_id(worker->store), &fact.agent.id));
     fact.agent.session = rng_next(&rng) | 1;
-    tell(worker, fact);
+    report_fact(worker, fact);
 }
 
 static void die(struct sim_worker *worker, bool has_power);
@@ -239,75 +241,75 @@ void sim_worker_start(struct sim_worker *worker)
     uint64_t seed = rng_next(&worker->rng);
     int r;
 
-    if (worker->is_up && worker->is_doomed)
-        die(worker, true); /* Sooner than it would have. */
+    if (worker->is_up && worker->is_crash_pending)
+        die(worker, true); /* Perform the pending crash now. */
     if (worker->is_up)
         return;
     if (!worker->has_power) {
-        sim_clock_begin(&worker->clock, now_us(worker));
+        sim_clock_boot(&worker->clock, now_us(worker));
         worker->boots++;
     }
     worker->has_power = worker->is_up = true;
-    worker->is_paused = worker->is_doomed = false;
-    speak(worker);
+    worker->is_paused = worker->is_crash_pending = false;
+    set_current(worker);
     net_listen(worker->config.net, worker->host, NULL, NULL);
     must_succeed(store_open(worker->base, seed, &worker->store));
-    tell_agent(worker, seed);
+    report_agent(worker, seed);
     open_link(worker);
     r = open_core(worker, seed);
     if (r == -ENOSPC) {
         die(worker, true);
-        sim_set(worker->config.sim, &worker->again, now_us(worker) + AGAIN_US);
+        sim_set(worker->config.sim, &worker->restart, now_us(worker) + RESTART_US);
         return;
     }
     must_succeed(r);
     wake(worker);
 }
 
-static void again_due(struct event *event)
+static void restart_due(struct event *event)
 {
-    struct sim_worker *worker = list_entry(event, struct sim_worker, again);
+    struct sim_worker *worker = list_entry(event, struct sim_worker, restart);
 
     if (worker->has_power)
         sim_worker_start(worker);
 }
 
-/* ---- and ends */
+/* ---- stopping the agent */
 
 static void die(struct sim_worker *worker, bool has_power)
 {
     must(worker->is_up);
     worker->is_up = false;
-    speak(worker);
+    set_current(worker);
     sim_unset(worker->config.sim, &worker->turn);
-    sim_unset(worker->config.sim, &worker->doom);
+    sim_unset(worker->config.sim, &worker->pending_crash);
     net_stop(worker->config.net, worker->host, has_power);
     sim_link_abandon(worker->link);
     worker_core_free(worker->core);
     sim_link_ops(worker->link)->ops->close(sim_link_ops(worker->link));
     store_free(worker->store);
     sim_runtime_agent_died(worker->runtime);
-    tell(worker, (struct fact){.kind = FACT_GONE});
+    report_fact(worker, (struct fact){.kind = FACT_GONE});
 }
 
-static void doom_due(struct event *event)
+static void crash_due(struct event *event)
 {
-    die(list_entry(event, struct sim_worker, doom), true);
+    die(list_entry(event, struct sim_worker, pending_crash), true);
 }
 
 void sim_worker_name_managers(struct sim_worker *worker)
 {
-    worker->told_of = *worker->config.manager_count;
+    worker->known_managers = *worker->config.manager_count;
 }
 
 void sim_worker_doom_agent(struct sim_worker *worker)
 {
     if (!worker->is_up)
         return;
-    worker->is_doomed = true;
+    worker->is_crash_pending = true;
     sim_link_mute(worker->link);
     sim_runtime_mute(worker->runtime);
-    sim_set(worker->config.sim, &worker->doom, now_us(worker) + DOOMED_US);
+    sim_set(worker->config.sim, &worker->pending_crash, now_us(worker) + CRASH_WAIT_US);
 }
 
 void sim_worker_end_agent(struct sim_worker *worker)
@@ -318,7 +320,7 @@ void sim_worker_end_agent(struct sim_worker *worker)
 
 void sim_worker_kill_agent(struct sim_worker *worker)
 {
-    if (rng_below(&worker->rng, DOOMS) == 0)
+    if (rng_below(&worker->rng, DELAYED_CRASH_ONE_IN) == 0)
         sim_worker_doom_agent(worker);
     else
         sim_worker_end_agent(worker);
@@ -358,7 +360,7 @@ bool sim_worker_exit_task(struct sim_worker *worker, const char *task_id)
     return sim_runtime_exit(worker->runtime, task_id);
 }
 
-/* ---- how it is */
+/* ---- state */
 
 bool sim_worker_is_up(const struct sim_worker *worker)
 {
@@ -390,7 +392,7 @@ size_t sim_worker_running(const struct sim_worker *worker)
     return sim_runtime_running(worker->runtime);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void make_clock(struct sim_worker *worker)
 {
@@ -412,9 +414,9 @@ static void make_runtime(struct sim_worker *worker)
         .plan = worker->config.plan,
         .number = worker->config.number,
         .wall_ms = wall_ms,
-        .tell = tell,
-        .ordered = obeys,
-        .news = wake,
+        .report = report_fact,
+        .on_order = report_obeyed,
+        .on_update = wake,
         .context = worker,
     };
 
@@ -431,10 +433,10 @@ struct sim_worker *sim_worker_new(const struct sim_worker_config *config)
     must(mkdir(worker->base, 0700) == 0);
     worker->host = net_add_host(config->net, worker->name, config->zone);
     worker->has_power = true;
-    worker->told_of = config->plan->managers;
+    worker->known_managers = config->plan->managers;
     worker->turn.due = turn_due;
-    worker->doom.due = doom_due;
-    worker->again.due = again_due;
+    worker->pending_crash.due = crash_due;
+    worker->restart.due = restart_due;
     sim_stream(config->sim, SIM_DISK, CLOCK_NODE + config->number, &worker->disk.rng);
     sim_stream(config->sim, SIM_WORKER, config->number, &worker->rng);
     make_clock(worker);
@@ -448,7 +450,7 @@ void sim_worker_free(struct sim_worker *worker)
 
     if (!worker)
         return;
-    sim_unset(worker->config.sim, &worker->again);
+    sim_unset(worker->config.sim, &worker->restart);
     if (worker->is_up)
         die(worker, true);
     sim_runtime_free(worker->runtime);

@@ -20,11 +20,11 @@ static const char separator[] = "----\n";
 struct story {
     const char *path;
     struct buffer file;
-    const char *script;   /* With an end. */
-    const char *expected; /* Behind the separator. */
+    const char *script;   /* NUL-terminated. */
+    const char *expected; /* The text after the separator. */
 };
 
-bool story_is(const char *path)
+bool story_is_path(const char *path)
 {
     size_t len = strlen(path);
 
@@ -62,12 +62,12 @@ static bool read_story(struct story *story)
 static bool write_story(const struct story *story, const char *lines)
 {
     FILE *file = fopen(story->path, "we");
-    bool is_well;
+    bool ok;
 
     if (!file)
         return false;
-    is_well = fprintf(file, "%s%s%s", story->script, separator, lines) >= 0;
-    return fclose(file) == 0 && is_well;
+    ok = fprintf(file, "%s%s%s", story->script, separator, lines) >= 0;
+    return fclose(file) == 0 && ok;
 }
 
 /* ---- differences */
@@ -100,14 +100,14 @@ static void print_lines(char mark, const struct lines *lines, size_t from, size_
         printf("%c%.*s\n", mark, (int)strcspn(lines->at[i], "\n"), lines->at[i]);
 }
 
-/* What is between the first line that differs and the last, with some lines around. */
-static void print_difference(const char *expected, const char *came)
+/* Print the range from the first differing line to the last, with some context. */
+static void print_difference(const char *expected, const char *actual)
 {
     static struct lines old, new;
     size_t first = 0, old_end, new_end;
 
     split(expected, &old);
-    split(came, &new);
+    split(actual, &new);
     while (first < old.count && first < new.count &&is_same(old.at[first], new.at[first]))
         first++;
     old_end = old.count;
@@ -120,10 +120,10 @@ static void print_difference(const char *expected, const char *came)
     print_lines(' ', &old, old_end, old_end + CONTEXT);
 }
 
-/* ---- one story */
+/* ---- one scenario */
 
-static bool judge(struct story *story, const struct story_options *options, const char *lines,
-                  const char *failure)
+static bool check_transcript(struct story *story, const struct story_options *options,
+                             const char *lines, const char *failure)
 {
     if (*failure) {
         printf("%s%s: %s\n", lines, story->path, failure);
@@ -149,21 +149,21 @@ static void dir_of(int pid, char out[DIR_CHARS])
     snprintf(out, DIR_CHARS, "/dev/shm/cais-story-%d", pid);
 }
 
-static bool play(const char *path, const struct story_options *options)
+static bool run_scenario(const char *path, const struct story_options *options)
 {
     struct story story = {.path = path};
     struct buffer lines = {0};
     char failure[SCRIPT_FAILURE_CHARS], dir[DIR_CHARS];
-    bool is_well = false;
+    bool ok = false;
 
     if (read_story(&story)) {
         dir_of(getpid(), dir);
         script_run(story.script, dir, &lines, failure);
-        is_well = judge(&story, options, buffer_text(&lines), failure);
+        ok = check_transcript(&story, options, buffer_text(&lines), failure);
     }
     buffer_fini(&lines);
     buffer_fini(&story.file);
-    return is_well;
+    return ok;
 }
 
 static int remove_entry(const char *path, const struct stat *stat, int type, struct FTW *ftw)
@@ -172,8 +172,8 @@ static int remove_entry(const char *path, const struct stat *stat, int type, str
     return remove(path);
 }
 
-/* It left its state behind. */
-static void note_death(const char *path, int pid, int number)
+/* Report a child that was killed, and remove the state that it left behind. */
+static void report_crash(const char *path, int pid, int number)
 {
     char dir[DIR_CHARS];
 
@@ -182,8 +182,8 @@ static void note_death(const char *path, int pid, int number)
     printf("%s: ended by signal %d\n", path, number);
 }
 
-/* In a process of its own: one that dies is a story that fails. */
-static bool play_apart(const char *path, const struct story_options *options)
+/* Run the scenario in a child process, so that a crash counts as a failure. */
+static bool run_in_child(const char *path, const struct story_options *options)
 {
     int status = 0;
     int pid;
@@ -192,26 +192,26 @@ static bool play_apart(const char *path, const struct story_options *options)
     pid = fork();
     must(pid >= 0);
     if (pid == 0) {
-        bool is_well;
+        bool ok;
 
         alarm(SECONDS_MAX);
-        is_well = play(path, options);
+        ok = run_scenario(path, options);
         fflush(stdout);
-        _exit(is_well ? 0 : 1);
+        _exit(ok ? 0 : 1);
     }
     while (waitpid(pid, &status, 0) < 0)
         must(errno == EINTR);
     if (WIFSIGNALED(status))
-        note_death(path, pid, WTERMSIG(status));
+        report_crash(path, pid, WTERMSIG(status));
     return WIFEXITED(status) && WEXITSTATUS(status) == 0;
 }
 
-unsigned stories_play(const char *const *paths, unsigned count, const struct story_options *options)
+unsigned stories_run(const char *const *paths, unsigned count, const struct story_options *options)
 {
     unsigned failed = 0;
 
     for (unsigned i = 0; i < count; i++)
-        failed += !play_apart(paths[i], options);
+        failed += !run_in_child(paths[i], options);
     printf("%u stories as they were told, %u not\n", count - failed, failed);
     return failed;
 }

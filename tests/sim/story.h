@@ -1,19 +1,18 @@
 /*
- * Transcripts: a file *.sim is a script, and the lines that must come of it after "----".
+ * Runs scenario files. A *.sim file is a script, followed by "----" and its expected transcript.
  */
 #pragma once
 
 #include <stdbool.h>
 
 struct story_options {
-    bool rewrite; /* Put what comes in the place of what must. */
-    bool print;   /* It, and compare nothing. */
+    bool rewrite; /* Replace the expected transcript with the actual one. */
+    bool print;   /* Print the transcript without comparing it. */
 };
 
-/* Play every file, each in a process of its own. Prints what differs, and a line for each that
- * does. Returns how many did. */
-unsigned stories_play(const char *const *paths, unsigned count,
-                      const struct story_options *options);
+/* Run each file in its own process. Print the differences and one line for each failure. Return the
+ * number of failures. */
+unsigned stories_run(const char *const *paths, unsigned count, const struct story_options *options);
 
-/* "tests/sim/stories/one.sim" */
-bool story_is(const char *path);
+/* Return whether the path names a scenario file, like "tests/sim/stories/one.sim". */
+bool story_is_path(const char *path);

@@ -9,12 +9,11 @@ enum {
     NOISE_US_MIN = 600, /* Seconds. */
     NOISE_US_MAX = 2400,
     QUIET_S = 300,
-    SOFT = 3, /* One kind in so many is on, at first. */
+    ENABLE_ONE_IN = 3, /* One in this many fault kinds is enabled. */
     SUCCESSOR_US = 30 * SIM_S,
 };
 
-/* How long a fault of each kind lasts, in election timeouts, and how often it comes next to
- * others. */
+/* For each fault kind, its relative frequency and its duration in election timeouts. */
 static const struct {
     enum plan_fault_kind kind;
     unsigned weight;
@@ -45,8 +44,8 @@ static uint64_t between(struct draw *draw, uint64_t from, uint64_t to)
     return sim_between(&draw->rng, from, to);
 }
 
-/* Small values as often as large ones: every doubling is as likely. */
-static uint64_t any_size(struct draw *draw, uint64_t from, uint64_t to)
+/* Draw a log-uniform value: every doubling is equally likely. */
+static uint64_t log_uniform(struct draw *draw, uint64_t from, uint64_t to)
 {
     uint64_t doublings = 0, value;
 
@@ -59,16 +58,16 @@ static uint64_t any_size(struct draw *draw, uint64_t from, uint64_t to)
 
 /* ---- the cluster */
 
-static void draw_cluster(struct draw *draw, const struct swarm_wish *wish)
+static void draw_cluster(struct draw *draw, const struct swarm_overrides *overrides)
 {
     struct sim_plan *plan = draw->plan;
     uint64_t managers = 3 + 2 * rng_below(&draw->rng, 8) / 5;
-    uint64_t workers = any_size(draw, 3, 24);
+    uint64_t workers = log_uniform(draw, 3, 24);
 
-    plan->managers = wish->managers ? wish->managers : managers | 1;
+    plan->managers = overrides->managers ? overrides->managers : managers | 1;
     plan->zones = 1 + rng_below(&draw->rng, PLAN_ZONES - 1) + rng_below(&draw->rng, 2);
-    plan->workers = wish->workers ? wish->workers : workers;
-    plan->clients = wish->clients ? wish->clients : any_size(draw, 1, 6);
+    plan->workers = overrides->workers ? overrides->workers : workers;
+    plan->clients = overrides->clients ? overrides->clients : log_uniform(draw, 1, 6);
     plan->services = between(draw, 1, 5);
     plan->families = between(draw, 1, 3);
 }
@@ -84,45 +83,46 @@ static void draw_settings(struct draw *draw)
     plan->manager_lost_ms = plan->election_ms * (unsigned)between(draw, 4, 20);
     plan->voters = rng_below(&draw->rng, 2) ? (unsigned)plan->managers : 0;
     plan->journal_bytes =
-        rng_below(&draw->rng, SOFT) ? (size_t)4096 << rng_below(&draw->rng, 8) : 0;
-    plan->keep_entries = rng_below(&draw->rng, 2) ? any_size(draw, 20, 2000) : 0;
-    plan->reserve_mb = rng_below(&draw->rng, SOFT) ? 1 : 0;
+        rng_below(&draw->rng, ENABLE_ONE_IN) ? (size_t)4096 << rng_below(&draw->rng, 8) : 0;
+    plan->keep_entries = rng_below(&draw->rng, 2) ? log_uniform(draw, 20, 2000) : 0;
+    plan->reserve_mb = rng_below(&draw->rng, ENABLE_ONE_IN) ? 1 : 0;
 }
 
 static void draw_world(struct draw *draw)
 {
     struct sim_plan *plan = draw->plan;
 
-    plan->net.near_us = any_size(draw, 50, 2000);
-    plan->net.far_us = plan->net.near_us + any_size(draw, 100, 60000);
-    plan->net.jitter_us = any_size(draw, 10, plan->net.far_us);
+    plan->net.near_us = log_uniform(draw, 50, 2000);
+    plan->net.far_us = plan->net.near_us + log_uniform(draw, 100, 60000);
+    plan->net.jitter_us = log_uniform(draw, 10, plan->net.far_us);
     plan->net.resend_us = 200 * SIM_MS;
-    plan->net.overtaken_us = any_size(draw, 1000, 3 * SIM_S);
-    if (rng_below(&draw->rng, SOFT) == 0)
-        plan->net.resent_ppm = (uint32_t)any_size(draw, 100, 50000);
-    if (rng_below(&draw->rng, SOFT) == 0)
-        plan->net.lost_ppm = (uint32_t)any_size(draw, 1000, 150000);
-    if (rng_below(&draw->rng, SOFT) == 0)
-        plan->net.doubled_ppm = (uint32_t)any_size(draw, 1000, 100000);
-    if (rng_below(&draw->rng, SOFT) == 0)
-        plan->net.overtaken_ppm = (uint32_t)any_size(draw, 1000, 100000);
-    plan->disk_us = any_size(draw, 100, 30000);
-    plan->work_us = rng_below(&draw->rng, 2) ? any_size(draw, 1000, SIM_S) : 0;
-    plan->drift_ppm = rng_below(&draw->rng, SOFT) == 0 ? (uint32_t)any_size(draw, 10, 20000) : 0;
+    plan->net.reorder_us = log_uniform(draw, 1000, 3 * SIM_S);
+    if (rng_below(&draw->rng, ENABLE_ONE_IN) == 0)
+        plan->net.resent_ppm = (uint32_t)log_uniform(draw, 100, 50000);
+    if (rng_below(&draw->rng, ENABLE_ONE_IN) == 0)
+        plan->net.lost_ppm = (uint32_t)log_uniform(draw, 1000, 150000);
+    if (rng_below(&draw->rng, ENABLE_ONE_IN) == 0)
+        plan->net.duplicated_ppm = (uint32_t)log_uniform(draw, 1000, 100000);
+    if (rng_below(&draw->rng, ENABLE_ONE_IN) == 0)
+        plan->net.reordered_ppm = (uint32_t)log_uniform(draw, 1000, 100000);
+    plan->disk_us = log_uniform(draw, 100, 30000);
+    plan->work_us = rng_below(&draw->rng, 2) ? log_uniform(draw, 1000, SIM_S) : 0;
+    plan->drift_ppm =
+        rng_below(&draw->rng, ENABLE_ONE_IN) == 0 ? (uint32_t)log_uniform(draw, 10, 20000) : 0;
 }
 
 static void draw_tasks(struct draw *draw)
 {
     struct sim_plan *plan = draw->plan;
 
-    plan->task_start_us = any_size(draw, 10 * SIM_MS, 10 * SIM_S);
-    if (rng_below(&draw->rng, SOFT) == 0)
-        plan->task_fails_ppm = (uint32_t)any_size(draw, 1000, 300000);
-    if (rng_below(&draw->rng, SOFT) == 0)
-        plan->task_life_us = any_size(draw, 30, 1000) * SIM_S;
-    if (rng_below(&draw->rng, SOFT) == 0)
-        plan->task_unhealthy_ppm = (uint32_t)any_size(draw, 1000, 100000);
-    plan->think_us = any_size(draw, SIM_S, 40 * (uint64_t)SIM_S) * (plan->clients + 1) / 2;
+    plan->task_start_us = log_uniform(draw, 10 * SIM_MS, 10 * SIM_S);
+    if (rng_below(&draw->rng, ENABLE_ONE_IN) == 0)
+        plan->task_fails_ppm = (uint32_t)log_uniform(draw, 1000, 300000);
+    if (rng_below(&draw->rng, ENABLE_ONE_IN) == 0)
+        plan->task_life_us = log_uniform(draw, 30, 1000) * SIM_S;
+    if (rng_below(&draw->rng, ENABLE_ONE_IN) == 0)
+        plan->task_unhealthy_ppm = (uint32_t)log_uniform(draw, 1000, 100000);
+    plan->think_us = log_uniform(draw, SIM_S, 40 * (uint64_t)SIM_S) * (plan->clients + 1) / 2;
 }
 
 /* ---- faults */
@@ -130,7 +130,7 @@ static void draw_tasks(struct draw *draw)
 static void draw_kinds(struct draw *draw)
 {
     for (size_t i = 0; i < KINDS; i++) {
-        bool on = rng_below(&draw->rng, SOFT) == 0;
+        bool on = rng_below(&draw->rng, ENABLE_ONE_IN) == 0;
 
         draw->weights[i] = on ? kinds[i].weight * (1 + (unsigned)rng_below(&draw->rng, 4)) : 0;
         draw->weight += draw->weights[i];
@@ -147,14 +147,14 @@ static size_t pick_kind(struct draw *draw)
     return i;
 }
 
-/* Kinds that tell most when the leader is hit. */
+/* Return whether this kind is most revealing when it hits the leader. */
 static bool hits_leaders(enum plan_fault_kind kind)
 {
     return kind == FAULT_CRASH || kind == FAULT_PAUSE || kind == FAULT_CUT_MANAGER ||
            kind == FAULT_DISK_SLOW || kind == FAULT_DISK_FULL || kind == FAULT_DISK_FAILS;
 }
 
-/* Whom it hits: `a`, and `b`, another one. */
+/* Choose the fault's target `a`, and a different target `b`. */
 static void draw_targets(struct draw *draw, struct plan_fault *fault)
 {
     const struct sim_plan *plan = draw->plan;
@@ -191,7 +191,7 @@ static void draw_targets(struct draw *draw, struct plan_fault *fault)
     case FAULT_REMOVE:
     case FAULT_PROMOTE:
     case FAULT_DEMOTE:
-    case FAULT_TRANSFER: /* Those that joined, too. */
+    case FAULT_TRANSFER: /* Including managers that joined later. */
         fault->a = (uint32_t)rng_below(&draw->rng, managers + draw->joins);
         break;
     default:
@@ -202,21 +202,21 @@ static void draw_targets(struct draw *draw, struct plan_fault *fault)
 static void draw_amount(struct draw *draw, struct plan_fault *fault)
 {
     if (fault->kind == FAULT_SLOW)
-        fault->amount = any_size(draw, 1000, 500 * SIM_MS);
+        fault->amount = log_uniform(draw, 1000, 500 * SIM_MS);
     else if (fault->kind == FAULT_CUT || fault->kind == FAULT_CUT_MANAGER ||
              fault->kind == FAULT_CUT_GROUP)
         fault->amount = rng_below(&draw->rng, 2);
     else if (fault->kind == FAULT_POWER_WORKER && draw->plan->workers > 4)
         fault->amount = rng_below(&draw->rng, 12) == 0;
     else if (fault->kind == FAULT_DISK_SLOW)
-        fault->amount = any_size(draw, 1000, SIM_S);
+        fault->amount = log_uniform(draw, 1000, SIM_S);
     else if (fault->kind == FAULT_DISK_FULL)
-        fault->amount = rng_below(&draw->rng, 2) ? any_size(draw, 1, 500) : 0;
+        fault->amount = rng_below(&draw->rng, 2) ? log_uniform(draw, 1, 500) : 0;
     else if (fault->kind == FAULT_WALL_JUMP)
-        fault->amount = any_size(draw, 100, 600 * 1000);
+        fault->amount = log_uniform(draw, 100, 600 * 1000);
 }
 
-/* Whoever is removed has a successor, which comes first, or there would soon be one manager. */
+/* Add a join before each removal, or the cluster would soon have only one manager. */
 static void draw_successor(struct draw *draw, const struct plan_fault *removal)
 {
     struct plan_fault join = {.kind = FAULT_JOIN};
@@ -247,7 +247,7 @@ static void draw_fault(struct draw *draw, uint64_t at_us)
 
 static void draw_faults(struct draw *draw)
 {
-    uint64_t gap_us = any_size(draw, 4, 80) * SIM_S;
+    uint64_t gap_us = log_uniform(draw, 4, 80) * SIM_S;
     uint64_t at_us = 10 * SIM_S + sim_around(&draw->rng, gap_us);
 
     for (; draw->weight > 0 && at_us < draw->plan->noise_us;
@@ -255,8 +255,8 @@ static void draw_faults(struct draw *draw)
         draw_fault(draw, at_us);
 }
 
-/* Every other cluster is upgraded meanwhile, one manager after the other; by a stream of its own,
- * so that all else is drawn as it would be without. */
+/* Give half of the clusters a rolling upgrade. This uses a separate random stream, so that the rest
+ * of the plan does not depend on it. */
 static void draw_upgrade(struct draw *draw, const struct sim *sim)
 {
     struct sim_plan *plan = draw->plan;
@@ -276,7 +276,7 @@ static void draw_upgrade(struct draw *draw, const struct sim *sim)
                            });
 }
 
-/* In every third cluster some entries end managers; by a stream of its own, too. */
+/* Give a third of the clusters some entries that kill managers. Uses a separate random stream. */
 static void draw_fatal_entries(struct draw *draw, const struct sim *sim)
 {
     struct sim_plan *plan = draw->plan;
@@ -293,16 +293,16 @@ static void draw_fatal_entries(struct draw *draw, const struct sim *sim)
                            });
 }
 
-/* Every fourth cluster has load balancers; by a stream of its own, too. */
+/* Give a quarter of the clusters load balancers. Uses a separate random stream. */
 static void draw_balancers(struct draw *draw, const struct sim *sim)
 {
     sim_stream(sim, SIM_PLAN, 3, &draw->rng);
     draw->plan->balanced = rng_below(&draw->rng, 4) == 0;
     if (draw->plan->balanced && rng_below(&draw->rng, 2) == 0)
-        draw->plan->targets_sick_ppm = (uint32_t)any_size(draw, 1000, 300000);
+        draw->plan->targets_sick_ppm = (uint32_t)log_uniform(draw, 1000, 300000);
 }
 
-/* Every fourth cluster has clients of queues; by a stream of its own, too. */
+/* Give a quarter of the clusters queue clients. Uses a separate random stream. */
 static void draw_queues(struct draw *draw, const struct sim *sim)
 {
     sim_stream(sim, SIM_PLAN, 4, &draw->rng);
@@ -310,14 +310,14 @@ static void draw_queues(struct draw *draw, const struct sim *sim)
         draw->plan->queue_clients = between(draw, 2, PLAN_QUEUE_CLIENTS);
 }
 
-/* Every fourth cluster has controllers; by a stream of its own, too. */
+/* Give a quarter of the clusters controllers. Uses a separate random stream. */
 static void draw_controllers(struct draw *draw, const struct sim *sim)
 {
     sim_stream(sim, SIM_PLAN, 5, &draw->rng);
     draw->plan->has_controllers = rng_below(&draw->rng, 4) == 0;
 }
 
-void swarm_draw(uint64_t seed, const struct swarm_wish *wish, struct sim_plan *out)
+void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct sim_plan *out)
 {
     struct sim sim;
     struct draw draw = {.plan = out};
@@ -325,13 +325,13 @@ void swarm_draw(uint64_t seed, const struct swarm_wish *wish, struct sim_plan *o
     sim_init(&sim, seed, NULL);
     sim_stream(&sim, SIM_PLAN, 0, &draw.rng);
     *out = (struct sim_plan){.seed = seed};
-    draw_cluster(&draw, wish);
+    draw_cluster(&draw, overrides);
     draw_settings(&draw);
     draw_world(&draw);
     draw_tasks(&draw);
     out->noise_us = between(&draw, NOISE_US_MIN, NOISE_US_MAX) * SIM_S;
-    if (wish->noise_us)
-        out->noise_us = wish->noise_us;
+    if (overrides->noise_us)
+        out->noise_us = overrides->noise_us;
     out->quiet_us = (uint64_t)QUIET_S * SIM_S;
     draw_kinds(&draw);
     draw_faults(&draw);
@@ -342,17 +342,17 @@ void swarm_draw(uint64_t seed, const struct swarm_wish *wish, struct sim_plan *o
     draw_controllers(&draw, &sim);
 }
 
-/* ---- less of it */
+/* ---- reducing a plan */
 
-static size_t at_most(size_t have, size_t most)
+static size_t at_most(size_t count, size_t max)
 {
-    return most && most < have ? most : have;
+    return max && max < count ? max : count;
 }
 
 static void calm(struct sim_plan *plan, unsigned what)
 {
     if (what & CALM_PACKETS)
-        plan->net.lost_ppm = plan->net.doubled_ppm = plan->net.overtaken_ppm = 0;
+        plan->net.lost_ppm = plan->net.duplicated_ppm = plan->net.reordered_ppm = 0;
     if (what & CALM_LINKS) {
         plan->net.jitter_us = 0;
         plan->net.resent_ppm = 0;
@@ -365,43 +365,44 @@ static void calm(struct sim_plan *plan, unsigned what)
     }
 }
 
-void swarm_reduce(struct sim_plan *plan, const struct swarm_less *less)
+void swarm_reduce(struct sim_plan *plan, const struct swarm_reduction *reduction)
 {
-    plan->managers = at_most(plan->managers, less->managers);
-    plan->workers = at_most(plan->workers, less->workers);
-    plan->clients = at_most(plan->clients, less->clients);
-    plan->queue_clients = at_most(plan->queue_clients, less->clients);
-    if (less->noise_us && less->noise_us < plan->noise_us)
-        plan->noise_us = less->noise_us;
-    calm(plan, less->calm);
+    plan->managers = at_most(plan->managers, reduction->managers);
+    plan->workers = at_most(plan->workers, reduction->workers);
+    plan->clients = at_most(plan->clients, reduction->clients);
+    plan->queue_clients = at_most(plan->queue_clients, reduction->clients);
+    if (reduction->noise_us && reduction->noise_us < plan->noise_us)
+        plan->noise_us = reduction->noise_us;
+    calm(plan, reduction->calm);
     for (size_t i = 0; i < plan->fault_count; i++)
-        if ((less->chosen && !less->faults[i]) || plan->faults[i].at_us >= plan->noise_us)
+        if ((reduction->chosen && !reduction->faults[i]) || plan->faults[i].at_us >= plan->noise_us)
             plan->faults[i].off = true;
 }
 
-char *swarm_less_text(const struct swarm_less *less)
+char *swarm_reduction_text(const struct swarm_reduction *reduction)
 {
     struct buffer out = {0};
     const char *before = " --faults ";
     char *text;
 
-    if (less->managers)
-        buffer_append_format(&out, " --keep-managers %zu", less->managers);
-    if (less->workers)
-        buffer_append_format(&out, " --keep-workers %zu", less->workers);
-    if (less->clients)
-        buffer_append_format(&out, " --keep-clients %zu", less->clients);
-    if (less->noise_us)
-        buffer_append_format(&out, " --end %llu", (unsigned long long)(less->noise_us / SIM_S));
-    if (less->calm)
-        buffer_append_format(&out, " --calm %u", less->calm);
-    for (size_t i = 0; less->chosen && i < PLAN_FAULTS; i++) {
-        if (!less->faults[i])
+    if (reduction->managers)
+        buffer_append_format(&out, " --keep-managers %zu", reduction->managers);
+    if (reduction->workers)
+        buffer_append_format(&out, " --keep-workers %zu", reduction->workers);
+    if (reduction->clients)
+        buffer_append_format(&out, " --keep-clients %zu", reduction->clients);
+    if (reduction->noise_us)
+        buffer_append_format(&out, " --end %llu",
+                             (unsigned long long)(reduction->noise_us / SIM_S));
+    if (reduction->calm)
+        buffer_append_format(&out, " --calm %u", reduction->calm);
+    for (size_t i = 0; reduction->chosen && i < PLAN_FAULTS; i++) {
+        if (!reduction->faults[i])
             continue;
         buffer_append_format(&out, "%s%zu", before, i);
         before = ",";
     }
-    if (less->chosen && *before == ' ')
+    if (reduction->chosen && *before == ' ')
         buffer_append_text(&out, " --faults none");
     text = mem_string(buffer_text(&out));
     buffer_fini(&out);
@@ -425,8 +426,8 @@ void swarm_print(const struct sim_plan *plan, FILE *to)
             (unsigned long long)plan->net.jitter_us, (unsigned long long)plan->disk_us,
             plan->drift_ppm);
     fprintf(to, "packets resent %uppm, lost %uppm, doubled %uppm, overtaken %uppm\n",
-            plan->net.resent_ppm, plan->net.lost_ppm, plan->net.doubled_ppm,
-            plan->net.overtaken_ppm);
+            plan->net.resent_ppm, plan->net.lost_ppm, plan->net.duplicated_ppm,
+            plan->net.reordered_ppm);
     fprintf(to, "tasks start %lluus, fail %uppm, live %llus, unhealthy %uppm\n",
             (unsigned long long)plan->task_start_us, plan->task_fails_ppm,
             (unsigned long long)(plan->task_life_us / SIM_S), plan->task_unhealthy_ppm);

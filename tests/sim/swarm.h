@@ -1,42 +1,42 @@
 /*
- * Swarm testing: a seed draws a plan. Which kinds of faults there are at all, and how hard they
- * are, differs from seed to seed, so that each is also seen without the others hiding it.
+ * Swarm testing: generates a plan from a seed. The kinds of faults that are enabled, and their
+ * severity, vary by seed, so that each is also tested without the others masking it.
  *
- * Heartbeats are drawn slower than a real cluster's, all in proportion, and faults lie minutes
- * apart: what is simulated is time in which something happens.
+ * Heartbeats are slower than in a real cluster, all in proportion, and faults are minutes apart, so
+ * that the simulation is spent on time in which something happens.
  */
 #pragma once
 
 #include "tests/sim/sim_plan.h"
 
-/* What a run wants of all its plans; 0: as the seed draws it. */
-struct swarm_wish {
+/* Overrides for all plans of a run; 0 leaves the value to the seed. */
+struct swarm_overrides {
     size_t managers, workers, clients;
     uint64_t noise_us;
 };
 
-void swarm_draw(uint64_t seed, const struct swarm_wish *wish, struct sim_plan *out);
+void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct sim_plan *out);
 
-/* Less of a plan, for who looks for the smallest one that fails. Nothing else in it changes. */
+/* Reductions used to shrink a failing plan. They change nothing else in it. */
 enum swarm_calm {
-    CALM_PACKETS = 1, /* None is lost, doubled or overtaken. */
-    CALM_LINKS = 2,   /* No jitter, and none is sent again. */
-    CALM_CLOCKS = 4,  /* All clocks run alike. */
-    CALM_TASKS = 8,   /* None fails, exits or gets ill. */
+    CALM_PACKETS = 1, /* No packet is lost, duplicated or reordered. */
+    CALM_LINKS = 2,   /* No jitter and no retransmissions. */
+    CALM_CLOCKS = 4,  /* No clock drift. */
+    CALM_TASKS = 8,   /* No task fails, exits or becomes unhealthy. */
 };
 
-struct swarm_less {
-    size_t managers, workers, clients; /* At most; 0: as it is. */
-    uint64_t noise_us;                 /* Likewise. */
+struct swarm_reduction {
+    size_t managers, workers, clients; /* Upper limits; 0 means unchanged. */
+    uint64_t noise_us;                 /* Upper limit; 0 means unchanged. */
     unsigned calm;                     /* enum swarm_calm */
-    bool chosen;                       /* Only these faults, by their numbers. */
+    bool chosen;                       /* Keep only the faults whose index is set in `faults`. */
     bool faults[PLAN_FAULTS];
 };
 
-void swarm_reduce(struct sim_plan *plan, const struct swarm_less *less);
+void swarm_reduce(struct sim_plan *plan, const struct swarm_reduction *reduction);
 
-/* What is left, as options of tests/sim/run that take away the same. Gives. */
-char *swarm_less_text(const struct swarm_less *less);
+/* Format the reduction as options of tests/sim/run. The caller frees the result. */
+char *swarm_reduction_text(const struct swarm_reduction *reduction);
 
-/* The plan, a line each part and fault. Prints to a stream. */
+/* Print the plan, one line for each section and each fault. */
 void swarm_print(const struct sim_plan *plan, FILE *to);

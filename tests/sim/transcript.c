@@ -57,7 +57,7 @@ void transcript_learn(struct transcript *transcript, const struct fact *fact)
                  (unsigned long long)fact->agent.id.high, (unsigned long long)fact->agent.id.low);
 }
 
-/* The manager whose number among members this is; 0: none. */
+/* Return the number of the manager with this member id, or 0. */
 static unsigned manager_of(const struct transcript *transcript, uint64_t id)
 {
     for (unsigned i = 0; i < PLAN_MANAGERS; i++)
@@ -66,7 +66,7 @@ static unsigned manager_of(const struct transcript *transcript, uint64_t id)
     return 0;
 }
 
-/* Where an ARN's last part begins, if one begins here. */
+/* If an ARN starts at `at`, return the start of its last part; otherwise return `at`. */
 static const char *skip_arn(const char *at)
 {
     const char *end = at + strcspn(at, " \"");
@@ -80,7 +80,7 @@ static const char *skip_arn(const char *at)
     return last;
 }
 
-/* Where an error came from is for those who read the code, not for a story. */
+/* Skip an error's trace: source locations do not belong in a transcript. */
 static const char *skip_trace(const char *at)
 {
     const char *end;
@@ -91,7 +91,8 @@ static const char *skip_trace(const char *at)
     return end ? end + 1 : at;
 }
 
-/* A run of digits that begins here: a manager's number, or itself. Returns where it ends. */
+/* Append the digits at `at`, replacing a member id with the manager's name. Return the end of the
+ * digits. */
 static const char *add_number(struct transcript *transcript, const char *at)
 {
     struct buffer *out = &transcript->lines;
@@ -130,7 +131,7 @@ static void add_named(struct transcript *transcript, const char *text)
 
 /* ---- lines */
 
-void transcript_say(struct transcript *transcript, const char *format, ...)
+void transcript_add_line(struct transcript *transcript, const char *format, ...)
 {
     uint64_t ms = transcript->sim ? transcript->sim->now_us / SIM_MS : 0;
     char line[1024];
@@ -152,8 +153,8 @@ static bool begins(const char *word, const char *topic)
     return !strncmp(word, topic, len) && strchr(". =\n", word[len]);
 }
 
-/* "[   1.234] m1 leads term=1" is about m1 and leads, "... m1 apply 7 PlaceTasks t1" about
- * PlaceTasks too. */
+/* The topics of "[   1.234] m1 leads term=1" are m1 and leads. "... m1 apply 7 PlaceTasks t1" also
+ *                    has the topic PlaceTasks. */
 static bool is_shown(const struct transcript *transcript, const char *line)
 {
     const char *node = strchr(line, ']') + 2;
@@ -172,7 +173,7 @@ static bool is_shown(const struct transcript *transcript, const char *line)
     return false;
 }
 
-/* A manager that joined says its id and its name together, when it is added. */
+/* Learn a joining manager's id from the member.added line, which also has its name. */
 static void learn_manager(struct transcript *transcript, const char *line)
 {
     const char *id = strstr(line, " member.added id=");
@@ -183,7 +184,7 @@ static void learn_manager(struct transcript *transcript, const char *line)
         transcript->managers[number - 1] = strtoull(id + 17, NULL, 10);
 }
 
-/* The index of an "apply" that somebody else has shown already. */
+/* Return whether the line is an "apply" of an index that another manager has already applied. */
 static bool is_repeated(struct transcript *transcript, const char *line)
 {
     const char *apply = strstr(line, " apply ");
@@ -197,7 +198,7 @@ static bool is_repeated(struct transcript *transcript, const char *line)
     return false;
 }
 
-static void take_line(struct transcript *transcript, const char *line)
+static void process_line(struct transcript *transcript, const char *line)
 {
     size_t head = strcspn(line, "]");
 
@@ -206,12 +207,12 @@ static void take_line(struct transcript *transcript, const char *line)
     learn_manager(transcript, line);
     if (is_repeated(transcript, line) || !is_shown(transcript, line))
         return;
-    buffer_append(&transcript->lines, line, head - 1); /* Hundredths are fine enough. */
+    buffer_append(&transcript->lines, line, head - 1); /* Keep only hundredths of a second. */
     add_named(transcript, line + head);
     buffer_append_text(&transcript->lines, "\n");
 }
 
-static ssize_t take(void *cookie, const char *bytes, size_t len)
+static ssize_t on_trace_write(void *cookie, const char *bytes, size_t len)
 {
     struct transcript *transcript = cookie;
 
@@ -220,13 +221,13 @@ static ssize_t take(void *cookie, const char *bytes, size_t len)
             buffer_append(&transcript->line, &bytes[i], 1);
             continue;
         }
-        take_line(transcript, buffer_text(&transcript->line));
+        process_line(transcript, buffer_text(&transcript->line));
         buffer_clear(&transcript->line);
     }
     return (ssize_t)len;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 bool transcript_show(struct transcript *transcript, const char *topic)
 {
@@ -238,7 +239,7 @@ bool transcript_show(struct transcript *transcript, const char *topic)
 
 void transcript_init(struct transcript *transcript)
 {
-    static const cookie_io_functions_t io = {.write = take};
+    static const cookie_io_functions_t io = {.write = on_trace_write};
 
     *transcript = (struct transcript){0};
     for (uint32_t i = 0; i < PLAN_MANAGERS; i++) {

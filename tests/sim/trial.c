@@ -17,7 +17,7 @@
 #include "server/base/log.h"
 #include "tests/sim/world.h"
 
-enum { SAID_MAX = 400, TRIM_BYTES = 256 << 20 };
+enum { OUTPUT_MAX = 400, TRIM_BYTES = 256 << 20 };
 
 static volatile sig_atomic_t stopped;
 
@@ -59,7 +59,7 @@ static FILE *open_output(const char *path)
     return strcmp(path, "-") == 0 ? stdout : fopen(path, "we");
 }
 
-static void note_finding(const struct world *world, struct trial *out)
+static void record_finding(const struct world *world, struct trial *out)
 {
     const struct check_finding *found = world_found(world);
 
@@ -73,7 +73,7 @@ static void note_finding(const struct world *world, struct trial *out)
 static void count(const struct world *world, struct trial *out)
 {
     for (size_t i = 0; i < world->manager_count; i++)
-        out->core_loop += sim_manager_turns(world->managers[i]);
+        out->turn_count += sim_manager_turns(world->managers[i]);
     for (size_t i = 0; i < world->plan.clients; i++) {
         uint64_t answered, done;
 
@@ -87,8 +87,8 @@ static void count(const struct world *world, struct trial *out)
     out->undecided = check_undecided(world->check);
 }
 
-/* Noise, then calm, then quiet: the end is when all must have come right. */
-static void live(struct world *world)
+/* Run the noise, calm and quiet phases. The cluster must have recovered by the end. */
+static void run_phases(struct world *world)
 {
     uint64_t calm_us = world->plan.noise_us + CLIENTS_CALM_US;
 
@@ -110,19 +110,19 @@ static void try(const struct trial_config *config, struct trial *out)
     dir_of(config, getpid(), dir);
     world_config.trace = open_output(config->trace);
     world_config.facts = open_output(config->facts);
-    swarm_draw(config->seed, &config->wish, &plan);
-    swarm_reduce(&plan, &config->less);
+    swarm_draw(config->seed, &config->overrides, &plan);
+    swarm_reduce(&plan, &config->reduction);
     if (world_config.trace)
         swarm_print(&plan, world_config.trace);
     world = world_new(&world_config);
-    live(world);
+    run_phases(world);
     out->hash = world_finish(world);
-    note_finding(world, out);
+    record_finding(world, out);
     count(world, out);
     world_free(world);
 }
 
-static _Noreturn void be_child(const struct trial_config *config, int fd)
+static _Noreturn void child_main(const struct trial_config *config, int fd)
 {
     struct rlimit limit = {config->cpu_s, config->cpu_s + 1};
     struct trial trial = {0};
@@ -131,8 +131,9 @@ static _Noreturn void be_child(const struct trial_config *config, int fd)
     setrlimit(RLIMIT_CPU, &limit);
     limit = (struct rlimit){0, 0};
     setrlimit(RLIMIT_CORE, &limit);
-    mallopt(M_TRIM_THRESHOLD, TRIM_BYTES); /* It ends soon, and needs the same again at once. */
-    dup2(fd, STDERR_FILENO);               /* What it says before it dies. */
+    /* Keep freed memory: the process is short-lived and reuses it at once. */
+    mallopt(M_TRIM_THRESHOLD, TRIM_BYTES);
+    dup2(fd, STDERR_FILENO); /* Capture its output in case it crashes. */
     log_setup("sim", config->trace ? LOG_INFO : LOG_ERROR);
     try(config, &trial);
     fflush(NULL);
@@ -153,7 +154,7 @@ int trial_begin(const struct trial_config *config, int *out_pid, int *out_fd)
     fflush(NULL);
     pid = fork();
     if (pid == 0)
-        be_child(config, fd);
+        child_main(config, fd);
     if (pid < 0) {
         close(fd);
         return err_new(-errno);
@@ -171,32 +172,32 @@ static int remove_entry(const char *path, const struct stat *stat, int type, str
     return remove(path);
 }
 
-/* It left its state behind, and said something, perhaps. */
-static void note_death(const struct trial_config *config, int pid, int fd, int status,
-                       struct trial *out)
+/* Record a crashed trial with the tail of its output, and remove the state that it left behind. */
+static void record_crash(const struct trial_config *config, int pid, int fd, int status,
+                         struct trial *out)
 {
-    char dir[64], said[SAID_MAX + 1] = "";
+    char dir[64], output[OUTPUT_MAX + 1] = "";
     struct stat stat;
-    off_t from = fstat(fd, &stat) == 0 && stat.st_size > SAID_MAX ? stat.st_size - SAID_MAX : 0;
-    ssize_t len = pread(fd, said, SAID_MAX, from);
+    off_t from = fstat(fd, &stat) == 0 && stat.st_size > OUTPUT_MAX ? stat.st_size - OUTPUT_MAX : 0;
+    ssize_t len = pread(fd, output, OUTPUT_MAX, from);
 
-    said[len > 0 ? len : 0] = '\0';
-    said[strcspn(said, "\n")] = ' ';
+    output[len > 0 ? len : 0] = '\0';
+    output[strcspn(output, "\n")] = ' ';
     *out = (struct trial){0};
     snprintf(out->finding, sizeof out->finding, "died");
     snprintf(out->text, sizeof out->text, "%s %d: %s", WIFSIGNALED(status) ? "signal" : "status",
-             WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), said);
+             WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), output);
     dir_of(config, pid, dir);
     nftw(dir, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
 }
 
 void trial_end(const struct trial_config *config, int pid, int fd, int status, struct trial *out)
 {
-    bool well = WIFEXITED(status) && WEXITSTATUS(status) == 0 &&
-                pread(fd, out, sizeof *out, (off_t)1 << 20) == sizeof *out;
+    bool ok = WIFEXITED(status) && WEXITSTATUS(status) == 0 &&
+              pread(fd, out, sizeof *out, (off_t)1 << 20) == sizeof *out;
 
-    if (!well)
-        note_death(config, pid, fd, status, out);
+    if (!ok)
+        record_crash(config, pid, fd, status, out);
     close(fd);
 }
 

@@ -1,5 +1,5 @@
 /*
- * One seed, tried in a process of its own: what it comes to, even if it dies on the way.
+ * Runs one seed in a child process and returns the result, even if the child crashes.
  */
 #pragma once
 
@@ -13,31 +13,31 @@ struct trial {
     uint64_t at_us;
     uint64_t hash;
     uint64_t sim_us;
-    uint64_t events, core_loop, facts, calls, done;
-    uint64_t undecided; /* Histories of calls (check.h). */
+    uint64_t events, turn_count, facts, calls, done;
+    uint64_t undecided; /* Call histories whose linearizability is undecided (check.h). */
 };
 
 struct trial_config {
     uint64_t seed;
-    struct swarm_wish wish;
-    struct swarm_less less;
-    const char *dir;   /* Where it keeps its state; its own is made in it, and removed. */
+    struct swarm_overrides overrides;
+    struct swarm_reduction reduction;
+    const char *dir;   /* The trial creates its state directory in here, and removes it. */
     const char *trace; /* A file for the trace, "-" for standard output, NULL for none. */
     const char *facts; /* Likewise for the facts. */
-    unsigned cpu_s;    /* It dies after so much. */
+    unsigned cpu_s;    /* CPU time limit, after which it is killed. */
 };
 
-/* SIGINT and SIGTERM end no trial half-way from now on, but say so: whoever tries stops then, so
- * that nothing is left behind. */
+/* Catch SIGINT and SIGTERM, so that they only make trial_is_stopped() true. The caller then stops
+ * and cleans up. */
 void trial_catch_signals(void);
 bool trial_is_stopped(void);
 
-/* Begin in a new process. Gives *out_pid; fetch the outcome from the descriptor when it has ended.
- * -errno: there is none. */
+/* Start a trial in a new process. The caller waits for *out_pid and then passes *out_fd to
+ * trial_end. Returns -errno on failure. */
 int trial_begin(const struct trial_config *config, int *out_pid, int *out_fd);
 
-/* It ended with this status. Takes the descriptor. Always fills *out. */
+/* Collect the result of a trial that exited with `status`. Closes `fd`. Always fills in *out. */
 void trial_end(const struct trial_config *config, int pid, int fd, int status, struct trial *out);
 
-/* Both. */
+/* Start a trial and wait for its result. */
 void trial_run(const struct trial_config *config, struct trial *out);

@@ -19,14 +19,14 @@ enum {
     DEPLOY_US = 70 * SIM_S,
     DEPLOYMENTS = 2,
     CONTROLLED_MS = 225000,
-    LEADER_ELECTIONS = 12, /* L1: election timeouts, after connections were given up. */
+    LEADER_ELECTIONS = 12, /* L1: election timeouts allowed after connections have timed out. */
 };
 
 static const char *const zone_names[NET_ZONES] = {"a", "b", "c", "d", "e", "f", "g", "h"};
 
 /* ---- facts */
 
-/* What is in each kind of fact that is the same on every build. */
+/* Hash the fields of each fact that are the same on every build. */
 static void mix(struct world *world, const struct fact *fact)
 {
     sim_mix(&world->sim, fact->at_us);
@@ -61,7 +61,7 @@ static void print_fact(struct world *world, FILE *to, const struct fact *fact)
     (void)world;
 }
 
-void world_tell(struct world *world, const struct fact *fact)
+void world_report_fact(struct world *world, const struct fact *fact)
 {
     struct fact timed = *fact;
 
@@ -70,16 +70,16 @@ void world_tell(struct world *world, const struct fact *fact)
     mix(world, &timed);
     if (world->facts_to)
         print_fact(world, world->facts_to, &timed);
-    check_tell(world->check, &timed);
+    check_feed(world->check, &timed);
     if (world->balance)
-        balance_see(world->balance, &timed);
-    if (world->told)
-        world->told(world->told_context, &timed);
+        balance_on_fact(world->balance, &timed);
+    if (world->on_fact)
+        world->on_fact(world->on_fact_context, &timed);
 }
 
-static void tell(void *context, const struct fact *fact)
+static void report_fact(void *context, const struct fact *fact)
 {
-    world_tell(context, fact);
+    world_report_fact(context, fact);
 }
 
 const struct check_finding *world_found(const struct world *world)
@@ -87,7 +87,7 @@ const struct check_finding *world_found(const struct world *world)
     return check_found(world->check);
 }
 
-/* ---- who is there */
+/* ---- nodes */
 
 const char *world_zone(const struct world *world, size_t index)
 {
@@ -142,7 +142,7 @@ static size_t find_host(void *context, const char *name)
     return world->manager_hosts[index];
 }
 
-void world_plant(struct world *world, uint32_t number)
+void world_add_fatal_entry(struct world *world, uint32_t number)
 {
     if (world->fatal_count == WORLD_FATAL)
         return;
@@ -179,7 +179,7 @@ static struct sim_manager *add_manager(struct world *world, bool is_first)
         .first = world->first,
         .first_count = is_first ? world->plan.managers : 0,
         .check = world->check,
-        .tell = tell,
+        .report = report_fact,
         .find = find_host,
         .is_fatal = is_fatal,
         .context = world,
@@ -210,12 +210,12 @@ bool world_operate(struct world *world, const char *action, size_t target)
 
     if (!leader || target >= world->manager_count)
         return false;
-    operate_ask(world->operate, action, sim_manager_name(world->managers[target]),
-                sim_manager_host(leader));
+    operate_request(world->operate, action, sim_manager_name(world->managers[target]),
+                    sim_manager_host(leader));
     return true;
 }
 
-/* ---- inspections: what costs too much to be looked at in every turn */
+/* ---- inspections: checks that are too expensive for every turn */
 
 static bool is_manager(const struct sim_manager *manager)
 {
@@ -224,27 +224,27 @@ static bool is_manager(const struct sim_manager *manager)
     return sim_manager_status(manager, &status);
 }
 
-static void look_at_all(struct world *world)
+static void inspect_all_managers(struct world *world)
 {
     for (size_t i = 0; i < world->manager_count; i++)
         if (is_manager(world->managers[i]))
-            must_succeed(sim_manager_look(world->managers[i], LOOK_ALL));
+            must_succeed(sim_manager_inspect(world->managers[i], INSPECT_ALL));
 }
 
-/* One of them whole, each in its turn; of the others the hash. */
-static void look_at_one(struct world *world)
+/* Inspect one manager fully, in rotation, and only the hash of the others. */
+static void inspect_one_manager(struct world *world)
 {
     size_t one = world->inspections++ % world->manager_count;
 
     for (size_t i = 0; i < world->manager_count; i++)
         if (i != one && is_manager(world->managers[i]))
-            must_succeed(sim_manager_tell_state(world->managers[i]));
+            must_succeed(sim_manager_report_state(world->managers[i]));
     if (is_manager(world->managers[one]))
-        must_succeed(sim_manager_look(world->managers[one], LOOK_ALL));
+        must_succeed(sim_manager_inspect(world->managers[one], INSPECT_ALL));
 }
 
-/* In peace, so that it can be seen how tasks are spread (L3): first services grow that a zone's
- * loss has left uneven, then there are new deployments. */
+/* Exercise task spreading (L3) in the quiet period: first scale out the services that a zone
+ * failure left uneven, then start new deployments. */
 static void deployment_due(struct event *event)
 {
     struct world *world = list_entry(event, struct world, deployment);
@@ -266,9 +266,9 @@ static void inspection_due(struct event *event)
     struct sim_manager *leader = world->is_quiet ? world_leader(world) : NULL;
 
     if (!world->is_quiet)
-        look_at_one(world);
+        inspect_one_manager(world);
     else if (leader)
-        must_succeed(sim_manager_look(leader, LOOK_ROWS));
+        must_succeed(sim_manager_inspect(leader, INSPECT_ROWS));
     sim_set(&world->sim, event,
             world->sim.now_us + (world->is_quiet ? INSPECT_QUIET_US : INSPECT_US));
 }
@@ -286,7 +286,7 @@ void world_calm(struct world *world)
     for (size_t i = 0; i < client_count(world); i++)
         sim_client_calm(world->clients[i]);
     if (world->automation)
-        automation_calm(world->automation);
+        automation_quiesce(world->automation);
 }
 
 static void calm_tasks(struct sim_plan *plan)
@@ -299,27 +299,27 @@ void world_quiet(struct world *world)
 {
     struct net_quality *quality = net_quality(world->net);
 
-    quality->lost_ppm = quality->doubled_ppm = quality->overtaken_ppm = quality->resent_ppm = 0;
+    quality->lost_ppm = quality->duplicated_ppm = quality->reordered_ppm = quality->resent_ppm = 0;
     calm_tasks(&world->plan);
     faults_end_all(world->faults);
     world->is_quiet = true;
     sim_set(&world->sim, &world->deployment, world->sim.now_us + DEPLOY_US);
-    world_tell(world, &(struct fact){.kind = FACT_QUIET});
+    world_report_fact(world, &(struct fact){.kind = FACT_QUIET});
     sim_set(&world->sim, &world->inspection, 0);
 }
 
 uint64_t world_finish(struct world *world)
 {
     if (!world_found(world))
-        look_at_all(world);
+        inspect_all_managers(world);
     check_finish(world->check);
     sim_mix(&world->sim, world->sim.events);
     return world->sim.hash;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* By how much one manager's wall clock may be behind another's. */
+/* Return the maximum difference between two managers' wall clocks. */
 static uint64_t skew_ms(const struct sim_plan *plan)
 {
     uint64_t ms = 2 * (plan->noise_us / SIM_S) * plan->drift_ppm / 1000;
@@ -330,15 +330,16 @@ static uint64_t skew_ms(const struct sim_plan *plan)
     return ms;
 }
 
-/* L8. A message stays hidden longer by as much as the leader's clock is behind the one that hid it.
- */
+/* The bound for L8. A message stays invisible longer by as much as the leader's clock is behind the
+ * clock that hid it. */
 static uint64_t consumed_ms(const struct sim_plan *plan)
 {
     return plan->quiet_us / SIM_MS * 3 / 4 + skew_ms(plan);
 }
 
-/* L9. Schedules and cooldowns wait for clocks as messages do, and take up to three minutes. A
- * command that was passed over is refused for ten minutes, which is longer than the quiet. */
+/* The bound for L9. Schedules and cooldowns suffer from clock skew as messages do, and take up to
+ * three minutes. A skipped command is refused for ten minutes, which is longer than the quiet
+ * period. */
 static uint64_t controlled_ms(const struct sim_plan *plan)
 {
     for (size_t i = 0; i < plan->fault_count; i++)
@@ -361,7 +362,8 @@ static void make_check(struct world *world)
         .kept_ms = LIMIT_TASK_KEPT_MS,
     };
 
-    for (size_t i = 0; i < plan->fault_count; i++) /* By the managers' clocks, that is. */
+    /* Retention is measured by the managers' clocks. */
+    for (size_t i = 0; i < plan->fault_count; i++)
         if (plan->faults[i].kind == FAULT_WALL_JUMP)
             config.kept_ms -= config.kept_ms > plan->faults[i].amount ? plan->faults[i].amount
                                                                       : config.kept_ms - 1;
@@ -382,7 +384,7 @@ static void add_workers(struct world *world)
             .managers = world->manager_hosts,
             .manager_count = &world->manager_count,
             .find = find_host,
-            .tell = tell,
+            .report = report_fact,
             .context = world,
         };
 
@@ -407,7 +409,7 @@ static void add_clients(struct world *world)
             .uses_queues = i >= world->plan.clients,
             .group = world->group,
             .calls = &world->calls,
-            .tell = tell,
+            .report = report_fact,
             .context = world,
         };
 
@@ -415,12 +417,12 @@ static void add_clients(struct world *world)
     }
 }
 
-static void take_event(void *context, enum log_level level, const char *event)
+static void on_log_event(void *context, enum log_level level, const char *event)
 {
     struct world *world = context;
 
     (void)level;
-    sim_trace(&world->sim, "%s %s", world->sim.speaker, event);
+    sim_trace(&world->sim, "%s %s", world->sim.current_node, event);
 }
 
 struct world *world_new(const struct world_config *config)
@@ -429,14 +431,14 @@ struct world *world_new(const struct world_config *config)
 
     world->plan = *config->plan;
     world->facts_to = config->facts;
-    world->told = config->told;
-    world->told_context = config->context;
+    world->on_fact = config->on_fact;
+    world->on_fact_context = config->context;
     snprintf(world->dir, sizeof world->dir, "%s",
              config->dir ? config->dir : "/dev/shm/cais-sim-XXXXXX");
     must((config->dir ? mkdir(world->dir, 0700) == 0 : mkdtemp(world->dir) != NULL));
     sim_init(&world->sim, world->plan.seed, config->trace);
     if (config->trace)
-        log_divert(take_event, world);
+        log_divert(on_log_event, world);
     world->net = net_new(&world->sim, &world->plan.net);
     make_check(world);
     if (world->plan.has_controllers)

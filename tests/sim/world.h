@@ -1,9 +1,9 @@
 /*
- * A whole cluster in one thread: managers, workers and clients of a plan, the network between them,
- * and the checkers that are told everything.
+ * A whole cluster in one thread: the managers, workers and clients of a plan, the network between
+ * them, and the checkers, which receive every fact.
  *
- * The plan's faults happen by themselves, each at its time, and are mended by themselves; a script
- * uses a plan without any and gives orders.
+ * The plan's faults start and are repaired automatically at their scheduled times. A script uses a
+ * plan without faults and injects its own.
  */
 #pragma once
 
@@ -14,7 +14,7 @@
 #include "tests/sim/sim_manager.h"
 #include "tests/sim/sim_worker.h"
 
-enum { WORLD_FATAL = 8 }; /* Entries that end managers. */
+enum { WORLD_FATAL = 8 }; /* Maximum number of entries that kill managers. */
 
 struct world {
     struct sim sim;
@@ -25,80 +25,84 @@ struct world {
     size_t manager_count;
     size_t manager_hosts[PLAN_MANAGERS];
     struct sim_worker *workers[PLAN_WORKERS];
-    struct sim_client *clients[PLAN_CLIENTS + PLAN_QUEUE_CLIENTS]; /* Those of queues last. */
+    struct sim_client *clients[PLAN_CLIENTS + PLAN_QUEUE_CLIENTS]; /* Queue clients come last. */
     struct others *others;
     struct member first[PLAN_MANAGERS];
-    struct faults *faults; /* Under way, and to come. */
+    struct faults *faults; /* Active and scheduled faults. */
     struct operate *operate;
     struct automation *automation; /* NULL: there are no controllers. */
     struct balance *balance;       /* NULL: there are no load balancers. */
-    char group[160];               /* The ARN of their target group; "": not yet. */
+    char group[160];               /* The ARN of their target group; empty until it exists. */
     struct {
-        uint64_t index;  /* 0: the next one that nobody has applied. */
-        uint32_t number; /* Of the manager that it ends; 0: of all. */
+        uint64_t index;  /* 0: the next entry that no manager has applied yet. */
+        uint32_t number; /* The manager that it kills; 0 for all. */
     } fatal[WORLD_FATAL];
     size_t fatal_count;
-    uint64_t applied; /* The highest index that anybody has come to. */
+    uint64_t applied; /* The highest index that any manager has reached. */
     struct event inspection;
-    struct event deployment; /* Of a service, in quiet, twice. */
+    struct event deployment; /* Redeploys a service twice during the quiet period. */
     unsigned deployments;
     uint64_t queues_index; /* As in struct sim_manager_config. */
     uint64_t inspections;
     uint64_t calls;
     uint64_t facts;
     bool is_quiet;
-    FILE *facts_to;                                       /* Each fact a line, or NULL. */
-    void (*told)(void *context, const struct fact *fact); /* Or NULL. */
-    void *told_context;
+    FILE *facts_to; /* Receives one line per fact, or NULL. */
+    void (*on_fact)(void *context, const struct fact *fact); /* May be NULL. */
+    void *on_fact_context;
     char dir[64];
 };
 
 struct world_config {
-    const struct sim_plan *plan; /* Copies. */
-    FILE *trace;                 /* What happened, a line each; NULL: nobody reads. */
-    FILE *facts;                 /* Likewise the facts, for facts_check. */
+    const struct sim_plan *plan; /* Copied. */
+    FILE *trace;                 /* Receives one line per event, or NULL. */
+    FILE *facts;                 /* Receives one line per fact, for facts_check, or NULL. */
 
-    /* Likewise each fact, when the checkers have seen it. */
-    void (*told)(void *context, const struct fact *fact);
+    /* Called with each fact after the checkers have seen it. May be NULL. */
+    void (*on_fact)(void *context, const struct fact *fact);
     void *context;
-    const char *dir; /* Is made, for the managers' state, and removed. Copies. NULL: in /dev/shm. */
+    /* Created for the managers' state, and removed afterwards. Copied. NULL: a directory in
+     * /dev/shm. */
+    const char *dir;
 };
 
-/* Everything starts at once. Gives. */
+/* Create the world and start all nodes. The caller frees the result. */
 struct world *world_new(const struct world_config *config);
 void world_free(struct world *world);
 
-/* Let time pass, until then or until a checker has found something. */
+/* Advance time to until_us, or until a checker finds a violation. */
 void world_run(struct world *world, uint64_t until_us);
 
-/* Clients only read from now on; calls under way end within CLIENTS_CALM_US. */
+/* After world_calm, clients only read; calls in progress end within CLIENTS_CALM_US. */
 enum { CLIENTS_CALM_US = 10 * SIM_S };
 void world_calm(struct world *world);
 
-/* All faults are mended: what is to come right must come right from here. */
+/* Repair all faults. The deadlines for recovery count from here. */
 void world_quiet(struct world *world);
 
-/* At the end: whatever only the end tells; then the hash of it all. */
+/* Run the final checks, and return the hash of the whole run. */
 uint64_t world_finish(struct world *world);
 
 const struct check_finding *world_found(const struct world *world);
 
-/* From now on the next entry ends the manager of this number, from 1, or all, when they apply it.
- */
-void world_plant(struct world *world, uint32_t number);
+/* Make the next entry kill manager `number` (from 1; 0 for all) whenever it is applied. */
+void world_add_fatal_entry(struct world *world, uint32_t number);
 
-/* ---- who is there */
+/* ---- nodes */
 
 const char *world_zone(const struct world *world, size_t index); /* "a", "b", ... */
-struct sim_manager *world_leader(const struct world *world);     /* Of the highest term; or NULL. */
-struct sim_manager *world_manager(const struct world *world, size_t index); /* From 0, or NULL. */
+/* The leader with the highest term, or NULL. */
+struct sim_manager *world_leader(const struct world *world);
+/* `index` counts from 0. NULL if out of range. */
+struct sim_manager *world_manager(const struct world *world, size_t index);
 
-/* One more manager, which joins by the word of the manager at `via`. NULL: there are too many. */
+/* Add a manager that joins through the manager at index `via`. Return NULL if there are too
+ * many. */
 struct sim_manager *world_join(struct world *world, size_t via);
 
-/* The operator's order about managers, at whichever leads: RemoveManager, TransferLeadership,
- * PromoteManager, DemoteManager, of the manager at `target`. False: nobody leads. */
+/* Send the leader an operator action (RemoveManager, TransferLeadership, PromoteManager or
+ * DemoteManager) about the manager at index `target`. Return false if there is no leader. */
 bool world_operate(struct world *world, const char *action, size_t target);
 
-/* A fact that happened to the world itself, or to a worker's links. */
-void world_tell(struct world *world, const struct fact *fact);
+/* Report a fact about the world itself, or about a worker's links. */
+void world_report_fact(struct world *world, const struct fact *fact);

@@ -548,7 +548,7 @@ static inline const struct access_api *api_rows(const struct operation *operatio
 static inline const struct access_row *row_of(const struct operation *operation)
 {
     const struct access_api *api = api_rows(operation);
-    scope(text_free) char *word = mem_format(" %s ", operation_alone(operation));
+    scope(text_free) char *word = mem_format(" %s ", operation_short_name(operation));
 
     for (size_t i = 0; i < api->row_count; i++) {
         scope(text_free) char *list = mem_format(" %s ", api->rows[i].operations);
@@ -566,7 +566,8 @@ static inline json_t *members_of(const struct operation *operation, const char *
 
     json_object_update_new(members, parsed(row_of(operation)->members));
     json_object_update_new(members, parsed(more));
-    if (strcasestr(operation_alone(operation), "Tag")) /* These are about tags, and need one. */
+    if (strcasestr(operation_short_name(operation),
+                   "Tag")) /* These are about tags, and need one. */
         add_tag(operation, members, "team");
     return members;
 }

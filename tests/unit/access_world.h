@@ -2,8 +2,8 @@
  * A cluster with one tagged resource of each kind, and the user eve, who calls it over HTTP under
  * the policy that a test gives her.
  *
- * Requests are JSON with ' for ", and with members named as in the .proto files. A text "$name"
- * stands for a variable.
+ * Requests are JSON with ' for ", and with members named as in the .proto files. A string "$name"
+ * is replaced by that variable's value.
  */
 #pragma once
 
@@ -24,7 +24,7 @@ static json_t *variables;
 
 SCOPED(json_t *, json_decref);
 
-/* Gives. */
+/* Replace each ' with ". The caller frees the result. */
 static inline char *double_quoted(const char *text)
 {
     char *copy = mem_string(text);
@@ -43,7 +43,7 @@ static inline json_t *parsed(const char *text)
     return json;
 }
 
-/* The text, or the value of the variable that it names. */
+/* Return the string, or the value of the variable that it names. */
 static inline const char *expanded(const char *text)
 {
     const char *value =
@@ -65,12 +65,12 @@ static inline void set_document(const char *name, const char *statements)
 
 /* ---- requests */
 
-static inline const char *operation_alone(const struct operation *operation)
+static inline const char *operation_short_name(const struct operation *operation)
 {
     return operation->name + strlen(operation->api->prefix);
 }
 
-/* "ecs:RunTask" */
+/* Find an operation by a name such as "ecs:RunTask". */
 static inline const struct operation *operation_called(const char *name)
 {
     size_t len = strcspn(name, ":");
@@ -80,7 +80,7 @@ static inline const struct operation *operation_called(const char *name)
         const char *service = operation->api->service;
 
         if (strncmp(service, name, len) == 0 && !service[len] &&
-            strcmp(operation_alone(operation), name + len + 1) == 0)
+            strcmp(operation_short_name(operation), name + len + 1) == 0)
             return operation;
     }
     ck_abort_msg("there is no operation %s", name);
@@ -115,7 +115,7 @@ static inline json_t *value_of(const ProtobufCFieldDescriptor *field, json_t *va
     return list;
 }
 
-/* Those of the members that the type has, as its API names them. */
+/* Return the members that `type` has, renamed as its API spells them. */
 static inline json_t *message_of(const ProtobufCMessageDescriptor *type, json_t *members)
 {
     json_t *message = json_object();
@@ -131,7 +131,8 @@ static inline json_t *message_of(const ProtobufCMessageDescriptor *type, json_t 
     return message;
 }
 
-/* Put the tag KEY=prod into a request, or its key where that removes tags. False: it takes none. */
+/* Add the tag KEY=prod to a request, or only the key if the request removes tags. Return false if
+ * the request has no tags. */
 static inline bool add_tag(const struct operation *operation, json_t *members, const char *key)
 {
     static const char *const names[] = {"tags", "initial_tags", "tag", "tag_keys"};
@@ -158,7 +159,7 @@ static inline bool add_tag(const struct operation *operation, json_t *members, c
 
 struct login {
     char key[32], secret[64];
-    char token[16384]; /* "": none. */
+    char token[16384]; /* Empty if there is none. */
 };
 
 static const struct login administrator = {"ANY", "any", ""};
@@ -173,14 +174,15 @@ static inline const char *signed_header(const void *context, const char *name, s
     return strcmp(name, "host") == 0 ? "localhost" : values[strcmp(name, "x-amz-target") == 0];
 }
 
-/* The answer or the error, with its status as "status". Gives. */
+/* Send a signed request. Return the response or error, with the HTTP status added as "status". The
+ * caller frees the result. */
 static inline json_t *send_as(const struct login *login, const struct operation *operation,
                               json_t *members)
 {
     scope(json_decref) json_t *message = message_of(operation->request, members);
     scope(text_free) char *body = json_dumps(message, JSON_COMPACT);
     scope(text_free) char *target =
-        mem_format("%s%s", operation->api->target, operation_alone(operation));
+        mem_format("%s%s", operation->api->target, operation_short_name(operation));
     scope(text_free) char *credential = NULL, *unsigned_yet = NULL, *head = NULL;
     char date[20], signature[SIGNATURE_CHARS + 1], why[SIGV4_WHY_CHARS];
     const char *values[] = {date, target};
@@ -188,7 +190,7 @@ static inline json_t *send_as(const struct login *login, const struct operation 
     time_t now = time(NULL);
     struct sigv4 parts;
     struct reply reply;
-    json_t *answer;
+    json_t *response;
 
     strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &(struct tm){0}));
     credential =
@@ -206,11 +208,11 @@ static inline json_t *send_as(const struct login *login, const struct operation 
                       *login->token ? "X-Amz-Security-Token: " : "", login->token,
                       *login->token ? "\r\n" : "");
     reply = ask(head, body);
-    answer = json_loads(reply.body ? reply.body : "", 0, NULL);
-    ck_assert_msg(answer, "%s: %d %s", target, reply.status, reply.body);
-    json_object_set_new(answer, "status", json_integer(reply.status));
+    response = json_loads(reply.body ? reply.body : "", 0, NULL);
+    ck_assert_msg(response, "%s: %d %s", target, reply.status, reply.body);
+    json_object_set_new(response, "status", json_integer(reply.status));
     free(reply.body);
-    return answer;
+    return response;
 }
 
 static inline json_t *call_as(const struct login *login, const char *name, const char *request)
@@ -220,32 +222,32 @@ static inline json_t *call_as(const struct login *login, const char *name, const
     return send_as(login, operation_called(name), members);
 }
 
-static inline const char *error_text(json_t *answer)
+static inline const char *error_text(json_t *response)
 {
-    return text_at(answer, at(answer, "message") ? "message" : "Message");
+    return text_at(response, at(response, "message") ? "message" : "Message");
 }
 
-static inline bool is_denial(json_t *answer)
+static inline bool is_denial(json_t *response)
 {
-    return strstr(error_text(answer), "is not authorized to perform") != NULL;
+    return strstr(error_text(response), "is not authorized to perform") != NULL;
 }
 
-/* Under world_force(CALL_NO_LEADER): was the call valid and allowed? */
-static inline bool reached_core(json_t *answer)
+/* Under world_force(CALL_NO_LEADER), return whether the call was valid and authorized. */
+static inline bool reached_core(json_t *response)
 {
-    return strstr(error_text(answer), "No leader is known") != NULL;
+    return strstr(error_text(response), "No leader is known") != NULL;
 }
 
-/* A call that has to succeed. */
-static inline void done_as(const struct login *login, const char *name, const char *request)
+/* Make a call that must succeed. */
+static inline void call_ok_as(const struct login *login, const char *name, const char *request)
 {
-    scope(json_decref) json_t *answer = call_as(login, name, request);
+    scope(json_decref) json_t *response = call_as(login, name, request);
 
-    ck_assert_msg(number_at(answer, "status") == 200, "%s %s: %s", name, request,
-                  error_text(answer));
+    ck_assert_msg(number_at(response, "status") == 200, "%s %s: %s", name, request,
+                  error_text(response));
 }
 
-/* Credentials from an answer, below this member. */
+/* Read credentials from this member of a response. */
 static inline void read_login(json_t *credentials, struct login *out)
 {
     ck_assert_ptr_nonnull(credentials);
@@ -257,14 +259,14 @@ static inline void read_login(json_t *credentials, struct login *out)
 
 static inline void create_eve(void)
 {
-    scope(json_decref) json_t *answer = NULL;
+    scope(json_decref) json_t *response = NULL;
 
-    done_as(&administrator, "iam:CreateUser", "{'user_name':'eve'}");
-    answer = call_as(&administrator, "iam:CreateAccessKey", "{'user_name':'eve'}");
-    read_login(at(answer, "AccessKey"), &eve);
+    call_ok_as(&administrator, "iam:CreateUser", "{'user_name':'eve'}");
+    response = call_as(&administrator, "iam:CreateAccessKey", "{'user_name':'eve'}");
+    read_login(at(response, "AccessKey"), &eve);
 }
 
-/* Replace eve's policy by these statements. */
+/* Replace eve's policy with these statements. */
 static inline void eve_may(const char *format, ...) __attribute__((format(printf, 1, 2)));
 static inline void eve_may(const char *format, ...)
 {
@@ -275,11 +277,11 @@ static inline void eve_may(const char *format, ...)
     vsnprintf(statements, sizeof statements, format, args);
     va_end(args);
     set_document("eve", statements);
-    done_as(&administrator, "iam:PutUserPolicy",
-            "{'user_name':'eve','policy_name':'p','policy_document':'$eve'}");
+    call_ok_as(&administrator, "iam:PutUserPolicy",
+               "{'user_name':'eve','policy_name':'p','policy_document':'$eve'}");
 }
 
-/* ---- what there is */
+/* ---- fixtures */
 
 #define CONTAINERS                                                                                 \
     "'container_definitions':[{'name':'Main','image':'i','memory':64,'port_mappings':[{'"          \
@@ -310,7 +312,8 @@ static inline void eve_may(const char *format, ...)
 /* Each gets the tag env=prod if its request takes tags. */
 static const struct fixture {
     const char *operation, *request;
-    const char *variable, *path; /* Is set to what the answer has there; NULL: none. */
+    /* The variable is set to the value at `path` in the response; NULL for none. */
+    const char *variable, *path;
 } fixtures[] = {
     {"iam:CreateUser", "{'user_name':'ann'}", NULL, NULL},
     {"iam:CreateAccessKey", "{'user_name':'ann'}", "key", "AccessKey.AccessKeyId"},
@@ -414,20 +417,20 @@ static const struct fixture {
 static inline void add_fixture(const struct fixture *fixture)
 {
     const struct operation *operation = operation_called(fixture->operation);
-    scope(json_decref) json_t *members = parsed(fixture->request), *answer = NULL;
+    scope(json_decref) json_t *members = parsed(fixture->request), *response = NULL;
     scope(text_free) char *text = NULL;
 
     add_tag(operation, members, "env");
-    answer = send_as(&administrator, operation, members);
-    text = json_dumps(answer, 0);
-    ck_assert_msg(number_at(answer, "status") == 200 &&
-                      (!fixture->path || at(answer, fixture->path)),
+    response = send_as(&administrator, operation, members);
+    text = json_dumps(response, 0);
+    ck_assert_msg(number_at(response, "status") == 200 &&
+                      (!fixture->path || at(response, fixture->path)),
                   "%s: %s", fixture->operation, text);
     if (fixture->variable)
-        json_object_set(variables, fixture->variable, at(answer, fixture->path));
+        json_object_set(variables, fixture->variable, at(response, fixture->path));
 }
 
-/* An empty cluster of this level, and eve. */
+/* Open an empty cluster at this level, and create eve. */
 static inline void open_access_at(uint32_t level)
 {
     open_cluster();

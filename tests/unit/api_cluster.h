@@ -1,6 +1,6 @@
 /*
- * A cluster behind the API, for the tests of what is asked of it: three workers, one in each zone,
- * and what they and the scheduler do.
+ * A cluster behind the API, for tests of API requests: three workers, one in each zone, and helpers
+ * that act for them and the scheduler.
  */
 #pragma once
 
@@ -13,9 +13,9 @@
 
 enum { WORKER_CPU = 4096, WORKER_MEMORY = 8192 };
 
-static int cluster_zones = 3;                /* Workers are in them in turn. */
-static const char *cluster_balancers;        /* Their addresses for load balancers; NULL: none. */
-static const char *cluster_capability;       /* One more attribute of theirs; NULL: none. */
+static int cluster_zones = 3;                /* Workers are assigned to zones round-robin. */
+static const char *cluster_balancers;        /* The workers' load balancer addresses, or NULL. */
+static const char *cluster_capability;       /* An additional worker attribute, or NULL. */
 static const char *cluster_capability_value; /* Its value, or NULL. */
 
 static inline void register_worker_of(int number, const char *provider)
@@ -74,7 +74,7 @@ static inline void lose_worker(uint64_t seq)
     world_do(&command);
 }
 
-/* The worker says of a task's only container what state both are in. */
+/* Report, as the worker, that a task and its only container are in this state. */
 static inline void report(const char *task_arn, uint64_t worker_seq, State__TaskState state,
                           int32_t exit_code)
 {
@@ -130,7 +130,7 @@ static inline void report_interface(const char *task_id, uint64_t worker_seq,
     world_do(&command);
 }
 
-/* The scheduler puts a task of a service's deployment onto each worker. */
+/* Place one task of a service's deployment on each worker, as the scheduler would. */
 static inline void place_service(uint64_t service_seq, uint64_t deployment_seq, char ids[][33])
 {
     Command__PlaceTasks body = COMMAND__PLACE_TASKS__INIT;
@@ -189,7 +189,8 @@ static inline void open_cluster(void)
     register_web();
 }
 
-/* One task, run by the API; `more` of the request begins with a comma. Gives its ARN. */
+/* Run one task through the API. `more` is extra request members, starting with a comma. Return the
+ * task's ARN, which the caller frees. */
 static inline char *run_one(const char *more)
 {
     json_t *json = ecs_ok("RunTask", "{\"taskDefinition\":\"web:1\"%s}", more);

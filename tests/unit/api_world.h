@@ -1,6 +1,6 @@
 /*
- * The API between a real client's socket and real tables: only the core is a stand-in, one thread
- * that builds the command a call asks for and applies it at once.
+ * The real API server between a real client socket and real tables. Only the core is faked, by a
+ * thread that builds the command for each call and applies it at once.
  */
 #pragma once
 
@@ -39,7 +39,7 @@ struct world {
     struct env *env;
     struct api *api;
     struct rng rng;
-    uint64_t index; /* Of the last command applied. */
+    uint64_t index; /* Index of the last command applied. */
     uint64_t time_ms;
     _Atomic uint32_t level;
 
@@ -47,16 +47,16 @@ struct world {
     pthread_mutex_t lock; /* Guards what follows. */
     pthread_cond_t changed;
     struct list queue;
-    bool holding; /* Calls pile up. */
+    bool holding; /* Calls are queued but not processed. */
     bool stopping;
-    int outcome; /* Forced, or NO_OUTCOME. */
+    int outcome; /* The forced outcome, or NO_OUTCOME. */
     int submitted;
     int finished;
-    int stale; /* Calls that asked for it. */
+    int stale; /* Number of calls that allowed a stale read. */
 };
 
 static struct world world;
-static bool world_is_guarded; /* Signatures are checked. */
+static bool world_checks_signatures; /* Signatures are checked. */
 static const struct https_config *world_https;
 static struct gateway world_gateway; /* The operator's servers. */
 
@@ -82,7 +82,7 @@ static Command__CommandResult *world_apply(Command__Command *command)
     return result;
 }
 
-/* The same, where nobody asks what came of it but that it was not refused. */
+/* Apply a command and check only that it was not refused. */
 static inline void world_do(Command__Command *command)
 {
     Command__CommandResult *result = world_apply(command);
@@ -117,7 +117,8 @@ static inline void world_raise_level(uint32_t level)
     world.level = level;
 }
 
-/* RunTask as the leader would: the tasks go round the workers, whose seqs are 1, 2 and 3. */
+/* Place the tasks of a RunTask as the leader would: round-robin over the workers, whose seqs are 1,
+ * 2 and 3. */
 static void place_all(Command__RunTask *run)
 {
     int32_t count = run->request->has_count ? run->request->count : 1;
@@ -164,7 +165,7 @@ static Command__CommandResult *world_write(const struct call *call)
     Command__CommandResult *result;
     Command__Command *command;
 
-    if (call->operation->way == OPERATION_PLACES)
+    if (call->operation->kind == OPERATION_PLACES)
         command = run_task_command(call->request);
     else
         command = command_build(call->operation, call->request, &stamp);
@@ -173,7 +174,7 @@ static Command__CommandResult *world_write(const struct call *call)
     return result;
 }
 
-/* ---- the stand-in for the core */
+/* ---- the fake core */
 
 static void world_finish(struct call *call, int outcome)
 {
@@ -261,15 +262,15 @@ static inline void world_force(int outcome)
     pthread_mutex_unlock(&world.lock);
 }
 
-/* Wait until a counter has got to a value, with a bound. */
-static inline void world_await(const int *counter, int least)
+/* Wait, with a timeout, until a counter reaches a value. */
+static inline void world_await(const int *counter, int min_count)
 {
     struct timespec until;
 
     clock_gettime(CLOCK_REALTIME, &until);
     until.tv_sec += HANG_S;
     pthread_mutex_lock(&world.lock);
-    while (*counter < least)
+    while (*counter < min_count)
         ck_assert_int_eq(pthread_cond_timedwait(&world.changed, &world.lock, &until), 0);
     pthread_mutex_unlock(&world.lock);
 }
@@ -283,7 +284,7 @@ static inline void world_open_with(void (*submit)(struct core *, struct call *))
                                 .listen = (const struct sockaddr *)&address,
                                 .name = "m2",
                                 .zone = "us-east-1b",
-                                .any_key = !world_is_guarded,
+                                .any_key = !world_checks_signatures,
                                 .https = world_https,
                                 .gateway = world_gateway};
 
@@ -338,7 +339,7 @@ static inline void world_close(void)
 /* ---- a client */
 
 struct reply {
-    int status; /* 0: the connection ended before an answer. */
+    int status; /* 0 if the connection ended before a response. */
     char head[2048];
     char *body; /* NUL-terminated; free it. */
 };
@@ -348,12 +349,13 @@ static int dial(void)
     struct sockaddr_in to = {.sin_family = AF_INET,
                              .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
                              .sin_port = htons(api_port(world.api))};
-    struct timeval patience = {.tv_sec = HANG_S};
+    struct timeval timeout = {.tv_sec = HANG_S};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     ck_assert_int_ge(fd, 0);
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); /* Head and body are two. */
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    /* Head and body are separate writes. */
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     ck_assert_int_eq(connect(fd, (const struct sockaddr *)&to, sizeof to), 0);
     return fd;
 }
@@ -364,7 +366,7 @@ static void send_all(int fd, const char *text, size_t len)
         ssize_t sent = send(fd, text, len, MSG_NOSIGNAL);
 
         if (sent <= 0)
-            return; /* Refused on the way: the answer tells. */
+            return; /* The server refused the request early; the response says why. */
         text += sent;
         len -= (size_t)sent;
     }
@@ -442,7 +444,7 @@ static inline struct reply ecs(const char *action, const char *body)
     return reply;
 }
 
-/* The answer, which must be 200. json_decref() it. */
+/* Return the response, whose status must be 200. The caller must json_decref() it. */
 static inline json_t *ecs_ok(const char *action, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 static inline json_t *ecs_ok(const char *action, const char *format, ...)
@@ -475,7 +477,7 @@ static inline void ck_assert_refused(const struct reply *reply, int status, cons
     json_decref(json);
 }
 
-/* The call must be refused so. */
+/* Assert that the call is refused with this error type and a message containing `piece`. */
 static inline void ck_assert_ecs_refused(const char *action, const char *body, const char *type,
                                          const char *piece)
 {
@@ -485,7 +487,7 @@ static inline void ck_assert_ecs_refused(const char *action, const char *body, c
     free(reply.body);
 }
 
-/* "services.0.status" of a JSON value; NULL if there is no such member. */
+/* Return the JSON value at a path such as "services.0.status", or NULL if there is none. */
 static inline json_t *at(json_t *json, const char *path)
 {
     char part[64];

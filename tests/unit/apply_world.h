@@ -1,7 +1,7 @@
 /*
- * A small installation for the tests of apply: one environment, one write transaction that is
- * never committed, and commands in one line each. After every command the tables are checked
- * against themselves, and a refused one must have changed nothing.
+ * A fixture for tests of apply: one environment, one write transaction that is never committed, and
+ * one-line helpers for commands. After every command the tables are checked for consistency, and a
+ * refused command must have changed nothing.
  */
 #pragma once
 
@@ -23,8 +23,8 @@ struct world {
     struct txn *txn;
     uint64_t index;
     uint64_t now_ms;
-    struct changes changes;         /* Of the last command. */
-    Command__CommandResult *result; /* Of the last command. */
+    struct changes changes;         /* Changes made by the last command. */
+    Command__CommandResult *result; /* Result of the last command. */
 };
 
 static struct world w;
@@ -54,7 +54,7 @@ static inline uint64_t world_hash(void)
     return hash;
 }
 
-static inline void world_must_hold(void)
+static inline void world_check_tables(void)
 {
     char *text = NULL;
 
@@ -71,7 +71,7 @@ static inline void apply_raw(struct bytes bytes)
     w.result = NULL;
     ck_assert_int_eq(apply(w.txn, ++w.index, bytes, &w.changes, &w.result), 0);
     ck_assert_ptr_nonnull(w.result);
-    world_must_hold();
+    world_check_tables();
     if (!w.result->problem)
         return;
     ck_assert_uint_eq(world_hash(), before);
@@ -119,11 +119,11 @@ static inline bool changed(enum change_kind kind, uint64_t seq)
 
     for (size_t i = 0; i < w.changes.count; i++)
         found += w.changes.items[i].kind == kind && w.changes.items[i].seq == seq;
-    ck_assert_uint_le(found, 1); /* Each at most once a command. */
+    ck_assert_uint_le(found, 1); /* Each change is listed at most once per command. */
     return found == 1;
 }
 
-/* The n-th id; borrowed until four more were asked for. */
+/* Return the n-th id, in a static buffer that the fourth following call overwrites. */
 static inline char *id_of(unsigned n)
 {
     static char ids[4][33];
@@ -134,7 +134,7 @@ static inline char *id_of(unsigned n)
     return id;
 }
 
-/* ---- commands, with what most tests do not care about filled in */
+/* ---- commands, with defaults for what most tests do not care about */
 
 static inline uint64_t create_cluster(const char *name)
 {
@@ -157,7 +157,7 @@ static inline void delete_cluster(const char *name)
     APPLY(DELETE_CLUSTER, delete_cluster, &body);
 }
 
-/* host_port 0: none. */
+/* A host_port of 0 means no port mapping. */
 static inline uint32_t register_definition(const char *family, int cpu, int memory, int host_port)
 {
     Ecs__PortMapping mapping = ECS__PORT_MAPPING__INIT, *mappings[] = {&mapping};
@@ -238,7 +238,7 @@ static inline uint64_t create_service(const char *name, const char *definition, 
     return w.result->seq;
 }
 
-/* desired -1, definition NULL: not given. */
+/* Pass -1 for `desired` or NULL for `definition` to omit it. */
 static inline void update_service(const char *name, int desired, const char *definition, bool force)
 {
     Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
@@ -294,7 +294,7 @@ static inline void place_tasks(uint64_t service_seq, uint64_t deployment_seq, un
     free(ids);
 }
 
-/* One report of one task; session is the worker's first, 1. */
+/* Report the state of one task, in the worker's first session (1). */
 static inline void report(uint64_t worker_seq, unsigned task, State__TaskState state,
                           uint64_t started_ms, uint64_t stopped_ms, const char *reason)
 {
@@ -335,7 +335,7 @@ static inline void expire(uint64_t stopped_before_ms, uint64_t tokens_before_ms,
     APPLY(EXPIRE, expire, &body);
 }
 
-/* ---- reads that must succeed; each gives */
+/* ---- reads that must succeed; the caller frees each record */
 
 static inline uint64_t task_seq(unsigned id)
 {
@@ -393,7 +393,8 @@ static inline State__ClusterCount *count_of(uint64_t seq)
     return count;
 }
 
-/* The newest event's text; gives. NULL: there is none. */
+/* Callback for newest_event, which returns the newest event's text (the caller frees it) or
+ * NULL. */
 static inline int first_event(void *context, const State__ServiceEvent *event)
 {
     *(char **)context = mem_string(event->message);

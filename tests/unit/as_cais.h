@@ -1,6 +1,7 @@
 /*
- * For tests that start supervisors: what they start as `cais shim` or `cais task` is the test
- * itself, and with this it does as `cais` would (main.c). To be included, no more.
+ * For tests that start supervisors. The program that they start as `cais shim` or `cais task` is
+ * the test binary itself, and this header makes it behave like `cais` (main.c). Including it is
+ * enough.
  */
 #pragma once
 

@@ -1,7 +1,7 @@
 /*
- * A session from end to end on one loop: an operator's socket, a manager's sessions over real
- * tables, a gRPC connection, and a worker's answers from a directory of its own. The worker w has
- * task 7 of service web.
+ * An end-to-end session on one loop: an operator's socket, a manager's sessions on real tables, a
+ * gRPC connection, and a worker that responds from its own directory. Worker w has task 7 of
+ * service web.
  */
 #pragma once
 
@@ -29,17 +29,17 @@ static Worker__RegisterRequest identity;
 static struct remote_listener *worker;
 static int operator_fd;
 static struct frame_reader operator_reader;
-static Ask__Frame *told; /* The last. */
-static bool is_told;
+static Ask__Frame *last_frame; /* The last frame that the operator received. */
+static bool has_frame;
 
 static void called(void *context, struct grpc_call *call, const char *path, struct bytes message)
 {
     (void)context;
-    if (!remote_sessions_called(sessions, call, path, message, uv_now(&loop)))
+    if (!remote_sessions_handle(sessions, call, path, message, uv_now(&loop)))
         grpc_fail(call, GRPC_UNIMPLEMENTED, "unknown call");
 }
 
-static void nothing_answered(void *context, const struct manager_answer *answer)
+static void nothing_answered(void *context, const struct manager_reply *answer)
 {
     (void)context, (void)answer;
 }
@@ -59,7 +59,7 @@ static void fill_tables(void)
     machine = register_worker(1, "default", 4096, 4096, 1);
     service = create_service("web", "web", 1, 1);
     place_tasks(service, 1, 7, 1, machine);
-    ck_assert_int_eq(txn_commit(steal(w.txn)), 0); /* For readers. */
+    ck_assert_int_eq(txn_commit(steal(w.txn)), 0); /* Make the tables visible to readers. */
 }
 
 static void open_link(void)
@@ -92,7 +92,7 @@ static void ask_set_up(void)
     strcpy(ask_dir, "/tmp/ask-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(ask_dir));
     ck_assert_int_eq(task_dir_init(ask_dir), 0);
-    ck_assert_int_eq(task_dir_make(ask_dir, TASK), 0);
+    ck_assert_int_eq(task_dir_create(ask_dir, TASK), 0);
     ck_assert_int_eq(address_parse("127.0.0.1:0", &any, NULL), 0);
     ck_assert_int_eq(grpc_server_open(&loop, &grpc, &server), 0);
     usages = usages_new();
@@ -113,11 +113,11 @@ static int remove_one(const char *path, const struct stat *st, int kind, struct 
     return remove(path);
 }
 
-static void operator_forget(void)
+static void operator_clear_frame(void)
 {
-    if (told)
-        ask__frame__free_unpacked(steal(told), NULL);
-    is_told = false;
+    if (last_frame)
+        ask__frame__free_unpacked(steal(last_frame), NULL);
+    has_frame = false;
 }
 
 static void operator_leave(void)
@@ -126,7 +126,7 @@ static void operator_leave(void)
         close(operator_fd);
     operator_fd = -1;
     frame_reader_fini(&operator_reader);
-    operator_forget();
+    operator_clear_frame();
 }
 
 static void worker_leave(void)
@@ -153,7 +153,7 @@ static void ask_tear_down(void)
 
 /* ---- the operator */
 
-static void operator_say(const Ask__Frame *frame)
+static void operator_send(const Ask__Frame *frame)
 {
     scope(buffer_fini) struct buffer packed = {0};
 
@@ -168,42 +168,42 @@ static void operator_ask(Ask__Question *question)
 
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     operator_fd = ends[0];
-    remote_sessions_begin(sessions, ask_pipe_new(&loop, ends[1]), uv_now(&loop));
+    remote_sessions_begin(sessions, byte_stream_new_unix(&loop, ends[1]), uv_now(&loop));
     frame.body_case = ASK__FRAME__BODY_QUESTION;
     frame.question = question;
-    operator_say(&frame);
+    operator_send(&frame);
 }
 
-/* Has another frame come by now? It is `told` then. */
-static bool operator_hears(void)
+/* Return whether another frame has arrived. If so, it is in `last_frame`. */
+static bool operator_poll_frame(void)
 {
-    uint8_t room[64 << 10];
+    uint8_t chunk[64 << 10];
     struct bytes message;
     ssize_t n;
 
-    if (is_told)
+    if (has_frame)
         return true;
-    n = read(operator_fd, room, sizeof room);
+    n = read(operator_fd, chunk, sizeof chunk);
     if (n > 0)
-        frame_feed(&operator_reader, (struct bytes){room, (size_t)n});
+        frame_feed(&operator_reader, (struct bytes){chunk, (size_t)n});
     if (frame_next(&operator_reader, &message) != 0)
         return false;
-    operator_forget();
-    told = ask__frame__unpack(NULL, message.len, message.base);
-    ck_assert_ptr_nonnull(told);
-    return is_told = true;
+    operator_clear_frame();
+    last_frame = ask__frame__unpack(NULL, message.len, message.base);
+    ck_assert_ptr_nonnull(last_frame);
+    return has_frame = true;
 }
 
-static void operator_hear(void)
+static void operator_receive(void)
 {
-    is_told = false;
-    loop_until(operator_hears());
+    has_frame = false;
+    loop_until(operator_poll_frame());
 }
 
-/* The end, and why. */
-static const char *operator_hear_end(void)
+/* Wait for the End frame and return its error message. */
+static const char *operator_receive_end(void)
 {
-    operator_hear();
-    ck_assert_int_eq(told->body_case, ASK__FRAME__BODY_END);
-    return told->end->problem;
+    operator_receive();
+    ck_assert_int_eq(last_frame->body_case, ASK__FRAME__BODY_END);
+    return last_frame->end->problem;
 }

@@ -1,6 +1,6 @@
 /*
- * A backup as it was written before images had a digest (image format 1): clusters c1 to c5 of the
- * cluster blue, as of index 5 (term 3).
+ * A backup from before snapshots had a digest (snapshot format 1): clusters c1 to c5 of the cluster
+ * blue, as of index 5 (term 3).
  */
 #pragma once
 

@@ -1,6 +1,6 @@
 /*
- * What a node of load balancers stands between: a configuration from the leader, HTTP servers as
- * targets, and a client. All on one loop, and the machine's network is the test's own.
+ * A fixture for a load balancer node: a configuration from the leader, HTTP servers as targets, and
+ * a client. Everything runs on one loop, in the test's own network namespace.
  */
 #pragma once
 
@@ -36,7 +36,7 @@ static inline void world_open(void)
     close(fd);
 }
 
-/* ---- configurations, as a leader makes them */
+/* ---- configurations, as a leader builds them */
 
 #define APPEND(message, member, item)                                                              \
     ((message)->member =                                                                           \
@@ -107,7 +107,7 @@ static inline Elbv2__Action *fixed(const char *code, const char *body)
     return action;
 }
 
-/* Takes action. */
+/* Takes ownership of `action`. */
 static inline Balancer__Listener *add_listener(Balancer__Configuration *to, uint64_t seq,
                                                unsigned port, Elbv2__Action *action)
 {
@@ -160,7 +160,7 @@ static inline Elbv2__RuleCondition *parse(const char *field, const char *name, c
     return made;
 }
 
-/* Takes both. */
+/* Takes ownership of `condition` and `action`. */
 static inline Balancer__Rule *add_rule(Balancer__Listener *to, Elbv2__RuleCondition *condition,
                                        Elbv2__Action *action)
 {
@@ -182,31 +182,31 @@ static inline Balancer__Configuration *configuration(void)
 
 /* ---- targets */
 
-enum { CONNECTIONS_MOST = 64 };
+enum { CONNECTIONS_MAX = 64 };
 
 struct target_server {
     uv_tcp_t listener;
     unsigned port;
-    int status;        /* What it answers. */
-    bool drops;        /* It hangs up on every request but health checks. */
-    bool holds;        /* It answers no request but health checks, until this ends. */
-    unsigned requests; /* But health checks. */
+    int status;        /* The HTTP status of its responses. */
+    bool drops;        /* It closes the connection on every request except health checks. */
+    bool holds;        /* While set, it responds only to health checks. */
+    unsigned requests; /* Excluding health checks. */
     unsigned checks;
     unsigned proxied;    /* Connections that began with the PROXY protocol's header. */
     unsigned upgraded;   /* Connections that were upgraded, and are open. */
-    const char *headers; /* More lines for its answers, or NULL. */
-    char last[4096];     /* The last of those requests. */
+    const char *headers; /* Extra response header lines, or NULL. */
+    char last[4096];     /* The last request that was not a health check. */
 };
 
 struct served {
-    uv_tcp_t line;
+    uv_tcp_t tcp;
     struct target_server *server;
-    struct buffer heard;
+    struct buffer received;
     char space[4096];
     uv_timer_t wait;
     int handles;
-    bool is_upgraded; /* It says what it hears. */
-    bool closes;      /* The client wants no second answer. */
+    bool is_upgraded; /* It echoes what it receives. */
+    bool closes;      /* The client sent "Connection: close". */
 };
 
 static inline void served_closed(uv_handle_t *handle)
@@ -215,16 +215,16 @@ static inline void served_closed(uv_handle_t *handle)
 
     if (--served->handles > 0)
         return;
-    buffer_fini(&served->heard);
+    buffer_fini(&served->received);
     free(served);
 }
 
 static inline void served_close(struct served *served)
 {
-    if (uv_is_closing((uv_handle_t *)&served->line))
+    if (uv_is_closing((uv_handle_t *)&served->tcp))
         return;
     served->server->upgraded -= served->is_upgraded;
-    uv_close((uv_handle_t *)&served->line, served_closed);
+    uv_close((uv_handle_t *)&served->tcp, served_closed);
     uv_close((uv_handle_t *)&served->wait, served_closed);
 }
 
@@ -240,27 +240,27 @@ static inline void served_answer(uv_timer_t *timer)
     if (server->holds)
         return;
     uv_timer_stop(timer);
-    uv_try_write((uv_stream_t *)&served->line, &bytes, 1);
+    uv_try_write((uv_stream_t *)&served->tcp, &bytes, 1);
     if (served->closes)
         served_close(served);
 }
 
-/* False: it does not begin with one of version 2. */
-static inline bool drop_proxy_header(struct buffer *heard)
+/* Remove a leading PROXY version 2 header. Return false if there is none. */
+static inline bool drop_proxy_header(struct buffer *received)
 {
     static const char signature[] = "\r\n\r\n\0\r\nQUIT\n";
     size_t len = 16;
 
-    if (heard->len < len || memcmp(heard->base, signature, sizeof signature - 1) != 0)
+    if (received->len < len || memcmp(received->base, signature, sizeof signature - 1) != 0)
         return false;
-    len += heard->base[len - 1];
-    ck_assert_uint_ge(heard->len, len);
-    heard->len -= len;
-    memmove(heard->base, heard->base + len, heard->len);
+    len += received->base[len - 1];
+    ck_assert_uint_ge(received->len, len);
+    received->len -= len;
+    memmove(received->base, received->base + len, received->len);
     return true;
 }
 
-static inline void served_heard(uv_stream_t *line, ssize_t len, const uv_buf_t *bytes)
+static inline void served_on_read(uv_stream_t *line, ssize_t len, const uv_buf_t *bytes)
 {
     struct served *served = line->data;
     struct target_server *server = served->server;
@@ -279,9 +279,9 @@ static inline void served_heard(uv_stream_t *line, ssize_t len, const uv_buf_t *
         uv_try_write(line, &echo, 1);
         return;
     }
-    buffer_append(&served->heard, bytes->base, (size_t)len);
-    server->proxied += drop_proxy_header(&served->heard);
-    text = buffer_text(&served->heard);
+    buffer_append(&served->received, bytes->base, (size_t)len);
+    server->proxied += drop_proxy_header(&served->received);
+    text = buffer_text(&served->received);
     if (!strstr(text, "\r\n\r\n"))
         return;
     served->closes = strcasestr(text, "\r\nconnection: close") != NULL;
@@ -305,10 +305,10 @@ static inline void served_heard(uv_stream_t *line, ssize_t len, const uv_buf_t *
         snprintf(server->last, sizeof server->last, "%s", text);
         uv_timer_start(&served->wait, served_answer, 0, 5);
     }
-    buffer_clear(&served->heard);
+    buffer_clear(&served->received);
 }
 
-static inline void served_room(uv_handle_t *handle, size_t hint, uv_buf_t *out)
+static inline void served_on_alloc(uv_handle_t *handle, size_t hint, uv_buf_t *out)
 {
     struct served *served = handle->data;
 
@@ -316,18 +316,18 @@ static inline void served_room(uv_handle_t *handle, size_t hint, uv_buf_t *out)
     *out = uv_buf_init(served->space, sizeof served->space);
 }
 
-static inline void server_called(uv_stream_t *listener, int status)
+static inline void server_on_connection(uv_stream_t *listener, int status)
 {
     struct served *served = mem_new(struct served);
 
     ck_assert_int_eq(status, 0);
     served->server = listener->data;
     served->handles = 2;
-    uv_tcp_init(&loop, &served->line);
+    uv_tcp_init(&loop, &served->tcp);
     uv_timer_init(&loop, &served->wait);
-    served->line.data = served->wait.data = served;
-    ck_assert_int_eq(uv_accept(listener, (uv_stream_t *)&served->line), 0);
-    uv_read_start((uv_stream_t *)&served->line, served_room, served_heard);
+    served->tcp.data = served->wait.data = served;
+    ck_assert_int_eq(uv_accept(listener, (uv_stream_t *)&served->tcp), 0);
+    uv_read_start((uv_stream_t *)&served->tcp, served_on_alloc, served_on_read);
 }
 
 static inline void server_open(struct target_server *server, unsigned port)
@@ -339,7 +339,7 @@ static inline void server_open(struct target_server *server, unsigned port)
     uv_tcp_init(&loop, &server->listener);
     server->listener.data = server;
     ck_assert_int_eq(uv_tcp_bind(&server->listener, (struct sockaddr *)&at, 0), 0);
-    ck_assert_int_eq(uv_listen((uv_stream_t *)&server->listener, 64, server_called), 0);
+    ck_assert_int_eq(uv_listen((uv_stream_t *)&server->listener, 64, server_on_connection), 0);
 }
 
 static inline void server_close(struct target_server *server)
@@ -350,7 +350,7 @@ static inline void server_close(struct target_server *server)
 /* ---- a client */
 
 struct client {
-    uv_tcp_t line;
+    uv_tcp_t tcp;
     uv_connect_t connecting;
     uv_write_t writing;
     char *request;
@@ -359,7 +359,7 @@ struct client {
     bool is_over; /* Closed, or refused. */
 };
 
-static inline void client_heard(uv_stream_t *line, ssize_t len, const uv_buf_t *bytes)
+static inline void client_on_read(uv_stream_t *line, ssize_t len, const uv_buf_t *bytes)
 {
     struct client *client = line->data;
 
@@ -368,7 +368,7 @@ static inline void client_heard(uv_stream_t *line, ssize_t len, const uv_buf_t *
     client->is_over |= len < 0;
 }
 
-static inline void client_room(uv_handle_t *handle, size_t hint, uv_buf_t *out)
+static inline void client_on_alloc(uv_handle_t *handle, size_t hint, uv_buf_t *out)
 {
     struct client *client = handle->data;
 
@@ -385,38 +385,38 @@ static inline void client_connected(uv_connect_t *connecting, int status)
         client->is_over = true;
         return;
     }
-    uv_write(&client->writing, (uv_stream_t *)&client->line, &bytes, 1, NULL);
-    uv_read_start((uv_stream_t *)&client->line, client_room, client_heard);
+    uv_write(&client->writing, (uv_stream_t *)&client->tcp, &bytes, 1, NULL);
+    uv_read_start((uv_stream_t *)&client->tcp, client_on_alloc, client_on_read);
 }
 
-/* Begin a request. Takes request. */
+/* Start a request. Takes ownership of `request`. */
 static inline void client_ask(struct client *client, unsigned port, char *request)
 {
     struct sockaddr_in at;
 
     *client = (struct client){.request = request};
     uv_ip4_addr("127.0.0.1", (int)port, &at);
-    uv_tcp_init(&loop, &client->line);
-    client->line.data = client->connecting.data = client;
-    uv_tcp_connect(&client->connecting, &client->line, (struct sockaddr *)&at, client_connected);
+    uv_tcp_init(&loop, &client->tcp);
+    client->tcp.data = client->connecting.data = client;
+    uv_tcp_connect(&client->connecting, &client->tcp, (struct sockaddr *)&at, client_connected);
 }
 
-static inline void client_say(struct client *client, const char *text)
+static inline void client_send_text(struct client *client, const char *text)
 {
     uv_buf_t bytes = uv_buf_init((char *)text, (unsigned)strlen(text));
 
-    ck_assert_int_eq(uv_try_write((uv_stream_t *)&client->line, &bytes, 1), (int)strlen(text));
+    ck_assert_int_eq(uv_try_write((uv_stream_t *)&client->tcp, &bytes, 1), (int)strlen(text));
 }
 
 static inline void client_close(struct client *client)
 {
-    uv_close((uv_handle_t *)&client->line, NULL);
+    uv_close((uv_handle_t *)&client->tcp, NULL);
     uv_run(&loop, UV_RUN_NOWAIT);
     buffer_fini(&client->answer);
     free(client->request);
 }
 
-/* Open a WebSocket: from then on the target says what it hears. */
+/* Open a WebSocket, on which the target echoes what it receives. */
 static inline void client_upgrade(struct client *client, unsigned port)
 {
     client_ask(client, port,
@@ -432,7 +432,8 @@ static inline char *request_for(const char *method, const char *path, const char
                       method, path, headers);
 }
 
-/* The whole answer to a request; "" if nobody takes it. Borrowed until the next. Takes request. */
+/* Return the whole response to a request, or "" if nothing accepts it. The result is valid until
+ * the next call. Takes ownership of `request`. */
 static inline const char *ask_with(unsigned port, char *request)
 {
     static char answer[8192];
@@ -450,7 +451,7 @@ static inline const char *ask(unsigned port, const char *path)
     return ask_with(port, request_for("GET", path, ""));
 }
 
-/* The port of the target that answered; 0: none did. */
+/* Return the port of the target that responded, or 0 if none did. */
 static inline unsigned who_answers(unsigned port)
 {
     const char *body = strstr(ask(port, "/"), "\r\n\r\n");
@@ -458,8 +459,8 @@ static inline unsigned who_answers(unsigned port)
     return body ? (unsigned)strtoul(body + 4, NULL, 10) : 0;
 }
 
-/* Ask until this is in the answer. */
-static inline void until_says(unsigned port, const char *text)
+/* Send requests until the response contains `text`. */
+static inline void until_response_contains(unsigned port, const char *text)
 {
     enum { PAUSE_US = 10000, LOOKS = HANG_MS * 1000 / PAUSE_US };
 
@@ -472,21 +473,21 @@ static inline void until_says(unsigned port, const char *text)
     ck_abort_msg("%u does not say %s", port, text);
 }
 
-/* Ask until this target answers. */
+/* Send requests until this target responds. */
 static inline void until_answers(unsigned port, unsigned who)
 {
     char body[16];
 
     snprintf(body, sizeof body, "\r\n\r\n%05u", who);
-    until_says(port, body);
+    until_response_contains(port, body);
 }
 
 /* ---- HAProxy */
 
-/* HAProxy's process, as it says itself. */
+/* HAProxy's process ids, as it reports them. */
 static pid_t master, worker;
 
-static inline void master_told(void *context, int r, const char *text)
+static inline void on_master_response(void *context, int r, const char *text)
 {
     struct processes all;
 
@@ -495,23 +496,24 @@ static inline void master_told(void *context, int r, const char *text)
     worker = master ? all.worker : 0;
 }
 
-/* Another than this. It answers nobody while it starts a worker. */
-static inline pid_t find_master(pid_t than)
+/* Wait for a master process other than `old_pid`. HAProxy does not respond while it starts a
+ * worker. */
+static inline pid_t find_master(pid_t old_pid)
 {
-    enum { PAUSE_US = 10000, LOOKS = HANG_MS * 1000 / PAUSE_US };
+    enum { PAUSE_US = 10000, ATTEMPTS = HANG_MS * 1000 / PAUSE_US };
 
-    for (int i = 0; i < LOOKS; i++) {
+    for (int i = 0; i < ATTEMPTS; i++) {
         master = -1;
-        master_ask(&loop, scratch, "show proc", master_told, NULL);
+        master_request(&loop, scratch, "show proc", on_master_response, NULL);
         loop_until(master >= 0);
-        if (master > 0 && master != than)
+        if (master > 0 && master != old_pid)
             return master;
         usleep(PAUSE_US);
     }
     ck_abort_msg("HAProxy does not answer");
 }
 
-/* The process that serves now. */
+/* Return the process that currently serves requests. */
 static inline pid_t find_worker(void)
 {
     find_master(0);
@@ -530,7 +532,7 @@ static inline int count_healthy(struct node *node)
     return count;
 }
 
-/* Whether the node says that nothing is left at this target. */
+/* Return whether the node reports this target as idle. */
 static inline bool is_idle(struct node *node, uint64_t number)
 {
     Balancer__BalanceRequest *all = MAKE(Balancer__BalanceRequest, balancer__balance_request);
@@ -544,12 +546,12 @@ static inline bool is_idle(struct node *node, uint64_t number)
     return idle;
 }
 
-/* Takes node, and its HAProxy with it. */
+/* Close the node and wait for its HAProxy to exit. */
 static inline void end_node(struct node *node)
 {
     pid_t last = find_master(0);
 
-    node_end(node);
+    node_stop_proxy(node);
     node_close(node);
     loop_until(kill(last, 0) < 0 || waitpid(last, NULL, WNOHANG) == last);
 }

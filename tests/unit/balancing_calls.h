@@ -1,6 +1,5 @@
 /*
- * Requests of Elastic Load Balancing in tests, as JSON: the codecs for forms and XML have tests of
- * their own.
+ * Elastic Load Balancing requests for tests, as JSON. The form and XML codecs have their own tests.
  */
 #pragma once
 
@@ -19,7 +18,8 @@ static inline struct reply balancing_call(const char *operation, const char *bod
     return reply;
 }
 
-/* The answer, which must be 200. json_decref() it. In the body ' stands for ". */
+/* Return the response, whose status must be 200. The caller must json_decref() it. In the body, '
+ * stands for ". */
 __attribute__((format(printf, 2, 3))) static inline json_t *balancing_ok(const char *operation,
                                                                          const char *format, ...)
 {
@@ -44,7 +44,7 @@ __attribute__((format(printf, 2, 3))) static inline json_t *balancing_ok(const c
 
 #define balancing_do(...) json_decref(balancing_ok(__VA_ARGS__))
 
-/* The call is refused with this code, in a sentence that has this piece. */
+/* Assert that the call is refused with this code and a message containing `piece`. */
 __attribute__((format(printf, 4, 5))) static inline void ck_assert_refuses(const char *operation,
                                                                            const char *code,
                                                                            const char *piece,
@@ -66,8 +66,8 @@ __attribute__((format(printf, 4, 5))) static inline void ck_assert_refuses(const
     free(body);
 }
 
-/* Gives a text of the answer; takes the answer. */
-static inline char *text_taken(json_t *json, const char *path)
+/* Return a copy of the string at `path`, which the caller frees. Takes ownership of `json`. */
+static inline char *extract_text(json_t *json, const char *path)
 {
     char *text = mem_string(text_at(json, path));
 
@@ -75,24 +75,25 @@ static inline char *text_taken(json_t *json, const char *path)
     return text;
 }
 
-/* Each gives an ARN; `more` of the request begins with a comma. */
+/* Each returns an ARN that the caller frees. `more` is extra request members, starting with a
+ * comma. */
 static inline char *make_balancer(const char *name, const char *more)
 {
-    return text_taken(balancing_ok("CreateLoadBalancer", "{'Name':'%s'%s}", name, more),
-                      "LoadBalancers.0.LoadBalancerArn");
+    return extract_text(balancing_ok("CreateLoadBalancer", "{'Name':'%s'%s}", name, more),
+                        "LoadBalancers.0.LoadBalancerArn");
 }
 
 static inline char *make_group(const char *name, const char *more)
 {
-    return text_taken(balancing_ok("CreateTargetGroup",
-                                   "{'Name':'%s','Protocol':'HTTP','Port':80%s}", name, more),
-                      "TargetGroups.0.TargetGroupArn");
+    return extract_text(balancing_ok("CreateTargetGroup",
+                                     "{'Name':'%s','Protocol':'HTTP','Port':80%s}", name, more),
+                        "TargetGroups.0.TargetGroupArn");
 }
 
-/* A listener of HTTP that forwards to a group. */
+/* Create an HTTP listener that forwards to a group. */
 static inline char *make_listener(const char *balancer, int port, const char *group)
 {
-    return text_taken(
+    return extract_text(
         balancing_ok("CreateListener",
                      "{'LoadBalancerArn':'%s','Protocol':'HTTP','Port':%d,'DefaultActions':["
                      "{'Type':'forward','TargetGroupArn':'%s'}]}",
@@ -100,11 +101,11 @@ static inline char *make_listener(const char *balancer, int port, const char *gr
         "Listeners.0.ListenerArn");
 }
 
-/* A rule for a path, with an action. */
+/* A fixed 404 action, for rules such as those that make_rule creates for a path. */
 #define FIXED "{'Type':'fixed-response','FixedResponseConfig':{'StatusCode':'404'}}"
 static inline char *make_rule(const char *listener, int priority, const char *action)
 {
-    return text_taken(
+    return extract_text(
         balancing_ok("CreateRule",
                      "{'ListenerArn':'%s','Priority':%d,'Conditions':[{'Field':'path-pattern',"
                      "'Values':['/a/*']}],'Actions':[%s]}",

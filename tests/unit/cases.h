@@ -28,7 +28,7 @@ struct unit_test {
     int signal;            /* The test passes only if it ends by this signal. */
     int exit_status;       /* The test passes only if it exits with this status. */
     const char *in;        /* The name of its CASE, or NULL for the SUITE's fixture. */
-    bool (*only_if)(void); /* The test is left out if this returns false. */
+    bool (*only_if)(void); /* The test is skipped if this returns false. */
 };
 
 struct unit_case {
@@ -38,7 +38,8 @@ struct unit_case {
 
     SFun set_up; /* Both run in each test's process. */
     SFun tear_down;
-    int timeout_s; /* Against hanging: 0 is CK_DEFAULT_TIMEOUT, and NO_TIMEOUT is none. */
+    /* Guards against hangs: 0 means CK_DEFAULT_TIMEOUT, and NO_TIMEOUT disables it. */
+    int timeout_s;
 
     bool repeats_suite; /* CASE only: also run the tests that name no case, with this fixture. */
 
@@ -49,11 +50,12 @@ struct unit_case {
 
 enum { NO_TIMEOUT = -1 };
 
-/* The limit of every wait for something that has to come, and of every timeout that is not meant
- * to expire. It is against hanging only, and below Check's, so that a failure names its line. */
+/* The limit for every wait that is expected to succeed, and for every timeout that is not meant to
+ * expire. It only guards against hangs, and is shorter than Check's timeout so that a failure names
+ * its line. */
 enum { HANG_S = 60, HANG_MS = HANG_S * 1000 };
 
-/* For a time that must not end while a test runs, and so cannot satisfy a wait by ending. */
+/* A duration that never expires during a test, and so cannot satisfy a wait by expiring. */
 enum { NEVER_S = 10 * HANG_S, NEVER_MS = NEVER_S * 1000 };
 
 void unit_test_register(struct unit_test *test);

@@ -1,6 +1,6 @@
 /*
- * The checkers, on histories written by hand: a good one passes, and of each way to be wrong one is
- * found, by the right checker, with words that tell what and where.
+ * Runs the checkers on hand-written histories. A good history must pass. Each kind of violation
+ * must be found by the right checker, with a message that says what and where.
  */
 #pragma once
 
@@ -19,7 +19,7 @@
 #define W1 "000000000000000000000000000000a1"
 #define W2 "000000000000000000000000000000a2"
 
-/* The leader's bound is given only where a leader is the question. */
+/* The leader deadline is set only in tests about leaders. */
 static const struct check_config config = {.desired_ms = 5000,
                                            .consumed_ms = 5000,
                                            .controlled_ms = 5000,
@@ -29,48 +29,49 @@ static const struct check_config config = {.desired_ms = 5000,
 static const struct check_config leader_config = {.leader_ms = 1000};
 
 struct history {
-    const char *why;
-    const char *name;  /* Of what is found; NULL: it holds. */
-    const char *text;  /* Part of what is said. */
+    const char *description;
+    const char *name;  /* The expected finding; NULL if the history is valid. */
+    const char *text;  /* A substring of the expected message. */
     const char *lines; /* Each ends with a newline. */
 };
 
-static inline void tell_lines(struct check *check, const char *lines)
+static inline void feed_lines(struct check *check, const char *lines)
 {
     while (*lines) {
         size_t len = strcspn(lines, "\n");
-        char *line = mem_format("%.*s", (int)len, lines), *said = mem_string(line);
+        char *line = mem_format("%.*s", (int)len, lines), *original = mem_string(line);
         struct fact fact;
 
-        ck_assert_msg(fact_parse(line, &fact), "makes no sense: %s", said);
-        check_tell(check, &fact);
+        ck_assert_msg(fact_parse(line, &fact), "makes no sense: %s", original);
+        check_feed(check, &fact);
         lines += len + 1;
         free(line);
-        free(said);
+        free(original);
     }
 }
 
-static inline void judge_by(const struct check_config *bounds, const struct history *history)
+static inline void check_history_with(const struct check_config *bounds,
+                                      const struct history *history)
 {
     scope(check_free) struct check *check = check_new(bounds);
     const struct check_finding *found;
 
-    tell_lines(check, history->lines);
+    feed_lines(check, history->lines);
     check_finish(check);
     found = check_found(check);
-    ck_assert_msg(found || !history->name, "%s: nothing is found", history->why);
+    ck_assert_msg(found || !history->name, "%s: nothing is found", history->description);
     if (!found)
         return;
-    ck_assert_msg(history->name, "%s: %s: %s", history->why, found->name, found->text);
-    ck_assert_msg(strcmp(found->name, history->name) == 0, "%s: %s: %s", history->why, found->name,
-                  found->text);
-    ck_assert_msg(strstr(found->text, history->text) != NULL, "%s: says %s", history->why,
+    ck_assert_msg(history->name, "%s: %s: %s", history->description, found->name, found->text);
+    ck_assert_msg(strcmp(found->name, history->name) == 0, "%s: %s: %s", history->description,
+                  found->name, found->text);
+    ck_assert_msg(strstr(found->text, history->text) != NULL, "%s: says %s", history->description,
                   found->text);
 }
 
-static inline void judge(const struct history *history)
+static inline void check_history(const struct history *history)
 {
-    judge_by(&config, history);
+    check_history_with(&config, history);
 }
 
 #define LOOK(at)   at " LOOK 1 index=4\n"

@@ -1,5 +1,5 @@
 /*
- * Workers of the cores in core_world.h: each does at once what it is told.
+ * Fake workers for the cores in core_world.h. Each obeys its orders immediately.
  */
 #pragma once
 
@@ -21,19 +21,20 @@ struct worker {
     uint64_t version;
     bool registered;
     bool silent;
-    bool busy; /* A call is under way. */
+    bool busy; /* A call is in progress. */
     enum rpc_kind last;
     struct rpc rpc;
     struct task tasks[WORKER_TASKS];
     size_t task_count;
     uint64_t starts;
-    size_t named;           /* Managers, in the last answer that named them. */
-    struct buffer secrets;  /* "NAME=VALUE, " of each that it was ever given. */
+    size_t named;           /* Number of managers in the last response that listed any. */
+    struct buffer secrets;  /* "NAME=VALUE, " for every secret that it has received. */
     const char *impairment; /* As in worker.PullRequest; NULL: not examined. */
 };
 
 static struct worker workers[WORKERS];
-static void (*world_assigns)(const Worker__PullResponse *response); /* NULL: nobody looks. */
+/* Called with each Pull response; may be NULL. */
+static void (*world_assigns)(const Worker__PullResponse *response);
 
 static void rpc_done(struct rpc *rpc);
 
@@ -50,7 +51,7 @@ static inline void rpc_send(struct worker *worker, enum rpc_kind kind, ProtobufC
     core_rpc(to->core, &worker->rpc);
 }
 
-static inline void say_register(struct worker *worker)
+static inline void send_register(struct worker *worker)
 {
     Worker__RegisterRequest *request = mem_new(Worker__RegisterRequest);
 
@@ -73,7 +74,7 @@ static inline void say_register(struct worker *worker)
     rpc_send(worker, RPC_REGISTER, &request->base);
 }
 
-static inline void say_pull(struct worker *worker)
+static inline void send_pull(struct worker *worker)
 {
     Worker__PullRequest *request = mem_new(Worker__PullRequest);
 
@@ -86,7 +87,7 @@ static inline void say_pull(struct worker *worker)
     rpc_send(worker, RPC_PULL, &request->base);
 }
 
-static inline bool say_report(struct worker *worker)
+static inline bool send_report(struct worker *worker)
 {
     Worker__ReportRequest *request = mem_new(Worker__ReportRequest);
 
@@ -174,9 +175,9 @@ static inline void workers_act(void)
             continue;
         if (!worker->registered) {
             worker->version = 0;
-            say_register(worker);
-        } else if (!say_report(worker)) {
-            say_pull(worker);
+            send_register(worker);
+        } else if (!send_report(worker)) {
+            send_pull(worker);
         }
     }
 }
@@ -217,7 +218,7 @@ static inline void run_with_workers(uint64_t for_ms)
     }
 }
 
-/* What the leader's tables say: RUNNING tasks of the first service, and by zone. */
+/* Return the number of running tasks in the default cluster, according to the leader's tables. */
 static inline size_t running_in_tables(void)
 {
     scope(txn_abort) struct txn *txn = NULL;

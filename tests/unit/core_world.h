@@ -1,7 +1,7 @@
 /*
- * Three whole cores (Raft, tables, scheduler, dispatch, calls) in one thread, or fewer if
- * WORLD_CORES says so before this is included, with a virtual clock
- * and a network in memory. API calls and workers' calls go in as their threads would put them.
+ * Three complete cores (Raft, tables, scheduler, dispatch, calls) in one thread, with a virtual
+ * clock and an in-memory network. Define WORLD_CORES before including this for fewer cores. API
+ * calls and worker calls are submitted as their threads would submit them.
  */
 #pragma once
 
@@ -34,7 +34,7 @@ struct packet {
 
 struct server {
     uint64_t id;
-    char base[40]; /* Has `state`, and `incoming` while an image is put together. */
+    char base[40]; /* Contains `state`, and `incoming` while a snapshot is assembled. */
     char dir[48];
     char incoming[56];
     struct env *env;
@@ -42,7 +42,7 @@ struct server {
     bool cut;
     uint64_t starts;
     uint64_t reserve_bytes;
-    struct core_work *work; /* Under way beside the core, in a thread of its own. */
+    struct core_work *work; /* Background work in progress, on its own thread. */
     pthread_t worker;
     uint64_t work_ends_ms;
 };
@@ -52,13 +52,15 @@ static struct member members[CORES];
 static struct server servers[CORES];
 static struct list network;
 static uint64_t now_ms;
-static uint64_t wall_ahead_ms; /* The time of day has moved on by more than now_ms. */
-static bool (*world_loses)(const Peer__PeerFrame *frame); /* NULL: nothing. */
+static uint64_t wall_ahead_ms; /* How far the wall clock has advanced beyond now_ms. */
+static bool (*world_loses)(const Peer__PeerFrame *frame); /* Selects frames to drop; may be NULL. */
 static bool world_map_grows;
-static void (*world_configures)(struct core_config *config); /* NULL: nothing more. */
+/* Adjusts each core's configuration; may be NULL. */
+static void (*world_configures)(struct core_config *config);
 static size_t world_journal_bytes = 64 << 10;
-static uint64_t world_work_ms; /* How long work takes beside a core; 0: it is done in the turn. */
-static uint64_t world_keep_entries; /* 0: as many as a manager keeps. */
+/* Duration of a core's background work; 0: it is done in the turn. */
+static uint64_t world_work_ms;
+static uint64_t world_keep_entries; /* 0 for the manager's default. */
 
 /* ---- the world */
 
@@ -91,7 +93,7 @@ static inline void *run_work(void *work)
     return NULL;
 }
 
-static inline void work_beside(void *context, struct core_work *work)
+static inline void start_background_work(void *context, struct core_work *work)
 {
     struct server *server = context;
 
@@ -134,7 +136,7 @@ static inline void start(struct server *server)
         .send = send_packet,
         .push = push,
         .wake = wake,
-        .work = world_work_ms ? work_beside : NULL,
+        .work = world_work_ms ? start_background_work : NULL,
         .context = server,
     };
 
@@ -214,15 +216,15 @@ static inline uint64_t last_index(void)
     return status.last_index;
 }
 
-/* Run until a question is answered with yes, at most so long. */
-static inline void run_until(bool (*yes)(void), uint64_t bound_ms)
+/* Run until the condition is true, and fail if that takes longer than bound_ms. */
+static inline void run_until(bool (*is_done)(void), uint64_t bound_ms)
 {
     for (uint64_t end = now_ms + bound_ms; now_ms < end;) {
-        if (yes())
+        if (is_done())
             return;
         tick();
     }
-    ck_assert(yes());
+    ck_assert(is_done());
 }
 
 static inline bool has_leader(void)
@@ -232,17 +234,17 @@ static inline bool has_leader(void)
 
 /* ---- calls */
 
-struct remote_listener {
+struct test_call {
     struct call call;
     bool answered;
-    bool collected; /* From tables that contain what was asked for. */
+    bool collected; /* `collect` ran on tables that contain the requested change. */
 };
 
-static struct remote_listener asked;
+static struct test_call asked;
 
 static inline void call_done(struct call *call)
 {
-    ((struct remote_listener *)(void *)call)->answered = true;
+    ((struct test_call *)(void *)call)->answered = true;
 }
 
 static inline void call_collect_cluster(struct call *call, const Command__CommandResult *result,
@@ -254,7 +256,7 @@ static inline void call_collect_cluster(struct call *call, const Command__Comman
     ck_assert_ptr_null(result->problem);
     ck_assert_int_eq(table_cluster_by_name(txn, request->cluster_name, &cluster), 0);
     state__cluster__free_unpacked(cluster, NULL);
-    ((struct remote_listener *)(void *)call)->collected = true;
+    ((struct test_call *)(void *)call)->collected = true;
 }
 
 static inline bool is_answered(void)
@@ -283,7 +285,7 @@ static inline void ask(struct server *server, const char *name, const void *requ
     ask_operation(server, operation_named(name), request);
 }
 
-static inline void ask_well(struct server *server, const char *action, const void *request)
+static inline void ask_ok(struct server *server, const char *action, const void *request)
 {
     ask(server, action, request);
     ck_assert_int_eq(asked.call.outcome, CALL_DONE);
@@ -299,7 +301,7 @@ static inline void create_cluster(struct server *server, const char *name)
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
 
     request.cluster_name = (char *)name;
-    ask_well(server, "CreateCluster", &request);
+    ask_ok(server, "CreateCluster", &request);
     ck_assert(asked.collected);
 }
 
@@ -331,7 +333,7 @@ static inline void register_sized(struct server *server, uint32_t cpu, int32_t m
     request.family = "web";
     request.n_container_definitions = 1;
     request.container_definitions = containers;
-    ask_well(server, "RegisterTaskDefinition", &request);
+    ask_ok(server, "RegisterTaskDefinition", &request);
 }
 
 static inline void register_web(struct server *server, uint32_t cpu)
@@ -347,7 +349,7 @@ static inline void create_service(struct server *server, int count)
     request.task_definition = "web";
     request.has_desired_count = 1;
     request.desired_count = count;
-    ask_well(server, "CreateService", &request);
+    ask_ok(server, "CreateService", &request);
 }
 
 /* ---- set up, tear down */
@@ -391,15 +393,16 @@ static inline void set_up(void)
 static inline void check_tables(struct server *server, uint64_t *out_hash)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    char *wrong = NULL;
+    char *inconsistency = NULL;
 
     ck_assert_int_eq(env_read(server->env, &txn), 0);
     ck_assert_int_eq(table_hash(txn, out_hash), 0);
-    ck_assert_int_eq(tables_check(txn, &wrong), 0);
-    ck_assert_msg(!wrong, "%s", wrong);
+    ck_assert_int_eq(tables_check(txn, &inconsistency), 0);
+    ck_assert_msg(!inconsistency, "%s", inconsistency);
 }
 
-/* Whatever a test did: the tables add up, and are the same wherever the same has been applied. */
+/* After any test, the tables must be consistent, and identical on cores with the same applied
+ * index. */
 static inline void check_all(void)
 {
     uint64_t hashes[CORES] = {0}, applied[CORES] = {0};

@@ -1,5 +1,6 @@
 /*
- * Two managers with a ledger each and the same tables, and GetCost as a client sees it.
+ * Two managers, each with its own usage store and with the same tables, and GetCost as a client
+ * sees it.
  */
 #pragma once
 
@@ -21,9 +22,9 @@ enum {
     MANAGERS = 2,
 };
 
-static struct metrics *managers[MANAGERS]; /* NULL: it does not answer. */
-static Operator__GetCostResponse *cost;    /* The last answer; NULL: it was refused, */
-static Command__Problem *refusal;          /* and why. */
+static struct metrics *managers[MANAGERS]; /* NULL for a manager that does not respond. */
+static Operator__GetCostResponse *cost;    /* The last response; NULL if the request was refused. */
+static Command__Problem *refusal;          /* Why the last request was refused. */
 
 #define ck_assert_near(a, b) ck_assert_double_eq_tol(a, b, 1e-8)
 
@@ -34,13 +35,13 @@ static inline void managers_open(void)
         scope(text_free) char *dir = mem_format("%s/%u", scratch, i);
 
         ck_assert_int_eq(
-            metrics_open(&(struct metrics_config){.manager_dir = dir, .most_bytes = 1 << 28},
+            metrics_open(&(struct metrics_config){.manager_dir = dir, .max_bytes = 1 << 28},
                          &managers[i]),
             0);
     }
 }
 
-static inline void forget_answer(void)
+static inline void clear_response(void)
 {
     message_free((ProtobufCMessage *)steal(cost));
     problem_free(steal(refusal));
@@ -48,20 +49,21 @@ static inline void forget_answer(void)
 
 static inline void managers_close(void)
 {
-    forget_answer();
+    clear_response();
     for (unsigned i = 0; i < MANAGERS; i++)
         metrics_close(steal(managers[i]));
     scratch_remove();
 }
 
-/* So that readers see what was applied. */
+/* Commit, so that readers see what was applied. */
 static inline void commit(void)
 {
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
 }
 
-/* Gives; NULL: `refusal` says why it is not valid. The JSON has ' for ". */
+/* Parse a request from JSON with ' for ". The caller frees the result. If the request is invalid,
+ * return NULL and set `refusal`. */
 static inline ProtobufCMessage *request_of(const ProtobufCMessageDescriptor *type, const char *json)
 {
     scope(text_free) char *text = mem_string(json);
@@ -69,7 +71,7 @@ static inline ProtobufCMessage *request_of(const ProtobufCMessageDescriptor *typ
 
     for (char *at = text; (at = strchr(at, '\''));)
         *at = '"';
-    forget_answer();
+    clear_response();
     ck_assert_int_eq(json_parse(type, (struct bytes){text, strlen(text)}, &request, &refusal), 0);
     return validate_request(request, &refusal) == 0 ? steal(request) : NULL;
 }
@@ -85,12 +87,13 @@ static inline void put_prices(const char *json)
         APPLY(PUT_PRICES, put_prices, &body);
 }
 
-/* Gives; NULL: it does not answer. */
-static inline ProtobufCMessage *finding_of(struct metrics *manager, const struct question *question)
+/* Return one manager's result, or NULL if it does not respond. The caller frees the result. */
+static inline ProtobufCMessage *finding_of(struct metrics *manager,
+                                           const struct peer_query *question)
 {
     scope(buffer_fini) struct buffer packed = {0};
 
-    if (cost_answers(&(struct cost_room){manager, w.env}, question, &packed) < 0)
+    if (cost_answers(&(struct cost_context){manager, w.env}, question, &packed) < 0)
         return NULL;
     return protobuf_c_message_unpack(&operator__cost_finding__descriptor, NULL, packed.len,
                                      packed.base);
@@ -101,7 +104,7 @@ static inline void get_cost(uint32_t now_s, const char *json)
     scope(message_free) ProtobufCMessage *request =
         request_of(&operator__get_cost_request__descriptor, json);
     scope(buffer_fini) struct buffer packed = {0};
-    struct question question = {.action = "GetCost", .at_ms = now_s * UINT64_C(1000)};
+    struct peer_query question = {.action = "GetCost", .at_ms = now_s * UINT64_C(1000)};
     struct manager_part parts[MANAGERS] = {{"m1", NULL}, {"m2", NULL}};
     struct render render = {
         .request = request, .parts = parts, .part_count = MANAGERS, .now_ms = question.at_ms};
@@ -109,7 +112,7 @@ static inline void get_cost(uint32_t now_s, const char *json)
     if (!request)
         return;
     commit();
-    question_answer(request, &packed);
+    peer_query_pack(request, &packed);
     question.request = (struct bytes){packed.base, packed.len};
     for (unsigned i = 0; i < MANAGERS; i++)
         parts[i].response = finding_of(managers[i], &question);

@@ -1,6 +1,6 @@
 /*
- * Two ends of a connection in one loop, `near`, which dials, and `far`, which is accepted `here`,
- * with what happened to each: for tests of streams, with TLS or without.
+ * Two ends of a connection on one loop, for tests of streams with or without TLS. `near` dials, and
+ * `far` is accepted at `here`. Each end records what happened to it.
  */
 #pragma once
 
@@ -20,9 +20,9 @@ struct end {
     int writable;
     int reason;
     int closed;
-    int inside; /* A call of the owner is under way: nothing may come now. */
+    int inside; /* The owner is inside a call, so no callback may run. */
     bool echoes;
-    bool closes_when_it_hears;
+    bool closes_on_receive;
     bool closes_when_open;
     char error[TLS_REASON];
 };
@@ -31,7 +31,8 @@ static struct listener *listener;
 static struct sockaddr_storage here;
 static struct end near, far;
 static int accepted;
-static bool open_before_heard; /* Nobody is heard before it is known who it is. */
+/* Assert that no data arrives before `opened` has identified the peer. */
+static bool open_before_data;
 
 static inline struct bytes text(const char *s)
 {
@@ -69,11 +70,11 @@ static void end_received(void *context, struct bytes bytes)
     struct end *end = context;
 
     ck_assert_int_eq(end->inside, 0);
-    ck_assert(end->opened || !open_before_heard);
+    ck_assert(end->opened || !open_before_data);
     buffer_append(&end->got, bytes.base, bytes.len);
     if (end->echoes)
         ck_assert_int_eq(stream_write(end->stream, bytes), 0);
-    if (end->closes_when_it_hears)
+    if (end->closes_on_receive)
         end_close(end);
 }
 
@@ -116,7 +117,7 @@ static void end_accepted(void *context, struct stream *stream)
     stream_own(stream, &owner);
 }
 
-/* Where and whom it accepts is filled in here. */
+/* Start listening. This fills in the address and the accept callback of `config`. */
 static inline void ends_listen(struct listener_config config)
 {
     ck_assert_int_eq(address_parse("127.0.0.1:0", &here, NULL), 0);
@@ -148,7 +149,7 @@ static void ends_tear_down(void)
     buffer_fini(&far.got);
 }
 
-/* A connected plain socket, for what a stream would never do. */
+/* Return a connected plain socket, to do things that a stream never would. */
 static inline int raw_connect(void)
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);

@@ -1,6 +1,6 @@
 /*
- * Rules and schedules behind the API, with a leader that does at once, in the test's thread and by
- * the world's clock, what server/manager/events/events.c does on its own.
+ * Rules and schedules behind the API. A fake leader does the work of server/manager/events/events.c
+ * synchronously, in the test's thread and on the world's clock.
  */
 #pragma once
 
@@ -17,7 +17,7 @@
 #define OF(service, resource) "arn:aws:" service ":us-east-1:000000000000:" resource
 #define ROLE(name)            "arn:aws:iam::000000000000:role/" name
 
-/* ---- calls. In their texts ' stands for ", and ` for \", a quote within a JSON string. */
+/* ---- calls. In their strings ' stands for ", and ` for \", a quote within a JSON string. */
 
 static inline char *quoted(const char *text)
 {
@@ -47,10 +47,10 @@ static inline struct reply call_of(const char *call, const char *body)
 struct step {
     const char *call, *body;
     int status;
-    const char *piece; /* Of the answer or its head; with ! before it, it is not there. */
+    const char *piece; /* Must occur in the response body or head; with a leading !, it must not. */
 };
 
-static inline void take_step(const struct step *step)
+static inline void run_step(const struct step *step)
 {
     struct reply reply = call_of(step->call, step->body);
     bool is_absent = *step->piece == '!';
@@ -62,16 +62,16 @@ static inline void take_step(const struct step *step)
                   "%s %.200s: %s is in %.900s", step->call, step->body, step->piece, body);
 }
 
-#define take_steps(...)                                                                            \
+#define run_steps(...)                                                                             \
     do {                                                                                           \
         const struct step steps_[] = {__VA_ARGS__};                                                \
                                                                                                    \
         for (size_t s_ = 0; s_ < sizeof steps_ / sizeof *steps_; s_++)                             \
-            take_step(&steps_[s_]);                                                                \
+            run_step(&steps_[s_]);                                                                 \
     } while (0)
 
-/* Gives the answer, which must be 200. */
-static inline json_t *answer_of(const char *call, const char *body)
+/* Return the response, whose status must be 200. The caller frees the result. */
+static inline json_t *response_of(const char *call, const char *body)
 {
     struct reply reply = call_of(call, body);
     scope(text_free) char *text = reply.body;
@@ -84,10 +84,10 @@ static inline json_t *answer_of(const char *call, const char *body)
     do {                                                                                           \
         scope(text_free) char *body_ = mem_format(__VA_ARGS__);                                    \
                                                                                                    \
-        json_decref(answer_of(call, body_));                                                       \
+        json_decref(response_of(call, body_));                                                     \
     } while (0)
 
-/* A role that trusts this service, and allows these actions on everything. */
+/* Create a role that trusts this service and allows these actions on all resources. */
 static inline void make_role(const char *name, const char *service, const char *actions)
 {
     done("AWSIdentityManagementV20100508.CreateRole",
@@ -105,7 +105,7 @@ static inline void make_role(const char *name, const char *service, const char *
     "{`Version`:`2012-10-17`,`Statement`:{`Effect`:`Allow`,`Action`:`" action "`,`Resource`:`*`,"  \
     "`Principal`:{`Service`:`events.amazonaws.com`}}}"
 
-/* A queue that rules may send to. more: further attributes, each with a comma before it. */
+/* Create a queue that rules may send to. `more` is further attributes, each preceded by a comma. */
 static inline void make_queue(const char *name, const char *more)
 {
     done("AmazonSQS.CreateQueue",
@@ -113,7 +113,7 @@ static inline void make_queue(const char *name, const char *more)
          name, more);
 }
 
-/* Receive and delete all messages of a queue. Gives a list. */
+/* Receive and delete all messages of a queue. Return them as an array, which the caller frees. */
 static inline json_t *drain(const char *queue)
 {
     scope(text_free) char *asked = mem_format(
@@ -122,7 +122,7 @@ static inline json_t *drain(const char *queue)
     size_t before, i;
 
     do {
-        scope(document_free) json_t *answer = answer_of("AmazonSQS.ReceiveMessage", asked);
+        scope(document_free) json_t *answer = response_of("AmazonSQS.ReceiveMessage", asked);
 
         before = json_array_size(all);
         json_array_foreach(at(answer, "Messages"), i, message)
@@ -135,7 +135,7 @@ static inline json_t *drain(const char *queue)
     return all;
 }
 
-/* The queue has these bodies, in this order, with a space behind each. */
+/* Assert that the queue has these bodies, in this order, each followed by a space. */
 static inline void ck_assert_drains(const char *queue, const char *expected)
 {
     scope(document_free) json_t *messages = drain(queue);
@@ -152,10 +152,10 @@ static inline void ck_assert_drains(const char *queue, const char *expected)
 static struct {
     struct router *router;
     struct invoker *invoker;
-    struct list jobs; /* Under way, oldest first. */
+    struct list jobs; /* In progress, oldest first. */
 } leader;
 
-/* It forgets all that it had in memory. */
+/* Simulate a change of leader, which loses all in-memory state. */
 static inline void leader_change(void)
 {
     if (leader.invoker)
@@ -168,7 +168,7 @@ static inline void leader_change(void)
     list_init(&leader.jobs);
 }
 
-/* Apply a command of the leader's. Borrows it. False: it is NULL. */
+/* Apply a leader's command. Borrows `body`. Return false if it is NULL. */
 static inline bool leader_submit(const void *body)
 {
     Command__Command *command;
@@ -176,13 +176,13 @@ static inline bool leader_submit(const void *body)
     if (!body)
         return false;
     command = (Command__Command *)message_new(&command__command__descriptor);
-    command_hold(command, body, &world.rng);
+    command_wrap_request(command, body, &world.rng);
     world_do(command);
     message_free(&command->base);
     return true;
 }
 
-/* Gives; zeroes if there is none. */
+/* Return the bus record, zeroed if there is none. The caller frees the result. */
 static inline State__Bus *bus_now(void)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -206,7 +206,7 @@ struct leader_plans {
     Command__EndInvocations *report;
 };
 
-static inline struct leader_plans leader_look(void)
+static inline struct leader_plans leader_poll(void)
 {
     scope(bus_record_free) State__Bus *bus = bus_now();
     scope(settings_record_free) State__Settings *settings = NULL;
@@ -215,27 +215,27 @@ static inline struct leader_plans leader_look(void)
 
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(table_settings(txn, &settings), 0);
-    ck_assert_int_eq(timers_look(txn, settings, world.time_ms, &world.rng, &plans.timers), 0);
-    ck_assert_int_eq(invoker_look(leader.invoker, txn, settings, bus, world.time_ms, &leader.jobs),
+    ck_assert_int_eq(timers_scan(txn, settings, world.time_ms, &world.rng, &plans.timers), 0);
+    ck_assert_int_eq(invoker_scan(leader.invoker, txn, settings, bus, world.time_ms, &leader.jobs),
                      0);
-    ck_assert_int_eq(router_look(leader.router, txn, settings, bus, &plans.route), 0);
+    ck_assert_int_eq(router_match(leader.router, txn, settings, bus, &plans.route), 0);
     plans.report = invoker_report(leader.invoker);
     return plans;
 }
 
-/* Do all that is due. Each command comes twice, as after a change of leaders, and must count once.
- * Returns when the next timer is due. */
+/* Do all work that is due. Each command is submitted twice, as after a change of leader, and must
+ * take effect once. Return the time at which the next timer is due. */
 static inline uint64_t leader_work(void)
 {
     for (;;) {
-        struct leader_plans plans = leader_look();
+        struct leader_plans plans = leader_poll();
         void *commands[] = {plans.timers.runs, plans.route, plans.report};
         bool has_worked = false;
 
         for (size_t i = 0; i < 2 * ROWS(commands); i++)
             has_worked |= leader_submit(commands[i % ROWS(commands)]);
         if (plans.report)
-            invoker_settled(leader.invoker, plans.report);
+            invoker_report_applied(leader.invoker, plans.report);
         for (size_t i = 0; i < ROWS(commands); i++)
             message_free(commands[i]);
         if (!has_worked)
@@ -243,7 +243,7 @@ static inline uint64_t leader_work(void)
     }
 }
 
-static inline size_t jobs_under_way(void)
+static inline size_t jobs_in_progress(void)
 {
     size_t count = 0;
 
@@ -278,7 +278,7 @@ static inline void events_world_open(void)
     leader_change();
 }
 
-/* Whatever a test has done, the tables agree with themselves. */
+/* After any test, the tables must be consistent. */
 static inline void events_world_close(void)
 {
     struct txn *txn = NULL;

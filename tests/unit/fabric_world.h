@@ -1,6 +1,6 @@
 /*
- * The fabric, with this test as every node: it listens where managers would and calls from
- * their addresses. It waits until what is expected has happened or a bound has passed.
+ * A fixture for the fabric in which the test plays every node: it listens where managers would, and
+ * connects from their addresses. It waits for each expected event, with a timeout.
  */
 #pragma once
 
@@ -37,7 +37,7 @@ static inline uint64_t now_ms(void)
     return uv_hrtime() / 1000000;
 }
 
-/* Wait until the condition holds; fail after the bound. */
+/* Wait until the condition holds; fail on timeout. */
 #define until(condition)                                                                           \
     do {                                                                                           \
         uint64_t end_ = now_ms() + HANG_MS;                                                        \
@@ -73,15 +73,16 @@ static inline struct in_addr address_of(const char *name)
     return layout->nodes[node].real;
 }
 
-/* Call a manager's face as another node would. The kernel accepts at once: it is loopback. A
- * connect() that blocks could be told of the fabric's reset, which is for hear_reset(). */
+/* Connect to a manager's fabric address as another node would. The kernel accepts at once, since
+ * this is loopback. The socket is non-blocking because a blocking connect() could consume the
+ * fabric's reset, which expect_reset() must see. */
 static inline int call_from(struct in_addr from, size_t manager)
 {
     struct sockaddr_in source = {.sin_family = AF_INET, .sin_addr = from};
-    struct sockaddr_in face = layout_face(layout, manager, PEERS);
+    struct sockaddr_in face = layout_proxy(layout, manager, PEERS);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
 
-    /* Or its TIME_WAIT would keep the port from the listeners of other tests. */
+    /* Otherwise its TIME_WAIT would block the port for the listeners of other tests. */
     ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
     ck_assert_int_eq(bind(fd, (struct sockaddr *)&source, sizeof source), 0);
     ck_assert(connect(fd, (struct sockaddr *)&face, sizeof face) == 0 || errno == EINPROGRESS);
@@ -142,12 +143,12 @@ static inline void tear_down(void)
         close(callee);
 }
 
-static inline void say(int fd, const char *text)
+static inline void send_text(int fd, const char *text)
 {
     ck_assert_int_eq(send(fd, text, strlen(text), MSG_NOSIGNAL), (ssize_t)strlen(text));
 }
 
-static inline void hear(int fd, const char *text)
+static inline void expect_text(int fd, const char *text)
 {
     char got[64] = {0};
     size_t len = 0;
@@ -163,7 +164,7 @@ static inline void hear(int fd, const char *text)
     ck_assert_str_eq(got, text);
 }
 
-static inline void hear_end(int fd)
+static inline void expect_eof(int fd)
 {
     char byte;
 
@@ -171,7 +172,7 @@ static inline void hear_end(int fd)
     ck_assert_int_eq(recv(fd, &byte, 1, 0), 0);
 }
 
-static inline void hear_reset(int fd)
+static inline void expect_reset(int fd)
 {
     char byte;
 
@@ -180,7 +181,7 @@ static inline void hear_reset(int fd)
     ck_assert_int_eq(errno, ECONNRESET);
 }
 
-static inline void hang_up_hard(int *fd)
+static inline void close_with_reset(int *fd)
 {
     struct linger hard = {1, 0};
 

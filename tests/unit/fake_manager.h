@@ -1,6 +1,6 @@
 /*
- * Managers for the tests of workers: real gRPC servers on loopback that say what they are told to
- * and write down what they hear, as "m1 register, m1 report 2, m1 pull 0, ".
+ * Fake managers for tests of workers: real gRPC servers on loopback that respond as configured and
+ * log the calls that they receive, as "m1 register, m1 report 2, m1 pull 0, ".
  */
 #pragma once
 
@@ -24,13 +24,13 @@ struct fake {
     struct grpc_server *server;
     char address[ADDRESS_TEXT];
     enum fake_role role;
-    char leader[ADDRESS_TEXT]; /* Its hint. */
+    char leader[ADDRESS_TEXT]; /* The leader hint that it sends. */
     uint64_t term;
     uint64_t version;
-    uint64_t session;       /* Of the last Register. */
-    bool mute_reports;      /* Does not answer them. */
-    bool register_again;    /* Answers the next Pull so. */
-    struct grpc_call *pull; /* Waiting. */
+    uint64_t session;       /* From the last Register. */
+    bool mute_reports;      /* Do not respond to reports. */
+    bool register_again;    /* Answer the next Pull with the outcome REGISTER. */
+    struct grpc_call *pull; /* The waiting Pull. */
     struct grpc_call *muted[8];
     size_t muted_count;
     uv_timer_t heartbeat;
@@ -38,7 +38,7 @@ struct fake {
 };
 
 static struct fake fakes[FAKES];
-static struct buffer heard;
+static struct buffer call_log;
 
 static void fake_answer(struct grpc_call *call, const ProtobufCMessage *message)
 {
@@ -62,7 +62,7 @@ static void fake_register(struct fake *fake, struct grpc_call *call, struct byte
     Worker__RegisterResponse response = WORKER__REGISTER_RESPONSE__INIT;
 
     ck_assert_ptr_nonnull(request);
-    buffer_append_format(&heard, "%s register, ", fake->name);
+    buffer_append_format(&call_log, "%s register, ", fake->name);
     fake->session = request->session;
     response.outcome = fake_outcome(fake);
     response.leader = fake->leader;
@@ -79,7 +79,7 @@ static void fake_report(struct fake *fake, struct grpc_call *call, struct bytes 
     Worker__ReportResponse response = WORKER__REPORT_RESPONSE__INIT;
 
     ck_assert_ptr_nonnull(request);
-    buffer_append_format(&heard, "%s report %zu, ", fake->name, request->n_reports);
+    buffer_append_format(&call_log, "%s report %zu, ", fake->name, request->n_reports);
     for (size_t i = 0; i < request->n_reports; i++)
         buffer_append_format(&fake->reported, "%lu:%d ", bench_number(request->reports[i]->task_id),
                              (int)request->reports[i]->state);
@@ -93,7 +93,8 @@ static void fake_report(struct fake *fake, struct grpc_call *call, struct bytes 
         fake_answer(call, &response.base);
 }
 
-/* Answer the waiting Pull: with this assignment (NULL: nothing new), all there is or a change. */
+/* Answer the waiting Pull with this assignment (NULL: nothing new), as a complete list or as a
+ * change. */
 static void fake_push(struct fake *fake, const Worker__Assignment *assignment,
                       const Ecs__RegisterTaskDefinitionRequest *spec, bool complete)
 {
@@ -134,7 +135,7 @@ static void fake_pull(struct fake *fake, struct grpc_call *call, struct bytes me
     Worker__PullRequest *request = worker__pull_request__unpack(NULL, message.len, message.base);
 
     ck_assert_ptr_nonnull(request);
-    buffer_append_format(&heard, "%s pull %lu, ", fake->name, request->version);
+    buffer_append_format(&call_log, "%s pull %lu, ", fake->name, request->version);
     if (fake->register_again) {
         Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;
 
@@ -143,7 +144,7 @@ static void fake_pull(struct fake *fake, struct grpc_call *call, struct bytes me
         response.term = fake->term;
         fake_answer(call, &response.base);
     } else {
-        if (fake->pull) /* Of a connection that is gone. */
+        if (fake->pull) /* Left over from a closed connection. */
             fake_push(fake, NULL, NULL, false);
         fake->pull = call;
         if (fake->role == FAKE_LEADS)
@@ -183,7 +184,7 @@ static void fake_open(size_t index)
     fake->heartbeat.data = fake;
 }
 
-/* It dies: its connections break. */
+/* Stop the manager, which breaks its connections. */
 static void fake_close(struct fake *fake)
 {
     if (!fake->server)
@@ -208,7 +209,7 @@ static void fake_lead(struct fake *fake, uint64_t term)
         snprintf(fakes[i].leader, sizeof fakes[i].leader, "%s", fake->address);
 }
 
-static bool fake_heard(const char *text)
+static bool fake_received(const char *text)
 {
-    return strstr(buffer_text(&heard), text) != NULL;
+    return strstr(buffer_text(&call_log), text) != NULL;
 }

@@ -1,8 +1,9 @@
 /*
- * Two workers of one machine (net_world.h) that filter, and a map that tests change.
+ * Two workers on one machine (net_world.h) with packet filtering, and a network map that tests
+ * modify.
  *
- * The map has the groups WEB and DB and the default one, each of which lets everything out and
- * nothing in; and the subnets NEAR and FAR, of two VPCs, without routes.
+ * The map has the groups WEB and DB and the default group, each of which allows all egress and no
+ * ingress. It also has the subnets NEAR and FAR, in two VPCs, without routes.
  */
 #pragma once
 
@@ -12,15 +13,15 @@
 #include "server/worker/supervisor/message_file.h"
 #include "tests/unit/net_world.h"
 
-#define MADE(kind, digit) kind "-" VPC_MADE_PREFIX "00000000000" digit
+#define MADE(kind, digit) kind "-" VPC_USER_PREFIX "00000000000" digit
 #define ALL               (-1)
 
 enum { DEFAULT, WEB, DB, GROUPS };
 enum { NEAR, FAR, SUBNETS };
-enum { RULES_MOST = 4 };
+enum { RULES_MAX = 4 };
 
 struct rule_list {
-    Network__Rule rules[RULES_MOST], *list[RULES_MOST];
+    Network__Rule rules[RULES_MAX], *list[RULES_MAX];
 };
 
 static char *group_ids[GROUPS] = {DEFAULT_GROUP_ID, MADE("sg", "1"), MADE("sg", "2")};
@@ -32,13 +33,13 @@ static Network__Cohort cohort, *cohort_list[] = {&cohort};
 static Network__Layout layout;
 static Network__Map map;
 
-/* other: a block, or the id of a group. */
+/* `other_side` is a CIDR block or a group id. */
 static inline Network__Rule *add_rule(struct rule_list *to, size_t *count, int protocol, int port,
                                       const char *other_side)
 {
     Network__Rule *rule = &to->rules[*count];
 
-    ck_assert_uint_lt(*count, RULES_MOST);
+    ck_assert_uint_lt(*count, RULES_MAX);
     network__rule__init(rule);
     rule->protocol = protocol;
     rule->from_port = rule->to_port = port;
@@ -46,12 +47,12 @@ static inline Network__Rule *add_rule(struct rule_list *to, size_t *count, int p
     return to->list[(*count)++] = rule;
 }
 
-static inline void let_in(size_t group, int protocol, int port, const char *from)
+static inline void allow_ingress(size_t group, int protocol, int port, const char *from)
 {
     add_rule(&ingress[group], &groups[group].n_ingress, protocol, port, from);
 }
 
-static inline void let_out(size_t group, int protocol, int port, const char *to)
+static inline void allow_egress(size_t group, int protocol, int port, const char *to)
 {
     add_rule(&egress[group], &groups[group].n_egress, protocol, port, to);
 }
@@ -64,7 +65,7 @@ static inline void update(const char *dir, bool doubts)
     ck_assert_msg(r == 0, "%d: %s", r, problem ? problem : "");
 }
 
-/* Both workers hear of the map as it is now. */
+/* Send the current map to both workers. */
 static inline void publish_map(void)
 {
     ck_assert_int_eq(message_file_write(one, "network-map", &map.base), 0);
@@ -84,8 +85,8 @@ static inline void fill_layout(void)
         groups[i].vpc_id = vpc_ids[NEAR];
         groups[i].ingress = ingress[i].list;
         groups[i].egress = egress[i].list;
-        let_out(i, ALL, ALL, "0.0.0.0/0");
-        let_out(i, ALL, ALL, "::/0");
+        allow_egress(i, ALL, ALL, "0.0.0.0/0");
+        allow_egress(i, ALL, ALL, "::/0");
     }
     for (size_t i = 0; i < SUBNETS; i++) {
         network__subnet__init(subnet_list[i] = &subnets[i]);
@@ -115,7 +116,7 @@ static inline void filter_set_up(void)
         peers[i].worker_id = i ? "other" : "one";
         peers[i].address = i ? "127.1.0.2" : "127.1.0.1";
         peers[i].host = &host;
-        ck_assert_int_eq(filter_begin(i ? other : one, &peers[i], true), 0);
+        ck_assert_int_eq(filter_enable(i ? other : one, &peers[i], true), 0);
     }
     network__map__init(&map);
     map.version = &version;
@@ -127,8 +128,8 @@ static inline void filter_set_up(void)
     publish_map();
 }
 
-/* Whether what a bridge forwards passes the hooks of IP too. The first is all that a kernel without
- * br_netfilter can do. */
+/* Set whether bridged traffic also passes through the IP hooks. A kernel without br_netfilter
+ * behaves as if this were off. */
 static inline void use_br_netfilter(bool on)
 {
     scope(text_free) char *script =
@@ -139,7 +140,7 @@ static inline void use_br_netfilter(bool on)
     run_script(script, NULL);
 }
 
-/* subnet: NULL for a zone's. */
+/* `subnet` is NULL for a zone's default subnet. */
 static inline Network__Attachment attachment_of(size_t group, const Network__Subnet *subnet)
 {
     Network__Attachment attachment = NETWORK__ATTACHMENT__INIT;
@@ -175,10 +176,10 @@ static inline Supervise__Network *task_in(const char *dir, size_t group,
 static inline void filter_tear_down(void)
 {
     while (started_count > 0)
-        let_go(started[--started_count]);
+        free_task_network(started[--started_count]);
 }
 
-/* The map's only member. */
+/* Make this task the map's only member. */
 static inline void list_member(const Supervise__Network *task)
 {
     static uint64_t seq = 1;
@@ -194,13 +195,13 @@ static inline void list_member(const Supervise__Network *task)
 
 static inline const char *gateway_of(const Supervise__Network *task)
 {
-    return text_of(beginning(task, PLACE_PREFIX) + 1);
+    return text_of(address_prefix(task, WORKER_NET_PREFIX) + 1);
 }
 
 static inline void run_in(const Supervise__Network *task, const char *script)
 {
     scope(text_free) char *entered =
-        mem_format("nsenter --net=%s sh -ec '%s'", space_of(task), script);
+        mem_format("nsenter --net=%s sh -ec '%s'", namespace_of(task), script);
 
     run_script(entered, NULL);
 }

@@ -1,9 +1,10 @@
 /*
- * The Fault Injection Service behind the API, with a leader that does at once, in the test's thread
- * and by the world's clock, what server/manager/experiments/experiments.c does on its own.
+ * The Fault Injection Service behind the API. A fake leader does the work of
+ * server/manager/experiments/experiments.c synchronously, in the test's thread and on the world's
+ * clock.
  *
  * The workers w1 to w3 and the managers m1 to m3 are in the zones a to c. The role "chaos" may do
- * everything. In texts ' stands for ".
+ * everything. In strings ' stands for ".
  */
 #pragma once
 
@@ -51,17 +52,17 @@ static inline void fis_world_close(void)
     events_world_close();
 }
 
-/* Each command comes twice, as after a change of leaders, and must count once. */
+/* Submit the command twice, as after a change of leader. It must take effect once. */
 static inline bool fis_submit(const Command__AdvanceExperiment *command)
 {
     return leader_submit(command) && leader_submit(command);
 }
 
-/* Let time pass, and do all that is due then. */
-static inline void fis_pass(uint64_t ms)
+/* Advance time, and do all work that is then due. */
+static inline void fis_advance(uint64_t ms)
 {
     Experiment__Manager *managers[] = {&fis.managers[0], &fis.managers[1], &fis.managers[2]};
-    const struct plan_world known = {managers, MANAGERS, fis.limit_percent};
+    const struct plan_inputs known = {managers, MANAGERS, fis.limit_percent};
     bool has_worked = true;
 
     world.time_ms += ms;
@@ -70,7 +71,7 @@ static inline void fis_pass(uint64_t ms)
         struct txn *txn = NULL;
 
         ck_assert_int_eq(env_read(world.env, &txn), 0);
-        ck_assert_int_eq(experiments_look(txn, &known, world.time_ms, &due), 0);
+        ck_assert_int_eq(experiments_scan(txn, &known, world.time_ms, &due), 0);
         txn_abort(txn);
         has_worked = fis.delivers && fis_submit(due.delivered);
         for (size_t i = 0; has_worked && i < due.lines->n_log_events; i++)
@@ -81,8 +82,8 @@ static inline void fis_pass(uint64_t ms)
     }
 }
 
-/* A text that lasts for the next few calls of this function. */
-__attribute__((format(printf, 1, 2))) static inline const char *brief(const char *format, ...)
+/* Format into a static buffer that stays valid for the next few calls. */
+__attribute__((format(printf, 1, 2))) static inline const char *temp_format(const char *format, ...)
 {
     static char texts[32][4096];
     static unsigned next;
@@ -101,43 +102,46 @@ struct fis_id {
 
 static inline struct fis_id id_from(const char *call, const char *body, const char *path)
 {
-    scope(document_free) json_t *answer = answer_of(call, body);
+    scope(document_free) json_t *answer = response_of(call, body);
     struct fis_id id;
 
     snprintf(id.text, sizeof id.text, "%s", text_at(answer, path));
     return id;
 }
 
-/* Members may come again, and then the last one counts. */
+/* A member may be repeated, in which case the last one wins. */
 static inline struct fis_id make_template(const char *members)
 {
-    return id_from("POST /experimentTemplates", brief("{" AS_CHAOS "," UNGUARDED ",%s}", members),
+    return id_from("POST /experimentTemplates",
+                   temp_format("{" AS_CHAOS "," UNGUARDED ",%s}", members),
                    "experimentTemplate.id");
 }
 
-/* more: further members, each with a comma before it. */
+/* `more` is further members, each preceded by a comma. */
 static inline struct fis_id start_from(struct fis_id template, const char *more)
 {
     return id_from("POST /experiments",
-                   brief("{'experimentTemplateId':'%s'%s}", template.text, more), "experiment.id");
+                   temp_format("{'experimentTemplateId':'%s'%s}", template.text, more),
+                   "experiment.id");
 }
 
-/* Start an experiment of a new template, and let it begin. */
+/* Create a template, start an experiment from it, and run its first step. */
 static inline struct fis_id run_experiment(const char *members)
 {
     struct fis_id id = start_from(make_template(members), "");
 
-    fis_pass(0);
+    fis_advance(0);
     return id;
 }
 
-/* The state of an experiment, or of its action, has this status, and the piece in its reason. */
+/* Assert that the experiment, or its action, has this status and a reason containing `piece`. */
 static inline void ck_assert_state(struct fis_id id, const char *action, const char *status,
                                    const char *piece)
 {
-    scope(document_free) json_t *answer = answer_of(brief("GET /experiments/%s", id.text), "");
-    json_t *state =
-        at(answer, action ? brief("experiment.actions.%s.state", action) : "experiment.state");
+    scope(document_free) json_t *answer =
+        response_of(temp_format("GET /experiments/%s", id.text), "");
+    json_t *state = at(answer, action ? temp_format("experiment.actions.%s.state", action)
+                                      : "experiment.state");
 
     ck_assert_msg(strcmp(text_at(state, "status"), status) == 0 &&
                       strstr(text_at(state, "reason"), piece),

@@ -1,5 +1,5 @@
 /*
- * Ports that nobody has, for what a test serves: such that the next ones have numbers too.
+ * Finds unused ports for test servers, low enough that the following port numbers are valid too.
  */
 #pragma once
 
@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Free at this address (host order) a moment ago. */
+/* Return a port that was free at this address (host order) a moment ago. */
 static inline unsigned free_port(uint32_t address)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(address)};

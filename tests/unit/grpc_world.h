@@ -1,5 +1,5 @@
 /*
- * A gRPC client and a server in one loop, and what became of calls.
+ * A gRPC client and a server on one loop, with the outcomes of their calls.
  */
 #pragma once
 
@@ -26,7 +26,7 @@ struct outcome {
     enum grpc_status status;
     char text[256];
     struct buffer reply;
-    int *inside; /* Must not be told while this is set. */
+    int *inside; /* No callback may run while this is set. */
     struct grpc_client **closes;
 };
 
@@ -144,7 +144,7 @@ static inline void call(const char *path, struct bytes message, uint64_t timeout
     inside--;
 }
 
-/* Call, wait, and expect this end. */
+/* Make a call, wait for it, and assert its outcome. */
 static inline void expect(const char *path, struct bytes message, enum grpc_status status,
                           const char *why, struct bytes reply)
 {

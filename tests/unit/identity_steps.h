@@ -1,5 +1,5 @@
 /*
- * Stories of IAM, a request after the other, as clients of JSON send them. ' stands for ".
+ * IAM scenarios: sequences of requests as JSON clients send them. ' stands for ".
  */
 #pragma once
 
@@ -16,13 +16,14 @@
 
 struct step {
     const char *operation, *body;
-    const char *refusal; /* An error's name; NULL: the request is taken. */
-    const char *path;    /* In the answer; of a refusal NULL. */
-    const char *value;   /* What is there, or a piece of the refusal's text. A list has so many
-                            items. NULL: nothing is there. */
+    const char *refusal; /* The expected error name; NULL if the request must succeed. */
+    const char *path;    /* A path in the response; NULL for a refusal. */
+    /* The expected value at `path` (for a list, its length), or a substring of the refusal's
+     * message. NULL: the value is absent. */
+    const char *value;
 };
 
-/* The answer, whatever it is. json_decref() it. */
+/* Return the response, whatever its status. The caller must json_decref() it. */
 static inline json_t *iam(const char *operation, const char *body, int *out_status)
 {
     char *head = mem_format("POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION
@@ -76,7 +77,7 @@ static inline int status_of_refusal(const char *name)
     return strncmp(name, "AccessDenied", strlen("AccessDenied")) == 0 ? 403 : 400;
 }
 
-static inline void take_step(const struct step *step)
+static inline void run_step(const struct step *step)
 {
     int status;
     json_t *answer = iam(step->operation, step->body, &status);
@@ -97,8 +98,8 @@ static inline void take_step(const struct step *step)
     json_decref(answer);
 }
 
-#define take_steps(steps)                                                                          \
+#define run_steps(steps)                                                                           \
     do {                                                                                           \
         for (size_t i = 0; i < sizeof(steps) / sizeof *(steps); i++)                               \
-            take_step(&(steps)[i]);                                                                \
+            run_step(&(steps)[i]);                                                                 \
     } while (0)

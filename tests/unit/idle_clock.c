@@ -4,7 +4,7 @@
 #include <sys/epoll.h>
 #include <time.h>
 
-static _Thread_local uint64_t now_ms; /* 0: this thread has the real clock. */
+static _Thread_local uint64_t now_ms; /* 0: this thread uses the real clock. */
 
 static int read_real_clock(clockid_t id, struct timespec *out)
 {

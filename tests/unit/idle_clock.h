@@ -9,8 +9,8 @@
 
 #include <stdint.h>
 
-/* Call it before the loop is made. */
+/* Call this before creating the loop. */
 void idle_clock_start(void);
 
-/* Jump, as if the process had been stopped for so long. */
+/* Advance the clock, as if the process had been stopped for `ms`. */
 void idle_clock_advance(uint64_t ms);

@@ -1,5 +1,5 @@
 /*
- * A worker's directory with an image store in it, and the means to look into it.
+ * Test fixture: a worker directory with an image store, and helpers to inspect it.
  */
 #pragma once
 
@@ -24,13 +24,13 @@
 #define TASK_2    "00000000000000000000000000000002"
 #define NO_CONFIG "{}"
 
-/* Layers that differ in what they say. */
+/* Two layers with different contents. */
 static const struct layout_entry plain[][LAYOUT_ENTRIES] = {{HAS("etc/motd", "hello")}};
 static const struct layout_entry other[][LAYOUT_ENTRIES] = {{HAS("etc/motd", "goodbye")}};
 
 static char world[] = "/tmp/test_images.XXXXXX"; /* The worker's directory. */
 
-/* Why there is nothing to see here; NULL: there is. */
+/* Return the reason to skip these tests, or NULL if they can run. */
 static inline const char *image_world_missing(void)
 {
     if (geteuid() != 0)
@@ -45,7 +45,7 @@ static inline char *world_path(const char *name)
     return mem_format("%s/%s", world, name);
 }
 
-static inline void world_make(const char *name)
+static inline void world_mkdir(const char *name)
 {
     scope(text_free) char *path = world_path(name);
 
@@ -55,9 +55,9 @@ static inline void world_make(const char *name)
 static inline void image_world_setup(void)
 {
     ck_assert_ptr_nonnull(mkdtemp(world));
-    world_make("tasks");
-    world_make("tasks/" TASK);
-    world_make("tasks/" TASK_2);
+    world_mkdir("tasks");
+    world_mkdir("tasks/" TASK);
+    world_mkdir("tasks/" TASK_2);
 }
 
 static inline void image_world_teardown(void)
@@ -73,14 +73,14 @@ static inline bool world_has(const char *name)
     return lstat(path, &st) == 0;
 }
 
-/* How many names a folder has. */
+/* Return the number of entries in a directory. */
 static inline size_t world_count(const char *name)
 {
     scope(text_free) char *path = world_path(name);
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(directory_close) DIR *dir = opendir(path);
     size_t count = 0;
 
-    while (folder && readdir(folder))
+    while (dir && readdir(dir))
         count++;
     return count > 2 ? count - 2 : 0;
 }
@@ -90,23 +90,24 @@ static inline size_t store_count(void)
     return world_count("images/by-digest");
 }
 
-/* A script that is found before skopeo, and stands in this worker's directory. */
-static inline void put_before_skopeo(const char *commands)
+/* Put a fake skopeo script first in PATH. It runs `commands` in the worker's directory. */
+static inline void install_fake_skopeo(const char *commands)
 {
     scope(text_free) char *script = mem_format("#!/bin/sh\ncd %s\n%s\n", world, commands);
-    scope(text_free) char *folder = world_path("bin"), *file = world_path("bin/skopeo");
-    scope(text_free) char *path = mem_format("%s:%s", folder, getenv("PATH"));
+    scope(text_free) char *dir = world_path("bin"), *file = world_path("bin/skopeo");
+    scope(text_free) char *path = mem_format("%s:%s", dir, getenv("PATH"));
 
-    world_make("bin");
-    layout_write(folder, "skopeo", script);
+    world_mkdir("bin");
+    layout_write(dir, "skopeo", script);
     ck_assert_int_eq(chmod(file, 0755), 0);
     setenv("PATH", path, 1);
 }
 
-/* For tests of many images: all that skopeo does with a layout of ours, in a tenth of the time. */
-static inline void put_copier_before_skopeo(void)
+/* Install a fake skopeo that copies the tests' layouts in a tenth of the time, for tests with many
+ * images. */
+static inline void install_copying_skopeo(void)
 {
-    put_before_skopeo(
+    install_fake_skopeo(
         "verb=$1; while [ $# -gt 2 ]; do\n"
         "[ $1 = --dest-shared-blob-dir ] && blobs=$2; shift; done\n"
         "if [ $verb = inspect ]; then from=${2#oci:}\n"
@@ -117,7 +118,8 @@ static inline void put_copier_before_skopeo(void)
         "cp $from/index.json $to");
 }
 
-/* The layout `name` in the worker's directory, as a reference. Gives. */
+/* Create the layout `name` in the worker's directory and return its reference. The caller frees the
+ * result. */
 static inline char *world_layout(const char *name, const char *config,
                                  const struct layout_entry (*layers)[LAYOUT_ENTRIES], size_t count)
 {
@@ -127,7 +129,8 @@ static inline char *world_layout(const char *name, const char *config,
     return mem_format("oci:%s", path);
 }
 
-/* NULL if it worked; else the problem. Gives both. */
+/* Acquire an image. Return NULL on success, or an error message. The caller frees the message and
+ * *out. */
 static inline char *world_acquire(const char *reference, const char *task_id, Oci__Image **out)
 {
     struct image_request request = {.reference = reference, .task_id = task_id};
@@ -138,7 +141,7 @@ static inline char *world_acquire(const char *reference, const char *task_id, Oc
     return problem;
 }
 
-/* It must work. Gives. */
+/* Acquire an image or fail the test. The caller frees the result. */
 static inline Oci__Image *world_image(const char *reference, const char *task_id)
 {
     Oci__Image *image = NULL;
@@ -154,13 +157,13 @@ static inline void world_configure(Oci__PullBehavior behavior, uint64_t unpacked
 
     settings.pull_behavior = behavior;
     settings.unpacked_limit = unpacked_limit;
-    settings.keep_free_percent = 1; /* Whatever this machine's disk is like. */
+    settings.keep_free_percent = 1; /* Independent of how full this machine's disk is. */
     ck_assert_int_eq(image_configure(world, &settings), 0);
 }
 
-static inline char *read_text(const char *folder, const char *name)
+static inline char *read_text(const char *dir, const char *name)
 {
-    scope(text_free) char *path = mem_format("%s/%s", folder, name);
+    scope(text_free) char *path = mem_format("%s/%s", dir, name);
     char text[200] = {0};
     int fd = open(path, O_RDONLY | O_NOFOLLOW);
 
@@ -171,7 +174,8 @@ static inline char *read_text(const char *folder, const char *name)
     return mem_string(text);
 }
 
-/* A file of the image as a container finds it; NULL: it is none. Gives. */
+/* Read a file of the image as a container sees it. Return NULL if it is not a regular file. The
+ * caller frees the result. */
 static inline char *image_text(const Oci__Image *image, const char *path)
 {
     scope(file_close) int files = image_view_open(image);
@@ -187,20 +191,20 @@ static inline char *image_text(const Oci__Image *image, const char *path)
     return mem_string(text);
 }
 
-/* Where the store has it. Gives. */
-static inline char *image_folder(const Oci__Image *image)
+/* Return the image's directory in the store. The caller frees the result. */
+static inline char *stored_image_dir(const Oci__Image *image)
 {
     return mem_format("%s/images/by-digest/%s", world, strchr(image->digest, ':') + 1);
 }
 
-static inline bool image_is_there(const Oci__Image *image)
+static inline bool image_is_stored(const Oci__Image *image)
 {
-    scope(text_free) char *folder = image_folder(image);
+    scope(text_free) char *dir = stored_image_dir(image);
 
-    return access(folder, F_OK) == 0;
+    return access(dir, F_OK) == 0;
 }
 
-/* Having the image for TASK gives one with this /etc/motd; NULL: it fails. */
+/* Acquire the image for TASK and check its /etc/motd. A NULL `motd` expects a failure. */
 static inline void expect_motd(const char *reference, const char *motd)
 {
     Oci__Image *image = NULL;
@@ -212,7 +216,7 @@ static inline void expect_motd(const char *reference, const char *motd)
     image_free(image);
 }
 
-/* Remove unused images: so many. */
+/* Remove unused images and check how many were removed. */
 static inline void collect(bool all, size_t expected)
 {
     scope(image_store_fini) struct image_store store = {0};

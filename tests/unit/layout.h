@@ -1,5 +1,6 @@
 /*
- * Container images as no builder would make them: an OCI layout of layers given entry by entry.
+ * Builds OCI layouts from explicit layer entries, including images that no real builder would
+ * produce.
  */
 #pragma once
 
@@ -21,14 +22,14 @@
 enum { LAYOUT_LAYER_BYTES = 1 << 20, LAYOUT_ENTRIES = 8 };
 
 struct layout_entry {
-    const char *path; /* NULL: no more. */
-    unsigned type;    /* AE_IF...; 0 with `link`: a hard link. */
-    const char *text; /* Of a file, or where a link leads. */
+    const char *path; /* NULL ends the list. */
+    unsigned type;    /* AE_IF...; 0: a hard link. */
+    const char *text; /* File contents or link target. */
     unsigned mode;    /* 0: 0755 */
-    int64_t size;     /* Of a file with a hole at its end; 0: of the text. */
+    int64_t size;     /* Size of a file that ends with a hole; 0: the length of `text`. */
     const char *attribute;
     unsigned owner;
-    bool last; /* The archive ends with its text: there are no zeros behind. */
+    bool last; /* The archive ends right after this entry's contents, without trailing zeros. */
 };
 
 #define HAS(name, content)                                                                         \
@@ -87,7 +88,7 @@ static inline void layout_add_entry(struct archive *archive, const struct layout
         archive_entry_sparse_add_entry(entry, 0, (int64_t)len);
     if (from->attribute)
         archive_entry_xattr_add_entry(entry, from->attribute, "y", 1);
-    setlocale(LC_CTYPE, "C.UTF-8"); /* For names; a worker need not have it. */
+    setlocale(LC_CTYPE, "C.UTF-8"); /* For non-ASCII names; a worker may not have this locale. */
     ck_assert_int_eq(archive_write_header(archive, entry), ARCHIVE_OK);
     setlocale(LC_CTYPE, "C");
     if (len)
@@ -109,10 +110,9 @@ static inline size_t layout_pack(const struct layout_entry *entries, struct arch
     return used;
 }
 
-/* The archive of these entries, without the zeros at its end, as the content of another one that
- * has no format of its own. */
-static inline size_t layout_pack_cut(const struct layout_entry *entries, struct archive *archive,
-                                     char *space)
+/* Pack the entries, strip the trailing zeros, and write the result to `archive` as raw data. */
+static inline size_t layout_pack_truncated(const struct layout_entry *entries,
+                                           struct archive *archive, char *space)
 {
     scope(text_free) char *inner = mem_zeroed(1, LAYOUT_LAYER_BYTES);
     struct archive *plain = archive_write_new();
@@ -134,7 +134,7 @@ static inline size_t layout_pack_cut(const struct layout_entry *entries, struct 
     return used;
 }
 
-static inline bool layout_is_cut(const struct layout_entry *entries)
+static inline bool layout_is_truncated(const struct layout_entry *entries)
 {
     for (size_t i = 0; i < LAYOUT_ENTRIES && entries[i].path; i++)
         if (entries[i].last)
@@ -142,7 +142,7 @@ static inline bool layout_is_cut(const struct layout_entry *entries)
     return false;
 }
 
-/* Compressed in the one or the other of the two ways there are. */
+/* Add a layer compressed with zstd or gzip. */
 static inline void layout_add_layer(const char *dir, const struct layout_entry *entries, bool zstd,
                                     struct buffer *out)
 {
@@ -155,7 +155,8 @@ static inline void layout_add_layer(const char *dir, const struct layout_entry *
                           : archive_write_add_filter_gzip(archive),
                      ARCHIVE_OK);
     archive_write_set_options(archive, "!timestamp"); /* The same entries have the same digest. */
-    used = (layout_is_cut(entries) ? layout_pack_cut : layout_pack)(entries, archive, space);
+    used = (layout_is_truncated(entries) ? layout_pack_truncated : layout_pack)(entries, archive,
+                                                                                space);
     layout_add_blob(dir, (struct bytes){space, used}, out);
     buffer_append_format(out, "\"application/vnd.oci.image.layer.v1.tar+%s\"}",
                          zstd ? "zstd" : "gzip");
@@ -171,7 +172,7 @@ static inline void layout_write(const char *dir, const char *name, const char *t
     ck_assert_int_eq(fclose(file), 0);
 }
 
-/* Make or replace the layout DIR, whose one image has `config` (JSON) and these layers. */
+/* Create or replace the layout DIR, with one image that has `config` (JSON) and these layers. */
 static inline void layout_make(const char *dir, const char *config,
                                const struct layout_entry (*layers)[LAYOUT_ENTRIES], size_t count)
 {

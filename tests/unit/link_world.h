@@ -1,7 +1,7 @@
 /*
- * A worker's link that a test holds in its hand: what is asked for is written down, as "dial m1,
- * register, report 2, pull 0, hang up, ", and the test says what becomes of it, and what time it
- * is. What a Pull says of the worker's health comes after it: "pull 9, (the disk is full), ".
+ * A mock of the worker's link to the managers. It records operations as "dial m1, register, report
+ * 2, pull 0, hang up, ", and the test controls their results and the clock. The worker health
+ * reported in a Pull is recorded after it: "pull 9, (the disk is full), ".
  */
 #pragma once
 
@@ -12,24 +12,24 @@
 #include "proto/base/bytes.h"
 #include "server/worker/session/manager_link.h"
 
-static struct buffer asked;
-static uint64_t asked_timeout_ms;    /* Of the last call. */
-static bool link_waits[3];           /* A call of this kind is out. */
-static bool link_is_up;              /* Dialled, and not hung up. */
-static bool link_fails;              /* This machine cannot connect. */
-static const char *link_knows = "m"; /* Addresses that begin so. */
+static struct buffer link_log;
+static uint64_t link_timeout_ms;            /* Timeout of the last call. */
+static bool link_in_flight[3];              /* A call of this kind is in flight. */
+static bool link_is_up;                     /* Dialled, and not hung up. */
+static bool link_fails;                     /* Makes dialling fail locally. */
+static const char *link_known_prefix = "m"; /* Prefix of the addresses that the link accepts. */
 
 static bool test_link_knows(struct manager_link *link, const char *manager)
 {
     (void)link;
-    return strncmp(manager, link_knows, strlen(link_knows)) == 0;
+    return strncmp(manager, link_known_prefix, strlen(link_known_prefix)) == 0;
 }
 
 static int test_link_dial(struct manager_link *link, const char *manager)
 {
     (void)link;
     ck_assert(!link_is_up);
-    buffer_append_format(&asked, "dial %s, ", manager);
+    buffer_append_format(&link_log, "dial %s, ", manager);
     if (link_fails)
         return -EADDRNOTAVAIL;
     link_is_up = true;
@@ -38,9 +38,9 @@ static int test_link_dial(struct manager_link *link, const char *manager)
 
 static void test_link_pull(const Worker__PullRequest *request)
 {
-    buffer_append_format(&asked, "pull %lu, ", request->version);
+    buffer_append_format(&link_log, "pull %lu, ", request->version);
     if (request->examined)
-        buffer_append_format(&asked, "(%s), ", request->impairment);
+        buffer_append_format(&link_log, "(%s), ", request->impairment);
 }
 
 static void test_link_call(struct manager_link *link, enum manager_call call,
@@ -48,13 +48,13 @@ static void test_link_call(struct manager_link *link, enum manager_call call,
 {
     (void)link;
     ck_assert(link_is_up);
-    ck_assert(!link_waits[call]);
-    link_waits[call] = true;
-    asked_timeout_ms = timeout_ms;
+    ck_assert(!link_in_flight[call]);
+    link_in_flight[call] = true;
+    link_timeout_ms = timeout_ms;
     if (call == LINK_REGISTER)
-        buffer_append_text(&asked, "register, ");
+        buffer_append_text(&link_log, "register, ");
     else if (call == LINK_REPORT)
-        buffer_append_format(&asked, "report %zu, ",
+        buffer_append_format(&link_log, "report %zu, ",
                              ((const Worker__ReportRequest *)request)->n_reports);
     else
         test_link_pull((const Worker__PullRequest *)request);
@@ -64,13 +64,13 @@ static void test_link_hang_up(struct manager_link *link)
 {
     (void)link;
     if (link_is_up)
-        buffer_append_text(&asked, "hang up, ");
+        buffer_append_text(&link_log, "hang up, ");
     link_is_up = false;
-    memset(link_waits, 0, sizeof link_waits);
+    memset(link_in_flight, 0, sizeof link_in_flight);
 }
 
 static const struct manager_link_ops test_link_ops = {
-    .knows = test_link_knows,
+    .can_dial = test_link_knows,
     .dial = test_link_dial,
     .call = test_link_call,
     .hang_up = test_link_hang_up,
@@ -78,19 +78,18 @@ static const struct manager_link_ops test_link_ops = {
 
 static struct manager_link test_link = {&test_link_ops};
 
-/* A call that is out comes to its end: whoever answers does so once. */
-static struct manager_answer test_link_answer(enum manager_call call, enum grpc_status status,
-                                              const ProtobufCMessage *response)
+/* Complete an in-flight call. Each call can be answered only once. */
+static struct manager_reply test_link_answer(enum manager_call call, enum grpc_status status,
+                                             const ProtobufCMessage *response)
 {
-    ck_assert(link_waits[call]);
-    link_waits[call] = false;
-    return (struct manager_answer){
-        .call = call, .status = status, .text = "", .response = response};
+    ck_assert(link_in_flight[call]);
+    link_in_flight[call] = false;
+    return (struct manager_reply){.call = call, .status = status, .text = "", .response = response};
 }
 
-/* What was asked since the last time is exactly this. */
-#define asked_is(text)                                                                             \
+/* Check the operations recorded since the last check. */
+#define expect_link_log(text)                                                                      \
     do {                                                                                           \
-        ck_assert_str_eq(buffer_text(&asked), text);                                               \
-        buffer_clear(&asked);                                                                      \
+        ck_assert_str_eq(buffer_text(&link_log), text);                                            \
+        buffer_clear(&link_log);                                                                   \
     } while (0)

@@ -1,5 +1,5 @@
 /*
- * A uv loop for tests: run until something is true, for a bounded time.
+ * A libuv loop for tests that runs until a condition holds, with a timeout.
  */
 #pragma once
 
@@ -12,7 +12,8 @@
 enum { LOOP_STEP_MS = 20, LOOP_STEPS_MAX = HANG_MS / LOOP_STEP_MS };
 
 static uv_loop_t loop;
-static uv_timer_t loop_step; /* A change made just before the loop blocks is seen this soon. */
+/* Bounds the delay in noticing a change made just before the loop blocks. */
+static uv_timer_t loop_step;
 static int loop_steps;
 
 static inline void loop_stepped(uv_timer_t *timer)
@@ -27,14 +28,14 @@ static void loop_set_up(void)
     ck_assert_int_eq(uv_timer_init(&loop, &loop_step), 0);
 }
 
-/* The same for a test in which nothing but this loop has work to do: see idle_clock.h. */
+/* Like loop_set_up(), for a test in which only this loop has work to do. See idle_clock.h. */
 static inline void loop_set_up_alone(void)
 {
     idle_clock_start();
     loop_set_up();
 }
 
-/* Everything the test opened must close by itself now. */
+/* Close the loop. Everything that the test opened must already be closing. */
 static void loop_tear_down(void)
 {
     uv_close((uv_handle_t *)&loop_step, NULL);
@@ -53,7 +54,7 @@ static void loop_tear_down(void)
         ck_assert_msg(condition, "it did not come true: %s", #condition);                          \
     } while (0)
 
-/* How long the last loop_until() has waited. A stall of the machine counts as one step. */
+/* Return how long the last loop_until() waited. A stall of the machine counts as one step. */
 static inline unsigned loop_waited_ms(void)
 {
     return (unsigned)loop_steps * LOOP_STEP_MS;

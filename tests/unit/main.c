@@ -1,5 +1,5 @@
 /*
- * The main() of each unit program: it runs one suite of those that have registered (cases.h).
+ * The main() of each unit test program. It runs one of the registered suites (cases.h).
  */
 #include <stdint.h>
 #include <stdio.h>
@@ -8,13 +8,13 @@
 
 #include "tests/unit/cases.h"
 
-#define DEFAULT_TIMEOUT_S "120" /* Against hanging only: a busy machine is no failure. */
+#define DEFAULT_TIMEOUT_S "120" /* Only catches hangs: a busy machine must not cause a failure. */
 
 enum { EXIT_USAGE = 2, EXIT_SKIPPED = 77 };
 
 int as_cais(int argc, char **argv) __attribute__((weak));
 
-static struct unit_test *tests; /* Those of one file are adjacent, in the order of their lines. */
+static struct unit_test *tests; /* Tests of one file are adjacent, in line order. */
 static struct unit_case *cases;
 
 void unit_test_register(struct unit_test *test)
@@ -68,7 +68,7 @@ int __lsan_is_turned_off(void)
 #endif
 
 /* Is `file` the source of this suite? */
-static bool is_of_suite(const char *file, const char *suite)
+static bool is_suite_file(const char *file, const char *suite)
 {
     const char *slash = strrchr(file, '/');
     char expected[256];
@@ -85,18 +85,18 @@ static bool is_same_name(const char *a, const char *b)
 static const struct unit_case *find_case(const char *suite, const char *name)
 {
     for (const struct unit_case *each = cases; each; each = each->next)
-        if (is_of_suite(each->file, suite) && is_same_name(each->name, name))
+        if (is_suite_file(each->file, suite) && is_same_name(each->name, name))
             return each;
     return NULL;
 }
 
-/* The suite has tests, and each case that they name exists. Prints what is wrong. */
+/* Check that the suite has tests and that each case they name exists. Print an error if not. */
 static bool is_suite_valid(const char *suite)
 {
     bool found = false;
 
     for (const struct unit_test *test = tests; test; test = test->next) {
-        if (!is_of_suite(test->check.file, suite))
+        if (!is_suite_file(test->check.file, suite))
             continue;
         if (test->in && !find_case(suite, test->in)) {
             fprintf(stderr, "%s: there is no CASE \"%s\"\n", test->check.name, test->in);
@@ -123,7 +123,7 @@ static void add_case(Suite *into, const char *suite, const struct unit_case *fro
     if (from->timeout_s != 0)
         tcase_set_timeout(tc, from->timeout_s == NO_TIMEOUT ? 0 : from->timeout_s);
     for (const struct unit_test *test = tests; test; test = test->next) {
-        if (!is_of_suite(test->check.file, suite) || !is_in_case(test, from))
+        if (!is_suite_file(test->check.file, suite) || !is_in_case(test, from))
             continue;
         if (!test->only_if || test->only_if())
             _tcase_add_test(tc, &test->check, test->signal, test->exit_status, test->first_row,
@@ -136,22 +136,22 @@ static int run_suite(const char *name)
 {
     static const struct unit_case plain;
     const struct unit_case *own = find_case(name, NULL) ?: &plain;
-    const char *why_not;
+    const char *skip_reason;
     SRunner *runner;
     Suite *suite;
     int failed;
 
     if (own->prepare)
         own->prepare();
-    why_not = own->skip ? own->skip() : NULL;
-    if (why_not) {
-        printf("skipped: %s\n", why_not);
+    skip_reason = own->skip ? own->skip() : NULL;
+    if (skip_reason) {
+        printf("skipped: %s\n", skip_reason);
         return EXIT_SKIPPED;
     }
     suite = suite_create(name);
     add_case(suite, name, own);
     for (const struct unit_case *each = cases; each; each = each->next)
-        if (each->name && is_of_suite(each->file, name))
+        if (each->name && is_suite_file(each->file, name))
             add_case(suite, name, each);
     runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -1,5 +1,5 @@
 /*
- * What the owner of a Raft node does about its members.
+ * Helpers that change Raft membership as the owner of a node would.
  */
 #pragma once
 
@@ -20,7 +20,7 @@ static inline void promote(struct server *server)
     outcome = raft_node_assign(server->node, target, MEMBER_VOTER, &changed_at);
 }
 
-/* One change, applied everywhere that hears of it. */
+/* Make one membership change and run until all reachable servers have applied it. */
 static inline void change(action what, uint64_t id)
 {
     target = id;

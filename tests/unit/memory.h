@@ -1,5 +1,5 @@
 /*
- * What a process has in memory, as the kernel counts it.
+ * Memory usage of a process, as reported by the kernel.
  */
 #pragma once
 
@@ -9,10 +9,10 @@
 #include <string.h>
 #include <sys/types.h>
 
-/* what: "Rss", "Pss", "Anonymous" and so on of /proc/PID/smaps_rollup. */
-static inline unsigned long memory_kib(pid_t pid, const char *what)
+/* Return a field of /proc/PID/smaps_rollup, such as "Rss", "Pss" or "Anonymous". */
+static inline unsigned long memory_kib(pid_t pid, const char *field)
 {
-    size_t len = strlen(what);
+    size_t len = strlen(field);
     unsigned long kib = 0;
     char path[64], line[128];
     FILE *file;
@@ -21,7 +21,7 @@ static inline unsigned long memory_kib(pid_t pid, const char *what)
     file = fopen(path, "re");
     ck_assert_ptr_nonnull(file);
     while (fgets(line, sizeof line, file))
-        if (!strncmp(line, what, len) && line[len] == ':')
+        if (!strncmp(line, field, len) && line[len] == ':')
             kib = strtoul(line + len + 1, NULL, 10);
     fclose(file);
     ck_assert_uint_gt(kib, 0);

@@ -1,6 +1,6 @@
 /*
- * A machine for networks of tasks, which ends with the test's process: its interfaces, its rules
- * and its /run are its own.
+ * Test fixture for task networks: a machine with private interfaces, firewall rules and /run, which
+ * disappears with the test's process.
  */
 #pragma once
 
@@ -63,7 +63,7 @@ static inline void machine_open(void)
 
 /* ---- workers and tasks */
 
-/* A worker's directory, below the machine's own /run. Gives. */
+/* Create a worker directory under the private /run. The caller frees the result. */
 static inline char *worker_new(const char *name)
 {
     char *dir = mem_format("/run/%s", name);
@@ -72,7 +72,7 @@ static inline char *worker_new(const char *name)
     return dir;
 }
 
-static char *one, *other; /* Two of them, at 127.1.0.1 and 127.1.0.2. */
+static char *one, *other; /* Two worker directories, for 127.1.0.1 and 127.1.0.2. */
 
 static inline void set_up(void)
 {
@@ -99,70 +99,71 @@ struct task_needs {
     int32_t container_port, host_port;
     const char *range; /* Instead of container_port. */
     bool udp;
-    bool two;           /* Containers, "web" and "side", which both ask for the same, */
-    bool side_disabled; /* but this one has disableNetworking. */
+    bool two;           /* Two containers, "web" and "side", with the same port mapping. */
+    bool side_disabled; /* "side" has disableNetworking. */
     const Network__Attachment *attachment;
 };
 
-static inline void fill_mapping(const struct task_needs *wish, Ecs__PortMapping *out)
+static inline void fill_mapping(const struct task_needs *needs, Ecs__PortMapping *out)
 {
     ecs__port_mapping__init(out);
-    out->has_container_port = wish->container_port != 0;
-    out->container_port = wish->container_port;
-    out->has_host_port = wish->host_port != 0;
-    out->host_port = wish->host_port;
-    out->container_port_range = (char *)wish->range;
+    out->has_container_port = needs->container_port != 0;
+    out->container_port = needs->container_port;
+    out->has_host_port = needs->host_port != 0;
+    out->host_port = needs->host_port;
+    out->container_port_range = (char *)needs->range;
     out->has_protocol = true;
     out->protocol =
-        wish->udp ? ECS__TRANSPORT_PROTOCOL__VALUE__udp : ECS__TRANSPORT_PROTOCOL__VALUE__tcp;
+        needs->udp ? ECS__TRANSPORT_PROTOCOL__VALUE__udp : ECS__TRANSPORT_PROTOCOL__VALUE__tcp;
 }
 
-/* Gives *out or *out_problem. */
-static inline int up(const struct task_needs *wish, Supervise__Network **out, char **out_problem)
+/* Set up a task's network. The caller frees *out or *out_problem. */
+static inline int up(const struct task_needs *needs, Supervise__Network **out, char **out_problem)
 {
     Ecs__PortMapping mapping, *mappings[] = {&mapping};
     Ecs__ContainerDefinition web = ECS__CONTAINER_DEFINITION__INIT, side;
     Ecs__ContainerDefinition *containers[CONTAINERS_MAX] = {&web, &side};
     char id[33];
     struct network_request request = {
-        .dir = wish->dir,
-        .address = wish->address,
+        .dir = needs->dir,
+        .address = needs->address,
         .zone = "a",
         .task_id = id,
-        .mode = wish->mode,
-        .container_count = wish->two ? 2 : 1,
+        .mode = needs->mode,
+        .container_count = needs->two ? 2 : 1,
         .containers = containers,
-        .attachment = wish->attachment,
+        .attachment = needs->attachment,
     };
 
-    task_id_of(wish->task, id);
-    ck_assert_int_eq(task_dir_make(wish->dir, id), 0);
-    fill_mapping(wish, &mapping);
+    task_id_of(needs->task, id);
+    ck_assert_int_eq(task_dir_create(needs->dir, id), 0);
+    fill_mapping(needs, &mapping);
     web.name = "web";
-    web.n_port_mappings = wish->container_port || wish->range;
+    web.n_port_mappings = needs->container_port || needs->range;
     web.port_mappings = mappings;
     side = web;
     side.name = "side";
-    side.disable_networking = wish->side_disabled;
+    side.disable_networking = needs->side_disabled;
     return network_up(&request, out, out_problem);
 }
 
-static inline Supervise__Network *must_up(const struct task_needs *wish)
+static inline Supervise__Network *must_up(const struct task_needs *needs)
 {
     Supervise__Network *network = NULL;
     char *problem = NULL;
-    int r = up(wish, &network, &problem);
+    int r = up(needs, &network, &problem);
 
     ck_assert_msg(r == 0, "%d: %s", r, problem ? problem : "");
     return network;
 }
 
-static inline void let_go(Supervise__Network *network)
+static inline void free_task_network(Supervise__Network *network)
 {
     supervise__network__free_unpacked(network, NULL);
 }
 
-/* The task as its second container has it: all below speaks of the first. Borrows. */
+/* Return a shallow copy of `network` that starts at the second container. The helpers below use
+ * only the first. */
 static inline Supervise__Network as_second(const Supervise__Network *network)
 {
     Supervise__Network second = *network;
@@ -173,7 +174,7 @@ static inline Supervise__Network as_second(const Supervise__Network *network)
     return second;
 }
 
-static inline const char *space_of(const Supervise__Network *network)
+static inline const char *namespace_of(const Supervise__Network *network)
 {
     return network->containers[0]->namespace_path;
 }
@@ -183,8 +184,8 @@ static inline const char *address_of(const Supervise__Network *network)
     return network->containers[0]->interface->address;
 }
 
-/* Of a task's address, the beginning with so many bits. */
-static inline uint32_t beginning(const Supervise__Network *task, unsigned bits)
+/* Return the first `bits` bits of a task's address. */
+static inline uint32_t address_prefix(const Supervise__Network *task, unsigned bits)
 {
     struct in_addr address;
 
@@ -210,7 +211,7 @@ static inline int down(const char *dir, unsigned task)
     return network_down(dir, id);
 }
 
-/* ---- who talks to whom */
+/* ---- connectivity */
 
 static pid_t servers[8];
 static size_t server_count;
@@ -224,7 +225,7 @@ static inline void end_servers(void)
     server_count = 0;
 }
 
-/* Of either family. */
+/* Build an IPv4 or IPv6 socket address. */
 static inline struct sockaddr_storage socket_address(const char *address, uint16_t port)
 {
     struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(port)};
@@ -238,7 +239,7 @@ static inline struct sockaddr_storage socket_address(const char *address, uint16
     return any;
 }
 
-/* In a child: tell everyone who connects where he came from. */
+/* In a child: send each client its source address. */
 static inline _Noreturn void answer_calls(int fd)
 {
     for (;;) {
@@ -261,16 +262,17 @@ static inline _Noreturn void answer_datagrams(int fd, const char *text)
     for (;;) {
         struct sockaddr_in from;
         socklen_t len = sizeof from;
-        char heard[REPLY_MAX];
+        char received[REPLY_MAX];
 
-        if (recvfrom(fd, heard, sizeof heard, 0, (struct sockaddr *)&from, &len) < 0 ||
+        if (recvfrom(fd, received, sizeof received, 0, (struct sockaddr *)&from, &len) < 0 ||
             sendto(fd, text, strlen(text), 0, (struct sockaddr *)&from, len) < 0)
             _exit(1);
     }
 }
 
-/* A process that listens at address:port, in a task's namespace or (NULL) on the machine. It ends
- * with the test, or end_servers(). With a text it answers datagrams. */
+/* Start a process that listens at address:port in a task's namespace, or on the machine if
+ * `network` is NULL. It runs until the test ends or end_servers() is called. With `text`, it
+ * answers datagrams. */
 static inline void serve_as(const Supervise__Network *network, const char *address, uint16_t port,
                             const char *text)
 {
@@ -282,7 +284,7 @@ static inline void serve_as(const Supervise__Network *network, const char *addre
     ck_assert_int_eq(pipe2(ready, O_CLOEXEC), 0);
     pid = fork();
     if (pid == 0) {
-        int space = network ? open(space_of(network), O_RDONLY | O_CLOEXEC) : -1, fd;
+        int space = network ? open(namespace_of(network), O_RDONLY | O_CLOEXEC) : -1, fd;
 
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         if (network && setns(space, CLONE_NEWNET) < 0)
@@ -311,7 +313,7 @@ static inline void serve(const Supervise__Network *network, const char *address,
 struct call {
     const char *address;
     uint16_t port;
-    bool in_vain;          /* Nobody is to answer, so it is not waited for long. */
+    bool expect_no_reply;  /* No reply is expected, so the timeout is short. */
     char reply[REPLY_MAX]; /* "" if nobody answered. */
 };
 
@@ -319,37 +321,38 @@ static inline int call_from_here(void *context)
 {
     struct call *call = context;
     struct sockaddr_storage to = socket_address(call->address, call->port);
-    struct timeval patience = {.tv_sec = call->in_vain ? 1 : HANG_S};
+    struct timeval timeout = {.tv_sec = call->expect_no_reply ? 1 : HANG_S};
     scope(file_close) int fd = socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     ssize_t n;
 
-    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience); /* Of connect(), too. */
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    /* Also applies to connect(). */
+    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     if (connect(fd, (struct sockaddr *)&to, sizeof to) < 0)
         return -errno;
     n = read(fd, call->reply, sizeof call->reply - 1);
     return n < 0 ? -errno : 0;
 }
 
-/* From a task's namespace or (NULL) the machine. */
+/* Connect from a task's namespace, or from the machine if `from` is NULL. */
 static inline void dial(const Supervise__Network *from, struct call *call)
 {
     call->reply[0] = '\0';
     if (from)
-        space_run(space_of(from), call_from_here, call);
+        netns_run(namespace_of(from), call_from_here, call);
     else
         call_from_here(call);
 }
 
-#define ck_assert_hears(from, to, at_port, expected)                                               \
+#define ck_assert_reply(from, to, at_port, expected)                                               \
     do {                                                                                           \
         struct call call_ = {                                                                      \
-            .address = (to), .port = (uint16_t)(at_port), .in_vain = !*(expected)};                \
+            .address = (to), .port = (uint16_t)(at_port), .expect_no_reply = !*(expected)};        \
         dial((from), &call_);                                                                      \
         ck_assert_str_eq(call_.reply, (expected));                                                 \
     } while (0)
 
-/* ---- what is left */
+/* ---- leftovers */
 
 static inline void run_script(const char *script, struct buffer *output)
 {
@@ -368,15 +371,15 @@ static inline void run_script(const char *script, struct buffer *output)
         ck_assert_str_eq(buffer_text(&printed_), (expected));                                      \
     } while (0)
 
-/* The machine is 192.0.2.1, and another one 192.0.2.2. The latter is given as a network to listen
- * in and to dial from. */
+/* Give the machine the address 192.0.2.1 and create a second machine at 192.0.2.2. `out` describes
+ * the second one as a network to listen in and dial from. */
 static inline void open_outside(Supervise__Network *out)
 {
     static Supervise__ContainerNetwork machine = {.namespace_path = "/run/outside"};
     static Supervise__ContainerNetwork *machines[] = {&machine};
 
     *out = (Supervise__Network){.n_containers = 1, .containers = machines};
-    ck_assert_int_eq(space_make(machine.namespace_path, 0), 0);
+    ck_assert_int_eq(netns_create(machine.namespace_path, 0), 0);
     run_script("nsenter --net=/run/outside ip link add eth0 type veth peer name uplink netns $$ &&"
                "nsenter --net=/run/outside ip addr add 192.0.2.2/24 dev eth0 &&"
                "nsenter --net=/run/outside ip link set eth0 up &&"
@@ -384,8 +387,8 @@ static inline void open_outside(Supervise__Network *out)
                NULL);
 }
 
-/* A namespace ends after the last process in it, in the kernel's own time, and with it the
- * interface's other end. */
+/* Check that nothing is left. The kernel removes a namespace and its veth peer asynchronously after
+ * the last process exits, so wait for that. */
 static inline void assert_clean(void)
 {
     scope(buffer_fini) struct buffer left = {0};
@@ -401,10 +404,10 @@ static inline void assert_clean(void)
 
 /* ---- all tests */
 
-/* For SUITE's .skip: why tasks cannot have networks here, or NULL. */
+/* For SUITE's .skip: return the reason why task networks are unavailable here, or NULL. */
 static inline const char *networks_missing(void)
 {
-    static char *why_not;
+    static char *skip_reason;
 
-    return network_offers(BRIDGE, &why_not) ? NULL : why_not;
+    return network_offers(BRIDGE, &skip_reason) ? NULL : skip_reason;
 }

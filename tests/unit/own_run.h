@@ -1,5 +1,5 @@
 /*
- * A /run of the test's own, which ends with its process.
+ * A private /run that disappears with the test's process.
  */
 #pragma once
 

@@ -1,5 +1,5 @@
 /*
- * A map of the network with the peers that a test adds to it.
+ * A network map to which a test adds peers.
  */
 #pragma once
 
@@ -14,7 +14,7 @@ enum {
     THIRD_SUBNET = 0x0a400800,
 };
 
-struct peer_wish {
+struct peer_spec {
     const char *address;
     uint32_t segment_prefix;
     Network__Overlay overlay;
@@ -36,24 +36,24 @@ static inline void peers_close(void)
     map_free(map);
 }
 
-static inline struct peer_wish at(const char *address, uint32_t segment_prefix)
+static inline struct peer_spec at(const char *address, uint32_t segment_prefix)
 {
-    return (struct peer_wish){address, segment_prefix, NETWORK__OVERLAY__OVERLAY_AUTO};
+    return (struct peer_spec){address, segment_prefix, NETWORK__OVERLAY__OVERLAY_AUTO};
 }
 
-/* The map keeps it. */
-static inline Network__Peer *add_peer(struct peer_wish wish, uint32_t subnet)
+/* Add a peer. The map owns the result. */
+static inline Network__Peer *add_peer(struct peer_spec spec, uint32_t subnet)
 {
     Network__Peer *peer = (Network__Peer *)message_new(&network__peer__descriptor);
     Network__Host *host = peer->host = (Network__Host *)message_new(&network__host__descriptor);
 
     peer->seq = ++map->version->number;
-    peer->address = mem_string(wish.address);
+    peer->address = mem_string(spec.address);
     peer->zone = mem_string("a");
     host->subnet = subnet;
-    host->segment_prefix = wish.segment_prefix;
-    host->overlay = wish.overlay;
-    if (wish.overlay != NETWORK__OVERLAY__OVERLAY_NEVER) {
+    host->segment_prefix = spec.segment_prefix;
+    host->overlay = spec.overlay;
+    if (spec.overlay != NETWORK__OVERLAY__OVERLAY_NEVER) {
         host->overlay_key =
             (ProtobufCBinaryData){OVERLAY_KEY_BYTES, mem_zeroed(OVERLAY_KEY_BYTES, 1)};
         host->overlay_key.data[0] = (uint8_t)peer->seq;
@@ -63,7 +63,7 @@ static inline Network__Peer *add_peer(struct peer_wish wish, uint32_t subnet)
     return map->peers[map->n_peers++] = peer;
 }
 
-/* The peer serves a load balancer there that groups guard. */
+/* Make the peer serve a load balancer, protected by security groups, at `address`. */
 static inline void add_listener(const Network__Peer *peer, const char *address)
 {
     Network__Node *node = (Network__Node *)message_new(&network__node__descriptor);

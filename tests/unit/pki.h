@@ -16,7 +16,7 @@ static inline struct bytes bytes_of(const struct buffer *buffer)
     return (struct bytes){buffer->base, buffer->len};
 }
 
-/* An authority, and a node's key and certificate of it. */
+/* A certificate authority, and a node's key and certificate issued by it. */
 struct pki {
     struct buffer ca, ca_key;
     struct authority *authority;
@@ -43,7 +43,7 @@ static inline void pki_fini(struct pki *pki)
 
 #define PKI_WORKER "0123456789abcdef0123456789abcdef"
 
-/* Workers are PKI_WORKER, whatever the id. */
+/* Build a grant. Workers always get PKI_WORKER, regardless of `id`. */
 static inline struct authority_grant grant_of(const char *cluster, enum identity_role role,
                                               uint64_t id)
 {
@@ -60,7 +60,7 @@ static inline void node_files_init(struct node_files *node, const struct pki *pk
         authority_issue(pki->authority, &grant, bytes_of(&node->request), &node->certificate), 0);
 }
 
-/* As TLS wants them. Borrows from both. */
+/* Return the files for TLS. The result borrows from `node` and `pki`. */
 static inline struct tls_files node_files_tls(const struct node_files *node, const struct pki *pki)
 {
     return (struct tls_files){bytes_of(&pki->ca), bytes_of(&node->certificate),

@@ -1,5 +1,5 @@
 /*
- * A few workers with attributes for tests of placing: each is a row of words.
+ * Workers with attributes for placement tests, each described by one table row.
  */
 #pragma once
 
@@ -16,7 +16,7 @@
 struct place_worker {
     const char *zone;
     const char *rack; /* NULL: it has no such attribute. */
-    uint32_t cpu;     /* What is left of them. */
+    uint32_t cpu;     /* Remaining resources. */
     uint32_t memory;
     uint32_t gpus;
     bool lost;
@@ -39,14 +39,14 @@ static inline void place_put_worker(struct view *view, uint64_t seq, const struc
                               .connected = !row->lost,
                               .cpu = row->cpu,
                               .memory = row->memory,
-                              .pieces = &gpus,
-                              .piece_count = row->gpus > 0,
+                              .resources = &gpus,
+                              .resource_count = row->gpus > 0,
                               .attributes = attributes,
                               .attribute_count = row->rack ? 2 : 1,
                           });
 }
 
-/* "spread zone, binpack cpu, random" */
+/* Parse a list such as "spread zone, binpack cpu, random". */
 static inline size_t place_read_strategies(char *text, struct view_strategy *out)
 {
     size_t count = 0;
@@ -67,8 +67,8 @@ static inline size_t place_read_strategies(char *text, struct view_strategy *out
     return count;
 }
 
-/* "1 3 2" */
-static inline const char *place_listed(const struct place_result *result)
+/* Format the chosen workers, such as "1 3 2". */
+static inline const char *place_format_workers(const struct place_result *result)
 {
     static char text[1024];
     size_t used = 0;

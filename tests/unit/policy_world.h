@@ -19,7 +19,7 @@
 #define ALLOW(rest) "{" VERSION "'Statement':{'Effect':'Allow'," rest "}}"
 #define DENY(rest)  "{" VERSION "'Statement':{'Effect':'Deny'," rest "}}"
 
-/* Gives the text with ' replaced, but \' by '. */
+/* Return a copy of `text` with ' replaced by " and \' by '. The caller frees the result. */
 static inline char *quoted(const char *text)
 {
     char *copy = mem_string(text), *to = copy;
@@ -34,33 +34,33 @@ static inline char *quoted(const char *text)
     return copy;
 }
 
-/* Gives the policy, or NULL and why there is none. */
-static inline struct policy *try_policy(const char *text, enum policy_kind kind, char **out_why)
+/* Return the parsed policy, or NULL and an error message. The caller frees both. */
+static inline struct policy *try_policy(const char *text, enum policy_kind kind, char **out_error)
 {
     scope(text_free) char *json = quoted(text);
     struct policy *policy = NULL;
 
-    *out_why = NULL;
-    ck_assert_int_eq(policy_parse((struct bytes){json, strlen(json)}, kind, &policy, out_why),
+    *out_error = NULL;
+    ck_assert_int_eq(policy_parse((struct bytes){json, strlen(json)}, kind, &policy, out_error),
                      policy ? 0 : POLICY_MALFORMED);
-    ck_assert(!policy == !!*out_why);
+    ck_assert(!policy == !!*out_error);
     return policy;
 }
 
-/* Gives a policy that is right. */
-static inline struct policy *a_policy(const char *text, enum policy_kind kind)
+/* Parse a policy that must be valid. The caller frees the result. */
+static inline struct policy *must_parse_policy(const char *text, enum policy_kind kind)
 {
-    scope(text_free) char *why = NULL;
-    struct policy *policy = try_policy(text, kind, &why);
+    scope(text_free) char *error = NULL;
+    struct policy *policy = try_policy(text, kind, &error);
 
-    ck_assert_msg(policy != NULL, "%s\n%s", text, why);
+    ck_assert_msg(policy != NULL, "%s\n%s", text, error);
     return policy;
 }
 
-/* Whether a question is allowed when this is the only policy. */
-static inline bool allows(const char *text, const struct policy_question *question)
+/* Return whether the request is allowed when this is the only policy. */
+static inline bool allows(const char *text, const struct policy_request *question)
 {
-    scope(policy_free) struct policy *policy = a_policy(text, POLICY_IDENTITY);
+    scope(policy_free) struct policy *policy = must_parse_policy(text, POLICY_IDENTITY);
     struct policy_named attached = {policy, "only"};
     struct policy_decision decision;
 
@@ -72,14 +72,14 @@ static inline bool allows(const char *text, const struct policy_question *questi
 /* Condition keys, written "aws:username=ann aws:TagKeys=team|cost". */
 enum { KEYS_MAX = 8 };
 
-struct some_keys {
+struct test_keys {
     char *text;
     const char *values[KEYS_MAX][KEYS_MAX];
     struct policy_key keys[KEYS_MAX];
     size_t count;
 };
 
-static inline void some_keys_init(struct some_keys *keys, const char *text)
+static inline void test_keys_init(struct test_keys *keys, const char *text)
 {
     char *word, *next;
 
@@ -99,12 +99,12 @@ static inline void some_keys_init(struct some_keys *keys, const char *text)
     }
 }
 
-static inline void some_keys_fini(struct some_keys *keys)
+static inline void test_keys_fini(struct test_keys *keys)
 {
     free(keys->text);
 }
 
-static inline void some_keys_fini_scoped(struct some_keys *keys)
+static inline void test_keys_fini_scoped(struct test_keys *keys)
 {
-    some_keys_fini(keys);
+    test_keys_fini(keys);
 }

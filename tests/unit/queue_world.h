@@ -1,7 +1,7 @@
 /*
- * SQS's requests as JSON, applied to the tables of apply_world.h and answered from them. In a
- * request ' stands for ", and $ with a letter for the last receipt handle of the message that has
- * this letter for its body.
+ * Applies SQS requests, written as JSON, to the tables of apply_world.h and renders the responses.
+ * In a request, ' stands for ", and $ followed by a letter stands for the last receipt handle of
+ * the message whose body is that letter.
  */
 #pragma once
 
@@ -16,7 +16,8 @@
 #define ARN "arn:aws:sqs:us-east-1:000000000000:"
 
 static char handles[128][80];
-static struct buffer answered; /* The last answer, or "NAME: text" of an error; ' for ". */
+static struct buffer
+    last_response; /* The last response, or "NAME: text" for an error, with ' for ". */
 
 static inline void queues_open_at(uint32_t level)
 {
@@ -33,7 +34,7 @@ static inline void queues_open_at(uint32_t level)
 
 static inline void queues_close(void)
 {
-    buffer_fini(&answered);
+    buffer_fini(&last_response);
     world_close();
 }
 
@@ -56,8 +57,9 @@ static inline ProtobufCMessage *request_of(const struct operation *operation, co
     return request;
 }
 
-static inline void answer_from(const struct operation *operation, const ProtobufCMessage *request,
-                               Command__Problem **out_problem)
+static inline void render_last_response(const struct operation *operation,
+                                        const ProtobufCMessage *request,
+                                        Command__Problem **out_problem)
 {
     const State__Settings settings = {.region = (char *)"us-east-1",
                                       .account = (char *)"000000000000"};
@@ -74,10 +76,11 @@ static inline void answer_from(const struct operation *operation, const Protobuf
     if (operation->complete)
         operation->complete(request, response);
     if (!render.problem)
-        json_print(response, &answered);
+        json_print(response, &last_response);
 }
 
-/* The answer of any API's operation, until the next call. name: "sns.ListTopics". */
+/* Call an operation of any API, such as "sns.ListTopics". The response is valid until the next
+ * call. */
 static inline const char *call_operation(const char *name, const char *members)
 {
     static struct rng rng = {{1, 2, 3, 4}};
@@ -85,7 +88,7 @@ static inline const char *call_operation(const char *name, const char *members)
     scope(problem_free) Command__Problem *problem = NULL;
     scope(message_free) ProtobufCMessage *request = request_of(operation, members, &problem);
 
-    answered.len = 0;
+    last_response.len = 0;
     if (!problem && operation_writes(operation)) {
         Command__Command *command = command_build(operation, request, &(struct stamp){.rng = &rng});
 
@@ -94,15 +97,15 @@ static inline const char *call_operation(const char *name, const char *members)
         problem = steal(w.result->problem);
     }
     if (!problem)
-        answer_from(operation, request, &problem);
+        render_last_response(operation, request, &problem);
     if (problem)
-        buffer_append_format(&answered, "%s: %s",
+        buffer_append_format(&last_response, "%s: %s",
                              *problem->name ? problem->name
                                             : operation_error(operation, problem->code),
                              problem->text);
-    for (size_t i = 0; i < answered.len; i++)
-        answered.base[i] = answered.base[i] == '"' ? '\'' : answered.base[i];
-    return buffer_text(&answered);
+    for (size_t i = 0; i < last_response.len; i++)
+        last_response.base[i] = last_response.base[i] == '"' ? '\'' : last_response.base[i];
+    return buffer_text(&last_response);
 }
 
 static inline const char *sqs(const char *action, const char *members)
@@ -112,7 +115,8 @@ static inline const char *sqs(const char *action, const char *members)
     return call_operation(name, members);
 }
 
-/* The answer has this piece; with ! before it, it has not, and is no error. */
+/* Check that the response contains `piece`. With a leading !, check that it succeeds and does not
+ * contain it. */
 #define expect(action, members, piece)    expect_from(sqs, action, members, piece)
 #define expect_call(name, members, piece) expect_from(call_operation, name, members, piece)
 #define expect_from(call, action, members, piece)                                                  \
@@ -125,7 +129,8 @@ static inline const char *sqs(const char *action, const char *members)
 
 #define expect_done(action, members) expect(action, members, "!SenderFault")
 
-/* The first letters of the bodies that a receive gives, until the next call. */
+/* Receive messages and return the first letter of each body. The result is valid until the next
+ * call. */
 static inline const char *receive(const char *members)
 {
     static char letters[QUEUE_BATCH + 1];
@@ -150,7 +155,7 @@ static inline const char *receive(const char *members)
         ck_assert_str_eq(got_, (letters));                                                         \
     } while (0)
 
-/* One message for each letter. more: other members, each behind a comma. */
+/* Send one message for each letter. `more` holds further members, each preceded by a comma. */
 static inline void send_each(const char *queue, const char *letters, const char *more)
 {
     for (; *letters; letters++) {
@@ -170,7 +175,7 @@ static inline void advance(uint32_t steps)
     ck_assert_done();
 }
 
-/* Let time pass, with a command whenever a timer is due, as under a leader. */
+/* Advance time, applying a command whenever a timer is due, as a leader would. */
 static inline void pass(uint64_t ms)
 {
     uint64_t until_ms = w.now_ms + ms;

@@ -1,7 +1,7 @@
 /*
- * Raft nodes with real logs, a virtual clock and a network in memory. A crash loses what the turn
- * had not committed; a frame leaves only after the commit of the turn that made it. Ids are as
- * large as they may be.
+ * Raft nodes with real logs, a virtual clock and an in-memory network. A crash loses whatever the
+ * turn has not committed. A frame is sent only after the turn that produced it commits. Ids are
+ * near the maximum value.
  */
 #pragma once
 
@@ -28,7 +28,7 @@ struct packet {
     uint8_t bytes[];
 };
 
-/* What the tables are here: how many entries were applied, and a hash over them. */
+/* Stands in for the tables: the number of applied entries and a hash over them. */
 struct sums {
     uint64_t count, hash;
 };
@@ -40,8 +40,9 @@ struct server {
     struct env *env;
     struct raft_node *node;
     struct list held;
-    struct buffer applied; /* The commands, one after another, since it was last opened empty. */
-    struct txn *txn;       /* Of the turn. */
+    /* The applied commands, concatenated, since the server was last opened empty. */
+    struct buffer applied;
+    struct txn *txn; /* The current turn's transaction. */
     bool cut;
 };
 
@@ -52,10 +53,11 @@ static size_t first_count;
 static struct list network;
 static uint64_t now_ms;
 static uint64_t keep_entries;
-static bool (*filter)(const Peer__PeerFrame *frame);  /* False: the frame is lost. */
-static uint64_t (*delay)(uint64_t from, uint64_t to); /* Of a frame; UINT64_MAX: it is lost. */
+static bool (*filter)(const Peer__PeerFrame *frame); /* Returns false to drop the frame. */
+/* Returns a frame's delay, or UINT64_MAX to drop it. */
+static uint64_t (*delay)(uint64_t from, uint64_t to);
 static void (*on_apply)(struct server *server, uint64_t index, const struct sums *sums);
-static bool may_refuse; /* An answer may come from a server that has been left out since. */
+static bool may_refuse; /* A response may come from a server that has since been removed. */
 
 static inline struct server *server_of(uint64_t id)
 {
@@ -193,19 +195,19 @@ static inline void send_held(struct server *server)
 {
     list_each (link, &server->held) {
         struct packet *packet = list_entry(link, struct packet, link);
-        uint64_t takes = delay ? delay(packet->from, packet->to) : DELAY_MS;
+        uint64_t delay_ms = delay ? delay(packet->from, packet->to) : DELAY_MS;
 
-        if (takes == UINT64_MAX) {
+        if (delay_ms == UINT64_MAX) {
             list_remove(link);
             free(packet);
         } else {
-            packet->at_ms = now_ms + takes;
+            packet->at_ms = now_ms + delay_ms;
         }
     }
     list_splice(&network, &server->held);
 }
 
-/* Before the commit: only what may leave by then. */
+/* Drop the held frames that may not be sent before the commit. */
 static inline void keep_early(struct server *server)
 {
     list_each (link, &server->held) {
@@ -230,7 +232,7 @@ static inline void turn_end(struct server *server)
     send_held(server);
 }
 
-/* One turn: what is due on the network and the clock, then `also`, then one commit. */
+/* Run one turn: deliver due frames, tick the clock, call `also`, then commit once. */
 static inline void turn(struct server *server, action also)
 {
     turn_begin(server);
@@ -302,22 +304,22 @@ static inline void write_to(struct server *server, const char *text)
     turn(server, submit);
 }
 
-/* A record for the server in this place; a random-looking id of 63 bits. */
-static inline void describe(struct member *out, size_t place)
+/* Fill in the member record for the server at this index, with a random-looking 63-bit id. */
+static inline void describe(struct member *out, size_t position)
 {
     static const char *const zones[] = {"a", "b", "c"};
 
-    *out = (struct member){.id = INT64_MAX - (place * 0x1234567890abcdef >> 2),
+    *out = (struct member){.id = INT64_MAX - (position * 0x1234567890abcdef >> 2),
                            .role = MEMBER_VOTER,
                            .host = "127.0.0.1",
                            .peer_port = 4512,
                            .rpc_port = 4511,
                            .api_port = 4510};
-    snprintf(out->name, sizeof out->name, "m%zu", place + 1);
-    snprintf(out->zone, sizeof out->zone, "%s", zones[place % 3]);
+    snprintf(out->name, sizeof out->name, "m%zu", position + 1);
+    snprintf(out->zone, sizeof out->zone, "%s", zones[position % 3]);
 }
 
-/* One more server, which has nothing yet. */
+/* Add a server with empty state. */
 static inline struct server *open_one(void)
 {
     struct server *server = &servers[server_count++];
@@ -373,11 +375,11 @@ static inline void tear_down(void)
     drop_all(&network);
 }
 
-/* ---- images: what travels beside the frames */
+/* ---- snapshots, which are transferred separately from frames */
 
-/* Replace the state of one server by the tables of another, as they were committed. False: it has
- * no use for them. */
-static inline bool install_image(struct server *to, const struct server *from)
+/* Replace the state of `to` with the committed tables of `from`. Return false if `to` does not need
+ * the snapshot. */
+static inline bool install_snapshot_from(struct server *to, const struct server *from)
 {
     scope(txn_abort) struct txn *read = NULL;
     scope(txn_abort) struct txn *write = NULL;
@@ -391,8 +393,8 @@ static inline bool install_image(struct server *to, const struct server *from)
     sums = sums_get(read);
     ck_assert_int_eq(env_write(to->env, &write), 0);
     ck_assert_int_eq(raft_node_begin(to->node, write, now_ms), 0);
-    ck_assert_int_eq(raft_node_installs(to->node, head.applied.index, head.applied.term, &installs),
-                     0);
+    ck_assert_int_eq(
+        raft_node_may_install(to->node, head.applied.index, head.applied.term, &installs), 0);
     if (!installs) {
         txn_abort(steal(write));
         crash(to);
@@ -409,8 +411,8 @@ static inline bool install_image(struct server *to, const struct server *from)
     return true;
 }
 
-/* Do what the owner of a node does about a ticket. */
-static inline void fetch_images(void)
+/* Install the snapshots that nodes want, as the owner of a node would. */
+static inline void fetch_snapshots(void)
 {
     for (size_t i = 0; i < server_count; i++) {
         uint64_t from, index;
@@ -418,6 +420,6 @@ static inline void fetch_images(void)
         if (!servers[i].node || !raft_node_snapshot_wanted(servers[i].node, &from, &index))
             continue;
         if (server_of(from) && server_of(from)->node && !server_of(from)->cut && !servers[i].cut)
-            install_image(&servers[i], server_of(from));
+            install_snapshot_from(&servers[i], server_of(from));
     }
 }

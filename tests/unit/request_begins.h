@@ -1,11 +1,11 @@
 /*
- * How requests begin that make sense, for operations that take nothing without: JSON in which
- * "@task" is the name of a task that there is, and "?a|b" is one of those. An operation may have
- * several rows. One without a row begins as {}.
+ * Valid seed requests for operations that have required members. In the JSON, "@task" stands for
+ * the name of an existing task and "?a|b" for one of the alternatives. An operation may have
+ * several rows; one without a row starts from {}.
  */
 #pragma once
 
-/* For example.com, from 1970 to 2099: PEM in base64. */
+/* A certificate for example.com, valid from 1970 to 2099, as base64-encoded PEM. */
 #define CERTIFICATE                                                                                \
     "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJSakNCN2FBREFnRUNBZ01CQXFzd0NnWUlLb1pJemow"         \
     "RUF3SXdGakVVTUJJR0ExVUVBd3dMWlhoaGJYQnMKWlM1amIyMHdJQmNOTnpBd01UQXhNREF3TURBd1doZ1BN"         \
@@ -24,9 +24,9 @@
 #define EXPRESS "arn:aws:ecs:us-east-1:000000000000:service/default/"
 
 static const struct {
-    const char *type; /* Of the request, without "Request". */
+    const char *type; /* The request type, without "Request". */
     const char *json;
-} begins[] = {
+} request_seeds[] = {
     {"ecs.CreateCluster", "{\"clusterName\":\"?blue|green|red\"}"},
     {"ecs.DeleteCluster", "{\"cluster\":\"?blue|green|red\"}"},
     {"ecs.UpdateCluster", "{\"cluster\":\"@cluster\",\"settings\":[{\"name\":\"containerInsights\","

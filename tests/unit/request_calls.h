@@ -1,6 +1,6 @@
 /*
- * What a worker may say that is not ours, or is of another version: its calls, made up from their
- * messages, in the name of workers and tasks that there are.
+ * Fuzzes the calls that a foreign worker, or one of another version, might send. Calls are
+ * generated from their message descriptors and name existing workers and tasks.
  */
 #pragma once
 
@@ -22,7 +22,7 @@ static const struct {
     {RPC_REPORT, &worker__report_request__descriptor},
 };
 
-/* ---- what a worker is told */
+/* ---- assignments sent to workers */
 
 static uint32_t choose_port(void *context, bool udp)
 {
@@ -38,7 +38,7 @@ static bool choose_gpu(void *context, uint32_t *out)
     return true;
 }
 
-/* Whatever was registered and asked for, a worker makes something of it, or says why not. */
+/* Check that a worker builds a spec from any assignment, or reports an error. */
 static void compose_one(const Worker__Assignment *assignment, const Worker__Definition *definition,
                         const char *runtime)
 {
@@ -55,7 +55,7 @@ static void compose_one(const Worker__Assignment *assignment, const Worker__Defi
     Supervise__Spec *spec = NULL;
     char *problem = NULL;
 
-    ck_assert_int_ge(spec_make(&spec_source, &spec, &problem), 0);
+    ck_assert_int_ge(spec_build(&spec_source, &spec, &problem), 0);
     spec_limits(&spec_source, &limits);
     ck_assert(spec || problem);
     if (spec)
@@ -75,18 +75,18 @@ static void compose_assigned(const Worker__PullResponse *response)
             }
 }
 
-/* ---- what workers say */
+/* ---- calls from workers */
 
-static bool call_is_over;
+static bool call_is_done;
 
-static void call_over(struct rpc *rpc)
+static void on_call_done(struct rpc *rpc)
 {
     (void)rpc;
-    call_is_over = true;
+    call_is_done = true;
 }
 
-/* A value that is of no enumeration that we know, as on the wire it may be. */
-static void spoil(struct maker *maker, ProtobufCMessage *message)
+/* Set random enum fields to unknown values, which can occur on the wire. */
+static void corrupt_enums(struct generator *maker, ProtobufCMessage *message)
 {
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
@@ -101,12 +101,13 @@ static void spoil(struct maker *maker, ProtobufCMessage *message)
             message_member(message, int, field->offset) = rng_below(&maker->rng, 2) ? 77 : -1;
         for (size_t n = 0; field->type == PROTOBUF_C_TYPE_MESSAGE && n < count; n++)
             if (inner[n])
-                spoil(maker, inner[n]);
+                corrupt_enums(maker, inner[n]);
     }
 }
 
-/* "workerId" and "session" as they are, mostly, and the worker's own tasks. */
-static char *make_call(struct maker *maker, const ProtobufCMessageDescriptor *type)
+/* Generate a call that usually has a valid "workerId" and "session" and names the worker's own
+ * tasks. */
+static char *make_call(struct generator *maker, const ProtobufCMessageDescriptor *type)
 {
     const struct worker *worker = &workers[rng_below(&maker->rng, WORKERS)];
     char start[160];
@@ -120,26 +121,26 @@ static char *make_call(struct maker *maker, const ProtobufCMessageDescriptor *ty
     return make_request(maker, type, start, 2 + (unsigned)rng_below(&maker->rng, 12));
 }
 
-/* Says it, and waits for the answer. */
-static void say(struct maker *maker, size_t row, const char *body)
+/* Send the call and wait for the response. */
+static void say(struct generator *maker, size_t row, const char *body)
 {
     scope(problem_free) Command__Problem *problem = NULL;
     scope(message_free) ProtobufCMessage *request = NULL;
-    struct rpc rpc = {.kind = worker_calls[row].kind, .done = call_over};
+    struct rpc rpc = {.kind = worker_calls[row].kind, .done = on_call_done};
     uint64_t end = now_ms + 20000;
 
     if (json_parse(worker_calls[row].type, (struct bytes){body, strlen(body)}, &request,
                    &problem) != 0)
-        return; /* On the wire nothing has another type. */
-    spoil(maker, request);
+        return; /* Type mismatches cannot occur on the wire. */
+    corrupt_enums(maker, request);
     rpc.request = request;
     rpc.is_certified = rng_below(&maker->rng, 4) > 0;
     list_init(&rpc.link);
-    call_is_over = false;
+    call_is_done = false;
     core_rpc(servers[0].core, &rpc);
-    while (!call_is_over && now_ms < end)
+    while (!call_is_done && now_ms < end)
         run_with_workers(1);
-    ck_assert_msg(call_is_over, "a worker was never answered");
+    ck_assert_msg(call_is_done, "a worker was never answered");
     message_free(rpc.response);
     if (rpc.settings)
         state__settings__free_unpacked(rpc.settings, NULL);

@@ -1,6 +1,6 @@
 /*
- * A request in JSON, as clients of the other protocols would send it, and whether it arrives there
- * as the same message.
+ * Re-encodes a JSON request as clients of the other protocols would send it, and checks that it
+ * parses to the same message.
  */
 #pragma once
 
@@ -20,7 +20,7 @@
 #include "proto/wire/form.h"
 #include "proto/wire/rest.h"
 
-/* ---- CBOR: what an SDK would send, with all lengths told at the end */
+/* ---- CBOR as an SDK sends it, with indefinite lengths */
 
 static inline void cbor_of_json(const json_t *json, struct buffer *out)
 {
@@ -135,11 +135,11 @@ static inline bool form_of_attributes(const char *name, json_t *json, bool is_fl
     return index > 0;
 }
 
-/* False: a form cannot say it, such as a structure without any member. */
+/* Return false if a form cannot express the value, such as an empty structure. */
 static inline bool form_of_field(const ProtobufCFieldDescriptor *field, const char *name,
                                  json_t *json, bool is_flat, struct buffer *out)
 {
-    bool is_said = true;
+    bool is_encoded = true;
     json_t *value;
     size_t i;
 
@@ -147,7 +147,7 @@ static inline bool form_of_field(const ProtobufCFieldDescriptor *field, const ch
         return form_of_map(name, json, is_flat, out);
     if (json_is_object(json) && field && field->descriptor == &sqs__message_attribute__descriptor)
         return form_of_attributes(name, json, is_flat, out);
-    if (field && field_is_keyed(field)) /* Of APIs that have no forms. */
+    if (field && field_is_keyed(field)) /* Only used by APIs without forms. */
         return false;
     if (json_is_object(json))
         return form_of_message(field ? field->descriptor : NULL, name, json, is_flat, out);
@@ -161,10 +161,10 @@ static inline bool form_of_field(const ProtobufCFieldDescriptor *field, const ch
     {
         char *item = mem_format(is_flat ? "%s.%zu" : "%s.member.%zu", name, i + 1);
 
-        is_said = is_said && form_of_field(field, item, value, is_flat, out);
+        is_encoded = is_encoded && form_of_field(field, item, value, is_flat, out);
         free(item);
     }
-    return is_said;
+    return is_encoded;
 }
 
 static inline bool form_of_message(const ProtobufCMessageDescriptor *type, const char *name,
@@ -178,17 +178,17 @@ static inline bool form_of_message(const ProtobufCMessageDescriptor *type, const
     {
         char *member = *name ? mem_format("%s.%s", name, key) : mem_string(key);
         const ProtobufCFieldDescriptor *field = type ? json_name_field(type, key) : NULL;
-        bool is_said = json_is_null(value) || form_of_field(field, member, value, is_flat, out);
+        bool is_encoded = json_is_null(value) || form_of_field(field, member, value, is_flat, out);
 
         free(member);
-        if (!is_said)
+        if (!is_encoded)
             return false;
         count += !json_is_null(value);
     }
     return count > 0 || !*name;
 }
 
-/* ---- REST-JSON, with all that is no list and no structure in the query */
+/* ---- REST-JSON, with all scalar members in the query string */
 
 static inline void rest_of_json(json_t *json, struct buffer *template, struct buffer *uri,
                                 struct buffer *body)
@@ -214,11 +214,11 @@ static inline void rest_of_json(json_t *json, struct buffer *template, struct bu
     json_decref(rest);
 }
 
-/* ---- the same message */
+/* ---- comparing the parsed messages */
 
-/* The message as JSON, or why it was refused. */
-static inline void told_as(int r, ProtobufCMessage *message, Command__Problem *problem,
-                           struct buffer *out)
+/* Append the message as JSON, or the reason why it was refused. */
+static inline void format_parse_result(int r, ProtobufCMessage *message, Command__Problem *problem,
+                                       struct buffer *out)
 {
     if (r == 0)
         json_print(message, out);
@@ -249,9 +249,10 @@ static inline void check_in_cbor(const ProtobufCMessageDescriptor *type, const j
 
     cbor_of_json(json, &cbor);
     r = cbor_parse(type, bytes_in(&cbor), &message, &problem);
-    told_as(r, message, problem, &found);
-    if (strstr(buffer_text(expected), "holds more than"))
-        ck_assert_int_ne(r, 0); /* JSON is counted first: CBOR may meet something else before. */
+    format_parse_result(r, message, problem, &found);
+    /* JSON checks the count first; CBOR may hit another error earlier. */
+    if (strstr(buffer_text(expected), "Request body has more than"))
+        ck_assert_int_ne(r, 0);
     else
         check_same("CBOR", &found, expected);
 }
@@ -267,7 +268,7 @@ static inline void check_in_form(const ProtobufCMessageDescriptor *type, json_t 
     if (!form_of_message(type, "", json, is_flat, &form))
         return;
     r = form_parse(type, bytes_in(&form), &message, &problem);
-    told_as(r, message, problem, &found);
+    format_parse_result(r, message, problem, &found);
     check_same(is_flat ? "EC2" : "Query", &found, expected);
 }
 
@@ -285,11 +286,11 @@ static inline void check_in_rest(const ProtobufCMessageDescriptor *type, json_t 
     request.body = bytes_in(&body);
     ck_assert(rest_matches(buffer_text(&template), "POST", request.uri));
     r = rest_parse(type, buffer_text(&template), &request, &message, &problem);
-    told_as(r, message, problem, &found);
+    format_parse_result(r, message, problem, &found);
     check_same("REST-JSON", &found, expected);
 }
 
-/* In forms and paths all is text: what JSON refuses for its type may be fine there. */
+/* Forms and paths carry only strings, so they may accept a value that JSON refuses for its type. */
 static inline void check_codecs(const ProtobufCMessageDescriptor *type, const char *body)
 {
     scope(buffer_fini) struct buffer expected = {0};
@@ -298,7 +299,7 @@ static inline void check_codecs(const ProtobufCMessageDescriptor *type, const ch
     Command__Problem *problem = NULL;
     int r = json_parse(type, (struct bytes){body, strlen(body)}, &message, &problem);
 
-    told_as(r, message, problem, &expected);
+    format_parse_result(r, message, problem, &expected);
     if (json_is_object(json)) {
         check_in_cbor(type, json, &expected);
         for (int is_flat = 0; r == 0 && is_flat <= 1; is_flat++)

@@ -1,6 +1,6 @@
 /*
- * What AWS's service models let an operation answer: the errors that typed clients can name, and
- * members, as tests/members/answers.txt has them.
+ * Checks responses against AWS's service models in tests/members/answers.txt: the errors that typed
+ * clients know, and the members.
  */
 #pragma once
 
@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What every service may answer, whatever its model lists. */
+/* Errors that any service may return, regardless of its model. */
 static const char *const common_errors[] = {
     "SerializationException", "ValidationException",       "AccessDeniedException",
     "ThrottlingException",    "UnknownOperationException", "AccessDenied",
@@ -40,7 +40,7 @@ static void model_read(void)
     fclose(file);
 }
 
-/* The words behind "KIND NAME "; NULL: there is none of this name. */
+/* Return the words after "KIND NAME ", or NULL if there is no such line. */
 static const char *model_of(const char *kind, const char *name, size_t name_len)
 {
     size_t kind_len = strlen(kind);
@@ -56,7 +56,8 @@ static const char *model_of(const char *kind, const char *name, size_t name_len)
     return NULL;
 }
 
-/* What follows a word, which ends there or at a colon; NULL: it is not among them. */
+/* Find `word`, which may be followed by a colon, and return the text after it. Return NULL if it is
+ * absent. */
 static const char *model_word(const char *words, const char *word)
 {
     size_t len = strlen(word);
@@ -102,7 +103,7 @@ static void check_shape(const char *operation, const char *shape, json_t *value)
     }
 }
 
-/* Each member of the answer is one that a client of the model knows. */
+/* Check that the model has every member of the response. */
 static inline void check_members(const char *operation, const char *text)
 {
     json_t *json = json_loads(text, 0, NULL);

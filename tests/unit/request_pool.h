@@ -1,10 +1,10 @@
 /*
- * What answers have named: ids, ARNs, names, tokens. Requests that are made up name it again, so
- * that they reach what earlier ones have made.
+ * A pool of the ids, ARNs, names and tokens seen in responses. Generated requests reuse them to
+ * reach resources that earlier requests created.
  *
- * A name belongs to a noun and has a form: what a Task has as `task_arn` is the "arn" of a "task",
- * and DescribeTasks' `tasks` takes any form of one. Where a member is called "name" and no more,
- * its message says of what.
+ * A name has a noun and a form: a Task's `task_arn` is the "arn" form of a "task", and
+ * DescribeTasks' `tasks` accepts any form. For a member called just "name", the message type
+ * supplies the noun.
  */
 #pragma once
 
@@ -29,10 +29,10 @@ struct pool {
         struct noun noun;
         char *text;
     } names[POOL_NAMES];
-    size_t count; /* Ever; the oldest give way. */
+    size_t count; /* Total ever added; the oldest names are overwritten. */
 };
 
-static inline bool cut_end(char *text, const char *end)
+static inline bool strip_suffix(char *text, const char *end)
 {
     size_t len = strlen(text), end_len = strlen(end);
 
@@ -50,7 +50,7 @@ static inline void noun_of_type(const ProtobufCMessageDescriptor *type, char out
     size_t used = 0;
 
     snprintf(name, sizeof name, "%s", type->short_name);
-    if (cut_end(name, "Request") || cut_end(name, "Response"))
+    if (strip_suffix(name, "Request") || strip_suffix(name, "Response"))
         for (at++; *at && !isupper((unsigned char)*at);)
             at++;
     for (const char *c = at; *c && used + 2 < NOUN_BYTES; c++) {
@@ -61,13 +61,13 @@ static inline void noun_of_type(const ProtobufCMessageDescriptor *type, char out
     out[used] = '\0';
 }
 
-/* Takes the form off. */
-static inline const char *cut_form(char *text)
+/* Strip the form suffix from `text` and return it. */
+static inline const char *strip_form(char *text)
 {
     static const char *const forms[] = {"_arn", "_id", "_name", "_identifier"};
 
     for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
-        if (cut_end(text, forms[i]))
+        if (strip_suffix(text, forms[i]))
             return forms[i];
         if (strcmp(text, forms[i] + 1) == 0) {
             *text = '\0';
@@ -82,12 +82,12 @@ static inline struct noun noun_of(const ProtobufCMessageDescriptor *type, const 
     struct noun noun;
 
     snprintf(noun.text, NOUN_BYTES, "%s", field);
-    cut_end(noun.text, "s");
-    noun.form = cut_form(noun.text);
+    strip_suffix(noun.text, "s");
+    noun.form = strip_form(noun.text);
     if (!*noun.text)
         noun_of_type(type, noun.text);
     if (strcmp(noun.text, "service") == 0 && strcmp(type->package_name, "discovery") == 0)
-        strcpy(noun.text, "registry"); /* As ECS calls them. */
+        strcpy(noun.text, "registry"); /* ECS's name for a Cloud Map service. */
     return noun;
 }
 
@@ -107,8 +107,8 @@ static inline void pool_add(struct pool *pool, struct noun noun, const char *tex
     pool->count++;
 }
 
-/* How well a name fits. */
-static inline int fits(const struct named *named, const struct noun *noun)
+/* Score how well a name matches the noun, from 0 to 3. */
+static inline int match_score(const struct named *named, const struct noun *noun)
 {
     if (strncmp(noun->text, "arn:", 4) == 0)
         return strncmp(named->text, noun->text, strlen(noun->text)) == 0 ? 3 : 0;
@@ -117,8 +117,8 @@ static inline int fits(const struct named *named, const struct noun *noun)
     return strstr(named->noun.text, noun->text) ? 1 : 0;
 }
 
-/* A name that fits best; rather a newer one, as many of the older are gone. NULL: nothing was ever
- * called so. A noun may be "arn:..." as well: how the name begins. */
+/* Pick a best match, preferring newer names because many older resources are gone. Return NULL if
+ * nothing matches. A noun of the form "arn:..." matches names by prefix. */
 static inline const char *pool_pick(const struct pool *pool, struct rng *rng, struct noun noun)
 {
     size_t count = pool->count < POOL_NAMES ? pool->count : POOL_NAMES;
@@ -128,10 +128,10 @@ static inline const char *pool_pick(const struct pool *pool, struct rng *rng, st
 
     for (size_t i = 0; i < count && best < 3; i++) {
         const struct named *named = &pool->names[(pool->count + 2 * count - 1 - back - i) % count];
-        int now = fits(named, &noun);
+        int score = match_score(named, &noun);
 
-        if (now > best) {
-            best = now;
+        if (score > best) {
+            best = score;
             found = named->text;
         }
     }
@@ -149,7 +149,7 @@ static inline void pool_learn_value(struct pool *pool, const ProtobufCMessage *m
         pool_add(pool, noun_of(message->descriptor, field->name), at);
 }
 
-/* All that a message says in texts, at any depth. */
+/* Add all strings of a message, at any depth, to the pool. */
 static inline void pool_learn(struct pool *pool, const ProtobufCMessage *message)
 {
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {

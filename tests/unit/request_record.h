@@ -1,6 +1,6 @@
 /*
- * What is recorded of a request, whatever it says: what it concerns is found, and the record is one
- * line that is found again.
+ * Checks the audit record of any request: its resources are identified, and the record is a single
+ * line that a lookup finds.
  */
 #pragma once
 
@@ -13,9 +13,9 @@
 #include "server/api/state/tables.h"
 #include "server/manager/audit/audit_record.h"
 
-enum { RECORD_MOST_BYTES = 64 << 10 };
+enum { RECORD_MAX_BYTES = 64 << 10 };
 
-/* What it needs of policies, as if its caller had some. */
+/* Record the permissions that the request needs, as if its caller had policies. */
 static inline void record_needs(struct audit_record *record, const struct operation *operation,
                                 const ProtobufCMessage *request, struct txn *txn)
 {
@@ -25,9 +25,9 @@ static inline void record_needs(struct audit_record *record, const struct operat
 
     ck_assert_int_eq(table_settings(txn, &settings), 0);
     access.settings = settings;
-    ck_assert_int_eq(access_ask(&access), 0);
-    ck_assert_msg(access.needs || operation_access(operation) == access_free, "%s needs nothing",
-                  operation->name);
+    ck_assert_int_eq(access_collect(&access), 0);
+    ck_assert_msg(access.needs || operation_access(operation) == access_unrestricted,
+                  "%s needs nothing", operation->name);
     audit_record_caller(record, settings, &caller, "arn:aws:iam::0:user/ann", NULL, NULL);
     for (const struct access_need *need = access.needs; need; need = need->next)
         audit_record_need(record, need, NULL);
@@ -40,10 +40,10 @@ static inline void check_line(const struct operation *operation, struct buffer *
     Cloudtrail__LookupEventsResponse response = CLOUDTRAIL__LOOKUP_EVENTS_RESPONSE__INIT;
     struct lookup lookup;
 
-    ck_assert_uint_le(line->len, RECORD_MOST_BYTES);
+    ck_assert_uint_le(line->len, RECORD_MAX_BYTES);
     ck_assert_ptr_null(memchr(line->base, '\n', line->len));
     lookup_begin(&lookup, &request);
-    lookup_take(&lookup, (struct bytes){line->base, line->len});
+    lookup_add_line(&lookup, (struct bytes){line->base, line->len});
     lookup_end(&lookup, &response);
     ck_assert_msg(response.n_events == 1, "%s: %s", operation->name, buffer_text(line));
     ck_assert_str_eq(response.events[0]->username, "ann");
@@ -51,7 +51,8 @@ static inline void check_line(const struct operation *operation, struct buffer *
     free(response.events);
 }
 
-/* Of no other use afterwards. response: NULL if the request was refused. */
+/* Check the audit record. The messages are unusable afterwards. `response` is NULL if the request
+ * was refused. */
 static inline void check_record(const struct operation *operation, ProtobufCMessage *request,
                                 ProtobufCMessage *response, struct txn *txn)
 {

@@ -1,6 +1,6 @@
 /*
- * Which members of requests were taken at least once, and which never were: what a generator does
- * not reach is not tested.
+ * Tracks which request members were accepted at least once, to show what the generator never
+ * reaches and so leaves untested.
  */
 #pragma once
 
@@ -12,7 +12,7 @@
 enum { SEEN_SLOTS = 4096, SEEN_BYTES = 72 };
 
 struct seen {
-    char members[SEEN_SLOTS][SEEN_BYTES]; /* "ecs.Volume.name", wherever it hashes to. */
+    char members[SEEN_SLOTS][SEEN_BYTES]; /* Hash table of names such as "ecs.Volume.name". */
 };
 
 static inline char *seen_slot(struct seen *seen, const char *member)
@@ -33,7 +33,7 @@ static inline void seen_name(const ProtobufCMessageDescriptor *type, const char 
     snprintf(out, SEEN_BYTES, "%s.%s", type->name, field);
 }
 
-/* Note all that this message says, at any depth. */
+/* Record every member that is set in this message, at any depth. */
 static inline void seen_note(struct seen *seen, const ProtobufCMessage *message)
 {
     char name[SEEN_BYTES];
@@ -44,7 +44,7 @@ static inline void seen_note(struct seen *seen, const ProtobufCMessage *message)
             &message_const_member(message, ProtobufCMessage *, field->offset);
         size_t count = 1;
 
-        if (!message_says(message, field->name))
+        if (!message_has_value(message, field->name))
             continue;
         seen_name(message->descriptor, field->name, name);
         strcpy(seen_slot(seen, name), name);
@@ -57,8 +57,8 @@ static inline void seen_note(struct seen *seen, const ProtobufCMessage *message)
     }
 }
 
-/* Print the members of this type, at any depth, that were never there. */
-static inline void seen_tell(struct seen *seen, const ProtobufCMessageDescriptor *type)
+/* Print the members of this type, at any depth, that were never set. */
+static inline void seen_print_missing(struct seen *seen, const ProtobufCMessageDescriptor *type)
 {
     char name[SEEN_BYTES];
 
@@ -71,7 +71,7 @@ static inline void seen_tell(struct seen *seen, const ProtobufCMessageDescriptor
             printf("never taken: %s\n", name);
             strcpy(slot, name);
         } else if (type->fields[i].type == PROTOBUF_C_TYPE_MESSAGE) {
-            seen_tell(seen, type->fields[i].descriptor);
+            seen_print_missing(seen, type->fields[i].descriptor);
         }
     }
 }

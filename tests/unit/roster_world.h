@@ -1,5 +1,6 @@
 /*
- * A lab's directory with tasks in it. Children of the test are their supervisors and programs.
+ * A lab directory with fake tasks. Child processes of the test act as their supervisors and
+ * programs.
  */
 #pragma once
 
@@ -19,8 +20,8 @@ struct staged {
     struct proc supervisor, program;
 };
 
-/* Both end with the test. */
-static inline _Noreturn void stage_supervise(const char *path, int told)
+/* Run a fake supervisor and its program. Both die with the test. */
+static inline _Noreturn void stage_supervise(const char *path, int pid_fd)
 {
     pid_t program;
     int lock;
@@ -31,7 +32,7 @@ static inline _Noreturn void stage_supervise(const char *path, int told)
     program = fork();
     if (program == 0)
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-    else if (write(told, &program, sizeof program) < 0)
+    else if (write(pid_fd, &program, sizeof program) < 0)
         _exit(1);
     for (;;)
         pause();
@@ -53,7 +54,7 @@ static inline void stage_spec(const char *path, char *id, const char *service)
     ck_assert_int_eq(task_dir_write_spec(path, &spec), 0);
 }
 
-/* What the supervisor says of the task, and of its one container. */
+/* Write the supervisor's state file for the task and its only container. */
 static inline void stage_state(const char *worker, const struct staged *task, State__TaskState now)
 {
     scope(text_free) char *path = task_dir_path(scratch_path(worker), task->id);
@@ -70,26 +71,26 @@ static inline void stage_state(const char *worker, const struct staged *task, St
     ck_assert_int_eq(task_dir_write_state(path, &state), 0);
 }
 
-/* A task that runs. Its id is one digit, 32 times. */
+/* Create a running task whose id is `digit` repeated 32 times. */
 static inline struct staged stage_task(const char *worker, char digit, const char *service)
 {
     struct staged task = {0};
     scope(text_free) char *path = NULL;
     pid_t supervisor, program;
-    int ends[2];
+    int pipe_fds[2];
 
     memset(task.id, digit, sizeof task.id - 1);
     path = task_dir_path(scratch_path(worker), task.id);
     ck_assert_int_eq(task_dir_init(scratch_path(worker)), 0);
-    ck_assert_int_eq(task_dir_make(scratch_path(worker), task.id), 0);
+    ck_assert_int_eq(task_dir_create(scratch_path(worker), task.id), 0);
     stage_spec(path, task.id, service);
-    ck_assert_int_eq(pipe(ends), 0);
+    ck_assert_int_eq(pipe(pipe_fds), 0);
     supervisor = fork();
     if (supervisor == 0)
-        stage_supervise(path, ends[1]);
-    close(ends[1]);
-    ck_assert_int_eq(read(ends[0], &program, sizeof program), sizeof program);
-    close(ends[0]);
+        stage_supervise(path, pipe_fds[1]);
+    close(pipe_fds[1]);
+    ck_assert_int_eq(read(pipe_fds[0], &program, sizeof program), sizeof program);
+    close(pipe_fds[0]);
     ck_assert_int_eq(proc_identify(supervisor, &task.supervisor), 0);
     ck_assert_int_eq(proc_identify(program, &task.program), 0);
     stage_state(worker, &task, STATE__TASK_STATE__TASK_RUNNING);

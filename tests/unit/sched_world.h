@@ -1,6 +1,6 @@
 /*
- * A small world for the scheduler's tests: it holds the truth, applies plans to it, and tells the
- * view, as a leader does with the tables. Workers run tasks when they are told to.
+ * Test fixture for the scheduler. It holds the state, applies plans to it and updates the view, as
+ * a leader does with the tables. Tasks change phase only when the test advances them.
  */
 #pragma once
 
@@ -48,7 +48,7 @@ struct world_task {
     bool leaving;
     uint64_t protected_until_ms;
     uint64_t healthy_ms;
-    bool unhealthy; /* For its load balancers. */
+    bool unhealthy; /* According to its load balancers. */
     uint64_t started_ms;
 };
 
@@ -67,7 +67,7 @@ struct world_deployment {
     uint64_t start_after_ms;
     struct view_avoided avoided[6];
     size_t avoided_count;
-    uint32_t desired; /* If the service's are apart. */
+    uint32_t desired; /* Used if the service's deployments scale separately. */
     bool ends;
 };
 
@@ -76,7 +76,7 @@ struct world_service {
     char name[16];
     enum view_service_status status;
     bool daemon;
-    const struct view_share *shares; /* Of its capacity provider strategy. */
+    const struct view_share *shares; /* Its capacity provider strategy. */
     size_t share_count;
     uint32_t desired;
     uint32_t minimum;
@@ -85,9 +85,9 @@ struct world_service {
     bool apart;
     bool shifts; /* Traffic goes from the first to the last deployment. */
     struct view_shift shift;
-    enum shift_end shift_end; /* Of the last one. */
+    enum shift_end shift_end; /* How the last shift ended. */
     bool balances;
-    bool balanced; /* Load balancers say how its tasks are (world_judge). */
+    bool balanced; /* Load balancers decide its tasks' health (world_report_health). */
     uint64_t grace_ms;
     struct service_tags tags;
     struct world_deployment deployments[WORLD_REVISIONS];
@@ -99,14 +99,14 @@ struct world {
     struct view *view;
     uint64_t now_ms;
     uint64_t next_wakeup_ms;
-    uint64_t healthy_after_ms; /* Of tasks that become RUNNING. */
+    uint64_t healthy_after_ms; /* Time that a task needs to become healthy once RUNNING. */
     struct world_worker workers[WORLD_WORKERS];
     size_t worker_count;
     struct world_service services[WORLD_SERVICES];
     size_t service_count;
     struct world_task *tasks;
     size_t task_count;
-    struct buffer events; /* One a line. */
+    struct buffer events; /* One per line. */
     size_t event_count;
     size_t started;
     size_t stopped;
@@ -132,9 +132,9 @@ static inline struct world_deployment *world_primary(struct world_service *servi
                                  1];
 }
 
-/* ---- telling the view */
+/* ---- updating the view */
 
-/* Tells what the tasks take of the worker; fails the test if that is more than it has. */
+/* Put the worker and its resource usage into the view. Fail the test if it is overcommitted. */
 static inline void world_put_worker(struct world *world, uint64_t seq)
 {
     struct world_worker *worker = world_worker(world, seq);
@@ -202,7 +202,7 @@ static inline void world_put_service(struct world *world, const struct world_ser
                                   .minimum_healthy_percent = service->minimum,
                                   .maximum_percent = service->maximum,
                                   .steady = service->steady,
-                                  .apart = service->apart || service->shifts,
+                                  .independent = service->apart || service->shifts,
                                   .shift = service->shifts ? &service->shift : NULL,
                                   .balances = service->balances,
                                   .grace_ms = service->grace_ms,
@@ -221,7 +221,7 @@ static inline void world_put_service(struct world *world, const struct world_ser
             .primary = deployment->seq == service->deployments[primary].seq,
             .rollout = deployment->failed      ? DEPLOY_FAILED
                        : deployment->completed ? DEPLOY_DONE
-                                               : DEPLOY_GOING,
+                                               : DEPLOY_IN_PROGRESS,
             .cpu = deployment->cpu,
             .memory = deployment->memory,
             .ports = &ports[i],
@@ -257,7 +257,7 @@ static inline void world_put_task(struct world *world, const struct world_task *
     view_put_task(world->view, &record);
 }
 
-/* ---- making it */
+/* ---- setup */
 
 static inline void world_init(struct world *world)
 {
@@ -329,7 +329,7 @@ static inline void world_scale(struct world *world, struct world_service *servic
     world_put_service(world, service);
 }
 
-/* ---- counting it */
+/* ---- counting */
 
 static inline uint32_t world_count(const struct world *world, const struct world_service *service,
                                    uint64_t deployment_seq, enum view_phase phase)
@@ -350,8 +350,9 @@ static inline uint32_t world_running(const struct world *world, const struct wor
     return world_count(world, service, 0, VIEW_TASK_RUNNING);
 }
 
-/* Desired RUNNING. */
-static inline uint32_t world_staying(const struct world *world, const struct world_service *service)
+/* Count the tasks whose desired status is RUNNING. */
+static inline uint32_t world_desired_running(const struct world *world,
+                                             const struct world_service *service)
 {
     return world_running(world, service) + world_count(world, service, 0, VIEW_TASK_PENDING);
 }
@@ -383,7 +384,7 @@ static inline const char *world_zones(struct world *world, const struct world_se
     return text;
 }
 
-static inline size_t world_said(struct world *world, const char *part)
+static inline size_t world_count_events(struct world *world, const char *part)
 {
     size_t count = 0;
 
@@ -392,8 +393,8 @@ static inline size_t world_said(struct world *world, const char *part)
     return count;
 }
 
-/* The load balancers' verdict on a task that runs. */
-static inline void world_judge(struct world *world, struct world_task *task, bool healthy)
+/* Set the load balancers' health verdict for a running task. */
+static inline void world_report_health(struct world *world, struct world_task *task, bool healthy)
 {
     if (task->phase != VIEW_TASK_RUNNING)
         return;
@@ -404,7 +405,7 @@ static inline void world_judge(struct world *world, struct world_task *task, boo
     world_put_service(world, world_service(world, task->service_seq));
 }
 
-/* ---- the passing of a turn */
+/* ---- running turns */
 
 static inline void world_set_phase(struct world *world, struct world_task *task,
                                    enum view_phase phase)
@@ -455,7 +456,7 @@ static inline void world_apply_shift(struct world_service *service, const struct
         service->shift.at = item->shift.at;
     service->shift_end = item->shift.end;
     service->shifts = !item->shift.end;
-    if (item->shift.end == SHIFT_WENT_BACK)
+    if (item->shift.end == SHIFT_ROLLED_BACK)
         service->deployment_count--;
     if (item->shift.end)
         world_primary(service)->completed = true;
@@ -484,7 +485,7 @@ static inline void world_apply_note(struct world *world, const struct plan_item 
     world_put_service(world, service);
 }
 
-/* As the command made of the item would be applied; the token is not released. */
+/* Apply the item as its command would be applied, without releasing the token. */
 static inline void world_apply(struct world *world, const struct plan_item *item)
 {
     switch (item->kind) {
@@ -509,7 +510,7 @@ static inline void world_apply(struct world *world, const struct plan_item *item
         if (*item->reason)
             buffer_append_format(&world->events, "%s\n", item->reason);
         break;
-    case PLAN_LOSE: /* world_lose() takes all tasks at once. */
+    case PLAN_LOSE: /* world_lose() stops all tasks at once. */
         break;
     case PLAN_NOTE:
         world_apply_note(world, item);
@@ -531,7 +532,7 @@ static inline size_t world_turn(struct world *world)
     return plan.count;
 }
 
-/* Every task gets where it should: PENDING ones run, STOPPING ones stop. Returns how many moved. */
+/* Advance all tasks: PENDING ones run and STOPPING ones stop. Return how many changed. */
 static inline size_t world_run_tasks(struct world *world)
 {
     size_t moved = 0;
@@ -550,7 +551,7 @@ static inline size_t world_run_tasks(struct world *world)
     return moved;
 }
 
-/* Turns until nothing happens any more. */
+/* Run turns until nothing changes. */
 static inline void world_settle(struct world *world)
 {
     for (int turn = 0; turn < 1000; turn++) {
@@ -563,7 +564,7 @@ static inline void world_settle(struct world *world)
     ck_abort_msg("it never came to rest");
 }
 
-/* The newest revision has failed, and that before it is to run again. */
+/* Mark the newest revision as failed and roll back to the previous one. */
 static inline void world_roll_back(struct world *world, struct world_service *service)
 {
     size_t back = service->deployment_count - 2;
@@ -576,7 +577,7 @@ static inline void world_roll_back(struct world *world, struct world_service *se
     world_put_service(world, service);
 }
 
-/* Time passes, and what comes of it. */
+/* Advance time and run until nothing changes. */
 static inline void world_pass(struct world *world, uint64_t ms)
 {
     world->now_ms += ms;
@@ -598,7 +599,7 @@ static inline void world_return(struct world *world, uint64_t worker_seq)
     world_put_worker(world, worker_seq);
 }
 
-/* The n-th task that is on its way gets there. */
+/* Advance the n-th PENDING or STOPPING task. */
 static inline void world_run_one(struct world *world, uint64_t n)
 {
     for (size_t i = 0; i < world->task_count; i++) {
@@ -614,14 +615,14 @@ static inline void world_run_one(struct world *world, uint64_t n)
     }
 }
 
-/* Turn by turn for so long; fewer than `least` RUNNING at any moment fail the test. */
+/* Run turns for `ms`. Fail the test if fewer than `min_running` tasks are RUNNING at any moment. */
 static inline void world_hold(struct world *world, uint64_t ms, uint64_t turn_ms,
-                              const struct world_service *service, uint32_t least)
+                              const struct world_service *service, uint32_t min_running)
 {
     for (uint64_t end_ms = world->now_ms + ms; world->now_ms < end_ms; world->now_ms += turn_ms) {
         world_turn(world);
-        ck_assert_uint_ge(world_running(world, service), least);
+        ck_assert_uint_ge(world_running(world, service), min_running);
         world_run_tasks(world);
-        ck_assert_uint_ge(world_running(world, service), least);
+        ck_assert_uint_ge(world_running(world, service), min_running);
     }
 }

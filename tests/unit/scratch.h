@@ -1,5 +1,5 @@
 /*
- * A directory for one test, that goes with all that is in it.
+ * A temporary directory for one test, removed with all its contents.
  */
 #pragma once
 
@@ -28,7 +28,8 @@ static inline void scratch_remove(void)
     nftw(scratch, scratch_remove_one, 16, FTW_DEPTH | FTW_PHYS);
 }
 
-/* The path of what is there by this name; borrowed until four more were asked for. */
+/* Return the path of `name` in the directory. The fourth call after this one overwrites the
+ * result. */
 static inline const char *scratch_path(const char *name)
 {
     static char paths[4][256];

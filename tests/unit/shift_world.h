@@ -44,7 +44,8 @@ static inline void note(Command__ShiftStep *step, uint64_t completed)
     ck_assert_done();
 }
 
-/* From wherever it is. Test traffic is the new revision's from its stage on. */
+/* Step to `stage` from the current one. Test traffic goes to the new revision from the test traffic
+ * stage on. */
 static inline void step_to(State__ShiftStage stage, uint32_t production, bool back,
                            Command__ShiftEnd end)
 {

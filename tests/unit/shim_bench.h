@@ -26,8 +26,8 @@
 
 #define TASK_ID "0123456789abcdef0123456789abcdef"
 
-/* In the environment of every process that a test starts: its own, so that tests that run side by
- * side do not end each other's. */
+/* Marker in the environment of every process that a test starts. It is unique so that parallel
+ * tests do not kill each other's processes. */
 static char bench_mark[96];
 
 static inline const char *bench_mark_value(void)
@@ -38,7 +38,7 @@ static inline const char *bench_mark_value(void)
 struct bench {
     char dir[64];
     char *task; /* DIR/tasks/ID */
-    int agent;  /* The socket that supervisors poke. */
+    int agent;  /* The socket that supervisors notify. */
     int shim;   /* pidfd */
     struct fork_server *fork_server;
 };
@@ -65,7 +65,7 @@ static inline void bench_open(void)
     ck_assert_ptr_nonnull(mkdtemp(bench.dir));
     snprintf(bench_mark, sizeof bench_mark, "BENCH=%s", bench.dir);
     ck_assert_int_eq(task_dir_init(bench.dir), 0);
-    ck_assert_int_eq(task_dir_make(bench.dir, TASK_ID), 0);
+    ck_assert_int_eq(task_dir_create(bench.dir, TASK_ID), 0);
     bench.task = task_dir_path(bench.dir, TASK_ID);
     bench.shim = -1;
     bench.fork_server = fork_server_new(bench.dir, 1);
@@ -74,30 +74,30 @@ static inline void bench_open(void)
     ck_assert_int_eq(bind(bench.agent, (struct sockaddr *)&at, sizeof at), 0);
 }
 
-static inline bool bench_is_ended(int pidfd, int timeout_ms)
+static inline bool bench_has_exited(int pidfd, int timeout_ms)
 {
     struct pollfd waiting = {.fd = pidfd, .events = POLLIN};
 
     return poll(&waiting, 1, timeout_ms) == 1;
 }
 
-/* Kill whoever supervises the task, and wait until it is gone. */
-static inline void bench_kill_holder(void)
+/* Kill the task's supervisor and wait for it to exit. */
+static inline void bench_kill_supervisor(void)
 {
-    pid_t holder = task_dir_holder(bench.task);
+    pid_t holder = task_dir_lock_holder(bench.task);
     int pidfd = holder > 0 ? pidfd_open(holder, 0) : -1;
 
     if (pidfd < 0)
         return;
-    if (task_dir_holder(bench.task) == holder)
+    if (task_dir_lock_holder(bench.task) == holder)
         pidfd_send_signal(pidfd, SIGKILL, NULL, 0);
-    bench_is_ended(pidfd, HANG_MS);
+    bench_has_exited(pidfd, HANG_MS);
     close(pidfd);
 }
 
 static inline void bench_close(void)
 {
-    bench_kill_holder();
+    bench_kill_supervisor();
     if (bench.shim >= 0)
         close(bench.shim);
     process_kill_marked(bench_mark);
@@ -107,7 +107,8 @@ static inline void bench_close(void)
     free(bench.task);
 }
 
-/* One container: a shell script in the task's work/ directory. Gives. */
+/* Create a container that runs a shell script in the task's work/ directory. The caller frees the
+ * result. */
 static inline Supervise__Container *bench_container(const char *name, const char *script,
                                                     bool essential, uint32_t stop_timeout_ms)
 {
@@ -128,7 +129,8 @@ static inline Supervise__Container *bench_container(const char *name, const char
     return container;
 }
 
-/* A container that runs until it is stopped, checked by a shell script. Gives. */
+/* Create a container that runs until stopped, with a shell script as its health check. The caller
+ * frees the result. */
 static inline Supervise__Container *bench_checked(const char *name, const char *script,
                                                   bool essential)
 {
@@ -147,7 +149,7 @@ static inline Supervise__Container *bench_checked(const char *name, const char *
     return container;
 }
 
-/* It waits for the first container. */
+/* Make `container` depend on the first container. */
 static inline Supervise__Container *bench_wait(Supervise__Container *container,
                                                Supervise__Until until)
 {
@@ -159,7 +161,7 @@ static inline Supervise__Container *bench_wait(Supervise__Container *container,
     return container;
 }
 
-/* Start a supervisor of the task. Gives its pidfd. */
+/* Start a supervisor for the task and return its pidfd, which the caller closes. */
 static inline int bench_start(void)
 {
     int pidfd = -1;
@@ -168,7 +170,7 @@ static inline int bench_start(void)
     return pidfd;
 }
 
-/* Write the spec and start its supervisor. Takes the containers. */
+/* Write the spec and start its supervisor. Takes ownership of the containers. */
 static inline void bench_run(Supervise__Container **containers, size_t count)
 {
     Supervise__Spec *spec = mem_new(Supervise__Spec);
@@ -190,7 +192,7 @@ static inline void bench_run_one(const char *script, uint32_t stop_timeout_ms)
     bench_run(&container, 1);
 }
 
-/* Wait until the state file says this or more. Gives the state. */
+/* Wait until the state file shows `state` or a later one. The caller frees the result. */
 static inline Supervise__State *bench_await(State__TaskState state)
 {
     uint64_t deadline = clock_steady_ms() + HANG_MS;
@@ -211,7 +213,8 @@ static inline Supervise__State *bench_await(State__TaskState state)
     }
 }
 
-/* The text of a file in the task's directory, once it has any. Gives. */
+/* Wait until a file in the task's directory ends with a newline and return its contents. The caller
+ * frees the result. */
 static inline char *bench_file(const char *name)
 {
     uint64_t deadline = clock_steady_ms() + HANG_MS;
@@ -232,7 +235,7 @@ static inline char *bench_file(const char *name)
     }
 }
 
-/* A pid that a script wrote to a file of its working directory. */
+/* Read a pid that a script wrote to a file in its working directory. */
 static inline pid_t bench_pid(const char *name)
 {
     char *text = bench_file(name);
@@ -243,22 +246,23 @@ static inline pid_t bench_pid(const char *name)
     return pid;
 }
 
-/* Wait until no such process is left. */
+/* Wait for the process to exit. */
 static inline void bench_await_gone(pid_t pid)
 {
     int pidfd = pidfd_open(pid, 0);
 
     if (pidfd < 0)
         return;
-    ck_assert_msg(bench_is_ended(pidfd, HANG_MS), "process %d is still there", (int)pid);
+    ck_assert_msg(bench_has_exited(pidfd, HANG_MS), "process %d is still there", (int)pid);
     close(pidfd);
 }
 
-/* The state of the task when it and its supervisor are over. Gives. */
+/* Wait for the task and its supervisor to finish and return the final state. The caller frees the
+ * result. */
 static inline Supervise__State *bench_ended(void)
 {
     Supervise__State *state = bench_await(STATE__TASK_STATE__TASK_STOPPED);
 
-    ck_assert(bench_is_ended(bench.shim, HANG_MS));
+    ck_assert(bench_has_exited(bench.shim, HANG_MS));
     return state;
 }

@@ -1,5 +1,5 @@
 /*
- * A disk that is soon full.
+ * A small disk for out-of-space tests.
  */
 #pragma once
 
@@ -13,7 +13,7 @@
 #include "proto/base/mem.h"
 #include "storage/files/file.h"
 
-/* A /tmp of the test's own, which ends with its process. */
+/* Mount a private /tmp that disappears with the test's process. */
 static inline void small_tmp_open(const char *options)
 {
     ck_assert_int_eq(unshare(CLONE_NEWNS), 0);
@@ -21,11 +21,11 @@ static inline void small_tmp_open(const char *options)
     ck_assert_int_eq(mount("none", "/tmp", "tmpfs", 0, options), 0);
 }
 
-/* Leave no space on the folder's disk: FOLDER/filler has it. */
-static inline void fill_disk(const char *folder)
+/* Use up all space on the directory's disk by writing DIR/filler. */
+static inline void fill_disk(const char *dir)
 {
     static const char block[4096] = "x";
-    scope(text_free) char *path = mem_format("%s/filler", folder);
+    scope(text_free) char *path = mem_format("%s/filler", dir);
     scope(file_close) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
     ck_assert_int_ge(fd, 0);

@@ -24,7 +24,7 @@ static inline void bootstrap(uint32_t level)
     APPLY(BOOTSTRAP, bootstrap, &body);
 }
 
-/* A listener of its load balancer forwards to the group, which is to know that. */
+/* Store the group's load balancer and a listener that forwards to the group. */
 static inline void forward_to(const State__TargetGroup *group)
 {
     Elbv2__TargetGroupTuple tuple = ELBV2__TARGET_GROUP_TUPLE__INIT, *tuples[] = {&tuple};
@@ -56,8 +56,8 @@ static inline void forward_to(const State__TargetGroup *group)
     free(tuple.target_group_arn);
 }
 
-/* type NULL: AWS's default. delay: deregistration_delay.timeout_seconds; NULL: the default.
- * load_balancer_seq 0: none. */
+/* Add a target group. A NULL `type` or `delay` (deregistration_delay.timeout_seconds) selects AWS's
+ * default. `load_balancer_seq` is 0 for no load balancer. */
 static inline void add_group(uint64_t seq, const char *name, const char *type, const char *delay,
                              uint64_t load_balancer_seq)
 {
@@ -91,7 +91,7 @@ static inline State__TargetGroup *group_of(uint64_t seq)
     return group;
 }
 
-/* How many services the group has. */
+/* Return the number of services in the group. */
 static inline size_t services_in(uint64_t group_seq)
 {
     State__TargetGroup *group = group_of(group_seq);
@@ -101,8 +101,8 @@ static inline size_t services_in(uint64_t group_seq)
     return count;
 }
 
-/* A definition whose container "main" has the port 80, at any port of the machine. mode NULL: as
- * ECS chooses it. */
+/* Register a definition whose container "main" maps port 80 to any host port. A NULL `mode` selects
+ * ECS's default. */
 static inline void define(const char *family, const Ecs__NetworkMode__Value *mode)
 {
     Ecs__PortMapping mapping = ECS__PORT_MAPPING__INIT, *mappings[] = {&mapping};
@@ -138,7 +138,7 @@ static inline void fill_balancer(Ecs__LoadBalancer *balancer, const char *arn)
     balancer->container_port = 80;
 }
 
-/* One that runs in the group of this ARN. grace_s -1: not given. */
+/* Create a service in the target group `arn`. A `grace_s` of -1 omits the grace period. */
 static inline uint64_t create_balanced(const char *name, const char *definition, int desired,
                                        const char *arn, int grace_s)
 {
@@ -170,7 +170,7 @@ static inline uint64_t primary_of(uint64_t service_seq)
     return seq;
 }
 
-/* The task runs; its container's port 80 is this one of the machine. 0: it is bound to none. */
+/* Report the task as running, with container port 80 bound to `host_port` (0: not bound). */
 static inline void report_running(uint64_t worker_seq, unsigned task, uint32_t host_port,
                                   const char *own_address)
 {
@@ -200,9 +200,9 @@ static inline void report_running(uint64_t worker_seq, unsigned task, uint32_t h
     ck_assert_done();
 }
 
-/* One verdict on a task's target. reason NULL: its health is not in it. */
-static inline void judge(uint64_t group_seq, unsigned task, State__HealthState state,
-                         const char *reason, bool drained)
+/* Report one verdict on a task's target. A NULL `reason` omits the health. */
+static inline void report_target_health(uint64_t group_seq, unsigned task, State__HealthState state,
+                                        const char *reason, bool drained)
 {
     State__TargetHealth health = STATE__TARGET_HEALTH__INIT;
     Command__TargetVerdict verdict = COMMAND__TARGET_VERDICT__INIT, *verdicts[] = {&verdict};

@@ -1,5 +1,5 @@
 /*
- * A worker and a service, for the tests of tasks.
+ * A worker and a service for task tests.
  */
 #pragma once
 
@@ -8,9 +8,9 @@
 
 static uint64_t worker, service, primary;
 
-/* default cluster; worker 1 of 1,024 cpu and 1,024 MiB; web:1 of 256/256 with port 8080 or none; a
- * service of it. */
-static inline void furnish(int host_port)
+/* Create, in the default cluster, worker 1 with 1,024 CPU units and 1,024 MiB, the definition web:1
+ * (256/256, with port 8080 or none), and a service that uses it. */
+static inline void create_worker_and_service(int host_port)
 {
     State__Service *record;
 

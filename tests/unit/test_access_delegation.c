@@ -1,5 +1,5 @@
-/* What acts for a caller needs his rights: roles of tasks, sessions, and trust. And policies with
- * condition keys that are not supported. */
+/* Tests that delegation through task roles, sessions and trust policies requires the caller's
+ * permissions. Also tests policies with unsupported condition keys. */
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/unsupported.h"
@@ -15,7 +15,7 @@ static void refused_as(const struct login *login, const char *name, const char *
                   "%s %s: %d %s", name, request, number_at(answer, "status"), error_text(answer));
 }
 
-/* ---- roles of tasks */
+/* ---- task roles */
 
 #define PASS(role)  "iam:PassRole on resource: " IAM_ARN "role/" role
 #define EXPRESS_WEB "'service_arn':'" ARN "service/default/shop'"
@@ -71,7 +71,8 @@ TEST(who_starts_tasks_passes_their_roles)
 
 struct race {
     const char *operation, *request;
-    bool registers_last; /* When the call has passed all checks; else after the first one. */
+    /* Register after the call has passed all checks, instead of after the first. */
+    bool registers_last;
 };
 
 static void *run_late(void *context)
@@ -81,8 +82,8 @@ static void *run_late(void *context)
     return call_as(&eve, race->operation, race->request);
 }
 
-/* With the core held: answer reads, until a write has arrived. */
-static void pass_reads(int submitted)
+/* While the core is paused, answer reads until a write arrives. */
+static void answer_reads(int submitted)
 {
     for (;; world_await(&world.submitted, ++submitted)) {
         struct call *call = list_entry(world.queue.next, struct call, link);
@@ -94,7 +95,8 @@ static void pass_reads(int submitted)
     }
 }
 
-/* A revision of late, with the role web, is registered while the call is on its way to the core. */
+/* Register a revision of the family "late", with the role web, while the call is on its way to the
+ * core. */
 static json_t *race_with_registration(struct race race)
 {
     static const char definition[] = "{\"family\":\"late\",\"taskRoleArn\":\"web\","
@@ -114,7 +116,7 @@ static json_t *race_with_registration(struct race race)
     ck_assert_int_eq(pthread_create(&client, NULL, run_late, &race), 0);
     world_await(&world.submitted, submitted + 1);
     if (race.registers_last)
-        pass_reads(submitted + 1);
+        answer_reads(submitted + 1);
     command__command_result__free_unpacked(
         world_write(&(struct call){.operation = operation, .request = request}), NULL);
     world_hold(false);
@@ -143,7 +145,7 @@ TEST(a_definition_that_comes_after_the_check_is_checked_too, .rows = ROWS(races)
 }
 
 static const struct {
-    const char *operation, *request, *started; /* Where the answer has the definition. */
+    const char *operation, *request, *started; /* Path of the task definition in the response. */
 } by_family[] = {
     {"ecs:StartTask", "{'task_definition':'late','container_instances':['" ONE_WORKER "']}",
      "tasks.0.taskDefinitionArn"},
@@ -158,7 +160,7 @@ TEST(a_family_starts_the_revision_that_was_checked, .rows = ROWS(by_family))
     scope(json_decref) json_t *answer = NULL;
 
     open_access();
-    done_as(&administrator, "ecs:RegisterTaskDefinition", "{'family':'late'," CONTAINERS "}");
+    call_ok_as(&administrator, "ecs:RegisterTaskDefinition", "{'family':'late'," CONTAINERS "}");
     eve_may(ALLOW_ALL ",{'Effect':'Deny','Action':'iam:PassRole','Resource':'*'}");
     answer = race_with_registration(
         (struct race){by_family[_i].operation, by_family[_i].request, .registers_last = true});
@@ -166,13 +168,13 @@ TEST(a_family_starts_the_revision_that_was_checked, .rows = ROWS(by_family))
     close_access();
 }
 
-/* The manager that checks a call may lack the newest revision. */
+/* The manager that checks a call may not have the newest revision yet. */
 TEST(a_family_is_checked_again_after_a_linearizable_read)
 {
     scope(json_decref) json_t *answer = NULL;
 
     open_access();
-    done_as(&administrator, "ecs:RegisterTaskDefinition", "{'family':'late'," CONTAINERS "}");
+    call_ok_as(&administrator, "ecs:RegisterTaskDefinition", "{'family':'late'," CONTAINERS "}");
     eve_may(ALLOW_ALL ",{'Effect':'Deny','Action':'iam:PassRole','Resource':'*'}");
     answer = race_with_registration(
         (struct race){"ecs:RunTask", "{'task_definition':'late'}", .registers_last = false});
@@ -183,15 +185,16 @@ TEST(a_family_is_checked_again_after_a_linearizable_read)
 TEST(overrides_fetch_nothing_that_the_caller_may_not_read)
 {
     open_access();
-    done_as(&administrator, "ecs:RegisterTaskDefinition",
-            "{'family':'vault','execution_role_arn':'fetch','container_definitions':[{'name':'a',"
-            "'image':'i','memory':64,'secrets':[{'name':'S','value_from':'$secret'}]}]}");
+    call_ok_as(
+        &administrator, "ecs:RegisterTaskDefinition",
+        "{'family':'vault','execution_role_arn':'fetch','container_definitions':[{'name':'a',"
+        "'image':'i','memory':64,'secrets':[{'name':'S','value_from':'$secret'}]}]}");
     eve_may("{'Effect':'Allow','Action':['ecs:RunTask','iam:PassRole'],'Resource':'*'}");
-    done_as(&eve, "ecs:RunTask", "{'task_definition':'vault'}");
+    call_ok_as(&eve, "ecs:RunTask", "{'task_definition':'vault'}");
     refused_as(&eve, "ecs:RunTask",
                "{'task_definition':'vault','overrides':{'execution_role_arn':'nobody'}}",
                "secretsmanager:GetSecretValue");
-    done_as(&administrator, "ecs:UpdateService", "{'service':'web','task_definition':'vault'}");
+    call_ok_as(&administrator, "ecs:UpdateService", "{'service':'web','task_definition':'vault'}");
     eve_may("{'Effect':'Allow','Action':['ecs:*','iam:PassRole'],'Resource':'*'}");
     refused_as(&eve, "ecs:UpdateExpressGatewayService",
                "{'service_arn':'" ARN "service/default/web','execution_role_arn':'nobody'}",
@@ -213,13 +216,14 @@ TEST(an_execution_role_writes_logs_under_the_tags_of_the_group, .rows = ROWS(log
 
     open_access();
     set_document("writer", statements);
-    done_as(&administrator, "iam:PutRolePolicy",
-            "{'role_name':'fetch','policy_name':'p','policy_document':'$writer'}");
-    done_as(&administrator, "ecs:RegisterTaskDefinition",
-            "{'family':'talker','execution_role_arn':'fetch','container_definitions':[{'name':'a','"
-            "image':'i','memory':64,"
-            "'log_configuration':{'log_driver':'awslogs','options':{'awslogs-group':'web','awslogs-"
-            "region':'us-east-1'}}}]}");
+    call_ok_as(&administrator, "iam:PutRolePolicy",
+               "{'role_name':'fetch','policy_name':'p','policy_document':'$writer'}");
+    call_ok_as(
+        &administrator, "ecs:RegisterTaskDefinition",
+        "{'family':'talker','execution_role_arn':'fetch','container_definitions':[{'name':'a','"
+        "image':'i','memory':64,"
+        "'log_configuration':{'log_driver':'awslogs','options':{'awslogs-group':'web','awslogs-"
+        "region':'us-east-1'}}}]}");
     answer = call_as(&administrator, "ecs:RunTask", "{'task_definition':'talker'}");
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(destination_find(txn, ONE_WORKER,
@@ -235,7 +239,7 @@ TEST(an_execution_role_writes_logs_under_the_tags_of_the_group, .rows = ROWS(log
 
 static const struct {
     const char *operation, *request, *statements;
-} taggers[] = {
+} tagging_operations[] = {
     {"ecs:RunTask", "{'task_definition':'web','tags':[{'key':'a','value':'b'}]}",
      "{'Effect':'Allow','Action':'ecs:TagResource','Resource':'" ARN
      "task/default/*','Condition':{'StringEquals':{'ecs:CreateAction':'RunTask'}}}"},
@@ -253,12 +257,12 @@ static const struct {
 TEST(tags_at_creation_need_the_right_to_tag_what_is_created)
 {
     open_access();
-    for (size_t i = 0; i < ROWS(taggers); i++) {
-        eve_may("{'Effect':'Allow','Action':'%s','Resource':'*'}", taggers[i].operation);
-        refused_as(&eve, taggers[i].operation, taggers[i].request, "Tag");
-        eve_may("{'Effect':'Allow','Action':'%s','Resource':'*'},%s", taggers[i].operation,
-                taggers[i].statements);
-        done_as(&eve, taggers[i].operation, taggers[i].request);
+    for (size_t i = 0; i < ROWS(tagging_operations); i++) {
+        eve_may("{'Effect':'Allow','Action':'%s','Resource':'*'}", tagging_operations[i].operation);
+        refused_as(&eve, tagging_operations[i].operation, tagging_operations[i].request, "Tag");
+        eve_may("{'Effect':'Allow','Action':'%s','Resource':'*'},%s",
+                tagging_operations[i].operation, tagging_operations[i].statements);
+        call_ok_as(&eve, tagging_operations[i].operation, tagging_operations[i].request);
     }
     close_access();
 }
@@ -268,15 +272,16 @@ TEST(tags_at_creation_need_the_right_to_tag_what_is_created)
 #define ASSUME(more) "{'role_arn':'" IAM_ARN "role/door','role_session_name':'eve'" more "}"
 #define UNTRUSTED    "no role trust policy allows"
 
-static void create_door(const char *principal, const char *actions)
+static void create_door_role(const char *principal, const char *actions)
 {
     scope(text_free) char *statement =
         mem_format("{'Effect':'Allow','Action':[%s],'Principal':{'AWS':%s}}", actions, principal);
 
     set_document("door", statement);
-    done_as(&administrator, "iam:CreateRole",
-            "{'role_name':'door','assume_role_policy_document':'$door','tags':[{'key':'env','value'"
-            ":'dev'}]}");
+    call_ok_as(
+        &administrator, "iam:CreateRole",
+        "{'role_name':'door','assume_role_policy_document':'$door','tags':[{'key':'env','value'"
+        ":'dev'}]}");
 }
 
 static void begin_session(const char *operation, const char *request, struct login *out)
@@ -289,9 +294,9 @@ static void begin_session(const char *operation, const char *request, struct log
 TEST(session_tags_need_the_consent_of_the_role)
 {
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door("'000000000000'", "'sts:AssumeRole'");
+    create_door_role("'000000000000'", "'sts:AssumeRole'");
     eve_may(ALLOW_ALL);
-    done_as(&eve, "sts:AssumeRole", ASSUME(""));
+    call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
     refused_as(&eve, "sts:AssumeRole", ASSUME(",'tags':[{'key':'env','value':'prod'}]"),
                "sts:TagSession");
     close_access();
@@ -306,9 +311,9 @@ TEST(a_session_that_would_not_fit_into_a_request_is_refused)
         buffer_append_format(&tags, "%s{'key':'%0128d','value':'%0256d'}", i ? "," : "", i, i);
     request = mem_format(ASSUME(",'tags':[%s]"), buffer_text(&tags));
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door("'000000000000'", "'sts:*'");
+    create_door_role("'000000000000'", "'sts:*'");
     eve_may(ALLOW_ALL);
-    refused_as(&eve, "sts:AssumeRole", request, "make a token of more than");
+    refused_as(&eve, "sts:AssumeRole", request, "produce a token of more than");
     close_access();
 }
 
@@ -317,11 +322,11 @@ TEST(a_session_token_makes_nothing_that_outlasts_it)
     static struct login session;
 
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door("'000000000000'", "'sts:AssumeRole'");
+    create_door_role("'000000000000'", "'sts:AssumeRole'");
     eve_may(ALLOW_ALL);
     begin_session("sts:GetSessionToken", NULL, &session);
-    done_as(&session, "ecs:ListClusters", NULL);
-    done_as(&session, "sts:AssumeRole", ASSUME(""));
+    call_ok_as(&session, "ecs:ListClusters", NULL);
+    call_ok_as(&session, "sts:AssumeRole", ASSUME(""));
     refused_as(&session, "sts:GetSessionToken", NULL, "with session credentials");
     refused_as(&session, "iam:CreateAccessKey", NULL, "credentials of GetSessionToken");
     refused_as(&session, "cais:CreateAccessKey", "{'name':'k'}", "credentials of GetSessionToken");
@@ -335,8 +340,8 @@ static void delete_eve(void)
     scope(text_free) char *request =
         mem_format("{'user_name':'eve','access_key_id':'%s'}", eve.key);
 
-    done_as(&administrator, "iam:DeleteAccessKey", request);
-    done_as(&administrator, "iam:DeleteUser", request);
+    call_ok_as(&administrator, "iam:DeleteAccessKey", request);
+    call_ok_as(&administrator, "iam:DeleteUser", request);
 }
 
 static const char *const spellings_of_eve[] = {
@@ -347,8 +352,8 @@ static const char *const spellings_of_eve[] = {
 TEST(a_new_user_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spellings_of_eve))
 {
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door(spellings_of_eve[_i], "'sts:AssumeRole'");
-    done_as(&eve, "sts:AssumeRole", ASSUME(""));
+    create_door_role(spellings_of_eve[_i], "'sts:AssumeRole'");
+    call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
     delete_eve();
     create_eve();
     refused_as(&eve, "sts:AssumeRole", ASSUME(""), UNTRUSTED);
@@ -358,10 +363,10 @@ TEST(a_new_user_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spel
 TEST(trust_policies_stay_as_they_are_below_level_3)
 {
     open_access_at(LEVEL_STRICT_POLICIES - 1);
-    create_door(spellings_of_eve[0], "'sts:AssumeRole'");
+    create_door_role(spellings_of_eve[0], "'sts:AssumeRole'");
     delete_eve();
     create_eve();
-    done_as(&eve, "sts:AssumeRole", ASSUME(""));
+    call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
     close_access();
 }
 
@@ -370,12 +375,12 @@ TEST(trust_follows_a_renamed_user)
     static struct login renamed;
 
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door(spellings_of_eve[0], "'sts:AssumeRole'");
-    done_as(&administrator, "iam:UpdateUser",
-            "{'user_name':'eve','new_user_name':'eva','new_path':'/a/'}");
+    create_door_role(spellings_of_eve[0], "'sts:AssumeRole'");
+    call_ok_as(&administrator, "iam:UpdateUser",
+               "{'user_name':'eve','new_user_name':'eva','new_path':'/a/'}");
     renamed = eve;
     create_eve();
-    done_as(&renamed, "sts:AssumeRole", ASSUME(""));
+    call_ok_as(&renamed, "sts:AssumeRole", ASSUME(""));
     refused_as(&eve, "sts:AssumeRole", ASSUME(""), UNTRUSTED);
     close_access();
 }
@@ -393,12 +398,12 @@ TEST(a_new_role_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spel
 
     open_access_at(LEVEL_STRICT_POLICIES);
     eve_may(ALLOW_ALL);
-    done_as(&administrator, "iam:CreateRole", first);
-    create_door(spellings_of_first[_i], "'sts:AssumeRole'");
+    call_ok_as(&administrator, "iam:CreateRole", first);
+    create_door_role(spellings_of_first[_i], "'sts:AssumeRole'");
     begin_session("sts:AssumeRole", first, &session);
-    done_as(&session, "sts:AssumeRole", ASSUME(""));
-    done_as(&administrator, "iam:DeleteRole", first);
-    done_as(&administrator, "iam:CreateRole", first);
+    call_ok_as(&session, "sts:AssumeRole", ASSUME(""));
+    call_ok_as(&administrator, "iam:DeleteRole", first);
+    call_ok_as(&administrator, "iam:CreateRole", first);
     begin_session("sts:AssumeRole", first, &session);
     refused_as(&session, "sts:AssumeRole", ASSUME(""), UNTRUSTED);
     close_access();
@@ -414,7 +419,7 @@ TEST(the_id_of_a_deleted_user_cannot_be_put_into_a_policy)
     close_access();
 }
 
-/* ---- keys that are not supported */
+/* ---- unsupported condition keys */
 
 #define IF_GATEWAY "'Condition':{'StringEquals':{'ecs:gateway':'g'}}"
 
@@ -430,7 +435,7 @@ static void set_unsupported_documents(void)
                  "{'Effect':'Allow','Action':'*','Principal':'*','Resource':'*'," IF_GATEWAY "}");
 }
 
-/* Members for all requests that bring a policy. Gives. */
+/* Return members that suit every request with a policy. The caller frees the result. */
 static json_t *policy_members(const char *document)
 {
     json_t *members =
@@ -447,7 +452,7 @@ static json_t *policy_members(const char *document)
     return members;
 }
 
-static const char *const putters[][2] = {
+static const char *const policy_operations[][2] = {
     {"iam:PutUserPolicy", "$identity"},      {"iam:PutUserPolicy", "$variable"},
     {"iam:PutGroupPolicy", "$identity"},     {"iam:PutRolePolicy", "$identity"},
     {"iam:CreatePolicy", "$identity"},       {"iam:CreatePolicyVersion", "$identity"},
@@ -461,20 +466,20 @@ TEST(a_new_policy_with_an_unsupported_key_is_refused)
 {
     open_access_at(LEVEL_STRICT_POLICIES);
     set_unsupported_documents();
-    for (size_t i = 0; i < ROWS(putters); i++) {
-        scope(json_decref) json_t *members = policy_members(putters[i][1]);
+    for (size_t i = 0; i < ROWS(policy_operations); i++) {
+        scope(json_decref) json_t *members = policy_members(policy_operations[i][1]);
         scope(json_decref) json_t *answer =
-            send_as(&administrator, operation_called(putters[i][0]), members);
+            send_as(&administrator, operation_called(policy_operations[i][0]), members);
 
         ck_assert_msg(strstr(error_text(answer), "\"ecs:gateway\" is not supported"), "%s: %s",
-                      putters[i][0], error_text(answer));
+                      policy_operations[i][0], error_text(answer));
     }
     eve_may("{'Effect':'Allow','Action':'*','Resource':'*','Condition':{'StringEquals':{'kms:"
             "ViaService':'s'}}}");
     close_access();
 }
 
-/* Past the API's front, as an older version took it. */
+/* Store a policy without the API's validation, as an older version would have accepted it. */
 static void store(const char *name, const char *document)
 {
     const struct operation *operation = operation_called(name);
@@ -512,7 +517,7 @@ TEST(a_stored_deny_with_an_unsupported_key_denies_in_its_service_and_is_reported
     store("sqs:CreateQueue", "$resource");
     store("sns:CreateTopic", "$resource");
     refused_as(&eve, "ecs:ListClusters", NULL, "ecs:gateway is not supported");
-    done_as(&eve, "iam:ListUsers", NULL);
+    call_ok_as(&eve, "iam:ListUsers", NULL);
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(unsupported_policies_find(txn, note_policy, &found), 0);
     txn_abort(txn);

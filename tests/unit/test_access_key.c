@@ -1,4 +1,4 @@
-/* Access keys: made, deleted, forgotten with their authority. */
+/* Tests creating and deleting access keys, and their removal when the authority is replaced. */
 #include "proto/limits/access.h"
 #include "proto/limits/names.h"
 #include "server/api/operator/tables.h"
@@ -88,7 +88,7 @@ TEST(there_are_so_many_and_no_more)
     ck_assert_refused_as(COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED);
 }
 
-/* Who has read a backup has read its keys. */
+/* Anyone who has read a backup knows its keys. */
 TEST(a_new_authority_knows_none_of_them)
 {
     Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;

@@ -1,6 +1,7 @@
 /*
- * Every operation of every API, called over HTTP by a user: denied by action, resource, resource
- * tag, request tag or condition key it does not reach the core, and allowed narrowly it does.
+ * Calls every operation of every API over HTTP as a user. A call denied by action, resource,
+ * resource tag, request tag or condition key must not reach the core; one allowed by a narrow
+ * policy must.
  */
 #include "server/policy/keys.h"
 #include "tests/unit/access_rows.h"
@@ -14,9 +15,10 @@ struct trial {
     json_t *members;
 };
 
-static struct buffer failures; /* All of an API are reported together. */
+static struct buffer failures; /* All failures of one API are reported together. */
 
-/* The core answers that there is no leader, so the state stays as it is for the next call. */
+/* Check whether the call is allowed. The core responds that there is no leader, so the state is
+ * unchanged for the next call. */
 static void expect(const struct trial *trial, bool allowed, const char *what)
 {
     const int before = world.submitted;
@@ -43,7 +45,8 @@ static void close_with_failures(void)
     close_access();
 }
 
-/* Cuts the next word off a list. NULL: there is none. Gives. */
+/* Remove the next word from a list and return it, or NULL at the end. The caller frees the
+ * result. */
 static char *next_word(const char **list)
 {
     size_t len = *list ? strcspn(*list, " ") : 0;
@@ -54,7 +57,7 @@ static char *next_word(const char **list)
     return word;
 }
 
-/* "'a','b'" for "a b". Gives. */
+/* Convert "a b" to "'a','b'". The caller frees the result. */
 static char *quoted_list(const char *list)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -100,7 +103,7 @@ static void try_resource_tag(const struct trial *trial)
 static void try_request_tag(const struct trial *trial)
 {
     const struct operation *operation = trial->operation;
-    const char *name = operation_alone(operation), *tagging = api_rows(operation)->tagging;
+    const char *name = operation_short_name(operation), *tagging = api_rows(operation)->tagging;
     scope(json_decref) json_t *members = json_deep_copy(trial->members);
     const struct trial tagged = {operation, members};
 
@@ -126,12 +129,12 @@ static void try_operation(const struct operation *operation)
 {
     const struct access_row *row = row_of(operation);
     scope(text_free) char *own =
-        mem_format("%s:%s", operation->api->service, operation_alone(operation));
+        mem_format("%s:%s", operation->api->service, operation_short_name(operation));
     scope(json_decref) json_t *members = members_of(operation, NULL);
     const struct trial trial = {operation, members};
 
     if (!row->resources) {
-        ck_assert(operation->access == access_free || !operation->render ||
+        ck_assert(operation->access == access_unrestricted || !operation->render ||
                   operation->reach == REACH_SOCKET);
         return;
     }
@@ -173,8 +176,9 @@ TEST(operations_are_allowed_and_denied_as_their_rows_say, .rows = ROWS(access_ap
 
 static const struct key_row {
     const char *key, *value;
-    const char *operations; /* Of the key's service, unless they name theirs. */
-    const char *members;    /* Beyond those of the operation's row. */
+    /* Operations of the key's service, unless they have a service prefix. */
+    const char *operations;
+    const char *members; /* Members added to those in the operation's row. */
 } key_rows[] = {
     {"application-autoscaling:scalable-dimension", "ecs:service:DesiredCount", SCALINGS, NULL},
     {"application-autoscaling:service-namespace", "ecs", SCALINGS, NULL},
@@ -313,10 +317,10 @@ static const struct key_row {
 
 static void try_key(const struct key_row *row, const char *name)
 {
-    scope(text_free) char *whole =
+    scope(text_free) char *full_name =
         strchr(name, ':') ? mem_string(name)
                           : mem_format("%.*s:%s", (int)strcspn(row->key, ":"), row->key, name);
-    const struct operation *operation = operation_called(whole);
+    const struct operation *operation = operation_called(full_name);
     scope(json_decref) json_t *members = members_of(operation, row->members);
     const struct trial trial = {operation, members};
 

@@ -9,7 +9,7 @@
 static const struct {
     const char *text;
     int r;
-    const char *shown; /* Formatted again, or a part of the problem. */
+    const char *shown; /* The formatted address, or part of the error message. */
 } cases[] = {
     {"127.0.0.1:4511", 0, "127.0.0.1:4511"},
     {"[::1]:4511", 0, "[::1]:4511"},
@@ -20,7 +20,7 @@ static const struct {
     {"", -EINVAL, "address \"\" has no port"},
     {":4511", -EINVAL, "has no host"},
     {"host:", -EINVAL, "0 to 65535"},
-    {"127.0.0.1:65536", -EINVAL, "address \"127.0.0.1:65536\" has no port from 0 to 65535"},
+    {"127.0.0.1:65536", -EINVAL, "address \"127.0.0.1:65536\" must have a port from 0 to 65535"},
     {"127.0.0.1:123456", -EINVAL, "0 to 65535"},
     {"127.0.0.1:-1", -EINVAL, "0 to 65535"},
     {"127.0.0.1:80 ", -EINVAL, "0 to 65535"},
@@ -28,7 +28,7 @@ static const struct {
     {"[::1]4511", -EINVAL, "[host]:port"},
     {"[]:4511", -EINVAL, "[host]:port"},
     {"[:4511", -EINVAL, "[host]:port"},
-    {"[127.0.0.1]:4511", -EINVAL, "no IPv6 address"},
+    {"[127.0.0.1]:4511", -EINVAL, "must have an IPv6 address"},
     {"a host:4511", -ENXIO, "address \"a host:4511\" names a host that has no address"},
 };
 
@@ -55,7 +55,7 @@ TEST(a_long_host_is_refused_and_quoted_in_part)
     memset(text, 'x', sizeof text);
     strcpy(text + sizeof text - 4, ":80");
     ck_assert_int_eq(address_parse(text, &address, problem), -EINVAL);
-    ck_assert_ptr_nonnull(strstr(problem, "too long a host"));
+    ck_assert_ptr_nonnull(strstr(problem, "host name that is too long"));
 }
 
 TEST(addresses_compare_by_host_and_port)
@@ -65,10 +65,10 @@ TEST(addresses_compare_by_host_and_port)
     ck_assert_int_eq(address_parse("127.0.0.1:1", &a, NULL), 0);
     ck_assert_int_eq(address_parse("127.0.0.1:2", &b, NULL), 0);
     ck_assert_int_eq(address_parse("[::1]:1", &six, NULL), 0);
-    ck_assert(!address_is(&a, &b));
-    ck_assert(!address_is(&a, &six));
-    ck_assert(address_is(&six, &six));
+    ck_assert(!address_equals(&a, &b));
+    ck_assert(!address_equals(&a, &six));
+    ck_assert(address_equals(&six, &six));
     address_set_port(&b, 1);
-    ck_assert(address_is(&a, &b));
+    ck_assert(address_equals(&a, &b));
     ck_assert_uint_eq(address_port(&b), 1);
 }

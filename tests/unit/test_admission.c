@@ -1,4 +1,4 @@
-/* What the leader answers to newcomers, whatever they send. */
+/* Tests the leader's responses to valid and invalid join requests from managers. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,22 +17,22 @@
 
 static struct {
     struct pki pki;
-    struct buffer key, request; /* The newcomer's. */
-    char named[IDENTITY_KEY_CHARS + 1];
+    struct buffer key, request; /* The joining manager's key and certificate request. */
+    char request_key[IDENTITY_KEY_CHARS + 1];
     char dir[32];
     struct env *env;
     struct core *core;
     uint64_t now_ms;
     bool has_token;
-    uint64_t guest;          /* Whom the last answer was for. */
-    Peer__PeerFrame *answer; /* It, or NULL. */
+    uint64_t guest;          /* Recipient of the last response. */
+    Peer__PeerFrame *answer; /* The last response, or NULL. */
 } world;
 
 static const uint64_t WALL_MS = 1700000000000;
-static uint32_t levels[] = {0, 2}; /* That the newcomer's program knows: from, to. */
+static uint32_t levels[] = {0, 2}; /* Lowest and highest level that the joining manager supports. */
 static struct token token = {.role = TOKEN_MANAGER, .id = 7, .secret = {1, 2, 3}};
 
-static void take_answer(void *context, uint64_t guest, struct bytes frame)
+static void on_response(void *context, uint64_t guest, struct bytes frame)
 {
     (void)context;
     ck_assert_ptr_null(world.answer);
@@ -42,7 +42,7 @@ static void take_answer(void *context, uint64_t guest, struct bytes frame)
     ck_assert_int_eq(world.answer->body_case, PEER__PEER_FRAME__BODY_JOINED);
 }
 
-static void token_made(void *context)
+static void on_token_created(void *context)
 {
     (void)context;
     world.has_token = true;
@@ -53,7 +53,7 @@ static void send_frame(void *context, uint64_t to, struct bytes frame)
     (void)context, (void)to, (void)frame;
 }
 
-static void nothing(void *context)
+static void do_nothing(void *context)
 {
     (void)context;
 }
@@ -81,11 +81,11 @@ static void set_up(void)
                                  .levels = {.highest = 3},
                                  .highest_level = 2,
                                  .token_id = token.id,
-                                 .token_made = token_made,
+                                 .token_made = on_token_created,
                                  .send = send_frame,
-                                 .push = nothing,
-                                 .wake = nothing,
-                                 .answer = take_answer};
+                                 .push = do_nothing,
+                                 .wake = do_nothing,
+                                 .answer = on_response};
 
     memset(&world, 0, sizeof world);
     self = (struct member){.id = 1, .role = MEMBER_VOTER};
@@ -93,7 +93,7 @@ static void set_up(void)
     tokens_digest((struct bytes){token.secret, sizeof token.secret}, config.token_digest);
     pki_init(&world.pki, "c");
     authority_request(&world.key, &world.request);
-    ck_assert_int_eq(authority_request_key(bytes_of(&world.request), world.named), 0);
+    ck_assert_int_eq(authority_request_key(bytes_of(&world.request), world.request_key), 0);
     config.authority = bytes_of(&world.pki.ca);
     config.authority_key = bytes_of(&world.pki.ca_key);
     strcpy(world.dir, "/tmp/admission-XXXXXX");
@@ -126,7 +126,7 @@ static void tear_down(void)
     rmdir(world.dir);
 }
 
-static void submit(uint64_t guest, const char *with, const char *record, uint32_t version)
+static void submit(uint64_t guest, const char *token_text, const char *record, uint32_t version)
 {
     Peer__PeerFrame *frame = mem_new(Peer__PeerFrame);
 
@@ -137,8 +137,8 @@ static void submit(uint64_t guest, const char *with, const char *record, uint32_
     frame->join->version = version;
     frame->join->lowest_level = levels[0];
     frame->join->highest_level = levels[1];
-    frame->join->token = mem_string(with);
-    frame->join->record = mem_format("%s%s", record, strchr(record, ' ') ? world.named : "");
+    frame->join->token = mem_string(token_text);
+    frame->join->record = mem_format("%s%s", record, strchr(record, ' ') ? world.request_key : "");
     if (*frame->join->record && frame->join->record[strlen(record) - 1] == '-')
         frame->join->record[strlen(record)] = '\0';
     frame->join->request.data = mem_copy(world.request.base, world.request.len);
@@ -146,12 +146,13 @@ static void submit(uint64_t guest, const char *with, const char *record, uint32_
     core_join(world.core, guest, frame);
 }
 
-static const Peer__Joined *ask(const char *with, const char *record, uint32_t version)
+static const Peer__Joined *request_join(const char *token_text, const char *record,
+                                        uint32_t version)
 {
     if (world.answer)
         peer__peer_frame__free_unpacked(world.answer, NULL);
     world.answer = NULL;
-    submit(5, with, record, version);
+    submit(5, token_text, record, version);
     for (int i = 0; i < 10 && !world.answer; i++)
         turn();
     ck_assert_ptr_nonnull(world.answer);
@@ -159,24 +160,24 @@ static const Peer__Joined *ask(const char *with, const char *record, uint32_t ve
     return world.answer->joined;
 }
 
-#define SECOND "m2 z 10.0.0.2 3 2 1 " /* And its key. */
+#define SECOND "m2 z 10.0.0.2 3 2 1 " /* The key is appended. */
 
 TEST(a_newcomer_with_a_token_is_a_member_and_asking_again_changes_nothing)
 {
     char text[TOKEN_TEXT];
-    const Peer__Joined *joined = ask(token_format(&token, text), SECOND, PEERS_VERSION);
+    const Peer__Joined *joined = request_join(token_format(&token, text), SECOND, PEERS_VERSION);
     uint64_t id = joined->id;
 
     ck_assert_str_eq(joined->problem, "");
     ck_assert(member_id_is_valid(id));
     ck_assert_str_eq(joined->cluster, "c");
-    ck_assert_uint_eq(ask(text, SECOND, PEERS_VERSION)->id, id);
+    ck_assert_uint_eq(request_join(text, SECOND, PEERS_VERSION)->id, id);
 }
 
 TEST(it_is_given_the_authority_and_a_certificate_for_what_it_now_is)
 {
     char text[TOKEN_TEXT];
-    const Peer__Joined *joined = ask(token_format(&token, text), SECOND, PEERS_VERSION);
+    const Peer__Joined *joined = request_join(token_format(&token, text), SECOND, PEERS_VERSION);
     const struct tls_files files = {{joined->ca.data, joined->ca.len},
                                     {joined->certificate.data, joined->certificate.len},
                                     bytes_of(&world.key)};
@@ -187,7 +188,7 @@ TEST(it_is_given_the_authority_and_a_certificate_for_what_it_now_is)
     self = tls_identity_self(identity);
     ck_assert_uint_eq(self->id, joined->id);
     ck_assert_str_eq(self->cluster, "c");
-    ck_assert_str_eq(self->key, world.named);
+    ck_assert_str_eq(self->key, world.request_key);
     ck_assert_int_eq(self->role, IDENTITY_MANAGER);
 }
 
@@ -196,11 +197,13 @@ TEST(the_key_of_the_record_is_the_one_that_is_proved)
     char text[TOKEN_TEXT];
 
     token_format(&token, text);
-    world.named[0] = world.named[0] == '0' ? '1' : '0';
-    ck_assert_ptr_nonnull(strstr(ask(text, SECOND, PEERS_VERSION)->problem, "does not prove"));
+    world.request_key[0] = world.request_key[0] == '0' ? '1' : '0';
+    ck_assert_ptr_nonnull(
+        strstr(request_join(text, SECOND, PEERS_VERSION)->problem, "does not prove"));
     buffer_clear(&world.request);
     buffer_append_text(&world.request, "nonsense");
-    ck_assert_ptr_nonnull(strstr(ask(text, SECOND, PEERS_VERSION)->problem, "does not prove"));
+    ck_assert_ptr_nonnull(
+        strstr(request_join(text, SECOND, PEERS_VERSION)->problem, "does not prove"));
     ck_assert(world.answer->joined->is_final);
 }
 
@@ -210,11 +213,11 @@ TEST(whatever_else_is_sent_is_refused_for_good_and_with_a_reason)
         const char *record;
         uint32_t version;
         bool other_secret, other_id, worker;
-        const char *says;
+        const char *expected_error;
     } cases[] = {
-        {SECOND, PEERS_VERSION + 1, false, false, false, "another version"},
-        {SECOND, PEERS_VERSION, true, false, false, "this token lets nobody in"},
-        {SECOND, PEERS_VERSION, false, true, false, "this token lets nobody in"},
+        {SECOND, PEERS_VERSION + 1, false, false, false, "protocol version is incompatible"},
+        {SECOND, PEERS_VERSION, true, false, false, "this token is not valid"},
+        {SECOND, PEERS_VERSION, false, true, false, "this token is not valid"},
         {SECOND, PEERS_VERSION, false, false, true, "this is not a manager's token"},
         {"", PEERS_VERSION, false, false, false, "cannot be read"},
         {"m2 z 10.0.0.2 3 2 1 -", PEERS_VERSION, false, false, false, "cannot be read"},
@@ -231,12 +234,12 @@ TEST(whatever_else_is_sent_is_refused_for_good_and_with_a_reason)
         other.secret[0] ^= cases[i].other_secret;
         other.id += cases[i].other_id;
         other.role = cases[i].worker ? TOKEN_WORKER : TOKEN_MANAGER;
-        joined = ask(token_format(&other, text), cases[i].record, cases[i].version);
-        ck_assert_msg(strstr(joined->problem, cases[i].says), "%s", joined->problem);
+        joined = request_join(token_format(&other, text), cases[i].record, cases[i].version);
+        ck_assert_msg(strstr(joined->problem, cases[i].expected_error), "%s", joined->problem);
         ck_assert(joined->is_final);
         ck_assert_uint_eq(joined->id, 0);
     }
-    ck_assert(ask("", SECOND, PEERS_VERSION)->is_final);
+    ck_assert(request_join("", SECOND, PEERS_VERSION)->is_final);
 }
 
 TEST(a_program_that_is_too_old_or_much_too_new_stays_out)
@@ -245,17 +248,17 @@ TEST(a_program_that_is_too_old_or_much_too_new_stays_out)
 
     token_format(&token, text);
     levels[1] = 1;
-    ck_assert_str_eq(ask(text, SECOND, PEERS_VERSION)->problem,
-                     "its program is older than this cluster's: it knows level 1, and level 2 is "
-                     "needed; start a newer one, without --max-level");
+    ck_assert_str_eq(request_join(text, SECOND, PEERS_VERSION)->problem,
+                     "its version is older than the cluster's: it supports level 1, and level 2 is "
+                     "needed; start a newer version, without --max-level");
     ck_assert(world.answer->joined->is_final);
     levels[0] = 3;
     levels[1] = 4;
-    ck_assert_str_eq(ask(text, SECOND, PEERS_VERSION)->problem,
-                     "its program is much newer than this cluster's, of level 2: upgrade the "
-                     "managers there first");
+    ck_assert_str_eq(request_join(text, SECOND, PEERS_VERSION)->problem,
+                     "its version is much newer than the cluster's, which is at level 2: upgrade "
+                     "the cluster's managers first");
     levels[0] = 1;
-    ck_assert(member_id_is_valid(ask(text, SECOND, PEERS_VERSION)->id));
+    ck_assert(member_id_is_valid(request_join(text, SECOND, PEERS_VERSION)->id));
 }
 
 TEST(those_who_wait_when_it_ends_are_let_go)

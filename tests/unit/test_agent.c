@@ -24,18 +24,18 @@ static void tear_down(void)
         free(ids[i]);
 }
 
-/* ---- what the world does */
+/* ---- simulated events */
 
 static bool observe(unsigned task, State__TaskState state)
 {
     Command__TaskReport *report = report_new(ids[task], state);
-    bool news = agent_observe(agent, report);
+    bool changed = agent_observe(agent, report);
 
     report_free(report);
-    return news;
+    return changed;
 }
 
-/* Send what is owed and hear that it is durable. Returns how many. */
+/* Send the pending reports and acknowledge them as durable. Return their number. */
 static size_t report_and_acknowledge(void)
 {
     Command__TaskReport *reports[10];
@@ -48,22 +48,22 @@ static size_t report_and_acknowledge(void)
     return count;
 }
 
-/* A response as text: "1" run task 1, "-1" stop it, "1~" run it on while it drains, "1?" run it but
- * without its definition. */
+/* Build a response from a string: "1" runs task 1, "-1" stops it, "1~" keeps it running while it
+ * drains, and "1?" runs it without supplying its definition. */
 static Worker__PullResponse *response(const char *text, bool complete)
 {
-    Worker__PullResponse *made = mem_new(Worker__PullResponse);
+    Worker__PullResponse *result = mem_new(Worker__PullResponse);
     char *copy = mem_string(text), *save = NULL;
 
-    worker__pull_response__init(made);
-    made->complete = complete;
-    made->assignments = mem_new_array(Worker__Assignment *, 10);
-    made->definitions = mem_new_array(Worker__Definition *, 1);
-    made->definitions[made->n_definitions++] = mem_new(Worker__Definition);
-    worker__definition__init(made->definitions[0]);
-    made->definitions[0]->family = mem_string("web");
-    made->definitions[0]->revision = 1;
-    made->definitions[0]->spec = bench_definition("{'family':'web','containerDefinitions':[]}");
+    worker__pull_response__init(result);
+    result->complete = complete;
+    result->assignments = mem_new_array(Worker__Assignment *, 10);
+    result->definitions = mem_new_array(Worker__Definition *, 1);
+    result->definitions[result->n_definitions++] = mem_new(Worker__Definition);
+    worker__definition__init(result->definitions[0]);
+    result->definitions[0]->family = mem_string("web");
+    result->definitions[0]->revision = 1;
+    result->definitions[0]->spec = bench_definition("{'family':'web','containerDefinitions':[]}");
     for (char *word = strtok_r(copy, " ", &save); word; word = strtok_r(NULL, " ", &save)) {
         bool stop = *word == '-';
         char *end;
@@ -75,51 +75,54 @@ static Worker__PullResponse *response(const char *text, bool complete)
         if (*end == '?')
             assignment->revision = 2;
         assignment->drains = *end == '~';
-        made->assignments[made->n_assignments++] = assignment;
+        result->assignments[result->n_assignments++] = assignment;
     }
     free(copy);
-    return made;
+    return result;
 }
 
-static const char *const verbs[] = {"start", "stop", "drain", "deny", "remind", "forget"};
+static const char *const action_names[] = {"start", "stop", "drain", "deny", "remind", "forget"};
 
-/* Obey an answer to that Pull and tell what was done, as "start 1, stop 2". Gives. */
-static char *obey(uint64_t pull, const char *text, bool complete)
+/* Process a response to the given Pull and return the actions, such as "start 1, stop 2". The
+ * caller frees the result. */
+static char *process_response(uint64_t pull, const char *text, bool complete)
 {
     Worker__PullResponse *answer = response(text, complete);
     struct agent_plan plan = {0};
-    struct buffer told = {0};
+    struct buffer actions = {0};
     char *result;
 
     agent_decide(agent, pull, answer, &plan);
     for (size_t i = 0; i < plan.count; i++)
-        buffer_append_format(&told, "%s%s %lu", i ? ", " : "", verbs[plan.actions[i].verb],
+        buffer_append_format(&actions, "%s%s %lu", i ? ", " : "",
+                             action_names[plan.actions[i].kind],
                              bench_number(plan.actions[i].task_id));
     if (plan.malformed)
-        buffer_append_format(&told, "%s%zu malformed", told.len ? ", " : "", plan.malformed);
-    agent_carry_out(agent, &plan, NOW_MS);
+        buffer_append_format(&actions, "%s%zu malformed", actions.len ? ", " : "", plan.malformed);
+    agent_apply_plan(agent, &plan, NOW_MS);
     agent_plan_fini(&plan);
     worker__pull_response__free_unpacked(answer, NULL);
-    result = mem_string(buffer_text(&told));
-    buffer_fini(&told);
+    result = mem_string(buffer_text(&actions));
+    buffer_fini(&actions);
     return result;
 }
 
-static void expect(const char *why, uint64_t pull, const char *text, bool complete,
+static void expect(const char *description, uint64_t pull, const char *text, bool complete,
                    const char *expected)
 {
-    char *told = obey(pull, text, complete);
+    char *actions = process_response(pull, text, complete);
 
-    ck_assert_msg(!strcmp(told, expected), "%s: \"%s\", not \"%s\"", why, told, expected);
-    free(told);
+    ck_assert_msg(!strcmp(actions, expected), "%s: \"%s\", not \"%s\"", description, actions,
+                  expected);
+    free(actions);
 }
 
 /* ---- one order */
 
 static const struct {
-    const char *why;
-    int state;    /* Of task 1 before; NONE: unknown. */
-    bool ordered; /* To stop, before. */
+    const char *description;
+    int state;    /* Initial state of task 1; NONE: unknown. */
+    bool ordered; /* The task was already ordered to stop. */
     bool complete;
     const char *response;
     const char *expected;
@@ -155,9 +158,9 @@ TEST(an_order_is_decided_by_what_is_known, .rows = ROWS(cases))
         agent_adopt(agent, ids[1], report);
         report_free(report);
         if (cases[_i].ordered)
-            free(obey(agent_pull(agent), "-1", false));
+            free(process_response(agent_pull(agent), "-1", false));
     }
-    expect(cases[_i].why, agent_pull(agent), cases[_i].response, cases[_i].complete,
+    expect(cases[_i].description, agent_pull(agent), cases[_i].response, cases[_i].complete,
            cases[_i].expected);
 }
 
@@ -233,7 +236,7 @@ TEST(only_news_is_reported)
     ck_assert_uint_eq(report_and_acknowledge(), 1);
     ck_assert_uint_eq(report_and_acknowledge(), 0);
     ck_assert(observe(1, STATE__TASK_STATE__TASK_STOPPED));
-    ck_assert(!observe(1, STATE__TASK_STATE__TASK_RUNNING)); /* States only move right. */
+    ck_assert(!observe(1, STATE__TASK_STATE__TASK_RUNNING)); /* States only move forward. */
     ck_assert_uint_eq(report_and_acknowledge(), 1);
 }
 
@@ -247,7 +250,7 @@ TEST(what_changes_while_it_is_on_its_way_is_reported_again)
     ck_assert_int_eq(sent->state, STATE__TASK_STATE__TASK_RUNNING);
     report_free(sent);
     observe(1, STATE__TASK_STATE__TASK_STOPPED);
-    agent_reported(agent, true); /* Of RUNNING, not of STOPPED. */
+    agent_reported(agent, true); /* Acknowledges RUNNING, not STOPPED. */
     expect("not yet", agent_pull(agent), "", false, "");
     ck_assert_uint_eq(agent_take_reports(agent, &sent, 1), 1);
     ck_assert_int_eq(sent->state, STATE__TASK_STATE__TASK_STOPPED);
@@ -273,7 +276,7 @@ TEST(a_batch_is_bounded_and_the_rest_follows)
     ck_assert_str_eq(sent[0]->task_id, ids[3]);
     agent_reported(agent, true);
     report_free(sent[0]);
-    ck_assert(!agent_owes_reports(agent));
+    ck_assert(!agent_has_unacked_reports(agent));
 }
 
 TEST(a_new_manager_hears_of_everything)
@@ -288,15 +291,15 @@ TEST(a_new_manager_hears_of_everything)
     expect("then it is", agent_pull(agent), "", false, "forget 2");
 }
 
-/* ---- the fence */
+/* ---- fencing by term */
 
 TEST(an_older_term_is_refused)
 {
-    ck_assert_int_eq(agent_hear(agent, 2), AGENT_OLD_TERM);
-    ck_assert_int_eq(agent_hear(agent, 3), 0);
-    ck_assert_int_eq(agent_hear(agent, 7), AGENT_NEW_TERM);
-    ck_assert_int_eq(agent_hear(agent, 3), AGENT_OLD_TERM);
-    ck_assert_int_eq(agent_hear(agent, 7), 0);
+    ck_assert_int_eq(agent_check_term(agent, 2), AGENT_OLD_TERM);
+    ck_assert_int_eq(agent_check_term(agent, 3), 0);
+    ck_assert_int_eq(agent_check_term(agent, 7), AGENT_NEW_TERM);
+    ck_assert_int_eq(agent_check_term(agent, 3), AGENT_OLD_TERM);
+    ck_assert_int_eq(agent_check_term(agent, 7), 0);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,14 +1,14 @@
-/* Which state follows from an alarm's points: the tables of CloudWatch's user guide on missing
- * data, and what they leave open. */
+/* Tests the state that an alarm's data points produce: the missing-data tables in CloudWatch's user
+ * guide, and cases that they omit. */
 #include <string.h>
 
 #include "server/api/cloudwatch/alarms/evaluate.h"
 #include "tests/unit/cases.h"
 
-enum { MOST = 8 };
+enum { POINTS_MAX = 8 };
 
-/* Points, the oldest first: X breaches, 0 does not, - is missing. States for each treatment, in the
- * order of enum alarm_missing: A alarm, O OK, I insufficient data, K as before. */
+/* Points are oldest first: X breaches, 0 does not, - is missing. States are per treatment, in the
+ * order of enum alarm_missing: A alarm, O OK, I insufficient data, K unchanged. */
 static const struct {
     unsigned needed, periods;
     const char *points, *states;
@@ -23,7 +23,7 @@ static const struct {
     {2, 3, "0-X--", "OOAO"},
     {2, 3, "----0", "OOAO"},
     {2, 3, "---X-", "AKAO"},
-    /* One that has just begun to breach waits for more, as does one that is out of date. */
+    /* An alarm that has just started to breach waits for more data, as does one with stale data. */
     {3, 3, "----X", "KKAO"},
     {3, 3, "---X-", "KKAO"},
     {3, 3, "X----", "KKAO"},
@@ -39,11 +39,11 @@ static char letter_of(const struct alarm_verdict *verdict)
                                    [STATE__ALARM_STATE__ALARM_OK] = 'O',
                                    [STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA] = 'I'};
 
-    return verdict->stays ? 'K' : letters[verdict->state];
+    return verdict->keeps_state ? 'K' : letters[verdict->state];
 }
 
-/* Points of a text, the newest first. */
-static size_t points_of(const char *text, struct alarm_point out[MOST])
+/* Parse a string into points, newest first. */
+static size_t points_of(const char *text, struct alarm_point out[POINTS_MAX])
 {
     size_t count = strlen(text);
 
@@ -51,18 +51,18 @@ static size_t points_of(const char *text, struct alarm_point out[MOST])
         char sign = text[count - 1 - i];
 
         out[i] = (struct alarm_point){
-            .is_there = sign != '-', .value = sign == 'X' ? 11 : 1, .samples = 5};
+            .is_present = sign != '-', .value = sign == 'X' ? 11 : 1, .samples = 5};
     }
     return count;
 }
 
 TEST(missing_points_are_treated_as_asked, .rows = ROWS(cases))
 {
-    struct alarm_point points[MOST];
+    struct alarm_point points[POINTS_MAX];
     size_t count = points_of(cases[_i].points, points);
     char states[5] = "";
 
-    for (int missing = MISSING_IS_MISSING; missing <= MISSING_IS_GOOD; missing++) {
+    for (int missing = MISSING_IS_MISSING; missing <= MISSING_NOT_BREACHING; missing++) {
         const struct alarm_terms terms = {.periods = cases[_i].periods,
                                           .needed = cases[_i].needed,
                                           .comparison = ALARM_ABOVE,
@@ -101,8 +101,8 @@ TEST(a_value_is_compared_with_the_threshold)
 TEST(a_percentile_of_few_samples_changes_nothing_if_asked)
 {
     struct alarm_terms terms = {
-        .periods = 1, .needed = 1, .threshold = 10, .least_samples = alarm_low_samples(90)};
-    struct alarm_point points[MOST];
+        .periods = 1, .needed = 1, .threshold = 10, .min_samples = alarm_low_samples(90)};
+    struct alarm_point points[POINTS_MAX];
     size_t count = points_of("00X", points);
     struct alarm_verdict verdict;
 
@@ -112,11 +112,11 @@ TEST(a_percentile_of_few_samples_changes_nothing_if_asked)
     ck_assert_double_eq_tol(alarm_low_samples(10), 100, 0.001);
     ck_assert_double_eq_tol(alarm_low_samples(100), 0, 0.001);
     alarm_evaluate(&terms, points, count, &verdict);
-    ck_assert(verdict.stays);
+    ck_assert(verdict.keeps_state);
     points[0].samples = 101;
     alarm_evaluate(&terms, points, count, &verdict);
     ck_assert_int_eq(letter_of(&verdict), 'A');
-    terms.least_samples = 0;
+    terms.min_samples = 0;
     points[0].samples = 1;
     alarm_evaluate(&terms, points, count, &verdict);
     ck_assert_int_eq(letter_of(&verdict), 'A');

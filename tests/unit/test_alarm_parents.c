@@ -1,4 +1,4 @@
-/* A change of an alarm reads the composite alarms above it, and no others. */
+/* Tests that a change to an alarm reads only the composite alarms that depend on it. */
 #include "server/api/cloudwatch/alarms/parents.h"
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "tests/unit/cases.h"
@@ -6,16 +6,16 @@
 
 enum { OTHERS = 20 };
 
-static size_t rules_parsed; /* By the last command. */
+static size_t rules_parsed; /* Rules parsed by the last command. */
 static bool is_applying;
 
 __typeof__(alarm_rule_parse) __wrap_alarm_rule_parse, __real_alarm_rule_parse;
 __typeof__(apply) __wrap_apply, __real_apply;
 
-int __wrap_alarm_rule_parse(const char *text, struct alarm_rule **out, const char **out_why)
+int __wrap_alarm_rule_parse(const char *text, struct alarm_rule **out, const char **out_error)
 {
     rules_parsed += is_applying;
-    return __real_alarm_rule_parse(text, out, out_why);
+    return __real_alarm_rule_parse(text, out, out_error);
 }
 
 int __wrap_apply(struct txn *txn, uint64_t index, struct bytes command, struct changes *changes,
@@ -72,7 +72,8 @@ static void expect_top(const char *state)
                 "'AlarmNames':['a-top'],'AlarmTypes':['CompositeAlarm']", piece);
 }
 
-/* The top has two ways to the leaf, and comes before the longer one by name. */
+/* The top alarm has two paths to the leaf, and its name sorts before the alarm on the longer
+ * path. */
 static void open_at(uint32_t level)
 {
     queues_open_at(level);
@@ -113,7 +114,7 @@ TEST(beside_managers_of_level_2_there_is_no_index)
 TEST(a_new_rule_replaces_the_entries_of_the_old_one)
 {
     open_at(3);
-    put_composite("middle", "ALARM(a-top)", "leads back");
+    put_composite("middle", "ALARM(a-top)", "creates a cycle");
     put_composite("a-top", "OK(other1)", "{}");
     ck_assert_uint_lt(rules_parsed, OTHERS);
     set_leaf("ALARM");
@@ -135,7 +136,7 @@ TEST(only_what_no_other_rule_names_can_be_deleted)
 TEST(an_alarm_has_at_most_150_parents_and_keeps_those_from_before)
 {
     open_at(2);
-    put_parents_of_other(ALARM_PARENTS_MOST + 1);
+    put_parents_of_other(ALARM_PARENTS_MAX + 1);
     raise_to_3();
     put_composite("other99", "OK(other)", "{}");
     put_composite("other1", "TRUE", "{}");

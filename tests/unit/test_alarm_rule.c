@@ -7,7 +7,8 @@
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "tests/unit/cases.h"
 
-/* Alarms "a" are in ALARM, "o" OK, and all others have insufficient data. */
+/* Alarms whose names start with "a" are in ALARM, those with "o" are OK, and all others have
+ * insufficient data. */
 static State__AlarmState state_of(const char *name)
 {
     if (*name == 'a')
@@ -34,7 +35,7 @@ static const struct {
     {"ALARM(\"a \\\"quoted\\\" one\")", true},
     {"ALARM(arn:aws:cloudwatch:us-east-1:000000000000:alarm:a)", true},
     {"ALARM(\"arn:aws:cloudwatch:us-east-1:000000000000:alarm:o\")", false},
-    /* AND binds more than OR, and NOT more than both. */
+    /* AND binds tighter than OR, and NOT tighter than both. */
     {"TRUE OR FALSE AND FALSE", true},
     {"(TRUE OR FALSE) AND FALSE", false},
     {"NOT FALSE AND FALSE", false},
@@ -64,10 +65,10 @@ TEST(a_rule_is_calculated, .rows = ROWS(rules))
 {
     scope(alarm_rule_free) struct alarm_rule *rule = NULL;
     State__AlarmState states[LIMIT_ALARM_RULE_ALARMS];
-    const char *why = "";
+    const char *error = "";
 
-    ck_assert_msg(alarm_rule_parse(rules[_i].rule, &rule, &why) == 0, "%s: %s", rules[_i].rule,
-                  why);
+    ck_assert_msg(alarm_rule_parse(rules[_i].rule, &rule, &error) == 0, "%s: %s", rules[_i].rule,
+                  error);
     for (size_t i = 0; i < alarm_rule_count(rule); i++)
         states[i] = state_of(alarm_rule_name(rule, i));
     ck_assert_msg(alarm_rule_holds(rule, states) == rules[_i].holds, "%s", rules[_i].rule);
@@ -76,13 +77,13 @@ TEST(a_rule_is_calculated, .rows = ROWS(rules))
 TEST(what_is_no_rule_is_refused, .rows = ROWS(bad))
 {
     struct alarm_rule *rule = NULL;
-    const char *why = NULL;
+    const char *error = NULL;
 
-    ck_assert_msg(alarm_rule_parse(bad[_i], &rule, &why) == ALARM_RULE_BAD, "%s", bad[_i]);
-    ck_assert(why && !rule);
+    ck_assert_msg(alarm_rule_parse(bad[_i], &rule, &error) == ALARM_RULE_BAD, "%s", bad[_i]);
+    ck_assert(error && !rule);
 }
 
-/* PIECE, count times, and then the end. */
+/* Return `piece` repeated `count` times, followed by `end`. */
 static char *repeated(const char *piece, size_t count, const char *end)
 {
     struct buffer text = {0};
@@ -112,9 +113,9 @@ TEST(a_rule_has_limits)
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         scope(text_free) char *text = repeated(rows[i].piece, rows[i].count, rows[i].end);
         scope(alarm_rule_free) struct alarm_rule *rule = NULL;
-        const char *why = "";
+        const char *error = "";
 
-        ck_assert_msg((alarm_rule_parse(text, &rule, &why) == 0) == rows[i].good, "row %zu: %s", i,
-                      why);
+        ck_assert_msg((alarm_rule_parse(text, &rule, &error) == 0) == rows[i].good, "row %zu: %s",
+                      i, error);
     }
 }

@@ -1,4 +1,4 @@
-/* From samples to the states of alarms: a look at a real store, and its commands applied. */
+/* Tests alarm evaluation against a real metrics store, applying the resulting commands. */
 #include <ftw.h>
 #include <time.h>
 
@@ -16,7 +16,7 @@ static char dir[] = "/tmp/alarms-XXXXXX";
 
 static void set_up(void)
 {
-    struct metrics_config config = {.manager_dir = dir, .most_bytes = 64 << 20};
+    struct metrics_config config = {.manager_dir = dir, .max_bytes = 64 << 20};
 
     world_open();
     bootstrap(2);
@@ -43,8 +43,8 @@ static void tear_down(void)
 
 /* ---- samples and alarms */
 
-/* A value of a metric in the minute before now, or so many minutes earlier. */
-static void keep(const char *name, double value, unsigned minutes_ago)
+/* Store a metric value in the previous minute, or `minutes_ago` minutes before that. */
+static void put_sample(const char *name, double value, unsigned minutes_ago)
 {
     Cloudwatch__MetricDatum datum = CLOUDWATCH__METRIC_DATUM__INIT, *data[] = {&datum};
     Cloudwatch__PutMetricDataRequest request = CLOUDWATCH__PUT_METRIC_DATA_REQUEST__INIT;
@@ -56,7 +56,7 @@ static void keep(const char *name, double value, unsigned minutes_ago)
     request.namespace_ = "App";
     request.metric_data = data;
     request.n_metric_data = 1;
-    ck_assert_int_eq(metrics_keep(metrics, &request, w.now_ms), 0);
+    ck_assert_int_eq(metrics_put(metrics, &request, w.now_ms), 0);
 }
 
 static Cloudwatch__PutMetricAlarmRequest alarm_of(int periods)
@@ -93,7 +93,7 @@ static void put_simple(int periods)
     put(&request);
 }
 
-static State__Alarm *deep(void)
+static State__Alarm *get_alarm(void)
 {
     State__Alarm *alarm;
 
@@ -101,14 +101,14 @@ static State__Alarm *deep(void)
     return alarm;
 }
 
-/* A look, and what follows. How many alarms change. */
-static size_t look(void)
+/* Evaluate the alarms and apply the results. Return the number of alarms that changed. */
+static size_t evaluate_alarms(void)
 {
     Command__MoveAlarm **moves;
     size_t count;
 
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(alarms_look(memory, w.env, metrics, w.now_ms, &moves, &count), 0);
+    ck_assert_int_eq(alarms_scan(memory, w.env, metrics, w.now_ms, &moves, &count), 0);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     for (size_t i = 0; i < count; i++) {
         Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
@@ -125,7 +125,7 @@ static size_t look(void)
 
 static void expect(State__AlarmState state, const char *reason)
 {
-    State__Alarm *alarm = deep();
+    State__Alarm *alarm = get_alarm();
 
     ck_assert_int_eq(alarm->state, state);
     ck_assert_msg(strstr(alarm->reason, reason) != NULL, "%s", alarm->reason);
@@ -139,25 +139,25 @@ TEST(samples_put_an_alarm_into_its_state)
     State__Alarm *alarm;
 
     put_simple(2);
-    ck_assert_uint_eq(look(), 0); /* There are no samples yet. */
-    keep("Depth", 11, 1);
-    keep("Depth", 12.5, 0);
-    ck_assert_uint_eq(look(), 1);
+    ck_assert_uint_eq(evaluate_alarms(), 0); /* There are no samples yet. */
+    put_sample("Depth", 11, 1);
+    put_sample("Depth", 12.5, 0);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_ALARM, "Threshold Crossed: 2 datapoints [12.5 (");
     expect(STATE__ALARM_STATE__ALARM_ALARM, "), 11.0 (");
     expect(STATE__ALARM_STATE__ALARM_ALARM, ")] were greater than the threshold (10.0).");
-    alarm = deep();
+    alarm = get_alarm();
     ck_assert_ptr_nonnull(strstr(alarm->reason_data, "\"recentDatapoints\":[11.0,12.5]"));
     ck_assert_ptr_nonnull(strstr(alarm->reason_data, "\"sampleCount\":1.0,\"value\":12.5"));
     state__alarm__free_unpacked(alarm, NULL);
-    ck_assert_uint_eq(look(), 0);
+    ck_assert_uint_eq(evaluate_alarms(), 0);
     w.now_ms += MINUTE;
-    keep("Depth", 3, 0);
-    ck_assert_uint_eq(look(), 1);
+    put_sample("Depth", 3, 0);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_OK, "1 datapoint [3.0 (");
     expect(STATE__ALARM_STATE__ALARM_OK, ")] was not greater than the threshold (10.0).");
     w.now_ms += 10 * MINUTE;
-    ck_assert_uint_eq(look(), 1);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA,
            "Insufficient Data: 2 datapoints were unknown.");
 }
@@ -174,21 +174,21 @@ TEST(some_of_several_periods_are_enough_if_asked)
     request.datapoints_to_alarm = 2;
     request.treat_missing_data = "breaching";
     put(&request);
-    keep("Depth", 11, 2);
-    keep("Depth", 3, 1);
-    keep("Depth", 12, 0);
-    ck_assert_uint_eq(look(), 1);
+    put_sample("Depth", 11, 2);
+    put_sample("Depth", 3, 1);
+    put_sample("Depth", 12, 0);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_ALARM,
            "Threshold Crossed: 2 out of the last 3 datapoints [12");
     expect(STATE__ALARM_STATE__ALARM_ALARM, "(minimum 2 datapoints for OK -> ALARM transition).");
     w.now_ms += 10 * MINUTE;
-    keep("Depth", 1, 0);
-    keep("Depth", 1, 1);
-    ck_assert_uint_eq(look(), 1);
+    put_sample("Depth", 1, 0);
+    put_sample("Depth", 1, 1);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_OK, "2 datapoints [1");
     expect(STATE__ALARM_STATE__ALARM_OK, " and 1 missing datapoint was treated as [Breaching].");
     w.now_ms += 10 * MINUTE;
-    ck_assert_uint_eq(look(), 1);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_ALARM,
            "Threshold Crossed: no datapoints were received for 3 periods and 3 missing datapoints "
            "were treated as [Breaching].");
@@ -215,17 +215,17 @@ TEST(an_alarm_sees_only_samples_of_its_dimensions_and_unit, .rows = ROWS(narrowe
     request.has_period = true;
     request.period = 60;
     put(&request);
-    keep("Depth", 11, 0);
-    ck_assert_uint_eq(look(), narrowed[_i].changes);
+    put_sample("Depth", 11, 0);
+    ck_assert_uint_eq(evaluate_alarms(), narrowed[_i].changes);
 }
 
 TEST(a_late_sample_counts_within_its_minute)
 {
     put_simple(1);
-    ck_assert_uint_eq(look(), 0);
+    ck_assert_uint_eq(evaluate_alarms(), 0);
     w.now_ms += 10 * SECOND;
-    keep("Depth", 11, 0);
-    ck_assert_uint_eq(look(), 1);
+    put_sample("Depth", 11, 0);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_ALARM, "");
 }
 
@@ -235,9 +235,9 @@ TEST(a_state_that_was_set_by_hand_lasts_until_the_next_look)
     Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
 
     put_simple(1);
-    keep("Depth", 1, 0);
-    ck_assert_uint_eq(look(), 1);
-    ck_assert_uint_eq(look(), 0);
+    put_sample("Depth", 1, 0);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
+    ck_assert_uint_eq(evaluate_alarms(), 0);
     request.alarm_name = "deep";
     request.state_value = "ALARM";
     request.state_reason = "test";
@@ -246,7 +246,7 @@ TEST(a_state_that_was_set_by_hand_lasts_until_the_next_look)
     APPLY(CHANGE_ALARM, change_alarm, &body);
     ck_assert_done();
     expect(STATE__ALARM_STATE__ALARM_ALARM, "test");
-    ck_assert_uint_eq(look(), 1);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_OK, "");
 }
 
@@ -277,14 +277,14 @@ TEST(an_alarm_may_watch_an_expression)
     request.metrics = list;
     request.n_metrics = 3;
     put(&request);
-    keep("Depth", 40, 0);
-    keep("Tasks", 2, 0);
-    ck_assert_uint_eq(look(), 1);
+    put_sample("Depth", 40, 0);
+    put_sample("Tasks", 2, 0);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_ALARM, "[20.0 (");
     w.now_ms += MINUTE;
-    keep("Depth", 40, 0);
-    keep("Tasks", 5, 0);
-    ck_assert_uint_eq(look(), 1);
+    put_sample("Depth", 40, 0);
+    put_sample("Tasks", 5, 0);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_OK, "[8.0 (");
 }
 
@@ -293,7 +293,7 @@ TEST(an_alarm_may_watch_an_expression)
 
 static const char *const treatments[] = {"notBreaching", "breaching", "ignore", "missing"};
 
-/* 900 series of a day's minutes are more than an expression may hold. */
+/* 900 series with a day of one-minute points exceed the limit for an expression. */
 TEST(an_alarm_that_needs_too_many_points_says_so, .rows = ROWS(treatments))
 {
     Cloudwatch__PutMetricAlarmRequest request = alarm_of(1440);
@@ -320,11 +320,11 @@ TEST(an_alarm_that_needs_too_many_points_says_so, .rows = ROWS(treatments))
     request.n_metrics = 4;
     request.treat_missing_data = (char *)treatments[_i];
     put(&request);
-    keep("Depth", 40, 0);
-    ck_assert_uint_eq(look(), 1);
+    put_sample("Depth", 40, 0);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     expect(STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA, "needs too many points");
     w.now_ms += MINUTE;
-    ck_assert_uint_eq(look(), 0);
+    ck_assert_uint_eq(evaluate_alarms(), 0);
 }
 
 TEST(a_manager_that_may_lack_samples_changes_no_alarm)
@@ -333,17 +333,17 @@ TEST(a_manager_that_may_lack_samples_changes_no_alarm)
     size_t count;
 
     put_simple(1);
-    keep("Depth", 11, 0);
-    ck_assert_uint_eq(look(), 1);
+    put_sample("Depth", 11, 0);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
     w.now_ms += 10 * MINUTE;
     metrics_set_caught_up(metrics, 0);
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(alarms_look(memory, w.env, metrics, w.now_ms, &moves, &count),
-                     ALARMS_LOOK_LATER);
+    ck_assert_int_eq(alarms_scan(memory, w.env, metrics, w.now_ms, &moves, &count),
+                     ALARMS_SCAN_LATER);
     ck_assert_uint_eq(count, 0);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     metrics_set_caught_up(metrics, UINT64_MAX);
-    ck_assert_uint_eq(look(), 1);
+    ck_assert_uint_eq(evaluate_alarms(), 1);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -7,9 +7,9 @@
 #include "tests/unit/cases.h"
 
 static const struct {
-    const char *why;
+    const char *description;
     const char *bytes;
-    int result; /* 0, ANSWER_PARTIAL or -EPROTO, once all bytes were taken. */
+    int result; /* 0, RESPONSE_PARTIAL or -EPROTO, after all bytes were parsed. */
     int status;
     bool keeps_alive;
 } cases[] = {
@@ -18,10 +18,10 @@ static const struct {
     {"says close", "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}", 0, 200,
      false},
     {"old", "HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\n{}", 0, 200, false},
-    {"body not there yet", "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n{}", ANSWER_PARTIAL, 200,
+    {"body not there yet", "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n{}", RESPONSE_PARTIAL, 200,
      true},
-    {"head not there yet", "HTTP/1.1 200 OK\r\nContent-Le", ANSWER_PARTIAL, 0, false},
-    {"no length", "HTTP/1.1 200 OK\r\n\r\n{}", ANSWER_PARTIAL, 200, false},
+    {"head not there yet", "HTTP/1.1 200 OK\r\nContent-Le", RESPONSE_PARTIAL, 0, false},
+    {"no length", "HTTP/1.1 200 OK\r\n\r\n{}", RESPONSE_PARTIAL, 200, false},
     {"more than its length", "HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\n{}", -EPROTO, 200, true},
     {"not HTTP", "SSH-2.0-OpenSSH\r\n\r\n", -EPROTO, 0, false},
     {"chunked", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n", -EPROTO, 200, false},
@@ -29,7 +29,7 @@ static const struct {
     {"huge length", "HTTP/1.1 200 OK\r\nContent-Length: 99999999999999999999\r\n\r\n", -EPROTO, 200,
      true},
     {"no number", "HTTP/1.1 abc OK\r\n\r\n", -EPROTO, 0, false},
-    {"an interim answer", "HTTP/1.1 100 Continue\r\n\r\n", ANSWER_PARTIAL, 100, false},
+    {"an interim answer", "HTTP/1.1 100 Continue\r\n\r\n", RESPONSE_PARTIAL, 100, false},
     {"behind interim answers",
      "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nConnection: close\r\n\r\n"
      "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}",
@@ -41,14 +41,14 @@ static const struct {
 
 TEST(an_answer_is_read_or_refused, .rows = ROWS(cases))
 {
-    scope(answer_fini) struct answer answer = {0};
+    scope(response_parser_fini) struct response_parser answer = {0};
     const char *bytes = cases[_i].bytes;
 
-    ck_assert_msg(answer_take(&answer, bytes, strlen(bytes)) == cases[_i].result, "%s",
-                  cases[_i].why);
+    ck_assert_msg(response_parser_feed(&answer, bytes, strlen(bytes)) == cases[_i].result, "%s",
+                  cases[_i].description);
     if (cases[_i].result == 0) {
         ck_assert_int_eq(answer.status, cases[_i].status);
-        ck_assert_msg(answer.keeps_alive == cases[_i].keeps_alive, "%s", cases[_i].why);
+        ck_assert_msg(answer.keeps_alive == cases[_i].keeps_alive, "%s", cases[_i].description);
     }
 }
 
@@ -62,7 +62,7 @@ static const struct {
     {CHUNKED "0\r\n\r\n", 0, ""},
     {"HTTP/1.1 103 Early Hints\r\n\r\n" CHUNKED "1\r\na\r\n0\r\n\r\n", 0, "a"},
     {CHUNKED "2\r\na\r\r\nA;x=y\r\n\r\n23456789\r\n0\r\nLast: word\r\n\r\n", 0, "a\r\r\n23456789"},
-    {CHUNKED "2\r\nab\r\n0\r\n", ANSWER_PARTIAL, "ab"},
+    {CHUNKED "2\r\nab\r\n0\r\n", RESPONSE_PARTIAL, "ab"},
     {CHUNKED "2\r\nabc\r\n", -EPROTO, "ab"},
     {CHUNKED "-2\r\n", -EPROTO, ""},
     {CHUNKED "fffffffffffffffff\r\n", -EPROTO, ""},
@@ -74,12 +74,12 @@ TEST(chunks_are_joined_for_a_caller_who_takes_them, .rows = ROWS(chunked))
     const size_t steps[] = {1, strlen(bytes)};
 
     for (int i = 0; i < ROWS(steps); i++) {
-        scope(answer_fini) struct answer answer = {.takes_chunks = true};
-        int r = ANSWER_PARTIAL;
+        scope(response_parser_fini) struct response_parser answer = {.accepts_chunks = true};
+        int r = RESPONSE_PARTIAL;
 
         for (size_t at = 0; at < strlen(bytes); at += steps[i]) {
-            ck_assert_int_eq(r, ANSWER_PARTIAL);
-            r = answer_take(&answer, bytes + at, steps[i]);
+            ck_assert_int_eq(r, RESPONSE_PARTIAL);
+            r = response_parser_feed(&answer, bytes + at, steps[i]);
         }
         ck_assert_int_eq(r, chunked[_i].result);
         ck_assert_uint_eq(answer.body_len, strlen(chunked[_i].body));
@@ -89,54 +89,54 @@ TEST(chunks_are_joined_for_a_caller_who_takes_them, .rows = ROWS(chunked))
 
 TEST(it_does_not_matter_how_the_bytes_are_cut)
 {
-    scope(answer_fini) struct answer answer = {0};
+    scope(response_parser_fini) struct response_parser answer = {0};
     const char *bytes = cases[0].bytes;
     json_t *body;
 
     for (size_t i = 0; i < strlen(bytes); i++)
-        ck_assert_int_eq(answer_take(&answer, bytes + i, 1),
-                         i + 1 < strlen(bytes) ? ANSWER_PARTIAL : 0);
-    ck_assert_int_eq(answer_json(&answer, &body), 0);
+        ck_assert_int_eq(response_parser_feed(&answer, bytes + i, 1),
+                         i + 1 < strlen(bytes) ? RESPONSE_PARTIAL : 0);
+    ck_assert_int_eq(response_parser_json(&answer, &body), 0);
     ck_assert(json_is_object(body));
     json_decref(body);
 }
 
 TEST(the_end_completes_what_has_no_length_only)
 {
-    scope(answer_fini) struct answer open = {0};
-    scope(answer_fini) struct answer counted = {0};
-    scope(answer_fini) struct answer nothing = {0};
+    scope(response_parser_fini) struct response_parser open = {0};
+    scope(response_parser_fini) struct response_parser counted = {0};
+    scope(response_parser_fini) struct response_parser nothing = {0};
     json_t *body;
 
-    answer_take(&open, cases[6].bytes, strlen(cases[6].bytes));
-    ck_assert_int_eq(answer_end(&open), 0);
-    ck_assert_int_eq(answer_json(&open, &body), 0);
+    response_parser_feed(&open, cases[6].bytes, strlen(cases[6].bytes));
+    ck_assert_int_eq(response_parser_end(&open), 0);
+    ck_assert_int_eq(response_parser_json(&open, &body), 0);
     json_decref(body);
-    answer_take(&counted, cases[4].bytes, strlen(cases[4].bytes));
-    ck_assert_int_eq(answer_end(&counted), -EPROTO);
-    ck_assert_int_eq(answer_end(&nothing), -EPROTO);
+    response_parser_feed(&counted, cases[4].bytes, strlen(cases[4].bytes));
+    ck_assert_int_eq(response_parser_end(&counted), -EPROTO);
+    ck_assert_int_eq(response_parser_end(&nothing), -EPROTO);
 }
 
 TEST(an_endless_head_is_refused)
 {
-    scope(answer_fini) struct answer answer = {0};
-    int r = ANSWER_PARTIAL;
+    scope(response_parser_fini) struct response_parser answer = {0};
+    int r = RESPONSE_PARTIAL;
     size_t taken = 0;
 
-    for (; r == ANSWER_PARTIAL && taken < 2 * ANSWER_HEAD_MAX; taken += 10)
-        r = answer_take(&answer, "X-Y: abcd\n", 10);
+    for (; r == RESPONSE_PARTIAL && taken < 2 * RESPONSE_PARSER_HEAD_MAX; taken += 10)
+        r = response_parser_feed(&answer, "X-Y: abcd\n", 10);
     ck_assert_int_eq(r, -EPROTO);
-    ck_assert_uint_le(taken, ANSWER_HEAD_MAX + 10);
+    ck_assert_uint_le(taken, RESPONSE_PARSER_HEAD_MAX + 10);
 }
 
 TEST(endless_interim_answers_are_refused)
 {
     static const char interim[] = "HTTP/1.1 102 Processing\r\n\r\n";
-    scope(answer_fini) struct answer answer = {0};
-    int r = ANSWER_PARTIAL;
+    scope(response_parser_fini) struct response_parser answer = {0};
+    int r = RESPONSE_PARTIAL;
 
-    for (size_t taken = 0; r == ANSWER_PARTIAL && taken < ANSWER_HEAD_MAX * 2UL;
+    for (size_t taken = 0; r == RESPONSE_PARTIAL && taken < RESPONSE_PARSER_HEAD_MAX * 2UL;
          taken += strlen(interim))
-        r = answer_take(&answer, interim, strlen(interim));
+        r = response_parser_feed(&answer, interim, strlen(interim));
     ck_assert_int_eq(r, -EPROTO);
 }

@@ -1,4 +1,4 @@
-/* Services whose deployments are scaled each by itself. */
+/* Tests services whose deployments scale independently. */
 #include <check.h>
 
 #include "tests/unit/cases.h"
@@ -16,8 +16,8 @@ static void tear_down(void)
     world_fini(&world);
 }
 
-/* A service whose deployments want so many tasks each. */
-static struct world_service *apart(uint32_t first, uint32_t second)
+/* Add a service with two deployments that have these desired counts. */
+static struct world_service *add_independent_service(uint32_t first, uint32_t second)
 {
     struct world_service *service = world_add_service(&world, 0, 100, 100);
 
@@ -31,13 +31,13 @@ static struct world_service *apart(uint32_t first, uint32_t second)
 
 TEST(each_of_them_is_scaled_by_itself)
 {
-    struct world_service *service = apart(3, 6);
+    struct world_service *service = add_independent_service(3, 6);
 
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 3);
     ck_assert_uint_eq(world_count(&world, service, 2, VIEW_TASK_RUNNING), 6);
     ck_assert(service->steady);
-    ck_assert_uint_eq(world_said(&world, "steady state"), 1);
+    ck_assert_uint_eq(world_count_events(&world, "steady state"), 1);
     service->deployments[0].desired = 6;
     service->deployments[1].desired = 3;
     world_put_service(&world, service);
@@ -49,17 +49,17 @@ TEST(each_of_them_is_scaled_by_itself)
 
 TEST(one_without_room_does_not_hold_up_the_others)
 {
-    struct world_service *service = apart(1, 0);
+    struct world_service *service = add_independent_service(1, 0);
 
     service->deployments[0].memory = 9999;
     world_put_service(&world, service);
     world_settle(&world);
-    ck_assert_uint_eq(world_said(&world, "unable to place"), 1);
+    ck_assert_uint_eq(world_count_events(&world, "unable to place"), 1);
     service->deployments[1].desired = 4;
     world_put_service(&world, service);
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, service, 2, VIEW_TASK_RUNNING), 4);
-    ck_assert_uint_eq(world_said(&world, "unable to place"), 1);
+    ck_assert_uint_eq(world_count_events(&world, "unable to place"), 1);
     world_add_worker(&world, "a", 9999, 9999);
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 1);
@@ -67,7 +67,7 @@ TEST(one_without_room_does_not_hold_up_the_others)
 
 TEST(one_that_ends_is_noted_once_its_tasks_are_gone)
 {
-    struct world_service *service = apart(2, 2);
+    struct world_service *service = add_independent_service(2, 2);
 
     world_settle(&world);
     service->deployments[0].desired = 0;
@@ -84,13 +84,13 @@ TEST(one_that_ends_is_noted_once_its_tasks_are_gone)
 
 TEST(they_leave_a_draining_worker_each_for_itself)
 {
-    struct world_service *service = apart(6, 6);
+    struct world_service *service = add_independent_service(6, 6);
 
     world_settle(&world);
     world.workers[0].draining = true;
     world_put_worker(&world, 1);
     world_turn(&world);
-    ck_assert_uint_eq(world_running(&world, service), 12); /* First the replacements. */
+    ck_assert_uint_eq(world_running(&world, service), 12); /* Replacements start first. */
     world_settle(&world);
     ck_assert_uint_eq(world_on_worker(&world, service, 1), 0);
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 6);
@@ -99,13 +99,13 @@ TEST(they_leave_a_draining_worker_each_for_itself)
 
 TEST(all_of_them_go_with_the_service)
 {
-    struct world_service *service = apart(2, 2);
+    struct world_service *service = add_independent_service(2, 2);
 
     world_settle(&world);
     service->status = VIEW_SERVICE_DRAINING;
     world_put_service(&world, service);
     world_settle(&world);
-    ck_assert_uint_eq(world_staying(&world, service), 0);
+    ck_assert_uint_eq(world_desired_running(&world, service), 0);
     ck_assert_int_eq(service->status, VIEW_SERVICE_INACTIVE);
 }
 

@@ -1,4 +1,4 @@
-/* What any request meets, whatever it asks for: HTTP, headers, limits, ends of all kinds. */
+/* Tests handling common to all requests: HTTP, headers, limits, disconnects and shutdown. */
 #include <poll.h>
 #include <sys/resource.h>
 
@@ -11,12 +11,12 @@
 #define SIGV4 "Authorization: AWS4-HMAC-SHA256 "
 
 static const struct {
-    const char *why;
+    const char *description;
     const char *head;
     const char *body;
     int status;
     const char *type;
-    const char *piece; /* Of the message. */
+    const char *piece; /* Substring of the error message. */
 } bad[] = {
     {"no target", POST JSON_TYPE AUTHORIZATION, "{}", 400, "UnknownOperationException", "not rec"},
     {"an operation ECS does not have", POST JSON_TYPE AUTHORIZATION TARGET("MakeCoffee"), "{}", 400,
@@ -25,7 +25,7 @@ static const struct {
      "{}", 400, "UnknownOperationException", "Cais does not serve ssm:StartSession."},
     {"what managers call for themselves",
      POST JSON_TYPE AUTHORIZATION "X-Amz-Target: Cais.RecordImage\r\n", "{}", 400,
-     "AccessDeniedException", "own socket only"},
+     "AccessDeniedException", "only served on a manager's own socket"},
     {"the operator's by ECS's name", POST JSON_TYPE AUTHORIZATION TARGET("ListTokens"), "{}", 400,
      "UnknownOperationException", "not serve"},
     {"another type", POST "Content-Type: text/plain\r\n" AUTHORIZATION TARGET("CreateCluster"),
@@ -43,11 +43,11 @@ static const struct {
      "{}", 400, "IncompleteSignatureException", "Unsupported"},
     {"no JSON", POST GOOD, "{\"clusterName\":", 400, "SerializationException", ""},
     {"a body in another form", POST GOOD "Content-Encoding: br\r\n", "{}", 415,
-     "SerializationException", "gzip, or left out"},
+     "SerializationException", "gzip or omitted"},
     {"a body that is not in the form it says", POST GOOD "Content-Encoding: gzip\r\n", "{}", 400,
-     "SerializationException", "not in gzip's form"},
+     "SerializationException", "not valid gzip"},
     {"a NUL in a text", POST GOOD, "{\"clusterName\":\"a\\u0000\"}", 400, "SerializationException",
-     "no text may have"},
+     "strings must not contain"},
     {"no object", POST GOOD, "[]", 400, "SerializationException", ""},
     {"a number for a string", POST GOOD, "{\"clusterName\":1}", 400, "SerializationException", ""},
     {"a name that is none", POST GOOD, "{\"clusterName\":\"a b\"}", 400,
@@ -262,7 +262,7 @@ TEST(a_read_is_stale_only_if_asked_for)
     ck_assert_int_eq(world.stale, 0);
     free(ask(stale, "{}").body);
     ck_assert_int_eq(world.stale, 1);
-    free(ask(write, "{}").body); /* What is to be done is done. */
+    free(ask(write, "{}").body); /* The header does not affect writes. */
     ck_assert_int_eq(world.stale, 1);
     free(write);
     free(plain);
@@ -330,8 +330,9 @@ static bool is_answered(int fd, int timeout_ms)
 
 TEST(who_comes_when_all_places_are_taken_waits_for_one)
 {
-    const rlim_t most = 2 * (rlim_t)LIMIT_API_CONNECTIONS + 1024; /* Both ends are ours. */
-    struct rlimit files = {most, most};
+    /* Both ends of each connection are in this process. */
+    const rlim_t max_files = 2 * (rlim_t)LIMIT_API_CONNECTIONS + 1024;
+    struct rlimit files = {max_files, max_files};
     int fds[TOO_MANY], answered = 0;
 
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
@@ -372,7 +373,8 @@ TEST(a_client_that_went_away_does_no_harm)
     free(reply.body);
 }
 
-/* The core wakes a thread for the first of its answers alone, whose client may be gone. */
+/* The core wakes a thread only for the first of its responses, whose client may have
+ * disconnected. */
 TEST(answers_that_are_ready_together_do_not_depend_on_the_first)
 {
     const struct linger reset = {.l_onoff = 1};
@@ -430,7 +432,7 @@ TEST(the_same_address_cannot_be_had_twice)
     ck_assert_ptr_null(second);
 }
 
-/* ---- two that need another core */
+/* ---- tests that need a different core */
 
 static void submit_at_once(struct core *core, struct call *call)
 {
@@ -468,11 +470,11 @@ TEST(before_bootstrap_the_answer_says_so, .in = "other cores")
     SIGV4 "Credential=AKID/20260801/us-east-1/" service "/aws4_request, SignedHeaders=host, "      \
           "Signature=" HEX32 HEX32 "\r\nX-Amz-Date: 20260801T000000Z\r\n"
 
-/* Terraform's first call, and others: their clients read XML. */
+/* These clients, including Terraform's first call, expect errors in XML. */
 TEST(what_is_not_served_is_named_in_the_form_that_its_clients_read)
 {
     static const struct {
-        const char *head, *body, *says;
+        const char *head, *body, *expected;
     } rows[] = {
         {POST FORM SIGNED_FOR("cloudformation"), "Action=CreateStack&Version=2010-05-15",
          "<ErrorResponse><Error><Type>Sender</Type><Code>InvalidAction</Code><Message>Cais does "
@@ -481,8 +483,8 @@ TEST(what_is_not_served_is_named_in_the_form_that_its_clients_read)
          "<Response><Errors><Error><Code>InvalidAction</Code><Message>Cais does not serve "
          "ec2:RunInstances.</Message></Error></Errors><RequestID>"},
         {"GET /bucket HTTP/1.1\r\n" SIGNED_FOR("s3"), "",
-         "<Error><Code>NotImplemented</Code><Message>Cais does not serve s3. It passes it on to a "
-         "store of yours: cais manager --s3 URL --s3-keys FILE.</Message>"},
+         "<Error><Code>NotImplemented</Code><Message>Cais does not serve s3. It forwards requests "
+         "to your own store: cais manager --s3 URL --s3-keys FILE.</Message>"},
         {POST FORM, "Action=Get<b>", "<Message>Cais does not serve Get.</Message>"},
     };
 
@@ -490,7 +492,7 @@ TEST(what_is_not_served_is_named_in_the_form_that_its_clients_read)
         struct reply reply = ask(rows[i].head, rows[i].body);
 
         ck_assert_int_eq(reply.status, 400);
-        ck_assert_msg(strstr(reply.body, rows[i].says) != NULL, "%s", reply.body);
+        ck_assert_msg(strstr(reply.body, rows[i].expected) != NULL, "%s", reply.body);
         ck_assert_ptr_nonnull(strstr(reply.head, "Content-Type: text/xml"));
         free(reply.body);
     }

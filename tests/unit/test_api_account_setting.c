@@ -1,4 +1,4 @@
-/* Account settings: what they may be, whose they are, and what follows from one. */
+/* Tests account settings: valid values, ownership and effects. */
 #include "server/api/state/tables_write.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
@@ -72,7 +72,7 @@ TEST(new_clusters_have_the_accounts_insights)
     ck_assert_str_eq(insights_of("own"), "disabled");
 }
 
-/* No client can make one, but a log can hold it. */
+/* Clients cannot create a nameless setting, but a log can contain one. */
 TEST(one_without_a_name_is_passed_over)
 {
     Ecs__KeyValuePair nameless = ECS__KEY_VALUE_PAIR__INIT, *all[] = {&nameless};
@@ -110,7 +110,7 @@ TEST(tag_authorization_is_on)
 }
 
 static const struct {
-    const char *operation, *request, *why;
+    const char *operation, *request, *error_text;
 } refused[] = {
     {"PutAccountSetting", "{\"name\":\"containerInsights\"}", "value cannot be blank"},
     {"PutAccountSetting", "{\"value\":\"enabled\"}", "name cannot be blank"},
@@ -120,9 +120,9 @@ static const struct {
     {"PutAccountSetting",
      "{\"name\":\"containerInsights\",\"value\":\"enabled\",\"principalArn\":"
      "\"arn:aws:iam::000000000000:user/ann\"}",
-     "no settings of its own"},
+     "cannot have its own settings"},
     {"DeleteAccountSetting", "{\"name\":\"coffee\"}", "Invalid account setting name"},
-    {"ListAccountSettings", "{\"value\":\"enabled\"}", "needs a name"},
+    {"ListAccountSettings", "{\"value\":\"enabled\"}", "together with name"},
     {"ListAccountSettings", "{\"maxResults\":11}", "maxResults"},
     {"ListAccountSettings", "{\"nextToken\":\"x\"}", "Invalid token"},
 };
@@ -130,7 +130,7 @@ static const struct {
 TEST(what_they_cannot_be_is_refused, .rows = ROWS(refused))
 {
     ck_assert_ecs_refused(refused[_i].operation, refused[_i].request, "InvalidParameterException",
-                          refused[_i].why);
+                          refused[_i].error_text);
 }
 
 SUITE(.set_up = world_open, .tear_down = world_close);

@@ -1,4 +1,5 @@
-/* CloudWatch's operations on alarms, as its clients send them, and what alarms tell topics. */
+/* Tests CloudWatch's alarm operations as clients send them, and the notifications that alarms
+ * publish to topics. */
 #include <time.h>
 
 #include "server/api/cloudwatch/alarms/tables.h"
@@ -28,7 +29,7 @@ static struct reply alarms(const char *operation, const char *body)
     return reply;
 }
 
-/* The answer, which must be 200. json_decref() it. */
+/* Call an operation that must return 200. The caller calls json_decref() on the result. */
 static json_t *alarms_ok(const char *operation, const char *body)
 {
     struct reply reply = alarms(operation, body);
@@ -45,11 +46,12 @@ static void change(const char *operation, const char *body)
     json_decref(alarms_ok(operation, body));
 }
 
-static void refuses(const char *operation, const char *body, const char *code, const char *why)
+static void expect_refused(const char *operation, const char *body, const char *code,
+                           const char *error_text)
 {
     struct reply reply = alarms(operation, body);
 
-    ck_assert_msg(reply.status >= 400 && strstr(reply.body, code) && strstr(reply.body, why),
+    ck_assert_msg(reply.status >= 400 && strstr(reply.body, code) && strstr(reply.body, error_text),
                   "%s %s: %d %s", operation, body, reply.status, reply.body);
     free(reply.body);
 }
@@ -71,7 +73,7 @@ static void set_state(const char *name, const char *state)
     free(body);
 }
 
-/* A composite alarm's state, or another text of it. */
+/* Check that a string member of a composite alarm contains `text`. */
 static void expect_composite(const char *name, const char *member, const char *text)
 {
     char *body = mem_format("{\"AlarmNames\":[\"%s\"],\"AlarmTypes\":[\"CompositeAlarm\"]}", name);
@@ -84,10 +86,10 @@ static void expect_composite(const char *name, const char *member, const char *t
     free(body);
 }
 
-/* ---- as it was written */
+/* ---- round trips */
 
-/* What Terraform's aws_cloudwatch_metric_alarm writes, with all that it may have. */
-static const char *const whole =
+/* A request from Terraform's aws_cloudwatch_metric_alarm with all options set. */
+static const char *const full_alarm =
     "{\"AlarmName\":\"web cpu\",\"AlarmDescription\":\"It is \\\"hot\\\"\",\"ActionsEnabled\":true,"
     "\"OKActions\":[\"" TOPIC "\"],\"AlarmActions\":[\"" TOPIC "\",\"" POLICY "\"],"
     "\"InsufficientDataActions\":[],\"Namespace\":\"AWS/ECS\",\"MetricName\":\"CPUUtilization\","
@@ -98,13 +100,13 @@ static const char *const whole =
 
 TEST(an_alarm_reads_as_it_was_written)
 {
-    json_t *asked = json_loads(whole, 0, NULL), *json, *alarm, *value;
+    json_t *requested = json_loads(full_alarm, 0, NULL), *json, *alarm, *value;
     const char *member;
 
-    change("PutMetricAlarm", whole);
+    change("PutMetricAlarm", full_alarm);
     json = alarms_ok("DescribeAlarms", "{\"AlarmNames\":[\"web cpu\"]}");
     alarm = json_array_get(json_object_get(json, "MetricAlarms"), 0);
-    json_object_foreach(asked, member, value)
+    json_object_foreach(requested, member, value)
     {
         json_t *shown = json_object_get(alarm, member);
 
@@ -117,7 +119,7 @@ TEST(an_alarm_reads_as_it_was_written)
     ck_assert_str_eq(text_at(alarm, "StateValue"), "INSUFFICIENT_DATA");
     ck_assert_str_eq(text_at(alarm, "StateReason"), "Unchecked: Initial alarm creation");
     json_decref(json);
-    json_decref(asked);
+    json_decref(requested);
 }
 
 TEST(what_was_not_written_is_not_there)
@@ -165,14 +167,14 @@ TEST(another_form_keeps_state_and_tags)
     json = alarms_ok("ListTagsForResource", "{\"ResourceARN\":\"" ALARM_ARN "a\"}");
     ck_assert_str_eq(text_at(json, "Tags.0.Key"), "more");
     json_decref(json);
-    refuses("ListTagsForResource", "{\"ResourceARN\":\"" ALARM_ARN "b\"}",
-            "ResourceNotFoundException", "b");
+    expect_refused("ListTagsForResource", "{\"ResourceARN\":\"" ALARM_ARN "b\"}",
+                   "ResourceNotFoundException", "b");
 }
 
 /* ---- refusals */
 
 static const struct {
-    const char *operation, *body, *code, *why;
+    const char *operation, *body, *code, *error_text;
 } refusals[] = {
     {"PutMetricAlarm", "{" METRIC TERMS "}", "ValidationError", "AlarmName"},
     {"PutMetricAlarm", "{\"AlarmName\":\"a\"," TERMS "}", "ValidationError", "MetricName"},
@@ -223,12 +225,13 @@ static const struct {
 
 TEST(what_makes_no_sense_is_refused, .rows = ROWS(refusals))
 {
-    refuses(refusals[_i].operation, refusals[_i].body, refusals[_i].code, refusals[_i].why);
+    expect_refused(refusals[_i].operation, refusals[_i].body, refusals[_i].code,
+                   refusals[_i].error_text);
 }
 
-/* ---- what a change does */
+/* ---- effects of a state change */
 
-/* A topic that somebody waits for. */
+/* Create a topic with a confirmed subscription. */
 static void make_topic(void)
 {
     State__Topic topic = STATE__TOPIC__INIT;
@@ -245,29 +248,30 @@ static void make_topic(void)
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
 }
 
-struct heard {
+struct notifications {
     size_t count;
     char *subject;
-    json_t *message; /* The newest. */
+    json_t *message; /* The newest message. */
 };
 
-static void hear(struct heard *heard, const State__TopicMessage *record)
+static void record_notification(struct notifications *notifications,
+                                const State__TopicMessage *record)
 {
-    heard->count++;
-    free(heard->subject);
-    json_decref(heard->message);
-    heard->subject = mem_string(record->subject);
-    heard->message = json_loads(record->message, 0, NULL);
-    ck_assert_msg(heard->message != NULL, "%s", record->message);
+    notifications->count++;
+    free(notifications->subject);
+    json_decref(notifications->message);
+    notifications->subject = mem_string(record->subject);
+    notifications->message = json_loads(record->message, 0, NULL);
+    ck_assert_msg(notifications->message != NULL, "%s", record->message);
 }
 
-static void heard_fini_scoped(struct heard *heard)
+static void heard_fini_scoped(struct notifications *notifications)
 {
-    free(heard->subject);
-    json_decref(heard->message);
+    free(notifications->subject);
+    json_decref(notifications->message);
 }
 
-static void listen_up(struct heard *out)
+static void read_notifications(struct notifications *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
     const State__TopicMessage *record;
@@ -275,51 +279,51 @@ static void listen_up(struct heard *out)
 
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     for (scan = scan_all(txn, &topic_message_table); scan_next(&scan, &record);)
-        hear(out, record);
+        record_notification(out, record);
     ck_assert_int_eq(scan.error, 0);
 }
 
 TEST(a_change_is_told_to_topics_as_cloudwatch_tells_it)
 {
-    scope(heard_fini) struct heard heard = {0};
+    scope(heard_fini) struct notifications notifications = {0};
 
     make_topic();
-    change("PutMetricAlarm", whole);
+    change("PutMetricAlarm", full_alarm);
     set_state("web cpu", "ALARM");
     set_state("web cpu", "ALARM"); /* No change, no message. */
-    listen_up(&heard);
-    ck_assert_uint_eq(heard.count, 1);
-    ck_assert_str_eq(heard.subject, "ALARM: \"web cpu\" in US East (N. Virginia)");
-    ck_assert_str_eq(text_at(heard.message, "AlarmName"), "web cpu");
-    ck_assert_str_eq(text_at(heard.message, "AlarmDescription"), "It is \"hot\"");
-    ck_assert_str_eq(text_at(heard.message, "AWSAccountId"), "000000000000");
-    ck_assert_str_eq(text_at(heard.message, "NewStateValue"), "ALARM");
-    ck_assert_str_eq(text_at(heard.message, "NewStateReason"), "test");
-    ck_assert_str_eq(text_at(heard.message, "OldStateValue"), "INSUFFICIENT_DATA");
-    ck_assert_str_eq(text_at(heard.message, "Region"), "US East (N. Virginia)");
-    ck_assert_str_eq(text_at(heard.message, "AlarmArn"), ALARM_ARN "web cpu");
-    ck_assert_str_eq(text_at(heard.message, "AlarmActions.1"), POLICY);
-    ck_assert_str_eq(text_at(heard.message, "Trigger.MetricName"), "CPUUtilization");
-    ck_assert_str_eq(text_at(heard.message, "Trigger.Statistic"), "AVERAGE");
-    ck_assert_str_eq(text_at(heard.message, "Trigger.StatisticType"), "Statistic");
-    ck_assert_str_eq(text_at(heard.message, "Trigger.Dimensions.0.value"), "web");
-    ck_assert_str_eq(text_at(heard.message, "Trigger.Dimensions.0.name"), "ServiceName");
-    ck_assert_int_eq(number_at(heard.message, "Trigger.Period"), 60);
-    ck_assert_ptr_nonnull(strstr(text_at(heard.message, "StateChangeTime"), "+0000"));
+    read_notifications(&notifications);
+    ck_assert_uint_eq(notifications.count, 1);
+    ck_assert_str_eq(notifications.subject, "ALARM: \"web cpu\" in US East (N. Virginia)");
+    ck_assert_str_eq(text_at(notifications.message, "AlarmName"), "web cpu");
+    ck_assert_str_eq(text_at(notifications.message, "AlarmDescription"), "It is \"hot\"");
+    ck_assert_str_eq(text_at(notifications.message, "AWSAccountId"), "000000000000");
+    ck_assert_str_eq(text_at(notifications.message, "NewStateValue"), "ALARM");
+    ck_assert_str_eq(text_at(notifications.message, "NewStateReason"), "test");
+    ck_assert_str_eq(text_at(notifications.message, "OldStateValue"), "INSUFFICIENT_DATA");
+    ck_assert_str_eq(text_at(notifications.message, "Region"), "US East (N. Virginia)");
+    ck_assert_str_eq(text_at(notifications.message, "AlarmArn"), ALARM_ARN "web cpu");
+    ck_assert_str_eq(text_at(notifications.message, "AlarmActions.1"), POLICY);
+    ck_assert_str_eq(text_at(notifications.message, "Trigger.MetricName"), "CPUUtilization");
+    ck_assert_str_eq(text_at(notifications.message, "Trigger.Statistic"), "AVERAGE");
+    ck_assert_str_eq(text_at(notifications.message, "Trigger.StatisticType"), "Statistic");
+    ck_assert_str_eq(text_at(notifications.message, "Trigger.Dimensions.0.value"), "web");
+    ck_assert_str_eq(text_at(notifications.message, "Trigger.Dimensions.0.name"), "ServiceName");
+    ck_assert_int_eq(number_at(notifications.message, "Trigger.Period"), 60);
+    ck_assert_ptr_nonnull(strstr(text_at(notifications.message, "StateChangeTime"), "+0000"));
     change("DisableAlarmActions", "{\"AlarmNames\":[\"web cpu\",\"none\"]}");
     set_state("web cpu", "OK");
     change("EnableAlarmActions", "{\"AlarmNames\":[\"web cpu\"]}");
-    listen_up(&heard);
-    ck_assert_uint_eq(heard.count, 2); /* The same one again. */
+    read_notifications(&notifications);
+    ck_assert_uint_eq(notifications.count, 2); /* The same message, read a second time. */
 }
 
 TEST(history_has_what_happened)
 {
     json_t *json, *data;
 
-    world.time_ms = (uint64_t)time(NULL) * 1000; /* It is kept for two weeks. */
+    world.time_ms = (uint64_t)time(NULL) * 1000; /* History is kept for two weeks. */
     put_alarm("other");
-    change("PutMetricAlarm", whole);
+    change("PutMetricAlarm", full_alarm);
     set_state("web cpu", "ALARM"); /* There is no such topic. */
     change("DeleteAlarms", "{\"AlarmNames\":[\"web cpu\"]}");
     json = alarms_ok("DescribeAlarmHistory", "{\"AlarmName\":\"web cpu\"}");
@@ -368,12 +372,12 @@ TEST(composite_alarms_follow_from_others)
     expect_composite("both", "StateReason", ALARM_ARN "b transitioned to ALARM at ");
     expect_composite("both", "StateReasonData", "triggeringAlarms");
     expect_composite("above", "StateValue", "OK");
-    refuses("PutCompositeAlarm", "{\"AlarmName\":\"both\",\"AlarmRule\":\"ALARM(above)\"}",
-            "ValidationError", "leads back");
-    refuses("DeleteAlarms", "{\"AlarmNames\":[\"b\"]}", "ValidationError",
-            "Cannot delete b as there are composite alarm(s) depending on it.");
-    refuses("DeleteAlarms", "{\"AlarmNames\":[\"both\",\"above\"]}", "ValidationError",
-            "only one composite alarm");
+    expect_refused("PutCompositeAlarm", "{\"AlarmName\":\"both\",\"AlarmRule\":\"ALARM(above)\"}",
+                   "ValidationError", "creates a cycle");
+    expect_refused("DeleteAlarms", "{\"AlarmNames\":[\"b\"]}", "ValidationError",
+                   "Cannot delete b as there are composite alarm(s) depending on it.");
+    expect_refused("DeleteAlarms", "{\"AlarmNames\":[\"both\",\"above\"]}", "ValidationError",
+                   "only one composite alarm");
     change("DeleteAlarms", "{\"AlarmNames\":[\"above\"]}");
     change("DeleteAlarms", "{\"AlarmNames\":[\"both\",\"a\",\"b\",\"none\"]}");
 }
@@ -396,7 +400,7 @@ TEST(alarms_are_found_by_what_is_asked)
     put_alarm("a1");
     put_alarm("b");
     set_state("b", "OK");
-    change("PutMetricAlarm", whole);
+    change("PutMetricAlarm", full_alarm);
     change("PutCompositeAlarm", "{\"AlarmName\":\"a0\",\"AlarmRule\":\"OK(b)\"}");
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         json = alarms_ok("DescribeAlarms", rows[i].body);

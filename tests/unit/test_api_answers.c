@@ -1,11 +1,12 @@
-/* What programs rely on in the answers of AWS's APIs: statuses, error codes, members, pages. */
+/* Tests what programs rely on in the responses of AWS's APIs: statuses, error codes, members and
+ * pagination. */
 #include "server/base/log.h"
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"
 
 enum { STEPS_MAX = 8, ITEMS = 5 };
 
-/* A call is a form's Version, or an X-Amz-Target. */
+/* A call's destination is a form's Version or an X-Amz-Target. */
 #define IAM        "2010-05-08"
 #define STS        "2011-06-15"
 #define SNS        "2010-03-31"
@@ -33,9 +34,10 @@ enum { STEPS_MAX = 8, ITEMS = 5 };
     ".Message=m"
 
 static const char *region = "us-east-1";
-static char kept[200]; /* What $ stands for in a body. */
+static char saved_value[200]; /* What $ stands for in a body. */
 
-/* In the body ' stands for ", and # for the number. Gives. */
+/* Expand a body: ' becomes ", # becomes `number` and $ the saved value. The caller frees the
+ * result. */
 static char *expand(const char *text, int number)
 {
     scope(buffer_fini) struct buffer out = {0};
@@ -44,7 +46,7 @@ static char *expand(const char *text, int number)
         if (*text == '#')
             buffer_append_format(&out, "%d", number);
         else if (*text == '$')
-            buffer_append_text(&out, kept);
+            buffer_append_text(&out, saved_value);
         else
             buffer_append(&out, *text == '\'' ? "\"" : text, 1);
     }
@@ -54,8 +56,8 @@ static char *expand(const char *text, int number)
 static struct reply call(const char *to, const char *body, int number)
 {
     bool is_form = *to == '2';
-    scope(text_free) char *whole = expand(body, number);
-    scope(text_free) char *form = mem_format("Version=%s&%s", to, whole);
+    scope(text_free) char *expanded_body = expand(body, number);
+    scope(text_free) char *form = mem_format("Version=%s&%s", to, expanded_body);
     scope(text_free) char *head =
         mem_format("POST / HTTP/1.1\r\nX-Amz-Date: 20260801T000000Z\r\nAuthorization: "
                    "AWS4-HMAC-SHA256 Credential=AKID/20260801/%s/%s/aws4_request, "
@@ -64,39 +66,40 @@ static struct reply call(const char *to, const char *body, int number)
                    is_form ? "Content-Type: " : JSON_TYPE "X-Amz-Target: ",
                    is_form ? "application/x-www-form-urlencoded" : to);
 
-    return ask(head, is_form ? form : whole);
+    return ask(head, is_form ? form : expanded_body);
 }
 
-/* Copy what follows `before`, up to the end of a value. False: it is not there. */
+/* Copy the value that follows `before`. Return false if it is not found. */
 static bool find_value(const char *body, const char *before, char *out, size_t size)
 {
-    scope(text_free) char *sought = expand(before, 0);
-    const char *value = strstr(body, sought);
+    scope(text_free) char *needle = expand(before, 0);
+    const char *value = strstr(body, needle);
 
     if (value)
-        snprintf(out, size, "%.*s", (int)strcspn(value + strlen(sought), "\"<"),
-                 value + strlen(sought));
+        snprintf(out, size, "%.*s", (int)strcspn(value + strlen(needle), "\"<"),
+                 value + strlen(needle));
     return value != NULL;
 }
 
 struct step {
     const char *to, *body;
     int status;
-    const char *has, *lacks;
-    const char *keep; /* What follows this in the answer becomes $. */
+    const char *has, *absent;
+    const char *save_after; /* The value after this string in the response becomes $. */
 };
 
-static void take_steps(const struct step *steps, int number)
+static void run_steps(const struct step *steps, int number)
 {
     for (const struct step *step = steps; step < steps + STEPS_MAX && step->to; step++) {
         struct reply reply = call(step->to, step->body, number);
         scope(text_free) char *has = expand(step->has ?: "", number);
-        scope(text_free) char *lacks = expand(step->lacks ?: "\n\n", number);
+        scope(text_free) char *absent = expand(step->absent ?: "\n\n", number);
 
         ck_assert_msg(reply.status == (step->status ?: 200) && strstr(reply.body, has) &&
-                          !strstr(reply.body, lacks),
+                          !strstr(reply.body, absent),
                       "%s %s: %d %s", step->to, step->body, reply.status, reply.body);
-        ck_assert(!step->keep || find_value(reply.body, step->keep, kept, sizeof kept));
+        ck_assert(!step->save_after ||
+                  find_value(reply.body, step->save_after, saved_value, sizeof saved_value));
         free(reply.body);
     }
 }
@@ -106,7 +109,7 @@ static void take_steps(const struct step *steps, int number)
         .to = (to_), .body = (body_), __VA_ARGS__                                                  \
     }
 #define FAILS(status_, code) .status = (status_), .has = (code)
-#define STEPS(...)           take_steps((const struct step[STEPS_MAX]){__VA_ARGS__}, 0)
+#define STEPS(...)           run_steps((const struct step[STEPS_MAX]){__VA_ARGS__}, 0)
 
 static void set_up_old(void)
 {
@@ -134,19 +137,19 @@ static void set_up(void)
          "{'QueueName':'q','Attributes':{'Policy':'{\\'Statement\\':{\\'Effect\\':"                \
          "\\'Allow\\',\\'Principal\\':\\'*\\',\\'Action\\':\\'sqs:*\\',\\'Resource\\':\\'*\\'}}'}" \
          "}",                                                                                      \
-         .keep = "'QueueUrl':'"),                                                                  \
+         .save_after = "'QueueUrl':'"),                                                            \
         STEP(SNS, "Action=CreateTopic&Name=t"),                                                    \
         STEP(                                                                                      \
             SNS,                                                                                   \
             "Action=Subscribe&Protocol=sqs&Endpoint=arn:aws:sqs:us-east-1:000000000000:q&" TOPIC), \
         STEP(SNS, "Action=Publish&Message=m&" TOPIC)
 #define MAKE_MAP_SERVICE                                                                           \
-    STEP(MAP("CreateHttpNamespace"), "{'Name':'n'}", .keep = "'OperationId':'"),                   \
+    STEP(MAP("CreateHttpNamespace"), "{'Name':'n'}", .save_after = "'OperationId':'"),             \
         STEP(MAP("GetOperation"), "{'OperationId':'$'}", .has = "'CreateDate':17",                 \
-             .keep = "'NAMESPACE':'"),                                                             \
-        STEP(MAP("CreateService"), "{'Name':'s','NamespaceId':'$'}", .keep = "'Id':'")
+             .save_after = "'NAMESPACE':'"),                                                       \
+        STEP(MAP("CreateService"), "{'Name':'s','NamespaceId':'$'}", .save_after = "'Id':'")
 
-static const struct step dialogs[][STEPS_MAX] = {
+static const struct step scenarios[][STEPS_MAX] = {
     {STEP(IAM, "Action=GetRole&RoleName=r", FAILS(404, "NoSuchEntity")),
      STEP(IAM, MAKE_ROLE "&Tags.member.1.Key=k&Tags.member.1.Value=v"),
      STEP(IAM, MAKE_ROLE, FAILS(409, "EntityAlreadyExists")),
@@ -169,9 +172,9 @@ static const struct step dialogs[][STEPS_MAX] = {
                    TAG(2, "Team", "b")),
      STEP(IAM, MAKE_ROLE TAG(1, "team", "old")),
      STEP(IAM, "Action=TagRole&RoleName=r" TAG(1, "Team", "new")),
-     STEP(IAM, "Action=ListRoleTags&RoleName=r", .has = ">new<", .lacks = ">old<"),
+     STEP(IAM, "Action=ListRoleTags&RoleName=r", .has = ">new<", .absent = ">old<"),
      STEP(IAM, "Action=UntagRole&RoleName=r&TagKeys.member.1=TEAM"),
-     STEP(IAM, "Action=ListRoleTags&RoleName=r", .lacks = "<Key>")},
+     STEP(IAM, "Action=ListRoleTags&RoleName=r", .absent = "<Key>")},
     {STEP(IAM, "Action=CreateRole&RoleName=r&AssumeRolePolicyDocument=" TRUST_IN("'sts:AsumeRole'"),
           FAILS(400, "MalformedPolicyDocument")),
      STEP(IAM, MAKE_ROLE),
@@ -179,7 +182,7 @@ static const struct step dialogs[][STEPS_MAX] = {
           FAILS(400, "sts:GetCallerIdentity")),
      STEP(IAM, SET_TRUST TRUST_IN("['sts:assumerole','sts:TagSession','sts:Set*']"))},
     {STEP(ELB, "Action=CreateTargetGroup&Name=g&Protocol=HTTP&Port=80&TargetType=ip",
-          .keep = "<TargetGroupArn>"),
+          .save_after = "<TargetGroupArn>"),
      STEP(ELB, TARGET_IN("nowhere"), FAILS(400, "ValidationError")), STEP(ELB, TARGET_IN("all")),
      STEP(ELB, TARGET_IN("us-east-1f"))},
     {QUEUE_OF_TOPIC,
@@ -210,7 +213,7 @@ static const struct step dialogs[][STEPS_MAX] = {
     {STEP(LOGS("CreateLogGroup"), "{'logGroupName':'g'}"),
      STEP(LOGS("ListTagsLogGroup"), "{'logGroupName':'g'}", .has = "'tags':{}")},
     {STEP(SQS("CreateQueue"), "{'QueueName':'q.fifo','Attributes':{'FifoQueue':'true'}}",
-          .keep = "'QueueUrl':'"),
+          .save_after = "'QueueUrl':'"),
      STEP(SQS("SendMessageBatch"), FIFO_BATCH("'MessageDeduplicationId':'e'"),
           FAILS(400, "MessageGroupId")),
      STEP(SQS("SendMessageBatch"), FIFO_BATCH("'MessageGroupId':'g'"),
@@ -221,7 +224,7 @@ static const struct step dialogs[][STEPS_MAX] = {
      STEP(SSM("PutParameter"), PARAMETER("/db"), FAILS(400, "ParameterAlreadyExists")),
      STEP(SSM("GetParameter"), "{'Name':'/db:1'}", .has = "'Value':'v'"),
      STEP(SSM("GetParametersByPath"), "{'Path':'/'}", .has = "'Name':'db'"),
-     STEP(SSM("GetParametersByPath"), "{'Path':'/d'}", .lacks = "db"),
+     STEP(SSM("GetParametersByPath"), "{'Path':'/d'}", .absent = "db"),
      STEP(SSM("DescribeParameters"), "{'ParameterFilters':[{'Key':'Name','Values':['/db']}]}",
           .has = "'Name':'db'"),
      STEP(SSM("DeleteParameter"), "{'Name':'/db'}"),
@@ -231,36 +234,36 @@ static const struct step dialogs[][STEPS_MAX] = {
      STEP(SSM("GetParameter"), "{'Name':'a/b'}", FAILS(400, "ParameterNotFound"))},
     {MAKE_MAP_SERVICE,
      STEP(MAP("RegisterInstance"), "{'ServiceId':'$','InstanceId':'i.1','Attributes':{'a':'b'}}",
-          .keep = "'OperationId':'"),
+          .save_after = "'OperationId':'"),
      STEP(MAP("GetOperation"), "{'OperationId':'$'}", .has = "'INSTANCE':'i.1'"),
      STEP(MAP("DiscoverInstances"), "{'NamespaceName':'n','ServiceName':'s'}",
           .has = "'InstancesRevision':")},
 };
 
-TEST(answers_are_as_in_aws, .rows = ROWS(dialogs))
+TEST(answers_are_as_in_aws, .rows = ROWS(scenarios))
 {
-    take_steps(dialogs[_i], 0);
+    run_steps(scenarios[_i], 0);
 }
 
-/* Managers of 0.2.0 have to apply these commands as the new ones do. */
+/* Managers of 0.2.0 and newer ones must apply these commands identically. */
 TEST(below_level_3_commands_do_what_they_did, .in = "level_2")
 {
     STEPS(STEP(SSM("PutParameter"), PARAMETER("db")), STEP(SSM("PutParameter"), PARAMETER("/db")),
           STEP(SQS("CreateQueue"), "{'QueueName':'q.fifo','Attributes':{'FifoQueue':'true'}}",
-               .keep = "'QueueUrl':'"),
+               .save_after = "'QueueUrl':'"),
           STEP(SQS("SendMessageBatch"), FIFO_BATCH("'MessageGroupId':'g'"),
                .has = "'SenderFault':true"),
           STEP(ECS("RegisterTaskDefinition"),
                "{'family':'f','containerDefinitions':[{'name':'a','image':'i','memory':8,"
                "'ulimits':[]}]}",
-               .lacks = "ulimits"));
+               .absent = "ulimits"));
     STEPS(QUEUE_OF_TOPIC, STEP(SQS("ReceiveMessage"), "{'QueueUrl':'$'}", .has = "Timestamp",
-                               .lacks = "Signature"));
+                               .absent = "Signature"));
     STEPS(STEP(IAM, MAKE_ROLE TAG(1, "team", "old")),
           STEP(IAM, "Action=TagRole&RoleName=r" TAG(1, "Team", "new")),
           STEP(IAM, "Action=ListRoleTags&RoleName=r", .has = ">old<"),
           STEP(ELB, "Action=CreateTargetGroup&Name=g&Protocol=HTTP&Port=80&TargetType=ip",
-               .keep = "<TargetGroupArn>"),
+               .save_after = "<TargetGroupArn>"),
           STEP(ELB, TARGET_IN("nowhere")));
     world_raise_level(3);
     STEPS(STEP(SSM("GetParameter"), "{'Name':'db'}", .has = "'Name':'db'"),
@@ -273,10 +276,11 @@ static const struct {
     {STEP(IAM, MAKE_ROLE),
      STEP(IAM, "Action=TagRole&RoleName=r&Tags.member.1.Key=k#&Tags.member.1.Value=v",
           FAILS(409, ">LimitExceeded<"))},
-    {STEP(SNS, "Action=CreateTopic&Name=t", .keep = "<TopicArn>"),
+    {STEP(SNS, "Action=CreateTopic&Name=t", .save_after = "<TopicArn>"),
      STEP(SNS, "Action=TagResource&ResourceArn=$&Tags.member.1.Key=k#&Tags.member.1.Value=v",
           FAILS(400, ">TagLimitExceeded<"))},
-    {STEP(ELB, "Action=CreateTargetGroup&Name=g&Protocol=HTTP&Port=80", .keep = "<TargetGroupArn>"),
+    {STEP(ELB, "Action=CreateTargetGroup&Name=g&Protocol=HTTP&Port=80",
+          .save_after = "<TargetGroupArn>"),
      STEP(ELB, "Action=AddTags&ResourceArns.member.1=$&Tags.member.1.Key=k#&Tags.member.1.Value=v",
           FAILS(400, ">TooManyTags<"))},
     {STEP(SSM("PutParameter"), PARAMETER("p")),
@@ -284,7 +288,7 @@ static const struct {
           "{'ResourceType':'Parameter','ResourceId':'p','Tags':[{'Key':'k#','Value':'v'}]}",
           FAILS(400, "TooManyTagsError"))},
     {STEP("AmazonEC2ContainerRegistry_V20150921.CreateRepository", "{'repositoryName':'web'}",
-          .keep = "'repositoryArn':'"),
+          .save_after = "'repositoryArn':'"),
      STEP("AmazonEC2ContainerRegistry_V20150921.TagResource",
           "{'resourceArn':'$','tags':[{'Key':'k#','Value':'v'}]}",
           FAILS(400, "TooManyTagsException"))},
@@ -294,7 +298,7 @@ TEST(the_tag_that_is_one_too_many_has_the_apis_error, .rows = ROWS(tagged))
 {
     STEPS(tagged[_i].make);
     for (int i = 1; i <= 50; i++)
-        take_steps((const struct step[STEPS_MAX]){STEP(tagged[_i].tag.to, tagged[_i].tag.body)}, i);
+        run_steps((const struct step[STEPS_MAX]){STEP(tagged[_i].tag.to, tagged[_i].tag.body)}, i);
     STEPS(tagged[_i].tag);
 }
 
@@ -339,20 +343,21 @@ TEST(a_task_definition_has_the_empty_lists_that_it_was_given, .rows = ROWS(given
                    given[_i]);
     struct reply reply;
 
-    STEPS(STEP(ECS("RegisterTaskDefinition"), body, .has = given[_i], .lacks = "emptyLists"),
+    STEPS(STEP(ECS("RegisterTaskDefinition"), body, .has = given[_i], .absent = "emptyLists"),
           STEP(ECS("DescribeTaskDefinition"), "{'taskDefinition':'f'}", .has = given[_i],
-               .lacks = "ulimits"));
+               .absent = "ulimits"));
     reply = call(ECS("DescribeTaskDefinition"), "{'taskDefinition':'f'}", 0);
-    snprintf(kept, sizeof kept, "%.7s", given[_i] + 1); /* The first container has none of it. */
-    ck_assert(strstr(reply.body, kept) > strstr(reply.body, "\"name\":\"b\""));
+    /* The member must be absent from the first container. */
+    snprintf(saved_value, sizeof saved_value, "%.7s", given[_i] + 1);
+    ck_assert(strstr(reply.body, saved_value) > strstr(reply.body, "\"name\":\"b\""));
     free(reply.body);
 }
 
-/* ---- pages */
+/* ---- pagination */
 
 #define IAM_PAGE(action) IAM, "Action=" action "&MaxItems=2", "&Marker=", "", "<Marker>"
 
-/* Each item has "item" and its number in the listing. */
+/* Each item appears in the listing as "item" followed by its number. */
 static const struct {
     const char *to, *list, *before_token, *after_token, *token;
     struct step begin[STEPS_MAX], add[STEPS_MAX], remove[STEPS_MAX];
@@ -426,9 +431,9 @@ TEST(a_loop_that_deletes_what_it_reads_sees_all, .rows = ROWS(listings))
     int seen = 0;
     bool more = true;
 
-    take_steps(listings[_i].begin, 0);
+    run_steps(listings[_i].begin, 0);
     for (int i = 0; i < ITEMS; i++)
-        take_steps(listings[_i].add, order[i]);
+        run_steps(listings[_i].add, order[i]);
     while (more) {
         struct reply reply = read_page((size_t)_i, token);
 
@@ -438,9 +443,9 @@ TEST(a_loop_that_deletes_what_it_reads_sees_all, .rows = ROWS(listings))
             scope(text_free) char *name = mem_format("item%d", i);
             const char *found = strstr(reply.body, name);
 
-            if (!found || found[-1] == ':') /* Not within a token. */
+            if (!found || found[-1] == ':') /* Ignore matches inside a token. */
                 continue;
-            take_steps(listings[_i].remove, i);
+            run_steps(listings[_i].remove, i);
             seen++;
         }
         free(reply.body);
@@ -467,14 +472,14 @@ static void make_vpc(void)
     command.body_case = COMMAND__COMMAND__BODY_REGISTER_WORKER;
     command.register_worker = &body;
     world_do(&command);
-    STEPS(STEP(EC2, "Action=CreateVpc&CidrBlock=10.1.0.0/16", .keep = "<vpcId>"));
+    STEPS(STEP(EC2, "Action=CreateVpc&CidrBlock=10.1.0.0/16", .save_after = "<vpcId>"));
 }
 
 TEST(a_subnet_has_the_default_type_of_host_names)
 {
     make_vpc();
     STEPS(
-        STEP(EC2, MAKE_SUBNET("us-east-1a"), .keep = "<subnetId>"),
+        STEP(EC2, MAKE_SUBNET("us-east-1a"), .save_after = "<subnetId>"),
         STEP(EC2, "Action=DescribeSubnets&SubnetId.1=$",
              .has = "<hostnameType>ip-name</hostnameType><enableResourceNameDnsARecord>false"
                     "</enableResourceNameDnsARecord><enableResourceNameDnsAAAARecord>false"),
@@ -484,7 +489,7 @@ TEST(a_subnet_has_the_default_type_of_host_names)
              FAILS(400, "is not supported by Cais")));
 }
 
-static void take_event(void *context, enum log_level level, const char *event)
+static void on_log_event(void *context, enum log_level level, const char *event)
 {
     (void)level;
     if (strstr(event, "api.other_region"))
@@ -496,8 +501,8 @@ TEST(a_request_for_another_region_works_and_the_mismatch_is_named)
     scope(buffer_fini) struct buffer events = {0};
 
     make_vpc();
-    log_divert(take_event, &events);
-    STEPS(STEP(EC2, MAKE_SUBNET("eu-west-1a"), .status = 400, .lacks = "signed for"));
+    log_divert(on_log_event, &events);
+    STEPS(STEP(EC2, MAKE_SUBNET("eu-west-1a"), .status = 400, .absent = "signed for"));
     region = "eu-west-1";
     STEPS(STEP(IAM, MAKE_ROLE), /* A global service. */
           STEP(SSM("PutParameter"), PARAMETER("p")),

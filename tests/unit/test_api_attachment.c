@@ -1,4 +1,4 @@
-/* Tasks, services, load balancers and workers in subnets and security groups that users made. */
+/* Tests tasks, services, load balancers and workers in user-created subnets and security groups. */
 #include "proto/balancing/node_addresses.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_merge.h"
@@ -16,34 +16,34 @@
     "POST / HTTP/1.1\r\nContent-Type: application/x-www-form-urlencoded; charset=utf-8\r\n"        \
     "Authorization: AWS4-HMAC-SHA256 Credential=AKID/20260801/us-east-1/ec2/aws4_request, "        \
     "SignedHeaders=host, Signature=" HEX32 HEX32 "\r\nX-Amz-Date: 20260801T000000Z\r\n"
-#define NO_SUBNET "subnet-" VPC_MADE_PREFIX "000000000000"
-#define NO_GROUP  "sg-" VPC_MADE_PREFIX "000000000000"
+#define NO_SUBNET "subnet-" VPC_USER_PREFIX "000000000000"
+#define NO_GROUP  "sg-" VPC_USER_PREFIX "000000000000"
 
 /* A VPC with subnets in the zones of the first two workers, and a group. */
 static const char *vpc, *subnet_a, *subnet_b, *group;
 
-/* ---- texts that live until the test ends */
+/* ---- strings that live until the test ends */
 
 static char *texts[256];
 static size_t text_count;
 
-/* Takes made. */
-static const char *keep(char *made)
+/* Take ownership of `string` and free it at teardown. */
+static const char *autofree(char *string)
 {
     ck_assert_uint_lt(text_count, ROWS(texts));
-    return texts[text_count++] = made;
+    return texts[text_count++] = string;
 }
 
-#define TEXT(...) keep(mem_format(__VA_ARGS__))
+#define TEXT(...) autofree(mem_format(__VA_ARGS__))
 
-/* In JSON ' stands for ". */
+/* Replace ' with " in JSON. */
 static const char *quoted(const char *text)
 {
     char *copy = mem_string(text);
 
     for (char *at = copy; *at; at++)
         *at = *at == '\'' ? '"' : *at;
-    return keep(copy);
+    return autofree(copy);
 }
 
 #define JSON(...) quoted(TEXT(__VA_ARGS__))
@@ -55,7 +55,7 @@ static const char *ec2(int status, const char *request)
     struct reply reply = ask(FORM, TEXT("Version=2016-11-15&Action=%s", request));
 
     ck_assert_msg(reply.status == status, "%s: %d %s", request, reply.status, reply.body);
-    return keep(reply.body);
+    return autofree(reply.body);
 }
 
 static void ck_assert_has(const char *text, const char *piece)
@@ -63,7 +63,7 @@ static void ck_assert_has(const char *text, const char *piece)
     ck_assert_msg(strstr(text, piece) != NULL, "%s is not in %s", piece, text);
 }
 
-/* The first element of this name. */
+/* Return the text of the first element with this name. */
 static const char *element(const char *xml, const char *name)
 {
     const char *tag = TEXT("<%s>", name), *value;
@@ -88,7 +88,7 @@ static const char *default_group(void)
                    "groupId");
 }
 
-/* The lists are the insides of JSON arrays. */
+/* `subnets` and `groups` are the contents of JSON arrays, without brackets. */
 static const char *network(const char *subnets, const char *groups, const char *more)
 {
     return TEXT("'networkConfiguration':{'awsvpcConfiguration':{'subnets':[%s],"
@@ -106,13 +106,13 @@ static const char *own_network(void)
     return network(both_subnets(), TEXT("'%s'", group), "");
 }
 
-/* Runs a task on the first worker. Returns its id. */
+/* Run a task on the first worker and return its id. */
 static const char *run_in(const char *configuration)
 {
     json_t *json = ecs_ok("RunTask", "%s", JSON("{'taskDefinition':'own',%s}", configuration));
 
     ck_assert_uint_eq(count_at(json, "tasks"), 1);
-    return strrchr(keep(text_taken(json, "tasks.0.taskArn")), '/') + 1;
+    return strrchr(autofree(extract_text(json, "tasks.0.taskArn")), '/') + 1;
 }
 
 static void create_service(const char *configuration)
@@ -121,7 +121,7 @@ static void create_service(const char *configuration)
           JSON("{'serviceName':'web','taskDefinition':'own','desiredCount':3,%s}", configuration));
 }
 
-/* How many events of the service have this piece. */
+/* Count the service's events that contain `piece`. */
 static size_t events_with(const char *piece)
 {
     json_t *json = ecs_ok("DescribeServices", "{\"services\":[\"web\"]}"), *event;
@@ -155,7 +155,7 @@ static void report_host(uint64_t worker_seq)
     world_do(&command);
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static Network__Map *map_since(const Network__Map *earlier)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -163,12 +163,12 @@ static Network__Map *map_since(const Network__Map *earlier)
 
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(map_read(txn, earlier ? earlier->version : NULL, &map), 0);
-    ck_assert(map_is_sound(map));
+    ck_assert(map_is_valid(map));
     return map;
 }
 
-/* The worker comes back as one that does not filter. */
-static void go_back(int number)
+/* Register the worker again without the ability to filter. */
+static void downgrade_worker(int number)
 {
     cluster_capability = NULL;
     register_worker(number);
@@ -200,11 +200,11 @@ static void set_up(void)
 static void tear_down(void)
 {
     struct txn *txn;
-    char *wrong;
+    char *inconsistency;
 
     ck_assert_int_eq(env_read(world.env, &txn), 0);
-    ck_assert_int_eq(tables_check(txn, &wrong), 0);
-    ck_assert_pstr_eq(wrong, NULL);
+    ck_assert_int_eq(tables_check(txn, &inconsistency), 0);
+    ck_assert_pstr_eq(inconsistency, NULL);
     txn_abort(txn);
     world_close();
     while (text_count > 0)
@@ -220,8 +220,8 @@ TEST(a_task_is_in_the_subnet_of_its_zone_and_in_its_groups)
         network(TEXT("'%s','%s'", subnet_b, subnet_a), groups, ",'assignPublicIp':'ENABLED'"));
     scope(map_free) Network__Map *map = NULL;
     const Network__Attachment *attachment;
-    const char *usual = default_group();
-    bool is_first = strcmp(usual, group) < 0;
+    const char *default_id = default_group();
+    bool is_first = strcmp(default_id, group) < 0;
 
     report_address(id, 1, "10.64.0.2");
     map = map_since(NULL);
@@ -229,7 +229,7 @@ TEST(a_task_is_in_the_subnet_of_its_zone_and_in_its_groups)
     ck_assert_str_eq(attachment->vpc_id, vpc);
     ck_assert_str_eq(attachment->subnet_id, subnet_a);
     ck_assert_uint_eq(attachment->n_group_ids, 2);
-    ck_assert_str_eq(attachment->group_ids[!is_first], usual);
+    ck_assert_str_eq(attachment->group_ids[!is_first], default_id);
     ck_assert_str_eq(attachment->group_ids[is_first], group);
     ck_assert(attachment->public_address && !attachment->ipv6);
 }
@@ -274,7 +274,7 @@ TEST(a_task_has_ipv6_if_its_subnet_has)
 
 TEST(a_task_shows_its_subnet_as_it_was_named)
 {
-    const char *by_id = keep(subnet_id_of_zone("us-east-1a"));
+    const char *by_id = autofree(subnet_id_of_zone("us-east-1a"));
     const char *const rows[][2] = {{subnet_a, subnet_a},
                                    {"subnet-us-east-1a", "subnet-us-east-1a"},
                                    {by_id, by_id},
@@ -284,7 +284,7 @@ TEST(a_task_shows_its_subnet_as_it_was_named)
         json_t *json = ecs_ok("DescribeTasks", "{\"tasks\":[\"%s\"]}",
                               run_in(network(TEXT("'%s'", rows[i][0]), "", "")));
 
-        ck_assert_str_eq(keep(text_taken(json, "tasks.0.attachments.0.details.0.value")),
+        ck_assert_str_eq(autofree(extract_text(json, "tasks.0.attachments.0.details.0.value")),
                          rows[i][1]);
     }
 }
@@ -317,7 +317,7 @@ TEST(other_zones_and_workers_that_cannot_filter_get_no_task)
 {
     json_t *json;
 
-    go_back(2);
+    downgrade_worker(2);
     json = ecs_ok("StartTask", "%s",
                   JSON("{'taskDefinition':'own','containerInstances':['" WORKERS "1','" WORKERS
                        "2','" WORKERS "3'],%s}",
@@ -367,14 +367,13 @@ TEST(a_service_is_told_once_a_deployment_that_processes_are_not_filtered)
     ck_assert_uint_eq(events_with("it is a plain process"), 2);
 }
 
-/* This cluster was upgraded, so its default group lets everything pass until somebody changes it.
- */
+/* This cluster was upgraded, so its default group allows all traffic until it is changed. */
 TEST(a_worker_that_cannot_filter_is_named_only_if_the_groups_would)
 {
     char ids[WORLD_WORKERS][33];
 
-    go_back(1);
-    go_back(2);
+    downgrade_worker(1);
+    downgrade_worker(2);
     create_service(network("'subnet-us-east-1a','subnet-us-east-1b'", "", ""));
     place_service(1, 1, ids);
     report_address(ids[0], 1, "10.64.0.2");
@@ -392,7 +391,7 @@ TEST(a_worker_that_cannot_filter_is_named_if_an_acl_would)
                 "networkAclId");
     char ids[WORLD_WORKERS][33];
 
-    go_back(1);
+    downgrade_worker(1);
     create_service(network("'subnet-us-east-1a'", "", ""));
     place_service(1, 1, ids);
     ec2(200, TEXT("CreateNetworkAclEntry&NetworkAclId=%s&RuleNumber=1&Egress=false&Protocol=-1&"
@@ -402,15 +401,15 @@ TEST(a_worker_that_cannot_filter_is_named_if_an_acl_would)
     ck_assert_uint_eq(events_with("network ACLs do not filter"), 1);
 }
 
-/* Whoever reads all resources fails at this one. */
-static void set_unreadable_resource(bool is_there)
+/* Add or remove a corrupt record that makes any scan of all resources fail. */
+static void set_unreadable_resource(bool is_present)
 {
     struct key key = {0};
     struct txn *txn;
 
     key_add_text(&key, "sgr-unreadable");
     ck_assert_int_eq(env_write(world.env, &txn), 0);
-    if (is_there)
+    if (is_present)
         ck_assert_int_eq(
             txn_put(txn, TABLE_NETWORK_RESOURCE, key_bytes(&key), (struct bytes){"\xff", 1}), 0);
     else
@@ -422,7 +421,7 @@ TEST(the_start_of_a_task_reads_its_own_groups_alone)
 {
     char ids[WORLD_WORKERS][33];
 
-    go_back(1);
+    downgrade_worker(1);
     create_service(network("'subnet-us-east-1a'", "", ""));
     place_service(1, 1, ids);
     set_unreadable_resource(true);
@@ -449,9 +448,9 @@ TEST(a_public_address_in_a_private_subnet_is_said_not_to_be_reached)
 
 TEST(a_service_is_told_of_a_target_group_in_another_vpc)
 {
-    const char *targets = keep(make_group("web", ",'TargetType':'ip'"));
+    const char *targets = autofree(make_group("web", ",'TargetType':'ip'"));
 
-    free(make_listener(keep(make_balancer("front", "")), 80, targets));
+    free(make_listener(autofree(make_balancer("front", "")), 80, targets));
     create_service(TEXT("%s,'loadBalancers':[{'targetGroupArn':'%s','containerName':'app',"
                         "'containerPort':80}]",
                         own_network(), targets));
@@ -473,23 +472,23 @@ TEST(an_express_service_has_its_load_balancer_in_its_vpc)
                make_subnet("10.0.3.0/24", "us-east-1a")));
     json = balancing_ok("DescribeLoadBalancers", "{}");
     ck_assert_uint_eq(count_at(json, "LoadBalancers.0.AvailabilityZones"), 2);
-    ck_assert_str_eq(keep(text_taken(json, "LoadBalancers.0.VpcId")), vpc);
+    ck_assert_str_eq(autofree(extract_text(json, "LoadBalancers.0.VpcId")), vpc);
 }
 
 /* ---- load balancers */
 
 static const char *make_front(const char *groups)
 {
-    return keep(make_balancer(
+    return autofree(make_balancer(
         "front", TEXT(",'Subnets':[%s],'SecurityGroups':[%s]", both_subnets(), groups)));
 }
 
 static const char *make_targets(void)
 {
-    return keep(make_group("web", TEXT(",'VpcId':'%s'", vpc)));
+    return autofree(make_group("web", TEXT(",'VpcId':'%s'", vpc)));
 }
 
-/* Every target of the task is unhealthy for this reason. */
+/* Report the task's target as unhealthy for this reason. */
 static void report_unhealthy(const char *task_id, const char *reason)
 {
     State__TargetHealth health = STATE__TARGET_HEALTH__INIT;
@@ -517,7 +516,7 @@ static void report_unhealthy(const char *task_id, const char *reason)
 
 TEST(a_target_that_times_out_behind_groups_is_told_whom_they_have_to_admit)
 {
-    const char *targets = keep(make_group("web", TEXT(",'VpcId':'%s','TargetType':'ip'", vpc)));
+    const char *targets = autofree(make_group("web", TEXT(",'VpcId':'%s','TargetType':'ip'", vpc)));
     char ids[WORLD_WORKERS][33];
 
     free(make_listener(make_front(""), 80, targets));
@@ -572,12 +571,12 @@ TEST(a_load_balancer_takes_nothing_of_another_vpc)
     ck_assert_refuses("SetSecurityGroups", "InvalidConfigurationRequest", "does not belong",
                       "{'LoadBalancerArn':'%s','SecurityGroups':['" DEFAULT_GROUP_ID "']}", front);
     ck_assert_refuses("CreateTargetGroup", "Validation", "not found",
-                      "{'Name':'t','Protocol':'HTTP','Port':80,'VpcId':'vpc-" VPC_MADE_PREFIX
+                      "{'Name':'t','Protocol':'HTTP','Port':80,'VpcId':'vpc-" VPC_USER_PREFIX
                       "000000000000'}");
     ck_assert_refuses("CreateListener", "InvalidConfigurationRequest", "different VPC",
                       "{'LoadBalancerArn':'%s','Protocol':'HTTP','Port':80,'DefaultActions':[{"
                       "'Type':'forward','TargetGroupArn':'%s'}]}",
-                      front, keep(make_group("usual", "")));
+                      front, autofree(make_group("usual", "")));
 }
 
 TEST(nodes_are_members_and_only_made_groups_guard_their_listeners)
@@ -607,14 +606,14 @@ TEST(nodes_are_members_and_only_made_groups_guard_their_listeners)
     ck_assert_uint_eq(node->listeners[1]->port, 80);
 }
 
-/* Whether workers are sent the layout again. Brings *map up to date. */
-static bool layout_comes(Network__Map **map)
+/* Update *map and return whether workers are sent the layout again. */
+static bool layout_is_resent(Network__Map **map)
 {
     Network__Map *change = map_since(*map);
-    bool comes = change->layout != NULL;
+    bool is_resent = change->layout != NULL;
 
     ck_assert(map_merge(map, change));
-    return comes;
+    return is_resent;
 }
 
 TEST(ipv6_addresses_of_listeners_are_guarded_as_soon_as_they_are_served)
@@ -628,10 +627,10 @@ TEST(ipv6_addresses_of_listeners_are_guarded_as_soon_as_they_are_served)
     cluster_capability = BALANCER_IPV6_ATTRIBUTE;
     cluster_capability_value = "2001:db8::1";
     register_worker(1);
-    ck_assert(layout_comes(&map));
+    ck_assert(layout_is_resent(&map));
     ck_assert_uint_eq(map->layout->nodes[0]->n_listeners, 2);
     balancing_do("SetIpAddressType", "{'LoadBalancerArn':'%s','IpAddressType':'dualstack'}", front);
-    ck_assert(layout_comes(&map));
+    ck_assert(layout_is_resent(&map));
     ck_assert_uint_eq(map->layout->nodes[0]->n_listeners, 3);
     ck_assert_str_eq(map->layout->nodes[0]->listeners[2]->address, "2001:db8::1");
     ck_assert_uint_eq(map->layout->nodes[0]->listeners[2]->port, 80);
@@ -640,19 +639,19 @@ TEST(ipv6_addresses_of_listeners_are_guarded_as_soon_as_they_are_served)
 
 TEST(a_listener_is_guarded_by_each_protocol_that_it_takes)
 {
-    const char *front =
-        keep(make_balancer("front", TEXT(",'Type':'network','Subnets':[%s],'SecurityGroups':['%s']",
-                                         both_subnets(), group)));
-    const char *targets = keep(
-        text_taken(balancing_ok("CreateTargetGroup",
-                                "{'Name':'dns','Protocol':'TCP_UDP','Port':53,'VpcId':'%s'}", vpc),
-                   "TargetGroups.0.TargetGroupArn"));
-    const char *listener =
-        keep(text_taken(balancing_ok("CreateListener",
-                                     "{'LoadBalancerArn':'%s','Protocol':'UDP','Port':53,'"
-                                     "DefaultActions':[{'Type':'forward','TargetGroupArn':'%s'}]}",
-                                     front, targets),
-                        "Listeners.0.ListenerArn"));
+    const char *front = autofree(
+        make_balancer("front", TEXT(",'Type':'network','Subnets':[%s],'SecurityGroups':['%s']",
+                                    both_subnets(), group)));
+    const char *targets = autofree(extract_text(
+        balancing_ok("CreateTargetGroup",
+                     "{'Name':'dns','Protocol':'TCP_UDP','Port':53,'VpcId':'%s'}", vpc),
+        "TargetGroups.0.TargetGroupArn"));
+    const char *listener = autofree(
+        extract_text(balancing_ok("CreateListener",
+                                  "{'LoadBalancerArn':'%s','Protocol':'UDP','Port':53,'"
+                                  "DefaultActions':[{'Type':'forward','TargetGroupArn':'%s'}]}",
+                                  front, targets),
+                     "Listeners.0.ListenerArn"));
     scope(map_free) Network__Map *map = map_since(NULL);
     const Network__Node *node = map->layout->nodes[0];
 
@@ -660,7 +659,7 @@ TEST(a_listener_is_guarded_by_each_protocol_that_it_takes)
     ck_assert(node->listeners[0]->udp && node->listeners[1]->udp);
     world_raise_level(3);
     balancing_do("ModifyListener", "{'ListenerArn':'%s','Protocol':'TCP_UDP'}", listener);
-    ck_assert(layout_comes(&map));
+    ck_assert(layout_is_resent(&map));
     node = map->layout->nodes[0];
     ck_assert_uint_eq(node->n_listeners, 4);
     ck_assert(!node->listeners[0]->udp && node->listeners[2]->udp);
@@ -670,28 +669,28 @@ TEST(the_layout_comes_again_when_nodes_or_listeners_change_and_only_then)
 {
     const char *front = make_front(TEXT("'%s'", group)), *targets = make_targets();
     scope(map_free) Network__Map *map = map_since(NULL);
-    const char *listener = keep(make_listener(front, 80, targets));
+    const char *listener = autofree(make_listener(front, 80, targets));
 
-    ck_assert(layout_comes(&map));
+    ck_assert(layout_is_resent(&map));
     balancing_do("ModifyListener", "{'ListenerArn':'%s','Port':81}", listener);
-    ck_assert(layout_comes(&map));
+    ck_assert(layout_is_resent(&map));
     ck_assert_uint_eq(map->layout->nodes[0]->listeners[0]->port, 81);
     free(make_rule(listener, 1, FIXED));
     register_worker(1);
-    ck_assert(!layout_comes(&map));
+    ck_assert(!layout_is_resent(&map));
     register_worker(4);
-    ck_assert(layout_comes(&map));
+    ck_assert(layout_is_resent(&map));
     ck_assert_uint_eq(map->layout->n_nodes, 3);
     do_ok("DeregisterContainerInstance", "{\"containerInstance\":\"" WORKERS "4\"}");
-    ck_assert(layout_comes(&map));
+    ck_assert(layout_is_resent(&map));
     cluster_balancers = NULL;
     register_worker(5);
-    ck_assert(!layout_comes(&map));
+    ck_assert(!layout_is_resent(&map));
     register_worker(1);
-    ck_assert(layout_comes(&map));
+    ck_assert(layout_is_resent(&map));
     ck_assert_uint_eq(map->layout->n_nodes, 1);
     balancing_do("DeleteLoadBalancer", "{'LoadBalancerArn':'%s'}", front);
-    ck_assert(layout_comes(&map));
+    ck_assert(layout_is_resent(&map));
     ck_assert_uint_eq(map->layout->n_nodes, 0);
 }
 
@@ -721,7 +720,7 @@ TEST(an_attribute_puts_a_worker_into_groups)
 
 TEST(groups_that_would_not_filter_are_refused_for_a_worker)
 {
-    go_back(2);
+    downgrade_worker(2);
     ck_assert_ecs_refused("PutAttributes", groups_attribute(1, NO_GROUP),
                           "InvalidParameterException", "does not exist");
     ck_assert_ecs_refused("PutAttributes", groups_attribute(1, "sg-0123abcd"),
@@ -730,7 +729,7 @@ TEST(groups_that_would_not_filter_are_refused_for_a_worker)
                           "w2 cannot filter");
 }
 
-/* ---- what is in use */
+/* ---- resources in use */
 
 static void ck_assert_in_use(const char *request, const char *by)
 {
@@ -830,7 +829,7 @@ TEST(network_interfaces_are_filtered_and_paged)
     ck_assert_uint_eq(interfaces(TEXT("&MaxResults=5&NextToken=%s", token)), 2);
 }
 
-/* ---- what was there before level 2 */
+/* ---- resources from before level 2 */
 
 TEST(nothing_is_said_of_a_default_group_that_is_open_at_first_or_again, .in = "first level")
 {
@@ -839,8 +838,8 @@ TEST(nothing_is_said_of_a_default_group_that_is_open_at_first_or_again, .in = "f
     char ids[WORLD_WORKERS][33];
 
     world_raise_level(2);
-    go_back(1);
-    go_back(2);
+    downgrade_worker(1);
+    downgrade_worker(2);
     create_service(network("'subnet-us-east-1a','subnet-us-east-1b'", "", ""));
     place_service(1, 1, ids);
     report_address(ids[0], 1, "10.64.0.2");
@@ -861,7 +860,7 @@ TEST(a_task_of_the_first_level_is_in_the_defaults_once_the_level_has_risen, .in 
     world_raise_level(2);
     report_host(1);
     answer = ec2(200, "DescribeNetworkInterfaces");
-    ck_assert_str_eq(element(answer, "subnetId"), keep(subnet_id_of_zone("us-east-1a")));
+    ck_assert_str_eq(element(answer, "subnetId"), autofree(subnet_id_of_zone("us-east-1a")));
     ck_assert_str_eq(element(answer, "groupId"), DEFAULT_GROUP_ID);
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(table_task(txn, 1, &record), 0);

@@ -1,4 +1,4 @@
-/* Attributes of container instances, and lists that are filtered by them and by the rest. */
+/* Tests container instance attributes, and listings filtered by attributes and other properties. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -105,13 +105,13 @@ TEST(an_instance_has_ten_of_its_user_s_attributes)
                           "AttributeLimitExceededException", "10");
 }
 
-/* The digit that tells an instance from others. */
+/* Return the digit that identifies an instance. */
 static char digit_of(const char *arn)
 {
     return arn[strlen(arn) - 1];
 }
 
-/* All of them, a page at a time: "name@digit of the instance ". */
+/* List all attributes page by page, each as "name@instance digit ". */
 static void list_by(int page, struct buffer *out)
 {
     char *token = mem_string("");

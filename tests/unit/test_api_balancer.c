@@ -1,4 +1,4 @@
-/* Load balancers of ELBv2: made, shown, changed and deleted. */
+/* Tests creating, describing, changing and deleting ELBv2 load balancers. */
 #include "proto/balancing/node_addresses.h"
 #include "proto/codec/message.h"
 #include "proto/level/level.h"
@@ -50,7 +50,7 @@ TEST(a_load_balancer_is_made_shown_and_deleted)
 
 static const struct {
     const char *request, *code, *piece;
-} wrong[] = {
+} invalid_requests[] = {
     {"{}", "ValidationException", "Name"},
     {"{'Name':'-a'}", "ValidationException", "hyphen"},
     {"{'Name':'a_b'}", "ValidationException", "letters"},
@@ -71,13 +71,14 @@ static const struct {
      "IpamPools is not supported by Cais."},
 };
 
-TEST(what_cannot_be_made_is_refused_by_name, .rows = ROWS(wrong))
+TEST(what_cannot_be_made_is_refused_by_name, .rows = ROWS(invalid_requests))
 {
-    ck_assert_refuses("CreateLoadBalancer", wrong[_i].code, wrong[_i].piece, "%s",
-                      wrong[_i].request);
+    ck_assert_refuses("CreateLoadBalancer", invalid_requests[_i].code, invalid_requests[_i].piece,
+                      "%s", invalid_requests[_i].request);
 }
 
-/* The zones of a load balancer with these members, as "us-east-1a us-east-1b ". */
+/* Create a load balancer with the members in `more` and check its zones, such as "us-east-1a
+ * us-east-1b ". */
 static void ck_assert_zones(const char *name, const char *more, const char *expected)
 {
     json_t *json = balancing_ok("CreateLoadBalancer", "{'Name':'%s',%s}", name, more);
@@ -212,7 +213,7 @@ static const struct {
     {&elbv2__modify_listener_request__descriptor, "protocol", "TCP", "TCP_UDP"},
 };
 
-/* Managers of 0.2.0 would store such a value, and not act on it. */
+/* Managers of 0.2.0 would store such a value but not act on it. */
 TEST(values_that_older_managers_refuse_wait_for_level_3, .rows = ROWS(newer_values))
 {
     const ProtobufCMessageDescriptor *type = newer_values[_i].type;
@@ -289,7 +290,7 @@ TEST(pages_follow_each_other)
     }
     json = balancing_ok("DescribeLoadBalancers", "{'PageSize':3}");
     ck_assert_uint_eq(count_at(json, "LoadBalancers"), 3);
-    marker = text_taken(json, "NextMarker");
+    marker = extract_text(json, "NextMarker");
     json = balancing_ok("DescribeLoadBalancers", "{'PageSize':3,'Marker':'%s'}", marker);
     ck_assert_uint_eq(count_at(json, "LoadBalancers"), 2);
     ck_assert_text(json, "LoadBalancers.0.LoadBalancerName", "lb3");
@@ -301,7 +302,7 @@ TEST(pages_follow_each_other)
     free(marker);
 }
 
-/* As far as the node's addresses go each load balancer has one of its own. */
+/* Each load balancer gets its own address as long as the node has enough. */
 TEST(a_place_is_taken_again_when_it_is_free)
 {
     static const char *const names[] = {"a", "b", "c", "d"};
@@ -352,7 +353,7 @@ TEST(policies_and_quotas_are_told)
     "aws4_request, SignedHeaders=host, Signature=" HEX32 HEX32                                     \
     "\r\nX-Amz-Date: 20260801T000000Z\r\n"
 
-static void ck_assert_says(int status, const char *request, const char *expected)
+static void ck_assert_form_reply(int status, const char *request, const char *expected)
 {
     char *body = mem_format("Version=2015-12-01&Action=%s", request);
     struct reply reply = ask(FORM, body);
@@ -363,24 +364,24 @@ static void ck_assert_says(int status, const char *request, const char *expected
     free(body);
 }
 
-/* Blank members are what Terraform sends for those that nobody has set. */
+/* Terraform sends blank values for members that are not set. */
 TEST(its_clients_send_forms_and_read_xml)
 {
-    ck_assert_says(
+    ck_assert_form_reply(
         200, "CreateLoadBalancer&Name=web&Type=&SecurityGroups=&Subnets.member.1=subnet-a",
         "<AvailabilityZones><member><ZoneName>a</ZoneName><SubnetId>subnet-a</SubnetId>");
-    ck_assert_says(200, "CreateTargetGroup&Name=web&Protocol=HTTP&Port=80&ProtocolVersion=",
-                   "<ProtocolVersion>HTTP1</ProtocolVersion>");
-    ck_assert_says(200, "DescribeLoadBalancers&Names.member.1=web", "<DNSName>web-");
-    ck_assert_says(200,
-                   "DeleteLoadBalancer&LoadBalancerArn=" BALANCING_ARN
-                   "loadbalancer/app/x/0123456789abcdef",
-                   "<DeleteLoadBalancerResult></DeleteLoadBalancerResult>");
-    ck_assert_says(400, "DescribeLoadBalancers&Names.member.1=x",
-                   "<Type>Sender</Type><Code>LoadBalancerNotFound</Code>");
-    ck_assert_says(400, "CreateLoadBalancer", "<Code>ValidationError</Code>");
-    ck_assert_says(400, "DescribeCapacityReservation&LoadBalancerArn=x",
-                   "<Code>InvalidAction</Code>");
+    ck_assert_form_reply(200, "CreateTargetGroup&Name=web&Protocol=HTTP&Port=80&ProtocolVersion=",
+                         "<ProtocolVersion>HTTP1</ProtocolVersion>");
+    ck_assert_form_reply(200, "DescribeLoadBalancers&Names.member.1=web", "<DNSName>web-");
+    ck_assert_form_reply(200,
+                         "DeleteLoadBalancer&LoadBalancerArn=" BALANCING_ARN
+                         "loadbalancer/app/x/0123456789abcdef",
+                         "<DeleteLoadBalancerResult></DeleteLoadBalancerResult>");
+    ck_assert_form_reply(400, "DescribeLoadBalancers&Names.member.1=x",
+                         "<Type>Sender</Type><Code>LoadBalancerNotFound</Code>");
+    ck_assert_form_reply(400, "CreateLoadBalancer", "<Code>ValidationError</Code>");
+    ck_assert_form_reply(400, "DescribeCapacityReservation&LoadBalancerArn=x",
+                         "<Code>InvalidAction</Code>");
 }
 
 SUITE(.set_up = set_up, .tear_down = world_close);

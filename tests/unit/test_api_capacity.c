@@ -1,11 +1,11 @@
-/* Where services and tasks are to run: strategies, launch types, and Fargate's hidden machines. */
+/* Tests where services and tasks run: strategies, launch types, and Fargate's hidden machines. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
 #define ITEM(name, more) "{\"capacityProvider\":\"" name "\"" more "}"
 #define STRATEGY(items)  "\"capacityProviderStrategy\":[" items "]"
 
-/* Worker 1 is of pool machines, 2 of Fargate, 3 of Fargate Spot. */
+/* Worker 1 is in the pool "machines", 2 in Fargate and 3 in Fargate Spot. */
 static void set_up(void)
 {
     world_open();
@@ -57,7 +57,7 @@ static size_t count_run_in(const char *cluster)
     return count;
 }
 
-/* The workers are of the cluster "default": of those only Fargate's serve another one. */
+/* The workers belong to the cluster "default"; only the Fargate ones serve other clusters. */
 TEST(fargate_serves_every_cluster_from_level_2_on)
 {
     do_ok("CreateCluster", "{\"clusterName\":\"mine\"}");
@@ -66,7 +66,7 @@ TEST(fargate_serves_every_cluster_from_level_2_on)
     ck_assert_uint_eq(count_run_in("mine"), 2);
 }
 
-/* The stand-in for the leader places one task on each worker in turn. */
+/* The fake leader places tasks on the workers round-robin. */
 TEST(tasks_say_whose_capacity_they_use)
 {
     json_t *json =
@@ -84,10 +84,11 @@ TEST(tasks_say_whose_capacity_they_use)
     ck_assert_uint_eq(count_at(json, "taskArns"), 2);
     json_decref(json);
     json = ecs_ok("DescribeClusters", "{\"include\":[\"STATISTICS\"]}");
-    ck_assert_str_eq(text_at(json, "clusters.0.statistics.2.value"), "1"); /* Pending on EC2, */
-    ck_assert_str_eq(text_at(json, "clusters.0.statistics.3.value"), "2"); /* and on Fargate. */
+    ck_assert_str_eq(text_at(json, "clusters.0.statistics.2.value"), "1"); /* Pending on EC2. */
+    ck_assert_str_eq(text_at(json, "clusters.0.statistics.3.value"), "2"); /* Pending on Fargate. */
     json_decref(json);
-    json = ecs_ok("RunTask", "{\"taskDefinition\":\"web\"}"); /* By the cluster's default. */
+    /* Uses the cluster's default strategy. */
+    json = ecs_ok("RunTask", "{\"taskDefinition\":\"web\"}");
     ck_assert_str_eq(text_at(json, "tasks.0.capacityProviderName"), "blue");
     ck_assert_str_eq(text_at(json, "tasks.0.launchType"), "EC2");
     json_decref(json);
@@ -147,7 +148,8 @@ TEST(services_show_their_strategy_or_their_launch_type)
     ck_assert_str_eq(text_at(json, "service.capacityProviderStrategy.0.capacityProvider"),
                      "FARGATE_SPOT");
     json_decref(json);
-    json = ecs_ok("UpdateService", "{\"service\":\"b\"," STRATEGY("") "}"); /* Back again. */
+    /* Reverts to the launch type. */
+    json = ecs_ok("UpdateService", "{\"service\":\"b\"," STRATEGY("") "}");
     ck_assert_uint_eq(count_at(json, "service.capacityProviderStrategy"), 0);
     ck_assert_str_eq(text_at(json, "service.launchType"), "FARGATE");
     json_decref(json);

@@ -1,4 +1,4 @@
-/* Capacity providers: made, changed, deleted, and associated with clusters. */
+/* Tests creating, changing and deleting capacity providers, and associating them with clusters. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 

@@ -1,4 +1,4 @@
-/* Certificate Manager's operations, as its clients send them. */
+/* Tests Certificate Manager's operations as clients send them. */
 #include "proto/base/base64.h"
 #include "server/api/acm/tables.h"
 #include "server/api/elbv2/tables_write.h"
@@ -19,7 +19,7 @@ static struct reply acm(const char *operation, const char *body)
     return reply;
 }
 
-/* The answer, which must be 200. json_decref() it. */
+/* Call an operation that must return 200. The caller calls json_decref() on the result. */
 static json_t *acm_ok(const char *operation, const char *body)
 {
     struct reply reply = acm(operation, body);
@@ -41,8 +41,9 @@ static void acm_refused(const char *operation, const char *body, const char *typ
     free(reply.body);
 }
 
-/* A request with these files; more: members behind them, or "". Gives. */
-static char *import_of(const struct made_certificate *made, const char *more)
+/* Build an import request for this certificate. `more` holds further members, or "". The caller
+ * frees the result. */
+static char *import_request(const struct made_certificate *made, const char *more)
 {
     scope(buffer_fini) struct buffer certificate = {0}, key = {0};
 
@@ -52,10 +53,10 @@ static char *import_of(const struct made_certificate *made, const char *more)
                       buffer_text(&key), more);
 }
 
-/* Its ARN. Gives. */
+/* Import a certificate and return its ARN. The caller frees the result. */
 static char *import(const struct made_certificate *made, const char *more)
 {
-    scope(text_free) char *body = import_of(made, more);
+    scope(text_free) char *body = import_request(made, more);
     json_t *answer = acm_ok("ImportCertificate", body);
     char *arn = mem_string(text_at(answer, "CertificateArn"));
 
@@ -65,13 +66,13 @@ static char *import(const struct made_certificate *made, const char *more)
 
 static void import_refused(const struct made_certificate *made, const char *more, const char *piece)
 {
-    scope(text_free) char *body = import_of(made, more);
+    scope(text_free) char *body = import_request(made, more);
 
     acm_refused("ImportCertificate", body, "ValidationException", piece);
 }
 
-/* {"CertificateArn":"...", and more of it. Static. */
-static const char *of(const char *arn, const char *more)
+/* Return {"CertificateArn":"..."} with the members in `more`, in a static buffer. */
+static const char *arn_request(const char *arn, const char *more)
 {
     static char body[1000];
 
@@ -87,9 +88,9 @@ static int64_t now_s(void)
 TEST(a_certificate_is_imported_described_and_deleted)
 {
     scope(made_certificate_fini) struct made_certificate root =
-        make_certificate((struct certificate_order){.name = "Root"});
+        make_certificate((struct certificate_options){.name = "Root"});
     scope(made_certificate_fini) struct made_certificate made = make_certificate(
-        (struct certificate_order){.hosts = "DNS:www.example.com", .issuer = &root});
+        (struct certificate_options){.hosts = "DNS:www.example.com", .issuer = &root});
     scope(buffer_fini) struct buffer chain = {0};
     scope(text_free) char *more = NULL, *arn = NULL;
     json_t *answer;
@@ -99,7 +100,7 @@ TEST(a_certificate_is_imported_described_and_deleted)
     arn = import(&made, more);
     ck_assert_int_eq(
         strncmp(arn, "arn:aws:acm:us-east-1:000000000000:certificate/", strlen(arn) - 36), 0);
-    answer = acm_ok("DescribeCertificate", of(arn, ""));
+    answer = acm_ok("DescribeCertificate", arn_request(arn, ""));
     ck_assert_str_eq(text_at(answer, "Certificate.CertificateArn"), arn);
     ck_assert_str_eq(text_at(answer, "Certificate.DomainName"), "example.com");
     ck_assert_str_eq(text_at(answer, "Certificate.SubjectAlternativeNames.1"), "www.example.com");
@@ -109,33 +110,35 @@ TEST(a_certificate_is_imported_described_and_deleted)
     ck_assert_ptr_nonnull(at(answer, "Certificate.NotAfter"));
     ck_assert_uint_eq(count_at(answer, "Certificate.InUseBy"), 0);
     json_decref(answer);
-    answer = acm_ok("GetCertificate", of(arn, ""));
+    answer = acm_ok("GetCertificate", arn_request(arn, ""));
     ck_assert_str_eq(text_at(answer, "Certificate"), made.pem);
     ck_assert_str_eq(text_at(answer, "CertificateChain"), root.pem);
     ck_assert_uint_eq(json_object_size(answer), 2);
     json_decref(answer);
-    json_decref(acm_ok("DeleteCertificate", of(arn, "")));
-    acm_refused("DescribeCertificate", of(arn, ""), "ResourceNotFoundException", "Could not find");
-    acm_refused("GetCertificate", of(arn, ""), "ResourceNotFoundException", arn);
-    acm_refused("DeleteCertificate", of(arn, ""), "ResourceNotFoundException", arn);
-    acm_refused("ListTagsForCertificate", of(arn, ""), "ResourceNotFoundException", arn);
+    json_decref(acm_ok("DeleteCertificate", arn_request(arn, "")));
+    acm_refused("DescribeCertificate", arn_request(arn, ""), "ResourceNotFoundException",
+                "Could not find");
+    acm_refused("GetCertificate", arn_request(arn, ""), "ResourceNotFoundException", arn);
+    acm_refused("DeleteCertificate", arn_request(arn, ""), "ResourceNotFoundException", arn);
+    acm_refused("ListTagsForCertificate", arn_request(arn, ""), "ResourceNotFoundException", arn);
 }
 
 TEST(one_is_imported_while_it_is_valid)
 {
-    scope(made_certificate_fini) struct made_certificate over = make_certificate(
-        (struct certificate_order){.from_s = now_s() - 2 * DAY_S, .to_s = now_s() - DAY_S});
+    scope(made_certificate_fini) struct made_certificate expired = make_certificate(
+        (struct certificate_options){.from_s = now_s() - 2 * DAY_S, .to_s = now_s() - DAY_S});
     scope(made_certificate_fini) struct made_certificate early = make_certificate(
-        (struct certificate_order){.from_s = now_s() + DAY_S, .to_s = now_s() + 2 * DAY_S});
-    scope(made_certificate_fini) struct made_certificate soon_over =
-        make_certificate((struct certificate_order){.key = "2048", .to_s = now_s() + DAY_S});
+        (struct certificate_options){.from_s = now_s() + DAY_S, .to_s = now_s() + 2 * DAY_S});
+    scope(made_certificate_fini) struct made_certificate expiring =
+        make_certificate((struct certificate_options){.key = "2048", .to_s = now_s() + DAY_S});
     scope(text_free) char *arn = NULL;
     json_t *answer;
 
-    import_refused(&over, "", "has expired, at 2023-11-13T22:13:20.000Z: import its successor");
+    import_refused(&expired, "",
+                   "expired at 2023-11-13T22:13:20.000Z: import a renewed certificate");
     import_refused(&early, "", "is not valid before 2023-11-15T22:13:20.000Z");
-    arn = import(&soon_over, "");
-    answer = acm_ok("DescribeCertificate", of(arn, "")); /* Whoever reads has today's time. */
+    arn = import(&expiring, "");
+    answer = acm_ok("DescribeCertificate", arn_request(arn, "")); /* Reads use the real clock. */
     ck_assert_str_eq(text_at(answer, "Certificate.Status"), "EXPIRED");
     json_decref(answer);
     answer = acm_ok("ListCertificates", "{\"CertificateStatuses\":[\"ISSUED\"]}");
@@ -144,8 +147,8 @@ TEST(one_is_imported_while_it_is_valid)
 }
 
 static const struct {
-    struct certificate_order order;
-    const char *problem; /* NULL: it takes the place of the first. */
+    struct certificate_options order;
+    const char *problem; /* NULL: it replaces the first certificate. */
 } successors[] = {
     {{.usages = "digitalSignature,keyEncipherment", .extended_usages = "serverAuth,clientAuth"},
      NULL},
@@ -167,7 +170,7 @@ TEST(a_successor_takes_the_place_of_one_that_it_can_stand_for, .rows = ROWS(succ
         make_certificate(successors[_i].order);
     scope(text_free) char *arn = import(&first, ",\"Tags\":[{\"Key\":\"a\",\"Value\":\"b\"}]");
     scope(text_free) char *more = mem_format(",\"CertificateArn\":\"%s\"", arn);
-    const struct made_certificate *there = successors[_i].problem ? &first : &next;
+    const struct made_certificate *stored = successors[_i].problem ? &first : &next;
     json_t *answer;
 
     if (successors[_i].problem) {
@@ -177,10 +180,10 @@ TEST(a_successor_takes_the_place_of_one_that_it_can_stand_for, .rows = ROWS(succ
 
         ck_assert_str_eq(same, arn);
     }
-    answer = acm_ok("GetCertificate", of(arn, ""));
-    ck_assert_str_eq(text_at(answer, "Certificate"), there->pem);
+    answer = acm_ok("GetCertificate", arn_request(arn, ""));
+    ck_assert_str_eq(text_at(answer, "Certificate"), stored->pem);
     json_decref(answer);
-    answer = acm_ok("ListTagsForCertificate", of(arn, ""));
+    answer = acm_ok("ListTagsForCertificate", arn_request(arn, ""));
     ck_assert_str_eq(text_at(answer, "Tags.0.Value"), "b");
     json_decref(answer);
 }
@@ -188,45 +191,47 @@ TEST(a_successor_takes_the_place_of_one_that_it_can_stand_for, .rows = ROWS(succ
 TEST(a_successor_brings_no_usages_to_one_that_had_none)
 {
     scope(made_certificate_fini) struct made_certificate first =
-        make_certificate((struct certificate_order){0});
+        make_certificate((struct certificate_options){0});
     scope(made_certificate_fini) struct made_certificate next =
-        make_certificate((struct certificate_order){.usages = "digitalSignature"});
+        make_certificate((struct certificate_options){.usages = "digitalSignature"});
     scope(text_free) char *arn = import(&first, "");
     scope(text_free) char *more = mem_format(",\"CertificateArn\":\"%s\"", arn);
     scope(text_free) char *tagged = mem_format("%s,\"Tags\":[{\"Key\":\"a\"}]", more);
-    scope(text_free) char *body = import_of(&first, tagged);
+    scope(text_free) char *body = import_request(&first, tagged);
 
     import_refused(&next, more, "has the extension keyUsage");
     acm_refused("ImportCertificate", body, "InvalidParameterException",
                 "can not apply tags when reimporting");
-    json_decref(acm_ok("DeleteCertificate", of(arn, "")));
+    json_decref(acm_ok("DeleteCertificate", arn_request(arn, "")));
     free(body);
-    body = import_of(&first, more);
+    body = import_request(&first, more);
     acm_refused("ImportCertificate", body, "ResourceNotFoundException", arn);
 }
 
 TEST(tags_are_put_on_and_taken_off)
 {
     scope(made_certificate_fini) struct made_certificate made =
-        make_certificate((struct certificate_order){0});
+        make_certificate((struct certificate_options){0});
     scope(text_free) char *arn = import(&made, ",\"Tags\":[{\"Key\":\"a\",\"Value\":\"1\"}]");
     json_t *answer;
 
-    json_decref(acm_ok("AddTagsToCertificate",
-                       of(arn, ",\"Tags\":[{\"Key\":\"b\",\"Value\":\"2\"},{\"Key\":\"c\"}]")));
-    /* Of b another value goes than it has. */
-    json_decref(acm_ok("RemoveTagsFromCertificate",
-                       of(arn, ",\"Tags\":[{\"Key\":\"a\"},{\"Key\":\"b\",\"Value\":\"3\"},"
-                               "{\"Key\":\"c\",\"Value\":\"\"}]")));
-    answer = acm_ok("ListTagsForCertificate", of(arn, ""));
+    json_decref(
+        acm_ok("AddTagsToCertificate",
+               arn_request(arn, ",\"Tags\":[{\"Key\":\"b\",\"Value\":\"2\"},{\"Key\":\"c\"}]")));
+    /* The value given for b does not match, so b stays. */
+    json_decref(
+        acm_ok("RemoveTagsFromCertificate",
+               arn_request(arn, ",\"Tags\":[{\"Key\":\"a\"},{\"Key\":\"b\",\"Value\":\"3\"},"
+                                "{\"Key\":\"c\",\"Value\":\"\"}]")));
+    answer = acm_ok("ListTagsForCertificate", arn_request(arn, ""));
     ck_assert_uint_eq(count_at(answer, "Tags"), 1);
     ck_assert_str_eq(text_at(answer, "Tags.0.Key"), "b");
     json_decref(answer);
-    acm_refused("AddTagsToCertificate", of(arn, ""), "InvalidParameterException", "empty");
+    acm_refused("AddTagsToCertificate", arn_request(arn, ""), "InvalidParameterException", "empty");
 }
 
-/* The names of what is listed, with a space behind each, and the token of the next page or "".
- * Static. */
+/* Return the listed names, each followed by a space, in a static buffer. `token` receives the next
+ * page's token or "". */
 static const char *listed(const char *body, char token[200])
 {
     static char names[200];
@@ -254,7 +259,7 @@ TEST(certificates_are_listed_by_key_and_status_in_pages)
 
     for (size_t i = 0; i < 4; i++) {
         scope(made_certificate_fini) struct made_certificate made = make_certificate(
-            (struct certificate_order){.name = names[i], .key = i == 3 ? "2048" : NULL});
+            (struct certificate_options){.name = names[i], .key = i == 3 ? "2048" : NULL});
 
         free(import(&made, ""));
     }
@@ -275,8 +280,8 @@ TEST(certificates_are_listed_by_key_and_status_in_pages)
                 "Invalid token");
 }
 
-/* A load balancer with a listener that names this certificate. */
-static void use(const char *arn)
+/* Store a load balancer with a listener that uses this certificate. */
+static void attach_to_listener(const char *arn)
 {
     scope(txn_abort) struct txn *txn = NULL;
     State__LoadBalancer balancer = STATE__LOAD_BALANCER__INIT;
@@ -305,14 +310,14 @@ static void use(const char *arn)
 TEST(one_that_a_listener_uses_stays)
 {
     scope(made_certificate_fini) struct made_certificate made =
-        make_certificate((struct certificate_order){.key = "2048"});
+        make_certificate((struct certificate_options){.key = "2048"});
     scope(text_free) char *arn = import(&made, ""), *other = import(&made, "");
     static const char user[] = "arn:aws:elasticloadbalancing:us-east-1:000000000000:loadbalancer/"
                                "app/web/0123456789abcdef";
     json_t *answer;
 
-    use(arn);
-    answer = acm_ok("DescribeCertificate", of(arn, ""));
+    attach_to_listener(arn);
+    answer = acm_ok("DescribeCertificate", arn_request(arn, ""));
     ck_assert_uint_eq(count_at(answer, "Certificate.InUseBy"), 1);
     ck_assert_str_eq(text_at(answer, "Certificate.InUseBy.0"), user);
     json_decref(answer);
@@ -320,14 +325,14 @@ TEST(one_that_a_listener_uses_stays)
     ck_assert(json_is_true(at(answer, "CertificateSummaryList.0.InUse")));
     ck_assert(json_is_false(at(answer, "CertificateSummaryList.1.InUse")));
     json_decref(answer);
-    acm_refused("DeleteCertificate", of(arn, ""), "ResourceInUseException", user);
-    json_decref(acm_ok("DeleteCertificate", of(other, "")));
+    acm_refused("DeleteCertificate", arn_request(arn, ""), "ResourceInUseException", user);
+    json_decref(acm_ok("DeleteCertificate", arn_request(other, "")));
 }
 
 TEST(listeners_find_it_by_its_arn_with_its_key)
 {
     scope(made_certificate_fini) struct made_certificate made =
-        make_certificate((struct certificate_order){0});
+        make_certificate((struct certificate_options){0});
     scope(text_free) char *arn = import(&made, "");
     scope(txn_abort) struct txn *txn = NULL;
     scope(certificate_record_free) State__Certificate *record = NULL;
@@ -348,13 +353,14 @@ static const struct {
      "PrivateKey is missing"},
     {"ImportCertificate", "{\"Certificate\":\"eA==\",\"PrivateKey\":\"eA==\"}",
      "ValidationException", "Certificate is not PEM"},
-    {"DescribeCertificate", "{}", "InvalidArnException", "is no certificate's ARN"},
+    {"DescribeCertificate", "{}", "InvalidArnException", "is not a certificate ARN"},
     {"DeleteCertificate", "{\"CertificateArn\":\"arn:aws:acm:us-east-1:0:certificate/x\"}",
-     "InvalidArnException", "certificate/x' is no certificate's ARN"},
-    {"ListCertificates", "{\"SortBy\":\"CREATED_AT\"}", "ValidationException", "given together"},
+     "InvalidArnException", "certificate/x' is not a certificate ARN"},
+    {"ListCertificates", "{\"SortBy\":\"CREATED_AT\"}", "ValidationException",
+     "specified together"},
     {"ListCertificates", "{\"MaxItems\":0}", "ValidationException", "MaxItems"},
     {"ListCertificates", "{\"Includes\":{\"keyTypes\":[\"RSA\"]}}", "ValidationException",
-     "keyTypes has no value 'RSA'"},
+     "keyTypes cannot have the value 'RSA'"},
     {"ListCertificates", "{\"Includes\":{\"keyUsage\":[\"ANY\"]}}", "ValidationException",
      "keyUsage is not supported by Cais"},
     {"RequestCertificate", "{\"DomainName\":\"example.com\"}", "UnknownOperationException",

@@ -1,4 +1,4 @@
-/* Clusters and their workers, as callers of the API see them. */
+/* Tests clusters and their workers through the API. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -104,11 +104,11 @@ TEST(a_cluster_that_is_not_there_is_missing)
     json_decref(json);
 }
 
-/* Everything that names a cluster. */
+/* Requests that name a cluster. */
 static const struct {
     const char *action;
     const char *body;
-} within[] = {
+} cluster_requests[] = {
     {"DeleteCluster", "{\"cluster\":\"red\"}"},
     {"UpdateCluster", "{\"cluster\":\"red\"}"},
     {"UpdateClusterSettings", "{\"cluster\":\"red\"," INSIGHTS("enabled") "}"},
@@ -128,10 +128,10 @@ static const struct {
      "{\"cluster\":\"red\",\"serviceName\":\"s\",\"taskDefinition\":\"web\",\"desiredCount\":1}"},
 };
 
-TEST(an_unknown_cluster_is_cluster_not_found, .rows = ROWS(within))
+TEST(an_unknown_cluster_is_cluster_not_found, .rows = ROWS(cluster_requests))
 {
-    ck_assert_ecs_refused(within[_i].action, within[_i].body, "ClusterNotFoundException",
-                          "Cluster not found.");
+    ck_assert_ecs_refused(cluster_requests[_i].action, cluster_requests[_i].body,
+                          "ClusterNotFoundException", "Cluster not found.");
 }
 
 TEST(pages_of_clusters_follow_each_other_without_gap_or_repeat)

@@ -1,4 +1,4 @@
-/* CodeDeploy, as its callers see it, and the ECS service that it deploys. */
+/* Tests CodeDeploy's API and the ECS service that it deploys. */
 #include "tests/unit/balancing_calls.h"
 #include "tests/unit/cases.h"
 
@@ -59,7 +59,7 @@ __attribute__((format(printf, 4, 5))) static void ck_assert_code_refuses(const c
     free(reply.body);
 }
 
-/* ---- what there is */
+/* ---- fixture */
 
 #define BALANCER                                                                                   \
     "'loadBalancers':[{'targetGroupArn':'%s','containerName':'app','containerPort':80}]"
@@ -81,7 +81,7 @@ static void ecs_do(const char *operation, const char *format, ...)
     free(body);
 }
 
-static void furnish(void)
+static void set_up(void)
 {
     char *balancer;
 
@@ -100,7 +100,7 @@ static void furnish(void)
     code_do("CreateApplication", "{'applicationName':'shop','computePlatform':'ECS'}");
 }
 
-static void clear_away(void)
+static void tear_down(void)
 {
     free(listener);
     free(groups[0]);
@@ -114,14 +114,14 @@ static void clear_away(void)
 #define GROUP   "'applicationName':'shop','deploymentGroupName':'web'"
 #define SERVICE "'ecsServices':[{'clusterName':'default','serviceName':'web'}]"
 
-/* more begins with a comma. */
+/* `more` starts with a comma. */
 static void make_deployment_group(const char *more)
 {
     code_do("CreateDeploymentGroup", "{" GROUP ",'serviceRoleArn':'r'," SERVICE "," PAIR "%s}",
             listener, more);
 }
 
-/* more begins with a comma, and belongs to the properties. */
+/* `more` starts with a comma and is added to the properties. */
 #define APP_SPEC_WITH(more)                                                                        \
     "version: 0.0\\nResources: [{web: {Type: AWS::ECS::Service, Properties: {TaskDefinition: web," \
     " LoadBalancerInfo: {ContainerName: app, ContainerPort: 80}" more "}}}]"
@@ -129,7 +129,7 @@ static void make_deployment_group(const char *more)
 #define REVISION                                                                                   \
     "'revision':{'revisionType':'AppSpecContent','appSpecContent':{'content':'" APP_SPEC "'}}"
 
-/* Gives its id. */
+/* Create a deployment and return its id. The caller frees the result. */
 static char *deploy(const char *more)
 {
     json_t *json = code_ok("CreateDeployment", "{" GROUP "," REVISION "%s}", more);
@@ -139,7 +139,7 @@ static char *deploy(const char *more)
     return id;
 }
 
-/* As the scheduler does. */
+/* Apply a traffic shift step, as the scheduler would. */
 static void step(State__ShiftStage stage, uint32_t production, bool back, Command__ShiftEnd end)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -525,4 +525,4 @@ TEST(only_code_deploy_rolls_out, .rows = ROWS(updates))
                            "\"healthCheckGracePeriodSeconds\":5}");
 }
 
-SUITE(.set_up = furnish, .tear_down = clear_away);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,4 +1,5 @@
-/* Service Connect on the managers: what the API shows and refuses, and what proxies are told. */
+/* Tests Service Connect on the managers: API responses, refusals, and the configuration sent to
+ * proxies. */
 #include <ldns/ldns.h>
 
 #include "proto/level/level.h"
@@ -13,7 +14,7 @@
 #define UNSUPPORTED "UnsupportedFeatureException"
 #define WEB         "'services':[{'portName':'web'}]"
 
-/* A text with " for each '. Gives. */
+/* Return a copy of `text` with ' replaced by ". The caller frees the result. */
 static char *quoted(const char *text)
 {
     char *json = mem_string(text);
@@ -30,8 +31,9 @@ static void call(const char *action, const char *body)
     do_ok(action, json);
 }
 
-/* A service of the definition app, with these members of its configuration. Gives. */
-static char *service_of(const char *name, const char *members)
+/* Build a CreateService body for the definition "app", with these Service Connect members. The
+ * caller frees the result. */
+static char *service_request(const char *name, const char *members)
 {
     scope(text_free) char *text =
         mem_format("{'serviceName':'%s','taskDefinition':'app','desiredCount':3,"
@@ -43,7 +45,7 @@ static char *service_of(const char *name, const char *members)
 
 static void create(const char *name, const char *members)
 {
-    scope(text_free) char *body = service_of(name, members);
+    scope(text_free) char *body = service_request(name, members);
 
     do_ok("CreateService", body);
 }
@@ -76,8 +78,8 @@ static size_t registry_count(void)
     return count;
 }
 
-/* What a task of this service's deployment is told. Gives. */
-static Worker__Connect *told(uint64_t service_seq, uint64_t deployment_seq)
+/* Return the configuration sent to a task of this deployment. The caller frees the result. */
+static Worker__Connect *proxy_config(uint64_t service_seq, uint64_t deployment_seq)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
@@ -91,7 +93,7 @@ static Worker__Connect *told(uint64_t service_seq, uint64_t deployment_seq)
 
 static uint64_t first_endpoint(void)
 {
-    Worker__Connect *connect = told(1, 1);
+    Worker__Connect *connect = proxy_config(1, 1);
     uint64_t seq = connect->endpoints[0]->registry_seq;
 
     worker__connect__free_unpacked(connect, NULL);
@@ -173,14 +175,14 @@ TEST(a_change_is_a_deployment_and_the_old_endpoint_stays_until_its_end)
     ck_assert_str_eq(
         text_at(json, "services.0.deployments.1.serviceConnectResources.0.discoveryName"), "web");
     ck_assert_uint_eq(registry_count(), 2);
-    connect = told(1, 2);
+    connect = proxy_config(1, 2);
     ck_assert_uint_eq(connect->n_endpoints, 1);
     ck_assert_str_eq(connect->endpoints[0]->discovery_name, "raw");
 
     note_completed(1, 2);
     ck_assert_uint_eq(registry_count(), 1);
     call("UpdateService", "{'service':'web','serviceConnectConfiguration':{'enabled':false}}");
-    ck_assert_ptr_null(told(1, 3));
+    ck_assert_ptr_null(proxy_config(1, 3));
     json_decref(json);
     json = ecs_ok("DescribeServices", "{\"services\":[\"web\"]}");
     ck_assert_ptr_null(at(json, "services.0.deployments.0.serviceConnectConfiguration"));
@@ -190,8 +192,9 @@ TEST(a_change_is_a_deployment_and_the_old_endpoint_stays_until_its_end)
     json_decref(json);
 }
 
-/* Terraform's plan is empty only if a block is shown exactly while its file has one. When the block
- * is deleted it sends `enabled` alone, and else the namespace that it has read, too. */
+/* Terraform's plan is empty only if the API shows the block exactly when the configuration file has
+ * one. When the block is deleted, Terraform sends only `enabled`; otherwise it also sends the
+ * namespace that it read. */
 #define OFF         "{'enabled':false}"
 #define OFF_IN_SHOP "{'enabled':false,'namespace':'shop'}"
 #define ON          "{'enabled':true}"
@@ -244,7 +247,7 @@ static const struct {
      PARAMETER, "raw.shop:81 is used twice"},
     {"'services':[{'portName':'raw','discoveryName':'a b'}]", PARAMETER, "discoveryName a b"},
     {"'services':[{'portName':'raw','clientAliases':[{'port':1,'dnsName':'a\\nb'}]}]", PARAMETER,
-     "is not a DNS name"},
+     "must be a DNS name"},
     {"'services':[{'portName':'raw','clientAliases':[{'port':0}]}]", PARAMETER,
      "clientAliases.port"},
     {"'services':[{'portName':'raw','clientAliases':[{'port':1},{'port':2}]}]", PARAMETER,
@@ -261,7 +264,7 @@ static const struct {
 
 TEST(what_cannot_be_honoured_is_refused, .rows = ROWS(refusals))
 {
-    scope(text_free) char *body = service_of("other", refusals[_i].members);
+    scope(text_free) char *body = service_request("other", refusals[_i].members);
 
     create("web", WEB);
     ck_assert_ecs_refused("CreateService", body, refusals[_i].type, refusals[_i].piece);
@@ -277,15 +280,15 @@ TEST(a_new_definition_has_to_have_the_named_ports)
 
 TEST(managers_of_0_1_0_get_it_only_switched_off)
 {
-    Ecs__ServiceConnectConfiguration asked = ECS__SERVICE_CONNECT_CONFIGURATION__INIT;
+    Ecs__ServiceConnectConfiguration config = ECS__SERVICE_CONNECT_CONFIGURATION__INIT;
 
-    asked.has_enabled = true;
-    ck_assert_uint_eq(level_needed(&levels_known, &asked.base, NULL), 0);
-    asked.enabled = true;
-    ck_assert_uint_eq(level_needed(&levels_known, &asked.base, NULL), 2);
+    config.has_enabled = true;
+    ck_assert_uint_eq(level_needed(&levels_known, &config.base, NULL), 0);
+    config.enabled = true;
+    ck_assert_uint_eq(level_needed(&levels_known, &config.base, NULL), 2);
 }
 
-/* ---- what proxies are told */
+/* ---- proxy configuration */
 
 TEST(a_client_is_told_all_endpoints_with_their_defaults)
 {
@@ -296,7 +299,7 @@ TEST(a_client_is_told_all_endpoints_with_their_defaults)
                   "'dnsName':'db'}]},{'portName':'rpc','timeout':{'idleTimeoutSeconds':0,"
                   "'perRequestTimeoutSeconds':7}}]");
     create("front", "'logConfiguration':{'logDriver':'json-file'}");
-    connect = told(2, 2);
+    connect = proxy_config(2, 2);
     ck_assert_ptr_nonnull(connect->log_configuration);
     ck_assert_uint_eq(connect->n_endpoints, 3);
     raw = connect->endpoints[0], rpc = connect->endpoints[1], web = connect->endpoints[2];
@@ -311,28 +314,28 @@ TEST(a_client_is_told_all_endpoints_with_their_defaults)
     worker__connect__free_unpacked(connect, NULL);
 }
 
-/* Gives. */
+/* Run an SRV query for `name`. The caller frees the result. */
 static ldns_pkt *answer_to(const char *name)
 {
     scope(buffer_fini) struct buffer out = {0};
-    struct dns_oracle *oracle = dns_oracle_new(world.env);
+    struct dns_answerer *oracle = dns_answerer_new(world.env);
     ldns_pkt *question = NULL, *answer = NULL;
     uint8_t *wire;
     size_t len;
 
     ck_assert_int_eq(
         ldns_pkt_query_new_frm_str(&question, name, LDNS_RR_TYPE_SRV, LDNS_RR_CLASS_IN, 0), 0);
-    ldns_pkt_set_edns_udp_size(question, DNS_UDP_MOST);
+    ldns_pkt_set_edns_udp_size(question, DNS_UDP_MAX);
     ck_assert_int_eq(ldns_pkt2wire(&wire, question, &len), 0);
     ck_assert_int_eq(dns_answer(oracle, 0, (struct bytes){wire, len}, DNS_UDP_BYTES, &out), 0);
     ck_assert_int_eq(ldns_wire2pkt(&answer, out.base, out.len), 0);
-    dns_oracle_free(oracle);
+    dns_answerer_free(oracle);
     ldns_pkt_free(question);
     free(wire);
     return answer;
 }
 
-/* Gives. */
+/* Query an endpoint's targets. The caller frees the result. */
 static ldns_pkt *targets_of(uint64_t registry_seq, uint8_t share)
 {
     scope(text_free) char *name = connect_targets_name(registry_seq, share);
@@ -381,7 +384,7 @@ TEST(of_many_tasks_each_proxy_has_a_steady_share)
     again = targets_of(first_endpoint(), 0);
     other = targets_of(first_endpoint(), CONNECT_SHARES / 2);
     ck_assert(!ldns_pkt_tc(one));
-    ck_assert_uint_eq(ldns_pkt_ancount(one), CONNECT_TARGETS_MOST);
+    ck_assert_uint_eq(ldns_pkt_ancount(one), CONNECT_TARGETS_MAX);
     ck_assert_int_eq(ldns_rr_list_compare(ldns_pkt_answer(one), ldns_pkt_answer(again)), 0);
     /* The first label of a target is its task's id. */
     ck_assert_mem_eq(ldns_rdf_data(ldns_rr_rdf(ldns_rr_list_rr(ldns_pkt_answer(one), 15), 3)),
@@ -415,8 +418,8 @@ TEST(a_target_with_two_addresses_is_called_by_ipv4)
         run_three_with_ipv6();
     answer = targets_of(first_endpoint(), 0xff);
     ck_assert(!ldns_pkt_tc(answer));
-    ck_assert_uint_eq(ldns_rr_list_rr_count(ldns_pkt_additional(answer)), CONNECT_TARGETS_MOST);
-    for (size_t i = 0; i < CONNECT_TARGETS_MOST; i++)
+    ck_assert_uint_eq(ldns_rr_list_rr_count(ldns_pkt_additional(answer)), CONNECT_TARGETS_MAX);
+    for (size_t i = 0; i < CONNECT_TARGETS_MAX; i++)
         ck_assert_int_eq(ldns_rr_get_type(ldns_rr_list_rr(ldns_pkt_additional(answer), i)),
                          LDNS_RR_TYPE_A);
     ldns_pkt_free(answer);
@@ -431,7 +434,8 @@ static const struct {
     {"dis" CONNECT_DOMAIN, LDNS_RCODE_REFUSED},
 };
 
-/* A worker that is refused a name of the cluster drops its connection, and tries other managers. */
+/* A worker whose query for a cluster name is refused drops its connection and tries other
+ * managers. */
 TEST(no_name_of_the_proxies_domain_is_refused, .rows = ROWS(other_names))
 {
     ldns_pkt *answer = answer_to(other_names[_i].name);
@@ -469,11 +473,11 @@ static void report_requests(struct usages *usages, uint64_t now_ms, uint32_t pid
     usages_put(usages, "w", (struct bytes){packed.base, packed.len}, now_ms);
 }
 
-/* The sum of a metric for a service. Takes all points. */
+/* Return the sum of a metric for a service. Removes all points from `measured`. */
 static double sum_of(struct measured *measured, const char *metric, const char *service)
 {
     size_t count;
-    Cloudwatch__PutMetricDataRequest **requests = measured_take(measured, 60, false, &count);
+    Cloudwatch__PutMetricDataRequest **requests = measured_end_period(measured, 60, false, &count);
     double sum = 0;
 
     for (size_t i = 0; i < count; i++) {
@@ -497,24 +501,24 @@ TEST(each_request_is_counted_once)
         uint32_t pid, age_s;
         uint64_t requests;
         double counted;
-    } looks[] = {
-        {7, 30, 100, 0}, /* These were the former leader's. */
+    } polls[] = {
+        {7, 30, 100, 0}, /* The previous leader counted these. */
         {7, 40, 130, 30},
-        {7, 40, 130, 0}, /* No report has come since. */
-        {8, 3, 5, 5},    /* It was started again. */
+        {7, 40, 130, 0}, /* No new report has arrived. */
+        {8, 3, 5, 5},    /* The proxy restarted. */
     };
     struct measure_sources sources = {.env = world.env, .usages = usages_new()};
     struct measured_proxies *proxies = measured_proxies_new(1000000);
     struct measured *measured = measured_new();
 
     create("web", WEB);
-    for (size_t i = 0; i < sizeof looks / sizeof *looks; i++) {
+    for (size_t i = 0; i < sizeof polls / sizeof *polls; i++) {
         uint64_t now_ms = 1000000 + i * 10000;
 
-        report_requests(sources.usages, now_ms, looks[i].pid, looks[i].age_s, looks[i].requests);
+        report_requests(sources.usages, now_ms, polls[i].pid, polls[i].age_s, polls[i].requests);
         ck_assert_int_eq(measure_connect(&sources, proxies, now_ms, measured), 0);
         ck_assert_double_eq(sum_of(measured, "HTTPCode_Target_2XX_Count", "front"),
-                            looks[i].counted);
+                            polls[i].counted);
     }
     measured_free(measured);
     measured_proxies_free(proxies);

@@ -1,8 +1,10 @@
-/* What a manager does for the console: its files, and the operations that it reads by. */
+/* Tests the manager's support for the console: static files and the read operations that it
+ * uses. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
-/* In body ' stands for ". json_decref() the answer. */
+/* Call a Cais operation. In `body`, ' stands for ". The caller calls json_decref() on the
+ * result. */
 static json_t *cais(const char *operation, const char *body, int status)
 {
     char *head = mem_format(
@@ -45,7 +47,7 @@ static const struct {
     {"/console/licenses.txt", "", 200, "text/plain", "dygraphs is MIT"},
     {"/console/manager.json", "", 200, "application/json", "{\"anyKey\":true}"},
     {"/console/../metrics", "", 404, "", "no such file"},
-    {"/consoles", "", 404, "", "/console the console"},
+    {"/consoles", "", 404, "", "the console at /console"},
 };
 
 TEST(files_are_served_by_their_names, .rows = ROWS(files))
@@ -71,7 +73,7 @@ TEST(a_file_that_the_browser_has_is_not_sent_again)
     read_head(fd, &again);
     ck_assert_ptr_nonnull(strstr(again.head, " 304 "));
     send_request(fd, "GET /console/manager.json HTTP/1.1\r\n", "", 0);
-    other = read_reply(fd); /* No body was in between. */
+    other = read_reply(fd); /* The 304 response had no body. */
     ck_assert_int_eq(other.status, 200);
     free(other.body);
     close(fd);
@@ -82,7 +84,7 @@ TEST(a_file_that_the_browser_has_is_not_sent_again)
     free(first.body);
 }
 
-/* ---- other sites' pages, where any key is taken */
+/* ---- requests from other sites' pages, when any key is accepted */
 
 #define CREATE_CLUSTER                                                                             \
     "POST / HTTP/1.1\r\n" JSON_TYPE                                                                \
@@ -94,7 +96,7 @@ TEST(a_file_that_the_browser_has_is_not_sent_again)
 static const struct {
     const char *head, *body;
     bool is_refused;
-} askers[] = {
+} origin_requests[] = {
     {CREATE_CLUSTER PAGE("site.test:4510"), "{}", true},
     {CREATE_CLUSTER PAGE("127.0.0.1.site.test"), "{}", true},
     {CREATE_CLUSTER PAGE("localhost.site.test:4510"), "{}", true},
@@ -107,18 +109,18 @@ static const struct {
     {CREATE_CLUSTER PAGE("bucket.localhost:4510"), "{}", false},
 };
 
-TEST(a_page_whose_name_leads_to_the_manager_is_refused, .rows = ROWS(askers))
+TEST(a_page_whose_name_leads_to_the_manager_is_refused, .rows = ROWS(origin_requests))
 {
     scope(text_free) char *request =
-        mem_format("%s" AUTHORIZATION "Content-Length: %zu\r\n\r\n%s", askers[_i].head,
-                   strlen(askers[_i].body), askers[_i].body);
+        mem_format("%s" AUTHORIZATION "Content-Length: %zu\r\n\r\n%s", origin_requests[_i].head,
+                   strlen(origin_requests[_i].body), origin_requests[_i].body);
     int fd = dial();
     struct reply reply;
 
     send_all(fd, request, strlen(request));
     reply = read_reply(fd);
-    ck_assert_msg(askers[_i].is_refused ? !!strstr(reply.body, "by its address")
-                                        : reply.status == 200,
+    ck_assert_msg(origin_requests[_i].is_refused ? !!strstr(reply.body, "by IP address")
+                                                 : reply.status == 200,
                   "%s", reply.body);
     free(reply.body);
     close(fd);
@@ -233,7 +235,7 @@ TEST(tasks_come_newest_first_and_page_by_page)
     json_decref(json);
 }
 
-/* ---- calls that are only judged */
+/* ---- access checks that do not run the call */
 
 TEST(a_call_that_is_checked_is_not_made)
 {
@@ -255,23 +257,23 @@ TEST(a_call_that_is_checked_is_not_made)
 }
 
 static const struct {
-    const char *operation, *body, *says;
+    const char *operation, *body, *expected;
 } refused[] = {
     {"GetOverview", "{'maxServices':-1}", "maxServices"},
     {"GetOverview", "{'maxWorkers':1001}", "maxWorkers"},
     {"ListTaskSummaries", "{'maxResults':0}", "maxResults"},
-    {"ListTaskSummaries", "{'cluster':'default'}", "give service too"},
+    {"ListTaskSummaries", "{'cluster':'default'}", "only valid together with service"},
     {"ListTaskSummaries", "{'worker':'w1'}", "32 hex digits"},
     {"CheckAccess", "{'calls':[{}]}", "needs a target"},
     {"GetTaskOutput", "{}", "cannot be empty"},
-    {"GetTaskOutput", "{'tasks':[{'task':'web'}]}", "whole id"},
+    {"GetTaskOutput", "{'tasks':[{'task':'web'}]}", "full task id"},
 };
 
 TEST(bad_requests_are_refused_with_the_reason, .rows = ROWS(refused))
 {
     json_t *json = cais(refused[_i].operation, refused[_i].body, 400);
 
-    ck_assert_msg(strstr(text_at(json, "message"), refused[_i].says), "%s",
+    ck_assert_msg(strstr(text_at(json, "message"), refused[_i].expected), "%s",
                   text_at(json, "message"));
     json_decref(json);
 }

@@ -1,4 +1,4 @@
-/* DAEMON services as their users see them. The scheduler's part is in test_daemon. */
+/* Tests DAEMON services through the API. test_daemon covers the scheduler. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -38,7 +38,7 @@ TEST(a_daemon_wants_a_task_on_each_worker)
     ck_assert_int_eq(number_at(json, "service.deploymentConfiguration.minimumHealthyPercent"), 0);
     ck_assert_str_eq(text_at(json, "service.availabilityZoneRebalancing"), "DISABLED");
     json_decref(json);
-    note_desired(2); /* The scheduler knows better. */
+    note_desired(2); /* The scheduler corrects the count. */
     json = ecs_ok("DescribeServices", "{\"services\":[\"agent\"]}");
     ck_assert_int_eq(number_at(json, "services.0.desiredCount"), 2);
     ck_assert_int_eq(number_at(json, "services.0.deployments.0.desiredCount"), 2);

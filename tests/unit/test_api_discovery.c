@@ -1,4 +1,4 @@
-/* Cloud Map's operations, as its clients send them, and the tasks that are found by them. */
+/* Tests Cloud Map's operations as clients send them, and the discovery of tasks. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -13,7 +13,7 @@ static struct reply call(const char *operation, const char *body)
     return reply;
 }
 
-/* The answer, which must be 200. json_decref() it. */
+/* Call an operation that must return 200. The caller calls json_decref() on the result. */
 __attribute__((format(printf, 2, 3))) static json_t *call_ok(const char *operation,
                                                              const char *format, ...)
 {
@@ -34,8 +34,8 @@ __attribute__((format(printf, 2, 3))) static json_t *call_ok(const char *operati
     return json;
 }
 
-__attribute__((format(printf, 3, 4))) static void refuses(const char *operation, const char *code,
-                                                          const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void
+expect_refused(const char *operation, const char *code, const char *format, ...)
 {
     struct reply reply;
     va_list args;
@@ -59,17 +59,17 @@ static char *text_of(json_t *json, const char *path)
     return text;
 }
 
-/* Gives the id. */
+/* Create a namespace and return its id. The caller frees the result. */
 static char *make_namespace(const char *operation, const char *name)
 {
-    char *done = text_of(call_ok(operation, "{\"Name\":\"%s\"%s}", name,
-                                 strstr(operation, "Dns") ? ",\"Vpc\":\"vpc-1\"" : ""),
-                         "OperationId");
-    json_t *json = call_ok("GetOperation", "{\"OperationId\":\"%s\"}", done);
+    char *operation_id = text_of(call_ok(operation, "{\"Name\":\"%s\"%s}", name,
+                                         strstr(operation, "Dns") ? ",\"Vpc\":\"vpc-1\"" : ""),
+                                 "OperationId");
+    json_t *json = call_ok("GetOperation", "{\"OperationId\":\"%s\"}", operation_id);
 
     ck_assert_str_eq(text_at(json, "Operation.Status"), "SUCCESS");
     ck_assert_str_eq(text_at(json, "Operation.Type"), "CREATE_NAMESPACE");
-    free(done);
+    free(operation_id);
     return text_of(json, "Operation.Targets.NAMESPACE");
 }
 
@@ -100,9 +100,9 @@ TEST(a_namespace_is_made_shown_changed_and_deleted)
     ck_assert_str_eq(text_at(json, "Namespaces.0.Description"), "ours");
     ck_assert_int_eq(number_at(json, "Namespaces.0.Properties.DnsProperties.SOA.TTL"), 5);
     json_decref(json);
-    refuses("CreateHttpNamespace", "NamespaceAlreadyExists", "{\"Name\":\"Internal\"}");
+    expect_refused("CreateHttpNamespace", "NamespaceAlreadyExists", "{\"Name\":\"Internal\"}");
     json_decref(call_ok("DeleteNamespace", "{\"Id\":\"%s\"}", id));
-    refuses("GetNamespace", "NamespaceNotFound", "{\"Id\":\"%s\"}", id);
+    expect_refused("GetNamespace", "NamespaceNotFound", "{\"Id\":\"%s\"}", id);
     free(id);
 }
 
@@ -119,13 +119,13 @@ TEST(a_repeated_request_gets_the_same_answer)
 
 TEST(listings_have_pages)
 {
-    char *within = make_namespace("CreateHttpNamespace", "a");
+    char *parent_id = make_namespace("CreateHttpNamespace", "a");
     json_t *json;
     char *token;
 
     for (int i = 0; i < 3; i++)
         json_decref(
-            call_ok("CreateService", "{\"Name\":\"s%d\",\"NamespaceId\":\"%s\"}", i, within));
+            call_ok("CreateService", "{\"Name\":\"s%d\",\"NamespaceId\":\"%s\"}", i, parent_id));
     json = call_ok("ListServices", "{\"MaxResults\":2}");
     ck_assert_uint_eq(count_at(json, "Services"), 2);
     token = text_of(json, "NextToken");
@@ -133,10 +133,10 @@ TEST(listings_have_pages)
     ck_assert_uint_eq(count_at(json, "Services"), 1);
     ck_assert_ptr_null(json_object_get(json, "NextToken"));
     json_decref(json);
-    refuses("ListNamespaces", "InvalidInput", "{\"NextToken\":\"%s\"}", token);
-    refuses("DeleteNamespace", "ResourceInUse", "{\"Id\":\"%s\"}", within);
+    expect_refused("ListNamespaces", "InvalidInput", "{\"NextToken\":\"%s\"}", token);
+    expect_refused("DeleteNamespace", "ResourceInUse", "{\"Id\":\"%s\"}", parent_id);
     free(token);
-    free(within);
+    free(parent_id);
 }
 
 TEST(listings_are_filtered)
@@ -157,17 +157,17 @@ TEST(listings_are_filtered)
     ck_assert_uint_eq(count_at(json, "Namespaces"), 1);
     ck_assert_str_eq(text_at(json, "Namespaces.0.Name"), "b");
     json_decref(json);
-    refuses("ListNamespaces", "InvalidInput",
-            "{\"Filters\":[{\"Name\":\"NAME\",\"Values\":[\"b\"],\"Condition\":"
-            "\"BEGINS_WITH\"}]}");
+    expect_refused("ListNamespaces", "InvalidInput",
+                   "{\"Filters\":[{\"Name\":\"NAME\",\"Values\":[\"b\"],\"Condition\":"
+                   "\"BEGINS_WITH\"}]}");
     free(b);
     free(a);
 }
 
 TEST(what_was_registered_by_hand_is_found)
 {
-    char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
-    char *id = make_service(within, "db", "Service.Id");
+    char *parent_id = make_namespace("CreatePrivateDnsNamespace", "internal");
+    char *id = make_service(parent_id, "db", "Service.Id");
     json_t *json;
 
     json_decref(call_ok("RegisterInstance",
@@ -183,18 +183,18 @@ TEST(what_was_registered_by_hand_is_found)
     ck_assert_uint_eq(count_at(json, "Instances"), 1);
     ck_assert_str_eq(text_at(json, "Instances.0.Attributes.AWS_INSTANCE_IPV4"), "10.0.0.1");
     json_decref(json);
-    refuses("DeleteService", "ResourceInUse", "{\"Id\":\"%s\"}", id);
-    refuses("DeregisterInstance", "InstanceNotFound",
-            "{\"ServiceId\":\"%s\",\"InstanceId\":\"three\"}", id);
+    expect_refused("DeleteService", "ResourceInUse", "{\"Id\":\"%s\"}", id);
+    expect_refused("DeregisterInstance", "InstanceNotFound",
+                   "{\"ServiceId\":\"%s\",\"InstanceId\":\"three\"}", id);
     json_decref(call_ok("DeregisterInstance", "{\"ServiceId\":\"%s\",\"InstanceId\":\"one\"}", id));
     json = call_ok("ListInstances", "{\"ServiceId\":\"%s\"}", id);
     ck_assert_uint_eq(count_at(json, "Instances"), 1);
     json_decref(json);
     free(id);
-    free(within);
+    free(parent_id);
 }
 
-/* health: HealthStatus, or "" for none. */
+/* Count the discovered instances. `health` is the HealthStatus filter, or "" for none. */
 static size_t found_instances(const char *health)
 {
     json_t *json = call_ok("DiscoverInstances",
@@ -206,7 +206,7 @@ static size_t found_instances(const char *health)
     return count;
 }
 
-static void say_health(const char *id, const char *instance, const char *status)
+static void set_health(const char *id, const char *instance, const char *status)
 {
     json_decref(call_ok("UpdateInstanceCustomHealthStatus",
                         "{\"ServiceId\":\"%s\",\"InstanceId\":\"%s\",\"Status\":\"%s\"}", id,
@@ -215,12 +215,12 @@ static void say_health(const char *id, const char *instance, const char *status)
 
 TEST(the_health_of_an_instance_is_what_was_said_of_it)
 {
-    char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
-    json_t *made = call_ok("CreateService",
-                           "{\"Name\":\"db\",\"NamespaceId\":\"%s\","
-                           "\"HealthCheckCustomConfig\":{\"FailureThreshold\":1}}",
-                           within);
-    const char *id = text_at(made, "Service.Id");
+    char *parent_id = make_namespace("CreatePrivateDnsNamespace", "internal");
+    json_t *created = call_ok("CreateService",
+                              "{\"Name\":\"db\",\"NamespaceId\":\"%s\","
+                              "\"HealthCheckCustomConfig\":{\"FailureThreshold\":1}}",
+                              parent_id);
+    const char *id = text_at(created, "Service.Id");
     json_t *json;
 
     for (int i = 1; i <= 2; i++)
@@ -229,14 +229,14 @@ TEST(the_health_of_an_instance_is_what_was_said_of_it)
                             "{\"AWS_INSTANCE_IPV4\":\"10.0.0.%d\"}}",
                             id, i, i));
     ck_assert_uint_eq(found_instances(""), 2);
-    say_health(id, "i2", "UNHEALTHY");
+    set_health(id, "i2", "UNHEALTHY");
     ck_assert_uint_eq(found_instances(""), 1);
     ck_assert_uint_eq(found_instances("ALL"), 2);
-    say_health(id, "i1", "UNHEALTHY");
+    set_health(id, "i1", "UNHEALTHY");
     ck_assert_uint_eq(found_instances("HEALTHY"), 0);
     ck_assert_uint_eq(found_instances("UNHEALTHY"), 2);
     ck_assert_uint_eq(found_instances("HEALTHY_OR_ELSE_ALL"), 2);
-    say_health(id, "i1", "HEALTHY");
+    set_health(id, "i1", "HEALTHY");
     json = call_ok("GetInstancesHealthStatus", "{\"ServiceId\":\"%s\"}", id);
     ck_assert_str_eq(text_at(json, "Status.i1"), "HEALTHY");
     ck_assert_str_eq(text_at(json, "Status.i2"), "UNHEALTHY");
@@ -244,24 +244,24 @@ TEST(the_health_of_an_instance_is_what_was_said_of_it)
     json = call_ok("GetInstancesHealthStatus", "{\"ServiceId\":\"%s\",\"Instances\":[\"i2\"]}", id);
     ck_assert_str_eq(text_at(json, "Status.i1"), "(absent)");
     json_decref(json);
-    say_health(id, "i2", "HEALTHY");
+    set_health(id, "i2", "HEALTHY");
     ck_assert_uint_eq(found_instances(""), 2);
-    refuses("GetInstancesHealthStatus", "InstanceNotFound",
-            "{\"ServiceId\":\"%s\",\"Instances\":[\"i3\"]}", id);
-    refuses("UpdateInstanceCustomHealthStatus", "InstanceNotFound",
-            "{\"ServiceId\":\"%s\",\"InstanceId\":\"i3\",\"Status\":\"HEALTHY\"}", id);
-    json_decref(made);
-    free(within);
+    expect_refused("GetInstancesHealthStatus", "InstanceNotFound",
+                   "{\"ServiceId\":\"%s\",\"Instances\":[\"i3\"]}", id);
+    expect_refused("UpdateInstanceCustomHealthStatus", "InstanceNotFound",
+                   "{\"ServiceId\":\"%s\",\"InstanceId\":\"i3\",\"Status\":\"HEALTHY\"}", id);
+    json_decref(created);
+    free(parent_id);
 }
 
 TEST(an_update_changes_records_and_nothing_else)
 {
-    char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
+    char *parent_id = make_namespace("CreatePrivateDnsNamespace", "internal");
     char *id =
         text_of(call_ok("CreateService",
                         "{\"Name\":\"db\",\"DnsConfig\":{\"NamespaceId\":\"%s\",\"RoutingPolicy\":"
                         "\"WEIGHTED\",\"DnsRecords\":[{\"Type\":\"A\",\"TTL\":10}]}}",
-                        within),
+                        parent_id),
                 "Service.Id");
     json_t *json;
 
@@ -271,20 +271,20 @@ TEST(an_update_changes_records_and_nothing_else)
                         id));
     json = call_ok("GetService", "{\"Id\":\"%s\"}", id);
     ck_assert_str_eq(text_at(json, "Service.DnsConfig.RoutingPolicy"), "WEIGHTED");
-    ck_assert_str_eq(text_at(json, "Service.DnsConfig.NamespaceId"), within);
+    ck_assert_str_eq(text_at(json, "Service.DnsConfig.NamespaceId"), parent_id);
     ck_assert_uint_eq(count_at(json, "Service.DnsConfig.DnsRecords"), 1);
     json_decref(json);
     free(id);
-    free(within);
+    free(parent_id);
 }
 
 TEST(an_update_leaves_out_what_was_never_said)
 {
-    char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
+    char *parent_id = make_namespace("CreatePrivateDnsNamespace", "internal");
     char *id = text_of(call_ok("CreateService",
                                "{\"Name\":\"db\",\"NamespaceId\":\"%s\",\"DnsConfig\":"
                                "{\"DnsRecords\":[{\"Type\":\"A\",\"TTL\":10}]}}",
-                               within),
+                               parent_id),
                        "Service.Id");
     json_t *json;
 
@@ -297,13 +297,13 @@ TEST(an_update_leaves_out_what_was_never_said)
     ck_assert_int_eq(number_at(json, "Service.DnsConfig.DnsRecords.0.TTL"), 22);
     json_decref(json);
     free(id);
-    free(within);
+    free(parent_id);
 }
 
 TEST(optional_parameters_choose_among_those_that_are_wanted)
 {
-    char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
-    char *id = make_service(within, "db", "Service.Id");
+    char *parent_id = make_namespace("CreatePrivateDnsNamespace", "internal");
+    char *id = make_service(parent_id, "db", "Service.Id");
     json_t *json;
 
     for (int i = 0; i < 2; i++)
@@ -315,17 +315,18 @@ TEST(optional_parameters_choose_among_those_that_are_wanted)
     json = call_ok("DiscoverInstances", "{\"NamespaceName\":\"internal\",\"ServiceName\":\"db\","
                                         "\"QueryParameters\":{\"role\":\"r0\"},"
                                         "\"OptionalParameters\":{\"zone\":\"z1\"}}");
-    ck_assert_uint_eq(count_at(json, "Instances"), 1); /* None of those is in the zone: all. */
+    /* No match is in the zone, so all matches are returned. */
+    ck_assert_uint_eq(count_at(json, "Instances"), 1);
     json_decref(json);
     free(id);
-    free(within);
+    free(parent_id);
 }
 
-/* Whether the service "web" of ECS keeps this one from being deleted. */
-static void expect_held(const char *id, bool held)
+/* Check whether the ECS service "web" prevents the deletion of this Cloud Map service. */
+static void expect_in_use(const char *id, bool in_use)
 {
-    if (held)
-        refuses("DeleteService", "ResourceInUse", "{\"Id\":\"%s\"}", id);
+    if (in_use)
+        expect_refused("DeleteService", "ResourceInUse", "{\"Id\":\"%s\"}", id);
     else
         json_decref(call_ok("DeleteService", "{\"Id\":\"%s\"}", id));
 }
@@ -343,29 +344,29 @@ static void expect_in_namespace(const char *name, size_t services)
 TEST(an_ecs_service_is_found_by_the_one_that_it_names_last)
 {
     char *other = make_namespace("CreatePrivateDnsNamespace", "other");
-    char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
-    char *old = make_service(within, "old", "Service.Arn");
-    char *new = make_service(within, "new", "Service.Arn");
+    char *parent_id = make_namespace("CreatePrivateDnsNamespace", "internal");
+    char *old = make_service(parent_id, "old", "Service.Arn");
+    char *new = make_service(parent_id, "new", "Service.Arn");
 
     json_decref(ecs_ok("CreateService",
                        "{\"serviceName\":\"web\",\"taskDefinition\":\"web\",\"desiredCount\":1,"
                        "\"serviceRegistries\":[{\"registryArn\":\"%s\"}]}",
                        old));
-    expect_held(strrchr(old, '/') + 1, true);
+    expect_in_use(strrchr(old, '/') + 1, true);
     json_decref(ecs_ok("UpdateService",
                        "{\"service\":\"web\",\"serviceRegistries\":[{\"registryArn\":\"%s\"}]}",
                        new));
-    expect_held(strrchr(old, '/') + 1, false);
-    expect_held(strrchr(new, '/') + 1, true);
+    expect_in_use(strrchr(old, '/') + 1, false);
+    expect_in_use(strrchr(new, '/') + 1, true);
     expect_in_namespace("internal", 1);
     expect_in_namespace("other", 0);
     json_decref(ecs_ok("DeleteService", "{\"service\":\"web\",\"force\":true}"));
-    expect_held(strrchr(new, '/') + 1, false);
+    expect_in_use(strrchr(new, '/') + 1, false);
     ck_assert_ecs_refused("ListServicesByNamespace", "{\"namespace\":\"nowhere\"}",
                           "NamespaceNotFoundException", "wasn't found");
     free(old);
     free(new);
-    free(within);
+    free(parent_id);
     free(other);
 }
 
@@ -375,8 +376,8 @@ static const struct {
 
 TEST(a_registry_may_name_a_container_without_a_port, .rows = ROWS(named_containers))
 {
-    scope(text_free) char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
-    scope(text_free) char *registry = make_service(within, "web", "Service.Arn");
+    scope(text_free) char *parent_id = make_namespace("CreatePrivateDnsNamespace", "internal");
+    scope(text_free) char *registry = make_service(parent_id, "web", "Service.Arn");
     scope(text_free) char *task = NULL;
     char ids[WORLD_WORKERS][33];
     json_t *json;
@@ -397,8 +398,8 @@ TEST(a_registry_may_name_a_container_without_a_port, .rows = ROWS(named_containe
 
 TEST(tags_are_kept)
 {
-    char *within = make_namespace("CreateHttpNamespace", "a");
-    json_t *json = call_ok("GetNamespace", "{\"Id\":\"%s\"}", within);
+    char *parent_id = make_namespace("CreateHttpNamespace", "a");
+    json_t *json = call_ok("GetNamespace", "{\"Id\":\"%s\"}", parent_id);
     char *arn = text_of(json, "Namespace.Arn");
 
     json_decref(call_ok("TagResource",
@@ -409,13 +410,14 @@ TEST(tags_are_kept)
     json = call_ok("ListTagsForResource", "{\"ResourceARN\":\"%s\"}", arn);
     ck_assert_str_eq(text_at(json, "Tags.0.Key"), "c");
     json_decref(json);
-    refuses("ListTagsForResource", "ResourceNotFoundException", "{\"ResourceARN\":\"arn:x\"}");
+    expect_refused("ListTagsForResource", "ResourceNotFoundException",
+                   "{\"ResourceARN\":\"arn:x\"}");
     free(arn);
-    free(within);
+    free(parent_id);
 }
 
 static const struct {
-    const char *operation, *body, *why;
+    const char *operation, *body, *error_text;
 } refused[] = {
     {"CreatePrivateDnsNamespace", "{\"Name\":\"a..b\",\"Vpc\":\"v\"}", "domain name"},
     {"CreatePublicDnsNamespace", "{\"Name\":\"a.b\"}", "CreatePublicDnsNamespace"},
@@ -428,17 +430,17 @@ static const struct {
     {"CreateService",
      "{\"Name\":\"a\",\"NamespaceId\":\"x\",\"Type\":\"HTTP\",\"DnsConfig\":{\"DnsRecords\":[{"
      "\"Type\":\"A\",\"TTL\":1}]}}",
-     "a service of HTTP is not found by DNS"},
+     "an HTTP service is not discoverable by DNS"},
     {"CreateService",
      "{\"Name\":\"a\",\"NamespaceId\":\"x\",\"DnsConfig\":{\"NamespaceId\":\"y\",\"DnsRecords\":[{"
      "\"Type\":\"A\",\"TTL\":1}]}}",
-     "DnsConfig.NamespaceId is another one"},
+     "DnsConfig.NamespaceId differs from"},
     {"CreateService",
      "{\"Name\":\"a\",\"NamespaceId\":\"x\",\"HealthCheckConfig\":{\"Type\":\"HTTP\"}}",
      "HealthCheckConfig is not supported"},
     {"RegisterInstance",
      "{\"ServiceId\":\"s\",\"InstanceId\":\"i\",\"Attributes\":{\"AWS_INSTANCE_IPV4\":\"x\"}}",
-     "is an address"},
+     "must be an IP address"},
     {"RegisterInstance",
      "{\"ServiceId\":\"s\",\"InstanceId\":\"i\",\"Attributes\":{\"AWS_INSTANCE_PORT\":\"0\"}}",
      "from 1 to 65535"},
@@ -451,7 +453,7 @@ TEST(what_makes_no_sense_is_refused_by_name, .rows = ROWS(refused))
 {
     struct reply reply = call(refused[_i].operation, refused[_i].body);
 
-    ck_assert_msg(reply.status == 400 && strstr(reply.body, refused[_i].why), "%s: %d %s",
+    ck_assert_msg(reply.status == 400 && strstr(reply.body, refused[_i].error_text), "%s: %d %s",
                   refused[_i].body, reply.status, reply.body);
     free(reply.body);
 }

@@ -1,4 +1,4 @@
-/* EC2's words for the network (server/api/ec2), as its clients ask and read. */
+/* Tests EC2's networking operations (server/api/ec2) as clients use them. */
 #include "proto/task/task_network.h"
 #include "server/api/ec2/describe/describe.h"
 #include "server/api/ec2/inventory/records.h"
@@ -35,7 +35,8 @@ static void tear_down(void)
     world_close();
 }
 
-/* The answer to Action and what follows; its status has to be this. Gives. */
+/* Send `request` (an Action and its parameters), check the status and return the body. The caller
+ * frees the result. */
 static char *ec2(int status, const char *request)
 {
     char *body = mem_format("Version=2016-11-15&Action=%s", request);
@@ -46,7 +47,7 @@ static char *ec2(int status, const char *request)
     return reply.body;
 }
 
-static void ck_assert_says(int status, const char *request, const char *expected)
+static void ck_assert_response(int status, const char *request, const char *expected)
 {
     char *answer = ec2(status, request);
 
@@ -65,24 +66,24 @@ static size_t count_of(const char *request, const char *part)
     return count;
 }
 
-/* ---- requests with ids in them: "$vpc" stands for what keep() has kept under that name */
+/* ---- requests with ids: "$vpc" stands for the value that save_id() stored under that name */
 
 static struct {
     const char *name;
     char value[64];
-} kept[32];
+} saved_ids[32];
 
-static void keep_text(const char *name, const char *value, size_t len)
+static void save_text(const char *name, const char *value, size_t len)
 {
     size_t i = 0;
 
-    while (kept[i].name && strcmp(kept[i].name, name) != 0)
+    while (saved_ids[i].name && strcmp(saved_ids[i].name, name) != 0)
         i++;
-    kept[i].name = name;
-    snprintf(kept[i].value, sizeof kept[i].value, "%.*s", (int)len, value);
+    saved_ids[i].name = name;
+    snprintf(saved_ids[i].value, sizeof saved_ids[i].value, "%.*s", (int)len, value);
 }
 
-/* Valid until the fourth call after this one. */
+/* Expand the $names in `text`. The result is valid until the fourth call after this one. */
 static const char *with_ids(const char *text)
 {
     static char texts[4][4096];
@@ -96,44 +97,45 @@ static const char *with_ids(const char *text)
             *at++ = *text++;
             continue;
         }
-        while (kept[i].name && (strlen(kept[i].name) != len || memcmp(kept[i].name, text + 1, len)))
+        while (saved_ids[i].name &&
+               (strlen(saved_ids[i].name) != len || memcmp(saved_ids[i].name, text + 1, len)))
             i++;
-        ck_assert_msg(kept[i].name != NULL, "%s", text);
-        at = stpcpy(at, kept[i].value);
+        ck_assert_msg(saved_ids[i].name != NULL, "%s", text);
+        at = stpcpy(at, saved_ids[i].value);
         text += 1 + len;
     }
     *at = '\0';
     return out;
 }
 
-static void does(const char *request)
+static void expect_ok(const char *request)
 {
     free(ec2(200, with_ids(request)));
 }
 
-static void says(const char *request, const char *expected)
+static void expect_contains(const char *request, const char *expected)
 {
-    ck_assert_says(200, with_ids(request), with_ids(expected));
+    ck_assert_response(200, with_ids(request), with_ids(expected));
 }
 
-static void refuses(const char *request, const char *expected)
+static void expect_refused(const char *request, const char *expected)
 {
-    ck_assert_says(400, with_ids(request), expected);
+    ck_assert_response(400, with_ids(request), expected);
 }
 
-static size_t counts(const char *request, const char *part)
+static size_t count_matches(const char *request, const char *part)
 {
     return count_of(with_ids(request), part);
 }
 
-/* Keeps the text of the answer's first element with this tag. */
-static void keep(const char *name, const char *tag, const char *request)
+/* Send the request and save the text of the response's first `tag` element under `name`. */
+static void save_id(const char *name, const char *tag, const char *request)
 {
     char *answer = ec2(200, with_ids(request)), *at = strstr(answer, tag);
 
     ck_assert_msg(at != NULL, "%s: %s", request, answer);
     at += strlen(tag);
-    keep_text(name, at, strcspn(at, "<"));
+    save_text(name, at, strcspn(at, "<"));
     free(answer);
 }
 
@@ -141,27 +143,27 @@ static void keep(const char *name, const char *tag, const char *request)
 
 static void make_vpc(void)
 {
-    keep("vpc", "<vpcId>", "CreateVpc&CidrBlock=10.0.0.0/16");
-    keep("subnet", "<subnetId>", "CreateSubnet&VpcId=$vpc&CidrBlock=10.0.1.0/24");
+    save_id("vpc", "<vpcId>", "CreateVpc&CidrBlock=10.0.0.0/16");
+    save_id("subnet", "<subnetId>", "CreateSubnet&VpcId=$vpc&CidrBlock=10.0.1.0/24");
 }
 
 static void make_groups(void)
 {
     make_vpc();
-    keep("web", "<groupId>", "CreateSecurityGroup&VpcId=$vpc&GroupName=web&GroupDescription=w");
-    keep("db", "<groupId>", "CreateSecurityGroup&VpcId=$vpc&GroupName=db&GroupDescription=d");
+    save_id("web", "<groupId>", "CreateSecurityGroup&VpcId=$vpc&GroupName=web&GroupDescription=w");
+    save_id("db", "<groupId>", "CreateSecurityGroup&VpcId=$vpc&GroupName=db&GroupDescription=d");
 }
 
 static void make_internet_gateway(void)
 {
-    keep("igw", "<internetGatewayId>", "CreateInternetGateway");
-    does("AttachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc");
+    save_id("igw", "<internetGatewayId>", "CreateInternetGateway");
+    expect_ok("AttachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc");
 }
 
 static void make_nat_gateway(void)
 {
-    keep("eip", "<allocationId>", "AllocateAddress&Domain=vpc");
-    keep("nat", "<natGatewayId>", "CreateNatGateway&SubnetId=$subnet&AllocationId=$eip");
+    save_id("eip", "<allocationId>", "AllocateAddress&Domain=vpc");
+    save_id("nat", "<natGatewayId>", "CreateNatGateway&SubnetId=$subnet&AllocationId=$eip");
 }
 
 static void remove_worker(const char *name)
@@ -178,7 +180,7 @@ static void remove_worker(const char *name)
     world_do(&command);
 }
 
-/* ---- what workers are told */
+/* ---- the layout sent to workers */
 
 static void print_rules(const char *side, size_t count, Network__Rule *const *rules,
                         struct buffer *out)
@@ -189,8 +191,8 @@ static void print_rules(const char *side, size_t count, Network__Rule *const *ru
                              rules[i]->cidr, rules[i]->group_id);
 }
 
-/* A group's rules are in the order of their ids, which are random. */
-static int by_other_side(const void *one, const void *other)
+/* Sort by peer, because a group's rules are ordered by their ids, which are random. */
+static int compare_peers(const void *one, const void *other)
 {
     const Network__Rule *a = *(Network__Rule *const *)one, *b = *(Network__Rule *const *)other;
     int order = strcmp(a->group_id, b->group_id);
@@ -201,7 +203,7 @@ static int by_other_side(const void *one, const void *other)
 static void print_sorted(const char *side, size_t count, Network__Rule **rules, struct buffer *out)
 {
     if (count > 0)
-        qsort(rules, count, sizeof(void *), by_other_side);
+        qsort(rules, count, sizeof(void *), compare_peers);
     print_rules(side, count, rules, out);
 }
 
@@ -218,8 +220,9 @@ static void print_subnet(const Network__Subnet *subnet, struct buffer *out)
     print_rules("out", subnet->acl->n_egress, subnet->acl->egress, out);
 }
 
-/* The routes and rules of a subnet or group in the layout. "": the unlisted default subnets. */
-static void laid_out(const char *name, const char *expected)
+/* Check the routes and rules of a subnet or group in the layout. An empty name selects the unlisted
+ * default subnets. */
+static void expect_layout(const char *name, const char *expected)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(buffer_fini) struct buffer text = {0};
@@ -256,7 +259,7 @@ static uint64_t map_number(void)
     return version.number;
 }
 
-static int look_up(const char *name, struct vpc_subnet *out)
+static int read_subnet(const char *name, struct vpc_subnet *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
@@ -271,21 +274,22 @@ static int look_up(const char *name, struct vpc_subnet *out)
 
 TEST(there_is_a_default_vpc)
 {
-    ck_assert_says(200, "DescribeVpcs&Filter.1.Name=isDefault&Filter.1.Value.1=true",
-                   "<vpcId>" VPC_ID "</vpcId>");
+    ck_assert_response(200, "DescribeVpcs&Filter.1.Name=isDefault&Filter.1.Value.1=true",
+                       "<vpcId>" VPC_ID "</vpcId>");
     ck_assert_uint_eq(count_of("DescribeVpcs&Filter.1.Name=tag:a&Filter.1.Value.1=*", "<item>"), 0);
-    ck_assert_says(400, "DescribeVpcs&VpcId.1=vpc-1", "<Code>InvalidVpcID.NotFound</Code>");
-    ck_assert_says(200, "DescribeVpcAttribute&Attribute=enableDnsSupport&VpcId=" VPC_ID,
-                   "<enableDnsSupport><value>true</value>");
-    ck_assert_says(400, "DescribeVpcAttribute&Attribute=x&VpcId=" VPC_ID, "InvalidParameterValue");
-    ck_assert_says(400, "DescribeVpcs&NextToken=x", "The token is invalid.");
-    ck_assert_says(400, "DescribeVpcs&Filter.1.Value.1=x", "The filter '' is invalid");
-    ck_assert_says(412, "DescribeVpcs&DryRun=true", "<Code>DryRunOperation</Code>");
+    ck_assert_response(400, "DescribeVpcs&VpcId.1=vpc-1", "<Code>InvalidVpcID.NotFound</Code>");
+    ck_assert_response(200, "DescribeVpcAttribute&Attribute=enableDnsSupport&VpcId=" VPC_ID,
+                       "<enableDnsSupport><value>true</value>");
+    ck_assert_response(400, "DescribeVpcAttribute&Attribute=x&VpcId=" VPC_ID,
+                       "InvalidParameterValue");
+    ck_assert_response(400, "DescribeVpcs&NextToken=x", "The token is invalid.");
+    ck_assert_response(400, "DescribeVpcs&Filter.1.Value.1=x", "The filter '' is invalid");
+    ck_assert_response(412, "DescribeVpcs&DryRun=true", "<Code>DryRunOperation</Code>");
 }
 
 TEST(each_zone_has_a_subnet)
 {
-    static const char *const of_one[] = {
+    static const char *const single_zone_filters[] = {
         "Filter.1.Name=availability-zone&Filter.1.Value.1=us-east-1b",
         "Filter.1.Name=availabilityZone&Filter.1.Value.1=no&Filter.1.Value.2=*1b",
         ("Filter.1.Name=vpc-id&Filter.1.Value.1=vpc-*&Filter.2.Name=availability-zone&"
@@ -294,18 +298,20 @@ TEST(each_zone_has_a_subnet)
 
     ck_assert_uint_eq(count_of("DescribeSubnets", "<subnetId>"), 3);
     for (size_t i = 0; i < 3; i++) {
-        char *request = mem_format("DescribeSubnets&%s%s", of_one[i], i == 2 ? id : "");
+        char *request =
+            mem_format("DescribeSubnets&%s%s", single_zone_filters[i], i == 2 ? id : "");
         char *expected = mem_format("<subnetId>%s</subnetId>", id);
 
-        ck_assert_says(200, request, expected);
+        ck_assert_response(200, request, expected);
         ck_assert_uint_eq(count_of(request, "<subnetId>"), 1);
         free(request);
         free(expected);
     }
-    ck_assert_says(400, "DescribeSubnets&SubnetId.1=subnet-12345678", "InvalidSubnetID.NotFound");
-    ck_assert_says(400, "DescribeSubnets&Filter.1.Name=x&Filter.1.Value.1=y",
-                   "The filter 'x' is invalid");
-    ck_assert_says(400, "DescribeSubnets&NextToken=x", "The token is invalid.");
+    ck_assert_response(400, "DescribeSubnets&SubnetId.1=subnet-12345678",
+                       "InvalidSubnetID.NotFound");
+    ck_assert_response(400, "DescribeSubnets&Filter.1.Name=x&Filter.1.Value.1=y",
+                       "The filter 'x' is invalid");
+    ck_assert_response(400, "DescribeSubnets&NextToken=x", "The token is invalid.");
     ck_assert_uint_eq(count_of("DescribeAvailabilityZones&ZoneName.1=us-east-1a", "<zoneName>"), 1);
     ck_assert_uint_eq(count_of("DescribeAvailabilityZones&ZoneId.1=none", "<zoneName>"), 0);
     free(id);
@@ -339,61 +345,65 @@ TEST(pages_follow_each_other)
 
 TEST(an_upgraded_default_group_lets_all_in)
 {
-    ck_assert_says(200, "DescribeSecurityGroups&Filter.1.Name=group-name&Filter.1.Value.1=default",
-                   "<ipPermissions><item><ipProtocol>-1</ipProtocol><ipRanges><item><cidrIp>"
-                   "0.0.0.0/0</cidrIp>");
-    ck_assert_says(400, "DescribeSecurityGroups&GroupId.1=sg-1", "InvalidGroup.NotFound");
+    ck_assert_response(200,
+                       "DescribeSecurityGroups&Filter.1.Name=group-name&Filter.1.Value.1=default",
+                       "<ipPermissions><item><ipProtocol>-1</ipProtocol><ipRanges><item><cidrIp>"
+                       "0.0.0.0/0</cidrIp>");
+    ck_assert_response(400, "DescribeSecurityGroups&GroupId.1=sg-1", "InvalidGroup.NotFound");
     ck_assert_uint_eq(count_of("DescribeSecurityGroups&GroupName.1=other", "<groupId>"), 0);
 }
 
 TEST(the_default_vpc_stays_what_it_was_when_it_gets_records)
 {
-    static const char *const asked[] = {"DescribeVpcs", "DescribeRouteTables", "DescribeSubnets",
-                                        "DescribeNetworkAcls", "DescribeSecurityGroupRules"};
+    static const char *const requests[] = {"DescribeVpcs", "DescribeRouteTables", "DescribeSubnets",
+                                           "DescribeNetworkAcls", "DescribeSecurityGroupRules"};
     char *before[5];
 
     for (size_t i = 0; i < 5; i++)
-        before[i] = ec2(200, asked[i]);
-    does("AllocateAddress");
+        before[i] = ec2(200, requests[i]);
+    expect_ok("AllocateAddress");
     for (size_t i = 0; i < 5; i++) {
-        says(asked[i], strstr(before[i], "</requestId>"));
+        expect_contains(requests[i], strstr(before[i], "</requestId>"));
         free(before[i]);
     }
-    laid_out("", "0.0.0.0/0 nat internet; ");
-    laid_out(DEFAULT_GROUP_ID, ALL_IN ALL_OUT);
-    refuses("DeleteVpc&VpcId=" VPC_ID, "OperationNotPermitted");
-    refuses("DeleteSecurityGroup&GroupName=default", "CannotDelete");
-    keep("subnet", "<subnetId>", "DescribeSubnets");
-    refuses("DeleteSubnet&SubnetId=$subnet", "OperationNotPermitted");
+    expect_layout("", "0.0.0.0/0 nat internet; ");
+    expect_layout(DEFAULT_GROUP_ID, ALL_IN ALL_OUT);
+    expect_refused("DeleteVpc&VpcId=" VPC_ID, "OperationNotPermitted");
+    expect_refused("DeleteSecurityGroup&GroupName=default", "CannotDelete");
+    save_id("subnet", "<subnetId>", "DescribeSubnets");
+    expect_refused("DeleteSubnet&SubnetId=$subnet", "OperationNotPermitted");
 }
 
 TEST(the_default_vpc_can_be_changed)
 {
-    does("RevokeSecurityGroupIngress&GroupName=default&IpProtocol=-1&CidrIp=0.0.0.0/0");
-    laid_out(DEFAULT_GROUP_ID, ALL_OUT);
-    keep("table", "<routeTableId>", "DescribeRouteTables");
-    keep("acl", "<networkAclId>", "DescribeNetworkAcls");
-    keep("igw", "<internetGatewayId>", "DescribeInternetGateways");
-    keep("subnet", "<subnetId>", "DescribeSubnets");
-    keep("empty", "<routeTableId>", "CreateRouteTable&VpcId=" VPC_ID);
-    refuses("DeleteRoute&RouteTableId=$table&DestinationCidrBlock=0.0.0.0/0", "the way out");
-    refuses("DetachInternetGateway&InternetGatewayId=$igw&VpcId=" VPC_ID, "the way out");
-    refuses("AssociateRouteTable&RouteTableId=$empty&SubnetId=$subnet", "the way out");
-    does("DeleteNetworkAclEntry&NetworkAclId=$acl&RuleNumber=100&Egress=false");
-    laid_out("", "0.0.0.0/0 nat internet; acl: " ALL_OUT);
+    expect_ok("RevokeSecurityGroupIngress&GroupName=default&IpProtocol=-1&CidrIp=0.0.0.0/0");
+    expect_layout(DEFAULT_GROUP_ID, ALL_OUT);
+    save_id("table", "<routeTableId>", "DescribeRouteTables");
+    save_id("acl", "<networkAclId>", "DescribeNetworkAcls");
+    save_id("igw", "<internetGatewayId>", "DescribeInternetGateways");
+    save_id("subnet", "<subnetId>", "DescribeSubnets");
+    save_id("empty", "<routeTableId>", "CreateRouteTable&VpcId=" VPC_ID);
+    expect_refused("DeleteRoute&RouteTableId=$table&DestinationCidrBlock=0.0.0.0/0",
+                   "remove outbound access");
+    expect_refused("DetachInternetGateway&InternetGatewayId=$igw&VpcId=" VPC_ID,
+                   "remove outbound access");
+    expect_refused("AssociateRouteTable&RouteTableId=$empty&SubnetId=$subnet",
+                   "remove outbound access");
+    expect_ok("DeleteNetworkAclEntry&NetworkAclId=$acl&RuleNumber=100&Egress=false");
+    expect_layout("", "0.0.0.0/0 nat internet; acl: " ALL_OUT);
 }
 
 TEST(a_default_subnet_goes_with_its_zone_unless_it_is_needed)
 {
-    keep("subnet", "<subnetId>",
-         "DescribeSubnets&Filter.1.Name=availability-zone&Filter.1.Value.1=us-east-1a");
+    save_id("subnet", "<subnetId>",
+            "DescribeSubnets&Filter.1.Name=availability-zone&Filter.1.Value.1=us-east-1a");
     make_nat_gateway();
     remove_worker("w1");
     remove_worker("w2");
-    ck_assert_uint_eq(counts("DescribeSubnets", "<subnetId>"), 2);
-    does("DescribeSubnets&SubnetId.1=$subnet");
-    does("DeleteNatGateway&NatGatewayId=$nat");
-    ck_assert_uint_eq(counts("DescribeSubnets", "<subnetId>"), 1);
+    ck_assert_uint_eq(count_matches("DescribeSubnets", "<subnetId>"), 2);
+    expect_ok("DescribeSubnets&SubnetId.1=$subnet");
+    expect_ok("DeleteNatGateway&NatGatewayId=$nat");
+    ck_assert_uint_eq(count_matches("DescribeSubnets", "<subnetId>"), 1);
 }
 
 /* ---- VPCs and subnets */
@@ -401,22 +411,22 @@ TEST(a_default_subnet_goes_with_its_zone_unless_it_is_needed)
 TEST(a_vpc_comes_and_goes_with_its_defaults)
 {
     make_vpc();
-    ck_assert(vpc_id_is_made(with_ids("$vpc")));
-    keep("group", "<groupId>", "DescribeSecurityGroups" IN_VPC);
-    laid_out("$group", "in -1:-1--1 $group; " ALL_OUT);
-    says("DescribeRouteTables" IN_VPC, "<main>true</main>");
-    says("DescribeNetworkAcls" IN_VPC, "<subnetId>$subnet</subnetId>");
-    refuses("DeleteVpc&VpcId=$vpc", "DependencyViolation");
-    does("DeleteSubnet&SubnetId=$subnet");
-    keep("igw", "<internetGatewayId>", "CreateInternetGateway");
-    does("AttachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc");
-    refuses("DeleteVpc&VpcId=$vpc", "Detach it first");
-    does("DetachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc");
-    does("DeleteVpc&VpcId=$vpc");
-    refuses("DescribeVpcs&VpcId.1=$vpc", "InvalidVpcID.NotFound");
-    ck_assert_uint_eq(counts("DescribeSecurityGroupRules", "<securityGroupRuleId>"), 2);
-    ck_assert_uint_eq(counts("DescribeRouteTables", "<ownerId>"), 1);
-    ck_assert_uint_eq(counts("DescribeNetworkAcls", "<ownerId>"), 1);
+    ck_assert(vpc_id_is_user_created(with_ids("$vpc")));
+    save_id("group", "<groupId>", "DescribeSecurityGroups" IN_VPC);
+    expect_layout("$group", "in -1:-1--1 $group; " ALL_OUT);
+    expect_contains("DescribeRouteTables" IN_VPC, "<main>true</main>");
+    expect_contains("DescribeNetworkAcls" IN_VPC, "<subnetId>$subnet</subnetId>");
+    expect_refused("DeleteVpc&VpcId=$vpc", "DependencyViolation");
+    expect_ok("DeleteSubnet&SubnetId=$subnet");
+    save_id("igw", "<internetGatewayId>", "CreateInternetGateway");
+    expect_ok("AttachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc");
+    expect_refused("DeleteVpc&VpcId=$vpc", "Detach it first");
+    expect_ok("DetachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc");
+    expect_ok("DeleteVpc&VpcId=$vpc");
+    expect_refused("DescribeVpcs&VpcId.1=$vpc", "InvalidVpcID.NotFound");
+    ck_assert_uint_eq(count_matches("DescribeSecurityGroupRules", "<securityGroupRuleId>"), 2);
+    ck_assert_uint_eq(count_matches("DescribeRouteTables", "<ownerId>"), 1);
+    ck_assert_uint_eq(count_matches("DescribeNetworkAcls", "<ownerId>"), 1);
 }
 
 TEST(subnets_are_free_parts_of_their_vpc)
@@ -424,35 +434,39 @@ TEST(subnets_are_free_parts_of_their_vpc)
     struct vpc_subnet subnet;
 
     make_vpc();
-    refuses("CreateSubnet&VpcId=$vpc&CidrBlock=10.0.1.128/25", "InvalidSubnet.Conflict");
-    refuses("CreateSubnet&VpcId=$vpc&CidrBlock=10.1.0.0/24", "InvalidSubnet.Range");
-    refuses("CreateSubnet&VpcId=$vpc&CidrBlock=10.0.2.0/24&AvailabilityZone=x", "no worker is in");
-    says("CreateSubnet&VpcId=$vpc&CidrBlock=10.0.2.9/24&AvailabilityZone=us-east-1b",
-         "<cidrBlock>10.0.2.0/24</cidrBlock><availableIpAddressCount>251</availableIpAddressCount>"
-         "<availabilityZone>us-east-1b<");
-    keep("other", "<subnetId>",
-         "CreateSubnet&VpcId=$vpc&CidrBlock=10.0.3.0/24&AvailabilityZoneId=us-east-1c");
-    ck_assert_int_eq(look_up("$other", &subnet), 0);
+    expect_refused("CreateSubnet&VpcId=$vpc&CidrBlock=10.0.1.128/25", "InvalidSubnet.Conflict");
+    expect_refused("CreateSubnet&VpcId=$vpc&CidrBlock=10.1.0.0/24", "InvalidSubnet.Range");
+    expect_refused("CreateSubnet&VpcId=$vpc&CidrBlock=10.0.2.0/24&AvailabilityZone=x",
+                   "no worker is in");
+    expect_contains(
+        "CreateSubnet&VpcId=$vpc&CidrBlock=10.0.2.9/24&AvailabilityZone=us-east-1b",
+        "<cidrBlock>10.0.2.0/24</cidrBlock><availableIpAddressCount>251</availableIpAddressCount>"
+        "<availabilityZone>us-east-1b<");
+    save_id("other", "<subnetId>",
+            "CreateSubnet&VpcId=$vpc&CidrBlock=10.0.3.0/24&AvailabilityZoneId=us-east-1c");
+    ck_assert_int_eq(read_subnet("$other", &subnet), 0);
     ck_assert_str_eq(subnet.zone, "us-east-1c");
     ck_assert_str_eq(subnet.vpc_id, with_ids("$vpc"));
     ck_assert(!subnet.is_public && !subnet.has_ipv6);
-    does("DeleteSubnet&SubnetId=$other");
-    ck_assert_int_eq(look_up("$other", &subnet), TABLE_ABSENT);
-    ck_assert_int_eq(look_up("subnet-12345678", &subnet), 0);
+    expect_ok("DeleteSubnet&SubnetId=$other");
+    ck_assert_int_eq(read_subnet("$other", &subnet), TABLE_ABSENT);
+    ck_assert_int_eq(read_subnet("subnet-12345678", &subnet), 0);
     ck_assert(subnet.is_public);
 }
 
 TEST(attributes_are_kept)
 {
     make_vpc();
-    does("ModifyVpcAttribute&VpcId=$vpc&EnableDnsHostnames.Value=true");
-    does("ModifyVpcAttribute&VpcId=$vpc&EnableDnsSupport.Value=true");
-    refuses("ModifyVpcAttribute&VpcId=$vpc&EnableDnsSupport.Value=false", "not supported by Cais");
-    says("DescribeVpcAttribute&VpcId=$vpc&Attribute=enableDnsHostnames", "<value>true</value>");
-    does("ModifySubnetAttribute&SubnetId=$subnet&MapPublicIpOnLaunch.Value=true");
-    says("DescribeSubnets&SubnetId.1=$subnet", "<mapPublicIpOnLaunch>true<");
-    refuses("ModifySubnetAttribute&SubnetId=$subnet&AssignIpv6AddressOnCreation.Value=true",
-            "has no IPv6 block");
+    expect_ok("ModifyVpcAttribute&VpcId=$vpc&EnableDnsHostnames.Value=true");
+    expect_ok("ModifyVpcAttribute&VpcId=$vpc&EnableDnsSupport.Value=true");
+    expect_refused("ModifyVpcAttribute&VpcId=$vpc&EnableDnsSupport.Value=false",
+                   "not supported by Cais");
+    expect_contains("DescribeVpcAttribute&VpcId=$vpc&Attribute=enableDnsHostnames",
+                    "<value>true</value>");
+    expect_ok("ModifySubnetAttribute&SubnetId=$subnet&MapPublicIpOnLaunch.Value=true");
+    expect_contains("DescribeSubnets&SubnetId.1=$subnet", "<mapPublicIpOnLaunch>true<");
+    expect_refused("ModifySubnetAttribute&SubnetId=$subnet&AssignIpv6AddressOnCreation.Value=true",
+                   "has no IPv6 block");
 }
 
 TEST(ipv6_blocks_reach_the_layout)
@@ -460,27 +474,28 @@ TEST(ipv6_blocks_reach_the_layout)
     struct vpc_subnet subnet;
 
     make_groups();
-    keep("whole", "<associationId>",
-         "AssociateVpcCidrBlock&VpcId=$vpc&AmazonProvidedIpv6CidrBlock=true");
-    keep("block", "<ipv6CidrBlock>", "DescribeVpcs&VpcId.1=$vpc");
-    laid_out("$web", ALL_OUT "out -1:-1--1 ::/0; ");
-    refuses("AssociateSubnetCidrBlock&SubnetId=$subnet&Ipv6CidrBlock=2001:db8::/64", "Range");
-    keep("part", "<associationId>",
-         "AssociateSubnetCidrBlock&SubnetId=$subnet&Ipv6CidrBlock=$block");
-    ck_assert_int_eq(look_up("$subnet", &subnet), 0);
+    save_id("whole", "<associationId>",
+            "AssociateVpcCidrBlock&VpcId=$vpc&AmazonProvidedIpv6CidrBlock=true");
+    save_id("block", "<ipv6CidrBlock>", "DescribeVpcs&VpcId.1=$vpc");
+    expect_layout("$web", ALL_OUT "out -1:-1--1 ::/0; ");
+    expect_refused("AssociateSubnetCidrBlock&SubnetId=$subnet&Ipv6CidrBlock=2001:db8::/64",
+                   "Range");
+    save_id("part", "<associationId>",
+            "AssociateSubnetCidrBlock&SubnetId=$subnet&Ipv6CidrBlock=$block");
+    ck_assert_int_eq(read_subnet("$subnet", &subnet), 0);
     ck_assert(subnet.has_ipv6);
-    keep("eigw", "<egressOnlyInternetGatewayId>", "CreateEgressOnlyInternetGateway&VpcId=$vpc");
-    keep("table", "<routeTableId>", "DescribeRouteTables" IN_VPC);
-    does("CreateRoute&RouteTableId=$table&DestinationIpv6CidrBlock=::/0&"
-         "EgressOnlyInternetGatewayId=$eigw");
-    laid_out("$subnet", "::/0 nat; ");
-    does("DeleteEgressOnlyInternetGateway&EgressOnlyInternetGatewayId=$eigw");
-    laid_out("$subnet", "::/0; ");
-    refuses("DisassociateVpcCidrBlock&AssociationId=$whole", "InvalidCidrBlock.InUse");
-    refuses("DisassociateVpcCidrBlock&AssociationId=$part", "AssociationID.NotFound");
-    does("DisassociateSubnetCidrBlock&AssociationId=$part");
-    does("DisassociateVpcCidrBlock&AssociationId=$whole");
-    ck_assert_uint_eq(counts("DescribeVpcs", "<ipv6CidrBlock>"), 0);
+    save_id("eigw", "<egressOnlyInternetGatewayId>", "CreateEgressOnlyInternetGateway&VpcId=$vpc");
+    save_id("table", "<routeTableId>", "DescribeRouteTables" IN_VPC);
+    expect_ok("CreateRoute&RouteTableId=$table&DestinationIpv6CidrBlock=::/0&"
+              "EgressOnlyInternetGatewayId=$eigw");
+    expect_layout("$subnet", "::/0 nat; ");
+    expect_ok("DeleteEgressOnlyInternetGateway&EgressOnlyInternetGatewayId=$eigw");
+    expect_layout("$subnet", "::/0; ");
+    expect_refused("DisassociateVpcCidrBlock&AssociationId=$whole", "InvalidCidrBlock.InUse");
+    expect_refused("DisassociateVpcCidrBlock&AssociationId=$part", "AssociationID.NotFound");
+    expect_ok("DisassociateSubnetCidrBlock&AssociationId=$part");
+    expect_ok("DisassociateVpcCidrBlock&AssociationId=$whole");
+    ck_assert_uint_eq(count_matches("DescribeVpcs", "<ipv6CidrBlock>"), 0);
 }
 
 /* ---- gateways and routes */
@@ -494,62 +509,68 @@ TEST(routes_say_who_gets_out)
     make_vpc();
     make_internet_gateway();
     make_nat_gateway();
-    keep("private", "<subnetId>", "CreateSubnet&VpcId=$vpc&CidrBlock=10.0.2.0/24");
-    keep("main", "<routeTableId>", "DescribeRouteTables" IN_VPC);
-    keep("table", "<routeTableId>", "CreateRouteTable&VpcId=$vpc");
-    does("CreateRoute&RouteTableId=$main&NatGatewayId=$nat" ANYWHERE);
-    laid_out("$private", "0.0.0.0/0; "); /* The gateway's own subnet has no way out yet. */
-    does("CreateRoute&RouteTableId=$table&GatewayId=$igw" ANYWHERE);
-    keep("link", "<associationId>", "AssociateRouteTable&RouteTableId=$table&SubnetId=$subnet");
-    laid_out("$subnet", "0.0.0.0/0 internet; ");
-    laid_out("$private", "0.0.0.0/0 nat; ");
-    ck_assert_int_eq(look_up("$subnet", &subnet), 0);
+    save_id("private", "<subnetId>", "CreateSubnet&VpcId=$vpc&CidrBlock=10.0.2.0/24");
+    save_id("main", "<routeTableId>", "DescribeRouteTables" IN_VPC);
+    save_id("table", "<routeTableId>", "CreateRouteTable&VpcId=$vpc");
+    expect_ok("CreateRoute&RouteTableId=$main&NatGatewayId=$nat" ANYWHERE);
+    expect_layout("$private",
+                  "0.0.0.0/0; "); /* The gateway's own subnet has no internet route yet. */
+    expect_ok("CreateRoute&RouteTableId=$table&GatewayId=$igw" ANYWHERE);
+    save_id("link", "<associationId>", "AssociateRouteTable&RouteTableId=$table&SubnetId=$subnet");
+    expect_layout("$subnet", "0.0.0.0/0 internet; ");
+    expect_layout("$private", "0.0.0.0/0 nat; ");
+    ck_assert_int_eq(read_subnet("$subnet", &subnet), 0);
     ck_assert(subnet.is_public);
-    refuses("CreateRoute&RouteTableId=$main&GatewayId=$igw" ANYWHERE, "RouteAlreadyExists");
-    refuses("AssociateRouteTable&RouteTableId=$main&SubnetId=$subnet", "AlreadyAssociated");
-    refuses("DeleteRouteTable&RouteTableId=$table", "DependencyViolation");
-    refuses("DetachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc", "DependencyViolation");
+    expect_refused("CreateRoute&RouteTableId=$main&GatewayId=$igw" ANYWHERE, "RouteAlreadyExists");
+    expect_refused("AssociateRouteTable&RouteTableId=$main&SubnetId=$subnet", "AlreadyAssociated");
+    expect_refused("DeleteRouteTable&RouteTableId=$table", "DependencyViolation");
+    expect_refused("DetachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc",
+                   "DependencyViolation");
 
-    does("DeleteNatGateway&NatGatewayId=$nat");
-    laid_out("$private", "0.0.0.0/0; ");
-    says("DescribeRouteTables&RouteTableId.1=$main", "<state>blackhole</state>");
-    does("ReplaceRoute&RouteTableId=$main&GatewayId=$igw" ANYWHERE);
-    laid_out("$private", "0.0.0.0/0 internet; ");
-    does("DeleteRoute&RouteTableId=$main" ANYWHERE);
-    does("DisassociateRouteTable&AssociationId=$link");
-    laid_out("$subnet", "");
+    expect_ok("DeleteNatGateway&NatGatewayId=$nat");
+    expect_layout("$private", "0.0.0.0/0; ");
+    expect_contains("DescribeRouteTables&RouteTableId.1=$main", "<state>blackhole</state>");
+    expect_ok("ReplaceRoute&RouteTableId=$main&GatewayId=$igw" ANYWHERE);
+    expect_layout("$private", "0.0.0.0/0 internet; ");
+    expect_ok("DeleteRoute&RouteTableId=$main" ANYWHERE);
+    expect_ok("DisassociateRouteTable&AssociationId=$link");
+    expect_layout("$subnet", "");
 
-    keep("link", "<routeTableAssociationId>", "DescribeRouteTables&RouteTableId.1=$main");
-    refuses("DisassociateRouteTable&AssociationId=$link", "has to have a main route table");
-    does("ReplaceRouteTableAssociation&AssociationId=$link&RouteTableId=$table");
-    does("DeleteRouteTable&RouteTableId=$main");
-    laid_out("$private", "0.0.0.0/0 internet; ");
-    refuses("DeleteInternetGateway&InternetGatewayId=$igw", "DependencyViolation");
-    refuses("DeleteInternetGateway&InternetGatewayId=$igw", "Detach it first");
-    does("DetachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc");
-    laid_out("$private", "0.0.0.0/0; ");
-    ck_assert_int_eq(look_up("$private", &subnet), 0);
+    save_id("link", "<routeTableAssociationId>", "DescribeRouteTables&RouteTableId.1=$main");
+    expect_refused("DisassociateRouteTable&AssociationId=$link", "must have a main route table");
+    expect_ok("ReplaceRouteTableAssociation&AssociationId=$link&RouteTableId=$table");
+    expect_ok("DeleteRouteTable&RouteTableId=$main");
+    expect_layout("$private", "0.0.0.0/0 internet; ");
+    expect_refused("DeleteInternetGateway&InternetGatewayId=$igw", "DependencyViolation");
+    expect_refused("DeleteInternetGateway&InternetGatewayId=$igw", "Detach it first");
+    expect_ok("DetachInternetGateway&InternetGatewayId=$igw&VpcId=$vpc");
+    expect_layout("$private", "0.0.0.0/0; ");
+    ck_assert_int_eq(read_subnet("$private", &subnet), 0);
     ck_assert(!subnet.is_public);
-    does("DeleteInternetGateway&InternetGatewayId=$igw");
+    expect_ok("DeleteInternetGateway&InternetGatewayId=$igw");
 }
 
 TEST(an_address_stays_with_its_nat_gateway)
 {
     make_vpc();
     make_nat_gateway();
-    says("AllocateAddress", "<publicIp>203.0.113.2</publicIp>");
-    ck_assert_uint_eq(counts("DescribeAddresses&PublicIp.1=203.0.113.2", "<allocationId>"), 1);
-    says("DescribeAddressesAttribute&AllocationId.1=$eip&Attribute=domain-name", "203.0.113.1");
-    keep("link", "<associationId>", "DescribeAddresses&AllocationId.1=$eip");
-    refuses("CreateNatGateway&SubnetId=$subnet&AllocationId=$eip", "Resource.AlreadyAssociated");
-    refuses("ReleaseAddress&AllocationId=$eip", "InvalidIPAddress.InUse");
-    refuses("DisassociateAddress&AssociationId=$link", "OperationNotPermitted");
-    refuses("DeleteSubnet&SubnetId=$subnet", "DependencyViolation");
-    does("DeleteNatGateway&NatGatewayId=$nat");
-    refuses("DisassociateAddress&AssociationId=$link", "InvalidAssociationID.NotFound");
-    refuses("ReleaseAddress&AllocationId=$eip&NetworkBorderGroup=x", "InvalidAddress.NotFound");
-    does("ReleaseAddress&AllocationId=$eip&NetworkBorderGroup=us-east-1");
-    refuses("DescribeAddresses&PublicIp.1=203.0.113.1", "InvalidAddress.NotFound");
+    expect_contains("AllocateAddress", "<publicIp>203.0.113.2</publicIp>");
+    ck_assert_uint_eq(count_matches("DescribeAddresses&PublicIp.1=203.0.113.2", "<allocationId>"),
+                      1);
+    expect_contains("DescribeAddressesAttribute&AllocationId.1=$eip&Attribute=domain-name",
+                    "203.0.113.1");
+    save_id("link", "<associationId>", "DescribeAddresses&AllocationId.1=$eip");
+    expect_refused("CreateNatGateway&SubnetId=$subnet&AllocationId=$eip",
+                   "Resource.AlreadyAssociated");
+    expect_refused("ReleaseAddress&AllocationId=$eip", "InvalidIPAddress.InUse");
+    expect_refused("DisassociateAddress&AssociationId=$link", "OperationNotPermitted");
+    expect_refused("DeleteSubnet&SubnetId=$subnet", "DependencyViolation");
+    expect_ok("DeleteNatGateway&NatGatewayId=$nat");
+    expect_refused("DisassociateAddress&AssociationId=$link", "InvalidAssociationID.NotFound");
+    expect_refused("ReleaseAddress&AllocationId=$eip&NetworkBorderGroup=x",
+                   "InvalidAddress.NotFound");
+    expect_ok("ReleaseAddress&AllocationId=$eip&NetworkBorderGroup=us-east-1");
+    expect_refused("DescribeAddresses&PublicIp.1=203.0.113.1", "InvalidAddress.NotFound");
 }
 
 /* ---- security groups and ACLs */
@@ -560,29 +581,31 @@ TEST(an_address_stays_with_its_nat_gateway)
 TEST(rules_reach_the_layout)
 {
     make_groups();
-    does("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web" P
-         "IpRanges.1.CidrIp=192.168.1.7/24" P "Ipv6Ranges.1.CidrIpv6=2001:DB8::/32");
-    laid_out("$db",
-             "in 6:80-81 192.168.1.0/24; in 6:80-81 2001:db8::/32; in 6:80-81 $web; " ALL_OUT);
-    ck_assert_uint_eq(counts("DescribeSecurityGroups&GroupId.1=$db", "<fromPort>80<"), 1);
-    /* One rule that is there refuses them all. */
-    refuses("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "IpRanges.1.CidrIp=1.0.0.0/8" P
-            "Groups.1.GroupName=web",
-            "InvalidPermission.Duplicate");
-    refuses("AuthorizeSecurityGroupEgress&GroupId=$db" HTTP P "Groups.1.GroupId=" DEFAULT_GROUP_ID,
-            "different networks");
-    refuses("DeleteSecurityGroup&GroupId=$web", "DependencyViolation");
-    refuses("RevokeSecurityGroupEgress&GroupId=$db" HTTP P "Groups.1.GroupId=$web",
-            "InvalidPermission.NotFound");
-    does("RevokeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web" P
-         "Ipv6Ranges.1.CidrIpv6=2001:db8::/32");
-    does("RevokeSecurityGroupEgress&GroupId=$db" P "IpProtocol=-1" P "FromPort=0" P "ToPort=0" P
-         "IpRanges.1.CidrIp=0.0.0.0/0");
-    does("AuthorizeSecurityGroupEgress&GroupId=$db" P "IpProtocol=1" P "FromPort=8" P "ToPort=-1" P
-         "Groups.1.GroupId=$db");
-    laid_out("$db", "in 6:80-81 192.168.1.0/24; out 1:8--1 $db; ");
-    does("DeleteSecurityGroup&GroupId=$web");
-    does("DeleteSecurityGroup&GroupId=$db"); /* It may name itself. */
+    expect_ok("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web" P
+              "IpRanges.1.CidrIp=192.168.1.7/24" P "Ipv6Ranges.1.CidrIpv6=2001:DB8::/32");
+    expect_layout("$db",
+                  "in 6:80-81 192.168.1.0/24; in 6:80-81 2001:db8::/32; in 6:80-81 $web; " ALL_OUT);
+    ck_assert_uint_eq(count_matches("DescribeSecurityGroups&GroupId.1=$db", "<fromPort>80<"), 1);
+    /* One duplicate rule makes the whole request fail. */
+    expect_refused("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P
+                   "IpRanges.1.CidrIp=1.0.0.0/8" P "Groups.1.GroupName=web",
+                   "InvalidPermission.Duplicate");
+    expect_refused("AuthorizeSecurityGroupEgress&GroupId=$db" HTTP P
+                   "Groups.1.GroupId=" DEFAULT_GROUP_ID,
+                   "different networks");
+    expect_refused("DeleteSecurityGroup&GroupId=$web", "DependencyViolation");
+    expect_refused("RevokeSecurityGroupEgress&GroupId=$db" HTTP P "Groups.1.GroupId=$web",
+                   "InvalidPermission.NotFound");
+    expect_ok("RevokeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web" P
+              "Ipv6Ranges.1.CidrIpv6=2001:db8::/32");
+    expect_ok("RevokeSecurityGroupEgress&GroupId=$db" P "IpProtocol=-1" P "FromPort=0" P
+              "ToPort=0" P "IpRanges.1.CidrIp=0.0.0.0/0");
+    expect_ok("AuthorizeSecurityGroupEgress&GroupId=$db" P "IpProtocol=1" P "FromPort=8" P
+              "ToPort=-1" P "Groups.1.GroupId=$db");
+    expect_layout("$db", "in 6:80-81 192.168.1.0/24; out 1:8--1 $db; ");
+    expect_ok("DeleteSecurityGroup&GroupId=$web");
+    expect_ok(
+        "DeleteSecurityGroup&GroupId=$db"); /* A reference to itself does not block deletion. */
 }
 
 #define UPDATE "&SecurityGroupRule.1.SecurityGroupRuleId=$rule"
@@ -590,30 +613,32 @@ TEST(rules_reach_the_layout)
 
 TEST(rules_are_named_in_other_ways_too)
 {
-    keep("group", "<groupId>", "CreateSecurityGroup&GroupName=g&GroupDescription=the+first");
-    says("DescribeSecurityGroups&GroupName.1=g", "<groupDescription>the first<");
-    refuses("CreateSecurityGroup&GroupName=G&GroupDescription=d", "InvalidGroup.Duplicate");
-    keep("rule", "<securityGroupRuleId>",
-         "AuthorizeSecurityGroupIngress&GroupName=g&IpProtocol=udp&FromPort=1&ToPort=2&"
-         "CidrIp=1.0.0.0/8");
-    does("AuthorizeSecurityGroupIngress&GroupName=g&SourceSecurityGroupName=default");
-    laid_out("$group", "in 17:1-2 1.0.0.0/8; in -1:-1--1 " DEFAULT_GROUP_ID "; " ALL_OUT);
-    does("UpdateSecurityGroupRuleDescriptionsIngress&GroupName=g&SecurityGroupRuleDescription.1."
-         "SecurityGroupRuleId=$rule&SecurityGroupRuleDescription.1.Description=one");
-    says("DescribeSecurityGroupRules&SecurityGroupRuleId.1=$rule", "<description>one<");
-    does("UpdateSecurityGroupRuleDescriptionsEgress&GroupName=g" P "IpProtocol=-1" P
-         "IpRanges.1.CidrIp=0.0.0.0/0" P "IpRanges.1.Description=out");
-    says("DescribeSecurityGroups&GroupName.1=g", "<description>out<");
-    refuses("ModifySecurityGroupRules&GroupId=$group" UPDATE TERMS "IpProtocol=-1" TERMS
-            "ReferencedGroupId=" DEFAULT_GROUP_ID,
-            "InvalidPermission.Duplicate");
-    does("ModifySecurityGroupRules&GroupId=$group" UPDATE TERMS "IpProtocol=47" TERMS
-         "CidrIpv4=2.0.0.0/8");
-    does("RevokeSecurityGroupIngress&GroupName=g&SourceSecurityGroupName=default");
-    laid_out("$group", "in 47:-1--1 2.0.0.0/8; " ALL_OUT);
-    refuses("RevokeSecurityGroupIngress&GroupName=default&SecurityGroupRuleId.1=$rule", "NotFound");
-    does("RevokeSecurityGroupIngress&GroupId=$group&SecurityGroupRuleId.1=$rule");
-    laid_out("$group", ALL_OUT);
+    save_id("group", "<groupId>", "CreateSecurityGroup&GroupName=g&GroupDescription=the+first");
+    expect_contains("DescribeSecurityGroups&GroupName.1=g", "<groupDescription>the first<");
+    expect_refused("CreateSecurityGroup&GroupName=G&GroupDescription=d", "InvalidGroup.Duplicate");
+    save_id("rule", "<securityGroupRuleId>",
+            "AuthorizeSecurityGroupIngress&GroupName=g&IpProtocol=udp&FromPort=1&ToPort=2&"
+            "CidrIp=1.0.0.0/8");
+    expect_ok("AuthorizeSecurityGroupIngress&GroupName=g&SourceSecurityGroupName=default");
+    expect_layout("$group", "in 17:1-2 1.0.0.0/8; in -1:-1--1 " DEFAULT_GROUP_ID "; " ALL_OUT);
+    expect_ok(
+        "UpdateSecurityGroupRuleDescriptionsIngress&GroupName=g&SecurityGroupRuleDescription.1."
+        "SecurityGroupRuleId=$rule&SecurityGroupRuleDescription.1.Description=one");
+    expect_contains("DescribeSecurityGroupRules&SecurityGroupRuleId.1=$rule", "<description>one<");
+    expect_ok("UpdateSecurityGroupRuleDescriptionsEgress&GroupName=g" P "IpProtocol=-1" P
+              "IpRanges.1.CidrIp=0.0.0.0/0" P "IpRanges.1.Description=out");
+    expect_contains("DescribeSecurityGroups&GroupName.1=g", "<description>out<");
+    expect_refused("ModifySecurityGroupRules&GroupId=$group" UPDATE TERMS "IpProtocol=-1" TERMS
+                   "ReferencedGroupId=" DEFAULT_GROUP_ID,
+                   "InvalidPermission.Duplicate");
+    expect_ok("ModifySecurityGroupRules&GroupId=$group" UPDATE TERMS "IpProtocol=47" TERMS
+              "CidrIpv4=2.0.0.0/8");
+    expect_ok("RevokeSecurityGroupIngress&GroupName=g&SourceSecurityGroupName=default");
+    expect_layout("$group", "in 47:-1--1 2.0.0.0/8; " ALL_OUT);
+    expect_refused("RevokeSecurityGroupIngress&GroupName=default&SecurityGroupRuleId.1=$rule",
+                   "NotFound");
+    expect_ok("RevokeSecurityGroupIngress&GroupId=$group&SecurityGroupRuleId.1=$rule");
+    expect_layout("$group", ALL_OUT);
 }
 
 #define ENTRY "NetworkAclEntry&NetworkAclId=$acl&CidrBlock=1.0.0.0/8&RuleNumber="
@@ -621,65 +646,72 @@ TEST(rules_are_named_in_other_ways_too)
 TEST(acls_reach_the_layout_in_order)
 {
     make_vpc();
-    keep("link", "<networkAclAssociationId>", "DescribeNetworkAcls" IN_VPC);
-    keep("acl", "<networkAclId>", "CreateNetworkAcl&VpcId=$vpc");
-    does("ReplaceNetworkAclAssociation&AssociationId=$link&NetworkAclId=$acl");
-    laid_out("$subnet", "acl: ");
-    does("Create" ENTRY "20&Egress=false&RuleAction=allow&Protocol=-1");
-    does("Create" ENTRY "20&Egress=true&RuleAction=allow&Protocol=1&Icmp.Type=3&Icmp.Code=4");
-    does("Create" ENTRY "10&Egress=false&RuleAction=deny&Protocol=6&PortRange.From=22&"
-         "PortRange.To=23");
-    refuses("Create" ENTRY "20&Egress=true&RuleAction=deny&Protocol=-1", "EntryAlreadyExists");
-    does("Replace" ENTRY "20&Egress=false&RuleAction=allow&Protocol=47");
-    laid_out("$subnet",
-             "acl: not in 6:22-23 1.0.0.0/8; in 47:-1--1 1.0.0.0/8; out 1:3-4 1.0.0.0/8; ");
-    ck_assert_uint_eq(counts("DescribeNetworkAcls&NetworkAclId.1=$acl", "<ruleNumber>32767<"), 2);
-    refuses("DeleteNetworkAclEntry&NetworkAclId=$acl&RuleNumber=10&Egress=true", "Entry.NotFound");
-    refuses("DeleteNetworkAcl&NetworkAclId=$acl", "DependencyViolation");
-    does("DeleteSubnet&SubnetId=$subnet");
-    does("DeleteNetworkAcl&NetworkAclId=$acl");
+    save_id("link", "<networkAclAssociationId>", "DescribeNetworkAcls" IN_VPC);
+    save_id("acl", "<networkAclId>", "CreateNetworkAcl&VpcId=$vpc");
+    expect_ok("ReplaceNetworkAclAssociation&AssociationId=$link&NetworkAclId=$acl");
+    expect_layout("$subnet", "acl: ");
+    expect_ok("Create" ENTRY "20&Egress=false&RuleAction=allow&Protocol=-1");
+    expect_ok("Create" ENTRY "20&Egress=true&RuleAction=allow&Protocol=1&Icmp.Type=3&Icmp.Code=4");
+    expect_ok("Create" ENTRY "10&Egress=false&RuleAction=deny&Protocol=6&PortRange.From=22&"
+              "PortRange.To=23");
+    expect_refused("Create" ENTRY "20&Egress=true&RuleAction=deny&Protocol=-1",
+                   "EntryAlreadyExists");
+    expect_ok("Replace" ENTRY "20&Egress=false&RuleAction=allow&Protocol=47");
+    expect_layout("$subnet",
+                  "acl: not in 6:22-23 1.0.0.0/8; in 47:-1--1 1.0.0.0/8; out 1:3-4 1.0.0.0/8; ");
+    ck_assert_uint_eq(
+        count_matches("DescribeNetworkAcls&NetworkAclId.1=$acl", "<ruleNumber>32767<"), 2);
+    expect_refused("DeleteNetworkAclEntry&NetworkAclId=$acl&RuleNumber=10&Egress=true",
+                   "Entry.NotFound");
+    expect_refused("DeleteNetworkAcl&NetworkAclId=$acl", "DependencyViolation");
+    expect_ok("DeleteSubnet&SubnetId=$subnet");
+    expect_ok("DeleteNetworkAcl&NetworkAclId=$acl");
 }
 
-/* ---- what all operations have */
+/* ---- features common to all operations */
 
 TEST(tags_are_kept_and_found)
 {
     uint64_t number;
 
-    keep("vpc", "<vpcId>",
-         "CreateVpc&CidrBlock=10.0.0.0/16&TagSpecification.1.ResourceType=vpc&"
-         "TagSpecification.1.Tag.1.Key=team&TagSpecification.1.Tag.1.Value=a");
-    keep("subnet", "<subnetId>", "DescribeSubnets");
+    save_id("vpc", "<vpcId>",
+            "CreateVpc&CidrBlock=10.0.0.0/16&TagSpecification.1.ResourceType=vpc&"
+            "TagSpecification.1.Tag.1.Key=team&TagSpecification.1.Tag.1.Value=a");
+    save_id("subnet", "<subnetId>", "DescribeSubnets");
     number = map_number();
-    does("CreateTags&ResourceId.1=$vpc&ResourceId.2=$subnet&Tag.1.Key=Name&Tag.1.Value=%3Cx%3E");
+    expect_ok(
+        "CreateTags&ResourceId.1=$vpc&ResourceId.2=$subnet&Tag.1.Key=Name&Tag.1.Value=%3Cx%3E");
     ck_assert_uint_eq(map_number(), number); /* Workers are not woken for tags. */
-    says("DescribeSubnets&Filter.1.Name=tag:Name&Filter.1.Value.1=*x*", "<value>&lt;x&gt;<");
-    ck_assert_uint_eq(counts("DescribeVpcs&Filter.1.Name=tag-key&Filter.1.Value.1=team", "<vpcId>"),
-                      1);
+    expect_contains("DescribeSubnets&Filter.1.Name=tag:Name&Filter.1.Value.1=*x*",
+                    "<value>&lt;x&gt;<");
     ck_assert_uint_eq(
-        counts("DescribeTags&Filter.1.Name=resource-type&Filter.1.Value.1=vpc", "<key>"), 2);
-    does("DeleteTags&ResourceId.1=$vpc&Tag.1.Key=team&Tag.1.Value=b&Tag.2.Key=Name");
-    does("DeleteTags&ResourceId.1=$subnet");
-    ck_assert_uint_eq(counts("DescribeTags", "<key>"), 1);
-    says("DescribeTags", "<key>team</key><value>a</value>");
+        count_matches("DescribeVpcs&Filter.1.Name=tag-key&Filter.1.Value.1=team", "<vpcId>"), 1);
+    ck_assert_uint_eq(
+        count_matches("DescribeTags&Filter.1.Name=resource-type&Filter.1.Value.1=vpc", "<key>"), 2);
+    expect_ok("DeleteTags&ResourceId.1=$vpc&Tag.1.Key=team&Tag.1.Value=b&Tag.2.Key=Name");
+    expect_ok("DeleteTags&ResourceId.1=$subnet");
+    ck_assert_uint_eq(count_matches("DescribeTags", "<key>"), 1);
+    expect_contains("DescribeTags", "<key>team</key><value>a</value>");
 }
 
 TEST(filters_look_into_resources)
 {
     make_groups();
     make_internet_gateway();
-    does("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web");
-    says("DescribeSecurityGroups&Filter.1.Name=ip-permission.from-port&Filter.1.Value.1=80",
-         "<securityGroupInfo><item><groupId>$db<");
-    says("DescribeInternetGateways&Filter.1.Name=attachment.vpc-id&Filter.1.Value.1=$vpc",
-         "<internetGatewaySet><item><internetGatewayId>$igw<");
-    ck_assert_uint_eq(counts("DescribeNetworkAcls" IN_VPC
-                             "&Filter.2.Name=default&Filter.2.Value.1=false",
-                             "<ownerId>"),
+    expect_ok("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web");
+    expect_contains(
+        "DescribeSecurityGroups&Filter.1.Name=ip-permission.from-port&Filter.1.Value.1=80",
+        "<securityGroupInfo><item><groupId>$db<");
+    expect_contains(
+        "DescribeInternetGateways&Filter.1.Name=attachment.vpc-id&Filter.1.Value.1=$vpc",
+        "<internetGatewaySet><item><internetGatewayId>$igw<");
+    ck_assert_uint_eq(count_matches("DescribeNetworkAcls" IN_VPC
+                                    "&Filter.2.Name=default&Filter.2.Value.1=false",
+                                    "<ownerId>"),
                       0);
 }
 
-/* A path that names no member would stop the program. */
+/* A path that names no member would abort the program. */
 TEST(every_filter_has_a_member)
 {
     for (const struct listing_row *row = listings; row->request; row++) {
@@ -705,20 +737,20 @@ TEST(every_filter_has_a_member)
 TEST(a_dry_run_changes_nothing)
 {
     make_vpc();
-    ck_assert_says(412, with_ids("DeleteSubnet&SubnetId=$subnet&DryRun=true"),
-                   "<Code>DryRunOperation</Code>");
-    does("DescribeSubnets&SubnetId.1=$subnet");
-    refuses("DeleteVpc&VpcId=$vpc&DryRun=true", "DependencyViolation");
-    ck_assert_says(412, "DescribeAvailabilityZones&DryRun=true", "DryRunOperation");
+    ck_assert_response(412, with_ids("DeleteSubnet&SubnetId=$subnet&DryRun=true"),
+                       "<Code>DryRunOperation</Code>");
+    expect_ok("DescribeSubnets&SubnetId.1=$subnet");
+    expect_refused("DeleteVpc&VpcId=$vpc&DryRun=true", "DependencyViolation");
+    ck_assert_response(412, "DescribeAvailabilityZones&DryRun=true", "DryRunOperation");
 }
 
 TEST(a_client_token_makes_one_resource)
 {
     make_vpc();
-    keep("table", "<routeTableId>", "CreateRouteTable&VpcId=$vpc&ClientToken=t");
-    says("CreateRouteTable&VpcId=$vpc&ClientToken=t", "<routeTableId>$table<");
-    refuses("CreateRouteTable&ClientToken=t&VpcId=" VPC_ID, "IdempotentParameterMismatch");
-    ck_assert_uint_eq(counts("DescribeRouteTables", "<ownerId>"), 3);
+    save_id("table", "<routeTableId>", "CreateRouteTable&VpcId=$vpc&ClientToken=t");
+    expect_contains("CreateRouteTable&VpcId=$vpc&ClientToken=t", "<routeTableId>$table<");
+    expect_refused("CreateRouteTable&ClientToken=t&VpcId=" VPC_ID, "IdempotentParameterMismatch");
+    ck_assert_uint_eq(count_matches("DescribeRouteTables", "<ownerId>"), 3);
 }
 
 TEST(quotas_hold)
@@ -727,14 +759,14 @@ TEST(quotas_hold)
 
     make_groups();
     for (unsigned i = 2; i < kinds[KIND_VPC].quota; i++)
-        does("CreateVpc&CidrBlock=10.0.0.0/16");
-    refuses("CreateVpc&CidrBlock=10.0.0.0/16", "VpcLimitExceeded");
+        expect_ok("CreateVpc&CidrBlock=10.0.0.0/16");
+    expect_refused("CreateVpc&CidrBlock=10.0.0.0/16", "VpcLimitExceeded");
     buffer_append_text(&request, with_ids("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP));
     for (int i = 1; i <= 120; i++)
         buffer_append_format(&request, P "IpRanges.%d.CidrIp=%d.0.0.0/8", i, i);
     free(ec2(200, buffer_text(&request)));
-    refuses("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web",
-            "RulesPerSecurityGroupLimitExceeded");
+    expect_refused("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web",
+                   "RulesPerSecurityGroupLimitExceeded");
 }
 
 static bool group_is_open(const char *name, bool egress)
@@ -753,21 +785,21 @@ static bool group_is_open(const char *name, bool egress)
 TEST(a_change_of_a_group_leaves_the_others_as_they_are)
 {
     make_groups();
-    keep("rule", "<securityGroupRuleId>", "AuthorizeSecurityGroupIngress&GroupId=$web" ALL);
-    does("RevokeSecurityGroupEgress&GroupId=$db" ALL);
-    does("CreateTags&ResourceId.1=$rule&Tag.1.Key=a&Tag.1.Value=b");
+    save_id("rule", "<securityGroupRuleId>", "AuthorizeSecurityGroupIngress&GroupId=$web" ALL);
+    expect_ok("RevokeSecurityGroupEgress&GroupId=$db" ALL);
+    expect_ok("CreateTags&ResourceId.1=$rule&Tag.1.Key=a&Tag.1.Value=b");
     ck_assert(group_is_open("$web", false) && group_is_open("$web", true));
     ck_assert(!group_is_open("$db", false) && !group_is_open("$db", true));
-    laid_out("$web", ALL_IN ALL_OUT);
-    says("DescribeTags", "<resourceId>$rule<");
-    says("DescribeTags&Filter.1.Name=resource-id&Filter.1.Value.1=$rule", "<value>b<");
+    expect_layout("$web", ALL_IN ALL_OUT);
+    expect_contains("DescribeTags", "<resourceId>$rule<");
+    expect_contains("DescribeTags&Filter.1.Name=resource-id&Filter.1.Value.1=$rule", "<value>b<");
     ck_assert_uint_eq(
-        counts("DescribeSecurityGroupRules&Filter.1.Name=group-id&Filter.1.Value.1=$web",
-               "<isEgress>"),
+        count_matches("DescribeSecurityGroupRules&Filter.1.Name=group-id&Filter.1.Value.1=$web",
+                      "<isEgress>"),
         2);
 }
 
-/* The quotas count rules that are not unpacked. */
+/* The quotas count rules without unpacking them. */
 TEST(packed_rules_have_their_size_in_the_layout)
 {
     scope(inventory_fini) struct inventory inventory = {0};
@@ -797,7 +829,7 @@ TEST(the_rules_of_all_groups_have_a_quota)
         scope(buffer_fini) struct buffer request = {0};
 
         buffer_append_format(&request, "CreateSecurityGroup&GroupDescription=d&GroupName=g%u", n);
-        keep("db", "<groupId>", buffer_text(&request));
+        save_id("db", "<groupId>", buffer_text(&request));
         left--;
         buffer_clear(&request);
         buffer_append_text(&request, with_ids("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP));
@@ -805,7 +837,7 @@ TEST(the_rules_of_all_groups_have_a_quota)
             buffer_append_format(&request, P "IpRanges.%d.CidrIp=%d.0.0.0/8", i, i);
         free(ec2(200, buffer_text(&request)));
     }
-    refuses("AuthorizeSecurityGroupIngress&GroupId=$db" ALL, "There may be 5000 resources");
+    expect_refused("AuthorizeSecurityGroupIngress&GroupId=$db" ALL, "At most 5000 resources");
 }
 
 #define INGRESS "AuthorizeSecurityGroupIngress&GroupName=default"
@@ -826,14 +858,15 @@ static const struct {
     {"AssociateAddress&AllocationId=x", "AssociateAddress"},
     {ROUTE ANYWHERE, "exactly one of"},
     {ROUTE ANYWHERE "&TransitGatewayId=tgw-1", "TransitGatewayId is not supported by Cais"},
-    {ROUTE ANYWHERE "&GatewayId=vgw-1", "no internet gateway's is not supported by Cais"},
+    {ROUTE ANYWHERE "&GatewayId=vgw-1", "other than an internet gateway is not supported by Cais"},
     {ROUTE ANYWHERE "&GatewayId=igw-1", "InvalidGatewayID.NotFound"},
     {ROUTE ANYWHERE "&NatGatewayId=$subnet", "NotFound"},
     {ROUTE "&DestinationIpv6CidrBlock=::/0&NatGatewayId=nat-1", "NAT64"},
     {ROUTE "&DestinationCidrBlock=10.0.1.0/24&GatewayId=igw-1", "whose local route"},
     {"DeleteRoute&RouteTableId=$table" ANYWHERE, "InvalidRoute.NotFound"},
     {"CreateSecurityGroup&GroupName=default&GroupDescription=d", "InvalidGroup.Reserved"},
-    {"CreateSecurityGroup&GroupName=a%22&GroupDescription=d", "GroupName may have letters"},
+    {"CreateSecurityGroup&GroupName=a%22&GroupDescription=d",
+     "GroupName must contain only letters"},
     {INGRESS, "must name a rule"},
     {INGRESS HTTP, "exactly one of"},
     {INGRESS HTTP P "PrefixListIds.1.PrefixListId=pl-1", "PrefixListIds is not supported by Cais"},
@@ -852,9 +885,9 @@ static const struct {
 TEST(what_makes_no_sense_is_refused)
 {
     make_vpc();
-    keep("table", "<routeTableId>", "DescribeRouteTables" IN_VPC);
+    save_id("table", "<routeTableId>", "DescribeRouteTables" IN_VPC);
     for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
-        refuses(refusals[i].request, refusals[i].answer);
+        expect_refused(refusals[i].request, refusals[i].answer);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

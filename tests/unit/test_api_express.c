@@ -1,4 +1,5 @@
-/* Express services, as callers of the API see them: by one call, and by what it has made. */
+/* Tests Express services through the API: the Express operations and the resources that they
+ * create. */
 #include "proto/task/task_network.h"
 #include "server/api/acm/tables.h"
 #include "server/api/ecs/express/express.h"
@@ -12,7 +13,7 @@
     "\"image\":\"nginx\"}" more "}"
 #define FIRST "service.activeConfigurations.0."
 
-static void furnish(void)
+static void set_up(void)
 {
     open_cluster();
     world_raise_level(2);
@@ -24,7 +25,7 @@ static json_t *describe(const char *name)
                   "{\"serviceArn\":\"" SERVICE "%s\",\"include\":[\"TAGS\"]}", name);
 }
 
-static void erase(const char *name)
+static void delete_service(const char *name)
 {
     json_decref(ecs_ok("DeleteExpressGatewayService", "{\"serviceArn\":\"" SERVICE "%s\"}", name));
 }
@@ -38,7 +39,7 @@ static size_t count_balancing(const char *operation, const char *list)
     return count;
 }
 
-static void ck_assert_made(size_t services)
+static void ck_assert_resource_count(size_t services)
 {
     ck_assert_uint_eq(count_balancing("DescribeLoadBalancers", "LoadBalancers"), services);
     ck_assert_uint_eq(count_balancing("DescribeTargetGroups", "TargetGroups"), services);
@@ -66,7 +67,7 @@ TEST(little_is_asked_for_and_the_rest_has_defaults)
     ck_assert_int_eq(number_at(json, FIRST "scalingTarget.autoScalingTargetValue"), 60);
     definition = mem_string(text_at(json, FIRST "taskDefinitionArn"));
     json_decref(json);
-    ck_assert_made(1);
+    ck_assert_resource_count(1);
 
     json = ecs_ok("DescribeServices", "{\"services\":[\"hello\"]}");
     ck_assert_str_eq(text_at(json, "services.0.resourceManagementType"), "ECS");
@@ -158,14 +159,14 @@ TEST(the_same_again_changes_nothing_and_another_is_refused)
     ck_assert_uint_eq(count_at(json, "service.activeConfigurations"), 1);
     ck_assert_ptr_nonnull(strstr(text_at(json, FIRST "taskDefinitionArn"), ":1"));
     json_decref(json);
-    ck_assert_made(1);
+    ck_assert_resource_count(1);
     ck_assert_ecs_refused("CreateExpressGatewayService", CREATE("hello", ",\"cpu\":\"1024\""),
                           "InvalidParameterException", "Creation of service was not idempotent.");
     do_ok("CreateService", "{\"serviceName\":\"plain\",\"taskDefinition\":\"web\",\"desiredCount\":"
                            "1}");
     ck_assert_ecs_refused("CreateExpressGatewayService", CREATE("plain", ""),
                           "InvalidParameterException", "Creation of service was not idempotent.");
-    ck_assert_made(1);
+    ck_assert_resource_count(1);
 }
 
 TEST(it_goes_on_from_what_is_there)
@@ -175,18 +176,17 @@ TEST(it_goes_on_from_what_is_there)
 
     json_decref(json);
     do_ok("DeleteService", "{\"service\":\"hello\",\"force\":true}");
-    ck_assert_made(1);
+    ck_assert_resource_count(1);
     json = ecs_ok("CreateExpressGatewayService", CREATE("hello", ",\"healthCheckPath\":\"/new\""));
     ck_assert_str_eq(text_at(json, "service.status.statusCode"), "ACTIVE");
     ck_assert_str_eq(text_at(json, FIRST "ingressPaths.0.endpoint"), endpoint);
     ck_assert_str_eq(text_at(json, FIRST "healthCheckPath"), "/new");
     json_decref(json);
     free(endpoint);
-    ck_assert_made(1);
+    ck_assert_resource_count(1);
 }
 
-/* Every second change is lost, and whoever asked for it does not know that. */
-/* Its health checks have no path, and cannot get one. */
+/* A TCP target group's health checks have no path and cannot be given one. */
 TEST(a_target_group_of_tcp_that_has_its_name_is_refused)
 {
     char name[BALANCING_NAME_CHARS + 1];
@@ -194,8 +194,9 @@ TEST(a_target_group_of_tcp_that_has_its_name_is_refused)
     express_name("default", "hello", name);
     balancing_do("CreateTargetGroup",
                  "{'Name':'%s','Protocol':'TCP','Port':80,'VpcId':'" VPC_ID "'}", name);
-    ck_assert_ecs_refused("CreateExpressGatewayService", CREATE("hello", ""), "ClientException",
-                          "HealthCheckPath and Matcher are of health checks by HTTP or HTTPS.");
+    ck_assert_ecs_refused(
+        "CreateExpressGatewayService", CREATE("hello", ""), "ClientException",
+        "HealthCheckPath and Matcher are only valid for HTTP or HTTPS health checks.");
 }
 
 static void submit_lossy(struct core *core, struct call *call)
@@ -251,18 +252,18 @@ TEST(a_definition_of_ones_own_is_used)
     ck_assert_str_eq(text_at(json, FIRST "taskDefinitionArn"), ARN "task-definition/own:1");
     ck_assert_uint_eq(count_at(json, FIRST "networkConfiguration.subnets"), 3);
     json_decref(json);
-    erase("s");
+    delete_service("s");
     json = ecs_ok("DescribeTaskDefinition", "{\"taskDefinition\":\"own\"}");
     ck_assert_str_eq(text_at(json, "taskDefinition.status"), "ACTIVE");
     json_decref(json);
 }
 
-/* ---- where it is reached */
+/* ---- endpoints */
 
-static void furnish_nodes(const char *addresses)
+static void set_up_nodes(const char *addresses)
 {
     cluster_balancers = addresses;
-    furnish();
+    set_up();
     cluster_balancers = NULL;
 }
 
@@ -278,10 +279,10 @@ static void ck_assert_endpoint(const char *create, const char *first, size_t cou
 
 TEST(where_nodes_share_an_address_each_service_has_a_port, .in = "other worlds")
 {
-    furnish_nodes("127.1.0.1+127.0.0.1");
+    set_up_nodes("127.1.0.1+127.0.0.1");
     ck_assert_endpoint(CREATE("a", ""), "http://127.0.0.1:8080", 1);
     ck_assert_endpoint(CREATE("b", ""), "http://127.0.0.1:8081", 1);
-    erase("a");
+    delete_service("a");
     ck_assert_endpoint(CREATE("c", ""), "http://127.0.0.1:8080", 1);
 }
 
@@ -304,7 +305,7 @@ TEST(a_listener_with_a_certificate_is_preferred, .in = "other worlds")
     json_t *json;
     char *balancer;
 
-    furnish_nodes("10.0.0.5+10.0.0.9");
+    set_up_nodes("10.0.0.5+10.0.0.9");
     ck_assert_endpoint(CREATE("a", ""), "http://10.0.0.9", 1);
     put_certificate();
     json = balancing_ok("DescribeLoadBalancers", "{}");
@@ -323,7 +324,7 @@ TEST(a_load_balancer_with_an_address_of_its_own_has_port_80, .in = "other worlds
 {
     json_t *json;
 
-    furnish_nodes("10.0.0.5-10.0.0.6");
+    set_up_nodes("10.0.0.5-10.0.0.6");
     for (int i = 0; i < 2; i++) {
         json = ecs_ok("CreateExpressGatewayService", i ? CREATE("b", "") : CREATE("a", ""));
         ck_assert_ptr_nonnull(
@@ -400,11 +401,12 @@ TEST(what_was_made_goes_and_nothing_else)
     do_ok("CreateExpressGatewayService", CREATE("other", ""));
     balancing_do("CreateTargetGroup", "{'Name':'mine','Protocol':'HTTP','Port':80}");
     do_ok("UpdateExpressGatewayService", UPDATE("\"cpu\":\"512\""));
-    erase("hello");
+    delete_service("hello");
     ck_assert_uint_eq(count_balancing("DescribeLoadBalancers", "LoadBalancers"), 1);
     ck_assert_uint_eq(count_balancing("DescribeTargetGroups", "TargetGroups"), 2);
     json = ecs_ok("ListTaskDefinitionFamilies", "{\"status\":\"ACTIVE\"}");
-    ck_assert_uint_eq(count_at(json, "families"), 2); /* web, and other's. */
+    /* The families of web and of the other service. */
+    ck_assert_uint_eq(count_at(json, "families"), 2);
     json_decref(json);
     json = describe("other");
     ck_assert_str_eq(text_at(json, "service.status.statusCode"), "ACTIVE");
@@ -413,7 +415,7 @@ TEST(what_was_made_goes_and_nothing_else)
                           "ServiceNotActiveException", "Service was not ACTIVE.");
 }
 
-/* The scheduler sees that a deleted service has no task left. */
+/* Record that a deleted service has no tasks left, as the scheduler would. */
 static void note_gone(uint64_t service_seq)
 {
     Command__NoteService body = COMMAND__NOTE_SERVICE__INIT;
@@ -445,12 +447,12 @@ TEST(the_target_group_goes_with_the_last_task)
         report(arn, i + 1, STATE__TASK_STATE__TASK_STOPPED, 0);
     }
     note_gone(1);
-    ck_assert_made(0);
+    ck_assert_resource_count(0);
     do_ok("CreateExpressGatewayService", CREATE("hello", ""));
-    ck_assert_made(1);
+    ck_assert_resource_count(1);
 }
 
-/* ---- what is refused */
+/* ---- refusals */
 
 static const struct {
     const char *operation, *body, *type, *text;
@@ -460,15 +462,15 @@ static const struct {
     {"CreateExpressGatewayService", "{\"infrastructureRoleArn\":\"i\"}",
      "InvalidParameterException", "primaryContainer or taskDefinitionArn must be specified."},
     {"CreateExpressGatewayService", CREATE("a", ",\"healthCheckPath\":\"ping\""),
-     "InvalidParameterException", "healthCheckPath has to begin with /."},
+     "InvalidParameterException", "healthCheckPath must begin with /."},
     {"CreateExpressGatewayService", CREATE("a", ",\"taskDefinitionArn\":\"web\""),
      "InvalidParameterException", "taskDefinitionArn can not be specified together with"},
     {"CreateExpressGatewayService",
      CREATE("a", ",\"scalingTarget\":{\"autoScalingTargetValue\":1001}"),
-     "InvalidParameterException", "is a number of percent from 1 to 1000."},
+     "InvalidParameterException", "must be a percentage from 1 to 1000."},
     {"CreateExpressGatewayService",
      CREATE("a", ",\"scalingTarget\":{\"minTaskCount\":3,\"maxTaskCount\":2}"),
-     "InvalidParameterException", "minTaskCount 3 is above maxTaskCount 2."},
+     "InvalidParameterException", "minTaskCount 3 must not be greater than maxTaskCount 2."},
     {"CreateExpressGatewayService", CREATE("a", ",\"cpu\":\"lots\""), "ClientException",
      "Invalid 'cpu' setting for task."},
     {"CreateExpressGatewayService",
@@ -481,7 +483,7 @@ static const struct {
     {"DeleteExpressGatewayService", "{\"serviceArn\":\"" SERVICE "plain\"}",
      "ServiceNotFoundException", "There is no Express service"},
     {"DeleteExpressGatewayService", "{\"serviceArn\":\"plain\"}", "InvalidParameterException",
-     "serviceArn ends in service/CLUSTER/NAME"},
+     "serviceArn must end in service/CLUSTER/NAME"},
 };
 
 TEST(what_is_refused_leaves_nothing_behind, .rows = ROWS(refused))
@@ -490,7 +492,7 @@ TEST(what_is_refused_leaves_nothing_behind, .rows = ROWS(refused))
                            "1}");
     ck_assert_ecs_refused(refused[_i].operation, refused[_i].body, refused[_i].type,
                           refused[_i].text);
-    ck_assert_made(0);
+    ck_assert_resource_count(0);
 }
 
 TEST(one_without_addresses_gets_none_by_an_update)
@@ -501,5 +503,5 @@ TEST(one_without_addresses_gets_none_by_an_update)
                           "InvalidParameterException", "networkMode awsvpc");
 }
 
-SUITE(.set_up = furnish, .tear_down = world_close);
+SUITE(.set_up = set_up, .tear_down = world_close);
 CASE("other worlds", .tear_down = world_close);

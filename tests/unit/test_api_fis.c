@@ -19,7 +19,7 @@ TEST(a_template_is_kept_changed_and_deleted)
     scope(text_free) char *patch = mem_format("PATCH /experimentTemplates/%s", id.text);
     scope(text_free) char *delete = mem_format("DELETE /experimentTemplates/%s", id.text);
 
-    take_steps(
+    run_steps(
         {get, "", 200, TASKS("")},
         {get, "", 200, "'actions':{'a':{'actionId':'aws:ecs:stop-task','targets':{'Tasks':'t'}}}"},
         {get, "", 200, "'single-account','emptyTargetResolutionMode':'fail'"},
@@ -28,8 +28,9 @@ TEST(a_template_is_kept_changed_and_deleted)
         {patch, "{'experimentOptions':{'emptyTargetResolutionMode':'skip'}}", 200,
          "'single-account','emptyTargetResolutionMode':'skip'"},
         {patch, "{'targets':{}}", 400, "which is not in targets"},
-        {patch, "{'actions':{}}", 400, "one action at least"},
-        {patch, "{'stopConditions':[]}", 400, "For none, say"}, {get, "", 200, "logSchemaVersion"},
+        {patch, "{'actions':{}}", 400, "at least one action"},
+        {patch, "{'stopConditions':[]}", 400, "For none, specify"},
+        {get, "", 200, "logSchemaVersion"},
         {patch, "{'targets':{}," PAUSE ",'logConfiguration':{}}", 200, "!'targets'"},
         {get, "", 200, "!logConfiguration"}, {"GET /experimentTemplates", "", 200, id.text},
         {delete, "", 200, "aws:fis:wait"}, {get, "", 404, "ResourceNotFoundException"},
@@ -40,10 +41,10 @@ TEST(a_template_is_kept_changed_and_deleted)
 static const struct {
     const char *members, *piece;
 } refusals[] = {
-    {"'actions':{}", "one action at least"},
+    {"'actions':{}", "at least one action"},
     {PAUSE ",'stopConditions':[]", "stopConditions is required"},
     {PAUSE ",'stopConditions':[{'source':'aws:cloudwatch:alarm','value':''}]", "ARN as its value"},
-    {PAUSE ",'roleArn':'chaos'", "roleArn has to be"},
+    {PAUSE ",'roleArn':'chaos'", "roleArn must be"},
     {PAUSE ",'experimentOptions':{'accountTargeting':'multi-account'}", "one account"},
     {PAUSE ",'logConfiguration':{'s3Configuration':{'bucketName':'b'}}", "s3Configuration"},
     {PAUSE ",'experimentReportConfiguration':{'preExperimentDuration':'PT1M'}",
@@ -52,11 +53,11 @@ static const struct {
     {"'actions':{'a':" WAIT("60") "}", "such as PT1M30S"},
     {"'actions':{'a':" WAIT("PT12H1S") "}", "to PT12H"},
     {"'actions':{'a':" WAIT("PT1S1M") "}", "a duration"},
-    {ACTION("aws:fis:wait", ""), "needs the parameter duration"},
+    {ACTION("aws:fis:wait", ""), "requires the parameter duration"},
     {ACTION("aws:lambda:invocation-error", ""), "aws fis list-actions"},
     {ACTION("aws:fis:wait", ",'parameters':{'duration':'PT1S'},'startAfter':['b']"),
      "not in actions"},
-    {ACTION("aws:fis:wait", ",'parameters':{'duration':'PT1S'},'startAfter':['a']"), "a circle"},
+    {ACTION("aws:fis:wait", ",'parameters':{'duration':'PT1S'},'startAfter':['a']"), "a cycle"},
     {ACTION("aws:ecs:stop-task", ""), "needs one target"},
     {ACTION("aws:cloudwatch:assert-alarm-state",
             ",'parameters':{'alarmArns':'a','alarmStates':'OK'}"),
@@ -82,9 +83,9 @@ static const struct {
 TEST(what_cannot_work_is_refused_with_its_cause)
 {
     for (int i = 0; i < ROWS(refusals); i++)
-        take_steps({"POST /experimentTemplates",
-                    brief("{" AS_CHAOS "," UNGUARDED ",%s}", refusals[i].members), 400,
-                    refusals[i].piece});
+        run_steps({"POST /experimentTemplates",
+                   temp_format("{" AS_CHAOS "," UNGUARDED ",%s}", refusals[i].members), 400,
+                   refusals[i].piece});
 }
 
 TEST(a_repeated_call_gets_the_first_answer)
@@ -95,12 +96,11 @@ TEST(a_repeated_call_gets_the_first_answer)
     ck_assert_str_eq(make_template(PAUSE ",'clientToken':'1'").text, template.text);
     ck_assert_str_eq(start_from(template, ",'clientToken':'1'").text, experiment.text);
     ck_assert_str_ne(start_from(template, ",'clientToken':'2'").text, experiment.text);
-    take_steps({"POST /experimentTemplates",
-                "{" AS_CHAOS "," UNGUARDED "," STOP ",'clientToken':'1'}", 409,
-                "ConflictException"},
-               {"POST /experiments", "{'experimentTemplateId':'x','clientToken':'1'}", 409,
-                "another request"},
-               {"POST /experiments", "{'experimentTemplateId':'x'}", 404, "template x"});
+    run_steps({"POST /experimentTemplates",
+               "{" AS_CHAOS "," UNGUARDED "," STOP ",'clientToken':'1'}", 409, "ConflictException"},
+              {"POST /experiments", "{'experimentTemplateId':'x','clientToken':'1'}", 409,
+               "another request"},
+              {"POST /experiments", "{'experimentTemplateId':'x'}", 404, "template x"});
 }
 
 TEST(templates_and_experiments_have_tags)
@@ -109,14 +109,14 @@ TEST(templates_and_experiments_have_tags)
     struct fis_id experiment = start_from(template, ",'tags':{'a':'1'}");
 
     for (int i = 0; i < 2; i++) {
-        const char *path = i ? brief(TAGS_OF "experiment%%2F%s", experiment.text)
-                             : brief(TAGS_OF "experiment-template%%2F%s", template.text);
+        const char *path = i ? temp_format(TAGS_OF "experiment%%2F%s", experiment.text)
+                             : temp_format(TAGS_OF "experiment-template%%2F%s", template.text);
 
-        take_steps({brief("POST %s", path), "{'tags':{'b':'2','c':'3'}}", 200, ""},
-                   {brief("POST %s", path), "{'tags':{'b':'4'}}", 200, ""},
-                   {brief("DELETE %s?tagKeys=c&tagKeys=d", path), "", 200, ""},
-                   {brief("GET %s", path), "", 200, "{'tags':{'a':'1','b':'4'}}"},
-                   {brief("GET %sx", path), "", 404, "no experiment or template"});
+        run_steps({temp_format("POST %s", path), "{'tags':{'b':'2','c':'3'}}", 200, ""},
+                  {temp_format("POST %s", path), "{'tags':{'b':'4'}}", 200, ""},
+                  {temp_format("DELETE %s?tagKeys=c&tagKeys=d", path), "", 200, ""},
+                  {temp_format("GET %s", path), "", 200, "{'tags':{'a':'1','b':'4'}}"},
+                  {temp_format("GET %sx", path), "", 404, "no experiment or template"});
     }
 }
 
@@ -139,72 +139,72 @@ TEST(lists_go_on_behind_their_pages)
 
     run_experiment(PAUSE);
     for (int i = 0; i < ROWS(lists); i++) {
-        scope(document_free) json_t *all = answer_of(brief("GET %s", lists[i].path), "");
+        scope(document_free) json_t *all = response_of(temp_format("GET %s", lists[i].path), "");
         const char *token = "";
 
         ck_assert_uint_eq(count_at(all, lists[i].member), lists[i].count);
         for (size_t n = 0; n < lists[i].count; n++) {
             scope(document_free) json_t *page =
-                answer_of(brief("GET %s?maxResults=1%s", lists[i].path, token), "");
+                response_of(temp_format("GET %s?maxResults=1%s", lists[i].path, token), "");
 
-            ck_assert(json_equal(at(page, brief("%s.0", lists[i].member)),
-                                 at(all, brief("%s.%zu", lists[i].member, n))));
+            ck_assert(json_equal(at(page, temp_format("%s.0", lists[i].member)),
+                                 at(all, temp_format("%s.%zu", lists[i].member, n))));
             ck_assert_int_eq(json_object_get(page, "nextToken") != NULL, n + 1 < lists[i].count);
             if (n + 1 < lists[i].count)
-                token = brief("&nextToken=%s", text_at(page, "nextToken"));
+                token = temp_format("&nextToken=%s", text_at(page, "nextToken"));
         }
-        take_steps(
-            {brief("GET %s?nextToken=x", lists[i].path), "", 400, "not one that this listing"});
+        run_steps({temp_format("GET %s?nextToken=x", lists[i].path), "", 400,
+                   "not valid for this listing"});
     }
-    take_steps({brief("GET %s?targetName=other", resolved), "", 200, "'resolvedTargets':[]"},
-               {brief("GET /experiments?experimentTemplateId=%s", template.text), "", 200,
-                experiment.text},
-               {"GET /experiments?experimentTemplateId=x", "", 200, "'experiments':[]"});
+    run_steps({temp_format("GET %s?targetName=other", resolved), "", 200, "'resolvedTargets':[]"},
+              {temp_format("GET /experiments?experimentTemplateId=%s", template.text), "", 200,
+               experiment.text},
+              {"GET /experiments?experimentTemplateId=x", "", 200, "'experiments':[]"});
 }
 
 TEST(the_catalog_tells_what_actions_and_targets_take)
 {
-    take_steps({"GET /actions/aws%3Aecs%3Astop-task", "", 200,
-                "'targets':{'Tasks':{'resourceType':'aws:ecs:task'}}"},
-               {"GET /actions/aws:fis:wait", "", 200,
-                "'duration':{'description':'How long it lasts.','required':true}"},
-               {"GET /actions/aws:rds:failover-db-cluster", "", 404, "Cais has no action"},
-               {"GET /targetResourceTypes/aws:ecs:task", "", 200, "'service':{"},
-               {"GET /targetResourceTypes/aws:rds:cluster", "", 404, "no resources"});
+    run_steps({"GET /actions/aws%3Aecs%3Astop-task", "", 200,
+               "'targets':{'Tasks':{'resourceType':'aws:ecs:task'}}"},
+              {"GET /actions/aws:fis:wait", "", 200,
+               "'duration':{'description':'How long it lasts.','required':true}"},
+              {"GET /actions/aws:rds:failover-db-cluster", "", 404, "Cais has no action"},
+              {"GET /targetResourceTypes/aws:ecs:task", "", 200, "'service':{"},
+              {"GET /targetResourceTypes/aws:rds:cluster", "", 404, "no resource type"});
 }
 
-/* Terraform would replace the task definition at each apply otherwise. */
+/* Otherwise Terraform would replace the task definition at each apply. */
 TEST(a_task_definition_keeps_enable_fault_injection)
 {
-    take_steps({ECS "RegisterTaskDefinition",
-                "{'family':'f','enableFaultInjection':true,'containerDefinitions':[{'name':'c','"
-                "image':'i','memory':64}]}",
-                200, "'enableFaultInjection':true"},
-               {ECS "DescribeTaskDefinition", "{'taskDefinition':'f'}", 200,
-                "'enableFaultInjection':true"},
-               {ECS "DescribeTaskDefinition", "{'taskDefinition':'web'}", 200,
-                "'enableFaultInjection':false"});
+    run_steps({ECS "RegisterTaskDefinition",
+               "{'family':'f','enableFaultInjection':true,'containerDefinitions':[{'name':'c','"
+               "image':'i','memory':64}]}",
+               200, "'enableFaultInjection':true"},
+              {ECS "DescribeTaskDefinition", "{'taskDefinition':'f'}", 200,
+               "'enableFaultInjection':true"},
+              {ECS "DescribeTaskDefinition", "{'taskDefinition':'web'}", 200,
+               "'enableFaultInjection':false"});
 }
 
 TEST(five_run_at_once_and_the_oldest_that_has_ended_makes_room)
 {
-    struct fis_id template = make_template(PAUSE), lasting = start_from(template, ""), ids[3];
+    struct fis_id template = make_template(PAUSE), running = start_from(template, ""), ids[3];
 
-    for (int i = 0; i < FIS_KEPT; i++) {
+    for (int i = 0; i < FIS_RETAINED; i++) {
         struct fis_id id;
 
         world.time_ms++;
         id = start_from(template, "");
         ids[i < 2 ? i : 2] = id;
-        done(brief("DELETE /experiments/%s", id.text), "%s", "");
+        done(temp_format("DELETE /experiments/%s", id.text), "%s", "");
     }
-    take_steps({brief("GET /experiments/%s", ids[0].text), "", 404, ""});
+    run_steps({temp_format("GET /experiments/%s", ids[0].text), "", 404, ""});
     ck_assert_state(ids[1], NULL, "stopped", "StopExperiment");
-    ck_assert_state(lasting, NULL, "pending", "");
+    ck_assert_state(running, NULL, "pending", "");
     for (int i = 1; i < FIS_RUNNING; i++)
         start_from(template, "");
-    take_steps({"POST /experiments", brief("{'experimentTemplateId':'%s'}", template.text), 402,
-                "running already"});
+    run_steps({"POST /experiments", temp_format("{'experimentTemplateId':'%s'}", template.text),
+               402, "already running"});
 }
 
 SUITE(.set_up = fis_world_open, .tear_down = fis_world_close);

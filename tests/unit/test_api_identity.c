@@ -1,4 +1,4 @@
-/* IAM's users, groups, roles and access keys, as clients ask for them. */
+/* Tests IAM's users, groups, roles and access keys as clients use them. */
 #include "server/api/state/tables_check.h"
 #include "server/api/state/tables_write.h"
 #include "tests/unit/identity_steps.h"
@@ -36,7 +36,7 @@ static const struct step users[] = {
 
 TEST(a_user_is_made_found_in_any_case_renamed_and_deleted)
 {
-    take_steps(users);
+    run_steps(users);
 }
 
 TEST(pages_of_users_follow_each_other)
@@ -47,7 +47,7 @@ TEST(pages_of_users_follow_each_other)
     for (int i = 0; i < 5; i++) {
         char *body = mem_format("{'UserName':'user-%d'}", i);
 
-        take_step(&(struct step){"CreateUser", body, NULL, NULL, NULL});
+        run_step(&(struct step){"CreateUser", body, NULL, NULL, NULL});
         free(body);
     }
     do {
@@ -65,8 +65,8 @@ TEST(pages_of_users_follow_each_other)
         free(body);
     } while (*marker);
     ck_assert_int_eq(seen, 5);
-    take_step(&(struct step){"ListUsers", "{'Marker':'x'}", "ValidationException", NULL,
-                             "Marker is none of this list."});
+    run_step(&(struct step){"ListUsers", "{'Marker':'x'}", "ValidationException", NULL,
+                            "Marker is not valid for this list."});
 }
 
 /* ---- groups */
@@ -96,19 +96,19 @@ static const struct step groups[] = {
 
 TEST(a_group_has_members_whatever_they_are_called)
 {
-    take_steps(groups);
+    run_steps(groups);
 }
 
 TEST(a_user_is_in_ten_groups_at_most)
 {
-    take_step(&(struct step){"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL});
+    run_step(&(struct step){"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL});
     for (int i = 0; i <= 10; i++) {
         char *group = mem_format("{'GroupName':'g%d'}", i);
         char *join = mem_format("{'GroupName':'g%d','UserName':'ann'}", i);
 
-        take_step(&(struct step){"CreateGroup", group, NULL, NULL, NULL});
-        take_step(&(struct step){"AddUserToGroup", join, i < 10 ? NULL : "LimitExceeded", NULL,
-                                 i < 10 ? NULL : "GroupsPerUser: 10"});
+        run_step(&(struct step){"CreateGroup", group, NULL, NULL, NULL});
+        run_step(&(struct step){"AddUserToGroup", join, i < 10 ? NULL : "LimitExceeded", NULL,
+                                i < 10 ? NULL : "GroupsPerUser: 10"});
         free(group);
         free(join);
     }
@@ -144,7 +144,7 @@ static const struct step roles[] = {
 
 TEST(a_role_says_who_may_assume_it)
 {
-    take_steps(roles);
+    run_steps(roles);
 }
 
 #define LINKED "AWSServiceRoleForECS"
@@ -155,7 +155,7 @@ static const struct step linked[] = {
     {"CreateServiceLinkedRole", "{'AWSServiceName':'ecs.amazonaws.com'}", "InvalidInput", NULL,
      "has been taken in this account"},
     {"CreateServiceLinkedRole", "{'AWSServiceName':'rds.amazonaws.com'}", "InvalidInput", NULL,
-     "but for ecs.amazonaws.com"},
+     "only for ecs.amazonaws.com"},
     {"DeleteRole", "{'RoleName':'" LINKED "'}", "UnmodifiableEntity", NULL, "protected role"},
     {"AttachRolePolicy",
      "{'RoleName':'" LINKED "','PolicyArn':'arn:aws:iam::aws:policy/AdministratorAccess'}",
@@ -168,12 +168,12 @@ static const struct step linked[] = {
 
 TEST(a_service_linked_role_is_made_once_and_stays_as_it_is)
 {
-    take_steps(linked);
+    run_steps(linked);
 }
 
 /* ---- access keys */
 
-/* The new key's id. Gives. */
+/* Create an access key and return its id. The caller frees the result. */
 static char *make_key(const char *user)
 {
     char *body = mem_format("{'UserName':'%s'}", user), *id;
@@ -190,12 +190,13 @@ static char *make_key(const char *user)
     return id;
 }
 
-/* A request with a key's id in it. */
-static void ask_of_key(const char *operation, const char *id, const char *more, const char *refusal)
+/* Send a request that contains an access key id. */
+static void call_with_key(const char *operation, const char *id, const char *more,
+                          const char *refusal)
 {
     char *body = mem_format("{'AccessKeyId':'%s'%s}", id, more);
 
-    take_step(&(struct step){operation, body, refusal, NULL, NULL});
+    run_step(&(struct step){operation, body, refusal, NULL, NULL});
     free(body);
 }
 
@@ -203,36 +204,37 @@ TEST(a_user_has_two_keys_that_can_be_put_aside)
 {
     char *first, *second;
 
-    take_step(&(struct step){"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL});
-    take_step(&(struct step){"CreateUser", "{'UserName':'bob'}", NULL, NULL, NULL});
+    run_step(&(struct step){"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL});
+    run_step(&(struct step){"CreateUser", "{'UserName':'bob'}", NULL, NULL, NULL});
     first = make_key("ann");
     second = make_key("Ann");
-    take_step(&(struct step){"CreateAccessKey", "{'UserName':'ann'}", "LimitExceeded", NULL,
-                             "AccessKeysPerUser: 2"});
-    take_step(
+    run_step(&(struct step){"CreateAccessKey", "{'UserName':'ann'}", "LimitExceeded", NULL,
+                            "AccessKeysPerUser: 2"});
+    run_step(
         &(struct step){"ListAccessKeys", "{'UserName':'ann'}", NULL, "AccessKeyMetadata", "2"});
-    take_step(
+    run_step(
         &(struct step){"ListAccessKeys", "{'UserName':'bob'}", NULL, "AccessKeyMetadata", "0"});
-    ask_of_key("UpdateAccessKey", first, ",'UserName':'bob','Status':'Inactive'", "NoSuchEntity");
-    ask_of_key("UpdateAccessKey", first, ",'UserName':'ann','Status':'Inactive'", NULL);
-    ask_of_key("DeleteAccessKey", second, ",'UserName':'ann'", NULL);
-    take_step(&(struct step){"ListAccessKeys", "{'UserName':'ann'}", NULL,
-                             "AccessKeyMetadata.0.Status", "Inactive"});
-    ask_of_key("GetAccessKeyLastUsed", first, "", NULL);
-    ask_of_key("GetAccessKeyLastUsed", second, "", "AccessDenied");
-    take_step(&(struct step){"DeleteUser", "{'UserName':'ann'}", "DeleteConflict", NULL,
-                             "delete access keys"});
-    take_step(
+    call_with_key("UpdateAccessKey", first, ",'UserName':'bob','Status':'Inactive'",
+                  "NoSuchEntity");
+    call_with_key("UpdateAccessKey", first, ",'UserName':'ann','Status':'Inactive'", NULL);
+    call_with_key("DeleteAccessKey", second, ",'UserName':'ann'", NULL);
+    run_step(&(struct step){"ListAccessKeys", "{'UserName':'ann'}", NULL,
+                            "AccessKeyMetadata.0.Status", "Inactive"});
+    call_with_key("GetAccessKeyLastUsed", first, "", NULL);
+    call_with_key("GetAccessKeyLastUsed", second, "", "AccessDenied");
+    run_step(&(struct step){"DeleteUser", "{'UserName':'ann'}", "DeleteConflict", NULL,
+                            "delete access keys"});
+    run_step(
         &(struct step){"UpdateUser", "{'UserName':'ann','NewUserName':'anna'}", NULL, NULL, NULL});
-    take_step(&(struct step){"ListAccessKeys", "{'UserName':'anna'}", NULL,
-                             "AccessKeyMetadata.0.UserName", "anna"});
-    take_step(&(struct step){"CreateAccessKey", "{}", "ValidationException", NULL,
-                             "Must specify userName"});
+    run_step(&(struct step){"ListAccessKeys", "{'UserName':'anna'}", NULL,
+                            "AccessKeyMetadata.0.UserName", "anna"});
+    run_step(&(struct step){"CreateAccessKey", "{}", "ValidationException", NULL,
+                            "Must specify userName"});
     free(first);
     free(second);
 }
 
-/* ---- what is asked for before a user is deleted */
+/* ---- requests that clients send before deleting a user */
 
 static const struct step others[] = {
     {"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL},
@@ -251,7 +253,7 @@ static const struct step others[] = {
 
 TEST(users_have_no_passwords_and_devices)
 {
-    take_steps(others);
+    run_steps(others);
 }
 
 /* ---- refusals */
@@ -273,28 +275,28 @@ static const struct step refusals[] = {
      "{'RoleName':'a','AssumeRolePolicyDocument':'" TRUST "','MaxSessionDuration':60}",
      "ValidationException", NULL, "MaxSessionDuration"},
     {"UpdateAccessKey", "{'AccessKeyId':'AKIAX','Status':'Expired'}", "ValidationException", NULL,
-     "Status has no value 'Expired'"},
+     "Status cannot have the value 'Expired'"},
     {"ListUsers", "{'MaxItems':0}", "ValidationException", NULL, "MaxItems"},
     {"UntagUser", "{'UserName':'a'}", "ValidationException", NULL, "TagKeys"},
 };
 
 TEST(what_is_refused_is_told_why, .rows = ROWS(refusals))
 {
-    take_step(&refusals[_i]);
+    run_step(&refusals[_i]);
 }
 
-/* ---- for those who keep what the records say */
+/* ---- the change counter, for caches of identity records */
 
-static uint64_t changes(void)
+static uint64_t change_count(void)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    scope(text_free) char *differs = NULL;
+    scope(text_free) char *difference = NULL;
     uint64_t count = 0;
 
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(table_counter(txn, COUNTER_IDENTITY, &count), 0);
-    ck_assert_int_eq(tables_check(txn, &differs), 0);
-    ck_assert_msg(!differs, "%s", differs ? differs : "");
+    ck_assert_int_eq(tables_check(txn, &difference), 0);
+    ck_assert_msg(!difference, "%s", difference ? difference : "");
     return count;
 }
 
@@ -310,19 +312,19 @@ TEST(each_change_is_counted_from_the_second_level_on)
     };
     uint64_t before;
 
-    take_step(&(struct step){"CreateUser", "{'UserName':'old'}", NULL, NULL, NULL});
-    ck_assert_uint_eq(changes(), 0);
+    run_step(&(struct step){"CreateUser", "{'UserName':'old'}", NULL, NULL, NULL});
+    ck_assert_uint_eq(change_count(), 0);
     world_raise_level(2);
     for (size_t i = 0; i < sizeof counted / sizeof *counted; i++) {
-        before = changes();
-        take_step(&counted[i]);
-        ck_assert_uint_gt(changes(), before);
+        before = change_count();
+        run_step(&counted[i]);
+        ck_assert_uint_gt(change_count(), before);
     }
-    before = changes();
-    take_step(&(struct step){"GetUser", "{'UserName':'anna'}", NULL, NULL, NULL});
-    take_step(
+    before = change_count();
+    run_step(&(struct step){"GetUser", "{'UserName':'anna'}", NULL, NULL, NULL});
+    run_step(
         &(struct step){"CreateUser", "{'UserName':'anna'}", "EntityAlreadyExists", NULL, NULL});
-    ck_assert_uint_eq(changes(), before);
+    ck_assert_uint_eq(change_count(), before);
 }
 
 SUITE(.set_up = world_open, .tear_down = world_close);

@@ -1,4 +1,4 @@
-/* Container instances that leave, as those see it who ask for it. */
+/* Tests draining and deregistering container instances through the API. */
 #include <time.h>
 
 #include "proto/worker.pb-c.h"
@@ -30,7 +30,8 @@ TEST(an_instance_drains_and_is_taken_back)
 
 TEST(a_deregistered_instance_is_shown_and_cannot_drain)
 {
-    json_t *json = ecs_ok("RunTask", "{\"taskDefinition\":\"web:1\"}"); /* On the first. */
+    /* Runs on the first worker. */
+    json_t *json = ecs_ok("RunTask", "{\"taskDefinition\":\"web:1\"}");
 
     json_decref(json);
     ck_assert_ecs_refused("DeregisterContainerInstance", "{\"containerInstance\":\"" WORKERS "1\"}",
@@ -52,7 +53,7 @@ TEST(a_deregistered_instance_is_shown_and_cannot_drain)
     json_decref(json);
 }
 
-/* The first worker tells how it is. */
+/* Report the first worker's health. */
 static void report_health(const char *impairment)
 {
     Command__ReportHealth body = COMMAND__REPORT_HEALTH__INIT;
@@ -66,8 +67,8 @@ static void report_health(const char *impairment)
     world_do(&command);
 }
 
-/* Ask for the first worker's. */
-static json_t *ask_health(const char *expected)
+/* Get the first worker's health and check its status. */
+static json_t *expect_health(const char *expected)
 {
     json_t *json =
         ecs_ok("DescribeContainerInstances", "{\"containerInstances\":[\"" WORKERS
@@ -84,21 +85,21 @@ static json_t *ask_health(const char *expected)
 
 TEST(health_is_told_to_who_asks_for_it)
 {
-    json_t *json = ask_health("INSUFFICIENT_DATA");
+    json_t *json = expect_health("INSUFFICIENT_DATA");
 
     ck_assert(!at(json, "details.0.lastUpdated"));
     json_decref(json);
     report_health("");
-    json_decref(ask_health("OK"));
+    json_decref(expect_health("OK"));
     world.time_ms = 1700000001000;
     report_health("the disk is full");
-    json = ask_health("IMPAIRED");
+    json = expect_health("IMPAIRED");
     ck_assert(json_number_value(at(json, "details.0.lastUpdated")) == 1700000001.0);
     ck_assert(json_number_value(at(json, "details.0.lastStatusChange")) == 1700000001.0);
     ck_assert_str_eq(text_at(json, "details.0.statusReason"), "the disk is full");
     json_decref(json);
-    lose_worker(1); /* Who is silent may be anything. */
-    json_decref(ask_health("INSUFFICIENT_DATA"));
+    lose_worker(1); /* The health of a silent worker is unknown. */
+    json_decref(expect_health("INSUFFICIENT_DATA"));
     json = ecs_ok("DescribeContainerInstances", "{\"containerInstances\":[\"" WORKERS "1\"]}");
     ck_assert(!at(json, "containerInstances.0.healthStatus"));
     json_decref(json);
@@ -108,31 +109,32 @@ TEST(only_a_service_s_task_is_protected)
 {
     char ids[WORLD_WORKERS][33];
     json_t *json = ecs_ok("RunTask", "{\"taskDefinition\":\"web:1\"}");
-    char *alone = mem_string(text_at(json, "tasks.0.taskArn"));
+    char *standalone = mem_string(text_at(json, "tasks.0.taskArn"));
 
     json_decref(json);
     do_ok("CreateService",
           "{\"serviceName\":\"web\",\"taskDefinition\":\"web\",\"desiredCount\":3}");
     place_service(1, 1, ids);
-    world.time_ms = (uint64_t)time(NULL) * 1000; /* Who answers looks at the clock. */
+    world.time_ms = (uint64_t)time(NULL) * 1000; /* Responses use the real clock. */
     json = ecs_ok("UpdateTaskProtection",
                   "{\"tasks\":[\"%s\",\"%s\",\"" MISSING "\"],\"protectionEnabled\":true,"
                   "\"expiresInMinutes\":10}",
-                  ids[0], alone);
+                  ids[0], standalone);
     ck_assert_uint_eq(count_at(json, "protectedTasks"), 1);
     ck_assert(json_is_true(at(json, "protectedTasks.0.protectionEnabled")));
     ck_assert(at(json, "protectedTasks.0.expirationDate") != NULL);
     ck_assert_str_eq(text_at(json, "failures.0.reason"), "TASK_NOT_VALID");
-    ck_assert_str_eq(text_at(json, "failures.0.arn"), alone);
+    ck_assert_str_eq(text_at(json, "failures.0.arn"), standalone);
     ck_assert_str_eq(text_at(json, "failures.1.reason"), "MISSING");
     json_decref(json);
-    json = ecs_ok("GetTaskProtection", "{\"tasks\":[\"%s\",\"%s\",\"%s\"]}", ids[0], ids[1], alone);
+    json = ecs_ok("GetTaskProtection", "{\"tasks\":[\"%s\",\"%s\",\"%s\"]}", ids[0], ids[1],
+                  standalone);
     ck_assert(json_is_true(at(json, "protectedTasks.0.protectionEnabled")));
     ck_assert(json_is_false(at(json, "protectedTasks.1.protectionEnabled")));
     ck_assert(!at(json, "protectedTasks.1.expirationDate"));
     ck_assert_str_eq(text_at(json, "failures.0.reason"), "TASK_NOT_VALID");
     json_decref(json);
-    free(alone);
+    free(standalone);
 }
 
 static const struct {

@@ -1,4 +1,4 @@
-/* Listeners of ELBv2, their certificates, rules and tags. */
+/* Tests ELBv2 listeners and their certificates, rules and tags. */
 #include "proto/balancing/node_addresses.h"
 #include "server/api/acm/tables.h"
 #include "server/api/elbv2/quotas.h"
@@ -86,7 +86,7 @@ TEST(a_listener_changes)
     balancing_do("ModifyListener", "{'ListenerArn':'%s','DefaultActions':[" FIXED "]}", listener);
     balancing_do("DeleteTargetGroup", "{'TargetGroupArn':'%s'}", other);
     ck_assert_refuses("DeleteTargetGroup", "ResourceInUse", "in use", "{'TargetGroupArn':'%s'}",
-                      group); /* By the other listener. */
+                      group); /* The other listener uses it. */
     free(listener);
     free(other);
 }
@@ -121,7 +121,7 @@ static const struct {
      "TargetGroupNotFound", "targetgroup/x"},
     {"'Protocol':'HTTP','Port':80,'DefaultActions':[{'Type':'redirect','RedirectConfig':{"
      "'StatusCode':'HTTP_301'}}]",
-     "InvalidLoadBalancerAction", "came from"},
+     "InvalidLoadBalancerAction", "would loop"},
     {"'Protocol':'HTTP','Port':80,'DefaultActions':[{'Type':'redirect','RedirectConfig':{"
      "'StatusCode':'HTTP_301','Host':'#{user}'}}]",
      "ValidationException", "#{user}"},
@@ -195,7 +195,7 @@ TEST(a_listener_has_certificates_for_several_names)
 
     put_certificate(CERTIFICATE "a");
     put_certificate(CERTIFICATE "b");
-    listener = text_taken(
+    listener = extract_text(
         balancing_ok("CreateListener",
                      "{'LoadBalancerArn':'%s','Protocol':'HTTPS','Port':443,'Certificates':[{"
                      "'CertificateArn':'" CERTIFICATE "a'}],'DefaultActions':[" FIXED "]}",
@@ -237,9 +237,9 @@ TEST(a_listener_has_certificates_for_several_names)
 TEST(a_network_load_balancer_listens_for_tcp)
 {
     char *network = make_balancer("net", ",'Type':'network'");
-    char *tcp =
-        text_taken(balancing_ok("CreateTargetGroup", "{'Name':'tcp','Protocol':'TCP','Port':5432}"),
-                   "TargetGroups.0.TargetGroupArn");
+    char *tcp = extract_text(
+        balancing_ok("CreateTargetGroup", "{'Name':'tcp','Protocol':'TCP','Port':5432}"),
+        "TargetGroups.0.TargetGroupArn");
     char *other;
     json_t *json;
 
@@ -259,7 +259,7 @@ TEST(a_network_load_balancer_listens_for_tcp)
                         network, tcp);
     ck_assert_text(json, "Listeners.0.AlpnPolicy.0", "HTTP2Preferred");
     json_decref(json);
-    other = text_taken(
+    other = extract_text(
         balancing_ok("CreateTargetGroup", "{'Name':'other','Protocol':'TCP','Port':5432}"),
         "TargetGroups.0.TargetGroupArn");
     balancing_do("CreateListener",
@@ -280,7 +280,7 @@ TEST(a_network_load_balancer_listens_for_tcp)
 
 static char *make_group_of(const char *protocol)
 {
-    return text_taken(
+    return extract_text(
         balancing_ok("CreateTargetGroup", "{'Name':'dns','Protocol':'%s','Port':53}", protocol),
         "TargetGroups.0.TargetGroupArn");
 }
@@ -319,8 +319,8 @@ TEST(what_a_udp_listener_cannot_do_is_refused_by_name)
     json_decref(json);
     ck_assert_refuses("CreateListener", "InvalidConfigurationRequest", "dualstack", LISTENER_OF,
                       dual, "UDP", dns);
-    listener = text_taken(balancing_ok("CreateListener", LISTENER_OF, network, "UDP", dns),
-                          "Listeners.0.ListenerArn");
+    listener = extract_text(balancing_ok("CreateListener", LISTENER_OF, network, "UDP", dns),
+                            "Listeners.0.ListenerArn");
     ck_assert_refuses("SetIpAddressType", "InvalidConfigurationRequest", "UDP",
                       "{'LoadBalancerArn':'%s','IpAddressType':'dualstack'}", network);
     ck_assert_refuses(
@@ -346,19 +346,19 @@ TEST(a_load_balancer_says_when_its_nodes_are_too_old_for_udp)
     cluster_balancers = "192.0.2.1";
     register_worker(1);
     balancing_do("CreateListener", LISTENER_OF, network, "UDP", dns);
-    before = text_taken(balancing_ok("DescribeLoadBalancers", "{'Names':['net']}"),
-                        "LoadBalancers.0.State.Reason");
+    before = extract_text(balancing_ok("DescribeLoadBalancers", "{'Names':['net']}"),
+                          "LoadBalancers.0.State.Reason");
     ck_assert_ptr_nonnull(strstr(before, "serves UDP listeners: upgrade"));
     cluster_capability = BALANCER_UDP_ATTRIBUTE;
     register_worker(1);
-    after = text_taken(balancing_ok("DescribeLoadBalancers", "{'Names':['net']}"),
-                       "LoadBalancers.0.State.Reason");
+    after = extract_text(balancing_ok("DescribeLoadBalancers", "{'Names':['net']}"),
+                         "LoadBalancers.0.State.Reason");
     ck_assert_str_eq(after, "(absent)");
 }
 
 /* ---- rules */
 
-/* The priorities of a listener's rules, in their order: "1 5 default ". */
+/* Check the priorities of a listener's rules, in order, such as "1 5 default ". */
 static void ck_assert_rules(const char *listener, const char *expected)
 {
     json_t *json = balancing_ok("DescribeRules", "{'ListenerArn':'%s'}", listener);
@@ -374,12 +374,12 @@ static void ck_assert_rules(const char *listener, const char *expected)
     json_decref(json);
 }
 
-/* Each entry costs apply a read of the listener, and entries may repeat. */
+/* Apply reads the listener once per entry, and entries may repeat, so the list is limited. */
 static void assert_long_list_refused(const char *rule)
 {
     scope(buffer_fini) struct buffer entries = {0};
 
-    for (int i = 0; i <= RULES_MOST; i++)
+    for (int i = 0; i <= BALANCER_RULES_MAX; i++)
         buffer_append_format(&entries, "%s{'RuleArn':'%s','Priority':7}", i ? "," : "", rule);
     ck_assert_refuses("SetRulePriorities", "ValidationException", "more than 100",
                       "{'RulePriorities':[%s]}", buffer_text(&entries));
@@ -413,8 +413,8 @@ TEST(rules_are_in_the_order_of_their_priority)
 TEST(the_default_rule_is_the_listeners)
 {
     char *listener = make_listener(balancer, 80, group);
-    char *arn = text_taken(balancing_ok("DescribeRules", "{'ListenerArn':'%s'}", listener),
-                           "Rules.0.RuleArn");
+    char *arn = extract_text(balancing_ok("DescribeRules", "{'ListenerArn':'%s'}", listener),
+                             "Rules.0.RuleArn");
     json_t *json = balancing_ok("DescribeRules", "{'RuleArns':['%s']}", arn);
 
     ck_assert_uint_eq(count_at(json, "Rules"), 1);
@@ -452,13 +452,13 @@ TEST(a_rule_changes_and_holds_its_group)
 }
 
 static const struct {
-    const char *condition, *piece; /* NULL: it is taken. */
+    const char *condition, *piece; /* NULL: the condition is accepted. */
 } conditions[] = {
     {"{'Field':'path-pattern','Values':['/img/*']}", NULL},
     {"{'Field':'path-pattern','PathPatternConfig':{'Values':['/a','/b']}}", NULL},
     {"{'Field':'path-pattern','Values':['/a b']}", "path pattern"},
     {"{'Field':'path-pattern'}", "Values"},
-    {"{'Field':'host-header','Values':['localhost']}", "a dot at least"},
+    {"{'Field':'host-header','Values':['localhost']}", "at least one dot"},
     {"{'Field':'host-header','Values':['a.b'],'HostHeaderConfig':{'Values':['a.b']}}", "structure"},
     {"{'Field':'host-header','PathPatternConfig':{'Values':['/a']}}", "path-pattern"},
     {"{'Field':'http-header','HttpHeaderConfig':{'HttpHeaderName':'X-A','Values':['*b*']}}", NULL},
@@ -469,10 +469,10 @@ static const struct {
      NULL},
     {"{'Field':'query-string','QueryStringConfig':{'Values':[{'Key':'v'}]}}", "1 to 128"},
     {"{'Field':'http-request-method','HttpRequestMethodConfig':{'Values':['GET','HEAD']}}", NULL},
-    {"{'Field':'http-request-method','HttpRequestMethodConfig':{'Values':['get']}}", "capital"},
+    {"{'Field':'http-request-method','HttpRequestMethodConfig':{'Values':['get']}}", "uppercase"},
     {"{'Field':'source-ip','SourceIpConfig':{'Values':['10.0.0.0/8','2001:db8::/32']}}", NULL},
-    {"{'Field':'source-ip','SourceIpConfig':{'Values':['10.0.0.1']}}", "range of addresses"},
-    {"{'Field':'source-ip','SourceIpConfig':{'Values':['10.0.0.0/33']}}", "range of addresses"},
+    {"{'Field':'source-ip','SourceIpConfig':{'Values':['10.0.0.1']}}", "CIDR block"},
+    {"{'Field':'source-ip','SourceIpConfig':{'Values':['10.0.0.0/33']}}", "CIDR block"},
     {"{'Field':'source-ip','Values':['10.0.0.0/8']}", "structure"},
     {"{'Field':'moon'}", "moon"},
     {"{'Field':'path-pattern','Values':['/1','/2','/3','/4','/5','/6']}", "5 condition values"},
@@ -521,7 +521,7 @@ TEST(everything_has_tags)
     free(all);
 }
 
-/* One of several is not there: none of them gets the tags. */
+/* If one resource is missing, none of them gets the tags. */
 TEST(tags_are_put_on_all_or_none)
 {
     json_t *json;

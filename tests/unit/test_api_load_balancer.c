@@ -1,4 +1,4 @@
-/* Services with load balancers, as callers of the API see them. */
+/* Tests services with load balancers through the API. */
 #include "server/api/elbv2/tables_write.h"
 #include "tests/unit/balancing_calls.h"
 #include "tests/unit/cases.h"
@@ -24,7 +24,7 @@ static void add_group(void)
     ck_assert_int_eq(txn_commit(txn), 0);
 }
 
-static void furnish_balanced(void)
+static void set_up(void)
 {
     open_cluster();
     world_raise_level(2);
@@ -71,7 +71,7 @@ TEST(a_bridge_task_maps_its_port_for_each_protocol_of_a_udp_group, .rows = ROWS(
 {
     const char *protocol = bridged[_i].protocol;
     scope(text_free) char *network = make_balancer("net", ",'Type':'network'");
-    scope(text_free) char *group = text_taken(
+    scope(text_free) char *group = extract_text(
         balancing_ok("CreateTargetGroup", "{'Name':'dns','Protocol':'%s','Port':53}", protocol),
         "TargetGroups.0.TargetGroupArn");
     scope(text_free) char *service = mem_format(
@@ -136,7 +136,7 @@ static const struct {
             "\"containerPort\":80,\"advancedConfiguration\":{\"alternateTargetGroupArn\":"
             "\"a\",\"productionListenerRule\":\"" GROUP "\"}}]"),
      "InvalidParameterException",
-     "productionListenerRule is the ARN of a listener rule, or of a Network Load Balancer's "
+     "productionListenerRule must be the ARN of a listener rule, or of a Network Load Balancer's "
      "listener: " GROUP},
     {CREATE("\"loadBalancers\":[{\"containerName\":\"app\",\"containerPort\":80}]"),
      "InvalidParameterException", "loadBalancers: targetGroupArn can not be blank."},
@@ -172,4 +172,4 @@ TEST(an_update_to_a_strategy_that_shifts_needs_two_groups)
                           "ClientException", "advancedConfiguration field is required");
 }
 
-SUITE(.set_up = furnish_balanced, .tear_down = world_close);
+SUITE(.set_up = set_up, .tear_down = world_close);

@@ -1,4 +1,4 @@
-/* CloudWatch Logs' groups, as its clients send them. */
+/* Tests CloudWatch Logs' log group operations as clients send them. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -13,7 +13,7 @@ static struct reply logs(const char *operation, const char *body)
     return ask(head, body);
 }
 
-/* The answer, which must be 200. json_decref() it. */
+/* Call an operation that must return 200. The caller calls json_decref() on the result. */
 static json_t *logs_ok(const char *operation, const char *body)
 {
     struct reply reply = logs(operation, body);
@@ -81,7 +81,7 @@ TEST(a_group_keeps_for_days_or_for_ever)
                  "ResourceNotFoundException", "does not exist");
 }
 
-/* The tags of the group, in order: "a=1,b=". */
+/* Check the group's tags, in order, such as "a=1,b=,". */
 static void ck_assert_tags(const char *operation, const char *body, const char *expected)
 {
     scope(buffer_fini) struct buffer seen = {0};
@@ -157,22 +157,25 @@ TEST(what_no_group_can_be_is_refused_by_name)
 #define METRIC "\"metricName\":\"errors\",\"metricNamespace\":\"shop\","
 #define COUNTS METRIC "\"metricValue\":\"1\""
 
-/* Gives. */
-static char *filter_body(const char *group, const char *name, const char *pattern, const char *to)
+/* Build a PutMetricFilter body. The caller frees the result. */
+static char *filter_body(const char *group, const char *name, const char *pattern,
+                         const char *transformation)
 {
     return mem_format("{\"logGroupName\":\"%s\",\"filterName\":\"%s\",\"filterPattern\":\"%s\","
                       "\"metricTransformations\":[{%s}]}",
-                      group, name, pattern, to);
+                      group, name, pattern, transformation);
 }
 
-static void put_filter(const char *group, const char *name, const char *pattern, const char *to)
+static void put_filter(const char *group, const char *name, const char *pattern,
+                       const char *transformation)
 {
-    scope(text_free) char *body = filter_body(group, name, pattern, to);
+    scope(text_free) char *body = filter_body(group, name, pattern, transformation);
 
     logs_do("PutMetricFilter", body);
 }
 
-/* All pages of a listing: "GROUP:FILTER " for each, and a | between pages. */
+/* Check all pages of a listing, formatted as "GROUP:FILTER " for each filter with a | between
+ * pages. */
 static void ck_assert_filters(const char *members, const char *expected)
 {
     scope(buffer_fini) struct buffer seen = {0};
@@ -257,7 +260,7 @@ TEST(a_group_has_a_hundred_filters)
 }
 
 static const struct {
-    const char *name, *pattern, *to, *piece;
+    const char *name, *pattern, *transformation, *piece;
 } wrong_filters[] = {
     {"a:b", "", COUNTS, "filterName"},
     {"f", "[a", COUNTS, "bracket"},
@@ -266,7 +269,7 @@ static const struct {
     {"f", "", METRIC "\"metricValue\":\"1e200\"", "metricValue"},
     {"f", "ERROR", METRIC "\"metricValue\":\"$.ms\"", "metricValue"},
     {"f", "[a, b]", METRIC "\"metricValue\":\"$c\"", "metricValue"},
-    {"f", "[a, b]", COUNTS ",\"dimensions\":{\"A\":\"a\"}", "no selector"},
+    {"f", "[a, b]", COUNTS ",\"dimensions\":{\"A\":\"a\"}", "must be a selector"},
     {"f", "[a, b]", COUNTS ",\"dimensions\":{\"A\":\"$a\"},\"defaultValue\":0", "together"},
     {"f", "[a]", COUNTS ",\"dimensions\":{\"A\":\"$a\",\"B\":\"$a\",\"C\":\"$a\",\"D\":\"$a\"}",
      "dimensions"},
@@ -275,8 +278,8 @@ static const struct {
 
 TEST(what_no_filter_can_be_is_refused_by_name, .rows = ROWS(wrong_filters))
 {
-    scope(text_free) char *body =
-        filter_body("a", wrong_filters[_i].name, wrong_filters[_i].pattern, wrong_filters[_i].to);
+    scope(text_free) char *body = filter_body(
+        "a", wrong_filters[_i].name, wrong_filters[_i].pattern, wrong_filters[_i].transformation);
 
     logs_refused("PutMetricFilter", body, "InvalidParameterException", wrong_filters[_i].piece);
 }

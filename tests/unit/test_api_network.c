@@ -1,4 +1,4 @@
-/* Tasks with an address of their own, as the API takes and shows them. */
+/* Tests API requests and responses for tasks that have their own address. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -55,7 +55,7 @@ TEST(such_a_task_needs_a_worker_that_can)
     json_decref(json);
 }
 
-/* What the worker says once the task has its address. */
+/* Report the task's address, as its worker would. */
 static void report_address(const char *task_arn)
 {
     Command__ReportTasks body = COMMAND__REPORT_TASKS__INIT;

@@ -1,11 +1,11 @@
-/* IAM's policies, as clients ask for them: those of one user, group or role, and managed ones. */
+/* Tests IAM's inline and managed policies as clients use them. */
 #include "server/policy/managed.h"
 #include "tests/unit/identity_steps.h"
 
 #define AWS_POLICY "arn:aws:iam::aws:policy/"
 #define OWN        ACCOUNT "policy/sea/pages"
 
-static const struct step begin[] = {
+static const struct step setup_steps[] = {
     {"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL},
     {"CreateGroup", "{'GroupName':'crew'}", NULL, NULL, NULL},
     {"CreateRole", "{'RoleName':'web','AssumeRolePolicyDocument':'" TRUST "'}", NULL, NULL, NULL},
@@ -18,15 +18,15 @@ static const struct step begin[] = {
 static void open_policies(void)
 {
     world_open();
-    take_steps(begin);
+    run_steps(setup_steps);
 }
 
-/* ---- inline ones, the same for each kind */
+/* ---- inline policies, the same for users, groups and roles */
 
 static const char *const kinds[][2] = {{"User", "ann"}, {"Group", "crew"}, {"Role", "web"}};
 
-/* A step about one of them: KIND and NAME stand for what it is and is called. */
-static void step_of(size_t kind, struct step step)
+/* Run a step for a user, group or role, replacing KIND and NAME with its kind and name. */
+static void run_step_for_kind(size_t kind, struct step step)
 {
     char operation[100] = "", body[2000] = "";
     const char *texts[] = {step.operation, step.body};
@@ -45,7 +45,7 @@ static void step_of(size_t kind, struct step step)
         }
     step.operation = operation;
     step.body = body;
-    take_step(&step);
+    run_step(&step);
 }
 
 static const struct step inlines[] = {
@@ -92,13 +92,14 @@ TEST(policies_are_put_on_users_groups_and_roles_alike, .rows = ROWS(kinds))
         struct step step = inlines[i];
         char path[100];
 
-        if (step.path && strstr(step.path, "KINDName")) { /* The name is the kind's own. */
+        /* The member's name depends on the kind. */
+        if (step.path && strstr(step.path, "KINDName")) {
             snprintf(path, sizeof path, strstr(step.path, ".0.") ? "Policy%ss.0.%sName" : "%s%s",
                      kinds[_i][0], strstr(step.path, ".0.") ? kinds[_i][0] : "Name");
             step.path = path;
             step.value = kinds[_i][1];
         }
-        step_of((size_t)_i, step);
+        run_step_for_kind((size_t)_i, step);
     }
 }
 
@@ -112,8 +113,8 @@ TEST(inline_policies_have_a_size_together)
                           "\\'2012-10-17\\',\\'Id\\':\\'%s\\',\\'Statement\\':[{\\'Effect\\':"
                           "\\'Deny\\',\\'Action\\':\\'*\\',\\'Resource\\':\\'*\\'}]}'}",
                           i, filler);
-        take_step(&(struct step){"PutUserPolicy", body, i < 1 ? NULL : "LimitExceeded", NULL,
-                                 i < 1 ? NULL : "Maximum policy size of 2048 bytes exceeded"});
+        run_step(&(struct step){"PutUserPolicy", body, i < 1 ? NULL : "LimitExceeded", NULL,
+                                i < 1 ? NULL : "Maximum policy size of 2048 bytes exceeded"});
         free(body);
     }
     free(filler);
@@ -149,10 +150,10 @@ static const struct step boundaries[] = {
 
 TEST(a_boundary_is_a_managed_policy)
 {
-    take_steps(boundaries);
+    run_steps(boundaries);
 }
 
-/* ---- managed ones */
+/* ---- managed policies */
 
 #define VERSION_2 "{'PolicyArn':'" OWN "','VersionId':'v2'}"
 
@@ -176,7 +177,7 @@ static const struct step managed[] = {
     {"DeletePolicyVersion", VERSION_2, NULL, NULL, NULL},
     {"GetPolicyVersion", VERSION_2, "NoSuchEntity", NULL, "version v2 does not exist"},
     {"GetPolicyVersion", "{'PolicyArn':'" OWN "','VersionId':'2'}", "ValidationException", NULL,
-     "the first version is v1"},
+     "versions are v1, v2"},
     {"CreatePolicyVersion", "{'PolicyArn':'" OWN "','PolicyDocument':'" ALLOW "'}", NULL, NULL,
      NULL},
     {"CreatePolicyVersion", "{'PolicyArn':'" OWN "','PolicyDocument':'" ALLOW "'}", NULL, NULL,
@@ -196,23 +197,23 @@ static const struct step managed[] = {
     {"GetPolicyVersion", "{'PolicyArn':'" AWS_POLICY "AdministratorAccess','VersionId':'v1'}", NULL,
      "PolicyVersion.IsDefaultVersion", "true"},
     {"DeletePolicy", "{'PolicyArn':'" AWS_POLICY "AdministratorAccess'}", "InvalidInput", NULL,
-     "one of AWS's, which cannot be changed"},
+     "managed by AWS and cannot be changed"},
 };
 
 TEST(a_managed_policy_has_versions)
 {
-    take_steps(managed);
+    run_steps(managed);
 }
 
-/* Each once, in pages. */
+/* Each policy appears once across the pages. */
 TEST(the_accounts_policies_are_listed_before_those_of_aws)
 {
     char marker[400] = "", last[200] = "";
     size_t seen = 0;
     int status;
 
-    take_step(&(struct step){"CreatePolicy", "{'PolicyName':'zeal','PolicyDocument':'" ALLOW "'}",
-                             NULL, NULL, NULL});
+    run_step(&(struct step){"CreatePolicy", "{'PolicyName':'zeal','PolicyDocument':'" ALLOW "'}",
+                            NULL, NULL, NULL});
     do {
         char *body = *marker ? mem_format("{'MaxItems':1,'Marker':'%s'}", marker)
                              : mem_string("{'MaxItems':1}");

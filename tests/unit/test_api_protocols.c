@@ -1,4 +1,5 @@
-/* Each protocol, by what botocore sends in it: the message that arrives, and the answer's form. */
+/* Test each protocol with requests recorded from botocore: the parsed message and the response
+ * format. */
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
@@ -8,9 +9,9 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/recorded_requests.h"
 
-/* ---- one message, however it comes */
+/* ---- the same request in every protocol */
 
-/* From its lines, "Name: value". Borrowed until the next call. */
+/* Look up a header in the recorded "Name: value" lines. The result is valid until the next call. */
 static const char *recorded_header(const void *context, const char *name, size_t index)
 {
     static char value[256];
@@ -26,7 +27,7 @@ static const char *recorded_header(const void *context, const char *name, size_t
     return NULL;
 }
 
-/* The message as JSON. Gives. */
+/* Parse a recorded request and return the message as JSON. The caller frees the result. */
 static char *read_recorded(const struct recorded *row)
 {
     const struct http_request request = {
@@ -44,7 +45,7 @@ static char *read_recorded(const struct recorded *row)
     return (char *)json.base;
 }
 
-/* The request's own JSON is the measure of the others. */
+/* Return the JSON version of a request, which is the reference for the other protocols. */
 static const struct recorded *in_json(const char *operation)
 {
     const struct recorded *row = recorded;
@@ -66,7 +67,7 @@ TEST(a_request_is_the_same_in_each_protocol, .rows = ROWS(recorded))
     free(found);
 }
 
-/* ---- answers */
+/* ---- responses */
 
 #define SIGNED_FOR(service)                                                                        \
     "Authorization: AWS4-HMAC-SHA256 Credential=AKID/20260801/us-east-1/" service                  \
@@ -85,14 +86,14 @@ TEST(a_request_is_the_same_in_each_protocol, .rows = ROWS(recorded))
 #define BODY(bytes) bytes, sizeof bytes - 1
 
 static const struct {
-    const char *why;
+    const char *label;
     const char *head;
     const char *body;
     size_t body_len;
     int status;
-    const char *header; /* Of the answer. */
-    const char *piece;  /* Of its body; CBOR is looked at as JSON. */
-} answers[] = {
+    const char *header;    /* Expected response header. */
+    const char *substring; /* Expected substring of the body. CBOR is converted to JSON first. */
+} responses[] = {
     {"CBOR without a body", "POST " ECS "ListClusters" HTTP CBOR SIGNED_FOR("ecs"), BODY(""), 200,
      "smithy-protocol: rpc-v2-cbor\r\n", "{\"clusterArns\":[]}"},
     {"CBOR, and its type", "POST " ECS "DeleteCluster" HTTP CBOR SIGNED_FOR("ecs"),
@@ -138,7 +139,7 @@ static const struct {
      "Content-Type: application/x-amz-json-1.1\r\n", "{\"clusterArns\":[]}"},
     {"the same, which would change something",
      "POST /?" PRESIGNED HTTP JSON_TYPE TARGET("CreateCluster"), BODY("{}"), 400,
-     "Content-Type: application/x-amz-json-1.1\r\n", "may only read"},
+     "Content-Type: application/x-amz-json-1.1\r\n", "limited to reads"},
     {"who asks, in CBOR",
      "POST /service/AWSSecurityTokenServiceV20110615/operation/GetCallerIdentity" HTTP CBOR
          SIGNED_FOR("sts"),
@@ -152,38 +153,39 @@ static const struct {
      "Content-Type: text/xml\r\n", "<Message>Cais does not serve route53.</Message>"},
 };
 
-static size_t length_of(const struct reply *reply)
+static size_t content_length(const struct reply *reply)
 {
     return strtoul(strcasestr(reply->head, "\r\nContent-Length:") + 17, NULL, 10);
 }
 
-static char *text_of(const struct reply *reply)
+static char *body_text(const struct reply *reply)
 {
     json_t *json;
     char *text;
 
     if (!strstr(reply->head, "Content-Type: application/cbor"))
         return mem_string(reply->body);
-    json = cbor_to_json((struct bytes){reply->body, length_of(reply)});
+    json = cbor_to_json((struct bytes){reply->body, content_length(reply)});
     ck_assert_ptr_nonnull(json);
     text = json_dumps(json, JSON_COMPACT);
     json_decref(json);
     return text;
 }
 
-TEST(an_answer_has_the_form_that_its_client_reads, .in = "answers", .rows = ROWS(answers))
+TEST(an_answer_has_the_form_that_its_client_reads, .in = "answers", .rows = ROWS(responses))
 {
     int fd = dial();
     struct reply reply;
     char *text;
 
-    send_request(fd, answers[_i].head, answers[_i].body, answers[_i].body_len);
+    send_request(fd, responses[_i].head, responses[_i].body, responses[_i].body_len);
     reply = read_reply(fd);
     close(fd);
-    text = text_of(&reply);
-    ck_assert_msg(reply.status == answers[_i].status && strstr(reply.head, answers[_i].header) &&
-                      strstr(text, answers[_i].piece),
-                  "%s: %s%s", answers[_i].why, reply.head, text);
+    text = body_text(&reply);
+    ck_assert_msg(reply.status == responses[_i].status &&
+                      strstr(reply.head, responses[_i].header) &&
+                      strstr(text, responses[_i].substring),
+                  "%s: %s%s", responses[_i].label, reply.head, text);
     free(text);
     free(reply.body);
 }

@@ -1,4 +1,4 @@
-/* Public and IPv6 addresses in workers' reports, as managers keep and show them. */
+/* Test how managers store and show the public and IPv6 addresses that workers report. */
 #include "proto/codec/message.h"
 #include "proto/level/level.h"
 #include "tests/unit/api_cluster.h"
@@ -14,8 +14,8 @@ static void set_up(void)
                        "\"portMappings\":[{\"containerPort\":80}]}]}"));
 }
 
-/* Run a task whose worker reports these addresses, and port 61001 for its port 80. Gives what
- * DescribeTasks says. */
+/* Run a task whose worker reports these addresses and maps port 80 to 61001. Return the
+ * DescribeTasks response, which the caller frees. */
 static json_t *describe_reported(const char *public_address, const char *ipv6_address)
 {
     json_t *json = ecs_ok("RunTask", "{\"taskDefinition\":\"web\",\"networkConfiguration\":{"

@@ -1,4 +1,4 @@
-/* The Elastic Container Registry's operations, as its clients send them. */
+/* Test the Elastic Container Registry API with requests as clients send them. */
 #include <time.h>
 
 #include "proto/base/base64.h"
@@ -23,7 +23,7 @@ static struct reply ecr(const char *operation, const char *body)
     return reply;
 }
 
-/* The answer, which must be 200. json_decref() it. */
+/* Expect status 200 and return the response. The caller must json_decref() it. */
 static json_t *ecr_ok(const char *operation, const char *body)
 {
     struct reply reply = ecr(operation, body);
@@ -36,11 +36,11 @@ static json_t *ecr_ok(const char *operation, const char *body)
 }
 
 static void ecr_refused(const char *operation, const char *body, const char *type,
-                        const char *piece)
+                        const char *substring)
 {
     struct reply reply = ecr(operation, body);
 
-    ck_assert_refused(&reply, 400, type, piece);
+    ck_assert_refused(&reply, 400, type, substring);
     free(reply.body);
 }
 
@@ -51,7 +51,8 @@ static void create(const char *name, const char *more)
     json_decref(ecr_ok("CreateRepository", body));
 }
 
-/* A manager says that an image was pushed. tag NULL: by its digest alone. Returns why not, or 0. */
+/* Record an image push as a manager would; a NULL `tag` pushes by digest only. Return the error
+ * code, or 0. */
 static int push(const char *repository, const char *digest, const char *tag)
 {
     Ecr__RecordImageRequest request = ECR__RECORD_IMAGE_REQUEST__INIT;
@@ -127,15 +128,15 @@ TEST(a_repository_has_tags)
     ck_assert_str_eq(text_at(answer, "tags.0.Key"), "b");
     json_decref(answer);
     ecr_refused("ListTagsForResource", "{\"resourceArn\":\"arn:aws:ecr:r:1:image/web\"}",
-                "InvalidParameterException", "no repository's ARN");
+                "InvalidParameterException", "not a repository ARN");
 }
 
 TEST(what_no_registry_does_is_refused_by_name)
 {
     ecr_refused("CreateRepository", "{\"repositoryName\":\"Web\"}", "InvalidParameterException",
-                "'Web' is no repository's name");
+                "'Web' must have 2 to 255 lower-case letters");
     ecr_refused("CreateRepository", "{\"repositoryName\":\"a..b\"}", "InvalidParameterException",
-                "repository's name");
+                "lower-case letters and digits");
     ecr_refused("CreateRepository",
                 "{\"repositoryName\":\"web\",\"imageScanningConfiguration\":{\"scanOnPush\":true}}",
                 "InvalidParameterException", "scanOnPush");

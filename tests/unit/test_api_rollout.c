@@ -1,4 +1,4 @@
-/* Service deployments and revisions, as Terraform and people read them. */
+/* Test service deployments and revisions as Terraform and users read them. */
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"
 
@@ -21,7 +21,7 @@ static void note_completed(uint64_t deployment_seq)
     world_do(&command);
 }
 
-/* web:1 and web:2, and a service of the first, which is there. */
+/* Create web:1, web:2, and a service of web:1 whose deployment has completed. */
 static void open_service(void)
 {
     static const char definition[] = "{\"family\":\"web\",\"containerDefinitions\":[{\"name\":"
@@ -36,8 +36,8 @@ static void open_service(void)
     note_completed(1);
 }
 
-/* What Terraform does after an update: the deployment whose revision has the digits of the primary.
- */
+/* After an update, Terraform looks for the deployment whose revision has the numeric ID of the
+ * primary deployment. */
 TEST(an_update_is_found_by_its_revision)
 {
     json_t *json = ecs_ok("UpdateService", "{\"service\":\"web\",\"taskDefinition\":\"web:2\"}");
@@ -144,7 +144,7 @@ TEST(service_deployments_come_in_pages_newest_first)
         json_decref(json);
     } while (token);
     ck_assert_uint_eq(seen, 5);
-    ck_assert_str_eq(last, "SUCCESSFUL"); /* The first that there was. */
+    ck_assert_str_eq(last, "SUCCESSFUL"); /* The oldest deployment. */
     free(last);
     ck_assert_ecs_refused("ListServiceDeployments", "{\"service\":\"web\",\"nextToken\":\"x\"}",
                           "InvalidParameterException", "Invalid token.");

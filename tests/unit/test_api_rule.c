@@ -1,4 +1,4 @@
-/* EventBridge's operations, as its clients send them. */
+/* Test the EventBridge API with requests as clients send them. */
 #include "tests/unit/events_world.h"
 
 #define RULE             "'Name':'r','EventPattern':'{`source`:[`shop`]}'"
@@ -11,7 +11,7 @@
 
 TEST(a_rule_keeps_what_it_was_given)
 {
-    take_steps(
+    run_steps(
         {"PutRule", "{" RULE ",'Description':'d','Tags':[{'Key':'a','Value':'1'}]" AS_ROLE "}", 200,
          OF("events", "rule/r")},
         {"DescribeRule", "{'Name':'r','EventBusName':'" OF("events", "event-bus/default") "'}", 200,
@@ -19,7 +19,7 @@ TEST(a_rule_keeps_what_it_was_given)
         {"DisableRule", "{'Name':'r'}", 200, "{}"},
         {"DescribeRule", "{'Name':'r'}", 200, "DISABLED"},
         {"EnableRule", "{'Name':'r'}", 200, "{}"}, {"ListRules", "{}", 200, "ENABLED"},
-        /* PutRule replaces all but tags. */
+        /* PutRule replaces everything except tags. */
         {"PutRule", "{'Name':'r','ScheduleExpression':'rate(1 hour)','State':'DISABLED'}", 200, ""},
         {"DescribeRule", "{'Name':'r'}", 200,
          "rule/r','ScheduleExpression':'rate(1 hour)','State':'DISABLED','EventBusName'"},
@@ -38,19 +38,19 @@ TEST(a_rule_keeps_what_it_was_given)
 
 TEST(there_is_one_bus)
 {
-    take_steps({"DescribeEventBus", "{}", 200, OF("events", "event-bus/default")},
-               {"DescribeEventBus", "{'Name':'own'}", 400, "only the bus default"},
-               {"ListEventBuses", "{'NamePrefix':'def','Limit':1}", 200, "'Name':'default'"},
-               {"ListEventBuses", "{'NamePrefix':'x'}", 200, "[]"},
-               {"ListEventBuses", "{'NextToken':'x'}", 400, "NextToken"},
-               {"PutRule", "{" RULE ",'EventBusName':'own'}", 400, "ResourceNotFoundException"},
-               {"ListRules", "{'EventBusName':'own'}", 400, "ResourceNotFoundException"},
-               {"CreateEventBus", "{'Name':'own'}", 400, "does not serve events:CreateEventBus"});
+    run_steps({"DescribeEventBus", "{}", 200, OF("events", "event-bus/default")},
+              {"DescribeEventBus", "{'Name':'own'}", 400, "only the default bus"},
+              {"ListEventBuses", "{'NamePrefix':'def','Limit':1}", 200, "'Name':'default'"},
+              {"ListEventBuses", "{'NamePrefix':'x'}", 200, "[]"},
+              {"ListEventBuses", "{'NextToken':'x'}", 400, "NextToken"},
+              {"PutRule", "{" RULE ",'EventBusName':'own'}", 400, "ResourceNotFoundException"},
+              {"ListRules", "{'EventBusName':'own'}", 400, "ResourceNotFoundException"},
+              {"CreateEventBus", "{'Name':'own'}", 400, "does not serve events:CreateEventBus"});
 }
 
 TEST(what_cannot_work_is_refused_with_its_cause)
 {
-    take_steps(
+    run_steps(
         {"PutRule", "{'Name':'r'}", 400, "EventPattern or ScheduleExpression"},
         {"PutRule", "{'Name':'a b','ScheduleExpression':'rate(1 day)'}", 400,
          "ValidationException"},
@@ -64,16 +64,16 @@ TEST(what_cannot_work_is_refused_with_its_cause)
         {"PutRule", "{" RULE "}", 200, ""},
         {"PutTargets", TARGETS("'Arn':'" OF("lambda", "function:f") "'"), 400, "does not support"},
         {"PutTargets", TARGETS(CLUSTER JOB), 400, "RoleArn is required"},
-        {"PutTargets", TARGETS(CLUSTER AS_ROLE), 400, "needs EcsParameters"},
+        {"PutTargets", TARGETS(CLUSTER AS_ROLE), 400, "must have EcsParameters"},
         {"PutTargets", TARGETS(CLUSTER AS_ROLE JOB ",'Input':'{`command`:[`a`]}'"), 400,
          "overrides"},
         {"PutTargets",
          TARGETS(CLUSTER AS_ROLE ",'EcsParameters':{'TaskDefinitionArn':'job','TaskCount':11}"),
          400, "RunTask refuses"},
-        {"PutTargets", TARGETS(QUEUE JOB), 400, "that of a cluster"},
-        {"PutTargets", TARGETS(QUEUE ",'Input':'hello'"), 400, "needs quotes"},
+        {"PutTargets", TARGETS(QUEUE JOB), 400, "Arn is a cluster"},
+        {"PutTargets", TARGETS(QUEUE ",'Input':'hello'"), 400, "must be quoted"},
         {"PutTargets", TARGETS(QUEUE ",'Input':'1','InputPath':'$'"), 400, "Only one of"},
-        {"PutTargets", TARGETS(QUEUE ",'InputPath':'detail'"), 400, "is not a path"},
+        {"PutTargets", TARGETS(QUEUE ",'InputPath':'detail'"), 400, "must be a JSON path"},
         {"PutTargets", TARGETS("'Arn':'" OF("sqs", "q.fifo") "'"), 400, "MessageGroupId"},
         {"PutTargets", TARGETS(QUEUE ",'DeadLetterConfig':{'Arn':'" OF("sqs", "d.fifo") "'}"), 400,
          "standard queue"},
@@ -82,15 +82,15 @@ TEST(what_cannot_work_is_refused_with_its_cause)
         {"ListTargetsByRule", "{'Rule':'r'}", 200, "[]"});
     for (int i = 0; i < 5; i++)
         done("PutTargets", "{'Rule':'r','Targets':[{'Id':'t%d'," QUEUE "}]}", i);
-    take_steps({"PutTargets", TARGETS(QUEUE), 400, "LimitExceededException"},
-               {"PutTargets", "{'Rule':'r','Targets':[{'Id':'t4'," QUEUE "}]}", 200, ""});
+    run_steps({"PutTargets", TARGETS(QUEUE), 400, "LimitExceededException"},
+              {"PutTargets", "{'Rule':'r','Targets':[{'Id':'t4'," QUEUE "}]}", 200, ""});
 }
 
 #define ENTRY(source, detail) "{'Source':'" source "','DetailType':'t','Detail':'" detail "'}"
 
 TEST(each_entry_of_put_events_has_its_own_result)
 {
-    scope(document_free) json_t *answer = answer_of(
+    scope(document_free) json_t *answer = response_of(
         "PutEvents", "{'Entries':[" ENTRY("shop", " {}") "," ENTRY("shop", "[1]") "," ENTRY(
                          "aws.ecs", "{}") ",{'Source':'shop'},{'Source':'shop','DetailType':'t',"
                                           "'Detail':'{}','EventBusName':'own'}]}");
@@ -101,20 +101,20 @@ TEST(each_entry_of_put_events_has_its_own_result)
     ck_assert_str_eq(text_at(answer, "Entries.2.ErrorCode"), "NotAuthorizedForSourceException");
     ck_assert_str_eq(text_at(answer, "Entries.3.ErrorCode"), "InvalidArgument");
     ck_assert_str_eq(text_at(answer, "Entries.4.ErrorCode"), "ResourceNotFoundException");
-    take_steps(
+    run_steps(
         {"TestEventPattern", "{'EventPattern':'{`a`:[1]}','Event':'{`a`:1}'}", 200, "true"},
         {"TestEventPattern", "{'EventPattern':'{`a`:[1]}','Event':'{`a`:2}'}", 200, "false"},
         {"TestEventPattern", "{'EventPattern':'{`a`:[1]}','Event':'a'}", 400, "Event is not"});
 }
 
-/* Ask for the second page of one entry. */
-static void check_second_page(const char *call, const char *members, const char *piece)
+/* Check the second page of a listing with one entry per page. */
+static void check_second_page(const char *call, const char *members, const char *substring)
 {
     scope(text_free) char *first = mem_format("{%s'Limit':1}", members), *second = NULL;
-    scope(document_free) json_t *page = answer_of(call, first);
+    scope(document_free) json_t *page = response_of(call, first);
 
     second = mem_format("{%s'Limit':1,'NextToken':'%s'}", members, text_at(page, "NextToken"));
-    take_steps({call, second, 200, piece}, {call, second, 200, "!NextToken"});
+    run_steps({call, second, 200, substring}, {call, second, 200, "!NextToken"});
 }
 
 TEST(lists_go_on_behind_their_pages)
@@ -126,7 +126,7 @@ TEST(lists_go_on_behind_their_pages)
     done("PutTargets", "{'Rule':'r','Targets':[{'Id':'y'," QUEUE "},{'Id':'x'," QUEUE "}]}");
     check_second_page("ListRules", "'NamePrefix':'r',", "'Name':'r2'");
     check_second_page("ListTargetsByRule", "'Rule':'r',", "'Id':'y'");
-    take_steps({"ListRules", "{'NextToken':'x'}", 400, "NextToken"});
+    run_steps({"ListRules", "{'NextToken':'x'}", 400, "NextToken"});
 }
 
 #define BASIC                                                                                      \
@@ -135,7 +135,7 @@ TEST(lists_go_on_behind_their_pages)
 
 TEST(a_connection_keeps_its_secrets)
 {
-    take_steps(
+    run_steps(
         {"CreateConnection",
          "{'Name':'c','Description':'d'," BASIC ",'InvocationHttpParameters':{"
          "'HeaderParameters':[{'Key':'A','Value':'secret','IsValueSecret':true},{'Key':'B','Value':"
@@ -168,13 +168,14 @@ TEST(a_connection_keeps_its_secrets)
 
 TEST(a_destination_needs_its_connection)
 {
-    scope(document_free) json_t *made = answer_of("CreateConnection", "{'Name':'c'," BASIC "}}");
+    scope(document_free) json_t *created =
+        response_of("CreateConnection", "{'Name':'c'," BASIC "}}");
 
     done("CreateApiDestination",
          "{'Name':'d','ConnectionArn':'%s','InvocationEndpoint':'https://example.com/"
          "a','HttpMethod':'PUT'}",
-         text_at(made, "ConnectionArn"));
-    take_steps(
+         text_at(created, "ConnectionArn"));
+    run_steps(
         {"DescribeApiDestination", "{'Name':'d'}", 200, "'PUT','InvocationRateLimitPerSecond':300"},
         {"UpdateApiDestination", "{'Name':'d','Description':'x','InvocationRateLimitPerSecond':2}",
          200, "'ACTIVE'"},
@@ -182,12 +183,12 @@ TEST(a_destination_needs_its_connection)
          "/a','HttpMethod':'PUT','InvocationRateLimitPerSecond':2"},
         {"ListApiDestinations", "{'ConnectionArn':'other'}", 200, "[]"},
         {"UpdateApiDestination", "{'Name':'d','InvocationEndpoint':'ftp://example.com/'}", 400,
-         "not a URL"},
+         "must be a URL"},
         {"UpdateApiDestination",
          "{'Name':'d','ConnectionArn':'" OF("events", "connection/c/1") "'}", 400,
          "ResourceNotFoundException"},
         {"DeleteConnection", "{'Name':'c'}", 200, ""},
-        /* Another of the same name is not the one that it was given. */
+        /* A new connection with the same name does not replace the destination's original one. */
         {"CreateConnection", "{'Name':'c'," BASIC "}}", 200, ""},
         {"DescribeApiDestination", "{'Name':'d'}", 200, "INACTIVE"},
         {"DeleteApiDestination", "{'Name':'d'}", 200, ""},
@@ -202,7 +203,7 @@ static const struct {
      OF("sqs", "q") " "},
     {"AWSEvents.PutTargets", TARGETS(CLUSTER JOB AS_ROLE), "events:TargetArn",
      OF("ecs", "cluster/default") " "},
-    /* This rule hears all sources. */
+    /* This rule matches all sources. */
     {"AWSEvents.PutRule", "{'Name':'r','EventPattern':'{`source`:[`shop`,{`prefix`:``}]}'}",
      "events:source", "shop {'prefix':''} "},
 };

@@ -1,4 +1,4 @@
-/* Application Auto Scaling's operations, as its clients send them. */
+/* Test the Application Auto Scaling API with requests as clients send them. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/balancing_calls.h"
 #include "tests/unit/cases.h"
@@ -11,7 +11,7 @@
     "\"TargetValue\":50.5,\"PredefinedMetricSpecification\":{\"PredefinedMetricType\":"            \
     "\"ECSServiceAverageCPUUtilization\"}" more "}"
 
-/* A policy by steps. */
+/* A step scaling policy. */
 #define STEPS(kind, steps)                                                                         \
     "\"PolicyName\":\"one\"," WEB ",\"PolicyType\":\"StepScaling\","                               \
     "\"StepScalingPolicyConfiguration\":{\"AdjustmentType\":\"" kind                               \
@@ -34,7 +34,7 @@ static struct reply scaling(const char *operation, const char *body)
     return reply;
 }
 
-/* The answer, which must be 200. json_decref() it. */
+/* Expect status 200 and return the response. The caller must json_decref() it. */
 static json_t *scaling_ok(const char *operation, const char *body)
 {
     struct reply reply = scaling(operation, body);
@@ -46,11 +46,12 @@ static json_t *scaling_ok(const char *operation, const char *body)
     return json;
 }
 
-static void refuses(const char *operation, const char *body, const char *code, const char *why)
+static void assert_refused(const char *operation, const char *body, const char *code,
+                           const char *error)
 {
     struct reply reply = scaling(operation, body);
 
-    ck_assert_msg(reply.status == 400 && strstr(reply.body, code) && strstr(reply.body, why),
+    ck_assert_msg(reply.status == 400 && strstr(reply.body, code) && strstr(reply.body, error),
                   "%s %s: %d %s", operation, body, reply.status, reply.body);
     free(reply.body);
 }
@@ -81,7 +82,7 @@ TEST(a_target_is_registered_described_changed_and_gone)
         scaling_ok("RegisterScalableTarget",
                    "{" WEB ",\"MinCapacity\":1,\"MaxCapacity\":4,\"Tags\":{\"team\":\"a\"}}");
     char *arn = mem_string(text_at(json, "ScalableTargetARN"));
-    char *asked = mem_format("{\"ResourceARN\":\"%s\"}", arn);
+    char *requested = mem_format("{\"ResourceARN\":\"%s\"}", arn);
 
     json_decref(json);
     ck_assert_ptr_nonnull(
@@ -92,7 +93,7 @@ TEST(a_target_is_registered_described_changed_and_gone)
     ck_assert_int_eq(number_at(json, "ScalableTargets.0.MaxCapacity"), 4);
     ck_assert_str_eq(text_at(json, "ScalableTargets.0.ScalableTargetARN"), arn);
     json_decref(json);
-    json = scaling_ok("ListTagsForResource", asked);
+    json = scaling_ok("ListTagsForResource", requested);
     ck_assert_str_eq(text_at(json, "Tags.team"), "a");
     json_decref(json);
     json = scaling_ok("RegisterScalableTarget", "{" WEB ",\"MaxCapacity\":6}");
@@ -104,10 +105,11 @@ TEST(a_target_is_registered_described_changed_and_gone)
     ck_assert_int_eq(number_at(json, "ScalableTargets.0.MaxCapacity"), 6);
     json_decref(json);
     json_decref(scaling_ok("DeregisterScalableTarget", "{" WEB "}"));
-    refuses("DeregisterScalableTarget", "{" WEB "}", "ObjectNotFoundException",
-            "No scalable target registered");
-    refuses("ListTagsForResource", asked, "ResourceNotFoundException", "no scalable target");
-    free(asked);
+    assert_refused("DeregisterScalableTarget", "{" WEB "}", "ObjectNotFoundException",
+                   "No scalable target registered");
+    assert_refused("ListTagsForResource", requested, "ResourceNotFoundException",
+                   "no scalable target");
+    free(requested);
     free(arn);
 }
 
@@ -129,21 +131,23 @@ static const char *const configurations[][2] = {
      "{\"Id\":\"each\",\"Expression\":\"all/2\",\"ReturnData\":true}]}}"},
 };
 
-/* All that was asked is there, and lists have no more. */
-static void ck_assert_holds(json_t *shown, json_t *asked, const char *name)
+/* Assert that `shown` contains everything in `requested`, and that arrays have no extra
+ * elements. */
+static void ck_assert_contains(json_t *shown, json_t *requested, const char *name)
 {
     const char *member;
     json_t *inner;
     size_t i;
 
-    if (json_is_object(asked)) {
-        json_object_foreach(asked, member, inner)
-            ck_assert_holds(json_object_get(shown, member), inner, member);
-    } else if (json_is_array(asked)) {
-        ck_assert_uint_eq(json_array_size(shown), json_array_size(asked));
-        json_array_foreach(asked, i, inner) ck_assert_holds(json_array_get(shown, i), inner, name);
+    if (json_is_object(requested)) {
+        json_object_foreach(requested, member, inner)
+            ck_assert_contains(json_object_get(shown, member), inner, member);
+    } else if (json_is_array(requested)) {
+        ck_assert_uint_eq(json_array_size(shown), json_array_size(requested));
+        json_array_foreach(requested, i, inner)
+            ck_assert_contains(json_array_get(shown, i), inner, name);
     } else {
-        ck_assert_msg(json_equal(shown, asked), "%s", name);
+        ck_assert_msg(json_equal(shown, requested), "%s", name);
     }
 }
 
@@ -152,13 +156,13 @@ TEST(a_policy_reads_as_it_was_written, .rows = ROWS(configurations))
     const char *type = configurations[_i][0], *configuration = configurations[_i][1];
     char *body = mem_format("{\"PolicyName\":\"one\"," WEB ",\"PolicyType\":\"%s\",%s}", type,
                             configuration);
-    json_t *asked = json_loads(body, 0, NULL), *put, *json;
+    json_t *requested = json_loads(body, 0, NULL), *put, *json;
 
     json_decref(
         scaling_ok("RegisterScalableTarget", "{" WEB ",\"MinCapacity\":0,\"MaxCapacity\":5}"));
     put = scaling_ok("PutScalingPolicy", body);
     json = scaling_ok("DescribeScalingPolicies", "{\"ServiceNamespace\":\"ecs\"}");
-    ck_assert_holds(json_array_get(json_object_get(json, "ScalingPolicies"), 0), asked, "");
+    ck_assert_contains(json_array_get(json_object_get(json, "ScalingPolicies"), 0), requested, "");
     ck_assert_uint_eq(count_at(put, "Alarms"), _i == 0 ? 0 : 2);
     ck_assert_uint_eq(count_at(json, "ScalingPolicies.0.Alarms"), _i == 0 ? 0 : 2);
     if (_i > 0)
@@ -167,7 +171,7 @@ TEST(a_policy_reads_as_it_was_written, .rows = ROWS(configurations))
                          0);
     json_decref(json);
     json_decref(put);
-    json_decref(asked);
+    json_decref(requested);
     free(body);
 }
 
@@ -178,21 +182,23 @@ TEST(a_scheduled_action_is_put_changed_listed_and_deleted)
     static const char all[] = "{\"ServiceNamespace\":\"ecs\"}";
     json_t *json;
 
-    refuses("PutScheduledAction",
-            "{" NIGHT ",\"Schedule\":\"rate(1 day)\",\"ScalableTargetAction\":{\"MinCapacity\":1}}",
-            "ObjectNotFoundException", "No scalable target registered");
+    assert_refused("PutScheduledAction",
+                   "{" NIGHT
+                   ",\"Schedule\":\"rate(1 day)\",\"ScalableTargetAction\":{\"MinCapacity\":1}}",
+                   "ObjectNotFoundException", "No scalable target registered");
     json_decref(
         scaling_ok("RegisterScalableTarget", "{" WEB ",\"MinCapacity\":0,\"MaxCapacity\":5}"));
-    refuses("PutScheduledAction", "{" NIGHT ",\"Schedule\":\"rate(1 day)\"}", "ValidationException",
-            "A new scheduled action has");
-    refuses("PutScheduledAction", "{" NIGHT ",\"Schedule\":\"every night\"}", "ValidationException",
-            "at(...), rate(...) or cron(...)");
-    refuses("PutScheduledAction", "{" NIGHT ",\"Timezone\":\"Mars/Base\"}", "ValidationException",
-            "Timezone is a name of IANA's");
-    refuses("PutScheduledAction", "{" NIGHT ",\"ScalableTargetAction\":{}}", "ValidationException",
-            "a MinCapacity, a MaxCapacity, or both");
-    refuses("PutScheduledAction", "{" NIGHT ",\"StartTime\":2000000000,\"EndTime\":1900000000}",
-            "ValidationException", "StartTime is before EndTime");
+    assert_refused("PutScheduledAction", "{" NIGHT ",\"Schedule\":\"rate(1 day)\"}",
+                   "ValidationException", "A new scheduled action must have");
+    assert_refused("PutScheduledAction", "{" NIGHT ",\"Schedule\":\"every night\"}",
+                   "ValidationException", "at(...), rate(...) or cron(...)");
+    assert_refused("PutScheduledAction", "{" NIGHT ",\"Timezone\":\"Mars/Base\"}",
+                   "ValidationException", "Timezone must be an IANA name");
+    assert_refused("PutScheduledAction", "{" NIGHT ",\"ScalableTargetAction\":{}}",
+                   "ValidationException", "a MinCapacity, a MaxCapacity, or both");
+    assert_refused("PutScheduledAction",
+                   "{" NIGHT ",\"StartTime\":2000000000,\"EndTime\":1900000000}",
+                   "ValidationException", "StartTime must be before EndTime");
     json_decref(scaling_ok("PutScheduledAction",
                            "{" NIGHT ",\"Schedule\":\"cron(0 22 * * ? *)\",\"Timezone\":"
                            "\"Europe/Berlin\",\"EndTime\":2000000000,\"ScalableTargetAction\":"
@@ -212,8 +218,8 @@ TEST(a_scheduled_action_is_put_changed_listed_and_deleted)
     ck_assert_uint_eq(count_at(json, "ScheduledActions"), 0);
     json_decref(json);
     json_decref(scaling_ok("DeleteScheduledAction", "{" NIGHT "}"));
-    refuses("DeleteScheduledAction", "{" NIGHT "}", "ObjectNotFoundException",
-            "No scheduled action found");
+    assert_refused("DeleteScheduledAction", "{" NIGHT "}", "ObjectNotFoundException",
+                   "No scheduled action found");
 }
 
 TEST(new_bounds_hold_at_once)
@@ -239,8 +245,8 @@ TEST(a_policy_is_put_listed_and_deleted)
 {
     json_t *json;
 
-    refuses("PutScalingPolicy", "{\"PolicyName\":\"busy\"," WEB "," TRACKING("") "}",
-            "ObjectNotFoundException", "No scalable target registered");
+    assert_refused("PutScalingPolicy", "{\"PolicyName\":\"busy\"," WEB "," TRACKING("") "}",
+                   "ObjectNotFoundException", "No scalable target registered");
     json_decref(
         scaling_ok("RegisterScalableTarget", "{" WEB ",\"MinCapacity\":1,\"MaxCapacity\":4}"));
     json = scaling_ok("PutScalingPolicy", "{\"PolicyName\":\"busy\"," WEB "," TRACKING("") "}");
@@ -269,18 +275,19 @@ TEST(a_policy_is_put_listed_and_deleted)
     }
     json_decref(json);
     json_decref(scaling_ok("DeleteScalingPolicy", "{\"PolicyName\":\"busy\"," WEB "}"));
-    refuses("DeleteScalingPolicy", "{\"PolicyName\":\"busy\"," WEB "}", "ObjectNotFoundException",
-            "No scaling policy found");
+    assert_refused("DeleteScalingPolicy", "{\"PolicyName\":\"busy\"," WEB "}",
+                   "ObjectNotFoundException", "No scaling policy found");
 }
 
-/* Put a policy that follows the requests to these; why NULL: it is taken. */
-static void follow(const char *balancer, const char *group, const char *why)
+/* Put a policy that tracks the request count of this load balancer and target group. Expect
+ * `error`, or success if it is NULL. */
+static void put_request_count_policy(const char *balancer, const char *group, const char *error)
 {
     char *body = mem_format("{" REQUESTS("%s/%s") "}", strstr(balancer, "app/"),
                             strstr(group, "targetgroup/"));
 
-    if (why)
-        refuses("PutScalingPolicy", body, "ValidationException", why);
+    if (error)
+        assert_refused("PutScalingPolicy", body, "ValidationException", error);
     else
         json_decref(scaling_ok("PutScalingPolicy", body));
     free(body);
@@ -299,17 +306,17 @@ TEST(a_policy_follows_requests_to_the_service_alone)
           "\"memory\":64,\"portMappings\":[{\"containerPort\":80}]}]}");
     json_decref(
         scaling_ok("RegisterScalableTarget", "{" WEB ",\"MinCapacity\":1,\"MaxCapacity\":4}"));
-    follow(none, group, "there is no such application load balancer");
-    follow(balancer, no_group, "there is no such target group");
-    follow(balancer, group, "does not route traffic to the target group");
+    put_request_count_policy(none, group, "there is no such application load balancer");
+    put_request_count_policy(balancer, no_group, "there is no such target group");
+    put_request_count_policy(balancer, group, "does not route traffic to the target group");
     listener = make_listener(balancer, 80, group);
-    follow(balancer, group, "is not attached to the ECS service");
+    put_request_count_policy(balancer, group, "is not attached to the ECS service");
     service = mem_format("{\"service\":\"web\",\"taskDefinition\":\"app\",\"loadBalancers\":[{"
                          "\"targetGroupArn\":\"%s\",\"containerName\":\"app\","
                          "\"containerPort\":80}]}",
                          group);
     do_ok("UpdateService", service);
-    follow(balancer, group, NULL);
+    put_request_count_policy(balancer, group, NULL);
     json = scaling_ok("DescribeScalingPolicies", "{\"ServiceNamespace\":\"ecs\"}");
     ck_assert_ptr_nonnull(
         strstr(text_at(json, "ScalingPolicies.0.TargetTrackingScalingPolicyConfiguration."
@@ -328,28 +335,28 @@ TEST(a_target_s_tags_are_put_on_and_taken_off)
         scaling_ok("RegisterScalableTarget",
                    "{" WEB ",\"MinCapacity\":1,\"MaxCapacity\":4,\"Tags\":{\"team\":\"a\"}}");
     char *of = mem_format("{\"ResourceARN\":\"%s\"", text_at(json, "ScalableTargetARN"));
-    char *asked = mem_format("%s}", of);
+    char *requested = mem_format("%s}", of);
     char *more = mem_format("%s,\"Tags\":{\"team\":\"b\",\"cost\":\"1\"}}", of);
     char *less = mem_format("%s,\"TagKeys\":[\"cost\",\"x\"]}", of);
 
     json_decref(json);
     json_decref(scaling_ok("TagResource", more));
-    json = scaling_ok("ListTagsForResource", asked);
+    json = scaling_ok("ListTagsForResource", requested);
     ck_assert_str_eq(text_at(json, "Tags.team"), "b");
     ck_assert_str_eq(text_at(json, "Tags.cost"), "1");
     json_decref(json);
     json_decref(scaling_ok("UntagResource", less));
-    json = scaling_ok("ListTagsForResource", asked);
+    json = scaling_ok("ListTagsForResource", requested);
     ck_assert_str_eq(text_at(json, "Tags.team"), "b");
     ck_assert_str_eq(text_at(json, "Tags.cost"), "(absent)");
     json_decref(json);
     free(less);
     free(more);
-    free(asked);
+    free(requested);
     free(of);
 }
 
-/* Two services with two activities each. */
+/* Set up two services with two scaling activities each. */
 static void scale_two(void)
 {
     static const char *const names[] = {"web", "api"};
@@ -408,20 +415,21 @@ TEST(with_the_service_its_scaling_goes)
     json = scaling_ok("DescribeScalableTargets", "{\"ServiceNamespace\":\"ecs\"}");
     ck_assert_uint_eq(count_at(json, "ScalableTargets"), 0);
     json_decref(json);
-    refuses("RegisterScalableTarget", "{" WEB ",\"MinCapacity\":1,\"MaxCapacity\":4}",
-            "ValidationException", "ECS service doesn't exist: service/default/web");
+    assert_refused("RegisterScalableTarget", "{" WEB ",\"MinCapacity\":1,\"MaxCapacity\":4}",
+                   "ValidationException", "ECS service doesn't exist: service/default/web");
 }
 
 static const struct {
-    const char *operation, *request, *why;
+    const char *operation, *request, *error;
 } refused[] = {
-    {"RegisterScalableTarget", "{}", "ServiceNamespace is ecs"},
-    {"RegisterScalableTarget", "{\"ServiceNamespace\":\"dynamodb\"}", "ServiceNamespace is ecs"},
-    {"RegisterScalableTarget", "{\"ServiceNamespace\":\"ecs\"}", "ScalableDimension is"},
+    {"RegisterScalableTarget", "{}", "ServiceNamespace must be ecs"},
+    {"RegisterScalableTarget", "{\"ServiceNamespace\":\"dynamodb\"}",
+     "ServiceNamespace must be ecs"},
+    {"RegisterScalableTarget", "{\"ServiceNamespace\":\"ecs\"}", "ScalableDimension must be"},
     {"RegisterScalableTarget",
      "{\"ServiceNamespace\":\"ecs\",\"ScalableDimension\":\"ecs:service:DesiredCount\","
      "\"ResourceId\":\"service/web\"}",
-     "ResourceId is service/CLUSTER/NAME, and not 'service/web'"},
+     "ResourceId must be service/CLUSTER/NAME, not 'service/web'"},
     {"RegisterScalableTarget", "{" WEB ",\"MinCapacity\":1}", "MaxCapacity are required"},
     {"RegisterScalableTarget", "{" WEB ",\"MinCapacity\":-1,\"MaxCapacity\":1}", "MinCapacity is"},
     {"RegisterScalableTarget", "{" WEB ",\"MinCapacity\":3,\"MaxCapacity\":1}",
@@ -431,21 +439,22 @@ static const struct {
      "TargetTrackingScaling or StepScaling"},
     {"PutScalingPolicy", "{\"PolicyName\":\"one\"," WEB ",\"PolicyType\":\"StepScaling\"}",
      "StepScalingPolicyConfiguration is missing"},
-    {"PutScalingPolicy", "{" STEPS("None", "{\"ScalingAdjustment\":1}") "}", "AdjustmentType is"},
-    {"PutScalingPolicy", "{" STEPS("ChangeInCapacity", "") "}", "StepAdjustments has"},
+    {"PutScalingPolicy", "{" STEPS("None", "{\"ScalingAdjustment\":1}") "}",
+     "AdjustmentType must be"},
+    {"PutScalingPolicy", "{" STEPS("ChangeInCapacity", "") "}", "StepAdjustments must have"},
     {"PutScalingPolicy", "{" STEPS("ChangeInCapacity", "{\"MetricIntervalLowerBound\":0}") "}",
      "ScalingAdjustment is required"},
     {"PutScalingPolicy",
      "{" STEPS("ExactCapacity", "{\"MetricIntervalLowerBound\":0,\"ScalingAdjustment\":-1}") "}",
-     "not negative"},
+     "must not be negative with"},
     {"PutScalingPolicy",
      "{" STEPS("ChangeInCapacity", "{\"MetricIntervalUpperBound\":5,\"ScalingAdjustment\":1},"
                                    "{\"MetricIntervalLowerBound\":6,\"ScalingAdjustment\":2}") "}",
-     "neither gaps nor overlaps"},
+     "must not have gaps or overlaps"},
     {"PutScalingPolicy",
      "{" STEPS("ChangeInCapacity", "{\"MetricIntervalLowerBound\":0,\"MetricIntervalUpperBound\":5,"
                                    "\"ScalingAdjustment\":1}") "}",
-     "With a positive upper bound"},
+     "has a positive upper bound"},
     {"PutScalingPolicy",
      "{\"PolicyName\":\"one\"," WEB ",\"PolicyType\":\"TargetTrackingScaling\"}",
      "TargetTrackingScalingPolicyConfiguration is missing"},
@@ -454,16 +463,16 @@ static const struct {
      ",\"PolicyType\":\"TargetTrackingScaling\",\"TargetTrackingScalingPolicyConfiguration\":{"
      "\"TargetValue\":1,\"PredefinedMetricSpecification\":{\"PredefinedMetricType\":"
      "\"ALBRequestCountPerTarget\"}}}",
-     "app/NAME/ID/targetgroup/NAME/ID, and not as ''"},
+     "app/NAME/ID/targetgroup/NAME/ID, not ''"},
     {"PutScalingPolicy", "{" REQUESTS("net/a/0123456789abcdef/targetgroup/b/0123456789abcdef") "}",
-     "and not as 'net/a/"},
-    {"PutScalingPolicy", "{" REQUESTS("app/a/0123456789abcdef") "}", "and not as 'app/a/"},
+     "not 'net/a/"},
+    {"PutScalingPolicy", "{" REQUESTS("app/a/0123456789abcdef") "}", "not 'app/a/"},
     {"PutScalingPolicy",
      "{\"PolicyName\":\"one\"," WEB
      ",\"PolicyType\":\"TargetTrackingScaling\",\"TargetTrackingScalingPolicyConfiguration\":{"
      "\"TargetValue\":1,\"PredefinedMetricSpecification\":{\"PredefinedMetricType\":"
      "\"ECSServiceAverageCPUUtilization\",\"ResourceLabel\":\"a\"}}}",
-     "ResourceLabel is for ALBRequestCountPerTarget alone"},
+     "ResourceLabel is only valid with ALBRequestCountPerTarget"},
     {"PutScalingPolicy",
      "{\"PolicyName\":\"one\"," WEB
      ",\"PolicyType\":\"TargetTrackingScaling\",\"TargetTrackingScalingPolicyConfiguration\":{"
@@ -473,10 +482,10 @@ static const struct {
     {"PutScalingPolicy",
      "{\"PolicyName\":\"one\"," WEB
      "," TRACKING(",\"CustomizedMetricSpecification\":{\"MetricName\":\"m\"}") "}",
-     "a PredefinedMetricSpecification or a CustomizedMetricSpecification"},
+     "either PredefinedMetricSpecification or CustomizedMetricSpecification"},
     {"PutScalingPolicy",
      "{\"PolicyName\":\"one\"," WEB "," TRACKING(",\"ScaleOutCooldown\":-1") "}",
-     "ScaleOutCooldown is a number of seconds"},
+     "ScaleOutCooldown must be from 0 to"},
     {"DescribeScalableTargets", "{\"ServiceNamespace\":\"ecs\",\"MaxResults\":0}", "MaxResults"},
     {"DescribeScalingPolicies", "{\"ServiceNamespace\":\"ecs\",\"NextToken\":\"x\"}",
      "Invalid token"},
@@ -486,18 +495,18 @@ static const struct {
 
 TEST(what_cannot_be_honoured_is_refused_by_name, .rows = ROWS(refused))
 {
-    refuses(refused[_i].operation, refused[_i].request, "Exception", refused[_i].why);
+    assert_refused(refused[_i].operation, refused[_i].request, "Exception", refused[_i].error);
 }
 
 TEST(a_daemon_has_nothing_to_scale)
 {
     do_ok("CreateService", "{\"serviceName\":\"all\",\"taskDefinition\":\"web\","
                            "\"schedulingStrategy\":\"DAEMON\"}");
-    refuses("RegisterScalableTarget",
-            "{\"ServiceNamespace\":\"ecs\",\"ResourceId\":\"service/default/all\","
-            "\"ScalableDimension\":\"ecs:service:DesiredCount\",\"MinCapacity\":1,"
-            "\"MaxCapacity\":2}",
-            "ValidationException", "nothing to scale");
+    assert_refused("RegisterScalableTarget",
+                   "{\"ServiceNamespace\":\"ecs\",\"ResourceId\":\"service/default/all\","
+                   "\"ScalableDimension\":\"ecs:service:DesiredCount\",\"MinCapacity\":1,"
+                   "\"MaxCapacity\":2}",
+                   "ValidationException", "cannot be scaled");
 }
 
 SUITE(.set_up = set_up, .tear_down = world_close);

@@ -1,4 +1,4 @@
-/* The Scheduler's operations, and when schedules and rules run. The world's clock begins at
+/* Test the Scheduler API, and when schedules and rules run. The test clock starts at
  * 2023-11-14T22:13:20Z. */
 #include "proto/base/timestamp.h"
 #include "tests/unit/events_world.h"
@@ -9,9 +9,9 @@ enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS };
 #define AS_ROLE "'RoleArn':'" ROLE("s") "'"
 #define TO_QUEUE                                                                                   \
     "'Target':{'Arn':'" OF("sqs", "q") "'," AS_ROLE ",'Input':'<aws.scheduler.scheduled-time>'}"
-#define DAILY "'ScheduleExpression':'rate(1 day)'"
-#define WHOLE DAILY "," EXACT "," TO_QUEUE
-#define GROUP "arn%3Aaws%3Ascheduler%3Aus-east-1%3A000000000000%3Aschedule-group%2Fg"
+#define DAILY         "'ScheduleExpression':'rate(1 day)'"
+#define FULL_SCHEDULE DAILY "," EXACT "," TO_QUEUE
+#define GROUP         "arn%3Aaws%3Ascheduler%3Aus-east-1%3A000000000000%3Aschedule-group%2Fg"
 
 static void open_with_role(void)
 {
@@ -25,15 +25,17 @@ static void open_with_role(void)
 
 TEST(a_schedule_keeps_what_it_was_given)
 {
-    take_steps(
-        {"POST /schedules/s", "{" WHOLE ",'Description':'d','ClientToken':'1'}", 200,
+    run_steps(
+        {"POST /schedules/s", "{" FULL_SCHEDULE ",'Description':'d','ClientToken':'1'}", 200,
          OF("scheduler", "schedule/default/s")},
-        {"POST /schedules/s", "{" WHOLE ",'Description':'d','ClientToken':'1'}", 200, "default/s"},
-        {"POST /schedules/s", "{" WHOLE ",'ClientToken':'2'}", 409, "ConflictException"},
+        {"POST /schedules/s", "{" FULL_SCHEDULE ",'Description':'d','ClientToken':'1'}", 200,
+         "default/s"},
+        {"POST /schedules/s", "{" FULL_SCHEDULE ",'ClientToken':'2'}", 409, "ConflictException"},
         {"GET /schedules/s", "", 200,
          "'UTC'," EXACT ",'State':'ENABLED','ActionAfterCompletion':'NONE','Description':'d'"},
         {"GET /schedules/s", "", 200, "'MaximumRetryAttempts':185"},
-        {"PUT /schedules/s", "{" WHOLE ",'State':'DISABLED','StartDate':1800000000}", 200, ""},
+        {"PUT /schedules/s", "{" FULL_SCHEDULE ",'State':'DISABLED','StartDate':1800000000}", 200,
+         ""},
         {"GET /schedules/s?groupName=default", "", 200, "'StartDate':1800000000.000"},
         {"GET /schedules/s", "", 200, "!Description"},
         {"GET /schedules?State=DISABLED&NamePrefix=s", "", 200,
@@ -41,47 +43,47 @@ TEST(a_schedule_keeps_what_it_was_given)
         {"GET /schedules?State=ENABLED", "", 200, "[]"},
         {"DELETE /schedules/s?clientToken=1", "", 200, ""},
         {"DELETE /schedules/s", "", 404, "ResourceNotFoundException"},
-        {"PUT /schedules/s", "{" WHOLE "}", 404, "does not exist"});
+        {"PUT /schedules/s", "{" FULL_SCHEDULE "}", 404, "does not exist"});
 }
 
 TEST(a_group_has_tags_and_takes_its_schedules_along)
 {
-    take_steps({"POST /schedules/s", "{" WHOLE ",'GroupName':'g'}", 404, "Schedule group g"},
-               {"POST /schedule-groups/g", "{'ClientToken':'1','Tags':[{'Key':'a','Value':'1'}]}",
-                200, "group/g"},
-               {"POST /schedule-groups/g", "{'ClientToken':'1'}", 200, "group/g"},
-               {"POST /schedule-groups/default", "{}", 409, "already exists"},
-               {"POST /tags/" GROUP, "{'Tags':[{'Key':'b','Value':'2'},{'Key':'c','Value':'3'}]}",
-                200, ""},
-               {"DELETE /tags/" GROUP "?TagKeys=a&TagKeys=c", "", 200, ""},
-               {"GET /tags/" GROUP, "", 200, "[{'Key':'b','Value':'2'}]"},
-               {"GET /schedule-groups/g", "", 200, "ACTIVE"},
-               {"GET /schedule-groups?NamePrefix=g", "", 200, "!default"},
-               {"POST /schedules/s", "{" WHOLE ",'GroupName':'g'}", 200, "schedule/g/s"},
-               {"POST /schedules/s", "{" WHOLE "}", 200, ""},
-               {"GET /schedules?ScheduleGroup=g", "", 200, "!default"},
-               {"DELETE /schedule-groups/g", "", 200, ""},
-               {"GET /schedules/s?groupName=g", "", 404, ""}, {"GET /schedules/s", "", 200, ""},
-               {"DELETE /schedule-groups/default", "", 400, "cannot be deleted"});
+    run_steps({"POST /schedules/s", "{" FULL_SCHEDULE ",'GroupName':'g'}", 404, "Schedule group g"},
+              {"POST /schedule-groups/g", "{'ClientToken':'1','Tags':[{'Key':'a','Value':'1'}]}",
+               200, "group/g"},
+              {"POST /schedule-groups/g", "{'ClientToken':'1'}", 200, "group/g"},
+              {"POST /schedule-groups/default", "{}", 409, "already exists"},
+              {"POST /tags/" GROUP, "{'Tags':[{'Key':'b','Value':'2'},{'Key':'c','Value':'3'}]}",
+               200, ""},
+              {"DELETE /tags/" GROUP "?TagKeys=a&TagKeys=c", "", 200, ""},
+              {"GET /tags/" GROUP, "", 200, "[{'Key':'b','Value':'2'}]"},
+              {"GET /schedule-groups/g", "", 200, "ACTIVE"},
+              {"GET /schedule-groups?NamePrefix=g", "", 200, "!default"},
+              {"POST /schedules/s", "{" FULL_SCHEDULE ",'GroupName':'g'}", 200, "schedule/g/s"},
+              {"POST /schedules/s", "{" FULL_SCHEDULE "}", 200, ""},
+              {"GET /schedules?ScheduleGroup=g", "", 200, "!default"},
+              {"DELETE /schedule-groups/g", "", 200, ""},
+              {"GET /schedules/s?groupName=g", "", 404, ""}, {"GET /schedules/s", "", 200, ""},
+              {"DELETE /schedule-groups/default", "", 400, "cannot be deleted"});
 }
 
 TEST(lists_go_on_behind_their_pages)
 {
     static const struct {
-        const char *path, *piece;
+        const char *path, *substring;
     } lists[] = {{"/schedules", "schedule/g/a"}, {"/schedule-groups", "group/g"}};
 
     done("POST /schedule-groups/g", "{}");
-    done("POST /schedules/b", "{" WHOLE "}");
-    done("POST /schedules/a", "{" WHOLE ",'GroupName':'g'}");
+    done("POST /schedules/b", "{" FULL_SCHEDULE "}");
+    done("POST /schedules/a", "{" FULL_SCHEDULE ",'GroupName':'g'}");
     for (int i = 0; i < ROWS(lists); i++) {
         scope(text_free) char *first = mem_format("GET %s?MaxResults=1", lists[i].path);
-        scope(document_free) json_t *page = answer_of(first, "");
+        scope(document_free) json_t *page = response_of(first, "");
         scope(text_free) char *second =
             mem_format("%s&NextToken=%s", first, text_at(page, "NextToken"));
 
-        take_steps({first, "", 200, "default"}, {second, "", 200, lists[i].piece},
-                   {second, "", 200, "!NextToken"});
+        run_steps({first, "", 200, "default"}, {second, "", 200, lists[i].substring},
+                  {second, "", 200, "!NextToken"});
     }
 }
 
@@ -92,11 +94,12 @@ TEST(what_cannot_work_is_refused_with_its_cause)
     static const char call[] = "POST /schedules/s";
 
     make_role("e", "events", "`*`");
-    take_steps(
+    run_steps(
         {call, "{'ScheduleExpression':'daily'," EXACT "," TO_QUEUE "}", 400, "ValidationException"},
-        {call, "{" WHOLE ",'ScheduleExpressionTimezone':'Lisbon'}", 400, "such as Europe/Lisbon"},
-        {call, "{" WHOLE ",'StartDate':20,'EndDate':10}", 400, "before the EndDate"},
-        {call, "{" WHOLE ",'KmsKeyArn':'k'}", 400, "KmsKeyArn is not supported"},
+        {call, "{" FULL_SCHEDULE ",'ScheduleExpressionTimezone':'Lisbon'}", 400,
+         "such as Europe/Lisbon"},
+        {call, "{" FULL_SCHEDULE ",'StartDate':20,'EndDate':10}", 400, "before the EndDate"},
+        {call, "{" FULL_SCHEDULE ",'KmsKeyArn':'k'}", 400, "KmsKeyArn is not supported"},
         {call, "{" DAILY "," TO_QUEUE "}", 400, "needs a Mode"},
         {call, "{" DAILY ",'FlexibleTimeWindow':{'Mode':'FLEXIBLE'}," TO_QUEUE "}", 400,
          "MaximumWindow"},
@@ -122,12 +125,12 @@ static void set_clock(const char *time)
     world.time_ms = (uint64_t)ms;
 }
 
-/* Let the clock go from timer to timer, at most so many times. */
-static void run_on(int most)
+/* Advance the clock to the next timer, at most `max_timers` times. */
+static void run_timers(int max_timers)
 {
     uint64_t next_ms = leader_work();
 
-    for (int i = 0; i < most && next_ms != UINT64_MAX; i++) {
+    for (int i = 0; i < max_timers && next_ms != UINT64_MAX; i++) {
         world.time_ms = next_ms;
         next_ms = leader_work();
     }
@@ -140,7 +143,7 @@ static const struct {
      "2023-11-14T22:13:20Z 2023-11-14T22:18:20Z 2023-11-14T22:23:20Z 2023-11-14T22:28:20Z "},
     {"'ScheduleExpression':'rate(1 hour)','StartDate':1700006400,'EndDate':1700010000",
      "2023-11-15T00:00:00Z 2023-11-15T01:00:00Z "},
-    /* Summer time begins on the 31st. */
+    /* Daylight saving time begins on the 31st. */
     {"'ScheduleExpression':'cron(0 8 * * ? *)','ScheduleExpressionTimezone':'Europe/Berlin',"
      "'StartDate':1711670400",
      "2024-03-29T07:00:00Z 2024-03-30T07:00:00Z 2024-03-31T06:00:00Z "},
@@ -154,7 +157,7 @@ static const struct {
 TEST(a_schedule_runs_at_its_times, .rows = ROWS(calendars))
 {
     done("POST /schedules/s", "{%s," EXACT "," TO_QUEUE "}", calendars[_i].members);
-    run_on(3);
+    run_timers(3);
     ck_assert_drains("q", calendars[_i].runs);
 }
 
@@ -170,11 +173,11 @@ TEST(after_an_outage_only_the_last_run_is_made_up_for, .rows = 2)
 {
     done("POST /schedules/s",
          "{'ScheduleExpression':'cron(0/10 * * * ? *)'," EXACT "," TO_QUEUE "}");
-    if (_i == 0) /* Else the leader has died before it planned the first run. */
+    if (_i == 0) /* Otherwise the leader dies before it plans the first run. */
         leader_work();
     leader_change();
     set_clock("2023-11-17T03:25:00Z");
-    run_on(1);
+    run_timers(1);
     ck_assert_drains("q", "2023-11-17T03:20:00Z 2023-11-17T03:30:00Z ");
 }
 
@@ -188,13 +191,13 @@ TEST(a_change_of_the_target_neither_loses_a_run_nor_repeats_one)
     leader_work();
     done("PUT /schedules/s", "{%s,'State':'DISABLED'}", once);
     done("PUT /schedules/s", "{%s}", once);
-    run_on(1);
+    run_timers(1);
     ck_assert_drains("q", "2023-11-15T00:00:00Z ");
 }
 
 TEST(a_window_spreads_runs_and_loses_none, .rows = 2)
 {
-    uint64_t at_ms = 1700000100000, latest_ms = 0; /* The next whole five minutes. */
+    uint64_t at_ms = 1700000100000, latest_ms = 0; /* The next multiple of five minutes. */
 
     done("POST /schedules/s",
          "{'ScheduleExpression':'cron(0/5 * * * ? *)'," TO_QUEUE
@@ -224,8 +227,8 @@ TEST(a_schedule_that_deletes_itself_still_runs_its_task)
                                "'TaskDefinitionArn':'job','Tags':[{'key':'a','value':'1'}]},'Input'"
                                ":'{`containerOverrides`:"
                                "[{`name`:`app`,`command`:[`<aws.scheduler.attempt-number>`]}]}'}}");
-    run_on(1);
-    take_steps({"GET /schedules", "", 200, "[]"});
+    run_timers(1);
+    run_steps({"GET /schedules", "", 200, "[]"});
     end_job(first_job(), FAILED);
     world.time_ms += SECOND_MS;
     leader_work();
@@ -252,18 +255,18 @@ TEST(a_schedule_may_put_an_event_on_the_bus)
 
 TEST(a_run_that_its_role_does_not_allow_is_a_dead_letter)
 {
-    scope(document_free) json_t *letters = NULL;
+    scope(document_free) json_t *dead_letters = NULL;
 
     done("POST /schedules/s",
          TARGET_IS("'Arn':'" OF("sns", "t") "'," AS_ROLE ",'Input':'hello',"
                                             "'DeadLetterConfig':{'Arn':'" OF("sqs", "q") "'}"));
     leader_work();
-    letters = drain("q");
-    ck_assert_str_eq(text_at(letters, "0.Body"), "hello");
-    ck_assert_str_eq(text_at(letters, "0.MessageAttributes.SCHEDULE_ARN.StringValue"),
+    dead_letters = drain("q");
+    ck_assert_str_eq(text_at(dead_letters, "0.Body"), "hello");
+    ck_assert_str_eq(text_at(dead_letters, "0.MessageAttributes.SCHEDULE_ARN.StringValue"),
                      OF("scheduler", "schedule/default/s"));
-    ck_assert(
-        strstr(text_at(letters, "0.MessageAttributes.ERROR_MESSAGE.StringValue"), "sns:Publish"));
+    ck_assert(strstr(text_at(dead_letters, "0.MessageAttributes.ERROR_MESSAGE.StringValue"),
+                     "sns:Publish"));
 }
 
 #define TO_TASKS                                                                                   \
@@ -279,14 +282,14 @@ TEST(a_changed_target_does_not_get_the_former_s_right_to_dead_letters)
     make_role("sender", "scheduler", "`sqs:SendMessage`");
     make_role("idle", "scheduler", "`ecs:ListTasks`");
     done("POST /schedules/s", FAILING("sender"));
-    plans = leader_look();
+    plans = leader_poll();
     ck_assert(leader_submit(plans.timers.runs));
     message_free(&plans.timers.runs->base);
-    plans = leader_look();
+    plans = leader_poll();
     ck_assert_uint_eq(plans.report->n_attempts, 1);
     done("PUT /schedules/s", FAILING("idle"));
     leader_submit(plans.report);
-    invoker_settled(leader.invoker, plans.report);
+    invoker_report_applied(leader.invoker, plans.report);
     message_free(&plans.report->base);
     leader_work();
     ck_assert_drains("q", "");
@@ -295,7 +298,7 @@ TEST(a_changed_target_does_not_get_the_former_s_right_to_dead_letters)
 
 static const struct {
     uint32_t level;
-    const char *denied_env, *letters;
+    const char *denied_env, *dead_letters;
 } tagged_queues[] = {{LEVEL_STRICT_POLICIES, "prod", ""},
                      {LEVEL_STRICT_POLICIES, "dev", "hello "},
                      {LEVEL_STRICT_POLICIES - 1, "prod", "hello "}};
@@ -314,7 +317,7 @@ TEST(dead_letters_are_sent_under_the_tags_of_their_queue, .rows = ROWS(tagged_qu
          TARGET_IS("'Arn':'" OF("sns", "t") "'," AS_ROLE ",'Input':'hello'," DEAD_LETTER));
     leader_work();
     ck_assert_counted(given_up, 1);
-    ck_assert_drains("q", tagged_queues[_i].letters);
+    ck_assert_drains("q", tagged_queues[_i].dead_letters);
 }
 
 TEST(a_rule_counts_its_rate_from_when_it_was_enabled)
@@ -326,7 +329,7 @@ TEST(a_rule_counts_its_rate_from_when_it_was_enabled)
     done("PutTargets", "{'Rule':'r','Targets':[{'Id':'t','Arn':'" OF("sqs", "q") "'}]}");
     set_clock("2023-11-14T23:00:00Z");
     done("PutRule", "%s", rule);
-    run_on(1);
+    run_timers(1);
     messages = drain("q");
     event = document_parse(text_at(messages, "0.Body"));
     ck_assert_uint_eq(json_array_size(messages), 1);

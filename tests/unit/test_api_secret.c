@@ -1,4 +1,4 @@
-/* AWS Secrets Manager's operations, as its clients send them. */
+/* Test the AWS Secrets Manager API with requests as clients send them. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -13,7 +13,7 @@ static struct reply secrets(const char *operation, const char *body)
     return reply;
 }
 
-/* The answer, which must be 200. json_decref() it. */
+/* Expect status 200 and return the response. The caller must json_decref() it. */
 static json_t *secrets_ok(const char *operation, const char *body)
 {
     struct reply reply = secrets(operation, body);
@@ -32,15 +32,15 @@ static void do_secrets(const char *operation, const char *body)
 
 TEST(a_secret_is_put_and_read_again)
 {
-    json_t *made = secrets_ok("CreateSecret", "{\"Name\":\"prod/db\",\"SecretString\":\"a b\","
-                                              "\"Tags\":[{\"Key\":\"team\",\"Value\":\"x\"}]}");
+    json_t *created = secrets_ok("CreateSecret", "{\"Name\":\"prod/db\",\"SecretString\":\"a b\","
+                                                 "\"Tags\":[{\"Key\":\"team\",\"Value\":\"x\"}]}");
     json_t *read = secrets_ok("GetSecretValue", "{\"SecretId\":\"prod/db\"}");
-    const char *arn = text_at(made, "ARN");
+    const char *arn = text_at(created, "ARN");
 
     ck_assert_uint_eq(strlen(strstr(arn, ":secret:prod/db-")), strlen(":secret:prod/db-AbCdEf"));
     ck_assert_str_eq(text_at(read, "ARN"), arn);
     ck_assert_str_eq(text_at(read, "SecretString"), "a b");
-    ck_assert_str_eq(text_at(read, "VersionId"), text_at(made, "VersionId"));
+    ck_assert_str_eq(text_at(read, "VersionId"), text_at(created, "VersionId"));
     ck_assert_str_eq(text_at(read, "VersionStages.0"), "AWSCURRENT");
     ck_assert(json_is_real(at(read, "CreatedDate")));
     json_decref(read);
@@ -48,12 +48,12 @@ TEST(a_secret_is_put_and_read_again)
     ck_assert_str_eq(text_at(read, "Tags.0.Key"), "team");
     ck_assert_str_eq(json_string_value(
                          json_array_get(json_object_get(json_object_get(read, "VersionIdsToStages"),
-                                                        text_at(made, "VersionId")),
+                                                        text_at(created, "VersionId")),
                                         0)),
                      "AWSCURRENT");
     ck_assert_ptr_null(at(read, "SecretString"));
     json_decref(read);
-    json_decref(made);
+    json_decref(created);
 }
 
 TEST(bytes_travel_as_base64)
@@ -136,7 +136,7 @@ TEST(secrets_are_listed_by_name_in_pages)
 }
 
 static const struct {
-    const char *body, *names; /* One letter each. */
+    const char *body, *names; /* Each name is one letter. */
 } listings[] = {
     {"{\"Filters\":[{\"Key\":\"name\",\"Values\":[\"a\",\"c\"]}]}", "ac"},
     {"{\"Filters\":[{\"Key\":\"name\",\"Values\":[\"!a\"]}]}", "bc"},
@@ -187,7 +187,7 @@ TEST(versions_are_listed_those_without_a_stage_if_asked)
     json_decref(list);
 }
 
-/* What Terraform asks after each change: there is no policy, and none to delete. */
+/* Terraform makes these calls after each change. There is no policy to get or delete. */
 TEST(a_secret_has_no_policy)
 {
     json_t *answer;
@@ -200,9 +200,9 @@ TEST(a_secret_has_no_policy)
     json_decref(answer);
 }
 
-static bool has_any(const char *text, const char *of)
+static bool has_any(const char *text, const char *chars)
 {
-    return text[strcspn(text, of)];
+    return text[strcspn(text, chars)];
 }
 
 TEST(a_random_password_has_what_is_asked_for)
@@ -214,7 +214,7 @@ TEST(a_random_password_has_what_is_asked_for)
                                                          "\"ExcludeCharacters\":\"abcdef0\"}");
         const char *password = text_at(answer, "RandomPassword");
 
-        ck_assert_uint_eq(strlen(password), 4); /* One of each type. */
+        ck_assert_uint_eq(strlen(password), 4); /* One character of each class. */
         ck_assert(has_any(password, "ghijklmnopqrstuvwxyz"));
         ck_assert(has_any(password, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"));
         ck_assert(has_any(password, "123456789"));
@@ -230,7 +230,7 @@ TEST(a_random_password_has_what_is_asked_for)
 }
 
 static const struct {
-    const char *operation, *body, *type, *piece;
+    const char *operation, *body, *type, *substring;
 } refusals[] = {
     {"GetSecretValue", "{\"SecretId\":\"x\"}", "ResourceNotFoundException",
      "Secrets Manager can't find the specified secret."},
@@ -258,13 +258,12 @@ static const struct {
      "InvalidParameterException", "must be between 7 and 30 days"},
     {"ListSecrets", "{\"Filters\":[{\"Key\":\"all\",\"Values\":[\"x\"]}]}",
      "InvalidParameterException", "'all' is not supported."},
-    {"ListSecrets", "{\"SortOrder\":\"desc\"}", "InvalidParameterException",
-     "Secrets are listed by name"},
-    {"BatchGetSecretValue", "{}", "InvalidParameterException", "Either SecretIdList or Filters"},
+    {"ListSecrets", "{\"SortOrder\":\"desc\"}", "InvalidParameterException", "Only SortBy name"},
+    {"BatchGetSecretValue", "{}", "InvalidParameterException", "either SecretIdList or Filters"},
     {"BatchGetSecretValue", "{\"SecretIdList\":[\"a\"],\"MaxResults\":1}",
-     "InvalidParameterException", "go with Filters"},
+     "InvalidParameterException", "only valid with Filters"},
     {"GetRandomPassword", "{\"PasswordLength\":3}", "InvalidParameterException",
-     "There is no password of this length"},
+     "No password of this length"},
     {"RotateSecret", "{\"SecretId\":\"empty\"}", "UnknownOperationException",
      "Cais does not serve secretsmanager:RotateSecret."},
 };
@@ -275,7 +274,7 @@ TEST(what_is_refused_is_told_in_its_own_words_and_never_with_a_value)
     for (size_t row = 0; row < sizeof refusals / sizeof *refusals; row++) {
         struct reply reply = secrets(refusals[row].operation, refusals[row].body);
 
-        ck_assert_refused(&reply, 400, refusals[row].type, refusals[row].piece);
+        ck_assert_refused(&reply, 400, refusals[row].type, refusals[row].substring);
         ck_assert_ptr_null(strstr(reply.body, "hidden"));
         free(reply.body);
     }

@@ -1,4 +1,4 @@
-/* Services, as callers of the API see them. */
+/* Test services through the API. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -8,7 +8,7 @@ static void create_web(void)
                            "\"desiredCount\":3,\"tags\":[{\"key\":\"k\",\"value\":\"v\"}]}");
 }
 
-/* What the waiter services-stable looks at, and the rest of a service. */
+/* Check the fields that the services-stable waiter polls, and the rest of the service. */
 TEST(a_new_service_has_one_deployment_in_progress)
 {
     json_t *json;

@@ -1,9 +1,9 @@
-/* Deployments that shift traffic, as DescribeServiceDeployments shows them. */
+/* Test how DescribeServiceDeployments shows deployments that shift traffic. */
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"
 
-/* The default cluster, web:1, and a service that begins to be deployed BLUE_GREEN. */
-static void furnish(void)
+/* Create the default cluster, web:1, and a service that starts a BLUE_GREEN deployment. */
+static void set_up(void)
 {
     world_open();
     json_decref(ecs_ok("CreateCluster", "{}"));
@@ -35,7 +35,7 @@ static void step(uint32_t from, State__ShiftStage stage, uint32_t production)
     world_do(&command);
 }
 
-/* The only service deployment; gives. */
+/* Describe the only service deployment. The caller frees the result. */
 static json_t *describe(void)
 {
     json_t *list = ecs_ok("ListServiceDeployments", "{\"service\":\"web\"}");
@@ -99,4 +99,4 @@ TEST(weights_are_percentages_and_pauses_have_an_id)
     free(id);
 }
 
-SUITE(.set_up = furnish, .tear_down = world_close);
+SUITE(.set_up = set_up, .tear_down = world_close);

@@ -1,4 +1,4 @@
-/* Signatures, beside those that AWS publishes, and callers. */
+/* Test signatures against those that AWS publishes, and the authentication of callers. */
 #include <time.h>
 
 #include "proto/sigv4/signature.h"
@@ -16,7 +16,7 @@
 #define READER "CAISBBBBBBBBBBBBBBBB"
 #define SECRET "0123456789012345678901234567890123456789"
 
-/* ---- what AWS signs */
+/* ---- AWS's signature test suite */
 
 static const char *suite_header(const void *context, const char *name, size_t index)
 {
@@ -38,11 +38,11 @@ TEST(signatures_are_those_of_aws, .in = "signature", .rows = ROWS(suite))
                                          .context = row};
     char *authorization =
         mem_format(AWS_SCOPE "SignedHeaders=%s, Signature=" ANY, row->signed_headers);
-    char why[SIGV4_WHY_CHARS], signature[SIGNATURE_CHARS + 1];
+    char error[SIGV4_WHY_CHARS], signature[SIGNATURE_CHARS + 1];
     scope(buffer_fini) struct buffer canonical = {0};
     struct sigv4 parts;
 
-    ck_assert_int_eq(sigv4_parse(authorization, SUITE_DATE, &parts, why), 0);
+    ck_assert_int_eq(sigv4_parse(authorization, SUITE_DATE, &parts, error), 0);
     canonical_request(&parts, &request, &canonical);
     ck_assert_str_eq(buffer_text(&canonical), row->canonical);
     signature_make(&parts, &request, SUITE_DATE, AWS_SECRET, signature);
@@ -61,14 +61,14 @@ TEST(a_name_is_covered_whole, .in = "signature")
     ck_assert(!signature_covers(&(struct sigv4){0}, "host"));
 }
 
-/* ---- who is let in */
+/* ---- authentication */
 
 struct attempt {
     const char *key, *secret;
-    long late_s;                 /* Signed so long ago. */
-    const char *headers;         /* NULL: those that must be. */
-    const char *action, *sent;   /* What is signed, and what is sent. */
-    const char *refusal, *words; /* NULL: it is let in. */
+    long age_s;                    /* Age of the signature. */
+    const char *headers;           /* Signed headers; NULL means the required ones. */
+    const char *action, *sent;     /* The action that is signed and the action that is sent. */
+    const char *refusal, *message; /* NULL if the request is accepted. */
 };
 
 static const char *attempt_header(const void *context, const char *name, size_t index)
@@ -80,11 +80,11 @@ static const char *attempt_header(const void *context, const char *name, size_t 
     return strcmp(name, "host") == 0 ? "localhost" : values[strcmp(name, "x-amz-target") == 0];
 }
 
-static struct reply try(const struct attempt *attempt)
+static struct reply send_attempt(const struct attempt *attempt)
 {
     const char *headers = attempt->headers ? attempt->headers : "host;x-amz-date;x-amz-target";
-    time_t when = time(NULL) - attempt->late_s;
-    char date[20], signature[SIGNATURE_CHARS + 1], why[SIGV4_WHY_CHARS];
+    time_t when = time(NULL) - attempt->age_s;
+    char date[20], signature[SIGNATURE_CHARS + 1], error[SIGV4_WHY_CHARS];
     char *target = mem_format("AmazonEC2ContainerServiceV20141113.%s", attempt->action);
     const char *values[] = {date, target};
     const struct http_request request = {"POST", "/", {"{}", 2}, attempt_header, values};
@@ -98,7 +98,7 @@ static struct reply try(const struct attempt *attempt)
                             "SignedHeaders=%s, Signature=",
                             attempt->key, date, headers);
     authorization = mem_format("%s" ANY, credential);
-    ck_assert_int_eq(sigv4_parse(authorization, date, &parts, why), 0);
+    ck_assert_int_eq(sigv4_parse(authorization, date, &parts, error), 0);
     signature_make(&parts, &request, date, attempt->secret, signature);
     head = mem_format("POST / HTTP/1.1\r\n" JSON_TYPE "X-Amz-Date: %s\r\nAuthorization: %s%s\r\n"
                       "X-Amz-Target: AmazonEC2ContainerServiceV20141113.%s\r\n",
@@ -144,9 +144,9 @@ static void add_key(const char *id, bool read_only)
     world_do(&command);
 }
 
-static void open_guarded(void)
+static void open_with_auth(void)
 {
-    world_is_guarded = true;
+    world_checks_signatures = true;
     world_open();
     add_key(KEY, false);
     add_key(READER, true);
@@ -155,35 +155,35 @@ static void open_guarded(void)
 TEST(who_signs_with_a_key_may_do_what_it_may, .rows = ROWS(attempts))
 {
     const struct attempt *attempt = &attempts[_i];
-    struct reply reply = try(attempt);
+    struct reply reply = send_attempt(attempt);
 
     if (attempt->refusal)
-        ck_assert_refused(&reply, 400, attempt->refusal, attempt->words);
+        ck_assert_refused(&reply, 400, attempt->refusal, attempt->message);
     else
         ck_assert_msg(reply.status == 200, "%d %s", reply.status, reply.body);
     free(reply.body);
 }
 
-/* ---- links */
+/* ---- presigned URLs */
 
-struct link_attempt {
-    long late_s;
-    const char *expires, *secret, *more; /* More of the query, which was not signed. */
-    const char *piece;                   /* Of the answer. */
+struct presigned_attempt {
+    long age_s;
+    const char *expires, *secret, *extra_query; /* Extra query parameters, not signed. */
+    const char *substring;                      /* Expected substring of the response. */
 };
 
-static const char *link_header(const void *context, const char *name, size_t index)
+static const char *presigned_header(const void *context, const char *name, size_t index)
 {
     (void)context;
     return strcmp(name, "host") == 0 && index == 0 ? "localhost" : NULL;
 }
 
-/* As `aws eks get-token` and others make one of who they are. */
-static struct reply follow(const struct link_attempt *attempt)
+/* Send a presigned GetCallerIdentity request, as built by `aws eks get-token` and other tools. */
+static struct reply send_presigned(const struct presigned_attempt *attempt)
 {
-    time_t when = time(NULL) - attempt->late_s;
-    char date[20], signature[SIGNATURE_CHARS + 1], why[SIGV4_WHY_CHARS];
-    struct http_request request = {.method = "GET", .header = link_header};
+    time_t when = time(NULL) - attempt->age_s;
+    char date[20], signature[SIGNATURE_CHARS + 1], error[SIGV4_WHY_CHARS];
+    struct http_request request = {.method = "GET", .header = presigned_header};
     struct presigned presigned;
     struct sigv4 parts;
     struct reply reply;
@@ -197,10 +197,10 @@ static struct reply follow(const struct link_attempt *attempt)
                      date, date, attempt->expires);
     request.uri = uri;
     presigned_read((struct bytes){uri + 2, strlen(uri + 2)}, &presigned);
-    ck_assert_int_eq(sigv4_parse(presigned.authorization, presigned.date, &parts, why), 0);
+    ck_assert_int_eq(sigv4_parse(presigned.authorization, presigned.date, &parts, error), 0);
     signature_make(&parts, &request, date, attempt->secret, signature);
     memcpy(uri + strlen(uri) - SIGNATURE_CHARS, signature, SIGNATURE_CHARS);
-    head = mem_format("GET %s%s HTTP/1.1\r\n", uri, attempt->more);
+    head = mem_format("GET %s%s HTTP/1.1\r\n", uri, attempt->extra_query);
     reply = ask(head, "");
     presigned_fini(&presigned);
     free(uri);
@@ -208,7 +208,7 @@ static struct reply follow(const struct link_attempt *attempt)
     return reply;
 }
 
-static const struct link_attempt links[] = {
+static const struct presigned_attempt presigned_attempts[] = {
     {0, "60", SECRET, "", "<Arn>arn:aws:iam::000000000000:user/somebody</Arn>"},
     {50 * 60, "3600", SECRET, "", "<Arn>"},
     {120, "60", SECRET, "", "is more than 60 seconds before"},
@@ -219,11 +219,12 @@ static const struct link_attempt links[] = {
     {0, "", SECRET, "", "X-Amz-Expires must be"},
 };
 
-TEST(a_link_counts_until_it_expires, .rows = ROWS(links))
+TEST(a_link_counts_until_it_expires, .rows = ROWS(presigned_attempts))
 {
-    struct reply reply = follow(&links[_i]);
+    struct reply reply = send_presigned(&presigned_attempts[_i]);
 
-    ck_assert_msg(strstr(reply.body, links[_i].piece) != NULL, "%d %s", reply.status, reply.body);
+    ck_assert_msg(strstr(reply.body, presigned_attempts[_i].substring) != NULL, "%d %s",
+                  reply.status, reply.body);
     free(reply.body);
 }
 
@@ -240,5 +241,5 @@ TEST(a_wrong_date_is_named)
     free(reply.body);
 }
 
-SUITE(.set_up = open_guarded, .tear_down = world_close);
+SUITE(.set_up = open_with_auth, .tear_down = world_close);
 CASE("signature");

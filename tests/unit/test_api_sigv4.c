@@ -19,10 +19,10 @@ static void check_part(struct bytes part, const char *text)
 
 TEST(a_header_of_the_sdk_comes_apart)
 {
-    char why[SIGV4_WHY_CHARS];
+    char error[SIGV4_WHY_CHARS];
     struct sigv4 parts;
 
-    ck_assert_int_eq(sigv4_parse(GOOD, "20260801T000000Z", &parts, why), 0);
+    ck_assert_int_eq(sigv4_parse(GOOD, "20260801T000000Z", &parts, error), 0);
     check_part(parts.access_key, "AKIDEXAMPLE");
     check_part(parts.date, "20260801");
     check_part(parts.region, "us-east-1");
@@ -33,18 +33,18 @@ TEST(a_header_of_the_sdk_comes_apart)
 
 TEST(no_header_is_told_apart_from_a_bad_one)
 {
-    char why[SIGV4_WHY_CHARS];
+    char error[SIGV4_WHY_CHARS];
     struct sigv4 parts;
 
-    ck_assert_int_eq(sigv4_parse(NULL, "20260801T000000Z", &parts, why), SIGV4_MISSING);
-    ck_assert_int_eq(sigv4_parse("", "20260801T000000Z", &parts, why), SIGV4_INCOMPLETE);
+    ck_assert_int_eq(sigv4_parse(NULL, "20260801T000000Z", &parts, error), SIGV4_MISSING);
+    ck_assert_int_eq(sigv4_parse("", "20260801T000000Z", &parts, error), SIGV4_INCOMPLETE);
 }
 
-/* What is wrong with each, and a piece of what the user is told. */
+/* Invalid headers, each with a substring of the expected error message. */
 static const struct {
     const char *header;
     const char *date;
-    const char *why;
+    const char *error;
 } bad[] = {
     {"Basic dXNlcjpwYXNz", "d", "Unsupported AWS 'algorithm': 'Basic'"},
     {"AWS4-HMAC-SHA256", "d", "requires 'Credential' parameter"},
@@ -65,9 +65,9 @@ static const struct {
 
 TEST(what_is_not_whole_is_refused_with_the_reason, .rows = ROWS(bad))
 {
-    char why[SIGV4_WHY_CHARS] = "";
+    char error[SIGV4_WHY_CHARS] = "";
     struct sigv4 parts;
 
-    ck_assert_int_eq(sigv4_parse(bad[_i].header, bad[_i].date, &parts, why), SIGV4_INCOMPLETE);
-    ck_assert_msg(strstr(why, bad[_i].why) != NULL, "'%s' lacks '%s'", why, bad[_i].why);
+    ck_assert_int_eq(sigv4_parse(bad[_i].header, bad[_i].date, &parts, error), SIGV4_INCOMPLETE);
+    ck_assert_msg(strstr(error, bad[_i].error) != NULL, "'%s' lacks '%s'", error, bad[_i].error);
 }

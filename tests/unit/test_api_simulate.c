@@ -1,4 +1,4 @@
-/* What policies would allow, as clients ask for it. */
+/* Test IAM policy simulation with requests as clients send them. */
 #include "tests/unit/identity_steps.h"
 
 #define ANN    "'PolicySourceArn':'" ACCOUNT "user/ann'"
@@ -12,7 +12,7 @@
     ALLOW_OF("\\'Action\\':\\'sqs:*\\',\\'Resource\\':\\'*\\',\\'Principal\\':{\\'AWS\\':\\'"      \
              "arn:aws:iam::000000000000:user/ann\\'}")
 
-static const struct step begin[] = {
+static const struct step setup_steps[] = {
     {"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL},
     {"CreateGroup", "{'GroupName':'crew'}", NULL, NULL, NULL},
     {"AddUserToGroup", "{'UserName':'ann','GroupName':'crew'}", NULL, NULL, NULL},
@@ -50,12 +50,12 @@ static const struct step principal[] = {
      "{'PolicySourceArn':'" ACCOUNT "user/eve','ActionNames':['ecs:RunTask']}", "NoSuchEntity",
      NULL, "user/eve cannot be found"},
     {"SimulatePrincipalPolicy", "{'PolicySourceArn':'ann','ActionNames':['ecs:RunTask']}",
-     "InvalidInput", NULL, "is the ARN of a user, group or role"},
+     "InvalidInput", NULL, "must be the ARN of a user, group or role"},
 };
 
 TEST(a_users_policies_and_those_of_groups_decide)
 {
-    take_steps(principal);
+    run_steps(principal);
 }
 
 #define CUSTOM "'PolicyInputList':['" READS "']"
@@ -79,18 +79,18 @@ static const struct step custom[] = {
     {"SimulateCustomPolicy", "{'PolicyInputList':['{}'],'ActionNames':['ecs:RunTask']}",
      "InvalidInput", NULL, "PolicyInputList.1: A policy needs a Statement"},
     {"SimulateCustomPolicy", "{" CUSTOM ",'ActionNames':['ecs:*']}", "InvalidInput", NULL,
-     "not like ecs:RunTask"},
+     "not an action such as ecs:RunTask"},
 };
 
 TEST(documents_are_tried_before_they_are_stored)
 {
-    take_steps(custom);
+    run_steps(custom);
 }
 
 static void open_simulated(void)
 {
     world_open();
-    take_steps(begin);
+    run_steps(setup_steps);
 }
 
 SUITE(.set_up = open_simulated, .tear_down = world_close);

@@ -1,4 +1,4 @@
-/* StartTask: onto the container instances that are named, and why it was not. */
+/* Test StartTask: placement on the named container instances, and failure reasons. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -96,7 +96,7 @@ TEST(a_worker_without_the_file_system_gets_no_task_with_it)
 static const struct {
     const char *body;
     const char *type;
-    const char *piece;
+    const char *substring;
 } refused[] = {
     {"{\"taskDefinition\":\"job\"}", "InvalidParameterException", "cannot be empty"},
     {"{\"taskDefinition\":\"job\",\"containerInstances\":[\"short\"]}", "InvalidParameterException",
@@ -112,7 +112,7 @@ static const struct {
 
 TEST(what_makes_no_sense_is_refused, .rows = ROWS(refused))
 {
-    ck_assert_ecs_refused("StartTask", refused[_i].body, refused[_i].type, refused[_i].piece);
+    ck_assert_ecs_refused("StartTask", refused[_i].body, refused[_i].type, refused[_i].substring);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,8 +1,8 @@
-/* Tags: put on, taken off, listed, of everything that has them. */
+/* Test adding, removing and listing tags on every resource that has them. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
-static char *make_task(void)
+static char *run_task(void)
 {
     json_t *json = ecs_ok("RunTask", "{\"taskDefinition\":\"web:1\"}");
     char *arn = mem_string(text_at(json, "tasks.0.taskArn"));
@@ -11,17 +11,17 @@ static char *make_task(void)
     return arn;
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static char *arn_of(int kind)
 {
     static const char *const arns[] = {ARN "cluster/default", ARN "service/default/web",
                                        ARN "container-instance/default/" WORKERS "2",
                                        ARN "task-definition/web:1"};
 
-    return kind == 4 ? make_task() : mem_string(arns[kind]);
+    return kind == 4 ? run_task() : mem_string(arns[kind]);
 }
 
-static size_t tags_of(const char *arn)
+static size_t tag_count(const char *arn)
 {
     json_t *json = ecs_ok("ListTagsForResource", "{\"resourceArn\":\"%s\"}", arn);
     size_t count = count_at(json, "tags");
@@ -38,7 +38,7 @@ TEST(everything_has_tags, .rows = 5)
 
     do_ok("CreateService",
           "{\"serviceName\":\"web\",\"taskDefinition\":\"web\",\"desiredCount\":0}");
-    before = tags_of(arn);
+    before = tag_count(arn);
     json =
         ecs_ok("TagResource",
                "{\"resourceArn\":\"%s\",\"tags\":[{\"key\":\"a\",\"value\":\"1\"},{\"key\":\"b\","
@@ -48,7 +48,7 @@ TEST(everything_has_tags, .rows = 5)
     json_decref(json);
     json_decref(ecs_ok("TagResource",
                        "{\"resourceArn\":\"%s\",\"tags\":[{\"key\":\"b\",\"value\":\"3\"}]}", arn));
-    ck_assert_uint_eq(tags_of(arn), before + 2);
+    ck_assert_uint_eq(tag_count(arn), before + 2);
     json_decref(ecs_ok("UntagResource", "{\"resourceArn\":\"%s\",\"tagKeys\":[\"a\",\"x\"]}", arn));
     json = ecs_ok("ListTagsForResource", "{\"resourceArn\":\"%s\"}", arn);
     ck_assert_uint_eq(count_at(json, "tags"), before + 1);
@@ -74,7 +74,7 @@ static const struct {
      "{\"serviceName\":\"web\",\"taskDefinition\":\"web\",\"desiredCount\":0,\"tags\":[{\"key\":"
      "\"cais:stop-first\",\"value\":\"yes\"}]}",
      "InvalidParameterException",
-     "The tag cais:stop-first is oldest, newest, fullest or balanced."},
+     "The tag cais:stop-first must be oldest, newest, fullest or balanced."},
 };
 
 TEST(what_makes_no_sense_is_refused, .rows = ROWS(refusals))
@@ -91,11 +91,11 @@ TEST(a_service_s_own_tags_are_checked_when_they_change_too)
                           "{\"resourceArn\":\"" ARN "service/default/web\",\"tags\":[{\"key\":"
                           "\"cais:stop-first\",\"value\":\"me\"}]}",
                           "InvalidParameterException",
-                          "The tag cais:stop-first is oldest, newest, fullest or balanced.");
-    ck_assert_uint_eq(tags_of(ARN "service/default/web"), 0);
+                          "The tag cais:stop-first must be oldest, newest, fullest or balanced.");
+    ck_assert_uint_eq(tag_count(ARN "service/default/web"), 0);
 }
 
-/* ---- of new tasks: web:1 has the tag team=quay */
+/* ---- tags of new tasks (web:1 has the tag team=quay) */
 
 static void ck_assert_tags(const char *task, const char *expected)
 {
@@ -112,18 +112,18 @@ static void ck_assert_tags(const char *task, const char *expected)
     json_decref(json);
 }
 
-#define ASKED "\"tags\":[{\"key\":\"a\",\"value\":\"1\"}]"
+#define REQUEST_TAGS "\"tags\":[{\"key\":\"a\",\"value\":\"1\"}]"
 
 static const struct {
     const char *members, *tags;
 } standalone[] = {
     {"\"tags\":[]", ""},
-    {ASKED, "a=1;"},
-    {ASKED ",\"propagateTags\":\"NONE\",\"enableECSManagedTags\":false", "a=1;"},
-    {ASKED ",\"propagateTags\":\"TASK_DEFINITION\"", "a=1;team=quay;"},
+    {REQUEST_TAGS, "a=1;"},
+    {REQUEST_TAGS ",\"propagateTags\":\"NONE\",\"enableECSManagedTags\":false", "a=1;"},
+    {REQUEST_TAGS ",\"propagateTags\":\"TASK_DEFINITION\"", "a=1;team=quay;"},
     {"\"tags\":[{\"key\":\"team\",\"value\":\"me\"}],\"propagateTags\":\"TASK_DEFINITION\"",
      "team=me;"},
-    {ASKED ",\"enableECSManagedTags\":true", "a=1;aws:ecs:clusterName=default;"},
+    {REQUEST_TAGS ",\"enableECSManagedTags\":true", "a=1;aws:ecs:clusterName=default;"},
 };
 
 TEST(a_standalone_task_gets_the_tags_that_were_asked_for, .rows = ROWS(standalone))
@@ -142,7 +142,7 @@ TEST(a_standalone_task_gets_the_tags_that_were_asked_for, .rows = ROWS(standalon
 
 static const struct {
     const char *members, *tags;
-} of_services[] = {
+} service_cases[] = {
     {"\"propagateTags\":\"NONE\"", ""},
     {"\"propagateTags\":\"SERVICE\"", "a=1;"},
     {"\"propagateTags\":\"TASK_DEFINITION\"", "team=quay;"},
@@ -150,15 +150,16 @@ static const struct {
      "a=1;aws:ecs:clusterName=default;aws:ecs:serviceName=web;"},
 };
 
-TEST(a_service_s_tasks_get_the_tags_that_it_says_now, .rows = ROWS(of_services))
+TEST(a_service_s_tasks_get_the_tags_that_it_says_now, .rows = ROWS(service_cases))
 {
     char ids[WORLD_WORKERS][33];
 
     do_ok("CreateService",
-          "{\"serviceName\":\"web\",\"taskDefinition\":\"web\",\"desiredCount\":0," ASKED "}");
-    json_decref(ecs_ok("UpdateService", "{\"service\":\"web\",%s}", of_services[_i].members));
+          "{\"serviceName\":\"web\",\"taskDefinition\":\"web\",\"desiredCount\":0," REQUEST_TAGS
+          "}");
+    json_decref(ecs_ok("UpdateService", "{\"service\":\"web\",%s}", service_cases[_i].members));
     place_service(1, 1, ids);
-    ck_assert_tags(ids[0], of_services[_i].tags);
+    ck_assert_tags(ids[0], service_cases[_i].tags);
 }
 
 TEST(ecs_s_own_tags_are_not_for_users_and_do_not_count)
@@ -174,7 +175,7 @@ TEST(ecs_s_own_tags_are_not_for_users_and_do_not_count)
                   buffer_text(&tags));
     arn = mem_string(text_at(json, "tasks.0.taskArn"));
     json_decref(json);
-    ck_assert_uint_eq(tags_of(arn), 51);
+    ck_assert_uint_eq(tag_count(arn), 51);
     json_decref(ecs_ok("TagResource",
                        "{\"resourceArn\":\"%s\",\"tags\":[{\"key\":\"k0\",\"value\":\"1\"}]}",
                        arn));

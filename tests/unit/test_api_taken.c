@@ -1,4 +1,4 @@
-/* Connections of tasks, which their workers have carried to the API. */
+/* Test task connections that workers have tunnelled to the API. */
 #include <sys/resource.h>
 
 #include "proto/limits/api.h"
@@ -7,42 +7,42 @@
 
 #define GOOD "POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION TARGET("ListClusters")
 
-/* A task's end of a connection that the API has taken. */
-static int taken(void)
+/* Hand a new connection to the API and return the task's end. */
+static int connect_task(void)
 {
-    struct timeval patience = {.tv_sec = HANG_S};
+    struct timeval timeout = {.tv_sec = HANG_S};
     int ends[2];
 
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
-    setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-    ck_assert(api_take(world.api, ends[1]));
+    setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    ck_assert(api_adopt_connection(world.api, ends[1]));
     return ends[0];
 }
 
 static const struct {
     const char *head;
     int status;
-    const char *says;
+    const char *expected;
 } cases[] = {
-    {"GET /cais/status HTTP/1.1\r\n", 403, "Tasks are not told this"},
-    {"GET /metrics HTTP/1.1\r\n", 403, "Tasks are not told this"},
-    {"GET /console HTTP/1.1\r\n", 403, "Tasks are not told this"},
+    {"GET /cais/status HTTP/1.1\r\n", 403, "Tasks may only use the API"},
+    {"GET /metrics HTTP/1.1\r\n", 403, "Tasks may only use the API"},
+    {"GET /console HTTP/1.1\r\n", 403, "Tasks may only use the API"},
     {"GET / HTTP/1.1\r\n", 405, "The ECS API is POST /"},
     {"POST / HTTP/1.1\r\n" JSON_TYPE TARGET("ListClusters"), 400, "Missing Authentication Token"},
-    {GOOD, 400, "UnrecognizedClientException"}, /* Others may use any key here. */
+    {GOOD, 400, "UnrecognizedClientException"}, /* Callers other than tasks may use any key here. */
     {"POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION "X-Amz-Target: Cais.ListTokens\r\n", 400,
      "UnknownOperation"},
 };
 
 TEST(a_task_is_told_what_an_api_answers_and_no_more, .rows = ROWS(cases))
 {
-    int fd = taken();
+    int fd = connect_task();
     struct reply reply;
 
-    for (int i = 0; i < 2; i++) { /* The connection stays. */
+    for (int i = 0; i < 2; i++) { /* The connection stays open. */
         send_request(fd, cases[_i].head, "{}", cases[_i].head[0] == 'P' ? 2 : 0);
         reply = read_reply(fd);
-        ck_assert_msg(reply.status == cases[_i].status && strstr(reply.body, cases[_i].says),
+        ck_assert_msg(reply.status == cases[_i].status && strstr(reply.body, cases[_i].expected),
                       "%s%s", reply.head, reply.body);
         free(reply.body);
     }
@@ -52,7 +52,7 @@ TEST(a_task_is_told_what_an_api_answers_and_no_more, .rows = ROWS(cases))
 
 TEST(what_stands_when_the_api_closes_is_closed)
 {
-    int idle = taken(), silent = taken();
+    int idle = connect_task(), silent = connect_task();
     char byte;
 
     send_request(idle, GOOD, "{}", 2);
@@ -67,18 +67,19 @@ TEST(what_stands_when_the_api_closes_is_closed)
 
 TEST(all_places_are_all)
 {
-    const rlim_t most = 2 * (rlim_t)LIMIT_API_CONNECTIONS + 1024; /* Both ends are ours. */
-    struct rlimit files = {most, most};
+    /* This process holds both ends. */
+    const rlim_t max_files = 2 * (rlim_t)LIMIT_API_CONNECTIONS + 1024;
+    struct rlimit files = {max_files, max_files};
     int fds[LIMIT_API_CONNECTIONS], ends[2];
 
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
     for (size_t i = 0; i < LIMIT_API_CONNECTIONS; i++) {
         ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
         fds[i] = ends[0];
-        ck_assert(api_take(world.api, ends[1]));
+        ck_assert(api_adopt_connection(world.api, ends[1]));
     }
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
-    ck_assert(!api_take(world.api, ends[1]));
+    ck_assert(!api_adopt_connection(world.api, ends[1]));
     close(ends[0]);
     for (size_t i = 0; i < LIMIT_API_CONNECTIONS; i++)
         close(fds[i]);

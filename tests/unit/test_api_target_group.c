@@ -1,4 +1,4 @@
-/* Target groups of ELBv2, their health checks, and targets that are registered by hand. */
+/* Test ELBv2 target groups, their health checks, and manually registered targets. */
 #include "tests/unit/balancing_calls.h"
 #include "tests/unit/cases.h"
 
@@ -88,8 +88,8 @@ TEST(a_group_is_made_changed_and_deleted)
 }
 
 static const struct {
-    const char *more, *piece;
-} wrong[] = {
+    const char *members, *substring;
+} invalid[] = {
     {"'Protocol':'QUIC','Port':53", "Protocol QUIC is not supported by Cais"},
     {"'Protocol':'X','Port':53", "not a valid Protocol"},
     {"'Protocol':'HTTP'", "Port is missing"},
@@ -101,8 +101,8 @@ static const struct {
     {"'Protocol':'HTTP','Port':80,'IpAddressType':'ipv6'", "ipv6 is not supported by Cais"},
     {"'Protocol':'HTTP','Port':80,'VpcId':'x'", "VPC"},
     {"'Protocol':'HTTP','Port':80,'HealthCheckEnabled':false", "must be enabled"},
-    {"'Protocol':'HTTP','Port':80,'HealthCheckProtocol':'TCP'", "checked by HTTP"},
-    {"'Protocol':'HTTP','Port':80,'HealthCheckPath':'x'", "begins with a slash"},
+    {"'Protocol':'HTTP','Port':80,'HealthCheckProtocol':'TCP'", "must be HTTP or HTTPS"},
+    {"'Protocol':'HTTP','Port':80,'HealthCheckPath':'x'", "must start with a slash"},
     {"'Protocol':'HTTP','Port':80,'HealthCheckPath':'/a b'", "without spaces"},
     {"'Protocol':'HTTP','Port':80,'HealthCheckPort':'0'", "traffic-port"},
     {"'Protocol':'HTTP','Port':80,'HealthCheckIntervalSeconds':4", "between 5 and 300"},
@@ -114,18 +114,18 @@ static const struct {
     {"'Protocol':'HTTP','Port':80,'Matcher':{'HttpCode':'500'}", "from 200 to 499"},
     {"'Protocol':'TCP','Port':80,'HealthCheckProtocol':'HTTP','Matcher':{'HttpCode':'600'}",
      "from 200 to 599"},
-    {"'Protocol':'HTTP','Port':80,'Matcher':{'GrpcCode':'12'}", "of ProtocolVersion GRPC"},
+    {"'Protocol':'HTTP','Port':80,'Matcher':{'GrpcCode':'12'}", "with ProtocolVersion GRPC"},
     {"'Protocol':'HTTP','Port':80,'ProtocolVersion':'GRPC','Matcher':{'HttpCode':'200'}",
-     "of ProtocolVersion GRPC"},
+     "with ProtocolVersion GRPC"},
     {"'Protocol':'HTTP','Port':80,'ProtocolVersion':'GRPC','Matcher':{'GrpcCode':'100'}",
      "from 0 to 99"},
     {"'Protocol':'TCP','Port':80,'HealthCheckPath':'/'", "HealthCheckPath and Matcher"},
 };
 
-TEST(what_does_not_fit_is_refused_by_name, .rows = ROWS(wrong))
+TEST(what_does_not_fit_is_refused_by_name, .rows = ROWS(invalid))
 {
-    ck_assert_refuses("CreateTargetGroup", "ValidationException", wrong[_i].piece,
-                      "{'Name':'web',%s}", wrong[_i].more);
+    ck_assert_refuses("CreateTargetGroup", "ValidationException", invalid[_i].substring,
+                      "{'Name':'web',%s}", invalid[_i].members);
 }
 
 TEST(a_group_has_its_attributes)
@@ -147,7 +147,7 @@ TEST(a_group_has_its_attributes)
     free(arn);
 }
 
-/* What one target of the group is: "state reason". Gives. */
+/* Return a target's health as "state reason". The caller frees the result. */
 static char *state_of(const char *group, const char *target)
 {
     json_t *json = balancing_ok("DescribeTargetHealth", "{'TargetGroupArn':'%s','Targets':[%s]}",
@@ -190,7 +190,8 @@ TEST(targets_are_registered_and_drain)
                  "'deregistration_delay.timeout_seconds','Value':'0'}]}",
                  group);
     balancing_do("DeregisterTargets", "{'TargetGroupArn':'%s','Targets':[%s]}", group, target);
-    ck_assert_state(group, target, "draining Target.DeregistrationInProgress"); /* The first. */
+    /* Still draining from the first deregistration. */
+    ck_assert_state(group, target, "draining Target.DeregistrationInProgress");
     free(group);
     free(balancer);
 }
@@ -271,7 +272,7 @@ TEST(a_group_in_use_stays)
     ck_assert_refuses("DeleteTargetGroup", "ResourceInUse",
                       "is currently in use by a listener or a rule", "{'TargetGroupArn':'%s'}",
                       group);
-    ck_assert_refuses("CreateListener", "TargetGroupAssociationLimit", "one only",
+    ck_assert_refuses("CreateListener", "TargetGroupAssociationLimit", "cannot be shared",
                       "{'LoadBalancerArn':'%s','Protocol':'HTTP','Port':80,'DefaultActions':["
                       "{'Type':'forward','TargetGroupArn':'%s'}]}",
                       other, group);

@@ -1,4 +1,4 @@
-/* Tasks, as callers of the API see them. */
+/* Test tasks through the API. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -87,7 +87,7 @@ TEST(the_same_token_gets_the_same_task)
     free(other);
 }
 
-/* What the waiters tasks-running and tasks-stopped look at. */
+/* Check the fields that the tasks-running and tasks-stopped waiters poll. */
 TEST(a_task_runs_and_stops)
 {
     char *arn = run_one("");
@@ -138,7 +138,8 @@ TEST(a_task_that_is_not_there_is_missing)
     free(arn);
 }
 
-/* Of three tasks, on workers 1, 2 and 3: two by "me", the one on worker 3 stopped. */
+/* There are three tasks, on workers 1, 2 and 3, all started by "me". The task on worker 3 is
+ * stopped. */
 static const struct {
     const char *filter;
     size_t count;

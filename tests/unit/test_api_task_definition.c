@@ -1,4 +1,4 @@
-/* Task definitions, as callers of the API see them. */
+/* Test task definitions through the API. */
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -93,10 +93,10 @@ TEST(a_task_definition_that_is_not_there_cannot_be_described)
                           "ClientException", "Unable to describe task definition.");
 }
 
-/* Family and revision of each, in the order listed. */
+/* The expected family and revision of each result, in order. */
 static const struct {
-    const char *why;
-    const char *members; /* Of the request. */
+    const char *label;
+    const char *members; /* JSON members of the request. */
     const char *listed;
 } listings[] = {
     {"by family, then revision", "\"maxResults\":100", "web:1 web:2 web:3 web-b:1 web-b:2 "},
@@ -141,14 +141,14 @@ TEST(task_definitions_are_listed_in_either_order, .rows = ROWS(listings))
         json_decref(json);
     } while (token[0]);
     ck_assert_msg(strcmp(buffer_text(&listed), listings[_i].listed) == 0, "%s: %s",
-                  listings[_i].why, buffer_text(&listed));
+                  listings[_i].label, buffer_text(&listed));
     buffer_fini(&listed);
 }
 
 /* "web" and "web-b" have an ACTIVE revision, "old" and "web-a" have none. */
 static const struct {
-    const char *why;
-    const char *members; /* Of the request. */
+    const char *label;
+    const char *members; /* JSON members of the request. */
     const char *listed;
 } families[] = {
     {"all, by name", "\"maxResults\":100", "old web web-a web-b "},
@@ -193,7 +193,7 @@ TEST(families_are_listed_by_prefix_and_status, .rows = ROWS(families))
         json_decref(json);
     } while (token[0]);
     ck_assert_msg(strcmp(buffer_text(&listed), families[_i].listed) == 0, "%s: %s",
-                  families[_i].why, buffer_text(&listed));
+                  families[_i].label, buffer_text(&listed));
     buffer_fini(&listed);
 }
 

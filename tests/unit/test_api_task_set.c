@@ -1,17 +1,17 @@
-/* Task sets, as their callers see them. */
+/* Test task sets through the API. */
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"
 
-#define ARN    "arn:aws:ecs:us-east-1:000000000000:"
-#define OF_WEB "\"cluster\":\"default\",\"service\":\"web\""
+#define ARN         "arn:aws:ecs:us-east-1:000000000000:"
+#define WEB_SERVICE "\"cluster\":\"default\",\"service\":\"web\""
 
 static void do_ok(const char *action, const char *body)
 {
     json_decref(ecs_ok(action, "%s", body));
 }
 
-/* The default cluster, web:1, and the EXTERNAL service "web" of 5 tasks. */
-static void furnish(void)
+/* Create the default cluster, web:1, and the EXTERNAL service "web" with 5 tasks. */
+static void set_up(void)
 {
     world_open();
     do_ok("CreateCluster", "{}");
@@ -22,12 +22,13 @@ static void furnish(void)
                            "\"deploymentController\":{\"type\":\"EXTERNAL\"}}");
 }
 
-/* Gives the id of a new one with 50 %. */
+/* Create a task set at 50% scale and return its ID, which the caller frees. */
 static char *create_set(void)
 {
-    json_t *json = ecs_ok("CreateTaskSet", "{" OF_WEB ",\"taskDefinition\":\"web\",\"externalId\":"
-                                           "\"mine\",\"scale\":{\"value\":50,\"unit\":\"PERCENT\"},"
-                                           "\"tags\":[{\"key\":\"k\",\"value\":\"v\"}]}");
+    json_t *json =
+        ecs_ok("CreateTaskSet", "{" WEB_SERVICE ",\"taskDefinition\":\"web\",\"externalId\":"
+                                "\"mine\",\"scale\":{\"value\":50,\"unit\":\"PERCENT\"},"
+                                "\"tags\":[{\"key\":\"k\",\"value\":\"v\"}]}");
     char *id = mem_string(text_at(json, "taskSet.id"));
 
     json_decref(json);
@@ -38,7 +39,7 @@ TEST(one_is_shown_as_ecs_shows_it)
 {
     char *id = create_set();
     char arn[128];
-    json_t *json = ecs_ok("DescribeTaskSets", "{" OF_WEB "}");
+    json_t *json = ecs_ok("DescribeTaskSets", "{" WEB_SERVICE "}");
 
     snprintf(arn, sizeof arn, ARN "task-set/default/web/%s", id);
     ck_assert_str_eq(text_at(json, "taskSets.0.taskSetArn"), arn);
@@ -52,8 +53,8 @@ TEST(one_is_shown_as_ecs_shows_it)
     ck_assert_uint_eq(count_at(json, "taskSets.0.tags"), 0);
     ck_assert_uint_eq(count_at(json, "taskSets.0.loadBalancers"), 0);
     json_decref(json);
-    json = ecs_ok("DescribeTaskSets", "{" OF_WEB ",\"taskSets\":[\"%s\"],\"include\":[\"TAGS\"]}",
-                  arn);
+    json = ecs_ok("DescribeTaskSets",
+                  "{" WEB_SERVICE ",\"taskSets\":[\"%s\"],\"include\":[\"TAGS\"]}", arn);
     ck_assert_str_eq(text_at(json, "taskSets.0.tags.0.value"), "v");
     json_decref(json);
     free(id);
@@ -63,7 +64,7 @@ TEST(a_service_shows_them_instead_of_deployments)
 {
     char *id = create_set();
     json_t *json =
-        ecs_ok("UpdateServicePrimaryTaskSet", "{" OF_WEB ",\"primaryTaskSet\":\"%s\"}", id);
+        ecs_ok("UpdateServicePrimaryTaskSet", "{" WEB_SERVICE ",\"primaryTaskSet\":\"%s\"}", id);
 
     ck_assert_str_eq(text_at(json, "taskSet.status"), "PRIMARY");
     json_decref(json);
@@ -79,7 +80,8 @@ TEST(a_service_shows_them_instead_of_deployments)
 TEST(a_deleted_one_drains_at_no_scale)
 {
     char *id = create_set();
-    json_t *json = ecs_ok("DeleteTaskSet", "{" OF_WEB ",\"taskSet\":\"%s\",\"force\":true}", id);
+    json_t *json =
+        ecs_ok("DeleteTaskSet", "{" WEB_SERVICE ",\"taskSet\":\"%s\",\"force\":true}", id);
 
     ck_assert_str_eq(text_at(json, "taskSet.status"), "DRAINING");
     ck_assert_int_eq(number_at(json, "taskSet.computedDesiredCount"), 0);
@@ -97,16 +99,16 @@ static const struct {
     {"DescribeTaskSets", "{\"service\":\"api\"}", "ServiceNotFoundException", "Service not found."},
     {"DescribeTaskSets", "{\"cluster\":\"red\",\"service\":\"web\"}", "ClusterNotFoundException",
      "Cluster not found."},
-    {"UpdateTaskSet", "{" OF_WEB ",\"taskSet\":\"ecs-svc/1\",\"scale\":{\"value\":1}}",
+    {"UpdateTaskSet", "{" WEB_SERVICE ",\"taskSet\":\"ecs-svc/1\",\"scale\":{\"value\":1}}",
      "TaskSetNotFoundException", "Unable to find task set with id ecs-svc/1 on service web."},
-    {"UpdateTaskSet", "{" OF_WEB ",\"taskSet\":\"ecs-svc/1\"}", "InvalidParameterException",
+    {"UpdateTaskSet", "{" WEB_SERVICE ",\"taskSet\":\"ecs-svc/1\"}", "InvalidParameterException",
      "Scale can not be blank."},
-    {"UpdateTaskSet", "{" OF_WEB ",\"taskSet\":\"ecs-svc/1\",\"scale\":{\"value\":100.5}}",
+    {"UpdateTaskSet", "{" WEB_SERVICE ",\"taskSet\":\"ecs-svc/1\",\"scale\":{\"value\":100.5}}",
      "InvalidParameterException", "Scale value must be between 0 and 100."},
-    {"DeleteTaskSet", "{" OF_WEB ",\"taskSet\":\"web\"}", "InvalidParameterException",
+    {"DeleteTaskSet", "{" WEB_SERVICE ",\"taskSet\":\"web\"}", "InvalidParameterException",
      "Invalid task set identifier: web"},
     {"CreateTaskSet",
-     "{" OF_WEB ",\"taskDefinition\":\"web\",\"loadBalancers\":[{\"containerName\":\"app\"}]}",
+     "{" WEB_SERVICE ",\"taskDefinition\":\"web\",\"loadBalancers\":[{\"containerName\":\"app\"}]}",
      "InvalidParameterException", "loadBalancers: targetGroupArn can not be blank."},
     {"CreateService",
      "{\"serviceName\":\"x\",\"taskDefinition\":\"web\",\"deploymentController\":{\"type\":"
@@ -120,4 +122,4 @@ TEST(each_error_is_ecs_s, .rows = ROWS(refused))
     ck_assert_ecs_refused(refused[_i].action, refused[_i].body, refused[_i].type, refused[_i].text);
 }
 
-SUITE(.set_up = furnish, .tear_down = world_close);
+SUITE(.set_up = set_up, .tear_down = world_close);

@@ -1,5 +1,4 @@
-/* The Simple Notification Service's operations, as its clients send them: forms, answered in XML.
- */
+/* Test the Simple Notification Service API as clients use it: form requests and XML responses. */
 #include <ctype.h>
 
 #include "proto/codec/message.h"
@@ -11,7 +10,7 @@
 #define TOPIC "arn:aws:sns:us-east-1:000000000000:web"
 #define FORM  "Content-Type: application/x-www-form-urlencoded\r\n"
 
-/* Encode what a form's values hold, but for the signs that separate them. */
+/* Percent-encode a form, except for its separator characters. */
 static char *encoded(const char *form)
 {
     struct buffer out = {0};
@@ -24,7 +23,7 @@ static char *encoded(const char *form)
     return (char *)(uintptr_t)buffer_text(&out);
 }
 
-/* ' stands for ". The answer's body, to be freed. */
+/* Send a form in which ' stands for ". Return the response body, which the caller frees. */
 static char *sns(const char *form, int *out_status)
 {
     scope(text_free) char *values = encoded(form);
@@ -38,24 +37,25 @@ static char *sns(const char *form, int *out_status)
 struct step {
     const char *form;
     int status;
-    const char *piece; /* Of the answer; with ! before it, it is not there. */
+    /* Expected substring of the response; a leading ! means it must be absent. */
+    const char *substring;
 };
 
-static void take_step(const struct step *step)
+static void run_step(const struct step *step)
 {
     int status;
     scope(text_free) char *body = sns(step->form, &status);
-    bool is_absent = *step->piece == '!';
+    bool is_absent = *step->substring == '!';
 
     ck_assert_msg(status == step->status, "%s: %d %s", step->form, status, body);
-    ck_assert_msg((strstr(body, step->piece + is_absent) == NULL) == is_absent, "%s: %s is in %s",
-                  step->form, step->piece, body);
+    ck_assert_msg((strstr(body, step->substring + is_absent) == NULL) == is_absent,
+                  "%s: %s is in %s", step->form, step->substring, body);
 }
 
-#define take_steps(steps)                                                                          \
+#define run_steps(steps)                                                                           \
     do {                                                                                           \
         for (size_t s = 0; s < sizeof(steps) / sizeof *(steps); s++)                               \
-            take_step(&(steps)[s]);                                                                \
+            run_step(&(steps)[s]);                                                                 \
     } while (0)
 
 #define ENTRY(name, value) "<entry><key>" name "</key><value>" value "</value></entry>"
@@ -95,7 +95,7 @@ TEST(a_topic_is_made_once_and_keeps_what_it_was_given)
         {"ListTopics", 200, "!" TOPIC},
     };
 
-    take_steps(steps);
+    run_steps(steps);
 }
 
 TEST(what_cais_does_without_is_refused_by_name)
@@ -122,7 +122,7 @@ TEST(what_cais_does_without_is_refused_by_name)
         {"Subscribe&TopicArn=" TOPIC "&Protocol=http&Endpoint=https://a.example/", 400,
          "must match the specified protocol"},
         {"Subscribe&TopicArn=" TOPIC "&Protocol=http&Endpoint=http://a.example/#a.b", 400,
-         "follows #"},
+         "after #"},
         {"Subscribe&TopicArn=" TOPIC "&Protocol=email&Endpoint=a@b@c", 400, "Email address"},
         {"Subscribe&TopicArn=" TOPIC "&Protocol=email&Endpoint=a@b&Attributes.entry.1.key="
          "RawMessageDelivery&Attributes.entry.1.value=true",
@@ -145,12 +145,12 @@ TEST(what_cais_does_without_is_refused_by_name)
          400, "same Id"},
     };
 
-    take_steps(steps);
+    run_steps(steps);
 }
 
 /* ---- subscriptions */
 
-/* What is between <name> and </name>, to be freed. */
+/* Return the text between <name> and </name>. The caller frees the result. */
 static char *element(const char *body, const char *name)
 {
     scope(text_free) char *open = mem_format("<%s>", name), *close = mem_format("</%s>", name);
@@ -172,7 +172,7 @@ static char *subscribe(const char *more)
     return element(body, "SubscriptionArn");
 }
 
-/* What the endpoint was sent. */
+/* Return the confirmation token that was sent to the newest subscription's endpoint. */
 static char *newest_token(void)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -203,15 +203,15 @@ static uint64_t messages_waiting(void)
     return backlog->messages;
 }
 
-static void check_step(const char *format, const char *arn, const char *piece)
+static void check_step(const char *format, const char *arn, const char *substring)
 {
     scope(text_free) char *form = mem_format("%s%s", format, arn);
 
-    take_step(&(struct step){form, 200, piece});
+    run_step(&(struct step){form, 200, substring});
 }
 
-/* A link, which nobody has signed. */
-static int follow(const char *action, const char *more)
+/* Send an unsigned GET request, like following a link. Return the status. */
+static int get_unsigned(const char *action, const char *more)
 {
     scope(text_free) char *values = encoded(more);
     scope(text_free) char *head =
@@ -222,7 +222,7 @@ static int follow(const char *action, const char *more)
     return reply.status;
 }
 
-static char *confirm_by_link(void)
+static char *confirmation_query(void)
 {
     scope(text_free) char *token = newest_token();
 
@@ -236,24 +236,25 @@ TEST(an_endpoint_is_asked_and_confirms_by_a_link)
     free(sns("CreateTopic&Name=web", &status));
     scope(text_free) char *arn = subscribe("&Protocol=https&Endpoint=https://a.example/x");
     scope(text_free) char *same = subscribe("&Protocol=https&Endpoint=https://a.example/x");
-    scope(text_free) char *link = confirm_by_link();
+    scope(text_free) char *link = confirmation_query();
 
     ck_assert_str_eq(arn, same);
     ck_assert_uint_eq(messages_waiting(), 2);
-    take_step(&(struct step){"ListSubscriptions", 200, "<SubscriptionArn>PendingConfirmation<"});
+    run_step(&(struct step){"ListSubscriptions", 200, "<SubscriptionArn>PendingConfirmation<"});
     check_step("GetSubscriptionAttributes&SubscriptionArn=", arn,
                ENTRY("PendingConfirmation", "true"));
-    take_step(&(struct step){"Publish&TopicArn=" TOPIC "&Message=a", 200, "<MessageId>"});
-    ck_assert_uint_eq(messages_waiting(), 2); /* Nobody hears that one. */
-    ck_assert_int_eq(follow("ConfirmSubscription", "TopicArn=" TOPIC "&Token=no"), 400);
-    ck_assert_int_eq(follow("ConfirmSubscription", link), 200);
-    ck_assert_int_eq(follow("ConfirmSubscription", link), 200);
+    run_step(&(struct step){"Publish&TopicArn=" TOPIC "&Message=a", 200, "<MessageId>"});
+    ck_assert_uint_eq(messages_waiting(), 2); /* No confirmed subscriber receives that message. */
+    ck_assert_int_eq(get_unsigned("ConfirmSubscription", "TopicArn=" TOPIC "&Token=no"), 400);
+    ck_assert_int_eq(get_unsigned("ConfirmSubscription", link), 200);
+    ck_assert_int_eq(get_unsigned("ConfirmSubscription", link), 200);
     check_step("GetSubscriptionAttributes&SubscriptionArn=", arn,
                ENTRY("ConfirmationWasAuthenticated", "false"));
     check_step("ListSubscriptionsByTopic&TopicArn=" TOPIC, "", arn);
-    take_step(&(struct step){"Publish&TopicArn=" TOPIC "&Message=a", 200, "<MessageId>"});
+    run_step(&(struct step){"Publish&TopicArn=" TOPIC "&Message=a", 200, "<MessageId>"});
     ck_assert_uint_eq(messages_waiting(), 3);
-    ck_assert_int_eq(follow("DeleteTopic", "TopicArn=" TOPIC), 403); /* Only these two are open. */
+    /* Only ConfirmSubscription and Unsubscribe work unsigned. */
+    ck_assert_int_eq(get_unsigned("DeleteTopic", "TopicArn=" TOPIC), 403);
 }
 
 TEST(who_said_so_ends_a_subscription_with_a_signature_alone)
@@ -269,10 +270,10 @@ TEST(who_said_so_ends_a_subscription_with_a_signature_alone)
         "ConfirmSubscription&TopicArn=" TOPIC "&AuthenticateOnUnsubscribe=true&Token=", token, arn);
     check_step("GetSubscriptionAttributes&SubscriptionArn=", arn,
                ENTRY("ConfirmationWasAuthenticated", "true"));
-    ck_assert_int_eq(follow("Unsubscribe", link), 403);
+    ck_assert_int_eq(get_unsigned("Unsubscribe", link), 403);
     check_step("Unsubscribe&SubscriptionArn=", arn, "UnsubscribeResponse");
     check_step("Unsubscribe&SubscriptionArn=", arn, "UnsubscribeResponse");
-    take_step(&(struct step){"ListSubscriptions", 200, "!a@example.com"});
+    run_step(&(struct step){"ListSubscriptions", 200, "!a@example.com"});
 }
 
 TEST(a_subscription_is_read_back_as_it_was_written)
@@ -294,9 +295,9 @@ TEST(a_subscription_is_read_back_as_it_was_written)
                ENTRY("FilterPolicyScope", "MessageAttributes"));
     check_step("GetSubscriptionAttributes&SubscriptionArn=", arn,
                ENTRY("RawMessageDelivery", "true"));
-    take_step(&(struct step){nested, 400, "nested"});
+    run_step(&(struct step){nested, 400, "nested"});
     check_step(set, "&AttributeName=FilterPolicyScope&AttributeValue=MessageBody", "");
-    take_step(&(struct step){nested, 200, ""});
+    run_step(&(struct step){nested, 200, ""});
     check_step(set, "&AttributeName=FilterPolicy&AttributeValue={}", "");
     check_step(set, "&AttributeName=RawMessageDelivery&AttributeValue=false", "");
     check_step("GetSubscriptionAttributes&SubscriptionArn=", arn, "!FilterPolicy");
@@ -319,9 +320,9 @@ TEST(messages_wait_with_their_attributes_until_they_are_delivered)
 
     free(sns("CreateTopic&Name=web", &status));
     free(subscribe("&Protocol=http&Endpoint=http://a.example/"));
-    scope(text_free) char *link = confirm_by_link();
-    ck_assert_int_eq(follow("ConfirmSubscription", link), 200);
-    take_step(&(struct step){
+    scope(text_free) char *link = confirmation_query();
+    ck_assert_int_eq(get_unsigned("ConfirmSubscription", link), 200);
+    run_step(&(struct step){
         "PublishBatch&TopicArn=" TOPIC "&PublishBatchRequestEntries.member.1.Id=a"
         "&PublishBatchRequestEntries.member.1.Message=x&PublishBatchRequestEntries.member.2.Id=b"
         "&PublishBatchRequestEntries.member.2.Message=y"
@@ -329,7 +330,7 @@ TEST(messages_wait_with_their_attributes_until_they_are_delivered)
         "&PublishBatchRequestEntries.member.1.MessageAttributes.entry.1.Value.DataType=String"
         "&PublishBatchRequestEntries.member.1.MessageAttributes.entry.1.Value.StringValue=v",
         200, "<Successful><member><Id>a</Id><MessageId>"});
-    ck_assert_uint_eq(messages_waiting(), 3); /* With the question. */
+    ck_assert_uint_eq(messages_waiting(), 3); /* Includes the confirmation request. */
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(table_get(txn, &topic_message_table, key_number(4), &message), 0);
     ck_assert_str_eq(message->message, "x");
@@ -345,7 +346,7 @@ TEST(messages_wait_with_their_attributes_until_they_are_delivered)
     command.body_case = COMMAND__COMMAND__BODY_CHANGE_TOPIC;
     command.change_topic = &body;
     world_do(&command);
-    world_do(&command); /* Another leader may say so again. */
+    world_do(&command); /* A new leader may repeat the command. */
     ck_assert_uint_eq(messages_waiting(), 0);
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(tables_check(txn, &differs), 0);
@@ -367,7 +368,7 @@ TEST(lists_go_on_behind_their_pages)
     ck_assert_ptr_null(strstr(first, ":t100<"));
     scope(text_free) char *token = element(first, "NextToken");
     check_step("ListTopics&NextToken=", token, ":t100<");
-    take_step(&(struct step){"ListTopics&NextToken=x", 400, "NextToken"});
+    run_step(&(struct step){"ListTopics&NextToken=x", 400, "NextToken"});
 }
 
 SUITE(.set_up = world_open, .tear_down = world_close);

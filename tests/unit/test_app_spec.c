@@ -1,4 +1,4 @@
-/* AppSpec files as people save them, and what is wrong with others. */
+/* Test AppSpec parsing: valid files as users write them, and errors for invalid ones. */
 #include "server/api/codedeploy/app_spec.h"
 
 #include <check.h>
@@ -74,39 +74,41 @@ TEST(network_and_capacity_are_read)
 }
 
 static const struct {
-    const char *text, *piece;
+    const char *text, *substring;
 } bad[] = {
     {"", "it is empty"},
     {"version: [", "in line"},
     {"version: 0.0\n\tResources:\n", "in line 2"},
-    {"just words", "the AppSpec has to have members"},
-    {"[]", "the AppSpec has to have members"},
+    {"just words", "the AppSpec must be an object"},
+    {"[]", "the AppSpec must be an object"},
     {"version: 0.0\n", "TaskDefinition is missing"},
     {YAML("Hooks:\n  - BeforeInstall: \"arn:aws:lambda:us-east-1:1:function:f\"\n"),
      "Hooks are not supported by Cais"},
-    {YAML("        TaskRole: x\n"), "Properties has no member TaskRole"},
-    {YAML("        PlatformVersion: [1]\n"), "PlatformVersion has to be a text"},
-    {YAML("files: []\n"), "the AppSpec has no member files"},
-    {"version: 1.0\n", "version has to be 0.0"},
-    {"version: 0.0\nResources: {}\n", "Resources has to be a list of one service"},
-    {"version: 0.0\nResources: [{a: {}}, {b: {}}]\n", "Resources has to be a list of one service"},
-    {"version: 0.0\nResources: [{a: {}, b: {}}]\n", "Resources has to be a list of one service"},
+    {YAML("        TaskRole: x\n"), "Properties has an unknown member TaskRole"},
+    {YAML("        PlatformVersion: [1]\n"), "PlatformVersion must be a string"},
+    {YAML("files: []\n"), "the AppSpec has an unknown member files"},
+    {"version: 1.0\n", "version must be 0.0"},
+    {"version: 0.0\nResources: {}\n", "Resources must be a list of exactly one service"},
+    {"version: 0.0\nResources: [{a: {}}, {b: {}}]\n",
+     "Resources must be a list of exactly one service"},
+    {"version: 0.0\nResources: [{a: {}, b: {}}]\n",
+     "Resources must be a list of exactly one service"},
     {"version: 0.0\nResources: [{a: {Type: AWS::Lambda::Function}}]\n", "AWS::ECS::Service"},
-    {"version: 0.0\nResources: [{a: 1}]\n", "a has to have members"},
+    {"version: 0.0\nResources: [{a: 1}]\n", "a must be an object"},
     {"version: 0.0\nResources: [{a: {Properties: {TaskDefinition: t, LoadBalancerInfo: "
      "{ContainerName: c}}}}]\n",
      "ContainerPort is missing"},
     {"version: 0.0\nResources: [{a: {Properties: {TaskDefinition: t, LoadBalancerInfo: "
      "{ContainerName: c, ContainerPort: http}}}}]\n",
-     "ContainerPort is no number: http"},
+     "ContainerPort is not a valid number: http"},
     {"version: 0.0\nResources: [{a: {Properties: {TaskDefinition: t, LoadBalancerInfo: "
      "{ContainerName: c, ContainerPort: 70000}}}}]\n",
-     "no port"},
+     "ContainerPort is missing or invalid"},
     {YAML("        NetworkConfiguration: {AwsvpcConfiguration: {Subnets: a}}\n"),
-     "Subnets has to be a list"},
+     "Subnets must be a list"},
     {YAML("        NetworkConfiguration: {AwsvpcConfiguration: {AssignPublicIp: yes}}\n"),
-     "AssignPublicIp is ENABLED or DISABLED"},
-    {YAML("        CapacityProviderStrategy: {Base: 1}\n"), "has to be a list"},
+     "AssignPublicIp must be ENABLED or DISABLED"},
+    {YAML("        CapacityProviderStrategy: {Base: 1}\n"), "must be a list"},
 };
 
 TEST(what_is_wrong_is_said, .rows = ROWS(bad))
@@ -114,16 +116,16 @@ TEST(what_is_wrong_is_said, .rows = ROWS(bad))
     char *problem = NULL;
 
     ck_assert_ptr_null(app_spec_read((struct bytes){bad[_i].text, strlen(bad[_i].text)}, &problem));
-    ck_assert_msg(strstr(problem, bad[_i].piece), "%s: %s", bad[_i].text, problem);
+    ck_assert_msg(strstr(problem, bad[_i].substring), "%s: %s", bad[_i].text, problem);
     free(problem);
 }
 
-/* The head, then each of the two parts so many times, then the tail. */
+/* Each input is `head`, then `first` and `second` each repeated `times` times, then `tail`. */
 static const struct {
     const char *head, *first, *second, *tail;
     int times;
-    const char *piece;
-} costly[] = {
+    const char *substring;
+} expensive[] = {
     {"Resources: ", "[", "]", "", 30000, "32 levels"},
     {"Resources: ", "{a: ", "}", "", 10000, "32 levels"},
     {"Resources:\n", "- ", "", "a", 30000, "32 levels"},
@@ -133,16 +135,17 @@ static const struct {
     {"Resources: [&a [", "x,", "],*a,[", "]]", 1000, "100,000 values"},
 };
 
-TEST(what_would_cost_much_is_refused, .rows = ROWS(costly))
+TEST(what_would_cost_much_is_refused, .rows = ROWS(expensive))
 {
     scope(buffer_fini) struct buffer text = {0};
     char *problem = NULL;
 
-    buffer_append_text(&text, costly[_i].head);
-    for (int i = 0; i < 2 * costly[_i].times; i++)
-        buffer_append_text(&text, i < costly[_i].times ? costly[_i].first : costly[_i].second);
-    buffer_append_text(&text, costly[_i].tail);
+    buffer_append_text(&text, expensive[_i].head);
+    for (int i = 0; i < 2 * expensive[_i].times; i++)
+        buffer_append_text(&text,
+                           i < expensive[_i].times ? expensive[_i].first : expensive[_i].second);
+    buffer_append_text(&text, expensive[_i].tail);
     ck_assert_ptr_null(app_spec_read((struct bytes){text.base, text.len}, &problem));
-    ck_assert_msg(strstr(problem, costly[_i].piece), "%s", problem);
+    ck_assert_msg(strstr(problem, expensive[_i].substring), "%s", problem);
     free(problem);
 }

@@ -1,4 +1,4 @@
-/* The state machine's frame, clusters and task definitions. */
+/* Test the state machine's command handling, clusters and task definitions. */
 #include <errno.h>
 
 #include "tests/unit/apply_world.h"
@@ -6,7 +6,7 @@
 TEST(bytes_that_are_no_command_are_refused)
 {
     static const struct {
-        const char *why;
+        const char *label;
         const char *bytes;
         size_t len;
     } cases[] = {
@@ -18,7 +18,7 @@ TEST(bytes_that_are_no_command_are_refused)
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         apply_raw((struct bytes){cases[i].bytes, cases[i].len});
-        ck_assert_msg(w.result->problem != NULL, "%s", cases[i].why);
+        ck_assert_msg(w.result->problem != NULL, "%s", cases[i].label);
         ck_assert_int_eq(w.result->problem->code, COMMAND__ERROR_CODE__ERROR_SERVER);
     }
 }
@@ -34,7 +34,7 @@ TEST(a_command_of_a_newer_program_is_not_passed_over)
     ck_assert_uint_eq(w.changes.count, 0);
 }
 
-/* Every body, empty: a length-delimited field of length 0. */
+/* Send each command body empty, as a length-delimited field of length 0. */
 TEST(empty_bodies_never_fail)
 {
     for (unsigned field = 2; field <= 20; field++) {
@@ -48,7 +48,8 @@ TEST(empty_bodies_never_fail)
             len = 3;
         }
         apply_raw((struct bytes){bytes, len});
-        /* Create- and DeleteCluster mean "default", LoseWorkers nobody, and Expire nothing. */
+        /* When empty, CreateCluster and DeleteCluster mean "default", and LoseWorkers and Expire do
+         * nothing. */
         if (field != 3 && field != 4 && field != 13 && field != 18)
             ck_assert_msg(w.result->problem != NULL, "field %u", field);
     }
@@ -89,7 +90,7 @@ TEST(the_level_rises_and_never_falls)
     raise.level = 3;
     APPLY(RAISE_LEVEL, raise_level, &raise);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "There is no cluster yet whose level could rise.");
+                      "The level cannot be raised before the cluster is bootstrapped.");
     settings.region = "us-east-1";
     settings.level = 2;
     body.settings = &settings;
@@ -123,7 +124,7 @@ TEST(an_authority_takes_the_place_of_another_and_of_no_other_setting)
     put_bytes(&replace.ca_key, "new key");
     APPLY(REPLACE_AUTHORITY, replace_authority, &replace);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "An authority takes the place of another, and has a key.");
+                      "Replacing the authority requires an existing one, a certificate and a key.");
     settings.region = "us-east-1";
     settings.account = "000000000000";
     put_bytes(&settings.ca_certificate, "old");
@@ -141,7 +142,7 @@ TEST(an_authority_takes_the_place_of_another_and_of_no_other_setting)
     put_bytes(&replace.ca_key, "");
     APPLY(REPLACE_AUTHORITY, replace_authority, &replace);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "An authority takes the place of another, and has a key.");
+                      "Replacing the authority requires an existing one, a certificate and a key.");
 }
 
 TEST(a_cluster_is_made_once_and_made_anew_after_deletion)
@@ -285,7 +286,7 @@ TEST(task_definitions_are_walked_by_family_and_revision)
     static const struct {
         const char *family;
         uint32_t revision;
-        const char *then;
+        const char *expected;
     } cases[] = {
         {"", 0, " api:1 web:1 web:2 web-2:1"},
         {"api", 1, " web:1 web:2 web-2:1"},
@@ -306,7 +307,7 @@ TEST(task_definitions_are_walked_by_family_and_revision)
         ck_assert_int_eq(table_task_definitions(w.txn, cases[i].family, cases[i].revision,
                                                 collect_definition, list),
                          0);
-        ck_assert_str_eq(list, cases[i].then);
+        ck_assert_str_eq(list, cases[i].expected);
     }
 }
 
@@ -327,7 +328,7 @@ TEST(the_same_commands_give_the_same_hash_and_others_do_not)
     ck_assert_uint_eq(again, once);
 }
 
-/* Validation refuses it, and apply does not count on that. */
+/* Validation refuses such a tag, but apply does not rely on that. */
 TEST(a_tag_without_a_key_is_in_nobodys_way)
 {
     Ecs__Tag nameless = ECS__TAG__INIT, tag = ECS__TAG__INIT, *given[] = {&nameless},

@@ -1,5 +1,4 @@
-/* Workers on which tasks of a deployment keep failing: when they are avoided, and how long that is
- * remembered. */
+/* Test when a worker on which a deployment's tasks keep failing is avoided, and for how long. */
 #include "tests/unit/apply_world.h"
 
 enum { MINUTE_MS = 60 * 1000 };
@@ -7,14 +6,14 @@ enum { MINUTE_MS = 60 * 1000 };
 static uint64_t service;
 static unsigned last_task;
 
-static void begin(void)
+static void create_web_service(void)
 {
     register_definition("web", 1, 1, 0);
     service = create_service("web", "web:1", 2, 1);
     last_task = 0;
 }
 
-/* A task ends by itself there, having run for so long; 0: it never ran. */
+/* Have a task exit on `worker` after running for `ran_ms`; 0 means it never ran. */
 static void end_task(uint64_t worker, uint64_t ran_ms)
 {
     place_tasks(service, 1, ++last_task, 1, worker);
@@ -26,7 +25,7 @@ static void end_task(uint64_t worker, uint64_t ran_ms)
     ck_assert_done();
 }
 
-/* 0: it is not avoided, or not remembered. */
+/* Return 0 if the worker is not avoided or has no record. */
 static uint64_t avoided_until(uint64_t worker)
 {
     State__Deployment *deployment = deployment_of(service, 1);
@@ -39,7 +38,7 @@ static uint64_t avoided_until(uint64_t worker)
     return until_ms;
 }
 
-static size_t remembered(void)
+static size_t failing_worker_count(void)
 {
     State__Deployment *deployment = deployment_of(service, 1);
     size_t count = deployment->n_failing_workers;
@@ -48,17 +47,17 @@ static size_t remembered(void)
     return count;
 }
 
-static int count_said(void *context, const State__ServiceEvent *event)
+static int count_avoid_event(void *context, const State__ServiceEvent *event)
 {
     *(size_t *)context += strstr(event->message, " avoids ") != NULL;
     return 0;
 }
 
-static size_t times_said(void)
+static size_t avoid_event_count(void)
 {
     size_t count = 0;
 
-    ck_assert_int_eq(table_service_events(w.txn, service, count_said, &count), 0);
+    ck_assert_int_eq(table_service_events(w.txn, service, count_avoid_event, &count), 0);
     return count;
 }
 
@@ -67,7 +66,7 @@ TEST(three_failures_within_five_minutes_are_enough)
     uint64_t bad = register_worker(1, "", 4096, 4096, 1);
     uint64_t good = register_worker(2, "", 4096, 4096, 1);
 
-    begin();
+    create_web_service();
     end_task(bad, 1000);
     end_task(good, 0);
     w.now_ms += 4 * MINUTE_MS;
@@ -85,7 +84,7 @@ TEST(failures_far_apart_and_tasks_that_ran_are_not)
 {
     uint64_t worker = register_worker(1, "", 4096, 4096, 1);
 
-    begin();
+    create_web_service();
     for (int i = 0; i < 6; i++) {
         end_task(worker, 0);
         w.now_ms += 3 * MINUTE_MS;
@@ -99,15 +98,15 @@ TEST(more_failures_prolong_it_and_say_nothing_new)
 {
     uint64_t worker = register_worker(1, "", 4096, 4096, 1);
 
-    begin();
+    create_web_service();
     for (int i = 0; i < 8; i++, w.now_ms += MINUTE_MS)
         end_task(worker, 0);
     ck_assert_uint_eq(avoided_until(worker), w.now_ms + 4 * MINUTE_MS);
-    ck_assert_uint_eq(times_said(), 1);
+    ck_assert_uint_eq(avoid_event_count(), 1);
     w.now_ms += 10 * MINUTE_MS;
     for (int i = 0; i < 3; i++)
         end_task(worker, 0);
-    ck_assert_uint_eq(times_said(), 2);
+    ck_assert_uint_eq(avoid_event_count(), 2);
 }
 
 TEST(the_last_sixteen_are_remembered)
@@ -116,30 +115,30 @@ TEST(the_last_sixteen_are_remembered)
 
     for (unsigned i = 0; i < 20; i++)
         workers[i] = register_worker(i + 1, "", 4096, 4096, 1);
-    begin();
+    create_web_service();
     for (unsigned i = 0; i < 20; i++) {
         for (int j = 0; j < 3; j++)
             end_task(workers[i], 0);
-        end_task(workers[0], 0); /* It fails again and again, and is never the oldest. */
+        end_task(workers[0], 0); /* This worker keeps failing, so its record is never the oldest. */
     }
-    ck_assert_uint_eq(remembered(), 16);
+    ck_assert_uint_eq(failing_worker_count(), 16);
     ck_assert_uint_ne(avoided_until(workers[0]), 0);
     ck_assert_uint_eq(avoided_until(workers[4]), 0);
     ck_assert_uint_ne(avoided_until(workers[5]), 0);
     ck_assert_uint_ne(avoided_until(workers[19]), 0);
 }
 
-/* Whoever updates it may have removed the cause. */
+/* The update may have fixed the cause. */
 TEST(an_update_forgets_them)
 {
     uint64_t worker = register_worker(1, "", 4096, 4096, 1);
 
-    begin();
+    create_web_service();
     for (int i = 0; i < 3; i++)
         end_task(worker, 0);
-    ck_assert_uint_eq(remembered(), 1);
+    ck_assert_uint_eq(failing_worker_count(), 1);
     update_service("web", 3, NULL, false);
-    ck_assert_uint_eq(remembered(), 0);
+    ck_assert_uint_eq(failing_worker_count(), 0);
 }
 
 TEST(a_daemon_has_no_other_place)
@@ -161,7 +160,7 @@ TEST(a_daemon_has_no_other_place)
     last_task = 0;
     for (int i = 0; i < 3; i++)
         end_task(worker, 0);
-    ck_assert_uint_eq(remembered(), 0);
+    ck_assert_uint_eq(failing_worker_count(), 0);
 }
 
 SUITE(.set_up = world_open, .tear_down = world_close);

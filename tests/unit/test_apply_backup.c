@@ -1,4 +1,4 @@
-/* ReportBackup: one backup for each due time, and a list that says where each one is. */
+/* Test ReportBackup: one backup per due time, and the list of where each backup is stored. */
 #include <stdio.h>
 
 #include "server/api/operator/backups.h"
@@ -9,7 +9,7 @@
 #define KEPT    COMMAND__REPORT_BACKUP__WHAT_KEPT
 #define COPIES  COMMAND__REPORT_BACKUP__WHAT_COPIES
 
-static void made(const char *manager, const char *name, uint64_t due_ms)
+static void report_created(const char *manager, const char *name, uint64_t due_ms)
 {
     Command__ReportBackup body = COMMAND__REPORT_BACKUP__INIT;
     State__Backup backup = STATE__BACKUP__INIT;
@@ -25,7 +25,8 @@ static void made(const char *manager, const char *name, uint64_t due_ms)
     APPLY(REPORT_BACKUP, report_backup, &body);
 }
 
-static void holds_only(const char *manager, Command__ReportBackup__WhatCase what, const char *name)
+static void report_only_file(const char *manager, Command__ReportBackup__WhatCase what,
+                             const char *name)
 {
     Command__ReportBackup body = COMMAND__REPORT_BACKUP__INIT;
     Command__BackupFiles files = COMMAND__BACKUP_FILES__INIT;
@@ -40,7 +41,7 @@ static void holds_only(const char *manager, Command__ReportBackup__WhatCase what
     ck_assert_done();
 }
 
-static void fails(Command__ReportBackup__WhatCase what, const char *reason)
+static void report_failure(Command__ReportBackup__WhatCase what, const char *reason)
 {
     Command__ReportBackup body = COMMAND__REPORT_BACKUP__INIT;
 
@@ -50,7 +51,7 @@ static void fails(Command__ReportBackup__WhatCase what, const char *reason)
     APPLY(REPORT_BACKUP, report_backup, &body);
 }
 
-static State__Backups *known(void)
+static State__Backups *load_backups(void)
 {
     State__Backups *backups;
 
@@ -58,10 +59,10 @@ static State__Backups *known(void)
     return backups;
 }
 
-/* Each backup as NAME[DIRECTORY][COPY], and then the reasons of failures. */
-static void ck_assert_known(const char *expected)
+/* `expected` lists each backup as NAME[DIRECTORY][COPY], followed by the failure reasons. */
+static void ck_assert_backups(const char *expected)
 {
-    scope(backups_record_free) State__Backups *backups = known();
+    scope(backups_record_free) State__Backups *backups = load_backups();
     scope(buffer_fini) struct buffer text = {0};
 
     for (size_t i = 0; i < backups->n_backups; i++)
@@ -76,64 +77,65 @@ static void ck_assert_known(const char *expected)
 
 TEST(a_due_time_gets_one_backup)
 {
-    made("m1", "a", w.now_ms);
+    report_created("m1", "a", w.now_ms);
     ck_assert_done();
-    made("m2", "b", w.now_ms);
-    ck_assert_refused(INVALID, "That due time has its backup already.");
-    made("m2", "b", w.now_ms - 1); /* Of a leader that was cut off for long. */
-    ck_assert_refused(INVALID, "That due time has its backup already.");
-    made("m2", "b", w.now_ms + 1);
-    ck_assert_known("a[/own][] b[/own][] ");
+    report_created("m2", "b", w.now_ms);
+    ck_assert_refused(INVALID, "A backup already exists for that due time.");
+    report_created("m2", "b",
+                   w.now_ms - 1); /* From a leader that was partitioned for a long time. */
+    ck_assert_refused(INVALID, "A backup already exists for that due time.");
+    report_created("m2", "b", w.now_ms + 1);
+    ck_assert_backups("a[/own][] b[/own][] ");
 }
 
 TEST(a_clock_that_was_far_ahead_does_not_end_backups)
 {
-    made("m1", "wrong", w.now_ms + 1000 * HOUR_MS);
-    made("m2", "right", w.now_ms);
+    report_created("m1", "wrong", w.now_ms + 1000 * HOUR_MS);
+    report_created("m2", "right", w.now_ms);
     ck_assert_done();
-    made("m1", "again", w.now_ms);
-    ck_assert_known("wrong[/own][] right[/own][] ");
+    report_created("m1", "again", w.now_ms);
+    ck_assert_backups("wrong[/own][] right[/own][] ");
 }
 
 TEST(a_backup_is_listed_while_it_is_somewhere)
 {
     scope(backups_record_free) State__Backups *backups = NULL;
 
-    made("m1", "a", 1000);
-    holds_only("m1", COPIES, "a");
-    made("m2", "b", 2000);
-    made("m1", "c", 3000);
-    holds_only("m1", KEPT, "c"); /* It says nothing of m2's directory. */
-    ck_assert_known("a[][far:] b[/own][] c[/own][] ");
-    backups = known();
+    report_created("m1", "a", 1000);
+    report_only_file("m1", COPIES, "a");
+    report_created("m2", "b", 2000);
+    report_created("m1", "c", 3000);
+    report_only_file("m1", KEPT, "c"); /* This does not affect m2's directory. */
+    ck_assert_backups("a[][far:] b[/own][] c[/own][] ");
+    backups = load_backups();
     ck_assert_uint_eq(backups->last_made_ms, 3001);
     ck_assert_uint_eq(backups->last_copied_ms, 1001);
-    holds_only("m1", COPIES, "c");
-    ck_assert_known("b[/own][] c[/own][far:] ");
+    report_only_file("m1", COPIES, "c");
+    ck_assert_backups("b[/own][] c[/own][far:] ");
 }
 
 TEST(a_failure_stands_until_the_same_step_succeeds)
 {
-    fails(COMMAND__REPORT_BACKUP__WHAT_FAILED, "full");
-    fails(COMMAND__REPORT_BACKUP__WHAT_COPY_FAILED, "far");
-    fails(COMMAND__REPORT_BACKUP__WHAT_COPY_FAILED, "slow");
-    ck_assert_known("failed:full copy:slow ");
-    made("m1", "a", 1000);
-    ck_assert_known("a[/own][] copy:slow ");
-    holds_only("m1", COPIES, "a");
-    ck_assert_known("a[/own][far:] ");
+    report_failure(COMMAND__REPORT_BACKUP__WHAT_FAILED, "full");
+    report_failure(COMMAND__REPORT_BACKUP__WHAT_COPY_FAILED, "far");
+    report_failure(COMMAND__REPORT_BACKUP__WHAT_COPY_FAILED, "slow");
+    ck_assert_backups("failed:full copy:slow ");
+    report_created("m1", "a", 1000);
+    ck_assert_backups("a[/own][] copy:slow ");
+    report_only_file("m1", COPIES, "a");
+    ck_assert_backups("a[/own][far:] ");
 }
 
 TEST(what_is_no_report_is_refused)
 {
-    fails(COMMAND__REPORT_BACKUP__WHAT_FAILED, "");
-    ck_assert_refused(INVALID, "That is no report of a backup.");
-    fails(COMMAND__REPORT_BACKUP__WHAT__NOT_SET, NULL);
-    ck_assert_refused(INVALID, "That is no report of a backup.");
-    made("", "a", 1000);
-    made("m1", "a", 0);
-    made("m1", "a", UINT64_MAX - 1);
-    ck_assert_known("");
+    report_failure(COMMAND__REPORT_BACKUP__WHAT_FAILED, "");
+    ck_assert_refused(INVALID, "The backup report is malformed.");
+    report_failure(COMMAND__REPORT_BACKUP__WHAT__NOT_SET, NULL);
+    ck_assert_refused(INVALID, "The backup report is malformed.");
+    report_created("", "a", 1000);
+    report_created("m1", "a", 0);
+    report_created("m1", "a", UINT64_MAX - 1);
+    ck_assert_backups("");
 }
 
 TEST(the_list_is_bounded)
@@ -141,12 +143,12 @@ TEST(the_list_is_bounded)
     scope(backups_record_free) State__Backups *backups = NULL;
     char name[16];
 
-    for (unsigned i = 1; i <= BACKUP_RECORDS_MOST + 1; i++) {
+    for (unsigned i = 1; i <= BACKUP_RECORDS_MAX + 1; i++) {
         snprintf(name, sizeof name, "%u", i);
-        made("m1", name, i);
+        report_created("m1", name, i);
     }
-    backups = known();
-    ck_assert_uint_eq(backups->n_backups, BACKUP_RECORDS_MOST);
+    backups = load_backups();
+    ck_assert_uint_eq(backups->n_backups, BACKUP_RECORDS_MAX);
     ck_assert_str_eq(backups->backups[0]->name, "2");
 }
 

@@ -1,18 +1,18 @@
-/* Changes of load balancing as the log has them, and that tables_check() sees what is lost. */
+/* Test load balancing commands from the log, and that tables_check() detects missing records. */
 #include "server/api/elbv2/tables.h"
 #include "tests/unit/apply_world.h"
 
-#define T(text)  ((char *)(uintptr_t)(text))
-#define BEFORE   "arn:aws:elasticloadbalancing:::"
-#define ID       "0123456789abcdef"
-#define GROUP    BEFORE "targetgroup/web/" ID
-#define BALANCER BEFORE "loadbalancer/app/web/" ID
+#define T(text)    ((char *)(uintptr_t)(text))
+#define ARN_PREFIX "arn:aws:elasticloadbalancing:::"
+#define ID         "0123456789abcdef"
+#define GROUP      ARN_PREFIX "targetgroup/web/" ID
+#define BALANCER   ARN_PREFIX "loadbalancer/app/web/" ID
 
 #define CHANGE(CASE, request, body_id)                                                             \
     do {                                                                                           \
         Command__ChangeBalancing change_ = COMMAND__CHANGE_BALANCING__INIT;                        \
         change_.request_case = COMMAND__CHANGE_BALANCING__REQUEST_##CASE;                          \
-        change_.create_load_balancer = (void *)(request); /* One of a union. */                    \
+        change_.create_load_balancer = (void *)(request); /* Any field of the union will do. */    \
         change_.id = T(body_id);                                                                   \
         APPLY(CHANGE_BALANCING, change_balancing, &change_);                                       \
     } while (0)
@@ -38,8 +38,8 @@ static void create_group(void)
     ck_assert_done();
 }
 
-/* A load balancer whose listener forwards to a group. */
-static void furnish(void)
+/* Create a load balancer whose listener forwards to a target group. */
+static void create_fixtures(void)
 {
     Elbv2__CreateListenerRequest request = ELBV2__CREATE_LISTENER_REQUEST__INIT;
     Elbv2__Action action = ELBV2__ACTION__INIT, *actions[] = {&action};
@@ -78,14 +78,14 @@ TEST(a_target_drains_for_the_groups_delay)
     Elbv2__TargetDescription target = ELBV2__TARGET_DESCRIPTION__INIT, *targets[] = {&target};
     scope(target_group_record_free) State__TargetGroup *group = NULL;
 
-    furnish();
+    create_fixtures();
     target.id = T("10.0.0.1");
     request.target_group_arn = T(GROUP);
     request.targets = targets;
     request.n_targets = 1;
     CHANGE(REGISTER_TARGETS, &request, "");
     ck_assert_done();
-    CHANGE(DEREGISTER_TARGETS, &request, ""); /* It has the same members. */
+    CHANGE(DEREGISTER_TARGETS, &request, ""); /* Both requests have the same fields. */
     ck_assert_done();
     ck_assert_int_eq(table_target_group_by_name(w.txn, "web", &group), 0);
     ck_assert_uint_eq(group->n_targets, 1);
@@ -112,7 +112,7 @@ TEST(what_is_lost_is_missed)
 
         txn_abort(w.txn);
         ck_assert_int_eq(env_write(w.env, &w.txn), 0);
-        furnish();
+        create_fixtures();
         del_first(tables[i]);
         ck_assert_int_eq(tables_check(w.txn, &text), 0);
         ck_assert_msg(text != NULL, "%s", table_names[tables[i]]);

@@ -1,25 +1,25 @@
-/* The deployment circuit breaker: what counts, when it trips, and what then. */
+/* Test the deployment circuit breaker: which failures count, when it trips, and what follows. */
 #include "tests/unit/apply_world.h"
 
 static uint64_t worker;
 static uint64_t service;
 static unsigned last_task;
 
-static State__Service *now(void)
+static State__Service *load_service(void)
 {
     return service_of(service);
 }
 
 static uint64_t primary(void)
 {
-    State__Service *record = now();
+    State__Service *record = load_service();
     uint64_t seq = record->primary_deployment_seq;
 
     state__service__free_unpacked(record, NULL);
     return seq;
 }
 
-static void note(uint64_t completed, uint64_t healthy)
+static void note_deployments(uint64_t completed, uint64_t healthy)
 {
     Command__NoteService body = COMMAND__NOTE_SERVICE__INIT;
 
@@ -50,8 +50,8 @@ static void set_breaker(bool rollback, bool resets)
     ck_assert_done();
 }
 
-/* Two tasks of web:1, complete; the first deployment. */
-static void begin(bool rollback, bool resets)
+/* Complete the first deployment, with two tasks of web:1. */
+static void deploy_first(bool rollback, bool resets)
 {
     worker = register_worker(1, "", 4096, 4096, 1);
     register_definition("web", 64, 64, 0);
@@ -61,11 +61,11 @@ static void begin(bool rollback, bool resets)
     last_task = 2;
     report(worker, 1, STATE__TASK_STATE__TASK_RUNNING, w.now_ms, 0, "");
     report(worker, 2, STATE__TASK_STATE__TASK_RUNNING, w.now_ms, 0, "");
-    note(primary(), 0);
+    note_deployments(primary(), 0);
     set_breaker(rollback, resets);
 }
 
-/* A task of the primary is placed, and stops without having run. */
+/* Place a task of the primary deployment and stop it before it runs. */
 static void fail_once(void)
 {
     place_tasks(service, primary(), ++last_task, 1, worker);
@@ -87,7 +87,7 @@ static State__RolloutState rollout_of(uint64_t seq)
     return state;
 }
 
-static uint32_t counted(uint64_t seq)
+static uint32_t breaker_failure_count(uint64_t seq)
 {
     State__Deployment *deployment = deployment_of(service, seq);
     uint32_t failures = deployment->breaker_failures;
@@ -101,7 +101,7 @@ TEST(three_failed_starts_go_back_to_what_was_completed)
     State__ServiceDeployment *record;
     State__Deployment *back;
 
-    begin(true, true);
+    deploy_first(true, true);
     update_service("web", -1, "web:2", false);
     fail_times(2);
     ck_assert_uint_eq(primary(), 2);
@@ -109,7 +109,7 @@ TEST(three_failed_starts_go_back_to_what_was_completed)
     ck_assert_uint_eq(primary(), 1);
     ck_assert_int_eq(rollout_of(2), STATE__ROLLOUT_STATE__ROLLOUT_FAILED);
     back = deployment_of(service, 1);
-    ck_assert_uint_eq(back->running_count, 2); /* They served all the time. */
+    ck_assert_uint_eq(back->running_count, 2); /* The old tasks kept running throughout. */
     ck_assert_str_eq(back->rollout_reason, "ECS deployment circuit breaker: rolling back to "
                                            "deploymentId ecs-svc/1000000000000000001.");
     state__deployment__free_unpacked(back, NULL);
@@ -124,7 +124,7 @@ TEST(three_failed_starts_go_back_to_what_was_completed)
 
 TEST(without_rollback_it_stays_failed)
 {
-    begin(false, true);
+    deploy_first(false, true);
     update_service("web", -1, "web:2", false);
     fail_times(3);
     ck_assert_uint_eq(primary(), 2);
@@ -144,15 +144,15 @@ TEST(the_first_deployment_has_nothing_to_go_back_to)
 
 TEST(a_completed_deployment_is_not_broken_by_failures)
 {
-    begin(true, true);
+    deploy_first(true, true);
     fail_times(10);
     ck_assert_int_eq(rollout_of(1), STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED);
 }
 
-/* What it goes back to must not be given up: there is nothing else. */
+/* The rollback target must not be abandoned, because there is no other fallback. */
 TEST(a_rollback_is_tried_for_as_long_as_it_takes)
 {
-    begin(true, true);
+    deploy_first(true, true);
     update_service("web", -1, "web:2", false);
     fail_times(13);
     ck_assert_uint_eq(primary(), 1);
@@ -161,24 +161,24 @@ TEST(a_rollback_is_tried_for_as_long_as_it_takes)
 
 TEST(a_healthy_task_makes_up_for_failures)
 {
-    begin(true, true);
+    deploy_first(true, true);
     update_service("web", -1, "web:2", false);
     fail_times(2);
-    ck_assert_uint_eq(counted(2), 2);
-    note(0, 2);
-    ck_assert_uint_eq(counted(2), 0);
+    ck_assert_uint_eq(breaker_failure_count(2), 2);
+    note_deployments(0, 2);
+    ck_assert_uint_eq(breaker_failure_count(2), 0);
     fail_times(5); /* Once a task was healthy, only health checks count. */
-    ck_assert_uint_eq(counted(2), 0);
+    ck_assert_uint_eq(breaker_failure_count(2), 0);
     ck_assert_uint_eq(primary(), 2);
 }
 
 TEST(or_it_does_not_if_so_asked)
 {
-    begin(true, false);
+    deploy_first(true, false);
     update_service("web", -1, "web:2", false);
     fail_times(2);
-    note(0, 2);
-    ck_assert_uint_eq(counted(2), 2);
+    note_deployments(0, 2);
+    ck_assert_uint_eq(breaker_failure_count(2), 2);
 }
 
 static void report_health(unsigned task, State__HealthState health)
@@ -200,15 +200,15 @@ static void report_health(unsigned task, State__HealthState health)
 
 TEST(failed_health_checks_count_at_any_time)
 {
-    begin(true, true);
+    deploy_first(true, true);
     update_service("web", -1, "web:2", false);
-    note(0, 2);
+    note_deployments(0, 2);
     for (unsigned i = 0; i < 3; i++) {
-        ck_assert_uint_eq(counted(2), i);
+        ck_assert_uint_eq(breaker_failure_count(2), i);
         place_tasks(service, 2, ++last_task, 1, worker);
         report_health(last_task, STATE__HEALTH_STATE__HEALTH_UNKNOWN);
         report_health(last_task, STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
-        report_health(last_task, STATE__HEALTH_STATE__HEALTH_UNHEALTHY); /* No news. */
+        report_health(last_task, STATE__HEALTH_STATE__HEALTH_UNHEALTHY); /* A duplicate report. */
     }
     ck_assert_uint_eq(primary(), 1);
 }
@@ -222,10 +222,10 @@ static uint64_t start_after(void)
     return start_after_ms;
 }
 
-/* Workers tell that a task ends before they tell that it has. */
+/* Workers report STOPPING before they report STOPPED. */
 TEST(nothing_takes_the_place_of_a_task_that_is_failing)
 {
-    begin(true, true);
+    deploy_first(true, true);
     place_tasks(service, 1, 3, 1, worker);
     report(worker, 3, STATE__TASK_STATE__TASK_STOPPING, 0, 0, "");
     ck_assert_uint_eq(start_after(), w.now_ms + 1000);
@@ -233,14 +233,15 @@ TEST(nothing_takes_the_place_of_a_task_that_is_failing)
     ck_assert_uint_eq(start_after(), w.now_ms + 1000);
     w.now_ms += 20000;
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPING, w.now_ms - 20000, 0, "");
-    ck_assert_uint_lt(start_after(), w.now_ms); /* It ran: it is replaced at once. */
+    /* The task had run, so it is replaced immediately. */
+    ck_assert_uint_lt(start_after(), w.now_ms);
 }
 
 TEST(an_update_ends_the_waiting)
 {
     State__Deployment *deployment;
 
-    begin(true, true);
+    deploy_first(true, true);
     fail_times(4);
     update_service("web", 3, NULL, false);
     deployment = deployment_of(service, 1);

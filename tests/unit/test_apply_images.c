@@ -1,9 +1,9 @@
-/* One deployment runs one image, wherever its tag is moved. */
+/* Test that all tasks of a deployment run the same image, even if its tag is moved. */
 #include "tests/unit/apply_world.h"
 
 static uint64_t service, worker;
 
-static void begin(uint32_t level, const char *image, bool disabled)
+static void create_web_service(uint32_t level, const char *image, bool disabled)
 {
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
     Ecs__ContainerDefinition *containers[] = {&container};
@@ -29,7 +29,7 @@ static void begin(uint32_t level, const char *image, bool disabled)
     service = create_service("web", "web", 2, 1);
 }
 
-static void say(unsigned task, State__TaskState state, const char *digest)
+static void report_digest(unsigned task, State__TaskState state, const char *digest)
 {
     State__Container container = STATE__CONTAINER__INIT, *containers[] = {&container};
     Command__TaskReport line = COMMAND__TASK_REPORT__INIT, *lines[] = {&line};
@@ -50,8 +50,9 @@ static void say(unsigned task, State__TaskState state, const char *digest)
     ck_assert_done();
 }
 
-/* What the deployment has for its container; "": nothing. Gives. */
-static char *settled(uint64_t deployment)
+/* Return the image digest pinned for the deployment's container, or "". The caller frees the
+ * result. */
+static char *pinned_digest(uint64_t deployment)
 {
     State__ServiceRevision *revision = NULL;
     char *digest;
@@ -63,15 +64,15 @@ static char *settled(uint64_t deployment)
     return digest;
 }
 
-static void check_settled(uint64_t deployment, const char *expected)
+static void check_pinned(uint64_t deployment, const char *expected)
 {
-    char *digest = settled(deployment);
+    char *digest = pinned_digest(deployment);
 
     ck_assert_str_eq(digest, expected);
     free(digest);
 }
 
-static bool leaves(unsigned task)
+static bool is_leaving(unsigned task)
 {
     State__TaskStatus *status = status_of(task);
     bool leaving = status->leaving;
@@ -82,17 +83,18 @@ static bool leaves(unsigned task)
 
 TEST(the_first_task_settles_it_for_all)
 {
-    begin(2, "web:latest", false);
+    create_web_service(2, "web:latest", false);
     place_tasks(service, 1, 10, 3, worker);
-    say(10, STATE__TASK_STATE__TASK_PENDING, "");
-    check_settled(1, "");
-    say(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
-    check_settled(1, "sha256:one");
-    say(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
-    ck_assert(!leaves(10) && !leaves(11));
-    say(12, STATE__TASK_STATE__TASK_RUNNING, "sha256:two"); /* It was moved in that moment. */
-    check_settled(1, "sha256:one");
-    ck_assert(leaves(12));
+    report_digest(10, STATE__TASK_STATE__TASK_PENDING, "");
+    check_pinned(1, "");
+    report_digest(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
+    check_pinned(1, "sha256:one");
+    report_digest(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
+    ck_assert(!is_leaving(10) && !is_leaving(11));
+    report_digest(12, STATE__TASK_STATE__TASK_RUNNING,
+                  "sha256:two"); /* The tag was moved in the meantime. */
+    check_pinned(1, "sha256:one");
+    ck_assert(is_leaving(12));
     ck_assert_event(service, "(service web) (task 0000000000000000000000000000000c) is replaced: "
                              "its image's tag was moved, and others of its deployment run what it "
                              "meant before.");
@@ -100,46 +102,46 @@ TEST(the_first_task_settles_it_for_all)
 
 TEST(a_worker_that_does_not_know_better_is_left_alone)
 {
-    begin(2, "web:latest", false);
+    create_web_service(2, "web:latest", false);
     place_tasks(service, 1, 10, 1, worker);
-    say(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
+    report_digest(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
     w.now_ms++;
     place_tasks(service, 1, 11, 1, worker);
-    say(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
-    ck_assert(!leaves(11));
+    report_digest(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
+    ck_assert(!is_leaving(11));
 }
 
 TEST(another_deployment_asks_anew)
 {
-    begin(2, "web:latest", false);
+    create_web_service(2, "web:latest", false);
     place_tasks(service, 1, 10, 1, worker);
-    say(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
+    report_digest(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
     update_service("web", -1, NULL, true);
     place_tasks(service, 2, 11, 1, worker);
-    say(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
-    ck_assert(!leaves(11));
-    check_settled(1, "sha256:one");
-    check_settled(2, "sha256:two");
+    report_digest(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
+    ck_assert(!is_leaving(11));
+    check_pinned(1, "sha256:one");
+    check_pinned(2, "sha256:two");
 }
 
 TEST(who_wants_the_tag_has_it)
 {
-    begin(2, "web:latest", true);
+    create_web_service(2, "web:latest", true);
     place_tasks(service, 1, 10, 2, worker);
-    say(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
-    say(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
-    ck_assert(!leaves(11));
+    report_digest(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
+    report_digest(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
+    ck_assert(!is_leaving(11));
 }
 
-/* Managers of the version before make the same of the same log. */
+/* Managers of the previous version must compute the same state from the same log. */
 TEST(below_level_2_nothing_is_settled)
 {
-    begin(1, "web:latest", false);
+    create_web_service(1, "web:latest", false);
     place_tasks(service, 1, 10, 2, worker);
-    say(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
-    say(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
-    check_settled(1, "");
-    ck_assert(!leaves(11));
+    report_digest(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
+    report_digest(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
+    check_pinned(1, "");
+    ck_assert(!is_leaving(11));
 }
 
 SUITE(.set_up = world_open, .tear_down = world_close);

@@ -1,4 +1,4 @@
-/* UpdateContainerInstancesState, DeregisterContainerInstance, and workers that are forgotten. */
+/* Test UpdateContainerInstancesState, DeregisterContainerInstance, and the expiry of workers. */
 #include "tests/unit/apply_world.h"
 
 #define HOUR_MS 3600000u
@@ -18,8 +18,8 @@ static void set_state(unsigned id, Ecs__ContainerInstanceStatus__Value status)
     APPLY(UPDATE_CONTAINER_INSTANCES_STATE, update_container_instances_state, &body);
 }
 
-/* As the operator: by name; 0: no deadline. */
-static void drain_called(const char *name, uint64_t drain_ms)
+/* Drain a worker by name, as an operator does. A `drain_ms` of 0 means no deadline. */
+static void drain_by_name(const char *name, uint64_t drain_ms)
 {
     Ecs__UpdateContainerInstancesStateRequest request =
         ECS__UPDATE_CONTAINER_INSTANCES_STATE_REQUEST__INIT;
@@ -64,7 +64,7 @@ static void ck_assert_worker(uint64_t seq, State__WorkerStatus status, uint64_t 
     state__worker__free_unpacked(worker, NULL);
 }
 
-static uint32_t workers_counted(void)
+static uint32_t worker_count(void)
 {
     State__ClusterCount *count = count_of(1);
     uint32_t workers = count->workers;
@@ -87,30 +87,30 @@ TEST(draining_begins_once_and_ends)
     set_state(1, ECS__CONTAINER_INSTANCE_STATUS__VALUE__DRAINING);
     ck_assert_uint_eq(w.changes.count, 0);
     ck_assert_worker(seq, DRAINING, began_ms, 0);
-    register_worker(1, "", 4096, 4096, 2); /* Its agent was started anew: it drains on. */
+    register_worker(1, "", 4096, 4096, 2); /* Draining continues after an agent restart. */
     ck_assert_worker(seq, DRAINING, began_ms, 0);
     set_state(1, ECS__CONTAINER_INSTANCE_STATUS__VALUE__ACTIVE);
     ck_assert_worker(seq, ACTIVE, 0, 0);
-    set_state(2,
-              ECS__CONTAINER_INSTANCE_STATUS__VALUE__DRAINING); /* Who is not there: the answer */
-    ck_assert_done();                                           /* has a failure. */
+    /* An unknown worker is listed as a failure in the response. */
+    set_state(2, ECS__CONTAINER_INSTANCE_STATUS__VALUE__DRAINING);
+    ck_assert_done();
 }
 
 TEST(the_operator_names_a_worker_and_a_deadline)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1);
 
-    drain_called("w", 60000);
+    drain_by_name("w", 60000);
     ck_assert_uint_eq(w.result->seq, seq);
     ck_assert_worker(seq, DRAINING, w.now_ms, w.now_ms + 60000);
-    drain_called(id_of(1), 0); /* After all it may take its time. */
+    drain_by_name(id_of(1), 0); /* This removes the deadline. */
     ck_assert_worker(seq, DRAINING, w.now_ms, 0);
-    drain_called("x", 0);
+    drain_by_name("x", 0);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "there is no worker \"x\"");
     register_worker(2, "", 4096, 4096, 1);
-    drain_called("w", 0);
+    drain_by_name("w", 0);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "2 workers are called \"w\": say which by its id");
+                      "2 workers are named \"w\": specify one by its id");
 }
 
 TEST(a_name_that_two_have_means_the_connected_one)
@@ -126,11 +126,11 @@ TEST(a_name_that_two_have_means_the_connected_one)
     APPLY(BOOTSTRAP, bootstrap, &bootstrap);
     lose_worker(register_worker(1, "", 4096, 4096, 1));
     seq = register_worker(2, "", 4096, 4096, 1);
-    drain_called("w", 0);
+    drain_by_name("w", 0);
     ck_assert_worker(seq, DRAINING, w.now_ms, 0);
 }
 
-/* Whoever has them stopped, and for whatever reason. */
+/* This holds regardless of who stops the tasks, and why. */
 TEST(tasks_of_a_reclaimed_worker_are_interrupted)
 {
     Ecs__UpdateContainerInstancesStateRequest request =
@@ -180,10 +180,10 @@ static void scale_in(unsigned id)
 static bool is_scaled_in(uint64_t seq)
 {
     State__Worker *worker = worker_of(seq);
-    bool is = worker->scaled_in;
+    bool result = worker->scaled_in;
 
     state__worker__free_unpacked(worker, NULL);
-    return is;
+    return result;
 }
 
 TEST(scaling_in_takes_no_worker_that_has_tasks_or_that_the_operator_drains)
@@ -193,7 +193,7 @@ TEST(scaling_in_takes_no_worker_that_has_tasks_or_that_the_operator_drains)
 
     register_definition("web", 100, 100, 0);
     place_tasks(create_service("web", "web", 1, 1), 1, 100, 1, busy);
-    drain_called(id_of(2), 0);
+    drain_by_name(id_of(2), 0);
     for (unsigned id = 1; id <= 2; id++) {
         scale_in(id);
         ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
@@ -234,9 +234,9 @@ TEST(a_worker_with_tasks_is_deregistered_by_force_only)
     deregister(1, true);
     ck_assert_done();
     ck_assert_worker(seq, INACTIVE, 0, 0);
-    ck_assert_uint_eq(workers_counted(), 0);
+    ck_assert_uint_eq(worker_count(), 0);
     deregister(1, true);
-    ck_assert_ptr_nonnull(w.result->problem); /* It is none any more. */
+    ck_assert_ptr_nonnull(w.result->problem); /* The worker is already deregistered. */
     place_tasks(service_seq, 1, 101, 1, seq);
     ck_assert_uint_eq(w.result->n_task_ids, 0);
 }
@@ -249,10 +249,10 @@ TEST(only_an_agent_started_anew_makes_a_deregistered_worker_active)
     ck_assert_done();
     ck_assert_uint_eq(register_worker(1, "", 4096, 4096, 7), seq);
     ck_assert_worker(seq, INACTIVE, 0, 0);
-    ck_assert_uint_eq(workers_counted(), 0);
+    ck_assert_uint_eq(worker_count(), 0);
     ck_assert_uint_eq(register_worker(1, "", 4096, 4096, 8), seq);
     ck_assert_worker(seq, ACTIVE, 0, 0);
-    ck_assert_uint_eq(workers_counted(), 1);
+    ck_assert_uint_eq(worker_count(), 1);
 }
 
 TEST(a_deregistered_worker_is_forgotten_when_its_agent_is_silent)
@@ -262,14 +262,15 @@ TEST(a_deregistered_worker_is_forgotten_when_its_agent_is_silent)
     deregister(1, false);
     w.now_ms += 2 * HOUR_MS;
     expire(w.now_ms - HOUR_MS, 0, 1000);
-    ck_assert_worker(seq, INACTIVE, 0, 0); /* Its agent calls. */
+    ck_assert_worker(seq, INACTIVE, 0, 0); /* Its agent is still connected. */
     lose_worker(seq);
     expire(w.now_ms - 3 * HOUR_MS, 0, 1000);
-    ck_assert_worker(seq, INACTIVE, 0, 0); /* Not so long ago. */
+    ck_assert_worker(seq, INACTIVE, 0, 0); /* The worker was lost too recently. */
     expire(w.now_ms - HOUR_MS, 0, 1000);
     ck_assert(changed(CHANGE_WORKER, seq));
     ck_assert_int_eq(table_worker_seq(w.txn, id_of(1), &seq_found), TABLE_ABSENT);
-    ck_assert_uint_ne(register_worker(1, "", 4096, 4096, 2), seq); /* Who comes now is new. */
+    /* The same ID now registers as a new worker. */
+    ck_assert_uint_ne(register_worker(1, "", 4096, 4096, 2), seq);
 }
 
 static void remove_worker(const char *name)
@@ -291,17 +292,18 @@ TEST(a_worker_that_was_removed_is_lost_and_never_comes_back)
     ck_assert_done();
     ck_assert_worker(seq, INACTIVE, 0, 0);
     ck_assert(changed(CHANGE_WORKER_LOST, seq));
-    ck_assert_uint_eq(workers_counted(), 0);
+    ck_assert_uint_eq(worker_count(), 0);
     status = status_of(100);
     ck_assert_int_eq(status->state, STATE__TASK_STATE__TASK_STOPPED);
     state__task_status__free_unpacked(status, NULL);
 
     register_worker(1, "", 4096, 4096, 2);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "This worker was removed: give it a new directory and let it join.");
+                      "This worker was removed: give it a new directory and join it again.");
     w.now_ms += 2 * HOUR_MS;
     expire(w.now_ms, 0, 1000);
-    ck_assert_int_eq(table_worker_seq(w.txn, id_of(1), &found), 0); /* Its key is not forgotten. */
+    /* The record of its key is retained. */
+    ck_assert_int_eq(table_worker_seq(w.txn, id_of(1), &found), 0);
     remove_worker("nobody");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                       "there is no worker \"nobody\"");
@@ -320,7 +322,7 @@ TEST(workers_are_looked_through_in_pieces)
         body.after_worker_seq = w.result->seq;
     }
     APPLY(EXPIRE, expire, &body);
-    ck_assert_uint_eq(w.result->seq, 0); /* The end. */
+    ck_assert_uint_eq(w.result->seq, 0); /* The scan is complete. */
 }
 
 TEST(stand_alone_tasks_are_stopped_where_nothing_may_stay)
@@ -335,7 +337,7 @@ TEST(stand_alone_tasks_are_stopped_where_nothing_may_stay)
     body.task_seqs = tasks;
     body.n_task_seqs = 1;
     body.reason = "The Availability Zone was fenced.";
-    APPLY(STOP_TASKS, stop_tasks, &body); /* A service's are not meant by that. */
+    APPLY(STOP_TASKS, stop_tasks, &body); /* This does not apply to a service's tasks. */
     ck_assert_done();
     status = status_of(100);
     ck_assert(!status->desired_stopped);

@@ -1,9 +1,9 @@
-/* Services with load balancers: what is refused, and which services a target group has. */
+/* Test services with load balancers: refusals, and which services a target group lists. */
 #include "tests/unit/target_world.h"
 
 #define INVALID COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER
 
-static void furnish(void)
+static void create_fixtures(void)
 {
     bootstrap(2);
     create_cluster("default");
@@ -28,8 +28,8 @@ static void update_with(const char *service, Ecs__LoadBalancer **balancers, size
     APPLY(UPDATE_SERVICE, update_service, &body);
 }
 
-/* Its tasks have addresses of their own. */
-static void create_addressed(const char *definition, const char *arn)
+/* Create a service whose tasks have their own addresses (awsvpc). */
+static void create_awsvpc_service(const char *definition, const char *arn)
 {
     char *subnets[] = {"subnet-us-east-1a"};
     Ecs__AwsVpcConfiguration vpc = ECS__AWS_VPC_CONFIGURATION__INIT;
@@ -58,7 +58,7 @@ TEST(what_does_not_fit_is_refused_in_ecs_words)
     const Ecs__NetworkMode__Value host = ECS__NETWORK_MODE__VALUE__host;
     const char *other = GROUP("other", "0000000000000003");
 
-    furnish();
+    create_fixtures();
     define("alone", &awsvpc);
     define("host", &host);
     register_definition("closed", 64, 64, 0);
@@ -78,11 +78,11 @@ TEST(what_does_not_fit_is_refused_in_ecs_words)
     ck_assert_refused(INVALID, "The provided target group " API_ARN " has target type ip, which is "
                                "incompatible with the host network mode specified in the task "
                                "definition.");
-    create_addressed("alone", WEB_ARN);
+    create_awsvpc_service("alone", WEB_ARN);
     ck_assert_refused(INVALID, "The provided target group " WEB_ARN " has target type instance, "
                                "which is incompatible with the awsvpc network mode specified in "
                                "the task definition.");
-    create_addressed("alone", API_ARN);
+    create_awsvpc_service("alone", API_ARN);
     ck_assert_done();
     create_balanced("a", "closed", 1, WEB_ARN, -1);
     ck_assert_refused(INVALID, "The container main did not have a container port 80 defined.");
@@ -90,7 +90,7 @@ TEST(what_does_not_fit_is_refused_in_ecs_words)
 
 TEST(a_target_group_knows_its_services)
 {
-    furnish();
+    create_fixtures();
     create_balanced("a", "web", 0, WEB_ARN, -1);
     ck_assert_done();
     create_balanced("b", "web", 0, WEB_ARN, 5);
@@ -106,25 +106,25 @@ TEST(a_group_that_has_forgotten_its_service_is_found)
     State__TargetGroup *group;
     char *text = NULL;
 
-    furnish();
+    create_fixtures();
     create_balanced("a", "web", 0, WEB_ARN, -1);
     group = group_of(WEB_SEQ);
     group->n_service_seqs = 0;
     ck_assert_int_eq(table_put_target_group(w.txn, group), 0);
     state__target_group__free_unpacked(group, NULL);
     ck_assert_int_eq(tables_check(w.txn, &text), 0);
-    ck_assert_str_eq(text, "services and target groups do not know each other");
+    ck_assert_str_eq(text, "references between services and target groups do not match");
     free(text);
 }
 
-/* Its tasks still run, and still serve, until others have taken their place. */
+/* The old tasks keep running and serving until they are replaced. */
 TEST(a_group_keeps_the_service_while_old_tasks_are_in_it)
 {
     Ecs__LoadBalancer none = ECS__LOAD_BALANCER__INIT, *cleared[] = {&none};
     Command__NoteService note = COMMAND__NOTE_SERVICE__INIT;
     uint64_t service, worker, before;
 
-    furnish();
+    create_fixtures();
     worker = register_worker(1, "default", 1024, 1024, 1);
     service = create_balanced("web", "web", 1, WEB_ARN, -1);
     before = primary_of(service);
@@ -132,7 +132,7 @@ TEST(a_group_keeps_the_service_while_old_tasks_are_in_it)
     report_running(worker, 1, 4001, NULL);
     update_with("web", cleared, 1, NULL);
     ck_assert_done();
-    ck_assert_uint_ne(primary_of(service), before); /* It began a deployment. */
+    ck_assert_uint_ne(primary_of(service), before); /* The update started a deployment. */
     ck_assert_uint_eq(services_in(WEB_SEQ), 1);
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPED, 0, 0, "");
     note.service_seq = service;
@@ -147,7 +147,7 @@ TEST(the_grace_period_alone_begins_no_deployment)
     const int grace_s = 30;
     uint64_t service, before;
 
-    furnish();
+    create_fixtures();
     service = create_balanced("web", "web", 1, WEB_ARN, -1);
     before = primary_of(service);
     update_with("web", NULL, 0, &grace_s);
@@ -165,7 +165,7 @@ TEST(another_group_begins_a_deployment_whose_tasks_are_in_it)
     uint64_t service, worker, before;
     State__TaskStatus *status;
 
-    furnish();
+    create_fixtures();
     add_group(3, "other", "instance", NULL, 1);
     worker = register_worker(1, "default", 1024, 1024, 1);
     service = create_balanced("web", "web", 1, WEB_ARN, -1);

@@ -1,8 +1,9 @@
-/* From level 2 on: what an update says is judged with what the service has. */
+/* Test that, from level 2 on, an update is validated together with the service's current
+ * settings. */
 #include "server/api/iam/tables_write.h"
 #include "tests/unit/apply_world.h"
 
-static void begin(uint32_t level)
+static void bootstrap_at_level(uint32_t level)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
@@ -25,16 +26,16 @@ static void update_with(Ecs__UpdateServiceRequest request)
     APPLY(UPDATE_SERVICE, update_service, &body);
 }
 
-/* -1: it does not say. */
-static void set_percents(int32_t most, int32_t least)
+/* A value of -1 is omitted from the request. */
+static void set_percents(int32_t max_percent, int32_t min_percent)
 {
     Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
     Ecs__DeploymentConfiguration configuration = ECS__DEPLOYMENT_CONFIGURATION__INIT;
 
-    configuration.has_maximum_percent = most >= 0;
-    configuration.maximum_percent = most;
-    configuration.has_minimum_healthy_percent = least >= 0;
-    configuration.minimum_healthy_percent = least;
+    configuration.has_maximum_percent = max_percent >= 0;
+    configuration.maximum_percent = max_percent;
+    configuration.has_minimum_healthy_percent = min_percent >= 0;
+    configuration.minimum_healthy_percent = min_percent;
     request.deployment_configuration = &configuration;
     update_with(request);
 }
@@ -55,7 +56,7 @@ static const char blocked[] = "Both maximumPercent and minimumHealthyPercent can
 
 TEST(percents_that_would_block_deployments_are_refused_together)
 {
-    begin(2);
+    bootstrap_at_level(2);
     create_service("web", "web", 1, 1);
     set_percents(100, -1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, blocked);
@@ -71,7 +72,7 @@ TEST(percents_that_would_block_deployments_are_refused_together)
 
 TEST(who_deploys_a_service_stays)
 {
-    begin(2);
+    bootstrap_at_level(2);
     create_service("web", "web", 1, 1);
     set_controller(ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__ECS);
     ck_assert_done();
@@ -81,7 +82,7 @@ TEST(who_deploys_a_service_stays)
 
 TEST(at_the_first_level_all_is_as_it_was_released)
 {
-    begin(1);
+    bootstrap_at_level(1);
     create_service("web", "web", 1, 1);
     set_percents(100, -1);
     ck_assert_done();
@@ -115,7 +116,7 @@ static int count_event(void *context, const State__ServiceEvent *event)
     return 0;
 }
 
-static int events_of(uint64_t service_seq)
+static int role_event_count(uint64_t service_seq)
 {
     int count = 0;
 
@@ -123,7 +124,7 @@ static int events_of(uint64_t service_seq)
     return count;
 }
 
-static void make_role(const char *name)
+static void create_role(const char *name)
 {
     State__Identity role = STATE__IDENTITY__INIT;
 
@@ -137,9 +138,9 @@ TEST(a_role_that_nobody_has_made_is_told_once)
 {
     uint64_t seq;
 
-    begin(2);
+    bootstrap_at_level(2);
     seq = create_service("web", "web", 1, 1);
-    ck_assert_int_eq(events_of(seq), 0);
+    ck_assert_int_eq(role_event_count(seq), 0);
     register_with_role("arn:aws:iam::1:role/a");
     update_service("web", -1, "web", false);
     ck_assert_event(seq, "(service web) tasks have no credentials of the taskRoleArn "
@@ -148,14 +149,14 @@ TEST(a_role_that_nobody_has_made_is_told_once)
     update_service("web", -1, NULL, true);
     register_with_role("arn:aws:iam::1:role/a");
     update_service("web", -1, "web", false);
-    ck_assert_int_eq(events_of(seq), 1);
+    ck_assert_int_eq(role_event_count(seq), 1);
     register_with_role("arn:aws:iam::1:role/b");
     update_service("web", -1, "web", false);
-    ck_assert_int_eq(events_of(seq), 2);
-    make_role("c");
+    ck_assert_int_eq(role_event_count(seq), 2);
+    create_role("c");
     register_with_role("arn:aws:iam::1:role/c");
     update_service("web", -1, "web", false);
-    ck_assert_int_eq(events_of(seq), 2);
+    ck_assert_int_eq(role_event_count(seq), 2);
 }
 
 SUITE(.set_up = world_open, .tear_down = world_close);

@@ -1,4 +1,4 @@
-/* UpdateTaskProtection. */
+/* Test UpdateTaskProtection. */
 #include "tests/unit/apply_world.h"
 
 static void protect(unsigned id, bool enabled, int minutes)
@@ -64,13 +64,13 @@ TEST(who_holds_up_a_deployment_gets_no_company)
     protect(100, true, 0);
     update_service("web", -1, NULL, true);
     place_tasks(service_seq, 2, 200, 1, seq);
-    protect(200, true, 0); /* Another old one can go yet. */
+    protect(200, true, 0); /* Another old task can still be stopped. */
     ck_assert_protected(200, w.now_ms + 7200000);
     protect(200, false, 0);
     stop_task(id_of(101), NULL);
     protect(200, true, 0);
     ck_assert_failed("DEPLOYMENT_BLOCKED");
-    protect(100, true, 60); /* Whose work is not done yet may say so. */
+    protect(100, true, 60); /* An old task that is still busy may renew its protection. */
     ck_assert_protected(100, w.now_ms + 3600000);
     w.now_ms += 3600000;
     protect(200, true, 0);

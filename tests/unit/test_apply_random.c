@@ -1,4 +1,4 @@
-/* Long random histories through apply: what fuzzing does, for a fixed number of seeds. */
+/* Apply long random command sequences, as fuzzing does, for a fixed number of seeds. */
 #include "proto/base/rng.h"
 #include "tests/fuzz/apply_ops.h"
 #include "tests/unit/apply_world.h"
@@ -18,8 +18,8 @@ static void fill(uint8_t *bytes, uint64_t seed)
         bytes[i] = (uint8_t)rng_next(&rng);
 }
 
-/* Each step is checked by apply_raw(). Returns the hash at the end. */
-static uint64_t live(const uint8_t *bytes, unsigned *out_done)
+/* Apply one command sequence and return the final hash. apply_raw() checks each step. */
+static uint64_t run_history(const uint8_t *bytes, unsigned *out_changed)
 {
     struct buffer command = {0};
     struct source source = {.at = bytes, .left = BYTES};
@@ -28,12 +28,12 @@ static uint64_t live(const uint8_t *bytes, unsigned *out_done)
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     w.index = 0;
     for (unsigned i = 0; i < COMMANDS && source.left > 0; i++) {
-        if (i < OPS_FURNISH)
-            ops_furnish(i, &command);
+        if (i < OPS_SETUP)
+            ops_setup(i, &command);
         else
             ops_next(&source, &command);
         apply_raw((struct bytes){command.base, command.len});
-        *out_done += !w.result->problem && w.changes.count > 0;
+        *out_changed += !w.result->problem && w.changes.count > 0;
     }
     buffer_fini(&command);
     return world_hash();
@@ -46,9 +46,10 @@ TEST(random_commands_keep_every_count_and_index)
 
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         fill(bytes, seed);
-        live(bytes, &done);
+        run_history(bytes, &done);
     }
-    ck_assert_uint_gt(done, SEEDS * COMMANDS / 8); /* The histories do lead somewhere. */
+    /* Enough of the commands must change the state. */
+    ck_assert_uint_gt(done, SEEDS * COMMANDS / 8);
     free(bytes);
 }
 
@@ -59,10 +60,10 @@ TEST(the_same_history_gives_the_same_tables)
     uint64_t hash;
 
     fill(bytes, 99);
-    hash = live(bytes, &done);
-    ck_assert_uint_eq(live(bytes, &done), hash);
+    hash = run_history(bytes, &done);
+    ck_assert_uint_eq(run_history(bytes, &done), hash);
     fill(bytes, 100);
-    ck_assert_uint_ne(live(bytes, &done), hash);
+    ck_assert_uint_ne(run_history(bytes, &done), hash);
     free(bytes);
 }
 

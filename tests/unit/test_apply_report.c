@@ -1,15 +1,15 @@
-/* Reports of tasks that stay as they are. */
+/* Test reports in which the task's state does not change. */
 #include "tests/unit/apply_world.h"
 
 static uint64_t worker;
 
-/* Report the task with this container. Was it news? */
+/* Report the task with this container. Return whether the report contains an update. */
 static bool report_as(State__TaskState state, State__Container *container)
 {
     Command__TaskReport line = COMMAND__TASK_REPORT__INIT, *lines[] = {&line};
     Command__ReportTasks body = COMMAND__REPORT_TASKS__INIT;
     State__TaskStatus *status = status_of(1);
-    bool news;
+    bool is_update;
 
     line.task_id = id_of(1);
     line.state = state;
@@ -19,11 +19,11 @@ static bool report_as(State__TaskState state, State__Container *container)
     body.session = 1;
     body.reports = lines;
     body.n_reports = 1;
-    news = report_is_news(status, &line);
+    is_update = report_changes_task(status, &line);
     state__task_status__free_unpacked(status, NULL);
     APPLY(REPORT_TASKS, report_tasks, &body);
     ck_assert_done();
-    return news;
+    return is_update;
 }
 
 static bool report_container(State__Container *container)
@@ -40,7 +40,7 @@ static void expect_reason(const char *reason)
     state__task_status__free_unpacked(status, NULL);
 }
 
-/* And nothing else of a task that waits: thousands start at a time. */
+/* Nothing else about a pending task counts as an update, because thousands may start at once. */
 TEST(what_a_task_waits_for_is_shown)
 {
     State__Container container = STATE__CONTAINER__INIT;
@@ -85,7 +85,7 @@ TEST(containers_are_shown_as_they_are_now)
     ck_assert(!report_container(&container));
 }
 
-/* Its worker's words are cut, and those of the program are whatever that wrote. */
+/* The worker's text is truncated, and the program's output can be anything. */
 TEST(a_service_s_event_tells_why_a_task_died)
 {
     Command__TaskReport line = COMMAND__TASK_REPORT__INIT, *lines[] = {&line};

@@ -1,12 +1,12 @@
-/* Rollouts: their revisions and records, how they end, and how they are taken back. */
+/* Test rollouts: their revisions and records, how they finish, and rollbacks. */
 #include "proto/task/task_network.h"
 #include "tests/unit/apply_world.h"
 
 static uint64_t worker;
 static uint64_t service;
 
-/* A service of 2 tasks, web:1, that is there. */
-static void begin(void)
+/* Create a service with 2 tasks of web:1. */
+static void create_web_service(void)
 {
     worker = register_worker(1, "", 4096, 4096, 1);
     register_definition("web", 256, 256, 0);
@@ -35,10 +35,10 @@ static void complete(void)
     ck_assert_done();
 }
 
-/* Roll out web:2 beside the two tasks of web:1, which was complete. */
-static void begin_second(void)
+/* Complete web:1 with two tasks, then start rolling out web:2. */
+static void start_second_rollout(void)
 {
-    begin();
+    create_web_service();
     place_tasks(service, primary(), 1, 2, worker);
     complete();
     update_service("web", -1, "web:2", false);
@@ -68,7 +68,8 @@ static State__ServiceDeployment *record_of(uint64_t deployment_seq)
     return record;
 }
 
-static void ck_assert_course(uint64_t deployment_seq, State__Course course, const char *reason)
+static void ck_assert_deployment_status(uint64_t deployment_seq, State__Course course,
+                                        const char *reason)
 {
     State__ServiceDeployment *record = record_of(deployment_seq);
 
@@ -91,8 +92,8 @@ TEST(a_rollout_is_recorded_from_its_beginning_to_its_end)
     State__ServiceDeployment *record;
     State__ServiceRevision *revision;
 
-    begin();
-    ck_assert_course(1, STATE__COURSE__COURSE_IN_PROGRESS, "");
+    create_web_service();
+    ck_assert_deployment_status(1, STATE__COURSE__COURSE_IN_PROGRESS, "");
     w.now_ms += 1000;
     complete();
     record = record_of(1);
@@ -110,7 +111,7 @@ TEST(a_rollout_knows_what_ran_when_it_began)
 {
     State__ServiceDeployment *record;
 
-    begin_second();
+    start_second_rollout();
     record = record_of(2);
     ck_assert_uint_eq(record->n_sources, 1);
     ck_assert_uint_eq(record->sources[0]->deployment_seq, 1);
@@ -120,19 +121,19 @@ TEST(a_rollout_knows_what_ran_when_it_began)
 
 TEST(an_update_ends_the_rollout_before_it)
 {
-    begin_second();
+    start_second_rollout();
     update_service("web", -1, "web:1", false);
-    ck_assert_course(2, STATE__COURSE__COURSE_STOPPED,
-                     "A new service deployment began before this one was complete.");
-    ck_assert_course(3, STATE__COURSE__COURSE_IN_PROGRESS, "");
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_STOPPED,
+                                "A new service deployment began before this one was complete.");
+    ck_assert_deployment_status(3, STATE__COURSE__COURSE_IN_PROGRESS, "");
 }
 
 TEST(a_stopped_rollout_goes_back_to_the_last_that_was_completed)
 {
     State__ServiceDeployment *record;
-    State__Service *now;
+    State__Service *current;
 
-    begin_second();
+    start_second_rollout();
     stop(SECOND, false);
     ck_assert_done();
     ck_assert_uint_eq(primary(), 1);
@@ -143,39 +144,40 @@ TEST(a_stopped_rollout_goes_back_to_the_last_that_was_completed)
                       "ecs-svc/1000000000000000001.");
     ck_assert_event(service,
                     "(service web) rolling back to deployment ecs-svc/1000000000000000001.");
-    now = service_of(service);
-    ck_assert_str_eq(now->spec->task_definition, "web:1");
-    state__service__free_unpacked(now, NULL);
+    current = service_of(service);
+    ck_assert_str_eq(current->spec->task_definition, "web:1");
+    state__service__free_unpacked(current, NULL);
     record = record_of(2);
     ck_assert_int_eq(record->course, STATE__COURSE__COURSE_ROLLBACK_IN_PROGRESS);
     ck_assert_uint_eq(record->rollback->deployment_seq, 1);
     state__service_deployment__free_unpacked(record, NULL);
 
     complete();
-    ck_assert_course(2, STATE__COURSE__COURSE_ROLLBACK_SUCCESSFUL,
-                     "StopServiceDeployment: stopped by a user.");
-    ck_assert_course(1, STATE__COURSE__COURSE_SUCCESSFUL, "");
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_ROLLBACK_SUCCESSFUL,
+                                "StopServiceDeployment: stopped by a user.");
+    ck_assert_deployment_status(1, STATE__COURSE__COURSE_SUCCESSFUL, "");
     ck_assert_rollout(1, STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED, "");
 }
 
 TEST(an_aborted_rollout_stays_where_it_is)
 {
-    begin_second();
+    start_second_rollout();
     stop(SECOND, true);
     ck_assert_done();
     ck_assert_uint_eq(primary(), 2);
     ck_assert_rollout(2, STATE__ROLLOUT_STATE__ROLLOUT_FAILED,
                       "StopServiceDeployment: stopped by a user.");
-    ck_assert_course(2, STATE__COURSE__COURSE_STOPPED, "StopServiceDeployment: stopped by a user.");
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_STOPPED,
+                                "StopServiceDeployment: stopped by a user.");
 }
 
-/* The old deployment was drained and forgotten, though the new one never became complete. */
+/* The old deployment was drained and deleted although the new one never completed. */
 TEST(what_was_forgotten_comes_back_under_its_own_number)
 {
-    begin_second();
+    start_second_rollout();
     lose_worker(worker);
     update_service("web", -1, "web:1", false);
-    complete(); /* Forgets 1 and 2, which have no task. */
+    complete(); /* Deletes deployments 1 and 2, which have no tasks. */
     update_service("web", -1, "web:2", false);
     ck_assert_uint_eq(primary(), 4);
     stop(SECOND, false);
@@ -184,7 +186,7 @@ TEST(what_was_forgotten_comes_back_under_its_own_number)
 
 TEST(only_what_goes_on_can_be_stopped)
 {
-    begin();
+    create_web_service();
     stop("arn:aws:ecs:r:1:service-deployment/default/web/sd3", false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_SERVICE_DEPLOYMENT_NOT_FOUND,
                       "Service deployment not found.");
@@ -200,28 +202,29 @@ TEST(only_what_goes_on_can_be_stopped)
                       "There is no completed service revision to roll back to.");
     complete();
     stop(FIRST, false);
-    ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CONFLICT, "The service deployment is over.");
+    ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CONFLICT,
+                      "The service deployment has already ended.");
 }
 
 TEST(a_rollback_is_not_taken_back)
 {
-    begin_second();
+    start_second_rollout();
     stop(SECOND, false);
     stop(SECOND, false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                      "The service deployment is being rolled back already.");
+                      "The service deployment is already being rolled back.");
     stop(SECOND, true);
     ck_assert_done();
     ck_assert_uint_eq(primary(), 1);
-    ck_assert_course(2, STATE__COURSE__COURSE_ROLLBACK_FAILED,
-                     "StopServiceDeployment: stopped by a user.");
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_ROLLBACK_FAILED,
+                                "StopServiceDeployment: stopped by a user.");
 }
 
 TEST(a_deleted_service_ends_its_rollout)
 {
-    begin_second();
+    start_second_rollout();
     delete_service("web", true);
-    ck_assert_course(2, STATE__COURSE__COURSE_STOPPED, "The service was deleted.");
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_STOPPED, "The service was deleted.");
 }
 
 static int count_revision(void *context, const State__ServiceRevision *revision)
@@ -242,7 +245,7 @@ TEST(old_ones_are_forgotten_but_for_those_in_use)
 {
     unsigned revisions = 0, records = 0;
 
-    begin_second();
+    start_second_rollout();
     for (int i = 0; i < 50; i++)
         update_service("web", -1, NULL, true);
     ck_assert_uint_eq(primary(), 52);
@@ -252,24 +255,24 @@ TEST(old_ones_are_forgotten_but_for_those_in_use)
                      0);
     ck_assert_uint_eq(records, 20);
     ck_assert_uint_le(revisions, 21 + 1);
-    stop(SECOND, false); /* The newest of this id. */
+    stop(SECOND, false); /* Stops the newest deployment with this ID. */
     ck_assert_done();
     ck_assert_uint_eq(primary(), 1);
 }
 
-/* Updates that never became complete leave deployments without a task: they do not pile up. */
+/* Updates that never complete leave deployments without tasks, which must not accumulate. */
 TEST(deployments_that_never_had_a_task_are_forgotten_at_the_next)
 {
-    State__Deployment *gone;
+    State__Deployment *deleted;
 
-    begin_second();
+    start_second_rollout();
     for (int i = 0; i < 5; i++)
         update_service("web", -1, NULL, true);
-    ck_assert_int_eq(table_deployment(w.txn, service, 3, &gone), TABLE_ABSENT);
+    ck_assert_int_eq(table_deployment(w.txn, service, 3, &deleted), TABLE_ABSENT);
 }
 
-/* A service of tasks with addresses of their own. */
-static void begin_in(Ecs__NetworkConfiguration *network)
+/* Create a service whose tasks have their own addresses (awsvpc). */
+static void create_awsvpc_service(Ecs__NetworkConfiguration *network)
 {
     Ecs__RegisterTaskDefinitionRequest definition = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
@@ -309,7 +312,7 @@ TEST(another_network_is_rolled_out_and_another_count_is_not)
     vpc.subnets = subnets;
     vpc.n_subnets = 1;
     network.awsvpc_configuration = &vpc;
-    begin_in(&network);
+    create_awsvpc_service(&network);
     update_service("web", 5, "own:1", false);
     ck_assert_uint_eq(primary(), 1);
     vpc.n_subnets = 2;
@@ -320,7 +323,7 @@ TEST(another_network_is_rolled_out_and_another_count_is_not)
     APPLY(UPDATE_SERVICE, update_service, &body);
     ck_assert_uint_eq(primary(), 2);
     APPLY(UPDATE_SERVICE, update_service, &body);
-    ck_assert_uint_eq(primary(), 2); /* It is that already. */
+    ck_assert_uint_eq(primary(), 2); /* The network is unchanged. */
 }
 
 TEST(a_security_group_of_aws_is_said_to_be_the_default_group)
@@ -338,7 +341,7 @@ TEST(a_security_group_of_aws_is_said_to_be_the_default_group)
     vpc.security_groups = groups;
     vpc.n_security_groups = 1;
     network.awsvpc_configuration = &vpc;
-    begin_in(&network);
+    create_awsvpc_service(&network);
     ck_assert_event(service, "(service web) the security group sg-0123abcd is not of this cluster, "
                              "so the default group of " VPC_ID " stands for it. Make a group with "
                              "the rules that you mean, and name that.");

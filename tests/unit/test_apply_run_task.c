@@ -1,4 +1,4 @@
-/* RunTask, as applied. */
+/* Test applying RunTask. */
 #include "server/api/ecs/api.h"
 #include "tests/unit/task_world.h"
 
@@ -6,12 +6,13 @@ TEST(run_task_makes_standalone_tasks_and_tells_who_had_no_place)
 {
     State__Task *task;
 
-    furnish(0);
+    create_worker_and_service(0);
     run_task(NULL, 1, 1, 5);
     ck_assert_done();
     ck_assert_uint_eq(w.result->n_task_ids, 4);
     ck_assert_uint_eq(w.result->n_failures, 2);
-    ck_assert_ptr_null(w.result->failures[0]->arn); /* The leader's own. */
+    /* The failure that the leader put in the command. */
+    ck_assert_ptr_null(w.result->failures[0]->arn);
     ck_assert_str_eq(w.result->failures[1]->reason, "RESOURCE:CPU");
     ck_assert_str_eq(w.result->failures[1]->arn,
                      "arn:aws:ecs:::container-instance/default/00000000000000000000000000000001");
@@ -24,7 +25,7 @@ TEST(run_task_makes_standalone_tasks_and_tells_who_had_no_place)
 
 TEST(a_token_gets_the_first_answer_again_or_a_conflict)
 {
-    furnish(0);
+    create_worker_and_service(0);
     run_task("token", 1, 1, 2);
     ck_assert_uint_eq(w.result->n_task_ids, 2);
     run_task("token", 1, 11, 2);
@@ -46,7 +47,7 @@ TEST(run_task_is_held_to_its_limits)
 {
     char token[66];
 
-    furnish(0);
+    create_worker_and_service(0);
     memset(token, 't', 65);
     token[65] = '\0';
     run_task(token, 1, 1, 1);

@@ -1,4 +1,4 @@
-/* ChangeSecret: versions, their stages, repeated requests, and the end of a secret. */
+/* Test ChangeSecret: versions, their stages, repeated requests, and deletion. */
 #include "proto/limits/secrets.h"
 #include "proto/task/secret.h"
 #include "server/api/secretsmanager/tables.h"
@@ -18,7 +18,7 @@
         APPLY(CHANGE_SECRET, change_secret, &change_);                                             \
     } while (0)
 
-/* value NULL: none yet. */
+/* A NULL `value` creates the secret without a value. */
 static void create(const char *name, const char *token, const char *value)
 {
     Secrets__CreateSecretRequest request = SECRETS__CREATE_SECRET_REQUEST__INIT;
@@ -29,7 +29,7 @@ static void create(const char *name, const char *token, const char *value)
     CHANGE(CREATE_SECRET, create_secret, &request);
 }
 
-/* stage NULL: what is usual. */
+/* A NULL `stage` uses the default stage. */
 static void put(const char *id, const char *token, const char *value, const char *stage)
 {
     Secrets__PutSecretValueRequest request = SECRETS__PUT_SECRET_VALUE_REQUEST__INIT;
@@ -55,15 +55,15 @@ static void move(const char *stage, const char *from, const char *to)
     CHANGE(UPDATE_SECRET_VERSION_STAGE, update_secret_version_stage, &request);
 }
 
-static void delete_secret(const char *id, int days, bool at_once)
+static void delete_secret(const char *id, int days, bool force)
 {
     Secrets__DeleteSecretRequest request = SECRETS__DELETE_SECRET_REQUEST__INIT;
 
     request.secret_id = (char *)id;
     request.has_recovery_window_in_days = days > 0;
     request.recovery_window_in_days = days;
-    request.has_force_delete_without_recovery = at_once;
-    request.force_delete_without_recovery = at_once;
+    request.has_force_delete_without_recovery = force;
+    request.force_delete_without_recovery = force;
     CHANGE(DELETE_SECRET, delete_secret, &request);
 }
 
@@ -75,7 +75,7 @@ static State__Secret *secret(const char *name)
     return record;
 }
 
-/* The version with this stage is this one, and has this value. */
+/* Assert that the version with `stage` has this ID and value. */
 static void ck_assert_stage(const char *stage, const char *id, const char *value)
 {
     State__Secret *record = secret("db");
@@ -117,16 +117,16 @@ TEST(a_first_value_is_current_whatever_else_it_is)
 
 TEST(a_repeated_request_is_answered_again)
 {
-    uint8_t answer[256];
+    uint8_t response[256];
     size_t len;
 
     create("db", TOKEN "1", "one");
     len = w.result->answer.len;
-    ck_assert_uint_le(len, sizeof answer);
-    memcpy(answer, w.result->answer.data, len);
+    ck_assert_uint_le(len, sizeof response);
+    memcpy(response, w.result->answer.data, len);
     create("db", TOKEN "1", "one");
     ck_assert_done();
-    ck_assert_mem_eq(w.result->answer.data, answer, len);
+    ck_assert_mem_eq(w.result->answer.data, response, len);
     create("db", TOKEN "1", "two");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_EXISTS,
                       "The operation failed because the secret db already exists.");
@@ -135,7 +135,8 @@ TEST(a_repeated_request_is_answered_again)
                       "The operation failed because the secret db already exists.");
     put("db", TOKEN "3", "three", NULL);
     put("db", TOKEN "4", "four", NULL);
-    put("db", TOKEN "3", "three", NULL); /* Late: it does not take its place back. */
+    /* A late retry does not make this version current again. */
+    put("db", TOKEN "3", "three", NULL);
     ck_assert_done();
     ck_assert_stage("AWSCURRENT", TOKEN "4", "four");
     put("db", TOKEN "3", "other", NULL);
@@ -217,7 +218,7 @@ TEST(a_deleted_secret_can_be_restored_until_it_is_gone)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, SECRET_NOT_FOUND);
 }
 
-/* Finding them reads all secrets, and Expire follows Expire while tasks are due. */
+/* Finding expired secrets scans all secrets, and Expire is repeated as long as tasks are due. */
 TEST(secrets_are_forgotten_after_the_last_task, .rows = 2)
 {
     State__Secret *record = NULL;
@@ -252,7 +253,7 @@ TEST(what_is_deleted_at_once_is_gone_at_once)
     ck_assert_done();
     ck_assert_int_eq(table_get(w.txn, &secret_value_table, key_text_number("db", 1), &value),
                      TABLE_ABSENT);
-    delete_secret("db", 0, true); /* The answer was lost, and the client asks again. */
+    delete_secret("db", 0, true); /* The client retries after a lost response. */
     ck_assert_done();
     delete_secret("db", 0, false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, SECRET_NOT_FOUND);
@@ -268,7 +269,7 @@ static const struct {
     {"arn:aws:secretsmanager:us-east-1:000000000000:secret:db-AbCdEf", true},
     {"arn:aws:secretsmanager:us-east-1:000000000000:secret:db", true},
     {"arn:aws:secretsmanager:us-east-1:000000000000:secret:db-AbCdEg", false},
-    {"db-AbCdEf", false}, /* That would be another name. */
+    {"db-AbCdEf", false}, /* Outside an ARN, this is a different name. */
     {"d", false},
     {"", false},
 };

@@ -1,10 +1,11 @@
-/* Services: made, updated, deleted, and what the scheduler notes of them. */
+/* Test creating, updating and deleting services, and the scheduler's NoteService command. */
 #include "tests/unit/apply_world.h"
 
 static uint64_t worker;
 
-/* default cluster, one worker of 4 cores and 4 GiB, definition web:1 of 256/256. */
-static void furnish(void)
+/* Create the default cluster, one worker with 4 cores and 4 GiB, and web:1 with 256 CPU units and
+ * 256 MiB. */
+static void create_fixtures(void)
 {
     worker = register_worker(1, "", 4096, 4096, 1);
     register_definition("web", 256, 256, 0);
@@ -48,7 +49,7 @@ static int count_deployment(void *context, const State__Deployment *deployment)
     return 0;
 }
 
-static unsigned deployments_of(uint64_t service_seq)
+static unsigned deployment_count(uint64_t service_seq)
 {
     unsigned count = 0;
 
@@ -62,7 +63,7 @@ TEST(a_service_begins_with_one_deployment_and_ecs_defaults)
     State__Deployment *deployment;
     uint64_t seq;
 
-    furnish();
+    create_fixtures();
     seq = create_service("web", "web", 3, 1);
     ck_assert_done();
     ck_assert_str_eq(w.result->name, "web");
@@ -84,7 +85,7 @@ TEST(creating_again_is_idempotent_only_with_the_same_content)
 {
     uint64_t seq;
 
-    furnish();
+    create_fixtures();
     seq = create_service("web", "web", 3, 1);
     ck_assert_uint_eq(create_service("web", "web", 3, 1), seq);
     ck_assert_done();
@@ -98,7 +99,7 @@ TEST(a_service_needs_an_active_definition_and_a_cluster)
 {
     create_service("web", "web", 1, 1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND, "Cluster not found.");
-    furnish();
+    create_fixtures();
     create_service("web", "api", 1, 1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLIENT, "TaskDefinition not found.");
     create_service("web", NULL, 1, 1);
@@ -112,7 +113,7 @@ TEST(a_service_needs_an_active_definition_and_a_cluster)
 
 TEST(a_desired_count_is_held_to_its_bounds)
 {
-    furnish();
+    create_fixtures();
     create_service("web", "web", -1, 1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "Invalid desired count.");
     create_service("web", "web", 5001, 1);
@@ -123,7 +124,7 @@ TEST(scaling_keeps_the_deployment)
 {
     uint64_t seq, primary;
 
-    furnish();
+    create_fixtures();
     seq = create_service("web", "web", 3, 1);
     primary = primary_of(seq);
     note(seq, primary, true, false);
@@ -134,7 +135,7 @@ TEST(scaling_keeps_the_deployment)
     update_service("web", -1, "web:1", false);
     ck_assert_done();
     ck_assert_uint_eq(primary_of(seq), primary);
-    ck_assert_uint_eq(deployments_of(seq), 1);
+    ck_assert_uint_eq(deployment_count(seq), 1);
 }
 
 TEST(a_new_revision_or_force_makes_a_new_primary)
@@ -143,7 +144,7 @@ TEST(a_new_revision_or_force_makes_a_new_primary)
     State__Service *service;
     uint64_t seq, first, second;
 
-    furnish();
+    create_fixtures();
     seq = create_service("web", "web", 3, 1);
     first = primary_of(seq);
     register_definition("web", 256, 256, 0);
@@ -160,7 +161,7 @@ TEST(a_new_revision_or_force_makes_a_new_primary)
     state__service__free_unpacked(service, NULL);
     update_service("web", -1, NULL, true);
     ck_assert_uint_gt(primary_of(seq), second);
-    ck_assert_uint_eq(deployments_of(seq), 2); /* The first never had a task. */
+    ck_assert_uint_eq(deployment_count(seq), 2); /* The first never had a task. */
 }
 
 TEST(drained_deployments_leave_when_the_primary_completes)
@@ -168,22 +169,22 @@ TEST(drained_deployments_leave_when_the_primary_completes)
     State__Deployment *deployment;
     uint64_t seq, first, second;
 
-    furnish();
+    create_fixtures();
     seq = create_service("web", "web", 1, 1);
     first = primary_of(seq);
     place_tasks(seq, first, 1, 1, worker);
     update_service("web", -1, NULL, true);
     second = primary_of(seq);
     note(seq, first, false, false); /* No longer primary: nothing completes. */
-    ck_assert_uint_eq(deployments_of(seq), 2);
+    ck_assert_uint_eq(deployment_count(seq), 2);
     note(seq, second, false, false);
-    ck_assert_uint_eq(deployments_of(seq), 2); /* The first still has a task. */
+    ck_assert_uint_eq(deployment_count(seq), 2); /* The first still has a task. */
     stop_task(id_of(1), NULL);
     note(seq, second, false, false);
-    ck_assert_uint_eq(deployments_of(seq), 2); /* And it is stopping, not stopped. */
+    ck_assert_uint_eq(deployment_count(seq), 2); /* That task is still stopping. */
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPED, 0, 0, "");
     note(seq, second, true, false);
-    ck_assert_uint_eq(deployments_of(seq), 1);
+    ck_assert_uint_eq(deployment_count(seq), 1);
     deployment = deployment_of(seq, second);
     ck_assert_int_eq(deployment->rollout_state, STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED);
     state__deployment__free_unpacked(deployment, NULL);
@@ -191,7 +192,7 @@ TEST(drained_deployments_leave_when_the_primary_completes)
 
 TEST(updates_of_what_is_not_there_are_refused)
 {
-    furnish();
+    create_fixtures();
     update_service("web", 1, NULL, false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_FOUND, "Service not found.");
     update_service(NULL, 1, NULL, false);
@@ -206,7 +207,7 @@ TEST(a_scaled_service_is_deleted_only_by_force)
 {
     uint64_t seq;
 
-    furnish();
+    create_fixtures();
     seq = create_service("web", "web", 2, 1);
     place_tasks(seq, primary_of(seq), 1, 1, worker);
     delete_service("web", false);
@@ -233,7 +234,7 @@ TEST(the_name_of_an_inactive_service_is_free)
 {
     uint64_t seq;
 
-    furnish();
+    create_fixtures();
     seq = create_service("web", "web", 0, 1);
     delete_service("web", false);
     ck_assert_service(seq, STATE__SERVICE_STATUS__SERVICE_INACTIVE, 0, false);
@@ -257,9 +258,9 @@ TEST(the_newest_hundred_events_are_kept_newest_first)
     unsigned count = 0;
     char text[32];
 
-    furnish();
+    create_fixtures();
     body.service_seq = create_service("web", "web", 0, 1);
-    create_service("api", "web", 0, 1); /* Its events would be neighbours. */
+    create_service("api", "web", 0, 1); /* Its events would have adjacent keys. */
     event.id = "id";
     event.message = text;
     body.events = events;
@@ -288,7 +289,7 @@ TEST(services_are_walked_by_cluster_or_all)
     uint64_t blue = create_cluster("blue"), seq;
     char list[64] = "", rest[64] = "", all[64] = "";
 
-    furnish();
+    create_fixtures();
     seq = create_service("b", "web", 0, 1);
     create_service("a", "web", 0, 1);
     ck_assert_int_eq(table_services(w.txn, blue, 0, collect_name, list), 0);

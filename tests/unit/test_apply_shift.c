@@ -1,5 +1,4 @@
-/* Deployments that shift traffic: their records, from the scheduler's steps and the users' calls.
- */
+/* Test how scheduler steps and user calls update the records of deployments that shift traffic. */
 #include "tests/unit/cases.h"
 #include "tests/unit/shift_world.h"
 
@@ -8,7 +7,7 @@
 
 static uint64_t worker;
 
-/* BLUE_GREEN, with a pause of ten minutes after scaling up. */
+/* Start a BLUE_GREEN deployment with a ten-minute pause after scaling up. */
 static void update(const char *definition, const char *id)
 {
     Ecs__DeploymentLifecycleHookStage__Value stage =
@@ -38,8 +37,8 @@ static void update(const char *definition, const char *id)
     ck_assert_done();
 }
 
-/* Two tasks of web:1 run and were completed, and web:2 begins. */
-static void begin(void)
+/* Complete web:1 with two tasks, then start deploying web:2. */
+static void start_blue_green(void)
 {
     worker = register_worker(1, "", 4096, 4096, 1);
     register_definition("web", 256, 256, 0);
@@ -50,7 +49,7 @@ static void begin(void)
     update("web:2", "ecs-svc/1000000000000000002");
 }
 
-static void ck_assert_course(uint64_t seq, State__Course course)
+static void ck_assert_deployment_status(uint64_t seq, State__Course course)
 {
     State__ServiceDeployment *record = record_of(seq);
 
@@ -62,7 +61,7 @@ TEST(it_begins_beside_what_was_completed_last)
 {
     State__ServiceDeployment *record;
 
-    begin();
+    start_blue_green();
     ck_assert_uint_eq(shifting(), 2);
     record = record_of(2);
     ck_assert_uint_eq(record->shift->source_seq, 1);
@@ -78,7 +77,7 @@ TEST(a_step_that_was_decided_too_early_is_none)
     Command__ShiftStep late = COMMAND__SHIFT_STEP__INIT;
     State__ServiceDeployment *record;
 
-    begin();
+    start_blue_green();
     w.now_ms += 1000;
     GO(SCALE_UP, 0);
     late.from_step = 1;
@@ -94,26 +93,26 @@ TEST(a_step_that_was_decided_too_early_is_none)
 
 TEST(the_end_completes_the_new_revision)
 {
-    begin();
+    start_blue_green();
     GO(CLEAN_UP, 1000);
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPED, 0, w.now_ms, "");
     report(worker, 2, STATE__TASK_STATE__TASK_STOPPED, 0, w.now_ms, "");
     END(SUCCEEDED);
     ck_assert_uint_eq(shifting(), 0);
     ck_assert_uint_eq(primary(), 2);
-    ck_assert_course(2, STATE__COURSE__COURSE_SUCCESSFUL);
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_SUCCESSFUL);
 }
 
 /* ---- pauses */
 
-static void go_on(const char *id, bool back)
+static void continue_deployment(const char *id, bool rollback)
 {
     Ecs__ContinueServiceDeploymentRequest request = ECS__CONTINUE_SERVICE_DEPLOYMENT_REQUEST__INIT;
     Command__ContinueServiceDeployment body = COMMAND__CONTINUE_SERVICE_DEPLOYMENT__INIT;
 
     request.service_deployment_arn = SECOND;
     request.hook_id = (char *)id;
-    request.has_action = back;
+    request.has_action = rollback;
     request.action = ECS__DEPLOYMENT_LIFECYCLE_HOOK_ACTION__VALUE__ROLLBACK;
     body.request = &request;
     APPLY(CONTINUE_SERVICE_DEPLOYMENT, continue_service_deployment, &body);
@@ -124,8 +123,8 @@ TEST(a_pause_is_ended_once)
     State__ServiceDeployment *record;
     const Ecs__DeploymentLifecycleHookDetail *pause;
 
-    begin();
-    go_on("nobody", false);
+    start_blue_green();
+    continue_deployment("nobody", false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "The service deployment is not paused at this lifecycle hook.");
     GO(POST_SCALE_UP, 0);
@@ -134,12 +133,12 @@ TEST(a_pause_is_ended_once)
     pause = record->shift->hooks[0];
     ck_assert_int_eq(pause->status, ECS__DEPLOYMENT_LIFECYCLE_HOOK_STATUS__VALUE__AWAITING_ACTION);
     ck_assert_int_eq(pause->expires_at, (int64_t)(w.now_ms + 10 * MINUTE_MS));
-    go_on(pause->hook_id, false);
+    continue_deployment(pause->hook_id, false);
     ck_assert_done();
-    ck_assert(changed(CHANGE_SERVICE, service)); /* The scheduler hears of it. */
-    go_on(pause->hook_id, true);
+    ck_assert(changed(CHANGE_SERVICE, service)); /* The scheduler is notified. */
+    continue_deployment(pause->hook_id, true);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "The lifecycle hook does not await an action.");
+                      "The lifecycle hook is not awaiting an action.");
     state__service_deployment__free_unpacked(record, NULL);
 }
 
@@ -147,7 +146,7 @@ TEST(a_pause_that_nobody_ended_says_so)
 {
     State__ServiceDeployment *record;
 
-    begin();
+    start_blue_green();
     GO(POST_SCALE_UP, 0);
     w.now_ms += 10 * MINUTE_MS;
     BACK(CLEAN_UP, 0);
@@ -158,7 +157,7 @@ TEST(a_pause_that_nobody_ended_says_so)
     state__service_deployment__free_unpacked(record, NULL);
 }
 
-/* ---- other ends */
+/* ---- other outcomes */
 
 static void stop(void)
 {
@@ -173,29 +172,29 @@ static void stop(void)
 
 TEST(a_stopped_one_goes_back_by_stages)
 {
-    begin();
+    start_blue_green();
     GO(BAKE_TIME, 1000);
     stop();
-    ck_assert_course(2, STATE__COURSE__COURSE_ROLLBACK_REQUESTED);
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_ROLLBACK_REQUESTED);
     ck_assert_uint_eq(primary(), 2);
     BACK(CLEAN_UP, 0);
-    ck_assert_course(2, STATE__COURSE__COURSE_ROLLBACK_IN_PROGRESS);
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_ROLLBACK_IN_PROGRESS);
     ck_assert_uint_eq(primary(), 1);
     ck_assert_uint_eq(shifting(), 2);
     END(WENT_BACK);
-    ck_assert_course(2, STATE__COURSE__COURSE_ROLLBACK_SUCCESSFUL);
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_ROLLBACK_SUCCESSFUL);
     ck_assert_uint_eq(primary(), 1);
     ck_assert_uint_eq(shifting(), 0);
 }
 
 TEST(one_that_cannot_go_back_either_is_over)
 {
-    begin();
+    start_blue_green();
     GO(CLEAN_UP, 1000);
     stop();
     BACK(SCALE_UP, 1000);
     END(BACK_FAILED);
-    ck_assert_course(2, STATE__COURSE__COURSE_ROLLBACK_FAILED);
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_ROLLBACK_FAILED);
     ck_assert_uint_eq(shifting(), 0);
 }
 
@@ -203,11 +202,11 @@ TEST(an_update_before_the_end_begins_from_the_old_revision)
 {
     State__ServiceDeployment *record;
 
-    begin();
+    start_blue_green();
     GO(SCALE_UP, 0);
     place_tasks(service, 2, 3, 1, worker);
     update("web:1", "ecs-svc/1000000000000000003");
-    ck_assert_course(2, STATE__COURSE__COURSE_STOPPED);
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_STOPPED);
     record = record_of(3);
     ck_assert_uint_eq(record->shift->source_seq, 1);
     ck_assert_int_eq(record->shift->stage, STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE);
@@ -218,10 +217,10 @@ TEST(an_update_while_it_cleans_up_begins_from_the_new_revision)
 {
     State__ServiceDeployment *record;
 
-    begin();
+    start_blue_green();
     GO(CLEAN_UP, 1000);
     update("web:1", "ecs-svc/1000000000000000003");
-    ck_assert_course(2, STATE__COURSE__COURSE_SUCCESSFUL);
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_SUCCESSFUL);
     record = record_of(3);
     ck_assert_uint_eq(record->shift->source_seq, 2);
     state__service_deployment__free_unpacked(record, NULL);
@@ -229,12 +228,12 @@ TEST(an_update_while_it_cleans_up_begins_from_the_new_revision)
 
 TEST(it_ends_with_the_service)
 {
-    begin();
+    start_blue_green();
     GO(SCALE_UP, 0);
     delete_service("web", true);
     ck_assert_done();
     ck_assert_uint_eq(shifting(), 0);
-    ck_assert_course(2, STATE__COURSE__COURSE_STOPPED);
+    ck_assert_deployment_status(2, STATE__COURSE__COURSE_STOPPED);
 }
 
 TEST(a_daemon_has_no_revision_beside_another)

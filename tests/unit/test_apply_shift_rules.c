@@ -1,4 +1,4 @@
-/* Deployments that shift traffic, as listeners' rules and target groups follow them. */
+/* Test how listener rules and target groups follow deployments that shift traffic. */
 #include "server/api/elbv2/listener/forward_share.h"
 #include "tests/unit/shift_world.h"
 #include "tests/unit/target_world.h"
@@ -6,7 +6,7 @@
 #define OTHER_ARN GROUP("other", "0000000000000003")
 #define RULE(id)                                                                                   \
     "arn:aws:elasticloadbalancing:us-east-1:1:listener-rule/app/lb/00000000000000ff/" id
-/* Default rules: of the listener that forwards to WEB_ARN, and of one for tests. */
+/* The default rules of the listener that forwards to WEB_ARN and of the test listener. */
 #define PRODUCTION RULE("0000000000000001/1000000000000000")
 #define TESTING    RULE("0000000000000004/4000000000000000")
 #define INVALID    COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER
@@ -16,7 +16,7 @@ enum { OTHER_SEQ = 3, ALL = 1000 };
 static uint64_t worker;
 static unsigned tasks;
 
-static void furnish(void)
+static void create_fixtures(void)
 {
     tasks = 0;
     bootstrap(2);
@@ -30,27 +30,27 @@ static void furnish(void)
 
 /* ---- the service */
 
-struct wanted {
+struct desired {
     Ecs__AdvancedConfiguration advanced;
     Ecs__LoadBalancer balancer, *balancers[1];
     Ecs__DeploymentConfiguration configuration;
 };
 
-static void want(struct wanted *wanted, Ecs__DeploymentStrategy__Value strategy)
+static void desired_init(struct desired *desired, Ecs__DeploymentStrategy__Value strategy)
 {
-    fill_balancer(&wanted->balancer, WEB_ARN);
-    ecs__advanced_configuration__init(&wanted->advanced);
-    ecs__deployment_configuration__init(&wanted->configuration);
-    wanted->advanced.alternate_target_group_arn = OTHER_ARN;
-    wanted->advanced.production_listener_rule = PRODUCTION;
-    wanted->advanced.test_listener_rule = TESTING;
-    wanted->balancer.advanced_configuration = &wanted->advanced;
-    wanted->balancers[0] = &wanted->balancer;
-    wanted->configuration.has_strategy = true;
-    wanted->configuration.strategy = strategy;
+    fill_balancer(&desired->balancer, WEB_ARN);
+    ecs__advanced_configuration__init(&desired->advanced);
+    ecs__deployment_configuration__init(&desired->configuration);
+    desired->advanced.alternate_target_group_arn = OTHER_ARN;
+    desired->advanced.production_listener_rule = PRODUCTION;
+    desired->advanced.test_listener_rule = TESTING;
+    desired->balancer.advanced_configuration = &desired->advanced;
+    desired->balancers[0] = &desired->balancer;
+    desired->configuration.has_strategy = true;
+    desired->configuration.strategy = strategy;
 }
 
-static void create(struct wanted *wanted)
+static void create(struct desired *desired)
 {
     Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
     Command__CreateService body = COMMAND__CREATE_SERVICE__INIT;
@@ -59,34 +59,34 @@ static void create(struct wanted *wanted)
     request.task_definition = "web";
     request.has_desired_count = true;
     request.desired_count = 1;
-    request.load_balancers = wanted->balancers;
+    request.load_balancers = desired->balancers;
     request.n_load_balancers = 1;
-    request.deployment_configuration = &wanted->configuration;
+    request.deployment_configuration = &desired->configuration;
     body.request = &request;
     body.deployment_id = "ecs-svc/1000000000000000001";
     APPLY(CREATE_SERVICE, create_service, &body);
     service = w.result->seq;
 }
 
-/* wanted NULL: as it is. */
-static void update(struct wanted *wanted)
+/* Force a new deployment. A NULL `desired` leaves the configuration unchanged. */
+static void update(struct desired *desired)
 {
     Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
     Command__UpdateService body = COMMAND__UPDATE_SERVICE__INIT;
 
     request.service = "web";
     request.has_force_new_deployment = request.force_new_deployment = true;
-    if (wanted) {
-        request.load_balancers = wanted->balancers;
+    if (desired) {
+        request.load_balancers = desired->balancers;
         request.n_load_balancers = 1;
-        request.deployment_configuration = &wanted->configuration;
+        request.deployment_configuration = &desired->configuration;
     }
     body.request = &request;
     body.deployment_id = "ecs-svc/1000000000000000002";
     APPLY(UPDATE_SERVICE, update_service, &body);
 }
 
-/* A task of the primary deployment runs. Its target group. */
+/* Run a task of the primary deployment and return its target group. */
 static uint64_t run_task(void)
 {
     State__TaskStatus *status;
@@ -101,15 +101,15 @@ static uint64_t run_task(void)
     return group;
 }
 
-/* The first revision runs, in the group of this number. */
-static uint64_t begin(Ecs__DeploymentStrategy__Value strategy)
+/* Complete the first deployment and return the sequence number of its target group. */
+static uint64_t deploy_first(Ecs__DeploymentStrategy__Value strategy)
 {
-    struct wanted wanted;
+    struct desired desired;
     uint64_t group;
 
-    furnish();
-    want(&wanted, strategy);
-    create(&wanted);
+    create_fixtures();
+    desired_init(&desired, strategy);
+    create(&desired);
     ck_assert_done();
     group = run_task();
     GO(CLEAN_UP, ALL);
@@ -119,8 +119,8 @@ static uint64_t begin(Ecs__DeploymentStrategy__Value strategy)
 
 /* ---- rules */
 
-static void ck_assert_shares(const char *rule, const char *from, int from_weight, const char *to,
-                             int to_weight)
+static void ck_assert_weights(const char *rule, const char *from, int from_weight, const char *to,
+                              int to_weight)
 {
     scope(forward_fini) struct forward forward = {0};
     const Elbv2__ForwardActionConfig *config;
@@ -137,7 +137,7 @@ static void ck_assert_shares(const char *rule, const char *from, int from_weight
     }
 }
 
-/* As somebody does by ModifyRule: the group gets all. */
+/* Send all traffic to the group `to`, as a user would with ModifyRule. */
 static void forward_all(const char *rule, const char *from, const char *to)
 {
     scope(forward_fini) struct forward forward = {0};
@@ -156,52 +156,52 @@ static void forward_all(const char *rule, const char *from, const char *to)
 
 TEST(each_deployment_swaps_the_groups)
 {
-    ck_assert_uint_eq(begin(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), OTHER_SEQ);
-    ck_assert_shares(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
-    ck_assert_shares(TESTING, WEB_ARN, 0, OTHER_ARN, 100);
+    ck_assert_uint_eq(deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), OTHER_SEQ);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
+    ck_assert_weights(TESTING, WEB_ARN, 0, OTHER_ARN, 100);
     update(NULL);
     ck_assert_done();
     ck_assert_uint_eq(run_task(), WEB_SEQ);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
     ck_assert_uint_eq(services_in(WEB_SEQ), 1);
     ck_assert_uint_eq(services_in(OTHER_SEQ), 1);
     GO(CLEAN_UP, ALL);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
 }
 
 TEST(weights_follow_each_step)
 {
-    begin(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
+    deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
     update(NULL);
     GO(SCALE_UP, 0);
-    ck_assert_shares(TESTING, OTHER_ARN, 100, WEB_ARN, 0);
+    ck_assert_weights(TESTING, OTHER_ARN, 100, WEB_ARN, 0);
     GO(TEST_TRAFFIC_SHIFT, 0);
-    ck_assert_shares(TESTING, OTHER_ARN, 0, WEB_ARN, 100);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
+    ck_assert_weights(TESTING, OTHER_ARN, 0, WEB_ARN, 100);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
     GO(PRODUCTION_TRAFFIC_SHIFT, 50);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 950, WEB_ARN, 50);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 950, WEB_ARN, 50);
     GO(PRODUCTION_TRAFFIC_SHIFT, 999);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 1, WEB_ARN, 999);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 1, WEB_ARN, 999);
     GO(PRODUCTION_TRAFFIC_SHIFT, ALL);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
     BACK(CLEAN_UP, 0);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
-    ck_assert_shares(TESTING, OTHER_ARN, 100, WEB_ARN, 0);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
+    ck_assert_weights(TESTING, OTHER_ARN, 100, WEB_ARN, 0);
 }
 
 TEST(the_next_one_begins_where_requests_go_again)
 {
-    begin(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
+    deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
     update(NULL);
     run_task();
     GO(PRODUCTION_TRAFFIC_SHIFT, 50);
     update(NULL);
     ck_assert_done();
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
     ck_assert_uint_eq(run_task(), WEB_SEQ);
 }
 
-/* ---- after a deployment that is not complete */
+/* ---- after an incomplete deployment */
 
 static void ck_assert_source(uint64_t seq, State__ShiftStage stage)
 {
@@ -212,70 +212,71 @@ static void ck_assert_source(uint64_t seq, State__ShiftStage stage)
     state__service_deployment__free_unpacked(record, NULL);
 }
 
-static void update_by(Ecs__DeploymentStrategy__Value strategy)
+static void update_with_strategy(Ecs__DeploymentStrategy__Value strategy)
 {
-    struct wanted wanted;
+    struct desired desired;
 
-    want(&wanted, strategy);
-    update(&wanted);
+    desired_init(&desired, strategy);
+    update(&desired);
     ck_assert_done();
 }
 
-/* The first deployment is a rolling one, and its task runs. */
-static void begin_rolling(void)
+/* Start a rolling first deployment and run its task. */
+static void start_rolling(void)
 {
-    furnish();
+    create_fixtures();
     service = create_balanced("web", "web", 1, WEB_ARN, -1);
     ck_assert_uint_eq(run_task(), WEB_SEQ);
 }
 
-/* The first deployment shifts traffic, its task runs, and it has this share of the traffic. */
-static void begin_shifting(uint32_t production)
+/* Start a first deployment that shifts traffic, run its task, and give it the `production` share of
+ * the traffic. */
+static void start_shifting(uint32_t production)
 {
-    struct wanted wanted;
+    struct desired desired;
 
-    furnish();
-    want(&wanted, ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
-    create(&wanted);
+    create_fixtures();
+    desired_init(&desired, ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
+    create(&desired);
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
     GO(PRODUCTION_TRAFFIC_SHIFT, production);
 }
 
 TEST(an_unfinished_deployment_that_serves_is_blue)
 {
-    begin_rolling();
-    update_by(ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
+    start_rolling();
+    update_with_strategy(ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
     ck_assert_source(1, STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
     GO(PRODUCTION_TRAFFIC_SHIFT, 50);
-    update_by(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
+    update_with_strategy(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
     ck_assert_source(1, STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE);
-    ck_assert_shares(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
     BACK(CLEAN_UP, 0);
     ck_assert_uint_eq(primary(), 1);
 }
 
 TEST(of_several_unfinished_ones_that_with_most_tasks_is_blue)
 {
-    begin_rolling();
+    start_rolling();
     update(NULL);
     run_task();
     run_task();
     update(NULL);
     run_task();
     run_task();
-    update_by(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
+    update_with_strategy(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
     ck_assert_source(2, STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE);
 }
 
 TEST(a_completed_deployment_is_blue_while_it_has_a_task)
 {
-    begin_rolling();
+    start_rolling();
     note(NULL, 1);
     update(NULL);
     run_task();
     run_task();
-    update_by(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
+    update_with_strategy(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
     ck_assert_source(1, STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE);
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPED, 0, w.now_ms, "");
     update(NULL);
@@ -284,40 +285,40 @@ TEST(a_completed_deployment_is_blue_while_it_has_a_task)
 
 TEST(a_first_shift_keeps_the_traffic_that_it_has)
 {
-    begin_shifting(ALL);
+    start_shifting(ALL);
     update(NULL);
     ck_assert_source(1, STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
-    ck_assert_shares(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
     ck_assert_uint_eq(run_task(), WEB_SEQ);
     GO(CLEAN_UP, ALL);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
 }
 
 TEST(a_rolling_deployment_follows_a_first_shift_into_its_group)
 {
-    struct wanted wanted;
+    struct desired desired;
 
-    begin_shifting(ALL);
-    want(&wanted, ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING);
-    wanted.balancer.advanced_configuration = NULL;
-    update(&wanted);
+    start_shifting(ALL);
+    desired_init(&desired, ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING);
+    desired.balancer.advanced_configuration = NULL;
+    update(&desired);
     ck_assert_refused(INVALID, "Without advancedConfiguration the service stays in the target "
-                               "group that has its traffic now: name " OTHER_ARN ".");
-    update_by(ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING);
-    ck_assert_shares(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
+                               "group that has its traffic now: specify " OTHER_ARN ".");
+    update_with_strategy(ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
 }
 
 TEST(tasks_to_which_no_rule_forwards_are_not_blue)
 {
-    begin_shifting(0);
+    start_shifting(0);
     update(NULL);
     ck_assert_source(0, STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE);
 }
 
 TEST(traffic_does_not_go_back_to_a_revision_without_tasks)
 {
-    begin(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
+    deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
     update(NULL);
     ck_assert_uint_eq(run_task(), WEB_SEQ);
     GO(CLEAN_UP, ALL);
@@ -325,10 +326,10 @@ TEST(traffic_does_not_go_back_to_a_revision_without_tasks)
     BACK(SCALE_UP, ALL);
     update(NULL);
     ck_assert_source(2, STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
 }
 
-/* ---- somebody else */
+/* ---- external changes */
 
 static void ck_assert_stage(State__ShiftStage stage, bool is_held)
 {
@@ -342,28 +343,28 @@ static void ck_assert_stage(State__ShiftStage stage, bool is_held)
 TEST(what_somebody_else_has_changed_stays_and_stops_the_deployment)
 {
     State__Service *record;
-    uint64_t told;
+    uint64_t event_count;
 
-    begin(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
+    deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
     update(NULL);
     GO(PRODUCTION_TRAFFIC_SHIFT, 50);
     forward_all(PRODUCTION, WEB_ARN, OTHER_ARN);
     GO(PRE_PRODUCTION_TRAFFIC_SHIFT, 50);
     ck_assert_stage(STATE__SHIFT_STAGE__SHIFT_PRODUCTION_TRAFFIC_SHIFT, true);
-    ck_assert_shares(PRODUCTION, OTHER_ARN, 1, WEB_ARN, 0);
+    ck_assert_weights(PRODUCTION, OTHER_ARN, 1, WEB_ARN, 0);
     ck_assert_event(service,
                     "(service web) waits with its deployment, since somebody else has changed how "
                     "requests are forwarded. To go on, the rule " PRODUCTION
                     " has to forward 5.0 % to " WEB_ARN ", and all else to " OTHER_ARN ".");
     record = service_of(service);
-    told = record->event_count;
+    event_count = record->event_count;
     state__service__free_unpacked(record, NULL);
     w.now_ms += 20000;
     GO(PRE_PRODUCTION_TRAFFIC_SHIFT, 50);
     record = service_of(service);
-    ck_assert_uint_eq(record->event_count, told);
+    ck_assert_uint_eq(record->event_count, event_count);
     state__service__free_unpacked(record, NULL);
-    BACK(CLEAN_UP, 0); /* That is how it is already. */
+    BACK(CLEAN_UP, 0); /* The rule already has these weights. */
     ck_assert_stage(STATE__SHIFT_STAGE__SHIFT_CLEAN_UP, false);
 }
 
@@ -371,7 +372,7 @@ TEST(a_rule_that_is_gone_stops_it)
 {
     scope(forward_fini) struct forward forward = {0};
 
-    begin(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
+    deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
     update(NULL);
     ck_assert_int_eq(forward_find(w.txn, PRODUCTION, &forward), 0);
     ck_assert_int_eq(table_del_listener(w.txn, forward.listener), 0);
@@ -386,68 +387,68 @@ TEST(a_rule_that_is_gone_stops_it)
 
 TEST(a_rolling_deployment_stays_in_its_group)
 {
-    struct wanted wanted;
+    struct desired desired;
 
-    ck_assert_uint_eq(begin(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), OTHER_SEQ);
-    want(&wanted, ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING);
-    update(&wanted);
+    ck_assert_uint_eq(deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), OTHER_SEQ);
+    desired_init(&desired, ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING);
+    update(&desired);
     ck_assert_done();
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
-    wanted.balancer.advanced_configuration = NULL;
-    update(&wanted);
+    desired.balancer.advanced_configuration = NULL;
+    update(&desired);
     ck_assert_refused(INVALID, "Without advancedConfiguration the service stays in the target "
-                               "group that has its traffic now: name " OTHER_ARN ".");
-    wanted.balancer.target_group_arn = OTHER_ARN;
-    update(&wanted);
+                               "group that has its traffic now: specify " OTHER_ARN ".");
+    desired.balancer.target_group_arn = OTHER_ARN;
+    update(&desired);
     ck_assert_done();
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
 }
 
 TEST(a_rolling_service_begins_to_shift_from_its_group)
 {
-    struct wanted wanted;
+    struct desired desired;
 
-    furnish();
+    create_fixtures();
     service = create_balanced("web", "web", 1, WEB_ARN, -1);
     ck_assert_uint_eq(run_task(), WEB_SEQ);
     note(NULL, primary());
-    want(&wanted, ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
-    update(&wanted);
+    desired_init(&desired, ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
+    update(&desired);
     ck_assert_done();
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
     GO(SCALE_UP, 0);
-    ck_assert_shares(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
 }
 
 /* ---- refusals */
 
 TEST(what_cannot_shift_is_refused_in_ecs_words)
 {
-    struct wanted wanted;
+    struct desired desired;
 
-    furnish();
+    create_fixtures();
     add_group(5, "foreign", NULL, NULL, 2);
     add_group(6, "own", "ip", NULL, 0);
-    want(&wanted, ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
-    wanted.balancer.advanced_configuration = NULL;
-    create(&wanted);
+    desired_init(&desired, ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
+    desired.balancer.advanced_configuration = NULL;
+    create(&desired);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLIENT,
                       "advancedConfiguration field is required for all loadBalancers when using "
                       "the linear deployment strategy");
-    want(&wanted, ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
-    wanted.advanced.production_listener_rule = RULE("0000000000000001/1000000000000002");
-    create(&wanted);
+    desired_init(&desired, ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
+    desired.advanced.production_listener_rule = RULE("0000000000000001/1000000000000002");
+    create(&desired);
     ck_assert_refused(INVALID, "The listener rule " RULE(
                                    "0000000000000001/1000000000000002") " does not exist, or does "
                                                                         "not forward to target "
                                                                         "groups.");
-    want(&wanted, ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
-    wanted.advanced.alternate_target_group_arn = GROUP("foreign", "0000000000000005");
-    create(&wanted);
+    desired_init(&desired, ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
+    desired.advanced.alternate_target_group_arn = GROUP("foreign", "0000000000000005");
+    create(&desired);
     ck_assert_refused(INVALID, "The target groups and the listener rule " PRODUCTION
                                " belong to different load balancers.");
-    wanted.advanced.alternate_target_group_arn = GROUP("own", "0000000000000006");
-    create(&wanted);
+    desired.advanced.alternate_target_group_arn = GROUP("own", "0000000000000006");
+    create(&desired);
     ck_assert_refused(INVALID,
                       "The provided target group " GROUP(
                           "own", "0000000000000006") " has target type ip, which is incompatible "

@@ -1,4 +1,4 @@
-/* Tasks of services are targets of load balancers. */
+/* Test service tasks as load balancer targets. */
 #include "tests/unit/target_world.h"
 
 #define RUNNING      STATE__TASK_STATE__TASK_RUNNING
@@ -9,8 +9,8 @@
 
 static uint64_t worker, service;
 
-/* A service "web" whose tasks 1 to `count` run at ports 4001 and so on. */
-static void furnish(const char *delay, int grace_s, unsigned count)
+/* Create the service "web" with tasks 1 to `count` running on ports 4001 and up. */
+static void create_fixtures(const char *delay, int grace_s, unsigned count)
 {
     bootstrap(2);
     create_cluster("default");
@@ -55,7 +55,7 @@ TEST(a_task_that_runs_is_a_target_at_its_port_of_the_machine)
 {
     State__TaskStatus *status;
 
-    furnish(NULL, -1, 1);
+    create_fixtures(NULL, -1, 1);
     status = status_of(1);
     ck_assert_uint_eq(status->n_targets, 1);
     ck_assert_uint_eq(status->targets[0]->group_seq, WEB_SEQ);
@@ -71,7 +71,7 @@ TEST(one_with_an_address_of_its_own_is_reached_there)
 {
     State__TaskStatus *status;
 
-    furnish(NULL, -1, 0);
+    create_fixtures(NULL, -1, 0);
     place_tasks(service, primary_of(service), 1, 1, worker);
     report_running(worker, 1, 0, "10.64.0.9");
     status = status_of(1);
@@ -82,16 +82,16 @@ TEST(one_with_an_address_of_its_own_is_reached_there)
 
 TEST(its_targets_drain_before_its_worker_hears_of_the_stop)
 {
-    furnish("60", -1, 1);
+    create_fixtures("60", -1, 1);
     w.now_ms += 1000;
     stop_task(id_of(1), "enough");
     ck_assert_drains(1, DEACTIVATING, w.now_ms + 60000);
     ck_assert(!change_of(1)->is_order);
     ck_assert_event(service, "(service web) has begun draining connections on 1 tasks.");
-    judge(WEB_SEQ, 1, 0, NULL, true);
+    report_target_health(WEB_SEQ, 1, 0, NULL, true);
     ck_assert_drains(1, DEACTIVATING, 0);
     ck_assert(change_of(1)->is_order);
-    judge(WEB_SEQ, 1, 0, NULL, true); /* Said twice. */
+    report_target_health(WEB_SEQ, 1, 0, NULL, true); /* A duplicate report. */
     ck_assert_uint_eq(w.changes.count, 0);
 }
 
@@ -101,7 +101,7 @@ TEST(a_task_in_two_groups_drains_in_both)
     Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
     Command__UpdateService body = COMMAND__UPDATE_SERVICE__INIT;
 
-    furnish("60", -1, 0);
+    create_fixtures("60", -1, 0);
     add_group(API_SEQ, "api", "instance", "90", 1);
     fill_balancer(&both[0], WEB_ARN);
     fill_balancer(&both[1], API_ARN);
@@ -115,10 +115,10 @@ TEST(a_task_in_two_groups_drains_in_both)
     report_running(worker, 1, 4001, NULL);
     stop_task(id_of(1), "enough");
     ck_assert_drains(1, DEACTIVATING, w.now_ms + 90000); /* The longer delay. */
-    judge(WEB_SEQ, 1, 0, NULL, true);
+    report_target_health(WEB_SEQ, 1, 0, NULL, true);
     ck_assert_drains(1, DEACTIVATING, w.now_ms + 90000);
     ck_assert(!change_of(1)->is_order);
-    judge(API_SEQ, 1, 0, NULL, true);
+    report_target_health(API_SEQ, 1, 0, NULL, true);
     ck_assert_drains(1, DEACTIVATING, 0);
     ck_assert(change_of(1)->is_order);
 }
@@ -126,7 +126,7 @@ TEST(a_task_in_two_groups_drains_in_both)
 TEST(a_task_of_a_task_set_is_in_the_group_of_that)
 {
     Ecs__DeploymentController external = ECS__DEPLOYMENT_CONTROLLER__INIT;
-    Ecs__CreateServiceRequest asked = ECS__CREATE_SERVICE_REQUEST__INIT;
+    Ecs__CreateServiceRequest service_request = ECS__CREATE_SERVICE_REQUEST__INIT;
     Command__CreateService create = COMMAND__CREATE_SERVICE__INIT;
     Ecs__CreateTaskSetRequest request = ECS__CREATE_TASK_SET_REQUEST__INIT;
     Command__CreateTaskSet body = COMMAND__CREATE_TASK_SET__INIT;
@@ -134,12 +134,12 @@ TEST(a_task_of_a_task_set_is_in_the_group_of_that)
     State__TaskStatus *status;
     uint64_t seq;
 
-    furnish(NULL, -1, 0);
+    create_fixtures(NULL, -1, 0);
     external.has_type = true;
     external.type = ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__EXTERNAL;
-    asked.service_name = "sets";
-    asked.deployment_controller = &external;
-    create.request = &asked;
+    service_request.service_name = "sets";
+    service_request.deployment_controller = &external;
+    create.request = &service_request;
     create.deployment_id = "ecs-svc/1000000000000000003";
     APPLY(CREATE_SERVICE, create_service, &create);
     seq = w.result->seq;
@@ -166,7 +166,7 @@ TEST(a_task_of_a_task_set_is_in_the_group_of_that)
 
 TEST(asking_again_does_not_shorten_it)
 {
-    furnish("60", -1, 1);
+    create_fixtures("60", -1, 1);
     stop_task(id_of(1), "enough");
     w.now_ms += 1000;
     stop_task(id_of(1), "at once");
@@ -178,7 +178,7 @@ TEST(all_that_the_scheduler_stops_together_is_told_once)
     uint64_t seqs[3];
     Command__StopTasks body = COMMAND__STOP_TASKS__INIT;
 
-    furnish(NULL, -1, 3);
+    create_fixtures(NULL, -1, 3);
     for (unsigned i = 0; i < 3; i++)
         seqs[i] = task_seq(i + 1);
     body.service_seq = service;
@@ -191,7 +191,7 @@ TEST(all_that_the_scheduler_stops_together_is_told_once)
 
 TEST(without_a_delay_nothing_drains)
 {
-    furnish("0", -1, 1);
+    create_fixtures("0", -1, 1);
     stop_task(id_of(1), "enough");
     ck_assert_drains(1, RUNNING, 0);
     ck_assert(change_of(1)->is_order);
@@ -200,7 +200,7 @@ TEST(without_a_delay_nothing_drains)
 
 TEST(a_task_that_ends_by_itself_drains_nothing)
 {
-    furnish(NULL, -1, 2);
+    create_fixtures(NULL, -1, 2);
     report(worker, 1, STOPPED, 0, 0, "exit");
     ck_assert_drains(1, STOPPED, 0);
     stop_task(id_of(2), "enough");
@@ -210,14 +210,14 @@ TEST(a_task_that_ends_by_itself_drains_nothing)
 
 TEST(tasks_of_a_lost_worker_drain_nothing)
 {
-    furnish(NULL, -1, 1);
+    create_fixtures(NULL, -1, 1);
     lose_worker(worker);
     ck_assert_drains(1, STOPPED, 0);
 }
 
 TEST(a_task_that_does_not_run_yet_drains_nothing)
 {
-    furnish(NULL, -1, 0);
+    create_fixtures(NULL, -1, 0);
     place_tasks(service, primary_of(service), 1, 1, worker);
     stop_task(id_of(1), "enough");
     ck_assert(change_of(1)->is_order);
@@ -226,7 +226,7 @@ TEST(a_task_that_does_not_run_yet_drains_nothing)
     ck_assert_int_eq(change_of(1)->targets, STATE__HEALTH_STATE__HEALTH_NONE);
 }
 
-/* drain_ms 0: it has no deadline. */
+/* A `drain_ms` of 0 means no deadline. */
 static void drain_worker(uint64_t drain_ms)
 {
     Ecs__UpdateContainerInstancesStateRequest request =
@@ -244,16 +244,17 @@ static void drain_worker(uint64_t drain_ms)
 
 TEST(a_workers_deadline_bounds_it)
 {
-    uint64_t begun_ms;
+    uint64_t start_ms;
 
-    furnish(NULL, -1, 2);
-    begun_ms = w.now_ms;
+    create_fixtures(NULL, -1, 2);
+    start_ms = w.now_ms;
     stop_task(id_of(1), "enough");
     drain_worker(20000);
-    ck_assert_drains(1, DEACTIVATING, begun_ms + 20000); /* One that drains already, too. */
+    /* This also applies to a task that is already draining. */
+    ck_assert_drains(1, DEACTIVATING, start_ms + 20000);
     w.now_ms += 1000;
     stop_task(id_of(2), "enough");
-    ck_assert_drains(2, DEACTIVATING, begun_ms + 20000);
+    ck_assert_drains(2, DEACTIVATING, start_ms + 20000);
 }
 
 static void set_zone(State__ZoneStatus status)
@@ -268,7 +269,7 @@ static void set_zone(State__ZoneStatus status)
 
 TEST(a_fenced_zone_waits_for_nothing)
 {
-    furnish(NULL, -1, 2);
+    create_fixtures(NULL, -1, 2);
     stop_task(id_of(1), "enough");
     set_zone(STATE__ZONE_STATUS__ZONE_FENCED);
     ck_assert_drains(1, DEACTIVATING, 0);
@@ -279,22 +280,22 @@ TEST(a_fenced_zone_waits_for_nothing)
 
 TEST(an_unhealthy_target_is_told_and_counts_as_a_failure_once)
 {
-    furnish(NULL, -1, 1);
-    judge(WEB_SEQ, 1, HEALTHY, "", false);
+    create_fixtures(NULL, -1, 1);
+    report_target_health(WEB_SEQ, 1, HEALTHY, "", false);
     ck_assert_int_eq(change_of(1)->targets, HEALTHY);
     ck_assert_uint_eq(failures(), 0);
-    judge(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
+    report_target_health(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
     ck_assert_int_eq(change_of(1)->targets, UNHEALTHY);
     ck_assert_event(service,
                     "(service web) (task 00000000000000000000000000000001) (instance w) (port "
                     "4001) is unhealthy in (target-group " WEB_ARN ") due to (reason "
                     "Target.Timeout)");
-    judge(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
+    report_target_health(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
     ck_assert_uint_eq(w.changes.count, 0);
-    judge(WEB_SEQ, 1, UNHEALTHY, "Target.FailedHealthChecks", false);
+    report_target_health(WEB_SEQ, 1, UNHEALTHY, "Target.FailedHealthChecks", false);
     ck_assert_uint_eq(failures(), 1);
-    judge(WEB_SEQ, 1, HEALTHY, "", false);
-    judge(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
+    report_target_health(WEB_SEQ, 1, HEALTHY, "", false);
+    report_target_health(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
     ck_assert_uint_eq(failures(), 2);
 }
 
@@ -312,9 +313,9 @@ static void move_task(unsigned task)
 
 TEST(within_its_grace_period_it_counts_only_when_it_is_replaced_later)
 {
-    furnish(NULL, 30, 1);
+    create_fixtures(NULL, 30, 1);
     w.now_ms += 29000;
-    judge(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
+    report_target_health(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
     ck_assert_uint_eq(failures(), 0);
     w.now_ms += 1000;
     move_task(1);
@@ -327,8 +328,8 @@ TEST(a_task_that_is_stopped_as_unhealthy_says_so)
     State__TaskStatus *status;
     uint64_t seq;
 
-    furnish(NULL, -1, 1);
-    judge(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
+    create_fixtures(NULL, -1, 1);
+    report_target_health(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
     seq = task_seq(1);
     body.service_seq = service;
     body.task_seqs = &seq;
@@ -343,16 +344,16 @@ TEST(a_task_that_is_stopped_as_unhealthy_says_so)
 
 TEST(verdicts_on_what_is_no_target_change_nothing)
 {
-    furnish(NULL, -1, 1);
-    judge(API_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
+    create_fixtures(NULL, -1, 1);
+    report_target_health(API_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
     ck_assert_uint_eq(w.changes.count, 0);
-    judge(WEB_SEQ, 1, 0, NULL, true); /* It does not drain. */
+    report_target_health(WEB_SEQ, 1, 0, NULL, true); /* The target is not draining. */
     ck_assert_uint_eq(w.changes.count, 0);
-    judge(WEB_SEQ, 1, 99, "Target.Timeout", false);
+    report_target_health(WEB_SEQ, 1, 99, "Target.Timeout", false);
     ck_assert_uint_eq(w.changes.count, 0);
 }
 
-static void judge_registered(uint64_t number, State__HealthState state, bool drained)
+static void report_registered_target(uint64_t number, State__HealthState state, bool drained)
 {
     State__TargetHealth health = STATE__TARGET_HEALTH__INIT;
     Command__TargetVerdict verdict = COMMAND__TARGET_VERDICT__INIT, *verdicts[] = {&verdict};
@@ -374,7 +375,7 @@ TEST(targets_by_hand_are_judged_and_go_when_they_have_drained)
     State__Target targets[2], *pointers[] = {&targets[0], &targets[1]};
     State__TargetGroup *group;
 
-    furnish(NULL, -1, 0);
+    create_fixtures(NULL, -1, 0);
     group = group_of(WEB_SEQ);
     for (unsigned i = 0; i < 2; i++) {
         state__target__init(&targets[i]);
@@ -389,9 +390,9 @@ TEST(targets_by_hand_are_judged_and_go_when_they_have_drained)
     group->targets = NULL;
     group->n_targets = 0;
     state__target_group__free_unpacked(group, NULL);
-    judge_registered(1, HEALTHY, false);
-    judge_registered(2, HEALTHY, true);
-    judge_registered(3, HEALTHY, true);
+    report_registered_target(1, HEALTHY, false);
+    report_registered_target(2, HEALTHY, true);
+    report_registered_target(3, HEALTHY, true);
     group = group_of(WEB_SEQ);
     ck_assert_uint_eq(group->n_targets, 1);
     ck_assert_int_eq(group->targets[0]->health->state, HEALTHY);

@@ -1,4 +1,4 @@
-/* Tasks: run, reported, stopped, lost, forgotten. */
+/* Test the task lifecycle: running, reporting, stopping, loss and expiry. */
 #include "tests/unit/task_world.h"
 
 static void ck_assert_stopped(unsigned id, State__StopCode code, const char *reason)
@@ -11,7 +11,7 @@ static void ck_assert_stopped(unsigned id, State__StopCode code, const char *rea
     state__task_status__free_unpacked(status, NULL);
 }
 
-static int collect_seq(void *context, struct txn *txn, uint64_t seq)
+static int count_seq(void *context, struct txn *txn, uint64_t seq)
 {
     (void)txn;
     (void)seq;
@@ -23,7 +23,7 @@ TEST(a_task_runs_and_its_worker_cannot_move_it_left)
 {
     State__TaskStatus *status;
 
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 1, worker);
     w.now_ms += 500;
     report(worker, 1, STATE__TASK_STATE__TASK_RUNNING, w.now_ms - 100, 0, "");
@@ -31,7 +31,7 @@ TEST(a_task_runs_and_its_worker_cannot_move_it_left)
     status = status_of(1);
     ck_assert_uint_eq(status->version, 2);
     ck_assert_uint_eq(status->started_ms, w.now_ms - 100);
-    ck_assert_uint_lt(status->changed_index, w.index); /* The worker knows already. */
+    ck_assert_uint_lt(status->changed_index, w.index); /* The worker needs no update. */
     state__task_status__free_unpacked(status, NULL);
     report(worker, 1, STATE__TASK_STATE__TASK_PENDING, 0, 0, "");
     ck_assert_uint_eq(w.changes.count, 0);
@@ -42,7 +42,7 @@ TEST(reports_of_another_session_or_worker_change_nothing)
 {
     uint64_t other;
 
-    furnish(0);
+    create_worker_and_service(0);
     other = register_worker(2, "", 1024, 1024, 1);
     place_tasks(service, primary, 1, 1, worker);
     report(other, 1, STATE__TASK_STATE__TASK_RUNNING, 0, 0, "");
@@ -59,7 +59,7 @@ TEST(a_failed_start_is_told_and_backs_off)
     static const uint64_t back_off_ms[] = {1000, 2000, 4000, 8000};
     State__Deployment *deployment;
 
-    furnish(0);
+    create_worker_and_service(0);
     for (unsigned i = 0; i < 4; i++) {
         place_tasks(service, primary, 1 + i, 1, worker);
         w.now_ms += 50;
@@ -68,7 +68,7 @@ TEST(a_failed_start_is_told_and_backs_off)
         ck_assert_uint_eq(deployment->consecutive_failures, i + 1);
         ck_assert_uint_eq(deployment->start_after_ms, w.now_ms + back_off_ms[i]);
         state__deployment__free_unpacked(deployment, NULL);
-        if (i == 2) /* The third in a row, and not said again with the fourth. */
+        if (i == 2) /* The third failure in a row adds this event; the fourth does not repeat it. */
             ck_assert_event(service,
                             "(service web) is unable to consistently start tasks successfully. For "
                             "more information, see the Troubleshooting section of the Amazon ECS "
@@ -85,7 +85,7 @@ TEST(back_off_has_an_end)
 {
     State__Deployment *deployment;
 
-    furnish(0);
+    create_worker_and_service(0);
     for (unsigned i = 1; i <= 40; i++) {
         place_tasks(service, primary, i, 1, worker);
         report(worker, i, STATE__TASK_STATE__TASK_STOPPED, 0, 0, "");
@@ -98,7 +98,7 @@ TEST(back_off_has_an_end)
 TEST(a_task_that_ran_a_while_resets_the_back_off)
 {
     static const struct {
-        const char *why;
+        const char *label;
         uint64_t ran_ms;
         uint32_t failures;
         uint64_t wait_ms;
@@ -113,7 +113,7 @@ TEST(a_task_that_ran_a_while_resets_the_back_off)
 
         txn_abort(w.txn);
         ck_assert_int_eq(env_write(w.env, &w.txn), 0);
-        furnish(0);
+        create_worker_and_service(0);
         place_tasks(service, primary, 1, 2, worker);
         report(worker, 1, STATE__TASK_STATE__TASK_STOPPED, 0, 0, "");
         started_ms = w.now_ms;
@@ -121,7 +121,7 @@ TEST(a_task_that_ran_a_while_resets_the_back_off)
         w.now_ms += cases[i].ran_ms;
         report(worker, 2, STATE__TASK_STATE__TASK_STOPPED, started_ms, w.now_ms, "exit 1");
         deployment = deployment_of(service, primary);
-        ck_assert_msg(deployment->consecutive_failures == cases[i].failures, "%s", cases[i].why);
+        ck_assert_msg(deployment->consecutive_failures == cases[i].failures, "%s", cases[i].label);
         ck_assert_uint_eq(deployment->start_after_ms,
                           cases[i].wait_ms ? w.now_ms + cases[i].wait_ms : 0);
         state__deployment__free_unpacked(deployment, NULL);
@@ -132,7 +132,7 @@ TEST(a_task_that_ran_a_while_resets_the_back_off)
 
 TEST(a_task_the_user_stops_is_no_failure)
 {
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 1, worker);
     report(worker, 1, STATE__TASK_STATE__TASK_RUNNING, 0, 0, "");
     stop_task(id_of(1), NULL);
@@ -153,7 +153,7 @@ TEST(a_task_the_user_stops_is_no_failure)
 
 TEST(a_task_that_stops_by_itself_is_meant_to_stop_from_then_on)
 {
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 1, worker);
     report(worker, 1, STATE__TASK_STATE__TASK_RUNNING, 0, 0, "");
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPING, 0, 0, "");
@@ -167,7 +167,7 @@ TEST(unknown_tasks_are_not_stopped)
 {
     static const char *const names[] = {"00000000000000000000000000000009", "nonsense", "", NULL};
 
-    furnish(0);
+    create_worker_and_service(0);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         stop_task(names[i], NULL);
         ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
@@ -180,7 +180,7 @@ TEST(the_scheduler_stops_tasks_of_its_service_once)
     Command__StopTasks body = COMMAND__STOP_TASKS__INIT;
     uint64_t seqs[4];
 
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 2, worker);
     seqs[0] = seqs[1] = task_seq(1);
     seqs[2] = task_seq(2);
@@ -208,7 +208,7 @@ TEST(a_lost_worker_frees_its_tasks_and_a_returning_one_does_not_revive_them)
     State__TaskStatus *status;
     unsigned left = 0;
 
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 3, worker);
     report(worker, 1, STATE__TASK_STATE__TASK_RUNNING, 0, 0, "");
     w.now_ms += 5000;
@@ -220,7 +220,7 @@ TEST(a_lost_worker_frees_its_tasks_and_a_returning_one_does_not_revive_them)
     state__task_status__free_unpacked(status, NULL);
     ck_assert_deployment(0, 0, 0, 0);
     ck_assert_stopped(1, STATE__STOP_CODE__STOP_NONE, "Worker lost: silent for 3 s");
-    ck_assert_int_eq(table_tasks_of_worker(w.txn, worker, 0, collect_seq, &left), 0);
+    ck_assert_int_eq(table_tasks_of_worker(w.txn, worker, 0, count_seq, &left), 0);
     ck_assert_uint_eq(left, 0);
     usage = usage_of(worker);
     ck_assert(!usage->connected);
@@ -231,7 +231,7 @@ TEST(a_lost_worker_frees_its_tasks_and_a_returning_one_does_not_revive_them)
     report(worker, 1, STATE__TASK_STATE__TASK_RUNNING, 0, 0, "");
     ck_assert_uint_eq(w.changes.count, 0);
     place_tasks(service, primary, 10, 8, worker);
-    ck_assert_uint_eq(w.result->n_task_ids, 8); /* Its new size counts. */
+    ck_assert_uint_eq(w.result->n_task_ids, 8); /* The worker's new capacity applies. */
 }
 
 TEST(a_worker_that_registered_anew_is_not_lost)
@@ -239,7 +239,7 @@ TEST(a_worker_that_registered_anew_is_not_lost)
     Command__LoseWorkers body = COMMAND__LOSE_WORKERS__INIT;
     uint64_t old_session = 1;
 
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 1, worker);
     register_worker(1, "", 1024, 1024, 2);
     body.worker_seqs = &worker;
@@ -262,7 +262,7 @@ TEST(reports_of_several_workers_are_taken_but_for_a_stale_one)
     Command__ReportTasks bodies[3], *all[3];
     Command__ReportWorkers body = COMMAND__REPORT_WORKERS__INIT;
 
-    furnish(0);
+    create_worker_and_service(0);
     worker_seqs[0] = worker;
     worker_seqs[1] = register_worker(2, "", 1024, 1024, 5);
     place_tasks(service, primary, 1, 1, worker_seqs[0]);
@@ -274,7 +274,8 @@ TEST(reports_of_several_workers_are_taken_but_for_a_stale_one)
         pointers[i] = &lines[i];
         command__report_tasks__init(&bodies[i]);
         bodies[i].worker_seq = worker_seqs[i];
-        bodies[i].session = 1; /* The second has registered with another since. */
+        /* Stale for the second worker, which has registered with another session. */
+        bodies[i].session = 1;
         bodies[i].reports = &pointers[i];
         bodies[i].n_reports = 1;
         all[i] = &bodies[i];
@@ -297,12 +298,12 @@ static const struct change *change_of_task(void)
     ck_abort_msg("no task changed");
 }
 
-/* Who follows takes the facts from the change. */
+/* Consumers read the task's details from the change record. */
 TEST(a_change_says_what_became_of_the_task)
 {
     const struct change *change;
 
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 1, worker);
     stop_task(id_of(1), "enough");
     change = change_of_task();
@@ -327,7 +328,7 @@ TEST(containers_are_kept_within_bounds)
     State__TaskStatus *status;
     char *text = mem_zeroed(1, LONG + 1);
 
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 1, worker);
     for (size_t i = 0; i < LONG; i++) /* Two-byte characters, at odd offsets. */
         text[i] = i == 0 ? 'x' : i % 2 ? '\xc3' : '\xa9';
@@ -351,7 +352,8 @@ TEST(containers_are_kept_within_bounds)
     status = status_of(1);
     ck_assert_uint_eq(status->n_containers, 10);
     ck_assert_int_eq(status->containers[0]->state, STATE__TASK_STATE__TASK_RUNNING);
-    ck_assert_uint_eq(strlen(status->containers[0]->reason), 1023); /* A whole character less. */
+    /* Truncated at a character boundary. */
+    ck_assert_uint_eq(strlen(status->containers[0]->reason), 1023);
     state__task_status__free_unpacked(status, NULL);
     free(text);
 }
@@ -360,7 +362,7 @@ TEST(what_ended_before_a_time_is_forgotten_the_oldest_first)
 {
     uint64_t seq, left;
 
-    furnish(0);
+    create_worker_and_service(0);
     run_task("token", 1, 1, 3);
     seq = task_seq(2);
     for (unsigned i = 1; i <= 2; i++, w.now_ms += 1000)
@@ -372,9 +374,9 @@ TEST(what_ended_before_a_time_is_forgotten_the_oldest_first)
     expire(UINT64_MAX, 0, 0);
     ck_assert_uint_eq(w.changes.count, 0);
     expire(UINT64_MAX, UINT64_MAX, 10);
-    ck_assert_uint_eq(w.changes.count, 1); /* Task 3 lives. */
+    ck_assert_uint_eq(w.changes.count, 1); /* Task 3 has not stopped. */
     run_task("token", 2, 21, 1);
-    ck_assert_done(); /* Its token is forgotten, too. */
+    ck_assert_done(); /* The client token has expired too. */
 }
 
 TEST(tasks_are_walked_by_desire)
@@ -382,19 +384,19 @@ TEST(tasks_are_walked_by_desire)
     unsigned run = 0, stop = 0, all = 0, rest = 0;
     uint64_t cluster;
 
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 3, worker);
     stop_task(id_of(2), NULL);
     cluster = 1;
-    ck_assert_int_eq(table_tasks_of_cluster(w.txn, cluster, false, 0, collect_seq, &run), 0);
-    ck_assert_int_eq(table_tasks_of_cluster(w.txn, cluster, true, 0, collect_seq, &stop), 0);
-    ck_assert_int_eq(table_tasks_of_service(w.txn, service, 0, collect_seq, &all), 0);
-    ck_assert_int_eq(table_all_tasks(w.txn, task_seq(1), collect_seq, &rest), 0);
+    ck_assert_int_eq(table_tasks_of_cluster(w.txn, cluster, false, 0, count_seq, &run), 0);
+    ck_assert_int_eq(table_tasks_of_cluster(w.txn, cluster, true, 0, count_seq, &stop), 0);
+    ck_assert_int_eq(table_tasks_of_service(w.txn, service, 0, count_seq, &all), 0);
+    ck_assert_int_eq(table_all_tasks(w.txn, task_seq(1), count_seq, &rest), 0);
     ck_assert_uint_eq(run, 2);
     ck_assert_uint_eq(stop, 1);
     ck_assert_uint_eq(all, 3);
     ck_assert_uint_eq(rest, 2);
-    ck_assert_int_eq(table_all_tasks(w.txn, UINT64_MAX, collect_seq, &rest), 0);
+    ck_assert_int_eq(table_all_tasks(w.txn, UINT64_MAX, count_seq, &rest), 0);
     ck_assert_uint_eq(rest, 2);
 }
 

@@ -1,4 +1,4 @@
-/* Tasks: what is placed where, and what it takes there. */
+/* Test task placement and the resources that placed tasks reserve. */
 #include "tests/unit/task_world.h"
 
 TEST(a_placed_task_is_pending_counted_and_told)
@@ -7,7 +7,7 @@ TEST(a_placed_task_is_pending_counted_and_told)
     State__WorkerUsage *usage;
     State__Task *task;
 
-    furnish(8080);
+    create_worker_and_service(8080);
     place_tasks(service, primary, 1, 1, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 1);
     ck_assert(changed(CHANGE_TASK, task_seq(1)));
@@ -34,7 +34,7 @@ TEST(a_placed_task_is_pending_counted_and_told)
 
 TEST(what_does_not_fit_is_skipped_within_one_command)
 {
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 6, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 4);
     ck_assert_deployment(0, 4, 0, 0);
@@ -43,10 +43,10 @@ TEST(what_does_not_fit_is_skipped_within_one_command)
 TEST(room_is_counted_to_the_last_unit)
 {
     static const struct {
-        const char *why;
+        const char *label;
         int cpu, memory;
         uint32_t worker_cpu, worker_memory;
-        size_t placed; /* Of three. */
+        size_t placed; /* Out of three. */
     } cases[] = {
         {"all of it", 100, 100, 300, 300, 3},
         {"one cpu unit short", 100, 100, 299, 300, 2},
@@ -63,7 +63,7 @@ TEST(room_is_counted_to_the_last_unit)
         worker = register_worker(1, "", cases[i].worker_cpu, cases[i].worker_memory, 1);
         service = create_service("web", "web", 3, 1);
         place_tasks(service, 1, 1, 3, worker);
-        ck_assert_msg(w.result->n_task_ids == cases[i].placed, "%s", cases[i].why);
+        ck_assert_msg(w.result->n_task_ids == cases[i].placed, "%s", cases[i].label);
     }
 }
 
@@ -91,11 +91,11 @@ static void register_gpu_definition(const char *value)
 
 static uint64_t register_worker_with(char *name, uint32_t count)
 {
-    State__Quantity pieces = STATE__QUANTITY__INIT, *resources[] = {&pieces};
+    State__Quantity quantity = STATE__QUANTITY__INIT, *resources[] = {&quantity};
     Command__RegisterWorker body = COMMAND__REGISTER_WORKER__INIT;
 
-    pieces.name = name;
-    pieces.count = count;
+    quantity.name = name;
+    quantity.count = count;
     body.id = id_of(1);
     body.name = body.zone = body.address = "w";
     body.resources = resources;
@@ -106,7 +106,7 @@ static uint64_t register_worker_with(char *name, uint32_t count)
     return w.result->seq;
 }
 
-static uint32_t pieces_taken(void)
+static uint32_t reserved_count(void)
 {
     State__WorkerUsage *usage = usage_of(worker);
     uint32_t count = usage->n_resources ? usage->resources[0]->count : 0;
@@ -123,11 +123,11 @@ TEST(gpus_are_taken_by_the_piece_and_given_back)
     service = create_service("web", "web", 3, 1);
     place_tasks(service, 1, 1, 3, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 2);
-    ck_assert_uint_eq(pieces_taken(), 4);
+    ck_assert_uint_eq(reserved_count(), 4);
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPED, 1, 1, "");
-    ck_assert_uint_eq(pieces_taken(), 2);
+    ck_assert_uint_eq(reserved_count(), 2);
     report(worker, 2, STATE__TASK_STATE__TASK_STOPPED, 1, 1, "");
-    ck_assert_uint_eq(pieces_taken(), 0);
+    ck_assert_uint_eq(reserved_count(), 0);
 }
 
 TEST(addresses_are_counted_where_the_worker_counts_them)
@@ -137,13 +137,13 @@ TEST(addresses_are_counted_where_the_worker_counts_them)
     service = create_service("web", "web", 6, 1);
     place_tasks(service, 1, 1, 3, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 3);
-    ck_assert_uint_eq(pieces_taken(), 0);
+    ck_assert_uint_eq(reserved_count(), 0);
     worker = register_worker_with(QUANTITY_ENI, 2);
     place_tasks(service, 1, 4, 3, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 2);
-    ck_assert_uint_eq(pieces_taken(), 2);
+    ck_assert_uint_eq(reserved_count(), 2);
     report(worker, 4, STATE__TASK_STATE__TASK_STOPPED, 1, 1, "");
-    ck_assert_uint_eq(pieces_taken(), 1);
+    ck_assert_uint_eq(reserved_count(), 1);
 }
 
 TEST(a_number_of_gpus_that_is_none_is_refused)
@@ -154,7 +154,7 @@ TEST(a_number_of_gpus_that_is_none_is_refused)
 
 TEST(a_fixed_port_is_taken_once)
 {
-    furnish(8080);
+    create_worker_and_service(8080);
     place_tasks(service, primary, 1, 3, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 1);
 }
@@ -165,7 +165,7 @@ TEST(placements_that_make_no_sense_are_skipped)
 
     create_cluster("blue");
     elsewhere = register_worker(2, "blue", 1024, 1024, 1);
-    furnish(0);
+    create_worker_and_service(0);
     place_tasks(service, primary, 1, 1, 99);
     ck_assert_uint_eq(w.result->n_task_ids, 0);
     place_tasks(service, primary, 1, 1, elsewhere);

@@ -1,4 +1,4 @@
-/* Task sets of EXTERNAL services: made, scaled, made the primary one, deleted. */
+/* Test task sets of EXTERNAL services: creating, scaling, making primary and deleting. */
 #include "tests/unit/apply_world.h"
 #include "tests/unit/cases.h"
 
@@ -27,8 +27,8 @@ static uint64_t create_external(const char *name, int desired)
     return w.result->seq;
 }
 
-/* default cluster, one worker, definition web:1, and the service "web" of 3 tasks. */
-static void furnish(void)
+/* Create the default cluster, one worker, definition web:1, and the service "web" with 3 tasks. */
+static void create_fixtures(void)
 {
     worker = register_worker(1, "", 4096, 4096, 1);
     register_definition("web", 256, 256, 0);
@@ -36,7 +36,7 @@ static void furnish(void)
     ck_assert_done();
 }
 
-static void create_set(const char *of, const char *id, double scale, const char *token)
+static void create_set(const char *service_name, const char *id, double scale, const char *token)
 {
     Ecs__Scale share = ECS__SCALE__INIT;
     Ecs__CreateTaskSetRequest request = ECS__CREATE_TASK_SET_REQUEST__INIT;
@@ -44,7 +44,7 @@ static void create_set(const char *of, const char *id, double scale, const char 
 
     share.has_value = true;
     share.value = scale;
-    request.service = (char *)of;
+    request.service = (char *)service_name;
     request.task_definition = "web";
     request.scale = &share;
     request.client_token = (char *)token;
@@ -108,7 +108,7 @@ static void note_drained(uint64_t seq)
 
 struct found {
     const char *id;
-    State__Deployment set; /* Of which only numbers may be used. */
+    State__Deployment set; /* A shallow copy: only its numeric fields are valid. */
     size_t count;
 };
 
@@ -122,7 +122,7 @@ static int each_set(void *context, const State__Deployment *set)
     return 0;
 }
 
-static struct found look_for(const char *id)
+static struct found find_set(const char *id)
 {
     struct found found = {.id = id};
 
@@ -139,12 +139,12 @@ static uint64_t primary_seq(void)
     return seq;
 }
 
-/* ---- what holds */
+/* ---- tests */
 
 TEST(an_external_service_begins_with_nothing_to_run)
 {
-    furnish();
-    ck_assert_uint_eq(look_for(FIRST).count, 0);
+    create_fixtures();
+    ck_assert_uint_eq(find_set(FIRST).count, 0);
     ck_assert_uint_eq(primary_seq(), 0);
 }
 
@@ -153,13 +153,13 @@ TEST(a_task_set_has_its_share_and_keeps_what_was_asked_for)
     State__ServiceRevision *revision;
     struct found found;
 
-    furnish();
+    create_fixtures();
     create_set("web", FIRST, 33.333, NULL);
     ck_assert_done();
     ck_assert_str_eq(w.result->name, FIRST);
     ck_assert_uint_eq(w.result->seq, service);
     ck_assert(changed(CHANGE_SERVICE, service));
-    found = look_for(FIRST);
+    found = find_set(FIRST);
     ck_assert_uint_eq(found.count, 1);
     ck_assert(found.set.task_set);
     ck_assert_uint_eq(found.set.scale_permyriad, 3333);
@@ -170,17 +170,17 @@ TEST(a_task_set_has_its_share_and_keeps_what_was_asked_for)
     state__service_revision__free_unpacked(revision, NULL);
     scale_set(FIRST, 50);
     ck_assert_done();
-    ck_assert_uint_eq(look_for(FIRST).set.scale_permyriad, 5000);
+    ck_assert_uint_eq(find_set(FIRST).set.scale_permyriad, 5000);
 }
 
 TEST(a_client_token_makes_one_task_set)
 {
-    furnish();
+    create_fixtures();
     create_set("web", FIRST, 100, "token");
     create_set("web", SECOND, 100, "token");
     ck_assert_done();
     ck_assert_str_eq(w.result->name, FIRST);
-    ck_assert_uint_eq(look_for(FIRST).count, 1);
+    ck_assert_uint_eq(find_set(FIRST).count, 1);
     create_set("web", SECOND, 50, "token");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "Creation of task set was not idempotent.");
@@ -193,7 +193,7 @@ TEST(a_service_has_five_at_most)
 {
     char id[32];
 
-    furnish();
+    create_fixtures();
     for (int i = 1; i <= 5; i++) {
         snprintf(id, sizeof id, "ecs-svc/%d", i);
         create_set("web", id, 0, NULL);
@@ -207,7 +207,7 @@ TEST(a_service_has_five_at_most)
 
 TEST(only_external_services_have_them)
 {
-    furnish();
+    create_fixtures();
     create_service("rolling", "web", 1, 1);
     ck_assert_done();
     create_set("rolling", FIRST, 100, NULL);
@@ -220,7 +220,7 @@ TEST(only_external_services_have_them)
 
 TEST(one_that_is_not_there_is_not_found)
 {
-    furnish();
+    create_fixtures();
     create_set("web", FIRST, 100, NULL);
     make_primary(FIRST);
     make_primary(SECOND);
@@ -231,12 +231,12 @@ TEST(one_that_is_not_there_is_not_found)
                       "Unable to find task set with id " SECOND " on service web.");
     scale_set("arn:aws:ecs:r:1:task-set/web/1", 1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "Invalid task set identifier.");
-    ck_assert_uint_eq(primary_seq(), look_for(FIRST).set.seq);
+    ck_assert_uint_eq(primary_seq(), find_set(FIRST).set.seq);
 }
 
 TEST(what_runs_is_not_deleted_without_force)
 {
-    furnish();
+    create_fixtures();
     create_set("web", FIRST, 100, NULL);
     delete_set(FIRST, false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
@@ -255,30 +255,30 @@ TEST(a_deleted_one_is_forgotten_once_its_tasks_have_stopped)
 {
     uint64_t seq;
 
-    furnish();
+    create_fixtures();
     create_set("web", FIRST, 100, NULL);
-    seq = look_for(FIRST).set.seq;
+    seq = find_set(FIRST).set.seq;
     place_tasks(service, seq, 10, 1, worker);
     ck_assert_done();
     note_drained(seq);
-    ck_assert_uint_eq(look_for(FIRST).count, 1); /* It is in use. */
+    ck_assert_uint_eq(find_set(FIRST).count, 1); /* It is in use. */
     delete_set(FIRST, true);
-    ck_assert(look_for(FIRST).set.draining);
-    ck_assert_uint_eq(look_for(FIRST).set.scale_permyriad, 0);
+    ck_assert(find_set(FIRST).set.draining);
+    ck_assert_uint_eq(find_set(FIRST).set.scale_permyriad, 0);
     scale_set(FIRST, 100);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "The task set is DRAINING.");
     note_drained(seq);
-    ck_assert_uint_eq(look_for(FIRST).count, 1); /* It has a task. */
+    ck_assert_uint_eq(find_set(FIRST).count, 1); /* It has a task. */
     report(worker, 10, STATE__TASK_STATE__TASK_STOPPED, 0, w.now_ms, "");
     note_drained(seq);
     ck_assert(changed(CHANGE_SERVICE, service));
-    ck_assert_uint_eq(look_for(FIRST).count, 0);
+    ck_assert_uint_eq(find_set(FIRST).count, 0);
     note_drained(seq);
 }
 
 TEST(the_service_itself_rolls_nothing_out)
 {
-    furnish();
+    create_fixtures();
     update_service("web", 5, NULL, false);
     ck_assert_done();
     update_service("web", -1, "web", false);
@@ -299,7 +299,7 @@ TEST(no_breaker_stops_a_task_set)
     Command__UpdateService body = COMMAND__UPDATE_SERVICE__INIT;
     struct found found;
 
-    furnish();
+    create_fixtures();
     create_set("web", FIRST, 100, NULL);
     make_primary(FIRST);
     breaker.has_enable = breaker.enable = true;
@@ -314,7 +314,7 @@ TEST(no_breaker_stops_a_task_set)
         place_tasks(service, primary_seq(), id, 1, worker);
         report(worker, id, STATE__TASK_STATE__TASK_STOPPED, 0, w.now_ms, "");
     }
-    found = look_for(FIRST);
+    found = find_set(FIRST);
     ck_assert_uint_eq(found.set.failed_tasks, 10);
     ck_assert_int_eq(found.set.rollout_state, STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS);
 }
@@ -323,9 +323,9 @@ TEST(a_service_is_deleted_with_its_task_sets)
 {
     State__Service *record;
 
-    furnish();
+    create_fixtures();
     create_set("web", FIRST, 100, NULL);
-    place_tasks(service, look_for(FIRST).set.seq, 10, 1, worker);
+    place_tasks(service, find_set(FIRST).set.seq, 10, 1, worker);
     delete_service("web", true);
     ck_assert_done();
     record = service_of(service);
@@ -343,11 +343,11 @@ TEST(a_scale_is_kept_to_its_last_digit)
     settings.level = 2;
     body.settings = &settings;
     APPLY(BOOTSTRAP, bootstrap, &body);
-    furnish();
+    create_fixtures();
     create_set("web", FIRST, 33.333, NULL);
-    ck_assert_double_eq(look_for(FIRST).set.scale_percent, 33.333);
+    ck_assert_double_eq(find_set(FIRST).set.scale_percent, 33.333);
     scale_set(FIRST, 0.001);
-    ck_assert_double_eq(look_for(FIRST).set.scale_percent, 0.001);
+    ck_assert_double_eq(find_set(FIRST).set.scale_percent, 0.001);
 }
 
 SUITE(.set_up = world_open, .tear_down = world_close);

@@ -1,4 +1,4 @@
-/* Workers: registered, registered again, lost. */
+/* Test worker registration, re-registration and loss. */
 #include "tests/unit/apply_world.h"
 
 static State__Worker *worker_of(uint64_t seq)
@@ -38,7 +38,8 @@ TEST(other_clusters_must_be_there)
                       "The referenced cluster was inactive.");
     create_cluster("default");
     delete_cluster("default");
-    register_worker(1, "default", 1, 1, 1); /* As ECS's agent: made anew. */
+    /* The default cluster is recreated, as with the ECS agent. */
+    register_worker(1, "default", 1, 1, 1);
     ck_assert_done();
 }
 
@@ -69,14 +70,14 @@ TEST(a_worker_stays_in_its_cluster)
 
 TEST(the_zone_is_an_attribute_whatever_the_worker_says)
 {
-    Ecs__Attribute lie = ECS__ATTRIBUTE__INIT, own = ECS__ATTRIBUTE__INIT;
+    Ecs__Attribute false_zone = ECS__ATTRIBUTE__INIT, own = ECS__ATTRIBUTE__INIT;
     Ecs__Attribute nameless = ECS__ATTRIBUTE__INIT;
-    Ecs__Attribute *attributes[] = {&lie, &own, &nameless};
+    Ecs__Attribute *attributes[] = {&false_zone, &own, &nameless};
     Command__RegisterWorker body = COMMAND__REGISTER_WORKER__INIT;
     State__Worker *worker;
 
-    lie.name = "ecs.availability-zone";
-    lie.value = "moon";
+    false_zone.name = "ecs.availability-zone";
+    false_zone.value = "moon";
     own.name = "rack";
     body.id = id_of(1);
     body.zone = "us-east-1b";
@@ -141,7 +142,7 @@ static void put_attribute(const char *name, const char *value, const char *targe
     APPLY(PUT_ATTRIBUTES, put_attributes, &body);
 }
 
-/* Of worker 1. */
+/* Delete an attribute of worker 1. */
 static void delete_attribute(const char *name)
 {
     Ecs__Attribute attribute = ECS__ATTRIBUTE__INIT, *attributes[] = {&attribute};
@@ -218,7 +219,7 @@ TEST(attributes_need_a_target_of_the_cluster_and_a_name)
     }
 }
 
-/* As with the tag cais:lost-after; the worker is given up after 3 s of silence. */
+/* The service has the tag cais:lost-after. The worker is declared lost after 3 s of silence. */
 TEST(a_patient_service_keeps_its_tasks_for_a_while)
 {
     Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
@@ -242,7 +243,7 @@ TEST(a_patient_service_keeps_its_tasks_for_a_while)
     status = status_of(100);
     ck_assert_int_eq(status->state, STATE__TASK_STATE__TASK_PENDING);
     state__task_status__free_unpacked(status, NULL);
-    stop_task(id_of(101), NULL); /* The worker will not say that it did. */
+    stop_task(id_of(101), NULL); /* The lost worker will never report the stop. */
     lose_worker(seq);
     status = status_of(101);
     ck_assert_int_eq(status->state, STATE__TASK_STATE__TASK_STOPPED);
@@ -275,19 +276,21 @@ static void ck_assert_health(uint64_t seq, const char *impairment, uint64_t sinc
 
 TEST(health_has_a_time_since_when)
 {
-    uint64_t seq = register_worker(1, "", 1, 1, 1), fit_ms = w.now_ms + 1, ill_ms = w.now_ms + 2;
+    uint64_t seq = register_worker(1, "", 1, 1, 1), healthy_ms = w.now_ms + 1,
+             impaired_ms = w.now_ms + 2;
 
-    w.now_ms = fit_ms;
+    w.now_ms = healthy_ms;
     report_health(seq, 1, "");
     ck_assert(changed(CHANGE_WORKER, seq));
-    ck_assert_health(seq, "", fit_ms);
-    w.now_ms = ill_ms;
+    ck_assert_health(seq, "", healthy_ms);
+    w.now_ms = impaired_ms;
     report_health(seq, 1, "no skopeo");
     w.now_ms++;
     report_health(seq, 1, "no images");
-    ck_assert_health(seq, "no images", ill_ms);
+    ck_assert_health(seq, "no images", impaired_ms);
     register_worker(1, "", 1, 1, 2);
-    ck_assert_health(seq, "no images", ill_ms); /* Until it says something else. */
+    /* The impairment stays until the next health report. */
+    ck_assert_health(seq, "no images", impaired_ms);
     report_health(seq, 1, "");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "stale session");
     report_health(99, 1, "");

@@ -1,4 +1,4 @@
-/* SetZone, and MoveTasks, which brings balance back. */
+/* Test SetZone, and MoveTasks, which rebalances zones. */
 #include "server/api/operator/tables.h"
 #include "tests/unit/apply_world.h"
 
@@ -39,7 +39,7 @@ TEST(a_closed_zone_gets_nothing_until_it_is_open)
     place_tasks(service_seq, 1, 100, 1, seq);
     ck_assert_uint_eq(w.result->n_task_ids, 0);
     w.now_ms += 1000;
-    set_zone("us-east-1a", EVACUATING); /* Asked again: since when stays true. */
+    set_zone("us-east-1a", EVACUATING); /* Repeating the request keeps the original timestamp. */
     ck_assert_zone("us-east-1a", EVACUATING, closed_ms);
     set_zone("us-east-1a", FENCED);
     ck_assert_zone("us-east-1a", FENCED, w.now_ms);
@@ -55,10 +55,10 @@ TEST(a_zone_without_workers_is_a_slip)
     register_worker(1, "", 4096, 4096, 1);
     set_zone("us-east-1b", EVACUATING);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                      "there is no worker in a zone \"us-east-1b\"");
+                      "there are no workers in zone \"us-east-1b\"");
     set_zone("", FENCED);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "That is no zone, or no status of one.");
+                      "The zone name or status is invalid.");
 }
 
 static void move_tasks(uint64_t service_seq, uint64_t task_seq, const char *reason)

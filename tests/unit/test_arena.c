@@ -13,7 +13,7 @@ TEST(parts_are_aligned_and_apart_whatever_their_size)
     size_t changed = 0;
 
     for (size_t i = 0; i < 200; i++) {
-        size_t size = i * i; /* The last are larger than a block. */
+        size_t size = i * i; /* The last sizes are larger than a block. */
 
         parts[i] = memory.alloc(memory.allocator_data, size);
         ck_assert_uint_eq((uintptr_t)parts[i] % _Alignof(max_align_t), 0);

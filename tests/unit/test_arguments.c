@@ -1,4 +1,5 @@
-/* What a verb is told goes where it said, and what is wrong ends the process with 2. */
+/* Test that a command's arguments are stored where it specifies, and that usage errors exit with
+ * status 2. */
 #include <argp.h>
 #include <check.h>
 #include <stdlib.h>
@@ -10,12 +11,12 @@
 #include "server/cli/verb.h"
 #include "tests/unit/cases.h"
 
-enum { MOST = 2, WORDS = 3, SAID = 4096 };
+enum { MAX_VALUES = 2, MAX_POSITIONALS = 3, OUTPUT_BYTES = 4096 };
 
 static bool json;
-static const char *dir, *urls[MOST], *words[WORDS];
+static const char *dir, *urls[MAX_VALUES], *positionals[MAX_POSITIONALS];
 static size_t url_count;
-static const char *const questions[] = {"which file?"};
+static const char *const missing_messages[] = {"which file?"};
 
 static const struct arguments_flag flags[] = {
     {.name = "json", .letter = 'j', .help = "Print JSON", .set = &json},
@@ -26,17 +27,17 @@ static const struct arguments_flag flags[] = {
      .help = "Whom",
      .texts = urls,
      .count = &url_count,
-     .most = MOST},
+     .max = MAX_VALUES},
 };
 
 static const struct arguments arguments = {.flags = flags,
                                            .flag_count = 3,
-                                           .form = "FILE [DIR]",
+                                           .usage = "FILE [DIR]",
                                            .doc = "Do it.",
-                                           .words = words,
-                                           .least = 1,
-                                           .most = MOST,
-                                           .questions = questions};
+                                           .positional = positionals,
+                                           .min = 1,
+                                           .max = MAX_VALUES,
+                                           .missing_errors = missing_messages};
 
 static size_t parse(const char *const *given)
 {
@@ -60,8 +61,8 @@ TEST(each_goes_where_it_belongs)
     ck_assert_str_eq(dir, "b");
     ck_assert_uint_eq(url_count, 1);
     ck_assert_str_eq(urls[0], "x");
-    ck_assert_str_eq(words[0], "one");
-    ck_assert_str_eq(words[1], "two");
+    ck_assert_str_eq(positionals[0], "one");
+    ck_assert_str_eq(positionals[1], "two");
 }
 
 TEST(nothing_but_what_is_needed_is_enough)
@@ -87,31 +88,31 @@ TEST(flags_may_follow_the_first_word_and_the_command_is_left_alone, .rows = ROWS
     const char *program = given[count - 2], *argument = given[count - 1];
 
     command.in_order = true;
-    command.most = WORDS;
+    command.max = MAX_POSITIONALS;
     ck_assert_uint_eq(arguments_parse(count, given, &command), 2 + 1);
     ck_assert(json && !dir);
-    ck_assert_str_eq(words[0], "task");
-    ck_assert_str_eq(words[1], program);
-    ck_assert_str_eq(words[2], argument);
+    ck_assert_str_eq(positionals[0], "task");
+    ck_assert_str_eq(positionals[1], program);
+    ck_assert_str_eq(positionals[2], argument);
 }
 
 static const struct {
     const char *given[6];
     int status;
-    const char *says;
-} ends[] = {
+    const char *expected;
+} exit_cases[] = {
     {{NULL}, EXIT_USAGE, "which file?"},
     {{"-j", NULL}, EXIT_USAGE, "which file?"},
     {{"a", "b", "c", NULL}, EXIT_USAGE, "unexpected argument: c"},
-    {{"a", "-u", "1", "-u2", "-u3", NULL}, EXIT_USAGE, "--url: 2 at most"},
+    {{"a", "-u", "1", "-u2", "-u3", NULL}, EXIT_USAGE, "--url can be given at most 2 times"},
     {{"a", "--fly", NULL}, EXIT_USAGE, "unrecognized option '--fly'"},
     {{"a", "--dir", NULL}, EXIT_USAGE, "requires an argument"},
     {{"--help", NULL}, EXIT_DONE, "-u, --url=URL"},
 };
 
-TEST(what_is_wrong_is_told_and_ends_it, .rows = ROWS(ends))
+TEST(what_is_wrong_is_told_and_ends_it, .rows = ROWS(exit_cases))
 {
-    char said[SAID];
+    char output[OUTPUT_BYTES];
     size_t len = 0;
     int status, pipes[2];
     ssize_t n;
@@ -123,16 +124,17 @@ TEST(what_is_wrong_is_told_and_ends_it, .rows = ROWS(ends))
         dup2(pipes[1], STDERR_FILENO);
         dup2(pipes[1], STDOUT_FILENO);
         close(pipes[0]);
-        argp_err_exit_status = EXIT_USAGE; /* As cais says for all its verbs. */
-        parse(ends[_i].given);
+        argp_err_exit_status = EXIT_USAGE; /* cais sets this for all its commands. */
+        parse(exit_cases[_i].given);
         _exit(77);
     }
     close(pipes[1]);
-    while ((n = read(pipes[0], said + len, sizeof said - 1 - len)) > 0)
+    while ((n = read(pipes[0], output + len, sizeof output - 1 - len)) > 0)
         len += (size_t)n;
-    said[len] = '\0';
+    output[len] = '\0';
     close(pipes[0]);
     ck_assert_int_eq(waitpid(child, &status, 0), child);
-    ck_assert_msg(WEXITSTATUS(status) == ends[_i].status, "%d: %s", WEXITSTATUS(status), said);
-    ck_assert_msg(strstr(said, ends[_i].says), "%s", said);
+    ck_assert_msg(WEXITSTATUS(status) == exit_cases[_i].status, "%d: %s", WEXITSTATUS(status),
+                  output);
+    ck_assert_msg(strstr(output, exit_cases[_i].expected), "%s", output);
 }

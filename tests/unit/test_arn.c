@@ -16,7 +16,7 @@ static void set_up(void)
     settings.account = (char *)(uintptr_t) "000000000000";
 }
 
-static void gives(char *arn, const char *expected)
+static void assert_arn(char *arn, const char *expected)
 {
     ck_assert_str_eq(arn, expected);
     free(arn);
@@ -24,17 +24,18 @@ static void gives(char *arn, const char *expected)
 
 TEST(arns_have_the_long_format)
 {
-    gives(arn_cluster(&settings, "default"), A "cluster/default");
-    gives(arn_task_definition(&settings, "web", 4000000000u), A "task-definition/web:4000000000");
-    gives(arn_service(&settings, "c", "web"), A "service/c/web");
-    gives(arn_task(&settings, "c", ID), A "task/c/" ID);
-    gives(arn_container(&settings, "c", ID, "app"), A "container/c/" ID "/app");
-    gives(arn_container_instance(&settings, "c", ID), A "container-instance/c/" ID);
+    assert_arn(arn_cluster(&settings, "default"), A "cluster/default");
+    assert_arn(arn_task_definition(&settings, "web", 4000000000u),
+               A "task-definition/web:4000000000");
+    assert_arn(arn_service(&settings, "c", "web"), A "service/c/web");
+    assert_arn(arn_task(&settings, "c", ID), A "task/c/" ID);
+    assert_arn(arn_container(&settings, "c", ID, "app"), A "container/c/" ID "/app");
+    assert_arn(arn_container_instance(&settings, "c", ID), A "container-instance/c/" ID);
 }
 
 static const struct {
     const char *text;
-    const char *name; /* NULL: malformed. */
+    const char *name; /* NULL if the text is malformed. */
 } clusters[] = {
     {NULL, "default"},
     {"blue", "blue"},

@@ -1,4 +1,4 @@
-/* Two managers and the relays between them: what one's operator says arrives at the other. */
+/* Test relays between two managers: what an operator sends to one arrives at the other. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,50 +7,50 @@
 #include "server/manager/remote/relay.h"
 #include "tests/unit/cases.h"
 
-/* A frame on its way. */
-struct letter {
+/* A frame in flight. */
+struct queued_frame {
     uint64_t to;
     Peer__PeerFrame *frame;
 };
 
-enum { LETTERS = 64 };
+enum { QUEUE_MAX = 64 };
 
-static struct relays *managers[3]; /* By id: 1 and 2. */
-static struct letter letters[LETTERS];
-static size_t letter_count;
-static struct ask_wire *begun; /* At 2. */
-static struct buffer heard[3];
+static struct relays *managers[3]; /* Indexed by manager ID, 1 and 2. */
+static struct queued_frame frame_queue[QUEUE_MAX];
+static size_t queue_count;
+static struct byte_stream *accepted_wire; /* Manager 2's end of the relay. */
+static struct buffer received[3];
 static int sent[3], ended[3];
 
 static void send_frame(void *context, uint64_t to, struct bytes frame)
 {
     (void)context;
-    ck_assert_uint_lt(letter_count, LETTERS);
-    letters[letter_count++] =
-        (struct letter){to, peer__peer_frame__unpack(NULL, frame.len, frame.base)};
+    ck_assert_uint_lt(queue_count, QUEUE_MAX);
+    frame_queue[queue_count++] =
+        (struct queued_frame){to, peer__peer_frame__unpack(NULL, frame.len, frame.base)};
 }
 
-/* Everything arrives, and what follows from it. */
+/* Deliver all queued frames, including those sent in response. */
 static void deliver(void)
 {
-    for (size_t i = 0; i < letter_count; i++) {
-        Peer__PeerFrame *frame = letters[i].frame;
+    for (size_t i = 0; i < queue_count; i++) {
+        Peer__PeerFrame *frame = frame_queue[i].frame;
 
-        relays_receive(managers[letters[i].to], frame->from, frame->relay);
+        relays_receive(managers[frame_queue[i].to], frame->from, frame->relay);
         peer__peer_frame__free_unpacked(frame, NULL);
     }
-    letter_count = 0;
+    queue_count = 0;
 }
 
-static void lose(void)
+static void drop_frames(void)
 {
-    while (letter_count > 0)
-        peer__peer_frame__free_unpacked(letters[--letter_count].frame, NULL);
+    while (queue_count > 0)
+        peer__peer_frame__free_unpacked(frame_queue[--queue_count].frame, NULL);
 }
 
-static void wire_received(void *context, struct bytes piece)
+static void wire_received(void *context, struct bytes chunk)
 {
-    buffer_append(&heard[*(int *)context], piece.base, piece.len);
+    buffer_append(&received[*(int *)context], chunk.base, chunk.len);
 }
 
 static void wire_sent(void *context)
@@ -63,54 +63,57 @@ static void wire_ended(void *context)
     ended[*(int *)context]++;
 }
 
-static void own(struct ask_wire *wire, int who)
+static void attach_owner(struct byte_stream *wire, int manager_id)
 {
     static int ids[] = {0, 1, 2};
 
-    wire->owner = (struct ask_wire_owner){wire_received, wire_sent, wire_ended, &ids[who]};
+    wire->owner =
+        (struct byte_stream_owner){wire_received, wire_sent, wire_ended, &ids[manager_id]};
     wire->ops->more(wire);
 }
 
-static void relay_begun(void *context, struct ask_wire *wire)
+static void on_relay_accepted(void *context, struct byte_stream *wire)
 {
     (void)context;
-    begun = wire;
-    own(wire, 2);
+    accepted_wire = wire;
+    attach_owner(wire, 2);
 }
 
-static struct ask_wire *wire;
+static struct byte_stream *wire;
 
 static void set_up(void)
 {
     for (unsigned id = 1; id <= 2; id++) {
-        const struct relays_config config = {.self = id, .send = send_frame, .begun = relay_begun};
+        const struct relays_config config = {
+            .self = id, .send = send_frame, .on_session = on_relay_accepted};
 
         managers[id] = relays_new(&config);
     }
     wire = relays_dial(managers[1], 2);
-    own(wire, 1);
+    attach_owner(wire, 1);
     deliver();
-    ck_assert_ptr_nonnull(begun);
+    ck_assert_ptr_nonnull(accepted_wire);
 }
 
 static void tear_down(void)
 {
     relays_free(managers[1]);
     relays_free(managers[2]);
-    lose();
-    buffer_fini(&heard[1]);
-    buffer_fini(&heard[2]);
+    drop_frames();
+    buffer_fini(&received[1]);
+    buffer_fini(&received[2]);
 }
 
 TEST(pieces_go_both_ways_one_at_a_time)
 {
     wire->ops->send(wire, (struct bytes){"down", 4});
-    begun->ops->send(begun, (struct bytes){"up", 2});
+    accepted_wire->ops->send(accepted_wire, (struct bytes){"up", 2});
     deliver();
-    ck_assert_str_eq(buffer_text(&heard[2]), "down");
-    ck_assert_str_eq(buffer_text(&heard[1]), "up");
-    ck_assert_int_eq(sent[1] + sent[2], 0); /* Until it was dealt with. */
-    begun->ops->more(begun);
+    ck_assert_str_eq(buffer_text(&received[2]), "down");
+    ck_assert_str_eq(buffer_text(&received[1]), "up");
+    /* A send completes only when the receiver has handled the data. */
+    ck_assert_int_eq(sent[1] + sent[2], 0);
+    accepted_wire->ops->more(accepted_wire);
     wire->ops->more(wire);
     deliver();
     ck_assert_int_eq(sent[1], 1);
@@ -127,8 +130,8 @@ TEST(one_end_that_closes_ends_the_other)
 TEST(an_end_that_was_not_heard_of_is_found_out)
 {
     wire->ops->close(wire);
-    lose();
-    relays_tick(managers[2]); /* A sign of life, to nobody. */
+    drop_frames();
+    relays_tick(managers[2]); /* Sends a keepalive to the closed end. */
     for (int i = 0; i < 2; i++)
         deliver();
     ck_assert_int_eq(ended[2], 1);
@@ -139,7 +142,7 @@ TEST(silence_ends_it)
     for (int i = 0; i < 4; i++) {
         ck_assert_int_eq(ended[1], 0);
         relays_tick(managers[1]);
-        lose();
+        drop_frames();
     }
     ck_assert_int_eq(ended[1], 1);
 }

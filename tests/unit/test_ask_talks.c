@@ -1,20 +1,20 @@
-/* Questions about tasks, from an operator's socket to the worker's files and back. */
+/* Test queries about tasks, from the operator's socket to the worker's files and back. */
 #include "proto/limits/names.h"
 #include "tests/unit/ask_world.h"
 #include "tests/unit/cases.h"
 
 static Ask__Logs logs;
 
-static Ask__Question question_about(const char *task)
+static Ask__Question logs_query(const char *task)
 {
-    Ask__Question question = ASK__QUESTION__INIT;
+    Ask__Question query = ASK__QUESTION__INIT;
 
     ask__logs__init(&logs);
     logs.tail = -1;
-    question.task = (char *)task;
-    question.what_case = ASK__QUESTION__WHAT_LOGS;
-    question.logs = &logs;
-    return question;
+    query.task = (char *)task;
+    query.what_case = ASK__QUESTION__WHAT_LOGS;
+    query.logs = &logs;
+    return query;
 }
 
 static void write_stream(const char *stream, const char *text, size_t times)
@@ -36,8 +36,8 @@ static void write_log(const char *text, size_t times)
 }
 
 static const struct {
-    const char *why, *task, *worker;
-    const char *problem; /* NULL: an answer. */
+    const char *label, *task, *worker;
+    const char *problem; /* NULL if the query succeeds. */
 } cases[] = {
     {"an id", TASK, "", NULL},
     {"an ARN", "arn:aws:ecs:us-east-1:000000000000:task/default/" TASK, "", NULL},
@@ -47,60 +47,61 @@ static const struct {
     {"nothing of that name", "nope", "",
      "there is no task nope, and no service of that name in cluster default"},
     {"no name at all", "a b", "",
-     "\"a b\" is no task: say its id, the beginning of it, its ARN, or a service"},
+     "\"a b\" is not a task: give a task id, an id prefix, an ARN, or a service name"},
     {"a worker that is not there", TASK, "w9", "there is no worker w9"},
-    {"a task that the worker has not", "f", "w", "the worker has no logs of task f (any more)"},
+    {"a task that the worker has not", "f", "w",
+     "the worker has no logs of task f; they may have been removed"},
 };
 
 TEST(a_task_is_found_by_whatever_names_it, .rows = ROWS(cases))
 {
-    Ask__Question question = question_about(cases[_i].task);
+    Ask__Question query = logs_query(cases[_i].task);
 
     write_log("hello\n", 1);
-    question.worker = (char *)cases[_i].worker;
-    operator_ask(&question);
+    query.worker = (char *)cases[_i].worker;
+    operator_ask(&query);
     if (cases[_i].problem) {
-        ck_assert_str_eq(operator_hear_end(), cases[_i].problem);
+        ck_assert_str_eq(operator_receive_end(), cases[_i].problem);
         return;
     }
-    operator_hear();
-    ck_assert_int_eq(told->body_case, ASK__FRAME__BODY_OUTPUT);
-    ck_assert_str_eq(told->output->container, "main");
-    ck_assert_uint_eq(told->output->data.len, 6);
-    ck_assert_str_eq(operator_hear_end(), "");
+    operator_receive();
+    ck_assert_int_eq(last_frame->body_case, ASK__FRAME__BODY_OUTPUT);
+    ck_assert_str_eq(last_frame->output->container, "main");
+    ck_assert_uint_eq(last_frame->output->data.len, 6);
+    ck_assert_str_eq(operator_receive_end(), "");
 }
 
 TEST(a_worker_says_what_its_machine_can_do)
 {
-    Ask__Question question = ASK__QUESTION__INIT;
+    Ask__Question query = ASK__QUESTION__INIT;
     Ask__Check check = ASK__CHECK__INIT;
 
-    question.worker = "w";
-    question.what_case = ASK__QUESTION__WHAT_CHECK;
-    question.check = &check;
-    operator_ask(&question);
-    operator_hear();
-    ck_assert_int_eq(told->body_case, ASK__FRAME__BODY_OUTPUT);
+    query.worker = "w";
+    query.what_case = ASK__QUESTION__WHAT_CHECK;
+    query.check = &check;
+    operator_ask(&query);
+    operator_receive();
+    ck_assert_int_eq(last_frame->body_case, ASK__FRAME__BODY_OUTPUT);
     ck_assert_ptr_nonnull(
-        memmem(told->output->data.data, told->output->data.len, "\nok    kernel", 13));
-    ck_assert_str_eq(operator_hear_end(), "");
+        memmem(last_frame->output->data.data, last_frame->output->data.len, "\nok    kernel", 13));
+    ck_assert_str_eq(operator_receive_end(), "");
 }
 
 TEST(much_arrives_whole)
 {
     enum { TIMES = 20000 };
-    Ask__Question question = question_about(TASK);
+    Ask__Question query = logs_query(TASK);
     size_t len = 0;
 
     write_log("0123456789\n", TIMES);
-    operator_ask(&question);
-    for (operator_hear(); told->body_case == ASK__FRAME__BODY_OUTPUT; operator_hear())
-        len += told->output->data.len;
-    ck_assert_int_eq(told->body_case, ASK__FRAME__BODY_END);
+    operator_ask(&query);
+    for (operator_receive(); last_frame->body_case == ASK__FRAME__BODY_OUTPUT; operator_receive())
+        len += last_frame->output->data.len;
+    ck_assert_int_eq(last_frame->body_case, ASK__FRAME__BODY_END);
     ck_assert_uint_eq(len, 11 * TIMES);
 }
 
-static bool is_over(void)
+static bool is_closed(void)
 {
     char byte;
 
@@ -109,14 +110,15 @@ static bool is_over(void)
 
 TEST(the_connection_ends_after_the_answer)
 {
-    Ask__Question question = question_about(TASK);
+    Ask__Question query = logs_query(TASK);
 
-    operator_ask(&question);
-    ck_assert_str_eq(operator_hear_end(), "");
-    loop_until(is_over());
+    operator_ask(&query);
+    ck_assert_str_eq(operator_receive_end(), "");
+    loop_until(is_closed());
 }
 
-/* The task's supervisor, for the test's own process cannot hold the lock against itself. */
+/* Fork a stand-in for the task's supervisor, because the test process cannot hold the lock against
+ * itself. */
 static pid_t hold_task(int *out_end)
 {
     char path[128], byte;
@@ -128,7 +130,7 @@ static pid_t hold_task(int *out_end)
     ck_assert_int_eq(pipe(ready), 0);
     child = fork();
     if (child == 0) {
-        for (fd = 3; fd < 256; fd++) /* The test's connections are not to live on in here. */
+        for (fd = 3; fd < 256; fd++) /* The child must not keep the test's connections open. */
             if (fd != ends[0] && fd != ready[1])
                 close(fd);
         if (task_dir_lock(path, &fd) != 0 || write(ready[1], "x", 1) != 1)
@@ -145,56 +147,56 @@ static pid_t hold_task(int *out_end)
 
 TEST(following_tells_what_is_added_until_the_task_is_over)
 {
-    Ask__Question question = question_about(TASK);
+    Ask__Question query = logs_query(TASK);
     int end;
 
     hold_task(&end);
     logs.follow = true;
     logs.tail = 1;
     write_log("old\n", 3);
-    operator_ask(&question);
-    operator_hear();
-    ck_assert_uint_eq(told->output->data.len, 4);
+    operator_ask(&query);
+    operator_receive();
+    ck_assert_uint_eq(last_frame->output->data.len, 4);
     write_log("new\n", 2);
-    operator_hear();
-    ck_assert_uint_eq(told->output->data.len, 8);
+    operator_receive();
+    ck_assert_uint_eq(last_frame->output->data.len, 8);
     close(end);
-    ck_assert_str_eq(operator_hear_end(), "");
+    ck_assert_str_eq(operator_receive_end(), "");
 }
 
 TEST(a_service_is_its_tasks_and_their_streams_come_together)
 {
-    Ask__Question question = question_about("web");
+    Ask__Question query = logs_query("web");
     char *tasks[] = {TASK, "nobody"};
 
     logs.list = true;
-    operator_ask(&question);
-    operator_hear();
-    ck_assert_int_eq(told->body_case, ASK__FRAME__BODY_TASKS);
-    ck_assert_uint_eq(told->tasks->n_tasks, 1);
-    ck_assert_str_eq(told->tasks->tasks[0]->task, TASK);
-    ck_assert_str_eq(told->tasks->tasks[0]->worker, "w");
+    operator_ask(&query);
+    operator_receive();
+    ck_assert_int_eq(last_frame->body_case, ASK__FRAME__BODY_TASKS);
+    ck_assert_uint_eq(last_frame->tasks->n_tasks, 1);
+    ck_assert_str_eq(last_frame->tasks->tasks[0]->task, TASK);
+    ck_assert_str_eq(last_frame->tasks->tasks[0]->worker, "w");
     operator_leave();
 
     write_log("well\n", 1);
     write_stream("stderr", "wrong\n", 1);
-    question = question_about(TASK);
+    query = logs_query(TASK);
     logs.both = true;
     logs.tasks = tasks;
     logs.n_tasks = 2;
-    operator_ask(&question);
-    operator_hear();
-    ck_assert_str_eq(told->output->place->task, TASK);
-    ck_assert_uint_eq(told->output->place->at, 5);
-    ck_assert(!told->output->error);
-    operator_hear();
-    ck_assert_uint_eq(told->output->data.len, 6);
-    ck_assert(told->output->error);
-    ck_assert_str_eq(operator_hear_end(), "");
+    operator_ask(&query);
+    operator_receive();
+    ck_assert_str_eq(last_frame->output->place->task, TASK);
+    ck_assert_uint_eq(last_frame->output->place->at, 5);
+    ck_assert(!last_frame->output->error);
+    operator_receive();
+    ck_assert_uint_eq(last_frame->output->data.len, 6);
+    ck_assert(last_frame->output->error);
+    ck_assert_str_eq(operator_receive_end(), "");
 }
 
-/* A worker that says it has so many tasks, of long names. */
-static void tell_many(size_t count)
+/* Report usage for a worker with `count` tasks that have long names. */
+static void report_many_tasks(size_t count)
 {
     scope(buffer_fini) struct buffer packed = {0};
     Worker__TaskUsage task = WORKER__TASK_USAGE__INIT;
@@ -225,43 +227,44 @@ static void tell_many(size_t count)
 
 TEST(any_number_of_lines_comes_in_frames)
 {
-    enum { TASKS = 10000 }; /* Of some 600 bytes a line: more than a frame may have. */
-    Ask__Question question = ASK__QUESTION__INIT;
+    enum { TASKS = 10000 }; /* At about 600 bytes per line, this exceeds one frame. */
+    Ask__Question query = ASK__QUESTION__INIT;
     Ask__Top top = ASK__TOP__INIT;
     size_t lines = 0;
 
-    tell_many(TASKS);
-    question.what_case = ASK__QUESTION__WHAT_TOP;
-    question.top = &top;
-    operator_ask(&question);
+    report_many_tasks(TASKS);
+    query.what_case = ASK__QUESTION__WHAT_TOP;
+    query.top = &top;
+    operator_ask(&query);
     do {
-        operator_hear();
-        ck_assert_int_eq(told->body_case, ASK__FRAME__BODY_USAGES);
-        lines += told->usages->n_lines;
-    } while (told->usages->more);
+        operator_receive();
+        ck_assert_int_eq(last_frame->body_case, ASK__FRAME__BODY_USAGES);
+        lines += last_frame->usages->n_lines;
+    } while (last_frame->usages->more);
     ck_assert_uint_eq(lines, TASKS);
 }
 
-static bool hears_by(uint64_t now_ms)
+static bool tick_and_poll(uint64_t now_ms)
 {
     remote_sessions_tick(sessions, now_ms);
-    return operator_hears();
+    return operator_poll_frame();
 }
 
 TEST(a_worker_that_does_not_listen_is_named)
 {
-    Ask__Question question = question_about(TASK);
+    Ask__Question query = logs_query(TASK);
 
     worker_leave();
-    operator_ask(&question);
-    loop_until(hears_by(uv_now(&loop) + ASK_LISTEN_MS));
-    ck_assert_str_eq(told->end->problem, "worker w, which has task " TASK ", is not connected");
+    operator_ask(&query);
+    loop_until(tick_and_poll(uv_now(&loop) + ASK_LISTEN_MS));
+    ck_assert_str_eq(last_frame->end->problem,
+                     "worker w, which has task " TASK ", is not connected");
 }
 
-/* Also if there is something for it to hear in that moment. */
+/* This also holds if a frame for the worker is pending at that moment. */
 TEST(a_worker_that_goes_away_is_missed, .rows = 2)
 {
-    Ask__Question question = question_about(TASK);
+    Ask__Question query = logs_query(TASK);
     Ask__Frame more = ASK__FRAME__INIT;
     uint64_t now_ms = uv_now(&loop);
     int end;
@@ -269,26 +272,26 @@ TEST(a_worker_that_goes_away_is_missed, .rows = 2)
     hold_task(&end);
     logs.follow = true;
     write_log("old\n", 1);
-    operator_ask(&question);
-    operator_hear();
+    operator_ask(&query);
+    operator_receive();
     more.body_case = ASK__FRAME__BODY_SIGNAL;
     if (_i == 1)
-        operator_say(&more);
+        operator_send(&more);
     worker_leave();
-    is_told = false;
-    loop_until(hears_by(now_ms));
-    ck_assert_str_eq(told->end->problem, "the connection to worker w was lost");
+    has_frame = false;
+    loop_until(tick_and_poll(now_ms));
+    ck_assert_str_eq(last_frame->end->problem, "the connection to worker w was lost");
     close(end);
 }
 
-/* Ask again until it is not refused. */
-static bool is_answered(Ask__Question *question)
+/* Retry the query until it is accepted. */
+static bool is_answered(Ask__Question *query)
 {
     if (operator_fd < 0)
-        operator_ask(question);
-    if (!operator_hears())
+        operator_ask(query);
+    if (!operator_poll_frame())
         return false;
-    if (told->body_case == ASK__FRAME__BODY_OUTPUT)
+    if (last_frame->body_case == ASK__FRAME__BODY_OUTPUT)
         return true;
     operator_leave();
     return false;
@@ -296,40 +299,41 @@ static bool is_answered(Ask__Question *question)
 
 TEST(a_worker_is_asked_so_much_at_a_time)
 {
-    Ask__Question question = question_about(TASK);
-    int before[REMOTE_SESSIONS_OF_WORKER], end;
+    Ask__Question query = logs_query(TASK);
+    int before[REMOTE_SESSIONS_PER_WORKER], end;
 
     hold_task(&end);
     logs.follow = true;
-    for (int i = 0; i < REMOTE_SESSIONS_OF_WORKER; i++) {
-        operator_ask(&question);
+    for (int i = 0; i < REMOTE_SESSIONS_PER_WORKER; i++) {
+        operator_ask(&query);
         before[i] = operator_fd;
     }
-    operator_ask(&question);
-    ck_assert_str_eq(operator_hear_end(), "worker w is being asked enough already: 5 at a time");
+    operator_ask(&query);
+    ck_assert_str_eq(operator_receive_end(), "worker w has too many sessions: the limit is 5");
     operator_leave();
     write_log("more\n", 1);
-    close(before[0]); /* One who goes makes room for another. */
-    loop_until(is_answered(&question));
-    for (int i = 1; i < REMOTE_SESSIONS_OF_WORKER; i++)
+    close(before[0]); /* Closing one session frees a slot for another. */
+    loop_until(is_answered(&query));
+    for (int i = 1; i < REMOTE_SESSIONS_PER_WORKER; i++)
         close(before[i]);
     close(end);
 }
 
 TEST(who_comes_back_to_a_command_that_is_over_is_told)
 {
-    Ask__Question question = ASK__QUESTION__INIT;
+    Ask__Question query = ASK__QUESTION__INIT;
     Ask__Exec exec = ASK__EXEC__INIT;
 
     exec.session = "0123456789abcdef";
     exec.resume = true;
-    question.task = TASK;
-    question.what_case = ASK__QUESTION__WHAT_EXEC;
-    question.exec = &exec;
-    operator_ask(&question);
-    ck_assert_str_eq(operator_hear_end(), "the command is over: its task has ended, or nobody came "
-                                          "back to it in time");
-    ck_assert_uint_eq(told->end->code, 1); /* Or else he would try again. */
+    query.task = TASK;
+    query.what_case = ASK__QUESTION__WHAT_EXEC;
+    query.exec = &exec;
+    operator_ask(&query);
+    ck_assert_str_eq(
+        operator_receive_end(),
+        "the command has ended: its task stopped, or the session was not resumed in time");
+    ck_assert_uint_eq(last_frame->end->code, 1); /* Otherwise the client would retry. */
 }
 
 SUITE(.set_up = ask_set_up, .tear_down = ask_tear_down);

@@ -1,4 +1,4 @@
-/* The files of an audit trail: what is added is found, and they keep to their size. */
+/* Test audit trail files: added records can be read back, and the size limit holds. */
 #include <check.h>
 #include <dirent.h>
 #include <pthread.h>
@@ -13,13 +13,13 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 
-enum { MOST_BYTES = 1 << 20, LINE_BYTES = 1000 };
+enum { MAX_BYTES = 1 << 20, LINE_BYTES = 1000 };
 
 static struct audit_trail *trail;
 
 static void open_trail(void)
 {
-    ck_assert_int_eq(audit_trail_open(scratch, MOST_BYTES, &trail), 0);
+    ck_assert_int_eq(audit_trail_open(scratch, MAX_BYTES, &trail), 0);
 }
 
 static void set_up(void)
@@ -39,42 +39,42 @@ static void add(uint64_t ms)
     struct buffer line = {0};
     char id[EVENT_ID_CHARS + 1];
 
-    event_id_make(ms, "00000000-0000-4000-8000-000000000000", id);
+    event_id_generate(ms, "00000000-0000-4000-8000-000000000000", id);
     buffer_append_format(&line, RECORD_HEAD "%s\",\"a\":\"%*s\"}", id, LINE_BYTES, "");
     audit_trail_add(trail, &line);
 }
 
-/* What is read: from when, and how many lines. */
-struct seen {
+/* The start time of a read, and what it found. */
+struct read_result {
     uint64_t from_ms, newest_ms;
     unsigned count, files;
 };
 
-static bool wants(void *context, uint64_t oldest_ms, uint64_t newest_ms)
+static bool wants_file(void *context, uint64_t oldest_ms, uint64_t newest_ms)
 {
-    struct seen *seen = context;
+    struct read_result *read_result = context;
 
     ck_assert_uint_le(oldest_ms, newest_ms);
-    seen->files += newest_ms >= seen->from_ms;
-    return newest_ms >= seen->from_ms;
+    read_result->files += newest_ms >= read_result->from_ms;
+    return newest_ms >= read_result->from_ms;
 }
 
-static void take(void *context, struct bytes line)
+static void on_line(void *context, struct bytes line)
 {
-    struct seen *seen = context;
+    struct read_result *read_result = context;
     uint64_t ms;
 
     ck_assert(record_time(line, &ms));
-    seen->newest_ms = ms > seen->newest_ms ? ms : seen->newest_ms;
-    seen->count += ms >= seen->from_ms;
+    read_result->newest_ms = ms > read_result->newest_ms ? ms : read_result->newest_ms;
+    read_result->count += ms >= read_result->from_ms;
 }
 
-static struct seen see(uint64_t from_ms)
+static struct read_result read_since(uint64_t from_ms)
 {
-    struct seen seen = {.from_ms = from_ms};
+    struct read_result read_result = {.from_ms = from_ms};
 
-    audit_trail_read(trail, &(struct audit_reader){wants, take, &seen});
-    return seen;
+    audit_trail_read(trail, &(struct audit_reader){wants_file, on_line, &read_result});
+    return read_result;
 }
 
 static uint64_t bytes_on_disk(unsigned *out_files)
@@ -104,26 +104,26 @@ TEST(what_was_added_is_read_at_once)
 {
     for (unsigned i = 1; i <= 50; i++) {
         add(i);
-        ck_assert_uint_eq(see(0).count, i);
+        ck_assert_uint_eq(read_since(0).count, i);
     }
 }
 
 TEST(the_oldest_files_go)
 {
     struct audit_counts counts;
-    struct seen all, last;
+    struct read_result all, last;
     unsigned files;
 
     for (unsigned i = 1; i <= 5000; i++) {
         add(i);
         if (i % 20 == 0)
-            see(i); /* Nothing is dropped if it is written meanwhile. */
+            read_since(i); /* Reading flushes the queue, so nothing is dropped. */
     }
-    all = see(0);
-    last = see(4990);
-    ck_assert_uint_le(bytes_on_disk(&files), MOST_BYTES);
+    all = read_since(0);
+    last = read_since(4990);
+    ck_assert_uint_le(bytes_on_disk(&files), MAX_BYTES);
     ck_assert_uint_ge(files, 4);
-    ck_assert_uint_ge(all.count, MOST_BYTES / 2 / LINE_BYTES);
+    ck_assert_uint_ge(all.count, MAX_BYTES / 2 / LINE_BYTES);
     ck_assert_uint_eq(all.newest_ms, 5000);
     ck_assert_uint_eq(last.count, 11);
     ck_assert_uint_le(last.files, 2);
@@ -143,10 +143,10 @@ TEST(a_line_that_was_cut_short_costs_itself_alone)
     fputs(RECORD_HEAD "0123", file);
     fclose(file);
     open_trail();
-    ck_assert_uint_eq(see(0).count, 1);
+    ck_assert_uint_eq(read_since(0).count, 1);
     add(2);
-    ck_assert_uint_eq(see(0).count, 2);
-    ck_assert_uint_eq(see(2).count, 1);
+    ck_assert_uint_eq(read_since(0).count, 2);
+    ck_assert_uint_eq(read_since(2).count, 1);
 }
 
 TEST(what_cannot_be_written_is_counted)
@@ -159,12 +159,12 @@ TEST(what_cannot_be_written_is_counted)
     open_trail();
     ck_assert_int_eq(rmdir(scratch_path("audit")), 0);
     add(1);
-    ck_assert_uint_eq(see(0).count, 0);
+    ck_assert_uint_eq(read_since(0).count, 0);
     audit_trail_counts(trail, &counts);
     ck_assert_uint_eq(counts.dropped, 1);
     ck_assert_int_eq(mkdir(scratch_path("audit"), 0700), 0);
     add(2);
-    ck_assert_uint_eq(see(0).count, 1);
+    ck_assert_uint_eq(read_since(0).count, 1);
 }
 
 static void *add_many(void *context)
@@ -184,7 +184,7 @@ TEST(each_record_is_written_or_counted_as_dropped)
         ck_assert_int_eq(pthread_create(&threads[i], NULL, add_many, NULL), 0);
     for (size_t i = 0; i < 4; i++)
         pthread_join(threads[i], NULL);
-    see(0);
+    read_since(0);
     audit_trail_counts(trail, &counts);
     ck_assert_uint_eq(counts.written + counts.dropped, 2000);
     ck_assert_uint_gt(counts.written, 0);

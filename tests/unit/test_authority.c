@@ -80,8 +80,8 @@ TEST(a_site_serves_its_names_and_is_nobody_in_the_cluster)
     scope(x509_free) X509 *certificate = NULL;
     struct identity identity;
 
-    authority_issue_site(pki.authority, "api.example.org,10.0.0.1,fe80::1", time(NULL), 60, &text,
-                         &key);
+    authority_issue_https(pki.authority, "api.example.org,10.0.0.1,fe80::1", time(NULL), 60, &text,
+                          &key);
     certificate = pem_certificate(bytes_of(&text));
     ck_assert_int_eq(X509_check_host(certificate, "api.example.org", 0, 0, NULL), 1);
     ck_assert_int_eq(X509_check_ip_asc(certificate, "10.0.0.1", 0), 1);
@@ -131,7 +131,7 @@ TEST(a_key_that_is_not_the_authority_s_opens_nothing)
     ck_assert_int_eq(authority_open(bytes_of(&pki.ca), bytes_of(&other.ca_key), &authority),
                      AUTHORITY_MALFORMED);
     ck_assert_int_eq(authority_open(bytes_of(&node.certificate), bytes_of(&node.key), &authority),
-                     AUTHORITY_MALFORMED); /* A node is no authority. */
+                     AUTHORITY_MALFORMED); /* A node certificate is not a CA certificate. */
     ck_assert_int_eq(authority_open((struct bytes){"", 0}, (struct bytes){"", 0}, &authority),
                      AUTHORITY_MALFORMED);
     ck_assert_ptr_null(authority);
@@ -139,8 +139,8 @@ TEST(a_key_that_is_not_the_authority_s_opens_nothing)
     pki_fini(&other);
 }
 
-/* A request for a key of this kind, signed with it or not. */
-static void make_request(struct buffer *out, EVP_PKEY *key, EVP_PKEY *signer)
+/* Create a certificate request for `key`, signed by `signer`. */
+static void create_request(struct buffer *out, EVP_PKEY *key, EVP_PKEY *signer)
 {
     scope(x509_req_free) X509_REQ *request = X509_REQ_new();
 
@@ -163,17 +163,18 @@ TEST(only_a_proven_key_of_our_kind_is_signed)
 {
     scope(pkey_free) EVP_PKEY *ours = EVP_EC_gen("P-256"), *others = EVP_EC_gen("P-256");
     scope(pkey_free) EVP_PKEY *rsa = EVP_RSA_gen(2048), *curve = EVP_EC_gen("P-384");
-    scope(buffer_fini) struct buffer good = {0}, stolen = {0}, of_rsa = {0}, of_curve = {0};
+    scope(buffer_fini) struct buffer good = {0}, stolen = {0}, rsa_request = {0},
+                                     p384_request = {0};
     scope(buffer_fini) struct buffer large = {0};
 
-    make_request(&good, ours, ours);
-    make_request(&stolen, ours, others);
-    make_request(&of_rsa, rsa, rsa);
-    make_request(&of_curve, curve, curve);
+    create_request(&good, ours, ours);
+    create_request(&stolen, ours, others);
+    create_request(&rsa_request, rsa, rsa);
+    create_request(&p384_request, curve, curve);
     ck_assert_int_eq(try_issue(bytes_of(&good)), 0);
     ck_assert_int_eq(try_issue(bytes_of(&stolen)), AUTHORITY_MALFORMED);
-    ck_assert_int_eq(try_issue(bytes_of(&of_rsa)), AUTHORITY_MALFORMED);
-    ck_assert_int_eq(try_issue(bytes_of(&of_curve)), AUTHORITY_MALFORMED);
+    ck_assert_int_eq(try_issue(bytes_of(&rsa_request)), AUTHORITY_MALFORMED);
+    ck_assert_int_eq(try_issue(bytes_of(&p384_request)), AUTHORITY_MALFORMED);
     ck_assert_int_eq(try_issue((struct bytes){"nonsense", 8}), AUTHORITY_MALFORMED);
     ck_assert_int_eq(try_issue((struct bytes){NULL, 0}), AUTHORITY_MALFORMED);
     memset(buffer_extend(&large, IDENTITY_PEM_BYTES), '\n', IDENTITY_PEM_BYTES);
@@ -188,9 +189,9 @@ TEST(a_certificate_is_renewed_between_half_and_four_fifths_of_its_life)
     ck_assert_int_eq(identity_renewal(&identity, 0), 1500);
     ck_assert_int_eq(identity_renewal(&identity, 300), 1800);
     ck_assert_int_eq(identity_renewal(&identity, 301), 1500);
-    for (uint64_t chance = 0; chance < 1000; chance++) {
-        ck_assert_int_ge(identity_renewal(&identity, chance * 7919), 1500);
-        ck_assert_int_le(identity_renewal(&identity, chance * 7919), 1800);
+    for (uint64_t draw = 0; draw < 1000; draw++) {
+        ck_assert_int_ge(identity_renewal(&identity, draw * 7919), 1500);
+        ck_assert_int_le(identity_renewal(&identity, draw * 7919), 1800);
     }
 }
 
@@ -231,7 +232,7 @@ static X509_NAME *name_of(const char *const *parts, int type)
 }
 
 static const struct {
-    const char *why;
+    const char *label;
     const char *parts[4]; /* O, OU, CN, CN again. */
     int type;
     int outcome;
@@ -268,7 +269,7 @@ TEST(a_subject_is_read_strictly, .in = "texts", .rows = ROWS(subjects))
     X509_set_subject_name(certificate, name);
     X509_NAME_free(name);
     ck_assert_msg(identity_of(certificate, &identity) == subjects[_i].outcome, "%s",
-                  subjects[_i].why);
+                  subjects[_i].label);
 }
 
 TEST(hex_is_read_strictly, .in = "texts")

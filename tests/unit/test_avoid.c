@@ -1,5 +1,4 @@
-/* Workers that a deployment avoids, and impaired ones, come after all others, and never stand in a
- * service's way. */
+/* Test that avoided and impaired workers are used last, but never block a service. */
 #include "scheduler/placement/place.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
@@ -16,7 +15,7 @@ static void tear_down(void)
     world_fini(&world);
 }
 
-/* Tasks of the service's revision keep failing on these workers. */
+/* Mark workers on which tasks of the service's revision keep failing. */
 static void avoid(struct world_service *service, size_t count, const uint64_t *workers,
                   uint64_t until_ms)
 {
@@ -35,11 +34,11 @@ TEST(they_get_nothing_while_others_have_room)
 
     avoid(service, 2, (const uint64_t[]){1, 5}, world.now_ms + 1000);
     world_settle(&world);
-    ck_assert_uint_eq(world_staying(&world, service), 10);
+    ck_assert_uint_eq(world_desired_running(&world, service), 10);
     ck_assert_uint_eq(world_on_worker(&world, service, 1), 0);
     ck_assert_uint_eq(world_on_worker(&world, service, 5), 0);
-    ck_assert_str_eq(world_zones(&world, service), "3 4 3"); /* Zones stay even. */
-    ck_assert_uint_gt(world_on_worker(&world, other, 1), 0); /* It is no matter of others. */
+    ck_assert_str_eq(world_zones(&world, service), "3 4 3"); /* Zones stay balanced. */
+    ck_assert_uint_gt(world_on_worker(&world, other, 1), 0); /* Other services are not affected. */
 }
 
 TEST(they_are_taken_when_nobody_else_can)
@@ -48,9 +47,9 @@ TEST(they_are_taken_when_nobody_else_can)
 
     avoid(service, 2, (const uint64_t[]){1, 5}, world.now_ms + 1000);
     world_settle(&world);
-    ck_assert_uint_eq(world_staying(&world, service), 11);
+    ck_assert_uint_eq(world_desired_running(&world, service), 11);
     ck_assert_uint_eq(world_on_worker(&world, service, 1) + world_on_worker(&world, service, 5), 3);
-    ck_assert_uint_eq(world_said(&world, "unable to place"), 0);
+    ck_assert_uint_eq(world_count_events(&world, "unable to place"), 0);
 }
 
 TEST(a_service_that_avoids_all_runs_all_the_same)
@@ -75,10 +74,11 @@ TEST(it_ends_with_time)
     ck_assert_uint_eq(world_on_worker(&world, service, 1), 1);
 }
 
-/* What runs well is not moved to where it fails, for the sake of even zones. */
+/* Rebalancing must not move healthy tasks to workers where they fail. */
 TEST(balance_does_not_move_tasks_there)
 {
-    struct world_service *service = world_add_service(&world, 12, 1365, 1365); /* 3 a worker. */
+    /* 3 tasks per worker. */
+    struct world_service *service = world_add_service(&world, 12, 1365, 1365);
 
     service->balances = true;
     world_put_service(&world, service);
@@ -96,10 +96,12 @@ TEST(balance_does_not_move_tasks_there)
     ck_assert_str_eq(world_zones(&world, service), "4 4 4");
 }
 
-/* A version that failed everywhere was mended. That is no reason to leave a zone empty. */
+/* A version that failed on every worker has been fixed. Its failures must not leave a zone
+ * empty. */
 TEST(balance_minds_no_failures_that_all_workers_had)
 {
-    struct world_service *service = world_add_service(&world, 12, 1365, 1365); /* 3 a worker. */
+    /* 3 tasks per worker. */
+    struct world_service *service = world_add_service(&world, 12, 1365, 1365);
 
     service->balances = true;
     world_put_service(&world, service);
@@ -115,7 +117,7 @@ TEST(balance_minds_no_failures_that_all_workers_had)
     ck_assert_str_eq(world_zones(&world, service), "4 4 4");
 }
 
-/* ---- workers that can start no tasks, whose ever they are */
+/* ---- impaired workers, which cannot start tasks of any service */
 
 static void impair(uint64_t worker, bool impaired)
 {
@@ -132,7 +134,7 @@ TEST(an_impaired_worker_gets_nothing_while_others_have_room)
     world_settle(&world);
     ck_assert_uint_eq(world_on_worker(&world, service, 1), 0);
     ck_assert_uint_eq(world_on_worker(&world, service, 4), 0);
-    ck_assert_uint_eq(world_staying(&world, service), 5);
+    ck_assert_uint_eq(world_desired_running(&world, service), 5);
     impair(1, false);
     world_scale(&world, service, 12);
     world_settle(&world);
@@ -153,10 +155,11 @@ TEST(standalone_tasks_go_to_an_impaired_worker_last)
     view_release(world.view, result.token, 0);
 }
 
-/* It may be a matter of taste: all disks are nearly full, and tasks run well. */
+/* The impairment may be harmless, for example when all disks are nearly full but tasks run well. */
 TEST(where_all_are_impaired_they_are_like_any_other)
 {
-    struct world_service *service = world_add_service(&world, 12, 1365, 1365); /* 3 a worker. */
+    /* 3 tasks per worker. */
+    struct world_service *service = world_add_service(&world, 12, 1365, 1365);
 
     for (uint64_t worker = 1; worker <= 6; worker++)
         impair(worker, true);

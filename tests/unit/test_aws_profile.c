@@ -1,4 +1,5 @@
-/* Access keys, in the variables and files of the aws command, as people save them. */
+/* Test reading access keys from the AWS CLI's environment variables and files, as users write
+ * them. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,9 +11,9 @@
 #define KEY(id) "aws_access_key_id = " id "\naws_secret_access_key = s/+=\n"
 
 static const struct {
-    const char *why;
+    const char *label;
     const char *credentials, *config, *variables, *named;
-    const char *key, *token, *problem; /* The last is a piece of it. */
+    const char *key, *token, *problem; /* `problem` is a substring of the expected error. */
 } rows[] = {
     {"the default profile", "[other]\n" KEY("O") "[default]\n" KEY("A"), .key = "A"},
     {"saved on Windows",
@@ -33,14 +34,14 @@ static const struct {
      "AWS_ACCESS_KEY_ID=A\r;AWS_SECRET_ACCESS_KEY=s/+=;AWS_PROFILE=gone", .key = "A"},
     {"a profile that is named wins over variables", "[work]\n" KEY("A"), "",
      "AWS_ACCESS_KEY_ID=O;AWS_SECRET_ACCESS_KEY=o;AWS_SESSION_TOKEN=T", "work", .key = "A"},
-    {"nothing", "", .problem = "there is no access key"},
+    {"nothing", "", .problem = "no access key found"},
     {"no such profile", "[default]\n" KEY("O"), .named = "work",
      .problem = "\"work\" is neither in"},
     {"a profile without a key", "", "[profile work]\nregion = x\n", .named = "work",
      .problem = "has no aws_access_key_id"},
-    {"half a key", "", "", "AWS_ACCESS_KEY_ID=A", .problem = "lacks its secret"},
+    {"half a key", "", "", "AWS_ACCESS_KEY_ID=A", .problem = "has no secret"},
     {"a role is not its source's key", "[default]\n" KEY("O"),
-     "[default]\nrole_arn = arn:aws:iam::1:role/r\n", .problem = "by role_arn"},
+     "[default]\nrole_arn = arn:aws:iam::1:role/r\n", .problem = "through role_arn"},
     {"a header's end", "", "", "AWS_ACCESS_KEY_ID=A\r\nX: y;AWS_SECRET_ACCESS_KEY=s",
      .problem = "copy it again"},
 };
@@ -78,9 +79,9 @@ TEST(a_key_is_found_or_the_cause_is_named, .rows = ROWS(rows))
     unlink(config);
     if (rows[_i].problem) {
         ck_assert_msg(profile.problem && strstr(profile.problem, rows[_i].problem), "%s: %s",
-                      rows[_i].why, profile.problem);
+                      rows[_i].label, profile.problem);
     } else {
-        ck_assert_msg(!profile.problem, "%s: %s", rows[_i].why, profile.problem);
+        ck_assert_msg(!profile.problem, "%s: %s", rows[_i].label, profile.problem);
         ck_assert_str_eq(profile.key, rows[_i].key);
         ck_assert_str_eq(profile.secret, "s/+=");
         ck_assert_pstr_eq(profile.token, rows[_i].token);

@@ -1,6 +1,5 @@
 /*
- * Backups: what is restored is what was there, and a file that is not whole is told, whatever is
- * wrong with it.
+ * Test that a restore reproduces the state, and that any damage to a backup file is reported.
  */
 #include <check.h>
 #include <errno.h>
@@ -31,7 +30,7 @@ static struct env *env;
 static struct buffer file;
 static struct backup_report report;
 
-/* ---- a state, and its backup in memory */
+/* ---- a state and its in-memory backup */
 
 static void apply_cluster(struct txn *txn, uint64_t index)
 {
@@ -71,7 +70,7 @@ static void fill(void)
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
 }
 
-static int keep(void *context, struct bytes bytes)
+static int append_bytes(void *context, struct bytes bytes)
 {
     buffer_append(context, bytes.base, bytes.len);
     return 0;
@@ -86,7 +85,7 @@ static void set_up(void)
     ck_assert_int_eq(mkdir(source, 0700), 0);
     ck_assert_int_eq(env_open(source, MAP, table_names, TABLE_COUNT, &env), 0);
     fill();
-    ck_assert_int_eq(backup_write(env, NULL, keep, &file), 0);
+    ck_assert_int_eq(backup_write(env, NULL, append_bytes, &file), 0);
 }
 
 static void remove_in(const char *dir)
@@ -119,10 +118,10 @@ static void tear_down(void)
     env = NULL;
     remove_target();
     remove_in(source);
-    ck_assert_int_eq(rmdir(home), 0); /* Nothing else is left. */
+    ck_assert_int_eq(rmdir(home), 0); /* Fails if any other file was left behind. */
 }
 
-/* As a file without a name. */
+/* Write the bytes to an anonymous file and return its descriptor. */
 static int file_of(const void *base, size_t len)
 {
     int fd = open(home, O_TMPFILE | O_RDWR, 0600);
@@ -155,12 +154,12 @@ static int restore(const void *base, size_t len)
     return r;
 }
 
-static uint64_t hash_of(struct env *of)
+static uint64_t hash_of(struct env *environment)
 {
     scope(txn_abort) struct txn *txn = NULL;
     uint64_t hash;
 
-    ck_assert_int_eq(env_read(of, &txn), 0);
+    ck_assert_int_eq(env_read(environment, &txn), 0);
     ck_assert_int_eq(table_hash(txn, &hash), 0);
     return hash;
 }
@@ -172,8 +171,9 @@ static void ck_assert_bad(int r, const char *problem)
     ck_assert_msg(!problem || strstr(report.problem, problem), "said: %s", report.problem);
 }
 
-/* Make the digest fit again: what is in the file is wrong, and the file is whole. */
-static void seal(struct buffer *bytes)
+/* Recompute the digest, so that the file passes the integrity check although its content is
+ * wrong. */
+static void update_digest(struct buffer *bytes)
 {
     size_t covered = bytes->len - DIGEST;
 
@@ -181,7 +181,7 @@ static void seal(struct buffer *bytes)
         EVP_Digest(bytes->base, covered, bytes->base + covered, NULL, EVP_sha256(), NULL), 1);
 }
 
-/* ---- whole ones */
+/* ---- intact backups */
 
 TEST(a_whole_file_is_said_to_be)
 {
@@ -249,12 +249,13 @@ TEST(an_environment_exchanged_meanwhile_ends_the_backup)
     ck_assert_int_eq(env_grow(env, 2 * MAP), 0);
     ck_assert_int_eq(backup_read(backup, &bytes), -ESTALE);
     buffer_clear(&bytes);
-    ck_assert_int_eq(backup_write(env, NULL, keep, &bytes), 0); /* Begun again it is as before. */
+    /* A restarted backup produces the same bytes. */
+    ck_assert_int_eq(backup_write(env, NULL, append_bytes, &bytes), 0);
     ck_assert_uint_eq(bytes.len, file.len);
     ck_assert_mem_eq(bytes.base, file.base, file.len);
 }
 
-static int refuse(void *context, struct bytes bytes)
+static int fail_third_write(void *context, struct bytes bytes)
 {
     (void)bytes;
     return ++*(int *)context < 3 ? 0 : -ENOSPC;
@@ -264,7 +265,7 @@ TEST(whoever_cannot_take_the_bytes_is_heard)
 {
     int calls = 0;
 
-    ck_assert_int_eq(backup_write(env, NULL, refuse, &calls), -ENOSPC);
+    ck_assert_int_eq(backup_write(env, NULL, fail_third_write, &calls), -ENOSPC);
     ck_assert_int_eq(calls, 3);
 }
 
@@ -285,7 +286,7 @@ TEST(one_cut_short_anywhere_is_told)
 {
     for (size_t len = 0; len < file.len; len++)
         ck_assert_bad(verify(file.base, len), NULL);
-    ck_assert_bad(verify(file.base, file.len - 1), "it was cut short");
+    ck_assert_bad(verify(file.base, file.len - 1), "it is truncated");
     ck_assert_bad(verify(file.base, 0), "it is empty");
 }
 
@@ -303,21 +304,21 @@ TEST(what_is_wrong_is_said)
 {
     static const char noise[64] = "no backup at all";
 
-    ck_assert_bad(verify(noise, sizeof noise), "it is no backup");
+    ck_assert_bad(verify(noise, sizeof noise), "it is not a backup");
     file.base[11] = 9;
-    ck_assert_bad(verify(file.base, file.len), "it is of format 9");
+    ck_assert_bad(verify(file.base, file.len), "it has format 9");
     file.base[11] = BACKUP_FORMAT;
     file.base[file.len - 1] ^= 1;
-    ck_assert_bad(verify(file.base, file.len), "its SHA-256 does not fit");
+    ck_assert_bad(verify(file.base, file.len), "its SHA-256 does not match");
     file.base[file.len - 1] ^= 1;
     file.base[file.len / 2] ^= 1;
-    ck_assert_bad(verify(file.base, file.len), "a chunk's checksum does not fit");
+    ck_assert_bad(verify(file.base, file.len), "a chunk's checksum does not match");
     file.base[file.len / 2] ^= 1;
     buffer_append(&file, "x", 1);
-    ck_assert_bad(verify(file.base, file.len), "it goes on after its end");
+    ck_assert_bad(verify(file.base, file.len), "it has extra data after its end");
 }
 
-/* ---- what restoring refuses */
+/* ---- refused restores */
 
 static void ck_assert_nothing_left(void)
 {
@@ -335,17 +336,17 @@ TEST(of_a_damaged_one_nothing_is_restored)
     }
 }
 
-/* A file whose checksums all fit, and which no backup of ours is. */
+/* A forged file whose checksums are all valid. */
 TEST(one_made_up_is_refused)
 {
-    uint8_t *chunk = file.base + 13 + 4; /* Behind the header and "blue". */
+    uint8_t *chunk = file.base + 13 + 4; /* After the header and "blue". */
     uint32_t len = be32_get(chunk);
 
-    be64_put(chunk + 8 + 10, 0); /* As of nothing. */
+    be64_put(chunk + 8 + 10, 0); /* Set the applied index to 0. */
     be32_put(chunk + 4, crc32c(0, chunk + 8, len));
-    seal(&file);
+    update_digest(&file);
     ck_assert_int_eq(verify(file.base, file.len), 0);
-    ck_assert_bad(restore(file.base, file.len), "its image is not complete");
+    ck_assert_bad(restore(file.base, file.len), "its snapshot is incomplete");
     ck_assert_nothing_left();
 }
 
@@ -357,8 +358,8 @@ TEST(records_that_contradict_themselves_are_refused)
     ck_assert_int_eq(txn_del(txn, TABLE_CLUSTER_NAME, (struct bytes){"c2", 2}), 0);
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
     buffer_clear(&file);
-    ck_assert_int_eq(backup_write(env, NULL, keep, &file), 0);
-    ck_assert_bad(restore(file.base, file.len), "the tables contradict themselves");
+    ck_assert_int_eq(backup_write(env, NULL, append_bytes, &file), 0);
+    ck_assert_bad(restore(file.base, file.len), "the tables are inconsistent");
     ck_assert_nothing_left();
 }
 
@@ -383,9 +384,9 @@ TEST(one_of_a_later_level_is_left_to_its_program)
     changes_fini(&changes);
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
     buffer_clear(&file);
-    ck_assert_int_eq(backup_write(env, NULL, keep, &file), 0);
+    ck_assert_int_eq(backup_write(env, NULL, append_bytes, &file), 0);
     ck_assert_int_eq(verify(file.base, file.len), 0);
-    ck_assert_bad(restore(file.base, file.len), "restore it with a newer one");
+    ck_assert_bad(restore(file.base, file.len), "restore it with a newer version");
     ck_assert_nothing_left();
 }
 
@@ -397,9 +398,9 @@ TEST(chunks_out_of_order_are_refused)
 
     buffer_append(&twice, file.base, from + len);
     buffer_append(&twice, file.base + from, file.len - from);
-    seal(&twice);
+    update_digest(&twice);
     ck_assert_int_eq(verify(twice.base, twice.len), 0);
-    ck_assert_bad(restore(twice.base, twice.len), "a chunk does not follow");
+    ck_assert_bad(restore(twice.base, twice.len), "a chunk is inconsistent");
     ck_assert_nothing_left();
     buffer_fini(&twice);
 }
@@ -411,12 +412,12 @@ TEST(a_directory_with_a_state_is_left_alone)
 
     ck_assert_int_eq(restore(file.base, file.len), 0);
     snprintf(path, sizeof path, "%s/state/data.mdb", target);
-    struct stat was, is;
-    ck_assert_int_eq(stat(path, &was), 0);
-    before = (uint64_t)was.st_ino;
+    struct stat stat_before, stat_after;
+    ck_assert_int_eq(stat(path, &stat_before), 0);
+    before = (uint64_t)stat_before.st_ino;
     ck_assert_int_eq(restore(file.base, file.len), BACKUP_EXISTS);
-    ck_assert_int_eq(stat(path, &is), 0);
-    ck_assert_uint_eq((uint64_t)is.st_ino, before);
+    ck_assert_int_eq(stat(path, &stat_after), 0);
+    ck_assert_uint_eq((uint64_t)stat_after.st_ino, before);
 }
 
 TEST(a_directory_somebody_works_in_is_left_alone)
@@ -448,7 +449,7 @@ TEST(what_an_attempt_has_left_is_cleared)
     ck_assert_int_lt(access(path, F_OK), 0);
 }
 
-static int restore_by(struct bytes secret)
+static int restore_with_secret(struct bytes secret)
 {
     int fd = file_of(file.base, file.len);
     int r;
@@ -462,25 +463,26 @@ static int restore_by(struct bytes secret)
 TEST(an_enciphered_one_opens_by_its_secret)
 {
     static const struct bytes right = {"correct horse", 13}, wrong = {"correct house", 13};
-    scope(disk_lock_free) struct disk_lock *lock = disk_lock_new(right, NULL);
+    scope(disk_kek_free) struct disk_kek *lock = disk_kek_new(right, NULL);
     scope(disk_key_free) struct disk_key *key = NULL;
     scope(env_free) struct env *restored = NULL;
-    uint8_t middle[16]; /* Of a plain backup. */
+    uint8_t middle[16]; /* Bytes from the unencrypted backup. */
     char path[96];
 
     memcpy(middle, file.base + file.len / 2, sizeof middle);
     buffer_clear(&file);
-    ck_assert_int_eq(backup_write(env, lock, keep, &file), 0);
+    ck_assert_int_eq(backup_write(env, lock, append_bytes, &file), 0);
     ck_assert_ptr_null(memmem(file.base, file.len, middle, sizeof middle));
-    ck_assert_int_eq(verify(file.base, file.len), 0); /* That it is whole is seen without. */
+    /* Integrity can be verified without the key. */
+    ck_assert_int_eq(verify(file.base, file.len), 0);
     ck_assert(report.sealed);
     ck_assert_int_eq(verify(file.base, file.len - 1), BACKUP_BAD);
-    ck_assert_int_eq(restore_by((struct bytes){0}), BACKUP_BAD);
-    ck_assert_str_eq(report.problem, "it is enciphered: its key is needed (--disk-key FILE)");
-    ck_assert_int_eq(restore_by(wrong), BACKUP_BAD);
-    ck_assert_str_eq(report.problem, "this key does not open it");
+    ck_assert_int_eq(restore_with_secret((struct bytes){0}), BACKUP_BAD);
+    ck_assert_str_eq(report.problem, "it is encrypted: its key is needed (--disk-key FILE)");
+    ck_assert_int_eq(restore_with_secret(wrong), BACKUP_BAD);
+    ck_assert_str_eq(report.problem, "this key does not decrypt it");
     ck_assert_int_ne(access(target, F_OK), 0);
-    ck_assert_int_eq(restore_by(right), 0);
+    ck_assert_int_eq(restore_with_secret(right), 0);
     ck_assert_uint_eq(report.applied.index, INDEX);
     ck_assert_int_eq(disk_key_open(target, right, &key), 0);
     snprintf(path, sizeof path, "%s/state", target);

@@ -1,4 +1,5 @@
-/* Scheduled backups in a manager's directory and at a target: what is made, and what is removed. */
+/* Test which scheduled backups are created and removed, in a manager's directory and at a
+ * target. */
 #include <check.h>
 #include <dirent.h>
 #include <fcntl.h>
@@ -22,18 +23,18 @@
 
 static struct env *env;
 static atomic_bool is_closing;
-static char own[64], far[128];
-static struct backup_directory directory = {own, "c1", "m1", &is_closing};
-static struct backup_target target = {far, NULL, "c1", 20000, &is_closing};
+static char local_dir[64], remote_dir[128];
+static struct backup_directory directory = {local_dir, "c1", "m1", &is_closing};
+static struct backup_target target = {remote_dir, NULL, "c1", 20000, &is_closing};
 
 static void open_all(void)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
     scratch_make();
-    snprintf(own, sizeof own, "%s/own/backups", scratch);
-    snprintf(far, sizeof far, "%s/far $(and) 'a\\way'/", scratch);
-    ck_assert_int_eq(mkdir(far, 0700), 0);
+    snprintf(local_dir, sizeof local_dir, "%s/own/backups", scratch);
+    snprintf(remote_dir, sizeof remote_dir, "%s/far $(and) 'a\\way'/", scratch);
+    ck_assert_int_eq(mkdir(remote_dir, 0700), 0);
     ck_assert_int_eq(mkdir(scratch_path("state"), 0700), 0);
     ck_assert_int_eq(env_open(scratch_path("state"), 8 << 20, table_names, TABLE_COUNT, &env), 0);
     ck_assert_int_eq(env_write(env, &txn), 0);
@@ -48,7 +49,7 @@ static void close_all(void)
     scratch_remove();
 }
 
-/* The file is executable, as all are on some network mounts. */
+/* Create an executable file, as all files are on some network mounts. */
 static void put(const char *dir, const char *name)
 {
     scope(text_free) char *path = mem_format("%s/%s", dir, name);
@@ -56,7 +57,7 @@ static void put(const char *dir, const char *name)
     ck_assert_int_eq(close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0700)), 0);
 }
 
-static void ck_assert_holds(const char *dir, const char *expected)
+static void ck_assert_dir_entries(const char *dir, const char *expected)
 {
     scope(buffer_fini) struct buffer text = {0};
     struct dirent **entries;
@@ -72,10 +73,11 @@ static void ck_assert_holds(const char *dir, const char *expected)
     ck_assert_str_eq(buffer_text(&text), expected);
 }
 
-/* Takes the problem. said NULL: there must be none. */
-static void ck_assert_problem(char *problem, const char *said)
+/* Assert that `problem` contains `expected`, or is NULL if `expected` is NULL. Takes ownership of
+ * `problem`. */
+static void ck_assert_problem(char *problem, const char *expected)
 {
-    ck_assert_msg(said ? problem && strstr(problem, said) : !problem, "%s",
+    ck_assert_msg(expected ? problem && strstr(problem, expected) : !problem, "%s",
                   problem ? problem : "it went well");
     free(problem);
 }
@@ -86,18 +88,18 @@ static void backup_record_free(State__Backup *backup)
 }
 SCOPED(State__Backup *, backup_record_free);
 
-static State__Backup *make(unsigned day, const struct disk_lock *lock)
+static State__Backup *create_backup(unsigned day, const struct disk_kek *lock)
 {
-    State__Backup *made = NULL;
+    State__Backup *created = NULL;
 
-    ck_assert_problem(backup_directory_make(&directory, env, lock, (day - 1) * DAY_MS, &made),
+    ck_assert_problem(backup_directory_write(&directory, env, lock, (day - 1) * DAY_MS, &created),
                       NULL);
-    return made;
+    return created;
 }
 
 static const struct {
     const char *name;
-    size_t whole, drafts;
+    size_t complete, drafts;
 } names[] = {
     {NAME("01", "m1"), 1, 0},         {NAME("01", "m1") ".part", 0, 1},
     {NAME("01", "m1") ".keep", 0, 0}, {NAME("01", "m1") ".part.1", 0, 0},
@@ -112,7 +114,7 @@ TEST(only_our_own_names_are_ours, .in = "names", .rows = ROWS(names))
     scope(backup_names_fini) struct backup_names ours = {.cluster = "c1", .manager = "m1"};
 
     backup_names_add(&ours, names[_i].name);
-    ck_assert_uint_eq(ours.whole.count, names[_i].whole);
+    ck_assert_uint_eq(ours.complete.count, names[_i].complete);
     ck_assert_uint_eq(ours.drafts.count, names[_i].drafts);
 }
 
@@ -124,24 +126,24 @@ TEST(a_manager_with_a_long_name_knows_its_files, .in = "names")
 
     ck_assert_uint_lt(strlen(name), 200);
     backup_names_add(&ours, name);
-    ck_assert_uint_eq(ours.whole.count, 1);
+    ck_assert_uint_eq(ours.complete.count, 1);
 }
 
 TEST(the_new_one_stays_whatever_the_clock_has_said)
 {
     scope(backup_names_fini) struct backup_names kept = {0};
 
-    backup_record_free(make(1, NULL));
-    backup_record_free(make(20, NULL));
-    backup_record_free(make(21, NULL));
-    put(own, NAME("02", "m1") ".part");
-    put(own, NAME("02", "m2"));
+    backup_record_free(create_backup(1, NULL));
+    backup_record_free(create_backup(20, NULL));
+    backup_record_free(create_backup(21, NULL));
+    put(local_dir, NAME("02", "m1") ".part");
+    put(local_dir, NAME("02", "m2"));
     ck_assert_int_eq(symlink("nowhere", scratch_path("own/backups/" NAME("03", "m1"))), 0);
-    backup_record_free(make(4, NULL));
+    backup_record_free(create_backup(4, NULL));
     ck_assert_problem(backup_directory_prune(&directory, NAME("04", "m1"), NULL, 2, &kept), NULL);
-    ck_assert_uint_eq(kept.whole.count, 2);
-    ck_assert_holds(
-        own, NAME("02", "m2") " " NAME("03", "m1") " " NAME("04", "m1") " " NAME("21", "m1"));
+    ck_assert_uint_eq(kept.complete.count, 2);
+    ck_assert_dir_entries(
+        local_dir, NAME("02", "m2") " " NAME("03", "m1") " " NAME("04", "m1") " " NAME("21", "m1"));
 }
 
 TEST(the_one_that_is_being_copied_is_spared)
@@ -149,103 +151,103 @@ TEST(the_one_that_is_being_copied_is_spared)
     scope(backup_names_fini) struct backup_names kept = {0};
 
     for (unsigned day = 1; day <= 4; day++)
-        backup_record_free(make(day, NULL));
+        backup_record_free(create_backup(day, NULL));
     ck_assert_problem(
         backup_directory_prune(&directory, NAME("04", "m1"), NAME("02", "m1"), 1, &kept), NULL);
-    ck_assert_uint_eq(kept.whole.count, 2);
-    ck_assert_str_eq(kept.whole.names[1], NAME("02", "m1"));
-    ck_assert_holds(own, NAME("02", "m1") " " NAME("04", "m1"));
+    ck_assert_uint_eq(kept.complete.count, 2);
+    ck_assert_str_eq(kept.complete.names[1], NAME("02", "m1"));
+    ck_assert_dir_entries(local_dir, NAME("02", "m1") " " NAME("04", "m1"));
 }
 
 TEST(nothing_is_removed_for_a_backup_that_is_gone)
 {
     scope(backup_names_fini) struct backup_names kept = {0};
 
-    backup_record_free(make(1, NULL));
-    backup_record_free(make(2, NULL));
+    backup_record_free(create_backup(1, NULL));
+    backup_record_free(create_backup(2, NULL));
     ck_assert_problem(backup_directory_prune(&directory, NAME("03", "m1"), NULL, 1, &kept),
-                      "is gone");
-    ck_assert_holds(own, NAME("01", "m1") " " NAME("02", "m1"));
+                      "is missing from");
+    ck_assert_dir_entries(local_dir, NAME("01", "m1") " " NAME("02", "m1"));
 }
 
 TEST(an_enciphered_one_is_verified_within)
 {
-    scope(disk_lock_free) struct disk_lock *lock =
-        disk_lock_new((struct bytes){"12345678", 8}, NULL);
-    scope(backup_record_free) State__Backup *made = make(1, lock);
+    scope(disk_kek_free) struct disk_kek *lock = disk_kek_new((struct bytes){"12345678", 8}, NULL);
+    scope(backup_record_free) State__Backup *created = create_backup(1, lock);
 
-    ck_assert(made->enciphered);
-    ck_assert_uint_eq(made->index, 7);
+    ck_assert(created->enciphered);
+    ck_assert_uint_eq(created->index, 7);
 }
 
 TEST(a_failure_leaves_no_file_and_replaces_none)
 {
-    State__Backup *made = NULL;
+    State__Backup *created = NULL;
 
-    backup_record_free(make(1, NULL));
-    ck_assert_problem(backup_directory_make(&directory, env, NULL, 0, &made), "File exists");
+    backup_record_free(create_backup(1, NULL));
+    ck_assert_problem(backup_directory_write(&directory, env, NULL, 0, &created), "File exists");
     is_closing = true;
-    ck_assert_problem(backup_directory_make(&directory, env, NULL, DAY_MS, &made), "canceled");
-    ck_assert_ptr_null(made);
-    ck_assert_holds(own, NAME("01", "m1"));
+    ck_assert_problem(backup_directory_write(&directory, env, NULL, DAY_MS, &created), "canceled");
+    ck_assert_ptr_null(created);
+    ck_assert_dir_entries(local_dir, NAME("01", "m1"));
 }
 
 TEST(a_backup_leaves_the_state_its_space, .only_if = unit_is_root)
 {
-    State__Backup *made = NULL;
+    State__Backup *created = NULL;
 
     ck_assert_int_eq(mkdir(scratch_path("own"), 0700), 0);
     ck_assert_int_eq(unshare(CLONE_NEWNS), 0);
     ck_assert_int_eq(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
     ck_assert_int_eq(mount("none", scratch_path("own"), "tmpfs", 0, "size=65m"), 0);
-    backup_record_free(make(1, NULL));
+    backup_record_free(create_backup(1, NULL));
     ck_assert_int_eq(mount(NULL, scratch_path("own"), NULL, MS_REMOUNT, "size=64m"), 0);
-    ck_assert_problem(backup_directory_make(&directory, env, NULL, DAY_MS, &made), "is full");
-    ck_assert_holds(own, NAME("01", "m1"));
+    ck_assert_problem(backup_directory_write(&directory, env, NULL, DAY_MS, &created), "is full");
+    ck_assert_dir_entries(local_dir, NAME("01", "m1"));
     ck_assert_int_eq(umount(scratch_path("own")), 0);
 }
 
 TEST(a_target_loses_old_copies_and_nothing_else)
 {
-    scope(backup_record_free) State__Backup *made = make(5, NULL);
+    scope(backup_record_free) State__Backup *created = create_backup(5, NULL);
     scope(backup_names_fini) struct backup_names copies = {0};
-    scope(text_free) char *folder = mem_format("%s" NAME("01", "m1"), far);
+    scope(text_free) char *subdir = mem_format("%s" NAME("01", "m1"), remote_dir);
 
-    ck_assert_int_eq(mkdir(folder, 0700), 0);
-    put(far, NAME("02", "m2"));
-    put(far, NAME("03", "m3"));
-    put(far, NAME("04", "m2") ".part");
-    put(far, NAME("06", "m2") ".part"); /* A newer leader is at work. */
-    put(far, "cais-c2-19700101T000000Z-m1.backup");
-    put(far, "notes");
-    ck_assert_problem(backup_target_put(&target, made), NULL);
-    ck_assert_problem(backup_target_prune(&target, made->name, 2, &copies), NULL);
-    ck_assert_uint_eq(copies.whole.count, 2);
-    ck_assert_holds(far, NAME("01", "m1") " " NAME("03", "m3") " " NAME("05", "m1") " " NAME(
-                             "06", "m2") ".part cais-c2-19700101T000000Z-m1.backup notes");
+    ck_assert_int_eq(mkdir(subdir, 0700), 0);
+    put(remote_dir, NAME("02", "m2"));
+    put(remote_dir, NAME("03", "m3"));
+    put(remote_dir, NAME("04", "m2") ".part");
+    put(remote_dir, NAME("06", "m2") ".part"); /* A newer leader is still writing this one. */
+    put(remote_dir, "cais-c2-19700101T000000Z-m1.backup");
+    put(remote_dir, "notes");
+    ck_assert_problem(backup_target_put(&target, created), NULL);
+    ck_assert_problem(backup_target_prune(&target, created->name, 2, &copies), NULL);
+    ck_assert_uint_eq(copies.complete.count, 2);
+    ck_assert_dir_entries(remote_dir,
+                          NAME("01", "m1") " " NAME("03", "m3") " " NAME("05", "m1") " " NAME(
+                              "06", "m2") ".part cais-c2-19700101T000000Z-m1.backup notes");
 }
 
 TEST(a_damaged_copy_gets_no_name)
 {
-    scope(backup_record_free) State__Backup *made = make(1, NULL);
+    scope(backup_record_free) State__Backup *created = create_backup(1, NULL);
 
     ck_assert_int_eq(truncate(scratch_path("own/backups/" NAME("01", "m1")), 20), 0);
-    ck_assert_problem(backup_target_put(&target, made), "does not have the SHA-256");
-    ck_assert_holds(far, "");
+    ck_assert_problem(backup_target_put(&target, created), "does not match the SHA-256");
+    ck_assert_dir_entries(remote_dir, "");
 }
 
 TEST(a_directory_that_is_not_mounted_is_not_made)
 {
-    scope(backup_record_free) State__Backup *made = make(1, NULL);
+    scope(backup_record_free) State__Backup *created = create_backup(1, NULL);
 
-    ck_assert_int_eq(rmdir(far), 0);
-    ck_assert_problem(backup_target_put(&target, made), "cp: ");
-    ck_assert_int_eq(access(far, F_OK), -1);
+    ck_assert_int_eq(rmdir(remote_dir), 0);
+    ck_assert_problem(backup_target_put(&target, created), "cp: ");
+    ck_assert_int_eq(access(remote_dir, F_OK), -1);
 }
 
 TEST(rclone_gets_its_own_variables_and_not_ours)
 {
-    scope(backup_record_free) State__Backup *made = make(1, NULL);
+    scope(backup_record_free) State__Backup *created = create_backup(1, NULL);
     FILE *script = fopen(scratch_path("rclone"), "we");
 
     fputs("#!/bin/sh\necho \"[$AWS_CA_BUNDLE$CAIS_TOKEN$RCLONE_CA_CERT]\" >&2\nexit 1\n", script);
@@ -256,7 +258,7 @@ TEST(rclone_gets_its_own_variables_and_not_ours)
     setenv("CAIS_TOKEN", "token", 1);
     setenv("RCLONE_CA_CERT", "own", 1);
     target.place = "far:";
-    ck_assert_problem(backup_target_put(&target, made), "rclone: [own]");
+    ck_assert_problem(backup_target_put(&target, created), "rclone: [own]");
 }
 
 SUITE(.set_up = open_all, .tear_down = close_all);

@@ -1,4 +1,5 @@
-/* Balance comes back to a zone that returns, never below the desired count, and comes to rest. */
+/* Test that a returning zone is rebalanced, without dropping below the desired count, and that
+ * moves eventually stop. */
 #include "proto/base/rng.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
@@ -24,9 +25,9 @@ static struct world_service *add_balanced(uint32_t desired)
     return service;
 }
 
-static void pass(uint64_t ms, const struct world_service *service, uint32_t least)
+static void advance(uint64_t ms, const struct world_service *service, uint32_t min_running)
 {
-    world_hold(&world, ms, 100, service, least);
+    world_hold(&world, ms, 100, service, min_running);
 }
 
 static void lose_zone(void)
@@ -50,17 +51,18 @@ TEST(a_zone_that_returns_gets_its_share_back)
     lose_zone();
     ck_assert_str_eq(world_zones(&world, service), "0 6 6");
     return_zone();
-    pass(1000, service, 12);
-    ck_assert_str_eq(world_zones(&world, service), "0 6 6"); /* It might be gone again soon. */
-    pass(20000, service, 12);
+    advance(1000, service, 12);
+    ck_assert_str_eq(world_zones(&world, service), "0 6 6"); /* The zone might fail again soon. */
+    advance(20000, service, 12);
     ck_assert_str_eq(world_zones(&world, service), "4 4 4");
-    ck_assert_uint_eq(world_said(&world, "(service s1) is not AZ balanced with 0 tasks in a, 6 "
+    ck_assert_uint_eq(world_count_events(&world,
+                                         "(service s1) is not AZ balanced with 0 tasks in a, 6 "
                                          "tasks in b, 6 tasks in c. AZ Rebalancing in progress."),
                       1);
-    ck_assert_uint_eq(world_said(&world,
-                                 "(service s1) is AZ balanced with 4 tasks in a, 4 tasks in "
-                                 "b, 4 tasks in c."),
-                      1);
+    ck_assert_uint_eq(
+        world_count_events(&world, "(service s1) is AZ balanced with 4 tasks in a, 4 tasks in "
+                                   "b, 4 tasks in c."),
+        1);
     ck_assert_uint_eq(world_turn(&world), 0);
     ck_assert_uint_eq(world.next_wakeup_ms, PLAN_NEVER);
 }
@@ -73,7 +75,7 @@ TEST(replacements_come_first_whatever_the_minimum_is)
     world_settle(&world);
     lose_zone();
     return_zone();
-    pass(30000, service, 6);
+    advance(30000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "2 2 2");
 }
 
@@ -94,23 +96,24 @@ TEST(few_move_at_a_time)
     ck_assert_uint_eq(world_running(&world, service), 60);
 }
 
-/* What has no room beside the desired count, or no wish to, stays as it is. */
+/* A service is not rebalanced if it has no headroom above its desired count or has rebalancing
+ * disabled. */
 static const struct {
     bool balances;
     uint32_t maximum;
-} still[] = {{false, 200}, {true, 100}, {true, 110}};
+} no_rebalance_cases[] = {{false, 200}, {true, 100}, {true, 110}};
 
-TEST(who_cannot_or_will_not_stays, .rows = ROWS(still))
+TEST(who_cannot_or_will_not_stays, .rows = ROWS(no_rebalance_cases))
 {
     struct world_service *service = add_balanced(6);
 
-    service->balances = still[_i].balances;
-    service->maximum = still[_i].maximum;
+    service->balances = no_rebalance_cases[_i].balances;
+    service->maximum = no_rebalance_cases[_i].maximum;
     world_put_service(&world, service);
     world_settle(&world);
     lose_zone();
     return_zone();
-    pass(60000, service, 6);
+    advance(60000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "0 3 3");
 }
 
@@ -123,16 +126,16 @@ TEST(a_zone_without_room_is_tried_again)
     lose_zone();
     worker->cpu = world_worker(&world, 2)->cpu = 5;
     return_zone();
-    pass(60000, service, 6);
+    advance(60000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "0 3 3");
-    ck_assert_uint_eq(world_said(&world, "AZ balanced"), 0);
+    ck_assert_uint_eq(world_count_events(&world, "AZ balanced"), 0);
     worker->cpu = 4096;
     world_put_worker(&world, 1);
-    pass(60000, service, 6);
+    advance(60000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "2 2 2");
 }
 
-/* The service may not run in zone c: by its capacity provider, or by a constraint. */
+/* A capacity provider or a constraint excludes the service from zone c. */
 TEST(a_zone_where_it_could_not_run_does_not_count, .rows = 2)
 {
     static const struct view_share shares[] = {{"blue", 0, 1}};
@@ -151,24 +154,25 @@ TEST(a_zone_where_it_could_not_run_does_not_count, .rows = 2)
     world_scale(&world, service, 6);
     world_settle(&world);
     ck_assert_str_eq(world_zones(&world, service), "3 3 0");
-    pass(60000, service, 6);
+    advance(60000, service, 6);
     ck_assert_uint_eq(world.started, 6);
     lose_zone();
     return_zone();
-    pass(60000, service, 6);
+    advance(60000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "3 3 0");
     ck_assert_uint_eq(
-        world_said(&world, "(service s1) is AZ balanced with 3 tasks in a, 3 tasks in b."), 1);
+        world_count_events(&world, "(service s1) is AZ balanced with 3 tasks in a, 3 tasks in b."),
+        1);
     if (_i == 1)
         return;
-    world_worker(&world, 5)->pool = "blue"; /* Registered anew, for it. */
+    world_worker(&world, 5)->pool = "blue"; /* The worker re-registers in the service's pool. */
     world_lose(&world, 5);
     world_return(&world, 5);
-    pass(60000, service, 6);
+    advance(60000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "2 2 2");
 }
 
-/* Whatever comes and goes: once that ends, so do the moves, and the zones are even. */
+/* Once workers stop failing and returning, the moves stop too and the zones are balanced. */
 TEST(it_comes_to_rest, .rows = 10)
 {
     struct world_service *service = add_balanced(9), *other = add_balanced(20);
@@ -183,15 +187,15 @@ TEST(it_comes_to_rest, .rows = 10)
             world_return(&world, worker);
         else if (rng_below(&rng, 2) == 0)
             world_lose(&world, worker);
-        pass(rng_below(&rng, 8000), service, 0);
+        advance(rng_below(&rng, 8000), service, 0);
     }
     for (uint64_t worker = 1; worker <= 6; worker++)
         world_return(&world, worker);
-    pass(1300000, service, 0);
+    advance(1300000, service, 0);
     ck_assert_str_eq(world_zones(&world, service), "3 3 3");
-    ck_assert_uint_eq(world_staying(&world, other), 20);
+    ck_assert_uint_eq(world_desired_running(&world, other), 20);
     started = world.started;
-    pass(1300000, service, 9);
+    advance(1300000, service, 9);
     ck_assert_uint_eq(world.started, started);
 }
 

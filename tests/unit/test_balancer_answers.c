@@ -1,5 +1,5 @@
 /*
- * What the agent reads: HAProxy's tables, and targets' answers to health checks.
+ * Test the agent's parsing of HAProxy's tables and of targets' health check responses.
  */
 #include <string.h>
 
@@ -51,24 +51,24 @@ static const char servers[] =
     "Name: HAProxy\nDroppedLogs: 13\n\n";
 
 static struct server_row rows[4];
-static struct traffic_row counted[4];
-static size_t row_count, counted_count;
+static struct traffic_row traffic_rows[4];
+static size_t row_count, traffic_count;
 
-static void take(void *context, const struct server_row *row)
+static void on_server_row(void *context, const struct server_row *row)
 {
     (void)context;
     ck_assert_uint_lt(row_count, 4);
     rows[row_count++] = *row;
 }
 
-static void take_traffic(void *context, const struct traffic_row *row)
+static void on_traffic_row(void *context, const struct traffic_row *row)
 {
     (void)context;
-    ck_assert_uint_lt(counted_count, 4);
-    counted[counted_count++] = *row;
+    ck_assert_uint_lt(traffic_count, 4);
+    traffic_rows[traffic_count++] = *row;
 }
 
-static const struct stat_reader reader = {take, take_traffic, NULL};
+static const struct stat_reader reader = {on_server_row, on_traffic_row, NULL};
 
 TEST(servers_are_read_by_the_names_of_columns)
 {
@@ -88,31 +88,32 @@ TEST(servers_are_read_by_the_names_of_columns)
 TEST(answers_of_targets_are_told_from_haproxy_s_own)
 {
     ck_assert(stat_read(servers, &reader));
-    ck_assert_uint_eq(counted_count, 4);
-    ck_assert_uint_eq(counted[0].seq, 7);
-    ck_assert_uint_eq(counted[0].requests, 20);
-    ck_assert_uint_eq(counted[0].connection_errors, 1);
-    ck_assert_uint_eq(counted[0].answers[0], 15);
-    ck_assert_uint_eq(counted[0].answers[2], 1);
-    ck_assert_uint_eq(counted[0].answers[3], 2);
-    ck_assert_uint_eq(counted[1].seq, 8);
-    ck_assert_uint_eq(counted[1].answers[0], 1);
+    ck_assert_uint_eq(traffic_count, 4);
+    ck_assert_uint_eq(traffic_rows[0].seq, 7);
+    ck_assert_uint_eq(traffic_rows[0].requests, 20);
+    ck_assert_uint_eq(traffic_rows[0].connection_errors, 1);
+    ck_assert_uint_eq(traffic_rows[0].responses[0], 15);
+    ck_assert_uint_eq(traffic_rows[0].responses[2], 1);
+    ck_assert_uint_eq(traffic_rows[0].responses[3], 2);
+    ck_assert_uint_eq(traffic_rows[1].seq, 8);
+    ck_assert_uint_eq(traffic_rows[1].responses[0], 1);
 }
 
 TEST(connections_bytes_and_dropped_lines_are_read)
 {
     ck_assert(stat_read(servers, &reader));
-    ck_assert_uint_eq(counted[0].connections, 8);
-    ck_assert_uint_eq(counted[0].open_connections, 6);
-    ck_assert_int_eq(counted[2].of, TRAFFIC_OF_LISTENER);
-    ck_assert_uint_eq(counted[2].connections, 11);
-    ck_assert_uint_eq(counted[2].open_connections, 2);
-    ck_assert_uint_eq(counted[2].bytes, 2100);
-    ck_assert_int_eq(counted[3].of, TRAFFIC_OF_PROCESS);
-    ck_assert_uint_eq(counted[3].dropped_lines, 13);
+    ck_assert_uint_eq(traffic_rows[0].connections, 8);
+    ck_assert_uint_eq(traffic_rows[0].open_connections, 6);
+    ck_assert_int_eq(traffic_rows[2].of, TRAFFIC_OF_LISTENER);
+    ck_assert_uint_eq(traffic_rows[2].connections, 11);
+    ck_assert_uint_eq(traffic_rows[2].open_connections, 2);
+    ck_assert_uint_eq(traffic_rows[2].bytes, 2100);
+    ck_assert_int_eq(traffic_rows[3].of, TRAFFIC_OF_PROCESS);
+    ck_assert_uint_eq(traffic_rows[3].dropped_lines, 13);
 }
 
-/* However an answer is cut off, it is read without a fault, and says nothing that it did not. */
+/* A response truncated at any point must parse without a crash and without yielding false
+ * values. */
 TEST(half_an_answer_is_harmless)
 {
     struct processes all;
@@ -126,7 +127,7 @@ TEST(half_an_answer_is_harmless)
     for (size_t len = 0; len < sizeof servers; len++) {
         scope(text_free) char *part = mem_format("%.*s", (int)len, servers);
 
-        row_count = counted_count = 0;
+        row_count = traffic_count = 0;
         stat_read(part, &reader);
     }
 }
@@ -136,11 +137,11 @@ TEST(half_an_answer_is_harmless)
 enum { MORE = -1 };
 
 static const struct {
-    const char *matcher, *way;
+    const char *matcher, *transport;
     bool is_grpc;
-    const char *answer;
-    int result; /* MORE: it has to go on. */
-} answers[] = {
+    const char *response;
+    int result; /* MORE if more data is needed. */
+} responses[] = {
     {"200", NULL, false, "HTTP/1.1 200 OK\r\n", CHECK_GOOD},
     {"200", NULL, false, "HTTP/1.1 20", MORE},
     {"200", NULL, false, "HTTP/1.0 404 Not Found\r\n", CHECK_MISMATCH},
@@ -155,19 +156,20 @@ static const struct {
      CHECK_GOOD},
 };
 
-TEST(an_answer_is_judged_as_soon_as_it_can_be, .rows = ROWS(answers))
+TEST(an_answer_is_judged_as_soon_as_it_can_be, .rows = ROWS(responses))
 {
-    const struct probe_config config = {
-        .matcher = answers[_i].matcher, .way = answers[_i].way, .is_grpc = answers[_i].is_grpc};
-    scope(buffer_fini) struct buffer heard = {0};
+    const struct probe_config config = {.matcher = responses[_i].matcher,
+                                        .backend = responses[_i].transport,
+                                        .is_grpc = responses[_i].is_grpc};
+    scope(buffer_fini) struct buffer received = {0};
     scope(text_free) char *text = NULL;
     enum check_result result;
 
-    buffer_append_text(&heard, answers[_i].answer);
-    if (probe_judge(&config, &heard, false, &result, &text))
-        ck_assert_int_eq(result, answers[_i].result);
+    buffer_append_text(&received, responses[_i].response);
+    if (probe_evaluate(&config, &received, false, &result, &text))
+        ck_assert_int_eq(result, responses[_i].result);
     else
-        ck_assert_int_eq(answers[_i].result, MORE);
+        ck_assert_int_eq(responses[_i].result, MORE);
 }
 
 #define GRPC_HEAD  "HTTP/1.1 200 OK\r\nx-cais-answered: yes\r\ntransfer-encoding: chunked\r\n\r\n"
@@ -175,7 +177,7 @@ TEST(an_answer_is_judged_as_soon_as_it_can_be, .rows = ROWS(answers))
 #define GRPC(text) GRPC_HEAD text, sizeof(GRPC_HEAD text) - 1
 
 static const struct {
-    const char *why, *answer;
+    const char *label, *response;
     size_t len;
     enum check_result result; /* With the matcher 0-1. */
 } calls[] = {
@@ -189,17 +191,18 @@ static const struct {
 
 TEST(a_grpc_status_is_found_behind_messages, .rows = ROWS(calls))
 {
-    const struct probe_config config = {.matcher = "0-1", .way = "h2", .is_grpc = true};
-    scope(buffer_fini) struct buffer heard = {0};
+    const struct probe_config config = {.matcher = "0-1", .backend = "h2", .is_grpc = true};
+    scope(buffer_fini) struct buffer received = {0};
     scope(text_free) char *text = NULL;
     enum check_result result;
 
     for (size_t i = 0; i < calls[_i].len; i++) {
-        ck_assert_msg(!probe_judge(&config, &heard, false, &result, &text), "%s", calls[_i].why);
-        buffer_append(&heard, calls[_i].answer + i, 1);
+        ck_assert_msg(!probe_evaluate(&config, &received, false, &result, &text), "%s",
+                      calls[_i].label);
+        buffer_append(&received, calls[_i].response + i, 1);
     }
-    ck_assert(probe_judge(&config, &heard, false, &result, &text));
-    ck_assert_msg(result == calls[_i].result, "%s", calls[_i].why);
+    ck_assert(probe_evaluate(&config, &received, false, &result, &text));
+    ck_assert_msg(result == calls[_i].result, "%s", calls[_i].label);
 }
 
 TEST(a_path_cannot_end_a_request)

@@ -1,6 +1,6 @@
 /*
- * How long connections through a node last: through reloads, while they are idle, and when their
- * target goes or fails.
+ * Test how long connections through a node last: across reloads, while idle, and when their target
+ * is removed or fails.
  */
 #include <linux/filter.h>
 
@@ -11,8 +11,8 @@
 
 enum { PORT = 8080, OTHER_PORT = 8081, ONE = 9001, TWO = 9002 };
 
-#define AT_GONE      "deregistration_delay.connection_termination.enabled"
-#define AT_UNHEALTHY "target_health_state.unhealthy.connection_termination.enabled"
+#define TERMINATE_ON_DEREGISTRATION "deregistration_delay.connection_termination.enabled"
+#define TERMINATE_ON_UNHEALTHY      "target_health_state.unhealthy.connection_termination.enabled"
 
 static struct node *node;
 static struct target_server one, two;
@@ -50,22 +50,25 @@ static void tear_down(void)
     scratch_remove();
 }
 
-/* Without the pause between reloads. */
-static void serve(Balancer__Configuration *made)
+/* Apply a configuration, skipping the pause between reloads. */
+static void serve(Balancer__Configuration *lb_config)
 {
     node->load_ms = 0;
-    node_use(node, ++version, made);
+    node_use(node, ++version, lb_config);
     loop_until(node_version(node) == version);
 }
 
-/* One listener and its group, without targets. The group has this attribute, unless it is NULL. */
-static Balancer__Configuration *with(const char *protocol, const char *key, const char *value)
+/* Build one listener and its group, without targets. The group gets the attribute `key` unless it
+ * is NULL. */
+static Balancer__Configuration *base_config(const char *protocol, const char *key,
+                                            const char *value)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
 
     message_set_text(&group->protocol, mem_string(protocol));
-    message_set_text(&add_listener(made, 1, PORT, forward(group))->protocol, mem_string(protocol));
+    message_set_text(&add_listener(lb_config, 1, PORT, forward(group))->protocol,
+                     mem_string(protocol));
     APPEND(group, attributes, attribute("deregistration_delay.timeout_seconds", "0"));
     if (key)
         APPEND(group, attributes, attribute(key, value));
@@ -74,45 +77,48 @@ static Balancer__Configuration *with(const char *protocol, const char *key, cons
     group->health_check->health_check_interval_seconds = 1;
     group->health_check->has_health_check_timeout_seconds = true;
     group->health_check->health_check_timeout_seconds = NEVER_MS / 1000;
-    return made;
+    return lb_config;
 }
 
-static Balancer__Configuration *and_target(Balancer__Configuration *made, unsigned port)
+static Balancer__Configuration *with_target(Balancer__Configuration *lb_config, unsigned port)
 {
-    add_target(made->groups[0], port, port);
-    return made;
+    add_target(lb_config->groups[0], port, port);
+    return lb_config;
 }
 
-/* A listener of another load balancer. Each text takes a reload. */
-static Balancer__Configuration *and_other(Balancer__Configuration *made, const char *text)
+/* Add a listener of another load balancer. Each new `text` forces a reload. */
+static Balancer__Configuration *with_other_listener(Balancer__Configuration *lb_config,
+                                                    const char *text)
 {
-    add_listener(made, 2, OTHER_PORT, fixed("200", text));
-    return made;
+    add_listener(lb_config, 2, OTHER_PORT, fixed("200", text));
+    return lb_config;
 }
 
 static void expect_open(struct client *client)
 {
     buffer_clear(&client->answer);
-    client_say(client, "ping");
+    client_send_text(client, "ping");
     loop_until(client->is_over || strstr(buffer_text(&client->answer), "ping"));
     ck_assert(!client->is_over);
 }
 
-/* Until the node has looked at HAProxy twice, and so has done all that the first look showed. */
-static void settle(void)
+/* Wait until the node has polled HAProxy twice, and so has acted on everything that the first poll
+ * showed. */
+static void wait_for_two_polls(void)
 {
     for (int i = 0; i < 2; i++) {
-        uint64_t seen_ms = node->seen_ms;
+        uint64_t seen_ms = node->polled_ms;
 
-        loop_until(!node->looking && !node->asking);
-        node->look_ms = 0;
+        loop_until(!node->polling && !node->request);
+        node->next_poll_ms = 0;
         node_wake(node);
-        loop_until(node->seen_ms != seen_ms);
+        loop_until(node->polled_ms != seen_ms);
     }
 }
 
-/* Lets time pass by HAProxy's clock: it ends a silent client at the listener's idle timeout. */
-static void until_idle_client_is_ended(unsigned port)
+/* Let time pass on HAProxy's clock: wait until it closes a silent client at the listener's idle
+ * timeout. */
+static void wait_for_idle_timeout(unsigned port)
 {
     struct client silent;
 
@@ -127,33 +133,34 @@ static const char *const protocols[] = {"HTTP", "TCP"};
 
 TEST(a_reload_ends_no_connection, .rows = ROWS(protocols))
 {
-    Balancer__Configuration *made;
+    Balancer__Configuration *lb_config;
     struct client client;
 
-    serve(and_target(with(protocols[_i], NULL, NULL), ONE));
+    serve(with_target(base_config(protocols[_i], NULL, NULL), ONE));
     until_answers(PORT, ONE);
     client_upgrade(&client, PORT);
-    serve(and_other(and_target(with(protocols[_i], NULL, NULL), ONE), "new"));
-    made = and_other(and_target(with(protocols[_i], NULL, NULL), TWO), "new");
-    made->groups[0]->seq = 2; /* Its own listener leads to another group. */
-    APPEND(made->listeners[1], attributes, attribute("idle_timeout.timeout_seconds", "2"));
-    serve(made);
+    serve(with_other_listener(with_target(base_config(protocols[_i], NULL, NULL), ONE), "new"));
+    lb_config =
+        with_other_listener(with_target(base_config(protocols[_i], NULL, NULL), TWO), "new");
+    lb_config->groups[0]->seq = 2; /* The client's listener now forwards to another group. */
+    APPEND(lb_config->listeners[1], attributes, attribute("idle_timeout.timeout_seconds", "2"));
+    serve(lb_config);
     until_answers(PORT, TWO);
-    until_idle_client_is_ended(OTHER_PORT);
-    settle();
+    wait_for_idle_timeout(OTHER_PORT);
+    wait_for_two_polls();
     expect_open(&client);
     client_close(&client);
 }
 
-/* Each process keeps one connection, but the first has three. */
+/* Each process holds one connection, except the first, which holds three. */
 TEST(too_many_old_processes_cost_the_one_with_the_fewest_connections)
 {
-    enum { FIRST = 3, MOST = 3 };
-    static struct client clients[CONNECTIONS_MOST];
+    enum { FIRST = 3, MAX_OLD = 3 };
+    static struct client clients[CONNECTIONS_MAX];
     unsigned count = 0;
 
-    node->old.most = MOST;
-    serve(and_target(with("TCP", NULL, NULL), ONE));
+    node->old.max_count = MAX_OLD;
+    serve(with_target(base_config("TCP", NULL, NULL), ONE));
     until_answers(PORT, ONE);
     while (one.upgraded == count) {
         scope(text_free) char *text = mem_format("number %u.", count);
@@ -162,11 +169,11 @@ TEST(too_many_old_processes_cost_the_one_with_the_fewest_connections)
         client_upgrade(&clients[count++], PORT);
         if (count < FIRST)
             continue;
-        serve(and_other(and_target(with("TCP", NULL, NULL), ONE), text));
-        until_says(OTHER_PORT, text);
+        serve(with_other_listener(with_target(base_config("TCP", NULL, NULL), ONE), text));
+        until_response_contains(OTHER_PORT, text);
     }
-    loop_until(node->processes.old_count <= MOST);
-    ck_assert_uint_gt(count, MOST);
+    loop_until(node->processes.old_count <= MAX_OLD);
+    ck_assert_uint_gt(count, MAX_OLD);
     for (size_t i = 0; i < count; i++) {
         if (i < FIRST)
             expect_open(&clients[i]);
@@ -178,7 +185,7 @@ TEST(connections_end_with_their_listener)
 {
     struct client client;
 
-    serve(and_target(with("TCP", NULL, NULL), ONE));
+    serve(with_target(base_config("TCP", NULL, NULL), ONE));
     until_answers(PORT, ONE);
     client_upgrade(&client, PORT);
     serve(configuration());
@@ -186,73 +193,74 @@ TEST(connections_end_with_their_listener)
     client_close(&client);
 }
 
-/* ---- targets that go or fail */
+/* ---- removed or failing targets */
 
-enum event { GOES, GOES_WITHOUT_AGENT, FAILS, ALL_FAIL };
+enum event { REMOVED, REMOVED_WITHOUT_AGENT, FAILS, ALL_FAIL };
 
 static const struct {
     const char *protocol, *key, *value;
     enum event event;
     bool is_old; /* The connection is in a process that was replaced. */
-    bool ends;
+    bool is_terminated;
 } events[] = {
-    {"HTTP", NULL, NULL, GOES, true, true},
-    {"HTTP", NULL, NULL, GOES_WITHOUT_AGENT, true, true},
+    {"HTTP", NULL, NULL, REMOVED, true, true},
+    {"HTTP", NULL, NULL, REMOVED_WITHOUT_AGENT, true, true},
     {"HTTP", NULL, NULL, FAILS, false, false},
-    {"TCP", AT_GONE, "true", GOES, false, true},
-    {"TCP", AT_GONE, "true", GOES, true, true},
-    {"TCP", AT_GONE, "false", GOES, false, false},
-    {"TCP", AT_GONE, "false", GOES, true, false},
-    {"TCP", AT_UNHEALTHY, "true", FAILS, false, true},
-    {"TCP", AT_UNHEALTHY, "true", FAILS, true, true},
-    {"TCP", AT_UNHEALTHY, "true", ALL_FAIL, false, false},
-    {"TCP", AT_UNHEALTHY, "false", FAILS, false, false},
+    {"TCP", TERMINATE_ON_DEREGISTRATION, "true", REMOVED, false, true},
+    {"TCP", TERMINATE_ON_DEREGISTRATION, "true", REMOVED, true, true},
+    {"TCP", TERMINATE_ON_DEREGISTRATION, "false", REMOVED, false, false},
+    {"TCP", TERMINATE_ON_DEREGISTRATION, "false", REMOVED, true, false},
+    {"TCP", TERMINATE_ON_UNHEALTHY, "true", FAILS, false, true},
+    {"TCP", TERMINATE_ON_UNHEALTHY, "true", FAILS, true, true},
+    {"TCP", TERMINATE_ON_UNHEALTHY, "true", ALL_FAIL, false, false},
+    {"TCP", TERMINATE_ON_UNHEALTHY, "false", FAILS, false, false},
 };
 
-static Balancer__Configuration *of_event(size_t row, bool has_one, bool has_other)
+static Balancer__Configuration *config_for_event(size_t row, bool has_one, bool has_other)
 {
-    Balancer__Configuration *made = with(events[row].protocol, events[row].key, events[row].value);
+    Balancer__Configuration *lb_config =
+        base_config(events[row].protocol, events[row].key, events[row].value);
 
     if (has_one)
-        and_target(made, ONE);
-    and_target(made, TWO);
-    return has_other ? and_other(made, "new") : made;
+        with_target(lb_config, ONE);
+    with_target(lb_config, TWO);
+    return has_other ? with_other_listener(lb_config, "new") : lb_config;
 }
 
-/* What is at the other target stays in any case. */
+/* The connection to the other target always stays open. */
 TEST(connections_to_a_target_end_as_the_attributes_say, .rows = ROWS(events))
 {
     enum event event = events[_i].event;
     struct client clients[2], *to_one, *to_two;
 
-    serve(of_event((size_t)_i, true, false));
+    serve(config_for_event((size_t)_i, true, false));
     loop_until(count_healthy(node) == 2);
     client_upgrade(&clients[0], PORT);
     to_one = &clients[one.upgraded ? 0 : 1];
     to_two = &clients[one.upgraded ? 1 : 0];
     client_upgrade(&clients[1], PORT);
     ck_assert(one.upgraded == 1 && two.upgraded == 1);
-    serve(of_event((size_t)_i, true, events[_i].is_old));
-    if (event == GOES_WITHOUT_AGENT) {
+    serve(config_for_event((size_t)_i, true, events[_i].is_old));
+    if (event == REMOVED_WITHOUT_AGENT) {
         node_close(node);
         open_node();
     }
-    if (event == ALL_FAIL) { /* Without a moment in which one is the last healthy target. */
-        Balancer__Configuration *made = of_event((size_t)_i, true, false);
+    if (event == ALL_FAIL) { /* Avoid a moment in which one target is the last healthy one. */
+        Balancer__Configuration *lb_config = config_for_event((size_t)_i, true, false);
 
-        made->groups[0]->targets[1]->draining = true;
-        serve(made);
+        lb_config->groups[0]->targets[1]->draining = true;
+        serve(lb_config);
     }
     if (event == FAILS || event == ALL_FAIL) {
         one.status = 500;
         loop_until(count_healthy(node) == 1);
     } else {
-        serve(of_event((size_t)_i, false, events[_i].is_old));
+        serve(config_for_event((size_t)_i, false, events[_i].is_old));
     }
-    if (events[_i].ends)
+    if (events[_i].is_terminated)
         loop_until(to_one->is_over);
-    settle();
-    if (!events[_i].ends)
+    wait_for_two_polls();
+    if (!events[_i].is_terminated)
         expect_open(to_one);
     expect_open(to_two);
     client_close(to_one);
@@ -261,51 +269,52 @@ TEST(connections_to_a_target_end_as_the_attributes_say, .rows = ROWS(events))
 
 /* ---- idle connections */
 
-/* From now on its socket drops all that comes, as if its machine were gone. */
-static void fall_silent(struct client *client)
+/* Make the client's socket drop all incoming packets, as if its machine had died. */
+static void drop_incoming(struct client *client)
 {
     struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
     const struct sock_fprog program = {1, &drop};
     int fd;
 
-    ck_assert_int_eq(uv_fileno((uv_handle_t *)&client->line, &fd), 0);
+    ck_assert_int_eq(uv_fileno((uv_handle_t *)&client->tcp, &fd), 0);
     ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program), 0);
 }
 
 TEST(an_idle_tcp_connection_lasts_while_its_client_lives)
 {
-    Balancer__Configuration *made = and_other(and_target(with("TCP", NULL, NULL), ONE), "new");
+    Balancer__Configuration *lb_config =
+        with_other_listener(with_target(base_config("TCP", NULL, NULL), ONE), "new");
     struct client client;
 
-    APPEND(made->listeners[0], attributes, attribute("tcp.idle_timeout.seconds", "3"));
-    APPEND(made->listeners[1], attributes, attribute("idle_timeout.timeout_seconds", "4"));
-    serve(made);
+    APPEND(lb_config->listeners[0], attributes, attribute("tcp.idle_timeout.seconds", "3"));
+    APPEND(lb_config->listeners[1], attributes, attribute("idle_timeout.timeout_seconds", "4"));
+    serve(lb_config);
     until_answers(PORT, ONE);
     client_upgrade(&client, PORT);
-    until_idle_client_is_ended(OTHER_PORT);
+    wait_for_idle_timeout(OTHER_PORT);
     expect_open(&client);
-    fall_silent(&client);
+    drop_incoming(&client);
     loop_until(one.upgraded == 0);
     client_close(&client);
 }
 
-/* The kernel holds a client that sends nothing back until it answers a second SYN-ACK. This one
- * answers none, so the reload may take any time. */
+/* The kernel defers accepting a silent client until it answers a second SYN-ACK. This client
+ * answers none, so the reload may take any amount of time. */
 TEST(a_client_whose_request_comes_after_a_reload_gets_the_new_process)
 {
     scope(text_free) char *request = request_for("GET", "/", "");
     struct client client;
     int fd;
 
-    serve(and_other(configuration(), "before"));
+    serve(with_other_listener(configuration(), "before"));
     client_ask(&client, OTHER_PORT, mem_string(""));
     loop_until(client.writing.handle != NULL); /* It is connected. */
-    fall_silent(&client);
-    serve(and_other(configuration(), "after"));
+    drop_incoming(&client);
+    serve(with_other_listener(configuration(), "after"));
     loop_until(node->processes.old_count == 0);
-    ck_assert_int_eq(uv_fileno((uv_handle_t *)&client.line, &fd), 0);
+    ck_assert_int_eq(uv_fileno((uv_handle_t *)&client.tcp, &fd), 0);
     ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_DETACH_FILTER, &fd, sizeof fd), 0);
-    client_say(&client, request);
+    client_send_text(&client, request);
     loop_until(client.is_over);
     ck_assert_ptr_nonnull(strstr(buffer_text(&client.answer), "after"));
     client_close(&client);

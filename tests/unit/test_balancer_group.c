@@ -1,6 +1,6 @@
 /*
- * Which targets of a group get requests, and what a look at HAProxy's processes says of one that
- * drains.
+ * Test which targets of a group get requests, and when a poll of HAProxy's processes shows that a
+ * draining target is idle.
  */
 #include "server/worker/balancer/node_group.h"
 
@@ -15,12 +15,12 @@ static void changed(void *context)
 }
 
 static const struct {
-    const char *why;
-    bool is_open;      /* In the process that serves. */
-    unsigned sessions; /* There. */
+    const char *label;
+    bool is_open;      /* In the current process. */
+    unsigned sessions; /* In the current process. */
     bool is_open_in_old;
     unsigned old_sessions;
-    bool is_silent; /* The old process. */
+    bool is_silent; /* The old process does not respond. */
     bool is_idle;
 } rows[] = {
     {"nothing is left", false, 0, false, 0, false, true},
@@ -34,37 +34,38 @@ static const struct {
 
 TEST(a_target_is_idle_when_no_process_can_reach_it, .rows = ROWS(rows))
 {
-    struct seen_row seen_rows[] = {
+    struct polled_server seen_rows[] = {
         {NEW, {1, 0, "127.0.0.1", PORT, rows[_i].sessions, rows[_i].is_open}},
         {OLD, {1, 5, "127.0.0.1", PORT, rows[_i].old_sessions, rows[_i].is_open_in_old}},
     };
-    const struct seen seen = {
+    const struct poll_result seen = {
         .processes = {.master = 1, .worker = NEW, .old = {OLD}, .old_count = 1},
         .rows = seen_rows,
         .count = rows[_i].is_silent ? 1 : 2,
-        .is_old_asked = true,
+        .old_may_get_requests = true,
         .is_partial = rows[_i].is_silent,
     };
     const struct node_group_config config = {.loop = &loop, .dir = "/", .changed = changed};
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *wanted = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *desired = add_group(lb_config, 1);
     Balancer__BalanceRequest *request = MAKE(Balancer__BalanceRequest, balancer__balance_request);
     struct node_group group = {0};
 
     loop_set_up();
-    add_target(wanted, 7, PORT)->draining = true;
-    node_group_use(&group, &config, wanted);
-    node_group_see(&group, &seen);
-    node_group_report(&group, wanted, NODE_SERVES, request);
-    ck_assert_msg(request->targets[0]->idle == rows[_i].is_idle, "%s", rows[_i].why);
-    ck_assert_msg(node_group_waits(&group, wanted) == !rows[_i].is_idle, "%s", rows[_i].why);
+    add_target(desired, 7, PORT)->draining = true;
+    node_group_use(&group, &config, desired);
+    node_group_observe(&group, &seen);
+    node_group_report(&group, desired, NODE_PROXY_SERVING, request);
+    ck_assert_msg(request->targets[0]->idle == rows[_i].is_idle, "%s", rows[_i].label);
+    ck_assert_msg(node_group_is_draining(&group, desired) == !rows[_i].is_idle, "%s",
+                  rows[_i].label);
     balancer__balance_request__free_unpacked(request, NULL);
     node_group_fini(&group);
-    balancer__configuration__free_unpacked(made, NULL);
+    balancer__configuration__free_unpacked(lb_config, NULL);
     loop_tear_down();
 }
 
-/* A letter is a target: healthy, unhealthy, new or draining. Capitals are in another zone. */
+/* Each letter is a target: healthy, unhealthy, new or draining. Capitals are in another zone. */
 static const struct {
     const char *targets, *open;
 } zones[] = {
@@ -76,14 +77,14 @@ TEST(a_node_uses_other_zones_while_its_own_has_no_healthy_target, .rows = ROWS(z
 {
     const struct node_group_config config = {.loop = &loop, .dir = "/", .changed = changed};
     const char *letters = zones[_i].targets;
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *wanted = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *desired = add_group(lb_config, 1);
     struct node_group group = {0};
     char open[8] = "";
 
     loop_set_up();
     for (unsigned i = 0; letters[i]; i++) {
-        Balancer__Target *target = add_target(wanted, i + 1, PORT + i);
+        Balancer__Target *target = add_target(desired, i + 1, PORT + i);
 
         target->is_in_other_zone = strchr("HUND", letters[i]) != NULL;
         target->draining = strchr("dD", letters[i]) != NULL;
@@ -91,12 +92,12 @@ TEST(a_node_uses_other_zones_while_its_own_has_no_healthy_target, .rows = ROWS(z
             target->health = strchr("uU", letters[i]) ? STATE__HEALTH_STATE__HEALTH_UNHEALTHY
                                                       : STATE__HEALTH_STATE__HEALTH_HEALTHY;
     }
-    node_group_use(&group, &config, wanted);
-    node_group_decide(&group, wanted);
+    node_group_use(&group, &config, desired);
+    node_group_decide(&group, desired);
     for (size_t i = 0; letters[i]; i++)
-        open[i] = group.slots.items[group.places[i]].wanted.is_open ? letters[i] : '-';
+        open[i] = group.slots.items[group.slot_indexes[i]].wanted.is_open ? letters[i] : '-';
     ck_assert_str_eq(open, zones[_i].open);
     node_group_fini(&group);
-    balancer__configuration__free_unpacked(made, NULL);
+    balancer__configuration__free_unpacked(lb_config, NULL);
     loop_tear_down();
 }

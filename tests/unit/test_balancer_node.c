@@ -1,6 +1,6 @@
 /*
- * A node against the real HAProxy: what a client gets while targets come, drain, fall sick and go,
- * and while HAProxy or the agent dies.
+ * Test a node with the real HAProxy: what a client sees while targets are added, drain, fail and
+ * are removed, and when HAProxy or the agent dies.
  */
 #include <signal.h>
 
@@ -53,25 +53,26 @@ static void tear_down(void)
     scratch_remove();
 }
 
-/* Both targets, but for those that are 0. */
-static Balancer__Configuration *with(unsigned first, unsigned second, bool first_drains)
+/* Build a configuration with up to two targets; a port of 0 omits the target. */
+static Balancer__Configuration *config_with_targets(unsigned first, unsigned second,
+                                                    bool first_drains)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, 7);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 7);
 
     if (first)
         add_target(group, first, first)->draining = first_drains;
     if (second)
         add_target(group, second, second);
-    add_listener(made, 3, PORT, forward(group));
-    return made;
+    add_listener(lb_config, 3, PORT, forward(group));
+    return lb_config;
 }
 
 TEST(requests_go_to_all_targets)
 {
     unsigned seen_one = 0, seen_two = 0;
 
-    node_use(node, 1, with(ONE, TWO, false));
+    node_use(node, 1, config_with_targets(ONE, TWO, false));
     loop_until(node_version(node) == 1);
     until_answers(PORT, ONE);
     until_answers(PORT, TWO);
@@ -85,8 +86,9 @@ TEST(requests_go_to_all_targets)
     ck_assert_uint_eq(seen_two, 5);
 }
 
-/* How often the group's targets answered 2xx, as the node tells it; -1: nothing yet. */
-static int64_t counted(void)
+/* Return the number of 2xx responses that the node reports for the group's targets, or -1 if there
+ * is no report yet. */
+static int64_t count_2xx(void)
 {
     Balancer__BalanceRequest *request = MAKE(Balancer__BalanceRequest, balancer__balance_request);
     int64_t count;
@@ -99,37 +101,38 @@ static int64_t counted(void)
 
 TEST(requests_are_counted_though_haproxy_is_reloaded)
 {
-    Balancer__Configuration *more = with(ONE, 0, false);
+    Balancer__Configuration *more = config_with_targets(ONE, 0, false);
     unsigned before;
     pid_t old;
 
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
     old = find_worker();
-    loop_until(counted() >= 0);
+    loop_until(count_2xx() >= 0);
     before = one.requests;
     for (int i = 0; i < 10; i++)
         ck_assert_uint_eq(who_answers(PORT), ONE);
     add_listener(more, 4, PORT + 1, forward(more->groups[0]));
     node_use(node, 2, more);
     until_answers(PORT + 1, ONE);
-    loop_until(kill(old, 0) < 0); /* What it takes in its last moment is not counted (traffic.h). */
+    /* The old process's final requests are not counted (traffic.h). */
+    loop_until(kill(old, 0) < 0);
     for (int i = 0; i < 10; i++)
         ck_assert_uint_eq(who_answers(PORT), ONE);
-    loop_until(counted() >= one.requests - before);
-    ck_assert_int_le(counted(), one.requests);
+    loop_until(count_2xx() >= one.requests - before);
+    ck_assert_int_le(count_2xx(), one.requests);
 }
 
 TEST(a_target_that_drains_gets_nothing_new_and_is_idle_at_its_last_answer)
 {
     struct client slow;
 
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
     one.holds = true;
     client_ask(&slow, PORT, request_for("GET", "/slow", ""));
     loop_until(strstr(one.last, "/slow"));
-    node_use(node, 2, with(ONE, TWO, true));
+    node_use(node, 2, config_with_targets(ONE, TWO, true));
     loop_until(node_version(node) == 2);
     until_answers(PORT, TWO);
     ck_assert(!is_idle(node, ONE));
@@ -144,39 +147,40 @@ TEST(a_target_that_drains_gets_nothing_new_and_is_idle_at_its_last_answer)
 
 TEST(a_target_is_not_idle_while_haproxy_is_told_to_open_it)
 {
-    node_use(node, 1, with(ONE, TWO, false));
+    node_use(node, 1, config_with_targets(ONE, TWO, false));
     until_answers(PORT, ONE);
     until_answers(PORT, TWO);
-    node_use(node, 2, with(ONE, TWO, true));
-    loop_until(is_idle(node, ONE) && !node->looking && !node->asking);
-    node->look_ms = UINT64_MAX; /* So the next turn commands, however slow the machine is. */
-    node_use(node, 3, with(ONE, TWO, false));
-    ck_assert(node->asking && node->asked[0].command == SLOT_OPEN);
-    node_use(node, 4, with(ONE, TWO, true));
+    node_use(node, 2, config_with_targets(ONE, TWO, true));
+    loop_until(is_idle(node, ONE) && !node->polling && !node->request);
+    /* Make the next turn send commands instead of polling, however slow the machine is. */
+    node->next_poll_ms = UINT64_MAX;
+    node_use(node, 3, config_with_targets(ONE, TWO, false));
+    ck_assert(node->request && node->pending[0].command == SLOT_OPEN);
+    node_use(node, 4, config_with_targets(ONE, TWO, true));
     ck_assert(!is_idle(node, ONE));
     loop_until(is_idle(node, ONE));
     for (int i = 0; i < 4; i++)
         ck_assert_uint_eq(who_answers(PORT), TWO);
 }
 
-/* As a HAProxy has it that an earlier version of Cais has started. */
+/* This is the case for an HAProxy started by an earlier version of Cais. */
 TEST(targets_change_though_the_worker_has_no_socket)
 {
     scope(text_free) char *socket = mem_format("%s/" WORKER_SOCKET, scratch);
 
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
     ck_assert_int_eq(unlink(socket), 0);
-    node_use(node, 2, with(0, TWO, false));
+    node_use(node, 2, config_with_targets(0, TWO, false));
     until_answers(PORT, TWO);
 }
 
 TEST(a_new_target_is_asked_before_it_serves)
 {
     server_close(&two);
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
-    node_use(node, 2, with(ONE, TWO, false));
+    node_use(node, 2, config_with_targets(ONE, TWO, false));
     loop_until(node_version(node) == 2);
     for (int i = 0; i < 10; i++)
         ck_assert_uint_eq(who_answers(PORT), ONE);
@@ -185,34 +189,36 @@ TEST(a_new_target_is_asked_before_it_serves)
     ck_assert_uint_gt(two.checks, 0);
 }
 
-/* TWO's group has all requests from the second configuration on, and ONE drains. */
-static Balancer__Configuration *shifted(bool is_over)
+/* Build a configuration with two weighted groups. If `is_shifted`, TWO's group gets all requests
+ * and ONE drains. */
+static Balancer__Configuration *shifted(bool is_shifted)
 {
-    Balancer__Configuration *made = configuration();
+    Balancer__Configuration *lb_config = configuration();
     Elbv2__Action *action = MAKE(Elbv2__Action, elbv2__action);
 
     action->type = mem_string("forward");
     action->forward_config = MAKE(Elbv2__ForwardActionConfig, elbv2__forward_action_config);
     for (int i = 0; i < 2; i++) {
-        Balancer__TargetGroup *group = add_group(made, 7 + (uint64_t)i);
+        Balancer__TargetGroup *group = add_group(lb_config, 7 + (uint64_t)i);
         Elbv2__TargetGroupTuple *tuple = MAKE(Elbv2__TargetGroupTuple, elbv2__target_group_tuple);
 
         add_target(group, i ? TWO : ONE, i ? TWO : ONE);
         tuple->target_group_arn = mem_string(group->arn);
         tuple->has_weight = true;
-        tuple->weight = is_over == (i == 1) ? 100 : 0;
+        tuple->weight = is_shifted == (i == 1) ? 100 : 0;
         APPEND(action->forward_config, target_groups, tuple);
     }
-    made->groups[0]->targets[0]->draining = is_over;
-    made->groups[1]->targets[0]->health =
-        is_over ? STATE__HEALTH_STATE__HEALTH_HEALTHY : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
-    add_listener(made, 3, PORT, action);
-    return made;
+    lb_config->groups[0]->targets[0]->draining = is_shifted;
+    lb_config->groups[1]->targets[0]->health =
+        is_shifted ? STATE__HEALTH_STATE__HEALTH_HEALTHY : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
+    add_listener(lb_config, 3, PORT, action);
+    return lb_config;
 }
 
 TEST(requests_go_to_another_group_without_a_gap)
 {
-    two.status = 500; /* This node finds it unhealthy later than another has found it healthy. */
+    /* Another node finds the target healthy before this node finds it unhealthy. */
+    two.status = 500;
     node_use(node, 1, shifted(false));
     until_answers(PORT, ONE);
     node_use(node, 2, shifted(true));
@@ -221,49 +227,49 @@ TEST(requests_go_to_another_group_without_a_gap)
     ck_assert_uint_eq(who_answers(PORT), TWO);
 }
 
-/* HAProxy is not reloaded at once, since it was just now. */
+/* The reload is delayed because HAProxy was just reloaded. */
 TEST(they_do_so_when_it_takes_a_reload)
 {
-    Balancer__Configuration *made = shifted(true);
+    Balancer__Configuration *lb_config = shifted(true);
 
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
     node_use(node, 2, shifted(false));
     loop_until(node_version(node) == 2);
-    add_listener(made, 4, PORT + 1, forward(made->groups[1]));
-    node_use(node, 3, made);
+    add_listener(lb_config, 4, PORT + 1, forward(lb_config->groups[1]));
+    node_use(node, 3, lb_config);
     while (node_version(node) != 3)
         ck_assert_uint_ne(who_answers(PORT), 0);
     until_answers(PORT, TWO);
 }
 
-/* As of a network load balancer. */
+/* As on a network load balancer. */
 TEST(connections_are_shared_by_weight)
 {
-    Balancer__Configuration *made = shifted(false);
+    Balancer__Configuration *lb_config = shifted(false);
     const Elbv2__ForwardActionConfig *forward =
-        made->listeners[0]->default_actions[0]->forward_config;
-    unsigned of_two = 0;
+        lb_config->listeners[0]->default_actions[0]->forward_config;
+    unsigned two_count = 0;
 
-    message_set_text(&made->listeners[0]->protocol, mem_string("TCP"));
+    message_set_text(&lb_config->listeners[0]->protocol, mem_string("TCP"));
     for (int i = 0; i < 2; i++) {
-        message_set_text(&made->groups[i]->protocol, mem_string("TCP"));
+        message_set_text(&lb_config->groups[i]->protocol, mem_string("TCP"));
         forward->target_groups[i]->weight = i ? 900 : 100;
     }
-    node_use(node, 1, made);
+    node_use(node, 1, lb_config);
     until_answers(PORT, ONE);
     until_answers(PORT, TWO);
     for (int i = 0; i < 200; i++)
-        of_two += who_answers(PORT) == TWO;
-    ck_assert_uint_gt(of_two, 150); /* 180, and seven standard deviations less. */
-    ck_assert_uint_lt(of_two, 200);
+        two_count += who_answers(PORT) == TWO;
+    ck_assert_uint_gt(two_count, 150); /* The expected 180, minus seven standard deviations. */
+    ck_assert_uint_lt(two_count, 200);
 }
 
 TEST(a_killed_haproxy_comes_back)
 {
     pid_t first;
 
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
     first = find_master(0);
     kill(first, SIGKILL);
@@ -271,7 +277,7 @@ TEST(a_killed_haproxy_comes_back)
     until_answers(PORT, ONE);
 }
 
-/* Its first start only warns about a listener, and is killed. */
+/* On its first start, HAProxy only warns about a listener and is then killed. */
 TEST(a_haproxy_that_is_killed_while_it_starts_has_refused_nothing)
 {
     scope(text_free) char *real = proxy_program();
@@ -287,17 +293,17 @@ TEST(a_haproxy_that_is_killed_while_it_starts_has_refused_nothing)
     fchmod(fileno(script), 0700);
     fclose(script);
     setenv("PATH", path, 1);
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
     ck_assert_int_eq(access(scratch_path("haproxy.ran"), F_OK), 0);
 }
 
-/* As `cais lab fail-zone` and `lab down` do it; the node is none the wiser. */
+/* Kill HAProxy as `cais lab fail-zone` and `lab down` do, without notifying the node. */
 TEST(a_power_cut_takes_haproxy_too)
 {
     pid_t first;
 
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
     first = find_master(0);
     ck_assert_uint_eq(machine_destroy_strays("/tmp/cais"), 0);
@@ -306,46 +312,47 @@ TEST(a_power_cut_takes_haproxy_too)
     until_answers(PORT, ONE);
 }
 
-/* With the leader's word it never serves the old target, and without that word it serves at last.
- */
+/* If the leader sends a configuration, the node never serves the old target. Otherwise it
+ * eventually does. */
 TEST(after_a_power_cut_a_node_waits_a_moment_for_its_targets, .rows = 2)
 {
     uint64_t opened_ms;
 
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
     node_close(node);
     ck_assert_uint_eq(machine_destroy_strays(scratch), 1);
     opened_ms = clock_steady_ms();
     open_node();
-    loop_until(node->is_seen);
-    ck_assert(!proxy_lives(node->proxy) || clock_steady_ms() - opened_ms >= NODE_DOUBT_MS);
+    loop_until(node->was_polled);
+    ck_assert(!proxy_is_running(node->proxy) ||
+              clock_steady_ms() - opened_ms >= NODE_START_DELAY_MS);
     if (_i)
-        node_use(node, 2, with(0, TWO, false));
+        node_use(node, 2, config_with_targets(0, TWO, false));
     until_answers(PORT, _i ? TWO : ONE);
 }
 
-/* It died when it had written the file, and HAProxy had not read it. */
+/* The agent died after writing the file but before HAProxy read it. */
 TEST(what_an_agent_left_undone_the_next_one_does)
 {
-    Balancer__Configuration *made = with(ONE, 0, false);
+    Balancer__Configuration *lb_config = config_with_targets(ONE, 0, false);
     struct buffer file = {0};
 
-    add_listener(made, 4, PORT + 1, forward(made->groups[0]));
-    node_use(node, 1, made);
+    add_listener(lb_config, 4, PORT + 1, forward(lb_config->groups[0]));
+    node_use(node, 1, lb_config);
     until_answers(PORT + 1, ONE);
     node_file_read(scratch, "haproxy.cfg", &file);
-    node_use(node, 2, with(ONE, 0, false));
+    node_use(node, 2, config_with_targets(ONE, 0, false));
     loop_until(node_version(node) == 2);
     ck_assert_uint_eq(who_answers(PORT + 1), 0);
-    made = with(ONE, 0, false);
-    add_listener(made, 4, PORT + 1, forward(made->groups[0]));
+    lb_config = config_with_targets(ONE, 0, false);
+    add_listener(lb_config, 4, PORT + 1, forward(lb_config->groups[0]));
     node_close(node);
     ck_assert_int_eq(node_file_write(scratch, "haproxy.cfg", (struct bytes){file.base, file.len}),
                      0);
     buffer_fini(&file);
     open_node();
-    node_use(node, 3, made);
+    node_use(node, 3, lb_config);
     until_answers(PORT + 1, ONE);
 }
 
@@ -354,7 +361,7 @@ TEST(without_listeners_there_is_nothing_to_run)
     node_use(node, 1, configuration());
     loop_until(node_version(node) == 1);
     ck_assert_int_ne(access(scratch_path("master.sock"), F_OK), 0);
-    node_use(node, 2, with(ONE, 0, false));
+    node_use(node, 2, config_with_targets(ONE, 0, false));
     until_answers(PORT, ONE);
 }
 
@@ -363,7 +370,7 @@ TEST(haproxy_and_its_connections_outlive_the_agent)
     struct client slow;
     pid_t before;
 
-    node_use(node, 1, with(ONE, TWO, false));
+    node_use(node, 1, config_with_targets(ONE, TWO, false));
     until_answers(PORT, ONE);
     until_answers(PORT, TWO);
     before = find_master(0);
@@ -380,17 +387,17 @@ TEST(haproxy_and_its_connections_outlive_the_agent)
     ck_assert_ptr_nonnull(strstr(buffer_text(&slow.answer), "200 "));
     client_close(&slow);
     ck_assert_int_eq(find_master(0), before);
-    node_use(node, 2, with(ONE, 0, false));
+    node_use(node, 2, config_with_targets(ONE, 0, false));
     loop_until(node_version(node) == 2);
     for (int i = 0; i < 5; i++)
         ck_assert_uint_eq(who_answers(PORT), ONE);
 }
 
-/* HAProxy cannot start, since its directory's socket is no file that it may replace. */
+/* HAProxy cannot start because a directory occupies the path of its socket. */
 TEST(a_node_that_does_not_serve_calls_no_target_healthy)
 {
     ck_assert_int_eq(mkdir(scratch_path("probe.sock"), 0700), 0);
-    node_use(node, 1, with(ONE, 0, false));
+    node_use(node, 1, config_with_targets(ONE, 0, false));
     loop_until(one.checks > 0);
     for (int i = 0; i < 100; i++) {
         uv_run(&loop, UV_RUN_NOWAIT);
@@ -404,10 +411,10 @@ TEST(a_node_that_does_not_serve_calls_no_target_healthy)
 
 static const char *const methods[] = {"GET", "HEAD", "OPTIONS", "POST", "PUT", "DELETE"};
 
-/* Both targets hang up, as programs do that the request crashes. */
+/* Both targets close the connection, as if the request had crashed them. */
 TEST(a_request_that_reached_a_target_is_sent_to_no_other)
 {
-    node_use(node, 1, with(ONE, TWO, false));
+    node_use(node, 1, config_with_targets(ONE, TWO, false));
     until_answers(PORT, ONE);
     until_answers(PORT, TWO);
     one.drops = two.drops = true;
@@ -423,12 +430,12 @@ TEST(a_request_that_reached_a_target_is_sent_to_no_other)
 
 TEST(a_target_that_takes_no_connection_costs_no_answer)
 {
-    Balancer__Configuration *made = with(ONE, TWO, false);
+    Balancer__Configuration *lb_config = config_with_targets(ONE, TWO, false);
 
     server_close(&one);
-    made->groups[0]->targets[0]->health = made->groups[0]->targets[1]->health =
+    lb_config->groups[0]->targets[0]->health = lb_config->groups[0]->targets[1]->health =
         STATE__HEALTH_STATE__HEALTH_HEALTHY;
-    node_use(node, 1, made);
+    node_use(node, 1, lb_config);
     until_answers(PORT, TWO);
     for (int i = 0; i < 20; i++) {
         const char *answer =
@@ -441,12 +448,12 @@ TEST(a_target_that_takes_no_connection_costs_no_answer)
 
 TEST(with_no_healthy_target_all_get_requests)
 {
-    Balancer__Configuration *made = with(ONE, TWO, false);
+    Balancer__Configuration *lb_config = config_with_targets(ONE, TWO, false);
 
     one.status = two.status = 500;
-    made->groups[0]->targets[0]->health = made->groups[0]->targets[1]->health =
+    lb_config->groups[0]->targets[0]->health = lb_config->groups[0]->targets[1]->health =
         STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
-    node_use(node, 1, made);
+    node_use(node, 1, lb_config);
     until_answers(PORT, ONE);
     until_answers(PORT, TWO);
 }
@@ -455,17 +462,17 @@ TEST(a_listener_whose_port_is_taken_keeps_no_other_from_being_served)
 {
     struct target_server taken;
     Balancer__BalanceRequest *all = MAKE(Balancer__BalanceRequest, balancer__balance_request);
-    Balancer__Configuration *made = with(ONE, 0, false);
+    Balancer__Configuration *lb_config = config_with_targets(ONE, 0, false);
 
     server_open(&taken, PORT + 1);
-    add_listener(made, 4, PORT + 1, forward(made->groups[0]));
-    node_use(node, 1, made);
+    add_listener(lb_config, 4, PORT + 1, forward(lb_config->groups[0]));
+    node_use(node, 1, lb_config);
     until_answers(PORT, ONE);
     node_report(node, all);
     ck_assert_uint_eq(all->n_problems, 1);
     ck_assert_uint_eq(all->problems[0]->listener_seq, 4);
-    ck_assert_str_eq(all->problems[0]->text, "another program listens at 127.0.0.1:8081: end it, "
-                                             "or give the listener another port");
+    ck_assert_str_eq(all->problems[0]->text, "another program is listening at 127.0.0.1:8081: stop "
+                                             "it, or give the listener another port");
     balancer__balance_request__free_unpacked(all, NULL);
     server_close(&taken);
     until_answers(PORT + 1, ONE);

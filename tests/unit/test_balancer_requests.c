@@ -1,6 +1,5 @@
 /*
- * What a node measures of the requests that the real HAProxy serves, and what its access log says
- * of them.
+ * Test a node's request metrics and access log with the real HAProxy.
  */
 #include <glob.h>
 #include <regex.h>
@@ -16,7 +15,7 @@ enum { PORT = 8080, ONE = 9001, LISTENER = 3, GROUP = 7 };
 
 static struct node *node;
 static struct target_server one;
-static Balancer__Measurements *measured; /* All that the node has told. */
+static Balancer__Measurements *measured; /* Sum of everything that the node has reported. */
 
 static void changed(void *context)
 {
@@ -51,12 +50,12 @@ static void tear_down(void)
     scratch_remove();
 }
 
-/* All goes to one target, but /away, which is redirected. No request has been made afterwards. */
+/* Forward everything to one target, except /away, which is redirected. Sends no request. */
 static void serve(bool has_access_log)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, GROUP);
-    Balancer__Listener *listener = add_listener(made, LISTENER, PORT, forward(group));
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, GROUP);
+    Balancer__Listener *listener = add_listener(lb_config, LISTENER, PORT, forward(group));
     Balancer__Rule *rule = MAKE(Balancer__Rule, balancer__rule);
     Elbv2__RuleCondition *path = MAKE(Elbv2__RuleCondition, elbv2__rule_condition);
     Elbv2__Action *away = MAKE(Elbv2__Action, elbv2__action);
@@ -73,13 +72,13 @@ static void serve(bool has_access_log)
     APPEND(listener, rules, rule);
     if (has_access_log)
         APPEND(listener, attributes, attribute("access_logs.s3.enabled", "true"));
-    node_use(node, 1, made);
+    node_use(node, 1, lb_config);
     loop_until(count_healthy(node) == 1);
 }
 
 /* ---- measurements */
 
-static void take_measurements(void)
+static void collect_measurements(void)
 {
     Balancer__BalanceRequest *request = MAKE(Balancer__BalanceRequest, balancer__balance_request);
 
@@ -89,27 +88,27 @@ static void take_measurements(void)
     balancer__balance_request__free_unpacked(request, NULL);
 }
 
-/* How many answers of targets took this long at least. */
-static uint64_t timed(uint32_t least_ms)
+/* Return the number of target responses that took at least `min_ms`. */
+static uint64_t count_timed(uint32_t min_ms)
 {
     const Balancer__Measurement *group = measurements_group(measured, GROUP);
     uint64_t count = 0;
 
-    take_measurements();
+    collect_measurements();
     for (size_t i = 0; i < group->n_times_ms; i++)
-        count += group->times_ms[i] >= least_ms ? group->time_counts[i] : 0;
+        count += group->times_ms[i] >= min_ms ? group->time_counts[i] : 0;
     return count;
 }
 
-static const Balancer__Measurement *of_listener(void)
+static const Balancer__Measurement *listener_measurement(void)
 {
-    take_measurements();
+    collect_measurements();
     return measurements_listener(measured, LISTENER);
 }
 
-static uint64_t own(enum own_answer kind)
+static uint64_t own_response_count(enum local_response kind)
 {
-    const Balancer__Measurement *listener = of_listener();
+    const Balancer__Measurement *listener = listener_measurement();
 
     return listener->n_own_answers > 0 ? listener->own_answers[kind] : 0;
 }
@@ -131,16 +130,16 @@ TEST(each_answer_at_a_quiet_node_is_timed)
     one.holds = false;
     loop_until(slow.is_over);
     client_close(&slow);
-    loop_until(timed(0) == 10);
-    ck_assert_uint_ge(timed(SLOW_MS), 1);
-    loop_until(of_listener()->new_connections == 10);
-    ck_assert_uint_gt(of_listener()->bytes, 1000);
+    loop_until(count_timed(0) == 10);
+    ck_assert_uint_ge(count_timed(SLOW_MS), 1);
+    loop_until(listener_measurement()->new_connections == 10);
+    ck_assert_uint_gt(listener_measurement()->bytes, 1000);
     ck_assert_uint_ge(measurements_group(measured, GROUP)->new_connections, 1);
-    ck_assert_uint_eq(own(OWN_4XX) + own(OWN_5XX), 0);
+    ck_assert_uint_eq(own_response_count(LOCAL_4XX) + own_response_count(LOCAL_5XX), 0);
 }
 
-/* The lines stand for all answers. Each stands for a few dozen at most, so the sum is off by a
- * third a few times in a million. */
+/* Log lines are a sample of all responses. Each represents a few dozen at most, so the sum is off
+ * by a third only a few times in a million. */
 TEST(lines_of_a_busy_node_stand_for_all_answers)
 {
     enum { REQUESTS = 3000 };
@@ -149,9 +148,9 @@ TEST(lines_of_a_busy_node_stand_for_all_answers)
     for (int i = 0; i < REQUESTS; i++)
         ck_assert_uint_eq(who_answers(PORT), ONE);
     ask(PORT, "/away");
-    loop_until(own(OWN_3XX) == 1);
-    ck_assert_uint_gt(timed(0), REQUESTS * 2 / 3);
-    ck_assert_uint_lt(timed(0), REQUESTS * 4 / 3);
+    loop_until(own_response_count(LOCAL_3XX) == 1);
+    ck_assert_uint_gt(count_timed(0), REQUESTS * 2 / 3);
+    ck_assert_uint_lt(count_timed(0), REQUESTS * 4 / 3);
 }
 
 TEST(answers_of_the_load_balancer_are_told_from_those_of_targets)
@@ -162,11 +161,11 @@ TEST(answers_of_the_load_balancer_are_told_from_those_of_targets)
     ck_assert_ptr_nonnull(strstr(ask_with(PORT, mem_string("?\r\n\r\n")), " 400 "));
     server_close(&one);
     ck_assert_ptr_nonnull(strstr(ask(PORT, "/"), " 502 "));
-    loop_until(own(OWN_5XX) == 1);
-    ck_assert_uint_eq(own(OWN_502), 1);
-    ck_assert_uint_eq(own(OWN_503), 0);
-    ck_assert_uint_eq(own(OWN_4XX), 1);
-    ck_assert_uint_eq(timed(0), 1);
+    loop_until(own_response_count(LOCAL_5XX) == 1);
+    ck_assert_uint_eq(own_response_count(LOCAL_502), 1);
+    ck_assert_uint_eq(own_response_count(LOCAL_503), 0);
+    ck_assert_uint_eq(own_response_count(LOCAL_4XX), 1);
+    ck_assert_uint_eq(count_timed(0), 1);
 }
 
 /* ---- access logs */
@@ -179,13 +178,13 @@ static size_t read_entries(struct buffer *out)
 {
     scope(text_free) char *pattern = mem_format("%s/access-logs/*", scratch);
     size_t count = 0;
-    glob_t folders = {0};
+    glob_t directories = {0};
 
     buffer_clear(out);
-    glob(pattern, 0, NULL, &folders);
-    for (size_t i = 0; i < folders.gl_pathc; i++)
-        node_file_read(folders.gl_pathv[i], "access.stdout.log", out);
-    globfree(&folders);
+    glob(pattern, 0, NULL, &directories);
+    for (size_t i = 0; i < directories.gl_pathc; i++)
+        node_file_read(directories.gl_pathv[i], "access.stdout.log", out);
+    globfree(&directories);
     for (size_t i = 0; i < out->len; i++)
         count += out->base[i] == '\n';
     return count;

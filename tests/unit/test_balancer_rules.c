@@ -1,6 +1,6 @@
 /*
- * Rules as HAProxy carries them out: which conditions match which requests, and what is answered.
- * Whatever users write stays their text.
+ * Test listener rules as HAProxy executes them: which conditions match which requests, and the
+ * responses. User-supplied strings must be treated literally.
  */
 #include <ctype.h>
 #include <signal.h>
@@ -45,20 +45,20 @@ static void tear_down(void)
 
 /* ---- rules */
 
-static void serve(uint64_t version, Balancer__Configuration *made)
+static void serve(uint64_t version, Balancer__Configuration *lb_config)
 {
-    node_use(node, version, made);
+    node_use(node, version, lb_config);
     loop_until(node_version(node) == version);
 }
 
-static bool says(const char *answer, const char *body)
+static bool has_body(const char *response, const char *body)
 {
-    const char *at = strstr(answer, "\r\n\r\n");
+    const char *at = strstr(response, "\r\n\r\n");
 
     return at && strcmp(at + 4, body) == 0;
 }
 
-/* ---- what matches */
+/* ---- matching */
 
 static const struct {
     const char *field, *name, *value;
@@ -120,90 +120,91 @@ static const struct {
     {"source-ip", NULL, "10.0.0.0/8 ;", "/", "", false},
 };
 
-/* Each row has a listener of its own. */
+/* Each row has its own listener. */
 TEST(conditions_match_what_they_say)
 {
-    Balancer__Configuration *made = configuration();
+    Balancer__Configuration *lb_config = configuration();
 
     for (size_t i = 0; i < ROWS(rows); i++)
-        add_rule(add_listener(made, i + 1, PORT + (unsigned)i, fixed("200", "no")),
+        add_rule(add_listener(lb_config, i + 1, PORT + (unsigned)i, fixed("200", "no")),
                  parse(rows[i].field, rows[i].name, rows[i].value), fixed("200", "yes"));
-    serve(1, made);
+    serve(1, lb_config);
     for (size_t i = 0; i < ROWS(rows); i++) {
-        const char *answer =
+        const char *response =
             ask_with(PORT + (unsigned)i, request_for("GET", rows[i].path, rows[i].headers));
 
-        ck_assert_msg(says(answer, rows[i].matches ? "yes" : "no"), "%s %s: %s %s: %s",
-                      rows[i].field, rows[i].value, rows[i].path, rows[i].headers, answer);
+        ck_assert_msg(has_body(response, rows[i].matches ? "yes" : "no"), "%s %s: %s %s: %s",
+                      rows[i].field, rows[i].value, rows[i].path, rows[i].headers, response);
     }
 }
 
 TEST(the_first_rule_that_matches_counts_with_all_its_conditions)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__Listener *listener = add_listener(made, 1, PORT, fixed("404", "none"));
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__Listener *listener = add_listener(lb_config, 1, PORT, fixed("404", "none"));
     Balancer__Rule *both =
         add_rule(listener, parse("path-pattern", NULL, "/a*"), fixed("200", "both"));
 
     APPEND(both, conditions, parse("http-header", "x", "1"));
     add_rule(listener, parse("path-pattern", NULL, "/a*"), fixed("200", "path"));
     add_rule(listener, parse("path-pattern", NULL, "/*"), fixed("503", "any"));
-    serve(1, made);
-    ck_assert(says(ask(PORT, "/ab"), "path"));
-    ck_assert(says(ask_with(PORT, request_for("GET", "/ab", "x: 1\r\n")), "both"));
-    ck_assert(says(ask(PORT, "/b"), "any"));
+    serve(1, lb_config);
+    ck_assert(has_body(ask(PORT, "/ab"), "path"));
+    ck_assert(has_body(ask_with(PORT, request_for("GET", "/ab", "x: 1\r\n")), "both"));
+    ck_assert(has_body(ask(PORT, "/b"), "any"));
     ck_assert(strncmp(ask(PORT, "/b"), "HTTP/1.1 503", 12) == 0);
-    ck_assert(says(ask_with(PORT, request_for("OPTIONS", "*", "")), "none"));
+    ck_assert(has_body(ask_with(PORT, request_for("OPTIONS", "*", "")), "none"));
 }
 
-/* ---- users' texts */
+/* ---- user-supplied strings */
 
 enum { BYTES = 256, PATHS = PORT, VALUES = PORT + 1, QUERIES = PORT + 2, NAMES = PORT + 3 };
 
-/* The text "a?b" with this byte, escaped where it is a wildcard. */
-static char *around(int byte, bool escapes)
+/* Return "a?b" with `byte` in place of the ?. If `escapes`, escape the byte when it is a
+ * wildcard. */
+static char *text_with_byte(int byte, bool escapes)
 {
     return mem_format(escapes && strchr("*?\\", byte) ? "a\\%cb" : "a%cb", byte);
 }
 
-static void add_byte(Balancer__Configuration *made, int byte)
+static void add_byte(Balancer__Configuration *lb_config, int byte)
 {
-    scope(text_free) char *text = around(byte, false);
-    scope(text_free) char *escaped = around(byte, true);
+    scope(text_free) char *text = text_with_byte(byte, false);
+    scope(text_free) char *escaped = text_with_byte(byte, true);
     scope(text_free) char *path = mem_format("/%s", text);
     Elbv2__Action *body = fixed("200", text);
 
-    add_rule(made->listeners[0], parse("path-pattern", NULL, path), body);
-    add_rule(made->listeners[1], parse("http-header", "x", text), fixed("200", text));
-    add_rule(made->listeners[2], parse("query-string", "k", escaped), fixed("200", text));
-    add_rule(made->listeners[3], parse("http-header", text, "1"), fixed("200", text));
+    add_rule(lb_config->listeners[0], parse("path-pattern", NULL, path), body);
+    add_rule(lb_config->listeners[1], parse("http-header", "x", text), fixed("200", text));
+    add_rule(lb_config->listeners[2], parse("query-string", "k", escaped), fixed("200", text));
+    add_rule(lb_config->listeners[3], parse("http-header", text, "1"), fixed("200", text));
 }
 
-/* Another answer than the rule's is right if HAProxy takes the request for none. Only paths have a
- * case, and capitals have the earlier rules. */
+/* Expect the rule's response, or a 400 if HAProxy finds the request invalid. Only paths are
+ * case-sensitive; elsewhere the upper-case rule comes first and wins. */
 static void expect(unsigned port, const char *path, const char *headers, int byte)
 {
-    scope(text_free) char *text = around(port == PATHS ? byte : toupper(byte), false);
-    const char *answer = ask_with(port, request_for("GET", path, headers));
+    scope(text_free) char *text = text_with_byte(port == PATHS ? byte : toupper(byte), false);
+    const char *response = ask_with(port, request_for("GET", path, headers));
 
-    ck_assert_msg(says(answer, text) || strncmp(answer, "HTTP/1.1 400", 12) == 0,
-                  "byte %02x at %u: %s", byte, port, answer);
+    ck_assert_msg(has_body(response, text) || strncmp(response, "HTTP/1.1 400", 12) == 0,
+                  "byte %02x at %u: %s", byte, port, response);
     if (byte > ' ' && byte < 0x7f && byte != '#' && !strchr("(),/:;<=>?@[\\]{}\"", byte))
-        ck_assert_msg(says(answer, text), "byte %02x at %u is refused", byte, port);
+        ck_assert_msg(has_body(response, text), "byte %02x at %u is refused", byte, port);
 }
 
 TEST(every_byte_of_a_text_stays_itself)
 {
-    Balancer__Configuration *made = configuration();
+    Balancer__Configuration *lb_config = configuration();
 
     for (unsigned port = PATHS; port <= NAMES; port++)
-        add_listener(made, port, port, fixed("404", "none"));
+        add_listener(lb_config, port, port, fixed("404", "none"));
     for (int byte = 1; byte < BYTES; byte++)
-        if (byte != '*' && byte != '?') /* Wildcards match each other's texts, too. */
-            add_byte(made, byte);
-    serve(1, made);
+        if (byte != '*' && byte != '?') /* Wildcards would also match the other strings. */
+            add_byte(lb_config, byte);
+    serve(1, lb_config);
     for (int byte = 1; byte < BYTES; byte++) {
-        scope(text_free) char *text = around(byte, false);
+        scope(text_free) char *text = text_with_byte(byte, false);
         scope(text_free) char *path = mem_format("/%s", text);
         scope(text_free) char *value = mem_format("x: %s\r\n", text);
         scope(text_free) char *query = mem_format("/?k=%s", text);
@@ -213,7 +214,7 @@ TEST(every_byte_of_a_text_stays_itself)
             continue;
         expect(PATHS, path, "", byte);
         expect(VALUES, "/", value, byte);
-        if (!strchr("&+", byte)) /* + is a space there. */
+        if (!strchr("&+", byte)) /* In a query, + means a space. */
             expect(QUERIES, query, "", byte);
         if (byte != ':')
             expect(NAMES, "/", name, byte);
@@ -222,15 +223,15 @@ TEST(every_byte_of_a_text_stays_itself)
 
 TEST(an_answer_has_every_byte_of_its_text)
 {
-    Balancer__Configuration *made = configuration();
+    Balancer__Configuration *lb_config = configuration();
     char body[1025];
 
     for (int i = 0; i < 1024; i++)
         body[i] = (char)(1 + i % 255);
     body[1024] = '\0';
-    add_listener(made, 1, PORT, fixed("418", body));
-    serve(1, made);
-    ck_assert(says(ask(PORT, "/"), body));
+    add_listener(lb_config, 1, PORT, fixed("418", body));
+    serve(1, lb_config);
+    ck_assert(has_body(ask(PORT, "/"), body));
     ck_assert_ptr_nonnull(strstr(ask(PORT, "/"), "HTTP/1.1 418"));
     ck_assert_ptr_nonnull(strstr(ask(PORT, "/"), "content-type: text/plain\r\n"));
 }
@@ -257,8 +258,8 @@ static Elbv2__Action *redirect(const char *protocol, const char *host, const cha
 
 static const struct {
     const char *protocol, *host, *port, *path, *query;
-    const char *asked, *location;
-} moves[] = {
+    const char *request_text, *location;
+} redirects[] = {
     {"HTTPS", NULL, "443", NULL, NULL, "/a/b?c=d", "https://web.example.com:443/a/b?c=d"},
     {"HTTPS", NULL, "443", NULL, NULL, "/", "https://web.example.com:443/"},
     {"#{protocol}", "#{host}", "#{port}", "/new/#{path}", "#{query}", "/a%20b?x=%41",
@@ -270,19 +271,19 @@ static const struct {
 
 TEST(redirects_keep_what_they_are_told_to)
 {
-    Balancer__Configuration *made = configuration();
+    Balancer__Configuration *lb_config = configuration();
 
-    for (size_t i = 0; i < ROWS(moves); i++)
-        add_listener(made, i + 1, PORT + (unsigned)i,
-                     redirect(moves[i].protocol, moves[i].host, moves[i].port, moves[i].path,
-                              moves[i].query));
-    serve(1, made);
-    for (size_t i = 0; i < ROWS(moves); i++) {
-        scope(text_free) char *line = mem_format("\r\nlocation: %s\r\n", moves[i].location);
-        const char *answer = ask(PORT + (unsigned)i, moves[i].asked);
+    for (size_t i = 0; i < ROWS(redirects); i++)
+        add_listener(lb_config, i + 1, PORT + (unsigned)i,
+                     redirect(redirects[i].protocol, redirects[i].host, redirects[i].port,
+                              redirects[i].path, redirects[i].query));
+    serve(1, lb_config);
+    for (size_t i = 0; i < ROWS(redirects); i++) {
+        scope(text_free) char *line = mem_format("\r\nlocation: %s\r\n", redirects[i].location);
+        const char *response = ask(PORT + (unsigned)i, redirects[i].request_text);
 
-        ck_assert_msg(strncmp(answer, "HTTP/1.1 301", 12) == 0 && strstr(answer, line), "%s: %s",
-                      line, answer);
+        ck_assert_msg(strncmp(response, "HTTP/1.1 301", 12) == 0 && strstr(response, line),
+                      "%s: %s", line, response);
     }
 }
 
@@ -302,15 +303,15 @@ static void add_weight(Elbv2__Action *to, const Balancer__TargetGroup *group, in
 
 static Balancer__Configuration *weighted(int first, int second, bool is_sticky)
 {
-    Balancer__Configuration *made = configuration();
+    Balancer__Configuration *lb_config = configuration();
     Elbv2__Action *action = MAKE(Elbv2__Action, elbv2__action);
     Elbv2__TargetGroupStickinessConfig *sticky;
 
     action->type = mem_string("forward");
-    add_target(add_group(made, 1), 1, ONE);
-    add_target(add_group(made, 2), 2, TWO);
-    add_weight(action, made->groups[0], first);
-    add_weight(action, made->groups[1], second);
+    add_target(add_group(lb_config, 1), 1, ONE);
+    add_target(add_group(lb_config, 2), 2, TWO);
+    add_weight(action, lb_config->groups[0], first);
+    add_weight(action, lb_config->groups[1], second);
     if (is_sticky) {
         sticky = MAKE(Elbv2__TargetGroupStickinessConfig, elbv2__target_group_stickiness_config);
         sticky->has_enabled = sticky->enabled = true;
@@ -318,15 +319,15 @@ static Balancer__Configuration *weighted(int first, int second, bool is_sticky)
         sticky->duration_seconds = 30;
         action->forward_config->target_group_stickiness_config = sticky;
     }
-    add_listener(made, 3, PORT, action);
-    return made;
+    add_listener(lb_config, 3, PORT, action);
+    return lb_config;
 }
 
-static unsigned count_first(unsigned of)
+static unsigned count_first(unsigned requests)
 {
     unsigned count = 0;
 
-    for (unsigned i = 0; i < of; i++)
+    for (unsigned i = 0; i < requests; i++)
         count += who_answers(PORT) == ONE;
     return count;
 }
@@ -350,11 +351,12 @@ TEST(weights_change_without_a_reload)
     ck_assert_int_eq(find_worker(), before);
 }
 
-/* The cookie that an answer sets, as a header of the next request. Gives; NULL: none. */
-static char *cookie_of(const char *answer, const char *name)
+/* Return the cookie that a response sets, as a request header, or NULL. The caller frees the
+ * result. */
+static char *cookie_of(const char *response, const char *name)
 {
     scope(text_free) char *line = mem_format("\r\nset-cookie: %s=", name);
-    const char *at = strcasestr(answer, line);
+    const char *at = strcasestr(response, line);
 
     return at ? mem_format("Cookie: a=b; %.*s\r\n", (int)strcspn(at + 14, ";\r"), at + 14) : NULL;
 }
@@ -368,38 +370,38 @@ static unsigned who_answers_with(const char *headers)
 
 TEST(a_client_stays_with_its_group)
 {
-    scope(text_free) char *cookie = NULL, *twin = NULL;
+    scope(text_free) char *cookie = NULL, *cors_cookie = NULL;
 
     serve(1, weighted(1, 0, true));
     until_answers(PORT, ONE);
     cookie = cookie_of(ask(PORT, "/"), "AWSALBTG");
-    twin = cookie_of(ask(PORT, "/"), "AWSALBTGCORS");
-    ck_assert(cookie && twin);
+    cors_cookie = cookie_of(ask(PORT, "/"), "AWSALBTGCORS");
+    ck_assert(cookie && cors_cookie);
     serve(2, weighted(1, 999, true));
     until_answers(PORT, TWO);
     for (int i = 0; i < 20; i++)
-        ck_assert_uint_eq(who_answers_with(i % 2 ? cookie : twin), ONE);
+        ck_assert_uint_eq(who_answers_with(i % 2 ? cookie : cors_cookie), ONE);
     serve(3, weighted(0, 999, true));
     ck_assert_uint_eq(who_answers_with(cookie), TWO);
 }
 
 static Balancer__Configuration *sticky(const char *type)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
 
     add_target(group, 1, ONE);
     add_target(group, 2, TWO);
     APPEND(group, attributes, attribute("stickiness.enabled", "true"));
     APPEND(group, attributes, attribute("stickiness.type", type));
     APPEND(group, attributes, attribute("stickiness.app_cookie.cookie_name", "session"));
-    add_listener(made, 3, PORT, forward(group));
-    return made;
+    add_listener(lb_config, 3, PORT, forward(group));
+    return lb_config;
 }
 
 TEST(a_client_stays_with_its_target_and_moves_when_that_goes)
 {
-    Balancer__Configuration *less = sticky("lb_cookie");
+    Balancer__Configuration *with_draining = sticky("lb_cookie");
     scope(text_free) char *cookie = NULL;
     unsigned first;
 
@@ -410,8 +412,8 @@ TEST(a_client_stays_with_its_target_and_moves_when_that_goes)
     first = who_answers_with(cookie);
     for (int i = 0; i < 20; i++)
         ck_assert_uint_eq(who_answers_with(cookie), first);
-    less->groups[0]->targets[first == ONE ? 0 : 1]->draining = true;
-    serve(2, less);
+    with_draining->groups[0]->targets[first == ONE ? 0 : 1]->draining = true;
+    serve(2, with_draining);
     ck_assert_uint_eq(who_answers_with(cookie), first == ONE ? TWO : ONE);
     serve(3, sticky("lb_cookie"));
     until_answers(PORT, first);
@@ -446,29 +448,30 @@ static const struct {
     {"app_cookie", "stickiness.app_cookie.duration_seconds", "AWSALBAPP-0", "; Max-Age=7000\r\n"},
 };
 
-/* The date in a cookie changes every four seconds, and says from when the node counts. */
+/* The date in a cookie changes every four seconds. The node measures the stickiness duration from
+ * it. */
 TEST(each_answer_renews_stickiness, .rows = ROWS(cookies))
 {
-    Balancer__Configuration *made = sticky(cookies[_i].type);
+    Balancer__Configuration *lb_config = sticky(cookies[_i].type);
     scope(text_free) char *first = NULL, *last = NULL;
     unsigned who = 0;
 
-    APPEND(made->groups[0], attributes, attribute(cookies[_i].key, "7000"));
-    serve(1, made);
+    APPEND(lb_config->groups[0], attributes, attribute(cookies[_i].key, "7000"));
+    serve(1, lb_config);
     loop_until(count_healthy(node) == 2);
     first = cookie_of(ask(PORT, "/"), cookies[_i].cookie);
     ck_assert_ptr_nonnull(first);
     for (int i = 0; i < 4 || strcmp(first, last) == 0; i++) {
         scope(text_free) char *headers = mem_format("%sCookie: session=1\r\n", first);
-        const char *answer = ask_with(PORT, request_for("GET", "/", headers));
-        unsigned now = (unsigned)strtoul(strstr(answer, "\r\n\r\n"), NULL, 10);
+        const char *response = ask_with(PORT, request_for("GET", "/", headers));
+        unsigned now = (unsigned)strtoul(strstr(response, "\r\n\r\n"), NULL, 10);
 
         ck_assert_int_lt(i, HANG_S * 10);
         ck_assert(now != 0 && (who == 0 || now == who));
         who = now;
         free(last);
-        last = cookie_of(answer, cookies[_i].cookie);
-        ck_assert_msg(last && strstr(answer, cookies[_i].attributes), "%s", answer);
+        last = cookie_of(response, cookies[_i].cookie);
+        ck_assert_msg(last && strstr(response, cookies[_i].attributes), "%s", response);
         usleep(100000);
     }
 }
@@ -477,12 +480,12 @@ TEST(each_answer_renews_stickiness, .rows = ROWS(cookies))
 
 TEST(a_target_is_told_who_asks)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
 
     add_target(group, 1, ONE);
-    add_listener(made, 3, PORT, forward(group));
-    serve(1, made);
+    add_listener(lb_config, 3, PORT, forward(group));
+    serve(1, lb_config);
     until_answers(PORT, ONE);
     ck_assert_ptr_nonnull(strcasestr(one.last, "\r\nx-forwarded-for: 127.0.0.1\r\n"));
     ck_assert_ptr_nonnull(strcasestr(one.last, "\r\nx-forwarded-proto: http\r\n"));
@@ -492,16 +495,17 @@ TEST(a_target_is_told_who_asks)
     ck_assert_ptr_nonnull(strcasestr(one.last, "\r\nx-forwarded-for: 10.1.2.3, 127.0.0.1\r\n"));
 }
 
-/* A target behind a listener that has a path rule. Gives. */
+/* Build a configuration with one target behind a listener that has a path rule. The caller frees
+ * the result. */
 static Balancer__Configuration *with_target(void)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
 
     add_target(group, 1, ONE);
-    add_rule(add_listener(made, 3, PORT, forward(group)), parse("path-pattern", NULL, "/admin/*"),
-             fixed("403", "no"));
-    return made;
+    add_rule(add_listener(lb_config, 3, PORT, forward(group)),
+             parse("path-pattern", NULL, "/admin/*"), fixed("403", "no"));
+    return lb_config;
 }
 
 TEST(a_target_gets_the_path_as_it_was_sent_unless_that_is_ambiguous)
@@ -514,7 +518,7 @@ TEST(a_target_gets_the_path_as_it_was_sent_unless_that_is_ambiguous)
     ck_assert_ptr_nonnull(strstr(ask(PORT, "/admin//%2e."), "HTTP/1.1 400"));
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static char *headers_of(int count, int line_len)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -528,7 +532,8 @@ static const struct {
     int count, line_len;
 } heads[] = {{4, 16000}, {500, 128}};
 
-/* 16 K for a request's line, 64 K for its headers, and 32 K for those of an answer. */
+/* The limits are 16 K for the request line, 64 K for request headers, and 32 K for response
+ * headers. */
 TEST(headers_may_be_as_large_as_with_an_alb)
 {
     scope(text_free) char *path = mem_format("/./%016000d", 0);
@@ -536,14 +541,14 @@ TEST(headers_may_be_as_large_as_with_an_alb)
     serve(1, with_target());
     until_answers(PORT, ONE);
     for (size_t i = 0; i < ROWS(heads); i++) {
-        scope(text_free) char *asked = headers_of(heads[i].count, heads[i].line_len);
-        scope(text_free) char *answered = headers_of(heads[i].count / 2, heads[i].line_len);
-        const char *answer;
+        scope(text_free) char *request_text = headers_of(heads[i].count, heads[i].line_len);
+        scope(text_free) char *response_headers = headers_of(heads[i].count / 2, heads[i].line_len);
+        const char *response;
 
-        one.headers = answered;
-        answer = ask_with(PORT, request_for("GET", path, asked));
+        one.headers = response_headers;
+        response = ask_with(PORT, request_for("GET", path, request_text));
         one.headers = NULL;
-        ck_assert_msg(strncmp(answer, "HTTP/1.1 200", 12) == 0, "%.100s", answer);
+        ck_assert_msg(strncmp(response, "HTTP/1.1 200", 12) == 0, "%.100s", response);
     }
 }
 
@@ -568,17 +573,17 @@ static const struct {
      "\r\nx_under: 1\r\n", "\r\n\r\n\r\n"},
 };
 
-/* Each listener has one attribute of its own. */
+/* Each listener sets one attribute. */
 TEST(attributes_of_listeners_do_what_they_say)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
 
     add_target(group, 1, ONE);
     for (size_t i = 0; i < ROWS(listeners); i++)
-        set(add_listener(made, i + 1, PORT + (unsigned)i, forward(group)), listeners[i].key,
+        set(add_listener(lb_config, i + 1, PORT + (unsigned)i, forward(group)), listeners[i].key,
             listeners[i].value);
-    serve(1, made);
+    serve(1, lb_config);
     until_answers(PORT, ONE);
     for (size_t i = 0; i < ROWS(listeners); i++) {
         ask_with(PORT + (unsigned)i, request_for("GET", "/", listeners[i].headers));
@@ -604,14 +609,14 @@ static const struct {
 
 TEST(the_port_in_host_fits_the_listener_unless_host_is_preserved)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
 
     add_target(group, 1, ONE);
     for (size_t i = 0; i < ROWS(hosts); i++)
-        set(add_listener(made, i + 1, hosts[i].port, forward(group)),
+        set(add_listener(lb_config, i + 1, hosts[i].port, forward(group)),
             "routing.http.preserve_host_header.enabled", hosts[i].is_preserved);
-    serve(1, made);
+    serve(1, lb_config);
     until_answers(PORT, ONE);
     for (size_t i = 0; i < ROWS(hosts); i++) {
         scope(text_free) char *line = mem_format("\r\nhost: %s\r\n", hosts[i].got);
@@ -623,12 +628,12 @@ TEST(the_port_in_host_fits_the_listener_unless_host_is_preserved)
 
 TEST(a_listener_names_itself_as_the_server_unless_the_target_does)
 {
-    Balancer__Configuration *made = with_target();
+    Balancer__Configuration *lb_config = with_target();
 
-    set(made->listeners[0], "routing.http.response.server.enabled", "true");
-    set(add_listener(made, 4, PORT + 1, forward(made->groups[0])),
+    set(lb_config->listeners[0], "routing.http.response.server.enabled", "true");
+    set(add_listener(lb_config, 4, PORT + 1, forward(lb_config->groups[0])),
         "routing.http.response.server.enabled", "false");
-    serve(1, made);
+    serve(1, lb_config);
     until_answers(PORT, ONE);
     ck_assert_ptr_nonnull(strstr(ask(PORT, "/"), "\r\nserver: awselb/2.0\r\n"));
     ck_assert_ptr_null(strstr(ask(PORT + 1, "/"), "\r\nserver:"));
@@ -639,13 +644,13 @@ TEST(a_listener_names_itself_as_the_server_unless_the_target_does)
 
 TEST(a_target_that_is_silent_for_the_idle_timeout_is_given_up)
 {
-    Balancer__Configuration *made = with_target();
+    Balancer__Configuration *lb_config = with_target();
 
-    set(made->listeners[0], "idle_timeout.timeout_seconds", "1");
-    serve(1, made);
+    set(lb_config->listeners[0], "idle_timeout.timeout_seconds", "1");
+    serve(1, lb_config);
     loop_until(count_healthy(node) == 1);
     one.holds = true;
-    until_says(PORT, "HTTP/1.1 504");
+    until_response_contains(PORT, "HTTP/1.1 504");
     one.holds = false;
 }
 
@@ -663,8 +668,8 @@ static const char *const added[] = {
 
 TEST(answers_have_the_headers_that_a_listener_adds)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__Listener *listener = add_listener(made, 1, PORT, fixed("200", "x"));
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__Listener *listener = add_listener(lb_config, 1, PORT, fixed("200", "x"));
 
     set(listener, "routing.http.response.content_security_policy.header_value",
         "default-src 'self'; x \"%[src]\" $HOME #\\");
@@ -674,7 +679,7 @@ TEST(answers_have_the_headers_that_a_listener_adds)
 
         set(listener, key, "on");
     }
-    serve(1, made);
+    serve(1, lb_config);
     for (size_t i = 0; i < ROWS(added); i++) {
         scope(text_free) char *line = mem_format("\r\n%s: on\r\n", added[i]);
 
@@ -687,20 +692,20 @@ TEST(answers_have_the_headers_that_a_listener_adds)
                                  "\"%[src]\" $HOME #\\\r\n"));
 }
 
-/* With a pause of a second between two requests, the second answer is the last. */
+/* With a one-second pause between two requests, the second response closes the connection. */
 TEST(a_client_s_connection_ends_at_its_age)
 {
     static const char request[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
-    Balancer__Configuration *made = configuration();
+    Balancer__Configuration *lb_config = configuration();
     struct client client;
 
-    set(add_listener(made, 1, PORT, fixed("200", "x")), "client_keep_alive.seconds", "1");
-    serve(1, made);
+    set(add_listener(lb_config, 1, PORT, fixed("200", "x")), "client_keep_alive.seconds", "1");
+    serve(1, lb_config);
     client_ask(&client, PORT, mem_string(request));
     loop_until(strstr(buffer_text(&client.answer), "\r\n\r\nx"));
     while (!client.is_over) {
         ck_assert_uint_lt(client.answer.len, 8000);
-        client_say(&client, request);
+        client_send_text(&client, request);
         loop_until(client.is_over || strstr(buffer_text(&client.answer), "\r\n\r\nx"));
         usleep(100000);
         uv_run(&loop, UV_RUN_NOWAIT);
@@ -709,28 +714,29 @@ TEST(a_client_s_connection_ends_at_its_age)
     client_close(&client);
 }
 
-/* ONE, and TWO if `has_two`. */
+/* Build a configuration with target ONE, and TWO if `has_two`. */
 static Balancer__Configuration *with_setting(const char *protocol, const char *key,
                                              const char *value, bool has_two)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
 
     message_set_text(&group->protocol, mem_string(protocol));
-    message_set_text(&add_listener(made, 3, PORT, forward(group))->protocol, mem_string(protocol));
+    message_set_text(&add_listener(lb_config, 3, PORT, forward(group))->protocol,
+                     mem_string(protocol));
     add_target(group, 1, ONE);
     if (has_two)
         add_target(group, 2, TWO);
     APPEND(group, attributes, attribute(key, value));
-    return made;
+    return lb_config;
 }
 
-/* How often two requests in a row go to the same target. */
-static unsigned count_repeats(unsigned of)
+/* Count how often two consecutive requests go to the same target. */
+static unsigned count_repeats(unsigned requests)
 {
     unsigned count = 0, last = who_answers(PORT);
 
-    for (unsigned i = 0; i < of; i++) {
+    for (unsigned i = 0; i < requests; i++) {
         unsigned who = who_answers(PORT);
 
         count += who == last;
@@ -739,11 +745,11 @@ static unsigned count_repeats(unsigned of)
     return count;
 }
 
-/* Of 100 requests, while one target has a WebSocket. */
+/* Expected repeats in 100 requests, while one target holds a WebSocket. */
 static const struct {
     const char *protocol, *key, *value;
-    unsigned least, most;
-} choices[] = {
+    unsigned min_repeats, max_repeats;
+} algorithms[] = {
     {"HTTP", "load_balancing.algorithm.type", "round_robin", 0, 0},
     {"HTTP", "load_balancing.algorithm.type", "weighted_random", 10, 90},
     {"HTTP", "load_balancing.algorithm.type", "least_outstanding_requests", 50, 100},
@@ -751,21 +757,21 @@ static const struct {
     {"TCP", "stickiness.enabled", "true", 100, 100},
 };
 
-TEST(targets_are_chosen_as_the_attributes_say, .rows = ROWS(choices))
+TEST(targets_are_chosen_as_the_attributes_say, .rows = ROWS(algorithms))
 {
     struct client busy;
     unsigned repeats;
 
-    serve(1, with_setting(choices[_i].protocol, choices[_i].key, choices[_i].value, true));
+    serve(1, with_setting(algorithms[_i].protocol, algorithms[_i].key, algorithms[_i].value, true));
     loop_until(count_healthy(node) == 2);
     client_upgrade(&busy, PORT);
     repeats = count_repeats(100);
-    ck_assert_uint_ge(repeats, choices[_i].least);
-    ck_assert_uint_le(repeats, choices[_i].most);
+    ck_assert_uint_ge(repeats, algorithms[_i].min_repeats);
+    ck_assert_uint_le(repeats, algorithms[_i].max_repeats);
     client_close(&busy);
 }
 
-/* ONE is there when HAProxy is reloaded for the attribute, so only TWO starts slowly. */
+/* ONE already exists when HAProxy is reloaded for the attribute, so only TWO gets a slow start. */
 TEST(a_new_target_starts_slowly)
 {
     serve(1, with_setting("HTTP", "slow_start.duration_seconds", "0", false));
@@ -778,13 +784,13 @@ TEST(a_new_target_starts_slowly)
 
 TEST(codes_say_whether_there_is_a_target_that_answers)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
 
     add_target(group, 1, ONE + 50)->health = STATE__HEALTH_STATE__HEALTH_HEALTHY;
-    add_listener(made, 3, PORT, forward(group));
-    add_listener(made, 4, PORT + 1, forward(add_group(made, 2)));
-    serve(1, made);
+    add_listener(lb_config, 3, PORT, forward(group));
+    add_listener(lb_config, 4, PORT + 1, forward(add_group(lb_config, 2)));
+    serve(1, lb_config);
     ck_assert_int_eq(strncmp(ask(PORT, "/"), "HTTP/1.1 502", 12), 0);
     ck_assert_int_eq(strncmp(ask(PORT + 1, "/"), "HTTP/1.1 503", 12), 0);
 }

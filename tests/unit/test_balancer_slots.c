@@ -1,6 +1,6 @@
 /*
- * Targets come and go in the slots of a backend, and a HAProxy that does as it is told never sends
- * a request to an address whose target has gone.
+ * Test adding and removing targets in a backend's slots: an HAProxy that follows the commands never
+ * sends a request to a removed target's address.
  */
 #include "server/worker/balancer/slots.h"
 
@@ -11,33 +11,33 @@
 
 enum { TARGETS = 12, STEPS = 20000 };
 
-/* What HAProxy has, and how many sessions are at each address. */
+/* A model of HAProxy's slots and the number of sessions at each address. */
 struct backend {
     struct slot_state slots[64];
     unsigned sessions[64];
 };
 
-static void obey(struct backend *backend, struct slot *slot, size_t index)
+static void run_next_command(struct backend *backend, struct slot *slot, size_t index)
 {
     enum slot_command command = slot_next(slot);
-    struct slot_state *has = &backend->slots[index];
+    struct slot_state *actual = &backend->slots[index];
 
     switch (command) {
-    case SLOT_FITS:
+    case SLOT_IN_SYNC:
         return;
     case SLOT_CLOSE:
-        has->is_open = false;
+        actual->is_open = false;
         break;
     case SLOT_ADDRESS:
-        ck_assert(!has->is_open);
+        ck_assert(!actual->is_open);
         ck_assert_uint_eq(backend->sessions[index], 0);
-        *has = slot->wanted;
-        has->is_open = false;
+        *actual = slot->wanted;
+        actual->is_open = false;
         break;
     case SLOT_OPEN:
-        ck_assert(!has->is_open);
-        ck_assert_uint_eq(has->port, slot->target);
-        has->is_open = true;
+        ck_assert(!actual->is_open);
+        ck_assert_uint_eq(actual->port, slot->target);
+        actual->is_open = true;
         break;
     case SLOT_CUT:
         ck_assert(slot->is_leaving);
@@ -47,18 +47,19 @@ static void obey(struct backend *backend, struct slot *slot, size_t index)
     slot_done(slot, command);
 }
 
-static void look(const struct backend *backend, struct slots *slots)
+static void poll_backend(const struct backend *backend, struct slots *slots)
 {
     for (size_t i = 0; i < slots->count; i++) {
         slots->items[i].found = backend->slots[i];
         slots->items[i].sessions = backend->sessions[i];
-        slots->items[i].is_looked_at = true;
-        slot_settle(&slots->items[i]);
+        slots->items[i].is_polled = true;
+        slot_free_if_idle(&slots->items[i]);
     }
 }
 
-/* A target's number is its port, and an open slot has the port of its target. */
-static void change(struct rng *rng, struct backend *backend, struct slots *slots, bool there[])
+/* Make a random change. A target's number is its port, and an open slot has its target's port. */
+static void random_change(struct rng *rng, struct backend *backend, struct slots *slots,
+                          bool registered[])
 {
     uint64_t target = 1 + rng_below(rng, TARGETS);
     size_t place = slots_find(slots, target, rng_below(rng, slots->count));
@@ -68,14 +69,14 @@ static void change(struct rng *rng, struct backend *backend, struct slots *slots
     switch (rng_below(rng, 5)) {
     case 0:
         if (!slot)
-            there[target] = slots_take(slots, target, "10.0.0.1", (uint32_t)target) != NULL;
+            registered[target] = slots_assign(slots, target, "10.0.0.1", (uint32_t)target) != NULL;
         return;
     case 1:
-        if (slot && there[target]) {
+        if (slot && registered[target]) {
             slot_leave(slot);
-            slot->is_to_cut = true;
+            slot->must_cut = true;
         }
-        there[target] = false;
+        registered[target] = false;
         return;
     case 2:
         if (slot && !slot->is_leaving)
@@ -96,27 +97,27 @@ TEST(haproxy_gets_there_by_safe_steps, .rows = 20)
 {
     struct backend backend = {0};
     struct slots slots = {.group = 1};
-    bool there[TARGETS + 1] = {false};
+    bool registered[TARGETS + 1] = {false};
     struct rng rng;
 
     rng_seed(&rng, (uint64_t)_i);
     slots_grow(&slots, 8);
     for (size_t i = 0; i < slots.count; i++)
         backend.slots[i] = (struct slot_state){"127.0.0.1", 1, false};
-    look(&backend, &slots);
+    poll_backend(&backend, &slots);
     for (int step = 0; step < STEPS; step++) {
         size_t index = rng_below(&rng, slots.count);
 
-        change(&rng, &backend, &slots, there);
-        obey(&backend, &slots.items[index], index);
+        random_change(&rng, &backend, &slots, registered);
+        run_next_command(&backend, &slots.items[index], index);
         if (rng_below(&rng, 10) == 0)
-            look(&backend, &slots);
+            poll_backend(&backend, &slots);
     }
     for (int round = 0; round < 5; round++) {
         for (size_t i = 0; i < slots.count; i++)
-            while (slot_next(&slots.items[i]) != SLOT_FITS)
-                obey(&backend, &slots.items[i], i);
-        look(&backend, &slots);
+            while (slot_next(&slots.items[i]) != SLOT_IN_SYNC)
+                run_next_command(&backend, &slots.items[i], i);
+        poll_backend(&backend, &slots);
     }
     for (size_t i = 0; i < slots.count; i++) {
         ck_assert(!slots.items[i].is_leaving);
@@ -130,5 +131,5 @@ TEST(there_is_room_for_twice_the_targets)
 {
     for (size_t targets = 0; targets < 2000; targets++)
         ck_assert_uint_ge(slots_for(targets), 2 * targets);
-    ck_assert_uint_ge(slots_for(0), 20); /* Scaling out from nothing needs no reload. */
+    ck_assert_uint_ge(slots_for(0), 20); /* Scaling out from zero needs no reload. */
 }

@@ -1,6 +1,6 @@
 /*
- * UDP listeners: real datagrams through a relay, alone and as a part of a node. The relay runs on
- * the test's loop, where the node finds it as it would find a former agent's.
+ * Test UDP listeners with real datagrams through a relay, alone and as part of a node. The relay
+ * runs on the test's loop, and the node finds it as it would find a previous agent's relay.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -16,44 +16,45 @@
 
 enum { PORT = 5300, OTHER_PORT = 5301, ONE = 9001, TWO = 9002, CLIENT = 20000, CLIENTS = 40 };
 
-#define AT_GONE      "deregistration_delay.connection_termination.enabled"
-#define AT_UNHEALTHY "target_health_state.unhealthy.connection_termination.enabled"
+#define TERMINATE_ON_DEREGISTRATION "deregistration_delay.connection_termination.enabled"
+#define TERMINATE_ON_UNHEALTHY      "target_health_state.unhealthy.connection_termination.enabled"
 
 /* ---- clients and targets */
 
-static int targets[2];    /* The sockets of ONE and TWO; -1: closed. */
-static char arrived[128]; /* The last datagram at a target, */
+static int targets[2];    /* The sockets of ONE and TWO, or -1 if closed. */
+static char arrived[128]; /* The last datagram that reached a target. */
 static ssize_t arrived_len;
-static unsigned flow_port; /* and the relay's port that it came from. */
+static unsigned flow_port; /* The relay port that the last datagram came from. */
 
-static struct sockaddr_in at(const char *address, unsigned port)
+static struct sockaddr_in ipv4_address(const char *address, unsigned port)
 {
-    struct sockaddr_in made;
+    struct sockaddr_in result;
 
-    ck_assert_int_eq(uv_ip4_addr(address, (int)port, &made), 0);
-    return made;
+    ck_assert_int_eq(uv_ip4_addr(address, (int)port, &result), 0);
+    return result;
 }
 
 static int bound_to(unsigned port)
 {
-    const struct sockaddr_in own = at("127.0.0.1", port);
+    const struct sockaddr_in own = ipv4_address("127.0.0.1", port);
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     ck_assert_int_eq(bind(fd, (const struct sockaddr *)&own, sizeof own), 0);
     return fd;
 }
 
-/* It takes answers from that address alone. */
-static int client_of(unsigned own_port, const char *address, unsigned port)
+/* Create a client socket that accepts responses only from the given address. */
+static int connect_client(unsigned own_port, const char *address, unsigned port)
 {
-    const struct sockaddr_in to = at(address, port);
+    const struct sockaddr_in to = ipv4_address(address, port);
     int fd = bound_to(own_port);
 
     ck_assert_int_eq(connect(fd, (const struct sockaddr *)&to, sizeof to), 0);
     return fd;
 }
 
-/* Let the targets answer with their ports. Returns whether the client has an answer. */
+/* Have the targets respond with their port numbers. Return whether the client has received a
+ * response. */
 static bool is_answered(int client, unsigned *out_who)
 {
     for (unsigned i = 0, who = ONE; i < 2; i++, who++) {
@@ -72,10 +73,10 @@ static bool is_answered(int client, unsigned *out_who)
     return *out_who || recv(client, out_who, sizeof *out_who, 0) > 0;
 }
 
-/* The target that answers this client port. */
+/* Send a datagram from `own_port` and return the port of the target that responds. */
 static unsigned exchange_at(unsigned own_port, const char *address, unsigned port)
 {
-    int client = client_of(own_port, address, port);
+    int client = connect_client(own_port, address, port);
     unsigned who = 0;
 
     ck_assert_int_eq(send(client, "ping", 4, 0), 4);
@@ -89,7 +90,7 @@ static unsigned exchange(unsigned own_port)
     return exchange_at(own_port, "127.0.0.1", PORT);
 }
 
-/* How many of CLIENTS client ports, from this one on, get to ONE. */
+/* Count how many of CLIENTS consecutive client ports, starting at `first_port`, reach ONE. */
 static unsigned count_at_one(unsigned first_port)
 {
     unsigned count = 0;
@@ -120,7 +121,8 @@ static void close_relay(void)
     loop_tear_down();
 }
 
-/* Two ports and their group. A letter says how ONE and TWO are: open, closed, or - for gone. */
+/* Apply a plan with two ports and one group. `letters` gives the states of ONE and TWO: open,
+ * closed, or - for removed. */
 static void use_plan(const char *address, const char *letters)
 {
     Balancer__UdpPlan *plan = MAKE(Balancer__UdpPlan, balancer__udp_plan);
@@ -151,7 +153,7 @@ static void use_plan(const char *address, const char *letters)
     status = udp_relay_use(relay, plan);
 }
 
-/* Whether ONE has flows once it is as this letter says. */
+/* Apply the target states in `letters` and return whether ONE has flows. */
 static bool has_flows(const char *letters)
 {
     use_plan("127.0.0.1", letters);
@@ -180,7 +182,7 @@ TEST(a_flood_at_one_listener_evicts_its_own_oldest_flows_alone, .in = "relay")
     ck_assert_uint_eq(status->evicted_flows, CLIENTS - 2);
 }
 
-/* Returns whether ONE still has the client's flow after another datagram. */
+/* Send another datagram and return whether ONE still has the client's flow. */
 static bool keeps_flow(int client, const char *letters)
 {
     ck_assert_int_eq(send(client, "ping", 4, 0), 4);
@@ -192,15 +194,15 @@ static const struct {
     bool sends, refuses;
     uint64_t idle_ms;
 } endings[] = {
-    {"co", false, false, 50},     /* It is idle. */
-    {"-o", true, false, 50},      /* Its target has left, and does not answer. */
-    {"co", true, true, NEVER_MS}, /* Its target has closed its port. */
+    {"co", false, false, 50},     /* The flow is idle. */
+    {"-o", true, false, 50},      /* The target was removed and does not respond. */
+    {"co", true, true, NEVER_MS}, /* The target has closed its port. */
 };
 
 TEST(a_flow_ends_and_its_client_gets_another_target, .in = "relay", .rows = ROWS(endings))
 {
     const char *letters = endings[_i].letters;
-    int client = client_of(CLIENT, "127.0.0.1", PORT);
+    int client = connect_client(CLIENT, "127.0.0.1", PORT);
 
     open_relay(CLIENTS, endings[_i].idle_ms);
     loop_until(keeps_flow(client, "oc"));
@@ -252,14 +254,14 @@ static void set_up(void)
     open_node();
 }
 
-static void serve(Balancer__Configuration *made)
+static void serve(Balancer__Configuration *lb_config)
 {
     node->load_ms = 0;
-    node_use(node, ++version, made);
+    node_use(node, ++version, lb_config);
     loop_until(node_version(node) == version);
 }
 
-/* The loop ends only if the relay has closed all that it had. */
+/* The loop exits only if the relay has closed all its handles. */
 static void tear_down(void)
 {
     serve(configuration());
@@ -293,29 +295,29 @@ static Balancer__Listener *add_udp_listener(Balancer__Configuration *to, unsigne
     return listener;
 }
 
-/* One listener and its group, which has this attribute unless it is NULL. A letter says how ONE and
- * TWO are: registered, draining, or - for gone. */
-static Balancer__Configuration *with(const char *letters, const char *key, const char *value)
+/* Build one listener and its group, which gets the attribute `key` unless it is NULL. `letters`
+ * gives the states of ONE and TWO: registered, draining, or - for removed. */
+static Balancer__Configuration *udp_config(const char *letters, const char *key, const char *value)
 {
-    Balancer__Configuration *made = configuration();
-    Balancer__TargetGroup *group = add_udp_group(made, 1);
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_udp_group(lb_config, 1);
 
-    add_udp_listener(made, PORT, group);
+    add_udp_listener(lb_config, PORT, group);
     if (key)
         APPEND(group, attributes, attribute(key, value));
     for (unsigned i = 0; i < 2; i++)
         if (letters[i] != '-')
             add_target(group, ONE + i, ONE + i)->draining = letters[i] == 'd';
-    return made;
+    return lb_config;
 }
 
-static void serve_healthy(Balancer__Configuration *made, int count)
+static void serve_healthy(Balancer__Configuration *lb_config, int count)
 {
-    serve(made);
+    serve(lb_config);
     loop_until(count_healthy(node) == count);
 }
 
-/* Until the relay has got what the node knows now, and has answered. */
+/* Wait until the relay has received the node's current state and responded. */
 static void poll_relay(void)
 {
     node->udp.is_stale = true;
@@ -325,15 +327,15 @@ static void poll_relay(void)
 
 TEST(flows_stay_with_their_target_through_changes_and_a_new_agent)
 {
-    Balancer__Configuration *made = with("rr", NULL, NULL);
+    Balancer__Configuration *lb_config = udp_config("rr", NULL, NULL);
     unsigned first_flow_port, at_one;
 
-    serve_healthy(with("r-", NULL, NULL), 1);
+    serve_healthy(udp_config("r-", NULL, NULL), 1);
     ck_assert_uint_eq(count_at_one(CLIENT), CLIENTS);
     first_flow_port = flow_port;
-    add_udp_listener(made, OTHER_PORT, made->groups[0]);
-    add_listener(made, 1, PORT, fixed("200", "TCP has the port too"));
-    serve_healthy(made, 2);
+    add_udp_listener(lb_config, OTHER_PORT, lb_config->groups[0]);
+    add_listener(lb_config, 1, PORT, fixed("200", "TCP has the port too"));
+    serve_healthy(lb_config, 2);
     ck_assert_ptr_nonnull(strstr(ask(PORT, "/"), "TCP has"));
     node_close(node);
     ck_assert_uint_eq(count_at_one(CLIENT), CLIENTS);
@@ -341,7 +343,7 @@ TEST(flows_stay_with_their_target_through_changes_and_a_new_agent)
     loop_until(count_healthy(node) == 2);
     ck_assert_uint_eq(count_at_one(CLIENT), CLIENTS);
     ck_assert_uint_eq(flow_port, first_flow_port);
-    at_one = count_at_one(CLIENT + CLIENTS); /* No chance is involved. */
+    at_one = count_at_one(CLIENT + CLIENTS); /* The distribution is deterministic. */
     ck_assert(at_one > CLIENTS / 4 && at_one < CLIENTS * 3 / 4);
 }
 
@@ -349,46 +351,46 @@ TEST(a_draining_target_gets_no_new_flows_and_is_idle_without_its_old_ones)
 {
     int client;
 
-    serve_healthy(with("r-", NULL, NULL), 1);
+    serve_healthy(udp_config("r-", NULL, NULL), 1);
     ck_assert_uint_eq(exchange(CLIENT), ONE);
-    serve_healthy(with("dr", NULL, NULL), 2);
+    serve_healthy(udp_config("dr", NULL, NULL), 2);
     ck_assert_uint_eq(count_at_one(CLIENT + 1), 0);
     ck_assert_uint_eq(exchange(CLIENT), ONE);
     ck_assert(!is_idle(node, ONE));
     close(targets[0]);
-    client = client_of(CLIENT, "127.0.0.1", PORT);
+    client = connect_client(CLIENT, "127.0.0.1", PORT);
     ck_assert_int_eq(send(client, "ping", 4, 0), 4);
     loop_until(is_idle(node, ONE));
 }
 
 static const struct {
     const char *key, *value;
-    bool fails; /* The target's health checks do; otherwise it is deregistered. */
-    unsigned then;
+    bool fails; /* The target fails its health checks; otherwise it is deregistered. */
+    unsigned expected_target;
 } events[] = {
-    {AT_GONE, "true", false, TWO},
-    {AT_GONE, "false", false, ONE},
-    {AT_UNHEALTHY, "true", true, TWO},
-    {AT_UNHEALTHY, "false", true, ONE},
+    {TERMINATE_ON_DEREGISTRATION, "true", false, TWO},
+    {TERMINATE_ON_DEREGISTRATION, "false", false, ONE},
+    {TERMINATE_ON_UNHEALTHY, "true", true, TWO},
+    {TERMINATE_ON_UNHEALTHY, "false", true, ONE},
 };
 
 TEST(flows_to_a_target_end_as_the_attributes_say, .rows = ROWS(events))
 {
     const char *key = events[_i].key, *value = events[_i].value;
 
-    serve_healthy(with("r-", key, value), 1);
+    serve_healthy(udp_config("r-", key, value), 1);
     ck_assert_uint_eq(exchange(CLIENT), ONE);
-    serve_healthy(with("rr", key, value), 2);
+    serve_healthy(udp_config("rr", key, value), 2);
     one.status = 500;
-    serve_healthy(with(events[_i].fails ? "rr" : "-r", key, value), 1);
+    serve_healthy(udp_config(events[_i].fails ? "rr" : "-r", key, value), 1);
     poll_relay();
-    ck_assert_uint_eq(exchange(CLIENT), events[_i].then);
+    ck_assert_uint_eq(exchange(CLIENT), events[_i].expected_target);
     ck_assert_uint_eq(count_at_one(CLIENT + 1), 0);
 }
 
 TEST(with_stickiness_all_flows_of_an_address_have_one_target)
 {
-    serve_healthy(with("rr", "stickiness.enabled", "true"), 2);
+    serve_healthy(udp_config("rr", "stickiness.enabled", "true"), 2);
     ck_assert_uint_eq(count_at_one(CLIENT) % CLIENTS, 0);
 }
 
@@ -397,10 +399,10 @@ TEST(with_the_proxy_protocol_each_datagram_names_its_client)
     static const char expected[] = "\r\n\r\n\0\r\nQUIT\n\x21\x12\0\x0c"
                                    "\x7f\0\0\x01\x7f\0\0\x02\x4e\x20\x14\xb4"
                                    "ping";
-    Balancer__Configuration *made = with("r-", "proxy_protocol_v2.enabled", "true");
+    Balancer__Configuration *lb_config = udp_config("r-", "proxy_protocol_v2.enabled", "true");
 
-    made->udp_listeners[0]->shared_address = mem_string("127.0.0.2");
-    serve_healthy(made, 1);
+    lb_config->udp_listeners[0]->shared_address = mem_string("127.0.0.2");
+    serve_healthy(lb_config, 1);
     for (int i = 0; i < 2; i++) {
         ck_assert_uint_eq(exchange_at(CLIENT, "127.0.0.2", PORT), ONE);
         ck_assert_int_eq(arrived_len, sizeof expected - 1);
@@ -408,21 +410,21 @@ TEST(with_the_proxy_protocol_each_datagram_names_its_client)
     }
 }
 
-static Balancer__Configuration *weighted(int32_t of_one, int32_t of_two)
+static Balancer__Configuration *weighted(int32_t weight_one, int32_t weight_two)
 {
-    Balancer__Configuration *made = with("r-", NULL, NULL);
+    Balancer__Configuration *lb_config = udp_config("r-", NULL, NULL);
     Elbv2__ForwardActionConfig *config =
         MAKE(Elbv2__ForwardActionConfig, elbv2__forward_action_config);
 
-    add_target(add_udp_group(made, 2), TWO, TWO);
+    add_target(add_udp_group(lb_config, 2), TWO, TWO);
     for (size_t i = 0; i < 2; i++) {
         APPEND(config, target_groups, MAKE(Elbv2__TargetGroupTuple, elbv2__target_group_tuple));
-        config->target_groups[i]->target_group_arn = mem_string(made->groups[i]->arn);
+        config->target_groups[i]->target_group_arn = mem_string(lb_config->groups[i]->arn);
         config->target_groups[i]->has_weight = true;
-        config->target_groups[i]->weight = i ? of_two : of_one;
+        config->target_groups[i]->weight = i ? weight_two : weight_one;
     }
-    made->udp_listeners[0]->default_actions[0]->forward_config = config;
-    return made;
+    lb_config->udp_listeners[0]->default_actions[0]->forward_config = config;
+    return lb_config;
 }
 
 TEST(new_flows_follow_the_weights_of_groups)
@@ -437,8 +439,8 @@ TEST(new_flows_follow_the_weights_of_groups)
     ck_assert_uint_eq(count_at_one(CLIENT + CLIENTS), 0);
 }
 
-/* The node's one problem, or "". The caller frees the result. */
-static char *problem_of_node(void)
+/* Return the node's only problem, or "". The caller frees the result. */
+static char *node_problem_text(void)
 {
     Balancer__BalanceRequest *all = MAKE(Balancer__BalanceRequest, balancer__balance_request);
     char *text;
@@ -455,20 +457,20 @@ TEST(a_port_that_is_taken_is_reported_and_tried_again)
     scope(text_free) char *before = NULL, *after = NULL;
     int holder = bound_to(PORT);
 
-    serve_healthy(with("r-", NULL, NULL), 1);
-    before = problem_of_node();
-    ck_assert_ptr_nonnull(strstr(before, "UDP: another program listens at 127.0.0.1:5300"));
+    serve_healthy(udp_config("r-", NULL, NULL), 1);
+    before = node_problem_text();
+    ck_assert_ptr_nonnull(strstr(before, "UDP: another program is listening at 127.0.0.1:5300"));
     close(holder);
     loop_until(node_list_listeners(node, &list) && list.len > 0);
     ck_assert_ptr_nonnull(strstr(buffer_text(&list), "udp 127.0.0.1:5300\n"));
-    after = problem_of_node();
+    after = node_problem_text();
     ck_assert_str_eq(after, "");
     ck_assert_uint_eq(exchange(CLIENT), ONE);
 }
 
 TEST(flows_and_their_bytes_are_counted_once)
 {
-    serve_healthy(with("r-", NULL, NULL), 1);
+    serve_healthy(udp_config("r-", NULL, NULL), 1);
     count_at_one(CLIENT);
     for (int is_again = 0; is_again < 2; is_again++) {
         Balancer__BalanceRequest *all = MAKE(Balancer__BalanceRequest, balancer__balance_request);

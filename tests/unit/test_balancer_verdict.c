@@ -1,5 +1,5 @@
 /*
- * How a target's checks are judged, one after the other.
+ * Test how a sequence of health check results determines a target's health.
  */
 #include "server/worker/balancer/health/verdict.h"
 
@@ -13,10 +13,10 @@ enum { INTERVAL_MS = 10000 };
 static const struct verdict_rules rules = {
     .interval_ms = INTERVAL_MS, .healthy_count = 3, .unhealthy_count = 2};
 
-/* Checks as letters, one an interval: + is good, - fails, . is not made. Then the health after
- * each: ? unknown, H healthy, U unhealthy. */
+/* `checks` has one character per interval: + passed, - failed, . not run. `health` is the state
+ * after each: ? unknown, H healthy, U unhealthy. */
 static const struct {
-    const char *why, *checks, *health;
+    const char *label, *checks, *health;
 } rows[] = {
     {"a new target's first success is enough", "+", "H"},
     {"a new target may fail once", "-+", "?H"},
@@ -37,12 +37,12 @@ TEST(health_follows_results, .rows = ROWS(rows))
         char check = rows[_i].checks[i];
         enum check_result result = check == '+'   ? CHECK_GOOD
                                    : check == '-' ? CHECK_TIMEOUT
-                                                  : CHECK_NOT_MADE;
+                                                  : CHECK_NOT_RUN;
         State__HealthState before = verdict.health;
-        bool has_changed = verdict_take(&verdict, &rules, (i + 1) * INTERVAL_MS, result);
+        bool has_changed = verdict_record(&verdict, &rules, (i + 1) * INTERVAL_MS, result);
 
-        ck_assert_msg(letters[verdict.health] == rows[_i].health[i], "%s: %c at %zu", rows[_i].why,
-                      letters[verdict.health], i);
+        ck_assert_msg(letters[verdict.health] == rows[_i].health[i], "%s: %c at %zu",
+                      rows[_i].label, letters[verdict.health], i);
         ck_assert_int_eq(has_changed, before != verdict.health);
     }
 }
@@ -52,7 +52,7 @@ TEST(a_new_target_is_asked_often_and_judged_slowly)
     struct verdict verdict = {.health = STATE__HEALTH_STATE__HEALTH_UNKNOWN};
     uint64_t now_ms = 1000, checks = 0;
 
-    while (!verdict_take(&verdict, &rules, now_ms, CHECK_FAILED)) {
+    while (!verdict_record(&verdict, &rules, now_ms, CHECK_FAILED)) {
         now_ms += verdict_pause_ms(&verdict, &rules);
         checks++;
     }

@@ -1,4 +1,4 @@
-/* What a node has to serve, as the tables say. */
+/* Test how a node's configuration is derived from the tables. */
 #include "proto/balancing/node_addresses.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/elbv2/tables_write.h"
@@ -8,7 +8,7 @@
 
 static Ecs__Attribute attribute = ECS__ATTRIBUTE__INIT, *attributes[] = {&attribute};
 static State__Worker node = STATE__WORKER__INIT;
-static const char *protocol = "HTTP"; /* Of the next listener. */
+static const char *protocol = "HTTP"; /* Protocol of the next listener. */
 static State__Settings settings = STATE__SETTINGS__INIT;
 
 static void set_up(void)
@@ -81,7 +81,7 @@ static void put_group(void)
     ck_assert_int_eq(table_put_target_group(w.txn, &group), 0);
 }
 
-static Balancer__Configuration *read_it(void)
+static Balancer__Configuration *read_configuration(void)
 {
     Balancer__Configuration *out = NULL;
 
@@ -100,7 +100,7 @@ TEST(a_node_serves_what_is_in_its_zone)
     put_listener(2, 12, 80, GROUP);
     put_listener(3, 13, 80, GROUP);
     put_group();
-    out = read_it();
+    out = read_configuration();
     ck_assert_uint_eq(out->n_listeners, 2);
     ck_assert_str_eq(out->listeners[0]->load_balancer, "app/here/50dc6c495c0c9188");
     ck_assert_str_eq(out->listeners[0]->address, "10.0.0.1");
@@ -122,11 +122,11 @@ TEST(of_two_listeners_at_one_port_the_older_is_served)
     put_listener(1, 22, 80, GROUP);
     put_listener(1, 23, 81, GROUP);
     put_listener(2, 21, 80, GROUP);
-    out = read_it();
+    out = read_configuration();
     ck_assert_uint_eq(out->n_listeners, 2);
     ck_assert_uint_eq(out->listeners[0]->seq, 21);
     ck_assert_uint_eq(out->listeners[1]->seq, 23);
-    ck_assert_uint_eq(out->n_groups, 0); /* It is gone, or was never there. */
+    ck_assert_uint_eq(out->n_groups, 0); /* The target group does not exist. */
     balancer__configuration__free_unpacked(out, NULL);
 }
 
@@ -140,7 +140,7 @@ TEST(at_a_shared_address_the_oldest_listener_has_its_port)
     put_listener(1, 22, 80, GROUP);
     put_listener(2, 21, 80, GROUP);
     put_listener(2, 23, 81, GROUP);
-    out = read_it();
+    out = read_configuration();
     ck_assert_uint_eq(out->n_listeners, 3);
     ck_assert_uint_eq(out->listeners[0]->seq, 21);
     ck_assert_str_eq(out->listeners[0]->shared_address, "127.0.0.1");
@@ -149,7 +149,7 @@ TEST(at_a_shared_address_the_oldest_listener_has_its_port)
     balancer__configuration__free_unpacked(out, NULL);
 }
 
-/* Nodes of 0.2.0 know the first list alone, and serve all of it by TCP. */
+/* Nodes of version 0.2.0 know only the first list, and serve all of it over TCP. */
 TEST(udp_listeners_have_a_list_and_ports_of_their_own)
 {
     Balancer__Configuration *out;
@@ -161,7 +161,7 @@ TEST(udp_listeners_have_a_list_and_ports_of_their_own)
     put_listener(2, 22, 53, GROUP);
     protocol = "TCP_UDP";
     put_listener(2, 23, 54, GROUP);
-    out = read_it();
+    out = read_configuration();
     ck_assert_uint_eq(out->n_listeners, 2);
     ck_assert_uint_eq(out->listeners[0]->seq, 21);
     ck_assert_uint_eq(out->listeners[1]->seq, 23);
@@ -178,7 +178,7 @@ TEST(a_worker_that_is_no_node_serves_nothing)
     put_balancer(1, "one", 0, NULL);
     put_listener(1, 22, 80, GROUP);
     attribute.value = T("none");
-    out = read_it();
+    out = read_configuration();
     ck_assert_uint_eq(out->n_listeners, 0);
     balancer__configuration__free_unpacked(out, NULL);
 }

@@ -1,4 +1,4 @@
-/* ARNs and attributes of Elastic Load Balancing. */
+/* Test Elastic Load Balancing ARNs and attributes. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -68,30 +68,30 @@ TEST(what_was_written_is_read_again)
 }
 
 struct attribute_case {
-    enum attribute_of of;
+    enum attribute_owner of;
     const char *key, *value;
     enum attribute_outcome outcome;
 };
 
 static const struct attribute_case values[] = {
-    {OF_APPLICATION, "idle_timeout.timeout_seconds", "4000", ATTRIBUTE_IS_FINE},
+    {OF_APPLICATION, "idle_timeout.timeout_seconds", "4000", ATTRIBUTE_IS_VALID},
     {OF_APPLICATION, "idle_timeout.timeout_seconds", "4001", ATTRIBUTE_IS_INVALID},
     {OF_APPLICATION, "idle_timeout.timeout_seconds", "", ATTRIBUTE_IS_INVALID},
     {OF_APPLICATION, "idle_timeout.timeout_seconds", NULL, ATTRIBUTE_IS_INVALID},
     {OF_APPLICATION, "idle_timeout.timeout_seconds", "-1", ATTRIBUTE_IS_INVALID},
     {OF_APPLICATION, "idle_timeout.timeout_seconds", "99999999999999999999", ATTRIBUTE_IS_INVALID},
-    {OF_APPLICATION, "waf.fail_open.enabled", "false", ATTRIBUTE_IS_FINE},
+    {OF_APPLICATION, "waf.fail_open.enabled", "false", ATTRIBUTE_IS_VALID},
     {OF_APPLICATION, "waf.fail_open.enabled", "true", ATTRIBUTE_IS_UNSUPPORTED},
     {OF_APPLICATION, "unheard.of", "true", ATTRIBUTE_IS_UNKNOWN},
     {OF_APPLICATION, NULL, "true", ATTRIBUTE_IS_UNKNOWN},
-    {OF_APPLICATION_GROUP, "slow_start.duration_seconds", "0", ATTRIBUTE_IS_FINE},
+    {OF_APPLICATION_GROUP, "slow_start.duration_seconds", "0", ATTRIBUTE_IS_VALID},
     {OF_APPLICATION_GROUP, "slow_start.duration_seconds", "29", ATTRIBUTE_IS_INVALID},
-    {OF_APPLICATION_GROUP, "slow_start.duration_seconds", "30", ATTRIBUTE_IS_FINE},
+    {OF_APPLICATION_GROUP, "slow_start.duration_seconds", "30", ATTRIBUTE_IS_VALID},
     {OF_APPLICATION_GROUP, "stickiness.type", "lb_cookie app_cookie", ATTRIBUTE_IS_INVALID},
-    {OF_APPLICATION_GROUP, "stickiness.type", "app_cookie", ATTRIBUTE_IS_FINE},
+    {OF_APPLICATION_GROUP, "stickiness.type", "app_cookie", ATTRIBUTE_IS_VALID},
     {OF_NETWORK_GROUP, "stickiness.type", "app_cookie", ATTRIBUTE_IS_INVALID},
     {OF_HTTP_LISTENER, "routing.http.response.x_frame_options.header_value", "DENY",
-     ATTRIBUTE_IS_FINE},
+     ATTRIBUTE_IS_VALID},
     {OF_HTTP_LISTENER, "routing.http.response.x_frame_options.header_value", "DENY\r\nX: 1",
      ATTRIBUTE_IS_INVALID},
     {OF_TLS_LISTENER, "tcp.idle_timeout.seconds", "350", ATTRIBUTE_IS_UNKNOWN},
@@ -99,9 +99,9 @@ static const struct attribute_case values[] = {
 
 TEST(attributes_are_checked, .rows = ROWS(values))
 {
-    const struct attribute_case *now = &values[_i];
+    const struct attribute_case *row = &values[_i];
 
-    ck_assert_int_eq(attribute_check(now->of, now->key, now->value, 3), now->outcome);
+    ck_assert_int_eq(attribute_check(row->of, row->key, row->value, 3), row->outcome);
 }
 
 TEST(what_0_2_0_refuses_is_taken_from_level_3_on)
@@ -109,7 +109,7 @@ TEST(what_0_2_0_refuses_is_taken_from_level_3_on)
     static const char key[] = "target_health_state.unhealthy.connection_termination.enabled";
 
     ck_assert_int_eq(attribute_check(OF_NETWORK_GROUP, key, "false", 2), ATTRIBUTE_IS_UNSUPPORTED);
-    ck_assert_int_eq(attribute_check(OF_NETWORK_GROUP, key, "false", 3), ATTRIBUTE_IS_FINE);
+    ck_assert_int_eq(attribute_check(OF_NETWORK_GROUP, key, "false", 3), ATTRIBUTE_IS_VALID);
 }
 
 TEST(what_was_not_changed_has_its_default)

@@ -1,13 +1,13 @@
 /*
- * What the leader makes of the words of several nodes: targets are replaced and stopped by it, so
- * each rule has its case.
+ * Test how the leader combines the reports of several nodes. The result replaces and stops targets,
+ * so every rule has a test.
  */
 #include "server/api/elbv2/tables_write.h"
 #include "server/api/elbv2/targets.h"
 #include "server/manager/balancing/verdicts.h"
 #include "tests/unit/apply_world.h"
 
-enum { GROUP = 7, NUMBER = 1, BEGINS_MS = 1000, LATER_MS = BEGINS_MS + NODES_RETURN_MS };
+enum { GROUP = 7, NUMBER = 1, START_MS = 1000, LATER_MS = START_MS + NODES_RETURN_MS };
 
 #define HEALTHY   STATE__HEALTH_STATE__HEALTH_HEALTHY
 #define UNHEALTHY STATE__HEALTH_STATE__HEALTH_UNHEALTHY
@@ -42,7 +42,7 @@ static void put_target(State__HealthState state, uint64_t drain_until_ms)
 static void set_up(void)
 {
     world_open();
-    verdicts = verdicts_new(BEGINS_MS);
+    verdicts = verdicts_new(START_MS);
     put_target(UNKNOWN, 0);
 }
 
@@ -52,48 +52,49 @@ static void tear_down(void)
     world_close();
 }
 
-struct word {
+struct health_report {
     uint64_t node;
     State__HealthState health;
     bool idle;
 };
 
-static bool say_at(struct word word, uint64_t now_ms)
+static bool report_at(struct health_report health_report, uint64_t now_ms)
 {
     Balancer__BalanceRequest request = BALANCER__BALANCE_REQUEST__INIT;
     Balancer__TargetReport *report = mem_new(Balancer__TargetReport);
-    bool is_news;
+    bool is_update;
 
     balancer__target_report__init(report);
     report->group_seq = GROUP;
-    report->number = NUMBER | TARGET_BY_HAND;
-    report->health = word.health;
-    report->reason = mem_string(word.health == UNHEALTHY ? "Target.Timeout" : "");
-    report->idle = word.idle;
+    report->number = NUMBER | TARGET_MANUAL_BIT;
+    report->health = health_report.health;
+    report->reason = mem_string(health_report.health == UNHEALTHY ? "Target.Timeout" : "");
+    report->idle = health_report.idle;
     request.version = 1;
     request.targets = mem_new_array(Balancer__TargetReport *, 1);
     request.targets[request.n_targets++] = report;
-    is_news = verdicts_hear(verdicts, word.node, &request, now_ms);
-    verdicts_expect(verdicts, word.node, 1, now_ms);
-    return is_news;
+    is_update = verdicts_record(verdicts, health_report.node, &request, now_ms);
+    verdicts_expect(verdicts, health_report.node, 1, now_ms);
+    return is_update;
 }
 
-static void say(struct word word)
+static void report_target(struct health_report health_report)
 {
-    say_at(word, LATER_MS);
+    report_at(health_report, LATER_MS);
 }
 
-/* A node that serves nothing: it has configuration `has`, and should have 2. */
-static void say_nothing(uint64_t node, uint64_t has)
+/* Report from a node that serves no targets. It has configuration `node_version` and should have
+ * 2. */
+static void report_no_targets(uint64_t node, uint64_t node_version)
 {
     Balancer__BalanceRequest request = BALANCER__BALANCE_REQUEST__INIT;
 
-    request.version = has;
-    verdicts_hear(verdicts, node, &request, LATER_MS);
+    request.version = node_version;
+    verdicts_record(verdicts, node, &request, LATER_MS);
     verdicts_expect(verdicts, node, 2, LATER_MS);
 }
 
-/* UNKNOWN: no new health. */
+/* Return the target's new health, or UNKNOWN if it has not changed. */
 static State__HealthState decide_at(uint64_t now_ms, bool *out_drained)
 {
     Command__ReportTargets *command;
@@ -127,8 +128,8 @@ static State__HealthState health(void)
 
 TEST(one_node_that_reaches_a_target_is_enough)
 {
-    say((struct word){1, UNHEALTHY, false});
-    say((struct word){2, HEALTHY, false});
+    report_target((struct health_report){1, UNHEALTHY, false});
+    report_target((struct health_report){2, HEALTHY, false});
     ck_assert_int_eq(health(), HEALTHY);
     put_target(HEALTHY, 0);
     ck_assert_int_eq(health(), UNKNOWN);
@@ -136,19 +137,19 @@ TEST(one_node_that_reaches_a_target_is_enough)
 
 TEST(a_target_is_unhealthy_if_all_say_so)
 {
-    say((struct word){1, UNHEALTHY, false});
-    say((struct word){2, UNKNOWN, false});
+    report_target((struct health_report){1, UNHEALTHY, false});
+    report_target((struct health_report){2, UNKNOWN, false});
     ck_assert_int_eq(health(), UNKNOWN);
-    say((struct word){2, UNHEALTHY, false});
+    report_target((struct health_report){2, UNHEALTHY, false});
     ck_assert_int_eq(health(), UNHEALTHY);
 }
 
 TEST(a_node_that_has_yet_to_hear_of_a_target_is_waited_for)
 {
-    say((struct word){1, UNHEALTHY, false});
-    say_nothing(2, 1);
+    report_target((struct health_report){1, UNHEALTHY, false});
+    report_no_targets(2, 1);
     ck_assert_int_eq(health(), UNKNOWN);
-    say_nothing(2, 2);
+    report_no_targets(2, 2);
     ck_assert_int_eq(health(), UNHEALTHY);
 }
 
@@ -156,13 +157,14 @@ TEST(a_new_target_is_healthy_when_all_nodes_are_sure)
 {
     bool drained;
 
-    say((struct word){1, HEALTHY, false});
-    say((struct word){2, UNKNOWN, false});
+    report_target((struct health_report){1, HEALTHY, false});
+    report_target((struct health_report){2, UNKNOWN, false});
     ck_assert_int_eq(health(), UNKNOWN);
-    say_at((struct word){2, UNKNOWN, false}, LATER_MS + 2999);
+    report_at((struct health_report){2, UNKNOWN, false}, LATER_MS + 2999);
     ck_assert_int_eq(decide_at(LATER_MS + 2999, &drained), UNKNOWN);
-    ck_assert_int_eq(decide_at(LATER_MS + 3000, &drained), HEALTHY); /* It never will be. */
-    say((struct word){2, UNHEALTHY, false});
+    /* The leader stops waiting for node 2. */
+    ck_assert_int_eq(decide_at(LATER_MS + 3000, &drained), HEALTHY);
+    report_target((struct health_report){2, UNHEALTHY, false});
     ck_assert_int_eq(health(), HEALTHY);
 }
 
@@ -176,7 +178,7 @@ TEST(a_new_leader_waits_until_all_nodes_have_called)
 {
     bool drained;
 
-    say_at((struct word){1, UNHEALTHY, false}, BEGINS_MS);
+    report_at((struct health_report){1, UNHEALTHY, false}, START_MS);
     ck_assert_int_eq(decide_at(LATER_MS - 1, &drained), UNKNOWN);
     ck_assert_int_eq(decide_at(LATER_MS, &drained), UNHEALTHY);
 }
@@ -185,8 +187,8 @@ TEST(a_silent_node_is_forgotten)
 {
     bool drained;
 
-    say((struct word){1, HEALTHY, false});
-    say_at((struct word){2, UNHEALTHY, false}, LATER_MS + NODE_SILENT_MS);
+    report_target((struct health_report){1, HEALTHY, false});
+    report_at((struct health_report){2, UNHEALTHY, false}, LATER_MS + NODE_SILENT_MS);
     put_target(HEALTHY, 0);
     ck_assert_int_eq(decide_at(LATER_MS + NODE_SILENT_MS, &drained), UNKNOWN);
     ck_assert_int_eq(decide_at(LATER_MS + NODE_SILENT_MS + 1, &drained), UNHEALTHY);
@@ -203,17 +205,17 @@ static bool is_drained(uint64_t now_ms)
 TEST(a_target_drains_until_no_node_has_a_request_at_it)
 {
     put_target(HEALTHY, LATER_MS + 1000);
-    say((struct word){1, HEALTHY, true});
-    say((struct word){2, HEALTHY, false});
+    report_target((struct health_report){1, HEALTHY, true});
+    report_target((struct health_report){2, HEALTHY, false});
     ck_assert(!is_drained(LATER_MS));
-    say((struct word){2, UNHEALTHY, true});
+    report_target((struct health_report){2, UNHEALTHY, true});
     ck_assert(is_drained(LATER_MS));
 }
 
 TEST(a_target_drains_no_longer_than_its_time)
 {
     put_target(HEALTHY, LATER_MS + 1000);
-    say((struct word){1, HEALTHY, false});
+    report_target((struct health_report){1, HEALTHY, false});
     ck_assert(!is_drained(LATER_MS + 999));
     ck_assert(is_drained(LATER_MS + 1000));
 }
@@ -231,9 +233,9 @@ TEST(a_target_drains_even_if_its_machine_is_gone)
 TEST(a_node_that_may_still_send_requests_is_waited_for)
 {
     put_target(HEALTHY, LATER_MS + 1000);
-    say_nothing(1, 1);
+    report_no_targets(1, 1);
     ck_assert(!is_drained(LATER_MS));
-    say_nothing(1, 2);
+    report_no_targets(1, 2);
     ck_assert(is_drained(LATER_MS));
 }
 
@@ -246,10 +248,10 @@ TEST(without_nodes_nothing_drains)
 
 TEST(only_what_differs_is_news)
 {
-    ck_assert(say_at((struct word){1, UNKNOWN, false}, LATER_MS));
-    ck_assert(!say_at((struct word){1, UNKNOWN, false}, LATER_MS + 1));
-    ck_assert(say_at((struct word){1, UNKNOWN, true}, LATER_MS + 2));
-    ck_assert(say_at((struct word){1, HEALTHY, true}, LATER_MS + 3));
+    ck_assert(report_at((struct health_report){1, UNKNOWN, false}, LATER_MS));
+    ck_assert(!report_at((struct health_report){1, UNKNOWN, false}, LATER_MS + 1));
+    ck_assert(report_at((struct health_report){1, UNKNOWN, true}, LATER_MS + 2));
+    ck_assert(report_at((struct health_report){1, HEALTHY, true}, LATER_MS + 3));
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

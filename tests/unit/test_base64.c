@@ -4,7 +4,7 @@
 #include "proto/base/base64.h"
 #include "tests/unit/cases.h"
 
-/* Those of RFC 4648. */
+/* Test vectors from RFC 4648. */
 static const char *const pairs[][2] = {
     {"", ""},
     {"f", "Zg=="},
@@ -39,14 +39,15 @@ TEST(every_byte_comes_back)
     ck_assert_mem_eq(bytes.base, all, sizeof all);
 }
 
-/* Too short, a sign that is none, padding within, bits behind the last byte, only padding. */
-static const char *const wrong[] = {"Zg", "Zm9v!A==", "Zg==Zg==", "Zh==", "Zm9=", "====", "Z==="};
+/* Too short, an invalid character, padding in the middle, bits after the last byte, only
+ * padding. */
+static const char *const invalid[] = {"Zg", "Zm9v!A==", "Zg==Zg==", "Zh==", "Zm9=", "====", "Z==="};
 
-TEST(what_is_none_gives_nothing, .rows = ROWS(wrong))
+TEST(what_is_none_gives_nothing, .rows = ROWS(invalid))
 {
     scope(buffer_fini) struct buffer bytes = {0};
 
     buffer_append_text(&bytes, "x");
-    ck_assert(!base64_read(wrong[_i], &bytes));
+    ck_assert(!base64_read(invalid[_i], &bytes));
     ck_assert_uint_eq(bytes.len, 1);
 }

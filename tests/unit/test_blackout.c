@@ -1,4 +1,5 @@
-/* When a manager plays dead, and when it comes back. The core and the clocks are stand-ins. */
+/* Test when a manager simulates an outage and when it recovers. The core and the clocks are
+ * stubs. */
 #include "server/manager/core_loop.h"
 #include "server/manager/impair/blackout.h"
 #include "server/manager/impair/outcomes.h"
@@ -12,9 +13,9 @@ static struct blackout *blackout;
 static uint64_t steady_ms;
 static bool is_dead;
 static char *reported;      /* The last outcome's problem. */
-static Impair__Vigil vigil; /* The last that was sent. */
+static Impair__Vigil vigil; /* The last one sent. */
 
-/* ---- stand-ins */
+/* ---- stubs */
 
 __typeof__(core_status) __wrap_core_status;
 __typeof__(outcomes_submit) __wrap_outcomes_submit;
@@ -38,19 +39,19 @@ uint64_t __wrap_core_loop_now_ms(void)
     return steady_ms;
 }
 
-/* It stands still: only the monotonic clock can end a blackout. */
+/* The wall clock is frozen, so only the monotonic clock can end a blackout. */
 uint64_t __wrap_core_loop_wall_ms(void)
 {
     return w.now_ms;
 }
 
-static void switched(void *context, bool dead)
+static void on_switch(void *context, bool dead)
 {
     (void)context;
     is_dead = dead;
 }
 
-static void sent(void *context, uint64_t to, struct bytes packed)
+static void on_send(void *context, uint64_t to, struct bytes packed)
 {
     Peer__PeerFrame *frame = peer__peer_frame__unpack(NULL, packed.len, packed.base);
 
@@ -84,14 +85,15 @@ static void put_injection(uint64_t seq, Impair__Progress progress)
     ck_assert_int_eq(record_put(w.txn, TABLE_INJECTION, &key, &injection.base), 0);
 }
 
-static void begin(bool is_allowed, Impair__Progress progress)
+static void start_blackout(bool is_allowed, Impair__Progress progress)
 {
     put_injection(SEQ, progress);
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
     ck_assert_int_eq(uv_loop_init(&loop), 0);
-    blackout = blackout_open(
-        &loop, &(struct blackout_config){
-                   .env = w.env, .is_allowed = is_allowed, .switched = switched, .send = sent});
+    blackout = blackout_open(&loop, &(struct blackout_config){.env = w.env,
+                                                              .is_allowed = is_allowed,
+                                                              .on_switch = on_switch,
+                                                              .send = on_send});
     tick();
     tick();
 }
@@ -106,12 +108,12 @@ static void tear_down(void)
     world_close();
 }
 
-static void hear(uint64_t from, Impair__Vigil said)
+static void receive_vigil(uint64_t from, Impair__Vigil message)
 {
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
 
     frame.from = from;
-    frame.vigil = &said;
+    frame.vigil = &message;
     blackout_receive(blackout, &frame);
 }
 
@@ -119,22 +121,23 @@ static void hear(uint64_t from, Impair__Vigil said)
 
 TEST(it_agrees_before_it_dies)
 {
-    begin(true, IMPAIR__PROGRESS__ORDERED);
+    start_blackout(true, IMPAIR__PROGRESS__ORDERED);
     ck_assert_pstr_eq(reported, "");
     ck_assert(!is_dead);
 }
 
 TEST(it_refuses_without_the_setting)
 {
-    begin(false, IMPAIR__PROGRESS__ORDERED);
-    ck_assert_pstr_eq(reported, "it takes no faults: start it with --fault-injection");
+    start_blackout(false, IMPAIR__PROGRESS__ORDERED);
+    ck_assert_pstr_eq(reported, "fault injection is disabled: start it with --fault-injection");
 }
 
 TEST(it_comes_back_by_its_own_clock_and_stays)
 {
-    begin(true, IMPAIR__PROGRESS__BEGUN);
+    start_blackout(true, IMPAIR__PROGRESS__BEGUN);
     steady_ms = DURATION_MS - 1;
-    hear(OTHER, (Impair__Vigil){.injection_seq = SEQ, .is_answer = true, .has_leader = true});
+    receive_vigil(OTHER,
+                  (Impair__Vigil){.injection_seq = SEQ, .is_answer = true, .has_leader = true});
     tick();
     ck_assert(is_dead);
     steady_ms++;
@@ -146,18 +149,19 @@ TEST(it_comes_back_by_its_own_clock_and_stays)
 
 TEST(it_comes_back_when_the_action_has_ended)
 {
-    begin(true, IMPAIR__PROGRESS__BEGUN);
-    hear(OTHER, (Impair__Vigil){.injection_seq = SEQ - 1, .is_answer = true, .is_over = true});
+    start_blackout(true, IMPAIR__PROGRESS__BEGUN);
+    receive_vigil(OTHER,
+                  (Impair__Vigil){.injection_seq = SEQ - 1, .is_answer = true, .is_over = true});
     ck_assert(is_dead);
-    hear(OTHER, (Impair__Vigil){.injection_seq = SEQ, .is_answer = true, .is_over = true});
+    receive_vigil(OTHER, (Impair__Vigil){.injection_seq = SEQ, .is_answer = true, .is_over = true});
     ck_assert(!is_dead);
 }
 
 TEST(it_comes_back_when_the_others_need_it)
 {
-    begin(true, IMPAIR__PROGRESS__BEGUN);
+    start_blackout(true, IMPAIR__PROGRESS__BEGUN);
     steady_ms = BLACKOUT_LEASE_MS;
-    hear(OTHER, (Impair__Vigil){.injection_seq = SEQ, .is_answer = true});
+    receive_vigil(OTHER, (Impair__Vigil){.injection_seq = SEQ, .is_answer = true});
     tick();
     ck_assert(!is_dead);
     ck_assert_pstr_eq(reported, "it came back early, since the others had no leader");
@@ -168,13 +172,13 @@ TEST(a_second_action_does_not_silence_it_again_while_it_is_needed)
     struct key key;
 
     put_injection(SEQ + 1, IMPAIR__PROGRESS__BEGUN);
-    begin(true, IMPAIR__PROGRESS__BEGUN);
+    start_blackout(true, IMPAIR__PROGRESS__BEGUN);
     steady_ms = BLACKOUT_LEASE_MS;
     tick();
     tick();
     ck_assert(!is_dead);
 
-    /* Once both have ended, it takes faults again. */
+    /* Once both injections have ended, the manager accepts faults again. */
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     for (uint64_t seq = SEQ; seq <= SEQ + 1; seq++) {
         key_seq(&key, seq);
@@ -192,12 +196,12 @@ TEST(a_second_action_does_not_silence_it_again_while_it_is_needed)
 
 TEST(a_manager_that_is_behind_does_not_say_that_it_is_over)
 {
-    begin(false, IMPAIR__PROGRESS__FAILED);
-    hear(3, (Impair__Vigil){.injection_seq = SEQ + 1, .index = INDEX + 1});
+    start_blackout(false, IMPAIR__PROGRESS__FAILED);
+    receive_vigil(3, (Impair__Vigil){.injection_seq = SEQ + 1, .index = INDEX + 1});
     ck_assert(vigil.is_answer && vigil.has_leader && !vigil.is_over);
-    hear(3, (Impair__Vigil){.injection_seq = SEQ, .index = INDEX});
+    receive_vigil(3, (Impair__Vigil){.injection_seq = SEQ, .index = INDEX});
     ck_assert(!vigil.is_over);
-    hear(OTHER, (Impair__Vigil){.injection_seq = SEQ + 1, .index = INDEX});
+    receive_vigil(OTHER, (Impair__Vigil){.injection_seq = SEQ + 1, .index = INDEX});
     ck_assert(vigil.is_over && !vigil.has_leader);
 }
 

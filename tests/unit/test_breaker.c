@@ -50,5 +50,5 @@ TEST(a_service_that_says_nothing_has_none)
     ck_assert(!breaker_watches(&service, &deployment));
     ck_assert(!breaker_rolls_back(&service));
     ck_assert(breaker_resets(&service));
-    ck_assert(!deployment_is_doubted(&service, &deployment));
+    ck_assert(!deployment_needs_healthy_task(&service, &deployment));
 }

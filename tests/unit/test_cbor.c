@@ -13,7 +13,7 @@
 #include "proto/wire/cbor.h"
 #include "tests/unit/cases.h"
 
-/* Gives. */
+/* The caller frees the result. */
 static struct bytes from_hex(const char *hex)
 {
     size_t len = strlen(hex) / 2;
@@ -32,8 +32,9 @@ static void free_bytes(struct bytes bytes)
     free((void *)(uintptr_t)bytes.base);
 }
 
-/* Appendix A of RFC 8949, all of it. Numbers beyond 64 bits are real ones or bytes here; what JSON
- * lacks is null, or a text. NULL: refused, since its keys are no texts. */
+/* All of RFC 8949 appendix A. Numbers beyond 64 bits become reals or bytes, and values that JSON
+ * cannot represent become null or a string. NULL means refused, because the map keys are not
+ * strings. */
 static const struct {
     const char *hex;
     const char *json;
@@ -122,7 +123,7 @@ static const struct {
     {"bf61610161629f0203ffff", "{\"a\":1,\"b\":[2,3]}"},
     {"826161bf61626163ff", "[\"a\",{\"b\":\"c\"}]"},
     {"bf6346756ef563416d7421ff", "{\"Fun\":true,\"Amt\":-2}"},
-    /* Of its section 5.3.2 and appendix F: not well-formed. */
+    /* Malformed items from section 5.3.2 and appendix F. */
     {"", NULL},
     {"0000", NULL},
     {"18", NULL},
@@ -151,9 +152,9 @@ static const struct {
     {"fc", NULL},
     {"ff", NULL},
     {"81ff", NULL},
-    {"61ff", NULL},     /* No UTF-8. */
-    {"62ed9f", NULL},   /* Broken off. */
-    {"63006161", NULL}, /* With a NUL. */
+    {"61ff", NULL},     /* Invalid UTF-8. */
+    {"62ed9f", NULL},   /* Truncated UTF-8. */
+    {"63006161", NULL}, /* Contains a NUL. */
 };
 
 TEST(an_item_is_what_the_standard_says, .rows = ROWS(vectors))
@@ -171,7 +172,7 @@ TEST(an_item_is_what_the_standard_says, .rows = ROWS(vectors))
     free(text);
 }
 
-/* The same message, by way of CBOR. */
+/* Messages that must survive a round trip through CBOR. */
 static const struct {
     const ProtobufCMessageDescriptor *type;
     const char *json;
@@ -214,10 +215,10 @@ TEST(a_message_comes_back_as_it_was, .rows = ROWS(messages))
 }
 
 static const struct {
-    const char *why;
+    const char *label;
     const ProtobufCMessageDescriptor *type;
     const char *hex;
-    const char *answer; /* The message as JSON, or why it is refused. */
+    const char *expected; /* The message as JSON, or the error message. */
 } requests[] = {
     {"nothing is an empty map", &ecs__stop_task_request__descriptor, "", "{}"},
     {"a time needs its tag no more than its fraction", &ecs__service_event__descriptor,
@@ -241,7 +242,7 @@ static const struct {
     {"a member twice", &ecs__stop_task_request__descriptor, "a2647461736b6161647461736b6162",
      "Expected one value at task"},
     {"a key twice", &ecs__log_configuration__descriptor, "a1676f7074696f6e73a2616161616161616162",
-     "Expected each key once at options"},
+     "Expected unique keys at options"},
     {"a number that is none", &ecs__scale__descriptor, "a16576616c7565f97e00",
      "Number out of range at value"},
     {"a time that is none", &ecs__service_event__descriptor,
@@ -268,18 +269,18 @@ TEST(a_request_is_read_or_refused, .rows = ROWS(requests))
     else
         buffer_append_text(&json, problem->text);
     free_bytes(bytes);
-    ck_assert_str_eq(buffer_text(&json), requests[_i].answer);
+    ck_assert_str_eq(buffer_text(&json), requests[_i].expected);
 }
 
-/* However deep, and however many: it is refused before it costs anything. */
+/* Excessive depth or value counts are refused before they become expensive. */
 TEST(depth_and_number_are_bounded)
 {
     static const struct {
-        uint8_t piece;
-        const char *answer;
-    } rows[] = {{0x81, "Request body holds more than 32 levels"},
+        uint8_t byte;
+        const char *expected;
+    } rows[] = {{0x81, "Request body has more than 32 levels of nesting"},
                 {0xc1, "Malformed CBOR at byte 100000"},
-                {0x00, "Request body holds more than 20000 values"}};
+                {0x00, "Request body has more than 20000 values"}};
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         scope(buffer_fini) struct buffer body = {0};
@@ -287,11 +288,11 @@ TEST(depth_and_number_are_bounded)
         ProtobufCMessage *message = NULL;
 
         buffer_append(&body, "\xa1\x61x\x9f", 4);
-        memset(buffer_extend(&body, 100000 - 4), rows[i].piece, 100000 - 4);
+        memset(buffer_extend(&body, 100000 - 4), rows[i].byte, 100000 - 4);
         ck_assert_int_eq(cbor_parse(&ecs__stop_task_request__descriptor,
                                     (struct bytes){body.base, body.len}, &message, &problem),
                          JSON_REFUSED);
-        ck_assert_str_eq(problem->text, rows[i].answer);
+        ck_assert_str_eq(problem->text, rows[i].expected);
     }
 }
 

@@ -1,4 +1,4 @@
-/* The lines of /metrics: services and workers, labels, and histograms. */
+/* Test the output of /metrics: services and workers, labels, and histograms. */
 #include "server/manager/prometheus/census.h"
 #include "server/manager/prometheus/exposition.h"
 #include "server/manager/prometheus/histogram.h"
@@ -12,11 +12,11 @@ static void ck_assert_has(struct buffer *text, const char *lines)
     ck_assert_msg(strstr(buffer_text(text), lines), "%s is not in %s", lines, buffer_text(text));
 }
 
-static void ck_assert_counted(const char *lines)
+static void ck_assert_metrics(const char *lines)
 {
     scope(buffer_fini) struct buffer text = {0};
 
-    ck_assert_int_eq(census_take(w.txn, &text), 0);
+    ck_assert_int_eq(workload_counts_collect(w.txn, &text), 0);
     ck_assert_has(&text, lines);
 }
 
@@ -29,10 +29,10 @@ TEST(tasks_of_all_deployments_count_for_their_service)
     place_tasks(service_seq, 1, 100, 3, worker_seq);
     report(worker_seq, 100, STATE__TASK_STATE__TASK_RUNNING, w.now_ms, 0, "");
     update_service("web", 5, "web", true);
-    ck_assert_counted("cais_service_tasks_desired" WEB "5\n");
-    ck_assert_counted("cais_service_tasks_running" WEB "1\n");
-    ck_assert_counted("cais_service_tasks_pending" WEB "2\n");
-    ck_assert_counted("cais_deployments_failed 0\n"); /* One that is replaced has not failed. */
+    ck_assert_metrics("cais_service_tasks_desired" WEB "5\n");
+    ck_assert_metrics("cais_service_tasks_running" WEB "1\n");
+    ck_assert_metrics("cais_service_tasks_pending" WEB "2\n");
+    ck_assert_metrics("cais_deployments_failed 0\n"); /* A replaced deployment has not failed. */
 }
 
 TEST(a_deleted_service_is_not_told)
@@ -44,7 +44,7 @@ TEST(a_deleted_service_is_not_told)
     create_service("web", "web", 4, 1);
     delete_service("web", true);
     ck_assert_done();
-    ck_assert_int_eq(census_take(w.txn, &text), 0);
+    ck_assert_int_eq(workload_counts_collect(w.txn, &text), 0);
     ck_assert_ptr_null(strstr(buffer_text(&text), "web"));
 }
 
@@ -54,28 +54,29 @@ TEST(workers_are_counted_by_cluster_and_zone)
     register_worker(1, "", 4096, 4096, 1);
     register_worker(2, "other", 4096, 4096, 1);
     lose_worker(register_worker(3, "other", 4096, 4096, 1));
-    ck_assert_counted("cais_workers_connected" ZONE "1\n");
-    ck_assert_counted("cais_workers_lost" ZONE "0\n");
-    ck_assert_counted("cais_workers_lost{cluster=\"other\",zone=\"us-east-1a\"} 1\n");
+    ck_assert_metrics("cais_workers_connected" ZONE "1\n");
+    ck_assert_metrics("cais_workers_lost" ZONE "0\n");
+    ck_assert_metrics("cais_workers_lost{cluster=\"other\",zone=\"us-east-1a\"} 1\n");
 }
 
 TEST(a_count_is_kept_while_the_index_stays)
 {
-    struct census *census = census_new(w.env);
+    struct workload_counts *census = workload_counts_new(w.env);
     scope(buffer_fini) struct buffer first = {0}, second = {0};
 
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(census_print(census, 1, &first), 0);
+    ck_assert_int_eq(workload_counts_print(census, 1, &first), 0);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     register_worker(1, "", 4096, 4096, 1);
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(census_print(census, 1, &second), 0);
+    ck_assert_int_eq(workload_counts_print(census, 1, &second), 0);
     ck_assert_str_eq(buffer_text(&first), buffer_text(&second));
-    while (!strstr(buffer_text(&second), "cais_workers_connected")) { /* Until it has rested. */
+    /* Until the minimum refresh interval has passed. */
+    while (!strstr(buffer_text(&second), "cais_workers_connected")) {
         buffer_clear(&second);
-        ck_assert_int_eq(census_print(census, 2, &second), 0);
+        ck_assert_int_eq(workload_counts_print(census, 2, &second), 0);
     }
-    census_free(census);
+    workload_counts_free(census);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
 }
 

@@ -1,5 +1,5 @@
-/* Certificates that users bring: which are taken, in which files, and what is said of the others.
- */
+/* Test imported certificates: which are accepted, in which file formats, and the errors for the
+ * rest. */
 #include "proto/codec/message.h"
 #include "server/api/acm/certificate.h"
 #include "server/api/acm/pem.h"
@@ -16,7 +16,7 @@ static struct bytes bytes_of(const char *text)
     return (struct bytes){text, text ? strlen(text) : 0};
 }
 
-/* "": they are taken. Static. */
+/* Return the error message in a static buffer, or "" if the files are accepted. */
 static const char *problem_of(const char *certificate, const char *key, const char *chain)
 {
     static char problem[CERTIFICATE_PROBLEM_CHARS];
@@ -36,7 +36,7 @@ static char *joined(const char *one, const char *other)
     return mem_format("%s%s", one, other);
 }
 
-/* ---- files as people save them */
+/* ---- file formatting variants */
 
 static char *replace(const char *text, const char *what, const char *with)
 {
@@ -64,7 +64,7 @@ static char *with_cr(const char *pem)
     return replace(pem, "\n", "\r");
 }
 
-static char *with_mark(const char *pem)
+static char *with_bom(const char *pem)
 {
     return joined("\xef\xbb\xbf", pem);
 }
@@ -82,7 +82,7 @@ static char *double_spaced(const char *pem)
     return replace(pem, "\n", "\n\n");
 }
 
-static char *without_last_end(const char *pem)
+static char *without_final_newline(const char *pem)
 {
     return mem_format("%.*s", (int)strlen(pem) - 1, pem);
 }
@@ -94,7 +94,7 @@ static char *with_text_around(const char *pem)
                       pem);
 }
 
-/* All base64 in one line, between the two others. */
+/* Put all the base64 on one line, between the BEGIN and END lines. */
 static char *in_one_line(const char *pem)
 {
     const char *first = strchr(pem, '\n') + 1, *last = strstr(pem, "\n-----END");
@@ -107,29 +107,29 @@ static char *in_one_line(const char *pem)
     return all;
 }
 
-static char *without_ends_of_lines(const char *pem)
+static char *without_newlines(const char *pem)
 {
     return replace(pem, "\n", " ");
 }
 
-static char *with_written_ends(const char *pem)
+static char *with_escaped_newlines(const char *pem)
 {
     return replace(pem, "\n", "\\n");
 }
 
-static char *cut(const char *pem)
+static char *truncated(const char *pem)
 {
     return mem_format("%.*s", (int)strlen(pem) / 2, pem);
 }
 
-static char *one_letter_less(const char *pem)
+static char *missing_character(const char *pem)
 {
     return mem_format("%.100s%s", pem, pem + 101);
 }
 
 static char *as_utf16(const char *pem)
 {
-    return joined("\xff\xfe-", pem); /* Up to the first zero. */
+    return joined("\xff\xfe-", pem); /* UTF-16 text up to its first zero byte. */
 }
 
 static char *as_der(const char *pem)
@@ -146,89 +146,91 @@ static char *nothing(const char *pem)
 
 static const struct {
     char *(*save)(const char *pem);
-    const char *problem; /* "": it is taken. */
-} ways[] = {
+    const char *problem; /* "" if the file is accepted. */
+} formats[] = {
     {with_crlf, ""},
     {with_cr, ""},
-    {with_mark, ""},
+    {with_bom, ""},
     {indented, ""},
     {double_spaced, ""},
-    {without_last_end, ""},
+    {without_final_newline, ""},
     {with_text_around, ""},
     {in_one_line, ""},
-    {without_ends_of_lines, "each on a line of its own"},
-    {with_written_ends, "each on a line of its own"},
-    {cut, "is damaged"},
-    {one_letter_less, "amaged"},
+    {without_newlines, "each be on their own line"},
+    {with_escaped_newlines, "each be on their own line"},
+    {truncated, "is damaged"},
+    {missing_character, "amaged"},
     {as_utf16, "is UTF-16"},
     {as_der, "is not PEM but binary"},
-    {nothing, "has no line -----BEGIN"},
+    {nothing, "has no -----BEGIN"},
 };
 
-TEST(files_are_taken_as_people_save_them_or_refused_with_the_reason, .rows = ROWS(ways))
+TEST(files_are_taken_as_people_save_them_or_refused_with_the_reason, .rows = ROWS(formats))
 {
-    scope(made_certificate_fini) struct made_certificate made =
-        make_certificate((struct certificate_order)SERVED);
-    scope(text_free) char *certificate = ways[_i].save(made.pem);
-    scope(text_free) char *key = ways[_i].save(made.key_pem);
+    scope(made_certificate_fini) struct made_certificate generated =
+        make_certificate((struct certificate_options)SERVED);
+    scope(text_free) char *certificate = formats[_i].save(generated.pem);
+    scope(text_free) char *key = formats[_i].save(generated.key_pem);
     scope(buffer_fini) struct buffer clean = {0}, clean_key = {0};
 
-    ck_assert_problem(problem_of(certificate, made.key_pem, NULL), ways[_i].problem);
-    ck_assert_problem(problem_of(made.pem, key, NULL), ways[_i].problem);
-    ck_assert_problem(problem_of(made.pem, made.key_pem, certificate), ways[_i].problem);
-    if (*ways[_i].problem)
+    ck_assert_problem(problem_of(certificate, generated.key_pem, NULL), formats[_i].problem);
+    ck_assert_problem(problem_of(generated.pem, key, NULL), formats[_i].problem);
+    ck_assert_problem(problem_of(generated.pem, generated.key_pem, certificate),
+                      formats[_i].problem);
+    if (*formats[_i].problem)
         return;
-    certificate_tidy(bytes_of(certificate), &clean);
-    ck_assert_str_eq(buffer_text(&clean), made.pem);
-    certificate_tidy(bytes_of(key), &clean_key);
-    ck_assert_str_eq(buffer_text(&clean_key), made.key_pem);
+    certificate_normalize(bytes_of(certificate), &clean);
+    ck_assert_str_eq(buffer_text(&clean), generated.pem);
+    certificate_normalize(bytes_of(key), &clean_key);
+    ck_assert_str_eq(buffer_text(&clean_key), generated.key_pem);
 }
 
 /* ---- certificates */
 
 static const struct {
-    struct certificate_order order;
+    struct certificate_options order;
     const char *problem;
 } orders[] = {
     {{.hosts = "DNS:example.com"}, ""},
-    {{.hosts = "IP:10.0.0.1", .name = ""}, "does not say who issued it"},
+    {{.hosts = "IP:10.0.0.1", .name = ""}, "has no issuer name"},
     {{.name = "example.com"}, ""},
     {{.key = "secp384r1"}, ""},
     {{.key = "secp521r1"}, ""},
     {{.key = "2048"}, ""},
     {{.key = "1024"}, "weak: RSA with 1024 bits"},
-    {{.key = "2304"}, "is not supported: make one with RSA of 2048"},
-    {{.key = "secp256k1"}, "is not supported: make one with RSA of 2048"},
-    {{.key = "ed25519"}, "is not supported: make one with RSA of 2048"},
+    {{.key = "2304"}, "is not supported: use RSA with 2048"},
+    {{.key = "secp256k1"}, "is not supported: use RSA with 2048"},
+    {{.key = "ed25519"}, "is not supported: use RSA with 2048"},
     {{.sha1 = true}, "weak or not supported: SHA1WITHECDSA"},
-    {{.version = X509_VERSION_1 + 1}, "not of X.509 version 3"},
-    {{.extended_usages = "clientAuth"}, "no serverAuth"},
+    {{.version = X509_VERSION_1 + 1}, "must be X.509 version 3"},
+    {{.extended_usages = "clientAuth"}, "must include serverAuth"},
     {{.extended_usages = "clientAuth,serverAuth"}, ""},
 };
 
 TEST(what_no_client_would_accept_is_refused, .rows = ROWS(orders))
 {
-    scope(made_certificate_fini) struct made_certificate made = make_certificate(orders[_i].order);
+    scope(made_certificate_fini) struct made_certificate generated =
+        make_certificate(orders[_i].order);
 
-    ck_assert_problem(problem_of(made.pem, made.key_pem, NULL), orders[_i].problem);
+    ck_assert_problem(problem_of(generated.pem, generated.key_pem, NULL), orders[_i].problem);
 }
 
 TEST(a_certificate_has_to_name_a_host)
 {
     scope(made_certificate_fini) struct made_certificate authority =
-        make_certificate((struct certificate_order){.name = "authority"});
-    scope(made_certificate_fini) struct made_certificate made =
-        make_certificate((struct certificate_order){.name = "", .issuer = &authority});
+        make_certificate((struct certificate_options){.name = "authority"});
+    scope(made_certificate_fini) struct made_certificate generated =
+        make_certificate((struct certificate_options){.name = "", .issuer = &authority});
     scope(made_certificate_fini) struct made_certificate address = make_certificate(
-        (struct certificate_order){.name = "", .hosts = "IP:::1", .issuer = &authority});
+        (struct certificate_options){.name = "", .hosts = "IP:::1", .issuer = &authority});
 
-    ck_assert_problem(problem_of(made.pem, made.key_pem, NULL), "names no host");
+    ck_assert_problem(problem_of(generated.pem, generated.key_pem, NULL), "names no host");
     ck_assert_problem(problem_of(address.pem, address.key_pem, NULL), "");
 }
 
 /* ---- keys */
 
-/* The key as these functions write it. */
+/* Return the key in traditional or PKCS #8 PEM, encrypted if `cipher` is set. */
 static char *key_as(EVP_PKEY *key, const EVP_CIPHER *cipher, bool traditional)
 {
     BIO *bio = BIO_new(BIO_s_mem());
@@ -239,7 +241,7 @@ static char *key_as(EVP_PKEY *key, const EVP_CIPHER *cipher, bool traditional)
                                              cipher ? 6 : 0, NULL, NULL);
     else
         PEM_write_bio_PKCS8PrivateKey(bio, key, cipher, "secret", 6, NULL, NULL);
-    return taken_text(bio);
+    return bio_to_string(bio);
 }
 
 TEST(a_key_is_taken_in_the_forms_that_openssl_writes)
@@ -247,64 +249,65 @@ TEST(a_key_is_taken_in_the_forms_that_openssl_writes)
     static const char *const kinds[] = {"2048", "prime256v1"};
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-        scope(made_certificate_fini) struct made_certificate made =
-            make_certificate((struct certificate_order){.key = kinds[i]});
-        scope(text_free) char *older = key_as(made.key, NULL, true);
+        scope(made_certificate_fini) struct made_certificate generated =
+            make_certificate((struct certificate_options){.key = kinds[i]});
+        scope(text_free) char *older = key_as(generated.key, NULL, true);
         scope(text_free) char *with_curve =
             joined("-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n",
                    older);
-        scope(text_free) char *encrypted = key_as(made.key, EVP_aes_256_cbc(), false);
-        scope(text_free) char *older_encrypted = key_as(made.key, EVP_aes_256_cbc(), true);
+        scope(text_free) char *encrypted = key_as(generated.key, EVP_aes_256_cbc(), false);
+        scope(text_free) char *older_encrypted = key_as(generated.key, EVP_aes_256_cbc(), true);
         scope(buffer_fini) struct buffer clean = {0};
 
-        ck_assert_problem(problem_of(made.pem, older, NULL), "");
-        ck_assert_problem(problem_of(made.pem, with_curve, NULL), "");
-        certificate_tidy(bytes_of(with_curve), &clean);
+        ck_assert_problem(problem_of(generated.pem, older, NULL), "");
+        ck_assert_problem(problem_of(generated.pem, with_curve, NULL), "");
+        certificate_normalize(bytes_of(with_curve), &clean);
         ck_assert_str_eq(buffer_text(&clean), older);
         ck_assert_ptr_nonnull(strstr(older_encrypted, "Proc-Type: 4,ENCRYPTED"));
-        ck_assert_problem(problem_of(made.pem, encrypted, NULL), "openssl pkey -in KEY -out");
-        ck_assert_problem(problem_of(made.pem, older_encrypted, NULL), "openssl pkey -in KEY -out");
+        ck_assert_problem(problem_of(generated.pem, encrypted, NULL), "openssl pkey -in KEY -out");
+        ck_assert_problem(problem_of(generated.pem, older_encrypted, NULL),
+                          "openssl pkey -in KEY -out");
     }
 }
 
 TEST(a_key_fits_its_certificate_and_comes_alone)
 {
     scope(made_certificate_fini) struct made_certificate one =
-        make_certificate((struct certificate_order)SERVED);
+        make_certificate((struct certificate_options)SERVED);
     scope(made_certificate_fini) struct made_certificate other =
-        make_certificate((struct certificate_order){.key = "2048"});
+        make_certificate((struct certificate_options){.key = "2048"});
     scope(made_certificate_fini) struct made_certificate third =
-        make_certificate((struct certificate_order)SERVED);
+        make_certificate((struct certificate_options)SERVED);
     scope(text_free) char *both = joined(one.pem, one.key_pem);
     scope(text_free) char *keys = joined(one.key_pem, third.key_pem);
 
     ck_assert_problem(problem_of(one.pem, other.key_pem, NULL), "does not belong");
     ck_assert_problem(problem_of(one.pem, third.key_pem, NULL), "does not belong");
-    ck_assert_problem(problem_of(one.pem, both, NULL), "something else than one private key");
-    ck_assert_problem(problem_of(one.pem, keys, NULL), "something else than one private key");
-    ck_assert_problem(problem_of(one.pem, one.pem, NULL), "something else than one private key");
-    ck_assert_problem(problem_of(both, one.key_pem, NULL), "Certificate has a private key in it");
-    ck_assert_problem(problem_of(one.pem, one.key_pem, both), "has a private key in it");
-    ck_assert_problem(problem_of(one.key_pem, one.pem, NULL), "Certificate has a private key");
+    ck_assert_problem(problem_of(one.pem, both, NULL), "must contain exactly one private key");
+    ck_assert_problem(problem_of(one.pem, keys, NULL), "must contain exactly one private key");
+    ck_assert_problem(problem_of(one.pem, one.pem, NULL), "must contain exactly one private key");
+    ck_assert_problem(problem_of(both, one.key_pem, NULL), "Certificate contains a private key");
+    ck_assert_problem(problem_of(one.pem, one.key_pem, both), "contains a private key");
+    ck_assert_problem(problem_of(one.key_pem, one.pem, NULL), "Certificate contains a private key");
 }
 
-/* A key whose public half fits, and whose other half does not. */
+/* The key's public half matches the certificate, but its private half does not. */
 TEST(a_key_has_to_sign_what_the_certificate_verifies)
 {
     scope(made_certificate_fini) struct made_certificate one =
-        make_certificate((struct certificate_order)SERVED);
+        make_certificate((struct certificate_options)SERVED);
     scope(made_certificate_fini) struct made_certificate other =
-        make_certificate((struct certificate_order)SERVED);
+        make_certificate((struct certificate_options)SERVED);
     unsigned char *der = NULL, *other_der = NULL;
     int len = i2d_PrivateKey(one.key, &der);
     BIO *bio = BIO_new(BIO_s_mem());
     char *text;
 
     ck_assert_int_eq(i2d_PrivateKey(other.key, &other_der), len);
-    ck_assert_int_eq(der[6], 32); /* RFC 5915: the private half begins behind this length. */
+    ck_assert_int_eq(der[6], 32); /* RFC 5915: the private key follows this length byte. */
     memcpy(der + 7, other_der + 7, 32);
     PEM_write_bio(bio, "EC PRIVATE KEY", "", der, len);
-    text = taken_text(bio);
+    text = bio_to_string(bio);
     ck_assert_problem(problem_of(one.pem, text, NULL), "does not belong");
     OPENSSL_free(der);
     OPENSSL_free(other_der);
@@ -313,93 +316,97 @@ TEST(a_key_has_to_sign_what_the_certificate_verifies)
 
 /* ---- chains */
 
-struct family {
-    struct made_certificate root, middle, end, stranger, weak, not_ca;
+struct hierarchy {
+    struct made_certificate root, intermediate, leaf, unrelated, weak, not_ca;
 };
 
-static void family_init(struct family *family)
+static void hierarchy_init(struct hierarchy *hierarchy)
 {
-    family->root = make_certificate((struct certificate_order){.name = "Root", .sha1 = true});
-    family->middle =
-        make_certificate((struct certificate_order){.name = "Middle", .issuer = &family->root});
-    family->end = make_certificate(
-        (struct certificate_order){.hosts = "DNS:example.com", .issuer = &family->middle});
-    family->stranger = make_certificate((struct certificate_order){.name = "Middle"});
-    family->weak = make_certificate((struct certificate_order){.name = "Weak", .key = "1024"});
-    family->not_ca = make_certificate((struct certificate_order){.name = "Host", .not_ca = true});
+    hierarchy->root = make_certificate((struct certificate_options){.name = "Root", .sha1 = true});
+    hierarchy->intermediate = make_certificate(
+        (struct certificate_options){.name = "Middle", .issuer = &hierarchy->root});
+    hierarchy->leaf = make_certificate((struct certificate_options){
+        .hosts = "DNS:example.com", .issuer = &hierarchy->intermediate});
+    hierarchy->unrelated = make_certificate((struct certificate_options){.name = "Middle"});
+    hierarchy->weak = make_certificate((struct certificate_options){.name = "Weak", .key = "1024"});
+    hierarchy->not_ca =
+        make_certificate((struct certificate_options){.name = "Host", .not_ca = true});
 }
 
-static void family_fini(struct family *family)
+static void hierarchy_fini(struct hierarchy *hierarchy)
 {
-    made_certificate_fini(&family->root);
-    made_certificate_fini(&family->middle);
-    made_certificate_fini(&family->end);
-    made_certificate_fini(&family->stranger);
-    made_certificate_fini(&family->weak);
-    made_certificate_fini(&family->not_ca);
+    made_certificate_fini(&hierarchy->root);
+    made_certificate_fini(&hierarchy->intermediate);
+    made_certificate_fini(&hierarchy->leaf);
+    made_certificate_fini(&hierarchy->unrelated);
+    made_certificate_fini(&hierarchy->weak);
+    made_certificate_fini(&hierarchy->not_ca);
 }
 
-static void check_chain(const struct family *family, const char *one, const char *other,
-                        const char *piece)
+static void check_chain(const struct hierarchy *hierarchy, const char *one, const char *other,
+                        const char *substring)
 {
     scope(text_free) char *chain = joined(one, other);
 
-    ck_assert_problem(problem_of(family->end.pem, family->end.key_pem, chain), piece);
+    ck_assert_problem(problem_of(hierarchy->leaf.pem, hierarchy->leaf.key_pem, chain), substring);
 }
 
 TEST(a_chain_goes_from_issuer_to_issuer)
 {
-    struct family of;
+    struct hierarchy certs;
 
-    family_init(&of);
-    check_chain(&of, "", "", "");
-    check_chain(&of, of.middle.pem, "", "");
-    check_chain(&of, of.middle.pem, of.root.pem, "");
-    check_chain(&of, of.root.pem, of.middle.pem,
-                "its certificate 1 is CN=Root, and has to be that of CN=Middle");
-    check_chain(&of, of.end.pem, of.middle.pem, "or the one of Certificate: leave it out");
-    check_chain(&of, of.middle.pem, of.middle.pem, "the same certificate twice");
-    check_chain(&of, of.stranger.pem, "", "its certificate 1 is CN=Middle");
-    check_chain(&of, of.middle.pem, of.stranger.pem, "its certificate 2 is CN=Middle");
-    check_chain(&of, of.middle.key_pem, "", "CertificateChain has a private key in it");
-    check_chain(&of, "none", "", "CertificateChain is not PEM");
-    family_fini(&of);
+    hierarchy_init(&certs);
+    check_chain(&certs, "", "", "");
+    check_chain(&certs, certs.intermediate.pem, "", "");
+    check_chain(&certs, certs.intermediate.pem, certs.root.pem, "");
+    check_chain(&certs, certs.root.pem, certs.intermediate.pem,
+                "certificate 1 in the chain is CN=Root, but must be CN=Middle");
+    check_chain(&certs, certs.leaf.pem, certs.intermediate.pem,
+                "or repeats Certificate: remove the duplicate");
+    check_chain(&certs, certs.intermediate.pem, certs.intermediate.pem,
+                "the same certificate twice");
+    check_chain(&certs, certs.unrelated.pem, "", "certificate 1 in the chain is CN=Middle");
+    check_chain(&certs, certs.intermediate.pem, certs.unrelated.pem,
+                "certificate 2 in the chain is CN=Middle");
+    check_chain(&certs, certs.intermediate.key_pem, "", "CertificateChain contains a private key");
+    check_chain(&certs, "none", "", "CertificateChain is not PEM");
+    hierarchy_fini(&certs);
 }
 
 TEST(who_issues_is_an_authority_with_a_strong_key)
 {
-    struct family of;
+    struct hierarchy certs;
 
-    family_init(&of);
+    hierarchy_init(&certs);
     for (int i = 0; i < 2; i++) {
-        const struct made_certificate *issuer = i == 0 ? &of.weak : &of.not_ca;
-        scope(made_certificate_fini) struct made_certificate made =
-            make_certificate((struct certificate_order){.issuer = issuer});
+        const struct made_certificate *issuer = i == 0 ? &certs.weak : &certs.not_ca;
+        scope(made_certificate_fini) struct made_certificate generated =
+            make_certificate((struct certificate_options){.issuer = issuer});
 
-        ck_assert_problem(problem_of(made.pem, made.key_pem, issuer->pem),
+        ck_assert_problem(problem_of(generated.pem, generated.key_pem, issuer->pem),
                           i == 0 ? "has a weak key" : "Could not validate");
     }
-    family_fini(&of);
+    hierarchy_fini(&certs);
 }
 
 TEST(several_certificates_belong_into_the_chain)
 {
-    struct family of;
+    struct hierarchy certs;
     char *both;
 
-    family_init(&of);
-    both = joined(of.end.pem, of.middle.pem);
-    ck_assert_problem(problem_of(both, of.end.key_pem, NULL), "The others belong into");
-    family_fini(&of);
+    hierarchy_init(&certs);
+    both = joined(certs.leaf.pem, certs.intermediate.pem);
+    ck_assert_problem(problem_of(both, certs.leaf.key_pem, NULL), "The others belong in");
+    hierarchy_fini(&certs);
     free(both);
 }
 
-/* ---- what it says */
+/* ---- descriptions */
 
 TEST(a_certificate_is_described_in_the_words_of_acm)
 {
-    scope(made_certificate_fini) struct made_certificate made =
-        make_certificate((struct certificate_order){
+    scope(made_certificate_fini) struct made_certificate generated =
+        make_certificate((struct certificate_options){
             .hosts = "DNS:*.example.com,DNS:example.com,IP:10.0.0.1,IP:fe80::1",
             .usages = "digitalSignature,keyCertSign",
             .extended_usages = "serverAuth,1.2.3.4",
@@ -409,7 +416,7 @@ TEST(a_certificate_is_described_in_the_words_of_acm)
     static const char *const names[] = {"example.com", "*.example.com", "10.0.0.1", "fe80::1"};
 
     acm__certificate_detail__init(detail);
-    ck_assert(certificate_describe(bytes_of(made.pem), detail));
+    ck_assert(certificate_describe(bytes_of(generated.pem), detail));
     ck_assert_str_eq(detail->domain_name, "example.com");
     ck_assert_uint_eq(detail->n_subject_alternative_names, 4);
     for (size_t i = 0; i < 4; i++)
@@ -433,12 +440,12 @@ TEST(a_certificate_is_described_in_the_words_of_acm)
 
 TEST(names_stay_text_in_any_script)
 {
-    scope(made_certificate_fini) struct made_certificate made =
-        make_certificate((struct certificate_order){.name = "Z\xc3\xbcrich, \"X\""});
+    scope(made_certificate_fini) struct made_certificate generated =
+        make_certificate((struct certificate_options){.name = "Z\xc3\xbcrich, \"X\""});
     Acm__CertificateDetail *detail = mem_new(Acm__CertificateDetail);
 
     acm__certificate_detail__init(detail);
-    ck_assert(certificate_describe(bytes_of(made.pem), detail));
+    ck_assert(certificate_describe(bytes_of(generated.pem), detail));
     ck_assert_str_eq(detail->domain_name, "Z\xc3\xbcrich, \"X\"");
     ck_assert_str_eq(detail->subject, "CN=Z\xc3\xbcrich\\, \\\"X\\\"");
     message_free(&detail->base);

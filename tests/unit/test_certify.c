@@ -1,4 +1,5 @@
-/* Who gets a certificate of the leader, and for whom: three whole cores with an authority. */
+/* Test who gets a certificate from the leader, and for which identity, using three full cores with
+ * an authority. */
 #include "server/manager/members/member_changes.h"
 #include "server/net/tls/tls.h"
 #include "tests/unit/cases.h"
@@ -8,21 +9,21 @@
 static struct pki pki;
 static struct buffer key, request;
 
-/* What each was told. */
+/* The result that each core received. */
 static struct {
     int count;
     char problem[200];
     struct buffer certificate;
-} told[CORES];
+} results[CORES];
 
-static void take_certified(void *context, const char *problem, struct bytes certificate)
+static void on_certified(void *context, const char *problem, struct bytes certificate)
 {
     size_t i = ((struct server *)context)->id - 1;
 
-    told[i].count++;
-    snprintf(told[i].problem, sizeof told[i].problem, "%s", problem);
-    buffer_clear(&told[i].certificate);
-    buffer_append(&told[i].certificate, certificate.base, certificate.len);
+    results[i].count++;
+    snprintf(results[i].problem, sizeof results[i].problem, "%s", problem);
+    buffer_clear(&results[i].certificate);
+    buffer_append(&results[i].certificate, certificate.base, certificate.len);
 }
 
 static void configure(struct core_config *config)
@@ -31,14 +32,14 @@ static void configure(struct core_config *config)
     config->authority = bytes_of(&pki.ca);
     config->authority_key = bytes_of(&pki.ca_key);
     config->certificate_life_s = 3600;
-    config->certified = take_certified;
+    config->certified = on_certified;
 }
 
 static void world_up(void)
 {
     pki_init(&pki, "c");
     authority_request(&key, &request);
-    memset(told, 0, sizeof told);
+    memset(results, 0, sizeof results);
     world_configures = configure;
     set_up();
     for (size_t i = 0; i < CORES; i++)
@@ -50,7 +51,7 @@ static void world_down(void)
 {
     tear_down();
     for (size_t i = 0; i < CORES; i++)
-        buffer_fini(&told[i].certificate);
+        buffer_fini(&results[i].certificate);
     buffer_fini(&key);
     buffer_fini(&request);
     pki_fini(&pki);
@@ -58,37 +59,38 @@ static void world_down(void)
 
 static void certify(struct server *server, struct bytes pem, bool alone)
 {
-    const struct certificate_request wish = {
+    const struct certificate_request params = {
         .pem = pem, .alone = alone, .from_s = 77, .until_s = 7000000000};
 
     ck_assert_ptr_nonnull(server);
-    core_certify(server->core, &wish);
+    core_certify(server->core, &params);
 }
 
 static struct server *waiting;
 
-static bool is_told(void)
+static bool has_result(void)
 {
-    return told[waiting->id - 1].count > 0;
+    return results[waiting->id - 1].count > 0;
 }
 
-/* What it was told says that it is itself, with the key asked for. */
-static struct identity certified(struct server *server)
+/* Wait for the server's certificate, check that it matches the requested key, and return its
+ * identity. */
+static struct identity await_identity(struct server *server)
 {
     scope(tls_identity_free) struct tls_identity *identity = NULL;
     struct tls_files files = {.authority = bytes_of(&pki.ca), .key = bytes_of(&key)};
 
     waiting = server;
-    run_until(is_told, 2000);
-    ck_assert_str_eq(told[server->id - 1].problem, "");
-    files.certificate = bytes_of(&told[server->id - 1].certificate);
+    run_until(has_result, 2000);
+    ck_assert_str_eq(results[server->id - 1].problem, "");
+    files.certificate = bytes_of(&results[server->id - 1].certificate);
     ck_assert_int_eq(tls_identity_new(&files, &identity), 0);
     return *tls_identity_self(identity);
 }
 
-static void is_itself(struct server *server)
+static void assert_own_identity(struct server *server)
 {
-    struct identity identity = certified(server);
+    struct identity identity = await_identity(server);
 
     ck_assert_uint_eq(identity.id, server->id);
     ck_assert_str_eq(identity.cluster, "c");
@@ -102,9 +104,9 @@ TEST(a_follower_asks_the_leader_and_the_leader_itself)
 
     for (size_t i = 0; i < 2; i++) {
         certify(servers_asking[i], bytes_of(&request), false);
-        is_itself(servers_asking[i]);
+        assert_own_identity(servers_asking[i]);
         run(500);
-        ck_assert_int_eq(told[servers_asking[i]->id - 1].count, 1);
+        ck_assert_int_eq(results[servers_asking[i]->id - 1].count, 1);
     }
 }
 
@@ -116,9 +118,9 @@ TEST(who_is_cut_off_is_told_nothing_but_may_sign_alone)
     cut->cut = true;
     certify(cut, bytes_of(&request), false);
     run(1000);
-    ck_assert_int_eq(told[cut->id - 1].count, 0);
+    ck_assert_int_eq(results[cut->id - 1].count, 0);
     certify(cut, bytes_of(&request), true);
-    identity = certified(cut);
+    identity = await_identity(cut);
     ck_assert_uint_eq(identity.id, cut->id);
     ck_assert_int_eq(identity.not_before, 77);
     ck_assert_int_eq(identity.not_after, 7000000000);
@@ -132,12 +134,12 @@ TEST(what_is_no_request_is_answered_with_a_reason)
 
     waiting = follower();
     certify(waiting, (struct bytes){nonsense, sizeof nonsense - 1}, false);
-    run_until(is_told, 2000);
-    ck_assert_ptr_nonnull(strstr(told[waiting->id - 1].problem, "cannot be read"));
-    ck_assert_uint_eq(told[waiting->id - 1].certificate.len, 0);
+    run_until(has_result, 2000);
+    ck_assert_ptr_nonnull(strstr(results[waiting->id - 1].problem, "cannot be parsed"));
+    ck_assert_uint_eq(results[waiting->id - 1].certificate.len, 0);
 }
 
-/* A frame as a link hands it over: who it is from has been seen to. */
+/* Deliver a frame as a link would, with the sender already authenticated. */
 static void receive_from(struct server *server, uint64_t from, size_t request_len)
 {
     Peer__PeerFrame *frame = mem_new(Peer__PeerFrame);
@@ -163,7 +165,7 @@ static bool count_certified(const Peer__PeerFrame *frame)
     return false;
 }
 
-static bool sends_to_strangers(void)
+static bool sends_to_nonmembers(void)
 {
     list_each (link, &network)
         if (list_entry(link, struct packet, link)->to > CORES)
@@ -176,7 +178,7 @@ TEST(only_members_are_certified_and_only_by_the_leader)
     receive_from(leader(), 9, request.len);
     for (int i = 0; i < 100; i++) {
         tick();
-        ck_assert(!sends_to_strangers());
+        ck_assert(!sends_to_nonmembers());
     }
     certified_frames = 0;
     world_loses = count_certified;
@@ -192,22 +194,22 @@ TEST(only_members_are_certified_and_only_by_the_leader)
     world_loses = NULL;
 }
 
-/* ---- when they end */
+/* ---- expiry times */
 
-static bool list_says(const int64_t ends_s[CORES])
+static bool list_shows_expiry(const int64_t ends_s[CORES])
 {
     Operator__ListManagersRequest list = OPERATOR__LIST_MANAGERS_REQUEST__INIT;
-    Operator__ListManagersResponse *answer;
+    Operator__ListManagersResponse *response;
     bool same = true;
 
-    ask_well(leader(), "ListManagers", &list);
-    answer = operator__list_managers_response__unpack(NULL, asked.call.result->answer.len,
-                                                      asked.call.result->answer.data);
-    ck_assert_ptr_nonnull(answer);
-    ck_assert_uint_eq(answer->n_managers, CORES);
+    ask_ok(leader(), "ListManagers", &list);
+    response = operator__list_managers_response__unpack(NULL, asked.call.result->answer.len,
+                                                        asked.call.result->answer.data);
+    ck_assert_ptr_nonnull(response);
+    ck_assert_uint_eq(response->n_managers, CORES);
     for (size_t i = 0; i < CORES; i++)
-        same = same && answer->managers[i]->certificate_ends_at == ends_s[i] * 1000;
-    operator__list_managers_response__free_unpacked(answer, NULL);
+        same = same && response->managers[i]->certificate_ends_at == ends_s[i] * 1000;
+    operator__list_managers_response__free_unpacked(response, NULL);
     return same;
 }
 
@@ -216,20 +218,20 @@ TEST(every_leader_knows_when_they_end)
     int64_t ends_s[CORES] = {5000, 5001, 5002};
     struct server *first = leader();
 
-    ck_assert(list_says(ends_s));
+    ck_assert(list_shows_expiry(ends_s));
     first->cut = true;
     run_until(has_leader, 3000);
     run(200);
-    ends_s[first->id - 1] = 0; /* It has told nobody. */
-    ck_assert(list_says(ends_s));
+    ends_s[first->id - 1] = 0; /* The isolated manager has not reported to the new leader. */
+    ck_assert(list_shows_expiry(ends_s));
     first->cut = false;
     run(1000);
     ends_s[first->id - 1] = 5000 + (int64_t)first->id - 1;
-    ck_assert(list_says(ends_s));
+    ck_assert(list_shows_expiry(ends_s));
     ends_s[2] = 9000;
     core_certificate(servers[2].core, 9000);
     run(100);
-    ck_assert(list_says(ends_s));
+    ck_assert(list_shows_expiry(ends_s));
 }
 
 SUITE(.set_up = world_up, .tear_down = world_down);

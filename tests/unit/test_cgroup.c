@@ -14,7 +14,8 @@
 
 #define ID "00000000000000000000000000000abc"
 
-static struct cgroup_base base; /* Of our own, below the real one: without directories, none. */
+/* The test's own base, below the real one. It has no directories if cgroups are unavailable. */
+static struct cgroup_base base;
 static char *dirs[CGROUP_DIRS_MAX];
 static size_t count;
 
@@ -54,11 +55,11 @@ static void tear_down(void)
     cgroup_base_fini(&base);
 }
 
-static void make(uint32_t cpu, uint64_t memory_bytes)
+static void create_cgroups(uint32_t cpu, uint64_t memory_bytes)
 {
     struct cgroup_limits limits = {.cpu = cpu, .cpu_weight = cpu, .memory_bytes = memory_bytes};
 
-    ck_assert_int_eq(cgroup_make(&base, ID, &limits, dirs, &count), 0);
+    ck_assert_int_eq(cgroup_create(&base, ID, &limits, dirs, &count), 0);
     ck_assert_uint_eq(count, base.dir_count);
 }
 
@@ -76,7 +77,8 @@ static void check_file(const char *dir, const char *name, const char *expected)
     free(path);
 }
 
-/* Most tasks reserve little or nothing: beside other processes they would starve. */
+/* Most tasks reserve little or no CPU, and would starve if they competed directly with other
+ * processes. */
 TEST(tasks_share_among_themselves)
 {
     struct cgroup_base found;
@@ -95,7 +97,7 @@ TEST(limits_are_what_the_kernel_was_told)
 {
     if (!base.dir_count)
         return;
-    make(512, 16 << 20);
+    create_cgroups(512, 16 << 20);
     if (base.unified) {
         check_file(dirs[0], "cpu.max", "50000 100000");
         check_file(dirs[0], "memory.max", "16777216");
@@ -110,15 +112,15 @@ TEST(a_limit_too_small_for_the_kernel_is_its_least)
 {
     if (!base.dir_count)
         return;
-    make(1, 0);
+    create_cgroups(1, 0);
     if (base.unified)
         check_file(dirs[0], "cpu.max", "1000 100000");
     else
         check_file(dirs[0], "cpu.cfs_quota_us", "1000");
 }
 
-/* A child that is in the groups. */
-static pid_t join(void)
+/* Fork a child that joins the cgroups. */
+static pid_t fork_into_cgroups(void)
 {
     int ready[2];
     char byte;
@@ -148,8 +150,8 @@ TEST(a_group_with_a_process_stays_until_that_is_killed)
 
     if (!base.dir_count)
         return;
-    make(1024, 0);
-    pid = join();
+    create_cgroups(1024, 0);
+    pid = fork_into_cgroups();
     ck_assert_int_eq(cgroup_remove(dirs[0]), -EBUSY);
     ck_assert_uint_eq(cgroup_sweep(&base, 0), 0);
     ck_assert_uint_eq(cgroup_kill(dirs[0]), 1);
@@ -157,14 +159,14 @@ TEST(a_group_with_a_process_stays_until_that_is_killed)
     ck_assert_int_eq(WTERMSIG(status), SIGKILL);
     for (size_t i = 0; i < count; i++)
         ck_assert_int_eq(cgroup_remove(dirs[i]), 0);
-    ck_assert_int_eq(cgroup_remove(dirs[0]), 0); /* Gone already: fine. */
+    ck_assert_int_eq(cgroup_remove(dirs[0]), 0); /* Removing it again is not an error. */
 }
 
 TEST(only_old_empty_groups_are_swept)
 {
     if (!base.dir_count)
         return;
-    make(1024, 0);
+    create_cgroups(1024, 0);
     ck_assert_uint_eq(cgroup_sweep(&base, 3600), 0);
     ck_assert_int_eq(access(dirs[0], F_OK), 0);
     ck_assert_uint_eq(cgroup_sweep(&base, 0), count);

@@ -1,5 +1,5 @@
-/* What was acknowledged, and what managers agree on (check_world.h): S1 to S3, and findings in
- * general. */
+/* Test the checks of acknowledged writes and manager agreement (check_world.h): S1 to S3, and
+ * findings in general. */
 #include "tests/unit/check_world.h"
 
 /* ---- S1 */
@@ -205,30 +205,30 @@ static const struct history lost_task[] = {
      "9000000 LOOKED 1 index=4\n"},
 };
 
-/* ---- judged */
+/* ---- tests */
 
 TEST(acknowledged_writes_and_reads_are_judged, .rows = ROWS(acknowledged))
 {
-    judge(&acknowledged[_i]);
+    check_history(&acknowledged[_i]);
 }
 
-/* Twelve writes that nobody heard of again, and reads that see one of them twice. */
+/* Twelve writes that never returned, and reads that see one of them twice. */
 TEST(a_search_that_is_given_up_is_counted)
 {
-    const struct check_config hasty = {.steps = 1};
-    scope(check_free) struct check *check = check_new(&hasty);
+    const struct check_config one_step = {.steps = 1};
+    scope(check_free) struct check *check = check_new(&one_step);
 
     for (uint64_t i = 1; i <= 12; i++)
-        check_tell(check, &(struct fact){.at_us = i,
+        check_feed(check, &(struct fact){.at_us = i,
                                          .kind = FACT_CALL,
                                          .node = 1,
                                          .call = {i, OP_WRITE, "web", "", i}});
     for (uint64_t i = 0; i < 3; i++) {
-        check_tell(check, &(struct fact){.at_us = 20,
+        check_feed(check, &(struct fact){.at_us = 20,
                                          .kind = FACT_CALL,
                                          .node = 2,
                                          .call = {20 + i, OP_READ, "web", "", 0}});
-        check_tell(check, &(struct fact){.at_us = 20,
+        check_feed(check, &(struct fact){.at_us = 20,
                                          .kind = FACT_RETURN,
                                          .node = 2,
                                          .returned = {20 + i, RETURN_DONE, 1 + i % 2, 0}});
@@ -240,25 +240,25 @@ TEST(a_search_that_is_given_up_is_counted)
 
 TEST(what_is_committed_must_be_on_disks, .rows = ROWS(majority))
 {
-    judge(&majority[_i]);
+    check_history(&majority[_i]);
 }
 
 TEST(managers_must_agree, .rows = ROWS(agreement))
 {
-    judge(&agreement[_i]);
+    check_history(&agreement[_i]);
 }
 
 TEST(tasks_must_not_be_lost, .rows = ROWS(lost_task))
 {
-    judge(&lost_task[_i]);
+    check_history(&lost_task[_i]);
 }
 
-/* Whatever else is wrong later: causes come first, and are kept. */
+/* Later violations do not replace the first, which is the cause. */
 TEST(the_first_finding_is_kept)
 {
     scope(check_free) struct check *check = check_new(&config);
 
-    tell_lines(check,
+    feed_lines(check,
                "1 LEADS 1 term=2\n2 LEADS 2 term=2\n3 START 1 id=" T1 "\n4 START 2 id=" T1 "\n");
     check_finish(check);
     ck_assert_ptr_nonnull(check_found(check));

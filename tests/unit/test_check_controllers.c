@@ -1,4 +1,4 @@
-/* What controllers may never do, and what they must (check_world.h): S15 to S18, L9. */
+/* Test the safety and liveness checks for controllers (check_world.h): S15 to S18, L9. */
 #include "tests/unit/check_world.h"
 
 /* Sources are 0 events, 1 the schedule, 2 the alarm and 3 the scheduled action. */
@@ -64,5 +64,5 @@ static const struct history histories[] = {
 
 TEST(controllers_are_judged, .rows = ROWS(histories))
 {
-    judge(&histories[_i]);
+    check_history(&histories[_i]);
 }

@@ -1,4 +1,4 @@
-/* What has to come in time (check_world.h): L1 to L6. */
+/* Test the liveness checks (check_world.h): L1 to L6. */
 #include "tests/unit/check_world.h"
 
 /* ---- L1 */
@@ -50,7 +50,8 @@ static const struct history leader[] = {
 #define DRAINING(at) SERVICE(at, "status=1 desired=0")
 #define INACTIVE(at) SERVICE(at, "status=2 desired=0")
 
-/* Manager 1 leads and has applied 4, manager 2 has missed some of it; `then` is between looks. */
+/* Manager 1 leads and has applied index 4, and manager 2 lags behind. `then` happens between
+ * inspections. */
 #define BEHIND(voters, then)                                                                       \
     "1 QUIET 0\n1 UP 1 index=4\n1 VOTERS 1 bits=" voters                                           \
     " index=1\n1 LEADS 1 term=1 ready=1\n1 UP 2 index=2\n" LOOK("1") LOOKED("1") LOOK("2")         \
@@ -93,10 +94,10 @@ static const struct history liveness[] = {
      "2 PLACED 1 index=9 service_seq=1 tasks=4 desired=2\n"},
 };
 
-/* ---- L3: three calm looks, a new deployment, and two looks further apart than the bound */
+/* ---- L3: three quiet inspections, a new deployment, then two further apart than the bound */
 
 #define ZONES(at, used) WORKER(at, "1", W1, "a", used) WORKER(at, "2", W2, "b", "")
-#define CALM(at)        LOOK(at) ZONES(at, "") LOOKED(at)
+#define QUIET_LOOK(at)  LOOK(at) ZONES(at, "") LOOKED(at)
 #define NEWER(at, worker)                                                                          \
     at " SERVICE 1 seq=1 name=web deployment_seq=2 cpu=10 memory=10 desired=3 running=3\n" at      \
        " TASK 1 id=" T1 " worker_seq=1 service_seq=1 deployment_seq=2 state=3 version=1\n" at      \
@@ -106,7 +107,7 @@ static const struct history liveness[] = {
 #define SPREAD_LOOK(at, worker, used) LOOK(at) ZONES(at, used) NEWER(at, worker) LOOKED(at)
 #define RUNNING                       "1 START 1 id=" T1 "\n1 START 1 id=" T2 "\n1 START 1 id=" T3 "\n1 QUIET 0\n"
 
-/* One that was left uneven, and then is given a task more. */
+/* A service that was left unbalanced and then gets one more task. */
 #define LIGHT(at, id, worker)                                                                      \
     at " TASK 1 id=" id " worker_seq=" worker " service_seq=1 deployment_seq=1 state=3 "           \
        "version=1\n"
@@ -124,21 +125,21 @@ static const struct history spread[] = {
     {"it grows where it is thick", "L3",
      "given tasks in zone a, where it has 3 now, and has 0 in zone b", GROWS("1")},
     {"two and one", NULL, "",
-     RUNNING CALM("1") CALM("2") CALM("3") SPREAD_LOOK("4", "2", "")
+     RUNNING QUIET_LOOK("1") QUIET_LOOK("2") QUIET_LOOK("3") SPREAD_LOOK("4", "2", "")
          SPREAD_LOOK("6000000", "2", "")},
     {"three and none", "L3", "service web has 3 tasks in zone a and 0 in zone b, since 4 us",
-     RUNNING CALM("1") CALM("2") CALM("3") SPREAD_LOOK("4", "1", "")
+     RUNNING QUIET_LOOK("1") QUIET_LOOK("2") QUIET_LOOK("3") SPREAD_LOOK("4", "1", "")
          SPREAD_LOOK("6000000", "1", "")},
     {"placed while not all was calm", NULL, "",
-     RUNNING CALM("1") SPREAD_LOOK("4", "1", "") SPREAD_LOOK("6000000", "1", "")},
+     RUNNING QUIET_LOOK("1") SPREAD_LOOK("4", "1", "") SPREAD_LOOK("6000000", "1", "")},
 };
 
-/* The thin zone is full: nothing can go there. */
+/* The underused zone is full, so no task can be placed there. */
 TEST(a_full_zone_holds_nobody_up)
 {
     static const struct history full = {
         "full", NULL, "",
-        RUNNING CALM("1") CALM("2") CALM("3")
+        RUNNING QUIET_LOOK("1") QUIET_LOOK("2") QUIET_LOOK("3")
             LOOK("4") "4 WORKER 1 seq=1 id=" W1 " zone=a connected=1 cpu=100 memory=100\n"
                       "4 WORKER 1 seq=2 id=" W2
                       " zone=b connected=1 cpu=5 memory=100\n" NEWER("4", "1") LOOKED("4") LOOK(
@@ -147,37 +148,37 @@ TEST(a_full_zone_holds_nobody_up)
                                      "6000000 WORKER 1 seq=2 id=" W2 " zone=b connected=1 cpu=5 "
                                      "memory=100\n" NEWER("6000000", "1") LOOKED("6000000")};
 
-    judge(&full);
+    check_history(&full);
 }
 
-/* ---- judged */
+/* ---- tests */
 
 TEST(there_is_a_leader, .rows = ROWS(leader))
 {
-    judge_by(&leader_config, &leader[_i]);
+    check_history_with(&leader_config, &leader[_i]);
 }
 
 TEST(all_comes_right_in_time, .rows = ROWS(liveness))
 {
-    judge(&liveness[_i]);
+    check_history(&liveness[_i]);
 }
 
 TEST(what_is_placed_in_peace_is_spread, .rows = ROWS(spread))
 {
-    judge(&spread[_i]);
+    check_history(&spread[_i]);
 }
 
 TEST(a_look_is_wanted_when_room_was_taken)
 {
     scope(check_free) struct check *check = check_new(&config);
 
-    tell_lines(check, "1 COMMITTED 1 index=4 term=1 hash=1 kind=14\n");
+    feed_lines(check, "1 COMMITTED 1 index=4 term=1 hash=1 kind=14\n");
     ck_assert_int_eq(check_wants(check, 1), CHECK_NOTHING);
-    tell_lines(check, "1 COMMITTED 1 index=5 term=1 hash=1 kind=15\n");
+    feed_lines(check, "1 COMMITTED 1 index=5 term=1 hash=1 kind=15\n");
     ck_assert_int_eq(check_wants(check, 1), CHECK_NOTHING); /* It is not applied yet. */
-    tell_lines(check, "1 APPLIED 1 index=5\n");
+    feed_lines(check, "1 APPLIED 1 index=5\n");
     ck_assert_int_eq(check_wants(check, 1), CHECK_WORKERS);
     ck_assert_int_eq(check_wants(check, 2), CHECK_NOTHING);
-    tell_lines(check, "1 LOOK 1 index=5 some=1\n1 LOOKED 1 index=5 some=1\n");
+    feed_lines(check, "1 LOOK 1 index=5 some=1\n1 LOOKED 1 index=5 some=1\n");
     ck_assert_int_eq(check_wants(check, 1), CHECK_NOTHING);
 }

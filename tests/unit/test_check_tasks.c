@@ -1,4 +1,4 @@
-/* What tasks may never do (check_world.h): S4 to S13. */
+/* Test the safety checks for tasks (check_world.h): S4 to S13. */
 #include "tests/unit/check_world.h"
 
 /* ---- S4, S10 */
@@ -210,39 +210,39 @@ static const struct history healthy[] = {
      "2 TASK 2 id=" T1 " worker_seq=1 state=3 version=1\n"},
 };
 
-/* ---- judged */
+/* ---- tests */
 
 TEST(tasks_run_once_and_in_one_place, .rows = ROWS(places))
 {
-    judge(&places[_i]);
+    check_history(&places[_i]);
 }
 
 TEST(a_volume_has_one_task_after_the_other, .rows = ROWS(succession))
 {
-    judge(&succession[_i]);
+    check_history(&succession[_i]);
 }
 
 TEST(requests_end_before_their_task, .rows = ROWS(drained))
 {
-    judge(&drained[_i]);
+    check_history(&drained[_i]);
 }
 
 TEST(capacity_is_kept, .rows = ROWS(capacity))
 {
-    judge(&capacity[_i]);
+    check_history(&capacity[_i]);
 }
 
 TEST(a_token_runs_once, .rows = ROWS(tokens))
 {
-    judge(&tokens[_i]);
+    check_history(&tokens[_i]);
 }
 
 TEST(numbers_grow_and_terms_fence, .rows = ROWS(growth))
 {
-    judge(&growth[_i]);
+    check_history(&growth[_i]);
 }
 
 TEST(healthy_tasks_are_left_alone, .rows = ROWS(healthy))
 {
-    judge(&healthy[_i]);
+    check_history(&healthy[_i]);
 }

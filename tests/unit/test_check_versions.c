@@ -1,4 +1,4 @@
-/* What managers of two versions may not do, and what comes of them (check_world.h): S11, L7. */
+/* Test the safety and liveness checks for managers of mixed versions (check_world.h): S11, L7. */
 #include "tests/unit/check_world.h"
 
 #define OLD_AND_NEW "1 UP 1\n1 KNOWS 1 level=1\n1 UP 2\n1 KNOWS 2 level=2\n"
@@ -25,5 +25,5 @@ static const struct history levels[] = {
 
 TEST(managers_of_two_versions_are_judged, .rows = ROWS(levels))
 {
-    judge(&levels[_i]);
+    check_history(&levels[_i]);
 }

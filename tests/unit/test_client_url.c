@@ -1,4 +1,4 @@
-/* Endpoints, as people type them. */
+/* Test parsing of endpoint URLs as users type them. */
 #include <errno.h>
 
 #include "server/cli/client.h"
@@ -38,7 +38,7 @@ TEST(an_endpoint_is_taken_apart, .rows = ROWS(good))
 {
     struct client_url url;
 
-    ck_assert_int_eq(client_url_read(good[_i].text, &url), 0);
+    ck_assert_int_eq(client_url_parse(good[_i].text, &url), 0);
     ck_assert_int_eq(url.is_secure, good[_i].is_secure);
     ck_assert_str_eq(url.host, good[_i].host);
     ck_assert_str_eq(url.host_header, good[_i].host_header);
@@ -49,5 +49,5 @@ TEST(anything_else_is_refused, .rows = ROWS(bad))
 {
     struct client_url url;
 
-    ck_assert_int_eq(client_url_read(bad[_i], &url), -EINVAL);
+    ck_assert_int_eq(client_url_parse(bad[_i], &url), -EINVAL);
 }

@@ -1,4 +1,4 @@
-/* What a worker's name server makes of queries and of the managers' answers, without sockets. */
+/* Test how a worker's DNS server handles queries and the managers' answers, without sockets. */
 #include <ldns/ldns.h>
 
 #include "proto/base/mem.h"
@@ -9,23 +9,23 @@
 
 static struct cluster_names *names;
 static struct name_request request;
-static ldns_pkt *reply; /* To the request; NULL: it waits. */
-static size_t reply_len, questions;
-static uint64_t asker;
+static ldns_pkt *reply; /* The reply to `request`, or NULL while it is pending. */
+static size_t reply_len, forwarded_count;
+static uint64_t client_id;
 static bool has_agent;
 
-static bool ask_agent(void *context, struct bytes query)
+static bool forward_to_agent(void *context, struct bytes query)
 {
     (void)context, (void)query;
-    questions += has_agent ? 1U : 0U;
+    forwarded_count += has_agent ? 1U : 0U;
     return has_agent;
 }
 
 static void set_up(void)
 {
-    names = cluster_names_new(ask_agent, NULL);
+    names = cluster_names_new(forward_to_agent, NULL);
     has_agent = true;
-    questions = 0;
+    forwarded_count = 0;
 }
 
 static void tear_down(void)
@@ -34,7 +34,7 @@ static void tear_down(void)
     cluster_names_free(names);
 }
 
-/* Takes packet. */
+/* Takes ownership of `packet`. */
 static void append_packet(ldns_pkt *packet, struct buffer *out)
 {
     uint8_t *wire;
@@ -68,7 +68,7 @@ static struct dns_query query_for(const char *name, uint16_t edns_bytes)
     return query;
 }
 
-static void replied(struct name_request *answered, struct bytes answer)
+static void on_reply(struct name_request *answered, struct bytes answer)
 {
     ck_assert(dns_query_is_answered(&answered->query, 77, answer));
     ck_assert_ptr_null(reply);
@@ -76,17 +76,17 @@ static void replied(struct name_request *answered, struct bytes answer)
     reply_len = answer.len;
 }
 
-static void ask_by(struct dns_query query, bool is_tcp, uint64_t now_ms)
+static void submit_query(struct dns_query query, bool is_tcp, uint64_t now_ms)
 {
     ldns_pkt_free(steal(reply));
-    request =
-        (struct name_request){.query = query, .is_tcp = is_tcp, .asker = asker, .answer = replied};
-    cluster_names_ask(names, &request, now_ms);
+    request = (struct name_request){
+        .query = query, .is_tcp = is_tcp, .client_id = client_id, .answer = on_reply};
+    cluster_names_resolve(names, &request, now_ms);
 }
 
-static void ask(const char *name, uint64_t now_ms)
+static void resolve_name(const char *name, uint64_t now_ms)
 {
-    ask_by(query_for(name, 0), false, now_ms);
+    submit_query(query_for(name, 0), false, now_ms);
 }
 
 static void push_addresses(ldns_pkt *packet, ldns_pkt_section section, const char *name,
@@ -102,8 +102,8 @@ static void push_addresses(ldns_pkt *packet, ldns_pkt_section section, const cha
     }
 }
 
-static void hear_all(const char *name, enum dns_code code, size_t count, size_t additionals,
-                     uint64_t now_ms)
+static void receive_full_answer(const char *name, enum dns_code code, size_t count,
+                                size_t additionals, uint64_t now_ms)
 {
     scope(buffer_fini) struct buffer wire = {0};
     ldns_pkt *packet = packet_for(name);
@@ -113,15 +113,15 @@ static void hear_all(const char *name, enum dns_code code, size_t count, size_t 
     push_addresses(packet, LDNS_SECTION_ANSWER, name, count);
     push_addresses(packet, LDNS_SECTION_ADDITIONAL, name, additionals);
     append_packet(packet, &wire);
-    cluster_names_heard(names, (struct bytes){wire.base, wire.len}, now_ms);
+    cluster_names_receive(names, (struct bytes){wire.base, wire.len}, now_ms);
 }
 
-static void hear(const char *name, enum dns_code code, size_t count, uint64_t now_ms)
+static void receive_answer(const char *name, enum dns_code code, size_t count, uint64_t now_ms)
 {
-    hear_all(name, code, count, 0, now_ms);
+    receive_full_answer(name, code, count, 0, now_ms);
 }
 
-static const ldns_rr *first(void)
+static const ldns_rr *first_record(void)
 {
     ck_assert_ptr_nonnull(reply);
     ck_assert_uint_gt(ldns_pkt_ancount(reply), 0);
@@ -181,45 +181,45 @@ TEST(an_answer_serves_for_a_moment_and_begins_with_another_record)
 {
     uint8_t before;
 
-    ask("WEB.shop", 0);
-    hear("other.shop", DNS_NOERROR, 1, 1);
+    resolve_name("WEB.shop", 0);
+    receive_answer("other.shop", DNS_NOERROR, 1, 1);
     ck_assert_ptr_null(reply);
-    hear("web.shop", DNS_NOERROR, 2, 1);
-    ck_assert_uint_eq(ldns_rr_ttl(first()), 60);
+    receive_answer("web.shop", DNS_NOERROR, 2, 1);
+    ck_assert_uint_eq(ldns_rr_ttl(first_record()), 60);
     ck_assert(ldns_pkt_ra(reply) && ldns_pkt_rd(reply));
-    before = ldns_rdf_data(ldns_rr_rdf(first(), 0))[3];
-    ask("web.shop", CLUSTER_FRESH_MS);
-    ck_assert_uint_ne(ldns_rdf_data(ldns_rr_rdf(first(), 0))[3], before);
-    ck_assert_uint_eq(questions, 1);
-    ask("web.shop", 1 + CLUSTER_FRESH_MS);
+    before = ldns_rdf_data(ldns_rr_rdf(first_record(), 0))[3];
+    resolve_name("web.shop", CLUSTER_FRESH_MS);
+    ck_assert_uint_ne(ldns_rdf_data(ldns_rr_rdf(first_record(), 0))[3], before);
+    ck_assert_uint_eq(forwarded_count, 1);
+    resolve_name("web.shop", 1 + CLUSTER_FRESH_MS);
     ck_assert_ptr_null(reply);
     request.cancel(request.work);
 }
 
 TEST(silent_managers_are_waited_for_once)
 {
-    hear("web.shop", DNS_NOERROR, 1, 0);
-    ask("web.shop", 1000);
+    receive_answer("web.shop", DNS_NOERROR, 1, 0);
+    resolve_name("web.shop", 1000);
     ck_assert(cluster_names_turn(names, 999 + CLUSTER_STALE_MS));
     ck_assert(!cluster_names_turn(names, 1000 + CLUSTER_STALE_MS));
-    ck_assert_uint_eq(ldns_rr_ttl(first()), DNS_STALE_TTL_S);
-    ask("web.shop", 3000);
-    ask("web.shop", 3001);
-    ck_assert_uint_eq(ldns_rr_ttl(first()), DNS_STALE_TTL_S);
-    ck_assert_uint_eq(questions, 2);
-    hear("web.shop", DNS_NXDOMAIN, 0, 3002);
+    ck_assert_uint_eq(ldns_rr_ttl(first_record()), DNS_STALE_TTL_S);
+    resolve_name("web.shop", 3000);
+    resolve_name("web.shop", 3001);
+    ck_assert_uint_eq(ldns_rr_ttl(first_record()), DNS_STALE_TTL_S);
+    ck_assert_uint_eq(forwarded_count, 2);
+    receive_answer("web.shop", DNS_NXDOMAIN, 0, 3002);
     has_agent = false;
-    ask("web.shop", 9000);
+    resolve_name("web.shop", 9000);
     ck_assert_int_eq(code(), DNS_NXDOMAIN);
 }
 
 TEST(a_failure_leaves_the_old_answer_until_it_is_too_old)
 {
-    hear("web.shop", DNS_NOERROR, 1, 0);
-    ask("web.shop", 1000);
-    hear("web.shop", DNS_SERVFAIL, 0, 1001);
-    ck_assert_uint_eq(ldns_rr_ttl(first()), DNS_STALE_TTL_S);
-    ask("web.shop", CACHE_KEEP_MS + 1);
+    receive_answer("web.shop", DNS_NOERROR, 1, 0);
+    resolve_name("web.shop", 1000);
+    receive_answer("web.shop", DNS_SERVFAIL, 0, 1001);
+    ck_assert_uint_eq(ldns_rr_ttl(first_record()), DNS_STALE_TTL_S);
+    resolve_name("web.shop", CACHE_KEEP_MS + 1);
     ck_assert(cluster_names_turn(names, CACHE_KEEP_MS + CLUSTER_GIVE_UP_MS));
     ck_assert(!cluster_names_turn(names, CACHE_KEEP_MS + CLUSTER_GIVE_UP_MS + 1));
     ck_assert_int_eq(code(), DNS_SERVFAIL);
@@ -227,49 +227,49 @@ TEST(a_failure_leaves_the_old_answer_until_it_is_too_old)
 
 TEST(names_that_do_not_exist_displace_none_that_do)
 {
-    hear("web.shop", DNS_NOERROR, 1, 0);
+    receive_answer("web.shop", DNS_NOERROR, 1, 0);
     for (int i = 0; i < CACHE_ANSWERS; i++) {
         scope(text_free) char *name = mem_format("n%d.shop", i);
 
-        hear(name, DNS_NXDOMAIN, 0, 1);
+        receive_answer(name, DNS_NXDOMAIN, 0, 1);
     }
     has_agent = false;
-    ask("web.shop", 1000);
+    resolve_name("web.shop", 1000);
     ck_assert_int_eq(code(), DNS_NOERROR);
-    ask("n1.shop", 1000);
+    resolve_name("n1.shop", 1000);
     ck_assert_int_eq(code(), DNS_NXDOMAIN);
-    ask("n0.shop", 1000);
+    resolve_name("n0.shop", 1000);
     ck_assert_int_eq(code(), DNS_SERVFAIL);
 }
 
-/* Each is cancelled at once, as one that a flood displaces. */
+/* Each request is cancelled immediately, as if displaced by a flood. */
 TEST(a_flood_has_few_questions_at_the_managers_and_others_have_theirs)
 {
     for (int i = 0; i < 100; i++) {
         scope(text_free) char *name = mem_format("n%d.shop", i);
 
-        ask(name, 0);
+        resolve_name(name, 0);
         request.cancel(request.work);
     }
-    ck_assert_uint_eq(questions, CLUSTER_QUESTIONS);
-    asker++;
-    ask("other.shop", 0);
-    ck_assert_uint_eq(questions, CLUSTER_QUESTIONS + 1);
+    ck_assert_uint_eq(forwarded_count, CLUSTER_QUESTIONS);
+    client_id++;
+    resolve_name("other.shop", 0);
+    ck_assert_uint_eq(forwarded_count, CLUSTER_QUESTIONS + 1);
     request.cancel(request.work);
-    asker--;
-    ask("web.shop", 0);
-    ck_assert_uint_eq(questions, CLUSTER_QUESTIONS + 1);
-    hear("n0.shop", DNS_NXDOMAIN, 0, 1);
-    ck_assert_uint_eq(questions, CLUSTER_QUESTIONS + 2);
-    hear("web.shop", DNS_NOERROR, 1, 2);
+    client_id--;
+    resolve_name("web.shop", 0);
+    ck_assert_uint_eq(forwarded_count, CLUSTER_QUESTIONS + 1);
+    receive_answer("n0.shop", DNS_NXDOMAIN, 0, 1);
+    ck_assert_uint_eq(forwarded_count, CLUSTER_QUESTIONS + 2);
+    receive_answer("web.shop", DNS_NOERROR, 1, 2);
     ck_assert_int_eq(code(), DNS_NOERROR);
 }
 
 static const struct {
     size_t count, additionals;
     uint16_t edns_bytes;
-    bool is_tcp, is_cut;
-    size_t most_bytes;
+    bool is_tcp, is_truncated;
+    size_t max_bytes;
 } sizes[] = {
     {10, 10, 0, false, false, 512},     {10, 100, 0, false, false, 512},
     {100, 0, 0, false, true, 512},      {100, 0, 1232, false, true, 1232},
@@ -279,12 +279,12 @@ static const struct {
 
 TEST(a_reply_is_cut_to_what_the_client_takes, .rows = ROWS(sizes))
 {
-    hear_all("web.shop", DNS_NOERROR, sizes[_i].count, sizes[_i].additionals, 0);
-    ask_by(query_for("web.shop", sizes[_i].edns_bytes), sizes[_i].is_tcp, 0);
-    ck_assert_ptr_nonnull(first());
-    ck_assert_uint_le(reply_len, sizes[_i].most_bytes);
-    ck_assert_int_eq(ldns_pkt_tc(reply), sizes[_i].is_cut);
-    ck_assert_int_eq(ldns_pkt_ancount(reply) < sizes[_i].count, sizes[_i].is_cut);
+    receive_full_answer("web.shop", DNS_NOERROR, sizes[_i].count, sizes[_i].additionals, 0);
+    submit_query(query_for("web.shop", sizes[_i].edns_bytes), sizes[_i].is_tcp, 0);
+    ck_assert_ptr_nonnull(first_record());
+    ck_assert_uint_le(reply_len, sizes[_i].max_bytes);
+    ck_assert_int_eq(ldns_pkt_tc(reply), sizes[_i].is_truncated);
+    ck_assert_int_eq(ldns_pkt_ancount(reply) < sizes[_i].count, sizes[_i].is_truncated);
     ck_assert_int_eq(ldns_pkt_edns(reply), sizes[_i].edns_bytes > 0);
 }
 

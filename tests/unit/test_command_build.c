@@ -136,14 +136,14 @@ TEST(the_digest_covers_everything_but_the_token)
         free(digests[i].data);
 }
 
-/* A body that took no request of its type would be an assertion for whoever asks. */
+/* If a command body had no field for the request's type, any caller could trigger an assertion. */
 TEST(each_change_has_a_place_in_a_command)
 {
     const struct operation *operation;
     size_t changes = 0;
 
     for (size_t i = 0; (operation = operation_at(i)); i++) {
-        if (operation->way != OPERATION_CHANGES || operation->api->operators)
+        if (operation->kind != OPERATION_CHANGES || operation->api->operators)
             continue;
         ProtobufCMessage *request = protobuf_c_message_unpack(operation->request, NULL, 0, NULL);
 
@@ -154,13 +154,13 @@ TEST(each_change_has_a_place_in_a_command)
     ck_assert_uint_gt(changes, 50);
 }
 
-/* Otherwise it would be taken, and its command never come into the log. */
+/* Otherwise the request would be accepted, but its command would never reach the log. */
 TEST(a_change_is_refused_while_its_command_is_too_new)
 {
     const struct operation *operation;
 
     for (size_t i = 0; (operation = operation_at(i)); i++) {
-        if (operation->way != OPERATION_CHANGES || operation->api->operators)
+        if (operation->kind != OPERATION_CHANGES || operation->api->operators)
             continue;
         ProtobufCMessage *request = protobuf_c_message_unpack(operation->request, NULL, 0, NULL);
         Command__Command *command = build(operation->name, request);

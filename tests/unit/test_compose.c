@@ -52,13 +52,13 @@ static struct spec_source input(void)
     };
 }
 
-static void spec_source(const char *text)
+static void build_spec(const char *text)
 {
     struct spec_source in;
 
     definition = bench_definition(text);
     in = input();
-    ck_assert_msg(spec_make(&in, &spec, &problem) == 0, "%s", problem);
+    ck_assert_msg(spec_build(&in, &spec, &problem) == 0, "%s", problem);
 }
 
 static void override(const char *text)
@@ -100,17 +100,17 @@ TEST(a_container_is_told_who_and_where_it_is)
     };
 
     ck_assert_int_eq(setenv("AGENT_SECRET", "x", 1), 0);
-    spec_source("{'family':'x','containerDefinitions':[{'name':'a','image':'i','command':['true'],"
-                "'portMappings':[{'containerPort':80},{'containerPort':443,'hostPort':8443}]}]}");
+    build_spec("{'family':'x','containerDefinitions':[{'name':'a','image':'i','command':['true'],"
+               "'portMappings':[{'containerPort':80},{'containerPort':443,'hostPort':8443}]}]}");
     for (size_t i = 0; i < sizeof expected / sizeof *expected; i++)
         ck_assert_str_eq(variable(0, expected[i].name), expected[i].value);
 }
 
 TEST(a_log_is_as_long_as_its_options_say)
 {
-    spec_source("{'family':'x','containerDefinitions':[{'name':'a','image':'i','logConfiguration':{"
-                "'logDriver':'json-file','options':{'max-size':'2k','max-file':'7'}}},"
-                "{'name':'b','image':'i'}]}");
+    build_spec("{'family':'x','containerDefinitions':[{'name':'a','image':'i','logConfiguration':{"
+               "'logDriver':'json-file','options':{'max-size':'2k','max-file':'7'}}},"
+               "{'name':'b','image':'i'}]}");
     ck_assert_uint_eq(spec->containers[0]->log->max_bytes, 2048);
     ck_assert_uint_eq(spec->containers[0]->log->max_files, 7);
     ck_assert_uint_eq(spec->containers[1]->log->max_bytes, 10 << 20);
@@ -119,10 +119,10 @@ TEST(a_log_is_as_long_as_its_options_say)
 
 TEST(lines_of_awslogs_have_as_much_room_to_wait_as_their_option_says)
 {
-    spec_source("{'family':'x','containerDefinitions':[{'name':'a','image':'i','logConfiguration':{"
-                "'logDriver':'awslogs','options':{'max-buffer-size':'50m'}}},"
-                "{'name':'b','image':'i','logConfiguration':{"
-                "'logDriver':'json-file','options':{'max-buffer-size':'50m'}}}]}");
+    build_spec("{'family':'x','containerDefinitions':[{'name':'a','image':'i','logConfiguration':{"
+               "'logDriver':'awslogs','options':{'max-buffer-size':'50m'}}},"
+               "{'name':'b','image':'i','logConfiguration':{"
+               "'logDriver':'json-file','options':{'max-buffer-size':'50m'}}}]}");
     ck_assert_uint_eq(spec->containers[0]->log->max_bytes, 25 << 20);
     ck_assert_uint_eq(spec->containers[0]->log->max_files, 3);
     ck_assert_uint_eq(spec->containers[1]->log->max_bytes, 10 << 20);
@@ -132,7 +132,7 @@ TEST(the_definition_wins_over_us_and_overrides_win_over_it)
 {
     override("{'containerOverrides':[{'name':'a','environment':[{'name':'B','value':'3'},"
              "{'name':'C','value':'3'},{'name':'CAIS_TASK_ID','value':'me'}]}]}");
-    spec_source(
+    build_spec(
         "{'family':'x','containerDefinitions':[{'name':'a','image':'i','environment':["
         "{'name':'PATH','value':'/p'},{'name':'A','value':'2'},{'name':'B','value':'2'}]}]}");
     ck_assert_str_eq(variable(0, "PATH"), "/p");
@@ -163,7 +163,7 @@ TEST(what_the_operator_keeps_stands_between_us_and_the_definition)
                                   "'secrets':[{'name':'S','valueFrom':'b.env'}]}]}");
     in = input();
     in.secrets.dir = in.environment_files = dir;
-    ck_assert_msg(spec_make(&in, &spec, &problem) == 0, "%s", problem);
+    ck_assert_msg(spec_build(&in, &spec, &problem) == 0, "%s", problem);
     ck_assert_str_eq(variable(0, "HOST"), "file");
     ck_assert_str_eq(variable(0, "A"), "first");
     ck_assert_str_eq(variable(0, "B"), "definition");
@@ -185,8 +185,8 @@ TEST(a_container_without_its_secret_is_refused)
     definition = bench_definition("{'family':'x','containerDefinitions':[{'name':'a','image':'i',"
                                   "'secrets':[{'name':'S','valueFrom':'db'}]}]}");
     in = input();
-    ck_assert_int_eq(spec_make(&in, &spec, &problem), SPEC_LACKS);
-    ck_assert_str_eq(problem, "secret db: this worker keeps none (--secrets)");
+    ck_assert_int_eq(spec_build(&in, &spec, &problem), SPEC_UNAVAILABLE);
+    ck_assert_str_eq(problem, "secret db: this worker has no secrets directory (--secrets)");
 }
 
 static void check_argv(size_t container, const char *expected)
@@ -203,18 +203,17 @@ static void check_argv(size_t container, const char *expected)
 TEST(arguments_are_the_entry_point_and_the_command)
 {
     override("{'containerOverrides':[{'name':'b','command':['new']}]}");
-    spec_source("{'family':'x','containerDefinitions':["
-                "{'name':'a','image':'i','entryPoint':['sh','-c'],'command':['one','two']},"
-                "{'name':'b','image':'i','entryPoint':['run'],'command':['old','er']}]}");
+    build_spec("{'family':'x','containerDefinitions':["
+               "{'name':'a','image':'i','entryPoint':['sh','-c'],'command':['one','two']},"
+               "{'name':'b','image':'i','entryPoint':['run'],'command':['old','er']}]}");
     check_argv(0, "sh -c one two");
     check_argv(1, "run new");
 }
 
 TEST(what_is_left_out_has_ecs_s_defaults)
 {
-    spec_source(
-        "{'family':'x','containerDefinitions':[{'name':'a','image':'i'},{'name':'b','image':"
-        "'i','essential':false,'stopTimeout':2,'workingDirectory':'/srv'}]}");
+    build_spec("{'family':'x','containerDefinitions':[{'name':'a','image':'i'},{'name':'b','image':"
+               "'i','essential':false,'stopTimeout':2,'workingDirectory':'/srv'}]}");
     ck_assert(spec->containers[0]->essential);
     ck_assert_uint_eq(spec->containers[0]->stop_timeout_ms, 30000);
     ck_assert_str_eq(spec->containers[0]->directory, "/d/tasks/1/work");
@@ -226,9 +225,9 @@ TEST(what_is_left_out_has_ecs_s_defaults)
 
 TEST(bindings_say_what_was_given)
 {
-    spec_source("{'family':'x','containerDefinitions':[{'name':'a','image':'i','portMappings':["
-                "{'containerPort':53,'hostPort':0,'protocol':'udp'},"
-                "{'containerPort':80,'hostPort':8080}]}]}");
+    build_spec("{'family':'x','containerDefinitions':[{'name':'a','image':'i','portMappings':["
+               "{'containerPort':53,'hostPort':0,'protocol':'udp'},"
+               "{'containerPort':80,'hostPort':8080}]}]}");
     ck_assert_uint_eq(spec->containers[0]->n_bindings, 2);
     ck_assert(spec->containers[0]->bindings[0]->udp);
     ck_assert_uint_eq(spec->containers[0]->bindings[0]->host_port, 61000);
@@ -239,10 +238,9 @@ TEST(bindings_say_what_was_given)
 
 TEST(what_another_depends_on_is_started_before_it)
 {
-    spec_source(
-        "{'family':'x','containerDefinitions':["
-        "{'name':'a','image':'i','dependsOn':[{'containerName':'c','condition':'SUCCESS'}]},"
-        "{'name':'b','image':'i'},{'name':'c','image':'i','essential':false}]}");
+    build_spec("{'family':'x','containerDefinitions':["
+               "{'name':'a','image':'i','dependsOn':[{'containerName':'c','condition':'SUCCESS'}]},"
+               "{'name':'b','image':'i'},{'name':'c','image':'i','essential':false}]}");
     ck_assert_str_eq(spec->containers[0]->name, "b");
     ck_assert_str_eq(spec->containers[1]->name, "c");
     ck_assert_str_eq(spec->containers[2]->name, "a");
@@ -255,7 +253,7 @@ TEST(health_checks_are_commands_with_ecs_s_defaults)
 {
     const Supervise__HealthCheck *check;
 
-    spec_source(
+    build_spec(
         "{'family':'x','containerDefinitions':[{'name':'a','image':'i','healthCheck':{'command':"
         "['CMD-SHELL','exit 1'],'interval':7}},{'name':'b','image':'i','healthCheck':{'command':"
         "['CMD','curl','-f'],'startPeriod':2}},{'name':'c','image':'i'}]}");
@@ -276,9 +274,9 @@ TEST(health_checks_are_commands_with_ecs_s_defaults)
 
 TEST(resource_limits_are_passed_on)
 {
-    spec_source("{'family':'x','containerDefinitions':[{'name':'a','image':'i','ulimits':["
-                "{'name':'nofile','softLimit':100,'hardLimit':200},"
-                "{'name':'core','softLimit':0,'hardLimit':-1}]}]}");
+    build_spec("{'family':'x','containerDefinitions':[{'name':'a','image':'i','ulimits':["
+               "{'name':'nofile','softLimit':100,'hardLimit':200},"
+               "{'name':'core','softLimit':0,'hardLimit':-1}]}]}");
     ck_assert_uint_eq(spec->containers[0]->n_limits, 2);
     ck_assert_uint_eq(spec->containers[0]->limits[0]->resource, RLIMIT_NOFILE);
     ck_assert_uint_eq(spec->containers[0]->limits[0]->soft, 100);
@@ -308,7 +306,7 @@ static const struct {
      "wait for each other"},
     {"the same name twice",
      "{'family':'x','containerDefinitions':[{'name':'a','image':'i'},{'name':'a','image':'i'}]}",
-     "two have one name"},
+     "two have the same name"},
     {"a name that would leave the directory",
      "{'family':'x','containerDefinitions':[{'name':'../a','image':'i'}]}", "valid name"},
     {"nothing to run", "{'family':'x','containerDefinitions':[]}", "0 containers"},
@@ -331,7 +329,7 @@ TEST(what_cannot_be_done_is_refused_in_words, .rows = ROWS(refusals))
     next_port = 0;
     definition = bench_definition(refusals[_i].definition);
     in = input();
-    ck_assert_msg(spec_make(&in, &spec, &problem) == SPEC_REFUSED, "%s", refusals[_i].why);
+    ck_assert_msg(spec_build(&in, &spec, &problem) == SPEC_REFUSED, "%s", refusals[_i].why);
     ck_assert_ptr_null(spec);
     ck_assert_msg(strstr(problem, refusals[_i].text) != NULL, "%s: %s", refusals[_i].why, problem);
 }
@@ -346,7 +344,7 @@ static int spec_containers(const char *text)
     in = input();
     in.runtime = "/bin/crun";
     in.cgroup_path = "/top";
-    return spec_make(&in, &spec, &problem);
+    return spec_build(&in, &spec, &problem);
 }
 
 TEST(a_runtime_is_told_what_the_task_comes_to)
@@ -365,7 +363,7 @@ TEST(a_runtime_is_told_what_the_task_comes_to)
     ck_assert_int_eq(container->cpu, 3);
     ck_assert_str_eq(variable(0, "CAIS_CONTAINER"), "a");
     ck_assert_str_eq(variable(0, "PATH"), "(unset)");
-    ck_assert_str_eq(variable(0, "PORT"), "(unset)"); /* Its image may know better. */
+    ck_assert_str_eq(variable(0, "PORT"), "(unset)"); /* The image may set its own value. */
     ck_assert_uint_eq(spec->containers[0]->n_offered, 3);
     ck_assert_str_eq(spec->containers[0]->offered[0], "HOST=0.0.0.0");
     ck_assert_str_eq(spec->containers[0]->offered[1], "PORT=80");
@@ -396,14 +394,14 @@ TEST(each_container_has_gpus_of_its_own)
     in = input();
     in.choose_gpu = choose_gpu;
     in.context = &next;
-    ck_assert_int_eq(spec_make(&in, &spec, &problem), 0);
+    ck_assert_int_eq(spec_build(&in, &spec, &problem), 0);
     ck_assert_str_eq(variable(0, "NVIDIA_VISIBLE_DEVICES"), "0,1");
     ck_assert_str_eq(variable(1, "NVIDIA_VISIBLE_DEVICES"), "(unset)");
     ck_assert_str_eq(variable(2, "NVIDIA_VISIBLE_DEVICES"), "2");
     supervise__spec__free_unpacked(spec, NULL);
     spec = NULL;
-    ck_assert_int_eq(spec_make(&in, &spec, &problem), SPEC_REFUSED);
-    ck_assert_ptr_nonnull(strstr(problem, "container a asks for a GPU, and this worker has none"));
+    ck_assert_int_eq(spec_build(&in, &spec, &problem), SPEC_REFUSED);
+    ck_assert_ptr_nonnull(strstr(problem, "container a requires a GPU, and this worker has none"));
 }
 
 TEST(an_image_is_what_its_deployment_has)
@@ -420,7 +418,7 @@ TEST(an_image_is_what_its_deployment_has)
                                      "{'name':'b','image':'i','versionConsistency':"
                                      "'disabled'}]}"),
                      0);
-    assignment->n_images = 0; /* They are not its own. */
+    assignment->n_images = 0; /* The assignment does not own the images. */
     ck_assert_str_eq(spec->containers[0]->image_digest, "sha256:1");
     ck_assert_str_eq(spec->containers[1]->image_digest, "");
     ck_assert_str_eq(spec->containers[2]->image_digest, "");
@@ -557,7 +555,7 @@ TEST(without_control_groups_memory_is_limited_for_each_process)
                                   "{'name':'a','image':'i','memory':8},{'name':'b','image':'i'}]}");
     in = input();
     in.memory_by_rlimit = true;
-    ck_assert_int_eq(spec_make(&in, &spec, &problem), 0);
+    ck_assert_int_eq(spec_build(&in, &spec, &problem), 0);
     ck_assert_uint_eq(spec->containers[0]->limits[0]->resource, RLIMIT_DATA);
     ck_assert_uint_eq(spec->containers[0]->limits[0]->hard, 8 << 20);
     ck_assert_uint_eq(spec->containers[1]->limits[0]->hard, 64 << 20);

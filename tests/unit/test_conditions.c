@@ -1,5 +1,5 @@
 /*
- * Faults of traffic as words, and the lines that they make between parties.
+ * Tests for parsing traffic faults, and for the link conditions they produce between peers.
  */
 #include <check.h>
 #include <stdlib.h>
@@ -12,16 +12,17 @@
 #include "server/lab/traffic/traffic.h"
 #include "tests/unit/cases.h"
 
-enum { M1, M2, W1 = 3, W2, W3, NODES = 9 }; /* In the zones a, b and c by turns. */
+/* Nodes are assigned to zones a, b and c in rotation. */
+enum { M1, M2, W1 = 3, W2, W3, NODES = 9 };
 
-static const struct party web_a = {PARTY_TASK, W1, false, "0a", "web"};
-static const struct party web_b = {PARTY_TASK, W2, false, "0b", "web"};
-static const struct party db_c = {PARTY_TASK, W3, true, "0c", "db"};
-static const struct party balancer_a = {.kind = PARTY_BALANCER, .node = W1};
-static const struct party balancer_b = {.kind = PARTY_BALANCER, .node = W2};
-static const struct party m1 = {.kind = PARTY_NODE, .node = M1};
-static const struct party m2 = {.kind = PARTY_NODE, .node = M2};
-static const struct party outside;
+static const struct traffic_peer web_a = {TRAFFIC_PEER_TASK, W1, false, "0a", "web"};
+static const struct traffic_peer web_b = {TRAFFIC_PEER_TASK, W2, false, "0b", "web"};
+static const struct traffic_peer db_c = {TRAFFIC_PEER_TASK, W3, true, "0c", "db"};
+static const struct traffic_peer balancer_a = {.kind = TRAFFIC_PEER_BALANCER, .node = W1};
+static const struct traffic_peer balancer_b = {.kind = TRAFFIC_PEER_BALANCER, .node = W2};
+static const struct traffic_peer m1 = {.kind = TRAFFIC_PEER_NODE, .node = M1};
+static const struct traffic_peer m2 = {.kind = TRAFFIC_PEER_NODE, .node = M2};
+static const struct traffic_peer outside;
 
 static struct layout *layout;
 static struct conditions *conditions;
@@ -54,13 +55,13 @@ static const struct target one_of_web = {
 
 #define TASKS(...)                                                                                 \
     {                                                                                              \
-        .of_tasks = true, .line.cut = true, __VA_ARGS__                                            \
+        .affects_tasks = true, .impairment.cut = true, __VA_ARGS__                                 \
     }
 
 static const struct {
     const char *why;
     struct traffic_rule rule;
-    const struct party *from, *to;
+    const struct traffic_peer *from, *to;
     bool holds;
 } rules[] = {
     {"others include the outside", TASKS(.a = {RULE_TARGET, &web}), &outside, &web_a, true},
@@ -74,7 +75,7 @@ static const struct {
     {"a zone has a balancer", TASKS(.a = {RULE_TARGET, &zone_a}), &balancer_a, &web_b, true},
     {"and is whole within", TASKS(.a = {RULE_TARGET, &zone_a}), &balancer_a, &web_a, false},
     {"tasks are not links", TASKS(.a = {RULE_TARGET, &zone_a}), &m1, &m2, false},
-    {"all are", TASKS(.a = {RULE_TARGET, &zone_a}, .of_links = true), &m1, &m2, true},
+    {"all are", TASKS(.a = {RULE_TARGET, &zone_a}, .affects_links = true), &m1, &m2, true},
     {"the one way", TASKS(.a.kind = RULE_BALANCERS, .one_way = true), &balancer_b, &db_c, true},
     {"the other", TASKS(.a.kind = RULE_BALANCERS, .one_way = true), &db_c, &balancer_b, false},
 };
@@ -82,35 +83,37 @@ static const struct {
 TEST(a_rule_holds_for_whom_it_names_also_in_another_process, .rows = ROWS(rules))
 {
     scope(buffer_fini) struct buffer packed = {0};
-    struct conditions *there;
+    struct conditions *unpacked;
 
     conditions_add(conditions, 1, &rules[_i].rule);
     conditions_pack(conditions, &packed);
     conditions_remove(conditions, 1);
     ck_assert(conditions_are_clear(conditions));
-    there = conditions_unpack(layout, (struct bytes){packed.base, packed.len});
+    unpacked = conditions_unpack(layout, (struct bytes){packed.base, packed.len});
     memset(packed.base, 0, packed.len);
-    ck_assert_msg(conditions_line(there, rules[_i].from, rules[_i].to).cut == rules[_i].holds, "%s",
-                  rules[_i].why);
-    conditions_free(there);
+    ck_assert_msg(conditions_impairment(unpacked, rules[_i].from, rules[_i].to).cut ==
+                      rules[_i].holds,
+                  "%s", rules[_i].why);
+    conditions_free(unpacked);
 }
 
 TEST(rules_and_latencies_add_up)
 {
-    struct traffic_rule rule = {
-        .a = {RULE_TARGET, &web}, .of_tasks = true, .line = {false, 10, 1, 500000, 8000}};
+    struct traffic_rule rule = {.a = {RULE_TARGET, &web},
+                                .affects_tasks = true,
+                                .impairment = {false, 10, 1, 500000, 8000}};
     struct latencies latencies;
 
     ck_assert_ptr_null(latencies_parse("eu-us, a-b=0.3ms", 3, &latencies));
     conditions_add(conditions, 1, &(struct traffic_rule){.latencies = &latencies});
     conditions_add(conditions, 2, &rule);
-    rule.line.rate_bps = 9000;
+    rule.impairment.rate_bps = 9000;
     conditions_add(conditions, 3, &rule);
-    ck_assert(line_equals(conditions_line(conditions, &web_a, &db_c),
-                          (struct line){false, 40020, 2, 750000, 8000}));
+    ck_assert(impairment_equals(conditions_impairment(conditions, &web_a, &db_c),
+                                (struct impairment){false, 40020, 2, 750000, 8000}));
     conditions_remove(conditions, 2);
-    ck_assert_uint_eq(conditions_line(conditions, &web_a, &outside).delay_us, 10);
-    ck_assert_uint_eq(conditions_line(conditions, &m2, &m1).delay_us, 150);
+    ck_assert_uint_eq(conditions_impairment(conditions, &web_a, &outside).delay_us, 10);
+    ck_assert_uint_eq(conditions_impairment(conditions, &m2, &m1).delay_us, 150);
 }
 
 TEST(each_pair_has_one_back_end)
@@ -122,7 +125,7 @@ TEST(each_pair_has_one_back_end)
     ck_assert_int_eq(traffic_path_of(&web_a, &m1), TRAFFIC_PATHS);
 }
 
-/* ---- words */
+/* ---- parsing */
 
 static const struct {
     const char *text;
@@ -166,14 +169,14 @@ TEST(latencies_are_the_lab_s_if_they_come_first)
     ck_assert_uint_eq(scenario->step_count, 2);
 }
 
-static const char *const mistakes[][2] = {
+static const char *const invalid_scenarios[][2] = {
     {"delay web db 80", "80: expected a time"},
     {"delay web db 0ms", "a time above 0"},
     {"delay web -1ms", "-1ms: expected a time"},
     {"delay web 1e3ms", "1e3ms: expected a time"},
     {"delay tasks 5ms", "expected delay [tasks|all] A"},
-    {"loss web 101%", "101%: expected a share"},
-    {"loss web", "expected a share"},
+    {"loss web 101%", "101%: expected a percentage"},
+    {"loss web", "expected a percentage"},
     {"bandwidth web 10mb", "10mb: expected a rate"},
     {"cut all web", "links only between nodes"},
     {"cut balancer outside", "expected tasks, nodes or a zone"},
@@ -185,16 +188,17 @@ static const char *const mistakes[][2] = {
     {"latencies", "expected a preset"},
 };
 
-TEST(a_mistake_is_named, .rows = ROWS(mistakes))
+TEST(a_mistake_is_named, .rows = ROWS(invalid_scenarios))
 {
     struct scenario *scenario = NULL;
     scope(text_free) char *problem =
-        scenario_read(mistakes[_i][0], &layout->options, false, &scenario);
+        scenario_read(invalid_scenarios[_i][0], &layout->options, false, &scenario);
 
-    ck_assert_msg(problem && strstr(problem, mistakes[_i][1]), "%s: %s", mistakes[_i][0], problem);
+    ck_assert_msg(problem && strstr(problem, invalid_scenarios[_i][1]), "%s: %s",
+                  invalid_scenarios[_i][0], problem);
 }
 
-/* ---- who listens where */
+/* ---- listener lookup */
 
 static union endpoint at(uint32_t address)
 {
@@ -202,28 +206,29 @@ static union endpoint at(uint32_t address)
         .v4 = {.sin_family = AF_INET, .sin_port = htons(80), .sin_addr.s_addr = htonl(address)}};
 }
 
-static void listens(struct port_book *book, const struct party *party, union endpoint where)
+static void add_listener(struct port_table *book, const struct traffic_peer *party,
+                         union endpoint where)
 {
-    ck_assert_int_eq(port_book_add(book, &(struct port_entry){.at = where, .party = *party}), 0);
+    ck_assert_int_eq(port_table_add(book, &(struct port_entry){.at = where, .peer = *party}), 0);
 }
 
 TEST(the_last_listener_counts_and_balancers_share)
 {
-    struct port_book *book = port_book_new(layout);
+    struct port_table *book = port_table_new(layout);
     union endpoint any = {.v6 = {.sin6_family = AF_INET6, .sin6_port = htons(80)}};
 
-    listens(book, &web_a, at(1));
-    ck_assert(party_equals(port_book_find(book, endpoint_mapped(at(1).v4), 0), &web_a));
-    ck_assert_ptr_null(port_book_find(book, at(2), 0));
-    listens(book, &web_b, any);
-    ck_assert(party_equals(port_book_find(book, at(1), 0), &web_b));
-    listens(book, &balancer_a, at(1));
-    listens(book, &balancer_b, at(1));
-    ck_assert(party_equals(port_book_find(book, at(1), 0), &balancer_a));
-    ck_assert(party_equals(port_book_find(book, at(1), 1), &balancer_b));
-    port_book_sweep(book);
-    ck_assert_ptr_null(port_book_find(book, at(1), 0));
-    port_book_free(book);
+    add_listener(book, &web_a, at(1));
+    ck_assert(traffic_peer_equals(port_table_find(book, endpoint_mapped(at(1).v4), 0), &web_a));
+    ck_assert_ptr_null(port_table_find(book, at(2), 0));
+    add_listener(book, &web_b, any);
+    ck_assert(traffic_peer_equals(port_table_find(book, at(1), 0), &web_b));
+    add_listener(book, &balancer_a, at(1));
+    add_listener(book, &balancer_b, at(1));
+    ck_assert(traffic_peer_equals(port_table_find(book, at(1), 0), &balancer_a));
+    ck_assert(traffic_peer_equals(port_table_find(book, at(1), 1), &balancer_b));
+    port_table_sweep(book);
+    ck_assert_ptr_null(port_table_find(book, at(1), 0));
+    port_table_free(book);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

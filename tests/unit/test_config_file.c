@@ -62,10 +62,10 @@ TEST(only_passing_lines_are_dropped)
 {
     scope(config_file_free) struct config_file *file = config_file_new("join = mine\n");
 
-    ck_assert(!config_file_drop_passing(file));
-    config_file_add_passing(file, "bootstrap", "true");
+    ck_assert(!config_file_drop_temporary(file));
+    config_file_add_temporary(file, "bootstrap", "true");
     ck_assert_str_eq(config_file_get(file, "bootstrap"), "true");
-    ck_assert(config_file_drop_passing(file));
+    ck_assert(config_file_drop_temporary(file));
     assert_text(file, "join = mine\n");
 }
 

@@ -1,4 +1,5 @@
-/* The texts of a task's proxy of Service Connect, and what the proxy answers. */
+/* Tests for the generated configuration of a task's Service Connect proxy, and for parsing its
+ * statistics. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -10,9 +11,9 @@
 
 #define TASK_ID "01a2af6ca338de54bd3eb5fda2239f07"
 
-enum { MOST = 4 };
+enum { MAX_ENDPOINTS = 4 };
 
-static State__Endpoint endpoints[MOST], *list[MOST];
+static State__Endpoint endpoints[MAX_ENDPOINTS], *list[MAX_ENDPOINTS];
 static Worker__Connect all = WORKER__CONNECT__INIT;
 
 static State__Endpoint *add(char *discovery_name, char *dns_name, uint32_t port)
@@ -44,7 +45,7 @@ TEST(a_name_has_one_address_and_each_of_its_ports_a_listener)
     add("reader", "db", 80);
     add("writer", "db", 81);
     add("web", "web.shop", 80);
-    add("db", "db.shop", 80); /* Its short name is taken. */
+    add("db", "db.shop", 80); /* The short name is already in use. */
     connect_write_hosts(&all, &hosts);
     ck_assert_str_eq(buffer_text(&hosts), "127.0.255.1 db\n127.0.255.3 web.shop\n127.0.255.3 web\n"
                                           "127.0.255.4 db.shop\n");
@@ -127,11 +128,11 @@ TEST(a_task_without_the_name_server_does_not_start)
     network.containers = containers;
     network.n_containers = 1;
     problem = connect_prepare(&spec, &network);
-    ck_assert_msg(problem && strstr(problem, "name server"), "%s", problem);
+    ck_assert_msg(problem && strstr(problem, "DNS server"), "%s", problem);
 }
 
-/* As HAProxy 2.6 has answered, with fewer columns at the end. */
-#define ROWS_SAID                                                                                  \
+/* Real output of HAProxy 2.6, without the last columns. */
+#define STATS_ROWS                                                                                 \
     "# pxname,svname,qcur\n"                                                                       \
     "web:a0,FRONTEND,,,1,1,4096,33,3465,3627,0,0,0,,,,,OPEN,,,,,,,,,1,2,0,,,,0,4,0,7,,,,0,31,0,0," \
     "2,0,,4,7,33,,,0,0,0,0,,,,,,,,,,,,,,,,,,,,,http,,4,7,30,0,0\n"                                 \
@@ -140,14 +141,14 @@ TEST(a_task_without_the_name_server_does_not_start)
 
 TEST(what_a_proxy_has_counted_is_read)
 {
-    Worker__ProxyUsage *usage = connect_usage_read(ROWS_SAID "\nPid: 23\nUptime_sec: 10\n");
+    Worker__ProxyUsage *usage = connect_usage_read(STATS_ROWS "\nPid: 23\nUptime_sec: 10\n");
     const Worker__EndpointUsage *web = usage->endpoints[0];
 
     ck_assert(usage->pid == 23 && usage->age_s == 10 && usage->n_endpoints == 1);
     ck_assert(web->registry_seq == 0xa0 && web->connections == 30 && web->open_connections == 1);
     ck_assert(web->requests == 33 && web->answers[0] == 31 && web->answers[3] == 2);
     ck_assert(web->sent == 3465 && web->received == 3627 && web->response_ms == 3);
-    ck_assert_ptr_null(connect_usage_read(ROWS_SAID));
+    ck_assert_ptr_null(connect_usage_read(STATS_ROWS));
     worker__proxy_usage__free_unpacked(usage, NULL);
 }
 

@@ -1,5 +1,5 @@
 /*
- * The control socket, with children of this test as the verbs: their side blocks.
+ * Tests for the control socket. The client side blocks, so child processes act as the CLI commands.
  */
 #include <check.h>
 #include <errno.h>
@@ -22,13 +22,13 @@ static bool child_ended;
 static int child_code;
 static uv_signal_t children;
 
-static void asked(void *owner, struct control_call *call, const json_t *question)
+static void on_request(void *owner, struct control_call *call, const json_t *request)
 {
     (void)owner;
-    if (json_object_get(question, "later"))
+    if (json_object_get(request, "later"))
         held = call;
     else
-        control_answer(call, json_pack("{s:O}", "echo", json_object_get(question, "say")));
+        control_respond(call, json_pack("{s:O}", "echo", json_object_get(request, "say")));
 }
 
 static void child_signalled(uv_signal_t *handle, int signal)
@@ -45,7 +45,7 @@ static void child_signalled(uv_signal_t *handle, int signal)
 
 static void set_up(void)
 {
-    struct control_options options = {dir, asked, NULL};
+    struct control_options options = {dir, on_request, NULL};
 
     strcpy(dir, "/tmp/control-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(dir));
@@ -65,14 +65,15 @@ static void tear_down(void)
     ck_assert_int_eq(rmdir(dir), 0); /* The socket is gone. */
 }
 
-/* Ask from another process; it exits 0 if the answer is as expected, else the error. */
-static void ask_from_child(const char *question, const char *expected)
+/* Send a request from a child process. It exits with 0 on the expected response, else with an error
+ * code. */
+static void request_from_child(const char *request, const char *expected)
 {
     if (fork() == 0) {
-        json_t *json = json_loads(question, 0, NULL);
+        json_t *json = json_loads(request, 0, NULL);
         json_t *answer = NULL;
         json_t *wanted = json_loads(expected, 0, NULL);
-        int r = control_ask(dir, json, HANG_MS, &answer);
+        int r = control_request(dir, json, HANG_MS, &answer);
 
         _exit(r < 0 ? -r : r > 0 ? 99 : json_equal(answer, wanted) ? 0 : 98);
     }
@@ -80,39 +81,39 @@ static void ask_from_child(const char *question, const char *expected)
 
 TEST(a_question_gets_its_answer)
 {
-    ask_from_child("{\"say\": \"ahoy\"}", "{\"echo\": \"ahoy\"}");
+    request_from_child("{\"say\": \"ahoy\"}", "{\"echo\": \"ahoy\"}");
     loop_until(child_ended);
     ck_assert_int_eq(child_code, 0);
 }
 
 TEST(an_answer_may_come_later)
 {
-    ask_from_child("{\"later\": true}", "{\"done\": 1}");
+    request_from_child("{\"later\": true}", "{\"done\": 1}");
     loop_until(held);
-    control_answer(held, json_pack("{s:i}", "done", 1));
+    control_respond(held, json_pack("{s:i}", "done", 1));
     loop_until(child_ended);
     ck_assert_int_eq(child_code, 0);
 }
 
 TEST(a_lab_that_ends_meanwhile_says_so)
 {
-    ask_from_child("{\"later\": true}", "{}");
+    request_from_child("{\"later\": true}", "{}");
     loop_until(held);
     control_close(control);
     loop_until(child_ended);
     ck_assert_int_eq(child_code, ECONNRESET);
-    control_answer(held, json_object()); /* To nowhere; nothing leaks. */
+    control_respond(held, json_object()); /* The client is gone; this must not leak. */
     control = NULL;
 }
 
 TEST(no_lab_is_an_outcome)
 {
-    json_t *question = json_object();
+    json_t *request = json_object();
     json_t *answer = NULL;
 
-    ck_assert_int_eq(control_ask("/nonexistent", question, 100, &answer), CONTROL_ABSENT);
+    ck_assert_int_eq(control_request("/nonexistent", request, 100, &answer), CONTROL_ABSENT);
     ck_assert_ptr_null(answer);
-    json_decref(question);
+    json_decref(request);
 }
 
 TEST(what_is_no_question_is_refused)
@@ -131,14 +132,14 @@ TEST(what_is_no_question_is_refused)
         uv_run(&loop, UV_RUN_NOWAIT);
         n = recv(fd, answer, sizeof answer - 1, 0);
     }
-    ck_assert_ptr_nonnull(strstr(answer, "not a question"));
+    ck_assert_ptr_nonnull(strstr(answer, "not a JSON object"));
     close(fd);
 }
 
 TEST(a_path_too_long_for_a_socket_is_an_error)
 {
     char path[200];
-    struct control_options options = {path, asked, NULL};
+    struct control_options options = {path, on_request, NULL};
     struct control *other = NULL;
 
     memset(path, 'x', sizeof path - 1);

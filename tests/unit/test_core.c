@@ -1,4 +1,4 @@
-/* What three managers' cores promise together to those who call them (core_world.h). */
+/* Tests for the guarantees that three manager cores give to their callers (core_world.h). */
 #include "proto/limits/api.h"
 #include "server/api/operator/tables.h"
 #include "server/manager/core/calls.h"
@@ -42,61 +42,62 @@ static bool shows_key(struct server *server, const char *id)
 TEST(who_may_do_what_is_visible_with_its_answer)
 {
     Operator__CreateAccessKeyRequest request = OPERATOR__CREATE_ACCESS_KEY_REQUEST__INIT;
-    struct server *asker = follower();
+    struct server *caller = follower();
 
     request.name = "ann";
     request.id = "AKIAAAAAAAAAAAAAAAAA";
     request.secret = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
-    ask_operation(asker, operation_of_request(request.base.descriptor), &request);
+    ask_operation(caller, operation_of_request(request.base.descriptor), &request);
     ck_assert_ptr_null(asked.call.result->problem);
-    ck_assert(shows_key(asker, request.id));
+    ck_assert(shows_key(caller, request.id));
     ck_assert(shows_key(leader(), request.id));
 }
 
-/* Terraform looks for its deployment among those that were made after its call. */
+/* Terraform looks for its deployment among those created after it sent the request. */
 TEST(a_call_that_comes_within_a_turn_makes_nothing_before_it_came)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
-    const uint64_t came_ms = WALL_MS + now_ms + 30;
+    const uint64_t arrived_ms = WALL_MS + now_ms + 30;
     scope(txn_abort) struct txn *txn = NULL;
     State__Cluster *cluster;
 
     request.cluster_name = "late";
-    asked = (struct remote_listener){.call = {.operation = operation_named("CreateCluster"),
-                                              .write = true,
-                                              .request = &request.base,
-                                              .done = call_done,
-                                              .wall_ms = came_ms}};
+    asked = (struct test_call){.call = {.operation = operation_named("CreateCluster"),
+                                        .write = true,
+                                        .request = &request.base,
+                                        .done = call_done,
+                                        .wall_ms = arrived_ms}};
     core_submit(leader()->core, &asked.call);
     run(100);
     ck_assert_int_eq(env_read(leader()->env, &txn), 0);
     ck_assert_int_eq(table_cluster_by_name(txn, "late", &cluster), 0);
-    ck_assert_uint_eq(cluster->created_ms, came_ms);
+    ck_assert_uint_eq(cluster->created_ms, arrived_ms);
     state__cluster__free_unpacked(cluster, NULL);
 }
 
 TEST(a_follower_need_not_wait_for_a_heartbeat)
 {
-    struct server *asker = follower();
-    uint64_t began = now_ms;
+    struct server *caller = follower();
+    uint64_t start_ms = now_ms;
 
     for (int i = 0; i < 10; i++)
-        create_cluster(asker, "again");
-    ck_assert_uint_lt(now_ms - began, 200); /* A heartbeat each would be 500. */
-    began = now_ms;
+        create_cluster(caller, "again");
+    /* Waiting for a heartbeat each time would take 500 ms. */
+    ck_assert_uint_lt(now_ms - start_ms, 200);
+    start_ms = now_ms;
     create_cluster(leader(), "more");
     for (int i = 0; i < 10; i++)
-        ask_well(asker, "DescribeClusters", NULL);
-    ck_assert_uint_lt(now_ms - began, 200);
+        ask_ok(caller, "DescribeClusters", NULL);
+    ck_assert_uint_lt(now_ms - start_ms, 200);
 }
 
 TEST(a_read_sees_every_acknowledged_write)
 {
-    struct server *asker = follower();
+    struct server *caller = follower();
 
     create_cluster(leader(), "new");
-    ask_well(asker, "DescribeClusters", NULL);
-    ck_assert(has_cluster(asker, "new"));
+    ask_ok(caller, "DescribeClusters", NULL);
+    ck_assert(has_cluster(caller, "new"));
 }
 
 TEST(a_cut_leader_answers_no_read_and_no_write)
@@ -138,7 +139,7 @@ TEST(acknowledged_writes_survive_the_leader)
     stop(old);
     run_until(has_leader, 3000);
     ck_assert_ptr_ne(leader(), old);
-    ask_well(leader(), "DescribeClusters", NULL);
+    ask_ok(leader(), "DescribeClusters", NULL);
     ck_assert(has_cluster(leader(), "kept"));
     create_cluster(leader(), "after");
     start(old);
@@ -147,7 +148,7 @@ TEST(acknowledged_writes_survive_the_leader)
     ck_assert(has_cluster(old, "after"));
 }
 
-static struct remote_listener many[9000];
+static struct test_call many[9000];
 
 static size_t count_answered(enum call_outcome outcome)
 {
@@ -158,21 +159,21 @@ static size_t count_answered(enum call_outcome outcome)
     return count;
 }
 
-static void forget_many(void)
+static void free_many_results(void)
 {
     for (size_t i = 0; i < sizeof many / sizeof *many; i++)
         if (many[i].call.result)
             command__command_result__free_unpacked(many[i].call.result, NULL);
 }
 
-static void submit_one(struct server *server, struct remote_listener *to,
+static void submit_one(struct server *server, struct test_call *to,
                        Ecs__CreateClusterRequest *request, struct fair_item share)
 {
-    *to = (struct remote_listener){.call = {.operation = operation_named("CreateCluster"),
-                                            .write = true,
-                                            .request = &request->base,
-                                            .share = share,
-                                            .done = call_done}};
+    *to = (struct test_call){.call = {.operation = operation_named("CreateCluster"),
+                                      .write = true,
+                                      .request = &request->base,
+                                      .share = share,
+                                      .done = call_done}};
     core_submit(server->core, &to->call);
 }
 
@@ -184,7 +185,7 @@ static void submit_many(struct server *server, size_t count, Ecs__CreateClusterR
 
 enum { FLOOD = 100, FLOOD_WAITING = CALLS_WAITING_BYTES / CALLS_WINDOW_BYTES };
 
-/* One caller's writes, each of which fills the window. */
+/* Submit many writes from one caller, each large enough to fill the window. */
 static void flood(struct server *server)
 {
     static Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
@@ -194,7 +195,7 @@ static void flood(struct server *server)
                    (struct fair_item){.caller = 1, .bytes = CALLS_WINDOW_BYTES});
 }
 
-static void flood_beside_another_caller(struct server *server)
+static void flood_with_another_caller(struct server *server)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
 
@@ -206,17 +207,17 @@ static void flood_beside_another_caller(struct server *server)
     run(1000);
     ck_assert_uint_eq(count_answered(CALL_DONE), 1 + FLOOD_WAITING);
     ck_assert_uint_eq(count_answered(CALL_THROTTLED), FLOOD - 1 - FLOOD_WAITING);
-    forget_many();
+    free_many_results();
 }
 
 TEST(a_flood_at_the_leader_is_throttled_and_others_go_first)
 {
-    flood_beside_another_caller(leader());
+    flood_with_another_caller(leader());
 }
 
 TEST(a_flood_at_a_follower_is_throttled_and_others_go_first)
 {
-    flood_beside_another_caller(follower());
+    flood_with_another_caller(follower());
 }
 
 TEST(writes_that_wait_without_a_leader_are_not_called_throttled)
@@ -249,7 +250,7 @@ TEST(calls_beyond_the_limit_are_refused_and_the_others_done)
     run(200);
     ck_assert_uint_eq(count_answered(CALL_DONE), LIMIT_API_CALLS);
     ck_assert_uint_eq(count_answered(CALL_NO_LEADER), sizeof many / sizeof *many - LIMIT_API_CALLS);
-    forget_many();
+    free_many_results();
 }
 
 TEST(a_manager_that_is_far_behind_applies_in_portions)
@@ -257,7 +258,7 @@ TEST(a_manager_that_is_far_behind_applies_in_portions)
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
     struct server *late = follower();
     struct core_status status, goal;
-    uint64_t core_loop = 0;
+    uint64_t turn_count = 0;
 
     request.cluster_name = "same";
     stop(late);
@@ -271,17 +272,17 @@ TEST(a_manager_that_is_far_behind_applies_in_portions)
         tick();
         core_status(late->core, &status);
     }
-    for (; status.applied_index < goal.applied_index; core_loop++) {
+    for (; status.applied_index < goal.applied_index; turn_count++) {
         tick();
         core_status(late->core, &status);
-        ck_assert_uint_lt(core_loop, 1000);
+        ck_assert_uint_lt(turn_count, 1000);
     }
-    ck_assert_uint_ge(core_loop,
-                      LIMIT_API_CALLS / 1024); /* 512 in a turn, two turns a millisecond. */
-    forget_many();
+    /* 512 entries per turn, two turns per millisecond. */
+    ck_assert_uint_ge(turn_count, LIMIT_API_CALLS / 1024);
+    free_many_results();
 }
 
-/* What a follower would forward if it did not look at it. */
+/* These are requests that a follower would forward if it did not validate them. */
 TEST(a_forwarded_request_of_bad_form_is_not_done)
 {
     Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
@@ -301,13 +302,13 @@ TEST(an_operation_of_a_newer_manager_is_refused_by_its_name)
 {
     static const struct operation fold = {.name = "FoldCluster",
                                           .request = &ecs__create_cluster_request__descriptor,
-                                          .way = OPERATION_CHANGES};
+                                          .kind = OPERATION_CHANGES};
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
 
     ask_operation(follower(), &fold, &request);
     ck_assert_int_eq(asked.call.outcome, CALL_DONE);
     ck_assert_str_eq(asked.call.result->problem->text,
-                     "The manager that leads is of an older version of cais, which does not know "
+                     "The leader runs an older version of cais, which does not support "
                      "FoldCluster: upgrade it.");
 }
 
@@ -316,41 +317,41 @@ static bool is_append_result(const Peer__PeerFrame *frame)
     return frame->body_case == PEER__PEER_FRAME__BODY_APPEND_RESULT;
 }
 
-static void submit_create(struct server *server, struct remote_listener *out, const void *request)
+static void submit_create(struct server *server, struct test_call *out, const void *request)
 {
-    *out = (struct remote_listener){
+    *out = (struct test_call){
         .call = {.operation = operation_named("CreateCluster"), .write = true, .done = call_done}};
     out->call.request = request;
     core_submit(server->core, &out->call);
 }
 
-static struct remote_listener renewed;
+static struct test_call renewed;
 
 static bool is_renewed_answered(void)
 {
     return renewed.answered;
 }
 
-/* The simulator's seed 49: the leader answers late, and the manager that had forwarded the call was
- * started again meanwhile and has forwarded another one. */
+/* Simulator seed 49: the leader responds late, after the manager that forwarded the call has
+ * restarted and forwarded another call. */
 TEST(a_late_answer_is_not_taken_for_that_to_a_call_after_a_restart)
 {
     Ecs__CreateClusterRequest before = ECS__CREATE_CLUSTER_REQUEST__INIT;
     Ecs__CreateClusterRequest after = ECS__CREATE_CLUSTER_REQUEST__INIT;
-    struct server *asked_first = follower();
-    struct remote_listener lost;
+    struct server *forwarder = follower();
+    struct test_call lost;
 
     before.cluster_name = "before";
     after.cluster_name = "after";
-    world_loses = is_append_result; /* The leader has the call, and no majority for it. */
-    submit_create(asked_first, &lost, &before);
+    world_loses = is_append_result; /* The leader receives the call but cannot commit it. */
+    submit_create(forwarder, &lost, &before);
     run(20);
-    stop(asked_first);
+    stop(forwarder);
     ck_assert(lost.answered);
     ck_assert_int_eq(lost.call.outcome, CALL_UNKNOWN);
-    start(asked_first);
-    submit_create(asked_first, &renewed, &after);
-    run(100); /* It has heard of the leader, and passed the call on. */
+    start(forwarder);
+    submit_create(forwarder, &renewed, &after);
+    run(100); /* The follower has found the leader and forwarded the call. */
     world_loses = NULL;
     run_until(is_renewed_answered, 2000);
     ck_assert_int_eq(renewed.call.outcome, CALL_DONE);

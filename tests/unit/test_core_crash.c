@@ -1,10 +1,10 @@
-/* What is left after crashes and power cuts, and applied again (core_world.h). */
+/* Tests for what survives crashes and power cuts, and what is applied again (core_world.h). */
 #include <fcntl.h>
 
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
 
-/* What a power cut would leave: the file as it is, with nothing of the open transaction. */
+/* Copy the database as a power cut would leave it, without the open transaction. */
 static void copy_as_crashed(struct server *server, int to)
 {
     char *path = mem_format("%s/data.mdb", server->dir);
@@ -22,8 +22,8 @@ static void copy_as_crashed(struct server *server, int to)
 
 static void crash_and_restart(struct server *server)
 {
-    char kept[] = "/dev/shm/crashed-XXXXXX";
-    int fd = mkstemp(kept);
+    char copy_path[] = "/dev/shm/crashed-XXXXXX";
+    int fd = mkstemp(copy_path);
     char *path = mem_format("%s/data.mdb", server->dir);
 
     ck_assert_int_ge(fd, 0);
@@ -31,7 +31,7 @@ static void crash_and_restart(struct server *server)
     close(fd);
     stop(server);
     env_free(server->env);
-    ck_assert_int_eq(rename(kept, path), 0);
+    ck_assert_int_eq(rename(copy_path, path), 0);
     free(path);
     ck_assert_int_eq(env_open(server->dir, 64 << 20, table_names, TABLE_COUNT, &server->env), 0);
     start(server);
@@ -55,17 +55,18 @@ TEST(an_applied_tail_that_was_not_committed_is_applied_again)
     run(50);
     core_status(first->core, &before);
     register_web(first, 128);
-    ck_assert(!has_web(first, 1)); /* Acknowledged, and in no commit of this manager. */
+    /* Acknowledged, but not yet committed to this manager's database. */
+    ck_assert(!has_web(first, 1));
     crash_and_restart(first);
     core_status(first->core, &after);
     ck_assert_uint_eq(after.applied_index, before.applied_index);
     ck_assert_uint_gt(after.last_index, before.last_index);
     run_until(has_leader, 3000);
     run(200);
-    ck_assert(has_web(first, 1)); /* tear_down compares the tables of all. */
+    ck_assert(has_web(first, 1)); /* tear_down compares the tables of all managers. */
 }
 
-/* Entries, too, are in no commit then: only in the journals. */
+/* The log entries are not committed to the database either; they are only in the journals. */
 TEST(what_was_acknowledged_survives_a_power_cut_of_all)
 {
     run(50);
@@ -82,7 +83,7 @@ TEST(what_was_acknowledged_survives_a_power_cut_of_all)
 
 TEST(a_full_journal_is_committed)
 {
-    for (int i = 0; i < 26; i++) /* A page each: more than there is room. */
+    for (int i = 0; i < 26; i++) /* One page each, which overflows the journal. */
         register_web(leader(), 128);
     run(50);
     crash_and_restart(leader());

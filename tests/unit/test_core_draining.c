@@ -1,4 +1,5 @@
-/* What workers hear of a task that load balancers drain (core_workers.h). */
+/* Tests for the orders that workers receive for a task that load balancers are draining
+ * (core_workers.h). */
 #include "proto/codec/json.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
@@ -8,14 +9,14 @@
 
 static const struct operation report_targets = {.name = "ReportTargets",
                                                 .request = &command__report_targets__descriptor,
-                                                .way = OPERATION_CHANGES,
+                                                .kind = OPERATION_CHANGES,
                                                 .build = build_report_targets};
 
-/* Of the last orders. */
+/* Values recorded from the latest orders. */
 static size_t drains;
 static uint32_t stop_after_ms;
 
-static void see_orders(const Worker__PullResponse *response)
+static void record_orders(const Worker__PullResponse *response)
 {
     for (size_t i = 0; i < response->n_assignments; i++) {
         drains += response->assignments[i]->drains != 0;
@@ -24,7 +25,7 @@ static void see_orders(const Worker__PullResponse *response)
     }
 }
 
-/* Takes body. */
+/* Takes ownership of `body`. */
 static void request(const char *name, char *body)
 {
     const struct operation *operation = operation_named(name);
@@ -34,10 +35,10 @@ static void request(const char *name, char *body)
     ck_assert_ptr_nonnull(operation);
     ck_assert_int_eq(
         json_parse(operation->request, (struct bytes){body, strlen(body)}, &message, &problem), 0);
-    ask_well(leader(), name, message);
+    ask_ok(leader(), name, message);
     protobuf_c_message_free_unpacked(message, NULL);
     free(body);
-    run_with_workers(50); /* The tables show it. */
+    run_with_workers(50); /* Wait until the tables show the change. */
 }
 
 static char *arn_of(const char *kind)
@@ -57,7 +58,7 @@ static char *arn_of(const char *kind)
     return balancer_arn(settings, balancer);
 }
 
-static void make_balancer(void)
+static void create_balancer(void)
 {
     scope(text_free) char *balancer = NULL;
     scope(text_free) char *group = NULL;
@@ -73,10 +74,10 @@ static void make_balancer(void)
                        balancer, group));
 }
 
-/* A service of Cloud Map. Gives its ARN. */
-static char *make_registry(void)
+/* Create a Cloud Map service. Return its ARN, which the caller frees. */
+static char *create_registry(void)
 {
-    scope(text_free) char *within = NULL;
+    scope(text_free) char *namespace_id = NULL;
     State__Namespace *found = NULL;
     State__Registry *registry = NULL;
     State__Settings *settings = NULL;
@@ -87,9 +88,9 @@ static char *make_registry(void)
     ck_assert_int_eq(env_read(leader()->env, &txn), 0);
     ck_assert_int_eq(table_namespace_by_name(txn, "n", &found), 0);
     txn_abort(txn);
-    within = discovery_id(DISCOVERY_NAMESPACE, found->seq);
+    namespace_id = discovery_id(DISCOVERY_NAMESPACE, found->seq);
     request("Route53AutoNaming_v20170314.CreateService",
-            mem_format("{\"Name\":\"web\",\"NamespaceId\":\"%s\"}", within));
+            mem_format("{\"Name\":\"web\",\"NamespaceId\":\"%s\"}", namespace_id));
     ck_assert_int_eq(env_read(leader()->env, &txn), 0);
     ck_assert_int_eq(table_registry_by_name(txn, found->seq, "web", &registry), 0);
     ck_assert_int_eq(table_settings(txn, &settings), 0);
@@ -101,11 +102,11 @@ static char *make_registry(void)
     return arn;
 }
 
-/* A service of one task, which DNS and load balancers know. */
-static void make_service(void)
+/* Create a service with one task, registered in DNS and with a load balancer. */
+static void create_balanced_service(void)
 {
     scope(text_free) char *group = arn_of("group");
-    scope(text_free) char *registry = make_registry();
+    scope(text_free) char *registry = create_registry();
 
     request("RegisterTaskDefinition",
             mem_string("{\"family\":\"web\",\"containerDefinitions\":[{\"name\":\"app\",\"image\":"
@@ -123,7 +124,7 @@ struct found {
     struct worker *worker;
 };
 
-/* The only task. */
+/* Return the only task. */
 static struct found find_task(void)
 {
     for (size_t i = 0; i < WORKERS; i++) {
@@ -140,7 +141,7 @@ static struct found find_task(void)
     ck_abort_msg("no task runs");
 }
 
-static void say_drained(uint64_t task_seq)
+static void report_drained(uint64_t task_seq)
 {
     Command__TargetVerdict verdict = COMMAND__TARGET_VERDICT__INIT, *verdicts[] = {&verdict};
     Command__ReportTargets body = COMMAND__REPORT_TARGETS__INIT;
@@ -163,26 +164,27 @@ TEST(a_worker_is_told_to_stop_a_task_when_that_has_drained)
 {
     struct found task;
 
-    world_assigns = see_orders;
+    world_assigns = record_orders;
     add_workers();
     run_with_workers(200);
-    make_balancer();
-    make_service();
+    create_balancer();
+    create_balanced_service();
     run_with_workers(1000);
     task = find_task();
     request("StopTask", mem_format("{\"task\":\"%s\"}", task.id));
     run_with_workers(1000);
     ck_assert(task.worker->tasks[0].running);
-    ck_assert_uint_eq(drains, 0);    /* It has no volume: nobody has to wait for it. */
-    task.worker->registered = false; /* Now it is told of all its tasks. */
+    ck_assert_uint_eq(drains, 0); /* The task has no volume, so nothing has to wait for it. */
+    /* Registering again makes the leader resend all of the worker's tasks. */
+    task.worker->registered = false;
     task.worker->session = 77;
-    run_with_workers(3000); /* When its waiting call has been answered. */
+    run_with_workers(3000); /* Wait until its pending call has been answered. */
     ck_assert(task.worker->tasks[0].running);
     ck_assert_uint_eq(drains, 1);
-    say_drained(task.seq);
+    report_drained(task.seq);
     run_with_workers(1000);
     ck_assert(!task.worker->tasks[0].running);
-    ck_assert_uint_eq(stop_after_ms, 1500); /* Clients may have its address from DNS. */
+    ck_assert_uint_eq(stop_after_ms, 1500); /* Clients may have cached its address from DNS. */
     world_assigns = NULL;
 }
 

@@ -1,5 +1,5 @@
-/* Where tasks with environment files can run: on workers that keep such, and on all that can fetch
- * them as soon as managers have a store. */
+/* Tests for placing tasks with environment files: on workers that have local files or, once the
+ * managers have a store, on any worker that can fetch them. */
 #include "tests/unit/cases.h"
 #include "tests/unit/core_workers.h"
 
@@ -38,7 +38,7 @@ static void register_with_file(void)
     request.family = "web";
     request.n_container_definitions = 1;
     request.container_definitions = containers;
-    ask_well(leader(), "RegisterTaskDefinition", &request);
+    ask_ok(leader(), "RegisterTaskDefinition", &request);
 }
 
 static void scale_to(int32_t count)
@@ -48,7 +48,7 @@ static void scale_to(int32_t count)
     request.service = "web";
     request.has_desired_count = 1;
     request.desired_count = count;
-    ask_well(leader(), "UpdateService", &request);
+    ask_ok(leader(), "UpdateService", &request);
 }
 
 TEST(any_worker_gets_files_once_there_is_a_store)
@@ -63,7 +63,7 @@ TEST(any_worker_gets_files_once_there_is_a_store)
     restart_with(true);
     run_with_workers(3000);
     ck_assert_uint_eq(starts(), 1);
-    for (size_t i = 0; i < WORKERS; i++) /* The file's text is not there yet. */
+    for (size_t i = 0; i < WORKERS; i++) /* The file's content is not available yet. */
         ck_assert_str_eq(buffer_text(&workers[i].secrets),
                          running_on(i) ? "arn:aws:s3:::b/a.env=, " : "");
     restart_with(false);

@@ -1,4 +1,4 @@
-/* Entries that end managers while they are applied (core_world.h,
+/* Tests for log entries that crash managers when applied (core_world.h,
  * server/manager/core/core_fatal.c). */
 #include <errno.h>
 
@@ -7,13 +7,13 @@
 
 enum { RESTART_MS = 300, AGREED_MS = 10000 };
 
-/* What each manager's next life is told, and when that begins. */
+/* For each manager, the state passed to its next run and the time at which it restarts. */
 static struct {
     struct fatal_entry fatal;
     uint64_t starts_ms;
     bool immune;
-} lives[CORES];
-static uint64_t planted; /* The index of the entry that ends who applies it. */
+} restarts[CORES];
+static uint64_t planted; /* Index of the entry that crashes any manager that applies it. */
 static unsigned deaths;
 
 static size_t number_of(const struct server *server)
@@ -26,11 +26,11 @@ static int applying(void *context, uint64_t index, uint64_t term)
     struct server *server = context;
     size_t i = number_of(server);
 
-    if (index == 0 || index != planted || lives[i].immune)
+    if (index == 0 || index != planted || restarts[i].immune)
         return 0;
-    if (lives[i].fatal.index != index)
-        lives[i].fatal = (struct fatal_entry){index, term, 0};
-    lives[i].fatal.deaths++;
+    if (restarts[i].fatal.index != index)
+        restarts[i].fatal = (struct fatal_entry){index, term, 0};
+    restarts[i].fatal.crashes++;
     deaths++;
     return -ECANCELED;
 }
@@ -38,35 +38,35 @@ static int applying(void *context, uint64_t index, uint64_t term)
 static void plant(struct core_config *config)
 {
     config->applying = applying;
-    config->fatal = lives[config->id - 1].fatal;
+    config->fatal = restarts[config->id - 1].fatal;
 }
 
-static void begin_again(struct server *server)
+static void restart_server(struct server *server)
 {
     ck_assert_int_eq(env_open(server->dir, 64 << 20, table_names, TABLE_COUNT, &server->env), 0);
     start(server);
 }
 
-static void die(struct server *server)
+static void crash_server(struct server *server)
 {
     stop(server);
     env_free(steal(server->env));
-    lives[number_of(server)].starts_ms = now_ms + RESTART_MS;
+    restarts[number_of(server)].starts_ms = now_ms + RESTART_MS;
 }
 
-static void live(struct server *server)
+static void step_server(struct server *server)
 {
     int r;
 
-    if (!server->core && now_ms >= lives[number_of(server)].starts_ms)
-        begin_again(server);
+    if (!server->core && now_ms >= restarts[number_of(server)].starts_ms)
+        restart_server(server);
     if (!server->core)
         return;
     deliver(server);
     r = core_turn(server->core, now_ms, WALL_MS + now_ms);
     ck_assert(r == 0 || r == -ECANCELED);
     if (r < 0)
-        die(server);
+        crash_server(server);
 }
 
 static void run_on(uint64_t for_ms)
@@ -74,18 +74,18 @@ static void run_on(uint64_t for_ms)
     for (uint64_t end = now_ms + for_ms; now_ms < end;) {
         now_ms++;
         for (size_t i = 0; i < CORES; i++)
-            live(&servers[i]);
+            step_server(&servers[i]);
     }
 }
 
-static void run_on_until(bool (*yes)(void), uint64_t bound_ms)
+static void run_on_until(bool (*condition)(void), uint64_t bound_ms)
 {
-    for (uint64_t end = now_ms + bound_ms; now_ms < end && !yes();)
+    for (uint64_t end = now_ms + bound_ms; now_ms < end && !condition();)
         run_on(1);
-    ck_assert(yes());
+    ck_assert(condition());
 }
 
-static bool all_lead_on(void)
+static bool all_recovered(void)
 {
     for (size_t i = 0; i < CORES; i++) {
         struct core_status status;
@@ -99,25 +99,25 @@ static bool all_lead_on(void)
     return leader() != NULL;
 }
 
-/* Ask for a cluster whose entry ends managers. */
+/* Submit a CreateCluster request whose entry crashes managers. */
 static void plant_entry(void)
 {
-    static struct remote_listener lost;
+    static struct test_call lost;
     static Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
 
     create_cluster(leader(), "before");
-    run_on(200); /* Nothing else is on its way into the log. */
+    run_on(200); /* Make sure that no other entry is pending. */
     planted = last_index() + 1;
     request.cluster_name = "planted";
-    lost = (struct remote_listener){.call = {.operation = operation_named("CreateCluster"),
-                                             .write = true,
-                                             .request = &request.base,
-                                             .done = call_done}};
+    lost = (struct test_call){.call = {.operation = operation_named("CreateCluster"),
+                                       .write = true,
+                                       .request = &request.base,
+                                       .done = call_done}};
     core_submit(leader()->core, &lost.call);
     run_on(1);
 }
 
-static size_t passed_count(struct server *server)
+static size_t skipped_count(struct server *server)
 {
     scope(txn_abort) struct txn *txn = NULL;
     State__Settings *settings = NULL;
@@ -131,7 +131,7 @@ static size_t passed_count(struct server *server)
     return count;
 }
 
-static void check_outcome(bool passed)
+static void check_outcome(bool skipped)
 {
     run_on(500);
     create_cluster(leader(), "after");
@@ -139,26 +139,26 @@ static void check_outcome(bool passed)
     for (size_t i = 0; i < CORES; i++) {
         ck_assert(has_cluster(&servers[i], "before"));
         ck_assert(has_cluster(&servers[i], "after"));
-        ck_assert_int_eq(has_cluster(&servers[i], "planted"), !passed);
-        ck_assert_uint_eq(passed_count(&servers[i]), passed);
+        ck_assert_int_eq(has_cluster(&servers[i], "planted"), !skipped);
+        ck_assert_uint_eq(skipped_count(&servers[i]), skipped);
     }
 }
 
 TEST(an_entry_that_ends_all_is_passed_over_by_all)
 {
     plant_entry();
-    run_on_until(all_lead_on, AGREED_MS);
+    run_on_until(all_recovered, AGREED_MS);
     check_outcome(true);
     ck_assert_uint_le(deaths, CORES);
 }
 
-/* As clients do that were not answered. Another request of its kind is taken. */
+/* Clients retry when they get no response. A different request of the same kind is accepted. */
 TEST(the_same_request_is_refused_for_a_while)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
 
     plant_entry();
-    run_on_until(all_lead_on, AGREED_MS);
+    run_on_until(all_recovered, AGREED_MS);
     request.cluster_name = "planted";
     ask(leader(), "CreateCluster", &request);
     ck_assert_int_eq(asked.call.outcome, CALL_DONE);
@@ -175,41 +175,42 @@ TEST(one_that_was_ended_alone_applies_it_in_its_next_life, .rows = 2)
     size_t odd = number_of(_i ? leader() : follower());
 
     for (size_t i = 0; i < CORES; i++)
-        lives[i].immune = i != odd;
+        restarts[i].immune = i != odd;
     plant_entry();
     run_on(RESTART_MS - 50);
     ck_assert_uint_eq(deaths, 1);
-    lives[odd].immune = true;
-    run_on_until(all_lead_on, AGREED_MS);
+    restarts[odd].immune = true;
+    run_on_until(all_recovered, AGREED_MS);
     check_outcome(false);
 }
 
-/* With _i 1 it is two of three: the one that has applied the entry leads, and nothing is lost. */
+/* With _i == 1, two of the three crash. The manager that applied the entry leads, so nothing is
+ * lost. */
 TEST(whom_it_ends_twice_fetches_the_tables_of_who_has_applied_it, .rows = 2)
 {
-    size_t well = number_of(_i ? follower() : leader());
+    size_t healthy = number_of(_i ? follower() : leader());
 
-    lives[well].immune = true;
-    lives[(well + 1) % CORES].immune = _i == 0;
+    restarts[healthy].immune = true;
+    restarts[(healthy + 1) % CORES].immune = _i == 0;
     plant_entry();
-    run_on_until(all_lead_on, AGREED_MS);
+    run_on_until(all_recovered, AGREED_MS);
     check_outcome(false);
     ck_assert_uint_eq(deaths, _i ? 4 : 2);
 }
 
-/* It had applied the entry while it was cut off, and the others have passed over it. */
+/* One manager applied the entry while it was partitioned, and the others skipped it. */
 TEST(who_has_applied_what_was_passed_over_fetches_the_others_tables)
 {
     struct server *odd = leader();
 
-    lives[number_of(odd)].immune = true;
+    restarts[number_of(odd)].immune = true;
     plant_entry();
-    run_on(2); /* It is on the others' disks, and they do not know that it is committed. */
+    run_on(2); /* The others have stored the entry but do not know that it is committed. */
     odd->cut = true;
     run_on(AGREED_MS);
     ck_assert_uint_eq(deaths, CORES - 1);
     odd->cut = false;
-    run_on_until(all_lead_on, AGREED_MS);
+    run_on_until(all_recovered, AGREED_MS);
     check_outcome(true);
     ck_assert_uint_eq(deaths, CORES - 1);
 }
@@ -220,32 +221,32 @@ TEST(one_that_is_away_is_waited_for_but_not_for_ever)
 
     create_cluster(leader(), "early");
     run_on(100);
-    die(away);
-    lives[number_of(away)].starts_ms = UINT64_MAX;
+    crash_server(away);
+    restarts[number_of(away)].starts_ms = UINT64_MAX;
     plant_entry();
     run_on(3000);
     ck_assert_ptr_null(leader());
     run_on_until(has_leader, AGREED_MS);
-    lives[number_of(away)].starts_ms = now_ms;
-    run_on_until(all_lead_on, AGREED_MS);
+    restarts[number_of(away)].starts_ms = now_ms;
+    run_on_until(all_recovered, AGREED_MS);
     check_outcome(true);
     ck_assert_uint_eq(deaths, CORES);
 }
 
-static void set_up_lives(void)
+static void set_up_restarts(void)
 {
-    memset(lives, 0, sizeof lives);
+    memset(restarts, 0, sizeof restarts);
     planted = deaths = 0;
     world_configures = plant;
     set_up();
 }
 
-static void tear_down_lives(void)
+static void tear_down_restarts(void)
 {
     for (size_t i = 0; i < CORES; i++)
         if (!servers[i].core)
-            begin_again(&servers[i]);
+            restart_server(&servers[i]);
     tear_down();
 }
 
-SUITE(.set_up = set_up_lives, .tear_down = tear_down_lives);
+SUITE(.set_up = set_up_restarts, .tear_down = tear_down_restarts);

@@ -1,8 +1,9 @@
-/* What workers say of their health reaches every manager, and the log only when it changes. */
+/* Tests that workers' health reports reach every manager, and are written to the log only when they
+ * change. */
 #include "tests/unit/cases.h"
 #include "tests/unit/core_workers.h"
 
-/* As this manager's tables have it, with the time since when. */
+/* Format the first worker's health, and when it last changed, from this manager's tables. */
 static void read_health(struct server *server, char out[64])
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -15,7 +16,7 @@ static void read_health(struct server *server, char out[64])
     state__worker__free_unpacked(worker, NULL);
 }
 
-static void ck_assert_all_say(const char *impairment)
+static void ck_assert_all_report(const char *impairment)
 {
     char first[64], other[64];
 
@@ -28,7 +29,7 @@ static void ck_assert_all_say(const char *impairment)
     ck_assert_msg(strncmp(first, impairment, strlen(impairment)) == 0, "%s", first);
 }
 
-static void say(const char *impairment)
+static void set_impairment(const char *impairment)
 {
     for (size_t i = 0; i < WORKERS; i++)
         workers[i].impairment = "";
@@ -41,16 +42,16 @@ TEST(every_manager_knows_and_the_log_hears_of_changes_alone)
 
     add_workers();
     run_with_workers(2000);
-    ck_assert_all_say("unknown");
-    say("");
+    ck_assert_all_report("unknown");
+    set_impairment("");
     run_with_workers(2000);
-    ck_assert_all_say(" since");
+    ck_assert_all_report(" since");
     index = last_index();
     run_with_workers(20000);
     ck_assert_uint_eq(last_index(), index);
-    say("no skopeo");
+    set_impairment("no skopeo");
     run_with_workers(2000);
-    ck_assert_all_say("no skopeo since");
+    ck_assert_all_report("no skopeo since");
     ck_assert_uint_eq(last_index(), index + 1);
 }
 
@@ -59,11 +60,11 @@ TEST(one_that_cannot_make_up_its_mind_does_not_fill_the_log)
     uint64_t index;
 
     add_workers();
-    say("");
+    set_impairment("");
     run_with_workers(2000);
     index = last_index();
     for (int i = 0; i < 100; i++) {
-        say(i % 2 ? "" : "no skopeo");
+        set_impairment(i % 2 ? "" : "no skopeo");
         run_with_workers(300);
     }
     ck_assert_uint_le(last_index(), index + 7); /* In thirty seconds. */
@@ -75,7 +76,7 @@ TEST(the_next_leader_knows_too_and_places_elsewhere)
     uint64_t index;
 
     add_workers();
-    say("no skopeo");
+    set_impairment("no skopeo");
     run_with_workers(2000);
     register_web(leader(), 256);
     old = leader();
@@ -85,14 +86,14 @@ TEST(the_next_leader_knows_too_and_places_elsewhere)
     run_with_workers(3000);
     index = last_index();
     run_with_workers(10000);
-    ck_assert_uint_eq(last_index(), index); /* It has heard nothing new. */
+    ck_assert_uint_eq(last_index(), index); /* The reports contained no change. */
     create_service(leader(), 10);
     run_with_workers(2000);
     ck_assert_uint_eq(running_in_tables(), 10);
     ck_assert_uint_eq(running_on(0), 0);
     start(old);
     run_with_workers(1000);
-    ck_assert_all_say("no skopeo since");
+    ck_assert_all_report("no skopeo since");
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,7 +1,8 @@
 /*
- * Managers of two neighbouring versions (proto/level/level.h): three cores
- * (tests/unit/core_world.h), upgraded one at a time, as if DeleteCluster and the tags of clusters
- * had come with level 2, and the older program had refused a serviceConnectDefaults by name.
+ * Tests for managers of two adjacent versions (proto/level/level.h). Three cores
+ * (tests/unit/core_world.h) are upgraded one at a time. The tests pretend that level 2 introduced
+ * DeleteCluster and cluster tags, and that the older program explicitly refused
+ * serviceConnectDefaults.
  */
 #include <errno.h>
 
@@ -20,7 +21,7 @@ static const struct level_row refused_before[] = {
     {&ecs__create_cluster_request__descriptor, "service_connect_defaults", 2},
 };
 
-static uint32_t versions[CORES]; /* The highest level that each one's program knows. */
+static uint32_t versions[CORES]; /* Highest level that each manager's program supports. */
 static uint32_t strict;
 
 static void configure(struct core_config *config)
@@ -35,34 +36,34 @@ static void configure(struct core_config *config)
     config->highest_level = config->levels.highest;
 }
 
-/* As the links between managers would tell them. */
-static void greet(struct server *to, const struct server *from, bool is_there)
+/* Deliver a Hello, or a disconnect, as the link between two managers would. */
+static void greet(struct server *to, const struct server *from, bool is_up)
 {
     Peer__Hello hello = PEER__HELLO__INIT;
 
     hello.highest_level = versions[from->id - 1];
     hello.release = "0.2.0, of the twelfth of December, and longer than there is room for";
-    core_greeted(to->core, from->id, is_there ? &hello : NULL);
+    core_peer_hello(to->core, from->id, is_up ? &hello : NULL);
 }
 
-static void introduce(struct server *server, bool is_there)
+static void introduce(struct server *server, bool is_up)
 {
     for (size_t i = 0; i < CORES; i++) {
         if (&servers[i] == server || !servers[i].core)
             continue;
-        greet(&servers[i], server, is_there);
-        if (is_there)
+        greet(&servers[i], server, is_up);
+        if (is_up)
             greet(server, &servers[i], true);
     }
 }
 
-static void end(struct server *server)
+static void stop_and_announce(struct server *server)
 {
     stop(server);
     introduce(server, false);
 }
 
-static void begin(struct server *server, uint32_t version)
+static void start_with_version(struct server *server, uint32_t version)
 {
     versions[server->id - 1] = version;
     start(server);
@@ -88,7 +89,8 @@ static void set_up_old(void)
     run(200);
 }
 
-static void refused(struct server *by, const char *action, const void *request, const char *text)
+static void assert_refused(struct server *by, const char *action, const void *request,
+                           const char *text)
 {
     ask(by, action, request);
     ck_assert_int_eq(asked.call.outcome, CALL_DONE);
@@ -100,10 +102,10 @@ static void refused(struct server *by, const char *action, const void *request, 
 
 static void restart(struct server *server, uint32_t version)
 {
-    end(server);
+    stop_and_announce(server);
     run(500);
     run_until(has_leader, 3000);
-    begin(server, version);
+    start_with_version(server, version);
     run(500);
     run_until(has_leader, 3000);
 }
@@ -123,15 +125,15 @@ TEST(the_level_rises_when_the_last_manager_is_upgraded)
     restart(&servers[0], 2);
     restart(&servers[1], 2);
     ck_assert_uint_eq(level_of(leader()), 1);
-    for (size_t i = 0; i < 2; i++) /* One of them leads, or none. */
-        refused(&servers[i], "DeleteCluster", &request,
-                "DeleteCluster has to wait until all managers know it: upgrade m3, or start it "
-                "without --max-level.");
+    for (size_t i = 0; i < 2; i++) /* The leader may or may not be one of these two. */
+        assert_refused(&servers[i], "DeleteCluster", &request,
+                       "DeleteCluster has to wait until all managers support it: upgrade m3, or "
+                       "start it without --max-level.");
     create_cluster(&servers[2], "meanwhile");
     restart(&servers[2], 2);
     for (size_t i = 0; i < CORES; i++)
         ck_assert_uint_eq(level_of(&servers[i]), 2);
-    ask_well(follower(), "DeleteCluster", &request);
+    ask_ok(follower(), "DeleteCluster", &request);
 }
 
 static uint64_t first_entry(const struct server *server)
@@ -144,12 +146,12 @@ static uint64_t first_entry(const struct server *server)
     return first;
 }
 
-/* A program that knows no such low levels any more could not go through it. */
+/* A program that no longer supports such low levels could not replay that log. */
 TEST(who_joins_after_that_is_not_sent_the_log_from_its_beginning)
 {
     for (size_t i = 0; i < CORES; i++)
         restart(&servers[i], 2);
-    run(2000); /* Until it is committed. */
+    run(2000); /* Wait for the commit. */
     for (size_t i = 0; i < CORES; i++)
         ck_assert_uint_gt(first_entry(&servers[i]), 1);
 }
@@ -163,11 +165,11 @@ TEST(a_new_member_of_an_old_request_is_named)
     request.tags = tags;
     request.n_tags = 1;
     restart(&servers[0], 2);
-    refused(&servers[0], "CreateCluster", &request,
-            "tags of CreateCluster has to wait until all managers know it: upgrade m2 and "
-            "m3, or start them without --max-level.");
+    assert_refused(&servers[0], "CreateCluster", &request,
+                   "tags of CreateCluster has to wait until all managers support it: upgrade m2 "
+                   "and m3, or start them without --max-level.");
     request.n_tags = 0;
-    ask_well(&servers[0], "CreateCluster", &request);
+    ask_ok(&servers[0], "CreateCluster", &request);
 }
 
 static bool has_tags(struct server *server, const char *name)
@@ -183,30 +185,30 @@ static bool has_tags(struct server *server, const char *name)
     return has;
 }
 
-/* As older managers do: asked of them or of another one, a request has the same answer. */
+/* Older managers ignore the member, and a request must get the same response from every manager. */
 TEST(a_new_member_is_passed_over_if_older_programs_do_so)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
-    Ecs__DeleteClusterRequest new_one = ECS__DELETE_CLUSTER_REQUEST__INIT;
+    Ecs__DeleteClusterRequest new_operation = ECS__DELETE_CLUSTER_REQUEST__INIT;
     Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
 
     strict = 2;
     tag.key = tag.value = "k";
-    request.cluster_name = new_one.cluster = "mine";
+    request.cluster_name = new_operation.cluster = "mine";
     request.tags = tags;
     request.n_tags = 1;
     restart(&servers[0], 2);
-    ask_well(&servers[0], "CreateCluster", &request);
+    ask_ok(&servers[0], "CreateCluster", &request);
     ck_assert_ptr_eq(asked.call.request, &request);
     run(200);
     ck_assert(!has_tags(&servers[0], "mine"));
-    refused(&servers[0], "DeleteCluster", &new_one,
-            "DeleteCluster has to wait until all managers know it: upgrade m2 and m3, or start "
-            "them without --max-level.");
+    assert_refused(&servers[0], "DeleteCluster", &new_operation,
+                   "DeleteCluster has to wait until all managers support it: upgrade m2 and m3, or "
+                   "start them without --max-level.");
     restart(&servers[1], 2);
     restart(&servers[2], 2);
     request.cluster_name = "later";
-    ask_well(&servers[0], "CreateCluster", &request);
+    ask_ok(&servers[0], "CreateCluster", &request);
     run(200);
     ck_assert(has_tags(&servers[0], "later"));
 }
@@ -221,9 +223,9 @@ TEST(one_that_they_refuse_is_refused_by_all)
     request.cluster_name = "mine";
     request.service_connect_defaults = &defaults;
     restart(&servers[0], 2);
-    refused(&servers[0], "CreateCluster", &request,
-            "serviceConnectDefaults of CreateCluster has to wait until all managers know it: "
-            "upgrade m2 and m3, or start them without --max-level.");
+    assert_refused(&servers[0], "CreateCluster", &request,
+                   "serviceConnectDefaults of CreateCluster has to wait until all managers support "
+                   "it: upgrade m2 and m3, or start them without --max-level.");
 }
 
 static struct rpc rpc;
@@ -245,7 +247,7 @@ static void call(struct server *server, enum rpc_kind kind, ProtobufCMessage *re
     ck_assert(rpc_ended);
 }
 
-/* It says which version it is, as if that had come with level 2. */
+/* Register a worker that reports its version, a field that these tests treat as new in level 2. */
 static Worker__Outcome register_newer(struct server *server, uint64_t session)
 {
     Worker__RegisterRequest request = WORKER__REGISTER_REQUEST__INIT;
@@ -282,13 +284,13 @@ TEST(a_newer_worker_is_taken_for_what_all_managers_know)
 {
     restart(&servers[0], 2);
     restart(&servers[1], 2);
-    end(&servers[2]); /* The older one, which could lead. */
+    stop_and_announce(&servers[2]); /* Stop the older manager so that it cannot become leader. */
     run(500);
     run_until(has_leader, 3000);
     ck_assert_uint_eq(level_of(leader()), 1);
     ck_assert_int_eq(register_newer(leader(), 1), WORKER__OUTCOME__OK);
     check_version(&servers[0], "");
-    begin(&servers[2], 2);
+    start_with_version(&servers[2], 2);
     run(500);
     ck_assert_int_eq(register_newer(leader(), 2), WORKER__OUTCOME__OK);
     check_version(&servers[0], "9");
@@ -298,20 +300,20 @@ TEST(a_manager_that_is_away_holds_it_back)
 {
     struct server *away = follower();
 
-    end(away);
+    stop_and_announce(away);
     for (size_t i = 0; i < CORES; i++)
         if (&servers[i] != away)
             greet(&servers[i], away, false);
     for (size_t i = 0; i < CORES; i++) {
         if (&servers[i] == away)
             continue;
-        end(&servers[i]);
-        begin(&servers[i], 2);
+        stop_and_announce(&servers[i]);
+        start_with_version(&servers[i], 2);
         run_until(has_leader, 5000);
     }
     run(2000);
     ck_assert_uint_eq(level_of(leader()), 1);
-    begin(away, 2);
+    start_with_version(away, 2);
     run(500);
     ck_assert_uint_eq(level_of(away), 2);
 }
@@ -323,16 +325,16 @@ TEST(an_older_program_does_not_take_up_a_newer_state)
     for (size_t i = 0; i < CORES; i++)
         restart(&servers[i], 2);
     ck_assert_uint_eq(level_of(&servers[0]), 2);
-    end(&servers[0]);
+    stop_and_announce(&servers[0]);
     config.highest_level = 1;
     ck_assert_int_eq(core_open(&config, now_ms, WALL_MS, &servers[0].core), -ENOPKG);
-    config.levels.lowest = 3; /* Nor one that is newer by too much. */
+    config.levels.lowest = 3; /* A program that is too new is refused as well. */
     config.highest_level = config.levels.highest = 4;
     ck_assert_int_eq(core_open(&config, now_ms, WALL_MS, &servers[0].core), -ENOPKG);
-    begin(&servers[0], 2);
+    start_with_version(&servers[0], 2);
 }
 
-/* Nobody was there to take them. */
+/* Drop the packets that were sent to a manager while it was down. */
 static void lose_packets(const struct server *to)
 {
     list_each (link, &network) {
@@ -345,16 +347,17 @@ static void lose_packets(const struct server *to)
     }
 }
 
-static bool fetched; /* An image. */
+static bool fetched; /* Whether a snapshot was transferred. */
 
-static bool sees_chunks(const Peer__PeerFrame *frame)
+static bool note_snapshot_chunks(const Peer__PeerFrame *frame)
 {
     fetched = fetched || frame->body_case == PEER__PEER_FRAME__BODY_IMAGE_CHUNK;
     return false;
 }
 
-/* It was away when the level rose, and is not what it had said before. With _i 1 the command that
- * raised it is in the log no more, and what it fetches instead says so. */
+/* The manager was down when the level rose, and is older than it had announced. With _i == 1 the
+ * command that raised the level is no longer in the log, so the manager learns the level from a
+ * snapshot. */
 TEST(an_older_program_ends_where_the_level_rises, .rows = 2)
 {
     struct server *old = follower();
@@ -362,13 +365,13 @@ TEST(an_older_program_ends_where_the_level_rises, .rows = 2)
     int r = 0;
 
     world_keep_entries = _i ? 5 : 0;
-    world_loses = sees_chunks;
+    world_loses = note_snapshot_chunks;
 
     for (size_t i = 0; i < CORES; i++)
         if (&servers[i] != old)
             restart(&servers[i], 2);
-    end(old);
-    versions[old->id - 1] = 2; /* So it says, */
+    stop_and_announce(old);
+    versions[old->id - 1] = 2; /* It announces version 2. */
     for (size_t i = 0; i < CORES; i++)
         if (&servers[i] != old)
             greet(&servers[i], old, true);
@@ -378,7 +381,7 @@ TEST(an_older_program_ends_where_the_level_rises, .rows = 2)
     for (; _i && name[0] <= 'z'; name[0]++)
         create_cluster(leader(), name);
     lose_packets(old);
-    versions[old->id - 1] = 1; /* and is this. */
+    versions[old->id - 1] = 1; /* It really runs version 1. */
     start(old);
     for (int i = 0; i < 2000 && r == 0; i++) {
         struct core *core = steal(old->core);

@@ -1,4 +1,4 @@
-/* How many workers come back to the next leader (docs/dev/decisions/0042). */
+/* Tests for many workers reconnecting to a new leader (docs/dev/decisions/0042). */
 #include "server/manager/core/core_internal.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
@@ -8,7 +8,7 @@ enum { MANY = 600, EACH_US = 600 };
 struct worker {
     struct rpc rpc;
     uint64_t version;
-    uint32_t spread_ms; /* Of the last answer, as the next one. */
+    uint32_t spread_ms; /* This field and the next come from the last response. */
     char successor[64];
     unsigned answers;
 };
@@ -39,7 +39,7 @@ static void rpc_done(struct rpc *rpc)
     protobuf_c_message_free_unpacked(rpc->request, NULL);
 }
 
-static void say_register(size_t i)
+static void send_register(size_t i)
 {
     Worker__RegisterRequest *request = mem_new(Worker__RegisterRequest);
 
@@ -57,7 +57,7 @@ static void say_register(size_t i)
     core_rpc(leader()->core, &workers[i].rpc);
 }
 
-static void say_pull(size_t i)
+static void send_pull(size_t i)
 {
     Worker__PullRequest *request = mem_new(Worker__PullRequest);
 
@@ -78,16 +78,16 @@ static bool all_answered(void)
     return true;
 }
 
-static void all_say(void (*say)(size_t i))
+static void all_send(void (*send_call)(size_t i))
 {
     for (size_t i = 0; i < MANY; i++) {
         workers[i].answers = 0;
-        say(i);
+        send_call(i);
     }
     run_until(all_answered, 5000);
 }
 
-static void all_know(uint32_t spread_ms, const struct member *successor)
+static void assert_reconnect_hints(uint32_t spread_ms, const struct member *successor)
 {
     char address[MEMBER_ADDRESS];
 
@@ -98,40 +98,40 @@ static void all_know(uint32_t spread_ms, const struct member *successor)
     }
 }
 
-/* By the order of the configuration. */
-static size_t first_beside(const struct server *server)
+/* Return the index of the first manager other than `server`, in configuration order. */
+static size_t first_other_than(const struct server *server)
 {
     return server == &servers[0] ? 1 : 0;
 }
 
 TEST(each_of_many_is_told_the_same_of_their_return)
 {
-    size_t successor = first_beside(leader());
+    size_t successor = first_other_than(leader());
 
-    all_say(say_register);
-    all_say(say_pull);
-    all_say(say_pull); /* There is nothing new: it waits for its time. */
-    all_know(MANY * EACH_US / 1000, &members[successor]);
+    all_send(send_register);
+    all_send(send_pull);
+    all_send(send_pull); /* Nothing has changed, so this call waits until it times out. */
+    assert_reconnect_hints(MANY * EACH_US / 1000, &members[successor]);
 }
 
-/* The next one may be lost, too, before it has answered a Pull. By then the last one is there
- * again, unless it stays away. */
+/* The new leader may also be lost before it answers a Pull. By then the previous leader is back,
+ * unless it stays down. */
 TEST(who_comes_back_to_a_new_leader_is_told_at_once)
 {
     struct server *old = leader();
     const struct member *third;
     uint64_t stopped_ms;
 
-    all_say(say_register);
+    all_send(send_register);
     stop(old);
     stopped_ms = now_ms;
     run_until(has_leader, 3000);
-    all_say(say_register);
-    all_know(MANY * EACH_US / 1000, &members[first_beside(leader())]);
+    all_send(send_register);
+    assert_reconnect_hints(MANY * EACH_US / 1000, &members[first_other_than(leader())]);
     while (now_ms < stopped_ms + 12000)
-        all_say(say_pull);
+        all_send(send_pull);
     third = &members[3 - (old - servers) - (leader() - servers)];
-    all_know(MANY * EACH_US / 1000, third);
+    assert_reconnect_hints(MANY * EACH_US / 1000, third);
     start(old);
 }
 
@@ -143,12 +143,12 @@ static size_t awaited(void)
     return status.workers_awaited;
 }
 
-/* Returns the leader before. */
+/* Register all workers and force a change of leader. Return the previous leader. */
 static struct server *change_leader_of_all(void)
 {
     struct server *old = leader();
 
-    all_say(say_register);
+    all_send(send_register);
     stop(old);
     run_until(has_leader, 3000);
     return old;
@@ -159,10 +159,10 @@ TEST(a_new_leader_awaits_workers_until_they_have_reported)
     struct server *old = change_leader_of_all();
 
     ck_assert_uint_eq(awaited(), MANY);
-    all_say(say_register);
+    all_send(send_register);
     run(200);
     ck_assert_uint_eq(awaited(), MANY);
-    all_say(say_pull);
+    all_send(send_pull);
     run(200);
     ck_assert_uint_eq(awaited(), 0);
     start(old);
@@ -173,7 +173,7 @@ TEST(nobody_is_given_up_while_a_crowd_is_still_coming_back)
     struct server *old = change_leader_of_all();
 
     for (size_t i = 0; i < MANY; i++) {
-        say_register(i);
+        send_register(i);
         if (i % 100 == 0)
             run(1400);
     }
@@ -190,10 +190,11 @@ TEST(a_leader_that_was_asleep_still_waits_for_the_crowd)
 
     for (size_t i = 0; i < 4; i++) {
         run(2200);
-        say_register(i);
+        send_register(i);
     }
     run(2000);
-    leader()->core->worker_timeouts.checked_ms -= 2000; /* As if it had slept through these. */
+    /* Pretend that the leader was suspended for these two seconds. */
+    leader()->core->worker_timeouts.checked_ms -= 2000;
     run(2000);
     ck_assert_uint_ge(leader()->core->connected, MANY - 4);
     start(old);
@@ -205,7 +206,7 @@ TEST(a_crowd_that_is_back_in_time_does_not_put_off_a_loss)
 
     run(1500);
     for (size_t i = 1; i < MANY; i++)
-        say_register(i);
+        send_register(i);
     run(1900);
     ck_assert_uint_eq(leader()->core->connected, MANY - 1);
     start(old);

@@ -1,4 +1,4 @@
-/* Who is given a secret: workers that are to start a task which names it, and nobody else. */
+/* Tests that a secret is sent only to workers that are about to start a task that refers to it. */
 #include "tests/unit/cases.h"
 #include "tests/unit/core_workers.h"
 
@@ -8,7 +8,7 @@ static void create_secret(struct server *server, const char *value)
 
     request.name = "db";
     request.secret_string = (char *)value;
-    ask_well(server, "secretsmanager.CreateSecret", &request);
+    ask_ok(server, "secretsmanager.CreateSecret", &request);
 }
 
 static void register_with_secret(void)
@@ -28,7 +28,7 @@ static void register_with_secret(void)
     request.family = "web";
     request.n_container_definitions = 1;
     request.container_definitions = containers;
-    ask_well(leader(), "RegisterTaskDefinition", &request);
+    ask_ok(leader(), "RegisterTaskDefinition", &request);
 }
 
 TEST(a_secret_goes_where_a_task_is_to_start_once)
@@ -37,14 +37,15 @@ TEST(a_secret_goes_where_a_task_is_to_start_once)
 
     add_workers();
     run_with_workers(500);
-    create_secret(follower(), "hidden"); /* It passes the call on. */
+    create_secret(follower(), "hidden"); /* The follower forwards the call. */
     register_with_secret();
     create_service(leader(), 1);
     run_with_workers(2000);
     for (size_t i = 0; i < WORKERS; i++) {
         ck_assert_str_eq(buffer_text(&workers[i].secrets), running_on(i) ? "db=hidden, " : "");
         given += running_on(i);
-        workers[i].registered = false; /* It comes back, and is told of all that it runs. */
+        /* The worker registers again and is sent all of its tasks. */
+        workers[i].registered = false;
     }
     ck_assert_uint_eq(given, 1);
     run_with_workers(2000);

@@ -1,5 +1,5 @@
-/* Whole lives of services, with the real scheduler and tables: they are deleted in every state, and
- * alarms make their deployments fail. */
+/* Service lifecycle tests with the real scheduler and tables: deleting a service in every state,
+ * and deployments failed by alarms. */
 #define WORLD_CORES 1
 
 #include "proto/arn/arn.h"
@@ -13,11 +13,11 @@
 
 enum { STEPS_MAX = 10, TURNS = 60, SECOND_MS = 1000, MINUTE_MS = 60000, HEALTHY_MS = 5000 };
 
-static size_t crash_from[WORKERS]; /* A worker's tasks from this one on end at once. */
+static size_t crash_from[WORKERS]; /* For each worker, tasks from this index on exit immediately. */
 
-/* ---- what the tables have */
+/* ---- reading the tables */
 
-static struct txn *reading(void)
+static struct txn *begin_read(void)
 {
     struct txn *txn;
 
@@ -27,7 +27,7 @@ static struct txn *reading(void)
 
 static State__Service *web(void)
 {
-    scope(txn_abort) struct txn *txn = reading();
+    scope(txn_abort) struct txn *txn = begin_read();
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     State__Service *service;
 
@@ -36,26 +36,26 @@ static State__Service *web(void)
     return service;
 }
 
-static int keep_deployment(void *context, const State__Deployment *deployment)
+static int save_deployment(void *context, const State__Deployment *deployment)
 {
-    State__Deployment **kept = context;
+    State__Deployment **saved = context;
 
-    deployment_record_free(*kept);
-    *kept = (State__Deployment *)message_copy(&deployment->base);
+    deployment_record_free(*saved);
+    *saved = (State__Deployment *)message_copy(&deployment->base);
     return 0;
 }
 
 static State__Deployment *newest_deployment(void)
 {
     scope(service_record_free) State__Service *service = web();
-    scope(txn_abort) struct txn *txn = reading();
+    scope(txn_abort) struct txn *txn = begin_read();
     State__Deployment *newest = NULL;
 
-    ck_assert_int_eq(table_deployments(txn, service->seq, keep_deployment, &newest), 0);
+    ck_assert_int_eq(table_deployments(txn, service->seq, save_deployment, &newest), 0);
     return newest;
 }
 
-static int keep_record(void *context, const State__ServiceDeployment *record)
+static int save_record(void *context, const State__ServiceDeployment *record)
 {
     *(ProtobufCMessage **)context = message_copy(&record->base);
     return 1;
@@ -64,27 +64,27 @@ static int keep_record(void *context, const State__ServiceDeployment *record)
 static State__ServiceDeployment *newest_record(void)
 {
     scope(service_record_free) State__Service *service = web();
-    scope(txn_abort) struct txn *txn = reading();
+    scope(txn_abort) struct txn *txn = begin_read();
     ProtobufCMessage *newest = NULL;
 
-    ck_assert_int_eq(table_service_deployments(txn, service->seq, UINT64_MAX, keep_record, &newest),
+    ck_assert_int_eq(table_service_deployments(txn, service->seq, UINT64_MAX, save_record, &newest),
                      0);
     return (State__ServiceDeployment *)newest;
 }
 
-static int keep_listener(void *context, const State__Listener *listener)
+static int save_listener(void *context, const State__Listener *listener)
 {
     *(ProtobufCMessage **)context = message_copy(&listener->base);
     return 1;
 }
 
-/* What "$" and this letter stand for in a request: the newest Deployment or task Set, the blue or
- * the green target Group (G, g), the load Balancer or its Listener. Gives. */
-static char *name_of(char letter)
+/* Expand "$" plus `letter` in a request: the newest Deployment or task Set, the blue or the green
+ * target Group (G, g), the load Balancer or its Listener. The caller frees the result. */
+static char *expand_placeholder(char letter)
 {
     scope(deployment_record_free) State__Deployment *deployment =
         letter == 'D' || letter == 'S' ? newest_deployment() : NULL;
-    scope(txn_abort) struct txn *txn = reading();
+    scope(txn_abort) struct txn *txn = begin_read();
     scope(settings_record_free) State__Settings *settings = NULL;
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
@@ -96,16 +96,16 @@ static char *name_of(char letter)
                              : arn_service_deployment(settings, "default", "web", deployment->id);
     ck_assert_int_eq(table_target_group_by_name(txn, letter == 'g' ? "green" : "blue", &group), 0);
     ck_assert_int_eq(table_load_balancer_by_name(txn, "web", &balancer), 0);
-    ck_assert_int_eq(table_listeners(txn, balancer->seq, keep_listener, &listener), 0);
+    ck_assert_int_eq(table_listeners(txn, balancer->seq, save_listener, &listener), 0);
     if (letter == 'L')
         return listener_arn(settings, balancer, (State__Listener *)listener);
     return letter == 'B' ? balancer_arn(settings, balancer) : target_group_arn(settings, group);
 }
 
-/* ---- what happens */
+/* ---- driving the cluster */
 
-/* Let time pass, and then all do what is due. */
-static void pass(uint64_t ms)
+/* Advance the clock, then let managers and workers do whatever is due. */
+static void advance_time(uint64_t ms)
 {
     wall_ahead_ms += ms;
     for (int turn = 0; turn < TURNS; turn++) {
@@ -116,10 +116,10 @@ static void pass(uint64_t ms)
     }
 }
 
-static void pass_times(int times, uint64_t ms)
+static void advance_times(int times, uint64_t ms)
 {
     for (int i = 0; i < times; i++)
-        pass(ms);
+        advance_time(ms);
 }
 
 static void set_crashing(bool crash)
@@ -128,7 +128,7 @@ static void set_crashing(bool crash)
         crash_from[i] = crash ? workers[i].task_count : SIZE_MAX;
 }
 
-/* "Operation {...}", in which ' stands for ". */
+/* Send a request written as "Operation {...}", in which ' stands for ". */
 static void request(const char *step)
 {
     scope(text_free) char *name = mem_format("%.*s", (int)strcspn(step, " "), step);
@@ -138,7 +138,7 @@ static void request(const char *step)
     Command__Problem *problem = NULL;
 
     for (const char *at = step + strlen(name); *at; at++) {
-        scope(text_free) char *named = *at == '$' ? name_of(*++at) : NULL;
+        scope(text_free) char *named = *at == '$' ? expand_placeholder(*++at) : NULL;
 
         if (named)
             buffer_append_text(&body, named);
@@ -150,17 +150,17 @@ static void request(const char *step)
         0)
         validate_request(message, &problem);
     ck_assert_msg(!problem, "%s: %s", name, problem ? problem->text : "");
-    ask_well(leader(), name, message);
-    pass(0);
+    ask_ok(leader(), name, message);
+    advance_time(0);
 }
 
-/* As the leader's controller of alarms does. Returns how many deployments fail. */
+/* Poll alarms as the leader's alarm controller does. Return the number of deployments that fail. */
 static size_t poll_alarms(void)
 {
     static const struct operation fail = {.name = "FailDeployment",
                                           .request = &command__fail_deployment__descriptor,
-                                          .way = OPERATION_CHANGES};
-    struct txn *txn = reading();
+                                          .kind = OPERATION_CHANGES};
+    struct txn *txn = begin_read();
     Command__FailDeployment **found;
     size_t count;
 
@@ -169,27 +169,27 @@ static size_t poll_alarms(void)
     for (size_t i = 0; i < count; i++) {
         ask_operation(leader(), &fail, found[i]);
         ck_assert_ptr_null(asked.call.result->problem);
-        ask_operation(leader(), &fail, found[i]); /* One that comes late changes nothing. */
+        ask_operation(leader(), &fail, found[i]); /* A late duplicate changes nothing. */
         ck_assert_ptr_nonnull(asked.call.result->problem);
         message_free(&found[i]->base);
     }
     free(found);
-    pass(0);
+    advance_time(0);
     return count;
 }
 
-#define SETTLE "settle" /* All that can be done without a user is done. */
-#define GO_ON  "go on"  /* New tasks become healthy, and replace the old ones. */
-#define CRASH  "crash"  /* New tasks end at once. */
-#define POLL   "poll"
+#define SETTLE   "settle" /* Run until nothing more happens without user action. */
+#define PROGRESS "go on"  /* New tasks become healthy, and replace the old ones. */
+#define CRASH    "crash"  /* New tasks exit immediately. */
+#define POLL     "poll"
 
 static void play(const char *const steps[STEPS_MAX])
 {
     for (size_t i = 0; i < STEPS_MAX && steps[i]; i++) {
         if (strcmp(steps[i], SETTLE) == 0)
-            pass_times(8, 2 * MINUTE_MS);
-        else if (strcmp(steps[i], GO_ON) == 0)
-            pass_times(3, HEALTHY_MS + SECOND_MS);
+            advance_times(8, 2 * MINUTE_MS);
+        else if (strcmp(steps[i], PROGRESS) == 0)
+            advance_times(3, HEALTHY_MS + SECOND_MS);
         else if (strcmp(steps[i], CRASH) == 0)
             set_crashing(true);
         else if (strcmp(steps[i], POLL) == 0)
@@ -245,15 +245,15 @@ static void configure(struct core_config *config)
     config->healthy_after_ms = HEALTHY_MS;
 }
 
-/* The alarm takes 3 + 1 periods of 10 s, and 30 s more: deployments bake for 70 s. Targets do
- * not drain, since nobody here would report that they have. */
-static void furnish(void)
+/* The alarm needs 3 + 1 periods of 10 s, plus 30 s, so deployments bake for 70 s. Target draining
+ * is disabled because nothing here would report its completion. */
+static void set_up_resources(void)
 {
     world_configures = configure;
     set_up();
     add_workers();
     set_crashing(false);
-    pass_times(3, 0);
+    advance_times(3, 0);
     PLAY(
         "RegisterTaskDefinition {'family':'web','containerDefinitions':[{'name':'app','image':'x',"
         "'memory':64,'portMappings':[{'containerPort':80}]}]}",
@@ -280,47 +280,49 @@ static size_t running(void)
 
 /* ---- deleting */
 
-#define GOING  STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS
-#define DONE   STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED
-#define FAILED STATE__ROLLOUT_STATE__ROLLOUT_FAILED
+#define IN_PROGRESS STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS
+#define DONE        STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED
+#define FAILED      STATE__ROLLOUT_STATE__ROLLOUT_FAILED
 
 static const struct {
     const char *state;
-    State__RolloutState newest; /* Of the newest deployment, when the service is deleted. */
+    State__RolloutState newest; /* State of the newest deployment when the service is deleted. */
     const char *steps[STEPS_MAX];
 } states[] = {
-    {"starting", GOING, {REPLICAS("")}},
+    {"starting", IN_PROGRESS, {REPLICAS("")}},
     {"steady", DONE, {REPLICAS(""), SETTLE}},
-    {"rolling", GOING, {REPLICAS(""), SETTLE, UPDATE}},
+    {"rolling", IN_PROGRESS, {REPLICAS(""), SETTLE, UPDATE}},
     {"first deployment aborted", FAILED, {REPLICAS(""), STOP("ABORT")}},
     {"aborted", FAILED, {REPLICAS(""), SETTLE, UPDATE, STOP("ABORT"), SETTLE}},
-    {"rolling back", FAILED, {REPLICAS(ALARMS(true)), SETTLE, UPDATE, GO_ON, STOP("ROLLBACK")}},
-    {"backing off", GOING, {REPLICAS(""), SETTLE, CRASH, UPDATE, SETTLE}},
+    {"rolling back", FAILED, {REPLICAS(ALARMS(true)), SETTLE, UPDATE, PROGRESS, STOP("ROLLBACK")}},
+    {"backing off", IN_PROGRESS, {REPLICAS(""), SETTLE, CRASH, UPDATE, SETTLE}},
     {"breaker open", FAILED, {REPLICAS(BREAKER(false)), SETTLE, CRASH, UPDATE, SETTLE}},
     {"breaker rolled back", DONE, {REPLICAS(BREAKER(true)), SETTLE, CRASH, UPDATE, SETTLE}},
-    {"baking", GOING, {REPLICAS(ALARMS(true)), GO_ON}},
-    {"failed by an alarm", FAILED, {REPLICAS(ALARMS(true)), GO_ON, SET_ALARM("ALARM"), POLL}},
-    {"blue/green scaling up", GOING, {REPLICAS(STRATEGY("BLUE_GREEN")), SETTLE, UPDATE}},
-    {"blue/green baking", GOING, {REPLICAS(STRATEGY("BLUE_GREEN")), SETTLE, UPDATE, SETTLE}},
-    {"blue/green paused", GOING, {REPLICAS(STRATEGY("BLUE_GREEN") PAUSE), SETTLE}},
+    {"baking", IN_PROGRESS, {REPLICAS(ALARMS(true)), PROGRESS}},
+    {"failed by an alarm", FAILED, {REPLICAS(ALARMS(true)), PROGRESS, SET_ALARM("ALARM"), POLL}},
+    {"blue/green scaling up", IN_PROGRESS, {REPLICAS(STRATEGY("BLUE_GREEN")), SETTLE, UPDATE}},
+    {"blue/green baking", IN_PROGRESS, {REPLICAS(STRATEGY("BLUE_GREEN")), SETTLE, UPDATE, SETTLE}},
+    {"blue/green paused", IN_PROGRESS, {REPLICAS(STRATEGY("BLUE_GREEN") PAUSE), SETTLE}},
     {"blue/green aborted", FAILED, {REPLICAS(STRATEGY("BLUE_GREEN")), STOP("ABORT"), SETTLE}},
-    {"linear", GOING, {REPLICAS(STRATEGY("LINEAR")), SETTLE, UPDATE, SETTLE}},
+    {"linear", IN_PROGRESS, {REPLICAS(STRATEGY("LINEAR")), SETTLE, UPDATE, SETTLE}},
     {"linear aborted", FAILED, {REPLICAS(STRATEGY("LINEAR")), STOP("ABORT"), SETTLE}},
-    {"canary", GOING, {REPLICAS(STRATEGY("CANARY")), SETTLE, UPDATE, GO_ON}},
+    {"canary", IN_PROGRESS, {REPLICAS(STRATEGY("CANARY")), SETTLE, UPDATE, PROGRESS}},
     {"canary aborted", FAILED, {REPLICAS(STRATEGY("CANARY")), STOP("ABORT"), SETTLE}},
-    {"daemon starting", GOING, {DAEMON("")}},
+    {"daemon starting", IN_PROGRESS, {DAEMON("")}},
     {"daemon steady", DONE, {DAEMON(""), SETTLE}},
-    {"daemon rolling", GOING, {DAEMON(""), SETTLE, UPDATE}},
+    {"daemon rolling", IN_PROGRESS, {DAEMON(""), SETTLE, UPDATE}},
     {"daemon aborted", FAILED, {DAEMON(""), SETTLE, UPDATE, STOP("ABORT"), SETTLE}},
-    {"task sets", GOING, {EXTERNAL, TASK_SET, SETTLE, TASK_SET}},
+    {"task sets", IN_PROGRESS, {EXTERNAL, TASK_SET, SETTLE, TASK_SET}},
     {"a task set deleted",
-     GOING,
+     IN_PROGRESS,
      {EXTERNAL, TASK_SET, TASK_SET, SETTLE,
       "DeleteTaskSet {'cluster':'default','service':'web','taskSet':'$S','force':true}"}},
-    {"behind a load balancer", GOING, {BALANCED(""), SETTLE}},
+    {"behind a load balancer", IN_PROGRESS, {BALANCED(""), SETTLE}},
     {"behind a load balancer, aborted", FAILED, {BALANCED(""), STOP("ABORT")}},
-    {"CodeDeploy", GOING, {CODE_DEPLOY, SETTLE}},
-    {"CodeDeploy deploying", GOING, {CODE_DEPLOY, CODE_DEPLOY_GROUP, CODE_DEPLOYMENT, SETTLE}},
+    {"CodeDeploy", IN_PROGRESS, {CODE_DEPLOY, SETTLE}},
+    {"CodeDeploy deploying",
+     IN_PROGRESS,
+     {CODE_DEPLOY, CODE_DEPLOY_GROUP, CODE_DEPLOYMENT, SETTLE}},
 };
 
 TEST(a_service_that_is_deleted_ends_and_its_name_is_free, .rows = ROWS(states))
@@ -359,7 +361,8 @@ static const struct {
     const char *what;
     State__Course course;
     bool triggered;
-    const char *steps[STEPS_MAX]; /* After the service was created, and has settled. */
+    /* Steps to run after the service has been created and is stable. */
+    const char *steps[STEPS_MAX];
     const char *create;
 } watched[] = {
     {"while tasks start",
@@ -370,17 +373,17 @@ static const struct {
     {"while it bakes",
      COURSE(ROLLBACK_SUCCESSFUL),
      true,
-     {UPDATE, GO_ON, SET_ALARM("ALARM"), POLL},
+     {UPDATE, PROGRESS, SET_ALARM("ALARM"), POLL},
      REPLICAS(ALARMS(true))},
     {"without a rollback",
      COURSE(STOPPED),
      true,
-     {UPDATE, GO_ON, SET_ALARM("ALARM"), POLL},
+     {UPDATE, PROGRESS, SET_ALARM("ALARM"), POLL},
      REPLICAS(ALARMS(false))},
     {"of a daemon",
      COURSE(ROLLBACK_SUCCESSFUL),
      true,
-     {UPDATE, GO_ON, SET_ALARM("ALARM"), POLL},
+     {UPDATE, PROGRESS, SET_ALARM("ALARM"), POLL},
      DAEMON(ALARMS(true))},
     {"while traffic shifts",
      COURSE(ROLLBACK_SUCCESSFUL),
@@ -415,7 +418,7 @@ TEST(an_alarm_makes_a_deployment_fail, .rows = ROWS(watched))
 
     PLAY(watched[_i].create, SETTLE);
     play(watched[_i].steps);
-    ck_assert_uint_eq(poll_alarms(), 0); /* A rollback watches none. */
+    ck_assert_uint_eq(poll_alarms(), 0); /* A rollback does not monitor alarms. */
     PLAY(SETTLE);
     record = newest_record();
     ck_assert_msg(record->course == watched[_i].course, "%s: course %d", watched[_i].what,
@@ -437,10 +440,10 @@ static State__RolloutState newest_rollout(void)
 TEST(a_deployment_bakes_for_as_long_as_its_alarm_takes)
 {
     PLAY(REPLICAS(ALARMS(true)));
-    pass(HEALTHY_MS + SECOND_MS);
-    pass(65 * SECOND_MS);
-    ck_assert_int_eq(newest_rollout(), GOING);
-    pass(6 * SECOND_MS);
+    advance_time(HEALTHY_MS + SECOND_MS);
+    advance_time(65 * SECOND_MS);
+    ck_assert_int_eq(newest_rollout(), IN_PROGRESS);
+    advance_time(6 * SECOND_MS);
     ck_assert_int_eq(newest_rollout(), DONE);
 }
 
@@ -449,13 +452,13 @@ TEST(a_deployment_bakes_for_as_long_as_its_alarm_takes)
 
 static const struct {
     const char *steps[STEPS_MAX];
-    const char *event;  /* A part of one; NULL: none is about alarms. */
-    const char *reason; /* Of the service deployment. */
+    const char *event; /* Substring of an expected event, or NULL if no event may mention alarms. */
+    const char *reason; /* Expected reason of the service deployment. */
 } unguarded[] = {
     {{REPLICAS(ERRORS), SETTLE}, NULL, ""},
     {{REPLICAS(ALARMS(true))}, "not guarded by alarms that do not exist: none.", ""},
     {{REPLICAS(ALARMS(true)), SETTLE}, COMPLETED_WITHOUT("none"), COMPLETED_WITHOUT("none")},
-    {{REPLICAS(ERRORS), GO_ON, DELETE_ALARM, SETTLE},
+    {{REPLICAS(ERRORS), PROGRESS, DELETE_ALARM, SETTLE},
      COMPLETED_WITHOUT("errors"),
      COMPLETED_WITHOUT("errors")},
     {{REPLICAS("'strategy':'CANARY','bakeTimeInMinutes':1," ERRORS), SETTLE, UPDATE, DELETE_ALARM,
@@ -483,7 +486,7 @@ TEST(an_alarm_that_cannot_fail_a_deployment_is_reported, .rows = ROWS(unguarded)
 
     play(unguarded[_i].steps);
     record = newest_record();
-    txn = reading();
+    txn = begin_read();
     ck_assert_int_eq(table_service_events(txn, record->service_seq, append_event, &events), 0);
     ck_assert_msg(event ? strstr(buffer_text(&events), event) != NULL
                         : strstr(buffer_text(&events), "alarm") == NULL,
@@ -491,4 +494,4 @@ TEST(an_alarm_that_cannot_fail_a_deployment_is_reported, .rows = ROWS(unguarded)
     ck_assert_str_eq(record->reason, unguarded[_i].reason);
 }
 
-SUITE(.set_up = furnish, .tear_down = tear_down);
+SUITE(.set_up = set_up_resources, .tear_down = tear_down);

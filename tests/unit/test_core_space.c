@@ -1,10 +1,10 @@
-/* Disks and maps that are full, nearly full, or have space again (core_world.h). */
+/* Tests for disks and LMDB maps that are full, nearly full, or have space again (core_world.h). */
 #include "proto/operator.pb-c.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
 
-/* Fill the map of the leader, which is as full a disk to the core, until a write is refused. The
- * commit that finds it full may come after a write that was done. */
+/* Fill the leader's map until a write is refused. The core treats a full map like a full disk. The
+ * commit that finds it full may come after a write that succeeded. */
 static void fill(struct server *server)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
@@ -29,7 +29,7 @@ static void reopen(struct server *server, size_t map_size)
     start(server);
 }
 
-static void ask_stale(struct server *server)
+static void read_stale(struct server *server)
 {
     if (asked.call.result)
         command__command_result__free_unpacked(asked.call.result, NULL);
@@ -59,7 +59,7 @@ TEST(full_maps_end_no_process_and_pass)
     ck_assert_ptr_nonnull(strstr(asked.call.result->problem->text, "MiB (--map-mb)"));
     run(1000);
     for (size_t i = 0; i < CORES; i++)
-        ask_stale(&servers[i]);
+        read_stale(&servers[i]);
     for (size_t i = 0; i < CORES; i++) /* There is space again. */
         ck_assert_int_eq(env_grow(servers[i].env, 64 << 20), 0);
     run(3000);
@@ -70,7 +70,7 @@ TEST(full_maps_end_no_process_and_pass)
         ck_assert(has_cluster(&servers[i], "after"));
 }
 
-/* What begins with a map that is full already serves what needs no space, and waits for some. */
+/* A core that starts with a full map serves requests that need no space, and waits for space. */
 TEST(a_core_that_begins_on_a_full_map_waits_for_space)
 {
     struct server *late = follower();
@@ -85,7 +85,7 @@ TEST(a_core_that_begins_on_a_full_map_waits_for_space)
     }
     reopen(late, 1); /* LMDB maps what is used, and nothing more. */
     run(3000);
-    ask_stale(late);
+    read_stale(late);
     core_status(late->core, &status);
     ck_assert_uint_eq(status.leader, 0);
     run(3000);
@@ -94,29 +94,30 @@ TEST(a_core_that_begins_on_a_full_map_waits_for_space)
     ck_assert(has_cluster(late, "c299"));
 }
 
-/* No disk has so much: it counts as nearly full. */
-static void make_short(struct server *server)
+/* Restart the manager with a reserve larger than any disk, so that its disk counts as nearly
+ * full. */
+static void make_disk_low(struct server *server)
 {
     stop(server);
     server->reserve_bytes = (uint64_t)1 << 45;
     start(server);
 }
 
-static void no_longer_short(struct server *server)
+static void clear_disk_low(struct server *server)
 {
     stop(server);
     server->reserve_bytes = 0;
     start(server);
 }
 
-/* Does the list of managers say of this one that its disk is full, and of no other? */
+/* Return whether ListManagers reports a full disk for this manager and for no other. */
 static bool is_listed_full(const struct server *full)
 {
     Operator__ListManagersRequest list = OPERATOR__LIST_MANAGERS_REQUEST__INIT;
     Operator__ListManagersResponse *answer;
     bool same = true;
 
-    ask_well(leader(), "ListManagers", &list);
+    ask_ok(leader(), "ListManagers", &list);
     answer = operator__list_managers_response__unpack(NULL, asked.call.result->answer.len,
                                                       asked.call.result->answer.data);
     ck_assert_ptr_nonnull(answer);
@@ -133,18 +134,18 @@ TEST(a_leader_whose_disk_is_nearly_full_hands_on)
     struct server *full = follower();
     struct core_status status;
 
-    make_short(full);
+    make_disk_low(full);
     run(500);
     core_status(full->core, &status);
     ck_assert(status.disk_full);
     ck_assert(is_listed_full(full));
     request.name = members[full - servers].name;
-    ask_well(leader(), "TransferLeadership", &request);
-    run(1500); /* It leads, and finds that it should not. */
+    ask_ok(leader(), "TransferLeadership", &request);
+    run(1500); /* It becomes leader and then hands leadership on. */
     ck_assert_ptr_nonnull(leader());
     ck_assert_ptr_ne(leader(), full);
     create_cluster(full, "forwarded"); /* A majority has space. */
-    no_longer_short(full);
+    clear_disk_low(full);
 }
 
 static bool refuses_to_add(struct server *server)
@@ -154,7 +155,7 @@ static bool refuses_to_add(struct server *server)
     request.cluster_name = "refused";
     ask(server, "CreateCluster", &request);
     return asked.call.outcome == CALL_DONE && asked.call.result && asked.call.result->problem &&
-           strstr(asked.call.result->problem->text, "is full but for its reserve");
+           strstr(asked.call.result->problem->text, "is full except for its reserve");
 }
 
 TEST(what_no_majority_has_space_for_is_refused_and_the_rest_goes_on)
@@ -166,17 +167,17 @@ TEST(what_no_majority_has_space_for_is_refused_and_the_rest_goes_on)
     with_space = leader();
     for (size_t i = 0; i < CORES; i++)
         if (&servers[i] != with_space)
-            make_short(&servers[i]);
+            make_disk_low(&servers[i]);
     run(500);
     ck_assert_ptr_eq(leader(), with_space);
     ck_assert(refuses_to_add(leader()));
     ck_assert(refuses_to_add(follower()));
-    ask_well(leader(), "DescribeClusters", NULL);
+    ask_ok(leader(), "DescribeClusters", NULL);
     request.cluster = "old";
-    ask_well(leader(), "DeleteCluster", &request);
+    ask_ok(leader(), "DeleteCluster", &request);
     for (size_t i = 0; i < CORES; i++)
         if (&servers[i] != with_space)
-            no_longer_short(&servers[i]);
+            clear_disk_low(&servers[i]);
     run(500);
     create_cluster(leader(), "new");
     ck_assert(!has_cluster(leader(), "refused"));
@@ -191,7 +192,7 @@ TEST(a_map_grows_before_it_is_full)
     world_map_grows = true;
     for (size_t i = 0; i < CORES; i++) {
         env_size(servers[i].env, &used, &map);
-        reopen(&servers[i], used + 512 * 1024); /* Which fill() fills. */
+        reopen(&servers[i], used + 512 * 1024); /* Small enough for fill() to fill. */
         env_size(servers[i].env, &used, &first[i]);
     }
     run_until(has_leader, 3000);

@@ -1,4 +1,5 @@
-/* What three managers' cores promise to workers and their tasks (core_workers.h). */
+/* Tests for the guarantees that three manager cores give to workers and their tasks
+ * (core_workers.h). */
 #include "proto/operator.pb-c.h"
 #include "storage/log.h"
 #include "tests/unit/cases.h"
@@ -23,35 +24,37 @@ static void remove_worker(const char *id)
 
     request.container_instance = (char *)id;
     request.has_force = request.force = true;
-    ask_well(leader(), "DeregisterContainerInstance", &request);
+    ask_ok(leader(), "DeregisterContainerInstance", &request);
 }
 
 TEST(a_cluster_without_workers_runs_no_task_but_answers_a_retry)
 {
-    static const char nobody[] = "No Container Instances were found in your cluster.";
+    static const char no_instances_message[] = "No Container Instances were found in your cluster.";
     Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
 
     request.task_definition = "web";
-    request.client_token = "first"; /* SDKs make one up for each call. */
+    request.client_token = "first"; /* SDKs generate a token for each call. */
     create_cluster(leader(), "default");
     register_web(leader(), 256);
     ask(leader(), "RunTask", &request);
     ck_assert_int_eq(asked.call.result->problem->code,
                      COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER);
-    ck_assert_int_eq(strncmp(asked.call.result->problem->text, nobody, strlen(nobody)), 0);
+    ck_assert_int_eq(strncmp(asked.call.result->problem->text, no_instances_message,
+                             strlen(no_instances_message)),
+                     0);
     add_workers();
     run_with_workers(200);
-    ask_well(leader(), "RunTask", &request);
+    ask_ok(leader(), "RunTask", &request);
     ck_assert_uint_eq(asked.call.result->n_task_ids, 1);
     for (size_t i = 0; i < WORKERS; i++) {
         workers[i].silent = true;
         remove_worker(workers[i].id);
     }
     run_with_workers(5000);
-    wall_ahead_ms += 2 * 3600 * 1000; /* By then they are forgotten. */
+    wall_ahead_ms += 2 * 3600 * 1000; /* By then the workers' records have expired. */
     now_ms += 60000;
     run_with_workers(5000);
-    ask_well(leader(), "RunTask", &request);
+    ask_ok(leader(), "RunTask", &request);
     ck_assert_uint_eq(asked.call.result->n_task_ids, 1);
     request.client_token = "second";
     ask(leader(), "RunTask", &request);
@@ -68,10 +71,11 @@ TEST(a_silent_worker_is_replaced_and_obeys_when_it_returns)
     workers[0].silent = true;
     run_with_workers(5000);
     ck_assert_uint_eq(running_in_tables(), 6);
-    ck_assert_uint_eq(running_on(3), 2); /* The other one of its zone: balance is kept. */
+    /* The other worker in the same zone, so zones stay balanced. */
+    ck_assert_uint_eq(running_on(3), 2);
     workers[0].silent = false;
     run_with_workers(3000);
-    ck_assert_uint_eq(workers[0].task_count, 1); /* It is given nothing that runs elsewhere. */
+    ck_assert_uint_eq(workers[0].task_count, 1); /* It is not assigned tasks that run elsewhere. */
     ck_assert_uint_eq(running_in_tables(), 6);
 }
 
@@ -113,7 +117,7 @@ TEST(workers_that_come_back_to_a_new_leader_cost_the_log_nothing)
     for (size_t i = 0; i < WORKERS; i++)
         ck_assert(workers[i].registered);
     ck_assert_uint_eq(last_index(), index);
-    workers[0].session = 77; /* Its agent was started anew. */
+    workers[0].session = 77; /* Its agent restarted. */
     workers[0].registered = false;
     run_with_workers(3000);
     ck_assert(workers[0].registered);
@@ -130,7 +134,7 @@ TEST(a_newcomer_is_refused_at_the_address_of_one_that_lives)
     workers[1].silent = false;
     run_with_workers(5000);
     ck_assert(workers[0].registered && !workers[1].registered);
-    workers[0].session = 77; /* Its agent was started anew. */
+    workers[0].session = 77; /* Its agent restarted. */
     workers[0].registered = false;
     run_with_workers(1000);
     ck_assert(workers[0].registered && !workers[1].registered);
@@ -173,12 +177,13 @@ TEST(after_a_restore_workers_have_minutes_to_come_back)
     for (size_t i = 1; i < WORKERS - 1; i++)
         workers[i].silent = false;
     run_with_workers(5000);
-    workers[1].silent = true; /* One that was back is lost as ever. */
+    workers[1].silent = true; /* A worker that has reconnected is subject to the normal timeout. */
     run_with_workers(5000);
     ck_assert_uint_eq(starts(), 7);
     now_ms += 300000;
     run_with_workers(8000);
-    ck_assert_uint_eq(starts(), 8); /* And so is, at last, who never came. */
+    /* The worker that never reconnected is eventually declared lost too. */
+    ck_assert_uint_eq(starts(), 8);
     ck_assert_uint_eq(running_in_tables(), 6);
     workers[1].silent = workers[WORKERS - 1].silent = false;
     run_with_workers(3000);
@@ -192,7 +197,7 @@ static void break_connections(void)
     }
 }
 
-/* The first leads, as if it had been restored, and the others had joined it. */
+/* Make `first` the leader, as if it had been restored and the others had joined it. */
 static void lead_again(struct server *first)
 {
     do {
@@ -239,7 +244,7 @@ TEST(a_leader_that_was_asleep_loses_no_worker)
     register_web(leader(), 256);
     create_service(leader(), 6);
     run_with_workers(1000);
-    now_ms += 10000; /* The whole machine was. */
+    now_ms += 10000; /* The whole machine was suspended. */
     run_with_workers(6000);
     ck_assert_uint_eq(starts(), 6);
 }
@@ -262,7 +267,7 @@ TEST(what_was_decided_is_still_so_after_all_restarted)
     ck_assert_uint_eq(running_in_tables(), 6);
 }
 
-/* A worker's call whose answer is a Report's. */
+/* Result of a worker's Report call. */
 static Worker__Outcome report_outcome;
 static bool report_answered;
 
@@ -304,7 +309,7 @@ TEST(a_report_too_large_for_the_log_is_refused_and_the_leader_stays)
     free(reason);
 }
 
-static bool all_are_told_of_two(void)
+static bool all_know_two_managers(void)
 {
     for (size_t i = 0; i < WORKERS; i++)
         if (workers[i].named != 2)
@@ -318,16 +323,16 @@ TEST(workers_that_stay_registered_hear_of_managers_that_go)
 
     add_workers();
     run_with_workers(2000);
-    ck_assert_uint_eq(workers[0].named, 0); /* It was told when it registered. */
+    ck_assert_uint_eq(workers[0].named, 0); /* It received the manager list when it registered. */
     request.name = members[follower()->id - 1].name;
-    ask_well(leader(), "RemoveManager", &request);
-    for (int i = 0; i < 20 && !all_are_told_of_two(); i++)
+    ask_ok(leader(), "RemoveManager", &request);
+    for (int i = 0; i < 20 && !all_know_two_managers(); i++)
         run_with_workers(100);
-    ck_assert(all_are_told_of_two());
+    ck_assert(all_know_two_managers());
     for (size_t i = 0; i < WORKERS; i++)
         workers[i].named = 0;
     run_with_workers(3000);
-    ck_assert_uint_eq(workers[0].named, 0); /* Once is enough. */
+    ck_assert_uint_eq(workers[0].named, 0); /* The list is sent only once. */
 }
 
 TEST(a_clock_that_was_never_set_forgets_no_client_token)
@@ -341,15 +346,15 @@ TEST(a_clock_that_was_never_set_forgets_no_client_token)
     request.task_definition = "web";
     request.has_desired_count = 1;
     request.client_token = "token";
-    ask_well(first, "CreateService", &request);
-    for (uint64_t end = now_ms + 70000; now_ms < end;) { /* Housekeeping is each minute. */
+    ask_ok(first, "CreateService", &request);
+    for (uint64_t end = now_ms + 70000; now_ms < end;) { /* Housekeeping runs once a minute. */
         now_ms += 10;
         for (size_t i = 0; i < CORES; i++) {
             deliver(&servers[i]);
             ck_assert_int_eq(core_turn(servers[i].core, now_ms, 5000 + now_ms), 0);
         }
     }
-    ask_well(leader(), "CreateService", &request); /* The same answer, not "already exists". */
+    ask_ok(leader(), "CreateService", &request); /* The same answer, not "already exists". */
 }
 
 static size_t tasks_in_tables(void)
@@ -362,7 +367,8 @@ static size_t tasks_in_tables(void)
     return count;
 }
 
-/* More than one step of housekeeping forgets; and they do not wait a minute for each other. */
+/* There are more tasks than one housekeeping step deletes. The steps must not wait a minute between
+ * them. */
 TEST(many_tasks_that_stopped_at_once_are_forgotten_soon_after_their_hour)
 {
     Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
@@ -375,7 +381,7 @@ TEST(many_tasks_that_stopped_at_once_are_forgotten_soon_after_their_hour)
         run_with_workers(100);
     request.service = "web";
     request.has_desired_count = 1;
-    ask_well(leader(), "UpdateService", &request);
+    ask_ok(leader(), "UpdateService", &request);
     for (int i = 0; i < 100 && running_in_tables() > 0; i++)
         run_with_workers(100);
     ck_assert_uint_eq(running_in_tables(), 0);

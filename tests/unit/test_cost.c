@@ -1,4 +1,4 @@
-/* From the ledger to GetCost: periods, groups, prices, gaps and advice; and CSV. */
+/* Tests for GetCost on top of the usage store: periods, groups, prices, gaps, advice and CSV. */
 #include <errno.h>
 
 #include "server/api/operator/cost/range.h"
@@ -14,17 +14,19 @@
 
 enum { BOTH = 3 };
 
-/* Sizes and peaks are of one task. */
+/* Sizes and peaks are per task. */
 struct tasks {
     const char *account;
     uint32_t count, cpu, memory, gpus, peak_cpu, peak_memory;
 };
 
-/* They run all the time, and use a tenth of their peak. reached: a bit for each manager. */
-static void run(const struct tasks *tasks, uint32_t from_s, uint32_t minutes, unsigned reached)
+/* Record usage for tasks that run continuously at a tenth of their peak. `reached` has one bit for
+ * each manager that receives the records. */
+static void record_usage(const struct tasks *tasks, uint32_t from_s, uint32_t minutes,
+                         unsigned reached)
 {
     Metrics__LedgerEntry entry = METRICS__LEDGER_ENTRY__INIT, *entries[] = {&entry};
-    Metrics__Ledger told = METRICS__LEDGER__INIT;
+    Metrics__Ledger usage = METRICS__LEDGER__INIT;
     uint64_t task_s = tasks->count * UINT64_C(60);
 
     entry.account = (char *)tasks->account;
@@ -37,28 +39,29 @@ static void run(const struct tasks *tasks, uint32_t from_s, uint32_t minutes, un
     entry.used_memory = task_s * tasks->peak_memory / 10;
     entry.peak_cpu = tasks->peak_cpu;
     entry.peak_memory = tasks->peak_memory;
-    told.entries = entries;
-    told.n_entries = 1;
+    usage.entries = entries;
+    usage.n_entries = 1;
     for (uint32_t i = 0; i < minutes * MANAGERS; i++) {
-        told.from_s = from_s + i / MANAGERS * 60;
-        told.to_s = told.from_s + 60;
+        usage.from_s = from_s + i / MANAGERS * 60;
+        usage.to_s = usage.from_s + 60;
         if (reached & 1u << i % MANAGERS)
-            ck_assert_int_eq(metrics_keep_ledger(managers[i % MANAGERS], &told), 0);
+            ck_assert_int_eq(metrics_put_usage(managers[i % MANAGERS], &usage), 0);
     }
 }
 
-/* An hour of: 2 vCPUs and 4 GB in zone a, 4 and 8 on Spot in b, and a job of 1, 1 and 2 GPUs. */
-static void run_an_hour(void)
+/* Record one hour of usage: 2 vCPUs and 4 GB in zone a, 4 vCPUs and 8 GB on Spot in zone b, and a
+ * job with 1 vCPU, 1 GB and 2 GPUs. */
+static void record_an_hour(void)
 {
-    run(&(struct tasks){WEB_A, 2, 1024, 2048, 0, 0, 0}, T0, 60, BOTH);
-    run(&(struct tasks){WEB_B, 4, 1024, 2048, 0, 0, 0}, T0, 60, BOTH);
-    run(&(struct tasks){JOB, 1, 1024, 1024, 2, 0, 0}, T0, 60, BOTH);
+    record_usage(&(struct tasks){WEB_A, 2, 1024, 2048, 0, 0, 0}, T0, 60, BOTH);
+    record_usage(&(struct tasks){WEB_B, 4, 1024, 2048, 0, 0, 0}, T0, 60, BOTH);
+    record_usage(&(struct tasks){JOB, 1, 1024, 1024, 2, 0, 0}, T0, 60, BOTH);
 }
 
 TEST(without_prices_there_are_amounts_and_no_cost)
 {
     managers_open();
-    run_an_hour();
+    record_an_hour();
     get_cost(T0 + HOUR, "{}");
     ck_assert_ptr_null(cost->currency);
     ck_assert_uint_eq(cost->n_rows, 1);
@@ -78,7 +81,7 @@ TEST(without_prices_there_are_amounts_and_no_cost)
 TEST(each_place_has_its_price_and_a_new_price_holds_for_the_past)
 {
     managers_open();
-    run_an_hour();
+    record_an_hour();
     put_prices(PRICES);
     get_cost(T0 + HOUR, "{'groupBy':['service']}");
     ck_assert_str_eq(cost->currency, "EUR");
@@ -99,7 +102,7 @@ TEST(each_place_has_its_price_and_a_new_price_holds_for_the_past)
 
     put_prices("{'version':1}");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                      "the prices were changed meanwhile: look at them, and try again");
+                      "the prices were changed concurrently: review them and try again");
     put_prices("{'version':2,'currency':'USD'}");
     get_cost(T0 + HOUR, "{}");
     ck_assert_ptr_null(cost->currency);
@@ -112,12 +115,12 @@ TEST(what_makes_no_sense_is_refused)
         {"{'prices':[{'gbHour':1}]}", "need a currency"},
         {"{'currency':'=1+1'}", "need a currency"},
         {"{'currency':'EUR','prices':[{'zone':'a'}]}", "needs one of"},
-        {"{'currency':'EUR','prices':[{'gbHour':-1}]}", "gbHour has to be"},
+        {"{'currency':'EUR','prices':[{'gbHour':-1}]}", "gbHour must be"},
         {"{'currency':'EUR','prices':[{'gbHour':1,'launchType':'SPOT'}]}", "not \"SPOT\""},
         {"{'currency':'EUR','prices':[{'gbHour':1,'launchType':'EC2','spot':true}]}", "on Spot"},
         {"{'currency':'EUR','prices':[{'gbHour':1},{'vcpuHour':1}]}", "1 and 2 have the same"},
     };
-    static const char *const asked[][2] = {
+    static const char *const queries[][2] = {
         {"{'period':'week'}", "not \"week\""},
         {"{'groupBy':['team']}", "not \"team\""},
         {"{'since':5,'until':5}", "before until"},
@@ -131,22 +134,23 @@ TEST(what_makes_no_sense_is_refused)
         put_prices(prices[i][0]);
         ck_assert_refusal(prices[i][1]);
     }
-    for (size_t i = 0; i < sizeof asked / sizeof *asked; i++) {
-        get_cost(T0, asked[i][0]);
-        ck_assert_refusal(asked[i][1]);
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) {
+        get_cost(T0, queries[i][0]);
+        ck_assert_refusal(queries[i][1]);
     }
     managers_close();
 }
 
 TEST(days_add_up_to_calendar_months)
 {
-    enum { DAYS = 120 }; /* Until 2024-03-13: the February has 29 days. */
+    enum { DAYS = 120 }; /* Until 2024-03-13; that February has 29 days. */
     static const double hours[] = {16, 31, 31, 29, 13};
 
     managers_open();
     metrics_close(steal(managers[1]));
     for (uint32_t day = 0; day < DAYS; day++)
-        run(&(struct tasks){WEB_A, 60, 1024, 1024, 0, 0, 0}, T0 + day * DAY + DAY - 60, 1, 1);
+        record_usage(&(struct tasks){WEB_A, 60, 1024, 1024, 0, 0, 0}, T0 + day * DAY + DAY - 60, 1,
+                     1);
     get_cost(T0 + DAYS * DAY - 1, "{'since':1700010000,'period':'month'}");
     ck_assert_uint_eq(cost->n_rows, 5);
     for (size_t i = 0; i < cost->n_rows; i++)
@@ -166,7 +170,7 @@ TEST(days_add_up_to_calendar_months)
 TEST(a_stretch_that_is_in_a_file_is_not_taken_again)
 {
     struct metric_store_config config = {
-        .ladder = &ledger_ladder, .most_bytes = 1 << 20, .series_most = 1, .flush_s = 1};
+        .tiers = &usage_store_ladder, .max_bytes = 1 << 20, .max_series = 1, .flush_s = 1};
     const struct metric_range days = {T0, T0 + 2 * DAY, DAY, T0 + DAY};
     scope(metric_sets_fini) struct metric_sets sets = {0};
     const struct bytes key = {"a", 1};
@@ -179,14 +183,14 @@ TEST(a_stretch_that_is_in_a_file_is_not_taken_again)
         const struct metric_set set = {.at_s = T0 + (i % 2 ? i : 100 - i), .count = 1};
 
         ck_assert_int_eq(metric_store_add_once(store, key, &set), 0);
-        ck_assert_int_eq(metric_store_add_once(store, key, &set), METRIC_STORE_KNOWN);
-        ck_assert_int_eq(metric_store_tend(store, T0 + 100 + i), 0);
-        ck_assert_int_eq(metric_store_add_once(store, key, &set), METRIC_STORE_KNOWN);
+        ck_assert_int_eq(metric_store_add_once(store, key, &set), METRIC_STORE_DUPLICATE);
+        ck_assert_int_eq(metric_store_maintain(store, T0 + 100 + i), 0);
+        ck_assert_int_eq(metric_store_add_once(store, key, &set), METRIC_STORE_DUPLICATE);
     }
     metric_store_close(store);
     ck_assert_int_eq(metric_store_open(&config, &store), 0);
     ck_assert_int_eq(metric_store_add_once(store, key, &(struct metric_set){.at_s = T0 + 100}),
-                     METRIC_STORE_KNOWN);
+                     METRIC_STORE_DUPLICATE);
     metric_store_read(store, key, &days, &sets);
     ck_assert(sets.count == 1 && sets.items[0].count == 40);
     metric_store_close(store);
@@ -198,10 +202,11 @@ TEST(each_period_comes_from_the_manager_that_has_most_of_it)
     const struct tasks web = {WEB_A, 1, 1024, 1024, 0, 0, 0};
 
     managers_open();
-    run(&web, T0, 60, 1);
-    run(&web, T0 + HOUR, 15, BOTH);
-    run(&web, T0 + HOUR + 900, 30, 2); /* The last quarter of that hour reaches nobody. */
-    run(&web, T0 + 2 * HOUR, 30, BOTH);
+    record_usage(&web, T0, 60, 1);
+    record_usage(&web, T0 + HOUR, 15, BOTH);
+    record_usage(&web, T0 + HOUR + 900, 30,
+                 2); /* No manager receives the last quarter of that hour. */
+    record_usage(&web, T0 + 2 * HOUR, 30, BOTH);
     get_cost(T0 + 3 * HOUR - 60, "{'since':1700002800,'period':'hour'}");
     ck_assert_uint_eq(cost->n_periods, 4);
     ck_assert_int_eq(cost->recorded_since, T0 * INT64_C(1000));
@@ -220,21 +225,21 @@ TEST(a_manager_that_was_away_gets_each_stretch_once)
     const struct tasks web = {WEB_A, 1, 1024, 1024, 0, 0, 0};
 
     managers_open();
-    run(&web, T0, 60, 1);
-    run(&web, T0 + 1800, 10, 2);
+    record_usage(&web, T0, 60, 1);
+    record_usage(&web, T0 + 1800, 10, 2);
     for (uint32_t i = 0; i < 2 * 64; i++) {
         Metrics__Missed missed = METRICS__MISSED__INIT;
         struct inquiry_part part = {.has_answered = true};
         scope(buffer_fini) struct buffer packed = {0};
-        struct question question = {.action = METRICS_MISSED};
+        struct peer_query question = {.action = METRICS_MISSED};
 
         SET(&missed, from_s, T0);
         SET(&missed, to_s, T0 + HOUR);
         SET(&missed, slice, i % 64);
-        question_answer(&missed.base, &packed);
+        peer_query_pack(&missed.base, &packed);
         question.request = (struct bytes){packed.base, packed.len};
         ck_assert_int_eq(missed_answer(managers[0], &question, &part.response), 0);
-        (void)missed_keep(managers[1], &question, &part, 1);
+        (void)missed_merge(managers[1], &question, &part, 1);
         buffer_fini(&part.response);
     }
     metrics_close(steal(managers[0]));
@@ -246,14 +251,14 @@ TEST(a_manager_that_was_away_gets_each_stretch_once)
 
 TEST(a_stretch_that_is_not_whole_stays_a_gap)
 {
-    Metrics__Ledger told = METRICS__LEDGER__INIT;
+    Metrics__Ledger usage = METRICS__LEDGER__INIT;
 
     managers_open();
-    told.from_s = told.to_s = T0;
-    ck_assert_int_eq(metrics_keep_ledger(managers[0], &told), -EPROTO);
-    told.to_s += 60;
-    told.is_partial = true;
-    ck_assert_int_eq(metrics_keep_ledger(managers[0], &told), -ENOSPC);
+    usage.from_s = usage.to_s = T0;
+    ck_assert_int_eq(metrics_put_usage(managers[0], &usage), -EPROTO);
+    usage.to_s += 60;
+    usage.is_partial = true;
+    ck_assert_int_eq(metrics_put_usage(managers[0], &usage), -ENOSPC);
     get_cost(T0 + 60, "{}");
     ck_assert_int_eq(cost->periods[0]->recorded_seconds, 0);
     managers_close();
@@ -265,7 +270,7 @@ TEST(many_groups_come_in_pages_of_whole_periods)
     for (unsigned i = 0; i < 999; i++) {
         scope(text_free) char *account = mem_format("default service s%u EC2 - a", i);
 
-        run(&(struct tasks){account, 1, 1024, 0, 0, 0, 0}, T0 + 11 * HOUR, 1, 1);
+        record_usage(&(struct tasks){account, 1, 1024, 0, 0, 0, 0}, T0 + 11 * HOUR, 1, 1);
     }
     get_cost(T0 + 12 * HOUR - 1, "{'since':1700006400,'period':'hour','groupBy':['service']}");
     ck_assert(cost->n_periods == 10 && cost->n_rows == 0);
@@ -286,16 +291,16 @@ TEST(advice_goes_by_the_peak_and_ends_when_it_is_followed)
     register_definition("web", 1024, 2048, 0);
     create_service("web", "web", 6, 1);
     put_prices(PRICES);
-    run(&(struct tasks){WEB_A, 2, 1024, 2048, 0, 300, 1000}, T0, 1, BOTH);
-    run(&(struct tasks){WEB_A, 2, 1024, 2048, 0, 10, 100}, T0 + 60, 59, BOTH);
-    run(&(struct tasks){WEB_B, 4, 1024, 2048, 0, 10, 100}, T0, 60, BOTH);
+    record_usage(&(struct tasks){WEB_A, 2, 1024, 2048, 0, 300, 1000}, T0, 1, BOTH);
+    record_usage(&(struct tasks){WEB_A, 2, 1024, 2048, 0, 10, 100}, T0 + 60, 59, BOTH);
+    record_usage(&(struct tasks){WEB_B, 4, 1024, 2048, 0, 10, 100}, T0, 60, BOTH);
     get_cost(T0 + HOUR, "{'advice':true}");
-    ck_assert_uint_eq(cost->n_advice, 0); /* It takes a day. */
+    ck_assert_uint_eq(cost->n_advice, 0); /* By default, advice needs a day of data. */
     get_cost(T0 + HOUR, ADVICE);
     ck_assert_uint_eq(cost->n_advice, 1);
     ck_assert_str_eq(cost->advice[0]->service, "web");
     ck_assert_int_eq(cost->advice[0]->peak_cpu, 300);
-    ck_assert_int_eq(cost->advice[0]->advised_cpu, 416);       /* 390, in steps of 32. */
+    ck_assert_int_eq(cost->advice[0]->advised_cpu, 416); /* 390, rounded up to a multiple of 32. */
     ck_assert_int_eq(cost->advice[0]->advised_memory, 2048);   /* 1,312 is more than half. */
     ck_assert_near(cost->advice[0]->saved_vcpu_hours, 3.5625); /* 608 / 1024 * 6 */
     ck_assert_near(cost->advice[0]->saving, 0.07125); /* 608 / 1024 * (2 * 0.04 + 4 * 0.01) */
@@ -317,14 +322,14 @@ TEST(no_advice_on_what_is_deleted_or_hardly_measured)
     register_definition("job", 1024, 1024, 0);
     create_service("web", "job", 0, 1);
     delete_service("web", true);
-    run(&(struct tasks){WEB_A, 1, 1024, 1024, 0, 10, 100}, T0, 60, BOTH);
-    run(&(struct tasks){JOB, 1, 1024, 1024, 0, 10, 100}, T0, 60, BOTH);
+    record_usage(&(struct tasks){WEB_A, 1, 1024, 1024, 0, 10, 100}, T0, 60, BOTH);
+    record_usage(&(struct tasks){JOB, 1, 1024, 1024, 0, 10, 100}, T0, 60, BOTH);
     get_cost(T0 + HOUR, ADVICE);
     ck_assert_uint_eq(cost->n_advice, 1);
     ck_assert_str_eq(cost->advice[0]->family, "job");
     ck_assert(cost->advice[0]->advised_cpu == 128 && cost->advice[0]->advised_memory == 160);
     ck_assert(!cost->advice[0]->has_saving);
-    run(&(struct tasks){JOB, 1, 1024, 1024, 0, 0, 0}, T0 + HOUR, 61, BOTH);
+    record_usage(&(struct tasks){JOB, 1, 1024, 1024, 0, 0, 0}, T0 + HOUR, 61, BOTH);
     get_cost(T0 + 3 * HOUR, ADVICE);
     ck_assert_uint_eq(cost->n_advice, 0);
     managers_close();
@@ -343,10 +348,12 @@ TEST(the_advice_for_fargate_is_one_of_its_sizes)
     create_cluster("other");
     body.request = (void *)request;
     APPLY(REGISTER_TASK_DEFINITION, register_task_definition, &body);
-    run(&(struct tasks){JOB, 1, 4096, 16384, 0, 10, 2000}, T0, 60, BOTH);
+    record_usage(&(struct tasks){JOB, 1, 4096, 16384, 0, 10, 2000}, T0, 60, BOTH);
     get_cost(T0 + HOUR, ADVICE);
-    ck_assert_int_eq(cost->advice[0]->advised_memory, 3072); /* For 2,600; */
-    ck_assert_int_eq(cost->advice[0]->advised_cpu, 512);     /* and 256 go with 2,048 at most. */
+    /* Smallest size that holds 2,600 MiB. */
+    ck_assert_int_eq(cost->advice[0]->advised_memory, 3072);
+    /* 256 CPU units allow at most 2,048 MiB. */
+    ck_assert_int_eq(cost->advice[0]->advised_cpu, 512);
     managers_close();
 }
 

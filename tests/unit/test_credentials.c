@@ -1,4 +1,5 @@
-/* What lies in DIR/identity: the first key and certificate, then the current ones, never half. */
+/* Tests for DIR/identity: it holds the initial key and certificate, later the current ones, and
+ * never half of a pair. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -63,13 +64,13 @@ static void put(const char *name, struct bytes text)
     free(path);
 }
 
-static bool is_there(const char *name)
+static bool file_exists(const char *name)
 {
     char *path = path_of(name);
-    bool there = access(path, F_OK) == 0;
+    bool exists = access(path, F_OK) == 0;
 
     free(path);
-    return there;
+    return exists;
 }
 
 static void put_first(void)
@@ -79,7 +80,7 @@ static void put_first(void)
     put("ca.pem", bytes_of(&pki.ca));
 }
 
-static struct credentials taken(const struct node_files *files)
+static struct credentials credentials_from(const struct node_files *files)
 {
     struct credentials credentials = {0};
 
@@ -91,34 +92,34 @@ static struct credentials taken(const struct node_files *files)
 
 static void renew(const struct node_files *files)
 {
-    struct credentials credentials = taken(files);
+    struct credentials credentials = credentials_from(files);
 
     ck_assert_int_eq(credentials_renew(dir, &credentials), 0);
     credentials_fini(&credentials);
 }
 
-static bool is(const struct buffer *one, const struct buffer *other)
+static bool buffers_equal(const struct buffer *one, const struct buffer *other)
 {
     return one->len == other->len && memcmp(one->base, other->base, one->len) == 0;
 }
 
-/* What is loaded is these, and serves. */
-static void loads(const struct node_files *files)
+/* Check that loading returns `files` and that they form a usable TLS identity. */
+static void assert_loads(const struct node_files *files)
 {
     scope(tls_identity_free) struct tls_identity *identity = NULL;
     struct credentials credentials = {0};
     struct tls_files texts;
 
     ck_assert_int_eq(credentials_load(dir, &credentials), 0);
-    ck_assert(is(&credentials.key, &files->key));
-    ck_assert(is(&credentials.certificate, &files->certificate));
-    ck_assert(is(&credentials.authority, &pki.ca));
+    ck_assert(buffers_equal(&credentials.key, &files->key));
+    ck_assert(buffers_equal(&credentials.certificate, &files->certificate));
+    ck_assert(buffers_equal(&credentials.authority, &pki.ca));
     texts = credentials_files(&credentials);
     ck_assert_int_eq(tls_identity_new(&texts, &identity), 0);
     credentials_fini(&credentials);
 }
 
-static int load_fails(void)
+static int try_load(void)
 {
     struct credentials credentials = {0};
     int r = credentials_load(dir, &credentials);
@@ -130,13 +131,13 @@ static int load_fails(void)
 TEST(what_was_made_at_first_serves_until_it_is_renewed_and_is_then_gone)
 {
     put_first();
-    loads(&first);
+    assert_loads(&first);
     renew(&second);
-    loads(&second);
-    ck_assert(!is_there("key.pem"));
-    ck_assert(!is_there("cert.pem"));
+    assert_loads(&second);
+    ck_assert(!file_exists("key.pem"));
+    ck_assert(!file_exists("cert.pem"));
     renew(&first);
-    loads(&first);
+    assert_loads(&first);
 }
 
 TEST(it_is_its_owners_alone)
@@ -154,23 +155,24 @@ TEST(it_is_its_owners_alone)
 TEST(a_crash_at_any_moment_leaves_the_old_or_the_new)
 {
     put_first();
-    put(".draft", bytes_of(&second.key)); /* Before the rename: */
-    loads(&first);
+    put(".draft", bytes_of(&second.key)); /* Crash before the rename. */
+    assert_loads(&first);
     renew(&second);
-    put("key.pem", bytes_of(&first.key)); /* After it, before the old ones were gone. */
+    /* Crash after the rename, before the old files are removed. */
+    put("key.pem", bytes_of(&first.key));
     put("cert.pem", bytes_of(&first.certificate));
-    loads(&second);
+    assert_loads(&second);
     put(".draft", bytes_of(&first.key));
-    loads(&second);
+    assert_loads(&second);
 }
 
 TEST(a_file_with_half_of_it_is_damaged_and_not_passed_over)
 {
     put_first();
     put("current.pem", bytes_of(&second.key));
-    ck_assert_int_eq(load_fails(), -EUCLEAN);
+    ck_assert_int_eq(try_load(), -EUCLEAN);
     put("current.pem", (struct bytes){"", 0});
-    ck_assert_int_eq(load_fails(), -EUCLEAN);
+    ck_assert_int_eq(try_load(), -EUCLEAN);
 }
 
 TEST(who_begins_anew_has_nothing_of_before)
@@ -181,22 +183,22 @@ TEST(who_begins_anew_has_nothing_of_before)
 
     put_first();
     renew(&second);
-    ck_assert_int_eq(credentials_begin(dir, &credentials, &request, name), 0);
-    ck_assert(!is_there("current.pem"));
-    ck_assert(!is(&credentials.key, &second.key));
+    ck_assert_int_eq(credentials_prepare_key(dir, &credentials, &request, name), 0);
+    ck_assert(!file_exists("current.pem"));
+    ck_assert(!buffers_equal(&credentials.key, &second.key));
     buffer_fini(&request);
     credentials_fini(&credentials);
 }
 
 TEST(what_cannot_be_stored_changes_nothing)
 {
-    struct credentials credentials = taken(&second);
+    struct credentials credentials = credentials_from(&second);
     char *draft = path_of(".draft");
 
     put_first();
     ck_assert_int_eq(mkdir(draft, 0700), 0);
     ck_assert_int_eq(credentials_renew(dir, &credentials), -EISDIR);
-    loads(&first);
+    assert_loads(&first);
     credentials_fini(&credentials);
     free(draft);
 }
@@ -221,16 +223,16 @@ TEST(private_keys_are_enciphered_and_plain_again)
 
     keyring_add(keys, 1, (const uint8_t[SEAL_KEY_BYTES]){7});
     put_first();
-    ck_assert_int_eq(credentials_encipher(dir, NULL, keys), 0);
+    ck_assert_int_eq(credentials_reencrypt(dir, NULL, keys), 0);
     ck_assert(is_sealed("key.pem") && !is_sealed("cert.pem"));
-    ck_assert_int_eq(load_fails(), -ENOKEY);
+    ck_assert_int_eq(try_load(), -ENOKEY);
     ck_assert_int_eq(credentials_load(dir, &credentials), 0);
-    ck_assert(is(&credentials.key, &first.key));
+    ck_assert(buffers_equal(&credentials.key, &first.key));
     ck_assert_int_eq(credentials_renew(dir, &credentials), 0);
-    ck_assert(is_sealed("current.pem") && !is_there("key.pem"));
+    ck_assert(is_sealed("current.pem") && !file_exists("key.pem"));
     credentials_fini(&credentials);
-    ck_assert_int_eq(credentials_encipher(dir, keys, NULL), 0);
-    loads(&first);
+    ck_assert_int_eq(credentials_reencrypt(dir, keys, NULL), 0);
+    assert_loads(&first);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,4 +1,4 @@
-/* DAEMON services: one task on each worker, with room held for it. */
+/* Tests for DAEMON services: one task on each worker, with capacity reserved for it. */
 #include <check.h>
 #include <stdlib.h>
 
@@ -33,10 +33,10 @@ static void tear_down(void)
     world_fini(&world);
 }
 
-static void ck_assert_one_each(const struct world_service *service, uint64_t but)
+static void ck_assert_one_each(const struct world_service *service, uint64_t except_seq)
 {
     for (uint64_t seq = 1; seq <= world.worker_count; seq++)
-        ck_assert_uint_eq(world_on_worker(&world, service, seq), seq != but);
+        ck_assert_uint_eq(world_on_worker(&world, service, seq), seq != except_seq);
 }
 
 static void drain(uint64_t worker_seq, bool draining)
@@ -65,7 +65,7 @@ TEST(each_worker_has_one)
     ck_assert(agent->steady);
     ck_assert(world_primary(agent)->completed);
     ck_assert_uint_eq(agent->desired, 6);
-    ck_assert_uint_eq(world_said(&world, "steady state"), 1);
+    ck_assert_uint_eq(world_count_events(&world, "steady state"), 1);
     ck_assert_uint_eq(world_turn(&world), 0);
 }
 
@@ -83,7 +83,7 @@ TEST(a_worker_that_comes_gets_one_at_once)
 TEST(a_task_that_ends_is_replaced_where_it_was)
 {
     world_set_phase(&world, &world.tasks[2], VIEW_TASK_STOPPING);
-    world_turn(&world); /* Not a second one beside it. */
+    world_turn(&world); /* No second task starts while the first is stopping. */
     ck_assert_uint_eq(world.started, 6);
     world_settle(&world);
     ck_assert_one_each(agent, 0);
@@ -103,7 +103,7 @@ TEST(a_lost_worker_is_not_counted_and_gets_its_own_when_it_returns)
     ck_assert_uint_eq(agent->desired, 6);
 }
 
-/* 4,096 cpu a worker; the daemon takes 1,000. */
+/* Each worker has 4,096 CPU units; the daemon uses 1,000. */
 TEST(others_do_not_take_the_room_of_one_that_is_missing)
 {
     world_set_phase(&world, &world.tasks[0], VIEW_TASK_STOPPED);
@@ -134,14 +134,15 @@ TEST(a_worker_without_room_is_said_and_gets_its_own_when_there_is)
     world_settle(&world);
     late = add_daemon(1000);
     world_settle(&world);
-    ck_assert_uint_eq(world_staying(&world, late), 0);
+    ck_assert_uint_eq(world_desired_running(&world, late), 0);
     ck_assert_uint_eq(late->desired, 6);
     ck_assert(!late->steady);
-    ck_assert_uint_eq(world_said(&world, "insufficient CPU"), 1);
+    ck_assert_uint_eq(world_count_events(&world, "insufficient CPU"), 1);
     world_scale(&world, web, 5);
     world_settle(&world);
     ck_assert_uint_eq(world_running(&world, late), 1);
-    world_scale(&world, web, 6); /* Nobody else gets where a daemon was waiting. */
+    /* No other task gets the capacity that a daemon was waiting for. */
+    world_scale(&world, web, 6);
     world_settle(&world);
     ck_assert_uint_eq(world_running(&world, web), 5);
     ck_assert_uint_eq(world_running(&world, late), 1);
@@ -165,22 +166,23 @@ TEST(it_is_the_last_to_leave_a_draining_worker)
     ck_assert_one_each(agent, 0);
 }
 
-/* Sees that never fewer serve than may, and no worker has two. Returns how many turns it took. */
-static int roll(uint32_t least)
+/* Run the deployment, checking that at least `min_running` tasks run and no worker has two. Return
+ * the number of turns taken. */
+static int roll(uint32_t min_running)
 {
-    int core_loop = 0;
+    int turn_count = 0;
 
-    for (; !world_primary(agent)->completed; core_loop++) {
-        ck_assert_int_lt(core_loop, 100);
+    for (; !world_primary(agent)->completed; turn_count++) {
+        ck_assert_int_lt(turn_count, 100);
         world_turn(&world);
-        ck_assert_uint_ge(world_running(&world, agent), least);
+        ck_assert_uint_ge(world_running(&world, agent), min_running);
         for (uint64_t seq = 1; seq <= world.worker_count; seq++)
             ck_assert_uint_le(world_on_worker(&world, agent, seq), 1);
         world_run_tasks(&world);
     }
     ck_assert_uint_eq(world_count(&world, agent, world_primary(agent)->seq, VIEW_TASK_RUNNING), 6);
     ck_assert_uint_eq(world_running(&world, agent), 6);
-    return core_loop;
+    return turn_count;
 }
 
 TEST(it_is_where_its_constraints_allow)
@@ -191,7 +193,8 @@ TEST(it_is_where_its_constraints_allow)
     ck_assert_str_eq(world_zones(&world, agent), "2 0 2");
     ck_assert_uint_eq(agent->desired, 4);
     ck_assert(agent->steady);
-    ck_assert_uint_eq(place_standalone(4096, 6), 2); /* No room is held where it may not be. */
+    /* No capacity is reserved on excluded workers. */
+    ck_assert_uint_eq(place_standalone(4096, 6), 2);
 }
 
 TEST(a_new_revision_replaces_them_at_once_where_all_may_be_missing)
@@ -227,7 +230,7 @@ TEST(a_protected_task_is_replaced_when_that_is_over)
     ck_assert_uint_eq(world_count(&world, agent, 1, VIEW_TASK_RUNNING), 1);
     ck_assert_uint_eq(world_count(&world, agent, 2, VIEW_TASK_RUNNING), 5);
     ck_assert_uint_eq(world.next_wakeup_ms, until_ms);
-    ck_assert_uint_eq(world_said(&world, "unable to stop"), 0);
+    ck_assert_uint_eq(world_count_events(&world, "unable to stop"), 0);
     world.now_ms = until_ms;
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, agent, 2, VIEW_TASK_RUNNING), 6);
@@ -239,7 +242,8 @@ TEST(a_percentage_that_allows_nothing_is_said)
     world_add_revision(&world, agent, 1000, 100);
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, agent, 1, VIEW_TASK_RUNNING), 6);
-    ck_assert_uint_eq(world_said(&world, "unable to stop or start tasks during a deployment"), 1);
+    ck_assert_uint_eq(
+        world_count_events(&world, "unable to stop or start tasks during a deployment"), 1);
 }
 
 TEST(it_backs_off_after_failed_starts)
@@ -260,27 +264,27 @@ TEST(a_deleted_one_leaves_no_task_and_no_room_held)
     agent->status = VIEW_SERVICE_DRAINING;
     world_put_service(&world, agent);
     world_settle(&world);
-    ck_assert_uint_eq(world_staying(&world, agent), 0);
+    ck_assert_uint_eq(world_desired_running(&world, agent), 0);
     ck_assert_int_eq(agent->status, VIEW_SERVICE_INACTIVE);
     ck_assert_uint_eq(place_standalone(4096, 6), 6);
 }
 
-/* ---- whatever happens */
+/* ---- random events */
 
-static uint32_t drawn;
+static uint32_t random_state;
 
-static uint32_t draw(uint32_t below)
+static uint32_t random_below(uint32_t below)
 {
-    drawn = drawn * 1664525u + 1013904223u;
-    return (drawn >> 8) % below;
+    random_state = random_state * 1664525u + 1013904223u;
+    return (random_state >> 8) % below;
 }
 
 static void disturb(struct world_service *web)
 {
-    uint64_t seq = draw((uint32_t)world.worker_count) + 1;
-    struct world_task *task = &world.tasks[draw((uint32_t)world.task_count)];
+    uint64_t seq = random_below((uint32_t)world.worker_count) + 1;
+    struct world_task *task = &world.tasks[random_below((uint32_t)world.task_count)];
 
-    switch (draw(7)) {
+    switch (random_below(7)) {
     case 0:
         world_lose(&world, seq);
         break;
@@ -291,11 +295,11 @@ static void disturb(struct world_service *web)
         drain(seq, !world_worker(&world, seq)->draining);
         break;
     case 3:
-        world_scale(&world, web, draw(20));
+        world_scale(&world, web, random_below(20));
         break;
     case 4:
         if (agent->deployment_count < WORLD_REVISIONS)
-            world_add_revision(&world, agent, 500 + draw(1000), 100);
+            world_add_revision(&world, agent, 500 + random_below(1000), 100);
         break;
     default:
         if (task->phase != VIEW_TASK_STOPPED)
@@ -304,18 +308,18 @@ static void disturb(struct world_service *web)
     }
 }
 
-/* Each worker that is there, and has room, has its own task. */
+/* Every connected worker with enough capacity runs one daemon task. */
 TEST(each_worker_has_one_whatever_happens, .rows = 100)
 {
     struct world_service *web = world_add_service(&world, 12, 700, 100);
 
-    drawn = (uint32_t)_i;
+    random_state = (uint32_t)_i;
     for (int round = 0; round < 60; round++) {
-        for (uint32_t i = draw(5); i > 0; i--) {
+        for (uint32_t i = random_below(5); i > 0; i--) {
             disturb(web);
-            if (draw(2))
+            if (random_below(2))
                 world_turn(&world);
-            if (draw(2))
+            if (random_below(2))
                 world_run_tasks(&world);
         }
         world_settle(&world);
@@ -325,7 +329,8 @@ TEST(each_worker_has_one_whatever_happens, .rows = 100)
             uint32_t others = world_on_worker(&world, web, seq);
             bool wanted = !worker->lost && others * 700 + world_primary(agent)->cpu <= 4096;
 
-            if (worker->draining) /* It is the last to leave; the others may have nowhere to go. */
+            /* The daemon leaves last, and the other tasks may have nowhere to go. */
+            if (worker->draining)
                 wanted = has && others > 0;
             ck_assert_msg(has == wanted, "round %d, worker %d: %u beside %u others", round,
                           (int)seq, has, others);
@@ -339,7 +344,7 @@ TEST(each_worker_has_one_whatever_happens, .rows = 100)
     world_put_service(&world, agent);
     world_put_service(&world, web);
     world_settle(&world);
-    ck_assert_uint_eq(place_standalone(4096, 6), 6); /* No room is left held. */
+    ck_assert_uint_eq(place_standalone(4096, 6), 6); /* No capacity remains reserved. */
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -17,7 +17,7 @@ static bool begins(const char *format, const char *line)
     option.value = (char *)format;
     logging.options = options;
     logging.n_options = 1;
-    text = log_events_begin(&logging);
+    text = log_events_start_pattern(&logging);
     ck_assert_msg(log_events_parse(text, &pattern, &problem) == 0, "%s: %s", text, problem);
     return log_event_begins(pattern, line, strlen(line));
 }

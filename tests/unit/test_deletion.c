@@ -1,6 +1,7 @@
 /*
- * Every kind of resource is deleted in each of its states: it is gone, the tables keep nothing of
- * it, its name is free, and a new one of that name starts empty. The kinds are in deletion.txt.
+ * Delete every kind of resource in each of its states, and check that it is gone, that the tables
+ * keep nothing of it, that its name is free, and that a new resource with that name starts empty.
+ * The kinds are listed in deletion.txt.
  */
 #include <regex.h>
 
@@ -10,9 +11,9 @@
 #include "tests/unit/access_world.h"
 #include "tests/unit/events_world.h"
 
-/* In all names and values of what is deleted. */
+/* Appears in all names and values of the resources that are deleted. */
 #define MARKER   "doomed"
-/* Members of answers that differ between two resources that were created alike. */
+/* Response members that differ between two identically created resources. */
 #define VOLATILE "(time|date|timestamp|modified|edat|id|ids|arn|arns|revision|publicip)$"
 
 enum { KINDS = 66, LINES_MAX = 1000, DAY_MS = 24 * 60 * 60 * 1000 };
@@ -27,7 +28,7 @@ struct line {
 };
 
 struct kind {
-    const struct line *first, *end; /* The first is "kind NAME". */
+    const struct line *first, *end; /* The first line is "kind NAME". */
 };
 
 static struct line lines[LINES_MAX];
@@ -70,7 +71,8 @@ static json_t *json_at(const char *text)
     return json;
 }
 
-/* The kind's members that the operation has, and those of the line, which it must have. Gives. */
+/* Build the request: the kind's shared members that the operation has, plus the line's own members,
+ * which the operation must have. The caller frees the result. */
 static json_t *request_of(const struct kind *kind, const struct line *line,
                           const struct operation *operation)
 {
@@ -88,7 +90,8 @@ static json_t *request_of(const struct kind *kind, const struct line *line,
     return members;
 }
 
-/* "OPERATION [{MEMBERS}] [VARIABLE=PATH]". Gives the answer. */
+/* Run a line of the form "OPERATION [{MEMBERS}] [VARIABLE=PATH]". Return the response, which the
+ * caller frees. */
 static json_t *call_line(const struct kind *kind, const struct line *line, bool must_succeed)
 {
     scope(text_free) char *name = mem_format("%.*s", (int)strcspn(line->rest, " "), line->rest);
@@ -109,12 +112,12 @@ static json_t *call_line(const struct kind *kind, const struct line *line, bool 
     return answer;
 }
 
-/* The first `most` lines that begin with this word. Returns how many there were. */
-static int run_lines(const struct kind *kind, const char *word, int most, bool must_succeed)
+/* Run the first `max_lines` lines that start with `word`. Return the total number of such lines. */
+static int run_lines(const struct kind *kind, const char *word, int max_lines, bool must_succeed)
 {
     int count = 0;
 
-    each_line(line, kind, word) if (count++ < most)
+    each_line(line, kind, word) if (count++ < max_lines)
         json_decref(call_line(kind, line, must_succeed));
     return count;
 }
@@ -128,7 +131,7 @@ static void run_all(const struct kind *kind, const char *word)
 
 static regex_t volatile_names;
 
-/* Replace values of volatile members by null, and messages of errors. */
+/* Replace the values of volatile members with null. */
 static json_t *masked(json_t *json, const char *name)
 {
     const char *key;
@@ -142,7 +145,7 @@ static json_t *masked(json_t *json, const char *name)
     return regexec(&volatile_names, name, 0, NULL, 0) == 0 ? json_null() : json;
 }
 
-/* The answers to the kind's reads, one a line. Gives. */
+/* Return the responses to the kind's reads, one per line. The caller frees the result. */
 static char *observe(const struct kind *kind)
 {
     scope(buffer_fini) struct buffer all = {0};
@@ -168,7 +171,8 @@ static void expect_seen(const struct kind *kind, int state, const char *what, co
                   state, what);
 }
 
-/* One that stays as INACTIVE shows its last state, so only the first read, a listing, counts. */
+/* A resource that remains as INACTIVE shows its last state, so only the first read, a listing, is
+ * compared. */
 static void expect_gone(const struct kind *kind, int state, const char *gone)
 {
     scope(text_free) char *seen = observe(kind);
@@ -178,24 +182,24 @@ static void expect_gone(const struct kind *kind, int state, const char *gone)
                   kind->first->rest, state, seen);
 }
 
-/* ---- what the tables have */
+/* ---- table contents */
 
-struct census {
+struct record_counts {
     size_t records, marked;
 };
 
 static int count_record(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
-    struct census *census = context;
+    struct record_counts *record_counts = context;
 
     (void)txn;
-    census->records++;
-    census->marked += memmem(key.base, key.len, MARKER, strlen(MARKER)) ||
-                      memmem(value.base, value.len, MARKER, strlen(MARKER));
+    record_counts->records++;
+    record_counts->marked += memmem(key.base, key.len, MARKER, strlen(MARKER)) ||
+                             memmem(value.base, value.len, MARKER, strlen(MARKER));
     return 0;
 }
 
-static void take_census(struct census out[TABLE_COUNT])
+static void count_records(struct record_counts out[TABLE_COUNT])
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(text_free) char *difference = NULL;
@@ -215,7 +219,7 @@ static bool has_word(const char *text, const char *word)
     return strstr(all, one) != NULL;
 }
 
-/* Journals keep their newest entries, whatever these are about. */
+/* Journal tables keep their newest entries, even those about deleted resources. */
 static bool may_stay(const struct kind *kind, const char *table)
 {
     each_line(line, kind, "keeps") if (has_word(line->rest, table)) return true;
@@ -223,12 +227,12 @@ static bool may_stay(const struct kind *kind, const char *table)
 }
 
 static void expect_no_leftovers(const struct kind *kind, int state,
-                                const struct census before[TABLE_COUNT])
+                                const struct record_counts before[TABLE_COUNT])
 {
     scope(buffer_fini) struct buffer left = {0};
-    struct census now[TABLE_COUNT] = {0};
+    struct record_counts now[TABLE_COUNT] = {0};
 
-    take_census(now);
+    count_records(now);
     for (enum table table = TABLE_LOG + 1; table < TABLE_COUNT; table++)
         if ((now[table].records != before[table].records || now[table].marked > 0) &&
             !may_stay(kind, table_names[table]))
@@ -241,7 +245,7 @@ static void expect_no_leftovers(const struct kind *kind, int state,
 
 /* ---- the leader */
 
-/* The messages of topics that nobody waits for. */
+/* Remove topic messages that have no pending deliveries. */
 static void end_deliveries(void)
 {
     struct outbox *outbox = outbox_new();
@@ -249,7 +253,7 @@ static void end_deliveries(void)
     struct txn *txn;
 
     ck_assert_int_eq(env_read(world.env, &txn), 0);
-    ck_assert_int_eq(outbox_look(outbox, txn, world.time_ms), 0);
+    ck_assert_int_eq(outbox_refresh(outbox, txn, world.time_ms), 0);
     txn_abort(txn);
     ends = outbox_report(outbox);
     if (leader_submit(ends))
@@ -257,8 +261,8 @@ static void end_deliveries(void)
     outbox_free(outbox);
 }
 
-/* Let time pass, and do what is then due. */
-static void pass(uint64_t ms)
+/* Advance the clock and run the work that becomes due. */
+static void advance_time(uint64_t ms)
 {
     Command__AdvanceQueues advance = COMMAND__ADVANCE_QUEUES__INIT;
     Command__Expire expire = COMMAND__EXPIRE__INIT;
@@ -280,7 +284,7 @@ static void pass(uint64_t ms)
 
 /* ---- tests */
 
-/* State 0 is a new resource, and state N follows its first N "then" lines. */
+/* State 0 is a new resource; state N is the resource after its first N "then" lines. */
 static void create_and_delete(const struct kind *kind, int state, int last_state, const char *fresh)
 {
     run_all(kind, "create");
@@ -296,7 +300,7 @@ static void try_kind(const struct kind *kind)
 {
     const int last_state = run_lines(kind, "then", 0, true);
     scope(text_free) char *fresh = NULL, *gone = NULL;
-    struct census before[TABLE_COUNT] = {0};
+    struct record_counts before[TABLE_COUNT] = {0};
 
     run_all(kind, "given");
     run_all(kind, "create");
@@ -305,25 +309,26 @@ static void try_kind(const struct kind *kind)
     run_lines(kind, "then", last_state, true);
     run_all(kind, "clear");
     run_all(kind, "delete");
-    pass(40 * (uint64_t)DAY_MS);
-    take_census(before); /* Only now: the first of a kind may add records that all share. */
+    advance_time(40 * (uint64_t)DAY_MS);
+    /* Count only now, because the first resource of a kind may add shared records. */
+    count_records(before);
     gone = observe(kind);
     ck_assert_msg(strcmp(gone, fresh) != 0, "%s is still there", kind->first->rest);
     for (int state = last_state; state >= 0; state--) {
         create_and_delete(kind, state, last_state, fresh);
-        pass(40 * (uint64_t)DAY_MS);
+        advance_time(40 * (uint64_t)DAY_MS);
         expect_gone(kind, state, gone);
         expect_no_leftovers(kind, state, before);
 
-        /* Its successor comes before the leader has cleaned up. */
+        /* Recreate the resource before the leader has cleaned up. */
         create_and_delete(kind, state, last_state, fresh);
         run_all(kind, "create");
         expect_seen(kind, state, "its successor is not empty", fresh);
-        pass(0);
+        advance_time(0);
         expect_seen(kind, state, "the cleanup has changed its successor", fresh);
         run_lines(kind, "clear", LINES_MAX, false);
         run_all(kind, "delete");
-        pass(40 * (uint64_t)DAY_MS);
+        advance_time(40 * (uint64_t)DAY_MS);
     }
 }
 
@@ -357,7 +362,7 @@ TEST(each_operation_that_deletes_has_a_kind)
 
     read_kinds();
     for (size_t i = 0; i < operation_count(); i++) {
-        const char *alone = operation_alone(operation_at(i));
+        const char *alone = operation_short_name(operation_at(i));
         scope(text_free) char *name = mem_format("%s:%s", operation_at(i)->api->service, alone);
 
         if ((strstr(alone, "Delete") == alone || strstr(alone, "Deregister") == alone) &&

@@ -1,5 +1,6 @@
-/* A resource with many records is gone at once, and no command removes more than a share of them.
- * The tables are checked after every command, and nothing but them knows what is left to do. */
+/* Tests that a resource with many records disappears at once, while each command removes only a
+ * bounded number of the records. The tables are checked after every command, and they alone track
+ * the remaining work. */
 #include "server/api/ecr/tables_write.h"
 #include "server/api/events/tables_write.h"
 #include "server/manager/events/timers.h"
@@ -14,11 +15,11 @@
 #define THROTTLED "ThrottlingException: "
 #define ECR       "AmazonEC2ContainerRegistry_V20150921."
 
-enum { KEYS_A_COMMAND = 4000, MANY = 9000, MANY_SCHEDULES = 1000 };
+enum { KEYS_PER_COMMAND = 4000, MANY = 9000, MANY_SCHEDULES = 1000 };
 
 #define done(name, members) expect_call(name, members, "!Exception")
 
-/* Returns how many commands that took. */
+/* Run commands until the deletion is complete. Return the number of commands. */
 static int finish(enum table table)
 {
     int commands = 0;
@@ -28,7 +29,7 @@ static int finish(enum table table)
 
         ck_assert_int_lt(commands, 100);
         advance(500);
-        ck_assert_uint_le(before - keys_in(table), KEYS_A_COMMAND);
+        ck_assert_uint_le(before - keys_in(table), KEYS_PER_COMMAND);
     }
     ck_assert_uint_eq(keys_in(TABLE_DELETION), 0);
     return commands;
@@ -36,7 +37,7 @@ static int finish(enum table table)
 
 /* ---- images */
 
-/* One image with the tag v1, and more tags up to so many records. */
+/* Create a repository with one image tagged v1, and add tags until it has `records` records. */
 static void create_repository(const char *name, int records)
 {
     scope(text_free) char *members = mem_format("'repositoryName':'%s'", name);
@@ -56,7 +57,7 @@ static void create_repository(const char *name, int records)
 TEST(a_small_repository_goes_in_one_command)
 {
     queues_open_at(3);
-    create_repository("web", KEYS_A_COMMAND);
+    create_repository("web", KEYS_PER_COMMAND);
     done(ECR "DeleteRepository", "'repositoryName':'web','force':true");
     ck_assert_uint_eq(keys_in(TABLE_REPOSITORY_IMAGE), 0);
     ck_assert_int_eq(finish(TABLE_REPOSITORY_IMAGE), 0);
@@ -80,7 +81,7 @@ TEST(large_repositories_go_in_steps_and_leave_their_neighbour)
     done(ECR "DeleteRepository", "'repositoryName':'web','force':true");
     w.now_ms++;
     done(ECR "DeleteRepository", "'repositoryName':'web/b','force':true");
-    ck_assert_uint_eq(keys_in(TABLE_REPOSITORY_IMAGE), 2 * (MANY - KEYS_A_COMMAND) + 2);
+    ck_assert_uint_eq(keys_in(TABLE_REPOSITORY_IMAGE), 2 * (MANY - KEYS_PER_COMMAND) + 2);
     expect_call(ECR "ListImages", "'repositoryName':'web'", "RepositoryNotFoundException");
     ck_assert_int_eq(finish(TABLE_REPOSITORY_IMAGE), 3);
     ck_assert_uint_eq(keys_in(TABLE_REPOSITORY_IMAGE), 2);
@@ -108,7 +109,8 @@ TEST(a_new_repository_of_the_name_starts_empty)
 
 /* ---- events that wait for a target */
 
-/* Run a timer that has not been planned, or has run by this function, so many times. */
+/* Run a timer `times` times. It must not have been scheduled yet, or have been run only by this
+ * function. */
 static void run_timer(const State__Timing *timing, size_t times)
 {
     Command__TimerRun *runs = mem_new_array(Command__TimerRun, times);
@@ -143,14 +145,15 @@ TEST(the_events_of_a_removed_target_go_in_steps)
     run_timer(rule->timing, MANY / 2);
     done("AWSEvents.RemoveTargets", "'Rule':'r','Ids':['a','b']");
     ck_assert_uint_eq(keys_in(TABLE_TARGET_BACKLOG), 0);
-    ck_assert_uint_eq(keys_in(TABLE_INVOCATION), MANY - KEYS_A_COMMAND);
+    ck_assert_uint_eq(keys_in(TABLE_INVOCATION), MANY - KEYS_PER_COMMAND);
     ck_assert_int_eq(finish(TABLE_INVOCATION), 2);
     ck_assert_uint_eq(keys_in(TABLE_INVOCATION), 0);
 }
 
 /* ---- schedules */
 
-/* The group g with the schedules "z", which has a timer and is removed last, and s0, s1 ... */
+/* Create group g with the schedules s0, s1, ... and "z". Return "z", which has a timer and is
+ * removed last. */
 static State__Schedule *open_with_schedules(void)
 {
     scope(schedule_record_free) State__Schedule *copy = NULL;
@@ -212,7 +215,7 @@ TEST(a_schedule_of_a_deleted_group_does_not_run)
 
     done("scheduler.DeleteScheduleGroup", "'Name':'g'");
     ck_assert_int_eq(table_settings(w.txn, &settings), 0);
-    ck_assert_int_eq(timers_look(w.txn, settings, w.now_ms, &(struct rng){{1}}, &due), 0);
+    ck_assert_int_eq(timers_scan(w.txn, settings, w.now_ms, &(struct rng){{1}}, &due), 0);
     ck_assert_uint_eq(due.runs->n_runs, 1);
     message_free(&due.runs->base);
     run_timer(last->timing, 1);

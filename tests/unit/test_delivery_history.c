@@ -1,10 +1,11 @@
-/* The checker of queues' histories finds each kind of wrong one, and passes what may happen. */
+/* Tests that the queue history checker detects each kind of violation and accepts valid
+ * histories. */
 #include "tests/history/delivery.h"
 #include "tests/unit/cases.h"
 
 #define NEVER DELIVERY_UNKNOWN
 
-/* A receive hides its message for 100. */
+/* A receive makes its message invisible for 100 time units. */
 #define SEND(message, group, from, to)                                                             \
     {                                                                                              \
         DELIVERY_SEND, message, group, 0, 0, from, to                                              \
@@ -27,39 +28,39 @@ static const struct {
     size_t index;
     struct delivery_op ops[10];
 } histories[] = {
-    {"the usual", DELIVERY_RIGHT, 0, {SENT, RECEIVE(1, 1, 10, 11), DELETE(1, 1, 12, 13)}},
-    {"a send without an answer may do nothing", DELIVERY_RIGHT, 0, {SEND(1, 0, 1, NEVER)}},
+    {"the usual", DELIVERY_OK, 0, {SENT, RECEIVE(1, 1, 10, 11), DELETE(1, 1, 12, 13)}},
+    {"a send without an answer may do nothing", DELIVERY_OK, 0, {SEND(1, 0, 1, NEVER)}},
     {"a long poll began before the send",
-     DELIVERY_RIGHT,
+     DELIVERY_OK,
      0,
      {SEND(1, 0, 5, 9), RECEIVE(1, 1, 1, 6), DELETE(1, 1, 7, NEVER)}},
     {"a delete without an answer may do nothing",
-     DELIVERY_RIGHT,
+     DELIVERY_OK,
      0,
      {SENT, RECEIVE(1, 1, 10, 11), DELETE(1, 1, 12, NEVER), RECEIVE(1, 2, 50, 110),
       DELETE(1, 2, 111, 112)}},
     {"a late delete may come after the next receive",
-     DELIVERY_RIGHT,
+     DELIVERY_OK,
      0,
      {SENT, RECEIVE(1, 1, 10, 11), DELETE(1, 1, 12, 120), RECEIVE(1, 2, 115, 130),
       DELETE(1, 2, 131, 132)}},
     {"or after one whose answer was lost",
-     DELIVERY_RIGHT,
+     DELIVERY_OK,
      0,
      {SENT, RECEIVE(1, 1, 10, 11), DELETE(1, 1, 119, 120), RECEIVE(1, 3, 300, 301),
       DELETE(1, 3, 302, 303)}},
     {"one receive has two of a group, twice",
-     DELIVERY_RIGHT,
+     DELIVERY_OK,
      0,
      {IN_GROUP, RECEIVE(1, 1, 10, 11), RECEIVE(2, 1, 10, 11), RECEIVE(1, 2, 110, 111),
       RECEIVE(2, 2, 110, 111), DELETE(1, 2, 112, 113), DELETE(2, 2, 112, 113)}},
     {"the next of a group comes while the delete is under way",
-     DELIVERY_RIGHT,
+     DELIVERY_OK,
      0,
      {IN_GROUP, RECEIVE(1, 1, 10, 11), DELETE(1, 1, 12, 20), RECEIVE(2, 1, 5, 13),
       DELETE(2, 1, 14, 15)}},
     {"groups do not wait for each other",
-     DELIVERY_RIGHT,
+     DELIVERY_OK,
      0,
      {SEND(1, 7, 1, 2), SEND(2, 8, 3, 4), RECEIVE(2, 1, 5, 6), DELETE(2, 1, 7, 8),
       RECEIVE(1, 1, 10, 11), DELETE(1, 1, 12, 13)}},

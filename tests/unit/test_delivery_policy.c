@@ -1,4 +1,4 @@
-/* How often a delivery is tried again, and when. */
+/* Tests for how often and when a delivery is retried. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -7,7 +7,7 @@
 
 #define RETRY(members) "{\"healthyRetryPolicy\":{" members "}}"
 
-/* The seconds before each retry, as a text. */
+/* Return the delay in seconds before each retry, as a string. */
 static char *delays(const struct delivery_policy *policy)
 {
     struct buffer out = {0};
@@ -21,7 +21,7 @@ static char *delays(const struct delivery_policy *policy)
 
 static const struct {
     const char *policy, *delays;
-} kept[] = {
+} accepted[] = {
     {"{}", "20 20 20"},
     {RETRY("\"numRetries\":0"), ""},
     {RETRY("\"numRetries\":5,\"minDelayTarget\":1,\"maxDelayTarget\":5"), "1 2 3 4 5"},
@@ -33,26 +33,26 @@ static const struct {
      "0 0 1 1 5 9 9"},
 };
 
-TEST(a_policy_says_when_is_tried_again, .rows = ROWS(kept))
+TEST(a_policy_says_when_is_tried_again, .rows = ROWS(accepted))
 {
     struct delivery_policy policy = delivery_policy_http;
-    scope(text_free) char *why = delivery_policy_read(kept[_i].policy, false, &policy);
+    scope(text_free) char *error = delivery_policy_parse(accepted[_i].policy, false, &policy);
     scope(text_free) char *found = delays(&policy);
 
-    ck_assert_msg(!why, "%s: %s", kept[_i].policy, why);
-    ck_assert_str_eq(found, kept[_i].delays);
+    ck_assert_msg(!error, "%s: %s", accepted[_i].policy, error);
+    ck_assert_str_eq(found, accepted[_i].delays);
 }
 
 TEST(mail_is_tried_for_six_hours)
 {
-    uint64_t ms, whole_ms = 0;
+    uint64_t ms, total_ms = 0;
     unsigned tries = 0;
 
     for (; delivery_policy_delay(&delivery_policy_email, tries + 1, &ms); tries++)
-        whole_ms += ms;
+        total_ms += ms;
     ck_assert_uint_eq(tries, 50);
-    ck_assert_uint_ge(whole_ms, UINT64_C(6) * 3600 * 1000);
-    ck_assert_uint_lt(whole_ms, UINT64_C(8) * 3600 * 1000);
+    ck_assert_uint_ge(total_ms, UINT64_C(6) * 3600 * 1000);
+    ck_assert_uint_lt(total_ms, UINT64_C(8) * 3600 * 1000);
 }
 
 TEST(a_topic_has_another_form_and_all_that_is_said_is_printed)
@@ -65,16 +65,16 @@ TEST(a_topic_has_another_form_and_all_that_is_said_is_printed)
     struct delivery_policy policy = delivery_policy_http, again = delivery_policy_http;
     scope(buffer_fini) struct buffer printed = {0}, twice = {0};
 
-    ck_assert_ptr_null(delivery_policy_read(text, true, &policy));
+    ck_assert_ptr_null(delivery_policy_parse(text, true, &policy));
     ck_assert_uint_eq(policy.retries, 1);
     ck_assert_uint_eq(policy.per_second, 3);
-    ck_assert(policy.is_final);
+    ck_assert(policy.disables_overrides);
     delivery_policy_print(&policy, true, &printed);
-    ck_assert_ptr_null(delivery_policy_read(buffer_text(&printed), true, &again));
+    ck_assert_ptr_null(delivery_policy_parse(buffer_text(&printed), true, &again));
     delivery_policy_print(&again, true, &twice);
     ck_assert_str_eq(buffer_text(&printed), buffer_text(&twice));
     ck_assert_uint_eq(again.per_second, 3);
-    ck_assert(again.is_final);
+    ck_assert(again.disables_overrides);
 }
 
 static const struct {
@@ -93,8 +93,8 @@ static const struct {
 TEST(a_policy_that_makes_no_sense_is_refused, .rows = ROWS(refused))
 {
     struct delivery_policy policy = delivery_policy_http;
-    scope(text_free) char *why = delivery_policy_read(refused[_i].policy, false, &policy);
+    scope(text_free) char *error = delivery_policy_parse(refused[_i].policy, false, &policy);
 
-    ck_assert_msg(why && strstr(why, refused[_i].piece), "%s: %s", refused[_i].policy,
-                  why ? why : "taken");
+    ck_assert_msg(error && strstr(error, refused[_i].piece), "%s: %s", refused[_i].policy,
+                  error ? error : "taken");
 }

@@ -1,5 +1,5 @@
 /*
- * Directories: made with what is above them, however their path is written.
+ * Tests for creating directories with their parents, however the path is written.
  */
 #include <check.h>
 #include <errno.h>
@@ -37,10 +37,10 @@ static void tear_down(void)
 
 static void must_be_private(const char *rest)
 {
-    struct stat stat_made;
+    struct stat info;
 
-    ck_assert_int_eq(stat(in_home(rest), &stat_made), 0);
-    ck_assert_uint_eq(stat_made.st_mode, S_IFDIR | 0700);
+    ck_assert_int_eq(stat(in_home(rest), &info), 0);
+    ck_assert_uint_eq(info.st_mode, S_IFDIR | 0700);
 }
 
 TEST(all_that_is_missing_is_made)

@@ -1,6 +1,6 @@
 /*
- * A directory's key opens by the operator's secret alone, and a damaged file is told from a wrong
- * secret as far as that can be.
+ * Tests that only the operator's secret unlocks a directory's key, and that a damaged file is
+ * distinguished from a wrong secret where possible.
  */
 #include <check.h>
 #include <errno.h>
@@ -25,31 +25,31 @@ static void write_at(off_t at, const char *bytes)
 
 TEST(it_opens_by_its_secret)
 {
-    scope(disk_key_free) struct disk_key *made = NULL, *found = NULL;
+    scope(disk_key_free) struct disk_key *created = NULL, *found = NULL;
     scope(buffer_fini) struct buffer sealed = {0}, opened = {0};
     struct sealer *one, *other;
 
     ck_assert_int_eq(disk_key_open(scratch, right, &found), DISK_KEY_ABSENT);
-    ck_assert(!disk_key_is_there(scratch));
-    ck_assert_int_eq(disk_key_make(scratch, right, NULL, &made), 0);
-    ck_assert(disk_key_is_there(scratch));
+    ck_assert(!disk_key_exists(scratch));
+    ck_assert_int_eq(disk_key_create(scratch, right, NULL, &created), 0);
+    ck_assert(disk_key_exists(scratch));
     ck_assert_int_eq(disk_key_open(scratch, wrong, &found), DISK_KEY_REFUSED);
     ck_assert_int_eq(disk_key_open(scratch, right, &found), 0);
-    one = keyring_lend(made->keys);
-    other = keyring_lend(found->keys);
+    one = keyring_borrow_sealer(created->keys);
+    other = keyring_borrow_sealer(found->keys);
     sealer_seal_to(one, text, text, &sealed);
     ck_assert_int_eq(
         sealer_unseal_to(other, text, (struct bytes){sealed.base, sealed.len}, &opened), 0);
     ck_assert_str_eq(buffer_text(&opened), "text");
-    keyring_take_back(one);
-    keyring_take_back(other);
+    keyring_return_sealer(one);
+    keyring_return_sealer(other);
 }
 
 TEST(a_damaged_file_is_told)
 {
     scope(disk_key_free) struct disk_key *key = NULL;
 
-    ck_assert_int_eq(disk_key_make(scratch, right, NULL, &key), 0);
+    ck_assert_int_eq(disk_key_create(scratch, right, NULL, &key), 0);
     disk_key_free(steal(key));
     write_at(11, "\2");
     ck_assert_int_eq(disk_key_open(scratch, right, &key), -EPROTONOSUPPORT);
@@ -68,41 +68,42 @@ TEST(a_changed_key_opens_what_the_former_sealed)
     scope(buffer_fini) struct buffer sealed = {0}, opened = {0};
     struct sealer *sealer;
 
-    ck_assert_int_eq(disk_key_make(scratch, right, NULL, &former), 0);
+    ck_assert_int_eq(disk_key_create(scratch, right, NULL, &former), 0);
     ck_assert(!disk_key_has_former(former));
-    sealer = keyring_lend(former->keys);
+    sealer = keyring_borrow_sealer(former->keys);
     sealer_seal_to(sealer, text, text, &sealed);
-    keyring_take_back(sealer);
-    ck_assert_int_eq(disk_key_make(scratch, wrong, former, &key), 0);
+    keyring_return_sealer(sealer);
+    ck_assert_int_eq(disk_key_create(scratch, wrong, former, &key), 0);
     disk_key_free(steal(key));
     ck_assert_int_eq(disk_key_open(scratch, right, &key), DISK_KEY_REFUSED);
     ck_assert_int_eq(disk_key_open(scratch, wrong, &key), 0);
     ck_assert(disk_key_has_former(key));
-    sealer = keyring_lend(key->keys);
+    sealer = keyring_borrow_sealer(key->keys);
     ck_assert_int_eq(
         sealer_unseal_to(sealer, text, (struct bytes){sealed.base, sealed.len}, &opened), 0);
-    keyring_take_back(sealer);
+    keyring_return_sealer(sealer);
     ck_assert_int_eq(disk_key_forget_former(scratch, key), 0);
     disk_key_free(steal(key));
     ck_assert_int_eq(disk_key_open(scratch, wrong, &key), 0);
     ck_assert(!disk_key_has_former(key));
-    sealer = keyring_lend(key->keys);
+    sealer = keyring_borrow_sealer(key->keys);
     ck_assert_int_eq(
         sealer_unseal_to(sealer, text, (struct bytes){sealed.base, sealed.len}, &opened), -ENOKEY);
-    keyring_take_back(sealer);
+    keyring_return_sealer(sealer);
 }
 
-/* Seal the text by the key's newest one. */
+/* Encrypt `text` with the newest key. */
 static void seal(const struct disk_key *key, struct buffer *out)
 {
-    struct sealer *sealer = keyring_lend(key->keys);
+    struct sealer *sealer = keyring_borrow_sealer(key->keys);
 
     sealer_seal_to(sealer, text, text, out);
-    keyring_take_back(sealer);
+    keyring_return_sealer(sealer);
 }
 
-/* What this secret comes to with what the key sealed. */
-static int unseal_by(struct bytes secret, const struct buffer *sealed)
+/* Open the key file with `secret` and decrypt `sealed`. Return 0, or the result of the step that
+ * failed. */
+static int unseal_with(struct bytes secret, const struct buffer *sealed)
 {
     scope(disk_key_free) struct disk_key *key = NULL;
     scope(buffer_fini) struct buffer opened = {0};
@@ -111,57 +112,57 @@ static int unseal_by(struct bytes secret, const struct buffer *sealed)
 
     if (r != 0)
         return r;
-    sealer = keyring_lend(key->keys);
+    sealer = keyring_borrow_sealer(key->keys);
     r = sealer_unseal_to(sealer, text, (struct bytes){sealed->base, sealed->len}, &opened);
-    keyring_take_back(sealer);
+    keyring_return_sealer(sealer);
     return r;
 }
 
-/* Even a copy of the file, from before, does not open what is written afterwards. */
+/* Even an earlier copy of the key file cannot decrypt data written after the change. */
 TEST(it_is_changed_while_it_is_used)
 {
     scope(disk_key_free) struct disk_key *key = NULL;
     scope(buffer_fini) struct buffer before = {0}, after = {0};
 
-    ck_assert_int_eq(disk_key_make(scratch, right, NULL, &key), 0);
+    ck_assert_int_eq(disk_key_create(scratch, right, NULL, &key), 0);
     seal(key, &before);
     ck_assert_int_eq(link(scratch_path("disk.key"), scratch_path("copy")), 0);
     ck_assert_int_eq(disk_key_change(scratch, wrong, key), 0);
     seal(key, &after);
-    ck_assert_int_eq(unseal_by(right, &after), DISK_KEY_REFUSED);
-    ck_assert_int_eq(unseal_by(wrong, &before), 0);
-    ck_assert_int_eq(unseal_by(wrong, &after), 0);
+    ck_assert_int_eq(unseal_with(right, &after), DISK_KEY_REFUSED);
+    ck_assert_int_eq(unseal_with(wrong, &before), 0);
+    ck_assert_int_eq(unseal_with(wrong, &after), 0);
     ck_assert_int_eq(rename(scratch_path("copy"), scratch_path("disk.key")), 0);
-    ck_assert_int_eq(unseal_by(right, &before), 0);
-    ck_assert_int_eq(unseal_by(right, &after), -ENOKEY);
+    ck_assert_int_eq(unseal_with(right, &before), 0);
+    ck_assert_int_eq(unseal_with(right, &after), -ENOKEY);
 }
 
-/* A start that was to change it was cut short, and the next one is to change it again. */
+/* A startup that changed the key was interrupted, and the next startup changes it again. */
 TEST(no_former_key_is_lost)
 {
     scope(disk_key_free) struct disk_key *first = NULL, *second = NULL, *third = NULL;
     scope(buffer_fini) struct buffer sealed = {0};
 
-    ck_assert_int_eq(disk_key_make(scratch, right, NULL, &first), 0);
+    ck_assert_int_eq(disk_key_create(scratch, right, NULL, &first), 0);
     seal(first, &sealed);
-    ck_assert_int_eq(disk_key_make(scratch, wrong, first, &second), 0);
-    ck_assert_int_eq(disk_key_make(scratch, right, second, &third), 0);
-    ck_assert_int_eq(unseal_by(right, &sealed), 0);
+    ck_assert_int_eq(disk_key_create(scratch, wrong, first, &second), 0);
+    ck_assert_int_eq(disk_key_create(scratch, right, second, &third), 0);
+    ck_assert_int_eq(unseal_with(right, &sealed), 0);
 }
 
 TEST(it_is_changed_so_often_and_no_more)
 {
     scope(disk_key_free) struct disk_key *key = NULL, *next = NULL, *more = NULL;
-    int r = disk_key_make(scratch, right, NULL, &key);
+    int r = disk_key_create(scratch, right, NULL, &key);
 
-    for (int i = 0; i < KEYRING_MOST - 2; i++)
+    for (int i = 0; i < KEYRING_MAX_KEYS - 2; i++)
         r = r ? r : disk_key_change(scratch, right, key);
     ck_assert_int_eq(r, 0);
     ck_assert_int_eq(disk_key_change(scratch, right, key), DISK_KEY_FULL);
-    ck_assert_int_eq(disk_key_make(scratch, wrong, key, &next), 0);
-    ck_assert_int_eq(disk_key_make(scratch, right, next, &more), -EMLINK);
+    ck_assert_int_eq(disk_key_create(scratch, wrong, key, &next), 0);
+    ck_assert_int_eq(disk_key_create(scratch, right, next, &more), -EMLINK);
 
-    /* The next start forgets the former ones, and has room for new ones. */
+    /* The next startup drops the old keys, which makes space for new ones. */
     disk_key_free(steal(next));
     ck_assert_int_eq(disk_key_open(scratch, wrong, &next), 0);
     ck_assert_int_eq(disk_key_forget_former(scratch, next), 0);

@@ -1,5 +1,5 @@
 /*
- * The operator's secret comes from a file or a command, and what is wrong with either is said.
+ * Tests for reading the operator's secret from a file or a command, and for the errors reported.
  */
 #include <check.h>
 #include <fcntl.h>
@@ -18,12 +18,12 @@ static const struct row {
     {"echo correct horse", "correct horse", NULL},
     {"printf 'correct horse'", "correct horse", NULL},
     {"printf '12345678\\n\\n'", "12345678\n", NULL},
-    {"echo short", NULL, "a key has at least 8 characters"},
-    {"true", NULL, "a key has at least 8 characters"},
-    {"echo correct horse; exit 3", NULL, "it ended with status 3"},
-    {"kill -9 $$", NULL, "it was ended by signal 9"},
-    {"nosuchcommand 2> /dev/null", NULL, "it ended with status 127"},
-    {"head -c 5000 /dev/zero", NULL, "a key has at most 4096 bytes"},
+    {"echo short", NULL, "a key must have at least 8 characters"},
+    {"true", NULL, "a key must have at least 8 characters"},
+    {"echo correct horse; exit 3", NULL, "exited with status 3"},
+    {"kill -9 $$", NULL, "killed by signal 9"},
+    {"nosuchcommand 2> /dev/null", NULL, "exited with status 127"},
+    {"head -c 5000 /dev/zero", NULL, "a key must have at most 4096 bytes"},
 };
 
 TEST(a_command_prints_it, .rows = ROWS(rows))
@@ -63,7 +63,7 @@ TEST(a_command_is_given_up)
     int ends[2];
 
     ck_assert_int_eq(pipe2(ends, O_CLOEXEC), 0);
-    close(ends[1]); /* So the other end is readable. */
+    close(ends[1]); /* This makes the other end readable. */
     problem = disk_secret_await(NULL, "exec sleep 1000", ends[0], &secret);
     ck_assert_str_eq(problem, "exec sleep 1000: Operation canceled");
     close(ends[0]);

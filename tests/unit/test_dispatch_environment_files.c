@@ -1,4 +1,4 @@
-/* Which environment files workers get a link for, and as whom they fetch them. */
+/* Tests for which environment files workers get a link to, and which identity fetches them. */
 #include "proto/sigv4/sigv4.h"
 #include "server/api/iam/tables_write.h"
 #include "server/api/sts/session.h"
@@ -41,7 +41,7 @@ static Worker__PullResponse *add(const char *arn)
     return response;
 }
 
-/* The session in whose name the link to a file is signed. Gives. */
+/* Return the session that signed a file's link. The caller frees the result. */
 static Sts__Session *session_of(const Worker__Secret *file)
 {
     const char *query = strchr(file->link, '?') + 1;
@@ -65,7 +65,7 @@ TEST(files_are_fetched_as_the_execution_role_once_that_is_made)
     Worker__PullResponse *before = add("arn:aws:s3:::b/a b.env"), *after;
     scope(session_free) Sts__Session *anybody = session_of(before->secrets[0]), *reads = NULL;
 
-    ck_assert_uint_eq(before->n_secrets, 1); /* Two containers name it. */
+    ck_assert_uint_eq(before->n_secrets, 1); /* Both containers refer to the same file. */
     ck_assert_str_eq(before->secrets[0]->value, "");
     ck_assert_str_eq(before->secrets[0]->execution_role, "");
     ck_assert_int_eq(strncmp(before->secrets[0]->link, "/b/a%20b.env?", 13), 0);

@@ -1,4 +1,5 @@
-/* Which images workers get a login of this cluster for, and as whom they pull them. */
+/* Tests for which images workers get a login to this cluster's registry for, and which identity
+ * pulls them. */
 #include "server/api/iam/tables_write.h"
 #include "server/api/sts/session.h"
 #include "server/manager/dispatch/logins.h"
@@ -19,7 +20,7 @@ static State__Settings cluster(void)
     return settings;
 }
 
-static void make_repository(const char *name)
+static void create_repository(const char *name)
 {
     Ecr__CreateRepositoryRequest create = ECR__CREATE_REPOSITORY_REQUEST__INIT;
     Command__ChangeRepository body = COMMAND__CHANGE_REPOSITORY__INIT;
@@ -53,12 +54,12 @@ static Worker__PullResponse *add(const char *image, const char *role)
 }
 
 static const struct {
-    const char *image, *host; /* NULL: it is not ours. */
+    const char *image, *host; /* NULL if the image is not in this cluster's registry. */
 } rows[] = {
     {"images.example:4510/web:v7", "images.example:4510"},
     {"10.0.0.2:4510/none@sha256:00", "10.0.0.2:4510"},
     {ECR "/team/web:v7", ECR},
-    {ECR "/none:v7", NULL}, /* So it is Amazon's. */
+    {ECR "/none:v7", NULL}, /* No such repository here, so the image is in Amazon's ECR. */
     {"111111111111.dkr.ecr.us-east-1.amazonaws.com/team/web", NULL},
     {"10.0.0.2:45100/web", NULL},
     {"10.0.0.3:4510/web", NULL},
@@ -69,18 +70,19 @@ static const struct {
 
 TEST(images_of_this_cluster_come_with_a_login)
 {
-    make_repository("team/web");
+    create_repository("team/web");
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         Worker__PullResponse *response = add(rows[i].image, NULL);
 
-        ck_assert_uint_eq(response->n_secrets, rows[i].host ? 1 : 0); /* Two containers name it. */
+        /* Both containers refer to the same image. */
+        ck_assert_uint_eq(response->n_secrets, rows[i].host ? 1 : 0);
         if (rows[i].host)
             ck_assert_str_eq(response->secrets[0]->registry, rows[i].host);
         worker__pull_response__free_unpacked(response, NULL);
     }
 }
 
-/* What the login for an image says. Gives. */
+/* Return the session in an image's login. The caller frees the result. */
 static Sts__Session *login_as(const char *role)
 {
     Worker__PullResponse *response = add("10.0.0.1:4510/web", role);

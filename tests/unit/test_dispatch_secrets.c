@@ -1,4 +1,5 @@
-/* What a worker is given for a valueFrom: a value, or what to do about its absence. */
+/* Tests for what a worker receives for a valueFrom: the value, or an error that says how to fix
+ * it. */
 #include "server/api/iam/tables_write.h"
 #include "server/manager/dispatch/secrets.h"
 #include "tests/unit/apply_world.h"
@@ -70,14 +71,14 @@ static void delete_secret(const char *name)
 }
 
 static const struct {
-    const char *value_from, *value, *problem; /* One of the last two. */
+    const char *value_from, *value, *problem; /* Only one of `value` and `problem` is set. */
 } rows[] = {
     {"db", "{\"user\":\"u2\"}", ""},
     {ARN "db-AbCdEf", "{\"user\":\"u2\"}", ""},
     {ARN "db-AbCdEf:user::", "u2", ""},
     {ARN "db-AbCdEf:user:AWSPREVIOUS:", "u1", ""},
     {ARN "db-AbCdEf:user::" TOKEN "1", "u1", ""},
-    {ARN "db-AbCdEf:port::", "", "it is no JSON object with a member \"port\""},
+    {ARN "db-AbCdEf:port::", "", "it is not a JSON object with a member \"port\""},
     {ARN "db-AbCdEf::mine:", "", "it has no version that is mine"},
     {ARN "db-AbCdEf:::7", "", "it has no version 7"},
     {ARN "db-GhIjKl", "", "the managers have no such secret (aws secretsmanager create-secret)"},
@@ -89,7 +90,7 @@ static const struct {
     {"both", "the parameter", ""},
     {ARN "both", "the secret", ""},
     {"empty", "", "it has no value yet (aws secretsmanager put-secret-value)"},
-    {"binary", "", "its value is binary, and a variable is text: it has to be a SecretString"},
+    {"binary", "", "its value is binary, but a variable must be text: store it as a SecretString"},
     {"gone", "", "it was deleted (aws secretsmanager restore-secret)"},
     {"arn:aws:ssm:us-east-1:000000000000:parameter/db", "",
      "the managers have no such parameter (aws ssm put-parameter)"},
@@ -140,7 +141,7 @@ TEST(a_value_or_what_is_wrong_is_told)
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         Worker__PullResponse *response = add(rows[i].value_from, NULL);
 
-        ck_assert_uint_eq(response->n_secrets, 1); /* Two containers name it. */
+        ck_assert_uint_eq(response->n_secrets, 1); /* Both containers refer to the same secret. */
         ck_assert_str_eq(response->secrets[0]->value_from, rows[i].value_from);
         ck_assert_str_eq(response->secrets[0]->value, rows[i].value);
         ck_assert_str_eq(response->secrets[0]->problem, rows[i].problem);
@@ -162,7 +163,7 @@ TEST(a_registry_s_login_is_a_secret_too)
 
 #define ROLE(name) "arn:aws:iam::000000000000:role/" name
 
-/* A role that may read secrets below app/, and parameters below /app. */
+/* Create a role that may read secrets under app/ and parameters under /app. */
 static void put_role(void)
 {
     State__Identity role = STATE__IDENTITY__INIT;
@@ -184,13 +185,14 @@ static void put_role(void)
 TEST(an_execution_role_has_to_allow_it)
 {
     static const struct {
-        const char *role, *value_from, *value, *refused; /* The action that is missing. */
+        /* The action that the role does not allow. */
+        const char *role, *value_from, *value, *refused;
     } asked[] = {
         {ROLE("execution"), "app/db", "x", ""},
         {ROLE("execution"), "/app/url", "z", ""},
         {ROLE("execution"), "db", "", "secretsmanager:GetSecretValue"},
         {ROLE("execution"), "/url", "", "ssm:GetParameters"},
-        {ROLE("nobody"), "db", "y", ""}, /* It was never made, and restricts nothing. */
+        {ROLE("nobody"), "db", "y", ""}, /* A role that was never created restricts nothing. */
         {NULL, "db", "y", ""},
     };
 

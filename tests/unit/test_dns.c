@@ -1,4 +1,4 @@
-/* What is found by DNS: questions as clients pack them, and the answers as they read them. */
+/* Tests for DNS discovery, using queries and answers in wire format. */
 #include <errno.h>
 #include <ldns/ldns.h>
 #include <sys/socket.h>
@@ -11,30 +11,30 @@
 #include "tests/unit/cases.h"
 
 static char *registry_arn;
-static struct dns_oracle *oracle;
+static struct dns_answerer *oracle;
 static uint64_t now_ms;
 
-static void map(const char *operation, const char *body)
+static void call_cloud_map(const char *operation, const char *body)
 {
     char *head = mem_format("POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION
                             "X-Amz-Target: Route53AutoNaming_v20170314.%s\r\n",
                             operation);
     struct reply reply = ask(head, body);
     json_t *json = json_loads(reply.body, 0, NULL);
-    json_t *made = json_object_get(json, "Service");
+    json_t *created = json_object_get(json, "Service");
 
     ck_assert_msg(reply.status == 200, "%s: %s", operation, reply.body);
-    if (made) {
+    if (created) {
         free(registry_arn);
-        registry_arn = mem_string(text_at(made, "Arn"));
+        registry_arn = mem_string(text_at(created, "Arn"));
     }
     json_decref(json);
     free(reply.body);
     free(head);
 }
 
-/* The namespace's id is in the listing alone. */
-static void map_in(const char *format)
+/* Create a service in the first namespace, whose ID is only available from the listing. */
+static void create_map_service(const char *format)
 {
     char *head = mem_format("POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION
                             "X-Amz-Target: Route53AutoNaming_v20170314.ListNamespaces\r\n");
@@ -43,7 +43,7 @@ static void map_in(const char *format)
     char *id = mem_string(text_at(json, "Namespaces.0.Id"));
     char *body = mem_format("{%s,\"NamespaceId\":\"%s\"}", format, id);
 
-    map("CreateService", body);
+    call_cloud_map("CreateService", body);
     json_decref(json);
     free(reply.body);
     free(head);
@@ -54,27 +54,27 @@ static void map_in(const char *format)
 static void set_up(void)
 {
     open_cluster();
-    oracle = dns_oracle_new(world.env);
-    map("CreatePrivateDnsNamespace", "{\"Name\":\"internal\",\"Vpc\":\"v\"}");
-    map_in("\"Name\":\"web\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"A\",\"TTL\":7},"
-           "{\"Type\":\"SRV\",\"TTL\":9}]}");
+    oracle = dns_answerer_new(world.env);
+    call_cloud_map("CreatePrivateDnsNamespace", "{\"Name\":\"internal\",\"Vpc\":\"v\"}");
+    create_map_service("\"Name\":\"web\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"A\",\"TTL\":7},"
+                       "{\"Type\":\"SRV\",\"TTL\":9}]}");
 }
 
 static void tear_down(void)
 {
     free(registry_arn);
     registry_arn = NULL;
-    dns_oracle_free(oracle);
+    dns_answerer_free(oracle);
     world_close();
 }
 
-/* Of the service that was made last. */
+/* Register an instance of the most recently created service. */
 static void register_instance(const char *id, const char *attributes)
 {
     char *body = mem_format("{\"ServiceId\":\"%s\",\"InstanceId\":\"%s\",\"Attributes\":{%s}}",
                             strrchr(registry_arn, '/') + 1, id, attributes);
 
-    map("RegisterInstance", body);
+    call_cloud_map("RegisterInstance", body);
     free(body);
 }
 
@@ -89,32 +89,33 @@ static void add_instance(int number)
     free(attributes);
 }
 
-/* The answer to a question; NULL: there is none. Gives. */
-static ldns_pkt *ask_dns(const char *name, ldns_rr_type type, uint16_t size, size_t most)
+/* Send a query. Return the answer, which the caller frees, or NULL if there is no answer. */
+static ldns_pkt *query_dns(const char *name, ldns_rr_type type, uint16_t size, size_t max_bytes)
 {
-    ldns_pkt *question = NULL, *answer = NULL;
+    ldns_pkt *dns_query = NULL, *answer = NULL;
     scope(buffer_fini) struct buffer out = {0};
     uint8_t *wire;
     size_t len;
 
-    ck_assert_int_eq(ldns_pkt_query_new_frm_str(&question, name, type, LDNS_RR_CLASS_IN, LDNS_RD),
+    ck_assert_int_eq(ldns_pkt_query_new_frm_str(&dns_query, name, type, LDNS_RR_CLASS_IN, LDNS_RD),
                      0);
-    ldns_pkt_set_id(question, 77);
+    ldns_pkt_set_id(dns_query, 77);
     if (size)
-        ldns_pkt_set_edns_udp_size(question, size);
-    ck_assert_int_eq(ldns_pkt2wire(&wire, question, &len), 0);
-    ck_assert_int_eq(dns_answer(oracle, now_ms += 1000, (struct bytes){wire, len}, most, &out), 0);
-    ck_assert_uint_le(out.len, most == DNS_UDP_BYTES && size ? size : most);
+        ldns_pkt_set_edns_udp_size(dns_query, size);
+    ck_assert_int_eq(ldns_pkt2wire(&wire, dns_query, &len), 0);
+    ck_assert_int_eq(dns_answer(oracle, now_ms += 1000, (struct bytes){wire, len}, max_bytes, &out),
+                     0);
+    ck_assert_uint_le(out.len, max_bytes == DNS_UDP_BYTES && size ? size : max_bytes);
     if (out.len > 0)
         ck_assert_int_eq(ldns_wire2pkt(&answer, out.base, out.len), 0);
-    ldns_pkt_free(question);
+    ldns_pkt_free(dns_query);
     free(wire);
     return answer;
 }
 
 static void expect(const char *name, ldns_rr_type type, ldns_pkt_rcode rcode, size_t count)
 {
-    ldns_pkt *answer = ask_dns(name, type, 4096, DNS_UDP_BYTES);
+    ldns_pkt *answer = query_dns(name, type, 4096, DNS_UDP_BYTES);
 
     ck_assert_ptr_nonnull(answer);
     ck_assert_uint_eq(ldns_pkt_id(answer), 77);
@@ -147,9 +148,10 @@ TEST(a_missing_name_is_cached_for_the_ttl_of_its_namespace)
     ldns_pkt *answer;
     const ldns_rr *soa;
 
-    map("CreatePrivateDnsNamespace", "{\"Name\":\"brief\",\"Vpc\":\"v\","
-                                     "\"Properties\":{\"DnsProperties\":{\"SOA\":{\"TTL\":3}}}}");
-    answer = ask_dns("db.brief", LDNS_RR_TYPE_A, 4096, DNS_UDP_BYTES);
+    call_cloud_map("CreatePrivateDnsNamespace",
+                   "{\"Name\":\"brief\",\"Vpc\":\"v\","
+                   "\"Properties\":{\"DnsProperties\":{\"SOA\":{\"TTL\":3}}}}");
+    answer = query_dns("db.brief", LDNS_RR_TYPE_A, 4096, DNS_UDP_BYTES);
     soa = ldns_rr_list_rr(ldns_pkt_authority(answer), 0);
     ck_assert_uint_eq(ldns_rr_ttl(soa), 3);
     ck_assert_uint_eq(ldns_rdf2native_int32(ldns_rr_rdf(soa, 6)), 3); /* MINIMUM */
@@ -158,32 +160,33 @@ TEST(a_missing_name_is_cached_for_the_ttl_of_its_namespace)
 
 TEST(a_newer_edns_is_told_which_there_is)
 {
-    ldns_pkt *question = NULL, *answer = NULL;
+    ldns_pkt *dns_query = NULL, *answer = NULL;
     scope(buffer_fini) struct buffer out = {0};
     uint8_t *wire;
     size_t len;
 
-    ck_assert_int_eq(ldns_pkt_query_new_frm_str(&question, "web.internal", LDNS_RR_TYPE_A,
+    ck_assert_int_eq(ldns_pkt_query_new_frm_str(&dns_query, "web.internal", LDNS_RR_TYPE_A,
                                                 LDNS_RR_CLASS_IN, LDNS_RD),
                      0);
-    ldns_pkt_set_edns_udp_size(question, 1232);
-    ldns_pkt_set_edns_version(question, 1);
-    ck_assert_int_eq(ldns_pkt2wire(&wire, question, &len), 0);
+    ldns_pkt_set_edns_udp_size(dns_query, 1232);
+    ldns_pkt_set_edns_version(dns_query, 1);
+    ck_assert_int_eq(ldns_pkt2wire(&wire, dns_query, &len), 0);
     ck_assert_int_eq(dns_answer(oracle, now_ms, (struct bytes){wire, len}, DNS_UDP_BYTES, &out), 0);
     ck_assert_int_eq(ldns_wire2pkt(&answer, out.base, out.len), 0);
-    ck_assert_int_eq(ldns_pkt_edns_extended_rcode(answer), 1); /* And 0 below it: 16. */
+    /* Together with the low bits, 0, this is rcode 16. */
+    ck_assert_int_eq(ldns_pkt_edns_extended_rcode(answer), 1);
     ck_assert_int_eq(ldns_pkt_get_rcode(answer), 0);
     ck_assert_int_eq(ldns_pkt_edns_version(answer), 0);
-    ldns_pkt_free(question);
+    ldns_pkt_free(dns_query);
     ldns_pkt_free(answer);
     free(wire);
 }
 
 TEST(a_name_below_which_there_are_others_is_there)
 {
-    map_in(
+    create_map_service(
         "\"Name\":\"_http._tcp.db\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"SRV\",\"TTL\":9}]}");
-    map("CreatePrivateDnsNamespace", "{\"Name\":\"a.b.internal\",\"Vpc\":\"v\"}");
+    call_cloud_map("CreatePrivateDnsNamespace", "{\"Name\":\"a.b.internal\",\"Vpc\":\"v\"}");
     expect("db.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 0);
     expect("_TCP.db.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 0);
     expect("b.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 0);
@@ -192,7 +195,8 @@ TEST(a_name_below_which_there_are_others_is_there)
 
 TEST(an_instance_may_have_dots_in_its_id)
 {
-    map_in("\"Name\":\"db\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"SRV\",\"TTL\":9}]}");
+    create_map_service(
+        "\"Name\":\"db\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"SRV\",\"TTL\":9}]}");
     register_instance("10.0.0.5",
                       "\"AWS_INSTANCE_IPV4\":\"10.0.0.5\",\"AWS_INSTANCE_PORT\":\"80\"");
     expect("10.0.0.5.db.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 1);
@@ -201,8 +205,8 @@ TEST(an_instance_may_have_dots_in_its_id)
 
 TEST(one_of_several_is_one_that_has_such_a_record)
 {
-    map_in("\"Name\":\"db\",\"DnsConfig\":{\"RoutingPolicy\":\"WEIGHTED\","
-           "\"DnsRecords\":[{\"Type\":\"A\",\"TTL\":9}]}");
+    create_map_service("\"Name\":\"db\",\"DnsConfig\":{\"RoutingPolicy\":\"WEIGHTED\","
+                       "\"DnsRecords\":[{\"Type\":\"A\",\"TTL\":9}]}");
     register_instance("a", "\"AWS_INSTANCE_IPV4\":\"10.0.0.5\"");
     register_instance("b", "\"AWS_INSTANCE_IPV4\":\"10.0.0.6\"");
     register_instance("c", "\"AWS_INSTANCE_IPV6\":\"fd00::1\"");
@@ -216,7 +220,7 @@ TEST(an_srv_record_leads_to_an_address_in_the_same_answer)
     char *srv, *address;
 
     add_instance(5);
-    answer = ask_dns("web.internal", LDNS_RR_TYPE_SRV, 0, DNS_UDP_BYTES);
+    answer = query_dns("web.internal", LDNS_RR_TYPE_SRV, 0, DNS_UDP_BYTES);
     srv = ldns_rr2str(ldns_rr_list_rr(ldns_pkt_answer(answer), 0));
     address = ldns_rr2str(ldns_rr_list_rr(ldns_pkt_additional(answer), 0));
     ck_assert_str_eq(srv, "web.internal.\t9\tIN\tSRV\t1 1 80 i5.web.internal.\n");
@@ -232,11 +236,11 @@ TEST(what_does_not_fit_is_left_out_and_said)
 
     for (int i = 1; i <= 60; i++)
         add_instance(i);
-    answer = ask_dns("web.internal", LDNS_RR_TYPE_A, 0, DNS_UDP_BYTES);
+    answer = query_dns("web.internal", LDNS_RR_TYPE_A, 0, DNS_UDP_BYTES);
     ck_assert(ldns_pkt_tc(answer));
     ck_assert_uint_ge(ldns_pkt_ancount(answer), 20);
     ldns_pkt_free(answer);
-    answer = ask_dns("web.internal", LDNS_RR_TYPE_SRV, 0, DNS_TCP_MOST);
+    answer = query_dns("web.internal", LDNS_RR_TYPE_SRV, 0, DNS_TCP_MAX);
     ck_assert(!ldns_pkt_tc(answer));
     ck_assert_uint_eq(ldns_pkt_ancount(answer), 60);
     ldns_pkt_free(answer);
@@ -255,7 +259,7 @@ TEST(tasks_that_run_are_found_and_others_not)
     snprintf(arn, sizeof arn, "task/%s", ids[0]);
     report(arn, 1, STATE__TASK_STATE__TASK_RUNNING, 0);
     expect("web.internal", LDNS_RR_TYPE_SRV, LDNS_RCODE_NOERROR, 1);
-    json_decref(ecs_ok("UpdateService", /* It has the port that it was started with. */
+    json_decref(ecs_ok("UpdateService", /* The task keeps the port that it started with. */
                        "{\"service\":\"web\",\"serviceRegistries\":[{\"registryArn\":\"%s\","
                        "\"containerName\":\"app\",\"containerPort\":8080}]}",
                        registry_arn));
@@ -295,8 +299,8 @@ TEST(what_is_no_question_gets_an_error_or_nothing)
     buffer_fini(&out);
 }
 
-/* A socket of the kind that has reached the server, and waits 10 s for what it reads. */
-static int reach(const struct dns_server *server, int kind)
+/* Return a socket of type `kind` that is connected to the server and has a receive timeout. */
+static int connect_to_server(const struct dns_server *server, int kind)
 {
     struct sockaddr_in at = {.sin_family = AF_INET,
                              .sin_port = htons(dns_server_port(server)),
@@ -310,9 +314,9 @@ static int reach(const struct dns_server *server, int kind)
     return fd;
 }
 
-/* By TCP: the length, then "internal SOA?". */
-static const uint8_t question[] = {0, 26,  1,   2,   1,   0,   0,   1,   0,   0, 0, 0, 0, 0,
-                                   8, 'i', 'n', 't', 'e', 'r', 'n', 'a', 'l', 0, 0, 6, 0, 1};
+/* A TCP query: the length prefix, then "internal SOA?". */
+static const uint8_t dns_query[] = {0, 26,  1,   2,   1,   0,   0,   1,   0,   0, 0, 0, 0, 0,
+                                    8, 'i', 'n', 't', 'e', 'r', 'n', 'a', 'l', 0, 0, 6, 0, 1};
 
 static struct dns_server *serve(void)
 {
@@ -333,16 +337,18 @@ TEST(a_server_answers_by_udp_and_tcp)
     int udp, tcp;
     ssize_t len;
 
-    udp = reach(server, SOCK_DGRAM);
-    ck_assert_int_eq(send(udp, question + 2, 5, 0), 5); /* No question: no answer, no harm. */
-    ck_assert_int_eq(send(udp, question + 2, sizeof question - 2, 0), sizeof question - 2);
+    udp = connect_to_server(server, SOCK_DGRAM);
+    /* An invalid query gets no answer and does no harm. */
+    ck_assert_int_eq(send(udp, dns_query + 2, 5, 0), 5);
+    ck_assert_int_eq(send(udp, dns_query + 2, sizeof dns_query - 2, 0), sizeof dns_query - 2);
     len = recv(udp, by_udp, sizeof by_udp, 0);
-    ck_assert_int_gt(len, (ssize_t)sizeof question);
+    ck_assert_int_gt(len, (ssize_t)sizeof dns_query);
 
-    tcp = reach(server, SOCK_STREAM); /* One question in two parts, and one more behind it. */
-    ck_assert_int_eq(send(tcp, question, 1, 0), 1);
-    ck_assert_int_eq(send(tcp, question + 1, sizeof question - 1, 0), sizeof question - 1);
-    ck_assert_int_eq(send(tcp, question, sizeof question, 0), sizeof question);
+    tcp = connect_to_server(server,
+                            SOCK_STREAM); /* One query in two parts, followed by another query. */
+    ck_assert_int_eq(send(tcp, dns_query, 1, 0), 1);
+    ck_assert_int_eq(send(tcp, dns_query + 1, sizeof dns_query - 1, 0), sizeof dns_query - 1);
+    ck_assert_int_eq(send(tcp, dns_query, sizeof dns_query, 0), sizeof dns_query);
     ck_assert_int_eq(recv(tcp, by_tcp, (size_t)(2 * (len + 2)), MSG_WAITALL), 2 * (len + 2));
     ck_assert_int_eq(by_tcp[0] << 8 | by_tcp[1], len);
     ck_assert_mem_eq(by_tcp + 2, by_udp, (size_t)len);
@@ -353,7 +359,7 @@ TEST(a_server_answers_by_udp_and_tcp)
     ck_assert_int_eq(
         dns_server_open(&(struct dns_server_config){.env = world.env, .at = &at}, &second),
         -EADDRINUSE);
-    dns_server_close(server); /* With a connection that is still open. */
+    dns_server_close(server); /* A connection is still open. */
     ck_assert_int_eq(recv(tcp, by_tcp, 1, 0), 0);
     close(udp);
     close(tcp);
@@ -361,27 +367,27 @@ TEST(a_server_answers_by_udp_and_tcp)
 
 TEST(who_asks_much_is_answered_and_who_does_not_read_is_left)
 {
-    enum { QUESTIONS = 3000, MOST = 4000 };
+    enum { QUERIES = 3000, MAX_SENDS = 4000 };
     struct dns_server *server = serve();
-    uint8_t *many = mem_new_array(uint8_t, QUESTIONS * sizeof question);
+    uint8_t *many = mem_new_array(uint8_t, QUERIES * sizeof dns_query);
     uint8_t head[2], answer[DNS_UDP_BYTES];
-    int tcp = reach(server, SOCK_STREAM), sent = 0;
+    int tcp = connect_to_server(server, SOCK_STREAM), sent = 0;
 
-    for (size_t i = 0; i < QUESTIONS; i++)
-        memcpy(many + i * sizeof question, question, sizeof question);
-    ck_assert_int_eq(send(tcp, many, QUESTIONS * sizeof question, 0), QUESTIONS * sizeof question);
-    for (size_t i = 0; i < QUESTIONS; i++) {
+    for (size_t i = 0; i < QUERIES; i++)
+        memcpy(many + i * sizeof dns_query, dns_query, sizeof dns_query);
+    ck_assert_int_eq(send(tcp, many, QUERIES * sizeof dns_query, 0), QUERIES * sizeof dns_query);
+    for (size_t i = 0; i < QUERIES; i++) {
         ssize_t len;
 
         ck_assert_int_eq(recv(tcp, head, sizeof head, MSG_WAITALL), sizeof head);
         len = head[0] << 8 | head[1];
-        ck_assert_int_gt(len, (ssize_t)sizeof question);
+        ck_assert_int_gt(len, (ssize_t)sizeof dns_query);
         ck_assert_int_le(len, (ssize_t)sizeof answer);
         ck_assert_int_eq(recv(tcp, answer, (size_t)len, MSG_WAITALL), len);
     }
-    while (sent < MOST && send(tcp, many, QUESTIONS * sizeof question, MSG_NOSIGNAL) > 0)
+    while (sent < MAX_SENDS && send(tcp, many, QUERIES * sizeof dns_query, MSG_NOSIGNAL) > 0)
         sent++;
-    ck_assert_int_lt(sent, MOST);
+    ck_assert_int_lt(sent, MAX_SENDS);
     close(tcp);
     free(many);
     dns_server_close(server);

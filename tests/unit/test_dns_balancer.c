@@ -1,4 +1,4 @@
-/* Which addresses a load balancer's name stands for. */
+/* Tests for which addresses a load balancer's name resolves to. */
 #include "proto/balancing/node_addresses.h"
 #include "server/api/elbv2/tables_write.h"
 #include "server/api/state/tables_write.h"
@@ -10,7 +10,7 @@
 
 static struct dns_nodes *nodes;
 static uint64_t now_ms;
-static bool serves_udp; /* The next worker does. */
+static bool serves_udp; /* Whether the next worker added serves UDP. */
 
 static void bootstrap(void)
 {
@@ -79,7 +79,8 @@ static void tear_down(void)
     world_close();
 }
 
-/* Its addresses with spaces behind them; NULL: there is no such name. Gives. */
+/* Return the name's addresses, each followed by a space, or NULL if the name does not exist. The
+ * caller frees the result. */
 static char *find(const char *name)
 {
     State__Registry *found = NULL;
@@ -150,8 +151,8 @@ TEST(nodes_that_serve_no_udp_leave_the_name_to_those_that_do)
     expect("my-web-" ID ".eu-1.elb.internal", "10.0.1.2 10.0.2.2 10.0.1.5 ");
 }
 
-/* For the workers 1 and 2, in the zones a and b, a letter says how the target on it is: healthy,
- * unhealthy, new, draining, or - for none. */
+/* `letters` gives the state of the target on workers 1 and 2, in zones a and b: (h)ealthy,
+ * (u)nhealthy, (n)ew, (d)raining, or - for no target. */
 static void put_group(uint64_t seq, const char *letters, const char *cross_zone)
 {
     Elbv2__CreateTargetGroupRequest spec = ELBV2__CREATE_TARGET_GROUP_REQUEST__INIT;

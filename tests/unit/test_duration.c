@@ -1,4 +1,4 @@
-/* Times as people write them. */
+/* Tests for parsing and formatting human-readable durations. */
 #include <check.h>
 #include <stdlib.h>
 

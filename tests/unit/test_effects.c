@@ -1,4 +1,5 @@
-/* When a worker begins and ends what its orders ask for. Stories try the faults inside tasks. */
+/* Tests for when a worker starts and ends the faults in its orders. Faults inside tasks are covered
+ * by scenario tests. */
 #include "proto/codec/message.h"
 #include "server/worker/impair/effects.h"
 #include "tests/unit/cases.h"
@@ -23,7 +24,7 @@ static void tear_down(void)
     effects_free(effects);
 }
 
-/* problem: NULL if nothing is to be reported. */
+/* `problem` is NULL if no report is expected. */
 static void assert_reports(const char *problem)
 {
     scope(message_free) ProtobufCMessage *message =
@@ -36,34 +37,34 @@ static void assert_reports(const char *problem)
 
 TEST(it_ends_by_the_first_time_to_live)
 {
-    effects_obey(effects, orders, 1, 5000);
+    effects_apply_orders(effects, orders, 1, 5000);
     assert_reports("");
     order.progress = IMPAIR__PROGRESS__BEGUN;
-    effects_obey(effects, orders, 1, 5999);
+    effects_apply_orders(effects, orders, 1, 5999);
     assert_reports(NULL);
     ck_assert(effects_cut_power(effects));
-    effects_look(effects, 6000);
+    effects_poll(effects, 6000);
     ck_assert(!effects_cut_power(effects));
-    effects_obey(effects, orders, 1, 6001);
+    effects_apply_orders(effects, orders, 1, 6001);
     ck_assert(!effects_are_running(effects));
     assert_reports(NULL);
 }
 
 TEST(it_ends_when_its_order_is_gone)
 {
-    effects_obey(effects, orders, 1, 0);
-    effects_obey(effects, NULL, 0, 1);
+    effects_apply_orders(effects, orders, 1, 0);
+    effects_apply_orders(effects, NULL, 0, 1);
     ck_assert(!effects_cut_power(effects));
-    ck_assert(!effects_are_ordered(effects));
+    ck_assert(!effects_have_orders(effects));
 }
 
 TEST(what_was_given_up_has_failed_and_stays_over)
 {
     order.progress = IMPAIR__PROGRESS__BEGUN;
-    effects_obey(effects, orders, 1, 0);
+    effects_apply_orders(effects, orders, 1, 0);
     ck_assert(effects_cut_power(effects));
-    effects_give_up(effects, "alone");
-    effects_obey(effects, orders, 1, 1);
+    effects_fail_all(effects, "alone");
+    effects_apply_orders(effects, orders, 1, 1);
     ck_assert(!effects_cut_power(effects));
     assert_reports("alone");
 }
@@ -71,9 +72,9 @@ TEST(what_was_given_up_has_failed_and_stays_over)
 TEST(an_order_that_comes_too_late_fails)
 {
     order.remaining_ms = 0;
-    effects_obey(effects, orders, 1, 0);
+    effects_apply_orders(effects, orders, 1, 0);
     ck_assert(!effects_cut_power(effects));
-    assert_reports("its time was up before it could begin");
+    assert_reports("its duration elapsed before it could start");
 }
 
 TEST(the_next_agent_does_not_kill_again)
@@ -83,7 +84,7 @@ TEST(the_next_agent_does_not_kill_again)
     fault.kind_case = IMPAIR__FAULT__KIND_KILL_PROCESS;
     fault.kill_process = &kill_process;
     order.progress = IMPAIR__PROGRESS__BEGUN;
-    effects_obey(effects, orders, 1, 0);
+    effects_apply_orders(effects, orders, 1, 0);
     ck_assert(!effects_are_running(effects));
     assert_reports(NULL);
 }
@@ -95,8 +96,8 @@ TEST(a_task_id_is_no_path)
     fault.kind_case = IMPAIR__FAULT__KIND_CPU_STRESS;
     fault.cpu_stress = &cpu_stress;
     order.task_id = "../other";
-    effects_obey(effects, orders, 1, 0);
-    assert_reports("no process can be started for it: Invalid argument");
+    effects_apply_orders(effects, orders, 1, 0);
+    assert_reports("cannot start its fault process: Invalid argument");
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

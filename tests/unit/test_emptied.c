@@ -8,7 +8,8 @@
 #include "server/api/ecs/service/cleared_fields.h"
 #include "tests/unit/cases.h"
 
-/* Parsed, marked, sent and received: how many constraints and strategies there are then. */
+/* Expected number of constraints and strategies after a request is parsed, marked, packed and
+ * unpacked. */
 static const struct {
     const char *json;
     size_t constraints, strategies;

@@ -1,4 +1,5 @@
-/* Workers that have to be empty: everything is stopped at once, and services replace it. */
+/* Tests for workers that must be emptied: all their tasks stop at once, and services replace
+ * them. */
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 
@@ -31,10 +32,10 @@ TEST(all_of_it_stops_at_once_and_is_replaced_in_the_next_turn)
     world_settle(&world);
     empty_by(1, VIEW_FENCED, 0);
     empty_by(2, VIEW_FENCED, 0);
-    ck_assert_uint_eq(world_turn(&world), 1); /* One command, of two workers. */
+    ck_assert_uint_eq(world_turn(&world), 1); /* One command covers both workers. */
     ck_assert_uint_eq(world_count(&world, service, 0, VIEW_TASK_STOPPING), 4);
     world_turn(&world);
-    ck_assert_uint_eq(world_staying(&world, service), 12);
+    ck_assert_uint_eq(world_desired_running(&world, service), 12);
     world_settle(&world);
     ck_assert_str_eq(world_zones(&world, service), "0 6 6");
 }

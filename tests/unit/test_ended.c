@@ -38,7 +38,7 @@ static char *path_of(unsigned task)
     return mem_format("%s/ended/%032x", dir, task);
 }
 
-/* A task that ended in this second, with a log of LOG_BYTES. */
+/* Add a task that ended at time `second`, with a log of LOG_BYTES. */
 static void add(unsigned task, time_t second)
 {
     const struct timespec times[] = {{.tv_sec = second}, {.tv_sec = second}};
@@ -66,7 +66,7 @@ static const struct {
     const char *kept;
 } bounds[] = {
     {0, "0123"}, {4 * LOG_BYTES, "0123"}, {4 * LOG_BYTES - 1, "023"}, {2 * LOG_BYTES, "23"},
-    {1, "3"}, /* What has just ended is what somebody will ask for. */
+    {1, "3"}, /* The newest task is always kept, because it is the most likely to be requested. */
 };
 
 TEST(the_oldest_go_until_the_rest_fits, .rows = ROWS(bounds))
@@ -91,7 +91,7 @@ TEST(there_are_never_too_many)
         ck_assert(is_kept(task));
 }
 
-static void note(void *context, enum log_level level, const char *event)
+static void record_event(void *context, enum log_level level, const char *event)
 {
     (void)level;
     buffer_append_format(context, "%.50s,", event);
@@ -99,19 +99,19 @@ static void note(void *context, enum log_level level, const char *event)
 
 TEST(logs_that_go_before_they_were_sent_are_told)
 {
-    scope(text_free) char *folder = mem_format("%s/shipping", dir);
-    scope(buffer_fini) struct buffer said = {0};
+    scope(text_free) char *shipping_dir = mem_format("%s/shipping", dir);
+    scope(buffer_fini) struct buffer logged = {0};
     Supervise__Shipping shipping = SUPERVISE__SHIPPING__INIT;
 
     for (unsigned task = 0; task < 3; task++)
         add(task, 100 + task);
     shipping.task_id = (char *)"00000000000000000000000000000001";
-    ck_assert_int_eq(mkdir(folder, 0755), 0);
+    ck_assert_int_eq(mkdir(shipping_dir, 0755), 0);
     ck_assert_int_eq(shipping_write(dir, &shipping), 0);
-    log_divert(note, &said);
+    log_divert(record_event, &logged);
     ck_assert_int_eq(ended_prune(dir, 1), 0);
     log_divert(NULL, NULL);
-    ck_assert_str_eq(buffer_text(&said), "logs.removed task=00000000000000000000000000000001,");
+    ck_assert_str_eq(buffer_text(&logged), "logs.removed task=00000000000000000000000000000001,");
 }
 
 TEST(a_cleanup_that_has_failed_is_tried_again)
@@ -122,7 +122,7 @@ TEST(a_cleanup_that_has_failed_is_tried_again)
     struct rlimit before, none;
     uv_loop_t loop;
 
-    ck_assert_int_eq(task_dir_make(dir, id), 0);
+    ck_assert_int_eq(task_dir_create(dir, id), 0);
     ck_assert_int_eq(uv_loop_init(&loop), 0);
     cleanup = task_cleanup_open(&loop, dir, LOG_BYTES);
     ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &before), 0);

@@ -1,5 +1,4 @@
-/* A process that becomes another one in a container's surroundings, and the terminal it may have.
- */
+/* Tests for executing a command in a container's environment, and for its optional terminal. */
 #include <check.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -17,10 +16,10 @@
 #include "server/worker/runtime/task_dir.h"
 #include "tests/unit/cases.h"
 
-enum { WORDS_MAX = 8 };
+enum { ARGS_MAX = 8 };
 
 static char dir[40];
-static struct buffer said;
+static struct buffer captured;
 
 static void write_spec(void)
 {
@@ -53,24 +52,24 @@ static int remove_one(const char *path, const struct stat *st, int kind, struct 
 static void tear_down(void)
 {
     nftw(dir, remove_one, 8, FTW_DEPTH | FTW_PHYS);
-    buffer_fini(&said);
+    buffer_fini(&captured);
 }
 
-static _Noreturn void enter(const char *const *words, int output)
+static _Noreturn void enter(const char *const *args, int output)
 {
-    char *argv[WORDS_MAX + 2] = {"enter"};
+    char *argv[ARGS_MAX + 2] = {"enter"};
     int argc = 1;
 
-    for (; words[argc - 1]; argc++)
-        argv[argc] = (char *)(uintptr_t)words[argc - 1];
+    for (; args[argc - 1]; argc++)
+        argv[argc] = (char *)(uintptr_t)args[argc - 1];
     if (chdir(dir) < 0 || dup2(output, STDOUT_FILENO) < 0 || dup2(output, STDERR_FILENO) < 0)
         _exit(99);
     close(output);
     _exit(enter_main(argc, argv));
 }
 
-/* What it says goes to `said`. Returns the exit status. */
-static int run(const char *const *words)
+/* Run the command and append its output to `captured`. Return the exit status. */
+static int run(const char *const *args)
 {
     int ends[2], status;
     pid_t pid;
@@ -79,11 +78,11 @@ static int run(const char *const *words)
     ck_assert_int_eq(pipe2(ends, O_CLOEXEC), 0);
     pid = fork();
     if (pid == 0)
-        enter(words, ends[1]);
+        enter(args, ends[1]);
     close(ends[1]);
     do {
-        n = read(ends[0], buffer_extend(&said, 512), 512);
-        said.len -= 512 - (n > 0 ? (size_t)n : 0);
+        n = read(ends[0], buffer_extend(&captured, 512), 512);
+        captured.len -= 512 - (n > 0 ? (size_t)n : 0);
     } while (n > 0);
     close(ends[0]);
     ck_assert_int_eq(waitpid(pid, &status, 0), pid);
@@ -93,22 +92,22 @@ static int run(const char *const *words)
 
 static const struct {
     const char *why;
-    const char *words[WORDS_MAX];
+    const char *args[ARGS_MAX];
     int code;
-    const char *said;
+    const char *captured;
 } cases[] = {
     {"its environment and directory",
      {"main", "sh", "-c", "echo $HUE; pwd; exit 3"},
      3,
      "blue\n/usr\n"},
-    {"no such container", {"other", "true"}, 126, "the container is not there yet\n"},
+    {"no such container", {"other", "true"}, 126, "the container does not exist yet\n"},
     {"no such program", {"main", "/nope"}, 127, "exec /nope: No such file or directory\n"},
 };
 
 TEST(a_command_runs_as_the_container_does, .rows = ROWS(cases))
 {
-    ck_assert_msg(run(cases[_i].words) == cases[_i].code, "%s", cases[_i].why);
-    ck_assert_str_eq(buffer_text(&said), cases[_i].said);
+    ck_assert_msg(run(cases[_i].args) == cases[_i].code, "%s", cases[_i].why);
+    ck_assert_str_eq(buffer_text(&captured), cases[_i].captured);
 }
 
 TEST(a_terminal_has_the_size_it_is_given)

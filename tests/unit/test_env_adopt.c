@@ -1,5 +1,5 @@
 /*
- * An environment that is exchanged, mapped anew, filled, and read by others.
+ * Tests for an environment that is swapped, remapped, filled and read concurrently.
  */
 #include <check.h>
 #include <errno.h>
@@ -36,7 +36,7 @@ static void store(struct env *to, const char *value)
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
 }
 
-/* Both databases of one picture say the same. */
+/* Read the value, and check that both databases agree within one transaction. */
 static void value_of(struct txn *txn, char out[8])
 {
     struct bytes got, other;
@@ -94,8 +94,8 @@ static void adopt(const char *value)
 {
     struct env *next = fill(value);
 
-    ck_assert_int_eq(env_settle(next), 0);
-    ck_assert_int_eq(env_adopt(env, next), 0);
+    ck_assert_int_eq(env_finish_filling(next), 0);
+    ck_assert_int_eq(env_swap(env, next), 0);
     env_free(next);
     ck_assert_int_eq(env_remove(incoming), 0);
 }
@@ -111,8 +111,8 @@ TEST(what_is_adopted_is_read_and_written_from_then_on)
 {
     struct env *next = fill("new");
 
-    ck_assert_int_eq(env_settle(next), 0);
-    ck_assert_int_eq(env_adopt(env, next), 0);
+    ck_assert_int_eq(env_finish_filling(next), 0);
+    ck_assert_int_eq(env_swap(env, next), 0);
     expect(env, "new");
     expect(next, "old");
     ck_assert_str_eq(env_dir(env), state);
@@ -131,7 +131,7 @@ TEST(the_adopted_one_is_locked)
     ck_assert_int_eq(env_open(state, MAP, names, 2, &other), -EUSERS);
 }
 
-/* A crash leaves one of these, whatever was going on. */
+/* A crash at any point leaves one of the next two states. */
 TEST(a_crash_before_the_exchange_leaves_the_old_one)
 {
     struct env *next = fill("new");
@@ -145,8 +145,8 @@ TEST(a_crash_after_the_exchange_leaves_the_new_one)
 {
     struct env *next = fill("new");
 
-    ck_assert_int_eq(env_settle(next), 0);
-    ck_assert_int_eq(env_adopt(env, next), 0);
+    ck_assert_int_eq(env_finish_filling(next), 0);
+    ck_assert_int_eq(env_swap(env, next), 0);
     env_free(next); /* The old one's directory is still there. */
     reopen();
     expect(env, "new");
@@ -157,11 +157,11 @@ TEST(an_environment_is_placed_once)
     struct env *next = fill("new");
     char other[64];
 
-    ck_assert_int_eq(env_settle(next), 0);
+    ck_assert_int_eq(env_finish_filling(next), 0);
     env_free(next);
-    ck_assert_int_eq(env_place(incoming, state), -EEXIST);
+    ck_assert_int_eq(env_rename(incoming, state), -EEXIST);
     snprintf(other, sizeof other, "%s/other", home);
-    ck_assert_int_eq(env_place(incoming, other), 0);
+    ck_assert_int_eq(env_rename(incoming, other), 0);
     ck_assert_int_eq(env_open(other, MAP, names, 2, &next), 0);
     expect(next, "new");
     env_free(next);
@@ -174,37 +174,37 @@ TEST(a_transaction_that_stays_is_not_waited_for_for_ever)
     struct env *next = fill("new");
     char got[8];
 
-    ck_assert_int_eq(env_settle(next), 0);
+    ck_assert_int_eq(env_finish_filling(next), 0);
     ck_assert_int_eq(env_read(env, &txn), 0);
-    ck_assert_int_eq(env_adopt(env, next), -EBUSY);
+    ck_assert_int_eq(env_swap(env, next), -EBUSY);
     ck_assert_int_eq(env_grow(env, 2 * MAP), -EBUSY);
     value_of(txn, got);
     ck_assert_str_eq(got, "old");
     txn_abort(steal(txn));
-    ck_assert_int_eq(env_adopt(env, next), 0);
+    ck_assert_int_eq(env_swap(env, next), 0);
     expect(env, "new");
     env_free(next);
 }
 
 TEST(a_picture_is_taken_away)
 {
-    scope(picture_free) struct picture *first = NULL;
-    scope(picture_free) struct picture *second = NULL;
+    scope(long_read_free) struct long_read *first = NULL;
+    scope(long_read_free) struct long_read *second = NULL;
     struct txn *txn;
     char got[8];
 
-    ck_assert_int_eq(env_picture(env, &first), 0);
+    ck_assert_int_eq(env_long_read(env, &first), 0);
     store(env, "later");
-    ck_assert_int_eq(picture_enter(first, &txn), 0);
+    ck_assert_int_eq(long_read_enter(first, &txn), 0);
     value_of(txn, got);
     ck_assert_str_eq(got, "old");
-    picture_leave(first);
+    long_read_leave(first);
     ck_assert_int_eq(env_grow(env, 2 * MAP), 0);
-    ck_assert_int_eq(picture_enter(first, &txn), -ESTALE);
-    ck_assert_int_eq(env_picture(env, &second), 0);
+    ck_assert_int_eq(long_read_enter(first, &txn), -ESTALE);
+    ck_assert_int_eq(env_long_read(env, &second), 0);
     adopt("new");
-    ck_assert_int_eq(picture_enter(second, &txn), -ESTALE);
-    ck_assert_int_eq(picture_enter(first, &txn), -ESTALE);
+    ck_assert_int_eq(long_read_enter(second, &txn), -ESTALE);
+    ck_assert_int_eq(long_read_enter(first, &txn), -ESTALE);
 }
 
 TEST(the_map_grows_before_it_is_full)
@@ -217,7 +217,7 @@ TEST(the_map_grows_before_it_is_full)
         char key[16];
 
         snprintf(key, sizeof key, "%08u", i);
-        ck_assert_int_eq(env_make_room(env), 0);
+        ck_assert_int_eq(env_grow_if_needed(env), 0);
         ck_assert_int_eq(env_write(env, &txn), 0);
         for (unsigned j = 0; j < 50; j++, i++) {
             snprintf(key, sizeof key, "%08u", i);
@@ -233,7 +233,7 @@ TEST(the_map_grows_before_it_is_full)
 static atomic_bool done;
 static pthread_barrier_t reading;
 
-static void *read_on(void *unused)
+static void *reader_thread(void *unused)
 {
     long read = 0;
 
@@ -250,9 +250,9 @@ static void *read_on(void *unused)
     return (void *)read;
 }
 
-static void *look_on(void *unused)
+static void *snapshot_thread(void *unused)
 {
-    struct picture *picture = NULL;
+    struct long_read *picture = NULL;
     long lost = 0;
 
     (void)unused;
@@ -262,31 +262,31 @@ static void *look_on(void *unused)
         int r;
 
         if (!picture)
-            ck_assert_int_eq(env_picture(env, &picture), 0);
-        r = picture_enter(picture, &txn);
+            ck_assert_int_eq(env_long_read(env, &picture), 0);
+        r = long_read_enter(picture, &txn);
         if (r == 0) {
             value_of(txn, got);
-            picture_leave(picture);
+            long_read_leave(picture);
             continue;
         }
         ck_assert_int_eq(r, -ESTALE);
-        picture_free(steal(picture));
+        long_read_free(steal(picture));
         lost++;
     }
-    picture_free(picture);
+    long_read_free(picture);
     return (void *)lost;
 }
 
 TEST(readers_read_on_while_it_is_exchanged_and_grown)
 {
-    pthread_t readers[READERS], looker;
+    pthread_t readers[READERS], snapshot_reader;
     void *count;
 
     atomic_store(&done, false);
     ck_assert_int_eq(pthread_barrier_init(&reading, NULL, READERS + 1), 0);
     for (size_t i = 0; i < READERS; i++)
-        ck_assert_int_eq(pthread_create(&readers[i], NULL, read_on, NULL), 0);
-    ck_assert_int_eq(pthread_create(&looker, NULL, look_on, NULL), 0);
+        ck_assert_int_eq(pthread_create(&readers[i], NULL, reader_thread, NULL), 0);
+    ck_assert_int_eq(pthread_create(&snapshot_reader, NULL, snapshot_thread, NULL), 0);
     pthread_barrier_wait(&reading);
     for (int i = 0; i < ROUNDS; i++) {
         char value[12];
@@ -301,7 +301,7 @@ TEST(readers_read_on_while_it_is_exchanged_and_grown)
         ck_assert_int_eq(pthread_join(readers[i], &count), 0);
         ck_assert_int_gt((long)count, 0);
     }
-    ck_assert_int_eq(pthread_join(looker, &count), 0);
+    ck_assert_int_eq(pthread_join(snapshot_reader, &count), 0);
     pthread_barrier_destroy(&reading);
     expect(env, "more");
 }

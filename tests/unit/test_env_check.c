@@ -1,5 +1,5 @@
 /*
- * Damage to what is stored, byte by byte: a record is what was put, or an error.
+ * Tests for byte-level corruption of stored data: a read returns the original record or an error.
  */
 #include <check.h>
 #include <errno.h>
@@ -65,8 +65,8 @@ static void tear_down(void)
     ck_assert_int_eq(env_remove(dir), 0);
 }
 
-/* The pages that hold a text. */
-static size_t find(const char *what, off_t out[], size_t most)
+/* Find the offsets of `what` in the data file. Return how many were found. */
+static size_t find(const char *what, off_t out[], size_t max_count)
 {
     char *path = mem_format("%s/data.mdb", dir);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -78,7 +78,7 @@ static size_t find(const char *what, off_t out[], size_t most)
     ck_assert_int_eq(fstat(fd, &stat), 0);
     all = mem_zeroed(1, (size_t)stat.st_size);
     ck_assert_int_eq(read(fd, all, (size_t)stat.st_size), stat.st_size);
-    for (off_t at = 0; at + (off_t)strlen(what) <= stat.st_size && count < most; at++)
+    for (off_t at = 0; at + (off_t)strlen(what) <= stat.st_size && count < max_count; at++)
         if (memcmp(all + at, what, strlen(what)) == 0)
             out[count++] = at;
     close(fd);
@@ -87,8 +87,8 @@ static size_t find(const char *what, off_t out[], size_t most)
     return count;
 }
 
-/* Turn a bit of the closed file. */
-static void turn(off_t at, unsigned bit)
+/* Flip a bit in the data file, which must be closed. */
+static void flip_bit(off_t at, unsigned bit)
 {
     char *path = mem_format("%s/data.mdb", dir);
     int fd = open(path, O_RDWR | O_CLOEXEC);
@@ -102,7 +102,7 @@ static void turn(off_t at, unsigned bit)
     free(path);
 }
 
-/* What reading a name in a database comes to. */
+/* Read `name` from a database and return the result code. */
 static int read_one(size_t db, const char *name)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -131,7 +131,7 @@ static int walk(size_t db)
     return r;
 }
 
-static char *verify(size_t most)
+static char *verify(size_t batch_size)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct verify_records at = {0};
@@ -139,7 +139,7 @@ static char *verify(size_t most)
 
     ck_assert_int_eq(env_read(env, &txn), 0);
     while (at.table < TABLE_COUNT && !problem)
-        ck_assert_int_eq(verify_records(&at, txn, most, &problem), 0);
+        ck_assert_int_eq(verify_records(&at, txn, batch_size, &problem), 0);
     return problem;
 }
 
@@ -154,23 +154,24 @@ TEST(what_is_whole_is_read_whatever_the_portions)
         ck_assert_ptr_null(verify(most));
 }
 
-/* Keys, values and checksums: each bit of each place where the name stands. */
+/* Keys, values and checksums: flip bits at every place where the name occurs. */
 TEST(a_record_with_any_bit_turned_is_told)
 {
     off_t places[8];
     size_t count = find("record-17", places, 8);
 
-    ck_assert_uint_ge(count, 3); /* Two keys and a value, and maybe what was before. */
+    ck_assert_uint_ge(count, 3); /* Two keys and a value, and possibly stale copies. */
     env_free(env);
     for (size_t i = 0; i < count; i++) {
         for (off_t at = places[i]; at < places[i] + 9; at++) {
             int a, b;
 
-            turn(at, (unsigned)at % 7);
+            flip_bit(at, (unsigned)at % 7);
             open_env();
             a = read_one(TABLE_CLUSTER, "record-17");
             b = read_one(TABLE_CLUSTER_NAME, "record-17");
-            ck_assert_msg(a == 0 || a == -EUCLEAN, "%d", a); /* Never: it is not there. */
+            /* It must never be reported as absent. */
+            ck_assert_msg(a == 0 || a == -EUCLEAN, "%d", a);
             ck_assert_msg(b == 0 || b == -EUCLEAN, "%d", b);
             if (a < 0 || b < 0) {
                 char *problem = verify(7);
@@ -182,14 +183,14 @@ TEST(a_record_with_any_bit_turned_is_told)
                 free(problem);
             }
             env_free(env);
-            turn(at, (unsigned)at % 7);
+            flip_bit(at, (unsigned)at % 7);
         }
     }
     open_env();
     ck_assert_ptr_null(verify(7));
 }
 
-/* The first and the last entry too, by which the log's bounds are known. */
+/* This includes the first and last entries, which define the log's bounds. */
 TEST(a_damaged_entry_is_named_wherever_it_is)
 {
     char name[24];
@@ -209,7 +210,7 @@ TEST(a_damaged_entry_is_named_wherever_it_is)
 
         snprintf(name, sizeof name, "payload-%d", (int)i);
         ck_assert_uint_eq(find(name, &place, 1), 1);
-        turn(place, 3);
+        flip_bit(place, 3);
         open_env();
         ck_assert_int_eq(env_read(env, &txn), 0);
         ck_assert_int_eq(log_verify(txn, &damaged), -EUCLEAN);
@@ -219,14 +220,15 @@ TEST(a_damaged_entry_is_named_wherever_it_is)
         storage_report_fini(&report);
         txn_abort(steal(txn));
         env_free(env);
-        turn(place, 3);
+        flip_bit(place, 3);
     }
     open_env();
 }
 
-/* A page that says that it holds less: nothing is damaged, and records are gone. */
-/* Each record of a page adds two to a number in its head. */
-static void count_more(off_t page, int records)
+/* A page whose header understates its record count loses records without damaging any. */
+/* Change a page's record count by `records`. Each record adds two to the `lower` field of the page
+ * header. */
+static void adjust_record_count(off_t page, int records)
 {
     enum { LOWER_AT = 12 };
     char *path = mem_format("%s/data.mdb", dir);
@@ -244,22 +246,22 @@ static void count_more(off_t page, int records)
 TEST(records_that_cannot_be_reached_are_told)
 {
     off_t places[8];
-    size_t count = find("record-39", places, 8), told = 0;
+    size_t count = find("record-39", places, 8), reported = 0;
 
     env_free(env);
     for (size_t i = 0; i < count; i++) {
         off_t page = places[i] / PAGE * PAGE;
         char *problem;
 
-        count_more(page, -1);
+        adjust_record_count(page, -1);
         open_env();
         problem = verify(1000);
-        told += problem != NULL;
+        reported += problem != NULL;
         free(problem);
         env_free(env);
-        count_more(page, 1);
+        adjust_record_count(page, 1);
     }
-    ck_assert_uint_ge(told, 1);
+    ck_assert_uint_ge(reported, 1);
     open_env();
 }
 
@@ -268,16 +270,20 @@ TEST(a_record_under_another_key_or_in_another_database_is_none)
     uint8_t stored[16];
     struct bytes value;
 
-    env_check_put(stored, 3, text("a"), text("value"));
-    ck_assert_int_eq(env_check_take(3, text("a"), (struct bytes){stored, 9}, &value), 0);
+    env_checksum_put(stored, 3, text("a"), text("value"));
+    ck_assert_int_eq(env_checksum_verify(3, text("a"), (struct bytes){stored, 9}, &value), 0);
     ck_assert_uint_eq(value.len, 5);
-    ck_assert_int_eq(env_check_take(4, text("a"), (struct bytes){stored, 9}, &value), -EUCLEAN);
-    ck_assert_int_eq(env_check_take(3, text("b"), (struct bytes){stored, 9}, &value), -EUCLEAN);
-    ck_assert_int_eq(env_check_take(3, text("a"), (struct bytes){stored, 8}, &value), -EUCLEAN);
-    ck_assert_int_eq(env_check_take(3, text("a"), (struct bytes){stored, 3}, &value), -EUCLEAN);
+    ck_assert_int_eq(env_checksum_verify(4, text("a"), (struct bytes){stored, 9}, &value),
+                     -EUCLEAN);
+    ck_assert_int_eq(env_checksum_verify(3, text("b"), (struct bytes){stored, 9}, &value),
+                     -EUCLEAN);
+    ck_assert_int_eq(env_checksum_verify(3, text("a"), (struct bytes){stored, 8}, &value),
+                     -EUCLEAN);
+    ck_assert_int_eq(env_checksum_verify(3, text("a"), (struct bytes){stored, 3}, &value),
+                     -EUCLEAN);
 }
 
-/* As LMDB itself would write it, and as it was before there were checksums. */
+/* Create a database with plain LMDB, in the format used before checksums. */
 static void make_unchecked(void)
 {
     MDB_env *mdb;

@@ -1,5 +1,6 @@
 /*
- * An enciphered environment: it reads as any other, and none of its files has a text that was put.
+ * Tests for an encrypted environment: it reads like any other, and no file contains a stored value
+ * in plaintext.
  */
 #include <check.h>
 #include <errno.h>
@@ -15,7 +16,7 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 
-enum { FRUIT, STONES, MAP = 4 << 20, ROOM = 1 << 16 };
+enum { FRUIT, STONES, MAP = 4 << 20, JOURNAL_BYTES = 1 << 16 };
 
 static const char *const names[] = {"fruit", "stones"};
 static const char secret[] = "the text of a secret";
@@ -27,10 +28,10 @@ static struct bytes text(const char *string)
     return (struct bytes){string, strlen(string)};
 }
 
-static int reopen(struct keyring *by)
+static int reopen(struct keyring *keyring)
 {
     env_free(steal(env));
-    return env_open_sealed(scratch, MAP, names, 2, by, &env);
+    return env_open_sealed(scratch, MAP, names, 2, keyring, &env);
 }
 
 static void set_up(void)
@@ -39,7 +40,7 @@ static void set_up(void)
     keys = keyring_new();
     keyring_add(keys, 1, (const uint8_t[SEAL_KEY_BYTES]){7});
     ck_assert_int_eq(reopen(keys), 0);
-    ck_assert_int_eq(env_journal(env, ROOM), 0);
+    ck_assert_int_eq(env_journal_enable(env, JOURNAL_BYTES), 0);
 }
 
 static void tear_down(void)
@@ -67,20 +68,20 @@ static void ck_reads(struct txn *txn, const char *key, const char *value)
     ck_assert_mem_eq(got.base, value, got.len);
 }
 
-static bool is_in(const char *name, const char *what)
+static bool file_contains(const char *name, const char *what)
 {
     int fd = open(scratch_path(name), O_RDONLY | O_CLOEXEC);
     struct stat found;
     char *file;
-    bool there;
+    bool is_present;
 
     ck_assert_int_eq(fstat(fd, &found), 0);
     file = mem_zeroed(1, (size_t)found.st_size + 1);
     ck_assert_int_eq(read(fd, file, (size_t)found.st_size), found.st_size);
     close(fd);
-    there = memmem(file, (size_t)found.st_size, what, strlen(what)) != NULL;
+    is_present = memmem(file, (size_t)found.st_size, what, strlen(what)) != NULL;
     free(file);
-    return there;
+    return is_present;
 }
 
 TEST(what_was_put_is_read_again)
@@ -129,15 +130,16 @@ TEST(no_file_has_the_text)
 
     put("apple", secret);
     ck_assert_int_eq(env_write(env, &txn), 0);
-    ck_assert_int_eq(txn_put_noted(txn, FRUIT, text("pear"), text(secret)), 0);
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_put_journaled(txn, FRUIT, text("pear"), text(secret)), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     txn_abort(txn);
-    ck_assert(is_in("data.mdb", "apple"));
-    ck_assert(!is_in("data.mdb", secret));
-    ck_assert(!is_in("journal", secret));
-    ck_assert(!is_in("journal", "pear"));
+    ck_assert(file_contains("data.mdb", "apple"));
+    ck_assert(!file_contains("data.mdb", secret));
+    ck_assert(!file_contains("journal", secret));
+    ck_assert(!file_contains("journal", "pear"));
     ck_assert_int_eq(reopen(keys), 0);
-    ck_assert_int_eq(env_write(env, &txn), 0); /* It begins with what was secured. */
+    /* The transaction starts with the journaled writes. */
+    ck_assert_int_eq(env_write(env, &txn), 0);
     ck_reads(txn, "pear", secret);
     txn_abort(txn);
 }
@@ -149,7 +151,7 @@ TEST(numbers_stay_as_they_are)
     ck_assert_int_eq(env_write(env, &txn), 0);
     ck_assert_int_eq(txn_put_plain(txn, FRUIT, text("count"), text("12345678")), 0);
     ck_assert_int_eq(txn_commit(txn), 0);
-    ck_assert(is_in("data.mdb", "12345678"));
+    ck_assert(file_contains("data.mdb", "12345678"));
     ck_assert_int_eq(env_read(env, &txn), 0);
     ck_reads(txn, "count", "12345678");
     txn_abort(txn);
@@ -163,7 +165,7 @@ TEST(without_its_keys_it_does_not_open)
     ck_assert_int_eq(env_open_readonly(scratch, names, 2, keys, &env), 0);
 }
 
-/* 0.1.0 and its like look at this before all else: a journal of version 1 they would open. */
+/* Versions such as 0.1.0 check this header first, and would open a version 1 journal. */
 TEST(older_programs_are_told_by_the_journal)
 {
     uint8_t head[12];

@@ -10,7 +10,7 @@
 #include "storage/env/env.h"
 #include "tests/unit/cases.h"
 
-enum { FRUIT, STONES, METALS, ROOM = 1 << 16 };
+enum { FRUIT, STONES, METALS, JOURNAL_BYTES = 1 << 16 };
 
 static const char *const names[] = {"fruit", "stones", "metals"};
 static const char *const renamed[] = {"fruit", "pebbles"};
@@ -22,7 +22,7 @@ static struct bytes text(const char *s)
     return (struct bytes){s, strlen(s)};
 }
 
-static void open_it(void)
+static void open_env(void)
 {
     ck_assert_int_eq(env_open(dir, 1 << 20, names, 2, &env), 0);
 }
@@ -34,9 +34,9 @@ static void set_up(void)
     snprintf(dir, sizeof dir, "%s/state", base);
     snprintf(other_dir, sizeof other_dir, "%s/other", base);
     ck_assert_int_eq(mkdir(dir, 0700), 0);
-    open_it();
-    ck_assert_int_eq(env_journal(env, ROOM), 0);
-    ck_assert_int_eq(env_journal(env, ROOM), 0); /* Once is enough. */
+    open_env();
+    ck_assert_int_eq(env_journal_enable(env, JOURNAL_BYTES), 0);
+    ck_assert_int_eq(env_journal_enable(env, JOURNAL_BYTES), 0); /* A second call is harmless. */
 }
 
 static void tear_down(void)
@@ -47,13 +47,13 @@ static void tear_down(void)
     ck_assert_int_eq(rmdir(base), 0);
 }
 
-/* Whatever is not durable is gone. */
+/* Simulate a crash, which loses everything that is not durable. */
 static void crash(struct txn *txn)
 {
     txn_abort(txn);
     env_free(env);
     env = NULL;
-    open_it();
+    open_env();
 }
 
 static struct txn *begin(void)
@@ -66,7 +66,7 @@ static struct txn *begin(void)
 
 static void put(struct txn *txn, const char *key, const char *value)
 {
-    ck_assert_int_eq(txn_put_noted(txn, FRUIT, text(key), text(value)), 0);
+    ck_assert_int_eq(txn_put_journaled(txn, FRUIT, text(key), text(value)), 0);
 }
 
 static bool has(struct txn *txn, const char *key, const char *value)
@@ -90,7 +90,7 @@ static size_t in_journal(void)
 {
     size_t count;
 
-    ck_assert_int_eq(env_journal_look(env, &count, NULL), 0);
+    ck_assert_int_eq(env_journal_scan(env, &count, NULL), 0);
     return count;
 }
 
@@ -100,7 +100,7 @@ TEST(what_is_secured_is_there_after_a_crash_and_nothing_else)
 
     put(txn, "apple", "red");
     ck_assert_int_eq(txn_put(txn, FRUIT, text("quiet"), text("not noted")), 0);
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     put(txn, "pear", "green");
     crash(txn);
     ck_assert(!readers_see("apple", "red"));
@@ -117,11 +117,11 @@ TEST(one_transaction_may_secure_again_and_again)
     struct txn *txn = begin();
 
     put(txn, "apple", "red");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     put(txn, "apple", "green");
     put(txn, "pear", "yellow");
-    ck_assert_int_eq(txn_secure(txn), 0);
-    ck_assert_int_eq(txn_secure(txn), 0); /* Nothing new. */
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0); /* Nothing new. */
     ck_assert_uint_eq(in_journal(), 2);
     crash(txn);
     txn = begin();
@@ -135,7 +135,7 @@ TEST(a_commit_shows_it_and_voids_the_journal)
     struct txn *txn = begin();
 
     put(txn, "apple", "red");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     ck_assert(!readers_see("apple", "red"));
     ck_assert_int_eq(txn_commit(txn), 0);
     ck_assert(readers_see("apple", "red"));
@@ -152,7 +152,7 @@ TEST(an_abort_takes_back_what_was_not_secured)
     struct txn *txn = begin();
 
     put(txn, "apple", "red");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     put(txn, "pear", "green");
     txn_abort(txn);
     txn = begin();
@@ -166,17 +166,17 @@ TEST(what_began_with_the_journal_ends_by_a_commit)
     struct txn *txn = begin();
 
     put(txn, "apple", "red");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     txn_abort(txn);
     txn = begin();
     put(txn, "pear", "green");
-    ck_assert_int_eq(txn_secure(txn), ENV_NO_ROOM);
+    ck_assert_int_eq(txn_sync_journal(txn), ENV_JOURNAL_FULL);
     ck_assert_int_eq(txn_commit(txn), 0);
     ck_assert(readers_see("apple", "red"));
     ck_assert(readers_see("pear", "green"));
     txn = begin();
     put(txn, "plum", "blue");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     txn_abort(txn);
 }
 
@@ -188,9 +188,9 @@ TEST(a_cut_is_done_again)
         put(txn, key, "old");
     ck_assert_int_eq(txn_commit(txn), 0);
     txn = begin();
-    ck_assert_int_eq(txn_cut_noted(txn, FRUIT, text("c")), 0);
-    ck_assert_int_eq(txn_append_noted(txn, FRUIT, text("d"), text("new")), 0);
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_truncate_journaled(txn, FRUIT, text("c")), 0);
+    ck_assert_int_eq(txn_append_journaled(txn, FRUIT, text("d"), text("new")), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     crash(txn);
     txn = begin();
     ck_assert(has(txn, "b", "old"));
@@ -209,36 +209,37 @@ TEST(without_a_journal_one_commits)
     ck_assert_int_eq(env_open(other_dir, 1 << 20, names, 2, &other), 0);
     ck_assert_int_eq(env_write(other, &txn), 0);
     put(txn, "apple", "red");
-    ck_assert_int_eq(txn_secure(txn), ENV_NO_ROOM);
+    ck_assert_int_eq(txn_sync_journal(txn), ENV_JOURNAL_FULL);
     ck_assert_int_eq(txn_commit(txn), 0);
     env_free(other);
 }
 
 TEST(a_full_journal_asks_for_a_commit)
 {
-    uint8_t *big = calloc(1, ROOM);
+    uint8_t *big = calloc(1, JOURNAL_BYTES);
     struct txn *txn = begin();
 
     put(txn, "apple", "red");
-    ck_assert_int_eq(txn_secure(txn), 0);
-    ck_assert_int_eq(txn_put_noted(txn, FRUIT, text("big"), (struct bytes){big, ROOM}), 0);
-    ck_assert_int_eq(txn_secure(txn), ENV_NO_ROOM);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
+    ck_assert_int_eq(txn_put_journaled(txn, FRUIT, text("big"), (struct bytes){big, JOURNAL_BYTES}),
+                     0);
+    ck_assert_int_eq(txn_sync_journal(txn), ENV_JOURNAL_FULL);
     ck_assert_int_eq(txn_commit(txn), 0);
     txn = begin();
     ck_assert(has(txn, "apple", "red"));
     put(txn, "pear", "green");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     txn_abort(txn);
     free(big);
 }
 
-/* Making it is a commit, and a commit voids the journal. */
+/* Creating the database is a commit, and a commit invalidates the journal. */
 TEST(a_database_that_is_new_at_opening_loses_nothing)
 {
     struct txn *txn = begin();
 
     put(txn, "apple", "red");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     txn_abort(txn);
     env_free(env);
     ck_assert_int_eq(env_open(dir, 1 << 20, names, 3, &env), 0);
@@ -251,14 +252,14 @@ TEST(a_note_about_an_unknown_database_is_refused)
     struct txn *txn = begin();
     int r;
 
-    ck_assert_int_eq(txn_put_noted(txn, STONES, text("flint"), text("grey")), 0);
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_put_journaled(txn, STONES, text("flint"), text("grey")), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     txn_abort(txn);
     env_free(env);
     env = NULL;
     r = env_open(dir, 1 << 20, renamed, 2, &env);
     ck_assert_int_eq(r, -EBADMSG);
-    open_it();
+    open_env();
 }
 
 TEST(each_directory_has_its_own_journal)
@@ -267,23 +268,23 @@ TEST(each_directory_has_its_own_journal)
     struct txn *txn = begin();
 
     put(txn, "apple", "of the old");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     ck_assert_int_eq(txn_commit(txn), 0);
     ck_assert_int_eq(mkdir(other_dir, 0700), 0);
     ck_assert_int_eq(env_open_filling(other_dir, 1 << 20, names, 2, NULL, &other), 0);
-    ck_assert_int_eq(env_settle(other), 0);
-    ck_assert_int_eq(env_adopt(env, other), 0);
+    ck_assert_int_eq(env_finish_filling(other), 0);
+    ck_assert_int_eq(env_swap(env, other), 0);
     env_free(other);
     ck_assert_int_eq(env_remove(other_dir), 0);
 
     txn = begin();
     put(txn, "pear", "of the new");
-    ck_assert_int_eq(txn_secure(txn), ENV_NO_ROOM);
+    ck_assert_int_eq(txn_sync_journal(txn), ENV_JOURNAL_FULL);
     txn_abort(txn);
-    ck_assert_int_eq(env_journal(env, ROOM), 0);
+    ck_assert_int_eq(env_journal_enable(env, JOURNAL_BYTES), 0);
     txn = begin();
     put(txn, "pear", "of the new");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     crash(txn);
     txn = begin();
     ck_assert(has(txn, "pear", "of the new"));
@@ -298,15 +299,15 @@ TEST(a_reader_of_another_process_can_tell_what_is_in_it)
     size_t count, bytes;
 
     put(txn, "apple", "red");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     txn_abort(txn);
-    env_free(env); /* LMDB: not twice in one process. */
+    env_free(env); /* LMDB does not allow opening it twice in one process. */
     ck_assert_int_eq(env_open_readonly(dir, names, 2, NULL, &reader), 0);
-    ck_assert_int_eq(env_journal_look(reader, &count, &bytes), 0);
+    ck_assert_int_eq(env_journal_scan(reader, &count, &bytes), 0);
     ck_assert_uint_eq(count, 1);
     ck_assert_uint_eq(bytes, 4096);
     env_free(reader);
-    open_it();
+    open_env();
 }
 
 static void overwrite_journal(long at)
@@ -326,17 +327,18 @@ TEST(a_damaged_journal_is_refused)
     int r;
 
     put(txn, "apple", "red");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     put(txn, "pear", "green");
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     txn_abort(txn);
     env_free(env);
     env = NULL;
     overwrite_journal(4096 + 40);
     r = env_open(dir, 1 << 20, names, 2, &env);
     ck_assert_int_eq(r, -EBADMSG);
-    overwrite_journal(2 * 4096 + 40); /* The last one may have been cut short. */
-    open_it();
+    /* The last record may be a torn write, so this is accepted. */
+    overwrite_journal(2 * 4096 + 40);
+    open_env();
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,4 +1,4 @@
-/* The way of an event from the bus to its targets. */
+/* Tests for the path of an event from the bus to its targets. */
 #include "server/api/events/tables_write.h"
 #include "tests/unit/events_world.h"
 
@@ -18,7 +18,7 @@ static void open_with_queues(void)
     make_queue("dead", "");
 }
 
-/* A rule for the events of the source that has its name. */
+/* Create a rule that matches events whose source is `name`. */
 static void rule(const char *name, const char *target)
 {
     done("PutRule", "{'Name':'%s','EventPattern':'{`source`:[`%s`]}'}", name, name);
@@ -32,7 +32,7 @@ static void put(const char *source, const char *resource, int number)
          source, resource, number);
 }
 
-/* A rule whose target is a new API destination. */
+/* Create a rule whose target is a new API destination. */
 static void http_rule(const char *name, int rate, const char *more)
 {
     scope(text_free) char *connection = mem_format(
@@ -40,19 +40,19 @@ static void http_rule(const char *name, int rate, const char *more)
         "'Username':'u','Password':'p'},'InvocationHttpParameters':{'HeaderParameters':[{'Key':"
         "'X-Team','Value':'ours'}],'QueryStringParameters':[{'Key':'k','Value':'a b'}]}}}",
         name);
-    scope(document_free) json_t *made = answer_of("CreateConnection", connection);
+    scope(document_free) json_t *created = response_of("CreateConnection", connection);
     scope(text_free) char *destination = mem_format(
         "{'Name':'%s','ConnectionArn':'%s','InvocationEndpoint':'https://example.com/*/x',"
         "'HttpMethod':'PUT','InvocationRateLimitPerSecond':%d}",
-        name, text_at(made, "ConnectionArn"), rate);
-    scope(document_free) json_t *answer = answer_of("CreateApiDestination", destination);
+        name, text_at(created, "ConnectionArn"), rate);
+    scope(document_free) json_t *answer = response_of("CreateApiDestination", destination);
     scope(text_free) char *target =
         mem_format("'Arn':'%s'" AS_ROLE "%s", text_at(answer, "ApiDestinationArn"), more);
 
     rule(name, target);
 }
 
-/* The bodies of the requests under way, with a space behind each. */
+/* Check the bodies of the requests in flight, each followed by a space. */
 static void ck_assert_requests(const char *expected)
 {
     scope(buffer_fini) struct buffer bodies = {0};
@@ -62,7 +62,7 @@ static void ck_assert_requests(const char *expected)
     ck_assert_str_eq(buffer_text(&bodies), expected);
 }
 
-/* The one dead letter has this in that attribute. */
+/* Check that there is one dead letter and that its `attribute` contains `piece`. */
 static void ck_assert_dead_letter(const char *attribute, const char *piece)
 {
     scope(document_free) json_t *letters = drain("dead");
@@ -83,7 +83,7 @@ TEST(an_event_arrives_as_it_was_put)
     put("shop", "early", 0);
     rule("shop", QUEUE);
     put("other", "a", 0);
-    answer = answer_of(
+    answer = response_of(
         "PutEvents",
         "{'Entries':[{'Source':'shop','DetailType':'sold','Time':86400.5,"
         "'Resources':['a','b'],'Detail':'{ `price`: 9.90, `n`: 123456789012345678901 }'}]}");
@@ -98,7 +98,8 @@ TEST(an_event_arrives_as_it_was_put)
     ck_assert_counted(invocations, 0);
 }
 
-/* The event is one level deeper than its detail, whose object and number are levels too. */
+/* The event is one level deeper than its detail. The detail's object and number also count as
+ * levels. */
 TEST(a_detail_that_no_rule_could_read_is_refused, .rows = 2)
 {
     size_t lists = JSON_PARSER_MAX_DEPTH - 3 + (size_t)_i;
@@ -111,7 +112,7 @@ TEST(a_detail_that_no_rule_could_read_is_refused, .rows = 2)
         mem_format("{'Entries':[{'Source':'shop','DetailType':'t','Detail':'{`n`:1,`a`:%s0%s}'}]}",
                    opening, closing);
     rule("shop", QUEUE NUMBER);
-    take_steps({"PutEvents", body, 200, _i == 0 ? "EventId" : "MalformedDetail"});
+    run_steps({"PutEvents", body, 200, _i == 0 ? "EventId" : "MalformedDetail"});
     leader_work();
     ck_assert_drains("q", _i == 0 ? "1 " : "");
 }
@@ -153,7 +154,7 @@ TEST(nothing_is_kept_of_a_kind_that_no_rule_listens_to, .rows = 2)
     ck_assert_counted(last_event, 0);
 }
 
-/* Gives the events in the queue, as a list. */
+/* Return the events in the queue as an array. The caller frees the result. */
 static json_t *ecs_events(void)
 {
     scope(document_free) json_t *messages = (leader_work(), drain("q"));
@@ -194,7 +195,7 @@ TEST(an_instance_s_events_have_growing_versions)
 
     rule("aws.ecs", QUEUE);
     register_worker(1);
-    register_worker_of(2, "FARGATE"); /* It is no container instance. */
+    register_worker_of(2, "FARGATE"); /* A Fargate worker is not a container instance. */
     lose_worker(1);
     events = ecs_events();
     ck_assert_uint_eq(json_array_size(events), 2);
@@ -239,7 +240,7 @@ TEST(a_service_s_events_say_what_and_why)
     ck_assert_str_eq(text_at(events, "2.detail.eventName"), "SERVICE_DEPLOYMENT_COMPLETED");
 }
 
-/* ---- what targets get */
+/* ---- target input */
 
 #define TEMPLATE(text)                                                                             \
     ",'InputTransformer':{'InputPathsMap':{'n':'$.detail.n','who':'$.detail.who','all':'$.detail." \
@@ -253,7 +254,7 @@ static const struct {
     {",'InputPath':'$.detail.list'", "[1,'b'] "},
     {TEMPLATE("{`n`:<n>,`who`:<who>,`all`:<all>,`no`:<no>}"),
      "{'n':7,'who':'a`b','all':[1,'b'],'no':''} "},
-    /* What is put into a text cannot end it. */
+    /* A value substituted into a string cannot terminate that string. */
     {TEMPLATE("{`text`:`<who> has <all>, 1 <2 <b>`}"), "{'text':'a`b has [1,`b`], 1 <2 <b>'} "},
     {TEMPLATE("<aws.events.rule-name>: <who>"), "shop: a'b "},
 };
@@ -396,7 +397,7 @@ TEST(an_event_cannot_lead_a_request_to_another_path, .rows = 2)
     put("shop", _i == 0 ? "." : "..", 1);
     put("shop", "...", 2);
     leader_work();
-    ck_assert_uint_eq(jobs_under_way(), 1);
+    ck_assert_uint_eq(jobs_in_progress(), 1);
     ck_assert_str_eq(buffer_text(&first_job()->http.url), "https://example.com/.../x?k=a%20b");
     ck_assert_dead_letter("ERROR_MESSAGE", "PathParameterValues");
 }
@@ -411,7 +412,7 @@ TEST(a_fifo_queue_gets_equal_inputs_each_time)
     ck_assert_drains("q.fifo", "1 1 ");
 }
 
-/* ---- rights */
+/* ---- permissions */
 
 static const struct {
     const char *target, *why;
@@ -443,7 +444,8 @@ static const struct {
     {"'Arn':'" OF("events", "api-destination/absent/1") "'" AS_ROLE, "does not exist"},
 };
 
-/* A definition with a role, tagged targets, and a role that is denied those by their tag. */
+/* Create a task definition with a role, tagged targets, and a role that is denied access to those
+ * targets by tag. */
 static void make_guarded_targets(void)
 {
     json_decref(ecs_ok("RegisterTaskDefinition",
@@ -473,12 +475,13 @@ TEST(what_cannot_be_invoked_is_a_dead_letter_at_once, .rows = ROWS(refusals))
     rule("shop", target);
     put("shop", "a", 1);
     leader_work();
-    ck_assert_uint_eq(jobs_under_way(), 0);
+    ck_assert_uint_eq(jobs_in_progress(), 0);
     ck_assert_dead_letter("ERROR_MESSAGE", refusals[_i].why);
     ck_assert_counted(given_up, 1);
 }
 
-/* The leader has found that the first target may be sent to. The second may not. */
+/* The leader has already authorized the first target. The target that replaces it is not
+ * authorized. */
 TEST(a_changed_target_does_not_get_the_rights_of_the_former)
 {
     struct leader_plans plans;
@@ -486,14 +489,14 @@ TEST(a_changed_target_does_not_get_the_rights_of_the_former)
     rule("shop", QUEUE);
     put("shop", "a", 1);
     put("shop", "a", 2);
-    plans = leader_look();
+    plans = leader_poll();
     leader_submit(plans.route);
     message_free(&plans.route->base);
-    plans = leader_look();
+    plans = leader_poll();
     ck_assert_uint_eq(plans.report->n_attempts, 2);
     rule("shop", QUEUE AS_ROLE);
     leader_submit(plans.report);
-    invoker_settled(leader.invoker, plans.report);
+    invoker_report_applied(leader.invoker, plans.report);
     message_free(&plans.report->base);
     leader_work();
     ck_assert_drains("q", "");
@@ -552,7 +555,7 @@ TEST(an_event_that_is_too_old_is_not_tried_again)
     end_job(first_job(), FAILED);
     world.time_ms += HOUR_MS;
     leader_work();
-    ck_assert_uint_eq(jobs_under_way(), 0);
+    ck_assert_uint_eq(jobs_in_progress(), 0);
     ck_assert_dead_letter("EXHAUSTED_RETRY_CONDITION", "MaximumEventAgeInSeconds");
 }
 
@@ -573,7 +576,7 @@ TEST(targets_that_stall_leave_room_for_another)
 {
     http_rule("stalls", 100000, NUMBER);
     for (int i = 0; i < INVOKER_JOBS / INVOKER_TARGET_JOBS; i++) {
-        scope(document_free) json_t *listed = answer_of("ListTargetsByRule", "{'Rule':'stalls'}");
+        scope(document_free) json_t *listed = response_of("ListTargetsByRule", "{'Rule':'stalls'}");
 
         done("PutRule", "{'Name':'r%d','EventPattern':'{`source`:[`stalls`]}'}", i);
         done("PutTargets", "{'Rule':'r%d','Targets':[{'Id':'t','Arn':'%s'" AS_ROLE "}]}", i,
@@ -604,8 +607,8 @@ TEST(what_waits_follows_its_target_and_goes_with_it, .rows = 2)
     ck_assert_counted(invocations, 0);
 }
 
-/* Add to the counts of what waits, as if others had that much. A negative number takes it back. */
-static void pretend(int64_t event_bytes, int64_t invocation_bytes)
+/* Add to the counts of pending bytes, to simulate other backlogs. A negative number undoes this. */
+static void add_pending_bytes(int64_t event_bytes, int64_t invocation_bytes)
 {
     scope(bus_record_free) State__Bus *bus = bus_now();
     struct txn *txn;
@@ -620,12 +623,12 @@ static void pretend(int64_t event_bytes, int64_t invocation_bytes)
 TEST(a_full_bus_refuses_users_and_counts_the_rest)
 {
     rule("aws.ecs", QUEUE);
-    pretend(QUOTA_BUS_BYTES, 0);
-    take_steps({"PutEvents", "{'Entries':[{'Source':'s','DetailType':'t','Detail':'{}'}]}", 200,
-                "ThrottlingException"});
+    add_pending_bytes(QUOTA_BUS_BYTES, 0);
+    run_steps({"PutEvents", "{'Entries':[{'Source':'s','DetailType':'t','Detail':'{}'}]}", 200,
+               "ThrottlingException"});
     register_worker(1);
     ck_assert_counted(dropped_events, 1);
-    pretend(-QUOTA_BUS_BYTES, 0);
+    add_pending_bytes(-QUOTA_BUS_BYTES, 0);
 }
 
 TEST(among_full_backlogs_a_target_has_only_its_share)
@@ -634,7 +637,7 @@ TEST(among_full_backlogs_a_target_has_only_its_share)
 
     http_rule("stalls", 300, "");
     rule("shop", QUEUE NUMBER);
-    pretend(0, QUOTA_BACKLOGS_BYTES / 2 + 1);
+    add_pending_bytes(0, QUOTA_BACKLOGS_BYTES / 2 + 1);
     for (int i = 0; i < SHARE + 2; i++)
         done("PutEvents",
              "{'Entries':[{'Source':'stalls','DetailType':'t','Detail':'{`a`:`%0*d`}'}]}", LARGE,
@@ -643,7 +646,7 @@ TEST(among_full_backlogs_a_target_has_only_its_share)
     leader_work();
     ck_assert_counted(dropped_invocations, 2);
     ck_assert_drains("q", "1 ");
-    pretend(0, -(QUOTA_BACKLOGS_BYTES / 2 + 1));
+    add_pending_bytes(0, -(QUOTA_BACKLOGS_BYTES / 2 + 1));
 }
 
 TEST(the_check_of_the_tables_sees_a_wrong_count)
@@ -652,12 +655,12 @@ TEST(the_check_of_the_tables_sees_a_wrong_count)
     struct txn *txn;
 
     rule("shop", QUEUE);
-    pretend(0, 1);
+    add_pending_bytes(0, 1);
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(tables_check(txn, &difference), 0);
     txn_abort(txn);
-    ck_assert_str_eq(difference, "bytes of invocations: 0 are there, and 1 are counted");
-    pretend(0, -1);
+    ck_assert_str_eq(difference, "bytes of invocations: 0 exist, but 1 are counted");
+    add_pending_bytes(0, -1);
 }
 
 SUITE(.set_up = open_with_queues, .tear_down = events_world_close);

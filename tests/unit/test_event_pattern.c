@@ -1,4 +1,4 @@
-/* Event patterns, and paths into events. ' stands for ". */
+/* Tests for event patterns and paths into events. ' stands for ". */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -58,9 +58,9 @@ static const struct {
     {"{'detail':{'status':[{'anything-but':{'wildcard':'*ING'}}]}}", true},
     {"{'detail':{'missing':[{'anything-but':'x'}]}}", false},
     {"{'detail':{'containers':{'exitCode':[{'anything-but':0}]}}}", true},
-    /* Both have to hold for one element. */
+    /* Both conditions must hold for the same element. */
     {"{'detail':{'containers':{'name':['web'],'exitCode':[137]}}}", false},
-    /* Only leaves exist. */
+    /* "exists" matches only leaves. */
     {"{'detail':[{'exists':true}]}", false},
     {"{'detail':{'empty':[{'exists':false}]}}", true},
     {"{'detail':{'missing':{'deep':[{'exists':false}]}}}", true},
@@ -72,12 +72,12 @@ TEST(an_event_fits_or_not, .rows = ROWS(matches))
 {
     scope(document_free) json_t *pattern = parsed(matches[_i].pattern), *object = parsed(event);
 
-    ck_assert_ptr_null(event_pattern_problem(&event_patterns, pattern));
-    ck_assert_msg(event_pattern_fits(&event_patterns, pattern, object) == matches[_i].fits, "%s",
+    ck_assert_ptr_null(event_pattern_error(&event_patterns, pattern));
+    ck_assert_msg(event_pattern_matches(&event_patterns, pattern, object) == matches[_i].fits, "%s",
                   matches[_i].pattern);
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static json_t *parsed_repeating(const char *head, const char *piece, int times, const char *tail)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -89,17 +89,17 @@ static json_t *parsed_repeating(const char *head, const char *piece, int times, 
     return parsed(buffer_text(&text));
 }
 
-/* If the two lengths were multiplied, this would not end in the time that a test has. */
+/* A quadratic match would exceed the test's timeout. */
 TEST(a_long_wildcard_is_found_in_a_long_text)
 {
     scope(document_free) json_t *pattern =
         parsed_repeating("{'a':[{'wildcard':'*", "a", 100000, "b*'}]}");
     scope(document_free) json_t *object = parsed_repeating("{'a':'", "a", 1000000, "bc'}");
 
-    ck_assert(event_pattern_fits(&event_patterns, pattern, object));
+    ck_assert(event_pattern_matches(&event_patterns, pattern, object));
 }
 
-/* Each would fit the last element of the object's list. */
+/* Each pattern would match the last element of the object's list. */
 static const struct {
     const char *head, *piece, *tail;
 } long_lists[] = {
@@ -115,18 +115,18 @@ TEST(long_lists_are_compared_only_so_far, .rows = ROWS(long_lists))
     scope(document_free) json_t *some = parsed_repeating("{'a':[", "0,", 1000, "2]}");
     scope(document_free) json_t *many = parsed_repeating("{'a':[", "0,", 20000, "2]}");
 
-    ck_assert(event_pattern_fits(&event_patterns, pattern, some));
-    ck_assert(!event_pattern_fits(&event_patterns, pattern, many));
+    ck_assert(event_pattern_matches(&event_patterns, pattern, some));
+    ck_assert(!event_pattern_matches(&event_patterns, pattern, many));
 }
 
 static const struct {
     const char *pattern, *why;
 } faults[] = {
-    {"{'source':", "a pattern is an object"},
+    {"{'source':", "a pattern must be an object"},
     {"{'source':'shop'}", "\"source\" must be an object or an array"},
     {"{'source':[]}", "\"source\" must be an object or an array"},
     {"{'source':[['a']]}", "Match value must be"},
-    {"{'a':[{'cidr':'10.0.0.0/33'}]}", "block of addresses"},
+    {"{'a':[{'cidr':'10.0.0.0/33'}]}", "CIDR block"},
     {"{'a':[{'wildcard':1}]}", "wildcard match pattern must be a string"},
     {"{'a':[{'anything-but':{'numeric':['=',1]}}]}", "Value of anything-but"},
     {"{'a':[{'regex':'.*'}]}", "match type regex"},
@@ -135,14 +135,14 @@ static const struct {
 TEST(a_pattern_that_cannot_be_followed_says_why, .rows = ROWS(faults))
 {
     scope(document_free) json_t *pattern = parsed(faults[_i].pattern);
-    scope(text_free) char *why = event_pattern_problem(&event_patterns, pattern);
+    scope(text_free) char *why = event_pattern_error(&event_patterns, pattern);
 
     ck_assert_msg(why && strstr(why, faults[_i].why), "%s: %s", faults[_i].pattern, why);
 }
 
 static const struct {
     const char *pattern;
-    unsigned kinds; /* Besides users' own events. */
+    unsigned kinds; /* In addition to custom events. */
 } listening[] = {
     {"{'source':['shop']}", 0},
     {"{'detail-type':['ECS Task State Change']}", 1 << EVENT_TASK},

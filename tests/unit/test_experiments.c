@@ -1,4 +1,5 @@
-/* How experiments run. Each worker has one task at the start, and that of w1 has the tag k=v. */
+/* Tests for running experiments. Each worker starts with one task, and the task on w1 has the tag
+ * k=v. */
 #include "tests/unit/fis_world.h"
 
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS };
@@ -39,9 +40,9 @@ static void open_with_tasks(void)
     scope(document_free) json_t *answer = NULL;
 
     fis_world_open();
-    answer = answer_of(ECS "RunTask", "{'taskDefinition':'web:1','count':3}");
+    answer = response_of(ECS "RunTask", "{'taskDefinition':'web:1','count':3}");
     for (unsigned i = 0; i < WORLD_WORKERS; i++) {
-        const char *arn = text_at(answer, brief("tasks.%u.taskArn", i));
+        const char *arn = text_at(answer, temp_format("tasks.%u.taskArn", i));
 
         report(arn, i + 1, STATE__TASK_STATE__TASK_RUNNING, 0);
         done(ECS "TagResource", "{'resourceArn':'%s','tags':[{'key':'k','value':'%s'}]}", arn,
@@ -55,7 +56,7 @@ static void open_with_tasks(void)
 
 static size_t count_of(const char *call, const char *body, const char *member)
 {
-    scope(document_free) json_t *answer = answer_of(call, body);
+    scope(document_free) json_t *answer = response_of(call, body);
 
     return count_at(answer, member);
 }
@@ -66,7 +67,7 @@ static size_t count_of(const char *call, const char *body, const char *member)
 
 static void stop_experiment(struct fis_id id)
 {
-    done(brief("DELETE /experiments/%s", id.text), "%s", "");
+    done(temp_format("DELETE /experiments/%s", id.text), "%s", "");
 }
 
 /* ---- targets */
@@ -108,22 +109,23 @@ TEST(a_target_finds_what_it_describes)
 {
     for (int i = 0; i < ROWS(targets); i++) {
         struct fis_id id =
-            run_experiment(brief("%s," SKIPPING ",'actions':{" PAUSE "}", targets[i].target));
-        const char *call = brief("GET /experiments/%s/resolvedTargets", id.text);
+            run_experiment(temp_format("%s," SKIPPING ",'actions':{" PAUSE "}", targets[i].target));
+        const char *call = temp_format("GET /experiments/%s/resolvedTargets", id.text);
 
         ck_assert_msg(count_of(call, "", "resolvedTargets") == targets[i].count, "%s",
                       targets[i].target);
-        take_steps({call, "", 200, targets[i].piece});
+        run_steps({call, "", 200, targets[i].piece});
         stop_experiment(id);
     }
 }
 
 static size_t count_resolved(const char *target)
 {
-    struct fis_id id = run_experiment(brief("%s," SKIPPING ",'actions':{" PAUSE "}", target));
+    struct fis_id id = run_experiment(temp_format("%s," SKIPPING ",'actions':{" PAUSE "}", target));
 
     stop_experiment(id);
-    return count_of(brief("GET /experiments/%s/resolvedTargets", id.text), "", "resolvedTargets");
+    return count_of(temp_format("GET /experiments/%s/resolvedTargets", id.text), "",
+                    "resolvedTargets");
 }
 
 #define OF_SERVICE(text) TARGET_OF("ecs:task", "'parameters':{'service':'" text "'}")
@@ -135,7 +137,7 @@ TEST(a_service_s_arn_finds_nothing_in_another_cluster)
     do_ok("CreateService",
           "{\"serviceName\":\"web\",\"taskDefinition\":\"web\",\"desiredCount\":3}");
     place_service(1, 1, ids);
-    report(brief(ARN "task/default/%s", ids[0]), 1, STATE__TASK_STATE__TASK_RUNNING, 0);
+    report(temp_format(ARN "task/default/%s", ids[0]), 1, STATE__TASK_STATE__TASK_RUNNING, 0);
     ck_assert_uint_eq(count_resolved(OF_SERVICE("web")), 1);
     ck_assert_uint_eq(count_resolved(OF_SERVICE(ARN "service/web")), 1);
     ck_assert_uint_eq(count_resolved(OF_SERVICE(ARN "service/default/web")), 1);
@@ -167,10 +169,11 @@ TEST(what_is_empty_or_only_previewed_is_skipped)
     ck_assert_state(id, NULL, "completed", "nothing was done");
     id = start_from(make_template(TASKS("") ",'actions':{" PAUSE "," STOP(LATER) "}"),
                     ",'experimentOptions':{'actionsMode':'skip-all'}");
-    fis_pass(0);
+    fis_advance(0);
     ck_assert_state(id, "stop", "skipped", "skip-all");
-    ck_assert_uint_eq(
-        count_of(brief("GET /experiments/%s/resolvedTargets", id.text), "", "resolvedTargets"), 3);
+    ck_assert_uint_eq(count_of(temp_format("GET /experiments/%s/resolvedTargets", id.text), "",
+                               "resolvedTargets"),
+                      3);
     ck_assert_uint_eq(stopped_tasks(), 0);
 }
 
@@ -221,14 +224,14 @@ TEST(the_scenario_of_a_power_interruption_finds_a_zone_s_machines)
 
     for (int i = 1; i < ROWS(parts); i++)
         for (int j = 0; j < 2; j++)
-            lists[j] = brief("%s,%s", lists[j], parts[i][j]);
-    id = run_experiment(
-        brief("'targets':{%s},'actions':{%s},'logConfiguration':{'logSchemaVersion':2}," SKIPPING,
-              lists[0], lists[1]));
-    call = brief("GET /experiments/%s/resolvedTargets", id.text);
+            lists[j] = temp_format("%s,%s", lists[j], parts[i][j]);
+    id = run_experiment(temp_format(
+        "'targets':{%s},'actions':{%s},'logConfiguration':{'logSchemaVersion':2}," SKIPPING,
+        lists[0], lists[1]));
+    call = temp_format("GET /experiments/%s/resolvedTargets", id.text);
     ck_assert_state(id, "role", "skipped", "Cais does not carry out");
     ck_assert_uint_eq(count_of(call, "", "resolvedTargets"), 2);
-    take_steps({call, "", 200, "instance/w1"}, {call, "", 200, "'manager':'m1'"});
+    run_steps({call, "", 200, "instance/w1"}, {call, "", 200, "'manager':'m1'"});
 }
 
 /* ---- actions */
@@ -238,17 +241,17 @@ TEST(actions_follow_each_other_by_start_after)
     struct fis_id id = run_experiment(
         TASKS(",'selectionMode':'COUNT(2)'") ",'actions':{" STOP(LATER) "," PAUSE "}");
 
-    fis_pass(MINUTE_MS - SECOND_MS);
+    fis_advance(MINUTE_MS - SECOND_MS);
     ck_assert_state(id, "stop", "pending", "");
     ck_assert_uint_eq(stopped_tasks(), 0);
-    fis_pass(2 * SECOND_MS);
+    fis_advance(2 * SECOND_MS);
     ck_assert_state(id, "stop", "completed", "Tasks stopped: 2 of 2.");
     ck_assert_state(id, NULL, "completed", "");
     ck_assert_uint_eq(stopped_tasks(), 2);
     stop_experiment(id);
     ck_assert_state(id, NULL, "completed", "");
-    fis_pass((uint64_t)(FIS_KEPT_DAYS + 1) * 24 * 60 * MINUTE_MS);
-    take_steps({"GET /experiments", "", 200, "[]"});
+    fis_advance((uint64_t)(FIS_RETAINED_DAYS + 1) * 24 * 60 * MINUTE_MS);
+    run_steps({"GET /experiments", "", 200, "[]"});
 }
 
 TEST(an_action_that_finds_its_tasks_gone_fails)
@@ -256,7 +259,7 @@ TEST(an_action_that_finds_its_tasks_gone_fails)
     struct fis_id late = run_experiment(TASKS("") ",'actions':{" PAUSE "," STOP(LATER) "}");
 
     run_experiment(TASKS("") ",'actions':{" STOP("") "}");
-    fis_pass(MINUTE_MS + SECOND_MS);
+    fis_advance(MINUTE_MS + SECOND_MS);
     ck_assert_state(late, NULL, "failed", "The action stop failed. Its tasks have all stopped");
 }
 
@@ -269,7 +272,7 @@ TEST(drained_workers_come_back_at_the_end_or_at_a_stop)
          "{'containerInstances':['" WORKERS "1'],'status':'DRAINING'}");
     id = run_experiment(CLUSTER ",'actions':{" DRAIN("100") "}");
     ck_assert_uint_eq(draining_workers(), 3);
-    fis_pass(MINUTE_MS + SECOND_MS);
+    fis_advance(MINUTE_MS + SECOND_MS);
     ck_assert_state(id, "drain", "completed", "Workers drained: 2 of 2.");
     ck_assert_uint_eq(draining_workers(), 1);
     id = run_experiment(CLUSTER ",'actions':{" DRAIN("1") "}");
@@ -291,10 +294,10 @@ TEST(a_worker_that_the_operator_drains_meanwhile_stays_draining, .rows = ROWS(dr
 
     done(drains[_i][0], "%s", drains[_i][1]);
     ck_assert_uint_eq(draining_workers(), 2);
-    fis_pass(MINUTE_MS + SECOND_MS);
+    fis_advance(MINUTE_MS + SECOND_MS);
     ck_assert_state(id, NULL, "completed", "");
     ck_assert_uint_eq(draining_workers(), 1);
-    take_steps({ECS "ListContainerInstances", "{'status':'DRAINING'}", 200, WORKERS "1"});
+    run_steps({ECS "ListContainerInstances", "{'status':'DRAINING'}", 200, WORKERS "1"});
 }
 
 TEST(a_spot_worker_is_reclaimed_with_notice)
@@ -307,7 +310,7 @@ TEST(a_spot_worker_is_reclaimed_with_notice)
     scope(worker_record_free) State__Worker *worker = NULL;
     struct txn *txn = NULL;
 
-    fis_pass(3 * (uint64_t)MINUTE_MS);
+    fis_advance(3 * (uint64_t)MINUTE_MS);
     ck_assert_state(id, "spot", "completed", "cais workers activate");
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(table_worker(txn, 3, &worker), 0);
@@ -331,7 +334,7 @@ TEST(an_assertion_that_does_not_hold_ends_the_experiment)
     ck_assert_state(id, "pause", "stopped", "");
 }
 
-/* ---- what stops it */
+/* ---- stop conditions */
 
 TEST(an_alarm_stops_an_experiment_however_short_it_is)
 {
@@ -349,7 +352,7 @@ TEST(an_alarm_stops_an_experiment_however_short_it_is)
     ck_assert_uint_eq(draining_workers(), 0);
     guarded = run_experiment(GUARDED ",'actions':{" PAUSE "}");
     done(CLOUDWATCH "DeleteAlarms", "{'AlarmNames':['errors']}");
-    fis_pass(0);
+    fis_advance(0);
     ck_assert_state(guarded, NULL, "failed", "does not exist");
 }
 
@@ -359,7 +362,7 @@ TEST(no_action_starts_long_after_its_time)
     struct fis_id last = run_experiment("'actions':{" PAUSE "}");
     struct fis_id pending = start_from(make_template(TASKS("") ",'actions':{" STOP("") "}"), "");
 
-    fis_pass(60 * (uint64_t)MINUTE_MS);
+    fis_advance(60 * (uint64_t)MINUTE_MS);
     ck_assert_state(waiting, NULL, "failed", "restored from a backup");
     ck_assert_state(pending, NULL, "failed", "restored from a backup");
     ck_assert_state(last, NULL, "completed", "");
@@ -370,11 +373,11 @@ TEST(the_safety_lever_stops_all_and_lets_none_start)
 {
     struct fis_id id = run_experiment(CLUSTER ",'actions':{" DRAIN("50") "}");
 
-    take_steps({"GET /safetyLevers/default", "", 200, "'disengaged'"},
-               {"GET /safetyLevers/other", "", 404, "called default"},
-               {"PATCH /safetyLevers/default/state",
-                "{'state':{'status':'engaged','reason':'Sale.'}}", 200, "safety-lever/default"},
-               {"GET /safetyLevers/default", "", 200, "'engaged','reason':'Sale.'"});
+    run_steps({"GET /safetyLevers/default", "", 200, "'disengaged'"},
+              {"GET /safetyLevers/other", "", 404, "called default"},
+              {"PATCH /safetyLevers/default/state",
+               "{'state':{'status':'engaged','reason':'Sale.'}}", 200, "safety-lever/default"},
+              {"GET /safetyLevers/default", "", 200, "'engaged','reason':'Sale.'"});
     ck_assert_state(id, NULL, "stopped", "Sale.");
     ck_assert_uint_eq(draining_workers(), 0);
     ck_assert_state(run_experiment("'actions':{" PAUSE "}"), NULL, "cancelled", "Sale.");
@@ -382,7 +385,7 @@ TEST(the_safety_lever_stops_all_and_lets_none_start)
     ck_assert_state(run_experiment("'actions':{" PAUSE "}"), NULL, "running", "");
 }
 
-/* ---- rights and limits */
+/* ---- permissions and limits */
 
 #define STOP_LATER(tag)                                                                            \
     TASKS(",'resourceTags':{'k':'" tag "'}") ",'actions':{" PAUSE "," STOP(LATER) "}"
@@ -404,7 +407,7 @@ static void allow_only(const char *statements)
 static const struct {
     const char *statements, *target;
     size_t count;
-    const char *lacks; /* If it finds nothing. */
+    const char *missing_permission; /* The missing permission, if the target resolves to nothing. */
 } views[] = {
     {ALLOW("`ecs:DescribeTasks`", ""), TASKS(""), 3, ""},
     {ALLOW("`ecs:DescribeTasks`", IF_TAGGED), TASKS(""), 1, ""},
@@ -425,16 +428,17 @@ TEST(a_target_finds_what_the_role_may_describe)
 {
     for (int i = 0; i < 2 * ROWS(views); i++) {
         const int row = i / 2;
-        struct fis_id id = make_template(brief("%s,'actions':{" PAUSE "}", views[row].target));
+        struct fis_id id =
+            make_template(temp_format("%s,'actions':{" PAUSE "}", views[row].target));
 
         allow_only(views[row].statements);
         id = start_from(id, i % 2 ? "" : PREVIEW);
-        fis_pass(0);
-        ck_assert_msg(count_of(brief("GET /experiments/%s/resolvedTargets", id.text), "",
+        fis_advance(0);
+        ck_assert_msg(count_of(temp_format("GET /experiments/%s/resolvedTargets", id.text), "",
                                "resolvedTargets") == views[row].count,
                       "%s", views[row].statements);
         if (views[row].count == 0)
-            ck_assert_state(id, NULL, "failed", views[row].lacks);
+            ck_assert_state(id, NULL, "failed", views[row].missing_permission);
         stop_experiment(id);
     }
 }
@@ -445,11 +449,11 @@ TEST(a_preview_needs_no_right_to_act_and_a_skip_names_the_right_to_see)
 
     allow_only(ALL_BUT("ecs:StopTask"));
     id = start_from(template, PREVIEW);
-    fis_pass(0);
+    fis_advance(0);
     ck_assert_state(id, NULL, "completed", "");
     allow_only(ALLOW("`ecs:ListTasks`", ""));
     id = start_from(template, "");
-    fis_pass(0);
+    fis_advance(0);
     ck_assert_state(id, "stop", "skipped", "ecs:DescribeTasks");
 }
 
@@ -465,27 +469,28 @@ static const struct {
     {ALLOW("`ec2:RebootInstances`", ""), IN_ZONES("'us-east-1a'") "," CUT_LATER, 0},
 };
 
-/* In AWS a role of the service itself finds targets, so users' roles often have no more. */
+/* In AWS a service-linked role resolves targets, so users' roles often have only the permission to
+ * act. */
 TEST(a_target_finds_what_the_role_may_act_on, .rows = ROWS(actors))
 {
     struct fis_id id = make_template(actors[_i].members);
 
     allow_only(actors[_i].statements);
     id = start_from(id, PREVIEW);
-    fis_pass(0);
-    ck_assert_uint_eq(
-        count_of(brief("GET /experiments/%s/resolvedTargets", id.text), "", "resolvedTargets"),
-        actors[_i].count);
+    fis_advance(0);
+    ck_assert_uint_eq(count_of(temp_format("GET /experiments/%s/resolvedTargets", id.text), "",
+                               "resolvedTargets"),
+                      actors[_i].count);
 }
 
 TEST(an_experiment_does_only_what_its_role_allows)
 {
     struct fis_id id = make_template(STOP_LATER("v") ",'roleArn':'" ROLE("other") "'");
-    const char *start = brief("{'experimentTemplateId':'%s'}", id.text);
+    const char *start = temp_format("{'experimentTemplateId':'%s'}", id.text);
 
-    take_steps({"POST /experiments", start, 400, "There is no role"});
+    run_steps({"POST /experiments", start, 400, "There is no role"});
     make_role("other", "scheduler", "`*`");
-    take_steps({"POST /experiments", start, 400, "the Service fis.amazonaws.com"});
+    run_steps({"POST /experiments", start, 400, "the Service fis.amazonaws.com"});
     allow_only(ALLOW("`ecs:DescribeTasks`", "") "," ALLOW("`ecs:StopTask`", IF_TAGGED));
     id = run_experiment(STOP_LATER("w"));
     ck_assert_state(id, NULL, "failed", "ecs:StopTask");
@@ -493,7 +498,7 @@ TEST(an_experiment_does_only_what_its_role_allows)
     id = run_experiment(STOP_LATER("v"));
     ck_assert_state(id, NULL, "running", "");
     done(IAM "DeleteRolePolicy", "{'RoleName':'chaos','PolicyName':'p'}");
-    fis_pass(MINUTE_MS + SECOND_MS);
+    fis_advance(MINUTE_MS + SECOND_MS);
     ck_assert_state(id, "stop", "failed", "put-role-policy");
     ck_assert_uint_eq(stopped_tasks(), 0);
 }
@@ -529,7 +534,7 @@ TEST(two_that_start_together_do_not_stop_all_tasks)
     first = start_from(first, "");
     world.time_ms++;
     second = start_from(second, "");
-    fis_pass(0);
+    fis_advance(0);
     ck_assert_state(first, NULL, "completed", "");
     ck_assert_state(second, NULL, "failed", "2 of 2 tasks");
 }
@@ -570,7 +575,7 @@ TEST(a_majority_of_managers_always_stays)
     ck_assert_state(run_experiment(IN_ZONES("'us-east-1b'") "," CUT_LATER), NULL, "failed",
                     "Together with those");
     fis.managers[2].answers = false;
-    fis_pass(MINUTE_MS + SECOND_MS);
+    fis_advance(MINUTE_MS + SECOND_MS);
     ck_assert_state(id, "cut", "failed", "those that do not answer");
 }
 
@@ -586,24 +591,25 @@ TEST(the_log_tells_what_was_hit_and_how_alarms_stood)
     scope(document_free) json_t *records = json_array();
     const char *start, *line;
 
-    start = brief("{'experimentTemplateId':'%s'}",
-                  make_template(brief("%s,'roleArn':'" ROLE("mute") "'", members)).text);
+    start =
+        temp_format("{'experimentTemplateId':'%s'}",
+                    make_template(temp_format("%s,'roleArn':'" ROLE("mute") "'", members)).text);
     make_role("mute", "fis", "`ecs:*`");
-    take_steps({"POST /experiments", start, 400, "aws logs create-log-group"});
+    run_steps({"POST /experiments", start, 400, "aws logs create-log-group"});
     done("Logs_20140328.CreateLogGroup", "{'logGroupName':'g'}");
-    take_steps({"POST /experiments", start, 400, "logs:CreateLogDelivery"});
+    run_steps({"POST /experiments", start, 400, "logs:CreateLogDelivery"});
     fis.delivers = false;
     run_experiment(members);
     world.time_ms += SECOND_MS;
     set_alarm("ALARM");
     fis.delivers = true;
-    fis_pass(0);
+    fis_advance(0);
     for (line = buffer_text(&fis.log); *line; line = strchr(line, '\n') + 1)
         ck_assert_int_eq(
             json_array_append_new(records, json_loads(line, JSON_DISABLE_EOF_CHECK, NULL)), 0);
     ck_assert_uint_eq(json_array_size(records), ROWS(types));
     for (int i = 0; i < ROWS(types); i++)
-        ck_assert_str_eq(text_at(records, brief("%d.log_type", i)), types[i]);
+        ck_assert_str_eq(text_at(records, temp_format("%d.log_type", i)), types[i]);
     ck_assert_str_eq(text_at(records, "4.details.resources.0"),
                      text_at(records, "2.details.resolved_targets.0.arn"));
     ck_assert_str_eq(text_at(records, "1.details.state"), "OK");

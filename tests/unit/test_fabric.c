@@ -1,4 +1,4 @@
-/* How the fabric passes on what processes say, and how they end (fabric_world.h). */
+/* Tests for how the fabric relays data and connection closes between processes (fabric_world.h). */
 #include "tests/unit/fabric_world.h"
 
 TEST(bytes_pass_both_ways_and_the_callee_sees_who_calls)
@@ -8,68 +8,68 @@ TEST(bytes_pass_both_ways_and_the_callee_sees_who_calls)
     size_t w1;
 
     pair("w1");
-    say(caller, "hello");
-    hear(callee, "hello");
-    say(callee, "world");
-    hear(caller, "world");
+    send_text(caller, "hello");
+    expect_text(callee, "hello");
+    send_text(callee, "world");
+    expect_text(caller, "world");
     ck_assert_int_eq(getpeername(callee, (struct sockaddr *)&from, &size), 0);
     ck_assert_int_eq(layout_find(layout, "w1", &w1), 0);
-    ck_assert_uint_eq(from.sin_addr.s_addr, layout->nodes[w1].face.s_addr);
+    ck_assert_uint_eq(from.sin_addr.s_addr, layout->nodes[w1].proxy.s_addr);
 }
 
 TEST(bytes_pass_while_the_daemon_waits_for_something)
 {
     pair("m1");
-    say(caller, "hello");
+    send_text(caller, "hello");
     ck_assert_int_eq(poll(&(struct pollfd){.fd = callee, .events = POLLIN}, 1, HANG_MS), 1);
 }
 
 TEST(a_stranger_is_refused)
 {
     caller = call_from((struct in_addr){htonl(INADDR_LOOPBACK)}, 1);
-    hear_reset(caller);
+    expect_reset(caller);
     ck_assert_uint_eq(fabric_count(fabric), 0);
 }
 
 TEST(a_call_to_a_dead_process_is_reset_at_once)
 {
-    caller = call_from(address_of("m1"), 2); /* Nobody listens as m3. */
-    hear_reset(caller);
+    caller = call_from(address_of("m1"), 2); /* Nothing listens at m3's address. */
+    expect_reset(caller);
     until(fabric_count(fabric) == 0);
 }
 
 TEST(half_a_close_is_half_a_close)
 {
     pair("m1");
-    say(caller, "last");
+    send_text(caller, "last");
     shutdown(caller, SHUT_WR);
-    hear(callee, "last");
-    hear_end(callee);
-    say(callee, "still here");
-    hear(caller, "still here");
+    expect_text(callee, "last");
+    expect_eof(callee);
+    send_text(callee, "still here");
+    expect_text(caller, "still here");
     shutdown(callee, SHUT_WR);
-    hear_end(caller);
+    expect_eof(caller);
     until(fabric_count(fabric) == 0);
 }
 
 TEST(a_reset_is_passed_on)
 {
     pair("m1");
-    say(caller, "x");
-    hear(callee, "x");
-    hang_up_hard(&caller);
-    hear_reset(callee);
+    send_text(caller, "x");
+    expect_text(callee, "x");
+    close_with_reset(&caller);
+    expect_reset(callee);
     until(fabric_count(fabric) == 0);
 }
 
 TEST(a_process_that_ends_is_noticed_by_its_callers)
 {
     pair("m1");
-    say(callee, "x");
-    hear(caller, "x");
+    send_text(callee, "x");
+    expect_text(caller, "x");
     close(callee);
     callee = -1;
-    hear_end(caller);
+    expect_eof(caller);
 }
 
 TEST(a_face_that_is_taken_is_an_error)

@@ -1,7 +1,7 @@
-/* Lines that are cut, slow or dark (fabric_world.h). */
+/* Tests for links that are cut, delayed or powered off (fabric_world.h). */
 #include "tests/unit/fabric_world.h"
 
-static void for_a_while(void)
+static void wait_briefly(void)
 {
     uv_sleep(A_WHILE_MS);
 }
@@ -30,49 +30,49 @@ TEST(a_cut_holds_everything_until_it_is_healed)
 {
     pair("m1");
     cut("m1", "m2", false);
-    say(caller, "one ");
-    say(callee, "two");
-    for_a_while();
+    send_text(caller, "one ");
+    send_text(callee, "two");
+    wait_briefly();
     ck_assert(!is_readable(callee));
     ck_assert(!is_readable(caller));
-    say(caller, "three");
+    send_text(caller, "three");
     heal();
-    hear(callee, "one three");
-    hear(caller, "two");
+    expect_text(callee, "one three");
+    expect_text(caller, "two");
 }
 
 TEST(a_cut_one_way_leaves_the_other)
 {
     pair("m1");
     cut("m1", "m2", true);
-    say(caller, "held");
-    say(callee, "free");
-    hear(caller, "free");
-    for_a_while();
+    send_text(caller, "held");
+    send_text(callee, "free");
+    expect_text(caller, "free");
+    wait_briefly();
     ck_assert(!is_readable(callee));
     heal();
-    hear(callee, "held");
+    expect_text(callee, "held");
 }
 
 TEST(other_links_do_not_feel_a_cut)
 {
     cut("m1", "m2", false);
     pair("m3");
-    say(caller, "hello");
-    hear(callee, "hello");
+    send_text(caller, "hello");
+    expect_text(callee, "hello");
 }
 
 TEST(a_call_over_a_cut_line_is_answered_when_it_is_mended)
 {
-    cut("m2", "m1", true); /* The way back: no connection can be made either. */
+    cut("m2", "m1", true); /* Cutting only the return path also prevents connecting. */
     caller = call("m1");
-    say(caller, "anyone?");
-    for_a_while();
+    send_text(caller, "anyone?");
+    wait_briefly();
     ck_assert(!is_readable(caller));
     ck_assert(!is_readable(listening));
     heal();
     callee = answer();
-    hear(callee, "anyone?");
+    expect_text(callee, "anyone?");
 }
 
 TEST(a_caller_who_gives_up_on_a_cut_line_leaves_nothing)
@@ -88,21 +88,21 @@ TEST(a_caller_who_gives_up_on_a_cut_line_leaves_nothing)
         close(calls[i]);
     until(fabric_count(fabric) == 0);
     heal();
-    for_a_while();
+    wait_briefly();
     ck_assert(!is_readable(listening));
 }
 
 TEST(an_end_does_not_cross_a_cut)
 {
     pair("m1");
-    say(caller, "x");
-    hear(callee, "x");
+    send_text(caller, "x");
+    expect_text(callee, "x");
     cut("m1", "m2", false);
-    hang_up_hard(&caller);
-    for_a_while();
+    close_with_reset(&caller);
+    wait_briefly();
     ck_assert(!is_readable(callee));
     heal();
-    hear_reset(callee);
+    expect_reset(callee);
 }
 
 TEST(both_ends_gone_during_a_cut_leave_nothing)
@@ -117,39 +117,39 @@ TEST(both_ends_gone_during_a_cut_leave_nothing)
 
 TEST(a_slow_line_delays_and_keeps_the_order)
 {
-    uint64_t began;
+    uint64_t start_ms;
 
     pair("m1");
     slow("m1", "m2", 40, 20);
-    began = now_ms();
-    say(caller, "a");
-    for_a_while(); /* Apart, so that each gets a delay of its own. */
-    say(caller, "b");
+    start_ms = now_ms();
+    send_text(caller, "a");
+    wait_briefly(); /* Send separately, so that each byte gets its own delay. */
+    send_text(caller, "b");
     shutdown(caller, SHUT_WR);
-    hear(callee, "ab");
-    ck_assert_uint_ge(now_ms() - began, A_WHILE_MS + 40 - 2);
-    hear_end(callee);
+    expect_text(callee, "ab");
+    ck_assert_uint_ge(now_ms() - start_ms, A_WHILE_MS + 40 - 2);
+    expect_eof(callee);
 }
 
 TEST(a_slow_line_is_slow_one_way)
 {
     pair("m1");
     slow("m1", "m2", NEVER_MS, 0);
-    say(callee, "quick");
-    hear(caller, "quick");
-    say(caller, "slow");
-    for_a_while();
+    send_text(callee, "quick");
+    expect_text(caller, "quick");
+    send_text(caller, "slow");
+    wait_briefly();
     ck_assert(!is_readable(callee));
 }
 
 TEST(a_call_over_a_slow_line_takes_its_time)
 {
-    uint64_t began;
+    uint64_t start_ms;
 
     slow("m1", "m2", 50, 0);
-    began = now_ms();
+    start_ms = now_ms();
     pair("m1");
-    ck_assert_uint_ge(now_ms() - began, 50 - 2);
+    ck_assert_uint_ge(now_ms() - start_ms, 50 - 2);
 }
 
 static void pattern(uint8_t *out, size_t len, size_t from)
@@ -158,7 +158,8 @@ static void pattern(uint8_t *out, size_t len, size_t from)
         out[i] = (uint8_t)((from + i) * 31 >> 3);
 }
 
-/* Send a counted pattern until the line takes no more. Returns how much it took. */
+/* Send a position-dependent pattern until the link accepts no more. Return the number of bytes
+ * sent. */
 static size_t fill(int fd)
 {
     uint8_t bytes[4096];
@@ -215,7 +216,7 @@ TEST(a_slow_line_holds_so_much_and_no_more)
     slow("m1", "m2", NEVER_MS, 0);
     total = fill(caller);
     ck_assert_uint_lt(total, 64 << 20);
-    heal(); /* What is under way keeps its time; nothing more to see here. */
+    heal(); /* Data already in flight keeps its delay. */
     ck_assert(!is_readable(callee));
 }
 
@@ -233,7 +234,7 @@ TEST(a_broken_reader_is_noticed_behind_a_full_line)
 {
     pair("m1");
     fill(caller);
-    hang_up_hard(&callee);
+    close_with_reset(&callee);
     until(fabric_count(fabric) == 0);
 }
 
@@ -247,8 +248,8 @@ TEST(a_reset_on_order_hits_the_pairs_it_names)
     until(fabric_count(fabric) == 2);
     ck_assert_int_eq(faults_pairs(layout, (struct faults_between){"m2", "m1", true}, pairs), 0);
     ck_assert_uint_eq(fabric_reset(fabric, pairs), 1);
-    hear_reset(caller);
-    hear_reset(callee);
+    expect_reset(caller);
+    expect_reset(callee);
     until(fabric_count(fabric) == 1);
     close(other);
 }
@@ -256,16 +257,16 @@ TEST(a_reset_on_order_hits_the_pairs_it_names)
 TEST(a_dark_zone_is_silent_and_resets_when_it_is_back)
 {
     pair("m1");
-    faults_set_dark(faults, 1, true);
+    faults_set_zone_failed(faults, 1, true);
     fabric_refresh(fabric);
-    close(callee); /* The power is gone: the process too, and nobody hears of it. */
+    close(callee); /* The power loss kills the process without notifying its peer. */
     callee = -1;
-    for_a_while();
+    wait_briefly();
     ck_assert(!is_readable(caller));
-    faults_set_dark(faults, 1, false);
+    faults_set_zone_failed(faults, 1, false);
     fabric_reset_node(fabric, 1);
     fabric_refresh(fabric);
-    hear_reset(caller);
+    expect_reset(caller);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -7,7 +7,7 @@
 #include "tests/sim/idmap.h"
 #include "tests/unit/cases.h"
 
-/* Every number of a fact is set, to something else each. */
+/* Set every numeric field of a fact to a different value. */
 static void fill(struct fact *fact, enum fact_kind kind)
 {
     uint64_t words[sizeof *fact / sizeof(uint64_t)];
@@ -60,7 +60,7 @@ TEST(a_line_is_readable)
     free(line);
 }
 
-static const char *const nonsense[] = {
+static const char *const invalid_lines[] = {
     "",
     "12",
     "12 UP",
@@ -80,12 +80,12 @@ static const char *const nonsense[] = {
     "12 DAMAGE 1 text=%00",
 };
 
-TEST(what_makes_no_sense_is_refused, .rows = ROWS(nonsense))
+TEST(what_makes_no_sense_is_refused, .rows = ROWS(invalid_lines))
 {
     struct fact fact = {.at_us = 99};
-    char *line = mem_string(nonsense[_i]);
+    char *line = mem_string(invalid_lines[_i]);
 
-    ck_assert_msg(!fact_parse(line, &fact), "%s", nonsense[_i]);
+    ck_assert_msg(!fact_parse(line, &fact), "%s", invalid_lines[_i]);
     ck_assert_uint_eq(fact.at_us, 99);
     free(line);
 }
@@ -93,11 +93,11 @@ TEST(what_makes_no_sense_is_refused, .rows = ROWS(nonsense))
 TEST(records_stay_where_they_are)
 {
     struct idmap map = {.size = sizeof(uint64_t)};
-    uint64_t *first = idmap_make(&map, id_of_number(0));
+    uint64_t *first = idmap_find_or_add(&map, id_of_number(0));
 
     *first = 1;
     for (uint64_t i = 1; i < 1000; i++)
-        *(uint64_t *)idmap_make(&map, id_of_number(i)) = i + 1;
+        *(uint64_t *)idmap_find_or_add(&map, id_of_number(i)) = i + 1;
     ck_assert_ptr_eq(idmap_find(&map, id_of_number(0)), first);
     for (uint64_t i = 0; i < 1000; i++) {
         struct fact_id id;
@@ -108,7 +108,7 @@ TEST(records_stay_where_they_are)
     }
     ck_assert_ptr_null(idmap_find(&map, id_of_number(1000)));
     ck_assert(!fact_id_same(id_of_text("ab"), id_of_text("ba")));
-    ck_assert(!fact_id_same(id_of_both(id_of_number(1), id_of_number(2)),
-                            id_of_both(id_of_number(2), id_of_number(1))));
+    ck_assert(!fact_id_same(id_combine(id_of_number(1), id_of_number(2)),
+                            id_combine(id_of_number(2), id_of_number(1))));
     idmap_fini(&map);
 }

@@ -1,4 +1,4 @@
-/* The order in which waiting requests are served, and whose are shed. */
+/* Tests for the order in which queued requests are served, and for whose requests are shed. */
 #include "proto/base/fair_queue.h"
 #include "tests/unit/cases.h"
 
@@ -22,7 +22,7 @@ static struct fair_item *add(size_t count, uint64_t caller, size_t bytes, uint64
     return &items[item_count - 1];
 }
 
-/* Returns how many were shed, all of which have to be this caller's. */
+/* Return the number of requests shed, all of which must belong to `caller`. */
 static size_t shed_of(uint64_t caller, uint64_t now_ms, uint64_t wait_ms, size_t max_bytes)
 {
     struct list shed;

@@ -1,4 +1,5 @@
-/* A topic's message reaches each queue once, and no command does more than a share of the work. */
+/* Tests that a topic's message reaches each queue once, and that each command does a bounded amount
+ * of work. */
 #include "proto/base/rng.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/queue_world.h"
@@ -11,7 +12,7 @@
 
 enum { LARGE = 200000, QUEUES = 30 };
 
-/* Takes members. */
+/* Takes ownership of `members`. */
 static void sns(const char *action, char *members)
 {
     static struct rng rng = {{1, 2, 3, 4}};
@@ -59,8 +60,9 @@ static size_t delivered(void)
     return keys_in(TABLE_QUEUE_MESSAGE);
 }
 
-/* Returns how many commands that took. The tables are consistent after each. */
-static int finish(size_t deliveries_a_command)
+/* Run commands until all messages are delivered, and return the number of commands. The tables are
+ * consistent after each. */
+static int finish(size_t deliveries_per_command)
 {
     int commands = 0;
 
@@ -69,7 +71,7 @@ static int finish(size_t deliveries_a_command)
 
         ck_assert_int_lt(commands, 1000);
         advance(500);
-        ck_assert_uint_le(delivered() - before, deliveries_a_command);
+        ck_assert_uint_le(delivered() - before, deliveries_per_command);
     }
     return commands;
 }
@@ -122,7 +124,7 @@ TEST(beside_managers_of_level_2_all_is_done_at_once)
     expect_in_each_queue("1");
 }
 
-/* Ten numbers against a list of 20,000, of which the last one fits. */
+/* Match ten numbers against a list of 20,000, of which only the last matches. */
 TEST(costly_filter_policies_are_matched_in_steps)
 {
     scope(buffer_fini) struct buffer list = {0};

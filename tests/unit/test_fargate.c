@@ -1,4 +1,4 @@
-/* Fargate's sizes. */
+/* Tests for the task sizes that Fargate accepts. */
 #include <check.h>
 #include <stdlib.h>
 
@@ -20,6 +20,6 @@ static const struct {
 
 TEST(fargate_runs_tasks_of_its_sizes, .rows = ROWS(sizes))
 {
-    ck_assert_msg(fargate_runs(sizes[_i].cpu, sizes[_i].memory) == sizes[_i].runs, "%s %s",
+    ck_assert_msg(fargate_accepts(sizes[_i].cpu, sizes[_i].memory) == sizes[_i].runs, "%s %s",
                   sizes[_i].cpu, sizes[_i].memory);
 }

@@ -1,4 +1,4 @@
-/* Which deaths while an entry is applied are told to the next life. */
+/* Tests for which crashes during apply are reported to the restarted process. */
 #include <ftw.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -13,11 +13,11 @@
 #include "server/manager/crash_handler.h"
 #include "tests/unit/cases.h"
 
-enum { BEGAN_AGAIN = 77 };
+enum { RESTARTED_STATUS = 77 };
 
 static char dir[40];
 
-__attribute__((unused)) static void ask_for_little(void)
+__attribute__((unused)) static void exhaust_memory(void)
 {
     const struct rlimit none = {0, 0};
 
@@ -26,7 +26,7 @@ __attribute__((unused)) static void ask_for_little(void)
         mem_zeroed(1, 1 << 20);
 }
 
-__attribute__((unused)) static void ask_for_what_nobody_has(void)
+__attribute__((unused)) static void allocate_impossible_size(void)
 {
     mem_zeroed(SIZE_MAX / 2, 1);
 }
@@ -42,14 +42,15 @@ static const struct {
     unsigned deaths;
 } cases[] = {
     {"a mistake", fail_a_check, 1},
-#if !defined __SANITIZE_ADDRESS__ && !defined __SANITIZE_THREAD__ /* They end it by themselves. */
-    {"a mistake in a size", ask_for_what_nobody_has, 1},
-    {"no memory is left, whoever takes it", ask_for_little, 0},
+/* Sanitizers abort the process themselves. */
+#if !defined __SANITIZE_ADDRESS__ && !defined __SANITIZE_THREAD__
+    {"a mistake in a size", allocate_impossible_size, 1},
+    {"no memory is left, whoever takes it", exhaust_memory, 0},
 #endif
 };
 
-/* Apply entry 5 in a life of its own, and end there. */
-static int live(void (*die)(void))
+/* Apply entry 5 in a child process and crash there. Return the wait status. */
+static int crash_in_child(void (*die)(void))
 {
     struct fatal_entry last = {0};
     struct fatal_note *note;
@@ -83,21 +84,21 @@ TEST(deaths_for_want_of_memory_are_not_the_entry_s, .rows = ROWS(cases))
 
     strcpy(dir, "/tmp/fatal-note-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(dir));
-    status = live(cases[_i].die);
-    ck_assert_msg((WIFEXITED(status) && WEXITSTATUS(status) == BEGAN_AGAIN) ==
+    status = crash_in_child(cases[_i].die);
+    ck_assert_msg((WIFEXITED(status) && WEXITSTATUS(status) == RESTARTED_STATUS) ==
                       (cases[_i].deaths > 0),
                   "%s: status %x", cases[_i].why, (unsigned)status);
     ck_assert_int_eq(fatal_note_open(dir, &last, &note), 0);
-    ck_assert_msg(last.deaths == cases[_i].deaths, "%s", cases[_i].why);
+    ck_assert_msg(last.crashes == cases[_i].deaths, "%s", cases[_i].why);
     fatal_note_close(note);
     nftw(dir, remove_one, 8, FTW_DEPTH | FTW_PHYS);
 }
 
-/* A process that died in a test runs this program again. */
+/* A process that crashed in a test re-executes this program. */
 static void exit_if_restarted(void)
 {
     if (getenv("BEGINS_AGAIN"))
-        exit(BEGAN_AGAIN);
+        exit(RESTARTED_STATUS);
 }
 
 SUITE(.prepare = exit_if_restarted);

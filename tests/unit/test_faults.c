@@ -25,7 +25,7 @@ static void tear_down(void)
     layout_free(layout);
 }
 
-static struct line line_of(const char *from, const char *to)
+static struct impairment line_of(const char *from, const char *to)
 {
     size_t a, b;
 
@@ -39,7 +39,7 @@ static struct faults_between both(const char *a, const char *b)
     return (struct faults_between){a, b, false};
 }
 
-static size_t described(void)
+static size_t described_count(void)
 {
     json_t *all = faults_describe(faults);
     size_t count = json_array_size(all);
@@ -52,7 +52,7 @@ static const struct {
     const char *a, *b;
     bool one_way;
     int outcome;
-    const char *cut; /* m1>m2 m2>m1 m1>m3 m2>m3 m1>w2 w2>m1 w1>m1 */
+    const char *cut; /* One digit per link: m1>m2 m2>m1 m1>m3 m2>m3 m1>w2 w2>m1 w1>m1 */
 } cuts[] = {
     {"m1", "m2", false, 0, "1100000"},
     {"m1", "m2", true, 0, "1000000"},
@@ -100,16 +100,16 @@ TEST(a_delay_and_a_cut_do_not_hide_each_other)
     ck_assert_uint_eq(line_of("m1", "m2").delay_us, 30000);
     ck_assert_uint_eq(line_of("m2", "m1").jitter_us, 5000);
     ck_assert(line_of("m1", "m2").cut);
-    ck_assert_uint_eq(described(), 2);
+    ck_assert_uint_eq(described_count(), 2);
 }
 
 TEST(what_is_healed_is_forgotten)
 {
     ck_assert_int_eq(faults_cut(faults, both("m1", "m2")), 0);
     ck_assert_int_eq(faults_delay(faults, both("m1", "m3"), 30, 0), 0);
-    ck_assert_uint_eq(described(), 2);
+    ck_assert_uint_eq(described_count(), 2);
     ck_assert_int_eq(faults_heal(faults, both("m1", "*")), 0);
-    ck_assert_uint_eq(described(), 0);
+    ck_assert_uint_eq(described_count(), 0);
     ck_assert_uint_eq(line_of("m1", "m3").delay_us, 0);
 }
 
@@ -117,7 +117,7 @@ TEST(a_rule_said_again_replaces_itself)
 {
     for (unsigned i = 0; i < 3 * FAULTS_MAX; i++)
         ck_assert_int_eq(faults_delay(faults, both("m1", "m2"), i, 0), 0);
-    ck_assert_uint_eq(described(), 1);
+    ck_assert_uint_eq(described_count(), 1);
     ck_assert_uint_eq(line_of("m1", "m2").delay_us / 1000, 3 * FAULTS_MAX - 1);
 }
 
@@ -125,7 +125,7 @@ TEST(a_dark_zone_has_no_lines_and_no_heal_lights_it)
 {
     json_t *all;
 
-    faults_set_dark(faults, 1, true);
+    faults_set_zone_failed(faults, 1, true);
     faults_heal_all(faults);
     ck_assert(line_of("m1", "m2").cut);
     ck_assert(line_of("w2", "m1").cut);
@@ -135,7 +135,7 @@ TEST(a_dark_zone_has_no_lines_and_no_heal_lights_it)
     ck_assert_str_eq(json_string_value(json_object_get(json_array_get(all, 0), "zone")),
                      "us-east-1b");
     json_decref(all);
-    faults_set_dark(faults, 1, false);
+    faults_set_zone_failed(faults, 1, false);
     ck_assert(!line_of("m1", "m2").cut);
 }
 

@@ -1,5 +1,5 @@
 /*
- * Reading, writing and replacing files, and what is synced on the way.
+ * Tests for reading, writing and replacing files, and for the syncs that this involves.
  */
 #include <check.h>
 #include <errno.h>
@@ -12,19 +12,19 @@
 #include "tests/unit/cases.h"
 
 static char dir[] = "/tmp/cais-file-XXXXXX";
-static struct buffer syncs; /* The calls so far. */
-static int sync_error;      /* What they fail with; 0: they succeed. */
+static struct buffer syncs; /* The sync calls made so far. */
+static int sync_error;      /* The errno that sync calls fail with, or 0 to succeed. */
 
 int __wrap_fsync(int fd);
 int __wrap_fdatasync(int fd);
 
 static int note_sync(const char *call, int fd)
 {
-    struct stat about;
+    struct stat info;
 
-    ck_assert_int_eq(fstat(fd, &about), 0);
+    ck_assert_int_eq(fstat(fd, &info), 0);
     buffer_append_format(&syncs, "%s of the %s %s the rename; ", call,
-                         S_ISDIR(about.st_mode) ? "directory" : "file",
+                         S_ISDIR(info.st_mode) ? "directory" : "file",
                          access("a.new", F_OK) == 0 ? "before" : "after");
     errno = sync_error;
     return sync_error ? -1 : 0;
@@ -122,13 +122,13 @@ static const char *const syncs_of[] = {
 
 TEST(a_replacement_has_the_mode_and_the_syncs_that_were_asked_for, .rows = ROWS(syncs_of))
 {
-    struct stat about;
+    struct stat info;
 
     ck_assert_int_eq(file_replace("a", (struct bytes){"new", 3}, 0400, (enum file_sync)_i), 0);
     ck_assert_str_eq(content(), "new");
     ck_assert_str_eq(buffer_text(&syncs), syncs_of[_i]);
-    ck_assert_int_eq(stat("a", &about), 0);
-    ck_assert_uint_eq(about.st_mode, S_IFREG | 0400);
+    ck_assert_int_eq(stat("a", &info), 0);
+    ck_assert_uint_eq(info.st_mode, S_IFREG | 0400);
 }
 
 TEST(a_failed_replacement_keeps_the_old_file)

@@ -1,4 +1,5 @@
-/* Shared file systems: the worker's settings, what a volume is by them, and its root directory. */
+/* Tests for shared file systems: the worker's settings, resolving a volume against them, and its
+ * root directory. */
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,7 +13,7 @@
 static struct file_system_settings settings;
 static Supervise__FileSystem *found;
 
-static void forget_found(void)
+static void free_found(void)
 {
     if (found)
         message_free(&found->base);
@@ -27,7 +28,7 @@ static void set_up(void)
 
 static void tear_down(void)
 {
-    forget_found();
+    free_found();
     file_system_settings_fini(&settings);
     scratch_remove();
 }
@@ -38,7 +39,7 @@ static char *add(const char *text)
                                          : file_system_settings_add(&settings, text);
 }
 
-/* Sets `found`, or gives why not. */
+/* Set `found` and return NULL, or return an error message that the caller frees. */
 static char *resolve(const char *members)
 {
     scope(text_free) char *text =
@@ -46,13 +47,13 @@ static char *resolve(const char *members)
     Ecs__RegisterTaskDefinitionRequest *definition = bench_definition(text);
     char *problem;
 
-    forget_found();
+    free_found();
     problem = file_system_settings_resolve(&settings, definition->volumes[0], &found);
     message_free(&definition->base);
     return problem;
 }
 
-/* Takes text. */
+/* Takes ownership of `text`. */
 static void assert_has(char *text, const char *piece)
 {
     ck_assert_msg(text && strstr(text, piece), "\"%s\" lacks \"%s\"", text ? text : "", piece);
@@ -62,17 +63,17 @@ static void assert_has(char *text, const char *piece)
 static const struct {
     const char *text, *piece;
 } wrong[] = {
-    {"", "is not fs-"},
-    {"data=/mnt", "\"data\" is not fs-"},
+    {"", "must be fs-"},
+    {"data=/mnt", "\"data\" must be fs-"},
     {"fs-1", "write fs-1=HOST:/EXPORT"},
     {"fs-1=mnt/data", "neither HOST:/EXPORT nor an absolute path"},
     {"fs-1=nfs://files/data", "neither HOST:/EXPORT"},
     {"fs-1=-o:/data", "neither HOST:/EXPORT"},
     {"fs-1=/mnt/../data", "neither HOST:/EXPORT"},
     {"fs-1=files:/data,bg", "without its file system"},
-    {"fs-1=/mnt/data,vers=4", "not an option of a directory"},
-    {"fs-1=/mnt/data,mount=/mnt/da", "is not a directory that /mnt/data is in"},
-    {"fs-1=files:/data,mount=/", "is not a directory that"},
+    {"fs-1=/mnt/data,vers=4", "not a valid option for a directory"},
+    {"fs-1=/mnt/data,mount=/mnt/da", "must be a directory that contains /mnt/data"},
+    {"fs-1=files:/data,mount=/", "must be a directory that"},
     {"fs-1=/mnt,start-timeout=0", "from 1 to 50"},
     {"fs-1=/mnt,start-timeout=5s", "from 1 to 50"},
     {"fsap-1=/data", "write fsap-1=fs-ID:/PATH"},
@@ -142,7 +143,7 @@ TEST(a_volume_is_what_the_settings_say)
                "this worker has no fsap-9");
 }
 
-/* Opens the root of `found`, or gives why not. */
+/* Open the root of `found`. Return NULL, or an error message that the caller frees. */
 static char *open_root(void)
 {
     int root;

@@ -1,6 +1,6 @@
 /*
- * Real packets meet the worker's filter. Most tests run without br_netfilter and with it. What the
- * rules mean in all their combinations is up to tests/filter/run.
+ * Tests that send real packets through the worker's filter. Most run both with and without
+ * br_netfilter. tests/filter/run covers all combinations of rules.
  */
 #include <poll.h>
 #include <sys/resource.h>
@@ -10,7 +10,7 @@
 #include "tests/unit/filter_world.h"
 
 enum {
-    SILENCE_MS = 300, /* A packet that has not come by then counts as dropped. */
+    SILENCE_MS = 300, /* A packet that has not arrived after this long counts as dropped. */
 };
 
 #define ck_assert_reaches(from, to, at_port)                                                       \
@@ -32,11 +32,12 @@ static int open_socket(void *context)
     return socket(opening->address.ss_family, opening->type | SOCK_CLOEXEC, 0);
 }
 
-/* A socket of a task, or (NULL) of the machine, of the family of this address. */
+/* Open a socket in a task's network namespace, or on the host if `task` is NULL. `address` selects
+ * the family. */
 static int socket_in(const Supervise__Network *task, const char *address, int type)
 {
     struct opening opening = {socket_address(address, 0), type};
-    int fd = task ? space_run(space_of(task), open_socket, &opening) : open_socket(&opening);
+    int fd = task ? netns_run(namespace_of(task), open_socket, &opening) : open_socket(&opening);
 
     ck_assert_int_ge(fd, 0);
     return fd;
@@ -51,19 +52,19 @@ static int bound_in(const Supervise__Network *task, const char *address, uint16_
     return fd;
 }
 
-static bool becomes(int fd, short event, int patience_ms)
+static bool wait_for_event(int fd, short event, int timeout_ms)
 {
-    return poll(&(struct pollfd){.fd = fd, .events = event}, 1, patience_ms) == 1;
+    return poll(&(struct pollfd){.fd = fd, .events = event}, 1, timeout_ms) == 1;
 }
 
-/* Neither taken nor refused. */
+/* Return whether a connection is neither accepted nor refused. */
 static bool is_dropped(const Supervise__Network *from, const char *to, uint16_t port)
 {
     const struct sockaddr_storage at = socket_address(to, port);
     scope(file_close) int fd = socket_in(from, to, SOCK_STREAM | SOCK_NONBLOCK);
 
     return connect(fd, (const struct sockaddr *)&at, sizeof at) < 0 && errno == EINPROGRESS &&
-           !becomes(fd, POLLOUT, SILENCE_MS);
+           !wait_for_event(fd, POLLOUT, SILENCE_MS);
 }
 
 static void send_to(int fd, const char *address, uint16_t port)
@@ -77,11 +78,11 @@ static void send_to(int fd, const char *address, uint16_t port)
     ck_assert_int_eq(sendto(fd, "x", 1, 0, (struct sockaddr *)&at, sizeof at), 1);
 }
 
-static void must_hear(int fd)
+static void must_receive(int fd)
 {
     char byte;
 
-    ck_assert(becomes(fd, POLLIN, HANG_MS));
+    ck_assert(wait_for_event(fd, POLLIN, HANG_MS));
     ck_assert_int_eq(read(fd, &byte, 1), 1);
 }
 
@@ -98,7 +99,7 @@ TEST(a_group_lets_its_clients_in_and_no_other_neighbour, .rows = 4)
     Supervise__Network *db, *web, *stranger;
 
     use_br_netfilter(_i % 2);
-    let_in(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
     publish_map();
     db = task_in(one, DB, NULL);
     web = task_in(one, WEB, NULL);
@@ -106,7 +107,7 @@ TEST(a_group_lets_its_clients_in_and_no_other_neighbour, .rows = 4)
     if (!*address_in(db, is_ipv6)) /* This machine has no IPv6. */
         return;
     serve(db, address_in(db, is_ipv6), 5432);
-    ck_assert_hears(web, address_in(db, is_ipv6), 5432, address_in(web, is_ipv6));
+    ck_assert_reply(web, address_in(db, is_ipv6), 5432, address_in(web, is_ipv6));
     ck_assert(is_dropped(web, address_in(db, is_ipv6), 22));
     ck_assert(is_dropped(stranger, address_in(db, is_ipv6), 5432));
     ck_assert(is_dropped(NULL, address_in(db, is_ipv6), 5432));
@@ -119,25 +120,25 @@ TEST(answers_come_back_without_a_rule, .rows = 2)
     scope(file_close) int server = -1;
 
     use_br_netfilter(_i);
-    let_in(DB, IPPROTO_UDP, 5432, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_UDP, 5432, group_ids[WEB]);
     publish_map();
     db = task_in(one, DB, NULL);
     web = task_in(one, WEB, NULL);
     client = bound_in(web, address_of(web), 4000, SOCK_DGRAM);
     server = bound_in(db, address_of(db), 5432, SOCK_DGRAM);
     send_to(server, address_of(web), 4000);
-    ck_assert(!becomes(client, POLLIN, SILENCE_MS));
+    ck_assert(!wait_for_event(client, POLLIN, SILENCE_MS));
     send_to(client, address_of(db), 5432);
-    must_hear(server);
+    must_receive(server);
     send_to(server, address_of(web), 4000);
-    must_hear(client);
+    must_receive(client);
 }
 
 TEST(a_rule_follows_the_members_of_other_workers)
 {
     Supervise__Network *db, *web;
 
-    let_in(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
     publish_map();
     db = task_in(one, DB, NULL);
     web = task_in(other, WEB, NULL);
@@ -145,11 +146,11 @@ TEST(a_rule_follows_the_members_of_other_workers)
     ck_assert(is_dropped(web, address_of(db), 5432));
     list_member(web);
     publish_map();
-    ck_assert_hears(web, address_of(db), 5432, address_of(web));
+    ck_assert_reply(web, address_of(db), 5432, address_of(web));
     groups[WEB].n_egress = 0;
     publish_map();
     ck_assert(is_dropped(web, address_of(db), 5432));
-    let_out(WEB, IPPROTO_TCP, 5432, "10.64.0.0/10");
+    allow_egress(WEB, IPPROTO_TCP, 5432, "10.64.0.0/10");
     map.n_cohorts = 0;
     publish_map();
     ck_assert(is_dropped(web, address_of(db), 5432));
@@ -163,7 +164,7 @@ static long pages_of_children(void)
     return usage.ru_minflt;
 }
 
-/* nft takes 128 pages for each table that it reads. */
+/* nft uses 128 pages for each table that it reads. */
 TEST(a_change_does_not_read_the_tables_of_others)
 {
     Supervise__Network *db = task_in(one, DB, NULL), *web = task_in(other, WEB, NULL);
@@ -172,11 +173,11 @@ TEST(a_change_does_not_read_the_tables_of_others)
     serve(db, "0.0.0.0", 5432);
     run_script("seq -f 'add table inet other%g' 200 | /usr/sbin/nft -f -", NULL);
     before = pages_of_children();
-    let_in(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
     list_member(web);
     publish_map();
     ck_assert_int_lt(pages_of_children() - before, 200 * 128 / 4);
-    ck_assert_hears(web, address_of(db), 5432, address_of(web));
+    ck_assert_reply(web, address_of(db), 5432, address_of(web));
 
     before = pages_of_children();
     update(one, true);
@@ -197,7 +198,7 @@ TEST(a_connection_outlasts_its_rule, .rows = 4)
     scope(file_close) int server = -1;
 
     use_br_netfilter(_i % 2);
-    let_in(DB, IPPROTO_TCP, 5432, "0.0.0.0/0");
+    allow_ingress(DB, IPPROTO_TCP, 5432, "0.0.0.0/0");
     publish_map();
     db = task_in(one, DB, NULL);
     web = task_in(_i / 2 ? other : one, WEB, NULL);
@@ -212,9 +213,9 @@ TEST(a_connection_outlasts_its_rule, .rows = 4)
     publish_map();
     ck_assert(is_dropped(web, address_of(db), 5432));
     ck_assert_int_eq(write(client, "x", 1), 1);
-    must_hear(server);
+    must_receive(server);
     ck_assert_int_eq(write(server, "x", 1), 1);
-    must_hear(client);
+    must_receive(client);
 }
 
 TEST(neighbours_are_routed_for_the_first_segment_alone)
@@ -222,12 +223,13 @@ TEST(neighbours_are_routed_for_the_first_segment_alone)
     Supervise__Network *db, *web;
 
     use_br_netfilter(false);
-    let_in(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
     publish_map();
     task_in(one, WEB, NULL);
     db = task_in(one, DB, NULL);
     web = task_in(one, WEB, NULL);
-    ck_assert_int_eq(down(one, 1), 0); /* The bridge keeps the MAC address that it had with it. */
+    /* The bridge keeps its MAC address after this task is removed. */
+    ck_assert_int_eq(down(one, 1), 0);
     serve(db, "0.0.0.0", 5432);
     ck_assert_reaches(web, address_of(db), 5432);
     ck_assert_prints("nstat --ignore --noupdate IpForwDatagrams | awk '/^Ip/ { print $2 }'", "1\n");
@@ -246,67 +248,67 @@ TEST(the_gateway_answers_for_names_whatever_the_rules)
     ck_assert_reaches(task, gateway_of(task), 53);
 }
 
-/* ---- ways round */
+/* ---- bypass attempts */
 
 TEST(broadcasts_and_link_local_addresses_lead_nowhere, .rows = 2)
 {
     Supervise__Network *db, *web;
-    scope(file_close) int ear = -1;
-    scope(file_close) int mouth = -1;
-    scope(file_close) int mouth6 = -1;
+    scope(file_close) int receiver = -1;
+    scope(file_close) int sender = -1;
+    scope(file_close) int sender6 = -1;
     bool has_ipv6;
 
     use_br_netfilter(_i);
-    let_in(DB, ALL, ALL, "0.0.0.0/0");
-    let_in(DB, ALL, ALL, "::/0");
+    allow_ingress(DB, ALL, ALL, "0.0.0.0/0");
+    allow_ingress(DB, ALL, ALL, "::/0");
     publish_map();
     db = task_in(one, DB, NULL);
     web = task_in(one, WEB, NULL);
     has_ipv6 = *address_in(db, true);
-    ear = bound_in(db, has_ipv6 ? "::" : "0.0.0.0", 5432, SOCK_DGRAM);
-    mouth = socket_in(web, "0.0.0.0", SOCK_DGRAM);
-    send_to(mouth, "255.255.255.255", 5432);
-    send_to(mouth, "224.0.0.1", 5432);
-    send_to(mouth, text_of(beginning(web, PLACE_PREFIX) + 1023), 5432);
+    receiver = bound_in(db, has_ipv6 ? "::" : "0.0.0.0", 5432, SOCK_DGRAM);
+    sender = socket_in(web, "0.0.0.0", SOCK_DGRAM);
+    send_to(sender, "255.255.255.255", 5432);
+    send_to(sender, "224.0.0.1", 5432);
+    send_to(sender, text_of(address_prefix(web, WORKER_NET_PREFIX) + 1023), 5432);
     if (has_ipv6) {
         run_in(db, "ip addr add fe80::db/64 dev eth0 nodad");
-        mouth6 = bound_in(web, address_in(web, true), 0, SOCK_DGRAM);
-        send_to(mouth6, "ff02::1", 5432);
-        send_to(mouth6, "fe80::db", 5432);
+        sender6 = bound_in(web, address_in(web, true), 0, SOCK_DGRAM);
+        send_to(sender6, "ff02::1", 5432);
+        send_to(sender6, "fe80::db", 5432);
     }
-    ck_assert(!becomes(ear, POLLIN, SILENCE_MS));
-    send_to(mouth, address_of(db), 5432);
-    must_hear(ear);
+    ck_assert(!wait_for_event(receiver, POLLIN, SILENCE_MS));
+    send_to(sender, address_of(db), 5432);
+    must_receive(receiver);
 }
 
 TEST(a_task_cannot_pass_for_another, .rows = 2)
 {
-    Supervise__Network *db, *web, *liar;
+    Supervise__Network *db, *web, *spoofer;
     scope(text_free) char *take_address = NULL;
     scope(text_free) char *take_mac = NULL;
-    scope(file_close) int ear = -1;
-    scope(file_close) int mouth = -1;
+    scope(file_close) int receiver = -1;
+    scope(file_close) int sender = -1;
 
     use_br_netfilter(_i);
-    let_in(DB, ALL, ALL, group_ids[WEB]);
-    let_in(WEB, ALL, ALL, group_ids[DB]);
+    allow_ingress(DB, ALL, ALL, group_ids[WEB]);
+    allow_ingress(WEB, ALL, ALL, group_ids[DB]);
     publish_map();
     db = task_in(one, DB, NULL);
     web = task_in(one, WEB, NULL);
-    liar = task_in(one, DEFAULT, NULL);
+    spoofer = task_in(one, DEFAULT, NULL);
     take_address = mem_format("ip addr add %s dev eth0; ip neigh replace %s lladdr %s dev eth0",
                               address_of(web), address_of(db), db->interface->mac);
     take_mac = mem_format("ip link set eth0 address %s; %s", web->interface->mac,
                           strchr(take_address, ';') + 1);
-    run_in(liar, take_address);
-    ear = bound_in(db, address_of(db), 5432, SOCK_DGRAM);
-    mouth = bound_in(liar, address_of(web), 0, SOCK_DGRAM);
-    send_to(mouth, address_of(db), 5432);
-    run_in(liar, take_mac);
-    send_to(mouth, address_of(db), 5432);
-    ck_assert(!becomes(ear, POLLIN, SILENCE_MS));
+    run_in(spoofer, take_address);
+    receiver = bound_in(db, address_of(db), 5432, SOCK_DGRAM);
+    sender = bound_in(spoofer, address_of(web), 0, SOCK_DGRAM);
+    send_to(sender, address_of(db), 5432);
+    run_in(spoofer, take_mac);
+    send_to(sender, address_of(db), 5432);
+    ck_assert(!wait_for_event(receiver, POLLIN, SILENCE_MS));
 
-    /* While the owner of the address is silent, nobody answers for it. */
+    /* While the owner of the address is silent, no other task answers ARP for it. */
     run_in(web, "ip link set eth0 arp off");
     ck_assert(is_dropped(db, address_of(web), 80));
     run_in(db, "test -z \"$(ip -4 neigh show nud reachable nud stale nud delay)\"");
@@ -321,9 +323,9 @@ static void write_to(const char *path, const char *text)
 
 TEST(in_a_user_namespace_br_netfilter_serves)
 {
-    scope(text_free) char *lead_to_db = NULL;
-    scope(file_close) int ear = -1;
-    scope(file_close) int mouth = -1;
+    scope(text_free) char *neighbour_command = NULL;
+    scope(file_close) int receiver = -1;
+    scope(file_close) int sender = -1;
     Supervise__Network *db, *web;
 
     if (access("/proc/sys/net/bridge", F_OK) < 0 || unshare(CLONE_NEWUSER) < 0)
@@ -335,21 +337,22 @@ TEST(in_a_user_namespace_br_netfilter_serves)
     set_up();
     filter_set_up();
     ck_assert_pstr_eq(filter_impaired(), NULL);
-    let_in(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
     publish_map();
     db = task_in(one, DB, NULL);
     web = task_in(one, WEB, NULL);
     serve(db, "0.0.0.0", 5432);
-    ck_assert_hears(web, address_of(db), 5432, address_of(web));
+    ck_assert_reply(web, address_of(db), 5432, address_of(web));
     ck_assert(is_dropped(web, address_of(db), 22));
 
-    /* This frame is for the neighbour, and the packet in it for all. */
-    lead_to_db = mem_format("ip neigh replace 224.0.0.1 lladdr %s dev eth0", db->interface->mac);
-    run_in(web, lead_to_db);
-    ear = bound_in(db, "0.0.0.0", 5432, SOCK_DGRAM);
-    mouth = socket_in(web, "0.0.0.0", SOCK_DGRAM);
-    send_to(mouth, "224.0.0.1", 5432);
-    ck_assert(!becomes(ear, POLLIN, SILENCE_MS));
+    /* The frame is addressed to the neighbour, but the packet inside is multicast. */
+    neighbour_command =
+        mem_format("ip neigh replace 224.0.0.1 lladdr %s dev eth0", db->interface->mac);
+    run_in(web, neighbour_command);
+    receiver = bound_in(db, "0.0.0.0", 5432, SOCK_DGRAM);
+    sender = socket_in(web, "0.0.0.0", SOCK_DGRAM);
+    send_to(sender, "224.0.0.1", 5432);
+    ck_assert(!wait_for_event(receiver, POLLIN, SILENCE_MS));
 }
 
 /* ---- subnets */
@@ -359,7 +362,7 @@ TEST(vpcs_are_apart, .rows = 2)
     Supervise__Network *near, *nearby, *far, *plain;
 
     use_br_netfilter(_i);
-    let_in(WEB, ALL, ALL, "0.0.0.0/0");
+    allow_ingress(WEB, ALL, ALL, "0.0.0.0/0");
     publish_map();
     near = task_in(one, WEB, &subnets[NEAR]);
     nearby = task_in(one, WEB, &subnets[NEAR]);
@@ -381,7 +384,7 @@ TEST(a_private_subnet_needs_a_route_and_is_not_called)
     open_outside(&outside);
     run_in(&outside, "ip route add 10.64.0.0/10 via 192.0.2.1");
     serve(&outside, "0.0.0.0", 80);
-    let_in(WEB, ALL, ALL, "0.0.0.0/0");
+    allow_ingress(WEB, ALL, ALL, "0.0.0.0/0");
     publish_map();
     task = task_in(one, WEB, &subnets[NEAR]);
     plain = task_in(one, WEB, NULL);
@@ -392,7 +395,7 @@ TEST(a_private_subnet_needs_a_route_and_is_not_called)
     subnets[NEAR].routes = routes;
     subnets[NEAR].n_routes = 1;
     publish_map();
-    ck_assert_hears(task, "192.0.2.2", 80, "192.0.2.1");
+    ck_assert_reply(task, "192.0.2.2", 80, "192.0.2.1");
     ck_assert_reaches(&outside, address_of(plain), 80);
     ck_assert(is_dropped(&outside, address_of(task), 80));
 }
@@ -405,7 +408,7 @@ TEST(an_acl_wants_rules_for_answers_too, .rows = 2)
     Network__Rule *answers;
 
     use_br_netfilter(_i);
-    let_in(DB, ALL, ALL, "0.0.0.0/0");
+    allow_ingress(DB, ALL, ALL, "0.0.0.0/0");
     subnets[FAR].vpc_id = subnets[NEAR].vpc_id;
     subnets[FAR].cidr = "10.0.2.0/24";
     subnets[FAR].acl = &acl;
@@ -421,7 +424,7 @@ TEST(an_acl_wants_rules_for_answers_too, .rows = 2)
     answers = add_rule(&out, &acl.n_egress, IPPROTO_TCP, 1024, "10.0.0.0/16");
     answers->to_port = 65535;
     publish_map();
-    ck_assert_hears(web, address_of(db), 5432, address_of(web));
+    ck_assert_reply(web, address_of(db), 5432, address_of(web));
     ck_assert(is_dropped(web, address_of(db), 22));
 }
 
@@ -432,7 +435,7 @@ TEST(a_machine_and_its_containers_are_of_its_workers_groups, .rows = 2)
     Supervise__Network *db, *own, *next;
 
     use_br_netfilter(_i);
-    let_in(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_TCP, 5432, group_ids[WEB]);
     publish_map();
     db = task_in(one, DB, NULL);
     own = start((struct task_needs){.dir = one, .mode = BRIDGE});
@@ -469,7 +472,7 @@ TEST(groups_of_a_worker_guard_its_tasks_ports_alone, .rows = 2)
 
     peers[0].group_ids = &group_ids[DB];
     peers[0].n_group_ids = 1;
-    let_in(DB, IPPROTO_TCP, 8080, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_TCP, 8080, group_ids[WEB]);
     publish_map();
     ck_assert_reaches(caller, "127.1.0.1", 8080);
     ck_assert(is_dropped(caller, address_of(published), 80));
@@ -498,7 +501,7 @@ TEST(listeners_are_guarded_until_they_end)
     node.listeners = listeners;
     layout.nodes = nodes;
     node.n_listeners = layout.n_nodes = 1;
-    let_in(WEB, IPPROTO_TCP, 443, "192.0.2.2/32");
+    allow_ingress(WEB, IPPROTO_TCP, 443, "192.0.2.2/32");
     publish_map();
     ck_assert_reaches(&outside, "192.0.2.1", 443);
     ck_assert(is_dropped(NULL, "192.0.2.1", 443));
@@ -506,7 +509,8 @@ TEST(listeners_are_guarded_until_they_end)
     ck_assert_prints("/usr/sbin/nft list tables", "");
 }
 
-/* The first worker serves a load balancer of this attachment. guarded: the port, or 0. */
+/* Make the first worker serve a load balancer with this attachment. `guarded` is the filtered port,
+ * or 0. */
 static void balance(Network__Attachment *attachment, char *address, uint16_t port, uint16_t guarded)
 {
     static Network__Listener listener = NETWORK__LISTENER__INIT, *listeners[] = {&listener};
@@ -521,9 +525,9 @@ static void balance(Network__Attachment *attachment, char *address, uint16_t por
     layout.nodes = nodes;
     node.n_listeners = layout.n_nodes = 1;
     publish_map();
-    task_in(one, DEFAULT, NULL); /* Now the worker has a place. */
+    task_in(one, DEFAULT, NULL); /* This sets up the worker's network. */
     buffer_append_format(&list, strchr(address, ':') ? "[%s]:%u\n" : "%s:%u\n", address, port);
-    ck_assert_int_eq(network_listeners_note(one, &list), 0);
+    ck_assert_int_eq(network_listeners_write(one, &list), 0);
     serve(NULL, address, port);
 }
 
@@ -533,22 +537,22 @@ TEST(a_listener_of_the_own_machine_is_called_by_the_rules_of_both_sides, .rows =
     const char *dir = _i ? other : one;
     Supervise__Network *web, *stranger;
 
-    let_in(DB, IPPROTO_TCP, 443, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_TCP, 443, group_ids[WEB]);
     balance(&attachment, "127.2.0.1", 443, 443);
     serve(NULL, "127.2.0.1", 22);
     web = task_in(dir, WEB, &subnets[NEAR]);
     stranger = task_in(dir, DB, &subnets[NEAR]);
     list_member(web);
     publish_map();
-    ck_assert_hears(web, "127.2.0.1", 443, address_of(web));
-    ck_assert_hears(web, "127.2.0.1", 22, "");
+    ck_assert_reply(web, "127.2.0.1", 443, address_of(web));
+    ck_assert_reply(web, "127.2.0.1", 22, "");
     ck_assert(is_dropped(stranger, "127.2.0.1", 443));
 
     groups[DB].n_ingress = groups[WEB].n_egress = 0;
-    let_in(DB, IPPROTO_TCP, 443, "10.0.0.0/16");
+    allow_ingress(DB, IPPROTO_TCP, 443, "10.0.0.0/16");
     publish_map();
     ck_assert(is_dropped(web, "127.2.0.1", 443));
-    let_out(WEB, IPPROTO_TCP, 443, group_ids[DB]);
+    allow_egress(WEB, IPPROTO_TCP, 443, group_ids[DB]);
     publish_map();
     ck_assert_reaches(web, "127.2.0.1", 443);
 }
@@ -561,7 +565,7 @@ TEST(a_listener_is_guarded_at_its_ipv6_address)
     if (!*address_in(web, true)) /* This machine has no IPv6. */
         return;
     run_script("ip address add 2001:db8::1/128 dev lo nodad", NULL);
-    let_in(DB, IPPROTO_TCP, 443, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_TCP, 443, group_ids[WEB]);
     list_member(web);
     balance(&attachment, "2001:db8::1", 443, 443);
     stranger = task_in(one, DEFAULT, NULL);
@@ -577,20 +581,20 @@ TEST(a_udp_listener_is_called_by_tasks_that_its_groups_admit)
     scope(buffer_fini) struct buffer list = {0};
     Supervise__Network *web;
 
-    let_in(DB, IPPROTO_UDP, 5300, group_ids[WEB]);
+    allow_ingress(DB, IPPROTO_UDP, 5300, group_ids[WEB]);
     balance(&attachment, "127.2.0.1", 5300, 5300);
     layout.nodes[0]->listeners[0]->udp = true;
     buffer_append_text(&list, "udp 127.2.0.1:5300\n");
-    ck_assert_int_eq(network_listeners_note(one, &list), 0);
+    ck_assert_int_eq(network_listeners_write(one, &list), 0);
     web = task_in(one, WEB, NULL);
     stranger = socket_in(task_in(one, DEFAULT, NULL), "127.2.0.1", SOCK_DGRAM);
     client = socket_in(web, "127.2.0.1", SOCK_DGRAM);
     list_member(web);
     publish_map();
     send_to(stranger, "127.2.0.1", 5300);
-    ck_assert(!becomes(server, POLLIN, SILENCE_MS));
+    ck_assert(!wait_for_event(server, POLLIN, SILENCE_MS));
     send_to(client, "127.2.0.1", 5300);
-    must_hear(server);
+    must_receive(server);
 }
 
 TEST(an_unguarded_listener_is_called_from_a_private_subnet_and_a_container, .rows = 2)
@@ -616,13 +620,13 @@ TEST(outbound_rules_count_for_a_listener_at_the_gateway)
     ck_assert(is_dropped(web, gateway_of(web), 443));
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 TEST(nothing_is_made_where_everything_passes)
 {
     layout.n_subnets = 0;
     layout.n_groups = 1;
-    let_in(DEFAULT, ALL, ALL, "0.0.0.0/0");
+    allow_ingress(DEFAULT, ALL, ALL, "0.0.0.0/0");
     publish_map();
     task_in(one, DEFAULT, NULL);
     ck_assert_prints("/usr/sbin/nft list tables | grep filter; true", "");
@@ -630,19 +634,20 @@ TEST(nothing_is_made_where_everything_passes)
 
 TEST(a_task_of_the_first_release_is_in_the_default_group)
 {
-    scope(place_free) struct place *place = NULL;
-    Supervise__Network *old = start((struct task_needs){.dir = one, .mode = AWSVPC}), *fellow, *web;
+    scope(worker_net_free) struct worker_net *place = NULL;
+    Supervise__Network *old = start((struct task_needs){.dir = one, .mode = AWSVPC}), *same_group,
+                       *web;
 
     use_br_netfilter(false);
     *old->containers[0]->port = '\0';
-    ck_assert_int_eq(place_find(one, &place), 0);
+    ck_assert_int_eq(worker_net_find(one, &place), 0);
     ck_assert_int_eq(record_write(place, old), 0);
-    let_in(DEFAULT, ALL, ALL, DEFAULT_GROUP_ID);
+    allow_ingress(DEFAULT, ALL, ALL, DEFAULT_GROUP_ID);
     publish_map();
-    fellow = task_in(one, DEFAULT, NULL);
+    same_group = task_in(one, DEFAULT, NULL);
     web = task_in(one, WEB, NULL);
-    serve(fellow, "0.0.0.0", 80);
-    ck_assert_reaches(old, address_of(fellow), 80);
+    serve(same_group, "0.0.0.0", 80);
+    ck_assert_reaches(old, address_of(same_group), 80);
     ck_assert(is_dropped(old, address_of(web), 80));
     ck_assert(is_dropped(web, address_of(old), 80));
 }
@@ -678,8 +683,8 @@ TEST(no_task_starts_unfiltered)
     layout.n_groups = DB;
     publish_map();
     ck_assert_int_eq(filter_await(one, &attachment, 20, &unknown), FILTER_REFUSED);
-    ck_assert_ptr_nonnull(strstr(unknown, "has not heard of " MADE("sg", "2")));
-    ck_assert_int_eq(filter_give_up(one), 0);
+    ck_assert_ptr_nonnull(strstr(unknown, "has not received " MADE("sg", "2")));
+    ck_assert_int_eq(filter_disable(one), 0);
     ck_assert_int_eq(filter_await(one, &attachment, 20, &unable), FILTER_REFUSED);
     ck_assert_ptr_nonnull(strstr(unable, "this worker has none"));
     task_in(one, DEFAULT, NULL);
@@ -687,11 +692,11 @@ TEST(no_task_starts_unfiltered)
 
 TEST(an_address_does_not_come_back_after_the_last_task)
 {
-    uint32_t first = beginning(task_in(one, WEB, NULL), 32);
+    uint32_t first = address_prefix(task_in(one, WEB, NULL), 32);
 
     ck_assert_int_eq(down(one, 1), 0);
     assert_clean();
-    ck_assert_uint_gt(beginning(task_in(one, WEB, NULL), 32), first);
+    ck_assert_uint_gt(address_prefix(task_in(one, WEB, NULL), 32), first);
 }
 
 static void set_up_all(void)
@@ -706,12 +711,12 @@ static void tear_down_all(void)
     tear_down();
 }
 
-static const char *why_skipped(void)
+static const char *skip_reason(void)
 {
-    static char *why_not;
+    static char *reason;
 
-    why_not = filter_impaired();
-    return why_not ? why_not : networks_missing();
+    reason = filter_impaired();
+    return reason ? reason : networks_missing();
 }
 
-SUITE(.set_up = set_up_all, .tear_down = tear_down_all, .skip = why_skipped);
+SUITE(.set_up = set_up_all, .tear_down = tear_down_all, .skip = skip_reason);

@@ -1,4 +1,4 @@
-/* Which manager of this machine a verb speaks to. */
+/* Tests for which local manager a CLI command connects to. */
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,7 +11,7 @@
 static char dir[40], *one, *lab;
 static int fds[2];
 
-/* A directory with a manager in it: DIR/NAME/m. Gives. */
+/* Create DIR/NAME/m with a listening manager socket. Return DIR/NAME, which the caller frees. */
 static char *serve(const char *name, int *out_fd)
 {
     char *path = mem_format("%s/%s", dir, name);
@@ -51,26 +51,26 @@ static void tear_down(void)
     ck_assert_int_eq(rmdir(dir), 0);
 }
 
-static void finds(const char *flag, const char *holder)
+static void assert_finds(const char *flag, const char *holder)
 {
-    char *asked = find_manager_setting(flag);
-    char *found = find_manager(asked, ASK_SOCKET);
+    char *setting = find_manager_setting(flag);
+    char *found = find_manager(setting, ASK_SOCKET);
     char *expected = holder ? mem_format("%s/m", holder) : NULL;
 
     ck_assert_pstr_eq(found, expected);
-    free(asked);
+    free(setting);
     free(found);
     free(expected);
 }
 
 TEST(a_flag_wins_over_a_setting_and_a_setting_over_a_lab)
 {
-    finds(NULL, lab);
+    assert_finds(NULL, lab);
     setenv("CAIS_DIR", one, 1);
-    finds(NULL, one);
-    finds(lab, lab);
-    setenv("CAIS_DIR", dir, 1); /* Where nobody answers, no other manager is meant either. */
-    finds(NULL, NULL);
+    assert_finds(NULL, one);
+    assert_finds(lab, lab);
+    setenv("CAIS_DIR", dir, 1); /* If no manager answers there, there is no fallback to another. */
+    assert_finds(NULL, NULL);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

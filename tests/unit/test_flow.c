@@ -14,7 +14,7 @@ static void set_up(void)
 {
     busy_us = 0;
     rng_seed(&rng, 7);
-    flow_init(&flow, (struct line){0}, &busy_us);
+    flow_init(&flow, (struct impairment){0}, &busy_us);
 }
 
 static void tear_down(void)
@@ -43,13 +43,13 @@ static void expect(const char *text, uint64_t now_us)
 
 TEST(a_good_line_is_straight_until_something_waits)
 {
-    ck_assert(flow_is_straight(&flow));
+    ck_assert(flow_is_passthrough(&flow));
     enter("ab", 10);
-    ck_assert(!flow_is_straight(&flow));
+    ck_assert(!flow_is_passthrough(&flow));
     ck_assert_uint_eq(flow_next_us(&flow), 10);
     flow_advance(&flow, 1);
     expect("b", 10);
-    ck_assert(flow_is_straight(&flow));
+    ck_assert(flow_is_passthrough(&flow));
     ck_assert_uint_eq(flow_next_us(&flow), UINT64_MAX);
 }
 
@@ -69,7 +69,7 @@ TEST(jitter_stays_in_bounds_and_never_overtakes)
 {
     uint64_t last = 0;
 
-    flow.line = (struct line){.delay_us = 10, .jitter_us = 20};
+    flow.line = (struct impairment){.delay_us = 10, .jitter_us = 20};
     for (uint64_t now = 0; now < 200; now += 2) {
         enter("x", now);
         ck_assert_uint_ge(flow.due_us, now + 10);
@@ -99,7 +99,8 @@ TEST(a_cut_holds_bytes_and_ends)
     ck_assert_uint_eq(flow_next_us(&flow), UINT64_MAX);
     ck_assert_int_eq(flow_end_due(&flow, 1000), END_NONE);
     flow.line.cut = false;
-    ck_assert_int_eq(flow_end_due(&flow, 1000), END_NONE); /* After the bytes. */
+    /* The EOF comes after the queued bytes. */
+    ck_assert_int_eq(flow_end_due(&flow, 1000), END_NONE);
     expect("a", 1000);
     ck_assert_int_eq(flow_end_due(&flow, 1000), END_EOF);
 }
@@ -117,10 +118,10 @@ TEST(a_reset_waits_its_time_and_for_no_reader)
 
 TEST(a_line_takes_so_much_and_nothing_after_the_end)
 {
-    static const uint8_t much[1 << 20];
+    static const uint8_t large[1 << 20];
 
     ck_assert(flow_accepts(&flow));
-    flow_queue(&flow, (struct bytes){much, sizeof much - 1}, at(0));
+    flow_queue(&flow, (struct bytes){large, sizeof large - 1}, at(0));
     ck_assert(flow_accepts(&flow));
     enter("x", 0);
     ck_assert(!flow_accepts(&flow));
@@ -133,7 +134,7 @@ TEST(a_line_takes_so_much_and_nothing_after_the_end)
 TEST(what_a_gone_receiver_was_sent_is_lost)
 {
     enter("a", 0);
-    flow_lose(&flow);
+    flow_abort(&flow);
     ck_assert(flow.ended);
     ck_assert_uint_eq(flow.queued, 0);
     ck_assert_uint_eq(flow_head(&flow, 0).len, 0);
@@ -144,12 +145,12 @@ TEST(what_a_gone_receiver_was_sent_is_lost)
 TEST(flows_share_a_narrow_line_and_little_waits_for_it)
 {
     static const uint8_t packet[1448];
-    struct line narrow = {.delay_us = 5, .rate_bps = 8000};
+    struct impairment narrow = {.delay_us = 5, .rate_bps = 8000};
     struct flow other;
 
     flow_set_line(&flow, narrow, 0);
     flow_init(&other, narrow, &busy_us);
-    ck_assert_uint_eq(flow_portion(&flow), sizeof packet);
+    ck_assert_uint_eq(flow_max_chunk(&flow), sizeof packet);
     flow_queue(&other, (struct bytes){packet, sizeof packet}, at(0));
     ck_assert(!flow_accepts(&other));
     enter("ab", 0);
@@ -159,12 +160,12 @@ TEST(flows_share_a_narrow_line_and_little_waits_for_it)
 
 TEST(nothing_waits_for_a_narrow_line_that_is_healed)
 {
-    busy_us = 600 * UINT64_C(1000000); /* Other flows have booked it. */
-    flow_set_line(&flow, (struct line){.delay_us = 5, .rate_bps = 8000}, 0);
+    busy_us = 600 * UINT64_C(1000000); /* Other flows have reserved the link. */
+    flow_set_line(&flow, (struct impairment){.delay_us = 5, .rate_bps = 8000}, 0);
     enter("a", 0);
-    flow_set_line(&flow, (struct line){.delay_us = 5, .rate_bps = 4000}, 50);
+    flow_set_line(&flow, (struct impairment){.delay_us = 5, .rate_bps = 4000}, 50);
     ck_assert_uint_gt(flow_next_us(&flow), 600 * UINT64_C(1000000));
-    flow_set_line(&flow, (struct line){.rate_bps = 8000000}, 100);
+    flow_set_line(&flow, (struct impairment){.rate_bps = 8000000}, 100);
     enter("b", 110);
     expect("a", 105);
     expect("b", 111);
@@ -172,10 +173,10 @@ TEST(nothing_waits_for_a_narrow_line_that_is_healed)
 
 TEST(a_lost_packet_comes_again_later_and_later)
 {
-    unsigned counts[3] = {0}; /* Of those that were lost never, once, twice. */
+    unsigned counts[3] = {0}; /* Number of packets lost zero times, once and twice. */
 
     for (int i = 0; i < 10000; i++) {
-        uint64_t us = flow_passage_us((struct line){.loss_ppm = 100000}, &rng);
+        uint64_t us = flow_latency_us((struct impairment){.loss_ppm = 100000}, &rng);
 
         counts[0] += us == 0;
         counts[1] += us == 200000;
@@ -184,7 +185,7 @@ TEST(a_lost_packet_comes_again_later_and_later)
     ck_assert_double_eq_tol(counts[0], 9000, 150);
     ck_assert_double_eq_tol(counts[1], 900, 120);
     ck_assert_double_eq_tol(counts[2], 90, 40);
-    flow_set_line(&flow, (struct line){.loss_ppm = LINE_LOSS_ALL}, 0);
+    flow_set_line(&flow, (struct impairment){.loss_ppm = IMPAIRMENT_LOSS_ALL}, 0);
     ck_assert(!flow_accepts(&flow));
 }
 

@@ -10,10 +10,10 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/memory.h"
 
-/* Each is a pointer that the linker wrote. */
+/* Each element is a pointer that the dynamic linker relocated. */
 static const char *const written[] = {"what", "the", "linker", "wrote"};
 
-/* Through the tables of this program and of a library. */
+/* Use the relocated tables of this program and of a library. */
 static void check_linked(void)
 {
     Supervise__User user = SUPERVISE__USER__INIT;

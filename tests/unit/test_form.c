@@ -15,8 +15,8 @@ static struct bytes bytes_of(const char *text)
     return (struct bytes){text, strlen(text)};
 }
 
-/* The message that a form is, as JSON. Gives. */
-static char *read(const ProtobufCMessageDescriptor *type, const char *form)
+/* Parse a form and return the message as JSON, or the error text. The caller frees the result. */
+static char *form_to_json(const ProtobufCMessageDescriptor *type, const char *form)
 {
     scope(message_free) ProtobufCMessage *message = NULL;
     scope(problem_free) Command__Problem *problem = NULL;
@@ -60,7 +60,7 @@ static const struct {
      "Expected entries with a key and a value at options"},
     {&ecs__log_configuration__descriptor,
      "options.1.Name=a&options.1.Value=b&options.2.Name=a&options.2.Value=c",
-     "Expected each key once at options"},
+     "Expected unique keys at options"},
     {&secrets__create_secret_request__descriptor,
      "Name=a&Tags.1.Key=b&Tags.1.Value=c&ForceOverwriteReplicaSecret=false&SecretBinary=AP8%3D",
      "{\"Name\":\"a\",\"SecretBinary\":\"AP8=\",\"Tags\":[{\"Key\":\"b\",\"Value\":\"c\"}],"
@@ -76,17 +76,17 @@ static const struct {
     {&ecs__scale__descriptor, "value=1e2", "{\"value\":100.0}"},
     {&ecs__scale__descriptor, "value=nan", "Number out of range at value"},
     {&ecs__list_tasks_request__descriptor, "family=a%00b",
-     "The body is no form, or holds more than 20000 values or 32 levels"},
+     "The body is not a valid form, or has more than 20000 values or 32 levels of nesting"},
     {&ecs__list_tasks_request__descriptor, "maxResults=99999999999999999999",
      "Expected integer at maxResults"},
     {&ecs__describe_clusters_request__descriptor, "clusters=a&clusters.member.1=b",
-     "The body is no form, or holds more than 20000 values or 32 levels"},
+     "The body is not a valid form, or has more than 20000 values or 32 levels of nesting"},
     {&ecs__health_check__descriptor, "command=a&unknown.member.1=b", "Expected list at command"},
 };
 
 TEST(a_form_is_read_as_the_message_that_it_means, .rows = ROWS(rows))
 {
-    char *json = read(rows[_i].type, rows[_i].form);
+    char *json = form_to_json(rows[_i].type, rows[_i].form);
 
     ck_assert_str_eq(json, rows[_i].json);
     free(json);
@@ -94,9 +94,10 @@ TEST(a_form_is_read_as_the_message_that_it_means, .rows = ROWS(rows))
 
 TEST(a_map_is_in_entries)
 {
-    char *json = read(&ecs__log_configuration__descriptor,
-                      "logDriver=journald&options.entry.1.key=tag&options.entry.1.value=web&"
-                      "options.entry.2.key=labels&options.entry.2.value=");
+    char *json =
+        form_to_json(&ecs__log_configuration__descriptor,
+                     "logDriver=journald&options.entry.1.key=tag&options.entry.1.value=web&"
+                     "options.entry.2.key=labels&options.entry.2.value=");
 
     ck_assert_str_eq(json,
                      "{\"logDriver\":\"journald\",\"options\":{\"tag\":\"web\",\"labels\":\"\"}}");

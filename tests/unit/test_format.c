@@ -10,7 +10,7 @@
 
 static void check_as_libc(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* In buffers of every size, around the text's length. */
+/* Compare with vsnprintf for every buffer size around the string's length. */
 static void check_as_libc(const char *format, ...)
 {
     for (size_t size = 1; size < 64; size++) {

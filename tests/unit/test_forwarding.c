@@ -1,4 +1,4 @@
-/* Queries that a worker passes on, to two name servers of the test's at loopback addresses. */
+/* Tests for queries that a worker forwards, using two fake DNS servers on loopback. */
 #include <arpa/inet.h>
 #include <poll.h>
 #include <string.h>
@@ -13,10 +13,10 @@ static uv_loop_t loop;
 static int servers[2];
 static struct upstreams upstreams;
 static struct name_request request;
-static int code; /* Of the answer; -1: there is none yet. */
+static int code; /* The answer's rcode, or -1 if there is no answer yet. */
 
-/* A query as a server has got it. */
-struct heard {
+/* A query as received by a server. */
+struct received {
     int server;
     struct sockaddr_in from;
     uint8_t wire[sizeof query];
@@ -59,29 +59,29 @@ static void begin(void)
     forwarding_begin(&loop, &upstreams, &request, (struct bytes){query, sizeof query});
 }
 
-/* The next query that any server gets. */
-static struct heard hear(void)
+/* Wait for the next query at either server. */
+static struct received receive_query(void)
 {
     struct pollfd both[] = {{.fd = servers[0], .events = POLLIN},
                             {.fd = servers[1], .events = POLLIN}};
-    struct heard heard = {0};
-    socklen_t len = sizeof heard.from;
+    struct received received = {0};
+    socklen_t len = sizeof received.from;
 
     while (poll(both, 2, 1) <= 0)
         uv_run(&loop, UV_RUN_NOWAIT);
-    heard.server = both[0].revents ? 0 : 1;
-    ck_assert_int_eq(recvfrom(servers[heard.server], heard.wire, sizeof heard.wire, 0,
-                              (struct sockaddr *)&heard.from, &len),
+    received.server = both[0].revents ? 0 : 1;
+    ck_assert_int_eq(recvfrom(servers[received.server], received.wire, sizeof received.wire, 0,
+                              (struct sockaddr *)&received.from, &len),
                      sizeof query);
-    return heard;
+    return received;
 }
 
-static void say(struct heard heard, enum dns_code said)
+static void send_answer(struct received received, enum dns_code rcode)
 {
-    heard.wire[2] |= 0x80;
-    heard.wire[3] = (uint8_t)said;
-    ck_assert_int_eq(sendto(servers[heard.server], heard.wire, sizeof heard.wire, 0,
-                            (struct sockaddr *)&heard.from, sizeof heard.from),
+    received.wire[2] |= 0x80;
+    received.wire[3] = (uint8_t)rcode;
+    ck_assert_int_eq(sendto(servers[received.server], received.wire, sizeof received.wire, 0,
+                            (struct sockaddr *)&received.from, sizeof received.from),
                      sizeof query);
 }
 
@@ -94,18 +94,18 @@ static int outcome(void)
 
 TEST(ids_and_ports_differ)
 {
-    struct heard before = {0};
+    struct received before = {0};
     int ids = 0, ports = 0;
 
     for (int i = 0; i < 20; i++) {
-        struct heard heard;
+        struct received received;
 
         begin();
-        heard = hear();
+        received = receive_query();
         request.cancel(request.work);
-        ids += memcmp(heard.wire, before.wire, 2) != 0;
-        ports += heard.from.sin_port != before.from.sin_port;
-        before = heard;
+        ids += memcmp(received.wire, before.wire, 2) != 0;
+        ports += received.from.sin_port != before.from.sin_port;
+        before = received;
     }
     ck_assert_int_gt(ids, 15);
     ck_assert_int_gt(ports, 15);
@@ -113,46 +113,46 @@ TEST(ids_and_ports_differ)
 
 TEST(answers_to_other_questions_are_passed_over)
 {
-    struct heard heard, other_id, other_name;
+    struct received received, other_id, other_name;
 
     begin();
-    heard = other_id = other_name = hear();
+    received = other_id = other_name = receive_query();
     other_id.wire[1] ^= 1;
     other_name.wire[13] = 'b';
-    say(other_id, DNS_NOERROR);
-    say(other_name, DNS_NOERROR);
-    say(heard, DNS_NXDOMAIN);
+    send_answer(other_id, DNS_NOERROR);
+    send_answer(other_name, DNS_NOERROR);
+    send_answer(received, DNS_NXDOMAIN);
     ck_assert_int_eq(outcome(), DNS_NXDOMAIN);
 }
 
 TEST(a_failure_is_told_when_all_have_failed)
 {
     begin();
-    say(hear(), DNS_SERVFAIL);
-    say(hear(), DNS_REFUSED);
+    send_answer(receive_query(), DNS_SERVFAIL);
+    send_answer(receive_query(), DNS_REFUSED);
     ck_assert_int_eq(outcome(), DNS_REFUSED);
 }
 
 TEST(a_silent_server_is_asked_last_next_time)
 {
     begin();
-    ck_assert_int_eq(hear().server, 0);
-    say(hear(), DNS_NOERROR);
+    ck_assert_int_eq(receive_query().server, 0);
+    send_answer(receive_query(), DNS_NOERROR);
     ck_assert_int_eq(outcome(), DNS_NOERROR);
     begin();
-    ck_assert_int_eq(hear().server, 1);
+    ck_assert_int_eq(receive_query().server, 1);
     request.cancel(request.work);
 }
 
 TEST(a_slow_server_is_still_heard_when_the_next_has_failed)
 {
-    struct heard slow;
+    struct received slow;
 
     begin();
-    slow = hear();
-    say(hear(), DNS_SERVFAIL);
+    slow = receive_query();
+    send_answer(receive_query(), DNS_SERVFAIL);
     uv_run(&loop, UV_RUN_NOWAIT);
-    say(slow, DNS_NOERROR);
+    send_answer(slow, DNS_NOERROR);
     ck_assert_int_eq(outcome(), DNS_NOERROR);
 }
 

@@ -1,6 +1,6 @@
 /*
- * The front, with this test as the managers: each says in /cais/status what the case wants, and
- * answers everything else with its name.
+ * Tests for the front, with this test acting as the managers. Each returns the status that the case
+ * sets for /cais/status, and its own name for any other request.
  */
 #include <arpa/inet.h>
 #include <check.h>
@@ -22,7 +22,7 @@
 enum { MANAGERS = 3, CONNECTIONS = 16, WAIT_MS = 300 };
 
 struct manager {
-    struct gate *gate;
+    struct acceptor *gate;
     const char *role;
     bool ready, silent;
     int leader, term;
@@ -72,18 +72,18 @@ static void serve(uv_timer_t *timer)
     }
 }
 
-/* The process of a manager begins, or ends: then all it had breaks. */
+/* Start or stop a manager's process. Stopping it breaks all its connections. */
 static void set_alive(size_t m, bool alive)
 {
-    struct gate_options options = {layout_real(layout, m, 0), manager_accepted, &managers[m]};
+    struct acceptor_options options = {layout_real(layout, m, 0), manager_accepted, &managers[m]};
 
     if (alive) {
-        ck_assert_int_eq(gate_open(&loop, &options, &managers[m].gate), 0);
+        ck_assert_int_eq(acceptor_open(&loop, &options, &managers[m].gate), 0);
     } else {
-        gate_close(managers[m].gate);
+        acceptor_close(managers[m].gate);
         managers[m].gate = NULL;
         for (size_t i = 0; i < managers[m].fd_count; i++)
-            gate_refuse(managers[m].fds[i]);
+            acceptor_refuse(managers[m].fds[i]);
         managers[m].fd_count = 0;
     }
     front_set_running(front, m, alive);
@@ -145,7 +145,7 @@ static int dial(void)
     return fd;
 }
 
-static void ask(int fd)
+static void send_request(int fd)
 {
     ck_assert_int_gt(send(fd, "GET / HTTP/1.1\r\n\r\n", 18, MSG_NOSIGNAL), 0);
 }
@@ -157,8 +157,8 @@ static bool is_readable(int fd)
     return poll(&p, 1, 0) == 1;
 }
 
-/* The last two characters of the answer: who it is from. */
-static void hear(int fd, const char *from)
+/* Receive a response and check its last two characters, which name the manager that sent it. */
+static void expect_response(int fd, const char *from)
 {
     char text[512] = "";
     ssize_t n;
@@ -169,7 +169,7 @@ static void hear(int fd, const char *from)
     ck_assert_str_eq(text + n - 2, from);
 }
 
-static void hear_reset(int fd)
+static void expect_reset(int fd)
 {
     char byte;
 
@@ -182,11 +182,11 @@ TEST(clients_reach_the_leader)
 {
     int fd = dial();
 
-    ask(fd);
-    hear(fd, "m1");
+    send_request(fd);
+    expect_response(fd, "m1");
     ck_assert_int_eq(front_leader(front), 0);
-    ask(fd); /* The same connection carries another. */
-    hear(fd, "m1");
+    send_request(fd); /* A second request on the same connection. */
+    expect_response(fd, "m1");
     close(fd);
 }
 
@@ -223,17 +223,17 @@ TEST(a_dead_managers_connections_are_reset_and_the_next_waits_for_a_leader)
 {
     int fd = dial(), next;
 
-    ask(fd);
-    hear(fd, "m1");
+    send_request(fd);
+    expect_response(fd, "m1");
     set_alive(0, false);
-    hear_reset(fd);
+    expect_reset(fd);
     ck_assert_int_eq(front_leader(front), FRONT_NONE);
     next = dial();
-    ask(next);
+    send_request(next);
     loop_until(front_health(front, 1)->answering);
     ck_assert(!is_readable(next));
     set_role(1, "leader", 2, 6);
-    hear(next, "m2");
+    expect_response(next, "m2");
     close(fd);
     close(next);
 }
@@ -242,13 +242,13 @@ TEST(a_silent_manager_loses_its_connections)
 {
     int fd = dial();
 
-    ask(fd);
-    hear(fd, "m1");
+    send_request(fd);
+    expect_response(fd, "m1");
     managers[0].silent = true;
-    ask(fd);
-    hear_reset(fd);
+    send_request(fd);
+    expect_reset(fd);
     ck_assert(!front_health(front, 0)->answering);
-    managers[0].silent = false; /* And is found again. */
+    managers[0].silent = false; /* It is detected again once it responds. */
     loop_until(front_leader(front) == 0);
     close(fd);
 }
@@ -259,12 +259,12 @@ TEST(without_a_leader_for_long_whoever_answers_will_do)
 
     set_role(0, "follower", 0, 5);
     set_role(1, "follower", 0, 5);
-    set_role(2, "follower", 2, 5); /* At least it has heard of one. */
+    set_role(2, "follower", 2, 5); /* This one at least knows of a leader. */
     loop_until(front_leader(front) == FRONT_NONE && front_health(front, 2)->leader == 2 &&
                front_health(front, 0)->leader == 0);
     fd = dial();
-    ask(fd);
-    hear(fd, "m3");
+    send_request(fd);
+    expect_response(fd, "m3");
     close(fd);
 }
 
@@ -278,7 +278,7 @@ TEST(when_nobody_answers_that_is_said_as_ecs_would)
     for (size_t m = 0; m < MANAGERS; m++)
         set_alive(m, false);
     fd = dial();
-    ask(fd);
+    send_request(fd);
     while (n > 0) {
         loop_until(is_readable(fd));
         n = recv(fd, text + len, sizeof text - 1 - len, 0);
@@ -296,11 +296,11 @@ TEST(a_manager_that_is_cut_off_loses_connections_that_rest)
 {
     int fd = dial();
 
-    ask(fd);
-    hear(fd, "m1");
+    send_request(fd);
+    expect_response(fd, "m1");
     set_role(0, "follower", 0, 5);
     set_role(1, "leader", 2, 6);
-    hear_reset(fd);
+    expect_reset(fd);
     close(fd);
 }
 
@@ -322,7 +322,8 @@ TEST(what_a_manager_says_is_read_or_refused, .in = "probe", .rows = ROWS(bodies)
 {
     struct health health = {.term = 99};
 
-    ck_assert_msg(probe_read(bodies[_i].body, strlen(bodies[_i].body), &health) == bodies[_i].whole,
+    ck_assert_msg(probe_parse(bodies[_i].body, strlen(bodies[_i].body), &health) ==
+                      bodies[_i].whole,
                   "%s", bodies[_i].why);
     ck_assert(health.answering == bodies[_i].whole);
     ck_assert(bodies[_i].whole || health.term == 99);

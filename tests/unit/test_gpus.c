@@ -1,4 +1,5 @@
-/* GPUs as a machine describes them; /dev/null and its like stand in for devices. */
+/* Tests for GPUs as described by a machine's CDI files. /dev/null and similar devices stand in for
+ * real ones. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,7 @@
 static char dir[] = "/tmp/cais-gpus-XXXXXX";
 static const char *places[] = {dir, NULL, NULL};
 
-/* As `nvidia-ctk cdi generate` writes it. */
+/* Sample output of `nvidia-ctk cdi generate`. */
 static const char nvidia[] = "---\n"
                              "cdiVersion: 0.5.0\n"
                              "containerEdits:\n"
@@ -54,7 +55,7 @@ static const char others[] =
     "{\"name\":\"card-b\",\"containerEdits\":{\"env\":[\"CARD=b\"]}}]}";
 static const char no_gpu[] = "{\"kind\":\"vendor.example/net\",\"devices\":[{\"name\":\"0\"}]}";
 
-static void keep(const char *name, const char *text)
+static void write_file(const char *name, const char *text)
 {
     char *path = mem_format("%s/%s", dir, name);
     FILE *file = fopen(path, "we");
@@ -76,7 +77,8 @@ static void tear_down(void)
     ck_assert_int_eq(tree_remove(dir), 0);
 }
 
-/* What the config.json of a container with these GPUs has then. Gives; or the problem. */
+/* Return the config.json of a container with these GPUs, and any error in `out_problem`. The caller
+ * frees both. */
 static json_t *config_with(uint32_t *gpus, size_t count, char **out_problem)
 {
     char *own[] = {"NVIDIA_VISIBLE_DEVICES=0,1"};
@@ -115,8 +117,8 @@ TEST(a_container_has_what_its_gpus_need)
 {
     uint32_t first[] = {0}, both[] = {0, 1};
 
-    keep("nvidia.yaml", nvidia);
-    keep("net.json", no_gpu);
+    write_file("nvidia.yaml", nvidia);
+    write_file("net.json", no_gpu);
     check(first, 1, "process.env", "[\"NVIDIA_VISIBLE_DEVICES=0,1\",\"OF=all\"]");
     check(first, 1, "mounts",
           "[{\"destination\":\"/usr/lib/libcuda.so.1\",\"options\":[\"ro\",\"nosuid\",\"bind\"],"
@@ -135,7 +137,7 @@ TEST(a_container_has_what_its_gpus_need)
 
 TEST(who_asks_for_none_has_none)
 {
-    keep("nvidia.yaml", nvidia);
+    write_file("nvidia.yaml", nvidia);
     check(NULL, 0, "linux", "{\"resources\":{\"devices\":[]}}");
 }
 
@@ -143,7 +145,7 @@ TEST(devices_without_numbers_are_taken_in_their_order)
 {
     uint32_t second[] = {1};
 
-    keep("others.json", others);
+    write_file("others.json", others);
     check(second, 1, "process.env", "[\"NVIDIA_VISIBLE_DEVICES=0,1\",\"CARD=b\"]");
 }
 
@@ -152,9 +154,9 @@ static const struct {
     uint32_t gpu;
     const char *problem;
 } problems[] = {
-    {"a.json", no_gpu, 77, "GPU 77: there is no /dev/nvidia77, and neither"},
-    {"a.yaml", "{[", 77, "GPU 77: there is no /dev/nvidia77, and neither"},
-    {"a.yaml", nvidia, 7, "GPU 7: /etc/cdi and /var/run/cdi describe others"},
+    {"a.json", no_gpu, 77, "GPU 77: /dev/nvidia77 does not exist, and neither"},
+    {"a.yaml", "{[", 77, "GPU 77: /dev/nvidia77 does not exist, and neither"},
+    {"a.yaml", nvidia, 7, "GPU 7 is not among the GPUs described in /etc/cdi and /var/run/cdi"},
     {"a.json",
      "{\"kind\":\"a.b/gpu\",\"devices\":[{\"name\":\"0\",\"containerEdits\":{\"deviceNodes\":["
      "{\"path\":\"/dev/none\"}]}}]}",
@@ -166,7 +168,7 @@ TEST(what_is_missing_is_named, .rows = ROWS(problems))
     uint32_t gpu = problems[_i].gpu;
     char *problem = NULL;
 
-    keep(problems[_i].file, problems[_i].text);
+    write_file(problems[_i].file, problems[_i].text);
     json_decref(config_with(&gpu, 1, &problem));
     ck_assert_ptr_nonnull(problem);
     ck_assert_msg(!strncmp(problem, problems[_i].problem, strlen(problems[_i].problem)), "%s",

@@ -1,4 +1,5 @@
-/* What the leader makes of the sums that nodes tell: totals, requests a minute, and /metrics. */
+/* Tests for what the leader derives from the counters that nodes report: totals, requests per
+ * minute and /metrics. */
 #include "server/api/elbv2/tables_write.h"
 #include "server/manager/balancing/group_metrics.h"
 #include "tests/unit/apply_world.h"
@@ -24,7 +25,7 @@ static uint64_t total(void)
     return group_traffic_sums(traffic, GROUP).requests;
 }
 
-/* Requests a minute; -1: nobody knows. */
+/* Return requests per minute, or -1 if the rate is unknown. */
 static double rate_at(uint64_t now_ms)
 {
     double rate = -1;
@@ -35,64 +36,64 @@ static double rate_at(uint64_t now_ms)
 
 TEST(all_nodes_count)
 {
-    tell_requests("a", GROUP, 1000, 1000); /* Another leader had these. */
-    tell_requests("b", GROUP, 0, 1000);
+    report_requests("a", GROUP, 1000, 1000); /* These were counted by a previous leader. */
+    report_requests("b", GROUP, 0, 1000);
     ck_assert_uint_eq(total(), 0);
     ck_assert_double_eq(rate_at(1000), -1);
-    tell_requests("a", GROUP, 1030, 4000);
+    report_requests("a", GROUP, 1030, 4000);
     ck_assert_double_eq(rate_at(4000), 600); /* 30 in three seconds. */
-    tell_requests("b", GROUP, 3, 4000);
+    report_requests("b", GROUP, 3, 4000);
     ck_assert_double_eq(rate_at(4000), 660);
     ck_assert_uint_eq(total(), 33);
-    ck_assert_uint_eq(group_traffic_sums(traffic, GROUP).answers[0], 33);
+    ck_assert_uint_eq(group_traffic_sums(traffic, GROUP).responses[0], 33);
     ck_assert_uint_eq(group_traffic_sums(traffic, GROUP + 1).requests, 0);
 }
 
 TEST(a_rate_is_of_a_whole_span_however_often_a_node_calls)
 {
-    tell_requests("a", GROUP, 0, 1000);
-    tell_requests("a", GROUP, 100, 2000);
-    tell_requests("a", GROUP, 100, 3000);
+    report_requests("a", GROUP, 0, 1000);
+    report_requests("a", GROUP, 100, 2000);
+    report_requests("a", GROUP, 100, 3000);
     ck_assert_double_eq(rate_at(3000), -1);
-    tell_requests("a", GROUP, 100, 5000);
+    report_requests("a", GROUP, 100, 5000);
     ck_assert_double_eq(rate_at(5000), 1500); /* 100 in four seconds. */
-    tell_requests("a", GROUP, 900, 6000);
+    report_requests("a", GROUP, 900, 6000);
     ck_assert_double_eq(rate_at(6000), 1500);
-    tell_requests("a", GROUP, 900, 8000);
+    report_requests("a", GROUP, 900, 8000);
     ck_assert_double_eq(rate_at(8000), 16000);
 }
 
 TEST(a_node_that_begins_anew_makes_no_jump)
 {
-    tell_requests("a", GROUP, 100000, 1000);
-    tell_requests("a", GROUP, 100300, 4000);
+    report_requests("a", GROUP, 100000, 1000);
+    report_requests("a", GROUP, 100300, 4000);
     ck_assert_double_eq(rate_at(4000), 6000);
-    tell_requests("a", GROUP, 20, 5000);
+    report_requests("a", GROUP, 20, 5000);
     ck_assert_uint_eq(total(), 320);
     ck_assert_double_eq(rate_at(5000), 6000);
-    tell_requests("a", GROUP, 320, 8000);
+    report_requests("a", GROUP, 320, 8000);
     ck_assert_uint_eq(total(), 620);
     ck_assert_double_eq(rate_at(8000), 6000);
-    tell_requests("a", GROUP, 330, 500); /* So did its machine, and its clock. */
-    tell_requests("a", GROUP, 630, 3500);
+    report_requests("a", GROUP, 330, 500); /* Its machine restarted too, which reset the clock. */
+    report_requests("a", GROUP, 630, 3500);
     ck_assert_double_eq(rate_at(3500), 6000);
 }
 
 TEST(a_node_that_is_silent_gets_no_requests)
 {
-    tell_requests("a", GROUP, 0, 1000);
-    tell_requests("a", GROUP, 30, 4000);
+    report_requests("a", GROUP, 0, 1000);
+    report_requests("a", GROUP, 30, 4000);
     ck_assert_double_eq(rate_at(4000 + TRAFFIC_FRESH_MS - 1), 600);
     ck_assert_double_eq(rate_at(4000 + TRAFFIC_FRESH_MS), -1);
     ck_assert_uint_eq(total(), 30);
-    tell_requests("b", GROUP + 1, 0, 4001 + TRAFFIC_KEPT_MS);
+    report_requests("b", GROUP + 1, 0, 4001 + TRAFFIC_KEPT_MS);
     ck_assert_uint_eq(total(), 0);
 }
 
 TEST(who_leads_no_more_forgets)
 {
-    tell_requests("a", GROUP, 0, 1000);
-    tell_requests("a", GROUP, 30, 4000);
+    report_requests("a", GROUP, 0, 1000);
+    report_requests("a", GROUP, 30, 4000);
     group_traffic_forget(traffic);
     ck_assert_uint_eq(total(), 0);
     ck_assert_double_eq(rate_at(4000), -1);
@@ -166,8 +167,8 @@ TEST(metrics_are_of_target_groups_at_load_balancers)
     read_metrics(&text);
     ck_assert_uint_eq(text.len, 0);
     put_group(1);
-    tell_requests("a", GROUP, 0, 1000);
-    tell_requests("a", GROUP, 30, 4000);
+    report_requests("a", GROUP, 0, 1000);
+    report_requests("a", GROUP, 30, 4000);
     read_metrics(&text);
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
         ck_assert_msg(strstr(buffer_text(&text), lines[i]), "%s is not in\n%s", lines[i],

@@ -1,5 +1,5 @@
-/* What a request costs does not grow with the things that it is not about, which is shown by
- * counting work; and quotas end what would grow without end. */
+/* Tests that a request's cost does not grow with unrelated resources, by counting work, and that
+ * quotas prevent unbounded growth. */
 #include <stdatomic.h>
 
 #include "proto/codec/json.h"
@@ -18,7 +18,7 @@ static atomic_size_t rules_unpacked, metrics_seen;
 
 __typeof__(protobuf_c_message_unpack) __wrap_protobuf_c_message_unpack,
     __real_protobuf_c_message_unpack;
-__typeof__(metric_list_take) __wrap_metric_list_take, __real_metric_list_take;
+__typeof__(metric_list_add) __wrap_metric_list_take, __real_metric_list_take;
 
 ProtobufCMessage *__wrap_protobuf_c_message_unpack(const ProtobufCMessageDescriptor *type,
                                                    ProtobufCAllocator *memory, size_t len,
@@ -98,10 +98,10 @@ CASE("world", .set_up = world_open, .tear_down = world_close);
 #define CODE_DEPLOY "CodeDeploy_20141006."
 #define CLOUD_MAP   "Route53AutoNaming_v20170314."
 
-/* In a request # stands for a digit, and @ for a namespace's id. */
+/* In a request, # stands for a digit and @ for a namespace ID. */
 static const struct {
     enum table table;
-    size_t most;
+    size_t limit;
     const char *target, *request, *error;
 } quotas[] = {
     {TABLE_CERTIFICATE, 10000, "CertificateManager.ImportCertificate",
@@ -129,7 +129,7 @@ static const struct {
 
 static char namespace_id[64];
 
-/* The answer's body. Gives. */
+/* Return the response body, which the caller frees. */
 static char *call(const char *target, const char *request, char digit)
 {
     scope(text_free) char *head =
@@ -145,7 +145,7 @@ static char *call(const char *target, const char *request, char digit)
     return ask(head, buffer_text(&body)).body;
 }
 
-static void make_parents(void)
+static void create_parents(void)
 {
     scope(text_free) char *listed = NULL;
 
@@ -156,7 +156,8 @@ static void make_parents(void)
     ck_assert_int_eq(sscanf(strstr(listed, "\"ns-"), "\"%63[^\"]", namespace_id), 1);
 }
 
-/* Adds or removes keys without records, which come before all others. */
+/* Grow or shrink a table to `wanted` keys, using keys without records that sort before all
+ * others. */
 static void resize(enum table table, size_t wanted)
 {
     static uint64_t added;
@@ -189,13 +190,13 @@ static void ck_assert_full(int row, char digit, bool is_full)
 TEST(quotas_hold_from_level_3_on, .in = "world", .rows = ROWS(quotas))
 {
     world_raise_level(2);
-    make_parents();
-    resize(quotas[_i].table, quotas[_i].most);
+    create_parents();
+    resize(quotas[_i].table, quotas[_i].limit);
     ck_assert_full(_i, '1', false);
     world_raise_level(3);
-    resize(quotas[_i].table, quotas[_i].most);
+    resize(quotas[_i].table, quotas[_i].limit);
     ck_assert_full(_i, '2', true);
-    resize(quotas[_i].table, quotas[_i].most - 1);
+    resize(quotas[_i].table, quotas[_i].limit - 1);
     ck_assert_full(_i, '3', false);
 }
 
@@ -216,7 +217,7 @@ static void *parse(const ProtobufCMessageDescriptor *type, const char *json)
 
 static void put_metrics(void)
 {
-    const struct metrics_config config = {.manager_dir = scratch, .most_bytes = 64 << 20};
+    const struct metrics_config config = {.manager_dir = scratch, .max_bytes = 64 << 20};
 
     scratch_make();
     ck_assert_int_eq(metrics_open(&config, &metrics), 0);
@@ -229,7 +230,7 @@ static void put_metrics(void)
         scope(message_free) ProtobufCMessage *request =
             parse(&cloudwatch__put_metric_data_request__descriptor, json);
 
-        ck_assert_int_eq(metrics_keep(metrics, (void *)request, (uint64_t)time(NULL) * 1000), 0);
+        ck_assert_int_eq(metrics_put(metrics, (void *)request, (uint64_t)time(NULL) * 1000), 0);
     }
 }
 
@@ -250,7 +251,7 @@ static const struct {
     {"{\"Dimensions\":[{\"Name\":\"host\"},{\"Name\":\"d7\"}]}", 2, 2},
     {"{\"MetricName\":\"absent\"}", 0, 0},
     {"{\"MetricName\":\"h7\"}", 0, 1},
-    {"{}", METRICS_A_PAGE, METRICS},
+    {"{}", METRICS_PER_PAGE, METRICS},
 };
 
 TEST(only_the_metrics_that_may_fit_are_looked_at, .in = "metrics", .rows = ROWS(listings))
@@ -258,12 +259,12 @@ TEST(only_the_metrics_that_may_fit_are_looked_at, .in = "metrics", .rows = ROWS(
     scope(message_free) ProtobufCMessage *request =
         parse(&cloudwatch__list_metrics_request__descriptor, listings[_i].request);
     scope(buffer_fini) struct buffer packed = {0}, answer = {0};
-    struct question question = {"cloudwatch.ListMetrics", .at_ms = (uint64_t)time(NULL) * 1000};
+    struct peer_query question = {"cloudwatch.ListMetrics", .at_ms = (uint64_t)time(NULL) * 1000};
     Cloudwatch__ListMetricsResponse *page;
 
-    question_answer(request, &packed);
+    peer_query_pack(request, &packed);
     question.request = (struct bytes){packed.base, packed.len};
-    ck_assert_int_eq(metric_answers(metrics, &question, &answer), 0);
+    ck_assert_int_eq(metric_query_handler(metrics, &question, &answer), 0);
     page = cloudwatch__list_metrics_response__unpack(NULL, answer.len, answer.base);
     ck_assert_uint_eq(page->n_metrics, listings[_i].listed);
     ck_assert_uint_eq(metrics_seen, listings[_i].seen);

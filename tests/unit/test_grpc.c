@@ -14,7 +14,7 @@ static struct bytes text(const char *s)
 
 static const struct {
     const char *text;
-    bool is_one;
+    bool is_valid;
     uint64_t ms;
 } timeouts[] = {
     {"1S", true, 1000},
@@ -22,7 +22,7 @@ static const struct {
     {"2M", true, 120000},
     {"1H", true, 3600000},
     {"99999999H", true, 99999999ull * 3600000},
-    {"1u", true, 1}, /* Rounded up: a call has at least the time it asked for. */
+    {"1u", true, 1}, /* Rounded up, so that a call gets at least the time it requested. */
     {"1001u", true, 2},
     {"1000000n", true, 1},
     {"0m", true, 0},
@@ -38,23 +38,23 @@ static const struct {
 TEST(a_timeout_is_read_or_refused, .rows = ROWS(timeouts))
 {
     uint64_t ms = 0;
-    bool is_one = grpc_timeout_parse(text(timeouts[_i].text), &ms);
+    bool is_valid = grpc_timeout_parse(text(timeouts[_i].text), &ms);
 
-    ck_assert_msg(is_one == timeouts[_i].is_one, "%s", timeouts[_i].text);
+    ck_assert_msg(is_valid == timeouts[_i].is_valid, "%s", timeouts[_i].text);
     ck_assert_uint_eq(ms, timeouts[_i].ms);
 }
 
 TEST(a_timeout_sent_is_never_shorter_than_asked)
 {
-    const uint64_t asked[] = {1, 999, 1000, 99999999, 100000000, 123456789, 3000000000};
+    const uint64_t requested[] = {1, 999, 1000, 99999999, 100000000, 123456789, 3000000000};
     char sent[GRPC_TIMEOUT_TEXT];
     uint64_t ms;
 
-    for (size_t i = 0; i < sizeof asked / sizeof *asked; i++) {
-        grpc_timeout_format(asked[i], sent);
+    for (size_t i = 0; i < sizeof requested / sizeof *requested; i++) {
+        grpc_timeout_format(requested[i], sent);
         ck_assert(grpc_timeout_parse(text(sent), &ms));
-        ck_assert_uint_ge(ms, asked[i]);
-        ck_assert_uint_le(ms, asked[i] + 1000);
+        ck_assert_uint_ge(ms, requested[i]);
+        ck_assert_uint_le(ms, requested[i] + 1000);
     }
     grpc_timeout_format(UINT64_MAX, sent);
     ck_assert_str_eq(sent, "99999999S");
@@ -95,13 +95,13 @@ TEST(a_broken_text_is_taken_as_it_is_and_cut)
 
 TEST(content_types)
 {
-    ck_assert(grpc_content_type_is_ours(text("application/grpc")));
-    ck_assert(grpc_content_type_is_ours(text("application/grpc+proto")));
-    ck_assert(grpc_content_type_is_ours(text("application/grpc;x=y")));
-    ck_assert(!grpc_content_type_is_ours(text("application/grpc+json")));
-    ck_assert(!grpc_content_type_is_ours(text("application/grpc-web")));
-    ck_assert(!grpc_content_type_is_ours(text("application/json")));
-    ck_assert(!grpc_content_type_is_ours(text("")));
+    ck_assert(grpc_content_type_is_supported(text("application/grpc")));
+    ck_assert(grpc_content_type_is_supported(text("application/grpc+proto")));
+    ck_assert(grpc_content_type_is_supported(text("application/grpc;x=y")));
+    ck_assert(!grpc_content_type_is_supported(text("application/grpc+json")));
+    ck_assert(!grpc_content_type_is_supported(text("application/grpc-web")));
+    ck_assert(!grpc_content_type_is_supported(text("application/json")));
+    ck_assert(!grpc_content_type_is_supported(text("")));
 }
 
 TEST(statuses)
@@ -128,10 +128,10 @@ TEST(a_message_may_be_cut_anywhere)
         struct bytes got;
 
         ck_assert_int_eq(grpc_message_feed(&message, (struct bytes){sent.base, cut}), 0);
-        ck_assert(grpc_message_is_whole(&message, &got) == (cut == sent.len));
+        ck_assert(grpc_message_is_complete(&message, &got) == (cut == sent.len));
         ck_assert_int_eq(
             grpc_message_feed(&message, (struct bytes){sent.base + cut, sent.len - cut}), 0);
-        ck_assert(grpc_message_is_whole(&message, &got));
+        ck_assert(grpc_message_is_complete(&message, &got));
         ck_assert_uint_eq(got.len, 5);
         ck_assert_mem_eq(got.base, "hello", 5);
     }
@@ -149,7 +149,7 @@ TEST(what_is_no_single_plain_message_is_told_apart)
                      GRPC_MESSAGE_TOO_LARGE);
     be32_put(head + 1, 0);
     ck_assert_int_eq(grpc_message_feed(&twice, (struct bytes){head, sizeof head}), 0);
-    ck_assert(grpc_message_is_whole(&twice, &got));
+    ck_assert(grpc_message_is_complete(&twice, &got));
     ck_assert_int_eq(grpc_message_feed(&twice, (struct bytes){head, 1}), GRPC_MESSAGE_SECOND);
-    ck_assert(!grpc_message_is_whole(&twice, &got));
+    ck_assert(!grpc_message_is_complete(&twice, &got));
 }

@@ -1,4 +1,4 @@
-/* How gRPC calls and connections end, whoever ends them (grpc_world.h). */
+/* Tests for how gRPC calls and connections end, from either side (grpc_world.h). */
 #include "tests/unit/grpc_world.h"
 
 TEST(a_server_that_closes_ends_the_calls_and_the_connection)
@@ -75,7 +75,7 @@ TEST(nobody_there_ends_the_calls)
     ck_assert_int_eq(client_reason, -ECONNREFUSED);
 }
 
-/* An owner that is so disturbed by a call that it closes its server. */
+/* A handler that closes its own server during a call. */
 static void called_once(void *context, struct grpc_call *call, const char *path,
                         struct bytes message)
 {
@@ -121,13 +121,13 @@ static struct tls_identity *identity_of_role(const struct pki *pki, enum identit
     return identity;
 }
 
-/* Whoever takes up a place shows who it is, or gives it back. */
+/* A client that occupies a connection slot must authenticate or lose the slot. */
 TEST(who_shows_no_certificate_is_hung_up_on_after_a_while)
 {
     struct pki pki;
     uint8_t digest[IDENTITY_DIGEST_BYTES];
     struct grpc_server_config config = {
-        .listen = &here, .stranger_ms = 50, .called = echo_called, .context = &echo};
+        .listen = &here, .anonymous_ms = 50, .called = echo_called, .context = &echo};
     struct grpc_client_config to = {.closed = on_client_closed, .context = &client};
     struct tls_dial tls = {.protocol = TLS_RPC, .authority = digest};
     struct tls_identity *manager, *worker;
@@ -153,7 +153,7 @@ TEST(who_shows_no_certificate_is_hung_up_on_after_a_while)
     ck_assert_int_eq(grpc_client_open(&loop, &to, &client), 0);
     loop_steps = 0;
     uv_timer_start(&loop_step, loop_stepped, LOOP_STEP_MS, LOOP_STEP_MS);
-    while (loop_steps < 5) /* Longer than a stranger may stay. */
+    while (loop_steps < 5) /* Longer than an unauthenticated client may stay. */
         uv_run(&loop, UV_RUN_ONCE);
     uv_timer_stop(&loop_step);
     call("/test.Echo/Echo", text("still here"), 0, &outcome);
@@ -189,7 +189,7 @@ TEST(an_idle_connection_lives_on)
     expect("/test.Echo/Echo", text("x"), GRPC_OK, "", text("x"));
 }
 
-/* A peer that accepts, and then neither speaks nor closes. */
+/* Create a peer that accepts connections but never sends or closes. */
 static int silent_peer(void)
 {
     socklen_t len = sizeof here;
@@ -226,7 +226,7 @@ static bool is_readable_end(int fd)
     return got == 0 || (errno != EAGAIN && errno != EINTR);
 }
 
-/* A plain socket to a server with a short keep-alive. */
+/* Return a raw socket connected to a server with a short keep-alive. */
 static int raw_client(void)
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);

@@ -1,4 +1,4 @@
-/* gRPC calls, from client to server and back (grpc_world.h). */
+/* Tests for gRPC round trips between client and server (grpc_world.h). */
 #include <stdatomic.h>
 
 #include "proto/limits/rpc.h"
@@ -31,7 +31,7 @@ TEST(a_larger_message_is_refused_on_either_side)
     expect("/test.Echo/Echo", (struct bytes){large, sizeof large}, GRPC_RESOURCE_EXHAUSTED,
            "message is too large", nothing);
     snprintf(size, sizeof size, "%zu", sizeof large);
-    expect("/test.Echo/Size", text(size), GRPC_RESOURCE_EXHAUSTED, "the answer is too large",
+    expect("/test.Echo/Size", text(size), GRPC_RESOURCE_EXHAUSTED, "the response is too large",
            nothing);
     expect("/test.Echo/Echo", text("on the same connection"), GRPC_OK, "",
            text("on the same connection"));
@@ -53,13 +53,13 @@ TEST(a_call_that_is_not_answered_in_time_is_over_on_both_sides)
     ck_assert_int_eq(outcome.status, GRPC_DEADLINE_EXCEEDED);
     ck_assert_uint_eq(echo.held_count, 1);
     loop_until(grpc_call_is_gone(echo.held[0]));
-    echo_release(&echo); /* The late answer goes nowhere. */
+    echo_release(&echo); /* The late response is discarded. */
     expect("/test.Echo/Echo", text("next"), GRPC_OK, "", text("next"));
     ck_assert_int_eq(outcome.done, 1);
 }
 
-/* A server in a thread of its own, which answers its first call when it is told to. */
-struct apart {
+/* A server in its own thread, which delays the response to its first call until signalled. */
+struct threaded_server {
     uv_thread_t thread;
     uv_sem_t ready;
     uv_loop_t loop;
@@ -70,67 +70,69 @@ struct apart {
     struct grpc_server *server;
 };
 
-static void apart_flushed(uv_timer_t *timer)
+static void threaded_on_flush(uv_timer_t *timer)
 {
-    uv_sem_post(&((struct apart *)timer->data)->has_answered);
+    uv_sem_post(&((struct threaded_server *)timer->data)->has_answered);
 }
 
-static void apart_called(void *context, struct grpc_call *held, const char *path,
-                         struct bytes message)
+static void threaded_on_call(void *context, struct grpc_call *held, const char *path,
+                             struct bytes message)
 {
-    struct apart *apart = context;
+    struct threaded_server *threaded_server = context;
 
     (void)path, (void)message;
-    if (!atomic_exchange(&apart->is_called, true))
-        uv_sem_wait(&apart->may_answer);
+    if (!atomic_exchange(&threaded_server->is_called, true))
+        uv_sem_wait(&threaded_server->may_answer);
     grpc_reply(held, text("at last"));
-    uv_timer_start(&apart->flushed, apart_flushed, 1, 0); /* In the loop's next iteration. */
+    uv_timer_start(&threaded_server->flushed, threaded_on_flush, 1,
+                   0); /* In the loop's next iteration. */
 }
 
-static void apart_stops(uv_async_t *async)
+static void threaded_on_stop(uv_async_t *async)
 {
-    struct apart *apart = async->data;
+    struct threaded_server *threaded_server = async->data;
 
-    grpc_server_close(apart->server, NULL, NULL);
-    uv_close((uv_handle_t *)&apart->stop, NULL);
-    uv_close((uv_handle_t *)&apart->flushed, NULL);
+    grpc_server_close(threaded_server->server, NULL, NULL);
+    uv_close((uv_handle_t *)&threaded_server->stop, NULL);
+    uv_close((uv_handle_t *)&threaded_server->flushed, NULL);
 }
 
-static void apart_main(void *context)
+static void threaded_main(void *context)
 {
-    struct apart *apart = context;
+    struct threaded_server *threaded_server = context;
     struct sockaddr_storage at;
-    struct grpc_server_config config = {.listen = &at, .called = apart_called, .context = apart};
+    struct grpc_server_config config = {
+        .listen = &at, .called = threaded_on_call, .context = threaded_server};
 
     must_succeed(address_parse("127.0.0.1:0", &at, NULL));
-    must_succeed(uv_loop_init(&apart->loop));
-    must_succeed(uv_async_init(&apart->loop, &apart->stop, apart_stops));
-    must_succeed(uv_timer_init(&apart->loop, &apart->flushed));
-    apart->stop.data = apart->flushed.data = apart;
-    must_succeed(grpc_server_open(&apart->loop, &config, &apart->server));
-    uv_sem_post(&apart->ready);
-    uv_run(&apart->loop, UV_RUN_DEFAULT);
-    must_succeed(uv_loop_close(&apart->loop));
+    must_succeed(uv_loop_init(&threaded_server->loop));
+    must_succeed(uv_async_init(&threaded_server->loop, &threaded_server->stop, threaded_on_stop));
+    must_succeed(uv_timer_init(&threaded_server->loop, &threaded_server->flushed));
+    threaded_server->stop.data = threaded_server->flushed.data = threaded_server;
+    must_succeed(grpc_server_open(&threaded_server->loop, &config, &threaded_server->server));
+    uv_sem_post(&threaded_server->ready);
+    uv_run(&threaded_server->loop, UV_RUN_DEFAULT);
+    must_succeed(uv_loop_close(&threaded_server->loop));
 }
 
 TEST(who_stood_still_reads_what_came_before_it_counts_the_time)
 {
     struct outcome outcome = {0}, other = {0};
-    struct apart apart = {.server = NULL};
+    struct threaded_server threaded_server = {.server = NULL};
 
-    ck_assert_int_eq(uv_sem_init(&apart.ready, 0), 0);
-    ck_assert_int_eq(uv_sem_init(&apart.may_answer, 0), 0);
-    ck_assert_int_eq(uv_sem_init(&apart.has_answered, 0), 0);
-    ck_assert_int_eq(uv_thread_create(&apart.thread, apart_main, &apart), 0);
-    uv_sem_wait(&apart.ready);
+    ck_assert_int_eq(uv_sem_init(&threaded_server.ready, 0), 0);
+    ck_assert_int_eq(uv_sem_init(&threaded_server.may_answer, 0), 0);
+    ck_assert_int_eq(uv_sem_init(&threaded_server.has_answered, 0), 0);
+    ck_assert_int_eq(uv_thread_create(&threaded_server.thread, threaded_main, &threaded_server), 0);
+    uv_sem_wait(&threaded_server.ready);
     hang_up();
-    address_set_port(&here, grpc_server_port(apart.server));
+    address_set_port(&here, grpc_server_port(threaded_server.server));
     dial(0);
     call("/test.Echo/Hold", text("x"), NEVER_MS, &outcome);
-    loop_until(atomic_load(&apart.is_called));
+    loop_until(atomic_load(&threaded_server.is_called));
     ck_assert_int_eq(outcome.done, 0);
-    uv_sem_post(&apart.may_answer);
-    uv_sem_wait(&apart.has_answered);
+    uv_sem_post(&threaded_server.may_answer);
+    uv_sem_wait(&threaded_server.has_answered);
     idle_clock_advance(NEVER_MS + SHORT_MS);
     call("/test.Echo/Hold", text("x"), 3 * SHORT_MS, &other);
     loop_until(outcome.done);
@@ -140,11 +142,11 @@ TEST(who_stood_still_reads_what_came_before_it_counts_the_time)
     loop_until(other.done);
     buffer_fini(&other.reply);
     hang_up();
-    uv_async_send(&apart.stop);
-    uv_thread_join(&apart.thread);
-    uv_sem_destroy(&apart.ready);
-    uv_sem_destroy(&apart.may_answer);
-    uv_sem_destroy(&apart.has_answered);
+    uv_async_send(&threaded_server.stop);
+    uv_thread_join(&threaded_server.thread);
+    uv_sem_destroy(&threaded_server.ready);
+    uv_sem_destroy(&threaded_server.may_answer);
+    uv_sem_destroy(&threaded_server.has_answered);
 }
 
 TEST(a_held_call_is_answered_when_its_time_comes)

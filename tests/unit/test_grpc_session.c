@@ -1,4 +1,5 @@
-/* The server's side against a hand-driven HTTP/2 client, in memory, with a clock of our own. */
+/* Tests for the server side against a manually driven HTTP/2 client, in memory and with a fake
+ * clock. */
 #include <check.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -13,7 +14,7 @@
 enum { EXCHANGES_MAX = 2000 };
 
 /* The client's side of one exchange. */
-struct remote_listener {
+struct test_call {
     struct http2_exchange exchange;
     char http_status[8];
     char status[8];
@@ -24,26 +25,26 @@ struct remote_listener {
 
 static struct grpc_session *session;
 static struct http2 *client;
-static struct remote_listener asked[EXCHANGES_MAX];
-static size_t asked_count;
+static struct test_call requests[EXCHANGES_MAX];
+static size_t request_count;
 static struct echo echo;
 static uint64_t now_ms, next_ms;
 
-static void keep(char *out, size_t size, struct bytes value)
+static void copy_value(char *out, size_t size, struct bytes value)
 {
     snprintf(out, size, "%.*s", (int)value.len, (const char *)value.base);
 }
 
 static void client_field(struct http2_exchange *exchange, struct bytes name, struct bytes value)
 {
-    struct remote_listener *one = list_entry(exchange, struct remote_listener, exchange);
+    struct test_call *one = list_entry(exchange, struct test_call, exchange);
 
     if (name.len == 7 && memcmp(name.base, ":status", 7) == 0)
-        keep(one->http_status, sizeof one->http_status, value);
+        copy_value(one->http_status, sizeof one->http_status, value);
     if (name.len == 11 && memcmp(name.base, "grpc-status", 11) == 0)
-        keep(one->status, sizeof one->status, value);
+        copy_value(one->status, sizeof one->status, value);
     if (name.len == 12 && memcmp(name.base, "grpc-message", 12) == 0)
-        keep(one->text, sizeof one->text, value);
+        copy_value(one->text, sizeof one->text, value);
 }
 
 static void client_nothing(struct http2_exchange *exchange)
@@ -59,7 +60,7 @@ static void client_body(struct http2_exchange *exchange, struct bytes bytes)
 
 static void client_gone(struct http2_exchange *exchange, uint32_t error_code)
 {
-    struct remote_listener *one = list_entry(exchange, struct remote_listener, exchange);
+    struct test_call *one = list_entry(exchange, struct test_call, exchange);
 
     one->is_gone = true;
     one->error_code = error_code;
@@ -81,8 +82,8 @@ static void set_up(void)
                                              .gone = client_gone};
 
     memset(&echo, 0, sizeof echo);
-    memset(asked, 0, sizeof asked);
-    asked_count = 0;
+    memset(requests, 0, sizeof requests);
+    request_count = 0;
     now_ms = 1000000;
     session = grpc_session_new(&owner);
     client = http2_new(false, &client_owner);
@@ -96,8 +97,9 @@ static void tear_down(void)
         grpc_fail(echo.held[i], GRPC_CANCELLED, "");
 }
 
-/* Carry bytes both ways until there are none. Returns what the server made of the client's. */
-static int talk(void)
+/* Move bytes in both directions until none remain. Return the server's result for the client's
+ * bytes. */
+static int pump(void)
 {
     struct http2 *server = grpc_session_http2(session);
     struct bytes bytes;
@@ -110,7 +112,7 @@ static int talk(void)
             r = http2_receive(server, bytes);
             moved = true;
         }
-        next_ms = grpc_session_move(session, now_ms);
+        next_ms = grpc_session_process(session, now_ms);
         while (http2_next(server, &bytes)) {
             ck_assert_int_eq(http2_receive(client, bytes), 0);
             moved = true;
@@ -119,37 +121,38 @@ static int talk(void)
     return r;
 }
 
-static struct remote_listener *ask_with(const struct http2_field *extra, size_t extra_count,
-                                        const char *method, const char *type, struct buffer *body)
+static struct test_call *send_request_with(const struct http2_field *extra, size_t extra_count,
+                                           const char *method, const char *type,
+                                           struct buffer *body)
 {
     struct http2_field fields[16] = {{":method", method},
                                      {":scheme", "http"},
                                      {":path", "/test.Echo/Hold"},
                                      {":authority", "test"},
                                      {"content-type", type}};
-    struct remote_listener *one = &asked[asked_count++];
+    struct test_call *one = &requests[request_count++];
 
-    must(asked_count <= EXCHANGES_MAX);
+    must(request_count <= EXCHANGES_MAX);
     for (size_t i = 0; i < extra_count; i++)
         fields[5 + i] = extra[i];
     ck_assert_int_eq(http2_request(client, &one->exchange, fields, 5 + extra_count, body), 0);
     return one;
 }
 
-static struct remote_listener *ask_body(const void *base, size_t len)
+static struct test_call *send_body(const void *base, size_t len)
 {
     struct buffer body = {0};
 
     buffer_append(&body, base, len);
-    return ask_with(NULL, 0, "POST", "application/grpc", &body);
+    return send_request_with(NULL, 0, "POST", "application/grpc", &body);
 }
 
-static struct remote_listener *ask(const struct http2_field *extra, size_t extra_count)
+static struct test_call *send_request(const struct http2_field *extra, size_t extra_count)
 {
     struct buffer body = {0};
 
     grpc_message_append(&body, (struct bytes){"x", 1});
-    return ask_with(extra, extra_count, "POST", "application/grpc", &body);
+    return send_request_with(extra, extra_count, "POST", "application/grpc", &body);
 }
 
 static const struct {
@@ -170,9 +173,9 @@ static const struct {
 
 TEST(a_body_that_is_no_message_is_refused, .rows = ROWS(bodies))
 {
-    struct remote_listener *one = ask_body(bodies[_i].body, bodies[_i].len);
+    struct test_call *one = send_body(bodies[_i].body, bodies[_i].len);
 
-    ck_assert_int_eq(talk(), 0);
+    ck_assert_int_eq(pump(), 0);
     ck_assert_msg(strcmp(one->status, bodies[_i].status) == 0, "%s: %s", bodies[_i].what,
                   one->status);
     ck_assert_str_eq(one->text, bodies[_i].text);
@@ -183,11 +186,11 @@ TEST(a_body_that_is_no_message_is_refused, .rows = ROWS(bodies))
 TEST(what_is_not_grpc_gets_an_http_status)
 {
     struct buffer none = {0};
-    struct remote_listener *got, *json;
+    struct test_call *got, *json;
 
-    got = ask_with(NULL, 0, "GET", "application/grpc", &none);
-    json = ask_with(NULL, 0, "POST", "application/json", &none);
-    ck_assert_int_eq(talk(), 0);
+    got = send_request_with(NULL, 0, "GET", "application/grpc", &none);
+    json = send_request_with(NULL, 0, "POST", "application/json", &none);
+    ck_assert_int_eq(pump(), 0);
     ck_assert_str_eq(got->http_status, "405");
     ck_assert_str_eq(json->http_status, "415");
     ck_assert_uint_eq(echo.called, 0);
@@ -198,15 +201,15 @@ TEST(header_fields_beyond_the_limit_are_refused_and_the_session_lives)
     static char large[HTTP2_FIELDS_BYTES / 4];
     struct http2_field extra[] = {
         {"a", large}, {"b", large}, {"c", large}, {"d", large}, {"e", large}};
-    struct remote_listener *one, *next;
+    struct test_call *one, *next;
 
     memset(large, 'x', sizeof large - 1);
-    one = ask(extra, 5);
-    ck_assert_int_eq(talk(), 0);
+    one = send_request(extra, 5);
+    ck_assert_int_eq(pump(), 0);
     ck_assert_str_eq(one->status, "8");
     ck_assert_str_eq(one->text, "header fields are too large");
-    next = ask(extra, 3);
-    ck_assert_int_eq(talk(), 0);
+    next = send_request(extra, 3);
+    ck_assert_int_eq(pump(), 0);
     ck_assert_uint_eq(echo.held_count, 1);
     ck_assert(!next->is_gone);
 }
@@ -214,9 +217,9 @@ TEST(header_fields_beyond_the_limit_are_refused_and_the_session_lives)
 TEST(a_timeout_that_is_none_is_refused)
 {
     const struct http2_field bad = {"grpc-timeout", "soon"}, zero = {"grpc-timeout", "0m"};
-    struct remote_listener *one = ask(&bad, 1), *other = ask(&zero, 1);
+    struct test_call *one = send_request(&bad, 1), *other = send_request(&zero, 1);
 
-    ck_assert_int_eq(talk(), 0);
+    ck_assert_int_eq(pump(), 0);
     ck_assert_str_eq(one->status, "13");
     ck_assert_str_eq(other->status, "13");
     ck_assert_uint_eq(echo.called, 0);
@@ -225,17 +228,17 @@ TEST(a_timeout_that_is_none_is_refused)
 TEST(a_call_is_answered_when_its_time_is_over)
 {
     const struct http2_field timeout = {"grpc-timeout", "1500m"};
-    struct remote_listener *one = ask(&timeout, 1);
+    struct test_call *one = send_request(&timeout, 1);
 
-    now_ms += 60000; /* Nothing happened for a while: the time runs from its arrival. */
-    ck_assert_int_eq(talk(), 0);
+    now_ms += 60000; /* After an idle period, the timeout still counts from the call's arrival. */
+    ck_assert_int_eq(pump(), 0);
     ck_assert_uint_eq(echo.held_count, 1);
     ck_assert_uint_eq(next_ms, now_ms + 1500);
     now_ms += 1499;
-    talk();
+    pump();
     ck_assert(!one->is_gone);
     now_ms += 1;
-    talk();
+    pump();
     ck_assert(one->is_gone);
     ck_assert_str_eq(one->status, "4");
     ck_assert(grpc_call_is_gone(echo.held[0]));
@@ -247,40 +250,41 @@ TEST(a_reset_flood_ends_the_session)
     int r = 0;
 
     for (int i = 0; i < 1000 && r == 0 && !http2_is_over(server) && !http2_is_goaway(client); i++) {
-        struct remote_listener *one = ask(NULL, 0);
+        struct test_call *one = send_request(NULL, 0);
         struct bytes bytes;
 
         while (http2_next(client, &bytes))
-            r = http2_receive(server, bytes); /* It does not read what we answer. */
+            r = http2_receive(server, bytes); /* The client does not read the server's responses. */
         http2_cancel(&one->exchange);
         while (r == 0 && http2_next(client, &bytes))
             r = http2_receive(server, bytes);
         if (i % 8 == 7)
-            r = talk();
+            r = pump();
     }
     ck_assert(r < 0 || http2_is_goaway(client));
-    ck_assert_uint_lt(asked_count, 200);
-    ck_assert_uint_eq(echo.called, 0); /* Gone before they could be handed over. */
+    ck_assert_uint_lt(request_count, 200);
+    /* The calls were cancelled before they could be dispatched. */
+    ck_assert_uint_eq(echo.called, 0);
 }
 
 TEST(what_a_peer_makes_us_hold_is_bounded)
 {
-    struct remote_listener *one = NULL;
+    struct test_call *one = NULL;
 
     for (unsigned i = 0; i < 5 * LIMIT_RPC_STREAMS; i++) {
-        one = ask(NULL, 0);
-        ck_assert_int_eq(talk(), 0);
+        one = send_request(NULL, 0);
+        ck_assert_int_eq(pump(), 0);
         if (one->is_gone)
             break;
         http2_cancel(&one->exchange);
-        ck_assert_int_eq(talk(), 0);
+        ck_assert_int_eq(pump(), 0);
     }
     ck_assert_str_eq(one->status, "8");
-    ck_assert_str_eq(one->text, "too many calls are being worked at");
+    ck_assert_str_eq(one->text, "too many calls are in progress");
     ck_assert_uint_eq(echo.held_count, 4 * LIMIT_RPC_STREAMS);
     echo_release(&echo);
-    ask(NULL, 0);
-    ck_assert_int_eq(talk(), 0);
+    send_request(NULL, 0);
+    ck_assert_int_eq(pump(), 0);
     ck_assert_uint_eq(echo.held_count, 1);
 }
 
@@ -298,7 +302,7 @@ static void put_frame(struct buffer *out, size_t len, uint8_t type, uint8_t flag
     buffer_append(out, head, sizeof head);
 }
 
-/* A client's preface and empty settings. */
+/* Append a client preface and an empty SETTINGS frame. */
 static void put_preface(struct buffer *out)
 {
     buffer_append_text(out, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
@@ -315,14 +319,14 @@ TEST(a_request_that_never_ends_is_given_up)
     put_preface(&sent);
     put_frame(&sent, sizeof fields, 1, 4, 1);
     buffer_append(&sent, fields, sizeof fields);
-    next_ms = grpc_session_move(session, now_ms);
+    next_ms = grpc_session_process(session, now_ms);
     ck_assert_int_eq(http2_receive(server, (struct bytes){sent.base, sent.len}), 0);
-    next_ms = grpc_session_move(session, now_ms);
-    ck_assert_uint_eq(next_ms, now_ms + GRPC_PATIENCE_MS);
+    next_ms = grpc_session_process(session, now_ms);
+    ck_assert_uint_eq(next_ms, now_ms + GRPC_IO_TIMEOUT_MS);
     while (http2_next(server, &bytes))
         continue;
     now_ms = next_ms;
-    ck_assert_uint_eq(grpc_session_move(session, now_ms), UINT64_MAX);
+    ck_assert_uint_eq(grpc_session_process(session, now_ms), UINT64_MAX);
     while (http2_next(server, &bytes))
         has_reset |= bytes.len == 13 && ((const uint8_t *)bytes.base)[3] == 3;
     ck_assert(has_reset);
@@ -349,7 +353,8 @@ TEST(floods_of_pings_and_settings_end_the_session)
 
 TEST(more_streams_than_allowed_are_refused)
 {
-    scope(buffer_fini) struct buffer sent = {0}; /* All of it before the server is heard. */
+    /* Everything is sent before any server output is read. */
+    scope(buffer_fini) struct buffer sent = {0};
     struct http2 *server = grpc_session_http2(session);
     struct bytes bytes;
     unsigned refused = 0;

@@ -1,6 +1,6 @@
 /*
- * A mistake in an answer costs that answer: some are planted here, between the API and its tables,
- * and a name in the request chooses one.
+ * Tests that a bug in building a response fails only that request. Bugs are injected between the
+ * API and its tables, and a name in the request selects one.
  */
 #include <pthread.h>
 #include <signal.h>
@@ -18,26 +18,26 @@
 #define LONG_NAME "a-name-that-is-as-long-as-names-of-clusters-are-when-somebody-means-it"
 
 enum {
-    ROUNDS = 84, /* With twelve questions each: a thousand. */
+    ROUNDS = 84, /* Twelve requests per round, about a thousand in total. */
     WRITES_EVERY = 12,
-    ASKERS = 3,
+    CLIENTS = 3,
     WRITES = 100,
     GROWN_MAX = 256 << 10,
-    SAID_CHARS = 400
+    LOGGED_CHARS = 400
 };
 
-/* What is lost on purpose is no leak. */
+/* These tests leak memory on purpose. */
 const char *__asan_default_options(void);
 const char *__asan_default_options(void)
 {
     return "detect_leaks=0";
 }
 
-/* ---- the mistakes, which a sanitizer would find before anybody met them */
+/* ---- injected bugs, which a sanitizer would otherwise catch first */
 
 #define PLANTED __attribute__((no_sanitize("undefined")))
 
-static int *volatile nowhere;
+static int *volatile null_pointer;
 static volatile int zero;
 
 static void fail_must(void)
@@ -47,7 +47,7 @@ static void fail_must(void)
 
 PLANTED static void follow_null(void)
 {
-    *nowhere = 1;
+    *null_pointer = 1;
 }
 
 PLANTED static void divide(void)
@@ -72,7 +72,7 @@ static void recur(void)
 
 PLANTED static void measure_null(void)
 {
-    zero = (int)strlen((const char *)nowhere);
+    zero = (int)strlen((const char *)null_pointer);
 }
 
 static void damage(void)
@@ -80,30 +80,30 @@ static void damage(void)
     char *volatile memory = mem_zeroed(1, 100);
 
     memory += 24;
-    free(memory); /* libc stops the program, maybe with a lock of its heap. */
+    free(memory); /* libc aborts the program, possibly while holding a heap lock. */
 }
 
 static const struct {
     const char *name;
-    void (*make)(void);
-    const char *said;
-    bool thread_only; /* The core's thread does not outlive it. */
-} mistakes[] = {
+    void (*trigger)(void);
+    const char *logged;
+    bool thread_only; /* The core's thread does not survive this bug. */
+} bugs[] = {
     {"must", fail_must, "must(zero != 0) does not hold at ", false},
     {"null", follow_null, "SIGSEGV at unit_only_guard+0x", false},
     {"text", measure_null, "SIGSEGV at ", false},
     {"recursion", recur, "SIGSEGV at unit_only_guard+0x", false},
     {"division", divide, "SIGFPE at unit_only_guard+0x", false},
     {"abort", abort, "SIGABRT at ", true},
-    {"damage", damage, NULL, true}, /* Nobody outlives it. */
+    {"damage", damage, NULL, true}, /* No thread survives this bug. */
 };
-enum { ALL = sizeof mistakes / sizeof *mistakes, OUTLIVED = ALL - 1 };
+enum { ALL = sizeof bugs / sizeof *bugs, SURVIVABLE = ALL - 1 };
 
-static void make_mistake(const char *name)
+static void trigger_bug(const char *name)
 {
     for (size_t i = 0; name && i < ALL; i++)
-        if (strcmp(mistakes[i].name, name) == 0)
-            mistakes[i].make();
+        if (strcmp(bugs[i].name, name) == 0)
+            bugs[i].trigger();
 }
 
 int __real_render_describe_clusters(struct render *render);
@@ -118,111 +118,111 @@ int __wrap_render_describe_clusters(struct render *render)
     const Ecs__DescribeClustersRequest *request = render->request;
     int r = __real_render_describe_clusters(render);
 
-    make_mistake(request->n_clusters ? request->clusters[0] : NULL);
+    trigger_bug(request->n_clusters ? request->clusters[0] : NULL);
     return r;
 }
 
 int __wrap_render_create_cluster(struct render *render)
 {
-    make_mistake(((const Ecs__CreateClusterRequest *)render->request)->cluster_name);
+    trigger_bug(((const Ecs__CreateClusterRequest *)render->request)->cluster_name);
     return __real_render_create_cluster(render);
 }
 
 int __wrap_validate_request(const ProtobufCMessage *request, Command__Problem **out)
 {
     if (request->descriptor == &ecs__delete_cluster_request__descriptor)
-        make_mistake(((const Ecs__DeleteClusterRequest *)request)->cluster);
+        trigger_bug(((const Ecs__DeleteClusterRequest *)request)->cluster);
     return __real_validate_request(request, out);
 }
 
-/* ---- what is said of them */
+/* ---- logged failures */
 
 static struct {
     pthread_mutex_t lock;
     int failures;
-    char last[SAID_CHARS];
-} said = {.lock = PTHREAD_MUTEX_INITIALIZER};
+    char last[LOGGED_CHARS];
+} logged = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-static void take_event(void *context, enum log_level level, const char *event)
+static void record_event(void *context, enum log_level level, const char *event)
 {
     (void)context;
     if (level < LOG_ERROR)
         return;
-    pthread_mutex_lock(&said.lock);
-    said.failures++;
-    snprintf(said.last, sizeof said.last, "%s", event);
-    pthread_mutex_unlock(&said.lock);
+    pthread_mutex_lock(&logged.lock);
+    logged.failures++;
+    snprintf(logged.last, sizeof logged.last, "%s", event);
+    pthread_mutex_unlock(&logged.lock);
 }
 
-static int failures_said(void)
+static int failures_logged(void)
 {
     int count;
 
-    pthread_mutex_lock(&said.lock);
-    count = said.failures;
-    pthread_mutex_unlock(&said.lock);
+    pthread_mutex_lock(&logged.lock);
+    count = logged.failures;
+    pthread_mutex_unlock(&logged.lock);
     return count;
 }
 
 static void setup(void)
 {
-    log_divert(take_event, NULL);
+    log_divert(record_event, NULL);
     crash_handler_prepare("/nowhere");
     world_open();
     json_decref(ecs_ok("CreateCluster", "{\"clusterName\":\"whole\"}"));
 }
 
-/* ---- those who ask for something else meanwhile */
+/* ---- concurrent valid requests */
 
-struct asker {
+struct client {
     pthread_t thread;
     atomic_bool *over;
     int answers;
 };
 
-static void *ask_on(void *context)
+static void *client_thread(void *context)
 {
-    struct asker *asker = context;
+    struct client *client = context;
 
-    while (!atomic_load(asker->over)) {
+    while (!atomic_load(client->over)) {
         json_t *json = ecs_ok("DescribeClusters", "{\"clusters\":[\"whole\"]}");
 
         ck_assert_str_eq(text_at(json, "clusters.0.clusterName"), "whole");
         json_decref(json);
-        asker->answers++;
+        client->answers++;
     }
     return NULL;
 }
 
-/* The request's only member has the mistake's name in it. */
-static void ask_wrongly(const char *action, const char *member, size_t which)
+/* Send a request whose only member is the name of a bug, and check that it fails. */
+static void request_with_bug(const char *action, const char *member, size_t which)
 {
-    int before = failures_said();
+    int before = failures_logged();
     char *body =
         mem_format(strcmp(member, "clusters") == 0 ? "{\"%s\":[\"%s\"]}" : "{\"%s\":\"%s\"}",
-                   member, mistakes[which].name);
-    char *head = mem_format("answer.failed action=%s cause=\"%s", action, mistakes[which].said);
+                   member, bugs[which].name);
+    char *head = mem_format("answer.failed action=%s cause=\"%s", action, bugs[which].logged);
     struct reply reply = ecs(action, body);
 
-    ck_assert_refused(&reply, 500, "ServerException", "mistake of this manager's program");
-    ck_assert_int_eq(failures_said(), before + 1);
-    ck_assert_msg(strncmp(said.last, head, strlen(head)) == 0, "%s, not %s", said.last, head);
+    ck_assert_refused(&reply, 500, "ServerException", "An internal error kept this manager");
+    ck_assert_int_eq(failures_logged(), before + 1);
+    ck_assert_msg(strncmp(logged.last, head, strlen(head)) == 0, "%s, not %s", logged.last, head);
     free(head);
     free(body);
     free(reply.body);
 }
 
-static void ask_all_wrongly(bool writes)
+static void request_with_each_bug(bool writes)
 {
-    for (size_t i = 0; i < OUTLIVED; i++) {
-        ask_wrongly("DescribeClusters", "clusters", i);
-        ask_wrongly("DeleteCluster", "cluster", i);
-        if (writes && !mistakes[i].thread_only)
-            ask_wrongly("CreateCluster", "clusterName", i);
+    for (size_t i = 0; i < SURVIVABLE; i++) {
+        request_with_bug("DescribeClusters", "clusters", i);
+        request_with_bug("DeleteCluster", "cluster", i);
+        if (writes && !bugs[i].thread_only)
+            request_with_bug("CreateCluster", "clusterName", i);
     }
 }
 
-/* A reader that were left open would keep LMDB from using any page again. */
+/* A read transaction left open would prevent LMDB from reusing any page. */
 static void ck_assert_pages_are_used_again(void)
 {
     size_t before, after, map;
@@ -232,28 +232,29 @@ static void ck_assert_pages_are_used_again(void)
         json_decref(ecs_ok("CreateCluster", "{\"clusterName\":\"%s\"}", LONG_NAME));
     env_size(world.env, &after, &map);
     ck_assert_uint_le(after, before + GROWN_MAX);
-    ck_assert_int_eq(env_grow(world.env, 32 << 20), 0); /* Which waits for every transaction. */
+    /* This waits for every transaction to end. */
+    ck_assert_int_eq(env_grow(world.env, 32 << 20), 0);
 }
 
 TEST(a_mistake_costs_the_answer_alone)
 {
-    struct asker askers[ASKERS] = {0};
+    struct client clients[CLIENTS] = {0};
     atomic_bool over = false;
 
     setup();
-    for (int i = 0; i < ASKERS; i++) {
-        askers[i].over = &over;
-        ck_assert_int_eq(pthread_create(&askers[i].thread, NULL, ask_on, &askers[i]), 0);
+    for (int i = 0; i < CLIENTS; i++) {
+        clients[i].over = &over;
+        ck_assert_int_eq(pthread_create(&clients[i].thread, NULL, client_thread, &clients[i]), 0);
     }
     for (int round = 0; round < ROUNDS; round++)
-        ask_all_wrongly(round % WRITES_EVERY == 0);
+        request_with_each_bug(round % WRITES_EVERY == 0);
     atomic_store(&over, true);
-    for (int i = 0; i < ASKERS; i++) {
-        pthread_join(askers[i].thread, NULL);
-        ck_assert_int_gt(askers[i].answers, 0);
+    for (int i = 0; i < CLIENTS; i++) {
+        pthread_join(clients[i].thread, NULL);
+        ck_assert_int_gt(clients[i].answers, 0);
     }
     ck_assert_pages_are_used_again();
-    ck_assert(!guard_is_worn());
+    ck_assert(!guard_needs_restart());
     world_close();
 }
 
@@ -262,55 +263,55 @@ TEST(what_was_written_is_written)
     json_t *json;
 
     setup();
-    ask_wrongly("CreateCluster", "clusterName", 1);
+    request_with_bug("CreateCluster", "clusterName", 1);
     json = ecs_ok("ListClusters", "{}");
     ck_assert_uint_eq(count_at(json, "clusterArns"), 2);
     json_decref(json);
     world_close();
 }
 
-/* ---- what still ends the process */
+/* ---- bugs that still end the process */
 
-static void make(void *context)
+static void trigger(void *context)
 {
-    make_mistake(context);
+    trigger_bug(context);
 }
 
-static bool goes_well(enum guard_place place, const char *mistake)
+static bool runs_cleanly(enum guard_place place, const char *bug)
 {
-    return guard_run(place, "One", make, (void *)mistake);
+    return guard_run(place, "One", trigger, (void *)bug);
 }
 
 TEST(unguarded_it_ends_the_process, .signal = SIGABRT)
 {
-    log_divert(take_event, NULL);
+    log_divert(record_event, NULL);
     crash_handler_prepare("/nowhere");
-    ck_assert(!goes_well(GUARD_THREAD, "must"));
-    ck_assert(!goes_well(GUARD_CORE, "division"));
-    ck_assert_int_eq(failures_said(), 2);
+    ck_assert(!runs_cleanly(GUARD_THREAD, "must"));
+    ck_assert(!runs_cleanly(GUARD_CORE, "division"));
+    ck_assert_int_eq(failures_logged(), 2);
     fail_must();
 }
 
 TEST(the_core_s_thread_outlives_no_abort, .signal = SIGABRT)
 {
     crash_handler_prepare("/nowhere");
-    goes_well(GUARD_CORE, "abort");
+    runs_cleanly(GUARD_CORE, "abort");
 }
 
-#ifndef __SANITIZE_ADDRESS__ /* Which ends it by itself. */
+#ifndef __SANITIZE_ADDRESS__ /* AddressSanitizer aborts the process itself. */
 TEST(nobody_outlives_damaged_memory, .signal = SIGABRT)
 {
     crash_handler_prepare("/nowhere");
-    goes_well(GUARD_THREAD, "damage");
+    runs_cleanly(GUARD_THREAD, "damage");
 }
 #endif
 
 TEST(too_many_wear_a_manager_out)
 {
-    log_divert(take_event, NULL);
+    log_divert(record_event, NULL);
     for (int i = 0; i < 10000; i++) {
-        ck_assert(!guard_is_worn());
-        ck_assert(!goes_well(GUARD_THREAD, "must"));
+        ck_assert(!guard_needs_restart());
+        ck_assert(!runs_cleanly(GUARD_THREAD, "must"));
     }
-    ck_assert(guard_is_worn());
+    ck_assert(guard_needs_restart());
 }

@@ -8,8 +8,8 @@
 
 enum { BEGAN_MS = 1000 };
 
-/* What each check comes to, in turn: it Succeeds, Fails, or Hangs. The transcript has the time
- * of each result since the container was started, and the state after it where that changed. */
+/* `results` lists the outcome of each check: it Succeeds, Fails or Hangs. `transcript` has the time
+ * of each result since the container started, followed by the new state if it changed. */
 static const struct {
     const char *why;
     uint32_t interval_ms, timeout_ms, retries, start_period_ms;
@@ -40,7 +40,7 @@ static const char *state_name(State__HealthState state)
 TEST(health_follows_the_checks_as_in_docker, .rows = ROWS(cases))
 {
     Supervise__HealthCheck check = SUPERVISE__HEALTH_CHECK__INIT;
-    scope(buffer_fini) struct buffer said = {0};
+    scope(buffer_fini) struct buffer output = {0};
     struct health health;
 
     check.interval_ms = cases[_i].interval_ms;
@@ -58,11 +58,11 @@ TEST(health_follows_the_checks_as_in_docker, .rows = ROWS(cases))
             ck_assert_int_eq(health_tick(&health, now_ms), HEALTH_KILL);
             ck_assert_int_eq(health_tick(&health, now_ms), HEALTH_WAIT);
         }
-        buffer_append_format(&said, "%s%d", said.len ? ", " : "", (int)(now_ms - BEGAN_MS));
+        buffer_append_format(&output, "%s%d", output.len ? ", " : "", (int)(now_ms - BEGAN_MS));
         if (health_checked(&health, *result == 'S', now_ms))
-            buffer_append_format(&said, " %s", state_name(health.state));
+            buffer_append_format(&output, " %s", state_name(health.state));
     }
-    ck_assert_str_eq(buffer_text(&said), cases[_i].transcript);
+    ck_assert_str_eq(buffer_text(&output), cases[_i].transcript);
 }
 
 TEST(without_a_check_there_is_no_health)

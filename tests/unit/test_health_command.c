@@ -6,7 +6,7 @@
 #include "proto/base/bytes.h"
 #include "tests/unit/cases.h"
 
-/* "|" is between elements. */
+/* "|" separates the elements. */
 static const struct {
     const char *command, *runs;
 } cases[] = {
@@ -28,9 +28,9 @@ static const struct {
 
 TEST(commands_are_read_in_all_their_spellings, .rows = ROWS(cases))
 {
-    scope(buffer_fini) struct buffer said = {0};
+    scope(buffer_fini) struct buffer output = {0};
     Ecs__HealthCheck check = ECS__HEALTH_CHECK__INIT;
-    char text[128], *words[8], *rest = text;
+    char text[128], *args[8], *rest = text;
     const char **argv = NULL;
     size_t argc = 0;
     bool shell;
@@ -38,15 +38,15 @@ TEST(commands_are_read_in_all_their_spellings, .rows = ROWS(cases))
 
     snprintf(text, sizeof text, "%s", cases[_i].command);
     while (rest)
-        words[check.n_command++] = strsep(&rest, "|");
-    check.command = words;
+        args[check.n_command++] = strsep(&rest, "|");
+    check.command = args;
     r = health_command_read(&check, &shell, &argv, &argc);
     if (r != 0)
-        buffer_append_text(&said, r == HEALTH_COMMAND_NONE ? "none" : "malformed");
+        buffer_append_text(&output, r == HEALTH_COMMAND_NONE ? "none" : "malformed");
     else if (shell)
-        buffer_append_text(&said, "sh ");
+        buffer_append_text(&output, "sh ");
     for (size_t i = 0; i < argc; i++)
-        buffer_append_format(&said, "[%s]", argv[i]);
-    ck_assert_str_eq(buffer_text(&said), cases[_i].runs);
+        buffer_append_format(&output, "[%s]", argv[i]);
+    ck_assert_str_eq(buffer_text(&output), cases[_i].runs);
     free(argv);
 }

@@ -1,4 +1,5 @@
-/* Tasks that wait for environment files: what a manager's API answers, and what becomes of it. */
+/* Tests for tasks that wait for environment files, and for how the manager API's responses are
+ * handled. */
 #include <netinet/in.h>
 
 #include "proto/codec/message.h"
@@ -13,8 +14,8 @@
 
 static const struct {
     const char *answer;
-    const char *body, *problem; /* Both NULL: there has to be more. */
-    bool is_over, may_pass;
+    const char *body, *problem; /* Both are NULL if the response is incomplete. */
+    bool is_over, is_transient;
 } rows[] = {
     {"HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\nA=1", "A=1", NULL, false, false},
     {"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", "", NULL, false, false},
@@ -22,14 +23,14 @@ static const struct {
     {"HTTP/1.0 200 OK\r\n\r\nA=1", NULL, NULL, false, false},
     {"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nA=1", NULL, NULL, false, false},
     {"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nA=1", NULL,
-     "the managers' API broke off its answer", true, true},
-    {"", NULL, "the managers' API broke off its answer", true, true},
+     "the response from the managers' API was truncated", true, true},
+    {"", NULL, "the response from the managers' API was truncated", true, true},
     {"HTTP/1.1 404 Not Found\r\n\r\n<Error><Code>NoSuchKey</Code><Message>There is none.</Message>",
      NULL, "NoSuchKey: There is none.", true, false},
-    {"HTTP/1.1 500 Oh\r\nContent-Length: 2\r\n\r\nno", NULL, "the managers' API answers 500", false,
-     true},
-    {"HTTP/1.1 501 No\r\n\r\n", NULL, "the managers' API answers 501", true, false},
-    {"nonsense\r\n\r\n", NULL, "the managers' API answers 0", true, false},
+    {"HTTP/1.1 500 Oh\r\nContent-Length: 2\r\n\r\nno", NULL,
+     "the managers' API returned status 500", false, true},
+    {"HTTP/1.1 501 No\r\n\r\n", NULL, "the managers' API returned status 501", true, false},
+    {"nonsense\r\n\r\n", NULL, "the managers' API returned status 0", true, false},
 };
 
 TEST(an_answer_is_complete_or_broken_off, .rows = ROWS(rows))
@@ -37,12 +38,12 @@ TEST(an_answer_is_complete_or_broken_off, .rows = ROWS(rows))
     struct buffer answer = {0};
     struct bytes body = {0};
     char *problem = NULL;
-    enum api_get_verdict verdict;
+    enum api_get_result verdict;
 
     buffer_append_text(&answer, rows[_i].answer);
-    verdict = api_get_judge(&answer, rows[_i].is_over, &body, &problem);
+    verdict = api_get_evaluate(&answer, rows[_i].is_over, &body, &problem);
     ck_assert_int_eq(verdict == API_GET_INCOMPLETE, !rows[_i].body && !rows[_i].problem);
-    ck_assert_int_eq(verdict == API_GET_AGAIN, rows[_i].may_pass);
+    ck_assert_int_eq(verdict == API_GET_RETRY, rows[_i].is_transient);
     ck_assert_pstr_eq(problem, rows[_i].problem);
     if (rows[_i].body) {
         ck_assert_uint_eq(body.len, strlen(rows[_i].body));
@@ -52,40 +53,41 @@ TEST(an_answer_is_complete_or_broken_off, .rows = ROWS(rows))
     buffer_fini(&answer);
 }
 
-/* ---- an API that answers each connection with this text; NULL: never */
+/* ---- a fake API that sends `answer` on each connection, or nothing if it is NULL */
 
-enum { LINES_MOST = 16, AT_ONCE = 8 };
+enum { MAX_CONNECTIONS = 16, AT_ONCE = 8 };
 
 static const char *answer;
 static struct listener *listener;
-static struct stream *lines[LINES_MOST];
-static size_t line_count;
-static struct buffer asked;
+static struct stream *connections[MAX_CONNECTIONS];
+static size_t connection_count;
+static struct buffer requests;
 static struct held_starts *held;
-static char *api, *started; /* The file's text, or its problem. */
+static char *api, *started; /* `started` is the file's content or its error message. */
 
-static void heard(void *context, struct bytes bytes)
+static void on_received(void *context, struct bytes bytes)
 {
-    struct stream **line = context;
+    struct stream **connection = context;
 
-    buffer_append(&asked, bytes.base, bytes.len);
+    buffer_append(&requests, bytes.base, bytes.len);
     if (answer)
-        stream_write(*line, (struct bytes){answer, strlen(answer)});
+        stream_write(*connection, (struct bytes){answer, strlen(answer)});
 }
 
-static void left(void *context, int reason)
+static void on_ended(void *context, int reason)
 {
     (void)context, (void)reason;
 }
 
 static void accepted(void *context, struct stream *stream)
 {
-    struct stream **line = &lines[line_count++];
+    struct stream **connection = &connections[connection_count++];
 
     (void)context;
-    ck_assert_uint_le(line_count, LINES_MOST);
-    *line = stream;
-    stream_own(stream, &(struct stream_owner){.received = heard, .ended = left, .context = line});
+    ck_assert_uint_le(connection_count, MAX_CONNECTIONS);
+    *connection = stream;
+    stream_own(stream, &(struct stream_owner){
+                           .received = on_received, .ended = on_ended, .context = connection});
 }
 
 static void start(struct runtime *runtime, const Worker__Assignment *assignment,
@@ -94,7 +96,7 @@ static void start(struct runtime *runtime, const Worker__Assignment *assignment,
 {
     (void)runtime, (void)assignment, (void)definition;
     ck_assert_ptr_null(started);
-    ck_assert_uint_eq(secrets->count, 1); /* The other one is another task's. */
+    ck_assert_uint_eq(secrets->count, 1); /* The other secret belongs to another task. */
     ck_assert_str_eq(secrets->items[0]->link, "");
     started = mem_string(*secrets->items[0]->problem ? secrets->items[0]->problem
                                                      : secrets->items[0]->value);
@@ -110,7 +112,7 @@ static void set_up(void)
     here->sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     ck_assert_int_eq(listener_open(&loop,
                                    &(struct listener_config){.at = &at,
-                                                             .connections_max = LINES_MOST,
+                                                             .connections_max = MAX_CONNECTIONS,
                                                              .accepted = accepted},
                                    &listener),
                      0);
@@ -121,11 +123,11 @@ static void set_up(void)
 static void tear_down(void)
 {
     held_starts_close(held);
-    for (size_t i = 0; i < line_count; i++)
-        stream_close(lines[i], NULL, NULL);
+    for (size_t i = 0; i < connection_count; i++)
+        stream_close(connections[i], NULL, NULL);
     listener_close(listener, NULL, NULL);
     loop_tear_down();
-    buffer_fini(&asked);
+    buffer_fini(&requests);
     free(steal(started));
     free(api);
 }
@@ -147,7 +149,7 @@ static bool take_as(unsigned number, const char *file)
     given.execution_role = other.execution_role = ROLE;
     other.value_from = "arn:aws:s3:::b/other.env";
     given.link = other.link = "/b/a.env?signed";
-    taken = held_starts_take(held, assignment, definition, &(struct given_secrets){items, 2});
+    taken = held_starts_add(held, assignment, definition, &(struct given_secrets){items, 2});
     message_free(&assignment->base);
     message_free(&definition->base);
     free(id);
@@ -175,7 +177,7 @@ TEST(a_task_starts_with_its_file)
     ck_assert_ptr_null(started);
     loop_until(started);
     ck_assert_str_eq(started, "A=1");
-    ck_assert_str_eq(buffer_text(&asked), "GET /b/a.env?signed HTTP/1.0\r\nHost: cais\r\n\r\n");
+    ck_assert_str_eq(buffer_text(&requests), "GET /b/a.env?signed HTTP/1.0\r\nHost: cais\r\n\r\n");
     ck_assert(!drop());
 }
 
@@ -187,22 +189,22 @@ TEST(a_task_starts_with_the_problem_if_there_is_no_file)
     ck_assert_str_eq(started, "Denied: ");
 }
 
-static const char *const passing[] = {
+static const char *const transient_failures[] = {
     "HTTP/1.1 503 No\r\nContent-Length: 17\r\n\r\n<Code>Away</Code>",
     "HTTP/1.1 403 No\r\nContent-Length: 23\r\n\r\n<Code>NoRoleYet</Code>."};
 
-TEST(a_failure_that_may_pass_is_not_the_end, .rows = ROWS(passing))
+TEST(a_failure_that_may_pass_is_not_the_end, .rows = ROWS(transient_failures))
 {
-    answer = passing[_i];
+    answer = transient_failures[_i];
     ck_assert(take("arn:aws:s3:::b/a.env"));
-    loop_until(asked.len > 0);
+    loop_until(requests.len > 0);
     answer = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nA=1";
     loop_until(started);
     ck_assert_str_eq(started, "A=1");
-    ck_assert_uint_eq(line_count, 2);
+    ck_assert_uint_eq(connection_count, 2);
 }
 
-static void keep_problem(void *context, struct bytes body, const char *problem)
+static void save_problem(void *context, struct bytes body, const char *problem)
 {
     (void)context, (void)body;
     started = mem_string(problem);
@@ -210,12 +212,12 @@ static void keep_problem(void *context, struct bytes body, const char *problem)
 
 TEST(a_store_that_stays_away_is_given_up)
 {
-    answer = passing[0];
+    answer = transient_failures[0];
     api_get_start(&loop, &(struct api_get_config){
-                             .api = api, .uri = "/", .timeout_ms = 2000, .done = keep_problem});
+                             .api = api, .uri = "/", .timeout_ms = 2000, .done = save_problem});
     loop_until(started);
     ck_assert_str_eq(started, "Away: ");
-    ck_assert_uint_le(line_count, 5); /* The pauses grow. */
+    ck_assert_uint_le(connection_count, 5); /* The retry delays grow. */
 }
 
 TEST(nobody_waits_for_files_of_others)
@@ -227,7 +229,7 @@ TEST(a_task_that_waits_can_be_told_to_stop)
 {
     answer = NULL;
     ck_assert(take("arn:aws:s3:::b/a.env"));
-    loop_until(asked.len > 0);
+    loop_until(requests.len > 0);
     ck_assert(drop());
     ck_assert(!drop());
     ck_assert_ptr_null(started);
@@ -238,13 +240,13 @@ TEST(a_few_files_are_fetched_at_once)
     answer = NULL;
     for (unsigned i = 0; i <= AT_ONCE; i++)
         ck_assert(take_as(1 + i, "arn:aws:s3:::b/a.env"));
-    loop_until(line_count >= AT_ONCE);
+    loop_until(connection_count >= AT_ONCE);
     for (int i = 0; i < 20; i++)
         uv_run(&loop, UV_RUN_NOWAIT);
-    ck_assert_uint_eq(line_count, AT_ONCE);
+    ck_assert_uint_eq(connection_count, AT_ONCE);
     answer = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nA=1";
     ck_assert(drop());
-    loop_until(started); /* The last one: it has the place now. */
+    loop_until(started); /* The last task gets the freed slot. */
     ck_assert_str_eq(started, "A=1");
 }
 
@@ -254,7 +256,7 @@ TEST(a_worker_without_a_way_to_the_api_says_so)
     held = held_starts_open(&loop, &(struct held_starts_config){.start = start});
     ck_assert(take("arn:aws:s3:::b/a.env"));
     loop_until(started);
-    ck_assert_str_eq(started, "this worker has no way to the managers' API");
+    ck_assert_str_eq(started, "this worker cannot reach the managers' API");
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,4 +1,5 @@
-/* No secret is written down: what is hidden in requests and answers of all operations. */
+/* Tests that secrets are never recorded: what is redacted in the requests and responses of all
+ * operations. */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,14 +12,14 @@
 #include "server/api/operation.h"
 #include "tests/unit/cases.h"
 
-enum { DEPTH_MOST = 12 };
+enum { MAX_DEPTH = 12 };
 
-/* Members with one of these in their name hold secrets, */
+/* A member whose name contains one of these words may hold a secret. */
 static const char *const suspicious[] = {
     "secret", "password", "token",  "private", "credential", "command",    "entry",
     "value",  "content",  "binary", "digest",  "options",    "certificate"};
 
-/* unless they name something. */
+/* Return whether a member only names something, and so holds no secret. */
 static bool is_name(const char *field)
 {
     static const char *const ends[] = {"_id",   "_ids",  "_arn",      "_arns",
@@ -31,7 +32,7 @@ static bool is_name(const char *field)
     return false;
 }
 
-/* Tags, attributes and settings have values that everybody may read. */
+/* Tags, attributes and settings have values that anyone may read. */
 static bool has_open_values(const char *type)
 {
     static const char *const types[] = {"Tag", "Attribute", "Setting", "AccountSetting"};
@@ -42,13 +43,13 @@ static bool has_open_values(const char *type)
     return false;
 }
 
-static void look_at(const ProtobufCMessageDescriptor *type, const char *operation, int depth)
+static void check_fields(const ProtobufCMessageDescriptor *type, const char *operation, int depth)
 {
-    for (unsigned i = 0; i < type->n_fields && depth < DEPTH_MOST; i++) {
+    for (unsigned i = 0; i < type->n_fields && depth < MAX_DEPTH; i++) {
         const ProtobufCFieldDescriptor *field = &type->fields[i];
 
         if (field->type == PROTOBUF_C_TYPE_MESSAGE)
-            look_at(field->descriptor, operation, depth + 1);
+            check_fields(field->descriptor, operation, depth + 1);
         if (field->type != PROTOBUF_C_TYPE_STRING && field->type != PROTOBUF_C_TYPE_BYTES)
             continue;
         for (size_t n = 0; n < sizeof suspicious / sizeof *suspicious; n++)
@@ -63,8 +64,8 @@ TEST(no_operation_has_a_member_that_gives_a_secret_away)
     for (size_t i = 0; i < operation_count(); i++) {
         const struct operation *operation = operation_at(i);
 
-        look_at(operation->request, operation->name, 0);
-        look_at(operation->response, operation->name, 0);
+        check_fields(operation->request, operation->name, 0);
+        check_fields(operation->response, operation->name, 0);
     }
 }
 
@@ -84,10 +85,10 @@ TEST(names_stay_and_secrets_go)
                      0);
     ck_assert(quotes_secret(request, "The value hunter2! is none."));
     ck_assert(!quotes_secret(request, "There is no nginx."));
-    hide_secrets(request);
+    redact_secrets(request);
     json_print(request, &out);
     ck_assert_ptr_null(strstr(buffer_text(&out), "hunter2"));
-    ck_assert_ptr_nonnull(strstr(buffer_text(&out), "\"name\":\"KEY\",\"value\":\"" HIDDEN_TEXT));
+    ck_assert_ptr_nonnull(strstr(buffer_text(&out), "\"name\":\"KEY\",\"value\":\"" REDACTED_TEXT));
     ck_assert_ptr_nonnull(strstr(buffer_text(&out), "\"image\":\"nginx\""));
     ck_assert_ptr_nonnull(strstr(buffer_text(&out), "\"value\":\"blue\""));
     message_free(request);
@@ -98,8 +99,8 @@ TEST(long_texts_are_cut)
     Ecs__StopTaskRequest *request =
         (Ecs__StopTaskRequest *)message_new(&ecs__stop_task_request__descriptor);
 
-    request->reason = mem_format("%*s", 3 * SHOWN_TEXT_MOST, "x");
-    hide_secrets(&request->base);
-    ck_assert_uint_eq(strlen(request->reason), SHOWN_TEXT_MOST + 3);
+    request->reason = mem_format("%*s", 3 * SHOWN_TEXT_MAX, "x");
+    redact_secrets(&request->base);
+    ck_assert_uint_eq(strlen(request->reason), SHOWN_TEXT_MAX + 3);
     message_free(&request->base);
 }

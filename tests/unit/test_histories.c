@@ -1,11 +1,11 @@
 /*
- * Histories of services, by chance: they are scaled, deployed, fail and are rolled back; tasks die;
- * workers are lost, drained and return; plans are applied late, in any order, or refused. At each
- * step the bounds hold and no worker has more than it can take, and in the end all is as desired.
- * In every fourth history the services are deleted instead, as they are then, and come to their
- * end.
+ * Randomized service histories: services are scaled, deployed, fail and are rolled back; tasks die;
+ * workers are lost, drained and return; plans are applied late, out of order, or refused. At each
+ * step the bounds hold and no worker is over capacity, and at the end the desired state is reached.
+ * In a quarter of the histories the services are instead deleted in whatever state they are in, and
+ * must become inactive.
  *
- * CAIS_HISTORIES says how many there are (10000).
+ * CAIS_HISTORIES sets the number of histories (default 10000).
  */
 #include <check.h>
 #include <stdlib.h>
@@ -15,22 +15,22 @@
 #include "tests/unit/sched_world.h"
 
 enum {
-    FLYING_MAX = 64,
-    PARTS = 20, /* Tests, each with its share of the histories. */
+    IN_FLIGHT_MAX = 64,
+    PARTS = 20, /* Number of test rows that the histories are split across. */
     STEPS = 60,
 };
 
 static struct world world;
 
-/* Plans whose items wait to be applied, each in its own time. */
-struct flying {
-    struct plan_item *items[FLYING_MAX];
-    struct plan plans[FLYING_MAX];
+/* Plans whose items are waiting to be applied, in any order. */
+struct in_flight {
+    struct plan_item *items[IN_FLIGHT_MAX];
+    struct plan plans[IN_FLIGHT_MAX];
     size_t count;
     size_t plan_count;
 };
 
-/* ---- what must hold of every plan */
+/* ---- invariants of every plan */
 
 static bool is_healthy(const struct world_task *task)
 {
@@ -54,7 +54,7 @@ static uint32_t primary_staying(struct world_service *service)
            world_count(&world, service, seq, VIEW_TASK_RUNNING);
 }
 
-/* Scaling in may leave fewer than the minimum of a moment ago: it is for the deployment's steps. */
+/* The minimum applies only to deployment steps, so scaling in may go below the previous minimum. */
 static void check_stop(const struct plan_item *item, struct world_service *service)
 {
     uint32_t minimum = world_primary(service)->failed ? 100 : service->minimum, stopped = 0;
@@ -71,54 +71,55 @@ static void check_item(const struct plan_item *item)
 
     if (item->kind == PLAN_START) {
         ck_assert(!world_primary(service)->failed);
-        ck_assert_uint_le((world_staying(&world, service) + item->count) * 100,
+        ck_assert_uint_le((world_desired_running(&world, service) + item->count) * 100,
                           service->desired * service->maximum);
     }
     if (item->kind == PLAN_STOP)
         check_stop(item, service);
 }
 
-/* ---- plans on their way */
+/* ---- plans in flight */
 
-static void plan_some(struct flying *flying)
+static void plan_some(struct in_flight *in_flight)
 {
-    struct plan *plan = &flying->plans[flying->plan_count];
+    struct plan *plan = &in_flight->plans[in_flight->plan_count];
 
-    if (flying->plan_count == FLYING_MAX || flying->count + 8 > FLYING_MAX)
+    if (in_flight->plan_count == IN_FLIGHT_MAX || in_flight->count + 8 > IN_FLIGHT_MAX)
         return;
     schedule(world.view, world.now_ms, WORLD_BUDGET, plan);
     ck_assert_uint_le(plan->count, 3 * world.service_count);
-    flying->plan_count++;
+    in_flight->plan_count++;
     for (size_t i = 0; i < plan->count; i++) {
         check_item(&plan->items[i]);
-        flying->items[flying->count++] = &plan->items[i];
+        in_flight->items[in_flight->count++] = &plan->items[i];
     }
 }
 
-/* One item is applied, or refused. */
-static void land_one(struct flying *flying, struct rng *rng)
+/* Apply or refuse one random item. */
+static void apply_one(struct in_flight *in_flight, struct rng *rng)
 {
     size_t at;
 
-    if (flying->count == 0)
+    if (in_flight->count == 0)
         return;
-    at = rng_below(rng, flying->count);
+    at = rng_below(rng, in_flight->count);
     if (rng_below(rng, 5))
-        world_apply(&world, flying->items[at]);
-    view_release(world.view, flying->items[at]->token, rng_below(rng, 4) ? 0 : world.now_ms + 50);
-    flying->items[at] = flying->items[--flying->count];
+        world_apply(&world, in_flight->items[at]);
+    view_release(world.view, in_flight->items[at]->token,
+                 rng_below(rng, 4) ? 0 : world.now_ms + 50);
+    in_flight->items[at] = in_flight->items[--in_flight->count];
 }
 
-static void land_all(struct flying *flying, struct rng *rng)
+static void apply_all(struct in_flight *in_flight, struct rng *rng)
 {
-    while (flying->count)
-        land_one(flying, rng);
-    for (size_t i = 0; i < flying->plan_count; i++)
-        plan_fini(&flying->plans[i]);
-    flying->plan_count = 0;
+    while (in_flight->count)
+        apply_one(in_flight, rng);
+    for (size_t i = 0; i < in_flight->plan_count; i++)
+        plan_fini(&in_flight->plans[i]);
+    in_flight->plan_count = 0;
 }
 
-/* ---- what happens */
+/* ---- random events */
 
 static void kill_one_task(struct rng *rng)
 {
@@ -168,20 +169,20 @@ static void change_worker(struct rng *rng)
     world_put_worker(&world, worker->seq);
 }
 
-static void something_happens(struct flying *flying, struct rng *rng)
+static void random_step(struct in_flight *in_flight, struct rng *rng)
 {
-    uint64_t chance = rng_below(rng, 100);
+    uint64_t draw = rng_below(rng, 100);
 
     world.now_ms += rng_below(rng, 40);
-    if (chance < 30)
-        plan_some(flying);
-    else if (chance < 60)
-        land_one(flying, rng);
-    else if (chance < 88)
+    if (draw < 30)
+        plan_some(in_flight);
+    else if (draw < 60)
+        apply_one(in_flight, rng);
+    else if (draw < 88)
         world_run_one(&world, rng_below(rng, 8));
-    else if (chance < 92)
+    else if (draw < 92)
         kill_one_task(rng);
-    else if (chance < 95)
+    else if (draw < 95)
         change_worker(rng);
     else
         change_service(rng);
@@ -189,7 +190,7 @@ static void something_happens(struct flying *flying, struct rng *rng)
 
 /* ---- one history */
 
-static void begin(struct rng *rng)
+static void begin_history(struct rng *rng)
 {
     static const uint32_t bounds[][2] = {{100, 200}, {100, 150}, {50, 100}, {50, 200}, {0, 100}};
 
@@ -206,8 +207,8 @@ static void begin(struct rng *rng)
     }
 }
 
-/* All faults end, and each service gets a last revision, for which there is room. */
-static void end(void)
+/* End all faults, and give each service a final revision that fits. */
+static void end_history(void)
 {
     for (uint64_t seq = 1; seq <= world.worker_count; seq++) {
         world.workers[seq - 1].draining = false;
@@ -225,14 +226,14 @@ static void end(void)
 
 static void check_balance(const struct world_service *service)
 {
-    unsigned a, b, c, least, most;
+    unsigned a, b, c, min_count, max_count;
 
     ck_assert_int_eq(sscanf(world_zones(&world, service), "%u %u %u", &a, &b, &c), 3);
-    least = a < b ? a : b;
-    most = a > b ? a : b;
-    least = c < least ? c : least;
-    most = c > most ? c : most;
-    ck_assert_uint_le(most - least, 1);
+    min_count = a < b ? a : b;
+    max_count = a > b ? a : b;
+    min_count = c < min_count ? c : min_count;
+    max_count = c > max_count ? c : max_count;
+    ck_assert_uint_le(max_count - min_count, 1);
 }
 
 static void check_end(void)
@@ -245,7 +246,7 @@ static void check_end(void)
         ck_assert_uint_eq(
             world_count(&world, service, world_primary(service)->seq, VIEW_TASK_RUNNING),
             service->desired);
-        ck_assert_uint_eq(world_staying(&world, service), service->desired);
+        ck_assert_uint_eq(world_desired_running(&world, service), service->desired);
         ck_assert(service->steady);
         ck_assert(world_primary(service)->completed);
         check_balance(service);
@@ -268,24 +269,24 @@ static void delete_all(void)
         world_pass(&world, 250);
     for (size_t i = 0; i < world.service_count; i++) {
         ck_assert_int_eq(world.services[i].status, VIEW_SERVICE_INACTIVE);
-        ck_assert_uint_eq(world_staying(&world, &world.services[i]), 0);
+        ck_assert_uint_eq(world_desired_running(&world, &world.services[i]), 0);
     }
 }
 
-static void tell_history(uint64_t seed)
+static void run_history(uint64_t seed)
 {
-    struct flying flying = {0};
+    struct in_flight in_flight = {0};
     struct rng rng;
 
     rng_seed(&rng, seed);
-    begin(&rng);
+    begin_history(&rng);
     for (int step = 0; step < STEPS; step++)
-        something_happens(&flying, &rng);
-    land_all(&flying, &rng);
+        random_step(&in_flight, &rng);
+    apply_all(&in_flight, &rng);
     if (rng_below(&rng, 4) == 0) {
         delete_all();
     } else {
-        end();
+        end_history();
         check_end();
     }
     world_fini(&world);
@@ -293,11 +294,11 @@ static void tell_history(uint64_t seed)
 
 TEST(whatever_happens_bounds_hold_and_in_the_end_all_is_as_desired, .rows = PARTS)
 {
-    const char *asked = getenv("CAIS_HISTORIES");
-    uint64_t count = asked ? strtoull(asked, NULL, 10) : 10000;
+    const char *setting = getenv("CAIS_HISTORIES");
+    uint64_t count = setting ? strtoull(setting, NULL, 10) : 10000;
 
     for (uint64_t seed = (uint64_t)_i; seed < count; seed += PARTS)
-        tell_history(seed);
+        run_history(seed);
 }
 
 SUITE(.timeout_s = NO_TIMEOUT);

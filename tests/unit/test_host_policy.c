@@ -1,4 +1,5 @@
-/* What tasks may have of the machine: the worker's check, the scheduler's query, and the paths. */
+/* Tests for tasks' access to the host: the worker's check, the scheduler's query, and path
+ * resolution. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -69,7 +70,8 @@ static bool is_placed(Ecs__RegisterTaskDefinitionRequest *spec)
     return matches;
 }
 
-/* Gives the reason for the refusal, or NULL and the spec. */
+/* Return NULL and set `out` to the spec, or return the reason for refusal, which the caller
+ * frees. */
 static char *start(const Ecs__RegisterTaskDefinitionRequest *definition, Supervise__Spec **out)
 {
     Worker__Assignment *assignment = bench_assignment("00000000000000000000000000000001");
@@ -83,7 +85,7 @@ static char *start(const Ecs__RegisterTaskDefinitionRequest *definition, Supervi
                                        .host_policy = &options.host_policy};
     char *problem = NULL;
 
-    (void)spec_make(&source, out, &problem);
+    (void)spec_build(&source, out, &problem);
     worker__assignment__free_unpacked(assignment, NULL);
     return problem;
 }
@@ -192,7 +194,7 @@ TEST(a_setting_that_cannot_act_is_refused, .rows = ROWS(refused), .exit_status =
 
 static const struct {
     const char *below;
-    const char *reaches; /* NULL: it is refused. */
+    const char *reaches; /* NULL if the path is refused. */
 } paths[] = {
     {"", "allowed"},
     {"file", "allowed/file"},
@@ -230,6 +232,6 @@ TEST(no_symbolic_link_leads_out_of_an_allowed_path, .rows = ROWS(paths))
     } else {
         ck_assert_int_eq(fd, -EXDEV);
     }
-    ck_assert_int_eq(rmdir("outside"), 0); /* Nothing was made there. */
+    ck_assert_int_eq(rmdir("outside"), 0); /* Nothing was created there. */
     ck_assert_int_eq(tree_remove(top), 0);
 }

@@ -1,4 +1,5 @@
-/* What clients are shown, and the port that takes them with it and without. */
+/* Tests for the certificate presented to clients, and for the port that serves both HTTPS and
+ * HTTP. */
 #include <openssl/ssl.h>
 #include <poll.h>
 
@@ -8,7 +9,7 @@
 #include "tests/unit/pki.h"
 
 static struct pki pki;
-static char folder[32], *certificate_file, *key_file;
+static char directory[32], *certificate_file, *key_file;
 static struct https_config config;
 
 static void put_file(const char *path, const struct buffer *text)
@@ -24,7 +25,7 @@ static void put_file(const char *path, const struct buffer *text)
 
 static void make_pair(struct buffer *certificate, struct buffer *key)
 {
-    authority_issue_site(pki.authority, "localhost", time(NULL), 3600, certificate, key);
+    authority_issue_https(pki.authority, "localhost", time(NULL), 3600, certificate, key);
 }
 
 static void put_pair(void)
@@ -39,10 +40,10 @@ static void put_pair(void)
 static void set_up(void)
 {
     pki_init(&pki, "one");
-    strcpy(folder, "/tmp/https-XXXXXX");
-    ck_assert_ptr_nonnull(mkdtemp(folder));
-    certificate_file = mem_format("%s/api.pem", folder);
-    key_file = mem_format("%s/api.key", folder);
+    strcpy(directory, "/tmp/https-XXXXXX");
+    ck_assert_ptr_nonnull(mkdtemp(directory));
+    certificate_file = mem_format("%s/api.pem", directory);
+    key_file = mem_format("%s/api.key", directory);
     config = (struct https_config){.certificate = certificate_file, .key = key_file};
     put_pair();
 }
@@ -51,7 +52,7 @@ static void tear_down(void)
 {
     unlink(certificate_file);
     unlink(key_file);
-    rmdir(folder);
+    rmdir(directory);
     free(certificate_file);
     free(key_file);
     pki_fini(&pki);
@@ -59,14 +60,14 @@ static void tear_down(void)
 
 /* ---- the operator's files */
 
-static int look(struct https *https)
+static int poll_certificate(struct https *https)
 {
     scope(pem_wipe) struct buffer certificate = {0}, key = {0};
-    int r = https_look(https, time(NULL), &certificate, &key);
+    int r = https_refresh(https, time(NULL), &certificate, &key);
 
     ck_assert_int_eq(certificate.len > 0 && key.len > 0, r == 0);
     if (r == 0)
-        https_shown(https);
+        https_mark_active(https);
     return r;
 }
 
@@ -76,17 +77,17 @@ TEST(files_are_shown_once_they_go_together)
     scope(https_free) struct https *https = https_new(&config);
 
     ck_assert_int_eq(https_check(&config), 0);
-    ck_assert_int_eq(look(https), 0);
-    ck_assert_int_eq(look(https), HTTPS_SAME);
+    ck_assert_int_eq(poll_certificate(https), 0);
+    ck_assert_int_eq(poll_certificate(https), HTTPS_UNCHANGED);
     make_pair(&certificate, &key);
     put_file(key_file, &key);
     ck_assert_int_eq(https_check(&config), -EINVAL);
-    ck_assert_int_eq(look(https), HTTPS_SAME);
+    ck_assert_int_eq(poll_certificate(https), HTTPS_UNCHANGED);
     put_file(certificate_file, &certificate);
-    ck_assert_int_eq(look(https), 0);
+    ck_assert_int_eq(poll_certificate(https), 0);
     ck_assert_int_eq(unlink(key_file), 0);
     ck_assert_int_eq(https_check(&config), -ENOENT);
-    ck_assert_int_eq(look(https), HTTPS_SAME);
+    ck_assert_int_eq(poll_certificate(https), HTTPS_UNCHANGED);
 }
 
 TEST(without_an_authority_there_is_nothing_to_show)
@@ -94,13 +95,13 @@ TEST(without_an_authority_there_is_nothing_to_show)
     scope(https_free) struct https *https = NULL;
 
     world_open_with(world_submit); /* Its state is empty. */
-    config = (struct https_config){.env = world.env, .host = "localhost", .life_s = 60};
+    config = (struct https_config){.env = world.env, .host = "localhost", .lifetime_s = 60};
     https = https_new(&config);
-    ck_assert_int_eq(look(https), HTTPS_NONE);
+    ck_assert_int_eq(poll_certificate(https), HTTPS_NONE);
     world_close();
 }
 
-/* What an operator may write where others are told to reach a manager is no name for all that. */
+/* The address that an operator advertises for a manager is not necessarily a valid host name. */
 TEST(any_host_will_do)
 {
     static char names[1025];
@@ -116,10 +117,10 @@ TEST(any_host_will_do)
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
     memset(names, 'a', sizeof names - 1);
     config = (struct https_config){
-        .env = world.env, .host = "10.0.0.1:4510", .names = names, .life_s = 60};
+        .env = world.env, .host = "10.0.0.1:4510", .names = names, .lifetime_s = 60};
     https = https_new(&config);
-    ck_assert_int_eq(look(https), 0);
-    ck_assert_int_eq(look(https), HTTPS_SAME);
+    ck_assert_int_eq(poll_certificate(https), 0);
+    ck_assert_int_eq(poll_certificate(https), HTTPS_UNCHANGED);
     world_close();
 }
 
@@ -135,7 +136,7 @@ static SSL *dial_tls(SSL_CTX *context)
     return ssl;
 }
 
-static void ask_tls(SSL *ssl)
+static void request_over_tls(SSL *ssl)
 {
     static const char request[] = "GET /cais/status HTTP/1.1\r\nHost: localhost\r\n\r\n";
     char reply[1024] = "";
@@ -171,11 +172,11 @@ TEST(who_is_in_stays_when_another_certificate_is_shown)
     world_https = &config;
     world_open();
     early = dial_tls(context);
-    ask_tls(early);
+    request_over_tls(early);
     put_pair();
     late = dial_tls(context);
-    ask_tls(late);
-    ask_tls(early);
+    request_over_tls(late);
+    request_over_tls(early);
     ck_assert_int_ne(X509_cmp(SSL_get0_peer_certificate(early), SSL_get0_peer_certificate(late)),
                      0);
     plain = ask("GET /cais/status HTTP/1.1\r\n", "");
@@ -195,7 +196,7 @@ static double used_s(void)
 TEST(who_begins_late_is_heard_and_who_stops_half_way_costs_nothing)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
-    const char begins = 22;
+    const char handshake_byte = 22;
     struct reply plain;
     int early, half;
     double before_s;
@@ -204,15 +205,16 @@ TEST(who_begins_late_is_heard_and_who_stops_half_way_costs_nothing)
     world_https = &config;
     world_open();
     early = dial();
-    plain = ask("GET /cais/status HTTP/1.1\r\n", ""); /* So the first is in, too. */
+    /* This ensures that the first connection has been accepted too. */
+    plain = ask("GET /cais/status HTTP/1.1\r\n", "");
     ck_assert_int_eq(plain.status, 200);
     free(plain.body);
     ssl = SSL_new(context);
     SSL_set_fd(ssl, early);
     ck_assert_int_eq(SSL_connect(ssl), 1);
-    ask_tls(ssl);
+    request_over_tls(ssl);
     half = dial();
-    ck_assert_int_eq(send(half, &begins, 1, 0), 1);
+    ck_assert_int_eq(send(half, &handshake_byte, 1, 0), 1);
     before_s = used_s();
     poll(NULL, 0, 500);
     ck_assert_double_lt(used_s() - before_s, 0.2);
@@ -230,7 +232,7 @@ TEST(without_a_certificate_http_goes_on)
 
     world_open();
     fd = dial();
-    ck_assert_int_eq(send(fd, &byte, 1, 0), 1); /* As TLS begins. */
+    ck_assert_int_eq(send(fd, &byte, 1, 0), 1); /* The first byte of a TLS handshake. */
     ck_assert_int_le(recv(fd, &byte, 1, 0), 0);
     close(fd);
     plain = ask("GET /cais/status HTTP/1.1\r\n", "");

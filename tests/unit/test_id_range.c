@@ -13,7 +13,7 @@ static void set_up(void)
     own_run_open();
 }
 
-/* The directory of a task. Gives. */
+/* Create a task directory. The caller frees the returned path. */
 static char *task_new(unsigned number)
 {
     char *path = mem_format("/run/task%u", number);
@@ -26,7 +26,7 @@ static uint32_t must_take(const char *path)
 {
     uint32_t first = 0;
 
-    ck_assert_int_eq(id_range_take(path, &first), 0);
+    ck_assert_int_eq(id_range_acquire(path, &first), 0);
     return first;
 }
 
@@ -55,10 +55,10 @@ TEST(when_all_are_taken_one_has_to_be_given_back)
         must_take(path);
     }
     mkdir(late, 0700);
-    ck_assert_int_eq(id_range_take(late, &first), ID_RANGE_NONE_FREE);
-    ck_assert_int_eq(id_range_return("/run/task7"), 0);
+    ck_assert_int_eq(id_range_acquire(late, &first), ID_RANGE_NONE_FREE);
+    ck_assert_int_eq(id_range_release("/run/task7"), 0);
     must_take(late);
-    ck_assert_int_eq(id_range_return(late), 0);
+    ck_assert_int_eq(id_range_release(late), 0);
 }
 
 TEST(what_a_killed_task_had_is_free_once_its_directory_is_gone)
@@ -80,12 +80,12 @@ TEST(the_last_leaves_nothing)
 
     must_take(one);
     must_take(other);
-    ck_assert_int_eq(id_range_return(one), 0);
-    ck_assert_int_eq(id_range_return(one), 0);
+    ck_assert_int_eq(id_range_release(one), 0);
+    ck_assert_int_eq(id_range_release(one), 0);
     ck_assert_int_eq(access("/run/cais", F_OK), 0);
-    ck_assert_int_eq(id_range_return(other), 0);
+    ck_assert_int_eq(id_range_release(other), 0);
     ck_assert_int_lt(access("/run/cais", F_OK), 0);
-    ck_assert_int_eq(id_range_return(other), 0);
+    ck_assert_int_eq(id_range_release(other), 0);
 }
 
 TEST(a_sweep_takes_back_what_tasks_that_are_gone_had)
@@ -98,7 +98,7 @@ TEST(a_sweep_takes_back_what_tasks_that_are_gone_had)
     ck_assert_int_eq(rmdir(gone), 0);
     ck_assert_int_eq(id_range_sweep(), 0);
     ck_assert_int_eq(access("/run/cais/users", F_OK), 0);
-    ck_assert_int_eq(id_range_return(live), 0);
+    ck_assert_int_eq(id_range_release(live), 0);
     ck_assert_int_lt(access("/run/cais", F_OK), 0);
     ck_assert_int_eq(id_range_sweep(), 0);
 }

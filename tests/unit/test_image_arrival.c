@@ -1,4 +1,4 @@
-/* What is told of an image while it is being pulled. */
+/* Tests for the progress reported while an image is pulled. */
 #include "server/base/clock.h"
 #include "server/worker/images/image_progress.h"
 #include "server/worker/supervisor/message_file.h"
@@ -15,62 +15,63 @@
 
 static struct image_store store;
 
-static void write_blob(const char *folder, const char *name, size_t len)
+static void write_blob(const char *directory, const char *name, size_t len)
 {
-    scope(text_free) char *path = world_path(folder);
+    scope(text_free) char *path = world_path(directory);
     scope(text_free) char *text = mem_zeroed(1, len + 1);
 
     memset(text, 'a', len);
     layout_write(path, name, text);
 }
 
-static int expect(struct image_arrival *arrival, const char *manifest, uint64_t began_ms,
+static int expect(struct image_download *arrival, const char *manifest, uint64_t began_ms,
                   char hex[IMAGE_HEX_CHARS + 1])
 {
-    return image_arrival_expect(arrival, &store, (struct bytes){manifest, strlen(manifest)},
-                                began_ms, hex);
+    return image_download_plan(arrival, &store, (struct bytes){manifest, strlen(manifest)},
+                               began_ms, hex);
 }
 
-/* Of three layers one was there before, one has come, and of one there is a part. */
+/* Of three layers, one was already present, one has been downloaded, and one is partly
+ * downloaded. */
 TEST(what_has_come_is_counted)
 {
     static const char manifest[] =
         "{\"layers\":[" LAYER(HEX_1, "1000") "," LAYER(HEX_2, "2000") "," LAYER(HEX_3, "3000") "]}";
     scope(text_free) char *layout = world_path("layout");
-    struct image_arrival arrival = {0};
+    struct image_download arrival = {0};
     char hex[IMAGE_HEX_CHARS + 1];
     struct timespec then[2] = {{.tv_sec = 1}, {.tv_sec = 1}};
     scope(text_free) char *old = world_path("images/blobs/sha256/" HEX_1);
 
-    world_make("images/blobs/sha256");
-    world_make("layout");
+    world_mkdir("images/blobs/sha256");
+    world_mkdir("layout");
     write_blob("images/blobs/sha256", HEX_1, 1000);
     ck_assert_int_eq(utimensat(AT_FDCWD, old, then, 0), 0);
     ck_assert_int_eq(expect(&arrival, manifest, 2000, hex), 0);
     ck_assert_uint_eq(arrival.total, 5000);
-    ck_assert_uint_eq(image_arrival_look(&arrival, &store, layout), 0);
+    ck_assert_uint_eq(image_download_measure(&arrival, &store, layout), 0);
     write_blob("images/blobs/sha256", HEX_2, 2000);
     write_blob("layout", "oci-put-blob123", 500);
     write_blob("layout", "index.json", 100);
-    ck_assert_uint_eq(image_arrival_look(&arrival, &store, layout), 2500);
+    ck_assert_uint_eq(image_download_measure(&arrival, &store, layout), 2500);
 }
 
 TEST(of_a_list_the_manifest_for_this_machine_counts)
 {
     static const char list[] = "{\"manifests\":[" OF("amd64", HEX_1) "," OF("arm64", HEX_2) "]}";
-    struct image_arrival arrival = {0};
+    struct image_download arrival = {0};
     char hex[IMAGE_HEX_CHARS + 1] = "";
 
 #if defined(__x86_64__)
-    ck_assert_int_eq(expect(&arrival, list, 0, hex), IMAGE_ARRIVAL_LIST);
+    ck_assert_int_eq(expect(&arrival, list, 0, hex), IMAGE_DOWNLOAD_INDEX);
     ck_assert_str_eq(hex, HEX_1);
 #elif defined(__aarch64__)
-    ck_assert_int_eq(expect(&arrival, list, 0, hex), IMAGE_ARRIVAL_LIST);
+    ck_assert_int_eq(expect(&arrival, list, 0, hex), IMAGE_DOWNLOAD_INDEX);
     ck_assert_str_eq(hex, HEX_2);
 #endif
-    ck_assert_int_eq(expect(&arrival, "{\"manifests\":[]}", 0, hex), IMAGE_ARRIVAL_UNKNOWN);
-    ck_assert_int_eq(expect(&arrival, "what is this", 0, hex), IMAGE_ARRIVAL_UNKNOWN);
-    ck_assert_int_eq(expect(&arrival, "{\"layers\":[{}]}", 0, hex), IMAGE_ARRIVAL_UNKNOWN);
+    ck_assert_int_eq(expect(&arrival, "{\"manifests\":[]}", 0, hex), IMAGE_DOWNLOAD_UNKNOWN);
+    ck_assert_int_eq(expect(&arrival, "what is this", 0, hex), IMAGE_DOWNLOAD_UNKNOWN);
+    ck_assert_int_eq(expect(&arrival, "{\"layers\":[{}]}", 0, hex), IMAGE_DOWNLOAD_UNKNOWN);
     ck_assert_uint_eq(arrival.total, 0);
 }
 
@@ -82,14 +83,14 @@ static const struct {
     {false, 0, 0, 0, "Pulling image"},
     {false, 5200000, 0, 0, "Pulling image: 5 MB"},
     {false, 120400000, 480000000, 0, "Pulling image: 120 of 480 MB"},
-    {false, 120400000, 480000000, 45500, "Pulling image: 120 of 480 MB, and nothing came for 45 s"},
+    {false, 120400000, 480000000, 45500, "Pulling image: 120 of 480 MB, no data received for 45 s"},
     {true, 300000000, 0, 0, "Unpacking image: 300 MB"},
 };
 
-/* To everybody who asks for it by any of its names, as long as somebody is at it. */
+/* Progress is reported under any of the image's names, as long as a process is pulling it. */
 TEST(a_pull_says_how_far_it_is, .rows = ROWS(texts))
 {
-    scope(text_free) char *folder = world_path("images/making/" HEX_1);
+    scope(text_free) char *directory = world_path("images/making/" HEX_1);
     scope(text_free) char *text = NULL;
     scope(file_close) int lock = -1;
     Oci__Pull pull = OCI__PULL__INIT;
@@ -99,8 +100,8 @@ TEST(a_pull_says_how_far_it_is, .rows = ROWS(texts))
     pull.bytes = texts[_i].bytes;
     pull.total = texts[_i].total;
     pull.moved_ms = clock_wall_ms() - texts[_i].silent_ms;
-    world_make("images/making/" HEX_1);
-    ck_assert_int_eq(message_file_write(folder, "pull", &pull.base), 0);
+    world_mkdir("images/making/" HEX_1);
+    ck_assert_int_eq(message_file_write(directory, "pull", &pull.base), 0);
     ck_assert_ptr_null(image_pull_status(world, "web", NULL));
     ck_assert_int_eq(image_lock_try(&store, IMAGE_LOCK_DIGEST, HEX_1, &lock), 0);
     text = image_pull_status(world, "web", NULL);

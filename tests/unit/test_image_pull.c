@@ -1,12 +1,13 @@
-/* Images that many want at once, and registries and pulls that do not get on. */
+/* Tests for concurrent pulls of an image, and for registries and pulls that stall or fail. */
 #include <poll.h>
 #include <signal.h>
 #include <sys/wait.h>
 
 #include "tests/unit/image_world.h"
 
-static pid_t acquire_beside(const char *reference,
-                            void (*progress)(void *, const struct image_progress *), void *context)
+static pid_t acquire_in_child(const char *reference,
+                              void (*progress)(void *, const struct image_progress *),
+                              void *context)
 {
     struct image_request request = {
         .reference = reference, .task_id = TASK, .progress = progress, .context = context};
@@ -20,8 +21,8 @@ static pid_t acquire_beside(const char *reference,
     return pid;
 }
 
-/* The first time, say that we are at it. */
-static void say_once(void *context, const struct image_progress *progress)
+/* On the first progress report, signal that the pull has started. */
+static void notify_once(void *context, const struct image_progress *progress)
 {
     int *fd = context;
 
@@ -30,7 +31,7 @@ static void say_once(void *context, const struct image_progress *progress)
         *fd = -1;
 }
 
-/* Neither `ps` nor a file shows the password: only skopeo's input has it. */
+/* The password appears neither in `ps` nor in a file, only on skopeo's standard input. */
 TEST(credentials_go_where_only_skopeo_sees_them)
 {
     scope(text_free) char *arguments = NULL, *input = NULL, *problem = NULL;
@@ -38,7 +39,7 @@ TEST(credentials_go_where_only_skopeo_sees_them)
         .reference = "h:1/a", .task_id = TASK, .username = "user", .password = "pass"};
     Oci__Image *image;
 
-    put_before_skopeo(
+    install_fake_skopeo(
         "echo \"$@\" >arguments; cat /dev/stdin >input; echo unauthorized >&2; exit 1");
     ck_assert_int_eq(image_acquire(world, &request, &image, &problem), IMAGE_REFUSED);
     ck_assert_msg(strstr(problem, "pull access denied for h:1/a:latest") != NULL, "%s", problem);
@@ -53,16 +54,16 @@ TEST(zstd_in_a_docker_manifest_is_refused_with_the_way_out)
     scope(text_free) char *problem = NULL;
     Oci__Image *image;
 
-    put_before_skopeo("echo 'unsupported docker v2s2 media type: tar.zstd' >&2; exit 1");
+    install_fake_skopeo("echo 'unsupported docker v2s2 media type: tar.zstd' >&2; exit 1");
     problem = world_acquire("h:1/a", TASK, &image);
     ck_assert_ptr_nonnull(strstr(problem, "oci-mediatypes=true"));
 }
 
-/* What the registry says the first two times, and how often it is asked. */
+/* The registry's error for the first two calls, and the expected number of calls. */
 static const struct {
-    const char *said;
+    const char *message;
     int calls;
-} away[] = {
+} registry_errors[] = {
     {"pinging container registry h:1: dial tcp: connect: connection refused", 3},
     {"read: connection reset by peer", 3},
     {"received unexpected HTTP status: 503 Service Unavailable", 3},
@@ -72,22 +73,22 @@ static const struct {
     {"manifest unknown", 1},
 };
 
-TEST(a_registry_that_is_away_is_asked_again, .rows = ROWS(away))
+TEST(a_registry_that_is_away_is_asked_again, .rows = ROWS(registry_errors))
 {
     scope(text_free) char *script = mem_format(
         "echo x >>calls; [ $(wc -l <calls) -lt 3 ] || { echo unauthorized >&2; exit 1; }\n"
         "echo '%s' >&2; exit 1",
-        away[_i].said);
+        registry_errors[_i].message);
     scope(text_free) char *problem = NULL;
     scope(text_free) char *calls = NULL;
     Oci__Image *image;
 
-    put_before_skopeo(script);
+    install_fake_skopeo(script);
     problem = world_acquire("h:1/a", TASK, &image);
     ck_assert_ptr_nonnull(problem);
     calls = read_text(world, "calls");
-    ck_assert_uint_eq(strlen(calls), 2 * (size_t)away[_i].calls);
-    ck_assert(away[_i].calls == 1 || strstr(problem, "unauthorized"));
+    ck_assert_uint_eq(strlen(calls), 2 * (size_t)registry_errors[_i].calls);
+    ck_assert(registry_errors[_i].calls == 1 || strstr(problem, "unauthorized"));
 }
 
 TEST(those_who_ask_at_once_cause_one_pull)
@@ -98,11 +99,11 @@ TEST(those_who_ask_at_once_cause_one_pull)
     int ends[2], status;
     char byte;
 
-    put_before_skopeo("echo $1 >>calls; while [ ! -e go ]; do sleep 0.02; done\n"
-                      "exec /usr/bin/skopeo \"$@\"");
+    install_fake_skopeo("echo $1 >>calls; while [ ! -e go ]; do sleep 0.02; done\n"
+                        "exec /usr/bin/skopeo \"$@\"");
     ck_assert_int_eq(pipe(ends), 0);
     for (int i = 0; i < COUNT; i++)
-        pids[i] = acquire_beside(reference, say_once, &ends[1]);
+        pids[i] = acquire_in_child(reference, notify_once, &ends[1]);
     for (int i = 0; i < COUNT; i++)
         ck_assert_int_eq(read(ends[0], &byte, 1), 1);
     layout_write(world, "go", "");
@@ -111,7 +112,8 @@ TEST(those_who_ask_at_once_cause_one_pull)
         ck_assert_int_eq(status, 0);
     }
     calls = read_text(world, "calls");
-    ck_assert_pstr_eq(calls, "inspect\ncopy\ninspect\n"); /* Is it still the same? */
+    /* The last inspect checks that the image has not changed. */
+    ck_assert_pstr_eq(calls, "inspect\ncopy\ninspect\n");
 }
 
 TEST(only_so_many_are_fetched_at_once)
@@ -119,21 +121,21 @@ TEST(only_so_many_are_fetched_at_once)
     enum { COUNT = 5, AT_ONCE = 2 };
     Oci__Settings settings = OCI__SETTINGS__INIT;
     scope(text_free) char *calls = NULL;
-    int ends[2], status, open = 0, most = 0;
+    int ends[2], status, open = 0, peak = 0;
     pid_t pids[COUNT];
     char byte;
 
     settings.parallel_pulls = AT_ONCE;
     ck_assert_int_eq(image_configure(world, &settings), 0);
-    put_before_skopeo("[ $1 = copy ] || exec /usr/bin/skopeo \"$@\"\n"
-                      "echo + >>calls; while [ ! -e go ]; do sleep 0.02; done; echo - >>calls\n"
-                      "exit 1");
+    install_fake_skopeo("[ $1 = copy ] || exec /usr/bin/skopeo \"$@\"\n"
+                        "echo + >>calls; while [ ! -e go ]; do sleep 0.02; done; echo - >>calls\n"
+                        "exit 1");
     ck_assert_int_eq(pipe(ends), 0);
     for (int i = 0; i < COUNT; i++) {
         scope(text_free) char *name = mem_format("l%d", i), *config = mem_format("{\"a\":%d}", i);
         scope(text_free) char *reference = world_layout(name, config, plain, 1);
 
-        pids[i] = acquire_beside(reference, say_once, &ends[1]);
+        pids[i] = acquire_in_child(reference, notify_once, &ends[1]);
     }
     for (int i = 0; i < COUNT; i++)
         ck_assert_int_eq(read(ends[0], &byte, 1), 1);
@@ -145,18 +147,19 @@ TEST(only_so_many_are_fetched_at_once)
     calls = read_text(world, "calls");
     for (const char *at = calls; *at; at++) {
         open += *at == '+' ? 1 : *at == '-' ? -1 : 0;
-        most = open > most ? open : most;
+        peak = open > peak ? open : peak;
     }
-    ck_assert_int_ge(most, 1);
-    ck_assert_int_le(most, AT_ONCE);
+    ck_assert_int_ge(peak, 1);
+    ck_assert_int_le(peak, AT_ONCE);
 }
 
-/* Neither for those who want other images, nor for long if what is there will do. */
+/* It does not block pulls of other images, and delays only briefly if a cached image can be
+ * used. */
 TEST(a_silent_registry_holds_nobody_up)
 {
     scope(text_free) char *silent = world_layout("silent", NO_CONFIG, other, 1);
     scope(text_free) char *good = world_layout("good", NO_CONFIG, plain, 1);
-    scope(text_free) char *asked = world_path("asked");
+    scope(text_free) char *asked_path = world_path("asked");
     Oci__Settings settings = OCI__SETTINGS__INIT;
     pid_t pid;
 
@@ -164,14 +167,14 @@ TEST(a_silent_registry_holds_nobody_up)
     settings.patience_ms = 50;
     ck_assert_int_eq(image_configure(world, &settings), 0);
     expect_motd(silent, "goodbye");
-    put_before_skopeo("case \"$*\" in *silent*) echo >asked; exec sleep 60;; esac\n"
-                      "exec /usr/bin/skopeo \"$@\"");
+    install_fake_skopeo("case \"$*\" in *silent*) echo >asked; exec sleep 60;; esac\n"
+                        "exec /usr/bin/skopeo \"$@\"");
     expect_motd(silent, "goodbye");
     collect(true, 0);
     ck_assert_int_eq(image_release(world, TASK), 0);
     collect(true, 1);
-    ck_assert_int_eq(unlink(asked), 0);
-    pid = acquire_beside(silent, NULL, NULL);
+    ck_assert_int_eq(unlink(asked_path), 0);
+    pid = acquire_in_child(silent, NULL, NULL);
     while (!world_has("asked"))
         poll(NULL, 0, 5);
     expect_motd(good, "hello");
@@ -192,19 +195,19 @@ TEST(an_answer_serves_all_tasks_that_were_there_by_then)
     image_free(world_image(reference, NULL));
     layout_write(late, "spec", "");
     ck_assert_int_eq(utimensat(AT_FDCWD, spec, soon, 0), 0);
-    setenv("PATH", "/nowhere", 1); /* Nobody can ask now. */
+    setenv("PATH", "/nowhere", 1); /* The registry cannot be queried now. */
     image_free(world_image(reference, TASK));
     problem = world_acquire(reference, TASK_2, &image);
     ck_assert_ptr_nonnull(problem);
 }
 
-/* At whatever moment that is: the next one finds all or nothing, and clears up. */
+/* Whenever a pull is killed, the next one finds a complete image or none, and cleans up. */
 TEST(a_killed_pull_leaves_nothing_half)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
 
     for (int i = 0; i < 10; i++) {
-        pid_t pid = acquire_beside(reference, NULL, NULL);
+        pid_t pid = acquire_in_child(reference, NULL, NULL);
 
         poll(NULL, 0, 9 * i);
         kill(pid, SIGKILL);

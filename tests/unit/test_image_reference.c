@@ -8,7 +8,7 @@
 
 static const struct {
     const char *text;
-    const char *name; /* NULL: it is no reference. */
+    const char *name; /* NULL if the reference is invalid. */
     const char *host;
     const char *path;
     const char *digest;
@@ -49,10 +49,10 @@ static const struct {
 TEST(a_reference_is_read_as_docker_does, .rows = ROWS(cases))
 {
     struct image_reference reference;
-    bool is_one = image_reference_parse(cases[_i].text, &reference);
+    bool is_valid = image_reference_parse(cases[_i].text, &reference);
 
-    ck_assert_msg(is_one == (cases[_i].name != NULL), "%s", cases[_i].text);
-    if (!is_one)
+    ck_assert_msg(is_valid == (cases[_i].name != NULL), "%s", cases[_i].text);
+    if (!is_valid)
         return;
     ck_assert_str_eq(reference.name, cases[_i].name);
     ck_assert_pstr_eq(reference.host, cases[_i].host);
@@ -66,7 +66,7 @@ TEST(an_image_may_come_another_way_under_its_name)
     struct image_reference reference;
 
     ck_assert(image_reference_parse("h:1/a/b:v1", &reference));
-    image_reference_go_through(&reference, "127.0.0.1:61000");
+    image_reference_redirect(&reference, "127.0.0.1:61000");
     ck_assert_str_eq(reference.name, "h:1/a/b:v1");
     ck_assert_str_eq(reference.source, "docker://127.0.0.1:61000/a/b:v1");
     ck_assert_str_eq(reference.host, "127.0.0.1:61000");

@@ -37,8 +37,8 @@ TEST(an_image_says_how_to_run_it)
 
 static const struct {
     Oci__PullBehavior behavior;
-    const char *motd; /* After the tag means another image. */
-    const char *gone; /* After the source is gone; NULL: the task fails. */
+    const char *motd; /* Expected after the tag has moved to another image. */
+    const char *gone; /* Expected after the source is removed, or NULL if the task fails. */
 } behaviors[] = {
     {OCI__PULL_BEHAVIOR__DEFAULT, "goodbye", "goodbye"},
     {OCI__PULL_BEHAVIOR__ALWAYS, "goodbye", NULL},
@@ -117,7 +117,7 @@ TEST(an_image_in_use_is_not_removed)
     ck_assert_int_eq(image_release(world, TASK), 0);
     ck_assert_int_eq(image_release(world, TASK), 0);
     collect(true, 0);
-    ck_assert_int_eq(rmdir(task), 0); /* It is over, and nobody could say so. */
+    ck_assert_int_eq(rmdir(task), 0); /* The task ended without releasing the image. */
     collect(true, 1);
     ck_assert_uint_eq(store_count(), 0);
     ck_assert_uint_eq(world_count("images/blobs/sha256"), 0);
@@ -125,19 +125,19 @@ TEST(an_image_in_use_is_not_removed)
     image_free(world_image(reference, TASK));
 }
 
-/* As if it had last been used that long ago. */
+/* Make the image look as if it was last used `seconds` ago. */
 static void age(const Oci__Image *image, time_t seconds)
 {
-    scope(text_free) char *folder = image_folder(image);
-    scope(text_free) char *uses = mem_format("%s/uses", folder);
+    scope(text_free) char *directory = stored_image_dir(image);
+    scope(text_free) char *uses = mem_format("%s/uses", directory);
     struct timespec then[2] = {{.tv_sec = time(NULL) - seconds}, {.tv_sec = time(NULL) - seconds}};
 
     ck_assert_int_eq(utimensat(AT_FDCWD, uses, then, 0), 0);
 }
 
 static const struct {
-    unsigned free_percent; /* So much is never free, or always. */
-    time_t old_s, young_s; /* Since they were used. */
+    unsigned free_percent; /* 100% is never free, and 1% always is. */
+    time_t old_s, young_s; /* Seconds since each image was last used. */
     bool old_stays, young_stays;
 } ages[] = {
     {1, 8 * 24 * 3600, 6 * 24 * 3600, false, true},
@@ -160,15 +160,15 @@ TEST(unused_images_go_after_a_while, .rows = ROWS(ages))
     age(young, ages[_i].young_s);
     ck_assert_int_eq(image_tidy(world, &count), 0);
     ck_assert_uint_eq(count, !ages[_i].old_stays + !ages[_i].young_stays);
-    ck_assert_int_eq(image_is_there(old), ages[_i].old_stays);
-    ck_assert_int_eq(image_is_there(young), ages[_i].young_stays);
+    ck_assert_int_eq(image_is_stored(old), ages[_i].old_stays);
+    ck_assert_int_eq(image_is_stored(young), ages[_i].young_stays);
 }
 
 /* ---- damage */
 
-static void damage(const char *folder)
+static void damage(const char *directory)
 {
-    scope(text_free) char *path = world_path(folder);
+    scope(text_free) char *path = world_path(directory);
     scope(directory_close) DIR *blobs = opendir(path);
     struct dirent *entry;
 
@@ -183,7 +183,7 @@ static void damage(const char *folder)
     }
 }
 
-/* The image alone, without what was fetched for it. */
+/* Remove only the image, and keep its downloaded blobs. */
 static void discard(const Oci__Image *image)
 {
     scope(image_store_fini) struct image_store store = {0};
@@ -206,10 +206,10 @@ TEST(an_image_whose_record_is_damaged_is_made_anew)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
     scope(image_free) Oci__Image *image = world_image(reference, TASK);
-    scope(text_free) char *folder = image_folder(image);
+    scope(text_free) char *directory = stored_image_dir(image);
 
     ck_assert_int_eq(image_release(world, TASK), 0);
-    layout_write(folder, "image", "what is this");
+    layout_write(directory, "image", "what is this");
     expect_motd(reference, "hello");
 }
 
@@ -247,7 +247,7 @@ TEST(an_image_that_is_there_needs_no_space)
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
     scope(text_free) char *path = world_path("images");
 
-    world_make("images");
+    world_mkdir("images");
     if (mount("none", path, "tmpfs", 0, "size=3m") < 0) {
         ck_assert_int_eq(errno, EPERM);
         return;
@@ -256,7 +256,7 @@ TEST(an_image_that_is_there_needs_no_space)
     image_free(world_image(reference, TASK));
     fill_disk(path);
     image_free(world_image(reference, TASK_2));
-    free(world_layout("l", NO_CONFIG, other, 1)); /* There is no room for this one. */
+    free(world_layout("l", NO_CONFIG, other, 1)); /* There is no space for this image. */
     expect_motd(reference, "hello");
 }
 
@@ -266,9 +266,9 @@ TEST(a_full_disk_is_made_room_on)
     scope(text_free) char *path = world_path("images"), *problem = NULL;
     Oci__Image *image;
 
-    world_make("images");
+    world_mkdir("images");
     if (mount("none", path, "tmpfs", 0, "size=3m") < 0) {
-        ck_assert_int_eq(errno, EPERM); /* Not let by who made us: nothing to see. */
+        ck_assert_int_eq(errno, EPERM); /* Mounting is not permitted here, so skip the test. */
         return;
     }
     world_configure(OCI__PULL_BEHAVIOR__DEFAULT, 0);

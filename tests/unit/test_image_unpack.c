@@ -1,4 +1,4 @@
-/* Images that were made to do harm, and what layers do to each other. */
+/* Tests for malicious images, and for how layers override each other. */
 #include <sys/file.h>
 #include <sys/xattr.h>
 
@@ -8,7 +8,7 @@
 
 #define OUTSIDE "/tmp/test_images.outside"
 
-/* What is to be found: a file and its text; NULL: nothing is there. */
+/* An expected file and its content. `text` is NULL if the file must not exist. */
 struct finding {
     const char *path;
     const char *text;
@@ -18,7 +18,7 @@ struct row {
     const char *why;
     struct layout_entry layers[3][LAYOUT_ENTRIES];
     struct finding findings[4];
-    const char *problem; /* NULL: the image is fine. */
+    const char *problem; /* NULL if the image is valid. */
 };
 
 static const struct row rows[] = {
@@ -81,11 +81,11 @@ static const struct row rows[] = {
     {"a path may not lead upwards",
      {{HAS("a/../../../../../.." OUTSIDE "/new", "harm")}},
      {{NULL, NULL}},
-     "leads out of it"},
+     "escapes the layer"},
     {"nor may a hard link",
      {{HARD_LINK("a", "../../../../../.." OUTSIDE "/canary")}},
      {{NULL, NULL}},
-     "leads out of it"},
+     "escapes the layer"},
     {"an absolute one finds nothing of the worker's",
      {{HARD_LINK("a", OUTSIDE "/canary")}},
      {{NULL, NULL}},
@@ -101,7 +101,7 @@ static const struct row rows[] = {
     {"nor does one that names its parent",
      {{HAS("a/b", "1")}, {HAS("a/.wh...", "")}},
      {{NULL, NULL}},
-     "hides nothing"},
+     "is an invalid whiteout"},
     {"devices are left out", {{{.path = "null", .type = AE_IFCHR}}}, {{"null", NULL}}, NULL},
     {"a hard link within the image is one",
      {{HAS("a", "1"), HARD_LINK("b", "/a")}},
@@ -110,8 +110,8 @@ static const struct row rows[] = {
     {"names are in UTF-8", {{HAS("gr\xc3\xbc\xc3\x9f", "1")}}, {{"gr\xc3\xbc\xc3\x9f", "1"}}, NULL},
 };
 
-/* With a layer that cannot be by itself. */
-static const struct row leaning[] = {
+/* Images with a layer that cannot be unpacked on its own. */
+static const struct row dependent_layers[] = {
     {"an opaque root hides all there was",
      {{HAS("a", "1"), HAS("b/c", "1")}, {HAS(".wh..wh..opq", ""), HAS("b/d", "2")}},
      {{"a", NULL}, {"b/c", NULL}, {"b/d", "2"}},
@@ -168,12 +168,14 @@ TEST(an_image_stays_within_its_root, .rows = ROWS(rows))
     expect_confined(&rows[_i], rows[_i].layers, count_layers(&rows[_i]), true);
 }
 
-TEST(a_layer_may_need_those_below_it, .rows = ROWS(leaning))
+TEST(a_layer_may_need_those_below_it, .rows = ROWS(dependent_layers))
 {
-    expect_confined(&leaning[_i], leaning[_i].layers, count_layers(&leaning[_i]), false);
+    expect_confined(&dependent_layers[_i], dependent_layers[_i].layers,
+                    count_layers(&dependent_layers[_i]), false);
 }
 
-/* With one on top that cannot be by itself, layers are laid one over the other: nothing differs. */
+/* A top layer that cannot be unpacked on its own forces all layers into one directory. The result
+ * must be the same. */
 TEST(and_does_so_in_one_directory, .rows = ROWS(rows))
 {
     struct layout_entry layers[5][LAYOUT_ENTRIES] = {0};
@@ -214,7 +216,7 @@ static const struct {
     struct layout_entry layers[2][LAYOUT_ENTRIES];
     mode_t mode;
     bool shares;
-} ways[] = {
+} implied_directories[] = {
     {{{{.path = "a", .type = AE_IFDIR, .mode = 01777}}, {HAS("a/b/c", "")}}, 01777, false},
     {{{{.path = "a", .type = AE_IFDIR, .mode = 0755}}, {HAS("a/b/c", "")}}, 0755, true},
     {{{{.path = "a", .type = AE_IFDIR, .mode = 01777}},
@@ -224,19 +226,20 @@ static const struct {
     {{{{.path = "a", .type = AE_IFDIR, .mode = 01777}}, {HAS("a/.wh.b", "")}}, 01777, false},
 };
 
-TEST(a_directory_stays_what_it_is_if_a_layer_only_goes_through, .rows = ROWS(ways))
+TEST(a_directory_stays_what_it_is_if_a_layer_only_goes_through, .rows = ROWS(implied_directories))
 {
-    scope(text_free) char *reference = world_layout("l", NO_CONFIG, ways[_i].layers, 2);
+    scope(text_free) char *reference =
+        world_layout("l", NO_CONFIG, implied_directories[_i].layers, 2);
     scope(image_free) Oci__Image *image = world_image(reference, TASK);
     scope(file_close) int files = image_view_open(image);
     struct stat st;
 
     ck_assert_int_eq(fstatat(files, "a", &st, 0), 0);
-    ck_assert_int_eq(st.st_mode, S_IFDIR | ways[_i].mode);
-    ck_assert_int_eq(image->shares_layers, ways[_i].shares);
+    ck_assert_int_eq(st.st_mode, S_IFDIR | implied_directories[_i].mode);
+    ck_assert_int_eq(image->shares_layers, implied_directories[_i].shares);
 }
 
-/* Overlayfs lists them in a directory that is there only once, unless it is told. */
+/* By default, overlayfs lists whiteouts in a directory that exists in only one layer. */
 TEST(what_hides_nothing_is_not_seen)
 {
     static const struct layout_entry layers[][LAYOUT_ENTRIES] = {
@@ -253,7 +256,7 @@ TEST(what_hides_nothing_is_not_seen)
     ck_assert_str_eq(names.list[0], "d");
 }
 
-/* As `umoci insert` makes them. */
+/* `umoci insert` creates such layers. */
 TEST(a_layer_may_end_with_its_last_file)
 {
     static const struct layout_entry layers[][LAYOUT_ENTRIES] = {
@@ -267,7 +270,7 @@ TEST(a_layer_may_end_with_its_last_file)
     ck_assert_pstr_eq(d, "four");
 }
 
-/* 8 EiB of nothing take no space; a megabyte of something does. */
+/* An 8 EiB sparse file takes no space, but a megabyte of data does. */
 TEST(an_image_may_not_be_larger_than_allowed)
 {
     static char text[1 << 20];
@@ -280,12 +283,13 @@ TEST(an_image_may_not_be_larger_than_allowed)
     world_configure(OCI__PULL_BEHAVIOR__DEFAULT, 1 << 20);
     problem = world_acquire(reference, TASK, &image);
     ck_assert_ptr_nonnull(problem);
-    ck_assert_msg(strstr(problem, "more than the 1 MiB") != NULL, "%s", problem);
+    ck_assert_msg(strstr(problem, "exceeds the 1 MiB") != NULL, "%s", problem);
     ck_assert_uint_eq(world_count("images/making"), 0);
 }
 
-/* OUTSIDE has one name, for the table's sake: those who run at the same time take turns. */
-static void take_turn(void)
+/* OUTSIDE is a fixed path because the table uses it, so concurrent tests take turns through a
+ * lock. */
+static void lock_outside(void)
 {
     static int turn = -1;
 
@@ -295,9 +299,9 @@ static void take_turn(void)
 
 static void setup(void)
 {
-    take_turn();
+    lock_outside();
     image_world_setup();
-    put_copier_before_skopeo();
+    install_copying_skopeo();
     ck_assert(mkdir(OUTSIDE, 0755) == 0 || errno == EEXIST);
     layout_write(OUTSIDE, "canary", "alive");
 }

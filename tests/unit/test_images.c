@@ -1,6 +1,6 @@
 /*
- * A follower that lacks what the others' logs have no more: it fetches an image of the state,
- * whatever breaks meanwhile, and is as the others are.
+ * Tests for a follower that needs entries that the other managers no longer have in their logs. It
+ * fetches a snapshot, despite any failures on the way, and ends up with the same state.
  */
 #include <errno.h>
 #include <lmdb.h>
@@ -19,29 +19,30 @@ enum {
 };
 
 static struct server *late;
-static unsigned chunks;         /* Seen by now. */
-static bool seen_last;          /* One of them was the last. */
-static bool fills_then;         /* From then on the disk of `late` fills: */
-static atomic_long commits_yet; /* after so many commits, below zero: no more of them. */
+static unsigned chunks;       /* Number of chunks seen so far. */
+static bool seen_last;        /* Whether the last chunk has been seen. */
+static bool fills_after_last; /* Whether the disk of `late` fills up after the last chunk. */
+/* Commits that still succeed once the disk is full. Negative after one has failed. */
+static atomic_long commits_left;
 static atomic_bool disk_full;
 
 int __real_mdb_txn_commit(MDB_txn *txn);
 int __wrap_mdb_txn_commit(MDB_txn *txn);
 
-/* What storage/env/env.c calls in the place of LMDB's own. */
+/* storage/env/env.c calls this instead of LMDB's function. */
 int __wrap_mdb_txn_commit(MDB_txn *txn)
 {
     const char *path = "";
 
     mdb_env_get_path(mdb_txn_env(txn), &path);
     if (!disk_full || !late || strncmp(path, late->base, strlen(late->base)) != 0 ||
-        commits_yet-- > 0)
+        commits_left-- > 0)
         return __real_mdb_txn_commit(txn);
     mdb_txn_abort(txn);
     return ENOSPC;
 }
 
-/* Each is half a chunk. */
+/* Register a task definition of about half a chunk. */
 static void register_large(struct server *server, char letter)
 {
     Ecs__RegisterTaskDefinitionRequest request = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
@@ -63,7 +64,7 @@ static void register_large(struct server *server, char letter)
     request.family = "large";
     request.n_container_definitions = 1;
     request.container_definitions = containers;
-    ask_well(server, "RegisterTaskDefinition", &request);
+    ask_ok(server, "RegisterTaskDefinition", &request);
     free(value);
 }
 
@@ -73,17 +74,17 @@ static bool counts_chunks(const Peer__PeerFrame *frame)
 
     chunks += is_chunk;
     seen_last = seen_last || (is_chunk && frame->image_chunk->last);
-    disk_full = disk_full || (fills_then && seen_last);
+    disk_full = disk_full || (fills_after_last && seen_last);
     return false;
 }
 
-/* One is cut off, and misses more than the others keep. */
+/* Cut off one follower until it has missed more entries than the others keep. */
 static void set_up_late(void)
 {
     world_keep_entries = KEEP;
     world_loses = counts_chunks;
     chunks = 0;
-    seen_last = fills_then = false;
+    seen_last = fills_after_last = false;
     disk_full = false;
     late = NULL;
     set_up();
@@ -99,29 +100,30 @@ static void set_up_late(void)
     }
 }
 
-/* The same, with hands that do the work beside the core. */
-static void set_up_beside(void)
+/* Like set_up_late, but with background work running outside the core. */
+static void set_up_with_background_work(void)
 {
     world_work_ms = 3;
     set_up_late();
 }
 
-static bool is_level(void)
+static bool is_caught_up(void)
 {
-    struct core_status of_leader, of_late;
+    struct core_status leader_status, late_status;
     struct server *first = leader();
 
     if (!first || !late->core)
         return false;
-    core_status(first->core, &of_leader);
-    core_status(late->core, &of_late);
-    return of_late.applied_index == of_leader.last_index;
+    core_status(first->core, &leader_status);
+    core_status(late->core, &late_status);
+    return late_status.applied_index == leader_status.last_index;
 }
 
-/* Beside tear_down's comparison: it is a full member, also of what is written from now on. */
-static void check_level(void)
+/* In addition to tear_down's comparison, check that the follower is a full member that also gets
+ * new writes. */
+static void check_caught_up(void)
 {
-    run_until(is_level, BOUND_MS);
+    run_until(is_caught_up, BOUND_MS);
     create_cluster(late, "by-the-late-one");
     run(200);
     for (size_t i = 0; i < CORES; i++) {
@@ -134,16 +136,16 @@ static void check_level(void)
 TEST(a_late_follower_gets_the_state_and_goes_on)
 {
     late->cut = false;
-    check_level();
+    check_caught_up();
     ck_assert_uint_ge(chunks, 5);
 }
 
-/* By when it has what was written while it fetched, and goes on being written. */
+/* It must promptly receive the entries written during the fetch, while writes continue. */
 TEST(who_adopted_an_image_is_sent_what_came_after_it_at_once) /* Rule 16. */
 {
-    struct core_status of_late;
+    struct core_status late_status;
     uint64_t adopted_ms = 0;
-    unsigned of_one = 0;
+    unsigned first_chunk_count = 0;
 
     late->cut = false;
     for (int i = 0; adopted_ms == 0 || now_ms < adopted_ms + 1000; i++) {
@@ -151,19 +153,19 @@ TEST(who_adopted_an_image_is_sent_what_came_after_it_at_once) /* Rule 16. */
 
         create_cluster(leader(), name);
         free(name);
-        core_status(late->core, &of_late);
-        if (adopted_ms == 0 && of_late.applied_index > 3 * KEEP)
-            adopted_ms = now_ms, of_one = chunks;
+        core_status(late->core, &late_status);
+        if (adopted_ms == 0 && late_status.applied_index > 3 * KEEP)
+            adopted_ms = now_ms, first_chunk_count = chunks;
         ck_assert_int_lt(i, 2000);
     }
     run(100);
-    ck_assert(is_level());
-    ck_assert_uint_eq(chunks, of_one); /* It took no second image. */
+    ck_assert(is_caught_up());
+    ck_assert_uint_eq(chunks, first_chunk_count); /* It did not fetch a second snapshot. */
 }
 
 TEST(the_cluster_serves_meanwhile)
 {
-    struct core_status goal, of_late;
+    struct core_status goal, late_status;
     int i = 0;
 
     core_status(leader()->core, &goal);
@@ -173,16 +175,16 @@ TEST(the_cluster_serves_meanwhile)
 
         create_cluster(leader(), name);
         free(name);
-        core_status(late->core, &of_late);
+        core_status(late->core, &late_status);
         ck_assert_int_lt(i++, 1000);
-    } while (of_late.applied_index < goal.applied_index);
+    } while (late_status.applied_index < goal.applied_index);
     ck_assert_uint_ge(chunks, 5);
     ck_assert_int_ge(i, 5);
-    check_level();
+    check_caught_up();
     ck_assert(has_cluster(late, "meanwhile0"));
 }
 
-/* Every third frame about images is lost, whichever it is. */
+/* Drop every third snapshot frame, whether request or chunk. */
 static bool loses_every_third(const Peer__PeerFrame *frame)
 {
     static unsigned count;
@@ -193,16 +195,17 @@ static bool loses_every_third(const Peer__PeerFrame *frame)
            count++ % 3 == 0;
 }
 
-static unsigned begun; /* Fetches. */
+static unsigned fetch_count; /* Number of fetches started. */
 
 static bool counts_fetches(const Peer__PeerFrame *frame)
 {
-    begun += frame->body_case == PEER__PEER_FRAME__BODY_IMAGE_GET && frame->image_get->image == 0;
+    fetch_count +=
+        frame->body_case == PEER__PEER_FRAME__BODY_IMAGE_GET && frame->image_get->image == 0;
     return false;
 }
 
-/* As many managers as there can be, each removed while it fetched. */
-static void ask_as_removed_ones(struct server *server)
+/* Request a snapshot on behalf of the maximum number of managers, each removed during its fetch. */
+static void fetch_as_removed_managers(struct server *server)
 {
     for (uint64_t id = CORES + 1; id <= CORES + LIMIT_MANAGERS; id++) {
         Peer__PeerFrame *frame = mem_new(Peer__PeerFrame);
@@ -218,10 +221,10 @@ static void ask_as_removed_ones(struct server *server)
 
 TEST(those_who_are_members_no_more_keep_no_member_out)
 {
-    ask_as_removed_ones(leader());
-    begun = 0;
+    fetch_as_removed_managers(leader());
+    fetch_count = 0;
     tick();
-    list_each (link, &network) { /* What goes to those has nowhere to go. */
+    list_each (link, &network) { /* Drop the packets for the removed managers. */
         struct packet *packet = list_entry(link, struct packet, link);
 
         if (packet->to <= CORES)
@@ -231,22 +234,22 @@ TEST(those_who_are_members_no_more_keep_no_member_out)
     }
     world_loses = counts_fetches;
     late->cut = false;
-    run_until(is_level, 5000);
-    ck_assert_uint_eq(begun, 1);
-    check_level();
+    run_until(is_caught_up, 5000);
+    ck_assert_uint_eq(fetch_count, 1);
+    check_caught_up();
 }
 
-/* A leader that has no picture to give, for whatever reason. */
-static unsigned refused;
+/* Number of requests that the leader still refuses because it has no snapshot to send. */
+static unsigned refusals_left;
 
 static bool refuses(const Peer__PeerFrame *frame)
 {
     Peer__PeerFrame *gone;
 
-    if (frame->body_case != PEER__PEER_FRAME__BODY_IMAGE_GET || refused == 0)
+    if (frame->body_case != PEER__PEER_FRAME__BODY_IMAGE_GET || refusals_left == 0)
         return counts_fetches(frame);
-    begun++;
-    refused--;
+    fetch_count++;
+    refusals_left--;
     gone = mem_new(Peer__PeerFrame);
     peer__peer_frame__init(gone);
     gone->from = leader()->id;
@@ -261,21 +264,21 @@ TEST(a_leader_without_a_picture_is_asked_again_but_not_all_the_time)
 {
     uint64_t began_ms = now_ms;
 
-    begun = 0;
-    refused = 5;
+    fetch_count = 0;
+    refusals_left = 5;
     world_loses = refuses;
     late->cut = false;
-    run_until(is_level, 20000);
-    ck_assert_uint_eq(begun, 6);
+    run_until(is_caught_up, 20000);
+    ck_assert_uint_eq(fetch_count, 6);
     ck_assert_uint_gt(now_ms - began_ms, 4000);
-    check_level();
+    check_caught_up();
 }
 
 TEST(what_is_lost_is_asked_for_again)
 {
     world_loses = loses_every_third;
     late->cut = false;
-    check_level();
+    check_caught_up();
 }
 
 static bool has_seen(unsigned count)
@@ -290,7 +293,7 @@ static void run_until_chunk(unsigned count)
     ck_assert(has_seen(count));
 }
 
-/* The old state or the new one, never a mix: tear_down's checks look at it. */
+/* The result is the old state or the new one, never a mix. tear_down checks this. */
 TEST(a_crash_at_any_chunk_leaves_the_old_state, .first_row = 1, .rows = 8)
 {
     struct core_status before, after;
@@ -304,7 +307,7 @@ TEST(a_crash_at_any_chunk_leaves_the_old_state, .first_row = 1, .rows = 8)
     start(late);
     core_status(late->core, &after);
     ck_assert_uint_ge(after.applied_index, before.applied_index);
-    check_level();
+    check_caught_up();
 }
 
 TEST(a_new_leader_is_asked_when_the_old_one_is_gone, .first_row = 1, .rows = 4)
@@ -318,7 +321,7 @@ TEST(a_new_leader_is_asked_when_the_old_one_is_gone, .first_row = 1, .rows = 4)
     for (uint64_t end = now_ms + 2000; now_ms < end;)
         tick();
     old->cut = false;
-    check_level();
+    check_caught_up();
 }
 
 TEST(a_leader_that_stopped_serving_is_asked_from_the_beginning)
@@ -326,13 +329,13 @@ TEST(a_leader_that_stopped_serving_is_asked_from_the_beginning)
     late->cut = false;
     run_until_chunk(3);
     late->cut = true;
-    run(15000); /* Longer than a picture is kept for nobody. */
+    run(15000); /* Longer than an unused snapshot is kept. */
     late->cut = false;
-    check_level();
+    check_caught_up();
 }
 
-/* Bytes that no leader sends. */
-static bool turns_bits(const Peer__PeerFrame *frame)
+/* Corrupt the third chunk. */
+static bool corrupts_chunk(const Peer__PeerFrame *frame)
 {
     counts_chunks(frame);
     if (frame->body_case == PEER__PEER_FRAME__BODY_IMAGE_CHUNK && chunks == 3)
@@ -342,13 +345,13 @@ static bool turns_bits(const Peer__PeerFrame *frame)
 
 TEST(a_damaged_chunk_is_refused_and_all_begins_again)
 {
-    world_loses = turns_bits;
+    world_loses = corrupts_chunk;
     late->cut = false;
-    check_level();
+    check_caught_up();
     ck_assert_uint_ge(chunks, 8);
 }
 
-/* Each chunk is whole, and what they come to is not what the leader read. */
+/* Each chunk's checksum is valid, but the snapshot as a whole differs from what the leader read. */
 static bool changes_the_digest(const Peer__PeerFrame *frame)
 {
     static bool has_changed;
@@ -371,7 +374,7 @@ TEST(an_image_that_is_another_is_not_adopted_and_all_begins_again)
     late->cut = false;
     run_until_chunk(8);
     ck_assert(!has_cluster(late, "c0"));
-    check_level();
+    check_caught_up();
     ck_assert_uint_ge(chunks, 12);
 }
 
@@ -380,7 +383,7 @@ static bool has_seen_last(void)
     return seen_last;
 }
 
-static void ask_stale(struct server *server)
+static void read_stale(struct server *server)
 {
     if (asked.call.result)
         command__command_result__free_unpacked(asked.call.result, NULL);
@@ -393,32 +396,33 @@ static void ask_stale(struct server *server)
     ck_assert_int_eq(asked.call.outcome, CALL_STALE);
 }
 
-/* The commits after the last chunk has come. That which fails first leaves the image to be fetched
- * again, or the core shut: on the old state, or on the new one. */
-enum { WRITING_THE_LAST_CHUNK, MAKING_IT_OURS, OPENING_IT, COMMITS };
+/* The commits after the last chunk arrives. Depending on which one fails first, the snapshot is
+ * fetched again, or the core is closed on the old state or on the new one. */
+enum { WRITING_THE_LAST_CHUNK, ADOPTING_IT, OPENING_IT, COMMITS };
 
 TEST(a_disk_that_is_full_as_an_image_is_adopted_shuts_the_core_until_there_is_space,
      .rows = COMMITS)
 {
     struct core_status status;
 
-    commits_yet = _i;
-    fills_then = true;
+    commits_left = _i;
+    fills_after_last = true;
     late->cut = false;
     run_until(has_seen_last, BOUND_MS);
     run(1500);
-    ck_assert_int_lt(commits_yet, 0);
-    ask_stale(late);
+    ck_assert_int_lt(commits_left, 0);
+    read_stale(late);
     core_status(late->core, &status);
-    ck_assert_int_eq(status.leader == 0, _i >= MAKING_IT_OURS);
+    ck_assert_int_eq(status.leader == 0, _i >= ADOPTING_IT);
     ck_assert_int_eq(has_cluster(late, "c0"), _i == OPENING_IT);
     run(1500);
-    fills_then = false;
+    fills_after_last = false;
     disk_full = false;
-    check_level();
+    check_caught_up();
 }
 
-/* It is in the way of the adoption, which stays due, and the disk is full when it has gone. */
+/* The reader blocks adoption of the snapshot, which stays pending. When the reader ends, the disk
+ * is full. */
 TEST(a_slow_reader_and_then_a_full_disk_put_an_adoption_off)
 {
     scope(txn_abort) struct txn *reader = NULL;
@@ -428,22 +432,22 @@ TEST(a_slow_reader_and_then_a_full_disk_put_an_adoption_off)
     ck_assert_int_eq(env_read(late->env, &reader), 0);
     late->cut = false;
     run_until(has_seen_last, BOUND_MS);
-    run(100); /* It waits a second for the reader, once. */
+    run(100); /* It waits one second for the reader, only once. */
     core_status(late->core, &after);
     ck_assert_uint_eq(after.applied_index, before.applied_index);
     ck_assert_uint_ne(after.leader, 0);
-    commits_yet = 0;
+    commits_left = 0;
     disk_full = true;
     txn_abort(steal(reader));
     run(1500);
-    ask_stale(late);
+    read_stale(late);
     core_status(late->core, &after);
     ck_assert_uint_eq(after.leader, 0);
     disk_full = false;
-    check_level();
+    check_caught_up();
 }
 
-/* Whatever the core wants of it meanwhile, work that is under way ends first. */
+/* Background work in progress finishes first, whatever the core requests meanwhile. */
 TEST(work_that_is_of_no_use_any_more_is_let_end, .in = "beside", .first_row = 1, .rows = 8)
 {
     world_work_ms = 700; /* Longer than an election. */
@@ -455,8 +459,9 @@ TEST(work_that_is_of_no_use_any_more_is_let_end, .in = "beside", .first_row = 1,
     for (size_t i = 0; i < CORES; i++)
         servers[i].cut = false;
     world_work_ms = 1;
-    check_level();
+    check_caught_up();
 }
 
 SUITE(.set_up = set_up_late, .tear_down = tear_down);
-CASE("beside", .set_up = set_up_beside, .tear_down = tear_down, .repeats_suite = true);
+CASE("beside", .set_up = set_up_with_background_work, .tear_down = tear_down,
+     .repeats_suite = true);

@@ -1,4 +1,5 @@
-/* Actions on machines: what they order, and what the machines' reports change. */
+/* Tests for actions on machines: the orders they produce, and the effect of the machines'
+ * reports. */
 #include "server/api/fis/machines/injections.h"
 #include "tests/unit/fis_world.h"
 
@@ -18,14 +19,16 @@ enum { MINUTE_MS = 60000 };
                               "'us-east-1a']}]")                                                   \
     "," ACTION("ec2:stop-instances", "Instances", "'startInstancesAfterDuration':'PT1M'")
 
-static Impair__Injection *injection; /* As of the last look(); NULL: there is none. */
+/* Result of the last load_injection(), or NULL if there was none. */
+static Impair__Injection *injection;
 
 static void set_up(void)
 {
     json_t *answer;
 
     fis_world_open();
-    answer = answer_of("AmazonEC2ContainerServiceV20141113.RunTask", "{'taskDefinition':'web:1'}");
+    answer =
+        response_of("AmazonEC2ContainerServiceV20141113.RunTask", "{'taskDefinition':'web:1'}");
     report(text_at(answer, "tasks.0.taskArn"), 1, STATE__TASK_STATE__TASK_RUNNING, 0);
     json_decref(answer);
 }
@@ -36,31 +39,31 @@ static void tear_down(void)
     fis_world_close();
 }
 
-static int keep(void *context, const Impair__Injection *found)
+static int save_injection(void *context, const Impair__Injection *found)
 {
     (void)context;
     injection = (Impair__Injection *)message_copy(&found->base);
     return 1;
 }
 
-static const Impair__Injection *look(void)
+static const Impair__Injection *load_injection(void)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
     injection_free(steal(injection));
     ck_assert_int_eq(env_read(world.env, &txn), 0);
-    ck_assert_int_eq(table_injections(txn, keep, NULL), 0);
+    ck_assert_int_eq(table_injections(txn, save_injection, NULL), 0);
     return injection;
 }
 
-/* The machine of one part reports about a part, which may be another. */
-static void tell(size_t author, uint32_t part, char *problem)
+/* Send a report about `part` from the machine of part `author`, which may be a different part. */
+static void report_outcome(size_t author, uint32_t part, char *problem)
 {
     Impair__Outcome outcome = IMPAIR__OUTCOME__INIT, *outcomes[] = {&outcome};
     Command__Command command = COMMAND__COMMAND__INIT;
     Impair__Report body = IMPAIR__REPORT__INIT;
 
-    outcome.injection_seq = look()->seq;
+    outcome.injection_seq = load_injection()->seq;
     outcome.part = part;
     outcome.problem = problem;
     body.worker_id = injection->parts[author]->worker_id;
@@ -70,13 +73,13 @@ static void tell(size_t author, uint32_t part, char *problem)
     command.body_case = COMMAND__COMMAND__BODY_REPORT_IMPAIRMENT;
     command.report_impairment = &body;
     world_do(&command);
-    fis_pass(0);
+    fis_advance(0);
 }
 
 TEST(latency_has_its_defaults_and_sources)
 {
     struct fis_id id = run_experiment(LATENCY("10.1.2.3/16, 10.0.0.9"));
-    const Impair__Packets *packets = look()->fault->packets;
+    const Impair__Packets *packets = load_injection()->fault->packets;
 
     ck_assert_state(id, "a", "running", "Tasks hit: 1 of 1.");
     ck_assert_uint_eq(packets->delay_ms, 200);
@@ -89,13 +92,13 @@ TEST(latency_has_its_defaults_and_sources)
 
 TEST(sources_that_mean_nothing_are_refused)
 {
-    take_steps({"POST /experimentTemplates",
-                "{" AS_CHAOS "," UNGUARDED "," LATENCY("example.org") "}", 400,
-                "CIDR blocks, zones or ALL"},
-               {"POST /experimentTemplates", "{" AS_CHAOS "," UNGUARDED "," LATENCY("ALL,S3") "}",
-                400, "CIDR blocks, zones or ALL"});
+    run_steps({"POST /experimentTemplates",
+               "{" AS_CHAOS "," UNGUARDED "," LATENCY("example.org") "}", 400,
+               "CIDR blocks, zones or ALL"},
+              {"POST /experimentTemplates", "{" AS_CHAOS "," UNGUARDED "," LATENCY("ALL,S3") "}",
+               400, "CIDR blocks, zones or ALL"});
     ck_assert_state(run_experiment(LATENCY("nowhere")), "a", "failed", "no zone that has workers");
-    ck_assert_ptr_null(look());
+    ck_assert_ptr_null(load_injection());
 }
 
 TEST(a_black_hole_loses_all_of_a_port)
@@ -103,7 +106,7 @@ TEST(a_black_hole_loses_all_of_a_port)
     run_experiment(
         IN_TASKS("network-blackhole-port",
                  "'duration':'PT1M','port':'53','trafficType':'ingress','protocol':'udp'"));
-    ck_assert_uint_eq(look()->fault->packets->loss_percent, 100);
+    ck_assert_uint_eq(load_injection()->fault->packets->loss_percent, 100);
     ck_assert_uint_eq(injection->fault->packets->protocol, 17);
     ck_assert(injection->fault->packets->is_ingress);
 }
@@ -112,36 +115,36 @@ TEST(workers_are_told_when_the_manager_has_agreed)
 {
     struct fis_id id = run_experiment(POWER_CUT);
 
-    ck_assert(!injection_is_cleared(look()));
-    tell(0, 0, "");
-    ck_assert(injection_is_cleared(look()));
-    tell(1, 1, "");
-    fis_pass(MINUTE_MS / 2);
+    ck_assert(!injection_may_proceed(load_injection()));
+    report_outcome(0, 0, "");
+    ck_assert(injection_may_proceed(load_injection()));
+    report_outcome(1, 1, "");
+    fis_advance(MINUTE_MS / 2);
     ck_assert_state(id, "a", "running", "1 of 1 workers, and 1 of 1 managers");
-    fis_pass(MINUTE_MS);
+    fis_advance(MINUTE_MS);
     ck_assert_state(id, NULL, "completed", "");
-    ck_assert_ptr_null(look());
+    ck_assert_ptr_null(load_injection());
 }
 
 TEST(a_machine_s_problem_fails_the_action)
 {
     struct fis_id id = run_experiment(POWER_CUT);
 
-    tell(0, 0, "");
-    tell(0, 0, "it came back");
+    report_outcome(0, 0, "");
+    report_outcome(0, 0, "it came back");
     ck_assert_state(id, "a", "failed", "Manager m1: it came back.");
-    ck_assert_ptr_null(look());
+    ck_assert_ptr_null(load_injection());
 }
 
 TEST(nobody_reports_for_another_and_silence_is_a_failure)
 {
     struct fis_id id = run_experiment(POWER_CUT);
 
-    tell(1, 0, "");
-    tell(0, 1, "no");
-    tell(0, 2, "no");
+    report_outcome(1, 0, "");
+    report_outcome(0, 1, "no");
+    report_outcome(0, 2, "no");
     ck_assert_state(id, "a", "running", "");
-    fis_pass(INJECTION_BEGIN_MS + 1000);
+    fis_advance(INJECTION_BEGIN_MS + 1000);
     ck_assert_state(id, "a", "failed", "Manager m1: it has not said that the fault has begun.");
 }
 
@@ -150,7 +153,7 @@ TEST(a_worker_has_to_allow_faults)
     cluster_capability = NULL;
     register_worker_of(1, "");
     ck_assert_state(run_experiment(POWER_CUT), "a", "failed", "start it with --fault-injection");
-    ck_assert_ptr_null(look());
+    ck_assert_ptr_null(load_injection());
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,4 +1,4 @@
-/* Questions to all managers: who answers, and who is named as one that does not. */
+/* Tests for queries to all managers: which ones respond, and which are reported as unresponsive. */
 #include <check.h>
 #include <errno.h>
 #include <stdio.h>
@@ -11,16 +11,16 @@
 
 enum { MANAGERS = 3 };
 
-/* Frames go from one to the other at once, but where a manager has gone silent. */
+/* Frames are delivered immediately, unless the receiving manager is silent. */
 static struct manager {
     struct inquiries *inquiries;
     bool is_silent, fails;
 } managers[MANAGERS + 1];
 
-static struct inquiry asked;
+static struct inquiry current_inquiry;
 static unsigned done;
 
-static int answer(void *context, const struct question *question, struct buffer *out)
+static int answer(void *context, const struct peer_query *question, struct buffer *out)
 {
     const struct manager *manager = context;
 
@@ -42,9 +42,9 @@ static void send_frame(void *context, uint64_t to, struct bytes packed)
     peer__peer_frame__free_unpacked(frame, NULL);
 }
 
-static void was_done(struct inquiry *inquiry)
+static void on_done(struct inquiry *inquiry)
 {
-    ck_assert_ptr_eq(inquiry, &asked);
+    ck_assert_ptr_eq(inquiry, &current_inquiry);
     done++;
 }
 
@@ -53,7 +53,7 @@ static void greet(uint64_t at, uint64_t peer, bool answers)
     Peer__Hello hello = PEER__HELLO__INIT;
 
     hello.answers_inquiries = answers;
-    inquiries_greeted(managers[at].inquiries, peer, &hello);
+    inquiries_on_hello(managers[at].inquiries, peer, &hello);
 }
 
 static void set_up(void)
@@ -71,7 +71,7 @@ static void set_up(void)
             .self = i, .answer = answer, .send = send_frame, .context = &managers[i]};
 
         managers[i].inquiries = inquiries_open(&loop, &config);
-        inquiries_set(managers[i].inquiries, members, MANAGERS);
+        inquiries_set_members(managers[i].inquiries, members, MANAGERS);
     }
     for (uint64_t at = 1; at <= MANAGERS; at++)
         for (uint64_t peer = 1; peer <= MANAGERS; peer++)
@@ -84,45 +84,45 @@ static void tear_down(void)
     for (size_t i = 1; i <= MANAGERS; i++)
         inquiries_close(managers[i].inquiries);
     loop_tear_down();
-    inquiry_fini(&asked);
+    inquiry_fini(&current_inquiry);
 }
 
-static void ask_or_tell(bool tells)
+static void start_inquiry(bool tells)
 {
-    asked =
-        (struct inquiry){.question = {"Count", {"all", 3}, 0}, .tells = tells, .done = was_done};
-    ck_assert(inquiries_ask(managers[1].inquiries, &asked));
+    current_inquiry =
+        (struct inquiry){.query = {"Count", {"all", 3}, 0}, .is_broadcast = tells, .done = on_done};
+    ck_assert(inquiries_submit(managers[1].inquiries, &current_inquiry));
 }
 
-static void ask(void)
+static void query_all(void)
 {
-    ask_or_tell(false);
+    start_inquiry(false);
 }
 
 static const char *answer_of(size_t manager)
 {
-    const struct inquiry_part *part = &asked.parts[manager - 1];
+    const struct inquiry_part *part = &current_inquiry.parts[manager - 1];
 
-    ck_assert_uint_eq(asked.part_count, MANAGERS);
+    ck_assert_uint_eq(current_inquiry.part_count, MANAGERS);
     ck_assert_uint_eq(part->manager, manager);
     return part->has_answered ? buffer_text((struct buffer *)(uintptr_t)&part->response) : NULL;
 }
 
 TEST(each_manager_answers)
 {
-    ask();
+    query_all();
     loop_until(done == 1);
     ck_assert_str_eq(answer_of(1), "Count(all) at 1");
     ck_assert_str_eq(answer_of(2), "Count(all) at 2");
     ck_assert_str_eq(answer_of(3), "Count(all) at 3");
-    ck_assert_str_eq(asked.parts[2].name, "m3");
+    ck_assert_str_eq(current_inquiry.parts[2].name, "m3");
 }
 
 TEST(who_cannot_be_asked_is_named_at_once)
 {
-    greet(1, 2, false);                                /* Its program is older. */
-    inquiries_greeted(managers[1].inquiries, 3, NULL); /* It has gone. */
-    ask();
+    greet(1, 2, false);                                 /* It runs an older version. */
+    inquiries_on_hello(managers[1].inquiries, 3, NULL); /* It has disconnected. */
+    query_all();
     loop_until(done == 1);
     ck_assert_uint_lt(loop_waited_ms(), INQUIRY_MS / 2);
     ck_assert_ptr_nonnull(answer_of(1));
@@ -134,10 +134,11 @@ TEST(who_fails_or_is_lost_meanwhile_is_not_waited_for)
 {
     managers[2].fails = true;
     managers[3].is_silent = true;
-    ask();
-    loop_until(asked.part_count > 0 && !asked.parts[0].is_awaited && !asked.parts[1].is_awaited);
+    query_all();
+    loop_until(current_inquiry.part_count > 0 && !current_inquiry.parts[0].is_awaited &&
+               !current_inquiry.parts[1].is_awaited);
     ck_assert_uint_eq(done, 0);
-    inquiries_lost(managers[1].inquiries, 3);
+    inquiries_on_lost(managers[1].inquiries, 3);
     ck_assert_uint_eq(done, 1);
     ck_assert_ptr_nonnull(answer_of(1));
     ck_assert_ptr_null(answer_of(2));
@@ -149,7 +150,7 @@ TEST(who_is_silent_is_waited_for_so_long)
     uint64_t begun_ms = uv_now(&loop);
 
     managers[3].is_silent = true;
-    ask();
+    query_all();
     loop_until(done == 1);
     ck_assert_uint_ge(uv_now(&loop) - begun_ms, INQUIRY_MS);
     ck_assert_ptr_nonnull(answer_of(2));
@@ -159,7 +160,7 @@ TEST(who_is_silent_is_waited_for_so_long)
 TEST(what_is_told_needs_a_majority)
 {
     managers[3].is_silent = true;
-    ask_or_tell(true);
+    start_inquiry(true);
     loop_until(done == 1);
     ck_assert_uint_lt(loop_waited_ms(), INQUIRY_MS / 2);
     ck_assert_ptr_nonnull(answer_of(1));
@@ -182,25 +183,25 @@ TEST(a_flood_is_shed_and_another_caller_goes_first)
     managers[3].is_silent = true;
     for (size_t i = 0; i < FLOOD; i++) {
         flood[i] = (struct inquiry){
-            .question = {"Count", {"all", 3}, 0}, .caller = 1, .done = fini_when_done};
-        ck_assert(inquiries_ask(managers[1].inquiries, &flood[i]));
+            .query = {"Count", {"all", 3}, 0}, .caller = 1, .done = fini_when_done};
+        ck_assert(inquiries_submit(managers[1].inquiries, &flood[i]));
     }
-    ask();
-    loop_until(asked.part_count > 0);
+    query_all();
+    loop_until(current_inquiry.part_count > 0);
     ck_assert_uint_eq(done, 0);
     idle_clock_advance(INQUIRY_WAIT_MS);
     loop_until(done > 0);
     for (size_t i = 0; i < FLOOD; i++)
         shed += flood[i].was_shed;
     ck_assert_uint_eq(shed, FLOOD + 1 - 2 * INQUIRIES_AT_ONCE);
-    ck_assert(!asked.was_shed);
+    ck_assert(!current_inquiry.was_shed);
 }
 
 TEST(what_is_asked_when_it_closes_is_done)
 {
     managers[3].is_silent = true;
-    ask();
-    loop_until(asked.part_count > 0);
+    query_all();
+    loop_until(current_inquiry.part_count > 0);
     inquiries_close(managers[1].inquiries);
     managers[1].inquiries = NULL;
     ck_assert_uint_eq(done, 1);

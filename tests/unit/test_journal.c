@@ -10,7 +10,7 @@
 #include "storage/env/journal.h"
 #include "tests/unit/cases.h"
 
-enum { PAGE = 4096, ROOM = 8 * PAGE };
+enum { PAGE = 4096, CAPACITY = 8 * PAGE };
 
 static char dir[32];
 static int dir_fd;
@@ -23,7 +23,7 @@ static void set_up(void)
     ck_assert_ptr_nonnull(mkdtemp(dir));
     dir_fd = open(dir, O_RDONLY | O_DIRECTORY);
     ck_assert_int_ge(dir_fd, 0);
-    ck_assert_int_eq(journal_make(dir_fd, ROOM, false, &journal), 0);
+    ck_assert_int_eq(journal_create(dir_fd, CAPACITY, false, &journal), 0);
 }
 
 static void tear_down(void)
@@ -35,7 +35,7 @@ static void tear_down(void)
     buffer_fini(&seen);
 }
 
-static int see(void *context, struct bytes batch)
+static int record_batch(void *context, struct bytes batch)
 {
     (void)context;
     buffer_append(&seen, batch.base, batch.len);
@@ -48,7 +48,7 @@ static void write_text(uint64_t transaction, const char *text)
     ck_assert_int_eq(journal_write(journal, transaction, (struct bytes){text, strlen(text)}), 0);
 }
 
-/* As after a restart. */
+/* Reopen and read the journal, as after a restart. */
 static int read_again(uint64_t transaction)
 {
     int r;
@@ -57,7 +57,7 @@ static int read_again(uint64_t transaction)
     journal = NULL;
     buffer_clear(&seen);
     r = journal_open(dir_fd, false, &journal);
-    return r == 0 ? journal_read(journal, transaction, see, NULL) : r;
+    return r == 0 ? journal_read(journal, transaction, record_batch, NULL) : r;
 }
 
 static void ck_reads(uint64_t transaction, const char *text)
@@ -66,7 +66,7 @@ static void ck_reads(uint64_t transaction, const char *text)
     ck_assert_str_eq(buffer_text(&seen), text);
 }
 
-static void spoil(long at)
+static void corrupt_byte(long at)
 {
     uint8_t byte;
     int fd = openat(dir_fd, "journal", O_RDWR);
@@ -94,7 +94,7 @@ TEST(a_commit_makes_them_void)
     write_text(7, "one");
     write_text(7, "two");
     ck_reads(8, "");
-    write_text(8, "three"); /* Over the first; the second is still in the file. */
+    write_text(8, "three"); /* This overwrites the first batch; the second is still in the file. */
     ck_reads(8, "three,");
     journal_clear(journal);
     ck_assert_uint_eq(journal_count(journal), 0);
@@ -106,7 +106,7 @@ TEST(the_last_one_may_be_cut_short)
 {
     write_text(7, "one");
     write_text(7, "two");
-    spoil(2 * PAGE + 37);
+    corrupt_byte(2 * PAGE + 37);
     ck_reads(7, "one,");
     write_text(7, "again");
     ck_reads(7, "one,again,");
@@ -117,7 +117,7 @@ TEST(one_before_another_may_not)
     write_text(7, "one");
     write_text(7, "two");
     write_text(7, "three");
-    spoil(2 * PAGE + 37);
+    corrupt_byte(2 * PAGE + 37);
     ck_assert_int_eq(read_again(7), -EBADMSG);
 }
 
@@ -129,10 +129,10 @@ TEST(a_batch_of_a_transaction_to_come_says_that_commits_were_lost)
 
 TEST(what_has_no_room_is_not_written)
 {
-    uint8_t *big = calloc(1, ROOM);
+    uint8_t *big = calloc(1, CAPACITY);
 
-    ck_assert_int_eq(journal_write(journal, 7, (struct bytes){big, ROOM}), JOURNAL_FULL);
-    ck_assert_int_eq(journal_write(journal, 7, (struct bytes){big, ROOM - 36}), 0);
+    ck_assert_int_eq(journal_write(journal, 7, (struct bytes){big, CAPACITY}), JOURNAL_FULL);
+    ck_assert_int_eq(journal_write(journal, 7, (struct bytes){big, CAPACITY - 36}), 0);
     ck_assert_int_eq(journal_write(journal, 7, (struct bytes){big, 1}), JOURNAL_FULL);
     ck_assert_uint_eq(journal_count(journal), 1);
     ck_assert_int_eq(read_again(7), 0);
@@ -140,7 +140,8 @@ TEST(what_has_no_room_is_not_written)
     free(big);
 }
 
-/* A batch as another file has it, at the beginning of a page within one of ours. */
+/* A valid batch from another journal file is embedded in one of this file's batches, at a page
+ * boundary. */
 TEST(bytes_that_a_user_sent_never_pass_for_a_batch)
 {
     uint8_t big[3 * PAGE] = {0};
@@ -152,20 +153,20 @@ TEST(bytes_that_a_user_sent_never_pass_for_a_batch)
     close(fd);
     journal_free(journal);
     ck_assert_int_eq(unlinkat(dir_fd, "journal", 0), 0);
-    ck_assert_int_eq(journal_make(dir_fd, ROOM, false, &journal), 0);
+    ck_assert_int_eq(journal_create(dir_fd, CAPACITY, false, &journal), 0);
 
     ck_assert_int_eq(journal_write(journal, 7, (struct bytes){big, sizeof big}), 0);
-    spoil(PAGE + 40); /* Now pages are looked at one by one. */
+    corrupt_byte(PAGE + 40); /* This makes the reader scan page by page. */
     ck_reads(7, "");
 }
 
 TEST(a_damaged_head_is_refused)
 {
-    spoil(17);
+    corrupt_byte(17);
     ck_assert_int_eq(read_again(7), -EBADMSG);
-    spoil(17);
+    corrupt_byte(17);
     ck_assert_int_eq(read_again(7), 0);
-    spoil(0);
+    corrupt_byte(0);
     ck_assert_int_eq(read_again(7), -EBADMSG);
 }
 
@@ -194,7 +195,7 @@ TEST(there_is_one_or_none)
 {
     struct journal *other = NULL;
 
-    ck_assert_int_eq(journal_make(dir_fd, ROOM, false, &other), -EEXIST);
+    ck_assert_int_eq(journal_create(dir_fd, CAPACITY, false, &other), -EEXIST);
     ck_assert_int_eq(unlinkat(dir_fd, "journal", 0), 0);
     ck_assert_int_eq(journal_open(dir_fd, false, &other), JOURNAL_ABSENT);
     ck_assert_int_eq(journal_open(dir_fd, true, &other), JOURNAL_ABSENT);
@@ -207,7 +208,7 @@ TEST(a_reader_sees_what_a_writer_wrote)
 
     write_text(7, "one");
     ck_assert_int_eq(journal_open(dir_fd, true, &reader), 0);
-    ck_assert_int_eq(journal_read(reader, 7, see, NULL), 0);
+    ck_assert_int_eq(journal_read(reader, 7, record_batch, NULL), 0);
     ck_assert_str_eq(buffer_text(&seen), "one,");
     journal_free(reader);
 }

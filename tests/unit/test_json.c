@@ -22,7 +22,7 @@ static struct bytes text(const char *s)
     return (struct bytes){s, strlen(s)};
 }
 
-/* Parse, print, compare with what is expected: gives the message for a closer look. */
+/* Parse JSON that must be valid. The caller frees the returned message. */
 static ProtobufCMessage *read_as(const ProtobufCMessageDescriptor *type, const char *json)
 {
     scope(problem_free) Command__Problem *problem = NULL;
@@ -34,7 +34,7 @@ static ProtobufCMessage *read_as(const ProtobufCMessageDescriptor *type, const c
     return message;
 }
 
-static void prints(const ProtobufCMessage *message, const char *expected)
+static void assert_prints(const ProtobufCMessage *message, const char *expected)
 {
     scope(buffer_fini) struct buffer out = {0};
 
@@ -47,7 +47,7 @@ static void round_trip(const ProtobufCMessageDescriptor *type, const char *json,
 {
     scope(message_free) ProtobufCMessage *message = read_as(type, json);
 
-    prints(message, expected);
+    assert_prints(message, expected);
 }
 
 static const struct {
@@ -164,7 +164,7 @@ static const struct {
     const ProtobufCMessageDescriptor *type;
     const char *json;
     Command__ErrorCode code;
-    const char *problem; /* The text begins with it. */
+    const char *problem; /* Expected prefix of the error message. */
 } refusals[] = {
     {&ecs__register_task_definition_request__descriptor,
      "{\"containerDefinitions\":[{\"cpu\":\"1\"}]}", SERIALIZATION,
@@ -236,7 +236,7 @@ static const struct {
 static const struct {
     const ProtobufCMessageDescriptor *type;
     const char *json;
-    Command__ErrorCode code; /* ERROR_NONE: it is taken. */
+    Command__ErrorCode code; /* ERROR_NONE if the request is accepted. */
     const char *member;
 } unknown[] = {
     {&ecs__update_service_request__descriptor, "{\"x\":{\"y\":[{\"z\":1}]}}",
@@ -268,8 +268,8 @@ static const struct {
      COMMAND__ERROR_CODE__ERROR_VALIDATION, "EnablePrefixForIpv6SourceNat"},
 };
 
-static void is_refused(const ProtobufCMessageDescriptor *type, struct bytes json,
-                       Command__ErrorCode code, const char *begins)
+static void assert_refused(const ProtobufCMessageDescriptor *type, struct bytes json,
+                           Command__ErrorCode code, const char *prefix)
 {
     scope(problem_free) Command__Problem *problem = NULL;
     ProtobufCMessage *message = NULL;
@@ -277,12 +277,13 @@ static void is_refused(const ProtobufCMessageDescriptor *type, struct bytes json
     ck_assert_int_eq(json_parse(type, json, &message, &problem), JSON_REFUSED);
     ck_assert_ptr_null(message);
     ck_assert_int_eq(problem->code, code);
-    ck_assert_msg(strncmp(problem->text, begins, strlen(begins)) == 0, "%s", problem->text);
+    ck_assert_msg(strncmp(problem->text, prefix, strlen(prefix)) == 0, "%s", problem->text);
 }
 
 TEST(what_does_not_fit_is_refused_and_named, .rows = ROWS(refusals))
 {
-    is_refused(refusals[_i].type, text(refusals[_i].json), refusals[_i].code, refusals[_i].problem);
+    assert_refused(refusals[_i].type, text(refusals[_i].json), refusals[_i].code,
+                   refusals[_i].problem);
 }
 
 TEST(what_is_unknown_is_refused_by_name_if_it_says_something, .rows = ROWS(unknown))
@@ -297,10 +298,10 @@ TEST(what_is_unknown_is_refused_by_name_if_it_says_something, .rows = ROWS(unkno
         return;
     }
     snprintf(expected, sizeof expected, "%s is not supported by Cais.", unknown[_i].member);
-    is_refused(unknown[_i].type, text(unknown[_i].json), unknown[_i].code, expected);
+    assert_refused(unknown[_i].type, text(unknown[_i].json), unknown[_i].code, expected);
 }
 
-/* What comes of a text: the message, printed, or the problem. */
+/* Parse `json` and append the printed message, or the error text, to `out`. */
 static void outcome(struct bytes json, struct buffer *out)
 {
     scope(problem_free) Command__Problem *problem = NULL;
@@ -357,7 +358,7 @@ TEST(any_change_of_a_byte_is_read_as_jansson_reads_it)
     for (size_t at = 0; at < sizeof json - 1; at++) {
         char was = json[at];
 
-        for (size_t i = 0; i < sizeof bytes; i++) { /* Its NUL, too. */
+        for (size_t i = 0; i < sizeof bytes; i++) { /* Including the terminating NUL. */
             json[at] = bytes[i];
             reads_as_jansson_does((struct bytes){json, sizeof json - 1});
         }
@@ -366,7 +367,7 @@ TEST(any_change_of_a_byte_is_read_as_jansson_reads_it)
     }
 }
 
-/* An unknown member with lists within lists. */
+/* Append an object whose unknown member holds nested lists. */
 static void nest(struct buffer *json, size_t depth)
 {
     buffer_append_text(json, "{\"x\":");
@@ -382,8 +383,8 @@ TEST(depth_is_bounded_even_where_it_is_ignored)
     nest(&fits, LIMIT_JSON_DEPTH - 1);
     nest(&deep, LIMIT_JSON_DEPTH);
     round_trip(&ecs__tag__descriptor, buffer_text(&fits), "{}");
-    is_refused(&ecs__tag__descriptor, text(buffer_text(&deep)), SERIALIZATION,
-               "Request body holds more than");
+    assert_refused(&ecs__tag__descriptor, text(buffer_text(&deep)), SERIALIZATION,
+                   "Request body has more than");
 }
 
 TEST(the_number_of_values_is_bounded)
@@ -394,8 +395,8 @@ TEST(the_number_of_values_is_bounded)
     for (unsigned i = 0; i < LIMIT_JSON_NODES; i++)
         buffer_append_text(&json, ",0");
     buffer_append_text(&json, "]}");
-    is_refused(&ecs__tag__descriptor, text(buffer_text(&json)), SERIALIZATION,
-               "Request body holds more than");
+    assert_refused(&ecs__tag__descriptor, text(buffer_text(&json)), SERIALIZATION,
+                   "Request body has more than");
 }
 
 TEST(brackets_and_commas_in_strings_are_not_counted)
@@ -418,8 +419,8 @@ TEST(a_body_may_be_as_large_as_the_limit_and_no_larger)
     memset(body, ' ', sizeof body);
     body[0] = '{';
     body[1] = '}';
-    is_refused(&ecs__tag__descriptor, (struct bytes){body, sizeof body}, SERIALIZATION,
-               "Request body exceeds");
+    assert_refused(&ecs__tag__descriptor, (struct bytes){body, sizeof body}, SERIALIZATION,
+                   "Request body exceeds");
     body[LIMIT_BODY_BYTES] = '\0';
     round_trip(&ecs__tag__descriptor, body, "{}");
 }
@@ -448,7 +449,7 @@ static const struct {
      "b",
      "\"a\xef\xbf\xbd"
      "b\""},
-    {"\xc3", "\"\xef\xbf\xbd\""},                                 /* Cut short. */
+    {"\xc3", "\"\xef\xbf\xbd\""},                                 /* Truncated. */
     {"\xc0\x80", "\"\xef\xbf\xbd\xef\xbf\xbd\""},                 /* Overlong NUL. */
     {"\xed\xa0\x80", "\"\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\""}, /* A surrogate. */
     {"\xf4\x90\x80\x80", "\"\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\""}, /* Too high. */

@@ -1,4 +1,4 @@
-/* The resource kit: keys, scans, pages and the rules of every API. */
+/* Tests for the resource kit: keys, scans, pages and every API's validation rules. */
 #include <errno.h>
 
 #include "proto/sns.pb-c.h"
@@ -21,7 +21,7 @@ static void put(const char *topic, const char *id)
     ck_assert_int_eq(table_put(w.txn, &subscription_table, &record), 0);
 }
 
-/* Topics whose names begin alike, so that a prefix without its separator would mix them. */
+/* The topic names share a prefix, so a scan prefix without its separator would mix them. */
 static void put_some(void)
 {
     put("a", "1");
@@ -137,7 +137,8 @@ static bool is_not_last(const void *request, const void *record)
     return strcmp(((const State__Subscription *)record)->id, "5") != 0;
 }
 
-/* Replaces *token by the next one. expected NULL: the token is refused. */
+/* Read a page and replace *token with the next token. If `expected` is NULL, the token must be
+ * refused. */
 static void assert_page(char **token, const char *expected)
 {
     Sns__ListSubscriptionsRequest request = SNS__LIST_SUBSCRIPTIONS_REQUEST__INIT;

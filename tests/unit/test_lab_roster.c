@@ -1,5 +1,5 @@
 /*
- * The tasks of a lab, as its workers' directories tell them.
+ * Tests listing a lab's tasks from its workers' directories.
  */
 #include <fcntl.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "tests/unit/roster_world.h"
 
 static struct layout *layout;
-static struct roster roster;
+static struct lab_inventory roster;
 
 static void set_up(void)
 {
@@ -17,12 +17,12 @@ static void set_up(void)
     scratch_make();
     layout_options_default(&options);
     layout = layout_new(&options);
-    roster_init(&roster, layout, scratch);
+    lab_inventory_init(&roster, layout, scratch);
 }
 
 static void tear_down(void)
 {
-    roster_fini(&roster);
+    lab_inventory_fini(&roster);
     layout_free(layout);
     scratch_remove();
 }
@@ -32,18 +32,18 @@ TEST(tasks_are_listed_by_worker_and_id_while_their_supervisors_live)
     struct staged late = stage_task("w2", '1', "web"), second = stage_task("w1", 'b', "");
     struct staged first = stage_task("w1", 'a', "db");
 
-    roster_take(&roster);
+    lab_inventory_refresh(&roster);
     ck_assert_uint_eq(roster.count, 3);
     ck_assert_str_eq(roster.tasks[0].service, "db");
     ck_assert_str_eq(roster.tasks[1].id, second.id);
     ck_assert_str_eq(roster.tasks[1].service, "");
     ck_assert_str_eq(layout->nodes[roster.tasks[2].node].name, "w2");
-    ck_assert_int_eq(roster_find(&roster, late.id)->supervisor.pid, late.supervisor.pid);
+    ck_assert_int_eq(lab_inventory_find(&roster, late.id)->supervisor.pid, late.supervisor.pid);
     stage_end(&first);
-    roster_take(&roster);
+    lab_inventory_refresh(&roster);
     ck_assert_uint_eq(roster.count, 2);
-    ck_assert_ptr_null(roster_find(&roster, first.id));
-    ck_assert_str_eq(roster_find(&roster, late.id)->service, "web");
+    ck_assert_ptr_null(lab_inventory_find(&roster, first.id));
+    ck_assert_str_eq(lab_inventory_find(&roster, late.id)->service, "web");
 }
 
 static const struct {
@@ -54,18 +54,18 @@ static const struct {
     {STATE__TASK_STATE__TASK_PENDING, false, 0},
     {STATE__TASK_STATE__TASK_RUNNING, true, 1},
     {STATE__TASK_STATE__TASK_STOPPING, false, 1},
-    {STATE__TASK_STATE__TASK_STOPPED, false, 0}, /* Its pid may be another's by now. */
+    {STATE__TASK_STATE__TASK_STOPPED, false, 0}, /* Its pid may have been reused. */
 };
 
 TEST(programs_are_those_of_the_latest_state, .rows = ROWS(states))
 {
     struct staged task = stage_task("w1", 'a', "web");
 
-    roster_take(&roster);
+    lab_inventory_refresh(&roster);
     ck_assert_int_eq(roster.tasks[0].programs[0], task.program.pid);
     ck_assert_str_eq(roster.tasks[0].container, "main");
     stage_state("w1", &task, states[_i].state);
-    roster_take(&roster);
+    lab_inventory_refresh(&roster);
     ck_assert(roster.tasks[0].is_running == states[_i].is_running);
     ck_assert_uint_eq(roster.tasks[0].program_count, states[_i].programs);
 }
@@ -79,9 +79,9 @@ TEST(a_task_whose_spec_is_damaged_is_left_out)
     ck_assert_int_eq(write(fd, "\xff\xff\xff", 3), 3);
     close(fd);
     stage_task("w1", 'b', "web");
-    roster_take(&roster);
+    lab_inventory_refresh(&roster);
     ck_assert_uint_eq(roster.count, 1);
-    ck_assert_ptr_null(roster_find(&roster, task.id));
+    ck_assert_ptr_null(lab_inventory_find(&roster, task.id));
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

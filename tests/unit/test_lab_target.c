@@ -1,5 +1,5 @@
 /*
- * What the words of a target mean, in a lab of three managers and six workers whose leader is m2.
+ * Tests target expressions in a lab with three managers and six workers, whose leader is m2.
  */
 #include <check.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 
 enum { M2 = 1, W1 = 3, W2, W3, W4, W5, NODES = 9 };
 
-static struct roster_task tasks[] = {
+static struct lab_task tasks[] = {
     {.id = "a1", .service = "web", .node = W1, .is_running = true},
     {.id = "a2", .service = "db", .node = W1, .is_running = true},
     {.id = "b1", .service = "web", .node = W2, .is_running = true},
@@ -21,10 +21,10 @@ static struct roster_task tasks[] = {
 };
 
 static struct layout *layout;
-static struct roster roster;
+static struct lab_inventory roster;
 static struct target target;
 static struct rng rng;
-static struct target_moment moment;
+static struct target_context moment;
 static bool runs[NODES];
 static struct buffer seen;
 
@@ -34,9 +34,9 @@ static void set_up(void)
 
     layout_options_default(&options);
     layout = layout_new(&options);
-    roster = (struct roster){.layout = layout, .tasks = tasks, .count = ROWS(tasks)};
+    roster = (struct lab_inventory){.layout = layout, .tasks = tasks, .count = ROWS(tasks)};
     memset(runs, true, sizeof runs);
-    moment = (struct target_moment){&roster, runs, M2, "w3", &rng};
+    moment = (struct target_context){&roster, runs, M2, "w3", &rng};
     rng_seed(&rng, 1);
 }
 
@@ -47,7 +47,7 @@ static void tear_down(void)
     layout_free(layout);
 }
 
-/* The ids of the target's tasks. */
+/* Return the ids of the target's tasks. */
 static const char *ids(void)
 {
     buffer_clear(&seen);
@@ -57,8 +57,8 @@ static const char *ids(void)
     return buffer_text(&seen);
 }
 
-/* Read and fix the target. Returns ids(), or the problem. */
-static const char *aim(const char *written)
+/* Parse and resolve the target. Return ids(), or the error message. */
+static const char *resolve_target(const char *written)
 {
     scope(text_free) char *text = mem_string(written), *problem = NULL;
     struct words words = {0};
@@ -67,7 +67,7 @@ static const char *aim(const char *written)
     words_split(&words, text);
     target_read(&words, layout, &target);
     ck_assert(words.problem || words.next == words.count);
-    problem = words.problem ? words.problem : target_fix(&target, &moment);
+    problem = words.problem ? words.problem : target_resolve(&target, &moment);
     words_fini(&words);
     if (!problem)
         return ids();
@@ -102,25 +102,25 @@ static const struct {
     {"w7", "w7: no such node or zone"},
     {"web in z", "z: no such node or zone"},
     {"web in", "web in: expected a zone"},
-    {"random", "random: expected worker, manager or zone behind it"},
+    {"random", "random: expected worker, manager or zone after it"},
     {"zone of web", "web: expected leader"},
-    {"0 of web", "0: expected one, a number or a share such as 30%"},
-    {"+2 of web", "+2: expected one, a number or a share such as 30%"},
-    {"101% of web", "101%: expected one, a number or a share such as 30%"},
-    {"one of w1", "of w1: expected a service; one node is `random worker`"},
-    {"we/b", "we/b: expected a node, zone:ZONE or a service's name"},
-    {"task:", "task:: expected a task's id, or its beginning"},
-    {"task:a", "task:a: several tasks' ids begin so"},
-    {"task:f", "task:f: no such task runs"},
+    {"0 of web", "0: expected one, a number or a percentage such as 30%"},
+    {"+2 of web", "+2: expected one, a number or a percentage such as 30%"},
+    {"101% of web", "101%: expected one, a number or a percentage such as 30%"},
+    {"one of w1", "of w1: expected a service; for one node, use `random worker`"},
+    {"we/b", "we/b: expected a node, zone:ZONE or a service name"},
+    {"task:", "task:: expected a task ID or ID prefix"},
+    {"task:a", "task:a: several task IDs have this prefix"},
+    {"task:f", "task:f: no such task is running"},
     {"shop", "no task of shop runs"},
-    {"b", "no task of a service b runs; the zone is zone:b"},
+    {"b", "no task of a service b is running; for the zone, use zone:b"},
     {"db in b", "no task of db runs in zone:b"},
     {"2 of db", "only 1 of db can be chosen, not 2"},
 };
 
 TEST(words_mean, .rows = ROWS(meanings))
 {
-    ck_assert_str_eq(aim(meanings[_i].words), meanings[_i].means);
+    ck_assert_str_eq(resolve_target(meanings[_i].words), meanings[_i].means);
 }
 
 TEST(a_choice_needs_somebody_to_choose)
@@ -128,13 +128,13 @@ TEST(a_choice_needs_somebody_to_choose)
     moment.leader = -1;
     moment.old = "";
     memset(runs, false, W1);
-    ck_assert_str_eq(aim("leader"), "there is no leader now");
-    ck_assert_str_eq(aim("old"), "old: neither `leader` nor `random` came before");
-    ck_assert_str_eq(aim("random manager"), "none runs that could be chosen");
+    ck_assert_str_eq(resolve_target("leader"), "there is no leader now");
+    ck_assert_str_eq(resolve_target("old"), "old: there was no earlier `leader` or `random`");
+    ck_assert_str_eq(resolve_target("random manager"), "no running node can be chosen");
     memset(runs, false, sizeof runs);
     runs[W2] = true;
-    ck_assert_str_eq(aim("random worker"), "b1");
-    ck_assert_str_eq(aim("random zone"), "b1 e1");
+    ck_assert_str_eq(resolve_target("random worker"), "b1");
+    ck_assert_str_eq(resolve_target("random zone"), "b1 e1");
 }
 
 TEST(each_task_gets_its_turn_and_a_seed_repeats_the_choice)
@@ -145,9 +145,9 @@ TEST(each_task_gets_its_turn_and_a_seed_repeats_the_choice)
         char first;
 
         rng_seed(&rng, seed);
-        first = *aim("one of web");
+        first = *resolve_target("one of web");
         rng_seed(&rng, seed);
-        ck_assert_int_eq(*aim("one of web"), first);
+        ck_assert_int_eq(*resolve_target("one of web"), first);
         ck_assert_int_le(first, 'c');
         counts[first - 'a']++;
     }
@@ -158,7 +158,7 @@ TEST(each_task_gets_its_turn_and_a_seed_repeats_the_choice)
 TEST(later_tasks_belong_to_it_unless_it_is_pinned)
 {
     roster.count = 3;
-    aim("web");
+    resolve_target("web");
     roster.count = 4;
     ck_assert_str_eq(ids(), "a1 b1 c1");
     target_pin(&target, &roster);
@@ -172,7 +172,7 @@ TEST(later_tasks_belong_to_it_unless_it_is_pinned)
 
 TEST(choosing_again_takes_as_many_as_there_are)
 {
-    aim("3 of web");
+    resolve_target("3 of web");
     roster.count = 3;
     target_choose_again(&target, &roster, &rng);
     roster.count = ROWS(tasks);
@@ -184,14 +184,14 @@ TEST(its_machines_and_its_words_are_those_of_the_moment)
     scope(text_free) char *words = NULL;
     bool *machines;
 
-    aim("one of web in zone of leader");
+    resolve_target("one of web in zone of leader");
     machines = target_machines(&target, &roster);
     for (size_t i = 0; i < NODES; i++)
         ck_assert(machines[i] == (i == W2));
     free(machines);
     words = target_words(&target);
     moment.leader = 0;
-    ck_assert_str_eq(aim(words), "b1 e1");
+    ck_assert_str_eq(resolve_target(words), "b1 e1");
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,5 +1,5 @@
 /*
- * What `cais lab up` refuses: with one clear sentence, and nothing left behind.
+ * Tests that `cais lab up` fails with one clear error message and leaves nothing behind.
  */
 #include <argp.h>
 #include <arpa/inet.h>
@@ -21,8 +21,8 @@ enum { ARGS_MAX = 8 };
 
 static char root[32];
 static char dir[64];  /* root/lab */
-static char port[32]; /* An endpoint that is free as far as we know. */
-static char said[1024];
+static char port[32]; /* An endpoint that is probably free. */
+static char error_output[1024];
 
 static int hold_port(struct sockaddr_in *at)
 {
@@ -48,11 +48,11 @@ static void set_up(void)
 
 static void tear_down(void)
 {
-    home_purge(root);
+    lab_dir_purge(root);
 }
 
-/* Run `up` in a process of its own, since misuse exits. What it says on standard error is in
- * `said`. Returns the exit code. */
+/* Run `up` in a child process, because a usage error exits. Store its standard error in
+ * `error_output` and return the exit code. */
 static int up(const char *first, ...)
 {
     char *argv[ARGS_MAX + 4] = {(char *)"cais lab up", (char *)"--dir", dir};
@@ -68,23 +68,23 @@ static int up(const char *first, ...)
     ck_assert_int_eq(pipe(ends), 0);
     pid = fork();
     if (pid == 0) {
-        argp_err_exit_status = 2; /* As server/main.c has it. */
+        argp_err_exit_status = 2; /* As in server/main.c. */
         dup2(ends[1], STDERR_FILENO);
         exit(up_main(argc, argv));
     }
     close(ends[1]);
-    while ((n = read(ends[0], said + len, sizeof said - 1 - (size_t)len)) > 0)
+    while ((n = read(ends[0], error_output + len, sizeof error_output - 1 - (size_t)len)) > 0)
         len += n;
-    said[len] = '\0';
+    error_output[len] = '\0';
     close(ends[0]);
     ck_assert_int_eq(waitpid(pid, &status, 0), pid);
     ck_assert(WIFEXITED(status));
     return WEXITSTATUS(status);
 }
 
-static void expect_said(const char *words)
+static void expect_error_output(const char *expected)
 {
-    ck_assert_msg(strstr(said, words) != NULL, "said: %s", said);
+    ck_assert_msg(strstr(error_output, expected) != NULL, "said: %s", error_output);
 }
 
 static const struct {
@@ -107,7 +107,7 @@ static const struct {
 TEST(misuse_names_the_flag, .rows = ROWS(misuses))
 {
     ck_assert_int_eq(up(misuses[_i].flag, misuses[_i].value, NULL), 2);
-    expect_said(misuses[_i].words);
+    expect_error_output(misuses[_i].words);
     ck_assert_int_eq(access(dir, F_OK), -1);
 }
 
@@ -118,8 +118,8 @@ TEST(a_busy_endpoint_is_named)
 
     snprintf(port, sizeof port, "127.0.0.1:%u", ntohs(at.sin_port));
     ck_assert_int_eq(up("--api", port, NULL), 1);
-    expect_said(port);
-    expect_said("in use");
+    expect_error_output(port);
+    expect_error_output("in use");
     ck_assert_int_eq(access(dir, F_OK), -1);
     close(fd);
 }
@@ -131,8 +131,8 @@ TEST(a_busy_place_of_a_manager_is_named)
 
     snprintf(port, sizeof port, "127.0.0.1:%u", ntohs(at.sin_port) - 2);
     ck_assert_int_eq(up("--api", port, NULL), 1);
-    expect_said("127.2.101.1");
-    expect_said("m2, peers");
+    expect_error_output("127.2.101.1");
+    expect_error_output("m2, peers");
     ck_assert_int_eq(access(dir, F_OK), -1);
     close(fd);
 }
@@ -142,10 +142,10 @@ TEST(a_file_in_the_way_is_named)
     snprintf(dir, sizeof dir, "%s/file", root);
     fclose(fopen(dir, "w"));
     ck_assert_int_eq(up("--api", port, NULL), 1);
-    expect_said(dir);
+    expect_error_output(dir);
     snprintf(dir, sizeof dir, "%s/file/lab", root);
     ck_assert_int_eq(up("--api", port, NULL), 1);
-    expect_said(dir);
+    expect_error_output(dir);
 }
 
 TEST(other_peoples_files_are_left_alone)
@@ -156,7 +156,7 @@ TEST(other_peoples_files_are_left_alone)
     snprintf(file, sizeof file, "%s/precious", dir);
     fclose(fopen(file, "w"));
     ck_assert_int_eq(up("--api", port, NULL), 1);
-    expect_said("not empty");
+    expect_error_output("not empty");
     ck_assert_int_eq(access(file, F_OK), 0);
 }
 
@@ -168,7 +168,7 @@ TEST(a_path_too_long_is_said_before_anything_is_made)
     memset(longer + len, 'x', sizeof longer - 1 - (size_t)len);
     longer[sizeof longer - 1] = '\0';
     ck_assert_int_eq(up("--api", port, "--dir", longer, NULL), 1);
-    expect_said("too long");
+    expect_error_output("too long");
     ck_assert_int_eq(access(dir, F_OK), -1);
 }
 
@@ -181,7 +181,7 @@ static void make_lab(unsigned workers)
     layout_options_default(&options);
     options.workers = workers;
     record = record_new(&options);
-    ck_assert_int_eq(home_make(dir, &made), 0);
+    ck_assert_int_eq(lab_dir_create(dir, &made), 0);
     ck_assert_int_eq(record_save(dir, record), 0);
 }
 
@@ -190,10 +190,10 @@ TEST(a_lab_that_runs_is_not_started_again)
     int lock;
 
     make_lab(0);
-    ck_assert_int_eq(home_lock(dir, &lock), 0);
+    ck_assert_int_eq(lab_dir_lock(dir, &lock), 0);
     ck_assert_int_eq(up("--api", port, NULL), 1);
-    expect_said("running");
-    expect_said(dir);
+    expect_error_output("running");
+    expect_error_output(dir);
     close(lock);
 }
 
@@ -201,9 +201,9 @@ TEST(a_lab_comes_back_as_it_was_or_not_at_all)
 {
     make_lab(4);
     ck_assert_int_eq(up("--workers", "3", NULL), 1);
-    expect_said("--workers differs");
+    expect_error_output("--workers differs");
     ck_assert_int_eq(up("--zones", "2", NULL), 1);
-    expect_said("--zones differs");
+    expect_error_output("--zones differs");
 }
 
 TEST(what_a_killed_daemon_left_is_noticed)
@@ -215,7 +215,7 @@ TEST(what_a_killed_daemon_left_is_noticed)
     ck_assert_int_eq(proc_identify(getpid(), &record->nodes[1]), 0);
     ck_assert_int_eq(record_save(dir, record), 0);
     ck_assert_int_eq(up(NULL), 1);
-    expect_said("daemon was killed");
+    expect_error_output("daemon was killed");
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

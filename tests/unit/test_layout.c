@@ -20,7 +20,7 @@ static struct layout *layout_of(unsigned managers, unsigned zones, unsigned work
 
 static const struct {
     const char *name, *zone, *real, *face;
-} dealt[] = {
+} expected_nodes[] = {
     {"m1", "us-east-1a", "127.1.1.1", "127.1.101.1"},
     {"m2", "us-east-1b", "127.2.1.1", "127.2.101.1"},
     {"m3", "us-east-1c", "127.3.1.1", "127.3.101.1"},
@@ -38,17 +38,17 @@ TEST(nodes_are_dealt_to_the_zones_in_turn)
     size_t node, same;
     char text[INET_ADDRSTRLEN];
 
-    ck_assert_uint_eq(layout->node_count, sizeof dealt / sizeof *dealt);
+    ck_assert_uint_eq(layout->node_count, sizeof expected_nodes / sizeof *expected_nodes);
     for (size_t i = 0; i < layout->node_count; i++) {
-        ck_assert_int_eq(layout_find(layout, dealt[i].name, &node), 0);
-        ck_assert_str_eq(layout_zone_of(layout, node), dealt[i].zone);
+        ck_assert_int_eq(layout_find(layout, expected_nodes[i].name, &node), 0);
+        ck_assert_str_eq(layout_zone_of(layout, node), expected_nodes[i].zone);
         inet_ntop(AF_INET, &layout->nodes[node].real, text, sizeof text);
-        ck_assert_str_eq(text, dealt[i].real);
-        inet_ntop(AF_INET, &layout->nodes[node].face, text, sizeof text);
-        ck_assert_str_eq(text, dealt[i].face);
+        ck_assert_str_eq(text, expected_nodes[i].real);
+        inet_ntop(AF_INET, &layout->nodes[node].proxy, text, sizeof text);
+        ck_assert_str_eq(text, expected_nodes[i].face);
         ck_assert_int_eq(layout_find_address(layout, layout->nodes[node].real, &same), 0);
         ck_assert_uint_eq(same, node);
-        ck_assert_int_eq(layout_find_address(layout, layout->nodes[node].face, &same),
+        ck_assert_int_eq(layout_find_address(layout, layout->nodes[node].proxy, &same),
                          LAYOUT_UNKNOWN);
     }
 }
@@ -58,7 +58,7 @@ TEST(ports_follow_the_endpoint)
     scope(layout_free) struct layout *layout = layout_of(1, 1, 0);
 
     ck_assert_uint_eq(ntohs(layout_real(layout, 0, 0).sin_port), 4510);
-    ck_assert_uint_eq(ntohs(layout_face(layout, 0, 2).sin_port), 4512);
+    ck_assert_uint_eq(ntohs(layout_proxy(layout, 0, 2).sin_port), 4512);
 }
 
 static const struct {
@@ -94,8 +94,8 @@ static const struct {
     const char *runtime;
     unsigned port;
     const char *account;
-    const char *problem; /* How it begins; NULL for none. */
-} asked[] = {
+    const char *problem; /* Expected prefix; NULL for no error. */
+} option_cases[] = {
     {3, 3, 6, "process", 4510, "000000000000", NULL},
     {1, 1, 0, "hollow", 1, "123456789012", NULL},
     {7, 9, 2250, "process", 65533, "000000000000", NULL},
@@ -109,23 +109,24 @@ static const struct {
     {3, 3, 6, "process", 4510, "12", "--account 12"},
 };
 
-TEST(a_problem_names_its_option, .rows = ROWS(asked))
+TEST(a_problem_names_its_option, .rows = ROWS(option_cases))
 {
     struct layout_options options;
     char *problem;
 
     layout_options_default(&options);
-    options.managers = asked[_i].managers;
-    options.zones = asked[_i].zones;
-    options.workers = asked[_i].workers;
-    options.api_port = asked[_i].port;
-    strcpy(options.runtime, asked[_i].runtime);
-    strcpy(options.account, asked[_i].account);
+    options.managers = option_cases[_i].managers;
+    options.zones = option_cases[_i].zones;
+    options.workers = option_cases[_i].workers;
+    options.api_port = option_cases[_i].port;
+    strcpy(options.runtime, option_cases[_i].runtime);
+    strcpy(options.account, option_cases[_i].account);
     problem = layout_problem(&options);
-    if (asked[_i].problem) {
+    if (option_cases[_i].problem) {
         ck_assert_ptr_nonnull(problem);
-        ck_assert_msg(strncmp(problem, asked[_i].problem, strlen(asked[_i].problem)) == 0, "%s",
-                      problem);
+        ck_assert_msg(
+            strncmp(problem, option_cases[_i].problem, strlen(option_cases[_i].problem)) == 0, "%s",
+            problem);
     } else {
         ck_assert_ptr_null(problem);
     }
@@ -133,7 +134,7 @@ TEST(a_problem_names_its_option, .rows = ROWS(asked))
 }
 
 static const struct {
-    const char *text, *host; /* host NULL: refused. */
+    const char *text, *host; /* host is NULL if the text is invalid. */
     unsigned port;
 } endpoints[] = {
     {"127.0.0.1:4510", "127.0.0.1", 4510},

@@ -1,4 +1,4 @@
-/* What subscribers are sent. */
+/* Tests the notifications that are sent to subscribers. */
 #include <jansson.h>
 #include <string.h>
 
@@ -15,9 +15,9 @@ static State__Topic topic = STATE__TOPIC__INIT;
 static State__Subscription to = STATE__SUBSCRIPTION__INIT;
 static State__TopicMessage message = STATE__TOPIC_MESSAGE__INIT;
 static struct authority *authority;
-static struct letter letter;
+static struct notification letter;
 
-static void open_office(void)
+static void set_up(void)
 {
     scope(buffer_fini) struct buffer certificate = {0}, key = {0};
 
@@ -39,19 +39,20 @@ static void open_office(void)
     message.subject = (char *)"Greeting";
 }
 
-static void close_office(void)
+static void tear_down(void)
 {
-    letter_fini(&letter);
+    notification_fini(&letter);
     authority_free(authority);
 }
 
-static const char *text_written(void)
+static const char *render_body(void)
 {
-    const struct letter_office office = {&settings, authority, "https://cais.example:4510",
-                                         "SimpleNotificationService-x.pem", "cais@example.com"};
+    const struct notification_origin office = {&settings, authority, "https://cais.example:4510",
+                                               "SimpleNotificationService-x.pem",
+                                               "cais@example.com"};
 
-    letter_fini(&letter);
-    letter_write(&office, &topic, &to, &message, &delivery_policy_http, &letter);
+    notification_fini(&letter);
+    notification_format(&office, &topic, &to, &message, &delivery_policy_http, &letter);
     return buffer_text(&letter.body);
 }
 
@@ -79,7 +80,7 @@ TEST(a_notification_has_all_that_was_published)
     value.binary_value = (ProtobufCBinaryData){3, (uint8_t *)(uintptr_t) "abc"};
     message.attributes = all;
     message.n_attributes = 1;
-    json = json_loads(text_written(), JSON_REJECT_DUPLICATES, NULL);
+    json = json_loads(render_body(), JSON_REJECT_DUPLICATES, NULL);
     ck_member(json, "Type", "Notification");
     ck_member(json, "MessageId", message.id);
     ck_member(json, "TopicArn", TOPIC);
@@ -105,7 +106,7 @@ TEST(a_question_has_the_link_that_answers_it)
 
     message.subscription_seq = 7;
     message.message = message.subject = (char *)"";
-    json = json_loads(text_written(), JSON_REJECT_DUPLICATES, NULL);
+    json = json_loads(render_body(), JSON_REJECT_DUPLICATES, NULL);
     ck_member(json, "Type", "SubscriptionConfirmation");
     ck_member(json, "Token", "t0ken");
     ck_member(json, "SubscribeURL",
@@ -123,10 +124,10 @@ TEST(raw_messages_and_chats_have_the_text_alone)
     raw.value = (char *)"true";
     to.attributes = entries;
     to.n_attributes = 1;
-    ck_assert_str_eq(text_written(), "Hello \"you\"");
+    ck_assert_str_eq(render_body(), "Hello \"you\"");
     ck_assert(has_header("x-amz-sns-rawdelivery: true"));
     to.endpoint = (char *)"http://a.example/hook#text";
-    ck_assert_str_eq(text_written(), "{\"text\":\"Greeting\\nHello \\\"you\\\"\"}");
+    ck_assert_str_eq(render_body(), "{\"text\":\"Greeting\\nHello \\\"you\\\"\"}");
     ck_assert(has_header("Content-Type: application/json"));
 }
 
@@ -136,9 +137,9 @@ TEST(each_protocol_has_its_text)
     message.message = (char *)"{\"default\":\"d\",\"http\":\"h\"}";
     to.endpoint = (char *)"http://a.example/hook#content";
     message.subject = (char *)"";
-    ck_assert_str_eq(text_written(), "{\"content\":\"h\"}");
+    ck_assert_str_eq(render_body(), "{\"content\":\"h\"}");
     to.protocol = (char *)"https";
-    ck_assert_str_eq(text_written(), "{\"content\":\"d\"}");
+    ck_assert_str_eq(render_body(), "{\"content\":\"d\"}");
 }
 
 TEST(a_mail_has_no_line_that_a_server_could_change)
@@ -151,7 +152,7 @@ TEST(a_mail_has_no_line_that_a_server_could_change)
     to.protocol = (char *)"email";
     to.endpoint = (char *)"ann@example.com";
     message.message = (char *)"From here\n.\n\xe2\x82\xac";
-    mail = text_written();
+    mail = render_body();
     ck_assert_uint_eq(letter.header_count, 0);
     ck_assert_ptr_nonnull(strstr(mail, "\r\nTo: ann@example.com\r\nSubject: Greeting\r\n"));
     for (const char *line = mail; *line; line = strstr(line, "\r\n") + 2)
@@ -165,4 +166,4 @@ TEST(a_mail_has_no_line_that_a_server_could_change)
     ck_assert_int_eq(strncmp(buffer_text(&plain), message.message, strlen(message.message)), 0);
 }
 
-SUITE(.set_up = open_office, .tear_down = close_office);
+SUITE(.set_up = set_up, .tear_down = tear_down);

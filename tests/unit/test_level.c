@@ -1,4 +1,4 @@
-/* What a cluster's level lets through (proto/level/level.h). */
+/* Tests which messages a cluster's level allows (proto/level/level.h). */
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
@@ -9,7 +9,7 @@
 #include "proto/scaling.pb-c.h"
 #include "tests/unit/cases.h"
 
-/* As if these had come later. */
+/* Pretend that these were added at later levels. */
 static const struct level_row rows[] = {
     {&ecs__stop_task_request__descriptor, NULL, 2},
     {&ecs__run_task_request__descriptor, "started_by", 2},
@@ -90,14 +90,14 @@ TEST(a_value_may_be_newer_than_the_member_that_has_it)
     run.launch_type = ECS__LAUNCH_TYPE__VALUE__EXTERNAL;
     ck_assert_uint_eq(level_needed(&levels, &run.base, &field), 2);
     ck_assert_str_eq(field, "launch_type");
-    run.launch_type = (Ecs__LaunchType__Value)99; /* Of a newer program. */
+    run.launch_type = (Ecs__LaunchType__Value)99; /* A value from a newer version. */
     ck_assert_uint_eq(level_needed(&levels, &run.base, NULL), LEVEL_UNKNOWN);
 }
 
-/* A report as a newer worker would send it: with a member of which nobody here knows. */
+/* Return a report as a newer worker would send it, with a field that this version does not know. */
 static Command__TaskReport *newer_report(void)
 {
-    static const uint8_t unknown[] = {0xfa, 0x3e, 2, 'h', 'i'}; /* Field 1007, a text. */
+    static const uint8_t unknown[] = {0xfa, 0x3e, 2, 'h', 'i'}; /* Field 1007, a string. */
     State__NetworkInterface interface = STATE__NETWORK_INTERFACE__INIT;
     State__Container container = STATE__CONTAINER__INIT, *containers[] = {&container};
     Command__TaskReport report = COMMAND__TASK_REPORT__INIT;
@@ -177,8 +177,8 @@ static bool exists(const struct level_row *row)
     const ProtobufCMessageDescriptor *message = row->type;
 
     if (message->magic == PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC)
-        return !row->what || protobuf_c_message_descriptor_get_field_by_name(message, row->what);
-    return !row->what || protobuf_c_enum_descriptor_get_value_by_name(row->type, row->what) != NULL;
+        return !row->name || protobuf_c_message_descriptor_get_field_by_name(message, row->name);
+    return !row->name || protobuf_c_enum_descriptor_get_value_by_name(row->type, row->name) != NULL;
 }
 
 TEST(what_this_program_knows_makes_sense)
@@ -188,15 +188,15 @@ TEST(what_this_program_knows_makes_sense)
         const struct level_row *row = &levels_known.rows[i];
 
         ck_assert_uint_gt(row->level, 1);
-        ck_assert_uint_gt(row->level, levels_known.lowest); /* Else it may go. */
+        ck_assert_uint_gt(row->level, levels_known.lowest); /* Otherwise the row is obsolete. */
         ck_assert_uint_le(row->level, levels_known.highest);
-        ck_assert_msg(exists(row), "there is no %s", row->what);
+        ck_assert_msg(exists(row), "there is no %s", row->name);
     }
     for (size_t i = 0; i < levels_known.refused_count; i++)
         ck_assert(exists(&levels_known.refused[i]));
 }
 
-/* It would take the requests for memory. */
+/* Version 0.1.0 would mistake the request metric for the memory metric. */
 TEST(a_policy_that_follows_requests_is_kept_from_0_1_0)
 {
     Scaling__PredefinedMetricSpecification metric = SCALING__PREDEFINED_METRIC_SPECIFICATION__INIT;

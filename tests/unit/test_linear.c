@@ -110,9 +110,9 @@ TEST(a_search_without_end_is_given_up)
     ck_assert_int_eq(linear_check(ops, 4, 0, 1 << 20, NULL), LINEAR_NO);
 }
 
-/* A real register, used one after the other; each operation is then told to have begun earlier and
- * ended later, and some to have unknown outcomes. */
-static void make_long(struct linear_op *ops, uint64_t seed)
+/* Generate a sequential history of a real register, then widen each operation's interval and mark
+ * some outcomes as unknown. */
+static void make_long_history(struct linear_op *ops, uint64_t seed)
 {
     uint64_t value = 0;
     struct rng rng;
@@ -134,7 +134,7 @@ TEST(long_histories_of_a_real_register_are_linearizable, .rows = 50)
 {
     static struct linear_op ops[MANY];
 
-    make_long(ops, (uint64_t)_i);
+    make_long_history(ops, (uint64_t)_i);
     ck_assert_int_eq(linear_check(ops, MANY, 0, 1 << 24, NULL), LINEAR_YES);
 }
 
@@ -143,7 +143,7 @@ TEST(and_no_longer_with_one_stale_read, .rows = 50)
     static struct linear_op ops[MANY];
     size_t write = 0;
 
-    make_long(ops, (uint64_t)_i);
+    make_long_history(ops, (uint64_t)_i);
     while (ops[write].kind != LINEAR_WRITE || ops[write].returned == NEVER)
         write++;
     ops[MANY - 1] = (struct linear_op){LINEAR_READ, ops[write].value, 100000, 100001};

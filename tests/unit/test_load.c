@@ -1,5 +1,5 @@
 /*
- * The load generator and the watch's survey, against sockets of the test that answer, fail, refuse
+ * Tests the load generator and the watch's survey against local sockets that respond, fail, refuse
  * and hang.
  */
 #include <check.h>
@@ -19,23 +19,23 @@
 
 enum { REQUESTS = 6, SHORT_MS = 300, HELD_MS = 400 };
 
-struct places {
+struct endpoints {
     struct sockaddr_in at[2];
     size_t count;
 };
 
-static size_t where(void *owner, size_t turn, struct sockaddr_in *out)
+static size_t pick_endpoint(void *owner, size_t turn, struct sockaddr_in *out)
 {
-    const struct places *places = owner;
+    const struct endpoints *endpoints = owner;
 
-    *out = places->at[turn % places->count];
-    return places->count;
+    *out = endpoints->at[turn % endpoints->count];
+    return endpoints->count;
 }
 
-/* A socket that is bound and does not listen refuses. */
-static int add_place(struct places *places, bool listens)
+/* Add an endpoint. If it is bound but does not listen, it refuses connections. */
+static int add_endpoint(struct endpoints *endpoints, bool listens)
 {
-    struct sockaddr_in *at = &places->at[places->count++];
+    struct sockaddr_in *at = &endpoints->at[endpoints->count++];
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     socklen_t len = sizeof *at;
 
@@ -57,29 +57,31 @@ static void answer_one(int listener, const char *answer)
     close(fd);
 }
 
-/* The sum of the first requests. answer: NULL for none. */
-static struct tally_sum measure(struct places *places, int listener, const char *answer)
+/* Return the totals of the first requests. A NULL `answer` means that no response is sent. */
+static struct load_stats_summary measure(struct endpoints *endpoints, int listener,
+                                         const char *answer)
 {
-    const struct load_options options = {(int64_t)(uv_hrtime() / 1000000), where, places, 0};
+    const struct load_options options = {(int64_t)(uv_hrtime() / 1000000), pick_endpoint, endpoints,
+                                         0};
     struct pollfd ready = {answer ? listener : -1, POLLIN, 0};
-    struct tally_span span = TALLY_ALL;
-    struct tally tally = {0};
-    struct tally_sum sum;
+    struct load_stats_span span = LOAD_STATS_ALL;
+    struct load_stats tally = {0};
+    struct load_stats_summary sum;
     struct load *load;
 
     ck_assert_int_eq(load_open(&options, &load), 0);
-    load_follow(load, &(struct load_plan){200, answer ? HANG_MS : 100, "/x"});
-    while (span.until_us == UINT64_MAX || !load_is_settled(load, span.until_us)) {
+    load_set_plan(load, &(struct load_plan){200, answer ? HANG_MS : 100, "/x"});
+    while (span.until_us == UINT64_MAX || !load_is_done_until(load, span.until_us)) {
         if (poll(&ready, 1, 5) > 0)
             answer_one(listener, answer);
-        tally = load_tally(load);
+        tally = load_copy_stats(load);
         if (tally.count >= REQUESTS && span.until_us == UINT64_MAX)
             span.until_us = load_now_us(load);
-        tally_fini(&tally);
+        load_stats_fini(&tally);
     }
     load_close(load, &tally);
-    sum = tally_sum(&tally, span);
-    tally_fini(&tally);
+    sum = load_stats_summary(&tally, span);
+    load_stats_fini(&tally);
     close(listener);
     ck_assert_uint_ge(sum.requests, REQUESTS);
     return sum;
@@ -90,96 +92,97 @@ static struct tally_sum measure(struct places *places, int listener, const char 
 
 static const struct {
     const char *answer;
-    enum tally_outcome outcome;
+    enum load_stats_outcome outcome;
 } rows[] = {
-    {OK "\r\nuntil the end", TALLY_AT_ONCE},
-    {OK "Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n", TALLY_AT_ONCE},
-    {OK "x-cais-retries: 0\r\n\r\n", TALLY_AT_ONCE},
-    {OK "x-cais-retries: +1\r\n\r\n", TALLY_RETRIED},
-    {"HTTP/1.1 503 No\r\n\r\n", TALLY_ERROR},
-    {OK "Content-Length: 9\r\n\r\nshort", TALLY_REFUSED},
-    {"", TALLY_REFUSED},
-    {"HTTP/1.1 100 Continue\r\n\r\n" HINTS OK "\r\n", TALLY_AT_ONCE},
-    {HINTS "HTTP/1.1 500 No\r\n\r\n", TALLY_ERROR},
-    {HINTS, TALLY_REFUSED},
-    {NULL, TALLY_HUNG},
+    {OK "\r\nuntil the end", LOAD_STATS_FIRST_TRY},
+    {OK "Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n", LOAD_STATS_FIRST_TRY},
+    {OK "x-cais-retries: 0\r\n\r\n", LOAD_STATS_FIRST_TRY},
+    {OK "x-cais-retries: +1\r\n\r\n", LOAD_STATS_RETRIED},
+    {"HTTP/1.1 503 No\r\n\r\n", LOAD_STATS_ERROR},
+    {OK "Content-Length: 9\r\n\r\nshort", LOAD_STATS_REFUSED},
+    {"", LOAD_STATS_REFUSED},
+    {"HTTP/1.1 100 Continue\r\n\r\n" HINTS OK "\r\n", LOAD_STATS_FIRST_TRY},
+    {HINTS "HTTP/1.1 500 No\r\n\r\n", LOAD_STATS_ERROR},
+    {HINTS, LOAD_STATS_REFUSED},
+    {NULL, LOAD_STATS_HUNG},
 };
 
 TEST(each_request_has_its_outcome, .rows = ROWS(rows))
 {
-    struct places places = {0};
-    struct tally_sum sum = measure(&places, add_place(&places, true), rows[_i].answer);
+    struct endpoints endpoints = {0};
+    struct load_stats_summary sum =
+        measure(&endpoints, add_endpoint(&endpoints, true), rows[_i].answer);
 
     ck_assert_uint_eq(sum.outcomes[rows[_i].outcome], sum.requests);
 }
 
 TEST(requests_are_due_at_the_rate_while_earlier_ones_hang)
 {
-    struct places places = {0};
-    struct tally_sum sum = measure(&places, add_place(&places, true), NULL);
+    struct endpoints endpoints = {0};
+    struct load_stats_summary sum = measure(&endpoints, add_endpoint(&endpoints, true), NULL);
 
-    ck_assert_uint_ge(sum.requests, 20); /* In the 100 ms until the first is given up. */
+    ck_assert_uint_ge(sum.requests, 20); /* In the 100 ms until the first one times out. */
 }
 
 TEST(a_task_that_refuses_is_passed_over)
 {
-    struct places places = {0};
-    int refuser = add_place(&places, false);
-    struct tally_sum sum = measure(&places, add_place(&places, true), OK "\r\n");
+    struct endpoints endpoints = {0};
+    int refuser = add_endpoint(&endpoints, false);
+    struct load_stats_summary sum = measure(&endpoints, add_endpoint(&endpoints, true), OK "\r\n");
 
-    ck_assert_uint_eq(sum.outcomes[TALLY_RETRIED], (sum.requests + 1) / 2);
-    ck_assert_uint_eq(sum.outcomes[TALLY_AT_ONCE], sum.requests / 2);
+    ck_assert_uint_eq(sum.outcomes[LOAD_STATS_RETRIED], (sum.requests + 1) / 2);
+    ck_assert_uint_eq(sum.outcomes[LOAD_STATS_FIRST_TRY], sum.requests / 2);
     close(refuser);
 }
 
 struct ending {
-    struct places places;
+    struct endpoints endpoints;
     struct load *load;
 };
 
-/* Ends the plan between a request's beginning and its connection. */
-static size_t where_at_the_end(void *owner, size_t turn, struct sockaddr_in *out)
+/* Stop the plan after a request has started but before it connects. */
+static size_t pick_endpoint_and_stop(void *owner, size_t turn, struct sockaddr_in *out)
 {
     struct ending *ending = owner;
 
-    load_follow(ending->load, &(struct load_plan){0});
-    return where(&ending->places, turn, out);
+    load_set_plan(ending->load, &(struct load_plan){0});
+    return pick_endpoint(&ending->endpoints, turn, out);
 }
 
 TEST(a_request_keeps_its_path_when_the_plan_ends)
 {
     struct ending ending = {0};
-    const struct load_options options = {(int64_t)(uv_hrtime() / 1000000), where_at_the_end,
+    const struct load_options options = {(int64_t)(uv_hrtime() / 1000000), pick_endpoint_and_stop,
                                          &ending, 0};
-    int listener = add_place(&ending.places, true);
-    struct tally tally;
+    int listener = add_endpoint(&ending.endpoints, true);
+    struct load_stats tally;
 
     ck_assert_int_eq(load_open(&options, &ending.load), 0);
-    load_follow(ending.load, &(struct load_plan){1, HANG_MS, "/x"});
+    load_set_plan(ending.load, &(struct load_plan){1, HANG_MS, "/x"});
     answer_one(listener, OK "\r\n");
     load_close(ending.load, &tally);
-    tally_fini(&tally);
+    load_stats_fini(&tally);
     close(listener);
 }
 
 static struct load *open_for(size_t (*find)(void *, size_t, struct sockaddr_in *),
-                             struct places *places)
+                             struct endpoints *endpoints)
 {
-    const struct load_options options = {(int64_t)(uv_hrtime() / 1000000), find, places, 0};
+    const struct load_options options = {(int64_t)(uv_hrtime() / 1000000), find, endpoints, 0};
     struct load *load;
 
     ck_assert_int_eq(load_open(&options, &load), 0);
     return load;
 }
 
-/* Ends the plan, waits for all its requests, and gives their tally. Takes the load. */
-static struct tally end(struct load *load, uint64_t *out_us)
+/* Stop the plan, wait for all its requests, and return their results. Takes ownership of `load`. */
+static struct load_stats finish_load(struct load *load, uint64_t *out_us)
 {
-    struct tally tally;
+    struct load_stats tally;
 
-    load_follow(load, &(struct load_plan){0});
+    load_set_plan(load, &(struct load_plan){0});
     *out_us = load_now_us(load) + 1;
-    while (!load_is_settled(load, *out_us + UINT64_C(20000)))
+    while (!load_is_done_until(load, *out_us + UINT64_C(20000)))
         uv_sleep(1);
     load_close(load, &tally);
     return tally;
@@ -187,48 +190,49 @@ static struct tally end(struct load *load, uint64_t *out_us)
 
 TEST(a_plan_has_the_requests_from_its_beginning_to_its_end, .rows = 2)
 {
-    struct places places = {0};
-    int refuser = add_place(&places, false);
-    struct load *load = open_for(where, &places);
-    struct tally tally;
+    struct endpoints endpoints = {0};
+    int refuser = add_endpoint(&endpoints, false);
+    struct load *load = open_for(pick_endpoint, &endpoints);
+    struct load_stats tally;
     uint64_t ended_us;
 
-    load_follow(load, &(struct load_plan){200, HANG_MS, "/x"});
-    if (_i > 0) /* Else the end comes before the load's thread has seen the plan. */
+    load_set_plan(load, &(struct load_plan){200, HANG_MS, "/x"});
+    if (_i > 0) /* Otherwise the plan stops before the load thread has seen it. */
         uv_sleep(33);
-    tally = end(load, &ended_us);
+    tally = finish_load(load, &ended_us);
     ck_assert_uint_gt(tally.count, 0);
-    ck_assert_uint_eq(tally_sum(&tally, (struct tally_span){0, ended_us}).requests, tally.count);
-    tally_fini(&tally);
+    ck_assert_uint_eq(load_stats_summary(&tally, (struct load_stats_span){0, ended_us}).requests,
+                      tally.count);
+    load_stats_fini(&tally);
     close(refuser);
 }
 
-static size_t where_slowly(void *owner, size_t turn, struct sockaddr_in *out)
+static size_t pick_endpoint_slowly(void *owner, size_t turn, struct sockaddr_in *out)
 {
     if (turn == 0)
         uv_sleep(HELD_MS);
-    return where(owner, turn, out);
+    return pick_endpoint(owner, turn, out);
 }
 
 TEST(a_request_that_was_held_up_has_its_whole_timeout)
 {
-    struct places places = {0};
-    struct pollfd listener = {add_place(&places, true), POLLIN, 0};
-    struct load *load = open_for(where_slowly, &places);
-    struct tally tally;
+    struct endpoints endpoints = {0};
+    struct pollfd listener = {add_endpoint(&endpoints, true), POLLIN, 0};
+    struct load *load = open_for(pick_endpoint_slowly, &endpoints);
+    struct load_stats tally;
     uint64_t ended_us;
 
-    load_follow(load, &(struct load_plan){1, SHORT_MS, "/x"});
+    load_set_plan(load, &(struct load_plan){1, SHORT_MS, "/x"});
     ck_assert_int_eq(poll(&listener, 1, HANG_MS), 1);
-    tally = end(load, &ended_us);
+    tally = finish_load(load, &ended_us);
     ck_assert_uint_ge(tally.requests[0].late_ms, HELD_MS);
-    ck_assert_uint_ge(tally.requests[0].took_us / 1000, HELD_MS + SHORT_MS);
-    tally_fini(&tally);
+    ck_assert_uint_ge(tally.requests[0].latency_us / 1000, HELD_MS + SHORT_MS);
+    load_stats_fini(&tally);
     close(listener.fd);
 }
 
 static const struct {
-    const char *before, *behind;
+    const char *before, *after;
 } bodies[] = {
     {OK "\r\n", ""},
     {OK "Content-Length: 50331648\r\n\r\n", ""},
@@ -238,33 +242,33 @@ static const struct {
 TEST(an_answer_may_have_any_length, .rows = ROWS(bodies))
 {
     scope(text_free) char *block = mem_zeroed(1, 1 << 20);
-    struct places places = {0};
-    int listener = add_place(&places, true), fd;
-    struct load *load = open_for(where, &places);
-    struct tally tally;
+    struct endpoints endpoints = {0};
+    int listener = add_endpoint(&endpoints, true), fd;
+    struct load *load = open_for(pick_endpoint, &endpoints);
+    struct load_stats tally;
     uint64_t ended_us;
 
-    _Static_assert(48 << 20 > ANSWER_BODY_MAX, "no such body is kept");
-    load_follow(load, &(struct load_plan){1, HANG_MS, "/x"});
+    _Static_assert(48 << 20 > RESPONSE_PARSER_BODY_MAX, "no such body is kept");
+    load_set_plan(load, &(struct load_plan){1, HANG_MS, "/x"});
     fd = accept(listener, NULL, NULL);
     close(listener);
     ck_assert_int_gt(read(fd, block, 1 << 20), 0);
     send(fd, bodies[_i].before, strlen(bodies[_i].before), MSG_NOSIGNAL);
     for (int i = 0; i < 48; i++)
         send(fd, block, 1 << 20, MSG_NOSIGNAL);
-    send(fd, bodies[_i].behind, strlen(bodies[_i].behind), MSG_NOSIGNAL);
+    send(fd, bodies[_i].after, strlen(bodies[_i].after), MSG_NOSIGNAL);
     close(fd);
-    tally = end(load, &ended_us);
-    ck_assert_uint_eq(tally_sum(&tally, TALLY_ALL).answered, 1);
-    tally_fini(&tally);
+    tally = finish_load(load, &ended_us);
+    ck_assert_uint_eq(load_stats_summary(&tally, LOAD_STATS_ALL).answered, 1);
+    load_stats_fini(&tally);
 }
 
-static int surveyed;
+static int survey_listener;
 
-/* As a signal's handler it holds up the thread that has connected. */
+/* Runs as a signal handler, so it delays the thread that connected. */
 static void answer_slowly(int signal)
 {
-    int fd = accept(surveyed, NULL, NULL);
+    int fd = accept(survey_listener, NULL, NULL);
 
     (void)signal;
     poll(NULL, 0, HELD_MS);
@@ -274,23 +278,23 @@ static void answer_slowly(int signal)
 
 TEST(a_survey_that_is_held_up_blames_nobody)
 {
-    struct places places = {0};
+    struct endpoints endpoints = {0};
     char address[sizeof "127.0.0.1:65535"];
-    struct survey_question question = {.address = address};
+    struct http_check_target question = {.address = address};
 
-    surveyed = add_place(&places, true);
-    snprintf(address, sizeof address, "127.0.0.1:%u", ntohs(places.at[0].sin_port));
+    survey_listener = add_endpoint(&endpoints, true);
+    snprintf(address, sizeof address, "127.0.0.1:%u", ntohs(endpoints.at[0].sin_port));
     signal(SIGIO, answer_slowly);
-    ck_assert_int_eq(fcntl(surveyed, F_SETOWN, getpid()), 0);
-    ck_assert_int_eq(fcntl(surveyed, F_SETFL, O_ASYNC), 0);
-    survey(&question, 1, HELD_MS);
+    ck_assert_int_eq(fcntl(survey_listener, F_SETOWN, getpid()), 0);
+    ck_assert_int_eq(fcntl(survey_listener, F_SETFL, O_ASYNC), 0);
+    http_check(&question, 1, HELD_MS);
     ck_assert(question.is_answered);
 }
 
 static void answer_as_in_row(void *row)
 {
     const char *answer = *(const char **)row;
-    int fd = accept(surveyed, NULL, NULL);
+    int fd = accept(survey_listener, NULL, NULL);
     char request[512];
 
     if (read(fd, request, sizeof request) > 0 && answer)
@@ -298,20 +302,20 @@ static void answer_as_in_row(void *row)
     close(fd);
 }
 
-/* A survey does not look whether a body is whole. */
+/* A survey does not check that the body is complete. */
 TEST(a_survey_goes_by_the_final_status, .rows = ROWS(rows))
 {
     const char *answer = rows[_i].answer;
-    struct places places = {0};
+    struct endpoints endpoints = {0};
     char address[sizeof "127.0.0.1:65535"];
-    struct survey_question question = {.address = address};
+    struct http_check_target question = {.address = address};
     uv_thread_t server;
 
-    surveyed = add_place(&places, true);
-    snprintf(address, sizeof address, "127.0.0.1:%u", ntohs(places.at[0].sin_port));
+    survey_listener = add_endpoint(&endpoints, true);
+    snprintf(address, sizeof address, "127.0.0.1:%u", ntohs(endpoints.at[0].sin_port));
     ck_assert_int_eq(uv_thread_create(&server, answer_as_in_row, &answer), 0);
-    survey(&question, 1, HANG_MS);
+    http_check(&question, 1, HANG_MS);
     uv_thread_join(&server);
     ck_assert_int_eq(question.is_answered, answer && strstr(answer, OK));
-    close(surveyed);
+    close(survey_listener);
 }

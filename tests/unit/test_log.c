@@ -218,27 +218,27 @@ TEST(a_log_has_one_owner)
 
 TEST(what_is_secured_is_told_without_a_transaction)
 {
-    struct log_secured secured = {0};
+    struct log_journaled secured = {0};
     struct log_vote vote = {.term = 9, .voted_for = 2};
 
     append(1, 1, "committed");
     append(2, 1, "committed");
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
-    ck_assert_int_eq(env_journal(env, 1 << 16), 0);
-    ck_assert_int_eq(log_secured_get(env, &secured), 0);
+    ck_assert_int_eq(env_journal_enable(env, 1 << 16), 0);
+    ck_assert_int_eq(log_journaled_get(env, &secured), 0);
     ck_assert_uint_eq(secured.batches, 0);
     ck_assert_uint_eq(secured.last, 0);
 
     ck_assert_int_eq(env_write(env, &txn), 0);
     ck_assert_int_eq(log_truncate(txn, 2), 0);
-    ck_assert_int_eq(txn_secure(txn), 0);
-    ck_assert_int_eq(log_secured_get(env, &secured), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
+    ck_assert_int_eq(log_journaled_get(env, &secured), 0);
     ck_assert_uint_eq(secured.last, 1);
     append(2, 9, "secured");
     append(3, 9, "secured");
     ck_assert_int_eq(log_vote_put(txn, &vote), 0);
-    ck_assert_int_eq(txn_secure(txn), 0);
-    ck_assert_int_eq(log_secured_get(env, &secured), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
+    ck_assert_int_eq(log_journaled_get(env, &secured), 0);
     ck_assert_uint_eq(secured.batches, 2);
     ck_assert_uint_eq(secured.last, 3);
     ck_assert_uint_eq(secured.vote.term, 9);

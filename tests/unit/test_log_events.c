@@ -1,4 +1,4 @@
-/* Log events and streams, as several managers have told of them: one page, each event once. */
+/* Tests merging log events and streams from several managers into one page without duplicates. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -7,11 +7,11 @@
 #include "server/api/logs/streams.h"
 #include "tests/unit/cases.h"
 
-enum { LINES_MOST = 8 };
+enum { MAX_LINES = 8 };
 
-/* What a manager has found: lines of stream "s" with these times, 0 is the end. */
+/* One manager's result: lines of stream "s" with these timestamps, terminated by 0. */
 struct part {
-    uint64_t times[LINES_MOST];
+    uint64_t times[MAX_LINES];
     bool more;
     uint64_t deleted_ms;
     uint64_t complete_ms; /* 0: it expects no more lines. */
@@ -34,7 +34,7 @@ static Logs__LinesFinding *finding_new(const struct part *part)
     finding->more = part->more;
     finding->has_complete_ms = part->complete_ms > 0;
     finding->complete_ms = part->complete_ms;
-    for (size_t i = 0; i < LINES_MOST && part->times[i]; i++) {
+    for (size_t i = 0; i < MAX_LINES && part->times[i]; i++) {
         Logs__FoundLine *line = mem_new(Logs__FoundLine);
 
         logs__found_line__init(line);
@@ -60,18 +60,19 @@ static const struct {
     size_t part_count;
     bool backward;
     size_t limit;
-    const char *expected; /* With a * if there is more. */
+    const char *expected; /* Ends with * if there are more lines. */
 } rows[] = {
     {{ALL(1, 2, 3), ALL(1, 2, 3)}, 2, false, 10, "1 2 3 "},
     {{ALL(1, 3), ALL(2, 3)}, 2, false, 10, "1 2 3 "},
     {{ALL(1, 2, 3)}, 1, false, 2, "1 2 *"},
     {{ALL(1, 2, 3)}, 1, true, 2, "2 3 *"},
-    /* One had more than it could tell: behind its last line the others' are not all. */
+    /* One result is truncated, so the merged lines after its last line would be incomplete. */
     {{SOME(1, 2), ALL(1, 2, 5)}, 2, false, 10, "1 2 *"},
     {{SOME(4, 5), ALL(2, 4, 5)}, 2, true, 10, "4 5 *"},
-    /* One was away when the stream was deleted. */
+    /* One manager was down when the stream was deleted. */
     {{ALL(1, 2, 9), {{9}, false, 5, 0}}, 2, false, 10, "9 "},
-    /* One expects lines from time 3 on: whoever saw later ones would pass them over. */
+    /* One manager still expects lines from time 3 on; a reader that saw later lines would skip
+     * them. */
     {{ALL(1, 3, 4), {{2}, false, 0, 3}}, 2, false, 10, "1 2 "},
     {{SOME(1, 3, 4), {{2}, false, 0, 3}}, 2, false, 10, "1 2 "},
     {{SOME(1), {{2}, false, 0, 3}}, 2, false, 10, "1 *"},
@@ -128,19 +129,21 @@ TEST(a_page_goes_on_behind_the_one_before)
 
     SET(&request, start_time, 10);
     SET(&request, end_time, 100);
-    ck_assert(events_of_get(&request, &query));
+    ck_assert(events_query_from_get(&request, &query));
     ck_assert(query.backward && query.from_ms == 10 && query.until_ms == 99);
     SET(&request, start_from_head, true);
-    ck_assert(events_of_get(&request, &query) && !query.backward);
+    ck_assert(events_query_from_get(&request, &query) && !query.backward);
     event_token('f', &at, token);
     request.next_token = token;
-    ck_assert(events_of_get(&request, &query));
-    ck_assert(query.from_ms == 50 && !events_want(&query, &at) && events_want(&query, &same));
+    ck_assert(events_query_from_get(&request, &query));
+    ck_assert(query.from_ms == 50 && !events_match_position(&query, &at) &&
+              events_match_position(&query, &same));
     event_token('b', &same, token);
-    ck_assert(events_of_get(&request, &query) && query.backward);
-    ck_assert(query.until_ms == 50 && events_want(&query, &at) && !events_want(&query, &same));
+    ck_assert(events_query_from_get(&request, &query) && query.backward);
+    ck_assert(query.until_ms == 50 && events_match_position(&query, &at) &&
+              !events_match_position(&query, &same));
     token[5] = 'x';
-    ck_assert(!events_of_get(&request, &query));
+    ck_assert(!events_query_from_get(&request, &query));
 }
 
 TEST(streams_are_searched_by_name_or_beginning)
@@ -149,15 +152,15 @@ TEST(streams_are_searched_by_name_or_beginning)
     Logs__FilterLogEventsRequest request = LOGS__FILTER_LOG_EVENTS_REQUEST__INIT;
     struct events_query query;
 
-    ck_assert(events_of_filter(&request, &query) && events_want_stream(&query, "any"));
+    ck_assert(events_query_from_filter(&request, &query) && events_match_stream(&query, "any"));
     request.log_stream_name_prefix = (char *)"a/";
-    ck_assert(events_of_filter(&request, &query));
-    ck_assert(events_want_stream(&query, "a/2") && !events_want_stream(&query, "b"));
+    ck_assert(events_query_from_filter(&request, &query));
+    ck_assert(events_match_stream(&query, "a/2") && !events_match_stream(&query, "b"));
     request.log_stream_name_prefix = NULL;
     request.log_stream_names = names;
     request.n_log_stream_names = 2;
-    ck_assert(events_of_filter(&request, &query));
-    ck_assert(events_want_stream(&query, "b") && !events_want_stream(&query, "a/2"));
+    ck_assert(events_query_from_filter(&request, &query));
+    ck_assert(events_match_stream(&query, "b") && !events_match_stream(&query, "a/2"));
 }
 
 TEST(what_is_too_old_or_of_the_future_is_not_kept)
@@ -175,23 +178,23 @@ TEST(what_is_too_old_or_of_the_future_is_not_kept)
     }
     request.log_events = all;
     request.n_log_events = 4;
-    ck_assert(!events_to_keep(&request, (uint64_t)now_ms, 0, &span));
+    ck_assert(!events_to_store(&request, (uint64_t)now_ms, 0, &span));
     ck_assert(span.from == 1 && span.until == 3 && !span.rejected.has_expired_log_event_end_index);
     ck_assert_int_eq(span.rejected.too_old_log_event_end_index, 1);
     ck_assert_int_eq(span.rejected.too_new_log_event_start_index, 3);
-    ck_assert(!events_to_keep(&request, (uint64_t)now_ms, 1, &span));
+    ck_assert(!events_to_store(&request, (uint64_t)now_ms, 1, &span));
     ck_assert(span.from == 2 && span.rejected.expired_log_event_end_index == 2);
     request.log_events = all + 1;
     request.n_log_events = 2;
-    ck_assert(events_to_keep(&request, (uint64_t)now_ms, 0, &span));
+    ck_assert(events_to_store(&request, (uint64_t)now_ms, 0, &span));
 }
 
-/* Names of what is chosen: "a b ". */
+/* Check the names of the selected streams, formatted as "a b ". */
 static void ck_assert_chosen(const struct streams_query *query, const struct log_batch *known,
                              const char *expected)
 {
     const struct log_stream_entry **chosen;
-    size_t count = streams_choose(query, known, &chosen);
+    size_t count = streams_select(query, known, &chosen);
     scope(buffer_fini) struct buffer seen = {0};
 
     for (size_t i = 0; i < count; i++)

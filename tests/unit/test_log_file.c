@@ -37,10 +37,11 @@ static void tear_down(void)
         snprintf(name, sizeof name, "web.stdout.%d.log", age);
         remove(name);
     }
-    ck_assert_int_eq(rmdir(dir), 0); /* So there is no older file. */
+    ck_assert_int_eq(rmdir(dir), 0); /* Proves that no older file exists. */
 }
 
-/* What a file holds, appended to out. age 0 is the newest; false: there is none. */
+/* Append a file's contents to `out`; age 0 is the newest. Return false if the file does not
+ * exist. */
 static bool read_age(int age, struct buffer *out)
 {
     char name[32], text[4096];
@@ -68,7 +69,7 @@ TEST(files_are_bounded_and_end_with_whole_lines)
 
     for (int i = 0; i < 200; i++)
         buffer_append_format(&all, "line %d\n", i);
-    for (size_t at = 0; at < all.len; at += 7) /* Pieces that know nothing of lines. */
+    for (size_t at = 0; at < all.len; at += 7) /* Writes are not aligned to lines. */
         log_file_write(&file, (const char *)all.base + at, all.len - at < 7 ? all.len - at : 7);
     for (int age = MAX_FILES - 1; age >= 0; age--) {
         size_t before = kept.len;
@@ -97,18 +98,18 @@ TEST(a_line_that_does_not_end_is_torn_in_the_end)
 
 TEST(a_file_that_cannot_be_renamed_begins_anew)
 {
-    scope(buffer_fini) struct buffer said = {0};
+    scope(buffer_fini) struct buffer contents = {0};
 
     ck_assert_int_eq(mkdir("web.stdout.1.log", 0755), 0);
     for (int i = 0; i < 11; i++)
         write_text("123456789\n");
-    ck_assert(read_age(0, &said));
-    ck_assert_str_eq(buffer_text(&said), "123456789\n");
+    ck_assert(read_age(0, &contents));
+    ck_assert_str_eq(buffer_text(&contents), "123456789\n");
 }
 
 TEST(what_could_not_be_written_is_told)
 {
-    scope(buffer_fini) struct buffer said = {0};
+    scope(buffer_fini) struct buffer contents = {0};
     int whole = dup(file.fd), full = open("/dev/full", O_WRONLY | O_CLOEXEC);
 
     write_text("one\n");
@@ -117,8 +118,8 @@ TEST(what_could_not_be_written_is_told)
     write_text("three\n");
     ck_assert_int_eq(dup2(whole, file.fd), file.fd);
     write_text("four\n");
-    ck_assert(read_age(0, &said));
-    ck_assert_str_eq(buffer_text(&said),
+    ck_assert(read_age(0, &contents));
+    ck_assert_str_eq(buffer_text(&contents),
                      "one\n[cais: 10 bytes of this log could not be written]\nfour\n");
     close(whole);
     close(full);
@@ -126,15 +127,15 @@ TEST(what_could_not_be_written_is_told)
 
 TEST(an_earlier_file_is_gone_on_with)
 {
-    scope(buffer_fini) struct buffer said = {0};
+    scope(buffer_fini) struct buffer contents = {0};
 
     write_text("one\n");
     log_file_close(&file);
     log_file_open(&file, "web.stdout", MAX_BYTES, MAX_FILES);
     write_text("two\n");
     ck_assert_uint_eq(file.size, 8);
-    ck_assert(read_age(0, &said));
-    ck_assert_str_eq(buffer_text(&said), "one\ntwo\n");
+    ck_assert(read_age(0, &contents));
+    ck_assert_str_eq(buffer_text(&contents), "one\ntwo\n");
 }
 
 static uint64_t noon_ms(void)
@@ -151,7 +152,7 @@ TEST(the_longest_name_has_marks_too)
     memset(name, 'x', NAME_MAX - strlen(".1.log"));
     log_file_close(&file);
     log_file_open(&file, name, MAX_BYTES, MAX_FILES);
-    log_file_keep_marks(&file, noon_ms);
+    log_file_enable_marks(&file, noon_ms);
     write_text("kept\n");
     log = mem_format("%s.log", name);
     ck_assert_int_eq(stat(log, &st), 0);

@@ -42,7 +42,7 @@ static void add(const char *name, const char *text)
     fclose(file);
 }
 
-static void age(const char *from, const char *to)
+static void rotate(const char *from, const char *to)
 {
     char one[128], other[128];
 
@@ -58,13 +58,13 @@ static struct log_files *open_tail(int64_t tail)
     return log_files_new(&config);
 }
 
-/* All that is there by now. */
+/* Check everything that can be read so far. */
 static void ck_assert_reads(struct log_files *files, const char *expected)
 {
     scope(buffer_fini) struct buffer all = {0};
     const char *container;
 
-    while (log_files_read(files, 3, &all, &container)) /* In pieces that fit nothing. */
+    while (log_files_read(files, 3, &all, &container)) /* Reads are not aligned to lines. */
         continue;
     ck_assert_str_eq(buffer_text(&all), expected);
 }
@@ -104,10 +104,10 @@ TEST(what_is_written_while_files_age_is_read_once)
     files = open_tail(-1);
     ck_assert_reads(files, "1\n");
     add("a.stdout.log", "2\n");
-    age("a.stdout.log", "a.stdout.1.log");
+    rotate("a.stdout.log", "a.stdout.1.log");
     add("a.stdout.log", "3\n");
-    age("a.stdout.1.log", "a.stdout.2.log");
-    age("a.stdout.log", "a.stdout.1.log");
+    rotate("a.stdout.1.log", "a.stdout.2.log");
+    rotate("a.stdout.log", "a.stdout.1.log");
     add("a.stdout.log", "4\n");
     ck_assert_reads(files, "2\n3\n4\n");
     ck_assert_reads(files, "");
@@ -122,7 +122,7 @@ TEST(a_container_that_starts_later_is_told_from_its_beginning)
     files = open_tail(0);
     ck_assert_reads(files, "");
     add("b.stdout.log", "b\n");
-    ck_assert_reads(files, ""); /* It is noticed at the end of a look. */
+    ck_assert_reads(files, ""); /* The new file is found at the end of a scan. */
     ck_assert_reads(files, "b\n");
     ck_assert_uint_eq(log_files_count(files), 2);
     log_files_free(files);
@@ -131,15 +131,15 @@ TEST(a_container_that_starts_later_is_told_from_its_beginning)
 TEST(who_was_cut_off_goes_on_where_he_was)
 {
     struct log_files *files;
-    struct log_place place;
+    struct log_offset place;
 
     add("a.stdout.log", "1\n");
     files = open_tail(-1);
     ck_assert_reads(files, "1\n");
-    place = log_files_place(files);
+    place = log_files_offset(files);
     log_files_free(files);
     add("a.stdout.log", "2\n");
-    age("a.stdout.log", "a.stdout.1.log");
+    rotate("a.stdout.log", "a.stdout.1.log");
     add("a.stdout.log", "3\n");
     files = open_tail(0);
     log_files_resume(files, "a", place);

@@ -1,5 +1,5 @@
-/* What containers write is gathered for the managers: all of it, in order, and the same again if it
- * was not sent. */
+/* Tests that container output is collected for the managers completely and in order, and is resent
+ * unchanged if it was not delivered. */
 #include <glob.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -20,9 +20,9 @@
 #define TASK "0123456789abcdef0123456789abcdef"
 
 static struct log_gather *gather;
-static struct log_file marked; /* As a supervisor writes it. */
+static struct log_file marked; /* Written the way a supervisor writes it. */
 static uint64_t clock_ms;
-static uint64_t complete_ms; /* Of the last call; UINT64_MAX: there was none. */
+static uint64_t complete_ms; /* From the last call; UINT64_MAX if there was no call. */
 
 static void write_log(const char *output, const char *text)
 {
@@ -44,7 +44,7 @@ static void set_up(void)
 
     scratch_make();
     ck_assert_int_eq(task_dir_init(scratch), 0);
-    ck_assert_int_eq(task_dir_make(scratch, TASK), 0);
+    ck_assert_int_eq(task_dir_create(scratch, TASK), 0);
     shipped.driver = SUPERVISE__LOG_DRIVER__SHIPPED;
     main.name = (char *)"main";
     main.log = &shipped;
@@ -68,9 +68,9 @@ static void tear_down(void)
     scratch_remove();
 }
 
-static uint64_t sent_ms; /* Of the first output in the last call that had any. */
+static uint64_t sent_ms; /* From the first output of the last call that had outputs. */
 
-/* Gives; NULL: there is none. */
+/* Return the next call's lines, or NULL if there is no call. The caller frees the result. */
 static Worker__Lines *next_call(uint64_t now_ms)
 {
     scope(buffer_fini) struct buffer packed = {0}, plain = {0};
@@ -87,7 +87,7 @@ static Worker__Lines *next_call(uint64_t now_ms)
     return lines;
 }
 
-/* The next lines: "TIME:POSITION text,". */
+/* Return the next lines, each formatted as "TIME:POSITION text,". */
 static char *gathered(uint64_t now_ms)
 {
     scope(buffer_fini) struct buffer seen = {0};
@@ -119,15 +119,15 @@ static void ck_assert_gathered(uint64_t now_ms, const char *expected)
     ck_assert_str_eq(seen, expected);
 }
 
-static void settle(uint64_t now_ms)
+static void acknowledge(uint64_t now_ms)
 {
     uint64_t lost;
 
-    log_gather_settle(gather, now_ms, NULL, 0, &lost);
+    log_gather_commit(gather, now_ms, NULL, 0, &lost);
     ck_assert_uint_eq(lost, 0);
 }
 
-static void begin_again(void)
+static void restart_gatherer(void)
 {
     log_gather_free(gather);
     gather = log_gather_new(scratch);
@@ -138,14 +138,14 @@ TEST(whole_lines_are_gathered_once)
     write_log("main.stdout", "one\n\ntwo\nthr");
     write_log("other.stdout", "not this\n");
     ck_assert_gathered(10, "10:0 one,10:5 two,");
-    settle(10);
+    acknowledge(10);
     ck_assert_gathered(11, "nothing");
     write_log("main.stdout", "ee\n");
     write_log("main.stderr", "error\n");
     ck_assert_gathered(12, "12:9 three,12:0 error,");
 }
 
-/* One line, which has a time of the real clock. */
+/* Check a single line, ignoring its wall-clock timestamp. */
 static void ck_assert_gathered_now(const char *expected)
 {
     scope(text_free) char *seen = gathered(10);
@@ -161,14 +161,14 @@ TEST(an_access_log_is_sent_to_its_end_and_then_removed)
     ck_assert_int_eq(access_log_open(scratch, "app/web/1", &log), 0);
     access_log_write(log, (struct bytes){"one\n", 4});
     ck_assert_gathered_now(":0 one,");
-    settle(10);
+    acknowledge(10);
     ck_assert_gathered(11, "nothing");
     ck_assert_gathered(12, "nothing");
     access_log_write(log, (struct bytes){"two\n", 4});
     access_log_close(log);
     ck_assert_gathered_now(":4 two,");
     ck_assert_int_eq(rmdir(all), -1);
-    settle(13);
+    acknowledge(13);
     ck_assert_gathered(14, "nothing");
     ck_assert_int_eq(rmdir(all), 0);
 }
@@ -178,14 +178,15 @@ TEST(what_may_have_been_sent_is_sent_again_as_it_was)
     write_log("main.stdout", "one\ntwo\n");
     ck_assert_gathered(10, "10:0 one,10:4 two,");
     write_log("main.stdout", "three\n");
-    begin_again();
+    restart_gatherer();
     ck_assert_gathered(20, "10:0 one,10:4 two,");
     ck_assert_uint_eq(sent_ms, 10);
-    settle(20);
+    acknowledge(20);
     ck_assert_gathered(21, "21:8 three,");
     ck_assert_uint_eq(sent_ms, 21);
-    settle(21);
-    begin_again(); /* The file says what was sent last: they come again, and are dropped. */
+    acknowledge(21);
+    /* The file records the last batch sent; it is sent again and dropped as a duplicate. */
+    restart_gatherer();
     ck_assert_gathered(30, "21:8 three,");
 }
 
@@ -197,18 +198,18 @@ TEST(what_is_refused_for_now_comes_again)
     write_log("main.stdout", "one\n");
     refusal.later = true;
     ck_assert_gathered(10, "10:0 one,");
-    log_gather_settle(gather, 10, refused, 1, &lost);
+    log_gather_commit(gather, 10, refused, 1, &lost);
     ck_assert_uint_eq(lost, 0);
     ck_assert_gathered(11, "nothing");
     ck_assert_gathered(5000, "10:0 one,");
     refusal.later = false;
-    log_gather_settle(gather, 5000, refused, 1, &lost);
+    log_gather_commit(gather, 5000, refused, 1, &lost);
     ck_assert_uint_eq(lost, 1);
     ck_assert_gathered(9000, "nothing");
 }
 
-/* Have the next gatherer take lines together. */
-static void set_begins(const char *begins)
+/* Set the pattern that starts a multiline event, and restart the gatherer. */
+static void set_multiline_pattern(const char *begins)
 {
     Supervise__Shipping *shipping;
 
@@ -217,15 +218,15 @@ static void set_begins(const char *begins)
     message_set_text(&shipping->outputs[0]->begins, mem_string(begins));
     ck_assert_int_eq(shipping_write(scratch, shipping), 0);
     supervise__shipping__free_unpacked(shipping, NULL);
-    begin_again();
+    restart_gatherer();
 }
 
 TEST(lines_that_begin_no_event_belong_to_the_one_before)
 {
-    set_begins("^\\d{2}:");
+    set_multiline_pattern("^\\d{2}:");
     write_log("main.stdout", "12: one\n  at a\n  at b\n13: two\n  at c\n");
     ck_assert_gathered(10, "10:0 12: one\n  at a\n  at b,");
-    settle(10);
+    acknowledge(10);
     ck_assert_gathered(20, "nothing");
     ck_assert_gathered(1000, "1000:22 13: two\n  at c,");
 }
@@ -240,7 +241,7 @@ static uint64_t read_clock(void)
 static void open_marked(uint64_t max_bytes)
 {
     log_file_open(&marked, scratch_path("tasks/" TASK "/main.stdout"), max_bytes, 2);
-    log_file_keep_marks(&marked, read_clock);
+    log_file_enable_marks(&marked, read_clock);
 }
 
 static void write_at(uint64_t ms, const char *text)
@@ -283,7 +284,7 @@ static void ck_assert_marks_files(size_t count)
 TEST(lines_that_went_with_full_files_are_counted_and_told)
 {
     open_marked(64);
-    ck_assert_gathered(50, "nothing"); /* From now on it holds the first file open. */
+    ck_assert_gathered(50, "nothing"); /* The gatherer now holds the first file open. */
     write_six();
     write_at(400, LONG(7) "\n");
     ck_assert_marks_files(2);
@@ -291,11 +292,11 @@ TEST(lines_that_went_with_full_files_are_counted_and_told)
                                 2) ","
                                    "300:127 [cais: 2 lines were dropped before they could be sent],"
                                    "300:128 " LONG(5) ",300:160 " LONG(6) ",400:192 " LONG(7) ",");
-    settle(500);
+    acknowledge(500);
     ck_assert_uint_eq(log_gather_dropped(gather), 2);
 }
 
-static void (*before_marks)(void); /* Called once, between the opening of a file and its marks. */
+static void (*before_marks)(void); /* Called once, between opening a file and opening its marks. */
 
 __typeof__(log_marks_path) __real_log_marks_path, __wrap_log_marks_path;
 
@@ -336,7 +337,7 @@ TEST(a_file_that_is_moved_before_its_marks_are_open_is_read_again)
              "200:64 " LONG(3) ",200:96 " LONG(4) ",300:128 " LONG(5) ",300:160 " LONG(6) ",");
 }
 
-/* The file that was being sent is gone, and a newer one may have its number. */
+/* The file that was being sent is gone, and a newer one may have reused its inode number. */
 TEST(the_next_agent_goes_on_with_the_oldest_file_that_is_left)
 {
     Supervise__Shipping *shipping;
@@ -345,10 +346,10 @@ TEST(the_next_agent_goes_on_with_the_oldest_file_that_is_left)
     open_marked(64);
     write_at(10, "a\n");
     ck_assert_gathered(20, "10:0 a,");
-    settle(20);
+    acknowledge(20);
     write_at(30, "b\n");
     ck_assert_gathered(40, "30:2 b,");
-    begin_again();
+    restart_gatherer();
     write_six();
     ck_assert_int_eq(fstat(marked.fd, &newest), 0);
     ck_assert_int_eq(shipping_read(scratch, TASK, &shipping), 0);
@@ -362,32 +363,32 @@ TEST(the_next_agent_goes_on_with_the_oldest_file_that_is_left)
 
 TEST(an_event_that_spans_two_files_is_sent_again_whole)
 {
-    set_begins("[135]");
+    set_multiline_pattern("[135]");
     open_marked(64);
     write_at(100, LONG(0) "\n" LONG(1) "\n" LONG(2) "\n");
     ck_assert_gathered(110, "100:0 " LONG(0) ",");
-    settle(110);
+    acknowledge(110);
     write_at(200, LONG(3) "\n");
     for (int i = 0; i < 2; i++) {
         ck_assert_gathered(210, "100:32 " LONG(1) "\n" LONG(2) ",");
-        begin_again();
+        restart_gatherer();
     }
 }
 
 TEST(managers_are_told_how_far_the_worker_has_come)
 {
-    set_begins("^\\d");
+    set_multiline_pattern("^\\d");
     open_marked(0);
     write_at(1000, "1\n");
     ck_assert_gathered(1100, "nothing");
-    ck_assert_uint_eq(complete_ms, 1000); /* More may belong to this event. */
-    settle(1100);
+    ck_assert_uint_eq(complete_ms, 1000); /* More lines may belong to this event. */
+    acknowledge(1100);
     ck_assert_gathered(2000, "1000:0 1,");
     ck_assert_uint_eq(complete_ms, 2000 - LOG_MARK_MS);
-    settle(2000);
+    acknowledge(2000);
     ck_assert_gathered(2250, "nothing");
     ck_assert_uint_eq(complete_ms, 0);
-    settle(2250);
+    acknowledge(2250);
     ck_assert_gathered(2500, "nothing");
     ck_assert_uint_eq(complete_ms, UINT64_MAX);
 }
@@ -400,14 +401,14 @@ TEST(a_worker_that_is_behind_says_so)
     free(gathered(9000));
     ck_assert(log_gather_is_behind(gather));
     ck_assert_uint_eq(complete_ms, 1000);
-    settle(9000);
+    acknowledge(9000);
     free(gathered(9001));
     ck_assert(!log_gather_is_behind(gather));
 }
 
 enum { BUSY_CONTAINERS = 10, BUSY_LINES = 256, BUSY_LINE_BYTES = 1024 };
 
-/* Let the task have containers "0" to "9", with full logs of both outputs. */
+/* Give the task containers "0" to "9", each with full stdout and stderr logs. */
 static void begin_busy_task(void)
 {
     Supervise__Spec spec = SUPERVISE__SPEC__INIT;
@@ -438,7 +439,7 @@ static void begin_busy_task(void)
     ck_assert_int_eq(shipping_begin(path, &spec), 0);
 }
 
-/* Managers refuse a call that is too large, and the worker would send it again for ever. */
+/* Managers refuse a call that is too large, and the worker would retry it forever. */
 TEST(the_outputs_of_a_busy_task_take_turns_in_calls_of_a_bounded_size)
 {
     size_t counts[BUSY_CONTAINERS] = {0};
@@ -454,7 +455,7 @@ TEST(the_outputs_of_a_busy_task_take_turns_in_calls_of_a_bounded_size)
             ck_assert(log_gather_is_behind(gather));
             ck_assert_uint_gt(counts[BUSY_CONTAINERS - 1], 0);
         }
-        settle(10);
+        acknowledge(10);
     }
     for (int i = 0; i < BUSY_CONTAINERS; i++)
         ck_assert_uint_eq(counts[i], 2 * (size_t)BUSY_LINES);
@@ -464,10 +465,10 @@ TEST(a_task_that_is_over_is_sent_to_its_end)
 {
     write_log("main.stdout", "one\ntwo");
     ck_assert_gathered(10, "10:0 one,");
-    settle(10);
+    acknowledge(10);
     ck_assert_int_eq(task_dir_retire(scratch, TASK), 0);
     ck_assert_gathered(20, "20:4 two,");
-    settle(20);
+    acknowledge(20);
     ck_assert_gathered(21, "nothing");
     ck_assert_gathered(22, "nothing");
     ck_assert_int_eq(access(scratch_path("shipping/" TASK), F_OK), -1);

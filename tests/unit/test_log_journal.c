@@ -16,12 +16,12 @@ static int journal;
 static void set_up(void)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
-    int made;
+    int fd;
 
     snprintf(path, sizeof path, "/tmp/cais-journal-XXXXXX");
-    made = mkstemp(path);
-    ck_assert_int_ge(made, 0);
-    close(made);
+    fd = mkstemp(path);
+    ck_assert_int_ge(fd, 0);
+    close(fd);
     unlink(path);
     strncpy(at.sun_path, path, sizeof at.sun_path - 1);
     journal = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -80,7 +80,7 @@ TEST(a_journal_that_does_not_read_holds_nobody_up_for_long)
     const struct log_source source = {"0123456789abcdef0123456789abcdef", "web", "stderr", false};
     struct log_sink *sink = log_journal_open(path, &source);
 
-    for (int i = 0; i < 100000; i++) /* With a wait for each it would take hours. */
+    for (int i = 0; i < 100000; i++) /* Waiting on each write would take hours. */
         sink->write(sink, "line\n", 5);
     ck_assert_entry("line\n");
     sink->close(sink);

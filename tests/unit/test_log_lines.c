@@ -1,4 +1,4 @@
-/* Lines of the log: a value ends where it ends, whatever it quotes, and the journal gets levels. */
+/* Tests log lines: quotes inside a value are escaped, and the journal receives levels. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 
 static char line[512];
 
-/* What is logged with this text as a value. */
+/* Log `text` as a value and return the resulting line. */
 static const char *log_text(const char *text)
 {
     int before = dup(STDERR_FILENO), ends[2];

@@ -9,7 +9,7 @@
 
 enum { LINE_BYTES = 256 << 10 };
 
-/* So many bytes of the character lie before the limit. */
+/* `before` is the number of the character's bytes that lie before the limit. */
 static const struct {
     const char *character;
     int before;
@@ -19,7 +19,7 @@ TEST(a_long_line_is_cut_between_characters, .rows = ROWS(cuts))
 {
     char dir[] = "/tmp/cais-output-XXXXXX";
     scope(text_free) char *path = mem_format("%s/main.stdout.log", mkdtemp(dir));
-    const struct log_output_files files = {.path = dir, .is_over = true, .share = 2 * LINE_BYTES};
+    const struct log_output_files files = {.path = dir, .has_ended = true, .share = 2 * LINE_BYTES};
     Supervise__ShippedOutput sent = SUPERVISE__SHIPPED_OUTPUT__INIT;
     Worker__ContainerLines *lines = mem_new(Worker__ContainerLines);
     FILE *file = fopen(path, "we");

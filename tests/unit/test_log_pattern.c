@@ -1,4 +1,4 @@
-/* Filter patterns of CloudWatch Logs: which lines they find, and which patterns are refused. */
+/* Tests CloudWatch Logs filter patterns: which lines match, and which patterns are refused. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -11,7 +11,7 @@
 
 static const struct {
     const char *pattern, *line;
-    bool fits;
+    bool matches;
 } rows[] = {
     {NULL, "anything", true},
     {"  ", "anything", true},
@@ -82,9 +82,10 @@ TEST(a_pattern_finds_its_lines, .rows = ROWS(rows))
     char *problem = NULL;
 
     ck_assert_int_eq(log_pattern_parse(rows[_i].pattern, &pattern, &problem), 0);
-    ck_assert_msg(log_pattern_fits(pattern, (struct bytes){rows[_i].line, strlen(rows[_i].line)}) ==
-                      rows[_i].fits,
-                  "%s of %s", rows[_i].pattern, rows[_i].line);
+    ck_assert_msg(
+        log_pattern_matches(pattern, (struct bytes){rows[_i].line, strlen(rows[_i].line)}) ==
+            rows[_i].matches,
+        "%s of %s", rows[_i].pattern, rows[_i].line);
 }
 
 static const struct {
@@ -108,7 +109,7 @@ TEST(a_selector_finds_its_value, .rows = ROWS(selected))
     char *problem = NULL;
 
     ck_assert_int_eq(log_pattern_parse(selected[_i].pattern, &pattern, &problem), 0);
-    ck_assert(log_pattern_has(pattern, selection.selector));
+    ck_assert(log_pattern_has_selector(pattern, selection.selector));
     ck_assert(log_pattern_select(
         pattern, (struct bytes){selected[_i].line, strlen(selected[_i].line)}, &selection, 1));
     ck_assert_pstr_eq(selection.value, selected[_i].value);
@@ -119,12 +120,12 @@ static const struct {
     const char *pattern, *why;
 } refused[] = {
     {"\"open", "quotation mark"},
-    {"%ERR", "ends with %"},
+    {"%ERR", "must end with %"},
     {"%a)(b%", "malformed"},
     {"%%", "malformed"},
     {"%(a+)\\1%", "back reference"},
-    {"%a% b", "stands alone"},
-    {"b %a%", "stands alone"},
+    {"%a% b", "expression cannot be combined"},
+    {"b %a%", "expression cannot be combined"},
     {"{ $.a = %a% || $.a = %b% || $.a = %c% }", "more than two"},
     {"{ $.a > %a% }", "numbers"},
     {"{ $.a[*] = 1 }", "not supported"},
@@ -132,15 +133,15 @@ static const struct {
     {"[a b]", "comparison"},
     {"[a, a]", "same name"},
     {"[..., a, ...]", "once"},
-    {"[a = 1 && c = 2, b]", "names no field"},
-    {"[a] b", "behind"},
-    {"ERROR ?WARN", "stand alone"},
+    {"[a = 1 && c = 2, b]", "not in the pattern"},
+    {"[a] b", "after its end"},
+    {"ERROR ?WARN", "with ? cannot be combined"},
     {"{ $.a = 1", "brace"},
     {"{ a = 1 }", "$.NAME"},
     {"{ $.a < b }", "numbers"},
-    {"{ ($.a = 1 }", "bracket"},
+    {"{ ($.a = 1 }", "parenthesis"},
     {"{ $.a }", "comparison"},
-    {"{ $.a = 1 } b", "behind"},
+    {"{ $.a = 1 } b", "after its end"},
     {"{}", "$.NAME"},
     {"-", "empty"},
     {"{ $.a = \"b }", "quotation"},
@@ -168,8 +169,8 @@ TEST(a_deep_pattern_is_refused)
     ck_assert_int_eq(log_pattern_parse(text, &pattern, &problem), LOG_PATTERN_REFUSED);
 }
 
-/* Is the expression found in a line of so many letters a between these two texts? */
-static bool finds(const char *regex, const char *begin, size_t count, const char *end)
+/* Return whether `regex` matches a line made of `begin`, `count` letters 'a', and `end`. */
+static bool regex_matches(const char *regex, const char *begin, size_t count, const char *end)
 {
     scope(log_pattern_free) struct log_pattern *pattern = NULL;
     scope(buffer_fini) struct buffer line = {0};
@@ -179,14 +180,14 @@ static bool finds(const char *regex, const char *begin, size_t count, const char
     buffer_append_format(&line, "%s", begin);
     memset(buffer_extend(&line, count), 'a', count);
     buffer_append_format(&line, "%s", end);
-    return log_pattern_fits(pattern, (struct bytes){line.base, line.len});
+    return log_pattern_matches(pattern, (struct bytes){line.base, line.len});
 }
 
 TEST(an_ordinary_expression_is_found_in_a_long_line)
 {
-    ck_assert(finds("%.*ERROR%", "", 2000, "\nERROR"));
-    ck_assert(finds("%.*ERROR%", "ERROR", 120000, ""));
-    ck_assert(finds("%ERROR%", "", 250000, "ERROR"));
+    ck_assert(regex_matches("%.*ERROR%", "", 2000, "\nERROR"));
+    ck_assert(regex_matches("%.*ERROR%", "ERROR", 120000, ""));
+    ck_assert(regex_matches("%ERROR%", "", 250000, "ERROR"));
 }
 
 TEST(an_expression_that_needs_much_memory_gives_up)
@@ -197,16 +198,16 @@ TEST(an_expression_that_needs_much_memory_gives_up)
     for (size_t i = 0; i < 400; i++)
         buffer_append_format(&regex, "()");
     buffer_append_format(&regex, ")*z%%");
-    ck_assert(finds(buffer_text(&regex), "", 1, "z"));
-    ck_assert(!finds(buffer_text(&regex), "", 20, "z")); /* It would take 100 MB. */
+    ck_assert(regex_matches(buffer_text(&regex), "", 1, "z"));
+    ck_assert(!regex_matches(buffer_text(&regex), "", 20, "z")); /* It would take 100 MB. */
 }
 
 TEST(the_work_for_a_line_is_bounded_as_a_whole)
 {
-    /* No place in the line needs many steps, but all of them together do. */
-    ck_assert(finds("%a{1,500}[^c][bc]%", "", 50, " b"));
-    ck_assert(!finds("%a{1,500}[^c][bc]%", "", 50000, " b"));
+    /* No single start position needs many steps, but all of them together do. */
+    ck_assert(regex_matches("%a{1,500}[^c][bc]%", "", 50, " b"));
+    ck_assert(!regex_matches("%a{1,500}[^c][bc]%", "", 50000, " b"));
     /* These steps are few, but each one reads up to 60,000 characters. */
-    ck_assert(!finds("%(?:[ab]{60000}[cd]|x)%", "", 250000, " x"));
-    ck_assert(!finds("%(?:[ab]+[cd]|x)%", "", 250000, " x"));
+    ck_assert(!regex_matches("%(?:[ab]{60000}[cd]|x)%", "", 250000, " x"));
+    ck_assert(!regex_matches("%(?:[ab]+[cd]|x)%", "", 250000, " x"));
 }

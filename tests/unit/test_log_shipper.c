@@ -1,4 +1,4 @@
-/* Which managers are asked to keep what containers write. The tests answer in their place. */
+/* Tests which managers are asked to store container output. The tests mock the managers. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,24 +14,24 @@
 
 #define TASK "0123456789abcdef0123456789abcdef"
 
-/* By the manager's number. A client is a pointer to one. */
+/* Mock managers, indexed by number. A gRPC client is a pointer to one of them. */
 static struct manager {
-    const char *zone; /* NULL: it cannot be reached. */
+    const char *zone; /* NULL if unreachable. */
     bool is_silent;
     bool refuses;
-    unsigned asked;                /* How often a connection was tried. */
-    unsigned lines, calls_without; /* What it has answered. */
-} all[2 * DIRECTORY_MAX];
+    unsigned connect_count;      /* Number of connection attempts. */
+    unsigned lines, empty_calls; /* Lines accepted, and empty calls answered. */
+} mock_managers[2 * MANAGER_LIST_MAX];
 
 static struct call {
     struct manager *to;
     size_t lines;
-    grpc_called_fn *done; /* NULL: it is over. */
+    grpc_called_fn *done; /* NULL once the call has finished. */
     void *context;
 } calls[256];
 static size_t call_count;
 
-static struct directory managers;
+static struct manager_list managers;
 static Worker__RegisterRequest identity = WORKER__REGISTER_REQUEST__INIT;
 static struct log_shipper *shipper;
 
@@ -50,10 +50,10 @@ int __wrap_manager_link_grpc_open(struct manager_link *link, const char *manager
 
     (void)link, (void)closed, (void)context;
     ck_assert_int_eq(sscanf(manager, "m%u:1", &number), 1);
-    all[number].asked++;
-    if (!all[number].zone)
+    mock_managers[number].connect_count++;
+    if (!mock_managers[number].zone)
         return -EHOSTUNREACH;
-    *out = (void *)&all[number];
+    *out = (void *)&mock_managers[number];
     return 0;
 }
 
@@ -97,11 +97,11 @@ static void answer(struct call *call)
     response.n_refused = call->to->refuses && call->lines > 0;
     len = worker__keep_lines_response__pack(&response, packed);
     call->to->lines += call->to->refuses ? 0 : (unsigned)call->lines;
-    call->to->calls_without += call->lines == 0;
+    call->to->empty_calls += call->lines == 0;
     steal(call->done)(call->context, GRPC_OK, "", (struct bytes){packed, len});
 }
 
-/* Let managers answer. Returns how many lines they have together. */
+/* Let the managers answer pending calls. Return the total number of lines they have stored. */
 static unsigned copies(void)
 {
     unsigned count = 0;
@@ -109,8 +109,8 @@ static unsigned copies(void)
     for (size_t i = 0; i < call_count; i++)
         if (calls[i].done && !calls[i].to->is_silent)
             answer(&calls[i]);
-    for (size_t i = 0; i < ROWS(all); i++)
-        count += all[i].lines;
+    for (size_t i = 0; i < ROWS(mock_managers); i++)
+        count += mock_managers[i].lines;
     return count;
 }
 
@@ -123,7 +123,7 @@ static void write_line(void)
     fclose(file);
 }
 
-/* A task that has written a line. */
+/* Create a task that has written one line. */
 static void set_up(void)
 {
     Supervise__Spec spec = SUPERVISE__SPEC__INIT;
@@ -137,7 +137,7 @@ static void set_up(void)
     loop_set_up();
     path = task_dir_path(scratch, TASK);
     ck_assert_int_eq(task_dir_init(scratch), 0);
-    ck_assert_int_eq(task_dir_make(scratch, TASK), 0);
+    ck_assert_int_eq(task_dir_create(scratch, TASK), 0);
     shipped.driver = SUPERVISE__LOG_DRIVER__SHIPPED;
     main.name = (char *)"main";
     main.log = &shipped;
@@ -160,54 +160,56 @@ static void tear_down(void)
     scratch_remove();
 }
 
-static void name_managers(unsigned from, unsigned count)
+static void set_managers(unsigned from, unsigned count)
 {
-    static char names[2 * DIRECTORY_MAX][8];
+    static char names[2 * MANAGER_LIST_MAX][8];
 
     for (unsigned i = 0; i < count; i++) {
         snprintf(names[from + i], sizeof names[from + i], "m%u:1", from + i);
-        managers.entries[i] = (struct directory_entry){.text = names[from + i]};
+        managers.entries[i] = (struct manager_list_entry){.text = names[from + i]};
     }
     managers.count = count;
 }
 
 TEST(managers_that_came_later_are_asked_however_many_there_were)
 {
-    name_managers(0, DIRECTORY_MAX);
-    loop_until(all[0].asked > 0 && all[DIRECTORY_MAX - 1].asked > 0);
-    name_managers(DIRECTORY_MAX, 3);
-    loop_until(all[DIRECTORY_MAX].asked > 0 && all[DIRECTORY_MAX + 2].asked > 0);
+    set_managers(0, MANAGER_LIST_MAX);
+    loop_until(mock_managers[0].connect_count > 0 &&
+               mock_managers[MANAGER_LIST_MAX - 1].connect_count > 0);
+    set_managers(MANAGER_LIST_MAX, 3);
+    loop_until(mock_managers[MANAGER_LIST_MAX].connect_count > 0 &&
+               mock_managers[MANAGER_LIST_MAX + 2].connect_count > 0);
 }
 
 static void three_in_zones(const char *first, const char *second, const char *third)
 {
-    all[0].zone = first;
-    all[1].zone = second;
-    all[2].zone = third;
-    name_managers(0, 3);
+    mock_managers[0].zone = first;
+    mock_managers[1].zone = second;
+    mock_managers[2].zone = third;
+    set_managers(0, 3);
 }
 
-/* In one of the three turns it is the manager that this worker asks last. */
+/* In one of the three rows, zone b has the manager that this worker tries last. */
 TEST(the_first_lines_too_are_kept_in_two_zones, .rows = 3)
 {
     unsigned before;
 
     three_in_zones("a", "a", "a");
-    all[_i].zone = "b";
-    loop_until(copies() >= 2 && all[_i].lines == 1);
+    mock_managers[_i].zone = "b";
+    loop_until(copies() >= 2 && mock_managers[_i].lines == 1);
     before = copies();
     write_line();
     loop_until(copies() >= before + 2);
-    ck_assert_uint_eq(all[_i].lines, 2);
+    ck_assert_uint_eq(mock_managers[_i].lines, 2);
 }
 
-/* No call ever ends by its timeout here. */
+/* No call ever times out in this test. */
 TEST(a_manager_that_is_silent_holds_no_lines_up, .rows = 3)
 {
-    struct manager *one = &all[(_i + 1) % 3], *other = &all[(_i + 2) % 3];
+    struct manager *one = &mock_managers[(_i + 1) % 3], *other = &mock_managers[(_i + 2) % 3];
 
     three_in_zones("a", "b", "c");
-    all[_i].is_silent = true;
+    mock_managers[_i].is_silent = true;
     loop_until(copies() == 2);
     write_line();
     loop_until(copies() == 4);
@@ -217,11 +219,11 @@ TEST(a_manager_that_is_silent_holds_no_lines_up, .rows = 3)
 TEST(a_manager_that_does_not_know_the_task_holds_no_lines_up, .rows = 3)
 {
     three_in_zones("a", "b", "c");
-    all[_i].refuses = true;
+    mock_managers[_i].refuses = true;
     loop_until(copies() == 2);
     write_line();
     loop_until(copies() >= 4);
-    ck_assert(all[(_i + 1) % 3].lines == 2 && all[(_i + 2) % 3].lines == 2);
+    ck_assert(mock_managers[(_i + 1) % 3].lines == 2 && mock_managers[(_i + 2) % 3].lines == 2);
 }
 
 TEST(a_manager_that_has_stood_in_is_told_that_no_more_comes)
@@ -235,7 +237,7 @@ TEST(a_manager_that_has_stood_in_is_told_that_no_more_comes)
     stand_in = calls[2].to;
     calls[0].to->is_silent = false;
     write_line();
-    loop_until(copies() == 5 && stand_in->calls_without == 1);
+    loop_until(copies() == 5 && stand_in->empty_calls == 1);
     ck_assert_uint_eq(stand_in->lines, 1);
 }
 

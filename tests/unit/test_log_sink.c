@@ -1,5 +1,5 @@
 /*
- * Where events go: a line each to standard error, or to whoever wants them.
+ * Tests where log events go: one line each to standard error, or to a registered sink.
  */
 #include <check.h>
 #include <stdio.h>
@@ -13,16 +13,16 @@
 #include "server/base/output.h"
 #include "tests/unit/cases.h"
 
-static char taken[5000];
-static unsigned taken_count;
-static enum log_level taken_level;
+static char captured[5000];
+static unsigned captured_count;
+static enum log_level captured_level;
 
-static void take(void *context, enum log_level level, const char *event)
+static void capture_event(void *context, enum log_level level, const char *event)
 {
-    ck_assert_ptr_eq(context, taken);
-    snprintf(taken, sizeof taken, "%s", event);
-    taken_level = level;
-    taken_count++;
+    ck_assert_ptr_eq(context, captured);
+    snprintf(captured, sizeof captured, "%s", event);
+    captured_level = level;
+    captured_count++;
 }
 
 static void tear_down(void)
@@ -30,25 +30,25 @@ static void tear_down(void)
     log_divert(NULL, NULL);
 }
 
-/* What is written to standard error meanwhile. */
-static void written_by(void (*act)(void), char *out, size_t size)
+/* Call `act` and capture what it writes to standard error. */
+static void capture_stderr(void (*act)(void), char *out, size_t size)
 {
     FILE *file = tmpfile();
-    int kept = dup(STDERR_FILENO);
+    int saved_stderr = dup(STDERR_FILENO);
     size_t len;
 
     ck_assert_ptr_nonnull(file);
     ck_assert_int_ge(dup2(fileno(file), STDERR_FILENO), 0);
     act();
-    ck_assert_int_ge(dup2(kept, STDERR_FILENO), 0);
-    close(kept);
+    ck_assert_int_ge(dup2(saved_stderr, STDERR_FILENO), 0);
+    close(saved_stderr);
     rewind(file);
     len = fread(out, 1, size - 1, file);
     out[len] = '\0';
     fclose(file);
 }
 
-static void say_two_things(void)
+static void log_two_events(void)
 {
     log_setup("m7", LOG_WARNING);
     log_info("not.said reason=\"below the least level\"");
@@ -59,12 +59,12 @@ TEST(a_line_has_a_time_a_name_a_level_and_the_event)
 {
     char line[200];
 
-    written_by(say_two_things, line, sizeof line);
+    capture_stderr(log_two_events, line, sizeof line);
     ck_assert_int_eq(line[10], 'T');
     ck_assert_str_eq(line + strlen("2026-01-01T00:00:00.000Z"), " m7 warning said.so number=3\n");
 }
 
-/* A user's text; what a log has of it; what a command prints, if that differs; and a table. */
+/* User input, and its form in a log, in command output (if different), and in a table. */
 static const struct {
     const char *text, *logged, *printed, *masked;
 } texts[] = {
@@ -90,7 +90,7 @@ static void log_text(void)
     log_error("said.so name=\"%s\"", users_text);
 }
 
-/* Byte by byte, as characters may be cut where a buffer ends. */
+/* Print byte by byte, because a buffer boundary may split a character. */
 static void print_text(void)
 {
     struct output output = {.fd = STDERR_FILENO};
@@ -112,9 +112,9 @@ TEST(a_users_text_stays_text, .rows = ROWS(texts))
     char written[200];
 
     users_text = texts[_i].text;
-    written_by(log_text, written, sizeof written);
+    capture_stderr(log_text, written, sizeof written);
     ck_assert_str_eq(strstr(written, "name="), value);
-    written_by(print_text, written, sizeof written);
+    capture_stderr(print_text, written, sizeof written);
     ck_assert_str_eq(written, printed);
     ck_assert_str_eq(masked, texts[_i].masked ?: users_text);
 }
@@ -125,7 +125,7 @@ TEST(a_line_that_grows_by_its_escapes_is_cut)
 
     memset(controls, '\n', sizeof controls - 1);
     users_text = controls;
-    written_by(log_text, written, sizeof written);
+    capture_stderr(log_text, written, sizeof written);
     ck_assert_uint_le(strlen(written), 4096);
     ck_assert_str_eq(strchr(written, '\n'), "\n");
 }
@@ -134,12 +134,12 @@ TEST(who_takes_events_has_them_alone)
 {
     char line[200];
 
-    log_divert(take, taken);
-    written_by(say_two_things, line, sizeof line);
+    log_divert(capture_event, captured);
+    capture_stderr(log_two_events, line, sizeof line);
     ck_assert_str_eq(line, "");
-    ck_assert_str_eq(taken, "said.so number=3");
-    ck_assert_int_eq(taken_level, LOG_WARNING);
-    ck_assert_uint_eq(taken_count, 1);
+    ck_assert_str_eq(captured, "said.so number=3");
+    ck_assert_int_eq(captured_level, LOG_WARNING);
+    ck_assert_uint_eq(captured_count, 1);
 }
 
 TEST(an_endless_event_is_cut)
@@ -148,10 +148,10 @@ TEST(an_endless_event_is_cut)
 
     memset(text, 'x', 9000);
     text[9000] = '\0';
-    log_divert(take, taken);
+    log_divert(capture_event, captured);
     log_error("long.one text=%s", text);
-    ck_assert_uint_gt(strlen(taken), 4000);
-    ck_assert_uint_lt(strlen(taken), 4096);
+    ck_assert_uint_gt(strlen(captured), 4000);
+    ck_assert_uint_lt(strlen(captured), 4096);
     free(text);
 }
 

@@ -1,5 +1,5 @@
-/* The store of log lines: what was appended is found, in order and once, whatever became of the
- * files meanwhile. */
+/* Tests the log store: appended lines are found once and in order, whatever happens to the files in
+ * between. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -15,15 +15,15 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 
-enum { GROUP = 7, OTHER = 8, MOST_BYTES = 1 << 30 };
+enum { GROUP = 7, OTHER = 8, MAX_BYTES = 1 << 30 };
 
 static struct log_store *store;
 
-static struct keyring *keys; /* NULL: nothing is enciphered. */
+static struct keyring *keys; /* NULL disables encryption. */
 
-static void open_store(uint64_t most_bytes, size_t memory_bytes)
+static void open_store(uint64_t max_bytes, size_t memory_bytes)
 {
-    const struct log_store_config config = {scratch, most_bytes, memory_bytes, keys, keys != NULL};
+    const struct log_store_config config = {scratch, max_bytes, memory_bytes, keys, keys != NULL};
 
     ck_assert_int_eq(log_store_open(&config, &store), 0);
 }
@@ -31,7 +31,7 @@ static void open_store(uint64_t most_bytes, size_t memory_bytes)
 static void set_up(void)
 {
     scratch_make();
-    open_store(MOST_BYTES, 0);
+    open_store(MAX_BYTES, 0);
 }
 
 static void tear_down(void)
@@ -41,10 +41,10 @@ static void tear_down(void)
     scratch_remove();
 }
 
-static void open_again(size_t memory_bytes)
+static void reopen_store(size_t memory_bytes)
 {
     log_store_close(store);
-    open_store(MOST_BYTES, memory_bytes);
+    open_store(MAX_BYTES, memory_bytes);
 }
 
 static void append(uint64_t group, const char *stream, uint64_t ms, const char *text)
@@ -59,18 +59,18 @@ static void append(uint64_t group, const char *stream, uint64_t ms, const char *
     ck_assert_int_eq(log_store_append(store, group, &lines), 0);
 }
 
-/* What a search finds: "text text ", with a * behind it if there is more. */
-static void ck_assert_found(const struct log_search *search, size_t most, bool backward,
+/* Check the search results, formatted as "text text " and followed by * if there are more. */
+static void ck_assert_found(const struct log_search *search, size_t max_lines, bool backward,
                             const char *expected)
 {
-    struct log_page page = {.most_lines = most, .most_bytes = 1 << 20, .backward = backward};
+    struct log_page page = {.max_lines = max_lines, .max_bytes = 1 << 20, .backward = backward};
     scope(buffer_fini) struct buffer seen = {0};
 
     log_store_search(store, search, &page);
     log_page_end(&page);
     for (size_t i = 0; i < page.count; i++)
         buffer_append_format(&seen, "%s ", page.items[i].text);
-    buffer_append_text(&seen, page.is_cut ? "*" : "");
+    buffer_append_text(&seen, page.is_truncated ? "*" : "");
     ck_assert_str_eq(buffer_text(&seen), expected);
     log_page_fini(&page);
 }
@@ -86,7 +86,7 @@ TEST(lines_are_found_by_group_stream_and_time, .rows = 2)
     append(OTHER, "a", 25, "other");
     append(GROUP, "a", 10, "one");
     if (_i == 1)
-        open_again(0);
+        reopen_store(0);
     ck_assert_found(&search, 10, false, "one two three ");
     ck_assert_found(&search, 2, false, "one two *");
     ck_assert_found(&search, 2, true, "two three *");
@@ -100,13 +100,13 @@ TEST(lines_are_found_by_group_stream_and_time, .rows = 2)
 TEST(what_came_twice_is_there_once)
 {
     append(GROUP, "a", 10, "one");
-    open_again(0);
+    reopen_store(0);
     append(GROUP, "a", 10, "one");
     append(GROUP, "a", 11, "two");
     ck_assert_found(&all, 10, false, "one two ");
 }
 
-/* Hundred at a time. */
+/* Append lines in batches of 100. */
 static void append_many(unsigned from, unsigned until)
 {
     for (unsigned at = from; at < until; at += 100) {
@@ -132,9 +132,9 @@ TEST(large_chunks_have_what_small_ones_had)
 {
     static const char *const pieces[] = {"rare", "ar", "42 ra", "n142 rar"};
     struct log_search search = all;
-    struct log_page page = {.most_lines = 5000, .most_bytes = 1 << 20};
+    struct log_page page = {.max_lines = 5000, .max_bytes = 1 << 20};
 
-    open_again(4096);
+    reopen_store(4096);
     append_many(0, 1000);
     log_store_search(store, &all, &page);
     log_page_end(&page);
@@ -145,7 +145,8 @@ TEST(large_chunks_have_what_small_ones_had)
     search.word_count = 1;
     search.from_ms = 1142;
     search.until_ms = 1142;
-    for (size_t i = 0; i < ROWS(pieces); i++) { /* No chunk that has a piece is passed over. */
+    /* No chunk that contains the substring is skipped. */
+    for (size_t i = 0; i < ROWS(pieces); i++) {
         search.words = &pieces[i];
         ck_assert_found(&search, 10, false, "n142 rare ");
     }
@@ -163,7 +164,7 @@ TEST(streams_are_known_and_deleted_ones_lose_their_lines)
     append(GROUP, "a", 30, "new");
     for (int i = 0; i < 3; i++) {
         ck_assert_found(&all, 10, false, "stays new ");
-        open_again(0);
+        reopen_store(0);
     }
     log_store_streams(store, GROUP, false, &known);
     ck_assert_uint_eq(known.stream_count, 2);
@@ -198,21 +199,21 @@ TEST(an_enciphered_store_shows_nothing_without_its_key)
     log_store_close(store);
     keys = keyring_new();
     keyring_add(keys, 1, key);
-    open_store(MOST_BYTES, 0);
+    open_store(MAX_BYTES, 0);
     append(GROUP, "hidden-stream", 11, "secret");
     for (int i = 0; i < 3; i++) {
         ck_assert(!files_have("secret") && !files_have("hidden-stream"));
         ck_assert_found(&all, 10, false, "before secret ");
-        open_again(0);
+        reopen_store(0);
     }
     log_store_close(store);
     keyring_free(steal(keys));
-    open_store(MOST_BYTES, 0);
+    open_store(MAX_BYTES, 0);
     ck_assert_found(&all, 10, false, "");
 }
 
-/* Damage each file at some place. */
-static void damage(const char *ending, bool cuts)
+/* Truncate or corrupt each file whose name contains `ending`. */
+static void damage(const char *ending, bool truncates)
 {
     DIR *dir = opendir(scratch);
     const struct dirent *entry;
@@ -223,7 +224,7 @@ static void damage(const char *ending, bool cuts)
 
         if (fd < 0)
             continue;
-        if (cuts)
+        if (truncates)
             ck_assert_int_eq(ftruncate(fd, lseek(fd, 0, SEEK_END) - 3), 0);
         else
             ck_assert_int_eq(pwrite(fd, "damage", 6, 90), 6);
@@ -239,7 +240,7 @@ TEST(a_half_written_end_costs_that_chunk_alone)
     append(GROUP, "a", 10, "one");
     append(GROUP, "a", 11, "two");
     damage(".open", true);
-    open_again(0);
+    reopen_store(0);
     ck_assert_found(&all, 10, false, "one ");
     log_store_counts(store, &counts);
     ck_assert_uint_eq(counts.damaged, 1);
@@ -250,7 +251,7 @@ TEST(damaged_chunks_are_passed_over)
     struct log_store_counts counts;
 
     append(GROUP, "a", 10, "one");
-    open_again(0);
+    reopen_store(0);
     append(GROUP, "a", 11, "two");
     damage(".lines", false);
     ck_assert_found(&all, 10, false, "two ");
@@ -271,14 +272,14 @@ TEST(what_is_too_old_goes_and_what_has_no_group)
     other.group = OTHER;
     append(GROUP, "a", 10, "old");
     append(OTHER, "a", 10, "other");
-    open_again(0);
+    reopen_store(0);
     append(GROUP, "a", 20, "new");
-    open_again(0);
-    log_store_tidy(store, keep_from, &from_ms);
+    reopen_store(0);
+    log_store_expire(store, keep_from, &from_ms);
     for (int i = 0; i < 2; i++) {
         ck_assert_found(&all, 10, false, "new ");
         ck_assert_found(&other, 10, false, "");
-        open_again(0);
+        reopen_store(0);
     }
 }
 
@@ -294,7 +295,7 @@ TEST(the_oldest_goes_when_there_is_no_room)
     ck_assert_uint_gt(counts.dropped, 0);
     ck_assert_uint_eq(counts.lines, 3000);
     {
-        struct log_page page = {.most_lines = 5000, .most_bytes = 1 << 20};
+        struct log_page page = {.max_lines = 5000, .max_bytes = 1 << 20};
 
         log_store_search(store, &all, &page);
         log_page_end(&page);
@@ -318,7 +319,7 @@ TEST(chunks_without_differences_are_read)
     ck_assert(hex_get(digits, sizeof chunk, chunk));
     ck_assert_int_eq(write(fd, chunk, sizeof chunk), sizeof chunk);
     close(fd);
-    open_again(0);
+    reopen_store(0);
     search.from_ms = 10;
     search.until_ms = 11;
     ck_assert_found(&search, 10, false, "one two ");
@@ -335,7 +336,7 @@ TEST(a_small_store_stays_small)
     ck_assert_uint_le(counts.bytes, 40 << 10);
 }
 
-/* The lines of one call come group by group, with no time between them to finish a file. */
+/* The lines of one call arrive group by group, with no time in between to finish a file. */
 TEST(a_small_store_takes_a_call_that_is_larger_than_its_files)
 {
     scope(text_free) char *text = mem_format("%65536s", "long");
@@ -348,7 +349,7 @@ TEST(a_small_store_takes_a_call_that_is_larger_than_its_files)
     ck_assert_found(&all, 10, false, "short ");
 }
 
-/* ---- nobody waits. Each of these would hang if a lock were held meanwhile. */
+/* ---- no blocking: each of these tests would hang if a lock were held during the operation */
 
 static int (*while_renaming)(void); /* Returns an errno, or 0. */
 
@@ -375,7 +376,7 @@ TEST(lines_come_and_are_found_while_a_file_is_finished)
     while_renaming = append_and_search;
     ck_assert_int_eq(log_store_finish(store), 0);
     ck_assert_found(&all, 10, false, "one two ");
-    open_again(0);
+    reopen_store(0);
     ck_assert_found(&all, 10, false, "one two ");
 }
 
@@ -409,11 +410,11 @@ TEST(lines_come_while_old_ones_are_cut_out)
 {
     append(GROUP, "a", 10, "old");
     ck_assert_int_eq(log_store_finish(store), 0);
-    log_store_tidy(store, append_and_keep_none, NULL);
+    log_store_expire(store, append_and_keep_none, NULL);
     ck_assert_found(&all, 10, false, "new ");
 }
 
-static int have_no_space(void)
+static int fail_with_enospc(void)
 {
     return ENOSPC;
 }
@@ -422,22 +423,22 @@ TEST(a_store_that_cannot_finish_keeps_its_lines_and_takes_few_more, .rows = 2)
 {
     const struct log_batch none = {0};
 
-    open_again(1);
+    reopen_store(1);
     append(GROUP, "a", 10, "one");
-    while_renaming = have_no_space;
+    while_renaming = fail_with_enospc;
     ck_assert_int_eq(log_store_finish(store), -ENOSPC);
     append(GROUP, "a", 11, "two");
     ck_assert_int_eq(log_store_append(store, GROUP, &none), -ENOBUFS);
     ck_assert_found(&all, 10, false, "one two ");
     if (_i == 1)
-        open_again(1);
+        reopen_store(1);
     while (log_store_is_full(store))
         ck_assert_int_eq(log_store_finish(store), 0);
     append(GROUP, "a", 12, "three");
     ck_assert_found(&all, 10, false, "one two three ");
 }
 
-/* ---- words */
+/* ---- substring search */
 
 TEST(a_piece_is_found_where_memmem_finds_it, .in = "words")
 {
@@ -455,8 +456,9 @@ TEST(a_piece_is_found_where_memmem_finds_it, .in = "words")
             piece[at] = (uint8_t)(125 + rng_below(&rng, letters));
         if (i % 3 == 0 && piece_len <= len)
             memcpy(text + len - piece_len, piece, piece_len);
-        ck_assert_ptr_eq(piece_find((struct bytes){text, len}, (struct bytes){piece, piece_len}),
-                         memmem(text, len, piece, piece_len));
+        ck_assert_ptr_eq(
+            substring_find((struct bytes){text, len}, (struct bytes){piece, piece_len}),
+            memmem(text, len, piece, piece_len));
         free(text);
     }
 }

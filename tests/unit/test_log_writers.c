@@ -1,4 +1,4 @@
-/* Readers of a group wait for the workers that write to it, but not for long. */
+/* Tests that readers of a log group wait a limited time for the workers that write to it. */
 #include "server/manager/logs/log_writers.h"
 #include "tests/unit/cases.h"
 
@@ -16,11 +16,11 @@ static void tear_down(void)
     log_writers_free(writers);
 }
 
-/* group 0: a call without lines. */
+/* Record a worker's progress. Group 0 means a call without lines. */
 static void note(const char *worker, uint64_t group, uint64_t complete_ms, uint64_t now_ms)
 {
-    log_writers_note(writers, &(struct log_progress){worker, complete_ms, &group, group != 0},
-                     now_ms);
+    log_writers_update(writers, &(struct log_progress){worker, complete_ms, &group, group != 0},
+                       now_ms);
 }
 
 static uint64_t complete_at(uint64_t now_ms)
@@ -42,14 +42,14 @@ TEST(the_worker_that_is_furthest_behind_decides)
     note("a", OTHER, NOW_MS, NOW_MS); /* It had nothing more for this group. */
     ck_assert_uint_eq(complete_at(NOW_MS), NOW_MS - 1000);
     note("b", 0, 0, NOW_MS);
-    ck_assert_uint_eq(complete_at(NOW_MS), NOW_MS - LOG_ARRIVES_MS);
+    ck_assert_uint_eq(complete_at(NOW_MS), NOW_MS - LOG_LATENCY_MS);
 }
 
 TEST(a_worker_that_is_gone_or_far_behind_is_not_waited_for)
 {
     note("a", GROUP, 1, NOW_MS);
-    ck_assert_uint_eq(complete_at(NOW_MS), NOW_MS - LOG_AWAITED_MS);
-    ck_assert_uint_eq(complete_at(NOW_MS + LOG_AWAITED_MS + 1), UINT64_MAX);
+    ck_assert_uint_eq(complete_at(NOW_MS), NOW_MS - LOG_WAIT_MAX_MS);
+    ck_assert_uint_eq(complete_at(NOW_MS + LOG_WAIT_MAX_MS + 1), UINT64_MAX);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

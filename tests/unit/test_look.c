@@ -1,4 +1,5 @@
-/* Facts of three real cores: what the tables and the log say is told, and it holds. */
+/* Tests that the facts read from three real cores' tables and logs are reported and pass the
+ * checker. */
 #include "tests/unit/core_workers.h"
 
 #include "tests/sim/check.h"
@@ -6,52 +7,52 @@
 #include "tests/unit/cases.h"
 
 static struct check *check;
-static struct look looks[CORES];
-static size_t told[FACT_KINDS];
-static char *said; /* The last fact of a kind that a test waits for. */
+static struct inspector looks[CORES];
+static size_t fact_counts[FACT_KINDS];
+static char *last_fact; /* The last fact of kind `waits_for`, as text. */
 static enum fact_kind waits_for;
 
-static void tell(void *context, const struct fact *fact)
+static void on_fact(void *context, const struct fact *fact)
 {
     (void)context;
-    told[fact->kind]++;
+    fact_counts[fact->kind]++;
     if (fact->kind == waits_for) {
-        free(said);
-        said = fact_print(fact);
+        free(last_fact);
+        last_fact = fact_print(fact);
     }
-    check_tell(check, fact);
+    check_feed(check, fact);
     ck_assert_msg(!check_found(check), "%s: %s", check_found(check)->name,
                   check_found(check)->text);
 }
 
-static void look_at(size_t i)
+static void inspect_core(size_t i)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct core_status status;
 
     core_status(servers[i].core, &status);
     ck_assert_int_eq(env_read(servers[i].env, &txn), 0);
-    ck_assert_int_eq(look_log(&looks[i], txn, now_ms * 1000, status.commit_index), 0);
+    ck_assert_int_eq(inspect_log(&looks[i], txn, now_ms * 1000, status.commit_index), 0);
     if (check_wants(check, (uint32_t)servers[i].id) == CHECK_WORKERS)
-        ck_assert_int_eq(look_tables(&looks[i], txn, now_ms * 1000, LOOK_WORKERS), 0);
+        ck_assert_int_eq(inspect_tables(&looks[i], txn, now_ms * 1000, INSPECT_WORKERS), 0);
 }
 
-static void look_deeply(size_t i)
+static void inspect_all_tables(size_t i)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
     ck_assert_int_eq(env_read(servers[i].env, &txn), 0);
-    ck_assert_int_eq(look_tables(&looks[i], txn, now_ms * 1000, LOOK_ALL), 0);
+    ck_assert_int_eq(inspect_tables(&looks[i], txn, now_ms * 1000, INSPECT_ALL), 0);
 }
 
-static void run_looking(uint64_t for_ms)
+static void run_and_inspect(uint64_t for_ms)
 {
     for (uint64_t end = now_ms + for_ms; now_ms < end;) {
         workers_act();
         tick();
         for (size_t i = 0; i < CORES; i++)
             if (servers[i].core)
-                look_at(i);
+                inspect_core(i);
     }
 }
 
@@ -62,7 +63,7 @@ static void set_up_looks(void)
     set_up();
     check = check_new(&config);
     for (size_t i = 0; i < CORES; i++)
-        looks[i] = (struct look){.tell = tell, .manager = (uint32_t)servers[i].id};
+        looks[i] = (struct inspector){.report = on_fact, .manager = (uint32_t)servers[i].id};
 }
 
 static void tear_down_looks(void)
@@ -71,7 +72,7 @@ static void tear_down_looks(void)
     ck_assert_msg(!check_found(check), "%s: %s", check_found(check)->name,
                   check_found(check)->text);
     check_free(check);
-    free(said);
+    free(last_fact);
     tear_down();
 }
 
@@ -80,21 +81,22 @@ TEST(what_three_managers_do_is_told_and_holds)
     struct server *first = leader();
 
     add_workers();
-    run_looking(100);
+    run_and_inspect(100);
     register_web(first, 512);
     create_service(first, 6);
-    run_looking(500);
+    run_and_inspect(500);
     for (size_t i = 0; i < CORES; i++)
-        look_deeply(i);
-    ck_assert_uint_gt(told[FACT_COMMITTED], 3 * 9);
-    ck_assert_uint_eq(told[FACT_COMMITTED], told[FACT_COMMITTED] / 3 * 3);
-    ck_assert_uint_gt(told[FACT_STORED], 0);
-    ck_assert_uint_gt(told[FACT_APPLIED], 0);
-    ck_assert_uint_eq(told[FACT_STATE], 3);
-    ck_assert_uint_eq(told[FACT_DAMAGE], 0);
-    ck_assert_uint_eq(told[FACT_TASK], 3 * 6);
-    ck_assert_uint_eq(told[FACT_SERVICE], 3);
-    ck_assert_uint_gt(told[FACT_WORKER], 3 * WORKERS); /* Also when room was taken. */
+        inspect_all_tables(i);
+    ck_assert_uint_gt(fact_counts[FACT_COMMITTED], 3 * 9);
+    ck_assert_uint_eq(fact_counts[FACT_COMMITTED], fact_counts[FACT_COMMITTED] / 3 * 3);
+    ck_assert_uint_gt(fact_counts[FACT_STORED], 0);
+    ck_assert_uint_gt(fact_counts[FACT_APPLIED], 0);
+    ck_assert_uint_eq(fact_counts[FACT_STATE], 3);
+    ck_assert_uint_eq(fact_counts[FACT_DAMAGE], 0);
+    ck_assert_uint_eq(fact_counts[FACT_TASK], 3 * 6);
+    ck_assert_uint_eq(fact_counts[FACT_SERVICE], 3);
+    /* Also reported when capacity is reserved. */
+    ck_assert_uint_gt(fact_counts[FACT_WORKER], 3 * WORKERS);
 }
 
 TEST(a_row_says_what_the_tables_do)
@@ -102,35 +104,37 @@ TEST(a_row_says_what_the_tables_do)
     struct server *first = leader();
 
     add_workers();
-    run_looking(100);
+    run_and_inspect(100);
     register_web(first, 512);
     create_service(first, 6);
-    run_looking(500);
+    run_and_inspect(500);
     waits_for = FACT_SERVICE;
-    look_deeply(0);
-    ck_assert_ptr_nonnull(strstr(said, " name=web status=0 desired=6 deployment_seq=1 running=6 "
-                                       "pending=0 stopping=0 older=0 failures=0 cpu=512 memory=64 "
-                                       "ports=0"));
+    inspect_all_tables(0);
+    ck_assert_ptr_nonnull(strstr(last_fact,
+                                 " name=web status=0 desired=6 deployment_seq=1 running=6 "
+                                 "pending=0 stopping=0 older=0 failures=0 cpu=512 memory=64 "
+                                 "ports=0"));
     waits_for = FACT_WORKER;
-    look_deeply(0);
-    ck_assert_ptr_nonnull(strstr(said, " id=00000000000000000000000000000006 zone=us-east-1c "
-                                       "status=0 connected=1 cpu=4096 memory=4096 cpu_used=512 "
-                                       "memory_used=64"));
+    inspect_all_tables(0);
+    ck_assert_ptr_nonnull(strstr(last_fact,
+                                 " id=00000000000000000000000000000006 zone=us-east-1c "
+                                 "status=0 connected=1 cpu=4096 memory=4096 cpu_used=512 "
+                                 "memory_used=64"));
     waits_for = FACT_TASK;
-    look_deeply(0);
+    inspect_all_tables(0);
     ck_assert_ptr_nonnull(
-        strstr(said, " service_seq=1 deployment_seq=1 state=3 desired_stopped=0"));
+        strstr(last_fact, " service_seq=1 deployment_seq=1 state=3 desired_stopped=0"));
 }
 
 TEST(a_worker_that_is_given_up_is_named_once_by_each)
 {
     waits_for = FACT_LOST;
     add_workers();
-    run_looking(100);
+    run_and_inspect(100);
     workers[2].silent = true;
-    run_looking(4000);
-    ck_assert_uint_eq(told[FACT_LOST], CORES);
-    ck_assert_ptr_nonnull(strstr(said, " id=00000000000000000000000000000003"));
+    run_and_inspect(4000);
+    ck_assert_uint_eq(fact_counts[FACT_LOST], CORES);
+    ck_assert_ptr_nonnull(strstr(last_fact, " id=00000000000000000000000000000003"));
 }
 
 TEST(a_leader_that_comes_back_is_told_from_where_it_was)
@@ -139,19 +143,19 @@ TEST(a_leader_that_comes_back_is_told_from_where_it_was)
     size_t at = (size_t)(first - servers);
 
     add_workers();
-    run_looking(100);
+    run_and_inspect(100);
     stop(first);
-    run_looking(1500);
+    run_and_inspect(1500);
     register_web(leader(), 512);
     start(first);
-    looks[at] = (struct look){.tell = tell,
-                              .manager = (uint32_t)first->id,
-                              .committed = looks[at].applied,
-                              .applied = looks[at].applied};
-    run_looking(500);
+    looks[at] = (struct inspector){.report = on_fact,
+                                   .manager = (uint32_t)first->id,
+                                   .committed = looks[at].applied,
+                                   .applied = looks[at].applied};
+    run_and_inspect(500);
     for (size_t i = 0; i < CORES; i++)
-        look_deeply(i);
-    ck_assert_uint_eq(told[FACT_STATE], 3);
+        inspect_all_tables(i);
+    ck_assert_uint_eq(fact_counts[FACT_STATE], 3);
     ck_assert_uint_eq(looks[0].committed, looks[1].committed);
     ck_assert_uint_eq(looks[0].committed, looks[2].committed);
 }

@@ -1,4 +1,5 @@
-/* CloudTrail's LookupEvents: what one manager finds in its records, and how all are merged. */
+/* Tests CloudTrail's LookupEvents: searching one manager's records, and merging the results of all
+ * managers. */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,14 +15,14 @@ static const uint64_t START_MS = 1798000000000;
 
 #define LOOKUP_INIT CLOUDTRAIL__LOOKUP_EVENTS_REQUEST__INIT
 
-/* The record of event n, which came n milliseconds after the start. Borrowed until the next. */
+/* Return the record of event n, n milliseconds after the start. It is valid until the next call. */
 static struct bytes record(unsigned n)
 {
     static char line[600];
     char random[EVENT_ID_CHARS + 1], id[EVENT_ID_CHARS + 1];
 
     snprintf(random, sizeof random, "00000000-0000-4000-8000-%012u", n);
-    event_id_make(START_MS + n, random, id);
+    event_id_generate(START_MS + n, random, id);
     snprintf(line, sizeof line,
              RECORD_HEAD "%s\",\"eventName\":\"%s\",\"eventSource\":\"ecs.amazonaws.com\","
                          "\"readOnly\":false,\"userIdentity\":{\"accessKeyId\":\"KEY%u\","
@@ -33,7 +34,8 @@ static struct bytes record(unsigned n)
     return (struct bytes){line, strlen(line)};
 }
 
-/* The answer of a manager that has these events, and each step-th after the first. Gives. */
+/* Return the response of a manager that has every step-th event from `first` up to `end`. The
+ * caller frees the result. */
 static Cloudtrail__LookupEventsResponse *find(const Cloudtrail__LookupEventsRequest *request,
                                               unsigned first, unsigned step, unsigned end)
 {
@@ -42,7 +44,7 @@ static Cloudtrail__LookupEventsResponse *find(const Cloudtrail__LookupEventsRequ
 
     lookup_begin(&lookup, request);
     for (unsigned n = first; n < end; n += step)
-        lookup_take(&lookup, record(n));
+        lookup_add_line(&lookup, record(n));
     lookup_end(&lookup, (Cloudtrail__LookupEventsResponse *)response);
     return (Cloudtrail__LookupEventsResponse *)response;
 }
@@ -51,7 +53,7 @@ static Cloudtrail__LookupEventsResponse *find(const Cloudtrail__LookupEventsRequ
 
 static const struct {
     const char *key, *value;
-    size_t found; /* Of events 0 to 9. */
+    size_t found; /* Matches among events 0 to 9. */
 } attributes[] = {
     {"EventName", "RunTask", 5},
     {"EventName", "Run", 0},
@@ -60,8 +62,8 @@ static const struct {
     {"ReadOnly", "true", 0},
     {"AccessKeyId", "KEY7", 1},
     {"Username", "ann", 6},
-    {"Username", "bert", 4},     /* A session, */
-    {"Username", "deployer", 4}, /* and its role. */
+    {"Username", "bert", 4},     /* The session name. */
+    {"Username", "deployer", 4}, /* The session's role. */
     {"ResourceType", "AWS::ECS::Service", 10},
     {"ResourceName", "web4", 1},
     {"ResourceName", "web", 0},
@@ -92,7 +94,7 @@ TEST(events_are_found_by_time)
     Cloudtrail__LookupEventsResponse *response;
 
     SET(&request, start_time, (int64_t)START_MS + 1000);
-    SET(&request, end_time, (int64_t)START_MS + 1000); /* All of that second. */
+    SET(&request, end_time, (int64_t)START_MS + 1000); /* Includes the whole second. */
     response = find(&request, 0, 100, 4000);
     ck_assert_uint_eq(response->n_events, 10);
     ck_assert_int_eq(response->events[0]->event_time, (int64_t)START_MS + 1900);
@@ -121,16 +123,16 @@ TEST(what_is_no_record_is_passed_over)
 
     lookup_begin(&lookup, &request);
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
-        lookup_take(&lookup, (struct bytes){lines[i], strlen(lines[i])});
+        lookup_add_line(&lookup, (struct bytes){lines[i], strlen(lines[i])});
     ck_assert_uint_eq(lookup.count, 0);
-    /* One whose members have other types has what is left of it. */
-    lookup_take(&lookup, (struct bytes){odd, strlen(odd)});
+    /* A record whose members have the wrong types is still returned, with the usable parts. */
+    lookup_add_line(&lookup, (struct bytes){odd, strlen(odd)});
     ck_assert_uint_eq(lookup.count, 1);
     lookup_end(&lookup, (Cloudtrail__LookupEventsResponse *)response);
     message_free(response);
 }
 
-/* ---- all of them */
+/* ---- all managers */
 
 enum { MANAGERS = 3, EVENTS = 400 };
 
@@ -148,7 +150,7 @@ TEST(pages_follow_each_other)
             .request = &request, .response = &response, .parts = parts, .part_count = MANAGERS + 1};
 
         request.next_token = token;
-        /* The last one has most of what is new. */
+        /* The last manager has most of the newest events. */
         parts[0].response = &find(&request, 0, 4, EVENTS)->base;
         parts[1].response = &find(&request, 2, 4, EVENTS)->base;
         parts[2].response = &find(&request, 1, 2, EVENTS)->base;

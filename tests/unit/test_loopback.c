@@ -1,5 +1,5 @@
-/* Tasks of processes with an address of their own: the same port for each, as containers have it.
- */
+/* Tests that process tasks get their own loopback address, so that they can use the same port, as
+ * containers can. */
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,9 +9,9 @@
 
 TEST(workers_at_loopback_addresses_can)
 {
-    ck_assert(loopback_is("127.1.2.1"));
-    ck_assert(!loopback_is("10.0.0.1"));
-    ck_assert(!loopback_is("::1"));
+    ck_assert(loopback_contains("127.1.2.1"));
+    ck_assert(!loopback_contains("10.0.0.1"));
+    ck_assert(!loopback_contains("::1"));
 }
 
 TEST(each_task_has_another_where_no_worker_is)

@@ -1,6 +1,6 @@
 /*
- * Processes and the tasks of a machine, with children of this test in the parts of supervisors
- * and what they supervise.
+ * Tests a machine's processes and tasks. Child processes stand in for supervisors and their
+ * programs.
  */
 #include <check.h>
 #include <errno.h>
@@ -59,8 +59,8 @@ static void hold_lock(void)
         _exit(1);
 }
 
-/* A grandchild in a session of its own, whose parent has left it: only the adopting supervisor
- * ties it to the task. Tells its pid. */
+/* Create an orphaned grandchild in its own session, so that only the adopting supervisor ties it to
+ * the task. It writes its pid to `to`. */
 static void leave_a_grandchild(int to)
 {
     if (fork() == 0) {
@@ -76,7 +76,7 @@ static void leave_a_grandchild(int to)
     }
 }
 
-/* A supervisor with the lock and a grandchild, which it adopts. */
+/* Start a supervisor that holds the lock and adopts a grandchild. */
 static void start_supervisor(struct proc *out, struct proc *out_grandchild)
 {
     int ends[2];
@@ -130,9 +130,9 @@ TEST(stopping_tasks_is_left_to_their_supervisors)
     ck_assert_int_eq(proc_signal(&grandchild, SIGKILL), 0);
 }
 
-/* A process with the command line of a supervisor: a shell whose script is called `shim` and
- * waits for a line that never comes. */
-static void start_namesake(const char *path, struct proc *out)
+/* Start a process with a supervisor's command line: a shell whose script is named `shim` and blocks
+ * reading a line. */
+static void start_fake_supervisor(const char *path, struct proc *out)
 {
     char script[64];
     FILE *file;
@@ -147,16 +147,16 @@ static void start_namesake(const char *path, struct proc *out)
     ck_assert_int_eq(pipe(ends), 0);
     pid = fork();
     if (pid == 0) {
-        int heard[2];
+        int input_pipe[2];
 
-        if (chdir(dir) < 0 || pipe(heard) < 0)
+        if (chdir(dir) < 0 || pipe(input_pipe) < 0)
             _exit(1);
-        dup2(heard[0], STDIN_FILENO);
+        dup2(input_pipe[0], STDIN_FILENO);
         dup2(ends[1], STDERR_FILENO);
         execl("/bin/sh", "cais", "shim", path, NULL);
         _exit(1);
     }
-    ck_assert_int_eq(read(ends[0], script, 1), 1); /* It runs as what it says it is. */
+    ck_assert_int_eq(read(ends[0], script, 1), 1); /* The exec has completed. */
     ck_assert_int_eq(proc_identify(pid, out), 0);
     close(ends[0]);
     close(ends[1]);
@@ -168,9 +168,9 @@ TEST(a_stray_is_found_by_how_it_was_started)
     char path[96];
 
     snprintf(path, sizeof path, "%s/w1/tasks/" TASK, dir);
-    start_namesake(path, &inside);
-    snprintf(path, sizeof path, "%s-2/w1/tasks/" TASK, dir); /* Another lab's, next door. */
-    start_namesake(path, &outside);
+    start_fake_supervisor(path, &inside);
+    snprintf(path, sizeof path, "%s-2/w1/tasks/" TASK, dir); /* Another lab with a similar path. */
+    start_fake_supervisor(path, &outside);
     ck_assert_uint_eq(machine_destroy_strays(dir), 1);
     ck_assert_int_eq(proc_state(&inside), PROC_GONE);
     ck_assert_int_eq(proc_state(&outside), PROC_RUNNING);
@@ -208,7 +208,7 @@ TEST(stopped_and_gone_are_seen)
     ck_assert_int_eq(proc_state(&child), PROC_STOPPED);
     ck_assert_int_eq(proc_signal(&child, SIGKILL), 0);
     ck_assert_int_eq(waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOWAIT), 0);
-    ck_assert_int_eq(proc_state(&child), PROC_GONE); /* Not reaped yet, and gone all the same. */
+    ck_assert_int_eq(proc_state(&child), PROC_GONE); /* A zombie counts as gone. */
     waitpid(pid, &status, 0);
     ck_assert_int_eq(proc_identify(pid, &child), -ESRCH);
 }

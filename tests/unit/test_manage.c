@@ -1,4 +1,4 @@
-/* What the operator may do to managers: never what costs the cluster its majority unawares. */
+/* Tests the checks that keep an operator from losing the cluster's majority by accident. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,10 +11,10 @@
 
 static const struct {
     const char *why;
-    const char *members; /* One letter each: V voter, v silent voter, S stand-by, s silent one. */
+    const char *members; /* One letter each: V voter, S standby; lower case if unreachable. */
     size_t target;
     enum manage_change change;
-    const char *said; /* NULL: nothing against it. */
+    const char *objection; /* NULL if the change is allowed. */
 } cases[] = {
     {"all there", "VVV", 1, MANAGE_REMOVE, NULL},
     {"the silent one goes", "VVv", 2, MANAGE_REMOVE, NULL},
@@ -22,7 +22,7 @@ static const struct {
      "removing m2 would leave 1 of 2 voters reachable, fewer than a majority: bring another back, "
      "or use --force"},
     {"a stand-by costs nothing", "VvvS", 3, MANAGE_REMOVE, NULL},
-    {"the only voter", "VS", 0, MANAGE_REMOVE, "removing m1 would leave nobody to vote"},
+    {"the only voter", "VS", 0, MANAGE_REMOVE, "removing m1 would leave no voters"},
     {"demoting is removing a vote", "VVv", 0, MANAGE_DEMOTE,
      "demoting m1 would leave 1 of 2 voters reachable, fewer than a majority: bring another back, "
      "or use --force"},
@@ -41,7 +41,7 @@ TEST(a_majority_must_answer_afterwards, .rows = ROWS(cases))
     struct member members[LIMIT_MANAGERS] = {0};
     bool answers[LIMIT_MANAGERS];
     struct manage_view view = {members, answers, strlen(cases[_i].members)};
-    char *said;
+    char *objection;
 
     for (size_t i = 0; i < view.count; i++) {
         char letter = cases[_i].members[i];
@@ -50,30 +50,31 @@ TEST(a_majority_must_answer_afterwards, .rows = ROWS(cases))
         members[i].role = letter == 'V' || letter == 'v' ? MEMBER_VOTER : MEMBER_STANDBY;
         answers[i] = letter == 'V' || letter == 'S';
     }
-    said = manage_objection(&view, cases[_i].target, cases[_i].change);
-    ck_assert_msg(!said == !cases[_i].said, "%s: %s", cases[_i].why, said ? said : "no objection");
-    if (said)
-        ck_assert_str_eq(said, cases[_i].said);
-    free(said);
+    objection = manage_check_majority(&view, cases[_i].target, cases[_i].change);
+    ck_assert_msg(!objection == !cases[_i].objection, "%s: %s", cases[_i].why,
+                  objection ? objection : "no objection");
+    if (objection)
+        ck_assert_str_eq(objection, cases[_i].objection);
+    free(objection);
 }
 
-/* Found by the simulator: of two voters the leader left itself out, and crashed. */
+/* Found by the simulator: with two voters, the leader removed itself and crashed. */
 TEST(a_leader_may_not_leave_one_voter_that_has_not_heard_of_it)
 {
     static const struct {
         const char *roles;
         size_t target;
         enum manage_change change;
-        const char *said;
+        const char *objection;
     } leaders[] = {
         {"VV", 1, MANAGE_REMOVE,
-         "m2 leads, and only one other votes: it may leave when that one leads; transfer "
-         "leadership first"},
+         "m2 is the leader, and there is only one other voter: it may leave once that one leads; "
+         "transfer leadership first"},
         {"VSV", 0, MANAGE_DEMOTE,
-         "m1 leads, and only one other votes: it may stop voting when that one leads; transfer "
-         "leadership first"},
+         "m1 is the leader, and there is only one other voter: it may stop voting once that one "
+         "leads; transfer leadership first"},
         {"VVV", 0, MANAGE_REMOVE, NULL},
-        {"VSS", 0, MANAGE_DEMOTE, NULL}, /* The last one is another question. */
+        {"VSS", 0, MANAGE_DEMOTE, NULL}, /* The last voter is checked elsewhere. */
         {"VV", 0, MANAGE_PROMOTE, NULL},
     };
 
@@ -81,23 +82,24 @@ TEST(a_leader_may_not_leave_one_voter_that_has_not_heard_of_it)
         struct member members[3] = {0};
         bool answers[3] = {true, true, true};
         struct manage_view view = {members, answers, strlen(leaders[i].roles)};
-        char *said;
+        char *objection;
 
         for (size_t j = 0; j < view.count; j++) {
             snprintf(members[j].name, sizeof members[j].name, "m%zu", j + 1);
             members[j].role = leaders[i].roles[j] == 'V' ? MEMBER_VOTER : MEMBER_STANDBY;
         }
-        said = manage_stranding(&view, leaders[i].target, leaders[i].change);
-        ck_assert_msg(!said == !leaders[i].said, "%s: %s", leaders[i].roles, said ? said : "no");
-        if (said)
-            ck_assert_str_eq(said, leaders[i].said);
-        free(said);
+        objection = manage_check_leader_change(&view, leaders[i].target, leaders[i].change);
+        ck_assert_msg(!objection == !leaders[i].objection, "%s: %s", leaders[i].roles,
+                      objection ? objection : "no");
+        if (objection)
+            ck_assert_str_eq(objection, leaders[i].objection);
+        free(objection);
     }
 }
 
 TEST(names_are_told_as_people_do)
 {
-    static const char *const told[] = {"", "m1", "m1 and m2", "m1, m2 and m3"};
+    static const char *const expected[] = {"", "m1", "m1 and m2", "m1, m2 and m3"};
     struct member members[3] = {0};
 
     for (size_t i = 0; i < 3; i++)
@@ -105,7 +107,7 @@ TEST(names_are_told_as_people_do)
     for (size_t count = 0; count <= 3; count++) {
         char *names = manage_names(members, count);
 
-        ck_assert_str_eq(names, told[count]);
+        ck_assert_str_eq(names, expected[count]);
         free(names);
     }
 }

@@ -1,5 +1,5 @@
 /*
- * AWS's managed policies, as the program has them.
+ * Tests the built-in AWS managed policies.
  */
 #include <stdio.h>
 
@@ -15,7 +15,8 @@ TEST(each_is_a_policy_under_its_arn)
         const struct managed_policy *managed = managed_policy_at(i);
         scope(text_free) char *arn =
             mem_format("arn:aws:iam::aws:policy%s%s", managed->path, managed->name);
-        scope(policy_free) struct policy *policy = a_policy(managed->document, POLICY_IDENTITY);
+        scope(policy_free) struct policy *policy =
+            must_parse_policy(managed->document, POLICY_IDENTITY);
 
         ck_assert_str_eq(managed->arn, arn);
         ck_assert_ptr_eq(managed_policy_find(arn), managed);
@@ -28,7 +29,7 @@ TEST(each_is_a_policy_under_its_arn)
     ck_assert_ptr_null(managed_policy_find("arn:aws:iam::aws:policy/Nobody"));
 }
 
-/* docs/reference/policies.md has them all, in the same words. */
+/* docs/reference/policies.md must list every policy with the same description. */
 TEST(the_page_lists_them)
 {
     scope(text_free) char *page = mem_zeroed(PAGE_BYTES, 1);
@@ -84,11 +85,11 @@ static const struct {
 TEST(it_allows_what_aws_says, .rows = ROWS(rows))
 {
     const struct managed_policy *managed = managed_policy_find(rows[_i].policy);
-    scope(some_keys_fini) struct some_keys keys;
-    struct policy_question question = {
+    scope(test_keys_fini) struct test_keys keys;
+    struct policy_request question = {
         .principal = {.arn = ANN}, .action = rows[_i].action, .resource = rows[_i].resource};
 
-    some_keys_init(&keys, rows[_i].keys);
+    test_keys_init(&keys, rows[_i].keys);
     question.keys = keys.keys;
     question.key_count = keys.count;
     ck_assert_int_eq(allows(managed->document, &question), rows[_i].allows);

@@ -1,5 +1,5 @@
 /*
- * A session with real managers over gRPC: what the network makes of it.
+ * Tests a worker's session with managers over real gRPC connections.
  */
 #include <stdio.h>
 #include <string.h>
@@ -19,55 +19,55 @@ static struct session *session;
 static uv_prepare_t turn;
 static uv_timer_t deadline;
 static Worker__RegisterRequest identity;
-static struct buffer terms;  /* "5 6 ", as heard. */
-static struct buffer obeyed; /* "+1 " a task to run, "-1 " to stop; "! " could not be. */
-static unsigned obey_fails;  /* So many times. */
+static struct buffer terms;          /* Terms received, such as "5 6 ". */
+static struct buffer applied_orders; /* Orders applied: "+1 " run, "-1 " stop, "! " failed. */
+static unsigned apply_failures;      /* Number of times that applying orders will fail. */
 
-static void heard_term(void *context, uint64_t term)
+static void on_term(void *context, uint64_t term)
 {
     (void)context;
     buffer_append_format(&terms, "%lu ", term);
 }
 
-static void heard_managers(void *context, char *const *names, size_t count)
+static void on_managers(void *context, char *const *names, size_t count)
 {
     (void)context, (void)names, (void)count;
 }
 
-static int pulled(void *context, uint64_t pull, const Worker__PullResponse *response)
+static int on_pulled(void *context, uint64_t pull, const Worker__PullResponse *response)
 {
     (void)context, (void)pull;
-    if (response->n_assignments && obey_fails > 0) {
-        obey_fails--;
-        buffer_append_text(&obeyed, "! ");
+    if (response->n_assignments && apply_failures > 0) {
+        apply_failures--;
+        buffer_append_text(&applied_orders, "! ");
         return -ENOSPC;
     }
     for (size_t i = 0; i < response->n_assignments; i++)
-        buffer_append_format(&obeyed, "%c%lu ", response->assignments[i]->stop ? '-' : '+',
+        buffer_append_format(&applied_orders, "%c%lu ", response->assignments[i]->stop ? '-' : '+',
                              bench_number(response->assignments[i]->task_id));
     return 0;
 }
 
 /* ---- a session on a loop, as a worker has one */
 
-static void answered(void *context, const struct manager_answer *answer)
+static void on_answered(void *context, const struct manager_reply *answer)
 {
     (void)context;
-    session_answered(session, clock_steady_ms(), answer);
+    session_on_reply(session, clock_steady_ms(), answer);
 }
 
-static void lost(void *context, const char *why, bool silent)
+static void on_lost(void *context, const char *why, bool silent)
 {
     (void)context;
-    session_lost(session, clock_steady_ms(), why, silent);
+    session_on_lost(session, clock_steady_ms(), why, silent);
 }
 
-static void deadline_came(uv_timer_t *timer)
+static void on_deadline(uv_timer_t *timer)
 {
     (void)timer;
 }
 
-static void take_turn(uv_prepare_t *prepare)
+static void on_prepare(uv_prepare_t *prepare)
 {
     uint64_t now_ms = clock_steady_ms();
     uint64_t at_ms;
@@ -77,7 +77,7 @@ static void take_turn(uv_prepare_t *prepare)
     at_ms = session_deadline_ms(session);
     uv_timer_stop(&deadline);
     if (at_ms != UINT64_MAX)
-        uv_timer_start(&deadline, deadline_came, at_ms > now_ms ? at_ms - now_ms : 0, 0);
+        uv_timer_start(&deadline, on_deadline, at_ms > now_ms ? at_ms - now_ms : 0, 0);
 }
 
 static void close_session(void)
@@ -98,7 +98,7 @@ static void set_up(void)
     uv_timer_init(&loop, &deadline);
     agent = agent_new(0);
     session = NULL;
-    obey_fails = 0;
+    apply_failures = 0;
     worker__register_request__init(&identity);
     identity.worker_id = "0123456789abcdef0123456789abcdef";
     identity.session = 77;
@@ -115,17 +115,17 @@ static void tear_down(void)
         fake_close(&fakes[i]);
     loop_tear_down();
     agent_free(agent);
-    buffer_fini(&heard);
+    buffer_fini(&call_log);
     buffer_fini(&terms);
-    buffer_fini(&obeyed);
+    buffer_fini(&applied_orders);
 }
 
-/* To the managers at these addresses, in this order. */
+/* Open a session to the managers at these addresses, in this order. */
 static void open_at(const char *const *addresses, size_t count)
 {
     struct sockaddr_storage resolved[FAKES];
     struct manager_link_config link = {
-        .owner = {.answered = answered, .lost = lost},
+        .owner = {.on_reply = on_answered, .on_lost = on_lost},
         .managers = addresses,
         .addresses = resolved,
         .manager_count = count,
@@ -137,9 +137,9 @@ static void open_at(const char *const *addresses, size_t count)
         .identity = &identity,
         .agent = agent,
         .seed = 4,
-        .heard_term = heard_term,
-        .heard_managers = heard_managers,
-        .pulled = pulled,
+        .on_term = on_term,
+        .on_managers = on_managers,
+        .on_pull_response = on_pulled,
     };
 
     for (size_t i = 0; i < count; i++)
@@ -148,7 +148,7 @@ static void open_at(const char *const *addresses, size_t count)
     link_to_managers = manager_link_grpc_new(&loop, &link);
     config.link = link_to_managers;
     session = session_new(&config);
-    uv_prepare_start(&turn, take_turn);
+    uv_prepare_start(&turn, on_prepare);
 }
 
 static void open_all(void)
@@ -190,7 +190,7 @@ static void push(struct fake *fake, unsigned task, bool stop)
     free(id);
 }
 
-/* ---- the order of things */
+/* ---- call order */
 
 TEST(it_registers_then_reports_then_pulls_everything)
 {
@@ -200,8 +200,8 @@ TEST(it_registers_then_reports_then_pulls_everything)
     adopt(1, STATE__TASK_STATE__TASK_RUNNING);
     adopt(2, STATE__TASK_STATE__TASK_STOPPED);
     open_at(one, 1);
-    loop_until(fake_heard("pull"));
-    ck_assert_str_eq(buffer_text(&heard), "m1 register, m1 report 2, m1 pull 0, ");
+    loop_until(fake_received("pull"));
+    ck_assert_str_eq(buffer_text(&call_log), "m1 register, m1 report 2, m1 pull 0, ");
     ck_assert_str_eq(buffer_text(&fakes[0].reported), "1:3 2:7 ");
     ck_assert_uint_eq(fakes[0].session, 77);
 }
@@ -215,11 +215,11 @@ TEST(an_answer_is_obeyed_and_the_next_pull_says_which_was_the_last)
     loop_until(fakes[0].pull);
     fakes[0].version = 9;
     push(&fakes[0], 1, false);
-    loop_until(fake_heard("m1 pull 9"));
-    ck_assert_str_eq(buffer_text(&obeyed), "+1 ");
+    loop_until(fake_received("m1 pull 9"));
+    ck_assert_str_eq(buffer_text(&applied_orders), "+1 ");
     loop_until(!fakes[0].pull); /* The heartbeat: nothing new. */
     loop_until(fakes[0].pull);
-    ck_assert_str_eq(buffer_text(&obeyed), "+1 ");
+    ck_assert_str_eq(buffer_text(&applied_orders), "+1 ");
 }
 
 TEST(what_could_not_be_obeyed_is_asked_for_again)
@@ -229,15 +229,15 @@ TEST(what_could_not_be_obeyed_is_asked_for_again)
     fake_lead(&fakes[0], 1);
     open_at(one, 1);
     loop_until(fakes[0].pull);
-    obey_fails = 1;
+    apply_failures = 1;
     fakes[0].version = 9;
     push(&fakes[0], 1, false);
     loop_until(fakes[0].pull);
-    ck_assert_str_eq(buffer_text(&obeyed), "! ");
-    ck_assert(!fake_heard("pull 9"));
+    ck_assert_str_eq(buffer_text(&applied_orders), "! ");
+    ck_assert(!fake_received("pull 9"));
     push(&fakes[0], 1, false);
-    loop_until(fake_heard("pull 9"));
-    ck_assert_str_eq(buffer_text(&obeyed), "! +1 ");
+    loop_until(fake_received("pull 9"));
+    ck_assert_str_eq(buffer_text(&applied_orders), "! +1 ");
 }
 
 TEST(news_is_reported_at_once_beside_the_waiting_pull)
@@ -249,7 +249,7 @@ TEST(news_is_reported_at_once_beside_the_waiting_pull)
     open_at(one, 1);
     loop_until(fakes[0].pull);
     observe(1, STATE__TASK_STATE__TASK_RUNNING);
-    loop_until(!agent_owes_reports(agent));
+    loop_until(!agent_has_unacked_reports(agent));
     ck_assert_ptr_nonnull(fakes[0].pull);
     ck_assert_str_eq(buffer_text(&fakes[0].reported), "1:1 1:3 ");
 }
@@ -263,7 +263,7 @@ TEST(a_follower_says_who_leads)
     fake_lead(&fakes[2], 1);
     open_at(one, 1);
     loop_until(fakes[2].pull);
-    ck_assert_str_eq(buffer_text(&heard), "m1 register, m3 register, m3 pull 0, ");
+    ck_assert_str_eq(buffer_text(&call_log), "m1 register, m3 register, m3 pull 0, ");
 }
 
 TEST(without_a_hint_the_others_are_tried)
@@ -283,8 +283,8 @@ TEST(a_dead_leader_is_replaced_soon_after_the_next_is_elected)
     fake_lead(&fakes[0], 1);
     open_all();
     loop_until(fakes[0].pull);
-    fake_close(&fakes[0]); /* The others go on naming it for a while. */
-    loop_until(fake_heard("m2 register") && fake_heard("m3 register"));
+    fake_close(&fakes[0]); /* The others still name it as leader for a while. */
+    loop_until(fake_received("m2 register") && fake_received("m3 register"));
     elected_ms = clock_steady_ms() + 300;
     loop_until(clock_steady_ms() >= elected_ms);
     ck_assert(!session_is_registered(session));
@@ -294,7 +294,7 @@ TEST(a_dead_leader_is_replaced_soon_after_the_next_is_elected)
     ck_assert_str_eq(buffer_text(&terms), "1 2 ");
 }
 
-/* A manager that was stopped: the kernel accepts for it, and nobody answers. */
+/* Imitate a stopped manager: the kernel accepts connections, but nothing responds. */
 static int open_stopped(char out_address[ADDRESS_TEXT])
 {
     struct sockaddr_storage at;
@@ -317,7 +317,8 @@ TEST(a_stopped_leader_is_left_out_although_the_others_name_it)
 
     open_at(addresses, 2);
     snprintf(fakes[1].leader, sizeof fakes[1].leader, "%s", stopped);
-    loop_until(fake_heard("m2 register, m2 register, m2 register")); /* Given up on the other. */
+    /* The stopped one has timed out. */
+    loop_until(fake_received("m2 register, m2 register, m2 register"));
     fake_lead(&fakes[1], 1);
     loop_until(fakes[1].pull);
     ck_assert_uint_lt(loop_waited_ms(), 500);
@@ -339,7 +340,7 @@ TEST(a_leader_that_falls_silent_is_given_up)
     ck_assert_uint_lt(loop_waited_ms(), FAKE_HEARTBEAT_MS + PULL_MARGIN_MS + 1000);
 }
 
-/* ---- what a change of leader may not lose or let in */
+/* ---- leader changes: no lost reports, no stale orders */
 
 TEST(the_orders_of_an_older_term_are_refused)
 {
@@ -348,13 +349,13 @@ TEST(the_orders_of_an_older_term_are_refused)
     loop_until(fakes[0].pull);
     fake_lead(&fakes[1], 4); /* It does not know that it was replaced. */
     fake_close(&fakes[0]);
-    loop_until(fake_heard("m2 register"));
-    ck_assert(!fake_heard("m2 report"));
-    ck_assert(!fake_heard("m2 pull"));
+    loop_until(fake_received("m2 register"));
+    ck_assert(!fake_received("m2 report"));
+    ck_assert(!fake_received("m2 pull"));
     fakes[1].role = FAKE_FOLLOWS;
     fake_lead(&fakes[2], 6);
     loop_until(fakes[2].pull);
-    ck_assert(!fake_heard("m2 pull"));
+    ck_assert(!fake_received("m2 pull"));
     ck_assert_str_eq(buffer_text(&terms), "5 6 ");
 }
 
@@ -369,7 +370,7 @@ TEST(a_pull_answered_in_an_older_term_is_not_obeyed)
     push(&fakes[0], 1, false);
     fakes[0].term = 5;
     loop_until(fakes[0].pull);
-    ck_assert_str_eq(buffer_text(&obeyed), "");
+    ck_assert_str_eq(buffer_text(&applied_orders), "");
 }
 
 TEST(a_report_that_was_not_acknowledged_is_sent_to_the_next_leader)
@@ -381,12 +382,12 @@ TEST(a_report_that_was_not_acknowledged_is_sent_to_the_next_leader)
     fakes[0].mute_reports = true;
     observe(1, STATE__TASK_STATE__TASK_STOPPED);
     loop_until(fakes[0].muted_count == 1);
-    ck_assert(agent_owes_reports(agent));
+    ck_assert(agent_has_unacked_reports(agent));
     fake_lead(&fakes[1], 2);
     fake_close(&fakes[0]);
     loop_until(fakes[1].pull);
     ck_assert_str_eq(buffer_text(&fakes[1].reported), "1:7 ");
-    ck_assert(!agent_owes_reports(agent));
+    ck_assert(!agent_has_unacked_reports(agent));
 }
 
 TEST(it_registers_again_as_the_same_session_and_asks_for_everything)
@@ -400,7 +401,7 @@ TEST(it_registers_again_as_the_same_session_and_asks_for_everything)
     fakes[0].version = 9;
     fakes[0].register_again = true;
     push(&fakes[0], 2, true);
-    loop_until(fake_heard("m1 pull 9, m1 register, m1 report 1, m1 pull 0"));
+    loop_until(fake_received("m1 pull 9, m1 register, m1 report 1, m1 pull 0"));
     ck_assert_uint_eq(fakes[0].session, 77);
 }
 

@@ -1,4 +1,4 @@
-/* Each wrong flag ends the process with 2 and a sentence that names it. */
+/* Tests that each invalid flag exits with status 2 and an error message that names the flag. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,7 +26,8 @@ static int count_of(const char *const *arguments)
     return count;
 }
 
-/* In a child, since it exits. Returns its status; *out is what it said. */
+/* Parse in a child process, because errors exit. Return the exit status and store standard error in
+ * `out`. */
 static int parse_in_a_child(const char *const *arguments, char out[TEXT_BYTES])
 {
     size_t len = 0;
@@ -61,7 +62,7 @@ static const char managers_token[] = "--token=CAIS1-manager" TOKEN;
 static const struct {
     const char *why;
     const char *arguments[ARGUMENTS_MAX];
-    const char *says;
+    const char *expected;
 } cases[] = {
     {"nothing", {NULL}, "--dir is missing"},
     {"a line of a crontab", {GOOD, "--backup-schedule=0 3 * * *"}, "cron(30 2 * * ? *) or off"},
@@ -69,34 +70,38 @@ static const struct {
     {"a cron of five fields", {GOOD, "--backup-schedule=cron(0 3 * * *)"}, "--backup-schedule: "},
     {"no backup to keep", {GOOD, "--backup-keep=0"}, "--backup-keep: \"0\" is not a number from 1"},
     {"copies to nowhere", {GOOD, "--backup-copy="}, "--backup-copy is empty"},
-    {"a relative directory", {GOOD, "--backup-copy=mnt/a:b"}, "a directory begins with /"},
+    {"a relative directory", {GOOD, "--backup-copy=mnt/a:b"}, "a directory must start with /"},
     {"a target as scp has it", {GOOD, "--backup-copy=me@nas:cais"}, "(rclone config)"},
     {"a target as aws has it", {GOOD, "--backup-copy=s3://bucket/cais"}, "(rclone config)"},
     {"a password in a target", {GOOD, "--backup-copy=nas,pass=x:cais"}, "(rclone config)"},
     {"a remote without a name", {GOOD, "--backup-copy=:sftp:cais"}, "(rclone config)"},
     {"rclone for a directory",
      {GOOD, "--backup-copy=/mnt", "--backup-rclone-config=/c"},
-     "of use with --backup-copy NAME:PATH only"},
+     "requires --backup-copy NAME:PATH"},
     {"a token for nobody", {GOOD, "--prometheus-token=/t"}, "need a --prometheus"},
     {"a token and a login",
      {GOOD, "--prometheus=http://h", "--prometheus-token=/t", "--prometheus-login=/l"},
-     "one of them is enough"},
+     "cannot be used together"},
     {"nothing to send", {GOOD, "--prometheus=http://h", "--metrics-mb=0"}, "--metrics-mb is 0"},
-    {"a job that is none", {GOOD, "--prometheus-job="}, "--prometheus-job: \"\" is not a name"},
-    {"a name that is none", {GOOD, "--name=m 2"}, "--name: \"m 2\" is not a name"},
-    {"a zone that is none", {GOOD, "--zone="}, "--zone: \"\" is not a name"},
-    {"a beginning and a joining", {GOOD, "--join=h"}, "it cannot be both"},
-    {"a recovery and a beginning", {GOOD, "--recover"}, "--recover goes on from what is stored"},
+    {"a job that is none",
+     {GOOD, "--prometheus-job="},
+     "--prometheus-job: \"\" is not a valid name"},
+    {"a name that is none", {GOOD, "--name=m 2"}, "--name: \"m 2\" is not a valid name"},
+    {"a zone that is none", {GOOD, "--zone="}, "--zone: \"\" is not a valid name"},
+    {"a beginning and a joining",
+     {GOOD, "--join=h"},
+     "--bootstrap and --join cannot be used together"},
+    {"a recovery and a beginning", {GOOD, "--recover"}, "--recover uses the stored state"},
     {"an authority for nothing",
      {"--dir=/d", "--new-authority"},
-     "--new-authority is of use with --bootstrap only"},
+     "--new-authority requires --bootstrap"},
     {"joining without a token", {JOINS}, "--join needs a --token or a --token-file"},
     {"a token that is none", {JOINS, "--token=open"}, "--token: this is not a token"},
     {"a worker's token", {JOINS, workers_token}, "this is a worker's token"},
     {"two tokens",
      {JOINS, "--token-file=/t", managers_token},
-     "--token and --token-file: one of them is enough"},
-    {"a token for nothing", {GOOD, "--token-file=/t"}, "--token is of use with --join only"},
+     "--token and --token-file cannot be used together"},
+    {"a token for nothing", {GOOD, "--token-file=/t"}, "--token requires --join"},
     {"nobody votes", {GOOD, "--voters=0"}, "--voters: \"0\" is not a number from 1 to 7"},
     {"a state of nothing", {GOOD, "--map-mb=15"}, "--map-mb: \"15\" is not a number from 16 to"},
     {"managers lost too soon", {GOOD, "--manager-lost-ms=999"}, "--manager-lost-ms: \"999\""},
@@ -114,7 +119,7 @@ static const struct {
     {"workers lost too soon", {GOOD, "--worker-lost-ms=999"}, "--worker-lost-ms: \"999\""},
     {"a certificate that lives too shortly",
      {GOOD, "--certificate-life=4s"},
-     "--certificate-life: \"4s\" is not a time such as 90m, 24h or 30d, from 5s to 3650d"},
+     "--certificate-life: \"4s\" is not a duration (such as 90m, 24h or 30d) from 5s to 3650d"},
     {"one that lives too long",
      {GOOD, "--certificate-life=3651d"},
      "--certificate-life: \"3651d\""},
@@ -133,11 +138,11 @@ static const struct {
 TEST(each_wrong_flag_is_named, .rows = ROWS(cases))
 {
     const char *arguments[ARGUMENTS_MAX + 2] = {"cais manager"};
-    char said[TEXT_BYTES];
+    char output[TEXT_BYTES];
 
     memcpy(arguments + 1, cases[_i].arguments, sizeof cases[_i].arguments);
-    ck_assert_msg(parse_in_a_child(arguments, said) == 2, "%s: %s", cases[_i].why, said);
-    ck_assert_msg(strstr(said, cases[_i].says), "%s: %s", cases[_i].why, said);
+    ck_assert_msg(parse_in_a_child(arguments, output) == 2, "%s: %s", cases[_i].why, output);
+    ck_assert_msg(strstr(output, cases[_i].expected), "%s: %s", cases[_i].why, output);
 }
 
 TEST(good_flags_are_taken)
@@ -158,10 +163,10 @@ TEST(good_flags_are_taken)
     ck_assert_str_eq(options.name, "m2");
     ck_assert(options.bootstrap);
     ck_assert_ptr_null(options.join);
-    ck_assert_ptr_null(options.bind); /* Not said: what is stored may tell. */
+    ck_assert_ptr_null(options.bind); /* Not given, so a stored value may apply. */
     ck_assert_uint_eq(options.api_port, 1);
     ck_assert_uint_eq(options.peer_port, 0);
-    ck_assert_uint_eq(options.max_level, 0); /* As 0.1.0 takes it, before there were levels. */
+    ck_assert_uint_eq(options.max_level, 0); /* Accepted by 0.1.0, which predates levels. */
     ck_assert_uint_eq(options.voters, 3);
     ck_assert_uint_eq(options.map_mb, 4096);
     ck_assert_uint_eq(options.manager_lost_ms, 10000);

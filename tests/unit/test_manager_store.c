@@ -1,4 +1,4 @@
-/* The storage of a manager, as it is found and left. */
+/* Tests opening and closing a manager's storage. */
 #include "server/manager/manager_store.h"
 
 #include <errno.h>
@@ -11,8 +11,8 @@
 
 enum { MAP_BYTES = 1 << 20 };
 
-/* What an image that was not adopted leaves behind. */
-static void leave_image(void)
+/* Create the files that a received but uninstalled snapshot leaves behind. */
+static void leave_snapshot(void)
 {
     struct env *env;
 
@@ -21,7 +21,7 @@ static void leave_image(void)
     env_free(env);
 }
 
-static bool has(const char *name)
+static bool file_exists(const char *name)
 {
     return access(scratch_path(name), F_OK) == 0;
 }
@@ -30,10 +30,10 @@ TEST(what_is_left_of_an_image_goes)
 {
     struct manager_store store = {0};
 
-    leave_image();
+    leave_snapshot();
     ck_assert_int_eq(manager_store_open(&store, scratch, MAP_BYTES, NULL), 0);
-    ck_assert(has("state"));
-    ck_assert(!has("incoming"));
+    ck_assert(file_exists("state"));
+    ck_assert(!file_exists("incoming"));
     manager_store_close(&store);
 }
 
@@ -42,9 +42,9 @@ TEST(nothing_is_touched_where_another_is_at_work)
     struct manager_store first = {0}, second = {0};
 
     ck_assert_int_eq(manager_store_open(&first, scratch, MAP_BYTES, NULL), 0);
-    leave_image();
+    leave_snapshot();
     ck_assert_int_eq(manager_store_open(&second, scratch, MAP_BYTES, NULL), -EUSERS);
-    ck_assert(has("incoming"));
+    ck_assert(file_exists("incoming"));
     manager_store_close(&second);
     manager_store_close(&first);
 }
@@ -53,12 +53,12 @@ TEST(it_is_left_at_any_time)
 {
     struct manager_store store = {0};
 
-    manager_store_leave(&store); /* Before it was tended. */
+    manager_store_stop_maintenance(&store); /* Before maintenance has started. */
     ck_assert_int_eq(manager_store_open(&store, scratch, MAP_BYTES, NULL), 0);
-    manager_store_tend(&store, &loop);
+    manager_store_start_maintenance(&store, &loop);
     uv_run(&loop, UV_RUN_NOWAIT);
-    manager_store_leave(&store);
-    loop_tear_down(); /* Fails if anything is left on it. */
+    manager_store_stop_maintenance(&store);
+    loop_tear_down(); /* Fails if any handle is left on the loop. */
     manager_store_close(&store);
     loop_set_up();
 }

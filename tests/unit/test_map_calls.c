@@ -1,4 +1,4 @@
-/* Watch calls at a leader whose map is large. The core and the gRPC server are stand-ins. */
+/* Tests Watch calls on a leader whose map is large. The core and the gRPC server are mocked. */
 #include "proto/limits/rpc.h"
 #include "server/api/ec2/map/map.h"
 #include "server/manager/core_loop.h"
@@ -16,10 +16,10 @@ struct caller {
 
 static uv_loop_t loop;
 static struct map_calls *calls;
-static size_t bytes_sent, reads, looks;
+static size_t bytes_sent, reads, status_calls;
 static uint64_t clock_ms;
 
-/* ---- stand-ins */
+/* ---- mocks */
 
 __typeof__(core_status) __wrap_core_status;
 __typeof__(core_loop_now_ms) __wrap_core_loop_now_ms;
@@ -31,7 +31,7 @@ __typeof__(map_read) __wrap_map_read, __real_map_read;
 void __wrap_core_status(struct core *core, struct core_status *out)
 {
     (void)core;
-    looks++;
+    status_calls++;
     *out = (struct core_status){.ready = true, .applied_index = w.index};
 }
 
@@ -77,7 +77,7 @@ static void report_host(uint64_t worker_seq)
     APPLY(REPORT_HOST, report_host, &body);
 }
 
-/* One peer makes the whole map this large. It is in no change. */
+/* Add one peer that makes the full map this large. The peer appears in no change record. */
 static void inflate_map(size_t bytes)
 {
     scope(text_free) char *zone = mem_zeroed(1, bytes + 1);
@@ -122,7 +122,7 @@ static void stop_leading(void)
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
 }
 
-/* version: NULL asks for the whole map. */
+/* A NULL `version` requests the full map. */
 static void watch_as(unsigned worker, struct caller *caller, Network__Version *version)
 {
     Network__WatchRequest request = NETWORK__WATCH_REQUEST__INIT;
@@ -134,7 +134,7 @@ static void watch_as(unsigned worker, struct caller *caller, Network__Version *v
     request.session = 1;
     request.version = version;
     len = network__watch_request__pack(&request, packed);
-    ck_assert(map_calls_called(calls, (struct grpc_call *)caller, "/worker.Dispatcher/Watch",
+    ck_assert(map_calls_handle(calls, (struct grpc_call *)caller, "/worker.Dispatcher/Watch",
                                (struct bytes){packed, len}));
 }
 
@@ -149,19 +149,19 @@ static void wait_for(const struct caller *caller)
         uv_run(&loop, UV_RUN_ONCE);
 }
 
-/* ---- */
+/* ---- large maps */
 
 TEST(a_map_that_is_too_large_keeps_no_change_from_others)
 {
     Network__Version version = lead_with_map_of(LIMIT_RPC_BYTES);
-    struct caller newcomer, follower;
+    struct caller joining, follower;
 
-    watch(&newcomer, NULL);
+    watch(&joining, NULL);
     watch(&follower, &version);
     wait_for(&follower);
     ck_assert_int_eq(follower.status, GRPC_OK);
-    ck_assert(newcomer.has_ended);
-    ck_assert_int_eq(newcomer.status, GRPC_RESOURCE_EXHAUSTED);
+    ck_assert(joining.has_ended);
+    ck_assert_int_eq(joining.status, GRPC_RESOURCE_EXHAUSTED);
     stop_leading();
 }
 
@@ -209,7 +209,7 @@ TEST(calls_whose_answer_is_ready_end_when_the_manager_stops)
     ck_assert_int_eq(callers[CALLERS - 1].status, GRPC_UNAVAILABLE);
 }
 
-/* ---- the pace */
+/* ---- pacing */
 
 static void begin_change(void)
 {
@@ -232,23 +232,22 @@ static Network__Version join(unsigned worker)
     return end_change();
 }
 
-/* The workers have just been told of a change, and wait again. Returns the version that they have.
- */
+/* Notify the workers of a change and let them watch again. Return the version that they have. */
 static Network__Version pause_with(struct caller callers[CALLERS])
 {
-    Network__Version before = lead_with_map_of(0), told = join(3);
+    Network__Version before = lead_with_map_of(0), notified = join(3);
 
     for (size_t i = 0; i < CALLERS; i++)
         watch(&callers[i], &before);
     wait_for(&callers[CALLERS - 1]);
     for (size_t i = 0; i < CALLERS; i++)
-        watch(&callers[i], &told);
-    return told;
+        watch(&callers[i], &notified);
+    return notified;
 }
 
-static void let_it_look(void)
+static void wait_for_poll(void)
 {
-    for (size_t before = looks; looks == before;)
+    for (size_t before = status_calls; status_calls == before;)
         uv_run(&loop, UV_RUN_ONCE);
 }
 
@@ -260,11 +259,11 @@ TEST(workers_that_join_one_by_one_are_told_to_others_together)
     reads = 0;
     for (unsigned worker = 4; worker < 8; worker++) {
         join(worker);
-        let_it_look();
+        wait_for_poll();
         ck_assert(!callers[0].has_ended);
     }
     clock_ms += (uint64_t)CALLERS * MAP_PAUSE_PER_ANSWER_MS;
-    let_it_look();
+    wait_for_poll();
     ck_assert(callers[0].has_ended && callers[CALLERS - 1].has_ended);
     ck_assert_uint_eq(reads, 1);
     stop_leading();
@@ -272,17 +271,17 @@ TEST(workers_that_join_one_by_one_are_told_to_others_together)
 
 TEST(a_worker_hears_of_itself_during_a_pause)
 {
-    struct caller callers[CALLERS], newcomer, without_map;
-    Network__Version told = pause_with(callers), with_itself = join(4);
+    struct caller callers[CALLERS], joining, without_map;
+    Network__Version notified = pause_with(callers), with_itself = join(4);
 
-    watch_as(4, &newcomer, &told);
+    watch_as(4, &joining, &notified);
     watch_as(4, &without_map, NULL);
-    let_it_look();
-    ck_assert(newcomer.has_ended && without_map.has_ended);
+    wait_for_poll();
+    ck_assert(joining.has_ended && without_map.has_ended);
     join(5);
-    watch_as(4, &newcomer, &with_itself);
-    let_it_look();
-    ck_assert(!newcomer.has_ended && !callers[0].has_ended);
+    watch_as(4, &joining, &with_itself);
+    wait_for_poll();
+    ck_assert(!joining.has_ended && !callers[0].has_ended);
     stop_leading();
 }
 
@@ -294,13 +293,13 @@ TEST(a_change_of_rules_does_not_wait_for_a_pause)
 
     pause_with(callers);
     key_seq(&key, join(4).number + 1);
-    let_it_look();
+    wait_for_poll();
     begin_change();
     change.kind = NETWORK__CHANGE_KIND__CHANGE_LAYOUT;
     change.time_ms = 1;
     ck_assert_int_eq(record_put(w.txn, TABLE_NETWORK_CHANGE, &key, &change.base), 0);
     end_change();
-    let_it_look();
+    wait_for_poll();
     ck_assert(callers[0].has_ended);
     stop_leading();
 }

@@ -1,4 +1,4 @@
-/* From the tables of queues to the points of AWS/SQS in a real store. */
+/* Tests turning the queue tables into AWS/SQS data points in a real store. */
 #include <ftw.h>
 #include <time.h>
 
@@ -11,7 +11,7 @@
 #include "tests/unit/queue_world.h"
 #include "tests/unit/target_world.h"
 
-enum { LOOK_MS = 10000, MINUTE_MS = 60000, LOOKS_A_MINUTE = 6, NONE = -1 };
+enum { SAMPLE_MS = 10000, MINUTE_MS = 60000, SAMPLES_PER_MINUTE = 6, NONE = -1 };
 
 static struct measured_queues *queues;
 static struct metrics *metrics;
@@ -19,7 +19,7 @@ static char dir[] = "/tmp/queues-XXXXXX";
 
 static void set_up(void)
 {
-    struct metrics_config config = {.manager_dir = dir, .most_bytes = 64 << 20};
+    struct metrics_config config = {.manager_dir = dir, .max_bytes = 64 << 20};
 
     world_open();
     bootstrap(2);
@@ -45,36 +45,36 @@ static void tear_down(void)
     queues_close();
 }
 
-/* Returns how many messages there were, and empties the broadcast. */
-static size_t keep(struct broadcast *points)
+/* Store the points and empty the broadcast. Return the number of messages it had. */
+static size_t store_points(struct broadcast *points)
 {
     size_t count = points->count;
 
     for (size_t i = 0; i < count; i++) {
         scope(buffer_fini) struct buffer answer = {0};
 
-        ck_assert_int_eq(metric_answers(metrics, broadcast_question(points, i), &answer), 0);
+        ck_assert_int_eq(metric_query_handler(metrics, broadcast_query(points, i), &answer), 0);
     }
     broadcast_fini(points);
     return count;
 }
 
-/* So many looks, ten seconds apart. Returns how many messages they have made. */
-static size_t look(unsigned times)
+/* Sample the queues `times` times, ten seconds apart. Return the number of messages produced. */
+static size_t sample(unsigned times)
 {
     struct broadcast points = {0};
 
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
     for (unsigned i = 0; i < times; i++) {
-        w.now_ms += LOOK_MS;
-        ck_assert_int_eq(measure_queues(queues, w.env, w.now_ms - LOOK_MS, w.now_ms, &points), 0);
+        w.now_ms += SAMPLE_MS;
+        ck_assert_int_eq(measure_queues(queues, w.env, w.now_ms - SAMPLE_MS, w.now_ms, &points), 0);
     }
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
-    return keep(&points);
+    return store_points(&points);
 }
 
-/* Of the period that has just ended; or NONE. */
-static double last(const char *name, const char *statistic, int32_t period_s)
+/* Return the statistic for the period that has just ended, or NONE. */
+static double last_statistic(const char *name, const char *statistic, int32_t period_s)
 {
     Cloudwatch__Dimension dimension = {.name = "QueueName", .value = "q"}, *list = &dimension;
     Cloudwatch__Metric metric = {.namespace_ = "AWS/SQS",
@@ -94,69 +94,69 @@ static double last(const char *name, const char *statistic, int32_t period_s)
 
 TEST(a_point_has_what_there_is_and_what_was_done)
 {
-    look(1);
+    sample(1);
     send_each("q", "abcdefg", "");
     send_each("q", "h", ",'DelaySeconds':900");
     expect_bodies("'QueueUrl':'q','MaxNumberOfMessages':3", "abc");
     expect_done("DeleteMessage", "'QueueUrl':'q','ReceiptHandle':$b");
-    look(1);
-    ck_assert_double_eq(last(QUEUE_METRIC_VISIBLE, "Maximum", 10), 4);
-    ck_assert_double_eq(last(QUEUE_METRIC_IN_FLIGHT, "Maximum", 10), 2);
-    ck_assert_double_eq(last(QUEUE_METRIC_DELAYED, "Maximum", 10), 1);
-    ck_assert_double_eq_tol(last(QUEUE_METRIC_AGE, "Maximum", 10), 10, 1.5);
-    ck_assert_double_eq(last("NumberOfMessagesSent", "Sum", 10), 8);
-    ck_assert_double_eq(last("NumberOfMessagesReceived", "Sum", 10), 3);
-    ck_assert_double_eq(last("NumberOfMessagesDeleted", "Sum", 10), 1);
-    ck_assert_double_eq(last("NumberOfEmptyReceives", "Sum", 10), 0);
+    sample(1);
+    ck_assert_double_eq(last_statistic(QUEUE_METRIC_VISIBLE, "Maximum", 10), 4);
+    ck_assert_double_eq(last_statistic(QUEUE_METRIC_IN_FLIGHT, "Maximum", 10), 2);
+    ck_assert_double_eq(last_statistic(QUEUE_METRIC_DELAYED, "Maximum", 10), 1);
+    ck_assert_double_eq_tol(last_statistic(QUEUE_METRIC_AGE, "Maximum", 10), 10, 1.5);
+    ck_assert_double_eq(last_statistic("NumberOfMessagesSent", "Sum", 10), 8);
+    ck_assert_double_eq(last_statistic("NumberOfMessagesReceived", "Sum", 10), 3);
+    ck_assert_double_eq(last_statistic("NumberOfMessagesDeleted", "Sum", 10), 1);
+    ck_assert_double_eq(last_statistic("NumberOfEmptyReceives", "Sum", 10), 0);
 }
 
 TEST(the_sum_of_a_minute_is_the_depth_as_in_sqs)
 {
-    look(LOOKS_A_MINUTE);
+    sample(SAMPLES_PER_MINUTE);
     send_each("q", "abcdefg", "");
     w.now_ms -= w.now_ms % MINUTE_MS;
-    look(LOOKS_A_MINUTE);
-    ck_assert_double_eq(last(QUEUE_METRIC_VISIBLE, "Sum", 60), 7);
-    ck_assert_double_eq(last(QUEUE_METRIC_VISIBLE, "SampleCount", 60), 1);
-    ck_assert_double_eq(last("NumberOfMessagesSent", "Sum", 60), 7);
-    look(LOOKS_A_MINUTE);
-    ck_assert_double_eq(last(QUEUE_METRIC_VISIBLE, "Sum", 120), 14);
+    sample(SAMPLES_PER_MINUTE);
+    ck_assert_double_eq(last_statistic(QUEUE_METRIC_VISIBLE, "Sum", 60), 7);
+    ck_assert_double_eq(last_statistic(QUEUE_METRIC_VISIBLE, "SampleCount", 60), 1);
+    ck_assert_double_eq(last_statistic("NumberOfMessagesSent", "Sum", 60), 7);
+    sample(SAMPLES_PER_MINUTE);
+    ck_assert_double_eq(last_statistic(QUEUE_METRIC_VISIBLE, "Sum", 120), 14);
 }
 
 TEST(a_new_leader_does_not_count_again_what_was_sent_before)
 {
     send_each("q", "abc", "");
-    look(1);
-    ck_assert_double_eq(last(QUEUE_METRIC_VISIBLE, "Sum", 10), 3);
-    ck_assert_double_eq(last("NumberOfMessagesSent", "Sum", 10), NONE);
-    look(1);
-    ck_assert_double_eq(last("NumberOfMessagesSent", "Sum", 10), 0);
+    sample(1);
+    ck_assert_double_eq(last_statistic(QUEUE_METRIC_VISIBLE, "Sum", 10), 3);
+    ck_assert_double_eq(last_statistic("NumberOfMessagesSent", "Sum", 10), NONE);
+    sample(1);
+    ck_assert_double_eq(last_statistic("NumberOfMessagesSent", "Sum", 10), 0);
 }
 
 TEST(counts_go_on_after_a_purge_and_begin_anew_with_another_queue)
 {
     send_each("q", "abc", "");
-    look(1);
+    sample(1);
     expect_done("PurgeQueue", "'QueueUrl':'q'");
     send_each("q", "de", "");
-    look(1);
-    ck_assert_double_eq(last("NumberOfMessagesSent", "Sum", 10), 2);
+    sample(1);
+    ck_assert_double_eq(last_statistic("NumberOfMessagesSent", "Sum", 10), 2);
     expect_done("DeleteQueue", "'QueueUrl':'q'");
     expect("CreateQueue", "'QueueName':'q'", "QueueUrl");
     send_each("q", "f", "");
-    look(1);
-    ck_assert_double_eq(last("NumberOfMessagesSent", "Sum", 10), 1);
+    sample(1);
+    ck_assert_double_eq(last_statistic("NumberOfMessagesSent", "Sum", 10), 1);
 }
 
 TEST(an_idle_queue_has_one_point_a_minute)
 {
-    look(LOOKS_A_MINUTE);
-    ck_assert_uint_eq(look(2 * LOOKS_A_MINUTE), 2);
-    ck_assert_double_eq(last(QUEUE_METRIC_VISIBLE, "Sum", 60), 0);
+    sample(SAMPLES_PER_MINUTE);
+    ck_assert_uint_eq(sample(2 * SAMPLES_PER_MINUTE), 2);
+    ck_assert_double_eq(last_statistic(QUEUE_METRIC_VISIBLE, "Sum", 60), 0);
     send_each("q", "a", "");
     expect_done("PurgeQueue", "'QueueUrl':'q'");
-    ck_assert_uint_eq(look(15 * LOOKS_A_MINUTE), 15 * LOOKS_A_MINUTE);
-    ck_assert_uint_eq(look(LOOKS_A_MINUTE), 1);
+    ck_assert_uint_eq(sample(15 * SAMPLES_PER_MINUTE), 15 * SAMPLES_PER_MINUTE);
+    ck_assert_uint_eq(sample(SAMPLES_PER_MINUTE), 1);
 }
 
 TEST(an_alarm_with_short_periods_gets_all_its_points)
@@ -175,13 +175,14 @@ TEST(an_alarm_with_short_periods_gets_all_its_points)
     command = command_build(operation, request, &(struct stamp){0});
     apply_command(command);
     command_release(command, request);
-    ck_assert_uint_eq(look(2 * LOOKS_A_MINUTE), 2 * LOOKS_A_MINUTE);
+    ck_assert_uint_eq(sample(2 * SAMPLES_PER_MINUTE), 2 * SAMPLES_PER_MINUTE);
 }
 
 TEST(a_message_has_the_points_of_a_thousand_queues)
 {
     send_each("q", "a", "");
-    for (unsigned i = 1000; i < 2000; i++) { /* Not by commands: after each, all is checked. */
+    /* Write directly: each command triggers a full check. */
+    for (unsigned i = 1000; i < 2000; i++) {
         scope(text_free) char *name = mem_format("a%u", i);
         State__Queue queue = STATE__QUEUE__INIT;
 
@@ -189,8 +190,8 @@ TEST(a_message_has_the_points_of_a_thousand_queues)
         queue.id = queue.seq = i;
         ck_assert_int_eq(table_put_queue(w.txn, &queue), 0);
     }
-    ck_assert_uint_eq(look(1), 2);
-    ck_assert_double_eq(last(QUEUE_METRIC_VISIBLE, "Sum", 10), 1);
+    ck_assert_uint_eq(sample(1), 2);
+    ck_assert_double_eq(last_statistic(QUEUE_METRIC_VISIBLE, "Sum", 10), 1);
 }
 
 TEST(the_empty_receives_of_all_managers_add_up)
@@ -198,14 +199,14 @@ TEST(the_empty_receives_of_all_managers_add_up)
     struct empty_receives receives = {0};
     struct broadcast points = {0};
 
-    look(1);
+    sample(1);
     for (int manager = 0; manager < 2; manager++) {
         empty_receives_add(&receives, "q");
-        measure_empty_receives(&receives, w.now_ms - LOOK_MS, &points);
+        measure_empty_receives(&receives, w.now_ms - SAMPLE_MS, &points);
     }
     empty_receives_fini(&receives);
-    keep(&points);
-    ck_assert_double_eq(last("NumberOfEmptyReceives", "Sum", 10), 1 + 2);
+    store_points(&points);
+    ck_assert_double_eq(last_statistic("NumberOfEmptyReceives", "Sum", 10), 1 + 2);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

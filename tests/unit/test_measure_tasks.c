@@ -1,4 +1,4 @@
-/* From the tables and workers' reports to the points that a manager keeps. */
+/* Tests turning the tables and workers' reports into the data points that a manager stores. */
 #include <errno.h>
 
 #include "proto/base/hex.h"
@@ -8,7 +8,7 @@
 #include "tests/unit/apply_world.h"
 #include "tests/unit/scratch.h"
 
-enum { AT_S = 1700000040, LOOK_MS = 10000, WORKER = 99, TASKS = 3 };
+enum { AT_S = 1700000040, SAMPLE_MS = 10000, WORKER = 99, TASKS = 3 };
 
 #define WEB     "ClusterName|default|ServiceName|web|"
 #define MAIN    "ClusterName|default|ContainerName|main|ServiceName|web|"
@@ -35,7 +35,8 @@ static void create_default(char *insights)
     APPLY(CREATE_CLUSTER, create_cluster, &body);
 }
 
-/* Its one container reserves 256 units, 100 of its 400 MiB, and a GPU. */
+/* Register a definition whose one container reserves 256 CPU units, 100 of its 400 MiB, and a
+ * GPU. */
 static void register_web(void)
 {
     Ecs__ResourceRequirement gpu = ECS__RESOURCE_REQUIREMENT__INIT, *needs[] = {&gpu};
@@ -83,7 +84,7 @@ static void register_worker_with_gpus(void)
     worker_seq = w.result->seq;
 }
 
-/* The tasks from `first` to `last` run: the n-th uses n eighths of a core, and 50 MiB. */
+/* Report usage for tasks `first` to `last`: task n uses n eighths of a core, and 50 MiB. */
 static void report_usage(unsigned first, unsigned last)
 {
     Worker__Group group = WORKER__GROUP__INIT, *groups[] = {&group};
@@ -99,7 +100,7 @@ static void report_usage(unsigned first, unsigned last)
         worker__container_usage__init(container_list[i] = &containers[i]);
         worker__task_usage__init(task_list[i] = &tasks[i]);
         containers[i].name = "main";
-        containers[i].cpu_ms = cpu_ms[n] += n * LOOK_MS / 8;
+        containers[i].cpu_ms = cpu_ms[n] += n * SAMPLE_MS / 8;
         containers[i].memory_kib = 50 << 10;
         ck_assert(hex_get(id_of(n), sizeof ids[i], ids[i]));
         tasks[i].id = (ProtobufCBinaryData){sizeof ids[i], ids[i]};
@@ -110,8 +111,8 @@ static void report_usage(unsigned first, unsigned last)
     usage.groups = groups;
     usage.n_tasks = last + 1 - first;
     usage.tasks = task_list;
-    question_answer(&usage.base, &packed);
-    now_ms += LOOK_MS;
+    peer_query_pack(&usage.base, &packed);
+    now_ms += SAMPLE_MS;
     usages_put(sources.usages, id_of(WORKER), (struct bytes){packed.base, packed.len}, now_ms);
 }
 
@@ -128,7 +129,7 @@ static void begin(char *insights)
     ck_assert_done();
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
     ck_assert_int_eq(
-        metrics_open(&(struct metrics_config){.manager_dir = scratch, .most_bytes = 1 << 20},
+        metrics_open(&(struct metrics_config){.manager_dir = scratch, .max_bytes = 1 << 20},
                      &metrics),
         0);
     sources = (struct measure_sources){.env = w.env, .usages = usages_new()};
@@ -143,14 +144,14 @@ static void end(void)
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
 }
 
-static void keep(struct broadcast *points)
+static void store_points(struct broadcast *points)
 {
     for (size_t i = 0; i < points->count; i++)
-        ck_assert_int_eq(metric_answers(metrics, broadcast_question(points, i), NULL), 0);
+        ck_assert_int_eq(metric_query_handler(metrics, broadcast_query(points, i), NULL), 0);
     broadcast_fini(points);
 }
 
-/* The point of a key, with "|" for each NUL; it has no samples if there is none. */
+/* Return the data point for a key written with "|" for each NUL. A missing point has no samples. */
 static struct metric_set point(const char *text, uint32_t at_s)
 {
     scope(metric_sets_fini) struct metric_sets sets = {0};
@@ -166,12 +167,12 @@ static struct metric_set point(const char *text, uint32_t at_s)
 
 #define INSIGHT(key) point(METRICS_INSIGHTS "|" key, AT_S)
 
-static size_t look(struct enhanced *enhanced, unsigned first, unsigned last)
+static size_t sample(struct enhanced *enhanced, unsigned first, unsigned last)
 {
     size_t unmeasured;
 
     report_usage(first, last);
-    ck_assert_int_eq(enhanced_look(enhanced, &sources, now_ms, &unmeasured), 0);
+    ck_assert_int_eq(enhanced_sample(enhanced, &sources, now_ms, &unmeasured), 0);
     return unmeasured;
 }
 
@@ -179,22 +180,22 @@ static void end_period(struct enhanced *enhanced, uint32_t at_s)
 {
     struct broadcast points = {0};
 
-    enhanced_take(enhanced, at_s, false, &points);
-    keep(&points);
+    enhanced_end_period(enhanced, at_s, false, &points);
+    store_points(&points);
 }
 
 TEST(a_cluster_has_its_share_of_gpus_and_no_metrics_of_single_tasks)
 {
-    struct enhanced *enhanced = enhanced_new(ENHANCED_MOST);
+    struct enhanced *enhanced = enhanced_new(ENHANCED_MAX);
     struct measured *measured = measured_new();
     struct broadcast points = {0};
 
     begin("enabled");
-    look(enhanced, 1, TASKS);
+    sample(enhanced, 1, TASKS);
     end_period(enhanced, AT_S);
     ck_assert_int_eq(measure_tasks(&sources, now_ms, measured), 0);
     measured_broadcast(measured, AT_S, false, &points);
-    keep(&points);
+    store_points(&points);
     ck_assert_double_eq(point("AWS/ECS|GPUReservation|Percent|ClusterName|default|", AT_S).sum, 75);
     ck_assert_double_eq(INSIGHT("CpuUtilized|None|" WEB).sum, 768);
     ck_assert_double_eq(INSIGHT("TaskSetCount|Count|" WEB).count, 1);
@@ -206,12 +207,12 @@ TEST(a_cluster_has_its_share_of_gpus_and_no_metrics_of_single_tasks)
 
 TEST(each_task_and_container_is_one_sample)
 {
-    struct enhanced *enhanced = enhanced_new(ENHANCED_MOST);
+    struct enhanced *enhanced = enhanced_new(ENHANCED_MAX);
     struct metric_set all;
 
     begin("enhanced");
-    look(enhanced, 1, TASKS);
-    look(enhanced, 1, TASKS);
+    sample(enhanced, 1, TASKS);
+    sample(enhanced, 1, TASKS);
     end_period(enhanced, AT_S);
     ck_assert_double_eq(INSIGHT("CpuUtilized|None|" WEB TASK(1)).sum, 128);
     ck_assert_double_eq(INSIGHT("TaskCpuUtilization|Percent|" WEB TASK(3)).sum, 150);
@@ -220,7 +221,8 @@ TEST(each_task_and_container_is_one_sample)
     ck_assert_double_eq(INSIGHT("RestartCount|Count|" MAIN TASK(2)).count, 1);
     ck_assert_double_eq(INSIGHT("NetworkRxBytes|Bytes/Second|" WEB TASK(1)).count, 0);
     ck_assert_double_eq(INSIGHT("TaskCpuUtilization|Percent|" WEB).sum, 300);
-    ck_assert_double_eq(INSIGHT("CpuUtilized|None|" WEB).count, 0); /* measure_tasks() has it. */
+    /* Comes from measure_tasks(). */
+    ck_assert_double_eq(INSIGHT("CpuUtilized|None|" WEB).count, 0);
     ck_assert_double_eq(INSIGHT("ContainerCpuUtilized|None|ClusterName|default|").sum, 768);
     all = INSIGHT("ContainerCpuUtilization|Percent|" MAIN);
     ck_assert(all.count == TASKS && all.min == 50 && all.max == 150);
@@ -234,12 +236,12 @@ TEST(a_task_that_has_ended_makes_room_for_another)
     const char *third = METRICS_INSIGHTS "|CpuUtilized|None|" WEB TASK(3);
 
     begin("enhanced");
-    ck_assert_uint_eq(look(enhanced, 1, 3), 1);
+    ck_assert_uint_eq(sample(enhanced, 1, 3), 1);
     end_period(enhanced, AT_S);
     ck_assert_double_eq(point(third, AT_S).count, 0);
-    look(enhanced, 2, 3);
+    sample(enhanced, 2, 3);
     end_period(enhanced, AT_S + 60);
-    ck_assert_uint_eq(look(enhanced, 2, 3), 0);
+    ck_assert_uint_eq(sample(enhanced, 2, 3), 0);
     end_period(enhanced, AT_S + 120);
     ck_assert_double_eq(point(third, AT_S + 120).sum, 384);
     enhanced_free(enhanced);
@@ -257,7 +259,7 @@ TEST(a_row_without_its_values_is_refused)
     table.n_columns = table.n_rows = 1;
     table.columns = columns;
     table.rows = rows;
-    ck_assert_int_eq(metrics_keep_table(metrics, &table), -EPROTO);
+    ck_assert_int_eq(metrics_put_table(metrics, &table), -EPROTO);
     end();
 }
 

@@ -1,4 +1,5 @@
-/* What several looks have found becomes one point: gauges are means, and counters add up. */
+/* Tests combining several measurements into one data point: gauges are averaged and counters are
+ * summed. */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,12 +12,12 @@ enum { AT_S = 1700000040, SERVICES = 1500 };
 
 static struct measured *measured;
 
-static void begin(void)
+static void set_up(void)
 {
     measured = measured_new();
 }
 
-static void end(void)
+static void tear_down(void)
 {
     measured_free(measured);
 }
@@ -29,11 +30,12 @@ static struct measured_name name_of(const char *metric, const char *cluster)
                                   .dimensions = {{"ClusterName", cluster}}};
 }
 
-/* The only datum there is, of which all are freed at the end. */
+/* Check that there is exactly one datum and that it has these values. */
 static void check_only(double count, double sum, double min, double max, bool is_fine)
 {
     size_t requests;
-    Cloudwatch__PutMetricDataRequest **all = measured_take(measured, AT_S, is_fine, &requests);
+    Cloudwatch__PutMetricDataRequest **all =
+        measured_end_period(measured, AT_S, is_fine, &requests);
     const Cloudwatch__MetricDatum *datum = all[0]->metric_data[0];
     const Cloudwatch__StatisticSet *set = datum->statistic_values;
 
@@ -62,7 +64,7 @@ TEST(a_task_is_one_sample_however_often_it_was_looked_at)
             &(struct metric_set){
                 .count = i < 3 ? 2 : 3, .sum = i < 3 ? 20 : 60, .min = 5 + i, .max = 30 - i});
     memset(cluster, 'x', sizeof cluster - 1); /* The name was copied. */
-    check_only(3, 48, 5, 30, false);          /* 240 in all, by 15 samples: 16 on average. */
+    check_only(3, 48, 5, 30, false);          /* A total of 240 over 15 samples: 16 on average. */
 }
 
 TEST(counters_add_up)
@@ -96,7 +98,7 @@ TEST(nothing_is_told_twice_and_requests_have_an_end)
                                                .dimensions = {{"ClusterName", cluster}}},
                        1);
     }
-    all = measured_take(measured, AT_S, false, &requests);
+    all = measured_end_period(measured, AT_S, false, &requests);
     ck_assert_uint_eq(requests, 4); /* 750 in b, and 2,250 in a. */
     for (size_t i = 0; i < requests; i++) {
         ck_assert_uint_le(all[i]->n_metric_data, 1000);
@@ -105,9 +107,9 @@ TEST(nothing_is_told_twice_and_requests_have_an_end)
     }
     ck_assert_uint_eq(count, 2 * SERVICES);
     free(all);
-    all = measured_take(measured, AT_S, false, &requests);
+    all = measured_end_period(measured, AT_S, false, &requests);
     ck_assert_uint_eq(requests, 0);
     free(all);
 }
 
-SUITE(.set_up = begin, .tear_down = end);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,4 +1,5 @@
-/* What nodes measure adds up at the leader, and stays small whatever they say. */
+/* Tests that the leader sums nodes' measurements and bounds their size, whatever the nodes
+ * report. */
 #include "proto/balancing/measurements.h"
 
 #include <math.h>
@@ -34,15 +35,15 @@ TEST(times_are_exact_to_a_hundredth_and_few)
         ck_assert_uint_lt(all->groups[0]->times_ms[i - 1], all->groups[0]->times_ms[i]);
 }
 
-/* A node has three connections open, has taken two, and has seen one answer of 40 ms and one 502.
- */
-static void tell(const char *node, uint64_t now_ms)
+/* Report that a node has three open connections, two new ones, one response that took 40 ms, and
+ * one 502. */
+static void report_measurements(const char *node, uint64_t now_ms)
 {
     scope(measurements_free) Balancer__Measurements *all = measurements_new();
     Balancer__BalanceRequest request = BALANCER__BALANCE_REQUEST__INIT;
 
     measurement_add_time(measurements_group(all, 7), 40, 1);
-    measurement_add_answer(measurements_listener(all, 3), 502);
+    measurement_add_local_response(measurements_listener(all, 3), 502);
     all->listeners[0]->open_connections = 3;
     all->listeners[0]->new_connections = 2;
     request.worker_id = (char *)node;
@@ -54,15 +55,15 @@ TEST(what_has_happened_is_taken_once_and_what_is_open_counts_while_its_node_spea
 {
     scope(measurements_free) Balancer__Measurements *first = NULL, *second = NULL;
 
-    tell("a", 1000);
-    tell("b", 1000);
-    tell("b", 2000);
+    report_measurements("a", 1000);
+    report_measurements("b", 1000);
+    report_measurements("b", 2000);
     first = group_traffic_take(traffic, 2000);
     ck_assert_uint_eq(first->groups[0]->times_ms[0], 40);
     ck_assert_uint_eq(first->groups[0]->time_counts[0], 3);
-    ck_assert_uint_eq(first->listeners[0]->own_answers[OWN_5XX], 3);
-    ck_assert_uint_eq(first->listeners[0]->own_answers[OWN_502], 3);
-    ck_assert_uint_eq(first->listeners[0]->own_answers[OWN_503], 0);
+    ck_assert_uint_eq(first->listeners[0]->own_answers[LOCAL_5XX], 3);
+    ck_assert_uint_eq(first->listeners[0]->own_answers[LOCAL_502], 3);
+    ck_assert_uint_eq(first->listeners[0]->own_answers[LOCAL_503], 0);
     ck_assert_uint_eq(first->listeners[0]->new_connections, 6);
     ck_assert_uint_eq(first->listeners[0]->open_connections, 6);
     second = group_traffic_take(traffic, 1000 + TRAFFIC_FRESH_MS);
@@ -73,16 +74,16 @@ TEST(what_has_happened_is_taken_once_and_what_is_open_counts_while_its_node_spea
 
 TEST(a_node_cannot_fill_the_leader)
 {
-    scope(measurements_free) Balancer__Measurements *told = measurements_new();
+    scope(measurements_free) Balancer__Measurements *reported = measurements_new();
     scope(measurements_free) Balancer__Measurements *all = measurements_new();
 
-    for (uint64_t seq = 1; seq <= MEASUREMENTS_MOST + 1; seq++)
-        measurements_group(told, seq);
-    measurement_add_time(told->groups[0], 1, 1);
-    measurement_add_time(told->groups[0], 2, 1);
-    told->groups[0]->n_time_counts = 1;
-    measurements_add_counts(all, told);
-    ck_assert_uint_eq(all->n_groups, MEASUREMENTS_MOST);
+    for (uint64_t seq = 1; seq <= MEASUREMENTS_MAX + 1; seq++)
+        measurements_group(reported, seq);
+    measurement_add_time(reported->groups[0], 1, 1);
+    measurement_add_time(reported->groups[0], 2, 1);
+    reported->groups[0]->n_time_counts = 1;
+    measurements_add_counts(all, reported);
+    ck_assert_uint_eq(all->n_groups, MEASUREMENTS_MAX);
     ck_assert_uint_eq(all->groups[0]->n_times_ms, 1);
 }
 

@@ -115,7 +115,7 @@ TEST(fields_have_limits)
     ck_assert_int_eq(member_parse(longer, &back), MEMBER_MALFORMED);
 }
 
-TEST(whatever_parses_is_written_the_same) /* Any bytes near a record. */
+TEST(whatever_parses_is_written_the_same) /* Random mutations of a valid record. */
 {
     static const char alphabet[] = "m1 z-h.:0123456789abcdef  -\x01\xff";
     struct rng rng;

@@ -1,7 +1,7 @@
 /*
- * Each member of AWS's newest service models is honoured or refused by name.
- * tests/members/members.txt lists them, and effects.txt the tests that see what the honoured ones
- * do.
+ * Tests that each member of AWS's newest service models is honoured or refused by name.
+ * tests/members/members.txt lists the members, and effects.txt lists the tests that cover the
+ * honoured ones.
  */
 #include <check.h>
 #include <fnmatch.h>
@@ -32,7 +32,7 @@ enum { LINE_CHARS = 400, PATH_PARTS = 16, EFFECTS_MAX = 1000 };
 
 #define REFUSED "is not supported by Cais"
 
-/* Of requests below. */
+/* Fragments of the requests below. */
 #define NETWORK   "'networkConfiguration':{'awsvpcConfiguration':{'subnets':['subnet-a']}}"
 #define OVERRIDES "'overrides':{'containerOverrides':[{'name':'a'}]}"
 #define SHIFT                                                                                      \
@@ -42,8 +42,8 @@ enum { LINE_CHARS = 400, PATH_PARTS = 16, EFFECTS_MAX = 1000 };
 SCOPED(json_t *, json_decref);
 SCOPED(FILE *, fclose);
 
-/* A request that is let through, and into which a member is put: those that may be refused by name
- * after others. */
+/* Valid base requests into which a member is inserted, for operations where another error could
+ * precede the refusal by name. */
 static const struct {
     const char *operation;
     const char *json;
@@ -83,10 +83,10 @@ static const struct {
      "{'ListenerArn':'" BALANCING "listener/app/n/0123456789abcdef/0123456789abcdef'}"},
 };
 
-/* Of an operation's request. */
-struct part_of {
+/* A member of an operation's request. */
+struct request_member {
     const struct operation *operation;
-    const char *code; /* Of what is not supported. */
+    const char *code; /* Error code for unsupported members. */
     char *parts[PATH_PARTS];
     size_t count;
     char path[LINE_CHARS];
@@ -110,7 +110,7 @@ static const struct operation *operation_of(const char *name)
     return operation && !operation->api->operators ? operation : NULL;
 }
 
-static void member_split(struct part_of *member, const char *path)
+static void member_split(struct request_member *member, const char *path)
 {
     static char text[LINE_CHARS];
     char *rest = NULL;
@@ -146,7 +146,7 @@ static json_t *base_of(const struct operation *operation)
     return json_object();
 }
 
-static json_t *value_for(const ProtobufCFieldDescriptor *field, unsigned turn)
+static json_t *value_for(const ProtobufCFieldDescriptor *field, unsigned value_index)
 {
     const ProtobufCEnumDescriptor *values;
 
@@ -157,7 +157,7 @@ static json_t *value_for(const ProtobufCFieldDescriptor *field, unsigned turn)
         return json_true();
     case PROTOBUF_C_TYPE_ENUM:
         values = field->descriptor;
-        return json_string(json_name_of_value(&values->values[turn]));
+        return json_string(json_name_of_value(&values->values[value_index]));
     case PROTOBUF_C_TYPE_STRING:
         return json_string("x");
     case PROTOBUF_C_TYPE_BYTES:
@@ -176,7 +176,7 @@ static bool is_list(const ProtobufCFieldDescriptor *field)
            field->descriptor != &ecs__map_entry__descriptor && !field_is_keyed(field);
 }
 
-/* The object in which the next part is: there, or made. */
+/* Return the object that holds the next path component, creating it if needed. */
 static json_t *step_into(json_t *at, const char *name, bool list)
 {
     json_t *inner = json_object_get(at, name);
@@ -188,9 +188,10 @@ static json_t *step_into(json_t *at, const char *name, bool list)
     return list ? json_array_get(inner, 0) : inner;
 }
 
-/* Puts `value` (taken), or if it is NULL one that says something, where the member is. Returns how
- * many values the member can have. */
-static unsigned put(const struct part_of *member, json_t *json, json_t *value, unsigned turn)
+/* Set the member to `value`, or to a non-empty value if `value` is NULL. Takes ownership of
+ * `value`. Return how many values there are to try. */
+static unsigned set_member(const struct request_member *member, json_t *json, json_t *value,
+                           unsigned value_index)
 {
     const ProtobufCMessageDescriptor *type = member->operation->request;
     const ProtobufCFieldDescriptor *field = NULL;
@@ -206,7 +207,7 @@ static unsigned put(const struct part_of *member, json_t *json, json_t *value, u
         }
     }
     if (!value) {
-        value = value_for(field, turn);
+        value = value_for(field, value_index);
         if (is_list(field))
             value = json_pack("[o]", value);
     }
@@ -216,8 +217,9 @@ static unsigned put(const struct part_of *member, json_t *json, json_t *value, u
                : 1;
 }
 
-/* NULL: the request is fine, or refused for something else. */
-static Command__Problem *refusal(const struct part_of *member, json_t *json)
+/* Return the "not supported" problem, or NULL if the request is valid or refused for another
+ * reason. */
+static Command__Problem *refusal(const struct request_member *member, json_t *json)
 {
     scope(message_free) ProtobufCMessage *request = NULL;
     Command__Problem *problem = NULL;
@@ -233,16 +235,17 @@ static Command__Problem *refusal(const struct part_of *member, json_t *json)
     return NULL;
 }
 
-/* Refused whatever it says, by its name, and with the operation's own code. */
-static bool is_refused(const struct part_of *member)
+/* Return whether the member is refused by name for every value, and check that the operation's own
+ * error code is used. */
+static bool is_refused(const struct request_member *member)
 {
-    unsigned core_loop = 1;
+    unsigned value_count = 1;
 
-    for (unsigned turn = 0; turn < core_loop; turn++) {
+    for (unsigned value_index = 0; value_index < value_count; value_index++) {
         scope(json_decref) json_t *json = base_of(member->operation);
         scope(problem_free) Command__Problem *problem = NULL;
 
-        core_loop = put(member, json, NULL, turn);
+        value_count = set_member(member, json, NULL, value_index);
         problem = refusal(member, json);
         if (!problem)
             return false;
@@ -253,8 +256,8 @@ static bool is_refused(const struct part_of *member)
     return true;
 }
 
-/* An item of a list is something, whatever it says. */
-static bool is_in_list(const struct part_of *member)
+/* Return whether the member is inside a list item, which counts as set whatever it contains. */
+static bool is_in_list(const struct request_member *member)
 {
     const ProtobufCMessageDescriptor *type = member->operation->request;
 
@@ -268,8 +271,8 @@ static bool is_in_list(const struct part_of *member)
     return false;
 }
 
-/* What has no meaning is taken all the same. */
-static void nothing_is_fine(const struct part_of *member)
+/* Check that empty values are accepted even though the member is unsupported. */
+static void check_empty_values_accepted(const struct request_member *member)
 {
     static const char *const nothing[] = {"null", "false", "0", "\"\"", "[]", "{}"};
 
@@ -278,21 +281,21 @@ static void nothing_is_fine(const struct part_of *member)
         scope(problem_free) Command__Problem *problem = NULL;
 
         if (member->count > 1 && strcmp(nothing[i], "0") == 0)
-            continue; /* Within a structure it was set by somebody. */
+            continue; /* Inside a structure, 0 was set deliberately. */
 
-        put(member, json, json_loads(nothing[i], JSON_DECODE_ANY, NULL), 0);
+        set_member(member, json, json_loads(nothing[i], JSON_DECODE_ANY, NULL), 0);
         problem = refusal(member, json);
         ck_assert_msg(!problem, "%s %s is %s: %s", member->operation->name, member->path,
                       nothing[i], problem->text);
     }
 }
 
-typedef void look_at(const struct part_of *member);
+typedef void member_fn(const struct request_member *member);
 
-static void each_member(look_at *look)
+static void each_member(member_fn *visit)
 {
     scope(fclose) FILE *file = data_open("members/members.txt");
-    struct part_of member = {0};
+    struct request_member member = {0};
     char line[LINE_CHARS], code[LINE_CHARS];
 
     while (fgets(line, sizeof line, file)) {
@@ -306,7 +309,7 @@ static void each_member(look_at *look)
             member.code = code;
         } else if (member.operation) {
             member_split(&member, line + strspn(line, " "));
-            look(&member);
+            visit(&member);
         }
     }
 }
@@ -336,8 +339,8 @@ static void effects_read(void)
     }
 }
 
-/* How much of the member's path a row names; -1: it is of another. */
-static int fits(const struct effect *row, const struct part_of *member)
+/* Score how specifically a row matches the member's path; -1 if it does not match. */
+static int match_score(const struct effect *row, const struct request_member *member)
 {
     size_t len = strcmp(row->member, "*") == 0 ? 0 : strlen(row->member);
 
@@ -349,29 +352,29 @@ static int fits(const struct effect *row, const struct part_of *member)
     return (int)(len * LINE_CHARS + strlen(row->operation));
 }
 
-static struct effect *effect_of(const struct part_of *member)
+static struct effect *effect_of(const struct request_member *member)
 {
     struct effect *best = NULL;
-    int most = -1;
+    int best_score = -1;
 
     for (size_t i = 0; i < effect_count; i++) {
-        int fit = fits(&effects[i], member);
+        int score = match_score(&effects[i], member);
 
-        if (fit <= most)
+        if (score <= best_score)
             continue;
-        most = fit;
+        best_score = score;
         best = &effects[i];
     }
     return best;
 }
 
-static void check_member(const struct part_of *member)
+static void check_member(const struct request_member *member)
 {
     struct effect *effect;
 
     if (is_refused(member)) {
         if (!is_in_list(member))
-            nothing_is_fine(member);
+            check_empty_values_accepted(member);
         return;
     }
     effect = effect_of(member);
@@ -384,9 +387,10 @@ static void check_member(const struct part_of *member)
     effect->used = true;
 }
 
-/* ---- attributes, which are members in all but their form */
+/* ---- attributes, which are treated like members */
 
-/* of: "attribute" for Elastic Load Balancing, "queue", and so on. */
+/* Find the effects row for an attribute, or record a complaint. `of` is "attribute" for Elastic
+ * Load Balancing, "queue", and so on. */
 static const struct effect *need_row(const char *of, const char *key)
 {
     for (size_t i = 0; i < effect_count; i++) {
@@ -403,7 +407,7 @@ static const struct effect *need_row(const char *of, const char *key)
 
 static void check_balancing_attributes(void)
 {
-    for (enum attribute_of of = OF_APPLICATION; of <= OF_TLS_LISTENER; of++) {
+    for (enum attribute_owner of = OF_APPLICATION; of <= OF_TLS_LISTENER; of++) {
         Elbv2__Attribute **all = NULL;
         size_t count = 0;
 
@@ -418,7 +422,7 @@ static void check_balancing_attributes(void)
     }
 }
 
-static bool queue_takes(const char *name, const char *value)
+static bool queue_accepts(const char *name, const char *value)
 {
     scope(queue_record_free) State__Queue *queue = queue_record_new("q.fifo");
     scope(problem_free) Command__Problem *problem = queue_attribute_set(queue, name, value);
@@ -426,14 +430,14 @@ static bool queue_takes(const char *name, const char *value)
     return !problem;
 }
 
-static bool topic_takes(const char *name, const char *value)
+static bool topic_accepts(const char *name, const char *value)
 {
     scope(text_free) char *why = topic_attribute_problem(name, value);
 
     return !why;
 }
 
-static bool subscription_takes(const char *name, const char *value)
+static bool subscription_accepts(const char *name, const char *value)
 {
     Ecs__MapEntry entry = ECS__MAP_ENTRY__INIT;
     scope(text_free) char *why = NULL;
@@ -444,9 +448,10 @@ static bool subscription_takes(const char *name, const char *value)
     return !why;
 }
 
-/* Their values have many forms, so each needs a row, and one that says "refused" is tried. */
+/* Attribute values have many forms, so every attribute needs a row. Those marked "refused" are
+ * tried with sample values. */
 static void check_named_attributes(const char *of, const char *(*name_at)(size_t index),
-                                   bool (*takes)(const char *name, const char *value))
+                                   bool (*accepts)(const char *name, const char *value))
 {
     static const char *const values[] = {"true", "2", "1024", "x", "{\"a\":[1]}"};
 
@@ -454,12 +459,12 @@ static void check_named_attributes(const char *of, const char *(*name_at)(size_t
         const struct effect *row = need_row(of, name_at(i));
 
         for (int n = 0; row && strcmp(row->file, "refused") == 0 && n < ROWS(values); n++)
-            ck_assert_msg(!takes(name_at(i), values[n]), "%s %s is taken as %s", of, name_at(i),
+            ck_assert_msg(!accepts(name_at(i), values[n]), "%s %s is taken as %s", of, name_at(i),
                           values[n]);
     }
 }
 
-/* One with a single value only confirms what is so. */
+/* A setting with only one allowed value changes nothing, so it needs no row. */
 static void check_account_settings(void)
 {
     for (size_t i = 0; i < ACCOUNT_SETTINGS; i++)
@@ -472,9 +477,9 @@ TEST(each_member_is_honoured_or_refused_by_name)
     effects_read();
     each_member(check_member);
     check_balancing_attributes();
-    check_named_attributes("queue", queue_attribute_name, queue_takes);
-    check_named_attributes("topic", topic_attribute_name, topic_takes);
-    check_named_attributes("subscription", subscription_attribute_name, subscription_takes);
+    check_named_attributes("queue", queue_attribute_name, queue_accepts);
+    check_named_attributes("topic", topic_attribute_name, topic_accepts);
+    check_named_attributes("subscription", subscription_attribute_name, subscription_accepts);
     check_account_settings();
     for (size_t i = 0; i < effect_count; i++)
         if (!effects[i].used)

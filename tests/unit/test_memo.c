@@ -1,5 +1,5 @@
 /*
- * What is remembered is found by the sealed value that it came from, in its own place alone.
+ * Tests that a cached plaintext is found only by its sealed value and its own associated data.
  */
 #include <check.h>
 
@@ -11,7 +11,7 @@ enum { MANY = 5000, LONG = 5000 };
 
 static struct keyring *keys;
 static struct sealer *sealer;
-static struct memo *memo;
+static struct decrypt_cache *memo;
 static struct buffer sealed, found;
 
 static void set_up(void)
@@ -19,12 +19,12 @@ static void set_up(void)
     keys = keyring_new();
     keyring_add(keys, 1, (const uint8_t[SEAL_KEY_BYTES]){1});
     sealer = sealer_new(keys);
-    memo = memo_new();
+    memo = decrypt_cache_new();
 }
 
 static void tear_down(void)
 {
-    memo_free(memo);
+    decrypt_cache_free(memo);
     sealer_free(sealer);
     keyring_free(keys);
     buffer_fini(&sealed);
@@ -32,17 +32,18 @@ static void tear_down(void)
     sealed = found = (struct buffer){0};
 }
 
-static void put(struct bytes about, struct bytes text)
+static void put(struct bytes associated_data, struct bytes text)
 {
     buffer_clear(&sealed);
-    sealer_seal_to(sealer, about, text, &sealed);
-    memo_put(memo, about, (struct bytes){sealed.base, sealed.len}, text);
+    sealer_seal_to(sealer, associated_data, text, &sealed);
+    decrypt_cache_put(memo, associated_data, (struct bytes){sealed.base, sealed.len}, text);
 }
 
-static bool finds(struct bytes about)
+static bool finds(struct bytes associated_data)
 {
     buffer_clear(&found);
-    return memo_find(memo, about, (struct bytes){sealed.base, sealed.len}, &found);
+    return decrypt_cache_find(memo, associated_data, (struct bytes){sealed.base, sealed.len},
+                              &found);
 }
 
 TEST(a_value_is_found_in_its_place)
@@ -65,8 +66,8 @@ TEST(another_takes_its_place)
     for (int i = 0; i < MANY; i++)
         put((struct bytes){"one", 3}, (struct bytes){&i, sizeof i});
     ck_assert(finds((struct bytes){"one", 3}));
-    ck_assert(
-        !memo_find(memo, (struct bytes){"one", 3}, (struct bytes){first.base, first.len}, &found));
+    ck_assert(!decrypt_cache_find(memo, (struct bytes){"one", 3},
+                                  (struct bytes){first.base, first.len}, &found));
 }
 
 TEST(what_is_long_is_not_kept)

@@ -1,4 +1,5 @@
-/* Files of one message: who reads sees all of it, also where there is no space for another. */
+/* Tests single-message files: a reader always sees a complete message, even when the disk is
+ * full. */
 #include <sys/file.h>
 
 #include "server/worker/session/report.h"

@@ -1,4 +1,4 @@
-/* A task that asks about itself, over HTTP. */
+/* Tests the task metadata endpoint over HTTP. */
 #include <errno.h>
 #include <ftw.h>
 #include <netinet/in.h>
@@ -19,15 +19,15 @@
 
 #define ID     "00000000000000000000000000000007"
 #define SECRET "0123456789abcdef0123456789abcdef"
-#define ASKER  ID "-" SECRET "-main"
+#define CALLER ID "-" SECRET "-main"
 #define ARN    "arn:aws:ecs:us-east-1:000000000000:task/default/" ID
 
-enum { MORE = METADATA_BURST + 4 }; /* All of them find room before the server looks. */
+enum { MORE = METADATA_BURST + 4 }; /* All fit in the backlog before the server accepts. */
 
 static char dir[40];
 static struct metadata *metadata;
 static int client;
-static struct buffer answer;
+static struct buffer response;
 
 static void write_task(void)
 {
@@ -44,7 +44,7 @@ static void write_task(void)
     char path[96];
 
     snprintf(path, sizeof path, "%s/tasks/" ID, dir);
-    ck_assert_int_eq(task_dir_make(dir, ID), 0);
+    ck_assert_int_eq(task_dir_create(dir, ID), 0);
     definition.image = "some/image:1";
     label.key = "team";
     label.value = "quay";
@@ -114,7 +114,7 @@ static void tear_down(void)
     metadata_close(metadata);
     loop_tear_down();
     nftw(dir, remove_one, 8, FTW_DEPTH | FTW_PHYS);
-    buffer_fini(&answer);
+    buffer_fini(&response);
 }
 
 static bool is_answered(void)
@@ -122,14 +122,15 @@ static bool is_answered(void)
     ssize_t n;
 
     do {
-        n = read(client, buffer_extend(&answer, 4096), 4096);
-        answer.len -= 4096 - (n > 0 ? (size_t)n : 0);
+        n = read(client, buffer_extend(&response, 4096), 4096);
+        response.len -= 4096 - (n > 0 ? (size_t)n : 0);
     } while (n > 0);
     return n == 0 || errno != EAGAIN;
 }
 
-/* Connect, and ask. */
-static void say(const char *method, const char *path, const char *headers, const char *body)
+/* Connect and send a request. */
+static void send_request(const char *method, const char *path, const char *headers,
+                         const char *body)
 {
     const char *host = metadata_urls(metadata)->metadata + strlen("http://");
     scope(buffer_fini) struct buffer text = {0};
@@ -148,75 +149,77 @@ static void say(const char *method, const char *path, const char *headers, const
 }
 
 /* Read to the end of the connection. Returns the HTTP status. */
-static int hear(void)
+static int read_response(void)
 {
-    buffer_clear(&answer);
+    buffer_clear(&response);
     loop_until(is_answered());
     close(client);
-    ck_assert_uint_gt(answer.len, 12);
-    return (int)strtol(buffer_text(&answer) + strlen("HTTP/1.1 "), NULL, 10);
+    ck_assert_uint_gt(response.len, 12);
+    return (int)strtol(buffer_text(&response) + strlen("HTTP/1.1 "), NULL, 10);
 }
 
-static int ask(const char *method, const char *path, const char *headers, const char *body)
+static int http_exchange(const char *method, const char *path, const char *headers,
+                         const char *body)
 {
-    say(method, path, headers, body);
-    return hear();
+    send_request(method, path, headers, body);
+    return read_response();
 }
 
 static const struct {
     const char *why, *method, *path, *headers, *body;
     int status;
-    const char *says;
+    const char *expected;
 } cases[] = {
-    {"the container", "GET", "/v4/" ASKER, "", "", 200, "\"Image\":\"some/image:1\""},
-    {"version 3", "GET", "/v3/" ASKER "/task", "", "", 200, "\"ServiceName\":\"web\""},
-    {"its labels", "GET", "/v4/" ASKER, "", "", 200, "\"Labels\":{\"team\":\"quay\","},
-    {"where its lines go", "GET", "/v4/" ASKER, "", "", 200,
+    {"the container", "GET", "/v4/" CALLER, "", "", 200, "\"Image\":\"some/image:1\""},
+    {"version 3", "GET", "/v3/" CALLER "/task", "", "", 200, "\"ServiceName\":\"web\""},
+    {"its labels", "GET", "/v4/" CALLER, "", "", 200, "\"Labels\":{\"team\":\"quay\","},
+    {"where its lines go", "GET", "/v4/" CALLER, "", "", 200,
      "\"LogDriver\":\"json-file\",\"LogOptions\":{\"max-size\":\"1m\"}"},
-    {"when its images came", "GET", "/v4/" ASKER "/task", "", "", 200,
+    {"when its images came", "GET", "/v4/" CALLER "/task", "", "", 200,
      "\"PullStartedAt\":\"2023-11-14T22:13:20.123Z\",\"PullStoppedAt\":"
      "\"2023-11-14T22:13:21.000Z\",\"LaunchType\":\"EC2\""},
-    {"its tags", "GET", "/v4/" ASKER "/taskWithTags", "", "", 200,
+    {"its tags", "GET", "/v4/" CALLER "/taskWithTags", "", "", 200,
      "\"TaskTags\":{\"cost\":\"ours\"}"},
-    {"the task", "GET", "/v4/" ASKER "/task", "", "", 200, "\"ServiceName\":\"web\""},
-    {"its size, however it was written", "GET", "/v4/" ASKER "/task", "", "", 200,
+    {"the task", "GET", "/v4/" CALLER "/task", "", "", 200, "\"ServiceName\":\"web\""},
+    {"its size, however it was written", "GET", "/v4/" CALLER "/task", "", "", 200,
      "\"Limits\":{\"CPU\":0.5,\"Memory\":2048}"},
-    {"what it uses, not running", "GET", "/v4/" ASKER "/stats", "", "", 200, "\r\n\r\nnull"},
-    {"nothing", "GET", "/v4/" ASKER "/tusk", "", "", 404, "nothing here but"},
+    {"what it uses, not running", "GET", "/v4/" CALLER "/stats", "", "", 200, "\r\n\r\nnull"},
+    {"nothing", "GET", "/v4/" CALLER "/tusk", "", "", 404, "the paths here are"},
     {"a wrong secret", "GET", "/v4/" ID "-1123456789abcdef0123456789abcdef-main", "", "", 404,
      "no such task"},
     {"another container", "GET", "/v4/" ID "-" SECRET "-other", "", "", 404, "no such task"},
     {"another task", "GET", "/v4/" SECRET "-" SECRET "-main", "", "", 404, "no such task"},
     {"a way out", "GET", "/v4/..%2f..%2fetc", "", "", 404, "no such task"},
-    {"forwarded", "GET", "/v4/" ASKER, "X-Forwarded-For: 10.0.0.1\r\n", "", 403,
-     "only a task itself"},
-    {"another host", "GET", "/v4/" ASKER, "Host: evil.example\r\n", "", 403, "only a task itself"},
-    {"as its own network calls it", "GET", "/v4/" ASKER, "Host: 169.254.170.2\r\n", "", 200,
+    {"forwarded", "GET", "/v4/" CALLER, "X-Forwarded-For: 10.0.0.1\r\n", "", 403,
+     "only direct requests from a task"},
+    {"another host", "GET", "/v4/" CALLER, "Host: evil.example\r\n", "", 403,
+     "only direct requests from a task"},
+    {"as its own network calls it", "GET", "/v4/" CALLER, "Host: 169.254.170.2\r\n", "", 200,
      "\"Name\":\"main\""},
-    {"writing", "PUT", "/v4/" ASKER, "", "{}", 405, "only GET"},
-    {"deleting", "DELETE", "/v4/" ASKER, "", "", 405, "only GET"},
+    {"writing", "PUT", "/v4/" CALLER, "", "{}", 405, "only GET"},
+    {"deleting", "DELETE", "/v4/" CALLER, "", "", 405, "only GET"},
     {"credentials of nobody", "GET", "/v2/credentials/1", "", "", 400,
      "{\"code\":\"InvalidIdInRequest\",\"message\":\"ID not found\",\"HTTPErrorCode\":400}"},
     {"credentials of another", "GET",
      "/v2/credentials/" ID "-1123456789abcdef0123456789abcdef-main", "", "", 400,
      "InvalidIdInRequest"},
-    {"credentials without a role", "GET", "/v2/credentials/" ASKER, "", "", 400,
+    {"credentials without a role", "GET", "/v2/credentials/" CALLER, "", "", 400,
      "NoCredentialsAssociated"},
-    {"protection without a leader", "GET", "/api/" ASKER "/task-protection/v1/state", "", "", 500,
+    {"protection without a leader", "GET", "/api/" CALLER "/task-protection/v1/state", "", "", 500,
      "\"Code\":\"ServerException\""},
-    {"no boolean", "PUT", "/api/" ASKER "/task-protection/v1/state", "",
+    {"no boolean", "PUT", "/api/" CALLER "/task-protection/v1/state", "",
      "{\"ProtectionEnabled\":1}", 400, "failed to decode"},
-    {"half of it", "PUT", "/api/" ASKER "/task-protection/v1/state", "", "{\"ExpiresInMinutes\":5}",
-     400, "does not contain 'ProtectionEnabled'"},
+    {"half of it", "PUT", "/api/" CALLER "/task-protection/v1/state", "",
+     "{\"ExpiresInMinutes\":5}", 400, "does not contain 'ProtectionEnabled'"},
 };
 
 TEST(a_task_and_nobody_else_is_answered, .rows = ROWS(cases))
 {
-    int status = ask(cases[_i].method, cases[_i].path, cases[_i].headers, cases[_i].body);
+    int status = http_exchange(cases[_i].method, cases[_i].path, cases[_i].headers, cases[_i].body);
 
-    ck_assert_msg(status == cases[_i].status, "%s: %s", cases[_i].why, buffer_text(&answer));
-    ck_assert_msg(strstr(buffer_text(&answer), cases[_i].says), "%s: %s", cases[_i].why,
-                  buffer_text(&answer));
+    ck_assert_msg(status == cases[_i].status, "%s: %s", cases[_i].why, buffer_text(&response));
+    ck_assert_msg(strstr(buffer_text(&response), cases[_i].expected), "%s: %s", cases[_i].why,
+                  buffer_text(&response));
 }
 
 TEST(tasks_of_fargate_s_workers_know_that)
@@ -225,8 +228,8 @@ TEST(tasks_of_fargate_s_workers_know_that)
 
     identity.capacity_provider = "FARGATE_SPOT";
     metadata_use(metadata, NULL, NULL, &identity);
-    ck_assert_int_eq(ask("GET", "/v4/" ASKER "/task", "", ""), 200);
-    ck_assert_ptr_nonnull(strstr(buffer_text(&answer), "\"LaunchType\":\"FARGATE\""));
+    ck_assert_int_eq(http_exchange("GET", "/v4/" CALLER "/task", "", ""), 200);
+    ck_assert_ptr_nonnull(strstr(buffer_text(&response), "\"LaunchType\":\"FARGATE\""));
 }
 
 TEST(so_many_are_answered_at_once)
@@ -234,12 +237,12 @@ TEST(so_many_are_answered_at_once)
     int refused = 0, clients[MORE];
 
     for (int i = 0; i < MORE; i++) {
-        say("GET", "/", "", "");
+        send_request("GET", "/", "", "");
         clients[i] = client;
     }
     for (int i = 0; i < MORE; i++) {
         client = clients[i];
-        refused += hear() == 429;
+        refused += read_response() == 429;
     }
     ck_assert_int_gt(refused, 0);
     ck_assert_int_le(refused, METADATA_BURST);
@@ -254,7 +257,7 @@ TEST(the_next_agent_listens_at_the_same_address)
     uv_run(&loop, UV_RUN_DEFAULT);
     open_server();
     ck_assert_str_eq(metadata_urls(metadata)->metadata, buffer_text(&url));
-    ck_assert_int_eq(ask("GET", "/v4/" ASKER, "", ""), 200);
+    ck_assert_int_eq(http_exchange("GET", "/v4/" CALLER, "", ""), 200);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

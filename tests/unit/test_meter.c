@@ -1,4 +1,4 @@
-/* A worker that tells a leader what it uses, and hears what time it is there. */
+/* Tests a worker that reports its usage to the leader and receives the leader's clock time. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,43 +13,43 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/loop.h"
 
-enum { AGAIN_MS = 500 }; /* The least that a worker obeys. */
+enum { INTERVAL_MS = 500 }; /* The shortest interval that a worker accepts. */
 
 static struct grpc_server *leader;
-static int64_t leader_ahead_ms; /* Its clock, of ours. */
+static int64_t leader_ahead_ms; /* Offset of the leader's clock from ours. */
 static struct manager_link *worker_link;
 static struct meter *meter;
 static Worker__RegisterRequest identity;
-static char *impairment; /* The last that was told; NULL: nothing yet. */
-static unsigned looks;
+static char *impairment; /* Last reported impairment; NULL before the first report. */
+static unsigned check_count;
 
-static void called(void *context, struct grpc_call *call, const char *path, struct bytes message)
+static void on_call(void *context, struct grpc_call *call, const char *path, struct bytes message)
 {
     Worker__MeasureResponse response = WORKER__MEASURE_RESPONSE__INIT;
     uint8_t packed[32];
 
     (void)context, (void)message;
     ck_assert_str_eq(path, "/worker.Dispatcher/Measure");
-    response.again_ms = AGAIN_MS;
+    response.again_ms = INTERVAL_MS;
     response.wall_ms = clock_wall_ms() + (uint64_t)leader_ahead_ms;
     ck_assert_uint_le(worker__measure_response__get_packed_size(&response), sizeof packed);
     grpc_reply(call, (struct bytes){packed, worker__measure_response__pack(&response, packed)});
 }
 
-static void looked(void *context, const char *text)
+static void on_checked(void *context, const char *text)
 {
     (void)context;
     free(impairment);
     impairment = mem_string(text);
-    looks++;
+    check_count++;
 }
 
-static void nothing_answered(void *context, const struct manager_answer *answer)
+static void ignore_answer(void *context, const struct manager_reply *answer)
 {
     (void)context, (void)answer;
 }
 
-static void nothing_lost(void *context, const char *why, bool silent)
+static void ignore_lost(void *context, const char *why, bool silent)
 {
     (void)context, (void)why, (void)silent;
 }
@@ -58,9 +58,9 @@ static void open_link(void)
 {
     const char *managers[] = {"m1"};
     struct sockaddr_storage address;
-    struct grpc_server_config server = {.listen = &address, .called = called};
+    struct grpc_server_config server = {.listen = &address, .called = on_call};
     struct manager_link_config config = {
-        .owner = {nothing_answered, nothing_lost, NULL},
+        .owner = {ignore_answer, ignore_lost, NULL},
         .managers = managers,
         .addresses = &address,
         .manager_count = 1,
@@ -82,9 +82,10 @@ static void set_up(void)
     worker__register_request__init(&identity);
     identity.worker_id = "w";
     leader_ahead_ms = 0;
-    meter = meter_new(
-        &loop, &(struct meter_config){
-                   .link = worker_link, .dir = "/tmp", .identity = &identity, .looked = looked});
+    meter = meter_new(&loop, &(struct meter_config){.link = worker_link,
+                                                    .dir = "/tmp",
+                                                    .identity = &identity,
+                                                    .on_checked = on_checked});
     meter_turn(meter, true);
 }
 
@@ -98,8 +99,9 @@ static void tear_down(void)
     impairment = NULL;
 }
 
-/* What it says when nothing is wrong with the clock: a test's machine may be short of disk. */
-static bool has_other_ails(void)
+/* Return whether the worker would be impaired even with a correct clock: the test machine may be
+ * low on disk space. */
+static bool has_other_impairments(void)
 {
     uint64_t free_mib;
 
@@ -134,13 +136,13 @@ TEST(who_has_another_time_than_the_leader_is_impaired_until_it_is_right)
 {
     unsigned before;
 
-    loop_until(looks >= 2);
+    loop_until(check_count >= 2);
     ck_assert_str_eq(impairment, "");
     leader_ahead_ms = 3600 * 1000;
     loop_until(strcmp(impairment, "the clock is behind the managers' by seconds") == 0);
-    leader_ahead_ms = 4900; /* Drifting back and forth about the bound changes nothing. */
-    before = looks;
-    loop_until(looks >= before + 4);
+    leader_ahead_ms = 4900; /* Drifting around the threshold changes nothing. */
+    before = check_count;
+    loop_until(check_count >= before + 4);
     ck_assert_str_ne(impairment, "");
     leader_ahead_ms = -60 * 1000;
     loop_until(strcmp(impairment, "the clock is ahead of the managers' by seconds") == 0);
@@ -150,7 +152,7 @@ TEST(who_has_another_time_than_the_leader_is_impaired_until_it_is_right)
 
 static const char *why_skipped(void)
 {
-    return has_other_ails() ? "less than 2 GiB are free below /tmp" : NULL;
+    return has_other_impairments() ? "less than 2 GiB are free below /tmp" : NULL;
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down, .skip = why_skipped);

@@ -1,4 +1,4 @@
-/* Sets of samples: they add up, keep their percentiles, and come back from their packed form. */
+/* Tests sample sets: merging, percentiles, and packing and unpacking. */
 #include <check.h>
 #include <math.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #include "storage/metrics/columns.h"
 #include "tests/unit/cases.h"
 
-enum { DAY = 1440, SHUFFLES = 20000 };
+enum { DAY = 1440, MUTATIONS = 20000 };
 
 static void check_same(const struct metric_sets *a, const struct metric_sets *b)
 {
@@ -25,7 +25,7 @@ static void check_same(const struct metric_sets *a, const struct metric_sets *b)
     }
 }
 
-/* Returns how long it is packed. */
+/* Check a pack and unpack round trip. Return the packed size. */
 static size_t check_packed(const struct metric_sets *sets)
 {
     scope(metric_sets_fini) struct metric_sets again = {0};
@@ -37,7 +37,7 @@ static size_t check_packed(const struct metric_sets *sets)
     return packed.len;
 }
 
-/* ---- what is packed */
+/* ---- packing */
 
 static double percent(struct rng *rng, unsigned i)
 {
@@ -74,7 +74,7 @@ static double wide(struct rng *rng, unsigned i)
 static const struct {
     const char *what;
     double (*value)(struct rng *rng, unsigned i);
-    size_t bytes_most; /* For a sample, in hundredths. */
+    size_t max_bytes; /* Per sample, in hundredths of a byte. */
 } series[] = {
     {"percentages with two decimals", cpu, 150},
     {"a level that changes once", level, 15},
@@ -91,7 +91,7 @@ TEST(what_is_packed_comes_back_and_is_short, .rows = ROWS(series))
     for (unsigned i = 0; i < DAY; i++)
         metric_sets_add_value(&sets, 1000000000 + 60 * i, series[_i].value(&rng, i), 1);
     len = check_packed(&sets);
-    ck_assert_msg(len * 100 <= series[_i].bytes_most * DAY, "%s: %zu bytes", series[_i].what, len);
+    ck_assert_msg(len * 100 <= series[_i].max_bytes * DAY, "%s: %zu bytes", series[_i].what, len);
 }
 
 TEST(sets_of_several_samples_and_gaps_come_back)
@@ -103,12 +103,12 @@ TEST(sets_of_several_samples_and_gaps_come_back)
     for (unsigned i = 0; i < 5000; i++)
         metric_sets_add_value(&sets, (uint32_t)(rng_next(&rng) % 100000), cpu(&rng, i),
                               (double)(1 + rng_next(&rng) % 3));
-    metric_sets_join(&sets, 0, 60);
+    metric_sets_aggregate(&sets, 0, 60);
     ck_assert_uint_le(sets.count, 100000 / 60 + 1);
     check_packed(&sets);
 }
 
-/* Bytes that were changed are refused, or are other numbers: they do no harm. */
+/* Corrupted bytes are either rejected or decode to other finite numbers. */
 TEST(damaged_bytes_do_no_harm)
 {
     scope(metric_sets_fini) struct metric_sets sets = {0};
@@ -117,9 +117,9 @@ TEST(damaged_bytes_do_no_harm)
 
     for (unsigned i = 0; i < 300; i++)
         metric_sets_add_value(&sets, 60 * (i / 3), i % 2 ? any(&rng, i) : cpu(&rng, i), 1);
-    metric_sets_join(&sets, 0, 60);
+    metric_sets_aggregate(&sets, 0, 60);
     columns_append(&sets, &packed);
-    for (unsigned i = 0; i < SHUFFLES; i++) {
+    for (unsigned i = 0; i < MUTATIONS; i++) {
         scope(metric_sets_fini) struct metric_sets again = {0};
         size_t at = rng_next(&rng) % packed.len, len = i % 3 ? packed.len : at;
         uint8_t before = packed.base[at];
@@ -132,7 +132,7 @@ TEST(damaged_bytes_do_no_harm)
     }
 }
 
-/* ---- what sets say */
+/* ---- statistics */
 
 TEST(sets_of_one_period_add_up)
 {
@@ -141,7 +141,7 @@ TEST(sets_of_one_period_add_up)
 
     for (unsigned i = 100; i > 0; i--)
         metric_sets_add_value(&sets, 3600 + i % 60, i, 1);
-    metric_sets_join(&sets, 0, 60);
+    metric_sets_aggregate(&sets, 0, 60);
     ck_assert_uint_eq(sets.count, 1);
     ck_assert_uint_eq(sets.items[0].at_s, 3600);
     ck_assert(sets.items[0].count == 100 && sets.items[0].sum == 5050);
@@ -162,7 +162,7 @@ TEST(a_set_that_was_made_elsewhere_has_no_percentiles)
     metric_sets_add(&sets, &(struct metric_set){.count = 3, .sum = 6, .min = 1, .max = 3});
     ck_assert(!metric_set_percentile(&sets.items[0], 50, &value));
     metric_sets_add_value(&sets, 0, 2, 1);
-    metric_sets_join(&sets, 0, 60);
+    metric_sets_aggregate(&sets, 0, 60);
     ck_assert(!metric_set_percentile(&sets.items[0], 50, &value));
     metric_sets_add_value(&sets, 60, -2, 1);
     ck_assert(!metric_set_percentile(&sets.items[1], 50, &value));
@@ -174,15 +174,15 @@ TEST(periods_begin_where_they_are_counted_from)
 
     for (unsigned i = 0; i < 10; i++)
         metric_sets_add_value(&sets, 6000 + 60 * i, 1, 1);
-    metric_sets_join(&sets, 6120, 300);
+    metric_sets_aggregate(&sets, 6120, 300);
     ck_assert_uint_eq(sets.count, 3);
     ck_assert_uint_eq(sets.items[1].at_s, 6120);
     ck_assert(sets.items[1].count == 5 && sets.items[2].count == 3);
-    metric_sets_cut(&sets, 6120, 6420);
+    metric_sets_clip(&sets, 6120, 6420);
     ck_assert_uint_eq(sets.count, 1);
 }
 
-/* One manager was away in the second minute, the other for a part of the third. */
+/* One manager was down in the second minute, the other for part of the third. */
 TEST(of_two_managers_the_one_with_more_samples_is_right)
 {
     scope(metric_sets_fini) struct metric_sets one = {0}, other = {0};

@@ -1,5 +1,4 @@
-/* GetMetricData: which part of the time is answered at once, and how managers' samples become one
- * answer. */
+/* Tests GetMetricData: pagination by time, and merging managers' samples into one response. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,16 +11,16 @@
 #include "server/api/cloudwatch/samples.h"
 #include "tests/unit/cases.h"
 
-enum { PERIOD_S = 300, POINTS = 50, MOST = 12 };
+enum { PERIOD_S = 300, POINTS = 50, MAX_POINTS = 12 };
 
-#define BEGIN_MS 1700000000000 /* Within a minute. */
+#define BEGIN_MS 1700000000000 /* Not aligned to a minute. */
 
 static Cloudwatch__Metric metric = CLOUDWATCH__METRIC__INIT;
 static Cloudwatch__MetricStat stat = CLOUDWATCH__METRIC_STAT__INIT;
 static Cloudwatch__MetricDataQuery query = CLOUDWATCH__METRIC_DATA_QUERY__INIT, *queries = &query;
 static Cloudwatch__GetMetricDataRequest request = CLOUDWATCH__GET_METRIC_DATA_REQUEST__INIT;
 
-static void begin(void)
+static void set_up(void)
 {
     metric.namespace_ = "a";
     metric.metric_name = "b";
@@ -36,11 +35,11 @@ static void begin(void)
     request.has_start_time = request.has_end_time = request.has_max_datapoints = true;
     request.start_time = BEGIN_MS;
     request.end_time = BEGIN_MS + (int64_t)POINTS * PERIOD_S * 1000;
-    request.max_datapoints = MOST;
+    request.max_datapoints = MAX_POINTS;
 }
 
-/* What a manager answers that lacks each third point, but for the page that is asked for. */
-static Metrics__Samples *part(unsigned lacks)
+/* Return the requested page from a manager that is missing every third point. */
+static Metrics__Samples *part(unsigned missing)
 {
     Metrics__Samples *samples = (Metrics__Samples *)message_new(&metrics__samples__descriptor);
     scope(metric_sets_fini) struct metric_sets sets = {0};
@@ -50,13 +49,13 @@ static Metrics__Samples *part(unsigned lacks)
     data_page_find(&request, &page);
     range = metric_range_of(page.from_ms, page.to_ms, PERIOD_S, BEGIN_MS);
     for (uint32_t at_s = range.from_s; at_s < range.to_s; at_s += PERIOD_S)
-        if (at_s / PERIOD_S % 3 != lacks)
+        if (at_s / PERIOD_S % 3 != missing)
             metric_sets_add_value(&sets, at_s, at_s, 1);
     samples_add(samples, 0, NULL, &sets);
     return samples;
 }
 
-static Cloudwatch__GetMetricDataResponse *ask(void)
+static Cloudwatch__GetMetricDataResponse *get_metric_data(void)
 {
     Metrics__Samples *first = part(0), *second = part(1);
     struct manager_part parts[] = {{"x", &first->base}, {"y", &second->base}, {"z", NULL}};
@@ -73,7 +72,7 @@ static Cloudwatch__GetMetricDataResponse *ask(void)
     return render.response;
 }
 
-/* In both directions: each point once, and all in order. */
+/* In both directions, each point appears once and in order. */
 TEST(pages_follow_each_other, .rows = 2)
 {
     bool is_ascending = _i == 1;
@@ -83,12 +82,12 @@ TEST(pages_follow_each_other, .rows = 2)
     request.scan_by = is_ascending ? "TimestampAscending" : NULL;
     request.next_token = NULL;
     do {
-        Cloudwatch__GetMetricDataResponse *answer = ask();
+        Cloudwatch__GetMetricDataResponse *answer = get_metric_data();
         const Cloudwatch__MetricDataResult *result = answer->metric_data_results[0];
 
         ck_assert_uint_eq(answer->n_metric_data_results, 1);
         ck_assert_str_eq(result->status_code, answer->next_token ? "PartialData" : "Complete");
-        ck_assert_uint_le(result->n_timestamps, MOST + 1);
+        ck_assert_uint_le(result->n_timestamps, MAX_POINTS + 1);
         for (size_t i = 0; i < result->n_timestamps; i++, count++) {
             int64_t at_ms = result->timestamps[i];
 
@@ -103,7 +102,7 @@ TEST(pages_follow_each_other, .rows = 2)
     } while (request.next_token);
     ck_assert_uint_ge(count, POINTS);
     ck_assert_uint_le(count, POINTS + 1); /* The start is rounded down. */
-    ck_assert_uint_eq(pages, (POINTS + MOST - 1) / MOST);
+    ck_assert_uint_eq(pages, (POINTS + MAX_POINTS - 1) / MAX_POINTS);
 }
 
 TEST(no_manager_is_no_answer)
@@ -116,4 +115,4 @@ TEST(no_manager_is_no_answer)
     problem_free(render.problem);
 }
 
-SUITE(.set_up = begin);
+SUITE(.set_up = set_up);

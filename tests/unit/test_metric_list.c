@@ -1,4 +1,4 @@
-/* ListMetrics: which metrics fit, and how pages of several managers become one. */
+/* Tests ListMetrics: filtering, and merging pages from several managers. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,8 +22,8 @@ static Page *page_new(void)
     return (Page *)message_new(&cloudwatch__list_metrics_response__descriptor);
 }
 
-/* Take a metric with up to one dimension, "name=value". */
-static void take(const char *space, const char *name, char *dimension, uint64_t age_ms)
+/* Add a metric with at most one dimension, written "name=value". */
+static void add_metric(const char *space, const char *name, char *dimension, uint64_t age_ms)
 {
     Cloudwatch__Metric metric = CLOUDWATCH__METRIC__INIT;
     Cloudwatch__Dimension only = CLOUDWATCH__DIMENSION__INIT, *dimensions = &only;
@@ -38,7 +38,7 @@ static void take(const char *space, const char *name, char *dimension, uint64_t 
         metric.dimensions = &dimensions;
         metric.n_dimensions = 1;
     }
-    metric_list_take(&list, &metric, NOW_MS - age_ms);
+    metric_list_add(&list, &metric, NOW_MS - age_ms);
 }
 
 static Page *list_all(const Cloudwatch__ListMetricsRequest *request)
@@ -46,11 +46,11 @@ static Page *list_all(const Cloudwatch__ListMetricsRequest *request)
     Page *page = page_new();
 
     metric_list_begin(&list, request, NOW_MS);
-    take("a", "cpu", "host=1", 0);
-    take("a", "cpu", "host=2", 4 * HOUR_MS);
-    take("a", "cpu", "host=1", 0); /* In another unit. */
-    take("a", "disk", NULL, 0);
-    take("b", "cpu", NULL, 15 * 24 * (uint64_t)HOUR_MS);
+    add_metric("a", "cpu", "host=1", 0);
+    add_metric("a", "cpu", "host=2", 4 * HOUR_MS);
+    add_metric("a", "cpu", "host=1", 0); /* In another unit. */
+    add_metric("a", "disk", NULL, 0);
+    add_metric("b", "cpu", NULL, 15 * 24 * (uint64_t)HOUR_MS);
     metric_list_end(&list, page);
     return page;
 }
@@ -69,7 +69,7 @@ TEST(what_fits_is_listed_once)
     Cloudwatch__ListMetricsRequest request = CLOUDWATCH__LIST_METRICS_REQUEST__INIT;
     Cloudwatch__DimensionFilter filter = CLOUDWATCH__DIMENSION_FILTER__INIT, *filters = &filter;
 
-    ck_assert_uint_eq(count_of(&request), 3); /* b's is of two weeks ago. */
+    ck_assert_uint_eq(count_of(&request), 3); /* The metric in b is over two weeks old. */
     request.recently_active = "PT3H";
     ck_assert_uint_eq(count_of(&request), 2);
     request.recently_active = NULL;
@@ -88,8 +88,8 @@ TEST(what_fits_is_listed_once)
     ck_assert_uint_eq(count_of(&request), 0);
 }
 
-/* One manager lacks what the other has: each third of either. */
-static Page *page_of(unsigned lacks, const char *token)
+/* Return a page from a manager that is missing every third metric, starting at `missing`. */
+static Page *page_of(unsigned missing, const char *token)
 {
     Cloudwatch__ListMetricsRequest request = CLOUDWATCH__LIST_METRICS_REQUEST__INIT;
     Page *page = page_new();
@@ -99,8 +99,8 @@ static Page *page_of(unsigned lacks, const char *token)
     for (unsigned i = 0; i < MANY; i++) {
         scope(text_free) char *name = mem_format("m%u", i);
 
-        if (i % 3 != lacks)
-            take("a", name, NULL, 0);
+        if (i % 3 != missing)
+            add_metric("a", name, NULL, 0);
     }
     metric_list_end(&list, page);
     return page;
@@ -116,7 +116,7 @@ TEST(pages_of_several_managers_have_each_metric_once)
         Page *parts[] = {page_of(0, token), NULL, page_of(1, token)}, *merged = page_new();
 
         metric_list_merge((const Page *const *)parts, 3, merged);
-        ck_assert_uint_le(merged->n_metrics, METRICS_A_PAGE);
+        ck_assert_uint_le(merged->n_metrics, METRICS_PER_PAGE);
         for (size_t i = 0; i < merged->n_metrics; i++, count++) {
             bool *is_seen = &seen[strtoul(merged->metrics[i]->metric_name + 1, NULL, 10)];
 
@@ -136,7 +136,7 @@ TEST(pages_of_several_managers_have_each_metric_once)
 /* ---- requests */
 
 static const struct {
-    const char *member; /* Of the only datum. */
+    const char *member; /* Members of the only datum. */
     Command__ErrorCode code;
 } refused[] = {
     {"", COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST}, /* No value. */

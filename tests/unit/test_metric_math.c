@@ -1,4 +1,4 @@
-/* Metric math: what expressions come to, and which are refused. */
+/* Tests metric math: how expressions evaluate, and which are refused. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@ enum { POINTS = 4, QUERIES = 4, BEGIN_S = 6000 };
 
 #define GAP (-999)
 
-/* m1 and m2, a point a minute. */
+/* m1 and m2, one point per minute. */
 static const double given[2][POINTS] = {{1, 2, GAP, 4}, {10, 0, 30, -40}};
 
 static Cloudwatch__MetricDataQuery queries[QUERIES], *all[QUERIES];
@@ -39,7 +39,7 @@ static void make_metric(size_t index, const char *id)
             metric_sets_add_value(&sets[index], BEGIN_S + 60 * i, given[index][i], 1);
 }
 
-static void begin(void)
+static void set_up(void)
 {
     for (size_t i = 0; i < QUERIES; i++) {
         cloudwatch__metric_data_query__init(&queries[i]);
@@ -53,14 +53,14 @@ static void begin(void)
     queries[3].id = "e2";
 }
 
-static void end(void)
+static void tear_down(void)
 {
     for (size_t i = 0; i < QUERIES; i++)
         metric_sets_fini(&sets[i]);
 }
 
-/* The points of the last query, as "1 2 - 4"; of several series with bars between them. */
-static void print(const struct math_value *value, char *out, size_t room)
+/* Format the points as "1 2 - 4", with bars between series. */
+static void print(const struct math_value *value, char *out, size_t capacity)
 {
     size_t at = 0;
 
@@ -73,7 +73,7 @@ static void print(const struct math_value *value, char *out, size_t room)
             const struct metric_point *point =
                 math_point(series, (BEGIN_S + 60 * (uint64_t)n) * 1000, &next);
 
-            at += (size_t)snprintf(out + at, room - at, point ? "%s%g" : "%s-",
+            at += (size_t)snprintf(out + at, capacity - at, point ? "%s%g" : "%s-",
                                    n > 0   ? " "
                                    : i > 0 ? " | "
                                            : "",
@@ -146,19 +146,19 @@ static const struct {
 } bad[] = {
     {"", "a value is missing"},
     {"m1 +", "a value is missing"},
-    {"m1 m2", "does not belong there"},
+    {"m1 m2", "is unexpected"},
     {"(m1", ") is missing"},
-    {"m3", "m3 is no id of a query"},
+    {"m3", "m3 is not the id of a query"},
     {"e2 + 1", "e2 refers to itself"},
     {"SEARCH('{AWS/ECS} CPU', 'Sum', 300)", "SEARCH is not supported by Cais"},
     {"ANOMALY_DETECTION_BAND(m1, 2)", "ANOMALY_DETECTION_BAND is not supported by Cais"},
     {"SELECT AVG(CPU) FROM x", "SELECT is not supported by Cais"},
-    {"1 + 1", "comes to a number"},
-    {"SUM(m1)", "comes to a number"},
+    {"1 + 1", "evaluates to a number"},
+    {"SUM(m1)", "evaluates to a number"},
     {"[m1] + [m2]", "two arrays"},
     {"IF(m1)", "too few or too many"},
     {"FILL(m1, m2)", "FILL takes"},
-    {"METRICS(m1)", "a text in quotes is missing"},
+    {"METRICS(m1)", "a quoted string is missing"},
 };
 
 TEST(others_are_refused_with_a_reason, .rows = ROWS(bad))
@@ -172,7 +172,7 @@ TEST(others_are_refused_with_a_reason, .rows = ROWS(bad))
     problem_free(check.problem);
 }
 
-/* Neither takes all of the stack, or of the memory. */
+/* Neither may exhaust the stack or memory. */
 TEST(deep_and_greedy_expressions_are_refused)
 {
     scope(text_free) char *deep = mem_zeroed(1, 2001);
@@ -195,7 +195,7 @@ TEST(deep_and_greedy_expressions_are_refused)
         math_value_fini(&values[i]);
 }
 
-/* Replace each # by the id. Gives. */
+/* Replace each # with `id`. The caller frees the result. */
 static char *with_id(const char *expression, const char *id)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -206,12 +206,12 @@ static char *with_id(const char *expression, const char *id)
     return mem_string(buffer_text(&text));
 }
 
-/* e0 is `first`, and each further expression is `next` of the one before it. */
+/* e0 is `first`; each further expression is `next`, with # replaced by the previous id. */
 static const struct {
     const char *first, *next;
     size_t count;
     uint64_t days;
-    const char *why; /* NULL: it is worked out. */
+    const char *why; /* NULL if evaluation succeeds. */
 } chains[] = {
     {"FILL(m1, 0)", "[#, #]", 15, 1, "too many points"},
     {"m1", "[#, #]", 40, 0, "at most 500 series"},
@@ -222,10 +222,10 @@ static const struct {
 
 TEST(what_expressions_hold_at_one_time_is_limited, .rows = ROWS(chains))
 {
-    enum { MOST = 41 };
-    Cloudwatch__MetricDataQuery chain[MOST], *items[MOST] = {&queries[0]};
-    struct metric_sets none[MOST] = {0};
-    struct math_value values[MOST] = {0};
+    enum { MAX_QUERIES = 41 };
+    Cloudwatch__MetricDataQuery chain[MAX_QUERIES], *items[MAX_QUERIES] = {&queries[0]};
+    struct metric_sets none[MAX_QUERIES] = {0};
+    struct math_value values[MAX_QUERIES] = {0};
     size_t count = chains[_i].count;
     scope(text_free) char *why = NULL;
 
@@ -265,4 +265,4 @@ TEST(periods_are_counted_from_the_start)
     ck_assert_uint_eq(range.to_s, range.from_s + 60);
 }
 
-SUITE(.set_up = begin, .tear_down = end);
+SUITE(.set_up = set_up, .tear_down = tear_down);

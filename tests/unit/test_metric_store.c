@@ -1,4 +1,5 @@
-/* The store of samples: what was added is read, whatever has become of files meanwhile. */
+/* Tests the metric store: added samples can be read back, whatever happens to the files in
+ * between. */
 #include <check.h>
 #include <dirent.h>
 #include <fcntl.h>
@@ -16,11 +17,11 @@
 #include "tests/unit/scratch.h"
 
 enum {
-    BEGIN_S = 1700006400, /* An hour. */
+    BEGIN_S = 1700006400, /* Aligned to an hour. */
     MINUTE_S = 60,
     HOUR_S = 3600,
     DAY_S = 24 * HOUR_S,
-    MOST_BYTES = 64 << 20,
+    MAX_BYTES = 64 << 20,
 };
 
 static struct metric_store *store;
@@ -38,25 +39,25 @@ static void open_store(void)
     ck_assert_int_eq(metric_store_open(&config, &store), 0);
 }
 
-static bool is_of_task(struct bytes key)
+static bool is_task_series(struct bytes key)
 {
     return key.len > 4 && memcmp(key.base, "task", 4) == 0;
 }
 
-static void begin(void)
+static void set_up(void)
 {
     scratch_make();
     config = (struct metric_store_config){.dir = scratch,
-                                          .most_bytes = MOST_BYTES,
-                                          .series_most = 1000,
-                                          .transient_most = 100,
-                                          .is_transient = is_of_task,
-                                          .damaged = note_damaged};
+                                          .max_bytes = MAX_BYTES,
+                                          .max_series = 1000,
+                                          .max_transient = 100,
+                                          .is_transient = is_task_series,
+                                          .on_damaged = note_damaged};
     damaged_count = 0;
     open_store();
 }
 
-static void end(void)
+static void tear_down(void)
 {
     metric_store_close(store);
     scratch_remove();
@@ -75,7 +76,7 @@ static void add(const char *name, uint32_t at_s, double value, bool is_fine)
     ck_assert_int_eq(metric_store_add(store, key(name), &set, is_fine), 0);
 }
 
-/* How many samples there are in this span, and in how many periods. */
+/* Return the number of samples in the range, and optionally the number of periods. */
 static double count_of(const char *name, uint32_t from_s, uint32_t to_s, uint32_t step_s,
                        uint32_t now_s, size_t *out_periods)
 {
@@ -91,8 +92,8 @@ static double count_of(const char *name, uint32_t from_s, uint32_t to_s, uint32_
     return count;
 }
 
-/* A sample of each series each minute; tended now and then, and at the end. Returns the time then.
- */
+/* Add samples minute by minute, running maintenance periodically and at the end. Return the end
+ * time. */
 static uint32_t fill(uint32_t from_s, unsigned minutes)
 {
     uint32_t at_s = from_s;
@@ -102,12 +103,12 @@ static uint32_t fill(uint32_t from_s, unsigned minutes)
         if (i % 2)
             add("b", at_s, 1, false);
         if (i % 20 == 0 || i + 1 == minutes)
-            ck_assert_int_eq(metric_store_tend(store, at_s), 0);
+            ck_assert_int_eq(metric_store_maintain(store, at_s), 0);
     }
     return at_s;
 }
 
-static unsigned files_like(const char *end)
+static unsigned files_like(const char *suffix)
 {
     DIR *dir = opendir(scratch);
     const struct dirent *entry;
@@ -115,12 +116,12 @@ static unsigned files_like(const char *end)
 
     ck_assert_ptr_nonnull(dir);
     while ((entry = readdir(dir)))
-        count += strstr(entry->d_name, end) != NULL;
+        count += strstr(entry->d_name, suffix) != NULL;
     closedir(dir);
     return count;
 }
 
-/* ---- */
+/* ---- tests */
 
 TEST(a_day_is_there_in_every_step)
 {
@@ -158,7 +159,7 @@ TEST(what_was_tended_outlives_a_crash)
     store = crashed;
 }
 
-/* A crash in the middle of a flush: of its parts one is there, and the journal, too. */
+/* Samples whose write fails are written by the next maintenance run. */
 TEST(what_the_disk_did_not_take_is_written_later)
 {
     struct rlimit files, none;
@@ -168,10 +169,10 @@ TEST(what_the_disk_did_not_take_is_written_later)
     signal(SIGXFSZ, SIG_IGN);
     add("a", BEGIN_S, 1, false);
     ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &none), 0);
-    ck_assert_int_lt(metric_store_tend(store, BEGIN_S), 0);
+    ck_assert_int_lt(metric_store_maintain(store, BEGIN_S), 0);
     ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &files), 0);
     add("a", BEGIN_S + MINUTE_S, 1, false);
-    ck_assert_int_eq(metric_store_tend(store, BEGIN_S + 1), 0);
+    ck_assert_int_eq(metric_store_maintain(store, BEGIN_S + 1), 0);
     metric_store_close(store);
     open_store();
     ck_assert_double_eq(count_of("a", BEGIN_S, BEGIN_S + HOUR_S, MINUTE_S, BEGIN_S + HOUR_S, NULL),
@@ -221,7 +222,7 @@ static bool is_in_files(const char *text)
     return is_there;
 }
 
-/* On, and off again: what was written before is read all the while. */
+/* Turn encryption on and off again; earlier data stays readable throughout. */
 TEST(files_may_be_enciphered)
 {
     static const uint8_t key[SEAL_KEY_BYTES] = {1, 2, 3};
@@ -232,7 +233,7 @@ TEST(files_may_be_enciphered)
     keyring_add(config.keys, 0, key);
     for (unsigned round = 0; round < 2; round++) {
         metric_store_close(store);
-        config.enciphers = round == 0;
+        config.encrypts = round == 0;
         open_store();
         add(name, now_s, 1, false);
         now_s = fill(now_s, 70);
@@ -243,7 +244,7 @@ TEST(files_may_be_enciphered)
     metric_store_close(store);
     keyring_free(config.keys);
     config.keys = NULL;
-    open_store(); /* Without the key some of it cannot be had, and there is no harm. */
+    open_store(); /* Without the key, some data is unreadable but nothing breaks. */
     ck_assert_double_le(count_of("a", BEGIN_S, now_s, 60, now_s, NULL), 210);
 }
 
@@ -254,7 +255,7 @@ TEST(samples_of_seconds_are_kept_for_three_hours)
     for (uint32_t i = 0; i < 2 * HOUR_S; i += 10) {
         add("a", BEGIN_S + i, 1, true);
         if (i % 600 == 0)
-            ck_assert_int_eq(metric_store_tend(store, BEGIN_S + i), 0);
+            ck_assert_int_eq(metric_store_maintain(store, BEGIN_S + i), 0);
     }
     ck_assert_double_eq(count_of("a", BEGIN_S, BEGIN_S + DAY_S, 10, BEGIN_S + 2 * HOUR_S, &periods),
                         720);
@@ -285,16 +286,16 @@ TEST(files_have_a_greatest_size)
     uint32_t at_s = BEGIN_S;
 
     metric_store_close(store);
-    config.most_bytes = 50000;
+    config.max_bytes = 50000;
     open_store();
     for (unsigned i = 0; i < 40 * 60; i++, at_s += MINUTE_S) {
         add("a", at_s, (double)rng_next(&rng) / 3, false);
         if (i % 30 == 0)
-            ck_assert_int_eq(metric_store_tend(store, at_s), 0);
+            ck_assert_int_eq(metric_store_maintain(store, at_s), 0);
     }
     metric_store_size(store, &size);
-    ck_assert_uint_le(size.bytes, config.most_bytes);
-    ck_assert_uint_ge(size.bytes, config.most_bytes / 4);
+    ck_assert_uint_le(size.bytes, config.max_bytes);
+    ck_assert_uint_ge(size.bytes, config.max_bytes / 4);
     ck_assert_double_eq(count_of("a", at_s - HOUR_S, at_s, 60, at_s, NULL), 60);
 }
 
@@ -370,7 +371,7 @@ static void add_task(unsigned number, uint32_t at_s)
     add(name, at_s, 1, false);
 }
 
-/* A new one each minute, for ten hours. */
+/* Add a new series every minute for ten hours. */
 TEST(series_that_come_and_go_make_room_for_new_ones)
 {
     uint32_t at_s = BEGIN_S;
@@ -379,7 +380,7 @@ TEST(series_that_come_and_go_make_room_for_new_ones)
     add("a", at_s, 1, false);
     for (unsigned i = 0; i < 600; i++, at_s += MINUTE_S) {
         add_task(i, at_s);
-        ck_assert_int_eq(metric_store_tend(store, at_s), 0);
+        ck_assert_int_eq(metric_store_maintain(store, at_s), 0);
     }
     metric_store_size(store, &size);
     ck_assert_uint_le(size.series, 101);
@@ -402,14 +403,14 @@ TEST(series_that_come_and_go_crowd_out_no_others)
     }
 }
 
-/* The file of names has it under its old id, and the journal under a new one. */
+/* The names file has the series under its old id, and the journal under a new one. */
 TEST(a_series_that_was_forgotten_may_come_again)
 {
     uint32_t now_s = BEGIN_S + 16 * DAY_S;
 
     add_task(1, BEGIN_S);
-    ck_assert_int_eq(metric_store_tend(store, BEGIN_S), 0);
-    ck_assert_int_eq(metric_store_tend(store, now_s), 0);
+    ck_assert_int_eq(metric_store_maintain(store, BEGIN_S), 0);
+    ck_assert_int_eq(metric_store_maintain(store, now_s), 0);
     add_task(1, now_s);
     add("a", now_s, 1, false);
     metric_store_close(store);
@@ -444,8 +445,8 @@ TEST(series_are_found_by_words_after_others_were_forgotten)
     for (int i = 0; i < ROWS(keys); i++)
         ck_assert_int_eq(metric_store_add(store, keys[i], &set, false), 0);
     ck_assert_uint_eq(count_with("task"), 1);
-    ck_assert_int_eq(metric_store_tend(store, BEGIN_S), 0);
-    ck_assert_int_eq(metric_store_tend(store, BEGIN_S + 16 * DAY_S), 0);
+    ck_assert_int_eq(metric_store_maintain(store, BEGIN_S), 0);
+    ck_assert_int_eq(metric_store_maintain(store, BEGIN_S + 16 * DAY_S), 0);
     ck_assert_uint_eq(count_with("task"), 0);
     ck_assert_uint_eq(count_with("b"), 1);
     ck_assert_uint_eq(count_with("all"), 2);
@@ -454,7 +455,7 @@ TEST(series_are_found_by_words_after_others_were_forgotten)
     ck_assert_uint_eq(count_with("a"), 1);
 }
 
-/* Six samples a minute of two decimals, of which a few bits vary. */
+/* Six samples per minute, with two decimals and only a few varying bits. */
 TEST(a_day_of_a_task_takes_less_than_two_bytes_a_sample)
 {
     struct metric_store_size size;
@@ -465,10 +466,10 @@ TEST(a_day_of_a_task_takes_less_than_two_bytes_a_sample)
     for (; at_s <= BEGIN_S + DAY_S; at_s += 10) {
         add("task 1", at_s, (double)(1000 + rng_below(&rng, 500)) / 100, true);
         if (at_s % HOUR_S == 0)
-            ck_assert_int_eq(metric_store_tend(store, at_s), 0);
+            ck_assert_int_eq(metric_store_maintain(store, at_s), 0);
     }
     metric_store_size(store, &size);
     ck_assert_uint_lt(size.bytes, 2 * (DAY_S / 10));
 }
 
-SUITE(.set_up = begin, .tear_down = end);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,4 +1,4 @@
-/* A manager that was away gets the minutes that it has missed, and none twice. */
+/* Tests that a manager that was down backfills each missed minute exactly once. */
 #include <check.h>
 #include <string.h>
 
@@ -15,7 +15,7 @@ enum { BEGIN_S = 1700000040 / 60 * 60, MINUTES = 30, SERIES = 200, SLICES = 64 }
 
 static struct metrics *present, *away;
 
-static void begin(void)
+static void set_up(void)
 {
     scope(text_free) char *first = NULL, *second = NULL;
 
@@ -23,15 +23,15 @@ static void begin(void)
     first = mem_format("%s/a", scratch);
     second = mem_format("%s/b", scratch);
     ck_assert_int_eq(
-        metrics_open(&(struct metrics_config){.manager_dir = first, .most_bytes = 1 << 20},
+        metrics_open(&(struct metrics_config){.manager_dir = first, .max_bytes = 1 << 20},
                      &present),
         0);
     ck_assert_int_eq(
-        metrics_open(&(struct metrics_config){.manager_dir = second, .most_bytes = 1 << 20}, &away),
+        metrics_open(&(struct metrics_config){.manager_dir = second, .max_bytes = 1 << 20}, &away),
         0);
 }
 
-static void end(void)
+static void tear_down(void)
 {
     metrics_close(present);
     metrics_close(away);
@@ -57,22 +57,22 @@ static void add(struct metrics *metrics, unsigned series, unsigned minute)
                      0);
 }
 
-/* Returns how many series were filled. */
-static size_t ask(uint32_t slice)
+/* Backfill one slice. Return the number of series filled. */
+static size_t backfill_slice(uint32_t slice)
 {
     Metrics__Missed missed = METRICS__MISSED__INIT;
     struct inquiry_part parts[2] = {{.has_answered = true}, {.has_answered = false}};
     scope(buffer_fini) struct buffer request = {0};
-    struct question question = {.action = METRICS_MISSED};
+    struct peer_query question = {.action = METRICS_MISSED};
     size_t filled;
 
     SET(&missed, from_s, BEGIN_S);
     SET(&missed, to_s, BEGIN_S + 60 * (MINUTES - 1)); /* The last minute is not over. */
     SET(&missed, slice, slice);
-    question_answer(&missed.base, &request);
+    peer_query_pack(&missed.base, &request);
     question.request = (struct bytes){request.base, request.len};
     ck_assert_int_eq(missed_answer(present, &question, &parts[0].response), 0);
-    filled = missed_keep(away, &question, parts, 2);
+    filled = missed_merge(away, &question, parts, 2);
     buffer_fini(&parts[0].response);
     return filled;
 }
@@ -91,7 +91,7 @@ TEST(each_minute_is_there_once)
         size_t filled = 0;
 
         for (uint32_t slice = 0; slice < SLICES; slice++)
-            filled += ask(slice);
+            filled += backfill_slice(slice);
         ck_assert_uint_eq(filled, again ? 0 : SERIES);
     }
     for (unsigned series = 0; series < SERIES; series++) {
@@ -119,7 +119,7 @@ static void add_values(struct metrics *metrics, const char *key, unsigned count,
     }
 }
 
-/* The first run has samples of seconds. */
+/* The first row uses high-resolution samples. */
 TEST(a_minute_that_it_has_in_part_becomes_whole, .rows = 2)
 {
     scope(metric_sets_fini) struct metric_sets minutes = {0}, seconds = {0};
@@ -129,7 +129,7 @@ TEST(a_minute_that_it_has_in_part_becomes_whole, .rows = 2)
     add_values(present, "a", 60, _i == 0);
     add_values(away, "a", 20, _i == 0);
     for (uint32_t slice = 0; slice < 2 * SLICES; slice++)
-        ask(slice % SLICES);
+        backfill_slice(slice % SLICES);
     metric_store_read(metrics_store(away), key,
                       &(struct metric_range){BEGIN_S, BEGIN_S + 60, 60, BEGIN_S}, &minutes);
     metric_store_read(metrics_store(away), key,
@@ -141,4 +141,4 @@ TEST(a_minute_that_it_has_in_part_becomes_whole, .rows = 2)
     ck_assert(metric_set_percentile(&minutes.items[0], 50, &median));
 }
 
-SUITE(.set_up = begin, .tear_down = end);
+SUITE(.set_up = set_up, .tear_down = tear_down);

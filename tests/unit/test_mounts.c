@@ -1,5 +1,5 @@
 /*
- * Which paths are one place. The table of mounts is written here; links are real ones.
+ * Tests which paths overlap on disk. The mount table is fake; the symlinks are real.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,8 +17,8 @@
 
 static struct mounts *mounts;
 
-/* A disk with all of it, a part of which is in `bound` too; another disk at disk/inner; and a
- * server's files at `net`. */
+/* Create a root file system with one directory bind-mounted at `bound`, a second disk at
+ * disk/inner, and an NFS mount at `net`. */
 static void set_up(void)
 {
     static const char *const dirs[] = {"disk", "disk/a b", "disk/inner", "bound", "net"};
@@ -52,17 +52,17 @@ static void link_to(const char *name, const char *target)
     ck_assert_int_eq(symlink(target, scratch_path(name)), 0);
 }
 
-static bool meet(const char *a, const char *b)
+static bool overlaps(const char *a, const char *b)
 {
-    struct places one = {0}, other = {0};
+    struct locations one = {0}, other = {0};
     bool result;
 
-    mounts_places(mounts, scratch_path(a), &one);
-    mounts_places(mounts, scratch_path(b), &other);
-    result = places_meet(&one, &other);
-    ck_assert_int_eq(places_meet(&other, &one), result);
-    places_fini(&one);
-    places_fini(&other);
+    mounts_locations(mounts, scratch_path(a), &one);
+    mounts_locations(mounts, scratch_path(b), &other);
+    result = locations_overlap(&one, &other);
+    ck_assert_int_eq(locations_overlap(&other, &one), result);
+    locations_fini(&one);
+    locations_fini(&other);
     return result;
 }
 
@@ -70,27 +70,27 @@ TEST(a_path_is_where_it_leads)
 {
     static const struct {
         const char *a, *b;
-        bool meet;
+        bool overlaps;
     } rows[] = {
         {"disk", "disk", true},
-        {"disk", "disk/a b", true},    /* One in the other. */
-        {"disk/a", "disk/a b", false}, /* Only their names begin alike. */
+        {"disk", "disk/a b", true},    /* One contains the other. */
+        {"disk/a", "disk/a b", false}, /* Only a common name prefix. */
         {"disk/./a b//", "disk/inner/../a b", true},
         {"link", "disk/a b/x", true},
         {"relative/x", "disk/a b/x/y", true},
         {"loop", "disk", false},
-        {"bound/x", "disk/a b/x", true}, /* By a bind mount. */
+        {"bound/x", "disk/a b/x", true}, /* Through a bind mount. */
         {"bound/x", "disk/a b/y", false},
         {"bound", "disk", true},
-        {"disk", "other", true}, /* A part of what is mounted below it. */
+        {"disk", "other", true}, /* Part of a file system mounted below `disk`. */
         {"disk/a b", "other", false},
         {"disk/inner/deep", "other/x", true},
         {"disk/inner/x", "other", false},
-        {"net/link", "disk", false},      /* The server is not asked where it leads, */
-        {"net/link/x", "net/link", true}, /* and what it has is told apart by names. */
-        {"missing/x", "missing/x", true}, /* It is made when a task needs it. */
+        {"net/link", "disk", false},      /* Symlinks on NFS are not resolved. */
+        {"net/link/x", "net/link", true}, /* Paths on NFS are compared by name. */
+        {"missing/x", "missing/x", true}, /* Created when a task needs it. */
         {"missing/x", "missing/y", false},
-        {"socket", "socket", false}, /* Nobody keeps anything there. */
+        {"socket", "socket", false}, /* A socket stores no data. */
     };
     struct sockaddr_un at = {.sun_family = AF_UNIX};
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -103,31 +103,31 @@ TEST(a_path_is_where_it_leads)
     link_to("relative", "./disk/../disk/a b");
     link_to("loop", "loop");
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-        ck_assert_msg(meet(rows[i].a, rows[i].b) == rows[i].meet, "%s and %s", rows[i].a,
+        ck_assert_msg(overlaps(rows[i].a, rows[i].b) == rows[i].overlaps, "%s and %s", rows[i].a,
                       rows[i].b);
 }
 
 TEST(all_is_below_the_root)
 {
-    struct places root = {0}, other = {0};
+    struct locations root = {0}, other = {0};
 
-    mounts_places(mounts, "/", &root);
-    mounts_places(mounts, "/srv/db", &other);
-    ck_assert(places_meet(&root, &other));
-    places_fini(&root);
-    places_fini(&other);
+    mounts_locations(mounts, "/", &root);
+    mounts_locations(mounts, "/srv/db", &other);
+    ck_assert(locations_overlap(&root, &other));
+    locations_fini(&root);
+    locations_fini(&other);
 }
 
-/* How many places a task of this definition writes to: each path is two. */
+/* Count the locations that a task with this definition writes to; each path counts twice. */
 static size_t count(const char *json, bool as_processes)
 {
     Ecs__RegisterTaskDefinitionRequest *definition = bench_definition(json);
-    struct places places = {0};
+    struct locations places = {0};
     size_t found;
 
-    volume_places(definition, "/nowhere", as_processes, &places);
+    volume_locations(definition, "/nowhere", as_processes, &places);
     found = places.count;
-    places_fini(&places);
+    locations_fini(&places);
     ecs__register_task_definition_request__free_unpacked(definition, NULL);
     return found;
 }

@@ -1,4 +1,4 @@
-/* Which names are the cluster's: from namespaces as they are applied to what a worker reads. */
+/* Tests which DNS names belong to the cluster, from applied namespaces to what a worker reads. */
 #include <unistd.h>
 
 #include "proto/codec/message.h"
@@ -8,9 +8,9 @@
 #include "server/worker/runtime/tree.h"
 #include "tests/unit/apply_world.h"
 
-#define MADE_VPC "vpc-" VPC_MADE_PREFIX "000000000001"
+#define MADE_VPC "vpc-" VPC_USER_PREFIX "000000000001"
 
-static void begin(uint32_t level)
+static void bootstrap_at_level(uint32_t level)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
@@ -22,7 +22,7 @@ static void begin(uint32_t level)
     APPLY(BOOTSTRAP, bootstrap, &body);
 }
 
-/* It gets the id MADE_VPC. */
+/* Create the VPC with id MADE_VPC. */
 static void create_vpc(void)
 {
     Ec2__CreateVpcRequest request = EC2__CREATE_VPC_REQUEST__INIT;
@@ -36,7 +36,7 @@ static void create_vpc(void)
     ck_assert_done();
 }
 
-static void ask_for_namespace(const char *name, const char *vpc)
+static void try_create_namespace(const char *name, const char *vpc)
 {
     Discovery__CreatePrivateDnsNamespaceRequest request =
         DISCOVERY__CREATE_PRIVATE_DNS_NAMESPACE_REQUEST__INIT;
@@ -51,11 +51,12 @@ static void ask_for_namespace(const char *name, const char *vpc)
 
 static void create_namespace(const char *name, const char *vpc)
 {
-    ask_for_namespace(name, vpc);
+    try_create_namespace(name, vpc);
     ck_assert_done();
 }
 
-/* Whether a worker with the present layout asks the managers. labels: as on the wire. */
+/* Return whether a worker with the current layout queries the managers for this name. `labels` is
+ * in DNS wire format. */
 static bool is_ours(const char *labels, const char *vpc_id)
 {
     struct dns_query query = {.name_len = strlen(labels) + 1};
@@ -78,7 +79,7 @@ static bool is_ours(const char *labels, const char *vpc_id)
 
 TEST(a_namespace_is_of_the_vpc_that_it_names)
 {
-    begin(2);
+    bootstrap_at_level(2);
     create_vpc();
     create_namespace("made", MADE_VPC);
     create_namespace("usual", VPC_ID);
@@ -92,8 +93,8 @@ TEST(a_namespace_is_of_the_vpc_that_it_names)
 
 TEST(a_made_vpc_that_is_not_there_is_refused)
 {
-    begin(2);
-    ask_for_namespace("made", MADE_VPC);
+    bootstrap_at_level(2);
+    try_create_namespace("made", MADE_VPC);
     ck_assert_ptr_nonnull(w.result->problem);
     ck_assert_ptr_nonnull(strstr(w.result->problem->text, MADE_VPC " does not exist"));
 }
@@ -102,7 +103,7 @@ TEST(beside_managers_of_the_first_level_all_names_are_passed_on)
 {
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
 
-    begin(1);
+    bootstrap_at_level(1);
     create_namespace("old", VPC_ID);
     create_namespace("unchecked", MADE_VPC);
     ck_assert(!is_ours("\3old", VPC_ID));

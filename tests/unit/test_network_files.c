@@ -1,4 +1,4 @@
-/* What a container's definition adds to its files about the network. */
+/* Tests what a container definition adds to its hosts and resolv.conf files. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>

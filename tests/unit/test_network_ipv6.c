@@ -1,4 +1,4 @@
-/* Networks of tasks with IPv6. */
+/* Tests task networks with IPv6. */
 #include <netinet/icmp6.h>
 
 #include "proto/network/cidr.h"
@@ -40,10 +40,10 @@ static const char *ipv6_of(const Supervise__Network *task)
 
 static const char *gateway_of(const Supervise__Network *task, char out[CIDR_TEXT_BYTES])
 {
-    return ipv6_of_task(beginning(task, PLACE_PREFIX) + 1, out);
+    return ipv6_of_task(address_prefix(task, WORKER_NET_PREFIX) + 1, out);
 }
 
-/* In a namespace: say on eth0, from fe80::2, that this is a default router. */
+/* Send a default router advertisement from fe80::2 on eth0. Runs inside a namespace. */
 static int advertise(void *context)
 {
     struct nd_router_advert advert = {.nd_ra_hdr = {.icmp6_type = ND_ROUTER_ADVERT}};
@@ -65,7 +65,7 @@ static int advertise(void *context)
 
 static void await_learnt_route(void)
 {
-    space_run(space_of(&outside), advertise, NULL);
+    netns_run(namespace_of(&outside), advertise, NULL);
     run_script("for i in $(seq 100); do ip -6 route show default proto ra | grep -q uplink && exit;"
                "sleep 0.1; done; exit 1",
                NULL);
@@ -73,7 +73,7 @@ static void await_learnt_route(void)
 
 TEST(tasks_reach_each_other_with_their_own_addresses_and_the_outside_with_the_machine_s)
 {
-    Supervise__Network *web, *plain, *neighbour, *afar;
+    Supervise__Network *web, *plain, *neighbour, *remote;
     char expected[CIDR_TEXT_BYTES];
 
     open_dual_stack();
@@ -82,22 +82,22 @@ TEST(tasks_reach_each_other_with_their_own_addresses_and_the_outside_with_the_ma
     ck_assert_prints("ip -6 address show to " VPC_IPV6_ADDRESSES " tentative", "");
     serve(web, ipv6_of(web), 80); /* This fails for an address that is tentative. */
     serve(&outside, "::", 80);
-    ck_assert_str_eq(ipv6_of(web), ipv6_of_task(beginning(web, 32), expected));
+    ck_assert_str_eq(ipv6_of(web), ipv6_of_task(address_prefix(web, 32), expected));
     ck_assert_str_eq(ipv6_of(plain), "");
-    ck_assert_hears(web, ROUTER, 80, MACHINE);
+    ck_assert_reply(web, ROUTER, 80, MACHINE);
     neighbour = task_up(one, 3, true);
-    afar = task_up(other, 4, true);
-    let_go(task_up(one, 5, false));
-    ck_assert_hears(neighbour, ipv6_of(web), 80, ipv6_of(neighbour));
-    ck_assert_hears(afar, ipv6_of(web), 80, ipv6_of(afar));
-    ck_assert_hears(plain, ipv6_of(web), 80, "");
+    remote = task_up(other, 4, true);
+    free_task_network(task_up(one, 5, false));
+    ck_assert_reply(neighbour, ipv6_of(web), 80, ipv6_of(neighbour));
+    ck_assert_reply(remote, ipv6_of(web), 80, ipv6_of(remote));
+    ck_assert_reply(plain, ipv6_of(web), 80, "");
     for (unsigned i = 1; i <= 5; i++)
         ck_assert_int_eq(down(i == 4 ? other : one, i), 0);
     assert_clean();
-    let_go(web);
-    let_go(plain);
-    let_go(neighbour);
-    let_go(afar);
+    free_task_network(web);
+    free_task_network(plain);
+    free_task_network(neighbour);
+    free_task_network(remote);
 }
 
 TEST(a_task_finds_both_addresses_in_its_hosts)
@@ -108,7 +108,7 @@ TEST(a_task_finds_both_addresses_in_its_hosts)
     scope(text_free) char *both = mem_format("%s here\n%s here\n", address_of(task), ipv6_of(task));
 
     ck_assert_ptr_nonnull(strstr(hosts, both));
-    let_go(task);
+    free_task_network(task);
 }
 
 TEST(a_task_reaches_neither_the_machine_nor_what_it_is_kept_from, .rows = 2)
@@ -119,30 +119,30 @@ TEST(a_task_reaches_neither_the_machine_nor_what_it_is_kept_from, .rows = 2)
 
     open_dual_stack();
     task = task_up(one, 1, true);
-    ck_assert_int_eq(network_keep_from(one, apis, 4), 0);
+    ck_assert_int_eq(network_block_addresses(one, apis, 4), 0);
     if (_i)
         run_script("nft flush ruleset", NULL);
     ck_assert_int_eq(network_refresh(one), 0);
     serve(NULL, "::", 4510);
     serve(&outside, "::", 4510);
     serve(&outside, "::", 80);
-    ck_assert_hears(&outside, MACHINE, 4510, ROUTER);
-    ck_assert_hears(task, ROUTER, 80, MACHINE);
-    ck_assert_hears(task, ROUTER, 4510, "");
-    ck_assert_hears(task, MACHINE, 4510, "");
-    ck_assert_hears(task, gateway_of(task, gateway), 4510, "");
+    ck_assert_reply(&outside, MACHINE, 4510, ROUTER);
+    ck_assert_reply(task, ROUTER, 80, MACHINE);
+    ck_assert_reply(task, ROUTER, 4510, "");
+    ck_assert_reply(task, MACHINE, 4510, "");
+    ck_assert_reply(task, gateway_of(task, gateway), 4510, "");
     ck_assert_prints("nft list ruleset ip6 | grep -c 'fd00:ec2::/32.* reject'", "1\n");
-    let_go(task);
+    free_task_network(task);
 }
 
 TEST(a_bridge_has_ipv6_only_while_a_task_there_has)
 {
     static const char is_off[] = "cat /proc/sys/net/ipv6/conf/cais?*-*/disable_ipv6";
 
-    let_go(task_up(one, 1, false));
+    free_task_network(task_up(one, 1, false));
     ck_assert_prints(is_off, "1\n");
     ck_assert_prints("cat /proc/sys/net/ipv6/conf/all/forwarding; nft list tables ip6", "0\n");
-    let_go(task_up(one, 2, true));
+    free_task_network(task_up(one, 2, true));
     ck_assert_prints(is_off, "0\n");
     ck_assert_int_eq(down(one, 2), 0);
     ck_assert_prints(is_off, "1\n");
@@ -156,8 +156,8 @@ TEST(a_machine_with_ipv6_switched_off_runs_the_task_without)
     task = task_up(one, 1, true);
     ck_assert_str_eq(ipv6_of(task), "");
     serve(task, "0.0.0.0", 80);
-    ck_assert_hears(task, address_of(task), 80, address_of(task));
-    let_go(task);
+    ck_assert_reply(task, address_of(task), 80, address_of(task));
+    free_task_network(task);
 }
 
 TEST(the_machine_keeps_and_learns_the_routes_that_routers_advertise)
@@ -165,7 +165,7 @@ TEST(the_machine_keeps_and_learns_the_routes_that_routers_advertise)
     open_dual_stack();
     run_script("ip link add deaf type veth; echo 0 >/proc/sys/net/ipv6/conf/deaf/accept_ra", NULL);
     await_learnt_route();
-    let_go(task_up(one, 1, true));
+    free_task_network(task_up(one, 1, true));
     ck_assert_prints("cd /proc/sys/net/ipv6/conf; cat all/forwarding deaf/accept_ra", "1\n0\n");
     ck_assert_prints("ip -6 route show default proto ra | grep -c uplink", "1\n");
     run_script("ip -6 route flush proto ra", NULL);
@@ -175,25 +175,27 @@ TEST(the_machine_keeps_and_learns_the_routes_that_routers_advertise)
 TEST(nobody_takes_a_task_for_a_router, .rows = 2)
 {
     Supervise__Network *liar = task_up(one, 1, true), *victim = task_up(one, 2, _i);
-    scope(text_free) char *learnt = mem_format(
-        "ip -6 route show proto ra; nsenter --net=%s ip -6 route show proto ra", space_of(victim));
+    scope(text_free) char *learnt =
+        mem_format("ip -6 route show proto ra; nsenter --net=%s ip -6 route show proto ra",
+                   namespace_of(victim));
 
-    /* As where br_netfilter is not loaded. */
+    /* Behave as if br_netfilter were not loaded. */
     run_script("f=/proc/sys/net/bridge/bridge-nf-call-ip6tables; [ ! -e $f ] || echo 0 >$f", NULL);
     serve(victim, "0.0.0.0", 80);
-    space_run(space_of(liar), advertise, NULL);
-    ck_assert_hears(liar, address_of(victim), 80, address_of(liar)); /* This comes after it. */
+    netns_run(namespace_of(liar), advertise, NULL);
+    /* Arrives after the advertisement. */
+    ck_assert_reply(liar, address_of(victim), 80, address_of(liar));
     ck_assert_prints(learnt, "");
-    let_go(liar);
-    let_go(victim);
+    free_task_network(liar);
+    free_task_network(victim);
 }
 
-/* The machine asks once who has the address, and then waits for longer than the test lasts. The
- * early call would reach the task without having met its rules, and the later one would wait. */
+/* The host sends one neighbour solicitation and then waits longer than the test runs. The early
+ * packet would reach the task without passing its rules, and the later connection would stall. */
 TEST(calls_to_an_address_before_a_task_has_it_neither_reach_nor_hide_the_task, .rows = 2)
 {
     Supervise__Network *first = task_up(one, 1, true), *web;
-    uint32_t next = beginning(first, 32) + 1;
+    uint32_t next = address_prefix(first, 32) + 1;
     char text[CIDR_TEXT_BYTES];
     const char *address = _i ? ipv6_of_task(next, text) : strcpy(text, text_of(next));
     struct sockaddr_storage to = socket_address(address, 80);
@@ -211,13 +213,13 @@ TEST(calls_to_an_address_before_a_task_has_it_neither_reach_nor_hide_the_task, .
     serve(web, address, 80);
     dial(NULL, &call);
     ck_assert_str_ne(call.reply, "");
-    let_go(first);
-    let_go(web);
+    free_task_network(first);
+    free_task_network(web);
 }
 
 static const char *why_skipped(void)
 {
-    return ipv6_is_known() ? networks_missing() : "this kernel has no IPv6";
+    return ipv6_is_supported() ? networks_missing() : "this kernel has no IPv6";
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down, .skip = why_skipped);

@@ -1,4 +1,4 @@
-/* The map of the network: what apply notes, and that changes merge into the whole map. */
+/* Tests the network map: what apply records, and that changes merge into the full map. */
 #include "proto/base/rng.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
@@ -14,7 +14,7 @@
 
 static uint64_t worker, service;
 
-static void begin(uint32_t level)
+static void bootstrap_at_level(uint32_t level)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
@@ -71,11 +71,11 @@ static Network__Map *read_since(const Network__Version *since)
     Network__Map *map;
 
     ck_assert_int_eq(map_read(w.txn, since, &map), 0);
-    ck_assert(map_is_sound(map));
+    ck_assert(map_is_valid(map));
     return map;
 }
 
-static size_t members(void)
+static size_t member_count(void)
 {
     scope(map_free) Network__Map *map = read_since(NULL);
     size_t count = 0;
@@ -89,7 +89,7 @@ TEST(a_task_is_a_member_from_its_address_until_it_has_stopped)
 {
     scope(map_free) Network__Map *map = NULL;
 
-    begin(2);
+    bootstrap_at_level(2);
     run_at(1, "10.64.0.2");
     run_at(2, "127.128.0.7");
     map = read_since(NULL);
@@ -99,7 +99,7 @@ TEST(a_task_is_a_member_from_its_address_until_it_has_stopped)
     ck_assert_str_eq(map->cohorts[0]->attachment->group_ids[0], DEFAULT_GROUP_ID);
     report_at(1, STOPPED, "10.64.0.2");
     report_at(2, STOPPED, "127.128.0.7");
-    ck_assert_uint_eq(members(), 0);
+    ck_assert_uint_eq(member_count(), 0);
 }
 
 TEST(tasks_that_run_become_members_when_the_level_rises)
@@ -107,7 +107,7 @@ TEST(tasks_that_run_become_members_when_the_level_rises)
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
     Network__Version version;
 
-    begin(1);
+    bootstrap_at_level(1);
     run_at(1, "10.64.0.2");
     run_at(2, "10.64.0.3");
     report_at(2, STOPPED, "10.64.0.3");
@@ -115,7 +115,7 @@ TEST(tasks_that_run_become_members_when_the_level_rises)
     ck_assert_uint_eq(version.number, 0);
     raise.level = 2;
     APPLY(RAISE_LEVEL, raise_level, &raise);
-    ck_assert_uint_eq(members(), 1);
+    ck_assert_uint_eq(member_count(), 1);
 }
 
 TEST(a_worker_that_says_the_same_again_changes_nothing)
@@ -123,7 +123,7 @@ TEST(a_worker_that_says_the_same_again_changes_nothing)
     scope(map_free) Network__Map *map = NULL;
     Network__Version version;
 
-    begin(2);
+    bootstrap_at_level(2);
     report_host(worker, 1, 0x0a400000);
     map = read_since(NULL);
     ck_assert_uint_eq(map_peer(map, id_of(1))->host->subnet, 0x0a400000);
@@ -147,7 +147,7 @@ TEST(a_subnet_is_one_workers_until_that_moves_or_is_removed)
     Command__DeregisterContainerInstance removal = COMMAND__DEREGISTER_CONTAINER_INSTANCE__INIT;
     uint64_t other;
 
-    begin(2);
+    bootstrap_at_level(2);
     other = register_worker(2, "default", 1, 1, 1);
     report_host(worker, 1, 0x0a400000);
     report_host(other, 1, 0x0a400000);
@@ -168,7 +168,7 @@ TEST(what_is_no_subnet_of_tasks_is_not_granted)
 {
     Network__Version version;
 
-    begin(2);
+    bootstrap_at_level(2);
     ck_assert_int_eq(map_version(w.txn, &version), 0);
     ck_assert_uint_gt(version.number, 0); /* So the first worker waits for its subnet, too. */
     report_host(worker, 1, 0xc0a80000);
@@ -183,7 +183,7 @@ TEST(a_version_of_another_history_gets_the_whole_map)
     scope(map_free) Network__Map *other = NULL;
     Network__Version version;
 
-    begin(2);
+    bootstrap_at_level(2);
     run_at(1, "10.64.0.2");
     ck_assert_int_eq(map_version(w.txn, &version), 0);
     same = read_since(&version);
@@ -202,7 +202,7 @@ TEST(changes_merge_into_the_whole_map)
     struct rng rng;
 
     rng_seed(&rng, 19);
-    begin(2);
+    bootstrap_at_level(2);
     for (unsigned step = 0; step < 300; step++) {
         unsigned other = 2 + (unsigned)rng_below(&rng, 5);
 
@@ -221,10 +221,10 @@ TEST(changes_merge_into_the_whole_map)
             ck_assert_msg(message_equals(&followed->base, &whole->base), "step %u", step);
         }
     }
-    ck_assert_uint_gt(members(), 10);
+    ck_assert_uint_gt(member_count(), 10);
 }
 
-/* So a member finds its cohort by halving, and not by a look at each. */
+/* The order lets a member find its cohort by binary search. */
 TEST(cohorts_are_kept_in_the_order_of_their_attachments)
 {
     scope(map_free) Network__Map *map = (Network__Map *)message_new(&network__map__descriptor);
@@ -247,17 +247,17 @@ TEST(cohorts_are_kept_in_the_order_of_their_attachments)
         ck_assert_ptr_eq(map->cohorts[i], cohorts[i]);
 }
 
-/* Nothing stops a worker from saying another address later. */
+/* A worker may report a different address later. */
 TEST(a_task_becomes_a_member_with_its_first_address_of_the_cluster)
 {
-    begin(2);
+    bootstrap_at_level(2);
     place_tasks(service, 1, 1, 1, worker);
     report_at(1, STATE__TASK_STATE__TASK_ACTIVATING, "");
     report_at(1, RUNNING, "10.64.0.2");
-    ck_assert_uint_eq(members(), 1);
+    ck_assert_uint_eq(member_count(), 1);
 }
 
-static void ck_assert_check_says(const char *piece)
+static void ck_assert_check_reports(const char *piece)
 {
     scope(text_free) char *text = NULL;
 
@@ -265,20 +265,20 @@ static void ck_assert_check_says(const char *piece)
     ck_assert_msg(text && strstr(text, piece), "%s is not in %s", piece, text);
 }
 
-/* The record under the first key is taken away, and put under one where it does not belong. */
+/* Remove the record under the first key, then store it under a wrong key. */
 TEST(a_map_that_does_not_fit_the_other_tables_is_found)
 {
     static const struct {
         enum table table;
         const char *when_lost, *when_moved;
     } rows[] = {
-        {TABLE_NETWORK_MEMBER, "it is not in the map", "no such task"},
-        {TABLE_NETWORK_PEER, NULL, "no worker is like it"},
-        {TABLE_NETWORK_CHANGE, "2 is where 1 should be", "2 is where 1 should be"},
+        {TABLE_NETWORK_MEMBER, "it is not in the network map", "no such task"},
+        {TABLE_NETWORK_PEER, NULL, "no worker matches it"},
+        {TABLE_NETWORK_CHANGE, "found 2, expected 1", "2 is where 1 should be"},
     };
     struct key first, wrong;
 
-    begin(2);
+    bootstrap_at_level(2);
     run_at(1, "10.64.0.2");
     report_host(worker, 1, 0x0a400000);
     key_seq(&first, 1);
@@ -292,9 +292,9 @@ TEST(a_map_that_does_not_fit_the_other_tables_is_found)
         value = (struct bytes){kept.base, kept.len};
         ck_assert_int_eq(record_drop(w.txn, rows[i].table, &first), 0);
         if (rows[i].when_lost)
-            ck_assert_check_says(rows[i].when_lost);
+            ck_assert_check_reports(rows[i].when_lost);
         ck_assert_int_eq(txn_put(w.txn, rows[i].table, key_bytes(&wrong), value), 0);
-        ck_assert_check_says(rows[i].when_moved);
+        ck_assert_check_reports(rows[i].when_moved);
         ck_assert_int_eq(record_drop(w.txn, rows[i].table, &wrong), 0);
         ck_assert_int_eq(txn_put(w.txn, rows[i].table, key_bytes(&first), value), 0);
     }
@@ -302,7 +302,7 @@ TEST(a_map_that_does_not_fit_the_other_tables_is_found)
 
 TEST(a_workers_groups_are_ids_between_separators)
 {
-#define MADE(n) "sg-" VPC_MADE_PREFIX "00000000000" #n
+#define MADE(n) "sg-" VPC_USER_PREFIX "00000000000" #n
     static const char *const rows[][2] = {
         {MADE(2) "," MADE(1), MADE(1) " " MADE(2)},
         {MADE(1) ": " MADE(1), MADE(1)},
@@ -310,7 +310,7 @@ TEST(a_workers_groups_are_ids_between_separators)
         {"sg-0123abcd", NULL},
         {MADE(1) "," MADE(2) "," MADE(3) "," MADE(4) "," MADE(5) "," MADE(6), NULL},
         {MADE(1) ",web", NULL},
-        {"subnet-" VPC_MADE_PREFIX "000000000001", NULL},
+        {"subnet-" VPC_USER_PREFIX "000000000001", NULL},
         {" ,", NULL},
     };
 #undef MADE

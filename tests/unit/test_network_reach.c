@@ -1,52 +1,53 @@
-/* Networks of tasks: who reaches whom. */
+/* Tests reachability between tasks, the host and the outside. */
 #include "server/worker/network/public/sysctl.h"
 #include "storage/files/file.h"
 #include "tests/unit/net_world.h"
 
 TEST(tasks_are_reached_from_outside_and_reach_out)
 {
-    struct task_needs wish = {.dir = one,
-                              .address = "192.0.2.1",
-                              .task = 1,
-                              .mode = BRIDGE,
-                              .container_port = 80,
-                              .host_port = 8080};
+    struct task_needs needs = {.dir = one,
+                               .address = "192.0.2.1",
+                               .task = 1,
+                               .mode = BRIDGE,
+                               .container_port = 80,
+                               .host_port = 8080};
     Supervise__Network outside, *web, *neighbour;
     struct call call = {.address = "192.0.2.1", .port = 8080};
 
     open_outside(&outside);
-    web = must_up(&wish);
-    wish = (struct task_needs){.dir = one, .address = "192.0.2.1", .task = 2, .mode = BRIDGE};
-    neighbour = must_up(&wish);
+    web = must_up(&needs);
+    needs = (struct task_needs){.dir = one, .address = "192.0.2.1", .task = 2, .mode = BRIDGE};
+    neighbour = must_up(&needs);
     serve(web, "0.0.0.0", 80);
     serve(&outside, "0.0.0.0", 80);
-    ck_assert_hears(&outside, "192.0.2.1", 8080, "192.0.2.2"); /* Who asks is not hidden. */
-    ck_assert_hears(&outside, "192.0.2.1", 80, "");
-    ck_assert_hears(web, "192.0.2.2", 80, "192.0.2.1");
+    /* The client's address is preserved. */
+    ck_assert_reply(&outside, "192.0.2.1", 8080, "192.0.2.2");
+    ck_assert_reply(&outside, "192.0.2.1", 80, "");
+    ck_assert_reply(web, "192.0.2.2", 80, "192.0.2.1");
     dial(neighbour, &call);
     ck_assert_str_ne(call.reply, "");
     dial(web, &call);
     ck_assert_str_ne(call.reply, "");
-    let_go(web);
-    let_go(neighbour);
+    free_task_network(web);
+    free_task_network(neighbour);
 }
 
 TEST(another_machine_that_has_a_route_reaches_an_address_of_its_own)
 {
-    struct task_needs wish = {.dir = one, .address = "192.0.2.1", .task = 1, .mode = AWSVPC};
+    struct task_needs needs = {.dir = one, .address = "192.0.2.1", .task = 1, .mode = AWSVPC};
     Supervise__Network outside, *web, *hidden;
 
     open_outside(&outside);
-    web = must_up(&wish);
-    wish = (struct task_needs){.dir = one, .address = "192.0.2.1", .task = 2, .mode = BRIDGE};
-    hidden = must_up(&wish);
+    web = must_up(&needs);
+    needs = (struct task_needs){.dir = one, .address = "192.0.2.1", .task = 2, .mode = BRIDGE};
+    hidden = must_up(&needs);
     run_script("nsenter --net=/run/outside ip route add 10.64.0.0/10 via 192.0.2.1", NULL);
     serve(web, "0.0.0.0", 80);
     serve(hidden, "0.0.0.0", 80);
-    ck_assert_hears(&outside, address_of(web), 80, "192.0.2.2");
-    ck_assert_hears(&outside, address_of(hidden), 80, "");
-    let_go(web);
-    let_go(hidden);
+    ck_assert_reply(&outside, address_of(web), 80, "192.0.2.2");
+    ck_assert_reply(&outside, address_of(hidden), 80, "");
+    free_task_network(web);
+    free_task_network(hidden);
 }
 
 TEST(tasks_of_two_workers_talk_at_their_own_addresses)
@@ -61,15 +62,15 @@ TEST(tasks_of_two_workers_talk_at_their_own_addresses)
     serve(web, "0.0.0.0", 80);
     serve(hidden, "0.0.0.0", 80);
     ck_assert_str_eq(web->containers[0]->bindings[0]->address, address_of(web));
-    ck_assert_hears(client, address_of(web), 80, address_of(client));
-    ck_assert_hears(web, address_of(hidden), 80, "");
+    ck_assert_reply(client, address_of(web), 80, address_of(client));
+    ck_assert_reply(web, address_of(hidden), 80, "");
     ck_assert_int_eq(down(one, 1), 0);
     ck_assert_int_eq(down(other, 2), 0);
-    ck_assert_hears(hidden, address_of(hidden), 80, address_of(hidden));
+    ck_assert_reply(hidden, address_of(hidden), 80, address_of(hidden));
     ck_assert_int_eq(down(other, 3), 0);
-    let_go(web);
-    let_go(client);
-    let_go(hidden);
+    free_task_network(web);
+    free_task_network(client);
+    free_task_network(hidden);
 }
 
 struct datagram {
@@ -82,24 +83,25 @@ static int exchange(void *context)
 {
     struct datagram *datagram = context;
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(datagram->port)};
-    struct timeval patience = {.tv_sec = HANG_S};
+    struct timeval timeout = {.tv_sec = HANG_S};
     scope(file_close) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
     inet_pton(AF_INET, datagram->address, &to.sin_addr);
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     return connect(fd, (struct sockaddr *)&to, sizeof to) < 0 || send(fd, "x", 1, 0) < 0 ||
                    recv(fd, datagram->reply, sizeof datagram->reply - 1, 0) < 0
                ? -errno
                : 0;
 }
 
-/* As a container might that may change its own network: send what is for its loopback elsewhere. */
-static void give_up_loopback(const Supervise__Network *task, const char *gateway)
+/* Route the task's loopback traffic to `gateway`, as a container that may change its own network
+ * could. */
+static void reroute_loopback(const Supervise__Network *task, const char *gateway)
 {
     scope(text_free) char *script =
         mem_format("in='nsenter --net=%s ip'; $in addr del 127.0.0.1/16 dev lo &&"
                    "$in route add 127.0.0.0/8 via %s",
-                   space_of(task), gateway);
+                   namespace_of(task), gateway);
 
     run_script(script, NULL);
 }
@@ -108,14 +110,15 @@ TEST(a_task_does_not_reach_the_machine)
 {
     Supervise__Network *task = must_up(&(struct task_needs){
         .dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE, .container_port = 80});
-    scope(text_free) char *gateway = mem_string(text_of(beginning(task, PLACE_PREFIX) + 1));
+    scope(text_free) char *gateway =
+        mem_string(text_of(address_prefix(task, WORKER_NET_PREFIX) + 1));
 
     serve(NULL, "0.0.0.0", 4510);
-    ck_assert_hears(NULL, gateway, 4510, gateway);
-    ck_assert_hears(task, gateway, 4510, "");
-    ck_assert_hears(task, "127.1.0.1", 4510, "");
-    ck_assert_hears(task, "169.254.169.254", 80, "");
-    let_go(task);
+    ck_assert_reply(NULL, gateway, 4510, gateway);
+    ck_assert_reply(task, gateway, 4510, "");
+    ck_assert_reply(task, "127.1.0.1", 4510, "");
+    ck_assert_reply(task, "169.254.169.254", 80, "");
+    free_task_network(task);
 }
 
 static const Ecs__NetworkMode__Value bridged[] = {BRIDGE, AWSVPC};
@@ -132,43 +135,42 @@ TEST(in_a_laboratory_tasks_reach_published_ports, .rows = 2)
         &(struct task_needs){.dir = one, .address = "127.1.0.1", .task = 2, .mode = bridged[_i]});
     Supervise__Network *stranger = must_up(
         &(struct task_needs){.dir = other, .address = "127.2.0.1", .task = 3, .mode = bridged[_i]});
-    scope(text_free) char *bridge = mem_string(text_of(beginning(web, PLACE_PREFIX) + 1));
+    scope(text_free) char *bridge = mem_string(text_of(address_prefix(web, WORKER_NET_PREFIX) + 1));
 
     serve(web, "0.0.0.0", 80);
-    ck_assert_hears(stranger, "127.1.0.1", 8080, address_of(stranger));
-    ck_assert_hears(neighbour, "127.1.0.1", 8080, bridge);
-    ck_assert_hears(web, "127.1.0.1", 8080, bridge); /* Itself. */
+    ck_assert_reply(stranger, "127.1.0.1", 8080, address_of(stranger));
+    ck_assert_reply(neighbour, "127.1.0.1", 8080, bridge);
+    ck_assert_reply(web, "127.1.0.1", 8080, bridge); /* Itself. */
     serve(stranger, "127.0.0.1", 8080);
-    ck_assert_hears(stranger, "127.0.0.1", 8080, "127.0.0.1");
-    let_go(web);
-    let_go(neighbour);
-    let_go(stranger);
+    ck_assert_reply(stranger, "127.0.0.1", 8080, "127.0.0.1");
+    free_task_network(web);
+    free_task_network(neighbour);
+    free_task_network(stranger);
     ck_assert_int_eq(down(one, 1) | down(one, 2) | down(other, 3), 0);
     assert_clean();
 }
 
 TEST(in_a_laboratory_tasks_reach_published_ranges_and_datagrams)
 {
-    struct task_needs wish = {.dir = one,
-                              .address = "127.1.0.1",
-                              .task = 1,
-                              .mode = BRIDGE,
-                              .range = "9000-9003",
-                              .udp = true};
-    Supervise__Network *web = must_up(&wish), *client;
+    struct task_needs needs = {.dir = one,
+                               .address = "127.1.0.1",
+                               .task = 1,
+                               .mode = BRIDGE,
+                               .range = "9000-9003",
+                               .udp = true};
+    Supervise__Network *web = must_up(&needs), *client;
     struct datagram datagram = {.address = "127.1.0.1", .port = host_port_of(web) + 3U};
 
-    wish = (struct task_needs){.dir = other, .address = "127.2.0.1", .task = 2, .mode = BRIDGE};
-    client = must_up(&wish);
+    needs = (struct task_needs){.dir = other, .address = "127.2.0.1", .task = 2, .mode = BRIDGE};
+    client = must_up(&needs);
     serve_as(web, "0.0.0.0", 9003, "web");
-    ck_assert_int_eq(space_run(space_of(client), exchange, &datagram), 0);
+    ck_assert_int_eq(netns_run(namespace_of(client), exchange, &datagram), 0);
     ck_assert_str_eq(datagram.reply, "web");
-    let_go(web);
-    let_go(client);
+    free_task_network(web);
+    free_task_network(client);
 }
 
-/* Managers, workers and the API of a laboratory listen at such addresses, and so do other servers
- * of the machine. */
+/* A lab's managers, workers and API listen on such addresses, as do other servers on the host. */
 static const struct {
     const char *address;
     uint16_t port;
@@ -187,14 +189,14 @@ TEST(in_a_laboratory_tasks_reach_nothing_else_there, .rows = ROWS(private_server
     uint16_t port = private_servers[_i].port;
 
     serve(NULL, address, port);
-    ck_assert_hears(NULL, address, port, "127.0.0.1");
-    ck_assert_hears(task, address, port, "");
-    give_up_loopback(task, text_of(beginning(task, PLACE_PREFIX) + 1));
-    ck_assert_hears(task, address, port, "");
-    let_go(task);
+    ck_assert_reply(NULL, address, port, "127.0.0.1");
+    ck_assert_reply(task, address, port, "");
+    reroute_loopback(task, text_of(address_prefix(task, WORKER_NET_PREFIX) + 1));
+    ck_assert_reply(task, address, port, "");
+    free_task_network(task);
 }
 
-/* From now on the machine does not see what neighbours say to each other, if it did. */
+/* Stop the host from filtering bridged traffic between neighbours. */
 static void unfilter_bridge(void)
 {
     run_script(
@@ -204,71 +206,72 @@ static void unfilter_bridge(void)
 
 TEST(in_a_laboratory_a_containers_loopback_is_its_own)
 {
-    struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE};
-    Supervise__Network *web = must_up(&wish), *neighbour;
+    struct task_needs needs = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE};
+    Supervise__Network *web = must_up(&needs), *neighbour;
 
     unfilter_bridge();
-    wish.task = 2;
-    neighbour = must_up(&wish);
+    needs.task = 2;
+    neighbour = must_up(&needs);
     serve(web, "0.0.0.0", 80);
-    ck_assert_hears(neighbour, address_of(web), 80, address_of(neighbour));
-    give_up_loopback(neighbour, address_of(web));
-    ck_assert_hears(neighbour, "127.0.0.1", 80, "");
-    ck_assert_hears(neighbour, "127.1.0.1", 80, "");
-    let_go(web);
-    let_go(neighbour);
+    ck_assert_reply(neighbour, address_of(web), 80, address_of(neighbour));
+    reroute_loopback(neighbour, address_of(web));
+    ck_assert_reply(neighbour, "127.0.0.1", 80, "");
+    ck_assert_reply(neighbour, "127.1.0.1", 80, "");
+    free_task_network(web);
+    free_task_network(neighbour);
 }
 
-/* Many a server takes who calls from 127.0.0.0/8 for a friend. */
+/* Many servers trust clients from 127.0.0.0/8. */
 TEST(in_a_laboratory_nobody_calls_from_a_loopback_address)
 {
-    struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE};
-    Supervise__Network *web = must_up(&wish), *neighbour;
+    struct task_needs needs = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE};
+    Supervise__Network *web = must_up(&needs), *neighbour;
     scope(text_free) char *script = NULL;
 
-    wish.task = 2;
-    neighbour = must_up(&wish);
+    needs.task = 2;
+    neighbour = must_up(&needs);
     serve(web, "0.0.0.0", 80);
     script = mem_format("nsenter --net=%s ip route add 127.9.9.9 via %s &&"
                         "in='nsenter --net=%s'; $in /usr/sbin/nft flush ruleset &&"
                         "$in ip addr add 127.9.9.9/32 dev eth0 &&"
                         "$in ip route add %s dev eth0 src 127.9.9.9",
-                        space_of(web), address_of(neighbour), space_of(neighbour), address_of(web));
+                        namespace_of(web), address_of(neighbour), namespace_of(neighbour),
+                        address_of(web));
     unfilter_bridge();
     run_script(script, NULL);
-    ck_assert_hears(neighbour, address_of(web), 80, "");
-    let_go(web);
-    let_go(neighbour);
+    ck_assert_reply(neighbour, address_of(web), 80, "");
+    free_task_network(web);
+    free_task_network(neighbour);
 }
 
-/* The API of a manager elsewhere: here, at another task's address. */
+/* Another task's address stands in for a remote manager's API. */
 TEST(a_task_does_not_reach_what_it_is_kept_from)
 {
-    struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
-    Supervise__Network *task = must_up(&wish), *elsewhere;
+    struct task_needs needs = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
+    Supervise__Network *task = must_up(&needs), *elsewhere;
     scope(text_free) char *api = NULL;
     char *apis[] = {"manager-1:4510", NULL};
 
-    wish = (struct task_needs){.dir = other, .address = "127.1.0.2", .task = 2, .mode = AWSVPC};
-    elsewhere = must_up(&wish);
+    needs = (struct task_needs){.dir = other, .address = "127.1.0.2", .task = 2, .mode = AWSVPC};
+    elsewhere = must_up(&needs);
     serve(elsewhere, "0.0.0.0", 4510);
     serve(elsewhere, "0.0.0.0", 80);
     apis[1] = api = mem_format("%s:4510", address_of(elsewhere));
-    ck_assert_hears(task, address_of(elsewhere), 4510, address_of(task));
-    ck_assert_int_eq(network_keep_from(one, apis, 2), 0);
-    ck_assert_int_eq(network_keep_from(one, apis, 2), NETWORK_SAME);
+    ck_assert_reply(task, address_of(elsewhere), 4510, address_of(task));
+    ck_assert_int_eq(network_block_addresses(one, apis, 2), 0);
+    ck_assert_int_eq(network_block_addresses(one, apis, 2), NETWORK_SAME);
     ck_assert_int_eq(network_refresh(one), 0);
-    ck_assert_hears(task, address_of(elsewhere), 4510, "");
-    ck_assert_hears(task, address_of(elsewhere), 80, address_of(task));
-    let_go(task);
-    let_go(elsewhere);
+    ck_assert_reply(task, address_of(elsewhere), 4510, "");
+    ck_assert_reply(task, address_of(elsewhere), 80, address_of(task));
+    free_task_network(task);
+    free_task_network(elsewhere);
 }
 
 #define FORWARD "chain forward {\n type filter hook forward priority 10; policy accept;\n"
 
 static const struct {
     const char *rules;
-    const char *firewall; /* NULL: nothing is in the way. */
+    const char *firewall; /* NULL if nothing blocks forwarding. */
 } firewalls[] = {
     {"", NULL},
     {"table ip filter {\n chain forward {\n type filter hook forward priority 0; policy "
@@ -308,7 +311,7 @@ TEST(a_setting_is_raised_and_never_lowered)
     ck_assert_int_eq(sysctl_raise("ipv4/neigh", "absent", "gc_stale_time", 1), 0);
 }
 
-/* The machine's /etc/resolv.conf, as this test's process sees it. */
+/* Replace /etc/resolv.conf for this test process only. */
 static void set_resolver(const char *text)
 {
     FILE *file = fopen("/run/resolv.conf", "we");
@@ -321,20 +324,20 @@ static void set_resolver(const char *text)
 
 TEST(a_name_server_that_only_the_machine_reaches_is_reached_by_the_bridge)
 {
-    struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
+    struct task_needs needs = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
     Supervise__Network *task;
     char *text, server[INET_ADDRSTRLEN];
 
     container.name = "web";
     set_resolver("# ours\nnameserver 127.0.0.53\nsearch example.org\n");
-    task = must_up(&wish);
+    task = must_up(&needs);
     text = network_resolv_conf(task, &container);
     ck_assert_int_eq(sscanf(text, "search example.org nameserver %15s", server), 1);
     serve(NULL, "127.0.0.53", 53);
-    ck_assert_hears(task, server, 53, "127.0.0.1");
+    ck_assert_reply(task, server, 53, "127.0.0.1");
     free(text);
-    let_go(task);
+    free_task_network(task);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down, .skip = networks_missing);

@@ -1,6 +1,6 @@
 /*
- * The keeper of routes on a machine of its own, at 192.0.2.1, with maps that the tests make up. Its
- * neighbour 192.0.2.2 is a namespace that answers for the address 10.64.4.2.
+ * Tests the route reconciler on an isolated host at 192.0.2.1, with made-up maps. Its neighbour
+ * 192.0.2.2 is a namespace that also has the address 10.64.4.2.
  */
 #include "server/worker/network/routes/agreement.h"
 #include "server/worker/network/routes/routes.h"
@@ -10,15 +10,15 @@
 
 #define ADDRESS "192.0.2.1"
 
-static struct map_keeper keeper;
+static struct map_reconciler reconciler;
 static Network__Host *host;
 
 /* For serve(), which takes a task. */
-static Supervise__ContainerNetwork next_door = {.namespace_path = "/run/neighbour"};
-static const Supervise__Network neighbour = {.containers =
-                                                 (Supervise__ContainerNetwork *[]){&next_door}};
+static Supervise__ContainerNetwork neighbour_container = {.namespace_path = "/run/neighbour"};
+static const Supervise__Network neighbour = {
+    .containers = (Supervise__ContainerNetwork *[]){&neighbour_container}};
 
-static void open_keeper(void)
+static void open_reconciler(void)
 {
     const struct routes_config config = {.dir = one,
                                          .zone = "a",
@@ -26,11 +26,11 @@ static void open_keeper(void)
                                          .has_containers = true,
                                          .overlay = NETWORK__OVERLAY__OVERLAY_NEVER};
 
-    keeper = routes_keeper(routes_open(&config));
-    ck_assert_ptr_nonnull(keeper.context);
+    reconciler = routes_reconciler(routes_open(&config));
+    ck_assert_ptr_nonnull(reconciler.context);
 }
 
-static void begin(void)
+static void set_up_routes(void)
 {
     run_script("touch /run/neighbour && unshare --net=/run/neighbour true"
                "&& ip link add out type veth peer name in netns /run/neighbour"
@@ -41,13 +41,13 @@ static void begin(void)
                NULL);
     peers_open();
     host = (Network__Host *)message_new(&network__host__descriptor);
-    open_keeper();
+    open_reconciler();
 }
 
-static void end(void)
+static void tear_down_routes(void)
 {
     end_servers(); /* They have inherited the lock of a running worker. */
-    keeper.close(keeper.context);
+    reconciler.close(reconciler.context);
     message_free(&host->base);
     peers_close();
     assert_clean();
@@ -58,12 +58,12 @@ static void end(void)
 
 static void run_round(const struct map_round *round)
 {
-    char *problem = keeper.keep(keeper.context, round);
+    char *problem = reconciler.reconcile(reconciler.context, round);
 
     ck_assert_msg(!problem, "%s", problem ? problem : "");
 }
 
-static void follow(const Network__Peer *own)
+static void reconcile(const Network__Peer *own)
 {
     run_round(&(struct map_round){.map = map, .own = own, .host = host, .is_check = true});
 }
@@ -74,25 +74,25 @@ static uint32_t proposal(void)
     return host->subnet;
 }
 
-/* As the managers do with a proposal that is free. */
+/* Grant the proposed subnet, as the managers do when it is free. */
 static Network__Peer *grant(void)
 {
     Network__Peer *own = add_peer(at(ADDRESS, 24), proposal());
 
     own->host->overlay_key.len = 0;
-    follow(own);
+    reconcile(own);
     return own;
 }
 
 static int admission(void)
 {
-    scope(place_free) struct place *place = NULL;
+    scope(worker_net_free) struct worker_net *place = NULL;
 
-    ck_assert_int_eq(place_find(one, &place), 0);
+    ck_assert_int_eq(worker_net_find(one, &place), 0);
     return agreement_admits(place);
 }
 
-static void prints(const char *script, const char *expected)
+static void assert_output(const char *script, const char *expected)
 {
     scope(buffer_fini) struct buffer output = {0};
 
@@ -110,10 +110,10 @@ static struct task_needs task(unsigned number)
 TEST(tasks_wait_until_the_subnet_is_granted)
 {
     proposal();
-    ck_assert_int_eq(admission(), AGREEMENT_AWAITED);
+    ck_assert_int_eq(admission(), AGREEMENT_PENDING);
     add_peer(at("192.0.2.2", 24), SECOND_SUBNET);
-    follow(NULL);
-    ck_assert_int_eq(admission(), AGREEMENT_AWAITED);
+    reconcile(NULL);
+    ck_assert_int_eq(admission(), AGREEMENT_PENDING);
     grant();
     ck_assert_int_eq(admission(), 0);
     ck_assert_uint_eq(host->segment_prefix, 24);
@@ -121,13 +121,13 @@ TEST(tasks_wait_until_the_subnet_is_granted)
 
 TEST(tasks_do_not_wait_for_managers_of_the_first_release)
 {
-    run_round(&(struct map_round){.host = host, .is_unserved = true});
+    run_round(&(struct map_round){.host = host, .is_unsupported = true});
     ck_assert_int_eq(admission(), 0);
 }
 
 TEST(tasks_do_not_wait_at_the_first_level)
 {
-    follow(NULL);
+    reconcile(NULL);
     ck_assert_int_eq(admission(), 0);
 }
 
@@ -139,27 +139,28 @@ TEST(a_worker_with_tasks_in_anothers_subnet_moves_when_they_have_ended)
     uint32_t contested = proposal();
     Network__Peer *own;
 
-    follow(NULL);
-    let_go(must_up(&first));
+    reconcile(NULL);
+    free_task_network(must_up(&first));
     add_peer(at("192.0.2.2", 24), contested);
     add_peer(at("192.0.2.3", 24), contested + WORKER_SUBNET_ADDRESSES);
     own = add_peer(at(ADDRESS, 24), 0);
-    follow(own);
+    reconcile(own);
     ck_assert_uint_eq(host->subnet, contested);
-    prints("ip route show proto 202", "");
+    assert_output("ip route show proto 202", "");
     ck_assert_int_eq(up(&second, &network, &problem), NETWORK_REFUSED);
-    ck_assert_ptr_nonnull(strstr(problem, "is another worker's"));
+    ck_assert_ptr_nonnull(strstr(problem, "belongs to another worker"));
 
     ck_assert_int_eq(down(one, 1), 0);
     run_round(&(struct map_round){.map = map, .own = own, .host = host});
     ck_assert_uint_eq(host->subnet, contested + 2 * WORKER_SUBNET_ADDRESSES);
-    ck_assert_int_eq(admission(), AGREEMENT_AWAITED);
+    ck_assert_int_eq(admission(), AGREEMENT_PENDING);
     own->host->subnet = host->subnet;
-    follow(own);
-    prints("ip route show proto 202 | wc -l; ip route show type unreachable | wc -l", "2\n1\n");
+    reconcile(own);
+    assert_output("ip route show proto 202 | wc -l; ip route show type unreachable | wc -l",
+                  "2\n1\n");
     network = must_up(&second);
-    ck_assert_uint_eq(beginning(network, WORKER_SUBNET_PREFIX), host->subnet);
-    let_go(network);
+    ck_assert_uint_eq(address_prefix(network, WORKER_SUBNET_PREFIX), host->subnet);
+    free_task_network(network);
     ck_assert_int_eq(down(one, 2), 0);
 }
 
@@ -174,17 +175,20 @@ TEST(routes_follow_the_map_and_those_of_others_stay)
     run_script("ip route add 10.64.8.0/22 via 192.0.2.8"
                "&& ip route add 10.64.12.0/22 via 192.0.2.9 proto 202 metric 5001",
                NULL);
-    follow(own);
-    prints(routes, "10.64.4.0/22 192.0.2.2\n10.64.8.0/22 192.0.2.8\n10.64.12.0/22 192.0.2.9\n");
+    reconcile(own);
+    assert_output(routes,
+                  "10.64.4.0/22 192.0.2.2\n10.64.8.0/22 192.0.2.8\n10.64.12.0/22 192.0.2.9\n");
     message_set_text(&peer->address, mem_string("192.0.2.3"));
-    follow(own);
-    prints(routes, "10.64.4.0/22 192.0.2.3\n10.64.8.0/22 192.0.2.8\n10.64.12.0/22 192.0.2.9\n");
+    reconcile(own);
+    assert_output(routes,
+                  "10.64.4.0/22 192.0.2.3\n10.64.8.0/22 192.0.2.8\n10.64.12.0/22 192.0.2.9\n");
     peer->host->subnet = THIRD_SUBNET;
-    follow(own);
-    prints(routes, "10.64.8.0/22 192.0.2.8\n10.64.8.0/22 192.0.2.3\n10.64.12.0/22 192.0.2.9\n");
+    reconcile(own);
+    assert_output(routes,
+                  "10.64.8.0/22 192.0.2.8\n10.64.8.0/22 192.0.2.3\n10.64.12.0/22 192.0.2.9\n");
     peer->host->subnet = 0;
-    follow(own);
-    prints(routes, "10.64.8.0/22 192.0.2.8\n10.64.12.0/22 192.0.2.9\n");
+    reconcile(own);
+    assert_output(routes, "10.64.8.0/22 192.0.2.8\n10.64.12.0/22 192.0.2.9\n");
     run_script("ip route flush proto 202", NULL);
 }
 
@@ -195,35 +199,35 @@ TEST(a_check_brings_back_what_others_have_removed)
     scope(buffer_fini) struct buffer before = {0};
 
     add_peer(at("192.0.2.2", 24), SECOND_SUBNET);
-    follow(own);
+    reconcile(own);
     run_script(all, &before);
     run_script("nft flush ruleset; ip rule flush protocol 202; ip addr flush lo scope global",
                NULL);
-    follow(own);
-    prints(all, buffer_text(&before));
+    reconcile(own);
+    assert_output(all, buffer_text(&before));
 }
 
 TEST(a_task_keeps_its_address_once_the_callee_is_a_peers)
 {
     const Network__Peer *own = grant();
-    const struct task_needs wish = task(1);
-    Supervise__Network *caller = must_up(&wish);
+    const struct task_needs needs = task(1);
+    Supervise__Network *caller = must_up(&needs);
     Network__Peer *peer;
 
     serve(&neighbour, "0.0.0.0", 80);
     run_script("ip route add default via 192.0.2.2", NULL);
-    ck_assert_hears(caller, "10.64.4.2", 80, ADDRESS);
-    ck_assert_hears(caller, "192.0.2.2", 80, ADDRESS);
+    ck_assert_reply(caller, "10.64.4.2", 80, ADDRESS);
+    ck_assert_reply(caller, "192.0.2.2", 80, ADDRESS);
     peer = add_peer(at("192.0.2.2", 24), SECOND_SUBNET);
-    follow(own);
-    ck_assert_hears(caller, "10.64.4.2", 80, address_of(caller));
-    ck_assert_hears(caller, "192.0.2.2", 80, address_of(caller));
+    reconcile(own);
+    ck_assert_reply(caller, "10.64.4.2", 80, address_of(caller));
+    ck_assert_reply(caller, "192.0.2.2", 80, address_of(caller));
 
-    /* What is to be enciphered does not go by the default route instead. */
+    /* Traffic that must be encrypted does not fall back to the default route. */
     peer->host->overlay = NETWORK__OVERLAY__OVERLAY_ALWAYS;
-    follow(own);
-    ck_assert_hears(caller, "10.64.4.2", 80, "");
-    let_go(caller);
+    reconcile(own);
+    ck_assert_reply(caller, "10.64.4.2", 80, "");
+    free_task_network(caller);
     ck_assert_int_eq(down(one, 1), 0);
 }
 
@@ -239,10 +243,10 @@ static int dial_neighbour(void *context)
 
 TEST(a_call_from_before_the_peer_was_known_does_not_pass_as_the_machine)
 {
-    const struct timeval patience = {.tv_sec = HANG_S};
+    const struct timeval timeout = {.tv_sec = HANG_S};
     const Network__Peer *own = grant();
-    const struct task_needs wish = task(1);
-    Supervise__Network *caller = must_up(&wish);
+    const struct task_needs needs = task(1);
+    Supervise__Network *caller = must_up(&needs);
     scope(file_close) int fd = -1;
     char reply[REPLY_MAX];
 
@@ -251,28 +255,28 @@ TEST(a_call_from_before_the_peer_was_known_does_not_pass_as_the_machine)
                "&& ip route add default via 192.0.2.9",
                NULL);
     serve_as(&neighbour, "10.64.4.2", 53, "heard");
-    ck_assert_int_eq(space_run(space_of(caller), dial_neighbour, &fd), 0);
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    ck_assert_int_eq(netns_run(namespace_of(caller), dial_neighbour, &fd), 0);
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     ck_assert_int_eq(send(fd, "?", 1, 0), 1);
     run_script("until conntrack -L -p udp 2>&1 | grep -q 10.64.4.2; do sleep 0.01; done", NULL);
     add_peer(at("192.0.2.2", 24), SECOND_SUBNET);
-    follow(own);
+    reconcile(own);
     ck_assert_int_eq(send(fd, "?", 1, 0), 1);
     ck_assert_int_eq(recv(fd, reply, sizeof reply, 0), -1);
     ck_assert_int_eq(errno, ECONNREFUSED);
-    let_go(caller);
+    free_task_network(caller);
     ck_assert_int_eq(down(one, 1), 0);
 }
 
 static void set_up_all(void)
 {
     set_up();
-    begin();
+    set_up_routes();
 }
 
 static void tear_down_all(void)
 {
-    end();
+    tear_down_routes();
     tear_down();
 }
 

@@ -1,4 +1,4 @@
-/* How a worker reaches the tasks of other machines: what follows from the map. */
+/* Tests how a worker derives its routes to other machines' tasks from the map. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -14,22 +14,31 @@
 
 static const struct {
     const char *why;
-    struct peer_wish a, b;
-    enum way_kind kind;
+    struct peer_spec a, b;
+    enum peer_route_kind kind;
 } choices[] = {
-    {"neighbours", {"192.0.2.1", 24, AUTO}, {"192.0.2.2", 24, AUTO}, WAY_DIRECT},
-    {"a router is between", {"192.0.2.1", 24, AUTO}, {"198.51.100.1", 24, AUTO}, WAY_OVERLAY},
+    {"neighbours", {"192.0.2.1", 24, AUTO}, {"192.0.2.2", 24, AUTO}, PEER_ROUTE_DIRECT},
+    {"a router is between",
+     {"192.0.2.1", 24, AUTO},
+     {"198.51.100.1", 24, AUTO},
+     PEER_ROUTE_OVERLAY},
     {"only one takes the other for a neighbour",
      {"192.0.2.1", 24, AUTO},
      {"192.0.2.200", 25, AUTO},
-     WAY_OVERLAY},
-    {"one has no segment", {"192.0.2.1", 24, AUTO}, {"192.0.2.2", 0, AUTO}, WAY_OVERLAY},
-    {"a prefix that none has", {"192.0.2.1", 24, AUTO}, {"192.0.2.2", 4000, AUTO}, WAY_OVERLAY},
-    {"IPv6", {"2001:db8::1", 24, AUTO}, {"2001:db8::2", 24, AUTO}, WAY_OVERLAY},
-    {"one insists", {"192.0.2.1", 24, ALWAYS}, {"192.0.2.2", 24, AUTO}, WAY_OVERLAY},
-    {"and the other will not", {"192.0.2.1", 24, ALWAYS}, {"192.0.2.2", 24, NEVER}, WAY_BLOCKED},
-    {"neighbours need none", {"192.0.2.1", 24, NEVER}, {"192.0.2.2", 24, AUTO}, WAY_DIRECT},
-    {"others do", {"192.0.2.1", 24, NEVER}, {"198.51.100.1", 24, AUTO}, WAY_OTHERS},
+     PEER_ROUTE_OVERLAY},
+    {"one has no segment", {"192.0.2.1", 24, AUTO}, {"192.0.2.2", 0, AUTO}, PEER_ROUTE_OVERLAY},
+    {"a prefix that none has",
+     {"192.0.2.1", 24, AUTO},
+     {"192.0.2.2", 4000, AUTO},
+     PEER_ROUTE_OVERLAY},
+    {"IPv6", {"2001:db8::1", 24, AUTO}, {"2001:db8::2", 24, AUTO}, PEER_ROUTE_OVERLAY},
+    {"one insists", {"192.0.2.1", 24, ALWAYS}, {"192.0.2.2", 24, AUTO}, PEER_ROUTE_OVERLAY},
+    {"and the other will not",
+     {"192.0.2.1", 24, ALWAYS},
+     {"192.0.2.2", 24, NEVER},
+     PEER_ROUTE_BLOCKED},
+    {"neighbours need none", {"192.0.2.1", 24, NEVER}, {"192.0.2.2", 24, AUTO}, PEER_ROUTE_DIRECT},
+    {"others do", {"192.0.2.1", 24, NEVER}, {"198.51.100.1", 24, AUTO}, PEER_ROUTE_EXTERNAL},
 };
 
 TEST(both_ends_choose_alike, .rows = ROWS(choices))
@@ -37,8 +46,8 @@ TEST(both_ends_choose_alike, .rows = ROWS(choices))
     const Network__Peer *a = add_peer(choices[_i].a, FIRST_SUBNET);
     const Network__Peer *b = add_peer(choices[_i].b, SECOND_SUBNET);
 
-    ck_assert_msg(way_between(a, b) == choices[_i].kind, "%s", choices[_i].why);
-    ck_assert_msg(way_between(b, a) == choices[_i].kind, "%s", choices[_i].why);
+    ck_assert_msg(peer_route_between(a, b) == choices[_i].kind, "%s", choices[_i].why);
+    ck_assert_msg(peer_route_between(b, a) == choices[_i].kind, "%s", choices[_i].why);
 }
 
 TEST(a_key_or_port_that_is_none_is_no_overlay)
@@ -47,17 +56,17 @@ TEST(a_key_or_port_that_is_none_is_no_overlay)
     Network__Peer *b = add_peer(at("198.51.100.1", 24), SECOND_SUBNET);
 
     b->host->overlay_port = 65536;
-    ck_assert_int_eq(way_between(a, b), WAY_OTHERS);
+    ck_assert_int_eq(peer_route_between(a, b), PEER_ROUTE_EXTERNAL);
     b->host->overlay_port = 1;
     b->host->overlay_key.len--;
-    ck_assert_int_eq(way_between(a, b), WAY_OTHERS);
+    ck_assert_int_eq(peer_route_between(a, b), PEER_ROUTE_EXTERNAL);
 }
 
 static const struct {
     const char *why;
-    struct peer_wish peer;
+    struct peer_spec peer;
     uint32_t subnet;
-} needless[] = {
+} unrouted_peers[] = {
     {"it is on this machine", {"192.0.2.7", 24, AUTO}, SECOND_SUBNET},
     {"it is in a lab", {"127.1.1.1", 0, AUTO}, SECOND_SUBNET},
     {"it has no subnet", {"192.0.2.2", 24, AUTO}, 0},
@@ -66,16 +75,16 @@ static const struct {
     {"machines are in its subnet", {"10.64.7.9", 24, AUTO}, SECOND_SUBNET},
 };
 
-TEST(some_peers_get_no_way, .rows = ROWS(needless))
+TEST(some_peers_get_no_way, .rows = ROWS(unrouted_peers))
 {
     const Network__Peer *own = add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
     struct interface_address second = {0};
-    scope(ways_free) struct ways ways = {0};
+    scope(route_plan_free) struct route_plan routes = {0};
 
     ck_assert(cidr_of_address("192.0.2.7", &second.address));
-    add_peer(needless[_i].peer, needless[_i].subnet);
-    ways_find(map, own, &(struct interface_addresses){&second, 1}, &ways);
-    ck_assert_msg(ways.count == 0, "%s", needless[_i].why);
+    add_peer(unrouted_peers[_i].peer, unrouted_peers[_i].subnet);
+    route_plan_build(map, own, &(struct interface_addresses){&second, 1}, &routes);
+    ck_assert_msg(routes.count == 0, "%s", unrouted_peers[_i].why);
 }
 
 TEST(networks_of_machines_are_no_subnets_of_tasks)
@@ -92,23 +101,23 @@ TEST(networks_of_machines_are_no_subnets_of_tasks)
 
 TEST(without_a_way_back_tasks_are_masqueraded_unless_groups_would_be_deceived)
 {
-    const Network__Peer *own = add_peer((struct peer_wish){"192.0.2.1", 24, NEVER}, FIRST_SUBNET);
+    const Network__Peer *own = add_peer((struct peer_spec){"192.0.2.1", 24, NEVER}, FIRST_SUBNET);
     Network__Peer *with_groups;
-    scope(ways_free) struct ways ways = {0};
+    scope(route_plan_free) struct route_plan routes = {0};
 
     add_peer(at("198.51.100.1", 24), SECOND_SUBNET);
     with_groups = add_peer(at("198.51.100.2", 24), THIRD_SUBNET);
     with_groups->group_ids = mem_new(char *);
     with_groups->group_ids[with_groups->n_group_ids++] = mem_string("sg-1");
     add_listener(add_peer(at("198.51.100.3", 24), 0x0a410000), "198.51.100.80");
-    ways_find(map, own, &(struct interface_addresses){0}, &ways);
-    ck_assert_uint_eq(ways_count(&ways, WAY_OTHERS), 3);
-    ck_assert(!way_keeps_sources(&ways.list[0]));
-    ck_assert(way_keeps_sources(&ways.list[1]));
-    ck_assert(way_keeps_sources(&ways.list[2]));
+    route_plan_build(map, own, &(struct interface_addresses){0}, &routes);
+    ck_assert_uint_eq(route_plan_count(&routes, PEER_ROUTE_EXTERNAL), 3);
+    ck_assert(!peer_route_keeps_sources(&routes.list[0]));
+    ck_assert(peer_route_keeps_sources(&routes.list[1]));
+    ck_assert(peer_route_keeps_sources(&routes.list[2]));
 }
 
-static Network__Rule **all_pass(size_t *out_count)
+static Network__Rule **allow_all_rules(size_t *out_count)
 {
     Network__Rule **rules = mem_new(Network__Rule *);
 
@@ -123,20 +132,20 @@ TEST(after_an_upgrade_tasks_call_machines_as_before)
 {
     const Network__Peer *own = add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
     Network__Group *group = (Network__Group *)message_new(&network__group__descriptor);
-    scope(ways_free) struct ways ways = {0};
+    scope(route_plan_free) struct route_plan routes = {0};
 
     group->id = mem_string(DEFAULT_GROUP_ID);
-    group->ingress = all_pass(&group->n_ingress);
-    group->egress = all_pass(&group->n_egress);
+    group->ingress = allow_all_rules(&group->n_ingress);
+    group->egress = allow_all_rules(&group->n_egress);
     map->layout->groups = mem_new(Network__Group *);
     map->layout->groups[map->layout->n_groups++] = group;
     add_peer(at("192.0.2.2", 24), SECOND_SUBNET);
     add_peer(at("198.51.100.1", 24), THIRD_SUBNET);
-    add_peer((struct peer_wish){"198.51.100.2", 24, ALWAYS}, 0x0a410000);
-    ways_find(map, own, &(struct interface_addresses){0}, &ways);
-    ck_assert_uint_eq(ways.list[0].machine.count, 0);
-    ck_assert_uint_eq(ways.list[1].machine.count, 0);
-    ck_assert_uint_eq(ways.list[2].machine.count, 1);
+    add_peer((struct peer_spec){"198.51.100.2", 24, ALWAYS}, 0x0a410000);
+    route_plan_build(map, own, &(struct interface_addresses){0}, &routes);
+    ck_assert_uint_eq(routes.list[0].machine.count, 0);
+    ck_assert_uint_eq(routes.list[1].machine.count, 0);
+    ck_assert_uint_eq(routes.list[2].machine.count, 1);
 }
 
 TEST(the_overlay_takes_a_peers_subnet_and_addresses_alone)
@@ -145,15 +154,15 @@ TEST(the_overlay_takes_a_peers_subnet_and_addresses_alone)
     const Network__Peer *own = add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
     const Network__Peer *node = add_peer(at("198.51.100.1", 24), SECOND_SUBNET);
     scope(buffer_fini) struct buffer text = {0};
-    scope(ways_free) struct ways ways = {0};
+    scope(route_plan_free) struct route_plan routes = {0};
 
     add_listener(node, "198.51.100.80");
     add_listener(node, "198.51.100.1");
     add_listener(node, "0.0.0.0");
     add_peer(at("2001:db8::1", 0), THIRD_SUBNET);
     add_peer(at("192.0.2.2", 24), 0x0a410000);
-    ways_find(map, own, &(struct interface_addresses){0}, &ways);
-    overlay_write(key, 4514, &ways, &text);
+    route_plan_build(map, own, &(struct interface_addresses){0}, &routes);
+    overlay_write(key, 4514, &routes, &text);
     ck_assert_ptr_nonnull(strstr(buffer_text(&text),
                                  "AllowedIPs = 10.64.4.0/22, fd0c:a15::a40:400/118, "
                                  "198.51.100.1/32, 198.51.100.80/32\n"));

@@ -4,14 +4,14 @@
 #include "server/manager/dispatch/pending_orders.h"
 #include "tests/unit/cases.h"
 
-static struct pending_orders news;
+static struct pending_orders orders;
 
 static void expect(uint64_t version, const uint64_t *seqs, size_t count)
 {
     uint64_t *found;
     size_t found_count;
 
-    ck_assert(pending_orders_after(&news, version, &found, &found_count));
+    ck_assert(pending_orders_after(&orders, version, &found, &found_count));
     ck_assert_uint_eq(found_count, count);
     for (size_t i = 0; i < count; i++)
         ck_assert_uint_eq(found[i], seqs[i]);
@@ -20,15 +20,15 @@ static void expect(uint64_t version, const uint64_t *seqs, size_t count)
 
 TEST(each_task_is_named_once_in_order)
 {
-    pending_orders_begin(&news, 10);
-    pending_orders_add(&news, 11, 7);
-    pending_orders_add(&news, 11, 5);
-    pending_orders_add(&news, 12, 7);
+    pending_orders_reset(&orders, 10);
+    pending_orders_add(&orders, 11, 7);
+    pending_orders_add(&orders, 11, 5);
+    pending_orders_add(&orders, 12, 7);
     expect(10, (uint64_t[]){5, 7}, 2);
     expect(11, (uint64_t[]){7}, 1);
     expect(12, NULL, 0);
-    ck_assert_uint_eq(news.newest, 12);
-    pending_orders_fini(&news);
+    ck_assert_uint_eq(orders.newest, 12);
+    pending_orders_fini(&orders);
 }
 
 TEST(what_was_before_is_not_known)
@@ -36,26 +36,26 @@ TEST(what_was_before_is_not_known)
     uint64_t *found;
     size_t count;
 
-    pending_orders_begin(&news, 10);
-    pending_orders_add(&news, 11, 1);
-    ck_assert(!pending_orders_after(&news, 9, &found, &count));
-    pending_orders_acknowledge(&news, 11);
-    ck_assert(!pending_orders_after(&news, 10, &found, &count));
+    pending_orders_reset(&orders, 10);
+    pending_orders_add(&orders, 11, 1);
+    ck_assert(!pending_orders_after(&orders, 9, &found, &count));
+    pending_orders_acknowledge(&orders, 11);
+    ck_assert(!pending_orders_after(&orders, 10, &found, &count));
     expect(11, NULL, 0);
-    pending_orders_fini(&news);
+    pending_orders_fini(&orders);
 }
 
 TEST(what_was_heard_is_forgotten_and_the_rest_is_not)
 {
-    pending_orders_begin(&news, 0);
+    pending_orders_reset(&orders, 0);
     for (uint64_t i = 1; i <= 5; i++)
-        pending_orders_add(&news, i, i);
-    pending_orders_acknowledge(&news, 3);
-    ck_assert_uint_eq(news.count, 2);
+        pending_orders_add(&orders, i, i);
+    pending_orders_acknowledge(&orders, 3);
+    ck_assert_uint_eq(orders.count, 2);
     expect(3, (uint64_t[]){4, 5}, 2);
-    pending_orders_acknowledge(&news, 3);
-    ck_assert_uint_eq(news.count, 2);
-    pending_orders_fini(&news);
+    pending_orders_acknowledge(&orders, 3);
+    ck_assert_uint_eq(orders.count, 2);
+    pending_orders_fini(&orders);
 }
 
 TEST(who_does_not_listen_is_told_everything_later)
@@ -63,11 +63,11 @@ TEST(who_does_not_listen_is_told_everything_later)
     uint64_t *found;
     size_t count;
 
-    pending_orders_begin(&news, 0);
+    pending_orders_reset(&orders, 0);
     for (uint64_t i = 1; i <= PENDING_ORDERS_MAX + 1; i++)
-        pending_orders_add(&news, i, i);
-    ck_assert_uint_eq(news.count, 0);
-    ck_assert(!pending_orders_after(&news, PENDING_ORDERS_MAX, &found, &count));
-    ck_assert_uint_eq(news.newest, PENDING_ORDERS_MAX + 1);
-    pending_orders_fini(&news);
+        pending_orders_add(&orders, i, i);
+    ck_assert_uint_eq(orders.count, 0);
+    ck_assert(!pending_orders_after(&orders, PENDING_ORDERS_MAX, &found, &count));
+    ck_assert_uint_eq(orders.newest, PENDING_ORDERS_MAX + 1);
+    pending_orders_fini(&orders);
 }

@@ -6,7 +6,7 @@
 static const struct {
     const char *text;
     uint32_t place;
-    const char *address; /* NULL: the text is not valid. */
+    const char *address; /* NULL if the string is invalid. */
 } cases[] = {
     {"10.0.0.5", 0, "10.0.0.5"},
     {"10.0.0.5", 7, "10.0.0.5"},
@@ -59,7 +59,7 @@ TEST(one_address_may_be_shared)
 static const struct {
     const char *text, *first;
     uint32_t place;
-    const char *address; /* NULL: there is none. */
+    const char *address; /* NULL if there is no counterpart. */
 } counterparts[] = {
     {"10.0.0.5", "2001:DB8:0::5", 7, "2001:db8::5"},
     {"10.0.0.5,10.0.0.8-10.0.0.9+10.0.0.100", "2001:db8::ffff", 2, "2001:db8::1:1"},

@@ -1,4 +1,4 @@
-/* Where notifications may go: no connection is made here, only asked about. */
+/* Tests the allowlist of notification destinations. No connections are made. */
 #include <arpa/inet.h>
 #include <string.h>
 
@@ -28,7 +28,7 @@ static struct sockaddr_storage address_of(const char *text, uint16_t port)
 static const struct row {
     const char *list, *host, *address;
     uint16_t port;
-    bool fits;
+    bool is_allowed;
 } rows[] = {
     {NULL, "a.example", "192.0.2.1", 443, false},
     {"a.example", "a.example", "192.0.2.1", 443, true},
@@ -38,7 +38,7 @@ static const struct row {
     {"*.a.example", "b.a.example", "192.0.2.1", 443, true},
     {"*.a.example", "xa.example", "192.0.2.1", 443, false},
     {"*", "b.example", "2001:db8::1", 443, true},
-    /* A name leads to no special address, whoever keeps it. */
+    /* A host name never allows a special address, whoever controls the name. */
     {"*", "a.example", "127.0.0.1", 80, false},
     {"a.example", "a.example", "169.254.1.1", 80, false},
     {"a.example", "a.example", "0.0.0.0", 80, false},
@@ -47,7 +47,7 @@ static const struct row {
     {"a.example", "a.example", "64:ff9b::7f00:1", 80, false},
     {"a.example", "a.example", "fe80::1", 80, false},
     {"localhost", "localhost", "127.0.0.1", 80, false},
-    /* Networks are what they say. */
+    /* Networks match exactly the addresses they contain. */
     {"127.0.0.0/8", "a.example", "127.1.2.3", 8080, true},
     {"127.0.0.0/8", "a.example", "::ffff:127.1.2.3", 8080, true},
     {"127.0.0.0/8", "a.example", "::1", 8080, false},
@@ -68,10 +68,11 @@ TEST(an_address_is_allowed_by_what_names_it, .rows = ROWS(rows))
     const struct row *row = &rows[_i];
     struct sockaddr_storage at = address_of(row->address, row->port);
     scope(allowed_free) struct allowed *allowed = NULL;
-    scope(text_free) char *why = allowed_read(row->list, own, 2, &allowed);
+    scope(text_free) char *why = allowed_parse(row->list, own, 2, &allowed);
 
     ck_assert_msg(!why, "%s", why);
-    ck_assert_msg(allowed_has(allowed, row->host, (const struct sockaddr *)&at) == row->fits,
+    ck_assert_msg(allowed_permits(allowed, row->host, (const struct sockaddr *)&at) ==
+                      row->is_allowed,
                   "%s: %s at %s:%u", row->list, row->host, row->address, row->port);
 }
 
@@ -82,7 +83,7 @@ static const char *const malformed[] = {",",           "a b",         "10.0.0.0/
 TEST(a_malformed_list_is_refused, .rows = ROWS(malformed))
 {
     struct allowed *allowed = NULL;
-    scope(text_free) char *why = allowed_read(malformed[_i], own, 2, &allowed);
+    scope(text_free) char *why = allowed_parse(malformed[_i], own, 2, &allowed);
 
     ck_assert_msg(why && !allowed, "%s is taken", malformed[_i]);
 }

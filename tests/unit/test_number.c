@@ -1,5 +1,5 @@
 /*
- * Decimal numbers: what is accepted, and the ends of ranges.
+ * Tests decimal number parsing: accepted syntax and range limits.
  */
 #include <check.h>
 

@@ -14,16 +14,16 @@
 #include "tests/unit/as_cais.h"
 #include "tests/unit/cases.h"
 
-static char world[] = "/tmp/test_oci_choice.XXXXXX";
-static char *broken; /* A runtime that starts nothing. */
+static char test_dir[] = "/tmp/test_oci_choice.XXXXXX";
+static char *broken; /* A runtime that cannot start containers. */
 static uv_loop_t loop;
 
 static void set_up(void)
 {
     FILE *file;
 
-    ck_assert_ptr_nonnull(mkdtemp(world));
-    broken = mem_format("%s/broken", world);
+    ck_assert_ptr_nonnull(mkdtemp(test_dir));
+    broken = mem_format("%s/broken", test_dir);
     file = fopen(broken, "we");
     ck_assert_ptr_nonnull(file);
     fputs("#!/bin/sh\n[ ! -e ${0%broken}hangs ] || exec sleep 600\nexit 1\n", file);
@@ -36,7 +36,7 @@ static void tear_down(void)
 {
     uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_int_eq(uv_loop_close(&loop), 0);
-    ck_assert_int_eq(tree_remove(world), 0);
+    ck_assert_int_eq(tree_remove(test_dir), 0);
     free(broken);
 }
 
@@ -45,10 +45,11 @@ static void changed(void *context, const char *program)
     *(char **)context = mem_string(program);
 }
 
-/* Until the trial is over. Gives in *out_changed what was told, or NULL. */
+/* Run until the trial finishes. Set *out_changed to the reported runtime, or NULL; the caller frees
+ * it. */
 static struct oci_choice *choose(const char *first, bool is_fixed, char **out_changed)
 {
-    const struct oci_choice_config config = {.dir = world,
+    const struct oci_choice_config config = {.dir = test_dir,
                                              .first = first,
                                              .is_fixed = is_fixed,
                                              .changed = changed,
@@ -65,11 +66,11 @@ static struct oci_choice *choose(const char *first, bool is_fixed, char **out_ch
 TEST(what_works_is_taken_in_the_place_of_what_does_not)
 {
     const char *installed[OCI_PROGRAMS];
-    scope(text_free) char *told = NULL;
-    struct oci_choice *choice = choose(broken, false, &told);
+    scope(text_free) char *reported = NULL;
+    struct oci_choice *choice = choose(broken, false, &reported);
 
     ck_assert_uint_gt(oci_find(installed), 0);
-    ck_assert_str_eq(told, installed[0]);
+    ck_assert_str_eq(reported, installed[0]);
     ck_assert_str_eq(oci_choice_program(choice), installed[0]);
     ck_assert_ptr_null(oci_choice_problem(choice));
     oci_choice_close(choice);
@@ -77,28 +78,28 @@ TEST(what_works_is_taken_in_the_place_of_what_does_not)
 
 TEST(what_the_operator_wants_is_not_replaced)
 {
-    scope(text_free) char *told = NULL;
-    struct oci_choice *choice = choose(broken, true, &told);
+    scope(text_free) char *reported = NULL;
+    struct oci_choice *choice = choose(broken, true, &reported);
 
-    ck_assert_ptr_null(told);
+    ck_assert_ptr_null(reported);
     ck_assert_str_eq(oci_choice_program(choice), broken);
     ck_assert_ptr_nonnull(
-        strstr(oci_choice_problem(choice), "/broken starts no containers here: "));
+        strstr(oci_choice_problem(choice), "/broken cannot start containers on this machine: "));
     oci_choice_close(choice);
 }
 
 TEST(it_may_be_closed_while_it_tries)
 {
-    char *told = NULL;
+    char *reported = NULL;
     const struct oci_choice_config config = {
-        .dir = world, .first = broken, .changed = changed, .context = &told};
+        .dir = test_dir, .first = broken, .changed = changed, .context = &reported};
 
-    scope(text_free) char *hangs = mem_format("%s/hangs", world);
+    scope(text_free) char *hangs = mem_format("%s/hangs", test_dir);
 
     ck_assert_int_eq(mkdir(hangs, 0700), 0);
     oci_choice_close(oci_choice_new(&loop, &config));
     uv_run(&loop, UV_RUN_DEFAULT);
-    ck_assert_ptr_null(told);
+    ck_assert_ptr_null(reported);
 }
 
 static const char *why_skipped(void)

@@ -6,8 +6,8 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/worker_bench.h"
 
-/* A container definition as ECS writes it, and what its config.json says somewhere. A path is a
- * list of members and places: "process.args.0". */
+/* An ECS container definition and the expected value at a path in its config.json. A path lists
+ * members and array indexes: "process.args.0". */
 static const struct {
     const char *why, *definition, *path, *value;
 } cases[] = {
@@ -85,7 +85,7 @@ static json_t *load(const char *text)
     return value;
 }
 
-/* The rest of `config` is filled in. */
+/* Fill in the rest of `config` and generate the OCI configuration. */
 static json_t *config_with(const char *definition, struct oci_config config)
 {
     static char *entry_point[] = {"/run"}, *command[] = {"it"}, *own[] = {"A=task"};
@@ -163,7 +163,7 @@ TEST(swappiness_is_for_kernels_that_have_it)
     }
 }
 
-/* In a task of 256 MiB and half a core. */
+/* Cases for a task with 256 MiB and half a core. */
 static const struct {
     const char *definition, *path, *value;
 } in_task[] = {
@@ -198,7 +198,8 @@ TEST(unlimited_is_written_as_the_kernel_has_it_and_read_back)
     ck_assert_int_gt(pread(file, text, sizeof text - 1, 0), 0);
     ck_assert_ptr_nonnull(
         strstr(text, "\"soft\":18446744073709551615,\"hard\":18446744073709551615"));
-    ck_assert_ptr_nonnull(strstr(text, "9223372036854775807")); /* The argument. */
+    /* The command argument is unchanged. */
+    ck_assert_ptr_nonnull(strstr(text, "9223372036854775807"));
     read_back = oci_json_read(path);
     ck_assert(json_equal(read_back, json));
     json_decref(json);

@@ -17,22 +17,22 @@
 #include "tests/unit/as_cais.h"
 #include "tests/unit/cases.h"
 
-static char world[] = "/tmp/test_trial.XXXXXX";
+static char test_dir[] = "/tmp/test_trial.XXXXXX";
 
 static void set_up(void)
 {
-    ck_assert_ptr_nonnull(mkdtemp(world));
+    ck_assert_ptr_nonnull(mkdtemp(test_dir));
 }
 
 static void tear_down(void)
 {
-    ck_assert_int_eq(tree_remove(world), 0);
+    ck_assert_int_eq(tree_remove(test_dir), 0);
 }
 
-/* Gives the path. */
+/* Write a fake runtime script and return its path. The caller frees the result. */
 static char *make_runtime(const char *script)
 {
-    char *path = mem_format("%s/runtime", world);
+    char *path = mem_format("%s/runtime", test_dir);
     FILE *file = fopen(path, "we");
 
     ck_assert_ptr_nonnull(file);
@@ -42,26 +42,26 @@ static char *make_runtime(const char *script)
     return path;
 }
 
-static void check_nothing_left(const char *but)
+static void check_nothing_left(const char *except)
 {
-    DIR *folder = opendir(world);
+    DIR *dir = opendir(test_dir);
     struct dirent *entry;
 
-    while ((entry = readdir(folder)))
+    while ((entry = readdir(dir)))
         ck_assert_msg(*entry->d_name == '.' ? strlen(entry->d_name) < 3
-                                            : but && !strcmp(entry->d_name, but),
+                                            : except && !strcmp(entry->d_name, except),
                       "%s is left", entry->d_name);
-    closedir(folder);
+    closedir(dir);
 }
 
 TEST(a_program_of_nothing_ends_with_nothing)
 {
-    scope(text_free) char *path = mem_format("%s/program", world);
+    scope(text_free) char *path = mem_format("%s/program", test_dir);
     int status;
     pid_t pid;
 
-    ck_assert_int_eq(trial_program_write(path), 0);
-    ck_assert_int_lt(trial_program_write(path), 0); /* It is there. */
+    ck_assert_int_eq(probe_program_write(path), 0);
+    ck_assert_int_lt(probe_program_write(path), 0); /* It already exists. */
     pid = fork();
     if (pid == 0) {
         execl(path, path, NULL);
@@ -81,11 +81,11 @@ static bool are_containers_possible(void)
 TEST(a_runtime_that_works_is_found_to_do_so, .only_if = are_containers_possible)
 {
     const char *installed[OCI_PROGRAMS];
-    scope(text_free) char *later = mem_format("%s/not/there/yet", world);
+    scope(text_free) char *later = mem_format("%s/not/there/yet", test_dir);
     scope(text_free) char *problem = NULL;
 
     ck_assert_uint_gt(oci_find(installed), 0);
-    problem = oci_trial_run(later, installed[0], -1);
+    problem = oci_probe_run(later, installed[0], -1);
     ck_assert_msg(!problem, "%s", problem);
     check_nothing_left(NULL);
 }
@@ -97,59 +97,59 @@ TEST(the_directory_may_be_told_from_here, .only_if = are_containers_possible)
     scope(text_free) char *problem = NULL;
 
     ck_assert_uint_gt(oci_find(installed), 0);
-    ck_assert_int_eq(chdir(world), 0);
-    problem = oci_trial_run("later", installed[0], -1);
+    ck_assert_int_eq(chdir(test_dir), 0);
+    problem = oci_probe_run("later", installed[0], -1);
     ck_assert_int_eq(chdir(here), 0);
     ck_assert_msg(!problem, "%s", problem);
     check_nothing_left(NULL);
 }
 
 static const struct {
-    const char *script, *said;
+    const char *script, *expected;
 } failures[] = {
     {"echo '{\"msg\":\"no such luck\"}' >log; exit 1", "no such luck"},
-    {"exit 1", "/runtime failed without a word"},
-    {"exit 0", "containers/trial/run holds no pid"},
+    {"exit 1", "/runtime failed without an error message"},
+    {"exit 0", "containers/trial/run does not contain a pid"},
     {"echo \"{\\\"msg\\\":\\\"$_LIBCONTAINER_STATEDIR\\\"}\" >log; exit 1", "/containers/trial"},
 };
 
 TEST(one_that_does_not_is_quoted, .rows = ROWS(failures), .only_if = are_containers_possible)
 {
     scope(text_free) char *oci = make_runtime(failures[_i].script);
-    scope(text_free) char *problem = oci_trial_run(world, oci, -1);
+    scope(text_free) char *problem = oci_probe_run(test_dir, oci, -1);
 
-    ck_assert_msg(problem && strstr(problem, failures[_i].said), "%s", problem ? problem : "?");
+    ck_assert_msg(problem && strstr(problem, failures[_i].expected), "%s", problem ? problem : "?");
     check_nothing_left("runtime");
 }
 
 TEST(what_a_killed_trial_left_goes_with_the_next, .only_if = are_containers_possible)
 {
     scope(text_free) char *oci = make_runtime("exit 1");
-    scope(text_free) char *old = mem_format("%s/.trial-abcdef", world);
-    scope(text_free) char *young = mem_format("%s/.trial-ghijkl", world);
+    scope(text_free) char *old = mem_format("%s/.trial-abcdef", test_dir);
+    scope(text_free) char *young = mem_format("%s/.trial-ghijkl", test_dir);
     const struct timespec long_ago[] = {{.tv_sec = 1}, {.tv_sec = 1}};
 
     ck_assert_int_eq(mkdir(old, 0700) | mkdir(young, 0700), 0);
     ck_assert_int_eq(utimensat(AT_FDCWD, old, long_ago, 0), 0);
-    free(oci_trial_run(world, oci, -1));
+    free(oci_probe_run(test_dir, oci, -1));
     ck_assert_int_lt(access(old, F_OK), 0);
     ck_assert_int_eq(access(young, F_OK), 0);
 }
 
-/* In /tmp, say: what is in it would be obeyed. */
+/* For example in /tmp, where its contents must not be trusted. */
 TEST(what_a_stranger_made_to_look_like_one_stays, .only_if = are_containers_possible)
 {
     scope(text_free) char *oci = make_runtime("exit 1");
-    scope(text_free) char *his = mem_format("%s/.trial-abcdef", world);
-    scope(text_free) char *link = mem_format("%s/.trial-ghijkl", world);
+    scope(text_free) char *foreign = mem_format("%s/.trial-abcdef", test_dir);
+    scope(text_free) char *link = mem_format("%s/.trial-ghijkl", test_dir);
     const struct timespec long_ago[] = {{.tv_sec = 1}, {.tv_sec = 1}};
 
-    ck_assert_int_eq(mkdir(his, 0700) | symlink("/", link), 0);
-    ck_assert_int_eq(chown(his, 1000, 1000), 0);
-    ck_assert_int_eq(utimensat(AT_FDCWD, his, long_ago, 0), 0);
+    ck_assert_int_eq(mkdir(foreign, 0700) | symlink("/", link), 0);
+    ck_assert_int_eq(chown(foreign, 1000, 1000), 0);
+    ck_assert_int_eq(utimensat(AT_FDCWD, foreign, long_ago, 0), 0);
     ck_assert_int_eq(utimensat(AT_FDCWD, link, long_ago, AT_SYMLINK_NOFOLLOW), 0);
-    free(oci_trial_run(world, oci, -1));
-    ck_assert_int_eq(access(his, F_OK), 0);
+    free(oci_probe_run(test_dir, oci, -1));
+    ck_assert_int_eq(access(foreign, F_OK), 0);
     ck_assert_int_eq(access(link, F_OK), 0);
 }
 
@@ -160,10 +160,11 @@ TEST(the_second_is_taken_if_the_first_fails, .only_if = are_containers_possible)
     scope(text_free) char *problem = NULL, *none = NULL;
 
     ck_assert_uint_gt(oci_find(installed), 0);
-    ck_assert_uint_eq(oci_trial_first(world, (const char *[]){oci, installed[0]}, 2, -1, &problem),
-                      1);
-    ck_assert_ptr_nonnull(strstr(problem, "/runtime failed without a word"));
-    ck_assert_uint_eq(oci_trial_first(world, (const char *[]){installed[0], oci}, 2, -1, &none), 0);
+    ck_assert_uint_eq(
+        oci_probe_first(test_dir, (const char *[]){oci, installed[0]}, 2, -1, &problem), 1);
+    ck_assert_ptr_nonnull(strstr(problem, "/runtime failed without an error message"));
+    ck_assert_uint_eq(oci_probe_first(test_dir, (const char *[]){installed[0], oci}, 2, -1, &none),
+                      0);
     ck_assert_ptr_null(none);
 }
 

@@ -82,7 +82,7 @@ TEST(who_is_not_there_is_named)
     }
 }
 
-/* This machine knows a user `daemon`. */
+/* The host has a user `daemon`. */
 TEST(a_link_leads_to_no_file_of_this_machine)
 {
     struct oci_user user = {0};

@@ -10,7 +10,7 @@
 #define DOCUMENT TESTS_DIR "/../docs/reference/api-coverage.md"
 #define LIMITS   TESTS_DIR "/../docs/reference/limits.md"
 
-enum { LINE_CHARS = 200, NAMED_MOST = 40 };
+enum { LINE_CHARS = 200, MAX_NAMED = 40 };
 
 /* ---- lookups */
 
@@ -23,17 +23,17 @@ TEST(each_is_found_by_its_name_and_by_what_clients_send)
 
     for (; (operation = operation_at(i)); i++) {
         const struct api_definition *api = operation->api;
-        const char *alone = operation->name + strlen(api->prefix);
+        const char *short_name = operation->name + strlen(api->prefix);
 
         ck_assert_ptr_eq(operation_named(operation->name), operation);
         ck_assert_uint_eq(operation_index(operation), i);
-        char *target = mem_format("%s%s", api->target, alone);
+        char *target = mem_format("%s%s", api->target, short_name);
         char *path = mem_format("/v1/service/%.*s/operation/%s?x", (int)strlen(api->target) - 1,
-                                api->target, alone);
+                                api->target, short_name);
 
         if (api->version) {
-            ck_assert_ptr_eq(operation_of_form(alone, api->version), operation);
-            ck_assert_ptr_null(operation_of_form(alone, "1999-01-01"));
+            ck_assert_ptr_eq(operation_of_form(short_name, api->version), operation);
+            ck_assert_ptr_null(operation_of_form(short_name, "1999-01-01"));
         }
         ck_assert_ptr_eq(operation_of_path(&targets, path, true), operation);
         ck_assert_ptr_eq(operation_of_target(&targets, target, true), operation);
@@ -105,7 +105,7 @@ TEST(clients_of_forms_may_have_other_codes)
     ck_assert_str_eq(operation_query_error(NULL, "QueueDoesNotExist"), "QueueDoesNotExist");
 }
 
-/* ---- docs/reference/api-coverage.md, by the rows and what AWS's models have */
+/* ---- docs/reference/api-coverage.md, generated from the operation table and AWS's models */
 
 struct section {
     const struct api_definition *api;
@@ -143,7 +143,7 @@ static void end_section(struct section *section, struct buffer *out)
     buffer_append(&section->served, "", 1);
     buffer_append(&section->refused, "", 1);
     buffer_append_format(out, "%s.\n\n", (char *)section->served.base);
-    if (section->refused_count > NAMED_MOST)
+    if (section->refused_count > MAX_NAMED)
         buffer_append_format(out, "Refused by name: the other %zu.\n\n", section->refused_count);
     else if (section->refused_count > 0)
         buffer_append_format(out, "Refused by name: %s.\n\n", (char *)section->refused.base);
@@ -162,7 +162,7 @@ static void begin_section(struct section *section, char *line, struct buffer *ou
     buffer_append_format(out, "## %s\n\n", title);
 }
 
-/* Gives. */
+/* Generate the document. The caller frees the result. */
 static char *make_document(void)
 {
     struct buffer out = {0};
@@ -189,7 +189,7 @@ static char *make_document(void)
     }
     end_section(&section, &out);
     fclose(models);
-    out.len--; /* An empty line is between sections, not at the end. */
+    out.len--; /* No blank line after the last section. */
     buffer_append(&out, "", 1);
     return (char *)out.base;
 }
@@ -229,14 +229,15 @@ TEST(the_document_has_them_all)
 
 /* ---- docs/reference/limits.md */
 
-static bool begins_with_one(const char *name, const char *const *verbs)
+static bool has_any_prefix(const char *name, const char *const *prefixes)
 {
-    while (*verbs && strncmp(name, *verbs, strlen(*verbs)) != 0)
-        verbs++;
-    return *verbs != NULL;
+    while (*prefixes && strncmp(name, *prefixes, strlen(*prefixes)) != 0)
+        prefixes++;
+    return *prefixes != NULL;
 }
 
-/* The others change what is there, or add tags, which have one limit for all. */
+/* Return whether the operation creates a resource. The others modify one, or add tags, which share
+ * one limit. */
 static bool creates(const struct operation *operation, const char *name)
 {
     static const char *const creating[] = {"Add",      "Allocate", "Create", "Import", "Put",
@@ -251,7 +252,7 @@ static bool creates(const struct operation *operation, const char *name)
                                          "PutRetentionPolicy",
                                          NULL};
 
-    return !begins_with_one(name, others) && (operation->grows || begins_with_one(name, creating));
+    return !has_any_prefix(name, others) && (operation->grows || has_any_prefix(name, creating));
 }
 
 static bool has_row(const char *document, const char *service, const char *name)

@@ -1,5 +1,5 @@
-/* What the leader remembers of messages under way, with real tables: who gets what, when again, and
- * what the next leader knows of it. */
+/* Tests the leader's tracking of pending SNS messages, with real tables: recipients, retries, and
+ * what the next leader knows. */
 #include "proto/codec/message.h"
 #include "proto/limits/sns.h"
 #include "server/api/sns/tables.h"
@@ -12,7 +12,7 @@ enum { SECOND = 1000 };
 
 static struct outbox *outbox;
 static uint64_t now_ms;
-static unsigned made; /* Ids. */
+static unsigned id_count; /* Number of ids generated. */
 
 /* ---- commands */
 
@@ -21,7 +21,7 @@ static void change(Command__ChangeTopic *body, size_t ids)
     char texts[2][37], *list[2];
 
     for (size_t i = 0; i < ids; i++) {
-        snprintf(texts[i], sizeof texts[i], "00000000-0000-0000-0000-%012u", ++made);
+        snprintf(texts[i], sizeof texts[i], "00000000-0000-0000-0000-%012u", ++id_count);
         list[i] = texts[i];
     }
     body->ids = list;
@@ -30,28 +30,28 @@ static void change(Command__ChangeTopic *body, size_t ids)
     ck_assert_done();
 }
 
-/* A confirmed subscription; its token is its endpoint. Returns its id. */
+/* Create a confirmed subscription whose token is its endpoint. Return its id. */
 static unsigned subscribe(const char *endpoint, const char *filter)
 {
     Sns__SubscribeRequest request = SNS__SUBSCRIBE_REQUEST__INIT;
-    Sns__ConfirmSubscriptionRequest yes = SNS__CONFIRM_SUBSCRIPTION_REQUEST__INIT;
+    Sns__ConfirmSubscriptionRequest confirm = SNS__CONFIRM_SUBSCRIPTION_REQUEST__INIT;
     Command__ChangeTopic body = COMMAND__CHANGE_TOPIC__INIT;
     Ecs__MapEntry entry = ECS__MAP_ENTRY__INIT, *entries[] = {&entry};
     unsigned id;
 
     entry.key = (char *)"FilterPolicy";
     entry.value = (char *)(uintptr_t)filter;
-    request.topic_arn = yes.topic_arn = (char *)TOPIC;
+    request.topic_arn = confirm.topic_arn = (char *)TOPIC;
     request.protocol = (char *)"http";
-    request.endpoint = request.token = yes.token = (char *)(uintptr_t)endpoint;
+    request.endpoint = request.token = confirm.token = (char *)(uintptr_t)endpoint;
     request.attributes = entries;
     request.n_attributes = filter ? 1 : 0;
     body.request_case = COMMAND__CHANGE_TOPIC__REQUEST_SUBSCRIBE;
     body.subscribe = &request;
     change(&body, 2);
-    id = made;
+    id = id_count;
     body.request_case = COMMAND__CHANGE_TOPIC__REQUEST_CONFIRM_SUBSCRIPTION;
-    body.confirm_subscription = &yes;
+    body.confirm_subscription = &confirm;
     change(&body, 0);
     return id;
 }
@@ -79,12 +79,12 @@ static uint64_t messages_left(void)
 
 /* ---- the leader */
 
-static void look(void)
+static void scan_outbox(void)
 {
-    ck_assert_int_eq(outbox_look(outbox, w.txn, w.now_ms), 0);
+    ck_assert_int_eq(outbox_refresh(outbox, w.txn, w.now_ms), 0);
 }
 
-/* What is sent now, "endpoint:message", or "". */
+/* Return the next delivery as "endpoint:message", or "" if none is due. */
 static const char *next(struct delivery *out)
 {
     static char text[64];
@@ -101,7 +101,7 @@ static const char *next(struct delivery *out)
     return text;
 }
 
-static void send_and_end(const char *expected, enum delivery_end end)
+static void send_and_end(const char *expected, enum delivery_result end)
 {
     struct delivery delivery;
 
@@ -109,7 +109,7 @@ static void send_and_end(const char *expected, enum delivery_end end)
     outbox_ended(outbox, &delivery, end, now_ms);
 }
 
-static void tell(void)
+static void report_deliveries(void)
 {
     Command__EndDeliveries *ends = outbox_report(outbox);
     Command__ChangeTopic body = COMMAND__CHANGE_TOPIC__INIT;
@@ -149,7 +149,7 @@ static void close_topic(void)
     world_close();
 }
 
-/* ---- stories */
+/* ---- tests */
 
 TEST(each_gets_what_it_wants_and_the_message_goes)
 {
@@ -158,11 +158,12 @@ TEST(each_gets_what_it_wants_and_the_message_goes)
     subscribe("a", NULL);
     subscribe("b", "{\"x\":[\"y\"]}");
     publish("one");
-    look();
+    scan_outbox();
     send_and_end("a:one", DELIVERY_DONE);
     ck_assert_str_eq(next(&none), "");
-    tell();
-    ck_assert_uint_eq(messages_left(), 0); /* Also the questions, which were answered by then. */
+    report_deliveries();
+    /* Includes the confirmation requests, already confirmed. */
+    ck_assert_uint_eq(messages_left(), 0);
     ck_assert(outbox_is_empty(outbox));
 }
 
@@ -174,7 +175,7 @@ TEST(a_dead_receiver_holds_up_no_other)
     subscribe("live", NULL);
     publish("one");
     publish("two");
-    look();
+    scan_outbox();
     ck_assert_str_eq(next(&hung), "dead:one");
     send_and_end("live:one", DELIVERY_DONE);
     send_and_end("live:two", DELIVERY_DONE);
@@ -185,7 +186,7 @@ TEST(a_dead_receiver_holds_up_no_other)
     now_ms += 20 * SECOND;
     send_and_end("dead:one", DELIVERY_DONE);
     send_and_end("dead:two", DELIVERY_DONE);
-    tell();
+    report_deliveries();
     ck_assert_uint_eq(messages_left(), 0);
 }
 
@@ -196,17 +197,17 @@ TEST(the_next_leader_repeats_only_what_was_not_done)
     subscribe("a", NULL);
     subscribe("b", NULL);
     publish("one");
-    look();
+    scan_outbox();
     send_and_end("a:one", DELIVERY_DONE);
     send_and_end("b:one", DELIVERY_FAILED);
-    tell();
+    report_deliveries();
     ck_assert_uint_eq(messages_left(), 1);
     outbox_free(outbox);
     outbox = outbox_new();
-    look();
+    scan_outbox();
     send_and_end("b:one", DELIVERY_DONE);
     ck_assert_str_eq(next(&none), "");
-    tell();
+    report_deliveries();
     ck_assert_uint_eq(messages_left(), 0);
 }
 
@@ -216,14 +217,14 @@ TEST(after_its_last_repeat_a_message_is_given_up)
 
     subscribe("a", NULL);
     publish("one");
-    look();
+    scan_outbox();
     for (unsigned i = 0; i < 4; i++) {
         ck_assert_str_eq(next(&delivery), "a:one");
         ck_assert_uint_eq(delivery.failures, i);
         ck_assert(outbox_ended(outbox, &delivery, DELIVERY_FAILED, now_ms) == (i < 3));
         now_ms += 20 * SECOND;
     }
-    tell();
+    report_deliveries();
     ck_assert_uint_eq(messages_left(), 0);
 }
 
@@ -262,7 +263,7 @@ TEST(delivery_policies_say_how_often_a_message_is_sent, .rows = ROWS(policies))
     body.set_subscription_attributes = &own;
     change(&body, 0);
     publish("one");
-    look();
+    scan_outbox();
     for (; *next(&delivery); attempts++, now_ms += SECOND)
         outbox_ended(outbox, &delivery, DELIVERY_FAILED, now_ms);
     ck_assert_uint_eq(attempts, policies[_i].attempts);
@@ -276,7 +277,7 @@ TEST(who_subscribes_later_does_not_get_older_messages)
     publish("one");
     subscribe("b", NULL);
     publish("two");
-    look();
+    scan_outbox();
     send_and_end("a:one", DELIVERY_DONE);
     send_and_end("b:two", DELIVERY_DONE);
     send_and_end("a:two", DELIVERY_DONE);
@@ -291,15 +292,15 @@ TEST(what_waits_for_nobody_goes)
 
     subscribe("a", NULL);
     publish("one");
-    look();
+    scan_outbox();
     ck_assert_str_eq(next(&sent), "a:one");
     request.topic_arn = (char *)TOPIC;
     body.request_case = COMMAND__CHANGE_TOPIC__REQUEST_DELETE_TOPIC;
     body.delete_topic = &request;
     change(&body, 0);
-    look();
+    scan_outbox();
     ck_assert(outbox_ended(outbox, &sent, DELIVERY_DONE, now_ms));
-    tell();
+    report_deliveries();
     ck_assert_uint_eq(messages_left(), 0);
 }
 
@@ -309,16 +310,16 @@ TEST(what_is_too_old_is_given_up)
 
     subscribe("a", NULL);
     publish("one");
-    look();
+    scan_outbox();
     send_and_end("a:one", DELIVERY_FAILED);
     w.now_ms += LIMIT_TOPIC_MESSAGE_KEPT_MS;
     publish("two");
-    look();
+    scan_outbox();
     ck_assert_uint_eq(outbox_given_up(outbox), 1);
     now_ms += LIMIT_TOPIC_MESSAGE_KEPT_MS;
     send_and_end("a:two", DELIVERY_DONE);
     ck_assert_str_eq(next(&none), "");
-    tell();
+    report_deliveries();
     ck_assert_uint_eq(messages_left(), 0);
 }
 
@@ -328,7 +329,7 @@ TEST(a_topic_may_have_its_share_of_waiting_messages)
     Sns__PublishRequest request = SNS__PUBLISH_REQUEST__INIT;
     Command__ChangeTopic body = COMMAND__CHANGE_TOPIC__INIT;
     char *id = (char *)"00000000-0000-0000-0000-000000000000";
-    unsigned taken = 0;
+    unsigned accepted = 0;
 
     subscribe("a", NULL);
     memset(large, 'x', LIMIT_TOPIC_MESSAGE_BYTES - 1);
@@ -340,10 +341,10 @@ TEST(a_topic_may_have_its_share_of_waiting_messages)
     body.n_ids = 1;
     do
         APPLY(CHANGE_TOPIC, change_topic, &body);
-    while (!w.result->problem && ++taken < LIMIT_TOPIC_MESSAGES);
+    while (!w.result->problem && ++accepted < LIMIT_TOPIC_MESSAGES);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                      "Too many messages wait for their delivery: try again later.");
-    ck_assert_uint_eq(taken,
+                      "Too many messages are waiting for delivery: try again later.");
+    ck_assert_uint_eq(accepted,
                       LIMIT_TOPIC_MESSAGES_BYTES / TOPIC_SHARE / LIMIT_TOPIC_MESSAGE_BYTES - 1);
 }
 

@@ -1,15 +1,15 @@
-/* What waits to leave, and what has: without TLS, which test_tls.c and test_stream.c have. */
+/* Tests queued and sent bytes without TLS; test_tls.c and test_stream.c cover TLS. */
 #include "server/net/outflow.h"
 
 #include <string.h>
 
 #include "tests/unit/cases.h"
 
-static struct outflow outflow;
+static struct output_queue outflow;
 
 static void tear_down(void)
 {
-    outflow_fini(&outflow);
+    output_queue_fini(&outflow);
 }
 
 static void write_text(const char *text)
@@ -19,22 +19,22 @@ static void write_text(const char *text)
 
 TEST(the_owner_s_bytes_wait_until_they_may_leave)
 {
-    ck_assert(!outflow_has(&outflow, NULL, true));
+    ck_assert(!output_queue_has_data(&outflow, NULL, true));
     write_text("early");
-    ck_assert(!outflow_has(&outflow, NULL, false));
-    ck_assert(outflow_has(&outflow, NULL, true));
+    ck_assert(!output_queue_has_data(&outflow, NULL, false));
+    ck_assert(output_queue_has_data(&outflow, NULL, true));
 }
 
 TEST(what_is_with_the_kernel_counts_until_it_has_left)
 {
     write_text("first");
-    ck_assert_int_eq(outflow_begin(&outflow, NULL, true), 0);
+    ck_assert_int_eq(output_queue_begin(&outflow, NULL, true), 0);
     write_text("next");
-    ck_assert_uint_eq(outflow_queued(&outflow), 9);
+    ck_assert_uint_eq(output_queue_bytes(&outflow), 9);
     ck_assert_uint_eq(outflow.sending.bytes, 5);
-    outflow_sent(&outflow);
-    ck_assert_uint_eq(outflow_queued(&outflow), 4);
-    ck_assert_int_eq(outflow_begin(&outflow, NULL, true), 0);
+    output_queue_sent(&outflow);
+    ck_assert_uint_eq(output_queue_bytes(&outflow), 4);
+    ck_assert_int_eq(output_queue_begin(&outflow, NULL, true), 0);
     ck_assert_uint_eq(outflow.sending.bytes, 4);
     ck_assert_uint_eq(outflow.waiting.bytes, 0);
 }

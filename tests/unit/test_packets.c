@@ -1,8 +1,8 @@
 /*
- * Packets between two namespaces, with the real kernel. Needs root.
+ * Tests packet faults between two namespaces, with the real kernel. Needs root.
  *
- * Times are only ever bounded from below. That a packet was left alone shows in that it arrives
- * while the rules would hold it for an hour, or drop it.
+ * Times are only checked against lower bounds. A packet counts as unaffected if it arrives although
+ * the rules would drop it or delay it for an hour.
  */
 #include "server/worker/impair/packets/packets.h"
 
@@ -46,12 +46,12 @@ static bool is_readable(int fd, int timeout_ms)
     return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) == 1;
 }
 
-static void say(int fd, uint32_t number)
+static void send_number(int fd, uint32_t number)
 {
     ck_assert_int_eq(send(fd, &number, sizeof number, MSG_NOSIGNAL), sizeof number);
 }
 
-static uint32_t hear(int fd)
+static uint32_t receive_number(int fd)
 {
     uint32_t number;
 
@@ -69,13 +69,13 @@ static uint64_t round_trip_us(struct pair pair)
 {
     uint64_t began_ns = lane_now_ns();
 
-    say(pair.caller, 7);
-    say(pair.callee, hear(pair.callee));
-    ck_assert_uint_eq(hear(pair.caller), 7);
+    send_number(pair.caller, 7);
+    send_number(pair.callee, receive_number(pair.callee));
+    ck_assert_uint_eq(receive_number(pair.caller), 7);
     return since_us(began_ns);
 }
 
-/* Wait until the lanes are done with so many packets. */
+/* Wait until the lanes have processed `total` packets. */
 static struct packets_counts counts_at(uint64_t total)
 {
     for (int i = 0; i < HANG_MS; i++) {
@@ -125,7 +125,7 @@ TEST(the_delays_of_two_owners_add_up)
     ck_assert_uint_ge(round_trip_us(pair), 2 * (uint64_t)DELAY_US);
 }
 
-/* Packets that waited on their way out would stop TCP after three. */
+/* If packets were held in the sender's egress path, TCP would stall after three. */
 TEST(a_delay_does_not_hold_back_a_window_of_tcp)
 {
     struct pair pair = pair_open(SOCK_STREAM, FAR, "80");
@@ -144,9 +144,9 @@ TEST(jitter_keeps_the_order)
     set_one(PACKETS_IN, (struct packets_effect){.delay_us = DELAY_US, .jitter_us = DELAY_US});
     began_ns = lane_now_ns();
     for (uint32_t i = 0; i < 100; i++)
-        say(pair.callee, i);
+        send_number(pair.callee, i);
     for (uint32_t i = 0; i < 100; i++)
-        ck_assert_uint_eq(hear(pair.caller), i);
+        ck_assert_uint_eq(receive_number(pair.caller), i);
     ck_assert_uint_ge(since_us(began_ns), DELAY_US * 3 / 2);
 }
 
@@ -157,11 +157,11 @@ TEST(a_share_is_lost_and_the_sender_is_not_told)
 
     set_one(PACKETS_OUT, (struct packets_effect){.loss_ppm = PACKETS_ALL_LOST / 4});
     for (uint32_t i = 0; i < 200; i++)
-        say(pair.caller, i);
+        send_number(pair.caller, i);
     counts = counts_at(200);
     ck_assert(counts.lost > 30 && counts.lost < 70);
     for (size_t i = 0; i < 200 - counts.lost; i++)
-        hear(pair.callee);
+        receive_number(pair.callee);
     ck_assert(!is_readable(pair.callee, 0));
 }
 
@@ -185,14 +185,14 @@ TEST(what_a_slow_line_has_no_room_for_is_counted)
 
     set_one(PACKETS_IN, (struct packets_effect){.bits_per_s = 1});
     for (uint32_t i = 0; i < 100; i++)
-        say(pair.callee, i);
+        send_number(pair.callee, i);
     ck_assert_uint_eq(counts_at(84).overflow, 84);
 }
 
-/* ---- which packets */
+/* ---- matching */
 
 static const struct {
-    const char *address, *block; /* The call goes to port 80 there. */
+    const char *address, *block; /* The connection goes to port 80 of `address`. */
     struct packets_match match;
     bool is_hit;
 } matches[] = {
@@ -231,12 +231,12 @@ TEST(cuts_and_resets_hit_what_their_rule_matches, .rows = ROWS(matches))
     rules[1].direction = PACKETS_IN;
     ck_assert_int_eq(packets_set(packets, rules, 2), 0);
     if (matches[_i].is_hit) {
-        say(pair.caller, 1);
-        say(pair.callee, 2);
+        send_number(pair.caller, 1);
+        send_number(pair.callee, 2);
         ck_assert_uint_eq(counts_at(2).passed, 0);
         ck_assert(!is_readable(pair.caller, 0) && !is_readable(pair.callee, 0));
         ck_assert_int_eq(packets_set(packets, NULL, 0), 0);
-        ck_assert_uint_eq(hear(pair.callee) + hear(pair.caller), 3);
+        ck_assert_uint_eq(receive_number(pair.callee) + receive_number(pair.caller), 3);
     }
     round_trip_us(pair);
 
@@ -250,7 +250,7 @@ TEST(cuts_and_resets_hit_what_their_rule_matches, .rows = ROWS(matches))
     ck_assert_int_eq(errno, ECONNRESET);
 }
 
-/* So many take several transactions. */
+/* This many rules need several transactions. */
 TEST(the_first_of_many_rules_that_matches_counts)
 {
     struct pair spared = pair_open(SOCK_DGRAM, FAR, "2000"),
@@ -263,7 +263,7 @@ TEST(the_first_of_many_rules_that_matches_counts)
     ck_assert_int_eq(packets_set(packets, rules, 2001), 0);
     free(rules);
     round_trip_us(spared);
-    say(hit.caller, 1);
+    send_number(hit.caller, 1);
     ck_assert_uint_eq(counts_at(1).lost, 1);
 }
 
@@ -291,18 +291,18 @@ TEST(what_is_no_block_is_refused)
         ck_assert_msg(!packets_block_parse(texts[i], &block), "%s", texts[i]);
 }
 
-/* ---- the end */
+/* ---- cleanup */
 
 TEST(closing_lets_go_what_waits_and_leaves_nothing)
 {
     struct pair pair = pair_open(SOCK_DGRAM, FAR, "80");
 
     set_one(PACKETS_OUT, for_an_hour);
-    say(pair.caller, 1);
+    send_number(pair.caller, 1);
     ck_assert(has_tables());
     ck_assert(!is_readable(pair.callee, 0));
     packets_close(steal(packets));
-    ck_assert_uint_eq(hear(pair.callee), 1);
+    ck_assert_uint_eq(receive_number(pair.callee), 1);
     ck_assert(!has_tables());
 }
 
@@ -330,9 +330,11 @@ TEST(a_namespace_that_is_gone_is_told_apart)
 {
     struct packets *other;
 
-    ck_assert_int_eq(space_end(FAR_SPACE), 0);
-    ck_assert_int_eq(packets_open(&(struct packets_config){.space = FAR_SPACE}, &other), -ESRCH);
-    ck_assert_int_eq(packets_open(&(struct packets_config){.space = "/run/no"}, &other), -ESRCH);
+    ck_assert_int_eq(netns_remove(FAR_SPACE), 0);
+    ck_assert_int_eq(packets_open(&(struct packets_config){.netns_path = FAR_SPACE}, &other),
+                     -ESRCH);
+    ck_assert_int_eq(packets_open(&(struct packets_config){.netns_path = "/run/no"}, &other),
+                     -ESRCH);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down, .skip = unit_needs_root);

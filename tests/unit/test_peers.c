@@ -1,5 +1,5 @@
-/* Links between managers over real sockets on loopback; strangers are streams that say what they
- * like. */
+/* Tests links between managers over real loopback sockets. Strangers are raw streams that send
+ * arbitrary bytes. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,13 +18,13 @@ enum { PEERS = 2, STRANGERS = 40, FRAMES = 200 };
 /* One manager's side. */
 struct side {
     struct peers *peers;
-    uint64_t got[4 * FRAMES]; /* The pings' numbers, as they came. */
+    uint64_t got[4 * FRAMES]; /* Ping numbers, in order of arrival. */
     size_t count;
     int lost;
     int closed;
-    bool knows_removed; /* What is_removed says. */
+    bool knows_removed; /* Return value of is_removed. */
     int goodbyes;
-    uint32_t said_level; /* By the other one's Hello; 0: it has gone. */
+    uint32_t peer_level; /* From the peer's Hello; 0 once it has disconnected. */
 };
 
 /* A connection that is not one of ours. */
@@ -70,7 +70,7 @@ static void side_greeted(void *context, uint64_t peer, const Peer__Hello *hello)
     struct side *side = context;
 
     ck_assert_uint_eq(peer, side == &sides[0] ? 2 : 1);
-    side->said_level = hello ? hello->highest_level : 0;
+    side->peer_level = hello ? hello->highest_level : 0;
 }
 
 static void side_goodbye(void *context, uint64_t from, const char *reason)
@@ -80,7 +80,7 @@ static void side_goodbye(void *context, uint64_t from, const char *reason)
     ((struct side *)context)->goodbyes++;
 }
 
-/* Without a list of members yet. */
+/* Start listening, without a member list. */
 static void side_listen(size_t i)
 {
     struct peers_config config = {
@@ -90,7 +90,7 @@ static void side_listen(size_t i)
         .source = &sources[i],
         .received = side_received,
         .lost = side_lost,
-        .greeted = side_greeted,
+        .on_hello = side_greeted,
         .highest_level = (uint32_t)(10 + i),
         .is_removed = side_is_removed,
         .goodbye = side_goodbye,
@@ -134,8 +134,9 @@ static void send_ping(size_t from, uint64_t seq)
     peers_send(sides[from].peers, 2 - from, (struct bytes){packed, len});
 }
 
-/* Until the other side has heard something new: what is sent before the link stands is lost. */
-static bool heard_after_a_ping(size_t from)
+/* Send a ping and return whether the other side has received any. Pings sent before the link is up
+ * are lost. */
+static bool ping_gets_through(size_t from)
 {
     size_t to = 1 - from;
 
@@ -193,7 +194,7 @@ static void add_ping(struct buffer *out, uint64_t from, uint64_t seq)
     frame_append(out, (struct bytes){packed, len});
 }
 
-/* Addresses of this process alone, so that a port may be a fixed one. */
+/* Use addresses unique to this process, so that the port can be fixed. */
 static void set_up(void)
 {
     unsigned pid = (unsigned)getpid();
@@ -235,8 +236,8 @@ static void tear_down(void)
 TEST(frames_arrive_in_order_both_ways)
 {
     side_open(1);
-    loop_until(heard_after_a_ping(0));
-    loop_until(heard_after_a_ping(1));
+    loop_until(ping_gets_through(0));
+    loop_until(ping_gets_through(1));
     for (uint64_t seq = 1; seq <= FRAMES; seq++) {
         send_ping(0, seq);
         send_ping(1, seq);
@@ -321,16 +322,16 @@ TEST(a_newer_connection_replaces_the_older)
 TEST(a_peer_that_is_gone_is_told_and_found_again_when_it_returns)
 {
     side_open(1);
-    loop_until(heard_after_a_ping(0));
+    loop_until(ping_gets_through(0));
     sides[0].lost = 0;
     side_close(1);
     loop_until(sides[0].lost > 0);
     sides[1].count = 0;
     side_open(1);
-    loop_until(heard_after_a_ping(0));
+    loop_until(ping_gets_through(0));
 }
 
-/* A peer that is off is dialled twice a second in the end. */
+/* The backoff for a peer that is down ends at two attempts per second. */
 TEST(a_peer_that_speaks_up_again_is_dialled_at_once)
 {
     scope(buffer_fini) struct buffer hello = {0};
@@ -348,34 +349,34 @@ TEST(those_who_connect_and_say_nothing_keep_no_peer_out)
 {
     for (size_t i = 0; i < STRANGERS; i++)
         stranger_dial(&strangers[i], (struct bytes){0});
-    loop_until(strangers[0].ended == 1); /* The oldest has made room. */
+    loop_until(strangers[0].ended == 1); /* The oldest was evicted. */
     side_open(1);
-    loop_until(heard_after_a_ping(1));
+    loop_until(ping_gets_through(1));
 }
 
 TEST(who_is_set_is_dialled_and_who_is_not_is_no_longer_heard)
 {
     side_open(1);
-    loop_until(heard_after_a_ping(0));
-    loop_until(heard_after_a_ping(1));
+    loop_until(ping_gets_through(0));
+    loop_until(ping_gets_through(1));
     peers_set(sides[0].peers, members, 1);
     sides[1].lost = 0;
-    loop_until(sides[1].lost > 3); /* It dials again and again, and is turned away. */
+    loop_until(sides[1].lost > 3); /* It keeps dialling and is rejected. */
     sides[0].count = sides[1].count = 0;
     send_ping(0, 1);
     send_ping(1, 1);
     peers_set(sides[0].peers, members, PEERS);
-    loop_until(heard_after_a_ping(1));
+    loop_until(ping_gets_through(1));
     ck_assert_uint_eq(sides[0].got[0], 0);
-    loop_until(heard_after_a_ping(0));
+    loop_until(ping_gets_through(0));
     ck_assert_uint_eq(sides[1].got[0], 0);
-    ck_assert_int_eq(sides[1].goodbyes, 0); /* Nobody was certain. */
+    ck_assert_int_eq(sides[1].goodbyes, 0); /* The removal was not certain. */
 }
 
 TEST(who_was_removed_for_certain_is_told)
 {
     side_open(1);
-    loop_until(heard_after_a_ping(1));
+    loop_until(ping_gets_through(1));
     sides[0].knows_removed = true;
     peers_set(sides[0].peers, members, 1);
     loop_until(sides[1].goodbyes > 0);
@@ -392,7 +393,7 @@ TEST(a_member_that_moved_is_dialled_where_it_is_now)
     loop_until(sides[0].lost > 0);
     ck_assert_uint_eq(sides[1].count, 0);
     peers_set(sides[0].peers, members, PEERS);
-    loop_until(heard_after_a_ping(0));
+    loop_until(ping_gets_through(0));
 }
 
 TEST(a_member_may_have_a_name_for_an_address)
@@ -403,7 +404,7 @@ TEST(a_member_may_have_a_name_for_an_address)
     loop_until(sides[0].lost > 0);
     strcpy(members[1].host, "no-such-host.invalid");
     peers_set(sides[0].peers, members, PEERS);
-    peers_set(sides[0].peers, members, 1); /* While it is being looked up, maybe. */
+    peers_set(sides[0].peers, members, 1); /* Possibly during the DNS lookup. */
 }
 
 TEST(who_knows_nobody_hears_whoever_greets_well_and_dials_back)
@@ -411,35 +412,35 @@ TEST(who_knows_nobody_hears_whoever_greets_well_and_dials_back)
     side_close(0);
     side_listen(0);
     side_open(1);
-    loop_until(heard_after_a_ping(1));
-    loop_until(heard_after_a_ping(0)); /* Where it was told. */
+    loop_until(ping_gets_through(1));
+    loop_until(ping_gets_through(0)); /* At the address from the Hello. */
     peers_set(sides[0].peers, members, PEERS);
-    loop_until(heard_after_a_ping(0));
+    loop_until(ping_gets_through(0));
 }
 
-static bool hears_levels(void)
+static bool levels_received(void)
 {
-    return sides[0].said_level == 11 && sides[1].said_level == 10;
+    return sides[0].peer_level == 11 && sides[1].peer_level == 10;
 }
 
 TEST(each_says_what_its_program_knows_until_it_has_gone)
 {
     side_open(1);
-    loop_until(hears_levels());
+    loop_until(levels_received());
     peers_set(sides[1].peers, members, PEERS); /* Nothing new. */
     side_close(1);
-    loop_until(sides[0].said_level == 0);
+    loop_until(sides[0].peer_level == 0);
     side_open(1);
-    loop_until(hears_levels());
+    loop_until(levels_received());
 }
 
 TEST(versions_overlap_or_they_do_not_speak)
 {
-    ck_assert(peers_understand(PEERS_OLDEST, PEERS_VERSION));
-    ck_assert(peers_understand(PEERS_VERSION, PEERS_VERSION + 3));
-    ck_assert(!peers_understand(PEERS_VERSION + 1, PEERS_VERSION + 3));
-    ck_assert(!peers_understand(0, PEERS_VERSION + 1)); /* It says no other. */
-    ck_assert(!peers_understand(1, PEERS_OLDEST - 1));
+    ck_assert(peers_version_supported(PEERS_OLDEST, PEERS_VERSION));
+    ck_assert(peers_version_supported(PEERS_VERSION, PEERS_VERSION + 3));
+    ck_assert(!peers_version_supported(PEERS_VERSION + 1, PEERS_VERSION + 3));
+    ck_assert(!peers_version_supported(0, PEERS_VERSION + 1)); /* It supports only that version. */
+    ck_assert(!peers_version_supported(1, PEERS_OLDEST - 1));
 }
 
 TEST(a_record_that_is_none_is_not_dialled)

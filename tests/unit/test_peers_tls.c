@@ -1,5 +1,5 @@
-/* Who may say what to a manager, by certificate, protocol, greeting and list of members: over real
- * sockets with real certificates. The handshake has decided role and cluster. */
+/* Tests what a manager accepts, depending on certificate, protocol, Hello and member list, over
+ * real sockets with real certificates. The handshake checks role and cluster. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <string.h>
@@ -32,7 +32,7 @@ static struct tls_identity *identity_of_node(enum identity_role role, uint64_t i
     return identity;
 }
 
-static void take_frame(void *context, Peer__PeerFrame *frame)
+static void on_frame(void *context, Peer__PeerFrame *frame)
 {
     (void)context;
     ck_assert_int_eq(frame->body_case, PEER__PEER_FRAME__BODY_PING);
@@ -41,7 +41,7 @@ static void take_frame(void *context, Peer__PeerFrame *frame)
     peer__peer_frame__free_unpacked(frame, NULL);
 }
 
-static void take_lost(void *context, uint64_t peer)
+static void on_lost(void *context, uint64_t peer)
 {
     (void)context, (void)peer;
 }
@@ -52,20 +52,20 @@ static bool was_removed(void *context, uint64_t id)
     return id == REMOVED;
 }
 
-static void take_goodbye(void *context, uint64_t from, const char *reason)
+static void on_goodbye(void *context, uint64_t from, const char *reason)
 {
     (void)context, (void)from, (void)reason;
     ck_abort_msg("nobody has removed us");
 }
 
-static void take_guest(void *context, uint64_t guest, Peer__PeerFrame *frame)
+static void on_guest(void *context, uint64_t guest, Peer__PeerFrame *frame)
 {
     (void)context, (void)guest;
     guests++;
     peer__peer_frame__free_unpacked(frame, NULL);
 }
 
-static void take_closed(void *context)
+static void on_closed(void *context)
 {
     (void)context;
     peers_closed++;
@@ -88,11 +88,11 @@ static void set_up(void)
     static const uint64_t ids[] = {US, FRIEND};
     struct peers_config config = {.cluster = "ours",
                                   .listen = &here,
-                                  .received = take_frame,
-                                  .lost = take_lost,
+                                  .received = on_frame,
+                                  .lost = on_lost,
                                   .is_removed = was_removed,
-                                  .goodbye = take_goodbye,
-                                  .joining = take_guest};
+                                  .goodbye = on_goodbye,
+                                  .joining = on_guest};
     struct sockaddr_storage source;
     struct member members[2] = {0};
 
@@ -120,16 +120,16 @@ static void set_up(void)
 
 static void tear_down(void)
 {
-    peers_close(peers, take_closed, NULL);
+    peers_close(peers, on_closed, NULL);
     loop_until(peers_closed > 0);
     ends_tear_down();
     tls_identity_free(ours);
     pki_fini(&pki);
 }
 
-/* ---- what is said */
+/* ---- sending frames */
 
-static void say(const Peer__PeerFrame *frame)
+static void send_frame(const Peer__PeerFrame *frame)
 {
     scope(buffer_fini) struct buffer bytes = {0};
 
@@ -137,7 +137,7 @@ static void say(const Peer__PeerFrame *frame)
     ck_assert_int_eq(stream_write_buffer(near.stream, &bytes), 0);
 }
 
-static void say_hello(uint64_t from)
+static void send_hello(uint64_t from)
 {
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__Hello hello = PEER__HELLO__INIT;
@@ -148,10 +148,10 @@ static void say_hello(uint64_t from)
     frame.from = from;
     frame.body_case = PEER__PEER_FRAME__BODY_HELLO;
     frame.hello = &hello;
-    say(&frame);
+    send_frame(&frame);
 }
 
-static void say_ping(uint64_t from)
+static void send_ping(uint64_t from)
 {
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__Ping ping = PEER__PING__INIT;
@@ -159,17 +159,17 @@ static void say_ping(uint64_t from)
     frame.from = from;
     frame.body_case = PEER__PEER_FRAME__BODY_PING;
     frame.ping = &ping;
-    say(&frame);
+    send_frame(&frame);
 }
 
-static void say_join(void)
+static void send_join(void)
 {
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__Join join = PEER__JOIN__INIT;
 
     frame.body_case = PEER__PEER_FRAME__BODY_JOIN;
     frame.join = &join;
-    say(&frame);
+    send_frame(&frame);
 }
 
 static void dial(const struct tls_dial *tls)
@@ -194,8 +194,8 @@ TEST(a_member_that_is_who_it_says_is_heard)
 {
     struct tls_identity *identity = dial_as(IDENTITY_MANAGER, FRIEND);
 
-    say_hello(FRIEND);
-    say_ping(FRIEND);
+    send_hello(FRIEND);
+    send_ping(FRIEND);
     loop_until(pings == 1);
     ck_assert_int_eq(near.reason, 0);
     tls_identity_free(identity);
@@ -204,8 +204,8 @@ TEST(a_member_that_is_who_it_says_is_heard)
 static const struct {
     const char *why;
     enum identity_role role;
-    uint64_t certified, says;
-    bool joins; /* Instead of greeting. */
+    uint64_t certified, claimed;
+    bool joins; /* Sends Join instead of Hello. */
     bool at_handshake;
 } refused[] = {
     {"a worker", IDENTITY_WORKER, FRIEND, FRIEND, false, true},
@@ -221,10 +221,10 @@ TEST(whoever_else_shows_a_certificate_is_not, .rows = ROWS(refused))
     struct tls_identity *identity = dial_as(refused[_i].role, refused[_i].certified);
 
     if (refused[_i].joins)
-        say_join();
+        send_join();
     else
-        say_hello(refused[_i].says);
-    say_ping(FRIEND);
+        send_hello(refused[_i].claimed);
+    send_ping(FRIEND);
     loop_until(near.reason != 0);
     ck_assert_int_eq(pings + guests, 0);
     if (refused[_i].at_handshake)
@@ -238,10 +238,10 @@ TEST(whoever_else_shows_a_certificate_is_not, .rows = ROWS(refused))
 TEST(a_newcomer_may_ask_and_nothing_else)
 {
     dial(&(struct tls_dial){.protocol = TLS_JOIN, .authority = digest});
-    say_join();
+    send_join();
     loop_until(guests == 1);
     ck_assert_int_eq(near.reason, 0);
-    say_ping(FRIEND);
+    send_ping(FRIEND);
     loop_until(near.reason != 0);
     ck_assert_int_eq(pings, 0);
 }
@@ -249,19 +249,19 @@ TEST(a_newcomer_may_ask_and_nothing_else)
 TEST(a_newcomer_that_greets_as_a_member_is_not_heard)
 {
     dial(&(struct tls_dial){.protocol = TLS_JOIN, .authority = digest});
-    say_hello(FRIEND);
-    say_ping(FRIEND);
+    send_hello(FRIEND);
+    send_ping(FRIEND);
     loop_until(near.reason != 0);
     ck_assert_int_eq(pings, 0);
 }
 
-/* Whoever is refused comes again at once; what is logged does not grow with it. */
+/* A refused peer reconnects at once, so logging must be limited. */
 TEST(those_who_are_refused_again_and_again_do_not_fill_the_log)
 {
     scope(tls_identity_free) struct tls_identity *identity =
         identity_of_node(IDENTITY_WORKER, FRIEND);
     char path[] = "/tmp/peers-log-XXXXXX", line[512];
-    int kept = dup(STDERR_FILENO), fd = mkstemp(path), logged = 0;
+    int saved_stderr = dup(STDERR_FILENO), fd = mkstemp(path), logged = 0;
     FILE *log;
 
     ck_assert_int_ge(dup2(fd, STDERR_FILENO), 0);
@@ -272,8 +272,8 @@ TEST(those_who_are_refused_again_and_again_do_not_fill_the_log)
         loop_until(near.closed > 0);
         near = (struct end){0};
     }
-    dup2(kept, STDERR_FILENO);
-    close(kept);
+    dup2(saved_stderr, STDERR_FILENO);
+    close(saved_stderr);
     log = fdopen(fd, "r");
     rewind(log);
     while (fgets(line, sizeof line, log))

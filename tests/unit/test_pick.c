@@ -58,22 +58,22 @@ TEST(strategies_choose, .rows = ROWS(cases))
     scope(place_result_fini) struct place_result result = {0};
 
     place_case(_i, 0, &result);
-    ck_assert_msg(strcmp(place_listed(&result), cases[_i].placed) == 0, "%s: %s", cases[_i].why,
-                  place_listed(&result));
+    ck_assert_msg(strcmp(place_format_workers(&result), cases[_i].placed) == 0, "%s: %s",
+                  cases[_i].why, place_format_workers(&result));
 }
 
-/* ---- by lot */
+/* ---- random placement */
 
-enum { LOTS = 6000 };
+enum { DRAWS = 6000 };
 
 static void draw(uint64_t seed, uint32_t tasks[], char *out_text)
 {
     scope(view_free) struct view *view = view_new();
     scope(place_result_fini) struct place_result result = {0};
-    struct view_strategy by_lot = {VIEW_RANDOM, ""};
+    struct view_strategy random_strategy = {VIEW_RANDOM, ""};
     struct place_request request = {.cluster_seq = PLACE_CLUSTER,
                                     .cpu = 1,
-                                    .rules = {.strategies = &by_lot, .strategy_count = 1},
+                                    .rules = {.strategies = &random_strategy, .strategy_count = 1},
                                     .seed = seed,
                                     .count = 20};
 
@@ -83,7 +83,7 @@ static void draw(uint64_t seed, uint32_t tasks[], char *out_text)
     ck_assert_uint_eq(result.placed, 20);
     for (size_t i = 0; i < result.placed; i++)
         tasks[result.workers[i]]++;
-    strcpy(out_text, place_listed(&result));
+    strcpy(out_text, place_format_workers(&result));
 }
 
 TEST(lots_are_fair_and_those_of_a_seed)
@@ -92,7 +92,7 @@ TEST(lots_are_fair_and_those_of_a_seed)
     char first[1024], again[1024], last[1024] = "";
     size_t same = 0;
 
-    for (uint64_t seed = 0; seed < LOTS / 20; seed++) {
+    for (uint64_t seed = 0; seed < DRAWS / 20; seed++) {
         draw(seed, tasks, first);
         draw(seed, (uint32_t[7]){0}, again);
         ck_assert_str_eq(first, again);
@@ -101,12 +101,12 @@ TEST(lots_are_fair_and_those_of_a_seed)
     }
     ck_assert_uint_eq(same, 0);
     for (size_t i = 1; i <= 6; i++) {
-        ck_assert_uint_gt(tasks[i], LOTS / 6 * 9 / 10);
-        ck_assert_uint_lt(tasks[i], LOTS / 6 * 11 / 10);
+        ck_assert_uint_gt(tasks[i], DRAWS / 6 * 9 / 10);
+        ck_assert_uint_lt(tasks[i], DRAWS / 6 * 11 / 10);
     }
 }
 
-/* ---- whose tasks count */
+/* ---- which tasks count */
 
 TEST(a_task_group_is_spread_with_what_runs_already)
 {
@@ -127,11 +127,11 @@ TEST(a_task_group_is_spread_with_what_runs_already)
                                                 .cluster_seq = PLACE_CLUSTER,
                                                 .group = seq <= 2 ? "family:web" : "family:db",
                                                 .phase = VIEW_TASK_RUNNING});
-    /* Two are in b; what is in flight counts as well. */
+    /* Two tasks are in zone b; placements in flight count too. */
     for (size_t i = 0; i < 4; i++) {
         scope(place_result_fini) struct place_result result = {0};
 
         place(view, &request, &result);
-        ck_assert_str_eq(place_listed(&result), expected[i]);
+        ck_assert_str_eq(place_format_workers(&result), expected[i]);
     }
 }

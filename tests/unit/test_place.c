@@ -12,15 +12,15 @@ static const struct view_port web = {80, false};
 static const struct view_port dns = {53, true};
 static const struct view_port dns_tcp = {53, false};
 
-/* Workers 1 and 2 are in zone a, 3 and 4 in b; each has 1000 cpu and memory but for what is said.
- */
+/* Workers 1 and 2 are in zone a, 3 and 4 in b. Each has 1000 CPU and memory units, minus what the
+ * row uses. */
 static const struct {
     const char *why;
     struct {
         bool draining, lost;
         uint32_t cpu_used, memory_used;
         const struct view_port *port;
-        uint32_t mine, others; /* Tasks there: of the service, and standalone. */
+        uint32_t mine, others; /* Tasks on the worker: the service's, and standalone. */
     } workers[WORKERS];
     uint32_t cpu, memory;
     const struct view_port *port;
@@ -202,7 +202,7 @@ static void put_worker(struct view *view, uint64_t seq, int row)
                           });
 }
 
-static struct view *picture(int row)
+static struct view *view_for_case(int row)
 {
     struct view *view = view_new();
     uint64_t seq = 0;
@@ -235,7 +235,7 @@ static const char *listed(const struct place_result *result)
 
 TEST(each_task_finds_its_place, .rows = ROWS(cases))
 {
-    scope(view_free) struct view *view = picture(_i);
+    scope(view_free) struct view *view = view_for_case(_i);
     scope(place_result_fini) struct place_result result = {0};
     struct place_request request = {.cluster_seq = CLUSTER,
                                     .service_seq = SERVICE,
@@ -272,7 +272,7 @@ TEST(a_cluster_without_workers_has_no_place)
 
 TEST(another_cluster_is_another_world)
 {
-    scope(view_free) struct view *view = picture(0);
+    scope(view_free) struct view *view = view_for_case(0);
     scope(place_result_fini) struct place_result result = {0};
     struct place_request request = {.cluster_seq = CLUSTER + 1, .cpu = 1, .count = 1};
     struct view_worker worker = {.seq = 77,
@@ -288,10 +288,10 @@ TEST(another_cluster_is_another_world)
     ck_assert_str_eq(listed(&result), "77");
 }
 
-/* As RunTask calls one after the other do, before any of them is applied. */
+/* Like consecutive RunTask calls, before any of them is applied. */
 TEST(standalone_tasks_in_flight_are_seen_by_the_next)
 {
-    scope(view_free) struct view *view = picture(0);
+    scope(view_free) struct view *view = view_for_case(0);
     struct place_request request = {.cluster_seq = CLUSTER, .cpu = 400, .memory = 1, .count = 1};
     uint64_t order[9], tokens[9];
 
@@ -312,7 +312,7 @@ TEST(standalone_tasks_in_flight_are_seen_by_the_next)
 
 TEST(tasks_of_an_older_deployment_do_not_count)
 {
-    scope(view_free) struct view *view = picture(0);
+    scope(view_free) struct view *view = view_for_case(0);
     scope(place_result_fini) struct place_result result = {0};
     struct place_request request = {
         .cluster_seq = CLUSTER, .service_seq = SERVICE, .deployment_seq = 2, .count = 4};
@@ -334,7 +334,7 @@ TEST(every_reason_has_ecs_name)
 {
     static const struct {
         enum place_reason reason;
-        const char *lacks;
+        const char *missing;
         const char *text;
     } names[] = {
         {PLACE_NO_WORKERS, NULL, "NO ACTIVE INSTANCES"},
@@ -344,12 +344,12 @@ TEST(every_reason_has_ecs_name)
         {PLACE_DISTINCT, NULL, "DistinctInstance placement constraint unsatisfied."},
         {PLACE_CPU, NULL, "RESOURCE:CPU"},
         {PLACE_MEMORY, NULL, "RESOURCE:MEMORY"},
-        {PLACE_PIECES, "GPU", "RESOURCE:GPU"},
+        {PLACE_RESOURCES, "GPU", "RESOURCE:GPU"},
         {PLACE_PORTS, NULL, "RESOURCE:PORTS"},
     };
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        char *text = place_reason_text(names[i].reason, names[i].lacks);
+        char *text = place_reason_text(names[i].reason, names[i].missing);
 
         ck_assert_str_eq(text, names[i].text);
         free(text);

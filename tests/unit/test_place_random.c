@@ -1,11 +1,11 @@
 /*
- * Placing against a plain reading of its rules: for each task, look at every worker, keep those
- * that can take it, and of these, strategy by strategy, those that are best.
+ * Compares placement with a naive reference implementation: for each task, filter the workers that
+ * can run it, then keep the best ones under each strategy in turn.
  *
- * Histories are random: workers come, change and are lost, tasks start and stop, placements are
- * applied or refused. Each answer must be the plain reading's, task by task; so nothing is ever
- * given twice, every constraint holds, and zones differ by one where that is possible. A view that
- * is made anew from the same records must give the same answer: history leaves no trace.
+ * Histories are random: workers join, change and are lost, tasks start and stop, and placements are
+ * applied or refused. Each result must match the reference task by task, so no resource is
+ * allocated twice, every constraint holds, and zones differ by at most one where possible. A view
+ * rebuilt from the same records must give the same result, whatever the history.
  */
 #include "proto/base/rng.h"
 #include "tests/unit/cases.h"
@@ -26,14 +26,14 @@ enum {
 
 struct task {
     size_t worker;
-    size_t owner; /* Below SERVICES a service, else a task group. */
+    size_t owner; /* A service if below SERVICES, otherwise a task group. */
     uint32_t cpu, memory, gpus;
     bool port;
     enum view_phase phase;
 };
 
 struct worker {
-    struct place_worker row; /* cpu, memory, gpus: in all. */
+    struct place_worker row; /* cpu, memory and gpus are totals. */
     bool known, draining;
 };
 
@@ -41,7 +41,7 @@ struct task_needs {
     size_t owner;
     uint32_t cpu, memory, gpus;
     bool port, distinct;
-    int rack, not_zone; /* -1: whatever. */
+    int rack, not_zone; /* -1 for no constraint. */
     struct view_strategy strategies[3];
     size_t strategy_count;
     size_t count;
@@ -60,12 +60,12 @@ static const char *const racks[] = {NULL, "r1", "r2", "r3"};
 static const char *const groups[] = {"service:s1", "service:s2", "family:x", "family:y",
                                      "family:z"};
 
-static uint32_t any(struct world *world, uint32_t below)
+static uint32_t random_below(struct world *world, uint32_t below)
 {
     return (uint32_t)rng_below(&world->rng, below);
 }
 
-/* ---- the truth */
+/* ---- the model */
 
 struct sum {
     int64_t cpu, memory, gpus;
@@ -73,7 +73,7 @@ struct sum {
     uint32_t tasks, mine;
 };
 
-static bool stays(const struct task *task)
+static bool is_active(const struct task *task)
 {
     return task->phase == VIEW_TASK_PENDING || task->phase == VIEW_TASK_RUNNING;
 }
@@ -91,13 +91,13 @@ static struct sum sum_of(const struct world *world, size_t worker, size_t owner)
         sum.memory += task->memory;
         sum.gpus += task->gpus;
         sum.port |= task->port;
-        sum.tasks += stays(task);
-        sum.mine += stays(task) && task->owner == owner;
+        sum.tasks += is_active(task);
+        sum.mine += is_active(task) && task->owner == owner;
     }
     return sum;
 }
 
-/* ---- telling a view */
+/* ---- updating a view */
 
 static void put_worker(const struct world *world, struct view *view, size_t at)
 {
@@ -124,10 +124,10 @@ static void put_worker(const struct world *world, struct view *view, size_t at)
                               .memory_used = (uint32_t)sum.memory,
                               .ports_used = &(struct view_port){PORT, false},
                               .port_count = sum.port,
-                              .pieces = &gpus,
-                              .piece_count = 1,
-                              .pieces_used = &gpus_used,
-                              .piece_used_count = 1,
+                              .resources = &gpus,
+                              .resource_count = 1,
+                              .resources_used = &gpus_used,
+                              .resource_used_count = 1,
                               .attributes = attributes,
                               .attribute_count = worker->row.rack ? 2 : 1,
                           });
@@ -160,7 +160,7 @@ static void put_services(struct view *view)
                 .deployment_count = 1});
 }
 
-static struct view *made_anew(const struct world *world)
+static struct view *rebuild_view(const struct world *world)
 {
     struct view *view = view_new();
 
@@ -173,32 +173,32 @@ static struct view *made_anew(const struct world *world)
     return view;
 }
 
-/* ---- the plain reading */
+/* ---- the reference implementation */
 
-/* One decision: the world and what is on each worker. */
-struct sight {
+/* Inputs of one decision: the world and each worker's usage. */
+struct decision {
     const struct world *world;
-    const struct task_needs *wish;
+    const struct task_needs *needs;
     struct sum sums[WORKERS];
 };
 
-static bool can(const struct sight *sight, size_t at)
+static bool can_place(const struct decision *decision, size_t at)
 {
-    const struct worker *worker = &sight->world->workers[at];
+    const struct worker *worker = &decision->world->workers[at];
     const struct place_worker *row = &worker->row;
-    const struct task_needs *wish = sight->wish;
-    const struct sum *sum = &sight->sums[at];
+    const struct task_needs *needs = decision->needs;
+    const struct sum *sum = &decision->sums[at];
 
-    return worker->known && !worker->draining && !row->lost && sum->cpu + wish->cpu <= row->cpu &&
-           sum->memory + wish->memory <= row->memory && sum->gpus + wish->gpus <= row->gpus &&
-           !(wish->port && sum->port) && !(wish->distinct && sum->mine > 0) &&
-           (wish->rack < 0 || row->rack == racks[wish->rack]) &&
-           (wish->not_zone < 0 || row->zone != zones[wish->not_zone]);
+    return worker->known && !worker->draining && !row->lost && sum->cpu + needs->cpu <= row->cpu &&
+           sum->memory + needs->memory <= row->memory && sum->gpus + needs->gpus <= row->gpus &&
+           !(needs->port && sum->port) && !(needs->distinct && sum->mine > 0) &&
+           (needs->rack < 0 || row->rack == racks[needs->rack]) &&
+           (needs->not_zone < 0 || row->zone != zones[needs->not_zone]);
 }
 
-static const char *value(const struct sight *sight, const char *field, size_t at)
+static const char *value(const struct decision *decision, const char *field, size_t at)
 {
-    const struct place_worker *row = &sight->world->workers[at].row;
+    const struct place_worker *row = &decision->world->workers[at].row;
     const char *text = strcmp(field, "rack") == 0 ? row->rack : row->zone;
 
     return text ? text : "";
@@ -209,8 +209,9 @@ static bool is_branch(const struct view_strategy *strategy)
     return strategy->kind == VIEW_SPREAD && strcmp(strategy->field, "instanceId") != 0;
 }
 
-/* Tasks of the group with the worker's value, and those of the spreads before. */
-static int64_t in_branch(const struct sight *sight, size_t strategy, size_t at)
+/* Count the group's tasks on workers that share this worker's values for this spread strategy and
+ * the earlier ones. */
+static int64_t in_branch(const struct decision *decision, size_t strategy, size_t at)
 {
     int64_t count = 0;
 
@@ -218,41 +219,41 @@ static int64_t in_branch(const struct sight *sight, size_t strategy, size_t at)
         bool same = true;
 
         for (size_t i = 0; i <= strategy && same; i++)
-            if (is_branch(&sight->wish->strategies[i]))
-                same = strcmp(value(sight, sight->wish->strategies[i].field, other),
-                              value(sight, sight->wish->strategies[i].field, at)) == 0;
-        count += same ? sight->sums[other].mine : 0;
+            if (is_branch(&decision->needs->strategies[i]))
+                same = strcmp(value(decision, decision->needs->strategies[i].field, other),
+                              value(decision, decision->needs->strategies[i].field, at)) == 0;
+        count += same ? decision->sums[other].mine : 0;
     }
     return count;
 }
 
-static int64_t cpu_left(const struct sight *sight, size_t at)
+static int64_t cpu_left(const struct decision *decision, size_t at)
 {
-    return sight->world->workers[at].row.cpu - sight->sums[at].cpu;
+    return decision->world->workers[at].row.cpu - decision->sums[at].cpu;
 }
 
-static int64_t memory_left(const struct sight *sight, size_t at)
+static int64_t memory_left(const struct decision *decision, size_t at)
 {
-    return sight->world->workers[at].row.memory - sight->sums[at].memory;
+    return decision->world->workers[at].row.memory - decision->sums[at].memory;
 }
 
-/* What the strategy wants to be small. */
-static int64_t score(const struct sight *sight, size_t strategy, size_t at)
+/* Return the value that the strategy minimizes. */
+static int64_t score(const struct decision *decision, size_t strategy, size_t at)
 {
-    const struct view_strategy *by = &sight->wish->strategies[strategy];
+    const struct view_strategy *by = &decision->needs->strategies[strategy];
 
     if (by->kind == VIEW_BINPACK)
-        return strcmp(by->field, "cpu") == 0 ? cpu_left(sight, at) : memory_left(sight, at);
-    return is_branch(by) ? in_branch(sight, strategy, at) : sight->sums[at].mine;
+        return strcmp(by->field, "cpu") == 0 ? cpu_left(decision, at) : memory_left(decision, at);
+    return is_branch(by) ? in_branch(decision, strategy, at) : decision->sums[at].mine;
 }
 
-/* What decides between those that the strategies find equal. */
-static int64_t rest(const struct sight *sight, int last, size_t at)
+/* Return the score that breaks ties left by the strategies. */
+static int64_t tie_breaker(const struct decision *decision, int last, size_t at)
 {
-    for (size_t i = 0; i < sight->wish->strategy_count; i++)
-        if (sight->wish->strategies[i].kind == VIEW_BINPACK)
-            return last ? memory_left(sight, at) : cpu_left(sight, at);
-    return last ? sight->sums[at].tasks : sight->sums[at].mine;
+    for (size_t i = 0; i < decision->needs->strategy_count; i++)
+        if (decision->needs->strategies[i].kind == VIEW_BINPACK)
+            return last ? memory_left(decision, at) : cpu_left(decision, at);
+    return last ? decision->sums[at].tasks : decision->sums[at].mine;
 }
 
 static void keep_best(const int64_t scores[WORKERS], bool in[WORKERS])
@@ -266,21 +267,22 @@ static void keep_best(const int64_t scores[WORKERS], bool in[WORKERS])
         in[i] = in[i] && scores[i] == best;
 }
 
-/* WORKERS: nobody. */
-static size_t choose(const struct world *world, const struct task_needs *wish)
+/* Return the chosen worker's index, or WORKERS if none fits. */
+static size_t choose(const struct world *world, const struct task_needs *needs)
 {
-    struct sight sight = {.world = world, .wish = wish};
+    struct decision decision = {.world = world, .needs = needs};
     int64_t scores[WORKERS];
     bool in[WORKERS];
 
     for (size_t i = 0; i < WORKERS; i++)
-        sight.sums[i] = sum_of(world, i, wish->owner);
+        decision.sums[i] = sum_of(world, i, needs->owner);
     for (size_t i = 0; i < WORKERS; i++)
-        in[i] = can(&sight, i);
-    for (size_t s = 0; s < wish->strategy_count + 2; s++) {
+        in[i] = can_place(&decision, i);
+    for (size_t s = 0; s < needs->strategy_count + 2; s++) {
         for (size_t i = 0; i < WORKERS; i++)
-            scores[i] = s < wish->strategy_count ? score(&sight, s, i)
-                                                 : rest(&sight, (int)(s - wish->strategy_count), i);
+            scores[i] = s < needs->strategy_count
+                            ? score(&decision, s, i)
+                            : tie_breaker(&decision, (int)(s - needs->strategy_count), i);
         keep_best(scores, in);
     }
     for (size_t i = 0; i < WORKERS; i++)
@@ -289,104 +291,106 @@ static size_t choose(const struct world *world, const struct task_needs *wish)
     return WORKERS;
 }
 
-/* ---- asking */
+/* ---- placement requests */
 
-static void ask(struct view *view, const struct task_needs *wish, struct place_result *out)
+static void request_placement(struct view *view, const struct task_needs *needs,
+                              struct place_result *out)
 {
     char rack[40], zone[60];
     const char *members[] = {rack, zone};
     struct view_port port = {PORT, false};
-    struct view_quantity gpus = {"GPU", wish->gpus};
-    uint64_t service_seq = wish->owner < SERVICES ? wish->owner + 1 : 0;
+    struct view_quantity gpus = {"GPU", needs->gpus};
+    uint64_t service_seq = needs->owner < SERVICES ? needs->owner + 1 : 0;
     struct place_request request = {
         .cluster_seq = PLACE_CLUSTER,
         .service_seq = service_seq,
         .deployment_seq = service_seq,
-        .cpu = wish->cpu,
-        .memory = wish->memory,
+        .cpu = needs->cpu,
+        .memory = needs->memory,
         .ports = &port,
-        .port_count = wish->port,
-        .pieces = &gpus,
-        .piece_count = wish->gpus > 0,
-        .rules = {.distinct = wish->distinct,
+        .port_count = needs->port,
+        .resources = &gpus,
+        .resource_count = needs->gpus > 0,
+        .rules = {.distinct = needs->distinct,
                   .members = members,
                   .member_count = 2,
-                  .strategies = wish->strategies,
-                  .strategy_count = wish->strategy_count},
-        .group = groups[wish->owner],
-        .count = wish->count,
+                  .strategies = needs->strategies,
+                  .strategy_count = needs->strategy_count},
+        .group = groups[needs->owner],
+        .count = needs->count,
     };
 
-    if (wish->rack < 0)
+    if (needs->rack < 0)
         snprintf(rack, sizeof rack, "runningTasksCount >= 0");
-    else if (racks[wish->rack])
-        snprintf(rack, sizeof rack, "attribute:rack == %s", racks[wish->rack]);
+    else if (racks[needs->rack])
+        snprintf(rack, sizeof rack, "attribute:rack == %s", racks[needs->rack]);
     else
         snprintf(rack, sizeof rack, "attribute:rack !exists");
     snprintf(zone, sizeof zone, "attribute:ecs.availability-zone != %s",
-             wish->not_zone < 0 ? "none" : zones[wish->not_zone]);
+             needs->not_zone < 0 ? "none" : zones[needs->not_zone]);
     place(view, &request, out);
 }
 
-static struct task_needs any_wish(struct world *world)
+static struct task_needs random_needs(struct world *world)
 {
     static const struct view_strategy strategies[] = {{VIEW_SPREAD, "ecs.availability-zone"},
                                                       {VIEW_SPREAD, "rack"},
                                                       {VIEW_SPREAD, "instanceId"},
                                                       {VIEW_BINPACK, "cpu"},
                                                       {VIEW_BINPACK, "memory"}};
-    struct task_needs wish = {
-        .owner = any(world, SERVICES + GROUPS),
-        .cpu = any(world, 300),
-        .memory = any(world, 300),
-        .gpus = any(world, 4) ? 0 : any(world, 3),
-        .port = any(world, 6) == 0,
-        .distinct = any(world, 4) == 0,
-        .rack = (int)any(world, 3 * RACKS) - 2 * RACKS,
-        .not_zone = (int)any(world, 3 * ZONES) - 2 * ZONES,
-        .strategy_count = 1 + any(world, 3),
-        .count = 1 + any(world, 10),
+    struct task_needs needs = {
+        .owner = random_below(world, SERVICES + GROUPS),
+        .cpu = random_below(world, 300),
+        .memory = random_below(world, 300),
+        .gpus = random_below(world, 4) ? 0 : random_below(world, 3),
+        .port = random_below(world, 6) == 0,
+        .distinct = random_below(world, 4) == 0,
+        .rack = (int)random_below(world, 3 * RACKS) - 2 * RACKS,
+        .not_zone = (int)random_below(world, 3 * ZONES) - 2 * ZONES,
+        .strategy_count = 1 + random_below(world, 3),
+        .count = 1 + random_below(world, 10),
     };
 
-    for (size_t i = 0; i < wish.strategy_count; i++)
-        wish.strategies[i] = strategies[any(world, sizeof strategies / sizeof *strategies)];
-    if (wish.rack < 0)
-        wish.rack = -1;
-    if (wish.not_zone < 0)
-        wish.not_zone = -1;
-    return wish;
+    for (size_t i = 0; i < needs.strategy_count; i++)
+        needs.strategies[i] =
+            strategies[random_below(world, sizeof strategies / sizeof *strategies)];
+    if (needs.rack < 0)
+        needs.rack = -1;
+    if (needs.not_zone < 0)
+        needs.not_zone = -1;
+    return needs;
 }
 
-static void add_task(struct world *world, const struct task_needs *wish, size_t worker)
+static void add_task(struct world *world, const struct task_needs *needs, size_t worker)
 {
     ck_assert_uint_lt(world->task_count, TASKS);
     world->tasks[world->task_count++] = (struct task){.worker = worker,
-                                                      .owner = wish->owner,
-                                                      .cpu = wish->cpu,
-                                                      .memory = wish->memory,
-                                                      .gpus = wish->gpus,
-                                                      .port = wish->port,
+                                                      .owner = needs->owner,
+                                                      .cpu = needs->cpu,
+                                                      .memory = needs->memory,
+                                                      .gpus = needs->gpus,
+                                                      .port = needs->port,
                                                       .phase = VIEW_TASK_PENDING};
 }
 
-static void must_be_plain(struct world *world, const struct task_needs *wish,
-                          const struct place_result *result)
+static void must_match_reference(struct world *world, const struct task_needs *needs,
+                                 const struct place_result *result)
 {
     for (size_t i = 0; i < result->placed; i++) {
-        ck_assert_uint_eq(result->workers[i], choose(world, wish) + 1);
-        add_task(world, wish, result->workers[i] - 1);
+        ck_assert_uint_eq(result->workers[i], choose(world, needs) + 1);
+        add_task(world, needs, result->workers[i] - 1);
     }
     if (result->unplaced)
-        ck_assert_uint_eq(choose(world, wish), WORKERS);
+        ck_assert_uint_eq(choose(world, needs), WORKERS);
 }
 
-static void must_be_without_history(const struct world *world, const struct task_needs *wish,
+static void must_match_rebuilt_view(const struct world *world, const struct task_needs *needs,
                                     const struct place_result *result)
 {
-    scope(view_free) struct view *view = made_anew(world);
+    scope(view_free) struct view *view = rebuild_view(world);
     scope(place_result_fini) struct place_result again = {0};
 
-    ask(view, wish, &again);
+    request_placement(view, needs, &again);
     ck_assert_uint_eq(again.placed, result->placed);
     for (size_t i = 0; i < again.placed; i++)
         ck_assert_uint_eq(again.workers[i], result->workers[i]);
@@ -395,14 +399,14 @@ static void must_be_without_history(const struct world *world, const struct task
 static void place_some(struct world *world)
 {
     scope(place_result_fini) struct place_result result = {0};
-    struct task_needs wish = any_wish(world);
+    struct task_needs needs = random_needs(world);
     size_t first = world->task_count;
 
-    ask(world->view, &wish, &result);
-    if (any(world, 4) == 0)
-        must_be_without_history(world, &wish, &result);
-    must_be_plain(world, &wish, &result);
-    if (any(world, 4) == 0)
+    request_placement(world->view, &needs, &result);
+    if (random_below(world, 4) == 0)
+        must_match_rebuilt_view(world, &needs, &result);
+    must_match_reference(world, &needs, &result);
+    if (random_below(world, 4) == 0)
         world->task_count = first; /* Refused. */
     for (size_t i = first; i < world->task_count; i++) {
         put_task(world, world->view, i);
@@ -411,22 +415,22 @@ static void place_some(struct world *world)
     view_release(world->view, result.token, 0);
 }
 
-/* ---- what else happens */
+/* ---- other events */
 
 static void change_worker(struct world *world)
 {
-    size_t at = any(world, WORKERS);
+    size_t at = random_below(world, WORKERS);
     struct worker *worker = &world->workers[at];
     struct sum sum = sum_of(world, at, 0);
 
     worker->known = true;
-    worker->draining = any(world, 10) == 0;
-    worker->row = (struct place_worker){.zone = zones[any(world, ZONES)],
-                                        .rack = racks[any(world, RACKS)],
-                                        .cpu = (uint32_t)sum.cpu + any(world, 1000),
-                                        .memory = (uint32_t)sum.memory + any(world, 1000),
-                                        .gpus = (uint32_t)sum.gpus + any(world, 4),
-                                        .lost = any(world, 10) == 0};
+    worker->draining = random_below(world, 10) == 0;
+    worker->row = (struct place_worker){.zone = zones[random_below(world, ZONES)],
+                                        .rack = racks[random_below(world, RACKS)],
+                                        .cpu = (uint32_t)sum.cpu + random_below(world, 1000),
+                                        .memory = (uint32_t)sum.memory + random_below(world, 1000),
+                                        .gpus = (uint32_t)sum.gpus + random_below(world, 4),
+                                        .lost = random_below(world, 10) == 0};
     put_worker(world, world->view, at);
 }
 
@@ -435,7 +439,7 @@ static void move_tasks(struct world *world)
     for (size_t i = 0; i < world->task_count; i++) {
         struct task *task = &world->tasks[i];
 
-        if (task->phase == VIEW_TASK_STOPPED || any(world, 3))
+        if (task->phase == VIEW_TASK_STOPPED || random_below(world, 3))
             continue;
         task->phase++;
         put_task(world, world->view, i);
@@ -445,7 +449,7 @@ static void move_tasks(struct world *world)
 
 static void step(struct world *world)
 {
-    switch (any(world, 4)) {
+    switch (random_below(world, 4)) {
     case 0:
         change_worker(world);
         break;
@@ -458,7 +462,7 @@ static void step(struct world *world)
     }
 }
 
-static void live_through(uint64_t seed)
+static void run_history(uint64_t seed)
 {
     struct world world = {.view = view_new()};
 
@@ -474,5 +478,5 @@ static void live_through(uint64_t seed)
 TEST(placing_is_as_plainly_read, .rows = LOOPS)
 {
     for (uint64_t i = 0; i < HISTORIES / LOOPS; i++)
-        live_through((uint64_t)_i * HISTORIES + i);
+        run_history((uint64_t)_i * HISTORIES + i);
 }

@@ -1,4 +1,5 @@
-/* Which tasks a worker of both kinds runs as plain processes. */
+/* Tests which tasks run as plain processes on a worker that supports both processes and
+ * containers. */
 #include "server/worker/runtime/plain_task.h"
 
 #include "tests/unit/cases.h"
@@ -13,7 +14,7 @@ static const struct {
 } tasks[] = {
     {TASK("'image':'busybox'" SH), true},
     {TASK("'image':'none','entryPoint':['/srv/app']"), true},
-    {TASK("'image':'busybox'"), false}, /* Its command is the image's. */
+    {TASK("'image':'busybox'"), false}, /* Its command comes from the image. */
     {TASK("'image':'busybox:1.36'" SH), false},
     {TASK("'image':'team/web'" SH), false},
     {TASK("'image':'web@sha256:0'" SH), false},

@@ -1,15 +1,15 @@
 /*
- * Which conditions hold: a test of a policy, what the request brings, and the answer.
+ * Tests policy conditions. Each row has a condition, the request's keys, and the expected result.
  */
 #include "tests/unit/cases.h"
 #include "tests/unit/policy_world.h"
 
 static const struct {
-    const char *condition; /* Of a statement that allows all else. */
+    const char *condition; /* In a statement that otherwise allows everything. */
     const char *keys;
     bool holds;
 } rows[] = {
-    /* Texts */
+    /* Strings */
     {"'StringEquals':{'aws:username':'ann'}", "aws:username=ann", true},
     {"'StringEquals':{'aws:username':'ann'}", "aws:username=Ann", false},
     {"'StringEquals':{'aws:username':'ann'}", "AWS:UserName=ann", true},
@@ -84,7 +84,7 @@ static const struct {
     {"'NumericGreaterThan':{'ecs:task-cpu':9}", "ecs:task-cpu=many", false},
     {"'NumericLessThanIfExists':{'ecs:task-cpu':9}", "", true},
 
-    /* Times */
+    /* Dates */
     {"'DateLessThan':{'aws:CurrentTime':'2027-01-01'}", "aws:CurrentTime=2026-12-31T23:59:59Z",
      true},
     {"'DateLessThan':{'aws:CurrentTime':'2027'}", "aws:CurrentTime=2027-01-01T00:00:00Z", false},
@@ -97,7 +97,7 @@ static const struct {
     {"'DateEquals':{'aws:EpochTime':1798095600}", "aws:EpochTime=2026-12-24T07:00:00Z", true},
     {"'DateNotEquals':{'aws:EpochTime':1798095600}", "aws:EpochTime=1798095601", true},
 
-    /* Truth, binary values, addresses */
+    /* Booleans, binary values, addresses */
     {"'Bool':{'aws:SecureTransport':'True'}", "aws:SecureTransport=true", true},
     {"'Bool':{'aws:SecureTransport':'false'}", "", false},
     {"'BoolIfExists':{'aws:MultiFactorAuthPresent':'false'}", "", true},
@@ -145,16 +145,16 @@ static const struct {
      "aws:PrincipalAccount=1 aws:username=ann aws:SourceArn=arn:aws:sns:eu:1:ann-news", true},
 };
 
-/* A statement's consent hangs on its condition alone. */
+/* Whether the statement allows the request depends only on its condition. */
 TEST(a_condition_holds_or_not, .rows = ROWS(rows))
 {
     scope(text_free) char *text =
         mem_format(ALLOW("'Action':'*','Resource':'*','Condition':{%s}"), rows[_i].condition);
-    scope(some_keys_fini) struct some_keys keys;
-    struct policy_question question = {
+    scope(test_keys_fini) struct test_keys keys;
+    struct policy_request question = {
         .principal = {.arn = ANN}, .action = "ecs:RunTask", .resource = "*"};
 
-    some_keys_init(&keys, rows[_i].keys);
+    test_keys_init(&keys, rows[_i].keys);
     question.keys = keys.keys;
     question.key_count = keys.count;
     ck_assert_msg(allows(text, &question) == rows[_i].holds, "{%s} with \"%s\"", rows[_i].condition,
@@ -168,7 +168,7 @@ static const struct {
     {"ecs:RunTask", "", false, false},
     {"ecs:RunTask", "", true, true},
     {"sqs:SendMessage", "", false, true},
-    {"ecs:RunTask", "ecs:gateway=other", false, true}, /* A simulation can give any key. */
+    {"ecs:RunTask", "ecs:gateway=other", false, true}, /* A simulation can supply any key. */
 };
 
 TEST(a_deny_with_an_unsupported_key_holds_in_its_service, .rows = ROWS(undecidable))
@@ -177,29 +177,29 @@ TEST(a_deny_with_an_unsupported_key_holds_in_its_service, .rows = ROWS(undecidab
         "{'Version':'2012-10-17','Statement':[{'Effect':'Allow','Action':'*','Resource':'*'},"
         "{'Effect':'Deny','Action':'*','Resource':'*',"
         "'Condition':{'StringEquals':{'ecs:gateway':'g'}}}]}";
-    scope(some_keys_fini) struct some_keys keys;
-    struct policy_question question = {.principal = {.arn = ANN},
-                                       .action = undecidable[_i].action,
-                                       .resource = "*",
-                                       .lenient = undecidable[_i].lenient};
+    scope(test_keys_fini) struct test_keys keys;
+    struct policy_request question = {.principal = {.arn = ANN},
+                                      .action = undecidable[_i].action,
+                                      .resource = "*",
+                                      .lenient = undecidable[_i].lenient};
 
-    some_keys_init(&keys, undecidable[_i].keys);
+    test_keys_init(&keys, undecidable[_i].keys);
     question.keys = keys.keys;
     question.key_count = keys.count;
     ck_assert(allows(text, &question) == undecidable[_i].is_allowed);
 }
 
-/* Before variables came, they were texts like others. */
+/* In the 2008 version, variables are literal strings. */
 TEST(the_old_version_has_no_variables)
 {
     static const char condition[] =
         "{'Version':'2008-10-17','Statement':{'Effect':'Allow','Action':'*','Resource':'*',"
         "'Condition':{'StringEquals':{'aws:userid':'${aws:username}'}}}}";
-    scope(some_keys_fini) struct some_keys keys;
-    struct policy_question question = {
+    scope(test_keys_fini) struct test_keys keys;
+    struct policy_request question = {
         .principal = {.arn = ANN}, .action = "ecs:RunTask", .resource = "*"};
 
-    some_keys_init(&keys, "aws:userid=${aws:username} aws:username=ann");
+    test_keys_init(&keys, "aws:userid=${aws:username} aws:username=ann");
     question.keys = keys.keys;
     question.key_count = keys.count;
     ck_assert(allows(condition, &question));

@@ -1,5 +1,6 @@
 /*
- * Who may do what: policies of several kinds, a question, and the answer.
+ * Tests authorization decisions. Each row has policies of several kinds, a request, and the
+ * expected verdict.
  */
 #include "proto/limits/access.h"
 #include "tests/unit/cases.h"
@@ -23,7 +24,7 @@ static const struct policy_principal ecs = {.service = "ecs-tasks.amazonaws.com"
 static const struct {
     const char *why;
     const struct policy_principal *principal;
-    const char *identity, *boundary, *session, *resource; /* NULL: none. */
+    const char *identity, *boundary, *session, *resource; /* NULL for no policy. */
     enum policy_verdict verdict;
 } rows[] = {
     {"nothing allows", &ann, NULL, NULL, NULL, NULL, POLICY_NOT_ALLOWED},
@@ -84,14 +85,14 @@ static void documents_fini_scoped(struct documents *documents)
     documents_fini(documents);
 }
 
-static const struct policy_named *name(struct documents *documents, size_t index, const char *text,
-                                       enum policy_kind kind)
+static const struct policy_named *add_policy(struct documents *documents, size_t index,
+                                             const char *text, enum policy_kind kind)
 {
     static const char *const names[] = {"identity", "boundary", "session", "resource"};
 
     if (!text)
         return NULL;
-    documents->named[index] = (struct policy_named){a_policy(text, kind), names[index]};
+    documents->named[index] = (struct policy_named){must_parse_policy(text, kind), names[index]};
     return &documents->named[index];
 }
 
@@ -100,19 +101,19 @@ static void documents_init(struct documents *documents, const char *identity, co
 {
     *documents = (struct documents){0};
     documents->set = (struct policy_set){
-        .identity = name(documents, 0, identity, POLICY_IDENTITY),
+        .identity = add_policy(documents, 0, identity, POLICY_IDENTITY),
         .identity_count = identity != NULL,
-        .boundary = name(documents, 1, boundary, POLICY_IDENTITY),
-        .session = name(documents, 2, session, POLICY_IDENTITY),
+        .boundary = add_policy(documents, 1, boundary, POLICY_IDENTITY),
+        .session = add_policy(documents, 2, session, POLICY_IDENTITY),
         .session_count = session != NULL,
-        .resource = name(documents, 3, resource, kind),
+        .resource = add_policy(documents, 3, resource, kind),
     };
 }
 
 TEST(policies_count_in_their_order, .rows = ROWS(rows))
 {
     scope(documents_fini) struct documents documents;
-    struct policy_question question = {
+    struct policy_request question = {
         .principal = *rows[_i].principal, .action = "sqs:SendMessage", .resource = QUEUE};
     struct policy_decision decision;
 
@@ -150,7 +151,7 @@ static const struct {
 TEST(a_role_must_trust_who_assumes_it, .rows = ROWS(trusts))
 {
     scope(documents_fini) struct documents documents;
-    struct policy_question question = {
+    struct policy_request question = {
         .principal = *trusts[_i].principal, .action = "sts:AssumeRole", .resource = WORKER};
     struct policy_decision decision;
 
@@ -197,30 +198,30 @@ static const struct {
 TEST(actions_and_resources_match, .rows = ROWS(patterns))
 {
     struct policy_key user = {"aws:username", (const char *const[]){"ann"}, 1};
-    struct policy_question question = {.principal = ann,
-                                       .action = patterns[_i].action,
-                                       .resource = patterns[_i].resource,
-                                       .keys = &user,
-                                       .key_count = 1};
+    struct policy_request question = {.principal = ann,
+                                      .action = patterns[_i].action,
+                                      .resource = patterns[_i].resource,
+                                      .keys = &user,
+                                      .key_count = 1};
 
     ck_assert_msg(allows(patterns[_i].text, &question) == patterns[_i].allows, "%s: %s on %s",
                   patterns[_i].text, patterns[_i].action, patterns[_i].resource);
 }
 
-/* ---- what is told */
+/* ---- explanations */
 
-static void check_told(const char *identity, const char *resource, const char *expected)
+static void check_explanation(const char *identity, const char *resource, const char *expected)
 {
     scope(documents_fini) struct documents documents;
-    scope(buffer_fini) struct buffer told = {0};
-    struct policy_question question = {
+    scope(buffer_fini) struct buffer explanation = {0};
+    struct policy_request question = {
         .principal = ann, .action = "sqs:SendMessage", .resource = QUEUE};
     struct policy_decision decision;
 
     documents_init(&documents, identity, NULL, NULL, resource, POLICY_RESOURCE);
     policy_decide(&documents.set, &question, &decision);
-    policy_explain(&question, &decision, &told);
-    ck_assert_str_eq(buffer_text(&told), expected);
+    policy_explain(&question, &decision, &explanation);
+    ck_assert_str_eq(buffer_text(&explanation), expected);
 }
 
 TEST(a_refusal_names_what_denied)
@@ -234,9 +235,9 @@ TEST(a_refusal_names_what_denied)
     scope(text_free) char *by_number = mem_format(
         "%s with an explicit deny in a resource-based policy: resource, statement 1", user);
 
-    check_told(MAY_READ, NULL, none);
-    check_told(MAY_NOT, NULL, by_sid);
-    check_told(MAY_SEND, NOT_TO("'*'"), by_number);
+    check_explanation(MAY_READ, NULL, none);
+    check_explanation(MAY_NOT, NULL, by_sid);
+    check_explanation(MAY_SEND, NOT_TO("'*'"), by_number);
 }
 
 /* ---- limits */
@@ -245,7 +246,7 @@ TEST(a_text_that_is_too_long_is_not_allowed, .in = "limits")
 {
     scope(text_free) char *text = mem_zeroed(LIMIT_POLICY_TEXT_BYTES + 2, 1);
     struct policy_key key = {"aws:UserAgent", (const char *const *)&text, 1};
-    struct policy_question question = {
+    struct policy_request question = {
         .principal = ann, .action = "ecs:RunTask", .resource = "*", .keys = &key, .key_count = 1};
 
     memset(text, 'a', LIMIT_POLICY_TEXT_BYTES);
@@ -261,13 +262,12 @@ TEST(a_text_that_is_too_long_is_not_allowed, .in = "limits")
     ck_assert(!allows(ONE(ACT_ALL, ON_ALL), &question));
 }
 
-/* Each '*' could end at any character: trying all ways would take longer than the universe is old.
- */
+/* Each '*' could end at any character, so naive backtracking would take exponential time. */
 TEST(a_hostile_pattern_takes_bounded_time, .in = "limits")
 {
     scope(buffer_fini) struct buffer pattern = {0}, text = {0};
     scope(text_free) char *policy = NULL;
-    struct policy_question question = {.principal = ann, .action = "ecs:RunTask"};
+    struct policy_request question = {.principal = ann, .action = "ecs:RunTask"};
 
     buffer_append_text(&text, "arn:aws:sqs:::");
     while (text.len < LIMIT_POLICY_TEXT_BYTES)

@@ -1,5 +1,5 @@
 /*
- * Which documents are policies, and what is said of the others.
+ * Tests which documents are valid policies, and the error messages for the others.
  */
 #include "tests/unit/cases.h"
 #include "tests/unit/policy_world.h"
@@ -7,7 +7,7 @@
 #define RUN "'Action':'ecs:RunTask','Resource':'*'"
 
 static const struct {
-    const char *why; /* What the text shows. */
+    const char *why; /* What the case covers. */
     enum policy_kind kind;
     const char *text;
 } good[] = {
@@ -38,68 +38,68 @@ static const struct {
 
 TEST(a_policy_is_parsed, .rows = ROWS(good))
 {
-    scope(policy_free) struct policy *policy = a_policy(good[_i].text, good[_i].kind);
+    scope(policy_free) struct policy *policy = must_parse_policy(good[_i].text, good[_i].kind);
 
     ck_assert_uint_gt(policy_chars(policy), 0);
 }
 
 static const struct {
-    const char *why; /* What is said. */
+    const char *why; /* Expected error message. */
     enum policy_kind kind;
     const char *text;
 } bad[] = {
     {"Line 1, column 0: '[' or '{' expected near end of file", POLICY_IDENTITY, ""},
     {"Statement 1: there is no condition key \"s3:ExistingObjectTag/a\"", POLICY_IDENTITY,
      DENY(RUN ",'Condition':{'StringEquals':{'s3:ExistingObjectTag/a':'b'}}")},
-    {"A policy is a JSON object", POLICY_IDENTITY, "[]"},
+    {"A policy must be a JSON object", POLICY_IDENTITY, "[]"},
     {"A policy needs a Statement", POLICY_IDENTITY, "{}"},
     {"A policy needs a Statement", POLICY_IDENTITY, "{'Statement':[]}"},
     {"A policy has no element \"statement\"", POLICY_IDENTITY, "{'statement':[]}"},
-    {"Version is 2012-10-17 or 2008-10-17", POLICY_IDENTITY, "{'Version':'2012-10-18'}"},
-    {"Id is a string", POLICY_IDENTITY, "{'Id':1}"},
+    {"Version must be 2012-10-17 or 2008-10-17", POLICY_IDENTITY, "{'Version':'2012-10-18'}"},
+    {"Id must be a string", POLICY_IDENTITY, "{'Id':1}"},
     {"Line 1, column 28: duplicate object key near '\"Id\"'", POLICY_IDENTITY,
      "{'Id':'a','Statement':1,'Id':'b'}"},
-    {"Statement 1: a statement is an object", POLICY_IDENTITY, "{'Statement':[7]}"},
+    {"Statement 1: a statement must be an object", POLICY_IDENTITY, "{'Statement':[7]}"},
     {"Statement 2: Effect is missing", POLICY_IDENTITY,
      "{'Statement':[{'Effect':'Deny'," RUN "},{" RUN "}]}"},
-    {"Statement 1: Effect is \"Allow\" or \"Deny\"", POLICY_IDENTITY,
+    {"Statement 1: Effect must be \"Allow\" or \"Deny\"", POLICY_IDENTITY,
      "{'Statement':[{'Effect':'allow'}]}"},
     {"Statement 1: there is no element \"Conditions\"", POLICY_IDENTITY,
      ALLOW(RUN ",'Conditions':{}")},
     {"Statement 1: Action is missing", POLICY_IDENTITY, ALLOW("'Resource':'*'")},
-    {"Statement 1: Action and NotAction exclude each other", POLICY_IDENTITY,
+    {"Statement 1: Action and NotAction are mutually exclusive", POLICY_IDENTITY,
      ALLOW(RUN ",'NotAction':'ecs:*'")},
     {"Statement 1: Action has no value", POLICY_IDENTITY, ALLOW("'Resource':'*','Action':[]")},
-    {"Statement 1: Action is a string or a list of them", POLICY_IDENTITY,
+    {"Statement 1: Action must be a string or a list of strings", POLICY_IDENTITY,
      ALLOW("'Resource':'*','Action':[null]")},
-    {"Statement 1: Action \"RunTask\" is not like ecs:RunTask", POLICY_IDENTITY,
+    {"Statement 1: Action \"RunTask\" must have the form ecs:RunTask", POLICY_IDENTITY,
      ALLOW("'Resource':'*','Action':'RunTask'")},
-    {"Statement 1: Action \"ec?:RunTask\" names its service in part", POLICY_IDENTITY,
+    {"Statement 1: Action \"ec?:RunTask\" must name its service in full", POLICY_IDENTITY,
      ALLOW("'Resource':'*','Action':'ec?:RunTask'")},
     {"Statement 1: Resource is missing", POLICY_IDENTITY, ALLOW("'Action':'ecs:*'")},
     {"Statement 1: Resource \"jobs\" is neither an ARN nor \"*\"", POLICY_IDENTITY,
      ALLOW("'Action':'*','Resource':'jobs'")},
-    {"Statement 1: Resource \"arn:aws:sqs:jobs\": an ARN has six parts, or ends with *",
+    {"Statement 1: Resource \"arn:aws:sqs:jobs\": an ARN must have six parts, or end with *",
      POLICY_IDENTITY, ALLOW("'Action':'*','Resource':'arn:aws:sqs:jobs'")},
-    {"Statement 1: Resource \"arn:aws:*:*:*:jobs\": an ARN names its service in full",
+    {"Statement 1: Resource \"arn:aws:*:*:*:jobs\": an ARN must name its service in full",
      POLICY_IDENTITY, ALLOW("'Action':'*','Resource':'arn:aws:*:*:*:jobs'")},
-    {"Statement 1: Resource \"arn:aws:sqs::${aws:userid}:jobs\": a variable stands behind the "
+    {"Statement 1: Resource \"arn:aws:sqs::${aws:userid}:jobs\": a variable must come after the "
      "fifth colon",
      POLICY_IDENTITY, ALLOW("'Action':'*','Resource':'arn:aws:sqs::${aws:userid}:jobs'")},
-    {"Statement 1: Resource \"arn:aws:sqs:::${aws:usrname}\": a variable is a condition key, like "
-     "${aws:username}",
+    {"Statement 1: Resource \"arn:aws:sqs:::${aws:usrname}\": a variable must be a condition key, "
+     "like ${aws:username}",
      POLICY_IDENTITY, ALLOW("'Action':'*','Resource':'arn:aws:sqs:::${aws:usrname}'")},
-    {"Statement 1: Principal has no place in an identity's policy", POLICY_IDENTITY,
+    {"Statement 1: Principal is not allowed in an identity's policy", POLICY_IDENTITY,
      ALLOW(RUN ",'Principal':'*'")},
     {"Statement 1: Principal is missing", POLICY_TRUST, ALLOW("'Action':'sts:AssumeRole'")},
-    {"Statement 1: Resource has no place in a role's trust policy", POLICY_TRUST,
+    {"Statement 1: Resource is not allowed in a role's trust policy", POLICY_TRUST,
      ALLOW("'Action':'sts:AssumeRole','Principal':'*','Resource':'*'")},
-    {"Statement 1: Action \"*\": a trust policy is about sts:AssumeRole", POLICY_TRUST,
-     ALLOW("'Action':'*','Principal':'*'")},
-    {"Statement 1: Principal has AWS and Service; \"Federated\" is not supported", POLICY_TRUST,
+    {"Statement 1: Action \"*\": a trust policy may only have sts: actions, such as sts:AssumeRole",
+     POLICY_TRUST, ALLOW("'Action':'*','Principal':'*'")},
+    {"Statement 1: Principal may only have AWS and Service; \"Federated\" is not supported",
+     POLICY_TRUST,
      ALLOW("'Action':'sts:AssumeRole','Principal':{'Federated':'accounts.google.com'}")},
-    {"Statement 1: Principal \"arn:aws:iam::000000000000:user/*\": a wildcard stands alone or not "
-     "at all",
+    {"Statement 1: Principal \"arn:aws:iam::000000000000:user/*\": a wildcard must stand alone",
      POLICY_TRUST,
      ALLOW("'Action':'sts:AssumeRole','Principal':{'AWS':'arn:aws:iam::" ACCOUNT ":user/*'}")},
     {"Statement 1: NotPrincipal with Allow would allow everybody else", POLICY_RESOURCE,
@@ -131,11 +131,11 @@ static void note_key(void *context, const char *key)
 
 TEST(a_policy_tells_the_keys_it_needs)
 {
-    scope(policy_free) struct policy *policy =
-        a_policy(ALLOW("'Action':'*','Resource':'arn:aws:sqs:::${aws:username}','Condition':{"
-                       "'NumericLessThan':{'ecs:task-cpu':1},'Null':{'aws:TokenIssueTime':true},"
-                       "'StringLike':{'aws:userid':['x','${aws:PrincipalTag/a}']}}"),
-                 POLICY_IDENTITY);
+    scope(policy_free) struct policy *policy = must_parse_policy(
+        ALLOW("'Action':'*','Resource':'arn:aws:sqs:::${aws:username}','Condition':{"
+              "'NumericLessThan':{'ecs:task-cpu':1},'Null':{'aws:TokenIssueTime':true},"
+              "'StringLike':{'aws:userid':['x','${aws:PrincipalTag/a}']}}"),
+        POLICY_IDENTITY);
     scope(buffer_fini) struct buffer keys = {0};
 
     policy_each_key(policy, note_key, &keys);

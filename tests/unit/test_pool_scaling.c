@@ -1,4 +1,4 @@
-/* Managed scaling: how many machines a pool gets, and which of them go. */
+/* Tests managed scaling: how many machines a pool gets, and which are removed. */
 #include <check.h>
 #include <string.h>
 
@@ -10,10 +10,10 @@ enum {
     MINUTE = 60 * SECOND,
     IN_AFTER = 15 * MINUTE,
     BEGIN = 60 * MINUTE,
-    MOST = 16
+    MAX_MACHINES = 16
 };
 
-/* A pool is written as a letter for each machine. */
+/* A pool is written as one letter per machine. */
 static const struct {
     char letter;
     const char *means;
@@ -24,7 +24,7 @@ static const struct {
     {'B', "busy", MACHINE_READY, 0, BEGIN, true, true, false},
     {'N', "new and busy", MACHINE_READY, 0, SECOND, true, true, false},
     {'i', "idle", MACHINE_READY, 0, BEGIN, true, false, true},
-    {'a', "drained by the operator", MACHINE_ASIDE, 0, BEGIN, true, false, true},
+    {'a', "drained by the operator", MACHINE_UNAVAILABLE, 0, BEGIN, true, false, true},
     {'n', "new, and lost already", MACHINE_LOST, SECOND, MINUTE, false, false, true},
     {'l', "just lost", MACHINE_LOST, MINUTE, BEGIN, false, false, true},
     {'L', "long lost", MACHINE_LOST, IN_AFTER, BEGIN, false, false, true},
@@ -35,7 +35,7 @@ static const struct {
     {'s', "it cannot be removed", MACHINE_LEAVING, IN_AFTER, BEGIN, true, false, true},
 };
 
-static struct pool_machine machines[MOST];
+static struct pool_machine machines[MAX_MACHINES];
 static struct pool pool;
 static struct pool_memory memory;
 
@@ -47,8 +47,8 @@ static void set_up(void)
     memory = (struct pool_memory){0};
 }
 
-/* zones: a digit for each machine; NULL: all are in one. */
-static void put(const char *letters, const char *zones, uint32_t needed)
+/* Set the pool's machines. `zones` has one digit per machine, or is NULL for a single zone. */
+static void set_machines(const char *letters, const char *zones, uint32_t needed)
 {
     static const char *const names[] = {"a", "b", "c"};
 
@@ -69,10 +69,11 @@ static void put(const char *letters, const char *zones, uint32_t needed)
     }
 }
 
-/* actions: for each machine `.`, or the first letter of drain, activate or remove. */
+/* Check the decision. `actions` has, per machine, `.` or the first letter of drain, activate or
+ * remove. */
 static void expect(uint64_t at_ms, uint32_t total, const char *actions)
 {
-    char found[MOST + 1] = "";
+    char found[MAX_MACHINES + 1] = "";
 
     ck_assert_uint_eq(pool_decide(&pool, &memory, BEGIN + at_ms), total);
     for (size_t i = 0; i < pool.machine_count; i++)
@@ -82,7 +83,7 @@ static void expect(uint64_t at_ms, uint32_t total, const char *actions)
 
 static const struct {
     const char *why, *machines;
-    uint32_t needed, target, least, most, total;
+    uint32_t needed, target, min_step, max_step, total;
 } growths[] = {
     {"nothing is needed", "", 0, 100, 1, 10000, 0},
     {"the first step is two", "", 1, 100, 1, 10000, 2},
@@ -106,20 +107,20 @@ TEST(a_pool_grows_by_its_rules, .rows = ROWS(growths))
 {
     uint32_t total;
 
-    put(growths[_i].machines, NULL, growths[_i].needed);
+    set_machines(growths[_i].machines, NULL, growths[_i].needed);
     pool.rules.target_percent = growths[_i].target;
-    pool.rules.least_step = growths[_i].least;
-    pool.rules.most_step = growths[_i].most;
+    pool.rules.min_step = growths[_i].min_step;
+    pool.rules.max_step = growths[_i].max_step;
     total = pool_decide(&pool, &memory, BEGIN);
     ck_assert_msg(total == growths[_i].total, "%s: %u", growths[_i].why, total);
 }
 
 TEST(machines_that_never_come_are_asked_for_again_and_no_more)
 {
-    put("BB", NULL, 5);
+    set_machines("BB", NULL, 5);
     for (uint64_t at = 0; at < UINT64_C(60) * MINUTE; at += pool.rules.warmup_ms) {
         expect(at, 5, "..");
-        pool_asked(&memory, 5, BEGIN + at);
+        pool_record_request(&memory, 5, BEGIN + at);
         expect(at + pool.rules.warmup_ms - 1, 0, "..");
     }
 }
@@ -127,22 +128,22 @@ TEST(machines_that_never_come_are_asked_for_again_and_no_more)
 TEST(without_warmup_the_next_step_follows_the_last_machine)
 {
     pool.rules.warmup_ms = 0;
-    pool_asked(&memory, 2, BEGIN);
-    put("N", NULL, 7);
+    pool_record_request(&memory, 2, BEGIN);
+    set_machines("N", NULL, 7);
     expect(SECOND, 0, ".");
-    put("NN", NULL, 7);
+    set_machines("NN", NULL, 7);
     expect(SECOND, 7, "..");
 }
 
 TEST(a_new_leader_asks_for_the_same_total_or_waits)
 {
-    pool.rules.least_step = 4;
-    put("BB", NULL, 5);
+    pool.rules.min_step = 4;
+    set_machines("BB", NULL, 5);
     expect(0, 6, "..");
     memory = (struct pool_memory){0};
     expect(SECOND, 6, "..");
     memory = (struct pool_memory){0};
-    put("BBN", NULL, 5);
+    set_machines("BBN", NULL, 5);
     expect(MINUTE, 0, "...");
 }
 
@@ -159,15 +160,15 @@ static const struct {
     {"BBiii", NULL, 2, 50, "..d.."},
     {"i", NULL, 0, 50, "."},
     {"ai", NULL, 0, 100, ".d"},
-    {"iiBiBB", "122333", 3, 100, ".d.d.."}, /* From the zones that have most. */
+    {"iiBiBB", "122333", 3, 100, ".d.d.."}, /* From the zones with the most machines. */
 };
 
 TEST(idle_machines_go_after_a_while, .rows = ROWS(shrinks))
 {
-    char none[MOST + 1] = "";
+    char none[MAX_MACHINES + 1] = "";
 
     memset(none, '.', strlen(shrinks[_i].machines));
-    put(shrinks[_i].machines, shrinks[_i].zones, shrinks[_i].needed);
+    set_machines(shrinks[_i].machines, shrinks[_i].zones, shrinks[_i].needed);
     pool.rules.target_percent = shrinks[_i].target;
     expect(0, 0, none);
     expect(IN_AFTER - 1, 0, none);
@@ -178,18 +179,18 @@ TEST(idle_machines_go_after_a_while, .rows = ROWS(shrinks))
 
 TEST(the_wait_begins_anew_when_the_machines_were_needed)
 {
-    put("Bi", NULL, 1);
+    set_machines("Bi", NULL, 1);
     expect(0, 0, "..");
-    put("BB", NULL, 2);
+    set_machines("BB", NULL, 2);
     expect(MINUTE, 0, "..");
-    put("Bi", NULL, 1);
+    set_machines("Bi", NULL, 1);
     expect(IN_AFTER, 0, "..");
     expect(UINT64_C(2) * IN_AFTER, 0, ".d");
 }
 
 TEST(a_leader_that_remembers_nothing_removes_what_was_drained)
 {
-    put("edDs", NULL, 0);
+    set_machines("edDs", NULL, 0);
     expect(0, 0, "r.rr");
     pool.rules.drains = false;
     expect(0, 0, "rrrr");
@@ -197,13 +198,13 @@ TEST(a_leader_that_remembers_nothing_removes_what_was_drained)
 
 TEST(a_machine_that_is_long_lost_goes_unless_tasks_wait_for_it)
 {
-    put("lLW", NULL, 0);
+    set_machines("lLW", NULL, 0);
     expect(0, 0, ".d.");
 }
 
 TEST(a_machine_that_cannot_be_removed_is_used_before_another_is_added)
 {
-    put("Bs", NULL, 2);
+    set_machines("Bs", NULL, 2);
     expect(0, 0, ".a");
 }
 

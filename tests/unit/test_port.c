@@ -1,4 +1,5 @@
-/* A port that is held is nobody else's, lets nobody in, and goes to who serves there. */
+/* Tests that a held port is exclusive, closes incoming connections, and can be handed to a
+ * listener. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #include "server/worker/runtime/ports.h"
 #include "tests/unit/cases.h"
 
-/* A socket bound to a port the kernel chose, which is left in *out_port. */
+/* Bind a socket to a port that the kernel chooses, and store the port in *out_port. */
 static int bind_somewhere(const char *address, int kind, uint32_t *out_port)
 {
     struct sockaddr_in at = {.sin_family = AF_INET};
@@ -81,7 +81,7 @@ TEST(when_all_are_taken_there_is_none)
 static const struct {
     const char *why;
     const char *bound;
-    const char *asked;
+    const char *queried;
     bool listens;
     bool reached;
 } cases[] = {
@@ -100,9 +100,9 @@ TEST(a_listener_is_reached_at_its_address, .rows = ROWS(cases))
     if (cases[_i].listens)
         ck_assert_int_eq(listen(fd, 1), 0);
     listeners = listeners_read(getpid());
-    ck_assert_msg(listeners_reach(listeners, cases[_i].asked, port) == cases[_i].reached, "%s",
+    ck_assert_msg(listeners_reach(listeners, cases[_i].queried, port) == cases[_i].reached, "%s",
                   cases[_i].why);
-    ck_assert(!listeners_reach(listeners, cases[_i].asked, port + 1));
+    ck_assert(!listeners_reach(listeners, cases[_i].queried, port + 1));
     listeners_free(listeners);
     close(fd);
 }

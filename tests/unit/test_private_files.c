@@ -1,6 +1,6 @@
 /*
- * The files of a task that hold secrets are in memory, whether the task begins so or runs already;
- * and what it takes to clear up after it is there without them.
+ * Tests that a task's secret files are kept in memory, for new and already running tasks, and that
+ * cleanup works without them.
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -32,11 +32,11 @@ static void put_file(const char *name, const char *content)
     ck_assert_int_eq(fclose(stream), 0);
 }
 
-static void make_folder(const char *name)
+static void make_dir(const char *name)
 {
-    scope(text_free) char *folder = mem_format("%s/%s", path, name);
+    scope(text_free) char *dir = mem_format("%s/%s", path, name);
 
-    ck_assert_int_eq(mkdir(folder, 0700), 0);
+    ck_assert_int_eq(mkdir(dir, 0700), 0);
 }
 
 static void put_spec(void)
@@ -65,18 +65,18 @@ static void set_up(void)
 {
     scratch_make();
     ck_assert_int_eq(task_dir_init(scratch), 0);
-    ck_assert_int_eq(task_dir_make(scratch, ID), 0);
+    ck_assert_int_eq(task_dir_create(scratch, ID), 0);
     path = task_dir_path(scratch, ID);
 }
 
-/* What a restart of the machine leaves. */
+/* Simulate a reboot, which empties the tmpfs. */
 static void lose_memory(void)
 {
     scope(text_free) char *link = mem_format("%s/memory", scratch);
-    scope(text_free) char *place = realpath(link, NULL);
+    scope(text_free) char *memory_dir = realpath(link, NULL);
 
-    if (place)
-        ck_assert_int_eq(tree_remove(place), 0);
+    if (memory_dir)
+        ck_assert_int_eq(tree_remove(memory_dir), 0);
 }
 
 static void tear_down(void)
@@ -86,7 +86,7 @@ static void tear_down(void)
     scratch_remove();
 }
 
-static bool open_place(void)
+static bool open_memory_dir(void)
 {
     scope(text_free) char *problem = private_files_open(scratch, ID);
 
@@ -95,25 +95,25 @@ static bool open_place(void)
     return !problem;
 }
 
-/* Look into every file on the disk. */
+/* Set by scan_file() if a file on disk contains the secret. */
 static bool is_on_disk;
 
-static int look(const char *file, const struct stat *about, int kind, struct FTW *at)
+static int scan_file(const char *file, const struct stat *st, int kind, struct FTW *at)
 {
     char content[4096];
     int fd = kind == FTW_F ? open(file, O_RDONLY | O_CLOEXEC) : -1;
     ssize_t len = fd < 0 ? 0 : read(fd, content, sizeof content);
 
-    (void)about, (void)at;
+    (void)st, (void)at;
     file_close(fd);
     is_on_disk |= len > 0 && memmem(content, (size_t)len, variable, strlen(variable));
     return 0;
 }
 
-static bool disk_has_it(void)
+static bool secret_is_on_disk(void)
 {
     is_on_disk = false;
-    ck_assert_int_eq(nftw(scratch, look, 16, FTW_PHYS), 0);
+    ck_assert_int_eq(nftw(scratch, scan_file, 16, FTW_PHYS), 0);
     return is_on_disk;
 }
 
@@ -132,11 +132,11 @@ static size_t count_variables(void)
 
 TEST(a_task_begins_with_them)
 {
-    if (!open_place())
+    if (!open_memory_dir())
         return;
-    ck_assert_int_eq(private_files_hide(path), 0);
+    ck_assert_int_eq(private_files_create(path), 0);
     put_spec();
-    ck_assert(!disk_has_it());
+    ck_assert(!secret_is_on_disk());
     ck_assert_uint_eq(count_variables(), 1);
 }
 
@@ -147,17 +147,17 @@ TEST(a_task_that_runs_gets_them)
 
     put_spec();
     put_file("prepared", variable);
-    make_folder("containers");
-    make_folder("containers/main");
+    make_dir("containers");
+    make_dir("containers/main");
     put_file("containers/main/config.json", variable);
-    make_folder("runtime");
-    make_folder("runtime/main");
+    make_dir("runtime");
+    make_dir("runtime/main");
     put_file("runtime/main/status", variable);
-    ck_assert(disk_has_it());
-    for (int i = 0; i < 2; i++) { /* The second agent finds it done. */
-        if (!open_place())
+    ck_assert(secret_is_on_disk());
+    for (int i = 0; i < 2; i++) { /* The second agent finds them already moved. */
+        if (!open_memory_dir())
             return;
-        ck_assert(!disk_has_it());
+        ck_assert(!secret_is_on_disk());
         ck_assert_uint_eq(count_variables(), 1);
         ck_assert_int_eq(access(config, R_OK), 0);
         ck_assert_int_eq(access(status, R_OK), 0);
@@ -166,54 +166,54 @@ TEST(a_task_that_runs_gets_them)
 
 TEST(a_restart_of_the_machine_leaves_what_clears_up)
 {
-    if (!open_place())
+    if (!open_memory_dir())
         return;
-    ck_assert_int_eq(private_files_hide(path), 0);
+    ck_assert_int_eq(private_files_create(path), 0);
     put_spec();
     lose_memory();
-    ck_assert(!private_files_has(path));
+    ck_assert(!private_files_exist(path));
     ck_assert_uint_eq(count_variables(), 0);
-    ck_assert(open_place());
+    ck_assert(open_memory_dir());
     ck_assert_uint_eq(count_variables(), 0);
 }
 
 TEST(they_go_with_the_task_and_the_place_with_the_last)
 {
     scope(text_free) char *link = mem_format("%s/memory", scratch);
-    scope(text_free) char *place = NULL;
+    scope(text_free) char *memory_dir = NULL;
 
-    if (!open_place())
+    if (!open_memory_dir())
         return;
-    place = realpath(link, NULL);
-    ck_assert_int_eq(private_files_hide(path), 0);
+    memory_dir = realpath(link, NULL);
+    ck_assert_int_eq(private_files_create(path), 0);
     put_spec();
-    private_files_leave(scratch);
+    private_files_close(scratch);
     ck_assert_uint_eq(count_variables(), 1);
     ck_assert_int_eq(task_dir_retire(scratch, ID), 0);
-    private_files_leave(scratch);
-    ck_assert_int_lt(access(place, F_OK), 0);
+    private_files_close(scratch);
+    ck_assert_int_lt(access(memory_dir, F_OK), 0);
     ck_assert_int_eq(private_files_remove(path), 0);
 }
 
 TEST(a_folder_moves_with_its_files)
 {
-    scope(text_free) char *folder = mem_format("%s/balancer/certificates", scratch);
-    scope(text_free) char *file = mem_format("%s/one.pem", folder);
+    scope(text_free) char *dir = mem_format("%s/balancer/certificates", scratch);
+    scope(text_free) char *file = mem_format("%s/one.pem", dir);
     scope(text_free) char *balancer = mem_format("%s/balancer", scratch);
 
-    if (!open_place())
+    if (!open_memory_dir())
         return;
     ck_assert_int_eq(mkdir(balancer, 0700), 0);
-    ck_assert_int_eq(private_files_folder(folder, false), 0);
+    ck_assert_int_eq(private_files_move_dir(dir, false), 0);
     put_file("../../balancer/certificates/one.pem", variable);
-    ck_assert(disk_has_it());
+    ck_assert(secret_is_on_disk());
     for (int i = 0; i < 2; i++) {
-        ck_assert_int_eq(private_files_folder(folder, true), 0);
-        ck_assert(!disk_has_it());
+        ck_assert_int_eq(private_files_move_dir(dir, true), 0);
+        ck_assert(!secret_is_on_disk());
         ck_assert_int_eq(access(file, R_OK), 0);
     }
-    ck_assert_int_eq(private_files_folder(folder, false), 0);
-    ck_assert(disk_has_it());
+    ck_assert_int_eq(private_files_move_dir(dir, false), 0);
+    ck_assert(secret_is_on_disk());
     lose_memory();
     ck_assert_int_eq(access(file, R_OK), 0);
 }

@@ -5,7 +5,7 @@
 #include "proto/codec/problem.h"
 #include "tests/unit/cases.h"
 
-/* Systems Manager calls those of the Parameter Store otherwise, and Cloud Map all of its own. */
+/* Parameter Store errors and all Cloud Map errors have no "Exception" in their names. */
 static bool is_exception(Command__ErrorCode code)
 {
     const char *name = problem_name(code);

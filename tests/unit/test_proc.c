@@ -1,4 +1,4 @@
-/* Processes, as the lab ends them. */
+/* Tests how the lab kills processes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -20,7 +20,7 @@ static void *idle(void *unused)
     return unused;
 }
 
-/* The last thread to end gives the ballast back, and only then closes the file. */
+/* The last thread to exit frees the ballast before it closes the file. */
 static void hold_lock(const char *path, int ready)
 {
     pthread_t thread;
@@ -36,7 +36,7 @@ static void hold_lock(const char *path, int ready)
     idle(NULL);
 }
 
-/* A manager that is started right after `kill` would find its directory in use. */
+/* Otherwise a manager started right after `kill` would find its directory in use. */
 TEST(a_killed_process_has_given_up_its_locks, .rows = ROUNDS)
 {
     int file = memfd_create("locked", 0), ends[2];

@@ -1,5 +1,5 @@
 /*
- * What /proc says about this process and a child of it.
+ * Tests reading /proc for this process and a child.
  */
 #include <check.h>
 #include <errno.h>

@@ -37,9 +37,9 @@ static const struct {
     const char *problem;
 } failures[] = {
     {"echo no such table >&2; exit 1", 10000, "sh: no such table"},
-    {"exit 3", 10000, "sh: ended with 3"},
+    {"exit 3", 10000, "sh: exited with status 3"},
     {"kill -9 $$", 10000, "sh: killed by signal 9"},
-    {"sleep 60 & wait", 20, "sh: not done after 20 ms"},
+    {"sleep 60 & wait", 20, "sh: timed out after 20 ms"},
 };
 
 TEST(a_failure_is_told_in_words, .rows = ROWS(failures))
@@ -67,7 +67,7 @@ TEST(it_runs_for_as_long_as_it_is_let)
     scope(text_free) char *problem = NULL;
     int count = 0;
     struct program program = {
-        .argv = argv, .timeout_ms = 50000, .goes_on = twice, .context = &count};
+        .argv = argv, .timeout_ms = 50000, .should_continue = twice, .context = &count};
 
     ck_assert_int_eq(program_run(&program, NULL, &problem), PROGRAM_FAILED);
     ck_assert_int_eq(count, 2);
@@ -97,7 +97,7 @@ TEST(a_lock_lasts_as_long_as_what_the_program_left_running)
     scope(buffer_fini) struct buffer output = {0};
     char path[] = "/tmp/cais-program-XXXXXX", *problem = NULL;
     int held = mkstemp(path), other = open(path, O_RDWR | O_CLOEXEC);
-    /* What it leaves running reads a line, which comes when we say. */
+    /* The background process blocks until the test writes a line. */
     const char *argv[] = {"sh", "-c", "(read line) <$0 >/dev/null 2>&1 &", NULL, NULL};
     struct program program = {.argv = argv, .timeout_ms = 10000, .held_fd = held};
     char fifo[sizeof path + 2];
@@ -112,7 +112,7 @@ TEST(a_lock_lasts_as_long_as_what_the_program_left_running)
     close(held);
     ck_assert_int_eq(flock(other, LOCK_EX | LOCK_NB), -1);
     ck_assert_int_eq(write(gate, "\n", 1), 1);
-    ck_assert_int_eq(flock(other, LOCK_EX), 0); /* Bounded by the test's own time. */
+    ck_assert_int_eq(flock(other, LOCK_EX), 0); /* Bounded by the test's timeout. */
     close(gate);
     close(other);
     unlink(fifo);

@@ -1,4 +1,5 @@
-/* Protected tasks are not stopped by scaling in or a deployment, until their time is over. */
+/* Tests that scale-in and deployments do not stop protected tasks until their protection
+ * expires. */
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 
@@ -55,7 +56,7 @@ TEST(a_deployment_goes_round_it)
     ck_assert_uint_eq(world_running(&world, service), 4);
     ck_assert_int_eq(world.tasks[0].phase, VIEW_TASK_RUNNING);
     ck_assert(!world_primary(service)->completed);
-    protect(0, 0); /* It says itself that it is done. */
+    protect(0, 0); /* The task removes its own protection. */
     world_settle(&world);
     ck_assert_uint_eq(world_running(&world, service), 3);
     ck_assert(world_primary(service)->completed);

@@ -137,7 +137,7 @@ static const struct {
     {"task:group exists", &empty, false, "it has none"},
     {"task:group !exists", &empty, true, "it has none"},
 
-    /* Together. */
+    /* Combinations. */
     {"attribute:ecs.instance-type =~ g2.* and attribute:ecs.availability-zone != us-east-1d", &busy,
      true, "ECS's example"},
     {"attribute:stack==prod&&attribute:cores==16", &busy, true, "blanks are not needed"},
@@ -176,7 +176,7 @@ TEST(an_expression_means_some_instances, .rows = COUNT(rows))
 static const struct {
     const char *expression;
     const char *problem;
-} wrongs[] = {
+} invalid_cases[] = {
     {"", "column 1: " SUBJECTS},
     {"   ", "column 4: " SUBJECTS},
     {"zone == a", "column 1: " SUBJECTS},
@@ -184,7 +184,7 @@ static const struct {
     {"task:groups == a", "column 1: " SUBJECTS},
     {"attribute:a exists and", "column 23: " SUBJECTS},
     {"attribute:a exists or ()", "column 24: " SUBJECTS},
-    {"attribute: == a", "column 11: expected an attribute's name of 1 to 128 characters"},
+    {"attribute: == a", "column 11: expected an attribute name of 1 to 128 characters"},
     {"attribute:a", "column 12: " ANY_SIGN},
     {"attribute:a = b", "column 13: " ANY_SIGN},
     {"attribute:a existss", "column 13: " ANY_SIGN},
@@ -195,8 +195,8 @@ static const struct {
     {"attribute:a ==", "column 15: expected a value"},
     {"attribute:a == && attribute:b exists", "column 16: expected a value"},
     {"attribute:a == (b)", "column 16: expected a value"},
-    {"attribute:a == 'b", "column 16: expected a second ' somewhere behind this one"},
-    {"attribute:\303\244 == a", "column 11: expected an attribute's name of 1 to 128 characters"},
+    {"attribute:a == 'b", "column 16: expected a closing ' for this quote"},
+    {"attribute:\303\244 == a", "column 11: expected an attribute name of 1 to 128 characters"},
     {"attribute:a == '\303\244' b", "column 20: expected &&, || or the end"},
     {"attribute:a == b c", "column 18: expected &&, || or the end"},
     {"attribute:a == b)", "column 17: expected &&, || or the end"},
@@ -238,13 +238,13 @@ static const struct {
      "column 16: expected a regular expression, but there is nothing to repeat"},
 };
 
-TEST(what_is_wrong_is_said_with_its_column, .rows = COUNT(wrongs))
+TEST(what_is_wrong_is_said_with_its_column, .rows = COUNT(invalid_cases))
 {
     struct query *query = NULL;
     char *problem = NULL;
 
-    ck_assert_int_eq(query_parse(wrongs[_i].expression, &query, &problem), QUERY_WRONG);
-    ck_assert_str_eq(problem, wrongs[_i].problem);
+    ck_assert_int_eq(query_parse(invalid_cases[_i].expression, &query, &problem), QUERY_INVALID);
+    ck_assert_str_eq(problem, invalid_cases[_i].problem);
     ck_assert_ptr_null(query);
     free(problem);
 }
@@ -267,7 +267,7 @@ TEST(an_expression_has_2000_characters_at_most)
     memset(text + 15, 'x', 2000 - 15);
     ck_assert_int_eq(outcome_of(text), 0);
     text[2000] = 'x';
-    ck_assert_int_eq(outcome_of(text), QUERY_WRONG);
+    ck_assert_int_eq(outcome_of(text), QUERY_INVALID);
 }
 
 static char *nested(unsigned depth)
@@ -285,8 +285,8 @@ TEST(parentheses_go_50_deep)
     char *deep = nested(50), *deeper = nested(51), *deepest = nested(900);
 
     ck_assert_int_eq(outcome_of(deep), 0);
-    ck_assert_int_eq(outcome_of(deeper), QUERY_WRONG);
-    ck_assert_int_eq(outcome_of(deepest), QUERY_WRONG);
+    ck_assert_int_eq(outcome_of(deeper), QUERY_INVALID);
+    ck_assert_int_eq(outcome_of(deepest), QUERY_INVALID);
     free(deep);
     free(deeper);
     free(deepest);
@@ -323,7 +323,7 @@ TEST(what_an_answer_depends_on_is_known)
     }
 }
 
-/* As many as there is room for, each of which would try more ways than there is time for. */
+/* The pattern backtracks exponentially and exceeds the match limit. */
 TEST(a_pattern_that_takes_too_long_matches_nothing)
 {
     static const char value[] = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab";

@@ -1,4 +1,4 @@
-/* SQS's queues, and the messages of standard ones. */
+/* Tests SQS queues, and messages in standard queues. */
 #include "server/api/sqs/send_write.h"
 #include "tests/unit/queue_world.h"
 
@@ -42,19 +42,19 @@ TEST(a_queue_is_made_once_and_keeps_what_it_was_given)
 static const struct {
     const char *action, *members, *answer;
 } refusals[] = {
-    {"CreateQueue", "'QueueName':'a b'", "InvalidParameterValue: A queue's name"},
+    {"CreateQueue", "'QueueName':'a b'", "InvalidParameterValue: A queue name"},
     {"CreateQueue", "'QueueName':'a.fifo'", "needs the attribute FifoQueue=true"},
     {"CreateQueue", "'QueueName':'a','Attributes':{'FifoQueue':'true'}", "ends with .fifo"},
     {"SetQueueAttributes", SET_TO("'ContentBasedDeduplication':'true'"), "InvalidAttributeName"},
     {"SetQueueAttributes", SET_TO("'QueueArn':'x'"), "InvalidAttributeName"},
     {"SetQueueAttributes", SET_TO("'DelaySeconds':'901'"), "from 0 to 900"},
     {"SetQueueAttributes", SET_TO("'DelaySeconds':'-1'"), "InvalidAttributeValue"},
-    {"SetQueueAttributes", SET_TO("'KmsMasterKeyId':'alias/a'"), "Cais has no KMS"},
+    {"SetQueueAttributes", SET_TO("'KmsMasterKeyId':'alias/a'"), "KMS is not supported"},
     {"SetQueueAttributes", SET_TO("'Policy':'{'"), "InvalidAttributeValue"},
     {"GetQueueAttributes", Q ",'AttributeNames':['Size']", "InvalidAttributeName"},
     {"ListQueues", "'NextToken':'x'", "NextToken"},
     {"SendMessage", "'MessageBody':'a'", "MissingParameter"},
-    {"SendMessage", "'QueueUrl':'" ARN "q','MessageBody':'a'", "as GetQueueUrl gives it"},
+    {"SendMessage", "'QueueUrl':'" ARN "q','MessageBody':'a'", "as returned by GetQueueUrl"},
     {"SendMessage", Q ",'MessageBody':'12345678\\u0001'", "InvalidMessageContents"},
     {"SendMessage", Q ",'MessageBody':'\\uffff'", "InvalidMessageContents"},
     {"SendMessage", Q ",'MessageBody':'a','DelaySeconds':901", "DelaySeconds"},
@@ -90,7 +90,7 @@ TEST(lists_go_on_behind_their_pages)
     expect_done("CreateQueue", "'QueueName':'p'");
     expect("ListQueues", "'QueueNamePrefix':'p','MaxResults':1", "/p'],'NextToken'");
     next = mem_format("'QueueNamePrefix':'p','MaxResults':1,%s",
-                      strstr((char *)answered.base, "'NextToken'"));
+                      strstr((char *)last_response.base, "'NextToken'"));
     next[strlen(next) - 1] = '\0';
     expect("ListQueues", next, "{'QueueUrls':['http://m/000000000000/p1']}");
     expect("ListQueues", "'QueueNamePrefix':'z'", "{}");
@@ -101,7 +101,7 @@ TEST(permissions_are_statements_of_the_policy)
     expect_done("AddPermission", Q ",'Label':'a','AWSAccountIds':['111122223333'],'Actions':['*']");
     expect("GetQueueAttributes", ALL, "arn:aws:iam::111122223333:root\\'},\\'Action\\':\\'SQS:*");
     expect("AddPermission", Q ",'Label':'a','AWSAccountIds':['111122223333'],'Actions':['*']",
-           "already");
+           "an existing statement");
     expect("AddPermission", Q ",'Label':'b','AWSAccountIds':['111122223333'],'Actions':['Eat']",
            "Eat");
     expect("RemovePermission", Q ",'Label':'b'", "no statement");
@@ -125,7 +125,7 @@ TEST(a_message_is_hidden_until_it_is_deleted_or_its_time_is_up)
            "MessageNotInflight");
     strcpy(handles['o'], handles['b']);
     expect_bodies(TEN ",'MessageSystemAttributeNames':['ApproximateReceiveCount']", "b");
-    ck_assert_ptr_nonnull(strstr((char *)answered.base, "{'ApproximateReceiveCount':'2'}"));
+    ck_assert_ptr_nonnull(strstr((char *)last_response.base, "{'ApproximateReceiveCount':'2'}"));
     expect_done("DeleteMessage", Q ",'ReceiptHandle':$o");
     expect_done("DeleteMessage", Q ",'ReceiptHandle':$c");
     expect("GetQueueAttributes", ALL, COUNTS(0, 2, 0));
@@ -181,7 +181,7 @@ TEST(the_entries_of_a_batch_fail_alone)
              "{'Id':'4','MessageBody':'c','DelaySeconds':9}]",
            "'Failed':[{'Id':'2','SenderFault':true,'Code':'MissingParameter'");
     ck_assert_ptr_nonnull(
-        strstr((char *)answered.base, "92eb5ffee6ae2fec3ad71c777531578f")); /* b */
+        strstr((char *)last_response.base, "92eb5ffee6ae2fec3ad71c777531578f")); /* MD5 of "b". */
     expect_bodies(TEN, "ab");
     expect("ChangeMessageVisibilityBatch",
            Q ",'Entries':[{'Id':'1','ReceiptHandle':$a,'VisibilityTimeout':0},{'Id':'2','"
@@ -246,7 +246,7 @@ TEST(a_purge_is_done_at_once_and_its_records_go_in_steps)
     expect("DeleteMessage", Q ",'ReceiptHandle':$z", "ReceiptHandleIsInvalid");
     pass(0);
     ck_assert_uint_eq(keys_in(TABLE_QUEUE_BODY) + keys_in(TABLE_QUEUE_TIMER), 0);
-    ck_assert_uint_eq(keys_in(TABLE_QUEUE_COUNT), 2); /* The new queue's, and that of all. */
+    ck_assert_uint_eq(keys_in(TABLE_QUEUE_COUNT), 2); /* The new queue's count, and the total. */
 }
 
 TEST(a_queue_says_once_that_it_is_filling_and_then_is_full)
@@ -277,7 +277,7 @@ static int send_as(const char *arn, const struct queue_sender *sender, const cha
     r = sqs_send(&a, arn, sender, &(struct queue_sending){.body = body}, NULL);
     changes_fini(&a.changes);
     arena_fini(&a.arena);
-    world_must_hold();
+    world_check_tables();
     return r;
 }
 

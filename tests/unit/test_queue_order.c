@@ -1,4 +1,4 @@
-/* FIFO queues, dead letter queues, and the tasks that move messages back. */
+/* Tests FIFO queues, dead-letter queues, and message move tasks. */
 #include "proto/base/rng.h"
 #include "tests/unit/queue_world.h"
 
@@ -79,8 +79,8 @@ TEST(an_attempt_is_repeated_until_its_messages_change)
     expect_bodies(F TEN ",'ReceiveRequestAttemptId':'1'", "");
 }
 
-/* Each is received once, and is then a dead letter. */
-static void let_fail(const char *letters)
+/* Send messages and receive each once, so that they move to the dead-letter queue. */
+static void make_dead_letters(const char *letters)
 {
     send_each("q", letters, "");
     expect_bodies("'QueueUrl':'q','VisibilityTimeout':0" TEN, letters);
@@ -136,7 +136,7 @@ TEST(a_task_moves_messages_back_at_its_rate)
 {
     scope(text_free) char *handle = NULL;
 
-    let_fail("abcde");
+    make_dead_letters("abcde");
     expect("StartMessageMoveTask", "'SourceArn':'" ARN "q'", "Dead Letter Queue");
     handle =
         mem_string(sqs("StartMessageMoveTask", FROM_DEAD ",'MaxNumberOfMessagesPerSecond':2") + 1);
@@ -161,7 +161,7 @@ TEST(a_task_moves_messages_back_at_its_rate)
 
 TEST(a_task_that_cannot_go_on_says_why_and_loses_nothing)
 {
-    let_fail("a");
+    make_dead_letters("a");
     send_each("dead", "b", "");
     for (int i = 0; i <= QUEUE_MOVE_TASKS; i++) {
         expect_done("StartMessageMoveTask", FROM_DEAD);
@@ -173,10 +173,11 @@ TEST(a_task_that_cannot_go_on_says_why_and_loses_nothing)
     expect_bodies("'QueueUrl':'dead'" TEN, "b");
 }
 
-/* Whoever starts the task needs sqs:SendMessage only on the queues that are sources then. */
+/* The caller that starts the task needs sqs:SendMessage only on the queues that are sources at that
+ * time. */
 TEST(a_task_sends_nothing_to_a_queue_that_is_no_source_any_more)
 {
-    let_fail("a");
+    make_dead_letters("a");
     expect_done("CreateQueue", "'QueueName':'own','Attributes':{" REDRIVE("dead", "1") "}");
     expect_done("SetQueueAttributes", "'QueueUrl':'q','Attributes':{'RedrivePolicy':''}");
     expect_done("StartMessageMoveTask", FROM_DEAD);
@@ -201,7 +202,7 @@ TEST(a_group_keeps_its_order_through_a_dead_letter_queue)
     expect_bodies(F TEN, "ab");
 }
 
-static void do_anything(struct rng *rng)
+static void do_random_operation(struct rng *rng)
 {
     static const char *const queues[] = {"f.fifo", "f.fifo", "dead.fifo", "q", "dead"};
     const char *queue = queues[rng_below(rng, 5)];
@@ -243,7 +244,7 @@ TEST(the_tables_hold_whatever_is_done, .rows = 4)
     expect_done("SetQueueAttributes",
                 F ",'Attributes':{'MessageRetentionPeriod':'60'," REDRIVE("dead.fifo", "2") "}");
     for (int i = 0; i < 400; i++)
-        do_anything(&rng);
+        do_random_operation(&rng);
     pass(15 * UINT64_C(86400000));
     ck_assert_uint_eq(keys_in(TABLE_QUEUE_BODY) + keys_in(TABLE_QUEUE_TIMER), 0);
 }

@@ -1,4 +1,4 @@
-/* Receives in three cores: what they cost while they wait, and when they are answered. */
+/* Tests long polling with three cores: what waiting receives cost, and when they are answered. */
 #include "proto/limits/api.h"
 #include "proto/sqs.pb-c.h"
 #include "server/api/sqs/errors.h"
@@ -27,7 +27,7 @@ static bool count_frame(const Peer__PeerFrame *frame)
     return false;
 }
 
-static void know_levels(struct core_config *config)
+static void configure_levels(struct core_config *config)
 {
     config->levels = levels_known;
     config->highest_level = levels_known.highest;
@@ -38,26 +38,26 @@ static void create_queue(struct server *server)
     Sqs__CreateQueueRequest request = SQS__CREATE_QUEUE_REQUEST__INIT;
 
     request.queue_name = name;
-    ask_well(server, "sqs.CreateQueue", &request);
+    ask_ok(server, "sqs.CreateQueue", &request);
 }
 
-static void begin(void)
+static void set_up_queue(void)
 {
     Peer__Hello hello = PEER__HELLO__INIT;
 
-    world_configures = know_levels;
+    world_configures = configure_levels;
     world_loses = count_frame;
     set_up();
     hello.highest_level = levels_known.highest;
     for (size_t i = 0; i < CORES; i++)
         for (size_t j = 0; j < CORES; j++)
-            core_greeted(servers[i].core, ids[j], &hello);
+            core_peer_hello(servers[i].core, ids[j], &hello);
     run(200);
     create_queue(leader());
     run(200);
 }
 
-static void end(void)
+static void tear_down_queue(void)
 {
     tear_down();
     ck_assert_uint_eq(answered_count, receiver_count);
@@ -81,7 +81,7 @@ static bool receiver_is_gone(struct call *call)
     return list_entry(call, struct receiver, call)->is_gone;
 }
 
-/* wait_s below 0: the request does not say. */
+/* Submit a receive. A negative `wait_s` omits WaitTimeSeconds. */
 static struct receiver *receive(struct server *server, int wait_s)
 {
     struct receiver *receiver = &receivers[receiver_count++];
@@ -105,7 +105,7 @@ static void send_after(struct server *server, int delay_s)
 
     request.queue_url = request.message_body = name;
     SET(&request, delay_seconds, delay_s);
-    ask_well(server, "sqs.SendMessage", &request);
+    ask_ok(server, "sqs.SendMessage", &request);
 }
 
 static struct server *server_of(int loop_index)
@@ -158,7 +158,7 @@ TEST(a_thousand_polls_cost_the_leader_nothing_from_their_beginning_to_their_end)
     ck_assert_int_eq(receivers[1].call.outcome, CALL_DONE);
     ck_assert_uint_eq(last_index(), index);
     ck_assert_uint_eq(forwards, 0);
-    ck_assert_uint_le(frames, idle_frames + 4); /* A heartbeat more or less. */
+    ck_assert_uint_le(frames, idle_frames + 4); /* Allow for an extra heartbeat. */
 }
 
 TEST(a_message_wakes_one_poll_and_costs_two_entries)
@@ -189,7 +189,7 @@ TEST(a_poll_does_not_wait_for_a_heartbeat, .rows = 2)
 
         run(7);
         send_after(leader(), 0);
-        run(5 * DELAY_MS); /* The news, the call, the entry, its acknowledgement, the answer. */
+        run(5 * DELAY_MS); /* Five hops: notification, call, entry, acknowledgement, response. */
         ck_assert(receiver->has_message);
     }
 }
@@ -235,11 +235,11 @@ TEST(the_queue_says_how_long_a_poll_waits_and_its_deletion_ends_that, .rows = 2)
     set.queue_url = drop.queue_url = name;
     set.attributes = &list;
     set.n_attributes = 1;
-    ask_well(server_of(_i), "sqs.SetQueueAttributes", &set);
+    ask_ok(server_of(_i), "sqs.SetQueueAttributes", &set);
     receiver = receive(server_of(_i), -1);
     run(LIMIT_API_TIMEOUT_MS + 500);
     ck_assert_uint_eq(answered_count, 0);
-    ask_well(leader(), "sqs.DeleteQueue", &drop);
+    ask_ok(leader(), "sqs.DeleteQueue", &drop);
     run(20);
     ck_assert_str_eq(receiver->call.result->problem->name, SQS_NO_QUEUE);
 }
@@ -291,4 +291,4 @@ TEST(one_poll_too_many_is_refused_and_other_calls_are_not)
     create_cluster(leader(), "still");
 }
 
-SUITE(.set_up = begin, .tear_down = end);
+SUITE(.set_up = set_up_queue, .tear_down = tear_down_queue);

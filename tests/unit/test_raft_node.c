@@ -102,7 +102,7 @@ TEST(a_lost_connection_to_the_leader_brings_an_early_election)
     ck_assert_ptr_ne(leader(), old);
 }
 
-/* A dying leader's connections break one by one. Workers are told who will follow it. */
+/* A dying leader's connections break one by one. Workers are told who its successor will be. */
 TEST(the_first_in_rank_follows_a_leader_that_others_heard_for_longer)
 {
     open_all(3);
@@ -115,14 +115,14 @@ TEST(the_first_in_rank_follows_a_leader_that_others_heard_for_longer)
         old->cut = true;
         raft_node_peer_lost(first->node, old->id);
         run(40 + (uint64_t)i);
-        ck_assert_ptr_null(leader()); /* It was refused. */
+        ck_assert_ptr_null(leader()); /* Its first attempt was refused. */
         raft_node_peer_lost(second->node, old->id);
         ck_assert_ptr_eq(elect(20), first);
         old->cut = false;
     }
 }
 
-/* Nobody reports a broken connection: the power is gone, or a switch swallows what is sent. */
+/* No broken connection is reported, as after a power loss or when a switch drops packets. */
 TEST(a_leader_that_falls_silent_is_followed_after_one_election_timeout)
 {
     open_all(3);
@@ -133,14 +133,15 @@ TEST(a_leader_that_falls_silent_is_followed_after_one_election_timeout)
         run(200 + (uint64_t)i);
         old->cut = true;
         began = now_ms;
-        (void)elect(340); /* 300, two ranks, a round trip each for pre-vote, vote and barrier. */
+        /* 300 ms, two ranks, and a round trip each for pre-vote, vote and barrier. */
+        (void)elect(340);
         ck_assert_ptr_ne(leader(), old);
-        ck_assert_uint_ge(now_ms - began, 250); /* Since the last heartbeat, not before. */
+        ck_assert_uint_ge(now_ms - began, 250); /* The timeout counts from the last heartbeat. */
         old->cut = false;
     }
 }
 
-/* As disks do that all managers of a machine share. */
+/* This happens when all managers on a machine share a stalled disk. */
 TEST(a_leader_is_not_deposed_since_all_were_held_up)
 {
     struct server *first;
@@ -151,10 +152,10 @@ TEST(a_leader_is_not_deposed_since_all_were_held_up)
     term = raft_node_term(first->node);
     for (uint64_t held_ms = 250; held_ms < 2000; held_ms += 50) {
         run(200);
-        now_ms += held_ms; /* Of one turn. */
+        now_ms += held_ms; /* One turn takes this long. */
         for (size_t i = 0; i < server_count; i++)
-            raft_node_turned(servers[i].node, now_ms);
-        first->cut = true; /* It has the most to write, and is held up for longest. */
+            raft_node_turn_ended(servers[i].node, now_ms);
+        first->cut = true; /* The leader has the most to write and stalls longest. */
         run(60);
         first->cut = false;
         run(200);
@@ -173,7 +174,7 @@ TEST(who_was_held_up_still_follows_a_leader_that_is_lost)
     old->cut = true;
     now_ms += 1000;
     for (size_t i = 0; i < server_count; i++)
-        raft_node_turned(servers[i].node, now_ms);
+        raft_node_turn_ended(servers[i].node, now_ms);
     (void)elect(340);
     ck_assert_ptr_ne(leader(), old);
 }
@@ -220,7 +221,7 @@ static void receive_stale(struct server *server)
     peer__peer_frame__free_unpacked(frame, NULL);
 }
 
-static void give_stale_append(struct server *to, uint64_t from, uint64_t term, uint64_t prev)
+static void deliver_stale_append(struct server *to, uint64_t from, uint64_t term, uint64_t prev)
 {
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__Append append = PEER__APPEND__INIT;
@@ -244,7 +245,7 @@ TEST(an_append_of_an_older_term_gets_an_answer_that_acknowledges_nothing) /* Rul
     first = elect(2000);
     run(100);
     other = next_of(first);
-    give_stale_append(other, first->id, raft_node_term(first->node) - 1, 0);
+    deliver_stale_append(other, first->id, raft_node_term(first->node) - 1, 0);
     list_each (link, &network) {
         struct packet *packet = list_entry(link, struct packet, link);
         Peer__PeerFrame *frame = peer__peer_frame__unpack(NULL, packet->len, packet->bytes);
@@ -299,7 +300,7 @@ TEST(the_first_configuration_is_for_an_empty_log_only)
 
 enum { LARGE_BYTES = 10000 };
 
-static size_t sent_to, sent_bytes, sent_most;
+static size_t sent_to, sent_bytes, sent_max;
 
 static void submit_large(struct server *server)
 {
@@ -312,10 +313,11 @@ static void submit_large(struct server *server)
     ck_assert_int_eq(raft_node_submit(server->node, commands, 20, &index), 0);
 }
 
-/* What the leader has put on the way to one server in this millisecond. */
-static void watch(uint64_t for_ms)
+/* Run for `for_ms`, recording the bytes sent to `sent_to`: the total, and the maximum in one
+ * millisecond. */
+static void measure_traffic(uint64_t for_ms)
 {
-    sent_bytes = sent_most = 0;
+    sent_bytes = sent_max = 0;
     for (uint64_t end = now_ms + for_ms; now_ms < end;) {
         size_t bytes = 0;
 
@@ -327,7 +329,7 @@ static void watch(uint64_t for_ms)
                 bytes += packet->len;
         }
         sent_bytes += bytes;
-        sent_most = bytes > sent_most ? bytes : sent_most;
+        sent_max = bytes > sent_max ? bytes : sent_max;
     }
 }
 
@@ -347,18 +349,19 @@ TEST(a_peer_that_does_not_answer_is_sent_little_and_catches_up_in_steps)
     }
     run(400);
     drop_all(&network);
-    watch(1000);
-    ck_assert_uint_lt(sent_bytes, 3000000); /* A heartbeat each 50 ms. */
+    measure_traffic(1000);
+    ck_assert_uint_lt(sent_bytes, 3000000); /* One heartbeat every 50 ms. */
     start(other);
-    watch(1500);
-    ck_assert_uint_lt(sent_most, LIMIT_APPENDS_BYTES + LIMIT_APPEND_BYTES);
+    measure_traffic(1500);
+    ck_assert_uint_lt(sent_max, LIMIT_APPENDS_BYTES + LIMIT_APPEND_BYTES);
     ck_assert_uint_eq(raft_node_last_index(other->node), raft_node_last_index(first->node));
     ck_assert_uint_eq(raft_node_applied_index(other->node), raft_node_applied_index(first->node));
 }
 
-/* ---- a disk that does not take what it should */
+/* ---- disk failures */
 
-/* A turn up to its commit, which does not come about. What may leave before it, leaves. */
+/* Run a turn up to, but not including, its commit. Frames that may be sent before the commit are
+ * sent. */
 static void turn_without_commit(struct server *server, action also)
 {
     turn_begin(server);
@@ -380,15 +383,15 @@ TEST(a_leader_whose_disk_hangs_leads_no_longer)
     run(200);
     submitted = "two ";
     turn_without_commit(first, submit);
-    hung = steal(first->node); /* It waits for its disk: no further turn. */
+    hung = steal(first->node); /* Blocked on its disk, it runs no more turns. */
     new = elect(1000);
     ck_assert_ptr_ne(new, first);
     write_to(new, "three ");
     run(200);
     ck_assert_str_eq(buffer_text(&new->applied),
-                     "one two three "); /* Both had it from the leader. */
+                     "one two three "); /* Both followers received "two " from the old leader. */
     first->node = hung;
-    txn_abort(steal(first->txn)); /* The disk has failed, and the process ends. */
+    txn_abort(steal(first->txn)); /* The disk has failed, and the process exits. */
     crash(first);
     start(first);
     run(500);
@@ -397,7 +400,7 @@ TEST(a_leader_whose_disk_hangs_leads_no_longer)
         ck_assert_str_eq(buffer_text(&servers[i].applied), "one two three ");
 }
 
-/* As run(), but nothing that must be committed fits on the disk of one: it opens its node again. */
+/* Like run(), but every commit on `full` fails and makes it reopen its node. */
 static void run_with_a_full_disk(struct server *full, uint64_t for_ms)
 {
     for (uint64_t end = now_ms + for_ms; now_ms < end; now_ms++) {
@@ -443,7 +446,7 @@ TEST(a_leader_whose_disk_is_full_leads_no_longer_and_disturbs_nobody)
     }
     ck_assert_uint_eq(raft_node_term(new->node), term);
     write_to(new, "three ");
-    run(500); /* There is room again. */
+    run(500); /* The disk has space again. */
     for (size_t i = 0; i < server_count; i++)
         ck_assert_str_eq(buffer_text(&servers[i].applied), "one two three ");
 }

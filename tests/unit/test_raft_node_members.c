@@ -1,4 +1,4 @@
-/* Members that join, vote and leave; leadership handed on (members_world.h). */
+/* Tests members that join, vote and leave, and leadership transfer (members_world.h). */
 #include "tests/unit/members_world.h"
 
 static void demote(struct server *server)
@@ -8,15 +8,15 @@ static void demote(struct server *server)
 
 static void hold_back(struct server *server)
 {
-    outcome = raft_node_hold_back(server->node, target, &changed_at);
+    outcome = raft_node_hold_as_standby(server->node, target, &changed_at);
 }
 
-static void leave_out(struct server *server)
+static void remove_member(struct server *server)
 {
     outcome = raft_node_remove(server->node, target, &changed_at);
 }
 
-static void hand_over(struct server *server)
+static void transfer_leadership(struct server *server)
 {
     outcome = raft_node_transfer(server->node, target);
 }
@@ -37,7 +37,7 @@ TEST(one_manager_grows_to_three_and_loses_its_first)
         change(promote, joiner->id);
         ck_assert_int_eq(role_at(joiner, joiner->id), MEMBER_VOTER);
     }
-    change(leave_out, first->id);
+    change(remove_member, first->id);
     ck_assert(!raft_node_leads(first->node)); /* Raft 4.2.2 */
     ck_assert(!raft_node_is_member(first->node));
     write_to(elect(2000), "two ");
@@ -97,7 +97,7 @@ TEST(nothing_changes_before_an_entry_of_the_term_is_committed) /* Rule 2. */
     filter = lose_all;
     ck_assert(!raft_node_ready(first->node));
     target = next_of(first)->id;
-    turn(first, leave_out);
+    turn(first, remove_member);
     ck_assert_int_eq(outcome, RAFT_NODE_BUSY);
     ck_assert_int_eq(raft_node_read(first->node, &changed_at, &changed_at), RAFT_NODE_NOT_LEADER);
 }
@@ -114,17 +114,17 @@ TEST(what_makes_no_sense_is_told_apart)
     target = 77;
     turn(first, promote);
     ck_assert_int_eq(outcome, RAFT_NODE_ABSENT);
-    turn(first, leave_out);
+    turn(first, remove_member);
     ck_assert_int_eq(outcome, RAFT_NODE_ABSENT);
     target = joiner->id;
     turn(first, demote);
     ck_assert_int_eq(outcome, RAFT_NODE_EXISTS);
-    turn(first, hand_over);
+    turn(first, transfer_leadership);
     ck_assert_int_eq(outcome, RAFT_NODE_ABSENT); /* It does not vote. */
     target = first->id;
     turn(first, demote);
     ck_assert_int_eq(outcome, RAFT_NODE_LAST_VOTER);
-    turn(first, leave_out);
+    turn(first, remove_member);
     ck_assert_int_eq(outcome, RAFT_NODE_LAST_VOTER);
 }
 
@@ -154,7 +154,7 @@ TEST(who_is_held_back_is_so_everywhere_after_a_restart_too_until_it_is_assigned_
         ck_assert(is_held_at(&servers[i], other->id));
         ck_assert(!is_held_at(&servers[i], first->id));
     }
-    change(demote, other->id); /* Still a stand-by, and held no more. */
+    change(demote, other->id); /* Still a standby, but no longer held. */
     ck_assert(!is_held_at(other, other->id));
     change(hold_back, other->id);
     change(promote, other->id);
@@ -171,14 +171,14 @@ TEST(leadership_is_handed_to_whom_it_is_meant_for)
     run(100);
     other = next_of(first);
     target = other->id;
-    turn(first, hand_over);
+    turn(first, transfer_leadership);
     ck_assert_int_eq(outcome, 0);
-    ck_assert_uint_eq(raft_node_room(first->node), 0);
+    ck_assert_uint_eq(raft_node_capacity(first->node), 0);
     run(30);
     ck_assert_ptr_eq(leader(), other);
 }
 
-static uint64_t told;
+static uint64_t timeout_now_count;
 
 static void lose_frames_to(uint64_t to)
 {
@@ -194,7 +194,7 @@ static void lose_frames_to(uint64_t to)
 
 static bool is_timeout_now(const Peer__PeerFrame *frame)
 {
-    told += frame->body_case == PEER__PEER_FRAME__BODY_TIMEOUT_NOW;
+    timeout_now_count += frame->body_case == PEER__PEER_FRAME__BODY_TIMEOUT_NOW;
     return true;
 }
 
@@ -210,22 +210,22 @@ TEST(a_target_that_is_behind_is_waited_for_and_then_given_up) /* Rule 12. */
     write_to(first, "one ");
     run(20);
     target = other->id;
-    turn(first, hand_over);
+    turn(first, transfer_leadership);
     other->cut = false;
-    told = 0;
+    timeout_now_count = 0;
     filter = is_timeout_now;
-    for (int i = 0; i < 250; i++) { /* Nothing reaches it, so it must not be told. */
+    for (int i = 0; i < 250; i++) { /* Nothing reaches it, so it must not be sent TimeoutNow. */
         lose_frames_to(other->id);
         ck_assert(raft_node_transferring(first->node));
         run(1);
     }
-    ck_assert_uint_eq(told, 0);
+    ck_assert_uint_eq(timeout_now_count, 0);
     for (int i = 0; i < 100; i++) {
         lose_frames_to(other->id);
         run(1);
     }
     ck_assert(!raft_node_transferring(first->node));
-    ck_assert_uint_gt(raft_node_room(first->node), 0);
+    ck_assert_uint_gt(raft_node_capacity(first->node), 0);
     write_to(first, "two ");
     run(300);
     ck_assert_str_eq(buffer_text(&other->applied), "one two ");
@@ -242,12 +242,12 @@ TEST(a_leader_that_has_stopped_before_an_entry_hands_on)
     other = next_of(first);
     raft_node_stop_before(other->node, raft_node_last_index(other->node) + 1);
     target = other->id;
-    turn(first, hand_over);
+    turn(first, transfer_leadership);
     run(150);
     ck_assert(raft_node_leads(other->node));
-    ck_assert(!raft_node_ready(other->node)); /* Nor will it ever be. */
+    ck_assert(!raft_node_ready(other->node)); /* It never will be. */
     target = first->id;
-    turn(other, hand_over);
+    turn(other, transfer_leadership);
     ck_assert_int_eq(outcome, 0);
     run(150);
     ck_assert(raft_node_ready(first->node));
@@ -265,7 +265,7 @@ TEST(a_target_that_catches_up_in_time_leads)
     write_to(first, "one ");
     run(20);
     target = other->id;
-    turn(first, hand_over);
+    turn(first, transfer_leadership);
     other->cut = false;
     run(150);
     ck_assert_ptr_eq(leader(), other);
@@ -293,7 +293,7 @@ TEST(a_server_that_does_not_know_that_it_votes_does_so) /* Rule 10. */
     ck_assert_str_eq(buffer_text(&joiner->applied), "one two ");
 }
 
-TEST(whoever_is_left_the_only_voter_leads_a_new_term) /* Rule 5, told a restart. */
+TEST(whoever_is_left_the_only_voter_leads_a_new_term) /* Rule 5, treated as a restart. */
 {
     struct server *first, *other;
     uint64_t term;
@@ -304,7 +304,7 @@ TEST(whoever_is_left_the_only_voter_leads_a_new_term) /* Rule 5, told a restart.
     other = next_of(first);
     term = raft_node_term(first->node);
     target = first->id;
-    turn(first, demote); /* Itself: the other votes alone, as soon as it has the entry. */
+    turn(first, demote); /* It demotes itself; the other is the only voter once it has the entry. */
     run(2);
     first->cut = true;
     run(1500);
@@ -325,7 +325,7 @@ TEST(a_leader_that_made_itself_a_standby_and_hears_no_voter_steps_down) /* Rule 
     first = elect(2000);
     change(demote, next_of(first)->id);
     target = first->id;
-    turn(first, demote); /* Itself: one votes, and what it says is not heard. */
+    turn(first, demote); /* It demotes itself; the remaining voter's responses are lost. */
     filter = is_no_answer;
     run(2000);
     ck_assert(!raft_node_leads(first->node));
@@ -335,7 +335,7 @@ TEST(a_leader_that_made_itself_a_standby_and_hears_no_voter_steps_down) /* Rule 
     ck_assert_str_eq(buffer_text(&first->applied), "on ");
 }
 
-/* It was cut off when it was removed, and thinks that it still votes. */
+/* It was cut off when it was removed, and believes that it is still a voter. */
 TEST(a_removed_manager_disturbs_nobody)
 {
     struct server *first, *other;
@@ -347,14 +347,14 @@ TEST(a_removed_manager_disturbs_nobody)
     run(100);
     other = next_of(first);
     other->cut = true;
-    change(leave_out, other->id);
+    change(remove_member, other->id);
     other->cut = false;
     term = raft_node_term(first->node);
     run(5000);
     ck_assert(raft_node_is_member(other->node)); /* As far as it knows. */
     ck_assert_ptr_eq(leader(), first);
     ck_assert_uint_eq(raft_node_term(first->node), term);
-    crash(first); /* Nor is it followed when there is no leader. */
+    crash(first); /* Nor is it elected when there is no leader. */
     write_to(elect(2000), "one ");
     ck_assert_ptr_ne(leader(), other);
     run(2000);

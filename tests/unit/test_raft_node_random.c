@@ -1,6 +1,7 @@
 /*
- * Random worlds: one to five voters, members that join and leave, crashes that lose or keep a turn,
- * loss, delay, cut links, trimmed logs and images; then quiet, and everything must be well.
+ * Randomized tests: one to five voters, members that join and leave, crashes that lose or keep a
+ * turn, packet loss, delay, cut links, trimmed logs and snapshots. Then the faults stop, and the
+ * cluster must converge.
  */
 #include "proto/base/rng.h"
 #include "tests/unit/raft_world.h"
@@ -17,18 +18,19 @@ static struct rng rng;
 static unsigned loss_percent, delay_max_ms;
 static bool links_cut[SERVERS_MAX][SERVERS_MAX];
 static uint64_t
-    hash_at[INDEX_MAX]; /* Of the state, after the command at this index; 0: none yet. */
+    hash_at[INDEX_MAX]; /* State hash after the command at this index; 0 if not yet known. */
 static uint64_t leader_in[TERM_MAX];
 static uint64_t highest_applied;
 
-static size_t place(uint64_t id)
+static size_t server_index(uint64_t id)
 {
     return (size_t)(server_of(id) - servers);
 }
 
 static uint64_t random_delay(uint64_t from, uint64_t to)
 {
-    if (!server_of(to) || links_cut[place(from)][place(to)] || rng_below(&rng, 100) < loss_percent)
+    if (!server_of(to) || links_cut[server_index(from)][server_index(to)] ||
+        rng_below(&rng, 100) < loss_percent)
         return UINT64_MAX;
     return 1 + rng_below(&rng, delay_max_ms);
 }
@@ -63,14 +65,14 @@ static void check_leaders(void)
     }
 }
 
-static struct server *any(void)
+static struct server *random_server(void)
 {
     return &servers[rng_below(&rng, server_count)];
 }
 
 static struct server *any_leader(void)
 {
-    struct server *found = any();
+    struct server *found = random_server();
 
     for (size_t i = 0; i < server_count; i++, found = next_of(found))
         if (found->node && raft_node_leads(found->node))
@@ -78,7 +80,7 @@ static struct server *any_leader(void)
     return NULL;
 }
 
-/* ---- what may happen */
+/* ---- random events */
 
 static void submit_some(struct server *server)
 {
@@ -98,7 +100,7 @@ static void submit_some(struct server *server)
 
 static void change_members(struct server *server)
 {
-    struct member *member = &any()->member;
+    struct member *member = &random_server()->member;
     uint64_t index;
     int r;
 
@@ -123,12 +125,12 @@ static void change_members(struct server *server)
 
 static void transfer(struct server *server)
 {
-    uint64_t to = rng_below(&rng, 2) ? any()->id : 0;
+    uint64_t to = rng_below(&rng, 2) ? random_server()->id : 0;
 
     ck_assert_int_ge(raft_node_transfer(server->node, to), 0);
 }
 
-/* Power is lost in the middle of a turn. Appends may have left already. */
+/* Lose power in the middle of a turn. Appends may already have been sent. */
 static void crash_in_turn(struct server *server)
 {
     turn_begin(server);
@@ -150,7 +152,7 @@ static void act_on_leader(action what)
         turn(server, what);
 }
 
-static void cut_or_mend(void)
+static void cut_or_restore_link(void)
 {
     bool cut = rng_below(&rng, 2);
     size_t a = (size_t)rng_below(&rng, SERVERS_MAX), b = (size_t)rng_below(&rng, SERVERS_MAX);
@@ -162,7 +164,7 @@ static void cut_or_mend(void)
 
 static void act(void)
 {
-    struct server *server = any();
+    struct server *server = random_server();
 
     switch (rng_below(&rng, 14)) {
     case 0:
@@ -179,11 +181,11 @@ static void act(void)
             start(server);
         return;
     case 4:
-        cut_or_mend();
+        cut_or_restore_link();
         return;
     case 5:
         if (server->node)
-            raft_node_peer_lost(server->node, any()->id);
+            raft_node_peer_lost(server->node, random_server()->id);
         return;
     case 6:
     case 7:
@@ -193,12 +195,13 @@ static void act(void)
         act_on_leader(transfer);
         return;
     case 9:
-        fetch_images();
+        fetch_snapshots();
         return;
     case 10:
         if (server->node)
-            raft_node_hold(server->node,
-                           rng_below(&rng, 2) ? raft_node_applied_index(server->node) : UINT64_MAX);
+            raft_node_retain_after(server->node, rng_below(&rng, 2)
+                                                     ? raft_node_applied_index(server->node)
+                                                     : UINT64_MAX);
         return;
     default:
         act_on_leader(submit_some);
@@ -206,7 +209,7 @@ static void act(void)
     }
 }
 
-/* ---- then quiet */
+/* ---- recovery */
 
 static bool all_have(uint64_t index, const struct server *of)
 {
@@ -239,12 +242,12 @@ static void heal(uint64_t seed)
         if (!servers[i].node)
             start(&servers[i]);
         else
-            raft_node_hold(servers[i].node, UINT64_MAX);
+            raft_node_retain_after(servers[i].node, UINT64_MAX);
     fresh_index = 0;
     for (uint64_t end = now_ms + QUIET_MS; now_ms < end;) {
         run(20);
         check_leaders();
-        fetch_images();
+        fetch_snapshots();
         if (!leader())
             continue;
         if (fresh_index == 0)
@@ -278,7 +281,7 @@ static void check_end(void)
     ck_assert_uint_ne(hash, 0);
 }
 
-static void world(uint64_t seed)
+static void run_seed(uint64_t seed)
 {
     size_t voters, joiners;
 
@@ -314,9 +317,9 @@ TEST(whatever_happens_the_log_is_one_and_goes_on, .rows = SEEDS / 10)
     const char *only = getenv("SEED");
 
     if (only) {
-        world(strtoull(only, NULL, 10));
+        run_seed(strtoull(only, NULL, 10));
         return;
     }
     for (uint64_t seed = (uint64_t)_i * 10 + 1; seed <= (uint64_t)_i * 10 + 10; seed++)
-        world(seed);
+        run_seed(seed);
 }

@@ -1,4 +1,4 @@
-/* What no manager sends: nothing of it is taken in. */
+/* Tests that frames which no correct manager sends are refused and have no effect. */
 #include "tests/unit/raft_world.h"
 
 static struct bytes stale_frame;
@@ -43,8 +43,8 @@ static void refuses_result(struct server *to, uint64_t from, uint64_t rejected, 
     refuses(to, from, &frame);
 }
 
-/* Nothing of it has been taken in: the three go on as if it had never been. */
-static void all_is_well(void)
+/* Check that the refused frames had no effect on the three servers. */
+static void check_unaffected(void)
 {
     struct server *first = elect(2000);
     uint64_t term = raft_node_term(first->node);
@@ -72,7 +72,7 @@ TEST(an_append_of_a_second_leader_of_the_term_is_refused)
 
     append.term = raft_node_term(other->node);
     refuses_append(leader(), other->id, &append);
-    all_is_well();
+    check_unaffected();
 }
 
 TEST(an_append_that_contradicts_what_is_committed_is_refused)
@@ -92,8 +92,8 @@ TEST(an_append_that_contradicts_what_is_committed_is_refused)
     append.term += 2;
     append.n_entries = 1;
     append.entries = entries;
-    refuses_append(other, leader()->id, &append); /* Within it. */
-    all_is_well();
+    refuses_append(other, leader()->id, &append); /* Below the commit index. */
+    check_unaffected();
 }
 
 TEST(an_append_that_makes_no_sense_is_refused)
@@ -134,7 +134,7 @@ TEST(an_append_that_makes_no_sense_is_refused)
             (ProtobufCBinaryData){sizeof short_configuration, (uint8_t *)short_configuration};
         refuses_append(other, leader()->id, &append);
     }
-    all_is_well();
+    check_unaffected();
 }
 
 TEST(an_answer_about_entries_that_never_were_is_refused)
@@ -147,7 +147,7 @@ TEST(an_answer_about_entries_that_never_were_is_refused)
     refuses_result(leader(), other->id, last + 1, last);
     refuses_result(leader(), other->id, last, last);
     refuses_result(leader(), other->id, last, UINT64_MAX);
-    all_is_well();
+    check_unaffected();
 }
 
 TEST(a_vote_that_nobody_asked_for_is_refused)
@@ -160,15 +160,15 @@ TEST(a_vote_that_nobody_asked_for_is_refused)
     frame.vote_result = &result;
     result.vote_granted = true;
     result.term = raft_node_term(other->node);
-    result.version = 1; /* There a pre-vote would pass for a vote. */
+    result.version = 1; /* In version 1, a pre-vote would count as a vote. */
     refuses(other, leader()->id, &frame);
     result.version = 2;
     result.term += 2;
     refuses(other, leader()->id, &frame);
-    all_is_well();
+    check_unaffected();
 }
 
-static void receive_taken(struct server *server)
+static void receive_accepted(struct server *server)
 {
     Peer__PeerFrame *frame = peer__peer_frame__unpack(NULL, stale_frame.len, stale_frame.base);
 
@@ -176,16 +176,17 @@ static void receive_taken(struct server *server)
     peer__peer_frame__free_unpacked(frame, NULL);
 }
 
-static void give(struct server *to, Peer__PeerFrame *frame)
+static void deliver_frame(struct server *to, Peer__PeerFrame *frame)
 {
     uint8_t bytes[1024];
 
     stale_frame = (struct bytes){bytes, peer__peer_frame__pack(frame, bytes)};
-    turn(to, receive_taken);
+    turn(to, receive_accepted);
 }
 
-/* From a leader to come, as it can be when the old one hears of its followers' answers late. */
-static void give_ticket(struct server *to, uint64_t from, uint64_t term, uint64_t index)
+/* Deliver an Install frame from a future leader, as can happen when the old leader receives its
+ * followers' responses late. */
+static void deliver_install(struct server *to, uint64_t from, uint64_t term, uint64_t index)
 {
     scope(txn_abort) struct txn *txn = NULL;
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
@@ -201,7 +202,7 @@ static void give_ticket(struct server *to, uint64_t from, uint64_t term, uint64_
     frame.from = from;
     frame.body_case = PEER__PEER_FRAME__BODY_INSTALL;
     frame.install = &install;
-    give(to, &frame);
+    deliver_frame(to, &frame);
 }
 
 TEST(a_ticket_for_what_has_been_committed_since_is_not_used)
@@ -213,7 +214,7 @@ TEST(a_ticket_for_what_has_been_committed_since_is_not_used)
 
     write_to(first, "late ");
     last = raft_node_last_index(first->node);
-    give_ticket(first, other->id, term, last);
+    deliver_install(first, other->id, term, last);
     run(5);
     ck_assert_uint_eq(raft_node_commit_index(first->node), last);
     append.term = append.prev_log_term = term;
@@ -221,7 +222,7 @@ TEST(a_ticket_for_what_has_been_committed_since_is_not_used)
     frame.from = other->id;
     frame.body_case = PEER__PEER_FRAME__BODY_APPEND;
     frame.append = &append;
-    give(first, &frame);
+    deliver_frame(first, &frame);
     ck_assert_uint_eq(raft_node_leader(first->node), other->id);
     ck_assert(!raft_node_snapshot_wanted(first->node, &from, &index));
 }

@@ -1,6 +1,6 @@
 /*
- * A manager that begins from a restored backup: it leads alone, with the state kept, in a term
- * beyond all that was, and others join it.
+ * Tests a manager started from a restored backup: it leads alone with the state intact, in a term
+ * above all earlier ones, and others can join it.
  */
 #include <fcntl.h>
 
@@ -22,7 +22,8 @@ static uint64_t hash_of(struct env *env)
     return hash;
 }
 
-/* Something that is part of the state, which what is applied here is not. */
+/* Write a record that is part of the replicated state; the commands applied in these tests are
+ * not. */
 static void put_state(struct server *server)
 {
     uint8_t count[8] = {0, 0, 0, 0, 0, 0, 0, 9};
@@ -39,8 +40,8 @@ static int to_file(void *context, struct bytes bytes)
     return 0;
 }
 
-/* Three that agree upon something, a backup of it, something more, and the loss of all three. The
- * backup is restored for a fourth. */
+/* Commit a write on three servers, take a backup, commit another write, and crash all three.
+ * Restore the backup for a fourth server and return it. */
 static struct server *restore_one(void)
 {
     struct server *from, *server = &servers[3];
@@ -101,7 +102,7 @@ TEST(it_leads_alone_from_what_the_backup_has)
     index = raft_node_applied_index(one->node);
     ck_assert_uint_gt(index, backed_up.index);
 
-    crash(one); /* From then on it is like any other. */
+    crash(one); /* From now on it behaves like any other manager. */
     start(one);
     ck_assert_ptr_eq(elect(2000), one);
     write_to(one, "three ");
@@ -110,7 +111,7 @@ TEST(it_leads_alone_from_what_the_backup_has)
     ck_assert_uint_gt(raft_node_applied_index(one->node), index);
 }
 
-/* Configurations in the log. */
+/* Count the configuration entries in the log. */
 static int count_configurations(void *context, uint64_t index, const struct log_entry *entry)
 {
     if (entry->type == 3) {
@@ -141,13 +142,13 @@ TEST(its_configuration_is_stored_once)
     ck_assert(alone); /* Workers have time to find it. */
 }
 
-static const struct member *newcomer;
+static const struct member *joining_member;
 
 static void add(struct server *server)
 {
     uint64_t index;
 
-    ck_assert_int_eq(raft_node_add(server->node, newcomer, &index), 0);
+    ck_assert_int_eq(raft_node_add(server->node, joining_member, &index), 0);
 }
 
 TEST(others_join_it)
@@ -160,11 +161,11 @@ TEST(others_join_it)
     run(100);
     joiner = open_one();
     start(joiner);
-    newcomer = &joiner->member;
+    joining_member = &joiner->member;
     turn(one, add);
-    for (int i = 0; i < 20; i++) { /* Its log begins behind the backup: an image goes first. */
+    for (int i = 0; i < 20; i++) { /* Its log starts after the backup, so a snapshot comes first. */
         run(100);
-        fetch_images();
+        fetch_snapshots();
     }
     write_to(one, "three ");
     run(300);
@@ -172,7 +173,7 @@ TEST(others_join_it)
     ck_assert_ptr_nonnull(strstr(buffer_text(&joiner->applied), "three "));
 }
 
-/* A mark alone is no licence to begin a log: somebody must be there who bootstraps. */
+/* The restore marker alone does not start a log: a first configuration is required too. */
 TEST(without_a_first_configuration_it_does_not_begin)
 {
     struct server *one = restore_one();

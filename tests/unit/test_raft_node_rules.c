@@ -1,26 +1,27 @@
 /*
- * Each rule of docs/dev/consensus.md that frames and logs made for it can show: without the rule
- * its test fails. Those that a plain run shows are tested beside what they are for.
+ * Tests the rules in docs/dev/consensus.md that need crafted frames and logs; each test fails
+ * without its rule. Rules that an ordinary run exercises are tested with the feature they belong
+ * to.
  */
 #include "tests/unit/raft_world.h"
 
-/* ---- frames from nobody, and what leaves */
+/* ---- injected and outgoing frames */
 
-static const Peer__PeerFrame *given;
+static const Peer__PeerFrame *injected_frame;
 
-static void take(struct server *server)
+static void receive_injected(struct server *server)
 {
-    ck_assert_int_eq(raft_node_receive(server->node, given), 0);
+    ck_assert_int_eq(raft_node_receive(server->node, injected_frame), 0);
 }
 
-static void give(struct server *to, const Peer__PeerFrame *frame)
+static void inject_frame(struct server *to, const Peer__PeerFrame *frame)
 {
-    given = frame;
-    turn(to, take);
+    injected_frame = frame;
+    turn(to, receive_injected);
 }
 
-static void give_result(struct server *to, const struct server *from, uint64_t rejected,
-                        uint64_t last)
+static void inject_result(struct server *to, const struct server *from, uint64_t rejected,
+                          uint64_t last)
 {
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__AppendResult result = PEER__APPEND_RESULT__INIT;
@@ -32,11 +33,11 @@ static void give_result(struct server *to, const struct server *from, uint64_t r
     frame.from = from->id;
     frame.body_case = PEER__PEER_FRAME__BODY_APPEND_RESULT;
     frame.append_result = &result;
-    give(to, &frame);
+    inject_frame(to, &frame);
 }
 
-/* How many of them are under way to a server. */
-static size_t under_way(uint64_t to, bool (*counts)(const Peer__PeerFrame *frame))
+/* Count the matching frames in flight to a server. */
+static size_t count_in_flight(uint64_t to, bool (*counts)(const Peer__PeerFrame *frame))
 {
     size_t count = 0;
 
@@ -61,11 +62,11 @@ static bool is_timeout_now(const Peer__PeerFrame *frame)
     return frame->body_case == PEER__PEER_FRAME__BODY_TIMEOUT_NOW;
 }
 
-/* ---- pasts */
+/* ---- prepared logs */
 
-/* Behind what a server has that is down: so many entries of a term, as if it had lived through it;
- * and its own term. */
-static void remember(const struct server *server, uint64_t term, size_t count, uint64_t own_term)
+/* Append `count` entries of `term` to a stopped server's log, and set its current term to
+ * `own_term`. */
+static void prepare_log(const struct server *server, uint64_t term, size_t count, uint64_t own_term)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct log_entry entry = {.term = term, .type = 1, .data = {"past", 4}};
@@ -80,7 +81,7 @@ static void remember(const struct server *server, uint64_t term, size_t count, u
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
 }
 
-/* Three servers that have the first configuration and are down. */
+/* Create three stopped servers that have the first configuration. */
 static void open_three_down(void)
 {
     open_all(3);
@@ -88,7 +89,7 @@ static void open_three_down(void)
         crash(&servers[i]);
 }
 
-/* A leader whose followers have a few entries, and know that they are committed. */
+/* Return a leader whose followers have a few entries and know that they are committed. */
 static struct server *lead_for_a_while(void)
 {
     struct server *first;
@@ -104,7 +105,7 @@ static struct server *lead_for_a_while(void)
 
 /* ---- the rules */
 
-static void hear_of_a_commit_then_vote(struct server *server)
+static void receive_commit_then_vote(struct server *server)
 {
     const struct server *first = leader();
     uint64_t last = raft_node_last_index(server->node), term = raft_node_term(server->node);
@@ -129,7 +130,7 @@ static void hear_of_a_commit_then_vote(struct server *server)
     frame.body_case = PEER__PEER_FRAME__BODY_VOTE;
     frame.vote = &vote;
     ck_assert_int_eq(raft_node_receive(server->node, &frame), 0);
-    ck_assert_uint_eq(raft_node_term(server->node), term + 1); /* The core has begun anew. */
+    ck_assert_uint_eq(raft_node_term(server->node), term + 1); /* The Raft core has restarted. */
     ck_assert_uint_eq(raft_node_commit_index(server->node), last);
 }
 
@@ -142,12 +143,12 @@ TEST(what_is_committed_stays_so_when_the_core_begins_anew) /* Rule 6. */
     for (size_t i = 0; i < 3; i++)
         start(open_one());
     write_to(elect(2000), "one ");
-    run(3); /* It has the entry, and no word yet that it is committed. */
-    turn(&servers[2], hear_of_a_commit_then_vote);
+    run(3); /* It has the entry but does not know that it is committed. */
+    turn(&servers[2], receive_commit_then_vote);
     ck_assert_str_eq(buffer_text(&servers[2].applied), "one ");
 }
 
-/* The first Append of all, which comes again when its entries are kept no more. */
+/* The very first Append is redelivered after its entries have been trimmed. */
 TEST(an_append_of_what_is_trimmed_appends_nothing) /* Rule 3. */
 {
     struct server *first, *other;
@@ -174,7 +175,7 @@ TEST(an_append_of_what_is_trimmed_appends_nothing) /* Rule 3. */
     frame.from = first->id;
     frame.body_case = PEER__PEER_FRAME__BODY_APPEND;
     frame.append = &append;
-    give(other, &frame);
+    inject_frame(other, &frame);
     ck_assert_uint_eq(raft_node_last_index(other->node), last);
     ck_assert_uint_eq(raft_node_commit_index(other->node), committed);
     write_to(first, "z");
@@ -193,14 +194,14 @@ static void add(struct server *server)
     outcome = raft_node_add(server->node, &joiner->member, &index);
 }
 
-static void leave_out(struct server *server)
+static void remove_member(struct server *server)
 {
     uint64_t index;
 
     outcome = raft_node_remove(server->node, target, &index);
 }
 
-static void hand_over(struct server *server)
+static void transfer_leadership(struct server *server)
 {
     outcome = raft_node_transfer(server->node, target);
 }
@@ -217,22 +218,22 @@ TEST(a_change_behind_other_entries_counts_where_it_stands) /* Rule 4. */
     ck_assert_int_eq(outcome, 0);
     write_to(first, "z");
     run(100);
-    other->cut = false; /* All of it comes as one. */
+    other->cut = false; /* All entries arrive in one Append. */
     run(300);
     ck_assert_str_eq(buffer_text(&other->applied), "xxxxxxxxxxyz");
     target = other->id;
-    turn(first, hand_over);
+    turn(first, transfer_leadership);
     run(100);
     ck_assert_ptr_eq(leader(), other);
     target = joiner->id;
-    turn(other, leave_out); /* The change before it is known to be over. */
+    turn(other, remove_member); /* The previous change is known to be complete. */
     ck_assert_int_eq(outcome, 0);
     run(200);
     ck_assert(!raft_node_leads(joiner->node));
     ck_assert_ptr_eq(leader(), other);
 }
 
-static void step_back(struct server *server)
+static void demote_self(struct server *server)
 {
     uint64_t index;
 
@@ -249,7 +250,7 @@ TEST(whoever_votes_alone_leads_no_term_of_another_when_told_to) /* Rule 5. */
     first = elect(2000);
     other = next_of(first);
     run(100);
-    turn(first, step_back);
+    turn(first, demote_self);
     ck_assert_int_eq(outcome, 0);
     run(2); /* The other has the entry, and is the only voter. */
     first->cut = true;
@@ -258,15 +259,15 @@ TEST(whoever_votes_alone_leads_no_term_of_another_when_told_to) /* Rule 5. */
     frame.from = first->id;
     frame.body_case = PEER__PEER_FRAME__BODY_TIMEOUT_NOW;
     frame.timeout_now = &now;
-    give(other, &frame);
+    inject_frame(other, &frame);
     ck_assert(!raft_node_leads(other->node));
     run(1500);
     ck_assert(raft_node_leads(other->node));
     ck_assert_uint_gt(raft_node_term(other->node), now.term);
 }
 
-/* A rejection that a follower sent while it lacked what it has acknowledged since. It knows nothing
- * of that to be committed: else rule 3 would make good for it. */
+/* The follower sent the rejection before it received entries that it has since acknowledged. It
+ * does not know that they are committed; otherwise rule 3 would mask the bug. */
 TEST(a_rejection_that_comes_late_lowers_nothing) /* Rule 8. */
 {
     struct server *first = lead_for_a_while(), *other = next_of(first);
@@ -278,9 +279,9 @@ TEST(a_rejection_that_comes_late_lowers_nothing) /* Rule 8. */
     ck_assert_uint_eq(match, raft_node_last_index(first->node));
     ck_assert_uint_lt(raft_node_commit_index(other->node), match);
     other->cut = true;
-    run(1500); /* Out of contact: whatever comes of it now says where to go on. */
+    run(1500); /* Out of contact, so its next response sets the next index. */
     other->cut = false;
-    give_result(first, other, match, 2);
+    inject_result(first, other, match, 2);
     write_to(first, "z");
     run(2000);
     ck_assert_ptr_eq(leader(), first);
@@ -290,8 +291,8 @@ TEST(a_rejection_that_comes_late_lowers_nothing) /* Rule 8. */
 TEST(the_newest_log_leads_though_others_have_seen_later_terms) /* Rule 9. */
 {
     open_three_down();
-    remember(&servers[0], 3, 1, 3);
-    remember(&servers[1], 1, 0, 5);
+    prepare_log(&servers[0], 3, 1, 3);
+    prepare_log(&servers[1], 1, 0, 5);
     start(&servers[0]);
     start(&servers[1]);
     ck_assert_ptr_eq(elect(5000), &servers[0]);
@@ -308,7 +309,7 @@ static bool count_rejections(const Peer__PeerFrame *frame)
     return true;
 }
 
-static void is_whole_after_few_rejections(struct server *server)
+static void check_catches_up_quickly(struct server *server)
 {
     uint64_t end = now_ms + 10000;
 
@@ -323,30 +324,30 @@ static void is_whole_after_few_rejections(struct server *server)
     ck_assert_uint_le(rejections, 3);
 }
 
-/* Where it has entries of an old term, the leader has those of a later one. */
+/* The follower has entries of an old term where the leader has entries of a later one. */
 TEST(stray_entries_of_an_old_term_cost_one_round_trip) /* Rule 11, the leader's half. */
 {
     open_three_down();
-    remember(&servers[0], 2, 200, 2);
-    remember(&servers[1], 3, 200, 3);
-    remember(&servers[2], 3, 200, 3);
+    prepare_log(&servers[0], 2, 200, 2);
+    prepare_log(&servers[1], 3, 200, 3);
+    prepare_log(&servers[2], 3, 200, 3);
     start(&servers[1]);
     start(&servers[2]);
     (void)elect(2000);
-    is_whole_after_few_rejections(&servers[0]);
+    check_catches_up_quickly(&servers[0]);
 }
 
-/* And the other way round: a leader that was deposed before anybody had its entries. */
+/* The reverse: a leader that was deposed before any other server had its entries. */
 TEST(stray_entries_of_a_later_term_cost_one_round_trip) /* Rule 11, the follower's half. */
 {
     open_three_down();
-    remember(&servers[0], 2, 200, 3);
-    remember(&servers[1], 1, 0, 3);
-    remember(&servers[2], 3, 200, 3);
+    prepare_log(&servers[0], 2, 200, 3);
+    prepare_log(&servers[1], 1, 0, 3);
+    prepare_log(&servers[2], 3, 200, 3);
     start(&servers[0]);
     start(&servers[1]);
     ck_assert_ptr_eq(elect(2000), &servers[0]);
-    is_whole_after_few_rejections(&servers[2]);
+    check_catches_up_quickly(&servers[2]);
 }
 
 TEST(a_target_that_has_acknowledged_a_part_is_not_told_yet) /* Rule 12. */
@@ -359,13 +360,13 @@ TEST(a_target_that_has_acknowledged_a_part_is_not_told_yet) /* Rule 12. */
         write_to(first, "y");
     run(10);
     target = other->id;
-    turn(first, hand_over);
+    turn(first, transfer_leadership);
     ck_assert_int_eq(outcome, 0);
-    ck_assert_uint_eq(under_way(other->id, is_timeout_now), 0);
-    give_result(first, other, 0, match + 2);
-    ck_assert_uint_eq(under_way(other->id, is_timeout_now), 0);
-    give_result(first, other, 0, match + 5);
-    ck_assert_uint_eq(under_way(other->id, is_timeout_now), 1);
+    ck_assert_uint_eq(count_in_flight(other->id, is_timeout_now), 0);
+    inject_result(first, other, 0, match + 2);
+    ck_assert_uint_eq(count_in_flight(other->id, is_timeout_now), 0);
+    inject_result(first, other, 0, match + 5);
+    ck_assert_uint_eq(count_in_flight(other->id, is_timeout_now), 1);
 }
 
 TEST(a_leader_that_wakes_early_goes_on_sending_to_all) /* Rule 13. */
@@ -380,11 +381,11 @@ TEST(a_leader_that_wakes_early_goes_on_sending_to_all) /* Rule 13. */
     write_to(first, "y");
     for (size_t i = 0; i < 3; i++)
         if (&servers[i] != first)
-            ck_assert_uint_eq(under_way(servers[i].id, has_entries), 1);
+            ck_assert_uint_eq(count_in_flight(servers[i].id, has_entries), 1);
 }
 
-/* Were it taken in, its term would be. */
-static void is_not_moved_by_a_vote(struct server *server, const struct server *from)
+/* Check that a late vote is ignored; processing it would raise the server's term. */
+static void check_ignores_late_vote(struct server *server, const struct server *from)
 {
     uint64_t term = raft_node_term(server->node);
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
@@ -397,7 +398,7 @@ static void is_not_moved_by_a_vote(struct server *server, const struct server *f
     frame.from = from->id;
     frame.body_case = PEER__PEER_FRAME__BODY_VOTE_RESULT;
     frame.vote_result = &result;
-    give(server, &frame);
+    inject_frame(server, &frame);
     ck_assert_uint_eq(raft_node_term(server->node), term);
 }
 
@@ -405,16 +406,16 @@ TEST(a_vote_that_comes_late_moves_no_leader) /* Rule 14. */
 {
     struct server *first = lead_for_a_while();
 
-    is_not_moved_by_a_vote(first, next_of(first));
+    check_ignores_late_vote(first, next_of(first));
     ck_assert_ptr_eq(leader(), first);
 }
 
 TEST(a_vote_that_comes_late_moves_no_follower) /* Rule 14. */
 {
     open_all(3);
-    is_not_moved_by_a_vote(&servers[0], &servers[1]); /* It knows no leader yet. */
+    check_ignores_late_vote(&servers[0], &servers[1]); /* It knows no leader yet. */
     run(1000);
-    is_not_moved_by_a_vote(next_of(leader()), next_of(next_of(leader())));
+    check_ignores_late_vote(next_of(leader()), next_of(next_of(leader())));
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

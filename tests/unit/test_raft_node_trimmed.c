@@ -1,4 +1,4 @@
-/* Logs that were trimmed, and who lacks what is gone (members_world.h). */
+/* Tests trimmed logs, and followers that need trimmed entries (members_world.h). */
 #include "tests/unit/members_world.h"
 
 static void write_many(size_t count)
@@ -43,10 +43,10 @@ TEST(what_is_held_is_not_trimmed)
     (void)elect(2000);
     write_many(50);
     held = raft_node_applied_index(servers[0].node);
-    raft_node_hold(servers[0].node, held);
+    raft_node_retain_after(servers[0].node, held);
     write_many(100);
     ck_assert_uint_le(raft_node_first_index(servers[0].node), held + 1);
-    raft_node_hold(servers[0].node, UINT64_MAX);
+    raft_node_retain_after(servers[0].node, UINT64_MAX);
     write_many(20);
     ck_assert_uint_gt(raft_node_first_index(servers[0].node), held + 1);
 }
@@ -69,13 +69,13 @@ TEST(whoever_is_too_far_behind_gets_a_ticket) /* Rule 15. */
     ck_assert_uint_eq(from, first->id);
     ck_assert_uint_ge(index, 100);
     turn(first, NULL);
-    ck_assert(install_image(other, first));
+    ck_assert(install_snapshot_from(other, first));
     run(500);
     ck_assert(!raft_node_snapshot_wanted(other->node, &from, &index));
     write_to(leader(), "after");
     run(200);
     ck_assert_str_eq(buffer_text(&other->applied), "after");
-    ck_assert(!install_image(other, leader())); /* It has nothing new. */
+    ck_assert(!install_snapshot_from(other, leader())); /* The snapshot has nothing new. */
 }
 
 TEST(a_newcomer_to_a_trimmed_log_gets_a_ticket_too)
@@ -89,7 +89,7 @@ TEST(a_newcomer_to_a_trimmed_log_gets_a_ticket_too)
     join();
     run(500);
     ck_assert(raft_node_snapshot_wanted(joiner->node, &from, &index));
-    fetch_images();
+    fetch_snapshots();
     run(500);
     ck_assert_int_eq(role_at(joiner, joiner->id), MEMBER_STANDBY);
     change(promote, joiner->id);

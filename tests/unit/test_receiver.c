@@ -1,4 +1,5 @@
-/* Remote writes to a server of the test's own: what it is sent, and what its answers come to. */
+/* Test Prometheus remote write against a local server: the requests sent, and how each response is
+ * classified. */
 #include <arpa/inet.h>
 #include <check.h>
 #include <pthread.h>
@@ -14,10 +15,10 @@
 #define BODY "the body"
 
 static int listener;
-static char *url, *secret, heard[4096];
+static char *url, *secret, received[4096];
 static struct receiver *receiver;
 
-static void begin(void)
+static void set_up(void)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t len = sizeof at;
@@ -31,7 +32,7 @@ static void begin(void)
     secret = mem_format("%s/secret", scratch);
 }
 
-static void end(void)
+static void tear_down(void)
 {
     receiver_free(steal(receiver));
     close(listener);
@@ -49,18 +50,18 @@ static void write_secret(const char *text)
     fclose(file);
 }
 
-/* Read a request, whose short body snappy leaves as it is. status NULL: stop the receiver, and wait
- * until it hangs up. */
+/* Serve one request; its body is so short that snappy leaves it uncompressed. If `status` is NULL,
+ * stop the receiver instead of responding, and wait until it disconnects. */
 static void *serve(void *status)
 {
     int fd = accept(listener, NULL, NULL);
     size_t len = 0;
     ssize_t got;
 
-    while (!memmem(heard, len, BODY, strlen(BODY)) &&
-           (got = read(fd, heard + len, sizeof heard - 1 - len)) > 0)
+    while (!memmem(received, len, BODY, strlen(BODY)) &&
+           (got = read(fd, received + len, sizeof received - 1 - len)) > 0)
         len += (size_t)got;
-    heard[len] = '\0';
+    received[len] = '\0';
     if (status) {
         dprintf(fd, "HTTP/1.1 %s\r\nConnection: close\r\nContent-Length: 5\r\n\r\n\"no\"\n",
                 (char *)status);
@@ -86,24 +87,24 @@ static enum receiver_outcome write_answered_by(const char *status)
 static const struct {
     const char *status;
     enum receiver_outcome outcome;
-} answers[] = {
-    {"200 OK", RECEIVER_TOOK},       {"400 Bad", RECEIVER_REFUSED},
+} responses[] = {
+    {"200 OK", RECEIVER_ACCEPTED},   {"400 Bad", RECEIVER_REFUSED},
     {"401 Who", RECEIVER_REFUSED},   {"429 Slow", RECEIVER_FAILED},
     {"500 Broken", RECEIVER_FAILED}, {"307 Moved\r\nLocation: /other", RECEIVER_FAILED},
 };
 
-TEST(the_status_says_whether_to_repeat, .rows = ROWS(answers))
+TEST(the_status_says_whether_to_repeat, .rows = ROWS(responses))
 {
-    scope(text_free) char *why = mem_format("the answer is %.3s  no  ", answers[_i].status);
+    scope(text_free) char *why = mem_format("the response is %.3s  no  ", responses[_i].status);
 
     ck_assert_pstr_eq(receiver_open(&(struct receiver_config){.url = url}, &receiver), NULL);
-    ck_assert_int_eq(write_answered_by(answers[_i].status), answers[_i].outcome);
-    ck_assert_str_eq(receiver_why(receiver), why);
-    ck_assert_ptr_nonnull(strstr(heard, "Content-Encoding: snappy\r\n"));
-    ck_assert_ptr_nonnull(strstr(heard, "Content-Type: application/x-protobuf\r\n"));
-    ck_assert_ptr_nonnull(strstr(heard, "X-Prometheus-Remote-Write-Version: 0.1.0\r\n"));
-    ck_assert_ptr_nonnull(strstr(heard, "User-Agent: cais/"));
-    ck_assert_ptr_null(strstr(heard, "Authorization"));
+    ck_assert_int_eq(write_answered_by(responses[_i].status), responses[_i].outcome);
+    ck_assert_str_eq(receiver_error(receiver), why);
+    ck_assert_ptr_nonnull(strstr(received, "Content-Encoding: snappy\r\n"));
+    ck_assert_ptr_nonnull(strstr(received, "Content-Type: application/x-protobuf\r\n"));
+    ck_assert_ptr_nonnull(strstr(received, "X-Prometheus-Remote-Write-Version: 0.1.0\r\n"));
+    ck_assert_ptr_nonnull(strstr(received, "User-Agent: cais/"));
+    ck_assert_ptr_null(strstr(received, "Authorization"));
 }
 
 TEST(a_login_may_be_replaced_or_be_gone_for_a_while)
@@ -115,29 +116,29 @@ TEST(a_login_may_be_replaced_or_be_gone_for_a_while)
     ck_assert_int_eq(unlink(secret), 0);
     ck_assert_int_eq(receiver_write(receiver, (struct bytes){0}), RECEIVER_FAILED);
     write_secret("user:second\r\nX-More: no\n");
-    ck_assert_int_eq(write_answered_by("200 OK"), RECEIVER_TOOK);
-    ck_assert_ptr_nonnull(strstr(heard, "Authorization: Basic dXNlcjpzZWNvbmQ=\r\n"));
-    ck_assert_ptr_null(strstr(heard, "X-More"));
+    ck_assert_int_eq(write_answered_by("200 OK"), RECEIVER_ACCEPTED);
+    ck_assert_ptr_nonnull(strstr(received, "Authorization: Basic dXNlcjpzZWNvbmQ=\r\n"));
+    ck_assert_ptr_null(strstr(received, "X-More"));
 }
 
 TEST(a_server_that_stalls_holds_up_no_end)
 {
     ck_assert_pstr_eq(receiver_open(&(struct receiver_config){.url = url}, &receiver), NULL);
     ck_assert_int_eq(write_answered_by(NULL), RECEIVER_FAILED);
-    ck_assert(!receiver_rest(receiver, 3600000));
+    ck_assert(!receiver_sleep(receiver, 3600000));
 }
 
-static void check_refused(struct receiver_config config, const char *says)
+static void check_refused(struct receiver_config config, const char *expected)
 {
     scope(text_free) char *why = receiver_open(&config, &receiver);
 
-    ck_assert_msg(why && strstr(why, says), "%s", why);
+    ck_assert_msg(why && strstr(why, expected), "%s", why);
 }
 
 TEST(what_cannot_work_is_said_at_once)
 {
     write_secret("two words");
-    check_refused((struct receiver_config){.url = "127.0.0.1:1"}, "it is a URL");
+    check_refused((struct receiver_config){.url = "127.0.0.1:1"}, "it must be a URL");
     check_refused((struct receiver_config){.url = "http://a:b@127.0.0.1/"}, "--prometheus-login");
     check_refused((struct receiver_config){.url = url, .token = secret}, "without spaces");
     check_refused((struct receiver_config){.url = url, .login = secret}, "USER:PASSWORD");
@@ -145,4 +146,4 @@ TEST(what_cannot_work_is_said_at_once)
     check_refused((struct receiver_config){.url = url, .authority = secret}, "No such file");
 }
 
-SUITE(.set_up = begin, .tear_down = end);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -17,7 +17,7 @@ static void tear_down(void)
     world_fini(&world);
 }
 
-/* ---- rolling, step by step: nobody moves but one task a turn */
+/* ---- rolling deployments, with one task changing state per turn */
 
 static const struct {
     uint32_t desired, minimum, maximum;
@@ -27,7 +27,7 @@ static const struct {
     {3, 0, 100, 0, 3},    {7, 75, 125, 6, 8},  {1, 100, 200, 1, 2}, {1, 0, 100, 0, 1},
 };
 
-static uint32_t moving(const struct world_service *service)
+static uint32_t tasks_in_transition(const struct world_service *service)
 {
     return world_count(&world, service, 0, VIEW_TASK_PENDING) +
            world_count(&world, service, 0, VIEW_TASK_STOPPING);
@@ -37,7 +37,7 @@ TEST(a_new_revision_rolls_within_its_bounds, .rows = ROWS(rolls))
 {
     struct world_service *service = world_add_service(&world, rolls[_i].desired, 100, 100);
     struct rng rng;
-    int core_loop;
+    int turn_count;
 
     rng_seed(&rng, (uint64_t)_i);
     service->minimum = rolls[_i].minimum;
@@ -45,23 +45,24 @@ TEST(a_new_revision_rolls_within_its_bounds, .rows = ROWS(rolls))
     world_put_service(&world, service);
     world_settle(&world);
     world_add_revision(&world, service, 200, 200);
-    for (core_loop = 0; core_loop < 500; core_loop++) {
+    for (turn_count = 0; turn_count < 500; turn_count++) {
         size_t items = world_turn(&world);
 
         ck_assert_uint_ge(world_running(&world, service), rolls[_i].lower);
-        ck_assert_uint_le(world_staying(&world, service), rolls[_i].upper);
-        if (items == 0 && moving(service) == 0)
+        ck_assert_uint_le(world_desired_running(&world, service), rolls[_i].upper);
+        if (items == 0 && tasks_in_transition(service) == 0)
             break;
-        if (moving(service))
-            world_run_one(&world, rng_below(&rng, moving(service)));
+        if (tasks_in_transition(service))
+            world_run_one(&world, rng_below(&rng, tasks_in_transition(service)));
     }
-    ck_assert_int_lt(core_loop, 500);
+    ck_assert_int_lt(turn_count, 500);
     ck_assert_uint_eq(world_count(&world, service, 2, VIEW_TASK_RUNNING), rolls[_i].desired);
-    ck_assert_uint_eq(world_staying(&world, service), rolls[_i].desired);
+    ck_assert_uint_eq(world_desired_running(&world, service), rolls[_i].desired);
     ck_assert(world_primary(service)->completed);
     ck_assert(service->deployments[0].gone);
     ck_assert(service->steady);
-    ck_assert_uint_eq(world_said(&world, "(deployment ecs-svc/2) deployment completed."), 1);
+    ck_assert_uint_eq(world_count_events(&world, "(deployment ecs-svc/2) deployment completed."),
+                      1);
 }
 
 TEST(what_remains_of_a_roll_is_balanced)
@@ -92,13 +93,14 @@ TEST(a_roll_that_cannot_move_is_told_once_a_revision)
     world_settle(&world);
     world_put_service(&world, service);
     world_settle(&world);
-    ck_assert_uint_eq(world_said(&world, "was unable to stop or start tasks during a deployment "
+    ck_assert_uint_eq(world_count_events(&world,
+                                         "was unable to stop or start tasks during a deployment "
                                          "because of the service deployment configuration."),
                       1);
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 3);
     world_add_revision(&world, service, 100, 100);
     world_settle(&world);
-    ck_assert_uint_eq(world_said(&world, "was unable to stop or start"), 2);
+    ck_assert_uint_eq(world_count_events(&world, "was unable to stop or start"), 2);
     service->maximum = 134; /* 4 tasks. */
     world_put_service(&world, service);
     world_settle(&world);
@@ -113,7 +115,7 @@ TEST(a_revision_that_never_starts_leaves_the_old_one_alone)
     world_add_revision(&world, service, 9999, 100);
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 4);
-    ck_assert_uint_eq(world_said(&world, "insufficient CPU"), 1);
+    ck_assert_uint_eq(world_count_events(&world, "insufficient CPU"), 1);
     world_add_revision(&world, service, 50, 50);
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, service, 3, VIEW_TASK_RUNNING), 4);
@@ -141,29 +143,29 @@ TEST(old_tasks_stay_until_as_many_new_ones_are_healthy)
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 0);
     ck_assert(world_primary(service)->completed);
     ck_assert(service->steady);
-    ck_assert_uint_eq(world.next_wakeup_ms, PLAN_NEVER); /* Who is steady costs nothing. */
+    ck_assert_uint_eq(world.next_wakeup_ms, PLAN_NEVER); /* A steady service needs no wakeup. */
 }
 
 TEST(a_task_that_fails_its_health_checks_is_replaced_first)
 {
     struct world_service *service = world_add_service(&world, 3, 100, 100);
-    struct world_task *ill = &world.tasks[0];
+    struct world_task *unhealthy = &world.tasks[0];
 
     world_settle(&world);
-    ill->leaving = true;
-    ill->healthy_ms = VIEW_NEVER;
+    unhealthy->leaving = true;
+    unhealthy->healthy_ms = VIEW_NEVER;
     service->steady = false;
-    world_put_task(&world, ill);
+    world_put_task(&world, unhealthy);
     world_turn(&world);
     ck_assert_uint_eq(world_count(&world, service, 0, VIEW_TASK_PENDING), 1);
-    ck_assert_int_eq(ill->phase, VIEW_TASK_RUNNING);
+    ck_assert_int_eq(unhealthy->phase, VIEW_TASK_RUNNING);
     world_settle(&world);
-    ck_assert_int_eq(ill->phase, VIEW_TASK_STOPPED);
+    ck_assert_int_eq(unhealthy->phase, VIEW_TASK_STOPPED);
     ck_assert_uint_eq(world_running(&world, service), 3);
     ck_assert(service->steady);
 }
 
-/* ---- failed, and taken back */
+/* ---- failed deployments and rollbacks */
 
 TEST(a_failed_revision_starts_nothing_and_the_old_one_serves_on)
 {
@@ -174,7 +176,7 @@ TEST(a_failed_revision_starts_nothing_and_the_old_one_serves_on)
     world_put_service(&world, service);
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 4);
-    ck_assert_uint_eq(world_staying(&world, service), 4);
+    ck_assert_uint_eq(world_desired_running(&world, service), 4);
     ck_assert(!service->steady);
 }
 
@@ -185,18 +187,19 @@ TEST(after_a_rollback_the_old_tasks_are_the_service_again)
 
     world_settle(&world);
     world_add_revision(&world, service, 100, 100);
-    world_turn(&world); /* Four new ones are on their way. */
+    world_turn(&world); /* Four new tasks are starting. */
     started = world.started;
     world_roll_back(&world, service);
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 4);
-    ck_assert_uint_eq(world_staying(&world, service), 4);
-    ck_assert_uint_eq(world.started, started); /* None was replaced. */
+    ck_assert_uint_eq(world_desired_running(&world, service), 4);
+    ck_assert_uint_eq(world.started, started); /* No task was replaced. */
     ck_assert(service->steady);
-    ck_assert_uint_eq(world_said(&world, "(deployment ecs-svc/1) deployment completed."), 2);
+    ck_assert_uint_eq(world_count_events(&world, "(deployment ecs-svc/1) deployment completed."),
+                      2);
 }
 
-/* The same picture, put together in another order. */
+/* Build the same view in a different order. */
 TEST(same_picture_same_plan)
 {
     scope(view_free) struct view *other = view_new();

@@ -21,7 +21,7 @@ static void set_up(void)
 static void tear_down(void)
 {
     unlink(path);
-    ck_assert_int_eq(rmdir(dir), 0); /* No draft is left. */
+    ck_assert_int_eq(rmdir(dir), 0); /* No temporary file is left. */
 }
 
 static void write_text(const char *text)

@@ -1,5 +1,5 @@
-/* The door to the operator's registry, whose part this test plays: what goes on to it, and what
- * clients hear of it. */
+/* Test the proxy to the operator's registry against a mock registry: what is forwarded, and what
+ * clients receive. */
 #include <sys/stat.h>
 
 #include "proto/base/base64.h"
@@ -13,40 +13,41 @@
 #define DIGEST   "sha256:0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b"
 #define MANIFEST "{\"layers\":[{\"size\":3000},{\"size\":4}]}"
 
-/* ---- the operator's registry: each connection is asked once, and gets the next answer */
+/* ---- mock registry: each connection carries one request and gets the next response */
 
-enum { ANSWERS_MOST = 4, QUESTION_CHARS = 4096 };
+enum { RESPONSES_MAX = 4, REQUEST_CHARS = 4096 };
 
 static struct {
     int listener;
     unsigned port;
     pthread_t thread;
-    const char *answers[ANSWERS_MOST + 1]; /* Up to a NULL. %u is the registry's port. */
-    char asked[ANSWERS_MOST][QUESTION_CHARS];
-} behind;
+    /* NULL-terminated. %u is replaced by the registry's port. */
+    const char *responses[RESPONSES_MAX + 1];
+    char received[RESPONSES_MAX][REQUEST_CHARS];
+} upstream;
 
 static void answer_one(size_t at)
 {
-    int fd = accept(behind.listener, NULL, NULL);
-    char *asked = behind.asked[at];
+    int fd = accept(upstream.listener, NULL, NULL);
+    char *received = upstream.received[at];
     scope(text_free) char *answer = NULL;
     size_t len = 0, body = 0;
     const char *end = NULL, *length;
 
-    while (fd >= 0 && (!end || len < (size_t)(end + 4 - asked) + body) &&
-           len < QUESTION_CHARS - 1) {
-        ssize_t got = recv(fd, asked + len, QUESTION_CHARS - 1 - len, 0);
+    while (fd >= 0 && (!end || len < (size_t)(end + 4 - received) + body) &&
+           len < REQUEST_CHARS - 1) {
+        ssize_t got = recv(fd, received + len, REQUEST_CHARS - 1 - len, 0);
 
         if (got <= 0)
             break;
-        asked[len += (size_t)got] = '\0';
-        end = strstr(asked, "\r\n\r\n");
-        length = strcasestr(asked, "Content-Length: ");
+        received[len += (size_t)got] = '\0';
+        end = strstr(received, "\r\n\r\n");
+        length = strcasestr(received, "Content-Length: ");
         body = length ? strtoul(length + 16, NULL, 10) : 0;
     }
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
-    answer = mem_format(behind.answers[at], behind.port);
+    answer = mem_format(upstream.responses[at], upstream.port);
 #pragma GCC diagnostic pop
     send_all(fd, answer, strlen(answer));
     close(fd);
@@ -55,22 +56,22 @@ static void answer_one(size_t at)
 static void *answer_all(void *context)
 {
     (void)context;
-    for (size_t i = 0; behind.answers[i]; i++)
+    for (size_t i = 0; upstream.responses[i]; i++)
         answer_one(i);
     return NULL;
 }
 
-static void begin(const char *first, const char *second)
+static void start_upstream(const char *first, const char *second)
 {
-    behind.answers[0] = first;
-    behind.answers[1] = second;
-    ck_assert_int_eq(pthread_create(&behind.thread, NULL, answer_all, NULL), 0);
+    upstream.responses[0] = first;
+    upstream.responses[1] = second;
+    ck_assert_int_eq(pthread_create(&upstream.thread, NULL, answer_all, NULL), 0);
 }
 
-/* All was asked for. */
+/* Wait until every prepared response has been requested. */
 static void end(void)
 {
-    pthread_join(behind.thread, NULL);
+    pthread_join(upstream.thread, NULL);
 }
 
 static void open_registry(void)
@@ -81,12 +82,12 @@ static void open_registry(void)
     socklen_t size = sizeof at;
     FILE *file;
 
-    behind.listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    ck_assert_int_eq(bind(behind.listener, (const struct sockaddr *)&at, sizeof at), 0);
-    ck_assert_int_eq(listen(behind.listener, 8), 0);
-    ck_assert_int_eq(getsockname(behind.listener, (struct sockaddr *)&at, &size), 0);
-    behind.port = ntohs(at.sin_port);
-    config.url = url = mem_format("http://127.0.0.1:%u", behind.port);
+    upstream.listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    ck_assert_int_eq(bind(upstream.listener, (const struct sockaddr *)&at, sizeof at), 0);
+    ck_assert_int_eq(listen(upstream.listener, 8), 0);
+    ck_assert_int_eq(getsockname(upstream.listener, (struct sockaddr *)&at, &size), 0);
+    upstream.port = ntohs(at.sin_port);
+    config.url = url = mem_format("http://127.0.0.1:%u", upstream.port);
     login = mem_format("/tmp/registry-login-%d", getpid());
     file = fopen(login, "we");
     ck_assert_ptr_nonnull(file);
@@ -103,12 +104,13 @@ static void close_registry(void)
 {
     world_close();
     image_registry_free(world_gateway.images);
-    close(behind.listener);
+    close(upstream.listener);
 }
 
 /* ---- a client */
 
-/* "Authorization: Basic ...", as docker sends it after a login. Gives. */
+/* Return "Authorization: Basic ...", as docker sends it after a login. The caller frees the
+ * result. */
 static char *login(void)
 {
     struct reply reply =
@@ -124,7 +126,7 @@ static char *login(void)
     return header;
 }
 
-static struct reply images(const char *line, const char *more, const char *body)
+static struct reply registry_call(const char *line, const char *more, const char *body)
 {
     scope(text_free) char *authorization = login();
     scope(text_free) char *head = mem_format("%s HTTP/1.1\r\n%s%s", line, authorization, more);
@@ -132,7 +134,7 @@ static struct reply images(const char *line, const char *more, const char *body)
     return ask(head, body);
 }
 
-static void make_repository(const char *more)
+static void create_repository(const char *more)
 {
     scope(text_free) char *body = mem_format("{\"repositoryName\":\"web\"%s}", more);
     struct reply reply =
@@ -144,9 +146,9 @@ static void make_repository(const char *more)
     free(reply.body);
 }
 
-static void expect(struct reply *reply, int status, const char *piece)
+static void expect(struct reply *reply, int status, const char *substring)
 {
-    ck_assert_msg(reply->status == status && strstr(reply->body, piece), "%d %s", reply->status,
+    ck_assert_msg(reply->status == status && strstr(reply->body, substring), "%d %s", reply->status,
                   reply->body);
     free(reply->body);
 }
@@ -159,16 +161,16 @@ TEST(who_has_no_login_is_told_how_to_show_one)
     expect(&reply, 401, "\"UNAUTHORIZED\"");
     reply = ask("GET /v2/ HTTP/1.1\r\nAuthorization: Basic QVdTOng=\r\n", ""); /* AWS:x */
     expect(&reply, 401, "get-login-password");
-    reply = images("GET /v2/", "", "");
+    reply = registry_call("GET /v2/", "", "");
     expect(&reply, 200, "{}");
 }
 
 TEST(what_nobody_made_is_unknown)
 {
-    struct reply reply = images("GET /v2/web/manifests/v7", "", "");
+    struct reply reply = registry_call("GET /v2/web/manifests/v7", "", "");
 
     expect(&reply, 404, "\"NAME_UNKNOWN\"");
-    reply = images("DELETE /v2/web/manifests/v7", "", "");
+    reply = registry_call("DELETE /v2/web/manifests/v7", "", "");
     expect(&reply, 405, "\"UNSUPPORTED\"");
 }
 
@@ -176,60 +178,64 @@ TEST(clients_stay_with_cais)
 {
     struct reply reply;
 
-    make_repository("");
-    begin(
+    create_repository("");
+    start_upstream(
         "HTTP/1.1 202 Accepted\r\nLocation: http://127.0.0.1:%u/v2/web/blobs/uploads/1?_state=a\r\n"
         "Content-Length: 0\r\nSet-Cookie: a=b\r\n\r\n",
         NULL);
-    reply = images("POST /v2/web/blobs/uploads/?from=api&mount=" DIGEST, "", "");
+    reply = registry_call("POST /v2/web/blobs/uploads/?from=api&mount=" DIGEST, "", "");
     end();
     ck_assert_ptr_nonnull(strstr(reply.head, "\r\nLocation: /v2/web/blobs/uploads/1?_state=a\r\n"));
     ck_assert_ptr_null(strcasestr(reply.head, "Set-Cookie"));
     expect(&reply, 202, "");
-    ck_assert_ptr_eq(strstr(behind.asked[0], "POST /v2/web/blobs/uploads/ HTTP/1.1\r\n"),
-                     behind.asked[0]);
+    ck_assert_ptr_eq(strstr(upstream.received[0], "POST /v2/web/blobs/uploads/ HTTP/1.1\r\n"),
+                     upstream.received[0]);
     /* cais:behind */
-    ck_assert_ptr_nonnull(strstr(behind.asked[0], "Authorization: Basic Y2FpczpiZWhpbmQ=\r\n"));
+    ck_assert_ptr_nonnull(
+        strstr(upstream.received[0], "Authorization: Basic Y2FpczpiZWhpbmQ=\r\n"));
 }
 
 TEST(a_layer_that_is_elsewhere_is_fetched_from_there)
 {
     struct reply reply;
 
-    make_repository("");
-    begin("HTTP/1.1 307 Temporary Redirect\r\nLocation: http://127.0.0.1:%u/store?key=1\r\n"
-          "Content-Length: 0\r\nConnection: close\r\n\r\n",
-          "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlayer");
-    reply = images("GET /v2/web/blobs/" DIGEST, "", "");
+    create_repository("");
+    start_upstream(
+        "HTTP/1.1 307 Temporary Redirect\r\nLocation: http://127.0.0.1:%u/store?key=1\r\n"
+        "Content-Length: 0\r\nConnection: close\r\n\r\n",
+        "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlayer");
+    reply = registry_call("GET /v2/web/blobs/" DIGEST, "", "");
     end();
     ck_assert_ptr_null(strcasestr(reply.head, "Location"));
     expect(&reply, 200, "layer");
-    ck_assert_ptr_eq(strstr(behind.asked[1], "GET /store?key=1 HTTP/1.1\r\n"), behind.asked[1]);
-    ck_assert_ptr_null(strstr(behind.asked[1], "Authorization"));
+    ck_assert_ptr_eq(strstr(upstream.received[1], "GET /store?key=1 HTTP/1.1\r\n"),
+                     upstream.received[1]);
+    ck_assert_ptr_null(strstr(upstream.received[1], "Authorization"));
 }
 
 TEST(a_store_that_refuses_a_layer_is_not_the_registry)
 {
     struct reply reply;
 
-    make_repository("");
-    begin("HTTP/1.1 307 Temporary Redirect\r\nLocation: http://127.0.0.1:%u/store?key=1\r\n"
-          "Content-Length: 0\r\nConnection: close\r\n\r\n",
-          "HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
-    reply = images("GET /v2/web/blobs/" DIGEST, "", "");
+    create_repository("");
+    start_upstream(
+        "HTTP/1.1 307 Temporary Redirect\r\nLocation: http://127.0.0.1:%u/store?key=1\r\n"
+        "Content-Length: 0\r\nConnection: close\r\n\r\n",
+        "HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
+    reply = registry_call("GET /v2/web/blobs/" DIGEST, "", "");
     end();
-    expect(&reply, 502, "leads to another server");
+    expect(&reply, 502, "redirected to another server");
 }
 
 TEST(a_registry_that_does_not_know_us_is_not_the_client_s_fault)
 {
     struct reply reply;
 
-    make_repository("");
-    begin("HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"behind\"\r\n"
-          "Content-Length: 0\r\nConnection: close\r\n\r\n",
-          NULL);
-    reply = images("GET /v2/web/manifests/v7", "", "");
+    create_repository("");
+    start_upstream("HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"behind\"\r\n"
+                   "Content-Length: 0\r\nConnection: close\r\n\r\n",
+                   NULL);
+    reply = registry_call("GET /v2/web/manifests/v7", "", "");
     end();
     ck_assert_ptr_null(strcasestr(reply.head, "WWW-Authenticate"));
     expect(&reply, 502, "--registry-login");
@@ -241,21 +247,21 @@ TEST(an_image_is_listed_when_its_client_hears_of_it)
 {
     struct reply reply;
 
-    make_repository(",\"imageTagMutability\":\"IMMUTABLE\"");
-    begin(CREATED, NULL);
-    reply =
-        images("PUT /v2/web/manifests/v7", "Content-Type: application/x-manifest\r\n", MANIFEST);
+    create_repository(",\"imageTagMutability\":\"IMMUTABLE\"");
+    start_upstream(CREATED, NULL);
+    reply = registry_call("PUT /v2/web/manifests/v7", "Content-Type: application/x-manifest\r\n",
+                          MANIFEST);
     end();
     expect(&reply, 201, "");
-    ck_assert_ptr_nonnull(strstr(behind.asked[0], "\r\n\r\n" MANIFEST));
+    ck_assert_ptr_nonnull(strstr(upstream.received[0], "\r\n\r\n" MANIFEST));
     reply = ask("POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION
                 "X-Amz-Target: AmazonEC2ContainerRegistry_V20150921.DescribeImages\r\n",
                 "{\"repositoryName\":\"web\"}");
     ck_assert_ptr_nonnull(strstr(reply.body, "\"imageSizeInBytes\":3004"));
     ck_assert_ptr_nonnull(strstr(reply.body, "application/x-manifest"));
     expect(&reply, 200, "\"imageTags\":[\"v7\"]");
-    /* The registry is not asked to give the tag to another image. */
-    reply = images("PUT /v2/web/manifests/v7", "", "{}");
+    /* The request to move the tag to another image is not forwarded to the registry. */
+    reply = registry_call("PUT /v2/web/manifests/v7", "", "{}");
     expect(&reply, 400, "\"TAG_INVALID\"");
 }
 
@@ -264,17 +270,18 @@ TEST(an_image_that_nobody_could_record_is_to_be_pushed_again)
     scope(text_free) char *authorization = NULL, *head = NULL;
     struct reply reply;
 
-    make_repository("");
+    create_repository("");
     authorization = login();
     head = mem_format("PUT /v2/web/manifests/v7 HTTP/1.1\r\n%s", authorization);
-    begin(CREATED, NULL);
+    start_upstream(CREATED, NULL);
     world_force(CALL_NO_LEADER);
     reply = ask(head, MANIFEST);
     end();
     expect(&reply, 503, "push it again");
 }
 
-/* "Authorization: Basic ..." of a login that says this. Gives. */
+/* Return "Authorization: Basic ..." for a login with this session name and expiry. The caller frees
+ * the result. */
 static char *login_of(const char *name, uint64_t expires_ms)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
@@ -290,7 +297,7 @@ static char *login_of(const char *name, uint64_t expires_ms)
     return mem_format("Authorization: Basic %s\r\n", buffer_text(&encoded));
 }
 
-static struct reply ask_with(const char *line, const char *authorization)
+static struct reply request_with(const char *line, const char *authorization)
 {
     scope(text_free) char *head = mem_format("%s HTTP/1.1\r\n%s", line, authorization);
 
@@ -302,21 +309,21 @@ TEST(a_worker_s_login_pulls_and_pushes_nothing)
     scope(text_free) char *login = login_of("image-pull", UINT64_MAX);
     struct reply reply;
 
-    make_repository("");
-    begin("HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\n{}", NULL);
-    reply = ask_with("GET /v2/web/manifests/v7", login);
+    create_repository("");
+    start_upstream("HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\n{}", NULL);
+    reply = request_with("GET /v2/web/manifests/v7", login);
     end();
     expect(&reply, 200, "{}");
-    reply = ask_with("PUT /v2/web/manifests/v7", login);
+    reply = request_with("PUT /v2/web/manifests/v7", login);
     expect(&reply, 403, "\"DENIED\"");
-    reply = ask_with("POST /v2/web/blobs/uploads/", login);
+    reply = request_with("POST /v2/web/blobs/uploads/", login);
     expect(&reply, 403, "may only pull");
 }
 
 TEST(a_login_ends)
 {
     scope(text_free) char *login = login_of("image-pull", 1);
-    struct reply reply = ask_with("GET /v2/", login);
+    struct reply reply = request_with("GET /v2/", login);
 
     expect(&reply, 401, "expired");
 }
@@ -326,9 +333,9 @@ TEST(a_manifest_has_a_limit)
     scope(text_free) char *body = mem_zeroed(1, LIMIT_BODY_BYTES + 2);
     struct reply reply;
 
-    make_repository("");
+    create_repository("");
     memset(body, ' ', LIMIT_BODY_BYTES + 1);
-    reply = images("PUT /v2/web/manifests/v7", "", body);
+    reply = registry_call("PUT /v2/web/manifests/v7", "", body);
     expect(&reply, 413, "\"SIZE_INVALID\"");
 }
 

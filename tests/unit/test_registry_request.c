@@ -1,4 +1,4 @@
-/* Requests to a registry of images: what they ask for, and which right that needs. */
+/* Test the parsing of image registry requests and the permission that each one needs. */
 #include "server/manager/gateway/registry_request.h"
 #include "tests/unit/cases.h"
 
@@ -20,14 +20,14 @@ static const struct {
     {"PATCH", "/v2/web/blobs/uploads/1f-2e?_state=a/b", 0, "UploadLayerPart", "web", ""},
     {"PUT", "/v2/web/blobs/uploads/1f-2e?digest=" DIGEST, 0, "CompleteLayerUpload", "web", ""},
     {"GET", "/v2/web/tags/list?n=10", 0, "ListImages", "web", ""},
-    /* A repository may be called as what stands behind its name. */
+    /* A repository name may contain the path keywords that follow it. */
     {"GET", "/v2/blobs/manifests/manifests/v7", 0, "BatchGetImage", "blobs/manifests", "v7"},
     {"DELETE", "/v2/web/manifests/v7", REGISTRY_UNSUPPORTED, NULL, NULL, NULL},
     {"DELETE", "/v2/web/blobs/" DIGEST, REGISTRY_UNSUPPORTED, NULL, NULL, NULL},
     {"GET", "/v2/_catalog", REGISTRY_UNSUPPORTED, NULL, NULL, NULL},
     {"POST", "/v2/", REGISTRY_UNSUPPORTED, NULL, NULL, NULL},
-    {"GET", "/v2/Web/manifests/v7", REGISTRY_NO_NAME, NULL, NULL, NULL},
-    {"GET", "/v2/web/manifests/sha256:00", REGISTRY_NO_REFERENCE, NULL, NULL, NULL},
+    {"GET", "/v2/Web/manifests/v7", REGISTRY_INVALID_NAME, NULL, NULL, NULL},
+    {"GET", "/v2/web/manifests/sha256:00", REGISTRY_INVALID_REFERENCE, NULL, NULL, NULL},
     {"GET", "/v2/web/../api/manifests/v7", REGISTRY_UNKNOWN, NULL, NULL, NULL},
     {"GET", "/v2/web%2f..%2fapi/manifests/v7", REGISTRY_UNKNOWN, NULL, NULL, NULL},
     {"GET", "/v2/web", REGISTRY_UNKNOWN, NULL, NULL, NULL},

@@ -1,4 +1,4 @@
-/* The daemon's line to the relay of processes. The test answers in the relay's place. */
+/* Test the daemon's channel to the process relay. The test responds in place of the relay. */
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,22 +17,23 @@ void __wrap_traffic_attach(struct traffic *traffic, enum traffic_path path,
     back_end = *attached;
 }
 
-static bool is_told(const struct conditions *conditions)
+static bool is_acknowledged(const struct conditions *conditions)
 {
     scope(text_free) char *problem = back_end.changed(back_end.owner, conditions);
 
     return !problem;
 }
 
-static void answer(int fd)
+static void acknowledge(int fd)
 {
     ck_assert_int_eq(send(fd, &(size_t){0}, sizeof(size_t), MSG_NOSIGNAL), sizeof(size_t));
 }
 
-/* At the end of its line the relay would heal everything, while the daemon lists the faults. */
+/* If its channel were closed, the relay would clear all faults while the daemon still lists
+ * them. */
 TEST(a_relay_that_was_held_up_is_still_told_everything)
 {
-    const struct timeval patience = {.tv_usec = 1000};
+    const struct timeval timeout = {.tv_usec = 1000};
     scope(layout_free) struct layout *layout = NULL;
     struct layout_options options;
     struct conditions *conditions;
@@ -45,20 +46,20 @@ TEST(a_relay_that_was_held_up_is_still_told_everything)
     layout = layout_new(&options);
     conditions = conditions_new(layout, &(struct latencies){0});
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
-    setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     relay = (struct relay_process){.layout = layout, .channel = ends[0]};
     relay_process_attach(&relay, NULL, NULL);
 
-    ck_assert(!is_told(conditions));
+    ck_assert(!is_acknowledged(conditions));
     len = recv(ends[1], bytes, sizeof bytes, MSG_DONTWAIT);
-    ck_assert(!is_told(conditions));
+    ck_assert(!is_acknowledged(conditions));
     ck_assert_int_eq(recv(ends[1], bytes, sizeof bytes, MSG_DONTWAIT), len);
-    answer(ends[1]);
-    answer(ends[1]);
-    ck_assert_msg(!is_told(conditions), "a late answer was taken for a new one");
-    answer(ends[1]);
-    answer(ends[1]);
-    ck_assert(is_told(conditions));
+    acknowledge(ends[1]);
+    acknowledge(ends[1]);
+    ck_assert_msg(!is_acknowledged(conditions), "a late answer was taken for a new one");
+    acknowledge(ends[1]);
+    acknowledge(ends[1]);
+    ck_assert(is_acknowledged(conditions));
 
     conditions_free(conditions);
     close(ends[0]);

@@ -1,5 +1,6 @@
 /*
- * Reports of rehearsals, from what was measured to each form: recovery, verdicts and comparisons.
+ * Test rehearsal reports, from measurements to each output format: recovery, verdicts and
+ * comparisons.
  */
 #include <check.h>
 #include <stdlib.h>
@@ -13,12 +14,13 @@
 #include "server/lab/report/result.h"
 #include "tests/unit/cases.h"
 
-enum { END_MS = 10000, LOOKS_MAX = 6 };
+enum { END_MS = 10000, SAMPLES_MAX = 6 };
 
-/* A look at a service that is to have `wanted` tasks. The first is at 1 ms: 0 ends a list. */
-#define LOOK(ms, wanted, running, failing)                                                         \
+/* A sample of a service that should have `wanted` tasks. The first sample is at 1 ms, because 0
+ * terminates a list. */
+#define SAMPLE(ms, wanted, running, failing)                                                       \
     {                                                                                              \
-        ms, ms, (failing) ? WATCH_IN_PART : WATCH_ANSWERED, WATCH_NO_BALANCER, wanted, running,    \
+        ms, ms, (failing) ? WATCH_PARTIAL : WATCH_ANSWERED, WATCH_NO_BALANCER, wanted, running,    \
             failing, 0                                                                             \
     }
 #define BALANCED(ms, how)                                                                          \
@@ -27,48 +29,52 @@ enum { END_MS = 10000, LOOKS_MAX = 6 };
     }
 
 static struct scenario *scenario;
-static struct account account;
+static struct timeline account;
 static struct watched watched;
 
-static void see_leader(unsigned at_ms, int leader)
+static void record_leader(unsigned at_ms, int leader)
 {
-    watched.looks = mem_resize(watched.looks, watched.count + 1, sizeof *watched.looks);
-    watched.looks[watched.count++] = (struct lab_look){at_ms, leader, {2}};
+    watched.observations =
+        mem_resize(watched.observations, watched.count + 1, sizeof *watched.observations);
+    watched.observations[watched.count++] = (struct lab_observation){at_ms, leader, {2}};
 }
 
-static void see_service(const struct service_look *looks)
+static void record_service(const struct service_observation *looks)
 {
     struct watched_service *seen = &watched.services[0];
 
-    while (seen->count < LOOKS_MAX && looks[seen->count].at_ms > 0)
+    while (seen->count < SAMPLES_MAX && looks[seen->count].at_ms > 0)
         seen->requests.tasks_failed += looks[seen->count++].failing;
-    seen->looks = mem_copy(looks, LOOKS_MAX * sizeof *looks);
+    seen->observations = mem_copy(looks, SAMPLES_MAX * sizeof *looks);
     seen->requests.to_tasks = 100;
 }
 
-static void see_fault(const char *verb, const char *text, int began_ms, int ended_ms)
+static void record_fault(const char *verb, const char *text, int began_ms, int ended_ms)
 {
     json_array_append_new(json_object_get(watched.fault_log, "faults"),
                           json_pack("{s:s, s:s, s:i, s:o*}", "verb", verb, "text", text, "beganMs",
                                     began_ms, "endedMs", ended_ms ? json_integer(ended_ms) : NULL));
 }
 
-static void tell(unsigned at_ms, enum account_mark mark, size_t step, const char *text)
+static void record_line(unsigned at_ms, enum timeline_mark mark, size_t step, const char *text)
 {
     account.lines = mem_resize(account.lines, account.line_count + 1, sizeof *account.lines);
-    account.lines[account.line_count++] =
-        (struct account_line){.at_ms = at_ms, .mark = mark, .step = step, .text = mem_string(text)};
+    account.lines[account.line_count++] = (struct timeline_line){
+        .at_ms = at_ms, .mark = mark, .step = step, .text = mem_string(text)};
 }
 
-/* 100 requests a second; those from lost_ms on and before found_ms are not answered. */
-static void load(uint32_t took_us, unsigned lost_ms, unsigned found_ms, enum tally_outcome fate)
+/* Record 100 requests per second. Those from `lost_ms` up to but excluding `found_ms` fail with the
+ * given outcome. */
+static void load(uint32_t took_us, unsigned lost_ms, unsigned found_ms,
+                 enum load_stats_outcome fate)
 {
     for (unsigned ms = 0; ms < END_MS; ms += 10)
-        tally_add(&account.tallies[0],
-                  (struct tally_request){
-                      .due_us = ms * UINT64_C(1000),
-                      .took_us = took_us,
-                      .outcome = ms >= lost_ms && ms < found_ms ? (uint8_t)fate : TALLY_AT_ONCE});
+        load_stats_add(&account.stats[0],
+                       (struct load_stats_request){.due_us = ms * UINT64_C(1000),
+                                                   .latency_us = took_us,
+                                                   .outcome = ms >= lost_ms && ms < found_ms
+                                                                  ? (uint8_t)fate
+                                                                  : LOAD_STATS_FIRST_TRY});
 }
 
 static void setup(void)
@@ -80,22 +86,22 @@ static void setup(void)
                                      "expect leader",
                                      &options, false, &scenario));
     watched = (struct watched){.end_ms = END_MS, .fault_log = json_pack("{s:[]}", "faults")};
-    see_leader(0, 0);
+    record_leader(0, 0);
 }
 
 static void teardown(void)
 {
     scenario_free(scenario);
-    account_fini(&account);
+    timeline_fini(&account);
     watched_fini(&watched);
 }
 
-static void has(const char *text, const char *what)
+static void assert_contains(const char *text, const char *what)
 {
     ck_assert_msg(strstr(text, what) != NULL, "%s: not in %.3000s", what, text);
 }
 
-/* ---- recovery, of a fault at 2 s that has the time until 6 s to itself */
+/* ---- recovery from a fault at 2 s, with no other fault until 6 s */
 
 static void check_recovery(enum recovery_outcome outcome, unsigned ms, const char *cause)
 {
@@ -109,44 +115,44 @@ static void check_recovery(enum recovery_outcome outcome, unsigned ms, const cha
 }
 
 static const struct {
-    struct service_look looks[LOOKS_MAX];
+    struct service_observation looks[SAMPLES_MAX];
     enum recovery_outcome outcome;
     unsigned ms;
     const char *cause;
 } shortages[] = {
-    {{LOOK(1, 3, 3, 0)}, RECOVERY_UNDISTURBED, 4000, NULL},
-    /* A task hangs, is given up, and is replaced. */
-    {{LOOK(1, 3, 3, 0), LOOK(2100, 3, 3, 1), LOOK(5000, 3, 2, 0), LOOK(7000, 3, 3, 0)},
+    {{SAMPLE(1, 3, 3, 0)}, RECOVERY_UNDISTURBED, 4000, NULL},
+    /* A task hangs, is stopped, and is replaced. */
+    {{SAMPLE(1, 3, 3, 0), SAMPLE(2100, 3, 3, 1), SAMPLE(5000, 3, 2, 0), SAMPLE(7000, 3, 3, 0)},
      RECOVERY_RECOVERED,
      5000,
      "2 of 3 tasks of web answered"},
-    {{LOOK(1, 3, 3, 0), LOOK(2100, 3, 3, 2)},
+    {{SAMPLE(1, 3, 3, 0), SAMPLE(2100, 3, 3, 2)},
      RECOVERY_UNRECOVERED,
      8000,
      "1 of 3 tasks of web answered"},
-    /* A request to a paused task is answered when that goes on. */
-    {{LOOK(1, 3, 3, 0),
-      LOOK(2100, 3, 3, 1),
+    /* A request to a paused task is answered when the task resumes. */
+    {{SAMPLE(1, 3, 3, 0),
+      SAMPLE(2100, 3, 3, 1),
       {3300, 4000, WATCH_ANSWERED, WATCH_NO_BALANCER, 3, 3, 0, 0}},
      RECOVERY_RECOVERED,
      2000,
      "2 of 3 tasks of web answered"},
-    /* It is well for a moment only. */
-    {{LOOK(1, 3, 3, 0), LOOK(2100, 3, 2, 0), LOOK(3000, 3, 3, 0), LOOK(4000, 3, 2, 0),
-      LOOK(4500, 3, 3, 0)},
+    /* The service is healthy only briefly. */
+    {{SAMPLE(1, 3, 3, 0), SAMPLE(2100, 3, 2, 0), SAMPLE(3000, 3, 3, 0), SAMPLE(4000, 3, 2, 0),
+      SAMPLE(4500, 3, 3, 0)},
      RECOVERY_RECOVERED,
      2500,
      "2 of 3 tasks of web answered"},
-    /* What the next fault does. */
-    {{LOOK(1, 3, 3, 0), LOOK(6100, 3, 3, 1)}, RECOVERY_UNDISTURBED, 4000, NULL},
-    /* The watch had not yet seen that it had started. */
-    {{LOOK(1, 3, 0, 0), LOOK(2080, 3, 3, 0)}, RECOVERY_UNDISTURBED, 4000, NULL},
-    /* It is scaled; and it loses a task meanwhile. */
-    {{LOOK(1, 3, 3, 0), LOOK(3000, 5, 3, 0), LOOK(4000, 5, 5, 0)},
+    /* The disturbance belongs to the next fault. */
+    {{SAMPLE(1, 3, 3, 0), SAMPLE(6100, 3, 3, 1)}, RECOVERY_UNDISTURBED, 4000, NULL},
+    /* The watcher had not yet seen the service start. */
+    {{SAMPLE(1, 3, 0, 0), SAMPLE(2080, 3, 3, 0)}, RECOVERY_UNDISTURBED, 4000, NULL},
+    /* The service is scaled; in the second row it also loses a task meanwhile. */
+    {{SAMPLE(1, 3, 3, 0), SAMPLE(3000, 5, 3, 0), SAMPLE(4000, 5, 5, 0)},
      RECOVERY_UNDISTURBED,
      4000,
      NULL},
-    {{LOOK(1, 3, 3, 0), LOOK(3000, 5, 3, 1), LOOK(4000, 5, 5, 0)},
+    {{SAMPLE(1, 3, 3, 0), SAMPLE(3000, 5, 3, 1), SAMPLE(4000, 5, 5, 0)},
      RECOVERY_RECOVERED,
      2000,
      "2 of 5 tasks of web answered"},
@@ -160,61 +166,61 @@ static const struct {
 
 TEST(a_service_has_recovered_when_all_its_tasks_answer, .rows = ROWS(shortages))
 {
-    see_service(shortages[_i].looks);
+    record_service(shortages[_i].looks);
     check_recovery(shortages[_i].outcome, shortages[_i].ms, shortages[_i].cause);
 }
 
 TEST(a_service_that_speaks_no_http_is_counted)
 {
-    see_service((struct service_look[LOOKS_MAX]){LOOK(1, 3, 3, 3), LOOK(2500, 3, 2, 2),
-                                                 LOOK(3000, 3, 3, 3)});
+    record_service((struct service_observation[SAMPLES_MAX]){
+        SAMPLE(1, 3, 3, 3), SAMPLE(2500, 3, 2, 2), SAMPLE(3000, 3, 3, 3)});
     watched.services[0].requests.tasks_failed = watched.services[0].requests.to_tasks;
     check_recovery(RECOVERY_RECOVERED, 1000, "2 of 3 tasks of web ran");
 }
 
 TEST(an_election_between_two_looks_is_a_disturbance)
 {
-    see_leader(2100, 1);
-    check_recovery(RECOVERY_RECOVERED, 100, "no manager led");
-    see_leader(3000, -1);
-    check_recovery(RECOVERY_UNRECOVERED, 8000, "no manager led");
-    see_leader(3500, 2);
-    check_recovery(RECOVERY_RECOVERED, 1500, "no manager led");
+    record_leader(2100, 1);
+    check_recovery(RECOVERY_RECOVERED, 100, "there was no leader");
+    record_leader(3000, -1);
+    check_recovery(RECOVERY_UNRECOVERED, 8000, "there was no leader");
+    record_leader(3500, 2);
+    check_recovery(RECOVERY_RECOVERED, 1500, "there was no leader");
 }
 
 TEST(lost_requests_are_a_disturbance)
 {
-    load(500, 2000, 3000, TALLY_UNSENT);
+    load(500, 2000, 3000, LOAD_STATS_UNSENT);
     check_recovery(RECOVERY_UNDISTURBED, 4000, NULL);
-    load(500, 2000, 2700, TALLY_HUNG);
+    load(500, 2000, 2700, LOAD_STATS_HUNG);
     check_recovery(RECOVERY_RECOVERED, 700, "web lost requests");
-    load(500, 2000, END_MS, TALLY_ERROR);
+    load(500, 2000, END_MS, LOAD_STATS_ERROR);
     check_recovery(RECOVERY_UNRECOVERED, 8000, "web lost requests");
 }
 
 /* The load loses requests from 2 s on, until it is switched off. */
 static const struct {
     unsigned off_ms;
-    struct service_look looks[LOOKS_MAX];
-    int fault_ended_ms; /* 0: it stays. */
+    struct service_observation looks[SAMPLES_MAX];
+    int fault_ended_ms; /* 0: the fault never ends. */
     enum recovery_outcome outcome;
     unsigned ms;
 } switched_off[] = {
-    {8000, {LOOK(1, 3, 3, 0)}, 8500, RECOVERY_RECOVERED, 6500},
-    {3000, {LOOK(1, 3, 3, 0)}, 8500, RECOVERY_RECOVERED, 6500},
-    {8000, {LOOK(1, 3, 3, 0)}, 2001, RECOVERY_RECOVERED, 6000},
-    {8000, {LOOK(1, 3, 3, 0)}, 0, RECOVERY_UNRECOVERED, 8000},
-    {3000, {LOOK(1, 3, 3, 0)}, 0, RECOVERY_UNRECOVERED, 8000},
-    /* The watch sees the same trouble, and its end. */
+    {8000, {SAMPLE(1, 3, 3, 0)}, 8500, RECOVERY_RECOVERED, 6500},
+    {3000, {SAMPLE(1, 3, 3, 0)}, 8500, RECOVERY_RECOVERED, 6500},
+    {8000, {SAMPLE(1, 3, 3, 0)}, 2001, RECOVERY_RECOVERED, 6000},
+    {8000, {SAMPLE(1, 3, 3, 0)}, 0, RECOVERY_UNRECOVERED, 8000},
+    {3000, {SAMPLE(1, 3, 3, 0)}, 0, RECOVERY_UNRECOVERED, 8000},
+    /* The watcher sees the same disturbance, and its end. */
     {8000,
-     {LOOK(1, 3, 3, 0), LOOK(2100, 3, 3, 1), LOOK(9000, 3, 3, 0)},
+     {SAMPLE(1, 3, 3, 0), SAMPLE(2100, 3, 3, 1), SAMPLE(9000, 3, 3, 0)},
      0,
      RECOVERY_RECOVERED,
      7000},
-    {8000, {LOOK(1, 3, 3, 0), LOOK(2100, 3, 3, 1)}, 8500, RECOVERY_UNRECOVERED, 8000},
-    /* What the watch saw was over long before. */
+    {8000, {SAMPLE(1, 3, 3, 0), SAMPLE(2100, 3, 3, 1)}, 8500, RECOVERY_UNRECOVERED, 8000},
+    /* The disturbance that the watcher saw ended long before. */
     {8000,
-     {LOOK(1, 3, 3, 0), LOOK(2100, 3, 3, 1), LOOK(3000, 3, 3, 0)},
+     {SAMPLE(1, 3, 3, 0), SAMPLE(2100, 3, 3, 1), SAMPLE(3000, 3, 3, 0)},
      0,
      RECOVERY_UNRECOVERED,
      8000},
@@ -225,11 +231,11 @@ TEST(to_switch_a_load_off_neither_mends_nor_breaks, .rows = ROWS(switched_off))
     struct disturbances found;
     struct recovery recovery;
 
-    load(500, 2000, END_MS, TALLY_ERROR);
-    account.tallies[0].count = switched_off[_i].off_ms / 10;
-    account.tallies[0].off_us = switched_off[_i].off_ms * UINT64_C(1000);
-    see_service(switched_off[_i].looks);
-    see_fault("inject", "loss web 30%", 2000, switched_off[_i].fault_ended_ms);
+    load(500, 2000, END_MS, LOAD_STATS_ERROR);
+    account.stats[0].count = switched_off[_i].off_ms / 10;
+    account.stats[0].off_us = switched_off[_i].off_ms * UINT64_C(1000);
+    record_service(switched_off[_i].looks);
+    record_fault("inject", "loss web 30%", 2000, switched_off[_i].fault_ended_ms);
     found = disturbances_find(scenario, &watched, &account);
     recovery = recovery_of(&found, 2000, END_MS);
     ck_assert_int_eq(recovery.outcome, switched_off[_i].outcome);
@@ -239,35 +245,36 @@ TEST(to_switch_a_load_off_neither_mends_nor_breaks, .rows = ROWS(switched_off))
 
 TEST(the_wait_for_the_last_requests_that_hang_is_no_recovery)
 {
-    load(5000 * 1000, 2000, END_MS, TALLY_HUNG);
+    load(5000 * 1000, 2000, END_MS, LOAD_STATS_HUNG);
     watched.end_ms += 5000;
     check_recovery(RECOVERY_UNRECOVERED, 13000, "web lost requests");
 }
 
 /* ---- reports */
 
-/* Both kills are in one millisecond. The first check fails with these words, unless they are NULL.
- */
+/* Both kills happen in the same millisecond. The first check fails with the message `failure`,
+ * unless that is NULL. */
 static void play(const char *failure)
 {
-    tell(0, ACCOUNT_STEP, 0, "");
-    tell(2000, ACCOUNT_STEP, 1, "");
-    tell(2000, ACCOUNT_STEP, 2, "");
-    see_fault("kill", "kill m1", 2000, 0);
-    see_fault("kill", "kill w1", 2000, 4000);
-    tell(2001, ACCOUNT_STEP, 3, "");
-    tell(5000, failure ? ACCOUNT_FAILED : ACCOUNT_HELD, 3, failure ? failure : "m2 leads");
-    tell(5000, ACCOUNT_STEP, 4, "");
-    tell(6000, ACCOUNT_HELD, 4, "m2 leads");
+    record_line(0, TIMELINE_STEP, 0, "");
+    record_line(2000, TIMELINE_STEP, 1, "");
+    record_line(2000, TIMELINE_STEP, 2, "");
+    record_fault("kill", "kill m1", 2000, 0);
+    record_fault("kill", "kill w1", 2000, 4000);
+    record_line(2001, TIMELINE_STEP, 3, "");
+    record_line(5000, failure ? TIMELINE_FAILED : TIMELINE_PASSED, 3,
+                failure ? failure : "m2 leads");
+    record_line(5000, TIMELINE_STEP, 4, "");
+    record_line(6000, TIMELINE_PASSED, 4, "m2 leads");
 }
 
-static json_t *result(const char *file, enum playing_end end)
+static json_t *result(const char *file, enum run_outcome end)
 {
     return result_of(
-        &(struct playing){file, file, "cais lab run", scenario, &account, &watched, end});
+        &(struct scenario_run){file, file, "cais lab run", scenario, &account, &watched, end});
 }
 
-/* Takes the result. */
+/* Takes ownership of `first`. */
 static json_t *report_of(json_t *first)
 {
     json_t *report =
@@ -277,13 +284,13 @@ static json_t *report_of(json_t *first)
     return report;
 }
 
-static void form_has(void (*make)(const json_t *, struct buffer *), const json_t *report,
-                     const char *what)
+static void assert_output_contains(void (*make)(const json_t *, struct buffer *),
+                                   const json_t *report, const char *what)
 {
     scope(buffer_fini) struct buffer text = {0};
 
     make(report, &text);
-    has(buffer_text(&text), what);
+    assert_contains(buffer_text(&text), what);
 }
 
 static void first_text(const json_t *report, struct buffer *out)
@@ -296,22 +303,25 @@ TEST(faults_have_their_statements_and_spans)
     json_t *report;
 
     play("nobody leads");
-    see_leader(2300, 1);
-    see_fault("inject", "pause w2", 5500, 5600); /* Somebody else's. */
-    report = report_of(result("a.lab", PLAYING_WHOLE));
-    form_has(
+    record_leader(2300, 1);
+    record_fault("inject", "pause w2", 5500,
+                 5600); /* A fault injected from outside the scenario. */
+    report = report_of(result("a.lab", RUN_COMPLETE));
+    assert_output_contains(
         first_text, report,
         "kill leader (line 2): the lab recovered after 0.3 s\n"
         "kill w1 (line 3): the lab recovered after 0.3 s\n"
         "pause w2 (line 5): the lab was not disturbed in 4.5 s\n"
         "to repeat it: cais lab run\n1 held, 1 did not\n  line 4, expect leader: nobody leads\n");
-    form_has(report_html, report, "<title>kill leader, 2.0 s to 10.0 s</title>");
-    form_has(report_html, report, "<title>kill w1, 2.0 s to 4.0 s</title>");
-    form_has(report_html, report, "<title>m2, 2.3 s to 10.0 s</title>");
-    form_has(report_html, report, "<line class=\"failure\" x1=\"50.00%\"");
-    form_has(report_html, report, "<header class=\"failed\">");
-    form_has(report_junit, report, "name=\"expect leader (2)\" time=\"5.000\"></testcase>");
-    form_has(report_junit, report, "<failure message=\"a.lab, line 4: nobody leads\">");
+    assert_output_contains(report_html, report, "<title>kill leader, 2.0 s to 10.0 s</title>");
+    assert_output_contains(report_html, report, "<title>kill w1, 2.0 s to 4.0 s</title>");
+    assert_output_contains(report_html, report, "<title>m2, 2.3 s to 10.0 s</title>");
+    assert_output_contains(report_html, report, "<line class=\"failure\" x1=\"50.00%\"");
+    assert_output_contains(report_html, report, "<header class=\"failed\">");
+    assert_output_contains(report_junit, report,
+                           "name=\"expect leader (2)\" time=\"5.000\"></testcase>");
+    assert_output_contains(report_junit, report,
+                           "<failure message=\"a.lab, line 4: nobody leads\">");
     json_decref(report);
 }
 
@@ -324,20 +334,21 @@ TEST(an_order_to_every_node_is_one_fault)
     scenario_free(steal(scenario));
     ck_assert_ptr_null(
         scenario_read("kill every manager\nkill w1\nexpect leader", &options, false, &scenario));
-    tell(2000, ACCOUNT_STEP, 0, "");
-    see_fault("kill", "kill m1", 2000, 3000);
-    see_fault("kill", "kill m2", 2050, 4000);
-    see_fault("kill", "kill m3", 2100, 3500);
-    tell(2100, ACCOUNT_STEP, 1, "");
-    see_fault("kill", "kill w1", 2100, 0);
-    tell(2101, ACCOUNT_STEP, 2, "");
-    tell(5000, ACCOUNT_HELD, 2, "m2 leads");
-    report = report_of(result("a.lab", PLAYING_WHOLE));
+    record_line(2000, TIMELINE_STEP, 0, "");
+    record_fault("kill", "kill m1", 2000, 3000);
+    record_fault("kill", "kill m2", 2050, 4000);
+    record_fault("kill", "kill m3", 2100, 3500);
+    record_line(2100, TIMELINE_STEP, 1, "");
+    record_fault("kill", "kill w1", 2100, 0);
+    record_line(2101, TIMELINE_STEP, 2, "");
+    record_line(5000, TIMELINE_PASSED, 2, "m2 leads");
+    report = report_of(result("a.lab", RUN_COMPLETE));
     ck_assert_uint_eq(json_array_size(json_object_get(
                           json_array_get(json_object_get(report, "scenarios"), 0), "faults")),
                       2);
-    form_has(report_html, report, "<title>kill every manager, 2.0 s to 4.0 s</title>");
-    form_has(first_text, report, "kill w1 (line 2)");
+    assert_output_contains(report_html, report,
+                           "<title>kill every manager, 2.0 s to 4.0 s</title>");
+    assert_output_contains(first_text, report, "kill w1 (line 2)");
     json_decref(report);
 }
 
@@ -346,11 +357,11 @@ TEST(a_service_whose_tasks_hang_has_not_always_answered)
     json_t *report;
 
     play(NULL);
-    see_service(shortages[1].looks);
-    report = report_of(result("a.lab", PLAYING_WHOLE));
-    form_has(first_text, report,
-             "web answered in part for up to 2.9 s: 1 of its 3 tasks did not\n"
-             "  its tasks answered 99 of 100 requests for /\n");
+    record_service(shortages[1].looks);
+    report = report_of(result("a.lab", RUN_COMPLETE));
+    assert_output_contains(first_text, report,
+                           "web answered in part for up to 2.9 s: 1 of its 3 tasks did not\n"
+                           "  its tasks answered 99 of 100 requests for /\n");
     json_decref(report);
 }
 
@@ -359,14 +370,14 @@ TEST(load_is_told_and_drawn)
     json_t *report;
 
     play(NULL);
-    see_service(shortages[0].looks);
-    load(3000, 2000, 2030, TALLY_HUNG);
-    report = report_of(result("a.lab", PLAYING_WHOLE));
-    form_has(first_text, report, "web answered the watch, but not all of its load\n");
-    form_has(report_markdown, report, "`web`: 1000 requests, 997 answered at once");
-    form_has(report_html, report, "<title>3 not answered, 2.0 s to 2.1 s</title>");
-    form_has(report_html, report, "requests, up to 100 a second");
-    form_has(report_json, report, "\"p99Us\": 3000");
+    record_service(shortages[0].looks);
+    load(3000, 2000, 2030, LOAD_STATS_HUNG);
+    report = report_of(result("a.lab", RUN_COMPLETE));
+    assert_output_contains(first_text, report, "web answered the watch, but not all of its load\n");
+    assert_output_contains(report_markdown, report, "`web`: 1000 requests, 997 answered at once");
+    assert_output_contains(report_html, report, "<title>3 not answered, 2.0 s to 2.1 s</title>");
+    assert_output_contains(report_html, report, "requests, up to 100 per second");
+    assert_output_contains(report_json, report, "\"p99Us\": 3000");
     json_decref(report);
 }
 
@@ -375,10 +386,12 @@ TEST(requests_that_were_not_counted_are_told)
     json_t *report;
 
     play(NULL);
-    load(3000, 0, 0, TALLY_HUNG);
-    account.tallies[0].dropped = 7;
-    report = report_of(result("a.lab", PLAYING_WHOLE));
-    form_has(first_text, report, "the last 7 requests of the load on web are in no figure");
+    load(3000, 0, 0, LOAD_STATS_HUNG);
+    account.stats[0].dropped = 7;
+    report = report_of(result("a.lab", RUN_COMPLETE));
+    assert_output_contains(
+        first_text, report,
+        "the last 7 requests of the load on web are omitted from all statistics");
     json_decref(report);
 }
 
@@ -387,11 +400,12 @@ TEST(texts_are_no_markup)
     json_t *report;
 
     play("</table>\033\xff\"");
-    report = report_of(result("<a&b>``\n# x.lab", PLAYING_WHOLE));
-    form_has(report_html, report, "NO: &lt;/table&gt;\xef\xbf\xbd\xef\xbf\xbd&quot;</td>");
-    form_has(report_html, report, "</span> &lt;a&amp;b&gt;");
-    form_has(report_junit, report, "classname=\"&lt;a&amp;b&gt;");
-    form_has(report_markdown, report, "* ❌ ``` <a&b>`` # x.lab ```: 1 held");
+    report = report_of(result("<a&b>``\n# x.lab", RUN_COMPLETE));
+    assert_output_contains(report_html, report,
+                           "NO: &lt;/table&gt;\xef\xbf\xbd\xef\xbf\xbd&quot;</td>");
+    assert_output_contains(report_html, report, "</span> &lt;a&amp;b&gt;");
+    assert_output_contains(report_junit, report, "classname=\"&lt;a&amp;b&gt;");
+    assert_output_contains(report_markdown, report, "* ❌ ``` <a&b>`` # x.lab ```: 1 held");
     json_decref(report);
 }
 
@@ -399,24 +413,24 @@ TEST(only_what_was_checked_to_the_end_has_held)
 {
     json_t *report;
 
-    tell(0, ACCOUNT_STEP, 0, "");
-    report = report_of(result("idle.lab", PLAYING_WHOLE));
+    record_line(0, TIMELINE_STEP, 0, "");
+    report = report_of(result("idle.lab", RUN_COMPLETE));
     ck_assert_str_eq(reply_text(report, "verdict"), "unchecked");
-    tell(10, ACCOUNT_STEP, 3, "");
-    tell(20, ACCOUNT_FAILED, 3, "nobody leads");
-    report_add(report, result("cut.lab", PLAYING_INTERRUPTED));
+    record_line(10, TIMELINE_STEP, 3, "");
+    record_line(20, TIMELINE_FAILED, 3, "nobody leads");
+    report_add(report, result("cut.lab", RUN_INTERRUPTED));
     ck_assert_str_eq(reply_text(report, "verdict"), "interrupted");
-    report_add(report, result("hang.lab", PLAYING_WHOLE));
-    account_fini(&account);
+    report_add(report, result("hang.lab", RUN_COMPLETE));
+    timeline_fini(&account);
     watched_fini(&watched);
-    report_add(report, result("runc.lab", PLAYING_NO_LAB));
-    report_add(report, result("late.lab", PLAYING_INTERRUPTED));
+    report_add(report, result("runc.lab", RUN_NO_LAB));
+    report_add(report, result("late.lab", RUN_INTERRUPTED));
     ck_assert_str_eq(reply_text(report, "verdict"), "failed");
     ck_assert_str_eq(reply_text(report, "summary"),
                      "5 scenarios: 0 held, 2 did not (hang.lab, line 4; runc.lab, its lab did not "
-                     "start), 1 expected nothing, 1 interrupted, 1 not played");
-    form_has(report_junit, report, "tests=\"15\" failures=\"1\" errors=\"3\"");
-    form_has(report_html, report, "(not played)");
+                     "start), 1 expected nothing, 1 interrupted, 1 not run");
+    assert_output_contains(report_junit, report, "tests=\"15\" failures=\"1\" errors=\"3\"");
+    assert_output_contains(report_html, report, "(not run)");
     json_decref(report);
 }
 
@@ -426,8 +440,8 @@ TEST(a_lab_that_has_ended_tells_no_faults)
 
     play("the lab has ended");
     json_decref(steal(watched.fault_log));
-    report = report_of(result("a.lab", PLAYING_WHOLE));
-    form_has(report_html, report, "no recovery was measured");
+    report = report_of(result("a.lab", RUN_COMPLETE));
+    assert_output_contains(report_html, report, "no recovery was measured");
     json_decref(report);
 }
 
@@ -435,7 +449,7 @@ TEST(a_lab_that_has_ended_tells_no_faults)
 
 struct run {
     const char *failure;
-    unsigned led_ms; /* The new leader came then; 0: never. */
+    unsigned elected_ms; /* When the new leader was elected; 0: never. */
     uint32_t took_us;
     unsigned lost_until_ms;
 };
@@ -445,16 +459,16 @@ static json_t *result_after(struct run run)
     teardown();
     setup();
     play(run.failure);
-    see_leader(2001, -1);
-    if (run.led_ms)
-        see_leader(run.led_ms, 1);
-    load(run.took_us, 0, run.lost_until_ms, TALLY_HUNG);
-    return result("a.lab", PLAYING_WHOLE);
+    record_leader(2001, -1);
+    if (run.elected_ms)
+        record_leader(run.elected_ms, 1);
+    load(run.took_us, 0, run.lost_until_ms, LOAD_STATS_HUNG);
+    return result("a.lab", RUN_COMPLETE);
 }
 
 static const struct {
     struct run then, now;
-    const char *said;
+    const char *expected;
 } comparisons[] = {
     {{NULL, 2300, 1000, 0}, {NULL, 2700, 2500, 0}, "1970-01-01 00:00 UTC: nothing has changed\n"},
     {{NULL, 8000, 90000, 0}, {NULL, 9000, 99000, 0}, "nothing has changed"},
@@ -465,22 +479,26 @@ static const struct {
     {{"no", 2300, 1000, 0}, {NULL, 2300, 1000, 0}, "expect leader: holds again"},
     {{NULL, 2300, 1000, 0},
      {NULL, 4000, 1000, 0},
-     "kill w1: recovered after 2.0 s; then it took 0.3"},
-    {{NULL, 2300, 1000, 0}, {NULL, 0, 1000, 0}, "kill w1: did not recover in 8.0 s; then it took"},
-    {{NULL, 0, 1000, 0}, {NULL, 2300, 1000, 0}, "after 0.3 s; then it did not recover"},
-    {{NULL, 2300, 12000, 0}, {NULL, 2300, 38000, 0}, "web: p99 is 38 ms; then 12 ms"},
-    {{NULL, 2300, 1000, 0}, {NULL, 2300, 1000, 100}, "web: lost 1.00% of its requests; then 0.00%"},
+     "kill w1: recovered after 2.0 s; previously it took 0.3"},
+    {{NULL, 2300, 1000, 0},
+     {NULL, 0, 1000, 0},
+     "kill w1: did not recover in 8.0 s; previously it took"},
+    {{NULL, 0, 1000, 0}, {NULL, 2300, 1000, 0}, "after 0.3 s; previously it did not recover"},
+    {{NULL, 2300, 12000, 0}, {NULL, 2300, 38000, 0}, "web: p99 is 38 ms; previously 12 ms"},
+    {{NULL, 2300, 1000, 0},
+     {NULL, 2300, 1000, 100},
+     "web: lost 1.00% of its requests; previously 0.00%"},
 };
 
-/* Takes both. */
-static void check_comparison(json_t *earlier, json_t *now, const char *said)
+/* Takes ownership of `earlier` and `now`. */
+static void check_comparison(json_t *earlier, json_t *now, const char *expected)
 {
     json_t *report = report_of(now);
 
     ck_assert_ptr_null(compare_problem(earlier));
     compare_begin(report, earlier);
     compare_result(now, earlier);
-    form_has(first_text, report, said);
+    assert_output_contains(first_text, report, expected);
     json_decref(report);
     json_decref(earlier);
 }
@@ -489,7 +507,7 @@ TEST(a_comparison_tells_what_is_more_than_chance, .rows = ROWS(comparisons))
 {
     json_t *earlier = report_of(result_after(comparisons[_i].then));
 
-    check_comparison(earlier, result_after(comparisons[_i].now), comparisons[_i].said);
+    check_comparison(earlier, result_after(comparisons[_i].now), comparisons[_i].expected);
 }
 
 TEST(an_earlier_report_may_be_anything)
@@ -500,10 +518,11 @@ TEST(an_earlier_report_may_be_anything)
         "\"services\": [{\"name\": \"web\", \"load\": {\"requests\": 0, \"p99Us\": -1}}]}]}";
     json_t *later = json_pack("{s:i}", "format", REPORT_FORMAT + 1);
 
-    check_comparison(json_loads(odd, 0, NULL), result_after((struct run){"no", 2300, 1000, 0}),
-                     "which had another seed:\n  expect leader: is new, and fails, in line 4\nto");
-    has(compare_problem(later), "later version");
-    has(compare_problem(NULL), "no report");
+    check_comparison(
+        json_loads(odd, 0, NULL), result_after((struct run){"no", 2300, 1000, 0}),
+        "which had a different seed:\n  expect leader: is new, and fails, in line 4\nto");
+    assert_contains(compare_problem(later), "later version");
+    assert_contains(compare_problem(NULL), "not a report");
     json_decref(later);
 }
 

@@ -1,15 +1,17 @@
 /*
- * Whatever is asked, a manager answers: requests of every operation, made up from their messages,
- * upon what earlier ones have made, from the parser to the printer, and what workers say between
- * them. The core is the real one; there is no HTTP. Each request is the same message in all codecs.
+ * Check that a manager responds to any request. Requests for every operation are generated from
+ * their message types, run against the state left by earlier ones, and go from the parser to the
+ * printer, interleaved with worker calls. The core is real; there is no HTTP. Each request must
+ * decode to the same message in all codecs.
  *
- * A history is a process of its own, so that one that dies says after which request. By hand:
- *   CAIS_REQUESTS=FROM-TO     these seeds instead of the first few, to the end whatever comes
- *   CAIS_REQUESTS_TOLD=1      and what was asked, how often it was taken, and why it was not
+ * Each history runs in its own process, so that a crash can be traced to a request. For manual
+ * runs:
+ *   CAIS_REQUESTS=FROM-TO     run these seeds instead of the first few, continuing after failures
+ *   CAIS_REQUESTS_TOLD=1      also print requests, how often they succeeded, and why they failed
  *   CAIS_REQUESTS_OF=ssm,sns  only operations of these services
- *   CAIS_REQUESTS_TRANSCRIPT=1  print each request, its answer and a digest of the tables. A seed
+ *   CAIS_REQUESTS_TRANSCRIPT=1  print each request, its response and a digest of the tables. A seed
  *                             gives the same text in two builds that behave alike.
- * with CK_DEFAULT_TIMEOUT=0 for more than some seconds.
+ * Set CK_DEFAULT_TIMEOUT=0 for runs longer than a few seconds.
  */
 #define WORLD_CORES 1
 
@@ -35,25 +37,25 @@
 enum {
     SEEDS = 12,
     REQUESTS = 400,
-    KEPT = 4, /* Of an operation's requests that were taken: others begin as they do. */
+    SAVED_MAX = 4, /* Accepted requests saved per operation, as templates for later ones. */
     LAST_BYTES = 4096,
-    PATIENCE_MS = 20000,
+    TIMEOUT_MS = 20000,
     READABLE_MS = 5000,
-    STEPS_MOST = 250, /* Of an operation that others make up. */
+    STEPS_MAX = 250, /* Maximum number of steps in a composed operation. */
 };
 
-static struct maker maker;
-static char *kept[OPERATIONS_MAX][KEPT];
-static size_t kept_count[OPERATIONS_MAX];
-static char *next_tokens[OPERATIONS_MAX]; /* Where a listing has another page. */
+static struct generator maker;
+static char *saved[OPERATIONS_MAX][SAVED_MAX];
+static size_t saved_count[OPERATIONS_MAX];
+static char *next_tokens[OPERATIONS_MAX]; /* Set where a listing has another page. */
 
-/* Seen by the process that looks after a history. */
-static struct told {
-    uint64_t asked[OPERATIONS_MAX], taken[OPERATIONS_MAX];
+/* Shared with the parent of the process that runs a history. */
+static struct shared_stats {
+    uint64_t sent[OPERATIONS_MAX], accepted[OPERATIONS_MAX];
     struct seen seen;
     uint64_t step;
     char last[LAST_BYTES];
-} * told;
+} * shared_stats;
 
 /* ---- transcripts */
 
@@ -99,10 +101,10 @@ static void request_done(struct call *call)
     is_done = true;
 }
 
-/* Until the core has done with it; workers go on meanwhile. */
+/* Submit `call` and wait until the core completes it; workers keep running meanwhile. */
 static void submit(struct call *call)
 {
-    uint64_t end = now_ms + PATIENCE_MS;
+    uint64_t end = now_ms + TIMEOUT_MS;
 
     is_done = false;
     core_submit(servers[0].core, call);
@@ -111,8 +113,9 @@ static void submit(struct call *call)
     ck_assert_msg(is_done, "never answered");
 }
 
-/* What is answered can be read, and reads as the same; clients know each member of it. */
-static void check_answer(const struct operation *operation, const ProtobufCMessage *response)
+/* Check that the response survives a print and parse round trip, and that clients know all its
+ * members. */
+static void check_response(const struct operation *operation, const ProtobufCMessage *response)
 {
     scope(buffer_fini) struct buffer first = {0}, second = {0};
     scope(problem_free) Command__Problem *problem = NULL;
@@ -122,8 +125,9 @@ static void check_answer(const struct operation *operation, const ProtobufCMessa
     if (prints_transcript())
         printf("  %s\n", buffer_text(&first));
     check_members(operation->name, buffer_text(&first));
+    /* Longer than a request may be, or contains a map of lists, which no request has. */
     if (first.len > LIMIT_BODY_BYTES || strstr(buffer_text(&first), "ToStages"))
-        return; /* Longer than a request may be, or a map of lists, which none has. */
+        return;
     ck_assert_msg(json_parse(response->descriptor, (struct bytes){first.base, first.len}, &again,
                              &problem) == 0,
                   "the answer cannot be read: %s in %s", problem ? problem->text : "",
@@ -144,7 +148,7 @@ static void check_problem(const struct operation *operation, const Command__Prob
                problem->text);
 }
 
-static void answer(struct waiting *waiting)
+static void check_result(struct pending_call *waiting)
 {
     const Command__CommandResult *result = waiting->call.result;
 
@@ -157,7 +161,7 @@ static void answer(struct waiting *waiting)
         scope(txn_abort) struct txn *txn = NULL;
 
         ck_assert_int_eq(env_read(servers[0].env, &txn), 0);
-        waiting_collect(&waiting->call, NULL, txn);
+        pending_call_collect(&waiting->call, NULL, txn);
     }
     ck_assert_msg(waiting->rendered == 0 || waiting->rendered == RENDER_PROBLEM, "500: %d",
                   waiting->rendered);
@@ -165,11 +169,11 @@ static void answer(struct waiting *waiting)
         check_problem(waiting->operation, waiting->problem);
         return;
     }
-    check_answer(waiting->operation, waiting->response);
+    check_response(waiting->operation, waiting->response);
     pool_learn(&maker.pool, waiting->response);
 }
 
-static void waiting_fini(struct waiting *waiting)
+static void waiting_fini(struct pending_call *waiting)
 {
     message_free(waiting->request);
     message_free(waiting->response);
@@ -188,17 +192,18 @@ static void note_token(size_t row, const ProtobufCMessage *response)
         field ? mem_string(message_const_member(response, char *, field->offset)) : NULL;
 }
 
-/* A step of an operation that others make up. Takes request. True: it was taken. */
-static bool take_step(const struct operation *operation, ProtobufCMessage *request)
+/* Run one step of a composed operation. Takes ownership of `request`. Return true if it was
+ * accepted. */
+static bool run_step(const struct operation *operation, ProtobufCMessage *request)
 {
     const struct operation *step = operation_of_request(request->descriptor);
-    struct waiting waiting = {.operation = step,
-                              .request = request,
-                              .call = {.operation = step,
-                                       .write = true,
-                                       .request = request,
-                                       .collect = waiting_collect,
-                                       .done = request_done}};
+    struct pending_call waiting = {.operation = step,
+                                   .request = request,
+                                   .call = {.operation = step,
+                                            .write = true,
+                                            .request = request,
+                                            .collect = pending_call_collect,
+                                            .done = request_done}};
     Command__Problem *problem;
 
     list_init(&waiting.call.link);
@@ -213,7 +218,8 @@ static bool take_step(const struct operation *operation, ProtobufCMessage *reque
     return !problem;
 }
 
-/* Do read transactions show all that was done? A read that goes through the core waits for that. */
+/* Return whether read transactions see all committed changes. A read through the core waits for
+ * this. */
 static bool all_is_readable(void)
 {
     struct core_status status;
@@ -222,10 +228,10 @@ static bool all_is_readable(void)
     return status.applied_index == status.commit_index;
 }
 
-/* As the API's front does it. True: nothing is missing any more. */
+/* Run the steps of a composed operation as the API front end does. Return true if all are done. */
 static bool compose(const struct operation *operation, const ProtobufCMessage *request)
 {
-    for (unsigned step = 0; step < STEPS_MOST; step++) {
+    for (unsigned step = 0; step < STEPS_MAX; step++) {
         scope(problem_free) Command__Problem *problem = NULL;
         scope(txn_abort) struct txn *txn = NULL;
         ProtobufCMessage *next = NULL;
@@ -241,33 +247,33 @@ static bool compose(const struct operation *operation, const ProtobufCMessage *r
             check_problem(operation, problem);
         if (problem || !next)
             return !problem;
-        if (!take_step(operation, next))
+        if (!run_step(operation, next))
             return false;
     }
     ck_abort_msg("%s never ends", operation->name);
 }
 
-/* As the API's front does it, for calls that change something: here for all of them. */
-static void record(const struct waiting *waiting, bool is_taken)
+/* Record the call as the API front end does for mutating calls; here, every call is recorded. */
+static void record(const struct pending_call *waiting, bool is_accepted)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
     ck_assert_int_eq(env_read(servers[0].env, &txn), 0);
-    check_record(waiting->operation, waiting->request, is_taken ? waiting->response : NULL, txn);
+    check_record(waiting->operation, waiting->request, is_accepted ? waiting->response : NULL, txn);
 }
 
-/* True: it was taken. */
-static bool ask_for(size_t row, const char *body)
+/* Send a request. Return true if it was accepted. */
+static bool send_request(size_t row, const char *body)
 {
     const struct operation *operation = operation_at(row);
     scope(problem_free) Command__Problem *problem = NULL;
-    struct waiting waiting = {.operation = operation,
-                              .call = {.operation = operation,
-                                       .write = operation_writes(operation),
-                                       .collect = waiting_collect,
-                                       .done = request_done}};
+    struct pending_call waiting = {.operation = operation,
+                                   .call = {.operation = operation,
+                                            .write = operation_writes(operation),
+                                            .collect = pending_call_collect,
+                                            .done = request_done}};
     struct http_request request = {.body = {body, strlen(body)}};
-    bool is_taken;
+    bool is_accepted;
 
     if (operation_read(operation, API_JSON, &request, waiting.secret, &waiting.request, &problem) !=
         0) {
@@ -282,15 +288,15 @@ static bool ask_for(size_t row, const char *body)
     waiting.call.request = waiting.request;
     list_init(&waiting.call.link);
     submit(&waiting.call);
-    answer(&waiting);
-    is_taken = waiting.response && !waiting.problem;
-    if (is_taken) {
-        seen_note(&told->seen, waiting.request);
+    check_result(&waiting);
+    is_accepted = waiting.response && !waiting.problem;
+    if (is_accepted) {
+        seen_note(&shared_stats->seen, waiting.request);
         note_token(row, waiting.response);
     }
-    record(&waiting, is_taken);
+    record(&waiting, is_accepted);
     waiting_fini(&waiting);
-    return is_taken;
+    return is_accepted;
 }
 
 /* ---- histories */
@@ -315,23 +321,24 @@ static bool has_verb(size_t row, const char *const verbs[], size_t count)
     has_verb(row, (const char *const[]){__VA_ARGS__},                                              \
              sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *))
 
-/* One of the beginnings that this operation has, or a request that was taken before. */
-static const char *beginning(size_t row)
+/* Return one of the operation's request templates, or a request that was accepted earlier. */
+static const char *pick_template(size_t row)
 {
     const char *found = "{}";
     uint64_t met = 0;
 
-    if (kept_count[row] > 0 && rng_below(&maker.rng, 4) == 0)
-        return kept[row][rng_below(&maker.rng, kept_count[row] < KEPT ? kept_count[row] : KEPT)];
-    for (size_t i = 0; i < sizeof begins / sizeof *begins; i++)
-        if (is_of(row, begins[i].type) && rng_below(&maker.rng, ++met) == 0)
-            found = begins[i].json;
+    if (saved_count[row] > 0 && rng_below(&maker.rng, 4) == 0)
+        return saved[row][rng_below(&maker.rng,
+                                    saved_count[row] < SAVED_MAX ? saved_count[row] : SAVED_MAX)];
+    for (size_t i = 0; i < sizeof request_seeds / sizeof *request_seeds; i++)
+        if (is_of(row, request_seeds[i].type) && rng_below(&maker.rng, ++met) == 0)
+            found = request_seeds[i].json;
     return found;
 }
 
-static void keep(size_t row, char *body)
+static void save_request(size_t row, char *body)
 {
-    char **place = &kept[row][kept_count[row]++ % KEPT];
+    char **place = &saved[row][saved_count[row]++ % SAVED_MAX];
 
     free(*place);
     *place = body;
@@ -339,10 +346,10 @@ static void keep(size_t row, char *body)
 
 static void note(const ProtobufCMessageDescriptor *type, const char *body)
 {
-    told->step++;
-    snprintf(told->last, sizeof told->last, "%s %s", type->name, body);
+    shared_stats->step++;
+    snprintf(shared_stats->last, sizeof shared_stats->last, "%s %s", type->name, body);
     if (getenv("CAIS_REQUESTS_TOLD") || prints_transcript())
-        printf("%.*s\n", 600, told->last);
+        printf("%.*s\n", 600, shared_stats->last);
 }
 
 static void step(size_t row, const char *begin, unsigned changes)
@@ -351,12 +358,12 @@ static void step(size_t row, const char *begin, unsigned changes)
 
     maker.next_token = next_tokens[row];
     body = make_request(&maker, operation_at(row)->request, begin, changes);
-    told->asked[row]++;
+    shared_stats->sent[row]++;
     note(operation_at(row)->request, body);
     check_codecs(operation_at(row)->request, body);
-    if (ask_for(row, body)) {
-        told->taken[row]++;
-        keep(row, body);
+    if (send_request(row, body)) {
+        shared_stats->accepted[row]++;
+        save_request(row, body);
     } else {
         free(body);
     }
@@ -364,10 +371,10 @@ static void step(size_t row, const char *begin, unsigned changes)
         print_digest();
 }
 
-/* The other pages of the listing that was just begun. */
-static void turn_pages(size_t row)
+/* Fetch further pages of the listing that was just requested. */
+static void fetch_next_pages(size_t row)
 {
-    char *begin = mem_string(kept[row][(kept_count[row] - 1) % KEPT]);
+    char *begin = mem_string(saved[row][(saved_count[row] - 1) % SAVED_MAX]);
     json_t *request = json_loads(begin, 0, NULL);
 
     free(begin);
@@ -384,7 +391,7 @@ static void turn_pages(size_t row)
     json_decref(request);
 }
 
-static void hear_worker(void)
+static void send_worker_call(void)
 {
     size_t row = rng_below(&maker.rng, sizeof worker_calls / sizeof *worker_calls);
     char *body = make_call(&maker, worker_calls[row].type);
@@ -401,40 +408,41 @@ static bool is_selected(size_t row)
     return !services || strstr(services, operation_at(row)->api->service);
 }
 
-/* What makes something, as it makes sense, and then each listing, which says what there is. */
-static void furnish(void)
+/* Create resources from the valid templates, then run each List operation to learn what exists. */
+static void populate(void)
 {
-    for (size_t i = 0; i < sizeof begins / sizeof *begins; i++)
+    for (size_t i = 0; i < sizeof request_seeds / sizeof *request_seeds; i++)
         for (size_t row = 0; row < operation_count(); row++)
-            if (is_of(row, begins[i].type) && is_selected(row) &&
+            if (is_of(row, request_seeds[i].type) && is_selected(row) &&
                 HAS_VERB(row, "Create", "Register", "Put", "Run", "Import"))
-                step(row, begins[i].json, 0);
+                step(row, request_seeds[i].json, 0);
     for (size_t row = 0; row < operation_count(); row++)
         if (HAS_VERB(row, "List") && is_selected(row))
-            step(row, beginning(row), 0);
+            step(row, pick_template(row), 0);
 }
 
-/* Now and then much time passes, or a worker is silent for a while. */
+/* Occasionally advance time a lot, or make a worker silent for a while. */
 static void pass_time(void)
 {
-    uint64_t chance = rng_below(&maker.rng, 64);
+    uint64_t draw = rng_below(&maker.rng, 64);
 
-    if (chance == 0)
+    if (draw == 0)
         run_with_workers(1500);
-    else if (chance == 1)
+    else if (draw == 1)
         wall_ahead_ms += 1000 * (uint64_t)(1 + rng_below(&maker.rng, 4000));
-    else if (chance == 2)
+    else if (draw == 2)
         workers[rng_below(&maker.rng, WORKERS)].silent ^= true;
 }
 
-/* Rather one of those that have more to say. */
+/* Pick a random operation, favoring those with more request members. */
 static size_t any_operation(void)
 {
     size_t found = 0;
     uint64_t met = 0;
 
     for (size_t row = 0; row < operation_count(); row++) {
-        uint64_t weight = is_selected(row) ? 20 + members_of(operation_at(row)->request) : 0;
+        uint64_t weight =
+            is_selected(row) ? 20 + count_nested_members(operation_at(row)->request) : 0;
 
         met += weight;
         if (weight > 0 && rng_below(&maker.rng, met) < weight)
@@ -443,7 +451,7 @@ static size_t any_operation(void)
     return found;
 }
 
-static void live(uint64_t seed, int requests)
+static void run_history(uint64_t seed, int requests)
 {
     static const uint8_t changes[] = {0, 0, 1, 1, 1, 2, 3, 5};
 
@@ -453,19 +461,19 @@ static void live(uint64_t seed, int requests)
     set_up();
     add_workers();
     run_with_workers(50);
-    furnish();
-    furnish();
+    populate();
+    populate();
     while (requests > 0) {
         size_t row = any_operation();
 
         if (!operation_at(row)->render ||
             (HAS_VERB(row, "Delete", "Deregister", "Remove") && rng_below(&maker.rng, 4) > 0))
             continue;
-        step(row, beginning(row), changes[rng_below(&maker.rng, sizeof changes)]);
+        step(row, pick_template(row), changes[rng_below(&maker.rng, sizeof changes)]);
         if (next_tokens[row])
-            turn_pages(row);
+            fetch_next_pages(row);
         if (rng_below(&maker.rng, 4) == 0)
-            hear_worker();
+            send_worker_call();
         pass_time();
         requests--;
     }
@@ -473,37 +481,38 @@ static void live(uint64_t seed, int requests)
     pool_fini(&maker.pool);
     for (size_t row = 0; row < OPERATIONS_MAX; row++) {
         free(next_tokens[row]);
-        for (size_t i = 0; i < KEPT; i++)
-            free(kept[row][i]);
+        for (size_t i = 0; i < SAVED_MAX; i++)
+            free(saved[row][i]);
     }
 }
 
-/* Returns how the process of this history ended. */
-static int live_apart(uint64_t seed)
+/* Run one history in a child process and return its wait status. */
+static int run_history_in_child(uint64_t seed)
 {
     pid_t pid;
     int status;
 
     fflush(NULL);
-    told->step = 0;
-    told->last[0] = '\0';
+    shared_stats->step = 0;
+    shared_stats->last[0] = '\0';
     pid = fork();
     ck_assert_int_ge(pid, 0);
     if (pid == 0) {
-        live(seed, REQUESTS);
+        run_history(seed, REQUESTS);
         exit(0);
     }
     ck_assert_int_eq(waitpid(pid, &status, 0), pid);
     if (status != 0)
         fprintf(stderr, "seed %llu, request %llu: %s\n", (unsigned long long)seed,
-                (unsigned long long)told->step, told->last);
+                (unsigned long long)shared_stats->step, shared_stats->last);
     return status;
 }
 
-static void open_told(void)
+static void map_shared_stats(void)
 {
-    told = mmap(NULL, sizeof *told, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    ck_assert_ptr_ne(told, MAP_FAILED);
+    shared_stats =
+        mmap(NULL, sizeof *shared_stats, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    ck_assert_ptr_ne(shared_stats, MAP_FAILED);
 }
 
 static bool has_seed_range(void)
@@ -518,18 +527,18 @@ static bool has_no_seed_range(void)
 
 TEST(every_request_is_answered, .rows = SEEDS, .only_if = has_no_seed_range)
 {
-    open_told();
-    ck_assert_int_eq(live_apart((uint64_t)_i + 1), 0);
+    map_shared_stats();
+    ck_assert_int_eq(run_history_in_child((uint64_t)_i + 1), 0);
 }
 
-static void tell(void)
+static void print_stats(void)
 {
     for (size_t row = 0; row < operation_count(); row++)
         if (operation_at(row)->render)
-            printf("%6llu of %6llu %s\n", (unsigned long long)told->taken[row],
-                   (unsigned long long)told->asked[row], operation_at(row)->request->name);
+            printf("%6llu of %6llu %s\n", (unsigned long long)shared_stats->accepted[row],
+                   (unsigned long long)shared_stats->sent[row], operation_at(row)->request->name);
     for (size_t row = 0; row < operation_count(); row++)
-        seen_tell(&told->seen, operation_at(row)->request);
+        seen_print_missing(&shared_stats->seen, operation_at(row)->request);
 }
 
 TEST(for_as_long_as_is_asked_for, .only_if = has_seed_range)
@@ -539,9 +548,9 @@ TEST(for_as_long_as_is_asked_for, .only_if = has_seed_range)
     int failed = 0;
 
     ck_assert_int_eq(sscanf(seeds, "%llu-%llu", &from, &to), 2);
-    open_told();
+    map_shared_stats();
     for (; from <= to; from++)
-        failed += live_apart(from) != 0;
-    tell();
+        failed += run_history_in_child(from) != 0;
+    print_stats();
     ck_assert_int_eq(failed, 0);
 }

@@ -69,7 +69,7 @@ static const struct {
     {&ecs__list_tasks_request__descriptor, "GET /{cluster}", "/a?family=&&=&x", "",
      "{\"cluster\":\"a\"}"},
     {&ecs__list_tasks_request__descriptor, "GET /{cluster}", "/a%00", "",
-     "The path or the query holds what is no UTF-8"},
+     "The path or query is not valid UTF-8"},
     {&ecs__list_tasks_request__descriptor, "GET /{cluster}", "/a", "[",
      "Malformed JSON at byte 1: ']' expected"},
 };

@@ -1,4 +1,5 @@
-/* A manager that has lost too much to failed answers: another leads before it ends. */
+/* Test that a manager that has leaked too much through failed requests transfers leadership before
+ * it exits. */
 #include "proto/base/must.h"
 #include "server/base/log.h"
 #include "server/manager/guard.h"
@@ -7,7 +8,7 @@
 #include "tests/unit/core_world.h"
 
 static struct retirement retirement;
-static struct server *worn;
+static struct server *retiring;
 static bool is_ready;
 
 static void ready(void *context)
@@ -15,49 +16,49 @@ static void ready(void *context)
     *(bool *)context = true;
 }
 
-static void hear(void *context, enum log_level level, const char *event)
+static void discard_log(void *context, enum log_level level, const char *event)
 {
     (void)context;
     (void)level;
     (void)event;
 }
 
-static void make(void *context)
+static void fail_assertion(void *context)
 {
     must(context);
 }
 
-static void wear_out(void)
+static void exhaust_guard(void)
 {
-    log_divert(hear, NULL);
-    while (!guard_is_worn())
-        guard_run(GUARD_THREAD, "DescribeClusters", make, NULL);
+    log_divert(discard_log, NULL);
+    while (!guard_needs_restart())
+        guard_run(GUARD_THREAD, "DescribeClusters", fail_assertion, NULL);
     log_divert(NULL, NULL);
 }
 
-static void begin(struct server *server)
+static void start_retirement(struct server *server)
 {
     is_ready = false;
-    worn = server;
+    retiring = server;
     retirement = (struct retirement){.ready = ready, .context = &is_ready};
-    retire_if_worn(&retirement, server->core);
+    retire_if_needed(&retirement, server->core);
 }
 
 static bool has_retired(void)
 {
-    retire_if_worn(&retirement, worn->core);
+    retire_if_needed(&retirement, retiring->core);
     return is_ready;
 }
 
 TEST(a_worn_leader_hands_on)
 {
     run_until(has_leader, 5000);
-    begin(leader());
-    ck_assert(!retirement.began);
-    wear_out();
+    start_retirement(leader());
+    ck_assert(!retirement.started);
+    exhaust_guard();
     run_until(has_retired, 1000);
     run_until(has_leader, 1000);
-    ck_assert_ptr_ne(leader(), worn);
+    ck_assert_ptr_ne(leader(), retiring);
 }
 
 TEST(a_worn_follower_waits_for_nobody)
@@ -66,8 +67,8 @@ TEST(a_worn_follower_waits_for_nobody)
 
     run_until(has_leader, 5000);
     first = leader();
-    wear_out();
-    begin(follower());
+    exhaust_guard();
+    start_retirement(follower());
     ck_assert(is_ready);
     ck_assert_ptr_eq(leader(), first);
 }
@@ -75,11 +76,11 @@ TEST(a_worn_follower_waits_for_nobody)
 TEST(without_a_majority_it_ends_all_the_same)
 {
     run_until(has_leader, 5000);
-    worn = leader();
+    retiring = leader();
     for (size_t i = 0; i < CORES; i++)
-        servers[i].cut = &servers[i] != worn;
-    wear_out();
-    begin(worn);
+        servers[i].cut = &servers[i] != retiring;
+    exhaust_guard();
+    start_retirement(retiring);
     run_until(has_retired, 20000);
 }
 

@@ -1,6 +1,6 @@
 /*
- * A state that is written anew has all that the old one had, what was secured too, and its files
- * nothing that it had lost.
+ * Test that a rewritten state keeps all the old data, including journaled writes, and that its
+ * files contain no deleted data.
  */
 #include <check.h>
 #include <errno.h>
@@ -18,7 +18,7 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 
-enum { MAP = 16 << 20, ROOM = 1 << 20, ENTRIES = 2000 };
+enum { MAP = 16 << 20, JOURNAL_BYTES = 1 << 20, ENTRIES = 2000 };
 
 static const char secret[] = "what was secret, and is removed";
 static struct keyring *keys;
@@ -37,7 +37,7 @@ static void set_up(void)
     keys = keyring_new();
     keyring_add(keys, 1, (const uint8_t[SEAL_KEY_BYTES]){7});
     ck_assert_int_eq(open_state(NULL), 0);
-    ck_assert_int_eq(env_journal(env, ROOM), 0);
+    ck_assert_int_eq(env_journal_enable(env, JOURNAL_BYTES), 0);
 }
 
 static void tear_down(void)
@@ -70,7 +70,7 @@ static void fill(void)
     ck_assert_int_eq(txn_commit(txn), 0);
     ck_assert_int_eq(env_write(env, &txn), 0);
     append(txn, ENTRIES + 1);
-    ck_assert_int_eq(txn_secure(txn), 0);
+    ck_assert_int_eq(txn_sync_journal(txn), 0);
     txn_abort(txn);
 }
 
@@ -93,7 +93,7 @@ static void ck_has_all(void)
     txn_abort(txn);
 }
 
-static bool is_in(const char *name)
+static bool file_has_secret(const char *name)
 {
     int fd = open(scratch_path(name), O_RDONLY | O_CLOEXEC);
     struct stat found = {0};
@@ -114,11 +114,11 @@ static bool is_in(const char *name)
 TEST(it_is_enciphered_and_deciphered)
 {
     fill();
-    ck_assert(is_in("state/data.mdb") && is_in("state/journal"));
+    ck_assert(file_has_secret("state/data.mdb") && file_has_secret("state/journal"));
     ck_assert_int_eq(state_rewrite(env, scratch_path("incoming"), keys), 0);
     ck_assert_ptr_eq(env_keys(env), keys);
     ck_has_all();
-    ck_assert(!is_in("state/data.mdb") && !is_in("state/journal"));
+    ck_assert(!file_has_secret("state/data.mdb") && !file_has_secret("state/journal"));
     ck_assert_int_ne(access(scratch_path("incoming"), F_OK), 0);
     ck_assert_int_eq(open_state(NULL), -ENOKEY);
     ck_assert_int_eq(open_state(keys), 0);

@@ -1,4 +1,5 @@
-/* FireLens from a definition to a spec: what is refused, the router's configuration, the order. */
+/* Test FireLens from task definition to spec: validation, the router's configuration and the start
+ * order. */
 #include "proto/base/rng.h"
 #include "proto/logs/firelens.h"
 #include "server/worker/firelens/router_config.h"
@@ -41,7 +42,7 @@ static const struct {
     {PAIR(ROUTER("fluentd", "'config-file-type':'s3','config-file-value':'/a'"), ""),
      "Invalid FireLens option config-file-value. With s3"},
     {PAIR(ROUTER("fluentbit", "'config-file-type':'file','config-file-value':'/a\\n[INPUT]'"), ""),
-     "Invalid FireLens option config-file-value. Its value is one line"},
+     "Invalid FireLens option config-file-value. Its value must be one line"},
     {PAIR(BIT, ROUTED("'host':'a'", "")), "Log driver awsfirelens requires option Name:"},
     {PAIR(FLUENTD, ROUTED("'Name':'a'", "")), "Log driver awsfirelens requires option @type:"},
     {PAIR(BIT, ROUTED("'Name':' '", "")), "Invalid FireLens option Name. Its value is empty."},
@@ -58,8 +59,8 @@ static const struct {
 
 TEST(what_a_router_could_not_use_is_refused, .rows = ROWS(definitions))
 {
-    answers(TYPE(register_task_definition), definitions[_i].definition,
-            definitions[_i].problem ? CLIENT : FINE, definitions[_i].problem);
+    assert_validation(TYPE(register_task_definition), definitions[_i].definition,
+                      definitions[_i].problem ? CLIENT : FINE, definitions[_i].problem);
 }
 
 /* ---- the spec */
@@ -71,11 +72,12 @@ static void spec_free(Supervise__Spec *spec)
 
 SCOPED(Supervise__Spec *, spec_free);
 
-/* Gives the spec, or NULL and *out_problem. The managers have given a secret and a file. */
+/* Return the spec, which the caller frees, or NULL with *out_problem set. The managers supply one
+ * secret and one file. */
 static Supervise__Spec *try_spec(const char *text, const char *runtime, char **out_problem)
 {
     Worker__Secret secret = WORKER__SECRET__INIT, file = WORKER__SECRET__INIT;
-    Worker__Secret *const given[] = {&secret, &file};
+    Worker__Secret *const secrets[] = {&secret, &file};
     Worker__Assignment *assignment = bench_assignment(ID);
     Ecs__RegisterTaskDefinitionRequest *definition = bench_definition(text);
     Supervise__Spec *spec = NULL;
@@ -84,15 +86,15 @@ static Supervise__Spec *try_spec(const char *text, const char *runtime, char **o
     secret.value = "hush\n[OUTPUT]";
     file.value_from = "arn:aws:s3:::b/extra.conf";
     file.value = "# mine\n";
-    (void)spec_make(&(struct spec_source){.assignment = assignment,
-                                          .definition = definition,
-                                          .task_path = "/d/tasks/1",
-                                          .address = "10.0.0.7",
-                                          .zone = "a",
-                                          .runtime = runtime,
-                                          .cgroup_path = "/cais",
-                                          .secrets.given = {given, 2}},
-                    &spec, out_problem);
+    (void)spec_build(&(struct spec_source){.assignment = assignment,
+                                           .definition = definition,
+                                           .task_path = "/d/tasks/1",
+                                           .address = "10.0.0.7",
+                                           .zone = "a",
+                                           .runtime = runtime,
+                                           .cgroup_path = "/cais",
+                                           .secrets.given = {secrets, 2}},
+                     &spec, out_problem);
     message_free(&assignment->base);
     message_free(&definition->base);
     return spec;
@@ -207,27 +209,27 @@ TEST(the_router_starts_before_all_that_send_to_it_and_that_it_does_not_need)
 
 static const struct {
     const char *definition, *runtime, *problem;
-} lacking[] = {
+} unsupported[] = {
     {PAIR(BIT, ROUTED("", "")), NULL,
-     "this worker runs tasks as plain processes, and the task definition needs one with "
+     "this worker runs tasks as plain processes, and the task definition needs a worker with "
      "ecs.capability.firelens.fluentbit"},
     {PAIR(BIT, ROUTED("", ",'secretOptions':[{'name':'Name','valueFrom':'other'}]")), "/crun",
-     "secret other: this worker keeps none (--secrets)"},
+     "secret other: this worker has no secrets directory (--secrets)"},
     {PAIR(ROUTER("fluentd", "'config-file-type':'s3','config-file-value':'arn:aws:s3:::b/c'"), ""),
      "/crun",
-     "FireLens configuration b/c: this worker keeps none (--environment-files), and the managers "
-     "have no store (cais manager --s3)"},
+     "FireLens configuration b/c: this worker has no --environment-files directory, and the "
+     "managers have no object store (cais manager --s3)"},
 };
 
-TEST(a_task_that_cannot_have_its_router_says_why, .rows = ROWS(lacking))
+TEST(a_task_that_cannot_have_its_router_says_why, .rows = ROWS(unsupported))
 {
     scope(text_free) char *problem = NULL;
 
-    ck_assert_ptr_null(try_spec(lacking[_i].definition, lacking[_i].runtime, &problem));
-    ck_assert_str_eq(problem, lacking[_i].problem);
+    ck_assert_ptr_null(try_spec(unsupported[_i].definition, unsupported[_i].runtime, &problem));
+    ck_assert_str_eq(problem, unsupported[_i].problem);
 }
 
-/* ---- text stays text */
+/* ---- option values cannot inject configuration */
 
 static char *draw_text(struct rng *rng, unsigned odd_percent)
 {
@@ -248,7 +250,7 @@ static char *draw_text(struct rng *rng, unsigned odd_percent)
     return mem_string(buffer_text(&text));
 }
 
-/* Read a value as Fluentd reads one in single quotes. Returns what follows it. */
+/* Parse a single-quoted value as Fluentd does. Return a pointer to the text after it. */
 static const char *unquote(const char *at, struct buffer *out)
 {
     ck_assert(*at++ == '\'');
@@ -260,14 +262,14 @@ static const char *unquote(const char *at, struct buffer *out)
     return at + 1;
 }
 
-/* line: all that the option has added to the configuration. */
+/* `line` is everything that the option added to the configuration. */
 static void check_line(const char *line, const Ecs__MapEntry *option, bool fluentd)
 {
-    scope(text_free) char *begins = mem_format("    %s ", option->key);
+    scope(text_free) char *prefix = mem_format("    %s ", option->key);
     scope(buffer_fini) struct buffer value = {0};
-    const char *rest = line + strlen(begins);
+    const char *rest = line + strlen(prefix);
 
-    ck_assert_msg(strncmp(line, begins, strlen(begins)) == 0, "%s", line);
+    ck_assert_msg(strncmp(line, prefix, strlen(prefix)) == 0, "%s", line);
     ck_assert_msg(!strpbrk(line, "\r\n\f") && !strchr("#[< \t", *option->key), "%s", line);
     if (!fluentd) {
         ck_assert(strlen(line) < 4095 && rest[strspn(rest, " \t")]);
@@ -293,7 +295,7 @@ TEST(an_option_is_refused_or_becomes_one_setting_with_its_value, .rows = 2)
     scope(text_free) char *plain = router_config_new(definition, assignment);
     size_t before = (size_t)(strstr(plain, "    k ") - plain);
     const char *after = strchr(plain + before, '\n');
-    unsigned taken = 0;
+    unsigned accepted = 0;
     struct rng rng;
 
     rng_seed(&rng, 1);
@@ -306,14 +308,14 @@ TEST(an_option_is_refused_or_becomes_one_setting_with_its_value, .rows = 2)
         message_set_text(&option->value, draw_text(&rng, 70));
         if (validate_request(&definition->base, &problem) != 0)
             continue;
-        taken++;
+        accepted++;
         text = router_config_new(definition, assignment);
         end = text + strlen(text) - strlen(after);
         ck_assert(strncmp(text, plain, before) == 0 && strcmp(end, after) == 0);
         *end = '\0';
         check_line(text + before, option, fluentd);
     }
-    ck_assert_uint_gt(taken, 2000);
+    ck_assert_uint_gt(accepted, 2000);
     message_free(&assignment->base);
     message_free(&definition->base);
 }

@@ -20,8 +20,8 @@
 
 enum { SESSION = 7 };
 
-/* A call and its end. */
-struct remote_listener {
+/* The result of one call. */
+struct test_call {
     int done;
     enum grpc_status status;
     struct buffer reply;
@@ -33,10 +33,10 @@ static struct core *core;
 static struct rpc_server *server;
 static struct grpc_client *client;
 static uv_async_t wake;
-static struct sockaddr_storage here;
-static struct remote_listener asked, pull;
+static struct sockaddr_storage server_address;
+static struct test_call last_call, pull;
 static struct pki pki;
-static struct tls_identity *worker; /* Who calls. */
+static struct tls_identity *worker; /* The caller's identity. */
 static struct token token = {.role = TOKEN_WORKER, .id = 7, .secret = {1, 2, 3}};
 static bool has_token;
 
@@ -73,9 +73,9 @@ static void token_made(void *context)
     has_token = true;
 }
 
-static void woken(uv_async_t *handle)
+static void on_wake(uv_async_t *handle)
 {
-    (void)handle; /* The loop goes round: that is all. */
+    (void)handle; /* Waking the loop is enough. */
 }
 
 static bool turn_and(bool condition)
@@ -114,7 +114,7 @@ static void core_up(void)
         .env = env,
         .election_ms = 50,
         .raft_heartbeat_ms = 10,
-        .worker_heartbeat_ms = NEVER_MS, /* A Pull without news outlasts every test. */
+        .worker_heartbeat_ms = NEVER_MS, /* A Pull with no updates outlasts every test. */
         .worker_lost_ms = 2 * NEVER_MS,
         .seed = 1,
         .send = send_nowhere,
@@ -152,21 +152,22 @@ static void open_server(void)
     struct tls_files files;
     struct rpc_server_config config = {.core = core, .files = &files, .cluster = "c", .env = env};
 
-    ck_assert_int_eq(address_parse("127.0.0.1:0", &here, NULL), 0);
+    ck_assert_int_eq(address_parse("127.0.0.1:0", &server_address, NULL), 0);
     node_files_init(&node, &pki, grant_of("c", IDENTITY_MANAGER, 1));
     files = node_files_tls(&node, &pki);
-    config.listen = &here;
+    config.listen = &server_address;
     ck_assert_int_eq(rpc_server_open(&config, &server), 0);
-    address_set_port(&here, rpc_server_port(server));
+    address_set_port(&server_address, rpc_server_port(server));
     node_files_fini(&node);
 }
 
-/* As this one; NULL: as nobody. */
+/* Connect with `identity`, or without a client certificate if it is NULL. */
 static void dial(struct tls_identity *identity)
 {
     uint8_t digest[IDENTITY_DIGEST_BYTES];
     const struct tls_dial tls = {.protocol = TLS_RPC, .identity = identity, .authority = digest};
-    const struct grpc_client_config to = {.to = here, .connect_timeout_ms = HANG_MS, .tls = &tls};
+    const struct grpc_client_config to = {
+        .to = server_address, .connect_timeout_ms = HANG_MS, .tls = &tls};
 
     ck_assert_int_eq(identity_pem_digest(bytes_of(&pki.ca), digest), 0);
     if (client)
@@ -177,10 +178,10 @@ static void dial(struct tls_identity *identity)
 static void set_up(void)
 {
 
-    memset(&asked, 0, sizeof asked);
+    memset(&last_call, 0, sizeof last_call);
     memset(&pull, 0, sizeof pull);
     loop_set_up();
-    ck_assert_int_eq(uv_async_init(&loop, &wake, woken), 0);
+    ck_assert_int_eq(uv_async_init(&loop, &wake, on_wake), 0);
     strcpy(dir, "/dev/shm/rpc-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(dir));
     ck_assert_int_eq(env_open(dir, 16 << 20, table_names, TABLE_COUNT, &env), 0);
@@ -213,7 +214,7 @@ static void tear_down(void)
     loop_tear_down();
     tls_identity_free(worker);
     pki_fini(&pki);
-    buffer_fini(&asked.reply);
+    buffer_fini(&last_call.reply);
     buffer_fini(&pull.reply);
     env_free(env);
     snprintf(path, sizeof path, "%s/data.mdb", dir);
@@ -223,9 +224,10 @@ static void tear_down(void)
     rmdir(dir);
 }
 
-static void called(void *context, enum grpc_status status, const char *text, struct bytes reply)
+static void on_call_done(void *context, enum grpc_status status, const char *text,
+                         struct bytes reply)
 {
-    struct remote_listener *call = context;
+    struct test_call *call = context;
 
     (void)text;
     call->done++;
@@ -233,14 +235,14 @@ static void called(void *context, enum grpc_status status, const char *text, str
     buffer_append(&call->reply, reply.base, reply.len);
 }
 
-static void call(struct remote_listener *out, const char *path, struct bytes message)
+static void call(struct test_call *out, const char *path, struct bytes message)
 {
     buffer_fini(&out->reply);
-    *out = (struct remote_listener){0};
-    grpc_client_call(client, path, message, HANG_MS, called, out);
+    *out = (struct test_call){0};
+    grpc_client_call(client, path, message, HANG_MS, on_call_done, out);
 }
 
-static void call_with(struct remote_listener *out, const char *path, const void *message)
+static void call_with(struct test_call *out, const char *path, const void *message)
 {
     scope(buffer_fini) struct buffer packed = {0};
     size_t len = protobuf_c_message_get_packed_size(message);
@@ -249,18 +251,19 @@ static void call_with(struct remote_listener *out, const char *path, const void 
     call(out, path, (struct bytes){packed.base, packed.len});
 }
 
-/* What a call without any more in it comes to, for this worker. */
+/* Return the status of a call that contains only this worker ID. */
 static enum grpc_status status_of(const char *path, const char *worker_id)
 {
-    Worker__PullRequest request = WORKER__PULL_REQUEST__INIT; /* All begin with the worker's id. */
+    /* Every request type starts with the worker ID. */
+    Worker__PullRequest request = WORKER__PULL_REQUEST__INIT;
 
     request.worker_id = (char *)worker_id;
-    call_with(&asked, path, &request);
-    loop_until(turn_and(asked.done));
-    return asked.status;
+    call_with(&last_call, path, &request);
+    loop_until(turn_and(last_call.done));
+    return last_call.status;
 }
 
-/* Ask for a certificate of this key. Gives. */
+/* Request a certificate for the key in `request`. The caller frees the result. */
 static Worker__CertifyResponse *certify(const char *token_text, const struct buffer *request)
 {
     Worker__CertifyRequest body = WORKER__CERTIFY_REQUEST__INIT;
@@ -269,10 +272,10 @@ static Worker__CertifyResponse *certify(const char *token_text, const struct buf
     body.worker_id = ID;
     body.token = (char *)token_text;
     body.request = (ProtobufCBinaryData){request->len, request->base};
-    call_with(&asked, "/worker.Dispatcher/Certify", &body);
-    loop_until(turn_and(asked.done));
-    ck_assert_int_eq(asked.status, GRPC_OK);
-    response = worker__certify_response__unpack(NULL, asked.reply.len, asked.reply.base);
+    call_with(&last_call, "/worker.Dispatcher/Certify", &body);
+    loop_until(turn_and(last_call.done));
+    ck_assert_int_eq(last_call.status, GRPC_OK);
+    response = worker__certify_response__unpack(NULL, last_call.reply.len, last_call.reply.base);
     ck_assert_ptr_nonnull(response);
     return response;
 }
@@ -288,10 +291,10 @@ static Worker__Outcome register_worker(void)
     request.cluster = "default";
     request.zone = "z";
     request.cpu = request.memory = 1024;
-    call_with(&asked, "/worker.Dispatcher/Register", &request);
-    loop_until(turn_and(asked.done));
-    ck_assert_int_eq(asked.status, GRPC_OK);
-    response = worker__register_response__unpack(NULL, asked.reply.len, asked.reply.base);
+    call_with(&last_call, "/worker.Dispatcher/Register", &request);
+    loop_until(turn_and(last_call.done));
+    ck_assert_int_eq(last_call.status, GRPC_OK);
+    response = worker__register_response__unpack(NULL, last_call.reply.len, last_call.reply.base);
     ck_assert_ptr_nonnull(response);
     ck_assert_ptr_nonnull(strstr(response->container_instance_arn, ID));
     outcome = response->outcome;
@@ -299,7 +302,7 @@ static Worker__Outcome register_worker(void)
     return outcome;
 }
 
-static void say_pull(uint64_t version)
+static void send_pull(uint64_t version)
 {
     Worker__PullRequest request = WORKER__PULL_REQUEST__INIT;
 
@@ -309,13 +312,13 @@ static void say_pull(uint64_t version)
     call_with(&pull, "/worker.Dispatcher/Pull", &request);
 }
 
-/* The version of the answer to a Pull that asked for everything. */
+/* Pull everything and return the version in the response. */
 static uint64_t pull_all(void)
 {
     Worker__PullResponse *response;
     uint64_t version;
 
-    say_pull(0);
+    send_pull(0);
     loop_until(turn_and(pull.done));
     response = worker__pull_response__unpack(NULL, pull.reply.len, pull.reply.base);
     ck_assert_ptr_nonnull(response);
@@ -335,10 +338,10 @@ static Worker__Outcome report(uint64_t session)
 
     request.worker_id = ID;
     request.session = session;
-    call_with(&asked, "/worker.Dispatcher/Report", &request);
-    loop_until(turn_and(asked.done));
-    ck_assert_int_eq(asked.status, GRPC_OK);
-    response = worker__report_response__unpack(NULL, asked.reply.len, asked.reply.base);
+    call_with(&last_call, "/worker.Dispatcher/Report", &request);
+    loop_until(turn_and(last_call.done));
+    ck_assert_int_eq(last_call.status, GRPC_OK);
+    response = worker__report_response__unpack(NULL, last_call.reply.len, last_call.reply.base);
     ck_assert_ptr_nonnull(response);
     outcome = response->outcome;
     worker__report_response__free_unpacked(response, NULL);
@@ -360,9 +363,9 @@ TEST(a_worker_registers_pulls_and_reports)
 TEST(a_malformed_message_is_an_invalid_argument)
 {
     for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
-        call(&asked, calls[i], (struct bytes){"\xff\xff\xff", 3});
-        loop_until(turn_and(asked.done));
-        ck_assert_int_eq(asked.status, GRPC_INVALID_ARGUMENT);
+        call(&last_call, calls[i], (struct bytes){"\xff\xff\xff", 3});
+        loop_until(turn_and(last_call.done));
+        ck_assert_int_eq(last_call.status, GRPC_INVALID_ARGUMENT);
     }
 }
 
@@ -389,7 +392,7 @@ TEST(a_manager_is_no_worker, .rows = 3)
     tls_identity_free(manager);
 }
 
-static void is_refused(const char *token_text, const struct buffer *request, const char *why)
+static void assert_refused(const char *token_text, const struct buffer *request, const char *why)
 {
     Worker__CertifyResponse *response = certify(token_text, request);
 
@@ -399,7 +402,7 @@ static void is_refused(const char *token_text, const struct buffer *request, con
     worker__certify_response__free_unpacked(response, NULL);
 }
 
-/* Take up what a Certify gives, and call with it from now on. */
+/* Get a certificate with Certify, and use it for all later calls. */
 static void become_certified(const char *token_text, const struct buffer *key,
                              const struct buffer *request)
 {
@@ -425,17 +428,17 @@ TEST(a_token_gives_the_first_certificate_and_the_key_every_other)
     authority_request(&key, &request);
     authority_request(&thief, &theft);
     dial(NULL);
-    is_refused("", &request, "a worker's token is needed");
+    assert_refused("", &request, "a worker's token is needed");
     other.secret[0]++;
-    is_refused(token_format(&other, text), &request, "this token lets nobody in");
+    assert_refused(token_format(&other, text), &request, "this token is not valid");
     other = token;
     other.role = TOKEN_MANAGER;
-    is_refused(token_format(&other, text), &request, "not a worker's token");
+    assert_refused(token_format(&other, text), &request, "not a worker's token");
 
     become_certified(token_format(&token, text), &key, &request);
     ck_assert_int_eq(register_worker(), WORKER__OUTCOME__OK);
     dial(NULL);
-    is_refused(token_format(&token, text), &theft, "known by another key");
+    assert_refused(token_format(&token, text), &theft, "registered with another key");
     become_certified("", &key, &request);
     ck_assert_int_eq(report(SESSION), WORKER__OUTCOME__OK);
 }
@@ -445,7 +448,7 @@ TEST(a_request_for_no_key_is_an_invalid_argument)
     ck_assert_int_eq(status_of("/worker.Dispatcher/Certify", ID), GRPC_INVALID_ARGUMENT);
 }
 
-/* Connections that stand do not notice; new ones are shown the new certificate. */
+/* Existing connections are unaffected; new ones get the new certificate. */
 TEST(the_server_s_certificate_is_exchanged_while_it_serves)
 {
     struct node_files node;
@@ -463,15 +466,15 @@ TEST(the_server_s_certificate_is_exchanged_while_it_serves)
 
 TEST(an_unknown_call_is_unimplemented)
 {
-    call(&asked, "/worker.Dispatcher/Nothing", (struct bytes){"", 0});
-    loop_until(turn_and(asked.done));
-    ck_assert_int_eq(asked.status, GRPC_UNIMPLEMENTED);
+    call(&last_call, "/worker.Dispatcher/Nothing", (struct bytes){"", 0});
+    loop_until(turn_and(last_call.done));
+    ck_assert_int_eq(last_call.status, GRPC_UNIMPLEMENTED);
 }
 
 TEST(a_second_pull_answers_the_first)
 {
     uint64_t version;
-    struct remote_listener first = {0};
+    struct test_call first = {0};
     Worker__PullRequest request = WORKER__PULL_REQUEST__INIT;
 
     register_worker();
@@ -480,7 +483,7 @@ TEST(a_second_pull_answers_the_first)
     request.session = SESSION;
     request.version = version;
     call_with(&first, "/worker.Dispatcher/Pull", &request);
-    say_pull(version);
+    send_pull(version);
     loop_until(turn_and(first.done));
     ck_assert_int_eq(first.status, GRPC_OK);
     ck_assert_int_eq(pull.done, 0);
@@ -490,8 +493,8 @@ TEST(a_second_pull_answers_the_first)
 TEST(shutting_down_answers_a_pull_that_waits)
 {
     register_worker();
-    say_pull(pull_all());
-    ck_assert_int_eq(report(SESSION), WORKER__OUTCOME__OK); /* The Pull has arrived before. */
+    send_pull(pull_all());
+    ck_assert_int_eq(report(SESSION), WORKER__OUTCOME__OK); /* The Pull has arrived by now. */
     ck_assert_int_eq(pull.done, 0);
     shut_down();
     loop_until(turn_and(pull.done));

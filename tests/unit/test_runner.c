@@ -1,4 +1,4 @@
-/* The runner and one controller on its thread, with a core that the test plays. */
+/* Test the runner and one controller on its thread, against a mock core. */
 #include <semaphore.h>
 #include <time.h>
 
@@ -11,12 +11,12 @@
 static struct runner *runner;
 static struct controller controller;
 
-/* What the controller's thread has done. */
+/* Events posted by the controller's thread. */
 static sem_t started, entered, left, submitted, completed, stopped;
 static atomic_uint submit_count, free_count;
 static atomic_bool succeeded;
 
-static sem_t may_go_on; /* A run waits for it. */
+static sem_t may_continue; /* A run blocks on this semaphore. */
 static uint64_t (*run_body)(void);
 
 static void await(sem_t *sem)
@@ -88,7 +88,7 @@ static void finish(struct call *call, enum call_outcome outcome)
     call->done(call);
 }
 
-static const struct core_door door = {.submit = hold_call, .status = get_status};
+static const struct core_handle mock_core = {.submit = hold_call, .status = get_status};
 
 /* ---- the controller */
 
@@ -115,7 +115,7 @@ static uint64_t submit_command(void)
 
 static uint64_t wait_and_submit(void)
 {
-    await(&may_go_on);
+    await(&may_continue);
     return submit_command();
 }
 
@@ -154,7 +154,7 @@ static void on_stop(struct controller *self)
 static void on_interrupt(struct controller *self)
 {
     (void)self;
-    sem_post(&may_go_on);
+    sem_post(&may_continue);
 }
 
 static void on_free(struct controller *self)
@@ -174,7 +174,8 @@ static struct controller_type type = {
 
 static void set_up(void)
 {
-    sem_t *const all[] = {&started, &entered, &left, &submitted, &completed, &stopped, &may_go_on};
+    sem_t *const all[] = {&started,   &entered, &left,        &submitted,
+                          &completed, &stopped, &may_continue};
 
     for (int i = 0; i < ROWS(all); i++)
         sem_init(all[i], 0, 0);
@@ -184,7 +185,7 @@ static void set_up(void)
 static void start_runner(uint64_t (*body)(void))
 {
     run_body = body;
-    runner = runner_new(door, NULL, NULL);
+    runner = runner_new(mock_core, NULL, NULL);
     runner_add(runner, &controller);
     ck_assert_int_eq(runner_start(runner), 0);
 }
@@ -209,14 +210,14 @@ TEST(a_submission_comes_back_with_its_outcome, .rows = 2)
     ck_assert_uint_eq(submit_count, 1);
 }
 
-static uint64_t ask_for_another_run(void)
+static uint64_t request_another_run(void)
 {
     return core_loop_now_ms() + 1;
 }
 
 TEST(a_controller_runs_again_at_its_deadline)
 {
-    start_runner(ask_for_another_run);
+    start_runner(request_another_run);
     lead(1);
     for (int i = 0; i < 3; i++)
         await(&left);
@@ -232,7 +233,7 @@ TEST(leadership_lost_during_a_run_drops_its_commands, .rows = 2)
     follow(2);
     if (_i)
         lead(3);
-    sem_post(&may_go_on);
+    sem_post(&may_continue);
     await(&stopped);
     ck_assert_uint_eq(submit_count, 0);
     end_runner();
@@ -269,7 +270,7 @@ TEST(shutdown_during_a_run_interrupts_it_and_drops_its_commands)
     ck_assert_uint_eq(submit_count, 0);
 }
 
-/* As a broadcast does, which ends when the inquiries are closed. */
+/* This happens to a broadcast, which completes when the inquiries are closed. */
 TEST(a_submission_may_complete_after_shutdown)
 {
     struct call *call;
@@ -296,7 +297,7 @@ TEST(shutdown_during_a_blocking_call_waits_for_its_end, .rows = 2)
 
 TEST(a_runner_that_was_never_started_is_freed)
 {
-    runner = runner_new(door, NULL, NULL);
+    runner = runner_new(mock_core, NULL, NULL);
     runner_add(runner, &controller);
     runner_add(runner, NULL);
     end_runner();
@@ -316,7 +317,7 @@ static void count_wake(void *context)
 static void attach(uint64_t (*body)(void))
 {
     run_body = body;
-    controller_attach(&controller, &(struct controller_host){door, .wake = count_wake});
+    controller_attach(&controller, &(struct controller_host){mock_core, .wake = count_wake});
 }
 
 static uint64_t step(uint64_t now_ms)
@@ -363,7 +364,7 @@ TEST(changed_tables_run_only_a_controller_that_wants_them, .rows = 2)
     ck_assert_int_eq(has_happened(&entered), _i);
 }
 
-/* The controller waits for a done() that will never come, so it has to begin anew. */
+/* The controller waits for a done() that will never come, so it must restart. */
 TEST(a_dropped_submission_is_followed_by_a_stop_even_within_one_term)
 {
     attach(do_nothing);

@@ -11,9 +11,9 @@
 static struct runtime *runtime;
 static char *id;
 static bool cgroups;
-static uv_timer_t beat; /* A turn of the loop ends even if all it did was done by a timer. */
+static uv_timer_t tick_timer; /* Makes a loop iteration return even if only a timer did any work. */
 
-static void beat_once(uv_timer_t *timer)
+static void on_tick(uv_timer_t *timer)
 {
     (void)timer;
 }
@@ -32,8 +32,8 @@ static void open_runtime(void)
 static void set_up(void)
 {
     loop_set_up();
-    uv_timer_init(&loop, &beat);
-    uv_timer_start(&beat, beat_once, 5, 5);
+    uv_timer_init(&loop, &tick_timer);
+    uv_timer_start(&tick_timer, on_tick, 5, 5);
     bench_open();
     close(bench.agent);
     bench.agent = -1;
@@ -48,7 +48,7 @@ static void set_up(void)
 static void tear_down(void)
 {
     runtime->ops->close(runtime);
-    uv_close((uv_handle_t *)&beat, NULL);
+    uv_close((uv_handle_t *)&tick_timer, NULL);
     loop_tear_down();
     bench_close();
     free(id);
@@ -66,7 +66,7 @@ static Ecs__RegisterTaskDefinitionRequest *shell(const char *more, const char *s
     return definition;
 }
 
-/* Takes the definition. */
+/* Takes ownership of `definition`. */
 static void start_task(Ecs__RegisterTaskDefinitionRequest *definition)
 {
     Worker__Assignment *assignment = bench_assignment(id);
@@ -81,7 +81,7 @@ static void start(const char *more, const char *script)
     start_task(shell(more, script));
 }
 
-static bool comes(State__TaskState state, Command__TaskReport **out)
+static bool poll_report(State__TaskState state, Command__TaskReport **out)
 {
     Command__TaskReport *report;
 
@@ -94,12 +94,12 @@ static bool comes(State__TaskState state, Command__TaskReport **out)
     return *out != NULL;
 }
 
-/* The next event that is this far along. Gives. */
+/* Wait for the next report that has reached at least `state`. The caller frees the result. */
 static Command__TaskReport *await(State__TaskState state)
 {
     Command__TaskReport *report = NULL;
 
-    loop_until(comes(state, &report));
+    loop_until(poll_report(state, &report));
     return report;
 }
 
@@ -113,11 +113,11 @@ static void stop_and_await(void)
     report_free(report);
 }
 
-static bool exists(const char *folder, const char *name)
+static bool exists(const char *directory, const char *name)
 {
     char path[256];
 
-    snprintf(path, sizeof path, "%s/%s/%s/%s", bench.dir, folder, id, name);
+    snprintf(path, sizeof path, "%s/%s/%s/%s", bench.dir, directory, id, name);
     return access(path, F_OK) == 0;
 }
 
@@ -163,8 +163,9 @@ TEST(what_cannot_be_composed_is_stopped_with_the_reason)
     report_free(report);
 }
 
-/* How it ends. Gives. The volumes: `own`, `all-s` of the worker and `host`, at the places said. */
-static Command__TaskReport *run_with_volumes(const char *user, const char *const places[3],
+/* Run a task with the volumes `own`, `all-s` (shared on the worker) and `host` mounted at
+ * `mount_paths`. Return its final report, which the caller frees. */
+static Command__TaskReport *run_with_volumes(const char *user, const char *const mount_paths[3],
                                              const char *script)
 {
     char *text = mem_format(
@@ -173,7 +174,7 @@ static Command__TaskReport *run_with_volumes(const char *user, const char *const
         "{'sourceVolume':'host','containerPath':'%s'}],'command':['/bin/sh','-ec','%s']}],"
         "'volumes':[{'name':'own'},{'name':'all-s','dockerVolumeConfiguration':{'scope':'shared',"
         "'autoprovision':true}},{'name':'host','host':{'sourcePath':'%s/machine'}}]}",
-        user, places[0], places[1], places[2], script, bench.dir);
+        user, mount_paths[0], mount_paths[1], mount_paths[2], script, bench.dir);
 
     start_task(bench_definition(text));
     free(text);
@@ -182,9 +183,9 @@ static Command__TaskReport *run_with_volumes(const char *user, const char *const
 
 TEST(volumes_are_directories)
 {
-    static const char *const places[] = {"/data", "/var/lib/all", "/var/lib/host/"};
+    static const char *const mount_paths[] = {"/data", "/var/lib/all", "/var/lib/host/"};
     Command__TaskReport *report = run_with_volumes(
-        "", places,
+        "", mount_paths,
         "echo 1 >data/a; echo 2 >var/lib/all/b; echo 3 >var/lib/host/c; cat $VOLUME_own/a "
         "$VOLUME_all_s/b $VOLUME_host/c | wc -l | grep -q 3");
     char *path = mem_format("%s/volumes/all-s/b", bench.dir);
@@ -197,7 +198,7 @@ TEST(volumes_are_directories)
 
 static const struct {
     const char *user;
-    const char *places[3];
+    const char *mount_paths[3];
     const char *reason;
 } impossible[] = {
     {"",
@@ -210,8 +211,8 @@ static const struct {
      "argument"},
     {",'user':'65534'",
      {"/data", "/b", "/c"},
-     "CannotCreateContainerError: /b is a shared volume, which plain processes have as root alone: "
-     "give it a host.sourcePath"},
+     "CannotCreateContainerError: /b is a shared volume, which plain processes can only use as "
+     "root: give it a host.sourcePath"},
 };
 
 TEST(volumes_that_processes_cannot_have_are_named, .rows = ROWS(impossible))
@@ -220,7 +221,7 @@ TEST(volumes_that_processes_cannot_have_are_named, .rows = ROWS(impossible))
 
     if (geteuid() != 0 && *impossible[_i].user)
         return;
-    report = run_with_volumes(impossible[_i].user, impossible[_i].places, "exit 0");
+    report = run_with_volumes(impossible[_i].user, impossible[_i].mount_paths, "exit 0");
     ck_assert_str_eq(report->reason, impossible[_i].reason);
     report_free(report);
 }
@@ -243,7 +244,7 @@ TEST(running_waits_until_the_port_is_listened_on)
         uv_run(&loop, UV_RUN_NOWAIT);
         report = runtime->ops->next(runtime);
     }
-    ck_assert(!report || clock_steady_ms() - began >= PORTS_PATIENCE_MS); /* The machine stalled. */
+    ck_assert(!report || clock_steady_ms() - began >= PORTS_TIMEOUT_MS); /* The machine stalled. */
     snprintf(path, sizeof path, "%s/work/go", bench.task);
     go = fopen(path, "we");
     ck_assert_ptr_nonnull(go);
@@ -266,12 +267,12 @@ TEST(a_task_that_does_not_listen_is_running_after_a_while)
 
     start("'portMappings':[{'containerPort':80}],", "exec sleep 600");
     report = await(STATE__TASK_STATE__TASK_RUNNING);
-    ck_assert_uint_ge(clock_steady_ms() - began, PORTS_PATIENCE_MS);
+    ck_assert_uint_ge(clock_steady_ms() - began, PORTS_TIMEOUT_MS);
     report_free(report);
     stop_and_await();
 }
 
-static unsigned long orphans; /* Their numbers, added up. */
+static unsigned long orphans; /* The sum of the orphans' task numbers. */
 
 static void found_orphan(void *context, const char *task_id,
                          const Ecs__RegisterTaskDefinitionRequest *definition)
@@ -314,7 +315,7 @@ TEST(what_ended_while_there_was_no_agent_is_told_by_the_next)
 
     start("", "while [ ! -e go ]; do sleep 0.02; done; exit 6");
     report = await(STATE__TASK_STATE__TASK_RUNNING);
-    shim = task_dir_holder(bench.task);
+    shim = task_dir_lock_holder(bench.task);
     runtime->ops->close(runtime);
     uv_run(&loop, UV_RUN_NOWAIT);
     {
@@ -356,7 +357,7 @@ TEST(a_killed_supervisor_is_noticed_and_cleared_away)
     start("", "setsid sleep 600 & echo $! >left; exec sleep 600");
     report_free(await(STATE__TASK_STATE__TASK_RUNNING));
     left = bench_pid("work/left");
-    ck_assert_int_eq(kill(task_dir_holder(bench.task), SIGKILL), 0);
+    ck_assert_int_eq(kill(task_dir_lock_holder(bench.task), SIGKILL), 0);
     report = await(STATE__TASK_STATE__TASK_STOPPED);
     check_killed(report);
     bench_await_gone(left);
@@ -369,7 +370,7 @@ TEST(a_supervisor_killed_while_there_was_no_agent_is_noticed_too)
 
     start("", "exec sleep 600");
     report = await(STATE__TASK_STATE__TASK_RUNNING);
-    shim = task_dir_holder(bench.task);
+    shim = task_dir_lock_holder(bench.task);
     runtime->ops->close(runtime);
     uv_run(&loop, UV_RUN_NOWAIT);
     ck_assert_int_eq(kill(shim, SIGKILL), 0);
@@ -386,7 +387,7 @@ TEST(a_task_nobody_knows_is_stopped_and_removed)
 
     start("", "exec sleep 600");
     report_free(await(STATE__TASK_STATE__TASK_RUNNING));
-    shim = task_dir_holder(bench.task);
+    shim = task_dir_lock_holder(bench.task);
     restart_agent();
     runtime->ops->sweep(runtime, found_orphan, NULL);
     ck_assert_uint_eq(orphans, bench_number(id));

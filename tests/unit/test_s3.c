@@ -1,4 +1,4 @@
-/* What requests to S3 are, what they need of policies, and how they go on. */
+/* Test how S3 requests are parsed, which permissions they need, and how they are forwarded. */
 #include <stdio.h>
 
 #include "proto/base/mem.h"
@@ -8,8 +8,8 @@
 
 #define A "arn:aws:s3:::"
 
-/* A request whose only header is x-amz-copy-source; x-amz-tagging if it begins with '#', or a
- * checksum if it begins with '='. */
+/* Header callback for a request with one header, whose value is `context`: x-amz-tagging if it
+ * starts with '#', a checksum if it starts with '=', otherwise x-amz-copy-source. */
 static const char *header_of(const void *context, const char *name, size_t index)
 {
     const char *value = context;
@@ -27,14 +27,15 @@ static struct http_request http_of(const char *method, const char *uri, const ch
         .method = method, .uri = uri, .header = header_of, .context = header};
 }
 
-/* All requests have these. */
+/* Return whether every request has this condition key. */
 static bool is_common(const char *key)
 {
     return strcmp(key, "s3:ResourceAccount") == 0 || strcmp(key, "s3:signatureversion") == 0 ||
            strcmp(key, "s3:authType") == 0;
 }
 
-/* "s3:GetObject arn:aws:s3:::b/k key=value" for each need, between commas. */
+/* Print "s3:GetObject arn:aws:s3:::b/k key=value" for each required permission, separated by
+ * commas. */
 static void print_needs(const struct s3_request *request, struct buffer *out)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
@@ -54,9 +55,9 @@ static void print_needs(const struct s3_request *request, struct buffer *out)
 
 static const struct {
     const char *method, *uri, *header;
-    const char *name;  /* Of the operation. */
-    const char *needs; /* Of policies. */
-    const char *store; /* What the store is asked; NULL: the same. */
+    const char *name;  /* The operation's name. */
+    const char *needs; /* The required permissions. */
+    const char *store; /* The URI sent to the store; NULL: same as `uri`. */
 } requests[] = {
     {"GET", "/", NULL, "ListBuckets", "s3:ListAllMyBuckets *", NULL},
     {"GET", "/?x-id=ListBuckets", NULL, "ListBuckets", "s3:ListAllMyBuckets *", "/"},
@@ -77,7 +78,7 @@ static const struct {
      NULL},
     {"GET", "/b-1/a%20b/%C3%BC+%26.txt", NULL, "GetObject", "s3:GetObject " A "b-1/a b/ü+&.txt",
      "/b-1/a%20b/%C3%BC%2B%26.txt"},
-    /* Stores of files take a/b/ for a/b. */
+    /* File-based stores treat a/b/ as a/b. */
     {"GET", "/b-1/a%2Fb/", NULL, "GetObject",
      "s3:GetObject " A "b-1/a/b/, s3:GetObject " A "b-1/a/b", "/b-1/a/b/"},
     {"GET", "/b-1/a.versions/v_7", NULL, "GetObject",
@@ -149,7 +150,7 @@ TEST(conditions_know_the_headers)
     settings.account = (char *)"000000000000";
     ck_assert_int_eq(s3_read(&http, &request, &refusal), 0);
     for (size_t i = 0; i < S3_KEY_HEADERS; i++)
-        request.said[i] = mem_string("x");
+        request.key_header_values[i] = mem_string("x");
     ck_assert_int_eq(access_s3(&access), 0);
     ck_assert_uint_eq(access.needs->key_count, S3_KEY_HEADERS + 3);
     for (size_t i = 0; i < access.needs->key_count; i++) {
@@ -163,16 +164,16 @@ TEST(conditions_know_the_headers)
 
 static const struct {
     const char *method, *uri, *header;
-    const char *code, *piece;
+    const char *code, *substring;
 } refused[] = {
-    {"GET", "/b-1?acl", NULL, "NotImplemented", "GET of a bucket with ?acl"},
-    {"PUT", "/b-1?policy", NULL, "NotImplemented", "PUT of a bucket with ?policy"},
-    {"PUT", "/b-1/k?acl", NULL, "NotImplemented", "PUT of an object with ?acl"},
+    {"GET", "/b-1?acl", NULL, "NotImplemented", "GET on a bucket with ?acl"},
+    {"PUT", "/b-1?policy", NULL, "NotImplemented", "PUT on a bucket with ?policy"},
+    {"PUT", "/b-1/k?acl", NULL, "NotImplemented", "PUT on an object with ?acl"},
     {"GET", "/b-1/k?list-type=2&torrent", NULL, "NotImplemented", "?list-type"},
-    {"POST", "/b-1/k?select&select-type=2", NULL, "NotImplemented", "POST of an object"},
+    {"POST", "/b-1/k?select&select-type=2", NULL, "NotImplemented", "POST on an object"},
     {"PATCH", "/b-1/k", NULL, "NotImplemented", "PATCH"},
-    {"GET", "/b-1?list-type=2&prefix=a&prefix=b", NULL, "InvalidArgument", "twice: prefix"},
-    {"GET", "/b-1?list-type=2&%70refix=a&prefix=b", NULL, "InvalidArgument", "twice: prefix"},
+    {"GET", "/b-1?list-type=2&prefix=a&prefix=b", NULL, "InvalidArgument", "duplicate: prefix"},
+    {"GET", "/b-1?list-type=2&%70refix=a&prefix=b", NULL, "InvalidArgument", "duplicate: prefix"},
     {"GET", "/b-1/a/../../c/k", NULL, "InvalidArgument", "dots"},
     {"GET", "/b-1/a/%2e%2E/k", NULL, "InvalidArgument", "dots"},
     {"GET", "/b-1/a%2F..%2Fk", NULL, "InvalidArgument", "dots"},
@@ -188,12 +189,12 @@ static const struct {
     {"GET", "/..", NULL, "InvalidBucketName", ".."},
     {"GET", "/%2e%2e/k", NULL, "InvalidBucketName", ".."},
     {"GET", "/Big/k", NULL, "InvalidBucketName", "Big"},
-    /* SDKs move headers there when they make a link. */
+    /* SDKs move headers into the query when they presign a URL. */
     {"PUT", "/b-1/k?X-Amz-Signature=0&x-amz-copy-source=b-2/k", NULL, "NotImplemented",
      "x-amz-copy-source"},
     {"PUT", "/b-1/k?X-Amz-Signature=0&x-amz-meta-a=b", NULL, "NotImplemented", "x-amz-meta-a"},
     {"PUT", "/b-1/k?X-Amz-Signature=0&x-amz-acl=public-read", NULL, "NotImplemented", "x-amz-acl"},
-    {"POST", "/b-1/k?uploadId=u", "=AA", "NotImplemented", "leave out x-amz-checksum-sha256"},
+    {"POST", "/b-1/k?uploadId=u", "=AA", "NotImplemented", "omit x-amz-checksum-sha256"},
     {"PUT", "/b-1/k", "other", "InvalidArgument", "Copy Source"},
     {"PUT", "/b-1/k", "/b-2/k?versionId=..", "InvalidArgument", "Copy Source"},
     {"PUT", "/b-1/k", "/other/../b-2/k", "InvalidArgument", "dots"},
@@ -210,18 +211,18 @@ TEST(what_is_not_known_is_refused_by_name, .rows = ROWS(refused))
 
     ck_assert_int_eq(s3_read(&http, &request, &refusal), S3_REFUSED);
     ck_assert_str_eq(refusal.code, refused[_i].code);
-    ck_assert_msg(strstr(refusal.text, refused[_i].piece) != NULL, "%s", refusal.text);
+    ck_assert_msg(strstr(refusal.text, refused[_i].substring) != NULL, "%s", refusal.text);
     s3_refusal_fini(&refusal);
     s3_request_fini(&request);
 }
 
-/* ---- bodies that say what is needed */
+/* ---- bodies that determine the required permissions */
 
 #define DELETE_URI "/b-1?delete"
 
 static const struct {
     const char *uri, *body;
-    const char *needs; /* Or the code of a refusal. */
+    const char *needs; /* The required permissions, or the error code of a refusal. */
     const char *store; /* The body that the store gets. */
 } bodies[] = {
     {DELETE_URI,
@@ -273,7 +274,7 @@ TEST(a_body_says_what_is_needed, .rows = ROWS(bodies))
     struct s3_refusal refusal = {0};
 
     ck_assert_int_eq(s3_read(&http, &request, &refusal), 0);
-    ck_assert(request.row->collects);
+    ck_assert(request.row->buffers_body);
     if (s3_read_body(&request, body, "eu-west-1", &refusal) == 0)
         print_needs(&request, &needs);
     else
@@ -288,21 +289,21 @@ TEST(a_body_says_what_is_needed, .rows = ROWS(bodies))
 
 static const struct {
     const char *name, *value;
-    enum s3_header fate;
+    enum s3_header handling;
     const char *code;
 } headers[] = {
-    {"Content-Type", "text/plain", S3_HEADER_PASSES, NULL},
-    {"If-Range", "\"1f\"", S3_HEADER_PASSES, NULL},
-    {"X-Amz-Meta-Any", "x", S3_HEADER_PASSES, NULL},
-    {"x-amz-server-side-encryption", "AES256", S3_HEADER_PASSES, NULL},
-    {"Authorization", "x", S3_HEADER_STAYS, NULL},
-    {"User-Agent", "x", S3_HEADER_STAYS, NULL},
-    {"x-amz-checksum-crc32", "x", S3_HEADER_STAYS, NULL},
-    {"x-amz-acl", "private", S3_HEADER_STAYS, NULL},
+    {"Content-Type", "text/plain", S3_HEADER_FORWARDED, NULL},
+    {"If-Range", "\"1f\"", S3_HEADER_FORWARDED, NULL},
+    {"X-Amz-Meta-Any", "x", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-server-side-encryption", "AES256", S3_HEADER_FORWARDED, NULL},
+    {"Authorization", "x", S3_HEADER_DROPPED, NULL},
+    {"User-Agent", "x", S3_HEADER_DROPPED, NULL},
+    {"x-amz-checksum-crc32", "x", S3_HEADER_DROPPED, NULL},
+    {"x-amz-acl", "private", S3_HEADER_DROPPED, NULL},
     {"x-amz-acl", "public-read", S3_HEADER_REFUSED, "AccessControlListNotSupported"},
     {"x-amz-acl", "bucket-owner", S3_HEADER_REFUSED, "AccessControlListNotSupported"},
     {"x-amz-grant-read", "id=1", S3_HEADER_REFUSED, "AccessControlListNotSupported"},
-    {"x-amz-expected-bucket-owner", "000000000000", S3_HEADER_STAYS, NULL},
+    {"x-amz-expected-bucket-owner", "000000000000", S3_HEADER_DROPPED, NULL},
     {"x-amz-expected-bucket-owner", "111111111111", S3_HEADER_REFUSED, "AccessDenied"},
     {"x-amz-object-lock-mode", "COMPLIANCE", S3_HEADER_REFUSED, "NotImplemented"},
     {"x-amz-new-thing", "1", S3_HEADER_REFUSED, "NotImplemented"},
@@ -313,7 +314,7 @@ TEST(headers_pass_if_they_are_known, .rows = ROWS(headers))
     struct s3_refusal refusal = {0};
 
     ck_assert_int_eq(s3_read_header(headers[_i].name, headers[_i].value, "000000000000", &refusal),
-                     headers[_i].fate);
+                     headers[_i].handling);
     if (headers[_i].code)
         ck_assert_str_eq(refusal.code, headers[_i].code);
     else
@@ -321,7 +322,7 @@ TEST(headers_pass_if_they_are_known, .rows = ROWS(headers))
     s3_refusal_fini(&refusal);
 }
 
-/* boto3 appends aws-chunked to what the user says, and others put it before that. */
+/* boto3 appends aws-chunked to the user's encoding; other clients prepend it. */
 TEST(chunks_are_no_encoding_of_the_object)
 {
     static const char *const rows[][2] = {
@@ -335,7 +336,7 @@ TEST(chunks_are_no_encoding_of_the_object)
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        scope(text_free) char *line = s3_own_encoding(rows[i][0]);
+        scope(text_free) char *line = s3_store_encoding(rows[i][0]);
 
         ck_assert_pstr_eq(line, rows[i][1]);
     }

@@ -1,4 +1,5 @@
-/* Bodies of requests to S3: whole, in chunks, signed and with checksums, in pieces of any size. */
+/* Test S3 request bodies: plain, chunked, signed and with checksums, arriving in pieces of any
+ * size. */
 #include <stdio.h>
 #include <string.h>
 
@@ -27,8 +28,8 @@ struct row {
     const char *headers[HEADERS][2];
     const char *seed;
     const char *sent;
-    const char *body; /* What the store gets, */
-    const char *code; /* or why not. */
+    const char *body; /* The body that the store receives. */
+    const char *code; /* The error code, if the body is refused. */
 };
 
 static const char *header_of(const void *context, const char *name, size_t index)
@@ -56,8 +57,10 @@ static struct s3_signing signing_of(const char *seed)
     return signing;
 }
 
-/* Everything that goes on before the end, and then the rest. Returns the code of a refusal. */
-static const char *pass(const struct row *row, const char *sent, size_t piece, struct buffer *out)
+/* Feed `sent` in pieces and append the forwarded bytes to `out`. Return the error code of a
+ * refusal, or NULL. */
+static const char *feed_body(const struct row *row, const char *sent, size_t piece,
+                             struct buffer *out)
 {
     const struct http_request http = {.header = header_of, .context = row};
     const struct s3_signing signing = signing_of(row->seed);
@@ -68,15 +71,16 @@ static const char *pass(const struct row *row, const char *sent, size_t piece, s
     int r = s3_body_open(&http, &signing, &body, &refusal);
 
     for (size_t at = 0; r == 0 && at < len; at += piece) {
-        struct bytes came = {sent + at, len - at < piece ? len - at : piece};
+        struct bytes input = {sent + at, len - at < piece ? len - at : piece};
 
-        while (came.len > 0 && r == 0) {
-            r = s3_body_take(body, &came, &got, &refusal);
+        while (input.len > 0 && r == 0) {
+            r = s3_body_feed(body, &input, &got, &refusal);
             buffer_append(out, got.base, r == 0 ? got.len : 0);
         }
     }
     if (r == 0) {
-        ck_assert(out->len == 0 || (int64_t)out->len < s3_body_length(body)); /* Never all of it. */
+        /* The whole body is never forwarded before the end. */
+        ck_assert(out->len == 0 || (int64_t)out->len < s3_body_length(body));
         r = s3_body_end(body, &got, &refusal);
         buffer_append(out, got.base, r == 0 ? got.len : 0);
         s3_body_free(body);
@@ -104,7 +108,7 @@ static const struct row rows[] = {
     {{{"Transfer-Encoding", "chunked"}}, NULL, "hello", NULL, "MissingContentLength"},
     {{{"x-amz-content-sha256", PLAIN}}, NULL, "", NULL, "MissingContentLength"},
     {{{"Content-Length", "5x"}}, NULL, "hello", NULL, "InvalidArgument"},
-    /* Checksums, in a header and behind the chunks. */
+    /* Checksums, in a header and in a trailer. */
     {{{"Content-Length", "9"}, {"x-amz-checksum-crc32", "y/Q5Jg=="}},
      NULL,
      "123456789",
@@ -146,7 +150,7 @@ static const struct row rows[] = {
      "9\r\n123456789\r\n0\r\nx-amz-meta-a:b\r\n\r\n",
      NULL,
      "MalformedTrailerError"},
-    /* Chunks that are none, too few and too many. */
+    /* Malformed chunks, and too little or too much data. */
     {{{"x-amz-content-sha256", PLAIN}, {"x-amz-decoded-content-length", "3"}},
      NULL,
      "hello",
@@ -172,7 +176,7 @@ static const struct row rows[] = {
      "ffffffffffffffff\r\nabc",
      NULL,
      "IncompleteBody"},
-    /* Where any key is good, so is any signature; else it is not. */
+    /* If any key is accepted, so is any signature; otherwise the signature is verified. */
     {{{"x-amz-content-sha256", CHUNKS}, {"x-amz-decoded-content-length", "3"}},
      NULL,
      "3;chunk-signature=" SEED "\r\nabc\r\n0;chunk-signature=" SEED "\r\n\r\n",
@@ -194,7 +198,7 @@ TEST(a_body_is_taken_apart_and_checked, .rows = ROWS(rows))
 {
     for (size_t i = 0; i < PIECES; i++) {
         scope(buffer_fini) struct buffer got = {0};
-        const char *code = pass(&rows[_i], rows[_i].sent, pieces[i], &got);
+        const char *code = feed_body(&rows[_i], rows[_i].sent, pieces[i], &got);
 
         ck_assert_pstr_eq(code, rows[_i].code);
         if (!code)
@@ -250,7 +254,7 @@ TEST(the_examples_of_aws_are_right, .rows = ROWS(examples))
     for (size_t i = 0; i < PIECES; i++) {
         scope(buffer_fini) struct buffer got = {0};
 
-        ck_assert_pstr_eq(pass(&examples[_i].row, sent, pieces[i], &got), NULL);
+        ck_assert_pstr_eq(feed_body(&examples[_i].row, sent, pieces[i], &got), NULL);
         ck_assert_uint_eq(got.len, 66560);
         ck_assert_uint_eq(strspn(buffer_text(&got), "a"), 66560);
     }
@@ -266,13 +270,14 @@ TEST(a_changed_byte_is_found, .rows = ROWS(examples))
         scope(buffer_fini) struct buffer got = {0};
 
         sent[places[i]]++;
-        ck_assert_pstr_eq(pass(&examples[_i].row, sent, SENT_CHARS, &got), "SignatureDoesNotMatch");
+        ck_assert_pstr_eq(feed_body(&examples[_i].row, sent, SENT_CHARS, &got),
+                          "SignatureDoesNotMatch");
         ck_assert_uint_lt(got.len, 66560);
         sent[places[i]]--;
     }
 }
 
-/* Of "123456789", which is what catalogues of CRCs have. */
+/* Checksums of "123456789", the check input in CRC catalogs. */
 static const char *const sums[][2] = {
     {"crc32", "y/Q5Jg=="},
     {"CRC32C", "4waSgw=="},
@@ -288,6 +293,6 @@ TEST(checksums_are_those_of_everybody, .rows = ROWS(sums))
     ck_assert(s3_checksum_begin(&checksum, sums[_i][0]));
     s3_checksum_add(&checksum, (struct bytes){"1234", 4});
     s3_checksum_add(&checksum, (struct bytes){"56789", 5});
-    ck_assert(s3_checksum_is(&checksum, sums[_i][1]));
+    ck_assert(s3_checksum_matches(&checksum, sums[_i][1]));
     s3_checksum_fini(&checksum);
 }

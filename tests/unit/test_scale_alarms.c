@@ -1,4 +1,4 @@
-/* From the states of alarms to what a service's desired count should be. */
+/* Test how alarm states determine a service's desired count. */
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"
 #include "server/api/cloudwatch/alarms/tables.h"
@@ -16,7 +16,7 @@ static struct group_traffic *traffic;
 static uint64_t service;
 static char last_cause[200];
 
-static void register_target(int least, int most)
+static void register_target(int min_capacity, int max_capacity)
 {
     Scaling__RegisterScalableTargetRequest request =
         SCALING__REGISTER_SCALABLE_TARGET_REQUEST__INIT;
@@ -24,15 +24,15 @@ static void register_target(int least, int most)
 
     request.resource_id = "service/default/web";
     request.has_min_capacity = request.has_max_capacity = true;
-    request.min_capacity = least;
-    request.max_capacity = most;
+    request.min_capacity = min_capacity;
+    request.max_capacity = max_capacity;
     body.request_case = COMMAND__CHANGE_SCALING__REQUEST_REGISTER_SCALABLE_TARGET;
     body.register_scalable_target = &request;
     APPLY(CHANGE_SCALING, change_scaling, &body);
     ck_assert_done();
 }
 
-/* While one goes on nothing is scaled in. */
+/* Complete the deployment, because nothing is scaled in during one. */
 static void end_deployment(void)
 {
     State__Deployment *primary = deployment_of(service, 1);
@@ -77,12 +77,13 @@ static void put(Scaling__PutScalingPolicyRequest *request)
     ck_assert_done();
 }
 
-/* A policy with one step up to a breach of 10, and another one above. */
+/* Create a policy with one step up to a breach of 10, and another step above that. */
 static void put_steps(const char *name, const char *kind, int small, int large, int cooldown_s)
 {
     Scaling__StepAdjustment low = SCALING__STEP_ADJUSTMENT__INIT;
     Scaling__StepAdjustment high = SCALING__STEP_ADJUSTMENT__INIT, *steps[] = {&low, &high};
-    Scaling__StepScalingPolicyConfiguration how = SCALING__STEP_SCALING_POLICY_CONFIGURATION__INIT;
+    Scaling__StepScalingPolicyConfiguration config =
+        SCALING__STEP_SCALING_POLICY_CONFIGURATION__INIT;
     Scaling__PutScalingPolicyRequest request = SCALING__PUT_SCALING_POLICY_REQUEST__INIT;
 
     low.has_metric_interval_upper_bound = high.has_metric_interval_lower_bound = true;
@@ -90,13 +91,13 @@ static void put_steps(const char *name, const char *kind, int small, int large, 
     low.has_scaling_adjustment = high.has_scaling_adjustment = true;
     low.scaling_adjustment = small;
     high.scaling_adjustment = large;
-    how.adjustment_type = (char *)kind;
-    how.step_adjustments = steps;
-    how.n_step_adjustments = 2;
-    how.has_cooldown = true;
-    how.cooldown = cooldown_s;
+    config.adjustment_type = (char *)kind;
+    config.step_adjustments = steps;
+    config.n_step_adjustments = 2;
+    config.has_cooldown = true;
+    config.cooldown = cooldown_s;
     request.policy_name = (char *)name;
-    request.step_scaling_policy_configuration = &how;
+    request.step_scaling_policy_configuration = &config;
     put(&request);
 }
 
@@ -117,7 +118,7 @@ static char *policy_arn(const char *name)
     return arn;
 }
 
-/* An alarm with a threshold of 50, which calls a policy. */
+/* Create an alarm with a threshold of 50 that triggers `policy`. */
 static void put_alarm(const char *name, const char *comparison, const char *policy)
 {
     Cloudwatch__PutMetricAlarmRequest request = CLOUDWATCH__PUT_METRIC_ALARM_REQUEST__INIT;
@@ -142,8 +143,8 @@ static void put_alarm(const char *name, const char *comparison, const char *poli
     free(arn);
 }
 
-/* An alarm gets into a state, at this value of its metric. */
-static void change(const char *name, const char *state, double value)
+/* Set an alarm's state, with `value` as its latest data point. */
+static void set_alarm_state(const char *name, const char *state, double value)
 {
     Cloudwatch__SetAlarmStateRequest request = CLOUDWATCH__SET_ALARM_STATE_REQUEST__INIT;
     Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
@@ -159,8 +160,8 @@ static void change(const char *name, const char *state, double value)
     free(request.state_reason_data);
 }
 
-/* Time passes, and the scaler looks. The count that it sets; -1: none. */
-static int after(unsigned seconds)
+/* Advance time and run the scaler. Return the count that it sets, or -1 if it sets none. */
+static int scale_after(unsigned seconds)
 {
     const struct scale_sources sources = {usages, traffic, NULL};
     Command__ScaleService **commands;
@@ -169,8 +170,8 @@ static int after(unsigned seconds)
 
     w.now_ms += (uint64_t)seconds * SECOND;
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(scale_look(memory, &rules, w.env, &sources, w.now_ms, w.now_ms, &commands,
-                                &count, &policies),
+    ck_assert_int_eq(scale_evaluate(memory, &rules, w.env, &sources, w.now_ms, w.now_ms, &commands,
+                                    &count, &policies),
                      0);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     for (size_t i = 0; i < count; i++) {
@@ -192,36 +193,36 @@ TEST(an_alarm_calls_for_more_and_another_for_fewer)
     put_steps("fewer", "ChangeInCapacity", -1, 0, 60);
     put_alarm("high", "GreaterThanThreshold", "more");
     put_alarm("low", "LessThanThreshold", "fewer");
-    ck_assert_int_eq(after(10), -1);
-    change("high", "ALARM", 55);
-    ck_assert_int_eq(after(1), 4);
+    ck_assert_int_eq(scale_after(10), -1);
+    set_alarm_state("high", "ALARM", 55);
+    ck_assert_int_eq(scale_after(1), 4);
     ck_assert_str_eq(last_cause, "monitor alarm high in state ALARM triggered policy more");
-    change("high", "OK", 50);
-    ck_assert_int_eq(after(100), -1);
-    change("low", "ALARM", 40);
-    ck_assert_int_eq(after(1), 3);
-    ck_assert_int_eq(after(30), -1);
+    set_alarm_state("high", "OK", 50);
+    ck_assert_int_eq(scale_after(100), -1);
+    set_alarm_state("low", "ALARM", 40);
+    ck_assert_int_eq(scale_after(1), 3);
+    ck_assert_int_eq(scale_after(30), -1);
 }
 
 TEST(within_the_cooldown_only_a_larger_step_counts)
 {
     put_steps("more", "ChangeInCapacity", 2, 5, 300);
     put_alarm("high", "GreaterThanThreshold", "more");
-    change("high", "ALARM", 55);
-    ck_assert_int_eq(after(1), 4);
-    change("high", "OK", 50);
-    change("high", "ALARM", 56);
-    ck_assert_int_eq(after(20), -1);
-    change("high", "OK", 50);
-    change("high", "ALARM", 65);
-    ck_assert_int_eq(after(20), 7); /* Five more than the two at first. */
-    change("high", "OK", 50);
-    change("high", "ALARM", 65);
-    ck_assert_int_eq(after(20), -1);
-    change("high", "OK", 50);
+    set_alarm_state("high", "ALARM", 55);
+    ck_assert_int_eq(scale_after(1), 4);
+    set_alarm_state("high", "OK", 50);
+    set_alarm_state("high", "ALARM", 56);
+    ck_assert_int_eq(scale_after(20), -1);
+    set_alarm_state("high", "OK", 50);
+    set_alarm_state("high", "ALARM", 65);
+    ck_assert_int_eq(scale_after(20), 7); /* Five more than the original two. */
+    set_alarm_state("high", "OK", 50);
+    set_alarm_state("high", "ALARM", 65);
+    ck_assert_int_eq(scale_after(20), -1);
+    set_alarm_state("high", "OK", 50);
     w.now_ms += 300 * SECOND;
-    change("high", "ALARM", 55);
-    ck_assert_int_eq(after(1), 9);
+    set_alarm_state("high", "ALARM", 55);
+    ck_assert_int_eq(scale_after(1), 9);
 }
 
 TEST(a_service_ends_and_begins_again)
@@ -230,11 +231,11 @@ TEST(a_service_ends_and_begins_again)
     put_steps("some", "ExactCapacity", 3, 3, 0);
     put_alarm("empty", "LessThanThreshold", "none");
     put_alarm("waiting", "GreaterThanThreshold", "some");
-    change("empty", "ALARM", 0);
-    ck_assert_int_eq(after(1), 0);
-    change("empty", "OK", 60);
-    change("waiting", "ALARM", 60);
-    ck_assert_int_eq(after(1), 3);
+    set_alarm_state("empty", "ALARM", 0);
+    ck_assert_int_eq(scale_after(1), 0);
+    set_alarm_state("empty", "OK", 60);
+    set_alarm_state("waiting", "ALARM", 60);
+    ck_assert_int_eq(scale_after(1), 3);
 }
 
 TEST(of_several_policies_the_largest_count_wins)
@@ -245,12 +246,12 @@ TEST(of_several_policies_the_largest_count_wins)
     put_alarm("one", "GreaterThanThreshold", "some");
     put_alarm("two", "GreaterThanThreshold", "many");
     put_alarm("three", "GreaterThanThreshold", "fewer");
-    change("one", "ALARM", 55);
-    change("two", "ALARM", 55);
-    change("three", "ALARM", 55);
-    ck_assert_int_eq(after(1), 6);
+    set_alarm_state("one", "ALARM", 55);
+    set_alarm_state("two", "ALARM", 55);
+    set_alarm_state("three", "ALARM", 55);
+    ck_assert_int_eq(scale_after(1), 6);
     register_target(0, 7);
-    ck_assert_int_eq(after(1), -1);
+    ck_assert_int_eq(scale_after(1), -1);
 }
 
 /* ---- customised metrics */
@@ -258,23 +259,23 @@ TEST(of_several_policies_the_largest_count_wins)
 static void put_tracking(double target, bool disable_in)
 {
     Scaling__CustomizedMetricSpecification metric = SCALING__CUSTOMIZED_METRIC_SPECIFICATION__INIT;
-    Scaling__TargetTrackingScalingPolicyConfiguration how =
+    Scaling__TargetTrackingScalingPolicyConfiguration config =
         SCALING__TARGET_TRACKING_SCALING_POLICY_CONFIGURATION__INIT;
     Scaling__PutScalingPolicyRequest request = SCALING__PUT_SCALING_POLICY_REQUEST__INIT;
 
     metric.metric_name = "Backlog";
     metric.namespace_ = "App";
     metric.statistic = "Average";
-    how.customized_metric_specification = &metric;
-    how.has_target_value = how.has_disable_scale_in = true;
-    how.target_value = target;
-    how.disable_scale_in = disable_in;
+    config.customized_metric_specification = &metric;
+    config.has_target_value = config.has_disable_scale_in = true;
+    config.target_value = target;
+    config.disable_scale_in = disable_in;
     request.policy_name = "own";
-    request.target_tracking_scaling_policy_configuration = &how;
+    request.target_tracking_scaling_policy_configuration = &config;
     put(&request);
 }
 
-/* The alarm of the policy above or below the target. */
+/* Return the name of the policy's high or low alarm. */
 static char *own_alarm(bool high)
 {
     State__Scaling *scaling;
@@ -298,12 +299,12 @@ TEST(a_metric_of_ones_own_is_tracked_by_two_alarms)
     ck_assert_double_eq_tol(alarm->metric->threshold, 9, 1e-9);
     ck_assert_int_eq(alarm->metric->evaluation_periods, 15);
     state__alarm__free_unpacked(alarm, NULL);
-    change(high, "ALARM", 34);
-    ck_assert_int_eq(after(1), 7); /* 2 x 34 / 10 */
-    change(high, "OK", 10);
+    set_alarm_state(high, "ALARM", 34);
+    ck_assert_int_eq(scale_after(1), 7); /* 2 x 34 / 10 */
+    set_alarm_state(high, "OK", 10);
     w.now_ms += 600 * SECOND;
-    change(low, "ALARM", 5);
-    ck_assert_int_eq(after(1), 4); /* 7 x 5 / 10 */
+    set_alarm_state(low, "ALARM", 5);
+    ck_assert_int_eq(scale_after(1), 4); /* 7 x 5 / 10 */
     put_steps("own", "ChangeInCapacity", 1, 1, 0);
     ck_assert_int_eq(table_alarm(w.txn, low, &alarm), TABLE_ABSENT);
     ck_assert_int_eq(table_alarm(w.txn, high, &alarm), TABLE_ABSENT);
@@ -315,8 +316,8 @@ TEST(scaling_in_may_be_left_to_others)
 
     put_tracking(10, true);
     low = own_alarm(false);
-    change(low, "ALARM", 5);
-    ck_assert_int_eq(after(1), -1);
+    set_alarm_state(low, "ALARM", 5);
+    ck_assert_int_eq(scale_after(1), -1);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,4 +1,4 @@
-/* From the messages of a queue to what a service's desired count should be. */
+/* Test how a queue's backlog determines a service's desired count. */
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"
 #include "server/api/state/tables_write.h"
@@ -30,10 +30,11 @@ static const struct track_rules rules = {.out_after_ms = 2000, .in_after_ms = 50
 static struct scale_memory *memory;
 static struct usages *usages;
 static uint64_t service, worker;
-static unsigned first_task, next_task; /* Those between them run. */
+/* Tasks numbered from first_task up to next_task are running. */
+static unsigned first_task, next_task;
 static char last_cause[200];
 
-static void ask(const char *name, const char *members)
+static void apply_request(const char *name, const char *members)
 {
     const struct operation *operation = operation_named(name);
     scope(problem_free) Command__Problem *problem = NULL;
@@ -49,7 +50,7 @@ static void ask(const char *name, const char *members)
     ck_assert_done();
 }
 
-/* Start or end tasks until so many run. */
+/* Start or stop tasks until `count` are running. */
 static void run_tasks(unsigned count)
 {
     while (next_task - first_task < count) {
@@ -60,7 +61,7 @@ static void run_tasks(unsigned count)
         report(worker, first_task++, STATE__TASK_STATE__TASK_STOPPED, 0, w.now_ms, "");
 }
 
-/* While one goes on nothing is scaled in. */
+/* Complete the deployment, because nothing is scaled in during one. */
 static void end_deployment(void)
 {
     State__Deployment *primary = deployment_of(service, 1);
@@ -80,7 +81,8 @@ static void set_up(void)
     service = create_service("web", "web", 0, 1);
     first_task = next_task = 100;
     end_deployment();
-    ask("AnyScaleFrontendService.RegisterScalableTarget", WEB ",'MinCapacity':0,'MaxCapacity':6");
+    apply_request("AnyScaleFrontendService.RegisterScalableTarget",
+                  WEB ",'MinCapacity':0,'MaxCapacity':6");
     expect("CreateQueue", "'QueueName':'q'", "QueueUrl");
     memory = scale_memory_new();
     usages = usages_new();
@@ -93,7 +95,7 @@ static void tear_down(void)
     queues_close();
 }
 
-/* Four messages for a task. */
+/* Create a policy with a target of four messages per task. */
 static void put_policy(const char *metrics, const char *expression)
 {
     scope(text_free) char *members = mem_format(
@@ -103,11 +105,11 @@ static void put_policy(const char *metrics, const char *expression)
             "%s{'Id':'e','Expression':'%s','ReturnData':true}]}}",
         metrics, expression);
 
-    ask("AnyScaleFrontendService.PutScalingPolicy", members);
+    apply_request("AnyScaleFrontendService.PutScalingPolicy", members);
 }
 
-/* The scaler looks each second. The last count that it sets; -1: none. */
-static int after(unsigned seconds)
+/* Run the scaler once per second. Return the last count that it sets, or -1 if it sets none. */
+static int scale_after(unsigned seconds)
 {
     const struct scale_sources sources = {.usages = usages};
     int to = -1;
@@ -118,8 +120,8 @@ static int after(unsigned seconds)
 
         w.now_ms += 1000;
         ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-        ck_assert_int_eq(scale_look(memory, &rules, w.env, &sources, w.now_ms, w.now_ms, &commands,
-                                    &count, &policies),
+        ck_assert_int_eq(scale_evaluate(memory, &rules, w.env, &sources, w.now_ms, w.now_ms,
+                                        &commands, &count, &policies),
                          0);
         ck_assert_int_eq(env_write(w.env, &w.txn), 0);
         for (size_t i = 0; i < count; i++) {
@@ -136,7 +138,7 @@ static int after(unsigned seconds)
 
 #define expect_after(seconds, count)                                                               \
     do {                                                                                           \
-        int to_ = after(seconds);                                                                  \
+        int to_ = scale_after(seconds);                                                            \
         ck_assert_int_eq(to_, (count));                                                            \
     } while (0)
 
@@ -145,7 +147,7 @@ static void purge(void)
     expect_done("PurgeQueue", "'QueueUrl':'q'");
 }
 
-/* ---- */
+/* ---- backlog policies */
 
 static const struct {
     const char *metrics, *expression;
@@ -169,7 +171,7 @@ TEST(a_service_goes_from_zero_to_its_maximum_and_back, .rows = ROWS(forms))
     send_each("q", TEN, "");
     expect_after(1, 3);
     ck_assert_str_eq(last_cause, "policy p: the backlog for a task is 10.0, and the target 4.0");
-    expect_after(20, -1); /* Tasks that do not run yet are not asked for twice. */
+    expect_after(20, -1); /* Tasks that are not running yet are not requested twice. */
     run_tasks(3);
     expect_after(20, -1);
     send_each("q", TEN TEN, "");
@@ -241,9 +243,9 @@ TEST(a_queue_that_does_not_exist_ends_no_task)
     expect_after(20, -1);
 }
 
-/* ---- policies that are left to their alarms */
+/* ---- policies that are driven by their alarms */
 
-static void set_off(bool high, double value)
+static void trigger_alarm(bool high, double value)
 {
     scope(text_free) char *name = NULL, *members = NULL;
     State__Scaling *scaling;
@@ -255,7 +257,7 @@ static void set_off(bool high, double value)
                          "'StateReasonData':'{\\'recentDatapoints\\':[%g]}'",
                          name, value);
     w.now_ms += 1000;
-    ask("cloudwatch.SetAlarmState", members);
+    apply_request("cloudwatch.SetAlarmState", members);
 }
 
 TEST(with_other_metrics_a_message_still_starts_a_task_and_keeps_it)
@@ -266,7 +268,7 @@ TEST(with_other_metrics_a_message_still_starts_a_task_and_keeps_it)
     expect_after(1, 1);
     ck_assert_str_eq(last_cause, "policy p: messages wait, and the service has no task");
     expect_bodies("'QueueUrl':'q'", "a");
-    set_off(false, 0);
+    trigger_alarm(false, 0);
     expect_after(5, -1);
     purge();
     expect_after(1, 0);
@@ -275,7 +277,7 @@ TEST(with_other_metrics_a_message_still_starts_a_task_and_keeps_it)
 TEST(an_alarm_above_the_target_starts_the_first_tasks)
 {
     put_policy(OWN TASKS("RunningTaskCount"), "IF(m2 > 0, m3 / m2, m3)");
-    set_off(true, 10);
+    trigger_alarm(true, 10);
     expect_after(1, 3);
 }
 

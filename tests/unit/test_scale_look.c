@@ -1,4 +1,4 @@
-/* From what workers tell to what a service's desired count should be. */
+/* Test how usage reports from workers determine a service's desired count. */
 #include "proto/limits/scaling.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"
@@ -15,11 +15,12 @@ enum { OTHER_SEQ = 3 };
 static struct scale_memory *memory;
 static uint64_t service, now_ms, cpu_ms, requests;
 static char last_cause[200];
-static uint32_t running; /* By the tables; two tell. */
+static uint32_t running; /* Running count in the tables; only two tasks report usage. */
 
 #define LABEL "app/lb/00000000000000ff/targetgroup/web/0000000000000001"
 
-static void register_suspended(int least, int most, Scaling__SuspendedState *suspended)
+static void register_suspended(int min_capacity, int max_capacity,
+                               Scaling__SuspendedState *suspended)
 {
     Scaling__RegisterScalableTargetRequest request =
         SCALING__REGISTER_SCALABLE_TARGET_REQUEST__INIT;
@@ -27,8 +28,8 @@ static void register_suspended(int least, int most, Scaling__SuspendedState *sus
 
     request.resource_id = "service/default/web";
     request.has_min_capacity = request.has_max_capacity = true;
-    request.min_capacity = least;
-    request.max_capacity = most;
+    request.min_capacity = min_capacity;
+    request.max_capacity = max_capacity;
     request.suspended_state = suspended;
     body.request_case = COMMAND__CHANGE_SCALING__REQUEST_REGISTER_SCALABLE_TARGET;
     body.register_scalable_target = &request;
@@ -36,30 +37,31 @@ static void register_suspended(int least, int most, Scaling__SuspendedState *sus
     ck_assert_done();
 }
 
-static void register_target(int least, int most)
+static void register_target(int min_capacity, int max_capacity)
 {
-    register_suspended(least, most, NULL);
+    register_suspended(min_capacity, max_capacity, NULL);
 }
 
 static void put_policy(const char *name, const char *metric, double target, bool disable_in)
 {
-    Scaling__TargetTrackingScalingPolicyConfiguration how =
+    Scaling__TargetTrackingScalingPolicyConfiguration config =
         SCALING__TARGET_TRACKING_SCALING_POLICY_CONFIGURATION__INIT;
-    Scaling__PredefinedMetricSpecification of = SCALING__PREDEFINED_METRIC_SPECIFICATION__INIT;
+    Scaling__PredefinedMetricSpecification metric_spec =
+        SCALING__PREDEFINED_METRIC_SPECIFICATION__INIT;
     Scaling__PutScalingPolicyRequest request = SCALING__PUT_SCALING_POLICY_REQUEST__INIT;
     Command__ChangeScaling body = COMMAND__CHANGE_SCALING__INIT;
 
-    of.predefined_metric_type = (char *)metric;
-    of.resource_label = strcmp(metric, SCALING_REQUESTS) == 0 ? (char *)LABEL : NULL;
-    how.predefined_metric_specification = &of;
-    how.has_target_value = how.has_scale_in_cooldown = how.has_disable_scale_in = true;
-    how.has_scale_out_cooldown = true;
-    how.target_value = target;
-    how.scale_in_cooldown = how.scale_out_cooldown = 60;
-    how.disable_scale_in = disable_in;
+    metric_spec.predefined_metric_type = (char *)metric;
+    metric_spec.resource_label = strcmp(metric, SCALING_REQUESTS) == 0 ? (char *)LABEL : NULL;
+    config.predefined_metric_specification = &metric_spec;
+    config.has_target_value = config.has_scale_in_cooldown = config.has_disable_scale_in = true;
+    config.has_scale_out_cooldown = true;
+    config.target_value = target;
+    config.scale_in_cooldown = config.scale_out_cooldown = 60;
+    config.disable_scale_in = disable_in;
     request.policy_name = (char *)name;
     request.resource_id = "service/default/web";
-    request.target_tracking_scaling_policy_configuration = &how;
+    request.target_tracking_scaling_policy_configuration = &config;
     body.request_case = COMMAND__CHANGE_SCALING__REQUEST_PUT_SCALING_POLICY;
     body.put_scaling_policy = &request;
     APPLY(CHANGE_SCALING, change_scaling, &body);
@@ -75,7 +77,7 @@ static void set_rollout(State__RolloutState state)
     state__deployment__free_unpacked(primary, NULL);
 }
 
-static void begin(void)
+static void set_up_scaling(void)
 {
     set_rollout(STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED);
     register_target(1, 10);
@@ -94,7 +96,7 @@ static void set_up(void)
     create_cluster("default");
     register_definition("web", 512, 100, 0); /* Half a core. */
     service = create_service("web", "web", 2, 1);
-    begin();
+    set_up_scaling();
 }
 
 static void set_up_balanced(void)
@@ -105,7 +107,7 @@ static void set_up_balanced(void)
     add_group(WEB_SEQ, "web", NULL, NULL, 1);
     define("web", NULL);
     service = create_balanced("web", "web", 2, WEB_ARN, -1);
-    begin();
+    set_up_scaling();
 }
 
 static void tear_down(void)
@@ -116,7 +118,8 @@ static void tear_down(void)
     world_close();
 }
 
-/* For a look only: nothing was placed, and apply would find that out. */
+/* Set the running count for one evaluation only: no task was placed, and apply would detect
+ * that. */
 static void set_running(uint32_t count)
 {
     State__Deployment *primary = deployment_of(service, 1);
@@ -126,7 +129,7 @@ static void set_running(uint32_t count)
     state__deployment__free_unpacked(primary, NULL);
 }
 
-/* For a look only, too. */
+/* Attach the group to this service or to another one, also for evaluation only. */
 static void set_attached(bool is_attached)
 {
     State__TargetGroup *group = group_of(WEB_SEQ);
@@ -136,8 +139,8 @@ static void set_attached(bool is_attached)
     state__target_group__free_unpacked(group, NULL);
 }
 
-/* A second passes, in which each of two tasks uses so many thousandths of a core. The command that
- * comes of it, applied; its count, or 0. */
+/* Advance one second, in which each of two tasks uses `thousandths` of a core. Apply the resulting
+ * command and return its count, or 0 if there is none. */
 static uint32_t after_a_second(unsigned thousandths, unsigned memory_mib)
 {
     const struct scale_sources sources = {usages, traffic, NULL};
@@ -149,12 +152,13 @@ static uint32_t after_a_second(unsigned thousandths, unsigned memory_mib)
     w.now_ms += 1000;
     cpu_ms += thousandths;
     for (uint8_t i = 1; i <= 2; i++)
-        tell(id_of(i), now_ms, &(struct told){i, "service:web", cpu_ms, memory_mib * 1024, 0, 0});
+        report_usage(id_of(i), now_ms,
+                     &(struct fake_usage){i, "service:web", cpu_ms, memory_mib * 1024, 0, 0});
     set_running(running);
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(
-        scale_look(memory, &rules, w.env, &sources, now_ms, w.now_ms, &commands, &count, &policies),
-        0);
+    ck_assert_int_eq(scale_evaluate(memory, &rules, w.env, &sources, now_ms, w.now_ms, &commands,
+                                    &count, &policies),
+                     0);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     set_running(0);
     for (size_t i = 0; i < count; i++) {
@@ -192,10 +196,11 @@ static uint32_t desired(void)
 TEST(a_busy_service_is_scaled_out_and_an_idle_one_in)
 {
     put_policy("busy", SCALING_CPU, 40, false);
-    ck_assert_uint_eq(after_seconds(3, 500, 10), 0); /* The first tells no rate yet. */
-    ck_assert_uint_eq(after_a_second(500, 10), 5);   /* 100 % of a half, and 40 are to be. */
+    ck_assert_uint_eq(after_seconds(3, 500, 10), 0); /* The first report gives no rate yet. */
+    /* 100 % of half a core, against a target of 40 %. */
+    ck_assert_uint_eq(after_a_second(500, 10), 5);
     ck_assert_uint_eq(desired(), 5);
-    ck_assert_uint_eq(after_seconds(50, 0, 10), 0); /* Its cooldown goes on. */
+    ck_assert_uint_eq(after_seconds(50, 0, 10), 0); /* The cooldown is still running. */
     ck_assert_uint_eq(after_seconds(20, 0, 10), 1);
 }
 
@@ -227,7 +232,7 @@ static void put_status(const State__TaskStatus *status)
     state__task__free_unpacked(task, NULL);
 }
 
-/* For a look only. */
+/* Store the row's task status, for evaluation only. */
 static void put_starting(size_t row)
 {
     State__TaskTarget target = STATE__TASK_TARGET__INIT, *targets[] = {&target};
@@ -262,10 +267,10 @@ TEST(tasks_that_warm_up_do_not_scale_their_service, .rows = ROWS(starting))
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
     for (int second = 0; second < 5 && count == 0; second++) {
         now_ms += 1000;
-        tell("worker", now_ms, &(struct told){1, "service:web", 0, 100 * 1024, 0, 0});
-        ck_assert_int_eq(scale_look(memory, &rules, w.env,
-                                    &(struct scale_sources){usages, traffic, NULL}, now_ms,
-                                    w.now_ms, &commands, &count, &policies),
+        report_usage("worker", now_ms, &(struct fake_usage){1, "service:web", 0, 100 * 1024, 0, 0});
+        ck_assert_int_eq(scale_evaluate(memory, &rules, w.env,
+                                        &(struct scale_sources){usages, traffic, NULL}, now_ms,
+                                        w.now_ms, &commands, &count, &policies),
                          0);
         command__scale_service__free_unpacked(commands[0], NULL);
         free(commands);
@@ -276,14 +281,14 @@ TEST(tasks_that_warm_up_do_not_scale_their_service, .rows = ROWS(starting))
     state__task_status__free_unpacked(placed, NULL);
 }
 
-/* The same with so many requests a second to the service's target group. */
+/* Like after_seconds(), with `each_second` requests per second to the service's target group. */
 static uint32_t after_requests(unsigned seconds, unsigned each_second)
 {
     for (unsigned i = 0; i < seconds; i++) {
         uint32_t to;
 
         requests += each_second;
-        tell_requests("node", WEB_SEQ, requests, now_ms + 1000);
+        report_requests("node", WEB_SEQ, requests, now_ms + 1000);
         to = after_a_second(0, 10);
         if (to > 0)
             return to;
@@ -302,7 +307,7 @@ TEST(a_service_follows_the_requests_of_its_load_balancer, .in = "scale_look_bala
     ck_assert_uint_eq(after_requests(20, 5), 1);
 }
 
-/* Three, registered by hand. */
+/* Add three manually registered targets. */
 static void add_others(void)
 {
     State__TargetGroup *group = group_of(WEB_SEQ);
@@ -335,7 +340,7 @@ TEST(other_targets_of_the_group_have_their_share, .in = "scale_look_balanced")
     ck_assert_uint_eq(after_requests(20, 45), 3);
 }
 
-/* Deployments move its tasks between two groups, and requests with them. */
+/* Deployments move the service's tasks, and so its requests, between two groups. */
 TEST(a_service_of_two_groups_follows_the_requests_to_both, .in = "scale_look_balanced")
 {
     Ecs__AdvancedConfiguration advanced = ECS__ADVANCED_CONFIGURATION__INIT;
@@ -364,7 +369,7 @@ TEST(a_service_of_two_groups_follows_the_requests_to_both, .in = "scale_look_bal
     ck_assert_done();
     put_policy("asked", SCALING_REQUESTS, 600, false);
     for (uint64_t i = 0; i < 10 && to == 0; i++) {
-        tell_requests("another", OTHER_SEQ, i * 20, now_ms + 1000);
+        report_requests("another", OTHER_SEQ, i * 20, now_ms + 1000);
         to = after_requests(1, 20);
     }
     ck_assert_uint_eq(to, 4); /* 1200 a minute to each group. */
@@ -375,7 +380,7 @@ TEST(without_counted_requests_nobody_is_sent_home, .in = "scale_look_balanced")
     put_policy("asked", SCALING_REQUESTS, 600, false);
     w.now_ms += 100000;
     ck_assert_uint_eq(after_seconds(20, 0, 10), 0);
-    set_attached(false); /* Nor if they are another service's. */
+    set_attached(false); /* Requests to another service do not count either. */
     ck_assert_uint_eq(after_requests(20, 0), 0);
     set_attached(true);
     ck_assert_uint_eq(after_requests(20, 0), 1);
@@ -394,7 +399,7 @@ TEST(the_policy_that_wants_most_decides_and_all_must_want_less)
     put_policy("large", SCALING_MEMORY, 50, false);
     ck_assert_uint_eq(after_seconds(10, 500, 100), 4);
     w.now_ms += 100000;
-    ck_assert_uint_eq(after_seconds(10, 0, 50), 0); /* Memory is as it should be. */
+    ck_assert_uint_eq(after_seconds(10, 0, 50), 0); /* Memory is at its target. */
     ck_assert_uint_eq(after_seconds(10, 0, 10), 1);
 }
 
@@ -437,7 +442,7 @@ TEST(nobody_is_sent_home_while_a_deployment_goes_on)
     put_policy("busy", SCALING_CPU, 50, false);
     set_rollout(STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS);
     ck_assert_uint_eq(after_seconds(20, 0, 10), 0);
-    ck_assert_uint_eq(after_seconds(20, 500, 10), 4); /* But more may come. */
+    ck_assert_uint_eq(after_seconds(20, 500, 10), 4); /* Scaling out is still allowed. */
     w.now_ms += 100000;
     set_rollout(STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED);
     ck_assert_uint_eq(after_seconds(20, 0, 10), 1);
@@ -447,7 +452,7 @@ TEST(tasks_that_reserved_more_are_not_too_busy_for_those_that_follow)
 {
     put_policy("full", SCALING_MEMORY, 75, false);
     register_definition("web", 512, 50, 0);
-    update_service("web", 2, "web", false); /* Theirs was 100. */
+    update_service("web", 2, "web", false); /* The running tasks reserved 100. */
     ck_assert_uint_eq(after_seconds(20, 100, 60), 0);
 }
 
@@ -461,7 +466,7 @@ TEST(what_was_changed_by_hand_meanwhile_stays)
     body.cause = "";
     APPLY(SCALE_SERVICE, scale_service, &body);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                      "The service was scaled by somebody else meanwhile.");
+                      "The service's desired count was changed concurrently.");
     ck_assert_uint_eq(desired(), 2);
 }
 

@@ -1,5 +1,5 @@
 /*
- * Scenarios: what they say, and every way to say it wrong.
+ * Test scenario parsing: valid statements and every kind of error.
  */
 #include <check.h>
 #include <stdio.h>
@@ -21,7 +21,7 @@ static char *read_for(const char *text, bool runs, struct scenario **out)
     return scenario_read(text, &options, runs, out);
 }
 
-static struct scenario *read_well(const char *text)
+static struct scenario *read_valid(const char *text)
 {
     struct scenario *scenario = NULL;
     char *problem = read_for(text, false, &scenario);
@@ -32,7 +32,7 @@ static struct scenario *read_well(const char *text)
 
 TEST(the_first_lines_say_what_the_lab_is)
 {
-    scope(scenario_free) struct scenario *scenario = read_well(
+    scope(scenario_free) struct scenario *scenario = read_valid(
         "# A lab.\nzones 2; workers 4 # of them\nruntime hollow\nmanagers 5\n\nwait 1s\n");
 
     ck_assert_uint_eq(scenario->layout->options.zones, 2);
@@ -43,10 +43,10 @@ TEST(the_first_lines_say_what_the_lab_is)
     ck_assert_uint_eq(scenario->steps[0].line, 6);
 }
 
-/* What the lab is asked for. */
+/* Statements and the requests that they send to the lab. */
 static const struct {
     const char *text;
-    const char *asked; /* The verb and its arguments. */
+    const char *request; /* The command and its arguments. */
     bool one_way, tasks;
 } orders[] = {
     {"kill m1", "kill m1", false, false},
@@ -74,17 +74,17 @@ static const struct {
 
 TEST(orders_are_the_lab_s_own, .rows = ROWS(orders))
 {
-    scope(scenario_free) struct scenario *scenario = read_well(orders[_i].text);
+    scope(scenario_free) struct scenario *scenario = read_valid(orders[_i].text);
     const struct scenario_step *step = &scenario->steps[0];
-    char asked[200];
-    int len = snprintf(asked, sizeof asked, "%s", step->verb);
+    char request[200];
+    int len = snprintf(request, sizeof request, "%s", step->command);
 
     for (size_t i = 0; i < step->arg_count; i++)
-        len += snprintf(asked + len, sizeof asked - (size_t)len, " %s", step->args[i]);
+        len += snprintf(request + len, sizeof request - (size_t)len, " %s", step->args[i]);
     ck_assert_int_eq(step->kind, SCENARIO_ORDER);
-    ck_assert_str_eq(asked, orders[_i].asked);
+    ck_assert_str_eq(request, orders[_i].request);
     ck_assert_int_eq(step->one_way, orders[_i].one_way);
-    ck_assert_int_eq(step->tasks, orders[_i].tasks);
+    ck_assert_int_eq(step->kills_tasks, orders[_i].tasks);
 }
 
 static const struct {
@@ -120,7 +120,7 @@ static const struct {
 
 TEST(other_statements_are_understood, .rows = ROWS(others))
 {
-    scope(scenario_free) struct scenario *scenario = read_well(others[_i].text);
+    scope(scenario_free) struct scenario *scenario = read_valid(others[_i].text);
     const struct scenario_step *step = &scenario->steps[0];
 
     ck_assert_int_eq(step->kind, others[_i].kind);
@@ -134,7 +134,7 @@ TEST(other_statements_are_understood, .rows = ROWS(others))
 #define MANY_WORDS "x 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25"
 
 static const struct {
-    const char *text, *line; /* For the shell. */
+    const char *text, *line; /* `line` is what the shell gets. */
 } commands[] = {
     {"\xef\xbb\xbfservice a count 2 runs  python3 a.py count 5\r\n",
      "exec env python3 a.py count 5"},
@@ -149,7 +149,7 @@ static const struct {
 
 TEST(a_command_is_the_rest_of_its_statement, .rows = ROWS(commands))
 {
-    scope(scenario_free) struct scenario *scenario = read_well(commands[_i].text);
+    scope(scenario_free) struct scenario *scenario = read_valid(commands[_i].text);
     const char *line;
 
     ck_assert_pstr_eq(definition_read_all(scenario, "/a.lab"), NULL);
@@ -192,7 +192,7 @@ TEST(containers_are_not_told_an_address_on_loopback, .rows = ROWS(callers))
     json_decref(definition);
 }
 
-/* The scenarios of 0.1.0 may have these names. */
+/* Scenarios written for 0.1.0 may use these names. */
 static const char *const names[] = {"store", "load", "history", "every", "runs", "stable", "task"};
 
 TEST(a_service_may_be_called_like_a_word, .rows = ROWS(names))
@@ -200,7 +200,7 @@ TEST(a_service_may_be_called_like_a_word, .rows = ROWS(names))
     const char *name = names[_i];
     scope(text_free) char *text = mem_format(
         "service %s count 1; scale %s 2; expect every task of %s answers", name, name, name);
-    scope(scenario_free) struct scenario *scenario = read_well(text);
+    scope(scenario_free) struct scenario *scenario = read_valid(text);
 
     ck_assert_uint_eq(scenario->service_count, 1);
     ck_assert_uint_eq(scenario->steps[2].service, 0);
@@ -208,8 +208,8 @@ TEST(a_service_may_be_called_like_a_word, .rows = ROWS(names))
 
 TEST(a_load_may_be_long_if_it_is_slow_or_off)
 {
-    scenario_free(read_well("load a 5000/s; wait 10min; load a off; wait 60min; load a 100/s\n"
-                            "load b 5000/s; wait 60min; expect a answers 99%"));
+    scenario_free(read_valid("load a 5000/s; wait 10min; load a off; wait 60min; load a 100/s\n"
+                             "load b 5000/s; wait 60min; expect a answers 99%"));
 }
 
 TEST(chaos_says_each_kind_of_fault_in_its_own_words)
@@ -226,18 +226,18 @@ TEST(chaos_says_each_kind_of_fault_in_its_own_words)
 
     for (const struct chaos_entry *entry = chaos_menu; entry < chaos_menu + chaos_menu_count;
          entry++) {
-        scope(text_free) char *statement = chaos_menu_statement(entry, targets[entry->aim]);
+        scope(text_free) char *statement = chaos_menu_statement(entry, targets[entry->target_type]);
         scope(text_free) char *text = mem_format("heal; %s", statement);
 
-        scenario_free(read_well(text));
+        scenario_free(read_valid(text));
     }
 }
 
-/* `cont` breaks nothing: it ends `stop`. */
+/* `cont` is not a fault: it undoes `stop`. */
 TEST(chaos_forgets_no_kind)
 {
     for (const struct fault_kind *const *kind = fault_kinds; *kind; kind++)
-        ck_assert_msg(chaos_menu_named((*kind)->name) || strcmp((*kind)->name, "cont") == 0,
+        ck_assert_msg(chaos_menu_mask((*kind)->name) || strcmp((*kind)->name, "cont") == 0,
                       "chaos_menu.c lacks %s", (*kind)->name);
 }
 
@@ -250,20 +250,20 @@ static const struct {
     {"bad-version", "fail-power", false},    {"no-descriptors", "crash-loop", false},
 };
 
-/* Each is the first entry of its kind. */
+/* The test uses the first menu entry of each kind. */
 TEST(chaos_keeps_some_faults_apart, .rows = ROWS(pairs))
 {
-    const struct chaos_entry *a = &chaos_menu[__builtin_ctzll(chaos_menu_named(pairs[_i].a))];
-    const struct chaos_entry *b = &chaos_menu[__builtin_ctzll(chaos_menu_named(pairs[_i].b))];
+    const struct chaos_entry *a = &chaos_menu[__builtin_ctzll(chaos_menu_mask(pairs[_i].a))];
+    const struct chaos_entry *b = &chaos_menu[__builtin_ctzll(chaos_menu_mask(pairs[_i].b))];
 
-    ck_assert_int_eq(chaos_menu_clash(a, b), pairs[_i].clash);
+    ck_assert_int_eq(chaos_menu_conflicts(a, b), pairs[_i].clash);
 }
 
 TEST(services_are_told_apart_by_name)
 {
     scope(scenario_free) struct scenario *scenario =
-        read_well("service a count 1\nservice b count 2\nwait until a running 1\n"
-                  "expect no task of a restarted");
+        read_valid("service a count 1\nservice b count 2\nwait until a running 1\n"
+                   "expect no task of a restarted");
 
     ck_assert_uint_eq(scenario->service_count, 2);
     ck_assert_uint_eq(scenario->steps[1].service, 1);
@@ -272,15 +272,15 @@ TEST(services_are_told_apart_by_name)
 
 static const struct {
     const char *text;
-    const char *problem; /* Begins so. */
+    const char *problem; /* Prefix of the error message. */
 } wrong[] = {
-    {"", "line 1: the scenario does nothing"},
-    {"workers 3\n", "line 2: the scenario does nothing"},
-    {"wait 1s\nkil m1", "line 2: kil: there is no such word"},
+    {"", "line 1: the scenario has no steps"},
+    {"workers 3\n", "line 2: the scenario has no steps"},
+    {"wait 1s\nkil m1", "line 2: kil: unknown statement"},
     {"kill", "line 1: kill: expected a node"},
     {"slow-disk m1 0ms", "line 1: slow-disk m1 0ms: expected a time above 0"},
     {"full-disk m1 1s", "line 1: 1s: unexpected here"},
-    {"clock-ahead m1", "line 1: clock-ahead m1: expected by how much"},
+    {"clock-ahead m1", "line 1: clock-ahead m1: expected an offset"},
     {"clock-behind m1 3651d", "line 1: 3651d: expected a time such as 30s"},
     {"clock-behind m1 -1h", "line 1: -1h: expected a time such as 30s"},
     {"clock-jump m1 1h every 1ms", "line 1: every: expected at least 100ms"},
@@ -288,10 +288,10 @@ static const struct {
     {"kill m4", "line 1: m4: no such node or zone"},
     {"workers 2\nkill w3", "line 2: w3: no such node or zone"},
     {"kill *", "line 1: *: no such node or zone"},
-    {"kill random", "line 1: random: expected worker, manager or zone"},
+    {"kill random", "line 1: random: must be followed by worker, manager or zone"},
     {"kill m1 m2", "line 1: m2: unexpected here"},
-    {"start old", "line 1: old: means whoever"},
-    {"cut w1 w2", "line 1: no link runs between w1 and w2"},
+    {"start old", "line 1: old: refers to the node last chosen"},
+    {"cut w1 w2", "line 1: there is no link between w1 and w2"},
     {"delay m1", "line 1: delay m1: expected a time"},
     {"delay m1 20", "line 1: 20: expected a time"},
     {"delay m1 1e3ms", "line 1: 1e3ms: expected a time, such as 300ms or 20s, at most 60s"},
@@ -304,7 +304,7 @@ static const struct {
     {"service web 6", "line 1: 6: expected count"},
     {"service web count six", "line 1: six: expected a number"},
     {"service web count 1001", "line 1: 1001: expected a number, at most 1000"},
-    {"service we/b count 1", "line 1: we/b: a service's name has"},
+    {"service we/b count 1", "line 1: we/b: a service name must have"},
     {"expect", "line 1: expect: expected a service's name"},
     {"expect web runs 6", "line 1: runs: expected running"},
     {"expect web running 6 in q", "line 1: q: no such zone"},
@@ -316,57 +316,60 @@ static const struct {
      "line 1: restarted since when?"},
     {"wait until web stable; deploy web; expect no task restarted",
      "line 1: restarted since when?"},
-    {"restore-zone old", "line 1: old: means whoever"},
-    {"kill every body", "line 1: every: expected worker or manager"},
+    {"restore-zone old", "line 1: old: refers to the node last chosen"},
+    {"kill every body", "line 1: every: must be followed by worker or manager"},
     {"service web", "line 1: service web: expected count N"},
     {"service web runs", "line 1: service web runs: expected a command"},
     {"service web runs \xff", "line 1: runs: the command is not UTF-8"},
     {"service web runs x 'y\nwait 1s'", "line 1: runs: a quote is not closed"},
-    {"service web runs x \xe2\x80\x9cy\xe2\x80\x9d", "line 1: runs: the shell does not know curly"},
-    {"service web runs x \\\n y", "line 1: runs: the command has to be on one line"},
-    {"heal # Why.\r\rkil m1\r", "line 3: kil: there is no such word"},
-    {"heal\r\r\nheal\r\nkil m1", "line 3: kil: there is no such word"},
-    {"kill\xe2\x80\x8b m1", "line 1: there is a space without width"},
-    {"heal\n\xef\xbb\xbfheal", "line 2: there is an invisible byte order mark"},
-    {"\033[32mheal", "line 1: there is a terminal's escape sequence"},
-    {"service web from \"my app.json\"", "line 1: from: expected a file's name without quotes"},
-    {"wait for web stable", "line 1: for: say `wait 5s`, or `wait until`"},
-    {"kill\xc2\xa0m1", "line 1: there is a no-break space"},
+    {"service web runs x \xe2\x80\x9cy\xe2\x80\x9d",
+     "line 1: runs: the shell does not accept curly"},
+    {"service web runs x \\\n y", "line 1: runs: the command must be on one line"},
+    {"heal # Why.\r\rkil m1\r", "line 3: kil: unknown statement"},
+    {"heal\r\r\nheal\r\nkil m1", "line 3: kil: unknown statement"},
+    {"kill\xe2\x80\x8b m1", "line 1: the line contains a zero-width space"},
+    {"heal\n\xef\xbb\xbfheal", "line 2: the line contains an invisible byte order mark"},
+    {"\033[32mheal", "line 1: the line contains a terminal escape sequence"},
+    {"service web from \"my app.json\"", "line 1: from: expected a file name without quotes"},
+    {"wait for web stable", "line 1: for: use `wait 5s`, or `wait until`"},
+    {"kill\xc2\xa0m1", "line 1: the line contains a no-break space"},
     {"wait until every service stable; expect no task of web restarted",
      "line 1: restarted since when?"},
     {"load a 5000/s; wait 10min; chaos 9 faults in 5min; expect a answers 99%",
-     "line 1: a has had more than the 4194304 requests"},
-    {"service web from a.json calls b", "line 1: calls: `service b` has to come first"},
+     "line 1: a gets more than the 4194304 requests"},
+    {"service web from a.json calls b", "line 1: calls: `service b` must come first"},
     {"runtime runc; service web calls b", "line 1: calls: needs the runtime process or mixed"},
-    {"runtime hollow; service web from a.json calls b", "line 1: calls: hollow tasks call nobody"},
-    {"service web calls b 2 runs app", "line 1: warm-up and a number of calls are for samples"},
-    {"service web calls b runs app", "line 1: calls: `service b` has to come first"},
+    {"runtime hollow; service web from a.json calls b",
+     "line 1: calls: hollow tasks cannot make calls"},
+    {"service web calls b 2 runs app",
+     "line 1: warm-up and a number of calls apply only to samples"},
+    {"service web calls b runs app", "line 1: calls: `service b` must come first"},
     {"service b count 1; service web calls b runs app\ndelay web b 80ms",
-     "line 2: web calls b by way of a load balancer"},
+     "line 2: web calls b through a load balancer"},
     {"service web calls web", "line 1: calls: a service that calls itself"},
     {"service web on m1", "line 1: m1: no such worker"},
     {"service web health-check /it's", "line 1: /it's: expected a path"},
     {"runtime runc; store db", "line 1: store: needs the runtime process or mixed"},
-    {"runtime hollow; load web 1/s", "line 1: load: hollow tasks answer nothing"},
+    {"runtime hollow; load web 1/s", "line 1: load: hollow tasks do not answer requests"},
     {"load web 200", "line 1: 200: expected a rate"},
     {"load web 0/s", "line 1: 0/s: expected a rate"},
     {"load web 9/s path x", "line 1: x: expected a path"},
-    {"load web off", "line 1: load web off: there was no load yet"},
-    {"expect web answers 99%", "line 1: of which requests?"},
+    {"load web off", "line 1: load web off: no load has been started yet"},
+    {"expect web answers 99%", "line 1: which requests?"},
     {"expect web kept its writes", "line 1: which writes?"},
-    {"load web 9/s; expect web answers 100.1%", "line 1: 100.1%: expected a share"},
-    {"load web 9/s; expect web lost at most 0.1", "line 1: 0.1: expected a share"},
+    {"load web 9/s; expect web answers 100.1%", "line 1: 100.1%: expected a percentage"},
+    {"load web 9/s; expect web lost at most 0.1", "line 1: 0.1: expected a percentage"},
     {"load web 9/s; expect web p99 200ms", "line 1: expect web p99 200ms: expected under or over"},
-    {"load web 9/s; wait until web answers 99%", "line 1: this judges what has happened"},
+    {"load web 9/s; wait until web answers 99%", "line 1: this condition is about past events"},
     {"chaos 0 faults in 1s", "line 1: chaos 0 faults in 1s: expected at least one"},
     {"chaos 9 faults in 9s of rain", "line 1: rain: expected control-plane, or a kind"},
     {"wait until leader within", "line 1: wait until leader within: expected a time"},
     {"workers 1 2", "line 1: 2: unexpected here"},
     {"zones 10\nwait 1s", "line 1: zones 10: expected 1 to 9"},
     {"runtime docker\nwait 1s", "line 1: runtime docker: expected auto"},
-    {"wait 1s\nworkers 3", "line 2: workers 3: comes before"},
+    {"wait 1s\nworkers 3", "line 2: workers 3: must come before"},
     {"a b c d e f g h i j k l m n o p q r s t u v w x y",
-     "line 1: y: no statement has so many words"},
+     "line 1: y: the statement has too many words"},
 };
 
 TEST(what_is_wrong_is_named_with_its_line, .rows = ROWS(wrong))
@@ -383,21 +386,22 @@ TEST(what_is_wrong_is_named_with_its_line, .rows = ROWS(wrong))
 
 static const struct {
     const char *text;
-    const char *problem; /* Begins so; NULL: none. */
+    const char *problem; /* Prefix of the error message; NULL: no error. */
 } named[] = {
     {"service web count 1; store db\nwait until wbe stable",
-     "line 2: wbe: no such service; the scenario makes web, db,"},
-    {"expect every task of web answers", "line 1: web: no such service; the scenario makes none,"},
+     "line 2: wbe: no such service; the scenario creates web, db;"},
+    {"expect every task of web answers",
+     "line 1: web: no such service; the scenario creates none;"},
     {"service web count 1; load Web 1/s", "line 1: Web: no such service"},
     {"service web count 1; deploy wbe", "line 1: wbe: no such service"},
     {"service front calls bakc; service back count 1", "line 1: bakc: no such service"},
-    {"wait until web stable\nservice web count 1", "line 1: `service web` has to come first"},
+    {"wait until web stable\nservice web count 1", "line 1: `service web` must come first"},
     {"service front calls back; scale back 1; wait until back stable; expect leader", NULL},
 };
 
 TEST(a_new_lab_has_only_the_services_that_are_made, .rows = ROWS(named))
 {
-    scope(scenario_free) struct scenario *scenario = read_well(named[_i].text);
+    scope(scenario_free) struct scenario *scenario = read_valid(named[_i].text);
     scope(text_free) char *problem = scenario_check_services(scenario);
 
     if (problem && named[_i].problem && strlen(problem) > strlen(named[_i].problem))
@@ -410,7 +414,7 @@ TEST(a_lab_that_runs_is_as_it_is)
     struct scenario *scenario = NULL;
     char *problem = read_for("managers 3\nworkers 4\nwait 1s", true, &scenario);
 
-    ck_assert_str_eq(problem, "line 2: workers 4: the lab that runs has 6");
+    ck_assert_str_eq(problem, "line 2: workers 4: the running lab has 6");
     free(problem);
     problem = read_for("workers 6; runtime process; wait 1s", true, &scenario);
     ck_assert_ptr_null(problem);
@@ -430,7 +434,7 @@ TEST(a_lab_of_both_kinds_has_either)
     ck_assert_str_eq(scenario->layout->options.runtime, "mixed");
     scenario_free(scenario);
     problem = scenario_read("runtime hollow; wait 1s", &options, true, &scenario);
-    ck_assert_str_eq(problem, "line 1: runtime hollow: the lab that runs has mixed");
+    ck_assert_str_eq(problem, "line 1: runtime hollow: the running lab has mixed");
     free(problem);
 }
 
@@ -449,7 +453,7 @@ static const struct {
 
 TEST(only_a_lab_that_needs_it_preloads_its_tasks, .rows = ROWS(preloading))
 {
-    scope(scenario_free) struct scenario *scenario = read_well(preloading[_i].text);
+    scope(scenario_free) struct scenario *scenario = read_valid(preloading[_i].text);
 
     ck_assert_int_eq(scenario->layout->options.preload_tasks, preloading[_i].preloads);
 }
@@ -463,13 +467,13 @@ TEST(there_are_limits)
     for (int i = 0; i <= SCENARIO_STEPS_MAX; i++)
         buffer_append_text(&text, "heal\n");
     problem = read_for(buffer_text(&text), false, &scenario);
-    ck_assert_str_eq(problem, "line 1001: a scenario has up to 1000 statements");
+    ck_assert_str_eq(problem, "line 1001: a scenario must have at most 1000 statements");
     free(problem);
     buffer_clear(&text);
     for (int i = 0; i <= SCENARIO_SERVICES_MAX; i++)
         buffer_append_format(&text, "service s%d count 1\n", i);
     problem = read_for(buffer_text(&text), false, &scenario);
-    ck_assert_str_eq(problem, "line 9: s8: a scenario has up to 8 services");
+    ck_assert_str_eq(problem, "line 9: s8: a scenario must have at most 8 services");
     free(problem);
     buffer_fini(&text);
 }

@@ -1,4 +1,4 @@
-/* Schedule expressions, with those of AWS's guides among them. */
+/* Test schedule expressions, including the examples in AWS's guides. */
 #include <stdio.h>
 #include <time.h>
 

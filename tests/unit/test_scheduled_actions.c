@@ -1,4 +1,4 @@
-/* Scheduled actions of services: put in the tables, found when they are due, and carried out. */
+/* Test scheduled actions of services: storing them, finding the due ones and running them. */
 #include "server/api/autoscaling/tables.h"
 #include "server/manager/controllers/scheduled_actions.h"
 #include "tests/unit/cases.h"
@@ -16,7 +16,7 @@ static void change(Command__ChangeScaling *body)
     ck_assert_done();
 }
 
-static void register_target(int least, int most, bool is_suspended)
+static void register_target(int min_capacity, int max_capacity, bool is_suspended)
 {
     Scaling__RegisterScalableTargetRequest request =
         SCALING__REGISTER_SCALABLE_TARGET_REQUEST__INIT;
@@ -27,26 +27,26 @@ static void register_target(int least, int most, bool is_suspended)
     suspended.scheduled_scaling_suspended = is_suspended;
     request.resource_id = "service/default/web";
     request.has_min_capacity = request.has_max_capacity = true;
-    request.min_capacity = least;
-    request.max_capacity = most;
+    request.min_capacity = min_capacity;
+    request.max_capacity = max_capacity;
     request.suspended_state = &suspended;
     body.request_case = COMMAND__CHANGE_SCALING__REQUEST_REGISTER_SCALABLE_TARGET;
     body.register_scalable_target = &request;
     change(&body);
 }
 
-/* A schedule that sets the least and the most; -1: not this one. */
-static void put_between(const char *name, const char *schedule, int least, int most, uint64_t start,
-                        uint64_t end)
+/* Store an action that sets the minimum and maximum capacity; -1 leaves that bound unset. */
+static void put_between(const char *name, const char *schedule, int min_capacity, int max_capacity,
+                        uint64_t start, uint64_t end)
 {
     Scaling__PutScheduledActionRequest request = SCALING__PUT_SCHEDULED_ACTION_REQUEST__INIT;
     Scaling__ScalableTargetAction bounds = SCALING__SCALABLE_TARGET_ACTION__INIT;
     Command__ChangeScaling body = COMMAND__CHANGE_SCALING__INIT;
 
-    bounds.has_min_capacity = least >= 0;
-    bounds.min_capacity = least;
-    bounds.has_max_capacity = most >= 0;
-    bounds.max_capacity = most;
+    bounds.has_min_capacity = min_capacity >= 0;
+    bounds.min_capacity = min_capacity;
+    bounds.has_max_capacity = max_capacity >= 0;
+    bounds.max_capacity = max_capacity;
     request.resource_id = "service/default/web";
     request.scheduled_action_name = (char *)name;
     request.schedule = (char *)schedule;
@@ -61,9 +61,9 @@ static void put_between(const char *name, const char *schedule, int least, int m
     change(&body);
 }
 
-static void put(const char *name, const char *schedule, int least, int most)
+static void put(const char *name, const char *schedule, int min_capacity, int max_capacity)
 {
-    put_between(name, schedule, least, most, 0, 0);
+    put_between(name, schedule, min_capacity, max_capacity, 0, 0);
 }
 
 static void set_up(void)
@@ -92,15 +92,15 @@ static uint32_t desired(void)
     return count;
 }
 
-/* Time passes, and the leader looks once: how many actions it carries out. */
-static size_t after(uint64_t ms)
+/* Advance time and poll once, as the leader does. Return the number of actions run. */
+static size_t run_due_after(uint64_t ms)
 {
     Command__RunScheduledAction **due;
     size_t count;
 
     w.now_ms += ms;
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(scheduled_actions_look(actions, w.env, w.now_ms, &due, &count), 0);
+    ck_assert_int_eq(scheduled_actions_find_due(actions, w.env, w.now_ms, &due, &count), 0);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     for (size_t i = 0; i < count; i++) {
         Command__ChangeScaling body = COMMAND__CHANGE_SCALING__INIT;
@@ -110,7 +110,7 @@ static size_t after(uint64_t ms)
         change(&body);
         APPLY(CHANGE_SCALING, change_scaling, &body);
         ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                          "The scheduled action was changed, or carried out already.");
+                          "The scheduled action was changed, or has already run.");
         command__run_scheduled_action__free_unpacked(due[i], NULL);
     }
     free(due);
@@ -120,24 +120,24 @@ static size_t after(uint64_t ms)
 TEST(an_action_is_carried_out_once_for_each_time)
 {
     put("up", "rate(1 hour)", 4, -1);
-    ck_assert_uint_eq(after(0), 0);
-    ck_assert_uint_eq(after(59 * MINUTE), 0);
+    ck_assert_uint_eq(run_due_after(0), 0);
+    ck_assert_uint_eq(run_due_after(59 * MINUTE), 0);
     ck_assert_uint_eq(desired(), 2);
-    ck_assert_uint_eq(after(MINUTE), 1);
+    ck_assert_uint_eq(run_due_after(MINUTE), 1);
     ck_assert_uint_eq(desired(), 4);
-    ck_assert_uint_eq(after(SECOND), 0);
-    register_target(0, 3, false); /* By hand, until the next time. */
-    ck_assert_uint_eq(after(58 * MINUTE), 0);
+    ck_assert_uint_eq(run_due_after(SECOND), 0);
+    register_target(0, 3, false); /* A manual change lasts until the next run. */
+    ck_assert_uint_eq(run_due_after(58 * MINUTE), 0);
     ck_assert_uint_eq(desired(), 3);
-    ck_assert_uint_eq(after(2 * MINUTE), 1);
-    ck_assert_uint_eq(desired(), 4); /* The most moved along. */
+    ck_assert_uint_eq(run_due_after(2 * MINUTE), 1);
+    ck_assert_uint_eq(desired(), 4); /* The maximum was raised to match. */
 }
 
 TEST(a_wall_clock_is_that_of_the_time_zone)
 {
     put("evening", "cron(0 18 * * ? *)", -1, 1);
-    ck_assert_uint_eq(after(5 * HOUR - SECOND), 0);
-    ck_assert_uint_eq(after(SECOND), 1);
+    ck_assert_uint_eq(run_due_after(5 * HOUR - SECOND), 0);
+    ck_assert_uint_eq(run_due_after(SECOND), 1);
     ck_assert_uint_eq(desired(), 1);
 }
 
@@ -145,21 +145,21 @@ TEST(of_times_that_were_missed_the_last_counts)
 {
     put("morning", "cron(0 8 * * ? *)", 6, 6);
     put("evening", "cron(0 18 * * ? *)", 1, 1);
-    ck_assert_uint_eq(after(9 * DAY + 7 * HOUR), 2); /* 20 o'clock there. */
+    ck_assert_uint_eq(run_due_after(9 * DAY + 7 * HOUR), 2); /* 20:00 in Berlin. */
     ck_assert_uint_eq(desired(), 1);
-    ck_assert_uint_eq(after(9 * DAY + 13 * HOUR), 2); /* 9 o'clock. */
+    ck_assert_uint_eq(run_due_after(9 * DAY + 13 * HOUR), 2); /* 09:00 in Berlin. */
     ck_assert_uint_eq(desired(), 6);
 }
 
 TEST(it_holds_from_its_start_to_its_end)
 {
     put_between("some", "rate(1 hour)", 5, -1, noon + DAY, noon + DAY + HOUR);
-    ck_assert_uint_eq(after(DAY - SECOND), 0);
-    ck_assert_uint_eq(after(SECOND), 1);
-    ck_assert_uint_eq(after(HOUR), 1);
-    ck_assert_uint_eq(after(DAY), 0);
-    put("some", NULL, 6, -1); /* Its end is gone, and the schedule stays. */
-    ck_assert_uint_eq(after(HOUR), 1);
+    ck_assert_uint_eq(run_due_after(DAY - SECOND), 0);
+    ck_assert_uint_eq(run_due_after(SECOND), 1);
+    ck_assert_uint_eq(run_due_after(HOUR), 1);
+    ck_assert_uint_eq(run_due_after(DAY), 0);
+    put("some", NULL, 6, -1); /* This clears the end time and keeps the schedule. */
+    ck_assert_uint_eq(run_due_after(HOUR), 1);
     ck_assert_uint_eq(desired(), 6);
 }
 
@@ -167,10 +167,10 @@ TEST(what_is_due_while_schedules_are_suspended_is_not_made_up_for)
 {
     put("up", "at(2026-12-24T14:00:00)", 4, -1);
     register_target(0, 10, true);
-    ck_assert_uint_eq(after(HOUR), 1);
+    ck_assert_uint_eq(run_due_after(HOUR), 1);
     ck_assert_uint_eq(desired(), 2);
     register_target(0, 10, false);
-    ck_assert_uint_eq(after(DAY), 0);
+    ck_assert_uint_eq(run_due_after(DAY), 0);
     ck_assert_uint_eq(desired(), 2);
 }
 
@@ -179,8 +179,8 @@ TEST(an_action_that_is_put_anew_forgets_what_was_due)
     put("up", "cron(* * * * ? *)", 4, -1);
     w.now_ms += DAY;
     put("up", "cron(0 0 1 1 ? *)", 5, -1);
-    ck_assert_uint_eq(after(HOUR), 0);
-    ck_assert_uint_eq(after(8 * DAY), 1);
+    ck_assert_uint_eq(run_due_after(HOUR), 0);
+    ck_assert_uint_eq(run_due_after(8 * DAY), 1);
     ck_assert_uint_eq(desired(), 5);
 }
 

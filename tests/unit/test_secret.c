@@ -1,4 +1,4 @@
-/* How secrets are named, which version is meant, and that a dump does not show their values. */
+/* Test secret references, version selection, and the redaction of values in dumps. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -66,7 +66,7 @@ TEST(a_version_is_meant_by_its_id_its_stage_or_both)
 }
 
 static const struct {
-    const char *text, *value; /* Of the member "a"; NULL: none. */
+    const char *text, *value; /* `value` is that of the member "a"; NULL: missing. */
 } members[] = {
     {"{\"a\":\"x y\"}", "x y"}, {"{\"a\":5432}", "5432"}, {"{\"a\":[1,true]}", "[1,true]"},
     {"{\"b\":1}", NULL},        {"[\"a\"]", NULL},        {"text", NULL},

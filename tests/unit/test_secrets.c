@@ -1,5 +1,5 @@
-/* What is kept for containers: files of the machine's operator, in a directory of the test's own,
- * and what the managers gave. */
+/* Test secrets for containers: the operator's files, in a temporary directory, and values supplied
+ * by the managers. */
 #include <check.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 
 static char dir[] = "/tmp/cais-secrets-XXXXXX";
 
-static void keep(const char *name, const char *text)
+static void write_file(const char *name, const char *text)
 {
     char *path = mem_format("%s/%s", dir, name);
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -26,7 +26,7 @@ static void keep(const char *name, const char *text)
     free(path);
 }
 
-static void make(const char *name)
+static void make_dir(const char *name)
 {
     char *path = mem_format("%s/%s", dir, name);
 
@@ -38,16 +38,17 @@ static void set_up(void)
 {
     strcpy(strrchr(dir, '-'), "-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(dir));
-    make("prod");
-    make("bucket");
-    keep("token", "abc\n");
-    keep("prod/db", "two\nlines\n\n");
-    keep("login", "{\"username\":\"u\",\"password\":\"p\",\"port\":5432}");
-    keep("bucket/a.env", "# a comment\nA=1\n\nB=with = and \"quotes\" \r\n=none\nnothing\nC=");
-    keep("bucket/windows.env", "\xef\xbb\xbf"
-                               "A=1\r\nB=two\rparts\r\n\r\nC=\r\n");
-    keep("windows", "\xef\xbb\xbf"
-                    "abc\r\n");
+    make_dir("prod");
+    make_dir("bucket");
+    write_file("token", "abc\n");
+    write_file("prod/db", "two\nlines\n\n");
+    write_file("login", "{\"username\":\"u\",\"password\":\"p\",\"port\":5432}");
+    write_file("bucket/a.env",
+               "# a comment\nA=1\n\nB=with = and \"quotes\" \r\n=none\nnothing\nC=");
+    write_file("bucket/windows.env", "\xef\xbb\xbf"
+                                     "A=1\r\nB=two\rparts\r\n\r\nC=\r\n");
+    write_file("windows", "\xef\xbb\xbf"
+                          "abc\r\n");
 }
 
 static void tear_down(void)
@@ -55,7 +56,7 @@ static void tear_down(void)
     ck_assert_int_eq(tree_remove(dir), 0);
 }
 
-/* This directory alone. */
+/* Return sources that consist of only this directory. */
 static struct secret_sources only(const char *from)
 {
     return (struct secret_sources){.dir = from};
@@ -85,7 +86,7 @@ TEST(a_secret_is_a_file_by_any_of_its_names, .rows = ROWS(found))
 }
 
 static const struct {
-    const char *value_from, *said;
+    const char *value_from, *message;
 } refused[] = {
     {"absent", "secret absent: there is no such file in the worker's --secrets directory"},
     {"token-second",
@@ -95,13 +96,13 @@ static const struct {
     {"bucket/../token",
      "secret bucket/../token: there is no such file in the worker's --secrets directory"},
     {"out", "secret out: there is no such file in the worker's --secrets directory"},
-    {"prod", "secret prod: that is no file in the worker's --secrets directory"},
-    {"pipe", "secret pipe: that is no file in the worker's --secrets directory"},
+    {"prod", "secret prod: not a regular file in the worker's --secrets directory"},
+    {"pipe", "secret pipe: not a regular file in the worker's --secrets directory"},
     {"large", "secret large: its file is too large"},
     {"arn:aws:secretsmanager:us-east-1:000000000000:secret:login:none::",
-     "secret login: it is no JSON object with a member \"none\""},
+     "secret login: it is not a JSON object with a member \"none\""},
     {"arn:aws:secretsmanager:us-east-1:000000000000:secret:token:key::",
-     "secret token: it is no JSON object with a member \"key\""},
+     "secret token: it is not a JSON object with a member \"key\""},
 };
 
 TEST(what_is_no_secret_is_told_without_its_text, .rows = ROWS(refused))
@@ -112,12 +113,12 @@ TEST(what_is_no_secret_is_told_without_its_text, .rows = ROWS(refused))
     char *value = NULL, *problem;
 
     memset(large, 'x', SECRET_MAX_BYTES + 1);
-    keep("large", large);
+    write_file("large", large);
     ck_assert_int_eq(symlink("/etc/passwd", link), 0);
     ck_assert_int_eq(mkfifo(pipe, 0600), 0);
     problem = secret_read(&sources, refused[_i].value_from, &value);
     ck_assert_ptr_nonnull(problem);
-    ck_assert_str_eq(problem, refused[_i].said);
+    ck_assert_str_eq(problem, refused[_i].message);
     ck_assert_ptr_null(value);
     free(problem);
     free(large);
@@ -137,17 +138,17 @@ TEST(a_login_has_a_name_and_a_password)
     free(username);
     free(password);
     problem = secret_read_login(&sources, "token", &username, &password);
-    ck_assert_str_eq(problem, "secret token: it is no JSON object with \"username\" and "
-                              "\"password\"");
+    ck_assert_str_eq(problem,
+                     "secret token: it is not a JSON object with \"username\" and \"password\"");
     free(problem);
 }
 
 static const struct {
-    const char *value_from, *value, *problem; /* One of the last two. */
+    const char *value_from, *value, *problem; /* Exactly one of `value` and `problem` is set. */
 } given_rows[] = {
-    {"token", "abc", NULL}, /* The machine's own file goes first, */
+    {"token", "abc", NULL}, /* The machine's own file takes precedence. */
     {"db", "of the managers", NULL},
-    {"prod", "too", NULL}, /* but a directory is none. */
+    {"prod", "too", NULL}, /* A directory does not count as a file. */
     {"gone", NULL, "secret gone: it was deleted"},
     {"never", NULL, "secret never: there is no such file in the worker's --secrets directory"},
 };
@@ -228,7 +229,7 @@ TEST(a_file_of_variables_is_read_as_people_type_it, .rows = ROWS(typed))
     scope(buffer_fini) struct buffer all = {0};
     struct secret_sources none = only(NULL);
 
-    keep("bucket/typed.env", typed[_i][0]);
+    write_file("bucket/typed.env", typed[_i][0]);
     ck_assert_ptr_null(
         environment_file_read(&none, dir, "arn:aws:s3:::bucket/typed.env", collect, &all));
     ck_assert_str_eq(buffer_text(&all), typed[_i][1]);
@@ -246,22 +247,22 @@ TEST(a_file_of_variables_may_come_from_windows)
     buffer_fini(&all);
 }
 
-/* A policy that allows all but the objects of `prod` allows these names. */
-static const char *const detours[] = {
+/* These names would pass a policy that allows everything except the objects in `prod`. */
+static const char *const traversals[] = {
     "arn:aws:s3:::bucket/../prod/db",
     "arn:aws:s3:::./prod/db",
     "arn:aws:s3:::/prod/db",
 };
 
-TEST(an_object_s_name_does_not_lead_to_another_bucket, .rows = ROWS(detours))
+TEST(an_object_s_name_does_not_lead_to_another_bucket, .rows = ROWS(traversals))
 {
-    const char *arn = detours[_i];
+    const char *arn = traversals[_i];
     struct secret_sources none = only(NULL);
     char *text = NULL, *problem = object_read(&none, dir, "file", arn, &text);
 
     ck_assert_ptr_null(text);
     ck_assert_ptr_nonnull(strstr(problem, "there is no such file"));
-    ck_assert(!environment_file_is_kept(dir, arn));
+    ck_assert(!environment_file_is_local(dir, arn));
     free(problem);
 }
 
@@ -270,12 +271,12 @@ TEST(a_worker_that_keeps_nothing_says_so)
     struct secret_sources none = only(NULL);
     char *value = NULL, *problem = secret_read(&none, "token", &value);
 
-    ck_assert_str_eq(problem, "secret token: this worker keeps none (--secrets)");
+    ck_assert_str_eq(problem, "secret token: this worker has no secrets directory (--secrets)");
     free(problem);
     problem = environment_file_read(&none, NULL, "arn:aws:s3:::bucket/a.env", collect, NULL);
     ck_assert_str_eq(problem,
-                     "environment file bucket/a.env: this worker keeps none (--environment-files), "
-                     "and the managers have no store (cais manager --s3)");
+                     "environment file bucket/a.env: this worker has no --environment-files "
+                     "directory, and the managers have no object store (cais manager --s3)");
     free(problem);
     problem = environment_file_read(&none, dir, "bucket/a.env", collect, NULL);
     ck_assert_str_eq(problem, "environment file bucket/a.env: it is not arn:aws:s3:::BUCKET/KEY");

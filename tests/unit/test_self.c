@@ -1,4 +1,5 @@
-/* Who a manager is: said once, stored, and not to be contradicted. */
+/* Test a manager's identity: it is given once and stored, and later flags must not contradict
+ * it. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,21 +17,22 @@ static const struct manager_options GOOD = {
 static const struct {
     const char *why;
     struct manager_options options;
-    const char *says;
-} lacking[] = {
+    const char *message;
+} incomplete[] = {
     {"no name", {.zone = "z"}, "--name is missing"},
     {"no zone", {.name = "m"}, "--zone is missing"},
     {"everywhere", {.name = "m", .zone = "z", .bind = "0.0.0.0"}, "--advertise is missing"},
     {"everywhere of IPv6", {.name = "m", .zone = "z", .bind = "::"}, "--advertise is missing"},
-    {"no host", {.name = "m", .zone = "z", .advertise = "a b"}, "\"a b\" is not a host"},
+    {"no host", {.name = "m", .zone = "z", .advertise = "a b"}, "\"a b\" is not a valid host"},
 };
 
-TEST(what_is_lacking_is_named, .rows = ROWS(lacking))
+TEST(what_is_lacking_is_named, .rows = ROWS(incomplete))
 {
     struct member member;
-    char *problem = manager_identity_describe(&lacking[_i].options, &member);
+    char *problem = manager_identity_describe(&incomplete[_i].options, &member);
 
-    ck_assert_msg(problem && strstr(problem, lacking[_i].says), "%s: %s", lacking[_i].why, problem);
+    ck_assert_msg(problem && strstr(problem, incomplete[_i].message), "%s: %s", incomplete[_i].why,
+                  problem);
     free(problem);
 }
 
@@ -54,26 +56,26 @@ TEST(flags_may_repeat_what_is_stored_but_not_change_it)
 {
     const struct {
         struct manager_options options;
-        const char *says; /* NULL: nothing is wrong. */
+        const char *message; /* NULL: no error. */
     } cases[] = {
         {{.dir = "/d"}, NULL},
         {GOOD, NULL},
         {{.bind = "0.0.0.0"}, NULL},
-        {{.name = "m2"}, "--name says \"m2\""},
-        {{.zone = "y"}, "--zone says \"y\""},
-        {{.advertise = "10.0.0.2"}, "--advertise says \"10.0.0.2\""},
-        {{.api_port = 9}, "--api-port says \"9\""},
-        {{.rpc_port = 9}, "--rpc-port says \"9\""},
-        {{.peer_port = 9}, "--peer-port says \"9\""},
+        {{.name = "m2"}, "--name is \"m2\""},
+        {{.zone = "y"}, "--zone is \"y\""},
+        {{.advertise = "10.0.0.2"}, "--advertise is \"10.0.0.2\""},
+        {{.api_port = 9}, "--api-port is \"9\""},
+        {{.rpc_port = 9}, "--rpc-port is \"9\""},
+        {{.peer_port = 9}, "--peer-port is \"9\""},
     };
     struct manager_identity self = {0};
 
     ck_assert_ptr_null(manager_identity_describe(&GOOD, &self.member));
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        char *problem = manager_identity_contradiction(&cases[i].options, &self);
+        char *problem = manager_identity_check_flags(&cases[i].options, &self);
 
-        ck_assert_int_eq(problem == NULL, cases[i].says == NULL);
-        ck_assert(!problem || strstr(problem, cases[i].says));
+        ck_assert_int_eq(problem == NULL, cases[i].message == NULL);
+        ck_assert(!problem || strstr(problem, cases[i].message));
         free(problem);
     }
 }
@@ -89,7 +91,7 @@ TEST(who_was_stored_is_found_again)
     ck_assert_int_eq(env_open(dir, 16 << 20, table_names, TABLE_COUNT, &env), 0);
     ck_assert_int_eq(manager_identity_load(env, &found), MANAGER_IDENTITY_NONE);
     ck_assert_ptr_null(manager_identity_describe(&GOOD, &described));
-    ck_assert_int_eq(manager_identity_begin(&described, &self), 0);
+    ck_assert_int_eq(manager_identity_create(&described, &self), 0);
     ck_assert(member_id_is_valid(self.member.id));
     ck_assert_uint_eq(strlen(self.cluster), 32);
     ck_assert_int_eq(manager_identity_save(env, &self), 0);

@@ -13,8 +13,9 @@
 #include "tests/unit/cases.h"
 
 enum {
-    MESSAGE_BYTES = 1001, /* So that the socket's buffer ends within one. */
-    MANY = 2000,          /* Far more than that buffer holds. */
+    /* Odd size, so that the socket buffer fills in the middle of a message. */
+    MESSAGE_BYTES = 1001,
+    MANY = 2000, /* Far more messages than the socket buffer holds. */
 };
 
 static char dir[64];
@@ -56,14 +57,14 @@ static void listen_at(const char *name)
     ck_assert_int_eq(listen(listener, 8), 0);
 }
 
-static void go_away(void)
+static void close_listener(void)
 {
     file_close(peer);
     file_close(listener);
     listener = peer = -1;
 }
 
-/* Each message has its number at its beginning. */
+/* Queue `count` messages, each starting with its number. */
 static void add(unsigned count)
 {
     char message[MESSAGE_BYTES] = {0};
@@ -145,7 +146,7 @@ TEST(a_listener_that_does_not_read_holds_nobody_up)
     listen_at("socket");
     open_queue(1, SIZE_MAX);
     add(20);
-    ck_assert_uint_eq(send_queue_dropped(queue), 0); /* The socket has taken them. */
+    ck_assert_uint_eq(send_queue_dropped(queue), 0); /* They fit in the socket buffer. */
     add(MANY);
     ck_assert_uint_gt(send_queue_dropped(queue), 0);
     ck_assert_uint_eq(send_queue_count(queue) + send_queue_dropped(queue), added);
@@ -160,7 +161,7 @@ TEST(the_next_listener_gets_whole_messages_and_all_that_the_last_had_not_read)
     open_queue(MANY, SIZE_MAX);
     add(MANY);
     receive_all(0, 700);
-    go_away();
+    close_listener();
     send_queue_run(queue);
     listen_at("socket");
     first = receive();
@@ -174,7 +175,7 @@ TEST(what_a_listener_has_read_to_the_end_is_not_sent_again)
     open_queue(MANY, SIZE_MAX);
     add(3);
     receive_all(0, 3);
-    go_away();
+    close_listener();
     listen_at("socket");
     add(1);
     ck_assert_uint_eq(receive(), 3);

@@ -20,7 +20,7 @@ TEST(an_empty_map_has_nothing)
     seqmap_fini(&map);
 }
 
-/* Against an array that says what is in the map. */
+/* Compare the map with a reference array. */
 TEST(what_was_added_and_not_removed_is_there, .rows = 5)
 {
     struct seqmap map = {0};
@@ -50,15 +50,15 @@ TEST(what_was_added_and_not_removed_is_there, .rows = 5)
 TEST(a_walk_meets_everything_once)
 {
     struct seqmap map = {0};
-    int met[SEQS] = {0};
+    int visits[SEQS] = {0};
     size_t at = 0;
     const int *thing;
 
     for (uint64_t seq = 0; seq < SEQS; seq++)
         seqmap_add(&map, seq, &things[seq]);
     while ((thing = seqmap_next(&map, &at)))
-        met[thing - things]++;
+        visits[thing - things]++;
     for (int i = 0; i < SEQS; i++)
-        ck_assert_int_eq(met[i], 1);
+        ck_assert_int_eq(visits[i], 1);
     seqmap_fini(&map);
 }

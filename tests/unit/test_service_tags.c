@@ -1,4 +1,4 @@
-/* Tags that speak to the scheduler, and ARNs of what carries tags. */
+/* Test tags that configure the scheduler, and ARNs of taggable resources. */
 #include <check.h>
 #include <string.h>
 
@@ -8,8 +8,8 @@
 
 static const struct {
     const char *key, *value;
-    const char *problem; /* A part of it; NULL: fine. */
-    struct service_tags says;
+    const char *problem; /* Substring of the error message; NULL: no error. */
+    struct service_tags expected;
 } rows[] = {
     {"team", "quay", NULL, {0}},
     {"cais:lost-after", "90", NULL, {.lost_after_ms = 90000}},
@@ -24,8 +24,8 @@ static const struct {
     {"cais:rebalance", "on", NULL, {.rebalance = true}},
     {"cais:rebalance", "off", NULL, {0}},
     {"cais:rebalance", "yes", "on or off", {0}},
-    {"cais:rebalanced", "on", "Tags that begin with cais:", {0}},
-    {"cais:lost_after", "9", "Tags that begin with cais:", {0}},
+    {"cais:rebalanced", "on", "A tag that begins with cais:", {0}},
+    {"cais:lost_after", "9", "A tag that begins with cais:", {0}},
 };
 
 TEST(tags_mean_what_they_say_or_are_refused, .rows = ROWS(rows))
@@ -43,9 +43,9 @@ TEST(tags_mean_what_they_say_or_are_refused, .rows = ROWS(rows))
         return;
     }
     ck_assert_ptr_null(problem);
-    ck_assert_uint_eq(out.lost_after_ms, rows[_i].says.lost_after_ms);
-    ck_assert_int_eq(out.stop_first, rows[_i].says.stop_first);
-    ck_assert_int_eq(out.rebalance, rows[_i].says.rebalance);
+    ck_assert_uint_eq(out.lost_after_ms, rows[_i].expected.lost_after_ms);
+    ck_assert_int_eq(out.stop_first, rows[_i].expected.stop_first);
+    ck_assert_int_eq(out.rebalance, rows[_i].expected.rebalance);
 }
 
 #define OURS "arn:aws:ecs:us-east-1:000000000000:"
@@ -53,7 +53,7 @@ TEST(tags_mean_what_they_say_or_are_refused, .rows = ROWS(rows))
 
 static const struct {
     const char *arn;
-    enum arn_kind kind; /* ARN_KINDS: it is none. */
+    enum arn_kind kind; /* ARN_KINDS: the ARN is invalid. */
     const char *cluster, *name;
 } arns[] = {
     {OURS "cluster/blue", ARN_CLUSTER, NULL, "blue"},

@@ -1,6 +1,6 @@
 /*
- * What the watch makes of a service with one task whose load balancer comes up, or fails. The API,
- * the answers and the clock are the test's.
+ * Test how the watcher classifies a one-task service whose load balancer starts or fails. The API,
+ * the responses and the clock are mocked.
  */
 #include <check.h>
 #include <string.h>
@@ -11,21 +11,22 @@
 #include "server/lab/rehearsal/survey.h"
 #include "tests/unit/cases.h"
 
-enum { LOOKS_MAX = 16, LOOK_MS = 1000 };
+enum { POLLS_MAX = 16, POLL_MS = 1000 };
 
-/* A letter for each look says how things are:
+/* `states` has one letter per poll:
  *
- *     0   it has a load balancer, and no task yet
+ *     0   the service has a load balancer, and no task yet
  *     t   its task answers, and it has no load balancer
  *     r   it has no load balancer, and its task is replaced right after it was listed,
  *         which stale reads do not show yet
- *     u   it has one, but no manager tells its address
+ *     u   it has a load balancer, but no manager reports the address
  *     -   its task answers, and its load balancer does not
  *     x   neither answers
  *     ~   every other request to its load balancer is answered
  *     +   both answer
  *
- * And one says what the watch sees: nobody to ask, silence, or answers. */
+ * `seen` has the watcher's result for each poll: nothing to query (.), silent (s) or answered
+ * (a). */
 static const struct {
     const char *why, *states, *seen;
     size_t balancer_failed;
@@ -52,7 +53,7 @@ json_t *__wrap_service_describe(const struct service_api *api, const char *name)
 bool __wrap_service_tasks_look(const struct service_api *api, const char *name,
                                struct service_tasks *out);
 char *__wrap_service_address(const struct service_api *api, const char *name);
-void __wrap_survey(struct survey_question *questions, size_t count, unsigned timeout_ms);
+void __wrap_survey(struct http_check_target *questions, size_t count, unsigned timeout_ms);
 
 int64_t __wrap_account_now_ms(void)
 {
@@ -85,7 +86,7 @@ char *__wrap_service_address(const struct service_api *api, const char *name)
     return strchr("tu", state) ? NULL : mem_string("balancer");
 }
 
-void __wrap_survey(struct survey_question *questions, size_t count, unsigned timeout_ms)
+void __wrap_survey(struct http_check_target *questions, size_t count, unsigned timeout_ms)
 {
     (void)timeout_ms;
     is_replaced |= state == 'r';
@@ -99,16 +100,18 @@ void __wrap_survey(struct survey_question *questions, size_t count, unsigned tim
 
 TEST(what_comes_up_or_is_replaced_is_no_gap, .rows = ROWS(rows))
 {
-    static const char letters[] = {
-        [WATCH_NOBODY] = '.', [WATCH_SILENT] = 's', [WATCH_IN_PART] = 'p', [WATCH_ANSWERED] = 'a'};
+    static const char letters[] = {[WATCH_NO_TARGET] = '.',
+                                   [WATCH_SILENT] = 's',
+                                   [WATCH_PARTIAL] = 'p',
+                                   [WATCH_ANSWERED] = 'a'};
     struct service_watch *watch = service_watch_new("", "web");
-    char seen[LOOKS_MAX] = "";
+    char seen[POLLS_MAX] = "";
 
     is_replaced = false;
     for (size_t i = 0; rows[_i].states[i]; i++) {
         state = rows[_i].states[i];
-        now_ms += LOOK_MS;
-        seen[i] = letters[service_watch_look(watch, 0).answer];
+        now_ms += POLL_MS;
+        seen[i] = letters[service_watch_poll(watch, 0).answer];
     }
     ck_assert_msg(strcmp(seen, rows[_i].seen) == 0, "%s: %s", rows[_i].why, seen);
     ck_assert_uint_eq(service_watch_requests(watch).balancer_failed, rows[_i].balancer_failed);

@@ -1,5 +1,5 @@
 /*
- * The session by itself: no network, and a clock that the test turns.
+ * Test the session in isolation, with no network and a fake clock.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -17,27 +17,27 @@ static Worker__RegisterRequest identity;
 static struct agent *agent;
 static struct session *session;
 static uint64_t now_ms;
-static uint64_t heard;  /* The last new term. */
-static unsigned obeyed; /* Answers. */
-static bool obeying_fails;
+static uint64_t last_term;     /* The last new term received. */
+static unsigned applied_count; /* Number of Pull responses applied. */
+static bool apply_fails;
 
-static void heard_term(void *context, uint64_t term)
+static void on_term(void *context, uint64_t term)
 {
     (void)context;
-    heard = term;
+    last_term = term;
 }
 
-static void heard_managers(void *context, char *const *names, size_t count)
+static void on_managers(void *context, char *const *names, size_t count)
 {
     (void)context, (void)names, (void)count;
 }
 
-static int pulled(void *context, uint64_t pull, const Worker__PullResponse *response)
+static int on_pulled(void *context, uint64_t pull, const Worker__PullResponse *response)
 {
     (void)context, (void)pull, (void)response;
-    if (obeying_fails)
+    if (apply_fails)
         return -ENOSPC;
-    obeyed++;
+    applied_count++;
     return 0;
 }
 
@@ -50,9 +50,9 @@ static void open_session(size_t manager_count, uint64_t seed)
         .identity = &identity,
         .agent = agent,
         .seed = seed,
-        .heard_term = heard_term,
-        .heard_managers = heard_managers,
-        .pulled = pulled,
+        .on_term = on_term,
+        .on_managers = on_managers,
+        .on_pull_response = on_pulled,
     };
 
     session = session_new(&config);
@@ -65,21 +65,21 @@ static void set_up(void)
     identity.worker_id = "0123456789abcdef0123456789abcdef";
     identity.session = 77;
     now_ms = 1000;
-    link_is_up = link_fails = obeying_fails = false;
-    heard = obeyed = 0;
+    link_is_up = link_fails = apply_fails = false;
+    last_term = applied_count = 0;
 }
 
 static void tear_down(void)
 {
     session_free(session);
     agent_free(agent);
-    buffer_fini(&asked);
+    buffer_fini(&link_log);
 }
 
-/* ---- what managers say */
+/* ---- responses from managers */
 
-/* Let it do what it wants to, as soon as it wants to. */
-static void wait_for_it(void)
+/* Advance the clock to the session's deadline and run it. */
+static void run_until_deadline(void)
 {
     ck_assert_uint_ne(session_deadline_ms(session), UINT64_MAX);
     if (session_deadline_ms(session) > now_ms)
@@ -87,64 +87,64 @@ static void wait_for_it(void)
     session_due(session, now_ms);
 }
 
-static void say_registered(Worker__Outcome outcome, char *leader, uint64_t term)
+static void reply_register(Worker__Outcome outcome, char *leader, uint64_t term)
 {
     Worker__RegisterResponse response = WORKER__REGISTER_RESPONSE__INIT;
-    struct manager_answer answer = test_link_answer(LINK_REGISTER, GRPC_OK, &response.base);
+    struct manager_reply answer = test_link_answer(LINK_REGISTER, GRPC_OK, &response.base);
 
     response.outcome = outcome;
     response.leader = leader;
     response.term = term;
     response.heartbeat_ms = HEARTBEAT_MS;
-    session_answered(session, now_ms, &answer);
+    session_on_reply(session, now_ms, &answer);
 }
 
-static void say_pulled(Worker__Outcome outcome, uint64_t term, uint64_t version)
+static void reply_pull(Worker__Outcome outcome, uint64_t term, uint64_t version)
 {
     Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;
-    struct manager_answer answer = test_link_answer(LINK_PULL, GRPC_OK, &response.base);
+    struct manager_reply answer = test_link_answer(LINK_PULL, GRPC_OK, &response.base);
 
     response.outcome = outcome;
     response.term = term;
     response.version = version;
-    session_answered(session, now_ms, &answer);
+    session_on_reply(session, now_ms, &answer);
 }
 
-/* The same, nothing new but who the managers are. */
-static void say_managers(char **names, size_t count)
+/* Respond to a Pull with only a new manager list. */
+static void reply_managers(char **names, size_t count)
 {
     Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;
-    struct manager_answer answer = test_link_answer(LINK_PULL, GRPC_OK, &response.base);
+    struct manager_reply answer = test_link_answer(LINK_PULL, GRPC_OK, &response.base);
 
     response.term = 1;
     response.managers = names;
     response.n_managers = count;
-    session_answered(session, now_ms, &answer);
+    session_on_reply(session, now_ms, &answer);
 }
 
-static void say_reported(uint64_t term)
+static void reply_report(uint64_t term)
 {
     Worker__ReportResponse response = WORKER__REPORT_RESPONSE__INIT;
-    struct manager_answer answer = test_link_answer(LINK_REPORT, GRPC_OK, &response.base);
+    struct manager_reply answer = test_link_answer(LINK_REPORT, GRPC_OK, &response.base);
 
     response.term = term;
-    session_answered(session, now_ms, &answer);
+    session_on_reply(session, now_ms, &answer);
 }
 
-static void say_failed(enum manager_call call, enum grpc_status status)
+static void fail_call(enum manager_call call, enum grpc_status status)
 {
-    struct manager_answer answer = test_link_answer(call, status, NULL);
+    struct manager_reply answer = test_link_answer(call, status, NULL);
 
-    session_answered(session, now_ms, &answer);
+    session_on_reply(session, now_ms, &answer);
 }
 
-/* Registered with the only manager, and pulling. */
-static void settle(uint64_t term)
+/* Open a session, register with the only manager and start pulling. */
+static void open_registered(uint64_t term)
 {
     open_session(1, SEED);
-    wait_for_it();
-    say_registered(WORKER__OUTCOME__OK, "", term);
-    asked_is("dial m1, register, pull 0, ");
+    run_until_deadline();
+    reply_register(WORKER__OUTCOME__OK, "", term);
+    expect_link_log("dial m1, register, pull 0, ");
 }
 
 static void observe(unsigned task, State__TaskState state)
@@ -160,17 +160,17 @@ static void observe(unsigned task, State__TaskState state)
 
 TEST(each_pull_says_how_the_worker_is_once_somebody_has_looked)
 {
-    settle(3);
-    session_impaired(session, "");
-    say_pulled(WORKER__OUTCOME__OK, 3, 9);
-    asked_is("pull 9, (), ");
-    session_impaired(session, "no skopeo");
-    say_pulled(WORKER__OUTCOME__OK, 3, 9);
-    say_pulled(WORKER__OUTCOME__OK, 3, 9);
-    asked_is("pull 9, (no skopeo), pull 9, (no skopeo), ");
+    open_registered(3);
+    session_set_impairment(session, "");
+    reply_pull(WORKER__OUTCOME__OK, 3, 9);
+    expect_link_log("pull 9, (), ");
+    session_set_impairment(session, "no skopeo");
+    reply_pull(WORKER__OUTCOME__OK, 3, 9);
+    reply_pull(WORKER__OUTCOME__OK, 3, 9);
+    expect_link_log("pull 9, (no skopeo), pull 9, (no skopeo), ");
 }
 
-/* ---- the order of things */
+/* ---- call order */
 
 TEST(reports_come_before_the_first_pull_and_each_answer_brings_the_next)
 {
@@ -178,50 +178,50 @@ TEST(reports_come_before_the_first_pull_and_each_answer_brings_the_next)
     open_session(1, SEED);
     ck_assert_uint_le(session_deadline_ms(session), now_ms);
     session_due(session, now_ms);
-    asked_is("dial m1, register, ");
-    say_registered(WORKER__OUTCOME__OK, "", 3);
-    asked_is("report 1, ");
-    ck_assert_uint_eq(heard, 3);
-    say_reported(3);
-    asked_is("pull 0, ");
-    ck_assert_uint_eq(asked_timeout_ms, HEARTBEAT_MS + PULL_MARGIN_MS);
-    say_pulled(WORKER__OUTCOME__OK, 3, 9);
-    asked_is("pull 9, ");
-    ck_assert_uint_eq(obeyed, 1);
+    expect_link_log("dial m1, register, ");
+    reply_register(WORKER__OUTCOME__OK, "", 3);
+    expect_link_log("report 1, ");
+    ck_assert_uint_eq(last_term, 3);
+    reply_report(3);
+    expect_link_log("pull 0, ");
+    ck_assert_uint_eq(link_timeout_ms, HEARTBEAT_MS + PULL_MARGIN_MS);
+    reply_pull(WORKER__OUTCOME__OK, 3, 9);
+    expect_link_log("pull 9, ");
+    ck_assert_uint_eq(applied_count, 1);
     ck_assert_uint_eq(session_deadline_ms(session), UINT64_MAX);
 }
 
 TEST(news_goes_beside_the_waiting_pull_one_report_at_a_time)
 {
-    settle(1);
+    open_registered(1);
     observe(1, STATE__TASK_STATE__TASK_RUNNING);
     session_report(session);
-    asked_is("report 1, ");
+    expect_link_log("report 1, ");
     observe(2, STATE__TASK_STATE__TASK_RUNNING);
     session_report(session);
-    asked_is("");
-    say_reported(1);
-    asked_is("report 1, ");
-    say_reported(1);
-    asked_is("");
-    ck_assert(!agent_owes_reports(agent));
+    expect_link_log("");
+    reply_report(1);
+    expect_link_log("report 1, ");
+    reply_report(1);
+    expect_link_log("");
+    ck_assert(!agent_has_unacked_reports(agent));
 }
 
-/* Much later, and the manager would think us lost. */
+/* With a much longer delay, the manager would consider the worker lost. */
 TEST(what_could_not_be_obeyed_is_asked_for_again_a_little_later)
 {
-    settle(1);
-    obeying_fails = true;
-    say_pulled(WORKER__OUTCOME__OK, 1, 9);
-    asked_is("");
+    open_registered(1);
+    apply_fails = true;
+    reply_pull(WORKER__OUTCOME__OK, 1, 9);
+    expect_link_log("");
     ck_assert_uint_eq(session_deadline_ms(session), now_ms + HEARTBEAT_MS / 2);
     session_due(session, now_ms + HEARTBEAT_MS / 2 - 1);
-    asked_is("");
-    wait_for_it();
-    asked_is("pull 0, ");
+    expect_link_log("");
+    run_until_deadline();
+    expect_link_log("pull 0, ");
 }
 
-/* ---- the search */
+/* ---- finding the leader */
 
 TEST(every_manager_is_tried_once_in_a_round_and_rounds_become_slow)
 {
@@ -231,33 +231,34 @@ TEST(every_manager_is_tried_once_in_a_round_and_rounds_become_slow)
     for (unsigned round = 0; round < 40; round++) {
         uint64_t began_ms = now_ms;
 
-        wait_for_it();
+        run_until_deadline();
         slowest = now_ms - began_ms;
-        ck_assert_uint_le(slowest, ROUND_MOST_MS);
+        ck_assert_uint_le(slowest, ROUND_MAX_MS);
         if (round > 0 && round < ROUNDS_EARLY)
             ck_assert_uint_le(slowest, 2 * ROUND_EARLY_MS);
         for (unsigned manager = 0; manager < 3; manager++)
-            say_registered(WORKER__OUTCOME__NOT_LEADER, "", 1);
-        ck_assert(strstr(buffer_text(&asked), "dial m1, "));
-        ck_assert(strstr(buffer_text(&asked), "dial m2, "));
-        ck_assert(strstr(buffer_text(&asked), "dial m3, "));
-        buffer_clear(&asked);
+            reply_register(WORKER__OUTCOME__NOT_LEADER, "", 1);
+        ck_assert(strstr(buffer_text(&link_log), "dial m1, "));
+        ck_assert(strstr(buffer_text(&link_log), "dial m2, "));
+        ck_assert(strstr(buffer_text(&link_log), "dial m3, "));
+        buffer_clear(&link_log);
         ck_assert(!link_is_up);
     }
-    ck_assert_uint_ge(slowest, ROUND_MOST_MS / 2);
+    ck_assert_uint_ge(slowest, ROUND_MAX_MS / 2);
 }
 
 TEST(a_hint_is_followed_at_once_but_not_for_ever)
 {
     open_session(1, SEED);
-    wait_for_it();
-    say_registered(WORKER__OUTCOME__NOT_LEADER, "m8", 1);
-    say_registered(WORKER__OUTCOME__NOT_LEADER, "m9", 1);
-    say_registered(WORKER__OUTCOME__NOT_LEADER, "m8", 1);
-    asked_is("dial m1, register, hang up, dial m8, register, hang up, dial m9, register, hang up, "
-             "dial m8, register, ");
-    for (unsigned i = 0; i < 12 && link_is_up; i++) /* They name each other. */
-        say_registered(WORKER__OUTCOME__NOT_LEADER, i % 2 ? "m8" : "m9", 1);
+    run_until_deadline();
+    reply_register(WORKER__OUTCOME__NOT_LEADER, "m8", 1);
+    reply_register(WORKER__OUTCOME__NOT_LEADER, "m9", 1);
+    reply_register(WORKER__OUTCOME__NOT_LEADER, "m8", 1);
+    expect_link_log(
+        "dial m1, register, hang up, dial m8, register, hang up, dial m9, register, hang up, "
+        "dial m8, register, ");
+    for (unsigned i = 0; i < 12 && link_is_up; i++) /* The managers redirect to each other. */
+        reply_register(WORKER__OUTCOME__NOT_LEADER, i % 2 ? "m8" : "m9", 1);
     ck_assert(!link_is_up);
     ck_assert_uint_gt(session_deadline_ms(session), now_ms);
 }
@@ -265,9 +266,9 @@ TEST(a_hint_is_followed_at_once_but_not_for_ever)
 TEST(a_hint_that_cannot_be_dialled_is_none)
 {
     open_session(1, SEED);
-    wait_for_it();
-    say_registered(WORKER__OUTCOME__NOT_LEADER, "x1", 1);
-    asked_is("dial m1, register, hang up, ");
+    run_until_deadline();
+    reply_register(WORKER__OUTCOME__NOT_LEADER, "x1", 1);
+    expect_link_log("dial m1, register, hang up, ");
     ck_assert_uint_ne(session_deadline_ms(session), UINT64_MAX);
 }
 
@@ -276,41 +277,41 @@ TEST(a_silent_manager_is_left_out_for_a_while)
     uint64_t silent_ms;
 
     open_session(2, SEED_OF_M1);
-    wait_for_it();
-    ck_assert_str_eq(buffer_text(&asked), "dial m1, register, ");
+    run_until_deadline();
+    ck_assert_str_eq(buffer_text(&link_log), "dial m1, register, ");
     now_ms += REGISTER_TIMEOUT_MS;
     silent_ms = now_ms;
-    say_failed(LINK_REGISTER, GRPC_DEADLINE_EXCEEDED);
-    buffer_clear(&asked);
-    while (now_ms + ROUND_EARLY_MS * 2 < silent_ms + SHUN_MS) {
-        say_registered(WORKER__OUTCOME__NOT_LEADER, "m1", 1); /* The hint does not help. */
-        wait_for_it();
+    fail_call(LINK_REGISTER, GRPC_DEADLINE_EXCEEDED);
+    buffer_clear(&link_log);
+    while (now_ms + ROUND_EARLY_MS * 2 < silent_ms + SKIP_MANAGER_MS) {
+        reply_register(WORKER__OUTCOME__NOT_LEADER, "m1", 1); /* The hint does not help. */
+        run_until_deadline();
     }
-    ck_assert(!strstr(buffer_text(&asked), "dial m1"));
-    now_ms = silent_ms + SHUN_MS;
-    say_registered(WORKER__OUTCOME__NOT_LEADER, "m1", 1);
-    ck_assert(strstr(buffer_text(&asked), "dial m1"));
+    ck_assert(!strstr(buffer_text(&link_log), "dial m1"));
+    now_ms = silent_ms + SKIP_MANAGER_MS;
+    reply_register(WORKER__OUTCOME__NOT_LEADER, "m1", 1);
+    ck_assert(strstr(buffer_text(&link_log), "dial m1"));
 }
 
 TEST(a_refused_connection_is_not_silence_and_one_never_made_is)
 {
     open_session(2, SEED_OF_M1);
-    wait_for_it();
-    say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
-    asked_is("dial m1, register, hang up, dial m2, register, ");
+    run_until_deadline();
+    fail_call(LINK_REGISTER, GRPC_UNAVAILABLE);
+    expect_link_log("dial m1, register, hang up, dial m2, register, ");
     now_ms += CONNECT_TIMEOUT_MS;
-    say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
-    asked_is("hang up, ");
-    wait_for_it();
-    say_registered(WORKER__OUTCOME__NOT_LEADER, "m2", 1);
-    ck_assert(!strstr(buffer_text(&asked), "dial m2"));
+    fail_call(LINK_REGISTER, GRPC_UNAVAILABLE);
+    expect_link_log("hang up, ");
+    run_until_deadline();
+    reply_register(WORKER__OUTCOME__NOT_LEADER, "m2", 1);
+    ck_assert(!strstr(buffer_text(&link_log), "dial m2"));
 }
 
 TEST(a_machine_that_cannot_connect_tries_later)
 {
     open_session(3, SEED);
     link_fails = true;
-    wait_for_it();
+    run_until_deadline();
     ck_assert(!link_is_up);
     ck_assert_uint_gt(session_deadline_ms(session), now_ms);
     ck_assert_uint_le(session_deadline_ms(session), now_ms + 2 * ROUND_FIRST_MS);
@@ -319,179 +320,180 @@ TEST(a_machine_that_cannot_connect_tries_later)
 TEST(who_is_refused_asks_again_later)
 {
     open_session(1, SEED);
-    wait_for_it();
-    say_registered(WORKER__OUTCOME__REFUSED, "", 1);
-    asked_is("dial m1, register, hang up, ");
-    ck_assert_uint_eq(session_deadline_ms(session), now_ms + ROUND_MOST_MS);
-    wait_for_it();
-    asked_is("dial m1, register, ");
+    run_until_deadline();
+    reply_register(WORKER__OUTCOME__REFUSED, "", 1);
+    expect_link_log("dial m1, register, hang up, ");
+    ck_assert_uint_eq(session_deadline_ms(session), now_ms + ROUND_MAX_MS);
+    run_until_deadline();
+    expect_link_log("dial m1, register, ");
 }
 
-/* ---- the fence */
+/* ---- fencing by term */
 
 TEST(nothing_of_an_older_term_is_obeyed)
 {
-    settle(5);
-    say_pulled(WORKER__OUTCOME__OK, 4, 9);
-    ck_assert_uint_eq(obeyed, 0);
+    open_registered(5);
+    reply_pull(WORKER__OUTCOME__OK, 4, 9);
+    ck_assert_uint_eq(applied_count, 0);
     ck_assert(!session_is_registered(session));
-    asked_is("hang up, dial m1, register, ");
+    expect_link_log("hang up, dial m1, register, ");
 }
 
 TEST(an_acknowledgement_of_an_older_term_is_none)
 {
-    settle(5);
+    open_registered(5);
     observe(1, STATE__TASK_STATE__TASK_STOPPED);
     session_report(session);
-    say_reported(4);
-    ck_assert(agent_owes_reports(agent));
+    reply_report(4);
+    ck_assert(agent_has_unacked_reports(agent));
     ck_assert(!session_is_registered(session));
 }
 
 TEST(a_newer_term_is_remembered_before_it_is_obeyed)
 {
-    settle(5);
-    say_pulled(WORKER__OUTCOME__OK, 6, 9);
-    ck_assert_uint_eq(heard, 6);
-    ck_assert_uint_eq(obeyed, 1);
+    open_registered(5);
+    reply_pull(WORKER__OUTCOME__OK, 6, 9);
+    ck_assert_uint_eq(last_term, 6);
+    ck_assert_uint_eq(applied_count, 1);
 }
 
-/* ---- what is lost */
+/* ---- lost connections */
 
 TEST(a_lost_connection_loses_no_report)
 {
-    settle(1);
+    open_registered(1);
     observe(1, STATE__TASK_STATE__TASK_STOPPED);
     session_report(session);
-    session_lost(session, now_ms, "connection reset", false);
+    session_on_lost(session, now_ms, "connection reset", false);
     ck_assert(agent_has_reports(agent));
-    say_registered(WORKER__OUTCOME__OK, "", 2);
-    asked_is("report 1, hang up, dial m1, register, report 1, ");
+    reply_register(WORKER__OUTCOME__OK, "", 2);
+    expect_link_log("report 1, hang up, dial m1, register, report 1, ");
 }
 
 TEST(a_manager_that_asks_again_and_again_is_left)
 {
-    settle(1);
+    open_registered(1);
     for (unsigned i = 0; i < 3; i++) {
-        say_pulled(WORKER__OUTCOME__REGISTER, 1, 0);
-        say_registered(WORKER__OUTCOME__OK, "", 1);
+        reply_pull(WORKER__OUTCOME__REGISTER, 1, 0);
+        reply_register(WORKER__OUTCOME__OK, "", 1);
     }
-    say_pulled(WORKER__OUTCOME__REGISTER, 1, 0);
-    say_registered(WORKER__OUTCOME__NOT_LEADER, "", 1); /* Its turn is over. */
+    reply_pull(WORKER__OUTCOME__REGISTER, 1, 0);
+    reply_register(WORKER__OUTCOME__NOT_LEADER, "", 1); /* This manager has used up its attempts. */
     ck_assert(!link_is_up);
     ck_assert_uint_gt(session_deadline_ms(session), now_ms);
 }
 
-/* The simulator's seed 5063: managers were replaced one by one while this worker was registered
- * with one that stayed, until that one went too. */
+/* Simulator seed 5063: managers were replaced one by one while the worker stayed registered with
+ * one of them, until that one was removed too. */
 TEST(who_is_registered_hears_of_managers_that_come)
 {
     char *names[] = {"m1", "m7"};
 
-    settle(1);
-    say_managers(names, 2);
-    asked_is("pull 0, ");
-    session_lost(session, now_ms, "connection reset", false);
-    say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
-    asked_is("hang up, dial m7, register, hang up, dial m1, register, ");
+    open_registered(1);
+    reply_managers(names, 2);
+    expect_link_log("pull 0, ");
+    session_on_lost(session, now_ms, "connection reset", false);
+    fail_call(LINK_REGISTER, GRPC_UNAVAILABLE);
+    expect_link_log("hang up, dial m7, register, hang up, dial m1, register, ");
 }
 
 TEST(managers_that_went_leave_room_for_those_that_come)
 {
     char name[16], *names[] = {"m1", name};
 
-    settle(1);
+    open_registered(1);
     for (int i = 2; i < 50; i++) {
         snprintf(name, sizeof name, "m%d", i);
-        say_managers(names, 2);
+        reply_managers(names, 2);
     }
-    buffer_clear(&asked);
-    session_lost(session, now_ms, "connection reset", false);
-    say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
-    asked_is("hang up, dial m49, register, hang up, dial m1, register, ");
+    buffer_clear(&link_log);
+    session_on_lost(session, now_ms, "connection reset", false);
+    fail_call(LINK_REGISTER, GRPC_UNAVAILABLE);
+    expect_link_log("hang up, dial m49, register, hang up, dial m1, register, ");
 }
 
-/* Thousands lose their leader at once: each comes back when its turn is, and only once so. */
+/* When thousands of workers lose their leader at once, each staggers its reconnect, but only the
+ * first attempt. */
 TEST(where_there_are_many_each_comes_back_in_its_turn)
 {
     Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;
-    struct manager_answer answer;
+    struct manager_reply answer;
 
-    settle(1);
+    open_registered(1);
     response.term = 1;
     response.spread_ms = 1000;
     answer = test_link_answer(LINK_PULL, GRPC_OK, &response.base);
-    session_answered(session, now_ms, &answer);
-    session_lost(session, now_ms, "connection reset", false);
-    asked_is("pull 0, hang up, ");
+    session_on_reply(session, now_ms, &answer);
+    session_on_lost(session, now_ms, "connection reset", false);
+    expect_link_log("pull 0, hang up, ");
     ck_assert_uint_ge(session_deadline_ms(session), now_ms + ELECTION_MS);
     ck_assert_uint_lt(session_deadline_ms(session), now_ms + ELECTION_MS + 1000);
-    wait_for_it();
-    say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
+    run_until_deadline();
+    fail_call(LINK_REGISTER, GRPC_UNAVAILABLE);
     ck_assert_uint_le(session_deadline_ms(session), now_ms + ROUND_EARLY_MS);
 }
 
 TEST(many_turn_to_who_will_probably_lead_and_then_to_the_others)
 {
     Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;
-    struct manager_answer answer;
+    struct manager_reply answer;
 
-    open_session(3, SEED_OF_M1); /* Of two. */
-    wait_for_it();
-    say_registered(WORKER__OUTCOME__OK, "", 1);
+    open_session(3, SEED_OF_M1); /* The seed picks m1 only if there are two managers. */
+    run_until_deadline();
+    reply_register(WORKER__OUTCOME__OK, "", 1);
     response.term = 1;
     response.spread_ms = 1000;
     response.successor = "m1";
     answer = test_link_answer(LINK_PULL, GRPC_OK, &response.base);
-    session_answered(session, now_ms, &answer);
-    asked_is("dial m2, register, pull 0, pull 0, ");
-    session_lost(session, now_ms, "connection reset", false);
-    wait_for_it();
-    asked_is("hang up, dial m1, register, ");
-    say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
-    asked_is("hang up, dial m3, register, ");
+    session_on_reply(session, now_ms, &answer);
+    expect_link_log("dial m2, register, pull 0, pull 0, ");
+    session_on_lost(session, now_ms, "connection reset", false);
+    run_until_deadline();
+    expect_link_log("hang up, dial m1, register, ");
+    fail_call(LINK_REGISTER, GRPC_UNAVAILABLE);
+    expect_link_log("hang up, dial m3, register, ");
 }
 
 /* The next leader may be lost before it has answered a Pull. */
 TEST(who_has_just_come_back_knows_where_to_turn_next)
 {
     Worker__RegisterResponse response = WORKER__REGISTER_RESPONSE__INIT;
-    struct manager_answer answer;
+    struct manager_reply answer;
 
     open_session(3, SEED_OF_M1);
-    wait_for_it();
+    run_until_deadline();
     response.outcome = WORKER__OUTCOME__OK;
     response.term = 1;
     response.spread_ms = 1000;
     response.successor = "m1";
     answer = test_link_answer(LINK_REGISTER, GRPC_OK, &response.base);
-    session_answered(session, now_ms, &answer);
-    session_lost(session, now_ms, "connection reset", false);
+    session_on_reply(session, now_ms, &answer);
+    session_on_lost(session, now_ms, "connection reset", false);
     ck_assert_uint_ge(session_deadline_ms(session), now_ms + ELECTION_MS);
-    wait_for_it();
-    asked_is("dial m2, register, pull 0, hang up, dial m1, register, ");
+    run_until_deadline();
+    expect_link_log("dial m2, register, pull 0, hang up, dial m1, register, ");
 }
 
 TEST(who_finds_a_crowd_waits_for_longer)
 {
     open_session(1, SEED);
-    wait_for_it();
-    say_failed(LINK_REGISTER, GRPC_RESOURCE_EXHAUSTED);
-    asked_is("dial m1, register, hang up, ");
-    ck_assert_uint_ge(session_deadline_ms(session), now_ms + CROWD_MS / 2);
+    run_until_deadline();
+    fail_call(LINK_REGISTER, GRPC_RESOURCE_EXHAUSTED);
+    expect_link_log("dial m1, register, hang up, ");
+    ck_assert_uint_ge(session_deadline_ms(session), now_ms + OVERLOAD_RETRY_MS / 2);
 }
 
 TEST(a_manager_with_a_crowd_is_tried_again_before_the_others)
 {
     open_session(3, SEED);
     for (unsigned i = 0; i < 3; i++) {
-        wait_for_it();
-        asked_is("dial m1, register, ");
-        say_failed(LINK_REGISTER, GRPC_RESOURCE_EXHAUSTED);
-        asked_is("hang up, ");
+        run_until_deadline();
+        expect_link_log("dial m1, register, ");
+        fail_call(LINK_REGISTER, GRPC_RESOURCE_EXHAUSTED);
+        expect_link_log("hang up, ");
     }
-    wait_for_it();
-    asked_is("dial m2, register, ");
+    run_until_deadline();
+    expect_link_log("dial m2, register, ");
 }
 
 TEST(who_begins_where_is_the_seeds)
@@ -500,10 +502,10 @@ TEST(who_begins_where_is_the_seeds)
 
     for (uint64_t seed = 0; seed < 20; seed++) {
         open_session(3, seed);
-        wait_for_it();
-        began[buffer_text(&asked)[strlen("dial m")] - '1'] = true;
+        run_until_deadline();
+        began[buffer_text(&link_log)[strlen("dial m")] - '1'] = true;
         session_free(session);
-        buffer_clear(&asked);
+        buffer_clear(&link_log);
     }
     session = NULL;
     ck_assert(began[0] && began[1] && began[2]);

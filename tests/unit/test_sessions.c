@@ -1,4 +1,4 @@
-/* What a leader remembers of workers, and whom it takes for whom. */
+/* Test what a leader remembers about workers, and how it identifies them. */
 #include "server/manager/dispatch/sessions.h"
 #include "tests/unit/apply_world.h"
 
@@ -52,7 +52,7 @@ TEST(a_new_leader_has_heard_of_all_who_are_connected)
     ck_assert_int_eq(sessions_begin(&sessions, w.txn, 5000), 0);
     ck_assert_ptr_nonnull(sessions_find(&sessions, here));
     ck_assert(sessions_find(&sessions, here)->connected);
-    ck_assert_uint_eq(sessions_find(&sessions, here)->heard_ms, 5000);
+    ck_assert_uint_eq(sessions_find(&sessions, here)->last_seen_ms, 5000);
     ck_assert_ptr_null(sessions_find(&sessions, lost));
     sessions_clear(&sessions);
 }

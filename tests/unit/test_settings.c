@@ -20,14 +20,14 @@ static const struct argp_option options[] = {
 };
 
 static char path[32];
-static char **given; /* By the last call. */
+static char **last_argv; /* Result of the last call. */
 static char *typed[] = {"cais manager", "--zone=c", NULL};
 
 static void write_file(const char *text)
 {
     int fd;
 
-    unlink(path); /* Of this test, too. */
+    unlink(path); /* Remove any earlier file, including this test's. */
     strcpy(path, "/tmp/settings-XXXXXX");
     fd = mkstemp(path);
     ck_assert_int_ge(fd, 0);
@@ -39,19 +39,19 @@ static int arguments(int typed_count, int *argc, char ***argv)
 {
     int r;
 
-    settings_free(given);
-    given = NULL;
+    settings_free(last_argv);
+    last_argv = NULL;
     r = settings_arguments(options, path, typed_count, typed, argc, argv);
 
     if (r == 0)
-        given = *argv;
+        last_argv = *argv;
     return r;
 }
 
 static void tear_down(void)
 {
-    settings_free(given);
-    given = NULL;
+    settings_free(last_argv);
+    last_argv = NULL;
     unlink(path);
     unsetenv("CAIS_API_PORT");
     unsetenv("CAIS_QUIET");
@@ -109,10 +109,11 @@ TEST(a_line_without_an_equals_sign_is_refused)
     ck_assert_int_eq(arguments(1, &argc, &argv), -EINVAL);
 }
 
-/* Gives what settings_arguments() said on standard error; "": it succeeded. */
-static char *said_of(const char *text)
+/* Return what settings_arguments() printed to standard error, in a static buffer; "" if it
+ * succeeded. */
+static char *stderr_of(const char *text)
 {
-    static char said[300];
+    static char output[300];
     int argc, before = dup(STDERR_FILENO), r;
     FILE *to = tmpfile();
     char **argv;
@@ -124,36 +125,36 @@ static char *said_of(const char *text)
     dup2(before, STDERR_FILENO);
     close(before);
     rewind(to);
-    memset(said, 0, sizeof said);
-    ck_assert_int_eq(r, fread(said, 1, sizeof said - 1, to) > 0 ? -EINVAL : 0);
+    memset(output, 0, sizeof output);
+    ck_assert_int_eq(r, fread(output, 1, sizeof output - 1, to) > 0 ? -EINVAL : 0);
     fclose(to);
-    return said;
+    return output;
 }
 
 static const struct {
-    const char *text, *says;
+    const char *text, *message;
 } wrong[] = {
-    {"zone = a\n\napi-prot = 1\n", ":3: no verb of cais knows a setting \"api-prot\"\n"},
-    {"quiet = maybe\n", ":1: quiet is true or false, and not \"maybe\"\n"},
-    {"# a\rzone = a\r", ":1: lines end with CR alone: save it with LF or CRLF\n"},
+    {"zone = a\n\napi-prot = 1\n", ":3: unknown setting \"api-prot\"\n"},
+    {"quiet = maybe\n", ":1: quiet must be true or false, not \"maybe\"\n"},
+    {"# a\rzone = a\r", ":1: the file has CR line endings: save it with LF or CRLF\n"},
     {"quiet\n", ":1: not of the form `name = value`\n"},
 };
 
 TEST(what_is_wrong_is_told_with_its_line, .rows = ROWS(wrong))
 {
-    char *said = said_of(wrong[_i].text);
+    char *output = stderr_of(wrong[_i].text);
 
-    ck_assert_int_eq(strncmp(said, path, strlen(path)), 0);
-    ck_assert_str_eq(said + strlen(path), wrong[_i].says);
+    ck_assert_int_eq(strncmp(output, path, strlen(path)), 0);
+    ck_assert_str_eq(output + strlen(path), wrong[_i].message);
 }
 
 TEST(a_variable_that_nothing_knows_is_refused)
 {
     setenv("CAIS_BNID", "::1", 1);
-    ck_assert_str_eq(said_of(""), "CAIS_BNID: no verb of cais and no task knows this variable\n");
+    ck_assert_str_eq(stderr_of(""), "CAIS_BNID: unknown environment variable\n");
     unsetenv("CAIS_BNID");
     setenv("CAIS_TASK_ID", "1", 1);
-    ck_assert_str_eq(said_of(""), "");
+    ck_assert_str_eq(stderr_of(""), "");
 }
 
 static const char *const saved[] = {
@@ -199,11 +200,11 @@ static error_t parse_port(int key, char *arg, struct argp_state *state)
     return 0;
 }
 
-/* What a verb says before it ends, of api-port. */
+/* Return the error that a command prints about api-port before it exits. */
 static char *refusal(int typed_count, char **flags)
 {
     static const struct argp argp = {.options = options, .parser = parse_port};
-    static char said[300];
+    static char output[300];
     FILE *to = tmpfile();
     char **argv;
     int argc;
@@ -217,11 +218,11 @@ static char *refusal(int typed_count, char **flags)
     }
     ck_assert_int_gt(wait(NULL), 0);
     rewind(to);
-    memset(said, 0, sizeof said);
-    ck_assert_uint_gt(fread(said, 1, sizeof said - 1, to), 0);
+    memset(output, 0, sizeof output);
+    ck_assert_uint_gt(fread(output, 1, sizeof output - 1, to), 0);
     fclose(to);
     settings_free(argv);
-    return said;
+    return output;
 }
 
 TEST(a_value_that_is_none_is_told_with_its_line)
@@ -239,7 +240,7 @@ TEST(a_value_that_is_none_is_told_with_its_line)
     ck_assert_ptr_nonnull(strstr(refusal(1, flags), ": CAIS_API_PORT: --api-port: \"z\" is not"));
 }
 
-static void ask_help(bool worker)
+static void run_help(bool worker)
 {
     char *flags[] = {"cais", "--help", NULL};
     struct manager_options manager;
@@ -260,7 +261,7 @@ TEST(each_flag_is_a_setting_that_all_verbs_know, .rows = 2)
     ck_assert_ptr_nonnull(to);
     if (fork() == 0) {
         dup2(fileno(to), STDOUT_FILENO);
-        ask_help(_i);
+        run_help(_i);
     }
     ck_assert_int_gt(wait(NULL), 0);
     rewind(to);
@@ -270,14 +271,14 @@ TEST(each_flag_is_a_setting_that_all_verbs_know, .rows = 2)
         if (strspn(line, " ") > 6 || !flag || sscanf(flag, " --%99[a-z0-9-]", name) != 1 ||
             strcmp(name, "help") == 0 || strcmp(name, "usage") == 0 || strcmp(name, "version") == 0)
             continue;
-        ck_assert_msg(settings_know(name), "%s: add it to server/base/settings_known.c", name);
+        ck_assert_msg(settings_is_known(name), "%s: add it to server/base/settings_known.c", name);
         count++;
     }
     fclose(to);
     ck_assert_int_gt(count, 20);
 }
 
-/* Or a `cais` that is started with it would end at once. */
+/* A `cais` started with an unknown variable would exit immediately. */
 TEST(each_variable_that_the_project_speaks_of_is_known)
 {
     FILE *found = tmpfile();
@@ -294,32 +295,32 @@ TEST(each_variable_that_the_project_speaks_of_is_known)
     ck_assert_int_gt(wait(NULL), 0);
     rewind(found);
     while (fscanf(found, "%199s", name) == 1)
-        ck_assert_msg(settings_know_variable(name), "%s: add it to server/base/settings_known.c",
-                      name);
+        ck_assert_msg(settings_is_known_variable(name),
+                      "%s: add it to server/base/settings_known.c", name);
     fclose(found);
 }
 
 TEST(a_file_that_cannot_be_opened_is_told)
 {
-    char **argv, target[sizeof path], said[200] = "";
+    char **argv, target[sizeof path], output[200] = "";
     int argc, before = dup(STDERR_FILENO), r;
     FILE *to = tmpfile();
 
     ck_assert_ptr_nonnull(to);
-    write_file(""); /* For a name of its own. */
+    write_file(""); /* Only to get a unique path. */
     strcpy(target, path);
     unlink(path);
-    ck_assert_int_eq(symlink(target, path), 0); /* To itself. */
+    ck_assert_int_eq(symlink(target, path), 0); /* The symlink points to itself. */
     dup2(fileno(to), STDERR_FILENO);
     r = arguments(1, &argc, &argv);
     dup2(before, STDERR_FILENO);
     close(before);
     rewind(to);
-    ck_assert_ptr_nonnull(fgets(said, sizeof said, to));
+    ck_assert_ptr_nonnull(fgets(output, sizeof output, to));
     fclose(to);
     unlink(path);
     ck_assert_int_eq(r, -ELOOP);
-    ck_assert_ptr_nonnull(strstr(said, path));
+    ck_assert_ptr_nonnull(strstr(output, path));
 }
 
 TEST(a_file_that_cannot_be_read_is_refused)
@@ -327,9 +328,9 @@ TEST(a_file_that_cannot_be_read_is_refused)
     char **argv;
     int argc;
 
-    write_file(""); /* For a name of its own. */
+    write_file(""); /* Only to get a unique path. */
     unlink(path);
-    ck_assert_int_eq(mkdir(path, 0700), 0); /* Opened it can be. */
+    ck_assert_int_eq(mkdir(path, 0700), 0); /* A directory can be opened but not read. */
     ck_assert_int_eq(arguments(1, &argc, &argv), -EISDIR);
     rmdir(path);
 }
@@ -349,25 +350,26 @@ static const char *const naming[][2] = {
 
 TEST(a_named_file_is_read_in_place_of_the_usual_one, .rows = ROWS(naming))
 {
-    char first[64], second[64], *words[] = {"cais", first, second, NULL};
+    char first[64], second[64], *args[] = {"cais", first, second, NULL};
     int argc;
 
     write_file("zone = named\n");
     for (int i = 0; i < 2; i++)
-        snprintf(words[i + 1], sizeof first, "%.*s%s", (int)strcspn(naming[_i][i], "%"),
+        snprintf(args[i + 1], sizeof first, "%.*s%s", (int)strcspn(naming[_i][i], "%"),
                  naming[_i][i], strchr(naming[_i][i], '%') ? path : "");
-    ck_assert_int_eq(settings_arguments(options, "/", 3, words, &argc, &given), 0);
-    ck_assert_str_eq(given[1], "--zone=named");
+    ck_assert_int_eq(settings_arguments(options, "/", 3, args, &argc, &last_argv), 0);
+    ck_assert_str_eq(last_argv[1], "--zone=named");
 }
 
 TEST(a_named_file_has_to_exist_and_cannot_name_another)
 {
     char *absent[] = {"cais", "--config", "/nonexistent", NULL};
-    char *behind_dashes[] = {"cais", "--", "--config", "/nonexistent", NULL}, **argv;
+    char *after_dashes[] = {"cais", "--", "--config", "/nonexistent", NULL}, **argv;
     int argc;
 
     ck_assert_int_eq(settings_arguments(options, "/dev/null", 3, absent, &argc, &argv), -ENOENT);
-    ck_assert_int_eq(settings_arguments(options, "/dev/null", 4, behind_dashes, &argc, &given), 0);
+    ck_assert_int_eq(settings_arguments(options, "/dev/null", 4, after_dashes, &argc, &last_argv),
+                     0);
     write_file("config = /dev/null\n");
     ck_assert_int_eq(arguments(1, &argc, &argv), -EINVAL);
 }

@@ -1,4 +1,4 @@
-/* Capacity provider strategies: bases, weights, and pools without room. */
+/* Test capacity provider strategies: bases, weights, and pools without capacity. */
 #include <check.h>
 #include <stdlib.h>
 
@@ -9,7 +9,7 @@
 
 static struct world world;
 
-/* Workers 1, 3, 5 are of pool blue, 2, 4 and 6 of green; 7 and 8 of Fargate; 9 of none. */
+/* Workers 1, 3 and 5 are in pool blue; 2, 4 and 6 in green; 7 and 8 in Fargate; 9 in no pool. */
 static void set_up(void)
 {
     world_init_lab(&world);
@@ -31,9 +31,9 @@ static uint32_t in_pool(const struct world_service *service, const char *pool)
     uint32_t count = 0;
 
     for (uint64_t seq = 1; seq <= world.worker_count; seq++) {
-        const char *is = world_worker(&world, seq)->pool;
+        const char *worker_pool = world_worker(&world, seq)->pool;
 
-        if (is && strcmp(is, pool) == 0)
+        if (worker_pool && strcmp(worker_pool, pool) == 0)
             count += world_on_worker(&world, service, seq);
     }
     return count;
@@ -70,9 +70,10 @@ TEST(tasks_are_shared_out_by_base_and_weight, .rows = ROWS(cases))
     ck_assert_uint_eq(in_pool(service, "blue"), cases[_i].in_blue);
     ck_assert_uint_eq(in_pool(service, "green"), cases[_i].in_green);
     ck_assert_uint_eq(in_pool(service, "FARGATE"), 0);
-    world_scale(&world, service, cases[_i].desired * 3); /* And so it stays, one way */
+    /* The distribution survives scaling out and back in. */
+    world_scale(&world, service, cases[_i].desired * 3);
     world_settle(&world);
-    world_scale(&world, service, cases[_i].desired); /* and the other. */
+    world_scale(&world, service, cases[_i].desired);
     world_settle(&world);
     ck_assert_uint_eq(in_pool(service, "blue"), cases[_i].in_blue);
     ck_assert_uint_eq(in_pool(service, "green"), cases[_i].in_green);
@@ -89,7 +90,7 @@ TEST(what_was_lost_comes_back_where_it_is_missing)
     ck_assert_uint_eq(in_pool(service, "green"), 3);
 }
 
-static size_t marked(void)
+static size_t queued_count(void)
 {
     struct view_size size;
 
@@ -105,9 +106,9 @@ TEST(a_pool_without_room_is_waited_for)
 
     ck_assert_uint_eq(in_pool(service, "blue"), 3);
     ck_assert_uint_eq(world_running(&world, service), 3);
-    ck_assert_uint_eq(world_said(&world, "Capacity is unavailable"), 1);
-    world_put_worker(&world, 1); /* It has room, but of a pool that has its share. */
-    ck_assert_uint_eq(marked(), 0);
+    ck_assert_uint_eq(world_count_events(&world, "Capacity is unavailable"), 1);
+    world_put_worker(&world, 1); /* The worker has capacity, but its pool already has its share. */
+    ck_assert_uint_eq(queued_count(), 0);
     seq = world_add_worker(&world, "b", 4096, 4096);
     world_worker(&world, seq)->pool = "FARGATE_SPOT";
     world_put_worker(&world, seq);
@@ -162,7 +163,7 @@ TEST(standalone_tasks_of_several_pools_are_one_result)
     view_release(world.view, result.token, 0);
     ck_assert_uint_eq(flights(), 0);
     place_result_fini(&result);
-    result = place_in(shares, 2, 4096, 6); /* All the room is there again. */
+    result = place_in(shares, 2, 4096, 6); /* All capacity is free again. */
     ck_assert_uint_eq(result.placed, 6);
     view_release(world.view, result.token, 0);
     place_result_fini(&result);
@@ -181,11 +182,11 @@ TEST(an_empty_pool_is_said_to_be_one)
     place_result_fini(&result);
     result = place_in(&spot, 1, 1, 1);
     ck_assert_int_eq(result.reason, PLACE_NO_FARGATE);
-    text = place_reason_text(result.reason, result.lacks);
+    text = place_reason_text(result.reason, result.missing);
     ck_assert_str_eq(text, "Capacity is unavailable at this time: no worker is of FARGATE_SPOT "
                            "(cais worker --capacity-provider FARGATE_SPOT)");
     free(text);
-    text = place_mend_text(result.reason, result.lacks);
+    text = place_hint_text(result.reason, result.missing);
     ck_assert_ptr_nonnull(strstr(text, "--capacity-providers"));
     free(text);
     place_result_fini(&result);
@@ -193,10 +194,10 @@ TEST(an_empty_pool_is_said_to_be_one)
 
 static double reservation(const char *pool)
 {
-    struct reservation of;
+    struct reservation totals;
 
-    reservation_of(world.view, WORLD_CLUSTER, pool, &of);
-    return reservation_percent(&of);
+    reservation_of(world.view, WORLD_CLUSTER, pool, &totals);
+    return reservation_percent(&totals);
 }
 
 TEST(a_pool_s_reservation_is_what_is_needed_of_what_is_there)
@@ -204,7 +205,7 @@ TEST(a_pool_s_reservation_is_what_is_needed_of_what_is_there)
     const struct view_share blue = {"blue", 0, 1}, red = {"red", 0, 1};
     struct world_service *service;
 
-    ck_assert_double_eq(reservation("red"), 100); /* None is there, none is needed. */
+    ck_assert_double_eq(reservation("red"), 100); /* No machine exists and none is needed. */
     ck_assert_double_eq(reservation("blue"), 0);
     service = add_service(1, &blue, 1);
     ck_assert_double_eq_tol(reservation("blue"), 100.0 / 3, 0.01);
@@ -216,8 +217,8 @@ TEST(a_pool_s_reservation_is_what_is_needed_of_what_is_there)
     ck_assert_double_eq(reservation("red"), 200);
 }
 
-/* Blue has three machines of 4096 cpu units, each with a task that fills it; then two services of
- * this kind come. */
+/* Blue has three machines of 4096 CPU units, each filled by one task. Then two services with the
+ * row's parameters are added. */
 static const struct {
     const char *why;
     uint32_t desired, cpu;
@@ -249,10 +250,10 @@ static struct world_service *add_sized(uint32_t desired, uint32_t cpu, uint16_t 
 
 static uint32_t blue_needs(void)
 {
-    struct reservation of;
+    struct reservation totals;
 
-    reservation_of(world.view, WORLD_CLUSTER, "blue", &of);
-    return of.needed;
+    reservation_of(world.view, WORLD_CLUSTER, "blue", &totals);
+    return totals.needed;
 }
 
 TEST(tasks_without_room_need_machines_that_would_take_them, .rows = ROWS(shortfalls))

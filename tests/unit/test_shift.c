@@ -16,14 +16,15 @@ static const struct shift_config blue_green = {SHIFT_ALL, SHIFT_ALL, 0, 5 * MINU
 static const struct shift_config linear = {300, 300, 6 * MINUTE, 5 * MINUTE, 0};
 static const struct shift_config canary = {50, SHIFT_ALL, 10 * MINUTE, 5 * MINUTE, 0};
 
-static const struct shift_hook pause = {SHIFT_HOOK_WAITS, SHIFT_HOOK_GOES_BACK, NOW + 7 * MINUTE};
-static const struct shift_hook passed = {SHIFT_HOOK_CONTINUES, SHIFT_HOOK_GOES_BACK, NOW + MINUTE};
-static const struct shift_hook refused = {SHIFT_HOOK_GOES_BACK, SHIFT_HOOK_CONTINUES, NOW + MINUTE};
-static const struct shift_hook late_back = {SHIFT_HOOK_WAITS, SHIFT_HOOK_GOES_BACK, NOW};
+static const struct shift_hook pause = {SHIFT_HOOK_WAITS, SHIFT_HOOK_ROLLS_BACK, NOW + 7 * MINUTE};
+static const struct shift_hook passed = {SHIFT_HOOK_CONTINUES, SHIFT_HOOK_ROLLS_BACK, NOW + MINUTE};
+static const struct shift_hook refused = {SHIFT_HOOK_ROLLS_BACK, SHIFT_HOOK_CONTINUES,
+                                          NOW + MINUTE};
+static const struct shift_hook late_back = {SHIFT_HOOK_WAITS, SHIFT_HOOK_ROLLS_BACK, NOW};
 static const struct shift_hook late_on = {SHIFT_HOOK_WAITS, SHIFT_HOOK_CONTINUES, NOW};
 
-/* Stage, how long ago it was entered, green's production traffic. Test traffic is green's from its
- * stage on. */
+/* A position: the stage, how long ago it was entered, and green's production traffic. Green has the
+ * test traffic from TEST_TRAFFIC_SHIFT on. */
 #define IN(name, ago, traffic)                                                                     \
     {                                                                                              \
         .stage = SHIFT_##name, .since_ms = (ago), .production = (traffic),                         \
@@ -34,13 +35,13 @@ static const struct shift_hook late_on = {SHIFT_HOOK_WAITS, SHIFT_HOOK_CONTINUES
         .stage = SHIFT_##name, .since_ms = (ago), .production = (traffic), .test = (traffic),      \
         .back = true                                                                               \
     }
-#define GOES(name, traffic, tested)                                                                \
+#define MOVES_TO(name, traffic, tested)                                                            \
     .to = {.stage = SHIFT_##name, .production = (traffic), .test = (tested)}
 #define BACK(name, traffic)                                                                        \
     .to = {.stage = SHIFT_##name, .production = (traffic), .test = (traffic), .back = true}
 #define STAYS(ms) .stays = true, .wait = (ms)
 
-/* Healthy tasks of blue and of green: -1 is all of them. */
+/* `blue` and `green` are numbers of healthy tasks; -1 means all. */
 static const struct {
     const char *why;
     const struct shift_config *config;
@@ -52,68 +53,67 @@ static const struct {
     bool give_up;
     const struct shift_hook *hook;
     enum shift_end end;
-    bool stays; /* And looks again after `wait` ms. */
+    bool stays; /* Stays in the stage and is evaluated again after `wait` ms. */
     uint64_t wait;
     struct shift_at to;
 } cases[] = {
     {"a third revision is waited for", &blue_green, IN(RECONCILE_SERVICE, 0, 0), -1, 0, .others = 1,
-     STAYS(SHIFT_PATIENCE_MS)},
-    {"and gone", &blue_green, IN(RECONCILE_SERVICE, 0, 0), -1, 0, GOES(PRE_SCALE_UP, 0, 0)},
+     STAYS(SHIFT_TIMEOUT_MS)},
+    {"and gone", &blue_green, IN(RECONCILE_SERVICE, 0, 0), -1, 0, MOVES_TO(PRE_SCALE_UP, 0, 0)},
     {"nothing to wait for before scaling up", &blue_green, IN(PRE_SCALE_UP, 0, 0), -1, 0,
-     GOES(SCALE_UP, 0, 0)},
-    {"green grows", &blue_green, IN(SCALE_UP, MINUTE, 0), -1, 3, STAYS(SHIFT_PATIENCE_MS - MINUTE)},
-    {"green is whole", &blue_green, IN(SCALE_UP, 0, 0), -1, -1, GOES(POST_SCALE_UP, 0, 0)},
-    {"green never becomes whole", &blue_green, IN(SCALE_UP, SHIFT_PATIENCE_MS, 0), -1, 3,
+     MOVES_TO(SCALE_UP, 0, 0)},
+    {"green grows", &blue_green, IN(SCALE_UP, MINUTE, 0), -1, 3, STAYS(SHIFT_TIMEOUT_MS - MINUTE)},
+    {"green is whole", &blue_green, IN(SCALE_UP, 0, 0), -1, -1, MOVES_TO(POST_SCALE_UP, 0, 0)},
+    {"green never becomes whole", &blue_green, IN(SCALE_UP, SHIFT_TIMEOUT_MS, 0), -1, 3,
      BACK(CLEAN_UP, 0)},
     {"test traffic goes first", &blue_green, IN(POST_SCALE_UP, 0, 0), -1, -1,
-     GOES(TEST_TRAFFIC_SHIFT, 0, ALL)},
+     MOVES_TO(TEST_TRAFFIC_SHIFT, 0, ALL)},
     {"no test traffic for one that lost a task", &blue_green, IN(POST_SCALE_UP, 0, 0), -1, 3,
-     STAYS(SHIFT_PATIENCE_MS)},
+     STAYS(SHIFT_TIMEOUT_MS)},
     {"test traffic went", &blue_green, IN(TEST_TRAFFIC_SHIFT, 0, 0), -1, -1,
-     GOES(POST_TEST_TRAFFIC_SHIFT, 0, ALL)},
+     MOVES_TO(POST_TEST_TRAFFIC_SHIFT, 0, ALL)},
     {"tested", &blue_green, IN(POST_TEST_TRAFFIC_SHIFT, 0, 0), -1, -1,
-     GOES(PRE_PRODUCTION_TRAFFIC_SHIFT, 0, ALL)},
+     MOVES_TO(PRE_PRODUCTION_TRAFFIC_SHIFT, 0, ALL)},
     {"blue/green: all at once", &blue_green, IN(PRE_PRODUCTION_TRAFFIC_SHIFT, 0, 0), -1, -1,
-     GOES(PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
+     MOVES_TO(PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
     {"no traffic for one that lost a task", &blue_green, IN(PRE_PRODUCTION_TRAFFIC_SHIFT, 0, 0), -1,
-     3, STAYS(SHIFT_PATIENCE_MS)},
+     3, STAYS(SHIFT_TIMEOUT_MS)},
     {"linear: the first step", &linear, IN(PRE_PRODUCTION_TRAFFIC_SHIFT, 0, 0), -1, -1,
-     GOES(PRODUCTION_TRAFFIC_SHIFT, 300, ALL)},
+     MOVES_TO(PRODUCTION_TRAFFIC_SHIFT, 300, ALL)},
     {"linear: a step bakes", &linear, IN(PRODUCTION_TRAFFIC_SHIFT, MINUTE, 300), -1, -1,
      STAYS(5 * MINUTE)},
     {"linear: and another follows", &linear, IN(PRODUCTION_TRAFFIC_SHIFT, 6 * MINUTE, 300), -1, -1,
-     GOES(PRE_PRODUCTION_TRAFFIC_SHIFT, 300, ALL)},
+     MOVES_TO(PRE_PRODUCTION_TRAFFIC_SHIFT, 300, ALL)},
     {"linear: the last one takes the rest", &linear, IN(PRE_PRODUCTION_TRAFFIC_SHIFT, 0, 900), -1,
-     -1, GOES(PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
+     -1, MOVES_TO(PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
     {"linear: which does not bake by itself", &linear, IN(PRODUCTION_TRAFFIC_SHIFT, 0, ALL), -1, -1,
-     GOES(POST_PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
+     MOVES_TO(POST_PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
     {"canary: a little", &canary, IN(PRE_PRODUCTION_TRAFFIC_SHIFT, 0, 0), -1, -1,
-     GOES(PRODUCTION_TRAFFIC_SHIFT, 50, ALL)},
+     MOVES_TO(PRODUCTION_TRAFFIC_SHIFT, 50, ALL)},
     {"canary: then all", &canary, IN(PRE_PRODUCTION_TRAFFIC_SHIFT, 0, 50), -1, -1,
-     GOES(PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
+     MOVES_TO(PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
     {"shifted", &blue_green, IN(POST_PRODUCTION_TRAFFIC_SHIFT, 0, ALL), -1, -1,
-     GOES(BAKE_TIME, ALL, ALL)},
+     MOVES_TO(BAKE_TIME, ALL, ALL)},
     {"both run while it bakes", &blue_green, IN(BAKE_TIME, 0, ALL), -1, -1, STAYS(5 * MINUTE)},
-    {"baked", &blue_green, IN(BAKE_TIME, 5 * MINUTE, ALL), -1, -1, GOES(CLEAN_UP, ALL, ALL)},
+    {"baked", &blue_green, IN(BAKE_TIME, 5 * MINUTE, ALL), -1, -1, MOVES_TO(CLEAN_UP, ALL, ALL)},
     {"blue stays while green lacks a task", &blue_green, IN(BAKE_TIME, 5 * MINUTE, ALL), -1, 3,
-     STAYS(SHIFT_PATIENCE_MS)},
-    {"blue stops", &blue_green, IN(CLEAN_UP, 0, ALL), 1, -1, STAYS(SHIFT_PATIENCE_MS)},
+     STAYS(SHIFT_TIMEOUT_MS)},
+    {"blue stops", &blue_green, IN(CLEAN_UP, 0, ALL), 1, -1, STAYS(SHIFT_TIMEOUT_MS)},
     {"blue has stopped", &blue_green, IN(CLEAN_UP, 0, ALL), 0, -1, .end = SHIFT_SUCCEEDED},
     {"one that does not stop is not waited for without end", &blue_green,
-     IN(CLEAN_UP, SHIFT_PATIENCE_MS, ALL), 1, -1, .end = SHIFT_SUCCEEDED},
+     IN(CLEAN_UP, SHIFT_TIMEOUT_MS, ALL), 1, -1, .end = SHIFT_SUCCEEDED},
 
     {"a pause", &blue_green, IN(POST_SCALE_UP, 0, 0), -1, -1, .hook = &pause, STAYS(7 * MINUTE)},
     {"a pause that was ended", &blue_green, IN(PRE_SCALE_UP, 0, 0), -1, 0, .hook = &passed,
-     GOES(SCALE_UP, 0, 0)},
+     MOVES_TO(SCALE_UP, 0, 0)},
     {"a pause that was ended the other way", &blue_green, IN(POST_SCALE_UP, 0, 0), -1, -1,
      .hook = &refused, BACK(CLEAN_UP, 0)},
     {"nobody came: back", &blue_green, IN(POST_SCALE_UP, 0, 0), -1, -1, .hook = &late_back,
      BACK(CLEAN_UP, 0)},
     {"nobody came: on", &blue_green, IN(PRE_SCALE_UP, 0, 0), -1, 0, .hook = &late_on,
-     GOES(SCALE_UP, 0, 0)},
-    {"a day's pause does not exhaust patience", &blue_green,
-     IN(POST_SCALE_UP, SHIFT_PATIENCE_MS, 0), -1, -1, .hook = &passed,
-     GOES(TEST_TRAFFIC_SHIFT, 0, ALL)},
+     MOVES_TO(SCALE_UP, 0, 0)},
+    {"a day's pause does not exhaust patience", &blue_green, IN(POST_SCALE_UP, SHIFT_TIMEOUT_MS, 0),
+     -1, -1, .hook = &passed, MOVES_TO(TEST_TRAFFIC_SHIFT, 0, ALL)},
 
     {"given up while it grows", &blue_green, IN(SCALE_UP, 0, 0), -1, 1, .give_up = true,
      BACK(CLEAN_UP, 0)},
@@ -126,24 +126,24 @@ static const struct {
     {"green dies, and blue is no better", &blue_green, IN(BAKE_TIME, 0, ALL), 0, 0,
      STAYS(5 * MINUTE)},
     {"green dies when blue is gone: its tasks are replaced", &blue_green, IN(CLEAN_UP, 0, ALL), 1,
-     0, STAYS(SHIFT_PATIENCE_MS)},
+     0, STAYS(SHIFT_TIMEOUT_MS)},
     {"back: blue grows again", &blue_green, IN_BACK(SCALE_UP, 0, ALL), 3, -1,
-     STAYS(SHIFT_PATIENCE_MS)},
+     STAYS(SHIFT_TIMEOUT_MS)},
     {"back: blue is whole", &blue_green, IN_BACK(SCALE_UP, 0, ALL), -1, -1, BACK(CLEAN_UP, 0)},
     {"back: blue is better than nobody", &blue_green, IN_BACK(SCALE_UP, 0, ALL), 1, 0,
      BACK(CLEAN_UP, 0)},
-    {"back: blue never becomes whole", &blue_green, IN_BACK(SCALE_UP, SHIFT_PATIENCE_MS, ALL), 3,
-     -1, .end = SHIFT_BACK_FAILED},
-    {"back: green stops", &blue_green, IN_BACK(CLEAN_UP, 0, 0), -1, 2, STAYS(SHIFT_PATIENCE_MS)},
+    {"back: blue never becomes whole", &blue_green, IN_BACK(SCALE_UP, SHIFT_TIMEOUT_MS, ALL), 3, -1,
+     .end = SHIFT_ROLLBACK_FAILED},
+    {"back: green stops", &blue_green, IN_BACK(CLEAN_UP, 0, 0), -1, 2, STAYS(SHIFT_TIMEOUT_MS)},
     {"back: green has stopped", &blue_green, IN_BACK(CLEAN_UP, 0, 0), -1, 0,
-     .end = SHIFT_WENT_BACK},
+     .end = SHIFT_ROLLED_BACK},
     {"back: nobody asks the hooks", &blue_green, IN_BACK(CLEAN_UP, 0, 0), -1, 0, .hook = &pause,
-     .end = SHIFT_WENT_BACK},
+     .end = SHIFT_ROLLED_BACK},
 
     {"the first deployment takes all traffic", &canary, IN(PRE_PRODUCTION_TRAFFIC_SHIFT, 0, 0), 0,
-     -1, .first = true, GOES(PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
+     -1, .first = true, MOVES_TO(PRODUCTION_TRAFFIC_SHIFT, ALL, ALL)},
     {"the first deployment does not bake", &canary, IN(BAKE_TIME, 0, ALL), 0, -1, .first = true,
-     GOES(CLEAN_UP, ALL, ALL)},
+     MOVES_TO(CLEAN_UP, ALL, ALL)},
     {"the first deployment has no way back", &canary, IN(SCALE_UP, 0, 0), 0, 1, .first = true,
      .give_up = true, .end = SHIFT_STOPPED},
 };
@@ -157,7 +157,7 @@ TEST(each_stage_goes_where_it_should, .rows = ROWS(cases))
 {
     const char *why = cases[_i].why;
     struct shift_now now = {
-        .now_ms = NOW + 2 * SHIFT_PATIENCE_MS,
+        .now_ms = NOW + 2 * SHIFT_TIMEOUT_MS,
         .config = *cases[_i].config,
         .at = cases[_i].at,
         .desired_count = WANTED,
@@ -172,14 +172,14 @@ TEST(each_stage_goes_where_it_should, .rows = ROWS(cases))
     struct shift_next next;
 
     now.at.since_ms = now.now_ms - cases[_i].at.since_ms;
-    hook.expires_ms += 2 * SHIFT_PATIENCE_MS;
+    hook.expires_ms += 2 * SHIFT_TIMEOUT_MS;
     now.hooks = &hook;
     shift_decide(&now, &next);
     ck_assert_msg(next.end == cases[_i].end, "%s: ended %d", why, next.end);
     ck_assert_msg(next.moves == (!cases[_i].stays && !cases[_i].end), "%s: moves", why);
     if (cases[_i].stays)
-        ck_assert_msg(next.look_at_ms == now.now_ms + cases[_i].wait, "%s: waits %lld", why,
-                      (long long)(next.look_at_ms - now.now_ms));
+        ck_assert_msg(next.wake_ms == now.now_ms + cases[_i].wait, "%s: waits %lld", why,
+                      (long long)(next.wake_ms - now.now_ms));
     if (!next.moves)
         return;
     ck_assert_msg(next.at.stage == cases[_i].to.stage, "%s: to %d", why, next.at.stage);
@@ -206,19 +206,19 @@ TEST(a_held_step_is_not_tried_before_its_time)
 
     shift_decide(&now, &next);
     ck_assert(!next.moves && !next.end);
-    ck_assert_uint_eq(next.look_at_ms, NOW + 1000);
+    ck_assert_uint_eq(next.wake_ms, NOW + 1000);
     now.now_ms += 1000;
     shift_decide(&now, &next);
     ck_assert(next.moves && next.at.back);
 }
 
-/* ---- any world */
+/* ---- randomized deployments */
 
 struct any {
     struct rng rng;
     struct shift_now now;
     struct shift_hook hooks[2];
-    uint32_t flaky; /* In a hundred looks, how many find a healthy task gone. */
+    uint32_t flaky; /* Percentage of steps in which a healthy task is lost. */
 };
 
 static uint64_t below(struct any *any, uint64_t bound)
@@ -231,7 +231,7 @@ static void any_hooks(struct any *any)
     any->now.hook_count = below(any, 4) == 0 ? 1 + below(any, 2) : 0;
     for (size_t i = 0; i < any->now.hook_count; i++)
         any->hooks[i] = (struct shift_hook){
-            .on_timeout = below(any, 4) ? SHIFT_HOOK_CONTINUES : SHIFT_HOOK_GOES_BACK,
+            .on_timeout = below(any, 4) ? SHIFT_HOOK_CONTINUES : SHIFT_HOOK_ROLLS_BACK,
             .expires_ms = any->now.now_ms + (1 + below(any, 20160)) * MINUTE,
         };
 }
@@ -258,8 +258,8 @@ static void any_begin(struct any *any, uint64_t seed)
     any_hooks(any);
 }
 
-/* A revision comes nearer to what it should have, or loses a task. */
-static void live(struct any *any, struct shift_revision *revision, bool runs)
+/* Move a revision one task closer to its desired count, or make it lose a task. */
+static void step_revision(struct any *any, struct shift_revision *revision, bool runs)
 {
     uint32_t wanted = runs ? any->now.desired_count : 0;
 
@@ -273,13 +273,13 @@ static void live(struct any *any, struct shift_revision *revision, bool runs)
 static void pass_time(struct any *any, uint64_t look_at_ms)
 {
     struct shift_now *now = &any->now;
-    uint64_t most = now->now_ms + 10 * MINUTE;
+    uint64_t latest_ms = now->now_ms + 10 * MINUTE;
 
     ck_assert(now->first || look_at_ms >= now->now_ms);
-    now->now_ms = look_at_ms < most || below(any, 2) ? look_at_ms : most;
+    now->now_ms = look_at_ms < latest_ms || below(any, 2) ? look_at_ms : latest_ms;
     if (!now->first)
-        live(any, &now->blue, shift_blue_runs(&now->at));
-    live(any, &now->green, shift_green_runs(&now->at));
+        step_revision(any, &now->blue, shift_blue_runs(&now->at));
+    step_revision(any, &now->green, shift_green_runs(&now->at));
     now->others_left -= now->others_left > 0;
     now->give_up = below(any, 200) == 0;
 }
@@ -310,7 +310,7 @@ static void check_end(const struct shift_now *now, enum shift_end end)
     case SHIFT_SUCCEEDED:
         ck_assert_uint_eq(now->at.production, SHIFT_ALL);
         break;
-    case SHIFT_WENT_BACK:
+    case SHIFT_ROLLED_BACK:
         ck_assert_uint_eq(now->at.production, 0);
         ck_assert_uint_eq(now->at.test, 0);
         break;
@@ -318,12 +318,12 @@ static void check_end(const struct shift_now *now, enum shift_end end)
         ck_assert(now->first);
         break;
     default:
-        ck_assert_int_eq(end, SHIFT_BACK_FAILED);
+        ck_assert_int_eq(end, SHIFT_ROLLBACK_FAILED);
     }
 }
 
-/* Whatever tasks, hooks and users do: traffic is never given to who cannot serve it, never taken
- * but for good, and there is an end. */
+/* Whatever tasks, hooks and users do, traffic never moves to a revision that cannot serve it, it
+ * moves back only in a rollback, and the deployment ends. */
 TEST(it_ends_and_traffic_is_always_served)
 {
     uint32_t ends[SHIFT_STOPPED + 1] = {0};
@@ -344,12 +344,12 @@ TEST(it_ends_and_traffic_is_always_served)
                 any.now.at = next.at;
                 any_hooks(&any);
             }
-            pass_time(&any, next.look_at_ms);
+            pass_time(&any, next.wake_ms);
         }
         check_end(&any.now, next.end);
         ends[next.end]++;
     }
     ck_assert_uint_gt(ends[SHIFT_SUCCEEDED], 500);
-    ck_assert_uint_gt(ends[SHIFT_WENT_BACK], 500);
+    ck_assert_uint_gt(ends[SHIFT_ROLLED_BACK], 500);
     ck_assert_uint_gt(ends[SHIFT_STOPPED], 50);
 }

@@ -1,5 +1,5 @@
-/* Deployments that shift traffic, from the first stage to the last, as the scheduler drives them.
- */
+/* Test traffic-shifting deployments from the first stage to the last, as the scheduler drives
+ * them. */
 #include <check.h>
 
 #include "tests/unit/cases.h"
@@ -24,8 +24,8 @@ static uint32_t running(const struct world_service *service, uint64_t deployment
     return world_count(&world, service, deployment_seq, VIEW_TASK_RUNNING);
 }
 
-/* Six tasks of the first revision run, and the second begins. */
-static struct world_service *begin(void)
+/* Run six tasks of the first revision, then start deploying the second. */
+static struct world_service *start_deployment(void)
 {
     struct world_service *service = world_add_service(&world, TASKS, 100, 100);
 
@@ -43,7 +43,7 @@ static struct world_service *begin(void)
 
 TEST(both_revisions_are_whole_until_it_has_baked)
 {
-    struct world_service *service = begin();
+    struct world_service *service = start_deployment();
     uint64_t baked_ms;
 
     world_settle(&world);
@@ -61,13 +61,13 @@ TEST(both_revisions_are_whole_until_it_has_baked)
     ck_assert_int_eq(service->shift_end, SHIFT_SUCCEEDED);
     ck_assert_uint_eq(running(service, 1), 0);
     ck_assert_uint_eq(running(service, 2), TASKS);
-    ck_assert_uint_eq(world_said(&world, "deployment completed"), 2);
+    ck_assert_uint_eq(world_count_events(&world, "deployment completed"), 2);
     ck_assert(service->steady);
 }
 
 TEST(going_back_costs_the_old_revision_nothing)
 {
-    struct world_service *service = begin();
+    struct world_service *service = start_deployment();
 
     world_settle(&world);
     service->shift.give_up = true;
@@ -78,7 +78,7 @@ TEST(going_back_costs_the_old_revision_nothing)
     ck_assert_uint_eq(running(service, 1), TASKS);
     service->shift.give_up = false;
     world_settle(&world);
-    ck_assert_int_eq(service->shift_end, SHIFT_WENT_BACK);
+    ck_assert_int_eq(service->shift_end, SHIFT_ROLLED_BACK);
     ck_assert_uint_eq(running(service, 1), TASKS);
     ck_assert_uint_eq(world_count(&world, service, 2, VIEW_TASK_STOPPED), TASKS);
     ck_assert_uint_eq(world.started, 2 * TASKS);
@@ -86,12 +86,12 @@ TEST(going_back_costs_the_old_revision_nothing)
 
 TEST(traffic_waits_for_the_last_task)
 {
-    struct world_service *service = begin();
+    struct world_service *service = start_deployment();
 
     world_turn(&world);
     ck_assert_int_eq(service->shift.at.stage, SHIFT_SCALE_UP);
     for (int turn = 0; turn < 5; turn++)
-        world_turn(&world); /* They were started, and do not run. */
+        world_turn(&world); /* The tasks were started but are not running yet. */
     ck_assert_uint_eq(world_count(&world, service, 2, VIEW_TASK_PENDING), TASKS);
     ck_assert_int_eq(service->shift.at.stage, SHIFT_SCALE_UP);
     ck_assert_uint_eq(service->shift.at.test, 0);

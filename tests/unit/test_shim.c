@@ -5,7 +5,7 @@
 #include "tests/unit/memory.h"
 #include "tests/unit/shim_bench.h"
 
-/* ---- how a container ends */
+/* ---- container exits */
 
 static const struct {
     const char *why;
@@ -38,7 +38,7 @@ TEST(how_an_essential_container_ended_is_recorded, .rows = ROWS(exits))
     supervise__state__free_unpacked(state, NULL);
 }
 
-/* ---- what cannot start */
+/* ---- start failures */
 
 static void check_failed_start(const char *text)
 {
@@ -116,16 +116,16 @@ TEST(a_stop_lets_the_container_finish)
 
 TEST(who_does_not_finish_in_time_is_killed)
 {
-    uint64_t asked_ms;
+    uint64_t stop_requested_ms;
     Supervise__State *state;
 
     bench_run_one("trap '' TERM; echo ready; while :; do sleep 0.05; done", 300);
     free(bench_file("main.stdout.log"));
-    asked_ms = clock_steady_ms();
+    stop_requested_ms = clock_steady_ms();
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGTERM, NULL, 0), 0);
     state = bench_ended();
     ck_assert_int_eq(state->report->containers[0]->exit_code, 137);
-    ck_assert_uint_ge(clock_steady_ms() - asked_ms, 300);
+    ck_assert_uint_ge(clock_steady_ms() - stop_requested_ms, 300);
     supervise__state__free_unpacked(state, NULL);
 }
 
@@ -256,7 +256,7 @@ TEST(output_goes_to_a_file_for_each_stream)
     free(err);
 }
 
-/* The lines of all files, from the oldest on. */
+/* Count the lines of all log files, checking that they are consecutive from the oldest file on. */
 static int count_lines(uint32_t files)
 {
     int next = 1;
@@ -276,10 +276,10 @@ static int count_lines(uint32_t files)
     return next - 1;
 }
 
-/* `timeout` says 124 if nothing came to an end before. */
+/* `timeout` exits with 124 if `cat` has not reached the end of its input. */
 static const struct {
     bool terminal, interactive;
-    const char *said;
+    const char *output;
 } inputs[] = {
     {false, false, "0 no terminal\n"},
     {false, true, "124 no terminal\n"},
@@ -302,7 +302,7 @@ TEST(standard_files_are_what_was_asked_for, .rows = ROWS(inputs))
     bench_run(&container, 1);
     supervise__state__free_unpacked(bench_ended(), NULL);
     log = bench_file("main.stdout.log");
-    ck_assert_str_eq(log, inputs[_i].said);
+    ck_assert_str_eq(log, inputs[_i].output);
     free(log);
 }
 
@@ -330,11 +330,11 @@ TEST(a_container_gets_what_its_spec_says_and_nothing_else)
     supervise__state__free_unpacked(bench_ended(), NULL);
     log = bench_file("main.stdout.log");
     snprintf(expected, sizeof expected, "%s\nPATH=/usr/bin:/bin\n4\n", bench_mark);
-    ck_assert_str_eq(log, expected); /* The fourth is ls's own, for the folder. */
+    ck_assert_str_eq(log, expected); /* The fourth descriptor is the directory that ls opened. */
     free(log);
 }
 
-/* Sanitizers have memory of their own. */
+/* Sanitizers add to memory use. */
 #ifndef __SANITIZE_ADDRESS__
 TEST(a_supervisor_at_rest_is_small)
 {
@@ -343,7 +343,7 @@ TEST(a_supervisor_at_rest_is_small)
 
     bench_run_one("sleep 600", NEVER_MS);
     supervise__state__free_unpacked(bench_await(STATE__TASK_STATE__TASK_RUNNING), NULL);
-    while ((kib = memory_kib(task_dir_holder(bench.task), "Rss")) > 1024) {
+    while ((kib = memory_kib(task_dir_lock_holder(bench.task), "Rss")) > 1024) {
         ck_assert_msg(clock_steady_ms() < deadline, "it has %lu KiB", kib);
         poll(NULL, 0, 50);
     }
@@ -358,12 +358,12 @@ TEST(a_second_supervisor_of_a_task_does_nothing)
 
     bench_run_one("sleep 600", NEVER_MS);
     state = bench_await(STATE__TASK_STATE__TASK_RUNNING);
-    holder = task_dir_holder(bench.task);
+    holder = task_dir_lock_holder(bench.task);
     ck_assert_int_eq(holder, (pid_t)state->pid);
     second = bench_start();
-    ck_assert(bench_is_ended(second, HANG_MS));
+    ck_assert(bench_has_exited(second, HANG_MS));
     close(second);
-    ck_assert_int_eq(task_dir_holder(bench.task), holder);
+    ck_assert_int_eq(task_dir_lock_holder(bench.task), holder);
     supervise__state__free_unpacked(state, NULL);
 }
 
@@ -376,14 +376,15 @@ TEST(a_fork_server_that_does_not_answer_is_replaced_and_its_supervisors_run_on, 
 
     bench_run_one("sleep 600", NEVER_MS);
     supervise__state__free_unpacked(bench_await(STATE__TASK_STATE__TASK_RUNNING), NULL);
-    holder = task_dir_holder(bench.task);
+    holder = task_dir_lock_holder(bench.task);
     ck_assert_int_eq(procfs_read_stat(holder, &stat), 0);
     server = stat.parent;
     ck_assert_int_eq(kill(server, signals[_i]), 0);
     second = bench_start();
-    ck_assert(bench_is_ended(second, HANG_MS)); /* The first one is at it. */
+    /* It exits because the first supervisor has the task. */
+    ck_assert(bench_has_exited(second, HANG_MS));
     close(second);
-    ck_assert_int_eq(task_dir_holder(bench.task), holder);
+    ck_assert_int_eq(task_dir_lock_holder(bench.task), holder);
     kill(server, SIGKILL);
 }
 
@@ -395,7 +396,7 @@ TEST(a_task_that_is_over_is_not_run_again)
     bench_run_one("echo once", 1000);
     supervise__state__free_unpacked(bench_ended(), NULL);
     second = bench_start();
-    ck_assert(bench_is_ended(second, HANG_MS));
+    ck_assert(bench_has_exited(second, HANG_MS));
     close(second);
     log = bench_file("main.stdout.log");
     ck_assert_str_eq(log, "once\n");
@@ -413,7 +414,7 @@ TEST(a_killed_supervisor_takes_its_containers_with_it)
     ck_assert_int_eq(strtol(state->report->containers[0]->runtime_id, NULL, 10), container);
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGKILL, NULL, 0), 0);
     bench_await_gone(container);
-    ck_assert_int_eq(task_dir_holder(bench.task), 0);
+    ck_assert_int_eq(task_dir_lock_holder(bench.task), 0);
     supervise__state__free_unpacked(state, NULL);
 }
 
@@ -426,7 +427,7 @@ TEST(a_mark_in_the_environment_finds_what_a_killed_supervisor_left)
                   1000);
     left = bench_pid("work/left");
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGKILL, NULL, 0), 0);
-    ck_assert(bench_is_ended(bench.shim, HANG_MS));
+    ck_assert(bench_has_exited(bench.shim, HANG_MS));
     ck_assert_uint_ge(process_kill_marked(bench_mark), 1);
     bench_await_gone(left);
     ck_assert_uint_eq(process_kill_marked("BENCH=no such task"), 0);
@@ -437,7 +438,7 @@ TEST(a_shim_without_a_spec_says_so_and_fails)
     char path[256];
 
     bench.shim = bench_start();
-    ck_assert(bench_is_ended(bench.shim, HANG_MS));
+    ck_assert(bench_has_exited(bench.shim, HANG_MS));
     snprintf(path, sizeof path, "%s/state", bench.task);
     ck_assert_int_eq(access(path, F_OK), -1);
     {

@@ -1,4 +1,5 @@
-/* Real containers under a real supervisor: what their OCI runtime does while others wait for it. */
+/* Test real containers under a real supervisor: OCI runtime operations that other containers wait
+ * for. */
 #include "server/base/procfs.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/runtime/cgroup.h"
@@ -8,7 +9,7 @@
 #include "tests/unit/shim_bench.h"
 #include "tests/unit/worker_bench.h"
 
-/* The programs of this machine, which are all that is in /usr, are the image. */
+/* Create an image from this machine's programs, that is, from /usr. */
 static Oci__Image *make_image(void)
 {
     Oci__Image *image = mem_new(Oci__Image);
@@ -19,10 +20,11 @@ static Oci__Image *make_image(void)
     return image;
 }
 
-static const char *runtime; /* NULL: the first there is. */
-static char groups[256];    /* Of the task's control groups: their path. */
+static const char *runtime; /* NULL: the first one installed. */
+static char groups[256];    /* Path of the task's cgroups. */
 
-/* containers: as in a task definition, with ' for ". Gives. */
+/* Build a spec from `containers`, written as in a task definition with ' for ". The caller frees
+ * the result. */
 static Supervise__Spec *spec_source(const char *containers)
 {
     const char *installed[OCI_PROGRAMS];
@@ -43,7 +45,7 @@ static Supervise__Spec *spec_source(const char *containers)
     ck_assert_int_eq(cgroup_base_find(&base, true), 0);
     spec_source.runtime = runtime ? runtime : installed[0];
     spec_source.cgroup_path = base.path;
-    ck_assert_msg(spec_make(&spec_source, &spec, &problem) == 0, "%s", problem);
+    ck_assert_msg(spec_build(&spec_source, &spec, &problem) == 0, "%s", problem);
     for (size_t i = 0; i < spec->n_containers; i++)
         spec->containers[i]->image = make_image();
     message_free(&definition->base);
@@ -53,11 +55,11 @@ static Supervise__Spec *spec_source(const char *containers)
     return spec;
 }
 
-/* As the agent does when a supervisor was killed. */
+/* Clean up as the agent does after a supervisor was killed. */
 static void clear_and_close(void)
 {
-    bench_kill_holder();
-    /* An empty path is the root of all groups: it would end every process of this machine. */
+    bench_kill_supervisor();
+    /* An empty path is the root cgroup, and would kill every process on this machine. */
     while (groups[0] && cgroup_tree_kill(groups) > 0)
         poll(NULL, 0, 5);
     if (groups[0])
@@ -126,7 +128,7 @@ static size_t lines_of(const char *name)
     return count;
 }
 
-/* Processes that were started with this as their last argument. */
+/* Count the process if its last argument is "4711". */
 static void count_argument(void *context, pid_t pid)
 {
     static const char wanted[] = "4711";
@@ -163,8 +165,8 @@ static State__HealthState await_health(State__HealthState wanted)
     return health;
 }
 
-/* By each runtime of this machine. The shell that waits reaps what was killed, so that no zombie
- * stays with the container's first process. */
+/* Run with each installed runtime. The waiting shell reaps the killed processes, so that no zombie
+ * is left to the container's init process. */
 TEST(a_check_that_hangs_is_killed_with_all_that_it_started, .rows = OCI_PROGRAMS)
 {
     const char *installed[OCI_PROGRAMS];
@@ -180,18 +182,18 @@ TEST(a_check_that_hangs_is_killed_with_all_that_it_started, .rows = OCI_PROGRAMS
     spec->containers[0]->health_check->timeout_ms = 700;
     spec->containers[0]->health_check->retries = 2;
     run(spec);
-    while (hanging() < 2) /* A check that is too slow to start them is followed by another. */
+    while (hanging() < 2) /* If a check is too slow to start them, another check follows. */
         poll(NULL, 0, 20);
     ck_assert_int_eq(await_health(STATE__HEALTH_STATE__HEALTH_UNHEALTHY),
                      STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
     for (int i = 0; i < 100; i++, poll(NULL, 0, 20))
-        ck_assert_uint_le(hanging(), 4); /* Of one check: three and a shell's fork. */
+        ck_assert_uint_le(hanging(), 4); /* One check has three processes, plus a shell's fork. */
     pidfd_send_signal(bench.shim, SIGTERM, NULL, 0);
     supervise__state__free_unpacked(bench_ended(), NULL);
     ck_assert_uint_eq(hanging(), 0);
 }
 
-/* tail keeps what has no end of line. */
+/* tail buffers input until it sees a newline. */
 TEST(a_child_that_is_killed_for_its_memory_is_told)
 {
     scope(text_free) char *reason = mem_string("");

@@ -1,4 +1,4 @@
-/* A disk without space stops no task, and hides none for longer than it lasts. */
+/* Test that a full disk stops no task, and delays its state only while the disk is full. */
 #include "tests/unit/cases.h"
 #include "tests/unit/shim_bench.h"
 #include "tests/unit/small_disk.h"
@@ -14,7 +14,7 @@ static void make_space(void)
     ck_assert_int_eq(unlink("/tmp/filler"), 0);
 }
 
-/* Directories need no space, so they can say what happens. */
+/* Wait for a directory. Directories need no space, so they can signal progress. */
 static void await_dir(const char *name)
 {
     uint64_t deadline = clock_steady_ms() + HANG_MS;
@@ -56,15 +56,15 @@ TEST(a_task_runs_on_and_its_news_come_later)
     container->argv[2] = mem_string("mkdir well; while :; do echo tick; sleep 0.01; done");
     bench_run(&container, 1);
     await_health(STATE__HEALTH_STATE__HEALTH_HEALTHY);
-    supervisor = task_dir_holder(bench.task);
+    supervisor = task_dir_lock_holder(bench.task);
     fill_disk("/tmp");
     {
         scope(text_free) char *well = mem_format("%s/work/well", bench.task);
 
         ck_assert_int_eq(rmdir(well), 0);
     }
-    await_dir("sickest"); /* It is UNHEALTHY by now, which nobody can write down. */
-    ck_assert_int_eq(task_dir_holder(bench.task), supervisor);
+    await_dir("sickest"); /* The task is UNHEALTHY by now, but that cannot be written. */
+    ck_assert_int_eq(task_dir_lock_holder(bench.task), supervisor);
     make_space();
     await_health(STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGTERM, NULL, 0), 0);
@@ -76,7 +76,8 @@ TEST(a_task_runs_on_and_its_news_come_later)
     free(log);
 }
 
-/* When a file was last made or removed in the task's directory, as a draft of its state is. */
+/* Return when a file, such as the temporary state file, was last created or removed in the task's
+ * directory. */
 static int64_t changed_ns(void)
 {
     struct stat st;
@@ -85,7 +86,7 @@ static int64_t changed_ns(void)
     return st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
 }
 
-static void end_it(void)
+static void request_exit(void)
 {
     scope(text_free) char *end = mem_format("%s/work/end", bench.task);
 
@@ -105,23 +106,23 @@ TEST(how_it_ended_is_told_on_a_full_disk)
     bench_run_one("until test -d end; do sleep 0.01; done; exit 7", 1000);
     supervise__state__free_unpacked(bench_await(STATE__TASK_STATE__TASK_RUNNING), NULL);
     fill_disk("/tmp");
-    end_it();
+    request_exit();
     ck_assert_ended_with(7);
 }
 
-/* As with a task that an earlier program has begun. */
+/* Like a task that was started by an older version. */
 TEST(without_space_kept_for_it_that_is_told_later)
 {
     uint64_t deadline = clock_steady_ms() + HANG_MS;
-    scope(text_free) char *kept = mem_format("%s/.state.reserve", bench.task);
+    scope(text_free) char *reserve = mem_format("%s/.state.reserve", bench.task);
     int64_t before_ns;
 
     bench_run_one("until test -d end; do sleep 0.01; done; exit 7", 1000);
     supervise__state__free_unpacked(bench_await(STATE__TASK_STATE__TASK_RUNNING), NULL);
-    ck_assert_int_eq(unlink(kept), 0);
+    ck_assert_int_eq(unlink(reserve), 0);
     fill_disk("/tmp");
     before_ns = changed_ns();
-    end_it();
+    request_exit();
     while (changed_ns() == before_ns) {
         ck_assert_msg(clock_steady_ms() < deadline, "it was not tried to tell");
         poll(NULL, 0, 5);

@@ -26,20 +26,21 @@ static void await_health(State__HealthState health, const char *container)
 TEST(a_check_runs_where_the_container_does)
 {
     Supervise__Container *container = bench_checked("main", "pwd; test -n \"$BENCH\"", true);
-    char *said;
+    char *output;
 
     bench_run(&container, 1);
     await_health(STATE__HEALTH_STATE__HEALTH_HEALTHY, "main");
-    said = bench_file("main.health.log");
-    ck_assert_ptr_nonnull(strstr(said, "/work\n"));
-    free(said);
+    output = bench_file("main.health.log");
+    ck_assert_ptr_nonnull(strstr(output, "/work\n"));
+    free(output);
 }
 
 TEST(health_is_lost_and_found_again)
 {
     Supervise__Container *containers[] = {
         bench_checked("web", "test ! -e sick", true),
-        bench_checked("side", "exit 1", false), /* Not essential: says nothing of the task. */
+        /* Not essential, so it does not affect the task's health. */
+        bench_checked("side", "exit 1", false),
     };
     scope(buffer_fini) struct buffer path = {0};
     FILE *sick;
@@ -57,7 +58,7 @@ TEST(health_is_lost_and_found_again)
 
 TEST(a_check_that_hangs_is_killed_with_all_that_it_started)
 {
-    Supervise__Container *container = /* The child leads a session, and has lost its parent. */
+    Supervise__Container *container = /* The child is a session leader and an orphan. */
         bench_checked("main", "(setsid sleep 600 & echo $! >child); sleep 600", true);
     pid_t child;
 
@@ -81,16 +82,16 @@ TEST(nothing_is_left_of_a_check_that_succeeds)
 TEST(a_check_that_cannot_run_says_why)
 {
     Supervise__Container *container = bench_checked("main", "", true);
-    char *said;
+    char *output;
 
     free(container->health_check->argv[0]);
     container->health_check->argv[0] = mem_string("curl-that-is-not-there");
     bench_run(&container, 1);
     await_health(STATE__HEALTH_STATE__HEALTH_UNHEALTHY, "main");
-    said = bench_file("main.health.log");
-    ck_assert_ptr_eq(strstr(said, "exec curl-that-is-not-there: No such file or directory\n"),
-                     said);
-    free(said);
+    output = bench_file("main.health.log");
+    ck_assert_ptr_eq(strstr(output, "exec curl-that-is-not-there: No such file or directory\n"),
+                     output);
+    free(output);
 }
 
 SUITE(.set_up = bench_open, .tear_down = bench_close);

@@ -1,4 +1,4 @@
-/* Containers that wait for each other, and those that are started again. */
+/* Test container dependencies and restart policies. */
 #include "tests/unit/cases.h"
 #include "tests/unit/shim_bench.h"
 
@@ -28,7 +28,7 @@ TEST(what_a_container_waits_for_can_be_seen)
         bench_wait(bench_container("web", "exit 0", false, 1000), SUPERVISE__UNTIL__HEALTHY),
     };
     Supervise__State *state = NULL;
-    State__Container **told;
+    State__Container **reported;
 
     bench_run(containers, 2);
     for (int i = 0; i < HANG_MS / 20; i++) {
@@ -39,11 +39,11 @@ TEST(what_a_container_waits_for_can_be_seen)
             break;
         poll(NULL, 0, 20);
     }
-    told = state->report->containers;
-    ck_assert_str_eq(told[1]->reason, "dependsOn: container db has not reached HEALTHY yet");
-    ck_assert_int_eq(told[1]->state, STATE__TASK_STATE__TASK_PENDING);
-    ck_assert_int_eq(told[0]->state, STATE__TASK_STATE__TASK_RUNNING);
-    ck_assert_int_eq(told[0]->health, STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
+    reported = state->report->containers;
+    ck_assert_str_eq(reported[1]->reason, "dependsOn: container db has not reached HEALTHY yet");
+    ck_assert_int_eq(reported[1]->state, STATE__TASK_STATE__TASK_PENDING);
+    ck_assert_int_eq(reported[0]->state, STATE__TASK_STATE__TASK_RUNNING);
+    ck_assert_int_eq(reported[0]->health, STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
     ck_assert_int_eq(state->report->state, STATE__TASK_STATE__TASK_PENDING);
     ck_assert_int_eq(state->report->health, STATE__HEALTH_STATE__HEALTH_UNKNOWN);
     supervise__state__free_unpacked(state, NULL);
@@ -90,7 +90,7 @@ TEST(what_others_need_is_stopped_after_them)
 
 TEST(a_container_that_handles_the_signal_may_let_its_children_finish)
 {
-    char *said;
+    char *output;
 
     bench_run_one(
         "trap ': >told; wait; echo parent; exit' TERM; "
@@ -99,9 +99,9 @@ TEST(a_container_that_handles_the_signal_may_let_its_children_finish)
     free(bench_file("main.stdout.log"));
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGTERM, NULL, 0), 0);
     supervise__state__free_unpacked(bench_ended(), NULL);
-    said = bench_file("main.stdout.log");
-    ck_assert_str_eq(said, "ready\nchild\nparent\n");
-    free(said);
+    output = bench_file("main.stdout.log");
+    ck_assert_str_eq(output, "ready\nchild\nparent\n");
+    free(output);
 }
 
 /* ---- restartPolicy */

@@ -5,9 +5,9 @@
 #include "scheduler/schedule.h"
 #include "tests/unit/cases.h"
 
-/* Workers 1 and 2 are in zone a, 3 and 4 in b. A task is its worker and its phase, r for RUNNING
- * and p for PENDING; O marks one of the older deployment. Its seq is its place in the list, from 1.
- */
+/* Workers 1 and 2 are in zone a, 3 and 4 in b. A task is written as its worker and its phase, r for
+ * RUNNING and p for PENDING; O marks a task of the older deployment. Its seq is its position in the
+ * list, from 1. */
 static const struct {
     const char *why;
     const char *tasks;
@@ -55,7 +55,7 @@ static void put_tasks(struct view *view, const char *tasks)
     }
 }
 
-/* The maximum is such that nothing is started. */
+/* The maximum percent is low enough that no task is started. */
 static void put_service(struct view *view, uint32_t desired)
 {
     struct view_deployment deployments[] = {{.seq = 1, .id = "old"},
@@ -97,7 +97,7 @@ TEST(those_go_whose_going_leaves_balance, .rows = ROWS(cases))
                   stops(&plan));
 }
 
-/* ---- by strategies; workers 1 to 4 have less and less left, 1 and 3 are in rack r */
+/* ---- placement strategies; workers 1 to 4 have decreasing free CPU, and 1 and 3 are in rack r */
 
 static void put_racked_workers(struct view *view)
 {
@@ -199,7 +199,8 @@ TEST(who_is_protected_stays_until_that_ends)
         view_release(view, now.items[i].token, 0);
     plan_fini(&now);
     schedule(view, 1001, 4096, &now);
-    ck_assert_uint_eq(now.count, 0); /* Nothing: it would be asked for again and again. */
+    /* No stop is planned for protected tasks; it would be requested over and over. */
+    ck_assert_uint_eq(now.count, 0);
     ck_assert_uint_eq(now.next_wakeup_ms, 5000);
     schedule(view, 5000, 4096, &later);
     ck_assert_str_eq(stops(&later), "3");

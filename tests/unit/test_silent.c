@@ -1,4 +1,5 @@
-/* Services that wait longer for silent workers, and those that choose whom to stop first. */
+/* Test services that wait longer for silent workers, and services that choose which tasks stop
+ * first. */
 #include "scheduler/view/silent_workers.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
@@ -15,7 +16,8 @@ static void tear_down(void)
     world_fini(&world);
 }
 
-/* Given up, but its tasks stay, as LoseWorkers leaves those of a patient service. */
+/* Mark the worker as lost but keep its tasks, as LoseWorkers does for a service with a longer
+ * timeout. */
 static void fall_silent(uint64_t worker_seq)
 {
     world_worker(&world, worker_seq)->lost = true;
@@ -23,7 +25,7 @@ static void fall_silent(uint64_t worker_seq)
     world_put_worker(&world, worker_seq);
 }
 
-static struct world_service *add_patient(uint64_t lost_after_ms)
+static struct world_service *add_service_with_timeout(uint64_t lost_after_ms)
 {
     struct world_service *service = world_add_service(&world, 6, 10, 10);
 
@@ -33,10 +35,11 @@ static struct world_service *add_patient(uint64_t lost_after_ms)
     return service;
 }
 
-/* Plans until the first worker is to be lost, at most that long; returns when, or 0. */
-static uint64_t lost_at(uint64_t most_ms)
+/* Run the scheduler until it plans to lose worker 1, for at most `max_ms`. Return that time, or
+ * 0. */
+static uint64_t lost_at(uint64_t max_ms)
 {
-    for (uint64_t end_ms = world.now_ms + most_ms; world.now_ms < end_ms; world.now_ms += 100) {
+    for (uint64_t end_ms = world.now_ms + max_ms; world.now_ms < end_ms; world.now_ms += 100) {
         scope(plan_fini) struct plan plan = {0};
 
         schedule(world.view, world.now_ms, WORLD_BUDGET, &plan);
@@ -55,17 +58,17 @@ TEST(a_silent_worker_is_lost_when_the_patience_is_over)
 {
     uint64_t began_ms, at_ms;
 
-    add_patient(60000);
+    add_service_with_timeout(60000);
     began_ms = world.now_ms;
     fall_silent(1);
     at_ms = lost_at(120000);
     ck_assert_uint_ge(at_ms, began_ms + 60000);
-    ck_assert_uint_le(at_ms, began_ms + 60000 + SILENT_LOOK_MS + 100);
+    ck_assert_uint_le(at_ms, began_ms + 60000 + SILENT_CHECK_MS + 100);
 }
 
 TEST(never_is_never_but_for_what_was_told_to_stop)
 {
-    add_patient(SERVICE_TAG_NEVER);
+    add_service_with_timeout(SERVICE_TAG_NEVER);
     fall_silent(1);
     ck_assert_uint_eq(lost_at(1000000), 0);
     for (size_t i = 0; i < world.task_count; i++)
@@ -78,31 +81,31 @@ TEST(a_new_leader_gives_it_time_to_return)
 {
     uint64_t began_ms;
 
-    add_patient(10000);
+    add_service_with_timeout(10000);
     fall_silent(1);
-    world.now_ms += 100000; /* Nobody led. */
+    world.now_ms += 100000; /* There was no leader. */
     view_release_all(world.view);
     began_ms = world.now_ms;
     ck_assert_uint_ge(lost_at(20000), began_ms + SILENT_GRACE_MS);
 }
 
-/* Six tasks, seqs 1 to 6; four go. */
+/* Six tasks with seqs 1 to 6, of which four are stopped. */
 static const struct {
     enum service_stop_first first;
     size_t left[2];
-} wishes[] = {{STOP_FIRST_OLDEST, {5, 6}}, {STOP_FIRST_NEWEST, {1, 2}}};
+} preferences[] = {{STOP_FIRST_OLDEST, {5, 6}}, {STOP_FIRST_NEWEST, {1, 2}}};
 
-TEST(a_service_says_who_goes_first, .rows = ROWS(wishes))
+TEST(a_service_says_who_goes_first, .rows = ROWS(preferences))
 {
     struct world_service *service = world_add_service(&world, 6, 10, 10);
 
-    service->tags.stop_first = wishes[_i].first;
+    service->tags.stop_first = preferences[_i].first;
     world_settle(&world);
     world_scale(&world, service, 2);
     world_settle(&world);
     ck_assert_uint_eq(world_running(&world, service), 2);
     for (size_t i = 0; i < 2; i++)
-        ck_assert_int_eq(world.tasks[wishes[_i].left[i] - 1].phase, VIEW_TASK_RUNNING);
+        ck_assert_int_eq(world.tasks[preferences[_i].left[i] - 1].phase, VIEW_TASK_RUNNING);
 }
 
 TEST(the_fullest_worker_gives_first)
@@ -111,7 +114,7 @@ TEST(the_fullest_worker_gives_first)
 
     service->tags.stop_first = STOP_FIRST_FULLEST;
     world_settle(&world);
-    for (size_t i = 0; i < 3; i++) { /* Others on the first worker. */
+    for (size_t i = 0; i < 3; i++) { /* Other tasks on the first worker. */
         struct world_task *task = &world.tasks[world.task_count++];
 
         *task = (struct world_task){

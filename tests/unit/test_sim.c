@@ -135,7 +135,7 @@ TEST(a_machine_that_starts_has_a_new_steady_clock_and_its_wall_clock)
     struct sim_clock clock = {.drift_ppm = 100, .steady_us = 5000000, .wall_us = 1000000000};
     uint64_t wall_ms = sim_clock_wall_ms(&clock, 60 * SIM_S);
 
-    sim_clock_begin(&clock, 60 * SIM_S);
+    sim_clock_boot(&clock, 60 * SIM_S);
     ck_assert_uint_eq(sim_clock_steady_ms(&clock, 60 * SIM_S), 1000);
     ck_assert_uint_eq(sim_clock_wall_ms(&clock, 60 * SIM_S), wall_ms);
 }

@@ -9,7 +9,7 @@
 enum { HERE, THERE };
 
 struct side {
-    struct pipe *pipe; /* NULL: not now. */
+    struct pipe *pipe; /* NULL: not connected. */
     bool opened, ended;
     enum net_reason reason;
     char received[64];
@@ -89,7 +89,7 @@ static void dial(void)
     here.pipe = net_dial(net, HERE, THERE, NET_RPC, SIM_S, &owner);
 }
 
-static void dial_well(void)
+static void dial_and_open(void)
 {
     dial();
     run(SIM_S / 2);
@@ -97,10 +97,10 @@ static void dial_well(void)
     ck_assert_ptr_nonnull(there.pipe);
 }
 
-static void say(struct side *side, const char *letters, enum net_care care)
+static void send_letters(struct side *side, const char *letters, enum net_delivery care)
 {
     for (; *letters; letters++)
-        pipe_send(side->pipe, &(struct parcel){.kind = (uint8_t)*letters, .care = care});
+        pipe_send(side->pipe, &(struct parcel){.kind = (uint8_t)*letters, .delivery = care});
 }
 
 TEST(what_is_sent_arrives_in_order_whatever_the_jitter)
@@ -108,10 +108,11 @@ TEST(what_is_sent_arrives_in_order_whatever_the_jitter)
     net_quality(net)->jitter_us = 50 * SIM_MS;
     net_quality(net)->resent_ppm = 300000;
     dial();
-    say(&here, "abcdefghijklm", NET_SURE); /* Before it is open, too. */
+    send_letters(&here, "abcdefghijklm",
+                 NET_RELIABLE); /* Sending works before the connection is open, too. */
     run(10 * SIM_S);
     ck_assert_str_eq(there.received, "abcdefghijklm");
-    say(&there, "xyz", NET_SURE);
+    send_letters(&there, "xyz", NET_RELIABLE);
     run(10 * SIM_S);
     ck_assert_str_eq(here.received, "xyz");
 }
@@ -120,9 +121,9 @@ TEST(a_packet_takes_as_long_as_zones_are_apart)
 {
     uint64_t sent_us;
 
-    dial_well();
+    dial_and_open();
     sent_us = sim.now_us;
-    say(&here, "a", NET_SURE);
+    send_letters(&here, "a", NET_RELIABLE);
     run(999);
     ck_assert_str_eq(there.received, "");
     run(1);
@@ -154,17 +155,17 @@ TEST(what_is_sent_over_a_cut_arrives_when_it_is_healed)
 {
     size_t cut;
 
-    dial_well();
+    dial_and_open();
     cut = net_cut(net, &all_here, &all_there);
     ck_assert(net_is_cut(net, HERE, THERE));
     ck_assert(!net_is_cut(net, THERE, HERE));
-    say(&here, "ab", NET_SURE);
-    say(&there, "x", NET_SURE); /* The other way is open. */
+    send_letters(&here, "ab", NET_RELIABLE);
+    send_letters(&there, "x", NET_RELIABLE); /* The reverse direction is not cut. */
     run(5 * SIM_S);
     ck_assert_str_eq(there.received, "");
     ck_assert_str_eq(here.received, "x");
     net_heal(net, cut);
-    say(&here, "c", NET_SURE);
+    send_letters(&here, "c", NET_RELIABLE);
     run(5 * SIM_S);
     ck_assert_str_eq(there.received, "abc");
     ck_assert(!here.ended && !there.ended);
@@ -172,25 +173,25 @@ TEST(what_is_sent_over_a_cut_arrives_when_it_is_healed)
 
 TEST(a_cut_that_lasts_ends_the_connection_for_who_speaks)
 {
-    dial_well();
+    dial_and_open();
     net_cut(net, &all_here, &all_there);
-    say(&here, "a", NET_SURE);
+    send_letters(&here, "a", NET_RELIABLE);
     run((uint64_t)NET_DEAD_MS * SIM_MS);
     ck_assert(here.ended);
     ck_assert_int_eq(here.reason, NET_SILENT);
-    ck_assert(!there.ended); /* It has said nothing. */
+    ck_assert(!there.ended); /* That side has sent nothing. */
     net_heal_all(net);
-    say(&there, "x", NET_SURE);
+    send_letters(&there, "x", NET_RELIABLE);
     run(SIM_S);
     ck_assert(there.ended);
     ck_assert_int_eq(there.reason, NET_REFUSED);
-    ck_assert_str_eq(there.received, ""); /* What was given up does not come later. */
+    ck_assert_str_eq(there.received, ""); /* Data of a dead connection is not delivered later. */
 }
 
 TEST(a_process_that_ends_is_heard_of_behind_what_it_said)
 {
-    dial_well();
-    say(&there, "xy", NET_SURE);
+    dial_and_open();
+    send_letters(&there, "xy", NET_RELIABLE);
     net_stop(net, THERE, true);
     run(SIM_S);
     ck_assert_str_eq(here.received, "xy");
@@ -200,7 +201,7 @@ TEST(a_process_that_ends_is_heard_of_behind_what_it_said)
 
 TEST(a_machine_that_loses_its_power_is_silent)
 {
-    dial_well();
+    dial_and_open();
     net_stop(net, THERE, false);
     run((uint64_t)NET_DEAD_MS * SIM_MS - SIM_S);
     ck_assert(!here.ended);
@@ -211,10 +212,10 @@ TEST(a_machine_that_loses_its_power_is_silent)
 
 TEST(a_machine_that_is_back_knows_no_old_connection)
 {
-    dial_well();
+    dial_and_open();
     net_stop(net, THERE, false);
     run(SIM_S);
-    say(&here, "a", NET_SURE);
+    send_letters(&here, "a", NET_RELIABLE);
     net_listen(net, THERE, accepted, &there);
     run(SIM_S);
     ck_assert(here.ended);
@@ -234,8 +235,8 @@ TEST(a_machine_that_is_back_hears_though_nobody_listens)
 
 TEST(who_hangs_up_is_heard_of_behind_what_he_said)
 {
-    dial_well();
-    say(&here, "ab", NET_SURE);
+    dial_and_open();
+    send_letters(&here, "ab", NET_RELIABLE);
     pipe_close(here.pipe);
     run(SIM_S);
     ck_assert_str_eq(there.received, "ab");
@@ -245,7 +246,7 @@ TEST(who_hangs_up_is_heard_of_behind_what_he_said)
 
 TEST(a_broken_connection_is_told_to_both)
 {
-    dial_well();
+    dial_and_open();
     net_break(net, HERE, THERE);
     run(SIM_S);
     ck_assert(here.ended && there.ended);
@@ -254,28 +255,28 @@ TEST(a_broken_connection_is_told_to_both)
 TEST(only_loose_packets_are_lost_and_only_repeated_ones_doubled)
 {
     net_quality(net)->lost_ppm = 1000000;
-    dial_well();
-    say(&here, "ab", NET_SURE);
-    say(&here, "cd", NET_LOOSE);
+    dial_and_open();
+    send_letters(&here, "ab", NET_RELIABLE);
+    send_letters(&here, "cd", NET_LOSSY);
     run(SIM_S);
     ck_assert_str_eq(there.received, "ab");
     net_quality(net)->lost_ppm = 0;
-    net_quality(net)->doubled_ppm = 1000000;
-    say(&here, "e", NET_LOOSE);
+    net_quality(net)->duplicated_ppm = 1000000;
+    send_letters(&here, "e", NET_LOSSY);
     run(SIM_S);
     ck_assert_str_eq(there.received, "abe");
-    say(&here, "f", NET_REPEATED);
+    send_letters(&here, "f", NET_LOSSY_UNORDERED);
     run(SIM_S);
     ck_assert_str_eq(there.received, "abeff");
 }
 
 TEST(a_packet_may_be_overtaken)
 {
-    net_quality(net)->overtaken_ppm = 1000000;
-    net_quality(net)->overtaken_us = 100 * SIM_MS;
-    dial_well();
-    say(&here, "a", NET_REPEATED);
-    say(&here, "b", NET_SURE);
+    net_quality(net)->reordered_ppm = 1000000;
+    net_quality(net)->reorder_us = 100 * SIM_MS;
+    dial_and_open();
+    send_letters(&here, "a", NET_LOSSY_UNORDERED);
+    send_letters(&here, "b", NET_RELIABLE);
     run(10 * SIM_S);
     ck_assert_str_eq(there.received, "ba");
 }

@@ -1,5 +1,5 @@
 /*
- * Scripts of the simulator: what they refuse, and what of the trace becomes a line.
+ * Test simulator scripts: which errors are reported, and which trace events become output lines.
  */
 #include <check.h>
 #include <stdio.h>
@@ -22,8 +22,8 @@ static bool play(const char *script)
     return script_run(script, NULL, &lines, failure);
 }
 
-/* It fails, and says so. */
-static void fails(const char *script, const char *why)
+/* Assert that the script fails with this error message. */
+static void assert_fails(const char *script, const char *why)
 {
     ck_assert(!play(script));
     ck_assert_str_eq(failure, why);
@@ -40,29 +40,29 @@ static size_t count(const char *text)
 
 TEST(what_makes_no_sense_is_named_with_its_line)
 {
-    fails("# A comment.\nrun until leader; fly m1\n", "line 2: there is no such word: fly");
-    fails("kill m9", "line 1: there is no manager m9");
-    fails("kill nobody", "line 1: there is nobody called nobody");
-    fails("run soon", "line 1: soon is no time: say 300ms, or 20s");
-    fails("set wishes 3", "line 1: there is no such setting: wishes");
-    fails("run 1s\nmanagers 5", "line 2: managers is said before time begins");
-    fails("kill", "line 1: kill: too few words, or too many");
-    fails("managers 2 in a x", "line 1: zones are a to d");
-    fails("run until workers 3; stop-task t1", "line 1: t1: no such task was shown");
+    assert_fails("# A comment.\nrun until leader; fly m1\n", "line 2: there is no such word: fly");
+    assert_fails("kill m9", "line 1: there is no manager m9");
+    assert_fails("kill nobody", "line 1: there is nobody called nobody");
+    assert_fails("run soon", "line 1: soon is no time: say 300ms, or 20s");
+    assert_fails("set wishes 3", "line 1: there is no such setting: wishes");
+    assert_fails("run 1s\nmanagers 5", "line 2: managers is said before time begins");
+    assert_fails("kill", "line 1: kill: too few words, or too many");
+    assert_fails("managers 2 in a x", "line 1: zones are a to d");
+    assert_fails("run until workers 3; stop-task t1", "line 1: t1: no such task was shown");
 }
 
 TEST(what_is_expected_must_be_so)
 {
     ck_assert(play("run until leader; expect not workers 7"));
-    fails("run until workers 3\nexpect workers 2", "line 2: it is not so: expect workers 2");
+    assert_fails("run until workers 3\nexpect workers 2", "line 2: it is not so: expect workers 2");
 }
 
 TEST(what_is_waited_for_must_come_in_time)
 {
-    fails("run until workers 4 within 3s",
-          "line 1: it did not come: run until workers 4 within 3s");
-    fails("run until workers 3\nkill managers\nrun until leader within 5s",
-          "line 3: it did not come: run until leader within 5s");
+    assert_fails("run until workers 4 within 3s",
+                 "line 1: it did not come: run until workers 4 within 3s");
+    assert_fails("run until workers 3\nkill managers\nrun until leader within 5s",
+                 "line 3: it did not come: run until leader within 5s");
 }
 
 TEST(the_same_script_gives_the_same_lines)

@@ -1,4 +1,5 @@
-/* Whole worlds, small ones: that they come again, and that a crash takes what it should. */
+/* Test small but complete simulated worlds: runs are reproducible, and a crash loses the right
+ * data. */
 #include <check.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -10,11 +11,11 @@
 #include "tests/unit/cases.h"
 
 static struct sim_plan plan;
-static const struct swarm_wish small = {
+static const struct swarm_overrides small = {
     .managers = 3, .workers = 4, .clients = 2, .noise_us = 120 * (uint64_t)SIM_S};
 
-/* Its hash; nothing may be found. */
-static uint64_t live(const struct sim_plan *of)
+/* Run the plan, assert that no violation is found, and return the run's hash. */
+static uint64_t run_world(const struct sim_plan *of)
 {
     struct world_config config = {.plan = of};
     struct world *world = world_new(&config);
@@ -37,43 +38,43 @@ TEST(the_same_seed_gives_the_same_bytes)
     uint64_t first;
 
     swarm_draw(3, &small, &plan);
-    first = live(&plan);
-    ck_assert_uint_eq(live(&plan), first);
+    first = run_world(&plan);
+    ck_assert_uint_eq(run_world(&plan), first);
     swarm_draw(4, &small, &plan);
-    ck_assert_uint_ne(live(&plan), first);
+    ck_assert_uint_ne(run_world(&plan), first);
 }
 
 TEST(a_fault_that_is_left_out_leaves_the_others_as_they_are)
 {
-    static struct sim_plan less_of;
-    struct swarm_less less = {.chosen = true, .calm = CALM_PACKETS};
-    struct swarm_wish as_drawn = {0};
+    static struct sim_plan reduced;
+    struct swarm_reduction less = {.chosen = true, .calm = CALM_PACKETS};
+    struct swarm_overrides as_drawn = {0};
 
     swarm_draw(5, &as_drawn, &plan);
-    less_of = plan;
+    reduced = plan;
     ck_assert_uint_gt(plan.fault_count, 3);
     less.faults[2] = true;
-    swarm_reduce(&less_of, &less);
+    swarm_reduce(&reduced, &less);
     for (size_t i = 0; i < plan.fault_count; i++) {
-        ck_assert_uint_eq(less_of.faults[i].at_us, plan.faults[i].at_us);
-        ck_assert_int_eq(less_of.faults[i].kind, plan.faults[i].kind);
-        ck_assert_int_eq(less_of.faults[i].off, i != 2);
+        ck_assert_uint_eq(reduced.faults[i].at_us, plan.faults[i].at_us);
+        ck_assert_int_eq(reduced.faults[i].kind, plan.faults[i].kind);
+        ck_assert_int_eq(reduced.faults[i].off, i != 2);
     }
-    ck_assert_uint_eq(less_of.net.lost_ppm, 0);
-    ck_assert_uint_eq(less_of.net.resent_ppm, plan.net.resent_ppm);
+    ck_assert_uint_eq(reduced.net.lost_ppm, 0);
+    ck_assert_uint_eq(reduced.net.resent_ppm, plan.net.resent_ppm);
 }
 
 TEST(what_is_left_of_a_plan_is_said_as_options)
 {
-    struct swarm_less less = {.workers = 2, .noise_us = 90 * (uint64_t)SIM_S, .chosen = true};
+    struct swarm_reduction less = {.workers = 2, .noise_us = 90 * (uint64_t)SIM_S, .chosen = true};
     char *text;
 
     less.faults[3] = less.faults[11] = true;
-    text = swarm_less_text(&less);
+    text = swarm_reduction_text(&less);
     ck_assert_str_eq(text, " --keep-workers 2 --end 90 --faults 3,11");
     free(text);
     less.faults[3] = less.faults[11] = false;
-    text = swarm_less_text(&less);
+    text = swarm_reduction_text(&less);
     ck_assert_str_eq(text, " --keep-workers 2 --end 90 --faults none");
     free(text);
 }
@@ -97,7 +98,7 @@ static bool has_key(void)
     return r == 0;
 }
 
-/* Commit a key on such a disk: what that came to. */
+/* Commit a key on `disk` and return the result of the commit. */
 static int put_key(struct disk *disk)
 {
     scope(env_free) struct env *env = NULL;
@@ -120,7 +121,7 @@ static const struct {
     struct disk disk;
     int result;
     bool kept;
-    enum disk_death death; /* Then. */
+    enum disk_death death; /* Expected state after the commit. */
 } cases[] = {
     {"a disk that works", {.commit_us = 10}, 0, true, DISK_LIVES},
     {"a full one", {.full = true}, -ENOSPC, false, DISK_LIVES},

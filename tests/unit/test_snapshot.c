@@ -1,5 +1,6 @@
 /*
- * Images: what goes in comes out, from any position, and damage is told.
+ * Test snapshots: data survives a round trip, reading resumes from any position, and corruption is
+ * detected.
  */
 #include <check.h>
 #include <errno.h>
@@ -24,7 +25,7 @@ static struct env *env;
 static struct buffer chunks[CHUNKS_MAX];
 static size_t chunk_count;
 
-/* Records of all sizes in every database: the image does not look inside. */
+/* Write records of all sizes to every database; snapshots do not parse them. */
 static void fill(void)
 {
     static const uint8_t value[300];
@@ -97,7 +98,7 @@ static void read_all(void)
 
         ck_assert_uint_lt(chunk_count, CHUNKS_MAX);
         ck_assert_int_eq(snapshot_read(reader, &position, CHUNK, chunk, &next, &last), 0);
-        buffer_clear(&again); /* The same, whenever it is asked for. */
+        buffer_clear(&again); /* Reading the same position again gives the same chunk. */
         ck_assert_int_eq(snapshot_read(reader, &position, CHUNK, &again, &next, &last), 0);
         ck_assert_uint_eq(again.len, chunk->len);
         ck_assert_mem_eq(again.base, chunk->base, again.len);
@@ -107,13 +108,13 @@ static void read_all(void)
     ck_assert_uint_gt(chunk_count, 20);
 }
 
-static int give(struct snapshot_writer *writer, size_t i)
+static int write_chunk(struct snapshot_writer *writer, size_t i)
 {
     return snapshot_write(writer, (struct bytes){chunks[i].base, chunks[i].len},
                           crc32c(0, chunks[i].base, chunks[i].len));
 }
 
-static struct snapshot_writer *begin(void)
+static struct snapshot_writer *open_writer(void)
 {
     struct snapshot_writer *writer = NULL;
 
@@ -125,18 +126,18 @@ static struct snapshot_writer *begin(void)
 
 TEST(an_image_is_the_state)
 {
-    scope(snapshot_writer_free) struct snapshot_writer *writer = begin();
-    scope(env_free) struct env *image = NULL;
+    scope(snapshot_writer_free) struct snapshot_writer *writer = open_writer();
+    scope(env_free) struct env *restored = NULL;
     struct log_applied applied;
     struct bytes configuration;
 
     read_all();
     for (size_t i = 0; i < chunk_count; i++)
-        ck_assert_int_eq(give(writer, i), 0);
-    ck_assert_int_eq(snapshot_finish(writer, &image), 0);
-    ck_assert_uint_eq(hash_of(image), hash_of(env));
+        ck_assert_int_eq(write_chunk(writer, i), 0);
+    ck_assert_int_eq(snapshot_finish(writer, &restored), 0);
+    ck_assert_uint_eq(hash_of(restored), hash_of(env));
     scope(txn_abort) struct txn *txn = NULL;
-    ck_assert_int_eq(env_read(image, &txn), 0);
+    ck_assert_int_eq(env_read(restored, &txn), 0);
     ck_assert_int_eq(log_applied_get(txn, &applied), 0);
     ck_assert_uint_eq(applied.index, 41);
     ck_assert_uint_eq(applied.term, 3);
@@ -145,11 +146,11 @@ TEST(an_image_is_the_state)
     ck_assert_mem_eq(configuration.base, "who", 3);
 }
 
-/* Those that came with a newer program, and are not to be used before all have it. */
+/* Such databases came with a newer version, and must not be used until all managers run it. */
 TEST(an_older_program_hears_nothing_of_databases_without_records)
 {
-    scope(snapshot_writer_free) struct snapshot_writer *writer = begin();
-    scope(env_free) struct env *image = NULL;
+    scope(snapshot_writer_free) struct snapshot_writer *writer = open_writer();
+    scope(env_free) struct env *restored = NULL;
     scope(txn_abort) struct txn *txn = NULL;
     struct bytes key, last;
 
@@ -161,9 +162,9 @@ TEST(an_older_program_hears_nothing_of_databases_without_records)
     read_all();
     ck_assert_uint_le(chunks[0].base[9], TABLE_COUNT - 3);
     for (size_t i = 0; i < chunk_count; i++)
-        ck_assert_int_eq(give(writer, i), 0);
-    ck_assert_int_eq(snapshot_finish(writer, &image), 0);
-    ck_assert_uint_eq(hash_of(image), hash_of(env));
+        ck_assert_int_eq(write_chunk(writer, i), 0);
+    ck_assert_int_eq(snapshot_finish(writer, &restored), 0);
+    ck_assert_uint_eq(hash_of(restored), hash_of(env));
 }
 
 TEST(it_is_as_of_when_reading_began)
@@ -188,38 +189,38 @@ TEST(a_chunk_left_out_or_repeated_is_told)
 {
     read_all();
     for (size_t at = 0; at < chunk_count; at += at < 3 || at + 4 > chunk_count ? 1 : 5) {
-        scope(snapshot_writer_free) struct snapshot_writer *left_out = begin();
-        struct env *image = NULL;
+        scope(snapshot_writer_free) struct snapshot_writer *left_out = open_writer();
+        struct env *restored = NULL;
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < chunk_count; i++)
-            r = i == at ? 0 : give(left_out, i);
+            r = i == at ? 0 : write_chunk(left_out, i);
         if (r == 0)
-            r = snapshot_finish(left_out, &image);
+            r = snapshot_finish(left_out, &restored);
         ck_assert(r == SNAPSHOT_BAD || r == SNAPSHOT_MISMATCH);
-        ck_assert_ptr_null(image);
+        ck_assert_ptr_null(restored);
         snapshot_writer_free(steal(left_out));
-        left_out = begin();
+        left_out = open_writer();
         r = 0;
         for (size_t i = 0; r == 0 && i <= at; i++)
-            r = give(left_out, i);
+            r = write_chunk(left_out, i);
         ck_assert_int_eq(r, 0);
-        ck_assert_int_eq(give(left_out, at), SNAPSHOT_BAD);
+        ck_assert_int_eq(write_chunk(left_out, at), SNAPSHOT_BAD);
     }
 }
 
-/* Everything that was read, with a checksum that fits, to the end. */
-static int give_all(void)
+/* Write all chunks with valid checksums and finish the snapshot. */
+static int write_all_chunks(void)
 {
-    scope(snapshot_writer_free) struct snapshot_writer *writer = begin();
-    scope(env_free) struct env *image = NULL;
+    scope(snapshot_writer_free) struct snapshot_writer *writer = open_writer();
+    scope(env_free) struct env *restored = NULL;
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < chunk_count; i++)
-        r = give(writer, i);
+        r = write_chunk(writer, i);
     if (r == 0)
-        r = snapshot_finish(writer, &image);
-    ck_assert(r == 0 || !image);
+        r = snapshot_finish(writer, &restored);
+    ck_assert(r == 0 || !restored);
     return r;
 }
 
@@ -232,12 +233,12 @@ TEST(chunks_that_changed_places_are_told)
 
         chunks[i] = chunks[i + 1];
         chunks[i + 1] = other;
-        r = give_all();
+        r = write_all_chunks();
         ck_assert(r == SNAPSHOT_BAD || r == SNAPSHOT_MISMATCH);
         chunks[i + 1] = chunks[i];
         chunks[i] = other;
     }
-    ck_assert_int_eq(give_all(), 0);
+    ck_assert_int_eq(write_all_chunks(), 0);
 }
 
 TEST(an_image_cut_short_is_told)
@@ -247,10 +248,10 @@ TEST(an_image_cut_short_is_told)
     read_all();
     all = chunk_count;
     for (chunk_count = 0; chunk_count < all; chunk_count++)
-        ck_assert_int_eq(give_all(), SNAPSHOT_BAD);
+        ck_assert_int_eq(write_all_chunks(), SNAPSHOT_BAD);
 }
 
-/* A record that its chunk lacks, and none else misses. */
+/* Drop a record in a way that leaves every chunk well formed. */
 TEST(a_chunk_without_its_last_record_is_told)
 {
     struct buffer *chunk;
@@ -267,10 +268,10 @@ TEST(a_chunk_without_its_last_record_is_told)
     ck_assert_uint_gt(last, 1);
     len = chunk->len;
     chunk->len = last;
-    ck_assert_int_eq(give_all(), SNAPSHOT_MISMATCH);
+    ck_assert_int_eq(write_all_chunks(), SNAPSHOT_MISMATCH);
     chunk->len = len;
-    chunk->base[len - 1] ^= 1; /* Of the last record's value. */
-    ck_assert_int_eq(give_all(), SNAPSHOT_MISMATCH);
+    chunk->base[len - 1] ^= 1; /* A byte of the last record's value. */
+    ck_assert_int_eq(write_all_chunks(), SNAPSHOT_MISMATCH);
 }
 
 TEST(every_byte_of_the_end_counts)
@@ -281,12 +282,12 @@ TEST(every_byte_of_the_end_counts)
     end = &chunks[chunk_count - 1];
     for (size_t i = 1; i < end->len; i++) {
         end->base[i] ^= 0x40;
-        ck_assert_int_eq(give_all(), SNAPSHOT_MISMATCH);
+        ck_assert_int_eq(write_all_chunks(), SNAPSHOT_MISMATCH);
         end->base[i] ^= 0x40;
     }
-    ck_assert_int_eq(give_all(), 0);
+    ck_assert_int_eq(write_all_chunks(), 0);
     end->len--;
-    ck_assert_int_eq(give_all(), SNAPSHOT_BAD);
+    ck_assert_int_eq(write_all_chunks(), SNAPSHOT_BAD);
 }
 
 TEST(what_the_head_says_counts)
@@ -294,9 +295,9 @@ TEST(what_the_head_says_counts)
     struct buffer *head = &chunks[0];
 
     read_all();
-    for (size_t i = 10; i < head->len; i++) { /* Behind what tells the version. */
+    for (size_t i = 10; i < head->len; i++) { /* Skip the version bytes. */
         head->base[i] ^= 1;
-        ck_assert_int_eq(give_all(), SNAPSHOT_MISMATCH);
+        ck_assert_int_eq(write_all_chunks(), SNAPSHOT_MISMATCH);
         head->base[i] ^= 1;
     }
 }
@@ -308,27 +309,27 @@ TEST(any_bytes_end_in_a_result)
     rng_seed(&rng, 5);
     read_all();
     for (int round = 0; round < 40; round++) {
-        scope(snapshot_writer_free) struct snapshot_writer *writer = begin();
+        scope(snapshot_writer_free) struct snapshot_writer *writer = open_writer();
         size_t bad = rng_next(&rng) % chunk_count;
         struct buffer *chunk = &chunks[bad];
         size_t at = rng_next(&rng) % chunk->len;
         uint8_t before = chunk->base[at];
         uint32_t crc = crc32c(0, chunk->base, chunk->len);
-        struct env *image = NULL;
+        struct env *restored = NULL;
         int r = 0;
 
         for (size_t i = 0; i < bad; i++)
-            ck_assert_int_eq(give(writer, i), 0);
+            ck_assert_int_eq(write_chunk(writer, i), 0);
         chunk->base[at] = (uint8_t)(before + 1 + rng_next(&rng) % 255);
         ck_assert_int_eq(snapshot_write(writer, (struct bytes){chunk->base, chunk->len}, crc),
                          SNAPSHOT_BAD);
         for (size_t i = bad; r == 0 && i < chunk_count; i++)
-            r = give(writer, i); /* With a checksum that fits. */
+            r = write_chunk(writer, i); /* With a valid checksum. */
         chunk->base[at] = before;
         if (r == 0)
-            r = snapshot_finish(writer, &image);
+            r = snapshot_finish(writer, &restored);
         ck_assert(r == SNAPSHOT_BAD || r == SNAPSHOT_MISMATCH);
-        ck_assert_ptr_null(image);
+        ck_assert_ptr_null(restored);
     }
 }
 

@@ -1,5 +1,5 @@
 /*
- * What a spawned child gets of our descriptors, environment, group and signals.
+ * Test which descriptors, environment, process group and signal handling a spawned child inherits.
  */
 #include <check.h>
 #include <errno.h>
@@ -21,7 +21,7 @@ static void tear_down(void)
 
 SUITE(.tear_down = tear_down);
 
-/* Run a script of sh, and return what it prints. */
+/* Run a shell script and return its output. */
 static const char *run(struct spawn spawn, const char *script)
 {
     int ends[2];

@@ -1,5 +1,5 @@
 /*
- * What an operator reads when a manager's state cannot be begun with.
+ * Test the messages that an operator sees when a manager cannot start from its state.
  */
 #include <check.h>
 #include <errno.h>
@@ -56,12 +56,12 @@ static void tear_down(void)
     ck_assert_int_eq(env_remove(dir), 0);
 }
 
-static void ck_assert_said(int r, const char *words)
+static void ck_assert_message(int r, const char *expected)
 {
-    char *said = start_problem(env, r);
+    char *message = start_problem(env, r);
 
-    ck_assert_msg(strstr(said, words) != NULL, "said: %s", said);
-    free(said);
+    ck_assert_msg(strstr(message, expected) != NULL, "said: %s", message);
+    free(message);
 }
 
 TEST(a_damaged_entry_is_named_with_what_to_do)
@@ -70,9 +70,9 @@ TEST(a_damaged_entry_is_named_with_what_to_do)
 
     be64_put(key, 7);
     put(TABLE_LOG, key, sizeof key, "not what was written", 20);
-    ck_assert_said(-EUCLEAN, "log entry 7 is damaged: its checksum does not fit");
-    ck_assert_said(-EUCLEAN, "join them anew");
-    ck_assert_said(-EUCLEAN, "restore a backup");
+    ck_assert_message(-EUCLEAN, "log entry 7 is damaged: its checksum does not match");
+    ck_assert_message(-EUCLEAN, "join them again");
+    ck_assert_message(-EUCLEAN, "restore a backup");
 }
 
 TEST(a_missing_entry_is_named)
@@ -84,12 +84,12 @@ TEST(a_missing_entry_is_named)
     ck_assert_int_eq(env_write(env, &txn), 0);
     ck_assert_int_eq(txn_del(txn, TABLE_LOG, (struct bytes){key, sizeof key}), 0);
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
-    ck_assert_said(-EUCLEAN, "log entry 6 is damaged");
+    ck_assert_message(-EUCLEAN, "log entry 6 is damaged");
 }
 
 TEST(damage_elsewhere_is_said_to_be_there)
 {
-    ck_assert_said(-EUCLEAN, "its content is damaged; if other managers are well");
+    ck_assert_message(-EUCLEAN, "its content is damaged; if other managers are healthy");
 }
 
 TEST(other_formats_are_told_apart)
@@ -100,12 +100,12 @@ TEST(other_formats_are_told_apart)
     put_format(LOG_FORMAT + 7);
     r = manager_identity_load(env, &self);
     ck_assert_int_eq(r, -EPROTONOSUPPORT);
-    ck_assert_said(r, "it is of format 9, written by a newer version");
+    ck_assert_message(r, "the state has format 9, written by a newer version");
     put_format(1);
     r = manager_identity_load(env, &self);
     ck_assert_int_eq(r, -EPROTOTYPE);
-    ck_assert_said(r, "it is of format 1, written by an older version");
-    ck_assert_said(r, "this one reads format 2");
+    ck_assert_message(r, "the state has format 1, written by an older version");
+    ck_assert_message(r, "this version reads format 2");
 }
 
 TEST(without_a_database_something_is_said)
@@ -113,13 +113,13 @@ TEST(without_a_database_something_is_said)
     struct env *was = env;
 
     env = NULL;
-    ck_assert_said(-EUCLEAN, "its content is damaged");
-    ck_assert_said(-EUSERS, "another process is using it");
-    ck_assert_said(-EADDRNOTAVAIL,
-                   "this machine has no such address: --bind is where this manager listens, "
-                   "--advertise where others reach it");
-    ck_assert_said(-EACCES, "Permission denied");
-    ck_assert_said(-EIO, "Input/output error: the disk failed");
+    ck_assert_message(-EUCLEAN, "its content is damaged");
+    ck_assert_message(-EUSERS, "another process is using it");
+    ck_assert_message(-EADDRNOTAVAIL,
+                      "this machine has no such address: --bind is where this manager listens, "
+                      "--advertise where others reach it");
+    ck_assert_message(-EACCES, "Permission denied");
+    ck_assert_message(-EIO, "Input/output error: the disk failed");
     env = was;
 }
 

@@ -1,4 +1,4 @@
-/* The log of state changes: what apply notes, how long it is kept, and how it is read. */
+/* Test the state change log: what apply records, how long it is retained, and how it is read. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -38,8 +38,8 @@ static int print_change(void *context, const struct state_change *change)
     return 0;
 }
 
-/* Assert what was noted since the last call, and let time pass. */
-static void ck_assert_noted(const char *expected)
+/* Assert which changes were recorded since the last call, then advance time. */
+static void ck_assert_recorded(const char *expected)
 {
     scope(buffer_fini) struct buffer text = {0};
     uint64_t lost;
@@ -66,7 +66,7 @@ static size_t records(void)
     return count;
 }
 
-static void begin(uint32_t level)
+static void set_up_at_level(uint32_t level)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
@@ -79,11 +79,11 @@ static void begin(uint32_t level)
     worker = register_worker(1, "", 1 << 20, 1 << 20, 1);
     register_definition("web", 1, 1, 0);
     service = create_service("web", "web:1", 1, 1);
-    ck_assert_noted(
+    ck_assert_recorded(
         level < 2 ? "" : ID_1 " status 0 connected;SERVICE_DEPLOYMENT_IN_PROGRESS " FIRST ";");
 }
 
-/* Takes the message, which may be NULL. */
+/* Takes ownership of `message`, which may be NULL. */
 static void note(uint64_t completed_seq, bool steady, char *message)
 {
     Command__NoteService body = COMMAND__NOTE_SERVICE__INIT;
@@ -118,56 +118,56 @@ TEST(nothing_is_kept_before_level_2)
 {
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
 
-    begin(1);
+    set_up_at_level(1);
     place_tasks(service, 1, 7, 1, worker);
     ck_assert_uint_eq(records(), 0);
     raise.level = 2;
     APPLY(RAISE_LEVEL, raise_level, &raise);
     report(worker, 7, RUNNING, w.now_ms, 0, "");
-    ck_assert_noted(ID_7 " RUNNING v2;");
+    ck_assert_recorded(ID_7 " RUNNING v2;");
 }
 
 TEST(a_task_s_states_outlive_its_record)
 {
     uint64_t seq;
 
-    begin(2);
+    set_up_at_level(2);
     place_tasks(service, 1, 7, 1, worker);
     report(worker, 7, RUNNING, w.now_ms, 0, "");
     stop_task(ID_7, "enough");
     report(worker, 7, STOPPED, w.now_ms, w.now_ms, "");
     expire(w.now_ms + 1, 0, 10);
     ck_assert_int_eq(table_task_seq(w.txn, ID_7, &seq), TABLE_ABSENT);
-    ck_assert_noted(ID_7 " PENDING v1;" ID_7 " RUNNING v2;" ID_7 " RUNNING to stop v3;" ID_7
-                         " STOPPED to stop v4;");
+    ck_assert_recorded(ID_7 " PENDING v1;" ID_7 " RUNNING v2;" ID_7 " RUNNING to stop v3;" ID_7
+                            " STOPPED to stop v4;");
 }
 
 TEST(an_instance_is_noted_when_its_status_or_connection_changes)
 {
-    begin(2);
+    set_up_at_level(2);
     register_worker(1, "", 1 << 20, 1 << 20, 2);
-    ck_assert_noted("");
+    ck_assert_recorded("");
     drain();
     drain();
-    ck_assert_noted(ID_1 " status 1 connected;");
+    ck_assert_recorded(ID_1 " status 1 connected;");
     lose_worker(worker);
     lose_worker(worker);
-    ck_assert_noted(ID_1 " status 1 silent;");
+    ck_assert_recorded(ID_1 " status 1 silent;");
     register_worker(1, "", 1 << 20, 1 << 20, 3);
-    ck_assert_noted(ID_1 " status 1 connected;");
+    ck_assert_recorded(ID_1 " status 1 connected;");
 }
 
 TEST(services_and_deployments_are_noted_by_ecs_s_names)
 {
-    begin(2);
+    set_up_at_level(2);
     note(0, false, event_unplaced("web", &(struct place_result){.reason = PLACE_NO_WORKERS}));
     note(0, false, event_stuck("web"));
-    ck_assert_noted("SERVICE_TASK_PLACEMENT_FAILURE;");
+    ck_assert_recorded("SERVICE_TASK_PLACEMENT_FAILURE;");
     note(1, true, NULL);
     note(1, true, NULL);
-    ck_assert_noted("SERVICE_DEPLOYMENT_COMPLETED " FIRST ";SERVICE_STEADY_STATE;");
+    ck_assert_recorded("SERVICE_DEPLOYMENT_COMPLETED " FIRST ";SERVICE_STEADY_STATE;");
     update_service("web", -1, NULL, true);
-    ck_assert_noted("SERVICE_DEPLOYMENT_IN_PROGRESS " SECOND ";");
+    ck_assert_recorded("SERVICE_DEPLOYMENT_IN_PROGRESS " SECOND ";");
 }
 
 static int print_names(void *context, const struct state_change *change)
@@ -180,7 +180,7 @@ TEST(a_service_whose_tasks_do_not_start_is_noted_once)
     scope(buffer_fini) struct buffer text = {0};
     uint64_t lost;
 
-    begin(2);
+    set_up_at_level(2);
     for (unsigned task = 1; task <= 5; task++) {
         place_tasks(service, 1, task, 1, worker);
         report(worker, task, STOPPED, 0, w.now_ms, "no such image");
@@ -198,7 +198,7 @@ TEST(a_deployment_that_fails_is_followed_by_the_one_that_it_goes_back_to)
     scope(buffer_fini) struct buffer text = {0};
     uint64_t lost;
 
-    begin(2);
+    set_up_at_level(2);
     note(1, true, NULL);
     breaker.has_enable = breaker.enable = breaker.has_rollback = breaker.rollback = true;
     configuration.deployment_circuit_breaker = &breaker;
@@ -222,7 +222,7 @@ TEST(a_command_writes_one_record_or_none)
 {
     size_t before;
 
-    begin(2);
+    set_up_at_level(2);
     before = records();
     create_cluster("other");
     update_service("web", 100, NULL, false);
@@ -233,7 +233,7 @@ TEST(a_command_writes_one_record_or_none)
 }
 
 struct span {
-    uint64_t first, count, most;
+    uint64_t first, count, max_count;
 };
 
 static int count_change(void *context, const struct state_change *change)
@@ -243,15 +243,15 @@ static int count_change(void *context, const struct state_change *change)
     if (span->count == 0)
         span->first = change->number;
     ck_assert(change->number == span->first + span->count);
-    return ++span->count == span->most;
+    return ++span->count == span->max_count;
 }
 
 TEST(the_oldest_go_first_and_a_late_reader_learns_how_many)
 {
-    struct span all = {0}, page = {.most = 3}, none = {0};
+    struct span all = {0}, page = {.max_count = 3}, none = {0};
     uint64_t lost;
 
-    begin(2);
+    set_up_at_level(2);
     place_tasks(service, 1, 1, 26500, worker);
     lose_worker(worker);
     ck_assert_uint_eq(last(), 2 + 26500 + 1 + 26500);
@@ -277,7 +277,7 @@ TEST(a_record_that_is_cut_or_missing_is_found)
     struct bytes value;
     struct key key;
 
-    begin(2);
+    set_up_at_level(2);
     drain();
     key_seq(&key, 2);
     ck_assert_int_eq(txn_get(w.txn, TABLE_STATE_CHANGE, key_bytes(&key), &value), 0);

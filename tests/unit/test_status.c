@@ -1,5 +1,5 @@
 /*
- * What a lab tells of itself: the shape of the JSON is a contract.
+ * Test a lab's status output. The shape of the JSON is a contract.
  */
 #include <arpa/inet.h>
 #include <check.h>
@@ -24,7 +24,7 @@ static void changed(void *owner, size_t node, bool running)
     (void)owner, (void)node, (void)running;
 }
 
-/* A lab in which nothing runs but the front, and this test, which is w1. */
+/* Set up a lab in which only the front end runs; this process acts as w1. */
 static void set_up(void)
 {
     struct supervisor_options supervisor = {.dir = dir, .binary = "cais", .changed = changed};
@@ -100,7 +100,7 @@ TEST(people_see_nodes_and_faults)
     ck_assert_int_eq(faults_cut(lab.faults, (struct faults_between){"m1", "zone:b", true}), 0);
     ck_assert_int_eq(faults_delay(lab.faults, (struct faults_between){"m1", "m3", false}, 30, 5),
                      0);
-    faults_set_dark(lab.faults, 2, true);
+    faults_set_zone_failed(lab.faults, 2, true);
     status = status_of(&lab);
     status_print(status, to);
     fclose(to);

@@ -1,11 +1,11 @@
-/* How many tasks the steps of a scaling policy ask for. */
+/* Test the task counts that step scaling policies request. */
 #include <math.h>
 #include <string.h>
 
 #include "server/api/autoscaling/steps.h"
 #include "tests/unit/cases.h"
 
-/* An alarm at 50: from there on +10 %, from 60 on +20 %, from 70 on +30 %; and the same below. */
+/* For an alarm at 50: +10 % from 50, +20 % from 60, +30 % from 70; IN mirrors this below 50. */
 #define OUT                                                                                        \
     3,                                                                                             \
     {                                                                                              \
@@ -46,7 +46,7 @@
 
 static const struct {
     enum step_kind kind;
-    uint32_t least;
+    uint32_t min_change;
     size_t count;
     struct step steps[LIMIT_STEP_ADJUSTMENTS];
     bool above;
@@ -58,8 +58,8 @@ static const struct {
     {STEP_PERCENT, 0, OUT, true, 10, 10, 12},
     {STEP_PERCENT, 0, OUT, true, 200, 10, 13},
     {STEP_PERCENT, 0, OUT, true, -1, 10, 10},
-    {STEP_PERCENT, 0, OUT, true, 200, 15, 19}, /* 4.5 are 4, */
-    {STEP_PERCENT, 0, OUT, true, 0, 3, 4},     /* and 0.3 is 1. */
+    {STEP_PERCENT, 0, OUT, true, 200, 15, 19}, /* 4.5 rounds down to 4. */
+    {STEP_PERCENT, 0, OUT, true, 0, 3, 4},     /* 0.3 rounds up to 1. */
     {STEP_PERCENT, 2, OUT, true, 0, 10, 12},   /* At least two at a time. */
     {STEP_PERCENT, 2, OUT, true, 0, 0, 2},
     {STEP_PERCENT, 0, OUT, true, 0, 0, 0},
@@ -76,11 +76,11 @@ static const struct {
 
 TEST(the_step_of_the_breach_counts, .rows = ROWS(rows))
 {
-    struct step_rules rules = {rows[_i].kind, rows[_i].least, .count = rows[_i].count};
+    struct step_rules rules = {rows[_i].kind, rows[_i].min_change, .count = rows[_i].count};
     uint32_t wanted;
 
     memcpy(rules.steps, rows[_i].steps, sizeof rules.steps);
-    wanted = step_wanted(&rules, rows[_i].above, rows[_i].breach, rows[_i].present);
+    wanted = step_desired_count(&rules, rows[_i].above, rows[_i].breach, rows[_i].present);
 
     ck_assert_msg(wanted == rows[_i].wanted, "row %d: %u", _i, wanted);
 }

@@ -28,30 +28,30 @@ static void handle(int number)
     (void)number;
 }
 
-/* What the child does with SIGTERM, and whether that is hearing it. */
+/* How the child treats SIGTERM, and whether that counts as handling it. */
 static const struct {
     void (*handler)(int number);
-    bool blocked, parent, heard, widow;
-} ways[] = {
+    bool blocked, parent, is_handled, has_zombie;
+} cases[] = {
     {SIG_DFL, false, false, false, false}, {SIG_IGN, false, false, true, false},
     {handle, false, false, true, false},   {SIG_DFL, true, false, true, false},
     {SIG_DFL, false, true, true, false},   {SIG_DFL, false, false, false, true},
 };
 
-static _Noreturn void live(size_t way, int ready)
+static _Noreturn void run_child(size_t row, int ready)
 {
     sigset_t set;
 
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
-    sigprocmask(ways[way].blocked ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL);
-    signal(SIGTERM, ways[way].handler);
-    if (ways[way].parent && fork() == 0) {
+    sigprocmask(cases[row].blocked ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL);
+    signal(SIGTERM, cases[row].handler);
+    if (cases[row].parent && fork() == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         for (;;)
             pause();
     }
-    if (ways[way].widow) {
+    if (cases[row].has_zombie) {
         siginfo_t info;
 
         if (fork() == 0)
@@ -64,7 +64,7 @@ static _Noreturn void live(size_t way, int ready)
         pause();
 }
 
-TEST(a_process_hears_what_it_handles_or_its_child_might, .rows = ROWS(ways))
+TEST(a_process_hears_what_it_handles_or_its_child_might, .rows = ROWS(cases))
 {
     int ends[2];
     pid_t pid;
@@ -73,9 +73,9 @@ TEST(a_process_hears_what_it_handles_or_its_child_might, .rows = ROWS(ways))
     ck_assert_int_eq(pipe(ends), 0);
     pid = fork();
     if (pid == 0)
-        live((size_t)_i, ends[1]);
+        run_child((size_t)_i, ends[1]);
     ck_assert_int_eq(read(ends[0], &byte, 1), 1);
-    ck_assert_int_eq(stop_signal_is_heard(pid, SIGTERM), ways[_i].heard);
+    ck_assert_int_eq(stop_signal_has_effect(pid, SIGTERM), cases[_i].is_handled);
     kill(pid, SIGKILL);
     waitpid(pid, NULL, 0);
     close(ends[0]);

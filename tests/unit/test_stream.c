@@ -45,7 +45,8 @@ TEST(bytes_arrive_in_the_order_they_were_written)
 
     far.echoes = true;
     ck_assert_int_eq(try_connect(here, NULL, HANG_MS, &near), 0);
-    for (unsigned i = 0; i < 200; i++) { /* Written before the connection stands; odd sizes. */
+    /* Odd sizes, written before the connection is established. */
+    for (unsigned i = 0; i < 200; i++) {
         struct buffer piece = {0};
 
         memset(buffer_extend(&piece, i * 331 % 40000 + 1), (int)i, i * 331 % 40000 + 1);
@@ -80,7 +81,7 @@ TEST(a_write_just_before_the_loop_blocks_leaves_at_once)
     uv_prepare_start(&prepare, write_once);
     loop_until(far.got.len == 20);
     ck_assert_str_eq(buffer_text(&far.got), "at the end of a turn");
-    ck_assert_uint_lt(loop_waited_ms(), 5000); /* Not when some timer comes by. */
+    ck_assert_uint_lt(loop_waited_ms(), 5000); /* The write did not wait for an unrelated timer. */
     uv_close((uv_handle_t *)&prepare, NULL);
 }
 
@@ -133,7 +134,7 @@ TEST(connecting_takes_no_longer_than_allowed, .in = "connections")
     struct sockaddr_storage silent = here;
     socklen_t len = sizeof silent;
 
-    address_set_port(&silent, 0); /* A backlog that is full answers no one. */
+    address_set_port(&silent, 0); /* A listener with a full backlog does not respond. */
     ck_assert_int_eq(bind(fd, (struct sockaddr *)&silent, sizeof(struct sockaddr_in)), 0);
     ck_assert_int_eq(listen(fd, 0), 0);
     ck_assert_int_eq(getsockname(fd, (struct sockaddr *)&silent, &len), 0);
@@ -158,7 +159,7 @@ TEST(a_connection_leaves_from_the_address_it_was_given, .in = "connections")
     ck_assert_int_eq(try_connect(here, &source, HANG_MS, &near), 0);
     loop_until(far.stream);
     ck_assert_str_eq(address_host(stream_peer(far.stream), host), "127.1.2.3");
-    ck_assert(address_is(stream_peer(near.stream), &here));
+    ck_assert(address_equals(stream_peer(near.stream), &here));
 }
 
 TEST(a_source_that_is_not_ours_is_refused, .in = "connections")
@@ -216,7 +217,7 @@ TEST(who_asks_is_called_once_when_there_is_room)
 {
     ck_assert_int_eq(try_connect(here, NULL, HANG_MS, &near), 0);
     near.inside++;
-    stream_ask(near.stream);
+    stream_request_writable(near.stream);
     near.inside--;
     ck_assert_int_eq(near.writable, 0);
     loop_until(near.writable);
@@ -228,7 +229,7 @@ TEST(who_asks_is_called_once_when_there_is_room)
 
 TEST(a_stream_may_be_closed_from_its_own_callback)
 {
-    far.closes_when_it_hears = true;
+    far.closes_on_receive = true;
     connect_here();
     ck_assert_int_eq(stream_write(near.stream, text("hello")), 0);
     loop_until(far.closed);

@@ -1,4 +1,4 @@
-/* Sessions: tokens that say all of a session, and credentials that are made of them. */
+/* Test STS sessions: self-contained tokens and the credentials derived from them. */
 #include "proto/base/mem.h"
 #include "server/api/sts/session.h"
 #include "server/base/random_bytes.h"
@@ -85,7 +85,7 @@ TEST(a_token_that_was_changed_anywhere_is_refused)
         ck_assert_int_eq(
             session_open(&settings, credentials.key, credentials.token, &session, secret),
             SESSION_INVALID);
-        *at = '\0'; /* Cut off there. */
+        *at = '\0'; /* Truncate the token here. */
         ck_assert_int_eq(
             session_open(&settings, credentials.key, credentials.token, &session, secret),
             SESSION_INVALID);

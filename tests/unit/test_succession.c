@@ -1,5 +1,5 @@
 /*
- * Who waits for whom. Tasks 1 to 9 write where the workingDirectory of their definition says.
+ * Test which tasks wait for which. Tasks 1 to 9 write to the workingDirectory of their definition.
  */
 #include <stdlib.h>
 
@@ -10,18 +10,18 @@
 
 enum { NOW_MS = 1000, STOP_MS = 30000, CLEAR_MS = 120000 };
 
-static struct succession *succession;
-static struct buffer told;
+static struct sequencer *succession;
+static struct buffer calls;
 static struct list events;
 
-/* ---- a runtime that writes down what it is told */
+/* ---- a mock runtime that logs its calls */
 
 static void runtime_start(struct runtime *runtime, const Worker__Assignment *assignment,
                           const Ecs__RegisterTaskDefinitionRequest *definition,
                           const struct given_secrets *secrets)
 {
     (void)runtime, (void)definition;
-    buffer_append_format(&told, "start %lu%s%s, ", bench_number(assignment->task_id),
+    buffer_append_format(&calls, "start %lu%s%s, ", bench_number(assignment->task_id),
                          secrets->count ? " with " : "",
                          secrets->count ? secrets->items[0]->value : "");
 }
@@ -29,17 +29,18 @@ static void runtime_start(struct runtime *runtime, const Worker__Assignment *ass
 static void runtime_stop(struct runtime *runtime, const char *task_id)
 {
     (void)runtime;
-    buffer_append_format(&told, "stop %lu, ", bench_number(task_id));
+    buffer_append_format(&calls, "stop %lu, ", bench_number(task_id));
 }
 
 static void runtime_places(struct runtime *runtime,
-                           const Ecs__RegisterTaskDefinitionRequest *definition, struct places *out)
+                           const Ecs__RegisterTaskDefinitionRequest *definition,
+                           struct locations *out)
 {
     const char *place = definition->container_definitions[0]->working_directory;
 
     (void)runtime;
     if (place)
-        places_add(out, mem_string(place));
+        locations_add(out, mem_string(place));
 }
 
 static Command__TaskReport *runtime_next(struct runtime *runtime)
@@ -52,19 +53,19 @@ static const struct runtime_ops ops = {
     .name = "test",
     .start = runtime_start,
     .stop = runtime_stop,
-    .places = runtime_places,
+    .writable_locations = runtime_places,
     .next = runtime_next,
 };
 
 static struct runtime runtime = {&ops};
 
-static void told_is(const char *text)
+static void assert_calls(const char *text)
 {
-    ck_assert_str_eq(buffer_text(&told), text);
-    buffer_clear(&told);
+    ck_assert_str_eq(buffer_text(&calls), text);
+    buffer_clear(&calls);
 }
 
-/* ---- what the world does */
+/* ---- external events */
 
 static Ecs__RegisterTaskDefinitionRequest *definition_at(const char *place)
 {
@@ -86,7 +87,7 @@ static void start(unsigned number, const char *place)
     const struct given_secrets given = {secrets, number == 9};
 
     secret.value = "x";
-    succession_start(succession, assignment, definition, &given);
+    sequencer_start(succession, assignment, definition, &given);
     message_free(&definition->base);
     message_free(&assignment->base);
 }
@@ -96,7 +97,7 @@ static void adopt(unsigned number, const char *place, bool ends)
     scope(text_free) char *id = bench_id(number);
     Ecs__RegisterTaskDefinitionRequest *definition = definition_at(place);
 
-    succession_adopt(succession, id, definition, ends);
+    sequencer_adopt(succession, id, definition, ends);
     message_free(&definition->base);
 }
 
@@ -104,7 +105,7 @@ static void stop(unsigned number)
 {
     scope(text_free) char *id = bench_id(number);
 
-    succession_stop(succession, id, 0);
+    sequencer_stop(succession, id, 0);
 }
 
 static void becomes(unsigned number, State__TaskState state)
@@ -114,8 +115,8 @@ static void becomes(unsigned number, State__TaskState state)
     report_push(&events, report_new(id, state));
 }
 
-/* A turn: the events are these, as "2 PENDING after 1". */
-static void turn_tells(uint64_t now_ms, const char *expected)
+/* Run one turn and assert its events, written like "2 PENDING after 1". */
+static void assert_turn_reports(uint64_t now_ms, const char *expected)
 {
     static const char *const states[] = {
         [STATE__TASK_STATE__TASK_PENDING] = "PENDING",
@@ -123,38 +124,38 @@ static void turn_tells(uint64_t now_ms, const char *expected)
         [STATE__TASK_STATE__TASK_STOPPING] = "STOPPING",
         [STATE__TASK_STATE__TASK_STOPPED] = "STOPPED",
     };
-    scope(buffer_fini) struct buffer heard = {0};
+    scope(buffer_fini) struct buffer reported = {0};
     Command__TaskReport *report;
 
-    succession_turn(succession, now_ms, now_ms);
-    while ((report = succession_next(succession))) {
+    sequencer_turn(succession, now_ms, now_ms);
+    while ((report = sequencer_next(succession))) {
         const char *why = report->n_containers ? strstr(report->containers[0]->reason, "task ")
                                                : strstr(report->reason, "task ");
 
-        buffer_append_format(&heard, "%lu %s", bench_number(report->task_id),
+        buffer_append_format(&reported, "%lu %s", bench_number(report->task_id),
                              states[report->state]);
         if (why) {
             scope(text_free) char *before = mem_format("%.32s", why + strlen("task "));
 
-            buffer_append_format(&heard, " after %lu", bench_number(before));
+            buffer_append_format(&reported, " after %lu", bench_number(before));
         }
-        buffer_append_text(&heard, ", ");
+        buffer_append_text(&reported, ", ");
         report_free(report);
     }
-    ck_assert_str_eq(buffer_text(&heard), expected);
+    ck_assert_str_eq(buffer_text(&reported), expected);
 }
 
 static void set_up(void)
 {
     list_init(&events);
-    succession = succession_new(&runtime);
-    turn_tells(NOW_MS, "");
+    succession = sequencer_new(&runtime);
+    assert_turn_reports(NOW_MS, "");
 }
 
 static void tear_down(void)
 {
-    succession_free(succession);
-    buffer_fini(&told);
+    sequencer_free(succession);
+    buffer_fini(&calls);
 }
 
 /* ---- claims */
@@ -164,14 +165,14 @@ TEST(who_comes_after_one_that_stops_waits_until_that_has_ended)
     start(1, "/db/");
     stop(1);
     start(2, "/db/");
-    told_is("start 1, stop 1, ");
-    turn_tells(NOW_MS, "2 PENDING after 1, ");
+    assert_calls("start 1, stop 1, ");
+    assert_turn_reports(NOW_MS, "2 PENDING after 1, ");
     becomes(1, STATE__TASK_STATE__TASK_STOPPING);
-    turn_tells(NOW_MS, "1 STOPPING, ");
-    told_is("");
+    assert_turn_reports(NOW_MS, "1 STOPPING, ");
+    assert_calls("");
     becomes(1, STATE__TASK_STATE__TASK_STOPPED);
-    turn_tells(NOW_MS, "1 STOPPED, 2 PENDING, ");
-    told_is("start 2, ");
+    assert_turn_reports(NOW_MS, "1 STOPPED, 2 PENDING, ");
+    assert_calls("start 2, ");
 }
 
 TEST(one_that_drains_is_waited_for_however_long_that_takes)
@@ -179,23 +180,23 @@ TEST(one_that_drains_is_waited_for_however_long_that_takes)
     scope(text_free) char *id = bench_id(1);
 
     start(1, "/db/");
-    succession_drain(succession, id);
+    sequencer_drain(succession, id);
     start(2, "/db/");
-    turn_tells(NOW_MS, "2 PENDING after 1, ");
-    turn_tells(NOW_MS + 3600 * 1000, "");
+    assert_turn_reports(NOW_MS, "2 PENDING after 1, ");
+    assert_turn_reports(NOW_MS + 3600 * 1000, "");
     stop(1);
-    turn_tells(NOW_MS + 3600 * 1000, "");
+    assert_turn_reports(NOW_MS + 3600 * 1000, "");
     becomes(1, STATE__TASK_STATE__TASK_STOPPED);
-    turn_tells(NOW_MS + 3600 * 1000, "1 STOPPED, 2 PENDING, ");
-    told_is("start 1, stop 1, start 2, ");
+    assert_turn_reports(NOW_MS + 3600 * 1000, "1 STOPPED, 2 PENDING, ");
+    assert_calls("start 1, stop 1, start 2, ");
 }
 
 TEST(those_that_are_to_run_may_run_together)
 {
     start(1, "/db/");
     start(2, "/db/");
-    turn_tells(NOW_MS, "");
-    told_is("start 1, start 2, ");
+    assert_turn_reports(NOW_MS, "");
+    assert_calls("start 1, start 2, ");
 }
 
 TEST(who_writes_elsewhere_does_not_wait)
@@ -205,17 +206,17 @@ TEST(who_writes_elsewhere_does_not_wait)
     start(2, "/other/");
     start(3, NULL);
     start(4, "/db/inner/");
-    told_is("start 1, stop 1, start 2, start 3, ");
+    assert_calls("start 1, stop 1, start 2, start 3, ");
 }
 
 TEST(one_that_ends_by_itself_is_waited_for_too)
 {
     start(1, "/db/");
     becomes(1, STATE__TASK_STATE__TASK_STOPPING);
-    turn_tells(NOW_MS, "1 STOPPING, ");
+    assert_turn_reports(NOW_MS, "1 STOPPING, ");
     start(2, "/db/");
-    turn_tells(NOW_MS, "2 PENDING after 1, ");
-    told_is("start 1, ");
+    assert_turn_reports(NOW_MS, "2 PENDING after 1, ");
+    assert_calls("start 1, ");
 }
 
 TEST(who_waits_has_ended_when_it_is_told_to_stop)
@@ -225,10 +226,10 @@ TEST(who_waits_has_ended_when_it_is_told_to_stop)
     start(2, "/db/");
     stop(2);
     start(3, "/db/");
-    turn_tells(NOW_MS, "2 STOPPED, 3 PENDING after 1, ");
+    assert_turn_reports(NOW_MS, "2 STOPPED, 3 PENDING after 1, ");
     becomes(1, STATE__TASK_STATE__TASK_STOPPED);
-    turn_tells(NOW_MS, "1 STOPPED, 3 PENDING, ");
-    told_is("start 1, stop 1, start 3, ");
+    assert_turn_reports(NOW_MS, "1 STOPPED, 3 PENDING, ");
+    assert_calls("start 1, stop 1, start 3, ");
 }
 
 TEST(who_waits_for_several_names_the_next_one)
@@ -238,12 +239,12 @@ TEST(who_waits_for_several_names_the_next_one)
     stop(1);
     stop(2);
     start(9, "/db/");
-    turn_tells(NOW_MS, "9 PENDING after 1, ");
+    assert_turn_reports(NOW_MS, "9 PENDING after 1, ");
     becomes(1, STATE__TASK_STATE__TASK_STOPPED);
-    turn_tells(NOW_MS, "1 STOPPED, 9 PENDING after 2, ");
+    assert_turn_reports(NOW_MS, "1 STOPPED, 9 PENDING after 2, ");
     becomes(2, STATE__TASK_STATE__TASK_STOPPED);
-    turn_tells(NOW_MS, "2 STOPPED, 9 PENDING, ");
-    told_is("start 1, start 2, stop 1, stop 2, start 9 with x, ");
+    assert_turn_reports(NOW_MS, "2 STOPPED, 9 PENDING, ");
+    assert_calls("start 1, start 2, stop 1, stop 2, start 9 with x, ");
 }
 
 TEST(after_a_restart_who_was_not_started_waits_until_the_managers_have_spoken)
@@ -252,11 +253,11 @@ TEST(after_a_restart_who_was_not_started_waits_until_the_managers_have_spoken)
     adopt(2, "/other/", true);
     start(3, "/db/");
     start(4, "/other/");
-    turn_tells(NOW_MS, "3 PENDING after 1, 4 PENDING after 2, ");
-    told_is("");
-    succession_settle(succession);
-    turn_tells(NOW_MS, "3 PENDING, ");
-    told_is("start 3, ");
+    assert_turn_reports(NOW_MS, "3 PENDING after 1, 4 PENDING after 2, ");
+    assert_calls("");
+    sequencer_confirm_adopted(succession);
+    assert_turn_reports(NOW_MS, "3 PENDING, ");
+    assert_calls("start 3, ");
 }
 
 TEST(who_is_found_by_name_serves_on_for_a_moment)
@@ -264,17 +265,17 @@ TEST(who_is_found_by_name_serves_on_for_a_moment)
     scope(text_free) char *id = bench_id(1);
 
     start(1, "/db/");
-    succession_stop(succession, id, 1500);
+    sequencer_stop(succession, id, 1500);
     start(2, "/db/");
-    turn_tells(NOW_MS, "2 PENDING after 1, ");
-    told_is("start 1, ");
-    ck_assert_uint_eq(succession_deadline_ms(succession), NOW_MS + 1500);
-    turn_tells(NOW_MS + 1499, "");
-    told_is("");
-    turn_tells(NOW_MS + 1500, "");
-    told_is("stop 1, ");
-    turn_tells(NOW_MS + 1600, "");
-    told_is("");
+    assert_turn_reports(NOW_MS, "2 PENDING after 1, ");
+    assert_calls("start 1, ");
+    ck_assert_uint_eq(sequencer_deadline_ms(succession), NOW_MS + 1500);
+    assert_turn_reports(NOW_MS + 1499, "");
+    assert_calls("");
+    assert_turn_reports(NOW_MS + 1500, "");
+    assert_calls("stop 1, ");
+    assert_turn_reports(NOW_MS + 1600, "");
+    assert_calls("");
 }
 
 TEST(nobody_waits_for_one_that_cannot_be_killed)
@@ -282,16 +283,16 @@ TEST(nobody_waits_for_one_that_cannot_be_killed)
     start(1, "/db/");
     stop(1);
     start(2, "/db/");
-    turn_tells(NOW_MS, "2 PENDING after 1, ");
-    ck_assert_uint_eq(succession_deadline_ms(succession), NOW_MS + STOP_MS + CLEAR_MS);
-    turn_tells(NOW_MS + STOP_MS + CLEAR_MS - 1, "");
-    turn_tells(NOW_MS + STOP_MS + CLEAR_MS, "2 STOPPED after 1, ");
+    assert_turn_reports(NOW_MS, "2 PENDING after 1, ");
+    ck_assert_uint_eq(sequencer_deadline_ms(succession), NOW_MS + STOP_MS + CLEAR_MS);
+    assert_turn_reports(NOW_MS + STOP_MS + CLEAR_MS - 1, "");
+    assert_turn_reports(NOW_MS + STOP_MS + CLEAR_MS, "2 STOPPED after 1, ");
     start(3, "/db/");
-    turn_tells(NOW_MS + STOP_MS + CLEAR_MS, "3 STOPPED after 1, ");
+    assert_turn_reports(NOW_MS + STOP_MS + CLEAR_MS, "3 STOPPED after 1, ");
     becomes(1, STATE__TASK_STATE__TASK_STOPPED);
-    turn_tells(NOW_MS + STOP_MS + CLEAR_MS, "1 STOPPED, ");
+    assert_turn_reports(NOW_MS + STOP_MS + CLEAR_MS, "1 STOPPED, ");
     start(4, "/db/");
-    told_is("start 1, stop 1, start 4, ");
+    assert_calls("start 1, stop 1, start 4, ");
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,4 +1,4 @@
-/* What `cais version --check` advises. */
+/* Test the advice given by `cais version --check`. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -18,7 +18,7 @@ static const char *const ascending[] = {"0.1.0",
 TEST(versions_are_ordered_as_dpkg_does, .rows = ROWS(ascending))
 {
     for (int j = 0; j < ROWS(ascending); j++) {
-        int order = survey_compare(ascending[_i], ascending[j]);
+        int order = version_report_compare(ascending[_i], ascending[j]);
 
         ck_assert_int_eq((order > 0) - (order < 0), (_i > j) - (_i < j));
     }
@@ -34,7 +34,7 @@ TEST(versions_are_ordered_as_dpkg_does, .rows = ROWS(ascending))
 static const struct {
     int level;
     const char *managers, *workers;
-    const char *step, *end; /* Of the advice. */
+    const char *step, *end; /* The next step, and the suffix of the advice. */
 } rows[] = {
     {3, LEADER(OURS) VOTER(OURS), WORKER(OURS), "none", "nothing to upgrade."},
     {3, LEADER(OURS), WORKER(OLD ",'status':'INACTIVE'"), "none", "nothing to upgrade."},
@@ -51,7 +51,7 @@ static const struct {
     {2, LEADER(OURS), "", "wait", " m1."},
 };
 
-/* Takes text, which has ' for ". Gives. */
+/* Parse JSON written with ' for ". Takes ownership of `text`. The caller frees the result. */
 static json_t *parse(char *text)
 {
     json_t *json;
@@ -70,7 +70,7 @@ TEST(the_next_step_is_found, .rows = ROWS(rows))
     json_t *managers =
         parse(mem_format("{'level':%d,'managers':[%s]}", rows[_i].level, rows[_i].managers));
     json_t *workers = parse(mem_format("{'workers':[%s]}", rows[_i].workers));
-    json_t *survey = survey_make(&program, managers, workers);
+    json_t *survey = version_report_new(&program, managers, workers);
     const json_t *next = json_object_get(survey, "next");
     const char *advice = reply_text(next, "advice");
 

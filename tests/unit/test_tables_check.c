@@ -1,4 +1,4 @@
-/* tables_check() finds what is wrong: each record or key, once lost, is missed. */
+/* Test that tables_check() detects inconsistencies, including any lost record or key. */
 #include <errno.h>
 
 #include "server/api/operator/tables_write.h"
@@ -6,8 +6,8 @@
 #include "storage/key.h"
 #include "tests/unit/apply_world.h"
 
-/* Something in every table. */
-static void furnish(void)
+/* Put a record in every table. */
+static void populate(void)
 {
     State__Service *service;
     uint64_t worker, seq;
@@ -21,7 +21,7 @@ static void furnish(void)
     state__service__free_unpacked(service, NULL);
 }
 
-/* Gives what the check says. */
+/* Return the difference that tables_check() reports, or NULL. The caller frees the result. */
 static char *verdict(void)
 {
     char *text = NULL;
@@ -70,7 +70,7 @@ TEST(a_lost_key_is_found_in_every_table)
 
         txn_abort(w.txn);
         ck_assert_int_eq(env_write(w.env, &w.txn), 0);
-        furnish();
+        populate();
         ck_assert_ptr_null(verdict());
         del_first(tables[i]);
         text = verdict();
@@ -96,7 +96,7 @@ TEST(a_key_too_many_is_found_in_every_index)
 
         txn_abort(w.txn);
         ck_assert_int_eq(env_write(w.env, &w.txn), 0);
-        furnish();
+        populate();
         ck_assert_int_eq(txn_put(w.txn, tables[i], key, (struct bytes){"", 0}), 0);
         text = verdict();
         ck_assert_msg(text != NULL, "%s", table_names[tables[i]]);
@@ -104,37 +104,37 @@ TEST(a_key_too_many_is_found_in_every_index)
     }
 }
 
-/* Records whose numbers follow from others, each with one that does not. */
+/* Corrupt each kind of record whose counts are derived from other records. */
 TEST(a_wrong_count_is_found_and_named)
 {
     static const struct {
         enum table table;
         const char *record; /* Packed: field 1 is 9. */
-        const char *said;
+        const char *message;
     } cases[] = {
         {TABLE_CLUSTER_COUNT, "\x08\x09",
-         "cluster 1: 9 running, 0 pending, 0 services, 0 workers; not 0, 1, 1, 1"},
-        {TABLE_WORKER_USAGE, "\x08\x09", "worker 1: 0 running, 0 pending; not 0, 1"},
+         "cluster 1: 9 running, 0 pending, 0 services, 0 workers; expected 0, 1, 1, 1"},
+        {TABLE_WORKER_USAGE, "\x08\x09", "worker 1: 0 running, 0 pending; expected 0, 1"},
     };
 
-    furnish();
+    populate();
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct key key;
         struct bytes was;
-        void *kept;
+        void *saved;
         char *text;
 
         key_seq(&key, 1);
         ck_assert_int_eq(txn_get(w.txn, cases[i].table, key_bytes(&key), &was), 0);
-        kept = mem_copy(was.base, was.len);
+        saved = mem_copy(was.base, was.len);
         ck_assert_int_eq(
             txn_put(w.txn, cases[i].table, key_bytes(&key), (struct bytes){cases[i].record, 2}), 0);
         text = verdict();
-        ck_assert_str_eq(text, cases[i].said);
+        ck_assert_str_eq(text, cases[i].message);
         free(text);
         ck_assert_int_eq(
-            txn_put(w.txn, cases[i].table, key_bytes(&key), (struct bytes){kept, was.len}), 0);
-        free(kept);
+            txn_put(w.txn, cases[i].table, key_bytes(&key), (struct bytes){saved, was.len}), 0);
+        free(saved);
         ck_assert_ptr_null(verdict());
     }
 }
@@ -156,7 +156,7 @@ TEST(a_token_under_another_id_is_found)
     key_add_u32(&key, 8);
     ck_assert_int_eq(txn_put(w.txn, TABLE_JOIN_TOKEN, key_bytes(&key), record), 0);
     text = verdict();
-    ck_assert_str_eq(text, "join_token: a record under another id");
+    ck_assert_str_eq(text, "join_token: a record is stored under the wrong id");
     free(text);
 }
 
@@ -166,7 +166,7 @@ TEST(a_record_that_cannot_be_read_is_a_failure_not_a_difference)
     struct key key;
     char *text = NULL;
 
-    furnish();
+    populate();
     key_seq(&key, 1);
     ck_assert_int_eq(txn_put(w.txn, TABLE_CLUSTER, key_bytes(&key), (struct bytes){"\xff", 1}), 0);
     ck_assert_int_eq(table_cluster(w.txn, 1, &cluster), -EUCLEAN);

@@ -1,4 +1,5 @@
-/* Metric filters make samples of log events, and a manager counts each event once. */
+/* Test that metric filters turn log events into samples, and that a manager counts each event
+ * once. */
 #include <errno.h>
 #include <sched.h>
 #include <string.h>
@@ -15,7 +16,7 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 
-/* A group with one filter, of the metric shop/n. */
+/* A log group with one filter, for the metric shop/n. */
 struct group {
     State__LogGroup record;
     Logs__MetricFilter filter, *filters[1];
@@ -56,7 +57,7 @@ static void add_line(struct log_batch *lines, struct log_id id, uint64_t time_ms
 static const struct {
     const char *pattern, *value, *dimension;
     bool has_default;
-    const char *lines;   /* With | between them. */
+    const char *lines;   /* Separated by |. */
     const char *samples; /* "DIMENSION UNIT: VALUExCOUNT …" for each metric. */
 } rows[] = {
     {"ERROR", "1", NULL, false, "ERROR a|INFO|ERROR b", "Count: 1x2 "},
@@ -112,20 +113,21 @@ TEST(an_event_makes_its_sample, .rows = ROWS(rows))
     message_free((ProtobufCMessage *)samples);
 }
 
-/* ---- what is remembered */
+/* ---- deduplication */
 
 TEST(what_is_forgotten_does_not_count_again)
 {
     struct counted *counted = counted_new(4, 100);
 
-    ck_assert_int_eq(counted_note(counted, 99, 100, 200), COUNTED_PERHAPS); /* Before its start. */
+    /* Earlier than the set's start time. */
+    ck_assert_int_eq(counted_add(counted, 99, 100, 200), COUNTED_UNKNOWN);
     for (uint64_t i = 1; i <= 20; i++) {
-        ck_assert_int_eq(counted_note(counted, 8 * i, 100 + i, 200), COUNTED_NOT_YET);
+        ck_assert_int_eq(counted_add(counted, 8 * i, 100 + i, 200), COUNTED_NOT_YET);
         for (uint64_t j = 1; j <= i; j++)
-            ck_assert_int_ne(counted_note(counted, 8 * j, 100 + j, 200), COUNTED_NOT_YET);
+            ck_assert_int_ne(counted_add(counted, 8 * j, 100 + j, 200), COUNTED_NOT_YET);
     }
-    ck_assert_int_eq(counted_note(counted, 8, 101, 200), COUNTED_PERHAPS);
-    ck_assert_int_eq(counted_note(counted, 160, 120, 200), COUNTED_ALREADY);
+    ck_assert_int_eq(counted_add(counted, 8, 101, 200), COUNTED_UNKNOWN);
+    ck_assert_int_eq(counted_add(counted, 160, 120, 200), COUNTED_ALREADY);
     counted_free(counted);
 }
 
@@ -133,13 +135,13 @@ TEST(a_clock_that_is_ahead_keeps_nobody_from_counting)
 {
     struct counted *counted = counted_new(1, 100);
 
-    ck_assert_int_eq(counted_note(counted, 1, 9000, 200), COUNTED_NOT_YET);
+    ck_assert_int_eq(counted_add(counted, 1, 9000, 200), COUNTED_NOT_YET);
     for (uint64_t i = 2; i < 6; i++)
-        ck_assert_int_eq(counted_note(counted, i, 200 + i, 200 + i), COUNTED_NOT_YET);
+        ck_assert_int_eq(counted_add(counted, i, 200 + i, 200 + i), COUNTED_NOT_YET);
     counted_free(counted);
 }
 
-/* ---- a manager that tells itself */
+/* ---- a manager that sends tallies to itself */
 
 enum { WAITED_MS = 600000 }; /* Lines were written before the manager's start, and sent after it. */
 
@@ -151,12 +153,12 @@ static struct {
     _Atomic unsigned answers;
 } manager;
 
-static int answer(void *context, const struct question *question, struct buffer *out)
+static int answer(void *context, const struct peer_query *question, struct buffer *out)
 {
     int r = tallies_answer(manager.tallies, question, out);
 
     (void)context;
-    return manager.answers++ == 0 ? -ENOENT : r; /* The first answer is lost. */
+    return manager.answers++ == 0 ? -ENOENT : r; /* The first response is lost. */
 }
 
 static double sum_at(uint64_t at_ms)
@@ -172,7 +174,7 @@ static double sum_at(uint64_t at_ms)
     return sets.count > 0 ? sets.items[0].sum : 0;
 }
 
-/* A worker's call with so many lines of each source from the first to the last. */
+/* Simulate a worker's call with `count` lines from each source, `first` to `last`. */
 static void ship(uint64_t first, uint64_t last, uint64_t from, size_t count, uint64_t sent_ms)
 {
     scope(log_batch_fini) struct log_batch lines = {0};
@@ -192,7 +194,7 @@ static void ship(uint64_t first, uint64_t last, uint64_t from, size_t count, uin
 
 static struct metrics *open_metrics(const char *dir)
 {
-    const struct metrics_config config = {.manager_dir = dir, .most_bytes = 1 << 24};
+    const struct metrics_config config = {.manager_dir = dir, .max_bytes = 1 << 24};
     struct metrics *metrics;
 
     ck_assert_int_eq(metrics_open(&config, &metrics), 0);
@@ -209,7 +211,7 @@ static void manager_open(void)
     manager.metrics = open_metrics(scratch);
     manager.inquiries =
         inquiries_open(&manager.loop, &(struct inquiries_config){.self = 1, .answer = answer});
-    inquiries_set(manager.inquiries, &self, 1);
+    inquiries_set_members(manager.inquiries, &self, 1);
     manager.tallies = tallies_open(&manager.loop, manager.inquiries, manager.metrics, 60000);
 }
 
@@ -224,7 +226,7 @@ static void manager_close(void)
     scratch_remove();
 }
 
-static void run_until_told(void)
+static void run_until_delivered(void)
 {
     while (manager.answers < 2)
         uv_run(&manager.loop, UV_RUN_ONCE);
@@ -235,10 +237,10 @@ TEST(lines_that_come_again_count_once)
     const uint64_t now_ms = core_loop_wall_ms() + 1;
 
     ship(1, 2, 0, 300, now_ms);
-    ship(1, 2, 0, 300, now_ms); /* At the second manager. */
+    ship(1, 2, 0, 300, now_ms); /* The same lines arrive at a second manager. */
     ship(2, 3, 0, 300, now_ms); /* Once more, in a call with other lines. */
     ship(1, 1, 300, 7, now_ms);
-    run_until_told();
+    run_until_delivered();
     ck_assert_double_eq(sum_at(now_ms - WAITED_MS), 907);
 }
 
@@ -254,12 +256,13 @@ TEST(an_untimely_event_takes_no_other_with_it)
         add_line(&lines, (struct log_id){1, i}, times_ms[i], (struct bytes){"ERROR", 5});
     tallies_count(manager.tallies, &g.record, &lines, &(struct tally_run){3, now_ms}, 1,
                   &(uint64_t){TALLIES_CALL_US});
-    run_until_told();
+    run_until_delivered();
     ck_assert_double_eq(sum_at(now_ms), 1);
     ck_assert_double_eq(sum_at(times_ms[2]), 0);
 }
 
-/* Count 200 lines with the same ids each time: one that is found at once, and then this one. */
+/* Count 200 lines with the same IDs each time: one that matches quickly, and then copies of
+ * `text`. */
 static void count_with(const char *text, uint64_t now_ms)
 {
     scope(log_batch_fini) struct log_batch lines = {0};
@@ -278,28 +281,28 @@ TEST(a_tally_that_ran_out_of_time_hides_no_whole_one)
     const uint64_t now_ms = core_loop_wall_ms() + 1;
 
     count_with("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa b", now_ms);
-    count_with("ab", now_ms); /* As a manager that is fast enough. */
-    run_until_told();
+    count_with("ab", now_ms); /* As on a manager that is fast enough. */
+    run_until_delivered();
     ck_assert_double_eq(sum_at(now_ms), 200);
 }
 
-/* Take what another manager has of the last hour, as after an absence. */
+/* Fetch the last hour of metrics from another manager, as after an outage. */
 static void catch_up(struct metrics *other)
 {
-    Metrics__Missed asked = METRICS__MISSED__INIT;
+    Metrics__Missed missed = METRICS__MISSED__INIT;
 
-    SET(&asked, to_s, (uint32_t)(core_loop_wall_ms() / 60000 * 60));
-    SET(&asked, from_s, asked.to_s - 3600);
+    SET(&missed, to_s, (uint32_t)(core_loop_wall_ms() / 60000 * 60));
+    SET(&missed, from_s, missed.to_s - 3600);
     for (uint32_t slice = 0; slice < 64; slice++) {
         scope(buffer_fini) struct buffer packed = {0};
         struct inquiry_part part = {.has_answered = true};
-        struct question question = {.action = METRICS_MISSED};
+        struct peer_query question = {.action = METRICS_MISSED};
 
-        SET(&asked, slice, slice);
-        question_answer(&asked.base, &packed);
+        SET(&missed, slice, slice);
+        peer_query_pack(&missed.base, &packed);
         question.request = (struct bytes){packed.base, packed.len};
         ck_assert_int_eq(missed_answer(other, &question, &part.response), 0);
-        missed_keep(manager.metrics, &question, &part, 1);
+        missed_merge(manager.metrics, &question, &part, 1);
         buffer_fini(&part.response);
     }
 }
@@ -319,13 +322,13 @@ TEST(what_was_caught_up_on_does_not_count_again)
     samples.metric_data = &data;
     datum.metric_name = (char *)"n";
     SET(&datum, value, 1);
-    ck_assert_int_eq(metrics_keep(other, &samples, sent_ms - WAITED_MS), 0);
+    ck_assert_int_eq(metrics_put(other, &samples, sent_ms - WAITED_MS), 0);
     while (core_loop_wall_ms() < sent_ms)
         sched_yield();
     catch_up(other);
     metrics_close(other);
     ship(1, 1, 0, 1, sent_ms); /* The line that the other manager has counted. */
-    run_until_told();
+    run_until_delivered();
     ck_assert_double_eq(sum_at(sent_ms - WAITED_MS), 1);
 }
 

@@ -1,4 +1,5 @@
-/* Credentials of a role: a worker asks for its task, and a manager makes them from its tables. */
+/* Test task role credentials: a worker requests them for its task, and a manager issues them from
+ * its tables. */
 #include <sys/socket.h>
 
 #include "server/api/iam/tables_write.h"
@@ -24,14 +25,15 @@ static struct grpc_server *server;
 static struct manager_link *worker_link;
 static Worker__RegisterRequest identity;
 static struct metadata_credentials *credentials;
-static uint64_t short_lived; /* Not 0: such credentials are given out, and counted. */
+/* If not 0, short-lived credentials are issued, and this counts them. */
+static uint64_t short_lived;
 static bool is_follower;
 static struct buffer answer;
 static unsigned status;
 
 /* ---- time */
 
-static uint64_t wall_ms; /* Not 0: the wall clock stands at this. */
+static uint64_t wall_ms; /* If not 0, the wall clock is frozen at this time. */
 
 __typeof__(clock_gettime) __wrap_clock_gettime, __real_clock_gettime;
 __typeof__(manager_link_grpc_call) __wrap_manager_link_grpc_call, __real_manager_link_grpc_call;
@@ -45,7 +47,8 @@ int __wrap_clock_gettime(clockid_t which, struct timespec *out)
     return 0;
 }
 
-/* A worker waits less long than an SDK does, which a busy machine can exceed. */
+/* Extend the worker's timeout, which is shorter than an SDK's and can be exceeded on a busy
+ * machine. */
 bool __wrap_manager_link_grpc_call(struct manager_link *link, const char *path,
                                    const ProtobufCMessage *request, uint64_t timeout_ms,
                                    grpc_called_fn *done, void *context)
@@ -56,7 +59,7 @@ bool __wrap_manager_link_grpc_call(struct manager_link *link, const char *path,
 
 /* ---- the manager */
 
-static void give_short(struct grpc_call *call)
+static void issue_short_lived(struct grpc_call *call)
 {
     Worker__CredentialsResponse response = WORKER__CREDENTIALS_RESPONSE__INIT;
     scope(buffer_fini) struct buffer packed = {0};
@@ -92,16 +95,16 @@ static void get_status(struct core *core, struct core_status *out)
     *out = (struct core_status){.ready = !is_follower};
 }
 
-static void called(void *context, struct grpc_call *call, const char *path, struct bytes message)
+static void on_call(void *context, struct grpc_call *call, const char *path, struct bytes message)
 {
-    const struct core_door door = {.submit = commit_for_reader, .status = get_status};
+    const struct core_handle door = {.submit = commit_for_reader, .status = get_status};
 
     (void)context;
     ck_assert_str_eq(path, "/worker.Dispatcher/Credentials");
     if (short_lived)
-        give_short(call);
+        issue_short_lived(call);
     else
-        task_credentials_called(&door, w.env, call, message);
+        task_credentials_handle(&door, w.env, call, message);
 }
 
 static void put_settings(void)
@@ -126,7 +129,7 @@ static void put_role(const char *trust)
     ck_assert_int_eq(table_put_identity(w.txn, &role), 0);
 }
 
-static void give_role(unsigned task, const char *arn)
+static void set_task_role(unsigned task, const char *arn)
 {
     State__Task *record = task_of(task);
 
@@ -152,14 +155,14 @@ static void fill_tables(void)
     place_tasks(service, 1, 7, 2, machine);
     put_settings();
     put_role(TRUST("ecs-tasks.amazonaws.com"));
-    give_role(7, "arn:aws:iam::000000000000:role/web");
+    set_task_role(7, "arn:aws:iam::000000000000:role/web");
 }
 
 /* ---- the worker */
 
-static void nothing_answered(void *context, const struct manager_answer *told)
+static void nothing_answered(void *context, const struct manager_reply *result)
 {
-    (void)context, (void)told;
+    (void)context, (void)result;
 }
 
 static void nothing_lost(void *context, const char *why, bool silent)
@@ -181,7 +184,7 @@ static void open_link(void)
 static void set_up(void)
 {
     struct sockaddr_storage any;
-    const struct grpc_server_config grpc = {.listen = &any, .called = called};
+    const struct grpc_server_config grpc = {.listen = &any, .called = on_call};
 
     loop_set_up();
     fill_tables();
@@ -212,28 +215,29 @@ static void tear_down(void)
     world_close();
 }
 
-static void told(void *context, unsigned http)
+static void on_response(void *context, unsigned http)
 {
     (void)context;
     status = http;
 }
 
-static void ask_once(unsigned task)
+static void request_without_commit(unsigned task)
 {
     buffer_clear(&answer);
     status = 0;
-    metadata_credentials_ask(credentials, id_of(task), worker_link, &identity, &answer, told, NULL);
+    metadata_credentials_get(credentials, id_of(task), worker_link, &identity, &answer, on_response,
+                             NULL);
     loop_until(status != 0);
 }
 
-static const char *ask(unsigned task)
+static const char *request_credentials(unsigned task)
 {
     commit();
-    ask_once(task);
+    request_without_commit(task);
     return buffer_text(&answer);
 }
 
-/* Gives the text of a member. */
+/* Return the string value of a member of the response. The caller frees the result. */
 static char *member(const char *name)
 {
     scope(text_free) char *key = mem_format("\"%s\":\"", name);
@@ -246,7 +250,7 @@ static char *member(const char *name)
 
 static void ck_assert_refused_with(unsigned task, const char *why)
 {
-    ck_assert_msg(strstr(ask(task), why) != NULL, "%s", buffer_text(&answer));
+    ck_assert_msg(strstr(request_credentials(task), why) != NULL, "%s", buffer_text(&answer));
     ck_assert_ptr_nonnull(strstr(buffer_text(&answer), "\"code\":\"NoCredentialsAssociated\""));
     ck_assert_uint_eq(status, 400);
 }
@@ -258,7 +262,7 @@ TEST(a_task_has_credentials_of_its_role)
     scope(settings_record_free) State__Settings *settings = NULL;
     char expected[ACCESS_KEY_SECRET_CHARS + 1];
 
-    first = mem_string(ask(7));
+    first = mem_string(request_credentials(7));
     ck_assert_uint_eq(status, 200);
     ck_assert_ptr_nonnull(strstr(first, "\"RoleArn\":\"arn:aws:iam::000000000000:role/web\""));
     ck_assert_ptr_nonnull(strstr(first, "\"AccountId\":\"000000000000\""));
@@ -270,12 +274,12 @@ TEST(a_task_has_credentials_of_its_role)
     ck_assert_str_eq(secret, expected);
     ck_assert_str_eq(session->id, "AROAWEB");
     ck_assert_str_eq(session->name, id_of(7));
-    ck_assert_str_eq(ask(7), first); /* They are kept. */
+    ck_assert_str_eq(request_credentials(7), first); /* The credentials are cached. */
 }
 
 TEST(a_task_whose_start_is_not_committed_yet_has_credentials)
 {
-    ask_once(7);
+    request_without_commit(7);
     ck_assert_uint_eq(status, 200);
 }
 
@@ -283,17 +287,17 @@ TEST(a_follower_refuses_no_task_for_good)
 {
     is_follower = true;
     commit();
-    ask_once(9);
+    request_without_commit(9);
     ck_assert_uint_eq(status, 503);
 }
 
 TEST(who_has_none_is_told_why)
 {
-    ck_assert_refused_with(8, "role is not there");
+    ck_assert_refused_with(8, "role no longer exists");
     put_role(TRUST("ec2.amazonaws.com"));
     ck_assert_refused_with(7, "trust policy of the role web");
-    give_role(7, "arn:aws:iam::000000000000:role/other");
-    ck_assert_refused_with(7, "role is not there");
+    set_task_role(7, "arn:aws:iam::000000000000:role/other");
+    ck_assert_refused_with(7, "role no longer exists");
     ck_assert_refused_with(9, "no such task");
 }
 
@@ -303,7 +307,7 @@ TEST(other_workers_tasks_and_stopped_ones_have_none)
     identity.worker_id[31] = '2';
     ck_assert_refused_with(7, "no such task");
     identity.worker_id[31] = '1';
-    identity.session = 2; /* An agent that is no more. */
+    identity.session = 2; /* The session of an agent that is gone. */
     ck_assert_refused_with(7, "no such task");
     identity.session = 1;
     report(1, 7, STATE__TASK_STATE__TASK_STOPPED, 1, 2, "");
@@ -312,7 +316,7 @@ TEST(other_workers_tasks_and_stopped_ones_have_none)
 
 static bool has_token(const char *token)
 {
-    return strstr(ask(7), token) != NULL;
+    return strstr(request_credentials(7), token) != NULL;
 }
 
 TEST(they_are_renewed_in_time_and_last_while_no_leader_answers)

@@ -10,7 +10,7 @@
 #include "proto/task/task_definition.h"
 #include "tests/unit/cases.h"
 
-/* A definition as a user writes it. Gives. */
+/* Parse a definition as a user writes it. The caller frees the result. */
 static Ecs__RegisterTaskDefinitionRequest *spec_of(const char *json)
 {
     scope(problem_free) Command__Problem *problem = NULL;
@@ -236,7 +236,7 @@ TEST(what_was_left_out_is_filled_in_and_nothing_else, .rows = ROWS(defaults))
     ck_assert_str_eq(buffer_text(&once), buffer_text(&twice));
 }
 
-/* ---- by the piece */
+/* ---- countable resources */
 
 static const struct {
     const char *spec;

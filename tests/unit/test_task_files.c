@@ -13,11 +13,11 @@
 
 #define RUNNING "0123456789abcdef0123456789abcdef"
 #define SIBLING "0123ffffffffffffffffffffffffffff"
-#define OVER    "fedcba9876543210fedcba9876543210"
+#define ENDED   "fedcba9876543210fedcba9876543210"
 
 static char dir[32];
 
-static void make(const char *name)
+static void make_dir(const char *name)
 {
     char path[128];
 
@@ -25,22 +25,22 @@ static void make(const char *name)
     ck_assert_int_eq(mkdir(path, 0700), 0);
 }
 
-/* A lab with two workers: w1 runs one task, w2 another and knows one that is over. */
+/* Set up a lab with two workers: w1 runs one task; w2 runs another and has one that has ended. */
 static void set_up(void)
 {
     strcpy(dir, "/tmp/task-files-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(dir));
-    make("m1");
-    make("w1");
-    make("w1/tasks");
-    make("w1/ended");
-    make("w1/tasks/" RUNNING);
-    make("w2");
-    make("w2/tasks");
-    make("w2/ended");
-    make("w2/tasks/" SIBLING);
-    make("w2/tasks/not-a-task");
-    make("w2/ended/" OVER);
+    make_dir("m1");
+    make_dir("w1");
+    make_dir("w1/tasks");
+    make_dir("w1/ended");
+    make_dir("w1/tasks/" RUNNING);
+    make_dir("w2");
+    make_dir("w2/tasks");
+    make_dir("w2/ended");
+    make_dir("w2/tasks/" SIBLING);
+    make_dir("w2/tasks/not-a-task");
+    make_dir("w2/ended/" ENDED);
 }
 
 static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *at)

@@ -38,19 +38,19 @@ TEST(a_subnet_is_named_after_its_zone)
 
 TEST(a_subnet_of_aws_is_one_that_cais_did_not_give)
 {
-    ck_assert(subnet_is_of_aws("subnet-0a1b2c3d4e5f60718"));
-    ck_assert(subnet_is_of_aws("subnet-1a2b3c4d"));
-    ck_assert(!subnet_is_of_aws("subnet-1a2b3c4"));
-    ck_assert(!subnet_is_of_aws("subnet-eu-1a2b3c4d"));
-    ck_assert(!subnet_is_of_aws("subnet-" VPC_MADE_PREFIX "000000000001"));
+    ck_assert(subnet_is_aws_id("subnet-0a1b2c3d4e5f60718"));
+    ck_assert(subnet_is_aws_id("subnet-1a2b3c4d"));
+    ck_assert(!subnet_is_aws_id("subnet-1a2b3c4"));
+    ck_assert(!subnet_is_aws_id("subnet-eu-1a2b3c4d"));
+    ck_assert(!subnet_is_aws_id("subnet-" VPC_USER_PREFIX "000000000001"));
 }
 
-/* It is an AWS id as well, and yet names one zone. */
+/* The ID has AWS's format, yet still names one zone. */
 TEST(a_subnet_has_an_id_of_awss_form)
 {
     scope(text_free) char *id = subnet_id_of_zone("eu-1b");
 
-    ck_assert(!subnet_is_of_aws(id));
+    ck_assert(!subnet_is_aws_id(id));
     ck_assert(subnet_is_of_zone(id, "eu-1b"));
     ck_assert(!subnet_is_of_zone(id, "eu-1a"));
     ck_assert(subnet_is_of_zone("subnet-eu-1a", "eu-1a"));
@@ -60,12 +60,12 @@ TEST(a_network_is_for_tasks_with_an_address_and_only_for_them)
 {
     Ecs__NetworkConfiguration empty = ECS__NETWORK_CONFIGURATION__INIT;
 
-    ck_assert_ptr_null(network_obstacle(&spec, &network));
-    ck_assert_ptr_nonnull(network_obstacle(&spec, NULL));
-    ck_assert_ptr_nonnull(network_obstacle(&spec, &empty));
+    ck_assert_ptr_null(network_config_error(&spec, &network));
+    ck_assert_ptr_nonnull(network_config_error(&spec, NULL));
+    ck_assert_ptr_nonnull(network_config_error(&spec, &empty));
     spec.network_mode = ECS__NETWORK_MODE__VALUE__bridge;
-    ck_assert_ptr_nonnull(network_obstacle(&spec, &network));
-    ck_assert_ptr_null(network_obstacle(&spec, &empty));
+    ck_assert_ptr_nonnull(network_config_error(&spec, &network));
+    ck_assert_ptr_null(network_config_error(&spec, &empty));
 }
 
 static const struct {
@@ -95,19 +95,20 @@ TEST(a_task_takes_as_many_addresses_as_it_has_networks, .rows = ROWS(modes))
                   task_addresses(&spec));
 }
 
-/* The member-of constraint for these two subnets. Gives; NULL: there is none. */
+/* Return the member-of constraint for these two subnets, or NULL if there is none. The caller frees
+ * the result. */
 static char *constraint_of(const char *one, const char *other)
 {
     State__TaskDefinition definition = STATE__TASK_DEFINITION__INIT;
     struct chosen_subnet subnets[] = {{.name = one}, {.name = other}};
     const struct vpc_choice choice = {.subnets = subnets, .subnet_count = 2};
-    struct task_needs wish;
+    struct task_needs needs;
     char *text;
 
     definition.spec = &spec;
-    task_needs_init(&wish, &definition, &(struct task_rules){.network = &choice});
-    text = wish.rules.member_count > 0 ? mem_string(wish.rules.members[0]) : NULL;
-    task_needs_fini(&wish);
+    task_needs_init(&needs, &definition, &(struct task_rules){.network = &choice});
+    text = needs.rules.member_count > 0 ? mem_string(needs.rules.members[0]) : NULL;
+    task_needs_fini(&needs);
     return text;
 }
 
@@ -130,20 +131,20 @@ TEST(subnets_bind_tasks_to_their_zones)
 TEST(what_users_have_made_needs_a_worker_that_knows_of_it)
 {
     State__TaskDefinition definition = STATE__TASK_DEFINITION__INIT;
-    struct chosen_subnet subnet = {.name = "subnet-" VPC_MADE_PREFIX "000000000001",
+    struct chosen_subnet subnet = {.name = "subnet-" VPC_USER_PREFIX "000000000001",
                                    .zone = "eu-1a"};
     const struct vpc_choice choice = {
-        .subnets = &subnet, .subnet_count = 1, .has_made_subnet = true};
-    struct task_needs wish;
+        .subnets = &subnet, .subnet_count = 1, .has_custom_subnet = true};
+    struct task_needs needs;
 
     definition.spec = &spec;
-    task_needs_init(&wish, &definition, &(struct task_rules){.network = &choice});
+    task_needs_init(&needs, &definition, &(struct task_rules){.network = &choice});
     ck_assert_str_eq(
-        wish.rules.platform,
+        needs.rules.platform,
         "attribute:ecs.capability.task-eni exists && (attribute:" SECURITY_GROUPS_ATTRIBUTE
         " exists || attribute:" LOOPBACK_TASKS_ATTRIBUTE " exists) && "
         "(attribute:ecs.availability-zone in [eu-1a])");
-    task_needs_fini(&wish);
+    task_needs_fini(&needs);
 }
 
 SUITE(.set_up = set_up);

@@ -47,10 +47,10 @@ static const struct {
     {"one whose ids cannot", TASK("'volumes':[{'name':'v','host':{'sourcePath':'/proc'}}]"), false},
 };
 
-static char *files = (char *)"/run"; /* Of an image without users. */
+static char *files = (char *)"/run"; /* The files of an image that defines no users. */
 static Oci__Image image = OCI__IMAGE__INIT;
 
-/* In a task's directory. */
+/* Run in a task's directory. */
 static void set_up(void)
 {
     own_run_open();
@@ -61,7 +61,7 @@ static void set_up(void)
     image.n_directories = 1;
 }
 
-/* Gives, for spec_free(). */
+/* The caller frees the result with spec_free(). */
 static Supervise__Spec *spec_new(const char *definition)
 {
     Supervise__Spec *spec = mem_new(Supervise__Spec);
@@ -96,10 +96,10 @@ TEST(tasks_have_users_of_their_own_unless_they_ask_for_the_machine, .rows = ROWS
     struct task_users users = {0};
 
     ck_assert_int_eq(task_users_open(spec, &users), 0);
-    ck_assert_msg((users.space > 0) == cases[_i].own, "%s", cases[_i].why);
+    ck_assert_msg((users.namespace_fd > 0) == cases[_i].own, "%s", cases[_i].why);
     ck_assert_int_eq(users.first != 0, cases[_i].own);
     task_users_close(&users);
-    ck_assert_int_eq(task_users_end(spec, "/run"), 0);
+    ck_assert_int_eq(task_users_release(spec, "/run"), 0);
     ck_assert_int_lt(access("/run/cais", F_OK), 0);
     spec_free(spec);
 }
@@ -111,7 +111,7 @@ TEST(a_worker_may_have_none)
 
     spec->own_users = false;
     ck_assert_int_eq(task_users_open(spec, &users), 0);
-    ck_assert_int_eq(users.space, 0);
+    ck_assert_int_eq(users.namespace_fd, 0);
     spec_free(spec);
 }
 
@@ -127,10 +127,10 @@ TEST(files_have_the_same_owners_here_and_there)
 {
     int space;
 
-    ck_assert_int_eq(user_space_make(ID_RANGE_FIRST, &space), 0);
+    ck_assert_int_eq(user_ns_create(ID_RANGE_FIRST, &space), 0);
     ck_assert_int_eq(mkdir("here", 0755), 0);
     ck_assert_int_eq(mkdir("there", 0755), 0);
-    ck_assert_int_eq(user_space_map(space, "here", "there"), 0);
+    ck_assert_int_eq(user_ns_mount_mapped(space, "here", "there"), 0);
     check_owner("here", 0);
     check_owner("there", ID_RANGE_FIRST);
     ck_assert_int_eq(chown("there", ID_RANGE_FIRST + 5, ID_RANGE_FIRST), 0);
@@ -143,11 +143,11 @@ TEST(files_of_high_ids_belong_to_users_that_nobody_is)
     static const uint32_t high[] = {197609, 65536};
     int space;
 
-    ck_assert_int_eq(user_space_make_for_files(ID_RANGE_FIRST, high, 2, &space), 0);
+    ck_assert_int_eq(user_ns_create_for_files(ID_RANGE_FIRST, high, 2, &space), 0);
     ck_assert_int_eq(mkdir("here", 0755), 0);
     ck_assert_int_eq(mkdir("there", 0755), 0);
     ck_assert_int_eq(chown("here", 197609, 65536), 0);
-    ck_assert_int_eq(user_space_map(space, "here", "there"), 0);
+    ck_assert_int_eq(user_ns_mount_mapped(space, "here", "there"), 0);
     check_owner("there", ID_RANGE_FIRST + 65520);
     ck_assert_int_eq(chown("here", 65534, 65536), 0);
     check_owner("there", ID_RANGE_FIRST + 65534);
@@ -156,7 +156,7 @@ TEST(files_of_high_ids_belong_to_users_that_nobody_is)
     close(space);
 }
 
-/* As user 5 of the namespace, which has no rights. */
+/* Run as unprivileged user 5 of the namespace. */
 static int listen_and_ping(void *context)
 {
     const struct sockaddr_in low = {.sin_family = AF_INET, .sin_port = htons(80)};
@@ -176,24 +176,24 @@ TEST(a_network_belongs_to_them_and_is_open_to_all_of_them)
     struct stat one, other;
     int space, found;
 
-    ck_assert_int_eq(user_space_make(ID_RANGE_FIRST, &space), 0);
-    ck_assert_int_eq(space_make("network", space), 0);
-    ck_assert_int_eq(user_space_of("network", &found), 0);
+    ck_assert_int_eq(user_ns_create(ID_RANGE_FIRST, &space), 0);
+    ck_assert_int_eq(netns_create("network", space), 0);
+    ck_assert_int_eq(user_ns_open_owner("network", &found), 0);
     ck_assert_int_eq(fstat(space, &one), 0);
     ck_assert_int_eq(fstat(found, &other), 0);
     ck_assert_uint_eq(one.st_ino, other.st_ino);
-    ck_assert_int_eq(space_run("network", listen_and_ping, NULL), 0);
-    ck_assert_int_eq(space_end("network"), 0);
+    ck_assert_int_eq(netns_run("network", listen_and_ping, NULL), 0);
+    ck_assert_int_eq(netns_remove("network"), 0);
     close(space);
     close(found);
 }
 
 TEST(a_worker_s_directory_that_cannot_map_ids_is_named)
 {
-    scope(text_free) char *why_not = task_users_impaired("/proc/not/there");
+    scope(text_free) char *why_not = task_users_unavailable_reason("/proc/not/there");
 
-    ck_assert_str_eq(
-        why_not, "the file system of /proc/not/there cannot map ids, as ext4, XFS and btrfs can");
+    ck_assert_str_eq(why_not, "the file system of /proc/not/there does not support id-mapped "
+                              "mounts; ext4, XFS and btrfs do");
 }
 
 static const char *why_skipped(void)
@@ -202,7 +202,7 @@ static const char *why_skipped(void)
 
     if (geteuid() != 0)
         return "only root may map ids";
-    why_not = task_users_impaired("/tmp");
+    why_not = task_users_unavailable_reason("/tmp");
     return why_not;
 }
 

@@ -1,5 +1,5 @@
 /*
- * The small functions on C strings, at the ends of their texts and lists.
+ * Test the small string functions, including the boundaries of strings and lists.
  */
 #include <check.h>
 

@@ -8,11 +8,11 @@
 
 enum { KEYS = 300, STEPS = 20000 };
 
-/* Against an array, with keys coming and going. */
+/* Compare the map with a reference array while keys are added and removed. */
 TEST(it_holds_what_was_added_and_not_removed)
 {
     static char keys[KEYS][8];
-    int there[KEYS] = {0};
+    int present[KEYS] = {0};
     struct textmap map = {0};
     size_t count = 0;
     struct rng rng;
@@ -21,16 +21,16 @@ TEST(it_holds_what_was_added_and_not_removed)
     for (int i = 0; i < KEYS; i++)
         snprintf(keys[i], sizeof keys[i], "k%d", i);
     for (int step = 0; step < STEPS; step++) {
-        size_t at = rng_below(&rng, KEYS), look = rng_below(&rng, KEYS);
+        size_t at = rng_below(&rng, KEYS), probe = rng_below(&rng, KEYS);
 
-        if (there[at])
+        if (present[at])
             textmap_remove(&map, keys[at]);
         else
             textmap_add(&map, keys[at], keys[at]);
-        there[at] = !there[at];
-        count += there[at] ? 1 : (size_t)-1;
+        present[at] = !present[at];
+        count += present[at] ? 1 : (size_t)-1;
         ck_assert_uint_eq(map.count, count);
-        ck_assert_ptr_eq(textmap_get(&map, keys[look]), there[look] ? keys[look] : NULL);
+        ck_assert_ptr_eq(textmap_get(&map, keys[probe]), present[probe] ? keys[probe] : NULL);
     }
     textmap_fini(&map);
 }

@@ -1,4 +1,4 @@
-/* Time zones, beside what the C library makes of the same files. */
+/* Test time zones against the C library's reading of the same files. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -36,7 +36,7 @@ TEST(offsets_are_those_of_the_c_library, .rows = ROWS(names))
         ck_assert_msg(time_zone_offset(zone, at) == there.tm_gmtoff, "%s at %lld: %d and not %ld",
                       names[_i], (long long)at, time_zone_offset(zone, at), there.tm_gmtoff);
         at -= at % 60;
-        if (time_zone_instant(zone, at + there.tm_gmtoff) != at) /* Shown twice. */
+        if (time_zone_instant(zone, at + there.tm_gmtoff) != at) /* This local time occurs twice. */
             ck_assert_int_le(time_zone_instant(zone, at + there.tm_gmtoff), at);
     }
 }
@@ -74,7 +74,7 @@ TEST(names_lead_to_zones_alone)
         ck_assert_msg(time_zone_open(others[i]) == NULL, "%s", others[i]);
 }
 
-/* Whatever is in a file, it is read or not. */
+/* Any file content is either parsed or refused, without a crash. */
 TEST(damaged_files_are_refused_or_read)
 {
     scope(buffer_fini) struct buffer file = {0};

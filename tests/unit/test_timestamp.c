@@ -6,7 +6,7 @@
 
 static const struct {
     const char *text;
-    int64_t ms; /* Below 0: it is none. */
+    int64_t ms; /* Negative: the text is invalid. */
 } rows[] = {
     {"1970-01-01T00:00:00Z", 0},
     {"2015-01-01T00:00:00.000Z", 1420070400000},

@@ -1,4 +1,4 @@
-/* Who is let in, by its certificate (tls_world.h). */
+/* Test which certificates are accepted (tls_world.h). */
 #include "tests/unit/tls_world.h"
 
 TEST(two_managers_know_each_other)
@@ -17,7 +17,8 @@ TEST(two_managers_know_each_other)
     ck_assert_int_eq(stream_protocol(near.stream), TLS_PEER);
 }
 
-/* The one who dials is refused by the listener, which hears nothing of it; both are told why. */
+/* Assert that the listener refuses the client without receiving its data, and that both ends get
+ * the reason. */
 static void refused_by_listener(struct tls_identity *identity, const char *why)
 {
     dial_as(identity, FAR_ID);
@@ -40,7 +41,7 @@ TEST(another_authority_is_refused)
     dial_as(identity, FAR_ID);
     loop_until(near.reason && far.reason);
     ck_assert_int_eq(near.reason, -EACCES);
-    ck_assert_ptr_nonnull(strstr(near.error, "the certificate does not hold"));
+    ck_assert_ptr_nonnull(strstr(near.error, "the certificate is not valid"));
     ck_assert_int_eq(far.reason, -EACCES);
     ck_assert_int_eq(near.opened + far.opened, 0);
     tls_identity_free(identity);
@@ -50,7 +51,7 @@ TEST(another_authority_is_refused)
 TEST(a_worker_is_refused_on_a_peer_link)
 {
     refused_by_listener(identity_with(&pki, grant_of("one", IDENTITY_WORKER, NEAR_ID)),
-                        "the certificate is of role worker, not manager");
+                        "the certificate has role worker, not manager");
 }
 
 TEST(an_expired_certificate_is_refused)
@@ -76,7 +77,7 @@ TEST(another_cluster_of_the_same_authority_is_refused)
     dial_as(other, FAR_ID);
     loop_until(near.reason && far.reason);
     ck_assert_int_eq(near.reason, -EACCES);
-    ck_assert_str_eq(near.error, "the certificate is of cluster one, not two");
+    ck_assert_str_eq(near.error, "the certificate is for cluster one, not two");
     ck_assert_int_eq(near.opened + far.opened, 0);
     tls_identity_free(other);
 }
@@ -86,10 +87,10 @@ TEST(who_answers_has_to_be_who_was_dialled)
     dial_as(near_identity, 0x33);
     loop_until(near.reason && far.reason);
     ck_assert_int_eq(near.reason, -EACCES);
-    ck_assert_str_eq(near.error, "the certificate is of node 0000000000000022, not "
-                                 "0000000000000033");
+    ck_assert_str_eq(near.error,
+                     "the certificate is for node 0000000000000022, not 0000000000000033");
     ck_assert_int_eq(near.opened + far.opened, 0);
-    ck_assert_int_eq(far.reason, -EACCES); /* By the alert. */
+    ck_assert_int_eq(far.reason, -EACCES); /* From the TLS alert. */
 }
 
 TEST(who_joins_knows_the_authority_by_its_digest)
@@ -129,7 +130,7 @@ TEST(without_a_certificate_nobody_is_a_peer)
     dial(&(struct tls_dial){.protocol = TLS_PEER, .authority = digest});
     loop_until(near.reason && far.reason);
     ck_assert_int_eq(far.reason, -EACCES);
-    ck_assert_str_eq(far.error, "no certificate was shown");
+    ck_assert_str_eq(far.error, "no certificate was presented");
     ck_assert_int_eq(far.opened, 0);
     ck_assert_int_eq(near.reason, -EACCES);
 }

@@ -1,4 +1,4 @@
-/* Bytes under TLS: in order, bounded, and to the end (tls_world.h). */
+/* Test data transfer over TLS: ordered, bounded and complete (tls_world.h). */
 #include "proto/limits/rpc.h"
 #include "tests/unit/tls_world.h"
 
@@ -40,18 +40,18 @@ TEST(a_peer_that_does_not_read_meets_the_bound_of_the_queue)
          sent += sizeof block) {
         r = stream_write(far.stream, (struct bytes){block, sizeof block});
         ck_assert_uint_le(stream_queued(far.stream), LIMIT_STREAM_QUEUED_BYTES);
-        stream_push(far.stream); /* The other end's loop is ours: it does not turn. */
+        stream_push(far.stream); /* The other end shares this loop, which is not running. */
     }
     ck_assert_int_eq(r, -ENOBUFS);
     ck_assert_uint_gt(stream_queued(far.stream), LIMIT_STREAM_QUEUED_BYTES - sizeof block);
-    loop_until(stream_queued(far.stream) == 0); /* And once it reads, all of it arrives. */
+    loop_until(stream_queued(far.stream) == 0); /* Once the peer reads, all the data arrives. */
     loop_until(near.got.len >= LIMIT_STREAM_QUEUED_BYTES - sizeof block);
 }
 
 TEST(who_asks_is_called_once_the_handshake_is_done)
 {
     dial_as(near_identity, FAR_ID);
-    stream_ask(near.stream);
+    stream_request_writable(near.stream);
     loop_until(near.writable);
     ck_assert_int_eq(near.opened, 1);
 }

@@ -1,12 +1,12 @@
-/* Other implementations of TLS, other protocols, and none (tls_world.h). */
+/* Test against other TLS implementations, other protocols and plaintext (tls_world.h). */
 #include "tests/unit/tls_world.h"
 
-/* Run a client of OpenSSL's own, in blocking mode on a thread of its own. */
+/* A plain OpenSSL client, run in blocking mode on its own thread. */
 struct client {
     int fd;
     int version;
-    const char *alpn;  /* With its length; NULL: none. */
-    X509 *certificate; /* Or NULL: none. */
+    const char *alpn;  /* Length-prefixed; NULL: none. */
+    X509 *certificate; /* NULL: none. */
     EVP_PKEY *key;
     int connected;
 };
@@ -35,7 +35,7 @@ static void client_run(void *context)
     close(client->fd);
 }
 
-static void client_meets(struct client client, int reason, const char *error)
+static void assert_client_refused(struct client client, int reason, const char *error)
 {
     uv_thread_t thread;
 
@@ -48,18 +48,18 @@ static void client_meets(struct client client, int reason, const char *error)
     ck_assert_int_eq(far.opened, 0);
 }
 
-/* ---- subjects that nobody's authority would sign, and what somebody made of one that it did */
+/* ---- subjects that no authority would sign, and tampered certificates */
 
 static const struct {
     const char *why;
-    int nid;           /* Of what is added or, */
-    const char *value; /* if it is there, changed. */
-    bool by_authority; /* Signed anew: else the signature is the old one. */
+    int nid;           /* The subject attribute to add or replace. */
+    const char *value; /* The attribute's new value. */
+    bool by_authority; /* Signed again; otherwise the old signature stays. */
     const char *error;
 } subjects[] = {
     {"a role that is none", NID_organizationalUnitName, "root", true, "not a node's"},
     {"a worker's, with a manager's id", NID_organizationalUnitName, "worker", true, "not a node's"},
-    {"another cluster's", NID_organizationName, "two", true, "of cluster two, not one"},
+    {"another cluster's", NID_organizationName, "two", true, "for cluster two, not one"},
     {"an id that is none", NID_commonName, "0000000000000000", true, "not a node's"},
     {"an id too short", NID_commonName, "11", true, "not a node's"},
     {"more than the three", NID_countryName, "PT", true, "not a node's"},
@@ -91,19 +91,19 @@ TEST(a_subject_that_was_tampered_with_is_refused, .rows = ROWS(subjects))
     certificate = pem_certificate(bytes_of(&node.certificate));
     key = pem_private_key(bytes_of(&node.key));
     change_subject(certificate, subjects[_i].nid, subjects[_i].value);
-    ck_assert_int_gt(i2d_re_X509_tbs(certificate, NULL), 0); /* What was read is not sent again. */
+    ck_assert_int_gt(i2d_re_X509_tbs(certificate, NULL), 0); /* Discard the cached encoding. */
     if (subjects[_i].by_authority)
         ck_assert_int_gt(X509_sign(certificate, authority, EVP_sha256()), 0);
-    client_meets((struct client){.version = TLS1_3_VERSION,
-                                 .alpn = "\x0b"
-                                         "cais-peer/1",
-                                 .certificate = certificate,
-                                 .key = key},
-                 -EACCES, subjects[_i].error);
+    assert_client_refused((struct client){.version = TLS1_3_VERSION,
+                                          .alpn = "\x0b"
+                                                  "cais-peer/1",
+                                          .certificate = certificate,
+                                          .key = key},
+                          -EACCES, subjects[_i].error);
     node_files_fini(&node);
 }
 
-/* What a certificate says is not asked at the newcomers' protocol, and gives nothing there. */
+/* The join protocol does not request a certificate, so having one grants nothing there. */
 TEST(a_certificate_is_not_looked_at_where_none_is_asked_for)
 {
     scope(x509_free) X509 *certificate = NULL;
@@ -128,21 +128,22 @@ TEST(a_certificate_is_not_looked_at_where_none_is_asked_for)
 
 TEST(an_older_tls_is_refused)
 {
-    client_meets((struct client){.version = TLS1_2_VERSION,
-                                 .alpn = "\x0b"
-                                         "cais-join/1"},
-                 -EPROTO, "unsupported protocol");
+    assert_client_refused((struct client){.version = TLS1_2_VERSION,
+                                          .alpn = "\x0b"
+                                                  "cais-join/1"},
+                          -EPROTO, "unsupported protocol");
 }
 
 TEST(an_unknown_protocol_is_refused)
 {
-    client_meets((struct client){.version = TLS1_3_VERSION, .alpn = "\x02h2"}, -EACCES,
-                 "none of the protocols offered");
+    assert_client_refused((struct client){.version = TLS1_3_VERSION, .alpn = "\x02h2"}, -EACCES,
+                          "none of the offered protocols");
 }
 
 TEST(no_protocol_is_refused)
 {
-    client_meets((struct client){.version = TLS1_3_VERSION}, -EACCES, "no certificate was shown");
+    assert_client_refused((struct client){.version = TLS1_3_VERSION}, -EACCES,
+                          "no certificate was presented");
 }
 
 TEST(a_plain_client_is_refused)
@@ -158,7 +159,8 @@ TEST(a_plain_client_is_refused)
 
 TEST(garbage_is_refused, .rows = 3)
 {
-    static const uint8_t head[] = {0x16, 3, 1, 0x0b, 0xb0, 1}; /* As a handshake begins. */
+    /* Looks like the start of a handshake. */
+    static const uint8_t head[] = {0x16, 3, 1, 0x0b, 0xb0, 1};
     uint8_t garbage[3000];
     int fd = raw_connect();
 
@@ -201,7 +203,7 @@ TEST(a_plain_server_is_refused)
     listener_close(listener, NULL, NULL);
     far.echoes = true;
     listen_here(NULL);
-    far.opened = 1; /* A plain one is not told. */
+    far.opened = 1; /* A plaintext stream gets no opened callback. */
     dial_as(near_identity, FAR_ID);
     loop_until(near.reason);
     ck_assert_msg(near.reason == -EPROTO || near.reason == -EACCES, "%d", near.reason);

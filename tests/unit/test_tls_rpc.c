@@ -1,4 +1,5 @@
-/* TLS as workers and managers speak it: certificates, none, passes, and crowds. */
+/* Test TLS between workers and managers: with a certificate, without one, with passes, and under
+ * overload. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,12 +30,12 @@ static struct tls_identity *identity_of_role(enum identity_role role)
 static void set_up(void)
 {
     ends_set_up();
-    open_before_heard = true;
+    open_before_data = true;
     pki_init(&pki, "one");
     ck_assert_int_eq(identity_pem_digest(bytes_of(&pki.ca), digest), 0);
     worker = identity_of_role(IDENTITY_WORKER);
     manager = identity_of_role(IDENTITY_MANAGER);
-    tls_identity_take_passes(manager, secret);
+    tls_identity_accept_passes(manager, secret);
     ends_listen((struct listener_config){
         .tls = manager, .is_rpc = true, .handshake_ms = HANG_MS, .connections_max = 4});
 }
@@ -102,7 +103,8 @@ static struct identity bearer(int64_t left_s)
     return identity;
 }
 
-/* How the far end came to know who it is: a pass says nothing of when the certificate began. */
+/* Return whether the server identified the client by a pass, which carries no certificate start
+ * time. */
 static bool is_by_pass(void)
 {
     return stream_identity(far.stream)->not_before == 0;
@@ -147,7 +149,7 @@ TEST(one_that_is_not_known_is_passed_over, .rows = 2)
     ck_assert_msg(!is_by_pass(), "%s", useless[_i].why);
 }
 
-/* Who knows a name, which travels in the clear, and not its key. */
+/* The client knows a pass's name, which is sent in the clear, but not its key. */
 TEST(a_name_without_its_key_opens_nothing)
 {
     struct identity identity = bearer(60);
@@ -160,7 +162,7 @@ TEST(a_name_without_its_key_opens_nothing)
     ck_assert_int_eq(near.opened + far.opened, 0);
 }
 
-/* ---- crowds */
+/* ---- overload */
 
 static void be_busy(uv_poll_t *poll, int status, int events)
 {
@@ -168,13 +170,14 @@ static void be_busy(uv_poll_t *poll, int status, int events)
 
     (void)status, (void)events;
     ck_assert_int_eq(read((int)(intptr_t)poll->data, &byte, 1), 1);
-    idle_clock_advance(250); /* What is read after this, in the same go, has waited so long. */
+    /* Anything read later in this loop iteration appears to have waited this long. */
+    idle_clock_advance(250);
 }
 
-/* Those who come in one go: what became of each. */
+/* Connections that arrive in one loop iteration, and counts of their outcomes. */
 enum { CROWD = 70, SERVED = 64 };
 static struct stream *crowd[CROWD];
-static int come, refused, served;
+static int accepted_count, refused, served;
 
 static void crowd_received(void *context, struct bytes bytes)
 {
@@ -187,7 +190,7 @@ static void crowd_ended(void *context, int reason)
     if (reason == -EBUSY)
         refused++;
     else
-        served++; /* That what they say is no TLS was found out. */
+        served++; /* Its input was processed and found not to be TLS. */
 }
 
 static void crowd_accepted(void *context, struct stream *stream)
@@ -195,7 +198,7 @@ static void crowd_accepted(void *context, struct stream *stream)
     const struct stream_owner owner = {.received = crowd_received, .ended = crowd_ended};
 
     (void)context;
-    crowd[come++] = stream;
+    crowd[accepted_count++] = stream;
     stream_own(stream, &owner);
 }
 
@@ -215,10 +218,10 @@ TEST(of_a_crowd_some_are_served_and_the_others_told_to_come_again)
     ck_assert_int_eq(address_parse("127.0.0.1:0", &here, NULL), 0);
     ck_assert_int_eq(listener_open(&loop, &config, &listener), 0);
     address_set_port(&here, listener_port(listener));
-    come = refused = served = 0;
+    accepted_count = refused = served = 0;
     for (int i = 0; i < CROWD; i++)
         fds[i] = raw_connect();
-    loop_until(come == CROWD);
+    loop_until(accepted_count == CROWD);
     ck_assert_int_eq(pipe(pipes), 0);
     ck_assert_int_eq(uv_poll_init(&loop, &busy, pipes[0]), 0);
     busy.data = (void *)(intptr_t)pipes[0];
@@ -248,7 +251,7 @@ TEST(who_is_told_so_knows_it)
     struct tls *tls = tls_dial(&(struct tls_dial){.protocol = TLS_RPC, .identity = worker});
 
     ck_assert_int_eq(tls_feed(tls, tls_busy()), -EBUSY);
-    ck_assert_str_eq(tls_reason(tls), "the other end has too much to do");
+    ck_assert_str_eq(tls_reason(tls), "the other end is overloaded");
     tls_free(tls);
 }
 

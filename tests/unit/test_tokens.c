@@ -1,4 +1,4 @@
-/* Tokens to join with: made, rotated, revoked, forgotten; and whom they let in. */
+/* Test join tokens: creation, rotation, revocation, expiry, and who they admit. */
 #include "proto/limits/access.h"
 #include "server/api/operator/tables.h"
 #include "server/api/operator/tokens.h"
@@ -10,7 +10,7 @@ enum { HOUR_MS = 3600 * 1000 };
 
 #define ROLE STATE__TOKEN_ROLE__TOKEN_MANAGER
 
-/* The secret of the token of this id. */
+/* Return the secret of the token with this ID. */
 static struct bytes secret_of(uint32_t id)
 {
     static uint8_t secret[TOKEN_SECRET_BYTES];
@@ -41,7 +41,7 @@ static void revoke_token(uint32_t id)
     APPLY(REVOKE_TOKEN, revoke_token, &body);
 }
 
-static void forget(uint64_t before_ms, uint32_t limit)
+static void expire_tokens(uint64_t before_ms, uint32_t limit)
 {
     Command__Expire body = COMMAND__EXPIRE__INIT;
 
@@ -90,7 +90,7 @@ TEST(another_secret_id_or_role_lets_nobody_in)
     ck_assert_int_eq(tokens_check(w.txn, 5, (struct bytes){"", 0}, ROLE, w.now_ms), TOKENS_UNKNOWN);
     ck_assert_int_eq(tokens_check(w.txn, 5, secret_of(5), STATE__TOKEN_ROLE__TOKEN_NONE, w.now_ms),
                      TOKENS_UNKNOWN);
-    ck_assert_str_eq(tokens_reason(TOKENS_UNKNOWN), "this token lets nobody in");
+    ck_assert_str_eq(tokens_reason(TOKENS_UNKNOWN), "this token is not valid");
 }
 
 TEST(a_revoked_token_lets_nobody_in)
@@ -101,7 +101,7 @@ TEST(a_revoked_token_lets_nobody_in)
     ck_assert_done();
     ck_assert_int_eq(check(5), TOKENS_REVOKED);
     ck_assert_int_eq(check(6), 0);
-    /* Without its secret nobody hears that it was ever there. */
+    /* A caller without the secret cannot learn that the token ever existed. */
     ck_assert_int_eq(tokens_check(w.txn, 5, secret_of(6), ROLE, w.now_ms), TOKENS_UNKNOWN);
     revoke_token(7);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "There is no token 00000007.");
@@ -141,21 +141,21 @@ TEST(what_is_no_token_is_refused)
 
     create_token(0, ROLE, HOUR_MS, false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "A token has an id and a secret.");
+                      "A token must have an id and a secret.");
     create_token(1, STATE__TOKEN_ROLE__TOKEN_NONE, HOUR_MS, false);
-    ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "Unknown role of a token.");
+    ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "Unknown token role.");
     create_token(1, ROLE, 0, false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "A token lives for at most 366 days.");
+                      "A token's lifetime must be at most 366 days.");
     create_token(1, ROLE, LIMIT_JOIN_TOKEN_TTL_MS + 1, false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "A token lives for at most 366 days.");
+                      "A token's lifetime must be at most 366 days.");
     body.id = 1;
     body.role = ROLE;
     body.ttl_ms = HOUR_MS;
     APPLY(CREATE_TOKEN, create_token, &body);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                      "A token has an id and a secret.");
+                      "A token must have an id and a secret.");
 }
 
 TEST(an_id_that_is_taken_is_refused_and_revokes_nothing)
@@ -163,7 +163,7 @@ TEST(an_id_that_is_taken_is_refused_and_revokes_nothing)
     create_token(5, ROLE, HOUR_MS, false);
     create_token(5, ROLE, HOUR_MS, true);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                      "There is a token of this id already. Try again.");
+                      "A token with this id already exists. Try again.");
     ck_assert_int_eq(check(5), 0);
 }
 
@@ -187,7 +187,7 @@ TEST(what_is_made_reads_back_and_lets_in)
     uint32_t id;
     char *text;
 
-    ck_assert_int_eq(tokens_make(random_bytes, &id, secret, digest), 0);
+    ck_assert_int_eq(tokens_generate(random_bytes, &id, secret, digest), 0);
     ck_assert_uint_ne(id, 0);
     snprintf(id_text, sizeof id_text, "%08x", id);
     text = tokens_text(&settings, "manager", id_text, secret);
@@ -207,11 +207,11 @@ TEST(the_dead_are_forgotten_in_steps)
     create_token(UINT32_MAX, ROLE, 3 * (uint64_t)HOUR_MS, false);
     revoke_token(UINT32_MAX);
     create_token(4, ROLE, 3 * (uint64_t)HOUR_MS, false);
-    forget(w.now_ms, 10);
+    expire_tokens(w.now_ms, 10);
     ck_assert_uint_eq(count(), 4);
-    forget(w.now_ms + HOUR_MS + 1, 1);
+    expire_tokens(w.now_ms + HOUR_MS + 1, 1);
     ck_assert_uint_eq(count(), 3);
-    forget(w.now_ms + HOUR_MS + 1, 10);
+    expire_tokens(w.now_ms + HOUR_MS + 1, 10);
     ck_assert_uint_eq(count(), 1);
     ck_assert_int_eq(check(4), 0);
 }

@@ -1,4 +1,5 @@
-/* Filter policies of subscriptions: the examples of SNS's documentation, and what is refused. */
+/* Test subscription filter policies: the examples in the SNS documentation, and invalid
+ * policies. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -29,9 +30,9 @@ struct attribute {
     }
 
 static const struct attribute_case {
-    const char *wanted; /* Of the name "a". ' stands for ". */
+    const char *wanted; /* The conditions for the attribute "a", with ' for ". */
     struct attribute attribute;
-    bool fits;
+    bool matches;
 } by_attribute[] = {
     {"['rugby','tennis']", TEXT("rugby"), true},
     {"['rugby','tennis']", TEXT("baseball"), false},
@@ -78,7 +79,7 @@ static char *quoted(const char *text)
     return copy;
 }
 
-static bool wants(const char *policy, const struct attribute *attribute)
+static bool policy_matches(const char *policy, const struct attribute *attribute)
 {
     Sns__MessageAttributeValue value = SNS__MESSAGE_ATTRIBUTE_VALUE__INIT;
     Sns__MessageAttribute one = SNS__MESSAGE_ATTRIBUTE__INIT, *all[] = {&one};
@@ -90,7 +91,7 @@ static bool wants(const char *policy, const struct attribute *attribute)
     one.value = &value;
     message.attributes = all;
     message.n_attributes = attribute->type ? 1 : 0;
-    return filter_wants(policy, false, &message);
+    return filter_accepts(policy, false, &message);
 }
 
 TEST(an_attribute_fits_as_the_documentation_says, .rows = ROWS(by_attribute))
@@ -101,7 +102,7 @@ TEST(an_attribute_fits_as_the_documentation_says, .rows = ROWS(by_attribute))
     scope(text_free) char *why = filter_problem(policy, false);
 
     ck_assert_msg(!why, "%s: %s", policy, why);
-    ck_assert_msg(wants(policy, &row->attribute) == row->fits, "%s and %s", policy,
+    ck_assert_msg(policy_matches(policy, &row->attribute) == row->matches, "%s and %s", policy,
                   row->attribute.value);
 }
 
@@ -109,7 +110,7 @@ TEST(an_attribute_fits_as_the_documentation_says, .rows = ROWS(by_attribute))
 
 static const struct body_case {
     const char *policy, *body;
-    bool fits;
+    bool matches;
 } by_body[] = {
     {"{'store':['a'],'price':[{'numeric':['>',10]}]}", "{'store':'a','price':11}", true},
     {"{'store':['a'],'price':[{'numeric':['>',10]}]}", "{'store':'a','price':9}", false},
@@ -136,7 +137,8 @@ TEST(a_body_fits_by_its_members, .rows = ROWS(by_body))
 
     message.message = body;
     ck_assert_msg(!why, "%s: %s", policy, why);
-    ck_assert_msg(filter_wants(policy, true, &message) == row->fits, "%s and %s", policy, body);
+    ck_assert_msg(filter_accepts(policy, true, &message) == row->matches, "%s and %s", policy,
+                  body);
 }
 
 /* ---- what is refused */
@@ -144,7 +146,7 @@ TEST(a_body_fits_by_its_members, .rows = ROWS(by_body))
 static const struct refusal {
     const char *policy;
     bool of_body;
-    const char *piece;
+    const char *substring;
 } refused[] = {
     {"no JSON", false, "failed to parse JSON"},
     {"['a']", false, "failed to parse JSON"},
@@ -162,7 +164,7 @@ static const struct refusal {
     {"{'a':['1'],'b':['1'],'c':['1'],'d':['1'],'e':['1'],'f':['1']}", false, "too complex"},
     {"{'a':[1,2,3,4,5,6,7,8],'b':[1,2,3,4,5,6,7,8],'c':[1,2,3]}", true, "too complex"},
     {"{'a':{'a':{'a':{'a':{'a':{'a':{'a':{'a':{'a':{'a':{'a':{'a':[1]}}}}}}}}}}}}", true,
-     "nested 10 times at most"},
+     "nested at most 10 levels deep"},
 };
 
 TEST(a_policy_that_cannot_be_followed_is_refused, .rows = ROWS(refused))
@@ -171,5 +173,5 @@ TEST(a_policy_that_cannot_be_followed_is_refused, .rows = ROWS(refused))
     scope(text_free) char *policy = quoted(row->policy);
     scope(text_free) char *why = filter_problem(policy, row->of_body);
 
-    ck_assert_msg(why && strstr(why, row->piece), "%s: %s", policy, why ? why : "taken");
+    ck_assert_msg(why && strstr(why, row->substring), "%s: %s", policy, why ? why : "taken");
 }

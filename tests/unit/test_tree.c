@@ -25,7 +25,7 @@ static void teardown(void)
     ck_assert_int_eq(access(dir, F_OK), -1);
 }
 
-static char *make(const char *name)
+static char *make_dir(const char *name)
 {
     char *path = mem_format("%s/%s", dir, name);
 
@@ -48,7 +48,7 @@ TEST(what_is_not_there_is_removed)
 
 TEST(symbolic_links_are_not_followed)
 {
-    scope(text_free) char *kept = make("kept"), *gone = make("gone");
+    scope(text_free) char *kept = make_dir("kept"), *gone = make_dir("gone");
     scope(text_free) char *file = mem_format("%s/file", kept), *link = mem_format("%s/link", gone);
 
     touch(file);
@@ -58,10 +58,10 @@ TEST(symbolic_links_are_not_followed)
     ck_assert_int_eq(access(file, F_OK), 0);
 }
 
-/* The system takes paths of 4096 bytes. */
+/* Paths are limited to 4096 bytes. */
 TEST(no_tree_is_too_deep)
 {
-    scope(text_free) char *top = make("top");
+    scope(text_free) char *top = make_dir("top");
     int at = open(top, O_RDONLY | O_DIRECTORY);
     char name[200] = {0};
 
@@ -80,15 +80,17 @@ TEST(no_tree_is_too_deep)
     ck_assert_int_eq(access(top, F_OK), -1);
 }
 
-/* A bind mount has the same device number as what it hides. */
+/* A bind mount has the same device number as the directory that it covers. */
 TEST(what_is_mounted_is_left_alone)
 {
-    scope(text_free) char *volume = make("volume"), *top = make("top"), *on = make("top/on");
+    scope(text_free) char *volume = make_dir("volume"), *top = make_dir("top"),
+                          *on = make_dir("top/on");
     scope(text_free) char *file = mem_format("%s/file", volume);
 
     touch(file);
     if (mount(volume, on, NULL, MS_BIND, NULL) < 0) {
-        ck_assert_int_eq(errno, EPERM); /* Not root, or not let by who made us: nothing to see. */
+        /* Not root, or mounting is not permitted here: nothing to test. */
+        ck_assert_int_eq(errno, EPERM);
         return;
     }
     ck_assert_int_eq(tree_remove(top), -EBUSY);

@@ -1,4 +1,4 @@
-/* Tasks that are unhealthy: which are replaced, how many, and when. */
+/* Test which unhealthy tasks are replaced, how many, and when. */
 #include "scheduler/service/unhealthy.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
@@ -54,12 +54,12 @@ static struct world_service *balanced(uint32_t desired)
     return service;
 }
 
-/* All that were not judged yet. */
-static void judge_new(bool healthy)
+/* Set the health of all tasks that have no result yet. */
+static void set_health_of_new(bool healthy)
 {
     for (size_t i = 0; i < world.task_count; i++)
         if (world.tasks[i].healthy_ms == VIEW_NEVER && !world.tasks[i].unhealthy)
-            world_judge(&world, &world.tasks[i], healthy);
+            world_report_health(&world, &world.tasks[i], healthy);
 }
 
 TEST(a_rollout_is_complete_when_load_balancers_say_so)
@@ -68,7 +68,7 @@ TEST(a_rollout_is_complete_when_load_balancers_say_so)
 
     world_pass(&world, 3600 * 1000);
     ck_assert(!service->steady);
-    judge_new(true);
+    set_health_of_new(true);
     world_settle(&world);
     ck_assert(service->steady);
 }
@@ -78,38 +78,38 @@ TEST(an_unhealthy_task_is_replaced_first_and_stopped_then)
     struct world_service *service = balanced(3);
 
     world_settle(&world);
-    judge_new(true);
+    set_health_of_new(true);
     world_settle(&world);
-    world_judge(&world, &world.tasks[1], false);
+    world_report_health(&world, &world.tasks[1], false);
     world_settle(&world);
     ck_assert_uint_eq(world_running(&world, service), 4);
-    world_pass(&world, 3600 * 1000); /* Nobody says anything of the new one. */
+    world_pass(&world, 3600 * 1000); /* The new task has no health result. */
     ck_assert_uint_eq(world_running(&world, service), 4);
-    judge_new(true);
+    set_health_of_new(true);
     world_settle(&world);
     ck_assert_int_eq(world.tasks[1].phase, VIEW_TASK_STOPPED);
     ck_assert_uint_eq(world_running(&world, service), 3);
     ck_assert(service->steady);
 }
 
-/* All are unhealthy, and so are those that come in their place. */
+/* All tasks are unhealthy, and so are their replacements. */
 TEST(a_common_cause_ends_a_tenth_at_a_time)
 {
     struct world_service *service = balanced(30);
 
     world_settle(&world);
-    judge_new(true);
+    set_health_of_new(true);
     world_settle(&world);
     for (size_t i = 0; i < 30; i++)
-        world_judge(&world, &world.tasks[i], false);
+        world_report_health(&world, &world.tasks[i], false);
     for (int round = 0; round < 10; round++) {
         world_settle(&world);
         ck_assert_uint_eq(world_running(&world, service), 33);
         ck_assert_uint_eq(world.started, 30 + 3 * ((size_t)round + 1));
-        judge_new(false);
+        set_health_of_new(false);
     }
     world_settle(&world);
-    for (size_t i = 0; i < 30; i++) /* Each had its turn. */
+    for (size_t i = 0; i < 30; i++) /* Every original task was replaced. */
         ck_assert_int_eq(world.tasks[i].phase, VIEW_TASK_STOPPED);
 }
 
@@ -120,7 +120,7 @@ TEST(nothing_is_replaced_in_the_grace_period)
     service->grace_ms = 60000;
     world_put_service(&world, service);
     world_settle(&world);
-    judge_new(false);
+    set_health_of_new(false);
     world_pass(&world, 50000);
     ck_assert_uint_eq(world.started, 3);
     ck_assert_uint_le(world.next_wakeup_ms, world.tasks[2].started_ms + 60000);
@@ -136,10 +136,10 @@ TEST(without_room_for_another_one_it_is_stopped_first)
     service->maximum = 100;
     world_put_service(&world, service);
     world_settle(&world);
-    judge_new(true);
+    set_health_of_new(true);
     world_settle(&world);
     for (size_t i = 0; i < 4; i++)
-        world_judge(&world, &world.tasks[i], false);
+        world_report_health(&world, &world.tasks[i], false);
     world_settle(&world);
     ck_assert_uint_eq(world.started, 5);
     ck_assert_uint_eq(world_running(&world, service), 4);
@@ -154,10 +154,10 @@ TEST(a_daemon_is_replaced_where_it_is)
     service->maximum = 100;
     world_put_service(&world, service);
     world_settle(&world);
-    judge_new(true);
+    set_health_of_new(true);
     world_settle(&world);
     ck_assert_uint_eq(world_running(&world, service), 6);
-    world_judge(&world, &world.tasks[2], false);
+    world_report_health(&world, &world.tasks[2], false);
     world_settle(&world);
     ck_assert_uint_eq(world.started, 7);
     ck_assert_uint_eq(world.tasks[6].worker_seq, world.tasks[2].worker_seq);

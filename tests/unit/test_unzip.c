@@ -4,13 +4,13 @@
 #include "server/manager/http/unzip.h"
 #include "tests/unit/cases.h"
 
-enum { MOST = 100000 };
+enum { MAX_BYTES = 100000 };
 
 static uint8_t zipped[4096];
 static size_t zipped_len;
 static struct buffer text;
 
-/* So many letters. */
+/* Compress `len` letters into `zipped`. */
 static void zip(size_t len)
 {
     z_stream stream = {.next_out = zipped, .avail_out = sizeof zipped};
@@ -28,11 +28,11 @@ static void zip(size_t len)
 
 TEST(what_was_zipped_comes_back)
 {
-    static const size_t lengths[] = {0, 1, 16384, 16385, MOST};
+    static const size_t lengths[] = {0, 1, 16384, 16385, MAX_BYTES};
 
     for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++) {
         zip(lengths[i]);
-        ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len}, MOST, &text), 0);
+        ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len}, MAX_BYTES, &text), 0);
         ck_assert_uint_eq(text.len, lengths[i]);
         ck_assert_uint_eq(strspn(buffer_text(&text), "a"), lengths[i]);
         buffer_clear(&text);
@@ -42,10 +42,10 @@ TEST(what_was_zipped_comes_back)
 
 TEST(more_than_is_allowed_is_never_unpacked)
 {
-    zip(MOST + 1);
-    ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len}, MOST, &text), UNZIP_TOO_LARGE);
+    zip(MAX_BYTES + 1);
+    ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len}, MAX_BYTES, &text), UNZIP_TOO_LARGE);
     zip(1000 * 1000);
-    ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len}, MOST, &text), UNZIP_TOO_LARGE);
+    ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len}, MAX_BYTES, &text), UNZIP_TOO_LARGE);
     ck_assert_uint_eq(text.len, 0);
     buffer_fini(&text);
 }
@@ -54,11 +54,12 @@ TEST(what_is_cut_off_wrong_or_goes_on_is_refused)
 {
     zip(500);
     for (size_t len = 0; len < zipped_len; len++)
-        ck_assert_int_eq(unzip((struct bytes){zipped, len}, MOST, &text), UNZIP_MALFORMED);
-    ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len + 1}, MOST, &text), UNZIP_MALFORMED);
-    zipped[zipped_len - 5] ^= 1; /* Of the checksum. */
-    ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len}, MOST, &text), UNZIP_MALFORMED);
-    ck_assert_int_eq(unzip((struct bytes){"{}", 2}, MOST, &text), UNZIP_MALFORMED);
+        ck_assert_int_eq(unzip((struct bytes){zipped, len}, MAX_BYTES, &text), UNZIP_MALFORMED);
+    ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len + 1}, MAX_BYTES, &text),
+                     UNZIP_MALFORMED);
+    zipped[zipped_len - 5] ^= 1; /* A byte of the checksum. */
+    ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len}, MAX_BYTES, &text), UNZIP_MALFORMED);
+    ck_assert_int_eq(unzip((struct bytes){"{}", 2}, MAX_BYTES, &text), UNZIP_MALFORMED);
     ck_assert_uint_eq(text.len, 0);
     buffer_fini(&text);
 }

@@ -1,4 +1,4 @@
-/* Requests that are passed on to another server, and what becomes of them when a side fails. */
+/* Test proxying requests to another server, including failures on either side. */
 #include "tests/unit/upstream_world.h"
 
 #include <pthread.h>
@@ -21,41 +21,42 @@ TEST(a_request_goes_on_and_its_answer_comes_back, .in = "passing")
 
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "PUT /a%2520b/../c HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello");
+    send_text(client, "PUT /a%2520b/../c HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello");
     server = accept_one();
-    hear_head(server, head);
+    receive_head(server, head);
     ck_assert_int_eq(strncmp(head, "PUT /a%20b/../c HTTP/1.1\r\n", 26), 0);
     ck_assert_ptr_nonnull(strstr(head, "\r\nX-Test: yes\r\n"));
     ck_assert_ptr_nonnull(strstr(head, "\r\nX-Empty:"));
     ck_assert_ptr_nonnull(strstr(head, "\r\nContent-Length: 5\r\n"));
     ck_assert_ptr_null(strstr(head, "Expect"));
     ck_assert_ptr_null(strstr(head, "Accept"));
-    hear(server, text, 5);
+    receive_exactly(server, text, 5);
     ck_assert_str_eq(text, "hello");
-    say(server, "HTTP/1.1 100 Continue\r\nX-Early: 1\r\n\r\nHTTP/1.1 201 Created\r\nETag: \"1\"\r\n"
-                "X-Secret: 1\r\nLocation: /there\r\nConnection: keep-alive\r\n"
-                "Content-Length: 3\r\n\r\nyes");
-    hear_head(client, head);
+    send_text(server,
+              "HTTP/1.1 100 Continue\r\nX-Early: 1\r\n\r\nHTTP/1.1 201 Created\r\nETag: \"1\"\r\n"
+              "X-Secret: 1\r\nLocation: /there\r\nConnection: keep-alive\r\n"
+              "Content-Length: 3\r\n\r\nyes");
+    receive_head(client, head);
     ck_assert_int_eq(strncmp(head, "HTTP/1.1 201 ", 13), 0);
     ck_assert_ptr_nonnull(strstr(head, "\r\nETag: \"1\"\r\n"));
     ck_assert_ptr_nonnull(strstr(head, "\r\nLocation: /there?changed\r\n"));
     ck_assert_ptr_nonnull(strstr(head, "\r\nContent-Length: 3\r\n"));
     ck_assert_ptr_null(strstr(head, "X-Secret"));
     ck_assert_ptr_null(strstr(head, "X-Early"));
-    hear(client, text, 3);
+    receive_exactly(client, text, 3);
     ck_assert_str_eq(text, "yes");
     close(client);
     close(server);
     close_world();
 }
 
-/* Answers that have no body, or say nothing of its length, or are no answer for us to follow. */
+/* Responses with no body, with no length, or with a redirect that must not be followed. */
 static const struct {
-    bool closes; /* The client's connection, for want of a length. */
+    bool closes; /* The client's connection is closed, because the length is unknown. */
     const char *method, *answer;
-    const char *piece; /* Of the head that the client gets. */
+    const char *piece; /* Substring of the headers that the client receives. */
     const char *body;
-} answers[] = {
+} responses[] = {
     {false, "HEAD", OK "Content-Length: 1234567\r\n\r\n", "\r\nContent-Length: 1234567\r\n", ""},
     {true, "HEAD", OK "ETag: 1\r\n\r\n", "\r\nETag: 1\r\n", ""},
     {false, "DELETE", "HTTP/1.1 204 No Content\r\n\r\n", " 204 ", ""},
@@ -68,26 +69,26 @@ static const struct {
     {false, "GET", OK "Content-Length: 0\r\n\r\n", "\r\nContent-Length: 0\r\n", ""},
 };
 
-TEST(an_answer_may_have_any_form, .in = "passing", .rows = ROWS(answers))
+TEST(an_answer_may_have_any_form, .in = "passing", .rows = ROWS(responses))
 {
     int client, server;
 
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
-    for (int round = 0; round < 2; round++) { /* On the same connections. */
-        snprintf(text, sizeof text, "%s / HTTP/1.1\r\nHost: x\r\n\r\n", answers[_i].method);
-        say(client, text);
+    for (int round = 0; round < 2; round++) { /* The second round reuses the connections. */
+        snprintf(text, sizeof text, "%s / HTTP/1.1\r\nHost: x\r\n\r\n", responses[_i].method);
+        send_text(client, text);
         if (round == 0)
             server = accept_one();
-        hear_head(server, head);
-        ck_assert_int_eq(strncmp(head, answers[_i].method, strlen(answers[_i].method)), 0);
+        receive_head(server, head);
+        ck_assert_int_eq(strncmp(head, responses[_i].method, strlen(responses[_i].method)), 0);
         ck_assert_ptr_null(strstr(head, "Content-Length"));
-        say(server, answers[_i].answer);
-        hear_head(client, head);
-        ck_assert_msg(strstr(head, answers[_i].piece) != NULL, "%s", head);
-        hear(client, text, strlen(answers[_i].body));
-        ck_assert_str_eq(text, answers[_i].body);
-        if (!answers[_i].closes)
+        send_text(server, responses[_i].answer);
+        receive_head(client, head);
+        ck_assert_msg(strstr(head, responses[_i].piece) != NULL, "%s", head);
+        receive_exactly(client, text, strlen(responses[_i].body));
+        ck_assert_str_eq(text, responses[_i].body);
+        if (!responses[_i].closes)
             continue;
         ck_assert_ptr_nonnull(strstr(head, "Connection: close"));
         ck_assert(is_ended(client));
@@ -99,7 +100,7 @@ TEST(an_answer_may_have_any_form, .in = "passing", .rows = ROWS(answers))
     close_world();
 }
 
-/* ---- flow */
+/* ---- flow control */
 
 static struct {
     int fd;
@@ -123,7 +124,8 @@ static void *send_all(void *context)
     return NULL;
 }
 
-/* Send so many bytes from another thread, since they may have to wait. size: whole PIECEs. */
+/* Send `size` bytes from another thread, since sending may block. `size` must be a multiple of
+ * PIECE. */
 static pthread_t begin_sending(int fd, size_t size)
 {
     pthread_t sender;
@@ -147,8 +149,8 @@ static long resident_kb(void)
     return kb;
 }
 
-/* Wait until nothing moves any more, since all that lies between the two is full. */
-static void await_standstill(void)
+/* Wait until sending stalls because all buffers between the two ends are full. */
+static void await_stall(void)
 {
     size_t before = 0, now = 0;
 
@@ -160,12 +162,12 @@ static void await_standstill(void)
     ck_assert_uint_lt(now, sending.size);
 }
 
-static void hear_large(int fd)
+static void receive_large(int fd)
 {
     char *piece = mem_zeroed(1, PIECE + 1);
 
     for (size_t i = 0; i < LARGE / PIECE; i++)
-        hear(fd, piece, PIECE);
+        receive_exactly(fd, piece, PIECE);
     free(piece);
 }
 
@@ -178,18 +180,18 @@ TEST(a_large_body_waits_for_a_slow_server, .in = "passing")
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
     snprintf(text, sizeof text, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", LARGE);
-    say(client, text);
+    send_text(client, text);
     server = accept_one();
-    hear_head(server, head);
+    receive_head(server, head);
     before = resident_kb();
     sender = begin_sending(client, LARGE);
-    await_standstill();
+    await_stall();
     ck_assert_int_lt(resident_kb() - before, LARGE / 1024 / 4);
-    hear_large(server);
+    receive_large(server);
     pthread_join(sender, NULL);
-    say(server, OK "Content-Length: 2\r\n\r\nok");
-    hear_head(client, head);
-    hear(client, text, 2);
+    send_text(server, OK "Content-Length: 2\r\n\r\nok");
+    receive_head(client, head);
+    receive_exactly(client, text, 2);
     close(client);
     close(server);
     close_world();
@@ -203,17 +205,17 @@ TEST(a_large_answer_waits_for_a_slow_client, .in = "passing")
 
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    send_text(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
     server = accept_one();
-    hear_head(server, head);
+    receive_head(server, head);
     before = resident_kb();
     snprintf(text, sizeof text, OK "Content-Length: %d\r\n\r\n", LARGE);
-    say(server, text);
+    send_text(server, text);
     sender = begin_sending(server, LARGE);
-    await_standstill();
+    await_stall();
     ck_assert_int_lt(resident_kb() - before, LARGE / 1024 / 4);
-    hear_head(client, head);
-    hear_large(client);
+    receive_head(client, head);
+    receive_large(client);
     pthread_join(sender, NULL);
     close(client);
     close(server);
@@ -226,22 +228,24 @@ TEST(a_body_of_unknown_length_goes_on_in_chunks, .in = "passing")
 
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nabcd\r\n");
+    send_text(client,
+              "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nabcd\r\n");
     server = accept_one();
-    hear_head(server, head);
+    receive_head(server, head);
     ck_assert_ptr_nonnull(strstr(head, "\r\nTransfer-Encoding: chunked\r\n"));
-    hear(server, text, strlen("4\r\nabcd\r\n")); /* Though more may follow. */
+    /* The chunk is forwarded even though more may follow. */
+    receive_exactly(server, text, strlen("4\r\nabcd\r\n"));
     ck_assert_str_eq(text, "4\r\nabcd\r\n");
-    say(client, "0\r\n\r\n");
-    hear(server, text, strlen("0\r\n\r\n"));
-    say(server, OK "Content-Length: 0\r\n\r\n");
-    hear_head(client, head);
+    send_text(client, "0\r\n\r\n");
+    receive_exactly(server, text, strlen("0\r\n\r\n"));
+    send_text(server, OK "Content-Length: 0\r\n\r\n");
+    receive_head(client, head);
     close(client);
     close(server);
     close_world();
 }
 
-/* ---- ends */
+/* ---- disconnects and timeouts */
 
 TEST(a_server_that_breaks_off_ends_the_client)
 {
@@ -249,12 +253,12 @@ TEST(a_server_that_breaks_off_ends_the_client)
 
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    send_text(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
     server = accept_one();
-    hear_head(server, head);
-    say(server, OK "Content-Length: 100\r\n\r\nabc");
-    hear_head(client, head);
-    hear(client, text, 3);
+    receive_head(server, head);
+    send_text(server, OK "Content-Length: 100\r\n\r\nabc");
+    receive_head(client, head);
+    receive_exactly(client, text, 3);
     close(server);
     ck_assert(is_ended(client));
     close(client);
@@ -267,20 +271,20 @@ TEST(a_client_that_goes_away_ends_the_server)
 
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\nabc");
+    send_text(client, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\nabc");
     server = accept_one();
-    hear_head(server, head);
-    hear(server, text, 3);
+    receive_head(server, head);
+    receive_exactly(server, text, 3);
     close(client);
     ck_assert(is_ended(server));
     close(server);
     close_world();
 }
 
-/* Wait until libcurl has the head of the only answer. */
-static void await_answer(void)
+/* Wait until libcurl has received the headers of the only response. */
+static void await_response(void)
 {
-    struct relay *relay = list_entry(world.upstream->carried.next, struct relay, link);
+    struct relay *relay = list_entry(world.upstream->active.next, struct relay, link);
     bool is_answered = false;
 
     for (int i = 0; i < HANG_MS && !is_answered; i++) {
@@ -299,12 +303,12 @@ TEST(a_client_that_goes_away_in_its_body_ends_the_server)
 
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 6\r\n\r\nabc");
+    send_text(client, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 6\r\n\r\nabc");
     server = accept_one();
-    hear_head(server, head);
-    hear(server, text, 3);
-    say(server, OK "Content-Length: 0\r\n\r\n");
-    await_answer();
+    receive_head(server, head);
+    receive_exactly(server, text, 3);
+    send_text(server, OK "Content-Length: 0\r\n\r\n");
+    await_response();
     close(client);
     ck_assert(is_ended(server));
     close(server);
@@ -317,10 +321,10 @@ TEST(a_client_that_stands_still_ends_the_server)
 
     open_world(SILENCE_MS, 1);
     client = dial();
-    say(client, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\nabc");
+    send_text(client, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\nabc");
     server = accept_one();
-    hear_head(server, head);
-    hear(server, text, 3);
+    receive_head(server, head);
+    receive_exactly(server, text, 3);
     ck_assert(is_ended(server));
     close(client);
     close(server);
@@ -331,15 +335,16 @@ static void expect_refusal(int client, const char *why)
 {
     size_t len;
 
-    hear_head(client, head);
+    receive_head(client, head);
     ck_assert_int_eq(strncmp(head, "HTTP/1.1 502 ", 13), 0);
     ck_assert_int_eq(sscanf(strstr(head, "Content-Length: "), "Content-Length: %zu", &len), 1);
     ck_assert_uint_lt(len, sizeof text);
-    hear(client, text, len);
+    receive_exactly(client, text, len);
     ck_assert_msg(strstr(text, why) != NULL, "%s", text);
 }
 
-/* The upstream's clock stands still, except that each reading of it takes one of these steps. */
+/* The upstream's clock is frozen, except that each read advances it by STEP_MS while steps are
+ * left. */
 enum { STEP_MS = 1000, SHORT_SILENCE_MS = 3 * STEP_MS };
 static atomic_uint steps_left, steps_taken;
 
@@ -360,11 +365,11 @@ TEST(a_server_that_stands_still_is_given_up)
 
     open_world(SHORT_SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    send_text(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
     server = accept_one();
-    hear_head(server, head);
+    receive_head(server, head);
     steps_left = SHORT_SILENCE_MS / STEP_MS;
-    expect_refusal(client, "stands still");
+    expect_refusal(client, "has stalled");
     ck_assert(is_ended(server));
     close(client);
     close(server);
@@ -377,27 +382,27 @@ TEST(a_slow_client_is_not_the_server_s_fault)
 
     open_world(SHORT_SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 6\r\n\r\nabc");
+    send_text(client, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 6\r\n\r\nabc");
     server = accept_one();
-    hear_head(server, head);
-    hear(server, text, 3);
+    receive_head(server, head);
+    receive_exactly(server, text, 3);
     steps_left = 2 * SHORT_SILENCE_MS / STEP_MS;
     while (steps_left > 0)
         usleep(1000);
-    say(client, "def");
-    hear(server, text, 3);
+    send_text(client, "def");
+    receive_exactly(server, text, 3);
     ck_assert_str_eq(text, "def");
-    say(server, OK "Content-Length: 0\r\n\r\n");
-    hear_head(client, head);
+    send_text(server, OK "Content-Length: 0\r\n\r\n");
+    receive_head(client, head);
     ck_assert_int_eq(strncmp(head, OK, strlen(OK)), 0);
     close(client);
     close(server);
     close_world();
 }
 
-/* Nobody listens there, or it is nothing that may be asked. */
+/* Nothing listens at the URL, or its scheme is not allowed. */
 static const struct {
-    const char *url; /* NULL: a port of ours that is closed. */
+    const char *url; /* NULL: a closed local port. */
     const char *why;
 } unreachable[] = {
     {NULL, "onnect"},
@@ -413,7 +418,7 @@ TEST(a_server_that_is_not_there_is_named, .rows = ROWS(unreachable))
     open_world(SILENCE_MS, IDLE_S);
     world.url = unreachable[_i].url ? unreachable[_i].url : closed;
     client = dial();
-    say(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    send_text(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
     expect_refusal(client, unreachable[_i].why);
     close(client);
     close_world();
@@ -427,12 +432,12 @@ TEST(no_proxy_of_the_environment_is_asked, .in = "passing")
     setenv("ALL_PROXY", "http://127.0.0.1:1", 1);
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "GET /x HTTP/1.1\r\nHost: x\r\n\r\n");
+    send_text(client, "GET /x HTTP/1.1\r\nHost: x\r\n\r\n");
     server = accept_one();
-    hear_head(server, head);
+    receive_head(server, head);
     ck_assert_int_eq(strncmp(head, "GET /x ", 7), 0);
-    say(server, OK "Content-Length: 0\r\n\r\n");
-    hear_head(client, head);
+    send_text(server, OK "Content-Length: 0\r\n\r\n");
+    receive_head(client, head);
     close(client);
     close(server);
     close_world();
@@ -446,21 +451,22 @@ TEST(a_server_that_refuses_early_is_heard)
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
     snprintf(text, sizeof text, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", 8 << 20);
-    say(client, text);
+    send_text(client, text);
     server = accept_one();
-    hear_head(server, head);
-    say(server, "HTTP/1.1 403 Forbidden\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno");
+    receive_head(server, head);
+    send_text(server, "HTTP/1.1 403 Forbidden\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno");
     sender = begin_sending(client, 8 << 20);
-    hear_head(client, head);
+    receive_head(client, head);
     ck_assert_int_eq(strncmp(head, "HTTP/1.1 403 ", 13), 0);
-    hear(client, text, 2);
+    receive_exactly(client, text, 2);
     pthread_join(sender, NULL);
     close(client);
     close(server);
     close_world();
 }
 
-/* Clients that wait for a head, for room and for a body: their daemon could not be stopped else. */
+/* Clients that wait for headers, for buffer space or for a body must be cut off, or their daemon
+ * could not stop. */
 TEST(stopping_cuts_off_who_waits)
 {
     int clients[3], servers[3];
@@ -471,15 +477,15 @@ TEST(stopping_cuts_off_who_waits)
         clients[i] = dial();
         snprintf(text, sizeof text, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n",
                  i == 1 ? LARGE : 0);
-        say(clients[i], text);
+        send_text(clients[i], text);
         servers[i] = accept_one();
-        hear_head(servers[i], head);
+        receive_head(servers[i], head);
     }
     sender = begin_sending(clients[1], LARGE);
-    say(servers[2], OK "Content-Length: 9\r\n\r\nabc");
-    hear_head(clients[2], head);
-    hear(clients[2], text, 3);
-    await_standstill();
+    send_text(servers[2], OK "Content-Length: 9\r\n\r\nabc");
+    receive_head(clients[2], head);
+    receive_exactly(clients[2], text, 3);
+    await_stall();
     close_world();
     pthread_join(sender, NULL);
     for (int i = 0; i < 3; i++) {
@@ -489,7 +495,8 @@ TEST(stopping_cuts_off_who_waits)
     }
 }
 
-/* Nobody looks at relays any more, so none may ask for that: it would be freed on the list. */
+/* Relays are no longer polled, so none may queue itself for polling: it would be freed while on the
+ * list. */
 TEST(who_reads_on_after_the_stop_leaves_nothing_behind)
 {
     int client, server;
@@ -497,16 +504,16 @@ TEST(who_reads_on_after_the_stop_leaves_nothing_behind)
 
     open_world(SILENCE_MS, IDLE_S);
     client = dial();
-    say(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    send_text(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
     server = accept_one();
-    hear_head(server, head);
+    receive_head(server, head);
     snprintf(text, sizeof text, OK "Content-Length: %d\r\n\r\n", LARGE);
-    say(server, text);
+    send_text(server, text);
     sender = begin_sending(server, LARGE);
-    await_standstill();
+    await_stall();
     upstream_stop(world.upstream);
     ck_assert(is_ended(client));
-    ck_assert(list_is_empty(&world.upstream->news));
+    ck_assert(list_is_empty(&world.upstream->pending));
     pthread_join(sender, NULL);
     close(client);
     close(server);

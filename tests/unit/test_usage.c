@@ -1,4 +1,4 @@
-/* What a container uses is what its processes do. */
+/* Test that a container's usage is the sum over its processes. */
 #include <check.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -28,7 +28,7 @@ static _Noreturn void burn(void)
         continue;
 }
 
-/* Two containers: one sleeps, the other's child works. */
+/* Start two containers: one sleeps, and the other has a busy child. */
 static void set_up(void)
 {
     for (int i = 0; i < 2; i++) {
@@ -36,7 +36,7 @@ static void set_up(void)
         if (pids[i] > 0)
             continue;
         setpgid(0, 0);
-        prctl(PR_SET_PDEATHSIG, SIGKILL); /* Whatever becomes of the test. */
+        prctl(PR_SET_PDEATHSIG, SIGKILL); /* Exit with the test, however it ends. */
         if (i == 1 && fork() == 0) {
             prctl(PR_SET_PDEATHSIG, SIGKILL);
             burn();
@@ -62,7 +62,7 @@ TEST(processes_count_for_the_container_they_are_in)
 
     for (uint64_t end_ms = clock_steady_ms() + HANG_MS; clock_steady_ms() < end_ms;) {
         memset(items, 0, sizeof items);
-        items[0].root = pids[1]; /* In no order. */
+        items[0].root = pids[1]; /* Deliberately unsorted. */
         items[1].root = pids[0];
         usage_measure(items, 2);
         if (items[0].memory > MEMORY && items[0].cpu_ms > 20)

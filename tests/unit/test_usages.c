@@ -1,4 +1,4 @@
-/* From what workers tell to who uses most. */
+/* Test how usage reports from workers are ranked. */
 #include "tests/unit/apply_world.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/usages_told.h"
@@ -10,10 +10,10 @@ static void set_up(void)
     register_worker(1, "default", 4096, 4096, 1);
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
     usages = usages_new();
-    tell(id_of(1), 1000, &(struct told){1, "service:web", 100, 10, 0, 0});
-    tell(id_of(2), 1000, &(struct told){2, "family:job", 100, 10, 0, 0});
-    tell(id_of(1), 3000, &(struct told){1, "service:web", 1100, 20, 8, 4000});
-    tell(id_of(2), 3000, &(struct told){2, "family:job", 200, 30, 0, 0});
+    report_usage(id_of(1), 1000, &(struct fake_usage){1, "service:web", 100, 10, 0, 0});
+    report_usage(id_of(2), 1000, &(struct fake_usage){2, "family:job", 100, 10, 0, 0});
+    report_usage(id_of(1), 3000, &(struct fake_usage){1, "service:web", 1100, 20, 8, 4000});
+    report_usage(id_of(2), 3000, &(struct fake_usage){2, "family:job", 200, 30, 0, 0});
 }
 
 static void tear_down(void)
@@ -22,14 +22,15 @@ static void tear_down(void)
     world_close();
 }
 
-static Ask__Usages *ask(const char *service, Ask__Top__By by, uint32_t most, uint64_t now_ms)
+static Ask__Usages *query_top(const char *service, Ask__Top__By by, uint32_t max_lines,
+                              uint64_t now_ms)
 {
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Top top = ASK__TOP__INIT;
     Ask__Usages *out;
 
     top.by = by;
-    top.most = most;
+    top.most = max_lines;
     question.what_case = ASK__QUESTION__WHAT_TOP;
     question.top = &top;
     question.task = (char *)service;
@@ -39,7 +40,7 @@ static Ask__Usages *ask(const char *service, Ask__Top__By by, uint32_t most, uin
 
 TEST(rates_are_of_the_time_between_two_reports)
 {
-    Ask__Usages *found = ask("", ASK__TOP__BY__CPU, 0, 3500);
+    Ask__Usages *found = query_top("", ASK__TOP__BY__CPU, 0, 3500);
     const Ask__UsageLine *first = found->lines[0];
 
     ck_assert_uint_eq(found->n_lines, 2);
@@ -79,10 +80,10 @@ TEST(workers_with_tasks_that_told_nothing_are_counted)
     place_tasks(create_service("web", "web", 1, 1), 1, 7, 1, 1);
     report(1, 7, STATE__TASK_STATE__TASK_RUNNING, 1, 0, "");
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    found = ask("", ASK__TOP__BY__CPU, 0, 3500);
+    found = query_top("", ASK__TOP__BY__CPU, 0, 3500);
     ck_assert_uint_eq(found->silent, 0);
     ask__usages__free_unpacked(found, NULL);
-    found = ask("", ASK__TOP__BY__CPU, 0, 3000 + USAGES_FRESH_MS);
+    found = query_top("", ASK__TOP__BY__CPU, 0, 3000 + USAGES_FRESH_MS);
     ck_assert_uint_eq(found->silent, 1);
     ask__usages__free_unpacked(found, NULL);
 }
@@ -90,9 +91,9 @@ TEST(workers_with_tasks_that_told_nothing_are_counted)
 static const struct {
     const char *why, *service;
     Ask__Top__By by;
-    uint32_t most;
+    uint32_t max_lines;
     uint64_t now_ms;
-    uint8_t first; /* 0: nobody. */
+    uint8_t first; /* 0: no result. */
     size_t count;
 } cases[] = {
     {"by cpu", "", ASK__TOP__BY__CPU, 0, 3500, 1, 2},
@@ -105,7 +106,8 @@ static const struct {
 
 TEST(who_uses_most_is_first, .rows = ROWS(cases))
 {
-    Ask__Usages *found = ask(cases[_i].service, cases[_i].by, cases[_i].most, cases[_i].now_ms);
+    Ask__Usages *found =
+        query_top(cases[_i].service, cases[_i].by, cases[_i].max_lines, cases[_i].now_ms);
 
     ck_assert_msg(found->n_lines == cases[_i].count, "%s", cases[_i].why);
     if (cases[_i].first)
@@ -118,7 +120,7 @@ TEST(metrics_are_of_groups)
 {
     scope(buffer_fini) struct buffer text = {0};
 
-    tell(id_of(3), 3000, &(struct told){3, "service:web", 100, 5, 0, 0});
+    report_usage(id_of(3), 3000, &(struct fake_usage){3, "service:web", 100, 5, 0, 0});
     usages_metrics(usages, 3500, &text);
     ck_assert_ptr_nonnull(
         strstr(buffer_text(&text),
@@ -140,16 +142,17 @@ TEST(workers_that_are_gone_are_forgotten)
     char id[33];
     Ask__Usages *found;
 
-    for (unsigned i = 10; i < 500; i++) { /* So many that they stand in each other's places. */
+    for (unsigned i = 10; i < 500; i++) { /* Enough workers to cause hash collisions. */
         snprintf(id, sizeof id, "%032x", i);
-        tell(id, i % 3 ? 3000 : 40000, &(struct told){9, "service:web", 100, 5, 0, 0});
+        report_usage(id, i % 3 ? 3000 : 40000,
+                     &(struct fake_usage){9, "service:web", 100, 5, 0, 0});
     }
     usages_sweep(usages, 40000);
-    found = ask("", ASK__TOP__BY__CPU, 0, 3500);
+    found = query_top("", ASK__TOP__BY__CPU, 0, 3500);
     ck_assert_uint_eq(found->workers, 163);
     ask__usages__free_unpacked(found, NULL);
     usages_sweep(usages, UINT64_MAX);
-    found = ask("", ASK__TOP__BY__CPU, 0, 3500);
+    found = query_top("", ASK__TOP__BY__CPU, 0, 3500);
     ck_assert_uint_eq(found->workers, 0);
     ask__usages__free_unpacked(found, NULL);
 }
@@ -160,7 +163,7 @@ TEST(what_is_no_report_counts_for_nothing)
 
     usages_put(usages, id_of(1), (struct bytes){"\xff\xff", 2}, 3100);
     usages_put(usages, id_of(2), (struct bytes){"", 0}, 3100);
-    found = ask("", ASK__TOP__BY__CPU, 0, 3500);
+    found = query_top("", ASK__TOP__BY__CPU, 0, 3500);
     ck_assert_uint_eq(found->n_lines, 0);
     ask__usages__free_unpacked(found, NULL);
 }

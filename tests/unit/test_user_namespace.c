@@ -1,4 +1,5 @@
-/* Networks and file systems that a worker makes in a user namespace, as within deploy/rootless. */
+/* Test networks and file systems that a worker creates in a user namespace, as under
+ * deploy/rootless. */
 #include "server/worker/users/user_namespace.h"
 
 #include <errno.h>
@@ -24,7 +25,7 @@ static bool write_text(const char *path, const char *text)
     return done;
 }
 
-/* As any user may: one user and one group, who are root there. */
+/* Enter new namespaces as any user can: one user and one group, mapped to root. */
 static bool enter(void)
 {
     char users[32], groups[32];
@@ -43,7 +44,7 @@ static void set_up(void)
     ck_assert(enter());
 }
 
-static void make(const char *name)
+static void make_dir(const char *name)
 {
     ck_assert_int_eq(mkdir(scratch_path(name), 0755), 0);
 }
@@ -53,9 +54,9 @@ static void mount_layers(const char *layers)
     struct buffer options = {0};
 
     ck_assert_int_eq(chdir(scratch), 0);
-    make("upper");
-    make("work");
-    make("root");
+    make_dir("upper");
+    make_dir("work");
+    make_dir("root");
     buffer_append_format(&options, "lowerdir=%s,upperdir=upper,workdir=work", layers);
     ck_assert_int_eq(overlay_mount("root", 0, &options), 0);
     buffer_fini(&options);
@@ -63,7 +64,7 @@ static void mount_layers(const char *layers)
 
 TEST(it_is_not_the_initial_one)
 {
-    ck_assert(!user_space_is_initial());
+    ck_assert(!user_ns_is_initial());
 }
 
 static int read_range(void *context)
@@ -79,18 +80,18 @@ TEST(all_groups_that_there_are_may_ping)
 {
     unsigned range[] = {1, 1};
 
-    ck_assert_int_eq(space_make(scratch_path("network"), 0), 0);
-    ck_assert_int_eq(space_run(scratch_path("network"), read_range, range), 0);
+    ck_assert_int_eq(netns_create(scratch_path("network"), 0), 0);
+    ck_assert_int_eq(netns_run(scratch_path("network"), read_range, range), 0);
     ck_assert_uint_eq(range[0], 0);
     ck_assert_uint_eq(range[1], 0);
-    ck_assert_int_eq(space_end(scratch_path("network")), 0);
+    ck_assert_int_eq(netns_remove(scratch_path("network")), 0);
 }
 
 TEST(a_directory_of_an_image_is_removed_and_made_again)
 {
-    make("image");
-    make("image/cache");
-    make("image/cache/old");
+    make_dir("image");
+    make_dir("image/cache");
+    make_dir("image/cache/old");
     mount_layers("image");
     ck_assert_int_eq(rmdir("root/cache/old"), 0);
     ck_assert_int_eq(rmdir("root/cache"), 0);
@@ -103,11 +104,11 @@ TEST(a_layer_hides_what_is_below)
 {
     int fd;
 
-    make("image");
-    make("image/cache");
-    make("image/cache/old");
-    make("layer");
-    make("layer/cache");
+    make_dir("image");
+    make_dir("image/cache");
+    make_dir("image/cache/old");
+    make_dir("layer");
+    make_dir("layer/cache");
     fd = open(scratch_path("layer/cache"), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     ck_assert_int_eq(overlay_mark_copied(fd), 0);
     ck_assert_int_eq(overlay_mark_opaque(fd), 0);

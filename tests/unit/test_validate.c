@@ -1,8 +1,9 @@
-/* Requests: which are let through, and what the others are told (validate_world.h). */
+/* Test request validation: which requests pass, and the errors for the others
+ * (validate_world.h). */
 #include "proto/limits/ecs.h"
 #include "tests/unit/validate_world.h"
 
-/* A service with a deploymentConfiguration to be gone on with. */
+/* The start of a service request, up to the members of its deploymentConfiguration. */
 #define SHIFTS                                                                                     \
     "{'serviceName':'web','taskDefinition':'w','desiredCount':1,'deploymentConfiguration':{"
 
@@ -10,15 +11,15 @@
 #define UUID "01234567-89ab-cdef-0123-456789abcdef"
 #define ARN  "arn:aws:ecs:us-east-1:000000000000:"
 
-struct question {
+struct request_case {
     const ProtobufCMessageDescriptor *type;
     const char *json;
     Command__ErrorCode code;
-    const char *problem; /* The text begins with it. */
+    const char *problem; /* Prefix of the error message. */
 };
 
-/* The least that each operation takes, and everything that it takes. */
-static const struct question fine[] = {
+/* Minimal and maximal valid requests for each operation. */
+static const struct request_case fine[] = {
     {TYPE(create_cluster), "{}", FINE, NULL},
     {TYPE(create_cluster),
      "{'clusterName':'blue-1_a','settings':[{'name':'containerInsights','value':'enabled'}],"
@@ -84,7 +85,7 @@ static const struct question fine[] = {
      SHIFTS "'strategy':'CANARY','canaryConfiguration':{'canaryPercent':0.1}}}", FINE, NULL},
     {TYPE(create_service), "{'serviceName':'web','deploymentController':{'type':'EXTERNAL'}}", FINE,
      NULL},
-    {TYPE(create_service), /* As AWS's guide to Fargate has it. */
+    {TYPE(create_service), /* From AWS's Fargate guide. */
      "{'cluster':'fargate-cluster','serviceName':'fargate-service','taskDefinition':'web:1',"
      "'desiredCount':1,'launchType':'FARGATE','networkConfiguration':{'awsvpcConfiguration':{"
      "'subnets':['subnet-abcd1234'],'securityGroups':['sg-abcd1234'],'assignPublicIp':'ENABLED'}}}",
@@ -106,7 +107,7 @@ static const struct question fine[] = {
     {TYPE(describe_container_instances), "{'containerInstances':['" ID "']}", FINE, NULL},
 };
 
-static const struct question refused[] = {
+static const struct request_case refused[] = {
     {TYPE(create_cluster), "{'clusterName':'no good'}", PARAMETER,
      "clusterName contains invalid characters."},
     {TYPE(create_cluster), "{'clusterName':''}", PARAMETER, "clusterName can not be blank."},
@@ -256,7 +257,7 @@ static const struct question refused[] = {
     {TYPE(create_service), "{'serviceName':'web','loadBalancers':[{'targetGroupArn':'t'}]}",
      PARAMETER, "loadBalancers: containerName can not be blank."},
     {TYPE(create_service), "{'serviceName':'web','serviceRegistries':[{}]}", PARAMETER,
-     "serviceRegistries: registryArn is that of a service of Cloud Map."},
+     "serviceRegistries: registryArn must be the ARN of a Cloud Map service."},
     {TYPE(create_service), "{'serviceName':'web','taskDefinition':'web'}", PARAMETER,
      "Desired count can not be null for the REPLICA scheduling strategy."},
     {TYPE(create_service),
@@ -352,7 +353,7 @@ static const struct question refused[] = {
      "Invalid maxResults: 101. The value should be between 1 and 100."},
     {TYPE(describe_service_deployments), "{}", PARAMETER, "serviceDeploymentArns cannot be empty."},
     {TYPE(describe_service_deployments), "{'serviceDeploymentArns':['web']}", PARAMETER,
-     "Invalid identifier: 'web' is no ARN of a service-deployment."},
+     "Invalid identifier: 'web' is not a service-deployment ARN."},
     {TYPE(describe_service_revisions), "{}", PARAMETER, "serviceRevisionArns cannot be empty."},
     {TYPE(stop_service_deployment), "{}", PARAMETER, "serviceDeploymentArn cannot be empty."},
     {TYPE(delete_service), "{'service':'a/b'}", PARAMETER, "Invalid service identifier: a/b"},
@@ -365,24 +366,25 @@ static const struct question refused[] = {
 
 TEST(a_well_formed_request_is_let_through, .rows = ROWS(fine))
 {
-    answers(fine[_i].type, fine[_i].json, FINE, NULL);
+    assert_validation(fine[_i].type, fine[_i].json, FINE, NULL);
 }
 
 TEST(a_bad_request_is_refused_as_ecs_would, .rows = ROWS(refused))
 {
-    answers(refused[_i].type, refused[_i].json, refused[_i].code, refused[_i].problem);
+    assert_validation(refused[_i].type, refused[_i].json, refused[_i].code, refused[_i].problem);
 }
 
-/* head, a run of 'a', tail. */
-static void answers_long(const ProtobufCMessageDescriptor *type, const char *head, size_t count,
-                         const char *tail, Command__ErrorCode code, const char *begins)
+/* Validate a request made of `head`, `count` times 'a', and `tail`. */
+static void assert_long_request(const ProtobufCMessageDescriptor *type, const char *head,
+                                size_t count, const char *tail, Command__ErrorCode code,
+                                const char *prefix)
 {
     scope(buffer_fini) struct buffer json = {0};
 
     buffer_append_text(&json, head);
     memset(buffer_extend(&json, count), 'a', count);
     buffer_append_text(&json, tail);
-    answers(type, buffer_text(&json), code, begins);
+    assert_validation(type, buffer_text(&json), code, prefix);
 }
 
 TEST(texts_may_be_as_long_as_the_limit_and_no_longer)
@@ -390,7 +392,7 @@ TEST(texts_may_be_as_long_as_the_limit_and_no_longer)
     static const struct {
         const ProtobufCMessageDescriptor *type;
         const char *head;
-        size_t most;
+        size_t max_chars;
         const char *tail;
     } texts[] = {
         {TYPE(create_cluster), "{'clusterName':'", LIMIT_NAME_CHARS, "'}"},
@@ -402,8 +404,10 @@ TEST(texts_may_be_as_long_as_the_limit_and_no_longer)
     };
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        answers_long(texts[i].type, texts[i].head, texts[i].most, texts[i].tail, FINE, NULL);
-        answers_long(texts[i].type, texts[i].head, texts[i].most + 1, texts[i].tail, PARAMETER, "");
+        assert_long_request(texts[i].type, texts[i].head, texts[i].max_chars, texts[i].tail, FINE,
+                            NULL);
+        assert_long_request(texts[i].type, texts[i].head, texts[i].max_chars + 1, texts[i].tail,
+                            PARAMETER, "");
     }
 }
 
@@ -412,9 +416,9 @@ TEST(a_task_definition_is_64_kib_at_most)
     const char *head = "{'family':'web','containerDefinitions':[{'name':'app','image':'x',"
                        "'memory':32,'command':['";
 
-    answers_long(TYPE(register_task_definition), head, 65000, "']}]}", FINE, NULL);
-    answers_long(TYPE(register_task_definition), head, 65536, "']}]}", CLIENT,
-                 "Actual length: '655");
+    assert_long_request(TYPE(register_task_definition), head, 65000, "']}]}", FINE, NULL);
+    assert_long_request(TYPE(register_task_definition), head, 65536, "']}]}", CLIENT,
+                        "Actual length: '655");
 }
 
 TEST(lists_may_be_as_long_as_the_limit_and_no_longer)
@@ -425,11 +429,11 @@ TEST(lists_may_be_as_long_as_the_limit_and_no_longer)
     for (unsigned i = 1; i < LIMIT_DESCRIBE_TASKS; i++)
         buffer_append_text(&json, ",'" ID "'");
     buffer_append_text(&json, "]}");
-    answers(TYPE(describe_tasks), buffer_text(&json), FINE, NULL);
+    assert_validation(TYPE(describe_tasks), buffer_text(&json), FINE, NULL);
     json.len -= 2;
     buffer_append_text(&json, ",'" ID "']}");
-    answers(TYPE(describe_tasks), buffer_text(&json), PARAMETER,
-            "tasks cannot have more than 100 elements.");
+    assert_validation(TYPE(describe_tasks), buffer_text(&json), PARAMETER,
+                      "tasks cannot have more than 100 elements.");
 }
 
 TEST(a_message_that_is_no_request_is_an_unknown_operation)

@@ -1,11 +1,12 @@
-/* Task definitions: what is wrong with them, as ECS would say it (validate_world.h). */
+/* Test task definition validation and its ECS-compatible error messages (validate_world.h). */
 #include "tests/unit/validate_world.h"
 
 #define EFS(members) ",'volumes':[{'name':'v','efsVolumeConfiguration':{" members "}}]"
 #define DRIVER_OPTS(options)                                                                       \
     ",'volumes':[{'name':'v','dockerVolumeConfiguration':{'driverOpts':{" options "}}}]"
 
-/* Around the one container of an otherwise good definition: members of it, and of the whole. */
+/* Members added to an otherwise valid one-container definition: `container` to the container,
+ * `rest` to the definition. */
 static const struct {
     const char *container;
     const char *rest;
@@ -136,7 +137,7 @@ static const struct {
     {"'memory':32", EFS("'fileSystemId':'fs-1'},'host':{'sourcePath':'/a'"), CLIENT,
      "Only one volume configuration type should be specified."},
     {"'memory':32,'volumesFrom':[{'sourceContainer':'app'}]", "", CLIENT,
-     "Invalid 'volumesFrom' setting for container 'app'. It would have its volumes from itself."},
+     "Invalid 'volumesFrom' setting for container 'app'. It would inherit volumes from itself."},
     {"'memory':32,'volumesFrom':[{'sourceContainer':'x'}]", "", CLIENT,
      "Invalid 'volumesFrom' setting for container 'app'. There is no container 'x'."},
     {"'memory':32,'volumesFrom':[{'sourceContainer':'b'}]},{'name':'b','image':'i','memory':32", "",
@@ -144,7 +145,7 @@ static const struct {
     {"'memory':32,'volumesFrom':[{'sourceContainer':'b'}]},{'name':'b','image':'i','memory':32,"
      "'volumesFrom':[{'sourceContainer':'app'}]",
      "", CLIENT,
-     "Invalid 'volumesFrom' setting for container 'app'. It would have its volumes from itself."},
+     "Invalid 'volumesFrom' setting for container 'app'. It would inherit volumes from itself."},
     {"'memory':32,'linuxParameters':{'capabilities':{'add':['FLY']}}", "", CLIENT,
      "Unknown capability 'FLY'."},
     {"'memory':32,'linuxParameters':{'tmpfs':[{'containerPath':'/t'}]}", "", CLIENT,
@@ -160,16 +161,16 @@ static const struct {
     {"'memory':32,'dnsServers':['fe80::1%eth0'],'dnsSearchDomains':['.']", "", FINE, NULL},
     {"'memory':32,'dnsSearchDomains':['']", "", CLIENT, "Invalid dnsSearchDomains"},
     {"'memory':32,'dockerLabels':{'cais.listen-variables':'no'}", "", CLIENT,
-     "The docker label cais.listen-variables is on or off"},
+     "The docker label cais.listen-variables must be on or off"},
     {"'memory':32,'ulimits':[{'name':'core','softLimit':-2,'hardLimit':-2}]", "", CLIENT,
-     "The limits of a ulimit are numbers from 0 on, or -1"},
+     "The limits of a ulimit must be 0 or greater, or -1"},
     {"'memory':64,'cpu':256", ",'cpu':'256','memory':'64'", FINE, NULL},
     {"'memory':65", ",'memory':'64'", CLIENT,
      "The 'memory' setting for container 'app' is greater than for the task."},
     {"'cpu':200},{'name':'b','image':'x','cpu':57", ",'cpu':'256','memory':'64'", CLIENT,
-     "The 'cpu' settings for the containers come to 257, and the task has 256."},
+     "The 'cpu' settings for the containers add up to 257, but the task has only 256."},
     {"'memoryReservation':33},{'name':'b','image':'x','memoryReservation':32", ",'memory':'64'",
-     CLIENT, "The 'memoryReservation' settings for the containers come to 65"},
+     CLIENT, "The 'memoryReservation' settings for the containers add up to 65"},
     {"'memory':32,'ulimits':[{'name':'core','softLimit':2,'hardLimit':1}]", "", CLIENT,
      "The softLimit of a ulimit"},
     {"'memory':32,'healthCheck':{'command':['CMD-SHELL','x'],'interval':5,'timeout':60,'retries':"
@@ -178,7 +179,7 @@ static const struct {
      "", FINE, NULL},
     {"'memory':32,'healthCheck':{'command':['curl','x']}", "", FINE, NULL},
     {"'memory':32,'healthCheck':{'command':['CMD']}", "", CLIENT,
-     "Health check command must be CMD or CMD-SHELL and what to run, for container 'app'"},
+     "Health check command must be CMD or CMD-SHELL followed by a command, for container 'app'"},
     {"'memory':32,'healthCheck':{'command':['CMD','x'],'interval':4}", "", CLIENT,
      "Health check interval must be greater than or equal to the minimum allowed value 5 for "
      "container 'app'"},
@@ -193,7 +194,7 @@ static const struct {
      "60}",
      "", FINE, NULL},
     {"'memory':32,'restartPolicy':{'restartAttemptPeriod':60}", "", CLIENT,
-     "Restart policy must say whether it is enabled for container 'app'"},
+     "Restart policy must specify whether it is enabled for container 'app'"},
     {"'memory':32,'restartPolicy':{'enabled':true,'restartAttemptPeriod':59}", "", CLIENT,
      "Restart policy restartAttemptPeriod must be greater than or equal to the minimum allowed "
      "value 60 for container 'app'"},
@@ -219,7 +220,7 @@ static const struct {
     {"'memory':32,'links':['c:b']},{'name':'b','image':'x','memory':32", "", CLIENT,
      "Invalid 'links' setting for container 'app'. There is no container 'c'."},
     {"'memory':32,'links':['b:two words']},{'name':'b','image':'x','memory':32", "", CLIENT,
-     "Invalid 'links' setting for container 'app'. 'two words' is no name."},
+     "Invalid 'links' setting for container 'app'. 'two words' is not a valid alias."},
     {"'memory':32,'links':['b']},{'name':'b','image':'x','memory':32,'disableNetworking':true", "",
      CLIENT,
      "Invalid 'links' setting for container 'app'. The container 'b' has disableNetworking."},
@@ -270,19 +271,20 @@ TEST(a_task_definition_is_checked_throughout, .rows = ROWS(definitions))
                          "{'family':'web','containerDefinitions':[{'name':'app','image':'busybox',"
                          "%s}]%s}",
                          definitions[_i].container, definitions[_i].rest);
-    answers(TYPE(register_task_definition), buffer_text(&json), definitions[_i].code,
-            definitions[_i].problem);
+    assert_validation(TYPE(register_task_definition), buffer_text(&json), definitions[_i].code,
+                      definitions[_i].problem);
 }
 
 TEST(a_task_definition_needs_a_family_and_a_container)
 {
     const ProtobufCMessageDescriptor *type = TYPE(register_task_definition);
 
-    answers(type, "{}", CLIENT, "Family should not be null or empty.");
-    answers(type, "{'family':'a:b'}", CLIENT, "Family contains invalid characters.");
-    answers(type, "{'family':'web'}", CLIENT, "Container list cannot be empty.");
-    answers(type, "{'family':'web','containerDefinitions':[{}]}", CLIENT,
-            "Container.name should not be null or empty.");
-    answers(type, "{'family':'web','containerDefinitions':[{},{},{},{},{},{},{},{},{},{},{}]}",
-            CLIENT, "A task definition cannot have more than 10 containers.");
+    assert_validation(type, "{}", CLIENT, "Family should not be null or empty.");
+    assert_validation(type, "{'family':'a:b'}", CLIENT, "Family contains invalid characters.");
+    assert_validation(type, "{'family':'web'}", CLIENT, "Container list cannot be empty.");
+    assert_validation(type, "{'family':'web','containerDefinitions':[{}]}", CLIENT,
+                      "Container.name should not be null or empty.");
+    assert_validation(type,
+                      "{'family':'web','containerDefinitions':[{},{},{},{},{},{},{},{},{},{},{}]}",
+                      CLIENT, "A task definition cannot have more than 10 containers.");
 }

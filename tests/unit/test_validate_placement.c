@@ -8,8 +8,8 @@
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
-/* The problem that was found, or none. */
-static void says(struct check *check, const char *expected)
+/* Assert the problem that was found; `expected` is NULL for none. */
+static void assert_problem(struct check *check, const char *expected)
 {
     ck_assert_pstr_eq(check->problem ? check->problem->text : NULL, expected);
     if (check->problem)
@@ -52,7 +52,7 @@ TEST(a_constraint_has_the_expression_that_its_type_asks_for, .rows = COUNT(const
     constraint.type = (Ecs__PlacementConstraintType__Value)constraints[_i].type;
     constraint.expression = (char *)(uintptr_t)constraints[_i].expression;
     check_constraints(&check, 1, list);
-    says(&check, constraints[_i].problem);
+    assert_problem(&check, constraints[_i].problem);
 }
 
 TEST(a_task_definition_knows_member_of_alone)
@@ -63,13 +63,13 @@ TEST(a_task_definition_knows_member_of_alone)
     struct check untyped = {0}, bare = {0}, fine = {0};
 
     check_definition_constraints(&untyped, 1, list);
-    says(&untyped, "Placement constraint type can not be blank.");
+    assert_problem(&untyped, "Placement constraint type can not be blank.");
     constraint.has_type = true;
     check_definition_constraints(&bare, 1, list);
-    says(&bare, "memberOf expression should be specified.");
+    assert_problem(&bare, "memberOf expression should be specified.");
     constraint.expression = (char *)(uintptr_t) "attribute:a exists";
     check_definition_constraints(&fine, 1, list);
-    says(&fine, NULL);
+    assert_problem(&fine, NULL);
 }
 
 #define BAD_SPREAD "'. It should be instanceId, host or an attribute."
@@ -107,7 +107,7 @@ TEST(a_strategy_has_the_field_that_its_type_asks_for, .rows = COUNT(strategies))
     strategy.type = (Ecs__PlacementStrategyType__Value)strategies[_i].type;
     strategy.field = (char *)(uintptr_t)strategies[_i].field;
     check_strategies(&check, 1, list);
-    says(&check, strategies[_i].problem);
+    assert_problem(&check, strategies[_i].problem);
 }
 
 TEST(there_are_ten_constraints_and_five_strategies_at_most)
@@ -124,11 +124,11 @@ TEST(there_are_ten_constraints_and_five_strategies_at_most)
     for (size_t i = 0; i < COUNT(some); i++)
         some[i] = &random;
     check_constraints(&ten, 10, many);
-    says(&ten, NULL);
+    assert_problem(&ten, NULL);
     check_constraints(&eleven, 11, many);
-    says(&eleven, "placementConstraints cannot have more than 10 elements.");
+    assert_problem(&eleven, "placementConstraints cannot have more than 10 elements.");
     check_strategies(&five, 5, some);
-    says(&five, NULL);
+    assert_problem(&five, NULL);
     check_strategies(&six, 6, some);
-    says(&six, "placementStrategy cannot have more than 5 elements.");
+    assert_problem(&six, "placementStrategy cannot have more than 5 elements.");
 }

@@ -5,7 +5,7 @@
 #include "server/cli/verb.h"
 #include "tests/unit/cases.h"
 
-/* What the verbs below were given: only in this test's own process. */
+/* The arguments that the commands below last received, in this test's process. */
 static int last_argc;
 static char last_name[32];
 static char last_arg[32];
@@ -18,7 +18,7 @@ static int remember(int argc, char **argv)
     return 7;
 }
 
-static const struct verb verbs[] = {
+static const struct cli_command verbs[] = {
     {"go", "WHERE", "go somewhere", remember},
     {"inside", NULL, NULL, remember},
 };
@@ -27,7 +27,7 @@ static int run(int argc, const char *first, const char *second)
 {
     char *argv[] = {(char *)"cais", (char *)first, (char *)second, NULL};
 
-    return verb_run("cais", "What it is.", verbs, 2, argc, argv);
+    return cli_dispatch("cais", "What it is.", verbs, 2, argc, argv);
 }
 
 TEST(a_verb_is_told_its_whole_name_and_its_own_arguments)

@@ -1,6 +1,6 @@
 /*
- * Verifying what a manager keeps: each kind of damage is found and named, and nothing is changed by
- * looking.
+ * Test verification of a manager's storage: each kind of corruption is found and named, and
+ * verifying changes nothing.
  */
 #include <check.h>
 #include <errno.h>
@@ -106,7 +106,7 @@ static struct bytes key_of(uint8_t key[8], uint64_t index)
     return (struct bytes){key, 8};
 }
 
-/* Every bit of an entry is under its checksum. */
+/* The checksum covers every bit of an entry. */
 TEST(an_entry_with_any_bit_turned_is_named)
 {
     uint8_t key[8], copy[256];
@@ -120,7 +120,7 @@ TEST(an_entry_with_any_bit_turned_is_named)
     for (size_t bit = 0; bit < len * 8; bit++) {
         copy[bit / 8] ^= (uint8_t)(1u << bit % 8);
         ck_assert_int_eq(txn_put(txn, TABLE_LOG, key_of(key, 3), (struct bytes){copy, len}), 0);
-        ck_assert_problem("log entry 3: its checksum does not fit");
+        ck_assert_problem("log entry 3: checksum mismatch");
         ck_assert_uint_eq(report.damaged_entry, 3);
         storage_report_fini(&report);
         copy[bit / 8] ^= (uint8_t)(1u << bit % 8);
@@ -141,7 +141,7 @@ TEST(a_missing_entry_is_named)
 TEST(a_log_that_does_not_reach_the_tables_is_named)
 {
     ck_assert_int_eq(log_truncate(txn, 3), 0);
-    ck_assert_problem("the log ends at 2, before what the tables contain, 5");
+    ck_assert_problem("the log ends at 2, before the tables' applied index 5");
 }
 
 TEST(a_gap_between_tables_and_log_is_named)
@@ -150,7 +150,7 @@ TEST(a_gap_between_tables_and_log_is_named)
 
     ck_assert_int_eq(log_truncate(txn, 1), 0);
     ck_assert_int_eq(log_append(txn, 9, &entry), 0);
-    ck_assert_problem("the log begins at 9, and the tables end at 5");
+    ck_assert_problem("the log starts at 9, but the tables end at 5");
 }
 
 TEST(tables_that_contradict_themselves_are_named)
@@ -158,7 +158,7 @@ TEST(tables_that_contradict_themselves_are_named)
     ck_assert_int_eq(txn_del(txn, TABLE_CLUSTER_NAME, (struct bytes){"c2", 2}), 0);
     ck_assert_int_eq(storage_verify(txn, &report), 0);
     ck_assert_ptr_nonnull(report.problem);
-    ck_assert_ptr_nonnull(strstr(report.problem, "the tables contradict themselves: "));
+    ck_assert_ptr_nonnull(strstr(report.problem, "the tables are inconsistent: "));
 }
 
 TEST(a_record_that_is_none_is_named)
@@ -166,14 +166,14 @@ TEST(a_record_that_is_none_is_named)
     uint8_t key[8];
 
     ck_assert_int_eq(txn_put(txn, TABLE_CLUSTER, key_of(key, 2), (struct bytes){"\xff\xff", 2}), 0);
-    ck_assert_problem("a record of the tables cannot be read");
+    ck_assert_problem("a table record cannot be read");
 }
 
 TEST(a_newer_format_is_not_judged)
 {
     uint8_t value[8];
     char *expected =
-        mem_format("it is of format 99, and this program knows formats up to %d", LOG_FORMAT);
+        mem_format("it has format 99, but this version supports formats up to %d", LOG_FORMAT);
 
     be64_put(value, 99);
     ck_assert_int_eq(
@@ -240,7 +240,8 @@ TEST(the_authoritys_key_is_not_dumped)
     ck_assert(shown);
 }
 
-/* In another process, as LMDB wants it: the one that writes has it open here. */
+/* Read in another process, as LMDB requires, because the writer has the database open in this
+ * one. */
 TEST(looking_beside_a_writer_changes_nothing)
 {
     size_t used, map;

@@ -58,7 +58,7 @@ static struct view_size size(void)
     return out;
 }
 
-/* Items planned at 1,000 ms; what is planned stays in flight. */
+/* Return the number of items planned at 1,000 ms. They stay in flight. */
 static size_t items(void)
 {
     scope(plan_fini) struct plan plan = {0};
@@ -88,10 +88,10 @@ TEST(records_may_come_in_any_order)
 {
     put_task(5, 3, 2, VIEW_TASK_RUNNING);
     put_task(6, 3, 0, VIEW_TASK_RUNNING);
-    ck_assert_uint_eq(items(), 0); /* Of a service not known yet nothing is planned. */
+    ck_assert_uint_eq(items(), 0); /* Nothing is planned for a service that is not known yet. */
     put_worker(3, 1);
     put_service(2, 1, 1);
-    ck_assert_uint_eq(items(), 1); /* It runs as desired: that is noted. */
+    ck_assert_uint_eq(items(), 1); /* The service runs as desired, and the plan records that. */
 }
 
 TEST(everything_leaves_without_a_trace_in_any_order, .rows = 6)
@@ -157,7 +157,7 @@ TEST(an_older_deployment_stays_as_long_as_its_tasks)
                                             .service_seq = 2,
                                             .deployment_seq = 7,
                                             .phase = VIEW_TASK_RUNNING});
-    put_service(2, 1, 0); /* Does not list it. */
+    put_service(2, 1, 0); /* The service does not list deployment 7. */
     ck_assert_uint_eq(items(), 1);
     ck_assert_uint_eq(size().tasks, 1);
     view_remove_task(view, 5);
@@ -168,14 +168,14 @@ TEST(a_worker_may_change_its_zone_and_cluster)
 {
     put_worker(3, 1);
     put_service(2, 9, 1);
-    ck_assert_uint_eq(items(), 1); /* No room: an event. */
+    ck_assert_uint_eq(items(), 1); /* No capacity, so an event is planned. */
     view_release_all(view);
     view_put_worker(
         view,
         &(struct view_worker){
             .seq = 3, .cluster_seq = 9, .id = "0", .zone = "b", .active = true, .connected = true});
     ck_assert_uint_eq(size().clusters, 1);
-    ck_assert_uint_eq(items(), 1); /* A start. */
+    ck_assert_uint_eq(items(), 1); /* A start is planned. */
 }
 
 TEST(services_that_come_and_go_unseen_leave_nothing)

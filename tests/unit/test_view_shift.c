@@ -1,4 +1,4 @@
-/* How a deployment's configuration shifts traffic. */
+/* Test how a deployment's configuration shifts traffic. */
 #include "scheduler/service/traffic_shift.h"
 #include "server/manager/planning/view_shift.h"
 #include "tests/unit/cases.h"
@@ -38,7 +38,7 @@ TEST(traffic_is_shifted_as_the_configuration_says, .rows = ROWS(cases))
     ck_assert_uint_eq(view.config.later_step, expected->later_step);
     ck_assert_uint_eq(view.config.step_bake_ms, expected->step_bake_ms);
     ck_assert_uint_eq(view.config.bake_ms, expected->bake_ms);
-    ck_assert_uint_eq(view.config.patience_ms, expected->patience_ms);
+    ck_assert_uint_eq(view.config.timeout_ms, expected->timeout_ms);
     view_shift_fini(&view);
     message_free(&record.configuration->base);
     free(text);

@@ -1,4 +1,4 @@
-/* When other threads see a write, with a commit delay that never ends by itself (core_world.h). */
+/* Test when other threads see a write, with a commit delay too long to expire (core_world.h). */
 #include <errno.h>
 #include <stdatomic.h>
 
@@ -113,7 +113,7 @@ TEST(settings_are_visible_with_their_answer)
 
     request.name = "containerInsights";
     request.value = "enabled";
-    ask_well(leader(), "PutAccountSettingDefault", &request);
+    ask_ok(leader(), "PutAccountSettingDefault", &request);
     core_status(leader()->core, &status);
     ck_assert_uint_eq(status.applied_index, asked.call.index);
 }
@@ -165,7 +165,7 @@ static void note_submit(struct core *core, struct call *call)
 static void *read_web(void *context)
 {
     struct reader *reader = context;
-    const struct core_door door = {.core = reader->server->core, .submit = note_submit};
+    const struct core_handle door = {.core = reader->server->core, .submit = note_submit};
     scope(txn_abort) struct txn *txn = NULL;
 
     reader->r =
@@ -179,7 +179,7 @@ static bool reader_is_done(void)
     return is_handed_back;
 }
 
-/* Read on another thread, while the cores run for at most so long. */
+/* Read on another thread, while the cores run for at most `bound_ms`. */
 static struct reader read_within(struct server *server, bool linearizable, uint64_t bound_ms)
 {
     struct reader reader = {.server = server, .linearizable = linearizable};
@@ -222,7 +222,7 @@ TEST(without_a_leader_a_linearizable_read_ends_after_a_second)
 TEST(a_core_that_has_stopped_keeps_nobody_waiting)
 {
     core_stop(leader()->core);
-    ck_assert_int_eq(read_catch_up(&CORE_DOOR(leader()->core)), -EAGAIN);
+    ck_assert_int_eq(read_catch_up(&CORE_HANDLE(leader()->core)), -EAGAIN);
 }
 
 SUITE(.set_up = open_world, .tear_down = close_world);

@@ -1,4 +1,4 @@
-/* What a container sees of its worker's directories. The working directory is a task's. */
+/* Test which of its worker's directories a container sees. The tests run in a task's directory. */
 #include <errno.h>
 #include <linux/magic.h>
 #include <sched.h>
@@ -30,7 +30,7 @@ static void set_up(void)
     static char *directories[1];
 
     scratch_make();
-    ck_assert_int_eq(mkdir(scratch_path("image"), 0755), 0); /* There is nothing in it. */
+    ck_assert_int_eq(mkdir(scratch_path("image"), 0755), 0); /* The image is empty. */
     directories[0] = realpath(scratch_path("image"), NULL);
     image.directories = directories;
     image.n_directories = 1;
@@ -48,8 +48,8 @@ static void tear_down(void)
     scratch_remove();
 }
 
-/* The first container's mounts, or what is wrong with them: gives. The second one, `db`, has v at
- * /data. */
+/* Find the first container's mounts. Return NULL, or an error message that the caller frees. The
+ * second container, `db`, mounts v at /data. */
 static char *find(const char *members, const char *volume)
 {
     char *text = mem_format("{'containerDefinitions':[{'name':'a'%s},{'name':'db','mountPoints':"
@@ -142,7 +142,7 @@ static bool is_in_memory(const char *path)
     return statfs(path, &found) == 0 && found.f_type == TMPFS_MAGIC;
 }
 
-/* Two containers have one; it is full when its size is reached, and gone with the task. */
+/* Two containers share the volume. It is limited to its size, and is removed with the task. */
 TEST(a_volume_in_memory_is_mounted_for_the_task)
 {
     static const char memory[] = ",'dockerVolumeConfiguration':{'scope':'task','driverOpts':"
@@ -151,7 +151,7 @@ TEST(a_volume_in_memory_is_mounted_for_the_task)
     struct statfs found;
 
     if (unshare(CLONE_NEWNS) < 0) {
-        ck_assert_int_eq(errno, EPERM); /* For root alone. */
+        ck_assert_int_eq(errno, EPERM); /* Only root can run this test. */
         return;
     }
     ck_assert_int_eq(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
@@ -160,15 +160,15 @@ TEST(a_volume_in_memory_is_mounted_for_the_task)
     ck_assert(is_in_memory(path));
     ck_assert_int_eq(statfs(path, &found), 0);
     ck_assert_uint_eq(found.f_blocks * (uint64_t)found.f_bsize, 65536);
-    ck_assert_int_eq(volumes_down(&spec), 0);
+    ck_assert_int_eq(volumes_clean_up(&spec), 0);
     ck_assert_int_eq(rmdir(path), 0);
-    ck_assert_int_eq(volumes_down(&spec), 0);
+    ck_assert_int_eq(volumes_clean_up(&spec), 0);
 }
 
 TEST(what_was_never_made_is_not_made_at_the_end)
 {
     ck_assert_pstr_eq(find("", ""), NULL);
-    ck_assert_int_eq(volumes_down(&spec), 0);
+    ck_assert_int_eq(volumes_clean_up(&spec), 0);
     ck_assert_int_eq(access("volumes", F_OK), -1);
 }
 

@@ -40,15 +40,15 @@ TEST(a_task_goes_where_it_can_be_run, .rows = ROWS(cases))
     char *text = mem_format("{'family':'f'%s}", cases[_i].rest);
     State__TaskDefinition definition = STATE__TASK_DEFINITION__INIT;
     const struct task_rules none = {0};
-    struct task_needs wish;
+    struct task_needs needs;
 
     definition.spec = bench_definition(text);
-    task_needs_init(&wish, &definition, &none);
+    task_needs_init(&needs, &definition, &none);
     if (cases[_i].platform)
-        ck_assert_str_eq(wish.rules.platform, cases[_i].platform);
+        ck_assert_str_eq(needs.rules.platform, cases[_i].platform);
     else
-        ck_assert_ptr_null(wish.rules.platform);
-    task_needs_fini(&wish);
+        ck_assert_ptr_null(needs.rules.platform);
+    task_needs_fini(&needs);
     message_free(&definition.spec->base);
     free(text);
 }

@@ -72,7 +72,7 @@ static void tear_down(void)
         fake_close(&fakes[i]);
     loop_tear_down();
     bench_close();
-    buffer_fini(&heard);
+    buffer_fini(&call_log);
     free(id);
 }
 
@@ -134,15 +134,15 @@ TEST(a_restarted_worker_adopts_says_so_and_then_asks)
     open_worker();
     assign(false, "exec sleep 600");
     loop_until(reported("1:3 "));
-    before = task_dir_holder(bench.task);
+    before = task_dir_lock_holder(bench.task);
     close_worker();
-    buffer_clear(&heard);
+    buffer_clear(&call_log);
     buffer_clear(&leader->reported);
     open_worker();
-    loop_until(leader->pull && fake_heard("pull 0"));
-    ck_assert(fake_heard("m1 register, m1 report 1, m1 pull 0"));
+    loop_until(leader->pull && fake_received("pull 0"));
+    ck_assert(fake_received("m1 register, m1 report 1, m1 pull 0"));
     ck_assert_str_eq(buffer_text(&leader->reported), "1:3 ");
-    ck_assert_int_eq(task_dir_holder(bench.task), before);
+    ck_assert_int_eq(task_dir_lock_holder(bench.task), before);
     assign(true, "");
     loop_until(reported("1:7 "));
 }
@@ -154,7 +154,7 @@ TEST(what_a_complete_answer_does_not_list_is_stopped)
     open_worker();
     assign(false, "exec sleep 600");
     loop_until(reported("1:3 "));
-    shim = task_dir_holder(bench.task);
+    shim = task_dir_lock_holder(bench.task);
     loop_until(leader->pull);
     fake_push(leader, NULL, NULL, true);
     loop_until(reported("1:7 "));
@@ -169,14 +169,14 @@ TEST(tasks_run_on_while_there_is_no_manager)
     open_worker();
     assign(false, "exec sleep 600");
     loop_until(reported("1:3 "));
-    shim = task_dir_holder(bench.task);
+    shim = task_dir_lock_holder(bench.task);
     fake_close(leader);
-    loop_until(fake_heard("m2 register") && fake_heard("m3 register"));
+    loop_until(fake_received("m2 register") && fake_received("m3 register"));
     leader = &fakes[1];
     fake_lead(leader, 2);
     loop_until(leader->pull);
     ck_assert_str_eq(buffer_text(&leader->reported), "1:3 ");
-    ck_assert_int_eq(task_dir_holder(bench.task), shim);
+    ck_assert_int_eq(task_dir_lock_holder(bench.task), shim);
     assign(true, "");
     loop_until(reported("1:7 "));
 }
@@ -187,16 +187,16 @@ TEST(a_restarted_worker_refuses_the_terms_it_refused_before)
     open_worker();
     loop_until(leader->pull);
     close_worker();
-    buffer_clear(&heard);
+    buffer_clear(&call_log);
     leader->term = 7;
     open_worker();
-    loop_until(fake_heard("m1 register"));
-    ck_assert(!fake_heard("m1 pull"));
+    loop_until(fake_received("m1 register"));
+    ck_assert(!fake_received("m1 pull"));
     leader->term = 8;
-    loop_until(fake_heard("m1 pull 0"));
+    loop_until(fake_received("m1 pull 0"));
 }
 
-/* As if the agent had ended between remembering a task and starting it. */
+/* Store a task as if the agent had exited between storing and starting it. */
 static void remember_task(const char *boot_id)
 {
     Supervise__Task task = SUPERVISE__TASK__INIT;

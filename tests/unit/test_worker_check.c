@@ -1,4 +1,4 @@
-/* What keeps a worker from starting containers. */
+/* Test the checks for what prevents a worker from starting containers. */
 #include "server/worker/check.h"
 
 #include <check.h>
@@ -12,7 +12,8 @@
 #include "server/worker/runtime/tree.h"
 #include "tests/unit/cases.h"
 
-static char world[] = "/tmp/test_worker_check.XXXXXX"; /* The worker's directory, and our PATH. */
+/* Both the worker's directory and the PATH. */
+static char world[] = "/tmp/test_worker_check.XXXXXX";
 
 static char *path_of(const char *name)
 {
@@ -41,7 +42,7 @@ static void tear_down(void)
     ck_assert_int_eq(tree_remove(world), 0);
 }
 
-/* `expected` is in what is said; NULL: nothing is. */
+/* Assert that the reported problem contains `expected`; NULL: there is no problem. */
 static void expect(const char *expected)
 {
     scope(text_free) char *oci = path_of("crun");
@@ -62,7 +63,7 @@ TEST(nothing_is_wrong)
 static const struct {
     const char *gone, *expected;
 } programs[] = {
-    {"crun", "/crun starts the containers: No such file or directory"},
+    {"crun", "/crun (the OCI runtime) cannot be run: No such file or directory"},
     {"skopeo", "apt-get install skopeo"},
 };
 

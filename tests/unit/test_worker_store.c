@@ -67,11 +67,11 @@ static void collect(void *context, const Supervise__Task *task, const Command__T
 
 static void check_tasks(const char *expected)
 {
-    struct buffer told = {0};
+    struct buffer listing = {0};
 
-    ck_assert_int_eq(store_each_task(store, collect, &told), 0);
-    ck_assert_str_eq(buffer_text(&told), expected);
-    buffer_fini(&told);
+    ck_assert_int_eq(store_each_task(store, collect, &listing), 0);
+    ck_assert_str_eq(buffer_text(&listing), expected);
+    buffer_fini(&listing);
 }
 
 static bool has_definition(void)
@@ -130,11 +130,11 @@ TEST(a_dropped_task_leaves_nothing)
     put_report(1, STATE__TASK_STATE__TASK_STOPPED);
     ck_assert_int_eq(store_commit(store), 0);
     store_drop_task(store, id);
-    store_drop_task(store, id); /* Again is fine. */
+    store_drop_task(store, id); /* Dropping twice is fine. */
     ck_assert_int_eq(store_commit(store), 0);
     free(id);
     check_tasks("");
-    ck_assert(!has_definition()); /* Nobody names it any more. */
+    ck_assert(!has_definition()); /* No task refers to it any more. */
     put_task(1);
     ck_assert_int_eq(store_commit(store), 0);
     check_tasks("1@boot:-1 ");
@@ -143,7 +143,7 @@ TEST(a_dropped_task_leaves_nothing)
 TEST(the_database_grows_with_what_is_in_it)
 {
     enum { TASKS = 80000 };
-    struct buffer told = {0};
+    struct buffer listing = {0};
     char path[128];
     struct stat st;
 
@@ -152,12 +152,12 @@ TEST(the_database_grows_with_what_is_in_it)
         put_task(i);
     }
     ck_assert_int_eq(store_commit(store), 0);
-    ck_assert_int_eq(store_each_task(store, collect, &told), 0);
-    ck_assert_uint_gt(told.len, (size_t)TASKS * 8);
-    buffer_fini(&told);
+    ck_assert_int_eq(store_each_task(store, collect, &listing), 0);
+    ck_assert_uint_gt(listing.len, (size_t)TASKS * 8);
+    buffer_fini(&listing);
     snprintf(path, sizeof path, "%s/db/data.mdb", dir);
     ck_assert_int_eq(stat(path, &st), 0);
-    ck_assert_int_gt(st.st_size, 17 << 20); /* More than the first map. */
+    ck_assert_int_gt(st.st_size, 17 << 20); /* Larger than the initial map size. */
 }
 
 TEST(a_second_agent_on_a_directory_is_refused)
@@ -168,7 +168,7 @@ TEST(a_second_agent_on_a_directory_is_refused)
     ck_assert_ptr_null(other);
 }
 
-/* As many as a worker has, each with news. */
+/* As many tasks as a worker can have, each with a new report. */
 TEST(an_agent_works_on_when_the_disk_is_full, .only_if = unit_is_root)
 {
     enum { TASKS = 300 };
@@ -177,7 +177,7 @@ TEST(an_agent_works_on_when_the_disk_is_full, .only_if = unit_is_root)
     bench_remove(dir);
     small_tmp_open("size=8m");
     set_up();
-    store_keep_space(store);
+    store_reserve_space(store);
     fill_disk("/tmp");
     for (int state = STATE__TASK_STATE__TASK_PENDING; state <= STATE__TASK_STATE__TASK_STOPPED;
          state++)
@@ -188,13 +188,14 @@ TEST(an_agent_works_on_when_the_disk_is_full, .only_if = unit_is_root)
         }
 }
 
-/* An agent starts with this secret; with `old`, it is to take that one's place. */
-static int start_sealed(const char *secret, const char *old, bool decipher)
+/* Open the store as an agent does with the key command `secret`. If `old` is set, the new key
+ * replaces the key in that file. */
+static int start_sealed(const char *secret, const char *old, bool decrypt)
 {
     struct encryption encryption = {
         .program = "worker",
         .dir = dir,
-        .options = {.command = secret, .old_key = old, .decipher = decipher}};
+        .options = {.command = secret, .old_key = old, .decrypt = decrypt}};
     char *problem = encryption_unlock(&encryption);
     int r = -EKEYREJECTED;
 

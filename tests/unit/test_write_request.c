@@ -1,4 +1,4 @@
-/* CloudWatch's points under the names and labels that Prometheus takes. */
+/* Test the conversion of CloudWatch data points to valid Prometheus names and labels. */
 #include <check.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 
 enum { AT_S = 1700000040 };
 
-/* A key as metric_key() makes it, with "|" in the place of each NUL. */
+/* Add a metric. `text` is a key as metric_key() builds it, with "|" in place of each NUL. */
 static bool add(struct write_request *request, const char *text, const struct metric_set *set)
 {
     scope(text_free) char *key = mem_string(text);
@@ -20,7 +20,7 @@ static bool add(struct write_request *request, const char *text, const struct me
     return write_request_add(request, (struct bytes){key, strlen(text)}, set);
 }
 
-/* Gives a line for each sample. */
+/* Return one line per sample. The caller frees the result. */
 static char *print(const struct write_request *request)
 {
     Prometheus__WriteRequest *read =

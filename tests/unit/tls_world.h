@@ -1,5 +1,5 @@
 /*
- * Streams with TLS between two managers of one authority (ends.h, pki.h).
+ * Test fixture: TLS streams between two managers of one authority (ends.h, pki.h).
  */
 #pragma once
 
@@ -42,7 +42,7 @@ static inline void listen_here(struct tls_identity *identity)
 static inline void set_up(void)
 {
     ends_set_up();
-    open_before_heard = true;
+    open_before_data = true;
     pki_init(&pki, "one");
     near_identity = identity_with(&pki, grant_of("one", IDENTITY_MANAGER, NEAR_ID));
     far_identity = identity_with(&pki, grant_of("one", IDENTITY_MANAGER, FAR_ID));

@@ -1,5 +1,5 @@
 /*
- * What nodes tell of the requests to a target group, as tests have them say it.
+ * Test helper that fakes the request counts that nodes report for a target group.
  */
 #pragma once
 
@@ -7,17 +7,18 @@
 
 static struct group_traffic *traffic;
 
-/* The node's clock is now_ms, too, and its answers are all 2xx. */
-static inline void tell_requests(const char *node, uint64_t group_seq, uint64_t requests,
-                                 uint64_t now_ms)
+/* Report `requests` for a group. The node's clock is also `now_ms`, and all its responses are
+ * 2xx. */
+static inline void report_requests(const char *node, uint64_t group_seq, uint64_t requests,
+                                   uint64_t now_ms)
 {
-    Balancer__Traffic told = BALANCER__TRAFFIC__INIT, *all[] = {&told};
+    Balancer__Traffic counts = BALANCER__TRAFFIC__INIT, *all[] = {&counts};
     Balancer__BalanceRequest request = BALANCER__BALANCE_REQUEST__INIT;
 
-    told.group_seq = group_seq;
-    told.requests = requests;
-    told.answers = &requests;
-    told.n_answers = 1;
+    counts.group_seq = group_seq;
+    counts.requests = requests;
+    counts.answers = &requests;
+    counts.n_answers = 1;
     request.worker_id = (char *)node;
     request.traffic = all;
     request.n_traffic = 1;

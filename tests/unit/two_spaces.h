@@ -1,6 +1,6 @@
 /*
- * Two network namespaces that a pair of interfaces joins, for tests and benchmarks of packets.h.
- * The process moves into one of them, and gets a /run of its own.
+ * Two network namespaces joined by a veth pair, for tests and benchmarks of packets.h. The process
+ * moves into one of them and gets its own /run.
  */
 #pragma once
 
@@ -20,7 +20,7 @@
 #define FAR_OTHER "192.0.2.130"
 #define FAR_6     "2001:db8::2"
 
-/* Run a script of the shell, and append its output. */
+/* Run a shell script and append its output to `output`. */
 static inline void shell(const char *script, struct buffer *output)
 {
     const char *argv[] = {"/bin/sh", "-ec", script, NULL};
@@ -36,7 +36,7 @@ static inline void two_spaces_open(void)
     must_do(unshare(CLONE_NEWNET | CLONE_NEWNS) == 0);
     must_do(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
     must_do(mount("none", "/run", "tmpfs", 0, NULL) == 0);
-    must_do(space_make(FAR_SPACE, 0) == 0);
+    must_do(netns_create(FAR_SPACE, 0) == 0);
     shell("ip -batch - <<END\n"
           "link set lo up\n"
           "link add eth0 up type veth peer eth0 netns " FAR_SPACE "\n"
@@ -52,15 +52,15 @@ static inline void two_spaces_open(void)
           NULL);
 }
 
-struct socket_wish {
+struct socket_request {
     int family, type, fd;
 };
 
 static inline int make_socket(void *context)
 {
-    struct socket_wish *wish = context;
+    struct socket_request *request = context;
 
-    wish->fd = socket(wish->family, wish->type | SOCK_CLOEXEC, 0);
+    request->fd = socket(request->family, request->type | SOCK_CLOEXEC, 0);
     return 0;
 }
 
@@ -69,17 +69,18 @@ struct pair {
     int caller, callee;
 };
 
-/* space NULL: the near one. */
+/* Create a socket in the namespace `space`, or in the near one if it is NULL. */
 static inline int socket_in(const char *space, int family, int type)
 {
-    struct socket_wish wish = {family, type, -1};
+    struct socket_request request = {family, type, -1};
 
-    must_do((space ? space_run(space, make_socket, &wish) : make_socket(&wish)) == 0);
-    must(wish.fd >= 0);
-    return wish.fd;
+    must_do((space ? netns_run(space, make_socket, &request) : make_socket(&request)) == 0);
+    must(request.fd >= 0);
+    return request.fd;
 }
 
-/* Call a port at NEAR from afar, or at another address from here. A listener of TCP stays open. */
+/* Connect from the far namespace if `address` is NEAR, otherwise from the near one. For TCP, the
+ * listening socket stays open. */
 static inline struct pair pair_open(int type, const char *address, const char *port)
 {
     bool is_near = strcmp(address, NEAR) == 0;

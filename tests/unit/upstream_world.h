@@ -1,6 +1,6 @@
 /*
- * A gateway in small: libmicrohttpd takes a client's request, and passes it on to a server whose
- * part the test plays, with plain sockets on both sides.
+ * Test fixture: a minimal gateway. libmicrohttpd accepts a client's request and forwards it to a
+ * mock server; the test uses plain sockets on both sides.
  */
 #pragma once
 
@@ -23,10 +23,10 @@ enum { HEAD_CHARS = 4096 };
 static struct {
     struct upstream *upstream;
     struct MHD_Daemon *daemon;
-    int listener; /* The server's. */
+    int listener; /* The mock server's listening socket. */
     unsigned port, gateway_port;
-    int64_t length;  /* What relays are told; -2: as the client says. */
-    const char *url; /* In place of the server's own; or NULL. */
+    int64_t length;  /* The body length passed to relays; -2: the client's. */
+    const char *url; /* Overrides the mock server's URL, unless NULL. */
 } world;
 
 /* ---- the gateway */
@@ -40,7 +40,8 @@ static int64_t length_of(struct MHD_Connection *connection)
     return length ? strtoll(length, NULL, 10) : 0;
 }
 
-static struct relay *begin(struct MHD_Connection *connection, const char *path, const char *method)
+static struct relay *start_relay(struct MHD_Connection *connection, const char *path,
+                                 const char *method)
 {
     struct bytes headers[] = {{"X-Empty:", 8}, {"X-Test: yes", 11}};
     scope(text_free) char *url =
@@ -60,8 +61,8 @@ static enum MHD_Result refuse(struct MHD_Connection *connection, const char *why
     return result;
 }
 
-static bool leave_out_secret(void *context, const char *name, const char *value,
-                             struct buffer *instead)
+static bool filter_header(void *context, const char *name, const char *value,
+                          struct buffer *instead)
 {
     (void)context;
     if (strcasecmp(name, "Location") == 0)
@@ -76,14 +77,14 @@ static enum MHD_Result finish(struct MHD_Connection *connection, struct relay *r
 
     relay_end_body(relay);
     switch (relay_await(relay)) {
-    case RELAY_WAITS:
+    case RELAY_WAITING:
         return MHD_YES;
     case RELAY_FAILED:
         return refuse(connection, relay_failure(relay));
     case RELAY_ANSWERED:
         break;
     }
-    response = relay_response(relay, leave_out_secret, NULL);
+    response = relay_response(relay, filter_header, NULL);
     result = MHD_queue_response(connection, relay_status(relay), response);
     MHD_destroy_response(response);
     return result;
@@ -96,10 +97,10 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     (void)context;
     (void)version;
     if (!*held) {
-        *held = begin(connection, url, method);
+        *held = start_relay(connection, url, method);
         return *held ? MHD_YES : refuse(connection, "no relay");
     }
-    return *len > 0 ? relay_take(*held, data, len) : finish(connection, *held);
+    return *len > 0 ? relay_write(*held, data, len) : finish(connection, *held);
 }
 
 static void on_end(void *context, struct MHD_Connection *connection, void **held,
@@ -114,7 +115,7 @@ static void on_end(void *context, struct MHD_Connection *connection, void **held
 
 /* ---- sockets */
 
-static inline int listen_anywhere(unsigned *out_port)
+static inline int listen_on_free_port(unsigned *out_port)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof at;
@@ -127,12 +128,12 @@ static inline int listen_anywhere(unsigned *out_port)
     return fd;
 }
 
-static void set_patience(int fd)
+static void set_timeouts(int fd)
 {
-    struct timeval patience = {.tv_sec = HANG_S};
+    struct timeval timeout = {.tv_sec = HANG_S};
 
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
 }
 
 static int dial(void)
@@ -143,7 +144,7 @@ static int dial(void)
     int fd = socket(AF_INET, SOCK_STREAM, 0);
 
     ck_assert_int_eq(connect(fd, (struct sockaddr *)&at, sizeof at), 0);
-    set_patience(fd);
+    set_timeouts(fd);
     return fd;
 }
 
@@ -155,17 +156,17 @@ static int accept_one(void)
     ck_assert_int_eq(poll(&waiting, 1, HANG_MS), 1);
     fd = accept(world.listener, NULL, NULL);
     ck_assert_int_ge(fd, 0);
-    set_patience(fd);
+    set_timeouts(fd);
     return fd;
 }
 
-static void say(int fd, const char *text)
+static void send_text(int fd, const char *text)
 {
     ck_assert_int_eq(send(fd, text, strlen(text), MSG_NOSIGNAL), (ssize_t)strlen(text));
 }
 
-/* Read exactly so many bytes, with a NUL behind them. */
-static void hear(int fd, char *out, size_t len)
+/* Read exactly `len` bytes and append a NUL. */
+static void receive_exactly(int fd, char *out, size_t len)
 {
     size_t got = 0;
 
@@ -178,19 +179,19 @@ static void hear(int fd, char *out, size_t len)
     out[len] = '\0';
 }
 
-/* Read a head, up to its empty line. */
-static void hear_head(int fd, char out[HEAD_CHARS])
+/* Read HTTP headers, up to the empty line. */
+static void receive_head(int fd, char out[HEAD_CHARS])
 {
     size_t len = 0;
 
     do {
         ck_assert_uint_lt(len, HEAD_CHARS - 1);
-        hear(fd, out + len, 1);
+        receive_exactly(fd, out + len, 1);
         len++;
     } while (len < 4 || strcmp(out + len - 4, "\r\n\r\n") != 0);
 }
 
-/* The other side has closed the connection, or does so soon. */
+/* Return whether the peer has closed the connection, or closes it soon. */
 static bool is_ended(int fd)
 {
     char piece[65536];
@@ -201,13 +202,13 @@ static bool is_ended(int fd)
     return n == 0 || errno == ECONNRESET;
 }
 
-/* ---- the world */
+/* ---- setup and teardown */
 
 static void open_world(unsigned silence_ms, unsigned idle_s)
 {
     const struct upstream_config config = {.name = "test", .silence_ms = silence_ms};
 
-    world.listener = listen_anywhere(&world.port);
+    world.listener = listen_on_free_port(&world.port);
     ck_assert_int_eq(upstream_open(&config, &world.upstream), 0);
     world.daemon =
         MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL,

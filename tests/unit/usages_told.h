@@ -1,5 +1,5 @@
 /*
- * What workers tell of their tasks' use, as tests have them say it.
+ * Test helper that fakes the task usage reports of workers.
  */
 #pragma once
 
@@ -8,14 +8,16 @@
 
 static struct usages *usages;
 
-/* A task of one container; cpu_ms and so on are sums, memory is as of now. */
-struct told {
+/* Usage of a task with one container. `memory_kib` is the current value; the other numbers are
+ * cumulative. */
+struct fake_usage {
     uint8_t id;
     const char *group;
     uint64_t cpu_ms, memory_kib, read_kib, sent;
 };
 
-static inline void tell(const char *worker, uint64_t now_ms, const struct told *told)
+static inline void report_usage(const char *worker, uint64_t now_ms,
+                                const struct fake_usage *fake_usage)
 {
     scope(buffer_fini) struct buffer packed = {0};
     Worker__ContainerUsage container = WORKER__CONTAINER_USAGE__INIT, *containers[] = {&container};
@@ -24,17 +26,17 @@ static inline void tell(const char *worker, uint64_t now_ms, const struct told *
     Worker__Usage usage = WORKER__USAGE__INIT;
     uint8_t id[16] = {0};
 
-    id[15] = told->id;
+    id[15] = fake_usage->id;
     container.name = "main";
-    container.cpu_ms = told->cpu_ms;
-    container.memory_kib = told->memory_kib;
-    container.read_kib = told->read_kib;
+    container.cpu_ms = fake_usage->cpu_ms;
+    container.memory_kib = fake_usage->memory_kib;
+    container.read_kib = fake_usage->read_kib;
     task.id = (ProtobufCBinaryData){sizeof id, id};
-    task.sent = container.sent = told->sent;
+    task.sent = container.sent = fake_usage->sent;
     task.containers = containers;
     task.n_containers = 1;
     group.cluster = "default";
-    group.name = (char *)told->group;
+    group.name = (char *)fake_usage->group;
     usage.groups = groups;
     usage.tasks = tasks;
     usage.n_groups = usage.n_tasks = 1;

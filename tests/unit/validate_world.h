@@ -1,5 +1,5 @@
 /*
- * What validation answers to a request in JSON.
+ * Test helpers that validate a request given as JSON.
  */
 #pragma once
 
@@ -22,7 +22,8 @@
 
 #define TYPE(name) (&ecs__##name##_request__descriptor)
 
-/* Single quotes stand for double ones, so that the tables can be read. Gives. */
+/* Parse a request written with ' for ", which keeps the test tables readable. The caller frees the
+ * result. */
 static inline ProtobufCMessage *request_of(const ProtobufCMessageDescriptor *type, const char *text)
 {
     char *json = mem_string(text);
@@ -38,8 +39,8 @@ static inline ProtobufCMessage *request_of(const ProtobufCMessageDescriptor *typ
     return request;
 }
 
-static inline void answers(const ProtobufCMessageDescriptor *type, const char *json,
-                           Command__ErrorCode code, const char *begins)
+static inline void assert_validation(const ProtobufCMessageDescriptor *type, const char *json,
+                                     Command__ErrorCode code, const char *prefix)
 {
     scope(message_free) ProtobufCMessage *request = request_of(type, json);
     scope(problem_free) Command__Problem *problem = NULL;
@@ -50,6 +51,6 @@ static inline void answers(const ProtobufCMessageDescriptor *type, const char *j
     if (code == FINE)
         return;
     ck_assert_msg(problem->code == code, "%s: %s", json, problem_name(problem->code));
-    ck_assert_msg(strncmp(problem->text, begins, strlen(begins)) == 0, "%s: %s", json,
+    ck_assert_msg(strncmp(problem->text, prefix, strlen(prefix)) == 0, "%s: %s", json,
                   problem->text);
 }

@@ -1,5 +1,5 @@
 /*
- * Assignments and task definitions for tests, written as ECS writes them.
+ * Test helpers that build assignments and task definitions from ECS's JSON.
  */
 #pragma once
 
@@ -14,7 +14,7 @@
 #include "proto/codec/message.h"
 #include "proto/worker.pb-c.h"
 
-/* A message from JSON with ' for ". Gives. */
+/* Parse a message from JSON with ' for ". The caller frees the result. */
 static inline ProtobufCMessage *bench_message(const ProtobufCMessageDescriptor *type,
                                               const char *text)
 {
@@ -38,20 +38,21 @@ static inline Ecs__RegisterTaskDefinitionRequest *bench_definition(const char *t
         &ecs__register_task_definition_request__descriptor, text);
 }
 
-/* "0…01", "0…02", ...: gives. */
-/* Of this process alone: workers end whatever else carries a task's id. */
+/* Return a task ID that ends in `number`. The caller frees the result. */
+/* The ID includes this process's PID, because workers kill any other process that carries a task's
+ * ID. */
 static inline char *bench_id(unsigned number)
 {
     return mem_format("%016x%016x", (unsigned)getpid(), number);
 }
 
-/* The number that an id was made of. */
+/* Return the number that bench_id() built the ID from. */
 static inline unsigned long bench_number(const char *id)
 {
     return strtoul(id + 16, NULL, 16);
 }
 
-/* Gives. */
+/* Create an assignment. The caller frees the result. */
 static inline Worker__Assignment *bench_assignment(const char *task_id)
 {
     Worker__Assignment *assignment = mem_new(Worker__Assignment);

@@ -1,4 +1,4 @@
-/* What ACM's operations need of policies: the certificate that a request names, under its tags. */
+/* IAM requirements of ACM operations: the certificate that the request names, with its tags. */
 #include "proto/base/err.h"
 #include "server/api/acm/api.h"
 #include "server/api/acm/tables.h"

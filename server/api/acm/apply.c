@@ -1,5 +1,4 @@
-/* ChangeCertificate: applies the changes that Certificate Manager's operations ask for, and answers
- * them. */
+/* ChangeCertificate: applies Certificate Manager's write operations and builds their responses. */
 #include <string.h>
 
 #include "proto/base/timestamp.h"
@@ -12,7 +11,7 @@
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
 
-enum { USERS_NAMED = 5 }; /* Of the load balancers that use a certificate. */
+enum { USERS_LISTED_MAX = 5 }; /* Maximum number of load balancers listed in an "in use" error. */
 
 static int invalid(struct apply *a, const char *text)
 {
@@ -35,15 +34,15 @@ static int check_time(struct apply *a, const State__CertificateTerms *terms)
                     &when);
     if (is_early)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                            "The certificate is not valid before %s: import it then, or look at "
-                            "the clocks of this cluster and of its issuer.",
+                            "The certificate is not valid before %s: import it then, or check the "
+                            "clocks of this cluster and of the issuer.",
                             buffer_text(&when));
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                        "The certificate has expired, at %s: import its successor.",
+                        "The certificate expired at %s: import a renewed certificate.",
                         buffer_text(&when));
 }
 
-static bool has(char *const *list, size_t count, const char *text)
+static bool list_contains(char *const *list, size_t count, const char *text)
 {
     for (size_t i = 0; i < count; i++)
         if (strcmp(list[i], text) == 0)
@@ -52,35 +51,36 @@ static bool has(char *const *list, size_t count, const char *text)
 }
 
 struct usages {
-    const char *what; /* "keyUsage" */
+    const char *extension; /* Name of the extension, such as "keyUsage". */
     size_t before_count;
     char *const *before;
     size_t count;
     char *const *now;
-    const char *excepted; /* This one may go. */
+    const char *droppable; /* The one usage that the new certificate may drop. */
 };
 
 static int check_usages(struct apply *a, const struct usages *usages)
 {
     if (usages->before_count == 0 && usages->count > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                            "The certificate has the extension %s, which the one that it is to "
-                            "replace has not: import it as a new one.",
-                            usages->what);
+                            "The certificate has the extension %s, which the certificate it "
+                            "replaces does not have: import it as a new certificate.",
+                            usages->extension);
     for (size_t i = 0; i < usages->before_count; i++)
-        if (strcmp(usages->before[i], usages->excepted) != 0 &&
-            !has(usages->now, usages->count, usages->before[i]))
-            return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                                "The certificate's %s lacks %.64s, which the one that it is to "
-                                "replace has: let it be issued with that, or import it as a new "
-                                "one.",
-                                usages->what, usages->before[i]);
+        if (strcmp(usages->before[i], usages->droppable) != 0 &&
+            !list_contains(usages->now, usages->count, usages->before[i]))
+            return apply_refuse(
+                a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                "The certificate's %s is missing %.64s, which the certificate it replaces has: "
+                "reissue it with that usage, or import it as a new certificate.",
+                usages->extension, usages->before[i]);
     return 0;
 }
 
-/* What ACM wants of a certificate that replaces another, whose users go on with it. */
-static int check_successor(struct apply *a, const State__CertificateTerms *before,
-                           const State__CertificateTerms *now)
+/* Check ACM's rules for a reimport. Load balancers that use the old certificate continue with the
+ * new one. */
+static int check_reimport(struct apply *a, const State__CertificateTerms *before,
+                          const State__CertificateTerms *now)
 {
     bool is_ec = strncmp(now->key_algorithm, "EC_", 3) == 0;
     const struct usages usages = {"keyUsage",         before->n_key_usages,
@@ -93,11 +93,11 @@ static int check_successor(struct apply *a, const State__CertificateTerms *befor
     int r;
 
     if (strcmp(before->key_algorithm, now->key_algorithm) != 0)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                            "The certificate's key is %.32s, and that of the one that it is to "
-                            "replace %.32s. The key type and size cannot be changed: import it as "
-                            "a new one.",
-                            now->key_algorithm, before->key_algorithm);
+        return apply_refuse(
+            a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+            "The certificate's key is %.32s, but the certificate it replaces has %.32s. The key "
+            "type and size cannot be changed: import it as a new certificate.",
+            now->key_algorithm, before->key_algorithm);
     r = check_usages(a, &usages);
     return r == 0 ? out_up(check_usages(a, &extended)) : out_up(r);
 }
@@ -119,8 +119,9 @@ static void bytes_set(ProtobufCBinaryData *field, ProtobufCBinaryData from)
     field->len = from.len;
 }
 
-/* Store the certificate with what the command brings. */
-static int put(struct apply *a, const Command__ChangeCertificate *body, State__Certificate *record)
+/* Store the certificate with the files and terms from the command. */
+static int store_certificate(struct apply *a, const Command__ChangeCertificate *body,
+                             State__Certificate *record)
 {
     const Acm__ImportCertificateRequest *request = body->import_certificate;
     const ProtobufCBinaryData none = {0};
@@ -150,7 +151,7 @@ static int import(struct apply *a, const Command__ChangeCertificate *body)
     if (r == 0 && request->certificate_arn && *request->certificate_arn) {
         r = apply_find(a, &certificate_kind, request->certificate_arn, &record);
         if (r == 0 && record->terms)
-            r = check_successor(a, record->terms, body->terms);
+            r = check_reimport(a, record->terms, body->terms);
     } else if (r == 0) {
         record = new_certificate(a, body->id);
         r = quota_check(a, TABLE_CERTIFICATE);
@@ -165,29 +166,29 @@ static int import(struct apply *a, const Command__ChangeCertificate *body)
     arn = certificate_arn(settings, record->id);
     response.certificate_arn = arn;
     apply_answer(a, &response.base);
-    return err_up(put(a, body, record));
+    return err_up(store_certificate(a, body, record));
 }
 
 /* ---- DeleteCertificate */
 
-static int refuse_used(struct apply *a, const char *arn, const struct certificate_uses *uses)
+static int refuse_in_use(struct apply *a, const char *arn, const struct certificate_uses *uses)
 {
     scope(buffer_fini) struct buffer users = {0};
     const char *user;
     size_t count = 0;
 
     for (; (user = certificate_user(uses, certificate_id(arn), count)); count++)
-        if (count < USERS_NAMED)
+        if (count < USERS_LISTED_MAX)
             buffer_append_format(&users, "%s%s", count > 0 ? ", " : "", user);
-    if (count > USERS_NAMED)
-        buffer_append_format(&users, " and %zu more", count - USERS_NAMED);
-    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
-                        "Certificate %.100s is in use by %s. Give their listeners another one "
-                        "first.",
-                        arn, buffer_text(&users));
+    if (count > USERS_LISTED_MAX)
+        buffer_append_format(&users, " and %zu more", count - USERS_LISTED_MAX);
+    return apply_refuse(
+        a, COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
+        "Certificate %.100s is in use by %s. Switch their listeners to another certificate first.",
+        arn, buffer_text(&users));
 }
 
-static int drop(struct apply *a, const Acm__DeleteCertificateRequest *request)
+static int delete_certificate(struct apply *a, const Acm__DeleteCertificateRequest *request)
 {
     scope(certificate_record_free) State__Certificate *record = NULL;
     scope(certificate_uses_fini) struct certificate_uses uses = {0};
@@ -201,7 +202,7 @@ static int drop(struct apply *a, const Acm__DeleteCertificateRequest *request)
     if (r != 0)
         return out_up(r);
     if (certificate_user(&uses, record->id, 0))
-        return refuse_used(a, request->certificate_arn, &uses);
+        return refuse_in_use(a, request->certificate_arn, &uses);
     return err_up(table_del(a->txn, &certificate_table, record));
 }
 
@@ -239,12 +240,13 @@ int apply_change_certificate(struct apply *a, const void *message)
     case COMMAND__CHANGE_CERTIFICATE__REQUEST_IMPORT_CERTIFICATE:
         return out_up(import(a, body));
     case COMMAND__CHANGE_CERTIFICATE__REQUEST_DELETE_CERTIFICATE:
-        return out_up(drop(a, body->delete_certificate));
+        return out_up(delete_certificate(a, body->delete_certificate));
     case COMMAND__CHANGE_CERTIFICATE__REQUEST_ADD_TAGS_TO_CERTIFICATE:
         return out_up(apply_tags(a, &certificate_kind, &body->add_tags_to_certificate->base));
     case COMMAND__CHANGE_CERTIFICATE__REQUEST_REMOVE_TAGS_FROM_CERTIFICATE:
         return out_up(untag(a, body->remove_tags_from_certificate));
     default:
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
+                            "The command has an unknown request type.");
     }
 }

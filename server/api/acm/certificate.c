@@ -12,7 +12,8 @@
 #include "server/api/acm/x509.h"
 #include "server/api/render.h"
 
-enum { STRENGTH_BITS = 112 }; /* Of keys and signatures that OpenSSL takes in Debian's settings. */
+/* Minimum strength of keys and signatures that OpenSSL accepts with Debian's settings. */
+enum { STRENGTH_BITS = 112 };
 
 static void x509_free_scoped(X509 **certificate)
 {
@@ -55,14 +56,15 @@ static bool is_key(const struct pem_block *block)
     return strstr(block->label, "PRIVATE KEY") != NULL;
 }
 
-/* openssl ecparam writes the curve before the key, which has it as well. */
+/* `openssl ecparam` writes the curve before the key. The block is redundant, as the key contains
+ * the curve too. */
 static bool is_parameters(const struct pem_block *block)
 {
     return strcmp(block->label, "EC PARAMETERS") == 0;
 }
 
-/* NULL: it is none. */
-static X509 *certificate_of(const struct pem_block *block)
+/* Return NULL if the block is not a valid certificate. */
+static X509 *parse_certificate(const struct pem_block *block)
 {
     const unsigned char *at = block->der;
     X509 *certificate = is_certificate(block) ? d2i_X509(NULL, &at, (long)block->len) : NULL;
@@ -74,7 +76,7 @@ static X509 *certificate_of(const struct pem_block *block)
     return certificate;
 }
 
-/* Take a file apart that holds certificates and nothing else. */
+/* Parse a file that must contain only certificates. */
 static int read_certificates(const char *member, struct bytes file, struct pem_blocks *blocks,
                              char out[CERTIFICATE_PROBLEM_CHARS])
 {
@@ -84,12 +86,12 @@ static int read_certificates(const char *member, struct bytes file, struct pem_b
         return refuse(out, "%s %s.", member, problem);
     for (size_t i = 0; i < blocks->count; i++) {
         if (is_key(&blocks->at[i]))
-            return refuse(out, "%s has a private key in it: that belongs into PrivateKey alone.",
+            return refuse(out, "%s contains a private key, which belongs only in PrivateKey.",
                           member);
         if (!is_certificate(&blocks->at[i]))
             return refuse(out,
-                          "%s has something else than certificates in it: leave in the parts from "
-                          "-----BEGIN CERTIFICATE----- to -----END CERTIFICATE-----.",
+                          "%s must contain only certificates: keep just the blocks from -----BEGIN "
+                          "CERTIFICATE----- to -----END CERTIFICATE-----.",
                           member);
     }
     return 0;
@@ -105,10 +107,10 @@ static int read_certificate(struct bytes file, X509 **certificate,
         return r;
     if (blocks.count > 1)
         return refuse(out, "The certificate field contains more than one certificate. You can "
-                           "specify only one certificate in this field: the first one of most "
-                           "files. The others belong into CertificateChain.");
-    *certificate = certificate_of(&blocks.at[0]);
-    return *certificate ? 0 : refuse(out, "Certificate is damaged: copy the file anew.");
+                           "specify only one certificate in this field: usually the first in the "
+                           "file. The others belong in CertificateChain.");
+    *certificate = parse_certificate(&blocks.at[0]);
+    return *certificate ? 0 : refuse(out, "Certificate is damaged: copy the file again.");
 }
 
 static int read_key(struct bytes file, EVP_PKEY **key, char out[CERTIFICATE_PROBLEM_CHARS])
@@ -124,25 +126,25 @@ static int read_key(struct bytes file, EVP_PKEY **key, char out[CERTIFICATE_PROB
         if (is_parameters(&blocks.at[i]))
             continue;
         if (found || !is_key(&blocks.at[i]))
-            return refuse(out, "PrivateKey has something else than one private key in it: leave in "
-                               "the part from -----BEGIN ... PRIVATE KEY----- to its end.");
+            return refuse(out, "PrivateKey must contain exactly one private key: keep just the "
+                               "block that starts with -----BEGIN ... PRIVATE KEY-----.");
         found = &blocks.at[i];
     }
     if (!found)
-        return refuse(out, "PrivateKey has no private key in it.");
+        return refuse(out, "PrivateKey contains no private key.");
     if (found->is_encrypted)
-        return refuse(out, "PrivateKey is encrypted, and has to be imported without its "
-                           "passphrase: openssl pkey -in KEY -out PLAIN-KEY takes it off.");
+        return refuse(out, "PrivateKey is encrypted and must be imported without a passphrase: "
+                           "remove it with openssl pkey -in KEY -out PLAIN-KEY.");
     at = found->der;
     *key = d2i_AutoPrivateKey(NULL, &at, (long)found->len);
     return *key ? 0
-                : refuse(out, "PrivateKey is damaged, or of a kind that TLS does not use: openssl "
-                              "pkey -in KEY -noout says whether it can be read.");
+                : refuse(out, "PrivateKey is damaged, or of a type that TLS does not use: check it "
+                              "with openssl pkey -in KEY -noout.");
 }
 
 /* ---- the certificate */
 
-static bool names_a_host(X509 *certificate)
+static bool has_host_name(X509 *certificate)
 {
     scope(detail_free) Acm__CertificateDetail *detail = mem_new(Acm__CertificateDetail);
 
@@ -157,16 +159,15 @@ static int check_algorithms(X509 *certificate, char out[CERTIFICATE_PROBLEM_CHAR
     const char *signature = x509_signature_algorithm(certificate);
 
     if (!key)
-        return refuse(out, "The certificate's key is of an algorithm or a size that is not "
-                           "supported: make one with RSA of 2048, 3072 or 4096 bits, or EC "
-                           "prime256v1, secp384r1 or secp521r1.");
+        return refuse(out, "The certificate's key algorithm or size is not supported: use RSA with "
+                           "2048, 3072 or 4096 bits, or EC prime256v1, secp384r1 or secp521r1.");
     if (strcmp(key, "RSA_1024") == 0)
-        return refuse(out, "The certificate's key is weak: RSA with 1024 bits. Make one with 2048 "
-                           "or more, and let the certificate be issued anew.");
+        return refuse(out, "The certificate's key is weak: RSA with 1024 bits. Create a key with "
+                           "2048 bits or more and have the certificate reissued.");
     if (!signature || strncmp(signature, "SHA1", 4) == 0)
         return refuse(out,
-                      "The certificate is signed by an algorithm that is weak or not "
-                      "supported%s%s: let it be issued anew with SHA-256.",
+                      "The certificate's signature algorithm is weak or not supported%s%s: have it "
+                      "reissued with SHA-256.",
                       signature ? ": " : "", signature ? signature : "");
     return 0;
 }
@@ -176,43 +177,44 @@ static int check_certificate(X509 *certificate, char out[CERTIFICATE_PROBLEM_CHA
     uint32_t usages = X509_get_extended_key_usage(certificate);
 
     if (X509_get_version(certificate) != X509_VERSION_3)
-        return refuse(out, "The certificate is not of X.509 version 3. openssl x509 -req makes one "
-                           "that is if it gets extensions: -extfile FILE, with a line "
-                           "subjectAltName=DNS:example.com.");
+        return refuse(
+            out,
+            "The certificate must be X.509 version 3. openssl x509 -req creates version 3 when "
+            "given extensions: -extfile FILE, with a line subjectAltName=DNS:example.com.");
     if (X509_NAME_entry_count(X509_get_issuer_name(certificate)) == 0)
-        return refuse(out, "The certificate does not say who issued it.");
-    if (!names_a_host(certificate))
+        return refuse(out, "The certificate has no issuer name.");
+    if (!has_host_name(certificate))
         return refuse(out, "The certificate names no host: it needs a subjectAltName, such as "
                            "DNS:example.com.");
     if (!(usages & (XKU_SSL_SERVER | XKU_ANYEKU)))
-        return refuse(out, "The certificate is not one for servers: its extendedKeyUsage has no "
-                           "serverAuth.");
+        return refuse(out, "The certificate is not a server certificate: its extendedKeyUsage must "
+                           "include serverAuth.");
     return check_algorithms(certificate, out);
 }
 
-/* ---- its key */
+/* ---- private key */
 
-/* What the one signs the other can verify: so all parts of the key are right, and not only those
- * that are public. */
-static bool fits(X509 *certificate, EVP_PKEY *key)
+/* Sign with the key and verify with the certificate. This checks the private parts of the key as
+ * well as the public ones. */
+static bool key_matches(X509 *certificate, EVP_PKEY *key)
 {
     static const unsigned char text[] = "does it fit?";
     unsigned char signature[1024];
     size_t len = sizeof signature;
     EVP_MD_CTX *signing = EVP_MD_CTX_new(), *verifying = EVP_MD_CTX_new();
-    bool does = X509_check_private_key(certificate, key) == 1 &&
-                EVP_DigestSignInit(signing, NULL, EVP_sha256(), NULL, key) == 1 &&
-                EVP_DigestSign(signing, signature, &len, text, sizeof text) == 1 &&
-                EVP_DigestVerifyInit(verifying, NULL, EVP_sha256(), NULL,
-                                     X509_get0_pubkey(certificate)) == 1 &&
-                EVP_DigestVerify(verifying, signature, len, text, sizeof text) == 1;
+    bool matches = X509_check_private_key(certificate, key) == 1 &&
+                   EVP_DigestSignInit(signing, NULL, EVP_sha256(), NULL, key) == 1 &&
+                   EVP_DigestSign(signing, signature, &len, text, sizeof text) == 1 &&
+                   EVP_DigestVerifyInit(verifying, NULL, EVP_sha256(), NULL,
+                                        X509_get0_pubkey(certificate)) == 1 &&
+                   EVP_DigestVerify(verifying, signature, len, text, sizeof text) == 1;
 
     EVP_MD_CTX_free(signing);
     EVP_MD_CTX_free(verifying);
-    return does;
+    return matches;
 }
 
-/* ---- its chain */
+/* ---- chain */
 
 static bool has_issued(X509 *issuer, X509 *certificate)
 {
@@ -220,7 +222,7 @@ static bool has_issued(X509 *issuer, X509 *certificate)
            X509_verify(certificate, X509_get0_pubkey(issuer)) == 1;
 }
 
-/* Signatures of certificates that sign themselves are looked at by nobody. */
+/* The signature of a self-signed certificate is ignored, because no client checks it. */
 static bool is_weak(X509 *issuer)
 {
     const EVP_PKEY *key = X509_get0_pubkey(issuer);
@@ -238,14 +240,14 @@ static int refuse_order(size_t number, X509 *issuer, X509 *certificate,
     char *found, *wanted;
 
     if (X509_cmp(issuer, certificate) == 0)
-        return refuse(out, "CertificateChain has the same certificate twice, or the one of "
-                           "Certificate: leave it out there.");
+        return refuse(out, "CertificateChain contains the same certificate twice, or repeats "
+                           "Certificate: remove the duplicate from the chain.");
     found = x509_name(X509_get_subject_name(issuer));
     wanted = x509_name(X509_get_issuer_name(certificate));
     refuse(out,
-           "Could not validate the certificate with the certificate chain: its certificate %zu is "
-           "%.100s, and has to be that of %.100s. The issuer of the certificate comes first, then "
-           "the issuer of that, and so on.",
+           "Could not validate the certificate with the certificate chain: certificate %zu in the "
+           "chain is %.100s, but must be %.100s. The certificate's issuer comes first, then that "
+           "one's issuer, and so on.",
            number, found, wanted);
     free(found);
     free(wanted);
@@ -260,11 +262,11 @@ static int check_chain(X509 *certificate, struct bytes file, char out[CERTIFICAT
 
     X509_up_ref(certificate);
     for (size_t i = 0; i < blocks.count && r == 0; i++) {
-        X509 *issuer = certificate_of(&blocks.at[i]);
+        X509 *issuer = parse_certificate(&blocks.at[i]);
 
         if (!issuer)
             return refuse(
-                out, "Certificate %zu of CertificateChain is damaged: copy the file anew.", i + 1);
+                out, "Certificate %zu of CertificateChain is damaged: copy the file again.", i + 1);
         if (!has_issued(issuer, last))
             r = refuse_order(i + 1, issuer, last, out);
         else if (is_weak(issuer))
@@ -288,10 +290,10 @@ static int check_all(const struct certificate_files *files, char out[CERTIFICATE
         r = check_certificate(certificate, out);
     if (r == 0)
         r = read_key(files->private_key, &key, out);
-    if (r == 0 && !fits(certificate, key))
-        r = refuse(out, "PrivateKey does not belong to the certificate: give the key with which it "
-                        "was requested. openssl x509 -pubkey -noout -in CERTIFICATE and openssl "
-                        "pkey -pubout -in KEY say the same of two that fit.");
+    if (r == 0 && !key_matches(certificate, key))
+        r = refuse(out, "PrivateKey does not belong to the certificate: use the key that it was "
+                        "requested with. For a matching pair, openssl x509 -pubkey -noout -in "
+                        "CERTIFICATE and openssl pkey -pubout -in KEY print the same key.");
     return r == 0 && files->chain.len > 0 ? check_chain(certificate, files->chain, out) : r;
 }
 
@@ -303,9 +305,9 @@ int certificate_check(const struct certificate_files *files, char out[CERTIFICAT
     return r;
 }
 
-/* ---- reading one that was checked */
+/* ---- reading a validated certificate */
 
-void certificate_tidy(struct bytes file, struct buffer *out)
+void certificate_normalize(struct bytes file, struct buffer *out)
 {
     scope(pem_blocks_fini) struct pem_blocks blocks = {.count = 0};
 

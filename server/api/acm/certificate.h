@@ -1,9 +1,9 @@
 /*
- * Certificates that users bring, with their keys, as PEM: can a load balancer serve them, and what
- * do they say?
+ * Validates and describes imported PEM certificates and their keys, which load balancers must be
+ * able to serve.
  *
- * Looks at the texts alone. When a certificate is valid is told, and compared with the time by
- * apply.
+ * Only the file contents are checked. The validity period is reported here; apply compares it with
+ * the current time.
  */
 #pragma once
 
@@ -13,7 +13,7 @@
 #include "proto/base/bytes.h"
 #include "proto/state.pb-c.h"
 
-/* Sizes are bounded by whoever has them from outside. */
+/* The caller must limit the sizes of untrusted input. */
 struct certificate_files {
     struct bytes certificate;
     struct bytes private_key;
@@ -24,17 +24,18 @@ enum { CERTIFICATE_PROBLEM_CHARS = 480 };
 
 enum certificate_outcome { CERTIFICATE_REFUSED = 1 };
 
-/* Refuses files that are damaged, do not belong together, or that no client would accept; out says
- * why, and how to mend it, and quotes nothing of the key. */
+/* Refuse files that are corrupt, do not match each other, or that no client would accept. `out`
+ * receives the reason and a suggested fix, and never quotes the key. */
 int certificate_check(const struct certificate_files *files, char out[CERTIFICATE_PROBLEM_CHARS]);
 
-/* Append a file's blocks, without the text around them and what belongs to no certificate or key.
- * Appends nothing for a file that certificate_check() refuses. */
-void certificate_tidy(struct bytes file, struct buffer *out);
+/* Append a file's PEM blocks, omitting surrounding text and blocks that are neither a certificate
+ * nor a key. Appends nothing for a file that certificate_check() refuses. */
+void certificate_normalize(struct bytes file, struct buffer *out);
 
-/* Fill in the members that come from the certificate; out has none of them yet. Returns false if it
- * cannot be read. */
+/* Fill in the members that come from the certificate; they must be unset in `out`. Return false if
+ * it cannot be parsed. */
 bool certificate_describe(struct bytes certificate, Acm__CertificateDetail *out);
 
-/* What apply has to know of it. Gives; NULL: it cannot be read. */
+/* Return the properties that apply needs, or NULL if the certificate cannot be parsed. The caller
+ * frees the result. */
 State__CertificateTerms *certificate_terms(struct bytes certificate);

@@ -1,4 +1,4 @@
-/* ChangeCertificate, as the leader builds it from a request. */
+/* Builds the ChangeCertificate command from a request, on the leader. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,11 +6,11 @@
 #include "server/api/acm/api.h"
 #include "server/api/acm/certificate.h"
 
-static void tidy(ProtobufCBinaryData *file)
+static void normalize_file(ProtobufCBinaryData *file)
 {
     struct buffer text = {0};
 
-    certificate_tidy((struct bytes){file->data, file->len}, &text);
+    certificate_normalize((struct bytes){file->data, file->len}, &text);
     if (file->len > 0)
         explicit_bzero(file->data, file->len);
     free(file->data);
@@ -24,17 +24,17 @@ void build_change_certificate(Command__Command *out, const ProtobufCMessage *req
     Acm__ImportCertificateRequest *import;
     char id[37];
 
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     body = out->change_certificate;
     if (body->request_case != COMMAND__CHANGE_CERTIFICATE__REQUEST_IMPORT_CERTIFICATE)
         return;
     rng_uuid(rng, id);
     body->id = mem_string(id);
     import = body->import_certificate;
-    tidy(&import->certificate);
-    tidy(&import->private_key);
+    normalize_file(&import->certificate);
+    normalize_file(&import->private_key);
     if (import->has_certificate_chain)
-        tidy(&import->certificate_chain);
+        normalize_file(&import->certificate_chain);
     body->terms =
         certificate_terms((struct bytes){import->certificate.data, import->certificate.len});
 }

@@ -19,9 +19,9 @@ bool certificate_id_is_valid(const char *id)
 const char *certificate_id(const char *arn)
 {
     static const char kind[] = "certificate/";
-    const char *behind = arn ? arn_behind(arn, "acm") : NULL;
+    const char *resource = arn ? arn_resource_part(arn, "acm") : NULL;
     const char *id =
-        behind && strncmp(behind, kind, strlen(kind)) == 0 ? behind + strlen(kind) : "";
+        resource && strncmp(resource, kind, strlen(kind)) == 0 ? resource + strlen(kind) : "";
 
     return certificate_id_is_valid(id) ? id : NULL;
 }

@@ -9,12 +9,12 @@
 
 enum { CERTIFICATE_ID_CHARS = 36 };
 
-/* Gives. */
+/* The caller frees the result. */
 char *certificate_arn(const State__Settings *settings, const char *id);
 
-/* A UUID in lower case. */
+/* Return whether `id` is a lower-case UUID. */
 bool certificate_id_is_valid(const char *id);
 
-/* The certificate's id, borrowed; NULL: the text, which may be NULL, is no such ARN. Region and
- * account are not looked at. */
+/* Return the certificate id as a pointer into `arn`, or NULL if `arn` is NULL or not a certificate
+ * ARN. Region and account are not checked. */
 const char *certificate_id(const char *arn);

@@ -8,12 +8,12 @@
 
 #include "proto/base/must.h"
 
-/* Byte-order marks: of UTF-8, which is left out, and of UTF-16. */
+/* A UTF-8 byte-order mark is skipped. UTF-16 marks are only used to diagnose the file. */
 static const char utf8_mark[] = "\xef\xbb\xbf";
 
-static bool begins(struct bytes text, const char *with)
+static bool starts_with_text(struct bytes text, const char *prefix)
 {
-    return text.len >= strlen(with) && memcmp(text.base, with, strlen(with)) == 0;
+    return text.len >= strlen(prefix) && memcmp(text.base, prefix, strlen(prefix)) == 0;
 }
 
 static bool is_blank(char c)
@@ -21,14 +21,14 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
 
-/* "Proc-Type: 4,ENCRYPTED" */
+/* A header line looks like "Proc-Type: 4,ENCRYPTED". */
 static bool is_header(const char *line, size_t len)
 {
     return memchr(line, ':', len) != NULL;
 }
 
-/* Append the text with no blanks around its lines, and with empty ones behind headers alone: that
- * is how OpenSSL wants it. */
+/* Append the text in the form that OpenSSL requires: lines are trimmed, and an empty line appears
+ * only after headers. */
 static void trim_lines(struct bytes text, struct buffer *out)
 {
     const char *at = text.base, *end = at + text.len;
@@ -54,21 +54,21 @@ static void trim_lines(struct bytes text, struct buffer *out)
     }
 }
 
-static const char damaged[] = "is damaged: between a line -----BEGIN ...----- and its -----END "
-                              "...-----, each on a line of its own, there is nothing "
-                              "but lines of base64. Copy the file anew";
+static const char damaged[] =
+    "is damaged: -----BEGIN ...----- and -----END ...----- must each be on their own line, with "
+    "only base64 lines between them. Copy the file again";
 
-/* Why there is no block in a text. */
-static const char *what_it_is(struct bytes text)
+/* Explain why the text has no PEM block. */
+static const char *diagnose_missing_block(struct bytes text)
 {
-    if (begins(text, "\xff\xfe") || begins(text, "\xfe\xff"))
-        return "is UTF-16, as some programs of Windows save text: save it as UTF-8";
-    if (begins(text, "\x30"))
-        return "is not PEM but binary, DER or PKCS #12: convert it with openssl x509, pkey or "
+    if (starts_with_text(text, "\xff\xfe") || starts_with_text(text, "\xfe\xff"))
+        return "is UTF-16, which some Windows programs use for text: save it as UTF-8";
+    if (starts_with_text(text, "\x30"))
+        return "is not PEM but binary (DER or PKCS #12): convert it with openssl x509, pkey or "
                "pkcs12";
     return text.len > 0 && memmem(text.base, text.len, "-----BEGIN ", 11)
                ? damaged
-               : "is not PEM: it has no line -----BEGIN ...-----";
+               : "is not PEM: it has no -----BEGIN ...----- line";
 }
 
 static const char *read_all(BIO *bio, struct pem_blocks *out)
@@ -84,7 +84,7 @@ static const char *read_all(BIO *bio, struct pem_blocks *out)
         if (out->count == PEM_BLOCKS_MAX) {
             OPENSSL_free(label);
             OPENSSL_clear_free(der, (size_t)len);
-            return "has too many parts: leave in those that are needed";
+            return "has too many PEM blocks: keep only those that are needed";
         }
         out->at[out->count++] = (struct pem_block){label, der, (size_t)len, is_encrypted};
     }
@@ -98,9 +98,10 @@ const char *pem_blocks_read(struct bytes text, struct pem_blocks *out)
     BIO *bio;
 
     out->count = 0;
-    if (begins(text, utf8_mark))
+    if (starts_with_text(text, utf8_mark))
         text = (struct bytes){(const char *)text.base + 3, text.len - 3};
-    buffer_extend(&lines, 2 * text.len + 1); /* So that it does not move and leave a key behind. */
+    /* Preallocate, so that no reallocation leaves a copy of a key behind. */
+    buffer_extend(&lines, 2 * text.len + 1);
     buffer_clear(&lines);
     trim_lines(text, &lines);
     bio = BIO_new_mem_buf(buffer_text(&lines), (int)lines.len);
@@ -110,7 +111,7 @@ const char *pem_blocks_read(struct bytes text, struct pem_blocks *out)
     BIO_free(bio);
     OPENSSL_cleanse(lines.base, lines.len);
     buffer_fini(&lines);
-    return problem || out->count > 0 ? problem : what_it_is(text);
+    return problem || out->count > 0 ? problem : diagnose_missing_block(text);
 }
 
 void pem_blocks_fini(struct pem_blocks *blocks)

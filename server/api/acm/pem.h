@@ -1,8 +1,8 @@
 /*
- * PEM texts as people save them, taken apart into their blocks.
+ * A lenient parser that splits PEM files into their blocks.
  *
- * Taken are ends of lines of any system, a byte-order mark, indented lines, a last line without an
- * end, and any text around the blocks. What a block holds is not looked at.
+ * It accepts any line ending, a byte-order mark, indented lines, a missing final newline, and any
+ * text around the blocks. The contents of a block are not checked.
  */
 #pragma once
 
@@ -13,7 +13,7 @@
 enum { PEM_BLOCKS_MAX = 20 };
 
 struct pem_block {
-    char *label; /* "CERTIFICATE": what stands behind BEGIN. */
+    char *label; /* The text after BEGIN, such as "CERTIFICATE". */
     unsigned char *der;
     size_t len;
     bool is_encrypted;
@@ -24,14 +24,14 @@ struct pem_blocks {
     size_t count;
 };
 
-/* Returns NULL, or what is wrong with the text, and how to mend it: "is not PEM ...". Static.
- * Release out with pem_blocks_fini(), on failure too. */
+/* Return NULL, or a static error message without a subject that suggests a fix: "is not PEM ...".
+ * Release `out` with pem_blocks_fini(), even on failure. */
 const char *pem_blocks_read(struct bytes text, struct pem_blocks *out);
 
-/* Overwrites what the blocks hold: it may be a key. */
+/* Wipe and free the blocks, which may contain a private key. */
 void pem_blocks_fini(struct pem_blocks *blocks);
 
-/* Append the block as PEM, with nothing around it. */
+/* Append the block as PEM, without surrounding text. */
 void pem_block_print(const struct pem_block *block, struct buffer *out);
 
 static inline void pem_blocks_fini_scoped(struct pem_blocks *blocks)

@@ -1,4 +1,4 @@
-/* Answers the reading operations of Certificate Manager. Apply answers the others. */
+/* Handles Certificate Manager's read operations. Apply builds the responses of the others. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,7 +14,7 @@
 #include "server/api/kit/paging.h"
 #include "server/api/page.h"
 
-enum { NAMES_LISTED = 100 }; /* Of a certificate, as in ACM. */
+enum { NAMES_LISTED = 100 }; /* Maximum number of names in a certificate summary, as in ACM. */
 
 static const char *status_of(const struct render *render, const State__Certificate *record)
 {
@@ -24,7 +24,7 @@ static const char *status_of(const struct render *render, const State__Certifica
 
 /* ---- DescribeCertificate, GetCertificate */
 
-/* Members of the PEM, and of the record. Gives. */
+/* Build the detail from the PEM and the record. The caller frees the result. */
 static Acm__CertificateDetail *detail_new(const struct render *render,
                                           const State__Certificate *record)
 {
@@ -79,21 +79,21 @@ int render_get_certificate(struct render *render)
     return 0;
 }
 
-/* ---- ListCertificates: by the time of creation */
+/* ---- ListCertificates, sorted by creation time */
 
-/* Where a certificate is in the list. */
-struct place {
-    uint8_t at[8 + CERTIFICATE_ID_CHARS]; /* When it was made, and its id. */
+/* A certificate's sort key in the list. */
+struct sort_key {
+    uint8_t at[8 + CERTIFICATE_ID_CHARS]; /* Creation time, then id. */
 };
 
-struct places {
-    struct place *all;
+struct sort_keys {
+    struct sort_key *all;
     size_t count;
 };
 
-static int by_place(const void *one, const void *other)
+static int compare_sort_keys(const void *one, const void *other)
 {
-    return memcmp(one, other, sizeof(struct place));
+    return memcmp(one, other, sizeof(struct sort_key));
 }
 
 static bool is_one_of(const char *text, size_t count, char *const *list)
@@ -104,8 +104,8 @@ static bool is_one_of(const char *text, size_t count, char *const *list)
     return false;
 }
 
-/* Who does not ask for types of keys gets those with the older ones, as in ACM. */
-static bool is_asked_for(const struct render *render, const State__Certificate *record)
+/* As in ACM, a request without a key type filter lists only RSA_2048 certificates. */
+static bool matches_filters(const struct render *render, const State__Certificate *record)
 {
     const Acm__ListCertificatesRequest *request = render->request;
     const Acm__Filters *filters = request->includes;
@@ -120,13 +120,13 @@ static bool is_asked_for(const struct render *render, const State__Certificate *
                : strcmp(key, "RSA_2048") == 0;
 }
 
-static int find_places(const struct render *render, struct places *out)
+static int collect_sort_keys(const struct render *render, struct sort_keys *out)
 {
     scope(scan_fini) struct scan scan = scan_all(render->txn, &certificate_table);
     const State__Certificate *record;
 
     while (scan_next(&scan, &record)) {
-        if (!is_asked_for(render, record))
+        if (!matches_filters(render, record))
             continue;
         out->all = mem_resize(out->all, out->count + 1, sizeof *out->all);
         be64_put(out->all[out->count].at, record->created_ms);
@@ -135,7 +135,7 @@ static int find_places(const struct render *render, struct places *out)
     return err_up(scan.error);
 }
 
-/* Takes the detail apart. */
+/* Moves strings out of `detail`. */
 static Acm__CertificateSummary *summary_new(Acm__CertificateDetail *detail, bool in_use)
 {
     Acm__CertificateSummary *summary = mem_new(Acm__CertificateSummary);
@@ -165,11 +165,11 @@ static Acm__CertificateSummary *summary_new(Acm__CertificateDetail *detail, bool
 }
 
 static int add_summary(struct render *render, const struct certificate_uses *uses,
-                       const struct place *place)
+                       const struct sort_key *sort_key)
 {
     Acm__ListCertificatesResponse *response = render->response;
     scope(text_free) char *id =
-        mem_format("%.*s", CERTIFICATE_ID_CHARS, (const char *)place->at + 8);
+        mem_format("%.*s", CERTIFICATE_ID_CHARS, (const char *)sort_key->at + 8);
     scope(certificate_record_free) State__Certificate *record = NULL;
     Acm__CertificateDetail *detail;
     int r = table_get(render->txn, &certificate_table, key_text(id), &record);
@@ -182,29 +182,32 @@ static int add_summary(struct render *render, const struct certificate_uses *use
     return 0;
 }
 
-/* The page of all places that begins behind `after`; NULL: the first. */
-static int fill_page(struct render *render, const struct places *places, const struct place *after)
+/* Fill the page that starts after `after`, or the first page if it is NULL. */
+static int fill_page(struct render *render, const struct sort_keys *sort_keys,
+                     const struct sort_key *after)
 {
     const Acm__ListCertificatesRequest *request = render->request;
     Acm__ListCertificatesResponse *response = render->response;
     scope(certificate_uses_fini) struct certificate_uses uses = {0};
-    bool down = request->sort_order && strcmp(request->sort_order, "DESCENDING") == 0;
+    bool descending = request->sort_order && strcmp(request->sort_order, "DESCENDING") == 0;
     size_t left = request->has_max_items ? (size_t)request->max_items : (size_t)LIMIT_PAGE;
-    const struct place *last = NULL;
+    const struct sort_key *last = NULL;
     int r = certificate_uses_read(render->txn, render->settings, &uses);
 
-    for (size_t i = 0; i < places->count && r == 0; i++) {
-        const struct place *place = &places->all[down ? places->count - 1 - i : i];
+    for (size_t i = 0; i < sort_keys->count && r == 0; i++) {
+        const struct sort_key *sort_key =
+            &sort_keys->all[descending ? sort_keys->count - 1 - i : i];
 
-        if (after && (down ? by_place(place, after) >= 0 : by_place(place, after) <= 0))
+        if (after && (descending ? compare_sort_keys(sort_key, after) >= 0
+                                 : compare_sort_keys(sort_key, after) <= 0))
             continue;
         if (left-- == 0) {
             response->next_token =
                 page_token("ListCertificates", (struct bytes){last, sizeof *last});
             break;
         }
-        r = add_summary(render, &uses, place);
-        last = place;
+        r = add_summary(render, &uses, sort_key);
+        last = sort_key;
     }
     return err_up(r);
 }
@@ -212,20 +215,20 @@ static int fill_page(struct render *render, const struct places *places, const s
 int render_list_certificates(struct render *render)
 {
     const Acm__ListCertificatesRequest *request = render->request;
-    struct places places = {0};
+    struct sort_keys sort_keys = {0};
     uint8_t after[PAGE_POSITION_MAX];
-    bool goes_on = request->next_token && *request->next_token;
+    bool has_token = request->next_token && *request->next_token;
     size_t len = 0;
     int r;
 
-    if (goes_on && (page_position("ListCertificates", request->next_token, after, &len) != 0 ||
-                    len != sizeof(struct place)))
+    if (has_token && (page_position("ListCertificates", request->next_token, after, &len) != 0 ||
+                      len != sizeof(struct sort_key)))
         return page_refuse(render);
-    r = find_places(render, &places);
-    if (r == 0 && places.count > 0) {
-        qsort(places.all, places.count, sizeof *places.all, by_place);
-        r = fill_page(render, &places, goes_on ? (const struct place *)after : NULL);
+    r = collect_sort_keys(render, &sort_keys);
+    if (r == 0 && sort_keys.count > 0) {
+        qsort(sort_keys.all, sort_keys.count, sizeof *sort_keys.all, compare_sort_keys);
+        r = fill_page(render, &sort_keys, has_token ? (const struct sort_key *)after : NULL);
     }
-    free(places.all);
+    free(sort_keys.all);
     return err_up(r);
 }

@@ -1,5 +1,5 @@
 /*
- * The table of certificates, by id.
+ * The table of certificates, keyed by id.
  */
 #pragma once
 
@@ -10,5 +10,5 @@ RECORD(Certificate, certificate);
 extern const struct record_table certificate_table;
 extern const struct api_resource certificate_kind;
 
-/* Get a certificate by its ARN, as table_get(). arn may be NULL. */
+/* Look up a certificate by ARN, like table_get(). `arn` may be NULL. */
 int certificate_find(struct txn *txn, const char *arn, void *out);

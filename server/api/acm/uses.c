@@ -9,11 +9,11 @@ struct walk {
     struct txn *txn;
     const State__Settings *settings;
     struct certificate_uses *uses;
-    size_t first; /* Of the load balancer that is walked. */
+    size_t first; /* Index of the current load balancer's first entry in `uses`. */
     const char *balancer_arn;
 };
 
-static bool is_noted(const struct walk *walk, const char *id)
+static bool is_recorded(const struct walk *walk, const char *id)
 {
     for (size_t i = walk->first; i < walk->uses->count; i++)
         if (strcmp(walk->uses->at[i].id, id) == 0)
@@ -29,13 +29,13 @@ static int each_listener(void *context, const State__Listener *listener)
     for (size_t i = 0; listener->spec && i < listener->spec->n_certificates; i++) {
         const char *id = certificate_id(listener->spec->certificates[i]->certificate_arn);
 
-        if (!id || is_noted(walk, id))
+        if (!id || is_recorded(walk, id))
             continue;
         uses->at = mem_resize(uses->at, uses->count + 1, sizeof *uses->at);
         uses->at[uses->count++] =
             (struct certificate_use){mem_string(id), mem_string(walk->balancer_arn)};
     }
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int each_balancer(void *context, const State__LoadBalancer *balancer)

@@ -1,4 +1,4 @@
-/* Requests of AWS Certificate Manager (acm.proto). */
+/* Validates AWS Certificate Manager requests (acm.proto). */
 #include <string.h>
 
 #include "proto/acm.pb-c.h"
@@ -14,19 +14,20 @@
 static void check_arn(struct check *check, const char *arn)
 {
     if (!certificate_id(arn))
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "'" QUOTED "' is no certificate's ARN: that is "
-                     "arn:aws:acm:REGION:ACCOUNT:certificate/ID.",
-                     arn ? arn : "");
+        check_refuse(
+            check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
+            "'" QUOTED
+            "' is not a certificate ARN: expected arn:aws:acm:REGION:ACCOUNT:certificate/ID.",
+            arn ? arn : "");
 }
 
 static void check_file(struct check *check, const char *member, bool has,
-                       const ProtobufCBinaryData *file, size_t most)
+                       const ProtobufCBinaryData *file, size_t max_bytes)
 {
     if (!has || file->len == 0)
         check_valid(check, "%s is missing.", member);
-    else if (file->len > most)
-        check_valid(check, "%s has more than %zu bytes.", member, most);
+    else if (file->len > max_bytes)
+        check_valid(check, "%s must have at most %zu bytes.", member, max_bytes);
 }
 
 static void check_import(struct check *check, const void *message)
@@ -49,8 +50,9 @@ static void check_import(struct check *check, const void *message)
     if (request->certificate_arn && *request->certificate_arn) {
         check_arn(check, request->certificate_arn);
         if (request->n_tags > 0)
-            check_parameter(check, "You can not apply tags when reimporting a certificate: "
-                                   "AddTagsToCertificate does that.");
+            check_parameter(
+                check,
+                "You can not apply tags when reimporting a certificate: use AddTagsToCertificate.");
     }
     check_plain_tags(check, request->n_tags, request->tags);
     if (!check->problem && certificate_check(&files, problem) != 0)
@@ -62,7 +64,7 @@ static void check_order(struct check *check, const void *message)
     const Acm__ListCertificatesRequest *request = message;
 
     if ((request->sort_by && *request->sort_by) != (request->sort_order && *request->sort_order))
-        check_valid(check, "SortBy and SortOrder are given together, or not at all.");
+        check_valid(check, "SortBy and SortOrder must be specified together.");
 }
 
 static const struct field_rule filter_rules[] = {

@@ -84,7 +84,7 @@ const char *x509_signature_algorithm(X509 *certificate)
 
 /* ---- names */
 
-/* Gives; NULL: there is none, or it is no text. */
+/* Return a UTF-8 copy that the caller frees, or NULL if the string is missing or not valid text. */
 static char *text_of(const ASN1_STRING *string)
 {
     unsigned char *text = NULL;
@@ -95,7 +95,7 @@ static char *text_of(const ASN1_STRING *string)
     return copy;
 }
 
-static char *part_of(const X509_NAME *name, int nid)
+static char *name_component(const X509_NAME *name, int nid)
 {
     int at = X509_NAME_get_index_by_NID(name, nid, -1);
 
@@ -104,32 +104,33 @@ static char *part_of(const X509_NAME *name, int nid)
 
 char *x509_name(const X509_NAME *name)
 {
-    const unsigned long how =
+    const unsigned long flags =
         XN_FLAG_RFC2253 & ~XN_FLAG_DN_REV & ~(unsigned long)ASN1_STRFLGS_ESC_MSB;
     BIO *bio = BIO_new(BIO_s_mem());
     char *base, *text;
     long len;
 
     mem_must_have(bio);
-    if (X509_NAME_print_ex(bio, name, 0, how) < 0)
-        (void)BIO_reset(bio); /* It says that it is UTF-8, and is not. */
+    if (X509_NAME_print_ex(bio, name, 0, flags) < 0)
+        (void)BIO_reset(bio); /* The name claims to be UTF-8 but is not. */
     len = BIO_get_mem_data(bio, &base);
     text = mem_format("%.*s", (int)len, len > 0 ? base : "");
     BIO_free(bio);
     return text;
 }
 
-/* As ACM says who issued a certificate: by the organisation, if it has a name. */
+/* Name the issuer as ACM does: by its organization, if it has one. */
 static char *issuer_of(const X509_NAME *name)
 {
-    char *text = part_of(name, NID_organizationName);
+    char *text = name_component(name, NID_organizationName);
 
     if (!text)
-        text = part_of(name, NID_commonName);
+        text = name_component(name, NID_commonName);
     return text ? text : x509_name(name);
 }
 
-/* A host's name or address. Gives; NULL: it is something else. */
+/* Return the host name or IP address, or NULL for any other type of name. The caller frees the
+ * result. */
 static char *host_of(const GENERAL_NAME *name)
 {
     int type;
@@ -145,11 +146,11 @@ static char *host_of(const GENERAL_NAME *name)
     return mem_string(text);
 }
 
-/* The common name is the first, and not told a second time. */
+/* The common name comes first and is not repeated. */
 static void describe_names(X509 *certificate, Acm__CertificateDetail *out)
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-    char *common = part_of(X509_get_subject_name(certificate), NID_commonName);
+    char *common = name_component(X509_get_subject_name(certificate), NID_commonName);
 
     if (common)
         ADD(out, subject_alternative_names, common);
@@ -166,7 +167,7 @@ static void describe_names(X509 *certificate, Acm__CertificateDetail *out)
         out->domain_name = mem_string(out->subject_alternative_names[0]);
 }
 
-/* ---- what it may be used for */
+/* ---- key usages */
 
 static void describe_usages(X509 *certificate, Acm__CertificateDetail *out)
 {
@@ -244,7 +245,7 @@ static void describe_extended_usages(X509 *certificate, Acm__CertificateDetail *
     EXTENDED_KEY_USAGE_free(usages);
 }
 
-/* ---- all of it */
+/* ---- the full description */
 
 static char *serial_of(X509 *certificate)
 {
@@ -257,7 +258,7 @@ static char *serial_of(X509 *certificate)
     return mem_string(buffer_text(&text));
 }
 
-/* 0 for a time that is none. */
+/* Return 0 for an invalid time. */
 static int64_t time_ms(const ASN1_TIME *time)
 {
     ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);

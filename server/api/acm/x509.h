@@ -1,5 +1,5 @@
 /*
- * What a certificate says, in the words of AWS Certificate Manager.
+ * Describes an X.509 certificate in AWS Certificate Manager's terms.
  */
 #pragma once
 
@@ -7,14 +7,14 @@
 
 #include "proto/acm.pb-c.h"
 
-/* Its key: "RSA_2048" or "EC_prime256v1"; NULL: of an algorithm or a size that ACM does not know.
- * Static. */
+/* Return a static name such as "RSA_2048" or "EC_prime256v1", or NULL if ACM does not know the
+ * key's algorithm or size. */
 const char *x509_key_algorithm(X509 *certificate);
 
-/* "SHA256WITHRSA"; NULL: of an algorithm that ACM does not know. Static. */
+/* Return a static name such as "SHA256WITHRSA", or NULL if ACM does not know the algorithm. */
 const char *x509_signature_algorithm(X509 *certificate);
 
-/* Subject or issuer, as one line. Gives. */
+/* Format a subject or issuer as one line. The caller frees the result. */
 char *x509_name(const X509_NAME *name);
 
 /* Fill in the members that come from the certificate. */

@@ -1,5 +1,5 @@
-/* What Application Auto Scaling's operations need of policies: the scalable target, and for what
- * lets it change a service the right to do that oneself. */
+/* IAM requirements of Application Auto Scaling operations: the scalable target and, for operations
+ * that let it change a service, the caller's own permission to change that service. */
 #include <string.h>
 
 #include "proto/base/err.h"
@@ -12,24 +12,24 @@
 
 struct search {
     struct access *access;
-    const char *resource_id, *id; /* One of them is NULL. */
+    const char *resource_id, *id; /* Exactly one is used; the other is NULL. */
 };
 
-static int need_if_meant(void *context, const State__Scaling *scaling)
+static int require_if_match(void *context, const State__Scaling *scaling)
 {
     const struct search *search = context;
     scope(text_free) char *arn = NULL;
 
     if (!text_same(scaling->resource_id, search->resource_id) &&
         !text_same(scaling->id, search->id))
-        return WALK_ON;
+        return WALK_CONTINUE;
     arn = scaling_target_arn(search->access->settings, scaling);
     ACCESS_TAGS(search->access, access_need(search->access, access_text(search->access, "%s", arn)),
                 scaling);
     return WALK_STOP;
 }
 
-/* Listings name no target, nor does what makes one: nobody knows its id yet. */
+/* List operations name no target. Neither does creating one, because its id is not known yet. */
 int access_scaling(struct access *access)
 {
     const char *arn = access_member(access, "resource_arn");
@@ -39,7 +39,7 @@ int access_scaling(struct access *access)
     if (!operation_reads(access->operation))
         search.resource_id = access_member(access, "resource_id");
     if (search.id || search.resource_id)
-        r = table_scalings(access->txn, 0, need_if_meant, &search);
+        r = table_scalings(access->txn, 0, require_if_match, &search);
     if (!access->needs)
         access_need(access,
                     arn ? access_own_arn(access, arn)

@@ -7,7 +7,7 @@
 
 extern const struct api_definition scaling_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_register_scalable_target;
 validate_operation validate_deregister_scalable_target;
 validate_operation validate_put_scaling_policy;
@@ -22,16 +22,16 @@ validate_operation validate_tag_target;
 validate_operation validate_untag_target;
 validate_operation validate_list_tags_of_target;
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers: fill the response from the tables (render.h). */
 int render_describe_scalable_targets(struct render *render);
 int render_describe_scaling_policies(struct render *render);
 int render_describe_scaling_activities(struct render *render);
 int render_describe_scheduled_actions(struct render *render);
 int render_list_tags_of_target(struct render *render);
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a command from the Raft log to the tables (state/apply_internal.h). */
 command_applier apply_change_scaling;
 command_applier apply_scale_service;
 
-/* What operations need of policies (access.h). */
-access_asker access_scaling_service, access_scaling;
+/* IAM permissions that the operations require (access.h). */
+access_collector access_scaling_service, access_scaling;

@@ -1,5 +1,5 @@
-/* ChangeScaling and ScaleService: scalable targets, their policies, and the changes of desired
- * counts that these make. */
+/* ChangeScaling and ScaleService: scalable targets, their policies, and the desired count changes
+ * that they cause. */
 #include <stdio.h>
 #include <string.h>
 
@@ -20,7 +20,7 @@ static int invalid(struct apply *a, const char *text)
 
 /* ---- finding the service */
 
-/* Find the ACTIVE service that a resource id names. TABLE_ABSENT: there is none. */
+/* Find the ACTIVE service that a resource id names. Return TABLE_ABSENT if there is none. */
 static int find_active(struct apply *a, const char *resource_id, struct loaded **out)
 {
     scope(cluster_free) State__Cluster *cluster = NULL;
@@ -57,8 +57,8 @@ int target_find(struct apply *a, const char *resource_id, State__Scaling **out)
 
 /* ---- scaling */
 
-static void note_activity(struct apply *a, State__Scaling *scaling, uint32_t desired,
-                          const char *cause)
+static void record_activity(struct apply *a, State__Scaling *scaling, uint32_t desired,
+                            const char *cause)
 {
     State__ScalingActivity *activity = mem_new(State__ScalingActivity);
     size_t count = scaling->n_activities;
@@ -79,16 +79,17 @@ static void note_activity(struct apply *a, State__Scaling *scaling, uint32_t des
     scaling->activities[scaling->n_activities++] = activity;
 }
 
-/* Change the desired count, as UpdateService does, except that deployments keep their failures. */
+/* Change the desired count like UpdateService, but without resetting the deployments' failure
+ * counts. */
 static void scale(struct apply *a, struct loaded *service, State__Scaling *scaling,
-                  uint32_t desired, bool goes_on, const char *cause)
+                  uint32_t desired, bool continues_scale_out, const char *cause)
 {
     State__Service *record = service->service;
 
     if (desired <= record->desired_count) {
         scaling->in_ms = a->now_ms;
     } else {
-        scaling->out_from = goes_on ? scaling->out_from : record->desired_count;
+        scaling->out_from = continues_scale_out ? scaling->out_from : record->desired_count;
         scaling->out_ms = a->now_ms;
     }
     record->desired_count = desired;
@@ -96,10 +97,10 @@ static void scale(struct apply *a, struct loaded *service, State__Scaling *scali
         record->spec->desired_count = (int32_t)desired;
     record->steady = false;
     service->changed = true;
-    note_activity(a, scaling, desired, cause);
+    record_activity(a, scaling, desired, cause);
 }
 
-static uint32_t bounded(const State__Scaling *scaling, uint32_t desired)
+static uint32_t clamp_capacity(const State__Scaling *scaling, uint32_t desired)
 {
     if (desired < scaling->min_capacity)
         return scaling->min_capacity;
@@ -118,12 +119,12 @@ int apply_scale_service(struct apply *a, const void *message)
         r = load_service(a, body->service_seq, &service);
     if (r != 0)
         return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_OBJECT_NOT_FOUND,
-                                    "The service is not scaled any more.")
+                                    "The service is no longer a scalable target.")
                      : err_up(r);
     if (service->service->desired_count != body->from)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                            "The service was scaled by somebody else meanwhile.");
-    desired = bounded(scaling, body->to);
+                            "The service's desired count was changed concurrently.");
+    desired = clamp_capacity(scaling, body->to);
     if (desired == body->from)
         return 0;
     scale(a, service, scaling, desired, body->goes_on, body->cause);
@@ -161,7 +162,7 @@ static State__Scaling *target_new(struct apply *a, const struct loaded *service,
     return scaling;
 }
 
-/* Members that the request leaves out stay as they are; a new target needs both. */
+/* A bound that the request omits stays unchanged. A new target needs both. */
 static int set_bounds(struct apply *a, State__Scaling *scaling, bool is_new,
                       const Scaling__RegisterScalableTargetRequest *request)
 {
@@ -169,7 +170,7 @@ static int set_bounds(struct apply *a, State__Scaling *scaling, bool is_new,
         return invalid(a, "MinCapacity and MaxCapacity are required for a new scalable target.");
     if ((request->has_min_capacity && request->min_capacity < 0) ||
         (request->has_max_capacity && request->max_capacity > (int32_t)LIMIT_DESIRED_COUNT))
-        return invalid(a, "A capacity is out of range.");
+        return invalid(a, "MinCapacity or MaxCapacity is out of range.");
     if (request->has_min_capacity)
         scaling->min_capacity = (uint32_t)request->min_capacity;
     if (request->has_max_capacity)
@@ -179,9 +180,9 @@ static int set_bounds(struct apply *a, State__Scaling *scaling, bool is_new,
                : invalid(a, "Maximum capacity cannot be less than minimum capacity.");
 }
 
-void target_keep_within(struct apply *a, struct loaded *service, State__Scaling *scaling)
+void target_enforce_bounds(struct apply *a, struct loaded *service, State__Scaling *scaling)
 {
-    uint32_t desired = bounded(scaling, service->service->desired_count);
+    uint32_t desired = clamp_capacity(scaling, service->service->desired_count);
     char cause[64];
 
     if (desired == service->service->desired_count)
@@ -191,7 +192,7 @@ void target_keep_within(struct apply *a, struct loaded *service, State__Scaling 
     scale(a, service, scaling, desired, false, cause);
 }
 
-static int answer_registered(struct apply *a, const State__Scaling *scaling)
+static int respond_registered(struct apply *a, const State__Scaling *scaling)
 {
     Scaling__RegisterScalableTargetResponse response =
         SCALING__REGISTER_SCALABLE_TARGET_RESPONSE__INIT;
@@ -217,9 +218,9 @@ static int register_target(struct apply *a, const Scaling__RegisterScalableTarge
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "ECS service doesn't exist: %.300s",
                             request->resource_id ? request->resource_id : "");
-    if (r == 0 && daemon_asked(service->service->spec))
-        return invalid(a, "A DAEMON service has one task on each container instance: there is "
-                          "nothing to scale.");
+    if (r == 0 && daemon_requested(service->service->spec))
+        return invalid(
+            a, "A DAEMON service runs one task on each container instance and cannot be scaled.");
     if (r == 0)
         r = table_scaling(a->txn, service->seq, &scaling);
     if (r > 0) {
@@ -241,13 +242,13 @@ static int register_target(struct apply *a, const Scaling__RegisterScalableTarge
         scaling->suspended =
             (Scaling__SuspendedState *)message_copy(&request->suspended_state->base);
     }
-    target_keep_within(a, service, scaling);
-    r = answer_registered(a, scaling);
+    target_enforce_bounds(a, service, scaling);
+    r = respond_registered(a, scaling);
     return r < 0 ? err_up(r) : err_up(table_put_scaling(a->txn, scaling));
 }
 
-/* With the alarms that were made for its policies. */
-static int drop_target(struct apply *a, const State__Scaling *scaling)
+/* Delete the target and the alarms that were created for its policies. */
+static int delete_target(struct apply *a, const State__Scaling *scaling)
 {
     int r = 0;
 
@@ -267,15 +268,15 @@ static int deregister_target(struct apply *a,
     if (r != 0)
         return out_up(r);
     apply_answer(a, &response.base);
-    return err_up(drop_target(a, scaling));
+    return err_up(delete_target(a, scaling));
 }
 
-int service_unscale(struct apply *a, uint64_t service_seq)
+int service_remove_scalable_target(struct apply *a, uint64_t service_seq)
 {
     scope(scaling_free) State__Scaling *scaling = NULL;
     int r = table_scaling(a->txn, service_seq, &scaling);
 
-    return r != 0 ? (r > 0 ? 0 : err_up(r)) : err_up(drop_target(a, scaling));
+    return r != 0 ? (r > 0 ? 0 : err_up(r)) : err_up(delete_target(a, scaling));
 }
 
 /* ---- TagResource, UntagResource */
@@ -285,7 +286,7 @@ struct search {
     uint64_t service_seq; /* 0: not found yet. */
 };
 
-static int is_it(void *context, const State__Scaling *scaling)
+static int match_target_id(void *context, const State__Scaling *scaling)
 {
     struct search *search = context;
 
@@ -298,7 +299,7 @@ static int is_it(void *context, const State__Scaling *scaling)
 static int find_tagged(struct apply *a, const char *arn, State__Scaling **out)
 {
     struct search search = {.id = scaling_target_id(arn)};
-    int r = search.id ? table_scalings(a->txn, 0, is_it, &search) : 0;
+    int r = search.id ? table_scalings(a->txn, 0, match_target_id, &search) : 0;
 
     if (r == 0)
         r = search.service_seq ? table_scaling(a->txn, search.service_seq, out) : TABLE_ABSENT;
@@ -360,6 +361,7 @@ int apply_change_scaling(struct apply *a, const void *message)
     case COMMAND__CHANGE_SCALING__REQUEST_RUN_SCHEDULED_ACTION:
         return out_up(apply_run_scheduled_action(a, body->run_scheduled_action));
     default:
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
+                            "The command has an unknown request type.");
     }
 }

@@ -19,8 +19,8 @@ static bool is_group(const char *arn, const State__TargetGroup *group)
     return names.kind == BALANCING_GROUP && strcmp(names.id, group->id) == 0;
 }
 
-/* The ARN of the other target group of a service that is in this one and that by turns. Borrowed;
- * NULL: there is none. */
+/* If the service alternates between `group` and another target group, return the other's ARN
+ * (borrowed), otherwise NULL. */
 static const char *alternate_of(const State__Service *service, const State__TargetGroup *group)
 {
     const Ecs__CreateServiceRequest *spec = service->spec;
@@ -62,11 +62,11 @@ static int count_healthy(void *context, const struct target *target)
 
     *count += target->drain_until_ms == 0 && target->health &&
               target->health->state == STATE__HEALTH_STATE__HEALTH_HEALTHY;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-int followed_group_find(struct txn *txn, const char *label, uint64_t service_seq,
-                        struct followed_group *out)
+int tracked_group_find(struct txn *txn, const char *label, uint64_t service_seq,
+                       struct tracked_group *out)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(target_group_record_free) State__TargetGroup *group = NULL;
@@ -77,19 +77,19 @@ int followed_group_find(struct txn *txn, const char *label, uint64_t service_seq
                 : TABLE_ABSENT;
 
     if (r != 0)
-        return r > 0 ? FOLLOWED_NO_BALANCER : err_up(r);
-    r = table_target_group_named(txn, &names.group, &group);
+        return r > 0 ? TRACKED_NO_BALANCER : err_up(r);
+    r = table_target_group_by_parsed_arn(txn, &names.group, &group);
     if (r != 0)
-        return r > 0 ? FOLLOWED_NO_GROUP : err_up(r);
+        return r > 0 ? TRACKED_NO_GROUP : err_up(r);
     if (group->load_balancer_seq != balancer->seq)
-        return FOLLOWED_NOT_FORWARDED;
+        return TRACKED_NOT_FORWARDED;
     r = find_alternate(txn, service_seq, group, &other);
     if (r < 0)
         return err_up(r);
     if (other == 0 && !has_service(group, service_seq))
-        return FOLLOWED_NOT_OF_SERVICE;
-    *out = (struct followed_group){.seq = group->seq, .other = other};
+        return TRACKED_NOT_OF_SERVICE;
+    *out = (struct tracked_group){.seq = group->seq, .alternate_seq = other};
     return group->n_service_seqs > 1 || group->n_targets > 0
-               ? err_up(targets_read(txn, group, count_healthy, &out->targets))
+               ? err_up(targets_read(txn, group, count_healthy, &out->healthy_targets))
                : 0;
 }

@@ -1,23 +1,25 @@
 /*
- * The target group whose requests a scaling policy follows: its ResourceLabel, looked up.
+ * Resolves a scaling policy's ResourceLabel to the target group whose request count it tracks.
  */
 #pragma once
 
 #include "server/api/elbv2/tables.h"
 
-struct followed_group {
-    uint64_t seq;     /* 0: none. */
-    uint64_t other;   /* Where deployments that shift traffic move the service; 0: they do not. */
-    uint32_t targets; /* If others than the service's tasks are in it: how many are healthy. */
+struct tracked_group {
+    uint64_t seq; /* 0: none. */
+    /* The alternate target group of traffic-shifting deployments; 0 if there is none. */
+    uint64_t alternate_seq;
+    /* Number of healthy targets. Set only if the group has targets besides the service's tasks. */
+    uint32_t healthy_targets;
 };
 
-/* Outcomes. */
+/* Outcomes of tracked_group_find(). */
 enum {
-    FOLLOWED_NO_BALANCER = 1, /* There is no such application load balancer, */
-    FOLLOWED_NO_GROUP,        /* no such target group, */
-    FOLLOWED_NOT_FORWARDED,   /* or the one sends no requests to the other, */
-    FOLLOWED_NOT_OF_SERVICE,  /* or it has no tasks of the service. */
+    TRACKED_NO_BALANCER = 1, /* No such application load balancer. */
+    TRACKED_NO_GROUP,        /* No such target group. */
+    TRACKED_NOT_FORWARDED,   /* The load balancer does not forward to the target group. */
+    TRACKED_NOT_OF_SERVICE,  /* The target group does not belong to the service. */
 };
 
-int followed_group_find(struct txn *txn, const char *label, uint64_t service_seq,
-                        struct followed_group *out);
+int tracked_group_find(struct txn *txn, const char *label, uint64_t service_seq,
+                       struct tracked_group *out);

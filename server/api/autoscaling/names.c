@@ -5,8 +5,8 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 
-/* Copy a name of this length. False: it is no valid one. */
-static bool take_name(const char *from, size_t len, char out[LIMIT_NAME_CHARS + 1])
+/* Copy a name of `len` characters. Return false if it is invalid. */
+static bool copy_name(const char *from, size_t len, char out[LIMIT_NAME_CHARS + 1])
 {
     if (len > LIMIT_NAME_CHARS)
         return false;
@@ -24,8 +24,8 @@ bool scaling_resource_parse(const char *text, struct scaling_resource *out)
         return false;
     cluster = text + sizeof kind - 1;
     slash = strchr(cluster, '/');
-    return slash && take_name(cluster, (size_t)(slash - cluster), out->cluster) &&
-           take_name(slash + 1, strlen(slash + 1), out->service);
+    return slash && copy_name(cluster, (size_t)(slash - cluster), out->cluster) &&
+           copy_name(slash + 1, strlen(slash + 1), out->service);
 }
 
 char *scaling_target_arn(const State__Settings *settings, const State__Scaling *scaling)
@@ -60,7 +60,7 @@ char *scaling_alarm_name(const State__Scaling *scaling, const State__ScalingPoli
 const char *scaling_policy_id(const char *arn)
 {
     static const char kind[] = "scalingPolicy:";
-    const char *resource = arn ? arn_behind(arn, "autoscaling") : NULL;
+    const char *resource = arn ? arn_resource_part(arn, "autoscaling") : NULL;
     const char *id = resource && strncmp(resource, kind, sizeof kind - 1) == 0
                          ? resource + sizeof kind - 1
                          : NULL;
@@ -71,7 +71,7 @@ const char *scaling_policy_id(const char *arn)
 const char *scaling_target_id(const char *arn)
 {
     static const char kind[] = "scalable-target/";
-    const char *resource = arn ? arn_behind(arn, "application-autoscaling") : NULL;
+    const char *resource = arn ? arn_resource_part(arn, "application-autoscaling") : NULL;
 
     return resource && strncmp(resource, kind, sizeof kind - 1) == 0 ? resource + sizeof kind - 1
                                                                      : NULL;

@@ -1,5 +1,5 @@
 /*
- * Application Auto Scaling's names: of ECS services as scalable targets, and of their policies.
+ * Names and ARNs in Application Auto Scaling: ECS services as scalable targets, and their policies.
  */
 #pragma once
 
@@ -22,24 +22,25 @@ struct scaling_resource {
     char service[LIMIT_NAME_CHARS + 1];
 };
 
-/* False: the text is no such name, or NULL. */
+/* Return false if `text` is NULL or not a valid resource id. */
 bool scaling_resource_parse(const char *text, struct scaling_resource *out);
 
-/* The ARNs of a scalable target, of its policy and of its scheduled action. Give. */
+/* Return the ARN of a scalable target, policy or scheduled action. The caller frees the result. */
 char *scaling_target_arn(const State__Settings *settings, const State__Scaling *scaling);
 char *scaling_policy_arn(const State__Settings *settings, const State__Scaling *scaling,
                          const State__ScalingPolicy *policy);
 char *scheduled_action_arn(const State__Settings *settings, const State__Scaling *scaling,
                            const State__ScheduledAction *action);
 
-/* The alarm that follows the metric of a customised target tracking policy: the one above the
- * target, or the one below it. Gives. */
+/* Return the name of the high or low alarm of a target tracking policy with a customized metric.
+ * The caller frees the result. */
 char *scaling_alarm_name(const State__Scaling *scaling, const State__ScalingPolicy *policy,
                          bool high);
 
-/* The id of a scaling policy in its ARN, of SCALING_ID_CHARS, borrowed; NULL: it is none. */
+/* scaling_policy_id() returns a pointer to the SCALING_ID_CHARS characters of the id within a
+ * policy ARN, or NULL for any other string. */
 enum { SCALING_ID_CHARS = 36 };
 const char *scaling_policy_id(const char *arn);
 
-/* The id of a scalable target in its ARN, borrowed; NULL: it is no scalable target's ARN. */
+/* Return a pointer to the id within a scalable target ARN, or NULL for any other string. */
 const char *scaling_target_id(const char *arn);

@@ -1,5 +1,4 @@
-/* Scaling policies: put, with the alarms that follow the metric of a customised one, and deleted.
- */
+/* PutScalingPolicy and DeleteScalingPolicy, including the alarms that track a customized metric. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -13,11 +12,11 @@
 
 enum {
     MINUTE_S = 60,
-    OUT_PERIODS = 3, /* As AWS makes these alarms. */
-    IN_PERIODS = 15,
+    SCALE_OUT_PERIODS = 3, /* Evaluation periods of the scale-out and scale-in alarms, as in AWS. */
+    SCALE_IN_PERIODS = 15,
 };
 
-#define IN_BELOW 0.9 /* Of the target. */
+#define SCALE_IN_FRACTION 0.9 /* Scale-in threshold, as a fraction of the target value. */
 
 static State__ScalingPolicy *policy_named(const State__Scaling *scaling, const char *name)
 {
@@ -41,16 +40,17 @@ static State__ScalingPolicy *policy_new(struct apply *a, State__Scaling *scaling
     return policy;
 }
 
-/* ---- the alarms of a customised metric */
+/* ---- alarms for a customized metric */
 
 static const Scaling__CustomizedMetricSpecification *customized(const State__ScalingPolicy *policy)
 {
     return policy->configuration ? policy->configuration->customized_metric_specification : NULL;
 }
 
-/* Metrics have no period in a policy: they are read each minute. Takes them from `from`. */
-static void take_queries(Cloudwatch__PutMetricAlarmRequest *alarm,
-                         Scaling__CustomizedMetricSpecification *from)
+/* Point the alarm at the queries in `from` and give them a one-minute period, since a policy's
+ * metrics have none. */
+static void set_alarm_queries(Cloudwatch__PutMetricAlarmRequest *alarm,
+                              Scaling__CustomizedMetricSpecification *from)
 {
     alarm->metrics = from->metrics;
     alarm->n_metrics = from->n_metrics;
@@ -64,7 +64,8 @@ static void take_queries(Cloudwatch__PutMetricAlarmRequest *alarm,
     }
 }
 
-/* One of the two: above the target for three minutes, or well below it for fifteen. */
+/* Put one of the two alarms: above the target for three minutes (`high`), or well below it for
+ * fifteen. */
 static int put_alarm(struct apply *a, const State__Scaling *scaling,
                      const State__ScalingPolicy *policy, bool high)
 {
@@ -86,12 +87,12 @@ static int put_alarm(struct apply *a, const State__Scaling *scaling,
     alarm.alarm_actions = &arn;
     alarm.n_alarm_actions = 1;
     alarm.has_evaluation_periods = alarm.has_threshold = true;
-    alarm.evaluation_periods = high ? OUT_PERIODS : IN_PERIODS;
-    alarm.threshold = policy->configuration->target_value * (high ? 1 : IN_BELOW);
+    alarm.evaluation_periods = high ? SCALE_OUT_PERIODS : SCALE_IN_PERIODS;
+    alarm.threshold = policy->configuration->target_value * (high ? 1 : SCALE_IN_FRACTION);
     alarm.comparison_operator =
         (char *)(uintptr_t)(high ? "GreaterThanThreshold" : "LessThanThreshold");
     if (metric->n_metrics > 0) {
-        take_queries(&alarm, metric);
+        set_alarm_queries(&alarm, metric);
     } else {
         alarm.metric_name = metric->metric_name;
         alarm.namespace_ = metric->namespace_;
@@ -125,8 +126,8 @@ static int put_alarms(struct apply *a, const State__Scaling *scaling,
 
 /* ---- PutScalingPolicy */
 
-static int answer_put(struct apply *a, const State__Scaling *scaling,
-                      const State__ScalingPolicy *policy)
+static int respond_put(struct apply *a, const State__Scaling *scaling,
+                       const State__ScalingPolicy *policy)
 {
     Scaling__PutScalingPolicyResponse response = SCALING__PUT_SCALING_POLICY_RESPONSE__INIT;
     Scaling__Alarm alarms[2] = {SCALING__ALARM__INIT, SCALING__ALARM__INIT};
@@ -152,23 +153,23 @@ static int answer_put(struct apply *a, const State__Scaling *scaling,
     return 0;
 }
 
-/* Refuse to follow requests that are not the service's. */
-static int check_followed(struct apply *a, const State__Scaling *scaling,
-                          const Scaling__PredefinedMetricSpecification *metric)
+/* Refuse a ResourceLabel that does not name one of the service's target groups. */
+static int check_resource_label(struct apply *a, const State__Scaling *scaling,
+                                const Scaling__PredefinedMetricSpecification *metric)
 {
     static const char *const problems[] = {
-        [FOLLOWED_NO_BALANCER] = "there is no such application load balancer",
-        [FOLLOWED_NO_GROUP] = "there is no such target group",
-        [FOLLOWED_NOT_FORWARDED] = "the load balancer does not route traffic to the target group",
-        [FOLLOWED_NOT_OF_SERVICE] = "the target group is not attached to the ECS service",
+        [TRACKED_NO_BALANCER] = "there is no such application load balancer",
+        [TRACKED_NO_GROUP] = "there is no such target group",
+        [TRACKED_NOT_FORWARDED] = "the load balancer does not route traffic to the target group",
+        [TRACKED_NOT_OF_SERVICE] = "the target group is not attached to the ECS service",
     };
-    struct followed_group group;
+    struct tracked_group group;
     int r;
 
     if (!metric || !metric->predefined_metric_type ||
         strcmp(metric->predefined_metric_type, SCALING_REQUESTS) != 0)
         return 0;
-    r = followed_group_find(a->txn, metric->resource_label, scaling->service_seq, &group);
+    r = tracked_group_find(a->txn, metric->resource_label, scaling->service_seq, &group);
     if (r > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "The resource label %.300s is not valid: %s.",
@@ -176,7 +177,7 @@ static int check_followed(struct apply *a, const State__Scaling *scaling,
     return err_up(r);
 }
 
-/* One of the two kinds takes the place of what the policy had. */
+/* Replace the policy's configuration with the request's target tracking or step configuration. */
 static void set_configuration(State__ScalingPolicy *policy,
                               const Scaling__PutScalingPolicyRequest *request)
 {
@@ -208,18 +209,18 @@ int apply_put_scaling_policy(struct apply *a, const Scaling__PutScalingPolicyReq
 
     if (!request->policy_name || (!tracking && !request->step_scaling_policy_configuration))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                            "A policy has a name and a configuration.");
+                            "A scaling policy must have a name and a configuration.");
     r = target_find(a, request->resource_id, &scaling);
     if (r == 0 && tracking)
-        r = check_followed(a, scaling, tracking->predefined_metric_specification);
+        r = check_resource_label(a, scaling, tracking->predefined_metric_specification);
     if (r == 0 && tracking && tracking->customized_metric_specification)
-        r = alarm_room(a, 2);
+        r = alarm_check_limit(a, 2);
     if (r != 0)
         return out_up(r);
     policy = policy_named(scaling, request->policy_name);
     if (!policy && scaling->n_policies == LIMIT_SCALING_POLICIES)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "A scalable target has at most %u scaling policies.",
+                            "A scalable target can have at most %u scaling policies.",
                             LIMIT_SCALING_POLICIES);
     if (!policy)
         policy = policy_new(a, scaling, request->policy_name);
@@ -229,7 +230,7 @@ int apply_put_scaling_policy(struct apply *a, const Scaling__PutScalingPolicyReq
     if (r == 0)
         r = put_alarms(a, scaling, policy);
     if (r == 0)
-        r = answer_put(a, scaling, policy);
+        r = respond_put(a, scaling, policy);
     return r != 0 ? out_up(r) : err_up(table_put_scaling(a->txn, scaling));
 }
 

@@ -1,4 +1,4 @@
-/* Answers the reading operations of Application Auto Scaling. Apply answers the others. */
+/* Handles Application Auto Scaling's read operations. Apply builds the responses of the others. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,28 +12,28 @@
 #include "server/api/page.h"
 #include "server/api/render.h"
 
-enum { PAGE = 50 }; /* Unless the request asks for less. */
+enum { PAGE = 50 }; /* Default and maximum page size. */
 
 /*
- * A page of a listing. A scalable target may have several entries in it, numbered from 1 on.
+ * One page of a list operation. A scalable target may contribute several entries, numbered from 1.
  */
 struct page {
     struct render *render;
-    const char *name; /* Of the listing. */
+    const char *name; /* Name of the list operation. */
     size_t max, count;
-    uint64_t service_seq, number; /* Of the last one listed. */
+    uint64_t service_seq, number; /* Position of the last entry listed. */
     char **next_token;
-    /* How many entries this target has. */
+    /* Return the number of entries that this target has. */
     size_t (*count_of)(const struct page *page, const State__Scaling *scaling);
-    /* Add entry `at`, from 0 on, if it was asked for. */
+    /* Add entry `at` (from 0) if it matches the request, and return whether it did. */
     bool (*add)(struct page *page, const State__Scaling *scaling, size_t at);
 };
 
-enum { POSITION = 16 };
+enum { POSITION_BYTES = 16 };
 
 static void set_token(struct page *page)
 {
-    uint8_t position[POSITION];
+    uint8_t position[POSITION_BYTES];
 
     be64_put(position, page->service_seq);
     be64_put(position + 8, page->number);
@@ -55,17 +55,18 @@ static int each_scaling(void *context, const State__Scaling *scaling)
         page->service_seq = scaling->service_seq;
         page->number = at + 1;
     }
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-static int fill(struct page *page, const char *token, bool has_max, int32_t max)
+static int fill_page(struct page *page, const char *token, bool has_max, int32_t max)
 {
     uint8_t position[PAGE_POSITION_MAX];
     size_t len;
 
     page->max = has_max ? (size_t)max : (size_t)PAGE;
     if (token) {
-        if (page_position(page->name, token, position, &len) == PAGE_BAD_TOKEN || len != POSITION)
+        if (page_position(page->name, token, position, &len) == PAGE_BAD_TOKEN ||
+            len != POSITION_BYTES)
             return render_refuse(page->render, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                                  "Invalid token.");
         page->service_seq = be64_get(position);
@@ -75,7 +76,7 @@ static int fill(struct page *page, const char *token, bool has_max, int32_t max)
                                  each_scaling, page));
 }
 
-static bool is_among(const char *text, char *const *texts, size_t count)
+static bool matches_name_filter(const char *text, char *const *texts, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         if (strcmp(texts[i], text) == 0)
@@ -83,14 +84,14 @@ static bool is_among(const char *text, char *const *texts, size_t count)
     return count == 0;
 }
 
-static bool is_asked(const char *resource_id, const State__Scaling *scaling)
+static bool matches_resource(const char *resource_id, const State__Scaling *scaling)
 {
     return !resource_id || strcmp(resource_id, scaling->resource_id) == 0;
 }
 
 /* ---- DescribeScalableTargets */
 
-static size_t one(const struct page *page, const State__Scaling *scaling)
+static size_t count_one(const struct page *page, const State__Scaling *scaling)
 {
     (void)page, (void)scaling;
     return 1;
@@ -115,7 +116,7 @@ static bool add_target(struct page *page, const State__Scaling *scaling, size_t 
     Scaling__ScalableTarget *target;
 
     (void)at;
-    if (!is_among(scaling->resource_id, request->resource_ids, request->n_resource_ids))
+    if (!matches_name_filter(scaling->resource_id, request->resource_ids, request->n_resource_ids))
         return false;
     target = mem_new(Scaling__ScalableTarget);
     scaling__scalable_target__init(target);
@@ -140,10 +141,10 @@ int render_describe_scalable_targets(struct render *render)
         .render = render,
         .name = "DescribeScalableTargets",
         .next_token = &response->next_token,
-        .count_of = one,
+        .count_of = count_one,
         .add = add_target,
     };
-    int r = fill(&page, request->next_token, request->has_max_results, request->max_results);
+    int r = fill_page(&page, request->next_token, request->has_max_results, request->max_results);
 
     return render_up(r);
 }
@@ -154,7 +155,7 @@ static size_t policies_of(const struct page *page, const State__Scaling *scaling
 {
     const Scaling__DescribeScalingPoliciesRequest *request = page->render->request;
 
-    return is_asked(request->resource_id, scaling) ? scaling->n_policies : 0;
+    return matches_resource(request->resource_id, scaling) ? scaling->n_policies : 0;
 }
 
 static bool add_policy(struct page *page, const State__Scaling *scaling, size_t at)
@@ -164,7 +165,7 @@ static bool add_policy(struct page *page, const State__Scaling *scaling, size_t 
     const State__ScalingPolicy *record = scaling->policies[at];
     Scaling__ScalingPolicy *policy;
 
-    if (!is_among(record->name, request->policy_names, request->n_policy_names))
+    if (!matches_name_filter(record->name, request->policy_names, request->n_policy_names))
         return false;
     policy = mem_new(Scaling__ScalingPolicy);
     scaling__scaling_policy__init(policy);
@@ -186,7 +187,7 @@ static bool add_policy(struct page *page, const State__Scaling *scaling, size_t 
     return true;
 }
 
-/* An alarm whose actions name a policy of the page. */
+/* Add the alarm to the policy on this page whose ARN is `action`. */
 static void add_alarm_of(const struct render *render, const State__Alarm *alarm, const char *action)
 {
     Scaling__DescribeScalingPoliciesResponse *response = render->response;
@@ -214,7 +215,7 @@ static int add_alarms(void *context, const State__Alarm *alarm)
             if (alarm_action_is_policy(actions.arns[i]))
                 add_alarm_of(context, alarm, actions.arns[i]);
     }
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int render_describe_scaling_policies(struct render *render)
@@ -228,7 +229,7 @@ int render_describe_scaling_policies(struct render *render)
         .count_of = policies_of,
         .add = add_policy,
     };
-    int r = fill(&page, request->next_token, request->has_max_results, request->max_results);
+    int r = fill_page(&page, request->next_token, request->has_max_results, request->max_results);
 
     return r != 0 || response->n_scaling_policies == 0
                ? render_up(r)
@@ -241,7 +242,7 @@ static size_t scheduled_of(const struct page *page, const State__Scaling *scalin
 {
     const Scaling__DescribeScheduledActionsRequest *request = page->render->request;
 
-    return is_asked(request->resource_id, scaling) ? scaling->n_scheduled_actions : 0;
+    return matches_resource(request->resource_id, scaling) ? scaling->n_scheduled_actions : 0;
 }
 
 static bool add_scheduled(struct page *page, const State__Scaling *scaling, size_t at)
@@ -251,7 +252,8 @@ static bool add_scheduled(struct page *page, const State__Scaling *scaling, size
     const State__ScheduledAction *record = scaling->scheduled_actions[at];
     Scaling__ScheduledAction *action;
 
-    if (!is_among(record->name, request->scheduled_action_names, request->n_scheduled_action_names))
+    if (!matches_name_filter(record->name, request->scheduled_action_names,
+                             request->n_scheduled_action_names))
         return false;
     action = mem_new(Scaling__ScheduledAction);
     scaling__scheduled_action__init(action);
@@ -284,7 +286,7 @@ int render_describe_scheduled_actions(struct render *render)
         .count_of = scheduled_of,
         .add = add_scheduled,
     };
-    int r = fill(&page, request->next_token, request->has_max_results, request->max_results);
+    int r = fill_page(&page, request->next_token, request->has_max_results, request->max_results);
 
     return render_up(r);
 }
@@ -295,7 +297,7 @@ static size_t activities_of(const struct page *page, const State__Scaling *scali
 {
     const Scaling__DescribeScalingActivitiesRequest *request = page->render->request;
 
-    return is_asked(request->resource_id, scaling) ? scaling->n_activities : 0;
+    return matches_resource(request->resource_id, scaling) ? scaling->n_activities : 0;
 }
 
 /* Newest first. */
@@ -333,7 +335,7 @@ int render_describe_scaling_activities(struct render *render)
         .count_of = activities_of,
         .add = add_activity,
     };
-    int r = fill(&page, request->next_token, request->has_max_results, request->max_results);
+    int r = fill_page(&page, request->next_token, request->has_max_results, request->max_results);
 
     return render_up(r);
 }
@@ -346,12 +348,12 @@ struct search {
     bool found;
 };
 
-static int take_tags(void *context, const State__Scaling *scaling)
+static int copy_tags_if_match(void *context, const State__Scaling *scaling)
 {
     struct search *search = context;
 
     if (strcmp(scaling->id, search->id) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     search->found = true;
     for (size_t i = 0; i < scaling->n_tags; i++) {
         Ecs__MapEntry *entry = mem_new(Ecs__MapEntry);
@@ -368,7 +370,7 @@ int render_list_tags_of_target(struct render *render)
 {
     const Scaling__ListTagsForResourceRequest *request = render->request;
     struct search search = {scaling_target_id(request->resource_arn), render->response, false};
-    int r = search.id ? table_scalings(render->txn, 0, take_tags, &search) : 0;
+    int r = search.id ? table_scalings(render->txn, 0, copy_tags_if_match, &search) : 0;
 
     if (r < 0)
         return err_up(r);

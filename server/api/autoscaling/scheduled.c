@@ -1,4 +1,4 @@
-/* Scheduled actions: they set a target's bounds at given times. */
+/* Scheduled actions, which set a target's minimum and maximum capacity at given times. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -31,9 +31,10 @@ static State__ScheduledAction *action_new(struct apply *a, State__Scaling *scali
     return action;
 }
 
-/* What the request leaves out stays, except for the times between which it holds. */
-static void change(struct apply *a, State__ScheduledAction *action,
-                   const Scaling__PutScheduledActionRequest *request)
+/* Members that the request omits stay unchanged, except StartTime and EndTime, which are
+ * cleared. */
+static void update_action(struct apply *a, State__ScheduledAction *action,
+                          const Scaling__PutScheduledActionRequest *request)
 {
     action->put_ms = a->now_ms;
     action->start_ms = request->has_start_time ? (uint64_t)request->start_time : 0;
@@ -62,13 +63,14 @@ int apply_put_scheduled_action(struct apply *a, const Scaling__PutScheduledActio
         return out_up(r);
     action = action_named(scaling, name);
     if (!action && (!request->schedule || !request->scalable_target_action))
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                            "A new scheduled action has a Schedule and a ScalableTargetAction.");
+        return apply_refuse(
+            a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+            "A new scheduled action must have a Schedule and a ScalableTargetAction.");
     if (!action && scaling->n_scheduled_actions >= LIMIT_SCHEDULED_ACTIONS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "A scalable target has at most %u scheduled actions.",
+                            "A scalable target can have at most %u scheduled actions.",
                             LIMIT_SCHEDULED_ACTIONS);
-    change(a, action ? action : action_new(a, scaling, name), request);
+    update_action(a, action ? action : action_new(a, scaling, name), request);
     apply_answer(a, &response.base);
     return err_up(table_put_scaling(a->txn, scaling));
 }
@@ -102,9 +104,9 @@ int apply_delete_scheduled_action(struct apply *a,
     return err_up(table_put_scaling(a->txn, scaling));
 }
 
-/* ---- when it is due */
+/* ---- running an action */
 
-/* An action may name one bound alone: the other moves along if it has to. */
+/* An action may set only one bound; the other is moved if the two would cross. */
 static void set_bounds(State__Scaling *scaling, const Scaling__ScalableTargetAction *bounds)
 {
     if (bounds && bounds->has_min_capacity) {
@@ -119,7 +121,7 @@ static void set_bounds(State__Scaling *scaling, const Scaling__ScalableTargetAct
     }
 }
 
-static State__ScheduledAction *action_with(const State__Scaling *scaling, const char *id)
+static State__ScheduledAction *action_by_id(const State__Scaling *scaling, const char *id)
 {
     for (size_t i = 0; i < scaling->n_scheduled_actions; i++)
         if (strcmp(scaling->scheduled_actions[i]->id, id) == 0)
@@ -138,14 +140,14 @@ int apply_run_scheduled_action(struct apply *a, const Command__RunScheduledActio
         r = load_service(a, run->service_seq, &service);
     if (r < 0)
         return err_up(r);
-    action = r == 0 ? action_with(scaling, run->id) : NULL;
+    action = r == 0 ? action_by_id(scaling, run->id) : NULL;
     if (!action || action->done_ms >= run->at_ms || action->put_ms > run->at_ms)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                            "The scheduled action was changed, or carried out already.");
+                            "The scheduled action was changed, or has already run.");
     action->done_ms = run->at_ms;
     if (!scaling->suspended || !scaling->suspended->scheduled_scaling_suspended) {
         set_bounds(scaling, action->bounds);
-        target_keep_within(a, service, scaling);
+        target_enforce_bounds(a, service, scaling);
     }
     return err_up(table_put_scaling(a->txn, scaling));
 }

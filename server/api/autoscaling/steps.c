@@ -20,7 +20,7 @@ bool step_rules_read(const Scaling__StepScalingPolicyConfiguration *configuratio
         return false;
     *out = (struct step_rules){.kind = (enum step_kind)kind};
     if (configuration->min_adjustment_magnitude > 0)
-        out->least = (uint32_t)configuration->min_adjustment_magnitude;
+        out->min_magnitude = (uint32_t)configuration->min_adjustment_magnitude;
     for (size_t i = 0; i < configuration->n_step_adjustments && i < LIMIT_STEP_ADJUSTMENTS; i++) {
         const Scaling__StepAdjustment *step = configuration->step_adjustments[i];
 
@@ -41,8 +41,9 @@ static bool is_within(const struct step *step, bool above, double breach)
                  : step->low < breach && breach <= step->high;
 }
 
-/* Parts of a task: at least one is added or removed, and otherwise they do not count. */
-static int64_t part_of(uint32_t count, int32_t percent)
+/* Return the percentage of `count`, rounded toward zero, except that a nonzero change is at least
+ * one task. */
+static int64_t percent_change(uint32_t count, int32_t percent)
 {
     int64_t change = (int64_t)count * percent / 100;
 
@@ -59,13 +60,15 @@ static int64_t change_of(const struct step_rules *rules, int32_t adjustment, uin
         return adjustment;
     if (rules->kind == STEP_EXACT)
         return (int64_t)adjustment - count;
-    change = part_of(count, adjustment);
-    if (adjustment > 0 && change < rules->least)
-        return rules->least;
-    return adjustment < 0 && -change < rules->least ? -(int64_t)rules->least : change;
+    change = percent_change(count, adjustment);
+    if (adjustment > 0 && change < rules->min_magnitude)
+        return rules->min_magnitude;
+    return adjustment < 0 && -change < rules->min_magnitude ? -(int64_t)rules->min_magnitude
+                                                            : change;
 }
 
-uint32_t step_wanted(const struct step_rules *rules, bool above, double breach, uint32_t count)
+uint32_t step_desired_count(const struct step_rules *rules, bool above, double breach,
+                            uint32_t count)
 {
     for (size_t i = 0; i < rules->count; i++) {
         int64_t wanted;

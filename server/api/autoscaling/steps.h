@@ -1,7 +1,8 @@
 /*
- * Step scaling policies: how many tasks a service gets when an alarm calls for more or fewer.
+ * Step scaling policies: computes a service's new desired count when an alarm fires.
  *
- * Each step is for an interval of the breach: how far the metric is from the alarm's threshold.
+ * Each step covers an interval of the breach, which is the metric's distance from the alarm's
+ * threshold.
  */
 #pragma once
 
@@ -13,28 +14,29 @@
 #include "proto/scaling.pb-c.h"
 
 enum step_kind {
-    STEP_CHANGE,  /* By so many tasks, */
-    STEP_PERCENT, /* by so many percent of the present count, */
-    STEP_EXACT,   /* or to so many. */
+    STEP_CHANGE,  /* Change by a number of tasks. */
+    STEP_PERCENT, /* Change by a percentage of the current count. */
+    STEP_EXACT,   /* Set an exact count. */
 };
 
 struct step {
-    double low, high; /* Of the breach. -INFINITY and INFINITY: there is no bound. */
+    double low, high; /* Breach interval. -INFINITY and INFINITY mean unbounded. */
     int32_t adjustment;
 };
 
 struct step_rules {
     enum step_kind kind;
-    uint32_t least; /* Tasks by which percents change the count at least. */
+    uint32_t min_magnitude; /* Minimum change, in tasks, for percentage adjustments. */
     struct step steps[LIMIT_STEP_ADJUSTMENTS];
     size_t count;
 };
 
-/* False: its AdjustmentType is none. Steps beyond the limit are left out. */
+/* Return false if AdjustmentType is invalid. Steps beyond the limit are ignored. */
 bool step_rules_read(const Scaling__StepScalingPolicyConfiguration *configuration,
                      struct step_rules *out);
 
-/* The count that follows from the present one; that itself if no step is for this breach. above:
- * the alarm is about a metric that is too high; then the lower bound is part of an interval, and
- * otherwise the upper one. */
-uint32_t step_wanted(const struct step_rules *rules, bool above, double breach, uint32_t count);
+/* Return the new desired count, or `count` if no step covers the breach. If `above` (the alarm
+ * fires on a high metric), intervals include their lower bound; otherwise they include their upper
+ * bound. */
+uint32_t step_desired_count(const struct step_rules *rules, bool above, double breach,
+                            uint32_t count);

@@ -1,4 +1,4 @@
-/* Scalable targets, by the numbers of their services. */
+/* Scalable targets, keyed by service sequence number. */
 #include "server/api/autoscaling/tables.h"
 #include "proto/base/err.h"
 #include "server/api/autoscaling/tables_write.h"

@@ -1,5 +1,6 @@
 /*
- * Scalable targets, with their policies. Typed writes: state/tables_write.h has their rules.
+ * Typed writes of scalable targets and their policies. See state/tables_write.h for the
+ * conventions.
  */
 #pragma once
 

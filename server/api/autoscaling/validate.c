@@ -1,4 +1,4 @@
-/* Requests of Application Auto Scaling (scaling.proto), for ECS services. */
+/* Validates Application Auto Scaling requests (scaling.proto) for ECS services. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,23 +18,23 @@
 #include "server/api/elbv2/names.h"
 #include "server/api/validate_check.h"
 
-enum { PAGE_MOST = 50 };
+enum { PAGE_MAX = 50 };
 
 #define check_valid(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
 
-/* ---- members that several requests have */
+/* ---- members shared by several requests */
 
 static void check_namespace(struct check *check, const char *name)
 {
     if (!name || strcmp(name, SCALING_NAMESPACE) != 0)
-        check_valid(check, "ServiceNamespace is ecs: nothing else is scaled here.");
+        check_valid(check, "ServiceNamespace must be ecs: only ECS services can be scaled.");
 }
 
 static void check_dimension(struct check *check, const char *dimension)
 {
     if (!dimension || strcmp(dimension, SCALING_DIMENSION) != 0)
-        check_valid(check, "ScalableDimension is " SCALING_DIMENSION ".");
+        check_valid(check, "ScalableDimension must be " SCALING_DIMENSION ".");
 }
 
 static void check_resource(struct check *check, const char *resource_id)
@@ -42,7 +42,7 @@ static void check_resource(struct check *check, const char *resource_id)
     struct scaling_resource parts;
 
     if (!scaling_resource_parse(resource_id, &parts))
-        check_valid(check, "ResourceId is service/CLUSTER/NAME, and not '" QUOTED "'.",
+        check_valid(check, "ResourceId must be service/CLUSTER/NAME, not '" QUOTED "'.",
                     resource_id ? resource_id : "");
 }
 
@@ -57,12 +57,12 @@ static void check_target(struct check *check, const char *name, const char *reso
 static void check_policy_name(struct check *check, const char *name)
 {
     if (!name || !*name || strlen(name) > LIMIT_NAME_CHARS)
-        check_valid(check, "PolicyName has 1 to %u bytes.", LIMIT_NAME_CHARS);
+        check_valid(check, "PolicyName must have 1 to %u bytes.", LIMIT_NAME_CHARS);
 }
 
-/* ---- changes */
+/* ---- write operations */
 
-static void check_map(struct check *check, size_t count, Ecs__MapEntry *const *tags)
+static void check_tag_map(struct check *check, size_t count, Ecs__MapEntry *const *tags)
 {
     Secrets__Tag plain[LIMIT_TAGS], *list[LIMIT_TAGS];
 
@@ -80,7 +80,7 @@ static void check_map(struct check *check, size_t count, Ecs__MapEntry *const *t
 static void check_capacity(struct check *check, const char *member, bool has, int32_t value)
 {
     if (has && (value < 0 || value > (int32_t)LIMIT_DESIRED_COUNT))
-        check_valid(check, "%s is a number from 0 to %u.", member, LIMIT_DESIRED_COUNT);
+        check_valid(check, "%s must be from 0 to %u.", member, LIMIT_DESIRED_COUNT);
 }
 
 void validate_register_scalable_target(struct check *check, const void *message)
@@ -92,7 +92,7 @@ void validate_register_scalable_target(struct check *check, const void *message)
     check_capacity(check, "MinCapacity", request->has_min_capacity, request->min_capacity);
     check_capacity(check, "MaxCapacity", request->has_max_capacity, request->max_capacity);
     check_length(check, "RoleARN", request->role_arn, LIMIT_REASON_CHARS);
-    check_map(check, request->n_tags, request->tags);
+    check_tag_map(check, request->n_tags, request->tags);
 }
 
 void validate_deregister_scalable_target(struct check *check, const void *message)
@@ -113,17 +113,17 @@ static void check_label(struct check *check, const Scaling__PredefinedMetricSpec
     struct balancing_label label;
 
     if (!is_metric(metric->predefined_metric_type, SCALING_REQUESTS)) {
-        if (message_asks(&metric->base, "resource_label"))
-            check_valid(check, "ResourceLabel is for " SCALING_REQUESTS " alone.");
+        if (message_has_non_default(&metric->base, "resource_label"))
+            check_valid(check, "ResourceLabel is only valid with " SCALING_REQUESTS ".");
     } else if (!balancing_label_parse(metric->resource_label, &label)) {
         check_valid(check,
-                    "ResourceLabel names the target group that " SCALING_REQUESTS
-                    " is about, as app/NAME/ID/targetgroup/NAME/ID, and not as '" QUOTED "'.",
+                    "ResourceLabel must name the target group for " SCALING_REQUESTS
+                    " as app/NAME/ID/targetgroup/NAME/ID, not '" QUOTED "'.",
                     metric->resource_label ? metric->resource_label : "");
     }
 }
 
-/* A single metric of CloudWatch. */
+/* Check a specification that names a single CloudWatch metric. */
 static void check_single(struct check *check, const Scaling__CustomizedMetricSpecification *metric)
 {
     static const char *const statistics[] = {"Average", "Minimum", "Maximum", "SampleCount", "Sum"};
@@ -132,15 +132,15 @@ static void check_single(struct check *check, const Scaling__CustomizedMetricSpe
     for (size_t i = 0; metric->statistic && i < sizeof statistics / sizeof *statistics; i++)
         is_known |= strcmp(metric->statistic, statistics[i]) == 0;
     if (!metric->metric_name || !metric->namespace_ || !is_known)
-        check_valid(check, "CustomizedMetricSpecification has a MetricName, a Namespace, and a "
-                           "Statistic: Average, Minimum, Maximum, SampleCount or Sum.");
+        check_valid(check, "CustomizedMetricSpecification must have a MetricName, a Namespace, and "
+                           "a Statistic: Average, Minimum, Maximum, SampleCount or Sum.");
     check_metric_namespace(check, metric->namespace_);
     check_metric_name(check, "", metric->metric_name);
     check_dimensions(check, "", metric->n_dimensions, metric->dimensions);
     check_unit(check, "", metric->unit);
 }
 
-/* Metrics here have no periods of their own: they are read each minute. */
+/* A policy's metrics have no period of their own; they are read every minute. */
 static void check_queries(struct check *check, const Scaling__CustomizedMetricSpecification *metric)
 {
     scope(message_free) ProtobufCMessage *copy = message_copy(&metric->base);
@@ -151,7 +151,7 @@ static void check_queries(struct check *check, const Scaling__CustomizedMetricSp
         Cloudwatch__MetricDataQuery *query = read->metrics[i];
 
         if (query->has_period || (query->metric_stat && query->metric_stat->has_period))
-            check_valid(check, "Metrics of a policy have no Period.");
+            check_valid(check, "The Metrics of a policy must not have a Period.");
         if (query->metric_stat) {
             query->metric_stat->has_period = true;
             query->metric_stat->period = 60;
@@ -172,8 +172,9 @@ static void check_customized(struct check *check,
     }
     if (metric->metric_name || metric->namespace_ || metric->statistic || metric->unit ||
         metric->n_dimensions > 0)
-        check_valid(check,
-                    "With Metrics a CustomizedMetricSpecification has no metric of its own.");
+        check_valid(
+            check,
+            "A CustomizedMetricSpecification with Metrics must not also specify a single metric.");
     check_queries(check, metric);
 }
 
@@ -186,48 +187,47 @@ static void check_metric(struct check *check,
 
     if (configuration->customized_metric_specification) {
         if (metric)
-            check_valid(check, "A policy has a PredefinedMetricSpecification or a "
-                               "CustomizedMetricSpecification.");
+            check_valid(check, "Specify either PredefinedMetricSpecification or "
+                               "CustomizedMetricSpecification, not both.");
         check_customized(check, configuration->customized_metric_specification);
         return;
     }
     if (!is_metric(type, SCALING_CPU) && !is_metric(type, SCALING_MEMORY) &&
         !is_metric(type, SCALING_REQUESTS))
         check_valid(check,
-                    "PredefinedMetricType is " SCALING_CPU ", " SCALING_MEMORY
+                    "PredefinedMetricType must be " SCALING_CPU ", " SCALING_MEMORY
                     " or " SCALING_REQUESTS "; '" QUOTED "' is not supported.",
                     type ? type : "");
     else
         check_label(check, metric);
 }
 
-/* Percent, or requests a minute. */
+/* For a predefined metric, the value is a percentage or requests per minute. */
 static void
 check_target_value(struct check *check,
                    const Scaling__TargetTrackingScalingPolicyConfiguration *configuration)
 {
     const Scaling__PredefinedMetricSpecification *metric =
         configuration->predefined_metric_specification;
-    bool counts = metric && is_metric(metric->predefined_metric_type, SCALING_REQUESTS);
-    double most = counts ? LIMIT_SCALING_REQUESTS : LIMIT_SCALING_PERCENT;
+    bool is_request_count = metric && is_metric(metric->predefined_metric_type, SCALING_REQUESTS);
+    double max = is_request_count ? LIMIT_SCALING_REQUESTS : LIMIT_SCALING_PERCENT;
 
     if (configuration->customized_metric_specification) {
         if (!configuration->has_target_value || !isfinite(configuration->target_value) ||
             configuration->target_value <= 0)
-            check_valid(check, "TargetValue is a number above 0.");
+            check_valid(check, "TargetValue must be greater than 0.");
         return;
     }
     if (!configuration->has_target_value || !isfinite(configuration->target_value) ||
-        configuration->target_value < 1 || configuration->target_value > most)
-        check_valid(check, "TargetValue is a number of %s from 1 to %.0f.",
-                    counts ? "requests a minute" : "percent", most);
+        configuration->target_value < 1 || configuration->target_value > max)
+        check_valid(check, "TargetValue, in %s, must be from 1 to %.0f.",
+                    is_request_count ? "requests per minute" : "percent", max);
 }
 
 static void check_cooldown(struct check *check, const char *member, bool has, int32_t value)
 {
     if (has && (value < 0 || value > (int32_t)LIMIT_SCALING_COOLDOWN_S))
-        check_valid(check, "%s is a number of seconds from 0 to %u.", member,
-                    LIMIT_SCALING_COOLDOWN_S);
+        check_valid(check, "%s must be from 0 to %u seconds.", member, LIMIT_SCALING_COOLDOWN_S);
 }
 
 static void check_tracking(struct check *check,
@@ -245,27 +245,33 @@ static void check_tracking(struct check *check,
                    configuration->scale_in_cooldown);
 }
 
-static int by_low(const void *a, const void *b)
+static int compare_lower_bounds(const void *a, const void *b)
 {
     const struct step *one = a, *other = b;
 
     return (one->low > other->low) - (one->low < other->low);
 }
 
-/* Intervals follow each other, and both ends are open where there may be a breach. */
+/* Intervals must be contiguous, and unbounded on each side where they cover a breach. */
 static void check_intervals(struct check *check, struct step *steps, size_t count)
 {
-    qsort(steps, count, sizeof *steps, by_low);
+    qsort(steps, count, sizeof *steps, compare_lower_bounds);
     for (size_t i = 0; i < count; i++) {
         if (!(steps[i].low < steps[i].high))
-            check_valid(check, "The upper bound of a step adjustment is above its lower bound.");
+            check_valid(
+                check,
+                "The upper bound of a step adjustment must be greater than its lower bound.");
         if (i > 0 && steps[i].low != steps[i - 1].high)
-            check_valid(check, "The intervals of step adjustments have neither gaps nor overlaps.");
+            check_valid(check, "The intervals of step adjustments must not have gaps or overlaps.");
     }
     if (steps[0].low < 0 && steps[0].low != -INFINITY)
-        check_valid(check, "With a negative lower bound there is a step adjustment without one.");
+        check_valid(
+            check,
+            "If a step adjustment has a negative lower bound, one must have no lower bound.");
     if (steps[count - 1].high > 0 && steps[count - 1].high != INFINITY)
-        check_valid(check, "With a positive upper bound there is a step adjustment without one.");
+        check_valid(
+            check,
+            "If a step adjustment has a positive upper bound, one must have no upper bound.");
 }
 
 static void check_steps(struct check *check,
@@ -279,25 +285,27 @@ static void check_steps(struct check *check,
         return;
     }
     if (!step_rules_read(configuration, &rules))
-        check_valid(check, "AdjustmentType is ChangeInCapacity, PercentChangeInCapacity or "
-                           "ExactCapacity.");
+        check_valid(
+            check,
+            "AdjustmentType must be ChangeInCapacity, PercentChangeInCapacity or ExactCapacity.");
     if (aggregation && strcmp(aggregation, "Average") != 0 && strcmp(aggregation, "Minimum") != 0 &&
         strcmp(aggregation, "Maximum") != 0)
-        check_valid(check, "MetricAggregationType is Average, Minimum or Maximum.");
+        check_valid(check, "MetricAggregationType must be Average, Minimum or Maximum.");
     if (configuration->has_min_adjustment_magnitude &&
         (configuration->min_adjustment_magnitude < 0 || rules.kind != STEP_PERCENT))
-        check_valid(check, "MinAdjustmentMagnitude is a number of tasks, and for "
-                           "PercentChangeInCapacity alone.");
+        check_valid(check, "MinAdjustmentMagnitude must not be negative, and is only valid with "
+                           "PercentChangeInCapacity.");
     check_cooldown(check, "Cooldown", configuration->has_cooldown, configuration->cooldown);
     if (configuration->n_step_adjustments == 0 ||
         configuration->n_step_adjustments > LIMIT_STEP_ADJUSTMENTS)
-        check_valid(check, "StepAdjustments has 1 to %u members.", LIMIT_STEP_ADJUSTMENTS);
+        check_valid(check, "StepAdjustments must have 1 to %u members.", LIMIT_STEP_ADJUSTMENTS);
     for (size_t i = 0; i < configuration->n_step_adjustments && !check->problem; i++)
         if (!configuration->step_adjustments[i]->has_scaling_adjustment ||
             (rules.kind == STEP_EXACT &&
              configuration->step_adjustments[i]->scaling_adjustment < 0))
-            check_valid(check, "ScalingAdjustment is required, and not negative for an "
-                               "ExactCapacity.");
+            check_valid(
+                check,
+                "ScalingAdjustment is required, and must not be negative with ExactCapacity.");
     if (!check->problem)
         check_intervals(check, rules.steps, rules.count);
 }
@@ -313,12 +321,13 @@ void validate_put_scaling_policy(struct check *check, const void *message)
                  request->scalable_dimension);
     if (!has_steps && strcmp(type, SCALING_TRACKING) != 0)
         check_valid(check,
-                    "PolicyType is " SCALING_TRACKING " or " SCALING_STEPS "; '" QUOTED
+                    "PolicyType must be " SCALING_TRACKING " or " SCALING_STEPS "; '" QUOTED
                     "' is not supported.",
                     type);
     if (has_steps ? request->target_tracking_scaling_policy_configuration != NULL
                   : request->step_scaling_policy_configuration != NULL)
-        check_valid(check, "A policy has the configuration of its PolicyType, and no other.");
+        check_valid(check,
+                    "A policy must have only the configuration that matches its PolicyType.");
     if (has_steps)
         check_steps(check, request->step_scaling_policy_configuration);
     else
@@ -334,19 +343,19 @@ void validate_delete_scaling_policy(struct check *check, const void *message)
                  request->scalable_dimension);
 }
 
-/* As AWS: no control signs, no blank at an end, and none of :/| */
+/* As in AWS: no control characters, no leading or trailing space, and none of :/| */
 static void check_action_name(struct check *check, const char *name)
 {
     size_t len = name ? strlen(name) : 0;
-    bool is_good = len > 0 && len <= LIMIT_SCHEDULE_CHARS && *name != ' ' && name[len - 1] != ' ' &&
-                   !strpbrk(name, ":/|");
+    bool is_valid = len > 0 && len <= LIMIT_SCHEDULE_CHARS && *name != ' ' &&
+                    name[len - 1] != ' ' && !strpbrk(name, ":/|");
 
-    for (size_t i = 0; i < len && is_good; i++)
-        is_good = (unsigned char)name[i] >= ' ' && name[i] != '\x7f';
-    if (!is_good)
+    for (size_t i = 0; i < len && is_valid; i++)
+        is_valid = (unsigned char)name[i] >= ' ' && name[i] != '\x7f';
+    if (!is_valid)
         check_valid(check,
-                    "ScheduledActionName has 1 to %u bytes, without :, / and |, and no "
-                    "blank at an end.",
+                    "ScheduledActionName must have 1 to %u bytes, without :, / or |, and no "
+                    "leading or trailing space.",
                     LIMIT_SCHEDULE_CHARS);
 }
 
@@ -354,26 +363,26 @@ static void check_schedule(struct check *check, const char *expression, const ch
 {
     struct time_zone *found = time_zone_open(zone);
     struct schedule schedule;
-    const char *why;
+    const char *error;
 
     if (!found)
         check_valid(check,
-                    "Timezone is a name of IANA's, such as Europe/Berlin, and '" QUOTED
-                    "' is none that this manager's machine knows (package tzdata).",
+                    "Timezone must be an IANA name such as Europe/Berlin; '" QUOTED
+                    "' is not known on this manager's machine (package tzdata).",
                     zone);
     time_zone_free(found);
     if (!expression)
         return;
     if (strlen(expression) > LIMIT_SCHEDULE_CHARS)
-        check_valid(check, "Schedule has at most %u bytes.", LIMIT_SCHEDULE_CHARS);
-    else if (!schedule_parse(expression, &schedule, &why))
-        check_valid(check, "Schedule '" QUOTED "' is not valid: %s.", expression, why);
+        check_valid(check, "Schedule must have at most %u bytes.", LIMIT_SCHEDULE_CHARS);
+    else if (!schedule_parse(expression, &schedule, &error))
+        check_valid(check, "Schedule '" QUOTED "' is not valid: %s.", expression, error);
 }
 
 static void check_bounds(struct check *check, const Scaling__ScalableTargetAction *action)
 {
     if (!action->has_min_capacity && !action->has_max_capacity)
-        check_valid(check, "ScalableTargetAction has a MinCapacity, a MaxCapacity, or both.");
+        check_valid(check, "ScalableTargetAction must have a MinCapacity, a MaxCapacity, or both.");
     check_capacity(check, "MinCapacity", action->has_min_capacity, action->min_capacity);
     check_capacity(check, "MaxCapacity", action->has_max_capacity, action->max_capacity);
     if (action->has_min_capacity && action->has_max_capacity &&
@@ -393,10 +402,10 @@ void validate_put_scheduled_action(struct check *check, const void *message)
         check_bounds(check, request->scalable_target_action);
     if ((request->has_start_time && request->start_time < 0) ||
         (request->has_end_time && request->end_time < 0))
-        check_valid(check, "StartTime and EndTime are after 1970.");
+        check_valid(check, "StartTime and EndTime must not be before 1970.");
     else if (request->has_start_time && request->has_end_time &&
              request->start_time >= request->end_time)
-        check_valid(check, "StartTime is before EndTime.");
+        check_valid(check, "StartTime must be before EndTime.");
 }
 
 void validate_delete_scheduled_action(struct check *check, const void *message)
@@ -412,7 +421,7 @@ void validate_tag_target(struct check *check, const void *message)
 {
     const Scaling__TagResourceRequest *request = message;
 
-    check_map(check, request->n_tags, request->tags);
+    check_tag_map(check, request->n_tags, request->tags);
 }
 
 void validate_untag_target(struct check *check, const void *message)
@@ -421,7 +430,7 @@ void validate_untag_target(struct check *check, const void *message)
                 LIMIT_TAGS);
 }
 
-/* ---- questions */
+/* ---- read operations */
 
 /* Only the namespace is required. */
 static void check_listing(struct check *check, const char *name, const char *resource_id,
@@ -432,8 +441,8 @@ static void check_listing(struct check *check, const char *name, const char *res
         check_resource(check, resource_id);
     if (dimension)
         check_dimension(check, dimension);
-    if (has_max_results && (max_results < 1 || max_results > PAGE_MOST))
-        check_valid(check, "MaxResults is a number from 1 to %d.", PAGE_MOST);
+    if (has_max_results && (max_results < 1 || max_results > PAGE_MAX))
+        check_valid(check, "MaxResults must be from 1 to %d.", PAGE_MAX);
 }
 
 void validate_describe_scalable_targets(struct check *check, const void *message)
@@ -442,7 +451,7 @@ void validate_describe_scalable_targets(struct check *check, const void *message
 
     check_listing(check, request->service_namespace, NULL, request->scalable_dimension,
                   request->has_max_results, request->max_results);
-    check_count(check, "ResourceIds", request->n_resource_ids, PAGE_MOST);
+    check_count(check, "ResourceIds", request->n_resource_ids, PAGE_MAX);
 }
 
 void validate_describe_scaling_policies(struct check *check, const void *message)
@@ -451,7 +460,7 @@ void validate_describe_scaling_policies(struct check *check, const void *message
 
     check_listing(check, request->service_namespace, request->resource_id,
                   request->scalable_dimension, request->has_max_results, request->max_results);
-    check_count(check, "PolicyNames", request->n_policy_names, PAGE_MOST);
+    check_count(check, "PolicyNames", request->n_policy_names, PAGE_MAX);
 }
 
 void validate_describe_scaling_activities(struct check *check, const void *message)
@@ -468,10 +477,10 @@ void validate_describe_scheduled_actions(struct check *check, const void *messag
 
     check_listing(check, request->service_namespace, request->resource_id,
                   request->scalable_dimension, request->has_max_results, request->max_results);
-    check_count(check, "ScheduledActionNames", request->n_scheduled_action_names, PAGE_MOST);
+    check_count(check, "ScheduledActionNames", request->n_scheduled_action_names, PAGE_MAX);
 }
 
 void validate_list_tags_of_target(struct check *check, const void *message)
 {
-    (void)check, (void)message; /* An ARN that names nothing is refused later, as not found. */
+    (void)check, (void)message; /* An unknown ARN is refused later, as not found. */
 }

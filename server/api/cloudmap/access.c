@@ -1,5 +1,5 @@
-/* What Cloud Map's operations need of policies: the namespace or service that a request names,
- * under its tags. */
+/* IAM requirements of Cloud Map operations: the namespace or service that the request names, with
+ * its tags. */
 #include <string.h>
 
 #include "proto/base/err.h"
@@ -41,7 +41,7 @@ static int need_service(struct access *access, uint64_t seq)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* text: an id or an ARN. What is neither is not found by the operation. */
+/* `text` is an id or an ARN. For anything else, the operation itself reports "not found". */
 static int need_named(struct access *access, const char *text)
 {
     enum discovery_kind kind = DISCOVERY_SERVICE;
@@ -69,21 +69,23 @@ int access_discovery(struct access *access)
     return r < 0 || access->needs ? err_up(r) : err_up(access_any(access));
 }
 
-/* Policies that name no resource for these two name "*", which holds for any ARN. */
+/* Policies commonly give these operations the resource "*", which matches any ARN. */
 int access_discover_instances(struct access *access)
 {
     const Discovery__DiscoverInstancesRequest *request = (const void *)access->request;
-    scope(namespace_record_free) State__Namespace *within = NULL;
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
     scope(registry_record_free) State__Registry *record = NULL;
-    int r = table_namespace_by_name(access->txn, request->namespace_name, &within);
+    int r = table_namespace_by_name(access->txn, request->namespace_name, &namespace_record);
 
     if (r == 0)
-        r = table_registry_by_name(access->txn, within->seq, request->service_name, &record);
+        r = table_registry_by_name(access->txn, namespace_record->seq, request->service_name,
+                                   &record);
     if (r < 0)
         return err_up(r);
-    /* Names match in any case, so policies see those of the records. */
+    /* Names are case-insensitive, so policies are evaluated against the stored names. */
     access_key(access, &access->request_keys, "servicediscovery:NamespaceName",
-               access_text(access, "%s", within ? within->name : request->namespace_name));
+               access_text(access, "%s",
+                           namespace_record ? namespace_record->name : request->namespace_name));
     access_key(access, &access->request_keys, "servicediscovery:ServiceName",
                access_text(access, "%s", record ? record->name : request->service_name));
     return record ? err_up(need_service(access, record->seq)) : err_up(access_any(access));

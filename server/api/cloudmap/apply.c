@@ -1,4 +1,4 @@
-/* ChangeDiscovery: applies the changes that Cloud Map's operations ask for, and answers them. */
+/* ChangeDiscovery: applies Cloud Map's write operations and builds their responses. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +17,7 @@
 
 enum {
     SOA_TTL_S = 15, /* Cloud Map's default. */
-    REGISTRY_BYTES_MOST = 256 << 10,
+    REGISTRY_BYTES_MAX = 256 << 10,
 };
 
 static inline void namespace_free(State__Namespace *record)
@@ -38,17 +38,19 @@ static int invalid(struct apply *a, const char *text)
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "%s", text);
 }
 
-/* A unique number for what a command makes, that does not look like a counter. */
+/* Return a unique number for the resource that this command creates, scrambled so that it does not
+ * look like a counter. */
 static uint64_t new_seq(const struct apply *a)
 {
     return (a->index + 1) * UINT64_C(0x9e3779b97f4a7c15);
 }
 
-/* instance_id may be "". Older managers cannot read ids with details, and programs take the id of a
- * new namespace from that of its operation. */
-static int answer_operation(struct apply *a, ProtobufCMessage *response,
-                            enum discovery_operation operation, uint64_t seq,
-                            const char *instance_id)
+/* Respond with an operation id. `instance_id` may be "". The id omits time and instance when older
+ * managers could not parse them, and for a new namespace, because clients derive the namespace id
+ * from the operation id. */
+static int respond_operation(struct apply *a, ProtobufCMessage *response,
+                             enum discovery_operation operation, uint64_t seq,
+                             const char *instance_id)
 {
     enum { LEVEL_OPERATION_DETAILS = 3 };
     scope(text_free) char *id = NULL;
@@ -87,24 +89,24 @@ static int find_registry(struct apply *a, const char *id, State__Registry **out)
 
 /* ---- namespaces */
 
-/* Members that the requests for both kinds of namespace have. */
-struct namespace_asked {
+/* Members common to the requests for both kinds of namespace. */
+struct namespace_request {
     const char *name, *description, *creator;
     size_t tag_count;
     Secrets__Tag *const *tags;
     const Discovery__NamespaceProperties *properties;
     bool dns;
-    ProtobufCMessage *response; /* NULL: ECS asks. */
+    ProtobufCMessage *response; /* NULL if ECS creates the namespace. */
     const char *vpc_id;
 };
 
-static uint32_t soa_ttl(const Discovery__NamespaceProperties *properties, uint32_t otherwise)
+static uint32_t soa_ttl(const Discovery__NamespaceProperties *properties, uint32_t fallback)
 {
     const Discovery__DnsProperties *dns = properties ? properties->dns_properties : NULL;
 
     return dns && dns->soa && dns->soa->has_ttl && dns->soa->ttl >= 0 && dns->soa->ttl <= INT32_MAX
                ? (uint32_t)dns->soa->ttl
-               : otherwise;
+               : fallback;
 }
 
 static int count_namespace(void *context, const State__Namespace *record)
@@ -114,19 +116,19 @@ static int count_namespace(void *context, const State__Namespace *record)
     return 0;
 }
 
-/* A namespace of this name exists: maybe made by this very request, whose answer was lost. */
-static int meet_namespace(struct apply *a, const State__Namespace *known,
-                          const struct namespace_asked *asked)
+/* Handle a name that is already taken. The request may be a retry whose first response was lost. */
+static int handle_existing_namespace(struct apply *a, const State__Namespace *existing,
+                                     const struct namespace_request *request)
 {
-    if (!asked->creator || !*asked->creator ||
-        strcmp(asked->creator, known->creator_request_id) != 0)
+    if (!request->creator || !*request->creator ||
+        strcmp(request->creator, existing->creator_request_id) != 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_NAMESPACE_ALREADY_EXISTS,
-                            "There is a namespace %.253s already.", known->name);
-    return answer_operation(a, asked->response, DISCOVERY_CREATE_NAMESPACE, known->seq, "");
+                            "The namespace %.253s already exists.", existing->name);
+    return respond_operation(a, request->response, DISCOVERY_CREATE_NAMESPACE, existing->seq, "");
 }
 
-/* Add a namespace whose name is free. Gives *out. */
-static int add_namespace(struct apply *a, const struct namespace_asked *asked,
+/* Add a namespace whose name is not in use. The caller frees *out. */
+static int add_namespace(struct apply *a, const struct namespace_request *request,
                          State__Namespace **out)
 {
     scope(namespace_free) State__Namespace *record = NULL;
@@ -137,49 +139,50 @@ static int add_namespace(struct apply *a, const struct namespace_asked *asked,
         return err_up(r);
     if (count >= LIMIT_NAMESPACES)
         return apply_refuse(a,
-                            asked->response ? COMMAND__ERROR_CODE__ERROR_RESOURCE_LIMIT_EXCEEDED
-                                            : COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "There are %u namespaces already.", LIMIT_NAMESPACES);
+                            request->response ? COMMAND__ERROR_CODE__ERROR_RESOURCE_LIMIT_EXCEEDED
+                                              : COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                            "The limit of %u namespaces has been reached.", LIMIT_NAMESPACES);
     record = mem_new(State__Namespace);
     state__namespace__init(record);
     record->seq = new_seq(a);
-    text_set(&record->name, asked->name);
-    text_set(&record->description, asked->description);
-    text_set(&record->creator_request_id, asked->creator);
-    text_set(&record->vpc_id, asked->vpc_id);
-    record->dns = asked->dns;
-    record->ttl_s = soa_ttl(asked->properties, SOA_TTL_S);
+    text_set(&record->name, request->name);
+    text_set(&record->description, request->description);
+    text_set(&record->creator_request_id, request->creator);
+    text_set(&record->vpc_id, request->vpc_id);
+    record->dns = request->dns;
+    record->ttl_s = soa_ttl(request->properties, SOA_TTL_S);
     record->created_ms = a->now_ms;
-    r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, asked->tags,
-                 asked->tag_count);
+    r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
+                 request->tag_count);
     if (r == 0)
         r = table_put_namespace(a->txn, record);
     if (r == 0)
-        r = map_note_layout(a);
+        r = map_record_layout_change(a);
     if (r == 0)
         *out = steal(record);
     return out_up(r);
 }
 
-int namespace_make(struct apply *a, const char *name, State__Namespace **out)
+int namespace_create(struct apply *a, const char *name, State__Namespace **out)
 {
-    return out_up(add_namespace(a, &(struct namespace_asked){.name = name, .creator = name}, out));
+    return out_up(
+        add_namespace(a, &(struct namespace_request){.name = name, .creator = name}, out));
 }
 
-static int create_namespace(struct apply *a, const struct namespace_asked *asked)
+static int create_namespace(struct apply *a, const struct namespace_request *request)
 {
     scope(namespace_free) State__Namespace *record = NULL;
     int r;
 
-    if (!asked->name || !*asked->name || strlen(asked->name) > LIMIT_FOUND_NAME_CHARS)
-        return invalid(a, "The name is missing, or is none.");
-    r = table_namespace_by_name(a->txn, asked->name, &record);
+    if (!request->name || !*request->name || strlen(request->name) > LIMIT_DISCOVERY_NAME_CHARS)
+        return invalid(a, "Name is missing or invalid.");
+    r = table_namespace_by_name(a->txn, request->name, &record);
     if (r <= 0)
-        return r < 0 ? err_up(r) : out_up(meet_namespace(a, record, asked));
-    r = add_namespace(a, asked, &record);
-    return r != 0
-               ? out_up(r)
-               : answer_operation(a, asked->response, DISCOVERY_CREATE_NAMESPACE, record->seq, "");
+        return r < 0 ? err_up(r) : out_up(handle_existing_namespace(a, record, request));
+    r = add_namespace(a, request, &record);
+    return r != 0 ? out_up(r)
+                  : respond_operation(a, request->response, DISCOVERY_CREATE_NAMESPACE, record->seq,
+                                      "");
 }
 
 static int create_http(struct apply *a, const Discovery__CreateHttpNamespaceRequest *request)
@@ -188,15 +191,15 @@ static int create_http(struct apply *a, const Discovery__CreateHttpNamespaceRequ
         DISCOVERY__CREATE_HTTP_NAMESPACE_RESPONSE__INIT;
 
     return out_up(create_namespace(
-        a, &(struct namespace_asked){request->name, request->description,
-                                     request->creator_request_id, request->n_tags, request->tags,
-                                     NULL, false, &response.base, NULL}));
+        a, &(struct namespace_request){request->name, request->description,
+                                       request->creator_request_id, request->n_tags, request->tags,
+                                       NULL, false, &response.base, NULL}));
 }
 
-/* Files that were written for AWS name other VPCs, which stand for all. */
+/* Templates written for AWS name VPCs that are unknown here. Such an id stands for all VPCs. */
 static bool is_known_vpc(const char *id)
 {
-    return id && (strcmp(id, VPC_ID) == 0 || vpc_id_is_made(id));
+    return id && (strcmp(id, VPC_ID) == 0 || vpc_id_is_user_created(id));
 }
 
 static int check_vpc(struct apply *a, const char *id)
@@ -207,7 +210,7 @@ static int check_vpc(struct apply *a, const char *id)
     if (r != TABLE_ABSENT)
         return err_up(r);
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                        "The VPC %.64s does not exist. Name one that DescribeVpcs lists.", id);
+                        "The VPC %.64s does not exist. Specify one that DescribeVpcs lists.", id);
 }
 
 static int create_dns(struct apply *a, const Discovery__CreatePrivateDnsNamespaceRequest *request)
@@ -221,15 +224,15 @@ static int create_dns(struct apply *a, const Discovery__CreatePrivateDnsNamespac
     if (r < 0)
         return err_up(r);
     if (!discovery_name_is_valid(request->name))
-        return invalid(a, "The name is not one of DNS.");
+        return invalid(a, "Name is not a valid DNS name.");
     vpc_id = level >= 2 && is_known_vpc(request->vpc) ? request->vpc : NULL;
     r = vpc_id ? check_vpc(a, vpc_id) : 0;
     if (r != 0)
         return out_up(r);
     return out_up(create_namespace(
-        a, &(struct namespace_asked){request->name, request->description,
-                                     request->creator_request_id, request->n_tags, request->tags,
-                                     request->properties, true, &response.base, vpc_id}));
+        a, &(struct namespace_request){request->name, request->description,
+                                       request->creator_request_id, request->n_tags, request->tags,
+                                       request->properties, true, &response.base, vpc_id}));
 }
 
 static int update_namespace(struct apply *a, const char *id,
@@ -243,7 +246,7 @@ static int update_namespace(struct apply *a, const char *id,
     if (change && change->description)
         text_set(&record->description, change->description);
     record->ttl_s = soa_ttl(change ? change->properties : NULL, record->ttl_s);
-    r = answer_operation(a, response, DISCOVERY_UPDATE_NAMESPACE, record->seq, "");
+    r = respond_operation(a, response, DISCOVERY_UPDATE_NAMESPACE, record->seq, "");
     return err_up(r < 0 ? r : table_put_namespace(a->txn, record));
 }
 
@@ -274,23 +277,23 @@ static int delete_namespace(struct apply *a, const Discovery__DeleteNamespaceReq
     if (record->service_count > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_IN_USE,
                             "The namespace %.253s has services: delete them first.", record->name);
-    r = answer_operation(a, &response.base, DISCOVERY_DELETE_NAMESPACE, record->seq, "");
+    r = respond_operation(a, &response.base, DISCOVERY_DELETE_NAMESPACE, record->seq, "");
     if (r == 0)
         r = table_del_namespace(a->txn, record);
-    return err_up(r < 0 ? r : map_note_layout(a));
+    return err_up(r < 0 ? r : map_record_layout_change(a));
 }
 
 /* ---- services */
 
 static int put_registry(struct apply *a, const State__Registry *record)
 {
-    if (state__registry__get_packed_size(record) > REGISTRY_BYTES_MOST)
+    if (state__registry__get_packed_size(record) > REGISTRY_BYTES_MAX)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_LIMIT_EXCEEDED,
-                            "What is said of the service and its instances is too large.");
+                            "The service and its instances are too large to store.");
     return err_up(table_put_registry(a->txn, record));
 }
 
-static int answer_service(struct apply *a, const State__Registry *record)
+static int respond_service(struct apply *a, const State__Registry *record)
 {
     Discovery__CreateServiceResponse response = DISCOVERY__CREATE_SERVICE_RESPONSE__INIT;
     const State__Settings *settings;
@@ -304,22 +307,24 @@ static int answer_service(struct apply *a, const State__Registry *record)
     return 0;
 }
 
-static int meet_registry(struct apply *a, const State__Registry *known, const char *creator)
+static int handle_existing_registry(struct apply *a, const State__Registry *existing,
+                                    const char *creator)
 {
-    if (!creator || !*creator || strcmp(creator, known->creator_request_id) != 0)
+    if (!creator || !*creator || strcmp(creator, existing->creator_request_id) != 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_REGISTRY_ALREADY_EXISTS,
-                            "There is a service %.253s in this namespace already.", known->name);
-    return out_up(answer_service(a, known));
+                            "The service %.253s already exists in this namespace.", existing->name);
+    return out_up(respond_service(a, existing));
 }
 
-static State__Registry *registry_new(const struct apply *a, const State__Namespace *within,
+static State__Registry *registry_new(const struct apply *a,
+                                     const State__Namespace *namespace_record,
                                      const Discovery__CreateServiceRequest *request)
 {
     State__Registry *record = mem_new(State__Registry);
 
     state__registry__init(record);
     record->seq = new_seq(a);
-    record->namespace_seq = within->seq;
+    record->namespace_seq = namespace_record->seq;
     record->created_ms = a->now_ms;
     text_set(&record->name, request->name);
     text_set(&record->description, request->description);
@@ -332,14 +337,14 @@ static State__Registry *registry_new(const struct apply *a, const State__Namespa
     return record;
 }
 
-static int check_within(struct apply *a, const State__Namespace *within,
-                        const Discovery__CreateServiceRequest *request)
+static int check_fits_namespace(struct apply *a, const State__Namespace *namespace_record,
+                                const Discovery__CreateServiceRequest *request)
 {
     if (!discovery_name_is_valid(request->name) ||
-        strlen(request->name) + 1 + strlen(within->name) > LIMIT_FOUND_NAME_CHARS)
-        return invalid(a, "The name is none, or too long with that of its namespace.");
-    if (request->dns_config && !within->dns)
-        return invalid(a, "DnsConfig: the namespace is not one of DNS.");
+        strlen(request->name) + 1 + strlen(namespace_record->name) > LIMIT_DISCOVERY_NAME_CHARS)
+        return invalid(a, "Name is invalid, or too long together with the namespace's name.");
+    if (request->dns_config && !namespace_record->dns)
+        return invalid(a, "DnsConfig: the namespace is not a DNS namespace.");
     return 0;
 }
 
@@ -348,34 +353,35 @@ static int create_service(struct apply *a, const Discovery__CreateServiceRequest
     const char *id = !request->namespace_id && request->dns_config
                          ? request->dns_config->namespace_id
                          : request->namespace_id;
-    scope(namespace_free) State__Namespace *within = NULL;
+    scope(namespace_free) State__Namespace *namespace_record = NULL;
     scope(registry_free) State__Registry *record = NULL;
-    int r = find_namespace(a, id, &within);
+    int r = find_namespace(a, id, &namespace_record);
 
     if (r == 0)
-        r = check_within(a, within, request);
+        r = check_fits_namespace(a, namespace_record, request);
     if (r != 0)
         return out_up(r);
-    r = table_registry_by_name(a->txn, within->seq, request->name, &record);
+    r = table_registry_by_name(a->txn, namespace_record->seq, request->name, &record);
     if (r <= 0)
-        return r < 0 ? err_up(r) : out_up(meet_registry(a, record, request->creator_request_id));
+        return r < 0 ? err_up(r)
+                     : out_up(handle_existing_registry(a, record, request->creator_request_id));
     r = quota_check(a, TABLE_REGISTRY);
     if (r != 0)
         return out_up(r);
-    record = registry_new(a, within, request);
+    record = registry_new(a, namespace_record, request);
     r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
                  request->n_tags);
     if (r == 0)
         r = put_registry(a, record);
     if (r == 0)
-        r = answer_service(a, record);
+        r = respond_service(a, record);
     if (r != 0)
         return out_up(r);
-    within->service_count++;
-    return err_up(table_put_namespace(a->txn, within));
+    namespace_record->service_count++;
+    return err_up(table_put_namespace(a->txn, namespace_record));
 }
 
-/* Only the DNS records can be changed: the namespace and the policy stay. */
+/* Only the DNS records can be changed; the namespace and routing policy are kept. */
 static void change_dns(State__Registry *record, const Discovery__DnsConfig *change)
 {
     Discovery__DnsConfig *dns = (Discovery__DnsConfig *)message_copy(&change->base);
@@ -396,36 +402,37 @@ static int update_service(struct apply *a, const Discovery__UpdateServiceRequest
     if (r != 0)
         return out_up(r);
     if (change && change->dns_config && !record->dns)
-        return invalid(a, "DnsConfig: the service is not found by DNS.");
+        return invalid(a, "DnsConfig: the service was created without DNS.");
     if (change && change->description)
         text_set(&record->description, change->description);
     if (change && change->dns_config)
         change_dns(record, change->dns_config);
     r = put_registry(a, record);
     return r != 0 ? out_up(r)
-                  : answer_operation(a, &response.base, DISCOVERY_UPDATE_SERVICE, record->seq, "");
+                  : respond_operation(a, &response.base, DISCOVERY_UPDATE_SERVICE, record->seq, "");
 }
 
 static int delete_service(struct apply *a, const Discovery__DeleteServiceRequest *request)
 {
     Discovery__DeleteServiceResponse response = DISCOVERY__DELETE_SERVICE_RESPONSE__INIT;
     scope(registry_free) State__Registry *record = NULL;
-    scope(namespace_free) State__Namespace *within = NULL;
+    scope(namespace_free) State__Namespace *namespace_record = NULL;
     int r = find_registry(a, request->id, &record);
 
     if (r != 0)
         return out_up(r);
     if (record->owner_seq != 0 || record->n_service_seqs > 0 || record->n_instances > 0)
-        return apply_refuse(
-            a, COMMAND__ERROR_CODE__ERROR_IN_USE, "Instances are found by %.253s: %s", record->name,
-            record->n_instances == 0 || record->n_service_seqs > 0 ? "delete the ECS service first."
-                                                                   : "deregister them first.");
-    r = table_namespace(a->txn, record->namespace_seq, &within);
-    if (r != 0 || within->service_count == 0)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_IN_USE,
+                            "The service %.253s has instances: %s", record->name,
+                            record->n_instances == 0 || record->n_service_seqs > 0
+                                ? "delete the ECS service first."
+                                : "deregister them first.");
+    r = table_namespace(a->txn, record->namespace_seq, &namespace_record);
+    if (r != 0 || namespace_record->service_count == 0)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-    within->service_count--;
+    namespace_record->service_count--;
     apply_answer(a, &response.base);
-    r = table_put_namespace(a->txn, within);
+    r = table_put_namespace(a->txn, namespace_record);
     return r < 0 ? err_up(r) : err_up(table_del_registry(a->txn, record));
 }
 
@@ -442,17 +449,17 @@ static size_t find_instance_at(const State__Registry *record, const char *id)
 
 static Discovery__Instance *instance_new(const Discovery__RegisterInstanceRequest *request)
 {
-    Discovery__Instance asked = DISCOVERY__INSTANCE__INIT;
+    Discovery__Instance instance = DISCOVERY__INSTANCE__INIT;
 
-    asked.id = request->instance_id;
-    asked.creator_request_id = request->creator_request_id;
-    asked.attributes = request->attributes;
-    asked.n_attributes = request->n_attributes;
-    return (Discovery__Instance *)message_copy(&asked.base);
+    instance.id = request->instance_id;
+    instance.creator_request_id = request->creator_request_id;
+    instance.attributes = request->attributes;
+    instance.n_attributes = request->n_attributes;
+    return (Discovery__Instance *)message_copy(&instance.base);
 }
 
-/* Forget that the instance was reported unhealthy. */
-static void forget_health(State__Registry *record, const char *id)
+/* Clear the instance's unhealthy status. */
+static void clear_unhealthy(State__Registry *record, const char *id)
 {
     size_t kept = 0;
 
@@ -475,14 +482,14 @@ static int register_instance(struct apply *a, const Discovery__RegisterInstanceR
     if (r == 0 && (!request->instance_id || !*request->instance_id))
         r = invalid(a, "The instance has no id.");
     if (r == 0 && record->owner_seq != 0)
-        r = invalid(a, "The service is managed by ECS: its instances are the tasks of an endpoint "
-                       "of Service Connect.");
+        r = invalid(a, "The service is managed by ECS: its instances are the tasks of a Service "
+                       "Connect endpoint.");
     if (r != 0)
         return out_up(r);
     at = find_instance_at(record, request->instance_id);
     if (at == LIMIT_INSTANCES)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_LIMIT_EXCEEDED,
-                            "A service has at most %u instances that are registered by hand.",
+                            "A service can have at most %u manually registered instances.",
                             LIMIT_INSTANCES);
     if (at == record->n_instances)
         record->instances =
@@ -490,11 +497,11 @@ static int register_instance(struct apply *a, const Discovery__RegisterInstanceR
     else
         discovery__instance__free_unpacked(record->instances[at], NULL);
     record->instances[at] = instance_new(request);
-    forget_health(record, request->instance_id);
+    clear_unhealthy(record, request->instance_id);
     r = put_registry(a, record);
     return r != 0 ? out_up(r)
-                  : answer_operation(a, &response.base, DISCOVERY_REGISTER_INSTANCE, record->seq,
-                                     request->instance_id);
+                  : respond_operation(a, &response.base, DISCOVERY_REGISTER_INSTANCE, record->seq,
+                                      request->instance_id);
 }
 
 static int deregister_instance(struct apply *a, const Discovery__DeregisterInstanceRequest *request)
@@ -510,18 +517,18 @@ static int deregister_instance(struct apply *a, const Discovery__DeregisterInsta
     at = find_instance_at(record, id);
     if (at == record->n_instances)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INSTANCE_NOT_FOUND,
-                            "Nobody registered an instance %.64s.", id);
-    forget_health(record, id);
+                            "The instance %.64s is not registered.", id);
+    clear_unhealthy(record, id);
     discovery__instance__free_unpacked(record->instances[at], NULL);
     record->n_instances--;
     memmove(record->instances + at, record->instances + at + 1,
             (record->n_instances - at) * sizeof *record->instances);
-    r = answer_operation(a, &response.base, DISCOVERY_DEREGISTER_INSTANCE, record->seq,
-                         request->instance_id);
+    r = respond_operation(a, &response.base, DISCOVERY_DEREGISTER_INSTANCE, record->seq,
+                          request->instance_id);
     return err_up(r < 0 ? r : table_put_registry(a->txn, record));
 }
 
-/* For instances that were registered by hand: the health of tasks is that of their containers. */
+/* Applies only to manually registered instances. A task's health comes from its containers. */
 static int update_health(struct apply *a,
                          const Discovery__UpdateInstanceCustomHealthStatusRequest *request)
 {
@@ -535,11 +542,11 @@ static int update_health(struct apply *a,
         return out_up(r);
     if (!record->health)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CUSTOM_HEALTH_NOT_FOUND,
-                            "The service was made without HealthCheckCustomConfig.");
+                            "The service was created without HealthCheckCustomConfig.");
     if (find_instance_at(record, id) == record->n_instances)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INSTANCE_NOT_FOUND,
-                            "Nobody registered an instance %.64s.", id);
-    forget_health(record, id);
+                            "The instance %.64s is not registered.", id);
+    clear_unhealthy(record, id);
     if (request->status && strcmp(request->status, "UNHEALTHY") == 0) {
         record->unhealthy =
             mem_resize(record->unhealthy, record->n_unhealthy + 1, sizeof *record->unhealthy);
@@ -570,23 +577,23 @@ static int retag(struct apply *a, const struct tag_list *list, Secrets__Tag *con
 static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *put, size_t put_count,
                        char *const *drop, size_t drop_count)
 {
-    scope(namespace_free) State__Namespace *within = NULL;
+    scope(namespace_free) State__Namespace *namespace_record = NULL;
     scope(registry_free) State__Registry *record = NULL;
     enum discovery_kind kind = DISCOVERY_NAMESPACE;
     uint64_t seq = discovery_parse_arn(arn, &kind);
     bool is_namespace = kind == DISCOVERY_NAMESPACE;
-    int r =
-        is_namespace ? table_namespace(a->txn, seq, &within) : table_registry(a->txn, seq, &record);
+    int r = is_namespace ? table_namespace(a->txn, seq, &namespace_record)
+                         : table_registry(a->txn, seq, &record);
 
     if (r != 0)
         return r > 0 ? no_resource(a, arn) : err_up(r);
     r = retag(a,
-              is_namespace ? &(struct tag_list){&within->tags, &within->n_tags}
+              is_namespace ? &(struct tag_list){&namespace_record->tags, &namespace_record->n_tags}
                            : &(struct tag_list){&record->tags, &record->n_tags},
               put, put_count, drop, drop_count);
     if (r != 0)
         return out_up(r);
-    return is_namespace ? err_up(table_put_namespace(a->txn, within))
+    return is_namespace ? err_up(table_put_namespace(a->txn, namespace_record))
                         : out_up(put_registry(a, record));
 }
 
@@ -634,7 +641,8 @@ int apply_change_discovery(struct apply *a, const void *message)
         CHANGE(TAG_RESOURCE, tag_resource, tag)
         CHANGE(UNTAG_RESOURCE, untag_resource, untag)
     default:
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
+                            "The command has an unknown request type.");
     }
 #undef CHANGE
 }

@@ -1,4 +1,5 @@
-/* Keeps in each Cloud Map service's record the ECS services whose tasks are its instances. */
+/* Maintains, in each Cloud Map service's record, the list of ECS services whose tasks are its
+ * instances. */
 #include <string.h>
 
 #include "server/api/cloudmap/names.h"
@@ -14,8 +15,8 @@ static inline void registry_free(State__Registry *record)
 
 SCOPED(State__Registry *, registry_free);
 
-/* The Cloud Map service that a spec names; 0: none. */
-static uint64_t registry_asked(const Ecs__CreateServiceRequest *spec)
+/* Return the sequence number of the Cloud Map service that the spec names, or 0. */
+static uint64_t requested_registry(const Ecs__CreateServiceRequest *spec)
 {
     enum discovery_kind kind = DISCOVERY_NAMESPACE;
     uint64_t seq = spec && spec->n_service_registries > 0
@@ -36,12 +37,12 @@ int registry_check(struct apply *a, size_t count, Ecs__ServiceRegistry *const *r
     r = table_registry(a->txn, discovery_parse_arn(registries[0]->registry_arn, &kind), &record);
     if (r == 0 && record->owner_seq != 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "serviceRegistries: %.300s is an endpoint of Service Connect.",
+                            "serviceRegistries: %.300s is a Service Connect endpoint.",
                             registries[0]->registry_arn);
-    return r > 0
-               ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                              "serviceRegistries: there is no %.300s.", registries[0]->registry_arn)
-               : err_up(r);
+    return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                                "serviceRegistries: %.300s does not exist.",
+                                registries[0]->registry_arn)
+                 : err_up(r);
 }
 
 static void drop_seq(State__Registry *record, uint64_t service_seq)
@@ -65,9 +66,10 @@ static void add_seq(State__Registry *record, uint64_t service_seq)
     record->service_seqs[at] = service_seq;
 }
 
-/* Change a registry's record by `how`. *out_found: it exists. */
-static int change(struct apply *a, uint64_t seq, uint64_t service_seq,
-                  void (*how)(State__Registry *record, uint64_t service_seq), bool *out_found)
+/* Update a registry's record with `update`. *out_found reports whether the registry exists. */
+static int update_registry(struct apply *a, uint64_t seq, uint64_t service_seq,
+                           void (*update)(State__Registry *record, uint64_t service_seq),
+                           bool *out_found)
 {
     scope(registry_free) State__Registry *record = NULL;
     int r = seq ? table_registry(a->txn, seq, &record) : TABLE_ABSENT;
@@ -75,23 +77,24 @@ static int change(struct apply *a, uint64_t seq, uint64_t service_seq,
     *out_found = r == 0;
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    how(record, service_seq);
+    update(record, service_seq);
     return err_up(table_put_registry(a->txn, record));
 }
 
 int service_register(struct apply *a, struct loaded *service)
 {
     State__Service *record = service->service;
-    uint64_t wanted =
-        record->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE ? registry_asked(record->spec) : 0;
+    uint64_t wanted = record->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE
+                          ? requested_registry(record->spec)
+                          : 0;
     bool found;
     int r;
 
     if (wanted == record->registry_seq)
         return 0;
-    r = change(a, record->registry_seq, record->seq, drop_seq, &found);
+    r = update_registry(a, record->registry_seq, record->seq, drop_seq, &found);
     if (r == 0)
-        r = change(a, wanted, record->seq, add_seq, &found);
+        r = update_registry(a, wanted, record->seq, add_seq, &found);
     if (r == 0)
         record->registry_seq = found ? wanted : 0;
     return err_up(r);

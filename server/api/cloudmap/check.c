@@ -1,5 +1,5 @@
-/* Checks Cloud Map's tables: names lead to their records, and ECS services and Cloud Map services
- * name each other. */
+/* Checks Cloud Map's tables: the name index points to the right records, and ECS services and Cloud
+ * Map services refer to each other. */
 #include "proto/base/err.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/tables.h"
@@ -7,8 +7,9 @@
 
 struct discovery_check {
     struct tables_check *c;
-    uint64_t registered; /* ECS services in registries, less those that name one: ends as 0. */
-    uint64_t services;   /* Cloud Map services in the namespace. */
+    /* References from registries to ECS services, minus references the other way. Must end as 0. */
+    uint64_t registered;
+    uint64_t services; /* Cloud Map services in the namespace. */
     uint64_t namespace_seq;
 };
 
@@ -23,7 +24,7 @@ static int find_registry(struct tables_check *c, uint64_t namespace_seq, const c
     if (r < 0)
         return err_up(r);
     c->keys[TABLE_DISCOVERY_NAME]++;
-    return same ? 0 : check_differs(c, "registry %s: its name leads elsewhere", name);
+    return same ? 0 : check_differs(c, "registry %s: name index does not point to it", name);
 }
 
 static int each_registry(void *context, const State__Registry *record)
@@ -37,15 +38,15 @@ static int each_registry(void *context, const State__Registry *record)
 
         r = table_service(d->c->txn, record->service_seqs[i], &service);
         if (r >= 0 && (r > 0 || service->registry_seq != record->seq))
-            r = check_differs(d->c, "registry %s: service %llu is not found by it", record->name,
-                              (unsigned long long)record->service_seqs[i]);
+            r = check_differs(d->c, "registry %s: service %llu does not refer back to it",
+                              record->name, (unsigned long long)record->service_seqs[i]);
         state__service__free_unpacked(service, NULL);
         d->registered++;
     }
     return r < 0 ? err_up(r) : r;
 }
 
-static int count_within(void *context, const State__Registry *record)
+static int count_in_namespace(void *context, const State__Registry *record)
 {
     struct discovery_check *d = context;
 
@@ -64,11 +65,11 @@ static int each_namespace(void *context, const State__Namespace *record)
     if (r < 0)
         return err_up(r);
     if (!same)
-        return check_differs(d->c, "namespace %s: its name leads elsewhere", record->name);
+        return check_differs(d->c, "namespace %s: name index does not point to it", record->name);
     d->c->keys[TABLE_DISCOVERY_NAME]++;
     d->namespace_seq = record->seq;
     d->services = 0;
-    r = table_registries(d->c->txn, 0, count_within, d);
+    r = table_registries(d->c->txn, 0, count_in_namespace, d);
     if (r < 0)
         return err_up(r);
     return d->services == record->service_count
@@ -96,6 +97,6 @@ int check_discovery(struct tables_check *c)
     if (r == 0 && !c->text)
         r = table_services(c->txn, 0, 0, each_service, &d);
     if (r == 0 && !c->text && d.registered != 0)
-        (void)check_differs(c, "services and registries do not know each other");
+        (void)check_differs(c, "references between services and registries do not match");
     return err_up(r);
 }

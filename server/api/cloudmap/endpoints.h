@@ -1,7 +1,7 @@
 /*
- * The instances of a Cloud Map service, as the tables have them now: tasks of ECS services, and
- * what was registered by hand. Tasks need no registration: one that runs, and is to run on, is an
- * instance.
+ * Lists the current instances of a Cloud Map service: tasks of ECS services, and manually
+ * registered instances. Tasks need no registration: every running task that is not being stopped is
+ * an instance.
  */
 #pragma once
 
@@ -12,8 +12,8 @@
 #include "server/api/state/tables.h"
 
 struct endpoint {
-    Discovery__Instance *instance; /* For a task: its id, and where it is. */
-    bool is_healthy;               /* No container's health check says otherwise. */
+    Discovery__Instance *instance; /* For a task: its id, address and location. */
+    bool is_healthy;               /* True unless a health check reports otherwise. */
 };
 
 struct endpoints {
@@ -21,12 +21,12 @@ struct endpoints {
     size_t count;
 };
 
-/* Gives *out, which is empty on failure. */
+/* The caller releases *out, which is empty on failure. */
 int endpoints_read(struct txn *txn, const State__Settings *settings,
                    const State__Registry *registry, struct endpoints *out);
 void endpoints_fini(struct endpoints *endpoints);
 
-/* Drop the unhealthy ones, unless there are no others. */
+/* Drop the unhealthy endpoints, unless all are unhealthy. */
 void endpoints_prefer_healthy(struct endpoints *endpoints);
 
 static inline void endpoints_fini_scoped(struct endpoints *endpoints)

@@ -11,7 +11,7 @@
 #include "server/api/render.h"
 
 enum {
-    LABEL_MOST = 63,
+    LABEL_MAX = 63,
     DIGITS = 16,
 };
 
@@ -45,7 +45,7 @@ uint64_t discovery_parse_id(const char *text, enum discovery_kind kind)
 
 uint64_t discovery_parse_arn(const char *text, enum discovery_kind *out_kind)
 {
-    const char *resource = text ? arn_behind(text, "servicediscovery") : NULL;
+    const char *resource = text ? arn_resource_part(text, "servicediscovery") : NULL;
 
     for (size_t i = 0; resource && i < sizeof kinds / sizeof *kinds; i++) {
         size_t len = strlen(kinds[i].resource);
@@ -59,7 +59,7 @@ uint64_t discovery_parse_arn(const char *text, enum discovery_kind *out_kind)
 
 static const struct {
     const char *id, *type;
-    enum discovery_kind of;
+    enum discovery_kind target_kind;
 } operations[DISCOVERY_OPERATIONS] = {
     [DISCOVERY_CREATE_NAMESPACE] = {"create-", "CREATE_NAMESPACE", DISCOVERY_NAMESPACE},
     [DISCOVERY_UPDATE_NAMESPACE] = {"update-", "UPDATE_NAMESPACE", DISCOVERY_NAMESPACE},
@@ -69,11 +69,11 @@ static const struct {
     [DISCOVERY_DEREGISTER_INSTANCE] = {"deregister-", "DEREGISTER_INSTANCE", DISCOVERY_SERVICE},
 };
 
-/* "register-srv-ID", then perhaps ".TIME" and ".INSTANCE". */
+/* The format is "register-srv-ID", optionally followed by ".TIME" and ".INSTANCE". */
 char *discovery_operation_id(enum discovery_operation operation, uint64_t seq, uint64_t at_ms,
                              const char *instance_id)
 {
-    scope(text_free) char *id = discovery_id(operations[operation].of, seq);
+    scope(text_free) char *id = discovery_id(operations[operation].target_kind, seq);
 
     if (at_ms == 0)
         return mem_format("%s%s", operations[operation].id, id);
@@ -81,7 +81,7 @@ char *discovery_operation_id(enum discovery_operation operation, uint64_t seq, u
                       *instance_id ? "." : "", instance_id);
 }
 
-/* Takes value. */
+/* Takes ownership of `value`. */
 static void add_target(Discovery__Operation *operation, const char *key, char *value)
 {
     Ecs__MapEntry *target = mem_new(Ecs__MapEntry);
@@ -92,8 +92,8 @@ static void add_target(Discovery__Operation *operation, const char *key, char *v
     ADD(operation, targets, target);
 }
 
-static Discovery__Operation *operation_new(const char *id, const char *type, enum discovery_kind of,
-                                           uint64_t seq)
+static Discovery__Operation *operation_new(const char *id, const char *type,
+                                           enum discovery_kind target_kind, uint64_t seq)
 {
     Discovery__Operation *operation = mem_new(Discovery__Operation);
     const char *details = strchr(id, '.');
@@ -106,8 +106,8 @@ static Discovery__Operation *operation_new(const char *id, const char *type, enu
     operation->status = mem_string("SUCCESS");
     SET_TIME(operation, create_date, at_ms);
     SET_TIME(operation, update_date, at_ms);
-    add_target(operation, of == DISCOVERY_NAMESPACE ? "NAMESPACE" : "SERVICE",
-               discovery_id(of, seq));
+    add_target(operation, target_kind == DISCOVERY_NAMESPACE ? "NAMESPACE" : "SERVICE",
+               discovery_id(target_kind, seq));
     if (rest && *rest == '.')
         add_target(operation, "INSTANCE", mem_string(rest + 1));
     return operation;
@@ -120,11 +120,11 @@ Discovery__Operation *discovery_operation(const char *id)
     for (size_t i = 0; head && i < DISCOVERY_OPERATIONS; i++) {
         size_t len = strlen(operations[i].id);
         uint64_t seq = strncmp(head, operations[i].id, len) == 0
-                           ? discovery_parse_id(head + len, operations[i].of)
+                           ? discovery_parse_id(head + len, operations[i].target_kind)
                            : 0;
 
         if (seq != 0)
-            return operation_new(id, operations[i].type, operations[i].of, seq);
+            return operation_new(id, operations[i].type, operations[i].target_kind, seq);
     }
     return NULL;
 }
@@ -164,7 +164,7 @@ bool discovery_name_is_valid(const char *name)
         if (*at == '.' && (label == 0 || at[1] == '\0'))
             return false;
         label = *at == '.' ? 0 : label + 1;
-        if (label > LABEL_MOST)
+        if (label > LABEL_MAX)
             return false;
         if (*at != '.' && *at != '-' && *at != '_' && !isalnum((unsigned char)*at))
             return false;

@@ -1,5 +1,5 @@
 /*
- * Names of AWS Cloud Map: ids, ARNs, and what may be a name.
+ * AWS Cloud Map ids, ARNs and name validation.
  */
 #pragma once
 
@@ -21,16 +21,17 @@ enum discovery_kind {
     DISCOVERY_SERVICE,
 };
 
-/* "ns-" or "srv-" and 16 digits. Gives. */
+/* Return an id ("ns-" or "srv-" and 16 hex digits) or an ARN. The caller frees the result. */
 char *discovery_id(enum discovery_kind kind, uint64_t seq);
 char *discovery_arn(const State__Settings *settings, enum discovery_kind kind, uint64_t seq);
 
-/* The number in an id of this kind; 0: the text is none, or NULL. */
+/* Return the sequence number in an id of this kind, or 0 if `text` is NULL or invalid. */
 uint64_t discovery_parse_id(const char *text, enum discovery_kind kind);
-/* The number in an ARN; 0: it is no namespace's and no service's. */
+/* Return the sequence number in a namespace or service ARN, or 0 for any other string. */
 uint64_t discovery_parse_arn(const char *text, enum discovery_kind *out_kind);
 
-/* Changes are done when they are answered. So no operation is stored: its id says all of it. */
+/* Changes are complete when the response is sent, so operations are not stored: the operation id
+ * encodes everything. */
 enum discovery_operation {
     DISCOVERY_CREATE_NAMESPACE,
     DISCOVERY_UPDATE_NAMESPACE,
@@ -41,24 +42,25 @@ enum discovery_operation {
     DISCOVERY_OPERATIONS,
 };
 
-/* Gives. seq: of the namespace or service that was changed. instance_id may be "". With at_ms 0 the
- * id has neither the time nor the instance. */
+/* `seq` identifies the namespace or service that was changed. `instance_id` may be "". If `at_ms`
+ * is 0, the id includes neither time nor instance. The caller frees the result. */
 char *discovery_operation_id(enum discovery_operation operation, uint64_t seq, uint64_t at_ms,
                              const char *instance_id);
-/* GetOperation's answer; NULL: there is no operation of this id. Gives. */
+/* Decode an operation id for GetOperation. Return NULL if it is invalid. The caller frees the
+ * result. */
 Discovery__Operation *discovery_operation(const char *id);
 
-/* The API's form of a registry, but for its number of instances. Gives. */
+/* Convert a registry to its API form, without the instance count. The caller frees the result. */
 Discovery__Service *discovery_service(const State__Settings *settings,
                                       const State__Registry *record);
 
-/* May DNS have this name? Labels are of letters, digits, - and _, with dots between them. */
+/* Return whether `name` is a valid DNS name: dot-separated labels of letters, digits, - and _. */
 bool discovery_name_is_valid(const char *name);
 
-/* Whether a name is this domain or below it, in letters of any case. */
+/* Return whether `name` is `domain` or a subdomain of it, ignoring case. */
 bool discovery_name_is_in(const char *name, const char *domain);
 
-/* The value of an instance's attribute, or NULL. */
+/* Return the value of an instance's attribute, or NULL. */
 const char *discovery_attribute(const Discovery__Instance *instance, const char *name);
-/* The port attribute of an instance; 0: it has none, or it is no port. */
+/* Return the instance's port attribute, or 0 if it is missing or invalid. */
 uint16_t discovery_port(const Discovery__Instance *instance);

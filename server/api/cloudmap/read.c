@@ -1,4 +1,4 @@
-/* Answers the reading operations of AWS Cloud Map. Apply answers the others. */
+/* Handles AWS Cloud Map's read operations. Apply builds the responses of the others. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,8 +12,8 @@
 #include "storage/log.h"
 
 enum {
-    PAGE = 100, /* Unless the request says otherwise, as the next. */
-    DISCOVERED = 100,
+    PAGE = 100, /* Default MaxResults of list operations and, below, of DiscoverInstances. */
+    DISCOVER_DEFAULT_MAX = 100,
 };
 
 static int find_registry(struct render *render, const char *id, State__Registry **out)
@@ -42,7 +42,7 @@ static Discovery__NamespaceProperties *properties_of(const State__Namespace *rec
     properties->dns_properties->soa = mem_new(Discovery__Soa);
     discovery__soa__init(properties->dns_properties->soa);
     SET(properties->dns_properties->soa, ttl, record->ttl_s);
-    /* Terraform wants a hosted zone. It is of no other use, as there is no Route 53. */
+    /* Terraform requires a hosted zone id. It has no other use, as there is no Route 53. */
     properties->dns_properties->hosted_zone_id = discovery_id(DISCOVERY_NAMESPACE, record->seq);
     return properties;
 }
@@ -83,10 +83,10 @@ int render_get_namespace(struct render *render)
     return 0;
 }
 
-/* ---- listings */
+/* ---- list operations */
 
-static bool filters_let(size_t count, Discovery__Filter *const *filters, const char *name,
-                        const char *value)
+static bool filters_match(size_t count, Discovery__Filter *const *filters, const char *name,
+                          const char *value)
 {
     for (size_t i = 0; i < count; i++) {
         size_t at = 0;
@@ -108,8 +108,8 @@ struct page {
     bool more;
 };
 
-/* Remove a member that Cloud Map's listings do not have. */
-static void leave_out(char **member)
+/* Remove a member that Cloud Map's list responses do not include. */
+static void omit_member(char **member)
 {
     free(*member);
     *member = NULL;
@@ -121,14 +121,14 @@ static int page_begin(struct page *page, struct render *render, const char *list
     *page = (struct page){.render = render, .max = has_max ? (size_t)max : (size_t)PAGE};
     if (page_seq(listing, token, &page->last) == PAGE_BAD_TOKEN)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                             "NextToken is none of this listing.");
+                             "NextToken is not valid for this operation.");
     return 0;
 }
 
-/* Should this record be on the page? */
-static bool page_take(struct page *page, uint64_t seq, bool is_asked)
+/* Return whether the record goes on this page, and count it if so. */
+static bool page_accept(struct page *page, uint64_t seq, bool matches)
 {
-    if (!is_asked)
+    if (!matches)
         return false;
     if (page->count == page->max) {
         page->more = true;
@@ -144,18 +144,18 @@ static int each_namespace(void *context, const State__Namespace *record)
     struct page *page = context;
     const Discovery__ListNamespacesRequest *request = page->render->request;
     Discovery__ListNamespacesResponse *response = page->render->response;
-    bool is_asked = filters_let(request->n_filters, request->filters, "NAME", record->name) &&
-                    filters_let(request->n_filters, request->filters, "HTTP_NAME", record->name) &&
-                    filters_let(request->n_filters, request->filters, "TYPE",
-                                record->dns ? "DNS_PRIVATE" : "HTTP");
+    bool matches = filters_match(request->n_filters, request->filters, "NAME", record->name) &&
+                   filters_match(request->n_filters, request->filters, "HTTP_NAME", record->name) &&
+                   filters_match(request->n_filters, request->filters, "TYPE",
+                                 record->dns ? "DNS_PRIVATE" : "HTTP");
 
-    if (page_take(page, record->seq, is_asked)) {
+    if (page_accept(page, record->seq, matches)) {
         Discovery__Namespace *shown = namespace_of(page->render, record);
 
-        leave_out(&shown->creator_request_id);
+        omit_member(&shown->creator_request_id);
         ADD(response, namespaces, shown);
     }
-    return page->more ? WALK_STOP : WALK_ON;
+    return page->more ? WALK_STOP : WALK_CONTINUE;
 }
 
 int render_list_namespaces(struct render *render)
@@ -178,17 +178,18 @@ static int each_registry(void *context, const State__Registry *record)
     struct page *page = context;
     const Discovery__ListServicesRequest *request = page->render->request;
     Discovery__ListServicesResponse *response = page->render->response;
-    scope(text_free) char *within = discovery_id(DISCOVERY_NAMESPACE, record->namespace_seq);
+    scope(text_free) char *namespace_id = discovery_id(DISCOVERY_NAMESPACE, record->namespace_seq);
 
-    if (page_take(page, record->seq,
-                  filters_let(request->n_filters, request->filters, "NAMESPACE_ID", within))) {
+    if (page_accept(
+            page, record->seq,
+            filters_match(request->n_filters, request->filters, "NAMESPACE_ID", namespace_id))) {
         Discovery__Service *shown = discovery_service(page->render->settings, record);
 
-        leave_out(&shown->namespace_id);
-        leave_out(&shown->creator_request_id);
+        omit_member(&shown->namespace_id);
+        omit_member(&shown->creator_request_id);
         ADD(response, services, shown);
     }
-    return page->more ? WALK_STOP : WALK_ON;
+    return page->more ? WALK_STOP : WALK_CONTINUE;
 }
 
 int render_list_registries(struct render *render)
@@ -251,13 +252,13 @@ static int by_id(const void *one, const void *other)
                   ((const struct endpoint *)other)->instance->id);
 }
 
-/* A page of a service's instances. They come and go between two pages, so a listing of several
- * pages is in the order of their ids, and a token has the first id of its page. */
+/* A page of a service's instances. Instances come and go between requests, so a multi-page list is
+ * sorted by id, and a token holds the first id of its page. */
 struct instance_page {
     const char *listing;
     size_t max;
     struct endpoints endpoints;
-    size_t first; /* The index at which it begins. */
+    size_t first; /* Index of the page's first endpoint. */
 };
 
 static void instance_page_fini_scoped(struct instance_page *page)
@@ -276,7 +277,7 @@ static int instance_page_read(struct instance_page *page, struct render *render,
 
     if (token && page_position(page->listing, token, (uint8_t *)from, &len) == PAGE_BAD_TOKEN)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                             "NextToken is none of this listing.");
+                             "NextToken is not valid for this operation.");
     r = find_registry(render, service_id, &record);
     if (r == 0)
         r = endpoints_read(render->txn, render->settings, record, all);
@@ -288,7 +289,7 @@ static int instance_page_read(struct instance_page *page, struct render *render,
     return 0;
 }
 
-/* The token of the page that begins with this endpoint. Gives. */
+/* Return the token of the page that starts at `first`. The caller frees the result. */
 static char *instance_page_token(const struct instance_page *page, const struct endpoint *first)
 {
     const char *id = first->instance->id;
@@ -308,7 +309,7 @@ int render_list_instances(struct render *render)
     for (size_t i = page.first; i < page.endpoints.count && !response->next_token; i++) {
         struct endpoint *endpoint = &page.endpoints.items[i];
 
-        leave_out(&endpoint->instance->creator_request_id);
+        omit_member(&endpoint->instance->creator_request_id);
         if (response->n_instances < page.max)
             ADD(response, instances, steal(endpoint->instance));
         else
@@ -319,7 +320,7 @@ int render_list_instances(struct render *render)
 
 /* ---- GetInstancesHealthStatus */
 
-static bool is_asked(const Discovery__GetInstancesHealthStatusRequest *request, const char *id)
+static bool is_requested(const Discovery__GetInstancesHealthStatusRequest *request, const char *id)
 {
     for (size_t i = 0; i < request->n_instances; i++)
         if (strcmp(request->instances[i], id) == 0)
@@ -349,7 +350,7 @@ int render_get_instances_health_status(struct render *render)
     for (size_t i = page.first; i < page.endpoints.count && !response->next_token; i++) {
         const struct endpoint *endpoint = &page.endpoints.items[i];
 
-        if (!is_asked(request, endpoint->instance->id))
+        if (!is_requested(request, endpoint->instance->id))
             continue;
         if (response->n_status < page.max)
             ADD(response, status, health_of(endpoint));
@@ -393,39 +394,42 @@ static bool is_wanted(const struct endpoint *endpoint,
                                       request->optional_parameters));
 }
 
-/* Takes the instance's attributes. */
+/* Moves the attributes out of the instance. */
 static Discovery__HttpInstance *http_instance(const struct endpoint *endpoint,
-                                              const State__Namespace *within,
+                                              const State__Namespace *namespace_record,
                                               const State__Registry *record)
 {
     Discovery__HttpInstance *shown = mem_new(Discovery__HttpInstance);
 
     discovery__http_instance__init(shown);
     shown->instance_id = mem_string(endpoint->instance->id);
-    shown->namespace_name = mem_string(within->name);
+    shown->namespace_name = mem_string(namespace_record->name);
     shown->service_name = mem_string(record->name);
     shown->health_status = mem_string(endpoint->is_healthy ? "HEALTHY" : "UNHEALTHY");
     MOVE_LIST(shown, attributes, endpoint->instance, attributes);
     return shown;
 }
 
-/* Choose the instances that also have the optional parameters; all if none has them. */
-static void choose(Discovery__DiscoverInstancesResponse *response,
-                   const Discovery__DiscoverInstancesRequest *request, struct endpoints *endpoints,
-                   const State__Namespace *within, const State__Registry *record)
+/* Select the instances that also match the optional parameters, or ignore those parameters if no
+ * instance matches. */
+static void select_instances(Discovery__DiscoverInstancesResponse *response,
+                             const Discovery__DiscoverInstancesRequest *request,
+                             struct endpoints *endpoints, const State__Namespace *namespace_record,
+                             const State__Registry *record)
 {
-    size_t most = request->has_max_results ? (size_t)request->max_results : (size_t)DISCOVERED;
+    size_t max =
+        request->has_max_results ? (size_t)request->max_results : (size_t)DISCOVER_DEFAULT_MAX;
     bool with_optional = false;
 
     if (!request->health_status || strcmp(request->health_status, OR_ELSE_ALL) == 0)
         endpoints_prefer_healthy(endpoints);
     for (size_t i = 0; i < endpoints->count; i++)
         with_optional |= is_wanted(&endpoints->items[i], request, true);
-    for (size_t i = 0; i < endpoints->count && response->n_instances < most; i++) {
+    for (size_t i = 0; i < endpoints->count && response->n_instances < max; i++) {
         struct endpoint *endpoint = &endpoints->items[i];
 
         if (is_wanted(endpoint, request, with_optional))
-            ADD(response, instances, http_instance(endpoint, within, record));
+            ADD(response, instances, http_instance(endpoint, namespace_record, record));
     }
 }
 
@@ -434,35 +438,36 @@ int render_discover_instances(struct render *render)
     const Discovery__DiscoverInstancesRequest *request = render->request;
     Discovery__DiscoverInstancesResponse *response = render->response;
     struct log_applied applied = {0};
-    scope(namespace_record_free) State__Namespace *within = NULL;
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
     scope(registry_record_free) State__Registry *record = NULL;
     scope(endpoints_fini) struct endpoints endpoints = {0};
-    int r = table_namespace_by_name(render->txn, request->namespace_name, &within);
+    int r = table_namespace_by_name(render->txn, request->namespace_name, &namespace_record);
 
     if (r > 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_NAMESPACE_NOT_FOUND,
                              "There is no namespace %.253s.", request->namespace_name);
     if (r == 0)
-        r = table_registry_by_name(render->txn, within->seq, request->service_name, &record);
+        r = table_registry_by_name(render->txn, namespace_record->seq, request->service_name,
+                                   &record);
     if (r > 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_REGISTRY_NOT_FOUND,
                              "There is no service %.253s in %.253s.", request->service_name,
-                             within->name);
+                             namespace_record->name);
     if (r == 0)
         r = endpoints_read(render->txn, render->settings, record, &endpoints);
     if (r == 0)
         r = log_applied_get(render->txn, &applied);
     if (r < 0)
         return err_up(r);
-    choose(response, request, &endpoints, within, record);
-    SET(response, instances_revision, (int64_t)applied.index); /* It grows with any change. */
+    select_instances(response, request, &endpoints, namespace_record, record);
+    SET(response, instances_revision, (int64_t)applied.index); /* Increases with every change. */
     return 0;
 }
 
 /* ---- GetOperation, ListTagsForResource */
 
-/* The id of a namespace's creation has no time: that is in its record. */
-static int date_creation(struct txn *txn, Discovery__Operation *operation)
+/* The id of a CREATE_NAMESPACE operation has no time, so take it from the namespace's record. */
+static int set_creation_dates(struct txn *txn, Discovery__Operation *operation)
 {
     scope(namespace_record_free) State__Namespace *record = NULL;
     uint64_t seq = discovery_parse_id(operation->targets[0]->value, DISCOVERY_NAMESPACE);
@@ -485,19 +490,19 @@ int render_get_operation(struct render *render)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_OPERATION_NOT_FOUND,
                              "There is no operation %.64s.", request->operation_id);
     if (strcmp(response->operation->type, "CREATE_NAMESPACE") == 0)
-        return err_up(date_creation(render->txn, response->operation));
+        return err_up(set_creation_dates(render->txn, response->operation));
     return 0;
 }
 
-int render_list_tags_of_found(struct render *render)
+int render_list_discovery_tags(struct render *render)
 {
     const Discovery__ListTagsForResourceRequest *request = render->request;
     Discovery__ListTagsForResourceResponse *response = render->response;
-    scope(namespace_record_free) State__Namespace *within = NULL;
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
     scope(registry_record_free) State__Registry *record = NULL;
     enum discovery_kind kind = DISCOVERY_NAMESPACE;
     uint64_t seq = discovery_parse_arn(request->resource_arn, &kind);
-    int r = kind == DISCOVERY_NAMESPACE ? table_namespace(render->txn, seq, &within)
+    int r = kind == DISCOVERY_NAMESPACE ? table_namespace(render->txn, seq, &namespace_record)
                                         : table_registry(render->txn, seq, &record);
 
     if (r != 0)
@@ -505,8 +510,8 @@ int render_list_tags_of_found(struct render *render)
                                      "There is no namespace or service %.300s.",
                                      request->resource_arn ? request->resource_arn : "")
                      : err_up(r);
-    if (within)
-        MOVE_LIST(response, tags, within, tags);
+    if (namespace_record)
+        MOVE_LIST(response, tags, namespace_record, tags);
     else if (record)
         MOVE_LIST(response, tags, record, tags);
     return 0;

@@ -1,4 +1,4 @@
-/* Cloud Map's namespaces and services, by number and by name. */
+/* Cloud Map's namespaces and services, keyed by sequence number and indexed by name. */
 #include <ctype.h>
 #include <errno.h>
 
@@ -10,13 +10,13 @@
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
 
-/* The key of a name in a namespace; namespace 0 has the names of namespaces. DNS ignores case.
- * False: it is no name. */
+/* Build the index key for a name, in lower case because DNS ignores case. Namespace 0 holds the
+ * names of namespaces. Return false if the name is invalid. */
 static bool name_key(struct key *key, uint64_t namespace_seq, const char *name)
 {
     size_t len = name ? strlen(name) : 0;
 
-    if (len == 0 || len > LIMIT_FOUND_NAME_CHARS)
+    if (len == 0 || len > LIMIT_DISCOVERY_NAME_CHARS)
         return false;
     key_seq(key, namespace_seq);
     for (size_t i = 0; i < len; i++)
@@ -24,7 +24,7 @@ static bool name_key(struct key *key, uint64_t namespace_seq, const char *name)
     return true;
 }
 
-static int seq_named(struct txn *txn, uint64_t namespace_seq, const char *name, uint64_t *out)
+static int seq_by_name(struct txn *txn, uint64_t namespace_seq, const char *name, uint64_t *out)
 {
     struct key key;
     int r = name_key(&key, namespace_seq, name)
@@ -47,19 +47,19 @@ int table_namespace(struct txn *txn, uint64_t seq, State__Namespace **out)
 int table_namespace_by_name(struct txn *txn, const char *name, State__Namespace **out)
 {
     uint64_t seq;
-    int r = seq_named(txn, 0, name, &seq);
+    int r = seq_by_name(txn, 0, name, &seq);
 
     if (r == 0)
         r = table_namespace(txn, seq, out);
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-int table_namespace_asked(struct txn *txn, const char *asked, State__Namespace **out)
+int table_namespace_by_name_or_arn(struct txn *txn, const char *name_or_arn, State__Namespace **out)
 {
     enum discovery_kind kind = DISCOVERY_NAMESPACE;
-    uint64_t seq = discovery_parse_arn(asked, &kind);
+    uint64_t seq = discovery_parse_arn(name_or_arn, &kind);
     int r = seq && kind == DISCOVERY_NAMESPACE ? table_namespace(txn, seq, out)
-                                               : table_namespace_by_name(txn, asked, out);
+                                               : table_namespace_by_name(txn, name_or_arn, out);
 
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
@@ -78,45 +78,46 @@ int table_registry_by_name(struct txn *txn, uint64_t namespace_seq, const char *
                            State__Registry **out)
 {
     uint64_t seq;
-    int r = seq_named(txn, namespace_seq, name, &seq);
+    int r = seq_by_name(txn, namespace_seq, name, &seq);
 
     if (r == 0)
         r = table_registry(txn, seq, out);
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-enum { SEQ_BYTES = 8 }; /* Before each name. */
+enum { SEQ_BYTES = 8 }; /* Size of the namespace number before each name. */
 
-struct below {
-    struct key name; /* With a dot before it. */
+struct suffix_search {
+    struct key name; /* The name, with a leading dot. */
     bool found;
 };
 
 static int each_name(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
-    struct below *below = context;
-    size_t len = below->name.len;
+    struct suffix_search *suffix_search = context;
+    size_t len = suffix_search->name.len;
 
     (void)txn;
     (void)value;
-    below->found = key.len > SEQ_BYTES + len &&
-                   memcmp((const uint8_t *)key.base + key.len - len, below->name.at, len) == 0;
-    return below->found;
+    suffix_search->found =
+        key.len > SEQ_BYTES + len &&
+        memcmp((const uint8_t *)key.base + key.len - len, suffix_search->name.at, len) == 0;
+    return suffix_search->found;
 }
 
-int table_name_has_others(struct txn *txn, uint64_t namespace_seq, const char *name, bool *out)
+int table_name_has_subdomains(struct txn *txn, uint64_t namespace_seq, const char *name, bool *out)
 {
-    struct below below = {0};
+    struct suffix_search suffix_search = {0};
     struct key from;
     int r = 0;
 
     if (name_key(&from, namespace_seq, name)) {
-        key_add_byte(&below.name, '.');
-        key_add(&below.name, from.at + SEQ_BYTES, from.len - SEQ_BYTES);
+        key_add_byte(&suffix_search.name, '.');
+        key_add(&suffix_search.name, from.at + SEQ_BYTES, from.len - SEQ_BYTES);
         key_seq(&from, namespace_seq);
-        r = record_walk(txn, TABLE_DISCOVERY_NAME, &from, from.len, each_name, &below);
+        r = record_walk(txn, TABLE_DISCOVERY_NAME, &from, from.len, each_name, &suffix_search);
     }
-    *out = below.found;
+    *out = suffix_search.found;
     return err_up(r);
 }
 
@@ -208,7 +209,7 @@ int table_registries_in(struct txn *txn, uint64_t namespace_seq,
     return err_up(record_walk(txn, TABLE_DISCOVERY_NAME, &from, from.len, each_named, &walk));
 }
 
-/* ---- changes */
+/* ---- writes */
 
 static int put_name(struct txn *txn, uint64_t namespace_seq, const char *name, uint64_t seq)
 {

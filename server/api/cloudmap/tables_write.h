@@ -1,11 +1,12 @@
 /*
- * Cloud Map's namespaces and registries. Typed writes: state/tables_write.h has their rules.
+ * Typed writes of Cloud Map's namespaces and registries. See state/tables_write.h for the
+ * conventions.
  */
 #pragma once
 
 #include "server/api/cloudmap/tables.h"
 
-/* Add one, or rewrite one that keeps its name. */
+/* Add a record, or overwrite one. Its name must not change. */
 int table_put_namespace(struct txn *txn, const State__Namespace *record);
 int table_del_namespace(struct txn *txn, const State__Namespace *record);
 int table_put_registry(struct txn *txn, const State__Registry *record);

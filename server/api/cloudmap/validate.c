@@ -1,4 +1,4 @@
-/* Requests of AWS Cloud Map (discovery.proto), and the serviceRegistries of ECS services. */
+/* Validates AWS Cloud Map requests (discovery.proto) and the serviceRegistries of ECS services. */
 #include <arpa/inet.h>
 #include <string.h>
 
@@ -10,41 +10,41 @@
 #include "server/api/validate_check.h"
 
 enum {
-    PAGE_MOST = 100,
-    DISCOVERED_MOST = 1000,
-    PORT_MOST = 65535,
+    PAGE_MAX = 100,
+    DISCOVER_MAX = 1000,
+    PORT_MAX = 65535,
 };
 
 #define check_input(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, __VA_ARGS__)
 
-/* ---- members that several requests have */
+/* ---- members shared by several requests */
 
-static void check_text(struct check *check, const char *member, const char *text, size_t most)
+static void check_text(struct check *check, const char *member, const char *text, size_t max)
 {
-    if (text && strlen(text) > most)
-        check_input(check, "%s has at most %zu bytes.", member, most);
+    if (text && strlen(text) > max)
+        check_input(check, "%s must have at most %zu bytes.", member, max);
 }
 
-static void check_given(struct check *check, const char *member, const char *text)
+static void check_required_id(struct check *check, const char *member, const char *text)
 {
     if (!text || !*text)
         check_input(check, "%s is missing.", member);
-    check_text(check, member, text, LIMIT_FOUND_ID_CHARS);
+    check_text(check, member, text, LIMIT_DISCOVERY_ID_CHARS);
 }
 
-static void check_about(struct check *check, const char *creator, const char *description,
-                        size_t tag_count, Secrets__Tag *const *tags)
+static void check_common_members(struct check *check, const char *creator, const char *description,
+                                 size_t tag_count, Secrets__Tag *const *tags)
 {
-    check_text(check, "CreatorRequestId", creator, LIMIT_FOUND_ID_CHARS);
-    check_text(check, "Description", description, LIMIT_FOUND_DESCRIPTION_CHARS);
+    check_text(check, "CreatorRequestId", creator, LIMIT_DISCOVERY_ID_CHARS);
+    check_text(check, "Description", description, LIMIT_DISCOVERY_DESCRIPTION_CHARS);
     check_plain_tags(check, tag_count, tags);
 }
 
 static void check_ttl(struct check *check, bool has, int64_t ttl)
 {
     if (!has || ttl < 0 || ttl > INT32_MAX)
-        check_input(check, "TTL is a number of seconds from 0 to %d.", INT32_MAX);
+        check_input(check, "TTL must be from 0 to %d seconds.", INT32_MAX);
 }
 
 static void check_properties(struct check *check, const Discovery__NamespaceProperties *properties)
@@ -63,9 +63,9 @@ void validate_create_http_namespace(struct check *check, const void *message)
 
     if (!request->name || !*request->name)
         check_input(check, "Name is missing.");
-    check_text(check, "Name", request->name, LIMIT_FOUND_NAME_CHARS);
-    check_about(check, request->creator_request_id, request->description, request->n_tags,
-                request->tags);
+    check_text(check, "Name", request->name, LIMIT_DISCOVERY_NAME_CHARS);
+    check_common_members(check, request->creator_request_id, request->description, request->n_tags,
+                         request->tags);
 }
 
 void validate_create_private_dns_namespace(struct check *check, const void *message)
@@ -73,23 +73,23 @@ void validate_create_private_dns_namespace(struct check *check, const void *mess
     const Discovery__CreatePrivateDnsNamespaceRequest *request = message;
 
     if (!discovery_name_is_valid(request->name))
-        check_input(check, "Name is a domain name, and not '" QUOTED "'.",
+        check_input(check, "Name must be a domain name, not '" QUOTED "'.",
                     request->name ? request->name : "");
-    check_text(check, "Name", request->name, LIMIT_FOUND_NAME_CHARS);
-    check_about(check, request->creator_request_id, request->description, request->n_tags,
-                request->tags);
+    check_text(check, "Name", request->name, LIMIT_DISCOVERY_NAME_CHARS);
+    check_common_members(check, request->creator_request_id, request->description, request->n_tags,
+                         request->tags);
     check_properties(check, request->properties);
 }
 
 static void check_namespace_change(struct check *check, const char *id,
                                    const Discovery__NamespaceChange *change)
 {
-    check_given(check, "Id", id);
+    check_required_id(check, "Id", id);
     if (!change) {
         check_input(check, "Namespace is missing.");
         return;
     }
-    check_text(check, "Description", change->description, LIMIT_FOUND_DESCRIPTION_CHARS);
+    check_text(check, "Description", change->description, LIMIT_DISCOVERY_DESCRIPTION_CHARS);
     check_properties(check, change->properties);
 }
 
@@ -107,13 +107,13 @@ void validate_update_private_dns_namespace(struct check *check, const void *mess
     check_namespace_change(check, request->id, request->namespace_);
 }
 
-/* For the many requests that have an id and nothing else. */
-void validate_id_alone(struct check *check, const void *message)
+/* Validate any request whose only member is an id. */
+void validate_id_only(struct check *check, const void *message)
 {
     const ProtobufCMessage *request = message;
 
-    check_given(check, "Id",
-                message_const_member(message, char *, request->descriptor->fields[0].offset));
+    check_required_id(check, "Id",
+                      message_const_member(message, char *, request->descriptor->fields[0].offset));
 }
 
 /* ---- services */
@@ -124,8 +124,8 @@ static void check_record(struct check *check, const Discovery__DnsRecord *record
 
     if (strcmp(type, DISCOVERY_A) != 0 && strcmp(type, DISCOVERY_AAAA) != 0 &&
         strcmp(type, DISCOVERY_SRV) != 0)
-        check_input(check, "DnsRecords: a Type is A, AAAA or SRV; '" QUOTED "' is not supported.",
-                    type);
+        check_input(
+            check, "DnsRecords: Type must be A, AAAA or SRV; '" QUOTED "' is not supported.", type);
     check_ttl(check, record->has_ttl, record->ttl);
 }
 
@@ -136,53 +136,57 @@ static void check_dns(struct check *check, const Discovery__DnsConfig *dns)
     if (!dns)
         return;
     if (strcmp(policy, "MULTIVALUE") != 0 && strcmp(policy, "WEIGHTED") != 0)
-        check_input(check, "RoutingPolicy is MULTIVALUE or WEIGHTED.");
+        check_input(check, "RoutingPolicy must be MULTIVALUE or WEIGHTED.");
     if (dns->n_dns_records == 0 || dns->n_dns_records > 3)
-        check_input(check, "DnsRecords has one to three records.");
+        check_input(check, "DnsRecords must have one to three records.");
     for (size_t i = 0; i < dns->n_dns_records; i++)
         check_record(check, dns->dns_records[i]);
 }
 
 static void check_health(struct check *check, const ProtobufCMessage *service)
 {
-    if (message_asks(service, "health_check_config"))
+    if (message_has_non_default(service, "health_check_config"))
         check_input(check, "HealthCheckConfig is not supported by Cais: it is for public "
-                           "namespaces. Tasks are as healthy as their containers.");
+                           "namespaces. A task's health comes from its containers.");
 }
 
 void validate_create_registry(struct check *check, const void *message)
 {
     const Discovery__CreateServiceRequest *request = message;
-    const char *of = request->namespace_id || !request->dns_config
-                         ? request->namespace_id
-                         : request->dns_config->namespace_id;
+    const char *namespace_id = request->namespace_id || !request->dns_config
+                                   ? request->namespace_id
+                                   : request->dns_config->namespace_id;
 
     if (!discovery_name_is_valid(request->name))
-        check_input(check, "Name has labels of letters, digits, - and _, with dots between them.");
-    check_given(check, "NamespaceId", of);
-    check_about(check, request->creator_request_id, request->description, request->n_tags,
-                request->tags);
+        check_input(check,
+                    "Name must consist of dot-separated labels of letters, digits, - and _.");
+    check_required_id(check, "NamespaceId", namespace_id);
+    check_common_members(check, request->creator_request_id, request->description, request->n_tags,
+                         request->tags);
     check_dns(check, request->dns_config);
     check_health(check, &request->base);
     if (request->type && strcmp(request->type, "HTTP") != 0)
-        check_input(check, "Type is HTTP, or left out.");
+        check_input(check, "Type must be HTTP or omitted.");
     if (request->type && request->dns_config)
-        check_input(check, "Type: a service of HTTP is not found by DNS, and has no DnsConfig.");
+        check_input(
+            check,
+            "Type: an HTTP service is not discoverable by DNS and must not have a DnsConfig.");
     if (request->namespace_id && request->dns_config && request->dns_config->namespace_id &&
         strcmp(request->namespace_id, request->dns_config->namespace_id) != 0)
-        check_input(check, "DnsConfig.NamespaceId is another one than NamespaceId: leave it out.");
+        check_input(check, "DnsConfig.NamespaceId differs from NamespaceId: omit it.");
 }
 
 void validate_update_registry(struct check *check, const void *message)
 {
     const Discovery__UpdateServiceRequest *request = message;
 
-    check_given(check, "Id", request->id);
+    check_required_id(check, "Id", request->id);
     if (!request->service) {
         check_input(check, "Service is missing.");
         return;
     }
-    check_text(check, "Description", request->service->description, LIMIT_FOUND_DESCRIPTION_CHARS);
+    check_text(check, "Description", request->service->description,
+               LIMIT_DISCOVERY_DESCRIPTION_CHARS);
     check_dns(check, request->service->dns_config);
     check_health(check, &request->service->base);
 }
@@ -196,13 +200,13 @@ static void check_address(struct check *check, const Discovery__Instance *instan
     uint8_t address[16];
 
     if (text && inet_pton(family, text, address) != 1)
-        check_input(check, "%s is an address, and not '" QUOTED "'.", name, text);
+        check_input(check, "%s must be an IP address, not '" QUOTED "'.", name, text);
 }
 
 static void check_instance_port(struct check *check, const Discovery__Instance *instance)
 {
     if (discovery_attribute(instance, DISCOVERY_PORT) && discovery_port(instance) == 0)
-        check_input(check, DISCOVERY_PORT " is a number from 1 to %d.", PORT_MOST);
+        check_input(check, DISCOVERY_PORT " must be from 1 to %d.", PORT_MAX);
 }
 
 void validate_register_instance(struct check *check, const void *message)
@@ -212,13 +216,13 @@ void validate_register_instance(struct check *check, const void *message)
 
     instance.n_attributes = request->n_attributes;
     instance.attributes = request->attributes;
-    check_given(check, "ServiceId", request->service_id);
-    check_given(check, "InstanceId", request->instance_id);
+    check_required_id(check, "ServiceId", request->service_id);
+    check_required_id(check, "InstanceId", request->instance_id);
     if (request->n_attributes == 0 || request->n_attributes > LIMIT_INSTANCE_ATTRIBUTES)
-        check_input(check, "Attributes has 1 to %u members.", LIMIT_INSTANCE_ATTRIBUTES);
+        check_input(check, "Attributes must have 1 to %u members.", LIMIT_INSTANCE_ATTRIBUTES);
     for (size_t i = 0; i < request->n_attributes; i++) {
-        check_text(check, "The name of an attribute", request->attributes[i]->key, 255);
-        check_text(check, "An attribute", request->attributes[i]->value,
+        check_text(check, "An attribute name", request->attributes[i]->key, 255);
+        check_text(check, "An attribute value", request->attributes[i]->value,
                    LIMIT_INSTANCE_ATTRIBUTE_CHARS);
     }
     check_address(check, &instance, DISCOVERY_IPV4, AF_INET);
@@ -228,10 +232,11 @@ void validate_register_instance(struct check *check, const void *message)
 
 void validate_one_instance(struct check *check, const void *message)
 {
-    const Discovery__GetInstanceRequest *request = message; /* DeregisterInstance has the same. */
+    /* DeregisterInstance has the same layout. */
+    const Discovery__GetInstanceRequest *request = message;
 
-    check_given(check, "ServiceId", request->service_id);
-    check_given(check, "InstanceId", request->instance_id);
+    check_required_id(check, "ServiceId", request->service_id);
+    check_required_id(check, "InstanceId", request->instance_id);
 }
 
 void validate_custom_health(struct check *check, const void *message)
@@ -239,34 +244,34 @@ void validate_custom_health(struct check *check, const void *message)
     const Discovery__UpdateInstanceCustomHealthStatusRequest *request = message;
     const char *status = request->status ? request->status : "";
 
-    check_given(check, "ServiceId", request->service_id);
-    check_given(check, "InstanceId", request->instance_id);
+    check_required_id(check, "ServiceId", request->service_id);
+    check_required_id(check, "InstanceId", request->instance_id);
     if (strcmp(status, "HEALTHY") != 0 && strcmp(status, "UNHEALTHY") != 0)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "Status is HEALTHY or UNHEALTHY.");
+                     "Status must be HEALTHY or UNHEALTHY.");
 }
 
-/* ---- questions */
+/* ---- read operations */
 
 static void check_owner(struct check *check, const char *account)
 {
     if (account && *account)
-        check_input(check, "OwnerAccount is not supported by Cais: there is one account.");
+        check_input(check, "OwnerAccount is not supported by Cais: there is only one account.");
 }
 
 void validate_get_operation(struct check *check, const void *message)
 {
-    validate_id_alone(check, message);
+    validate_id_only(check, message);
     check_owner(check, ((const Discovery__GetOperationRequest *)message)->owner_account);
 }
 
-static void check_max(struct check *check, bool has, int32_t value, int32_t most)
+static void check_max(struct check *check, bool has, int32_t value, int32_t max)
 {
-    if (has && (value < 1 || value > most))
-        check_input(check, "MaxResults is a number from 1 to %d.", most);
+    if (has && (value < 1 || value > max))
+        check_input(check, "MaxResults must be from 1 to %d.", max);
 }
 
-/* Each filter has one of these names, and values to be equal to. */
+/* Each filter must have one of `names`, an equality condition, and values. */
 static void check_filters(struct check *check, size_t count, Discovery__Filter *const *filters,
                           const char *const *names)
 {
@@ -280,7 +285,8 @@ static void check_filters(struct check *check, size_t count, Discovery__Filter *
         if (!names[at])
             check_input(check, "Filters: the Name '" QUOTED "' is not known.", name);
         if (strcmp(condition, "EQ") != 0 && strcmp(condition, "IN") != 0)
-            check_input(check, "Filters: a Condition is EQ or IN; '" QUOTED "' is not supported.",
+            check_input(check,
+                        "Filters: Condition must be EQ or IN; '" QUOTED "' is not supported.",
                         condition);
         if (filters[i]->n_values == 0)
             check_input(check, "Filters: Values is missing.");
@@ -292,7 +298,7 @@ void validate_list_namespaces(struct check *check, const void *message)
     static const char *const names[] = {"TYPE", "NAME", "HTTP_NAME", NULL};
     const Discovery__ListNamespacesRequest *request = message;
 
-    check_max(check, request->has_max_results, request->max_results, PAGE_MOST);
+    check_max(check, request->has_max_results, request->max_results, PAGE_MAX);
     check_filters(check, request->n_filters, request->filters, names);
 }
 
@@ -301,7 +307,7 @@ void validate_list_registries(struct check *check, const void *message)
     static const char *const names[] = {"NAMESPACE_ID", NULL};
     const Discovery__ListServicesRequest *request = message;
 
-    check_max(check, request->has_max_results, request->max_results, PAGE_MOST);
+    check_max(check, request->has_max_results, request->max_results, PAGE_MAX);
     check_filters(check, request->n_filters, request->filters, names);
 }
 
@@ -309,16 +315,16 @@ void validate_list_instances(struct check *check, const void *message)
 {
     const Discovery__ListInstancesRequest *request = message;
 
-    check_given(check, "ServiceId", request->service_id);
-    check_max(check, request->has_max_results, request->max_results, PAGE_MOST);
+    check_required_id(check, "ServiceId", request->service_id);
+    check_max(check, request->has_max_results, request->max_results, PAGE_MAX);
 }
 
 void validate_get_instances_health_status(struct check *check, const void *message)
 {
     const Discovery__GetInstancesHealthStatusRequest *request = message;
 
-    check_given(check, "ServiceId", request->service_id);
-    check_max(check, request->has_max_results, request->max_results, PAGE_MOST);
+    check_required_id(check, "ServiceId", request->service_id);
+    check_max(check, request->has_max_results, request->max_results, PAGE_MAX);
 }
 
 void validate_discover_instances(struct check *check, const void *message)
@@ -329,24 +335,24 @@ void validate_discover_instances(struct check *check, const void *message)
 
     if (!request->namespace_name || !request->service_name)
         check_input(check, "NamespaceName and ServiceName are required.");
-    check_max(check, request->has_max_results, request->max_results, DISCOVERED_MOST);
+    check_max(check, request->has_max_results, request->max_results, DISCOVER_MAX);
     for (size_t i = 0; i < sizeof wanted / sizeof *wanted && !known; i++)
         known = strcmp(wanted[i], request->health_status) == 0;
     check_owner(check, request->owner_account);
     if (!known)
-        check_input(check, "HealthStatus is HEALTHY, UNHEALTHY, ALL or HEALTHY_OR_ELSE_ALL.");
+        check_input(check, "HealthStatus must be HEALTHY, UNHEALTHY, ALL or HEALTHY_OR_ELSE_ALL.");
 }
 
-void validate_tag_found(struct check *check, const void *message)
+void validate_discovery_tag(struct check *check, const void *message)
 {
     const Discovery__TagResourceRequest *request = message;
 
     check_plain_tags(check, request->n_tags, request->tags);
 }
 
-void validate_of_found(struct check *check, const void *message)
+void validate_discovery_arn_only(struct check *check, const void *message)
 {
-    (void)check, (void)message; /* An ARN that names nothing is refused later, as not found. */
+    (void)check, (void)message; /* An unknown ARN is refused later, as not found. */
 }
 
 /* ---- ECS services */
@@ -359,12 +365,13 @@ void check_registries(struct check *check, size_t count, Ecs__ServiceRegistry *c
     if (!registry)
         return;
     if (count > 1)
-        check_parameter(check, "A service has at most one of serviceRegistries.");
+        check_parameter(check, "serviceRegistries must have at most one entry.");
     if (discovery_parse_arn(registry->registry_arn, &kind) == 0 || kind != DISCOVERY_SERVICE)
-        check_parameter(check, "serviceRegistries: registryArn is that of a service of Cloud Map.");
+        check_parameter(check,
+                        "serviceRegistries: registryArn must be the ARN of a Cloud Map service.");
     if (registry->has_container_port && !registry->container_name)
         check_parameter(check, "serviceRegistries: containerPort needs a containerName.");
-    check_range(check, "port", registry->has_port, registry->port, 1, PORT_MOST);
+    check_range(check, "port", registry->has_port, registry->port, 1, PORT_MAX);
     check_range(check, "containerPort", registry->has_container_port, registry->container_port, 1,
-                PORT_MOST);
+                PORT_MAX);
 }

@@ -1,6 +1,6 @@
 /*
- * CloudTrail's LookupEvents: the calls that have changed something, as managers have recorded them.
- * Each manager looks through its own records (lookup.h), and one merges what all have found.
+ * CloudTrail's LookupEvents: the write calls that managers have recorded. Each manager searches its
+ * own records (lookup.h), and one manager merges the results.
  */
 #pragma once
 
@@ -8,11 +8,11 @@
 
 extern const struct api_definition trail_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validator (validate_check.h). */
 validate_operation validate_lookup_events;
 
-/* Merges what managers have answered (render.h). For each that did not answer there is an event
- * before all others, MISSING_MANAGER, also beyond MaxResults: AWS's answer has no other place where
- * a client would see that something is missing. */
+/* render_lookup_events() merges the managers' responses (render.h). For each manager that did not
+ * respond, it prepends a MISSING_MANAGER event, even beyond MaxResults, because AWS's response has
+ * no other place to show a client that data is missing. */
 #define MISSING_MANAGER "ManagerDidNotAnswer"
 int render_lookup_events(struct render *render);

@@ -13,20 +13,20 @@
 #define LISTING "LookupEvents"
 
 enum {
-    TIME_CHARS = 13, /* Of an id: eight digits, a dash, four digits. */
+    TIME_CHARS = 13, /* Length of an id's time part: eight digits, a dash, four digits. */
     HEAD_CHARS = sizeof RECORD_HEAD - 1,
-    ARN_COLONS = 5, /* Before what an ARN names. */
+    ARN_COLONS = 5, /* Number of colons before an ARN's resource part. */
 };
 
 /* ---- ids */
 
-void event_id_make(uint64_t ms, const char *random, char out[EVENT_ID_CHARS + 1])
+void event_id_generate(uint64_t ms, const char *random, char out[EVENT_ID_CHARS + 1])
 {
     snprintf(out, EVENT_ID_CHARS + 1, "%08x-%04x-7%s", (unsigned)(ms >> 16 & 0xffffffffu),
              (unsigned)(ms & 0xffffu), random + TIME_CHARS + 2);
 }
 
-/* Does the text begin with a UUID in small letters? */
+/* Return whether `text` starts with a lower-case UUID. */
 static bool is_id(const char *text)
 {
     for (size_t i = 0; i < EVENT_ID_CHARS; i++) {
@@ -91,7 +91,7 @@ bool lookup_position(const char *token, char out[EVENT_ID_CHARS + 1])
     return is_id(out);
 }
 
-/* ---- what is looked for */
+/* ---- search criteria */
 
 void lookup_begin(struct lookup *lookup, const Cloudtrail__LookupEventsRequest *request)
 {
@@ -100,18 +100,18 @@ void lookup_begin(struct lookup *lookup, const Cloudtrail__LookupEventsRequest *
         .from_ms =
             request->has_start_time && request->start_time > 0 ? (uint64_t)request->start_time : 0,
         .to_ms = UINT64_MAX,
-        .most = request->has_max_results ? (size_t)request->max_results : LOOKUP_MOST,
+        .max_events = request->has_max_results ? (size_t)request->max_results : LOOKUP_EVENTS_MAX,
     };
-    if (request->has_end_time) /* Events have whole seconds in their records. */
+    if (request->has_end_time) /* Records show times in whole seconds. */
         lookup->to_ms = request->end_time > 0 ? (uint64_t)request->end_time / 1000 * 1000 + 999 : 0;
     if (request->next_token)
         (void)lookup_position(request->next_token, lookup->before);
 }
 
-/* No older event has a place any more. */
+/* Return whether the result has no space left for an older event. */
 static bool is_full(const struct lookup *lookup)
 {
-    return lookup->count > lookup->most;
+    return lookup->count > lookup->max_events;
 }
 
 bool lookup_wants(const struct lookup *lookup, uint64_t oldest_ms, uint64_t newest_ms)
@@ -121,7 +121,7 @@ bool lookup_wants(const struct lookup *lookup, uint64_t oldest_ms, uint64_t newe
            (!is_full(lookup) || newest_ms >= time_of(lookup->events[lookup->count - 1]->event_id));
 }
 
-static bool is_in_span(const struct lookup *lookup, const char *id)
+static bool is_in_range(const struct lookup *lookup, const char *id)
 {
     uint64_t ms = time_of(id);
 
@@ -131,7 +131,7 @@ static bool is_in_span(const struct lookup *lookup, const char *id)
             memcmp(id, lookup->events[lookup->count - 1]->event_id, EVENT_ID_CHARS) > 0);
 }
 
-/* Would the text be in a record just as it is? */
+/* Return whether `text` would appear in a record verbatim, without JSON escapes. */
 static bool is_plain(const char *text)
 {
     for (; *text; text++)
@@ -140,8 +140,9 @@ static bool is_plain(const char *text)
     return true;
 }
 
-/* Has the line each value somewhere? That is much cheaper to see than what it says. */
-static bool may_fit(const struct lookup *lookup, struct bytes line)
+/* Prefilter: check that each value occurs somewhere in the line, which is much cheaper than parsing
+ * it. */
+static bool may_match(const struct lookup *lookup, struct bytes line)
 {
     const Cloudtrail__LookupEventsRequest *request = lookup->request;
 
@@ -168,7 +169,7 @@ static const json_t *issuer_of(const json_t *identity)
     return json_object_get(json_object_get(identity, "sessionContext"), "sessionIssuer");
 }
 
-/* A session's name is what follows the role's id. */
+/* A session's name follows the role id in principalId. */
 static char *user_of(const json_t *identity)
 {
     const char *principal = json_string_value(json_object_get(identity, "principalId"));
@@ -213,19 +214,19 @@ static Cloudtrail__Event *read_event(const char *id, const json_t *record, struc
     return event;
 }
 
-/* ---- does an event have an attribute? */
+/* ---- matching attributes */
 
 static bool is_same(const char *text, const char *value)
 {
     return text && strcmp(text, value) == 0;
 }
 
-static bool is_end(char c)
+static bool is_delimiter(char c)
 {
     return c == ':' || c == '/' || c == '\0';
 }
 
-/* A resource is named by its ARN, or by a name in what that has after the account. */
+/* A resource matches by its full ARN, or by whole components of the part after the account. */
 static bool names_resource(const char *arn, const char *value)
 {
     const char *at = arn;
@@ -236,7 +237,7 @@ static bool names_resource(const char *arn, const char *value)
     for (int i = 0; at && i < ARN_COLONS; i++)
         at = strchr(at, ':') ? strchr(at, ':') + 1 : NULL;
     for (; at && (at = strstr(at, value)); at++)
-        if (is_end(at[-1]) && is_end(at[len]))
+        if (is_delimiter(at[-1]) && is_delimiter(at[len]))
             return true;
     return false;
 }
@@ -253,7 +254,7 @@ static bool has_resource(const Cloudtrail__Event *event, const char *value, bool
     return false;
 }
 
-/* By the session's name, as in AWS, or by the role's. */
+/* Match the session name, as AWS does, or the role name. */
 static bool is_user(const Cloudtrail__Event *event, const json_t *record, const char *value)
 {
     const json_t *issuer = issuer_of(json_object_get(record, "userIdentity"));
@@ -262,8 +263,8 @@ static bool is_user(const Cloudtrail__Event *event, const json_t *record, const 
     return is_same(event->username, value) || is_same(role, value);
 }
 
-static bool has(const Cloudtrail__Event *event, const json_t *record,
-                const Cloudtrail__LookupAttribute *attribute)
+static bool has_attribute(const Cloudtrail__Event *event, const json_t *record,
+                          const Cloudtrail__LookupAttribute *attribute)
 {
     const char *key = attribute->attribute_key, *value = attribute->attribute_value;
 
@@ -279,25 +280,27 @@ static bool has(const Cloudtrail__Event *event, const json_t *record,
                    value);
 }
 
-static bool fits(const struct lookup *lookup, const Cloudtrail__Event *event, const json_t *record)
+static bool matches_attributes(const struct lookup *lookup, const Cloudtrail__Event *event,
+                               const json_t *record)
 {
     const Cloudtrail__LookupEventsRequest *request = lookup->request;
 
     for (size_t i = 0; i < request->n_lookup_attributes; i++)
-        if (!has(event, record, request->lookup_attributes[i]))
+        if (!has_attribute(event, record, request->lookup_attributes[i]))
             return false;
     return true;
 }
 
-/* ---- what was found */
+/* ---- results */
 
 static void free_event(Cloudtrail__Event *event)
 {
     message_free(&event->base);
 }
 
-/* Keep one more than is answered: it tells that there are more. */
-static void keep(struct lookup *lookup, Cloudtrail__Event *event)
+/* Insert the event in order. One more event than the response holds is kept, to detect that there
+ * are more. */
+static void insert_event(struct lookup *lookup, Cloudtrail__Event *event)
 {
     size_t at;
 
@@ -311,20 +314,20 @@ static void keep(struct lookup *lookup, Cloudtrail__Event *event)
     lookup->events[at] = event;
 }
 
-void lookup_take(struct lookup *lookup, struct bytes line)
+void lookup_add_line(struct lookup *lookup, struct bytes line)
 {
     const char *id = id_of(line);
     Cloudtrail__Event *event;
     json_t *record;
 
-    if (!id || !is_in_span(lookup, id) || !may_fit(lookup, line))
+    if (!id || !is_in_range(lookup, id) || !may_match(lookup, line))
         return;
     record = json_loadb(line.base, line.len, 0, NULL);
     if (!record)
-        return; /* Damaged, or cut short by a power cut. */
+        return; /* Corrupt, or truncated by a power failure. */
     event = read_event(id, record, line);
-    if (fits(lookup, event, record))
-        keep(lookup, event);
+    if (matches_attributes(lookup, event, record))
+        insert_event(lookup, event);
     else
         free_event(event);
     json_decref(record);
@@ -334,7 +337,7 @@ void lookup_end(struct lookup *lookup, Cloudtrail__LookupEventsResponse *respons
 {
     size_t bytes = 0, count = 0;
 
-    while (count < lookup->count && count < lookup->most && bytes < LOOKUP_BYTES) {
+    while (count < lookup->count && count < lookup->max_events && bytes < LOOKUP_BYTES) {
         Cloudtrail__Event *event = lookup->events[count++];
 
         bytes += strlen(event->cloud_trail_event);

@@ -1,13 +1,13 @@
 /*
- * Looks up events among the records of one manager.
+ * Searches one manager's audit records for events.
  *
- * A record is a line: a JSON object in CloudTrail's form that begins with its eventID, a UUID of
- * version 7 (RFC 9562), which has the time in milliseconds. So ids are in the order of time, and
- * most lines are passed over without being parsed.
+ * A record is one line: a JSON object in CloudTrail's format that starts with its eventID. The id
+ * is a version 7 UUID (RFC 9562), which contains the time in milliseconds. So ids sort by time, and
+ * most lines are skipped without being parsed.
  *
  *     lookup_begin(&lookup, request);
  *     for each file that lookup_wants(), for each of its lines:
- *         lookup_take(&lookup, line);
+ *         lookup_add_line(&lookup, line);
  *     lookup_end(&lookup, response);
  */
 #pragma once
@@ -20,47 +20,47 @@
 #include "proto/cloudtrail.pb-c.h"
 
 enum {
-    LOOKUP_MOST = 50,         /* Events in an answer, as in AWS. */
-    LOOKUP_BYTES = 512 << 10, /* Their records in one manager's answer, about. */
-    LOOKUP_ATTRIBUTES = 8,    /* In a request: as many as there are keys. */
+    LOOKUP_EVENTS_MAX = 50,   /* Maximum events per response, as in AWS. */
+    LOOKUP_BYTES = 512 << 10, /* Approximate limit on the records in one manager's response. */
+    LOOKUP_ATTRIBUTES = 8,    /* Maximum per request; equals the number of attribute keys. */
     EVENT_ID_CHARS = 36,
 };
 
-/* What a record begins with. */
+/* The prefix of every record. */
 #define RECORD_HEAD "{\"eventID\":\""
 
-/* Write the id of an event at this time. random: a UUID of version 4 in small letters, of which the
- * rest is taken. */
-void event_id_make(uint64_t ms, const char *random, char out[EVENT_ID_CHARS + 1]);
+/* Generate the id for an event at time `ms`. `random` is a lower-case version 4 UUID that supplies
+ * the remaining digits. */
+void event_id_generate(uint64_t ms, const char *random, char out[EVENT_ID_CHARS + 1]);
 
-bool event_id_is_valid(const char *text); /* NULL is not. */
+bool event_id_is_valid(const char *text); /* Returns false for NULL. */
 
-/* The time of a record, in milliseconds since 1970. False: the line is no record. */
+/* Get a record's time, in milliseconds since 1970. Return false if the line is not a record. */
 bool record_time(struct bytes line, uint64_t *out_ms);
 
 struct lookup {
     const Cloudtrail__LookupEventsRequest *request;
-    char before[EVENT_ID_CHARS + 1]; /* Only events with smaller ids; "": all. */
+    char before[EVENT_ID_CHARS + 1]; /* Match only events with smaller ids; "" matches all. */
     uint64_t from_ms, to_ms;
-    size_t most;
-    Cloudtrail__Event *events[LOOKUP_MOST + 1]; /* The newest first. */
+    size_t max_events;
+    Cloudtrail__Event *events[LOOKUP_EVENTS_MAX + 1]; /* Newest first. */
     size_t count;
 };
 
-/* Borrows the request, which is valid, until lookup_end(). */
+/* Borrows `request`, which must have been validated, until lookup_end(). */
 void lookup_begin(struct lookup *lookup, const Cloudtrail__LookupEventsRequest *request);
 
-/* May records of this span be among those that are looked for? */
+/* Return whether records in this time range could be part of the result. */
 bool lookup_wants(const struct lookup *lookup, uint64_t oldest_ms, uint64_t newest_ms);
 
-/* Look at a line, in any order. What is no record is passed over. */
-void lookup_take(struct lookup *lookup, struct bytes line);
+/* Process one line. Lines may come in any order; those that are not records are skipped. */
+void lookup_add_line(struct lookup *lookup, struct bytes line);
 
-/* Fill an answer that has no events yet. It has a next_token if there are more. */
+/* Fill a response that has no events yet. Sets next_token if there are more. */
 void lookup_end(struct lookup *lookup, Cloudtrail__LookupEventsResponse *response);
 
-/* The token that continues after this event. Gives. */
+/* Return the token that continues after this event. The caller frees the result. */
 char *lookup_token(const char *event_id);
 
-/* The event after which a token continues. False: it is none of ours. */
+/* Get the id of the event after which a token continues. Return false if the token is invalid. */
 bool lookup_position(const char *token, char out[EVENT_ID_CHARS + 1]);

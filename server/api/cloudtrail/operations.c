@@ -8,7 +8,7 @@
 
 static const struct operation operations[] = {
     {OPERATION(LookupEvents, lookup_events), validate_lookup_events, render_lookup_events,
-     .way = OPERATION_ASKS},
+     .kind = OPERATION_READS_LOCAL},
 };
 
 static const struct error_row errors[] = {

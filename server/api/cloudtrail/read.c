@@ -1,4 +1,4 @@
-/* Merges what managers have found in their records. */
+/* Merges the events that the managers found in their records. */
 #include <string.h>
 
 #include "proto/cloudtrail.pb-c.h"
@@ -11,7 +11,7 @@ static const Cloudtrail__LookupEventsResponse *response_of(const struct manager_
     return (const void *)part->response;
 }
 
-/* The newest event that comes after `before` in the order of the answer; NULL: there is none. */
+/* Return the newest event that is older than `before`, or NULL. */
 static const Cloudtrail__Event *next_event(const struct render *render, const char *before)
 {
     const Cloudtrail__Event *next = NULL;
@@ -31,7 +31,8 @@ static const Cloudtrail__Event *next_event(const struct render *render, const ch
     return next;
 }
 
-/* Where the first manager's answer ends that has more: what comes later is not known whole yet. */
+/* Return the newest id at which any manager's response was truncated, or "". Events older than that
+ * are not completely known yet. */
 static const char *end_of_parts(const struct render *render)
 {
     const char *end = "";
@@ -48,7 +49,7 @@ static const char *end_of_parts(const struct render *render)
     return end;
 }
 
-/* Tells that the records of this manager are missing. Gives. */
+/* Create an event that reports this manager's records as missing. The caller frees the result. */
 static Cloudtrail__Event *missing_event(const struct render *render, size_t part)
 {
     const char *manager = render->parts[part].manager;
@@ -56,7 +57,7 @@ static Cloudtrail__Event *missing_event(const struct render *render, size_t part
     Cloudtrail__Event *event = mem_new(Cloudtrail__Event);
     char id[EVENT_ID_CHARS + 1];
 
-    event_id_make(render->now_ms, random, id);
+    event_id_generate(render->now_ms, random, id);
     cloudtrail__event__init(event);
     event->event_id = mem_string(id);
     event->event_name = mem_string(MISSING_MANAGER);
@@ -76,14 +77,15 @@ int render_lookup_events(struct render *render)
 {
     const Cloudtrail__LookupEventsRequest *request = render->request;
     Cloudtrail__LookupEventsResponse *response = render->response;
-    size_t most = request->has_max_results ? (size_t)request->max_results : LOOKUP_MOST;
+    size_t remaining = request->has_max_results ? (size_t)request->max_results : LOOKUP_EVENTS_MAX;
     const char *end = end_of_parts(render), *last = NULL;
     const Cloudtrail__Event *event;
 
     for (size_t i = 0; i < render->part_count; i++)
         if (!render->parts[i].response)
             ADD(response, events, missing_event(render, i));
-    while ((event = next_event(render, last)) && most-- > 0 && strcmp(event->event_id, end) >= 0) {
+    while ((event = next_event(render, last)) && remaining-- > 0 &&
+           strcmp(event->event_id, end) >= 0) {
         last = event->event_id;
         ADD(response, events, (Cloudtrail__Event *)message_copy(&event->base));
     }

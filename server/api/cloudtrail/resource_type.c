@@ -37,7 +37,7 @@ static bool is_word(const char *text, size_t len, const char *word)
     return strlen(word) == len && strncmp(text, word, len) == 0;
 }
 
-/* "task-definition" as "TaskDefinition". */
+/* Convert "task-definition" to "TaskDefinition". */
 static void append_type(const char *word, size_t len, struct buffer *out)
 {
     for (size_t i = 0; i < sizeof types / sizeof *types; i++)
@@ -51,8 +51,8 @@ static void append_type(const char *word, size_t len, struct buffer *out)
                 (uint8_t)(i == 0 || word[i - 1] == '-' ? toupper((unsigned char)word[i]) : word[i]);
 }
 
-/* The text after so many colons, or NULL. */
-static const char *part_of(const char *arn, int colons)
+/* Return the text after `colons` colons, or NULL. */
+static const char *skip_colons(const char *arn, int colons)
 {
     while (arn && colons-- > 0) {
         arn = strchr(arn, ':');
@@ -63,8 +63,8 @@ static const char *part_of(const char *arn, int colons)
 
 void resource_type_append(const char *arn, struct buffer *out)
 {
-    const char *service = strncmp(arn, "arn:", 4) == 0 ? part_of(arn, 2) : NULL;
-    const char *type = part_of(service, 3);
+    const char *service = strncmp(arn, "arn:", 4) == 0 ? skip_colons(arn, 2) : NULL;
+    const char *type = skip_colons(service, 3);
 
     for (size_t i = 0; type && i < sizeof services / sizeof *services; i++)
         if (is_word(service, strcspn(service, ":"), services[i].service)) {

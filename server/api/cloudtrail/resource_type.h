@@ -1,10 +1,10 @@
 /*
- * The type of a resource as CloudTrail and CloudFormation name it, by its ARN.
+ * Derives a resource's CloudTrail and CloudFormation type name from its ARN.
  */
 #pragma once
 
 #include "proto/base/bytes.h"
 
-/* Append "AWS::ECS::TaskDefinition" for arn:aws:ecs:REGION:ACCOUNT:task-definition/web:3; nothing
- * for a text that is no ARN of a service that Cais has. */
+/* Append "AWS::ECS::TaskDefinition" for arn:aws:ecs:REGION:ACCOUNT:task-definition/web:3. Append
+ * nothing unless `arn` belongs to a service that Cais implements. */
 void resource_type_append(const char *arn, struct buffer *out);

@@ -1,4 +1,4 @@
-/* Requests of AWS's CloudTrail (cloudtrail.proto). */
+/* Validates AWS CloudTrail requests (cloudtrail.proto). */
 #include <string.h>
 
 #include "server/api/cloudtrail/api.h"
@@ -19,31 +19,33 @@ static void check_attribute(struct check *check, const Cloudtrail__LookupAttribu
         is_known = is_known || strcmp(keys[i], key) == 0;
     if (!is_known)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "AttributeKey " QUOTED " is none of EventId, EventName, ReadOnly, Username, "
-                     "ResourceType, ResourceName, EventSource and AccessKeyId.",
+                     "AttributeKey " QUOTED
+                     " must be one of EventId, EventName, ReadOnly, Username, ResourceType, "
+                     "ResourceName, EventSource and AccessKeyId.",
                      key ? key : "(none)");
     if (!value || !*value || strlen(value) > VALUE_CHARS)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "AttributeValue has to be a text of 1 to %d characters.", VALUE_CHARS);
+                     "AttributeValue must have 1 to %d characters.", VALUE_CHARS);
 }
 
 void validate_lookup_events(struct check *check, const void *request)
 {
-    const Cloudtrail__LookupEventsRequest *asked = request;
+    const Cloudtrail__LookupEventsRequest *lookup = request;
     char position[EVENT_ID_CHARS + 1];
 
-    if (asked->n_lookup_attributes > LOOKUP_ATTRIBUTES)
+    if (lookup->n_lookup_attributes > LOOKUP_ATTRIBUTES)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "LookupAttributes can have %d items at most.", LOOKUP_ATTRIBUTES);
-    for (size_t i = 0; i < asked->n_lookup_attributes; i++)
-        check_attribute(check, asked->lookup_attributes[i]);
-    if (asked->has_start_time && asked->has_end_time && asked->start_time > asked->end_time)
+                     "LookupAttributes must have at most %d items.", LOOKUP_ATTRIBUTES);
+    for (size_t i = 0; i < lookup->n_lookup_attributes; i++)
+        check_attribute(check, lookup->lookup_attributes[i]);
+    if (lookup->has_start_time && lookup->has_end_time && lookup->start_time > lookup->end_time)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                     "StartTime is after EndTime.");
-    if (asked->has_max_results && (asked->max_results < 1 || asked->max_results > LOOKUP_MOST))
+                     "StartTime must not be after EndTime.");
+    if (lookup->has_max_results &&
+        (lookup->max_results < 1 || lookup->max_results > LOOKUP_EVENTS_MAX))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                     "MaxResults must be from 1 to %d.", LOOKUP_MOST);
-    if (asked->next_token && !lookup_position(asked->next_token, position))
+                     "MaxResults must be from 1 to %d.", LOOKUP_EVENTS_MAX);
+    if (lookup->next_token && !lookup_position(lookup->next_token, position))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
-                     "NextToken is none that LookupEvents has given.");
+                     "NextToken is not a valid LookupEvents token.");
 }

@@ -1,7 +1,7 @@
 /*
- * CloudWatch: metrics, and alarms on them (alarms). Samples are no part of the replicated state:
- * each manager keeps them by itself (server/manager/metrics), and whoever is asked merges what all
- * have. What is in this folder says what requests and samples mean.
+ * CloudWatch: metrics, and alarms on them (alarms/). Samples are not part of the replicated state:
+ * each manager stores its own copy (server/manager/metrics), and the manager that receives a
+ * request merges the data of all. This directory defines what requests and samples mean.
  */
 #pragma once
 
@@ -9,7 +9,7 @@
 
 extern const struct api_definition cloudwatch_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_put_metric_data;
 validate_operation validate_list_metrics;
 validate_operation validate_get_metric_statistics;
@@ -26,26 +26,27 @@ validate_operation validate_tag_alarm;
 validate_operation validate_untag_alarm;
 validate_operation validate_list_tags_of_alarm;
 
-/* Merge what managers have answered (render.h). */
+/* Merge the managers' responses (render.h). */
 int render_put_metric_data(struct render *render);
 int render_list_metrics(struct render *render);
 int render_get_metric_statistics(struct render *render);
 int render_get_metric_data(struct render *render);
 
-/* Refuse, if no manager has answered. */
-int check_parts(struct render *render);
+/* Refuse the request if no manager has responded. */
+int check_manager_responses(struct render *render);
 
-/* Answer from the tables. */
+/* Fill the response from the tables. */
 int render_describe_alarms(struct render *render);
 int render_describe_alarms_for_metric(struct render *render);
 int render_describe_alarm_history(struct render *render);
 int render_list_tags_of_alarm(struct render *render);
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a command from the Raft log to the tables (state/apply_internal.h). */
 command_applier apply_change_alarm;
 
-/* Compare the index of alarms' parents with the rules (state/tables_check_internal.h). */
+/* Check the index of alarm parents against the composite alarms' rules
+ * (state/tables_check_internal.h). */
 int check_alarm_parents(struct tables_check *check);
 
-/* What operations on alarms need of policies (access.h). */
-access_asker access_alarms;
+/* IAM permissions that alarm operations require (access.h). */
+access_collector access_alarms;

@@ -8,8 +8,9 @@
 #define LISTING "GetMetricData"
 
 enum {
-    POINTS_MOST = 100800, /* In an answer, as in AWS. */
-    SPREAD_WEIGHT = 32,   /* Managers tell each other the spread of samples for a percentile. */
+    POINTS_MAX = 100800, /* Maximum per response, as in AWS. */
+    HISTOGRAM_WEIGHT =
+        32, /* Cost of a percentile point, for which managers exchange a histogram. */
     MINUTE_MS = 60 * 1000,
 };
 
@@ -28,7 +29,7 @@ bool data_is_ascending(const Cloudwatch__GetMetricDataRequest *request)
     return request->scan_by && strcmp(request->scan_by, "TimestampAscending") == 0;
 }
 
-static uint64_t common_multiple(uint64_t a, uint64_t b)
+static uint64_t least_common_multiple(uint64_t a, uint64_t b)
 {
     uint64_t x = a, y = b;
 
@@ -41,9 +42,10 @@ static uint64_t common_multiple(uint64_t a, uint64_t b)
     return a / x * b;
 }
 
-/* How many points a second there are, as they count; and how long all periods are together once
- * they begin at the same time again. */
-static double measure(const Cloudwatch__GetMetricDataRequest *request, uint64_t *out_cycle_s)
+/* Return the weighted number of points per second. *out_cycle_s receives the least common multiple
+ * of the periods, after which they all start together again. */
+static double points_per_second(const Cloudwatch__GetMetricDataRequest *request,
+                                uint64_t *out_cycle_s)
 {
     uint64_t cycle_s = 60;
     double points = 0;
@@ -55,33 +57,33 @@ static double measure(const Cloudwatch__GetMetricDataRequest *request, uint64_t 
         if (!stat || stat->period <= 0 || !metric_statistic_parse(stat->stat, &statistic))
             continue;
         points +=
-            (statistic.kind == STATISTIC_PERCENTILE ? SPREAD_WEIGHT : 1) / (double)stat->period;
+            (statistic.kind == STATISTIC_PERCENTILE ? HISTOGRAM_WEIGHT : 1) / (double)stat->period;
         if (cycle_s < UINT32_MAX)
-            cycle_s = common_multiple(cycle_s, (uint64_t)stat->period);
+            cycle_s = least_common_multiple(cycle_s, (uint64_t)stat->period);
     }
     *out_cycle_s = cycle_s;
     return points;
 }
 
-static uint64_t length_of(const Cloudwatch__GetMetricDataRequest *request)
+static uint64_t page_length_ms(const Cloudwatch__GetMetricDataRequest *request)
 {
-    double most = request->has_max_datapoints ? request->max_datapoints : POINTS_MOST;
+    double max_points = request->has_max_datapoints ? request->max_datapoints : POINTS_MAX;
     uint64_t cycle_s;
-    double points = measure(request, &cycle_s);
-    uint64_t cycles = points > 0 ? (uint64_t)(most / points / (double)cycle_s) : UINT32_MAX;
+    double points = points_per_second(request, &cycle_s);
+    uint64_t cycles = points > 0 ? (uint64_t)(max_points / points / (double)cycle_s) : UINT32_MAX;
 
     return (cycles > 0 ? cycles : 1) * cycle_s * 1000;
 }
 
 void data_page_find(const Cloudwatch__GetMetricDataRequest *request, struct data_page *out)
 {
-    uint64_t length_ms = length_of(request), number = 0, at, count;
+    uint64_t length_ms = page_length_ms(request), number = 0, at, count;
     uint64_t from_ms = request->start_time > 0 ? (uint64_t)request->start_time : 0;
     uint64_t to_ms = request->end_time > 0 ? (uint64_t)request->end_time : 0;
 
     (void)data_page_number(request->next_token, &number);
     count = to_ms > from_ms ? (to_ms - from_ms + length_ms - 1) / length_ms : 1;
-    if (count > 1) /* Each page has to begin where a period does. */
+    if (count > 1) /* Each page must start on a period boundary. */
         from_ms -= from_ms % MINUTE_MS;
     count = to_ms > from_ms ? (to_ms - from_ms + length_ms - 1) / length_ms : 1;
     if (number >= count)

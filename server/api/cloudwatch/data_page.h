@@ -1,6 +1,6 @@
 /*
- * Which part of the time that a request to GetMetricData asks for is answered at once. Pages follow
- * from the request alone, so that all managers answer the same one.
+ * Splits the time range of a GetMetricData request into pages. Pages depend only on the request, so
+ * every manager computes the same page.
  */
 #pragma once
 
@@ -12,14 +12,14 @@
 struct data_page {
     uint64_t from_ms, to_ms;
     bool is_last;
-    uint64_t number; /* From 0. */
+    uint64_t number; /* Starts at 0. */
 };
 
-/* The number behind which a token's page begins. False: it is none of these. */
+/* Get the page number from a token. Return false if the token is invalid. */
 bool data_page_number(const char *token, uint64_t *out);
 void data_page_find(const Cloudwatch__GetMetricDataRequest *request, struct data_page *out);
-/* The token of the next page; NULL: this is the last. Gives. */
+/* Return the next page's token, or NULL on the last page. The caller frees the result. */
 char *data_page_next(const struct data_page *page);
 
-/* Newest first, unless the request says otherwise. */
+/* The default order is newest first. */
 bool data_is_ascending(const Cloudwatch__GetMetricDataRequest *request);

@@ -1,4 +1,4 @@
-/* A recursive descent through the text, which works out values on its way. */
+/* A recursive descent parser that evaluates the expression as it goes. */
 #include "server/api/cloudwatch/math.h"
 
 #include <ctype.h>
@@ -10,18 +10,18 @@
 #include "server/api/cloudwatch/math_internal.h"
 
 enum {
-    DEPTH_MOST = 100, /* Of all expressions that refer to each other. */
+    DEPTH_MAX = 100, /* Maximum nesting, counted across expressions that refer to each other. */
     NAME_CHARS = 255,
-    ARRAY_MOST = 500, /* Series: as many as a request has queries. */
+    ARRAY_MAX = 500, /* Maximum series per array; equals the maximum queries per request. */
 };
 
-void math_fail(struct math *math, const char *why)
+void math_fail(struct math *math, const char *error)
 {
-    if (!*math->why)
-        snprintf(math->why, sizeof math->why, "%s", why);
+    if (!*math->error)
+        snprintf(math->error, sizeof math->error, "%s", error);
 }
 
-/* ---- words */
+/* ---- tokens */
 
 static void skip_space(struct math *math)
 {
@@ -29,28 +29,29 @@ static void skip_space(struct math *math)
         math->at++;
 }
 
-/* Is this next? Then go behind it. */
-static bool take(struct math *math, const char *sign)
+/* Consume `token` if it comes next, and return whether it did. */
+static bool consume(struct math *math, const char *token)
 {
-    size_t len = strlen(sign);
+    size_t len = strlen(token);
 
     skip_space(math);
-    if (strncmp(math->at, sign, len) != 0 ||
-        (isalpha((unsigned char)*sign) &&
+    if (strncmp(math->at, token, len) != 0 ||
+        (isalpha((unsigned char)*token) &&
          (isalnum((unsigned char)math->at[len]) || math->at[len] == '_')))
         return false;
     math->at += len;
     return true;
 }
 
-static void expect(struct math *math, const char *sign)
+static void expect(struct math *math, const char *token)
 {
-    if (!take(math, sign) && !*math->why)
-        snprintf(math->why, sizeof math->why, "%s is missing before \"%.20s\"", sign, math->at);
+    if (!consume(math, token) && !*math->error)
+        snprintf(math->error, sizeof math->error, "%s is missing before \"%.20s\"", token,
+                 math->at);
 }
 
-/* An id, or a function's name. "": there is none. */
-static void take_name(struct math *math, char out[NAME_CHARS + 1])
+/* Consume an id or a function name. `out` is "" if there is none. */
+static void consume_name(struct math *math, char out[NAME_CHARS + 1])
 {
     size_t len = 0;
 
@@ -62,14 +63,14 @@ static void take_name(struct math *math, char out[NAME_CHARS + 1])
     math->at += len;
 }
 
-static void take_text(struct math *math, char out[NAME_CHARS + 1])
+static void consume_string(struct math *math, char out[NAME_CHARS + 1])
 {
     char quote = *math->at;
     const char *end = quote == '"' || quote == '\'' ? strchr(math->at + 1, quote) : NULL;
 
     *out = '\0';
     if (!end || end - math->at > NAME_CHARS) {
-        math_fail(math, "a text in quotes is missing");
+        math_fail(math, "a quoted string is missing");
         return;
     }
     memcpy(out, math->at + 1, (size_t)(end - math->at - 1));
@@ -109,7 +110,7 @@ static double is_at_most(double a, double b)
     return a <= b;
 }
 
-static double is_more(double a, double b)
+static double is_greater(double a, double b)
 {
     return a > b;
 }
@@ -124,17 +125,17 @@ static double is_equal(double a, double b)
     return a == b;
 }
 
-static double is_other(double a, double b)
+static double is_not_equal(double a, double b)
 {
     return a != b;
 }
 
-static double both(double a, double b)
+static double logical_and(double a, double b)
 {
     return a != 0 && b != 0;
 }
 
-static double either(double a, double b)
+static double logical_or(double a, double b)
 {
     return a != 0 || b != 0;
 }
@@ -144,43 +145,43 @@ static double negate(double number)
     return -number;
 }
 
-/* The weakest first. Of two where one begins as the other the longer comes first. */
+/* Lowest precedence first. An operator comes before any other that is a prefix of it. */
 static const struct {
-    int strength;
-    const char *sign;
+    int precedence;
+    const char *token;
     math_operator *join;
 } operators[] = {
-    {0, "OR", either},     {0, "||", either},      {1, "AND", both},    {1, "&&", both},
-    {2, "<=", is_at_most}, {2, ">=", is_at_least}, {2, "==", is_equal}, {2, "!=", is_other},
-    {2, "<", is_less},     {2, ">", is_more},      {3, "+", add},       {3, "-", subtract},
+    {0, "OR", logical_or}, {0, "||", logical_or},  {1, "AND", logical_and}, {1, "&&", logical_and},
+    {2, "<=", is_at_most}, {2, ">=", is_at_least}, {2, "==", is_equal},     {2, "!=", is_not_equal},
+    {2, "<", is_less},     {2, ">", is_greater},   {3, "+", add},           {3, "-", subtract},
     {4, "*", multiply},    {4, "/", divide},
 };
 
-enum { STRONGEST = 4 };
+enum { PRECEDENCE_MAX = 4 };
 
-static math_operator *take_operator(struct math *math, int strength)
+static math_operator *consume_operator(struct math *math, int precedence)
 {
     for (size_t i = 0; i < sizeof operators / sizeof *operators; i++)
-        if (operators[i].strength == strength && take(math, operators[i].sign))
+        if (operators[i].precedence == precedence && consume(math, operators[i].token))
             return operators[i].join;
     return NULL;
 }
 
-/* Join b to a. Takes b. */
+/* Set `a` to `a` combined with `b`. Takes ownership of `b`. */
 static void join_to(struct math *math, struct math_value *a, math_operator *join,
                     struct math_value *b)
 {
     struct math_value joined = {0};
-    const char *why = *math->why ? NULL : math_join(a, b, join, math->scope->budget, &joined);
+    const char *error = *math->error ? NULL : math_join(a, b, join, math->scope->budget, &joined);
 
-    if (why)
-        math_fail(math, why);
+    if (error)
+        math_fail(math, error);
     math_value_fini(b);
     math_value_fini(a);
     *a = joined;
 }
 
-/* ---- what is joined */
+/* ---- operands */
 
 static struct math_value read_array(struct math *math)
 {
@@ -190,15 +191,15 @@ static struct math_value read_array(struct math *math)
         struct math_value item = math_read(math);
 
         if (item.kind == MATH_NUMBER)
-            math_fail(math, "an array is of metrics, not of numbers");
+            math_fail(math, "an array must contain metrics, not numbers");
         array.items = mem_resize(array.items, array.count + item.count + 1, sizeof *array.items);
         if (item.count > 0)
             memcpy(array.items + array.count, item.items, item.count * sizeof *item.items);
         array.count += item.count;
         free(item.items);
-        if (array.count > ARRAY_MOST)
-            math_fail(math, "it needs too many points: an array has at most 500 series");
-    } while (!*math->why && take(math, ","));
+        if (array.count > ARRAY_MAX)
+            math_fail(math, "it needs too many points: an array can have at most 500 series");
+    } while (!*math->error && consume(math, ","));
     expect(math, "]");
     return array;
 }
@@ -206,16 +207,16 @@ static struct math_value read_array(struct math *math)
 static struct math_value read_metrics(struct math *math)
 {
     struct math_value all = {0};
-    char part[NAME_CHARS + 1] = "";
-    const char *why;
+    char substring[NAME_CHARS + 1] = "";
+    const char *error;
 
     skip_space(math);
     if (*math->at != ')')
-        take_text(math, part);
+        consume_string(math, substring);
     expect(math, ")");
-    why = *math->why ? NULL : math->scope->metrics(math->scope->context, part, &all);
-    if (why)
-        math_fail(math, why);
+    error = *math->error ? NULL : math->scope->metrics(math->scope->context, substring, &all);
+    if (error)
+        math_fail(math, error);
     return all;
 }
 
@@ -226,21 +227,21 @@ static struct math_value read_call(struct math *math, const char *name)
 
     if (strcmp(name, "METRICS") == 0)
         return read_metrics(math);
-    if (!math_knows(name)) {
-        snprintf(math->why, sizeof math->why, "%.40s is not supported by Cais", name);
+    if (!math_has_function(name)) {
+        snprintf(math->error, sizeof math->error, "%.40s is not supported by Cais", name);
         return result;
     }
     do {
-        if (count == 1 && strcmp(name, "FILL") == 0 && take(math, "REPEAT"))
+        if (count == 1 && strcmp(name, "FILL") == 0 && consume(math, "REPEAT"))
             math->fill = MATH_REPEAT;
-        else if (count == 1 && strcmp(name, "FILL") == 0 && take(math, "LINEAR"))
+        else if (count == 1 && strcmp(name, "FILL") == 0 && consume(math, "LINEAR"))
             math->fill = MATH_LINEAR;
         else
             arguments[count] = math_read(math);
         count++;
-    } while (!*math->why && count < MATH_ARGUMENTS && take(math, ","));
+    } while (!*math->error && count < MATH_ARGUMENTS && consume(math, ","));
     expect(math, ")");
-    if (!*math->why)
+    if (!*math->error)
         result = math_call(math, name, arguments, count);
     for (size_t i = 0; i < count; i++)
         math_value_fini(&arguments[i]);
@@ -251,34 +252,34 @@ static struct math_value read_name(struct math *math)
 {
     struct math_value value = {0};
     char name[NAME_CHARS + 1];
-    const char *why;
+    const char *error;
 
-    take_name(math, name);
-    if (*name && take(math, "("))
+    consume_name(math, name);
+    if (*name && consume(math, "("))
         return read_call(math, name);
-    if (isupper((unsigned char)*name)) { /* SELECT, say. */
-        snprintf(math->why, sizeof math->why, "%.40s is not supported by Cais", name);
+    if (isupper((unsigned char)*name)) { /* A keyword such as SELECT. */
+        snprintf(math->error, sizeof math->error, "%.40s is not supported by Cais", name);
         return value;
     }
-    why = *name ? math->scope->find(math->scope->context, name, &value) : NULL;
+    error = *name ? math->scope->find(math->scope->context, name, &value) : NULL;
     if (!*name)
-        snprintf(math->why, sizeof math->why, "a value is missing before \"%.20s\"", math->at);
-    else if (why)
-        snprintf(math->why, sizeof math->why, "%.40s %s", name, why);
+        snprintf(math->error, sizeof math->error, "a value is missing before \"%.20s\"", math->at);
+    else if (error)
+        snprintf(math->error, sizeof math->error, "%.40s %s", name, error);
     return value;
 }
 
-static struct math_value read_one(struct math *math)
+static struct math_value read_primary(struct math *math)
 {
     struct math_value value = {0};
     char *end;
 
-    if (take(math, "(")) {
+    if (consume(math, "(")) {
         value = math_read(math);
         expect(math, ")");
         return value;
     }
-    if (take(math, "["))
+    if (consume(math, "["))
         return read_array(math);
     skip_space(math);
     if (!isdigit((unsigned char)*math->at) && *math->at != '.')
@@ -290,21 +291,21 @@ static struct math_value read_one(struct math *math)
     return value;
 }
 
-/* A value with its powers and its sign: -a ^ b is -(a ^ b). */
+/* Parse a value with its exponents and sign: -a ^ b is -(a ^ b). */
 static struct math_value read_power(struct math *math)
 {
     struct math_value value, power;
 
-    if (++math->scope->budget->depth > DEPTH_MOST) {
+    if (++math->scope->budget->depth > DEPTH_MAX) {
         math_fail(math, "it is nested too deeply");
         return (struct math_value){0};
     }
-    if (take(math, "-")) {
+    if (consume(math, "-")) {
         value = read_power(math);
         math_map(&value, negate);
     } else {
-        value = read_one(math);
-        if (!*math->why && take(math, "^")) {
+        value = read_primary(math);
+        if (!*math->error && consume(math, "^")) {
             power = read_power(math);
             join_to(math, &value, pow, &power);
         }
@@ -313,16 +314,16 @@ static struct math_value read_power(struct math *math)
     return value;
 }
 
-static struct math_value read_strength(struct math *math, int strength)
+static struct math_value read_binary(struct math *math, int precedence)
 {
     struct math_value value, other;
     math_operator *join;
 
-    if (strength > STRONGEST)
+    if (precedence > PRECEDENCE_MAX)
         return read_power(math);
-    value = read_strength(math, strength + 1);
-    while (!*math->why && (join = take_operator(math, strength))) {
-        other = read_strength(math, strength + 1);
+    value = read_binary(math, precedence + 1);
+    while (!*math->error && (join = consume_operator(math, precedence))) {
+        other = read_binary(math, precedence + 1);
         join_to(math, &value, join, &other);
     }
     return value;
@@ -330,7 +331,7 @@ static struct math_value read_strength(struct math *math, int strength)
 
 struct math_value math_read(struct math *math)
 {
-    return read_strength(math, 0);
+    return read_binary(math, 0);
 }
 
 char *math_evaluate(const char *expression, const struct math_scope *scope, struct math_value *out)
@@ -339,11 +340,11 @@ char *math_evaluate(const char *expression, const struct math_scope *scope, stru
     struct math_value value = math_read(&math);
 
     skip_space(&math);
-    if (!*math.why && *math.at)
-        snprintf(math.why, sizeof math.why, "\"%.20s\" does not belong there", math.at);
-    if (*math.why) {
+    if (!*math.error && *math.at)
+        snprintf(math.error, sizeof math.error, "\"%.20s\" is unexpected", math.at);
+    if (*math.error) {
         math_value_fini(&value);
-        return mem_string(math.why);
+        return mem_string(math.error);
     }
     *out = value;
     return NULL;

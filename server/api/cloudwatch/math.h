@@ -1,27 +1,27 @@
 /*
- * Metric math: works out an expression such as `100 * errors / requests`, as GetMetricData and
- * alarms have them. Pure.
+ * Metric math: evaluates expressions such as `100 * errors / requests` for GetMetricData and
+ * alarms. Pure functions.
  *
- * It has + - * / ^, comparisons, AND and OR, numbers, ids of other queries, arrays [m1, m2], and
- * the functions ABS, AVG, CEIL, DIFF, FILL, FIRST, FLOOR, IF, LAST, LOG, LOG10, MAX, METRICS,
- * METRIC_COUNT, MIN, PERIOD, RATE, RUNNING_SUM, SUM and TIME_SERIES. All others that CloudWatch has
- * are refused by name. A missing point counts as 0 if the other side has one. Where a divisor is 0
- * there is no point.
+ * It supports + - * / ^, comparisons, AND and OR, numbers, ids of other queries, arrays [m1, m2],
+ * and the functions ABS, AVG, CEIL, DIFF, FILL, FIRST, FLOOR, IF, LAST, LOG, LOG10, MAX, METRICS,
+ * METRIC_COUNT, MIN, PERIOD, RATE, RUNNING_SUM, SUM and TIME_SERIES. CloudWatch's other functions
+ * are refused by name. A missing point counts as 0 if the other operand has a point. Division by 0
+ * yields no point.
  */
 #pragma once
 
 #include "server/api/cloudwatch/math_value.h"
 
 struct math_scope {
-    /* The value of an id. Gives *out. Returns NULL, or a static text that says what is wrong. */
+    /* Get the value of an id. Return NULL, or a static error message. The caller releases *out. */
     const char *(*find)(void *context, const char *id, struct math_value *out);
-    /* An array of all metrics, or of those whose id has a text in it. */
-    const char *(*metrics)(void *context, const char *part, struct math_value *out);
+    /* Get an array of all metrics whose id contains `substring`. */
+    const char *(*metrics)(void *context, const char *substring, struct math_value *out);
     void *context;
-    uint64_t from_ms, to_ms; /* Where FILL and TIME_SERIES make points, */
-    uint32_t period_s;       /* and how far apart the latter does. */
+    uint64_t from_ms, to_ms; /* Time range in which FILL and TIME_SERIES create points. */
+    uint32_t period_s;       /* Interval between the points that TIME_SERIES creates. */
     struct math_budget *budget;
 };
 
-/* Gives *out. Gives a sentence that says what is wrong, or NULL. */
+/* Return NULL, or an error message that the caller frees. On success the caller releases *out. */
 char *math_evaluate(const char *expression, const struct math_scope *scope, struct math_value *out);

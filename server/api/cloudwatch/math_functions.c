@@ -7,7 +7,7 @@
 
 typedef struct math_value function(struct math *math, struct math_value *arguments, size_t count);
 
-/* ---- number by number */
+/* ---- element-wise functions */
 
 static struct math_value mapped(struct math *math, const struct math_value *value,
                                 double (*map)(double))
@@ -17,7 +17,7 @@ static struct math_value mapped(struct math *math, const struct math_value *valu
     if (math_value_copy(value, math->scope->budget, &copy))
         math_map(&copy, map);
     else
-        math_fail(math, MATH_TOO_MUCH);
+        math_fail(math, MATH_TOO_MANY_POINTS);
     return copy;
 }
 
@@ -34,7 +34,7 @@ MAPS(call_floor, floor)
 MAPS(call_log, log)
 MAPS(call_log10, log10)
 
-/* ---- of many numbers one */
+/* ---- aggregate functions */
 
 static double add(double a, double b)
 {
@@ -45,10 +45,10 @@ static struct math_value reduced(struct math *math, const struct math_value *val
                                  math_operator *join, bool is_mean)
 {
     struct math_value result = {0};
-    const char *why = math_reduce(value, join, is_mean, math->scope->budget, &result);
+    const char *error = math_reduce(value, join, is_mean, math->scope->budget, &result);
 
-    if (why)
-        math_fail(math, why);
+    if (error)
+        math_fail(math, error);
     return result;
 }
 
@@ -64,9 +64,9 @@ REDUCES(call_avg, add, true)
 REDUCES(call_min, fmin, false)
 REDUCES(call_max, fmax, false)
 
-/* ---- along a series */
+/* ---- functions over consecutive points */
 
-/* Each point with the one before it. */
+/* Compute a value from a point and its predecessor. */
 typedef double stepper(const struct metric_point *point, const struct metric_point *before);
 
 static struct math_value stepped(struct math *math, const struct math_value *value, stepper *step)
@@ -74,7 +74,7 @@ static struct math_value stepped(struct math *math, const struct math_value *val
     struct math_value result;
 
     if (value->kind == MATH_NUMBER) {
-        math_fail(math, "a function that follows a metric got a number");
+        math_fail(math, "DIFF and RATE take a metric, not a number");
         return (struct math_value){0};
     }
     result = math_value_new(value->kind, value->count);
@@ -83,7 +83,7 @@ static struct math_value stepped(struct math *math, const struct math_value *val
 
         if (!math_series_begin(&result.items[i], &value->items[i], points->count,
                                math->scope->budget)) {
-            math_fail(math, MATH_TOO_MUCH);
+            math_fail(math, MATH_TOO_MANY_POINTS);
             break;
         }
         for (size_t n = 1; n < points->count; n++)
@@ -115,7 +115,7 @@ static struct math_value call_rate(struct math *math, struct math_value *argumen
     return stepped(math, arguments, rate);
 }
 
-static double itself(double number)
+static double identity(double number)
 {
     return number;
 }
@@ -123,7 +123,7 @@ static double itself(double number)
 static struct math_value call_running_sum(struct math *math, struct math_value *arguments,
                                           size_t count)
 {
-    struct math_value result = mapped(math, arguments, itself);
+    struct math_value result = mapped(math, arguments, identity);
 
     (void)count;
     for (size_t i = 0; i < result.count; i++) {
@@ -137,11 +137,11 @@ static struct math_value call_running_sum(struct math *math, struct math_value *
 
 /* ---- FILL */
 
-/* What a missing point is: before and after are those next to it, or NULL. */
+/* Return the value for a missing point. `before` and `after` are its neighbors, or NULL. */
 static double fill_of(enum math_fill fill, double number, uint64_t at_ms,
                       const struct metric_point *before, const struct metric_point *after)
 {
-    if (fill == MATH_NUMBER_FILLS)
+    if (fill == MATH_FILL_CONSTANT)
         return number;
     if (!before || (fill == MATH_LINEAR && !after))
         return (double)NAN;
@@ -156,9 +156,9 @@ static bool fill_series(const struct math_scope *scope, const struct math_series
 {
     const struct metric_points *points = &from->points;
     uint64_t step_ms = (uint64_t)from->period_s * 1000;
-    size_t at = 0, room = (scope->to_ms - scope->from_ms) / step_ms + 1 + points->count;
+    size_t at = 0, capacity = (scope->to_ms - scope->from_ms) / step_ms + 1 + points->count;
 
-    if (!math_series_begin(out, from, room, scope->budget))
+    if (!math_series_begin(out, from, capacity, scope->budget))
         return false;
     for (uint64_t at_ms = scope->from_ms; at_ms < scope->to_ms; at_ms += step_ms) {
         const struct metric_point *point = math_point(from, at_ms, &at);
@@ -176,7 +176,7 @@ static struct math_value call_fill(struct math *math, struct math_value *argumen
     enum math_fill fill = math->fill;
     struct math_value result;
 
-    math->fill = MATH_NUMBER_FILLS;
+    math->fill = MATH_FILL_CONSTANT;
     if (count != 2 || arguments[0].kind == MATH_NUMBER || arguments[1].kind != MATH_NUMBER) {
         math_fail(math, "FILL takes a metric, and a number, REPEAT or LINEAR");
         return (struct math_value){0};
@@ -185,7 +185,7 @@ static struct math_value call_fill(struct math *math, struct math_value *argumen
     for (size_t i = 0; i < result.count; i++)
         if (!fill_series(math->scope, &arguments[0].items[i], fill, arguments[1].number,
                          &result.items[i])) {
-            math_fail(math, MATH_TOO_MUCH);
+            math_fail(math, MATH_TOO_MANY_POINTS);
             break;
         }
     return result;
@@ -193,8 +193,9 @@ static struct math_value call_fill(struct math *math, struct math_value *argumen
 
 /* ---- IF */
 
-/* What a side has at this time, or else `missing`. NULL: there is no such side. */
-static double at_time(const struct math_value *value, uint64_t at_ms, double missing, size_t *at)
+/* Return an operand's value at this time, or `missing` if it has no point there or `value` is
+ * NULL. */
+static double value_at(const struct math_value *value, uint64_t at_ms, double missing, size_t *at)
 {
     const struct metric_point *point;
 
@@ -212,16 +213,16 @@ static struct math_value choose_points(struct math *math, const struct math_valu
     size_t at_yes = 0, at_no = 0;
 
     if (!math_series_begin(&result.items[0], from, from->points.count, math->scope->budget)) {
-        math_fail(math, MATH_TOO_MUCH);
+        math_fail(math, MATH_TOO_MANY_POINTS);
         return result;
     }
     for (size_t i = 0; i < from->points.count; i++) {
         const struct metric_point *point = &from->points.items[i];
 
-        /* As in CloudWatch, only the first side counts as 0 where it has no point. */
+        /* As in CloudWatch, a missing point counts as 0 only in the true branch. */
         math_series_add(&result.items[0], point->at_ms,
-                        point->value != 0 ? at_time(yes, point->at_ms, 0, &at_yes)
-                                          : at_time(no, point->at_ms, (double)NAN, &at_no));
+                        point->value != 0 ? value_at(yes, point->at_ms, 0, &at_yes)
+                                          : value_at(no, point->at_ms, (double)NAN, &at_no));
     }
     return result;
 }
@@ -232,19 +233,20 @@ static struct math_value call_if(struct math *math, struct math_value *arguments
 
     if (count < 2 || arguments[0].kind == MATH_ARRAY || arguments[1].kind == MATH_ARRAY ||
         (no && no->kind == MATH_ARRAY)) {
-        math_fail(math, "IF takes a condition and one or two values, none of which is an array");
+        math_fail(math, "IF takes a condition and one or two values, and no arrays");
         return (struct math_value){0};
     }
     if (arguments[0].kind == MATH_SERIES)
         return choose_points(math, &arguments[0], &arguments[1], no);
     if (arguments[0].number != 0)
-        return mapped(math, &arguments[1], itself);
-    return no ? mapped(math, no, itself) : (struct math_value){.number = (double)NAN};
+        return mapped(math, &arguments[1], identity);
+    return no ? mapped(math, no, identity) : (struct math_value){.number = (double)NAN};
 }
 
-/* ---- the rest */
+/* ---- other functions */
 
-static struct math_value one_of(struct math *math, const struct math_value *array, size_t index)
+static struct math_value array_element(struct math *math, const struct math_value *array,
+                                       size_t index)
 {
     struct math_value result = {0};
 
@@ -255,20 +257,20 @@ static struct math_value one_of(struct math *math, const struct math_value *arra
     if (!math_value_copy(
             &(struct math_value){.kind = MATH_SERIES, .items = &array->items[index], .count = 1},
             math->scope->budget, &result))
-        math_fail(math, MATH_TOO_MUCH);
+        math_fail(math, MATH_TOO_MANY_POINTS);
     return result;
 }
 
 static struct math_value call_first(struct math *math, struct math_value *arguments, size_t count)
 {
     (void)count;
-    return one_of(math, arguments, 0);
+    return array_element(math, arguments, 0);
 }
 
 static struct math_value call_last(struct math *math, struct math_value *arguments, size_t count)
 {
     (void)count;
-    return one_of(math, arguments, arguments->count - 1);
+    return array_element(math, arguments, arguments->count - 1);
 }
 
 static struct math_value call_metric_count(struct math *math, struct math_value *arguments,
@@ -299,15 +301,15 @@ static struct math_value call_time_series(struct math *math, struct math_value *
     (void)count;
     if (arguments->kind != MATH_NUMBER)
         math_fail(math, "TIME_SERIES takes a number");
-    else if (!fill_series(math->scope, &none, MATH_NUMBER_FILLS, arguments->number,
+    else if (!fill_series(math->scope, &none, MATH_FILL_CONSTANT, arguments->number,
                           &result.items[0]))
-        math_fail(math, MATH_TOO_MUCH);
+        math_fail(math, MATH_TOO_MANY_POINTS);
     return result;
 }
 
 static const struct {
     const char *name;
-    size_t least, most; /* Arguments. */
+    size_t min_args, max_args; /* Number of arguments. */
     function *call;
 } functions[] = {
     {"ABS", 1, 1, call_abs},
@@ -331,7 +333,7 @@ static const struct {
     {"TIME_SERIES", 1, 1, call_time_series},
 };
 
-static size_t place_of(const char *name)
+static size_t function_index(const char *name)
 {
     size_t i = 0;
 
@@ -340,18 +342,18 @@ static size_t place_of(const char *name)
     return i;
 }
 
-bool math_knows(const char *name)
+bool math_has_function(const char *name)
 {
-    return place_of(name) < sizeof functions / sizeof *functions;
+    return function_index(name) < sizeof functions / sizeof *functions;
 }
 
 struct math_value math_call(struct math *math, const char *name,
                             struct math_value arguments[MATH_ARGUMENTS], size_t count)
 {
-    size_t i = place_of(name);
+    size_t i = function_index(name);
 
-    if (count < functions[i].least || count > functions[i].most) {
-        math_fail(math, "a function has too few or too many values");
+    if (count < functions[i].min_args || count > functions[i].max_args) {
+        math_fail(math, "a function has too few or too many arguments");
         return (struct math_value){0};
     }
     return functions[i].call(math, arguments, count);

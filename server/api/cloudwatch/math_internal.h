@@ -1,5 +1,5 @@
 /*
- * What the parser of metric math (math.c) and its functions (math_functions.c) share.
+ * Declarations shared by the metric math parser (math.c) and its functions (math_functions.c).
  */
 #pragma once
 
@@ -7,22 +7,23 @@
 
 enum { MATH_ARGUMENTS = 3 };
 
-enum math_fill { MATH_NUMBER_FILLS, MATH_REPEAT, MATH_LINEAR };
+enum math_fill { MATH_FILL_CONSTANT, MATH_REPEAT, MATH_LINEAR };
 
 struct math {
     const struct math_scope *scope;
     const char *at;
-    enum math_fill fill; /* Of the call of FILL that is read. */
-    char why[160];       /* "": nothing is wrong. */
+    enum math_fill fill; /* Mode of the FILL call being parsed. */
+    char error[160];     /* Error message; "" if there is none. */
 };
 
-/* Remember the first thing that is wrong. */
-void math_fail(struct math *math, const char *why);
+/* Record an error, unless one is already recorded. */
+void math_fail(struct math *math, const char *error);
 
-/* Read a value, up to where no operator follows. Gives it, whatever is wrong. */
+/* Parse and evaluate an expression until no operator follows. The caller releases the result, even
+ * after an error. */
 struct math_value math_read(struct math *math);
 
-bool math_knows(const char *function);
-/* Call a function that is known. Gives its result; the arguments stay the caller's. */
+bool math_has_function(const char *function);
+/* Call a known function. The caller releases the result and keeps ownership of the arguments. */
 struct math_value math_call(struct math *math, const char *function,
                             struct math_value arguments[MATH_ARGUMENTS], size_t count);

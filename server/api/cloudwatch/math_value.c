@@ -6,13 +6,13 @@
 
 #include "proto/base/mem.h"
 
-enum { SERIES_POINTS = 8 }; /* A series without points takes as much memory as these. */
+enum { SERIES_POINTS = 8 }; /* Memory overhead of an empty series, measured in points. */
 
 void math_value_fini(struct math_value *value)
 {
     for (size_t i = 0; i < value->count; i++) {
         if (value->items[i].budget)
-            value->items[i].budget->room += value->items[i].room;
+            value->items[i].budget->capacity += value->items[i].reserved;
         free(value->items[i].label);
         metric_points_fini(&value->items[i].points);
     }
@@ -32,12 +32,12 @@ bool math_series_begin(struct math_series *series, const struct math_series *lik
     size_t label_len = like->label ? strlen(like->label) : 0;
     uint64_t cost = count + SERIES_POINTS + label_len / sizeof(struct metric_point);
 
-    if (budget->points < cost || budget->room < cost)
+    if (budget->points < cost || budget->capacity < cost)
         return false;
     budget->points -= cost;
-    budget->room -= cost;
+    budget->capacity -= cost;
     series->budget = budget;
-    series->room = cost;
+    series->reserved = cost;
     free(series->label);
     series->label = mem_string(like->label);
     series->period_s = like->period_s;
@@ -88,17 +88,17 @@ const struct metric_point *math_point(const struct math_series *series, uint64_t
                : NULL;
 }
 
-/* ---- joining */
+/* ---- binary operators */
 
 static const struct math_series *series_of(const struct math_value *value, size_t index)
 {
     return value->kind == MATH_NUMBER ? NULL : &value->items[value->kind == MATH_ARRAY ? index : 0];
 }
 
-/* One side of an operator, on the way through the times. */
+/* A cursor over one operand's points, in time order. */
 struct operand {
     const struct metric_point *next, *end;
-    double otherwise; /* Where it has no point: 0, or the number that it is. */
+    double fallback; /* Value at times without a point: 0 for a series, or the number itself. */
 };
 
 static struct operand operand_of(const struct math_value *value, size_t index)
@@ -106,7 +106,7 @@ static struct operand operand_of(const struct math_value *value, size_t index)
     const struct math_series *series = series_of(value, index);
 
     if (!series || series->points.count == 0)
-        return (struct operand){.otherwise = series ? 0 : value->number};
+        return (struct operand){.fallback = series ? 0 : value->number};
     return (struct operand){series->points.items, series->points.items + series->points.count, 0};
 }
 
@@ -115,10 +115,10 @@ static uint64_t next_ms(const struct operand *operand)
     return operand->next != operand->end ? operand->next->at_ms : UINT64_MAX;
 }
 
-static double take_at(struct operand *operand, uint64_t at_ms)
+static double consume_at(struct operand *operand, uint64_t at_ms)
 {
     if (operand->next == operand->end || operand->next->at_ms != at_ms)
-        return operand->otherwise;
+        return operand->fallback;
     return operand->next++->value;
 }
 
@@ -127,16 +127,16 @@ static bool join_series(const struct math_value *a, const struct math_value *b, 
 {
     const struct math_series *of_a = series_of(a, index), *of_b = series_of(b, index);
     struct operand left = operand_of(a, index), right = operand_of(b, index);
-    size_t most = (of_a ? of_a->points.count : 0) + (of_b ? of_b->points.count : 0);
+    size_t max_points = (of_a ? of_a->points.count : 0) + (of_b ? of_b->points.count : 0);
 
-    if (!math_series_begin(out, of_a ? of_a : of_b, most, budget))
+    if (!math_series_begin(out, of_a ? of_a : of_b, max_points, budget))
         return false;
     if (of_b && of_b->period_s > out->period_s)
         out->period_s = of_b->period_s;
     while (left.next != left.end || right.next != right.end) {
         uint64_t at_ms = next_ms(&left) < next_ms(&right) ? next_ms(&left) : next_ms(&right);
 
-        math_series_add(out, at_ms, join(take_at(&left, at_ms), take_at(&right, at_ms)));
+        math_series_add(out, at_ms, join(consume_at(&left, at_ms), consume_at(&right, at_ms)));
     }
     return true;
 }
@@ -157,7 +157,7 @@ const char *math_join(const struct math_value *a, const struct math_value *b, ma
     for (size_t i = 0; i < joined.count; i++)
         if (!join_series(a, b, i, join, budget, &joined.items[i])) {
             math_value_fini(&joined);
-            return MATH_TOO_MUCH;
+            return MATH_TOO_MANY_POINTS;
         }
     *out = joined;
     return NULL;
@@ -203,7 +203,7 @@ static int compare(const void *a, const void *b)
     return (first->at_ms > second->at_ms) - (first->at_ms < second->at_ms);
 }
 
-/* Lay all points side by side, and join those of one time. */
+/* Concatenate and sort all points, then combine those with the same time. */
 static bool reduce_array(const struct math_value *value, math_operator *join, bool is_mean,
                          struct math_budget *budget, struct math_series *out)
 {
@@ -244,7 +244,7 @@ const char *math_reduce(const struct math_value *value, math_operator *join, boo
     struct math_value reduced;
 
     if (value->kind == MATH_NUMBER)
-        return "a number has nothing to be summed up";
+        return "SUM, AVG, MIN and MAX cannot be applied to a number";
     if (value->kind == MATH_SERIES) {
         *out = (struct math_value){.number = reduce_series(&value->items[0].points, join, is_mean)};
         return NULL;
@@ -252,7 +252,7 @@ const char *math_reduce(const struct math_value *value, math_operator *join, boo
     reduced = math_value_new(MATH_SERIES, 1);
     if (!reduce_array(value, join, is_mean, budget, &reduced.items[0])) {
         math_value_fini(&reduced);
-        return MATH_TOO_MUCH;
+        return MATH_TOO_MANY_POINTS;
     }
     *out = reduced;
     return NULL;

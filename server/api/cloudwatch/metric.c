@@ -23,25 +23,25 @@ int metric_compare(const Cloudwatch__Metric *a, const Cloudwatch__Metric *b)
     return r != 0 ? r : (a->n_dimensions > b->n_dimensions) - (a->n_dimensions < b->n_dimensions);
 }
 
-/* FNV-1a, over texts with their ends. */
-static uint64_t add_text(uint64_t number, const char *text)
+/* FNV-1a over a string, including its terminating NUL. */
+static uint64_t hash_string(uint64_t hash, const char *text)
 {
     do
-        number = (number ^ (uint8_t)*text) * 1099511628211u;
+        hash = (hash ^ (uint8_t)*text) * 1099511628211u;
     while (*text++);
-    return number;
+    return hash;
 }
 
-uint64_t metric_number(const Cloudwatch__Metric *metric)
+uint64_t metric_hash(const Cloudwatch__Metric *metric)
 {
-    uint64_t number = add_text(14695981039346656037u, metric->namespace_);
+    uint64_t hash = hash_string(14695981039346656037u, metric->namespace_);
 
-    number = add_text(number, metric->metric_name);
+    hash = hash_string(hash, metric->metric_name);
     for (size_t i = 0; i < metric->n_dimensions; i++) {
-        number = add_text(number, metric->dimensions[i]->name);
-        number = add_text(number, metric->dimensions[i]->value);
+        hash = hash_string(hash, metric->dimensions[i]->name);
+        hash = hash_string(hash, metric->dimensions[i]->value);
     }
-    return number;
+    return hash;
 }
 
 static int compare(const void *a, const void *b)
@@ -50,13 +50,13 @@ static int compare(const void *a, const void *b)
                               *(Cloudwatch__Dimension *const *)b);
 }
 
-void metric_sort(size_t count, Cloudwatch__Dimension **dimensions)
+void metric_sort_dimensions(size_t count, Cloudwatch__Dimension **dimensions)
 {
     if (count > 1)
         qsort(dimensions, count, sizeof(Cloudwatch__Dimension *), compare);
 }
 
-/* ---- keys: texts with their ends */
+/* ---- keys: sequences of NUL-terminated strings */
 
 const char *metric_unit(size_t index)
 {
@@ -104,7 +104,7 @@ void metric_key(const Cloudwatch__Metric *metric, const char *unit, struct buffe
 
     if (count > 0)
         memcpy(sorted, metric->dimensions, count * sizeof *sorted);
-    metric_sort(count, sorted);
+    metric_sort_dimensions(count, sorted);
     append_text(out, metric->namespace_);
     append_text(out, metric->metric_name);
     append_text(out, unit ? unit : "None");
@@ -114,7 +114,7 @@ void metric_key(const Cloudwatch__Metric *metric, const char *unit, struct buffe
     }
 }
 
-/* The next text, or NULL. */
+/* Consume and return the next string, or NULL. */
 static char *next_text(struct bytes *key)
 {
     const char *text = key->base, *end = key->len > 0 ? memchr(text, '\0', key->len) : NULL;
@@ -126,11 +126,11 @@ static char *next_text(struct bytes *key)
     return (char *)(uintptr_t)text;
 }
 
-bool metric_key_has(struct bytes key, const char *space, const char *dimension)
+bool metric_key_has(struct bytes key, const char *namespace_name, const char *dimension)
 {
     const char *text = next_text(&key);
 
-    if (!text || strcmp(text, space) != 0 || !next_text(&key) || !next_text(&key))
+    if (!text || strcmp(text, namespace_name) != 0 || !next_text(&key) || !next_text(&key))
         return false;
     while ((text = next_text(&key)) && next_text(&key))
         if (strcmp(text, dimension) == 0)
@@ -163,24 +163,24 @@ bool metric_view(struct bytes key, struct metric_view *out)
 
 /* ---- checks */
 
-void check_missing(struct check *check, const char *of, const char *member)
+void check_missing(struct check *check, const char *prefix, const char *member)
 {
     check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
-                 "The parameter %s%s is required.", of, member);
+                 "The parameter %s%s is required.", prefix, member);
 }
 
-/* Of 1 to `most` bytes, none of which is a control character. */
-static void check_text(struct check *check, const char *of, const char *member, const char *text,
-                       size_t most)
+/* Require 1 to `max` bytes and no control characters. */
+static void check_text(struct check *check, const char *prefix, const char *member,
+                       const char *text, size_t max)
 {
     if (!text)
         return;
-    if (!*text || strlen(text) > most)
-        check_parameter(check, "The parameter %s%s must have 1 to %zu characters.", of, member,
-                        most);
+    if (!*text || strlen(text) > max)
+        check_parameter(check, "The parameter %s%s must have 1 to %zu characters.", prefix, member,
+                        max);
     for (; *text; text++)
         if ((unsigned char)*text < ' ' || *text == 0x7f)
-            check_parameter(check, "The parameter %s%s must not have control characters.", of,
+            check_parameter(check, "The parameter %s%s must not have control characters.", prefix,
                             member);
 }
 
@@ -194,38 +194,38 @@ void check_metric_namespace(struct check *check, const char *name)
                         name);
 }
 
-void check_metric_name(struct check *check, const char *of, const char *name)
+void check_metric_name(struct check *check, const char *prefix, const char *name)
 {
-    check_text(check, of, "MetricName", name, METRIC_NAME_CHARS);
+    check_text(check, prefix, "MetricName", name, METRIC_NAME_CHARS);
 }
 
-static void check_dimension(struct check *check, const char *of,
+static void check_dimension(struct check *check, const char *prefix,
                             const Cloudwatch__Dimension *dimension)
 {
     if (!dimension->name)
-        check_missing(check, of, "Dimensions.member.Name");
+        check_missing(check, prefix, "Dimensions.member.Name");
     if (!dimension->value)
-        check_missing(check, of, "Dimensions.member.Value");
-    check_text(check, of, "Dimensions.member.Name", dimension->name, METRIC_NAME_CHARS);
-    check_text(check, of, "Dimensions.member.Value", dimension->value, METRIC_VALUE_CHARS);
+        check_missing(check, prefix, "Dimensions.member.Value");
+    check_text(check, prefix, "Dimensions.member.Name", dimension->name, METRIC_NAME_CHARS);
+    check_text(check, prefix, "Dimensions.member.Value", dimension->value, METRIC_VALUE_CHARS);
 }
 
-void check_dimensions(struct check *check, const char *of, size_t count,
+void check_dimensions(struct check *check, const char *prefix, size_t count,
                       Cloudwatch__Dimension *const *dimensions)
 {
     if (count > METRIC_DIMENSIONS)
-        check_parameter(check, "The parameter %sDimensions must not have more than %d members.", of,
-                        METRIC_DIMENSIONS);
+        check_parameter(check, "The parameter %sDimensions must not have more than %d members.",
+                        prefix, METRIC_DIMENSIONS);
     for (size_t i = 0; i < count && !check->problem; i++) {
-        check_dimension(check, of, dimensions[i]);
+        check_dimension(check, prefix, dimensions[i]);
         for (size_t j = 0; j < i && !check->problem; j++)
             if (strcmp(dimensions[i]->name, dimensions[j]->name) == 0)
-                check_parameter(check, "The parameter %sDimensions has " QUOTED " twice.", of,
+                check_parameter(check, "The parameter %sDimensions has " QUOTED " twice.", prefix,
                                 dimensions[i]->name);
     }
 }
 
-void check_unit(struct check *check, const char *of, const char *unit)
+void check_unit(struct check *check, const char *prefix, const char *unit)
 {
     const char *known;
 
@@ -234,7 +234,6 @@ void check_unit(struct check *check, const char *of, const char *unit)
             return;
     if (unit)
         check_parameter(check,
-                        "The value " QUOTED " for parameter %sUnit is none of CloudWatch's "
-                        "units.",
-                        unit, of);
+                        "The value " QUOTED " for parameter %sUnit is not a valid CloudWatch unit.",
+                        unit, prefix);
 }

@@ -30,7 +30,7 @@ void metric_list_begin(struct metric_list *list, const Cloudwatch__ListMetricsRe
     (void)metric_list_position(request->next_token, &list->after);
 }
 
-/* ---- what fits */
+/* ---- matching */
 
 static bool has_dimension(const Cloudwatch__Metric *metric, const Cloudwatch__DimensionFilter *want)
 {
@@ -40,7 +40,7 @@ static bool has_dimension(const Cloudwatch__Metric *metric, const Cloudwatch__Di
     return false;
 }
 
-static bool fits(const struct metric_list *list, const Cloudwatch__Metric *metric)
+static bool matches(const struct metric_list *list, const Cloudwatch__Metric *metric)
 {
     const Cloudwatch__ListMetricsRequest *request = list->request;
 
@@ -75,15 +75,15 @@ size_t metric_list_words(const struct metric_list *list, const char *out[METRIC_
 
 /* ---- the page */
 
-/* Where a metric of this number is, or would be. */
-static size_t place_of(const struct metric_list *list, uint64_t number)
+/* Return the index at which a metric with this hash is, or would be inserted. */
+static size_t index_of_hash(const struct metric_list *list, uint64_t hash)
 {
     size_t low = 0, high = list->count;
 
     while (low < high) {
         size_t middle = (low + high) / 2;
 
-        if (list->found[middle].number < number)
+        if (list->found[middle].hash < hash)
             low = middle + 1;
         else
             high = middle;
@@ -91,25 +91,24 @@ static size_t place_of(const struct metric_list *list, uint64_t number)
     return low;
 }
 
-/* Keep one more than is answered: it tells that there are more. */
-void metric_list_take(struct metric_list *list, const Cloudwatch__Metric *metric,
-                      uint64_t newest_ms)
+/* One more metric than the response holds is kept, to detect that there are more. */
+void metric_list_add(struct metric_list *list, const Cloudwatch__Metric *metric, uint64_t newest_ms)
 {
-    uint64_t number;
+    uint64_t hash;
     size_t at;
 
-    if (newest_ms < list->since_ms || !fits(list, metric))
+    if (newest_ms < list->since_ms || !matches(list, metric))
         return;
-    number = metric_number(metric);
-    at = place_of(list, number);
-    if (number <= list->after || at > METRICS_A_PAGE ||
-        (at < list->count && list->found[at].number == number))
+    hash = metric_hash(metric);
+    at = index_of_hash(list, hash);
+    if (hash <= list->after || at > METRICS_PER_PAGE ||
+        (at < list->count && list->found[at].hash == hash))
         return;
-    if (list->count > METRICS_A_PAGE)
+    if (list->count > METRICS_PER_PAGE)
         message_free(&list->found[--list->count].metric->base);
     memmove(&list->found[at + 1], &list->found[at], (list->count - at) * sizeof *list->found);
     list->found[at] =
-        (struct listed_metric){number, (Cloudwatch__Metric *)message_copy(&metric->base)};
+        (struct listed_metric){hash, (Cloudwatch__Metric *)message_copy(&metric->base)};
     list->count++;
 }
 
@@ -117,23 +116,23 @@ void metric_list_end(struct metric_list *list, Cloudwatch__ListMetricsResponse *
 {
     size_t bytes = 0, count = 0;
 
-    while (count < list->count && count < METRICS_A_PAGE && bytes < METRIC_LIST_BYTES) {
+    while (count < list->count && count < METRICS_PER_PAGE && bytes < METRIC_LIST_BYTES) {
         Cloudwatch__Metric *metric = list->found[count++].metric;
 
         bytes += cloudwatch__metric__get_packed_size(metric);
         ADD(response, metrics, metric);
     }
     if (count < list->count)
-        response->next_token = page_token_seq(LISTING, list->found[count - 1].number);
+        response->next_token = page_token_seq(LISTING, list->found[count - 1].hash);
     for (; count < list->count; count++)
         message_free(&list->found[count].metric->base);
     list->count = 0;
 }
 
-/* ---- what several managers have */
+/* ---- merging the managers' pages */
 
-/* What a peer has sent may lack anything. */
-static bool is_whole(const Cloudwatch__Metric *metric)
+/* Any member may be missing from a peer's message. */
+static bool is_complete(const Cloudwatch__Metric *metric)
 {
     for (size_t i = 0; i < metric->n_dimensions; i++)
         if (!metric->dimensions[i]->name || !metric->dimensions[i]->value)
@@ -141,8 +140,9 @@ static bool is_whole(const Cloudwatch__Metric *metric)
     return metric->namespace_ && metric->metric_name;
 }
 
-/* Where the first page ends that others follow: what comes later is not known whole yet. */
-static uint64_t end_of(const Cloudwatch__ListMetricsResponse *const *pages, size_t count)
+/* Return the smallest hash at which any page was truncated. Metrics beyond it are not completely
+ * known yet. */
+static uint64_t truncation_point(const Cloudwatch__ListMetricsResponse *const *pages, size_t count)
 {
     uint64_t end = UINT64_MAX, last;
 
@@ -163,13 +163,13 @@ void metric_list_merge(const Cloudwatch__ListMetricsResponse *const *pages, size
 {
     const Cloudwatch__ListMetricsRequest all = CLOUDWATCH__LIST_METRICS_REQUEST__INIT;
     struct metric_list *list = mem_new(struct metric_list);
-    uint64_t end = end_of(pages, count);
+    uint64_t end = truncation_point(pages, count);
 
     metric_list_begin(list, &all, 0);
     for (size_t i = 0; i < count; i++)
         for (size_t n = 0; pages[i] && n < pages[i]->n_metrics; n++)
-            if (is_whole(pages[i]->metrics[n]) && metric_number(pages[i]->metrics[n]) <= end)
-                metric_list_take(list, pages[i]->metrics[n], 0);
+            if (is_complete(pages[i]->metrics[n]) && metric_hash(pages[i]->metrics[n]) <= end)
+                metric_list_add(list, pages[i]->metrics[n], 0);
     metric_list_end(list, out);
     if (!out->next_token && end != UINT64_MAX)
         out->next_token = page_token_seq(LISTING, end);

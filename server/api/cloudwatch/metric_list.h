@@ -1,11 +1,11 @@
 /*
- * Lists the metrics that ListMetrics asks for, among the series of one manager.
+ * Collects the metrics that match a ListMetrics request from one manager's series.
  *
- * Pages follow each other by the metrics' numbers (metric_number()), of which a manager answers the
- * smallest ones: so what several managers answer can be merged.
+ * Pages are ordered by metric_hash(), and each manager returns the metrics with the smallest
+ * hashes, so the responses of several managers can be merged.
  *
  *     metric_list_begin(&list, request, now_ms);
- *     for each series: metric_list_take(&list, metric, newest_ms);
+ *     for each series: metric_list_add(&list, metric, newest_ms);
  *     metric_list_end(&list, response);
  */
 #pragma once
@@ -17,37 +17,39 @@
 #include "proto/cloudwatch.pb-c.h"
 
 enum {
-    METRICS_A_PAGE = 500,          /* As in AWS. */
-    METRIC_LIST_BYTES = 512 << 10, /* Texts in one manager's answer, about. */
+    METRICS_PER_PAGE = 500,        /* As in AWS. */
+    METRIC_LIST_BYTES = 512 << 10, /* Approximate size limit of one manager's response. */
     METRIC_LIST_WORDS = 22,        /* A namespace, a name, and ten dimensions with values. */
 };
 
 struct listed_metric {
-    uint64_t number;
+    uint64_t hash;
     Cloudwatch__Metric *metric;
 };
 
 struct metric_list {
     const Cloudwatch__ListMetricsRequest *request;
-    uint64_t after;                                 /* Only metrics with greater numbers. */
-    uint64_t since_ms;                              /* Only what has had data since. */
-    struct listed_metric found[METRICS_A_PAGE + 1]; /* By number. */
+    uint64_t after;    /* Match only metrics with a greater hash. */
+    uint64_t since_ms; /* Match only metrics with data since this time. */
+    struct listed_metric found[METRICS_PER_PAGE + 1]; /* Sorted by hash. */
     size_t count;
 };
 
-/* The number behind which a page begins. False: the token is none of these. */
+/* Get the hash after which a page starts. Return false if the token is invalid. */
 bool metric_list_position(const char *token, uint64_t *out_after);
 
-/* Borrows the request, which is valid, until metric_list_end(). */
+/* Borrows `request`, which must have been validated, until metric_list_end(). */
 void metric_list_begin(struct metric_list *list, const Cloudwatch__ListMetricsRequest *request,
                        uint64_t now_ms);
-/* Texts that every metric that fits has; borrowed from the request. Returns their number. */
+/* Get strings that every matching metric contains, borrowed from the request. Return their
+ * count. */
 size_t metric_list_words(const struct metric_list *list, const char *out[METRIC_LIST_WORDS]);
-/* Copies what fits. The same metric may come again, as one that has several units does. */
-void metric_list_take(struct metric_list *list, const Cloudwatch__Metric *metric,
-                      uint64_t newest_ms);
+/* Copy the metric if it matches. The same metric may be passed again, for example when it has
+ * several units. */
+void metric_list_add(struct metric_list *list, const Cloudwatch__Metric *metric,
+                     uint64_t newest_ms);
 void metric_list_end(struct metric_list *list, Cloudwatch__ListMetricsResponse *response);
 
-/* Merge these pages into one, which is sorted by names. NULL: a manager did not answer. */
+/* Merge pages into one, sorted by name. A NULL page stands for a manager that did not respond. */
 void metric_list_merge(const Cloudwatch__ListMetricsResponse *const *pages, size_t count,
                        Cloudwatch__ListMetricsResponse *out);

@@ -1,5 +1,5 @@
 /*
- * A series of numbers: what a metric's statistic, or an expression, comes to in each period.
+ * A time series: the value of a metric's statistic, or of an expression, in each period.
  */
 #pragma once
 
@@ -8,13 +8,13 @@
 #include <stdlib.h>
 
 struct metric_point {
-    uint64_t at_ms; /* The beginning of its period. */
+    uint64_t at_ms; /* Start of the period. */
     double value;
-    double samples; /* From how many it comes; of an expression 0. */
+    double samples; /* Number of samples behind the value; 0 for an expression. */
 };
 
 struct metric_points {
-    struct metric_point *items; /* The oldest first. A period without samples has none. */
+    struct metric_point *items; /* Oldest first. A period without samples has no point. */
     size_t count;
 };
 

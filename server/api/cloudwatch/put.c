@@ -9,7 +9,8 @@ static uint64_t time_of(const Cloudwatch__MetricDatum *datum, uint64_t now_ms)
     return !datum->has_timestamp ? now_ms : datum->timestamp > 0 ? (uint64_t)datum->timestamp : 0;
 }
 
-size_t metric_data_untimely(const Cloudwatch__PutMetricDataRequest *request, uint64_t now_ms)
+size_t metric_data_first_out_of_range(const Cloudwatch__PutMetricDataRequest *request,
+                                      uint64_t now_ms)
 {
     size_t i = 0;
 
@@ -42,10 +43,10 @@ void metric_datum_set(const Cloudwatch__MetricDatum *datum, uint64_t now_ms,
         if (count > 0)
             metric_sets_add_value(out, at_s, datum->values[i], count);
     }
-    metric_sets_join(out, 0, 1);
+    metric_sets_aggregate(out, 0, 1);
 }
 
-bool metric_datum_is_whole(const Cloudwatch__MetricDatum *datum)
+bool metric_datum_is_complete(const Cloudwatch__MetricDatum *datum)
 {
     const Cloudwatch__StatisticSet *set = datum->statistic_values;
 

@@ -1,5 +1,5 @@
 /*
- * What a request to PutMetricData means: sets of samples.
+ * Converts a PutMetricData request to sample sets.
  */
 #pragma once
 
@@ -10,13 +10,15 @@
 #include "proto/cloudwatch.pb-c.h"
 #include "storage/metrics/set.h"
 
-/* The first datum whose time is more than two weeks before now, or two hours after it; the count of
- * data: there is none. Nothing of a request is kept that has one. */
-size_t metric_data_untimely(const Cloudwatch__PutMetricDataRequest *request, uint64_t now_ms);
+/* Return the index of the first datum more than two weeks in the past or two hours in the future,
+ * or the number of data if there is none. A request with such a datum is not stored at all. */
+size_t metric_data_first_out_of_range(const Cloudwatch__PutMetricDataRequest *request,
+                                      uint64_t now_ms);
 
-/* Append the datum's samples, as one set. now_ms: the time of a datum that has none. */
+/* Append the datum's samples as one set. `now_ms` is used if the datum has no timestamp. */
 void metric_datum_set(const Cloudwatch__MetricDatum *datum, uint64_t now_ms,
                       struct metric_sets *out);
 
-/* Has it all that a key is made of? Peers may send anything. */
-bool metric_datum_is_whole(const Cloudwatch__MetricDatum *datum);
+/* Return whether the datum has everything that a key needs. Data from peers is not trusted to be
+ * complete. */
+bool metric_datum_is_complete(const Cloudwatch__MetricDatum *datum);

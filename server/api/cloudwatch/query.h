@@ -1,5 +1,6 @@
 /*
- * The queries of GetMetricData, which alarms have, too: metrics and expressions by id. Pure.
+ * The queries of GetMetricData and of alarms: metrics and expressions, identified by id. Pure
+ * functions.
  */
 #pragma once
 
@@ -14,26 +15,26 @@ struct metric_queries {
     size_t count;
 };
 
-/* Refuse queries that cannot be worked out: ids, periods, statistics, expressions. `member` is what
- * the request calls them. */
+/* Refuse queries with invalid ids, periods, statistics or expressions. `member` is the list's name
+ * in the request. */
 void check_metric_queries(struct check *check, const char *member, struct metric_queries queries);
-/* A length of periods: 1, 5, 10, 20, 30 or whole minutes. */
+/* A period must be 1, 5, 10, 20 or 30 seconds, or whole minutes. */
 void check_period(struct check *check, const char *member, int32_t period_s);
 
-/* Is a query's data part of the answer? */
+/* Return whether the query's data is part of the response. */
 static inline bool metric_query_is_returned(const Cloudwatch__MetricDataQuery *query)
 {
     return !query->has_return_data || query->return_data;
 }
 
-/* The range of a metric's periods that begin in [from_ms, to_ms). They are counted from from_ms,
- * which is rounded down to a whole minute; to 5 minutes and an hour if there are no shorter periods
- * any more; or to the period, if that is below a minute. */
+/* Return the range of periods that start in [from_ms, to_ms). Periods are counted from `from_ms`,
+ * rounded down to a whole minute; to 5 minutes or an hour if finer data is no longer retained; or
+ * to the period, if that is shorter than a minute. */
 struct metric_range metric_range_of(uint64_t from_ms, uint64_t to_ms, uint32_t period_s,
                                     uint64_t now_ms);
 
-/* Work out all queries whose data is returned, and those that they need. sets: of each query that
- * is of a metric, by the range above. Gives a value for each query in `out`, which is empty of
- * those that were not needed. Gives a sentence that says what is wrong, or NULL. */
+/* Evaluate all queries whose data is returned, and those that they depend on. `sets` holds each
+ * metric query's samples for the range above. `out` receives one value per query, which the caller
+ * releases; unneeded ones stay empty. Return NULL, or an error message that the caller frees. */
 char *metric_queries_evaluate(struct metric_queries queries, const struct metric_sets *sets,
                               uint64_t from_ms, uint64_t to_ms, struct math_value *out);

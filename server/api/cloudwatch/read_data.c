@@ -1,4 +1,4 @@
-/* Answers to requests that read samples, of what all managers have. */
+/* Builds the GetMetricStatistics and GetMetricData responses from the samples of all managers. */
 #include <math.h>
 #include <string.h>
 
@@ -29,8 +29,8 @@ static void set_statistic(const Cloudwatch__GetMetricStatisticsRequest *request,
 
     if (!metric_statistic_parse(name, &statistic))
         return;
-    metric_statistic_for(&statistic, request->namespace_, request->metric_name,
-                         (uint32_t)request->period);
+    metric_statistic_adjust(&statistic, request->namespace_, request->metric_name,
+                            (uint32_t)request->period);
     if (!metric_statistic_of(&statistic, set, &value))
         return;
     switch (statistic.kind) {
@@ -68,8 +68,9 @@ static void add_datapoint(const Cloudwatch__GetMetricStatisticsRequest *request,
         set_statistic(request, point, request->statistics[i], set);
     for (size_t i = 0; i < request->n_extended_statistics; i++)
         set_statistic(request, point, request->extended_statistics[i], set);
+    /* There is no histogram to compute percentiles from. */
     if (request->n_extended_statistics > 0 && point->n_extended_statistics == 0)
-        cloudwatch__datapoint__free_unpacked(point, NULL); /* The spread is not known. */
+        cloudwatch__datapoint__free_unpacked(point, NULL);
     else
         ADD(out, datapoints, point);
 }
@@ -78,7 +79,7 @@ int render_get_metric_statistics(struct render *render)
 {
     const Cloudwatch__GetMetricStatisticsRequest *request = render->request;
     Cloudwatch__GetMetricStatisticsResponse *response = render->response;
-    int r = check_parts(render);
+    int r = check_manager_responses(render);
     const char *unit;
 
     response->label = r == 0 ? mem_string(request->metric_name) : NULL;
@@ -94,7 +95,8 @@ int render_get_metric_statistics(struct render *render)
 
 /* ---- GetMetricData */
 
-/* As in CloudWatch, the statistic is added if the request has another of that metric. Gives. */
+/* As in CloudWatch, the label includes the statistic if the request has another statistic of the
+ * same metric. The caller frees the result. */
 static char *label_of(const Cloudwatch__GetMetricDataRequest *request,
                       const Cloudwatch__MetricDataQuery *query)
 {
@@ -116,14 +118,14 @@ static void add_result(const Cloudwatch__GetMetricDataRequest *request, size_t q
                        const struct math_series *series, bool is_last,
                        Cloudwatch__GetMetricDataResponse *out)
 {
-    const Cloudwatch__MetricDataQuery *asked = request->metric_data_queries[query];
+    const Cloudwatch__MetricDataQuery *data_query = request->metric_data_queries[query];
     Cloudwatch__MetricDataResult *result = mem_new(Cloudwatch__MetricDataResult);
     size_t count = series->points.count;
     bool is_ascending = data_is_ascending(request);
 
     cloudwatch__metric_data_result__init(result);
-    result->id = mem_string(asked->id);
-    result->label = label_of(request, asked);
+    result->id = mem_string(data_query->id);
+    result->label = label_of(request, data_query);
     result->status_code = mem_string(is_last ? "Complete" : "PartialData");
     result->timestamps = mem_new_array(int64_t, count + 1);
     result->values = mem_new_array(double, count + 1);
@@ -137,7 +139,7 @@ static void add_result(const Cloudwatch__GetMetricDataRequest *request, size_t q
     ADD(out, metric_data_results, result);
 }
 
-/* The samples of each query, whoever has them. */
+/* Merge each query's samples from all managers. */
 static struct metric_sets *merge_all(const struct render *render, size_t count)
 {
     struct metric_sets *sets = mem_new_array(struct metric_sets, count + 1);
@@ -166,19 +168,19 @@ int render_get_metric_data(struct render *render)
     struct math_value *values;
     struct metric_sets *sets;
     struct data_page page;
-    char *why;
-    int r = check_parts(render);
+    char *error;
+    int r = check_manager_responses(render);
 
     if (r != 0)
         return render_up(r);
     data_page_find(request, &page);
     sets = merge_all(render, queries.count);
     values = mem_new_array(struct math_value, queries.count + 1);
-    why = metric_queries_evaluate(queries, sets, page.from_ms - page.from_ms % 60000, page.to_ms,
-                                  values);
-    if (why)
+    error = metric_queries_evaluate(queries, sets, page.from_ms - page.from_ms % 60000, page.to_ms,
+                                    values);
+    if (error)
         r = render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                          "Error in an expression: %s.", why);
+                          "Error in an expression: %s.", error);
     else
         add_results(request, values, &page, render->response);
     for (size_t i = 0; i < queries.count; i++) {
@@ -187,6 +189,6 @@ int render_get_metric_data(struct render *render)
     }
     free(values);
     free(sets);
-    free(why);
+    free(error);
     return render_up(r);
 }

@@ -7,13 +7,13 @@
 void samples_reduce(struct metric_sets *sets, const struct metric_statistic *statistics,
                     size_t count)
 {
-    bool sum = false, spread = false, min = false, max = false;
+    bool sum = false, histogram = false, min = false, max = false;
 
     for (size_t i = 0; i < count; i++) {
         enum statistic_kind kind = statistics[i].kind;
 
         sum |= kind == STATISTIC_SUM || kind == STATISTIC_AVERAGE;
-        spread |= kind == STATISTIC_PERCENTILE;
+        histogram |= kind == STATISTIC_PERCENTILE;
         min |= kind == STATISTIC_MINIMUM;
         max |= kind == STATISTIC_MAXIMUM;
     }
@@ -21,9 +21,9 @@ void samples_reduce(struct metric_sets *sets, const struct metric_statistic *sta
         struct metric_set *set = &sets->items[i];
 
         set->sum = sum ? set->sum : 0;
-        set->min = min || spread ? set->min : 0;
-        set->max = max || spread ? set->max : 0;
-        if (!spread) {
+        set->min = min || histogram ? set->min : 0;
+        set->max = max || histogram ? set->max : 0;
+        if (!histogram) {
             free(set->buckets);
             set->buckets = NULL;
             set->bucket_count = 0;
@@ -45,11 +45,12 @@ void samples_add(Metrics__Samples *samples, uint32_t query, const char *unit,
     series->unit = unit ? mem_string(unit) : NULL;
     columns_append(sets, &packed);
     series->has_sets = true;
-    series->sets = (ProtobufCBinaryData){packed.len, packed.base}; /* Moved. */
+    /* Ownership of the buffer moves to `series`. */
+    series->sets = (ProtobufCBinaryData){packed.len, packed.base};
     ADD(samples, series, series);
 }
 
-static bool is_of(const Metrics__Series *series, uint32_t query, const char *unit)
+static bool series_matches(const Metrics__Series *series, uint32_t query, const char *unit)
 {
     return series->has_query && series->query == query && !series->unit == !unit &&
            (!unit || strcmp(series->unit, unit) == 0);
@@ -65,7 +66,7 @@ void samples_merge(const struct manager_part *parts, size_t count, uint32_t quer
             scope(metric_sets_fini) struct metric_sets sets = {0};
             const Metrics__Series *series = samples->series[n];
 
-            if (is_of(series, query, unit) &&
+            if (series_matches(series, query, unit) &&
                 columns_read((struct bytes){series->sets.data, series->sets.len}, &sets))
                 metric_sets_merge(out, &sets);
         }

@@ -1,6 +1,6 @@
 /*
- * What managers tell each other of samples (proto/metrics.proto): one packs what its store has for
- * a request, and whoever was asked merges them.
+ * Exchange of samples between managers (proto/metrics.proto): each packs what its store has for a
+ * request, and the manager that received the request merges the results.
  */
 #pragma once
 
@@ -10,15 +10,16 @@
 #include "server/api/render.h"
 #include "storage/metrics/set.h"
 
-/* What a statistic needs of sets: the rest is not sent. */
+/* Clear the fields of the sets that these statistics do not need, so that they are not sent. */
 void samples_reduce(struct metric_sets *sets, const struct metric_statistic *statistics,
                     size_t count);
 
-/* Add the sets of a query, in this unit; unit NULL: in all. None if there are none. */
+/* Add a query's sets in this unit, or in all units if `unit` is NULL. Does nothing if there are no
+ * sets. */
 void samples_add(Metrics__Samples *samples, uint32_t query, const char *unit,
                  const struct metric_sets *sets);
 
-/* Append what all managers have for a query in this unit: for each period what the one says that
- * has most. What cannot be read is passed over. */
+/* Append all managers' data for a query in this unit. Each period is taken from the manager with
+ * the most samples. Unreadable data is skipped. */
 void samples_merge(const struct manager_part *parts, size_t count, uint32_t query, const char *unit,
                    struct metric_sets *out);

@@ -15,7 +15,7 @@ static const char *const names[] = {
     [STATISTIC_MAXIMUM] = "Maximum",
 };
 
-/* "p" and a number from 0 to 100 with up to ten decimals. */
+/* A percentile is "p" followed by a number from 0 to 100 with up to ten decimals. */
 static bool parse_percentile(const char *text, struct metric_statistic *out)
 {
     const char *number = text + 1;
@@ -39,31 +39,31 @@ bool metric_statistic_parse(const char *text, struct metric_statistic *out)
     return parse_percentile(text, out);
 }
 
-void metric_statistic_for(struct metric_statistic *statistic, const char *space, const char *metric,
-                          uint32_t period_s)
+void metric_statistic_adjust(struct metric_statistic *statistic, const char *namespace_name,
+                             const char *metric, uint32_t period_s)
 {
     uint32_t minutes = period_s > MINUTE_S ? period_s / MINUTE_S : 1;
 
-    if (space && metric && strcmp(space, QUEUE_METRICS) == 0 &&
+    if (namespace_name && metric && strcmp(namespace_name, QUEUE_METRICS) == 0 &&
         strncmp(metric, QUEUE_METRIC_GAUGE, strlen(QUEUE_METRIC_GAUGE)) == 0)
-        statistic->most_samples = minutes;
+        statistic->max_samples = minutes;
 }
 
 bool metric_statistic_of(const struct metric_statistic *statistic, const struct metric_set *set,
                          double *out)
 {
-    double most = statistic->most_samples;
-    bool has_more = most > 0 && set->count > most;
+    double max_samples = statistic->max_samples;
+    bool has_more = max_samples > 0 && set->count > max_samples;
 
     switch (statistic->kind) {
     case STATISTIC_SAMPLE_COUNT:
-        *out = has_more ? most : set->count;
+        *out = has_more ? max_samples : set->count;
         return true;
     case STATISTIC_AVERAGE:
         *out = set->count > 0 ? set->sum / set->count : 0;
         return set->count > 0;
     case STATISTIC_SUM:
-        *out = has_more ? set->sum * most / set->count : set->sum;
+        *out = has_more ? set->sum * max_samples / set->count : set->sum;
         return true;
     case STATISTIC_MINIMUM:
         *out = set->min;
@@ -83,7 +83,7 @@ void check_statistic(struct check *check, const char *member, const char *text)
 
     if (text && !metric_statistic_parse(text, &statistic))
         check_parameter(check,
-                        "%s " QUOTED " is not supported by Cais: it has SampleCount, "
-                        "Average, Sum, Minimum, Maximum, and percentiles such as p99.9.",
+                        "%s " QUOTED " is not supported by Cais: use SampleCount, Average, Sum, "
+                                     "Minimum, Maximum, or a percentile such as p99.9.",
                         member, text);
 }

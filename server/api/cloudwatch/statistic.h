@@ -1,5 +1,5 @@
 /*
- * A statistic by its name, as requests have it: "Average", or "p99.9".
+ * Parses and computes statistics as requests name them, such as "Average" or "p99.9".
  */
 #pragma once
 
@@ -20,20 +20,22 @@ enum statistic_kind {
 struct metric_statistic {
     enum statistic_kind kind;
     double percent;
-    double most_samples; /* More than these count as so many of their mean; 0: all count. */
+    /* More samples than this count as this many samples of their mean. 0 means no limit. */
+    double max_samples;
 };
 
-/* False: it is none of these. CloudWatch has others, such as trimmed means. */
+/* Return false for an unsupported statistic, such as CloudWatch's trimmed means. */
 bool metric_statistic_parse(const char *text, struct metric_statistic *out);
 
-/* Say what the statistic is of. SQS has one sample of a queue's depth a minute, and people take its
- * Sum for the depth. Cais has more, so they count as one for each minute of the period. */
-void metric_statistic_for(struct metric_statistic *statistic, const char *space, const char *metric,
-                          uint32_t period_s);
+/* Adjust the statistic for a specific metric. SQS samples a queue's depth once a minute, so users
+ * treat its Sum as the depth. Cais samples more often, so its samples count as one per minute of
+ * the period. */
+void metric_statistic_adjust(struct metric_statistic *statistic, const char *namespace_name,
+                             const char *metric, uint32_t period_s);
 
-/* False: the set does not say it. */
+/* Return false if the statistic cannot be computed from the set. */
 bool metric_statistic_of(const struct metric_statistic *statistic, const struct metric_set *set,
                          double *out);
 
-/* Refuse what is no statistic that Cais has. NULL is fine. */
+/* Refuse a statistic that Cais does not support. NULL is accepted. */
 void check_statistic(struct check *check, const char *member, const char *text);

@@ -1,4 +1,4 @@
-/* Requests that read samples (cloudwatch.proto). */
+/* Validates GetMetricStatistics and GetMetricData requests (cloudwatch.proto). */
 #include <string.h>
 
 #include "server/api/cloudwatch/api.h"
@@ -8,10 +8,10 @@
 #include "server/api/cloudwatch/statistic.h"
 
 enum { /* As in AWS. */
-       POINTS_MOST = 100800,
-       DATAPOINTS_MOST = 1440, /* Of GetMetricStatistics. */
-       STATISTICS_MOST = 5,
-       EXTENDED_MOST = 10,
+       POINTS_MAX = 100800,
+       DATAPOINTS_MAX = 1440, /* Limit for GetMetricStatistics. */
+       STATISTICS_MAX = 5,
+       EXTENDED_MAX = 10,
 };
 
 static void check_times(struct check *check, bool has_start, int64_t start, bool has_end,
@@ -28,88 +28,88 @@ static void check_times(struct check *check, bool has_start, int64_t start, bool
 /* ---- GetMetricStatistics */
 
 static void check_statistics(struct check *check,
-                             const Cloudwatch__GetMetricStatisticsRequest *asked)
+                             const Cloudwatch__GetMetricStatisticsRequest *params)
 {
     struct metric_statistic statistic;
 
-    if ((asked->n_statistics > 0) == (asked->n_extended_statistics > 0))
+    if ((params->n_statistics > 0) == (params->n_extended_statistics > 0))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                     "Statistics or ExtendedStatistics has to be there, and not both.");
-    if (asked->n_statistics > STATISTICS_MOST || asked->n_extended_statistics > EXTENDED_MOST)
-        check_parameter(check, "There can be %d Statistics or %d ExtendedStatistics at most.",
-                        STATISTICS_MOST, EXTENDED_MOST);
-    for (size_t i = 0; i < asked->n_statistics; i++) {
-        check_statistic(check, "Statistics", asked->statistics[i]);
-        if (*asked->statistics[i] == 'p')
-            check_parameter(check, "The percentile " QUOTED " belongs to ExtendedStatistics.",
-                            asked->statistics[i]);
+                     "Exactly one of Statistics and ExtendedStatistics must be specified.");
+    if (params->n_statistics > STATISTICS_MAX || params->n_extended_statistics > EXTENDED_MAX)
+        check_parameter(check, "At most %d Statistics or %d ExtendedStatistics can be specified.",
+                        STATISTICS_MAX, EXTENDED_MAX);
+    for (size_t i = 0; i < params->n_statistics; i++) {
+        check_statistic(check, "Statistics", params->statistics[i]);
+        if (*params->statistics[i] == 'p')
+            check_parameter(check, "The percentile " QUOTED " belongs in ExtendedStatistics.",
+                            params->statistics[i]);
     }
-    for (size_t i = 0; i < asked->n_extended_statistics; i++) {
-        const char *text = asked->extended_statistics[i];
+    for (size_t i = 0; i < params->n_extended_statistics; i++) {
+        const char *text = params->extended_statistics[i];
 
         check_statistic(check, "ExtendedStatistics", text);
         if (metric_statistic_parse(text, &statistic) && statistic.kind != STATISTIC_PERCENTILE)
-            check_parameter(check, QUOTED " belongs to Statistics.", text);
+            check_parameter(check, QUOTED " belongs in Statistics.", text);
     }
 }
 
-static void check_size(struct check *check, const Cloudwatch__GetMetricStatisticsRequest *asked)
+static void check_size(struct check *check, const Cloudwatch__GetMetricStatisticsRequest *params)
 {
-    int64_t span_s = (asked->end_time - asked->start_time) / 1000;
+    int64_t span_s = (params->end_time - params->start_time) / 1000;
 
-    if (!check->problem && span_s / asked->period > DATAPOINTS_MOST)
+    if (!check->problem && span_s / params->period > DATAPOINTS_MAX)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_CONFLICT,
                      "You have requested up to %lld datapoints, which exceeds the limit of %d. You "
                      "may reduce the datapoints requested by increasing Period, or decreasing the "
                      "time range.",
-                     (long long)(span_s / asked->period), DATAPOINTS_MOST);
+                     (long long)(span_s / params->period), DATAPOINTS_MAX);
 }
 
 void validate_get_metric_statistics(struct check *check, const void *request)
 {
-    const Cloudwatch__GetMetricStatisticsRequest *asked = request;
+    const Cloudwatch__GetMetricStatisticsRequest *params = request;
 
-    if (!asked->namespace_)
+    if (!params->namespace_)
         check_missing(check, "", "Namespace");
-    if (!asked->metric_name)
+    if (!params->metric_name)
         check_missing(check, "", "MetricName");
-    check_metric_namespace(check, asked->namespace_);
-    check_metric_name(check, "", asked->metric_name);
-    check_dimensions(check, "", asked->n_dimensions, asked->dimensions);
-    check_times(check, asked->has_start_time, asked->start_time, asked->has_end_time,
-                asked->end_time);
-    if (!asked->has_period)
+    check_metric_namespace(check, params->namespace_);
+    check_metric_name(check, "", params->metric_name);
+    check_dimensions(check, "", params->n_dimensions, params->dimensions);
+    check_times(check, params->has_start_time, params->start_time, params->has_end_time,
+                params->end_time);
+    if (!params->has_period)
         check_missing(check, "", "Period");
-    check_period(check, "Period", asked->period);
-    check_unit(check, "", asked->unit);
-    check_statistics(check, asked);
-    check_size(check, asked);
+    check_period(check, "Period", params->period);
+    check_unit(check, "", params->unit);
+    check_statistics(check, params);
+    check_size(check, params);
 }
 
 /* ---- GetMetricData */
 
 void validate_get_metric_data(struct check *check, const void *request)
 {
-    const Cloudwatch__GetMetricDataRequest *asked = request;
+    const Cloudwatch__GetMetricDataRequest *params = request;
     uint64_t number;
 
-    if (asked->n_metric_data_queries == 0)
+    if (params->n_metric_data_queries == 0)
         check_missing(check, "", "MetricDataQueries");
-    check_times(check, asked->has_start_time, asked->start_time, asked->has_end_time,
-                asked->end_time);
-    if (asked->scan_by && strcmp(asked->scan_by, "TimestampDescending") != 0 &&
-        strcmp(asked->scan_by, "TimestampAscending") != 0)
+    check_times(check, params->has_start_time, params->start_time, params->has_end_time,
+                params->end_time);
+    if (params->scan_by && strcmp(params->scan_by, "TimestampDescending") != 0 &&
+        strcmp(params->scan_by, "TimestampAscending") != 0)
         check_parameter(check,
                         "The value " QUOTED " for parameter ScanBy is neither "
                         "TimestampDescending nor TimestampAscending.",
-                        asked->scan_by);
-    check_range(check, "MaxDatapoints", asked->has_max_datapoints, asked->max_datapoints, 1,
-                POINTS_MOST);
-    if (asked->next_token && !data_page_number(asked->next_token, &number))
+                        params->scan_by);
+    check_range(check, "MaxDatapoints", params->has_max_datapoints, params->max_datapoints, 1,
+                POINTS_MAX);
+    if (params->next_token && !data_page_number(params->next_token, &number))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "The parameter NextToken is none that GetMetricData has given.");
+                     "The parameter NextToken is not a valid GetMetricData token.");
     if (!check->problem)
         check_metric_queries(
             check, "MetricDataQueries",
-            (struct metric_queries){asked->metric_data_queries, asked->n_metric_data_queries});
+            (struct metric_queries){params->metric_data_queries, params->n_metric_data_queries});
 }

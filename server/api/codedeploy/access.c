@@ -1,6 +1,6 @@
-/* What CodeDeploy's operations need of policies: the deployment groups or applications that a
- * request names, also by a deployment's id, and iam:PassRole for a group's role and for those of
- * the tasks that a deployment starts. */
+/* IAM requirements of CodeDeploy operations: the deployment groups or applications that a request
+ * names, directly or through a deployment id, and iam:PassRole for a group's role and for the roles
+ * of the tasks that a deployment starts. */
 #include <string.h>
 
 #include "proto/base/err.h"
@@ -13,7 +13,8 @@
 #include "server/api/ecs/api.h"
 #include "server/api/text.h"
 
-/* Groups are asked about with their application, and applications alone. group may be NULL. */
+/* Require access to a group within its application, or to the application itself if `group` is
+ * NULL. */
 static int need_named(struct access *access, const char *application, const char *group)
 {
     scope(code_application_record_free) State__CodeApplication *owner = NULL;
@@ -45,8 +46,8 @@ static int need_of_deployment(struct access *access, const char *id)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* The groups that a request names in its application, or else that itself. */
-static int need_in(struct access *access, const char *application)
+/* Require access to the groups that the request names, or to the application if it names none. */
+static int need_in_application(struct access *access, const char *application)
 {
     static const char *const paths[] = {"deployment_group_name", "deployment_group_names",
                                         "current_deployment_group_name",
@@ -97,9 +98,9 @@ int access_code_deploy(struct access *access)
         const char *path;
         int (*need)(struct access *access, const char *value);
     } members[] = {
-        {"application_name", need_in},
-        {"application_names", need_in},
-        {"new_application_name", need_in},
+        {"application_name", need_in_application},
+        {"application_names", need_in_application},
+        {"new_application_name", need_in_application},
         {"deployment_id", need_of_deployment},
         {"deployment_ids", need_of_deployment},
         {"resource_arn", need_tagged},

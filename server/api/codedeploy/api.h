@@ -2,8 +2,8 @@
  * The operations and commands of CodeDeploy: blue/green deployments of ECS services with the
  * deployment controller CODE_DEPLOY. operations.c has a row for each.
  *
- * A deployment is a service deployment of ECS that shifts traffic (ecs/deployment): what the
- * deployment group says becomes its strategy, and how it goes is read from its record.
+ * A deployment is implemented as a traffic-shifting ECS service deployment (ecs/deployment). The
+ * deployment group's settings become its strategy, and its progress is read from its record.
  */
 #pragma once
 
@@ -11,11 +11,11 @@
 
 extern const struct api_definition code_deploy_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_create_application;
 validate_operation validate_update_application;
-validate_operation validate_code_application; /* Those that name an application, and no more. */
-validate_operation validate_list_code_names;  /* Those that have nothing but a page. */
+validate_operation validate_code_application; /* For requests that only name an application. */
+validate_operation validate_list_code_names;  /* For requests that only have a page token. */
 validate_operation validate_batch_get_applications;
 validate_operation validate_create_deployment_group;
 validate_operation validate_update_deployment_group;
@@ -36,10 +36,10 @@ validate_operation validate_tag_code_resource;
 validate_operation validate_untag_code_resource;
 validate_operation validate_list_tags_of_code_resource;
 
-/* Builds the command: with ids, and of a deployment the AppSpec as app_spec_read() reads it. */
+/* Build the command, adding ids and, for a deployment, the AppSpec parsed by app_spec_read(). */
 command_builder build_change_code_deploy;
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers: fill the response from the tables (render.h). */
 int render_get_application(struct render *render);
 int render_list_applications(struct render *render);
 int render_batch_get_applications(struct render *render);
@@ -56,11 +56,11 @@ int render_list_deployment_targets(struct render *render);
 int render_batch_get_deployment_targets(struct render *render);
 int render_list_tags_of_code_resource(struct render *render);
 
-/* What operations need of policies (access.h). */
-access_asker access_code_deploy;
+/* IAM permissions that the operations require (access.h). */
+access_collector access_code_deploy;
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a command from the Raft log to the tables (state/apply_internal.h). */
 command_applier apply_change_code_deploy;
 
-/* Compares deployments with the service deployments that they began. */
+/* Check deployments against the service deployments that they started. */
 int check_code_deploy(struct tables_check *check);

@@ -1,5 +1,5 @@
 /*
- * AppSpec files of ECS deployments: JSON, or YAML, as people save them.
+ * Parses the AppSpec file of an ECS deployment, in JSON or YAML.
  *
  *     version: 0.0
  *     Resources:
@@ -14,6 +14,6 @@
 #include "proto/base/bytes.h"
 #include "proto/command.pb-c.h"
 
-/* Members may be written in any case. Gives; NULL: the text is no such AppSpec, and *out_problem
- * says why; gives that. */
+/* Member names are case-insensitive. Return the AppSpec, or NULL with an error message in
+ * *out_problem. The caller frees either. */
 Command__AppSpec *app_spec_read(struct bytes text, char **out_problem);

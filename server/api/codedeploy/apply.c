@@ -1,5 +1,5 @@
-/* ChangeCodeDeploy: applies the changes that CodeDeploy's operations ask for, and answers them.
- * Those of deployments are in apply_deployment.c. */
+/* ChangeCodeDeploy: applies CodeDeploy's write operations and builds their responses. Operations on
+ * deployments are in apply_deployment.c. */
 #include "server/api/codedeploy/apply.h"
 
 #include <errno.h>
@@ -15,7 +15,7 @@
 
 enum { UUID_CHARS = 36 };
 
-/* ---- finding */
+/* ---- lookups */
 
 int find_code_application(struct apply *a, const char *name, State__CodeApplication **out)
 {
@@ -38,13 +38,13 @@ int find_deployment_group(struct apply *a, const State__CodeApplication *applica
 
 /* ---- applications */
 
-static int check_free(struct apply *a, const char *name)
+static int check_name_unused(struct apply *a, const char *name)
 {
     scope(code_application_record_free) State__CodeApplication *other = NULL;
     int r = table_code_application(a->txn, name, &other);
 
     return r == 0  ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_APPLICATION_EXISTS,
-                                  "The application %.100s exists already.", name)
+                                  "The application %.100s already exists.", name)
            : r > 0 ? 0
                    : err_up(r);
 }
@@ -58,8 +58,8 @@ static int create_application(struct apply *a, const Command__ChangeCodeDeploy *
 
     if (!code_name_is_valid(request->application_name) || strlen(body->id) != UUID_CHARS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_APPLICATION_NAME,
-                            "The application has no valid name.");
-    r = check_free(a, request->application_name);
+                            "The application name is missing or invalid.");
+    r = check_name_unused(a, request->application_name);
     if (r == 0)
         r = quota_check(a, TABLE_CODE_APPLICATION);
     if (r != 0)
@@ -86,7 +86,7 @@ static int update_application(struct apply *a, const Codedeploy__UpdateApplicati
     if (!code_name_is_valid(request->new_application_name) ||
         strcmp(request->new_application_name, record->name) == 0)
         return 0;
-    r = check_free(a, request->new_application_name);
+    r = check_name_unused(a, request->new_application_name);
     if (r != 0)
         return out_up(r);
     r = table_del_code_application(a->txn, record);
@@ -94,7 +94,7 @@ static int update_application(struct apply *a, const Codedeploy__UpdateApplicati
     return r < 0 ? err_up(r) : err_up(table_put_code_application(a->txn, record));
 }
 
-/* One that is not there is deleted, as in CodeDeploy. Its deployments go on. */
+/* As in CodeDeploy, deleting a nonexistent application succeeds. Running deployments continue. */
 static int delete_application(struct apply *a, const Codedeploy__DeleteApplicationRequest *request)
 {
     Codedeploy__DeleteApplicationResponse response = CODEDEPLOY__DELETE_APPLICATION_RESPONSE__INIT;
@@ -131,13 +131,13 @@ int find_group_service(struct apply *a, const Codedeploy__CreateDeploymentGroupR
     return out_up(r);
 }
 
-struct sharing {
+struct service_search {
     const Codedeploy__ECSService *service;
     const char *group_id;
     bool found;
 };
 
-/* The last part of a name or ARN. */
+/* Return the last component of a name or ARN. */
 static const char *short_name(const char *text)
 {
     const char *slash = strrchr(text, '/');
@@ -147,20 +147,21 @@ static const char *short_name(const char *text)
 
 static int compare_service(void *context, const State__DeploymentGroup *record)
 {
-    struct sharing *sharing = context;
+    struct service_search *service_search = context;
     const Codedeploy__ECSService *other = record->spec->ecs_services[0];
 
-    sharing->found |=
-        strcmp(record->id, sharing->group_id) != 0 &&
-        strcmp(short_name(other->service_name), short_name(sharing->service->service_name)) == 0 &&
-        strcmp(short_name(other->cluster_name), short_name(sharing->service->cluster_name)) == 0;
-    return sharing->found;
+    service_search->found |= strcmp(record->id, service_search->group_id) != 0 &&
+                             strcmp(short_name(other->service_name),
+                                    short_name(service_search->service->service_name)) == 0 &&
+                             strcmp(short_name(other->cluster_name),
+                                    short_name(service_search->service->cluster_name)) == 0;
+    return service_search->found;
 }
 
 /* Refuse a group that cannot deploy its service. */
 static int check_group(struct apply *a, const State__DeploymentGroup *group)
 {
-    struct sharing sharing = {.group_id = group->id};
+    struct service_search service_search = {.group_id = group->id};
     struct check check = {0};
     struct loaded *service;
     int r;
@@ -171,19 +172,19 @@ static int check_group(struct apply *a, const State__DeploymentGroup *group)
         problem_free(check.problem);
         return APPLY_REFUSED;
     }
-    sharing.service = group->spec->ecs_services[0];
+    service_search.service = group->spec->ecs_services[0];
     r = find_group_service(a, group->spec, &service);
     if (r == 0)
-        r = table_deployment_groups(a->txn, "", "", compare_service, &sharing);
-    if (r == 0 && sharing.found)
+        r = table_deployment_groups(a->txn, "", "", compare_service, &service_search);
+    if (r == 0 && service_search.found)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVICE_MAPPING_LIMIT,
-                            "The service %.255s belongs to another deployment group already.",
-                            sharing.service->service_name);
+                            "The service %.255s already belongs to another deployment group.",
+                            service_search.service->service_name);
     return out_up(r);
 }
 
-static int check_free_group(struct apply *a, const State__CodeApplication *application,
-                            const char *name)
+static int check_group_name_unused(struct apply *a, const State__CodeApplication *application,
+                                   const char *name)
 {
     scope(deployment_group_record_free) State__DeploymentGroup *other = NULL;
     int r = table_deployment_group(a->txn, application->id, name, &other);
@@ -194,7 +195,7 @@ static int check_free_group(struct apply *a, const State__CodeApplication *appli
         return code_name_is_valid(name)
                    ? 0
                    : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_DEPLOYMENT_GROUP_NAME,
-                                  "The deployment group has no valid name.");
+                                  "The deployment group name is missing or invalid.");
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_GROUP_EXISTS,
                         "Deployment group name already exists: %.100s", name);
 }
@@ -209,7 +210,7 @@ static int create_group(struct apply *a, const Command__ChangeCodeDeploy *body)
     int r = find_code_application(a, request->application_name, &application);
 
     if (r == 0)
-        r = check_free_group(a, application, request->deployment_group_name);
+        r = check_group_name_unused(a, application, request->deployment_group_name);
     if (r == 0)
         r = quota_check(a, TABLE_DEPLOYMENT_GROUP);
     if (r != 0)
@@ -220,7 +221,7 @@ static int create_group(struct apply *a, const Command__ChangeCodeDeploy *body)
     text_set(&record->application_id, application->id);
     record->created_ms = a->now_ms;
     record->spec = (Codedeploy__CreateDeploymentGroupRequest *)message_copy(&request->base);
-    deployment_group_complete(record->spec);
+    deployment_group_set_defaults(record->spec);
     r = check_group(a, record);
     if (r != 0)
         return out_up(r);
@@ -229,36 +230,36 @@ static int create_group(struct apply *a, const Command__ChangeCodeDeploy *body)
     return err_up(table_put_deployment_group(a->txn, record));
 }
 
-/* Put a member of the request in the place of the group's. Copies. */
-static void take_message(ProtobufCMessage **member, const ProtobufCMessage *asked)
+/* Replace the group's member with a copy of the request's, if the request has one. */
+static void override_message(ProtobufCMessage **member, const ProtobufCMessage *requested)
 {
-    if (!asked)
+    if (!requested)
         return;
     message_free(*member);
-    *member = message_copy(asked);
+    *member = message_copy(requested);
 }
 
-static void take_text(char **member, const char *asked)
+static void override_string(char **member, const char *requested)
 {
-    if (asked)
-        message_set_text(member, mem_string(asked));
+    if (requested)
+        message_set_text(member, mem_string(requested));
 }
 
-#define TAKE(member)                                                                               \
-    take_message((ProtobufCMessage **)(void *)&spec->member,                                       \
-                 (const ProtobufCMessage *)(const void *)request->member)
+#define OVERRIDE(member)                                                                           \
+    override_message((ProtobufCMessage **)(void *)&spec->member,                                   \
+                     (const ProtobufCMessage *)(const void *)request->member)
 
-static void take_update(Codedeploy__CreateDeploymentGroupRequest *spec,
-                        const Codedeploy__UpdateDeploymentGroupRequest *request)
+static void merge_update(Codedeploy__CreateDeploymentGroupRequest *spec,
+                         const Codedeploy__UpdateDeploymentGroupRequest *request)
 {
-    take_text(&spec->deployment_group_name, request->new_deployment_group_name);
-    take_text(&spec->deployment_config_name, request->deployment_config_name);
-    take_text(&spec->service_role_arn, request->service_role_arn);
-    take_text(&spec->outdated_instances_strategy, request->outdated_instances_strategy);
-    TAKE(auto_rollback_configuration);
-    TAKE(deployment_style);
-    TAKE(blue_green_deployment_configuration);
-    TAKE(load_balancer_info);
+    override_string(&spec->deployment_group_name, request->new_deployment_group_name);
+    override_string(&spec->deployment_config_name, request->deployment_config_name);
+    override_string(&spec->service_role_arn, request->service_role_arn);
+    override_string(&spec->outdated_instances_strategy, request->outdated_instances_strategy);
+    OVERRIDE(auto_rollback_configuration);
+    OVERRIDE(deployment_style);
+    OVERRIDE(blue_green_deployment_configuration);
+    OVERRIDE(load_balancer_info);
     if (request->n_ecs_services == 0)
         return;
     for (size_t i = 0; i < spec->n_ecs_services; i++)
@@ -282,10 +283,10 @@ static int update_group(struct apply *a, const Codedeploy__UpdateDeploymentGroup
     if (r != 0)
         return out_up(r);
     before = (State__DeploymentGroup *)message_copy(&record->base);
-    take_update(record->spec, request);
-    deployment_group_complete(record->spec);
+    merge_update(record->spec, request);
+    deployment_group_set_defaults(record->spec);
     if (strcmp(record->spec->deployment_group_name, before->spec->deployment_group_name) != 0)
-        r = check_free_group(a, application, record->spec->deployment_group_name);
+        r = check_group_name_unused(a, application, record->spec->deployment_group_name);
     if (r == 0)
         r = check_group(a, record);
     if (r != 0)
@@ -295,7 +296,7 @@ static int update_group(struct apply *a, const Codedeploy__UpdateDeploymentGroup
     return r < 0 ? err_up(r) : err_up(table_put_deployment_group(a->txn, record));
 }
 
-/* As an application. */
+/* As with an application, deleting a nonexistent group succeeds. */
 static int delete_group(struct apply *a, const Codedeploy__DeleteDeploymentGroupRequest *request)
 {
     Codedeploy__DeleteDeploymentGroupResponse response =
@@ -315,10 +316,10 @@ static int delete_group(struct apply *a, const Codedeploy__DeleteDeploymentGroup
 
 /* ---- tags */
 
-/* What an ARN names: an application, and maybe its group. */
+/* The resource that an ARN names: an application, or one of its groups. */
 struct tagged {
     State__CodeApplication *application;
-    State__DeploymentGroup *group; /* NULL: the application itself. */
+    State__DeploymentGroup *group; /* NULL if the ARN names the application itself. */
 };
 
 static void tagged_fini(struct tagged *tagged)
@@ -422,6 +423,7 @@ int apply_change_code_deploy(struct apply *a, const void *message)
     case COMMAND__CHANGE_CODE_DEPLOY__REQUEST_UNTAG_RESOURCE:
         return out_up(untag(a, body->untag_resource));
     default:
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
+                            "The command has an unknown request type.");
     }
 }

@@ -1,16 +1,16 @@
 /*
- * What the files that apply ChangeCodeDeploy share.
+ * Declarations shared by the files that apply ChangeCodeDeploy.
  */
 #pragma once
 
 #include "server/api/codedeploy/tables_write.h"
 #include "server/api/state/apply_internal.h"
 
-/* Each gives, or refuses as CodeDeploy does. */
+/* Load a record that the caller frees, or refuse with CodeDeploy's error. */
 int find_code_application(struct apply *a, const char *name, State__CodeApplication **out);
 int find_deployment_group(struct apply *a, const State__CodeApplication *application,
                           const char *name, State__DeploymentGroup **out);
-/* The ACTIVE service that the group deploys. */
+/* Load the ACTIVE service that the group deploys. */
 int find_group_service(struct apply *a, const Codedeploy__CreateDeploymentGroupRequest *spec,
                        struct loaded **out);
 

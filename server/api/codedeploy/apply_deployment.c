@@ -1,6 +1,7 @@
 /*
- * CreateDeployment, StopDeployment, ContinueDeployment: what the deployment group says becomes the
- * strategy of the service, and its rollout does the rest (ecs/deployment/apply_shift.c).
+ * CreateDeployment, StopDeployment and ContinueDeployment. The deployment group's settings become
+ * the service's deployment strategy, and the ECS rollout does the rest
+ * (ecs/deployment/apply_shift.c).
  */
 #include <errno.h>
 #include <string.h>
@@ -15,9 +16,9 @@
 
 enum { SERVICE_DEPLOYMENT_ID_CHARS = 27 };
 
-/* ---- the load balancer, as ECS's own deployments have it */
+/* ---- the load balancer, in the form that ECS deployments use */
 
-/* On the heap, but for what is borrowed of the AppSpec and the group. */
+/* Owns the two target group ARNs. Other strings are borrowed from the AppSpec and the group. */
 struct balancer {
     Ecs__LoadBalancer item;
     Ecs__AdvancedConfiguration advanced;
@@ -69,7 +70,7 @@ static int find_balancer(struct apply *a, const Codedeploy__CreateDeploymentGrou
     return out_up(r);
 }
 
-/* ---- does production traffic go to the service? */
+/* ---- checking that production traffic goes to the service */
 
 static int refuse_listener(struct apply *a, const char *listener)
 {
@@ -91,25 +92,26 @@ static int check_rule(struct apply *a, const char *rule, const char *group, cons
                : refuse_listener(a, listener);
 }
 
-/* Which of the two has the revision's tasks. NULL: neither. */
+/* Return the target group that has the revision's tasks, or NULL if neither does. */
 static const char *group_of(const State__ServiceRevision *revision, const char *const groups[2])
 {
-    const char *now =
+    const char *current =
         load_balancers_of_revision(revision).count > 0 ? load_balancers_group(revision, 0) : NULL;
 
-    for (size_t i = 0; now && i < 2; i++)
-        if (load_balancers_same_group(groups[i], now))
+    for (size_t i = 0; current && i < 2; i++)
+        if (load_balancers_same_group(groups[i], current))
             return groups[i];
     return NULL;
 }
 
-/* After a deployment that was stopped where it was both groups may have traffic. */
+/* Skipped during a traffic shift: after a deployment was stopped midway, both groups may have
+ * traffic. */
 static int check_traffic(struct apply *a, const State__Service *service,
                          const struct balancer *balancer)
 {
     const char *const groups[] = {balancer->item.target_group_arn,
                                   balancer->advanced.alternate_target_group_arn};
-    const char *listener = balancer->advanced.production_listener_rule, *now;
+    const char *listener = balancer->advanced.production_listener_rule, *current;
     scope(revision_free) State__ServiceRevision *revision = NULL;
     scope(forward_rules_fini) struct forward_rules rules = {0};
     int r =
@@ -117,18 +119,18 @@ static int check_traffic(struct apply *a, const State__Service *service,
 
     if (r != 0 || service->shifting_deployment_seq != 0)
         return r < 0 ? err_up(r) : 0;
-    now = group_of(revision, groups);
+    current = group_of(revision, groups);
     r = forward_rules_find(a, listener, groups, &rules);
-    if (r == 0 && (!now || rules.count == 0))
+    if (r == 0 && (!current || rules.count == 0))
         return refuse_listener(a, listener);
     for (size_t i = 0; i < rules.count && r == 0; i++)
-        r = check_rule(a, rules.arns[i], now, listener);
+        r = check_rule(a, rules.arns[i], current, listener);
     return out_up(r);
 }
 
 /* ---- CreateDeployment */
 
-/* The group's settings, with what the request wants otherwise. Gives. */
+/* Return the group's settings with the request's overrides applied. The caller frees the result. */
 static Codedeploy__CreateDeploymentGroupRequest *
 settings_of(const State__DeploymentGroup *group, const Codedeploy__CreateDeploymentRequest *request)
 {
@@ -148,7 +150,7 @@ settings_of(const State__DeploymentGroup *group, const Codedeploy__CreateDeploym
     return spec;
 }
 
-/* Refuse a second deployment at a time. A rollback does not hinder the next one. */
+/* Refuse a second concurrent deployment. A running rollback does not block a new one. */
 static int check_idle(struct apply *a, const State__Service *service, const char *group)
 {
     const State__ServiceDeployment *record;
@@ -195,10 +197,11 @@ static int roll_out(struct apply *a, struct loaded *service, const Command__Chan
     return out_up(service_deploy(a, service, body->service_deployment_id, &request));
 }
 
-/* Remember what began the service's newest deployment. */
-static int keep(struct apply *a, const State__Service *service,
-                const Command__ChangeCodeDeploy *body, const State__DeploymentGroup *group,
-                Codedeploy__CreateDeploymentGroupRequest *spec)
+/* Store the CodeDeploy deployment and link it to the service's newest deployment. */
+static int store_deployment(struct apply *a, const State__Service *service,
+                            const Command__ChangeCodeDeploy *body,
+                            const State__DeploymentGroup *group,
+                            Codedeploy__CreateDeploymentGroupRequest *spec)
 {
     const Codedeploy__CreateDeploymentRequest *request = body->create_deployment;
     State__CodeDeployment record = STATE__CODE_DEPLOYMENT__INIT;
@@ -229,7 +232,7 @@ static int check_body(struct apply *a, const Command__ChangeCodeDeploy *body,
     if (!body->app_spec || !code_deployment_id_is_valid(body->id) ||
         strlen(body->service_deployment_id) != SERVICE_DEPLOYMENT_ID_CHARS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_REVISION,
-                            "The deployment is not complete.");
+                            "The deployment request is incomplete.");
     deployment_group_check(&check, spec);
     if (!check.problem)
         return 0;
@@ -264,13 +267,13 @@ int create_code_deployment(struct apply *a, const Command__ChangeCodeDeploy *bod
         return out_up(r);
     response.deployment_id = body->id;
     apply_answer(a, &response.base);
-    return err_up(
-        keep(a, service->service, body, group, (Codedeploy__CreateDeploymentGroupRequest *)spec));
+    return err_up(store_deployment(a, service->service, body, group,
+                                   (Codedeploy__CreateDeploymentGroupRequest *)spec));
 }
 
-/* ---- those that there are */
+/* ---- StopDeployment, ContinueDeployment */
 
-/* A deployment that is under way, and its service. */
+/* Load a deployment that is in progress, and its service. */
 static int find_active(struct apply *a, const char *id, State__CodeDeployment **out,
                        struct loaded **out_service)
 {
@@ -299,27 +302,28 @@ static int find_active(struct apply *a, const char *id, State__CodeDeployment **
 int stop_code_deployment(struct apply *a, const Codedeploy__StopDeploymentRequest *request)
 {
     const struct rollout_failure failure = {
-        .cause = "CodeDeploy", .what = "stopped by a user", .back = true};
+        .cause = "CodeDeploy", .what = "stopped by a user", .roll_back = true};
     Codedeploy__StopDeploymentResponse response = CODEDEPLOY__STOP_DEPLOYMENT_RESPONSE__INIT;
     scope(code_deployment_record_free) State__CodeDeployment *record = NULL;
     struct loaded *service;
-    bool back;
+    bool roll_back;
     int r = find_active(a, request->deployment_id, &record, &service);
 
     if (r != 0)
         return out_up(r);
-    back =
+    roll_back =
         request->has_auto_rollback_enabled
             ? request->auto_rollback_enabled
             : rollback_is_wanted(record->group->auto_rollback_configuration, ROLLBACK_AFTER_STOP);
     record->stopped_ms = a->now_ms;
     r = table_put_code_deployment(a->txn, record);
     if (r == 0)
-        r = back ? rollout_fail(a, service, &failure)
-                 : shift_halt(a, service, "CodeDeploy: stopped by a user.");
+        r = roll_back ? rollout_fail(a, service, &failure)
+                      : shift_halt(a, service, "CodeDeploy: stopped by a user.");
     response.status = "Succeeded";
-    response.status_message = back ? "The old tasks get all requests again."
-                                   : "The old and the new tasks stay, with the requests they have.";
+    response.status_message =
+        roll_back ? "All traffic is routed back to the old tasks."
+                  : "The old and new tasks keep running with their current share of traffic.";
     apply_answer(a, &response.base);
     return err_up(r);
 }
@@ -329,19 +333,20 @@ int continue_code_deployment(struct apply *a, const Codedeploy__ContinueDeployme
     Codedeploy__ContinueDeploymentResponse response =
         CODEDEPLOY__CONTINUE_DEPLOYMENT_RESPONSE__INIT;
     scope(code_deployment_record_free) State__CodeDeployment *record = NULL;
-    bool is_end = request->deployment_wait_type &&
-                  strcmp(request->deployment_wait_type, "TERMINATION_WAIT") == 0;
+    bool is_termination_wait = request->deployment_wait_type &&
+                               strcmp(request->deployment_wait_type, "TERMINATION_WAIT") == 0;
     struct loaded *service;
     bool done = false;
     int r = find_active(a, request->deployment_id, &record, &service);
 
     if (r == 0)
-        r = is_end ? shift_skip_bake(a, service, &done) : shift_resume(a, service, &done);
+        r = is_termination_wait ? shift_skip_bake(a, service, &done)
+                                : shift_resume(a, service, &done);
     if (r != 0)
         return out_up(r);
     if (!done)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_NOT_READY,
-                            "The deployment %s does not wait for that.", record->id);
+                            "The deployment %s is not in that wait state.", record->id);
     apply_answer(a, &response.base);
     return 0;
 }

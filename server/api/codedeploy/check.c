@@ -1,4 +1,5 @@
-/* Deployments have the service deployments that they began, and groups their applications. */
+/* Consistency check: each deployment has the service deployment that it started, and each group has
+ * its application. */
 #include <string.h>
 
 #include "proto/base/err.h"
@@ -17,12 +18,13 @@ static int each_deployment(void *context, const State__CodeDeployment *record)
         return err_up(r);
     return r == 0 && strcmp(rollout->code_deployment_id, first) == 0
                ? 0
-               : check_differs(c, "deployment %s: its service deployment is another's", record->id);
+               : check_differs(c, "deployment %s: its service deployment does not refer back to it",
+                               record->id);
 }
 
 struct groups {
     struct tables_check *check;
-    uint64_t count; /* Of groups that have an application. */
+    uint64_t count; /* Number of groups visited. */
 };
 
 static int each_group(void *context, const State__DeploymentGroup *record)

@@ -1,4 +1,4 @@
-/* ChangeCodeDeploy, as the leader builds it from a request. */
+/* Builds the ChangeCodeDeploy command from a request, on the leader. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,18 +7,18 @@
 #include "server/api/codedeploy/app_spec.h"
 #include "server/api/codedeploy/names.h"
 
-/* "d-" and nine capital letters or digits. */
+/* Generate "d-" followed by nine upper-case letters or digits. */
 static char *new_deployment_id(struct rng *rng)
 {
-    static const char signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+    static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
     char id[CODE_DEPLOYMENT_ID_CHARS + 1] = "d-";
 
     for (size_t i = 2; i < CODE_DEPLOYMENT_ID_CHARS; i++)
-        id[i] = signs[rng_below(rng, sizeof signs - 1)];
+        id[i] = alphabet[rng_below(rng, sizeof alphabet - 1)];
     return mem_string(id);
 }
 
-/* NULL: the request was not validated, and apply refuses it. */
+/* Returns NULL only for a request that was not validated; apply then refuses it. */
 static Command__AppSpec *read_spec(const Codedeploy__CreateDeploymentRequest *request)
 {
     const Codedeploy__AppSpecContent *text =
@@ -36,7 +36,7 @@ void build_change_code_deploy(Command__Command *out, const ProtobufCMessage *req
     Command__ChangeCodeDeploy *body;
     char id[37];
 
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     body = out->change_code_deploy;
     if (body->request_case == COMMAND__CHANGE_CODE_DEPLOY__REQUEST_CREATE_DEPLOYMENT) {
         body->id = new_deployment_id(rng);

@@ -1,5 +1,6 @@
 /*
- * The deployment configurations that CodeDeploy has for ECS: in which steps traffic moves.
+ * CodeDeploy's predefined deployment configurations for ECS, which define the steps in which
+ * traffic moves.
  */
 #pragma once
 
@@ -13,11 +14,11 @@ enum code_routing { CODE_ALL_AT_ONCE, CODE_CANARY, CODE_LINEAR };
 struct code_configuration {
     const char *name;
     enum code_routing routing;
-    int32_t percent; /* Of each step; of a canary the first. */
-    int32_t minutes; /* Until the next step. */
+    int32_t percent; /* Traffic moved per step; for a canary, in the first step. */
+    int32_t minutes; /* Time until the next step. */
 };
 
-/* NULL: there is none of this name, or the name is NULL. */
+/* Return NULL if `name` is NULL or unknown. */
 const struct code_configuration *code_configuration(const char *name);
-/* All of them by name, from 0; NULL: there are no more. */
+/* Enumerate the configurations in order of name, from 0. Return NULL after the last. */
 const struct code_configuration *code_configuration_at(size_t index);

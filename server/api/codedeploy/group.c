@@ -12,7 +12,7 @@ enum { WAIT_MINUTES_MAX = 2880 };
 
 #define INVALID(NAME) COMMAND__ERROR_CODE__ERROR_INVALID_##NAME
 
-/* ---- the form */
+/* ---- validation */
 
 static bool is_one_of(const char *text, const char *const *known)
 {
@@ -24,10 +24,11 @@ static bool is_one_of(const char *text, const char *const *known)
 static void check_configuration(struct check *check, const char *name)
 {
     if (name && !code_configuration(name))
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_CONFIG_NOT_FOUND,
-                     "There is no deployment configuration " QUOTED " for ECS: take "
-                     "CodeDeployDefault.ECSAllAtOnce, or another that ListDeploymentConfigs names.",
-                     name);
+        check_refuse(
+            check, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_CONFIG_NOT_FOUND,
+            "There is no deployment configuration " QUOTED
+            " for ECS: use CodeDeployDefault.ECSAllAtOnce, or another from ListDeploymentConfigs.",
+            name);
 }
 
 static void check_rollback(struct check *check,
@@ -39,7 +40,7 @@ static void check_rollback(struct check *check,
     for (size_t i = 0; configuration && i < configuration->n_events; i++)
         if (!is_one_of(configuration->events[i], events))
             check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                         "autoRollbackConfiguration has no event '" QUOTED "'.",
+                         "autoRollbackConfiguration has the invalid event '" QUOTED "'.",
                          configuration->events[i]);
 }
 
@@ -63,24 +64,27 @@ static void check_blue_green(struct check *check,
                              const Codedeploy__BlueGreenDeploymentConfiguration *configuration)
 {
     static const char *const actions[] = {"CONTINUE_DEPLOYMENT", "STOP_DEPLOYMENT", NULL};
-    const Codedeploy__BlueInstanceTerminationOption *end;
+    const Codedeploy__BlueInstanceTerminationOption *termination;
     const Codedeploy__DeploymentReadyOption *ready;
 
     if (!configuration)
         return;
-    end = configuration->terminate_blue_instances_on_deployment_success;
+    termination = configuration->terminate_blue_instances_on_deployment_success;
     ready = configuration->deployment_ready_option;
-    if (end && end->action && *end->action && strcmp(end->action, "TERMINATE") != 0)
+    if (termination && termination->action && *termination->action &&
+        strcmp(termination->action, "TERMINATE") != 0)
         check_refuse(check, INVALID(BLUE_GREEN),
                      "terminateBlueInstancesOnDeploymentSuccess.action " QUOTED
                      " is not supported by Cais: old tasks are stopped.",
-                     end->action);
-    if (end)
-        check_wait(check, "terminationWaitTimeInMinutes", end->has_termination_wait_time_in_minutes,
-                   end->termination_wait_time_in_minutes);
+                     termination->action);
+    if (termination)
+        check_wait(check, "terminationWaitTimeInMinutes",
+                   termination->has_termination_wait_time_in_minutes,
+                   termination->termination_wait_time_in_minutes);
     if (ready && ready->action_on_timeout && *ready->action_on_timeout &&
         !is_one_of(ready->action_on_timeout, actions))
-        check_refuse(check, INVALID(BLUE_GREEN), "actionOnTimeout has no value '" QUOTED "'.",
+        check_refuse(check, INVALID(BLUE_GREEN),
+                     "actionOnTimeout has the invalid value '" QUOTED "'.",
                      ready->action_on_timeout);
     if (ready)
         check_wait(check, "waitTimeInMinutes", ready->has_wait_time_in_minutes,
@@ -88,7 +92,7 @@ static void check_blue_green(struct check *check,
     if (ready && text_is(ready->action_on_timeout, "STOP_DEPLOYMENT") &&
         ready->wait_time_in_minutes == 0)
         check_refuse(check, INVALID(BLUE_GREEN),
-                     "waitTimeInMinutes has to be at least 1 with STOP_DEPLOYMENT.");
+                     "waitTimeInMinutes must be at least 1 with STOP_DEPLOYMENT.");
 }
 
 static void check_route(struct check *check, const char *member,
@@ -96,8 +100,8 @@ static void check_route(struct check *check, const char *member,
 {
     if (!route || route->n_listener_arns != 1 ||
         balancing_arn_parse(route->listener_arns[0]).kind != BALANCING_LISTENER)
-        check_refuse(check, INVALID(TARGET_GROUP_PAIR), "%s.listenerArns has to name one listener.",
-                     member);
+        check_refuse(check, INVALID(TARGET_GROUP_PAIR),
+                     "%s.listenerArns must contain exactly one listener ARN.", member);
 }
 
 static void check_pair(struct check *check, const Codedeploy__TargetGroupPairInfo *pair)
@@ -106,7 +110,7 @@ static void check_pair(struct check *check, const Codedeploy__TargetGroupPairInf
         !pair->target_groups[1]->name ||
         strcmp(pair->target_groups[0]->name, pair->target_groups[1]->name) == 0)
         check_refuse(check, INVALID(TARGET_GROUP_PAIR),
-                     "targetGroups has to name two target groups.");
+                     "targetGroups must name two different target groups.");
     check_route(check, "prodTrafficRoute", pair->prod_traffic_route);
     if (pair->test_traffic_route && pair->test_traffic_route->n_listener_arns > 0)
         check_route(check, "testTrafficRoute", pair->test_traffic_route);
@@ -126,7 +130,7 @@ static void check_balancers(struct check *check,
     }
     if (spec->load_balancer_info->n_target_group_pair_info_list > 1)
         check_refuse(check, INVALID(LOAD_BALANCER_INFO),
-                     "targetGroupPairInfoList can have one pair only.");
+                     "targetGroupPairInfoList must have only one pair.");
     pair = deployment_group_pair(spec);
     check_pair(check, pair);
     if (!check->problem && steps && steps->routing != CODE_ALL_AT_ONCE &&
@@ -143,7 +147,7 @@ static void check_services(struct check *check,
         !*spec->ecs_services[0]->service_name || !spec->ecs_services[0]->cluster_name ||
         !*spec->ecs_services[0]->cluster_name)
         check_refuse(check, INVALID(ECS_SERVICE),
-                     "ecsServices has to name one service and its cluster.");
+                     "ecsServices must name exactly one service and its cluster.");
 }
 
 void deployment_group_check(struct check *check,
@@ -156,7 +160,7 @@ void deployment_group_check(struct check *check,
     if (spec->outdated_instances_strategy && *spec->outdated_instances_strategy &&
         !is_one_of(spec->outdated_instances_strategy, strategies))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                     "outdatedInstancesStrategy has no value '" QUOTED "'.",
+                     "outdatedInstancesStrategy has the invalid value '" QUOTED "'.",
                      spec->outdated_instances_strategy);
     check_style(check, spec->deployment_style);
     check_blue_green(check, spec->blue_green_deployment_configuration);
@@ -164,15 +168,15 @@ void deployment_group_check(struct check *check,
     check_balancers(check, spec);
 }
 
-/* ---- what is silent */
+/* ---- defaults */
 
-static void fill(char **member, const char *with)
+static void set_default(char **member, const char *value)
 {
     if (!*member || !**member)
-        message_set_text(member, mem_string(with));
+        message_set_text(member, mem_string(value));
 }
 
-#define MAKE(out, Type, type)                                                                      \
+#define ENSURE(out, Type, type)                                                                    \
     do {                                                                                           \
         if (!(out)) {                                                                              \
             (out) = mem_new(Codedeploy__##Type);                                                   \
@@ -180,35 +184,36 @@ static void fill(char **member, const char *with)
         }                                                                                          \
     } while (0)
 
-static void complete_blue_green(Codedeploy__BlueGreenDeploymentConfiguration *configuration)
+static void set_blue_green_defaults(Codedeploy__BlueGreenDeploymentConfiguration *configuration)
 {
-    Codedeploy__BlueInstanceTerminationOption *end;
+    Codedeploy__BlueInstanceTerminationOption *termination;
     Codedeploy__DeploymentReadyOption *ready;
 
-    MAKE(configuration->terminate_blue_instances_on_deployment_success,
-         BlueInstanceTerminationOption, blue_instance_termination_option);
-    MAKE(configuration->deployment_ready_option, DeploymentReadyOption, deployment_ready_option);
-    end = configuration->terminate_blue_instances_on_deployment_success;
+    ENSURE(configuration->terminate_blue_instances_on_deployment_success,
+           BlueInstanceTerminationOption, blue_instance_termination_option);
+    ENSURE(configuration->deployment_ready_option, DeploymentReadyOption, deployment_ready_option);
+    termination = configuration->terminate_blue_instances_on_deployment_success;
     ready = configuration->deployment_ready_option;
-    fill(&end->action, "TERMINATE");
-    SET(end, termination_wait_time_in_minutes, end->termination_wait_time_in_minutes);
-    fill(&ready->action_on_timeout, "CONTINUE_DEPLOYMENT");
+    set_default(&termination->action, "TERMINATE");
+    SET(termination, termination_wait_time_in_minutes,
+        termination->termination_wait_time_in_minutes);
+    set_default(&ready->action_on_timeout, "CONTINUE_DEPLOYMENT");
     SET(ready, wait_time_in_minutes, ready->wait_time_in_minutes);
 }
 
-void deployment_group_complete(Codedeploy__CreateDeploymentGroupRequest *spec)
+void deployment_group_set_defaults(Codedeploy__CreateDeploymentGroupRequest *spec)
 {
-    fill(&spec->deployment_config_name, CODE_CONFIGURATION_DEFAULT);
-    fill(&spec->outdated_instances_strategy, "UPDATE");
-    MAKE(spec->deployment_style, DeploymentStyle, deployment_style);
-    fill(&spec->deployment_style->deployment_type, "BLUE_GREEN");
-    fill(&spec->deployment_style->deployment_option, "WITH_TRAFFIC_CONTROL");
-    MAKE(spec->blue_green_deployment_configuration, BlueGreenDeploymentConfiguration,
-         blue_green_deployment_configuration);
-    complete_blue_green(spec->blue_green_deployment_configuration);
+    set_default(&spec->deployment_config_name, CODE_CONFIGURATION_DEFAULT);
+    set_default(&spec->outdated_instances_strategy, "UPDATE");
+    ENSURE(spec->deployment_style, DeploymentStyle, deployment_style);
+    set_default(&spec->deployment_style->deployment_type, "BLUE_GREEN");
+    set_default(&spec->deployment_style->deployment_option, "WITH_TRAFFIC_CONTROL");
+    ENSURE(spec->blue_green_deployment_configuration, BlueGreenDeploymentConfiguration,
+           blue_green_deployment_configuration);
+    set_blue_green_defaults(spec->blue_green_deployment_configuration);
 }
 
-/* ---- what it says */
+/* ---- accessors */
 
 const Codedeploy__TargetGroupPairInfo *
 deployment_group_pair(const Codedeploy__CreateDeploymentGroupRequest *spec)
@@ -230,7 +235,7 @@ bool rollback_is_wanted(const Codedeploy__AutoRollbackConfiguration *configurati
     return false;
 }
 
-/* ---- the same in ECS */
+/* ---- conversion to an ECS strategy */
 
 static void set_steps(Ecs__DeploymentConfiguration *out, const struct code_configuration *steps)
 {
@@ -254,7 +259,7 @@ static void set_steps(Ecs__DeploymentConfiguration *out, const struct code_confi
     }
 }
 
-/* Production traffic waits for ContinueDeployment. */
+/* Create the hook that holds production traffic until ContinueDeployment. */
 static Ecs__DeploymentLifecycleHook *pause_new(int32_t minutes)
 {
     Ecs__DeploymentLifecycleHook *hook = mem_new(Ecs__DeploymentLifecycleHook);

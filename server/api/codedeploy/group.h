@@ -1,31 +1,31 @@
 /*
- * What a deployment group says: its form, and how its service is deployed by it.
+ * Deployment group settings: validation, defaults, and conversion to an ECS deployment strategy.
  */
 #pragma once
 
 #include "server/api/validate_check.h"
 
-/* Is a whole group well formed? Codes are those of CodeDeploy. */
+/* Validate a complete group, using CodeDeploy's error codes. */
 void deployment_group_check(struct check *check,
                             const Codedeploy__CreateDeploymentGroupRequest *spec);
 
-/* Fill in what CodeDeploy has where the request is silent. spec is on the heap. */
-void deployment_group_complete(Codedeploy__CreateDeploymentGroupRequest *spec);
+/* Fill in CodeDeploy's defaults for omitted members. `spec` must be heap-allocated. */
+void deployment_group_set_defaults(Codedeploy__CreateDeploymentGroupRequest *spec);
 
-/* The only pair of target groups, of a group that was checked. */
+/* Return the single target group pair of a validated group. */
 const Codedeploy__TargetGroupPairInfo *
 deployment_group_pair(const Codedeploy__CreateDeploymentGroupRequest *spec);
 
-/* The ARN of a route's listener; NULL: there is none. */
+/* Return the ARN of a route's listener, or NULL. */
 const char *traffic_route_listener(const Codedeploy__TrafficRoute *route);
 
-/* Are deployments rolled back after this event ("DEPLOYMENT_FAILURE")? */
+/* Return whether deployments are rolled back after this event, such as "DEPLOYMENT_FAILURE". */
 bool rollback_is_wanted(const Codedeploy__AutoRollbackConfiguration *configuration,
                         const char *event);
 
 #define ROLLBACK_AFTER_FAILURE "DEPLOYMENT_FAILURE"
 #define ROLLBACK_AFTER_STOP    "DEPLOYMENT_STOP_ON_REQUEST"
 
-/* The strategy that does the same in ECS. Gives. */
+/* Return the equivalent ECS deployment strategy. The caller frees the result. */
 Ecs__DeploymentConfiguration *
 deployment_group_strategy(const Codedeploy__CreateDeploymentGroupRequest *spec);

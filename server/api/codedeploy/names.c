@@ -22,15 +22,15 @@ bool code_deployment_id_is_valid(const char *id)
            strspn(id + 2, CAPITALS DIGITS) == CODE_DEPLOYMENT_ID_CHARS - 2;
 }
 
-/* What is behind this beginning; NULL: the text has another. */
-static const char *behind(const char *text, const char *beginning)
+/* Return the text after `prefix`, or NULL if it does not start with `prefix`. */
+static const char *skip_prefix(const char *text, const char *prefix)
 {
-    size_t len = strlen(beginning);
+    size_t len = strlen(prefix);
 
-    return text && strncmp(text, beginning, len) == 0 ? text + len : NULL;
+    return text && strncmp(text, prefix, len) == 0 ? text + len : NULL;
 }
 
-static bool take_name(const char *from, size_t len, char out[CODE_NAME_CHARS + 1])
+static bool copy_name(const char *from, size_t len, char out[CODE_NAME_CHARS + 1])
 {
     if (len > CODE_NAME_CHARS)
         return false;
@@ -41,14 +41,14 @@ static bool take_name(const char *from, size_t len, char out[CODE_NAME_CHARS + 1
 
 bool code_arn_parse(const char *text, struct code_arn *out)
 {
-    const char *resource = text ? arn_behind(text, "codedeploy") : NULL;
-    const char *application = behind(resource, "application:");
-    const char *group = behind(resource, "deploymentgroup:");
+    const char *resource = text ? arn_resource_part(text, "codedeploy") : NULL;
+    const char *application = skip_prefix(resource, "application:");
+    const char *group = skip_prefix(resource, "deploymentgroup:");
     const char *slash = group ? strchr(group, '/') : NULL;
 
     *out = (struct code_arn){.group = ""};
     if (application)
-        return take_name(application, strlen(application), out->application);
-    return slash && take_name(group, (size_t)(slash - group), out->application) &&
-           take_name(slash + 1, strlen(slash + 1), out->group);
+        return copy_name(application, strlen(application), out->application);
+    return slash && copy_name(group, (size_t)(slash - group), out->application) &&
+           copy_name(slash + 1, strlen(slash + 1), out->group);
 }

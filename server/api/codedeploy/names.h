@@ -1,5 +1,5 @@
 /*
- * Names and ARNs of CodeDeploy: arn:aws:codedeploy:REGION:ACCOUNT:application:NAME, and
+ * CodeDeploy names and ARNs: arn:aws:codedeploy:REGION:ACCOUNT:application:NAME, and
  * ...:deploymentgroup:APPLICATION/GROUP.
  */
 #pragma once
@@ -8,16 +8,16 @@
 
 enum { CODE_NAME_CHARS = 100, CODE_DEPLOYMENT_ID_CHARS = 11 };
 
-/* Of an application or deployment group. NULL is no name. */
+/* Validate an application or deployment group name. NULL is invalid. */
 bool code_name_is_valid(const char *name);
 
-/* "d-" and nine capital letters and digits. NULL is no id. */
+/* A valid id is "d-" followed by nine upper-case letters or digits. NULL is invalid. */
 bool code_deployment_id_is_valid(const char *id);
 
-/* What an ARN says. Region and account are not looked at. */
+/* A parsed ARN. Region and account are not checked. */
 struct code_arn {
     char application[CODE_NAME_CHARS + 1];
-    char group[CODE_NAME_CHARS + 1]; /* "": it is the application's. */
+    char group[CODE_NAME_CHARS + 1]; /* "" for an application ARN. */
 };
-/* False: the text is no such ARN, or NULL. */
+/* Return false if `text` is NULL or not such an ARN. */
 bool code_arn_parse(const char *text, struct code_arn *out);

@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-enum { ALL = 1000 }; /* Of the traffic. */
+enum { ALL_TRAFFIC = 1000 }; /* 100% of the traffic, in thousandths. */
 
 static bool any_hook(const State__ServiceDeployment *rollout,
                      Ecs__DeploymentLifecycleHookStatus__Value status)
@@ -20,8 +20,8 @@ static uint64_t end_ms(const State__ServiceDeployment *rollout)
     return rollout->stopped_ms ? rollout->stopped_ms : rollout->updated_ms;
 }
 
-/* The deployment that takes another one back. */
-static struct code_progress of_rollback(const State__ServiceDeployment *rollout)
+/* Return the progress of a deployment that rolls back another. */
+static struct code_progress rollback_progress(const State__ServiceDeployment *rollout)
 {
     if (rollout->course == STATE__COURSE__COURSE_ROLLBACK_IN_PROGRESS)
         return (struct code_progress){.status = "InProgress"};
@@ -34,13 +34,13 @@ static struct code_progress of_rollback(const State__ServiceDeployment *rollout)
                                   .error_code = "CUSTOMER_APPLICATION_UNHEALTHY"};
 }
 
-static struct code_progress under_way(const State__ServiceDeployment *rollout)
+static struct code_progress running_progress(const State__ServiceDeployment *rollout)
 {
     struct code_progress progress = {.status = "InProgress"};
 
     if (any_hook(rollout, ECS__DEPLOYMENT_LIFECYCLE_HOOK_STATUS__VALUE__AWAITING_ACTION))
         progress.status = "Ready";
-    progress.waits_for_end = rollout->shift && rollout->shift->production == ALL;
+    progress.waits_for_termination = rollout->shift && rollout->shift->production == ALL_TRAFFIC;
     return progress;
 }
 
@@ -68,11 +68,11 @@ struct code_progress code_progress_of(const State__CodeDeployment *deployment,
                                       const State__ServiceDeployment *rollout)
 {
     if (deployment->rolls_back_id[0])
-        return of_rollback(rollout);
+        return rollback_progress(rollout);
     switch (rollout->course) {
     case STATE__COURSE__COURSE_PENDING:
     case STATE__COURSE__COURSE_IN_PROGRESS:
-        return under_way(rollout);
+        return running_progress(rollout);
     case STATE__COURSE__COURSE_SUCCESSFUL:
         return (struct code_progress){
             .status = "Succeeded", .is_over = true, .complete_ms = end_ms(rollout)};

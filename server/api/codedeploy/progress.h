@@ -1,5 +1,5 @@
 /*
- * How a deployment of CodeDeploy goes, as its service deployment tells.
+ * Derives a CodeDeploy deployment's progress from its ECS service deployment.
  */
 #pragma once
 
@@ -8,11 +8,12 @@
 #include "proto/state.pb-c.h"
 
 struct code_progress {
-    const char *status;     /* "InProgress" */
-    bool is_over;           /* Nothing changes it any more. */
-    bool waits_for_end;     /* All traffic has moved, and the old tasks are still there. */
-    uint64_t complete_ms;   /* 0: it is not over. */
-    const char *error_code; /* "TIMEOUT"; NULL: no error. */
+    const char *status;         /* For example "InProgress". */
+    bool is_over;               /* The status is final. */
+    bool waits_for_termination; /* All traffic has moved, and the old tasks are waiting to be
+                                   terminated. */
+    uint64_t complete_ms;       /* 0 until the deployment is over. */
+    const char *error_code;     /* For example "TIMEOUT"; NULL if there is no error. */
 };
 
 struct code_progress code_progress_of(const State__CodeDeployment *deployment,

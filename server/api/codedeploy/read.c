@@ -1,5 +1,5 @@
-/* Answers what is asked of CodeDeploy's applications, deployment groups, configurations and tags.
- * Apply answers the changes. */
+/* Handles read operations on CodeDeploy's applications, deployment groups, configurations and tags.
+ * Apply builds the responses of write operations. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,7 +11,7 @@
 #include "server/api/codedeploy/read.h"
 #include "server/api/page.h"
 
-/* ---- finding */
+/* ---- lookups */
 
 int need_application(struct render *render, const char *name, State__CodeApplication **out)
 {
@@ -41,7 +41,7 @@ struct names {
     bool more;
 };
 
-/* Where a listing goes on: after this name. Gives. */
+/* Decode a token into the name after which the list continues. The caller frees *out. */
 static int page_after(struct render *render, const char *listing, const char *token, char **out)
 {
     uint8_t after[PAGE_POSITION_MAX];
@@ -61,7 +61,7 @@ static int add_name(struct names *names, const char *name)
     }
     *names->names = mem_resize(*names->names, *names->count + 1, sizeof **names->names);
     (*names->names)[(*names->count)++] = mem_string(name);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static char *next_token(const struct names *names)
@@ -144,7 +144,7 @@ int render_list_applications(struct render *render)
                 message_copy((const ProtobufCMessage *)(const void *)(from)->member);              \
     } while (0)
 
-/* Gives. */
+/* The caller frees the result. */
 static Codedeploy__DeploymentGroupInfo *group_info(const char *application,
                                                    const State__DeploymentGroup *record)
 {
@@ -194,7 +194,7 @@ int render_get_deployment_group(struct render *render)
     return render_up(r);
 }
 
-/* Those that are not there are named in the answer, and fail nothing. */
+/* Missing groups do not fail the request; they are reported in errorMessage. */
 int render_batch_get_deployment_groups(struct render *render)
 {
     const Codedeploy__BatchGetDeploymentGroupsRequest *request = render->request;
@@ -314,7 +314,8 @@ int render_list_tags_of_code_resource(struct render *render)
     if (r != 0)
         return r < 0 ? err_up(r)
                      : render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                                     "There is nothing of the ARN %.255s.", request->resource_arn);
+                                     "There is no resource with the ARN %.255s.",
+                                     request->resource_arn);
     if (group)
         MOVE_LIST(response, tags, group->spec, tags);
     else

@@ -1,4 +1,4 @@
-/* Answers what is asked of CodeDeploy's deployments: how they go, and which there are. */
+/* Handles read operations on CodeDeploy deployments: their status, and listing them. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +13,8 @@
 
 /* ---- one deployment */
 
-/* TABLE_ABSENT: there is none. Both are there, or none. */
+/* Load a deployment and its service deployment; either both exist or neither. Return TABLE_ABSENT
+ * in the latter case. */
 static int load(struct txn *txn, const char *id, State__CodeDeployment **out,
                 State__ServiceDeployment **out_rollout)
 {
@@ -24,7 +25,7 @@ static int load(struct txn *txn, const char *id, State__CodeDeployment **out,
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-/* Why it has ended early. Gives. */
+/* Return why the deployment ended early. The caller frees the result. */
 static char *reason_of(const State__ServiceDeployment *rollout)
 {
     const State__Shift *shift = rollout->shift;
@@ -87,7 +88,7 @@ static void add_overview(Codedeploy__DeploymentInfo *info, const struct code_pro
     info->deployment_overview = overview;
 }
 
-/* Takes the record's messages. */
+/* Moves members out of `record`. */
 static Codedeploy__DeploymentInfo *info_of(State__CodeDeployment *record,
                                            const State__ServiceDeployment *rollout)
 {
@@ -110,7 +111,7 @@ static Codedeploy__DeploymentInfo *info_of(State__CodeDeployment *record,
     info->status = mem_string(progress.status);
     info->creator = mem_string(record->rolls_back_id[0] ? "codeDeployRollback" : "user");
     info->compute_platform = mem_string("ECS");
-    SET(info, instance_termination_wait_time_started, progress.waits_for_end);
+    SET(info, instance_termination_wait_time_started, progress.waits_for_termination);
     SET_TIME(info, create_time, record->created_ms);
     SET_TIME(info, start_time, record->created_ms);
     SET_TIME(info, complete_time, progress.complete_ms);
@@ -136,7 +137,7 @@ int render_get_deployment(struct render *render)
     return err_up(r);
 }
 
-/* Those that are not there are left out. */
+/* Missing deployments are omitted. */
 int render_batch_get_deployments(struct render *render)
 {
     const Codedeploy__BatchGetDeploymentsRequest *request = render->request;
@@ -155,22 +156,22 @@ int render_batch_get_deployments(struct render *render)
     return 0;
 }
 
-/* ---- which there are: the newest first */
+/* ---- ListDeployments, newest first */
 
-struct place {
-    uint8_t at[8 + CODE_DEPLOYMENT_ID_CHARS]; /* When it was made, and its id. */
+struct sort_key {
+    uint8_t at[8 + CODE_DEPLOYMENT_ID_CHARS]; /* Creation time, then id. */
 };
 
-struct places {
+struct sort_keys {
     const struct render *render;
-    const char *application_id, *group_id; /* NULL: of any. */
-    struct place *all;
+    const char *application_id, *group_id; /* NULL matches any. */
+    struct sort_key *all;
     size_t count;
 };
 
-static int by_place(const void *one, const void *other)
+static int compare_sort_keys(const void *one, const void *other)
 {
-    return memcmp(other, one, sizeof(struct place));
+    return memcmp(other, one, sizeof(struct sort_key));
 }
 
 static bool has_status(const struct render *render, const char *status)
@@ -183,7 +184,7 @@ static bool has_status(const struct render *render, const char *status)
     return request->n_include_only_statuses == 0;
 }
 
-static bool is_in_time(const struct render *render, uint64_t created_ms)
+static bool is_in_time_range(const struct render *render, uint64_t created_ms)
 {
     const Codedeploy__TimeRange *range =
         ((const Codedeploy__ListDeploymentsRequest *)render->request)->create_time_range;
@@ -195,35 +196,36 @@ static bool is_in_time(const struct render *render, uint64_t created_ms)
 static int each_deployment(void *context, const State__CodeDeployment *record)
 {
     scope(service_deployment_record_free) State__ServiceDeployment *rollout = NULL;
-    struct places *places = context;
-    struct place *place;
+    struct sort_keys *sort_keys = context;
+    struct sort_key *sort_key;
     int r;
 
-    if ((places->application_id && strcmp(record->application_id, places->application_id) != 0) ||
-        (places->group_id && strcmp(record->group_id, places->group_id) != 0) ||
-        !is_in_time(places->render, record->created_ms))
-        return WALK_ON;
-    r = table_service_deployment(places->render->txn, record->service_seq, record->deployment_seq,
-                                 &rollout);
-    if (r != 0 || !has_status(places->render, code_progress_of(record, rollout).status))
-        return r < 0 ? err_up(r) : WALK_ON;
-    places->all = mem_resize(places->all, places->count + 1, sizeof *places->all);
-    place = &places->all[places->count++];
-    be64_put(place->at, record->created_ms);
-    memcpy(place->at + 8, record->id, CODE_DEPLOYMENT_ID_CHARS);
-    return WALK_ON;
+    if ((sort_keys->application_id &&
+         strcmp(record->application_id, sort_keys->application_id) != 0) ||
+        (sort_keys->group_id && strcmp(record->group_id, sort_keys->group_id) != 0) ||
+        !is_in_time_range(sort_keys->render, record->created_ms))
+        return WALK_CONTINUE;
+    r = table_service_deployment(sort_keys->render->txn, record->service_seq,
+                                 record->deployment_seq, &rollout);
+    if (r != 0 || !has_status(sort_keys->render, code_progress_of(record, rollout).status))
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
+    sort_keys->all = mem_resize(sort_keys->all, sort_keys->count + 1, sizeof *sort_keys->all);
+    sort_key = &sort_keys->all[sort_keys->count++];
+    be64_put(sort_key->at, record->created_ms);
+    memcpy(sort_key->at + 8, record->id, CODE_DEPLOYMENT_ID_CHARS);
+    return WALK_CONTINUE;
 }
 
-static void fill_page(struct places *places, const struct place *after)
+static void fill_page(struct sort_keys *sort_keys, const struct sort_key *after)
 {
-    Codedeploy__ListDeploymentsResponse *response = places->render->response;
-    const struct place *last = NULL;
+    Codedeploy__ListDeploymentsResponse *response = sort_keys->render->response;
+    const struct sort_key *last = NULL;
 
-    qsort(places->all, places->count, sizeof *places->all, by_place);
-    for (size_t i = 0; i < places->count; i++) {
-        const struct place *place = &places->all[i];
+    qsort(sort_keys->all, sort_keys->count, sizeof *sort_keys->all, compare_sort_keys);
+    for (size_t i = 0; i < sort_keys->count; i++) {
+        const struct sort_key *sort_key = &sort_keys->all[i];
 
-        if (after && by_place(place, after) <= 0)
+        if (after && compare_sort_keys(sort_key, after) <= 0)
             continue;
         if (response->n_deployments == LIMIT_PAGE) {
             response->next_token =
@@ -231,8 +233,8 @@ static void fill_page(struct places *places, const struct place *after)
             return;
         }
         ADD(response, deployments,
-            mem_format("%.*s", CODE_DEPLOYMENT_ID_CHARS, (const char *)place->at + 8));
-        last = place;
+            mem_format("%.*s", CODE_DEPLOYMENT_ID_CHARS, (const char *)sort_key->at + 8));
+        last = sort_key;
     }
 }
 
@@ -241,14 +243,14 @@ int render_list_deployments(struct render *render)
     const Codedeploy__ListDeploymentsRequest *request = render->request;
     scope(code_application_record_free) State__CodeApplication *application = NULL;
     scope(deployment_group_record_free) State__DeploymentGroup *group = NULL;
-    struct places places = {.render = render};
+    struct sort_keys sort_keys = {.render = render};
     uint8_t after[PAGE_POSITION_MAX];
-    bool goes_on = request->next_token && *request->next_token;
+    bool has_token = request->next_token && *request->next_token;
     size_t len = 0;
     int r = 0;
 
-    if (goes_on && (page_position("ListDeployments", request->next_token, after, &len) != 0 ||
-                    len != sizeof(struct place)))
+    if (has_token && (page_position("ListDeployments", request->next_token, after, &len) != 0 ||
+                      len != sizeof(struct sort_key)))
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION, "Invalid token.");
     if (request->application_name)
         r = need_application(render, request->application_name, &application);
@@ -256,16 +258,16 @@ int render_list_deployments(struct render *render)
         r = need_group(render, application, request->deployment_group_name, &group);
     if (r != 0)
         return render_up(r);
-    places.application_id = application ? application->id : NULL;
-    places.group_id = group ? group->id : NULL;
-    r = table_code_deployments(render->txn, each_deployment, &places);
-    if (r == 0 && places.count > 0)
-        fill_page(&places, goes_on ? (const struct place *)after : NULL);
-    free(places.all);
+    sort_keys.application_id = application ? application->id : NULL;
+    sort_keys.group_id = group ? group->id : NULL;
+    r = table_code_deployments(render->txn, each_deployment, &sort_keys);
+    if (r == 0 && sort_keys.count > 0)
+        fill_page(&sort_keys, has_token ? (const struct sort_key *)after : NULL);
+    free(sort_keys.all);
     return err_up(r);
 }
 
-/* ---- a group's last ones */
+/* ---- a group's latest deployments */
 
 struct last {
     struct render *render;
@@ -273,9 +275,10 @@ struct last {
     Codedeploy__DeploymentGroupInfo *info;
 };
 
-/* Note a deployment if it is newer than the one that is there. */
-static bool note(Codedeploy__LastDeploymentInfo **out, const State__CodeDeployment *record,
-                 const struct code_progress *progress)
+/* Store the deployment in *out unless that already holds a newer one. Return whether it was
+ * stored. */
+static bool keep_if_newer(Codedeploy__LastDeploymentInfo **out, const State__CodeDeployment *record,
+                          const struct code_progress *progress)
 {
     if (*out && (uint64_t)(*out)->create_time > record->created_ms)
         return false;
@@ -299,22 +302,22 @@ static int each_of_group(void *context, const State__CodeDeployment *record)
     int r;
 
     if (strcmp(record->group_id, last->group->id) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     r = table_service_deployment(last->render->txn, record->service_seq, record->deployment_seq,
                                  &rollout);
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
     progress = code_progress_of(record, rollout);
-    note(&last->info->last_attempted_deployment, record, &progress);
+    keep_if_newer(&last->info->last_attempted_deployment, record, &progress);
     if (!is_status(&progress, "Succeeded") ||
-        !note(&last->info->last_successful_deployment, record, &progress))
-        return WALK_ON;
+        !keep_if_newer(&last->info->last_successful_deployment, record, &progress))
+        return WALK_CONTINUE;
     if (last->info->target_revision)
         message_free(&last->info->target_revision->base);
     last->info->target_revision =
         record->revision ? (Codedeploy__RevisionLocation *)message_copy(&record->revision->base)
                          : NULL;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int last_deployments(struct render *render, const State__DeploymentGroup *group,

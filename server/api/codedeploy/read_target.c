@@ -1,5 +1,5 @@
-/* Answers what is asked of a deployment's only target: its service, with the old and the new task
- * set. */
+/* Handles read operations on a deployment's only target: its service, with the old and new task
+ * sets. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +12,7 @@
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/elbv2/names.h"
 
-/* A deployment with all that it is about. */
+/* A deployment and its related records. */
 struct subject {
     State__CodeDeployment *deployment;
     State__ServiceDeployment *rollout;
@@ -63,7 +63,7 @@ static const char *const events[] = {"BeforeInstall",         "Install",
 
 enum { EVENTS = sizeof events / sizeof *events, ALLOW_TRAFFIC = 6 };
 
-/* How many are over. */
+/* Return the number of completed lifecycle events. */
 static size_t events_done(const State__Shift *shift)
 {
     static const size_t done[] = {
@@ -85,7 +85,7 @@ static size_t events_done(const State__Shift *shift)
     return shift->production > 0 && count < ALLOW_TRAFFIC ? ALLOW_TRAFFIC : count;
 }
 
-/* One that went back has left its stages behind, and has none. */
+/* A deployment that was rolled back, or is a rollback, lists no events. */
 static void add_events(Codedeploy__ECSTarget *target, const struct subject *subject,
                        const struct code_progress *progress)
 {

@@ -1,6 +1,7 @@
 /*
- * Deployments of CodeDeploy follow their service deployments: one that goes back is another
- * deployment to CodeDeploy, and both are forgotten with the record of the rollout.
+ * Keeps CodeDeploy deployments in step with their service deployments. A rollback appears in
+ * CodeDeploy as a second deployment, and both are deleted together with the service deployment's
+ * record.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -12,13 +13,13 @@
 #include "server/api/codedeploy/group.h"
 #include "server/api/codedeploy/names.h"
 
-#define OTHER_THAN_EVENTS                                                                          \
-    (UINT64_C(2) << 32) /* service_uuid() makes ids of smaller numbers, too. */
+#define ROLLBACK_ID_BASE                                                                           \
+    (UINT64_C(2) << 32) /* Other callers of service_uuid() use smaller numbers. */
 
-/* An id that every manager derives alike, and nobody has. */
+/* Derive an unused id deterministically, so that every manager gets the same one. */
 static int choose_id(struct apply *a, uint64_t service_seq, char out[CODE_DEPLOYMENT_ID_CHARS + 1])
 {
-    for (uint64_t number = OTHER_THAN_EVENTS;; number++) {
+    for (uint64_t number = ROLLBACK_ID_BASE;; number++) {
         scope(code_deployment_record_free) State__CodeDeployment *other = NULL;
         scope(text_free) char *digits = service_uuid(a, service_seq, number);
         size_t len = 2;
@@ -35,8 +36,8 @@ static int choose_id(struct apply *a, uint64_t service_seq, char out[CODE_DEPLOY
     }
 }
 
-/* What the revision was deployed by to which the service goes back. NULL: it was not deployed by
- * CodeDeploy, or that is forgotten. Gives. */
+/* Find the CodeDeploy revision that deployed the service revision being rolled back to. *out stays
+ * NULL if CodeDeploy did not deploy it or the record was deleted. The caller frees *out. */
 static int find_revision_before(struct apply *a, const State__ServiceDeployment *record,
                                 Codedeploy__RevisionLocation **out)
 {
@@ -55,30 +56,31 @@ static int find_revision_before(struct apply *a, const State__ServiceDeployment 
 static int add_rollback(struct apply *a, State__CodeDeployment *failed,
                         const State__ServiceDeployment *record)
 {
-    scope(code_deployment_record_free) State__CodeDeployment *back =
+    scope(code_deployment_record_free) State__CodeDeployment *rollback =
         (State__CodeDeployment *)message_copy(&failed->base);
     char id[CODE_DEPLOYMENT_ID_CHARS + 1];
     int r = choose_id(a, record->service_seq, id);
 
     if (r < 0)
         return err_up(r);
-    text_set(&back->id, id);
-    text_set(&back->rolls_back_id, failed->id);
-    text_set(&back->description, NULL);
+    text_set(&rollback->id, id);
+    text_set(&rollback->rolls_back_id, failed->id);
+    text_set(&rollback->description, NULL);
     text_set(&failed->rollback_id, id);
-    back->created_ms = a->now_ms;
-    back->stopped_ms = 0;
-    message_set_text(&back->group->deployment_config_name, mem_string(CODE_CONFIGURATION_DEFAULT));
-    if (back->revision)
-        message_free(&back->revision->base);
-    back->revision = NULL;
-    r = find_revision_before(a, record, &back->revision);
+    rollback->created_ms = a->now_ms;
+    rollback->stopped_ms = 0;
+    message_set_text(&rollback->group->deployment_config_name,
+                     mem_string(CODE_CONFIGURATION_DEFAULT));
+    if (rollback->revision)
+        message_free(&rollback->revision->base);
+    rollback->revision = NULL;
+    r = find_revision_before(a, record, &rollback->revision);
     if (r == 0)
-        r = table_put_code_deployment(a->txn, back);
+        r = table_put_code_deployment(a->txn, rollback);
     return r < 0 ? err_up(r) : err_up(table_put_code_deployment(a->txn, failed));
 }
 
-int code_deployment_back(struct apply *a, const State__ServiceDeployment *record)
+int code_deployment_roll_back(struct apply *a, const State__ServiceDeployment *record)
 {
     scope(code_deployment_record_free) State__CodeDeployment *failed = NULL;
     int r = table_code_deployment(a->txn, record->code_deployment_id, &failed);
@@ -92,7 +94,7 @@ int code_deployment_back(struct apply *a, const State__ServiceDeployment *record
     return err_up(add_rollback(a, failed, record));
 }
 
-int code_deployment_forget(struct apply *a, const State__ServiceDeployment *record)
+int code_deployment_delete(struct apply *a, const State__ServiceDeployment *record)
 {
     scope(code_deployment_record_free) State__CodeDeployment *deployment = NULL;
     int r = table_code_deployment(a->txn, record->code_deployment_id, &deployment);

@@ -1,4 +1,5 @@
-/* Applications by name, deployment groups by their application and name, deployments by id. */
+/* Applications are keyed by name, deployment groups by application and name, and deployments by
+ * id. */
 #include "server/api/codedeploy/tables.h"
 
 #include "proto/base/must.h"
@@ -12,8 +13,8 @@ static void text_key(struct key *key, const char *text)
     key_add_text(key, text);
 }
 
-/* To what comes right behind the records of this key. */
-static void pass_by(struct key *key)
+/* Advance the key to the first possible key after it. */
+static void advance_key(struct key *key)
 {
     key_add_byte(key, 0);
 }
@@ -57,7 +58,7 @@ int table_code_applications(struct txn *txn, const char *after_name,
 
     text_key(&from, after_name);
     if (*after_name)
-        pass_by(&from);
+        advance_key(&from);
     return err_up(record_walk(txn, TABLE_CODE_APPLICATION, &from, 0, each_application, &walk));
 }
 
@@ -129,7 +130,7 @@ int table_deployment_groups(struct txn *txn, const char *application_id, const c
         prefix = from.len;
         key_add_text(&from, after_name);
         if (*after_name)
-            pass_by(&from);
+            advance_key(&from);
     }
     return err_up(record_walk(txn, TABLE_DEPLOYMENT_GROUP, &from, prefix, each_group, &walk));
 }

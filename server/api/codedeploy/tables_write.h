@@ -1,5 +1,5 @@
 /*
- * CodeDeploy's records. Typed writes: state/tables_write.h has their rules.
+ * Typed writes of CodeDeploy's records. See state/tables_write.h for the conventions.
  */
 #pragma once
 
@@ -10,7 +10,7 @@ int table_del_code_application(struct txn *txn, const State__CodeApplication *re
 
 int table_put_deployment_group(struct txn *txn, const State__DeploymentGroup *record);
 int table_del_deployment_group(struct txn *txn, const State__DeploymentGroup *record);
-/* All groups of an application. */
+/* Delete all groups of an application. */
 int table_del_deployment_groups(struct txn *txn, const char *application_id);
 
 int table_put_code_deployment(struct txn *txn, const State__CodeDeployment *record);

@@ -1,4 +1,4 @@
-/* Requests of CodeDeploy (codedeploy.proto). */
+/* Validates CodeDeploy requests (codedeploy.proto). */
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,7 @@
 #define check_valid(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
 
-/* ---- members that several requests have */
+/* ---- members shared by several requests */
 
 #define NAME_RULE "1 to 100 letters, digits and ._+=,@-"
 
@@ -26,7 +26,7 @@ static void check_application(struct check *check, const char *name)
 {
     if (!code_name_is_valid(name))
         check_refuse(check, INVALID(APPLICATION_NAME),
-                     "'" QUOTED "' is no application's name: that has " NAME_RULE ".",
+                     "'" QUOTED "' is not a valid application name: it must have " NAME_RULE ".",
                      name ? name : "");
 }
 
@@ -34,7 +34,8 @@ static void check_group_name(struct check *check, const char *name)
 {
     if (!code_name_is_valid(name))
         check_refuse(check, INVALID(DEPLOYMENT_GROUP_NAME),
-                     "'" QUOTED "' is no deployment group's name: that has " NAME_RULE ".",
+                     "'" QUOTED "' is not a valid deployment group name: it must have " NAME_RULE
+                     ".",
                      name ? name : "");
 }
 
@@ -42,7 +43,8 @@ static void check_deployment_id(struct check *check, const char *id)
 {
     if (!code_deployment_id_is_valid(id))
         check_refuse(check, INVALID(DEPLOYMENT_ID),
-                     "'" QUOTED "' is no deployment's id, as d-A1B2C3D4E.", id ? id : "");
+                     "'" QUOTED "' is not a valid deployment id, such as d-A1B2C3D4E.",
+                     id ? id : "");
 }
 
 static void check_batch(struct check *check, const char *member, size_t count)
@@ -58,7 +60,7 @@ static void check_arn(struct check *check, const char *arn)
 
     if (!code_arn_parse(arn, &ignored))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "'" QUOTED "' is no ARN of an application or deployment group.",
+                     "'" QUOTED "' is not the ARN of an application or deployment group.",
                      arn ? arn : "");
 }
 
@@ -70,7 +72,7 @@ void validate_create_application(struct check *check, const void *message)
 
     check_application(check, request->application_name);
     if (!text_is(request->compute_platform, "ECS"))
-        check_valid(check, "computePlatform " QUOTED " is not supported by Cais: it has to be ECS.",
+        check_valid(check, "computePlatform " QUOTED " is not supported by Cais: it must be ECS.",
                     request->compute_platform ? request->compute_platform : "Server");
     check_plain_tags(check, request->n_tags, request->tags);
 }
@@ -119,7 +121,7 @@ void validate_create_deployment_group(struct check *check, const void *message)
     check_plain_tags(check, request->n_tags, request->tags);
 }
 
-/* Apply checks the group as it is then. */
+/* Apply validates the group that results from the update. */
 void validate_update_deployment_group(struct check *check, const void *message)
 {
     const Codedeploy__UpdateDeploymentGroupRequest *request = message;
@@ -169,8 +171,8 @@ static void check_digest(struct check *check, const Codedeploy__AppSpecContent *
     for (size_t i = 0; i < sizeof digest; i++)
         snprintf(hex + 2 * i, 3, "%02x", digest[i]);
     if (strcasecmp(hex, text->sha256) != 0)
-        check_refuse(check, INVALID(REVISION), "The content's SHA-256 is not that of sha256: %s.",
-                     hex);
+        check_refuse(check, INVALID(REVISION),
+                     "sha256 does not match the content, whose SHA-256 is %s.", hex);
 }
 
 static void check_app_spec(struct check *check, const char *text)
@@ -200,15 +202,14 @@ static void check_revision(struct check *check, const Codedeploy__RevisionLocati
     if (revision && revision->revision_type && *revision->revision_type &&
         strcmp(revision->revision_type, "AppSpecContent") != 0)
         check_refuse(check, INVALID(REVISION),
-                     "revisionType " QUOTED " is not supported by Cais: it has to be "
-                     "AppSpecContent.",
+                     "revisionType " QUOTED " is not supported by Cais: it must be AppSpecContent.",
                      revision->revision_type);
     if (!text || !text->content || !*text->content) {
         check_refuse(check, INVALID(REVISION), "revision.appSpecContent.content is missing.");
         return;
     }
     if (strlen(text->content) > LIMIT_APP_SPEC_BYTES)
-        check_refuse(check, INVALID(REVISION), "The AppSpec has more than %u bytes.",
+        check_refuse(check, INVALID(REVISION), "The AppSpec must have at most %u bytes.",
                      LIMIT_APP_SPEC_BYTES);
     check_digest(check, text);
     check_app_spec(check, text->content);
@@ -224,7 +225,7 @@ void validate_create_deployment(struct check *check, const void *message)
     check_revision(check, request->revision);
 }
 
-/* ---- deployments that there are */
+/* ---- existing deployments */
 
 void validate_stop_deployment(struct check *check, const void *message)
 {
@@ -238,7 +239,7 @@ void validate_continue_deployment(struct check *check, const void *message)
     check_deployment_id(check, request->deployment_id);
     if (request->deployment_wait_type && !text_is(request->deployment_wait_type, "READY_WAIT") &&
         !text_is(request->deployment_wait_type, "TERMINATION_WAIT"))
-        check_valid(check, "deploymentWaitType has no value '" QUOTED "'.",
+        check_valid(check, "deploymentWaitType has the invalid value '" QUOTED "'.",
                     request->deployment_wait_type);
 }
 
@@ -275,7 +276,7 @@ void validate_list_deployments(struct check *check, const void *message)
                strcmp(request->include_only_statuses[i], statuses[at]) != 0)
             at++;
         if (at == sizeof statuses / sizeof *statuses)
-            check_valid(check, "includeOnlyStatuses has no value '" QUOTED "'.",
+            check_valid(check, "includeOnlyStatuses has the invalid value '" QUOTED "'.",
                         request->include_only_statuses[i]);
     }
 }

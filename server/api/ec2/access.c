@@ -1,11 +1,11 @@
-/* What changes of the network need of policies: the action on each resource that the request names,
- * and on "TYPE/" with a star for what it makes. Listings concern no resource in particular, but for
- * DescribeVpcAttribute. */
+/* IAM requirements of network changes: the action on each resource that the request names, and on
+ * "TYPE/" followed by a wildcard for the resource that it creates. Describe operations apply to no
+ * particular resource, except DescribeVpcAttribute. */
 #include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
 
-/* The keys that have the id of a resource. */
+/* The condition key that holds the id of each kind of resource. */
 static const char *const id_keys[KIND_COUNT] = {
     [KIND_VPC] = "ec2:VpcID",
     [KIND_SUBNET] = "ec2:SubnetID",
@@ -38,7 +38,7 @@ static void put_resource(struct access *access, struct access_need *need,
         access_key(access, need, "ec2:Vpc", access_arn(access, "ec2", "vpc/%s", resource->vpc_id));
 }
 
-/* id: NULL, or one of no kind, needs nothing: the request is refused for it. */
+/* A NULL or malformed id needs no permission, because the request is refused anyway. */
 static void need_named(struct access *access, struct inventory *inventory, const char *id)
 {
     const Vpc__Resource *resource;
@@ -57,7 +57,7 @@ static void need_named(struct access *access, struct inventory *inventory, const
         put_resource(access, need, resource);
 }
 
-/* Tags that come with it need ec2:CreateTags as well. */
+/* Require permission to create a resource. Tagging it on creation also needs ec2:CreateTags. */
 static void need_new(struct access *access, enum kind kind)
 {
     const char *arn = access_arn(access, "ec2", "%s/*", kinds[kind].type);
@@ -65,7 +65,7 @@ static void need_new(struct access *access, enum kind kind)
     bool has_tags = request_list(access->request, "tag_specification", &items) > 0;
     struct access_need *need;
 
-    if (kind == KIND_RULE && !has_tags) /* As in AWS, the group is enough then. */
+    if (kind == KIND_RULE && !has_tags) /* As in AWS, permission on the group is enough. */
         return;
     need = access_need(access, arn);
     if (!has_tags)
@@ -76,22 +76,22 @@ static void need_new(struct access *access, enum kind kind)
     access_key(access, need, "ec2:CreateAction", strchr(access->operation->name, '.') + 1);
 }
 
-/* The resource that a request means without naming its id; NULL: there is none. */
-static const char *meant_id(const struct access *access, const struct inventory *inventory,
-                            enum kind makes)
+/* Return the id of the resource that the request refers to implicitly, or NULL. */
+static const char *implied_id(const struct access *access, const struct inventory *inventory,
+                              enum kind created_kind)
 {
     const char *name = access_member(access, "group_name");
-    const Vpc__Resource *meant =
+    const Vpc__Resource *implied =
         association_holder(inventory, access_member(access, "association_id"));
 
-    if (makes == KIND_GROUP)
+    if (created_kind == KIND_GROUP)
         return access_member(access, "vpc_id") ? NULL : VPC_ID;
     if (name && !access_member(access, "group_id"))
-        meant = group_named(inventory, VPC_ID, name);
-    return meant ? meant->id : NULL;
+        implied = group_named(inventory, VPC_ID, name);
+    return implied ? implied->id : NULL;
 }
 
-/* The gateway to which a route leads is not changed by it. */
+/* A route does not modify the gateway that it targets. */
 static bool is_route_target(const struct access *access, enum kind kind)
 {
     return (kind == KIND_NAT_GATEWAY || kind == KIND_EGRESS_GATEWAY) &&
@@ -101,8 +101,9 @@ static bool is_route_target(const struct access *access, enum kind kind)
 int access_network_change(struct access *access)
 {
     scope(inventory_fini) struct inventory inventory = {0};
-    enum kind makes =
-        operation_reads(access->operation) ? KIND_NONE : change_row_of(access->request)->makes;
+    enum kind created_kind = operation_reads(access->operation)
+                                 ? KIND_NONE
+                                 : change_row_of(access->request)->created_kind;
     char *const *ids = NULL;
     size_t count = access_members(access, "resource_id", &ids);
     int r = inventory_read(&inventory, access->txn, access->settings);
@@ -111,13 +112,13 @@ int access_network_change(struct access *access)
         r = inventory_add_zones(&inventory, access->txn);
     if (r < 0)
         return err_up(r);
-    if (makes != KIND_NONE)
-        need_new(access, makes);
+    if (created_kind != KIND_NONE)
+        need_new(access, created_kind);
     for (enum kind kind = KIND_VPC; kind < KIND_COUNT; kind++)
         if (!is_route_target(access, kind))
             need_named(access, &inventory, access_member(access, kinds[kind].id_member));
     for (size_t i = 0; i < count; i++)
         need_named(access, &inventory, ids[i]);
-    need_named(access, &inventory, meant_id(access, &inventory, makes));
+    need_named(access, &inventory, implied_id(access, &inventory, created_kind));
     return err_up(access->needs ? inventory_check(&inventory) : access_any(access));
 }

@@ -1,9 +1,10 @@
 /*
- * The network in which tasks are, in EC2's words (docs/reference/vpc.md): VPCs, subnets, gateways,
+ * The tasks' network, exposed through the EC2 API (docs/reference/vpc.md): VPCs, subnets, gateways,
  * route tables, security groups and network ACLs.
  *
- * inventory/ holds all of them in memory for the length of a request, change/ changes that and
- * writes the difference, describe/ shows it, and map/ makes of it what workers carry out.
+ * inventory/ holds all of them in memory for the duration of a request, change/ modifies that copy
+ * and writes the difference, describe/ renders it, and map/ derives from it the configuration that
+ * workers apply.
  */
 #pragma once
 
@@ -12,14 +13,14 @@
 
 extern const struct api_definition ec2_api;
 
-/* Is a request well formed? (validate_check.h) */
-validate_operation validate_listing, validate_describe_addresses_attribute; /* describe/ */
-validate_operation validate_change;                                         /* change/ */
+/* Request validators (validate_check.h). */
+validate_operation validate_listing, validate_describe_addresses_attribute; /* In describe/. */
+validate_operation validate_change;                                         /* In change/. */
 validate_operation validate_describe_vpc_attribute;
 validate_operation validate_describe_availability_zones;
 validate_operation validate_describe_network_interfaces;
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers: fill the response from the tables (render.h). */
 int render_listing(struct render *render);
 int render_describe_vpc_attribute(struct render *render);
 int render_describe_availability_zones(struct render *render);
@@ -27,12 +28,13 @@ int render_describe_network_interfaces(struct render *render);
 
 command_builder build_change_network;
 command_applier apply_change_network, apply_report_host;
-access_asker access_network_change;
+access_collector access_network_change;
 int check_resources(struct tables_check *check);
 
 /* ---- filters (filter.c) */
 
-/* What resources of a kind can be found by; each has its values in the same order. */
+/* The filter names for one kind of resource. Each resource supplies its values in the same
+ * order. */
 struct filter_names {
     const char *const *names;
     size_t count;
@@ -40,18 +42,19 @@ struct filter_names {
 
 extern const struct filter_names zone_filters;
 
-/* Refuses names that these resources do not have. Those of tags are always known. */
+/* Refuse filter names that are not in `known`. Tag filters are always accepted. */
 void check_filters(struct check *check, const struct filter_names *known, size_t count,
                    Ec2__Filter *const *filters);
 
-/* The same, where a function tells the names. */
-typedef bool filter_knower(const void *context, const char *name);
-void check_filters_by(struct check *check, filter_knower *knows, const void *context, size_t count,
-                      Ec2__Filter *const *filters);
+/* The same, with a callback that decides whether a name is known. */
+typedef bool filter_name_predicate(const void *context, const char *name);
+void check_filters_by(struct check *check, filter_name_predicate *is_known, const void *context,
+                      size_t count, Ec2__Filter *const *filters);
 
-/* Does one of the filter's values match this one? */
+/* Return whether any of the filter's values matches `value`. */
 bool filter_passes(const Ec2__Filter *filter, const char *value);
 
-/* Does a resource with these values, and without tags, pass all filters, which were checked? */
+/* Return whether a resource with these values and no tags passes all filters, which must have been
+ * validated. */
 bool filters_pass(const struct filter_names *known, const char *const *values, size_t count,
                   Ec2__Filter *const *filters);

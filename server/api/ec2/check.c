@@ -1,11 +1,12 @@
-/* The network's resources: what one of them names is there, and in the same VPC. */
+/* Consistency check of network resources: every resource that one refers to exists and is in the
+ * same VPC. */
 #include "proto/base/err.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/map/map_check.h"
 #include "server/api/state/tables_check_internal.h"
 
-static void check_named_ones(struct tables_check *check, const struct inventory *inventory,
+static void check_references(struct tables_check *check, const struct inventory *inventory,
                              const Vpc__Resource *resource)
 {
     const char *const ids[] = {
@@ -35,6 +36,6 @@ int check_resources(struct tables_check *check)
     if (r == 0)
         r = inventory_check(&inventory);
     for (size_t i = 0; i < inventory.count && r == 0; i++)
-        check_named_ones(check, &inventory, inventory.items[i]);
+        check_references(check, &inventory, inventory.items[i]);
     return err_up(r < 0 ? r : check_map(check));
 }

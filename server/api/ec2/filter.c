@@ -7,19 +7,19 @@
         list, sizeof list / sizeof *list                                                           \
     }
 
-enum { FILTERS_MOST = 50, VALUES_MOST = 200 }; /* As EC2 has it. */
+enum { FILTERS_MAX = 50, VALUES_MAX = 200 }; /* EC2's limits. */
 
-static const char *const of_zone[] = {"zone-name",   "zone-id",    "state",        "zone-type",
-                                      "region-name", "group-name", "opt-in-status"};
+static const char *const zone_filter_names[] = {
+    "zone-name", "zone-id", "state", "zone-type", "region-name", "group-name", "opt-in-status"};
 
-const struct filter_names zone_filters = NAMES(of_zone);
+const struct filter_names zone_filters = NAMES(zone_filter_names);
 
-static bool is_of_tags(const char *name)
+static bool is_tag_filter(const char *name)
 {
     return strncmp(name, "tag:", 4) == 0 || strcmp(name, "tag-key") == 0;
 }
 
-/* known->count: there is no such name. */
+/* Return the index of `name`, or known->count if it is unknown. */
 static size_t find(const struct filter_names *known, const char *name)
 {
     size_t i = 0;
@@ -29,15 +29,15 @@ static size_t find(const struct filter_names *known, const char *name)
     return i;
 }
 
-void check_filters_by(struct check *check, filter_knower *knows, const void *context, size_t count,
-                      Ec2__Filter *const *filters)
+void check_filters_by(struct check *check, filter_name_predicate *is_known, const void *context,
+                      size_t count, Ec2__Filter *const *filters)
 {
-    check_count(check, "Filters", count, FILTERS_MOST);
+    check_count(check, "Filters", count, FILTERS_MAX);
     for (size_t i = 0; i < count && !check->problem; i++) {
         const char *name = filters[i]->name ? filters[i]->name : "";
 
-        check_count(check, "Filter.Values", filters[i]->n_value, VALUES_MOST);
-        if (!is_of_tags(name) && !knows(context, name))
+        check_count(check, "Filter.Values", filters[i]->n_value, VALUES_MAX);
+        if (!is_tag_filter(name) && !is_known(context, name))
             check_parameter(check, "The filter '" QUOTED "' is invalid", name);
     }
 }
@@ -55,21 +55,22 @@ void check_filters(struct check *check, const struct filter_names *known, size_t
     check_filters_by(check, is_among, known, count, filters);
 }
 
-/* Goes back to the last * only, so the time is at most the product of both lengths. */
+/* Wildcard match. It backtracks only to the last *, so the time is at most the product of both
+ * lengths. */
 static bool matches(const char *pattern, const char *text)
 {
-    const char *star = NULL, *again = text;
+    const char *star = NULL, *backtrack = text;
 
     while (*text) {
         if (*pattern == '*') {
             star = pattern++;
-            again = text;
+            backtrack = text;
         } else if (*pattern == '?' || *pattern == *text) {
             pattern++;
             text++;
         } else if (star) {
             pattern = star + 1;
-            text = ++again;
+            text = ++backtrack;
         } else {
             return false;
         }

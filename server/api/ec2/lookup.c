@@ -19,8 +19,9 @@ static int read_kind(struct txn *txn, struct arena *arena, enum kind kind, const
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-/* Reads one that another record names. */
-static int read_named(struct txn *txn, struct arena *arena, const char *id, Vpc__Resource **out)
+/* Read a resource that another record refers to, and that must therefore exist. */
+static int read_referenced(struct txn *txn, struct arena *arena, const char *id,
+                           Vpc__Resource **out)
 {
     int r = table_resource(txn, arena, id, out);
 
@@ -30,7 +31,7 @@ static int read_named(struct txn *txn, struct arena *arena, const char *id, Vpc_
 static int has_internet_route(struct txn *txn, struct arena *arena, const char *table_id, bool *out)
 {
     Vpc__Resource *table, *gateway;
-    int r = read_named(txn, arena, table_id, &table);
+    int r = read_referenced(txn, arena, table_id, &table);
 
     *out = false;
     for (size_t i = 0; r >= 0 && i < table->n_routes && !*out; i++) {
@@ -44,12 +45,12 @@ int vpc_subnet_read(struct txn *txn, const char *id, struct vpc_subnet *out)
 {
     scope(arena_fini) struct arena arena = {.block_bytes = FEW_RECORDS_BYTES};
     Vpc__Resource unlisted = VPC__RESOURCE__INIT, *subnet = &unlisted, *vpc;
-    bool is_public = true; /* So is the default VPC, while it has no record. */
+    bool is_public = true; /* The default VPC is public while it has no record. */
     int r = read_kind(txn, &arena, KIND_SUBNET, id, &subnet);
 
-    if (r > 0 && vpc_id_is_made(id))
+    if (r > 0 && vpc_id_is_user_created(id))
         return TABLE_ABSENT;
-    unlisted.vpc_id = WORD(VPC_ID);
+    unlisted.vpc_id = UNCONST(VPC_ID);
     if (r >= 0)
         r = read_kind(txn, &arena, KIND_VPC, subnet->vpc_id, &vpc);
     if (r == 0)
@@ -68,7 +69,7 @@ int vpc_group_read(struct txn *txn, const char *id, struct vpc_group *out)
 {
     scope(arena_fini) struct arena arena = {.block_bytes = FEW_RECORDS_BYTES};
     Vpc__Resource *group = NULL;
-    int r = vpc_id_is_made(id) ? read_kind(txn, &arena, KIND_GROUP, id, &group) : 0;
+    int r = vpc_id_is_user_created(id) ? read_kind(txn, &arena, KIND_GROUP, id, &group) : 0;
 
     if (r != 0)
         return r > 0 ? TABLE_ABSENT : err_up(r);
@@ -97,7 +98,8 @@ int vpc_groups_are_open(struct txn *txn, const State__Settings *settings,
     return 0;
 }
 
-/* A default subnet without a record has the ACL of its VPC, which is open while it has none. */
+/* A default subnet without a record uses its VPC's ACL, which is open while the VPC has no record
+ * either. */
 int vpc_acl_is_open(struct txn *txn, const Network__Attachment *attachment, bool *out)
 {
     scope(arena_fini) struct arena arena = {.block_bytes = FEW_RECORDS_BYTES};
@@ -107,7 +109,7 @@ int vpc_acl_is_open(struct txn *txn, const Network__Attachment *attachment, bool
     if (r > 0)
         r = read_kind(txn, &arena, KIND_VPC, attachment->vpc_id, &holder);
     if (r == 0)
-        r = read_named(txn, &arena, holder->acl_id, &acl);
+        r = read_referenced(txn, &arena, holder->acl_id, &acl);
     if (r < 0)
         return err_up(r);
     *out = !acl || acl_is_open(acl, ALL_IPV4);

@@ -1,9 +1,9 @@
 /*
- * What other APIs have to know of subnets and security groups. Each of these reads a few records,
- * however many there are.
+ * Lookups of subnets and security groups for other APIs. Each reads only a few records, however
+ * many exist.
  *
- * An id that users have not made (vpc_id_is_made) is never absent: it stands for a default subnet,
- * or for the default VPC's default group.
+ * An id that users did not create (see vpc_id_is_user_created) is never absent: it stands for a
+ * default subnet, or for the default VPC's default group.
  */
 #pragma once
 
@@ -13,20 +13,20 @@
 #include "proto/state.pb-c.h"
 #include "storage/databases.h"
 
-enum { VPC_ID_BYTES = 32 }; /* Holds the id of a VPC, subnet or group, with its NUL. */
+enum { VPC_ID_BYTES = 32 }; /* Buffer size for a VPC, subnet or group id, including the NUL. */
 
 struct vpc_subnet {
     char vpc_id[VPC_ID_BYTES];
-    char zone[LIMIT_NAME_CHARS + 1]; /* That of a default subnet may be "". */
+    char zone[LIMIT_NAME_CHARS + 1]; /* May be "" for a default subnet. */
     bool has_ipv6;
-    bool is_public; /* A route of it leads to an internet gateway. */
+    bool is_public; /* The subnet has a route to an internet gateway. */
 };
 
 struct vpc_group {
     char vpc_id[VPC_ID_BYTES];
 };
 
-/* TABLE_ABSENT: there is none. */
+/* Return TABLE_ABSENT if there is no such resource. */
 int vpc_subnet_read(struct txn *txn, const char *id, struct vpc_subnet *out);
 int vpc_group_read(struct txn *txn, const char *id, struct vpc_group *out);
 
@@ -34,11 +34,11 @@ struct vpc_openness {
     bool inbound, outbound;
 };
 
-/* Whether the groups of an attachment together let all of IPv4 pass, and whether its subnet's ACL
- * does: so it is in an upgraded cluster in which nobody has changed them. */
+/* Check whether an attachment's groups together allow all IPv4 traffic, and whether its subnet's
+ * ACL does. Both are the case in an upgraded cluster where nobody has changed them. */
 int vpc_groups_are_open(struct txn *txn, const State__Settings *settings,
                         const Network__Attachment *attachment, struct vpc_openness *out);
 int vpc_acl_is_open(struct txn *txn, const Network__Attachment *attachment, bool *out);
 
-/* The id of a VPC's default group. TABLE_ABSENT: there is no such VPC. */
+/* Get the id of a VPC's default group. Return TABLE_ABSENT if there is no such VPC. */
 int vpc_default_group(struct txn *txn, const char *vpc_id, char out[VPC_ID_BYTES]);

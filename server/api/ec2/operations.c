@@ -5,10 +5,10 @@
     &ec2_api, "ec2." #Name, &ec2__##name##_request__descriptor, &ec2__##name##_response__descriptor
 
 #define LISTING(Name, name)                                                                        \
-    OPERATION(Name, name), validate_listing, render_listing, .way = OPERATION_READS
+    OPERATION(Name, name), validate_listing, render_listing, .kind = OPERATION_READS
 #define CHANGE(Name, name, check, makes, adds)                                                     \
     {OPERATION(Name, name),          validate_change, render_managed,                              \
-     .way = OPERATION_CHANGES,       .grows = (adds), .build = build_change_network,               \
+     .kind = OPERATION_CHANGES,      .grows = (adds), .build = build_change_network,               \
      .access = access_network_change},
 
 static const struct operation operations[] = {
@@ -24,15 +24,15 @@ static const struct operation operations[] = {
     {LISTING(DescribeNetworkAcls, describe_network_acls)},
     {LISTING(DescribeTags, describe_tags)},
     {OPERATION(DescribeAddressesAttribute, describe_addresses_attribute),
-     validate_describe_addresses_attribute, render_listing, .way = OPERATION_READS},
+     validate_describe_addresses_attribute, render_listing, .kind = OPERATION_READS},
     {OPERATION(DescribeVpcAttribute, describe_vpc_attribute), validate_describe_vpc_attribute,
-     render_describe_vpc_attribute, .way = OPERATION_READS, .access = access_network_change},
+     render_describe_vpc_attribute, .kind = OPERATION_READS, .access = access_network_change},
     {OPERATION(DescribeAvailabilityZones, describe_availability_zones),
      validate_describe_availability_zones, render_describe_availability_zones,
-     .way = OPERATION_READS},
+     .kind = OPERATION_READS},
     {OPERATION(DescribeNetworkInterfaces, describe_network_interfaces),
      validate_describe_network_interfaces, render_describe_network_interfaces,
-     .way = OPERATION_READS},
+     .kind = OPERATION_READS},
     NETWORK_CHANGES(CHANGE)};
 
 static const struct command_row commands[] = {
@@ -47,7 +47,7 @@ static const struct record_row records[] = {
     {TABLE_NETWORK_CHANGE, &network__change__descriptor},
 };
 
-/* Errors that are EC2's own carry their names (check_named). */
+/* EC2-specific errors carry their own names (check_named). */
 static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "InvalidParameterValue"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "InvalidParameterValue"},

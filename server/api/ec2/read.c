@@ -1,4 +1,4 @@
-/* The answers that are no listings of the inventory's resources. */
+/* Handles the EC2 read operations that do not list inventory resources. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,8 +6,8 @@
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/state/zones.h"
 
-/* Is this one of the ids that were asked for? None: all are. */
-static bool is_asked(const char *id, size_t count, char *const *ids)
+/* Return whether `id` is among the requested ids. An empty list matches all. */
+static bool is_requested(const char *id, size_t count, char *const *ids)
 {
     for (size_t i = 0; i < count; i++)
         if (strcmp(ids[i], id) == 0)
@@ -15,8 +15,9 @@ static bool is_asked(const char *id, size_t count, char *const *ids)
     return count == 0;
 }
 
-/* Answers with the check's problem, if it has one, or else as a dry run, if it is one. */
-static int conclude(struct render *render, struct check *check)
+/* Finish the request: refuse with the check's problem if there is one, otherwise with the dry run
+ * error if DryRun is set. */
+static int finish_request(struct render *render, struct check *check)
 {
     check_dry_run(check, render->request);
     render->problem = check->problem;
@@ -49,7 +50,7 @@ int render_describe_vpc_attribute(struct render *render)
     vpc = kind_of(id) == KIND_VPC ? inventory_find(&inventory, id) : NULL;
     if (!vpc) {
         check_not_found(&check, KIND_VPC, id);
-        return conclude(render, &check);
+        return finish_request(render, &check);
     }
     response->vpc_id = mem_string(id);
     if (strcmp(request->attribute, "enableDnsSupport") == 0)
@@ -58,7 +59,7 @@ int render_describe_vpc_attribute(struct render *render)
         response->enable_dns_hostnames = switch_new(vpc->dns_hostnames);
     else
         response->enable_network_address_usage_metrics = switch_new(false);
-    return conclude(render, &check);
+    return finish_request(render, &check);
 }
 
 /* ---- DescribeAvailabilityZones */
@@ -91,10 +92,10 @@ int render_describe_availability_zones(struct render *render)
         const char *const values[] = {name,   name,   "available",          "availability-zone",
                                       region, region, "opt-in-not-required"};
 
-        if (is_asked(name, request->n_zone_name, request->zone_name) &&
-            is_asked(name, request->n_zone_id, request->zone_id) &&
+        if (is_requested(name, request->n_zone_name, request->zone_name) &&
+            is_requested(name, request->n_zone_id, request->zone_id) &&
             filters_pass(&zone_filters, values, request->n_filter, request->filter))
             ADD(response, availability_zone_info, zone_new(render->settings, name));
     }
-    return r < 0 ? err_up(r) : conclude(render, &(struct check){0});
+    return r < 0 ? err_up(r) : finish_request(render, &(struct check){0});
 }

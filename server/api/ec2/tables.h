@@ -1,6 +1,6 @@
 /*
- * The table of VPCs, subnets, gateways, route tables, security groups and ACLs, by their ids. Most
- * code reads it as a whole (inventory/inventory.h).
+ * The table of VPCs, subnets, gateways, route tables, security groups and ACLs, keyed by id. Most
+ * code reads the whole table (inventory/inventory.h).
  */
 #pragma once
 
@@ -8,8 +8,8 @@
 #include "proto/vpc.pb-c.h"
 #include "storage/record.h"
 
-/* *out is in the arena. TABLE_ABSENT: there is none. */
+/* *out is allocated in `arena`. Return TABLE_ABSENT if there is no such resource. */
 int table_resource(struct txn *txn, struct arena *arena, const char *id, Vpc__Resource **out);
 
-/* Walks all of them, packed, in the order of their ids. */
+/* Iterate over all resources in packed form, in order of id. */
 int table_resources(struct txn *txn, record_each each, void *context);

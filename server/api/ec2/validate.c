@@ -1,16 +1,16 @@
-/* Requests of EC2 (ec2.proto). */
+/* Validates EC2 requests (ec2.proto). */
 #include <string.h>
 
 #include "server/api/ec2/api.h"
 
-enum { IDS_MOST = 1000 };
+enum { IDS_MAX = 1000 };
 
 void validate_describe_availability_zones(struct check *check, const void *message)
 {
     const Ec2__DescribeAvailabilityZonesRequest *request = message;
 
-    check_count(check, "ZoneNames", request->n_zone_name, IDS_MOST);
-    check_count(check, "ZoneIds", request->n_zone_id, IDS_MOST);
+    check_count(check, "ZoneNames", request->n_zone_name, IDS_MAX);
+    check_count(check, "ZoneIds", request->n_zone_id, IDS_MAX);
     check_filters(check, &zone_filters, request->n_filter, request->filter);
 }
 
@@ -19,11 +19,11 @@ void validate_describe_vpc_attribute(struct check *check, const void *message)
     const Ec2__DescribeVpcAttributeRequest *request = message;
     static const char *const known[] = {"enableDnsSupport", "enableDnsHostnames",
                                         "enableNetworkAddressUsageMetrics"};
-    const char *asked = request->attribute ? request->attribute : "";
+    const char *attribute = request->attribute ? request->attribute : "";
     size_t i = 0;
 
-    while (i < sizeof known / sizeof *known && strcmp(known[i], asked) != 0)
+    while (i < sizeof known / sizeof *known && strcmp(known[i], attribute) != 0)
         i++;
     if (i == sizeof known / sizeof *known)
-        check_parameter(check, "Value (" QUOTED ") for parameter attribute is invalid.", asked);
+        check_parameter(check, "Value (" QUOTED ") for parameter attribute is invalid.", attribute);
 }

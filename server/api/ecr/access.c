@@ -1,5 +1,5 @@
-/* What the Elastic Container Registry's operations need of policies: the repository that a request
- * names, by its ARN. */
+/* IAM requirements of Elastic Container Registry operations: the ARN of the repository that the
+ * request names. */
 #include <string.h>
 
 #include "proto/base/err.h"

@@ -7,7 +7,7 @@
 
 extern const struct api_definition registry_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_get_authorization_token;
 validate_operation validate_create_repository;
 validate_operation validate_delete_repository;
@@ -20,7 +20,7 @@ validate_operation validate_record_image;
 validate_operation validate_list_images;
 validate_operation validate_describe_images;
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers: fill the response from the tables (render.h). */
 int render_get_authorization_token(struct render *render);
 int render_create_repository(struct render *render);
 int render_delete_repository(struct render *render);
@@ -29,13 +29,14 @@ int render_list_tags_of_repository(struct render *render);
 int render_list_images(struct render *render);
 int render_describe_images(struct render *render);
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a command from the Raft log to the tables (state/apply_internal.h). */
 command_applier apply_change_repository;
 
-/* Compares the tables (tables_check.h). */
+/* Check the tables for consistency (tables_check.h). */
 int check_repositories(struct tables_check *check);
 
-/* What operations need of policies (access.h). */
-access_asker access_repository;
-/* An action ("ecr:PutImage") on the repository of this name, with its tags as condition keys. */
+/* IAM permissions that the operations require (access.h). */
+access_collector access_repository;
+/* Require an action, such as "ecr:PutImage", on the named repository, with its tags as condition
+ * keys. */
 int access_repository_action(struct access *access, const char *action, const char *name);

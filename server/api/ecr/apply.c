@@ -1,5 +1,5 @@
-/* ChangeRepository: applies the changes that the Elastic Container Registry's operations ask for,
- * and answers them. */
+/* ChangeRepository: applies the Elastic Container Registry's write operations and builds their
+ * responses. */
 #include <string.h>
 
 #include "proto/limits/registry.h"
@@ -16,7 +16,7 @@ static int invalid(struct apply *a, const char *text)
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
 }
 
-/* registry_id: of the request; NULL is this one. */
+/* `registry_id` comes from the request; NULL means this registry. */
 static int find(struct apply *a, const char *registry_id, const char *name, State__Repository **out)
 {
     const State__Settings *settings;
@@ -36,7 +36,7 @@ static int find(struct apply *a, const char *registry_id, const char *name, Stat
 static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
 {
     Ecr__CreateRepositoryResponse response = ECR__CREATE_REPOSITORY_RESPONSE__INIT;
-    scope(repository_record_free) State__Repository *known = NULL, *record = NULL;
+    scope(repository_record_free) State__Repository *existing = NULL, *record = NULL;
     const State__Settings *settings;
     const char *name = request->repository_name;
     int r = apply_settings(a, &settings);
@@ -44,12 +44,12 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
     if (r < 0)
         return err_up(r);
     if (!name || !repository_name_is_valid(name))
-        return invalid(a, "A repository has a name.");
+        return invalid(a, "The repository name is missing or invalid.");
     if (!registry_is_own(settings, request->registry_id))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "There is no registry '%.12s' here: this one is %s.",
+                            "There is no registry '%.12s' in this cluster: its registry is %s.",
                             request->registry_id, settings->account);
-    r = table_repository(a->txn, name, &known);
+    r = table_repository(a->txn, name, &existing);
     if (r < 0)
         return err_up(r);
     if (r == 0)
@@ -69,13 +69,13 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
                  request->n_tags);
     if (r != 0)
         return out_up(r);
-    response.repository = repository_answer(settings, record);
+    response.repository = repository_describe(settings, record);
     apply_answer(a, &response.base);
     ecr__repository__free_unpacked(response.repository, NULL);
     return err_up(table_put_repository(a->txn, record));
 }
 
-static int note_one(void *context, const char *reference, const State__RepositoryImage *record)
+static int set_found(void *context, const char *reference, const State__RepositoryImage *record)
 {
     (void)reference;
     (void)record;
@@ -83,7 +83,7 @@ static int note_one(void *context, const char *reference, const State__Repositor
     return WALK_STOP;
 }
 
-static int drop(struct apply *a, const Ecr__DeleteRepositoryRequest *request)
+static int delete_repository(struct apply *a, const Ecr__DeleteRepositoryRequest *request)
 {
     Ecr__DeleteRepositoryResponse response = ECR__DELETE_REPOSITORY_RESPONSE__INIT;
     scope(repository_record_free) State__Repository *record = NULL;
@@ -93,7 +93,7 @@ static int drop(struct apply *a, const Ecr__DeleteRepositoryRequest *request)
     int r = find(a, request->registry_id, request->repository_name, &record);
 
     if (r == 0)
-        r = table_repository_images(a->txn, record->name, "", note_one, &has_images);
+        r = table_repository_images(a->txn, record->name, "", set_found, &has_images);
     if (r == 0)
         r = apply_settings(a, &settings);
     if (r != 0)
@@ -103,7 +103,7 @@ static int drop(struct apply *a, const Ecr__DeleteRepositoryRequest *request)
                             "The repository with name '%s' in registry with id '%s' cannot be "
                             "deleted because it still contains images",
                             record->name, settings->account);
-    response.repository = repository_answer(settings, record);
+    response.repository = repository_describe(settings, record);
     apply_answer(a, &response.base);
     ecr__repository__free_unpacked(response.repository, NULL);
     repository_images_prefix(&images, record->name);
@@ -185,9 +185,9 @@ static void drop_tag(State__RepositoryImage *image, const char *tag)
     image->n_tags = kept;
 }
 
-/* Take the tag from the image that has it. */
-static int take_tag(struct apply *a, const State__Repository *repository, const char *tag,
-                    const char *digest)
+/* Remove the tag from any other image that has it. */
+static int release_tag(struct apply *a, const State__Repository *repository, const char *tag,
+                       const char *digest)
 {
     scope(repository_image_record_free) State__RepositoryImage *holder = NULL, *image = NULL;
     int r = table_repository_image(a->txn, repository->name, tag, &holder);
@@ -240,7 +240,7 @@ static int check_old_images_gone(struct apply *a, const char *repository)
 
     repository_images_prefix(&images, repository);
     return out_up(deletion_check_done(a, TABLE_REPOSITORY_IMAGE, &images,
-                                      "images of a deleted repository of this name"));
+                                      "images of a deleted repository with this name"));
 }
 
 static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
@@ -253,7 +253,7 @@ static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
 
     if (!request->image_digest || !image_digest_is_valid(request->image_digest) ||
         (tag && !image_tag_is_valid(tag)))
-        return invalid(a, "An image has a digest.");
+        return invalid(a, "The image digest or tag is missing or invalid.");
     r = find(a, NULL, request->repository_name, &repository);
     if (r == 0)
         r = check_old_images_gone(a, repository->name);
@@ -263,7 +263,7 @@ static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "An image can have at most %u tags.", LIMIT_IMAGE_TAGS);
     if (r == 0 && tag)
-        r = take_tag(a, repository, tag, request->image_digest);
+        r = release_tag(a, repository, tag, request->image_digest);
     if (r == 0 && tag)
         r = put_tag(a, repository->name, image, tag);
     if (r != 0)
@@ -280,7 +280,7 @@ int apply_change_repository(struct apply *a, const void *message)
     case COMMAND__CHANGE_REPOSITORY__REQUEST_CREATE_REPOSITORY:
         return out_up(create(a, body->create_repository));
     case COMMAND__CHANGE_REPOSITORY__REQUEST_DELETE_REPOSITORY:
-        return out_up(drop(a, body->delete_repository));
+        return out_up(delete_repository(a, body->delete_repository));
     case COMMAND__CHANGE_REPOSITORY__REQUEST_PUT_IMAGE_TAG_MUTABILITY:
         return out_up(put_mutability(a, body->put_image_tag_mutability));
     case COMMAND__CHANGE_REPOSITORY__REQUEST_TAG_RESOURCE:
@@ -290,6 +290,7 @@ int apply_change_repository(struct apply *a, const void *message)
     case COMMAND__CHANGE_REPOSITORY__REQUEST_RECORD_IMAGE:
         return out_up(record_image(a, body->record_image));
     default:
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
+                            "The command has an unknown request type.");
     }
 }

@@ -1,4 +1,5 @@
-/* Repositories: each image and tag has its repository, and each tag an image. */
+/* Consistency check of repositories: each image and tag has a repository, and each tag has an
+ * image. */
 #include <string.h>
 
 #include "proto/base/err.h"
@@ -9,7 +10,7 @@
 
 struct images {
     struct tables_check *check;
-    const char *repository; /* NULL: all are counted, and not looked at. */
+    const char *repository; /* If NULL, images are only counted, not checked. */
     uint64_t count;
 };
 

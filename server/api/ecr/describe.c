@@ -20,7 +20,8 @@ const char *repository_mutability(const State__Repository *record)
     return record->immutable ? "IMMUTABLE" : "MUTABLE";
 }
 
-Ecr__Repository *repository_answer(const State__Settings *settings, const State__Repository *record)
+Ecr__Repository *repository_describe(const State__Settings *settings,
+                                     const State__Repository *record)
 {
     Ecr__Repository *out = mem_new(Ecr__Repository);
 

@@ -5,10 +5,11 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 
-#define SMALL  "abcdefghijklmnopqrstuvwxyz0123456789"
-#define DIGITS "0123456789"
+#define LOWER_ALNUM "abcdefghijklmnopqrstuvwxyz0123456789"
+#define DIGITS      "0123456789"
 
-/* How many characters separate two words here: . _ __ or any number of hyphens. 0: none do. */
+/* Return the length of the separator at the start of `text` (. _ __ or any number of hyphens), or
+ * 0. */
 static size_t separator(const char *text)
 {
     if (*text == '.')
@@ -25,7 +26,7 @@ bool repository_name_is_valid(const char *name)
     if (len < 2 || len > REPOSITORY_NAME_CHARS)
         return false;
     for (;;) {
-        size_t word = strspn(name, SMALL);
+        size_t word = strspn(name, LOWER_ALNUM);
 
         if (word == 0)
             return false;
@@ -44,7 +45,7 @@ bool image_tag_is_valid(const char *tag)
     size_t len = strnlen(tag, IMAGE_TAG_CHARS + 1);
 
     return len > 0 && len <= IMAGE_TAG_CHARS && *tag != '.' && *tag != '-' &&
-           strspn(tag, SMALL "ABCDEFGHIJKLMNOPQRSTUVWXYZ_.-") == len;
+           strspn(tag, LOWER_ALNUM "ABCDEFGHIJKLMNOPQRSTUVWXYZ_.-") == len;
 }
 
 bool image_digest_is_valid(const char *digest)
@@ -64,16 +65,17 @@ char *repository_arn(const State__Settings *settings, const char *name)
 const char *repository_of_arn(const char *arn)
 {
     static const char kind[] = "repository/";
-    const char *behind = arn ? arn_behind(arn, "ecr") : NULL;
+    const char *resource = arn ? arn_resource_part(arn, "ecr") : NULL;
 
-    if (!behind || strncmp(behind, kind, strlen(kind)) != 0)
+    if (!resource || strncmp(resource, kind, strlen(kind)) != 0)
         return NULL;
-    behind += strlen(kind);
-    return repository_name_is_valid(behind) ? behind : NULL;
+    resource += strlen(kind);
+    return repository_name_is_valid(resource) ? resource : NULL;
 }
 
-char *registry_host(const State__Settings *settings, const char *given)
+char *registry_host(const State__Settings *settings, const char *configured)
 {
-    return given ? mem_string(given)
-                 : mem_format("%s.dkr.ecr.%s.amazonaws.com", settings->account, settings->region);
+    return configured
+               ? mem_string(configured)
+               : mem_format("%s.dkr.ecr.%s.amazonaws.com", settings->account, settings->region);
 }

@@ -1,5 +1,5 @@
-/* Answers the operations of the Elastic Container Registry. Apply has answered those that change
- * something, but for the registry's host. */
+/* Renders Elastic Container Registry responses. For write operations, apply has built the response
+ * except for the registry's host. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,11 +13,12 @@
 #include "server/api/page.h"
 #include "server/api/sts/session.h"
 
-enum { LISTED = 100 }; /* A page, unless it is asked for another length. */
+enum { PAGE_DEFAULT = 100 }; /* Default page size. */
 
 /* ---- GetAuthorizationToken */
 
-/* What the password says: who calls, as he is known now. Borrows the caller and his session. */
+/* Fill in the contents of the password: the caller's current identity. Borrows from the caller and
+ * its session. */
 static void describe_caller(const struct render *render, Sts__Session *out)
 {
     const struct caller *caller = render->caller;
@@ -61,9 +62,10 @@ int render_get_authorization_token(struct render *render)
 
     for (size_t i = 0; i < request->n_registry_ids; i++)
         if (!registry_is_own(render->settings, request->registry_ids[i]))
-            return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                                 "There is no registry '%.12s' here: this one is %s.",
-                                 request->registry_ids[i], render->settings->account);
+            return render_refuse(
+                render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                "There is no registry '%.12s' in this cluster: its registry is %s.",
+                request->registry_ids[i], render->settings->account);
     return err_up(add_login(render, render->response));
 }
 
@@ -111,7 +113,7 @@ static int find(struct render *render, const char *registry_id, const char *name
 
 static Ecr__Repository *repository_new(const struct render *render, const State__Repository *record)
 {
-    Ecr__Repository *repository = repository_answer(render->settings, record);
+    Ecr__Repository *repository = repository_describe(render->settings, record);
 
     set_uri(render, repository);
     return repository;
@@ -130,14 +132,14 @@ static int each_repository(void *context, const State__Repository *record)
 
     if (page->left-- > 0) {
         ADD(response, repositories, repository_new(page->render, record));
-        return WALK_ON;
+        return WALK_CONTINUE;
     }
     last = response->repositories[response->n_repositories - 1]->repository_name;
     response->next_token = page_token("DescribeRepositories", (struct bytes){last, strlen(last)});
     return WALK_STOP;
 }
 
-/* Where a page begins, as a text; "": at the beginning. */
+/* Decode a token into the name after which the page starts; "" for the first page. */
 static int read_page(struct render *render, const char *listing, const char *token,
                      char out[PAGE_POSITION_MAX + 1])
 {
@@ -155,7 +157,7 @@ int render_describe_repositories(struct render *render)
     const Ecr__DescribeRepositoriesRequest *request = render->request;
     Ecr__DescribeRepositoriesResponse *response = render->response;
     struct repositories page = {render, request->has_max_results ? (size_t)request->max_results
-                                                                 : (size_t)LISTED};
+                                                                 : (size_t)PAGE_DEFAULT};
     char after[PAGE_POSITION_MAX + 1];
     int r = 0;
 
@@ -189,7 +191,7 @@ int render_list_tags_of_repository(struct render *render)
 
 /* ---- images */
 
-static bool is_asked_for(const Ecr__ImageFilter *filter, const State__RepositoryImage *image)
+static bool matches_filter(const Ecr__ImageFilter *filter, const State__RepositoryImage *image)
 {
     const char *status = filter && filter->tag_status ? filter->tag_status : "ANY";
 
@@ -211,11 +213,11 @@ struct images {
     const State__Repository *repository;
     const Ecr__ImageFilter *filter;
     size_t left;
-    char last[IMAGE_TAG_CHARS + 1]; /* The one that was looked at last. */
+    char last[IMAGE_TAG_CHARS + 1]; /* The last reference listed. */
     char *next_token;
 };
 
-/* Is there no room for another one? Then the next page begins behind the last. */
+/* Return whether the page is full, and if so, set the token to continue after the last entry. */
 static bool ends_page(struct images *page, const char *listing)
 {
     if (page->left > 0) {
@@ -226,12 +228,12 @@ static bool ends_page(struct images *page, const char *listing)
     return true;
 }
 
-static void note_last(struct images *page, const char *reference)
+static void set_last(struct images *page, const char *reference)
 {
     snprintf(page->last, sizeof page->last, "%s", reference);
 }
 
-/* Each tag of an image is an entry, and so is an image without any. */
+/* Each tag of an image is one entry, and so is each untagged image. */
 static int list_one(void *context, const char *reference, const State__RepositoryImage *record)
 {
     struct images *page = context;
@@ -241,12 +243,12 @@ static int list_one(void *context, const char *reference, const State__Repositor
         page->filter && page->filter->tag_status ? page->filter->tag_status : "ANY";
 
     if ((is_digest && record->n_tags > 0) || strcmp(status, is_digest ? "TAGGED" : "UNTAGGED") == 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     if (ends_page(page, "ListImages"))
         return WALK_STOP;
     ADD(response, image_ids, identifier_new(record->digest, is_digest ? NULL : reference));
-    note_last(page, reference);
-    return WALK_ON;
+    set_last(page, reference);
+    return WALK_CONTINUE;
 }
 
 int render_list_images(struct render *render)
@@ -257,7 +259,7 @@ int render_list_images(struct render *render)
     struct images page = {.render = render,
                           .filter = request->filter,
                           .left = request->has_max_results ? (size_t)request->max_results
-                                                           : (size_t)LISTED};
+                                                           : (size_t)PAGE_DEFAULT};
     char after[PAGE_POSITION_MAX + 1];
     int r = find(render, request->registry_id, request->repository_name, &record);
 
@@ -293,25 +295,25 @@ static int describe_one(void *context, const char *reference, const State__Repos
     struct images *page = context;
     Ecr__DescribeImagesResponse *response = page->render->response;
 
-    if (!reference_is_digest(reference) || !is_asked_for(page->filter, record))
-        return WALK_ON;
+    if (!reference_is_digest(reference) || !matches_filter(page->filter, record))
+        return WALK_CONTINUE;
     if (ends_page(page, "DescribeImages"))
         return WALK_STOP;
     ADD(response, image_details, detail_new(page, record));
-    note_last(page, reference);
-    return WALK_ON;
+    set_last(page, reference);
+    return WALK_CONTINUE;
 }
 
-/* The image of a digest or tag; with both it has to have both. */
-static int describe_named(const struct images *page, const Ecr__ImageIdentifier *asked)
+/* Describe the image with this digest or tag. If both are given, the image must match both. */
+static int describe_named(const struct images *page, const Ecr__ImageIdentifier *image_id)
 {
     Ecr__DescribeImagesResponse *response = page->render->response;
-    const char *name = page->repository->name, *digest = asked->image_digest;
+    const char *name = page->repository->name, *digest = image_id->image_digest;
     scope(repository_image_record_free) State__RepositoryImage *tag = NULL, *image = NULL;
     int r = 0;
 
-    if (asked->image_tag)
-        r = table_repository_image(page->render->txn, name, asked->image_tag, &tag);
+    if (image_id->image_tag)
+        r = table_repository_image(page->render->txn, name, image_id->image_tag, &tag);
     if (r == 0 && tag && digest && strcmp(tag->digest, digest) != 0)
         r = TABLE_ABSENT;
     if (r == 0)
@@ -321,8 +323,9 @@ static int describe_named(const struct images *page, const Ecr__ImageIdentifier 
                              "The image with imageId {imageDigest:'%s', imageTag:'%s'} does not "
                              "exist within the repository with name '%s' in the registry with id "
                              "'%s'",
-                             digest ? digest : "null", asked->image_tag ? asked->image_tag : "null",
-                             name, page->render->settings->account);
+                             digest ? digest : "null",
+                             image_id->image_tag ? image_id->image_tag : "null", name,
+                             page->render->settings->account);
     if (r == 0)
         ADD(response, image_details, detail_new(page, image));
     return err_up(r);
@@ -336,7 +339,7 @@ int render_describe_images(struct render *render)
     struct images page = {.render = render,
                           .filter = request->filter,
                           .left = request->has_max_results ? (size_t)request->max_results
-                                                           : (size_t)LISTED};
+                                                           : (size_t)PAGE_DEFAULT};
     char after[PAGE_POSITION_MAX + 1];
     int r = find(render, request->registry_id, request->repository_name, &record);
 

@@ -1,4 +1,4 @@
-/* Repositories, and their images by repository, digest and tag. */
+/* Repositories, and their images keyed by repository and digest or tag. */
 #include "server/api/ecr/tables.h"
 
 #include <errno.h>
@@ -80,7 +80,7 @@ int table_repositories(struct txn *txn, const char *after_name,
 
     name_key(&from, after_name);
     if (from.len > 0)
-        key_add_byte(&from, 0); /* The key right behind that name. */
+        key_add_byte(&from, 0); /* The first key after that name. */
     return err_up(record_walk(txn, TABLE_REPOSITORY, &from, 0, each_repository, &walk));
 }
 
@@ -104,7 +104,8 @@ int table_del_repository(struct txn *txn, const char *name)
 
 /* ---- images */
 
-/* TABLE_ABSENT: no images of this name are visible, since they are being deleted. */
+/* Return TABLE_ABSENT if the images under this repository name are hidden because they are being
+ * deleted. */
 static int check_visible(struct txn *txn, const char *repository)
 {
     struct key prefix;

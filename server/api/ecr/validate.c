@@ -1,4 +1,4 @@
-/* Requests of the Elastic Container Registry (ecr.proto). */
+/* Validates Elastic Container Registry requests (ecr.proto). */
 #include <string.h>
 
 #include "proto/ecr.pb-c.h"
@@ -8,35 +8,35 @@
 #include "server/api/ecr/api.h"
 #include "server/api/ecr/names.h"
 
-/* ---- members that several requests have */
+/* ---- members shared by several requests */
 
 static void check_repository(struct check *check, const char *name)
 {
     if (!name || !repository_name_is_valid(name))
-        check_parameter(check,
-                        "Invalid parameter at 'repositoryName': '" QUOTED
-                        "' is no repository's name, which has 2 to %d small letters and digits, "
-                        "with . _ - and / between them.",
-                        name ? name : "", REPOSITORY_NAME_CHARS);
+        check_parameter(
+            check,
+            "Invalid parameter at 'repositoryName': '" QUOTED
+            "' must have 2 to %d lower-case letters and digits, separated by . _ - or /.",
+            name ? name : "", REPOSITORY_NAME_CHARS);
 }
 
 static void check_arn(struct check *check, const char *arn)
 {
     if (!repository_of_arn(arn))
-        check_parameter(check,
-                        "Invalid parameter at 'resourceArn': '" QUOTED
-                        "' is no repository's ARN: that is "
-                        "arn:aws:ecr:REGION:ACCOUNT:repository/NAME.",
-                        arn ? arn : "");
+        check_parameter(
+            check,
+            "Invalid parameter at 'resourceArn': '" QUOTED
+            "' is not a repository ARN: expected arn:aws:ecr:REGION:ACCOUNT:repository/NAME.",
+            arn ? arn : "");
 }
 
-static void check_mutability(struct check *check, const char *word)
+static void check_mutability(struct check *check, const char *value)
 {
-    if (strcmp(word, "MUTABLE") != 0 && strcmp(word, "IMMUTABLE") != 0)
+    if (strcmp(value, "MUTABLE") != 0 && strcmp(value, "IMMUTABLE") != 0)
         check_parameter(check,
                         "imageTagMutability '" QUOTED
-                        "' is not supported by Cais: it is MUTABLE or IMMUTABLE.",
-                        word);
+                        "' is not supported by Cais: it must be MUTABLE or IMMUTABLE.",
+                        value);
 }
 
 static void check_registry_page(struct check *check, bool has, int32_t max)
@@ -66,12 +66,13 @@ void validate_create_repository(struct check *check, const void *message)
     if (request->image_scanning_configuration &&
         request->image_scanning_configuration->scan_on_push)
         check_parameter(check, "imageScanningConfiguration.scanOnPush is not supported by Cais, "
-                               "which scans no images: it has to be false.");
+                               "which does not scan images: it must be false.");
     if (encryption && encryption->encryption_type && *encryption->encryption_type &&
         strcmp(encryption->encryption_type, "AES256") != 0)
         check_parameter(check,
                         "encryptionConfiguration.encryptionType '" QUOTED
-                        "' is not supported by Cais: it is AES256, and means the registry's own.",
+                        "' is not supported by Cais: it must be AES256, which means the registry's "
+                        "own encryption.",
                         encryption->encryption_type);
     check_plain_tags(check, request->n_tags, request->tags);
 }
@@ -128,9 +129,9 @@ void validate_record_image(struct check *check, const void *message)
 
     check_repository(check, request->repository_name);
     if (!request->image_digest || !image_digest_is_valid(request->image_digest))
-        check_parameter(check, "An image's digest is sha256: and 64 hex digits.");
+        check_parameter(check, "An image digest must be sha256: followed by 64 hex digits.");
     if (request->image_tag && !image_tag_is_valid(request->image_tag))
-        check_parameter(check, "'" QUOTED "' is no image's tag.", request->image_tag);
+        check_parameter(check, "'" QUOTED "' is not a valid image tag.", request->image_tag);
     check_length(check, "imageManifestMediaType", request->image_manifest_media_type,
                  LIMIT_NAME_CHARS);
     check_range(check, "imageSizeInBytes", request->has_image_size_in_bytes,
@@ -139,10 +140,10 @@ void validate_record_image(struct check *check, const void *message)
 
 static void check_filter(struct check *check, const Ecr__ImageFilter *filter)
 {
-    const char *word = filter && filter->tag_status ? filter->tag_status : "ANY";
+    const char *value = filter && filter->tag_status ? filter->tag_status : "ANY";
 
-    if (strcmp(word, "TAGGED") != 0 && strcmp(word, "UNTAGGED") != 0 && strcmp(word, "ANY") != 0)
-        check_parameter(check, "filter.tagStatus has no value '" QUOTED "'.", word);
+    if (strcmp(value, "TAGGED") != 0 && strcmp(value, "UNTAGGED") != 0 && strcmp(value, "ANY") != 0)
+        check_parameter(check, "filter.tagStatus has the invalid value '" QUOTED "'.", value);
 }
 
 void validate_list_images(struct check *check, const void *message)
@@ -159,12 +160,12 @@ static void check_image(struct check *check, const Ecr__ImageIdentifier *image)
     const char *digest = image->image_digest, *tag = image->image_tag;
 
     if (!digest && !tag)
-        check_parameter(check, "imageIds: an image is named by its imageTag or imageDigest.");
+        check_parameter(check, "imageIds: each entry must have an imageTag or an imageDigest.");
     if (digest && !image_digest_is_valid(digest))
-        check_parameter(check, "imageDigest '" QUOTED "' is not sha256: and 64 hex digits.",
-                        digest);
+        check_parameter(
+            check, "imageDigest '" QUOTED "' must be sha256: followed by 64 hex digits.", digest);
     if (tag && !image_tag_is_valid(tag))
-        check_parameter(check, "'" QUOTED "' is no image's tag.", tag);
+        check_parameter(check, "'" QUOTED "' is not a valid image tag.", tag);
 }
 
 void validate_describe_images(struct check *check, const void *message)

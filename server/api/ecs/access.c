@@ -1,10 +1,10 @@
 /*
- * What ECS's operations need of policies: the resource that a request names, under ecs:cluster and
- * the like. Task definitions and the roles of tasks are in access_tasks.c.
+ * IAM requirements of ECS operations: the resource that a request names, with condition keys such
+ * as ecs:cluster. Task definitions and task roles are in access_tasks.c.
  *
- * Requests name things by name, id or ARN; policies are always asked about the ARN of what is
- * meant, so that no spelling gets around them. Where AWS knows no resource for an action, policies
- * that work there name "*", which holds for any ARN.
+ * Requests identify resources by name, id or ARN, but policies are always evaluated against the
+ * canonical ARN, so that no spelling can bypass them. Where AWS defines no resource for an action,
+ * policies written for AWS use "*", which matches any ARN.
  */
 #include <string.h>
 
@@ -18,11 +18,11 @@
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
 
-/* Members that name what an operation is about; the first that a request has counts. */
-static const struct naming {
+/* Request members that name an operation's resource. The first that a request has is used. */
+static const struct resource_member {
     const char *one, *many;
-    const char *kind; /* Before CLUSTER/NAME in the ARN. */
-} namings[] = {
+    const char *kind; /* The part of the ARN before CLUSTER/NAME. */
+} resource_members[] = {
     {"task", "tasks", "task"},
     {"container_instance", "container_instances", "container-instance"},
     {"service", "services", "service"},
@@ -40,7 +40,7 @@ const char *access_ecs_cluster_name(struct access *access)
     scope(text_free) char *name = NULL;
     struct scaling_resource names;
 
-    if (service && scaling_resource_parse(arn_behind(service, "ecs"), &names))
+    if (service && scaling_resource_parse(arn_resource_part(service, "ecs"), &names))
         return access_text(access, "%s", names.cluster);
     if (!has_member(access, "cluster") ||
         arn_parse_cluster(access_member(access, "cluster"), &name) != 0)
@@ -89,7 +89,7 @@ int access_ecs_resource(struct access *access, const char *arn)
         access_ecs_keys(access, access_need(access, arn), access_ecs_cluster_name(access)));
 }
 
-/* ---- what requests name */
+/* ---- resources named in requests */
 
 static const char *member_arn(struct access *access, const char *kind, const char *text)
 {
@@ -100,16 +100,16 @@ static const char *member_arn(struct access *access, const char *kind, const cha
     return access_arn(access, "ecs", "%s/%s/%s", kind, cluster_or_default(access), name);
 }
 
-/* Returns how many were named, or -errno. */
-static int need_all(struct access *access, const struct naming *naming)
+/* Return the number of resources named, or -errno. */
+static int need_all(struct access *access, const struct resource_member *resource_member)
 {
-    const char *one = access_member(access, naming->one);
+    const char *one = access_member(access, resource_member->one);
     char *const *many = NULL;
-    size_t count = naming->many ? access_members(access, naming->many, &many) : 0;
-    int r = one ? access_ecs_resource(access, member_arn(access, naming->kind, one)) : 0;
+    size_t count = resource_member->many ? access_members(access, resource_member->many, &many) : 0;
+    int r = one ? access_ecs_resource(access, member_arn(access, resource_member->kind, one)) : 0;
 
     for (size_t i = 0; i < count && r == 0; i++)
-        r = access_ecs_resource(access, member_arn(access, naming->kind, many[i]));
+        r = access_ecs_resource(access, member_arn(access, resource_member->kind, many[i]));
     return r < 0 ? err_up(r) : (int)count + (one != NULL);
 }
 
@@ -142,7 +142,7 @@ int access_ecs_cluster(struct access *access)
     return r < 0 ? err_up(r) : err_up(need_clusters(access));
 }
 
-/* The tagging operations name any resource by its ARN, which has its cluster. */
+/* Tagging operations name a resource of any type by its ARN, which includes its cluster. */
 static int need_tagged(struct access *access, const char *arn)
 {
     scope(arn_resource_fini) struct arn_resource resource = {0};
@@ -157,15 +157,16 @@ static int need_named(struct access *access)
     const char *service = access_member(access, "service_arn");
     const char *tagged = access_member(access, "resource_arn");
 
-    for (size_t i = 0; i < sizeof namings / sizeof *namings; i++) {
-        int r = need_all(access, &namings[i]);
+    for (size_t i = 0; i < sizeof resource_members / sizeof *resource_members; i++) {
+        int r = need_all(access, &resource_members[i]);
 
         if (r != 0)
             return r < 0 ? err_up(r) : 0;
     }
     if (service)
         return err_up(access_ecs_resource(access, access_own_arn(access, service)));
-    if (has_member(access, "service_name")) /* An Express service gets a name by itself. */
+    /* An Express service without a name gets a generated one. */
+    if (has_member(access, "service_name"))
         return err_up(access_ecs_resource(access, member_arn(access, "service", "*")));
     if (has_member(access, "cluster") || has_member(access, "clusters"))
         return err_up(need_clusters(access));
@@ -179,7 +180,7 @@ int access_ecs(struct access *access)
     return r < 0 ? err_up(r) : err_up(need_named(access));
 }
 
-/* AWS asks about the container instances of the cluster. */
+/* As in AWS, the resource is the cluster's container instances. */
 int access_list_tasks(struct access *access)
 {
     const char *text = text_or(access_member(access, "container_instance"), "*");
@@ -187,7 +188,7 @@ int access_list_tasks(struct access *access)
     return err_up(access_ecs_resource(access, member_arn(access, "container-instance", text)));
 }
 
-/* As in ECS, both the task and its cluster have to be allowed. */
+/* As in ECS, both the task and its cluster must be allowed. */
 int access_execute_command(struct access *access)
 {
     const char *task = member_arn(access, "task", text_or(access_member(access, "task"), "*"));
@@ -198,7 +199,7 @@ int access_execute_command(struct access *access)
     return r < 0 ? err_up(r) : err_up(access_ecs_cluster(access));
 }
 
-/* 0.2.0 asked about the cluster, which still does. */
+/* Version 0.2.0 checked the cluster, so permission on the cluster is still accepted. */
 int access_attributes(struct access *access)
 {
     const char *cluster = access_arn(access, "ecs", "cluster/%s", cluster_or_default(access));
@@ -207,7 +208,7 @@ int access_attributes(struct access *access)
 
     for (access_values(access, "attributes.target_id", &targets); *targets && r == 0; targets++) {
         r = access_ecs_resource(access, member_arn(access, "container-instance", *targets));
-        access_instead(access, access->last, access->last->action, cluster);
+        access_add_alternative(access, access->last, access->last->action, cluster);
     }
     return r < 0 || access->needs ? err_up(r) : err_up(access_ecs_cluster(access));
 }
@@ -243,9 +244,10 @@ int access_capacity_provider(struct access *access)
     return err_up(r);
 }
 
-/* ---- services, and their parts */
+/* ---- services and their subresources */
 
-/* The roles of the definition, which may be NULL, and those that the request hands to ECS. */
+/* Require iam:PassRole for the roles of `definition`, which may be NULL, and for those that the
+ * request passes to ECS. */
 static int pass_service_roles(struct access *access, const char *definition)
 {
     static const char *const paths[] = {"load_balancers.advanced_configuration.role_arn",
@@ -271,19 +273,19 @@ int access_service(struct access *access)
     return r < 0 ? err_up(r) : err_up(pass_service_roles(access, definition));
 }
 
-/* A task set, deployment or revision has the tags of its service, and what is allowed or denied on
- * the service holds for it, too. */
-static int need_part(struct access *access, const char *kind, const char *cluster,
-                     const char *service, const char *id)
+/* A task set, deployment or revision has its service's tags, and whatever is allowed or denied on
+ * the service applies to it too. */
+static int need_subresource(struct access *access, const char *kind, const char *cluster,
+                            const char *service, const char *id)
 {
-    const char *whole = access_arn(access, "ecs", "service/%s/%s", cluster, service);
+    const char *service_arn = access_arn(access, "ecs", "service/%s/%s", cluster, service);
     struct access_need *need =
         access_need(access, access_arn(access, "ecs", "%s/%s/%s/%s", kind, cluster, service, id));
-    int r = put_tags(access, need, whole);
+    int r = put_tags(access, need, service_arn);
 
     put_cluster(access, need, cluster);
-    access_key(access, need, "ecs:service", whole);
-    access_instead(access, need, need->action, whole);
+    access_key(access, need, "ecs:service", service_arn);
+    access_add_alternative(access, need, need->action, service_arn);
     return err_up(r);
 }
 
@@ -295,8 +297,8 @@ static int need_task_set(struct access *access, const char *text)
 
     if (!text || arn_parse_task_set(text, &id) != 0)
         id = mem_string("*");
-    return err_up(
-        need_part(access, "task-set", cluster_or_default(access), strrchr(service, '/') + 1, id));
+    return err_up(need_subresource(access, "task-set", cluster_or_default(access),
+                                   strrchr(service, '/') + 1, id));
 }
 
 int access_task_set(struct access *access)
@@ -324,7 +326,8 @@ static int need_rollouts(struct access *access, const char *path, const char *ki
         scope(arn_rollout_fini) struct arn_rollout parts = {0};
 
         if (arn_parse_rollout(*arns, kind, &parts) == 0)
-            r = need_part(access, kind, parts.cluster, parts.service, strrchr(*arns, '/') + 1);
+            r = need_subresource(access, kind, parts.cluster, parts.service,
+                                 strrchr(*arns, '/') + 1);
         else
             access_need(access, access_own_arn(access, *arns));
     }

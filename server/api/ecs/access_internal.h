@@ -1,22 +1,25 @@
 /*
- * What the files share that say what ECS's operations need of policies.
+ * Declarations shared by the files that define the IAM requirements of ECS operations.
  */
 #pragma once
 
 #include "server/api/access.h"
 
-/* access.c */
+/* In access.c. */
 
-/* The request's cluster by name, also from the ARN of its service; NULL: it has none. */
+/* Return the name of the request's cluster, which may come from its service ARN, or NULL if it has
+ * none. */
 const char *access_ecs_cluster_name(struct access *access);
-/* The operation's action on an ARN, with the resource's tags and the keys of its cluster. */
+/* Require the operation's action on an ARN, with the resource's tags and its cluster's condition
+ * keys. */
 int access_ecs_resource(struct access *access, const char *arn);
 
-/* access_keys.c: the keys that need more than a copy of a member, for all needs of the request. */
+/* In access_keys.c. Add the request-wide condition keys that are more than a copy of a member. */
 int access_ecs_request_keys(struct access *access);
-/* A size such as "1 vCPU", in CPU units and MiB. NULL: none. */
+/* Add the task size keys, converting sizes such as "1 vCPU" to CPU units and MiB. Either argument
+ * may be NULL. */
 void access_ecs_size(struct access *access, const char *cpu, const char *memory);
 
-/* access_tasks.c: ecs:task-definition and the size of the definition that this text names. NULL:
- * none. */
+/* In access_tasks.c. Add ecs:task-definition and the size keys of the definition that `text` names.
+ * `text` may be NULL. */
 int access_ecs_definition_keys(struct access *access, const char *text);

@@ -1,5 +1,5 @@
-/* ECS's condition keys whose values are ARNs, or follow from a request by a rule. Those that are
- * plain members are in server/api/access_request.c. */
+/* ECS condition keys whose values are ARNs or are derived from the request. Keys that simply copy a
+ * member are in server/api/access_request.c. */
 #include <string.h>
 
 #include "proto/arn/arn.h"
@@ -34,8 +34,9 @@ void access_ecs_size(struct access *access, const char *cpu, const char *memory)
         put_key(access, "ecs:task-memory", access_text(access, "%u", size));
 }
 
-/* The ARNs of what the request names at this path, by name or ARN. */
-static void put_arns(struct access *access, const char *key, const char *path, const char *before)
+/* Set `key` to the ARNs of the resources that the request names at this path, by name or ARN. */
+static void put_arns(struct access *access, const char *key, const char *path,
+                     const char *resource_prefix)
 {
     const char *const *names;
 
@@ -43,7 +44,7 @@ static void put_arns(struct access *access, const char *key, const char *path, c
         const char *slash = strrchr(*names, '/');
 
         put_key(access, key,
-                access_arn(access, "ecs", "%s/%s", before, slash ? slash + 1 : *names));
+                access_arn(access, "ecs", "%s/%s", resource_prefix, slash ? slash + 1 : *names));
     }
 }
 
@@ -59,36 +60,36 @@ static void put_providers(struct access *access)
 
 static void put_public_ip(struct access *access)
 {
-    const char *asked =
+    const char *requested =
         value_at(access, "network_configuration.awsvpc_configuration.assign_public_ip");
 
-    if (asked || value_at(access, "network_configuration.awsvpc_configuration.subnets"))
+    if (requested || value_at(access, "network_configuration.awsvpc_configuration.subnets"))
         put_key(access, "ecs:auto-assign-public-ip",
-                text_same(asked, "ENABLED") ? "true" : "false");
+                text_same(requested, "ENABLED") ? "true" : "false");
 }
 
-/* Service Connect without a namespace uses the cluster's default one. */
+/* Service Connect without a namespace uses the cluster's default namespace. */
 static int put_namespace(struct access *access)
 {
-    const char *asked = text_or(value_at(access, "service_connect_configuration.namespace"),
-                                access_member(access, "namespace"));
+    const char *requested = text_or(value_at(access, "service_connect_configuration.namespace"),
+                                    access_member(access, "namespace"));
     const char *cluster_name = access_ecs_cluster_name(access);
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     scope(namespace_record_free) State__Namespace *record = NULL;
     scope(text_free) char *arn = NULL;
     int r = 0;
 
-    if (!asked && cluster_name &&
+    if (!requested && cluster_name &&
         text_same(value_at(access, "service_connect_configuration.enabled"), "true"))
         r = table_cluster_by_name(access->txn, cluster_name, &cluster);
     if (cluster && cluster->spec && cluster->spec->service_connect_defaults)
-        asked = access_text_in(&cluster->spec->service_connect_defaults->base, "namespace");
-    if (asked)
-        r = table_namespace_asked(access->txn, asked, &record);
+        requested = access_text_in(&cluster->spec->service_connect_defaults->base, "namespace");
+    if (requested)
+        r = table_namespace_by_name_or_arn(access->txn, requested, &record);
     if (record)
-        asked = arn = discovery_arn(access->settings, DISCOVERY_NAMESPACE, record->seq);
-    if (asked)
-        put_key(access, "ecs:namespace", access_text(access, "%s", asked));
+        requested = arn = discovery_arn(access->settings, DISCOVERY_NAMESPACE, record->seq);
+    if (requested)
+        put_key(access, "ecs:namespace", access_text(access, "%s", requested));
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -1,6 +1,6 @@
 /*
- * What task definitions need of policies, and the calls that start them: iam:PassRole for their
- * roles, and the caller's own rights for what no execution role fetches.
+ * IAM requirements of task definitions and of the calls that start tasks: iam:PassRole for their
+ * roles and, without an execution role, the caller's own permissions for whatever workers fetch.
  */
 #include <string.h>
 
@@ -24,7 +24,8 @@
 
 #define TASKS "ecs-tasks.amazonaws.com"
 
-/* A revision that is not named is the newest one. Gives *out, if there is such a definition. */
+/* A family without a revision means its newest revision. If the definition exists, the caller frees
+ * *out. */
 static int find_definition(struct access *access, const char *text, const char **out_arn,
                            State__TaskDefinition **out)
 {
@@ -44,14 +45,14 @@ static int find_definition(struct access *access, const char *text, const char *
     return 0;
 }
 
-/* The same for one that the call starts: unless it is found and pinned, the roles that it will
- * run with are not known. */
-static int find_started(struct access *access, const char *text, const char **out_arn,
-                        State__TaskDefinition **out)
+/* The same for a definition that the call will run. Its roles are known only if it is found and its
+ * revision is pinned. */
+static int find_definition_to_run(struct access *access, const char *text, const char **out_arn,
+                                  State__TaskDefinition **out)
 {
     int r = find_definition(access, text, out_arn, out);
 
-    access->lacks_definition =
+    access->is_definition_missing =
         *out ? definition_is_unpinned(access->request) : strcmp(*out_arn, "*") != 0;
     return err_up(r);
 }
@@ -99,13 +100,13 @@ static int need_secrets(struct access *access, Ecs__Secret *const *secrets, size
 
 static void need_file(struct access *access, const char *arn)
 {
-    const char *object = arn ? arn_behind(arn, "s3") : NULL;
+    const char *object = arn ? arn_resource_part(arn, "s3") : NULL;
 
     if (object)
         access_action(access, "s3:GetObject", access_text(access, "arn:aws:s3:::%s", object));
 }
 
-/* The files and secrets that workers fetch for a container. */
+/* Require access to the files and secrets that workers fetch for a container. */
 static int need_fetched(struct access *access, const Ecs__ContainerDefinition *container)
 {
     const Ecs__LogConfiguration *logging = firelens_logging(container);
@@ -130,11 +131,12 @@ static int need_all_fetched(struct access *access, const Ecs__RegisterTaskDefini
     return err_up(r);
 }
 
-/* Without an execution role nobody but the caller answers for what tasks are given. */
-static int lacks_role(struct access *access, const char *asked, bool *out)
+/* Check whether the execution role is missing. If so, the caller's own permissions must cover what
+ * tasks are given. */
+static int lacks_role(struct access *access, const char *role_arn, bool *out)
 {
     scope(identity_record_free) State__Identity *role = NULL;
-    int r = task_role(access->txn, text_or(asked, ""), &role);
+    int r = task_role(access->txn, text_or(role_arn, ""), &role);
 
     *out = !role;
     return r < 0 ? err_up(r) : 0;
@@ -142,7 +144,8 @@ static int lacks_role(struct access *access, const char *asked, bool *out)
 
 /* ---- roles */
 
-/* The role of this member with which tasks run: that of the overrides, else the definition's. */
+/* Return the role that tasks will run with for this member: the override if there is one, otherwise
+ * the definition's. */
 static const char *role_of(const char *member, const ProtobufCMessage *overrides,
                            const State__TaskDefinition *definition)
 {
@@ -167,7 +170,7 @@ int access_definition_roles(struct access *access, const char *text)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     const char *arn;
-    int r = text ? find_started(access, text, &arn, &definition) : 0;
+    int r = text ? find_definition_to_run(access, text, &arn, &definition) : 0;
 
     return r < 0 ? err_up(r) : err_up(pass_roles(access, NULL, definition));
 }
@@ -218,8 +221,8 @@ static bool is_privileged(const Ecs__RegisterTaskDefinitionRequest *spec)
 int access_register_task_definition(struct access *access)
 {
     const Ecs__RegisterTaskDefinitionRequest *request = (const void *)access->request;
-    bool answers;
-    int r = lacks_role(access, request->execution_role_arn, &answers);
+    bool checks_caller;
+    int r = lacks_role(access, request->execution_role_arn, &checks_caller);
 
     access_ecs_size(access, request->cpu, request->memory);
     access_key(access, &access->request_keys, "ecs:privileged",
@@ -227,28 +230,29 @@ int access_register_task_definition(struct access *access)
     access_need(access, access_arn(access, "ecs", "task-definition/%s:*", request->family));
     if (r == 0)
         r = pass_roles(access, access->request, NULL);
-    return r == 0 && answers ? err_up(need_all_fetched(access, request)) : err_up(r);
+    return r == 0 && checks_caller ? err_up(need_all_fetched(access, request)) : err_up(r);
 }
 
-/* A role that nobody has made can be put in place of one that would refuse the definition's
- * secrets. */
+/* An override could replace an execution role that denies the definition's secrets with a
+ * nonexistent one, so in that case check the caller's own permissions. */
 static int need_overridden(struct access *access, const ProtobufCMessage *overrides,
                            const State__TaskDefinition *definition)
 {
     const char *role = access_text_in(overrides, "execution_role_arn");
-    bool answers = false;
-    int r = role && definition && definition->spec ? lacks_role(access, role, &answers) : 0;
+    bool checks_caller = false;
+    int r = role && definition && definition->spec ? lacks_role(access, role, &checks_caller) : 0;
 
-    return r == 0 && answers ? err_up(need_all_fetched(access, definition->spec)) : err_up(r);
+    return r == 0 && checks_caller ? err_up(need_all_fetched(access, definition->spec)) : err_up(r);
 }
 
-/* RunTask and StartTask, which are about the definition that they run. */
+/* For RunTask and StartTask, the resource is the task definition. */
 int access_run_task(struct access *access)
 {
     const ProtobufCMessage *overrides = request_part(access, "overrides");
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     const char *arn;
-    int r = find_started(access, access_member(access, "task_definition"), &arn, &definition);
+    int r =
+        find_definition_to_run(access, access_member(access, "task_definition"), &arn, &definition);
 
     if (r == 0)
         r = access_ecs_request_keys(access);
@@ -265,9 +269,9 @@ int access_run_task(struct access *access)
     return err_up(r);
 }
 
-/* The container of an Express service is put into a task definition, and needs what that does. A
- * new container runs with the roles that the service has, unless the request names others; so does
- * the present one when its execution role is replaced. */
+/* An Express service's container goes into a task definition and needs the same permissions. A new
+ * container runs with the service's roles unless the request names others. The same goes for the
+ * current container when its execution role is replaced. */
 int access_express(struct access *access)
 {
     const Ecs__ExpressGatewayContainer *container =
@@ -275,11 +279,11 @@ int access_express(struct access *access)
     const char *arn = container || access_member(access, "execution_role_arn")
                           ? access_member(access, "service_arn")
                           : NULL;
-    scope(express_fini) struct express present = {0};
+    scope(express_fini) struct express current = {0};
     struct scaling_resource names;
-    bool answers = false;
-    int r = arn && scaling_resource_parse(arn_behind(arn, "ecs"), &names)
-                ? express_read(access->txn, names.cluster, names.service, &present)
+    bool checks_caller = false;
+    int r = arn && scaling_resource_parse(arn_resource_part(arn, "ecs"), &names)
+                ? express_read(access->txn, names.cluster, names.service, &current)
                 : 0;
 
     if (r < 0)
@@ -287,13 +291,13 @@ int access_express(struct access *access)
     access_ecs_size(access, access_member(access, "cpu"), access_member(access, "memory"));
     r = access_service(access);
     if (r == 0)
-        r = pass_roles(access, access->request, present.definition);
+        r = pass_roles(access, access->request, current.definition);
     if (r == 0)
-        r = need_overridden(access, access->request, present.definition);
+        r = need_overridden(access, access->request, current.definition);
     if (r == 0 && container)
-        r = lacks_role(access, role_of("execution_role_arn", access->request, present.definition),
-                       &answers);
-    if (r == 0 && answers)
+        r = lacks_role(access, role_of("execution_role_arn", access->request, current.definition),
+                       &checks_caller);
+    if (r == 0 && checks_caller)
         r = need_secrets(access, container->secrets, container->n_secrets,
                          container->repository_credentials);
     return err_up(r);

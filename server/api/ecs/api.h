@@ -7,7 +7,7 @@
 
 extern const struct api_definition ecs_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_create_cluster;
 validate_operation validate_describe_clusters;
 validate_operation validate_list_clusters;
@@ -44,7 +44,7 @@ validate_operation validate_stop_service_deployment;
 validate_operation validate_continue_service_deployment;
 validate_operation validate_create_express;
 validate_operation validate_update_express;
-validate_operation validate_express_alone; /* For those that only name the service. */
+validate_operation validate_express_arn_only; /* For requests that only name the service. */
 validate_operation validate_create_task_set;
 validate_operation validate_update_task_set;
 validate_operation validate_delete_task_set;
@@ -67,7 +67,7 @@ validate_operation validate_put_account_setting_default;
 validate_operation validate_delete_account_setting;
 validate_operation validate_list_account_settings;
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers: fill the response from the tables (render.h). */
 int render_create_cluster(struct render *render);
 int render_describe_clusters(struct render *render);
 int render_list_clusters(struct render *render);
@@ -128,27 +128,29 @@ int render_put_account_setting_default(struct render *render);
 int render_delete_account_setting(struct render *render);
 int render_list_account_settings(struct render *render);
 
-/* Give a need on one of ECS's resources the keys ecs:cluster and those of its tags. */
+/* Add the ecs:cluster key and the resource's tag keys to a requirement on an ECS resource. */
 int access_ecs_keys(struct access *access, struct access_need *need, const char *cluster);
 
-/* What operations need of policies (access.h); access_ecs() serves for all that have no other. */
-access_asker access_ecs, access_ecs_cluster, access_list_tasks, access_definitions,
+/* IAM permissions that the operations require (access.h). access_ecs() is the default. */
+access_collector access_ecs, access_ecs_cluster, access_list_tasks, access_definitions,
     access_register_task_definition, access_run_task, access_express, access_service,
     access_task_set, access_rollout, access_capacity_provider, access_attributes,
     access_execute_command;
-/* iam:PassRole for the roles of the task definition that this text names, if there is one. */
+/* Require iam:PassRole for the roles of the task definition that `text` names, if it exists. */
 int access_definition_roles(struct access *access, const char *text);
-/* What ECS needs to fetch the secret or parameter that a task definition's `valueFrom` names. */
+/* Require the permission to fetch the secret or parameter that a task definition's `valueFrom`
+ * names. */
 int access_value(struct access *access, const char *value_from);
 
-/* Express services: what is put into a request, and what is missing (operation.compose). */
+/* Express services: prepare a request, and compose the steps that are still missing
+ * (operation.compose). */
 int prepare_create_express(ProtobufCMessage *request, random_source *random_fill, char *secret);
 operation_composer compose_create_express, compose_update_express, compose_delete_express;
 
-/* Checks services against target groups (state/tables_check.h). */
+/* Check services against target groups (state/tables_check.h). */
 int check_target_groups(struct tables_check *check);
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a command from the Raft log to the tables (state/apply_internal.h). */
 command_applier apply_bootstrap;
 command_applier apply_create_cluster;
 command_applier apply_delete_cluster;

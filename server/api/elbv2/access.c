@@ -1,5 +1,5 @@
-/* What Elastic Load Balancing's operations need of policies: what the ARNs in a request mean, and
- * for what is made the ARN that it will have, but for its id. */
+/* The permissions that Elastic Load Balancing operations need: the resources that a request's ARNs
+ * refer to and, for a new resource, its future ARN with a wildcard for the id. */
 #include <string.h>
 
 #include "proto/balancing/ssl_policies.h"
@@ -29,8 +29,9 @@ static void put_rule_tags(struct access *access, struct access_need *need,
             ACCESS_TAGS(access, need, listener->rules[i]->spec);
 }
 
-/* A listener or rule; path: that of its load balancer. */
-static int need_below(struct access *access, const struct balancing_arn *arn, const char *path)
+/* Require access to a listener or rule. `path` is its load balancer's path. */
+static int need_listener_or_rule(struct access *access, const struct balancing_arn *arn,
+                                 const char *path)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(listener_record_free) State__Listener *listener = NULL;
@@ -53,13 +54,13 @@ static int need_below(struct access *access, const struct balancing_arn *arn, co
     return r < 0 ? err_up(r) : 0;
 }
 
-static int need_of_balancer(struct access *access, const struct balancing_arn *arn,
-                            const State__LoadBalancer *record)
+static int need_balancer(struct access *access, const struct balancing_arn *arn,
+                         const State__LoadBalancer *record)
 {
     scope(text_free) char *path = balancer_path(record);
 
     if (arn->kind != BALANCING_BALANCER)
-        return err_up(need_below(access, arn, path));
+        return err_up(need_listener_or_rule(access, arn, path));
     ACCESS_TAGS(access, access_need(access, access_arn(access, SERVICE, "loadbalancer/%s", path)),
                 record->spec);
     if (access->request->descriptor == &elbv2__create_listener_request__descriptor)
@@ -67,8 +68,9 @@ static int need_of_balancer(struct access *access, const struct balancing_arn *a
     return 0;
 }
 
-/* Things are found by their names in any case, and whether the ARN says app or net. */
-static int need_of(struct access *access, const char *text)
+/* Require access to the resource with this ARN. The lookup ignores the case of the name, and
+ * whether the ARN says app or net. */
+static int need_resource(struct access *access, const char *text)
 {
     const struct balancing_arn arn = balancing_arn_parse(text);
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
@@ -76,13 +78,13 @@ static int need_of(struct access *access, const char *text)
     int r = 0;
 
     if (arn.kind == BALANCING_GROUP)
-        r = table_target_group_named(access->txn, &arn, &group);
+        r = table_target_group_by_parsed_arn(access->txn, &arn, &group);
     else if (arn.kind != BALANCING_NONE)
         r = table_load_balancer_by_arn(access->txn, &arn, &balancer);
     if (r < 0)
         return err_up(r);
     if (balancer)
-        return err_up(need_of_balancer(access, &arn, balancer));
+        return err_up(need_balancer(access, &arn, balancer));
     if (group)
         need_group(access, group);
     else
@@ -90,7 +92,7 @@ static int need_of(struct access *access, const char *text)
     return 0;
 }
 
-/* Members that name what an operation is about. */
+/* Require access to each resource that the request's ARN members name. */
 static int need_arns(struct access *access)
 {
     static const char *const paths[] = {"load_balancer_arn",  "listener_arn",
@@ -103,11 +105,11 @@ static int need_arns(struct access *access)
 
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         for (access_values(access, paths[i], &texts); *texts && r == 0; texts++)
-            r = need_of(access, *texts);
+            r = need_resource(access, *texts);
     return err_up(r);
 }
 
-/* A new listener with TLS that names no policy gets the default one. */
+/* A new TLS listener that names no policy gets the default policy. */
 static void put_security_policy(struct access *access)
 {
     const char *protocol = access_member(access, "protocol");
@@ -117,7 +119,7 @@ static void put_security_policy(struct access *access)
 
     access_key(
         access, &access->request_keys, SERVICE ":SecurityPolicy",
-        text_or(access_member(access, "ssl_policy"), gets_default ? SSL_POLICY_USUAL : NULL));
+        text_or(access_member(access, "ssl_policy"), gets_default ? SSL_POLICY_DEFAULT : NULL));
 }
 
 int access_balancing(struct access *access)

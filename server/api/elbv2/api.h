@@ -1,6 +1,5 @@
 /*
- * Elastic Load Balancing's operations and commands, of its version 2. operations.c has a row for
- * each.
+ * The operations and commands of Elastic Load Balancing v2. operations.c has a row for each.
  */
 #pragma once
 
@@ -8,9 +7,9 @@
 
 extern const struct api_definition balancing_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_create_load_balancer;
-validate_operation validate_load_balancer_alone;
+validate_operation validate_load_balancer_arn;
 validate_operation validate_describe_load_balancers;
 validate_operation validate_modify_load_balancer_attributes;
 validate_operation validate_set_subnets;
@@ -22,7 +21,7 @@ validate_operation validate_describe_tags;
 validate_operation validate_describe_ssl_policies;
 validate_operation validate_describe_account_limits;
 validate_operation validate_create_target_group;
-validate_operation validate_target_group_alone;
+validate_operation validate_target_group_arn;
 validate_operation validate_modify_target_group;
 validate_operation validate_modify_target_group_attributes;
 validate_operation validate_describe_target_groups;
@@ -30,7 +29,7 @@ validate_operation validate_targets;
 validate_operation validate_describe_target_health;
 validate_operation validate_create_listener;
 validate_operation validate_modify_listener;
-validate_operation validate_listener_alone;
+validate_operation validate_listener_arn;
 validate_operation validate_modify_listener_attributes;
 validate_operation validate_describe_listeners;
 validate_operation validate_listener_certificates;
@@ -42,9 +41,9 @@ validate_operation validate_delete_rule;
 validate_operation validate_describe_rules;
 validate_operation validate_set_rule_priorities;
 
-/* Renderers: fill the answer from the tables (render.h). What a change has made is found again by
- * what its request names. */
-int render_done(struct render *render); /* The answer has no members. */
+/* Renderers fill the response from the tables (render.h). They look up a changed resource by the
+ * names in the request. */
+int render_done(struct render *render); /* For responses without members. */
 int render_create_load_balancer(struct render *render);
 int render_describe_load_balancers(struct render *render);
 int render_load_balancer_attributes(struct render *render);
@@ -70,11 +69,11 @@ int render_modify_rule(struct render *render);
 int render_describe_rules(struct render *render);
 int render_set_rule_priorities(struct render *render);
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_change_balancing;
 
-/* Checks the tables of load balancing against each other (state/tables_check.h). */
+/* Check the load balancing tables for consistency (state/tables_check.h). */
 int check_balancing(struct tables_check *check);
 
-/* What operations need of policies (access.h). */
-access_asker access_balancing;
+/* Collect the permissions that an operation needs (access.h). */
+access_collector access_balancing;

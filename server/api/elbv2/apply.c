@@ -1,4 +1,4 @@
-/* ChangeBalancing: finds what a change is about, and hands it to the file that makes it. */
+/* ChangeBalancing: looks up the resources of a change and dispatches it to its handler. */
 #include "server/api/elbv2/apply.h"
 
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/nodes.h"
 
-/* ---- what a request names */
+/* ---- lookups */
 
 int find_load_balancer(struct apply *a, const char *arn, State__LoadBalancer **out)
 {
@@ -43,7 +43,7 @@ int find_listener(struct apply *a, const char *arn, State__LoadBalancer **out_ba
                  : err_up(r);
 }
 
-static int no_rule(struct apply *a, const char *arn)
+static int refuse_rule_not_found(struct apply *a, const char *arn)
 {
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RULE_NOT_FOUND, "Rule '%.300s' not found",
                         arn ? arn : "");
@@ -55,29 +55,30 @@ int find_rule(struct apply *a, const char *arn, State__LoadBalancer **out_balanc
     struct balancing_arn parsed = balancing_arn_parse(arn);
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(listener_record_free) State__Listener *listener = NULL;
-    scope(text_free) char *of_default = NULL;
+    scope(text_free) char *default_id = NULL;
     size_t at = 0;
     int r = parsed.kind == BALANCING_RULE
                 ? table_listener_by_arn(a->txn, &parsed, &balancer, &listener)
                 : TABLE_ABSENT;
 
     if (r != 0)
-        return r > 0 ? no_rule(a, arn) : err_up(r);
-    of_default = default_rule_id(listener);
-    if (strcmp(parsed.rule_id, of_default) == 0)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_OPERATION_NOT_PERMITTED,
-                            "The default rule is that of its listener: change the listener.");
+        return r > 0 ? refuse_rule_not_found(a, arn) : err_up(r);
+    default_id = default_rule_id(listener);
+    if (strcmp(parsed.rule_id, default_id) == 0)
+        return apply_refuse(
+            a, COMMAND__ERROR_CODE__ERROR_OPERATION_NOT_PERMITTED,
+            "The default rule belongs to its listener. Modify the listener instead.");
     while (at < listener->n_rules && strcmp(listener->rules[at]->id, parsed.rule_id) != 0)
         at++;
     if (at == listener->n_rules)
-        return no_rule(a, arn);
+        return refuse_rule_not_found(a, arn);
     *out_balancer = steal(balancer);
     *out = steal(listener);
     *out_index = at;
     return 0;
 }
 
-/* ---- what is new */
+/* ---- new resources */
 
 int check_new_id(struct apply *a, const char *id)
 {
@@ -93,16 +94,17 @@ uint64_t new_balancing_seq(const struct apply *a)
 
 /* ---- attributes */
 
-/* Terraform leaves out the load balancer's attributes that are refused in these words, and asks
- * again. */
+/* Terraform matches the wording of these refusals, omits the refused load balancer attributes and
+ * retries. */
 #define WHY_NO_CLIENT_IP                                                                           \
-    ": nodes connect to targets from their own address. proxy_protocol_v2.enabled passes on the "  \
-    "client's"
+    ": nodes connect to targets from their own address. Use proxy_protocol_v2.enabled to pass on " \
+    "the client's address"
 
 static int attribute_refuse(struct apply *a, enum attribute_outcome outcome, const char *what,
-                            const Elbv2__Attribute *asked)
+                            const Elbv2__Attribute *requested)
 {
-    const char *key = asked->key ? asked->key : "", *value = asked->value ? asked->value : "";
+    const char *key = requested->key ? requested->key : "",
+               *value = requested->value ? requested->value : "";
 
     if (outcome == ATTRIBUTE_IS_UNKNOWN)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
@@ -117,25 +119,26 @@ static int attribute_refuse(struct apply *a, enum attribute_outcome outcome, con
                         "%s attribute %.100s cannot have the value '%.100s'", what, key, value);
 }
 
-/* Puts one in its place. */
-static void attribute_put(Elbv2__Attribute ***list, size_t *count, const Elbv2__Attribute *asked)
+/* Insert or replace an attribute, keeping the list sorted. */
+static void attribute_put(Elbv2__Attribute ***list, size_t *count,
+                          const Elbv2__Attribute *requested)
 {
     size_t at = 0;
 
-    while (at < *count && strcmp((*list)[at]->key, asked->key) < 0)
+    while (at < *count && strcmp((*list)[at]->key, requested->key) < 0)
         at++;
-    if (at < *count && strcmp((*list)[at]->key, asked->key) == 0) {
-        message_set_text(&(*list)[at]->value, mem_string(asked->value));
+    if (at < *count && strcmp((*list)[at]->key, requested->key) == 0) {
+        message_set_text(&(*list)[at]->value, mem_string(requested->value));
         return;
     }
     *list = mem_resize(*list, *count + 1, sizeof **list);
     memmove(*list + at + 1, *list + at, (*count - at) * sizeof **list);
-    (*list)[at] = (Elbv2__Attribute *)message_copy(&asked->base);
+    (*list)[at] = (Elbv2__Attribute *)message_copy(&requested->base);
     ++*count;
 }
 
-int attributes_change(struct apply *a, enum attribute_of of, const char *what,
-                      Elbv2__Attribute *const *asked, size_t asked_count,
+int attributes_change(struct apply *a, enum attribute_owner owner, const char *what,
+                      Elbv2__Attribute *const *requested, size_t requested_count,
                       Elbv2__Attribute ***changed, size_t *changed_count)
 {
     uint32_t level;
@@ -143,14 +146,15 @@ int attributes_change(struct apply *a, enum attribute_of of, const char *what,
 
     if (r < 0)
         return err_up(r);
-    for (size_t i = 0; i < asked_count; i++) {
-        enum attribute_outcome outcome = attribute_check(of, asked[i]->key, asked[i]->value, level);
+    for (size_t i = 0; i < requested_count; i++) {
+        enum attribute_outcome outcome =
+            attribute_check(owner, requested[i]->key, requested[i]->value, level);
 
-        if (outcome != ATTRIBUTE_IS_FINE)
-            return attribute_refuse(a, outcome, what, asked[i]);
+        if (outcome != ATTRIBUTE_IS_VALID)
+            return attribute_refuse(a, outcome, what, requested[i]);
     }
-    for (size_t i = 0; i < asked_count; i++)
-        attribute_put(changed, changed_count, asked[i]);
+    for (size_t i = 0; i < requested_count; i++)
+        attribute_put(changed, changed_count, requested[i]);
     return 0;
 }
 
@@ -169,8 +173,8 @@ static int change(struct apply *a, const Command__ChangeBalancing *body)
     }
 }
 
-/* Whether the map of the network may have other nodes afterwards, or other listeners at them. */
-static bool moves_nodes(const Command__ChangeBalancing *body, uint32_t level)
+/* Return whether the change may alter the nodes in the network map, or their listeners. */
+static bool affects_network_map(const Command__ChangeBalancing *body, uint32_t level)
 {
     switch (body->request_case) {
     case COMMAND__CHANGE_BALANCING__REQUEST_CREATE_LOAD_BALANCER:
@@ -197,5 +201,5 @@ int apply_change_balancing(struct apply *a, const void *message)
 
     if (r == 0)
         r = change(a, message);
-    return out_up(r == 0 && moves_nodes(message, level) ? map_note_layout(a) : r);
+    return out_up(r == 0 && affects_network_map(message, level) ? map_record_layout_change(a) : r);
 }

@@ -1,9 +1,8 @@
-/* Applies changes of tags, which are in the spec of each kind of record. */
+/* Applies tag changes. Every record type stores its tags in its spec. */
 #include "server/api/elbv2/apply.h"
 #include "server/api/kit/tags.h"
 
-/* What is put and removed. All is tried before anything is stored, as a command is refused whole.
- */
+/* The tags to add and remove. A dry run comes first, because a command is refused as a whole. */
 struct tagging {
     bool store;
     Secrets__Tag *const *put;
@@ -21,7 +20,7 @@ static int retag(struct apply *a, const struct tag_list *list, const struct tagg
 
 #define TAGS_OF(record) (&(struct tag_list){&(record)->spec->tags, &(record)->spec->n_tags})
 
-static int of_balancer(struct apply *a, const char *arn, const struct tagging *tagging)
+static int retag_balancer(struct apply *a, const char *arn, const struct tagging *tagging)
 {
     scope(load_balancer_record_free) State__LoadBalancer *record = NULL;
     int r = find_load_balancer(a, arn, &record);
@@ -31,7 +30,7 @@ static int of_balancer(struct apply *a, const char *arn, const struct tagging *t
     return r != 0 || !tagging->store ? out_up(r) : err_up(table_put_load_balancer(a->txn, record));
 }
 
-static int of_group(struct apply *a, const char *arn, const struct tagging *tagging)
+static int retag_group(struct apply *a, const char *arn, const struct tagging *tagging)
 {
     scope(target_group_record_free) State__TargetGroup *record = NULL;
     int r = find_target_group(a, arn, &record);
@@ -41,7 +40,7 @@ static int of_group(struct apply *a, const char *arn, const struct tagging *tagg
     return r != 0 || !tagging->store ? out_up(r) : err_up(table_put_target_group(a->txn, record));
 }
 
-static int of_listener(struct apply *a, const char *arn, const struct tagging *tagging)
+static int retag_listener(struct apply *a, const char *arn, const struct tagging *tagging)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(listener_record_free) State__Listener *record = NULL;
@@ -52,7 +51,7 @@ static int of_listener(struct apply *a, const char *arn, const struct tagging *t
     return r != 0 || !tagging->store ? out_up(r) : err_up(table_put_listener(a->txn, record));
 }
 
-static int of_rule(struct apply *a, const char *arn, const struct tagging *tagging)
+static int retag_rule(struct apply *a, const char *arn, const struct tagging *tagging)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(listener_record_free) State__Listener *record = NULL;
@@ -64,33 +63,34 @@ static int of_rule(struct apply *a, const char *arn, const struct tagging *taggi
     return r != 0 || !tagging->store ? out_up(r) : err_up(table_put_listener(a->txn, record));
 }
 
-static int of_each(struct apply *a, size_t count, char *const *arns, const struct tagging *tagging)
+static int retag_each(struct apply *a, size_t count, char *const *arns,
+                      const struct tagging *tagging)
 {
     int r = 0;
 
     for (size_t i = 0; i < count && r == 0; i++)
         switch (balancing_arn_parse(arns[i]).kind) {
         case BALANCING_GROUP:
-            r = of_group(a, arns[i], tagging);
+            r = retag_group(a, arns[i], tagging);
             break;
         case BALANCING_LISTENER:
-            r = of_listener(a, arns[i], tagging);
+            r = retag_listener(a, arns[i], tagging);
             break;
         case BALANCING_RULE:
-            r = of_rule(a, arns[i], tagging);
+            r = retag_rule(a, arns[i], tagging);
             break;
         default:
-            r = of_balancer(a, arns[i], tagging);
+            r = retag_balancer(a, arns[i], tagging);
         }
     return out_up(r);
 }
 
 static int change(struct apply *a, size_t count, char *const *arns, struct tagging tagging)
 {
-    int r = of_each(a, count, arns, &tagging);
+    int r = retag_each(a, count, arns, &tagging);
 
     tagging.store = true;
-    return r != 0 ? out_up(r) : out_up(of_each(a, count, arns, &tagging));
+    return r != 0 ? out_up(r) : out_up(retag_each(a, count, arns, &tagging));
 }
 
 int change_add_tags(struct apply *a, const char *id, const Elbv2__AddTagsRequest *request)

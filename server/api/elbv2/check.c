@@ -1,5 +1,5 @@
-/* Checks the tables of load balancing: names lead to their records, each listener has its load
- * balancer, and each target group knows the one that forwards to it. */
+/* Checks the load balancing tables: names point to their records, each listener has a load
+ * balancer, and each target group records the load balancer that forwards to it. */
 #include <string.h>
 
 #include "server/api/elbv2/api.h"
@@ -9,30 +9,30 @@
 
 struct balancing_check {
     struct tables_check *c;
-    const State__LoadBalancer *balancer; /* The one whose listeners are walked. */
-    const State__TargetGroup *group;     /* The one that is looked for. */
-    bool is_named;
+    const State__LoadBalancer *balancer; /* The load balancer whose listeners are being walked. */
+    const State__TargetGroup *group;     /* The target group being searched for. */
+    bool is_referenced;
     uint64_t listeners;
 };
 
 /* ---- target groups */
 
-static int meet_group(void *context, Elbv2__TargetGroupTuple *tuple)
+static int match_group(void *context, Elbv2__TargetGroupTuple *tuple)
 {
     struct balancing_check *b = context;
     struct balancing_arn arn = balancing_arn_parse(tuple->target_group_arn);
 
-    b->is_named = b->is_named || strcmp(arn.id, b->group->id) == 0;
+    b->is_referenced = b->is_referenced || strcmp(arn.id, b->group->id) == 0;
     return 0;
 }
 
-static int look_for_group(void *context, const State__Listener *record)
+static int search_listener(void *context, const State__Listener *record)
 {
     for (size_t i = 0; i < record->spec->n_default_actions; i++)
-        (void)action_groups(record->spec->default_actions[i], meet_group, context);
+        (void)action_groups(record->spec->default_actions[i], match_group, context);
     for (size_t i = 0; i < record->n_rules; i++)
         for (size_t j = 0; j < record->rules[i]->spec->n_actions; j++)
-            (void)action_groups(record->rules[i]->spec->actions[j], meet_group, context);
+            (void)action_groups(record->rules[i]->spec->actions[j], match_group, context);
     return 0;
 }
 
@@ -45,15 +45,16 @@ static int each_group(void *context, const State__TargetGroup *record)
     if (r < 0)
         return err_up(r);
     if (r > 0 || found->seq != record->seq)
-        return check_differs(b->c, "target group %s: its name leads elsewhere", record->spec->name);
+        return check_differs(b->c, "target group %s: its name points to another record",
+                             record->spec->name);
     b->c->keys[TABLE_BALANCING_NAME]++;
     b->group = record;
-    b->is_named = false;
+    b->is_referenced = false;
     if (record->load_balancer_seq != 0)
-        r = table_listeners(b->c->txn, record->load_balancer_seq, look_for_group, b);
+        r = table_listeners(b->c->txn, record->load_balancer_seq, search_listener, b);
     if (r < 0)
         return err_up(r);
-    return b->is_named == (record->load_balancer_seq != 0)
+    return b->is_referenced == (record->load_balancer_seq != 0)
                ? 0
                : check_differs(b->c, "target group %s: load balancer %llu does not forward to it",
                                record->spec->name, (unsigned long long)record->load_balancer_seq);
@@ -61,7 +62,7 @@ static int each_group(void *context, const State__TargetGroup *record)
 
 /* ---- load balancers */
 
-/* A listener's target group knows the load balancer. */
+/* Check that a listener's target group points back to the load balancer. */
 static int check_group(void *context, Elbv2__TargetGroupTuple *tuple)
 {
     struct balancing_check *b = context;
@@ -72,7 +73,7 @@ static int check_group(void *context, Elbv2__TargetGroupTuple *tuple)
         return err_up(r);
     return r == 0 && group->load_balancer_seq == b->balancer->seq
                ? 0
-               : check_differs(b->c, "load balancer %s: %s does not know that it is used",
+               : check_differs(b->c, "load balancer %s: %s does not point back to it",
                                b->balancer->spec->name, tuple->target_group_arn);
 }
 
@@ -99,7 +100,7 @@ static int each_balancer(void *context, const State__LoadBalancer *record)
     if (r < 0)
         return err_up(r);
     if (r > 0 || found->seq != record->seq)
-        return check_differs(b->c, "load balancer %s: its name leads elsewhere",
+        return check_differs(b->c, "load balancer %s: its name points to another record",
                              record->spec->name);
     b->c->keys[TABLE_BALANCING_NAME]++;
     b->balancer = record;
@@ -114,6 +115,6 @@ int check_balancing(struct tables_check *c)
 
     if (r == 0 && !c->text)
         r = table_target_groups(c->txn, 0, each_group, &b);
-    c->keys[TABLE_LISTENER] = b.listeners; /* Any more have no load balancer. */
+    c->keys[TABLE_LISTENER] = b.listeners; /* Any further listeners are orphans. */
     return err_up(r);
 }

@@ -4,18 +4,18 @@
 
 #include "proto/codec/message.h"
 
-enum { ATTRIBUTES_MOST = 20 }; /* In a request, as in AWS. */
+enum { ATTRIBUTES_MAX = 20 }; /* Per request, as in AWS. */
 
 void check_word(struct check *check, const char *member, const char *value, const char *words,
-                const char *other)
+                const char *unsupported)
 {
     if (!value || word_is_among(value, words))
         return;
-    if (word_is_among(value, other))
+    if (word_is_among(value, unsupported))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
                      "%s %s is not supported by Cais.", member, value);
     else
-        check_invalid(check, "'" QUOTED "' is not a valid %s. It is one of: %s", value, member,
+        check_invalid(check, "'" QUOTED "' is not a valid %s. It must be one of: %s", value, member,
                       words);
 }
 
@@ -33,9 +33,8 @@ void check_balancing_name(struct check *check, const char *name)
     if (len == 0 || len > BALANCING_NAME_CHARS || strspn(name, letters) < len || name[0] == '-' ||
         name[len - 1] == '-')
         check_invalid(check,
-                      "Name '" QUOTED
-                      "': it has 1 to %d letters, digits and hyphens, and no hyphen "
-                      "at either end.",
+                      "Name '" QUOTED "' must have 1 to %d letters, digits and hyphens, and must "
+                                      "not start or end with a hyphen.",
                       name ? name : "", BALANCING_NAME_CHARS);
 }
 
@@ -62,25 +61,26 @@ void check_arns(struct check *check, const char *member, size_t count, char *con
 
 void check_attributes(struct check *check, size_t count)
 {
-    if (count == 0 || count > ATTRIBUTES_MOST)
-        check_invalid(check, "Attributes has 1 to %d members.", ATTRIBUTES_MOST);
+    if (count == 0 || count > ATTRIBUTES_MAX)
+        check_invalid(check, "Attributes must have 1 to %d members.", ATTRIBUTES_MAX);
 }
 
 void check_paged(struct check *check, bool has_page_size, int32_t page_size)
 {
-    if (has_page_size && (page_size < 1 || page_size > BALANCING_PAGE_MOST))
-        check_invalid(check, "PageSize is a number from 1 to %d.", BALANCING_PAGE_MOST);
+    if (has_page_size && (page_size < 1 || page_size > BALANCING_PAGE_MAX))
+        check_invalid(check, "PageSize must be a number from 1 to %d.", BALANCING_PAGE_MAX);
 }
 
-/* ---- blanks */
+/* ---- empty strings */
 
-/* Where an empty text is a value: an attribute's, a tag's, and no query in a redirect. */
-static bool says_something_blank(const char *field)
+/* An empty string is meaningful as an attribute value, as a tag value, and as a redirect's query,
+ * where it means no query. */
+static bool blank_is_meaningful(const char *field)
 {
     return word_is_among(field, "value query");
 }
 
-static void drop_in(ProtobufCMessage *message)
+static void drop_blanks_in(ProtobufCMessage *message)
 {
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
@@ -94,11 +94,11 @@ static void drop_in(ProtobufCMessage *message)
 
             for (size_t at = 0; at < count; at++)
                 if (inner[at])
-                    drop_in(inner[at]);
+                    drop_blanks_in(inner[at]);
         } else if (field->type == PROTOBUF_C_TYPE_STRING && !is_list) {
             char **text = &message_member(message, char *, field->offset);
 
-            if (*text && !**text && !says_something_blank(field->name))
+            if (*text && !**text && !blank_is_meaningful(field->name))
                 message_set_text(text, NULL);
         }
     }
@@ -108,6 +108,6 @@ int drop_blanks(ProtobufCMessage *request, random_source *random_fill, char *sec
 {
     (void)random_fill;
     (void)secret;
-    drop_in(request);
+    drop_blanks_in(request);
     return 0;
 }

@@ -1,5 +1,5 @@
 /*
- * Checks of members that several requests of Elastic Load Balancing have.
+ * Validation of members that several Elastic Load Balancing requests share.
  */
 #pragma once
 
@@ -8,25 +8,27 @@
 #include "server/api/elbv2/words.h"
 #include "server/api/validate_check.h"
 
-enum { BALANCING_PAGE_MOST = 400, PORT_MOST = 65535 };
+enum { BALANCING_PAGE_MAX = 400, BALANCING_PORT_MAX = 65535 };
 
 #define check_invalid(check, ...)                                                                  \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
 
-/* One of `words`; `other` are those that AWS knows and Cais does not. Absent is fine. */
+/* Require `value` to be absent or one of `words`. `unsupported` lists the values that AWS supports
+ * and Cais does not. */
 void check_word(struct check *check, const char *member, const char *value, const char *words,
-                const char *other);
+                const char *unsupported);
 void check_given(struct check *check, const char *member, bool is_given);
-/* The name of a load balancer or target group. */
+/* Check the name of a load balancer or target group. */
 void check_balancing_name(struct check *check, const char *name);
-/* Required. */
+/* Check a required ARN. */
 void check_arn(struct check *check, const char *member, const char *arn, enum balancing_kind kind);
 void check_arns(struct check *check, const char *member, size_t count, char *const *arns,
                 enum balancing_kind kind);
-/* How many there are. What they say is seen by apply, which knows whose they are. */
+/* Check only the number of attributes. Apply validates their contents, because it knows the
+ * resource type. */
 void check_attributes(struct check *check, size_t count);
 void check_paged(struct check *check, bool has_page_size, int32_t page_size);
 
-/* Removes empty texts from a request, where they say no more than if they were absent: Terraform
- * sends them for what its users have not set. An operation's `prepare`. */
+/* An operation's `prepare` hook: remove empty strings that mean the same as an absent member.
+ * Terraform sends them for unset arguments. */
 int drop_blanks(ProtobufCMessage *request, random_source *random_fill, char *secret);

@@ -18,11 +18,11 @@ struct reading {
     const State__Worker *node;
     const char *addresses;
     Balancer__Configuration *out;
-    const State__LoadBalancer *balancer; /* The one being read. */
-    struct arns groups, certificates;    /* Named by its listeners. */
+    const State__LoadBalancer *balancer; /* The load balancer being read. */
+    struct arns groups, certificates;    /* Referenced by the node's listeners. */
 };
 
-/* ---- what listeners name */
+/* ---- ARNs that listeners reference */
 
 void arns_add(struct arns *arns, const char *arn)
 {
@@ -37,8 +37,8 @@ static int compare(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* In their order, each once. */
-static void arns_settle(struct arns *arns)
+/* Sort the ARNs and remove duplicates. */
+static void arns_sort_unique(struct arns *arns)
 {
     size_t kept = 0;
 
@@ -60,7 +60,7 @@ static void arns_fini(struct arns *arns)
     free(arns->items);
 }
 
-static void note_groups(struct reading *reading, size_t count, Elbv2__Action *const *actions)
+static void collect_groups(struct reading *reading, size_t count, Elbv2__Action *const *actions)
 {
     for (size_t i = 0; i < count; i++) {
         const Elbv2__ForwardActionConfig *forward = actions[i]->forward_config;
@@ -115,7 +115,7 @@ static int each_listener(void *context, const State__Listener *record)
     char address[NODE_ADDRESS_CHARS + 1], ipv6[NODE_IPV6_CHARS + 1];
 
     if (!spec || !spec->has_port || !node_address_at(reading->addresses, balancer->place, address))
-        return WALK_ON;
+        return WALK_CONTINUE;
     listener = mem_new(Balancer__Listener);
     balancer__listener__init(listener);
     listener->seq = record->seq;
@@ -127,10 +127,10 @@ static int each_listener(void *context, const State__Listener *record)
     listener->load_balancer = balancer_path(balancer);
     fill_protocol(reading, listener, spec);
     COPY_LIST(listener, default_actions, spec->n_default_actions, spec->default_actions);
-    note_groups(reading, spec->n_default_actions, spec->default_actions);
+    collect_groups(reading, spec->n_default_actions, spec->default_actions);
     for (size_t i = 0; i < record->n_rules; i++) {
         ADD(listener, rules, rule_new(record->rules[i]));
-        note_groups(reading, record->rules[i]->spec->n_actions, record->rules[i]->spec->actions);
+        collect_groups(reading, record->rules[i]->spec->n_actions, record->rules[i]->spec->actions);
     }
     attributes_append(attributes_of_balancer(balancer->spec->type), balancer->attributes,
                       balancer->n_attributes, &listener->attributes, &listener->n_attributes);
@@ -142,7 +142,7 @@ static int each_listener(void *context, const State__Listener *record)
         ADD(reading->out, listeners, listener);
     else
         balancer__listener__free_unpacked(listener, NULL);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int each_balancer(void *context, const State__LoadBalancer *record)
@@ -150,12 +150,12 @@ static int each_balancer(void *context, const State__LoadBalancer *record)
     struct reading *reading = context;
 
     if (!record->spec || !balancer_has_zone(record, reading->node->zone))
-        return WALK_ON;
+        return WALK_CONTINUE;
     reading->balancer = record;
     return err_up(table_listeners(reading->txn, record->seq, each_listener, reading));
 }
 
-static int compare_places(const void *a, const void *b)
+static int compare_endpoints(const void *a, const void *b)
 {
     const Balancer__Listener *one = *(Balancer__Listener *const *)a;
     const Balancer__Listener *other = *(Balancer__Listener *const *)b;
@@ -168,13 +168,13 @@ static int compare_places(const void *a, const void *b)
     return one->seq < other->seq ? -1 : one->seq > other->seq;
 }
 
-/* Only one can have an address and port: the oldest. Returns how many are left. */
-static size_t drop_taken(Balancer__Listener **listeners, size_t count)
+/* Keep only the oldest listener for each address and port. Return how many remain. */
+static size_t drop_duplicates(Balancer__Listener **listeners, size_t count)
 {
     size_t kept = 0;
 
     if (count > 0)
-        qsort(listeners, count, sizeof(Balancer__Listener *), compare_places);
+        qsort(listeners, count, sizeof(Balancer__Listener *), compare_endpoints);
     for (size_t i = 0; i < count; i++) {
         Balancer__Listener *listener = listeners[i];
         const Balancer__Listener *last = kept > 0 ? listeners[kept - 1] : NULL;
@@ -205,8 +205,10 @@ static bool is_taken(const Balancer__Listener *const *older, size_t count, uint3
     return false;
 }
 
-/* There the oldest listener with a port has it, whatever its load balancer. */
-static void share(Balancer__Listener **listeners, size_t count, const char *addresses)
+/* Give each port of the shared address to the oldest listener with that port, across all load
+ * balancers. */
+static void assign_shared_address(Balancer__Listener **listeners, size_t count,
+                                  const char *addresses)
 {
     char shared[NODE_ADDRESS_CHARS + 1];
 
@@ -218,9 +220,9 @@ static void share(Balancer__Listener **listeners, size_t count, const char *addr
             message_set_text(&listeners[i]->shared_address, mem_string(shared));
 }
 
-/* ---- the whole */
+/* ---- the whole configuration */
 
-/* A secret that all managers know, and only they. */
+/* Derive a secret that all managers know, and nobody else. */
 static char *cookie_key(const State__Settings *settings)
 {
     static const char purpose[] = "cookies of load balancers";
@@ -243,10 +245,10 @@ static int read_listeners(struct reading *reading)
 
     if (r < 0)
         return err_up(r);
-    out->n_listeners = drop_taken(out->listeners, out->n_listeners);
-    out->n_udp_listeners = drop_taken(out->udp_listeners, out->n_udp_listeners);
-    share(out->listeners, out->n_listeners, reading->addresses);
-    share(out->udp_listeners, out->n_udp_listeners, reading->addresses);
+    out->n_listeners = drop_duplicates(out->listeners, out->n_listeners);
+    out->n_udp_listeners = drop_duplicates(out->udp_listeners, out->n_udp_listeners);
+    assign_shared_address(out->listeners, out->n_listeners, reading->addresses);
+    assign_shared_address(out->udp_listeners, out->n_udp_listeners, reading->addresses);
     return 0;
 }
 
@@ -257,16 +259,16 @@ static int read_all(struct reading *reading)
     if (r < 0)
         return err_up(r);
     reading->out->cookie_key = cookie_key(reading->settings);
-    arns_settle(&reading->groups);
-    arns_settle(&reading->certificates);
+    arns_sort_unique(&reading->groups);
+    arns_sort_unique(&reading->certificates);
     r = configuration_add_groups(reading->txn, reading->node, &reading->groups, reading->out);
     if (r == 0)
         r = configuration_add_certificates(reading->txn, &reading->certificates, reading->out);
     return err_up(r);
 }
 
-static int read_by(int (*fill)(struct reading *reading), struct reading *reading,
-                   Balancer__Configuration **out)
+static int build_with(int (*fill)(struct reading *reading), struct reading *reading,
+                      Balancer__Configuration **out)
 {
     int r = 0;
 
@@ -290,7 +292,7 @@ int configuration_read(struct txn *txn, const State__Settings *settings, const S
 {
     struct reading reading = {.txn = txn, .settings = settings, .node = node};
 
-    return err_up(read_by(read_all, &reading, out));
+    return err_up(build_with(read_all, &reading, out));
 }
 
 int configuration_read_listeners(struct txn *txn, const State__Worker *node,
@@ -298,5 +300,5 @@ int configuration_read_listeners(struct txn *txn, const State__Worker *node,
 {
     struct reading reading = {.txn = txn, .node = node};
 
-    return err_up(read_by(read_listeners, &reading, out));
+    return err_up(build_with(read_listeners, &reading, out));
 }

@@ -1,17 +1,17 @@
 /*
- * What a node of load balancers has to serve (proto/balancer.proto), worked out of the tables as
- * they are now. Equal tables give every manager the same, byte for byte.
+ * Computes from the current tables what a load balancer node must serve (proto/balancer.proto).
+ * Equal tables produce identical bytes on every manager.
  */
 #pragma once
 
 #include "proto/balancer.pb-c.h"
 #include "server/api/elbv2/tables.h"
 
-/* Of two listeners with one address and port the older one is served. Gives *out; a worker that is
- * no node has nothing to serve. */
+/* Build the node's configuration, which is empty for a worker that is not a node. If two listeners
+ * share an address and port, the older one wins. The caller frees *out. */
 int configuration_read(struct txn *txn, const State__Settings *settings, const State__Worker *node,
                        Balancer__Configuration **out);
 
-/* The same with its listeners alone. */
+/* Like configuration_read(), but with only the listeners. */
 int configuration_read_listeners(struct txn *txn, const State__Worker *node,
                                  Balancer__Configuration **out);

@@ -14,7 +14,7 @@ struct reading {
     const State__Worker *node;
     Balancer__TargetGroup *group;
     bool is_zonal;
-    State__Worker *worker; /* As last read: many tasks have the same. */
+    State__Worker *worker; /* The last worker read, cached because many tasks share a worker. */
 };
 
 static Elbv2__ModifyTargetGroupRequest *health_check_of(const Elbv2__CreateTargetGroupRequest *spec)
@@ -47,7 +47,7 @@ static int each_target(void *context, const struct target *target)
     int r;
 
     if (!*target->address)
-        return WALK_ON;
+        return WALK_CONTINUE;
     r = reading->is_zonal ? target_zone(reading->txn, target, &reading->worker, &zone) : 0;
     if (r < 0)
         return err_up(r);
@@ -60,7 +60,7 @@ static int each_target(void *context, const struct target *target)
     out->draining = target->drain_until_ms != 0;
     out->health = target->health ? target->health->state : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     ADD(reading->group, targets, out);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int add_targets(struct reading *reading, const State__TargetGroup *record)
@@ -109,7 +109,7 @@ int configuration_add_groups(struct txn *txn, const State__Worker *node, const s
 
 /* ---- certificates */
 
-/* PEM blocks one after the other, each with the end of its last line. */
+/* Append a PEM block, making sure that it ends with a newline. */
 static void append_pem(struct buffer *out, ProtobufCBinaryData pem)
 {
     buffer_append(out, pem.data, pem.len);

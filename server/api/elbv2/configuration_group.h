@@ -1,6 +1,6 @@
 /*
- * The parts of a node's configuration that its listeners name: target groups with their targets,
- * and certificates.
+ * The parts of a node's configuration that its listeners reference: target groups with their
+ * targets, and certificates.
  */
 #pragma once
 
@@ -11,9 +11,9 @@ struct arns {
     char **items;
     size_t count;
 };
-void arns_add(struct arns *arns, const char *arn); /* Copies. NULL and "" are nothing. */
+void arns_add(struct arns *arns, const char *arn); /* Copies `arn`. Ignores NULL and "". */
 
-/* Those that are gone are left out. */
+/* Add the target groups or certificates with these ARNs, skipping any that no longer exist. */
 int configuration_add_groups(struct txn *txn, const State__Worker *node, const struct arns *arns,
                              Balancer__Configuration *out);
 int configuration_add_certificates(struct txn *txn, const struct arns *arns,

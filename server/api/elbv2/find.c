@@ -19,7 +19,7 @@ int render_find_group(struct render *render, const char *arn, State__TargetGroup
                  : err_up(r);
 }
 
-int render_no_rule(struct render *render, const char *arn)
+int render_refuse_rule_not_found(struct render *render, const char *arn)
 {
     return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RULE_NOT_FOUND,
                          "Rule '%.300s' not found", arn);
@@ -32,7 +32,7 @@ int render_find_listener(struct render *render, const char *arn, State__LoadBala
     int r = table_listener_by_arn(render->txn, &parsed, out_balancer, out);
 
     if (r > 0 && parsed.kind == BALANCING_RULE)
-        return render_no_rule(render, arn);
+        return render_refuse_rule_not_found(render, arn);
     return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_LISTENER_NOT_FOUND,
                                  "Listener '%.300s' not found", arn)
                  : err_up(r);

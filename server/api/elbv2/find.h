@@ -1,5 +1,6 @@
 /*
- * What a request names, for renderers: they refuse if there is none. Give.
+ * Resource lookups for renderers. Each refuses if the resource does not exist. The caller frees the
+ * results.
  */
 #pragma once
 
@@ -7,7 +8,7 @@
 
 int render_find_balancer(struct render *render, const char *arn, State__LoadBalancer **out);
 int render_find_group(struct render *render, const char *arn, State__TargetGroup **out);
-/* The listener of this ARN, or that has the rule of this ARN. */
+/* Find the listener with this ARN, or the listener that holds the rule with this ARN. */
 int render_find_listener(struct render *render, const char *arn, State__LoadBalancer **out_balancer,
                          State__Listener **out);
-int render_no_rule(struct render *render, const char *arn);
+int render_refuse_rule_not_found(struct render *render, const char *arn);

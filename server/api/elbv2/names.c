@@ -6,7 +6,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 
-enum { PARTS_MOST = 6 };
+enum { PARTS_MAX = 6 };
 
 static bool is_network(const State__LoadBalancer *balancer)
 {
@@ -51,18 +51,18 @@ char *listener_arn(const State__Settings *settings, const State__LoadBalancer *b
                    const State__Listener *listener)
 {
     scope(text_free) char *path = balancer_path(balancer);
-    scope(text_free) char *whole = mem_format("%s/%s", path, listener->id);
+    scope(text_free) char *full_path = mem_format("%s/%s", path, listener->id);
 
-    return arn(settings, "listener", whole);
+    return arn(settings, "listener", full_path);
 }
 
 char *rule_arn(const State__Settings *settings, const State__LoadBalancer *balancer,
                const State__Listener *listener, const char *rule_id)
 {
     scope(text_free) char *path = balancer_path(balancer);
-    scope(text_free) char *whole = mem_format("%s/%s/%s", path, listener->id, rule_id);
+    scope(text_free) char *full_path = mem_format("%s/%s/%s", path, listener->id, rule_id);
 
-    return arn(settings, "listener-rule", whole);
+    return arn(settings, "listener-rule", full_path);
 }
 
 static char *group_name_and_id(const State__TargetGroup *group)
@@ -90,7 +90,7 @@ char *default_rule_id(const State__Listener *listener)
     size_t len = strlen(listener->id);
     char *id = mem_string(listener->id);
 
-    /* Another id, which can be told from the listener's own. */
+    /* Reverse the listener's id to get a distinct one. */
     for (size_t i = 0; i < len / 2; i++) {
         char first = id[i];
 
@@ -107,16 +107,16 @@ struct part {
     size_t len;
 };
 
-/* How many parts there are between slashes; more than PARTS_MOST: too many. */
-static size_t split(const char *text, struct part parts[PARTS_MOST])
+/* Split at slashes and return the number of parts, or PARTS_MAX + 1 if there are too many. */
+static size_t split(const char *text, struct part parts[PARTS_MAX])
 {
     size_t count = 0;
 
     for (;;) {
         size_t len = strcspn(text, "/");
 
-        if (count == PARTS_MOST)
-            return PARTS_MOST + 1;
+        if (count == PARTS_MAX)
+            return PARTS_MAX + 1;
         parts[count++] = (struct part){text, len};
         if (text[len] == '\0')
             return count;
@@ -124,12 +124,12 @@ static size_t split(const char *text, struct part parts[PARTS_MOST])
     }
 }
 
-static bool is(struct part part, const char *word)
+static bool part_is(struct part part, const char *word)
 {
     return part.len == strlen(word) && memcmp(part.at, word, part.len) == 0;
 }
 
-static bool take_id(struct part part, char out[BALANCING_ID_CHARS + 1])
+static bool parse_id(struct part part, char out[BALANCING_ID_CHARS + 1])
 {
     if (part.len != BALANCING_ID_CHARS ||
         strspn(part.at, "0123456789abcdef") < (size_t)BALANCING_ID_CHARS)
@@ -138,7 +138,7 @@ static bool take_id(struct part part, char out[BALANCING_ID_CHARS + 1])
     return true;
 }
 
-static bool take_name(struct part part, char out[BALANCING_NAME_CHARS + 1])
+static bool parse_name(struct part part, char out[BALANCING_NAME_CHARS + 1])
 {
     if (part.len == 0 || part.len > BALANCING_NAME_CHARS)
         return false;
@@ -160,24 +160,24 @@ struct balancing_arn balancing_arn_parse(const char *text)
     };
     const struct balancing_arn none = {0};
     struct balancing_arn out = {0};
-    const char *resource = text ? arn_behind(text, "elasticloadbalancing") : NULL;
-    struct part parts[PARTS_MOST] = {{0}};
+    const char *resource = text ? arn_resource_part(text, "elasticloadbalancing") : NULL;
+    struct part parts[PARTS_MAX] = {{0}};
     size_t count = resource ? split(resource, parts) : 0, at = 1;
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-        if (count == kinds[i].parts && is(parts[0], kinds[i].word))
+        if (count == kinds[i].parts && part_is(parts[0], kinds[i].word))
             out.kind = kinds[i].kind;
     if (out.kind == BALANCING_NONE)
         return none;
     if (out.kind != BALANCING_GROUP) {
-        out.is_network = is(parts[at], "net");
-        if (!out.is_network && !is(parts[at], "app"))
+        out.is_network = part_is(parts[at], "net");
+        if (!out.is_network && !part_is(parts[at], "app"))
             return none;
         at++;
     }
-    if (!take_name(parts[at], out.name) || !take_id(parts[at + 1], out.id) ||
-        (count > at + 2 && !take_id(parts[at + 2], out.listener_id)) ||
-        (count > at + 3 && !take_id(parts[at + 3], out.rule_id)))
+    if (!parse_name(parts[at], out.name) || !parse_id(parts[at + 1], out.id) ||
+        (count > at + 2 && !parse_id(parts[at + 2], out.listener_id)) ||
+        (count > at + 3 && !parse_id(parts[at + 3], out.rule_id)))
         return none;
     return out;
 }
@@ -186,12 +186,12 @@ bool balancing_label_parse(const char *text, struct balancing_label *out)
 {
     struct balancing_label label = {.balancer.kind = BALANCING_BALANCER,
                                     .group.kind = BALANCING_GROUP};
-    struct part parts[PARTS_MOST] = {{0}};
+    struct part parts[PARTS_MAX] = {{0}};
 
-    if (!text || split(text, parts) != PARTS_MOST || !is(parts[0], "app") ||
-        !is(parts[3], "targetgroup") || !take_name(parts[1], label.balancer.name) ||
-        !take_id(parts[2], label.balancer.id) || !take_name(parts[4], label.group.name) ||
-        !take_id(parts[5], label.group.id))
+    if (!text || split(text, parts) != PARTS_MAX || !part_is(parts[0], "app") ||
+        !part_is(parts[3], "targetgroup") || !parse_name(parts[1], label.balancer.name) ||
+        !parse_id(parts[2], label.balancer.id) || !parse_name(parts[4], label.group.name) ||
+        !parse_id(parts[5], label.group.id))
         return false;
     *out = label;
     return true;

@@ -1,8 +1,8 @@
 /*
- * Names of Elastic Load Balancing: ARNs, and what DNS calls a load balancer.
+ * Elastic Load Balancing names: ARNs and the DNS names of load balancers.
  *
- * Ids are 16 hex digits. A load balancer is app/NAME/ID, or net/NAME/ID; its listeners and their
- * rules add an id each.
+ * Ids are 16 hex digits. A load balancer is app/NAME/ID or net/NAME/ID. A listener appends its id
+ * to that, and a rule appends one more.
  */
 #pragma once
 
@@ -14,10 +14,10 @@
 #define BALANCER_NETWORK     "network"
 #define BALANCER_DUALSTACK   "dualstack"
 
-/* The names of load balancers end so, after the region. */
+/* The suffix of a load balancer's DNS name, after the region. */
 #define BALANCER_DOMAIN "elb.internal"
 
-/* Each gives. "app/web/50dc6c495c0c9188" is a load balancer's path. */
+/* The caller frees each result. A load balancer's path looks like "app/web/50dc6c495c0c9188". */
 char *balancer_path(const State__LoadBalancer *balancer);
 char *balancer_arn(const State__Settings *settings, const State__LoadBalancer *balancer);
 char *balancer_dns_name(const State__Settings *settings, const State__LoadBalancer *balancer);
@@ -27,7 +27,7 @@ char *rule_arn(const State__Settings *settings, const State__LoadBalancer *balan
                const State__Listener *listener, const char *rule_id);
 char *target_group_arn(const State__Settings *settings, const State__TargetGroup *group);
 
-/* The id of the default rule, which is stored nowhere. Gives. */
+/* Return the id of the default rule, which is derived and never stored. The caller frees it. */
 char *default_rule_id(const State__Listener *listener);
 
 enum balancing_kind {
@@ -40,23 +40,23 @@ enum balancing_kind {
 
 enum { BALANCING_ID_CHARS = 16, BALANCING_NAME_CHARS = 32 };
 
-/* What an ARN says. Region and account are not looked at. */
+/* A parsed ARN. The region and account are ignored. */
 struct balancing_arn {
-    enum balancing_kind kind; /* BALANCING_NONE: it is no such ARN, and nothing else is set. */
-    bool is_network;          /* Of a network load balancer. */
-    char name[BALANCING_NAME_CHARS + 1]; /* Of the load balancer or target group. */
-    char id[BALANCING_ID_CHARS + 1];     /* Of the same. */
+    enum balancing_kind kind; /* BALANCING_NONE: the ARN is invalid, and no other field is set. */
+    bool is_network;          /* True for a network load balancer. */
+    char name[BALANCING_NAME_CHARS + 1]; /* Load balancer or target group name. */
+    char id[BALANCING_ID_CHARS + 1];     /* Load balancer or target group id. */
     char listener_id[BALANCING_ID_CHARS + 1];
     char rule_id[BALANCING_ID_CHARS + 1];
 };
-/* NULL is no ARN. */
+/* Parse an ARN. NULL counts as invalid. */
 struct balancing_arn balancing_arn_parse(const char *text);
 
-/* A target group at an application load balancer, as metrics are named:
- * "app/NAME/ID/targetgroup/NAME/ID". False: the text is no such name, or NULL. */
+/* A target group of an application load balancer, as named in metrics:
+ * "app/NAME/ID/targetgroup/NAME/ID". The parser returns false for a malformed label or NULL. */
 struct balancing_label {
     struct balancing_arn balancer, group;
 };
 bool balancing_label_parse(const char *text, struct balancing_label *out);
-/* Gives. */
+/* The caller frees the result. */
 char *target_group_path(const State__TargetGroup *group);

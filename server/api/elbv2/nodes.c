@@ -33,7 +33,7 @@ static int find_udp(void *context, const State__Listener *record)
     bool *found = context;
 
     *found = protocol_has_udp(record->spec->protocol);
-    return *found ? WALK_STOP : WALK_ON;
+    return *found ? WALK_STOP : WALK_CONTINUE;
 }
 
 int balancer_has_udp(struct txn *txn, const State__LoadBalancer *balancer, bool *out)
@@ -59,10 +59,10 @@ const char *target_group_vpc(const State__TargetGroup *group)
 {
     const char *named = group->spec->vpc_id;
 
-    return named && vpc_id_is_made(named) ? named : VPC_ID;
+    return named && vpc_id_is_user_created(named) ? named : VPC_ID;
 }
 
-const char *balancer_made_zone(const State__LoadBalancer *balancer, size_t index)
+const char *balancer_custom_subnet_zone(const State__LoadBalancer *balancer, size_t index)
 {
     return index < balancer->n_subnet_zones && *balancer->subnet_zones[index]
                ? balancer->subnet_zones[index]
@@ -74,38 +74,39 @@ bool balancer_has_zone(const State__LoadBalancer *balancer, const char *zone)
     size_t count = balancer->spec ? balancer->spec->n_subnets : 0;
 
     for (size_t i = 0; i < count; i++) {
-        const char *subnet = balancer->spec->subnets[i], *made = balancer_made_zone(balancer, i);
+        const char *subnet = balancer->spec->subnets[i],
+                   *custom_zone = balancer_custom_subnet_zone(balancer, i);
 
-        if (made ? strcmp(made, zone) == 0
-                 : subnet_is_of_aws(subnet) || subnet_is_of_zone(subnet, zone))
+        if (custom_zone ? strcmp(custom_zone, zone) == 0
+                        : subnet_is_aws_id(subnet) || subnet_is_of_zone(subnet, zone))
             return true;
     }
     return count == 0;
 }
 
-struct looking {
+struct search {
     const char *name;
     State__Worker *found;
 };
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
-    struct looking *looking = context;
+    struct search *search = context;
     scope(worker_record_free) State__Worker *worker = NULL;
     int r = table_worker(txn, seq, &worker);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE ||
-        strcmp(worker->name, looking->name) != 0)
-        return WALK_ON;
-    looking->found = steal(worker);
+        strcmp(worker->name, search->name) != 0)
+        return WALK_CONTINUE;
+    search->found = steal(worker);
     return WALK_STOP;
 }
 
 int table_instance_target(struct txn *txn, const char *id, State__Worker **out)
 {
-    struct looking looking = {.name = id};
+    struct search search = {.name = id};
     scope(worker_record_free) State__Worker *worker = NULL;
     uint64_t seq;
     int r;
@@ -119,12 +120,12 @@ int table_instance_target(struct txn *txn, const char *id, State__Worker **out)
         *out = steal(worker);
         return 0;
     }
-    r = table_all_workers(txn, 0, each_worker, &looking);
+    r = table_all_workers(txn, 0, each_worker, &search);
     if (r < 0)
         return err_up(r);
-    if (!looking.found)
+    if (!search.found)
         return TABLE_ABSENT;
-    *out = looking.found;
+    *out = search.found;
     return 0;
 }
 

@@ -1,31 +1,31 @@
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/checks.h"
 
-/* Of a change and of a read. */
+/* Table rows for operations that change, create or read. */
 #define CHANGE(Name, name, validate, render)                                                       \
     {                                                                                              \
         &balancing_api, "elasticloadbalancing." #Name, &elbv2__##name##_request__descriptor,       \
             &elbv2__##name##_response__descriptor, validate, render,                               \
-            .way = OPERATION_CHANGES, .prepare = drop_blanks, .build = build_change_balancing      \
+            .kind = OPERATION_CHANGES, .prepare = drop_blanks, .build = build_change_balancing     \
     }
 #define CREATION(Name, name, validate, render)                                                     \
     {                                                                                              \
         &balancing_api, "elasticloadbalancing." #Name, &elbv2__##name##_request__descriptor,       \
             &elbv2__##name##_response__descriptor, validate, render,                               \
-            .way = OPERATION_CHANGES, .prepare = drop_blanks, .build = build_change_balancing,     \
+            .kind = OPERATION_CHANGES, .prepare = drop_blanks, .build = build_change_balancing,    \
             .grows = true                                                                          \
     }
 #define READ(Name, name, validate, render)                                                         \
     {                                                                                              \
         &balancing_api, "elasticloadbalancing." #Name, &elbv2__##name##_request__descriptor,       \
-            &elbv2__##name##_response__descriptor, validate, render, .way = OPERATION_READS,       \
+            &elbv2__##name##_response__descriptor, validate, render, .kind = OPERATION_READS,      \
                                                                      .prepare = drop_blanks        \
     }
 
 static const struct operation operations[] = {
     CREATION(CreateLoadBalancer, create_load_balancer, validate_create_load_balancer,
              render_create_load_balancer),
-    CHANGE(DeleteLoadBalancer, delete_load_balancer, validate_load_balancer_alone, render_done),
+    CHANGE(DeleteLoadBalancer, delete_load_balancer, validate_load_balancer_arn, render_done),
     CHANGE(ModifyLoadBalancerAttributes, modify_load_balancer_attributes,
            validate_modify_load_balancer_attributes, render_load_balancer_attributes),
     CHANGE(SetSubnets, set_subnets, validate_set_subnets, render_set_subnets),
@@ -37,14 +37,14 @@ static const struct operation operations[] = {
              render_create_target_group),
     CHANGE(ModifyTargetGroup, modify_target_group, validate_modify_target_group,
            render_modify_target_group),
-    CHANGE(DeleteTargetGroup, delete_target_group, validate_target_group_alone, render_done),
+    CHANGE(DeleteTargetGroup, delete_target_group, validate_target_group_arn, render_done),
     CHANGE(ModifyTargetGroupAttributes, modify_target_group_attributes,
            validate_modify_target_group_attributes, render_target_group_attributes),
     CREATION(RegisterTargets, register_targets, validate_targets, render_done),
     CHANGE(DeregisterTargets, deregister_targets, validate_targets, render_done),
     CREATION(CreateListener, create_listener, validate_create_listener, render_create_listener),
     CHANGE(ModifyListener, modify_listener, validate_modify_listener, render_modify_listener),
-    CHANGE(DeleteListener, delete_listener, validate_listener_alone, render_done),
+    CHANGE(DeleteListener, delete_listener, validate_listener_arn, render_done),
     CHANGE(ModifyListenerAttributes, modify_listener_attributes,
            validate_modify_listener_attributes, render_listener_attributes),
     CREATION(AddListenerCertificates, add_listener_certificates, validate_listener_certificates,
@@ -61,16 +61,16 @@ static const struct operation operations[] = {
     READ(DescribeLoadBalancers, describe_load_balancers, validate_describe_load_balancers,
          render_describe_load_balancers),
     READ(DescribeLoadBalancerAttributes, describe_load_balancer_attributes,
-         validate_load_balancer_alone, render_load_balancer_attributes),
+         validate_load_balancer_arn, render_load_balancer_attributes),
     READ(DescribeTargetGroups, describe_target_groups, validate_describe_target_groups,
          render_describe_target_groups),
-    READ(DescribeTargetGroupAttributes, describe_target_group_attributes,
-         validate_target_group_alone, render_target_group_attributes),
+    READ(DescribeTargetGroupAttributes, describe_target_group_attributes, validate_target_group_arn,
+         render_target_group_attributes),
     READ(DescribeTargetHealth, describe_target_health, validate_describe_target_health,
          render_describe_target_health),
     READ(DescribeListeners, describe_listeners, validate_describe_listeners,
          render_describe_listeners),
-    READ(DescribeListenerAttributes, describe_listener_attributes, validate_listener_alone,
+    READ(DescribeListenerAttributes, describe_listener_attributes, validate_listener_arn,
          render_listener_attributes),
     READ(DescribeListenerCertificates, describe_listener_certificates,
          validate_describe_listener_certificates, render_describe_listener_certificates),

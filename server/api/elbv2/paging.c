@@ -6,19 +6,19 @@
 int paging_begin(struct paging *paging, struct render *render, const char *listing,
                  const char *marker, bool has_page_size, int32_t page_size)
 {
-    *paging =
-        (struct paging){.render = render,
-                        .listing = listing,
-                        .most = has_page_size ? (size_t)page_size : (size_t)BALANCING_PAGE_MOST};
+    *paging = (struct paging){.render = render,
+                              .listing = listing,
+                              .page_size =
+                                  has_page_size ? (size_t)page_size : (size_t)BALANCING_PAGE_MAX};
     return page_seq(listing, marker, &paging->last) == PAGE_BAD_TOKEN
                ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                               "Marker is none of this listing.")
+                               "Marker is not valid for this listing.")
                : 0;
 }
 
-bool paging_take(struct paging *paging, uint64_t last)
+bool paging_accept(struct paging *paging, uint64_t last)
 {
-    if (paging->count == paging->most) {
+    if (paging->count == paging->page_size) {
         paging->more = true;
         return false;
     }

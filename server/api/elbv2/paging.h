@@ -1,6 +1,6 @@
 /*
- * Pages of listings: Marker, PageSize and NextMarker. A marker says what was shown last, by a
- * sequence number or by a position.
+ * Pagination of listings: Marker, PageSize and NextMarker. A marker identifies the last item
+ * returned, by sequence number or by position.
  */
 #pragma once
 
@@ -8,16 +8,17 @@
 
 struct paging {
     struct render *render;
-    const char *listing; /* Names it in its markers. */
-    size_t most, count;
-    uint64_t last; /* Shown last; 0: nothing yet. */
-    bool more;     /* The page is full, and something was left out. */
+    const char *listing; /* The listing's name, which is encoded in its markers. */
+    size_t page_size, count;
+    uint64_t last; /* The last item returned, or 0. */
+    bool more;     /* The page is full and more items follow. */
 };
 
-/* Refuses a marker of another listing. Borrows `listing` until the end. */
+/* Start a page. Refuse a marker from another listing. Borrows `listing` for as long as `paging` is
+ * used. */
 int paging_begin(struct paging *paging, struct render *render, const char *listing,
                  const char *marker, bool has_page_size, int32_t page_size);
-/* Does this belong to the page? */
-bool paging_take(struct paging *paging, uint64_t last);
-/* NULL on the last page. Gives. */
+/* Count the item `last` and return true, or return false if the page is full. */
+bool paging_accept(struct paging *paging, uint64_t last);
+/* Return NextMarker, or NULL on the last page. The caller frees it. */
 char *paging_marker(const struct paging *paging);

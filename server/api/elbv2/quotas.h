@@ -1,16 +1,16 @@
 /*
- * How much there may be in Elastic Load Balancing: AWS's quotas. DescribeAccountLimits tells them.
+ * Elastic Load Balancing quotas, the same as AWS's. DescribeAccountLimits reports them.
  */
 #pragma once
 
 enum {
-    LOAD_BALANCERS_MOST = 50,
-    LISTENERS_MOST = 50, /* Of a load balancer, as are the next. */
-    RULES_MOST = 100,    /* Without default ones. */
-    TARGET_GROUPS_MOST = 3000,
-    TARGETS_MOST = 1000,    /* Of a target group, registered by hand. */
-    CERTIFICATES_MOST = 25, /* Of a listener, besides the default one. */
-    TARGET_GROUPS_IN_ACTION = 5,
-    CONDITION_VALUES_MOST = 5, /* Of a rule, as are the next. */
-    CONDITION_WILDCARDS_MOST = 5,
+    LOAD_BALANCERS_MAX = 50,
+    BALANCER_LISTENERS_MAX = 50, /* Per load balancer. */
+    BALANCER_RULES_MAX = 100,    /* Per load balancer, excluding default rules. */
+    TARGET_GROUPS_MAX = 3000,
+    GROUP_TARGETS_MAX = 1000,       /* Manually registered targets per target group. */
+    LISTENER_CERTIFICATES_MAX = 25, /* Per listener, excluding the default certificate. */
+    ACTION_TARGET_GROUPS_MAX = 5,
+    CONDITION_VALUES_MAX = 5, /* Per rule, like the wildcards. */
+    CONDITION_WILDCARDS_MAX = 5,
 };

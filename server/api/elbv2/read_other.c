@@ -1,4 +1,4 @@
-/* Answers about everything: tags, security policies and quotas. */
+/* Renders the responses that span resource types: tags, security policies and quotas. */
 #include <string.h>
 
 #include "proto/balancing/ssl_policies.h"
@@ -35,14 +35,14 @@ static int tags_of_rule(struct render *render, const char *arn, const State__Lis
                         Elbv2__TagDescription *out)
 {
     struct balancing_arn parsed = balancing_arn_parse(arn);
-    scope(text_free) char *of_default = default_rule_id(listener);
+    scope(text_free) char *default_id = default_rule_id(listener);
 
     for (size_t i = 0; i < listener->n_rules; i++)
         if (strcmp(listener->rules[i]->id, parsed.rule_id) == 0) {
             MOVE_LIST(out, tags, listener->rules[i]->spec, tags);
             return 0;
         }
-    return strcmp(parsed.rule_id, of_default) == 0 ? 0 : render_no_rule(render, arn);
+    return strcmp(parsed.rule_id, default_id) == 0 ? 0 : render_refuse_rule_not_found(render, arn);
 }
 
 static int tags_of_listener(struct render *render, const char *arn, Elbv2__TagDescription *out)
@@ -67,20 +67,20 @@ int render_balancing_tags(struct render *render)
 
     for (size_t i = 0; i < request->n_resource_arns && r == 0; i++) {
         const char *arn = request->resource_arns[i];
-        Elbv2__TagDescription *shown = mem_new(Elbv2__TagDescription);
+        Elbv2__TagDescription *item = mem_new(Elbv2__TagDescription);
 
-        elbv2__tag_description__init(shown);
-        shown->resource_arn = mem_string(arn);
-        ADD(response, tag_descriptions, shown);
+        elbv2__tag_description__init(item);
+        item->resource_arn = mem_string(arn);
+        ADD(response, tag_descriptions, item);
         switch (balancing_arn_parse(arn).kind) {
         case BALANCING_GROUP:
-            r = tags_of_group(render, arn, shown);
+            r = tags_of_group(render, arn, item);
             break;
         case BALANCING_BALANCER:
-            r = tags_of_balancer(render, arn, shown);
+            r = tags_of_balancer(render, arn, item);
             break;
         default:
-            r = tags_of_listener(render, arn, shown);
+            r = tags_of_listener(render, arn, item);
         }
     }
     return render_up(r);
@@ -116,15 +116,15 @@ static void add_cipher(Elbv2__SslPolicy *to, char *word)
 
 static Elbv2__SslPolicy *policy_of(const struct ssl_policy *policy)
 {
-    Elbv2__SslPolicy *shown = mem_new(Elbv2__SslPolicy);
+    Elbv2__SslPolicy *item = mem_new(Elbv2__SslPolicy);
 
-    elbv2__ssl_policy__init(shown);
-    shown->name = mem_string(policy->name);
-    add_words(policy->protocols, add_protocol, shown);
-    add_words(policy->ciphers, add_cipher, shown);
-    ADD(shown, supported_load_balancer_types, mem_string(BALANCER_APPLICATION));
-    ADD(shown, supported_load_balancer_types, mem_string(BALANCER_NETWORK));
-    return shown;
+    elbv2__ssl_policy__init(item);
+    item->name = mem_string(policy->name);
+    add_words(policy->protocols, add_protocol, item);
+    add_words(policy->ciphers, add_cipher, item);
+    ADD(item, supported_load_balancer_types, mem_string(BALANCER_APPLICATION));
+    ADD(item, supported_load_balancer_types, mem_string(BALANCER_NETWORK));
+    return item;
 }
 
 int render_describe_ssl_policies(struct render *render)
@@ -145,7 +145,7 @@ int render_describe_ssl_policies(struct render *render)
     }
     if (r != 0 || request->n_names > 0)
         return render_up(r);
-    for (size_t i = paging.last; i < ssl_policy_count && paging_take(&paging, i + 1); i++)
+    for (size_t i = paging.last; i < ssl_policy_count && paging_accept(&paging, i + 1); i++)
         ADD(response, ssl_policies, policy_of(&ssl_policies[i]));
     response->next_marker = paging_marker(&paging);
     return 0;
@@ -157,21 +157,21 @@ int render_describe_account_limits(struct render *render)
 {
     static const struct {
         const char *name;
-        int most;
+        int max;
     } limits[] = {
-        {"application-load-balancers", LOAD_BALANCERS_MOST},
-        {"network-load-balancers", LOAD_BALANCERS_MOST},
-        {"target-groups", TARGET_GROUPS_MOST},
-        {"targets-per-application-load-balancer", TARGETS_MOST},
-        {"targets-per-network-load-balancer", TARGETS_MOST},
-        {"listeners-per-application-load-balancer", LISTENERS_MOST},
-        {"listeners-per-network-load-balancer", LISTENERS_MOST},
-        {"rules-per-application-load-balancer", RULES_MOST},
-        {"certificates-per-application-load-balancer", CERTIFICATES_MOST},
-        {"certificates-per-network-load-balancer", CERTIFICATES_MOST},
-        {"condition-values-per-alb-rule", CONDITION_VALUES_MOST},
-        {"condition-wildcards-per-alb-rule", CONDITION_WILDCARDS_MOST},
-        {"target-groups-per-action-on-application-load-balancer", TARGET_GROUPS_IN_ACTION},
+        {"application-load-balancers", LOAD_BALANCERS_MAX},
+        {"network-load-balancers", LOAD_BALANCERS_MAX},
+        {"target-groups", TARGET_GROUPS_MAX},
+        {"targets-per-application-load-balancer", GROUP_TARGETS_MAX},
+        {"targets-per-network-load-balancer", GROUP_TARGETS_MAX},
+        {"listeners-per-application-load-balancer", BALANCER_LISTENERS_MAX},
+        {"listeners-per-network-load-balancer", BALANCER_LISTENERS_MAX},
+        {"rules-per-application-load-balancer", BALANCER_RULES_MAX},
+        {"certificates-per-application-load-balancer", LISTENER_CERTIFICATES_MAX},
+        {"certificates-per-network-load-balancer", LISTENER_CERTIFICATES_MAX},
+        {"condition-values-per-alb-rule", CONDITION_VALUES_MAX},
+        {"condition-wildcards-per-alb-rule", CONDITION_WILDCARDS_MAX},
+        {"target-groups-per-action-on-application-load-balancer", ACTION_TARGET_GROUPS_MAX},
         {"target-groups-per-action-on-network-load-balancer", 1},
     };
     const size_t count = sizeof limits / sizeof *limits;
@@ -181,12 +181,12 @@ int render_describe_account_limits(struct render *render)
     int r = paging_begin(&paging, render, "DescribeAccountLimits", request->marker,
                          request->has_page_size, request->page_size);
 
-    for (size_t i = paging.last; r == 0 && i < count && paging_take(&paging, i + 1); i++) {
+    for (size_t i = paging.last; r == 0 && i < count && paging_accept(&paging, i + 1); i++) {
         Elbv2__Limit *limit = mem_new(Elbv2__Limit);
 
         elbv2__limit__init(limit);
         limit->name = mem_string(limits[i].name);
-        limit->max = mem_format("%d", limits[i].most);
+        limit->max = mem_format("%d", limits[i].max);
         ADD(response, limits, limit);
     }
     if (r == 0)

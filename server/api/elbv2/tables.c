@@ -1,4 +1,4 @@
-/* Load balancers, listeners and target groups, by number and by name. */
+/* Load balancers, listeners and target groups, by sequence number and by name. */
 #include "server/api/elbv2/tables.h"
 
 #include <ctype.h>
@@ -10,28 +10,29 @@
 #include "storage/record.h"
 
 /* The first byte of a name's key. */
-enum name_of { NAME_OF_BALANCER = 1, NAME_OF_GROUP = 2 };
+enum name_kind { NAME_OF_BALANCER = 1, NAME_OF_GROUP = 2 };
 
-/* Names of load balancers are in DNS, which ignores case. */
-static bool name_key(struct key *key, enum name_of of, const char *name)
+/* Build a name key. Load balancer names are lowercased, because they appear in DNS, which ignores
+ * case. */
+static bool name_key(struct key *key, enum name_kind kind, const char *name)
 {
     size_t len = name ? strlen(name) : 0;
 
     if (len == 0 || len > BALANCING_NAME_CHARS)
         return false;
     *key = (struct key){0};
-    key_add_byte(key, (uint8_t)of);
+    key_add_byte(key, (uint8_t)kind);
     for (size_t i = 0; i < len; i++)
-        key_add_byte(key,
-                     (uint8_t)(of == NAME_OF_BALANCER ? tolower((unsigned char)name[i]) : name[i]));
+        key_add_byte(
+            key, (uint8_t)(kind == NAME_OF_BALANCER ? tolower((unsigned char)name[i]) : name[i]));
     return true;
 }
 
-static int seq_named(struct txn *txn, enum name_of of, const char *name, uint64_t *out)
+static int seq_by_name(struct txn *txn, enum name_kind kind, const char *name, uint64_t *out)
 {
     struct key key;
-    int r = name_key(&key, of, name) ? record_get_seq(txn, TABLE_BALANCING_NAME, &key, out)
-                                     : TABLE_ABSENT;
+    int r = name_key(&key, kind, name) ? record_get_seq(txn, TABLE_BALANCING_NAME, &key, out)
+                                       : TABLE_ABSENT;
 
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
@@ -51,7 +52,7 @@ int table_load_balancer(struct txn *txn, uint64_t seq, State__LoadBalancer **out
 int table_load_balancer_by_name(struct txn *txn, const char *name, State__LoadBalancer **out)
 {
     uint64_t seq;
-    int r = seq_named(txn, NAME_OF_BALANCER, name, &seq);
+    int r = seq_by_name(txn, NAME_OF_BALANCER, name, &seq);
 
     if (r == 0)
         r = table_load_balancer(txn, seq, out);
@@ -90,7 +91,7 @@ int table_target_group(struct txn *txn, uint64_t seq, State__TargetGroup **out)
 int table_target_group_by_name(struct txn *txn, const char *name, State__TargetGroup **out)
 {
     uint64_t seq;
-    int r = seq_named(txn, NAME_OF_GROUP, name, &seq);
+    int r = seq_by_name(txn, NAME_OF_GROUP, name, &seq);
 
     if (r == 0)
         r = table_target_group(txn, seq, out);
@@ -100,13 +101,13 @@ int table_target_group_by_name(struct txn *txn, const char *name, State__TargetG
 int table_target_group_by_arn(struct txn *txn, const char *text, State__TargetGroup **out)
 {
     struct balancing_arn arn = balancing_arn_parse(text);
-    int r = table_target_group_named(txn, &arn, out);
+    int r = table_target_group_by_parsed_arn(txn, &arn, out);
 
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-int table_target_group_named(struct txn *txn, const struct balancing_arn *arn,
-                             State__TargetGroup **out)
+int table_target_group_by_parsed_arn(struct txn *txn, const struct balancing_arn *arn,
+                                     State__TargetGroup **out)
 {
     State__TargetGroup *found = NULL;
     int r = arn->kind != BALANCING_GROUP ? TABLE_ABSENT
@@ -211,18 +212,18 @@ int table_listeners(struct txn *txn, uint64_t balancer_seq,
     return err_up(record_walk(txn, TABLE_LISTENER, &from, from.len, each_listener, &walk));
 }
 
-struct named {
+struct search {
     const char *id;
-    uint64_t seq; /* 0: there is none of this id. */
+    uint64_t seq; /* 0 if no listener has this id. */
 };
 
-static int find_named(void *context, const State__Listener *record)
+static int match_listener_id(void *context, const State__Listener *record)
 {
-    struct named *named = context;
+    struct search *search = context;
 
-    if (strcmp(record->id, named->id) != 0)
+    if (strcmp(record->id, search->id) != 0)
         return 0;
-    named->seq = record->seq;
+    search->seq = record->seq;
     return 1;
 }
 
@@ -230,13 +231,13 @@ int table_listener_by_arn(struct txn *txn, const struct balancing_arn *arn,
                           State__LoadBalancer **out_balancer, State__Listener **out)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    struct named named = {.id = arn->listener_id};
+    struct search search = {.id = arn->listener_id};
     int r = *arn->listener_id ? table_load_balancer_by_arn(txn, arn, &balancer) : TABLE_ABSENT;
 
     if (r == 0)
-        r = table_listeners(txn, balancer->seq, find_named, &named);
+        r = table_listeners(txn, balancer->seq, match_listener_id, &search);
     if (r == 0)
-        r = named.seq ? table_listener(txn, balancer->seq, named.seq, out) : TABLE_ABSENT;
+        r = search.seq ? table_listener(txn, balancer->seq, search.seq, out) : TABLE_ABSENT;
     if (r == 0)
         *out_balancer = steal(balancer);
     return r > 0 ? TABLE_ABSENT : err_up(r);
@@ -244,19 +245,19 @@ int table_listener_by_arn(struct txn *txn, const struct balancing_arn *arn,
 
 /* ---- changes */
 
-static int put_name(struct txn *txn, enum name_of of, const char *name, uint64_t seq)
+static int put_name(struct txn *txn, enum name_kind kind, const char *name, uint64_t seq)
 {
     struct key key;
 
-    must_do(name_key(&key, of, name));
+    must_do(name_key(&key, kind, name));
     return err_up(record_put_seq(txn, TABLE_BALANCING_NAME, &key, seq));
 }
 
-static int del_name(struct txn *txn, enum name_of of, const char *name)
+static int del_name(struct txn *txn, enum name_kind kind, const char *name)
 {
     struct key key;
 
-    must_do(name_key(&key, of, name));
+    must_do(name_key(&key, kind, name));
     return err_up(record_drop(txn, TABLE_BALANCING_NAME, &key));
 }
 

@@ -1,11 +1,12 @@
 /*
- * Load balancers, listeners and target groups. Typed writes: state/tables_write.h has their rules.
+ * Typed writes of load balancers, listeners and target groups. The conventions are in
+ * state/tables_write.h.
  */
 #pragma once
 
 #include "server/api/elbv2/tables.h"
 
-/* Add one, or rewrite one that keeps its name. */
+/* The put functions add a record, or overwrite one whose name is unchanged. */
 int table_put_load_balancer(struct txn *txn, const State__LoadBalancer *record);
 int table_del_load_balancer(struct txn *txn, const State__LoadBalancer *record);
 int table_put_listener(struct txn *txn, const State__Listener *record);

@@ -8,7 +8,7 @@
 
 uint64_t target_number(const struct target *target)
 {
-    return target->task_seq ? target->task_seq : target->number | TARGET_BY_HAND;
+    return target->task_seq ? target->task_seq : target->number | TARGET_MANUAL_BIT;
 }
 
 /* ---- zones */
@@ -55,7 +55,7 @@ struct reading {
     bool stopped;
 };
 
-static int tell(struct reading *reading, const struct target *target)
+static int visit(struct reading *reading, const struct target *target)
 {
     int r = reading->each(reading->context, target);
 
@@ -63,9 +63,9 @@ static int tell(struct reading *reading, const struct target *target)
     return r;
 }
 
-/* ---- registered by hand */
+/* ---- manually registered targets */
 
-static int tell_registered(struct reading *reading, struct txn *txn, const State__Target *record)
+static int visit_registered(struct reading *reading, struct txn *txn, const State__Target *record)
 {
     const Elbv2__CreateTargetGroupRequest *spec = reading->group->spec;
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -83,7 +83,7 @@ static int tell_registered(struct reading *reading, struct txn *txn, const State
         target.address = r == 0 ? worker->address : "";
         target.worker_seq = r == 0 ? worker->seq : 0;
     }
-    return tell(reading, &target);
+    return visit(reading, &target);
 }
 
 /* ---- tasks */
@@ -94,8 +94,8 @@ static bool is_target(const State__TaskStatus *status)
            (status->state == STATE__TASK_STATE__TASK_RUNNING && !status->desired_stopped);
 }
 
-static int tell_task(struct reading *reading, struct txn *txn, const State__TaskStatus *status,
-                     uint64_t seq)
+static int visit_task(struct reading *reading, struct txn *txn, const State__TaskStatus *status,
+                      uint64_t seq)
 {
     scope(task_record_free) State__Task *task = NULL;
     int r = table_task(txn, seq, &task);
@@ -112,7 +112,7 @@ static int tell_task(struct reading *reading, struct txn *txn, const State__Task
                                       .health = record->health};
 
         if (record->group_seq == reading->group->seq)
-            r = tell(reading, &target);
+            r = visit(reading, &target);
     }
     return r;
 }
@@ -124,8 +124,8 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    return status->n_targets > 0 && is_target(status) ? tell_task(context, txn, status, seq)
-                                                      : WALK_ON;
+    return status->n_targets > 0 && is_target(status) ? visit_task(context, txn, status, seq)
+                                                      : WALK_CONTINUE;
 }
 
 int targets_read(struct txn *txn, const State__TargetGroup *group,
@@ -135,7 +135,7 @@ int targets_read(struct txn *txn, const State__TargetGroup *group,
     int r = 0;
 
     for (size_t i = 0; i < group->n_targets && r == 0; i++)
-        r = tell_registered(&reading, txn, group->targets[i]);
+        r = visit_registered(&reading, txn, group->targets[i]);
     for (size_t i = 0; i < group->n_service_seqs && r == 0; i++)
         r = table_tasks_of_service(txn, group->service_seqs[i], 0, each_task, &reading);
     return r < 0 ? err_up(r) : 0;

@@ -11,27 +11,30 @@
 #include "server/api/elbv2/words.h"
 #include "server/api/operator/tables.h"
 
-/* ---- what the service's events say */
+/* ---- service events */
 
-static void note(struct apply *a, uint64_t service_seq, uint64_t about_seq, enum target_event event)
+static void count_event(struct apply *a, uint64_t service_seq, uint64_t about_seq,
+                        enum target_event event)
 {
-    struct target_news *news = NULL;
+    struct target_update *update = NULL;
 
-    for (size_t i = 0; i < a->news_count && !news; i++)
-        if (a->news[i].service_seq == service_seq && a->news[i].about_seq == about_seq &&
-            a->news[i].event == event)
-            news = &a->news[i];
-    if (!news) {
-        a->news = mem_resize(a->news, a->news_count + 1, sizeof *a->news);
-        news = &a->news[a->news_count++];
-        *news = (struct target_news){service_seq, about_seq, event, 0};
+    for (size_t i = 0; i < a->target_update_count && !update; i++)
+        if (a->target_updates[i].service_seq == service_seq &&
+            a->target_updates[i].about_seq == about_seq && a->target_updates[i].event == event)
+            update = &a->target_updates[i];
+    if (!update) {
+        a->target_updates =
+            mem_resize(a->target_updates, a->target_update_count + 1, sizeof *a->target_updates);
+        update = &a->target_updates[a->target_update_count++];
+        *update = (struct target_update){service_seq, about_seq, event, 0};
     }
-    news->count++;
+    update->count++;
 }
 
-static int tell_group(struct apply *a, struct loaded *service, const struct target_news *news)
+static int add_group_event(struct apply *a, struct loaded *service,
+                           const struct target_update *update)
 {
-    static const char *const did[] = {"registered", "deregistered"};
+    static const char *const verbs[] = {"registered", "deregistered"};
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(text_free) char *arn = NULL;
     scope(text_free) char *text = NULL;
@@ -39,62 +42,66 @@ static int tell_group(struct apply *a, struct loaded *service, const struct targ
     int r = apply_settings(a, &settings);
 
     if (r == 0)
-        r = table_target_group(a->txn, news->about_seq, &group);
+        r = table_target_group(a->txn, update->about_seq, &group);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     arn = target_group_arn(settings, group);
     text = mem_format("(service %s) %s %u targets in (target-group %s)", service->service->name,
-                      did[news->event], news->count, arn);
-    return err_up(service_tell(a, service, "", text));
+                      verbs[update->event], update->count, arn);
+    return err_up(service_add_event(a, service, "", text));
 }
 
-static int tell_drain(struct apply *a, struct loaded *service, const struct target_news *news)
+static int add_drain_event(struct apply *a, struct loaded *service,
+                           const struct target_update *update)
 {
     scope(text_free) char *set = NULL;
     scope(text_free) char *text = NULL;
     struct loaded *deployment;
-    int r = news->about_seq ? load_deployment(a, service->seq, news->about_seq, &deployment) : 0;
+    int r =
+        update->about_seq ? load_deployment(a, service->seq, update->about_seq, &deployment) : 0;
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    set = news->about_seq ? mem_format(", taskSet %s", deployment->deployment->id) : mem_string("");
+    set =
+        update->about_seq ? mem_format(", taskSet %s", deployment->deployment->id) : mem_string("");
     text = mem_format("(service %s%s) has begun draining connections on %u tasks.",
-                      service->service->name, set, news->count);
-    return err_up(service_tell(a, service, "", text));
+                      service->service->name, set, update->count);
+    return err_up(service_add_event(a, service, "", text));
 }
 
-static int tell(struct apply *a, const struct target_news *news)
+static int add_event(struct apply *a, const struct target_update *update)
 {
     struct loaded *service;
-    int r = load_service(a, news->service_seq, &service);
+    int r = load_service(a, update->service_seq, &service);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    return err_up(news->event == TASKS_DRAIN ? tell_drain(a, service, news)
-                                             : tell_group(a, service, news));
+    return err_up(update->event == TASKS_DRAIN ? add_drain_event(a, service, update)
+                                               : add_group_event(a, service, update));
 }
 
-int task_targets_tell(struct apply *a)
+int task_targets_add_events(struct apply *a)
 {
     int r = 0;
 
-    for (size_t i = 0; i < a->news_count && r == 0; i++)
-        r = tell(a, &a->news[i]);
+    for (size_t i = 0; i < a->target_update_count && r == 0; i++)
+        r = add_event(a, &a->target_updates[i]);
     return err_up(r);
 }
 
-/* ---- the beginning */
+/* ---- registration */
 
-static void *take(struct apply *a, size_t size)
+static void *command_alloc(struct apply *a, size_t size)
 {
     return a->memory.alloc(a->memory.allocator_data, size);
 }
 
-/* The port at which the container is reached. With a network of its own a task has all ports;
- * otherwise it has those of the machine that it is bound to. */
-static uint32_t port_of(const State__TaskStatus *status, const Ecs__LoadBalancer *asked, bool udp)
+/* Return the port at which the container is reachable: the container port if the task has its own
+ * network interface, or else the host port that it is bound to. */
+static uint32_t port_of(const State__TaskStatus *status, const Ecs__LoadBalancer *requested,
+                        bool udp)
 {
-    uint32_t port = (uint32_t)asked->container_port;
+    uint32_t port = (uint32_t)requested->container_port;
 
     for (size_t i = 0; !status->interface && i < status->n_containers; i++) {
         const State__Container *container = status->containers[i];
@@ -103,7 +110,7 @@ static uint32_t port_of(const State__TaskStatus *status, const Ecs__LoadBalancer
             const State__Binding *binding = container->bindings[j];
             uint32_t offset = port - binding->container_port;
 
-            if (strcmp(container->name, asked->container_name) == 0 && !binding->udp == !udp &&
+            if (strcmp(container->name, requested->container_name) == 0 && !binding->udp == !udp &&
                 offset < (binding->count ? binding->count : 1))
                 return binding->host_port + offset;
         }
@@ -112,16 +119,16 @@ static uint32_t port_of(const State__TaskStatus *status, const Ecs__LoadBalancer
 }
 
 static State__TaskTarget *target_of(struct apply *a, const State__TaskStatus *status,
-                                    const State__Worker *worker, const Ecs__LoadBalancer *asked,
+                                    const State__Worker *worker, const Ecs__LoadBalancer *requested,
                                     const State__TargetGroup *group)
 {
-    State__TaskTarget *target = take(a, sizeof *target);
+    State__TaskTarget *target = command_alloc(a, sizeof *target);
 
     state__task_target__init(target);
     target->group_seq = group->seq;
     target->address = status->interface ? status->interface->address : worker->address;
-    target->port = port_of(status, asked, !protocol_has_tcp(group->spec->protocol));
-    target->health = take(a, sizeof *target->health);
+    target->port = port_of(status, requested, !protocol_has_tcp(group->spec->protocol));
+    target->health = command_alloc(a, sizeof *target->health);
     state__target_health__init(target->health);
     target->health->state = STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     return target;
@@ -130,15 +137,15 @@ static State__TaskTarget *target_of(struct apply *a, const State__TaskStatus *st
 static int add_targets(struct apply *a, const State__Task *task,
                        const State__ServiceRevision *revision, State__TaskStatus *after)
 {
-    struct load_balancers asked = load_balancers_of_revision(revision);
+    struct load_balancers requested = load_balancers_of_revision(revision);
     const State__Worker *worker;
     int r = read_worker(a, task->worker_seq, &worker);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    after->targets = take(a, asked.count * sizeof *after->targets);
+    after->targets = command_alloc(a, requested.count * sizeof *after->targets);
     after->n_targets = 0;
-    for (size_t i = 0; i < asked.count; i++) {
+    for (size_t i = 0; i < requested.count; i++) {
         scope(target_group_record_free) State__TargetGroup *group = NULL;
 
         r = table_target_group_by_arn(a->txn, load_balancers_group(revision, i), &group);
@@ -146,13 +153,13 @@ static int add_targets(struct apply *a, const State__Task *task,
             return err_up(r);
         if (r > 0)
             continue;
-        after->targets[after->n_targets++] = target_of(a, after, worker, asked.items[i], group);
-        note(a, task->service_seq, group->seq, TARGETS_REGISTERED);
+        after->targets[after->n_targets++] = target_of(a, after, worker, requested.items[i], group);
+        count_event(a, task->service_seq, group->seq, TARGETS_REGISTERED);
     }
     return 0;
 }
 
-static int begin(struct apply *a, const State__Task *task, State__TaskStatus *after)
+static int register_task(struct apply *a, const State__Task *task, State__TaskStatus *after)
 {
     scope(revision_free) State__ServiceRevision *revision = NULL;
     struct loaded *service;
@@ -170,21 +177,22 @@ static int begin(struct apply *a, const State__Task *task, State__TaskStatus *af
                : 0;
 }
 
-/* ---- the end */
+/* ---- deregistration */
 
-static int note_drain(struct apply *a, const State__Task *task)
+static int count_drain_event(struct apply *a, const State__Task *task)
 {
     struct loaded *service;
     int r = load_service(a, task->service_seq, &service);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    note(a, task->service_seq,
-         service_is_external(service->service->spec) ? task->deployment_seq : 0, TASKS_DRAIN);
+    count_event(a, task->service_seq,
+                service_is_external(service->service->spec) ? task->deployment_seq : 0,
+                TASKS_DRAIN);
     return 0;
 }
 
-int task_targets_follow(struct apply *a, const struct task_pair *pair, State__TaskStatus *after)
+int task_targets_update(struct apply *a, const struct task_pair *pair, State__TaskStatus *after)
 {
     const State__TaskStatus *before = pair->status;
     int r = 0;
@@ -192,21 +200,22 @@ int task_targets_follow(struct apply *a, const struct task_pair *pair, State__Ta
     if (pair->task->service_seq == 0)
         return 0;
     if (before->state < STATE__TASK_STATE__TASK_RUNNING && task_serves(after))
-        return err_up(begin(a, pair->task, after));
+        return err_up(register_task(a, pair->task, after));
     if (before->n_targets == 0)
         return 0;
     if (after->state > STATE__TASK_STATE__TASK_DEACTIVATING)
         after->drain_until_ms = 0;
     for (size_t i = 0; i < before->n_targets && task_serves(before) && !task_serves(after); i++)
-        note(a, pair->task->service_seq, before->targets[i]->group_seq, TARGETS_DEREGISTERED);
+        count_event(a, pair->task->service_seq, before->targets[i]->group_seq,
+                    TARGETS_DEREGISTERED);
     if (before->drain_until_ms == 0 && after->drain_until_ms != 0)
-        r = note_drain(a, pair->task);
+        r = count_drain_event(a, pair->task);
     if (!task_serves(after) && after->drain_until_ms == 0)
         after->n_targets = 0;
     return err_up(r);
 }
 
-/* The longest deregistration delay of the task's target groups. */
+/* Get the longest deregistration delay among the task's target groups. */
 static int delay_ms(struct apply *a, const State__TaskStatus *status, uint64_t *out)
 {
     *out = 0;
@@ -226,9 +235,9 @@ static int delay_ms(struct apply *a, const State__TaskStatus *status, uint64_t *
     return 0;
 }
 
-/* When the worker has to be empty: its machine is taken away then, or its zone is fenced now.
- * UINT64_MAX: at no time. */
-static int empty_by_ms(struct apply *a, uint64_t worker_seq, uint64_t *out)
+/* Get the time by which the worker must be empty: when its machine is taken away, or now if its
+ * zone is fenced. UINT64_MAX means no deadline. */
+static int worker_deadline_ms(struct apply *a, uint64_t worker_seq, uint64_t *out)
 {
     State__ZoneStatus zone;
     struct loaded *worker;
@@ -244,8 +253,9 @@ static int empty_by_ms(struct apply *a, uint64_t worker_seq, uint64_t *out)
     return 0;
 }
 
-/* May the task write where others write? Its worker knows where that is. */
-static int may_share(struct apply *a, const State__Task *task, bool *out)
+/* Set *out to whether the task may write to storage that other tasks write to. Only its worker
+ * knows for sure. */
+static int may_share_storage(struct apply *a, const State__Task *task, bool *out)
 {
     scope(definition_free) State__TaskDefinition *definition = NULL;
     int r = table_task_definition(a->txn, task->family, task->revision, &definition);
@@ -258,17 +268,17 @@ static int may_share(struct apply *a, const State__Task *task, bool *out)
 }
 
 int task_targets_drain(struct apply *a, const struct task_pair *pair, State__TaskStatus *after,
-                       bool *out_tell)
+                       bool *out_notify)
 {
     uint64_t delay = 0, by_ms = 0;
     int r;
 
-    *out_tell = true;
+    *out_notify = true;
     if (pair->status->n_targets == 0 || !task_serves(pair->status))
         return 0;
     r = delay_ms(a, pair->status, &delay);
     if (r == 0)
-        r = empty_by_ms(a, pair->task->worker_seq, &by_ms);
+        r = worker_deadline_ms(a, pair->task->worker_seq, &by_ms);
     if (r < 0)
         return err_up(r);
     if (by_ms > a->now_ms + delay)
@@ -277,10 +287,10 @@ int task_targets_drain(struct apply *a, const struct task_pair *pair, State__Tas
         return 0;
     after->state = STATE__TASK_STATE__TASK_DEACTIVATING;
     after->drain_until_ms = by_ms;
-    return err_up(may_share(a, pair->task, out_tell));
+    return err_up(may_share_storage(a, pair->task, out_notify));
 }
 
-/* ---- a worker that has less time than its tasks were given */
+/* ---- a worker whose deadline is earlier than the end of its tasks' drains */
 
 struct draining {
     uint64_t *seqs;
@@ -303,7 +313,7 @@ static int each_draining(void *context, struct txn *txn, uint64_t seq)
     return 0;
 }
 
-static int hurry(struct apply *a, uint64_t task_seq, uint64_t by_ms)
+static int shorten_drain(struct apply *a, uint64_t task_seq, uint64_t by_ms)
 {
     struct task_pair pair = {0};
     State__TaskStatus after;
@@ -316,23 +326,23 @@ static int hurry(struct apply *a, uint64_t task_seq, uint64_t by_ms)
     return err_up(task_change(a, &pair, &after, after.drain_until_ms == 0));
 }
 
-static int found_one(void *context, const State__TargetGroup *group)
+static int set_found(void *context, const State__TargetGroup *group)
 {
     (void)group;
     *(bool *)context = true;
     return WALK_STOP;
 }
 
-int task_targets_hurry(struct apply *a, uint64_t worker_seq, uint64_t by_ms)
+int task_targets_shorten_drain(struct apply *a, uint64_t worker_seq, uint64_t by_ms)
 {
     struct draining draining = {.by_ms = by_ms};
-    bool balances = false;
-    int r = table_target_groups(a->txn, 0, found_one, &balances);
+    bool has_groups = false;
+    int r = table_target_groups(a->txn, 0, set_found, &has_groups);
 
-    if (r == 0 && balances)
+    if (r == 0 && has_groups)
         r = table_tasks_of_worker(a->txn, worker_seq, 0, each_draining, &draining);
     for (size_t i = 0; i < draining.count && r == 0; i++)
-        r = hurry(a, draining.seqs[i], by_ms);
+        r = shorten_drain(a, draining.seqs[i], by_ms);
     free(draining.seqs);
     return err_up(r);
 }

@@ -7,11 +7,11 @@ bool word_is_among(const char *word, const char *words)
     size_t len = word ? strlen(word) : 0;
 
     for (const char *at = words; len > 0 && *at;) {
-        size_t now = strcspn(at, " ");
+        size_t item_len = strcspn(at, " ");
 
-        if (now == len && memcmp(at, word, len) == 0)
+        if (item_len == len && memcmp(at, word, len) == 0)
             return true;
-        at += now + (at[now] == ' ');
+        at += item_len + (at[item_len] == ' ');
     }
     return false;
 }
@@ -21,13 +21,13 @@ bool text_is(const char *text, const char *expected)
     return text && strcmp(text, expected) == 0;
 }
 
-bool text_is_plain(const char *text, size_t most)
+bool text_is_plain(const char *text, size_t max_len)
 {
     size_t len = 0;
 
-    while (text[len] >= ' ' && text[len] <= '~' && len <= most)
+    while (text[len] >= ' ' && text[len] <= '~' && len <= max_len)
         len++;
-    return text[len] == '\0' && len <= most;
+    return text[len] == '\0' && len <= max_len;
 }
 
 bool protocol_has_tcp(const char *protocol)

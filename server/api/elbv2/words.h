@@ -1,17 +1,18 @@
 /*
- * Texts of requests, which may be absent.
+ * Predicates on request strings, which may be NULL.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Is it one of these words, which are separated by spaces? NULL is none. */
+/* Return whether `word` is in the space-separated list `words`. NULL never is. */
 bool word_is_among(const char *word, const char *words);
-bool text_is(const char *text, const char *expected); /* NULL is no text. */
-/* Printable ASCII of at most so many bytes. */
-bool text_is_plain(const char *text, size_t most);
+bool text_is(const char *text, const char *expected); /* False if `text` is NULL. */
+/* Return whether `text` is printable ASCII of at most `max_len` bytes. */
+bool text_is_plain(const char *text, size_t max_len);
 
-/* Whether a listener or target group of this protocol carries TCP, or UDP. TCP_UDP does both. */
+/* Return whether a listener or target group with this protocol carries TCP, or UDP. TCP_UDP carries
+ * both. */
 bool protocol_has_tcp(const char *protocol);
 bool protocol_has_udp(const char *protocol);

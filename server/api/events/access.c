@@ -1,5 +1,5 @@
-/* What EventBridge's operations need of policies: the rule, bus, connection or destination that a
- * request names, and iam:PassRole for the roles that it hands to targets. */
+/* The permissions that EventBridge operations need: the rule, bus, connection or destination that a
+ * request names, and iam:PassRole for the roles that it passes to targets. */
 #include "proto/arn/arn.h"
 #include "server/api/events/api.h"
 #include "server/api/events/content/document.h"
@@ -8,15 +8,16 @@
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 
-/* The operation's action on the rule that the request names. Gives *out_rule, if there is one. */
+/* Require the operation's action on the rule that the request names. If the rule exists, the caller
+ * frees *out_rule. */
 static int need_rule(struct access *access, struct access_need **out, State__EventRule **out_rule)
 {
     const char *name = text_or(access_member(access, "name"), access_member(access, "rule"));
-    char of_arn[EVENTS_NAME_CHARS + 1];
+    char arn_name[EVENTS_NAME_CHARS + 1];
     int r;
 
-    if (!name && events_arn_name(access_member(access, "resource_arn"), "events", "rule", of_arn))
-        name = of_arn;
+    if (!name && events_arn_name(access_member(access, "resource_arn"), "events", "rule", arn_name))
+        name = arn_name;
     *out = access_need(access, name ? access_arn(access, "events", "rule/%s", name) : "*");
     r = table_event_rule(access->txn, name, out_rule);
     access_key(access, *out, "events:creatorAccount", access->settings->account);
@@ -33,7 +34,7 @@ int access_event_rule(struct access *access)
     return err_up(need_rule(access, &need, &rule));
 }
 
-/* The member at a path with dots. Patterns may have these in their keys, too. */
+/* Return the member at a dotted path. A pattern's keys may contain dots too. */
 static const json_t *member_at(const json_t *object, const char *path)
 {
     const json_t *found = json_object_get(object, path);
@@ -43,8 +44,9 @@ static const json_t *member_at(const json_t *object, const char *path)
     return found;
 }
 
-/* An element that is no text, such as {"prefix": ""}, counts as its JSON. If it were left out, a
- * condition on all values would allow a rule that hears more than they name. */
+/* Add a pattern member's values as a condition key. A non-string element, such as {"prefix": ""},
+ * is added as its JSON text. If it were omitted, a condition on all values would allow a rule that
+ * matches more events than the condition lists. */
 static void put_pattern_key(struct access *access, struct access_need *need, const json_t *pattern,
                             const char *member)
 {
@@ -81,7 +83,7 @@ int access_put_event_rule(struct access *access)
     return err_up(access_pass_role(access, access_member(access, "role_arn"), EVENTS_PRINCIPAL));
 }
 
-/* Log groups have no policies of their own here, so whoever names one has to be allowed to write
+/* Log groups have no resource policies in Cais, so a caller that names one must be allowed to write
  * to it. */
 static int need_target(struct access *access, const State__EventRule *rule, const char *rule_name,
                        const Events__Target *target)
@@ -99,14 +101,15 @@ static int need_target(struct access *access, const State__EventRule *rule, cons
     return err_up(access_pass_role(access, role, EVENTS_PRINCIPAL));
 }
 
-/* A target is found whatever region and account its ARN names, so policies must not see those. */
+/* Rewrite a target ARN to this region and account. Target lookup ignores both, so policies must not
+ * see the caller's values. */
 static const char *own_target_arn(struct access *access, const char *arn)
 {
     static const char *const services[] = {"ecs", "events", "logs", "sns", "sqs"};
 
     for (size_t i = 0; arn && i < sizeof services / sizeof *services; i++)
-        if (arn_behind(arn, services[i]))
-            return access_arn(access, services[i], "%s", arn_behind(arn, services[i]));
+        if (arn_resource_part(arn, services[i]))
+            return access_arn(access, services[i], "%s", arn_resource_part(arn, services[i]));
     return arn;
 }
 
@@ -136,7 +139,7 @@ int access_event_bus(struct access *access)
     return 0;
 }
 
-/* Each entry is judged by itself, so that an allowed source does not carry others along. */
+/* Each entry is evaluated separately, so that one allowed source does not authorize the others. */
 int access_put_events(struct access *access)
 {
     const Events__PutEventsRequest *request = (const void *)access->request;
@@ -150,7 +153,7 @@ int access_put_events(struct access *access)
     return 0;
 }
 
-/* As in AWS, policies name these two without their ids. */
+/* As in AWS, policies name connections and API destinations without their ids. */
 int access_connection(struct access *access)
 {
     access_need(access,
@@ -158,7 +161,8 @@ int access_connection(struct access *access)
     return 0;
 }
 
-/* Whoever points a destination somewhere sends its connection's secrets there. */
+/* Setting a destination's endpoint sends its connection's secrets there, so it also needs access to
+ * the connection. */
 int access_api_destination(struct access *access)
 {
     const char *name = access_member(access, "name"),

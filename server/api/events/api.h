@@ -1,10 +1,9 @@
 /*
  * The operations and commands of EventBridge. operations.c has a row for each.
  *
- * content/ has what events look like and what patterns match, targets/ how each kind of target is
- * invoked, and flow/ how apply moves events from the bus to targets. Schedules
- * (server/api/scheduler) share the tables and the last two. The leader's part is in
- * server/manager/events.
+ * content/ has the event format and pattern matching, targets/ invokes each kind of target, and
+ * flow/ is how apply moves events from the bus to targets. Schedules (server/api/scheduler) share
+ * the tables, targets/ and flow/. The leader's part is in server/manager/events.
  */
 #pragma once
 
@@ -12,9 +11,9 @@
 
 extern const struct api_definition events_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_put_event_rule;
-validate_operation validate_event_names; /* Those that name something, and say no more. */
+validate_operation validate_event_names; /* For requests that contain only names. */
 validate_operation validate_event_listing;
 validate_operation validate_put_targets;
 validate_operation validate_remove_targets;
@@ -27,17 +26,17 @@ validate_operation validate_update_connection;
 validate_operation validate_create_api_destination;
 validate_operation validate_update_api_destination;
 
-/* A required name of a rule, target, schedule or the like. */
+/* Check the required name of a rule, target, schedule or similar resource. */
 void check_events_name(struct check *check, const char *member, const char *name);
-/* "ENABLED" or "DISABLED"; absent is fine. */
+/* Require `state` to be "ENABLED", "DISABLED" or absent. */
 void check_enabled_state(struct check *check, const char *state);
 
-/* Minifies each Detail of PutEvents, and empties those that are no JSON objects: so that apply
- * need not parse them. */
+/* Minify each Detail of PutEvents, and empty those that are not JSON objects, so that apply need
+ * not parse them. */
 int prepare_put_events(ProtobufCMessage *request, random_source *random_fill,
                        char secret[TOKEN_SECRET_TEXT]);
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers fill the response from the tables (render.h). */
 int render_describe_event_rule(struct render *render);
 int render_list_event_rules(struct render *render);
 int render_list_targets_by_rule(struct render *render);
@@ -51,22 +50,22 @@ int render_list_connections(struct render *render);
 int render_describe_api_destination(struct render *render);
 int render_list_api_destinations(struct render *render);
 
-/* Builds ChangeRules from a request. */
+/* Build a ChangeRules command from a request. */
 command_builder build_change_rules;
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_change_rules;
-command_applier apply_change_destinations; /* The part of ChangeRules about HTTP endpoints. */
+command_applier apply_change_destinations; /* The HTTP endpoint part of ChangeRules. */
 command_applier apply_invoke_targets;
 
-/* What operations need of policies (access.h). */
-access_asker access_event_rule;
-access_asker access_put_event_rule;
-access_asker access_put_targets;
-access_asker access_event_bus;
-access_asker access_put_events;
-access_asker access_connection;
-access_asker access_api_destination;
+/* Collect the permissions that an operation needs (access.h). */
+access_collector access_event_rule;
+access_collector access_put_event_rule;
+access_collector access_put_targets;
+access_collector access_event_bus;
+access_collector access_put_events;
+access_collector access_connection;
+access_collector access_api_destination;
 
-/* Checks timers, backlogs and their counts (state/tables_check.h). */
+/* Check timers, backlogs and their counts (state/tables_check.h). */
 int check_event_tables(struct tables_check *check);

@@ -1,5 +1,5 @@
-/* ChangeRules: applies what EventBridge's operations ask of rules, targets and the bus, and answers
- * them. */
+/* ChangeRules: applies EventBridge operations on rules, targets and the bus, and builds their
+ * responses. */
 #include <string.h>
 
 #include "server/api/events/api.h"
@@ -34,19 +34,19 @@ static int find_rule(struct apply *a, const char *bus, const char *name, State__
 
 /* ---- rules */
 
-/* The expression by which a rule runs; "": it does not. */
-static const char *running_by(const Events__PutRuleRequest *spec)
+/* Return the rule's schedule expression, or "" if it is disabled or has none. */
+static const char *active_schedule(const Events__PutRuleRequest *spec)
 {
     return spec && text_same(spec->state, STATE_ENABLED) ? text_or(spec->schedule_expression, "")
                                                          : "";
 }
 
-/* Give a rule another spec, and store it. Takes the spec. A rule that runs by the same expression
- * as before keeps its rhythm, and a run that is just due. */
-static int respecify(struct apply *a, State__EventRule *rule, Events__PutRuleRequest *spec)
+/* Replace a rule's spec and store the rule. Takes ownership of `spec`. If the schedule expression
+ * is unchanged the timer is kept, including a run that is due now. */
+static int replace_spec(struct apply *a, State__EventRule *rule, Events__PutRuleRequest *spec)
 {
     bool is_enabled = text_same(spec->state, STATE_ENABLED);
-    bool keeps_timer = text_same(running_by(rule->spec), running_by(spec));
+    bool keeps_timer = text_same(active_schedule(rule->spec), active_schedule(spec));
     uint32_t kinds = is_enabled ? event_kinds_of_pattern(spec->event_pattern) : 0;
     State__Bus *bus;
     int r = bus_hold(a, &bus);
@@ -54,7 +54,7 @@ static int respecify(struct apply *a, State__EventRule *rule, Events__PutRuleReq
     events__put_rule_request__free_unpacked(rule->spec, NULL);
     rule->spec = spec;
     if (r == 0 && !keeps_timer)
-        r = timer_reset(a, &rule->timing, *running_by(spec), "", spec->name);
+        r = timer_reset(a, &rule->timing, *active_schedule(spec), "", spec->name);
     if (r == 0)
         r = bus_listen(a, rule->kinds, kinds);
     if (r < 0)
@@ -65,7 +65,8 @@ static int respecify(struct apply *a, State__EventRule *rule, Events__PutRuleReq
     return err_up(table_put_event_rule(a->txn, rule));
 }
 
-static int make_rule(struct apply *a, const Events__PutRuleRequest *request, State__EventRule **out)
+static int create_rule(struct apply *a, const Events__PutRuleRequest *request,
+                       State__EventRule **out)
 {
     size_t count;
     int r = txn_count(a->txn, TABLE_EVENT_RULE, &count);
@@ -74,13 +75,13 @@ static int make_rule(struct apply *a, const Events__PutRuleRequest *request, Sta
         return err_up(r);
     if (count >= QUOTA_RULES)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "There are %d rules already.", QUOTA_RULES);
+                            "The limit of %d rules has been reached.", QUOTA_RULES);
     *out = (State__EventRule *)message_new(&state__event_rule__descriptor);
     return out_up(tags_put(a, &(struct tag_list){&(*out)->tags, &(*out)->n_tags}, request->tags,
                            request->n_tags));
 }
 
-/* As in AWS, the tags of the request count only for a new rule. */
+/* As in AWS, the request's tags apply only to a new rule. */
 static int put_rule(struct apply *a, const Events__PutRuleRequest *request)
 {
     Events__PutRuleResponse response = EVENTS__PUT_RULE_RESPONSE__INIT;
@@ -88,8 +89,9 @@ static int put_rule(struct apply *a, const Events__PutRuleRequest *request)
     Events__PutRuleRequest spec = *request;
     scope(text_free) char *arn = NULL;
     const State__Settings *settings;
-    int r = events_name_is_valid(request->name) ? find_bus(a, request->event_bus_name)
-                                                : refuse_invalid(a, "The rule has no valid name.");
+    int r = events_name_is_valid(request->name)
+                ? find_bus(a, request->event_bus_name)
+                : refuse_invalid(a, "The rule name is missing or invalid.");
 
     if (r == 0)
         r = apply_settings(a, &settings);
@@ -97,7 +99,7 @@ static int put_rule(struct apply *a, const Events__PutRuleRequest *request)
         return out_up(r);
     r = table_event_rule(a->txn, request->name, &rule);
     if (r == TABLE_ABSENT)
-        r = make_rule(a, request, &rule);
+        r = create_rule(a, request, &rule);
     if (r != 0)
         return out_up(r);
     spec.n_tags = 0;
@@ -105,8 +107,8 @@ static int put_rule(struct apply *a, const Events__PutRuleRequest *request)
     spec.state = (char *)(uintptr_t)text_or(request->state, STATE_ENABLED);
     response.rule_arn = arn = event_rule_arn(settings, request->name);
     apply_answer(a, &response.base);
-    r = respecify(a, rule, (Events__PutRuleRequest *)message_copy(&spec.base));
-    return err_up(r < 0 ? r : backlog_follow_rule(a, rule));
+    r = replace_spec(a, rule, (Events__PutRuleRequest *)message_copy(&spec.base));
+    return err_up(r < 0 ? r : backlog_update_for_rule(a, rule));
 }
 
 static int set_state(struct apply *a, const char *bus, const char *name, const char *state)
@@ -119,10 +121,10 @@ static int set_state(struct apply *a, const char *bus, const char *name, const c
         return out_up(r);
     spec = (Events__PutRuleRequest *)message_copy(&rule->spec->base);
     text_set(&spec->state, state);
-    return err_up(respecify(a, rule, spec));
+    return err_up(replace_spec(a, rule, spec));
 }
 
-/* To delete a rule that is not there is no error, as in AWS. */
+/* Deleting a rule that does not exist succeeds, as in AWS. */
 static int delete_rule(struct apply *a, const Events__DeleteRuleRequest *request)
 {
     scope(event_rule_record_free) State__EventRule *rule = NULL;
@@ -144,8 +146,8 @@ static int delete_rule(struct apply *a, const Events__DeleteRuleRequest *request
 
 /* ---- targets */
 
-/* Where the target of this id is among the rule's, or would be. */
-static size_t target_place(const State__EventRule *rule, const char *id, bool *out_found)
+/* Return the index of the rule's target with this id, or the index at which to insert it. */
+static size_t target_index(const State__EventRule *rule, const char *id, bool *out_found)
 {
     size_t at = 0;
 
@@ -169,10 +171,10 @@ static int put_target(struct apply *a, State__EventRule *rule, const Events__Tar
     if (target_needs_role(target_kind_of(spec->arn)) && !text_or(spec->role_arn, NULL) &&
         !text_or(rule->spec->role_arn, NULL))
         return refuse_invalid(a, "RoleArn is required for target %s.", spec->arn);
-    at = target_place(rule, spec->id, &found);
+    at = target_index(rule, spec->id, &found);
     if (!found && rule->n_targets >= QUOTA_RULE_TARGETS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "A rule has %d targets at most.", QUOTA_RULE_TARGETS);
+                            "A rule can have at most %d targets.", QUOTA_RULE_TARGETS);
     if (!found) {
         ADD(rule, targets, NULL);
         memmove(rule->targets + at + 1, rule->targets + at,
@@ -198,13 +200,13 @@ static int put_targets(struct apply *a, const Events__PutTargetsRequest *request
     SET(&response, failed_entry_count, 0);
     apply_answer(a, &response.base);
     r = table_put_event_rule(a->txn, rule);
-    return err_up(r < 0 ? r : backlog_follow_rule(a, rule));
+    return err_up(r < 0 ? r : backlog_update_for_rule(a, rule));
 }
 
 static int remove_target(struct apply *a, State__EventRule *rule, const char *id)
 {
     bool found;
-    size_t at = target_place(rule, id, &found);
+    size_t at = target_index(rule, id, &found);
     int r = found ? backlog_drop(a, rule->targets[at]->seq) : 0;
 
     if (r < 0 || !found)
@@ -233,22 +235,22 @@ static int remove_targets(struct apply *a, const Events__RemoveTargetsRequest *r
 
 /* ---- tags */
 
-static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *more,
-                       size_t more_count, char *const *less, size_t less_count)
+static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *added,
+                       size_t added_count, char *const *removed, size_t removed_count)
 {
     scope(event_rule_record_free) State__EventRule *rule = NULL;
     char name[EVENTS_NAME_CHARS + 1];
     struct tag_list list;
     int r = events_arn_name(arn, "events", "rule", name)
                 ? find_rule(a, NULL, name, &rule)
-                : refuse_invalid(a, "Only rules have tags, and this is not the ARN of one.");
+                : refuse_invalid(a, "The ARN is not a rule's ARN. Only rules can have tags.");
 
     if (r != 0)
         return out_up(r);
     list = (struct tag_list){&rule->tags, &rule->n_tags};
-    for (size_t i = 0; i < less_count; i++)
-        tags_drop(&list, less[i]);
-    r = tags_put(a, &list, more, more_count);
+    for (size_t i = 0; i < removed_count; i++)
+        tags_drop(&list, removed[i]);
+    r = tags_put(a, &list, added, added_count);
     return r != 0 ? out_up(r) : err_up(table_put_event_rule(a->txn, rule));
 }
 
@@ -270,16 +272,18 @@ static int put_entry(struct apply *a, const Events__PutEventsEntry *entry, struc
     if (!text_or(entry->source, NULL) || !text_or(entry->detail_type, NULL) || !entry->detail)
         fail_entry(result, "InvalidArgument", "Source, DetailType and Detail are required.");
     else if (*entry->detail != '{')
-        fail_entry(result, "MalformedDetail",
-                   "Detail is malformed: it has to be a JSON object, of fewer than 2,048 levels.");
+        fail_entry(
+            result, "MalformedDetail",
+            "Detail is malformed: it must be a JSON object nested fewer than 2,048 levels deep.");
     else if (strncmp(entry->source, "aws.", strlen("aws.")) == 0)
-        fail_entry(result, "NotAuthorizedForSourceException",
-                   "Not authorized for the source: those that begin with aws. are Cais's own.");
+        fail_entry(
+            result, "NotAuthorizedForSourceException",
+            "Not authorized for the source: sources that start with aws. are reserved for Cais.");
     else if (!bus_is_default(entry->event_bus_name))
         fail_entry(result, "ResourceNotFoundException",
                    apply_text(a, BUS_ABSENT, entry->event_bus_name));
     else if ((r = bus_put(a, entry, id)) == BUS_FULL)
-        fail_entry(result, "ThrottlingException", "Too many events wait: try again later.");
+        fail_entry(result, "ThrottlingException", "Too many events are queued: try again later.");
     else
         result->event_id = mem_string(id);
     return r < 0 ? err_up(r) : 0;
@@ -287,9 +291,9 @@ static int put_entry(struct apply *a, const Events__PutEventsEntry *entry, struc
 
 static int put_events(struct apply *a, const Events__PutEventsRequest *request, uint64_t seed)
 {
-    scope(message_free) ProtobufCMessage *answer =
+    scope(message_free) ProtobufCMessage *owned_response =
         message_new(&events__put_events_response__descriptor);
-    Events__PutEventsResponse *response = (Events__PutEventsResponse *)answer;
+    Events__PutEventsResponse *response = (Events__PutEventsResponse *)owned_response;
     struct rng rng;
     int r = 0;
 
@@ -301,7 +305,7 @@ static int put_events(struct apply *a, const Events__PutEventsRequest *request, 
         r = put_entry(a, request->entries[i], &rng, response->entries[i]);
         response->failed_entry_count += !response->entries[i]->event_id;
     }
-    apply_answer(a, answer);
+    apply_answer(a, owned_response);
     return err_up(r);
 }
 

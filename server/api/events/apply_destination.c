@@ -1,4 +1,5 @@
-/* ChangeRules: applies what is asked of connections and API destinations, and answers it. */
+/* ChangeRules: applies operations on connections and API destinations, and builds their
+ * responses. */
 #include "server/api/events/api.h"
 #include "server/api/events/content/envelope.h"
 #include "server/api/events/destinations.h"
@@ -20,7 +21,8 @@ static char *id_new(uint64_t seed)
     return mem_string(id);
 }
 
-/* Refuse unless one more of this name may be made. found: what looking for that name returned. */
+/* Refuse unless a new record with this name can be created. `found` is the result of looking the
+ * name up. */
 static int check_new(struct apply *a, enum table table, const char *name, int found)
 {
     size_t count;
@@ -33,12 +35,13 @@ static int check_new(struct apply *a, enum table table, const char *name, int fo
     if (found == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_EXISTS, "%s already exists.",
                             name);
-    return count < QUOTA_DESTINATIONS ? 0
-                                      : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                                                     "There are %d already.", QUOTA_DESTINATIONS);
+    return count < QUOTA_DESTINATIONS
+               ? 0
+               : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
+                              "The limit of %d has been reached.", QUOTA_DESTINATIONS);
 }
 
-/* An update changes the members that it has. */
+/* An update changes only the members that are present. */
 static void update_text(char **member, const char *text)
 {
     if (text)
@@ -47,8 +50,8 @@ static void update_text(char **member, const char *text)
 
 /* ---- connections */
 
-static int answer_connection(struct apply *a, const State__EventConnection *record,
-                             const char *state)
+static int set_connection_response(struct apply *a, const State__EventConnection *record,
+                                   const char *state)
 {
     Events__CreateConnectionResponse response = EVENTS__CREATE_CONNECTION_RESPONSE__INIT;
     scope(text_free) char *arn = NULL;
@@ -88,7 +91,7 @@ static int store_connection(struct apply *a, State__EventConnection *record)
                             "ApiKeyValue.");
     record->updated_ms = a->now_ms;
     r = table_put_connection(a->txn, record);
-    return err_up(r < 0 ? r : answer_connection(a, record, CONNECTION_STATE));
+    return err_up(r < 0 ? r : set_connection_response(a, record, CONNECTION_STATE));
 }
 
 static int create_connection(struct apply *a, const Events__CreateConnectionRequest *request,
@@ -114,12 +117,13 @@ static int find_connection(struct apply *a, const char *name, State__EventConnec
     return r > 0 ? refuse_absent(a, CONNECTION_ABSENT, text_or(name, "")) : err_up(r);
 }
 
-/* Credentials of one type take the place of the other's. Takes `asked` apart. */
-static void update_auth(Events__AuthParameters *auth, Events__AuthParameters *asked)
+/* Merge the requested credentials. Credentials of a different type replace the old ones. Moves
+ * fields out of `requested`. */
+static void update_auth(Events__AuthParameters *auth, Events__AuthParameters *requested)
 {
-    Events__BasicAuthParameters *basic = asked->basic_auth_parameters;
-    Events__ApiKeyAuthParameters *key = asked->api_key_auth_parameters;
-    Events__ConnectionHttpParameters *http = asked->invocation_http_parameters;
+    Events__BasicAuthParameters *basic = requested->basic_auth_parameters;
+    Events__ApiKeyAuthParameters *key = requested->api_key_auth_parameters;
+    Events__ConnectionHttpParameters *http = requested->invocation_http_parameters;
 
     if (basic && auth->basic_auth_parameters) {
         update_text(&auth->basic_auth_parameters->username, basic->username);
@@ -128,13 +132,13 @@ static void update_auth(Events__AuthParameters *auth, Events__AuthParameters *as
         update_text(&auth->api_key_auth_parameters->api_key_name, key->api_key_name);
         update_text(&auth->api_key_auth_parameters->api_key_value, key->api_key_value);
     } else if (basic || key) {
-        asked->basic_auth_parameters = auth->basic_auth_parameters;
-        asked->api_key_auth_parameters = auth->api_key_auth_parameters;
+        requested->basic_auth_parameters = auth->basic_auth_parameters;
+        requested->api_key_auth_parameters = auth->api_key_auth_parameters;
         auth->basic_auth_parameters = basic;
         auth->api_key_auth_parameters = key;
     }
     if (http) {
-        asked->invocation_http_parameters = auth->invocation_http_parameters;
+        requested->invocation_http_parameters = auth->invocation_http_parameters;
         auth->invocation_http_parameters = http;
     }
 }
@@ -142,7 +146,7 @@ static void update_auth(Events__AuthParameters *auth, Events__AuthParameters *as
 static int update_connection(struct apply *a, const Events__UpdateConnectionRequest *request)
 {
     scope(event_connection_record_free) State__EventConnection *record = NULL;
-    scope(message_free) ProtobufCMessage *asked = NULL;
+    scope(message_free) ProtobufCMessage *requested = NULL;
     int r = find_connection(a, request->name, &record);
 
     if (r != 0)
@@ -150,8 +154,8 @@ static int update_connection(struct apply *a, const Events__UpdateConnectionRequ
     update_text(&record->spec->description, request->description);
     update_text(&record->spec->authorization_type, request->authorization_type);
     if (request->auth_parameters) {
-        asked = message_copy(&request->auth_parameters->base);
-        update_auth(record->spec->auth_parameters, (Events__AuthParameters *)asked);
+        requested = message_copy(&request->auth_parameters->base);
+        update_auth(record->spec->auth_parameters, (Events__AuthParameters *)requested);
     }
     return out_up(store_connection(a, record));
 }
@@ -162,7 +166,7 @@ static int delete_connection(struct apply *a, const char *name)
     int r = find_connection(a, name, &record);
 
     if (r == 0)
-        r = answer_connection(a, record, "DELETING");
+        r = set_connection_response(a, record, "DELETING");
     return r != 0 ? out_up(r) : err_up(table_del_named(a->txn, TABLE_CONNECTION, name));
 }
 
@@ -174,7 +178,7 @@ static int store_destination(struct apply *a, State__ApiDestination *record)
     scope(event_connection_record_free) State__EventConnection *connection = NULL;
     scope(text_free) char *arn = NULL;
     const State__Settings *settings;
-    int r = table_connection_of(a->txn, record->spec->connection_arn, &connection);
+    int r = table_connection_by_arn(a->txn, record->spec->connection_arn, &connection);
 
     if (r > 0)
         return refuse_absent(a, "The connection %.200s does not exist.",

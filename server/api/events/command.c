@@ -1,11 +1,10 @@
-/* ChangeRules, as the leader builds it from a request; and what the manager does to a request
- * before. */
+/* Builds the ChangeRules command on the leader, and prepares PutEvents requests beforehand. */
 #include "server/api/events/api.h"
 #include "server/api/events/content/document.h"
 
 void build_change_rules(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     out->change_rules->seed = rng_next(rng);
 }
 

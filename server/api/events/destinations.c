@@ -7,7 +7,7 @@ static bool ends_with_id(const char *arn, const char *id)
     return strcmp(strrchr(arn, '/') + 1, id) == 0;
 }
 
-int table_connection_of(struct txn *txn, const char *arn, State__EventConnection **out)
+int table_connection_by_arn(struct txn *txn, const char *arn, State__EventConnection **out)
 {
     scope(event_connection_record_free) State__EventConnection *record = NULL;
     char name[EVENTS_NAME_CHARS + 1];
@@ -21,7 +21,7 @@ int table_connection_of(struct txn *txn, const char *arn, State__EventConnection
     return 0;
 }
 
-int table_api_destination_of(struct txn *txn, const char *arn, State__ApiDestination **out)
+int table_api_destination_by_arn(struct txn *txn, const char *arn, State__ApiDestination **out)
 {
     scope(api_destination_record_free) State__ApiDestination *record = NULL;
     char name[EVENTS_NAME_CHARS + 1];

@@ -1,6 +1,5 @@
 /*
- * What the answers about connections and API destinations share, and how a destination finds its
- * connection.
+ * Constants shared by the responses about connections and API destinations, and lookups by ARN.
  */
 #pragma once
 
@@ -8,8 +7,9 @@
 
 #define CONNECTION_ABSENT  "Connection %.64s does not exist."
 #define DESTINATION_ABSENT "An api-destination %.64s does not exist."
-#define CONNECTION_STATE   "AUTHORIZED" /* Neither BASIC nor API_KEY has anybody to ask. */
+#define CONNECTION_STATE   "AUTHORIZED" /* BASIC and API_KEY need no authorization server. */
 
-/* Find one by its ARN, which may be NULL. TABLE_ABSENT also if another has its name by now. */
-int table_connection_of(struct txn *txn, const char *arn, State__EventConnection **out);
-int table_api_destination_of(struct txn *txn, const char *arn, State__ApiDestination **out);
+/* Find a record by its ARN, which may be NULL. Also return TABLE_ABSENT if the name now belongs to
+ * a different record. */
+int table_connection_by_arn(struct txn *txn, const char *arn, State__EventConnection **out);
+int table_api_destination_by_arn(struct txn *txn, const char *arn, State__ApiDestination **out);

@@ -5,11 +5,11 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 
-#define NAME_SIGNS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_"
+#define NAME_CHARSET "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_"
 
 bool events_name_is_valid(const char *name)
 {
-    size_t len = name ? strspn(name, NAME_SIGNS) : 0;
+    size_t len = name ? strspn(name, NAME_CHARSET) : 0;
 
     return len > 0 && len <= EVENTS_NAME_CHARS && !name[len];
 }
@@ -17,7 +17,7 @@ bool events_name_is_valid(const char *name)
 bool bus_is_default(const char *text)
 {
     return text_same(text_or(text, DEFAULT_BUS), DEFAULT_BUS) ||
-           text_same(arn_behind(text, "events"), "event-bus/" DEFAULT_BUS);
+           text_same(arn_resource_part(text, "events"), "event-bus/" DEFAULT_BUS);
 }
 
 char *bus_arn(const State__Settings *settings)
@@ -58,14 +58,14 @@ char *schedule_group_arn(const State__Settings *settings, const char *name)
 bool events_arn_name(const char *arn, const char *service, const char *kind,
                      char out[EVENTS_NAME_CHARS + 1])
 {
-    const char *name = arn ? arn_behind(arn, service) : NULL;
+    const char *name = arn ? arn_resource_part(arn, service) : NULL;
     bool has_id = text_same(kind, "connection") || text_same(kind, "api-destination");
     size_t len = strlen(kind);
 
     if (!name || strncmp(name, kind, len) != 0 || name[len] != '/')
         return false;
     name += len + 1;
-    len = strspn(name, NAME_SIGNS);
+    len = strspn(name, NAME_CHARSET);
     if (len == 0 || len > EVENTS_NAME_CHARS || name[len] != (has_id ? '/' : '\0'))
         return false;
     memcpy(out, name, len);
@@ -75,7 +75,7 @@ bool events_arn_name(const char *arn, const char *service, const char *kind,
 
 bool source_is_schedule(const char *source_arn)
 {
-    return arn_behind(source_arn, "scheduler") != NULL;
+    return arn_resource_part(source_arn, "scheduler") != NULL;
 }
 
 const char *source_service(const char *source_arn)

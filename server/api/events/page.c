@@ -4,9 +4,9 @@
 
 #include "server/api/page.h"
 
-/* A page may end before it is full, so that a filter which fits little makes no long transaction.
- */
-enum { LOOKED_AT_MOST = 5000 };
+/* A page may end before it is full, so that a filter with few matches does not cause a long
+ * transaction. */
+enum { SCANNED_MAX = 5000 };
 
 static const char *listing_of(const struct render *render)
 {
@@ -21,7 +21,7 @@ int named_page_position(struct render *render, const char *token, char out[NAMED
     if (text_or(token, NULL) &&
         (page_position(listing_of(render), token, position, &len) != 0 || len > NAMED_KEY_CHARS))
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "NextToken is not one that this listing has given.");
+                             "NextToken is not valid for this listing.");
     memcpy(out, position, len);
     out[len] = '\0';
     return 0;
@@ -32,40 +32,42 @@ char *named_page_token(const struct render *render, const char *name)
     return page_token(listing_of(render), (struct bytes){name, strlen(name)});
 }
 
-struct filling {
+struct page_state {
     struct render *render;
     const struct named_page *page;
-    int room;
-    unsigned looked_at;
+    int remaining;
+    unsigned scanned;
     char last[NAMED_KEY_CHARS + 1];
     bool has_more;
 };
 
 static int fill(void *context, const char *key, const void *record)
 {
-    struct filling *filling = context;
+    struct page_state *page_state = context;
     int r;
 
-    filling->has_more = filling->room <= 0 || filling->looked_at++ == LOOKED_AT_MOST;
-    if (filling->has_more)
+    page_state->has_more = page_state->remaining <= 0 || page_state->scanned++ == SCANNED_MAX;
+    if (page_state->has_more)
         return WALK_STOP;
-    r = filling->page->add(filling->render, record);
+    r = page_state->page->add(page_state->render, record);
     if (r < 0)
         return err_up(r);
-    filling->room -= r;
-    memcpy(filling->last, key, strlen(key) + 1);
-    return WALK_ON;
+    page_state->remaining -= r;
+    memcpy(page_state->last, key, strlen(key) + 1);
+    return WALK_CONTINUE;
 }
 
 int named_page_render(struct render *render, const struct named_page *page, char **out_token)
 {
-    struct filling filling = {render, page, .room = page->limit ? page->limit : EVENTS_LIST_PAGE};
+    struct page_state page_state = {render, page,
+                                    .remaining = page->limit ? page->limit : EVENTS_LIST_PAGE};
     char after[NAMED_KEY_CHARS + 1];
     int r = named_page_position(render, page->token, after);
 
     if (r == 0)
-        r = table_named(render->txn, page->table, text_or(page->prefix, ""), after, fill, &filling);
-    if (r == 0 && filling.has_more)
-        *out_token = named_page_token(render, filling.last);
+        r = table_named(render->txn, page->table, text_or(page->prefix, ""), after, fill,
+                        &page_state);
+    if (r == 0 && page_state.has_more)
+        *out_token = named_page_token(render, page_state.last);
     return render_up(r);
 }

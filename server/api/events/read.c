@@ -1,4 +1,4 @@
-/* Answers the operations that read rules, their targets and the bus. */
+/* Renders the operations that read rules, their targets and the bus. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -92,7 +92,7 @@ int render_list_tags_of_event_rule(struct render *render)
         return 0;
     if (!events_arn_name(request->resource_arn, "events", "rule", name))
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Only rules have tags, and this is not the ARN of one.");
+                             "The ARN is not a rule's ARN. Only rules can have tags.");
     r = find_rule(render, NULL, name, &rule);
     if (r == 0)
         MOVE_LIST(response, tags, rule, tags);
@@ -150,7 +150,7 @@ int render_list_rule_names_by_target(struct render *render)
     return render_up(r != 0 ? r : named_page_render(render, &page, &response->next_token));
 }
 
-/* ---- events, and their bus */
+/* ---- events and the bus */
 
 int render_test_event_pattern(struct render *render)
 {
@@ -159,7 +159,7 @@ int render_test_event_pattern(struct render *render)
     scope(document_free) json_t *pattern = document_parse(request->event_pattern);
     scope(document_free) json_t *event = document_parse(request->event);
 
-    SET(response, result, event_pattern_fits(&event_patterns, pattern, event));
+    SET(response, result, event_pattern_matches(&event_patterns, pattern, event));
     return 0;
 }
 

@@ -1,4 +1,5 @@
-/* Answers the operations that read connections and API destinations. No secret is in an answer. */
+/* Renders the operations that read connections and API destinations. Responses never contain
+ * secrets. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -8,14 +9,14 @@
 
 /* ---- connections */
 
-static void hide_secret_values(Events__ConnectionParameter *const *list, size_t count)
+static void redact_secret_values(Events__ConnectionParameter *const *list, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         if (list[i]->is_value_secret)
             free(steal(list[i]->value));
 }
 
-static void hide_secrets(Events__AuthParameters *auth)
+static void redact_secrets(Events__AuthParameters *auth)
 {
     const Events__ConnectionHttpParameters *http = auth->invocation_http_parameters;
 
@@ -25,8 +26,8 @@ static void hide_secrets(Events__AuthParameters *auth)
         free(steal(auth->api_key_auth_parameters->api_key_value));
     if (!http)
         return;
-    hide_secret_values(http->header_parameters, http->n_header_parameters);
-    hide_secret_values(http->query_string_parameters, http->n_query_string_parameters);
+    redact_secret_values(http->header_parameters, http->n_header_parameters);
+    redact_secret_values(http->query_string_parameters, http->n_query_string_parameters);
 }
 
 static void summarize_connection(const struct render *render, const State__EventConnection *record,
@@ -54,7 +55,7 @@ int render_describe_connection(struct render *render)
     summarize_connection(render, record, response);
     response->description = steal(record->spec->description);
     response->auth_parameters = steal(record->spec->auth_parameters);
-    hide_secrets(response->auth_parameters);
+    redact_secrets(response->auth_parameters);
     return 0;
 }
 
@@ -85,13 +86,13 @@ int render_list_connections(struct render *render)
 
 /* ---- API destinations */
 
-/* One whose connection was deleted is INACTIVE. */
+/* A destination whose connection was deleted is INACTIVE. */
 static int summarize_destination(const struct render *render, const State__ApiDestination *record,
                                  Events__DescribeApiDestinationResponse *out)
 {
     const Events__CreateApiDestinationRequest *spec = record->spec;
     scope(event_connection_record_free) State__EventConnection *connection = NULL;
-    int r = table_connection_of(render->txn, spec->connection_arn, &connection);
+    int r = table_connection_by_arn(render->txn, spec->connection_arn, &connection);
 
     out->api_destination_arn = api_destination_arn(render->settings, record);
     out->name = mem_string(spec->name);

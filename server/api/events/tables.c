@@ -18,7 +18,7 @@ static int get(struct txn *txn, enum table table, const struct key *key,
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-/* ---- what has a name */
+/* ---- records keyed by name */
 
 static void name_key(struct key *key, const char *name)
 {
@@ -80,14 +80,14 @@ int table_named(struct txn *txn, enum table table, const char *prefix, const cha
 {
     struct named_walk walk = {record_type(table), each, context};
     size_t len = strlen(prefix);
-    bool goes_on = *after && strncmp(after, prefix, len) == 0;
+    bool resumes = *after && strncmp(after, prefix, len) == 0;
     struct key from;
 
     if (len > NAMED_KEY_CHARS || strlen(after) > NAMED_KEY_CHARS)
         return 0;
-    name_key(&from, goes_on ? after : prefix);
-    if (goes_on)
-        key_add_byte(&from, 0); /* The key right behind that one. */
+    name_key(&from, resumes ? after : prefix);
+    if (resumes)
+        key_add_byte(&from, 0); /* The smallest key greater than `after`. */
     return err_up(record_walk(txn, table, &from, len, each_name, &walk));
 }
 
@@ -213,7 +213,7 @@ int table_del_schedule(struct txn *txn, const State__Schedule *record)
     return err_up(record_drop(txn, TABLE_SCHEDULE, &key));
 }
 
-/* ---- events that wait to be matched */
+/* ---- events waiting to be matched */
 
 struct event_walk {
     int (*each)(void *context, const State__BusEvent *event);
@@ -317,7 +317,7 @@ int table_del_timer(struct txn *txn, struct timer_key timer)
     return err_up(record_drop(txn, TABLE_TIMER, &key));
 }
 
-/* ---- events that wait for their targets */
+/* ---- events waiting for delivery */
 
 int table_target_backlog(struct txn *txn, uint64_t target_seq, State__TargetBacklog **out)
 {

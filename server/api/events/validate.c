@@ -1,4 +1,4 @@
-/* Are requests about rules, their targets and events well formed? */
+/* Validates requests about rules, their targets and events. */
 #include <string.h>
 
 #include "proto/codec/json.h"
@@ -10,17 +10,18 @@
 #include "server/api/events/names.h"
 #include "server/api/events/targets/target.h"
 
-enum { IDS_MOST = 100 };
+enum { IDS_MAX = 100 };
 
 #define LAST_TIME_MS INT64_C(253402300799999) /* The end of the year 9999. */
 
 void check_events_name(struct check *check, const char *member, const char *name)
 {
     if (!events_name_is_valid(name))
-        check_parameter(check,
-                        "%s \"" QUOTED "\" is not valid: it has 1 to %d letters, digits, dots, "
-                        "hyphens and underscores.",
-                        member, text_or(name, ""), EVENTS_NAME_CHARS);
+        check_parameter(
+            check,
+            "%s \"" QUOTED
+            "\" is not valid: it must have 1 to %d letters, digits, dots, hyphens and underscores.",
+            member, text_or(name, ""), EVENTS_NAME_CHARS);
 }
 
 void check_enabled_state(struct check *check, const char *state)
@@ -28,8 +29,8 @@ void check_enabled_state(struct check *check, const char *state)
     if (text_or(state, NULL) && !text_same(state, STATE_ENABLED) &&
         !text_same(state, STATE_DISABLED))
         check_parameter(check,
-                        "Cais does not support the State \"" QUOTED "\": it is ENABLED or "
-                        "DISABLED.",
+                        "Cais does not support the State \"" QUOTED
+                        "\": it must be ENABLED or DISABLED.",
                         state);
 }
 
@@ -73,38 +74,38 @@ void validate_event_listing(struct check *check, const void *message)
 static void check_pattern(struct check *check, const char *text)
 {
     scope(document_free) json_t *pattern = NULL;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
 
     check_length(check, "EventPattern", text, EVENTS_PATTERN_CHARS);
     if (check->problem)
         return;
     pattern = document_parse(text);
-    why = event_pattern_problem(&event_patterns, pattern);
-    if (!why && json_object_size(pattern) == 0)
-        why = mem_string("it is empty; {\"source\": [{\"prefix\": \"\"}]} matches all events");
-    if (why)
+    error = event_pattern_error(&event_patterns, pattern);
+    if (!error && json_object_size(pattern) == 0)
+        error = mem_string("it is empty; {\"source\": [{\"prefix\": \"\"}]} matches all events");
+    if (error)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "Event pattern is not valid. Reason: %s", why);
+                     "Event pattern is not valid. Reason: %s", error);
 }
 
-/* Rules, unlike schedules, insist on "1 minute" and "5 minutes". */
+/* Rules, unlike schedules, require the correct plural: "1 minute" and "5 minutes". */
 static void check_rule_schedule(struct check *check, const char *text)
 {
     struct schedule schedule;
-    const char *why = NULL;
+    const char *error = NULL;
 
     check_length(check, "ScheduleExpression", text, EVENTS_EXPRESSION_CHARS);
-    if (schedule_parse(text, &schedule, &why)) {
+    if (schedule_parse(text, &schedule, &error)) {
         bool is_one = strncmp(text, "rate(1 ", strlen("rate(1 ")) == 0;
 
         if (schedule.kind == SCHEDULE_AT)
-            why = "a rule has rate(...) or cron(...); at(...) is for `aws scheduler`";
+            error = "a rule must use rate(...) or cron(...); at(...) is for `aws scheduler`";
         else if (schedule.kind == SCHEDULE_RATE && is_one == (strstr(text, "s)") != NULL))
-            why = "the unit is singular for 1, and plural otherwise: 1 minute, 5 minutes";
+            error = "the unit must be singular for 1 and plural otherwise: 1 minute, 5 minutes";
         else
             return;
     }
-    check_parameter(check, "Parameter ScheduleExpression is not valid: %s.", why);
+    check_parameter(check, "Parameter ScheduleExpression is not valid: %s.", error);
 }
 
 void validate_put_event_rule(struct check *check, const void *message)
@@ -162,12 +163,13 @@ static void check_rule_target(struct check *check, const Events__Target *target)
     check_events_name(check, "Id", target->id);
     if (kind == TARGET_UNKNOWN || kind == TARGET_BUS)
         check_parameter(check,
-                        "Cais does not support the target \"%.128s\". A rule's targets are ECS "
-                        "clusters, SQS queues, SNS topics, log groups and API destinations.",
+                        "Cais does not support the target \"%.128s\". A rule's target must be an "
+                        "ECS cluster, SQS queue, SNS topic, log group or API destination.",
                         text_or(target->arn, ""));
     check_event_target(check, target);
     if (text_or(target->input, NULL) && !check->problem && !is_json(target->input))
-        check_parameter(check, "The Input of the target %s is not JSON. A text needs quotes.",
+        check_parameter(check,
+                        "The Input of the target %s is not valid JSON. Strings must be quoted.",
                         target->id);
 }
 
@@ -178,7 +180,7 @@ void validate_put_targets(struct check *check, const void *message)
     validate_event_names(check, request);
     if (request->n_targets == 0)
         check_parameter(check, "Targets cannot be empty.");
-    check_count(check, "Targets", request->n_targets, IDS_MOST);
+    check_count(check, "Targets", request->n_targets, IDS_MAX);
     for (size_t i = 0; i < request->n_targets && !check->problem; i++) {
         check_rule_target(check, request->targets[i]);
         for (size_t j = 0; j < i; j++)
@@ -195,23 +197,24 @@ void validate_remove_targets(struct check *check, const void *message)
     validate_event_names(check, request);
     if (request->n_ids == 0)
         check_parameter(check, "Ids cannot be empty.");
-    check_count(check, "Ids", request->n_ids, IDS_MOST);
+    check_count(check, "Ids", request->n_ids, IDS_MAX);
     for (size_t i = 0; i < request->n_ids && !check->problem; i++)
         check_events_name(check, "Id", request->ids[i]);
 }
 
 /* ---- events */
 
-/* Its size in an event, where the detail is JSON already and the other texts are escaped. */
+/* Return the entry's size in an event, where the detail is already JSON and the other strings are
+ * escaped. */
 static size_t entry_bytes(const Events__PutEventsEntry *entry)
 {
-    scope(buffer_fini) struct buffer texts = {0};
+    scope(buffer_fini) struct buffer strings = {0};
 
-    json_print_text(text_or(entry->source, ""), &texts);
-    json_print_text(text_or(entry->detail_type, ""), &texts);
+    json_print_text(text_or(entry->source, ""), &strings);
+    json_print_text(text_or(entry->detail_type, ""), &strings);
     for (size_t i = 0; i < entry->n_resources; i++)
-        json_print_text(entry->resources[i], &texts);
-    return texts.len + entry->n_resources + strlen(text_or(entry->detail, ""));
+        json_print_text(entry->resources[i], &strings);
+    return strings.len + entry->n_resources + strlen(text_or(entry->detail, ""));
 }
 
 void validate_put_events(struct check *check, const void *message)
@@ -227,7 +230,8 @@ void validate_put_events(struct check *check, const void *message)
 
         check_length(check, "EventBusName", entry->event_bus_name, EVENTS_ARN_CHARS);
         if (entry->has_time && (entry->time < 0 || entry->time > LAST_TIME_MS))
-            check_parameter(check, "Time is in seconds since 1970, and before the year 10000.");
+            check_parameter(check,
+                            "Time must be in seconds since 1970, and before the year 10000.");
         bytes += entry_bytes(entry);
     }
     if (bytes > EVENTS_EVENT_BYTES)
@@ -246,5 +250,5 @@ void validate_test_event_pattern(struct check *check, const void *message)
     check_length(check, "Event", request->event, EVENTS_EVENT_BYTES);
     event = check->problem ? NULL : document_parse(request->event);
     if (!json_is_object(event))
-        check_parameter(check, "Parameter Event is not valid: it is a JSON object.");
+        check_parameter(check, "Parameter Event is not valid: it must be a JSON object.");
 }

@@ -1,4 +1,4 @@
-/* Are requests about connections and API destinations well formed? */
+/* Validates requests about connections and API destinations. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -7,14 +7,14 @@
 #include "server/api/events/targets/target.h"
 #include "server/api/sns/attributes.h"
 
-enum { PARAMETERS_MOST = 100, PARAMETER_CHARS = 512, RATE_MOST = 100000 };
+enum { PARAMETERS_MAX = 100, PARAMETER_CHARS = 512, RATE_MAX = 100000 };
 
 /* ---- connections */
 
 static void check_http_parameters(struct check *check, const Events__ConnectionHttpParameters *http)
 {
-    check_count(check, "HeaderParameters", http->n_header_parameters, PARAMETERS_MOST);
-    check_count(check, "QueryStringParameters", http->n_query_string_parameters, PARAMETERS_MOST);
+    check_count(check, "HeaderParameters", http->n_header_parameters, PARAMETERS_MAX);
+    check_count(check, "QueryStringParameters", http->n_query_string_parameters, PARAMETERS_MAX);
     for (size_t i = 0; i < http->n_header_parameters; i++)
         check_http_header(check, http->header_parameters[i]->key,
                           http->header_parameters[i]->value);
@@ -32,13 +32,14 @@ static void check_auth(struct check *check, const Events__AuthParameters *auth)
     const Events__ApiKeyAuthParameters *key = auth->api_key_auth_parameters;
 
     if (basic && key)
-        check_parameter(check, "A connection has BasicAuthParameters or ApiKeyAuthParameters, not "
-                               "both.");
+        check_parameter(
+            check,
+            "A connection can have BasicAuthParameters or ApiKeyAuthParameters, but not both.");
     if (basic) {
         check_length(check, "Username", basic->username, PARAMETER_CHARS);
         check_length(check, "Password", basic->password, PARAMETER_CHARS);
         if (strchr(text_or(basic->username, ""), ':'))
-            check_parameter(check, "Username cannot have a colon.");
+            check_parameter(check, "Username cannot contain a colon.");
     }
     if (key)
         check_http_header(check, text_or(key->api_key_name, "ApiKeyValue"), key->api_key_value);
@@ -46,7 +47,7 @@ static void check_auth(struct check *check, const Events__AuthParameters *auth)
         check_http_parameters(check, auth->invocation_http_parameters);
 }
 
-/* Whether the type and its parameters go together is seen by apply, which knows what is kept. */
+/* Apply checks that the type matches its parameters, because only apply sees the stored values. */
 static void check_connection(struct check *check, const char *name, const char *description,
                              const char *type, const Events__AuthParameters *auth)
 {
@@ -54,8 +55,8 @@ static void check_connection(struct check *check, const char *name, const char *
     check_length(check, "Description", description, EVENTS_DESCRIPTION_CHARS);
     if (text_or(type, NULL) && !text_same(type, "BASIC") && !text_same(type, "API_KEY"))
         check_parameter(check,
-                        "Cais does not support the AuthorizationType \"" QUOTED "\": it is "
-                        "BASIC or API_KEY.",
+                        "Cais does not support the AuthorizationType \"" QUOTED
+                        "\": it must be BASIC or API_KEY.",
                         type);
     if (auth)
         check_auth(check, auth);
@@ -82,15 +83,13 @@ void validate_update_connection(struct check *check, const void *message)
 static void check_endpoint(struct check *check, const char *url)
 {
     bool is_plain = strncmp(url, "http:", strlen("http:")) == 0;
-    scope(text_free) char *why = strchr(url, '#')
-                                     ? mem_string("Endpoint cannot have a #")
-                                     : endpoint_problem(is_plain ? "http" : "https", url);
+    scope(text_free) char *error = strchr(url, '#')
+                                       ? mem_string("Endpoint cannot contain a #")
+                                       : endpoint_problem(is_plain ? "http" : "https", url);
 
-    if (why)
-        check_parameter(check,
-                        "InvocationEndpoint is not a URL such as https://example.com/hook: "
-                        "%s.",
-                        why);
+    if (error)
+        check_parameter(
+            check, "InvocationEndpoint must be a URL such as https://example.com/hook: %s.", error);
 }
 
 static void check_method(struct check *check, const char *method)
@@ -100,10 +99,10 @@ static void check_method(struct check *check, const char *method)
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (text_same(method, known[i]))
             return;
-    check_parameter(check, "HttpMethod is one of POST, GET, HEAD, OPTIONS, PUT, PATCH and DELETE.");
+    check_parameter(check, "HttpMethod must be POST, GET, HEAD, OPTIONS, PUT, PATCH or DELETE.");
 }
 
-/* is_new: no member may be absent. */
+/* If `is_new`, the connection, endpoint and method are required. */
 static void check_destination(struct check *check, const Events__CreateApiDestinationRequest *spec,
                               bool is_new)
 {
@@ -114,13 +113,13 @@ static void check_destination(struct check *check, const Events__CreateApiDestin
     check_length(check, "ConnectionArn", spec->connection_arn, EVENTS_ARN_CHARS);
     if ((is_new || spec->connection_arn) &&
         !events_arn_name(spec->connection_arn, "events", "connection", connection))
-        check_parameter(check, "ConnectionArn is the ARN that create-connection has answered.");
+        check_parameter(check, "ConnectionArn must be an ARN returned by create-connection.");
     if (is_new || spec->invocation_endpoint)
         check_endpoint(check, text_or(spec->invocation_endpoint, ""));
     if (is_new || spec->http_method)
         check_method(check, spec->http_method);
     check_range(check, "InvocationRateLimitPerSecond", spec->has_invocation_rate_limit_per_second,
-                spec->invocation_rate_limit_per_second, 1, RATE_MOST);
+                spec->invocation_rate_limit_per_second, 1, RATE_MAX);
 }
 
 void validate_create_api_destination(struct check *check, const void *message)

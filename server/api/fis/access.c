@@ -1,5 +1,5 @@
-/* What the operations of the Fault Injection Service need of policies: the template or experiment
- * that a request names, under its tags; and for a template its actions, and iam:PassRole. */
+/* The permissions that Fault Injection Service operations need: the template or experiment that a
+ * request names, with its tags, and for a template also its actions and iam:PassRole. */
 #include "server/api/fis/api.h"
 #include "server/api/fis/tables.h"
 
@@ -8,7 +8,7 @@ static const char *arn_of(struct access *access, const char *kind, const char *i
     return access_arn(access, "fis", "%s/%s", kind, text_or(id, ""));
 }
 
-static int need_under_tags(struct access *access, const char *arn)
+static int need_with_tags(struct access *access, const char *arn)
 {
     scope(fis_tagged_fini) struct fis_tagged tagged = {0};
     struct access_need *need = access_need(access, arn);
@@ -37,11 +37,12 @@ int access_create_template(struct access *access)
 
 int access_template(struct access *access)
 {
-    return err_up(need_under_tags(
-        access, arn_of(access, "experiment-template", access_member(access, "id"))));
+    return err_up(
+        need_with_tags(access, arn_of(access, "experiment-template", access_member(access, "id"))));
 }
 
-/* Whoever changes a template decides what its role does, also if the role stays. */
+/* Changing a template controls what its role does, so it needs iam:PassRole even if the role is
+ * unchanged. */
 int access_update_template(struct access *access)
 {
     const Fis__UpdateExperimentTemplateRequest *request = (const void *)access->request;
@@ -62,15 +63,15 @@ int access_update_template(struct access *access)
 int access_start_experiment(struct access *access)
 {
     access_need(access, arn_of(access, "experiment", "*"));
-    return err_up(need_under_tags(access, arn_of(access, "experiment-template",
-                                                 access_member(access, "experiment_template_id"))));
+    return err_up(need_with_tags(access, arn_of(access, "experiment-template",
+                                                access_member(access, "experiment_template_id"))));
 }
 
 int access_experiment(struct access *access)
 {
     const char *id = text_or(access_member(access, "id"), access_member(access, "experiment_id"));
 
-    return err_up(need_under_tags(access, arn_of(access, "experiment", id)));
+    return err_up(need_with_tags(access, arn_of(access, "experiment", id)));
 }
 
 int access_fis_action(struct access *access)
@@ -88,5 +89,5 @@ int access_lever(struct access *access)
 int access_fis_tagged(struct access *access)
 {
     return err_up(
-        need_under_tags(access, access_own_arn(access, access_member(access, "resource_arn"))));
+        need_with_tags(access, access_own_arn(access, access_member(access, "resource_arn"))));
 }

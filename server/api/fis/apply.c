@@ -1,11 +1,11 @@
-/* ChangeExperiments: applies what is asked of templates and tags, and answers it. */
+/* ChangeExperiments: applies operations on templates and tags, and builds their responses. */
 #include "server/api/fis/api.h"
 #include "server/api/fis/creation.h"
 #include "server/api/fis/run/advance.h"
 
 /* ---- templates */
 
-static int answer_template(struct apply *a, const Experiment__Template *record)
+static int set_template_response(struct apply *a, const Experiment__Template *record)
 {
     Fis__GetExperimentTemplateResponse response = FIS__GET_EXPERIMENT_TEMPLATE_RESPONSE__INIT;
     Fis__ExperimentTemplate shown = *record->shown;
@@ -39,13 +39,13 @@ static void fill_in_defaults(Fis__ExperimentTemplate *template)
         options->account_targeting = mem_string(SINGLE_ACCOUNT);
     if (!options->empty_target_resolution_mode)
         options->empty_target_resolution_mode = mem_string(EMPTY_FAILS);
+    /* An empty configuration turns logging off. */
     if (template->log_configuration && !template->log_configuration->has_log_schema_version &&
         !template->log_configuration->cloud_watch_logs_configuration)
-        message_free(
-            &steal(template->log_configuration)->base); /* That is how logs are turned off. */
+        message_free(&steal(template->log_configuration)->base);
 }
 
-static int keep_template(struct apply *a, Experiment__Template *record)
+static int store_template(struct apply *a, Experiment__Template *record)
 {
     struct check check = {0};
     int r;
@@ -56,7 +56,7 @@ static int keep_template(struct apply *a, Experiment__Template *record)
     r = refuse_checked(a, &check);
     if (r == 0)
         r = table_put_template(a->txn, record);
-    return r != 0 ? out_up(r) : err_up(answer_template(a, record));
+    return r != 0 ? out_up(r) : err_up(set_template_response(a, record));
 }
 
 static int create_template(struct apply *a, const Command__ChangeExperiments *body)
@@ -74,17 +74,18 @@ static int create_template(struct apply *a, const Command__ChangeExperiments *bo
     if (r != 0)
         return out_up(r);
     if (repeated)
-        return err_up(answer_template(a, (const Experiment__Template *)repeated));
+        return err_up(set_template_response(a, (const Experiment__Template *)repeated));
     if (count >= FIS_TEMPLATES)
-        return refuse(a, LIMIT_EXCEEDED, "There are %d templates already.", FIS_TEMPLATES);
-    fis_id_make(TEMPLATE_PREFIX, a->now_ms, body->seed, id);
+        return refuse(a, LIMIT_EXCEEDED, "The limit of %d templates has been reached.",
+                      FIS_TEMPLATES);
+    fis_id_generate(TEMPLATE_PREFIX, a->now_ms, body->seed, id);
     record = (void *)message_new(&experiment__template__descriptor);
     record->shown = (void *)message_copy_as(&fis__experiment_template__descriptor, &request->base);
     record->shown->id = mem_string(id);
     SET(record->shown, creation_time, (int64_t)a->now_ms);
     text_set(&record->client_token, request->client_token);
     record->digest = digest_copy(body->digest);
-    return out_up(keep_template(a, record));
+    return out_up(store_template(a, record));
 }
 
 #define SWAP(one, other, member)                                                                   \
@@ -101,28 +102,30 @@ static int create_template(struct apply *a, const Command__ChangeExperiments *bo
         SWAP(one, other, n_##member);                                                              \
     } while (0)
 
-/* Each member that the request has replaces the template's, whole. */
+/* Each member present in the request replaces the template's member entirely. */
 static void merge(Fis__ExperimentTemplate *template,
                   const Fis__UpdateExperimentTemplateRequest *request)
 {
     scope(message_free) ProtobufCMessage *copy =
         message_copy_as(&fis__experiment_template__descriptor, &request->base);
-    Fis__ExperimentTemplate *asked = (Fis__ExperimentTemplate *)copy;
+    Fis__ExperimentTemplate *requested = (Fis__ExperimentTemplate *)copy;
 
-    if (asked->description)
-        SWAP(template, asked, description);
-    if (asked->role_arn)
-        SWAP(template, asked, role_arn);
-    if (asked->log_configuration)
-        SWAP(template, asked, log_configuration);
-    if (asked->experiment_options && asked->experiment_options->empty_target_resolution_mode)
-        SWAP(template->experiment_options, asked->experiment_options, empty_target_resolution_mode);
-    if (asked->n_targets > 0 || request->clears_targets)
-        SWAP_LIST(template, asked, targets);
-    if (asked->n_actions > 0)
-        SWAP_LIST(template, asked, actions);
-    if (asked->n_stop_conditions > 0)
-        SWAP_LIST(template, asked, stop_conditions);
+    if (requested->description)
+        SWAP(template, requested, description);
+    if (requested->role_arn)
+        SWAP(template, requested, role_arn);
+    if (requested->log_configuration)
+        SWAP(template, requested, log_configuration);
+    if (requested->experiment_options &&
+        requested->experiment_options->empty_target_resolution_mode)
+        SWAP(template->experiment_options, requested->experiment_options,
+             empty_target_resolution_mode);
+    if (requested->n_targets > 0 || request->clears_targets)
+        SWAP_LIST(template, requested, targets);
+    if (requested->n_actions > 0)
+        SWAP_LIST(template, requested, actions);
+    if (requested->n_stop_conditions > 0)
+        SWAP_LIST(template, requested, stop_conditions);
 }
 
 static int update_template(struct apply *a, const Fis__UpdateExperimentTemplateRequest *request)
@@ -133,10 +136,10 @@ static int update_template(struct apply *a, const Fis__UpdateExperimentTemplateR
     if (r != 0)
         return out_up(r);
     merge(record->shown, request);
-    return out_up(keep_template(a, record));
+    return out_up(store_template(a, record));
 }
 
-/* Its experiments have copies, and go on. */
+/* The template's experiments have their own copies, and continue. */
 static int delete_template(struct apply *a, const char *id)
 {
     scope(template_record_free) Experiment__Template *record = NULL;
@@ -144,7 +147,7 @@ static int delete_template(struct apply *a, const char *id)
 
     if (r == 0)
         r = table_del_named(a->txn, TABLE_EXPERIMENT_TEMPLATE, id);
-    return r != 0 ? out_up(r) : err_up(answer_template(a, record));
+    return r != 0 ? out_up(r) : err_up(set_template_response(a, record));
 }
 
 /* ---- tags */
@@ -163,8 +166,8 @@ static void drop_tag(const struct fis_tagged *tagged, const char *key)
     *tagged->count = kept;
 }
 
-static int change_tags(struct apply *a, const char *arn, Ecs__MapEntry *const *more,
-                       size_t more_count, char *const *less, size_t less_count)
+static int change_tags(struct apply *a, const char *arn, Ecs__MapEntry *const *added,
+                       size_t added_count, char *const *removed, size_t removed_count)
 {
     scope(fis_tagged_fini) struct fis_tagged tagged = {0};
     struct check check = {0};
@@ -172,12 +175,12 @@ static int change_tags(struct apply *a, const char *arn, Ecs__MapEntry *const *m
 
     if (r != 0)
         return r < 0 ? err_up(r) : refuse(a, RESOURCE_NOT_FOUND, TAGGED_ABSENT, text_or(arn, ""));
-    for (size_t i = 0; i < less_count; i++)
-        drop_tag(&tagged, less[i]);
-    for (size_t i = 0; i < more_count; i++) {
-        drop_tag(&tagged, more[i]->key);
+    for (size_t i = 0; i < removed_count; i++)
+        drop_tag(&tagged, removed[i]);
+    for (size_t i = 0; i < added_count; i++) {
+        drop_tag(&tagged, added[i]->key);
         *tagged.tags = mem_resize(*tagged.tags, *tagged.count + 1, sizeof(Ecs__MapEntry *));
-        (*tagged.tags)[(*tagged.count)++] = map_entry_new(more[i]->key, more[i]->value);
+        (*tagged.tags)[(*tagged.count)++] = map_entry_new(added[i]->key, added[i]->value);
     }
     check_fis_tags(&check, *tagged.tags, *tagged.count);
     r = refuse_checked(a, &check);

@@ -1,4 +1,4 @@
-/* StartExperiment, StopExperiment and the safety lever, in apply. */
+/* Applies StartExperiment, StopExperiment and changes to the safety lever. */
 #include <stdio.h>
 
 #include "server/api/fis/api.h"
@@ -6,7 +6,7 @@
 #include "server/api/fis/run/rights.h"
 #include "server/api/fis/run/run.h"
 
-static int answer_experiment(struct apply *a, const Experiment__Experiment *record)
+static int set_experiment_response(struct apply *a, const Experiment__Experiment *record)
 {
     Fis__GetExperimentResponse response = FIS__GET_EXPERIMENT_RESPONSE__INIT;
     Fis__Experiment shown = *record->shown;
@@ -33,7 +33,7 @@ static Fis__State *state_pending(const char *reason)
     return state;
 }
 
-/* Takes the template apart. Gives. */
+/* Build an experiment, moving fields out of `template`. The caller frees the result. */
 static Fis__Experiment *experiment_of(Fis__ExperimentTemplate *template,
                                       const Fis__StartExperimentRequest *request)
 {
@@ -62,7 +62,7 @@ static Fis__Experiment *experiment_of(Fis__ExperimentTemplate *template,
     return shown;
 }
 
-static int make_run(struct apply *a, const Command__ChangeExperiments *body, struct run *out)
+static int create_run(struct apply *a, const Command__ChangeExperiments *body, struct run *out)
 {
     const Fis__StartExperimentRequest *request = body->start_experiment;
     scope(template_record_free) Experiment__Template *template = NULL;
@@ -73,7 +73,7 @@ static int make_run(struct apply *a, const Command__ChangeExperiments *body, str
         return r < 0 ? err_up(r)
                      : refuse(a, RESOURCE_NOT_FOUND, TEMPLATE_ABSENT,
                               request->experiment_template_id);
-    fis_id_make(EXPERIMENT_PREFIX, a->now_ms, body->seed, id);
+    fis_id_generate(EXPERIMENT_PREFIX, a->now_ms, body->seed, id);
     out->a = a;
     out->record = (void *)message_new(&experiment__experiment__descriptor);
     out->shown = out->record->shown = experiment_of(template->shown, request);
@@ -89,41 +89,42 @@ static int make_run(struct apply *a, const Command__ChangeExperiments *body, str
 
 static int check_start(const struct run *run)
 {
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     struct running running;
     int r = table_running_experiments(run->a->txn, &running);
 
     if (r == 0)
-        r = rights_of_trust(run, &why);
-    if (r == 0 && !why) /* Even an experiment that never begins writes to its log. */
-        r = rights_of_log(run, &why);
+        r = rights_check_trust(run, &error);
+    if (r == 0 && !error) /* Even an experiment that never starts writes to its log. */
+        r = rights_check_log(run, &error);
     if (r < 0)
         return err_up(r);
-    if (why)
-        return refuse(run->a, INVALID_PARAMETER, "%s", why);
+    if (error)
+        return refuse(run->a, INVALID_PARAMETER, "%s", error);
     if (running.count == FIS_RUNNING)
-        return refuse(run->a, LIMIT_EXCEEDED,
-                      "%d experiments are running already: wait, or aws fis stop-experiment.",
-                      FIS_RUNNING);
+        return refuse(
+            run->a, LIMIT_EXCEEDED,
+            "%d experiments are already running: wait, or stop one with aws fis stop-experiment.",
+            FIS_RUNNING);
     return 0;
 }
 
-static int keep_first_ended(void *context, const char *id, const void *record)
+static int find_first_ended(void *context, const char *id, const void *record)
 {
     if (!status_is_final(((const Experiment__Experiment *)record)->shown->state->status))
-        return WALK_ON;
+        return WALK_CONTINUE;
     snprintf(context, FIS_ID_CHARS + 1, "%s", id);
     return WALK_STOP;
 }
 
-static int make_room(struct apply *a)
+static int evict_oldest(struct apply *a)
 {
     char oldest[FIS_ID_CHARS + 1] = "";
     size_t count;
     int r = txn_count(a->txn, TABLE_EXPERIMENT, &count);
 
-    if (r == 0 && count >= FIS_KEPT)
-        r = table_named(a->txn, TABLE_EXPERIMENT, "", "", keep_first_ended, oldest);
+    if (r == 0 && count >= FIS_RETAINED)
+        r = table_named(a->txn, TABLE_EXPERIMENT, "", "", find_first_ended, oldest);
     return err_up(r == 0 && *oldest ? table_del_experiment(a->txn, oldest) : r);
 }
 
@@ -153,23 +154,23 @@ int experiment_start(struct apply *a, const Command__ChangeExperiments *body)
         r = creation_find_repeated(a, TABLE_EXPERIMENT, body->start_experiment->client_token,
                                    body->digest, &repeated);
     if (r == 0 && repeated)
-        return err_up(answer_experiment(a, (const Experiment__Experiment *)repeated));
+        return err_up(set_experiment_response(a, (const Experiment__Experiment *)repeated));
     if (r == 0)
-        r = make_run(a, body, &run);
+        r = create_run(a, body, &run);
     if (r == 0)
         r = check_start(&run);
     if (r == 0)
-        r = make_room(a);
+        r = evict_oldest(a);
     if (r == 0)
         r = cancel_if_engaged(&run);
     if (r == 0)
         r = run_save(&run);
-    return r != 0 ? out_up(r) : err_up(answer_experiment(a, run.record));
+    return r != 0 ? out_up(r) : err_up(set_experiment_response(a, run.record));
 }
 
-/* ---- the end before its time */
+/* ---- stopping early */
 
-/* One that has ended stays as it is. */
+/* Stop an experiment, unless it has already ended. */
 static int stop(struct run *run, const char *reason)
 {
     int r;
@@ -189,7 +190,7 @@ int experiment_stop(struct apply *a, const char *id)
         return refuse(a, RESOURCE_NOT_FOUND, EXPERIMENT_ABSENT, text_or(id, ""));
     if (r == 0)
         r = stop(&run, "The experiment was stopped by StopExperiment.");
-    return err_up(r < 0 ? r : answer_experiment(a, run.record));
+    return err_up(r < 0 ? r : set_experiment_response(a, run.record));
 }
 
 static int stop_for_lever(struct run *run, const void *reason)

@@ -11,28 +11,28 @@
 
 #define INSTANCE_PATHS "Placement.AvailabilityZone", "State.Name", "InstanceId", "InstanceLifecycle"
 
-/* plan/candidates.c gives the values of the paths in this order. */
+/* plan/candidates.c supplies the values of the paths in this order. */
 static const struct resource_type resource_types[] = {
     {"aws:ec2:instance", RESOURCE_INSTANCE, "A worker that is connected.", "ec2", "instance/",
-     .paths = {INSTANCE_PATHS}, .seen_by = {"ec2:DescribeInstances"}},
-    {"aws:ec2:spot-instance", RESOURCE_SPOT_INSTANCE, "A worker of the pool FARGATE_SPOT.", "ec2",
-     "instance/", .paths = {INSTANCE_PATHS}, .seen_by = {"ec2:DescribeInstances"}},
-    {"aws:ec2:subnet", RESOURCE_SUBNET, "A subnet. It stands for the machines of its zone.", "ec2",
+     .paths = {INSTANCE_PATHS}, .describe_permissions = {"ec2:DescribeInstances"}},
+    {"aws:ec2:spot-instance", RESOURCE_SPOT_INSTANCE, "A worker in the FARGATE_SPOT pool.", "ec2",
+     "instance/", .paths = {INSTANCE_PATHS}, .describe_permissions = {"ec2:DescribeInstances"}},
+    {"aws:ec2:subnet", RESOURCE_SUBNET, "A subnet. It represents the machines in its zone.", "ec2",
      "subnet/", .paths = {"AvailabilityZone", "VpcId"},
      .parameters =
          PARAMETERS({"availabilityZoneIdentifier", PARAMETER_TEXT, "Its zone.", .fallback = ""},
                     {"vpc", PARAMETER_TEXT, "The id of its VPC.", .fallback = ""}),
-     .seen_by = {"ec2:DescribeSubnets", "ec2:DescribeInstances"}},
+     .describe_permissions = {"ec2:DescribeSubnets", "ec2:DescribeInstances"}},
     {"aws:ecs:cluster", RESOURCE_CLUSTER, "A cluster.", "ecs", "cluster/",
      .paths = {"ClusterName", "Status"},
-     .seen_by = {"ecs:DescribeClusters", "ecs:ListContainerInstances"}},
+     .describe_permissions = {"ecs:DescribeClusters", "ecs:ListContainerInstances"}},
     {"aws:ecs:task", RESOURCE_TASK, "A task that is RUNNING.", "ecs", "task/",
      .paths = {"AvailabilityZone", "LastStatus", "Group", "StartedBy", "TaskDefinitionArn",
                "CapacityProviderName"},
      .parameters =
          PARAMETERS({"cluster", PARAMETER_TEXT, "The name or ARN of its cluster.", .fallback = ""},
                     {"service", PARAMETER_TEXT, "The name or ARN of its service.", .fallback = ""}),
-     .seen_by = {"ecs:DescribeTasks"}},
+     .describe_permissions = {"ecs:DescribeTasks"}},
 
     {"aws:arc:zonal-shift-managed-resource", .kind = RESOURCE_FOREIGN},
     {"aws:ec2:autoscaling-group", .kind = RESOURCE_FOREIGN},
@@ -49,7 +49,7 @@ static const struct resource_type resource_types[] = {
     {                                                                                              \
         name, PARAMETER_DURATION, description, .fallback = NULL                                    \
     }
-#define LASTS DURATION("duration", "How long it lasts.")
+#define DURATION_PARAMETER DURATION("duration", "How long it lasts.")
 #define NUMBER(name, description, fallback_, low_, high_)                                          \
     {                                                                                              \
         name, PARAMETER_NUMBER, description, fallback_, .low = (low_), .high = (high_)             \
@@ -58,9 +58,9 @@ static const struct resource_type resource_types[] = {
     {                                                                                              \
         name, PARAMETER_CHOICE, description, fallback_, .choices = (choices_)                      \
     }
-#define NOT_NEEDED(name)                                                                           \
+#define IGNORED_FLAG(name)                                                                         \
     {                                                                                              \
-        name, PARAMETER_FLAG, "Cais does not need it: both values mean the same.",                 \
+        name, PARAMETER_FLAG, "Ignored by Cais: both values have the same effect.",                \
             .fallback = "false"                                                                    \
     }
 #define SOURCES                                                                                    \
@@ -68,8 +68,9 @@ static const struct resource_type resource_types[] = {
         "sources", PARAMETER_SOURCES, "The addresses to which packets are impaired.",              \
             .fallback = "ALL"                                                                      \
     }
-#define ALL_FLOWS  NUMBER("flowsPercent", "The share of flows that is impaired.", "100", 100, 100)
-#define OF_NETWORK NOT_NEEDED("installDependencies"), NOT_NEEDED("useEcsFaultInjectionEndpoints")
+#define ALL_FLOWS NUMBER("flowsPercent", "The share of flows that is impaired.", "100", 100, 100)
+#define NETWORK_FLAGS                                                                              \
+    IGNORED_FLAG("installDependencies"), IGNORED_FLAG("useEcsFaultInjectionEndpoints")
 #define IN_TASKS(description)                                                                      \
     EFFECT_IN_TASKS, description, "Tasks", "aws:ecs:task",                                         \
         .permissions = {"ecs:DescribeTasks", "ssm:SendCommand"}
@@ -91,7 +92,7 @@ static const struct action_type action_types[] = {
      "Reclaims Spot workers with notice.",
      "SpotInstances",
      "aws:ec2:spot-instance",
-     PARAMETERS(DURATION("durationBeforeInterruption", "The notice.")),
+     PARAMETERS(DURATION("durationBeforeInterruption", "The notice period.")),
      {"ec2:SendSpotInstanceInterruptions"}},
     {"aws:ec2:stop-instances",
      EFFECT_POWER_LOSS,
@@ -99,15 +100,15 @@ static const struct action_type action_types[] = {
      "Instances",
      "aws:ec2:instance",
      PARAMETERS(DURATION("startInstancesAfterDuration", "When the power comes back."),
-                NOT_NEEDED("completeIfInstancesTerminated")),
+                IGNORED_FLAG("completeIfInstancesTerminated")),
      {"ec2:StopInstances", "ec2:StartInstances"}},
     {"aws:ecs:drain-container-instances",
      EFFECT_DRAIN,
      "Drains a share of a cluster's workers, and then activates them again.",
      "Clusters",
      "aws:ecs:cluster",
-     PARAMETERS(NUMBER("drainagePercentage", "The share of the ACTIVE workers.", NULL, 1, 100),
-                LASTS),
+     PARAMETERS(NUMBER("drainagePercentage", "The percentage of ACTIVE workers.", NULL, 1, 100),
+                DURATION_PARAMETER),
      {"ecs:UpdateContainerInstancesState"}},
     {"aws:ecs:stop-task",
      EFFECT_STOP_TASKS,
@@ -116,39 +117,45 @@ static const struct action_type action_types[] = {
      "aws:ecs:task",
      NULL,
      {"ecs:StopTask"}},
-    {"aws:ecs:task-cpu-stress", IN_TASKS("Keeps the processors of tasks busy."),
-     .parameters = PARAMETERS(
-         LASTS, NUMBER("percent", "The share of the task's processor time.", "100", 0, 100),
-         NUMBER("workers", "How many stressors; 0: one for each core.", "0", 0, 256),
-         NOT_NEEDED("installDependencies"))},
-    {"aws:ecs:task-io-stress", IN_TASKS("Keeps the disks of tasks busy."),
-     .parameters = PARAMETERS(
-         LASTS, NUMBER("percent", "The share of the free space that is used.", "80", 1, 100),
-         NUMBER("workers", "How many stressors.", "1", 1, 256), NOT_NEEDED("installDependencies"))},
+    {"aws:ecs:task-cpu-stress", IN_TASKS("Stresses the CPUs of tasks."),
+     .parameters =
+         PARAMETERS(DURATION_PARAMETER,
+                    NUMBER("percent", "The percentage of the task's CPU time.", "100", 0, 100),
+                    NUMBER("workers", "The number of stressors; 0 for one per core.", "0", 0, 256),
+                    IGNORED_FLAG("installDependencies"))},
+    {"aws:ecs:task-io-stress", IN_TASKS("Stresses the disks of tasks."),
+     .parameters =
+         PARAMETERS(DURATION_PARAMETER,
+                    NUMBER("percent", "The percentage of free space to use.", "80", 1, 100),
+                    NUMBER("workers", "The number of stressors.", "1", 1, 256),
+                    IGNORED_FLAG("installDependencies"))},
     {"aws:ecs:task-kill-process", IN_TASKS("Sends a signal to processes of tasks."),
      .parameters =
          PARAMETERS({"processName", PARAMETER_TEXT, "The name of the processes.", .fallback = NULL},
                     CHOICE("signal", "The signal.", "SIGTERM", "SIGTERM, SIGKILL"),
-                    NOT_NEEDED("installDependencies"))},
+                    IGNORED_FLAG("installDependencies"))},
     {"aws:ecs:task-network-blackhole-port", IN_TASKS("Drops the packets of tasks for a port."),
-     .parameters = PARAMETERS(LASTS, NUMBER("port", "The port.", NULL, 1, 65535),
-                              CHOICE("trafficType", "The direction.", NULL, "ingress, egress"),
-                              CHOICE("protocol", "The protocol.", "tcp", "tcp, udp"), OF_NETWORK)},
+     .parameters =
+         PARAMETERS(DURATION_PARAMETER, NUMBER("port", "The port.", NULL, 1, 65535),
+                    CHOICE("trafficType", "The direction.", NULL, "ingress, egress"),
+                    CHOICE("protocol", "The protocol.", "tcp", "tcp, udp"), NETWORK_FLAGS)},
     {"aws:ecs:task-network-latency", IN_TASKS("Delays the packets that tasks send."),
      .parameters =
-         PARAMETERS(LASTS, NUMBER("delayMilliseconds", "The delay.", "200", 0, 60000),
+         PARAMETERS(DURATION_PARAMETER, NUMBER("delayMilliseconds", "The delay.", "200", 0, 60000),
                     NUMBER("jitterMilliseconds", "How much the delay varies.", "10", 0, 60000),
-                    ALL_FLOWS, SOURCES, OF_NETWORK)},
+                    ALL_FLOWS, SOURCES, NETWORK_FLAGS)},
     {"aws:ecs:task-network-packet-loss", IN_TASKS("Drops a share of the packets that tasks send."),
-     .parameters = PARAMETERS(LASTS, NUMBER("lossPercent", "The share.", "7", 1, 100), ALL_FLOWS,
-                              SOURCES, OF_NETWORK)},
-    {"aws:fis:wait", EFFECT_WAIT, "Waits.", .parameters = PARAMETERS(LASTS)},
+     .parameters =
+         PARAMETERS(DURATION_PARAMETER,
+                    NUMBER("lossPercent", "The percentage of packets to drop.", "7", 1, 100),
+                    ALL_FLOWS, SOURCES, NETWORK_FLAGS)},
+    {"aws:fis:wait", EFFECT_WAIT, "Waits.", .parameters = PARAMETERS(DURATION_PARAMETER)},
     {"aws:network:disrupt-connectivity",
      EFFECT_POWER_LOSS,
      "Makes all machines of the subnets' zones behave as if they had lost power.",
      "Subnets",
      "aws:ec2:subnet",
-     PARAMETERS(LASTS, CHOICE("scope", "The traffic that is denied.", NULL, "all")),
+     PARAMETERS(DURATION_PARAMETER, CHOICE("scope", "The traffic that is denied.", NULL, "all")),
      {"ec2:StopInstances", "ec2:StartInstances"}},
 
     FOREIGN("aws:arc:start-zonal-autoshift", "aws:arc:zonal-shift-managed-resource"),
@@ -204,10 +211,11 @@ int resource_type_path(const struct resource_type *type, const char *path)
     return -1;
 }
 
-char *resource_type_seen_by(const struct resource_type *type)
+char *resource_type_describe_permissions(const struct resource_type *type)
 {
-    return type->seen_by[1] ? mem_format("%s and %s", type->seen_by[0], type->seen_by[1])
-                            : mem_string(type->seen_by[0]);
+    return type->describe_permissions[1] ? mem_format("%s and %s", type->describe_permissions[0],
+                                                      type->describe_permissions[1])
+                                         : mem_string(type->describe_permissions[0]);
 }
 
 const char *action_parameter(const Fis__ExperimentAction *action, const char *name)

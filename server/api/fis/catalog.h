@@ -1,8 +1,8 @@
 /*
- * The actions that a template may have, and the types of resources that they are aimed at.
+ * The actions that a template may use, and the resource types that they target.
  *
- * Some are foreign: Cais has no such resources, but AWS's scenarios name them. Templates may have
- * them, their targets resolve to nothing, and listings leave them out.
+ * Some are foreign: Cais has no such resources, but AWS's scenarios name them. Templates may
+ * contain them, their targets resolve to nothing, and listings omit them.
  */
 #pragma once
 
@@ -25,10 +25,12 @@ struct resource_type {
     const char *name; /* "aws:ecs:task" */
     enum resource_kind kind;
     const char *description;
-    const char *service, *resource;       /* Its ARNs: arn:aws:SERVICE:REGION:ACCOUNT:RESOURCE... */
-    const char *paths[FILTER_PATHS + 1];  /* Of filters, until NULL. */
-    const struct parameter *parameters;   /* Until one without a name; NULL: none. */
-    const char *seen_by[PERMISSIONS + 1]; /* What a role needs to describe one. */
+    const char *service, *resource; /* ARN format: arn:aws:SERVICE:REGION:ACCOUNT:RESOURCE... */
+    const char *paths[FILTER_PATHS + 1]; /* Filter paths, NULL-terminated. */
+    /* Terminated by an entry without a name. NULL if there are none. */
+    const struct parameter *parameters;
+    /* The permissions that a role needs to describe such a resource. */
+    const char *describe_permissions[PERMISSIONS + 1];
 };
 
 enum effect_kind {
@@ -37,8 +39,8 @@ enum effect_kind {
     EFFECT_STOP_TASKS,
     EFFECT_DRAIN,
     EFFECT_INTERRUPT_SPOT,
-    EFFECT_IN_TASKS,   /* Workers carry it out. */
-    EFFECT_POWER_LOSS, /* Workers and managers do. */
+    EFFECT_IN_TASKS,   /* Carried out by workers. */
+    EFFECT_POWER_LOSS, /* Carried out by workers and managers. */
     EFFECT_FOREIGN,
 };
 
@@ -46,26 +48,28 @@ struct action_type {
     const char *id; /* "aws:ecs:stop-task" */
     enum effect_kind effect;
     const char *description;
-    const char *target_key;    /* "Tasks"; NULL: it has no target, or is foreign. */
-    const char *resource_type; /* NULL: it has no target. */
+    const char *target_key; /* Such as "Tasks". NULL if the action has no target or is foreign. */
+    const char *resource_type; /* NULL if the action has no target. */
     const struct parameter *parameters;
-    const char *permissions[PERMISSIONS + 1]; /* What the role needs on each resource. */
+    /* The permissions that the role needs on each resource. */
+    const char *permissions[PERMISSIONS + 1];
 };
 
-/* NULL: there is none; the name may be NULL. */
+/* Look up a type. Return NULL if the name is unknown or NULL. */
 const struct resource_type *resource_type_named(const char *name);
 const struct action_type *action_type_named(const char *id);
 
-/* Those that are not foreign, by name, from 0; NULL: there are no more. */
+/* Iterate over the non-foreign types in name order, from index 0. Return NULL past the end. */
 const struct resource_type *resource_type_at(size_t index);
 const struct action_type *action_type_at(size_t index);
 
-/* The index of a filter's path, in letters of any case, among the type's; -1: it has none such. */
+/* Return the index of a filter path among the type's paths, ignoring case, or -1. */
 int resource_type_path(const struct resource_type *type, const char *path);
 
-/* The type's seen_by, joined by "and". Gives; NULL: it is foreign. */
-char *resource_type_seen_by(const struct resource_type *type);
+/* Return the type's describe_permissions joined by "and", or NULL for a foreign type. The caller
+ * frees the result. */
+char *resource_type_describe_permissions(const struct resource_type *type);
 
-/* A parameter of an action of a valid template, or its default. Borrowed; NULL: the action has no
- * such parameter. parameters.h reads numbers and durations. */
+/* Return a parameter of an action from a valid template, or its default, or NULL if the action has
+ * no such parameter. The result is borrowed. parameters.h parses numbers and durations. */
 const char *action_parameter(const Fis__ExperimentAction *action, const char *name);

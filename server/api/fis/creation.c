@@ -22,7 +22,7 @@ static int compare_token(void *context, const char *id, const void *record)
     struct token_search *search = context;
 
     if (!text_same(search->token, is_template ? template->client_token : experiment->client_token))
-        return WALK_ON;
+        return WALK_CONTINUE;
     search->differs =
         !digest_equal(search->digest, is_template ? template->digest : experiment->digest);
     search->found = search->differs ? NULL : message_copy(record);

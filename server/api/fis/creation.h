@@ -1,5 +1,5 @@
 /*
- * What the creation of a template and the start of an experiment share, within apply.
+ * Helpers shared by creating a template and starting an experiment. For use within apply only.
  */
 #pragma once
 
@@ -9,13 +9,14 @@
 
 #define refuse(a, code, ...) apply_refuse(a, COMMAND__ERROR_CODE__ERROR_##code, __VA_ARGS__)
 
-/* Refuse with the problem of a check, if it has one. Takes that. */
+/* Refuse with the check's problem, if it has one. Takes ownership of the problem. */
 int refuse_checked(struct apply *a, struct check *check);
 
-/* Find the record of the table that a call with this client token has made; refuses if that call
- * was another. Gives *out, which stays NULL if there is none. token may be NULL. */
+/* Find the record that an earlier request with this client token created, and refuse if that
+ * request had different parameters. `token` may be NULL. *out stays NULL if there is no such
+ * record. The caller frees *out. */
 int creation_find_repeated(struct apply *a, enum table table, const char *token,
                            ProtobufCBinaryData digest, ProtobufCMessage **out);
 
-/* Gives. */
+/* The caller frees the copy's data. */
 ProtobufCBinaryData digest_copy(ProtobufCBinaryData digest);

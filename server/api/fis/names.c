@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 
-/* In the order of ASCII. */
+/* In ASCII order. */
 static const char digits[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
 enum { PREFIX_CHARS = 3, TIME_CHARS = 8, BASE = sizeof digits - 1 };
@@ -17,7 +17,7 @@ static void put_digits(char *out, size_t count, uint64_t number)
         out[--count] = digits[number % BASE];
 }
 
-void fis_id_make(const char *prefix, uint64_t now_ms, uint64_t seed, char out[FIS_ID_CHARS + 1])
+void fis_id_generate(const char *prefix, uint64_t now_ms, uint64_t seed, char out[FIS_ID_CHARS + 1])
 {
     memcpy(out, prefix, PREFIX_CHARS);
     put_digits(out + PREFIX_CHARS, TIME_CHARS, now_ms);
@@ -36,9 +36,9 @@ char *fis_arn(const State__Settings *settings, const char *kind, const char *id)
     return mem_format("arn:aws:fis:%s:%s:%s/%s", settings->region, settings->account, kind, id);
 }
 
-const char *fis_id_in(const char *arn, const char *kind)
+const char *fis_id_from_arn(const char *arn, const char *kind)
 {
-    const char *resource = arn ? arn_behind(arn, "fis") : NULL;
+    const char *resource = arn ? arn_resource_part(arn, "fis") : NULL;
     size_t len = strlen(kind);
 
     return resource && strncmp(resource, kind, len) == 0 && resource[len] == '/'

@@ -1,8 +1,8 @@
 /*
- * Names in the Fault Injection Service: ids, ARNs, the words of its members, and its quotas.
+ * Fault Injection Service names: ids, ARNs, member values, and quotas.
  *
- * An id is "EXT" for a template or "EXP" for an experiment, and 14 letters and digits. Ids sort by
- * their age.
+ * An id is "EXT" for a template or "EXP" for an experiment, followed by 14 letters and digits. Ids
+ * sort by creation time.
  */
 #pragma once
 
@@ -31,42 +31,47 @@
 #define LEVER_ABSENT      "There is no safety lever %.64s. The only one is called default."
 #define TAGGED_ABSENT     "There is no experiment or template %.200s."
 
-#define ACTIONS_EMPTY         "actions needs one action at least."
-#define STOP_CONDITIONS_EMPTY "stopConditions is required. For none, say [{\"source\": \"none\"}]."
+#define ACTIONS_EMPTY "actions must have at least one action."
+#define STOP_CONDITIONS_EMPTY                                                                      \
+    "stopConditions is required. For none, specify [{\"source\": \"none\"}]."
 
 #define STATUS(name) FIS__STATUS__VALUE__##name
 
 enum {
     FIS_ID_CHARS = 17,
     FIS_TEMPLATES = 500,
-    FIS_TEMPLATE_BYTES = 32 << 10, /* Packed. */
-    FIS_ACTIONS = 20,              /* Of a template, as are the next two. */
+    FIS_TEMPLATE_BYTES = 32 << 10, /* Packed size. */
+    FIS_ACTIONS = 20,              /* Per template, like the next two. */
     FIS_TARGETS = 20,
     FIS_STOP_CONDITIONS = 5,
-    FIS_RESOURCES = 1000,   /* That one target is resolved to. */
-    FIS_RUNNING = 5,        /* Experiments at once. */
-    FIS_KEPT = 500,         /* Experiments: the oldest that has ended makes room. */
-    FIS_KEPT_DAYS = 120,    /* After an experiment has ended. */
-    FIS_REASON_BYTES = 512, /* Of a state's reason. */
+    FIS_RESOURCES = 1000, /* Resources that one target can resolve to. */
+    FIS_RUNNING = 5,      /* Concurrent experiments. */
+    FIS_RETAINED =
+        500, /* Stored experiments. Beyond this, the oldest one that has ended is deleted. */
+    FIS_RETAINED_DAYS = 120, /* Retention after an experiment has ended. */
+    FIS_REASON_BYTES = 512,  /* Maximum size of a state's reason. */
 };
 
-void fis_id_make(const char *prefix, uint64_t now_ms, uint64_t seed, char out[FIS_ID_CHARS + 1]);
-/* id may be NULL. */
+void fis_id_generate(const char *prefix, uint64_t now_ms, uint64_t seed,
+                     char out[FIS_ID_CHARS + 1]);
+/* `id` may be NULL. */
 bool fis_id_is_valid(const char *id, const char *prefix);
 
-/* kind: "experiment", "experiment-template", "action" or "safety-lever". Gives. */
+/* Build an ARN. `kind` is "experiment", "experiment-template", "action" or "safety-lever". The
+ * caller frees the result. */
 char *fis_arn(const State__Settings *settings, const char *kind, const char *id);
-/* The id in an ARN of this kind, borrowed; NULL: it is none. arn may be NULL. */
-const char *fis_id_in(const char *arn, const char *kind);
+/* Return the id in an ARN of this kind, borrowed from it, or NULL if `arn` is NULL or of another
+ * kind. */
+const char *fis_id_from_arn(const char *arn, const char *kind);
 
-/* "pending", "running" and so on. Static. */
+/* Return a static name such as "pending" or "running". */
 const char *status_name(Fis__Status__Value status);
 bool status_is_final(Fis__Status__Value status);
 
-/* The value of a key in a map, borrowed; NULL: it has none. */
+/* Return the borrowed value of a key in a map, or NULL if the key is absent. */
 const char *map_value(Ecs__MapEntry *const *entries, size_t count, const char *key);
-/* Gives an entry. Copies both texts. */
+/* Create an entry with copies of both strings. The caller frees the result. */
 Ecs__MapEntry *map_entry_new(const char *key, const char *value);
 
-/* The target of this name among them, borrowed; NULL: there is none. */
+/* Return the borrowed target with this name, or NULL. */
 const Fis__Target *target_named(Fis__NamedTarget *const *targets, size_t count, const char *name);

@@ -1,7 +1,8 @@
 #include "server/api/fis/api.h"
 #include "server/api/fis/machines/inject.h"
 
-/* In the log an empty list is the same as none. */
+/* In the Raft log an empty list looks the same as an absent one, so record the difference in a
+ * flag. */
 static int prepare_update(ProtobufCMessage *message, random_source *random_fill,
                           char secret[TOKEN_SECRET_TEXT])
 {
@@ -16,28 +17,28 @@ static int prepare_update(ProtobufCMessage *message, random_source *random_fill,
 
 static void build_creation(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     out->change_experiments->seed = rng_next(rng);
     command_digest(request, &out->change_experiments->digest);
 }
 
-#define ANSWERED_AS(Name, name, answer)                                                            \
+#define WITH_RESPONSE(Name, name, answer)                                                          \
     &fis_api, "fis." #Name, &fis__##name##_request__descriptor,                                    \
         &fis__##answer##_response__descriptor
-#define OPERATION(Name, name) ANSWERED_AS(Name, name, name)
-#define CHANGES               render_managed, .way = OPERATION_CHANGES
+#define OPERATION(Name, name) WITH_RESPONSE(Name, name, name)
+#define CHANGES               render_managed, .kind = OPERATION_CHANGES
 #define CREATES               CHANGES, .grows = true, .build = build_creation
-#define READS(render)         validate_fis_names, render, .way = OPERATION_READS
+#define READS(render)         validate_fis_names, render, .kind = OPERATION_READS
 #define PAGE                  "?maxResults={maxResults}&nextToken={nextToken}"
 
 static const struct operation operations[] = {
-    {ANSWERED_AS(CreateExperimentTemplate, create_experiment_template, get_experiment_template),
+    {WITH_RESPONSE(CreateExperimentTemplate, create_experiment_template, get_experiment_template),
      validate_create_template, CREATES, .rest = "POST /experimentTemplates",
      .access = access_create_template},
-    {ANSWERED_AS(UpdateExperimentTemplate, update_experiment_template, get_experiment_template),
+    {WITH_RESPONSE(UpdateExperimentTemplate, update_experiment_template, get_experiment_template),
      validate_update_template, CHANGES, .grows = true, .prepare = prepare_update,
      .rest = "PATCH /experimentTemplates/{id}", .access = access_update_template},
-    {ANSWERED_AS(DeleteExperimentTemplate, delete_experiment_template, get_experiment_template),
+    {WITH_RESPONSE(DeleteExperimentTemplate, delete_experiment_template, get_experiment_template),
      validate_fis_names, CHANGES, .rest = "DELETE /experimentTemplates/{id}",
      .access = access_template},
     {OPERATION(GetExperimentTemplate, get_experiment_template), READS(render_get_template),
@@ -45,9 +46,9 @@ static const struct operation operations[] = {
     {OPERATION(ListExperimentTemplates, list_experiment_templates), READS(render_list_templates),
      .rest = "GET /experimentTemplates" PAGE},
 
-    {ANSWERED_AS(StartExperiment, start_experiment, get_experiment), validate_start_experiment,
+    {WITH_RESPONSE(StartExperiment, start_experiment, get_experiment), validate_start_experiment,
      CREATES, .rest = "POST /experiments", .access = access_start_experiment},
-    {ANSWERED_AS(StopExperiment, stop_experiment, get_experiment), validate_fis_names, CHANGES,
+    {WITH_RESPONSE(StopExperiment, stop_experiment, get_experiment), validate_fis_names, CHANGES,
      .rest = "DELETE /experiments/{id}", .access = access_experiment},
     {OPERATION(GetExperiment, get_experiment), READS(render_get_experiment),
      .rest = "GET /experiments/{id}", .access = access_experiment},
@@ -68,7 +69,7 @@ static const struct operation operations[] = {
 
     {OPERATION(GetSafetyLever, get_safety_lever), READS(render_get_lever),
      .rest = "GET /safetyLevers/{id}", .access = access_lever},
-    {ANSWERED_AS(UpdateSafetyLeverState, update_safety_lever_state, get_safety_lever),
+    {WITH_RESPONSE(UpdateSafetyLeverState, update_safety_lever_state, get_safety_lever),
      validate_update_lever, CHANGES, .rest = "PATCH /safetyLevers/{id}/state",
      .access = access_lever},
 

@@ -10,15 +10,15 @@
 #include "server/api/fis/names.h"
 
 enum {
-    NUMBER_DIGITS = 9, /* They fit 32 bits. */
+    NUMBER_DIGITS = 9, /* Fits in 32 bits. */
     VALUE_CHARS = 1024,
-    ALARMS_MOST = 5,
+    ALARMS_MAX = 5,
     SECOND_MS = 1000,
     LONGEST_MS = 12 * 3600 * SECOND_MS,
 };
 
-/* Read the number at *at, and move behind it. */
-static bool take_number(const char **at, uint32_t *out)
+/* Parse the number at *at, and advance past it. */
+static bool parse_number(const char **at, uint32_t *out)
 {
     size_t len = strspn(*at, "0123456789");
 
@@ -29,7 +29,7 @@ static bool take_number(const char **at, uint32_t *out)
     return true;
 }
 
-static bool take_word(const char **at, const char *word)
+static bool skip_prefix(const char **at, const char *word)
 {
     if (strncmp(*at, word, strlen(word)) != 0)
         return false;
@@ -41,7 +41,7 @@ uint32_t parameter_number(const char *text)
 {
     uint32_t number;
 
-    return text && take_number(&text, &number) ? number : 0;
+    return text && parse_number(&text, &number) ? number : 0;
 }
 
 uint64_t parameter_duration_ms(const char *text)
@@ -52,13 +52,13 @@ uint64_t parameter_duration_ms(const char *text)
     } units[] = {{"H", 3600}, {"M", 60}, {"S", 1}};
     uint64_t total_ms = 0;
 
-    if (!text || !take_word(&text, "PT"))
+    if (!text || !skip_prefix(&text, "PT"))
         return 0;
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
         const char *at = text;
         uint32_t number;
 
-        if (take_number(&at, &number) && take_word(&at, units[i].letter)) {
+        if (parse_number(&at, &number) && skip_prefix(&at, units[i].letter)) {
             total_ms += number * units[i].seconds * SECOND_MS;
             text = at;
         }
@@ -91,12 +91,13 @@ bool comma_list_has(const char *list, const char *item)
 
 static bool is_list_of(const struct parameter *parameter, const char *list)
 {
-    for (size_t count = 0; count <= ALARMS_MOST; count++) {
+    for (size_t count = 0; count <= ALARMS_MAX; count++) {
         scope(text_free) char *item = comma_list_next(&list);
 
         if (!item)
             return count > 0;
-        if (parameter->choices ? !comma_list_has(parameter->choices, item) : !alarm_of_arn(item))
+        if (parameter->choices ? !comma_list_has(parameter->choices, item)
+                               : !alarm_name_from_arn(item))
             return false;
     }
     return false;
@@ -116,11 +117,12 @@ static bool is_in_range(const struct parameter *parameter, const char *text)
 {
     uint32_t number;
 
-    return take_number(&text, &number) && !*text && number >= parameter->low &&
+    return parse_number(&text, &number) && !*text && number >= parameter->low &&
            number <= parameter->high;
 }
 
-/* What the text would have to be; NULL: it is right. Gives. */
+/* Return a description of the expected value, or NULL if `text` is valid. The caller frees the
+ * result. */
 static char *expected_of(const struct parameter *parameter, const char *text)
 {
     switch (parameter->kind) {
@@ -145,7 +147,8 @@ static char *expected_of(const struct parameter *parameter, const char *text)
                    ? NULL
                    : mem_format("one of: %s", parameter->choices);
     case PARAMETER_CHOICES:
-        return is_list_of(parameter, text) ? NULL : mem_format("some of: %s", parameter->choices);
+        return is_list_of(parameter, text) ? NULL
+                                           : mem_format("one or more of: %s", parameter->choices);
     case PARAMETER_ALARMS:
         return is_list_of(parameter, text)
                    ? NULL
@@ -182,30 +185,30 @@ void check_parameters(struct check *check, const char *owner, const struct param
         scope(text_free) char *expected = text ? expected_of(known, text) : NULL;
 
         if (!text && !known->fallback)
-            check_parameter(check, "The %s needs the parameter %s. %s", owner, known->name,
+            check_parameter(check, "The %s requires the parameter %s. %s", owner, known->name,
                             known->description);
         if (expected)
-            check_parameter(check, "The parameter %s of the %s is \"" QUOTED "\". It has to be %s.",
+            check_parameter(check, "The parameter %s of the %s is \"" QUOTED "\". It must be %s.",
                             known->name, owner, text, expected);
     }
 }
 
 /* ---- selection modes */
 
-bool selection_read(const char *text, struct selection *out)
+bool selection_parse(const char *text, struct selection *out)
 {
     struct selection read = {.mode = SELECT_ALL};
 
     if (!text)
         return false;
-    if (take_word(&text, "COUNT("))
+    if (skip_prefix(&text, "COUNT("))
         read.mode = SELECT_COUNT;
-    else if (take_word(&text, "PERCENT("))
+    else if (skip_prefix(&text, "PERCENT("))
         read.mode = SELECT_PERCENT;
-    else if (!take_word(&text, "ALL"))
+    else if (!skip_prefix(&text, "ALL"))
         return false;
     if (read.mode != SELECT_ALL &&
-        !(take_number(&text, &read.number) && read.number > 0 && take_word(&text, ")")))
+        !(parse_number(&text, &read.number) && read.number > 0 && skip_prefix(&text, ")")))
         return false;
     if (*text || (read.mode == SELECT_PERCENT && read.number > 100))
         return false;

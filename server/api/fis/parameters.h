@@ -1,5 +1,6 @@
 /*
- * The texts that templates are made of: parameters of actions and targets, and selection modes.
+ * Parsing and validation of the strings in templates: action and target parameters, and selection
+ * modes.
  */
 #pragma once
 
@@ -11,11 +12,11 @@
 
 enum parameter_kind {
     PARAMETER_TEXT,
-    PARAMETER_DURATION, /* ISO 8601, from a second to 12 hours: "PT1M30S". */
+    PARAMETER_DURATION, /* ISO 8601, from 1 second to 12 hours: "PT1M30S". */
     PARAMETER_NUMBER,
-    PARAMETER_FLAG, /* true or false, in letters of any case. */
+    PARAMETER_FLAG, /* true or false, ignoring case. */
     PARAMETER_CHOICE,
-    PARAMETER_CHOICES, /* A list of them. */
+    PARAMETER_CHOICES, /* A list of choices. */
     PARAMETER_ALARMS,  /* A list of ARNs. */
     PARAMETER_SOURCES, /* machines/sources.h */
 };
@@ -24,24 +25,26 @@ struct parameter {
     const char *name;
     enum parameter_kind kind;
     const char *description;
-    const char *fallback; /* NULL: it is required. */
-    uint32_t low, high;   /* Of a number. */
-    const char *choices;  /* A list. */
+    const char *fallback; /* The default; NULL if required. */
+    uint32_t low, high;   /* The range of a number. */
+    const char *choices;  /* A comma-separated list. */
 };
 
-/* known ends with one that has no name, or is NULL. NULL: there is none of this name. */
+/* Find a parameter by name, or return NULL. `known` is NULL or ends with an entry without a
+ * name. */
 const struct parameter *parameter_named(const struct parameter *known, const char *name);
 
-/* Refuse parameters that are unknown, missing or malformed. owner: "action stop". */
+/* Refuse unknown, missing or malformed parameters. `owner` is used in messages, such as "action
+ * stop". */
 void check_parameters(struct check *check, const char *owner, const struct parameter *known,
                       Ecs__MapEntry *const *given, size_t count);
 
-/* The values of texts that have passed that check; of others, and of NULL, 0. */
+/* Parse a value that passed check_parameters(). Return 0 for an invalid value or NULL. */
 uint32_t parameter_number(const char *text);
 uint64_t parameter_duration_ms(const char *text);
 
-/* Lists are separated by commas, with or without spaces. Gives the item at *rest, and moves that
- * on; NULL: there are no more. */
+/* Return the next item of a comma-separated list, in which spaces are optional, and advance *rest.
+ * Return NULL at the end. The caller frees the result. */
 char *comma_list_next(const char **rest);
 bool comma_list_has(const char *list, const char *item);
 
@@ -51,7 +54,7 @@ struct selection {
     uint32_t number;
 };
 
-/* False: it is none of them. text may be NULL. */
-bool selection_read(const char *text, struct selection *out);
-/* How many of so many resources it takes. A share is rounded down. */
+/* Parse a selection mode. Return false if `text` is NULL or invalid. */
+bool selection_parse(const char *text, struct selection *out);
+/* Return how many of `count` resources the mode selects. A percentage is rounded down. */
 size_t selection_size(struct selection selection, size_t count);

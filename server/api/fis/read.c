@@ -1,11 +1,11 @@
-/* Answers the operations that read templates, experiments and the safety lever. */
+/* Renders the operations that read templates, experiments and the safety lever. */
 #include "proto/codec/message.h"
 #include "server/api/events/page.h"
 #include "server/api/fis/api.h"
 #include "server/api/fis/tables.h"
 #include "server/api/page.h"
 
-enum { PAGE_USUAL = 100 };
+enum { PAGE_DEFAULT = 100 };
 
 #define refuse_absent(render, ...)                                                                 \
     render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, __VA_ARGS__)
@@ -119,7 +119,7 @@ int render_list_resolved_targets(struct render *render)
     scope(experiment_record_free) Experiment__Experiment *record = NULL;
     scope(targets_record_free) Experiment__Targets *targets = NULL;
     const char *name = text_or(request->target_name, NULL);
-    size_t most = request->max_results ? (size_t)request->max_results : PAGE_USUAL;
+    size_t page_size = request->max_results ? (size_t)request->max_results : PAGE_DEFAULT;
     uint64_t at;
     int r = find_experiment(render, request->experiment_id, &record);
 
@@ -127,12 +127,12 @@ int render_list_resolved_targets(struct render *render)
         return render_up(r);
     if (page_seq(request->experiment_id, text_or(request->next_token, NULL), &at) != 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "nextToken is not one that this listing has given.");
+                             "nextToken is not valid for this listing.");
     r = table_experiment_targets(render->txn, request->experiment_id, &targets);
     for (; r == 0 && at < targets->n_resolved && !response->next_token; at++) {
         if (name && !text_same(name, targets->resolved[at]->target_name))
             continue;
-        if (response->n_resolved_targets == most)
+        if (response->n_resolved_targets == page_size)
             response->next_token = page_token_seq(request->experiment_id, at);
         else
             ADD(response, resolved_targets, (void *)message_copy(&targets->resolved[at]->base));
@@ -140,7 +140,7 @@ int render_list_resolved_targets(struct render *render)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* ---- the rest */
+/* ---- the safety lever and tags */
 
 int render_get_lever(struct render *render)
 {

@@ -1,4 +1,4 @@
-/* Answers the operations that describe actions and types of resources. */
+/* Renders the operations that describe actions and resource types. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -7,7 +7,7 @@
 #include "server/api/fis/catalog.h"
 #include "server/api/fis/names.h"
 
-static Fis__NamedParameter *parameter_shown(const struct parameter *parameter)
+static Fis__NamedParameter *parameter_message(const struct parameter *parameter)
 {
     Fis__NamedParameter *named = (void *)message_new(&fis__named_parameter__descriptor);
 
@@ -51,10 +51,11 @@ int render_get_action(struct render *render)
 
     if (!type || type->effect == EFFECT_FOREIGN)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                             "Cais has no action " QUOTED ": aws fis list-actions.", request->id);
+                             "Cais has no action " QUOTED ": see aws fis list-actions.",
+                             request->id);
     response->action = action_summary(render, type);
     for (const struct parameter *at = type->parameters; at && at->name; at++)
-        ADD(response->action, parameters, parameter_shown(at));
+        ADD(response->action, parameters, parameter_message(at));
     return 0;
 }
 
@@ -75,15 +76,15 @@ int render_list_actions(struct render *render)
     return render_up(r);
 }
 
-/* ---- types of resources */
+/* ---- resource types */
 
 static Fis__TargetResourceType *type_summary(const struct resource_type *type)
 {
-    Fis__TargetResourceType *shown = (void *)message_new(&fis__target_resource_type__descriptor);
+    Fis__TargetResourceType *summary = (void *)message_new(&fis__target_resource_type__descriptor);
 
-    shown->resource_type = mem_string(type->name);
-    shown->description = mem_string(type->description);
-    return shown;
+    summary->resource_type = mem_string(type->name);
+    summary->description = mem_string(type->description);
+    return summary;
 }
 
 int render_get_resource_type(struct render *render)
@@ -94,12 +95,12 @@ int render_get_resource_type(struct render *render)
 
     if (!type || type->kind == RESOURCE_FOREIGN)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                             "Cais has no resources of the type " QUOTED
-                             ": aws fis list-target-resource-types.",
+                             "Cais has no resource type " QUOTED
+                             ": see aws fis list-target-resource-types.",
                              request->resource_type);
     response->target_resource_type = type_summary(type);
     for (const struct parameter *at = type->parameters; at && at->name; at++)
-        ADD(response->target_resource_type, parameters, parameter_shown(at));
+        ADD(response->target_resource_type, parameters, parameter_message(at));
     return 0;
 }
 

@@ -112,11 +112,11 @@ static int add_running(void *context, const char *id, const void *record)
     struct running *running = context;
 
     if (run->has_ended)
-        return WALK_ON;
+        return WALK_CONTINUE;
     if (running->count == FIS_RUNNING)
         return err_new(-EUCLEAN);
     snprintf(running->ids[running->count++], sizeof *running->ids, "%s", id);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int table_running_experiments(struct txn *txn, struct running *out)
@@ -127,10 +127,10 @@ int table_running_experiments(struct txn *txn, struct running *out)
 
 int table_fis_tagged(struct txn *txn, const char *arn, struct fis_tagged *out)
 {
-    int r = table_template(txn, fis_id_in(arn, "experiment-template"), &out->template);
+    int r = table_template(txn, fis_id_from_arn(arn, "experiment-template"), &out->template);
 
     if (r > 0)
-        r = table_experiment(txn, fis_id_in(arn, "experiment"), &out->experiment);
+        r = table_experiment(txn, fis_id_from_arn(arn, "experiment"), &out->experiment);
     if (r != 0)
         return r < 0 ? err_up(r) : r;
     out->tags = out->template ? &out->template->shown->tags : &out->experiment->shown->tags;

@@ -1,6 +1,6 @@
 /*
- * The tables of templates and experiments. Typed reads: state/tables.h has their rules. The records
- * are walked by table_named(), the oldest first.
+ * Typed reads of the tables of templates and experiments. The conventions are in state/tables.h.
+ * table_named() walks the records, oldest first.
  */
 #pragma once
 
@@ -21,7 +21,7 @@ FIS_RECORD(Experiment__Targets, experiment__targets, targets_record);
 FIS_RECORD(Experiment__Run, experiment__run, run_record);
 FIS_RECORD(Fis__SafetyLeverState, fis__safety_lever_state, lever_record);
 
-/* TABLE_ABSENT also for a text that is no id, and for NULL. */
+/* These also return TABLE_ABSENT for an invalid or NULL id. */
 int table_template(struct txn *txn, const char *id, Experiment__Template **out);
 int table_experiment(struct txn *txn, const char *id, Experiment__Experiment **out);
 int table_experiment_targets(struct txn *txn, const char *id, Experiment__Targets **out);
@@ -42,11 +42,11 @@ int table_running_experiments(struct txn *txn, struct running *out);
 struct fis_tagged {
     Experiment__Template *template;
     Experiment__Experiment *experiment;
-    Ecs__MapEntry ***tags; /* In that record, as is their count. */
+    Ecs__MapEntry ***tags; /* `tags` and `count` point into that record. */
     size_t *count;
 };
 
-/* Release out with fis_tagged_fini(), whatever the outcome. */
+/* Release `out` with fis_tagged_fini(), whatever the outcome. */
 int table_fis_tagged(struct txn *txn, const char *arn, struct fis_tagged *out);
 void fis_tagged_fini(struct fis_tagged *tagged);
 

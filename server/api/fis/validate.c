@@ -1,10 +1,10 @@
-/* The form of the Fault Injection Service's requests. */
+/* Validates Fault Injection Service requests. */
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/api/fis/api.h"
 #include "server/api/fis/names.h"
 
-enum { ID_CHARS = 128, ARN_CHARS = 2048, TOKEN_CHARS = 1024, PAGE_MOST = 100 };
+enum { ID_CHARS = 128, ARN_CHARS = 2048, TOKEN_CHARS = 1024, PAGE_SIZE_MAX = 100 };
 
 void check_fis_tags(struct check *check, Ecs__MapEntry *const *tags, size_t count)
 {
@@ -18,11 +18,11 @@ void check_fis_tags(struct check *check, Ecs__MapEntry *const *tags, size_t coun
     }
 }
 
-static void check_required(struct check *check, const char *member, const char *text, size_t most)
+static void check_required(struct check *check, const char *member, const char *text, size_t max)
 {
     if (!text_or(text, NULL))
         check_parameter(check, "%s is required.", member);
-    check_length(check, member, text, most);
+    check_length(check, member, text, max);
 }
 
 static const ProtobufCFieldDescriptor *field_of(const ProtobufCMessage *request, const char *name)
@@ -34,7 +34,7 @@ void validate_fis_names(struct check *check, const void *message)
 {
     static const struct {
         const char *field, *member;
-        size_t most;
+        size_t max;
     } required[] = {
         {"id", "id", ID_CHARS},
         {"experiment_id", "experimentId", ID_CHARS},
@@ -42,15 +42,15 @@ void validate_fis_names(struct check *check, const void *message)
         {"resource_arn", "resourceArn", ARN_CHARS},
     };
     const ProtobufCMessage *request = message;
-    const ProtobufCFieldDescriptor *most = field_of(request, "max_results");
+    const ProtobufCFieldDescriptor *max = field_of(request, "max_results");
 
     for (size_t i = 0; i < sizeof required / sizeof *required; i++)
         if (field_of(request, required[i].field))
             check_required(check, required[i].member, access_text_in(request, required[i].field),
-                           required[i].most);
-    if (most)
-        check_range(check, "maxResults", message_has(request, most),
-                    message_const_member(request, int32_t, most->offset), 1, PAGE_MOST);
+                           required[i].max);
+    if (max)
+        check_range(check, "maxResults", message_has(request, max),
+                    message_const_member(request, int32_t, max->offset), 1, PAGE_SIZE_MAX);
 }
 
 void validate_create_template(struct check *check, const void *message)
@@ -63,7 +63,8 @@ void validate_create_template(struct check *check, const void *message)
     check_template(check, (const Fis__ExperimentTemplate *)template);
 }
 
-/* Apply checks the members against those that stay. It cannot tell an empty list from none. */
+/* Apply checks the new members against the unchanged ones. It cannot distinguish an empty list from
+ * an absent one, so that is checked here. */
 void validate_update_template(struct check *check, const void *message)
 {
     const Fis__UpdateExperimentTemplateRequest *request = message;
@@ -88,7 +89,7 @@ void validate_start_experiment(struct check *check, const void *message)
     check_client_token(check, request->client_token, TOKEN_CHARS);
     check_fis_tags(check, request->tags, request->n_tags);
     if (mode && !text_same(mode, MODE_RUN_ALL) && !text_same(mode, MODE_SKIP_ALL))
-        check_parameter(check, "actionsMode has to be run-all or skip-all.");
+        check_parameter(check, "actionsMode must be run-all or skip-all.");
 }
 
 void validate_update_lever(struct check *check, const void *message)
@@ -99,7 +100,7 @@ void validate_update_lever(struct check *check, const void *message)
     validate_fis_names(check, message);
     if (!state ||
         !(text_same(state->status, LEVER_ENGAGED) || text_same(state->status, LEVER_DISENGAGED)))
-        check_parameter(check, "state.status has to be engaged or disengaged.");
+        check_parameter(check, "state.status must be engaged or disengaged.");
     else
         check_required(check, "state.reason", state->reason, FIS_REASON_BYTES);
 }

@@ -1,4 +1,4 @@
-/* The form of an experiment template. */
+/* Validates an experiment template. */
 #include <string.h>
 
 #include "proto/arn/arn.h"
@@ -10,15 +10,14 @@
 #include "server/api/iam/names.h"
 #include "server/api/logs/names.h"
 
-enum { NAME_CHARS = 64, DESCRIPTION_CHARS = 512, ARNS_MOST = 5, FILTERS_MOST = 20 };
+enum { NAME_CHARS = 64, DESCRIPTION_CHARS = 512, ARNS_MAX = 5, FILTERS_MAX = 20 };
 
 static void check_part_name(struct check *check, const char *what, const char *name)
 {
     if (!text_or(name, NULL) || strlen(name) > NAME_CHARS || strpbrk(name, " \t\r\n"))
-        check_parameter(check,
-                        "The name of the %s \"" QUOTED
-                        "\" has to have 1 to %d characters, and no spaces.",
-                        what, text_or(name, ""), NAME_CHARS);
+        check_parameter(
+            check, "The name of the %s \"" QUOTED "\" must have 1 to %d characters, and no spaces.",
+            what, text_or(name, ""), NAME_CHARS);
 }
 
 /* ---- targets */
@@ -27,11 +26,11 @@ static void check_arns(struct check *check, const char *owner, const struct reso
                        const Fis__Target *target)
 {
     for (size_t i = 0; i < target->n_resource_arns; i++) {
-        const char *resource = arn_behind(target->resource_arns[i], type->service);
+        const char *resource = arn_resource_part(target->resource_arns[i], type->service);
 
         if (!resource || strncmp(resource, type->resource, strlen(type->resource)) != 0)
             check_parameter(check,
-                            "The %s has \"%.200s\" in resourceArns. The ARNs of %s begin with "
+                            "The %s has \"%.200s\" in resourceArns. ARNs of %s must start with "
                             "arn:aws:%s:REGION:ACCOUNT:%s.",
                             owner, target->resource_arns[i], type->name, type->service,
                             type->resource);
@@ -55,7 +54,7 @@ static void check_filter(struct check *check, const char *owner, const struct re
                     owner, text_or(filter->path, ""), type->name, buffer_text(&paths));
 }
 
-/* An empty one is a variable that was not set. Left out, it would make the target larger. */
+/* An empty value usually comes from an unset variable. Ignoring it would widen the target. */
 static void check_parameter_values(struct check *check, const char *owner,
                                    const Fis__Target *target)
 {
@@ -76,18 +75,18 @@ static void check_target(struct check *check, const char *name, const Fis__Targe
     if (!type) {
         check_parameter(check,
                         "The %s has the resourceType \"" QUOTED
-                        "\", which is not supported: aws fis list-target-resource-types.",
+                        "\", which is not supported: see aws fis list-target-resource-types.",
                         owner, target ? text_or(target->resource_type, "") : "");
         return;
     }
-    if (!selection_read(target->selection_mode, &selection))
+    if (!selection_parse(target->selection_mode, &selection))
         check_parameter(check,
-                        "The selectionMode of the %s has to be ALL, COUNT(n), or PERCENT(n) with n "
+                        "The selectionMode of the %s must be ALL, COUNT(n), or PERCENT(n) with n "
                         "from 1 to 100.",
                         owner);
-    check_count(check, "resourceArns", target->n_resource_arns, ARNS_MOST);
+    check_count(check, "resourceArns", target->n_resource_arns, ARNS_MAX);
     check_count(check, "resourceTags", target->n_resource_tags, LIMIT_TAGS);
-    check_count(check, "filters", target->n_filters, FILTERS_MOST);
+    check_count(check, "filters", target->n_filters, FILTERS_MAX);
     if (target->n_resource_arns > 0 && target->n_resource_tags > 0)
         check_parameter(check, "The %s has both resourceArns and resourceTags: remove one.", owner);
     if (type->kind == RESOURCE_FOREIGN)
@@ -126,7 +125,7 @@ static void check_action(struct check *check, const char *name, const Fis__Templ
     if (!type) {
         check_parameter(check,
                         "The %s has the actionId \"" QUOTED
-                        "\", which is not supported: aws fis list-actions.",
+                        "\", which is not supported: see aws fis list-actions.",
                         owner, action ? text_or(action->action_id, "") : "");
         return;
     }
@@ -143,7 +142,7 @@ static void check_action(struct check *check, const char *name, const Fis__Templ
         check_parameters(check, owner, type->parameters, action->parameters, action->n_parameters);
 }
 
-/* The index of the first action of this name; n_actions: there is none. */
+/* Return the index of the first action with this name, or n_actions. */
 static size_t action_index(const Fis__ExperimentTemplate *template, const char *name)
 {
     size_t i = 0;
@@ -173,9 +172,9 @@ static void check_stop_condition(struct check *check, const Fis__StopCondition *
     const char *value = text_or(condition->value, NULL);
 
     if (text_same(condition->source, SOURCE_ALARM)
-            ? !value || !alarm_of_arn(value)
+            ? !value || !alarm_name_from_arn(value)
             : !text_same(condition->source, SOURCE_NONE) || value)
-        check_parameter(check, "Each of stopConditions has to have the source aws:cloudwatch:alarm "
+        check_parameter(check, "Each of stopConditions must have the source aws:cloudwatch:alarm "
                                "and an alarm's ARN as its value, or the source none and no value.");
 }
 
@@ -186,7 +185,7 @@ static void check_logging(struct check *check, const Fis__LogConfiguration *logg
         logs && logs->log_group_arn ? log_group_of(logs->log_group_arn) : NULL;
 
     if (logs && !group)
-        check_parameter(check, "logGroupArn has to be the ARN of a log group.");
+        check_parameter(check, "logGroupArn must be the ARN of a log group.");
     check_range(check, "logSchemaVersion", logging->has_log_schema_version,
                 logging->log_schema_version, 1, 2);
 }
@@ -197,18 +196,17 @@ static void check_options(struct check *check, const Fis__TemplateOptions *optio
 
     if (options->account_targeting && !text_same(options->account_targeting, SINGLE_ACCOUNT))
         check_parameter(check,
-                        "accountTargeting has to be single-account: a cluster has one account.");
+                        "accountTargeting must be single-account: a cluster has one account.");
     if (mode && !text_same(mode, EMPTY_FAILS) && !text_same(mode, EMPTY_SKIPS))
-        check_parameter(check, "emptyTargetResolutionMode has to be fail or skip.");
+        check_parameter(check, "emptyTargetResolutionMode must be fail or skip.");
 }
 
 static void check_role(struct check *check, const char *arn)
 {
     struct iam_arn parts;
 
-    if (!arn || !iam_arn_read(arn, "role", &parts))
-        check_parameter(check,
-                        "roleArn has to be the ARN of the role as which the experiment acts.");
+    if (!arn || !iam_arn_parse(arn, "role", &parts))
+        check_parameter(check, "roleArn must be the ARN of the role that the experiment assumes.");
 }
 
 void check_template_members(struct check *check, const Fis__ExperimentTemplate *template)
@@ -228,7 +226,7 @@ void check_template_members(struct check *check, const Fis__ExperimentTemplate *
     check_fis_tags(check, template->tags, template->n_tags);
 }
 
-/* ---- what the members say of each other */
+/* ---- references between members */
 
 static void check_references(struct check *check, const Fis__ExperimentTemplate *template,
                              const Fis__NamedTemplateAction *named)
@@ -243,7 +241,8 @@ static void check_references(struct check *check, const Fis__ExperimentTemplate 
                         "The action %s has the target \"" QUOTED "\", which is not in targets.",
                         named->name, name);
     else if (needed && !text_same(target->resource_type, needed))
-        check_parameter(check, "The action %s needs a target of the type %s, and %s is of %s.",
+        check_parameter(check,
+                        "The action %s needs a target of the type %s, but %s has the type %s.",
                         named->name, needed, name, target->resource_type);
     for (size_t i = 0; i < action->n_start_after; i++)
         if (action_index(template, action->start_after[i]) == template->n_actions)
@@ -252,7 +251,8 @@ static void check_references(struct check *check, const Fis__ExperimentTemplate 
                 named->name, action->start_after[i]);
 }
 
-/* Each round starts one more action at least, unless they wait for each other. */
+/* Detect cycles in startAfter. Each round starts at least one more action, unless the remaining
+ * ones wait for each other. */
 static void check_order(struct check *check, const Fis__ExperimentTemplate *template)
 {
     bool starts[FIS_ACTIONS] = {false};
@@ -270,7 +270,7 @@ static void check_order(struct check *check, const Fis__ExperimentTemplate *temp
     }
     for (size_t i = 0; i < template->n_actions; i++)
         if (!starts[i])
-            check_parameter(check, "The action %s would never start: startAfter goes in a circle.",
+            check_parameter(check, "The action %s would never start: startAfter has a cycle.",
                             template->actions[i]->name);
 }
 

@@ -1,5 +1,5 @@
-/* What IAM's operations need of policies: the user, group, role or managed policy that a request
- * names, by its whole ARN. */
+/* The permissions that IAM operations need: the user, group, role or managed policy that a request
+ * names, by its full ARN. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,38 +13,41 @@
 #include "server/api/operator/tables.h"
 #include "server/api/text.h"
 
-/* A managed policy is found by its name in any case, and whatever account its ARN names. */
-static int policy_arn(struct access *access, const char *asked, const char **out)
+/* Get a managed policy's canonical ARN. The lookup ignores the case of the name and the account in
+ * the ARN. */
+static int policy_arn(struct access *access, const char *requested, const char **out)
 {
     scope(managed_policy_record_free) State__ManagedPolicy *record = NULL;
-    scope(text_free) char *own = NULL;
-    int r = asked ? table_managed_policy_by_arn(access->txn, asked, &record) : TABLE_ABSENT;
+    scope(text_free) char *canonical = NULL;
+    int r = requested ? table_managed_policy_by_arn(access->txn, requested, &record) : TABLE_ABSENT;
 
     if (r < 0)
         return err_up(r);
-    own = r == 0 ? managed_policy_arn(access->settings, record) : mem_string(asked ? asked : "");
-    *out = *own ? access_text(access, "%s", own) : NULL;
+    canonical = r == 0 ? managed_policy_arn(access->settings, record)
+                       : mem_string(requested ? requested : "");
+    *out = *canonical ? access_text(access, "%s", canonical) : NULL;
     return 0;
 }
 
-/* Who may make or change users only within a boundary must not leave it out, or take it away. */
+/* Set the iam:PermissionsBoundary key. A caller that may only create or change users within a
+ * boundary must not be able to omit or remove it. */
 static int put_boundary(struct access *access, struct access_need *need,
                         const State__Identity *record)
 {
-    const char *asked;
-    int r = policy_arn(access, access_member(access, "permissions_boundary"), &asked);
+    const char *requested;
+    int r = policy_arn(access, access_member(access, "permissions_boundary"), &requested);
 
     if (r < 0)
         return err_up(r);
-    if (asked)
-        access_key(access, need, "iam:PermissionsBoundary", asked);
+    if (requested)
+        access_key(access, need, "iam:PermissionsBoundary", requested);
     else if (record && *record->boundary)
         access_key(access, need, "iam:PermissionsBoundary",
                    access_text(access, "%s", record->boundary));
     return 0;
 }
 
-/* Who renames or moves somebody needs the right to what he is called then, too. */
+/* Renaming or moving an identity also needs permission on its new ARN. */
 static void need_new_name(struct access *access, const State__Identity *record)
 {
     const char *name =
@@ -56,7 +59,7 @@ static void need_new_name(struct access *access, const State__Identity *record)
             access,
             access_need(access,
                         access_text(access, "arn:aws:iam::%s:%s%s%s", access->settings->account,
-                                    identity_word(record->kind), text_or(path, record->path),
+                                    identity_kind_name(record->kind), text_or(path, record->path),
                                     text_or(name, record->name))),
             record);
 }
@@ -69,7 +72,7 @@ static int need_identity(struct access *access, const struct iam_subject *subjec
     scope(text_free) char *arn =
         r == 0 ? identity_arn(access->settings, record)
                : mem_format("arn:aws:iam::%s:%s%s%s", access->settings->account,
-                            identity_word(subject->kind), path ? path : "/", subject->name);
+                            identity_kind_name(subject->kind), path ? path : "/", subject->name);
     const char *policy = NULL;
     struct access_need *need;
 
@@ -86,15 +89,15 @@ static int need_identity(struct access *access, const struct iam_subject *subjec
     return err_up(put_boundary(access, need, record));
 }
 
-static int need_policy(struct access *access, const char *asked)
+static int need_policy(struct access *access, const char *requested)
 {
     scope(managed_policy_record_free) State__ManagedPolicy *record = NULL;
     struct access_need *need;
     const char *arn;
-    int r = policy_arn(access, asked, &arn);
+    int r = policy_arn(access, requested, &arn);
 
     if (r == 0)
-        r = table_managed_policy_by_arn(access->txn, asked, &record);
+        r = table_managed_policy_by_arn(access->txn, requested, &record);
     if (r < 0)
         return err_up(r);
     need = access_need(access, arn);
@@ -103,19 +106,19 @@ static int need_policy(struct access *access, const char *asked)
     return 0;
 }
 
-/* The user, group or role of an ARN; its name stays NULL for any other text. */
+/* Return the user, group or role in an ARN. The name is NULL for any other string. */
 static struct iam_subject subject_of_arn(const char *arn)
 {
     struct iam_arn parts;
 
     for (State__IdentityKind kind = STATE__IDENTITY_KIND__IDENTITY_USER;
          kind <= STATE__IDENTITY_KIND__IDENTITY_ROLE; kind++)
-        if (iam_arn_read(arn, identity_word(kind), &parts))
+        if (iam_arn_parse(arn, identity_kind_name(kind), &parts))
             return (struct iam_subject){kind, parts.name};
     return (struct iam_subject){0};
 }
 
-/* The user who has this key, if there is one. */
+/* Find the user that owns this access key, if any. */
 static int subject_of_key(struct access *access, const char *id, struct iam_subject *out)
 {
     State__AccessKey *key;
@@ -130,7 +133,7 @@ static int subject_of_key(struct access *access, const char *id, struct iam_subj
     return 0;
 }
 
-/* Who puts a user into a group has to be allowed to change the group. */
+/* Find the request's subject. Adding a user to a group needs permission on the group. */
 static int find_subject(struct access *access, struct iam_subject *out)
 {
     const char *group = access_member(access, "group_name");

@@ -1,4 +1,5 @@
-/* Checks IAM's tables: what a record names is there, and can be deleted only after it. */
+/* Checks IAM's tables: everything that a record references must exist for as long as the record
+ * does. */
 #include <string.h>
 
 #include "server/api/iam/api.h"
@@ -7,14 +8,15 @@
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables_check_internal.h"
 
-/* AWS's policies are in the program; another version may lack some. */
+/* AWS-managed policies are compiled in, and another version may lack some, so they are not
+ * checked. */
 static int check_policy(struct tables_check *c, const State__Identity *record, const char *arn)
 {
     scope(managed_policy_record_free) State__ManagedPolicy *policy = NULL;
     int r = is_aws_policy(arn) ? 0 : table_managed_policy_by_arn(c->txn, arn, &policy);
 
-    return r > 0 ? check_differs(c, "%s %s: there is no policy %s", identity_word(record->kind),
-                                 record->name, arn)
+    return r > 0 ? check_differs(c, "%s %s: there is no policy %s",
+                                 identity_kind_name(record->kind), record->name, arn)
                  : err_up(r);
 }
 
@@ -44,9 +46,9 @@ static int each_policy(void *context, const State__ManagedPolicy *record)
 
     for (size_t i = 0; i < record->n_versions; i++)
         defaults += record->versions[i]->number == record->default_version;
-    return defaults == 1 ? 0
-                         : check_differs(context, "policy %s: its default version is not there",
-                                         record->name);
+    return defaults == 1
+               ? 0
+               : check_differs(context, "policy %s: its default version is missing", record->name);
 }
 
 static int each_key(void *context, const State__AccessKey *key)

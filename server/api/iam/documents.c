@@ -35,10 +35,10 @@ char *document_encoded(const char *document)
 
 uint32_t version_number(const char *id)
 {
-    enum { DIGITS_MOST = 9 };
+    enum { DIGITS_MAX = 9 };
     size_t digits = *id == 'v' ? strspn(id + 1, "0123456789") : 0;
 
-    return digits > 0 && digits <= DIGITS_MOST && !id[1 + digits] && id[1] != '0'
+    return digits > 0 && digits <= DIGITS_MAX && !id[1 + digits] && id[1] != '0'
                ? (uint32_t)strtoul(id + 1, NULL, 10)
                : 0;
 }

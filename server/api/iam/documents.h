@@ -1,17 +1,17 @@
 /*
- * Documents of policies as texts, and the names of their versions. server/policy parses them.
+ * Helpers for policy document strings and version ids. server/policy parses the documents.
  */
 #pragma once
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* The number of characters without white space. */
+/* Count the characters, excluding whitespace. */
 size_t document_chars(const char *document);
 
-/* A document as IAM answers it: each byte but letters, digits and -._~ is percent-encoded. Gives.
- */
+/* Percent-encode a document as IAM returns it: every byte except letters, digits and -._~. The
+ * caller frees the result. */
 char *document_encoded(const char *document);
 
-/* The number in "v3"; 0: it names no version. */
+/* Return the number in a version id such as "v3", or 0 if the id is invalid. */
 uint32_t version_number(const char *id);

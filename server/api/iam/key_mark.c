@@ -7,14 +7,14 @@
 
 enum { MARK_CHARS = 4, BITS = 5 };
 
-/* The signs that an id should end with. */
+/* Compute the characters that an id should end with. */
 static void mark_of(const char *id, char out[MARK_CHARS])
 {
-    static const char signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+    static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     uint32_t sum = crc32c(0, id, ACCESS_KEY_ID_CHARS - MARK_CHARS);
 
     for (size_t i = 0; i < MARK_CHARS; i++, sum >>= BITS)
-        out[i] = signs[sum & ((1 << BITS) - 1)];
+        out[i] = alphabet[sum & ((1 << BITS) - 1)];
 }
 
 void key_mark(char *id)

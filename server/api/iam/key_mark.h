@@ -1,13 +1,14 @@
 /*
- * The mark in the ids of users' access keys: their last four signs follow from the others.
+ * The mark in the ids of users' access keys: the last four characters are a checksum of the others.
  *
- * By it a manager tells keys that Cais made from those of AWS that people have at hand, also before
- * it has heard of one, and after one was deleted. Where any key is taken, ours still have to count.
+ * It lets a manager distinguish keys that Cais issued from AWS keys that people have configured,
+ * even before it has learned of a key or after the key was deleted. In a cluster that accepts any
+ * key, Cais's own keys must still be enforced.
  */
 #pragma once
 
 #include <stdbool.h>
 
-/* Put the mark into an id of ACCESS_KEY_ID_CHARS signs. */
+/* Write the mark into an id of ACCESS_KEY_ID_CHARS characters. */
 void key_mark(char *id);
 bool key_is_marked(const char *id);

@@ -1,8 +1,8 @@
 /*
- * Service-linked roles: those that AWS's services use in its own cloud. Here nothing needs them,
- * but scripts and Terraform make them before the first cluster.
+ * Service-linked roles, which AWS services use in AWS. Nothing in Cais needs them, but scripts and
+ * Terraform create them before the first cluster.
  *
- * Apply reads this: a further service needs a level (proto/level/level.h).
+ * Apply reads this list, so adding a service needs a new level (proto/level/level.h).
  */
 #pragma once
 
@@ -10,12 +10,13 @@
 
 #include "proto/state.pb-c.h"
 
-/* Their paths are below this one: "/aws-service-role/ecs.amazonaws.com/". */
+/* The prefix of their paths, as in "/aws-service-role/ecs.amazonaws.com/". */
 #define LINKED_ROLE_PATH "/aws-service-role/"
 
-/* The name of a service's role: "AWSServiceRoleForECS". Static; NULL: it has none here. */
+/* Return the static name of a service's role, such as "AWSServiceRoleForECS", or NULL if Cais has
+ * none for it. */
 const char *linked_role_of(const char *service);
-/* By index from 0; NULL: there are no more. */
+/* Return the service at `index`, or NULL past the end. */
 const char *linked_role_service(size_t index);
 
 bool is_linked_role(const State__Identity *record);

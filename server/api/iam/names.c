@@ -5,7 +5,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 
-const char *identity_word(State__IdentityKind kind)
+const char *identity_kind_name(State__IdentityKind kind)
 {
     switch (kind) {
     case STATE__IDENTITY_KIND__IDENTITY_USER:
@@ -25,7 +25,7 @@ static char *arn_of(const State__Settings *settings, const char *kind, const cha
 
 char *identity_arn(const State__Settings *settings, const State__Identity *record)
 {
-    return arn_of(settings, identity_word(record->kind), record->path, record->name);
+    return arn_of(settings, identity_kind_name(record->kind), record->path, record->name);
 }
 
 char *managed_policy_arn(const State__Settings *settings, const State__ManagedPolicy *record)
@@ -33,12 +33,13 @@ char *managed_policy_arn(const State__Settings *settings, const State__ManagedPo
     return arn_of(settings, "policy", record->path, record->name);
 }
 
-bool iam_arn_read(const char *arn, const char *kind, struct iam_arn *out)
+bool iam_arn_parse(const char *arn, const char *kind, struct iam_arn *out)
 {
-    const char *behind = arn ? arn_behind(arn, "iam") : NULL;
-    const char *path = behind ? strchr(behind, '/') : NULL;
+    const char *resource = arn ? arn_resource_part(arn, "iam") : NULL;
+    const char *path = resource ? strchr(resource, '/') : NULL;
 
-    if (!path || (size_t)(path - behind) != strlen(kind) || memcmp(behind, kind, strlen(kind)) != 0)
+    if (!path || (size_t)(path - resource) != strlen(kind) ||
+        memcmp(resource, kind, strlen(kind)) != 0)
         return false;
     out->path = path;
     out->name = strrchr(path, '/') + 1;
@@ -48,16 +49,16 @@ bool iam_arn_read(const char *arn, const char *kind, struct iam_arn *out)
 
 bool is_aws_policy(const char *arn)
 {
-    static const char begin[] = "arn:aws:iam::aws:";
+    static const char prefix[] = "arn:aws:iam::aws:";
 
-    return strncmp(arn, begin, strlen(begin)) == 0;
+    return strncmp(arn, prefix, strlen(prefix)) == 0;
 }
 
-char *policy_arn_here(const State__Settings *settings, const char *arn)
+char *policy_arn_in_account(const State__Settings *settings, const char *arn)
 {
     struct iam_arn parts;
 
-    if (!iam_arn_read(arn, "policy", &parts) || is_aws_policy(arn))
+    if (!iam_arn_parse(arn, "policy", &parts) || is_aws_policy(arn))
         return mem_string(arn ? arn : "");
     return mem_format("arn:aws:iam::%s:policy%s", settings->account, parts.path);
 }

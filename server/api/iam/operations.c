@@ -5,27 +5,27 @@
     &identity_api, "iam." #Name, &iam__##name##_request__descriptor,                               \
         &iam__##name##_response__descriptor, validate_iam
 
-/* Of a change, one that adds to the state, and a read. */
+/* Table rows for a change, a change that grows the state, and a read. */
 #define CHANGE(Name, name)                                                                         \
     {                                                                                              \
-        OPERATION(Name, name), render_managed, .way = OPERATION_CHANGES,                           \
+        OPERATION(Name, name), render_managed, .kind = OPERATION_CHANGES,                          \
                                                .build = build_change_identity                      \
     }
 #define CREATION(Name, name)                                                                       \
     {                                                                                              \
-        OPERATION(Name, name), render_managed, .way = OPERATION_CHANGES, .grows = true,            \
+        OPERATION(Name, name), render_managed, .kind = OPERATION_CHANGES, .grows = true,           \
                                                .build = build_change_identity                      \
     }
 #define READ(Name, name, render)                                                                   \
     {                                                                                              \
-        OPERATION(Name, name), render, .way = OPERATION_READS                                      \
+        OPERATION(Name, name), render, .kind = OPERATION_READS                                     \
     }
 
 #define SIMULATION(Name, name)                                                                     \
     {                                                                                              \
         &identity_api, "iam." #Name, &iam__##name##_request__descriptor,                           \
             &iam__##name##_response__descriptor, validate_simulation, render_simulation,           \
-            .way = OPERATION_READS                                                                 \
+            .kind = OPERATION_READS                                                                \
     }
 
 static const struct operation operations[] = {
@@ -48,7 +48,7 @@ static const struct operation operations[] = {
     CHANGE(DeleteServiceLinkedRole, delete_service_linked_role),
     CREATION(AddUserToGroup, add_user_to_group),
     CHANGE(RemoveUserFromGroup, remove_user_from_group),
-    {OPERATION(CreateAccessKey, create_access_key), render_managed, .way = OPERATION_CHANGES,
+    {OPERATION(CreateAccessKey, create_access_key), render_managed, .kind = OPERATION_CHANGES,
      .grows = true, .build = build_change_identity, .prepare = prepare_user_key},
     CHANGE(UpdateAccessKey, update_access_key),
     CHANGE(DeleteAccessKey, delete_access_key),

@@ -7,7 +7,7 @@
 #include "server/api/iam/quotas.h"
 #include "server/api/iam/request.h"
 
-/* Its requests' type names a list. */
+/* A list is identified by its request type. */
 static const char *listing_of(const struct iam_page *page)
 {
     return ((const ProtobufCMessage *)page->render->request)->descriptor->name;
@@ -17,18 +17,18 @@ int iam_page_begin(struct iam_page *page, struct render *render)
 {
     const char *marker = iam_text(render->request, "marker");
     const ProtobufCMessage *request = render->request;
-    const ProtobufCFieldDescriptor *most =
+    const ProtobufCFieldDescriptor *max_items =
         protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "max_items");
     size_t len = 0;
 
     *page = (struct iam_page){.render = render, .left = IAM_PAGE};
-    if (message_const_member(request, protobuf_c_boolean, most->quantifier_offset))
-        page->left = (size_t)message_const_member(request, int32_t, most->offset);
+    if (message_const_member(request, protobuf_c_boolean, max_items->quantifier_offset))
+        page->left = (size_t)message_const_member(request, int32_t, max_items->offset);
     if (marker && *marker &&
         (page_position(listing_of(page), marker, (uint8_t *)page->after, &len) != 0 ||
          strlen(page->after) > LIMIT_NAME_CHARS))
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                             "Marker is none of this list.");
+                             "Marker is not valid for this list.");
     return 0;
 }
 
@@ -40,7 +40,7 @@ void iam_page_end(struct iam_page *page)
                      page_token(listing_of(page), (struct bytes){page->last, strlen(page->last)}));
 }
 
-bool iam_page_takes(struct iam_page *page, const char *key)
+bool iam_page_accept(struct iam_page *page, const char *key)
 {
     if (page->left == 0) {
         page->more = true;
@@ -51,9 +51,9 @@ bool iam_page_takes(struct iam_page *page, const char *key)
     return true;
 }
 
-bool iam_page_shows(struct iam_page *page, const char *key)
+bool iam_page_accept_sorted(struct iam_page *page, const char *key)
 {
-    return strcmp(key, page->after) > 0 && iam_page_takes(page, key);
+    return strcmp(key, page->after) > 0 && iam_page_accept(page, key);
 }
 
 void iam_page_range(struct iam_page *page, size_t count, size_t *out_from, size_t *out_to)

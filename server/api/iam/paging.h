@@ -1,5 +1,5 @@
 /*
- * Pages of IAM's lists: MaxItems, Marker and IsTruncated, which is always there.
+ * Pagination of IAM lists: MaxItems, Marker and IsTruncated, which is always present.
  */
 #pragma once
 
@@ -8,22 +8,25 @@
 
 struct iam_page {
     struct render *render;
-    char after[PAGE_POSITION_MAX + 1]; /* What the page before ended with; "": it is the first. */
+    /* The last key of the previous page; "" on the first page. */
+    char after[PAGE_POSITION_MAX + 1];
     char last[PAGE_POSITION_MAX + 1];
-    size_t left; /* Room. */
+    size_t left; /* Remaining capacity. */
     bool more;
 };
 
 int iam_page_begin(struct iam_page *page, struct render *render);
-/* Sets the response's IsTruncated and Marker. */
+/* Set the response's IsTruncated and Marker. */
 void iam_page_end(struct iam_page *page);
 
-/* Is there room for another? Then it counts as shown, and `key` says where the next page begins. */
-bool iam_page_takes(struct iam_page *page, const char *key);
+/* Count an item and return true, or return false if the page is full. `key` marks where the next
+ * page starts. */
+bool iam_page_accept(struct iam_page *page, const char *key);
 
-/* The same for a record's own list, whose items are offered in the order of their keys: false also
- * for those of the pages before. So items may be deleted between two pages. */
-bool iam_page_shows(struct iam_page *page, const char *key);
+/* Like iam_page_accept(), for a record's own list, whose items must be offered in key order. Also
+ * return false for items of earlier pages, so items can be deleted between two pages. */
+bool iam_page_accept_sorted(struct iam_page *page, const char *key);
 
-/* Which items of a list that never changes are on the page: from *out_from to before *out_to. */
+/* Compute the page's range in a list that never changes: from *out_from up to, but excluding,
+ * *out_to. */
 void iam_page_range(struct iam_page *page, size_t count, size_t *out_from, size_t *out_to);

@@ -8,15 +8,15 @@
 #include "server/api/iam/names.h"
 #include "server/policy/managed.h"
 
-struct principal *principal_share(struct principal *principal)
+struct principal *principal_ref(struct principal *principal)
 {
-    atomic_fetch_add(&principal->owners, 1);
+    atomic_fetch_add(&principal->ref_count, 1);
     return principal;
 }
 
 void principal_free(struct principal *principal)
 {
-    if (!principal || atomic_fetch_sub(&principal->owners, 1) > 1)
+    if (!principal || atomic_fetch_sub(&principal->ref_count, 1) > 1)
         return;
     for (size_t i = 0; i < principal->policy_count; i++) {
         policy_free((struct policy *)(uintptr_t)principal->policies[i].policy);
@@ -29,12 +29,12 @@ void principal_free(struct principal *principal)
         free(principal->keys[i]);
     free(principal->keys);
     free(principal->arn);
-    free(principal->unread);
+    free(principal->unparsed);
     identity_record_free(principal->record);
     free(principal);
 }
 
-/* ---- the keys that policies name */
+/* ---- the condition keys that policies use */
 
 static void add_key(void *context, const char *key)
 {
@@ -76,18 +76,18 @@ int managed_policy_document(struct txn *txn, const char *arn, char **out)
     return 0;
 }
 
-/* A policy that cannot be parsed is noted in principal->unread. */
+/* Parse a policy, recording any failure in principal->unparsed. */
 static struct policy *parse(struct principal *principal, const char *name, const char *document)
 {
     struct policy *policy = NULL;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
 
-    if (policy_parse((struct bytes){document, strlen(document)}, POLICY_IDENTITY, &policy, &why) ==
-        0)
+    if (policy_parse((struct bytes){document, strlen(document)}, POLICY_IDENTITY, &policy,
+                     &error) == 0)
         policy_each_key(policy, add_key, principal);
-    if (policy || principal->unread)
+    if (policy || principal->unparsed)
         return policy;
-    principal->unread = mem_format("%s: %s", name, why);
+    principal->unparsed = mem_format("%s: %s", name, error);
     return NULL;
 }
 
@@ -103,20 +103,20 @@ static void add(struct principal *principal, const char *name, const char *docum
         (struct policy_named){policy, mem_string(name)};
 }
 
-/* ---- whose they are */
+/* ---- collecting an identity's policies */
 
-static int add_all(struct principal *principal, struct txn *txn, const State__Identity *of)
+static int add_all(struct principal *principal, struct txn *txn, const State__Identity *identity)
 {
-    for (size_t i = 0; i < of->n_policies; i++)
-        add(principal, of->policies[i]->name, of->policies[i]->document);
-    for (size_t i = 0; i < of->n_attached_policies; i++) {
+    for (size_t i = 0; i < identity->n_policies; i++)
+        add(principal, identity->policies[i]->name, identity->policies[i]->document);
+    for (size_t i = 0; i < identity->n_attached_policies; i++) {
         scope(text_free) char *document = NULL;
-        int r = managed_policy_document(txn, of->attached_policies[i], &document);
+        int r = managed_policy_document(txn, identity->attached_policies[i], &document);
 
         if (r < 0)
             return err_up(r);
         if (document)
-            add(principal, of->attached_policies[i], document);
+            add(principal, identity->attached_policies[i], document);
     }
     return 0;
 }
@@ -137,7 +137,7 @@ static int add_groups(struct principal *principal, struct txn *txn)
     return 0;
 }
 
-/* A boundary that is gone allows nothing, as an empty one does. */
+/* A deleted boundary allows nothing, like an empty one. */
 static int add_boundary(struct principal *principal, struct txn *txn)
 {
     const char *arn = principal->record->boundary;
@@ -149,8 +149,8 @@ static int add_boundary(struct principal *principal, struct txn *txn)
     principal->boundary.policy = document ? parse(principal, arn, document) : NULL;
     if (principal->boundary.policy)
         principal->boundary.name = mem_string(arn);
-    else if (!principal->unread)
-        principal->unread = mem_format("%s: it is the permissions boundary, and is gone", arn);
+    else if (!principal->unparsed)
+        principal->unparsed = mem_format("%s: it is the permissions boundary, and is gone", arn);
     return 0;
 }
 
@@ -160,7 +160,7 @@ int principal_read(struct txn *txn, const State__Settings *settings, State__Iden
     scope(principal_free) struct principal *principal = mem_new(struct principal);
     int r = table_identity(txn, kind, name, &principal->record);
 
-    atomic_init(&principal->owners, 1);
+    atomic_init(&principal->ref_count, 1);
     principal->keys = mem_new_array(char *, 1);
     if (r != 0)
         return r < 0 ? err_up(r) : r;

@@ -1,8 +1,8 @@
 /*
- * A user or role with the policies that apply to it, parsed: what calls are judged by.
+ * A user or role with the parsed policies that apply to it. Calls are authorized against this.
  *
- * It holds as long as table_identity_version() says the same. Immutable, so that any number of
- * threads may judge by it.
+ * It is valid as long as table_identity_version() is unchanged. It is immutable, so any number of
+ * threads may use it.
  */
 #pragma once
 
@@ -12,30 +12,30 @@
 #include "server/policy/policy.h"
 
 struct principal {
-    atomic_uint owners;
+    atomic_uint ref_count;
     State__Identity *record;
-    char *arn; /* The user's or role's. */
+    char *arn; /* The ARN of the user or role. */
     uint64_t version;
-    struct policy_named *policies; /* Its own, those attached to it, and those of its groups. */
+    struct policy_named *policies; /* Inline, attached and group policies. */
     size_t policy_count;
-    struct policy_named boundary; /* .policy NULL: none. */
-    char **keys;                  /* The condition keys that these policies name. */
+    struct policy_named boundary; /* .policy is NULL if there is no boundary. */
+    char **keys;                  /* The condition keys that these policies use. */
     size_t key_count;
-    /* A policy that this program does not understand, though another version took it. Nothing may
-     * be allowed by what is left: it may have denied that. NULL: there is none. */
-    char *unread;
+    /* Describes a policy that this version cannot parse although another version accepted it, or is
+     * NULL. If set, nothing may be allowed, because that policy might deny it. */
+    char *unparsed;
 };
 
-/* Outcomes as table_identity(). Gives *out. */
+/* Load a principal. Returns the same outcomes as table_identity(). The caller frees *out. */
 int principal_read(struct txn *txn, const State__Settings *settings, State__IdentityKind kind,
                    const char *name, struct principal **out);
-/* Another owner, who has to free it as well. Returns principal. */
-struct principal *principal_share(struct principal *principal);
-/* The last owner's call frees it. NULL is fine. */
+/* Add a reference, which must also be freed, and return `principal`. */
+struct principal *principal_ref(struct principal *principal);
+/* Drop a reference, and free the principal with the last one. Accepts NULL. */
 void principal_free(struct principal *principal);
 
-/* The document of a managed policy, AWS's or Cais's own, in its default version. Gives;
- * NULL: there is none of this ARN. */
+/* Get the default version's document of an AWS-managed or customer-managed policy. *out is NULL if
+ * no policy has this ARN. The caller frees *out. */
 int managed_policy_document(struct txn *txn, const char *arn, char **out);
 
 SCOPED(struct principal *, principal_free);

@@ -1,4 +1,5 @@
-/* Answers questions about users, groups, roles and access keys. Apply answers the changes. */
+/* Renders the reads of users, groups, roles and access keys. Apply builds the responses to
+ * changes. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,13 +22,13 @@ int read_identity(struct render *render, State__Identity **out)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION, NO_USER);
     r = table_identity(render->txn, subject.kind, name, out);
     return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, NO_IDENTITY,
-                                 identity_word(subject.kind), name)
+                                 identity_kind_name(subject.kind), name)
                  : err_up(r);
 }
 
-/* ---- one */
+/* ---- single identities */
 
-/* The operator, who is in no table: as GetCallerIdentity tells of him. */
+/* Describe the operator, who is not in any table, consistently with GetCallerIdentity. */
 static Iam__User *operator_new(const struct render *render)
 {
     const struct caller *caller = render->caller;
@@ -35,7 +36,7 @@ static Iam__User *operator_new(const struct render *render)
     Iam__User *user = mem_new(Iam__User);
 
     iam__user__init(user);
-    SET(user, create_date, 0); /* Not known, but clients require it. */
+    SET(user, create_date, 0); /* Unknown, but clients require it. */
     user->user_id = mem_string(*caller->key ? caller->key : account);
     user->arn = *caller->key ? mem_format("arn:aws:iam::%s:user/%s", account, caller->name)
                              : mem_format("arn:aws:iam::%s:root", account);
@@ -74,12 +75,12 @@ int render_get_role(struct render *render)
     return 0;
 }
 
-/* ---- many, in the order of their names */
+/* ---- listings, in name order */
 
 struct listing_of_kind {
     struct iam_page page;
-    const char *prefix; /* Of their paths. */
-    const char *group;  /* Its members alone; NULL: all. */
+    const char *prefix; /* Path prefix. */
+    const char *group;  /* List only this group's members; NULL for all. */
 };
 
 static bool is_member(const State__Identity *user, const char *group)
@@ -97,8 +98,8 @@ static int list_one(void *context, const State__Identity *record)
 
     if (strncmp(record->path, listing->prefix, strlen(listing->prefix)) != 0 ||
         (listing->group && !is_member(record, listing->group)))
-        return WALK_ON;
-    if (!iam_page_takes(&listing->page, record->name))
+        return WALK_CONTINUE;
+    if (!iam_page_accept(&listing->page, record->name))
         return WALK_STOP;
     if (record->kind == STATE__IDENTITY_KIND__IDENTITY_USER)
         iam_add(render->response, "users", describe_user(render->settings, record));
@@ -106,7 +107,7 @@ static int list_one(void *context, const State__Identity *record)
         iam_add(render->response, "groups", describe_group(render->settings, record));
     else
         iam_add(render->response, "roles", describe_role(render->settings, record));
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int list_kind(struct render *render, State__IdentityKind kind, const char *group)
@@ -149,7 +150,7 @@ int render_get_group(struct render *render)
     return render_up(list_kind(render, STATE__IDENTITY_KIND__IDENTITY_USER, record->name));
 }
 
-static int by_text(const void *one, const void *other)
+static int compare_strings(const void *one, const void *other)
 {
     return strcmp(*(char *const *)one, *(char *const *)other);
 }
@@ -165,11 +166,11 @@ int render_list_groups_for_user(struct render *render)
     if (r != 0)
         return render_up(r);
     if (user->n_groups > 0)
-        qsort(user->groups, user->n_groups, sizeof *user->groups, by_text);
+        qsort(user->groups, user->n_groups, sizeof *user->groups, compare_strings);
     for (size_t i = 0; i < user->n_groups; i++) {
         scope(identity_record_free) State__Identity *group = NULL;
 
-        if (iam_page_shows(&page, user->groups[i]))
+        if (iam_page_accept_sorted(&page, user->groups[i]))
             r = table_identity(render->txn, STATE__IDENTITY_KIND__IDENTITY_GROUP, user->groups[i],
                                &group);
         if (r < 0)
@@ -198,7 +199,7 @@ int render_tags(struct render *render, Secrets__Tag **tags, size_t count)
     if (count > 0)
         qsort(tags, count, sizeof *tags, by_key);
     for (size_t i = 0; i < count; i++)
-        if (iam_page_shows(&page, tags[i]->key))
+        if (iam_page_accept_sorted(&page, tags[i]->key))
             iam_add(render->response, "tags", message_copy(&tags[i]->base));
     iam_page_end(&page);
     return 0;
@@ -225,7 +226,7 @@ static int list_key(void *context, const State__AccessKey *key)
     Iam__AccessKeyMetadata *out;
 
     if (strcasecmp(key->user, keys->user) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     out = mem_new(Iam__AccessKeyMetadata);
     iam__access_key_metadata__init(out);
     out->user_name = mem_string(key->user);
@@ -233,7 +234,7 @@ static int list_key(void *context, const State__AccessKey *key)
     out->status = mem_string(key->inactive ? "Inactive" : "Active");
     SET(out, create_date, (int64_t)key->created_ms);
     iam_add(keys->response, "access_key_metadata", out);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int render_list_user_keys(struct render *render)
@@ -245,12 +246,13 @@ int render_list_user_keys(struct render *render)
     if (r != 0)
         return render_up(r);
     keys.user = user->name;
-    iam_set_bool(render->response, "is_truncated", false); /* Nobody has more than a page. */
+    /* A user's keys always fit on one page. */
+    iam_set_bool(render->response, "is_truncated", false);
     return err_up(table_access_keys(render->txn, list_key, &keys));
 }
 
-/* Nobody notes when keys are used, since that would be a change of the state: each answer is that
- * of a key that never was. */
+/* Key use is not recorded, because that would change the replicated state. Every key is reported as
+ * never used. */
 int render_key_last_used(struct render *render)
 {
     const Iam__GetAccessKeyLastUsedRequest *request = render->request;
@@ -274,7 +276,7 @@ int render_key_last_used(struct render *render)
     return 0;
 }
 
-/* ---- what there is none of, and is asked for before a user or role is deleted */
+/* ---- resources that Cais does not have, but that clients list before deleting a user or role */
 
 int render_none(struct render *render)
 {
@@ -291,7 +293,7 @@ int render_no_login(struct render *render)
     const char *name = iam_text(render->request, "user_name");
 
     return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                         "Login Profile for User %.128s cannot be found: there are no passwords.",
+                         "Login Profile for User %.128s cannot be found: Cais has no passwords.",
                          name ? name : "");
 }
 

@@ -1,12 +1,13 @@
 /*
- * What the files that answer IAM's questions share.
+ * Helpers shared by the files that render IAM's read operations.
  */
 #pragma once
 
 #include "server/api/iam/tables.h"
 
-/* The user, group or role that the request names; refuses if it is not there. Gives. */
+/* Read the user, group or role that the request names, or refuse if it does not exist. The caller
+ * frees *out. */
 int read_identity(struct render *render, State__Identity **out);
 
-/* A page of these tags, which it puts into the order of their keys. */
+/* Render a page of tags. Sorts `tags` by key in place. */
 int render_tags(struct render *render, Secrets__Tag **tags, size_t count);

@@ -1,4 +1,4 @@
-/* Answers questions about policies: those of a user, group or role, and managed ones. */
+/* Renders the reads of policies: those of a user, group or role, and managed policies. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -11,11 +11,11 @@
 #include "server/api/iam/request.h"
 #include "server/api/iam/uses.h"
 
-/* ---- of one user, group or role */
+/* ---- the policies of one user, group or role */
 
 int render_inline_policy(struct render *render)
 {
-    const char *asked = iam_text(render->request, "policy_name");
+    const char *requested = iam_text(render->request, "policy_name");
     scope(identity_record_free) State__Identity *record = NULL;
     scope(text_free) char *member = NULL;
     size_t at = 0;
@@ -23,14 +23,14 @@ int render_inline_policy(struct render *render)
 
     if (r != 0)
         return render_up(r);
-    while (at < record->n_policies && strcmp(record->policies[at]->name, asked) != 0)
+    while (at < record->n_policies && strcmp(record->policies[at]->name, requested) != 0)
         at++;
     if (at == record->n_policies)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                             NO_INLINE_POLICY, identity_word(record->kind), asked);
-    member = mem_format("%s_name", identity_word(record->kind));
+                             NO_INLINE_POLICY, identity_kind_name(record->kind), requested);
+    member = mem_format("%s_name", identity_kind_name(record->kind));
     iam_set_text(render->response, member, mem_string(record->name));
-    iam_set_text(render->response, "policy_name", mem_string(asked));
+    iam_set_text(render->response, "policy_name", mem_string(requested));
     iam_set_text(render->response, "policy_document",
                  document_encoded(record->policies[at]->document));
     return 0;
@@ -55,23 +55,23 @@ int render_inline_policies(struct render *render)
     if (record->n_policies > 0)
         qsort(record->policies, record->n_policies, sizeof *record->policies, by_name);
     for (size_t i = 0; i < record->n_policies; i++)
-        if (iam_page_shows(&page, record->policies[i]->name))
+        if (iam_page_accept_sorted(&page, record->policies[i]->name))
             iam_add(render->response, "policy_names", mem_string(record->policies[i]->name));
     iam_page_end(&page);
     return 0;
 }
 
-/* Whether the policy of this ARN has such a path. */
-static bool is_below(const char *arn, const char *prefix)
+/* Return whether the path in a policy ARN starts with `prefix`. */
+static bool has_path_prefix(const char *arn, const char *prefix)
 {
     struct iam_arn parts;
 
-    return !prefix || (iam_arn_read(arn, "policy", &parts) &&
+    return !prefix || (iam_arn_parse(arn, "policy", &parts) &&
                        strncmp(parts.path, prefix, strlen(prefix)) == 0);
 }
 
-/* The policy's name and whose it is, which tell it from all others. An ARN may be too long for a
- * marker. Gives. */
+/* Return a unique paging key: the policy's name and the start of its ARN, which shows the owner. A
+ * full ARN may be too long for a marker. The caller frees the result. */
 static char *key_of(const char *arn)
 {
     return mem_format("%s %.16s", strrchr(arn, '/') + 1, arn);
@@ -103,7 +103,7 @@ int render_attached_policies(struct render *render)
         scope(text_free) char *key = key_of(arn);
         Iam__AttachedPolicy *policy;
 
-        if (!is_below(arn, prefix) || !iam_page_shows(&page, key))
+        if (!has_path_prefix(arn, prefix) || !iam_page_accept_sorted(&page, key))
             continue;
         policy = mem_new(Iam__AttachedPolicy);
         iam__attached_policy__init(policy);
@@ -115,7 +115,7 @@ int render_attached_policies(struct render *render)
     return 0;
 }
 
-/* ---- one managed policy: a record, or one of AWS's */
+/* ---- one managed policy: a stored record, or AWS-managed */
 
 struct found {
     State__ManagedPolicy *record; /* Owned. */
@@ -181,7 +181,7 @@ int render_policy_tags(struct render *render)
                      : render_up(render_tags(render, found.record->tags, found.record->n_tags));
 }
 
-/* ---- its versions. One of AWS's has one. */
+/* ---- policy versions; an AWS-managed policy has exactly one */
 
 static Iam__PolicyVersion *aws_version(const struct managed_policy *aws)
 {
@@ -215,7 +215,7 @@ int render_policy_version(struct render *render)
                                request->policy_arn, request->version_id);
 }
 
-/* The newest first, and without their documents, as in IAM. */
+/* List the versions newest first and without their documents, as IAM does. */
 int render_policy_versions(struct render *render)
 {
     scope(found_fini) struct found found = {0};
@@ -233,7 +233,7 @@ int render_policy_versions(struct render *render)
         scope(text_free) char *key = mem_format("%010u", UINT32_MAX - number);
         Iam__PolicyVersion *version;
 
-        if (!iam_page_shows(&page, key))
+        if (!iam_page_accept_sorted(&page, key))
             continue;
         version = found.aws ? aws_version(found.aws)
                             : describe_version(found.record, found.record->versions[i]);
@@ -244,7 +244,7 @@ int render_policy_versions(struct render *render)
     return 0;
 }
 
-/* ---- all managed policies: the account's, and then AWS's */
+/* ---- all managed policies: the account's, then AWS's */
 
 struct policies {
     struct iam_page page;
@@ -265,7 +265,8 @@ static bool is_wanted(const struct policies *policies, const Iam__Policy *policy
             policy->permissions_boundary_usage_count > 0);
 }
 
-/* `mark` tells whose policies a place in the list is among. */
+/* `mark` prefixes the paging key, to show whether a position is among the account's policies or
+ * AWS's. */
 static int list_policy(struct policies *policies, const struct found *found, char mark)
 {
     struct render *render = policies->page.render;
@@ -273,21 +274,21 @@ static int list_policy(struct policies *policies, const struct found *found, cha
     scope(text_free) char *key = mem_format("%c%s", mark, policy->policy_name);
     bool wanted = is_wanted(policies, policy);
 
-    if (wanted && iam_page_takes(&policies->page, key)) {
+    if (wanted && iam_page_accept(&policies->page, key)) {
         iam_add(render->response, "policies", policy);
-        return WALK_ON;
+        return WALK_CONTINUE;
     }
     message_free(&policy->base);
-    return wanted ? WALK_STOP : WALK_ON;
+    return wanted ? WALK_STOP : WALK_CONTINUE;
 }
 
-enum { OF_ACCOUNT = 'a', OF_AWS = 'b' };
+enum { MARK_ACCOUNT = 'a', MARK_AWS = 'b' };
 
 static int each_policy(void *context, const State__ManagedPolicy *record)
 {
     const struct found found = {.record = (State__ManagedPolicy *)record};
 
-    return list_policy(context, &found, OF_ACCOUNT);
+    return list_policy(context, &found, MARK_ACCOUNT);
 }
 
 static void list_aws(struct policies *policies)
@@ -295,13 +296,13 @@ static void list_aws(struct policies *policies)
     const char *after = policies->page.after;
     size_t at = 0;
 
-    if (*after == OF_AWS)
+    if (*after == MARK_AWS)
         while (at < managed_policy_count() && strcmp(managed_policy_at(at)->name, after + 1) <= 0)
             at++;
     for (; at < managed_policy_count(); at++) {
         const struct found found = {.aws = managed_policy_at(at)};
 
-        if (list_policy(policies, &found, OF_AWS) == WALK_STOP)
+        if (list_policy(policies, &found, MARK_AWS) == WALK_STOP)
             return;
     }
 }
@@ -316,7 +317,7 @@ int render_list_policies(struct render *render)
 
     if (r == 0)
         r = policy_uses_read(render->txn, &policies.uses);
-    if (r == 0 && strcmp(scope, "AWS") != 0 && *after != OF_AWS)
+    if (r == 0 && strcmp(scope, "AWS") != 0 && *after != MARK_AWS)
         r = table_managed_policies(render->txn, *after ? after + 1 : "", each_policy, &policies);
     if (r == 0 && strcmp(scope, "Local") != 0 && !policies.page.more)
         list_aws(&policies);
@@ -326,20 +327,20 @@ int render_list_policies(struct render *render)
     return render_up(r);
 }
 
-/* ---- who uses one: groups, users and roles */
+/* ---- the groups, users and roles that use a policy */
 
-struct users_of {
+struct entity_listing {
     struct iam_page page;
     const Iam__ListEntitiesForPolicyRequest *request;
     const char *arn;
 };
 
-static bool is_asked_for(const struct users_of *users, const State__Identity *record)
+static bool matches_request(const struct entity_listing *entities, const State__Identity *record)
 {
-    const char *prefix = users->request->path_prefix;
-    const char *use = users->request->policy_usage_filter;
-    bool attached = identity_uses(record, users->arn, USE_ATTACHED);
-    bool boundary = identity_uses(record, users->arn, USE_BOUNDARY);
+    const char *prefix = entities->request->path_prefix;
+    const char *use = entities->request->policy_usage_filter;
+    bool attached = identity_uses(record, entities->arn, USE_ATTACHED);
+    bool boundary = identity_uses(record, entities->arn, USE_BOUNDARY);
 
     if (prefix && strncmp(record->path, prefix, strlen(prefix)) != 0)
         return false;
@@ -348,63 +349,63 @@ static bool is_asked_for(const struct users_of *users, const State__Identity *re
     return strcmp(use, "PermissionsBoundary") == 0 ? boundary : attached;
 }
 
-static int list_user_of(void *context, const State__Identity *record)
+static int list_entity(void *context, const State__Identity *record)
 {
-    struct users_of *users = context;
+    struct entity_listing *entities = context;
     scope(text_free) char *key = mem_format("%d%s", (int)record->kind, record->name);
-    const char *word = identity_word(record->kind);
-    scope(text_free) char *list = mem_format("policy_%ss", word);
-    scope(text_free) char *name = mem_format("%s_name", word);
-    scope(text_free) char *id = mem_format("%s_id", word);
+    const char *kind_name = identity_kind_name(record->kind);
+    scope(text_free) char *list = mem_format("policy_%ss", kind_name);
+    scope(text_free) char *name = mem_format("%s_name", kind_name);
+    scope(text_free) char *id = mem_format("%s_id", kind_name);
     static const ProtobufCMessageDescriptor *const types[] = {
         [STATE__IDENTITY_KIND__IDENTITY_USER] = &iam__policy_user__descriptor,
         [STATE__IDENTITY_KIND__IDENTITY_GROUP] = &iam__policy_group__descriptor,
         [STATE__IDENTITY_KIND__IDENTITY_ROLE] = &iam__policy_role__descriptor};
     ProtobufCMessage *item;
 
-    if (!is_asked_for(users, record))
-        return WALK_ON;
-    if (!iam_page_takes(&users->page, key))
+    if (!matches_request(entities, record))
+        return WALK_CONTINUE;
+    if (!iam_page_accept(&entities->page, key))
         return WALK_STOP;
     item = message_new(types[record->kind]);
     iam_set_text(item, name, mem_string(record->name));
     iam_set_text(item, id, mem_string(record->id));
-    iam_add(users->page.render->response, list, item);
-    return WALK_ON;
+    iam_add(entities->page.render->response, list, item);
+    return WALK_CONTINUE;
 }
 
-/* Those of a kind, if they are asked for, behind the place where the page before ended. */
-static int list_users_of(struct users_of *users, State__IdentityKind kind)
+/* List the entities of one kind, if the filter includes it, starting after the previous page. */
+static int list_entities(struct entity_listing *entities, State__IdentityKind kind)
 {
-    const char *filter = users->request->entity_filter, *after = users->page.after;
+    const char *filter = entities->request->entity_filter, *after = entities->page.after;
     int reached = *after ? *after - '0' : 0;
 
-    if ((filter && strcasecmp(filter, identity_word(kind)) != 0) || (int)kind < reached ||
-        users->page.more)
+    if ((filter && strcasecmp(filter, identity_kind_name(kind)) != 0) || (int)kind < reached ||
+        entities->page.more)
         return 0;
-    return err_up(table_identities(users->page.render->txn, kind,
-                                   *after && (int)kind == reached ? after + 1 : "", list_user_of,
-                                   users));
+    return err_up(table_identities(entities->page.render->txn, kind,
+                                   *after && (int)kind == reached ? after + 1 : "", list_entity,
+                                   entities));
 }
 
 int render_policy_entities(struct render *render)
 {
-    struct users_of users = {.request = render->request};
+    struct entity_listing entities = {.request = render->request};
     scope(found_fini) struct found found = {0};
     scope(text_free) char *arn = NULL;
     int r = find_policy(render, &found);
 
     if (r == 0)
-        r = iam_page_begin(&users.page, render);
+        r = iam_page_begin(&entities.page, render);
     if (r != 0)
         return render_up(r);
     arn =
         found.aws ? mem_string(found.aws->arn) : managed_policy_arn(render->settings, found.record);
-    users.arn = arn;
+    entities.arn = arn;
     for (int kind = STATE__IDENTITY_KIND__IDENTITY_USER;
          kind <= STATE__IDENTITY_KIND__IDENTITY_ROLE && r == 0; kind++)
-        r = list_users_of(&users, (State__IdentityKind)kind);
+        r = list_entities(&entities, (State__IdentityKind)kind);
     if (r == 0)
-        iam_page_end(&users.page);
+        iam_page_end(&entities.page);
     return render_up(r);
 }

@@ -21,7 +21,7 @@ const char *iam_text(const void *request, const char *member)
     return field ? message_const_member(request, char *, field->offset) : NULL;
 }
 
-/* The items of a list. */
+/* Return the items of a list member. */
 static const void *list_of(const void *request, const char *member, size_t *out_count)
 {
     const ProtobufCFieldDescriptor *field = field_of(request, member);
@@ -52,7 +52,7 @@ struct iam_subject iam_subject(const void *request)
                                 iam_text(request, "role_name")};
 }
 
-void name_caller(ProtobufCMessage *request, const char *user)
+void iam_default_to_caller(ProtobufCMessage *request, const char *user)
 {
     const ProtobufCFieldDescriptor *field = field_of(request, "user_name");
 

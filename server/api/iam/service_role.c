@@ -8,35 +8,36 @@
 #include "server/api/iam/names.h"
 #include "server/api/text.h"
 
-/* A role of this name, or of an ARN with it, that was deleted. */
-static int find_former(struct txn *txn, const State__Settings *settings, const char *asked,
+/* Find a deleted role by name or ARN. */
+static int find_former(struct txn *txn, const State__Settings *settings, const char *requested,
                        struct principal **out)
 {
-    struct iam_arn parts = {.name = asked};
+    struct iam_arn parts = {.name = requested};
 
-    if (strchr(asked, ':') && !iam_arn_read(asked, "role", &parts))
+    if (strchr(requested, ':') && !iam_arn_parse(requested, "role", &parts))
         return TABLE_ABSENT;
     return principal_read(txn, settings, STATE__IDENTITY_KIND__IDENTITY_FORMER_ROLE, parts.name,
                           out);
 }
 
-int service_role_find(struct txn *txn, const State__Settings *settings, const char *asked,
+int service_role_find(struct txn *txn, const State__Settings *settings, const char *requested,
                       struct principal **out)
 {
     scope(identity_record_free) State__Identity *record = NULL;
     int r;
 
-    if (!asked || !*asked)
+    if (!requested || !*requested)
         return TABLE_ABSENT;
-    r = task_role(txn, asked, &record);
+    r = task_role(txn, requested, &record);
     if (r == 0)
         r = principal_read(txn, settings, record->kind, record->name, out);
     else if (r > 0)
-        r = find_former(txn, settings, asked, out);
+        r = find_former(txn, settings, requested, out);
     return r < 0 ? err_up(r) : r;
 }
 
-/* The global keys of a service's call. Apply decides with them, so none depends on a clock. */
+/* Add the global condition keys of a service's call. Apply decides with them, so none may depend on
+ * a clock. */
 static void put_keys(struct access *access, struct access_need *need, const struct principal *role)
 {
     const State__Identity *record = role->record;
@@ -61,21 +62,21 @@ char *service_role_refusal(const struct principal *role, struct access *access)
 
     if (role->record->kind == STATE__IDENTITY_KIND__IDENTITY_FORMER_ROLE && access->needs)
         return mem_format("the role %s was deleted (aws iam create-role)", role->arn);
-    if (role->unread)
-        return mem_format("%s has a policy that is not understood: %s", role->arn, role->unread);
+    if (role->unparsed)
+        return mem_format("%s has a policy that is not understood: %s", role->arn, role->unparsed);
     for (struct access_need *need = access->needs; need; need = need->next) {
-        struct policy_question question = {.principal = {.arn = role->arn, .role = role->arn},
-                                           .lenient = lenient};
-        scope(buffer_fini) struct buffer why = {0};
+        struct policy_request query = {.principal = {.arn = role->arn, .role = role->arn},
+                                       .lenient = lenient};
+        scope(buffer_fini) struct buffer explanation = {0};
         struct policy_decision decision;
 
-        for (struct access_need *each = need; each && !lenient; each = each->instead)
+        for (struct access_need *each = need; each && !lenient; each = each->alternative)
             put_keys(access, each, role);
-        access_decide(need, &set, &question, &decision);
+        access_decide(need, &set, &query, &decision);
         if (decision.verdict == POLICY_ALLOWED)
             continue;
-        policy_explain(&question, &decision, &why);
-        return mem_string(buffer_text(&why));
+        policy_explain(&query, &decision, &explanation);
+        return mem_string(buffer_text(&explanation));
     }
     return NULL;
 }

@@ -1,16 +1,18 @@
 /*
- * What a role allows that a service uses for somebody, and not a caller: ECS fetches a task's
- * secrets as its execution role.
+ * Checks the permissions of a role that a service, rather than a caller, uses on someone's behalf.
+ * For example, ECS fetches a task's secrets as its execution role.
  */
 #pragma once
 
 #include "server/api/access.h"
 #include "server/api/iam/principal.h"
 
-/* The role of this ARN or name; NULL: none. Outcomes as table_identity(): what a role that nobody
- * has made allows is not judged. One that was deleted is found, and allows nothing. Gives *out. */
-int service_role_find(struct txn *txn, const State__Settings *settings, const char *asked,
+/* Find the role with this ARN or name, which may be NULL. Returns the same outcomes as
+ * table_identity(). A role that was never created is absent, and is not enforced. A deleted role is
+ * found, and allows nothing. The caller frees *out. */
+int service_role_find(struct txn *txn, const State__Settings *settings, const char *requested,
                       struct principal **out);
 
-/* Why the role may not do all that access says, as a text for users; NULL: it may. Gives. */
+/* Check that the role allows everything in `access`. Return NULL, or an error message for users
+ * that the caller frees. */
 char *service_role_refusal(const struct principal *role, struct access *access);

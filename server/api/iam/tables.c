@@ -1,4 +1,4 @@
-/* Users, groups and roles, by their kinds and names, and managed policies, by their names. */
+/* Users, groups and roles, keyed by kind and name, and managed policies, keyed by name. */
 #include "server/api/iam/tables.h"
 
 #include <ctype.h>
@@ -31,8 +31,8 @@ static void policy_key(struct key *key, const char *name)
     add_name(key, name);
 }
 
-/* Make a key the one right behind it. */
-static void step_behind(struct key *key)
+/* Advance a key to the smallest key that is greater. */
+static void advance_key(struct key *key)
 {
     key_add_byte(key, 0);
 }
@@ -90,7 +90,7 @@ int table_identity_by_arn(struct txn *txn, const char *arn, State__Identity **ou
     size_t at = 0;
     int r;
 
-    while (at < 3 && !iam_arn_read(arn, identity_word(kinds[at]), &parts))
+    while (at < 3 && !iam_arn_parse(arn, identity_kind_name(kinds[at]), &parts))
         at++;
     r = at < 3 ? table_identity(txn, kinds[at], parts.name, &record) : TABLE_ABSENT;
     if (r != 0 || !is_path(&parts, record->path))
@@ -124,7 +124,7 @@ int table_identities(struct txn *txn, State__IdentityKind kind, const char *afte
     must(!*after_name || key_name_fits(after_name));
     identity_key(&from, kind, after_name);
     if (*after_name)
-        step_behind(&from);
+        advance_key(&from);
     return err_up(record_walk(txn, TABLE_IDENTITY, &from, 1, each_identity, &walk));
 }
 
@@ -164,7 +164,7 @@ int table_managed_policy_by_arn(struct txn *txn, const char *arn, State__Managed
 {
     scope(managed_policy_record_free) State__ManagedPolicy *record = NULL;
     struct iam_arn parts;
-    int r = iam_arn_read(arn, "policy", &parts) && !is_aws_policy(arn)
+    int r = iam_arn_parse(arn, "policy", &parts) && !is_aws_policy(arn)
                 ? table_managed_policy(txn, parts.name, &record)
                 : TABLE_ABSENT;
 
@@ -200,7 +200,7 @@ int table_managed_policies(struct txn *txn, const char *after_name,
     must(!*after_name || key_name_fits(after_name));
     policy_key(&from, after_name);
     if (*after_name)
-        step_behind(&from);
+        advance_key(&from);
     return err_up(record_walk(txn, TABLE_MANAGED_POLICY, &from, 0, each_policy, &walk));
 }
 

@@ -18,20 +18,20 @@
 #include "server/api/sqs/tables.h"
 #include "server/api/text.h"
 
-/* Gives; NULL: there is no document, or it is malformed. */
+/* Return NULL if the document is absent or malformed. The caller frees the result. */
 static struct policy *parse(const char *document, enum policy_kind kind)
 {
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     struct policy *policy = NULL;
 
     if (text_or(document, NULL))
-        policy_parse((struct bytes){document, strlen(document)}, kind, &policy, &why);
+        policy_parse((struct bytes){document, strlen(document)}, kind, &policy, &error);
     return policy;
 }
 
-/* ---- new ones */
+/* ---- new policies */
 
-/* Gives why a document may not be stored; NULL: it may. */
+/* Return NULL if the document may be stored, or an error message that the caller frees. */
 static char *refusal(const char *document, enum policy_kind kind)
 {
     scope(policy_free) struct policy *policy = parse(document, kind);
@@ -39,23 +39,23 @@ static char *refusal(const char *document, enum policy_kind kind)
     const char *id = policy ? policy_deleted_principal(policy) : NULL;
 
     if (key)
-        return mem_format("The condition key \"%.128s\" is not supported: no request has it here.",
-                          key);
+        return mem_format(
+            "The condition key \"%.128s\" is not supported: Cais never sets it in a request.", key);
     return id ? mem_format("Invalid principal in policy: \"%.128s\" is the unique id of a deleted "
-                           "user or role. Name an ARN.",
+                           "user or role. Specify an ARN.",
                            id)
               : NULL;
 }
 
-/* A name may come twice in a form. */
+/* Check every entry, because a form may repeat a name. */
 static char *attributes_refusal(Ecs__MapEntry *const *entries, size_t count)
 {
-    char *why = NULL;
+    char *error = NULL;
 
-    for (size_t i = 0; i < count && !why; i++)
+    for (size_t i = 0; i < count && !error; i++)
         if (text_same(entries[i]->key, "Policy"))
-            why = refusal(entries[i]->value, POLICY_RESOURCE);
-    return why;
+            error = refusal(entries[i]->value, POLICY_RESOURCE);
+    return error;
 }
 
 #define ATTRIBUTES_REFUSAL(type, request)                                                          \
@@ -64,71 +64,73 @@ static char *attributes_refusal(Ecs__MapEntry *const *entries, size_t count)
 
 static Command__Problem *queue_policy_problem(const ProtobufCMessage *request)
 {
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
 
     if (request->descriptor == &sqs__create_queue_request__descriptor)
-        why = ATTRIBUTES_REFUSAL(Sqs__CreateQueueRequest, request);
+        error = ATTRIBUTES_REFUSAL(Sqs__CreateQueueRequest, request);
     if (request->descriptor == &sqs__set_queue_attributes_request__descriptor)
-        why = ATTRIBUTES_REFUSAL(Sqs__SetQueueAttributesRequest, request);
-    return why ? queue_problem(SQS_ATTRIBUTE_VALUE, "Invalid value for the parameter Policy: %s",
-                               why)
-               : NULL;
+        error = ATTRIBUTES_REFUSAL(Sqs__SetQueueAttributesRequest, request);
+    return error ? queue_problem(SQS_ATTRIBUTE_VALUE, "Invalid value for the parameter Policy: %s",
+                                 error)
+                 : NULL;
 }
 
 Command__Problem *unsupported_policy_problem(const ProtobufCMessage *request)
 {
     const ProtobufCMessageDescriptor *type = request->descriptor;
     Command__ErrorCode code = COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
 
     if (type == &sns__create_topic_request__descriptor) {
-        why = ATTRIBUTES_REFUSAL(Sns__CreateTopicRequest, request);
+        error = ATTRIBUTES_REFUSAL(Sns__CreateTopicRequest, request);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
     } else if (type == &sns__set_topic_attributes_request__descriptor) {
         if (text_same(access_text_in(request, "attribute_name"), "Policy"))
-            why = refusal(access_text_in(request, "attribute_value"), POLICY_RESOURCE);
+            error = refusal(access_text_in(request, "attribute_value"), POLICY_RESOURCE);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
     } else if (type == &sts__assume_role_request__descriptor) {
-        why = refusal(access_text_in(request, "policy"), POLICY_IDENTITY);
+        error = refusal(access_text_in(request, "policy"), POLICY_IDENTITY);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT;
     } else if (type == &iam__create_role_request__descriptor) {
-        why = refusal(access_text_in(request, "assume_role_policy_document"), POLICY_TRUST);
+        error = refusal(access_text_in(request, "assume_role_policy_document"), POLICY_TRUST);
     } else if (type == &iam__update_assume_role_policy_request__descriptor) {
-        why = refusal(access_text_in(request, "policy_document"), POLICY_TRUST);
+        error = refusal(access_text_in(request, "policy_document"), POLICY_TRUST);
     } else {
-        why = refusal(access_text_in(request, "policy_document"), POLICY_IDENTITY);
+        error = refusal(access_text_in(request, "policy_document"), POLICY_IDENTITY);
     }
-    return why ? problem_new(code, "%s", why) : queue_policy_problem(request);
+    return error ? problem_new(code, "%s", error) : queue_policy_problem(request);
 }
 
-/* ---- stored ones */
+/* ---- stored policies */
 
 struct search {
-    unsupported_policy_seen *seen;
+    unsupported_policy_callback *callback;
     void *context;
 };
 
-static int inspect(const struct search *search, const char *word, const char *owner,
+static int inspect(const struct search *search, const char *kind_name, const char *owner,
                    const char *name, const char *document, enum policy_kind kind)
 {
     scope(policy_free) struct policy *policy = parse(document, kind);
     const char *key = policy ? policy_unsupported_key(policy, false) : NULL;
     const char *denying = key ? policy_unsupported_key(policy, true) : NULL;
-    scope(text_free) char *whose = key ? mem_format("%s %s", word, owner) : NULL;
+    scope(text_free) char *owner_label = key ? mem_format("%s %s", kind_name, owner) : NULL;
 
     if (key)
-        search->seen(search->context, whose, name, text_or(denying, key), denying != NULL);
-    return WALK_ON;
+        search->callback(search->context, owner_label, name, text_or(denying, key),
+                         denying != NULL);
+    return WALK_CONTINUE;
 }
 
 static int inspect_identity(void *context, const State__Identity *record)
 {
-    const char *word = identity_word(record->kind);
+    const char *kind_name = identity_kind_name(record->kind);
 
     for (size_t i = 0; i < record->n_policies; i++)
-        inspect(context, word, record->name, record->policies[i]->name,
+        inspect(context, kind_name, record->name, record->policies[i]->name,
                 record->policies[i]->document, POLICY_IDENTITY);
-    return inspect(context, word, record->name, "trust policy", record->trust_policy, POLICY_TRUST);
+    return inspect(context, kind_name, record->name, "trust policy", record->trust_policy,
+                   POLICY_TRUST);
 }
 
 static int inspect_managed(void *context, const State__ManagedPolicy *record)
@@ -140,7 +142,7 @@ static int inspect_managed(void *context, const State__ManagedPolicy *record)
             inspect(context, "policy", record->name, version, record->versions[i]->document,
                     POLICY_IDENTITY);
     }
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int inspect_queue(void *context, const State__Queue *queue)
@@ -160,9 +162,9 @@ static int inspect_topics(struct txn *txn, struct search *search)
     return err_up(scan.error);
 }
 
-int unsupported_policies_find(struct txn *txn, unsupported_policy_seen *seen, void *context)
+int unsupported_policies_find(struct txn *txn, unsupported_policy_callback *callback, void *context)
 {
-    struct search search = {seen, context};
+    struct search search = {callback, context};
     int r = table_managed_policies(txn, "", inspect_managed, &search);
 
     for (State__IdentityKind kind = STATE__IDENTITY_KIND__IDENTITY_USER;

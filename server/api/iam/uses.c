@@ -8,7 +8,7 @@ static void add(struct policy_uses *uses, enum policy_use use, const char *arn)
     size_t *count = &uses->of[use].count;
     char ***arns = &uses->of[use].arns;
 
-    if (*count == 0 || (*count & (*count - 1)) == 0) /* Doubles. */
+    if (*count == 0 || (*count & (*count - 1)) == 0) /* Double the capacity. */
         *arns = mem_resize(*arns, *count ? 2 * *count : 1, sizeof **arns);
     (*arns)[(*count)++] = mem_string(arn);
 }
@@ -19,10 +19,10 @@ static int each_identity(void *context, const State__Identity *record)
         add(context, USE_ATTACHED, record->attached_policies[i]);
     if (*record->boundary)
         add(context, USE_BOUNDARY, record->boundary);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-static int by_text(const void *one, const void *other)
+static int compare_ignoring_case(const void *one, const void *other)
 {
     return strcasecmp(*(char *const *)one, *(char *const *)other);
 }
@@ -36,7 +36,7 @@ int policy_uses_read(struct txn *txn, struct policy_uses *out)
         r = table_identities(txn, (State__IdentityKind)kind, "", each_identity, out);
     for (int use = 0; use < USE_COUNT; use++)
         if (out->of[use].count > 0)
-            qsort(out->of[use].arns, out->of[use].count, sizeof(char *), by_text);
+            qsort(out->of[use].arns, out->of[use].count, sizeof(char *), compare_ignoring_case);
     return err_up(r);
 }
 
@@ -50,8 +50,9 @@ void policy_uses_fini(struct policy_uses *uses)
     *uses = (struct policy_uses){0};
 }
 
-/* The number of texts before this one; `behind`: with those that equal it. */
-static size_t rank_of(char *const *arns, size_t count, const char *arn, bool behind)
+/* Return the number of ARNs that sort before `arn`, including equal ones if `include_equal` is
+ * set. */
+static size_t rank_of(char *const *arns, size_t count, const char *arn, bool include_equal)
 {
     size_t low = 0;
 
@@ -59,7 +60,7 @@ static size_t rank_of(char *const *arns, size_t count, const char *arn, bool beh
         size_t middle = low + (count - low) / 2;
         int order = strcasecmp(arns[middle], arn);
 
-        if (order < 0 || (behind && order == 0))
+        if (order < 0 || (include_equal && order == 0))
             low = middle + 1;
         else
             count = middle;

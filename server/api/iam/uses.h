@@ -1,6 +1,6 @@
 /*
- * Which managed policies are attached to users, groups and roles, or are their boundaries: their
- * records name them.
+ * Counts how often managed policies are attached to users, groups and roles, or used as their
+ * permissions boundaries. The identities' records hold these references.
  */
 #pragma once
 
@@ -10,19 +10,19 @@ enum policy_use { USE_ATTACHED, USE_BOUNDARY, USE_COUNT };
 
 struct policy_uses {
     struct {
-        char **arns; /* One for each use, sorted. */
+        char **arns; /* One entry per reference, sorted. */
         size_t count;
     } of[USE_COUNT];
 };
 
-/* Release out with policy_uses_fini(), on failure too. */
+/* Release `out` with policy_uses_fini(), even on failure. */
 int policy_uses_read(struct txn *txn, struct policy_uses *out);
 void policy_uses_fini(struct policy_uses *uses);
 
-/* How often the policy of this ARN is used so. */
+/* Count the uses of this kind of the policy with this ARN. */
 size_t policy_uses_count(const struct policy_uses *uses, const char *arn, enum policy_use use);
 
-/* Does this one use it so? */
+/* Return whether the identity uses the policy in this way. */
 bool identity_uses(const State__Identity *record, const char *arn, enum policy_use use);
 
 static inline void policy_uses_fini_scoped(struct policy_uses *uses)

@@ -1,5 +1,5 @@
-/* Requests of AWS Identity and Access Management (iam.proto). A member of one name has the same
- * form in all of them, so that one walk over a request's members checks any. */
+/* Validates AWS Identity and Access Management requests (iam.proto). A member name has the same
+ * format in every request, so one walk over the members validates any of them. */
 #include <ctype.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -24,12 +24,12 @@
 #define check_valid(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
 
-/* A member that is a text. */
+/* A string member. */
 struct member {
-    const char *name; /* As clients write it: "UserName". */
-    const char *text; /* Not NULL. */
+    const char *name; /* As clients write it, such as "UserName". */
+    const char *text; /* Never NULL. */
     const ProtobufCMessage *request;
-    size_t most; /* Characters. */
+    size_t max_chars; /* Maximum length. */
 };
 
 typedef void check_member(struct check *check, const struct member *member);
@@ -38,8 +38,8 @@ typedef void check_member(struct check *check, const struct member *member);
 
 static void check_length_of(struct check *check, const struct member *member)
 {
-    if (!*member->text || strlen(member->text) > member->most)
-        check_valid(check, "%s has 1 to %zu characters.", member->name, member->most);
+    if (!*member->text || strlen(member->text) > member->max_chars)
+        check_valid(check, "%s must have 1 to %zu characters.", member->name, member->max_chars);
 }
 
 static void check_iam_name(struct check *check, const struct member *member)
@@ -53,7 +53,7 @@ static void check_iam_name(struct check *check, const struct member *member)
                         member->name, member->text);
 }
 
-static bool is_printed(const char *text)
+static bool is_printable(const char *text)
 {
     for (; *text; text++)
         if (*text < '!' || *text > '~')
@@ -67,26 +67,27 @@ static void check_path(struct check *check, const struct member *member)
 
     check_length_of(check, member);
     if (len == 0 || member->text[0] != '/' || member->text[len - 1] != '/' ||
-        !is_printed(member->text))
+        !is_printable(member->text))
         check_valid(check,
                     "The specified value for %s is invalid: '" QUOTED "'. It must begin and end "
                     "with / and contain only alphanumeric characters and punctuation.",
                     member->name, member->text);
     if (strncmp(member->text, LINKED_ROLE_PATH, strlen(LINKED_ROLE_PATH)) == 0)
-        check_valid(check, "The path " LINKED_ROLE_PATH " is for CreateServiceLinkedRole.");
+        check_valid(check,
+                    "The path " LINKED_ROLE_PATH " is reserved for CreateServiceLinkedRole.");
 }
 
 static void check_path_prefix(struct check *check, const struct member *member)
 {
     check_length_of(check, member);
-    if (member->text[0] != '/' || !is_printed(member->text))
-        check_valid(check, "%s must begin with /, and has no spaces: '" QUOTED "'.", member->name,
-                    member->text);
+    if (member->text[0] != '/' || !is_printable(member->text))
+        check_valid(check, "%s must begin with / and contain no spaces: '" QUOTED "'.",
+                    member->name, member->text);
 }
 
 /* ---- policies */
 
-/* The list is longer than check_refuse() takes. */
+/* Builds the problem directly, because the list is too long for check_refuse(). */
 static void refuse_aws_policy(struct check *check, const char *arn)
 {
     scope(buffer_fini) struct buffer known = {0};
@@ -95,21 +96,21 @@ static void refuse_aws_policy(struct check *check, const char *arn)
         buffer_append_format(&known, "%s%s", i > 0 ? ", " : "", managed_policy_at(i)->name);
     if (!check->problem)
         check->problem = problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                     "Policy %.200s does not exist or is not attachable. Of AWS's "
-                                     "own there are: %s.",
+                                     "Policy %.200s does not exist or is not attachable. Available "
+                                     "AWS-managed policies: %s.",
                                      arn, buffer_text(&known));
 }
 
-/* Of an account, or one of AWS's that Cais has. */
+/* Accept an account's policy, or an AWS-managed policy that Cais has. */
 static void check_policy_arn(struct check *check, const struct member *member)
 {
     struct iam_arn parts;
 
     check_length_of(check, member);
-    if (!iam_arn_read(member->text, "policy", &parts)) {
+    if (!iam_arn_parse(member->text, "policy", &parts)) {
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "ARN " QUOTED " is not valid: that of a policy is "
-                     "arn:aws:iam::ACCOUNT:policy/NAME.",
+                     "ARN " QUOTED
+                     " is not valid: a policy ARN must be arn:aws:iam::ACCOUNT:policy/NAME.",
                      member->text);
     } else if (is_aws_policy(member->text) && !managed_policy_find(member->text)) {
         refuse_aws_policy(check, member->text);
@@ -119,25 +120,27 @@ static void check_policy_arn(struct check *check, const struct member *member)
 static void check_version_id(struct check *check, const struct member *member)
 {
     if (version_number(member->text) == 0)
-        check_valid(check, "%s '" QUOTED "' is none: the first version is v1.", member->name,
-                    member->text);
+        check_valid(check, "%s '" QUOTED "' is not valid: versions are v1, v2 and so on.",
+                    member->name, member->text);
 }
 
 static void check_document_of(struct check *check, const struct member *member,
                               enum policy_kind kind)
 {
     scope(policy_free) struct policy *policy = NULL;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
 
-    if (policy_parse((struct bytes){member->text, strlen(member->text)}, kind, &policy, &why) != 0)
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "%s", why);
-    else if (policy_chars(policy) > member->most)
+    if (policy_parse((struct bytes){member->text, strlen(member->text)}, kind, &policy, &error) !=
+        0)
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "%s", error);
+    else if (policy_chars(policy) > member->max_chars)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                     "Cannot exceed quota for %s: %zu characters without white space.",
-                     member->name, member->most);
+                     "Cannot exceed quota for %s: %zu characters, excluding whitespace.",
+                     member->name, member->max_chars);
 }
 
-/* A member of a policy that is one value, or a list of them. NULL: there are no more. */
+/* Iterate over a policy member that is either a single value or an array. Return NULL past the
+ * end. */
 static const json_t *item_of(const json_t *member, size_t index)
 {
     if (json_is_array(member))
@@ -162,7 +165,7 @@ static void check_trust_action(struct check *check, const char *action)
                  action);
 }
 
-/* Actions are checked here, and not by the parser, which also reads what is stored. */
+/* Actions are checked here rather than in the parser, which must also accept stored policies. */
 static void check_trust(struct check *check, const struct member *member)
 {
     const json_t *statement, *action;
@@ -182,17 +185,17 @@ static void check_document(struct check *check, const struct member *member)
     struct member sized = *member;
 
     if (type == &iam__update_assume_role_policy_request__descriptor) {
-        sized.most = QUOTA_TRUST_CHARS;
+        sized.max_chars = QUOTA_TRUST_CHARS;
         check_trust(check, &sized);
         return;
     }
     if (type != &iam__create_policy_request__descriptor &&
         type != &iam__create_policy_version_request__descriptor)
-        sized.most = inline_quota(iam_subject(member->request).kind);
+        sized.max_chars = inline_quota(iam_subject(member->request).kind);
     check_document_of(check, &sized, POLICY_IDENTITY);
 }
 
-/* ---- the rest */
+/* ---- other members */
 
 static void check_any(struct check *check, const struct member *member)
 {
@@ -200,54 +203,55 @@ static void check_any(struct check *check, const struct member *member)
 
     for (const char *at = member->text; *at; at++)
         count += (*at & 0xc0) != 0x80;
-    if (count > member->most)
-        check_valid(check, "%s has at most %zu characters.", member->name, member->most);
+    if (count > member->max_chars)
+        check_valid(check, "%s must have at most %zu characters.", member->name, member->max_chars);
 }
 
-static void check_one_of(struct check *check, const struct member *member, const char *const *words)
+static void check_one_of(struct check *check, const struct member *member,
+                         const char *const *choices)
 {
     size_t at = 0;
 
-    while (words[at] && strcmp(words[at], member->text) != 0)
+    while (choices[at] && strcmp(choices[at], member->text) != 0)
         at++;
-    if (!words[at])
-        check_valid(check, "%s has no value '" QUOTED "'.", member->name, member->text);
+    if (!choices[at])
+        check_valid(check, "%s cannot have the value '" QUOTED "'.", member->name, member->text);
 }
 
 static void check_status(struct check *check, const struct member *member)
 {
-    static const char *const words[] = {"Active", "Inactive", NULL};
+    static const char *const choices[] = {"Active", "Inactive", NULL};
 
-    check_one_of(check, member, words);
+    check_one_of(check, member, choices);
 }
 
 static void check_scope(struct check *check, const struct member *member)
 {
-    static const char *const words[] = {"All", "AWS", "Local", NULL};
+    static const char *const choices[] = {"All", "AWS", "Local", NULL};
 
-    check_one_of(check, member, words);
+    check_one_of(check, member, choices);
 }
 
 static void check_usage(struct check *check, const struct member *member)
 {
-    static const char *const words[] = {"PermissionsPolicy", "PermissionsBoundary", NULL};
+    static const char *const choices[] = {"PermissionsPolicy", "PermissionsBoundary", NULL};
 
-    check_one_of(check, member, words);
+    check_one_of(check, member, choices);
 }
 
 static void check_entity(struct check *check, const struct member *member)
 {
-    static const char *const words[] = {
+    static const char *const choices[] = {
         "User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy", NULL};
 
-    check_one_of(check, member, words);
+    check_one_of(check, member, choices);
 }
 
 static void check_assignment(struct check *check, const struct member *member)
 {
-    static const char *const words[] = {"Assigned", "Unassigned", "Any", NULL};
+    static const char *const choices[] = {"Assigned", "Unassigned", "Any", NULL};
 
-    check_one_of(check, member, words);
+    check_one_of(check, member, choices);
 }
 
 static void check_service_name(struct check *check, const struct member *member)
@@ -258,18 +262,18 @@ static void check_service_name(struct check *check, const struct member *member)
         buffer_append_format(&known, "%s%s", i > 0 ? ", " : "", linked_role_service(i));
     if (!linked_role_of(member->text))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "Cais has no service-linked role for '" QUOTED "', but for %s.", member->text,
+                     "Cais has no service-linked role for '" QUOTED "', only for %s.", member->text,
                      buffer_text(&known));
 }
 
-/* ---- a request */
+/* ---- whole requests */
 
 static const struct {
     const char *member;
     check_member *check;
-    size_t most;
-    bool may_lack;
-} forms[] = {
+    size_t max_chars;
+    bool is_optional;
+} formats[] = {
     {"user_name", check_iam_name, 64, false},
     {"group_name", check_iam_name, 128, false},
     {"role_name", check_iam_name, 64, false},
@@ -297,9 +301,9 @@ static const struct {
     {"marker", check_any, 1000, true},
 };
 
-/* Members that others of the same name do not lack: the user of requests that are about the caller
- * if they name none, and the boundary of something new. */
-static bool may_lack(const ProtobufCMessageDescriptor *type, const char *member)
+/* Return whether a normally required member is optional in this request type: the user name of
+ * requests that default to the caller, and the boundary of a new user or role. */
+static bool is_optional(const ProtobufCMessageDescriptor *type, const char *member)
 {
     static const ProtobufCMessageDescriptor *const types[] = {
         &iam__create_user_request__descriptor,
@@ -331,16 +335,16 @@ static void check_text(struct check *check, const ProtobufCMessage *request,
                             .request = request};
     size_t at = 0;
 
-    while (at < sizeof forms / sizeof *forms && strcmp(forms[at].member, field->name) != 0)
+    while (at < sizeof formats / sizeof *formats && strcmp(formats[at].member, field->name) != 0)
         at++;
-    if (at == sizeof forms / sizeof *forms)
-        return; /* The secret of a new key, which is not the client's. */
+    if (at == sizeof formats / sizeof *formats)
+        return; /* The secret of a new key, which does not come from the client. */
     json_name_append(request->descriptor, field->name, &name);
     member.name = buffer_text(&name);
-    member.most = forms[at].most;
+    member.max_chars = formats[at].max_chars;
     if (member.text)
-        forms[at].check(check, &member);
-    else if (!forms[at].may_lack && !may_lack(request->descriptor, field->name))
+        formats[at].check(check, &member);
+    else if (!formats[at].is_optional && !is_optional(request->descriptor, field->name))
         check_valid(check, "%s is missing.", member.name);
 }
 
@@ -351,12 +355,12 @@ static void check_number(struct check *check, const ProtobufCMessage *request,
     int32_t value = message_const_member(request, int32_t, field->offset);
 
     if (strcmp(field->name, "max_items") == 0)
-        check_range(check, "MaxItems", has, value, 1, IAM_PAGE_MOST);
+        check_range(check, "MaxItems", has, value, 1, IAM_PAGE_MAX);
     else
-        check_range(check, "MaxSessionDuration", has, value, SESSION_LEAST_S, SESSION_MOST_S);
+        check_range(check, "MaxSessionDuration", has, value, SESSION_MIN_S, SESSION_MAX_S);
 }
 
-/* The keys of users and roles are not case sensitive; those of policies are. */
+/* Tag keys are case-insensitive for users and roles, and case-sensitive for policies. */
 static void check_iam_tags(struct check *check, const ProtobufCMessage *request)
 {
     size_t count;
@@ -371,7 +375,7 @@ static void check_iam_tags(struct check *check, const ProtobufCMessage *request)
                              "insensitive.");
 }
 
-/* Its tags, or the keys of some. */
+/* Check a request's tags or tag keys. */
 static void check_list(struct check *check, const ProtobufCMessage *request,
                        const ProtobufCFieldDescriptor *field)
 {
@@ -380,7 +384,7 @@ static void check_list(struct check *check, const ProtobufCMessage *request,
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
         check_iam_tags(check, request);
     else if (count == 0 || count > LIMIT_TAGS)
-        check_valid(check, "TagKeys has 1 to %u items.", LIMIT_TAGS);
+        check_valid(check, "TagKeys must have 1 to %u items.", LIMIT_TAGS);
 }
 
 void validate_iam(struct check *check, const void *message)

@@ -1,5 +1,6 @@
 /*
- * What the kit's modules share: fields of messages by name, and error texts with placeholders.
+ * Helpers shared by the kit's modules: message fields by name, and error messages with
+ * placeholders.
  */
 #pragma once
 
@@ -11,12 +12,14 @@ struct tag_list {
     size_t *count;
 };
 
-/* The message's list of tags, whatever its name. The message must have one. */
+/* Return the message's list of tags, whatever the field's name. The message must have one. */
 struct tag_list tag_list_of(ProtobufCMessage *message);
 
-/* The string field of this name, which the message's type must have. NULL: it is not set. */
+/* Return the string field with this name, or NULL if it is not set. The message's type must have
+ * the field. */
 const char *field_text(const ProtobufCMessage *message, const char *name);
 
-/* The text with its placeholder, if it has one, replaced as by printf(). The caller frees it. */
+/* Return a copy of `text` with its placeholder, if any, replaced by printf-style output. The caller
+ * frees it. */
 char *placeholder_fill(const char *text, const char *placeholder, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

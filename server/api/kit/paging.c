@@ -10,7 +10,7 @@ static const struct operation *operation_of(const struct render *render)
     return operation_of_request(((const ProtobufCMessage *)render->request)->descriptor);
 }
 
-/* A token belongs to the operation that gave it. */
+/* A token is valid only for the operation that issued it. */
 static const char *listing_of(const struct render *render)
 {
     return operation_action(operation_of(render));
@@ -29,7 +29,7 @@ struct page page_begin(struct render *render, struct scan scan, const char *toke
         page_refuse(render);
         scan.done = true;
     }
-    return (struct page){.render = render, .scan = scan, .room = size};
+    return (struct page){.render = render, .scan = scan, .remaining = size};
 }
 
 bool page_next(struct page *page, void *out)
@@ -37,10 +37,10 @@ bool page_next(struct page *page, void *out)
     while (scan_next(&page->scan, out)) {
         if (page->filter && !page->filter(page->render->request, page->scan.record))
             continue;
-        page->more = page->room == 0;
+        page->more = page->remaining == 0;
         if (page->more)
             return false;
-        page->room--;
+        page->remaining--;
         page->last = page->scan.key;
         return true;
     }

@@ -20,9 +20,9 @@
 struct page {
     struct render *render;
     struct scan scan;
-    /* Set it before the first page_next() to list only the records that it accepts. */
+    /* Optional. Set it before the first page_next() to list only the records that it accepts. */
     bool (*filter)(const void *request, const void *record);
-    size_t room;
+    size_t remaining;
     struct key last;
     bool more;
 };
@@ -31,12 +31,12 @@ struct page {
 #define PAGE_SIZE_OR(request, fallback)                                                            \
     ((request)->has_max_results ? (size_t)(request)->max_results : (size_t)(fallback))
 
-/* token NULL: the first page. A bad token gives an empty page, which page_end() refuses. The
- * table's keys must be at most PAGE_POSITION_MAX long. */
+/* Start a page. A NULL token means the first page. A bad token gives an empty page, which
+ * page_end() refuses. The table's keys must be at most PAGE_POSITION_MAX long. */
 struct page page_begin(struct render *render, struct scan scan, const char *token, size_t size);
-/* As scan_next(), until the page is full. */
+/* Like scan_next(), until the page is full. */
 bool page_next(struct page *page, void *out);
-/* Sets *out_token if there is another page. Outcomes: enum render_outcome. */
+/* Set *out_token if there is another page. Return an enum render_outcome. */
 int page_end(struct page *page, char **out_token);
 
 static inline void page_fini_scoped(struct page *page)
@@ -44,11 +44,12 @@ static inline void page_fini_scoped(struct page *page)
     scan_fini(&page->scan);
 }
 
-/* ---- listings of numbered things that are not records, such as the versions in one */
+/* ---- listings of numbered items that are not records, such as the versions within a record */
 
-/* The number after which the page begins; 0 for the first. Outcomes: enum render_outcome. */
+/* Get the number after which the page starts, or 0 for the first page. Return an enum
+ * render_outcome. */
 int page_number(struct render *render, const char *token, uint64_t *out);
-/* The token that continues after this number. The caller frees it. */
+/* Return the token that continues after `last`. The caller frees it. */
 char *page_number_token(const struct render *render, uint64_t last);
 
 /* Refuse with the API's error for a bad token. Returns RENDER_PROBLEM. */

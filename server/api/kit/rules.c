@@ -15,7 +15,7 @@ struct subject {
     const struct field_rule *rule;
     const ProtobufCMessage *message;
     const ProtobufCFieldDescriptor *field;
-    struct buffer name; /* Made when a message needs it. */
+    struct buffer name; /* Built on demand for error messages. */
 };
 
 static bool has_word(const char *words, const char *word)
@@ -38,7 +38,7 @@ bool field_rule_applies(const struct field_rule *rule, const struct operation *o
            (!rule->except || !has_word(rule->except, action));
 }
 
-/* The field's name as clients write it. */
+/* Return the field's name as clients write it. */
 static const char *name_of(struct subject *s)
 {
     if (s->name.len == 0)
@@ -66,17 +66,17 @@ static const void *element(const struct subject *s, size_t index)
 /* Refuse with the row's own message. Returns false if it has none. */
 static bool refuse_custom(struct subject *s, const char *value)
 {
-    scope(text_free) char *half = NULL, *text = NULL;
+    scope(text_free) char *partial = NULL, *text = NULL;
 
     if (!s->rule->error)
         return false;
-    half = placeholder_fill(s->rule->error, "{max}", "%" PRId64, s->rule->max);
-    text = placeholder_fill(half, "{value}", QUOTED, value);
+    partial = placeholder_fill(s->rule->error, "{max}", "%" PRId64, s->rule->max);
+    text = placeholder_fill(partial, "{value}", QUOTED, value);
     check_refuse(s->check, s->operation->api->invalid, "%s", text);
     return true;
 }
 
-/* What min and max apply to. */
+/* Return the quantity that `min` and `max` apply to. */
 static int64_t size_of(const struct subject *s)
 {
     if (is_list(s))
@@ -112,7 +112,7 @@ static void check_choice(struct subject *s, const char *text)
         if (strcmp(*choice, text) == 0)
             return;
     if (!refuse_custom(s, text))
-        check_refuse(s->check, s->operation->api->invalid, "%s has no value '" QUOTED "'.",
+        check_refuse(s->check, s->operation->api->invalid, "%s cannot have the value '" QUOTED "'.",
                      name_of(s), text);
 }
 
@@ -135,11 +135,11 @@ static void check_field(struct subject *s)
     const struct field_rule *rule = s->rule;
     bool has_elements = rule->choices || rule->text || rule->rules || rule->check;
 
-    if (rule->required && !message_says(s->message, rule->field) && !refuse_custom(s, ""))
+    if (rule->required && !message_has_value(s->message, rule->field) && !refuse_custom(s, ""))
         check_parameter(s->check, "%s can not be %s.", name_of(s), is_list(s) ? "empty" : "blank");
     if (rule->max != 0 && message_has(s->message, s->field))
         check_bounds(s);
-    if (rule->unsupported && message_asks(s->message, rule->field))
+    if (rule->unsupported && message_has_non_default(s->message, rule->field))
         check_unsupported(s->check, true, name_of(s));
     if (rule->tags)
         check_plain_tags(s->check, count_of(s),

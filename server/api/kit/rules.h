@@ -1,6 +1,6 @@
 /*
- * The form of an API's requests, as rows. A row applies to every request of the API that has its
- * field, so a field that ten operations share is checked in one place:
+ * Declarative validation of an API's requests. A row applies to every request of the API that has
+ * its field, so a field that ten operations share is checked in one place:
  *
  *     const struct field_rule topic_rules[] = {
  *         {"topic_arn", .except = "Publish", .text = check_topic_arn},
@@ -18,22 +18,24 @@
 struct operation;
 
 struct field_rule {
-    const char *field;         /* Its name in the schema. NULL: `check` gets the whole message. */
+    /* The field's name in the schema. If NULL, `check` gets the whole message. */
+    const char *field;
     const char *only, *except; /* Names of operations, separated by spaces. */
 
     /* These are checked first. Only `required` refuses a field that is absent. */
-    bool required;              /* It is set, and not empty. */
+    bool required;              /* The field must be set and not empty. */
     int64_t min, max;           /* A number's value, a string's bytes or a list's length. */
-    const char *const *choices; /* Of a string, or of each in a list. */
-    const char *error; /* Replaces the standard messages of these. May have {max} or {value}. */
+    const char *const *choices; /* Allowed values of a string, or of each string in a list. */
+    /* Replaces the standard messages of the checks above. May contain {max} or {value}. */
+    const char *error;
 
-    bool unsupported; /* Refuse a request that asks for it (message_asks()). */
-    bool tags;        /* It is a list of tags. */
+    bool unsupported; /* Refuse a request that uses the field (message_has_non_default()). */
+    bool tags;        /* The field is a list of tags. */
 
-    /* For the value, or for each element of a list. */
+    /* These check the value, or each element of a list. */
     void (*text)(struct check *check, const char *text); /* Gets NULL if the string is absent. */
-    const struct field_rule *rules;                      /* Of a message. */
-    validate_operation *check;                           /* Of a message. */
+    const struct field_rule *rules;                      /* Rules for a nested message. */
+    validate_operation *check;                           /* Validator for a nested message. */
 };
 
 #define CHOICES(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -43,7 +45,7 @@ static inline bool field_rule_is_end(const struct field_rule *rule)
     return !rule->field && !rule->check;
 }
 
-/* Whether the row applies to a message of this type in a request of this operation. */
+/* Return whether the row applies to a message of this type in a request of this operation. */
 bool field_rule_applies(const struct field_rule *rule, const struct operation *operation,
                         const ProtobufCMessageDescriptor *type);
 

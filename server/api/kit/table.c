@@ -9,12 +9,12 @@
 
 /* ---- keys */
 
-/* Leaves room for a separator, and for the NUL that scan_next() adds. */
+/* Leaves space for a separator, and for the NUL that scan_next() adds. */
 static bool add_text(struct key *key, const char *text)
 {
-    size_t room = KEY_BYTES_MAX - key->len;
+    size_t space = KEY_BYTES_MAX - key->len;
 
-    if (!text || !*text || strnlen(text, room) + 2 > room)
+    if (!text || !*text || strnlen(text, space) + 2 > space)
         return false;
     key_add_text(key, text);
     return true;

@@ -3,11 +3,12 @@
  *
  *     const struct record_table topics = {TABLE_TOPIC, &state__topic__descriptor, {"name"}};
  *
- * A key is its parts in order: a number is 8 bytes, big-endian, and a text is its bytes, followed
- * by a NUL if another part comes after it. storage/format.md lists the keys of each table.
+ * A key is the concatenation of its parts: a number is 8 bytes, big-endian, and a string is its
+ * bytes, followed by a NUL if another part comes after it. storage/format.md lists the keys of each
+ * table.
  *
  * Parameters called `out` are the address of a pointer to the table's record type. A record that
- * cannot be unpacked is -EUCLEAN. Writes are in tables_write.h, which only apply may include.
+ * cannot be unpacked gives -EUCLEAN. Writes are in tables_write.h, which only apply may include.
  */
 #pragma once
 
@@ -21,30 +22,30 @@
 struct record_table {
     enum table id;
     const ProtobufCMessageDescriptor *type;
-    /* The fields that make a record's key. None: the key is not in the record, and writers pass it.
-     */
+    /* The fields that form a record's key. If there are none, the key is not in the record and
+     * writers pass it. */
     const char *key[2];
 };
 
 /* ---- keys */
 
-/* These take any input. A text that is NULL, empty or too long gives the empty key, which no
+/* These accept any input. A string that is NULL, empty or too long gives the empty key, which no
  * record has. */
 struct key key_text(const char *text);
 struct key key_number(uint64_t number);
 struct key key_texts(const char *first, const char *second);
 struct key key_text_number(const char *first, uint64_t second);
-/* The prefix of all keys whose first part is this text. */
+/* Return the prefix of all keys whose first part is `first`. */
 struct key key_under(const char *first);
 
-/* The key of a record of this table. */
+/* Return the key of a record of this table. */
 struct key table_key(const struct record_table *table, const void *record);
 
 /* ---- one record */
 
 /* The caller frees the record. TABLE_ABSENT leaves *out untouched. */
 int table_get(struct txn *txn, const struct record_table *table, struct key key, void *out);
-/* As table_get(), with a new, empty record in place of TABLE_ABSENT. */
+/* Like table_get(), but return a new, empty record instead of TABLE_ABSENT. */
 int table_get_or_new(struct txn *txn, const struct record_table *table, struct key key, void *out);
 /* Returns 0 if the record exists, and TABLE_ABSENT if not. */
 int table_has(struct txn *txn, const struct record_table *table, struct key key);
@@ -64,20 +65,21 @@ struct scan {
     struct txn *txn;
     const struct record_table *table;
     struct key prefix;
-    struct key key; /* Of the current record. Set it before the first step to begin after it. */
+    /* The current record's key. Set it before the first step to start after that key. */
+    struct key key;
     ProtobufCMessage *record;
     bool done;
     int error; /* -errno if the scan ended early. The loop may set it, which ends the scan. */
 };
 
 struct scan scan_all(struct txn *txn, const struct record_table *table);
-/* The records whose keys begin with prefix. The empty key selects none. */
+/* Scan the records whose keys start with `prefix`. The empty key selects none. */
 struct scan scan_prefix(struct txn *txn, const struct record_table *table, struct key prefix);
 
-/* Returns false, with *out NULL, at the end and after a failure. The scan frees the record at its
- * next step; until then the caller may change it or take it apart. */
+/* Return false, with *out NULL, at the end and after a failure. The scan frees the record at its
+ * next step; until then the caller may change it or move fields out of it. */
 bool scan_next(struct scan *scan, void *out);
-/* Take the current record from the scan. The caller frees it. */
+/* Take ownership of the current record. The caller frees it. */
 void *scan_take(struct scan *scan);
 
 void scan_fini(struct scan *scan);

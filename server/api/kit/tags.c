@@ -21,15 +21,15 @@ void tags_drop(const struct tag_list *list, const char *key)
     *list->count = kept;
 }
 
-int tags_put(struct apply *a, const struct tag_list *list, Secrets__Tag *const *more,
-             size_t more_count)
+int tags_put(struct apply *a, const struct tag_list *list, Secrets__Tag *const *added,
+             size_t added_count)
 {
-    for (size_t i = 0; i < more_count; i++) {
-        if (!more[i]->key)
+    for (size_t i = 0; i < added_count; i++) {
+        if (!added[i]->key)
             continue;
-        tags_drop(list, more[i]->key);
+        tags_drop(list, added[i]->key);
         *list->tags = mem_resize(*list->tags, *list->count + 1, sizeof **list->tags);
-        (*list->tags)[(*list->count)++] = (Secrets__Tag *)message_copy(&more[i]->base);
+        (*list->tags)[(*list->count)++] = (Secrets__Tag *)message_copy(&added[i]->base);
     }
     return *list->count <= LIMIT_TAGS
                ? 0
@@ -38,9 +38,9 @@ int tags_put(struct apply *a, const struct tag_list *list, Secrets__Tag *const *
 }
 
 int tags_put_or(struct apply *a, const char *error, const struct tag_list *list,
-                Secrets__Tag *const *more, size_t more_count)
+                Secrets__Tag *const *added, size_t added_count)
 {
-    int r = tags_put(a, list, more, more_count);
+    int r = tags_put(a, list, added, added_count);
 
     if (r > 0 && error)
         text_set(&a->result->problem->name, error);
@@ -59,15 +59,15 @@ int tags_change(struct apply *a, const struct api_resource *resource, ProtobufCM
 {
     const ProtobufCFieldDescriptor *keys =
         protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "tag_keys");
-    struct tag_list list = tag_list_of(record), more;
+    struct tag_list list = tag_list_of(record), added;
 
     if (keys) {
         for (size_t i = 0; i < message_const_member(request, size_t, keys->quantifier_offset); i++)
             tags_drop(&list, message_const_member(request, char **, keys->offset)[i]);
         return 0;
     }
-    more = tag_list_of((ProtobufCMessage *)request);
-    return out_up(tags_put_or(a, resource->too_many_tags, &list, *more.tags, *more.count));
+    added = tag_list_of((ProtobufCMessage *)request);
+    return out_up(tags_put_or(a, resource->too_many_tags, &list, *added.tags, *added.count));
 }
 
 int apply_tags(struct apply *a, const struct api_resource *resource,

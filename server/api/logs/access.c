@@ -1,4 +1,5 @@
-/* What CloudWatch Logs' operations need of policies: the group that a request names, by its ARN. */
+/* The permissions that CloudWatch Logs operations need: the ARN of the group that a request
+ * names. */
 #include "proto/base/err.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
@@ -22,9 +23,9 @@ int access_log_stream(struct access *access, const char *action, const char *gro
     return err_up(put_tags(access, access_action(access, action, arn), group));
 }
 
-/* Tags belong to the group; all else is about its streams, one of them or none in particular: AWS
- * writes that so, and policies name "log-group:NAME:*". */
-static int ask(struct access *access, const char *name)
+/* Tag operations use the group's ARN. As in AWS, all others use a stream ARN, even if they name no
+ * stream, so policies say "log-group:NAME:*". */
+static int need_group(struct access *access, const char *name)
 {
     const char *stream = access_member(access, "log_stream_name");
 
@@ -42,7 +43,7 @@ int access_logs(struct access *access)
         scope(text_free) char *name = log_group_of(access_member(access, members[i]));
 
         if (name)
-            return err_up(ask(access, name));
+            return err_up(need_group(access, name));
     }
     return err_up(access_any(access));
 }

@@ -1,8 +1,8 @@
 /*
  * The operations and commands of CloudWatch Logs. operations.c has a row for each.
  *
- * Groups and their metric filters are in the replicated state. What is written to them is not: each
- * manager keeps lines by itself (storage/logs).
+ * Groups and their metric filters are in the replicated state. Log events are not: each manager
+ * stores lines on its own (storage/logs).
  */
 #pragma once
 
@@ -10,9 +10,9 @@
 
 extern const struct api_definition logs_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_create_log_group;
-validate_operation validate_log_group_name; /* Of requests that have nothing else. */
+validate_operation validate_log_group_name; /* For requests with only a group name. */
 validate_operation validate_put_retention_policy;
 validate_operation validate_tag_log_resource;
 validate_operation validate_untag_log_resource;
@@ -20,7 +20,7 @@ validate_operation validate_list_tags_of_log_resource;
 validate_operation validate_tag_log_group;
 validate_operation validate_untag_log_group;
 validate_operation validate_describe_log_groups;
-validate_operation validate_log_stream; /* Of requests that have no more than both names. */
+validate_operation validate_log_stream; /* For requests with only a group and a stream name. */
 validate_operation validate_describe_log_streams;
 validate_operation validate_put_log_events;
 validate_operation validate_get_log_events;
@@ -29,16 +29,16 @@ validate_operation validate_put_metric_filter;
 validate_operation validate_delete_metric_filter;
 validate_operation validate_describe_metric_filters;
 validate_operation validate_test_metric_filter;
-validate_operation validate_find_task_logs; /* The operator's API has its row. */
+validate_operation validate_find_task_logs; /* Its row is in the operator API. */
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers fill the response from the tables (render.h). */
 int render_describe_log_groups(struct render *render);
 int render_list_tags_of_log_resource(struct render *render);
 int render_list_tags_log_group(struct render *render);
 int render_describe_metric_filters(struct render *render);
 int render_test_metric_filter(struct render *render);
 
-/* The same, from what all managers have said. */
+/* These renderers combine the replies of all managers. */
 int render_create_log_stream(struct render *render);
 int render_delete_log_stream(struct render *render);
 int render_describe_log_streams(struct render *render);
@@ -47,14 +47,14 @@ int render_get_log_events(struct render *render);
 int render_filter_log_events(struct render *render);
 int render_find_task_logs(struct render *render);
 
-/* Puts the id of its events into the request (operation.h). */
+/* Put the id for the request's events into the request (operation.h). */
 int prepare_put_log_events(ProtobufCMessage *message, random_source *random_fill, char *secret);
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_change_logs;
 
-/* What operations need of policies (access.h). */
-access_asker access_logs;
-/* An action on a stream, for operations of other APIs too. */
+/* Collect the permissions that an operation needs (access.h). */
+access_collector access_logs;
+/* Require an action on a stream. Other APIs use this too. */
 int access_log_stream(struct access *access, const char *action, const char *group,
                       const char *stream);

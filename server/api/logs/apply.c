@@ -1,4 +1,4 @@
-/* ChangeLogs: applies the changes of log groups, and answers them. */
+/* ChangeLogs: applies changes to log groups, and builds their responses. */
 #include <string.h>
 
 #include "proto/limits/ecs.h"
@@ -46,10 +46,10 @@ static int put_tags(struct apply *a, State__LogGroup *record, Ecs__MapEntry *con
     return record->n_tags <= LIMIT_TAGS
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                              "A log group has at most %u tags.", LIMIT_TAGS);
+                              "A log group can have at most %u tags.", LIMIT_TAGS);
 }
 
-/* name: of the group, or its ARN. */
+/* `name` is the group's name or ARN. */
 static int tag(struct apply *a, const char *name, Ecs__MapEntry *const *tags, size_t count,
                const ProtobufCMessage *response)
 {
@@ -85,13 +85,13 @@ static int untag(struct apply *a, const char *name, char *const *keys, size_t co
 static int create(struct apply *a, const Logs__CreateLogGroupRequest *request)
 {
     Logs__CreateLogGroupResponse response = LOGS__CREATE_LOG_GROUP_RESPONSE__INIT;
-    scope(log_group_record_free) State__LogGroup *known = NULL, *record = NULL;
+    scope(log_group_record_free) State__LogGroup *existing = NULL, *record = NULL;
     int r;
 
     if (!request->log_group_name || !log_group_name_is_valid(request->log_group_name))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "A log group has a name.");
-    r = table_log_group(a->txn, request->log_group_name, &known);
+                            "The log group name is missing or invalid.");
+    r = table_log_group(a->txn, request->log_group_name, &existing);
     if (r < 0)
         return err_up(r);
     if (r == 0)
@@ -124,8 +124,9 @@ static int drop(struct apply *a, const Logs__DeleteLogGroupRequest *request)
     return err_up(table_del_log_group(a->txn, record->name));
 }
 
-/* days: 0 is for ever. */
-static int keep(struct apply *a, const char *name, int32_t days, const ProtobufCMessage *response)
+/* Set the retention. 0 days means forever. */
+static int set_retention(struct apply *a, const char *name, int32_t days,
+                         const ProtobufCMessage *response)
 {
     scope(log_group_record_free) State__LogGroup *record = NULL;
     int r = find(a, name, &record);
@@ -143,21 +144,22 @@ static int put_retention(struct apply *a, const Logs__PutRetentionPolicyRequest 
 
     if (!retention_is_valid(request->retention_in_days))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "There is no such retention.");
-    return out_up(keep(a, request->log_group_name, request->retention_in_days, &response.base));
+                            "retentionInDays is not a supported value.");
+    return out_up(
+        set_retention(a, request->log_group_name, request->retention_in_days, &response.base));
 }
 
 /* ---- metric filters */
 
-/* The index of the filter with this name, or where it belongs. */
-static size_t filter_place(const State__LogGroup *record, const char *name, bool *out_is_there)
+/* Return the index of the filter with this name, or the index at which to insert it. */
+static size_t filter_index(const State__LogGroup *record, const char *name, bool *out_found)
 {
     size_t at = 0;
 
     while (at < record->n_metric_filters &&
            strcmp(record->metric_filters[at]->filter_name, name) < 0)
         at++;
-    *out_is_there =
+    *out_found =
         at < record->n_metric_filters && strcmp(record->metric_filters[at]->filter_name, name) == 0;
     return at;
 }
@@ -175,14 +177,15 @@ static Logs__MetricFilter *filter_new(const Logs__PutMetricFilterRequest *reques
     return (Logs__MetricFilter *)message_copy(&filter.base);
 }
 
-/* Readers rely on this much. */
-static bool filter_is_whole(const Logs__PutMetricFilterRequest *request)
+/* Check the invariants that readers rely on. */
+static bool filter_is_complete(const Logs__PutMetricFilterRequest *request)
 {
-    const Logs__MetricTransformation *to =
+    const Logs__MetricTransformation *transformation =
         request->n_metric_transformations == 1 ? request->metric_transformations[0] : NULL;
 
-    return request->filter_name && to && to->metric_name && to->metric_namespace &&
-           to->metric_value && to->n_dimensions <= FILTER_DIMENSIONS;
+    return request->filter_name && transformation && transformation->metric_name &&
+           transformation->metric_namespace && transformation->metric_value &&
+           transformation->n_dimensions <= FILTER_DIMENSIONS;
 }
 
 static int put_filter(struct apply *a, const Logs__PutMetricFilterRequest *request)
@@ -190,26 +193,26 @@ static int put_filter(struct apply *a, const Logs__PutMetricFilterRequest *reque
     Logs__PutMetricFilterResponse response = LOGS__PUT_METRIC_FILTER_RESPONSE__INIT;
     scope(log_group_record_free) State__LogGroup *record = NULL;
     int64_t created_ms = (int64_t)a->now_ms;
-    bool is_there;
+    bool found;
     size_t at;
     int r = find(a, request->log_group_name, &record);
 
     if (r != 0)
         return out_up(r);
-    if (!filter_is_whole(request))
+    if (!filter_is_complete(request))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "A metric filter has a name and one metric.");
-    at = filter_place(record, request->filter_name, &is_there);
-    if (is_there) {
+                            "A metric filter must have a name and exactly one metric.");
+    at = filter_index(record, request->filter_name, &found);
+    if (found) {
         created_ms = record->metric_filters[at]->creation_time;
         message_free(&record->metric_filters[at]->base);
-    } else if (record->n_metric_filters < FILTERS_OF_GROUP) {
+    } else if (record->n_metric_filters < FILTERS_PER_GROUP) {
         ADD(record, metric_filters, NULL);
         memmove(record->metric_filters + at + 1, record->metric_filters + at,
                 (record->n_metric_filters - 1 - at) * sizeof *record->metric_filters);
     } else {
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "A log group has at most %d metric filters.", FILTERS_OF_GROUP);
+                            "A log group can have at most %d metric filters.", FILTERS_PER_GROUP);
     }
     record->metric_filters[at] = filter_new(request, created_ms);
     apply_answer(a, &response.base);
@@ -220,14 +223,14 @@ static int drop_filter(struct apply *a, const Logs__DeleteMetricFilterRequest *r
 {
     Logs__DeleteMetricFilterResponse response = LOGS__DELETE_METRIC_FILTER_RESPONSE__INIT;
     scope(log_group_record_free) State__LogGroup *record = NULL;
-    bool is_there;
+    bool found;
     size_t at;
     int r = find(a, request->log_group_name, &record);
 
     if (r != 0)
         return out_up(r);
-    at = filter_place(record, request->filter_name ? request->filter_name : "", &is_there);
-    if (!is_there)
+    at = filter_index(record, request->filter_name ? request->filter_name : "", &found);
+    if (!found)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                             "The specified metric filter does not exist.");
     message_free(&record->metric_filters[at]->base);
@@ -252,32 +255,36 @@ int apply_change_logs(struct apply *a, const void *message)
     case COMMAND__CHANGE_LOGS__REQUEST_DELETE_RETENTION_POLICY: {
         Logs__DeleteRetentionPolicyResponse response = LOGS__DELETE_RETENTION_POLICY_RESPONSE__INIT;
 
-        return out_up(keep(a, body->delete_retention_policy->log_group_name, 0, &response.base));
+        return out_up(
+            set_retention(a, body->delete_retention_policy->log_group_name, 0, &response.base));
     }
     case COMMAND__CHANGE_LOGS__REQUEST_TAG_RESOURCE: {
-        const Logs__TagResourceRequest *asked = body->tag_resource;
+        const Logs__TagResourceRequest *request = body->tag_resource;
         Logs__TagResourceResponse response = LOGS__TAG_RESOURCE_RESPONSE__INIT;
 
-        return out_up(tag(a, asked->resource_arn, asked->tags, asked->n_tags, &response.base));
+        return out_up(
+            tag(a, request->resource_arn, request->tags, request->n_tags, &response.base));
     }
     case COMMAND__CHANGE_LOGS__REQUEST_UNTAG_RESOURCE: {
-        const Logs__UntagResourceRequest *asked = body->untag_resource;
+        const Logs__UntagResourceRequest *request = body->untag_resource;
         Logs__UntagResourceResponse response = LOGS__UNTAG_RESOURCE_RESPONSE__INIT;
 
-        return out_up(
-            untag(a, asked->resource_arn, asked->tag_keys, asked->n_tag_keys, &response.base));
+        return out_up(untag(a, request->resource_arn, request->tag_keys, request->n_tag_keys,
+                            &response.base));
     }
     case COMMAND__CHANGE_LOGS__REQUEST_TAG_LOG_GROUP: {
-        const Logs__TagLogGroupRequest *asked = body->tag_log_group;
+        const Logs__TagLogGroupRequest *request = body->tag_log_group;
         Logs__TagLogGroupResponse response = LOGS__TAG_LOG_GROUP_RESPONSE__INIT;
 
-        return out_up(tag(a, asked->log_group_name, asked->tags, asked->n_tags, &response.base));
+        return out_up(
+            tag(a, request->log_group_name, request->tags, request->n_tags, &response.base));
     }
     case COMMAND__CHANGE_LOGS__REQUEST_UNTAG_LOG_GROUP: {
-        const Logs__UntagLogGroupRequest *asked = body->untag_log_group;
+        const Logs__UntagLogGroupRequest *request = body->untag_log_group;
         Logs__UntagLogGroupResponse response = LOGS__UNTAG_LOG_GROUP_RESPONSE__INIT;
 
-        return out_up(untag(a, asked->log_group_name, asked->tags, asked->n_tags, &response.base));
+        return out_up(
+            untag(a, request->log_group_name, request->tags, request->n_tags, &response.base));
     }
     case COMMAND__CHANGE_LOGS__REQUEST_PUT_METRIC_FILTER:
         return out_up(put_filter(a, body->put_metric_filter));

@@ -27,7 +27,7 @@ static bool read_hex(const char *text, uint64_t *out)
     return strspn(digits, "0123456789abcdef") == 16;
 }
 
-/* False: it is no token. */
+/* Return false if the token is invalid. */
 static bool read_token(const char *token, struct events_query *query)
 {
     struct log_line *at = &query->position;
@@ -47,15 +47,15 @@ static bool read_token(const char *token, struct events_query *query)
     return true;
 }
 
-/* ---- questions */
+/* ---- queries */
 
-bool events_of_get(const Logs__GetLogEventsRequest *request, struct events_query *out)
+bool events_query_from_get(const Logs__GetLogEventsRequest *request, struct events_query *out)
 {
     *out = (struct events_query){
         .stream = request->log_stream_name,
         .from_ms = (uint64_t)request->start_time,
         .until_ms = request->has_end_time && request->end_time > 0
-                        ? (uint64_t)request->end_time - 1 /* It is not included. */
+                        ? (uint64_t)request->end_time - 1 /* The end time is exclusive. */
                         : UINT64_MAX,
         .backward = !request->start_from_head,
         .limit = request->has_limit ? (size_t)request->limit : EVENTS_PAGE,
@@ -63,7 +63,7 @@ bool events_of_get(const Logs__GetLogEventsRequest *request, struct events_query
     return read_token(request->next_token, out);
 }
 
-bool events_of_filter(const Logs__FilterLogEventsRequest *request, struct events_query *out)
+bool events_query_from_filter(const Logs__FilterLogEventsRequest *request, struct events_query *out)
 {
     const char *prefix = request->log_stream_name_prefix;
 
@@ -78,7 +78,7 @@ bool events_of_filter(const Logs__FilterLogEventsRequest *request, struct events
     return read_token(request->next_token, out) && !out->backward;
 }
 
-bool events_want_stream(const struct events_query *query, const char *name)
+bool events_match_stream(const struct events_query *query, const char *name)
 {
     if (query->stream)
         return strcmp(query->stream, name) == 0;
@@ -89,17 +89,17 @@ bool events_want_stream(const struct events_query *query, const char *name)
            (!query->prefix || strncmp(name, query->prefix, strlen(query->prefix)) == 0);
 }
 
-bool events_want(const struct events_query *query, const struct log_line *line)
+bool events_match_position(const struct events_query *query, const struct log_line *line)
 {
     int side = query->has_position ? log_line_compare(line, &query->position) : 0;
 
     return !query->has_position || (query->backward ? side < 0 : side > 0);
 }
 
-/* ---- what is put */
+/* ---- PutLogEvents */
 
-bool events_to_keep(const Logs__PutLogEventsRequest *request, uint64_t now_ms,
-                    uint32_t retention_days, struct events_span *out)
+bool events_to_store(const Logs__PutLogEventsRequest *request, uint64_t now_ms,
+                     uint32_t retention_days, struct events_span *out)
 {
     const int64_t now = (int64_t)now_ms, kept_from = now - retention_days * DAY_MS;
     size_t old = 0, expired = 0, until = request->n_log_events;
@@ -123,23 +123,24 @@ bool events_to_keep(const Logs__PutLogEventsRequest *request, uint64_t now_ms,
     return old + expired == 0 && until == request->n_log_events;
 }
 
-/* ---- answers */
+/* ---- merging results */
 
-struct log_line event_place(const Logs__FoundLine *line)
+struct log_line event_position(const Logs__FoundLine *line)
 {
     return (struct log_line){.time_ms = line->time_ms, .id = {line->id_high, line->id_low}};
 }
 
 static int compare(const void *a, const void *b)
 {
-    const struct log_line first = event_place(*(const Logs__FoundLine *const *)a);
-    const struct log_line second = event_place(*(const Logs__FoundLine *const *)b);
+    const struct log_line first = event_position(*(const Logs__FoundLine *const *)a);
+    const struct log_line second = event_position(*(const Logs__FoundLine *const *)b);
 
     return log_line_compare(&first, &second);
 }
 
-/* A manager that was away may still have what others know to be deleted. */
-static void note_deleted(const Logs__LinesFinding *finding, struct log_batch *deleted)
+/* Collect deleted streams. A manager that was down may still have lines that the others know are
+ * deleted. */
+static void collect_deleted(const Logs__LinesFinding *finding, struct log_batch *deleted)
 {
     for (size_t i = 0; i < finding->n_deleted; i++) {
         const Logs__FoundStream *stream = finding->deleted[i];
@@ -150,56 +151,58 @@ static void note_deleted(const Logs__LinesFinding *finding, struct log_batch *de
     }
 }
 
-/* How far all managers together have told everything: some had more than fits. */
-struct reach {
+/* How far the combined results are complete, given that some managers had more than fits in a
+ * reply. */
+struct coverage {
     struct log_line until;
     bool is_bounded;
-    uint64_t complete_ms; /* From this time on some expect more lines; UINT64_MAX: none does. */
+    /* From this time on, some managers expect more lines. UINT64_MAX if none does. */
+    uint64_t complete_ms;
 };
 
-static void note_reach(const struct events_query *query, const Logs__LinesFinding *finding,
-                       struct reach *reach)
+static void update_coverage(const struct events_query *query, const Logs__LinesFinding *finding,
+                            struct coverage *coverage)
 {
     struct log_line last;
     int side;
 
-    if (finding->has_complete_ms && finding->complete_ms < reach->complete_ms)
-        reach->complete_ms = finding->complete_ms;
+    if (finding->has_complete_ms && finding->complete_ms < coverage->complete_ms)
+        coverage->complete_ms = finding->complete_ms;
     if (!finding->more || (finding->n_lines == 0 && !finding->has_searched_ms))
         return;
     last = finding->has_searched_ms
                ? log_time_end(finding->searched_ms)
-               : event_place(finding->lines[query->backward ? 0 : finding->n_lines - 1]);
-    side = reach->is_bounded ? log_line_compare(&last, &reach->until) : 0;
-    if (!reach->is_bounded || (query->backward ? side > 0 : side < 0))
-        reach->until = last;
-    reach->is_bounded = true;
+               : event_position(finding->lines[query->backward ? 0 : finding->n_lines - 1]);
+    side = coverage->is_bounded ? log_line_compare(&last, &coverage->until) : 0;
+    if (!coverage->is_bounded || (query->backward ? side > 0 : side < 0))
+        coverage->until = last;
+    coverage->is_bounded = true;
 }
 
-static bool is_within(const struct events_query *query, const struct reach *reach,
+static bool is_within(const struct events_query *query, const struct coverage *coverage,
                       const Logs__FoundLine *line)
 {
-    const struct log_line place = event_place(line);
-    int side = reach->is_bounded ? log_line_compare(&place, &reach->until) : 0;
+    const struct log_line position = event_position(line);
+    int side = coverage->is_bounded ? log_line_compare(&position, &coverage->until) : 0;
 
-    return line->time_ms < reach->complete_ms && (query->backward ? side >= 0 : side <= 0);
+    return line->time_ms < coverage->complete_ms && (query->backward ? side >= 0 : side <= 0);
 }
 
-static void add_lines(const struct events_query *query, const struct reach *reach,
+static void add_lines(const struct events_query *query, const struct coverage *coverage,
                       struct log_batch *deleted, const Logs__LinesFinding *finding,
                       struct events_found *out)
 {
     for (size_t i = 0; i < finding->n_lines; i++) {
         const Logs__FoundLine *line = finding->lines[i];
 
-        if (line->stream && line->message && is_within(query, reach, line) &&
+        if (line->stream && line->message && is_within(query, coverage, line) &&
             line->ingested_ms > log_batch_entry(deleted, line->stream)->deleted_ms)
             out->lines[out->count++] = line;
     }
 }
 
-/* Sort, drop what several managers have, and keep as many as were asked for. */
-static void settle(const struct events_query *query, struct events_found *found)
+/* Sort the lines, remove duplicates from different managers, and apply the limit. */
+static void sort_and_limit(const struct events_query *query, struct events_found *found)
 {
     size_t kept = 0, over;
 
@@ -213,15 +216,15 @@ static void settle(const struct events_query *query, struct events_found *found)
     found->count = kept - over;
     found->more |= over > 0;
     if (over > 0)
-        found->end = event_place(found->lines[query->backward ? 0 : found->count - 1]);
+        found->end = event_position(found->lines[query->backward ? 0 : found->count - 1]);
 }
 
 void events_merge(const struct render *render, const struct events_query *query,
                   struct events_found *out)
 {
     scope(log_batch_fini) struct log_batch deleted = {0};
-    struct reach reach = {.complete_ms = UINT64_MAX};
-    size_t most = 0;
+    struct coverage coverage = {.complete_ms = UINT64_MAX};
+    size_t max_lines = 0;
 
     *out = (struct events_found){0};
     for (size_t i = 0; i < render->part_count; i++) {
@@ -232,17 +235,17 @@ void events_merge(const struct render *render, const struct events_query *query,
         out->answered++;
         out->known |= finding->known;
         out->gave_up |= finding->gave_up;
-        most += finding->n_lines;
-        note_deleted(finding, &deleted);
-        note_reach(query, finding, &reach);
+        max_lines += finding->n_lines;
+        collect_deleted(finding, &deleted);
+        update_coverage(query, finding, &coverage);
     }
-    out->lines = mem_new_array(const Logs__FoundLine *, most + 1);
-    out->more = reach.is_bounded && reach.until.time_ms < reach.complete_ms;
-    out->end = reach.until;
+    out->lines = mem_new_array(const Logs__FoundLine *, max_lines + 1);
+    out->more = coverage.is_bounded && coverage.until.time_ms < coverage.complete_ms;
+    out->end = coverage.until;
     for (size_t i = 0; i < render->part_count; i++)
         if (render->parts[i].response)
-            add_lines(query, &reach, &deleted, (const void *)render->parts[i].response, out);
-    settle(query, out);
+            add_lines(query, &coverage, &deleted, (const void *)render->parts[i].response, out);
+    sort_and_limit(query, out);
 }
 
 void events_found_fini(struct events_found *found)

@@ -1,8 +1,9 @@
 /*
- * Questions for log events, as managers answer them and as their answers become one. Pure.
+ * Log event queries: how each manager evaluates them, and how the managers' results are merged.
+ * Pure.
  *
- * Events are in the order of their times, and then of their ids. A page begins behind the last
- * event of the one before, whatever came meanwhile, and a token says which that was.
+ * Events are ordered by time, then by id. A page starts after the last event of the previous page,
+ * whatever has arrived since, and the token identifies that event.
  */
 #pragma once
 
@@ -16,57 +17,59 @@
 
 enum {
     EVENTS_PAGE = 10000,
-    EVENTS_PAGE_BYTES = 1 << 20, /* Of a manager's answer. */
+    EVENTS_PAGE_BYTES = 1 << 20, /* Limit for one manager's reply. */
     EVENT_TOKEN_TEXT = 52,
 };
 
-/* What GetLogEvents or FilterLogEvents asks for. Borrows the request. */
+/* A GetLogEvents or FilterLogEvents query. Borrows from the request. */
 struct events_query {
-    const char *stream; /* The only one; or NULL: */
-    const char *prefix; /* those that begin so, or have one of these names. NULL: all. */
+    const char *stream; /* A single stream, or NULL to use `prefix` and `names`. */
+    /* Streams with this prefix, or with one of `names`. All streams if neither is set. */
+    const char *prefix;
     char *const *names;
     size_t name_count;
-    uint64_t from_ms, until_ms; /* Both included. */
-    bool backward;              /* The last ones that there are, not the first. */
-    bool has_position;          /* Only those behind this one; backward: before it. */
+    uint64_t from_ms, until_ms; /* Both inclusive. */
+    bool backward;              /* Return the last matching events rather than the first. */
+    bool has_position;          /* Only events after `position`, or before it if `backward`. */
     struct log_line position;
     size_t limit;
 };
 
-/* False: its token is none. */
-bool events_of_get(const Logs__GetLogEventsRequest *request, struct events_query *out);
-bool events_of_filter(const Logs__FilterLogEventsRequest *request, struct events_query *out);
+/* Build a query from a request. Return false if its token is invalid. */
+bool events_query_from_get(const Logs__GetLogEventsRequest *request, struct events_query *out);
+bool events_query_from_filter(const Logs__FilterLogEventsRequest *request,
+                              struct events_query *out);
 
-/* Of events that are put, which are kept: not those that are older than two weeks or than the group
- * keeps them, nor those of the future. They are in order. */
+/* The range of a PutLogEvents batch, which is in time order, that gets stored. It excludes events
+ * older than two weeks or than the group's retention, and events in the future. */
 struct events_span {
-    size_t from, until; /* Indexes; until: not included. */
+    size_t from, until; /* Indexes; `until` is exclusive. */
     Logs__RejectedLogEventsInfo rejected;
 };
 
-/* False: some are not kept. */
-bool events_to_keep(const Logs__PutLogEventsRequest *request, uint64_t now_ms,
-                    uint32_t retention_days, struct events_span *out);
+/* Compute the range to store. Return false if any events are rejected. */
+bool events_to_store(const Logs__PutLogEventsRequest *request, uint64_t now_ms,
+                     uint32_t retention_days, struct events_span *out);
 
-bool events_want_stream(const struct events_query *query, const char *name);
-bool events_want(const struct events_query *query, const struct log_line *line);
+bool events_match_stream(const struct events_query *query, const char *name);
+bool events_match_position(const struct events_query *query, const struct log_line *line);
 
-/* A token: "f/" or "b/", for what is behind this place or before it. */
+/* Format a token: "f/" for the events after `line`, or "b/" for those before it. */
 void event_token(char direction, const struct log_line *line, char out[EVENT_TOKEN_TEXT]);
 
-/* What managers have found, as one page. */
+/* The managers' results, merged into one page. */
 struct events_found {
     const Logs__FoundLine **lines; /* Borrowed from the findings. */
     size_t count;
     bool more;
-    struct log_line end; /* With `more`: where the page ends, which may be behind its last line. */
-    bool gave_up;        /* A manager has left lines unread. */
-    bool known;          /* A manager knows the stream. */
-    size_t answered;     /* So many managers have. */
+    struct log_line end; /* If `more`, where the page ends, which may be after its last line. */
+    bool gave_up;        /* A manager gave up with lines still unread. */
+    bool known;          /* At least one manager knows the stream. */
+    size_t answered;     /* The number of managers that replied. */
 };
 
 void events_merge(const struct render *render, const struct events_query *query,
                   struct events_found *out);
 void events_found_fini(struct events_found *found);
 
-struct log_line event_place(const Logs__FoundLine *line);
+struct log_line event_position(const Logs__FoundLine *line);

@@ -11,30 +11,30 @@
 #include "server/api/render.h"
 
 struct metric_filter {
-    const Logs__MetricTransformation *to;
+    const Logs__MetricTransformation *transformation;
     struct log_pattern *pattern;
-    bool is_fine;
-    bool selects_value; /* Otherwise all events that it finds have this one: */
+    bool high_resolution;
+    bool selects_value; /* If false, every matching event has `value`. */
     double value;
 };
 
 struct sample {
-    int64_t at_ms; /* A whole second. */
+    int64_t at_ms; /* Rounded down to a whole second. */
     double value;
-    struct log_selection selected[FILTER_DIMENSIONS + 1]; /* The dimensions, and then the value. */
+    struct log_selection selected[FILTER_DIMENSIONS + 1]; /* The dimensions, then the value. */
 };
 
-bool metric_value_fits(double value)
+bool metric_value_in_range(double value)
 {
-    return fabs(value) <= 0x1p360; /* As in CloudWatch: sums of them stay finite. */
+    return fabs(value) <= 0x1p360; /* CloudWatch's limit, which keeps sums finite. */
 }
 
 bool metric_value_parse(const char *text, double *out)
 {
-    return log_number_parse((struct bytes){text, strlen(text)}, out) && metric_value_fits(*out);
+    return log_number_parse((struct bytes){text, strlen(text)}, out) && metric_value_in_range(*out);
 }
 
-struct metric_filter *metric_filter_new(const Logs__MetricFilter *record, bool is_fine)
+struct metric_filter *metric_filter_new(const Logs__MetricFilter *record, bool high_resolution)
 {
     scope(text_free) char *problem = NULL;
     struct metric_filter *filter;
@@ -43,10 +43,11 @@ struct metric_filter *metric_filter_new(const Logs__MetricFilter *record, bool i
     if (log_pattern_parse(record->filter_pattern, &pattern, &problem) != 0)
         return NULL;
     filter = mem_new(struct metric_filter);
-    filter->to = record->metric_transformations[0];
+    filter->transformation = record->metric_transformations[0];
     filter->pattern = pattern;
-    filter->is_fine = is_fine;
-    filter->selects_value = !metric_value_parse(filter->to->metric_value, &filter->value);
+    filter->high_resolution = high_resolution;
+    filter->selects_value =
+        !metric_value_parse(filter->transformation->metric_value, &filter->value);
     return filter;
 }
 
@@ -57,7 +58,7 @@ void metric_filter_free(struct metric_filter *filter)
     free(filter);
 }
 
-/* ---- the sample of an event */
+/* ---- one event's sample */
 
 static bool is_dimension(const char *value)
 {
@@ -69,21 +70,22 @@ static bool is_dimension(const char *value)
     return len > 0 && len <= METRIC_VALUE_CHARS && utf8_length(value) == len;
 }
 
-/* False: the event makes none. Gives the values that are selected, then too. */
+/* Return false if the event produces no sample. The caller frees the selected values in either
+ * case. */
 static bool find_sample(const struct metric_filter *filter, struct bytes event, struct sample *out)
 {
-    const Logs__MetricTransformation *to = filter->to;
-    struct log_selection *value = &out->selected[to->n_dimensions];
+    const Logs__MetricTransformation *transformation = filter->transformation;
+    struct log_selection *value = &out->selected[transformation->n_dimensions];
 
-    for (size_t i = 0; i < to->n_dimensions; i++)
-        out->selected[i].selector = to->dimensions[i]->value;
-    value->selector = to->metric_value;
+    for (size_t i = 0; i < transformation->n_dimensions; i++)
+        out->selected[i].selector = transformation->dimensions[i]->value;
+    value->selector = transformation->metric_value;
     if (!log_pattern_select(filter->pattern, event, out->selected,
-                            to->n_dimensions + filter->selects_value)) {
-        out->value = to->default_value;
-        return to->has_default_value;
+                            transformation->n_dimensions + filter->selects_value)) {
+        out->value = transformation->default_value;
+        return transformation->has_default_value;
     }
-    for (size_t i = 0; i < to->n_dimensions; i++)
+    for (size_t i = 0; i < transformation->n_dimensions; i++)
         if (!is_dimension(out->selected[i].value))
             return false;
     out->value = filter->value;
@@ -91,7 +93,7 @@ static bool find_sample(const struct metric_filter *filter, struct bytes event, 
            (value->value && metric_value_parse(value->value, &out->value));
 }
 
-/* ---- samples of one second and metric are one datum */
+/* ---- samples of the same second and metric form one datum */
 
 static bool belongs_to(const struct sample *sample, const Cloudwatch__MetricDatum *datum)
 {
@@ -107,16 +109,16 @@ static Cloudwatch__MetricDatum *datum_new(const struct metric_filter *filter,
     Cloudwatch__MetricDatum *datum = mem_new(Cloudwatch__MetricDatum);
 
     cloudwatch__metric_datum__init(datum);
-    datum->metric_name = mem_string(filter->to->metric_name);
-    datum->unit = mem_string(filter->to->unit);
+    datum->metric_name = mem_string(filter->transformation->metric_name);
+    datum->unit = mem_string(filter->transformation->unit);
     SET(datum, timestamp, sample->at_ms);
-    if (filter->is_fine)
+    if (filter->high_resolution)
         SET(datum, storage_resolution, 1);
-    for (size_t i = 0; i < filter->to->n_dimensions; i++) {
+    for (size_t i = 0; i < filter->transformation->n_dimensions; i++) {
         Cloudwatch__Dimension *dimension = mem_new(Cloudwatch__Dimension);
 
         cloudwatch__dimension__init(dimension);
-        dimension->name = mem_string(filter->to->dimensions[i]->key);
+        dimension->name = mem_string(filter->transformation->dimensions[i]->key);
         dimension->value = mem_string(sample->selected[i].value);
         ADD(datum, dimensions, dimension);
     }
@@ -154,7 +156,7 @@ metric_filter_samples(const struct metric_filter *filter, const struct log_batch
     size_t i = from;
 
     cloudwatch__put_metric_data_request__init(samples);
-    samples->namespace_ = mem_string(filter->to->metric_namespace);
+    samples->namespace_ = mem_string(filter->transformation->metric_namespace);
     for (; i < until && !should_stop(context); i++) {
         struct sample sample = {.at_ms = (int64_t)(lines->items[i].time_ms / 1000 * 1000)};
 

@@ -9,10 +9,10 @@
 
 static bool is_valid(const char *name, size_t len)
 {
-    static const char signs[] =
+    static const char allowed[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_/#";
 
-    return len > 0 && len <= LIMIT_NAME_CHARS && strspn(name, signs) >= len;
+    return len > 0 && len <= LIMIT_NAME_CHARS && strspn(name, allowed) >= len;
 }
 
 bool log_group_name_is_valid(const char *name)
@@ -28,18 +28,18 @@ char *log_group_arn(const State__Settings *settings, const char *name)
 char *log_group_of(const char *text)
 {
     static const char kind[] = "log-group:";
-    const char *behind = text ? arn_behind(text, "logs") : NULL;
+    const char *resource = text ? arn_resource_part(text, "logs") : NULL;
     size_t len;
 
-    if (!behind)
+    if (!resource)
         return text && log_group_name_is_valid(text) ? mem_string(text) : NULL;
-    if (strncmp(behind, kind, strlen(kind)) != 0)
+    if (strncmp(resource, kind, strlen(kind)) != 0)
         return NULL;
-    behind += strlen(kind);
-    len = strcspn(behind, ":");
-    if (!is_valid(behind, len) || (behind[len] && strcmp(behind + len, ":*") != 0))
+    resource += strlen(kind);
+    len = strcspn(resource, ":");
+    if (!is_valid(resource, len) || (resource[len] && strcmp(resource + len, ":*") != 0))
         return NULL;
-    return mem_format("%.*s", (int)len, behind);
+    return mem_format("%.*s", (int)len, resource);
 }
 
 const char *log_group_of_container(const Ecs__LogConfiguration *logging)
@@ -59,6 +59,6 @@ char *log_stream_of_container(const Ecs__LogConfiguration *logging, const char *
                                      : mem_format("%s/%s", container, task_id);
 
     for (char *at = stream; (at = strpbrk(at, ":*"));)
-        *at = '-'; /* No name of a stream has them. */
+        *at = '-'; /* Stream names cannot contain these. */
     return stream;
 }

@@ -1,8 +1,8 @@
 /*
- * How log groups and their streams are named.
+ * Names of log groups and their streams.
  *
- * A group's ARN is arn:aws:logs:REGION:ACCOUNT:log-group:NAME. Policies and older members write it
- * with ":*" behind it, which means its streams.
+ * A group's ARN is arn:aws:logs:REGION:ACCOUNT:log-group:NAME. Policies and older API members
+ * append ":*", which means the group's streams.
  */
 #pragma once
 
@@ -10,19 +10,19 @@
 
 #include "proto/state.pb-c.h"
 
-/* Letters, digits and . - _ / #. Not as long as in AWS: LIMIT_NAME_CHARS. */
+/* A name has letters, digits and . - _ / #. The limit, LIMIT_NAME_CHARS, is shorter than in AWS. */
 bool log_group_name_is_valid(const char *name);
 
-/* Gives. */
+/* The caller frees the result. */
 char *log_group_arn(const State__Settings *settings, const char *name);
 
-/* The name of a group that is named by itself or by its ARN, with or without ":*". Gives; NULL: it
- * is neither. Region and account are not looked at. */
+/* Return the group name from a name or an ARN, with or without ":*", or NULL if `text` is neither.
+ * The region and account are ignored. The caller frees the result. */
 char *log_group_of(const char *text);
 
-/* The group to which a container with this configuration writes. Borrowed from logging, which may
- * be NULL. NULL: it does not write to one. */
+/* Return the group that a container with this configuration writes to, or NULL if there is none.
+ * The result is borrowed from `logging`, which may be NULL. */
 const char *log_group_of_container(const Ecs__LogConfiguration *logging);
-/* Its stream in that group. Gives. */
+/* Return the container's stream in that group. The caller frees the result. */
 char *log_stream_of_container(const Ecs__LogConfiguration *logging, const char *container,
                               const char *task_id);

@@ -1,15 +1,15 @@
 /*
- * Filter patterns of CloudWatch Logs. Pure.
+ * CloudWatch Logs filter patterns. Pure.
  *
- *   ERROR "no route"            all of these words and phrases are in the line
- *   ?ERROR ?WARN                any of them is
- *   ERROR -timeout              this one is not
- *   { $.level = "ERROR" && ($.ms > 500 || $.path = "/api*") }      the line is JSON, and fits
+ *   ERROR "no route"            the line contains all of these words and phrases
+ *   ?ERROR ?WARN                the line contains any of them
+ *   ERROR -timeout              the line does not contain the term after -
+ *   { $.level = "ERROR" && ($.ms > 500 || $.path = "/api*") }      the line is matching JSON
  *   [ip, ..., status = 5*, bytes]   the line has these fields (pattern_fields.h)
- *   %timed? ?out%               this regular expression is found in it
+ *   %timed? ?out%               this regular expression matches part of the line
  *
- * Case counts, and a term is also found within a word. pattern_condition.h has the comparisons of
- * JSON's members and of fields.
+ * Matching is case-sensitive, and a term also matches within a word. pattern_condition.h has the
+ * comparisons of JSON members and of fields.
  */
 #pragma once
 
@@ -26,34 +26,35 @@ enum log_pattern_outcome {
 
 struct log_pattern;
 
-/* text: NULL and "" fit all lines. Gives *out; or refuses, and gives a sentence. */
+/* Parse a pattern. NULL and "" match all lines. Set *out, or return LOG_PATTERN_REFUSED and set
+ * *out_problem to an error message. The caller frees either. */
 int log_pattern_parse(const char *text, struct log_pattern **out, char **out_problem);
-void log_pattern_free(struct log_pattern *pattern); /* NULL is fine. */
+void log_pattern_free(struct log_pattern *pattern); /* Accepts NULL. */
 
-bool log_pattern_fits(const struct log_pattern *pattern, struct bytes line);
+bool log_pattern_matches(const struct log_pattern *pattern, struct bytes line);
 
-/* Something that is wanted of a line. */
+/* A value to extract from a line. */
 struct log_selection {
-    const char *selector; /* "$.a.b" of JSON, "$status" or "$3" of fields. */
-    char *value;          /* NULL: the line has no text or number there. */
+    const char *selector; /* "$.a.b" for JSON; "$status" or "$3" for fields. */
+    char *value;          /* NULL if the line has no string or number there. */
 };
 
-/* Can this selector be used with the pattern? */
-bool log_pattern_has(const struct log_pattern *pattern, const char *selector);
+/* Return whether this selector can be used with the pattern. */
+bool log_pattern_has_selector(const struct log_pattern *pattern, const char *selector);
 
-/* As log_pattern_fits(). If the line fits, this gives the values of selectors that the pattern has.
- */
+/* Like log_pattern_matches(). If the line matches, also set the values of the selections, whose
+ * selectors must be valid for the pattern. The caller frees the values. */
 bool log_pattern_select(const struct log_pattern *pattern, struct bytes line,
                         struct log_selection *selections, size_t count);
 
-/* name: NULL if the pattern gives the field none. number counts from 1. */
-typedef void log_field_taker(void *context, const char *name, size_t number, struct bytes value);
+/* `name` is NULL if the pattern does not name the field. `number` counts from 1. */
+typedef void log_field_callback(void *context, const char *name, size_t number, struct bytes value);
 
-/* Call for each field of a line that fits, if it is a pattern of fields. */
-void log_pattern_fields(const struct log_pattern *pattern, struct bytes line, log_field_taker *take,
-                        void *context);
+/* Call `callback` for each field of a matching line, if this is a field pattern. */
+void log_pattern_fields(const struct log_pattern *pattern, struct bytes line,
+                        log_field_callback *callback, void *context);
 
-/* Words and phrases that each line has which fits. Borrowed. */
+/* Get the words and phrases that every matching line contains. They are borrowed. */
 size_t log_pattern_words(const struct log_pattern *pattern, const char *const **out);
 
 SCOPED(struct log_pattern *, log_pattern_free);

@@ -9,30 +9,30 @@
 #include "proto/base/mem.h"
 #include "server/api/logs/pattern_regex.h"
 
-enum { DEPTH_MOST = 16, REGEXES_MOST = 2 };
+enum { DEPTH_MAX = 16, REGEXES_MAX = 2 };
 
 enum comparison {
     EQUAL,
     UNEQUAL,
     LESS,
-    MORE,
+    GREATER,
     AT_MOST,
     AT_LEAST,
     IS_NULL,
     IS_TRUE,
     IS_FALSE,
     EXISTS,
-    EXISTS_NOT,
+    NOT_EXISTS,
 };
 
-/* A comparison, or two conditions. */
+/* A comparison, or two joined conditions. */
 struct condition {
-    char joint;                     /* '&' or '|'; 0: a comparison. */
-    struct condition *left, *right; /* With a joint. */
-    char *name;                     /* Of a field; or the path of a member of JSON: "a.b[0]". */
+    char connective;                /* '&' or '|'; 0 for a comparison. */
+    struct condition *left, *right; /* Set if `connective` is not 0. */
+    char *name; /* A field name, or the path of a JSON member such as "a.b[0]". */
     enum comparison comparison;
     char *value;
-    struct pattern *regex; /* In place of the value. */
+    struct pattern *regex; /* Used instead of `value`. */
     bool is_number;
     double number;
 };
@@ -67,43 +67,43 @@ void condition_free(struct condition *condition)
     free(condition);
 }
 
-/* ---- reading */
+/* ---- parsing */
 
-bool pattern_take(struct pattern_reading *reading, const char *sign)
+bool pattern_accept(struct pattern_parser *parser, const char *token)
 {
-    size_t len = strlen(sign);
+    size_t len = strlen(token);
 
-    reading->at += strspn(reading->at, " \t\n");
-    if (strncasecmp(reading->at, sign, len) != 0 ||
-        (isalpha((unsigned char)*sign) && isalnum((unsigned char)reading->at[len])))
+    parser->at += strspn(parser->at, " \t\n");
+    if (strncasecmp(parser->at, token, len) != 0 ||
+        (isalpha((unsigned char)*token) && isalnum((unsigned char)parser->at[len])))
         return false;
-    reading->at += len;
+    parser->at += len;
     return true;
 }
 
-void pattern_take_end(struct pattern_reading *reading, const char *sign, const char *if_missing)
+void pattern_expect_end(struct pattern_parser *parser, const char *token, const char *if_missing)
 {
-    if (reading->why)
+    if (parser->error)
         return;
-    if (!pattern_take(reading, sign))
-        reading->why = if_missing;
-    else if (reading->at[strspn(reading->at, " \t\n")])
-        reading->why = "there is something behind its end";
+    if (!pattern_accept(parser, token))
+        parser->error = if_missing;
+    else if (parser->at[strspn(parser->at, " \t\n")])
+        parser->error = "there is text after its end";
 }
 
-static char *take_text(struct pattern_reading *reading, const char *end)
+static char *parse_until(struct pattern_parser *parser, const char *end)
 {
-    size_t len = strcspn(reading->at, end);
-    char *text = mem_format("%.*s", (int)len, reading->at);
+    size_t len = strcspn(parser->at, end);
+    char *text = mem_format("%.*s", (int)len, parser->at);
 
-    reading->at += len;
+    parser->at += len;
     return text;
 }
 
-static char *take_quoted(struct pattern_reading *reading)
+static char *parse_quoted(struct pattern_parser *parser)
 {
-    char *text = mem_string(reading->at), *to = text;
-    const char *at = reading->at;
+    char *text = mem_string(parser->at), *to = text;
+    const char *at = parser->at;
 
     for (; *at && *at != '"'; at++) {
         if (*at == '\\' && at[1])
@@ -112,145 +112,145 @@ static char *take_quoted(struct pattern_reading *reading)
     }
     *to = '\0';
     if (!*at)
-        reading->why = "a quotation mark is open";
-    reading->at = at + (*at != '\0');
+        parser->error = "a quotation mark is not closed";
+    parser->at = at + (*at != '\0');
     return text;
 }
 
-static void read_value(struct pattern_reading *reading, struct condition *out)
+static void read_value(struct pattern_parser *parser, struct condition *out)
 {
-    if (pattern_take(reading, "\"")) {
-        out->value = take_quoted(reading);
-    } else if (pattern_take(reading, "%")) {
-        out->regex = log_regex_read(&reading->at, &reading->why);
-        if (++reading->regexes > REGEXES_MOST)
-            reading->why = "it has more than two regular expressions";
+    if (pattern_accept(parser, "\"")) {
+        out->value = parse_quoted(parser);
+    } else if (pattern_accept(parser, "%")) {
+        out->regex = log_regex_read(&parser->at, &parser->error);
+        if (++parser->regexes > REGEXES_MAX)
+            parser->error = "it has more than two regular expressions";
     } else {
-        out->value = take_text(reading, reading->of_fields ? " \t\n)&|,]" : " \t\n)&|}");
+        out->value = parse_until(parser, parser->uses_fields ? " \t\n)&|,]" : " \t\n)&|}");
         out->is_number =
             log_number_parse((struct bytes){out->value, strlen(out->value)}, &out->number);
         if (!*out->value)
-            reading->why = "a value is missing";
+            parser->error = "a value is missing";
     }
-    if (!reading->why && !out->is_number && out->comparison >= LESS)
-        reading->why = "only numbers are less or more";
+    if (!parser->error && !out->is_number && out->comparison >= LESS)
+        parser->error = "only numbers can be compared with < and >";
 }
 
-static void read_comparison(struct pattern_reading *reading, struct condition *out)
+static void read_comparison(struct pattern_parser *parser, struct condition *out)
 {
     static const struct {
-        const char *sign;
+        const char *token;
         enum comparison comparison;
     } with_value[] = {{"!=", UNEQUAL}, {"<=", AT_MOST}, {">=", AT_LEAST},
-                      {"=", EQUAL},    {"<", LESS},     {">", MORE}};
+                      {"=", EQUAL},    {"<", LESS},     {">", GREATER}};
 
     for (size_t i = 0; i < sizeof with_value / sizeof *with_value; i++)
-        if (pattern_take(reading, with_value[i].sign)) {
+        if (pattern_accept(parser, with_value[i].token)) {
             out->comparison = with_value[i].comparison;
-            read_value(reading, out);
+            read_value(parser, out);
             return;
         }
-    if (pattern_take(reading, "IS"))
-        out->comparison = pattern_take(reading, "NULL")    ? IS_NULL
-                          : pattern_take(reading, "TRUE")  ? IS_TRUE
-                          : pattern_take(reading, "FALSE") ? IS_FALSE
-                                                           : EQUAL;
-    else if (pattern_take(reading, "NOT"))
-        out->comparison = pattern_take(reading, "EXISTS") ? EXISTS_NOT : EQUAL;
-    else if (pattern_take(reading, "EXISTS"))
+    if (pattern_accept(parser, "IS"))
+        out->comparison = pattern_accept(parser, "NULL")    ? IS_NULL
+                          : pattern_accept(parser, "TRUE")  ? IS_TRUE
+                          : pattern_accept(parser, "FALSE") ? IS_FALSE
+                                                            : EQUAL;
+    else if (pattern_accept(parser, "NOT"))
+        out->comparison = pattern_accept(parser, "EXISTS") ? NOT_EXISTS : EQUAL;
+    else if (pattern_accept(parser, "EXISTS"))
         out->comparison = EXISTS;
     if (out->comparison == EQUAL)
-        reading->why = "a comparison is missing";
+        parser->error = "a comparison is missing";
 }
 
-static char *read_name(struct pattern_reading *reading)
+static char *read_name(struct pattern_parser *parser)
 {
     char *name;
 
-    if (!reading->of_fields && !pattern_take(reading, "$.")) {
-        reading->why = "a member of JSON is $.NAME";
+    if (!parser->uses_fields && !pattern_accept(parser, "$.")) {
+        parser->error = "a JSON member must be written as $.NAME";
         return NULL;
     }
-    name = take_text(reading, reading->of_fields ? FIELD_NAME_ENDS : " \t\n=!<>)}&|");
+    name = parse_until(parser, parser->uses_fields ? FIELD_NAME_ENDS : " \t\n=!<>)}&|");
     if (strchr(name, '*'))
-        reading->why = "* in a selector is not supported by Cais";
-    reading->names[reading->name_count++] = name;
+        parser->error = "* in a selector is not supported by Cais";
+    parser->names[parser->name_count++] = name;
     return name;
 }
 
-static struct condition *read_one(struct pattern_reading *reading)
+static struct condition *read_one(struct pattern_parser *parser)
 {
     struct condition *out;
 
-    if (++reading->parts > LOG_PATTERN_PARTS || reading->depth > DEPTH_MOST) {
-        reading->why = "it has too many parts";
+    if (++parser->parts > LOG_PATTERN_PARTS || parser->depth > DEPTH_MAX) {
+        parser->error = "it has too many parts";
         return NULL;
     }
-    if (pattern_take(reading, "(")) {
-        reading->depth++;
-        out = condition_read(reading);
-        reading->depth--;
-        if (!reading->why && !pattern_take(reading, ")"))
-            reading->why = "a bracket is open";
+    if (pattern_accept(parser, "(")) {
+        parser->depth++;
+        out = condition_parse(parser);
+        parser->depth--;
+        if (!parser->error && !pattern_accept(parser, ")"))
+            parser->error = "a parenthesis is not closed";
         return out;
     }
     out = mem_new(struct condition);
-    out->name = read_name(reading);
-    if (!reading->why)
-        read_comparison(reading, out);
+    out->name = read_name(parser);
+    if (!parser->error)
+        read_comparison(parser, out);
     return out;
 }
 
-static struct condition *join(char joint, struct condition *left, struct condition *right)
+static struct condition *join(char connective, struct condition *left, struct condition *right)
 {
     struct condition *out = mem_new(struct condition);
 
-    out->joint = joint;
+    out->connective = connective;
     out->left = left;
     out->right = right;
     return out;
 }
 
-static struct condition *read_both(struct pattern_reading *reading)
+static struct condition *read_conjunction(struct pattern_parser *parser)
 {
-    struct condition *out = read_one(reading);
+    struct condition *out = read_one(parser);
 
-    while (!reading->why && pattern_take(reading, "&&"))
-        out = join('&', out, read_one(reading));
+    while (!parser->error && pattern_accept(parser, "&&"))
+        out = join('&', out, read_one(parser));
     return out;
 }
 
-struct condition *condition_read(struct pattern_reading *reading)
+struct condition *condition_parse(struct pattern_parser *parser)
 {
-    struct condition *out = read_both(reading);
+    struct condition *out = read_conjunction(parser);
 
-    while (!reading->why && pattern_take(reading, "||"))
-        out = join('|', out, read_both(reading));
+    while (!parser->error && pattern_accept(parser, "||"))
+        out = join('|', out, read_conjunction(parser));
     return out;
 }
 
-/* ---- comparing */
+/* ---- evaluation */
 
-/* `sought` may have stars, each for any text. */
-static bool is_like(struct bytes value, const char *sought)
+/* Match `value` against `glob`, in which * matches any text. */
+static bool matches_glob(struct bytes value, const char *glob)
 {
     const char *text = value.base, *star = NULL;
     size_t at = 0, from = 0;
 
     while (at < value.len)
-        if (*sought == '*') {
-            star = sought++;
+        if (*glob == '*') {
+            star = glob++;
             from = at;
-        } else if (*sought && *sought == text[at]) {
-            sought++;
+        } else if (*glob && *glob == text[at]) {
+            glob++;
             at++;
         } else if (star) {
-            sought = star + 1;
+            glob = star + 1;
             at = ++from;
         } else {
             return false;
         }
-    return sought[strspn(sought, "*")] == '\0';
+    return glob[strspn(glob, "*")] == '\0';
 }
 
 static bool is_equal(const struct condition *condition, const struct log_value *value)
@@ -258,10 +258,10 @@ static bool is_equal(const struct condition *condition, const struct log_value *
     if (value->kind != LOG_VALUE_TEXT)
         return false;
     if (condition->regex)
-        return log_regex_finds(condition->regex, value->text);
+        return log_regex_matches(condition->regex, value->text);
     if (condition->is_number && value->is_number)
         return value->number == condition->number;
-    return is_like(value->text, condition->value);
+    return matches_glob(value->text, condition->value);
 }
 
 static bool compares(const struct condition *condition, const struct log_value *value)
@@ -276,7 +276,7 @@ static bool compares(const struct condition *condition, const struct log_value *
         return exists && !is_equal(condition, value);
     case LESS:
         return is_number && number < condition->number;
-    case MORE:
+    case GREATER:
         return is_number && number > condition->number;
     case AT_MOST:
         return is_number && number <= condition->number;
@@ -290,7 +290,7 @@ static bool compares(const struct condition *condition, const struct log_value *
         return value->kind == LOG_VALUE_FALSE;
     case EXISTS:
         return exists;
-    case EXISTS_NOT:
+    case NOT_EXISTS:
         return !exists;
     }
     return false;
@@ -300,10 +300,10 @@ bool condition_holds(const struct condition *condition, log_value_finder *find, 
 {
     struct log_value value = {.kind = LOG_VALUE_ABSENT};
 
-    if (condition->joint == '&')
+    if (condition->connective == '&')
         return condition_holds(condition->left, find, event) &&
                condition_holds(condition->right, find, event);
-    if (condition->joint == '|')
+    if (condition->connective == '|')
         return condition_holds(condition->left, find, event) ||
                condition_holds(condition->right, find, event);
     find(event, condition->name, &value);

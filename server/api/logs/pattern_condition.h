@@ -1,8 +1,8 @@
 /*
- * Conditions in filter patterns, on members of JSON or on fields: $.ms > 500 && ($.a = b* || …).
+ * Conditions in filter patterns, on JSON members or on fields: $.ms > 500 && ($.a = b* || …).
  *
- * Values are compared by = != < > <= >=, IS NULL, IS TRUE, IS FALSE, EXISTS and NOT EXISTS. They
- * are equal to a number, to a text in which * stands for anything, or to a %regular expression%.
+ * The operators are = != < > <= >=, IS NULL, IS TRUE, IS FALSE, EXISTS and NOT EXISTS. Equality
+ * compares with a number, a string in which * is a wildcard, or a %regular expression%.
  */
 #pragma once
 
@@ -12,38 +12,40 @@
 
 enum { LOG_NUMBER_CHARS = 63 };
 
-/* Read a decimal number that is finite. False: the text is none. */
+/* Parse a finite decimal number. Return false if `text` is not one. */
 bool log_number_parse(struct bytes text, double *out);
 
-/* ---- reading */
+/* ---- parsing */
 
-/* A pattern while it is read. */
-struct pattern_reading {
+/* The parser's state. */
+struct pattern_parser {
     const char *at;
-    bool of_fields;                       /* Conditions name fields, not members of JSON. */
-    const char *why;                      /* What is wrong; NULL: nothing yet. */
-    const char *names[LOG_PATTERN_PARTS]; /* That conditions compare; borrowed from these. */
+    bool uses_fields;  /* Conditions name fields rather than JSON members. */
+    const char *error; /* The error message, or NULL. */
+    /* The names that conditions compare, borrowed from the conditions. */
+    const char *names[LOG_PATTERN_PARTS];
     size_t name_count;
     unsigned depth, parts, regexes;
 };
 
-/* Pass over white space, and over this sign if it is next. */
-bool pattern_take(struct pattern_reading *reading, const char *sign);
+/* Skip whitespace, then consume `token` if it comes next. Return whether it did. */
+bool pattern_accept(struct pattern_parser *parser, const char *token);
 
-/* The pattern has to end here, with this sign. */
-void pattern_take_end(struct pattern_reading *reading, const char *sign, const char *if_missing);
+/* Require the pattern to end here with `token`. */
+void pattern_expect_end(struct pattern_parser *parser, const char *token, const char *if_missing);
 
 struct condition;
 
-/* Gives, on failure too: then reading->why is set, and the condition may only be freed. */
-struct condition *condition_read(struct pattern_reading *reading);
-void condition_free(struct condition *condition); /* NULL is fine. */
+/* Parse a condition, which the caller frees even on failure. On failure parser->error is set, and
+ * the condition may only be freed. */
+struct condition *condition_parse(struct pattern_parser *parser);
+void condition_free(struct condition *condition); /* Accepts NULL. */
 
-/* ---- comparing */
+/* ---- evaluation */
 
 enum log_value_kind {
     LOG_VALUE_ABSENT,
-    LOG_VALUE_TEXT, /* Numbers are texts too. */
+    LOG_VALUE_TEXT, /* Includes numbers. */
     LOG_VALUE_NULL,
     LOG_VALUE_TRUE,
     LOG_VALUE_FALSE,
@@ -58,7 +60,7 @@ struct log_value {
     char digits[LOG_NUMBER_CHARS + 1];
 };
 
-/* Fill in the event's value of this name, if it has one. */
+/* Fill in the event's value with this name, if it has one. */
 typedef void log_value_finder(const void *event, const char *name, struct log_value *out);
 
 bool condition_holds(const struct condition *condition, log_value_finder *find, const void *event);

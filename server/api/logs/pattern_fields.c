@@ -8,15 +8,15 @@
 #include "server/api/logs/pattern_condition.h"
 
 struct field {
-    char *name;                  /* NULL: it has none. */
-    struct condition *condition; /* NULL: any value fits. */
+    char *name;                  /* NULL if unnamed. */
+    struct condition *condition; /* NULL matches any value. */
 };
 
 struct field_pattern {
     struct field fields[LOG_PATTERN_PARTS];
     size_t count;
-    bool has_dots;
-    size_t before_dots; /* So many fields. */
+    bool has_ellipsis;
+    size_t before_ellipsis; /* The number of fields before the ellipsis. */
 };
 
 void field_pattern_free(struct field_pattern *pattern)
@@ -28,7 +28,7 @@ void field_pattern_free(struct field_pattern *pattern)
     free(pattern);
 }
 
-/* The count of fields: none has this name. */
+/* Return the index of the field with this name, or the field count if there is none. */
 static size_t index_of(const struct field_pattern *pattern, const char *name)
 {
     size_t i = 0;
@@ -39,7 +39,7 @@ static size_t index_of(const struct field_pattern *pattern, const char *name)
     return i;
 }
 
-/* 0: the name is no number. */
+/* Return 0 if `name` is not a number. */
 static size_t number_of(const char *name)
 {
     return name[strspn(name, "0123456789")] ? 0 : strtoul(name, NULL, 10);
@@ -50,165 +50,168 @@ bool field_pattern_has(const struct field_pattern *pattern, const char *name)
     return index_of(pattern, name) < pattern->count || number_of(name) > 0;
 }
 
-/* ---- reading */
+/* ---- parsing */
 
-/* A field with a condition has the first name in it. */
-static void read_field(struct pattern_reading *reading, struct field *out)
+/* A field with a condition is named by the first name in the condition. */
+static void read_field(struct pattern_parser *parser, struct field *out)
 {
-    const char *name = reading->at + strspn(reading->at, " \t\n(");
+    const char *name = parser->at + strspn(parser->at, " \t\n(");
     const size_t len = strcspn(name, FIELD_NAME_ENDS);
     const char *next = name + len + strspn(name + len, " \t\n");
 
     out->name = len > 0 ? mem_format("%.*s", (int)len, name) : NULL;
-    if (*reading->at != '(' && (!*next || *next == ',' || *next == ']'))
-        reading->at = next;
+    if (*parser->at != '(' && (!*next || *next == ',' || *next == ']'))
+        parser->at = next;
     else
-        out->condition = condition_read(reading);
+        out->condition = condition_parse(parser);
 }
 
-static void read_item(struct pattern_reading *reading, struct field_pattern *pattern)
+static void read_item(struct pattern_parser *parser, struct field_pattern *pattern)
 {
-    if (pattern_take(reading, "...")) {
-        if (pattern->has_dots)
-            reading->why = "... may stand once";
-        pattern->has_dots = true;
-        pattern->before_dots = pattern->count;
+    if (pattern_accept(parser, "...")) {
+        if (pattern->has_ellipsis)
+            parser->error = "... can appear only once";
+        pattern->has_ellipsis = true;
+        pattern->before_ellipsis = pattern->count;
     } else if (pattern->count == LOG_PATTERN_PARTS) {
-        reading->why = "it has too many fields";
+        parser->error = "it has too many fields";
     } else {
-        read_field(reading, &pattern->fields[pattern->count++]);
+        read_field(parser, &pattern->fields[pattern->count++]);
     }
 }
 
 static const char *check_names(const struct field_pattern *pattern,
-                               const struct pattern_reading *reading)
+                               const struct pattern_parser *parser)
 {
-    for (size_t i = 0; i < reading->name_count; i++)
-        if (index_of(pattern, reading->names[i]) == pattern->count)
-            return "a condition names no field of the pattern";
+    for (size_t i = 0; i < parser->name_count; i++)
+        if (index_of(pattern, parser->names[i]) == pattern->count)
+            return "a condition names a field that is not in the pattern";
     for (size_t i = 0; i < pattern->count; i++)
         if (pattern->fields[i].name && index_of(pattern, pattern->fields[i].name) != i)
             return "two fields have the same name";
     return NULL;
 }
 
-struct field_pattern *field_pattern_parse(const char *text, const char **out_why)
+struct field_pattern *field_pattern_parse(const char *text, const char **out_error)
 {
-    struct pattern_reading reading = {.at = text + 1, .of_fields = true};
+    struct pattern_parser parser = {.at = text + 1, .uses_fields = true};
     struct field_pattern *pattern = mem_new(struct field_pattern);
 
-    if (reading.at[strspn(reading.at, " \t\n")] == ']')
-        pattern->has_dots = true; /* [] is [...]. */
+    if (parser.at[strspn(parser.at, " \t\n")] == ']')
+        pattern->has_ellipsis = true; /* [] is [...]. */
     else
         do
-            read_item(&reading, pattern);
-        while (!reading.why && pattern_take(&reading, ","));
-    pattern_take_end(&reading, "]", "a comma or the last bracket is missing");
-    if (!reading.why)
-        reading.why = check_names(pattern, &reading);
-    if (!reading.why)
+            read_item(&parser, pattern);
+        while (!parser.error && pattern_accept(&parser, ","));
+    pattern_expect_end(&parser, "]", "a comma or the closing bracket is missing");
+    if (!parser.error)
+        parser.error = check_names(pattern, &parser);
+    if (!parser.error)
         return pattern;
     field_pattern_free(pattern);
-    *out_why = reading.why;
+    *out_error = parser.error;
     return NULL;
 }
 
-/* ---- cutting lines */
+/* ---- splitting lines */
 
-struct cutting {
+struct splitter {
     const char *at, *end;
-    bool lacks_bracket; /* There is no ] in what is left. */
+    bool lacks_bracket; /* The rest of the line has no ]. */
 };
 
-static struct cutting cutting_of(struct bytes line)
+static struct splitter splitter_of(struct bytes line)
 {
-    struct cutting cutting = {.at = line.base, .end = (const char *)line.base + line.len};
+    struct splitter splitter = {.at = line.base, .end = (const char *)line.base + line.len};
 
-    while (cutting.end > cutting.at && isspace((unsigned char)cutting.end[-1]))
-        cutting.end--;
-    return cutting;
+    while (splitter.end > splitter.at && isspace((unsigned char)splitter.end[-1]))
+        splitter.end--;
+    return splitter;
 }
 
-/* The quote or bracket that closes the next field; NULL: none does. */
-static const char *find_closing(struct cutting *cutting)
+/* Return the quote or bracket that closes the next field, or NULL. */
+static const char *find_closing(struct splitter *splitter)
 {
-    const char *at = cutting->at + 1;
+    const char *at = splitter->at + 1;
 
-    if (*cutting->at == '[' && !cutting->lacks_bracket) {
-        at = memchr(at, ']', (size_t)(cutting->end - at));
-        cutting->lacks_bracket = !at;
+    if (*splitter->at == '[' && !splitter->lacks_bracket) {
+        at = memchr(at, ']', (size_t)(splitter->end - at));
+        splitter->lacks_bracket = !at;
         return at;
     }
-    for (; *cutting->at == '"' && at < cutting->end; at++) {
+    for (; *splitter->at == '"' && at < splitter->end; at++) {
         if (*at == '"')
             return at;
-        at += *at == '\\' && at + 1 < cutting->end;
+        at += *at == '\\' && at + 1 < splitter->end;
     }
     return NULL;
 }
 
-/* takes_rest: if more fields follow, they belong to this one. False: there are no more. */
-static bool cut_field(struct cutting *cutting, bool takes_rest, struct bytes *out)
+/* Split off the next field. With `takes_rest` it includes any following fields. Return false at the
+ * end of the line. */
+static bool split_field(struct splitter *splitter, bool takes_rest, struct bytes *out)
 {
     const char *from, *closing;
 
-    while (cutting->at < cutting->end && isspace((unsigned char)*cutting->at))
-        cutting->at++;
-    if (cutting->at == cutting->end)
+    while (splitter->at < splitter->end && isspace((unsigned char)*splitter->at))
+        splitter->at++;
+    if (splitter->at == splitter->end)
         return false;
-    from = cutting->at;
-    closing = find_closing(cutting);
-    if (closing && (!takes_rest || closing + 1 == cutting->end)) {
-        cutting->at = closing + 1;
+    from = splitter->at;
+    closing = find_closing(splitter);
+    if (closing && (!takes_rest || closing + 1 == splitter->end)) {
+        splitter->at = closing + 1;
         *out = (struct bytes){from + 1, (size_t)(closing - from - 1)};
         return true;
     }
-    while (cutting->at < cutting->end && (takes_rest || !isspace((unsigned char)*cutting->at)))
-        cutting->at++;
-    *out = (struct bytes){from, (size_t)(cutting->at - from)};
+    while (splitter->at < splitter->end && (takes_rest || !isspace((unsigned char)*splitter->at)))
+        splitter->at++;
+    *out = (struct bytes){from, (size_t)(splitter->at - from)};
     return true;
 }
 
-/* A line, as a pattern cuts it. */
-struct cut_line {
+/* A line, split by a pattern. */
+struct split_line {
     const struct field_pattern *pattern;
     struct bytes line;
-    size_t dotted;                          /* The dots stand for so many fields. */
-    struct bytes values[LOG_PATTERN_PARTS]; /* Of the pattern's fields. */
+    size_t ellipsis_count;                  /* The number of fields that the ellipsis covers. */
+    struct bytes values[LOG_PATTERN_PARTS]; /* The values of the pattern's fields. */
 };
 
-/* Cut the line's field with this number. *out_index: which of the pattern's it is; their count: the
- * dots stand for it. */
-static bool cut_next(const struct cut_line *cut, struct cutting *cutting, size_t number,
-                     size_t *out_index, struct bytes *out)
+/* Split off the line's field with this number. *out_index is its index in the pattern, or the
+ * pattern's field count if the ellipsis covers it. */
+static bool split_next(const struct split_line *split, struct splitter *splitter, size_t number,
+                       size_t *out_index, struct bytes *out)
 {
-    const struct field_pattern *pattern = cut->pattern;
+    const struct field_pattern *pattern = split->pattern;
 
-    if (number <= pattern->before_dots)
+    if (number <= pattern->before_ellipsis)
         *out_index = number - 1;
-    else if (number <= pattern->before_dots + cut->dotted)
+    else if (number <= pattern->before_ellipsis + split->ellipsis_count)
         *out_index = pattern->count;
     else
-        *out_index = number - 1 - cut->dotted;
-    return cut_field(cutting, !pattern->has_dots && number == pattern->count, out);
+        *out_index = number - 1 - split->ellipsis_count;
+    return split_field(splitter, !pattern->has_ellipsis && number == pattern->count, out);
 }
 
-/* False: the line has too few fields. */
-static bool cut_line(const struct field_pattern *pattern, struct bytes line, struct cut_line *out)
+/* Return false if the line has too few fields. */
+static bool split_line(const struct field_pattern *pattern, struct bytes line,
+                       struct split_line *out)
 {
-    struct cutting cutting = cutting_of(line);
+    struct splitter splitter = splitter_of(line);
     struct bytes value;
     size_t count = 0, index;
 
-    while ((pattern->has_dots || count < pattern->count) && cut_field(&cutting, false, &value))
+    while ((pattern->has_ellipsis || count < pattern->count) &&
+           split_field(&splitter, false, &value))
         count++;
     if (count < pattern->count)
         return false;
     out->pattern = pattern;
     out->line = line;
-    out->dotted = count - pattern->count;
-    cutting = cutting_of(line);
-    for (size_t number = 1; cut_next(out, &cutting, number, &index, &value); number++)
+    out->ellipsis_count = count - pattern->count;
+    splitter = splitter_of(line);
+    for (size_t number = 1; split_next(out, &splitter, number, &index, &value); number++)
         if (index < pattern->count)
             out->values[index] = value;
     return true;
@@ -216,19 +219,19 @@ static bool cut_line(const struct field_pattern *pattern, struct bytes line, str
 
 /* ---- values */
 
-/* By its name or number. False: the line has no such field. */
-static bool find_field(const struct cut_line *cut, const char *name, struct bytes *out)
+/* Find a field by name or number. Return false if the line has no such field. */
+static bool find_field(const struct split_line *split, const char *name, struct bytes *out)
 {
-    struct cutting cutting = cutting_of(cut->line);
-    size_t index = index_of(cut->pattern, name), sought;
+    struct splitter splitter = splitter_of(split->line);
+    size_t index = index_of(split->pattern, name), wanted;
 
-    if (index < cut->pattern->count) {
-        *out = cut->values[index];
+    if (index < split->pattern->count) {
+        *out = split->values[index];
         return true;
     }
-    sought = number_of(name);
-    for (size_t number = 1; cut_next(cut, &cutting, number, &index, out); number++)
-        if (number == sought)
+    wanted = number_of(name);
+    for (size_t number = 1; split_next(split, &splitter, number, &index, out); number++)
+        if (number == wanted)
             return true;
     return false;
 }
@@ -244,31 +247,32 @@ static void find_value(const void *event, const char *name, struct log_value *ou
 bool field_pattern_select(const struct field_pattern *pattern, struct bytes line,
                           struct log_selection *selections, size_t count)
 {
-    struct cut_line cut = {0};
+    struct split_line split = {0};
     struct bytes value;
 
-    if (!cut_line(pattern, line, &cut))
+    if (!split_line(pattern, line, &split))
         return false;
     for (size_t i = 0; i < pattern->count; i++)
         if (pattern->fields[i].condition &&
-            !condition_holds(pattern->fields[i].condition, find_value, &cut))
+            !condition_holds(pattern->fields[i].condition, find_value, &split))
             return false;
     for (size_t i = 0; i < count; i++)
-        if (find_field(&cut, selections[i].selector + strlen("$"), &value))
+        if (find_field(&split, selections[i].selector + strlen("$"), &value))
             selections[i].value = mem_format("%.*s", (int)value.len, (const char *)value.base);
     return true;
 }
 
 void field_pattern_each(const struct field_pattern *pattern, struct bytes line,
-                        log_field_taker *take, void *context)
+                        log_field_callback *callback, void *context)
 {
-    struct cutting cutting = cutting_of(line);
-    struct cut_line cut = {0};
+    struct splitter splitter = splitter_of(line);
+    struct split_line split = {0};
     struct bytes value;
     size_t index;
 
-    if (!cut_line(pattern, line, &cut))
+    if (!split_line(pattern, line, &split))
         return;
-    for (size_t number = 1; cut_next(&cut, &cutting, number, &index, &value); number++)
-        take(context, index < pattern->count ? pattern->fields[index].name : NULL, number, value);
+    for (size_t number = 1; split_next(&split, &splitter, number, &index, &value); number++)
+        callback(context, index < pattern->count ? pattern->fields[index].name : NULL, number,
+                 value);
 }

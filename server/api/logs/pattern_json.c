@@ -7,20 +7,20 @@
 
 #include "proto/base/mem.h"
 
-struct condition *json_pattern_parse(const char *text, const char **out_why)
+struct condition *json_pattern_parse(const char *text, const char **out_error)
 {
-    struct pattern_reading reading = {.at = text + 1};
-    struct condition *out = condition_read(&reading);
+    struct pattern_parser parser = {.at = text + 1};
+    struct condition *out = condition_parse(&parser);
 
-    pattern_take_end(&reading, "}", "a brace is open");
-    if (!reading.why)
+    pattern_expect_end(&parser, "}", "a brace is not closed");
+    if (!parser.error)
         return out;
     condition_free(out);
-    *out_why = reading.why;
+    *out_error = parser.error;
     return NULL;
 }
 
-/* The member of a path: "a.b[0]". NULL: there is none. */
+/* Return the member at a path such as "a.b[0]", or NULL. */
 static const json_t *find_member(const json_t *in, const char *path)
 {
     while (in && *path) {
@@ -39,7 +39,7 @@ static const json_t *find_member(const json_t *in, const char *path)
     return in;
 }
 
-static void take_number(const json_t *member, struct log_value *out)
+static void set_number(const json_t *member, struct log_value *out)
 {
     out->kind = LOG_VALUE_TEXT;
     out->is_number = true;
@@ -57,7 +57,7 @@ static void find_value(const void *event, const char *path, struct log_value *ou
     const json_t *member = find_member(event, path);
 
     if (json_is_number(member)) {
-        take_number(member, out);
+        set_number(member, out);
     } else if (json_is_string(member)) {
         out->kind = LOG_VALUE_TEXT;
         out->text = (struct bytes){json_string_value(member), json_string_length(member)};
@@ -73,9 +73,9 @@ bool json_pattern_select(const struct condition *pattern, struct bytes line,
                          struct log_selection *selections, size_t count)
 {
     json_t *event = json_loadb(line.base, line.len, 0, NULL);
-    bool fits = event && condition_holds(pattern, find_value, event);
+    bool matches = event && condition_holds(pattern, find_value, event);
 
-    for (size_t i = 0; fits && i < count; i++) {
+    for (size_t i = 0; matches && i < count; i++) {
         struct log_value value = {.kind = LOG_VALUE_ABSENT};
 
         find_value(event, selections[i].selector + strlen("$."), &value);
@@ -84,5 +84,5 @@ bool json_pattern_select(const struct condition *pattern, struct bytes line,
                 mem_format("%.*s", (int)value.text.len, (const char *)value.text.base);
     }
     json_decref(event);
-    return fits;
+    return matches;
 }

@@ -1,13 +1,14 @@
 /*
- * The form of a filter pattern that looks into lines of JSON: { $.level = "ERROR" } (pattern.h).
+ * The kind of filter pattern that matches JSON lines: { $.level = "ERROR" } (pattern.h).
  */
 #pragma once
 
 #include "server/api/logs/pattern_condition.h"
 
-/* text: from the first brace on. Gives the pattern; NULL: it is malformed, and why is told. */
-struct condition *json_pattern_parse(const char *text, const char **out_why);
+/* Parse `text`, which starts at the opening brace. If it is malformed, return NULL and set
+ * *out_error. The caller frees the result. */
+struct condition *json_pattern_parse(const char *text, const char **out_error);
 
-/* As log_pattern_select(). */
+/* Like log_pattern_select(). */
 bool json_pattern_select(const struct condition *pattern, struct bytes line,
                          struct log_selection *selections, size_t count);

@@ -9,7 +9,7 @@ enum {
     SUBSTITUTE = 0x1a,
 };
 
-/* Gives; NULL: it is malformed. */
+/* Return NULL if `text` is malformed. The caller frees the result. */
 static struct pattern *compile(const char *text)
 {
     scope(text_free) char *problem = NULL;
@@ -27,27 +27,27 @@ static bool is_ascii(const char *text)
     return true;
 }
 
-struct pattern *log_regex_read(const char **at, const char **out_why)
+struct pattern *log_regex_read(const char **at, const char **out_error)
 {
     const size_t len = strcspn(*at, "%");
     scope(text_free) char *text = mem_format("%.*s", (int)len, *at);
     struct pattern *regex;
 
     if (!(*at)[len]) {
-        *out_why = "a regular expression ends with %";
+        *out_error = "a regular expression must end with %";
         return NULL;
     }
     regex = len > 0 && is_ascii(text) ? compile(text) : NULL;
     if (!regex) {
-        *out_why = "a regular expression is malformed, is not ASCII, or has a back reference";
+        *out_error = "a regular expression is malformed, is not ASCII, or has a back reference";
         return NULL;
     }
     *at += len + 1;
     return regex;
 }
 
-/* Lines need not be UTF-8: each byte beyond ASCII counts as some character. */
-bool log_regex_finds(const struct pattern *regex, struct bytes text)
+/* Lines need not be UTF-8, so each non-ASCII byte is treated as one placeholder character. */
+bool log_regex_matches(const struct pattern *regex, struct bytes text)
 {
     scope(text_free) char *ascii = mem_zeroed(1, text.len + 1);
     const unsigned char *from = text.base;

@@ -1,6 +1,6 @@
 /*
- * Regular expressions in filter patterns: %timed? ?out%. They are ASCII, as in AWS, and are found
- * anywhere in a text. One that gives up on a text (pattern_search()) does not find it.
+ * Regular expressions in filter patterns: %timed? ?out%. As in AWS they are ASCII, and match
+ * anywhere in a string. A search that gives up (pattern_search()) counts as no match.
  */
 #pragma once
 
@@ -9,8 +9,8 @@
 #include "proto/base/bytes.h"
 #include "proto/codec/pattern.h"
 
-/* *at is behind the first percent sign, and is moved behind the second. Gives; NULL: it is
- * malformed, and *out_why says how. */
-struct pattern *log_regex_read(const char **at, const char **out_why);
+/* Parse a regular expression. *at starts after the opening percent sign, and is advanced past the
+ * closing one. If it is malformed, return NULL and set *out_error. The caller frees the result. */
+struct pattern *log_regex_read(const char **at, const char **out_error);
 
-bool log_regex_finds(const struct pattern *regex, struct bytes text);
+bool log_regex_matches(const struct pattern *regex, struct bytes text);

@@ -1,4 +1,4 @@
-/* Answers questions about log groups. Apply has answered what changes them. */
+/* Renders the reads of log groups. Apply builds the responses to changes. */
 #include <string.h>
 
 #include "proto/logs.pb-c.h"
@@ -7,7 +7,7 @@
 #include "server/api/logs/tables.h"
 #include "server/api/page.h"
 
-enum { LISTED = 50 }; /* A page, unless it is asked for another length. */
+enum { PAGE_DEFAULT = 50 }; /* The default page size. */
 
 static const char listing[] = "DescribeLogGroups";
 
@@ -38,9 +38,9 @@ struct groups {
 static bool is_named(const Logs__DescribeLogGroupsRequest *request, const char *name)
 {
     for (size_t i = 0; i < request->n_log_group_identifiers; i++) {
-        scope(text_free) char *asked = log_group_of(request->log_group_identifiers[i]);
+        scope(text_free) char *requested = log_group_of(request->log_group_identifiers[i]);
 
-        if (asked && strcmp(asked, name) == 0)
+        if (requested && strcmp(requested, name) == 0)
             return true;
     }
     return request->n_log_group_identifiers == 0;
@@ -54,12 +54,12 @@ static int each_group(void *context, const State__LogGroup *record)
     const char *pattern = page->request->log_group_name_pattern, *last;
 
     if (prefix && strncmp(record->name, prefix, strlen(prefix)) != 0)
-        return strcmp(record->name, prefix) > 0 ? WALK_STOP : WALK_ON;
+        return strcmp(record->name, prefix) > 0 ? WALK_STOP : WALK_CONTINUE;
     if ((pattern && !strcasestr(record->name, pattern)) || !is_named(page->request, record->name))
-        return WALK_ON;
+        return WALK_CONTINUE;
     if (page->left-- > 0) {
         ADD(response, log_groups, group_new(page->render->settings, record));
-        return WALK_ON;
+        return WALK_CONTINUE;
     }
     last = response->log_groups[response->n_log_groups - 1]->log_group_name;
     response->next_token = page_token(listing, (struct bytes){last, strlen(last)});
@@ -69,7 +69,8 @@ static int each_group(void *context, const State__LogGroup *record)
 int render_describe_log_groups(struct render *render)
 {
     const Logs__DescribeLogGroupsRequest *request = render->request;
-    struct groups page = {render, request, request->has_limit ? (size_t)request->limit : LISTED};
+    struct groups page = {render, request,
+                          request->has_limit ? (size_t)request->limit : PAGE_DEFAULT};
     char after[PAGE_POSITION_MAX + 1];
     size_t len = 0;
 
@@ -83,7 +84,7 @@ int render_describe_log_groups(struct render *render)
 
 /* ---- tags */
 
-/* name: of the group, or its ARN. */
+/* `name` is the group's name or ARN. */
 static int find(struct render *render, const char *name, State__LogGroup **out)
 {
     scope(text_free) char *group = log_group_of(name);

@@ -1,4 +1,5 @@
-/* Answers to requests about streams and their events, of what all managers have said. */
+/* Renders the responses about streams and their events, by combining the replies of all
+ * managers. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,8 +11,8 @@
 #include "server/api/logs/streams.h"
 #include "server/api/logs/tables.h"
 
-/* Refuse if no manager has answered. Only those do that know the group: this one may hear of a new
- * one after the others. group: its name or ARN. */
+/* Refuse if no manager replied. Only managers that know the group reply, and this one may learn of
+ * a new group later than the others. `group` is its name or ARN. */
 static int check_parts(struct render *render, const char *group)
 {
     scope(log_group_record_free) State__LogGroup *record = NULL;
@@ -28,10 +29,10 @@ static int check_parts(struct render *render, const char *group)
                                      "The specified log group does not exist.");
     return render->part_count == 0 ? 0
                                    : render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVER,
-                                                   "No manager can be reached that keeps logs.");
+                                                   "No manager that keeps logs can be reached.");
 }
 
-static int no_stream(struct render *render)
+static int refuse_no_stream(struct render *render)
 {
     return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                          "The specified log stream does not exist.");
@@ -66,7 +67,7 @@ int render_delete_log_stream(struct render *render)
     const Logs__DeleteLogStreamRequest *request = render->request;
     int r = check_parts(render, request->log_group_name);
 
-    return r == 0 && render->part_count > 0 && !has_existed(render) ? no_stream(render)
+    return r == 0 && render->part_count > 0 && !has_existed(render) ? refuse_no_stream(render)
                                                                     : render_up(r);
 }
 
@@ -83,7 +84,7 @@ int render_put_log_events(struct render *render)
     if (r < 0 || render->problem)
         return render_up(r);
     response->next_sequence_token = mem_format("%056" PRIu64, render->now_ms);
-    if (!events_to_keep(request, render->now_ms, record ? record->retention_days : 0, &span))
+    if (!events_to_store(request, render->now_ms, record ? record->retention_days : 0, &span))
         response->rejected_log_events_info =
             (Logs__RejectedLogEventsInfo *)message_copy(&span.rejected.base);
     return 0;
@@ -102,8 +103,8 @@ static void add_event(const Logs__FoundLine *line, Logs__GetLogEventsResponse *r
     ADD(response, events, event);
 }
 
-/* Where the pages before and behind this one begin. Without events here they begin where it was
- * looked: clients stop when they get a token again that they have sent. */
+/* Set the tokens for the previous and next pages. If this page is empty they point to where the
+ * search started, because clients stop when they get back the token that they sent. */
 static void set_tokens(const struct events_query *query, const struct events_found *found,
                        Logs__GetLogEventsResponse *response)
 {
@@ -115,8 +116,8 @@ static void set_tokens(const struct events_query *query, const struct events_fou
         first.id.high = last.id.high = query->backward ? UINT64_MAX : 0;
     }
     if (found->count > 0) {
-        first = event_place(found->lines[0]);
-        last = event_place(found->lines[found->count - 1]);
+        first = event_position(found->lines[0]);
+        last = event_position(found->lines[found->count - 1]);
     }
     event_token('f', &last, token);
     response->next_forward_token = mem_string(token);
@@ -133,14 +134,14 @@ int render_get_log_events(struct render *render)
     int r = check_parts(render, request->log_group_name ? request->log_group_name
                                                         : request->log_group_identifier);
 
-    if (r != 0 || !events_of_get(request, &query))
+    if (r != 0 || !events_query_from_get(request, &query))
         return render_up(r);
     events_merge(render, &query, &found);
     for (size_t i = 0; i < found.count; i++)
         add_event(found.lines[i], response);
     set_tokens(&query, &found, response);
     events_found_fini(&found);
-    return found.known || found.answered == 0 ? 0 : no_stream(render);
+    return found.known || found.answered == 0 ? 0 : refuse_no_stream(render);
 }
 
 /* ---- FilterLogEvents */
@@ -167,7 +168,7 @@ int render_filter_log_events(struct render *render)
     int r = check_parts(render, request->log_group_name ? request->log_group_name
                                                         : request->log_group_identifier);
 
-    if (r != 0 || !events_of_filter(request, &query))
+    if (r != 0 || !events_query_from_filter(request, &query))
         return render_up(r);
     events_merge(render, &query, &found);
     for (size_t i = 0; i < found.count; i++)
@@ -180,15 +181,16 @@ int render_filter_log_events(struct render *render)
     }
     events_found_fini(&found);
     if (found.gave_up)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "The filter pattern takes too long on these events. Use a simpler "
-                             "one, or search less with startTime, endTime or logStreamNames.");
+        return render_refuse(
+            render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+            "The filter pattern takes too long on these events. Use a simpler one, or narrow the "
+            "search with startTime, endTime or logStreamNames.");
     return 0;
 }
 
 /* ---- DescribeLogStreams */
 
-static void note_found(const Logs__StreamsFinding *finding, struct log_batch *known)
+static void merge_streams(const Logs__StreamsFinding *finding, struct log_batch *known)
 {
     for (size_t i = 0; i < finding->n_streams; i++) {
         const Logs__FoundStream *found = finding->streams[i];
@@ -219,7 +221,7 @@ static void add_stream(const struct render *render, const char *group,
     SET_TIME(stream, last_ingestion_time, entry->ingested_ms);
     stream->upload_sequence_token = mem_format("%056" PRIu64, entry->ingested_ms);
     stream->arn = mem_format("%s:log-stream:%s", arn, entry->name);
-    SET(stream, stored_bytes, 0); /* As in AWS, which does not tell any more. */
+    SET(stream, stored_bytes, 0); /* As in AWS, which no longer reports it. */
     ADD(response, log_streams, stream);
 }
 
@@ -227,21 +229,21 @@ int render_describe_log_streams(struct render *render)
 {
     const Logs__DescribeLogStreamsRequest *request = render->request;
     Logs__DescribeLogStreamsResponse *response = render->response;
-    const char *asked =
+    const char *requested =
         request->log_group_name ? request->log_group_name : request->log_group_identifier;
-    scope(text_free) char *group = log_group_of(asked);
+    scope(text_free) char *group = log_group_of(requested);
     scope(log_batch_fini) struct log_batch known = {0};
     const struct log_stream_entry **chosen;
     struct streams_query query;
     size_t count;
-    int r = check_parts(render, asked);
+    int r = check_parts(render, requested);
 
     if (r != 0 || !streams_query_of(request, &query))
         return render_up(r);
     for (size_t i = 0; i < render->part_count; i++)
         if (render->parts[i].response)
-            note_found((const void *)render->parts[i].response, &known);
-    count = streams_choose(&query, &known, &chosen);
+            merge_streams((const void *)render->parts[i].response, &known);
+    count = streams_select(&query, &known, &chosen);
     for (size_t i = 0; i < count && i < query.limit; i++)
         add_stream(render, group, chosen[i]);
     if (count > query.limit)

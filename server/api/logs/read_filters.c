@@ -1,4 +1,4 @@
-/* Answers questions about metric filters. Apply has answered what changes them. */
+/* Renders the reads of metric filters. Apply builds the responses to changes. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -7,30 +7,32 @@
 #include "server/api/logs/tables.h"
 #include "server/api/page.h"
 
-enum { FIELDS_SHOWN = 1000 }; /* Of a message that is tested. */
+enum { FIELDS_SHOWN = 1000 }; /* Per tested message. */
 
 /* ---- DescribeMetricFilters */
 
-/* A token is the page token of the next filter's group, a colon, and that filter's name: both names
- * together may be too long for a position. */
+/* A token is the page token of the next filter's group, a colon, and that filter's name, because
+ * both names together may be too long for a page position. */
 static const char listing[] = "DescribeMetricFilters";
 
 struct filters {
     struct render *render;
     size_t limit;
-    const char *from; /* The name at which the next group is begun. */
+    const char *from; /* The filter name at which to start in the next group. */
 };
 
 static bool is_wanted(const Logs__DescribeMetricFiltersRequest *request,
                       const Logs__MetricFilter *filter)
 {
-    const Logs__MetricTransformation *to = filter->metric_transformations[0];
-    const char *prefix = request->log_group_name ? request->filter_name_prefix : NULL; /* As AWS. */
+    const Logs__MetricTransformation *transformation = filter->metric_transformations[0];
+    /* As in AWS. */
+    const char *prefix = request->log_group_name ? request->filter_name_prefix : NULL;
 
     if (prefix && strncmp(filter->filter_name, prefix, strlen(prefix)) != 0)
         return false;
-    return !request->metric_name || (strcmp(to->metric_name, request->metric_name) == 0 &&
-                                     strcmp(to->metric_namespace, request->metric_namespace) == 0);
+    return !request->metric_name ||
+           (strcmp(transformation->metric_name, request->metric_name) == 0 &&
+            strcmp(transformation->metric_namespace, request->metric_namespace) == 0);
 }
 
 static char *token_of(const char *group, const char *filter)
@@ -40,7 +42,7 @@ static char *token_of(const char *group, const char *filter)
     return mem_format("%s:%s", head, filter);
 }
 
-/* *out_filter is borrowed from the token. False: it is none. */
+/* Return false if the token is invalid. *out_filter is borrowed from the token. */
 static bool read_token(const char *token, char out_group[PAGE_POSITION_MAX],
                        const char **out_filter)
 {
@@ -75,7 +77,7 @@ static int list_group(void *context, const State__LogGroup *record)
         ADD(response, metric_filters, filter);
     }
     page->from = "";
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int render_describe_metric_filters(struct render *render)
@@ -134,7 +136,7 @@ int render_test_metric_filter(struct render *render)
         const struct bytes line = {message, strlen(message)};
         Logs__MetricFilterMatchRecord *match;
 
-        if (!log_pattern_fits(pattern, line))
+        if (!log_pattern_matches(pattern, line))
             continue;
         match = mem_new(Logs__MetricFilterMatchRecord);
         logs__metric_filter_match_record__init(match);

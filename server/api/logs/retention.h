@@ -1,5 +1,5 @@
 /*
- * How many days a log group may keep what is written to it: AWS has a list of them. Pure.
+ * The retention periods, in days, that AWS allows for a log group. Pure.
  */
 #pragma once
 

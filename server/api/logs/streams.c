@@ -52,7 +52,7 @@ bool streams_query_of(const Logs__DescribeLogStreamsRequest *request, struct str
 
 /* ---- listings */
 
-bool stream_is_there(const struct log_stream_entry *stream)
+bool log_stream_is_live(const struct log_stream_entry *stream)
 {
     return stream->created_ms > stream->deleted_ms || stream->ingested_ms > stream->deleted_ms;
 }
@@ -75,19 +75,19 @@ static int compare_by_time(const void *a, const void *b)
 
 static bool is_wanted(const struct streams_query *query, const struct log_stream_entry *stream)
 {
-    struct log_stream_entry place = {.name = (char *)(uintptr_t)query->position,
-                                     .newest_ms = query->position_ms};
-    const struct log_stream_entry *at = &place;
+    struct log_stream_entry position = {.name = (char *)(uintptr_t)query->position,
+                                        .newest_ms = query->position_ms};
+    const struct log_stream_entry *at = &position;
     int side;
 
-    if (!stream_is_there(stream) ||
+    if (!log_stream_is_live(stream) ||
         strncmp(stream->name, query->prefix, strlen(query->prefix)) != 0)
         return false;
     side = query->by_time ? compare_by_time(&stream, &at) : compare_by_name(&stream, &at);
     return !query->has_position || (query->descending ? side < 0 : side > 0);
 }
 
-size_t streams_choose(const struct streams_query *query, const struct log_batch *known,
+size_t streams_select(const struct streams_query *query, const struct log_batch *known,
                       const struct log_stream_entry ***out)
 {
     const struct log_stream_entry **chosen =

@@ -1,4 +1,4 @@
-/* Log groups, by their names. */
+/* Log groups, keyed by name. */
 #include "server/api/logs/tables.h"
 
 #include "proto/base/err.h"
@@ -48,7 +48,7 @@ int table_log_groups(struct txn *txn, const char *after_name,
 
     name_key(&from, after_name);
     if (from.len > 0)
-        key_add_byte(&from, 0); /* The key right behind that name. */
+        key_add_byte(&from, 0); /* The smallest key greater than that name. */
     return err_up(record_walk(txn, TABLE_LOG_GROUP, &from, 0, each_group, &walk));
 }
 

@@ -1,5 +1,5 @@
 /*
- * Log groups. Typed reads: state/tables.h has their rules.
+ * Typed reads of log groups. The conventions are in state/tables.h.
  */
 #pragma once
 
@@ -8,6 +8,6 @@
 RECORD(LogGroup, log_group);
 
 int table_log_group(struct txn *txn, const char *name, State__LogGroup **out);
-/* By name, in the order of ASCII, those behind `after_name`. */
+/* Walk the groups after `after_name`, in ASCII order of name. */
 int table_log_groups(struct txn *txn, const char *after_name,
                      int (*each)(void *context, const State__LogGroup *record), void *context);

@@ -1,4 +1,4 @@
-/* FindTaskLogs, an operator's question: which streams has a task written to? */
+/* The operator's FindTaskLogs operation, which lists the streams that a task has written to. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +12,7 @@ void validate_find_task_logs(struct check *check, const void *message)
     size_t len = task ? strlen(task) : 0;
 
     if (len == 0 || len > 32 || strspn(task, "0123456789abcdef") != len)
-        check_parameter(check, "task is a task's id, or the beginning of it.");
+        check_parameter(check, "task must be a task id, or a prefix of one.");
 }
 
 static int compare(const void *a, const void *b)
@@ -23,23 +23,25 @@ static int compare(const void *a, const void *b)
     return strcmp(first->container, second->container);
 }
 
-/* A manager may have only a part of a stream. */
+/* Merge a stream into the response. Each manager may have only part of it. */
 static void merge(const Operator__TaskLog *log, Operator__FindTaskLogsResponse *response)
 {
     for (size_t i = 0; i < response->n_logs; i++) {
-        Operator__TaskLog *known = response->logs[i];
+        Operator__TaskLog *existing = response->logs[i];
 
-        if (strcmp(known->log_group_name, log->log_group_name) != 0 ||
-            strcmp(known->log_stream_name, log->log_stream_name) != 0)
+        if (strcmp(existing->log_group_name, log->log_group_name) != 0 ||
+            strcmp(existing->log_stream_name, log->log_stream_name) != 0)
             continue;
-        known->oldest_ms = log->oldest_ms < known->oldest_ms ? log->oldest_ms : known->oldest_ms;
-        known->newest_ms = log->newest_ms > known->newest_ms ? log->newest_ms : known->newest_ms;
+        existing->oldest_ms =
+            log->oldest_ms < existing->oldest_ms ? log->oldest_ms : existing->oldest_ms;
+        existing->newest_ms =
+            log->newest_ms > existing->newest_ms ? log->newest_ms : existing->newest_ms;
         return;
     }
     ADD(response, logs, (Operator__TaskLog *)message_copy(&log->base));
 }
 
-/* task: the beginning of an id. */
+/* `task` is an id prefix. */
 static void merge_all(struct render *render, const char *task)
 {
     for (size_t i = 0; i < render->part_count; i++) {
@@ -55,13 +57,13 @@ static void merge_all(struct render *render, const char *task)
     }
 }
 
-static int refuse_several(struct render *render, const char *beginning)
+static int refuse_ambiguous(struct render *render, const char *prefix)
 {
     return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                         "several tasks begin with %s", beginning);
+                         "several task ids start with %s", prefix);
 }
 
-/* A task that the managers know comes before those that they have forgotten. */
+/* A task that is still in the tables takes precedence over tasks that were removed. */
 int render_find_task_logs(struct render *render)
 {
     const Operator__FindTaskLogsRequest *request = render->request;
@@ -69,10 +71,10 @@ int render_find_task_logs(struct render *render)
     scope(task_record_free) State__Task *task = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     uint64_t seq;
-    int r = table_task_seq_like(render->txn, request->task, &seq);
+    int r = table_task_seq_by_prefix(render->txn, request->task, &seq);
 
     if (r == TABLE_SEVERAL)
-        return refuse_several(render, request->task);
+        return refuse_ambiguous(render, request->task);
     if (r == 0)
         r = table_task(render->txn, seq, &task);
     if (r == 0)
@@ -83,7 +85,7 @@ int render_find_task_logs(struct render *render)
     merge_all(render, task ? task->id : request->task);
     for (size_t i = 1; i < response->n_logs; i++)
         if (strcmp(response->logs[i]->task, response->logs[0]->task) != 0)
-            return refuse_several(render, request->task);
+            return refuse_ambiguous(render, request->task);
     if (response->n_logs > 1)
         qsort(response->logs, response->n_logs, sizeof *response->logs, compare);
     return 0;

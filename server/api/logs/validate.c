@@ -1,4 +1,4 @@
-/* Requests of CloudWatch Logs about groups (logs.proto). */
+/* Validates CloudWatch Logs requests about groups (logs.proto). */
 #include <string.h>
 
 #include "proto/limits/ecs.h"
@@ -10,15 +10,16 @@
 
 enum { GROUPS_PAGE = 50 };
 
-/* ---- members that several requests have */
+/* ---- members that several requests share */
 
 static void check_group(struct check *check, const char *name)
 {
     if (!name || !log_group_name_is_valid(name))
-        check_parameter(check,
-                        "Value '" QUOTED "' at 'logGroupName' is no log group's name: 1 to %u "
-                        "letters, digits and . - _ / #.",
-                        name ? name : "", LIMIT_NAME_CHARS);
+        check_parameter(
+            check,
+            "Value '" QUOTED
+            "' at 'logGroupName' is invalid: it must have 1 to %u letters, digits and . - _ / #.",
+            name ? name : "", LIMIT_NAME_CHARS);
 }
 
 static void check_resource(struct check *check, const char *arn)
@@ -26,17 +27,19 @@ static void check_resource(struct check *check, const char *arn)
     scope(text_free) char *name = arn && *arn == 'a' ? log_group_of(arn) : NULL;
 
     if (!name || strncmp(arn, "arn:", 4) != 0)
-        check_parameter(check,
-                        "Value '" QUOTED "' at 'resourceArn' is no log group's ARN: that is "
-                        "arn:aws:logs:REGION:ACCOUNT:log-group:NAME.",
-                        arn ? arn : "");
+        check_parameter(
+            check,
+            "Value '" QUOTED
+            "' at 'resourceArn' is invalid: it must be arn:aws:logs:REGION:ACCOUNT:log-group:NAME.",
+            arn ? arn : "");
 }
 
 static void check_class(struct check *check, const char *class)
 {
     if (class && *class && strcmp(class, "STANDARD") != 0)
-        check_parameter(
-            check, "logGroupClass '" QUOTED "' is not supported by Cais: it is STANDARD.", class);
+        check_parameter(check,
+                        "logGroupClass '" QUOTED "' is not supported by Cais: it must be STANDARD.",
+                        class);
 }
 
 static void check_map(struct check *check, size_t count, Ecs__MapEntry *const *tags)
@@ -54,7 +57,7 @@ static void check_map(struct check *check, size_t count, Ecs__MapEntry *const *t
 static void check_keys(struct check *check, const char *member, size_t count)
 {
     if (count == 0)
-        check_parameter(check, "%s names the tags to remove.", member);
+        check_parameter(check, "%s must list at least one tag to remove.", member);
     check_count(check, member, count, LIMIT_TAGS);
 }
 
@@ -82,11 +85,11 @@ void validate_put_retention_policy(struct check *check, const void *message)
 
     check_group(check, request->log_group_name);
     if (!retention_is_valid(request->retention_in_days))
-        check_parameter(check,
-                        "Value '%d' at 'retentionInDays' has to be one of 1, 3, 5, 7, 14, 30, 60, "
-                        "90, 120, 150, 180, 365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, "
-                        "3288, 3653.",
-                        request->retention_in_days);
+        check_parameter(
+            check,
+            "Value '%d' at 'retentionInDays' must be one of 1, 3, 5, 7, 14, 30, 60, 90, 120, 150, "
+            "180, 365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, 3288, 3653.",
+            request->retention_in_days);
 }
 
 void validate_tag_log_resource(struct check *check, const void *message)
@@ -121,7 +124,7 @@ void validate_untag_log_group(struct check *check, const void *message)
     check_keys(check, "tags", request->n_tags);
 }
 
-/* ---- questions */
+/* ---- reads */
 
 void validate_list_tags_of_log_resource(struct check *check, const void *message)
 {

@@ -1,4 +1,4 @@
-/* Requests of CloudWatch Logs about metric filters (logs.proto). */
+/* Validates CloudWatch Logs requests about metric filters (logs.proto). */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -10,95 +10,98 @@
 enum {
     FILTER_NAME_CHARS = 512,
     VALUE_CHARS = 100,
-    MESSAGES_TESTED = 50,
+    TEST_MESSAGES_MAX = 50,
 };
 
 static void check_filter_name(struct check *check, const char *member, const char *name)
 {
     if (!name || !*name || strlen(name) > FILTER_NAME_CHARS || strpbrk(name, ":*"))
-        check_parameter(check,
-                        "Value '" QUOTED "' at '%s' is no filter's name: 1 to %d characters, but : "
-                        "and *.",
-                        name ? name : "", member, FILTER_NAME_CHARS);
+        check_parameter(
+            check,
+            "Value '" QUOTED
+            "' at '%s' is invalid: a filter name must have 1 to %d characters, without : or *.",
+            name ? name : "", member, FILTER_NAME_CHARS);
 }
 
-/* Gives; NULL: it is refused. */
+/* Return the parsed pattern, or NULL if it is refused. The caller frees the result. */
 static struct log_pattern *check_pattern(struct check *check, const char *text)
 {
     scope(text_free) char *problem = NULL;
     struct log_pattern *pattern = NULL;
 
     if (!text)
-        check_parameter(check, "filterPattern is missing: an empty one finds all events.");
+        check_parameter(check, "filterPattern is missing: use an empty one to match all events.");
     else if (log_pattern_parse(text, &pattern, &problem) != 0)
         check_parameter(check, "%s", problem);
     return pattern;
 }
 
-/* ---- what a filter makes of an event */
+/* ---- metric transformations */
 
-static void check_metric(struct check *check, const Logs__MetricTransformation *asked)
+static void check_metric(struct check *check, const Logs__MetricTransformation *transformation)
 {
-    if (!asked->metric_name || !asked->metric_namespace) {
-        check_parameter(check, "A metric transformation has metricName and metricNamespace.");
+    if (!transformation->metric_name || !transformation->metric_namespace) {
+        check_parameter(check, "A metric transformation must have metricName and metricNamespace.");
         return;
     }
-    check_metric_name(check, "", asked->metric_name);
-    check_metric_namespace(check, asked->metric_namespace);
-    if (strpbrk(asked->metric_name, ":*$") || strpbrk(asked->metric_namespace, ":*$"))
-        check_parameter(check, "metricName and metricNamespace may not have : * or $.");
-    if (strncmp(asked->metric_namespace, "AWS/", 4) == 0)
+    check_metric_name(check, "", transformation->metric_name);
+    check_metric_namespace(check, transformation->metric_namespace);
+    if (strpbrk(transformation->metric_name, ":*$") ||
+        strpbrk(transformation->metric_namespace, ":*$"))
+        check_parameter(check, "metricName and metricNamespace must not contain : * or $.");
+    if (strncmp(transformation->metric_namespace, "AWS/", 4) == 0)
         check_parameter(check, "metricNamespace may not begin with AWS/.");
-    check_unit(check, "", asked->unit);
+    check_unit(check, "", transformation->unit);
 }
 
 static void check_value(struct check *check, const struct log_pattern *pattern,
-                        const Logs__MetricTransformation *asked)
+                        const Logs__MetricTransformation *transformation)
 {
-    const char *value = asked->metric_value ? asked->metric_value : "";
+    const char *value = transformation->metric_value ? transformation->metric_value : "";
     double number;
 
     check_length(check, "metricValue", value, VALUE_CHARS);
-    if (!metric_value_parse(value, &number) && !log_pattern_has(pattern, value))
+    if (!metric_value_parse(value, &number) && !log_pattern_has_selector(pattern, value))
         check_parameter(check,
-                        "Value '" QUOTED "' at 'metricValue' is neither a number nor a selector: "
-                        "$.NAME with a pattern of JSON, $NAME with one that has this field.",
+                        "Value '" QUOTED
+                        "' at 'metricValue' must be a number or a selector: $.NAME for a JSON "
+                        "pattern, or $NAME for a field of the pattern.",
                         value);
-    if (!metric_value_fits(asked->default_value))
+    if (!metric_value_in_range(transformation->default_value))
         check_parameter(check, "defaultValue is too large for a metric.");
 }
 
 static void check_dimension(struct check *check, const struct log_pattern *pattern,
-                            const Ecs__MapEntry *asked)
+                            const Ecs__MapEntry *entry)
 {
     Cloudwatch__Dimension dimension = CLOUDWATCH__DIMENSION__INIT, *const one = &dimension;
 
-    dimension.name = asked->key;
-    dimension.value = asked->value;
+    dimension.name = entry->key;
+    dimension.value = entry->value;
     check_dimensions(check, "", 1, &one);
-    check_length(check, "dimensions", asked->value, METRIC_NAME_CHARS);
-    if (!check->problem && !log_pattern_has(pattern, asked->value))
+    check_length(check, "dimensions", entry->value, METRIC_NAME_CHARS);
+    if (!check->problem && !log_pattern_has_selector(pattern, entry->value))
         check_parameter(check,
-                        "Value '" QUOTED "' at 'dimensions' is no selector: $.NAME with a pattern "
-                        "of JSON, $NAME with one that has this field.",
-                        asked->value);
+                        "Value '" QUOTED "' at 'dimensions' must be a selector: $.NAME for a JSON "
+                                         "pattern, or $NAME for a field of the pattern.",
+                        entry->value);
 }
 
 static void check_transformation(struct check *check, const struct log_pattern *pattern,
-                                 const Logs__MetricTransformation *asked)
+                                 const Logs__MetricTransformation *transformation)
 {
-    check_metric(check, asked);
-    check_value(check, pattern, asked);
-    check_count(check, "dimensions", asked->n_dimensions, FILTER_DIMENSIONS);
-    for (size_t i = 0; i < asked->n_dimensions && !check->problem; i++) {
-        check_dimension(check, pattern, asked->dimensions[i]);
+    check_metric(check, transformation);
+    check_value(check, pattern, transformation);
+    check_count(check, "dimensions", transformation->n_dimensions, FILTER_DIMENSIONS);
+    for (size_t i = 0; i < transformation->n_dimensions && !check->problem; i++) {
+        check_dimension(check, pattern, transformation->dimensions[i]);
         for (size_t j = 0; j < i && !check->problem; j++)
-            if (strcmp(asked->dimensions[i]->key, asked->dimensions[j]->key) == 0)
+            if (strcmp(transformation->dimensions[i]->key, transformation->dimensions[j]->key) == 0)
                 check_parameter(check, "dimensions has " QUOTED " twice.",
-                                asked->dimensions[i]->key);
+                                transformation->dimensions[i]->key);
     }
-    if (asked->n_dimensions > 0 && asked->has_default_value)
-        check_parameter(check, "dimensions and defaultValue are not used together.");
+    if (transformation->n_dimensions > 0 && transformation->has_default_value)
+        check_parameter(check, "dimensions and defaultValue cannot be used together.");
 }
 
 /* ---- requests */
@@ -112,7 +115,7 @@ void validate_put_metric_filter(struct check *check, const void *message)
     validate_delete_metric_filter(check, message);
     pattern = check_pattern(check, request->filter_pattern);
     if (request->n_metric_transformations != 1)
-        check_parameter(check, "metricTransformations has exactly one member.");
+        check_parameter(check, "metricTransformations must have exactly one member.");
     else if (pattern)
         check_transformation(check, pattern, request->metric_transformations[0]);
 }
@@ -135,7 +138,7 @@ void validate_describe_metric_filters(struct check *check, const void *message)
     check_length(check, "metricName", request->metric_name, METRIC_NAME_CHARS);
     check_length(check, "metricNamespace", request->metric_namespace, METRIC_NAME_CHARS);
     if (!request->metric_name != !request->metric_namespace)
-        check_parameter(check, "metricName and metricNamespace are used together.");
+        check_parameter(check, "metricName and metricNamespace must be specified together.");
 }
 
 void validate_test_metric_filter(struct check *check, const void *message)
@@ -143,6 +146,6 @@ void validate_test_metric_filter(struct check *check, const void *message)
     const Logs__TestMetricFilterRequest *request = message;
 
     log_pattern_free(check_pattern(check, request->filter_pattern));
-    if (request->n_log_event_messages == 0 || request->n_log_event_messages > MESSAGES_TESTED)
-        check_parameter(check, "logEventMessages are 1 to %d at a time.", MESSAGES_TESTED);
+    if (request->n_log_event_messages == 0 || request->n_log_event_messages > TEST_MESSAGES_MAX)
+        check_parameter(check, "logEventMessages must have 1 to %d messages.", TEST_MESSAGES_MAX);
 }

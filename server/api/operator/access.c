@@ -1,6 +1,6 @@
 /*
- * What the operator's operations need of policies. Most need cais:NAME alone. Those that would give
- * a caller more than his policies do need IAM's own actions for the same thing as well.
+ * The permissions that operator operations need. Most need only cais:NAME. Those that could
+ * escalate a caller's privileges also need the equivalent IAM actions.
  */
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
@@ -14,21 +14,22 @@ static const char *user_arn(struct access *access, const char *name)
     return access_text(access, "arn:aws:iam::%s:user/%s", access->settings->account, name);
 }
 
-/* A key of `cais keys` has no policies, a backup has all keys, and a machine that joins is told
- * secrets. So only a caller who could make an administrator anyway may have one of them. */
+/* A `cais keys` key has no policies, a backup contains all keys, and a joining machine receives
+ * secrets. So these are only for a caller that could create an administrator anyway. */
 int access_whole_cluster(struct access *access)
 {
-    const char *anybody = user_arn(access, "*");
+    const char *any_user = user_arn(access, "*");
 
     access_need(access, "*");
-    access_action(access, "iam:CreateUser", anybody);
-    access_key(access, access_action(access, "iam:AttachUserPolicy", anybody), "iam:PolicyARN",
+    access_action(access, "iam:CreateUser", any_user);
+    access_key(access, access_action(access, "iam:AttachUserPolicy", any_user), "iam:PolicyARN",
                "arn:aws:iam::aws:policy/AdministratorAccess");
-    access_action(access, "iam:CreateAccessKey", anybody);
+    access_action(access, "iam:CreateAccessKey", any_user);
     return 0;
 }
 
-/* The ARN of the user who has this key. A key of `cais keys` signs as the user of its name. */
+/* Get the ARN of the user that owns this key. A `cais keys` key signs as the user with the key's
+ * name. */
 static int find_owner(struct access *access, const State__AccessKey *key, const char **out)
 {
     scope(identity_record_free) State__Identity *user = NULL;

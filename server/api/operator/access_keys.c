@@ -1,4 +1,4 @@
-/* Makes access keys, on the manager that the operator asks. */
+/* Generates access keys, on the manager that receives the operator's request. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,13 +11,13 @@
 
 #define ID_PREFIX "CAIS"
 
-/* AWS's form of ids and secrets, which clients check: 80 random bits, and 240. */
-static const char id_signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-static const char secret_signs[] =
+/* AWS's format, which clients check: ids have 80 random bits, and secrets have 240. */
+static const char id_alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+static const char secret_alphabet[] =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/* Draw `count` of these signs, of which there must be a power of two. */
-static int put_random(random_source *random_fill, char *out, size_t count, const char *signs)
+/* Generate `count` random characters from `alphabet`, whose length must be a power of two. */
+static int put_random(random_source *random_fill, char *out, size_t count, const char *alphabet)
 {
     uint8_t bytes[ACCESS_KEY_SECRET_CHARS];
     int r = random_fill(bytes, count);
@@ -25,7 +25,7 @@ static int put_random(random_source *random_fill, char *out, size_t count, const
     if (r < 0)
         return err_up(r);
     for (size_t i = 0; i < count; i++)
-        out[i] = signs[bytes[i] % strlen(signs)];
+        out[i] = alphabet[bytes[i] % strlen(alphabet)];
     explicit_bzero(bytes, sizeof bytes);
     return 0;
 }
@@ -33,7 +33,7 @@ static int put_random(random_source *random_fill, char *out, size_t count, const
 int access_key_secret(random_source *random_fill, char out[ACCESS_KEY_SECRET_CHARS + 1])
 {
     out[ACCESS_KEY_SECRET_CHARS] = '\0';
-    return err_up(put_random(random_fill, out, ACCESS_KEY_SECRET_CHARS, secret_signs));
+    return err_up(put_random(random_fill, out, ACCESS_KEY_SECRET_CHARS, secret_alphabet));
 }
 
 int prepare_create_access_key(ProtobufCMessage *request, random_source *random_fill, char *secret)
@@ -44,8 +44,8 @@ int prepare_create_access_key(ProtobufCMessage *request, random_source *random_f
     const size_t prefix = strlen(ID_PREFIX);
     int r;
 
-    (void)secret; /* A token's. */
-    r = put_random(random_fill, id_text + prefix, ACCESS_KEY_ID_CHARS - prefix, id_signs);
+    (void)secret; /* Only used for tokens. */
+    r = put_random(random_fill, id_text + prefix, ACCESS_KEY_ID_CHARS - prefix, id_alphabet);
     if (r == 0)
         r = access_key_secret(random_fill, secret_text);
     if (r < 0)
@@ -94,7 +94,7 @@ static int each_key(void *context, const State__AccessKey *key)
     Operator__ListAccessKeysResponse *response = context;
 
     ADD(response, keys, describe(key));
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int render_list_access_keys(struct render *render)

@@ -1,6 +1,6 @@
 /*
- * Operations for operators, and the commands by which managers keep a cluster in order.
- * operations.c has a row for each.
+ * Operations for operators, and the commands that managers use to maintain a cluster. operations.c
+ * has a row for each.
  */
 #pragma once
 
@@ -8,7 +8,7 @@
 
 extern const struct api_definition operator_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_list_managers;
 validate_operation validate_remove_manager;
 validate_operation validate_transfer_leadership;
@@ -31,7 +31,7 @@ validate_operation validate_list_zones;
 validate_operation validate_set_zone;
 validate_operation validate_list_events;
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers fill the response from the tables (render.h). */
 int render_create_token(struct render *render);
 int render_rotate_token(struct render *render);
 int render_revoke_token(struct render *render);
@@ -47,22 +47,22 @@ int render_set_zone(struct render *render);
 int render_list_events(struct render *render);
 int render_list_backups(struct render *render);
 
-/* What they need of policies, where cais:NAME is not enough (access.h). */
-access_asker access_whole_cluster;
-access_asker access_delete_access_key;
+/* Collect the permissions of operations that need more than cais:NAME (access.h). */
+access_collector access_whole_cluster;
+access_collector access_delete_access_key;
 
-/* "OPEN", "EVACUATING" or "FENCED". Static. */
+/* Return the static string "OPEN", "EVACUATING" or "FENCED". */
 const char *zone_status_name(State__ZoneStatus status);
 
-/* What the manager itself puts into a request (operation.h). */
+/* These fill in the parts of a request that the manager generates (operation.h). */
 int prepare_create_token(ProtobufCMessage *request, random_source *random_fill, char *secret);
 int prepare_rotate_token(ProtobufCMessage *request, random_source *random_fill, char *secret);
 int prepare_create_access_key(ProtobufCMessage *request, random_source *random_fill, char *secret);
 
-/* Draw the secret of an access key. */
+/* Generate the secret of an access key. */
 int access_key_secret(random_source *random_fill, char out[ACCESS_KEY_SECRET_CHARS + 1]);
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_expire;
 command_applier apply_create_token;
 command_applier apply_revoke_token;

@@ -1,4 +1,4 @@
-/* CreateAccessKey, DeleteAccessKey: the keys with which clients sign requests. */
+/* Applies CreateAccessKey and DeleteAccessKey, for the keys that clients sign requests with. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,31 +10,31 @@
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 
-/* Those of users have a quota of their own. */
+/* Count the keys without a user. Users' keys have their own quota. */
 static int count_one(void *context, const State__AccessKey *key)
 {
     *(size_t *)context += !*key->user;
     return 0;
 }
 
-static int is_there(struct apply *a, const char *id)
+static int key_exists(struct apply *a, const char *id)
 {
-    State__AccessKey *known;
-    int r = table_access_key(a->txn, id, &known);
+    State__AccessKey *existing;
+    int r = table_access_key(a->txn, id, &existing);
 
     if (r == 0)
-        state__access_key__free_unpacked(known, NULL);
+        state__access_key__free_unpacked(existing, NULL);
     return r < 0 ? err_up(r) : r == 0;
 }
 
-static int check_room(struct apply *a)
+static int check_quota(struct apply *a)
 {
     size_t count = 0;
     int r = table_access_keys(a->txn, count_one, &count);
 
     if (r == 0 && count >= LIMIT_ACCESS_KEYS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "There are %u access keys, as many as are kept. Delete one first.",
+                            "The limit of %u access keys has been reached. Delete one first.",
                             LIMIT_ACCESS_KEYS);
     return err_up(r);
 }
@@ -47,13 +47,13 @@ int apply_create_access_key(struct apply *a, const void *message)
 
     if (strlen(body->id) != ACCESS_KEY_ID_CHARS || strlen(body->secret) != ACCESS_KEY_SECRET_CHARS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "An access key has an id and a secret.");
-    r = is_there(a, body->id);
+                            "An access key must have an id and a secret.");
+    r = key_exists(a, body->id);
     if (r > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                            "There is an access key of this id already. Try again.");
+                            "An access key with this id already exists. Try again.");
     if (r == 0)
-        r = check_room(a);
+        r = check_quota(a);
     if (r != 0)
         return r < 0 ? err_up(r) : r;
     key.id = body->id;
@@ -69,7 +69,7 @@ int apply_create_access_key(struct apply *a, const void *message)
 int apply_delete_access_key(struct apply *a, const void *message)
 {
     const Command__DeleteAccessKey *body = message;
-    int r = is_there(a, body->id);
+    int r = key_exists(a, body->id);
 
     if (r == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
@@ -79,22 +79,22 @@ int apply_delete_access_key(struct apply *a, const void *message)
     return r < 0 ? err_up(r) : err_up(identities_changed(a));
 }
 
-/* ---- all of them */
+/* ---- deleting all keys */
 
-static int take_first(void *context, const State__AccessKey *key)
+static int copy_first_id(void *context, const State__AccessKey *key)
 {
     *(char **)context = mem_string(key->id);
     return 1;
 }
 
-int access_keys_forget(struct apply *a)
+int access_keys_delete_all(struct apply *a)
 {
     char *id;
     int r = 0;
 
     do {
         id = NULL;
-        r = table_access_keys(a->txn, take_first, &id);
+        r = table_access_keys(a->txn, copy_first_id, &id);
         if (r == 0 && id)
             r = table_del_access_key(a->txn, id);
         free(id);

@@ -1,4 +1,5 @@
-/* ReportBackup: a manager has made a backup or a copy, has removed old ones, or has failed. */
+/* ReportBackup: a manager reports that it created a backup or a copy, removed old ones, or
+ * failed. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -7,33 +8,33 @@
 #include "server/api/operator/tables_write.h"
 #include "server/api/state/apply_internal.h"
 
-static bool is_text(const char *text)
+static bool is_valid_text(const char *text)
 {
     return *text && strlen(text) <= BACKUP_TEXT_CHARS;
 }
 
-static bool is_backup(const State__Backup *made)
+static bool is_valid_backup(const State__Backup *made)
 {
-    return made && is_text(made->name) && is_text(made->directory) && is_text(made->sha256) &&
-           made->due_ms != 0 && made->due_ms <= made->made_ms && made->made_ms <= INT64_MAX &&
-           made->bytes <= INT64_MAX && made->index <= INT64_MAX;
+    return made && is_valid_text(made->name) && is_valid_text(made->directory) &&
+           is_valid_text(made->sha256) && made->due_ms != 0 && made->due_ms <= made->made_ms &&
+           made->made_ms <= INT64_MAX && made->bytes <= INT64_MAX && made->index <= INT64_MAX;
 }
 
 static bool is_well_formed(const Command__ReportBackup *report)
 {
-    if (!is_text(report->manager))
+    if (!is_valid_text(report->manager))
         return false;
     switch (report->what_case) {
     case COMMAND__REPORT_BACKUP__WHAT_MADE:
-        return is_backup(report->made);
+        return is_valid_backup(report->made);
     case COMMAND__REPORT_BACKUP__WHAT_KEPT:
-        return report->kept && is_text(report->kept->place);
+        return report->kept && is_valid_text(report->kept->place);
     case COMMAND__REPORT_BACKUP__WHAT_COPIES:
-        return report->copies && is_text(report->copies->place);
+        return report->copies && is_valid_text(report->copies->place);
     case COMMAND__REPORT_BACKUP__WHAT_FAILED:
-        return is_text(report->failed);
+        return is_valid_text(report->failed);
     case COMMAND__REPORT_BACKUP__WHAT_COPY_FAILED:
-        return is_text(report->copy_failed);
+        return is_valid_text(report->copy_failed);
     default:
         return false;
     }
@@ -54,7 +55,7 @@ static void set_failure(State__BackupFailure **failure, uint64_t now_ms, const c
     (*failure)->reason = mem_string(reason);
 }
 
-static void add_made(State__Backups *backups, const Command__ReportBackup *report)
+static void add_backup(State__Backups *backups, const Command__ReportBackup *report)
 {
     State__Backup *backup = (State__Backup *)message_copy(&report->made->base);
 
@@ -66,8 +67,8 @@ static void add_made(State__Backups *backups, const Command__ReportBackup *repor
     clear_failure(&backups->failure);
 }
 
-/* The place, if it holds this backup, or "". Gives. */
-static char *place_of(const State__Backup *backup, const Command__BackupFiles *files)
+/* Return the location if it holds this backup, or else "". The caller frees the result. */
+static char *location_of(const State__Backup *backup, const Command__BackupFiles *files)
 {
     for (size_t i = 0; i < files->n_names; i++)
         if (strcmp(files->names[i], backup->name) == 0)
@@ -75,37 +76,38 @@ static char *place_of(const State__Backup *backup, const Command__BackupFiles *f
     return mem_string("");
 }
 
-static void note_kept(State__Backups *backups, const Command__ReportBackup *report)
+static void update_directories(State__Backups *backups, const Command__ReportBackup *report)
 {
     for (size_t i = 0; i < backups->n_backups; i++) {
         State__Backup *backup = backups->backups[i];
 
         if (strcmp(backup->manager, report->manager) == 0)
-            message_set_text(&backup->directory, place_of(backup, report->kept));
+            message_set_text(&backup->directory, location_of(backup, report->kept));
     }
 }
 
-static void note_copies(State__Backups *backups, const Command__BackupFiles *copies)
+static void update_copies(State__Backups *backups, const Command__BackupFiles *copies)
 {
     for (size_t i = 0; i < backups->n_backups; i++) {
         State__Backup *backup = backups->backups[i];
 
-        message_set_text(&backup->copy, place_of(backup, copies));
+        message_set_text(&backup->copy, location_of(backup, copies));
         if (*backup->copy)
             backups->last_copied_ms = backup->made_ms;
     }
     clear_failure(&backups->copy_failure);
 }
 
-/* Forget the backups that are nowhere any more, and the oldest of too many. */
-static void forget_gone(State__Backups *backups)
+/* Drop the records of backups that no longer exist anywhere, and the oldest if there are too
+ * many. */
+static void prune_records(State__Backups *backups)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < backups->n_backups; i++) {
         State__Backup *backup = backups->backups[i];
 
-        if ((*backup->directory || *backup->copy) && backups->n_backups - i <= BACKUP_RECORDS_MOST)
+        if ((*backup->directory || *backup->copy) && backups->n_backups - i <= BACKUP_RECORDS_MAX)
             backups->backups[count++] = backup;
         else
             message_free(&backup->base);
@@ -121,7 +123,7 @@ int apply_report_backup(struct apply *a, const void *message)
 
     if (!is_well_formed(report))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "That is no report of a backup.");
+                            "The backup report is malformed.");
     r = table_backups(a->txn, &backups);
     if (r < 0)
         return err_up(r);
@@ -130,14 +132,14 @@ int apply_report_backup(struct apply *a, const void *message)
         if (report->made->due_ms <= backups_done_until(backups, a->now_ms) ||
             backups_find(backups, report->made->name))
             return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                                "That due time has its backup already.");
-        add_made(backups, report);
+                                "A backup already exists for that due time.");
+        add_backup(backups, report);
         break;
     case COMMAND__REPORT_BACKUP__WHAT_KEPT:
-        note_kept(backups, report);
+        update_directories(backups, report);
         break;
     case COMMAND__REPORT_BACKUP__WHAT_COPIES:
-        note_copies(backups, report->copies);
+        update_copies(backups, report->copies);
         break;
     case COMMAND__REPORT_BACKUP__WHAT_FAILED:
         set_failure(&backups->failure, a->now_ms, report->manager, report->failed);
@@ -145,6 +147,6 @@ int apply_report_backup(struct apply *a, const void *message)
     default:
         set_failure(&backups->copy_failure, a->now_ms, report->manager, report->copy_failed);
     }
-    forget_gone(backups);
+    prune_records(backups);
     return err_up(table_put_backups(a->txn, backups));
 }

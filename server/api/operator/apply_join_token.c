@@ -1,4 +1,4 @@
-/* CreateToken, RevokeToken: the tokens with which managers and workers join. */
+/* Applies CreateToken and RevokeToken, for the tokens that managers and workers join with. */
 #include <errno.h>
 
 #include "proto/limits/access.h"
@@ -10,13 +10,13 @@
 
 enum { DIGEST_BYTES = 32 };
 
-/* Ids gathered by a walk, which may not write to what it walks. */
+/* Ids collected by a walk, which must not write to the table that it walks. */
 struct tokens {
     uint32_t ids[LIMIT_JOIN_TOKENS];
     size_t count;
     size_t limit;
     size_t seen;
-    State__TokenRole role; /* Of those to gather. */
+    State__TokenRole role; /* The role to collect. */
     uint64_t before_ms;
 };
 
@@ -26,7 +26,7 @@ static bool is_dead(const State__JoinToken *token, uint64_t before_ms)
            (token->revoked_ms != 0 && token->revoked_ms < before_ms);
 }
 
-static void gather(struct tokens *tokens, const State__JoinToken *token)
+static void collect_id(struct tokens *tokens, const State__JoinToken *token)
 {
     if (tokens->count < tokens->limit)
         tokens->ids[tokens->count++] = token->id;
@@ -40,7 +40,7 @@ static int each_older(void *context, const State__JoinToken *token)
 
     tokens->seen++;
     if (token->role == tokens->role && token->revoked_ms == 0)
-        gather(tokens, token);
+        collect_id(tokens, token);
     return 0;
 }
 
@@ -86,40 +86,39 @@ int join_tokens_revoke(struct apply *a)
     return r < 0 ? err_up(r) : err_up(revoke_role(a, STATE__TOKEN_ROLE__TOKEN_WORKER));
 }
 
-static int check_form(struct apply *a, const Command__CreateToken *body)
+static int check_command(struct apply *a, const Command__CreateToken *body)
 {
     if (body->role != STATE__TOKEN_ROLE__TOKEN_MANAGER &&
         body->role != STATE__TOKEN_ROLE__TOKEN_WORKER)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "Unknown role of a token.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "Unknown token role.");
     if (body->id == 0 || body->secret_digest.len != DIGEST_BYTES)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "A token has an id and a secret.");
+                            "A token must have an id and a secret.");
     if (body->ttl_ms == 0 || body->ttl_ms > LIMIT_JOIN_TOKEN_TTL_MS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "A token lives for at most 366 days.");
+                            "A token's lifetime must be at most 366 days.");
     return 0;
 }
 
-/* Refuse a token if there are too many. Replaced ones count, too: a newcomer is told for a day that
- * his token was revoked. */
-static int check_room(struct apply *a, const Command__CreateToken *body, struct tokens *older)
+/* Refuse a token if there are too many. Replaced tokens count too, because they are kept for a day
+ * so that a joining machine can be told that its token was revoked. */
+static int check_quota(struct apply *a, const Command__CreateToken *body, struct tokens *older)
 {
-    State__JoinToken *known;
-    int r = table_join_token(a->txn, body->id, &known);
+    State__JoinToken *existing;
+    int r = table_join_token(a->txn, body->id, &existing);
 
     if (r < 0)
         return err_up(r);
     if (r == 0) {
-        state__join_token__free_unpacked(known, NULL);
+        state__join_token__free_unpacked(existing, NULL);
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                            "There is a token of this id already. Try again.");
+                            "A token with this id already exists. Try again.");
     }
     r = table_join_tokens(a->txn, 0, each_older, older);
     if (r == 0 && older->seen >= LIMIT_JOIN_TOKENS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "There are %u tokens, as many as are kept. Those that are revoked or "
-                            "expired are forgotten after a day.",
+                            "The limit of %u tokens has been reached. Revoked and expired tokens "
+                            "are removed after a day.",
                             LIMIT_JOIN_TOKENS);
     return err_up(r);
 }
@@ -129,10 +128,10 @@ int apply_create_token(struct apply *a, const void *message)
     const Command__CreateToken *body = message;
     struct tokens older = {.role = body->role, .limit = LIMIT_JOIN_TOKENS};
     State__JoinToken token = STATE__JOIN_TOKEN__INIT;
-    int r = check_form(a, body);
+    int r = check_command(a, body);
 
     if (r == 0)
-        r = check_room(a, body, &older);
+        r = check_quota(a, body, &older);
     if (r != 0)
         return out_up(r);
     if (body->revoke_older)
@@ -171,11 +170,11 @@ static int each_dead(void *context, const State__JoinToken *token)
     struct tokens *tokens = context;
 
     if (is_dead(token, tokens->before_ms))
-        gather(tokens, token);
+        collect_id(tokens, token);
     return tokens->count == tokens->limit;
 }
 
-int join_tokens_forget(struct apply *a, uint64_t before_ms, uint32_t limit)
+int join_tokens_expire(struct apply *a, uint64_t before_ms, uint32_t limit)
 {
     struct tokens dead = {.before_ms = before_ms,
                           .limit = limit < LIMIT_JOIN_TOKENS ? limit : LIMIT_JOIN_TOKENS};

@@ -1,4 +1,4 @@
-/* SetZone: a zone is evacuated or fenced, or open again. */
+/* SetZone: evacuates, fences or reopens a zone. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "server/api/operator/tables_write.h"
 #include "server/api/state/tables_write.h"
 
-/* Reports every worker of the zone as changed, since the scheduler has to look at all anew. */
+/* Marks every worker in the zone as changed, because the scheduler must re-evaluate them all. */
 struct touch {
     struct apply *a;
     const char *zone;
@@ -35,7 +35,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     return 0;
 }
 
-/* Refuses a zone that no worker is or was in: that is a typing error, and would be noticed too
+/* Refuse a zone that has never had a worker. That is probably a typo, which would be noticed too
  * late. */
 static int touch_workers(struct apply *a, const char *zone, bool fence)
 {
@@ -46,12 +46,12 @@ static int touch_workers(struct apply *a, const char *zone, bool fence)
     if (r == 0 && touch.count == 0)
         r = table_zone(a->txn, zone, &known);
     for (size_t i = 0; i < touch.count && fence && r == 0; i++)
-        r = task_targets_hurry(a, touch.seqs[i], a->now_ms);
+        r = task_targets_shorten_drain(a, touch.seqs[i], a->now_ms);
     free(touch.seqs);
     state__zone__free_unpacked(known, NULL);
     if (r > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                            "there is no worker in a zone \"%.64s\"", zone);
+                            "there are no workers in zone \"%.64s\"", zone);
     return err_up(r);
 }
 
@@ -65,7 +65,7 @@ int apply_set_zone(struct apply *a, const void *message)
     if (!*body->name || strnlen(body->name, LIMIT_NAME_CHARS + 1) > LIMIT_NAME_CHARS ||
         body->status > STATE__ZONE_STATUS__ZONE_FENCED)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "That is no zone, or no status of one.");
+                            "The zone name or status is invalid.");
     r = touch_workers(a, body->name, body->status == STATE__ZONE_STATUS__ZONE_FENCED);
     if (r == 0)
         r = table_zone_status(a->txn, body->name, &before);
@@ -73,7 +73,7 @@ int apply_set_zone(struct apply *a, const void *message)
         return out_up(r);
     apply_result_name(a, body->name);
     if (before == body->status)
-        return 0; /* Keep the time since when it holds. */
+        return 0; /* Keep the time of the last change. */
     zone.name = body->name;
     zone.status = body->status;
     zone.changed_ms = a->now_ms;

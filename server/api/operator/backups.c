@@ -6,7 +6,7 @@
 #include "server/api/operator/tables_write.h"
 #include "storage/record.h"
 
-enum { CLOCKS_APART_MS = 3600 * 1000 };
+enum { CLOCK_SKEW_MS = 3600 * 1000 };
 
 static uint64_t due_ms(int64_t due_s)
 {
@@ -32,7 +32,7 @@ uint64_t backup_plan_last(const struct backup_plan *plan, uint64_t after_ms, uin
 
 uint64_t backups_done_until(const State__Backups *backups, uint64_t now_ms)
 {
-    return backups->last_due_ms <= now_ms + CLOCKS_APART_MS ? backups->last_due_ms : 0;
+    return backups->last_due_ms <= now_ms + CLOCK_SKEW_MS ? backups->last_due_ms : 0;
 }
 
 const State__Backup *backups_find(const State__Backups *backups, const char *name)
@@ -43,7 +43,7 @@ const State__Backup *backups_find(const State__Backups *backups, const char *nam
     return NULL;
 }
 
-/* ---- the one record */
+/* ---- the single record */
 
 int table_backups(struct txn *txn, State__Backups **out)
 {
@@ -76,5 +76,5 @@ static void build_report(Command__Command *out, const ProtobufCMessage *request,
 
 const struct operation report_backup_operation = {.name = "ReportBackup",
                                                   .request = &command__report_backup__descriptor,
-                                                  .way = OPERATION_CHANGES,
+                                                  .kind = OPERATION_CHANGES,
                                                   .build = build_report};

@@ -1,6 +1,6 @@
 /*
- * What the cluster knows of its scheduled backups, and when the next is due. Managers make them
- * (server/manager/backups) and report them by a command, which accepts one for each due time.
+ * The cluster's record of its scheduled backups, and when the next is due. Managers create backups
+ * (server/manager/backups) and report them in a command, which accepts one per due time.
  */
 #pragma once
 
@@ -9,38 +9,40 @@
 
 enum {
     LEVEL_BACKUPS = 2,
-    BACKUP_RECORDS_MOST = 1000, /* Beyond these the oldest are not listed any more. */
-    BACKUP_TEXT_CHARS = 1024,   /* Of a path, a target or a reason. */
+    BACKUP_RECORDS_MAX = 1000, /* Beyond this, the oldest are no longer listed. */
+    BACKUP_TEXT_CHARS = 1024,  /* Limit for a path, a target or a reason. */
 };
 
 #define BACKUP_NEVER UINT64_MAX
 
-/* A manager's settings. */
+/* A manager's backup settings. */
 struct backup_plan {
-    const char *text; /* The schedule as the operator wrote it. NULL: there is none. */
+    const char *text; /* The schedule as the operator wrote it, or NULL if there is none. */
     struct schedule schedule;
     unsigned keep;
-    const char *copy; /* The target; NULL: no copies are made. */
+    const char *copy; /* The copy target, or NULL for no copies. */
 };
 
-/* The first due time after an instant, or BACKUP_NEVER. Times are in UTC, and rates count from
- * 1970, so that all managers find the same ones. */
+/* Return the first due time after `after_ms`, or BACKUP_NEVER. Times are in UTC and rates count
+ * from 1970, so that all managers compute the same times. */
 uint64_t backup_plan_next(const struct backup_plan *plan, uint64_t after_ms);
-/* The last due time that is after one instant and not after another, or BACKUP_NEVER. */
+/* Return the last due time in (after_ms, until_ms], or BACKUP_NEVER. */
 uint64_t backup_plan_last(const struct backup_plan *plan, uint64_t after_ms, uint64_t until_ms);
 
-/* The due time up to which no backup is wanted any more; 0: there is none. One that is far ahead of
- * now_ms came from a wrong clock and does not count, or else backups would pause until then. */
+/* Return the due time up to which backups are done, or 0 if there is none. A time far ahead of
+ * `now_ms` came from a wrong clock and is ignored, because backups would otherwise pause until
+ * then. */
 uint64_t backups_done_until(const State__Backups *backups, uint64_t now_ms);
 
-/* The backup with this file name, or NULL. Borrows. */
+/* Return the borrowed backup with this file name, or NULL. */
 const State__Backup *backups_find(const State__Backups *backups, const char *name);
 
-/* Gives *out, which is empty before the first report. */
+/* Read the record, which is empty before the first report. The caller frees *out. */
 int table_backups(struct txn *txn, State__Backups **out);
 
-/* Its request is a command.ReportBackup. No client can ask for it, but managers forward it to the
- * leader: a manager that stops leading still has to tell what became of its file. */
+/* The operation for a command.ReportBackup. Clients cannot request it, but managers forward it to
+ * the leader, because a manager that loses leadership must still report the outcome of its
+ * backup. */
 extern const struct operation report_backup_operation;
 
 RECORD(Backups, backups);

@@ -1,6 +1,5 @@
 /*
- * Builds the commands of the operator's requests, whose form was checked
- * (server/api/operator/validate.c).
+ * Builds commands from validated operator requests (server/api/operator/validate.c).
  */
 #include <openssl/sha.h>
 #include <stdlib.h>
@@ -12,7 +11,7 @@
 
 #define DEFAULT_TOKEN_TTL_MS (UINT64_C(24) * 60 * 60 * 1000)
 
-/* ECS's UpdateContainerInstancesState, for a worker by its name. */
+/* Build ECS's UpdateContainerInstancesState for a worker given by name. */
 static Command__UpdateContainerInstancesState *
 worker_state(Command__Command *out, const char *name, Ecs__ContainerInstanceStatus__Value status,
              struct rng *rng)
@@ -22,14 +21,14 @@ worker_state(Command__Command *out, const char *name, Ecs__ContainerInstanceStat
 
     request.has_status = true;
     request.status = status;
-    command_hold(out, &request.base, rng);
+    command_wrap_request(out, &request.base, rng);
     out->update_container_instances_state->worker = mem_string(name);
     return out->update_container_instances_state;
 }
 
-void build_drain_worker(Command__Command *out, const ProtobufCMessage *asked, struct rng *rng)
+void build_drain_worker(Command__Command *out, const ProtobufCMessage *message, struct rng *rng)
 {
-    const Operator__DrainWorkerRequest *request = (const Operator__DrainWorkerRequest *)asked;
+    const Operator__DrainWorkerRequest *request = (const Operator__DrainWorkerRequest *)message;
     Command__UpdateContainerInstancesState *body =
         worker_state(out, request->name, ECS__CONTAINER_INSTANCE_STATUS__VALUE__DRAINING, rng);
 
@@ -37,16 +36,17 @@ void build_drain_worker(Command__Command *out, const ProtobufCMessage *asked, st
     body->reclaim = request->has_reclaim && request->reclaim;
 }
 
-void build_activate_worker(Command__Command *out, const ProtobufCMessage *asked, struct rng *rng)
+void build_activate_worker(Command__Command *out, const ProtobufCMessage *message, struct rng *rng)
 {
-    const Operator__ActivateWorkerRequest *request = (const Operator__ActivateWorkerRequest *)asked;
+    const Operator__ActivateWorkerRequest *request =
+        (const Operator__ActivateWorkerRequest *)message;
 
     worker_state(out, request->name, ECS__CONTAINER_INSTANCE_STATUS__VALUE__ACTIVE, rng);
 }
 
-void build_remove_worker(Command__Command *out, const ProtobufCMessage *asked, struct rng *rng)
+void build_remove_worker(Command__Command *out, const ProtobufCMessage *message, struct rng *rng)
 {
-    const Operator__RemoveWorkerRequest *request = (const Operator__RemoveWorkerRequest *)asked;
+    const Operator__RemoveWorkerRequest *request = (const Operator__RemoveWorkerRequest *)message;
     Command__DeregisterContainerInstance *body = mem_new(Command__DeregisterContainerInstance);
 
     (void)rng;
@@ -81,9 +81,9 @@ static Command__CreateToken *token_body(const char *role, const char *id, const 
     return body;
 }
 
-void build_create_token(Command__Command *out, const ProtobufCMessage *asked, struct rng *rng)
+void build_create_token(Command__Command *out, const ProtobufCMessage *message, struct rng *rng)
 {
-    const Operator__CreateTokenRequest *request = (const Operator__CreateTokenRequest *)asked;
+    const Operator__CreateTokenRequest *request = (const Operator__CreateTokenRequest *)message;
 
     (void)rng;
     out->body_case = COMMAND__COMMAND__BODY_CREATE_TOKEN;
@@ -91,9 +91,9 @@ void build_create_token(Command__Command *out, const ProtobufCMessage *asked, st
                                    request->has_ttl_seconds, request->ttl_seconds);
 }
 
-void build_rotate_token(Command__Command *out, const ProtobufCMessage *asked, struct rng *rng)
+void build_rotate_token(Command__Command *out, const ProtobufCMessage *message, struct rng *rng)
 {
-    const Operator__RotateTokenRequest *request = (const Operator__RotateTokenRequest *)asked;
+    const Operator__RotateTokenRequest *request = (const Operator__RotateTokenRequest *)message;
 
     (void)rng;
     out->body_case = COMMAND__COMMAND__BODY_CREATE_TOKEN;
@@ -102,9 +102,9 @@ void build_rotate_token(Command__Command *out, const ProtobufCMessage *asked, st
     out->create_token->revoke_older = true;
 }
 
-void build_revoke_token(Command__Command *out, const ProtobufCMessage *asked, struct rng *rng)
+void build_revoke_token(Command__Command *out, const ProtobufCMessage *message, struct rng *rng)
 {
-    const Operator__RevokeTokenRequest *request = (const Operator__RevokeTokenRequest *)asked;
+    const Operator__RevokeTokenRequest *request = (const Operator__RevokeTokenRequest *)message;
 
     (void)rng;
     out->body_case = COMMAND__COMMAND__BODY_REVOKE_TOKEN;
@@ -113,10 +113,11 @@ void build_revoke_token(Command__Command *out, const ProtobufCMessage *asked, st
     out->revoke_token->id = token_id(request->id);
 }
 
-void build_create_access_key(Command__Command *out, const ProtobufCMessage *asked, struct rng *rng)
+void build_create_access_key(Command__Command *out, const ProtobufCMessage *message,
+                             struct rng *rng)
 {
     const Operator__CreateAccessKeyRequest *request =
-        (const Operator__CreateAccessKeyRequest *)asked;
+        (const Operator__CreateAccessKeyRequest *)message;
     Command__CreateAccessKey *body = mem_new(Command__CreateAccessKey);
 
     (void)rng;
@@ -129,10 +130,11 @@ void build_create_access_key(Command__Command *out, const ProtobufCMessage *aske
     out->create_access_key = body;
 }
 
-void build_delete_access_key(Command__Command *out, const ProtobufCMessage *asked, struct rng *rng)
+void build_delete_access_key(Command__Command *out, const ProtobufCMessage *message,
+                             struct rng *rng)
 {
     const Operator__DeleteAccessKeyRequest *request =
-        (const Operator__DeleteAccessKeyRequest *)asked;
+        (const Operator__DeleteAccessKeyRequest *)message;
 
     (void)rng;
     out->body_case = COMMAND__COMMAND__BODY_DELETE_ACCESS_KEY;
@@ -141,9 +143,9 @@ void build_delete_access_key(Command__Command *out, const ProtobufCMessage *aske
     out->delete_access_key->id = mem_string(request->id);
 }
 
-void build_set_zone(Command__Command *out, const ProtobufCMessage *asked, struct rng *rng)
+void build_set_zone(Command__Command *out, const ProtobufCMessage *message, struct rng *rng)
 {
-    const Operator__SetZoneRequest *request = (const Operator__SetZoneRequest *)asked;
+    const Operator__SetZoneRequest *request = (const Operator__SetZoneRequest *)message;
     Command__SetZone *body = mem_new(Command__SetZone);
 
     (void)rng;

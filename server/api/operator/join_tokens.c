@@ -1,4 +1,4 @@
-/* Join tokens: what a manager adds to a request for one, and the answers. */
+/* Join tokens: the fields that a manager generates for a request, and the responses. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +10,13 @@
 #include "server/api/operator/tokens.h"
 #include "server/api/render.h"
 
-/* ---- tokens: before */
+/* ---- preparing requests */
 
 static int prepare(char **id, char **digest, random_source *random_fill, char *secret)
 {
     char text[TOKEN_DIGEST_TEXT];
     uint32_t number;
-    int r = tokens_make(random_fill, &number, secret, text);
+    int r = tokens_generate(random_fill, &number, secret, text);
 
     if (r < 0)
         return err_up(r);
@@ -41,7 +41,7 @@ int prepare_rotate_token(ProtobufCMessage *request, random_source *random_fill, 
     return err_up(prepare(&body->id, &body->secret_digest, random_fill, secret));
 }
 
-/* ---- tokens: after */
+/* ---- rendering responses */
 
 static const char *status_of(const State__JoinToken *token, uint64_t now_ms)
 {
@@ -112,7 +112,7 @@ static int each_token(void *context, const State__JoinToken *token)
     Operator__ListTokensResponse *response = render->response;
 
     ADD(response, tokens, describe(token, render->now_ms));
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int render_list_tokens(struct render *render)

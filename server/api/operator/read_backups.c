@@ -1,10 +1,10 @@
-/* ListBackups: what the schedule has made, and when it makes the next. */
+/* ListBackups: the scheduled backups, and when the next is due. */
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/backups.h"
 
-/* Gives; NULL for "". */
+/* Return a copy that the caller frees, or NULL for "". */
 static char *text_if_any(const char *text)
 {
     return *text ? mem_string(text) : NULL;

@@ -1,4 +1,4 @@
-/* The operator's action ListEvents: a page of the log of state changes. */
+/* The operator's ListEvents operation: a page of the state change log. */
 #include <errno.h>
 #include <string.h>
 
@@ -12,10 +12,10 @@
 
 enum {
     PAGE_EVENTS = 1000,
-    PAGE_BYTES = 512 << 10, /* Of the events in the form of AWS. */
+    PAGE_BYTES = 512 << 10, /* Limit for the events in AWS format. */
 };
 
-/* Keeps the cluster and the service that were read last: most entries share them with the next. */
+/* Caches the last cluster and service read, because consecutive entries usually share them. */
 struct event_page {
     struct render *render;
     size_t bytes;
@@ -66,8 +66,8 @@ static int describe_instance(struct txn *txn, const struct state_change *change,
     return 0;
 }
 
-static int add_aws_form(struct event_page *page, const struct state_change *change,
-                        Operator__Event *event)
+static int add_aws_event(struct event_page *page, const struct state_change *change,
+                         Operator__Event *event)
 {
     const Operator__ListEventsRequest *request = page->render->request;
     struct event_json json = {0};
@@ -105,13 +105,14 @@ static int each_change(void *context, const struct state_change *change)
     else
         event->event_name = mem_string(state_change_name(change->type));
     if (r == 0)
-        r = add_aws_form(page, change, event);
+        r = add_aws_event(page, change, event);
     if (r < 0)
         return err_up(r);
-    return page->response->n_events < PAGE_EVENTS && page->bytes < PAGE_BYTES ? WALK_ON : WALK_STOP;
+    return page->response->n_events < PAGE_EVENTS && page->bytes < PAGE_BYTES ? WALK_CONTINUE
+                                                                              : WALK_STOP;
 }
 
-static uint64_t cursor_asked(const Operator__ListEventsRequest *request, uint64_t last)
+static uint64_t requested_cursor(const Operator__ListEventsRequest *request, uint64_t last)
 {
     uint64_t latest = (uint64_t)request->latest;
 
@@ -129,9 +130,10 @@ int render_list_events(struct render *render)
     if (r < 0)
         return err_up(r);
     if (render->settings->level < 2)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_CLIENT,
-                             "State changes are kept from level 2 on: upgrade all managers.");
-    cursor = cursor_asked(render->request, last);
+        return render_refuse(
+            render, COMMAND__ERROR_CODE__ERROR_CLIENT,
+            "State changes are only recorded from level 2 on: upgrade all managers.");
+    cursor = requested_cursor(render->request, last);
     SET(page.response, cursor, (int64_t)cursor);
     SET(page.response, last, (int64_t)last);
     r = state_changes_read(render->txn, cursor, each_change, &page, &lost);

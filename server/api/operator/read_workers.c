@@ -1,4 +1,4 @@
-/* The operator's actions about workers: ListWorkers, DrainWorker, ActivateWorker, RemoveWorker. */
+/* The operator's operations on workers: ListWorkers, DrainWorker, ActivateWorker, RemoveWorker. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -11,7 +11,7 @@
 #include "server/api/operator/api.h"
 #include "server/api/render.h"
 
-/* Keeps the last cluster that was read: most workers are of the same. */
+/* Caches the last cluster read, because most workers belong to the same one. */
 struct workers {
     Operator__ListWorkersResponse *response;
     State__Cluster *cluster;
@@ -65,7 +65,7 @@ static void describe_host(const Network__Host *host, Operator__Worker *out)
         SET(out, overlay_port, as_count(host->overlay_port));
 }
 
-/* Gives *out. */
+/* The caller frees *out. */
 static int describe_seq(struct txn *txn, uint64_t seq, State__Cluster **cluster,
                         Operator__Worker **out)
 {
@@ -97,7 +97,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     ADD(workers->response, workers, worker);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int render_list_workers(struct render *render)

@@ -1,4 +1,4 @@
-/* The operator's actions about zones: ListZones, SetZone. */
+/* The operator's operations on zones: ListZones, SetZone. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,9 +8,9 @@
 #include "server/api/operator/tables.h"
 #include "server/api/render.h"
 
-/* The zones that have workers, in the order of their names. */
+/* The zones that have workers, sorted by name. */
 struct zones {
-    const char *only; /* NULL: all. */
+    const char *only; /* Only this zone; NULL for all. */
     Operator__Zone **items;
     size_t count;
 };
@@ -27,7 +27,7 @@ const char *zone_status_name(State__ZoneStatus status)
     }
 }
 
-/* A zone without workers: all counts are 0. Gives. */
+/* Create a zone entry with all counts at 0. The caller frees *out. */
 static int zone_new(struct txn *txn, const char *name, Operator__Zone **out)
 {
     State__Zone *stored = NULL;
@@ -51,7 +51,7 @@ static int zone_new(struct txn *txn, const char *name, Operator__Zone **out)
     return 0;
 }
 
-/* The entry of this zone; makes it if there is none. Borrowed. */
+/* Get a zone's entry, creating it if necessary. *out is borrowed. */
 static int zone_at(struct zones *zones, struct txn *txn, const char *name, Operator__Zone **out)
 {
     size_t at = 0;
@@ -73,7 +73,7 @@ static int zone_at(struct zones *zones, struct txn *txn, const char *name, Opera
     return 0;
 }
 
-static int count_served(void *context, struct txn *txn, uint64_t seq)
+static int count_service_task(void *context, struct txn *txn, uint64_t seq)
 {
     Operator__Zone *zone = context;
     scope(task_record_free) State__Task *task = NULL;
@@ -82,11 +82,11 @@ static int count_served(void *context, struct txn *txn, uint64_t seq)
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     zone->service_tasks += task->service_seq != 0;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-/* Add a worker to its zone's counts. Tasks of services are counted only in zones that are closed,
- * since that takes a look at each task. */
+/* Add a worker to its zone's counts. Service tasks are counted only in closed zones, because that
+ * requires reading each task. */
 static int count_worker(struct txn *txn, const State__Worker *worker, Operator__Zone *zone)
 {
     scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
@@ -99,7 +99,7 @@ static int count_worker(struct txn *txn, const State__Worker *worker, Operator__
     zone->tasks += as_count(usage->running_tasks + usage->pending_tasks);
     if (!zone->has_service_tasks)
         return 0;
-    return err_up(table_tasks_of_worker(txn, worker->seq, 0, count_served, zone));
+    return err_up(table_tasks_of_worker(txn, worker->seq, 0, count_service_task, zone));
 }
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
@@ -112,7 +112,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (zones->only && strcmp(zones->only, worker->zone) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     r = zone_at(zones, txn, worker->zone, &zone);
     return r < 0 ? err_up(r) : err_up(count_worker(txn, worker, zone));
 }
@@ -134,7 +134,7 @@ int render_set_zone(struct render *render)
     struct zones zones = {.only = render->result->name};
     int r = table_all_workers(render->txn, 0, each_worker, &zones);
 
-    if (r == 0) /* A zone whose workers are all gone is shown, too. */
+    if (r == 0) /* Show the zone even if all its workers are gone. */
         r = zone_at(&zones, render->txn, zones.only, &response->zone);
     free(zones.items);
     return err_up(r);

@@ -15,9 +15,9 @@
 #define READ_LOGS "logs:GetLogEvents"
 #define EXECUTE   "ecs:ExecuteCommand"
 
-enum { TASKS_MOST = 100 }; /* Of one question for logs. */
+enum { TASKS_MAX = 100 }; /* Per logs request. */
 
-/* ---- the question */
+/* ---- the Question message */
 
 static Ask__Question__WhatCase kind_of(const ProtobufCMessageDescriptor *type)
 {
@@ -29,12 +29,12 @@ static Ask__Question__WhatCase kind_of(const ProtobufCMessageDescriptor *type)
                                                                : ASK__QUESTION__WHAT_TOP;
 }
 
-static bool fits(const Ask__Question *question, Ask__Question__WhatCase kind)
+static bool is_valid_for(const Ask__Question *question, Ask__Question__WhatCase kind)
 {
     if (question->what_case != kind)
         return false;
     if (kind == ASK__QUESTION__WHAT_LOGS)
-        return question->logs->n_tasks <= TASKS_MOST;
+        return question->logs->n_tasks <= TASKS_MAX;
     return kind != ASK__QUESTION__WHAT_EXEC || !*question->worker;
 }
 
@@ -48,7 +48,7 @@ Ask__Question *session_question(const ProtobufCMessage *request)
 
     if (!question)
         return NULL;
-    if (!fits(question, kind_of(request->descriptor))) {
+    if (!is_valid_for(question, kind_of(request->descriptor))) {
         message_free(&question->base);
         return NULL;
     }
@@ -61,34 +61,34 @@ void validate_session(struct check *check, const void *request)
     scope(message_free) ProtobufCMessage *question = (ProtobufCMessage *)session_question(request);
 
     if (!question)
-        check_parameter(check, "question is missing, or is none of this operation.");
+        check_parameter(check, "question is missing, or does not match this operation.");
 }
 
 /* ---- tasks */
 
-/* A task that the tables have, with what policies know of it. */
-struct known {
+/* A task in the tables, with the records that policies need. */
+struct task_info {
     State__Task *task;
     State__Cluster *cluster;
     State__TaskDefinition *definition;
-    State__Service *service; /* NULL: it has none. */
+    State__Service *service; /* NULL for a standalone task. */
 };
 
-static void known_fini(struct known *known)
+static void task_info_fini(struct task_info *task_info)
 {
-    task_record_free(known->task);
-    cluster_record_free(known->cluster);
-    task_definition_record_free(known->definition);
-    service_record_free(known->service);
+    task_record_free(task_info->task);
+    cluster_record_free(task_info->cluster);
+    task_definition_record_free(task_info->definition);
+    service_record_free(task_info->service);
 }
 
-static void known_fini_scoped(struct known *known)
+static void task_info_fini_scoped(struct task_info *task_info)
 {
-    known_fini(known);
+    task_info_fini(task_info);
 }
 
 /* Returns 0, TABLE_ABSENT or -errno. */
-static int find_known(struct txn *txn, const char *id, struct known *out)
+static int read_task_info(struct txn *txn, const char *id, struct task_info *out)
 {
     uint64_t seq;
     int r = id_is_valid(id) ? table_task_seq(txn, id, &seq) : TABLE_ABSENT;
@@ -106,12 +106,12 @@ static int find_known(struct txn *txn, const char *id, struct known *out)
     return r < 0 ? err_up(r) : 0;
 }
 
-static const char *cluster_asked(const Ask__Question *question)
+static const char *requested_cluster(const Ask__Question *question)
 {
     return *question->cluster ? question->cluster : "default";
 }
 
-/* An action on a task or service, with the condition keys that ECS has for it. */
+/* Require an action on a task or service, with ECS's condition keys for it. */
 static int need_member(struct access *access, const char *action, const char *kind,
                        const char *cluster, const char *name)
 {
@@ -122,55 +122,57 @@ static int need_member(struct access *access, const char *action, const char *ki
 
 /* ---- logs */
 
-/* Lines that go to a log group are guarded as they are there. Others belong to the task's service,
- * whose name outlasts its tasks, or else to the task. logging may be NULL. */
-static int need_lines(struct access *access, const struct known *known, const char *container,
-                      const Ecs__LogConfiguration *logging)
+/* Lines that go to a log group need that group's permission. Other lines belong to the task's
+ * service, whose name outlasts its tasks, or else to the task. `logging` may be NULL. */
+static int need_lines(struct access *access, const struct task_info *task_info,
+                      const char *container, const Ecs__LogConfiguration *logging)
 {
-    const char *group = log_group_of_container(logging), *cluster = known->cluster->name;
+    const char *group = log_group_of_container(logging), *cluster = task_info->cluster->name;
     scope(text_free) char *stream =
-        group ? log_stream_of_container(logging, container, known->task->id) : NULL;
+        group ? log_stream_of_container(logging, container, task_info->task->id) : NULL;
 
     if (group)
         return err_up(access_log_stream(access, READ_LOGS, group, stream));
-    return err_up(known->service
-                      ? need_member(access, READ_LOGS, "service", cluster, known->service->name)
-                      : need_member(access, READ_LOGS, "task", cluster, known->task->id));
+    return err_up(task_info->service
+                      ? need_member(access, READ_LOGS, "service", cluster, task_info->service->name)
+                      : need_member(access, READ_LOGS, "task", cluster, task_info->task->id));
 }
 
-/* asked: a container's name, or "" for all. */
-static int need_containers(struct access *access, const struct known *known, const char *asked)
+/* `requested` is a container name, or "" for all. */
+static int need_containers(struct access *access, const struct task_info *task_info,
+                           const char *requested)
 {
-    const Ecs__RegisterTaskDefinitionRequest *spec = known->definition->spec;
+    const Ecs__RegisterTaskDefinitionRequest *spec = task_info->definition->spec;
     bool is_found = false;
     int r = 0;
 
     for (size_t i = 0; i < spec->n_container_definitions && r == 0; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
 
-        if (*asked && strcmp(container->name, asked) != 0)
+        if (*requested && strcmp(container->name, requested) != 0)
             continue;
         is_found = true;
-        r = need_lines(access, known, container->name, container->log_configuration);
+        r = need_lines(access, task_info, container->name, container->log_configuration);
     }
-    return err_up(is_found ? r : need_lines(access, known, asked, NULL));
+    return err_up(is_found ? r : need_lines(access, task_info, requested, NULL));
 }
 
-/* Nobody can tell any more whose lines those of a forgotten task are. */
+/* The owner of a removed task's lines is no longer known, so reading them needs access to all
+ * resources. */
 int access_task_logs(struct access *access, const char *id, const char *container)
 {
-    scope(known_fini) struct known known = {0};
-    int r = find_known(access->txn, id, &known);
+    scope(task_info_fini) struct task_info task_info = {0};
+    int r = read_task_info(access->txn, id, &task_info);
 
     if (r < 0)
         return err_up(r);
-    if (known.definition)
-        return err_up(need_containers(access, &known, container));
+    if (task_info.definition)
+        return err_up(need_containers(access, &task_info, container));
     access_action(access, READ_LOGS, "*");
     return err_up(access_any(access));
 }
 
-/* If the question names no task, it gets no lines, but a service's tasks at most. */
+/* A request that names no task gets no lines, but at most a list of a service's tasks. */
 static int need_named(struct access *access, const Ask__Question *question)
 {
     uint64_t seq;
@@ -181,8 +183,8 @@ static int need_named(struct access *access, const Ask__Question *question)
         return err_up(r);
     if (r == 0 || *question->worker)
         return err_up(access_task_logs(access, question->task, question->container));
-    return err_up(need_member(access, "ecs:DescribeServices", "service", cluster_asked(question),
-                              question->task));
+    return err_up(need_member(access, "ecs:DescribeServices", "service",
+                              requested_cluster(question), question->task));
 }
 
 int access_read_task_logs(struct access *access)
@@ -195,11 +197,12 @@ int access_read_task_logs(struct access *access)
     return err_up(r);
 }
 
-/* ---- commands */
+/* ---- exec */
 
-/* A container need not be named if it is the only one. NULL: it is not known. */
-static const char *container_meant(struct access *access, const Ask__Question *question,
-                                   const State__TaskDefinition *definition)
+/* Return the container's name, which may be omitted if the task has only one, or NULL if it is
+ * unknown. */
+static const char *container_name_of(struct access *access, const Ask__Question *question,
+                                     const State__TaskDefinition *definition)
 {
     if (*question->container)
         return question->container;
@@ -208,17 +211,17 @@ static const char *container_meant(struct access *access, const Ask__Question *q
                : NULL;
 }
 
-/* As in ECS, both the task and its cluster have to be allowed. */
+/* As in ECS, both the task and its cluster must be allowed. */
 int access_exec_in_task(struct access *access)
 {
     const Ask__Question *question = access->subject;
-    scope(known_fini) struct known known = {0};
+    scope(task_info_fini) struct task_info task_info = {0};
     const char *cluster, *arns[2];
-    int r = question ? find_known(access->txn, question->task, &known) : 0;
+    int r = question ? read_task_info(access->txn, question->task, &task_info) : 0;
 
     if (r < 0 || !question)
         return r < 0 ? err_up(r) : access_any(access);
-    cluster = known.cluster ? known.cluster->name : cluster_asked(question);
+    cluster = task_info.cluster ? task_info.cluster->name : requested_cluster(question);
     arns[0] = access_arn(access, "ecs", "task/%s/%s", cluster, question->task);
     arns[1] = access_arn(access, "ecs", "cluster/%s", cluster);
     for (size_t i = 0; i < 2 && r >= 0; i++) {
@@ -226,7 +229,7 @@ int access_exec_in_task(struct access *access)
 
         access_key(access, need, "ecs:task", arns[0]);
         access_key(access, need, "ecs:container-name",
-                   container_meant(access, question, known.definition));
+                   container_name_of(access, question, task_info.definition));
         r = access_ecs_keys(access, need, cluster);
     }
     return err_up(r);

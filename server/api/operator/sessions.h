@@ -1,22 +1,23 @@
 /*
  * Operations that open a session with a worker or the leader (proto/ask.proto): ReadTaskLogs,
- * ExecInTask, ListTaskUsage and CheckWorker. Each request carries the session's question.
+ * ExecInTask, ListTaskUsage and CheckWorker. Each request carries the session's Question message.
  *
- * Their access.subject is that question, with the whole id of the task that it means.
+ * Their access.subject is that message, with the task's full id filled in.
  */
 #pragma once
 
 #include "proto/ask.pb-c.h"
 #include "server/api/operation.h"
 
-/* The question of such a request, without members that this program does not know. Gives; NULL: it
- * is malformed, or asks for something else than the operation does. */
+/* Unpack a request's Question, without any fields that this version does not know. Return NULL if
+ * it is malformed or does not match the operation. The caller frees the result. */
 Ask__Question *session_question(const ProtobufCMessage *request);
 
 validate_operation validate_session;
 
-/* What reading the logs of the task with this whole id needs. container: "" for all. */
+/* Collect the permissions needed to read the logs of the task with this full id. `container` is ""
+ * for all containers. */
 int access_task_logs(struct access *access, const char *id, const char *container);
 
-access_asker access_read_task_logs;
-access_asker access_exec_in_task;
+access_collector access_read_task_logs;
+access_collector access_exec_in_task;

@@ -1,4 +1,4 @@
-/* Access keys, by their ids. */
+/* Access keys, keyed by id. */
 #include "proto/base/err.h"
 #include "server/api/operator/tables.h"
 #include "server/api/operator/tables_write.h"

@@ -1,4 +1,4 @@
-/* Join tokens, by their ids. */
+/* Join tokens, keyed by id. */
 #include "proto/base/err.h"
 #include "server/api/operator/tables.h"
 #include "server/api/operator/tables_write.h"

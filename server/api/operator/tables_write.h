@@ -1,5 +1,6 @@
 /*
- * Access keys, join tokens, zones and backups. Typed writes: state/tables_write.h has their rules.
+ * Typed writes of access keys, join tokens, zones and backups. The conventions are in
+ * state/tables_write.h.
  */
 #pragma once
 
@@ -9,6 +10,6 @@ int table_put_zone(struct txn *txn, const State__Zone *zone);
 int table_put_backups(struct txn *txn, const State__Backups *backups);
 int table_add_access_key(struct txn *txn, const State__AccessKey *key);
 int table_del_access_key(struct txn *txn, const char *id);
-/* Add or rewrite a token. Its id is not 0. */
+/* Add or overwrite a token. Its id must not be 0. */
 int table_put_join_token(struct txn *txn, const State__JoinToken *token);
 int table_del_join_token(struct txn *txn, uint32_t id);

@@ -52,8 +52,8 @@ static void put_hex(const uint8_t *bytes, size_t len, char *out)
         snprintf(out + 2 * i, 3, "%02x", bytes[i]);
 }
 
-int tokens_make(random_source *random_fill, uint32_t *out_id, char out_secret[TOKEN_SECRET_TEXT],
-                char out_digest[TOKEN_DIGEST_TEXT])
+int tokens_generate(random_source *random_fill, uint32_t *out_id,
+                    char out_secret[TOKEN_SECRET_TEXT], char out_digest[TOKEN_DIGEST_TEXT])
 {
     struct {
         uint8_t secret[TOKEN_SECRET_BYTES];
@@ -72,7 +72,8 @@ int tokens_make(random_source *random_fill, uint32_t *out_id, char out_secret[TO
     return 0;
 }
 
-/* SHA-256 of the DER of the authority's certificate. False: the cluster has none. */
+/* Compute the SHA-256 of the authority's certificate in DER. Return false if the cluster has
+ * none. */
 static bool digest_authority(const State__Settings *settings, uint8_t out[TOKEN_DIGEST_BYTES])
 {
     const ProtobufCBinaryData *pem = &settings->ca_certificate;
@@ -105,6 +106,6 @@ const char *tokens_reason(int outcome)
     case TOKENS_EXPIRED:
         return "this token has expired";
     default:
-        return "this token lets nobody in";
+        return "this token is not valid";
     }
 }

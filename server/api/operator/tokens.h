@@ -1,7 +1,7 @@
 /*
- * Join tokens: makes them, and checks whether one lets its bearer in.
+ * Generates and verifies join tokens.
  *
- * A token's secret is 16 random bytes that only the operator has; the tables hold its digest.
+ * A token's secret is 16 random bytes that only the operator has. The tables hold its digest.
  */
 #pragma once
 
@@ -20,29 +20,28 @@ enum {
 };
 
 enum tokens_outcome {
-    TOKENS_UNKNOWN = 1, /* Wrong id, secret or role: the bearer is not told which. */
+    TOKENS_UNKNOWN = 1, /* Wrong id, secret or role. The bearer is not told which. */
     TOKENS_REVOKED = 2,
     TOKENS_EXPIRED = 3,
 };
 
-/* Does the token of this id and secret let its bearer in as `role`? Returns 0 if it does. Only a
- * bearer with the right secret is told that the token was revoked or has expired. now_ms: since the
- * epoch. */
+/* Return 0 if the token with this id and secret admits its bearer as `role`. Only a bearer with the
+ * right secret learns that the token was revoked or has expired. `now_ms` is since the epoch. */
 int tokens_check(struct txn *txn, uint32_t id, struct bytes secret, State__TokenRole role,
                  uint64_t now_ms);
 
-/* The outcome as a sentence, for the bearer. Static. */
+/* Return a static message for the bearer that describes the outcome. */
 const char *tokens_reason(int outcome);
 
-/* Draw an id and a secret; secret and digest are in hex. Fails as `random_fill` does. */
-int tokens_make(random_source *random_fill, uint32_t *out_id, char out_secret[TOKEN_SECRET_TEXT],
-                char out_digest[TOKEN_DIGEST_TEXT]);
+/* Generate an id and a secret. The secret and digest are in hex. Fails if `random_fill` does. */
+int tokens_generate(random_source *random_fill, uint32_t *out_id,
+                    char out_secret[TOKEN_SECRET_TEXT], char out_digest[TOKEN_DIGEST_TEXT]);
 
-/* What the operator hands to the newcomer: CAIS1-ROLE-DIGEST-ID-SECRET. DIGEST is the SHA-256 of
- * the authority's certificate, by which a newcomer knows whom it talks to; 64 zeroes where a
- * cluster has none. Gives. */
+/* Format the token that the operator gives to a joining machine: CAIS1-ROLE-DIGEST-ID-SECRET.
+ * DIGEST is the SHA-256 of the authority's certificate, which lets the machine authenticate the
+ * cluster, or 64 zeroes if the cluster has none. The caller frees the result. */
 char *tokens_text(const State__Settings *settings, const char *role, const char *id,
                   const char *secret);
 
-/* SHA-256, which is what the tables keep of a secret. */
+/* Compute a secret's SHA-256, which is what the tables store. */
 void tokens_digest(struct bytes secret, uint8_t out[TOKEN_DIGEST_BYTES]);

@@ -1,10 +1,10 @@
-/* What a request to S3 needs: an action on the bucket or object that it names, and for a copy on
- * the other one as well. */
+/* The permissions that an S3 request needs: an action on the bucket or object that it names, and
+ * for a copy also on the source. */
 #include <string.h>
 
 #include "server/api/s3/api.h"
 
-/* arn:aws:s3:::BUCKET/KEY. S3's ARNs have neither region nor account. */
+/* Require an action on arn:aws:s3:::BUCKET/KEY. S3 ARNs have neither region nor account. */
 static struct access_need *need(struct access *access, const char *action, const char *bucket,
                                 const char *key)
 {
@@ -15,18 +15,19 @@ static struct access_need *need(struct access *access, const char *action, const
     return access_action(access, action, resource);
 }
 
-/* What holds for all that a request needs. */
-static void keep_keys(struct access *access, const struct s3_request *request)
+/* Set the condition keys that apply to the whole request. */
+static void put_request_keys(struct access *access, const struct s3_request *request)
 {
     struct access_need *all = &access->request_keys;
 
     access_key(access, all, "s3:ResourceAccount", access->settings->account);
-    access_key(access, all, "s3:authType", request->is_link ? "REST-QUERY-STRING" : "REST-HEADER");
+    access_key(access, all, "s3:authType",
+               request->is_presigned ? "REST-QUERY-STRING" : "REST-HEADER");
     access_key(access, all, "s3:signatureversion", "AWS4-HMAC-SHA256");
     for (size_t i = 0; i < S3_KEY_HEADERS; i++)
-        if (request->said[i])
+        if (request->key_header_values[i])
             access_key(access, all, access_text(access, "s3:%s", s3_key_headers[i]),
-                       request->said[i]);
+                       request->key_header_values[i]);
 }
 
 static const char *action_of(const struct s3_operation *row, const char *version)
@@ -36,47 +37,47 @@ static const char *action_of(const struct s3_operation *row, const char *version
 
 static void need_source(struct access *access, const struct s3_name *source)
 {
-    struct access_need *made =
+    struct access_need *added =
         need(access, source->version ? "s3:GetObjectVersion" : "s3:GetObject", source->bucket,
              source->key);
 
-    access_key(access, made, "s3:VersionId", source->version);
+    access_key(access, added, "s3:VersionId", source->version);
 }
 
 static void need_all(struct access *access)
 {
     const struct s3_request *request = access->subject;
     const struct s3_operation *row = request->row;
-    struct access_need *made;
+    struct access_need *added;
 
-    keep_keys(access, request);
+    put_request_keys(access, request);
     for (size_t i = 0; i < request->object_count; i++) {
         const struct s3_name *object = &request->objects[i];
 
-        made = need(access, action_of(row, object->version), request->name.bucket, object->key);
-        access_key(access, made, "s3:VersionId", object->version);
+        added = need(access, action_of(row, object->version), request->name.bucket, object->key);
+        access_key(access, added, "s3:VersionId", object->version);
     }
     if (request->object_count > 0)
-        return; /* DeleteObjects is about its objects alone. */
-    made = need(access, action_of(row, request->name.version), request->name.bucket,
-                request->name.key);
-    access_key(access, made, "s3:VersionId", request->name.version);
-    access_key(access, made, "s3:prefix", request->prefix);
-    access_key(access, made, "s3:delimiter", request->delimiter);
-    access_key(access, made, "s3:max-keys", request->most);
+        return; /* DeleteObjects needs permissions only on its objects. */
+    added = need(access, action_of(row, request->name.version), request->name.bucket,
+                 request->name.key);
+    access_key(access, added, "s3:VersionId", request->name.version);
+    access_key(access, added, "s3:prefix", request->prefix);
+    access_key(access, added, "s3:delimiter", request->delimiter);
+    access_key(access, added, "s3:max-keys", request->max_keys);
     if (request->tags)
         need(access, "s3:PutObjectTagging", request->name.bucket, request->name.key);
     if (row->copies) {
-        access_key(access, made, "s3:x-amz-copy-source",
+        access_key(access, added, "s3:x-amz-copy-source",
                    access_text(access, "%s/%s", request->source.bucket, request->source.key));
         need_source(access, &request->source);
     }
 }
 
-/* How much of this is another name for the same object, in a store that keeps files; 0: nothing.
- * SeaweedFS takes "a/" for "a" when it copies or deletes, and has versions of "a" in
+/* Return the length of the prefix of `resource` that a file-based store treats as the same object,
+ * or 0. SeaweedFS treats "a/" as "a" when it copies or deletes, and stores the versions of "a" in
  * "a.versions/v_ID". */
-static size_t other_name(const char *resource)
+static size_t alias_length(const char *resource)
 {
     const char *versions = strstr(resource, ".versions/v_");
     size_t len = strlen(resource);
@@ -86,25 +87,25 @@ static size_t other_name(const char *resource)
     return resource[len - 1] == '/' ? len - 1 : 0;
 }
 
-/* Who names an object by one name has to be allowed the other, too. */
-static void need_other_names(struct access *access)
+/* A caller that uses an alias of an object must also be allowed the object itself. */
+static void need_aliases(struct access *access)
 {
     for (struct access_need *need = access->needs; need; need = need->next) {
-        size_t len = other_name(need->resource);
-        struct access_need *made;
+        size_t len = alias_length(need->resource);
+        struct access_need *added;
 
         if (len == 0)
             continue;
-        made = access_action(access, need->action,
-                             access_text(access, "%.*s", (int)len, need->resource));
-        made->keys = need->keys;
-        made->key_count = need->key_count;
+        added = access_action(access, need->action,
+                              access_text(access, "%.*s", (int)len, need->resource));
+        added->keys = need->keys;
+        added->key_count = need->key_count;
     }
 }
 
 int access_s3(struct access *access)
 {
     need_all(access);
-    need_other_names(access);
+    need_aliases(access);
     return 0;
 }

@@ -1,5 +1,5 @@
-/* The bodies that say what a request needs. They go on written anew, so that the store reads just
- * what was understood here. */
+/* The request bodies that determine which permissions a request needs. They are re-serialized
+ * before forwarding, so that the store reads exactly what was parsed here. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,17 +8,17 @@
 #include "proto/wire/xml.h"
 #include "server/api/s3/api.h"
 
-enum { OBJECTS_MOST = 1000, NAME_CHARS = 40, CODE_POINT_MOST = 0x10ffff };
+enum { OBJECTS_MAX = 1000, NAME_CHARS = 40, CODE_POINT_MAX = 0x10ffff };
 
-/* ---- XML, as far as S3's clients write it: elements and texts */
+/* ---- the subset of XML that S3 clients write: elements and text */
 
 enum token { TOKEN_BEGIN, TOKEN_END, TOKEN_TEXT, TOKEN_NONE, TOKEN_BAD };
 
 struct xml {
     const char *at;
-    char name[NAME_CHARS + 1]; /* Of the element that begins or ends. */
+    char name[NAME_CHARS + 1]; /* The name of the element that starts or ends. */
     struct buffer text;
-    bool is_empty; /* The element that began ends at once. */
+    bool is_empty; /* The element that just started is self-closing. */
 };
 
 static enum token read_tag(struct xml *xml)
@@ -47,7 +47,7 @@ static void append_code_point(struct buffer *out, unsigned long c)
     buffer_append(out, utf8, len);
 }
 
-/* "&amp;" and its like. False: it is none. */
+/* Parse an entity such as "&amp;". Return false if it is invalid. */
 static bool read_entity(struct xml *xml)
 {
     static const struct {
@@ -67,7 +67,7 @@ static bool read_entity(struct xml *xml)
     if (xml->at[1] != '#' || !isxdigit((unsigned char)*digits))
         return false;
     c = strtoul(digits, &end, is_hex ? 16 : 10);
-    if (*end != ';' || c == 0 || c > CODE_POINT_MOST || (c >= 0xd800 && c < 0xe000))
+    if (*end != ';' || c == 0 || c > CODE_POINT_MAX || (c >= 0xd800 && c < 0xe000))
         return false;
     append_code_point(&xml->text, c);
     xml->at = end + 1;
@@ -108,8 +108,8 @@ static enum token next_token(struct xml *xml)
     return *xml->at == '<' ? read_tag(xml) : read_text(xml);
 }
 
-/* The next one that is not white space. */
-static enum token next_mark(struct xml *xml)
+/* Return the next token, skipping whitespace. */
+static enum token next_markup(struct xml *xml)
 {
     enum token token = next_token(xml);
 
@@ -120,13 +120,14 @@ static enum token next_mark(struct xml *xml)
     return next_token(xml);
 }
 
-static bool begins(struct xml *xml, const char *name)
+static bool expect_start(struct xml *xml, const char *name)
 {
-    return next_mark(xml) == TOKEN_BEGIN && strcmp(xml->name, name) == 0;
+    return next_markup(xml) == TOKEN_BEGIN && strcmp(xml->name, name) == 0;
 }
 
-/* The text of the element that has begun, up to its end. Gives, or NULL. */
-static char *take_text(struct xml *xml)
+/* Read the current element's text and its end tag. Return NULL if it is malformed. The caller frees
+ * the result. */
+static char *read_element_text(struct xml *xml)
 {
     char name[NAME_CHARS + 1];
     scope(text_free) char *text = NULL;
@@ -153,7 +154,7 @@ static int malformed(struct s3_refusal *out)
     return S3_REFUSED;
 }
 
-/* Takes text. */
+/* Takes ownership of `text`. */
 static int invalid(struct s3_refusal *out, char *text)
 {
     *out = (struct s3_refusal){"InvalidArgument", 400, text};
@@ -164,27 +165,27 @@ static int read_object(struct xml *xml, struct s3_name *out, struct s3_refusal *
 {
     enum token token;
 
-    while ((token = next_mark(xml)) == TOKEN_BEGIN) {
+    while ((token = next_markup(xml)) == TOKEN_BEGIN) {
         bool is_key = strcmp(xml->name, "Key") == 0;
         char **member = is_key ? &out->key : &out->version;
 
         if (*member || (!is_key && strcmp(xml->name, "VersionId") != 0))
             return malformed(out_refusal);
-        *member = take_text(xml);
+        *member = read_element_text(xml);
         if (!*member)
             return malformed(out_refusal);
     }
     if (token != TOKEN_END || strcmp(xml->name, "Object") != 0 || !out->key)
         return malformed(out_refusal);
-    if (out->version && !s3_id_is_plain(out->version))
-        return invalid(out_refusal,
-                       mem_format("Cais passes on no VersionId with a slash, or that is dots: "
-                                  "%.200s",
-                                  out->version));
-    if (s3_key_is_plain(out->key, false) && *out->key)
+    if (out->version && !s3_id_is_safe(out->version))
+        return invalid(
+            out_refusal,
+            mem_format("Cais does not accept a VersionId that has a slash or is only dots: %.200s",
+                       out->version));
+    if (s3_key_is_safe(out->key, false) && *out->key)
         return 0;
-    return invalid(out_refusal, mem_format("Cais passes on no key with a control character, or a "
-                                           "segment that is empty or dots: %.200s",
+    return invalid(out_refusal, mem_format("Cais does not accept a key with a control character, "
+                                           "or with a segment that is empty or only dots: %.200s",
                                            out->key));
 }
 
@@ -194,19 +195,20 @@ static int read_objects(struct xml *xml, struct s3_request *request, char **out_
     enum token token;
     int r = 0;
 
-    if (!begins(xml, "Delete"))
+    if (!expect_start(xml, "Delete"))
         return malformed(out_refusal);
-    while (r == 0 && (token = next_mark(xml)) == TOKEN_BEGIN) {
-        if (strcmp(xml->name, "Object") == 0 && request->object_count < OBJECTS_MOST)
+    while (r == 0 && (token = next_markup(xml)) == TOKEN_BEGIN) {
+        if (strcmp(xml->name, "Object") == 0 && request->object_count < OBJECTS_MAX)
             r = read_object(xml, &request->objects[request->object_count++], out_refusal);
-        else if (strcmp(xml->name, "Quiet") == 0 && !*out_quiet && (*out_quiet = take_text(xml)))
+        else if (strcmp(xml->name, "Quiet") == 0 && !*out_quiet &&
+                 (*out_quiet = read_element_text(xml)))
             continue;
         else
             r = malformed(out_refusal);
     }
     if (r != 0)
         return r;
-    return token == TOKEN_END && next_mark(xml) == TOKEN_NONE && request->object_count > 0
+    return token == TOKEN_END && next_markup(xml) == TOKEN_NONE && request->object_count > 0
                ? 0
                : malformed(out_refusal);
 }
@@ -240,25 +242,25 @@ static int read_delete(struct xml *xml, struct s3_request *request, struct s3_re
     scope(text_free) char *quiet = NULL;
     int r;
 
-    request->objects = mem_new_array(struct s3_name, OBJECTS_MOST);
+    request->objects = mem_new_array(struct s3_name, OBJECTS_MAX);
     r = read_objects(xml, request, &quiet, out_refusal);
     if (r == 0)
         print_objects(request, quiet);
     return r;
 }
 
-/* ---- CreateBucket: a bucket is where the store is */
+/* ---- CreateBucket: the store determines a bucket's location */
 
 static int read_location(struct xml *xml, const char *region, struct s3_refusal *out_refusal)
 {
     scope(text_free) char *location = NULL;
 
-    if (!begins(xml, "CreateBucketConfiguration"))
+    if (!expect_start(xml, "CreateBucketConfiguration"))
         return malformed(out_refusal);
-    if (next_mark(xml) == TOKEN_END)
+    if (next_markup(xml) == TOKEN_END)
         return 0;
-    if (strcmp(xml->name, "LocationConstraint") != 0 || !(location = take_text(xml)) ||
-        next_mark(xml) != TOKEN_END)
+    if (strcmp(xml->name, "LocationConstraint") != 0 || !(location = read_element_text(xml)) ||
+        next_markup(xml) != TOKEN_END)
         return malformed(out_refusal);
     if (!*location || strcmp(location, region) == 0)
         return 0;
@@ -283,7 +285,8 @@ int s3_read_body(struct s3_request *request, struct bytes body, const char *regi
         r = malformed(out_refusal);
     else if (request->row->selector && strcmp(request->row->selector, "delete") == 0)
         r = read_delete(&xml, request, out_refusal);
-    else if (request->row->selector) /* It needs nothing more, but stores want its MD5. */
+    /* It needs no further permissions, but stores require its MD5. */
+    else if (request->row->selector)
         buffer_append(&request->body, body.base, body.len);
     else if (body.len > 0)
         r = read_location(&xml, region, out_refusal);

@@ -11,56 +11,56 @@ const char *const s3_checksum_headers[S3_CHECKSUM_HEADERS] = {
     "x-amz-checksum-xxhash128",
 };
 
-/* A name that ends with '-' stands for all that begin so. */
+/* A name that ends with '-' is a prefix. */
 static const struct {
     const char *name;
-    enum s3_header fate;
-    const char *only; /* With S3_HEADER_STAYS: the values that mean nothing, between blanks. */
+    enum s3_header handling;
+    const char *only; /* For S3_HEADER_DROPPED: the only accepted values, separated by spaces. */
 } known[] = {
-    {"Cache-Control", S3_HEADER_PASSES, NULL},
-    {"Content-Disposition", S3_HEADER_PASSES, NULL},
-    {"Content-Language", S3_HEADER_PASSES, NULL},
-    {"Content-MD5", S3_HEADER_PASSES, NULL},
-    {"Content-Type", S3_HEADER_PASSES, NULL},
-    {"Expires", S3_HEADER_PASSES, NULL},
-    {"If-Match", S3_HEADER_PASSES, NULL},
-    {"If-Modified-Since", S3_HEADER_PASSES, NULL},
-    {"If-None-Match", S3_HEADER_PASSES, NULL},
-    {"If-Range", S3_HEADER_PASSES, NULL},
-    {"If-Unmodified-Since", S3_HEADER_PASSES, NULL},
-    {"Range", S3_HEADER_PASSES, NULL},
-    {"x-amz-copy-source-if-", S3_HEADER_PASSES, NULL},
-    {"x-amz-copy-source-range", S3_HEADER_PASSES, NULL},
-    {"x-amz-copy-source-server-side-encryption-customer-", S3_HEADER_PASSES, NULL},
-    {"x-amz-if-match-", S3_HEADER_PASSES, NULL},
-    {"x-amz-meta-", S3_HEADER_PASSES, NULL},
-    {"x-amz-metadata-directive", S3_HEADER_PASSES, NULL},
-    {"x-amz-mp-object-size", S3_HEADER_PASSES, NULL},
-    {"x-amz-server-side-encryption", S3_HEADER_PASSES, NULL},
-    {"x-amz-server-side-encryption-", S3_HEADER_PASSES, NULL},
-    {"x-amz-storage-class", S3_HEADER_PASSES, NULL},
-    {"x-amz-tagging", S3_HEADER_PASSES, NULL},
-    {"x-amz-tagging-directive", S3_HEADER_PASSES, NULL},
-    /* The signature, and how the body comes. */
-    {"x-amz-content-sha256", S3_HEADER_STAYS, NULL},
-    {"x-amz-copy-source", S3_HEADER_STAYS, NULL},
-    {"x-amz-date", S3_HEADER_STAYS, NULL},
-    {"x-amz-decoded-content-length", S3_HEADER_STAYS, NULL},
-    {"x-amz-security-token", S3_HEADER_STAYS, NULL},
-    {"x-amz-trailer", S3_HEADER_STAYS, NULL},
-    {"x-amz-user-agent", S3_HEADER_STAYS, NULL},
-    /* Checksums are checked here. */
-    {"x-amz-checksum-", S3_HEADER_STAYS, NULL},
-    {"x-amz-sdk-checksum-algorithm", S3_HEADER_STAYS, NULL},
-    /* There is one account, which pays for all and owns all. */
-    {"x-amz-acl", S3_HEADER_STAYS, "private bucket-owner-read bucket-owner-full-control"},
-    {"x-amz-object-ownership", S3_HEADER_STAYS, "BucketOwnerEnforced"},
-    {"x-amz-optional-object-attributes", S3_HEADER_STAYS, NULL},
-    {"x-amz-request-payer", S3_HEADER_STAYS, NULL},
-    {"x-amz-bucket-object-lock-enabled", S3_HEADER_STAYS, "false False"},
+    {"Cache-Control", S3_HEADER_FORWARDED, NULL},
+    {"Content-Disposition", S3_HEADER_FORWARDED, NULL},
+    {"Content-Language", S3_HEADER_FORWARDED, NULL},
+    {"Content-MD5", S3_HEADER_FORWARDED, NULL},
+    {"Content-Type", S3_HEADER_FORWARDED, NULL},
+    {"Expires", S3_HEADER_FORWARDED, NULL},
+    {"If-Match", S3_HEADER_FORWARDED, NULL},
+    {"If-Modified-Since", S3_HEADER_FORWARDED, NULL},
+    {"If-None-Match", S3_HEADER_FORWARDED, NULL},
+    {"If-Range", S3_HEADER_FORWARDED, NULL},
+    {"If-Unmodified-Since", S3_HEADER_FORWARDED, NULL},
+    {"Range", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-copy-source-if-", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-copy-source-range", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-copy-source-server-side-encryption-customer-", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-if-match-", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-meta-", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-metadata-directive", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-mp-object-size", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-server-side-encryption", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-server-side-encryption-", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-storage-class", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-tagging", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-tagging-directive", S3_HEADER_FORWARDED, NULL},
+    /* The signature and the body's encoding. */
+    {"x-amz-content-sha256", S3_HEADER_DROPPED, NULL},
+    {"x-amz-copy-source", S3_HEADER_DROPPED, NULL},
+    {"x-amz-date", S3_HEADER_DROPPED, NULL},
+    {"x-amz-decoded-content-length", S3_HEADER_DROPPED, NULL},
+    {"x-amz-security-token", S3_HEADER_DROPPED, NULL},
+    {"x-amz-trailer", S3_HEADER_DROPPED, NULL},
+    {"x-amz-user-agent", S3_HEADER_DROPPED, NULL},
+    /* Cais verifies checksums itself. */
+    {"x-amz-checksum-", S3_HEADER_DROPPED, NULL},
+    {"x-amz-sdk-checksum-algorithm", S3_HEADER_DROPPED, NULL},
+    /* There is a single account, which owns and pays for everything. */
+    {"x-amz-acl", S3_HEADER_DROPPED, "private bucket-owner-read bucket-owner-full-control"},
+    {"x-amz-object-ownership", S3_HEADER_DROPPED, "BucketOwnerEnforced"},
+    {"x-amz-optional-object-attributes", S3_HEADER_DROPPED, NULL},
+    {"x-amz-request-payer", S3_HEADER_DROPPED, NULL},
+    {"x-amz-bucket-object-lock-enabled", S3_HEADER_DROPPED, "false False"},
 };
 
-static bool is(const char *name, const char *known_name)
+static bool name_matches(const char *name, const char *known_name)
 {
     size_t len = strlen(known_name);
 
@@ -77,7 +77,7 @@ static bool is_listed(const char *value, const char *list)
     return false;
 }
 
-static bool names_owner(const char *name)
+static bool is_owner_header(const char *name)
 {
     return strcasecmp(name, "x-amz-expected-bucket-owner") == 0 ||
            strcasecmp(name, "x-amz-source-expected-bucket-owner") == 0;
@@ -88,46 +88,47 @@ static enum s3_header refuse(const char *name, const char *value, struct s3_refu
     bool is_acl = strcasecmp(name, "x-amz-acl") == 0 || strncasecmp(name, "x-amz-grant-", 12) == 0;
 
     if (is_acl)
-        *out = (struct s3_refusal){
-            "AccessControlListNotSupported", 400,
-            mem_format("The bucket does not allow ACLs: who may do what is said by IAM's policies "
-                       "(%s: %.100s).",
-                       name, value)};
+        *out = (struct s3_refusal){"AccessControlListNotSupported", 400,
+                                   mem_format("The bucket does not allow ACLs: access is "
+                                              "controlled by IAM policies (%s: %.100s).",
+                                              name, value)};
     else
         *out = (struct s3_refusal){
             "NotImplemented", 501,
-            mem_format("Cais does not pass on %.100s: %.100s to the store.", name, value)};
+            mem_format("Cais does not forward %.100s: %.100s to the store.", name, value)};
     return S3_HEADER_REFUSED;
 }
 
 enum s3_header s3_read_header(const char *name, const char *value, const char *account,
                               struct s3_refusal *out_refusal)
 {
-    if (names_owner(name) && strcmp(value, account) != 0) {
+    if (is_owner_header(name) && strcmp(value, account) != 0) {
         *out_refusal = (struct s3_refusal){
             "AccessDenied", 403, mem_format("The bucket belongs to the account %s.", account)};
         return S3_HEADER_REFUSED;
     }
-    if (names_owner(name))
-        return S3_HEADER_STAYS;
+    if (is_owner_header(name))
+        return S3_HEADER_DROPPED;
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (is(name, known[i].name))
+        if (name_matches(name, known[i].name))
             return known[i].only && !is_listed(value, known[i].only)
                        ? refuse(name, value, out_refusal)
-                       : known[i].fate;
-    return strncasecmp(name, "x-amz-", 6) == 0 ? refuse(name, value, out_refusal) : S3_HEADER_STAYS;
+                       : known[i].handling;
+    return strncasecmp(name, "x-amz-", 6) == 0 ? refuse(name, value, out_refusal)
+                                               : S3_HEADER_DROPPED;
 }
 
-bool s3_header_means_nothing(const char *name, const char *value)
+bool s3_header_is_ignorable(const char *name, const char *value)
 {
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (is(name, known[i].name))
-            return known[i].fate == S3_HEADER_STAYS && strcasecmp(name, "x-amz-copy-source") != 0 &&
+        if (name_matches(name, known[i].name))
+            return known[i].handling == S3_HEADER_DROPPED &&
+                   strcasecmp(name, "x-amz-copy-source") != 0 &&
                    (!known[i].only || is_listed(value, known[i].only));
     return false;
 }
 
-char *s3_own_encoding(const char *value)
+char *s3_store_encoding(const char *value)
 {
     static const char chunks[] = "aws-chunked";
     struct buffer out = {0};

@@ -3,25 +3,25 @@
 
 #include "server/api/s3/api.h"
 
-enum { BUCKET_LEAST = 3, BUCKET_MOST = 63 };
+enum { BUCKET_MIN = 3, BUCKET_MAX = 63 };
 
 bool s3_bucket_is_valid(const char *name)
 {
     size_t len = strlen(name);
 
-    return len >= BUCKET_LEAST && len <= BUCKET_MOST &&
+    return len >= BUCKET_MIN && len <= BUCKET_MAX &&
            strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-") == len &&
            isalnum((unsigned char)name[0]) && isalnum((unsigned char)name[len - 1]) &&
            !strstr(name, "..");
 }
 
-/* Stores that keep objects as files take these for other names. */
-static bool leads_elsewhere(const char *segment, size_t len)
+/* File-based stores resolve empty, "." and ".." segments to other names. */
+static bool is_unsafe_segment(const char *segment, size_t len)
 {
     return len == 0 || (len <= 2 && memcmp(segment, "..", len) == 0);
 }
 
-bool s3_key_is_plain(const char *key, bool is_prefix)
+bool s3_key_is_safe(const char *key, bool is_prefix)
 {
     for (const char *at = key; *at; at++)
         if ((unsigned char)*at < ' ' || *at == '\x7f')
@@ -32,7 +32,7 @@ bool s3_key_is_plain(const char *key, bool is_prefix)
 
         if (is_last && (is_prefix || len == 0))
             return true;
-        if (leads_elsewhere(key, len))
+        if (is_unsafe_segment(key, len))
             return false;
         if (is_last)
             return true;
@@ -40,7 +40,7 @@ bool s3_key_is_plain(const char *key, bool is_prefix)
     }
 }
 
-bool s3_id_is_plain(const char *id)
+bool s3_id_is_safe(const char *id)
 {
     return !strchr(id, '/') && strcmp(id, ".") != 0 && strcmp(id, "..") != 0;
 }

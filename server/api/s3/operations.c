@@ -1,20 +1,20 @@
-/* What is passed on, and which action of IAM each is ("Actions, resources, and condition keys for
- * Amazon S3" in the Service Authorization Reference). The first row that fits counts. */
+/* The forwarded operations and their IAM actions ("Actions, resources, and condition keys for
+ * Amazon S3" in the Service Authorization Reference). The first matching row wins. */
 #include "server/api/s3/api.h"
 
 #define READS(Name)                                                                                \
     {                                                                                              \
-        .api = &s3_api, .name = "s3." #Name, .way = OPERATION_READS, .access = access_s3           \
+        .api = &s3_api, .name = "s3." #Name, .kind = OPERATION_READS, .access = access_s3          \
     }
 #define CHANGES(Name)                                                                              \
     {                                                                                              \
-        .api = &s3_api, .name = "s3." #Name, .way = OPERATION_CHANGES, .access = access_s3         \
+        .api = &s3_api, .name = "s3." #Name, .kind = OPERATION_CHANGES, .access = access_s3        \
     }
 
-/* The audit trail has what happens to buckets, as CloudTrail does; objects are too many for it. */
+/* Like CloudTrail, the audit trail records changes to buckets. Object changes are too numerous. */
 #define CHANGES_OBJECT(Name)                                                                       \
     {                                                                                              \
-        .api = &s3_api, .name = "s3." #Name, .way = OPERATION_CHANGES, .access = access_s3,        \
+        .api = &s3_api, .name = "s3." #Name, .kind = OPERATION_CHANGES, .access = access_s3,       \
         .record = RECORD_NEVER                                                                     \
     }
 #define ON(Level, Method) .level = S3_##Level, .method = (Method)
@@ -49,19 +49,19 @@ const struct s3_operation s3_operations[] = {
      .parameters = PAGE "max-keys marker"},
     {READS(HeadBucket), ON(BUCKET, "HEAD"), .action = "s3:ListBucket"},
     {CHANGES(PutBucketVersioning), ON(BUCKET, "PUT"), .selector = "versioning",
-     .action = "s3:PutBucketVersioning", .collects = true},
+     .action = "s3:PutBucketVersioning", .buffers_body = true},
     {CHANGES(PutBucketLifecycleConfiguration), ON(BUCKET, "PUT"), .selector = "lifecycle",
-     .action = "s3:PutLifecycleConfiguration", .collects = true},
+     .action = "s3:PutLifecycleConfiguration", .buffers_body = true},
     {CHANGES(PutBucketTagging), ON(BUCKET, "PUT"), .selector = "tagging",
-     .action = "s3:PutBucketTagging", .collects = true},
-    {CHANGES(CreateBucket), ON(BUCKET, "PUT"), .action = "s3:CreateBucket", .collects = true},
+     .action = "s3:PutBucketTagging", .buffers_body = true},
+    {CHANGES(CreateBucket), ON(BUCKET, "PUT"), .action = "s3:CreateBucket", .buffers_body = true},
     {CHANGES(DeleteBucketLifecycle), ON(BUCKET, "DELETE"), .selector = "lifecycle",
      .action = "s3:PutLifecycleConfiguration"},
     {CHANGES(DeleteBucketTagging), ON(BUCKET, "DELETE"), .selector = "tagging",
      .action = "s3:PutBucketTagging"},
     {CHANGES(DeleteBucket), ON(BUCKET, "DELETE"), .action = "s3:DeleteBucket"},
     {CHANGES_OBJECT(DeleteObjects), ON(BUCKET, "POST"), .selector = "delete",
-     .action = "s3:DeleteObject", .version_action = "s3:DeleteObjectVersion", .collects = true},
+     .action = "s3:DeleteObject", .version_action = "s3:DeleteObjectVersion", .buffers_body = true},
 
     {READS(GetObjectTagging), ON(OBJECT, "GET"), .selector = "tagging",
      .action = "s3:GetObjectTagging", .version_action = "s3:GetObjectVersionTagging",

@@ -1,10 +1,10 @@
-/* What the Scheduler's operations need of policies: the schedule or group that a request names,
- * under the group's tags, and iam:PassRole for the target's role. */
+/* The permissions that EventBridge Scheduler operations need: the schedule or group that a request
+ * names, with the group's tags, and iam:PassRole for the target's role. */
 #include "proto/codec/message.h"
 #include "server/api/events/tables.h"
 #include "server/api/scheduler/api.h"
 
-static int need_under_tags(struct access *access, const char *resource, const char *group_name)
+static int need_with_tags(struct access *access, const char *resource, const char *group_name)
 {
     scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
     struct access_need *need = access_need(access, resource);
@@ -22,7 +22,7 @@ int access_schedule(struct access *access)
     const Scheduler__Target *target =
         field ? message_const_member(access->request, Scheduler__Target *, field->offset) : NULL;
     const char *group = text_or(access_member(access, "group_name"), DEFAULT_GROUP);
-    int r = need_under_tags(
+    int r = need_with_tags(
         access,
         access_arn(access, "scheduler", "schedule/%s/%s", group, access_member(access, "name")),
         group);
@@ -35,18 +35,18 @@ int access_schedule(struct access *access)
 int access_schedule_group(struct access *access)
 {
     const char *name = access_member(access, "name");
-    char of_arn[EVENTS_NAME_CHARS + 1] = "";
+    char arn_name[EVENTS_NAME_CHARS + 1] = "";
 
     if (!name) {
         (void)events_arn_name(access_member(access, "resource_arn"), "scheduler", "schedule-group",
-                              of_arn);
-        name = of_arn;
+                              arn_name);
+        name = arn_name;
     }
     return err_up(
-        need_under_tags(access, access_arn(access, "scheduler", "schedule-group/%s", name), name));
+        need_with_tags(access, access_arn(access, "scheduler", "schedule-group/%s", name), name));
 }
 
-/* A group's schedules go with it. */
+/* Deleting a group also deletes its schedules. */
 int access_delete_schedule_group(struct access *access)
 {
     int r = access_schedule_group(access);

@@ -1,6 +1,7 @@
 /*
  * The operations and commands of EventBridge Scheduler. operations.c has a row for each. Its
- * tables, and all that happens once a schedule is due, are shared with rules (server/api/events).
+ * tables, and everything that happens once a schedule is due, are shared with rules
+ * (server/api/events).
  */
 #pragma once
 
@@ -11,29 +12,29 @@ extern const struct api_definition scheduler_api;
 #define SCHEDULE_ABSENT "Schedule %.64s does not exist."
 #define GROUP_ABSENT    "Schedule group %.64s does not exist."
 
-/* Is a request well formed? (validate_check.h) */
+/* Request validators (validate_check.h). */
 validate_operation validate_create_schedule;
 validate_operation validate_update_schedule;
-validate_operation validate_schedule_names; /* Those that name something, and say no more. */
+validate_operation validate_schedule_names; /* For requests that contain only names. */
 validate_operation validate_list_schedules;
 validate_operation validate_list_schedule_groups;
 validate_operation validate_create_schedule_group;
 validate_operation validate_tag_schedule_group;
 validate_operation validate_untag_schedule_group;
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers fill the response from the tables (render.h). */
 int render_get_schedule(struct render *render);
 int render_list_schedules(struct render *render);
 int render_get_schedule_group(struct render *render);
 int render_list_schedule_groups(struct render *render);
 int render_list_tags_of_schedule_group(struct render *render);
 
-/* Applies a command of the log to the tables (state/apply_internal.h). */
+/* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_change_schedules;
-/* Remove a schedule with its timer and the events that wait for its target. */
+/* Remove a schedule, its timer and the events queued for its target. */
 int schedule_remove(struct apply *a, State__Schedule *schedule);
 
-/* What operations need of policies (access.h). */
-access_asker access_schedule;
-access_asker access_schedule_group;
-access_asker access_delete_schedule_group;
+/* Collect the permissions that an operation needs (access.h). */
+access_collector access_schedule;
+access_collector access_schedule_group;
+access_collector access_delete_schedule_group;

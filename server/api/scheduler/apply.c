@@ -1,4 +1,4 @@
-/* ChangeSchedules: applies what the Scheduler's operations ask for, and answers them. */
+/* ChangeSchedules: applies EventBridge Scheduler operations, and builds their responses. */
 #include "server/api/events/flow/backlog_write.h"
 #include "server/api/events/flow/timer_write.h"
 #include "server/api/events/targets/rights.h"
@@ -15,18 +15,20 @@ static int find_group(struct apply *a, const char *name, State__ScheduleGroup **
     return r > 0 ? refuse(a, RESOURCE_NOT_FOUND, GROUP_ABSENT, text_or(name, "")) : err_up(r);
 }
 
-static int check_room(struct apply *a, enum table table, size_t most, const char *what)
+static int check_quota(struct apply *a, enum table table, size_t limit, const char *what)
 {
     size_t count;
     int r = txn_count(a->txn, table, &count);
 
     if (r < 0)
         return err_up(r);
-    return count < most ? 0 : refuse(a, LIMIT_EXCEEDED, "There are %zu %s already.", most, what);
+    return count < limit
+               ? 0
+               : refuse(a, LIMIT_EXCEEDED, "The limit of %zu %s has been reached.", limit, what);
 }
 
-/* A client that repeats a call gets the first answer. */
-static bool is_repeated(const char *token, const char *first_token)
+/* A retried request gets the original response. */
+static bool is_retry(const char *token, const char *first_token)
 {
     return text_or(token, NULL) && text_same(token, first_token);
 }
@@ -70,24 +72,25 @@ static int check_schedule(struct apply *a, const Scheduler__CreateScheduleReques
                           const char *arn)
 {
     scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
     if (r == 0)
         r = find_group(a, spec->group_name, &group);
     if (r == 0)
-        r = role_trust_refusal(a->txn, settings, spec->target->role_arn, arn, &why);
-    if (r != 0 || !why)
+        r = role_trust_refusal(a->txn, settings, spec->target->role_arn, arn, &error);
+    if (r != 0 || !error)
         return out_up(r);
-    /* Terraform knows the first sentence, and waits for a role that it has just made. */
+    /* Terraform matches the first sentence, and retries to wait for a role that it has just
+     * created. */
     return refuse(a, INVALID_PARAMETER,
                   "The execution role you provide must allow AWS EventBridge Scheduler to assume "
                   "the role. %s",
-                  why);
+                  error);
 }
 
-static int make_schedule(struct apply *a, const char *group, State__Schedule **out)
+static int new_schedule(struct apply *a, const char *group, State__Schedule **out)
 {
     struct key schedules;
     State__Bus *bus;
@@ -95,9 +98,9 @@ static int make_schedule(struct apply *a, const char *group, State__Schedule **o
 
     schedules_prefix(&schedules, group);
     r = deletion_check_done(a, TABLE_SCHEDULE, &schedules,
-                            "schedules of a deleted group of this name");
+                            "schedules of a deleted group with this name");
     if (r == 0)
-        r = check_room(a, TABLE_SCHEDULE, QUOTA_SCHEDULES, "schedules");
+        r = check_quota(a, TABLE_SCHEDULE, QUOTA_SCHEDULES, "schedules");
     if (r == 0)
         r = bus_hold(a, &bus);
     if (r != 0)
@@ -108,9 +111,10 @@ static int make_schedule(struct apply *a, const char *group, State__Schedule **o
     return 0;
 }
 
-/* Takes the spec. A schedule whose times stay keeps its rhythm, and a run that is just due. */
-static int respecify(struct apply *a, State__Schedule *schedule,
-                     Scheduler__CreateScheduleRequest *spec)
+/* Replace a schedule's spec. Takes ownership of `spec`. If the timing is unchanged the timer is
+ * kept, including a run that is due now. */
+static int replace_spec(struct apply *a, State__Schedule *schedule,
+                        Scheduler__CreateScheduleRequest *spec)
 {
     bool keeps_timer = schedule->spec && has_same_times(schedule->spec, spec);
     int r = keeps_timer ? 0
@@ -122,21 +126,21 @@ static int respecify(struct apply *a, State__Schedule *schedule,
     schedule->updated_ms = a->now_ms;
     if (r == 0)
         r = table_put_schedule(a->txn, schedule);
-    return err_up(r < 0 ? r : backlog_follow_schedule(a, schedule));
+    return err_up(r < 0 ? r : backlog_update_for_schedule(a, schedule));
 }
 
-/* The schedule that a create or an update is about. APPLY_ANSWERED: the call is a repeated one. */
-static int find_or_make(struct apply *a, const Scheduler__CreateScheduleRequest *spec, bool creates,
-                        State__Schedule **out)
+/* Find the schedule for an update, or create it. Return APPLY_ANSWERED for a retried create. */
+static int find_or_create(struct apply *a, const Scheduler__CreateScheduleRequest *spec,
+                          bool creates, State__Schedule **out)
 {
     int r = table_schedule(a->txn, spec->group_name, spec->name, out);
 
     if (r > 0)
-        return creates ? out_up(make_schedule(a, spec->group_name, out))
+        return creates ? out_up(new_schedule(a, spec->group_name, out))
                        : refuse(a, RESOURCE_NOT_FOUND, SCHEDULE_ABSENT, spec->name);
     if (r < 0 || !creates)
         return err_up(r);
-    return is_repeated(spec->client_token, (*out)->spec->client_token)
+    return is_retry(spec->client_token, (*out)->spec->client_token)
                ? APPLY_ANSWERED
                : refuse(a, CONFLICT, "Schedule %s already exists.", spec->name);
 }
@@ -156,17 +160,17 @@ static int put_schedule(struct apply *a, const ProtobufCMessage *request, bool c
         return err_up(r);
     if (!events_name_is_valid(spec->name) || !spec->target || !spec->target->arn ||
         !spec->flexible_time_window)
-        return refuse(a, INVALID_PARAMETER, "The schedule is not complete.");
+        return refuse(a, INVALID_PARAMETER, "The schedule is missing required members.");
     fill_in_defaults(spec);
     response.schedule_arn = arn = schedule_arn(settings, spec->group_name, spec->name);
     r = check_schedule(a, spec, arn);
     if (r == 0)
-        r = find_or_make(a, spec, creates, &schedule);
+        r = find_or_create(a, spec, creates, &schedule);
     if (r == 0 || r == APPLY_ANSWERED)
         apply_answer(a, &response.base);
     if (r != 0)
         return out_up(r);
-    return err_up(respecify(a, schedule, (Scheduler__CreateScheduleRequest *)steal(copy)));
+    return err_up(replace_spec(a, schedule, (Scheduler__CreateScheduleRequest *)steal(copy)));
 }
 
 int schedule_remove(struct apply *a, State__Schedule *schedule)
@@ -191,11 +195,11 @@ static int delete_schedule(struct apply *a, const Scheduler__DeleteScheduleReque
 
 /* ---- groups */
 
-static int make_group(struct apply *a, const Scheduler__CreateScheduleGroupRequest *request)
+static int add_group(struct apply *a, const Scheduler__CreateScheduleGroupRequest *request)
 {
     scope(schedule_group_record_free) State__ScheduleGroup *group =
         (State__ScheduleGroup *)message_new(&state__schedule_group__descriptor);
-    int r = check_room(a, TABLE_SCHEDULE_GROUP, QUOTA_SCHEDULE_GROUPS, "schedule groups");
+    int r = check_quota(a, TABLE_SCHEDULE_GROUP, QUOTA_SCHEDULE_GROUPS, "schedule groups");
 
     text_set(&group->name, request->name);
     text_set(&group->client_token, request->client_token);
@@ -210,20 +214,20 @@ static int create_group(struct apply *a, const Scheduler__CreateScheduleGroupReq
 {
     Scheduler__CreateScheduleGroupResponse response =
         SCHEDULER__CREATE_SCHEDULE_GROUP_RESPONSE__INIT;
-    scope(schedule_group_record_free) State__ScheduleGroup *known = NULL;
+    scope(schedule_group_record_free) State__ScheduleGroup *existing = NULL;
     scope(text_free) char *arn = NULL;
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
     if (r == 0)
-        r = table_schedule_group(a->txn, request->name, &known);
+        r = table_schedule_group(a->txn, request->name, &existing);
     if (r < 0)
         return err_up(r);
     if (!events_name_is_valid(request->name))
-        return refuse(a, INVALID_PARAMETER, "The group has no valid name.");
-    if (known && !is_repeated(request->client_token, known->client_token))
+        return refuse(a, INVALID_PARAMETER, "The group name is missing or invalid.");
+    if (existing && !is_retry(request->client_token, existing->client_token))
         return refuse(a, CONFLICT, "Schedule group %s already exists.", request->name);
-    r = known ? 0 : make_group(a, request);
+    r = existing ? 0 : add_group(a, request);
     if (r != 0)
         return out_up(r);
     response.schedule_group_arn = arn = schedule_group_arn(settings, request->name);
@@ -246,8 +250,8 @@ static int delete_group(struct apply *a, const char *name)
     return err_up(r < 0 ? r : table_del_named(a->txn, TABLE_SCHEDULE_GROUP, name));
 }
 
-static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *more,
-                       size_t more_count, char *const *less, size_t less_count)
+static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *added,
+                       size_t added_count, char *const *removed, size_t removed_count)
 {
     scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
     char name[EVENTS_NAME_CHARS + 1];
@@ -258,9 +262,9 @@ static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *mo
     if (r != 0)
         return out_up(r);
     list = (struct tag_list){&group->tags, &group->n_tags};
-    for (size_t i = 0; i < less_count; i++)
-        tags_drop(&list, less[i]);
-    r = tags_put(a, &list, more, more_count);
+    for (size_t i = 0; i < removed_count; i++)
+        tags_drop(&list, removed[i]);
+    r = tags_put(a, &list, added, added_count);
     return r != 0 ? out_up(r) : err_up(table_put_schedule_group(a->txn, group));
 }
 

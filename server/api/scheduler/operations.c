@@ -1,24 +1,24 @@
 #include "server/api/scheduler/api.h"
 
-#define ANSWERED_AS(Name, name, answer)                                                            \
+#define WITH_RESPONSE(Name, name, answer)                                                          \
     &scheduler_api, "scheduler." #Name, &scheduler__##name##_request__descriptor,                  \
         &scheduler__##answer##_response__descriptor
-#define OPERATION(Name, name) ANSWERED_AS(Name, name, name)
-#define CHANGES               render_managed, .way = OPERATION_CHANGES
+#define OPERATION(Name, name) WITH_RESPONSE(Name, name, name)
+#define CHANGES               render_managed, .kind = OPERATION_CHANGES
 
 static const struct operation operations[] = {
     {OPERATION(CreateSchedule, create_schedule), validate_create_schedule, CHANGES, .grows = true,
      .rest = "POST /schedules/{Name}", .access = access_schedule},
-    {ANSWERED_AS(UpdateSchedule, update_schedule, create_schedule), validate_update_schedule,
+    {WITH_RESPONSE(UpdateSchedule, update_schedule, create_schedule), validate_update_schedule,
      CHANGES, .grows = true, .rest = "PUT /schedules/{Name}", .access = access_schedule},
     {OPERATION(DeleteSchedule, delete_schedule), validate_schedule_names, CHANGES,
      .rest = "DELETE /schedules/{Name}?groupName={GroupName}&clientToken={ClientToken}",
      .access = access_schedule},
     {OPERATION(GetSchedule, get_schedule), validate_schedule_names, render_get_schedule,
-     .way = OPERATION_READS, .rest = "GET /schedules/{Name}?groupName={GroupName}",
+     .kind = OPERATION_READS, .rest = "GET /schedules/{Name}?groupName={GroupName}",
      .access = access_schedule},
     {OPERATION(ListSchedules, list_schedules), validate_list_schedules, render_list_schedules,
-     .way = OPERATION_READS,
+     .kind = OPERATION_READS,
      .rest = "GET /schedules?ScheduleGroup={GroupName}&NamePrefix={NamePrefix}&State={State}"
              "&MaxResults={MaxResults}&NextToken={NextToken}",
      .access = access_any},
@@ -29,9 +29,9 @@ static const struct operation operations[] = {
      .rest = "DELETE /schedule-groups/{Name}?clientToken={ClientToken}",
      .access = access_delete_schedule_group},
     {OPERATION(GetScheduleGroup, get_schedule_group), validate_schedule_names,
-     render_get_schedule_group, .way = OPERATION_READS, .rest = "GET /schedule-groups/{Name}"},
+     render_get_schedule_group, .kind = OPERATION_READS, .rest = "GET /schedule-groups/{Name}"},
     {OPERATION(ListScheduleGroups, list_schedule_groups), validate_list_schedule_groups,
-     render_list_schedule_groups, .way = OPERATION_READS,
+     render_list_schedule_groups, .kind = OPERATION_READS,
      .rest = "GET /schedule-groups?NamePrefix={NamePrefix}&MaxResults={MaxResults}"
              "&NextToken={NextToken}",
      .access = access_any},
@@ -41,7 +41,8 @@ static const struct operation operations[] = {
     {OPERATION(UntagResource, untag_resource), validate_untag_schedule_group, CHANGES,
      .rest = "DELETE /tags/{ResourceArn}?TagKeys={TagKeys}"},
     {OPERATION(ListTagsForResource, list_tags_for_resource), validate_schedule_names,
-     render_list_tags_of_schedule_group, .way = OPERATION_READS, .rest = "GET /tags/{ResourceArn}"},
+     render_list_tags_of_schedule_group, .kind = OPERATION_READS,
+     .rest = "GET /tags/{ResourceArn}"},
 };
 
 static const struct error_row errors[] = {

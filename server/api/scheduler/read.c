@@ -1,4 +1,4 @@
-/* Answers the operations that read schedules and their groups. */
+/* Renders the operations that read schedules and their groups. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -14,14 +14,14 @@ static int find_group(struct render *render, const char *name, State__ScheduleGr
                  : err_up(r);
 }
 
-static bool begins(const char *name, const char *prefix)
+static bool has_prefix(const char *name, const char *prefix)
 {
     return !prefix || strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
 /* ---- schedules */
 
-/* What a schedule's description and its summary share. */
+/* Fill in the members that a schedule's description and its summary share. */
 static void summarize(const struct render *render, const State__Schedule *schedule,
                       Scheduler__GetScheduleResponse *out)
 {
@@ -71,7 +71,7 @@ static int add_schedule(struct render *render, const void *record)
     bool is_deleted;
     int r = table_schedules_are_deleted(render->txn, schedule->spec->group_name, &is_deleted);
 
-    if (r < 0 || is_deleted || !begins(schedule->spec->name, request->name_prefix) ||
+    if (r < 0 || is_deleted || !has_prefix(schedule->spec->name, request->name_prefix) ||
         !text_same(text_or(request->state, state), state))
         return err_up(r);
     summary = (Scheduler__GetScheduleResponse *)message_new(
@@ -154,7 +154,7 @@ int render_list_schedule_groups(struct render *render)
                               request->max_results ? request->max_results : EVENTS_LIST_PAGE,
                               add_group};
 
-    if (!text_or(request->next_token, NULL) && begins(DEFAULT_GROUP, request->name_prefix)) {
+    if (!text_or(request->next_token, NULL) && has_prefix(DEFAULT_GROUP, request->name_prefix)) {
         int r = find_group(render, DEFAULT_GROUP, &first);
 
         if (r != 0)
@@ -164,7 +164,7 @@ int render_list_schedule_groups(struct render *render)
     }
     if (page.limit > 0)
         return render_up(named_page_render(render, &page, &response->next_token));
-    response->next_token = named_page_token(render, " "); /* Before all names. */
+    response->next_token = named_page_token(render, " "); /* Sorts before all names. */
     return 0;
 }
 

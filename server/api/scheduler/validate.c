@@ -1,4 +1,4 @@
-/* Are requests about schedules and their groups well formed? */
+/* Validates requests about schedules and their groups. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -11,9 +11,10 @@
 #include "server/api/events/targets/target.h"
 #include "server/api/scheduler/api.h"
 
-enum { WINDOW_MOST_MINUTES = 1440, SOURCE_CHARS = 256, DETAIL_TYPE_CHARS = 128 };
+enum { WINDOW_MAX_MINUTES = 1440, SOURCE_CHARS = 256, DETAIL_TYPE_CHARS = 128 };
 
-#define LAST_DATE_MS INT64_C(7258118399000) /* The end of the year 2199, as of cron. */
+#define LAST_DATE_MS INT64_C(7258118399000) /* The end of the year 2199, as in cron expressions.   \
+                                             */
 
 void validate_schedule_names(struct check *check, const void *message)
 {
@@ -25,8 +26,9 @@ void validate_schedule_names(struct check *check, const void *message)
         check_events_name(check, "Name", access_text_in(request, "name"));
     else if (!events_arn_name(access_text_in(request, "resource_arn"), "scheduler",
                               "schedule-group", name))
-        check_parameter(check, "Only schedule groups have tags, and ResourceArn is not the ARN of "
-                               "one.");
+        check_parameter(
+            check,
+            "ResourceArn is not a schedule group's ARN. Only schedule groups can have tags.");
     if (group)
         check_events_name(check, "GroupName", group);
     check_length(check, "ClientToken", access_text_in(request, "client_token"),
@@ -39,18 +41,19 @@ static void check_times(struct check *check, const Scheduler__CreateScheduleRequ
 {
     scope(time_zone_free) struct time_zone *zone =
         time_zone_open(request->schedule_expression_timezone);
-    const char *expression = text_or(request->schedule_expression, ""), *why;
+    const char *expression = text_or(request->schedule_expression, ""), *error;
     struct schedule schedule;
 
     check_length(check, "ScheduleExpression", expression, EVENTS_EXPRESSION_CHARS);
-    if (!schedule_parse(expression, &schedule, &why))
-        check_parameter(check, "Invalid Schedule Expression " QUOTED ": %s.", expression, why);
+    if (!schedule_parse(expression, &schedule, &error))
+        check_parameter(check, "Invalid Schedule Expression " QUOTED ": %s.", expression, error);
     if (!zone)
-        check_parameter(check, "Invalid timezone " QUOTED ": it is a name such as Europe/Lisbon.",
+        check_parameter(check,
+                        "Invalid timezone " QUOTED ": it must be a name such as Europe/Lisbon.",
                         request->schedule_expression_timezone);
     if (request->start_date < 0 || request->start_date > LAST_DATE_MS || request->end_date < 0 ||
         request->end_date > LAST_DATE_MS)
-        check_parameter(check, "StartDate and EndDate are between the years 1970 and 2199.");
+        check_parameter(check, "StartDate and EndDate must be between the years 1970 and 2199.");
     if (request->has_start_date && request->has_end_date && request->end_date < request->start_date)
         check_parameter(check, "The StartDate you specify must come before the EndDate.");
 }
@@ -62,11 +65,12 @@ static void check_window(struct check *check, const Scheduler__FlexibleTimeWindo
     if (!is_flexible && !(window && text_same(window->mode, "OFF")))
         check_parameter(check, "FlexibleTimeWindow needs a Mode: OFF or FLEXIBLE.");
     else if (is_flexible != !!window->has_maximum_window_in_minutes)
-        check_parameter(check, "MaximumWindowInMinutes goes with the Mode FLEXIBLE, and with no "
-                               "other.");
+        check_parameter(
+            check,
+            "MaximumWindowInMinutes is required with the Mode FLEXIBLE, and not allowed with OFF.");
     else
         check_range(check, "MaximumWindowInMinutes", is_flexible, window->maximum_window_in_minutes,
-                    1, WINDOW_MOST_MINUTES);
+                    1, WINDOW_MAX_MINUTES);
 }
 
 static void check_bus_target(struct check *check, const Scheduler__Target *target)
@@ -75,8 +79,9 @@ static void check_bus_target(struct check *check, const Scheduler__Target *targe
     scope(document_free) json_t *detail = document_parse(text_or(target->input, "{}"));
 
     if (!event || !text_or(event->source, NULL) || !text_or(event->detail_type, NULL)) {
-        check_parameter(check, "The bus as a target needs EventBridgeParameters with Source and "
-                               "DetailType.");
+        check_parameter(
+            check,
+            "An event bus target must have EventBridgeParameters with Source and DetailType.");
         return;
     }
     check_length(check, "Source", event->source, SOURCE_CHARS);
@@ -84,8 +89,8 @@ static void check_bus_target(struct check *check, const Scheduler__Target *targe
     if (strncmp(event->source, "aws.", strlen("aws.")) == 0)
         check_parameter(check, "Source cannot begin with aws.");
     if (!document_is_detail(detail))
-        check_parameter(check, "The Input for the bus is the event's detail: a JSON object, of "
-                               "fewer than 2,048 levels.");
+        check_parameter(check, "The Input of an event bus target must be a JSON object nested "
+                               "fewer than 2,048 levels deep.");
 }
 
 static void check_schedule_target(struct check *check, const Scheduler__Target *target)
@@ -96,8 +101,8 @@ static void check_schedule_target(struct check *check, const Scheduler__Target *
     if (!target || kind == TARGET_UNKNOWN || kind == TARGET_LOG_GROUP ||
         kind == TARGET_DESTINATION) {
         check_parameter(check,
-                        "Cais does not support the target \"%.128s\". A schedule's targets are "
-                        "ECS clusters, SQS queues, SNS topics and the event bus default.",
+                        "Cais does not support the target \"%.128s\". A schedule's target must be "
+                        "an ECS cluster, SQS queue, SNS topic or the default event bus.",
                         text_or(common->arn, ""));
         return;
     }
@@ -107,7 +112,8 @@ static void check_schedule_target(struct check *check, const Scheduler__Target *
     if (kind == TARGET_BUS)
         check_bus_target(check, target);
     else if (target->event_bridge_parameters)
-        check_parameter(check, "EventBridgeParameters are for a target that is the event bus.");
+        check_parameter(check,
+                        "EventBridgeParameters are only valid if the target is the event bus.");
 }
 
 void validate_create_schedule(struct check *check, const void *message)
@@ -120,7 +126,7 @@ void validate_create_schedule(struct check *check, const void *message)
     check_window(check, request->flexible_time_window);
     check_enabled_state(check, request->state);
     if (!text_same(action, "NONE") && !text_same(action, "DELETE"))
-        check_parameter(check, "ActionAfterCompletion is NONE or DELETE.");
+        check_parameter(check, "ActionAfterCompletion must be NONE or DELETE.");
     check_length(check, "Description", request->description, EVENTS_DESCRIPTION_CHARS);
     check_schedule_target(check, request->target);
 }

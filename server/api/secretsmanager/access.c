@@ -1,5 +1,5 @@
-/* What Secrets Manager's operations need of policies: the secret that a request names, by its whole
- * ARN, however it is named. */
+/* The permissions that Secrets Manager operations need: the secret that a request names, always by
+ * its full ARN. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +12,8 @@
 
 #define READ_VALUE "secretsmanager:GetSecretValue"
 
-/* The version that is read: the request names it, or else the reference. */
+/* Set the condition keys for the version being read, which the request names, or else the
+ * reference. */
 static void put_version(struct access *access, struct access_need *need,
                         const struct secret_reference *reference)
 {
@@ -72,8 +73,8 @@ static int need_to_read_all(struct access *access)
     return err_up(scan.error);
 }
 
-/* BatchGetSecretValue reads each secret as GetSecretValue does; whoever finds them by filters has
- * to be allowed to read each that there is. */
+/* BatchGetSecretValue needs GetSecretValue on each secret. A request that selects by filters needs
+ * it on every secret that exists. */
 int access_batch_of_secrets(struct access *access)
 {
     const Secrets__BatchGetSecretValueRequest *request = (const void *)access->request;

@@ -1,5 +1,4 @@
-/* ChangeSecret: applies the changes that AWS Secrets Manager's operations ask for, and answers
- * them. */
+/* ChangeSecret: applies AWS Secrets Manager's changes, and builds their responses. */
 #include "server/api/secretsmanager/apply.h"
 
 #include <string.h>
@@ -12,12 +11,13 @@
 
 #define DAY_MS (UINT64_C(24) * 60 * 60 * 1000)
 
-enum { RECOVERY_DAYS = 30 }; /* Unless the request says otherwise. */
+enum { RECOVERY_DAYS = 30 }; /* The default recovery window. */
 
-/* ---- what is answered */
+/* ---- responses */
 
-/* Answer with a response whose first two members are the ARN and the name. */
-static int answer_named(struct apply *a, const State__Secret *secret, ProtobufCMessage *response)
+/* Set a response whose first two members are the ARN and the name. */
+static int set_named_response(struct apply *a, const State__Secret *secret,
+                              ProtobufCMessage *response)
 {
     const ProtobufCMessageDescriptor *type = response->descriptor;
     const State__Settings *settings;
@@ -50,7 +50,7 @@ static int find_secret(struct apply *a, const char *id, State__Secret **out)
     return out_up(r);
 }
 
-/* ---- its tags */
+/* ---- tags */
 
 static int change_tags(struct apply *a, const ProtobufCMessage *request)
 {
@@ -64,20 +64,21 @@ static int change_tags(struct apply *a, const ProtobufCMessage *request)
 
 /* ---- CreateSecret */
 
-static int answer_created(struct apply *a, const State__Secret *secret, const char *version_id)
+static int set_created_response(struct apply *a, const State__Secret *secret,
+                                const char *version_id)
 {
     Secrets__CreateSecretResponse response = SECRETS__CREATE_SECRET_RESPONSE__INIT;
 
     response.version_id = (char *)version_id;
-    return err_up(answer_named(a, secret, &response.base));
+    return err_up(set_named_response(a, secret, &response.base));
 }
 
-/* The value that a request has. The version's id is the request's token, or `made`, by the leader.
- * id NULL: the request has no value. */
-static struct secret_put put_of(const char *token, const char *made, const char *string,
+/* Return the value in a request. The version id is the request's token, or else `generated_id`,
+ * which comes from the leader. The id is NULL if the request has no value. */
+static struct secret_put put_of(const char *token, const char *generated_id, const char *string,
                                 bool has_binary, ProtobufCBinaryData binary)
 {
-    const char *id = token && *token ? token : made;
+    const char *id = token && *token ? token : generated_id;
     bool has_string = string && *string;
 
     if (!has_string && (!has_binary || binary.len == 0))
@@ -87,26 +88,26 @@ static struct secret_put put_of(const char *token, const char *made, const char 
                                .binary = has_string ? (ProtobufCBinaryData){0} : binary};
 }
 
-/* A secret of this name exists: maybe made by this very request, whose answer was lost. */
-static int meet_known(struct apply *a, const State__Secret *known, const char *token,
-                      const struct secret_put *put)
+/* Handle an existing secret with this name. The request may be a retry after a lost response. */
+static int check_duplicate(struct apply *a, const State__Secret *existing, const char *token,
+                           const struct secret_put *put)
 {
     bool same = !put->id;
     int r = 0;
 
-    if (known->deleted_ms != 0)
+    if (existing->deleted_ms != 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
                             "You can't create this secret because a secret with this name is "
                             "already scheduled for deletion.");
     if (put->id)
-        r = secret_has_value(a, known, put, &same);
+        r = secret_has_value(a, existing, put, &same);
     if (r < 0)
         return err_up(r);
-    if (!same || !token || !*token || strcmp(known->token, token) != 0)
+    if (!same || !token || !*token || strcmp(existing->token, token) != 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_EXISTS,
                             "The operation failed because the secret %.255s already exists.",
-                            known->name);
-    return err_up(answer_created(a, known, put->id));
+                            existing->name);
+    return err_up(set_created_response(a, existing, put->id));
 }
 
 static State__Secret *new_secret(const struct apply *a, const Secrets__CreateSecretRequest *request,
@@ -139,7 +140,7 @@ static int create(struct apply *a, const Command__ChangeSecret *body)
     r = table_get(a->txn, &secret_table, key_text(request->name), &secret);
     if (r <= 0)
         return r < 0 ? err_up(r)
-                     : out_up(meet_known(a, secret, request->client_request_token, &put));
+                     : out_up(check_duplicate(a, secret, request->client_request_token, &put));
     r = quota_check(a, TABLE_SECRET);
     if (r != 0)
         return out_up(r);
@@ -150,10 +151,10 @@ static int create(struct apply *a, const Command__ChangeSecret *body)
         r = secret_put_value(a, secret, &put, &version);
     if (r == 0)
         r = put_secret(a, secret);
-    return r == 0 ? err_up(answer_created(a, secret, put.id)) : out_up(r);
+    return r == 0 ? err_up(set_created_response(a, secret, put.id)) : out_up(r);
 }
 
-/* ---- its versions */
+/* ---- versions */
 
 static int put_value(struct apply *a, const Command__ChangeSecret *body)
 {
@@ -180,7 +181,7 @@ static int put_value(struct apply *a, const Command__ChangeSecret *body)
     response.version_id = version->id;
     response.version_stages = version->stages;
     response.n_version_stages = version->n_stages;
-    return err_up(answer_named(a, secret, &response.base));
+    return err_up(set_named_response(a, secret, &response.base));
 }
 
 static int update(struct apply *a, const Command__ChangeSecret *body)
@@ -202,7 +203,7 @@ static int update(struct apply *a, const Command__ChangeSecret *body)
         text_set(&secret->description, request->description);
     response.version_id = (char *)put.id;
     r = put_secret(a, secret);
-    return r < 0 ? err_up(r) : err_up(answer_named(a, secret, &response.base));
+    return r < 0 ? err_up(r) : err_up(set_named_response(a, secret, &response.base));
 }
 
 static int move_stage(struct apply *a, const Secrets__UpdateSecretVersionStageRequest *request)
@@ -216,10 +217,10 @@ static int move_stage(struct apply *a, const Secrets__UpdateSecretVersionStageRe
         r = secret_move_stage(a, secret, request);
     if (r == 0)
         r = put_secret(a, secret);
-    return r == 0 ? err_up(answer_named(a, secret, &response.base)) : out_up(r);
+    return r == 0 ? err_up(set_named_response(a, secret, &response.base)) : out_up(r);
 }
 
-/* ---- its end */
+/* ---- deletion */
 
 static int remove_secret(struct apply *a, const State__Secret *secret)
 {
@@ -228,8 +229,8 @@ static int remove_secret(struct apply *a, const State__Secret *secret)
     return r < 0 ? err_up(r) : err_up(table_del(a->txn, &secret_table, secret));
 }
 
-/* To delete a secret for good that is not there is no error: it may be a retry. */
-static int answer_gone(struct apply *a, const char *id)
+/* Force-deleting a secret that does not exist succeeds, because the request may be a retry. */
+static int set_deleted_response(struct apply *a, const char *id)
 {
     scope(secret_reference_fini) struct secret_reference reference = {0};
     Secrets__DeleteSecretResponse response = SECRETS__DELETE_SECRET_RESPONSE__INIT;
@@ -239,7 +240,7 @@ static int answer_gone(struct apply *a, const char *id)
     secret.name = reference.name;
     response.has_deletion_date = true;
     response.deletion_date = (int64_t)a->now_ms;
-    return err_up(answer_named(a, &secret, &response.base));
+    return err_up(set_named_response(a, &secret, &response.base));
 }
 
 static uint64_t window_ms(const Secrets__DeleteSecretRequest *request)
@@ -253,24 +254,24 @@ static uint64_t window_ms(const Secrets__DeleteSecretRequest *request)
 static int delete_secret(struct apply *a, const Secrets__DeleteSecretRequest *request)
 {
     Secrets__DeleteSecretResponse response = SECRETS__DELETE_SECRET_RESPONSE__INIT;
-    bool at_once = request->force_delete_without_recovery;
+    bool is_forced = request->force_delete_without_recovery;
     scope(secret_record_free) State__Secret *secret = NULL;
-    int r = at_once && request->secret_id
+    int r = is_forced && request->secret_id
                 ? secret_kind.find(a->txn, request->secret_id, &secret)
                 : apply_find(a, &secret_kind, request->secret_id, &secret);
 
     if (r > 0 && !a->result->problem)
-        return err_up(answer_gone(a, request->secret_id));
+        return err_up(set_deleted_response(a, request->secret_id));
     if (r != 0)
         return out_up(r);
-    if (secret->deleted_ms != 0 && !at_once)
+    if (secret->deleted_ms != 0 && !is_forced)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST, SECRET_DELETED);
     secret->deleted_ms = a->now_ms ? a->now_ms : 1; /* 0 would mean "not deleted". */
-    secret->gone_ms = at_once ? a->now_ms : a->now_ms + window_ms(request);
+    secret->gone_ms = is_forced ? a->now_ms : a->now_ms + window_ms(request);
     response.has_deletion_date = true;
     response.deletion_date = (int64_t)secret->gone_ms;
-    r = at_once ? remove_secret(a, secret) : table_put(a->txn, &secret_table, secret);
-    return r < 0 ? err_up(r) : err_up(answer_named(a, secret, &response.base));
+    r = is_forced ? remove_secret(a, secret) : table_put(a->txn, &secret_table, secret);
+    return r < 0 ? err_up(r) : err_up(set_named_response(a, secret, &response.base));
 }
 
 static int restore(struct apply *a, const Secrets__RestoreSecretRequest *request)
@@ -283,7 +284,7 @@ static int restore(struct apply *a, const Secrets__RestoreSecretRequest *request
         return out_up(r);
     secret->deleted_ms = secret->gone_ms = 0;
     r = table_put(a->txn, &secret_table, secret);
-    return r < 0 ? err_up(r) : err_up(answer_named(a, secret, &response.base));
+    return r < 0 ? err_up(r) : err_up(set_named_response(a, secret, &response.base));
 }
 
 int apply_change_secret(struct apply *a, const void *message)
@@ -314,7 +315,7 @@ int apply_change_secret(struct apply *a, const void *message)
 
 /* ---- Expire */
 
-int secrets_forget(struct apply *a, size_t limit)
+int secrets_expire(struct apply *a, size_t limit)
 {
     scope(scan_fini) struct scan scan = scan_all(a->txn, &secret_table);
     const State__Secret *secret;

@@ -26,9 +26,9 @@ static void add_stage(State__SecretVersion *version, const char *stage)
     version->stages[version->n_stages++] = mem_string(stage);
 }
 
-/* Move a stage to this version: it is at one at a time. The version that loses AWSCURRENT becomes
- * AWSPREVIOUS. */
-static void give_stage(State__Secret *secret, const char *stage, State__SecretVersion *to)
+/* Move a stage to this version. A stage is on only one version at a time. The version that loses
+ * AWSCURRENT becomes AWSPREVIOUS. */
+static void assign_stage(State__Secret *secret, const char *stage, State__SecretVersion *to)
 {
     State__SecretVersion *from = secret_version(secret, "", stage);
 
@@ -38,7 +38,7 @@ static void give_stage(State__Secret *secret, const char *stage, State__SecretVe
         drop_stage(from, stage);
     add_stage(to, stage);
     if (from && strcmp(stage, SECRET_CURRENT) == 0)
-        give_stage(secret, SECRET_PREVIOUS, from);
+        assign_stage(secret, SECRET_PREVIOUS, from);
 }
 
 static size_t count_stages(const State__Secret *secret)
@@ -53,7 +53,7 @@ static size_t count_stages(const State__Secret *secret)
 /* ---- versions */
 
 /* Remove the oldest versions without a stage, beyond LIMIT_SECRET_DEPRECATED. */
-static int forget_deprecated(struct apply *a, State__Secret *secret)
+static int prune_deprecated(struct apply *a, State__Secret *secret)
 {
     size_t deprecated = 0, kept = 0;
     int r = 0;
@@ -158,30 +158,30 @@ int secret_put_value(struct apply *a, State__Secret *secret, const struct secret
     }
     version = add_version(a, secret, put->id);
     for (size_t i = 0; i < put->stage_count; i++)
-        give_stage(secret, put->stages[i], version);
+        assign_stage(secret, put->stages[i], version);
     if (put->stage_count == 0 || !secret_version(secret, "", SECRET_CURRENT))
-        give_stage(secret, SECRET_CURRENT, version);
+        assign_stage(secret, SECRET_CURRENT, version);
     if (count_stages(secret) > LIMIT_SECRET_STAGES)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "The versions of a secret can have %u staging labels.",
+                            "The versions of a secret can have at most %u staging labels.",
                             LIMIT_SECRET_STAGES);
     *out_version = version;
     r = write_value(a, secret, version->number, put);
-    return r < 0 ? err_up(r) : err_up(forget_deprecated(a, secret));
+    return r < 0 ? err_up(r) : err_up(prune_deprecated(a, secret));
 }
 
 /* ---- UpdateSecretVersionStage */
 
-/* The request has to name the version that has the stage, if there is one. */
+/* The request must name the version that currently has the stage, if any. */
 static int check_origin(struct apply *a, const State__SecretVersion *from,
                         const Secrets__UpdateSecretVersionStageRequest *request)
 {
-    const char *said = request->remove_from_version_id;
+    const char *remove_from = request->remove_from_version_id;
 
-    if (said && (!from || strcmp(from->id, said) != 0))
+    if (remove_from && (!from || strcmp(from->id, remove_from) != 0))
         return invalid(a, "The staging label is not attached to the version of "
                           "RemoveFromVersionId.");
-    if (from && !said)
+    if (from && !remove_from)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "The parameter RemoveFromVersionId can't be empty. Staging label "
                             "%.256s is currently attached to version %.64s, so you must explicitly "
@@ -198,7 +198,7 @@ int secret_move_stage(struct apply *a, State__Secret *secret,
     int r;
 
     if (!stage || !*stage || (target && !*target))
-        return invalid(a, "A version stage is moved to a version, or removed from one.");
+        return invalid(a, "VersionStage and MoveToVersionId cannot be empty.");
     from = secret_version(secret, "", stage);
     to = target ? secret_version(secret, target, "") : NULL;
     if (target && !to)
@@ -210,7 +210,7 @@ int secret_move_stage(struct apply *a, State__Secret *secret,
     if (r != 0)
         return out_up(r);
     if (to)
-        give_stage(secret, stage, to);
+        assign_stage(secret, stage, to);
     else if (strcmp(stage, SECRET_CURRENT) == 0)
         return invalid(a, "You can only move staging label AWSCURRENT to a different secret "
                           "version. It can't be completely removed.");
@@ -218,7 +218,7 @@ int secret_move_stage(struct apply *a, State__Secret *secret,
         drop_stage(from, stage);
     if (count_stages(secret) > LIMIT_SECRET_STAGES)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "The versions of a secret can have %u staging labels.",
+                            "The versions of a secret can have at most %u staging labels.",
                             LIMIT_SECRET_STAGES);
-    return err_up(forget_deprecated(a, secret));
+    return err_up(prune_deprecated(a, secret));
 }

@@ -1,4 +1,4 @@
-/* Secrets: each version has its value, and each stage is at one version. */
+/* Checks secrets: each version has its value, and each stage is on exactly one version. */
 #include <string.h>
 
 #include "proto/base/err.h"
@@ -29,7 +29,7 @@ static int check_version(struct tables_check *c, const State__Secret *secret, si
         return check_differs(c, "secret %s: its versions are out of order", secret->name);
     for (size_t i = 0; i < version->n_stages; i++)
         if (secret_version(secret, "", version->stages[i]) != version)
-            return check_differs(c, "secret %s: two versions are %s", secret->name,
+            return check_differs(c, "secret %s: two versions have the stage %s", secret->name,
                                  version->stages[i]);
     return check_value(c, secret, version);
 }

@@ -5,9 +5,9 @@
 #define OPERATION(Name, name)                                                                      \
     .api = &secrets_api, "secretsmanager." #Name, &secrets__##name##_request__descriptor,          \
     &secrets__##name##_response__descriptor
-#define READ(Name, name) .way = OPERATION_READS, OPERATION(Name, name)
+#define READ(Name, name) .kind = OPERATION_READS, OPERATION(Name, name)
 #define CHANGE(Name, name)                                                                         \
-    .way = OPERATION_CHANGES, .render = render_managed, .build = build_change_secret,              \
+    .kind = OPERATION_CHANGES, .render = render_managed, .build = build_change_secret,             \
     OPERATION(Name, name)
 
 static const struct operation operations[] = {

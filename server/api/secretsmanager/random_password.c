@@ -1,4 +1,4 @@
-/* GetRandomPassword: for those who make secrets. Nothing of it is stored. */
+/* GetRandomPassword. The password is not stored. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,32 +6,32 @@
 #include "server/api/render.h"
 #include "server/api/secretsmanager/api.h"
 
-enum { USUAL_LENGTH = 32, TYPES = 5 };
+enum { DEFAULT_LENGTH = 32, TYPES = 5 };
 
-/* The characters to choose from, in one run for each type. */
-struct signs {
+/* The characters to choose from, grouped by type. */
+struct alphabet {
     char all[128];
     size_t count;
-    size_t begins[TYPES + 1]; /* Of each type, and the end. */
+    size_t starts[TYPES + 1]; /* The start of each type, followed by the end. */
     size_t types;
 };
 
-static void add_type(struct signs *signs, const char *type, const char *excluded)
+static void add_type(struct alphabet *alphabet, const char *type, const char *excluded)
 {
-    size_t before = signs->count;
+    size_t before = alphabet->count;
 
     for (; *type; type++)
         if (!excluded || !strchr(excluded, *type))
-            signs->all[signs->count++] = *type;
-    if (signs->count > before)
-        signs->begins[++signs->types] = signs->count;
+            alphabet->all[alphabet->count++] = *type;
+    if (alphabet->count > before)
+        alphabet->starts[++alphabet->types] = alphabet->count;
 }
 
-static void choose_signs(const Secrets__GetRandomPasswordRequest *request, struct signs *out)
+static void build_alphabet(const Secrets__GetRandomPasswordRequest *request, struct alphabet *out)
 {
     const char *excluded = request->exclude_characters;
 
-    *out = (struct signs){0};
+    *out = (struct alphabet){0};
     if (!request->exclude_lowercase)
         add_type(out, "abcdefghijklmnopqrstuvwxyz", excluded);
     if (!request->exclude_uppercase)
@@ -44,8 +44,8 @@ static void choose_signs(const Secrets__GetRandomPasswordRequest *request, struc
         add_type(out, " ", excluded);
 }
 
-/* A random number below `end`, each as likely as the others. */
-static int draw(random_source *random_fill, size_t end, size_t *out)
+/* Generate a uniformly distributed random number below `end`. */
+static int uniform_below(random_source *random_fill, size_t end, size_t *out)
 {
     uint32_t number, limit = UINT32_MAX - UINT32_MAX % (uint32_t)end;
 
@@ -59,25 +59,25 @@ static int draw(random_source *random_fill, size_t end, size_t *out)
     return 0;
 }
 
-/* First one of each type, if that is asked for, then any; at last all are shuffled. */
-static int fill(random_source *random_fill, const struct signs *signs, bool each_type, char *out,
-                size_t length)
+/* Pick one character of each type if required, fill the rest with any characters, then shuffle. */
+static int fill(random_source *random_fill, const struct alphabet *alphabet, bool each_type,
+                char *out, size_t length)
 {
     size_t number;
     int r = 0;
 
     for (size_t i = 0; i < length && r == 0; i++) {
-        size_t from = each_type && i < signs->types ? signs->begins[i] : 0;
-        size_t to = each_type && i < signs->types ? signs->begins[i + 1] : signs->count;
+        size_t from = each_type && i < alphabet->types ? alphabet->starts[i] : 0;
+        size_t to = each_type && i < alphabet->types ? alphabet->starts[i + 1] : alphabet->count;
 
-        r = draw(random_fill, to - from, &number);
+        r = uniform_below(random_fill, to - from, &number);
         if (r == 0)
-            out[i] = signs->all[from + number];
+            out[i] = alphabet->all[from + number];
     }
     for (size_t i = length; i > 1 && r == 0; i--) {
         char last = out[i - 1];
 
-        r = draw(random_fill, i, &number);
+        r = uniform_below(random_fill, i, &number);
         if (r == 0)
             out[i - 1] = out[number], out[number] = last;
     }
@@ -89,16 +89,17 @@ int render_get_random_password(struct render *render)
     const Secrets__GetRandomPasswordRequest *request = render->request;
     Secrets__GetRandomPasswordResponse *response = render->response;
     size_t length =
-        request->has_password_length ? (size_t)request->password_length : (size_t)USUAL_LENGTH;
+        request->has_password_length ? (size_t)request->password_length : (size_t)DEFAULT_LENGTH;
     bool each_type =
         !request->has_require_each_included_type || request->require_each_included_type;
-    struct signs signs;
+    struct alphabet alphabet;
 
-    choose_signs(request, &signs);
-    if (signs.count == 0 || (each_type && length < signs.types))
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "There is no password of this length with the characters that are "
-                             "left.");
+    build_alphabet(request, &alphabet);
+    if (alphabet.count == 0 || (each_type && length < alphabet.types))
+        return render_refuse(
+            render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+            "No password of this length can be generated from the allowed characters.");
     response->random_password = mem_zeroed(1, length + 1);
-    return err_up(fill(render->random_fill, &signs, each_type, response->random_password, length));
+    return err_up(
+        fill(render->random_fill, &alphabet, each_type, response->random_password, length));
 }

@@ -1,4 +1,4 @@
-/* Answers the reading operations of AWS Secrets Manager. Apply answers the others. */
+/* Renders AWS Secrets Manager's read operations. Apply builds the other responses. */
 #include <string.h>
 #include <strings.h>
 
@@ -38,7 +38,7 @@ static int refuse_version(struct render *render, const Secrets__GetSecretValueRe
                                                           : SECRET_CURRENT);
 }
 
-/* Takes version and value apart. */
+/* Moves fields out of `version` and `value`. */
 static void fill_value(Secrets__GetSecretValueResponse *response, State__SecretVersion *version,
                        State__SecretValue *value)
 {
@@ -111,7 +111,7 @@ static Secrets__Stages **stages_of(State__Secret *secret, size_t *out_count)
     return all;
 }
 
-/* Members that DescribeSecret and ListSecrets have in common. Takes the record apart. */
+/* Fill in the members that DescribeSecret and ListSecrets share. Moves fields out of the record. */
 #define DESCRIBE(render, out, secret)                                                              \
     do {                                                                                           \
         (out)->arn = secret_arn((render)->settings, (secret)->name, (secret)->suffix);             \
@@ -140,18 +140,18 @@ int render_describe_secret(struct render *render)
 
 /* ---- ListSecrets */
 
-static bool begins(const char *text, const char *prefix, bool any_case)
+static bool has_prefix(const char *text, const char *prefix, bool ignore_case)
 {
-    return (any_case ? strncasecmp(text, prefix, strlen(prefix))
-                     : strncmp(text, prefix, strlen(prefix))) == 0;
+    return (ignore_case ? strncasecmp(text, prefix, strlen(prefix))
+                        : strncmp(text, prefix, strlen(prefix))) == 0;
 }
 
-static bool tag_begins(const State__Secret *secret, bool key, const char *prefix)
+static bool tag_has_prefix(const State__Secret *secret, bool key, const char *prefix)
 {
     for (size_t i = 0; i < secret->n_tags; i++) {
         const char *text = key ? secret->tags[i]->key : secret->tags[i]->value;
 
-        if (text && begins(text, prefix, false))
+        if (text && has_prefix(text, prefix, false))
             return true;
     }
     return false;
@@ -160,13 +160,13 @@ static bool tag_begins(const State__Secret *secret, bool key, const char *prefix
 static bool matches(const State__Secret *secret, const char *key, const char *prefix)
 {
     if (strcmp(key, "name") == 0)
-        return begins(secret->name, prefix, false);
+        return has_prefix(secret->name, prefix, false);
     if (strcmp(key, "description") == 0)
-        return begins(secret->description, prefix, true);
-    return tag_begins(secret, strcmp(key, "tag-key") == 0, prefix);
+        return has_prefix(secret->description, prefix, true);
+    return tag_has_prefix(secret, strcmp(key, "tag-key") == 0, prefix);
 }
 
-/* Any of a filter's values, each of which may be negated. */
+/* Return whether any of a filter's values, each of which may be negated, matches. */
 static bool passes(const State__Secret *secret, const Secrets__Filter *filter)
 {
     for (size_t i = 0; i < filter->n_values; i++) {
@@ -186,9 +186,9 @@ static bool passes_all(const State__Secret *secret, size_t count, Secrets__Filte
     return true;
 }
 
-static bool is_listed(const void *asked, const void *record)
+static bool is_listed(const void *message, const void *record)
 {
-    const Secrets__ListSecretsRequest *request = asked;
+    const Secrets__ListSecretsRequest *request = message;
     const State__Secret *secret = record;
 
     return (secret->deleted_ms == 0 || request->include_planned_deletion) &&
@@ -218,7 +218,7 @@ int render_list_secrets(struct render *render)
 
 /* ---- BatchGetSecretValue */
 
-/* Add a secret's value to the answer, or an error if the secret is not there or deleted. */
+/* Add a secret's value to the response, or an error if the secret is missing or deleted. */
 static int add_value(struct render *render, const char *id)
 {
     Secrets__BatchGetSecretValueResponse *response = render->response;
@@ -244,9 +244,9 @@ static int add_value(struct render *render, const char *id)
     return 0;
 }
 
-static bool is_in_batch(const void *asked, const void *record)
+static bool is_in_batch(const void *message, const void *record)
 {
-    const Secrets__BatchGetSecretValueRequest *request = asked;
+    const Secrets__BatchGetSecretValueRequest *request = message;
     const State__Secret *secret = record;
 
     return secret->deleted_ms == 0 && passes_all(secret, request->n_filters, request->filters);
@@ -315,9 +315,9 @@ int render_list_secret_version_ids(struct render *render)
     return 0;
 }
 
-/* ---- policies: there are none */
+/* ---- resource policies, which Cais's secrets never have */
 
-static int name_secret(struct render *render, const char *id, char **out_arn, char **out_name)
+static int get_arn_and_name(struct render *render, const char *id, char **out_arn, char **out_name)
 {
     scope(secret_record_free) State__Secret *secret = NULL;
     int r = find_secret(render, id, &secret);
@@ -333,7 +333,7 @@ int render_get_resource_policy(struct render *render)
 {
     const Secrets__GetResourcePolicyRequest *request = render->request;
     Secrets__GetResourcePolicyResponse *response = render->response;
-    int r = name_secret(render, request->secret_id, &response->arn, &response->name);
+    int r = get_arn_and_name(render, request->secret_id, &response->arn, &response->name);
 
     return render_up(r);
 }
@@ -342,7 +342,7 @@ int render_delete_resource_policy(struct render *render)
 {
     const Secrets__DeleteResourcePolicyRequest *request = render->request;
     Secrets__DeleteResourcePolicyResponse *response = render->response;
-    int r = name_secret(render, request->secret_id, &response->arn, &response->name);
+    int r = get_arn_and_name(render, request->secret_id, &response->arn, &response->name);
 
     return render_up(r);
 }

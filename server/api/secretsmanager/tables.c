@@ -6,7 +6,7 @@ const struct record_table secret_table = {TABLE_SECRET, &state__secret__descript
 const struct record_table secret_value_table = {
     TABLE_SECRET_VALUE, &state__secret_value__descriptor, {0}};
 
-/* NAME-SUFFIX, if it is that. */
+/* Find a secret by NAME-SUFFIX, if `name` has that form. */
 static int by_suffix(struct txn *txn, const char *name, State__Secret **out)
 {
     size_t len = strlen(name);

@@ -1,5 +1,5 @@
 /*
- * The tables of secrets and of the values of their versions.
+ * The tables of secrets and of their versions' values.
  */
 #pragma once
 
@@ -11,8 +11,9 @@ RECORD(Secret, secret);
 RECORD(SecretValue, secret_value);
 
 extern const struct record_table secret_table;
-extern const struct record_table secret_value_table; /* By the secret's name and a number. */
-extern const struct api_resource secret_kind;        /* By SecretId, deleted or not. */
+/* Keyed by the secret's name and the version number. */
+extern const struct record_table secret_value_table;
+extern const struct api_resource secret_kind; /* Finds by SecretId, deleted or not. */
 
 /* Get the secret that a valueFrom or a SecretId names, deleted or not: by its name, or by its ARN
  * with or without the suffix. */

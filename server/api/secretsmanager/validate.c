@@ -1,4 +1,4 @@
-/* AWS Secrets Manager's requests (secrets.proto). */
+/* Validates AWS Secrets Manager requests (secrets.proto). */
 #include <string.h>
 
 #include "proto/limits/api.h"
@@ -24,7 +24,7 @@ static void check_token(struct check *check, const char *token)
                         LIMIT_SECRET_TOKEN_CHARS_MIN, LIMIT_SECRET_TOKEN_CHARS);
 }
 
-/* Messages do not quote a secret's value: nobody else may read it. */
+/* Error messages never quote a secret's value, because nobody else may read it. */
 static void check_value(struct check *check, const void *message)
 {
     const ProtobufCMessage *request = message;
@@ -44,7 +44,7 @@ static void check_value(struct check *check, const void *message)
     if ((string || has_binary) && len == 0)
         check_parameter(check, "A secret value can not be empty.");
     if (len > LIMIT_SECRET_BYTES)
-        check_parameter(check, "A secret value can have %u bytes.", LIMIT_SECRET_BYTES);
+        check_parameter(check, "A secret value can have at most %u bytes.", LIMIT_SECRET_BYTES);
 }
 
 static void check_stage(struct check *check, const char *stage)
@@ -87,9 +87,9 @@ static void check_batch(struct check *check, const void *message)
     const Secrets__BatchGetSecretValueRequest *request = message;
 
     if ((request->n_secret_id_list == 0) == (request->n_filters == 0))
-        check_parameter(check, "Either SecretIdList or Filters has to be given, and not both.");
+        check_parameter(check, "Specify either SecretIdList or Filters, but not both.");
     if (request->n_filters == 0 && (request->has_max_results || request->next_token))
-        check_parameter(check, "MaxResults and NextToken go with Filters.");
+        check_parameter(check, "MaxResults and NextToken are only valid with Filters.");
 }
 
 static void check_order(struct check *check, const void *message)
@@ -98,13 +98,12 @@ static void check_order(struct check *check, const void *message)
 
     if ((request->sort_by && strcmp(request->sort_by, "name") != 0) ||
         (request->sort_order && (!request->sort_by || strcmp(request->sort_order, "asc") != 0)))
-        check_parameter(check, "Secrets are listed by name, ascending: another SortBy or SortOrder "
-                               "is not supported.");
+        check_parameter(check, "Only SortBy name with SortOrder asc is supported.");
 }
 
 static const struct field_rule filter_rules[] = {
     {"key", .required = true, .choices = CHOICES("name", "description", "tag-key", "tag-value"),
-     .error = "Secrets are filtered by name, description, tag-key and tag-value; '{value}' is not "
+     .error = "The filter key must be name, description, tag-key or tag-value; '{value}' is not "
               "supported."},
     {"values", .required = true, .error = "Filter values can not be empty."},
     {"values", .max = LIMIT_SECRET_FILTERS},

@@ -1,5 +1,5 @@
-/* What the Simple Notification Service's operations need of policies: the topic that a request
- * names, whose own policy has a say, too. */
+/* The permissions that Simple Notification Service operations need: the topic that a request names,
+ * whose own policy also applies. */
 #include <string.h>
 
 #include "proto/base/err.h"
@@ -8,7 +8,7 @@
 #include "server/api/sns/names.h"
 #include "server/api/sns/tables.h"
 
-static const char *asked_topic(const struct access *access)
+static const char *requested_topic(const struct access *access)
 {
     static const char *const members[] = {"topic_arn", "resource_arn", "target_arn",
                                           "subscription_arn"};
@@ -19,7 +19,7 @@ static const char *asked_topic(const struct access *access)
     return NULL;
 }
 
-/* A batch needs what one of its entries would. */
+/* A batch needs the same action as a single Publish. */
 static const char *own_action(struct access *access)
 {
     return access->request->descriptor == &sns__publish_batch_request__descriptor
@@ -45,16 +45,17 @@ int access_topic_action(struct access *access, const char *action, const char *n
 
 int access_topic(struct access *access)
 {
-    const char *arn = asked_topic(access), *name = access_member(access, "name");
+    const char *arn = requested_topic(access), *name = access_member(access, "name");
     struct topic_reference reference;
     int r;
 
-    if (arn && topic_reference_read(arn, &reference))
+    if (arn && topic_reference_parse(arn, &reference))
         name = reference.topic;
     if (!name)
         return err_up(access_any(access));
     r = access_topic_action(access, own_action(access), name);
-    if (access_member(access, "subscription_arn")) /* The topic's policy has no say about those. */
+    /* The topic's policy does not apply to subscriptions. */
+    if (access_member(access, "subscription_arn"))
         access->last->resource_policy = NULL;
     return err_up(r);
 }

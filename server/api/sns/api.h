@@ -8,32 +8,32 @@
 
 extern const struct api_definition notification_api;
 
-/* The form of requests (kit/rules.h). */
+/* Request validation rules (kit/rules.h). */
 extern const struct field_rule topic_rules[];
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers fill the response from the tables (render.h). */
 int render_get_topic_attributes(struct render *render);
 int render_list_topics(struct render *render);
 int render_get_subscription_attributes(struct render *render);
 int render_list_subscriptions(struct render *render);
 int render_list_subscriptions_by_topic(struct render *render);
 
-/* Builds ChangeTopic from a request. */
+/* Build a ChangeTopic command from a request. */
 command_builder build_change_topic;
-/* Puts the token into a SubscribeRequest with which it is confirmed. */
+/* Put a confirmation token into a SubscribeRequest. */
 int prepare_subscribe(ProtobufCMessage *request, random_source *random_fill,
                       char secret[TOKEN_SECRET_TEXT]);
-/* Note in a request that it came without a signature, if it asks for that. */
-void note_unsigned(ProtobufCMessage *request, bool is_unsigned);
+/* Record whether a request was unsigned, if it has a field for that. */
+void request_set_unsigned(ProtobufCMessage *request, bool is_unsigned);
 
-/* Applies a command of the log to the tables (state/apply_internal.h). */
+/* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_change_topic;
 
-/* What operations need of policies (access.h). */
-access_asker access_topic;
-/* An action on the topic of this name, under its tags and policy. */
+/* Collect the permissions that an operation needs (access.h). */
+access_collector access_topic;
+/* Require an action on the topic with this name, with its tags and policy. */
 int access_topic_action(struct access *access, const char *action, const char *name);
 
-/* Checks that each subscription has its topic, and how many messages wait (state/tables_check.h).
- */
+/* Check that each subscription has its topic, and the count of pending messages
+ * (state/tables_check.h). */
 int check_topics(struct tables_check *check);

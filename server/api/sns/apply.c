@@ -1,5 +1,5 @@
-/* ChangeTopic: applies the changes that the Simple Notification Service's operations ask for, and
- * answers them; and removes messages that were delivered. */
+/* ChangeTopic: applies Simple Notification Service changes, builds their responses, and removes
+ * delivered messages. */
 #include <string.h>
 
 #include "proto/limits/sns.h"
@@ -20,9 +20,9 @@ static bool has_tag(const State__Topic *topic, const Secrets__Tag *tag)
     return false;
 }
 
-/* To create what is there is no error if it is asked for as it is. */
-static int meet_known(struct apply *a, const State__Topic *topic,
-                      const Sns__CreateTopicRequest *request)
+/* Creating an existing topic succeeds if the request matches it. */
+static int check_duplicate(struct apply *a, const State__Topic *topic,
+                           const Sns__CreateTopicRequest *request)
 {
     scope(topic_record_free) State__Topic *wanted = mem_new(State__Topic);
     const struct attribute_list list = {&wanted->attributes, &wanted->n_attributes};
@@ -57,7 +57,7 @@ static int add_topic(struct apply *a, const Sns__CreateTopicRequest *request)
     state__topic__init(topic);
     if (r == 0 && count >= LIMIT_TOPICS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "There are %u topics already.", LIMIT_TOPICS);
+                            "The limit of %u topics has been reached.", LIMIT_TOPICS);
     text_set(&topic->name, request->name);
     topic->created_ms = a->now_ms;
     for (size_t i = 0; i < request->n_attributes; i++)
@@ -83,7 +83,7 @@ static int create(struct apply *a, const Sns__CreateTopicRequest *request)
                             "Invalid parameter: Topic Name");
     r = table_get(a->txn, &topic_table, key_text(request->name), &topic);
     if (r >= 0)
-        r = topic ? meet_known(a, topic, request) : add_topic(a, request);
+        r = topic ? check_duplicate(a, topic, request) : add_topic(a, request);
     if (r != 0)
         return out_up(r);
     response.topic_arn = arn = topic_arn(settings, request->name);
@@ -91,9 +91,9 @@ static int create(struct apply *a, const Sns__CreateTopicRequest *request)
     return 0;
 }
 
-/* ---- DeleteTopic: no error if there is none, as in SNS */
+/* ---- DeleteTopic: succeeds if the topic does not exist, as in SNS */
 
-/* Messages that wait are nobody's any more, so the leader removes them. */
+/* Pending messages no longer have subscribers, so the leader removes them. */
 static int drop(struct apply *a, const Sns__DeleteTopicRequest *request)
 {
     scope(topic_record_free) State__Topic *topic = NULL;
@@ -127,10 +127,10 @@ static int set_attribute(struct apply *a, const Sns__SetTopicAttributesRequest *
 static int refuse_full(struct apply *a)
 {
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                        "Too many messages wait for their delivery: try again later.");
+                        "Too many messages are waiting for delivery: try again later.");
 }
 
-/* There is room: the caller has checked. */
+/* The caller has checked that there is space. */
 static int publish_one(struct apply *a, const struct publication *publication)
 {
     int r = sns_publish(a, publication);
@@ -150,7 +150,7 @@ static int publish(struct apply *a, const Command__ChangeTopic *body)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "Invalid parameter: Empty message");
     if (r == 0) {
-        r = messages_room(a, topic->name, 1, sns__publish_request__get_packed_size(request));
+        r = messages_check_space(a, topic->name, 1, sns__publish_request__get_packed_size(request));
         if (r > 0)
             return refuse_full(a);
     }
@@ -177,8 +177,8 @@ static int publish_batch(struct apply *a, const Command__ChangeTopic *body)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "Invalid parameter: PublishBatchRequestEntries");
     if (r == 0) {
-        r = messages_room(a, topic->name, count,
-                          sns__publish_batch_request__get_packed_size(request));
+        r = messages_check_space(a, topic->name, count,
+                                 sns__publish_batch_request__get_packed_size(request));
         if (r > 0)
             return refuse_full(a);
     }
@@ -203,9 +203,9 @@ static int publish_batch(struct apply *a, const Command__ChangeTopic *body)
     return 0;
 }
 
-/* ---- what came of messages */
+/* ---- delivery results */
 
-/* Of one that has gone meanwhile nothing is kept. */
+/* Store a cursor, unless its subscription has since been removed. */
 static int put_cursor(struct apply *a, const State__Cursor *cursor)
 {
     int r = table_has(a->txn, &subscription_table, table_key(&cursor_table, cursor));

@@ -1,5 +1,5 @@
 /*
- * What the files that apply ChangeTopic share.
+ * Declarations shared by the files that apply ChangeTopic.
  */
 #pragma once
 

@@ -1,5 +1,5 @@
-/* The changes of subscriptions. One is PendingConfirmation until its endpoint's owner agrees: he
- * sends back the token that the endpoint was sent. */
+/* Applies changes to subscriptions. A subscription is PendingConfirmation until the endpoint's
+ * owner sends back the token that was sent to the endpoint. */
 #include <string.h>
 
 #include "proto/limits/sns.h"
@@ -8,7 +8,7 @@
 #include "server/api/sns/messages.h"
 #include "server/api/sns/names.h"
 
-#define CONFIRMATION_MS (UINT64_C(2) * 24 * 60 * 60 * 1000) /* For so long a token is good. */
+#define CONFIRMATION_MS (UINT64_C(2) * 24 * 60 * 60 * 1000) /* How long a token is valid. */
 
 static int invalid(struct apply *a, const char *text)
 {
@@ -16,7 +16,7 @@ static int invalid(struct apply *a, const char *text)
                         text);
 }
 
-static bool is_lapsed(const struct apply *a, const State__Subscription *record)
+static bool is_expired(const struct apply *a, const State__Subscription *record)
 {
     return record->confirmed_ms == 0 && record->created_ms + CONFIRMATION_MS < a->now_ms;
 }
@@ -24,7 +24,7 @@ static bool is_lapsed(const struct apply *a, const State__Subscription *record)
 static int remove_subscription(struct apply *a, const State__Subscription *record)
 {
     struct key key = table_key(&subscription_table, record);
-    int r = table_del_prefix(a->txn, &cursor_table, key); /* All ids are equally long. */
+    int r = table_del_prefix(a->txn, &cursor_table, key); /* All ids have the same length. */
 
     return r < 0 ? err_up(r) : err_up(table_del_at(a->txn, &subscription_table, key));
 }
@@ -33,8 +33,8 @@ static int remove_subscription(struct apply *a, const State__Subscription *recor
 
 struct search {
     size_t count;
-    State__Subscription *same;   /* Of this endpoint. */
-    State__Subscription *lapsed; /* One that nobody can confirm any more. */
+    State__Subscription *same;    /* An existing subscription for this endpoint. */
+    State__Subscription *expired; /* One that can no longer be confirmed. */
 };
 
 static int search_topic(struct apply *a, const char *topic, const Sns__SubscribeRequest *request,
@@ -44,8 +44,8 @@ static int search_topic(struct apply *a, const char *topic, const Sns__Subscribe
     const State__Subscription *record;
 
     for (; scan_next(&scan, &record); out->count++) {
-        if (is_lapsed(a, record))
-            out->lapsed = out->lapsed ? out->lapsed : scan_take(&scan);
+        if (is_expired(a, record))
+            out->expired = out->expired ? out->expired : scan_take(&scan);
         else if (!out->same && strcmp(record->protocol, request->protocol) == 0 &&
                  strcmp(record->endpoint, request->endpoint) == 0)
             out->same = scan_take(&scan);
@@ -88,42 +88,44 @@ static bool has_attributes(const State__Subscription *record, const State__Subsc
     return true;
 }
 
-static int answer(struct apply *a, const Sns__SubscribeRequest *request,
-                  const State__Subscription *record)
+static int set_subscribe_response(struct apply *a, const Sns__SubscribeRequest *request,
+                                  const State__Subscription *record)
 {
     Sns__SubscribeResponse response = SNS__SUBSCRIBE_RESPONSE__INIT;
-    bool is_told = record->confirmed_ms != 0 || request->return_subscription_arn;
+    bool returns_arn = record->confirmed_ms != 0 || request->return_subscription_arn;
     scope(text_free) char *arn = NULL;
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
     if (r < 0)
         return err_up(r);
-    arn = is_told ? subscription_arn(settings, record) : mem_string("pending confirmation");
+    arn = returns_arn ? subscription_arn(settings, record) : mem_string("pending confirmation");
     response.subscription_arn = arn;
     apply_answer(a, &response.base);
     return 0;
 }
 
-/* Ask its endpoint, also once more if that is asked for. */
-static int ask(struct apply *a, const Command__ChangeTopic *body, State__Subscription *record)
+/* Send a confirmation request to the endpoint, again if Subscribe is repeated. */
+static int request_confirmation(struct apply *a, const Command__ChangeTopic *body,
+                                State__Subscription *record)
 {
-    int r = messages_room(a, record->topic, 1, LIMIT_ENDPOINT_CHARS);
+    int r = messages_check_space(a, record->topic, 1, LIMIT_ENDPOINT_CHARS);
 
     if (r > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "Too many messages wait for their delivery: try again later.");
+                            "Too many messages are waiting for delivery: try again later.");
     text_set(&record->token, body->subscribe->token);
     if (r == 0 && record->seq == 0)
         r = apply_next_seq(a, COUNTER_MESSAGE, &record->seq);
     if (r == 0)
         r = table_put(a->txn, &subscription_table, record);
     if (r == 0)
-        r = messages_ask(a, record, body->ids[0]);
+        r = messages_request_confirmation(a, record, body->ids[0]);
     return r < 0 ? err_up(r) : 0;
 }
 
-/* A queue is not asked: its policy says whether it takes the topic's messages. */
+/* A queue needs no confirmation, because its policy decides whether it accepts the topic's
+ * messages. */
 static int add_confirmed(struct apply *a, const Command__ChangeTopic *body,
                          State__Subscription *record)
 {
@@ -150,13 +152,14 @@ static int subscribe_to(struct apply *a, const Command__ChangeTopic *body, const
                           "attributes");
     if (!search->same && search->count >= LIMIT_SUBSCRIPTIONS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_ASSOCIATION_LIMIT,
-                            "The topic has %u subscriptions already.", LIMIT_SUBSCRIPTIONS);
+                            "The topic has reached the limit of %u subscriptions.",
+                            LIMIT_SUBSCRIPTIONS);
     if (record->confirmed_ms == 0)
         r = protocol_is_queue(record->protocol) ? add_confirmed(a, body, record)
-                                                : ask(a, body, record);
-    if (r == 0 && search->lapsed)
-        r = remove_subscription(a, search->lapsed);
-    return r == 0 ? err_up(answer(a, request, record)) : out_up(r);
+                                                : request_confirmation(a, body, record);
+    if (r == 0 && search->expired)
+        r = remove_subscription(a, search->expired);
+    return r == 0 ? err_up(set_subscribe_response(a, request, record)) : out_up(r);
 }
 
 int apply_subscribe(struct apply *a, const Command__ChangeTopic *body)
@@ -175,7 +178,7 @@ int apply_subscribe(struct apply *a, const Command__ChangeTopic *body)
     if (r == 0)
         r = subscribe_to(a, body, topic->name, &search);
     subscription_record_free(search.same);
-    subscription_record_free(search.lapsed);
+    subscription_record_free(search.expired);
     return out_up(r);
 }
 
@@ -184,14 +187,14 @@ int apply_subscribe(struct apply *a, const Command__ChangeTopic *body)
 static int confirm(struct apply *a, const Sns__ConfirmSubscriptionRequest *request,
                    State__Subscription *record)
 {
-    const char *keep = request->authenticate_on_unsubscribe;
+    const char *authenticate = request->authenticate_on_unsubscribe;
     int r;
 
     if (record->confirmed_ms != 0)
         return 0;
     record->confirmed_ms = a->now_ms;
     record->authenticated = !request->unsigned_request;
-    record->keep = record->authenticated && keep && strcmp(keep, "true") == 0;
+    record->keep = record->authenticated && authenticate && strcmp(authenticate, "true") == 0;
     r = apply_next_seq(a, COUNTER_MESSAGE, &record->confirmed_seq);
     return r < 0 ? err_up(r) : err_up(table_put(a->txn, &subscription_table, record));
 }
@@ -212,7 +215,7 @@ int apply_confirm_subscription(struct apply *a, const Sns__ConfirmSubscriptionRe
             continue;
         r = scan.error;
     }
-    if (r == 0 && (!record || is_lapsed(a, record)))
+    if (r == 0 && (!record || is_expired(a, record)))
         return invalid(a, "Token");
     if (r == 0)
         r = apply_settings(a, &settings);
@@ -225,18 +228,18 @@ int apply_confirm_subscription(struct apply *a, const Sns__ConfirmSubscriptionRe
     return 0;
 }
 
-/* ---- the others */
+/* ---- other operations */
 
-/* No error if there is none, as in SNS. */
+/* Succeeds if the subscription does not exist, as in SNS. */
 int apply_unsubscribe(struct apply *a, const Sns__UnsubscribeRequest *request)
 {
     scope(subscription_record_free) State__Subscription *record = NULL;
     int r = subscription_kind.find(a->txn, request->subscription_arn, &record);
 
     if (r == 0 && record->keep && request->unsigned_request)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
-                            "Only a signed request may end this subscription, as it was said when "
-                            "it was confirmed.");
+        return apply_refuse(
+            a, COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
+            "Only a signed request can remove this subscription (AuthenticateOnUnsubscribe).");
     return r == 0 ? err_up(remove_subscription(a, record)) : r < 0 ? err_up(r) : 0;
 }
 
@@ -244,17 +247,17 @@ int apply_set_subscription_attributes(struct apply *a,
                                       const Sns__SetSubscriptionAttributesRequest *request)
 {
     scope(subscription_record_free) State__Subscription *record = NULL;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     int r = apply_find(a, &subscription_kind, request->subscription_arn, &record);
 
     if (r != 0)
         return out_up(r);
     attributes_put(&(struct attribute_list){&record->attributes, &record->n_attributes},
                    request->attribute_name, request->attribute_value);
-    why =
+    error =
         subscription_attributes_problem(record->protocol, record->attributes, record->n_attributes);
-    if (why)
+    if (error)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "Invalid parameter: %s", why);
+                            "Invalid parameter: %s", error);
     return err_up(table_put(a->txn, &subscription_table, record));
 }

@@ -18,7 +18,7 @@ static bool is_same(const char *one, const char *other)
     return strcmp(one, other) == 0;
 }
 
-/* ---- lists of them */
+/* ---- attribute lists */
 
 const char *attributes_get(Ecs__MapEntry *const *entries, size_t count, const char *name)
 {
@@ -28,8 +28,8 @@ const char *attributes_get(Ecs__MapEntry *const *entries, size_t count, const ch
     return NULL;
 }
 
-/* Does an attribute mean nothing at this value? */
-static bool says_nothing(const char *name, const char *value)
+/* Return whether this value has the same effect as not setting the attribute. */
+static bool has_no_effect(const char *name, const char *value)
 {
     if (!value || !*value)
         return true;
@@ -49,7 +49,7 @@ void attributes_put(const struct attribute_list *list, const char *name, const c
             entries[kept++] = entries[i];
     }
     *list->count = kept;
-    if (says_nothing(name, value))
+    if (has_no_effect(name, value))
         return;
     entry = (Ecs__MapEntry *)message_new(&ecs__map_entry__descriptor);
     entry->key = mem_string(name);
@@ -63,31 +63,31 @@ void attributes_put(const struct attribute_list *list, const char *name, const c
 static char *display_name_problem(const char *value)
 {
     return strlen(value) > DISPLAY_NAME_CHARS
-               ? mem_format("it may have %d characters", DISPLAY_NAME_CHARS)
+               ? mem_format("it must have at most %d characters", DISPLAY_NAME_CHARS)
                : NULL;
 }
 
 static char *policy_problem(const char *value)
 {
     struct policy *policy = NULL;
-    char *why = NULL;
+    char *error = NULL;
 
-    policy_parse((struct bytes){value, strlen(value)}, POLICY_RESOURCE, &policy, &why);
+    policy_parse((struct bytes){value, strlen(value)}, POLICY_RESOURCE, &policy, &error);
     policy_free(policy);
-    return why;
+    return error;
 }
 
 static char *topic_deliveries_problem(const char *value)
 {
     struct delivery_policy policy = delivery_policy_http;
 
-    return delivery_policy_read(value, true, &policy);
+    return delivery_policy_parse(value, true, &policy);
 }
 
 static char *signature_problem(const char *value)
 {
     return is_same(value, "2") ? NULL
-                               : mem_string("Cais signs with SHA-256 alone, which is version 2");
+                               : mem_string("Cais only signs with SHA-256, which is version 2");
 }
 
 static char *tracing_problem(const char *value)
@@ -109,8 +109,8 @@ static char *fifo_problem(const char *value)
 
 static const struct known {
     const char *name;
-    char *(*problem)(const char *value); /* Of one that says something. */
-} of_topics[] = {
+    char *(*problem)(const char *value); /* Only called for values that have an effect. */
+} topic_attributes[] = {
     {"DisplayName", display_name_problem},
     {"Policy", policy_problem},
     {"DeliveryPolicy", topic_deliveries_problem},
@@ -126,11 +126,13 @@ static const struct known {
 
 const char *topic_attribute_name(size_t index)
 {
-    return index < sizeof of_topics / sizeof *of_topics ? of_topics[index].name : NULL;
+    return index < sizeof topic_attributes / sizeof *topic_attributes ? topic_attributes[index].name
+                                                                      : NULL;
 }
 
-/* Such as HTTPSuccessFeedbackRoleArn: logs of deliveries. */
-static bool is_of_feedback(const char *name)
+/* Return whether this is a delivery status logging attribute, such as
+ * HTTPSuccessFeedbackRoleArn. */
+static bool is_feedback_attribute(const char *name)
 {
     const char *at = strstr(name, "FeedbackRoleArn");
 
@@ -147,11 +149,12 @@ static const struct known *find(const struct known *known, size_t count, const c
 
 char *topic_attribute_problem(const char *name, const char *value)
 {
-    const struct known *known = find(of_topics, sizeof of_topics / sizeof *of_topics, name);
+    const struct known *known =
+        find(topic_attributes, sizeof topic_attributes / sizeof *topic_attributes, name);
 
-    if (!known && !is_of_feedback(name))
+    if (!known && !is_feedback_attribute(name))
         return mem_string("there is no such attribute");
-    if (says_nothing(name, value))
+    if (has_no_effect(name, value))
         return NULL;
     return known ? known->problem(value) : unsupported(value);
 }
@@ -161,9 +164,9 @@ struct delivery_policy topic_delivery_policy(const State__Topic *topic)
     struct delivery_policy policy = delivery_policy_http;
     const char *text =
         topic ? attributes_get(topic->attributes, topic->n_attributes, "DeliveryPolicy") : NULL;
-    scope(text_free) char *why = text ? delivery_policy_read(text, true, &policy) : NULL;
+    scope(text_free) char *error = text ? delivery_policy_parse(text, true, &policy) : NULL;
 
-    return why ? delivery_policy_http : policy;
+    return error ? delivery_policy_http : policy;
 }
 
 /* ---- subscriptions */
@@ -184,18 +187,18 @@ static char *deliveries_problem(const char *value)
 {
     struct delivery_policy policy = delivery_policy_http;
 
-    return delivery_policy_read(value, false, &policy);
+    return delivery_policy_parse(value, false, &policy);
 }
 
-static char *nothing_wrong(const char *value)
+static char *always_valid(const char *value)
 {
     (void)value;
     return NULL;
 }
 
-static const struct known of_subscriptions[] = {
+static const struct known subscription_attributes[] = {
     {"RawMessageDelivery", raw_problem},
-    {"FilterPolicy", nothing_wrong}, /* With its scope: below. */
+    {"FilterPolicy", always_valid}, /* Checked below, together with its scope. */
     {"FilterPolicyScope", scope_problem},
     {"DeliveryPolicy", deliveries_problem},
     {"RedrivePolicy", unsupported},
@@ -205,23 +208,25 @@ static const struct known of_subscriptions[] = {
 
 const char *subscription_attribute_name(size_t index)
 {
-    return index < sizeof of_subscriptions / sizeof *of_subscriptions ? of_subscriptions[index].name
-                                                                      : NULL;
+    return index < sizeof subscription_attributes / sizeof *subscription_attributes
+               ? subscription_attributes[index].name
+               : NULL;
 }
 
-static bool is_body(const char *filtered)
+static bool is_body(const char *filter_scope)
 {
-    return filtered && is_same(filtered, "MessageBody");
+    return filter_scope && is_same(filter_scope, "MessageBody");
 }
 
 static char *one_problem(const char *protocol, const Ecs__MapEntry *entry)
 {
     const struct known *known =
-        find(of_subscriptions, sizeof of_subscriptions / sizeof *of_subscriptions, entry->key);
+        find(subscription_attributes,
+             sizeof subscription_attributes / sizeof *subscription_attributes, entry->key);
 
     if (!known)
         return mem_string("there is no such attribute");
-    if (says_nothing(entry->key, entry->value))
+    if (has_no_effect(entry->key, entry->value))
         return NULL;
     if (protocol_is_email(protocol) && is_same(entry->key, "RawMessageDelivery"))
         return mem_format("Delivery protocol [%s] does not support raw message delivery.",
@@ -236,8 +241,8 @@ char *subscription_attributes_problem(const char *protocol, Ecs__MapEntry *const
                                       size_t count)
 {
     const char *filter = attributes_get(entries, count, "FilterPolicy");
-    const char *filtered = attributes_get(entries, count, "FilterPolicyScope");
-    char *why;
+    const char *filter_scope = attributes_get(entries, count, "FilterPolicyScope");
+    char *error;
 
     for (size_t i = 0; i < count; i++) {
         scope(text_free) char *reason = one_problem(protocol, entries[i]);
@@ -245,9 +250,10 @@ char *subscription_attributes_problem(const char *protocol, Ecs__MapEntry *const
         if (reason)
             return mem_format("%.64s: %s", entries[i]->key, reason);
     }
-    why = says_nothing("FilterPolicy", filter) ? NULL : filter_problem(filter, is_body(filtered));
-    if (why) {
-        scope(text_free) char *reason = why;
+    error = has_no_effect("FilterPolicy", filter) ? NULL
+                                                  : filter_problem(filter, is_body(filter_scope));
+    if (error) {
+        scope(text_free) char *reason = error;
 
         return mem_format("FilterPolicy: %s", reason);
     }
@@ -272,17 +278,17 @@ bool subscription_is_raw(const State__Subscription *record)
 struct delivery_policy subscription_delivery_policy(const State__Topic *topic,
                                                     const State__Subscription *record)
 {
-    const struct delivery_policy of_topic = topic_delivery_policy(topic);
-    struct delivery_policy policy = of_topic;
+    const struct delivery_policy topic_policy = topic_delivery_policy(topic);
+    struct delivery_policy policy = topic_policy;
     const char *text = own_value(record, "DeliveryPolicy");
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
 
     if (protocol_is_email(record->protocol))
         return delivery_policy_email;
-    if (!text || of_topic.is_final)
-        return of_topic;
-    why = delivery_policy_read(text, false, &policy);
-    return why ? of_topic : policy;
+    if (!text || topic_policy.disables_overrides)
+        return topic_policy;
+    error = delivery_policy_parse(text, false, &policy);
+    return error ? topic_policy : policy;
 }
 
 /* ---- endpoints */
@@ -320,8 +326,9 @@ static bool is_printable(const char *text)
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define DIGITS  "0123456789"
 
-/* What is between :// and the path: [USER[:PASSWORD]@]HOST[:PORT]. Nothing that another reader of
- * URLs could understand otherwise, since the host decides whether it is called. */
+/* Validate the part between :// and the path: [USER[:PASSWORD]@]HOST[:PORT]. Refuse anything that
+ * another URL parser could read differently, because the host determines whether the endpoint may
+ * be called. */
 static bool is_authority(const char *text)
 {
     size_t len = strcspn(text, "/?#\\");
@@ -354,15 +361,15 @@ static char *url_problem(const char *protocol, const char *url)
     if (strncmp(url, protocol, len) != 0 || strncmp(url + len, "://", 3) != 0)
         return mem_string("Endpoint must match the specified protocol");
     if (!is_authority(url + len + 3))
-        return mem_string("Endpoint has no host, or no / behind it");
+        return mem_string("Endpoint must have a valid host, followed by / or nothing");
     if (member && (strlen(member) > MEMBER_CHARS || !isalpha((unsigned char)*member) ||
                    strspn(member, LETTERS "_") != strlen(member)))
-        return mem_string("What follows # in an endpoint is the name of the member that has the "
-                          "text, as a chat program expects it: letters and _");
+        return mem_string("The part after # in an endpoint names the JSON member for a chat "
+                          "webhook's text, and must have only letters and _");
     return NULL;
 }
 
-/* One address, which is written into a command to a mail server. */
+/* Validate a single address, which is inserted into an SMTP command. */
 static char *address_problem(const char *address)
 {
     const char *at = strchr(address, '@');
@@ -378,7 +385,8 @@ static char *queue_arn_problem(const char *arn)
     struct queue_name name;
 
     if (!queue_name_of_arn(arn, &name))
-        return mem_string("SQS endpoint ARN: it is arn:aws:sqs:REGION:ACCOUNT:NAME, not a URL");
+        return mem_string(
+            "SQS endpoint ARN: it must be arn:aws:sqs:REGION:ACCOUNT:NAME, not a URL");
     return queue_name_is_fifo(name.text) ? mem_string("Endpoint Reason: FIFO SQS Queues can not be "
                                                       "subscribed to standard SNS topics")
                                          : NULL;
@@ -389,7 +397,7 @@ char *endpoint_problem(const char *protocol, const char *endpoint)
     if (!endpoint || !*endpoint)
         return mem_string("Endpoint");
     if (strlen(endpoint) > LIMIT_ENDPOINT_CHARS || !is_printable(endpoint))
-        return mem_format("Endpoint may have %u characters of ASCII, without spaces",
+        return mem_format("Endpoint must have at most %u ASCII characters, without spaces",
                           LIMIT_ENDPOINT_CHARS);
     if (protocol_is_queue(protocol))
         return queue_arn_problem(endpoint);

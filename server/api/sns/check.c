@@ -1,4 +1,4 @@
-/* Topics: each subscription has its topic, and the messages that wait are counted. */
+/* Checks topics: each subscription has its topic, and the count of pending messages is right. */
 #include <inttypes.h>
 
 #include "server/api/sns/api.h"
@@ -16,7 +16,7 @@ static int check_backlog(struct tables_check *c)
     for (; scan_next(&scan, &message); count++)
         bytes += state__topic_message__get_packed_size(message);
     if (scan.error == 0 && (backlog->messages != count || backlog->bytes != bytes))
-        check_differs(c, "%" PRIu64 " messages wait, and %" PRIu64 " are counted", count,
+        check_differs(c, "%" PRIu64 " messages are pending, but %" PRIu64 " are counted", count,
                       backlog->messages);
     return err_up(scan.error);
 }

@@ -1,5 +1,5 @@
-/* ChangeTopic, as the leader builds it from a request; and what the manager adds to requests that
- * takes them. */
+/* Builds the ChangeTopic command on the leader, and prepares requests on the manager that receives
+ * them. */
 #include <string.h>
 
 #include "proto/base/hex.h"
@@ -10,8 +10,9 @@
 
 enum { TOKEN_BYTES = 32 };
 
-/* Messages in a request, or for a subscription that it asks for. */
-static size_t ids_of(const ProtobufCMessage *request)
+/* Return how many ids a request needs: one per message, and for Subscribe one more for the
+ * subscription. */
+static size_t id_count(const ProtobufCMessage *request)
 {
     if (request->descriptor == &sns__subscribe_request__descriptor)
         return 2;
@@ -22,10 +23,10 @@ static size_t ids_of(const ProtobufCMessage *request)
 
 void build_change_topic(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    size_t count = ids_of(request);
+    size_t count = id_count(request);
     Command__ChangeTopic *body;
 
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     body = out->change_topic;
     body->ids = count > 0 ? mem_new_array(char *, count) : NULL;
     for (; body->n_ids < count; body->n_ids++) {
@@ -44,7 +45,7 @@ int prepare_subscribe(ProtobufCMessage *message, random_source *random_fill,
     char text[2 * TOKEN_BYTES + 1];
     int r = random_fill(random, sizeof random);
 
-    (void)secret; /* A join token's. */
+    (void)secret; /* Only used for join tokens. */
     if (r < 0)
         return err_up(r);
     hex_put(random, sizeof random, text);
@@ -52,7 +53,7 @@ int prepare_subscribe(ProtobufCMessage *message, random_source *random_fill,
     return 0;
 }
 
-void note_unsigned(ProtobufCMessage *request, bool is_unsigned)
+void request_set_unsigned(ProtobufCMessage *request, bool is_unsigned)
 {
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "unsigned_request");

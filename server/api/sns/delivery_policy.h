@@ -1,7 +1,6 @@
 /*
- * Delivery policies: how often a failed delivery is tried again, and when, as SNS's documentation
- * has them. Topics and subscriptions have one for http and https; e-mail has its own, which nobody
- * can change.
+ * Delivery policies, as in SNS's documentation: how often and when a failed delivery is retried.
+ * Topics and subscriptions have one for http and https. Email has a fixed policy of its own.
  */
 #pragma once
 
@@ -15,24 +14,27 @@ enum backoff { BACKOFF_LINEAR, BACKOFF_ARITHMETIC, BACKOFF_GEOMETRIC, BACKOFF_EX
 enum { CONTENT_TYPE_CHARS = 127 };
 
 struct delivery_policy {
-    unsigned least_s, most_s; /* The delays at the begin and the end of the backoff. */
-    unsigned retries;         /* All of them, of which these three are without backoff: */
-    unsigned at_once, at_least, at_most;
+    unsigned min_delay_s, max_delay_s; /* The delays at the start and the end of the backoff. */
+    unsigned retries; /* The total, including the three kinds below, which have no backoff. */
+    unsigned no_delay_retries, min_delay_retries, max_delay_retries;
     enum backoff backoff;
-    unsigned per_second;                       /* Deliveries to a subscription; 0: any number. */
-    char content_type[CONTENT_TYPE_CHARS + 1]; /* Of the requests; "": text/plain. */
-    bool is_final;                             /* A topic's: subscriptions have no say. */
+    unsigned per_second;                       /* Deliveries per subscription; 0 for unlimited. */
+    char content_type[CONTENT_TYPE_CHARS + 1]; /* For the HTTP requests; "" means text/plain. */
+    bool disables_overrides; /* In a topic's policy: subscriptions cannot override it. */
 };
 
 extern const struct delivery_policy delivery_policy_http, delivery_policy_email;
 
-/* Change in *out what a policy says. of_topic: it is a topic's, which has another form. Returns
- * NULL, or gives why it is refused; *out is undefined then. */
-char *delivery_policy_read(const char *text, bool of_topic, struct delivery_policy *out);
+/* Parse a policy and apply its settings to *out. `for_topic` selects the format of a topic's
+ * policy. Return NULL, or an error message that the caller frees, in which case *out is
+ * undefined. */
+char *delivery_policy_parse(const char *text, bool for_topic, struct delivery_policy *out);
 
-/* Append it as EffectiveDeliveryPolicy has it. */
-void delivery_policy_print(const struct delivery_policy *policy, bool of_topic, struct buffer *out);
+/* Append the policy in the format of EffectiveDeliveryPolicy. */
+void delivery_policy_print(const struct delivery_policy *policy, bool for_topic,
+                           struct buffer *out);
 
-/* How long to wait after so many failures, from 1. False: it is not tried again. */
+/* Get the delay after this many failures, counted from 1. Return false if there are no more
+ * retries. */
 bool delivery_policy_delay(const struct delivery_policy *policy, unsigned failures,
                            uint64_t *out_ms);

@@ -39,7 +39,7 @@ static void add_attributes(struct buffer *out, const State__TopicMessage *messag
 
         if (!attribute->name || !value || !value->data_type ||
             (!value->has_binary_value && !value->string_value))
-            continue; /* Apply has to bear any bytes. */
+            continue; /* Apply must tolerate any input. */
         if (value->has_binary_value)
             base64_append((struct bytes){value->binary_value.data, value->binary_value.len},
                           &binary);

@@ -1,13 +1,13 @@
 /*
- * The JSON in which SNS wraps a message for its subscribers.
+ * The JSON envelope in which SNS wraps a message for its subscribers.
  */
 #pragma once
 
 #include "proto/base/bytes.h"
 #include "proto/state.pb-c.h"
 
-/* What it says beside the message's own id, time and attributes. Members that are NULL are left
- * out. All is borrowed. */
+/* The envelope's members other than the message's own id, time and attributes. NULL fields are
+ * omitted. All are borrowed. */
 struct envelope {
     const char *type; /* "Notification", "SubscriptionConfirmation" */
     const char *token;
@@ -19,9 +19,9 @@ struct envelope {
     const char *unsubscribe_url;
 };
 
-/* out has to be empty. */
+/* `out` must be empty. */
 void envelope_print(const struct envelope *envelope, const State__TopicMessage *message,
                     struct buffer *out);
 
-/* The message's text for subscribers of this protocol. Gives. */
+/* Return the message's text for subscribers with this protocol. The caller frees the result. */
 char *envelope_text(const State__TopicMessage *message, const char *protocol);

@@ -11,12 +11,12 @@
 #include "server/api/sns/to_queue.h"
 #include "server/api/sqs/tables_write.h"
 
-/* Work is counted in the steps of a pattern's match, of about 25 ns. These numbers decide what
- * apply does: to change one needs a new level. */
+/* Work is counted in pattern matching steps of about 25 ns. These numbers determine what apply
+ * does, so changing one needs a new level. */
 enum {
     COMMAND_STEPS = 1 << 19,
     DELIVERY_STEPS = 1000,
-    COPIED_BYTES_A_STEP = 4,
+    COPIED_BYTES_PER_STEP = 4,
 };
 
 struct fan_out {
@@ -24,37 +24,39 @@ struct fan_out {
     struct filter_input input;
     size_t delivery_steps;
     size_t budget, spent;
-    bool must_advance; /* The next subscription is handled whatever it costs. */
+    bool must_advance; /* Handle the next subscription regardless of cost. */
     bool is_unfinished;
     char last[SUBSCRIPTION_ID_CHARS + 1]; /* The last subscription that was handled. */
 };
 
-static int offer(struct fan_out *fan_out, const State__Subscription *to)
+static int offer(struct fan_out *fan_out, const State__Subscription *subscription)
 {
     const State__TopicMessage *message = fan_out->input.message;
-    const char *filter = attributes_get(to->attributes, to->n_attributes, "FilterPolicy");
-    size_t most = fan_out->must_advance ? SIZE_MAX : fan_out->budget;
-    enum pattern_fit fit = PATTERN_FITS;
+    const char *filter =
+        attributes_get(subscription->attributes, subscription->n_attributes, "FilterPolicy");
+    size_t max_steps = fan_out->must_advance ? SIZE_MAX : fan_out->budget;
+    enum event_pattern_result result = EVENT_PATTERN_MATCH;
     int r = 0;
 
-    if (!protocol_is_queue(to->protocol) || (message->seq && to->confirmed_seq > message->seq))
+    if (!protocol_is_queue(subscription->protocol) ||
+        (message->seq && subscription->confirmed_seq > message->seq))
         return 0;
     if (filter)
-        fit = filter_match(filter, subscription_filters_body(to), &fan_out->input, most,
-                           &fan_out->spent);
-    if (fit == PATTERN_FITS)
+        result = filter_match(filter, subscription_filters_body(subscription), &fan_out->input,
+                              max_steps, &fan_out->spent);
+    if (result == EVENT_PATTERN_MATCH)
         fan_out->spent += fan_out->delivery_steps;
-    fan_out->is_unfinished = fan_out->spent > most;
+    fan_out->is_unfinished = fan_out->spent > max_steps;
     if (fan_out->is_unfinished)
         return 0;
-    if (fit == PATTERN_FITS)
-        r = deliver_to_queue(fan_out->a, to, message);
+    if (result == EVENT_PATTERN_MATCH)
+        r = deliver_to_queue(fan_out->a, subscription, message);
     fan_out->must_advance = false;
-    snprintf(fan_out->last, sizeof fan_out->last, "%s", to->id);
+    snprintf(fan_out->last, sizeof fan_out->last, "%s", subscription->id);
     return err_up(r);
 }
 
-/* Deliver as far as the budget goes, and store the message if that is not to the end. */
+/* Deliver until the budget is spent, and store the message if subscriptions remain. */
 static int run(struct apply *a, const State__TopicMessage *message, size_t budget)
 {
     State__TopicMessage rest = *message;
@@ -63,17 +65,17 @@ static int run(struct apply *a, const State__TopicMessage *message, size_t budge
         .a = a,
         .input.message = message,
         .delivery_steps =
-            DELIVERY_STEPS + state__topic_message__get_packed_size(message) / COPIED_BYTES_A_STEP,
+            DELIVERY_STEPS + state__topic_message__get_packed_size(message) / COPIED_BYTES_PER_STEP,
         .budget = budget,
         .must_advance = is_for_queues(message),
     };
     scope(scan_fini) struct scan scan = scan_subscriptions(a->txn, message->topic);
-    const State__Subscription *to;
+    const State__Subscription *subscription;
     int r;
 
     scan.key = key_texts(message->topic, message->resume_after);
-    while (!fan_out.is_unfinished && scan_next(&scan, &to))
-        scan.error = offer(&fan_out, to);
+    while (!fan_out.is_unfinished && scan_next(&scan, &subscription))
+        scan.error = offer(&fan_out, subscription);
     filter_input_fini(&fan_out.input);
     if (scan.error < 0 || !fan_out.is_unfinished)
         return err_up(scan.error);

@@ -1,16 +1,16 @@
 /*
- * Delivers a topic's message to the queues that are subscribed, within apply only.
+ * Delivers a topic's message to the subscribed queues. For use within apply only.
  *
- * One command does a bounded amount of matching and copying. If subscriptions are left then, the
- * message is stored with the place to resume at and gets a timer, and AdvanceQueues continues.
+ * One command does a bounded amount of matching and copying. If subscriptions remain, the message
+ * is stored with the position to resume at and gets a timer, and AdvanceQueues continues.
  */
 #pragma once
 
 #include "server/api/sqs/tables.h"
 #include "server/api/state/apply_internal.h"
 
-/* Begin with a new message, which gets one part in `share` of a command's work. 0: it must not be
- * stored, and gets all that it needs. Copies. */
+/* Start delivering a new message, using 1/`share` of a command's work budget. If `share` is 0 the
+ * message must not be stored, and its budget is unlimited. Copies `message`. */
 int fan_out_begin(struct apply *a, const State__TopicMessage *message, size_t share);
 
 /* Continue with the message of a TIMER_FAN_OUT that is due. */

@@ -4,21 +4,21 @@
 
 #include "proto/limits/sns.h"
 
-#define ACCURACY 0.000005 /* SNS compares five digits behind the point. */
+#define TOLERANCE 0.000005 /* SNS compares five decimal places. */
 
-enum { KEYS_MOST = 5 };
+enum { KEYS_MAX = 5 };
 
-static struct pattern_dialect dialect_of(bool of_body)
+static struct pattern_dialect dialect_of(bool on_body)
 {
-    return (struct pattern_dialect){of_body, KEYS_MOST, LIMIT_FILTER_POLICY_VALUES, ACCURACY};
+    return (struct pattern_dialect){on_body, KEYS_MAX, LIMIT_FILTER_POLICY_VALUES, TOLERANCE};
 }
 
-char *filter_problem(const char *policy, bool of_body)
+char *filter_problem(const char *policy, bool on_body)
 {
-    const struct pattern_dialect dialect = dialect_of(of_body);
+    const struct pattern_dialect dialect = dialect_of(on_body);
     scope(document_free) json_t *tree = json_loads(policy, JSON_REJECT_DUPLICATES, NULL);
 
-    return event_pattern_problem(&dialect, tree);
+    return event_pattern_error(&dialect, tree);
 }
 
 /* ---- the message as an object */
@@ -32,7 +32,7 @@ static bool has_type(const Sns__MessageAttributeValue *value, const char *type)
            (!value->data_type[len] || value->data_type[len] == '.');
 }
 
-/* NULL: it is binary, or not what its type says. */
+/* Return NULL if the value is binary or does not match its type. */
 static json_t *value_of(const Sns__MessageAttributeValue *value)
 {
     if (has_type(value, "String.Array") || has_type(value, "Number"))
@@ -53,7 +53,7 @@ static json_t *attributes_of(const State__TopicMessage *message)
     return object;
 }
 
-/* Null, which fits no policy, if it is no JSON. */
+/* Return JSON null, which matches no policy, if the body is not JSON. */
 static json_t *body_of(const State__TopicMessage *message)
 {
     json_t *body = json_loads(message->message, 0, NULL);
@@ -69,33 +69,34 @@ void filter_input_fini(struct filter_input *input)
 
 /* ---- matching */
 
-enum pattern_fit filter_match(const char *policy, bool of_body, struct filter_input *input,
-                              size_t most, size_t *steps)
+enum event_pattern_result filter_match(const char *policy, bool on_body, struct filter_input *input,
+                                       size_t max_steps, size_t *steps)
 {
-    const struct pattern_dialect dialect = dialect_of(of_body);
+    const struct pattern_dialect dialect = dialect_of(on_body);
     const State__TopicMessage *message = input->message;
-    json_t **object = of_body ? &input->body : &input->attributes;
+    json_t **object = on_body ? &input->body : &input->attributes;
     scope(document_free) json_t *tree = NULL;
 
     *steps += strlen(policy);
     if (!*object) {
         size_t body_len = strlen(message->message);
 
-        *steps += of_body ? body_len : state__topic_message__get_packed_size(message) - body_len;
+        *steps += on_body ? body_len : state__topic_message__get_packed_size(message) - body_len;
     }
-    if (*steps > most)
-        return PATTERN_TOO_COSTLY;
+    if (*steps > max_steps)
+        return EVENT_PATTERN_TOO_COSTLY;
     if (!*object)
-        *object = of_body ? body_of(message) : attributes_of(message);
+        *object = on_body ? body_of(message) : attributes_of(message);
     tree = json_loads(policy, 0, NULL);
-    return event_pattern_match_within(&dialect, tree, *object, most, steps);
+    return event_pattern_match_within(&dialect, tree, *object, max_steps, steps);
 }
 
-bool filter_wants(const char *policy, bool of_body, const State__TopicMessage *message)
+bool filter_accepts(const char *policy, bool on_body, const State__TopicMessage *message)
 {
     struct filter_input input = {.message = message};
-    enum pattern_fit fit = filter_match(policy, of_body, &input, SIZE_MAX, &(size_t){0});
+    enum event_pattern_result result =
+        filter_match(policy, on_body, &input, SIZE_MAX, &(size_t){0});
 
     filter_input_fini(&input);
-    return fit == PATTERN_FITS;
+    return result == EVENT_PATTERN_MATCH;
 }

@@ -1,11 +1,10 @@
 /*
- * Filter policies: which messages a subscription wants, as SNS's documentation has them.
+ * Filter policies, as in SNS's documentation: which messages a subscription receives.
  *
  *     {"event": ["order", {"prefix": "cart-"}], "price": [{"numeric": [">", 0, "<=", 150]}]}
  *
- * They are patterns (server/api/events/content/pattern.h). Names are those of a message's
- * attributes, or, if its scope is the body, of the members of a JSON object, and may then be
- * nested.
+ * They are patterns (server/api/events/content/pattern.h). Their keys name a message's attributes
+ * or, if the scope is the body, the members of a JSON object, which may be nested.
  */
 #pragma once
 
@@ -14,10 +13,10 @@
 #include "proto/state.pb-c.h"
 #include "server/api/events/content/pattern.h"
 
-/* Is it a policy that Cais can follow? NULL: yes. Gives why not. */
-char *filter_problem(const char *policy, bool of_body);
+/* Validate a policy. Return NULL, or an error message that the caller frees. */
+char *filter_problem(const char *policy, bool on_body);
 
-/* A message that is parsed once for all policies. Starts as zeros but for `message`. */
+/* A message that is parsed once for all policies. Initialize it to zero except for `message`. */
 struct filter_input {
     const State__TopicMessage *message;
     json_t *attributes, *body;
@@ -25,9 +24,9 @@ struct filter_input {
 
 void filter_input_fini(struct filter_input *input);
 
-/* As event_pattern_match_within(). Parsing counts as a step a byte. */
-enum pattern_fit filter_match(const char *policy, bool of_body, struct filter_input *input,
-                              size_t most, size_t *steps);
+/* Like event_pattern_match_within(). Parsing costs one step per byte. */
+enum event_pattern_result filter_match(const char *policy, bool on_body, struct filter_input *input,
+                                       size_t max_steps, size_t *steps);
 
-/* A policy that cannot be read wants nothing. */
-bool filter_wants(const char *policy, bool of_body, const State__TopicMessage *message);
+/* Return whether the message matches. A policy that cannot be parsed matches nothing. */
+bool filter_accepts(const char *policy, bool on_body, const State__TopicMessage *message);

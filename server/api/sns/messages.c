@@ -10,7 +10,7 @@
 #include "server/api/sns/fan_out.h"
 #include "server/api/sns/publish_write.h"
 
-/* ---- how many wait */
+/* ---- counting pending messages */
 
 static bool is_full(const State__Backlog *backlog, size_t count, size_t bytes, unsigned share)
 {
@@ -18,7 +18,7 @@ static bool is_full(const State__Backlog *backlog, size_t count, size_t bytes, u
            backlog->bytes + bytes > LIMIT_TOPIC_MESSAGES_BYTES / share;
 }
 
-int messages_room(struct apply *a, const char *topic, size_t count, size_t bytes)
+int messages_check_space(struct apply *a, const char *topic, size_t count, size_t bytes)
 {
     scope(backlog_record_free) State__Backlog *all = NULL, *own = NULL;
     int r = table_get_or_new(a->txn, &backlog_table, key_text(BACKLOG_OF_ALL), &all);
@@ -53,7 +53,7 @@ static int count(struct apply *a, const State__TopicMessage *record, bool is_new
     return r < 0 ? err_up(r) : err_up(count_one(a, record->topic, bytes, is_new));
 }
 
-static int note_dropped(struct apply *a, const char *topic)
+static int count_dropped(struct apply *a, const char *topic)
 {
     scope(backlog_record_free) State__Backlog *all = NULL;
     int r = table_get_or_new(a->txn, &backlog_table, key_text(BACKLOG_OF_ALL), &all);
@@ -65,7 +65,7 @@ static int note_dropped(struct apply *a, const char *topic)
     return err_up(table_put_at(a->txn, &backlog_table, key_text(BACKLOG_OF_ALL), all));
 }
 
-/* ---- to add and remove one */
+/* ---- adding and removing messages */
 
 int messages_put(struct apply *a, State__TopicMessage *record)
 {
@@ -83,15 +83,15 @@ int messages_remove(struct apply *a, const State__TopicMessage *record)
     return r < 0 ? err_up(r) : err_up(count(a, record, false));
 }
 
-/* The record has all but its number and time. */
+/* Add a record whose fields are all set except its seq and time. */
 static int add(struct apply *a, State__TopicMessage *record)
 {
     int r;
 
     record->created_ms = a->now_ms;
-    r = messages_room(a, record->topic, 1, state__topic_message__get_packed_size(record));
+    r = messages_check_space(a, record->topic, 1, state__topic_message__get_packed_size(record));
     if (r > 0) {
-        r = note_dropped(a, record->topic);
+        r = count_dropped(a, record->topic);
         return r < 0 ? err_up(r) : PUBLISH_FULL;
     }
     return r < 0 ? err_up(r) : err_up(messages_put(a, record));
@@ -107,7 +107,8 @@ int messages_end(struct apply *a, uint64_t seq)
     return err_up(messages_remove(a, record));
 }
 
-int messages_ask(struct apply *a, const State__Subscription *subscription, const char *id)
+int messages_request_confirmation(struct apply *a, const State__Subscription *subscription,
+                                  const char *id)
 {
     State__TopicMessage record = STATE__TOPIC_MESSAGE__INIT;
 
@@ -117,8 +118,8 @@ int messages_ask(struct apply *a, const State__Subscription *subscription, const
     return out_up(add(a, &record));
 }
 
-/* Is there a subscription to which the leader delivers? */
-static int find_awaiting(struct apply *a, const char *topic, bool *out)
+/* Set *out if the topic has a subscription that the leader delivers to. */
+static int has_leader_subscribers(struct apply *a, const char *topic, bool *out)
 {
     scope(scan_fini) struct scan scan = scan_subscriptions(a->txn, topic);
     const State__Subscription *record;
@@ -128,25 +129,26 @@ static int find_awaiting(struct apply *a, const char *topic, bool *out)
     return err_up(scan.error);
 }
 
-/* From level 3 on a message that has found room may be stored twice: for the queues that one
- * command does not reach, and for the leader. Without room, queues still get it, at once. */
+/* From level 3 on, a message that fits may be stored twice: for the queues that one command does
+ * not reach, and for the leader. If it does not fit, queues still get it, immediately. */
 static int distribute(struct apply *a, State__TopicMessage *record, size_t reserved)
 {
-    bool is_awaited = false, has_room;
+    bool needs_leader = false, has_space;
     uint32_t level;
     int r = apply_level(a, &level);
 
     if (r == 0 && reserved == 0)
-        r = messages_room(a, record->topic, 1, state__topic_message__get_packed_size(record));
+        r = messages_check_space(a, record->topic, 1,
+                                 state__topic_message__get_packed_size(record));
     if (r < 0)
         return err_up(r);
-    has_room = r == 0 && level >= 3;
-    r = fan_out_begin(a, record, has_room ? MAX(reserved, 1) : 0);
+    has_space = r == 0 && level >= 3;
+    r = fan_out_begin(a, record, has_space ? MAX(reserved, 1) : 0);
     if (r == 0)
-        r = find_awaiting(a, record->topic, &is_awaited);
-    if (r < 0 || !is_awaited)
+        r = has_leader_subscribers(a, record->topic, &needs_leader);
+    if (r < 0 || !needs_leader)
         return err_up(r);
-    return has_room ? err_up(messages_put(a, record)) : out_up(add(a, record));
+    return has_space ? err_up(messages_put(a, record)) : out_up(add(a, record));
 }
 
 int sns_publish(struct apply *a, const struct publication *publication)

@@ -1,5 +1,5 @@
 /*
- * The messages that wait for their delivery, and how many these are; within apply only.
+ * The messages waiting for delivery, and their counts. For use within apply only.
  */
 #pragma once
 
@@ -7,15 +7,17 @@
 #include "server/api/sns/tables.h"
 #include "server/api/state/apply_internal.h"
 
-/* Ask a new subscription's endpoint for its confirmation. Outcomes: enum publish_outcome. */
-int messages_ask(struct apply *a, const State__Subscription *subscription, const char *id);
+/* Queue a confirmation request to a new subscription's endpoint. Return an enum publish_outcome. */
+int messages_request_confirmation(struct apply *a, const State__Subscription *subscription,
+                                  const char *id);
 
-/* Would a message of this many bytes be taken? PUBLISH_FULL: no. */
-int messages_room(struct apply *a, const char *topic, size_t count, size_t bytes);
+/* Return PUBLISH_FULL if `count` messages with a total of `bytes` would not fit, or else 0. */
+int messages_check_space(struct apply *a, const char *topic, size_t count, size_t bytes);
 
-/* Store and count a message, whether there is room or not. It gets a seq if it has none. */
+/* Store and count a message, whether or not it fits. It gets a seq if it has none. */
 int messages_put(struct apply *a, State__TopicMessage *record);
 int messages_remove(struct apply *a, const State__TopicMessage *record);
 
-/* Nobody waits for it any more. One that is not there, or is for queues, is passed over. */
+/* Remove a message whose deliveries are finished. Ignore one that does not exist or is for
+ * queues. */
 int messages_end(struct apply *a, uint64_t seq);

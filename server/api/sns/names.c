@@ -26,9 +26,9 @@ char *subscription_arn(const State__Settings *settings, const State__Subscriptio
                       record->id);
 }
 
-bool topic_reference_read(const char *arn, struct topic_reference *out)
+bool topic_reference_parse(const char *arn, struct topic_reference *out)
 {
-    const char *name = arn ? arn_behind(arn, "sns") : NULL, *id;
+    const char *name = arn ? arn_resource_part(arn, "sns") : NULL, *id;
     size_t len;
 
     if (!name)

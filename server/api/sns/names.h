@@ -1,6 +1,6 @@
 /*
- * Names and ARNs of topics and subscriptions: arn:aws:sns:REGION:ACCOUNT:TOPIC, for a subscription
- * with :UUID behind it.
+ * Names and ARNs of topics and subscriptions: arn:aws:sns:REGION:ACCOUNT:TOPIC, followed by :UUID
+ * for a subscription.
  */
 #pragma once
 
@@ -10,18 +10,18 @@
 
 enum { TOPIC_NAME_CHARS = 256, SUBSCRIPTION_ID_CHARS = 36 };
 
-/* Letters, digits, - and _. */
+/* A name has letters, digits, - and _. */
 bool topic_name_is_valid(const char *name);
 
-/* Gives. */
+/* The caller frees each result. */
 char *topic_arn(const State__Settings *settings, const char *name);
 char *subscription_arn(const State__Settings *settings, const State__Subscription *record);
 
-/* What an ARN names. Region and account are not looked at. */
+/* A parsed ARN. The region and account are ignored. */
 struct topic_reference {
     char topic[TOPIC_NAME_CHARS + 1];
-    char subscription[SUBSCRIPTION_ID_CHARS + 1]; /* "": the topic itself is meant. */
+    char subscription[SUBSCRIPTION_ID_CHARS + 1]; /* "" if the ARN names the topic itself. */
 };
 
-/* False: the text, which may be NULL, is no such ARN. */
-bool topic_reference_read(const char *arn, struct topic_reference *out);
+/* Return false if `arn` is NULL or is not such an ARN. */
+bool topic_reference_parse(const char *arn, struct topic_reference *out);

@@ -5,9 +5,9 @@
 #define OPERATION(Name, name)                                                                      \
     .api = &notification_api, "sns." #Name, &sns__##name##_request__descriptor,                    \
     &sns__##name##_response__descriptor
-#define READ(Name, name) .way = OPERATION_READS, OPERATION(Name, name)
+#define READ(Name, name) .kind = OPERATION_READS, OPERATION(Name, name)
 #define CHANGE(Name, name)                                                                         \
-    .way = OPERATION_CHANGES, .render = render_managed, .build = build_change_topic,               \
+    .kind = OPERATION_CHANGES, .render = render_managed, .build = build_change_topic,              \
     OPERATION(Name, name)
 
 static const struct operation operations[] = {

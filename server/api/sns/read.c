@@ -1,4 +1,4 @@
-/* Answers the reading operations of the Simple Notification Service. Apply answers the others. */
+/* Renders the Simple Notification Service's read operations. Apply builds the other responses. */
 #include <string.h>
 
 #include "proto/limits/api.h"
@@ -10,7 +10,8 @@
 #include "server/api/sns/tables.h"
 #include "server/api/text.h"
 
-/* Of a topic that has none: the account's own users may do what their policies say. */
+/* The policy of a topic that has none: the account's users may do whatever their own policies
+ * allow. */
 #define DEFAULT_POLICY                                                                             \
     "{\"Version\":\"2008-10-17\",\"Id\":\"__default_policy_ID\",\"Statement\":[{\"Sid\":"          \
     "\"__default_statement_ID\",\"Effect\":\"Allow\",\"Principal\":{\"AWS\":\"*\"},\"Action\":["   \
@@ -21,11 +22,11 @@
 
 /* ---- GetTopicAttributes */
 
-static char *deliveries_text(const struct delivery_policy *policy, bool of_topic)
+static char *delivery_policy_text(const struct delivery_policy *policy, bool for_topic)
 {
     scope(buffer_fini) struct buffer text = {0};
 
-    delivery_policy_print(policy, of_topic, &text);
+    delivery_policy_print(policy, for_topic, &text);
     return mem_string(buffer_text(&text));
 }
 
@@ -61,7 +62,7 @@ int render_get_topic_attributes(struct render *render)
     ADD(response, attributes, render_entry("SubscriptionsPending", mem_format("%u", pending)));
     ADD(response, attributes, render_entry("SubscriptionsDeleted", mem_string("0")));
     ADD(response, attributes,
-        render_entry("EffectiveDeliveryPolicy", deliveries_text(&deliveries, true)));
+        render_entry("EffectiveDeliveryPolicy", delivery_policy_text(&deliveries, true)));
     return err_up(scan.error);
 }
 
@@ -72,7 +73,7 @@ static void add_flag(Sns__GetSubscriptionAttributesResponse *response, const cha
     ADD(response, attributes, render_entry(name, mem_string(value ? "true" : "false")));
 }
 
-static bool has(const State__Subscription *record, const char *name)
+static bool has_attribute(const State__Subscription *record, const char *name)
 {
     return attributes_get(record->attributes, record->n_attributes, name) != NULL;
 }
@@ -92,13 +93,14 @@ int render_get_subscription_attributes(struct render *render)
         return render_up(r);
     deliveries = subscription_delivery_policy(topic, record);
     for (size_t i = 0; i < record->n_attributes; i++)
-        if (has(record, "FilterPolicy") || /* Without one, SNS does not tell its scope. */
+        if (has_attribute(record,
+                          "FilterPolicy") || /* SNS omits the scope if there is no policy. */
             strcmp(record->attributes[i]->key, "FilterPolicyScope") != 0)
             ADD(response, attributes,
                 render_entry(record->attributes[i]->key, mem_string(record->attributes[i]->value)));
-    if (!has(record, "RawMessageDelivery"))
+    if (!has_attribute(record, "RawMessageDelivery"))
         add_flag(response, "RawMessageDelivery", false);
-    if (has(record, "FilterPolicy") && !has(record, "FilterPolicyScope"))
+    if (has_attribute(record, "FilterPolicy") && !has_attribute(record, "FilterPolicyScope"))
         ADD(response, attributes,
             render_entry("FilterPolicyScope", mem_string("MessageAttributes")));
     ADD(response, attributes,
@@ -111,7 +113,7 @@ int render_get_subscription_attributes(struct render *render)
     add_flag(response, "ConfirmationWasAuthenticated", record->authenticated);
     if (protocol_is_http(record->protocol))
         ADD(response, attributes,
-            render_entry("EffectiveDeliveryPolicy", deliveries_text(&deliveries, false)));
+            render_entry("EffectiveDeliveryPolicy", delivery_policy_text(&deliveries, false)));
     return 0;
 }
 
@@ -139,7 +141,7 @@ int render_list_topics(struct render *render)
     return page_end(&page, &response->next_token);
 }
 
-/* One that is not confirmed has no ARN in lists. */
+/* An unconfirmed subscription has no ARN in lists. */
 static Sns__Subscription *subscription_item(const struct render *render,
                                             const State__Subscription *record)
 {

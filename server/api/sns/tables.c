@@ -15,7 +15,7 @@ static int find_topic(struct txn *txn, const char *arn, void *out)
 {
     struct topic_reference ref;
 
-    return topic_reference_read(arn, &ref) && !*ref.subscription
+    return topic_reference_parse(arn, &ref) && !*ref.subscription
                ? table_get(txn, &topic_table, key_text(ref.topic), out)
                : TABLE_ABSENT;
 }
@@ -24,7 +24,7 @@ static int find_subscription(struct txn *txn, const char *arn, void *out)
 {
     struct topic_reference ref;
 
-    return topic_reference_read(arn, &ref)
+    return topic_reference_parse(arn, &ref)
                ? table_get(txn, &subscription_table, key_texts(ref.topic, ref.subscription), out)
                : TABLE_ABSENT;
 }

@@ -6,7 +6,7 @@
 #include "server/api/sqs/bounds.h"
 #include "server/api/sqs/send_write.h"
 
-/* A topic's attributes as a queue's. They borrow their texts. */
+/* A topic message's attributes, converted to a queue message's. The strings are borrowed. */
 struct raw_attributes {
     Sqs__MessageAttribute entries[QUEUE_MESSAGE_ATTRIBUTES], *list[QUEUE_MESSAGE_ATTRIBUTES];
     Sqs__MessageAttributeValue values[QUEUE_MESSAGE_ATTRIBUTES];
@@ -36,10 +36,10 @@ static int send_to(struct apply *a, const char *queue_arn, const char *topic,
                    const struct queue_sending *sending)
 {
     const struct queue_sender sender = {.service = "sns.amazonaws.com", .source_arn = topic};
-    const char *why;
-    int r = sqs_send(a, queue_arn, &sender, sending, &why);
+    const char *error;
+    int r = sqs_send(a, queue_arn, &sender, sending, &error);
 
-    return err_up(r > 0 ? sqs_note_undelivered(a, queue_arn, topic, why) : r);
+    return err_up(r > 0 ? sqs_note_undelivered(a, queue_arn, topic, error) : r);
 }
 
 static int send_raw(struct apply *a, const char *queue_arn, const char *topic,
@@ -58,8 +58,8 @@ static int send_raw(struct apply *a, const char *queue_arn, const char *topic,
                                                   .attribute_count = message->n_attributes}));
 }
 
-/* Its signature and links are empty, since managers would each make others. Typed consumers require
- * the members. */
+/* The signature and URLs are empty, because each manager would compute different ones. Typed
+ * consumers require the members to be present. */
 static int send_wrapped(struct apply *a, const char *queue_arn, const char *topic,
                         const State__TopicMessage *message, const char *text)
 {
@@ -81,7 +81,7 @@ static int send_wrapped(struct apply *a, const char *queue_arn, const char *topi
         send_to(a, queue_arn, topic, &(struct queue_sending){.body = buffer_text(&body)}));
 }
 
-int deliver_to_queue(struct apply *a, const State__Subscription *to,
+int deliver_to_queue(struct apply *a, const State__Subscription *subscription,
                      const State__TopicMessage *message)
 {
     scope(text_free) char *topic = NULL, *text = NULL;
@@ -90,8 +90,9 @@ int deliver_to_queue(struct apply *a, const State__Subscription *to,
 
     if (r < 0)
         return err_up(r);
-    topic = topic_arn(settings, to->topic);
-    text = envelope_text(message, to->protocol);
-    return err_up(subscription_is_raw(to) ? send_raw(a, to->endpoint, topic, message, text)
-                                          : send_wrapped(a, to->endpoint, topic, message, text));
+    topic = topic_arn(settings, subscription->topic);
+    text = envelope_text(message, subscription->protocol);
+    return err_up(subscription_is_raw(subscription)
+                      ? send_raw(a, subscription->endpoint, topic, message, text)
+                      : send_wrapped(a, subscription->endpoint, topic, message, text));
 }

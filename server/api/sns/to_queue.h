@@ -1,10 +1,10 @@
 /*
- * Puts a topic's message into one queue, within apply only.
+ * Puts a topic's message into one queue. For use within apply only.
  */
 #pragma once
 
 #include "server/api/state/apply_internal.h"
 
-/* What the queue does not take is counted and given up. */
-int deliver_to_queue(struct apply *a, const State__Subscription *to,
+/* A message that the queue rejects is counted and dropped. */
+int deliver_to_queue(struct apply *a, const State__Subscription *subscription,
                      const State__TopicMessage *message);

@@ -1,4 +1,4 @@
-/* Requests of the Simple Notification Service (sns.proto). */
+/* Validates Simple Notification Service requests (sns.proto). */
 #include <jansson.h>
 #include <string.h>
 
@@ -19,16 +19,16 @@ static void check_topic_arn(struct check *check, const char *arn)
 {
     struct topic_reference reference;
 
-    if (!topic_reference_read(arn, &reference) || *reference.subscription)
+    if (!topic_reference_parse(arn, &reference) || *reference.subscription)
         check_invalid(check, "TopicArn");
 }
 
 static void check_topic_attribute(struct check *check, const char *name, const char *value)
 {
-    scope(text_free) char *why = topic_attribute_problem(name ? name : "", value ? value : "");
+    scope(text_free) char *error = topic_attribute_problem(name ? name : "", value ? value : "");
 
-    if (why)
-        check_invalid(check, "Attributes Reason: " QUOTED ": %s", name ? name : "", why);
+    if (error)
+        check_invalid(check, "Attributes Reason: " QUOTED ": %s", name ? name : "", error);
 }
 
 static void check_topic_entry(struct check *check, const void *message)
@@ -59,15 +59,14 @@ static void check_set_topic_attribute(struct check *check, const void *message)
 
 static void check_protocol(struct check *check, const char *protocol)
 {
-    static const char *const others[] = {"lambda", "sms", "application", "firehose"};
+    static const char *const unsupported[] = {"lambda", "sms", "application", "firehose"};
 
-    for (size_t i = 0; protocol && i < sizeof others / sizeof *others; i++)
-        if (strcmp(protocol, others[i]) == 0)
-            check_invalid(
-                check,
-                "Protocol Reason: Cais does not deliver to %s. It does to sqs, http, https, "
-                "email and email-json.",
-                protocol);
+    for (size_t i = 0; protocol && i < sizeof unsupported / sizeof *unsupported; i++)
+        if (strcmp(protocol, unsupported[i]) == 0)
+            check_invalid(check,
+                          "Protocol Reason: Cais does not deliver to %s. It supports sqs, http, "
+                          "https, email and email-json.",
+                          protocol);
     if (!protocol || (!protocol_is_http(protocol) && !protocol_is_email(protocol) &&
                       !protocol_is_queue(protocol)))
         check_invalid(check, "Amazon SNS does not support this protocol string: " QUOTED,
@@ -77,26 +76,26 @@ static void check_protocol(struct check *check, const char *protocol)
 static void check_subscription(struct check *check, const void *message)
 {
     const Sns__SubscribeRequest *request = message;
-    scope(text_free) char *why = endpoint_problem(request->protocol, request->endpoint);
+    scope(text_free) char *error = endpoint_problem(request->protocol, request->endpoint);
 
-    if (!why)
-        why = subscription_attributes_problem(request->protocol, request->attributes,
-                                              request->n_attributes);
-    if (why)
-        check_invalid(check, "%s", why);
+    if (!error)
+        error = subscription_attributes_problem(request->protocol, request->attributes,
+                                                request->n_attributes);
+    if (error)
+        check_invalid(check, "%s", error);
 }
 
 static void check_subscription_arn(struct check *check, const char *arn)
 {
     struct topic_reference reference;
 
-    if (!topic_reference_read(arn, &reference) || !*reference.subscription)
+    if (!topic_reference_parse(arn, &reference) || !*reference.subscription)
         check_invalid(check, "SubscriptionId");
 }
 
 /* ---- messages */
 
-/* It is a header of mails. */
+/* The subject becomes an email header. */
 static void check_subject(struct check *check, const char *subject)
 {
     if (!subject || !*subject)
@@ -105,7 +104,7 @@ static void check_subject(struct check *check, const char *subject)
         check_invalid(check, "Subject");
     for (const char *at = subject; *at; at++)
         if (*at < ' ' || *at > '~')
-            check_invalid(check, "Subject: it has one line of ASCII");
+            check_invalid(check, "Subject: it must be one line of ASCII");
 }
 
 static void check_structure(struct check *check, const char *structure, const char *message)
@@ -115,7 +114,7 @@ static void check_structure(struct check *check, const char *structure, const ch
     if (!structure || !*structure)
         return;
     if (strcmp(structure, "json") != 0)
-        check_invalid(check, "Message Structure - it is json, or left out");
+        check_invalid(check, "Message Structure - it must be json, or omitted");
     texts = json_loads(message ? message : "", JSON_REJECT_DUPLICATES, NULL);
     if (!json_is_string(json_object_get(texts, "default")))
         check_invalid(check, "Message Structure - No default entry in JSON message body");
@@ -132,10 +131,10 @@ static bool has_type(const char *type, const char *known)
 static bool is_number(const char *text)
 {
     json_t *number = json_loads(text, JSON_DECODE_ANY, NULL);
-    bool is_one = json_is_number(number);
+    bool is_valid = json_is_number(number);
 
     json_decref(number);
-    return is_one;
+    return is_valid;
 }
 
 static size_t check_attribute(struct check *check, const Sns__MessageAttribute *attribute)
@@ -147,7 +146,7 @@ static size_t check_attribute(struct check *check, const Sns__MessageAttribute *
     size_t binary = value && value->has_binary_value ? value->binary_value.len : 0;
 
     if (!*name || strlen(name) > ATTRIBUTE_NAME_CHARS)
-        check_invalid(check, "MessageAttributes: a name has 1 to %d characters",
+        check_invalid(check, "MessageAttributes: a name must have 1 to %d characters",
                       ATTRIBUTE_NAME_CHARS);
     if (!has_type(type, "String") && !has_type(type, "Number") && !has_type(type, "Binary"))
         check_invalid(check,
@@ -171,7 +170,7 @@ struct content {
     size_t attribute_count;
 };
 
-/* Returns how many bytes count. */
+/* Return the number of bytes that count towards the size limit. */
 static size_t check_content(struct check *check, const struct content *content)
 {
     size_t bytes = content->message ? strlen(content->message) : 0;
@@ -199,7 +198,7 @@ static void check_publish(struct check *check, const void *message)
     check_content(check, &content);
 }
 
-/* Refuse a batch by an error of this name. */
+/* Refuse a batch with the error `name`. */
 static void refuse_batch(struct check *check, const char *name, const char *text)
 {
     if (check->problem)
@@ -217,7 +216,7 @@ static void check_batch_id(struct check *check, const Sns__PublishBatchRequest *
         strspn(id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != len)
         refuse_batch(check, "InvalidBatchEntryId",
                      "The Id of a batch entry in the batch request contains an impermissible "
-                     "character: it has 1 to 80 letters, digits, hyphens and underscores.");
+                     "character: it must have 1 to 80 letters, digits, hyphens and underscores.");
     for (size_t i = 0; i < at && !check->problem; i++)
         if (strcmp(request->publish_batch_request_entries[i]->id, id) == 0)
             refuse_batch(check, "BatchEntryIdsNotDistinct",

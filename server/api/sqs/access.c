@@ -1,11 +1,11 @@
-/* What SQS's operations need of policies: the queue that a request names, whose own policy has a
- * say too. */
+/* Authorization for SQS operations. The resource is the queue that a request names, and that
+ * queue's own policy is evaluated too. */
 #include <string.h>
 
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/tables.h"
 
-/* queue: its record, or NULL if there is none. */
+/* `queue` is NULL if the queue does not exist. */
 static void need_action(struct access *access, const char *action, const char *name,
                         const State__Queue *queue)
 {
@@ -17,7 +17,7 @@ static void need_action(struct access *access, const char *action, const char *n
         need->resource_policy = access_text(access, "%s", queue->policy);
 }
 
-/* actions: up to a NULL. */
+/* `actions` is NULL-terminated. */
 static int need_actions(struct access *access, const char *name, const char *const *actions)
 {
     scope(queue_record_free) State__Queue *queue = NULL;
@@ -33,7 +33,7 @@ int access_queue_action(struct access *access, const char *action, const char *n
     return err_up(need_actions(access, name, (const char *const[]){action, NULL}));
 }
 
-/* A batch needs what one of its entries would. */
+/* A batch operation requires the same action as the single-entry operation. */
 static const char *own_action(struct access *access)
 {
     const char *action = access_own_action(access), *batch = strstr(action, "Batch");
@@ -52,9 +52,9 @@ int access_queue(struct access *access)
     return err_up(access_queue_action(access, own_action(access), name ? name : ""));
 }
 
-/* ---- move tasks: their caller has to be allowed what they do */
+/* ---- move tasks: the caller must be allowed to do everything the task does */
 
-static int need_to_take(struct access *access, const char *name)
+static int need_source_actions(struct access *access, const char *name)
 {
     return err_up(
         need_actions(access, name,
@@ -64,16 +64,16 @@ static int need_to_take(struct access *access, const char *name)
 
 struct source_walk {
     struct access *access;
-    const char *dead_letters;
+    const char *dead_letter_queue;
 };
 
 static int need_if_source(void *context, const State__Queue *queue)
 {
     const struct source_walk *walk = context;
 
-    if (queue_dead_letters_to(queue, walk->dead_letters))
+    if (queue_dead_letters_to(queue, walk->dead_letter_queue))
         need_action(walk->access, "sqs:SendMessage", queue->name, queue);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int access_start_move_task(struct access *access)
@@ -82,7 +82,7 @@ int access_start_move_task(struct access *access)
     int r;
 
     queue_name_of_arn(access_member(access, "source_arn"), &source);
-    r = need_to_take(access, source.text);
+    r = need_source_actions(access, source.text);
     if (r < 0)
         return err_up(r);
     if (queue_name_of_arn(access_member(access, "destination_arn"), &destination))
@@ -97,6 +97,6 @@ int access_cancel_move_task(struct access *access)
     uint64_t number;
 
     return err_up(move_task_read(access_member(access, "task_handle"), &source, &number)
-                      ? need_to_take(access, source.text)
+                      ? need_source_actions(access, source.text)
                       : access_any(access));
 }

@@ -1,6 +1,6 @@
-/* AdvanceQueues: does what the timers ask for that are due by the command's time. A command has so
- * many steps, and what is left waits for the next: a million messages that expire or are purged do
- * not hold up a turn. */
+/* AdvanceQueues: fires the timers that are due at the command's timestamp. Each command has a
+ * budget of steps and leaves the rest to the next, so that expiring or purging a million messages
+ * does not stall a turn. */
 #include <errno.h>
 
 #include "server/api/sns/fan_out.h"
@@ -9,11 +9,12 @@
 #include "server/api/state/deletions.h"
 
 enum {
-    STEPS_MOST = 10000,
-    EXPIRE_TOGETHER_MS = 1000, /* Messages that expire within it are removed by one command. */
+    STEPS_MAX = 10000,
+    /* Messages that expire within this window are removed by one command. */
+    EXPIRE_BATCH_MS = 1000,
 };
 
-static int show(struct store *store, uint64_t message_seq)
+static int make_visible(struct store *store, uint64_t message_seq)
 {
     scope(queue_message_record_free) State__QueueMessage *message = NULL;
     int r = table_queue_message(store->a->txn, store->seq, message_seq, &message);
@@ -23,7 +24,8 @@ static int show(struct store *store, uint64_t message_seq)
     return err_up(store_change(store, message, STATE__QUEUE_MESSAGE__STATE__VISIBLE, 0));
 }
 
-/* Remove the messages whose retention is over; of a queue that is gone, all. */
+/* Remove the messages whose retention period has passed, or all messages if the queue was
+ * deleted. */
 static int expire(struct store *store, size_t *steps)
 {
     uint64_t now_ms = store->a->now_ms;
@@ -37,12 +39,12 @@ static int expire(struct store *store, size_t *steps)
             return r < 0 ? err_up(r) : 0;
         expiry_ms =
             store->queue ? first->enqueued_ms + store->queue->retention_s * UINT64_C(1000) : 0;
-        if (expiry_ms > now_ms + EXPIRE_TOGETHER_MS)
-            return err_up(store_plan_upkeep(store, expiry_ms));
+        if (expiry_ms > now_ms + EXPIRE_BATCH_MS)
+            return err_up(store_schedule_upkeep(store, expiry_ms));
         if (expiry_ms > now_ms)
-            return err_up(store_plan_upkeep(store, now_ms + EXPIRE_TOGETHER_MS));
+            return err_up(store_schedule_upkeep(store, now_ms + EXPIRE_BATCH_MS));
         if (*steps == 0)
-            return err_up(store_plan_upkeep(store, now_ms));
+            return err_up(store_schedule_upkeep(store, now_ms));
         store->count->expired++;
         r = store_remove(store, first);
         if (r < 0)
@@ -50,9 +52,9 @@ static int expire(struct store *store, size_t *steps)
     }
 }
 
-static int keep_up(struct store *store, size_t *steps)
+static int run_upkeep(struct store *store, size_t *steps)
 {
-    int r = store_end_upkeep(store);
+    int r = store_clear_upkeep(store);
 
     if (r == 0)
         r = expire(store, steps);
@@ -69,21 +71,21 @@ static int fire(struct apply *a, const struct queue_timer *timer, size_t *steps)
     if (timer->kind == TIMER_TOKEN)
         return err_up(table_del_queue_token(a->txn, &timer->token));
     if (timer->kind == TIMER_FAN_OUT || timer->kind == TIMER_DELETION) {
-        *steps = 0; /* Each takes a command's whole share of time. */
+        *steps = 0; /* Either of these uses up the command's whole budget. */
         return err_up(timer->kind == TIMER_FAN_OUT ? fan_out_resume(a, timer)
                                                    : deletion_resume(a, timer));
     }
     r = store_by_seq(a, timer->queue_seq, &store);
     if (r == 0)
-        r = timer->kind == TIMER_MESSAGE ? show(&store, timer->message_seq)
-                                         : keep_up(&store, steps);
+        r = timer->kind == TIMER_MESSAGE ? make_visible(&store, timer->message_seq)
+                                         : run_upkeep(&store, steps);
     return r < 0 ? err_up(r) : err_up(store_write(&store));
 }
 
 int apply_advance_queues(struct apply *a, const void *message)
 {
     const Command__AdvanceQueues *body = message;
-    size_t steps = body->steps < STEPS_MOST ? body->steps : STEPS_MOST;
+    size_t steps = body->steps < STEPS_MAX ? body->steps : STEPS_MAX;
     struct queue_timer timer;
     int r = 0;
 

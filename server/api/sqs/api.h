@@ -1,5 +1,5 @@
 /*
- * The operations and commands of the Simple Queue Service. operations.c has a row for each.
+ * Operations and commands of the Simple Queue Service (SQS). operations.c has a table row for each.
  */
 #pragma once
 
@@ -7,10 +7,10 @@
 
 extern const struct api_definition queue_api;
 
-/* Is a request well formed? (validate_check.h) What depends on the queue, and what fails only one
- * entry of a batch, is looked at by apply. */
+/* Check that a request is well formed (validate_check.h). Checks that depend on the queue, or that
+ * fail only one entry of a batch, are left to apply. */
 validate_operation validate_create_queue;
-validate_operation validate_queue; /* Those that name a queue, and say no more. */
+validate_operation validate_queue; /* For requests that contain only a queue URL. */
 validate_operation validate_get_queue_url;
 validate_operation validate_list_queues;
 validate_operation validate_get_queue_attributes;
@@ -31,12 +31,12 @@ validate_operation validate_start_move_task;
 validate_operation validate_cancel_move_task;
 validate_operation validate_list_move_tasks;
 
-/* What the manager that gets a request puts into it. A form that is posted to a queue's URL need
- * not name the queue again: this takes it from the path. */
+/* Fill in the fields that the receiving manager adds to a request. A form posted to a queue's URL
+ * may omit the queue, so queue_request_locate() takes it from the path. */
 void queue_request_locate(ProtobufCMessage *request, const char *uri);
-void queue_request_name_sender(ProtobufCMessage *request, const struct caller *caller);
+void queue_request_set_sender(ProtobufCMessage *request, const struct caller *caller);
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers: fill in the response from the tables (render.h). */
 int render_create_queue(struct render *render);
 int render_get_queue_url(struct render *render);
 int render_list_queues(struct render *render);
@@ -51,13 +51,13 @@ void complete_send_message(const void *request, void *response);
 void complete_send_message_batch(const void *request, void *response);
 void complete_receive_message(const void *request, void *response);
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_change_queue, apply_advance_queues;
 
-/* What operations need of policies (access.h). */
-access_asker access_queue, access_start_move_task, access_cancel_move_task;
-/* An action on the queue of this name, under its tags and policy. */
+/* Declare the permissions that operations require (access.h). */
+access_collector access_queue, access_start_move_task, access_cancel_move_task;
+/* Require an action on the named queue, taking its tags and policy into account. */
 int access_queue_action(struct access *access, const char *action, const char *name);
 
-/* Checks messages against their bodies, indexes, timers and counts (state/tables_check.h). */
+/* Check messages against their bodies, indexes, timers and counts (state/tables_check.h). */
 int check_queues(struct tables_check *check);

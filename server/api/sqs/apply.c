@@ -1,4 +1,4 @@
-/* ChangeQueue: applies the changes of queues themselves, and hands on those of their messages. */
+/* ChangeQueue: applies changes to queues, and dispatches changes to their messages. */
 #include "server/api/sqs/apply.h"
 
 #include <string.h>
@@ -41,7 +41,7 @@ static int check_dead_letter_queue(struct apply *a, const State__Queue *queue)
     scope(queue_record_free) State__Queue *target = NULL;
     int r = table_queue_by_arn(a->txn, queue->dead_letter_arn, &target);
 
-    if (r < 0 || (target && queue_takes_dead_letters(target, queue->name)))
+    if (r < 0 || (target && queue_accepts_dead_letters(target, queue->name)))
         return err_up(r);
     return queue_refuse(
         a, queue_problem(SQS_INVALID_VALUE, "Value for parameter RedrivePolicy is invalid: %s.",
@@ -49,7 +49,7 @@ static int check_dead_letter_queue(struct apply *a, const State__Queue *queue)
                                 : "the dead letter target does not exist"));
 }
 
-/* Changes only the record. */
+/* Changes only the in-memory record. */
 static int set_attributes(struct apply *a, State__Queue *queue, Ecs__MapEntry *const *entries,
                           size_t count)
 {
@@ -63,7 +63,7 @@ static int set_attributes(struct apply *a, State__Queue *queue, Ecs__MapEntry *c
     return out_up(check_dead_letter_queue(a, queue));
 }
 
-/* Changes only the record. */
+/* Changes only the in-memory record. */
 static int set_tags(struct apply *a, State__Queue *queue, Ecs__MapEntry *const *entries,
                     size_t count)
 {
@@ -89,8 +89,8 @@ static int apply_set_attributes(struct apply *a, const void *message)
         r = set_attributes(a, store.queue, request->attributes, request->n_attributes);
     if (r == 0)
         r = apply_modified_queue(&store);
-    if (r == 0 && store.count->bytes > 0) /* Its retention may be shorter now. */
-        r = store_plan_upkeep(&store, a->now_ms);
+    if (r == 0 && store.count->bytes > 0) /* The retention period may be shorter now. */
+        r = store_schedule_upkeep(&store, a->now_ms);
     return r == 0 ? err_up(store_write(&store)) : out_up(r);
 }
 
@@ -121,9 +121,9 @@ static int apply_untag(struct apply *a, const void *message)
 
 /* ---- CreateQueue */
 
-/* Give the queue a seq under which there are no messages, and write it. earlier: its counts until
- * now. */
-static int begin_empty(struct apply *a, State__Queue *queue, const State__QueueCount *earlier)
+/* Give the queue a new seq, which has no messages, and write it. `earlier` holds its previous
+ * counts. */
+static int start_empty(struct apply *a, State__Queue *queue, const State__QueueCount *earlier)
 {
     State__QueueCount count = *earlier;
     int r = apply_next_seq(a, COUNTER_MESSAGE, &queue->seq);
@@ -146,20 +146,21 @@ static int add_queue(struct apply *a, const Sqs__CreateQueueRequest *request)
     size_t count = 0;
     int r = txn_count(a->txn, TABLE_QUEUE, &count);
 
-    if (count >= QUEUES_MOST)
+    if (count >= QUEUES_MAX)
         return queue_refuse(
-            a, queue_problem(SQS_UNSUPPORTED, "There are %d queues already.", QUEUES_MOST));
+            a,
+            queue_problem(SQS_UNSUPPORTED, "The limit of %d queues has been reached.", QUEUES_MAX));
     queue->created_ms = queue->modified_ms = a->now_ms;
     if (r == 0)
         r = set_attributes(a, queue, request->attributes, request->n_attributes);
     if (r == 0)
         r = set_tags(a, queue, request->initial_tags, request->n_initial_tags);
-    return r == 0 ? err_up(begin_empty(a, queue, &none)) : out_up(r);
+    return r == 0 ? err_up(start_empty(a, queue, &none)) : out_up(r);
 }
 
-/* To create what is there is no error if the attributes that are named are as it has them. */
-static int meet_known(struct apply *a, const State__Queue *queue,
-                      const Sqs__CreateQueueRequest *request)
+/* Creating an existing queue succeeds if the requested attributes match the queue's. */
+static int check_matches_existing(struct apply *a, const State__Queue *queue,
+                                  const Sqs__CreateQueueRequest *request)
 {
     for (size_t i = 0; i < request->n_attributes; i++) {
         scope(message_free) ProtobufCMessage *wanted = message_copy(&queue->base);
@@ -177,21 +178,20 @@ static int meet_known(struct apply *a, const State__Queue *queue,
 static int apply_create(struct apply *a, const void *message)
 {
     const Sqs__CreateQueueRequest *request = message;
-    scope(queue_record_free) State__Queue *known = NULL;
-    int r = table_queue(a->txn, request->queue_name, &known);
+    scope(queue_record_free) State__Queue *existing = NULL;
+    int r = table_queue(a->txn, request->queue_name, &existing);
 
     if (r < 0)
         return err_up(r);
-    return out_up(known ? meet_known(a, known, request) : add_queue(a, request));
+    return out_up(existing ? check_matches_existing(a, existing, request) : add_queue(a, request));
 }
 
-/* ---- DeleteQueue, PurgeQueue: both leave the messages to the upkeep, which removes them by and by
- */
+/* ---- DeleteQueue, PurgeQueue: both leave the messages for upkeep to remove gradually */
 
 /* Frees store->queue. */
 static int abandon(struct store *store)
 {
-    int r = store_plan_upkeep(store, store->a->now_ms);
+    int r = store_schedule_upkeep(store, store->a->now_ms);
 
     queue_record_free(steal(store->queue));
     text_set(&store->count->name, "");
@@ -220,7 +220,7 @@ static int apply_purge(struct apply *a, const void *message)
     if (r != 0)
         return out_up(r);
     move_task_complete(store.queue);
-    r = begin_empty(a, store.queue, store.count);
+    r = start_empty(a, store.queue, store.count);
     return r < 0 ? err_up(r) : err_up(abandon(&store));
 }
 
@@ -248,7 +248,7 @@ static queue_applier *const appliers[] = {
     ROW(CANCEL_MESSAGE_MOVE_TASK) = apply_cancel_move_task,
 };
 
-/* The request is validated once more, since apply has to bear any bytes. */
+/* The request is validated again because apply must tolerate arbitrary bytes. */
 int apply_change_queue(struct apply *a, const void *message)
 {
     const Command__ChangeQueue *body = message;
@@ -258,7 +258,8 @@ int apply_change_queue(struct apply *a, const void *message)
     Command__Problem *problem;
 
     if (row >= sizeof appliers / sizeof *appliers || !appliers[row])
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
+                            "The change has an unknown request type.");
     field = protobuf_c_message_descriptor_get_field(body->base.descriptor, (unsigned)row);
     request = message_const_member(body, ProtobufCMessage *, field->offset);
     if (validate_request(request, &problem) != 0)

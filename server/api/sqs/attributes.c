@@ -15,8 +15,8 @@ enum {
     DAY_S = 24 * 60 * 60,
     NUMBER_DIGITS = 10,
     RECEIVES_DEFAULT = 10,
-    RECEIVES_MOST = 1000,
-    SOURCES_MOST = 10,
+    RECEIVES_MAX = 1000,
+    SOURCES_MAX = 10,
     ARN_CHARS = 200,
 };
 
@@ -24,7 +24,7 @@ SCOPED(json_t *, json_decref);
 
 struct attribute;
 
-/* Gives what is wrong with the value, or NULL. */
+/* Return NULL, or an error message that the caller frees. */
 typedef char *attribute_setter(const struct attribute *attribute, State__Queue *queue,
                                const char *value);
 typedef char *attribute_getter(const struct attribute *attribute, const State__Queue *queue);
@@ -33,20 +33,20 @@ struct attribute {
     const char *name;
     attribute_setter *set;
     attribute_getter *get;
-    size_t offset;        /* Of its member in the record. */
-    uint32_t least, most; /* Of a number. It is absent while it is below. */
-    const char *off, *on; /* Of a switch. */
+    size_t offset;        /* Offset of the field in the record. */
+    uint32_t min, max;    /* Range of a number. A stored value below `min` means unset. */
+    const char *off, *on; /* The two values of a switch. */
     bool fifo_only;
 };
 
 /* ---- numbers and switches */
 
-static bool read_number(const char *text, uint32_t least, uint32_t most, uint32_t *out)
+static bool read_number(const char *text, uint32_t min, uint32_t max, uint32_t *out)
 {
     size_t digits = strspn(text, "0123456789");
     unsigned long long number = strtoull(text, NULL, 10);
 
-    if (digits == 0 || digits > NUMBER_DIGITS || text[digits] || number < least || number > most)
+    if (digits == 0 || digits > NUMBER_DIGITS || text[digits] || number < min || number > max)
         return false;
     *out = (uint32_t)number;
     return true;
@@ -54,17 +54,17 @@ static bool read_number(const char *text, uint32_t least, uint32_t most, uint32_
 
 static char *set_number(const struct attribute *attribute, State__Queue *queue, const char *value)
 {
-    return read_number(value, attribute->least, attribute->most,
+    return read_number(value, attribute->min, attribute->max,
                        &message_member(queue, uint32_t, attribute->offset))
                ? NULL
-               : mem_format("it must be a number from %u to %u", attribute->least, attribute->most);
+               : mem_format("it must be a number from %u to %u", attribute->min, attribute->max);
 }
 
 static char *get_number(const struct attribute *attribute, const State__Queue *queue)
 {
     uint32_t number = message_const_member(queue, uint32_t, attribute->offset);
 
-    return number < attribute->least ? NULL : mem_format("%u", number);
+    return number < attribute->min ? NULL : mem_format("%u", number);
 }
 
 static char *set_switch(const struct attribute *attribute, State__Queue *queue, const char *value)
@@ -89,7 +89,8 @@ static char *set_fifo(const struct attribute *attribute, State__Queue *queue, co
     (void)attribute;
     return strcasecmp(value, queue->fifo ? "true" : "false") == 0
                ? NULL
-               : mem_string("it is true for a queue whose name ends with .fifo, and for no other");
+               : mem_string(
+                     "it must be true if the queue name ends with .fifo, and false otherwise");
 }
 
 static char *get_fifo(const struct attribute *attribute, const State__Queue *queue)
@@ -101,8 +102,10 @@ static char *get_fifo(const struct attribute *attribute, const State__Queue *que
 static char *set_key(const struct attribute *attribute, State__Queue *queue, const char *value)
 {
     (void)attribute, (void)queue;
-    return *value ? mem_string("Cais has no KMS. The managers' disk key enciphers all queues")
-                  : NULL;
+    return *value
+               ? mem_string(
+                     "KMS is not supported. All queues are encrypted with the managers' disk key")
+               : NULL;
 }
 
 /* ---- policies */
@@ -117,16 +120,17 @@ static char *get_text(const struct attribute *attribute, const State__Queue *que
 static char *set_policy(const struct attribute *attribute, State__Queue *queue, const char *value)
 {
     scope(policy_free) struct policy *policy = NULL;
-    char *why = NULL;
+    char *error = NULL;
 
     (void)attribute;
     if (strlen(value) > 4 * (size_t)QUEUE_POLICY_BYTES)
-        return mem_format("it may have %d characters", QUEUE_POLICY_BYTES);
+        return mem_format("it must have at most %d characters", QUEUE_POLICY_BYTES);
     if (*value &&
-        policy_parse((struct bytes){value, strlen(value)}, POLICY_RESOURCE, &policy, &why) != 0)
-        return why;
+        policy_parse((struct bytes){value, strlen(value)}, POLICY_RESOURCE, &policy, &error) != 0)
+        return error;
     if (policy && policy_chars(policy) > QUEUE_POLICY_BYTES)
-        return mem_format("it may have %d characters beside white space", QUEUE_POLICY_BYTES);
+        return mem_format("it must have at most %d characters, excluding whitespace",
+                          QUEUE_POLICY_BYTES);
     message_set_text(&queue->policy, mem_string(value));
     return NULL;
 }
@@ -138,15 +142,15 @@ static bool read_arn(const json_t *value, struct queue_name *out)
     return arn && strlen(arn) <= ARN_CHARS && queue_name_of_arn(arn, out);
 }
 
-/* SQS takes it as a number and as a text. */
+/* SQS accepts maxReceiveCount as a number or a string. */
 static bool read_receives(const json_t *value, uint32_t *out)
 {
     json_int_t number = value ? json_integer_value(value) : RECEIVES_DEFAULT;
 
     if (json_is_string(value))
-        return read_number(json_string_value(value), 1, RECEIVES_MOST, out);
+        return read_number(json_string_value(value), 1, RECEIVES_MAX, out);
     *out = (uint32_t)number;
-    return number >= 1 && number <= RECEIVES_MOST;
+    return number >= 1 && number <= RECEIVES_MAX;
 }
 
 static char *set_redrive(const struct attribute *attribute, State__Queue *queue, const char *value)
@@ -155,21 +159,21 @@ static char *set_redrive(const struct attribute *attribute, State__Queue *queue,
     const json_t *arn = json_object_get(policy, "deadLetterTargetArn");
     const json_t *receives = json_object_get(policy, "maxReceiveCount");
     struct queue_name target;
-    uint32_t most = 0;
+    uint32_t max = 0;
 
     (void)attribute;
     if (*value) {
         if (!read_arn(arn, &target) || json_object_size(policy) != (receives ? 2 : 1))
-            return mem_string("it must be a JSON object with deadLetterTargetArn, which is a "
-                              "queue's ARN, and maxReceiveCount");
-        if (!read_receives(receives, &most))
-            return mem_format("maxReceiveCount must be from 1 to %d", RECEIVES_MOST);
+            return mem_string("it must be a JSON object with deadLetterTargetArn (a queue ARN) and "
+                              "maxReceiveCount");
+        if (!read_receives(receives, &max))
+            return mem_format("maxReceiveCount must be from 1 to %d", RECEIVES_MAX);
         if (strcmp(target.text, queue->name) == 0 || queue_name_is_fifo(target.text) != queue->fifo)
             return mem_format("the dead letter queue must be another %s queue",
                               queue->fifo ? "FIFO" : "standard");
     }
     message_set_text(&queue->dead_letter_arn, mem_string(arn ? json_string_value(arn) : ""));
-    queue->max_receives = most;
+    queue->max_receives = max;
     return NULL;
 }
 
@@ -185,9 +189,9 @@ static char *get_redrive(const struct attribute *attribute, const State__Queue *
 
 static bool permits(const json_t *policy, const char *permission)
 {
-    const char *said = json_string_value(json_object_get(policy, "redrivePermission"));
+    const char *actual = json_string_value(json_object_get(policy, "redrivePermission"));
 
-    return said && strcmp(said, permission) == 0;
+    return actual && strcmp(actual, permission) == 0;
 }
 
 static bool is_allow_policy(const json_t *policy)
@@ -203,7 +207,7 @@ static bool is_allow_policy(const json_t *policy)
     for (size_t i = 0; i < count; i++)
         if (!read_arn(json_array_get(sources, i), &name))
             return false;
-    return count > 0 && count <= SOURCES_MOST;
+    return count > 0 && count <= SOURCES_MAX;
 }
 
 static char *set_allow(const struct attribute *attribute, State__Queue *queue, const char *value)
@@ -214,12 +218,12 @@ static char *set_allow(const struct attribute *attribute, State__Queue *queue, c
     if (*value && (strlen(value) > QUEUE_POLICY_BYTES || !is_allow_policy(policy)))
         return mem_format("it must be a JSON object whose redrivePermission is allowAll, denyAll, "
                           "or byQueue with 1 to %d sourceQueueArns",
-                          SOURCES_MOST);
+                          SOURCES_MAX);
     message_set_text(&queue->redrive_allow_policy, mem_string(value));
     return NULL;
 }
 
-bool queue_takes_dead_letters(const State__Queue *queue, const char *source)
+bool queue_accepts_dead_letters(const State__Queue *queue, const char *source)
 {
     scope(json_decref) json_t *policy = json_loads(queue->redrive_allow_policy, 0, NULL);
     const json_t *sources = json_object_get(policy, "sourceQueueArns");
@@ -231,10 +235,10 @@ bool queue_takes_dead_letters(const State__Queue *queue, const char *source)
     return !policy || permits(policy, "allowAll");
 }
 
-/* ---- all of them */
+/* ---- attribute table */
 
 #define AT(member)               .offset = offsetof(State__Queue, member)
-#define NUMBER(member, from, to) set_number, get_number, AT(member), .least = (from), .most = (to)
+#define NUMBER(member, from, to) set_number, get_number, AT(member), .min = (from), .max = (to)
 #define SWITCH(member, no, yes)  set_switch, get_switch, AT(member), .off = (no), .on = (yes)
 
 static const struct attribute attributes[] = {
@@ -255,7 +259,7 @@ static const struct attribute attributes[] = {
      .fifo_only = true},
     {"FifoThroughputLimit", SWITCH(throughput_by_group, "perQueue", "perMessageGroupId"),
      .fifo_only = true},
-    {"CaisMaximumQueueSize", NUMBER(queue_bytes, 1024, QUEUE_BYTES_MOST)},
+    {"CaisMaximumQueueSize", NUMBER(queue_bytes, 1024, QUEUE_BYTES_MAX)},
 };
 
 const char *queue_attribute_name(size_t index)
@@ -263,7 +267,7 @@ const char *queue_attribute_name(size_t index)
     return index < sizeof attributes / sizeof *attributes ? attributes[index].name : NULL;
 }
 
-/* NULL: such a queue has none of this name. */
+/* Return NULL if this type of queue has no such attribute. */
 static const struct attribute *find(const State__Queue *queue, const char *name)
 {
     for (size_t i = 0; i < sizeof attributes / sizeof *attributes; i++)
@@ -287,15 +291,15 @@ State__Queue *queue_record_new(const char *name)
 Command__Problem *queue_attribute_set(State__Queue *queue, const char *name, const char *value)
 {
     const struct attribute *attribute = find(queue, name);
-    scope(text_free) char *why = attribute ? attribute->set(attribute, queue, value) : NULL;
+    scope(text_free) char *error = attribute ? attribute->set(attribute, queue, value) : NULL;
 
     if (!attribute)
         return queue_problem(SQS_ATTRIBUTE_NAME,
                              "Unknown Attribute %.64s: it cannot be set for a %s queue.", name,
                              queue->fifo ? "FIFO" : "standard");
-    return why ? queue_problem(SQS_ATTRIBUTE_VALUE, "Invalid value for the parameter %s: %s.", name,
-                               why)
-               : NULL;
+    return error ? queue_problem(SQS_ATTRIBUTE_VALUE, "Invalid value for the parameter %s: %s.",
+                                 name, error)
+                 : NULL;
 }
 
 Command__Problem *queue_attributes_set(State__Queue *queue, Ecs__MapEntry *const *entries,

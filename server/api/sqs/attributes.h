@@ -1,6 +1,6 @@
 /*
- * A queue's attributes, which are all texts on the wire: which there are, which values they may
- * have, and where the queue's record keeps them.
+ * Queue attributes, which are all strings on the wire: their names, their valid values, and where
+ * the queue record stores them.
  */
 #pragma once
 
@@ -9,19 +9,23 @@
 #include "proto/command.pb-c.h"
 #include "proto/state.pb-c.h"
 
-/* The record of a new queue of this valid name, with the defaults. Gives. */
+/* Create a queue record with default attributes. `name` must be valid. The caller frees the
+ * result. */
 State__Queue *queue_record_new(const char *name);
 
-/* Set one in a record on the heap. "" removes a policy. NULL: it is done. Gives why not. */
+/* Set one attribute in a heap-allocated record; "" removes a policy. Return NULL, or a problem that
+ * the caller frees. */
 Command__Problem *queue_attribute_set(State__Queue *queue, const char *name, const char *value);
-/* Set all of a request, up to the first problem. */
+/* Set all attributes of a request, stopping at the first problem. */
 Command__Problem *queue_attributes_set(State__Queue *queue, Ecs__MapEntry *const *entries,
                                        size_t count);
 
-/* The names of those that can be set, from 0; NULL: there are no more. */
+/* Return the name of the settable attribute at `index` (from 0), or NULL past the last one. */
 const char *queue_attribute_name(size_t index);
-/* The value of one of these; NULL: the queue has none. Gives. */
+/* Return the value of a settable attribute, or NULL if the queue has none. The caller frees the
+ * result. */
 char *queue_attribute_get(const State__Queue *queue, const char *name);
 
-/* Does a queue's RedriveAllowPolicy let the queue of this name use it for dead letters? */
-bool queue_takes_dead_letters(const State__Queue *queue, const char *source);
+/* Return whether the queue's RedriveAllowPolicy lets the queue named `source` use it as a dead
+ * letter queue. */
+bool queue_accepts_dead_letters(const State__Queue *queue, const char *source);

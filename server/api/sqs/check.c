@@ -1,5 +1,5 @@
-/* Queues: each message has its body and the keys that its state asks for, the counts add up, and
- * the indexes have no other keys. */
+/* Consistency check for queues: each message has its body and the keys that its state requires, the
+ * counts add up, and the indexes have no extra keys. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -11,20 +11,20 @@
 
 struct queues_check {
     struct tables_check *check;
-    uint64_t keys[TABLE_COUNT]; /* How many there should be. */
-    uint64_t bytes;             /* Of all queues. */
-    uint64_t seq;               /* Of the queue that is being walked, */
-    State__QueueCount sum;      /* and what its messages add up to. */
+    uint64_t keys[TABLE_COUNT]; /* Expected number of keys in each table. */
+    uint64_t bytes;             /* Total for all queues. */
+    uint64_t seq;               /* The queue being walked. */
+    State__QueueCount sum;      /* Totals of that queue's messages. */
 };
 
-/* As each of these functions: 1 if there is a difference, which was reported. */
+/* Like all the functions below, return 1 after reporting a difference. */
 static int expect_key(struct queues_check *c, enum table table, const struct key *key)
 {
     struct bytes value;
     int r = txn_peek(c->check->txn, table, key_bytes(key), &value);
 
     c->keys[table]++;
-    return r > 0 ? check_differs(c->check, "%s: a key is missing, of queue seq %" PRIu64,
+    return r > 0 ? check_differs(c->check, "%s: a key is missing for queue seq %" PRIu64,
                                  table_names[table], c->seq)
                  : err_up(r);
 }
@@ -85,7 +85,7 @@ static int check_group(struct queues_check *c, const struct queue_digest *digest
     return is_ready ? render_up(expect_ready(c, first->seq)) : 0;
 }
 
-/* A group is checked with its first message. */
+/* A group is checked when its first message is visited. */
 static int check_member(struct queues_check *c, const struct queue_digest *digest,
                         const State__QueueMessage *message)
 {
@@ -151,7 +151,7 @@ static int check_owner(struct queues_check *c, const State__QueueCount *count)
     if (r < 0)
         return err_up(r);
     if (*count->name && (!queue || queue->seq != c->seq))
-        return check_differs(c->check, "queue seq %" PRIu64 " is not that of %s", c->seq,
+        return check_differs(c->check, "queue seq %" PRIu64 " does not belong to %s", c->seq,
                              count->name);
     c->keys[TABLE_QUEUE] += queue != NULL;
     if (count->upkeep_ms == 0)
@@ -180,7 +180,7 @@ static int each_count(void *context, struct txn *txn, uint64_t seq)
         return r < 0 ? err_up(r) : WALK_STOP;
     if (sum->visible != count->visible || sum->in_flight != count->in_flight ||
         sum->delayed != count->delayed || sum->ready != count->ready || sum->bytes != count->bytes)
-        return check_differs(c->check, "queue seq %" PRIu64 ": its counts are not its messages'",
+        return check_differs(c->check, "queue seq %" PRIu64 ": counts do not match its messages",
                              seq);
     c->bytes += count->bytes;
     return render_up(check_owner(c, count));
@@ -198,7 +198,7 @@ static int each_token(void *context, struct txn *txn, struct bytes key, struct b
     if (r < 0)
         return err_up(r);
     if (key.len != sizeof digest.at)
-        return check_differs(c->check, "queue_token: a key is no digest");
+        return check_differs(c->check, "queue_token: a key is not a digest");
     memcpy(digest.at, key.base, key.len);
     timer = queue_token_timer(&digest, token);
     c->seq = QUEUES_ALL;
@@ -239,14 +239,15 @@ static int compare_totals(struct queues_check *c)
     int r = table_queue_count(c->check->txn, QUEUES_ALL, &all);
 
     if (r == 0 && all->bytes != c->bytes)
-        r = check_differs(c->check, "queues have %" PRIu64 " bytes, and %" PRIu64 " are counted",
-                          c->bytes, all->bytes);
+        r = check_differs(
+            c->check, "queues hold %" PRIu64 " bytes, but the stored total is %" PRIu64 " bytes",
+            c->bytes, all->bytes);
     for (size_t i = 0; i < sizeof tables / sizeof *tables && r == 0; i++) {
         size_t count;
 
         r = txn_count(c->check->txn, tables[i], &count);
         if (r == 0 && count != c->keys[tables[i]])
-            r = check_differs(c->check, "%s has %zu keys, and should have %" PRIu64,
+            r = check_differs(c->check, "%s has %zu keys, expected %" PRIu64,
                               table_names[tables[i]], count, c->keys[tables[i]]);
     }
     return r < 0 ? err_up(r) : 0;

@@ -8,8 +8,8 @@
 #include "server/api/sqs/errors.h"
 #include "server/api/sqs/send_write.h"
 
-#define DIGITS     "0123456789"
-#define NAME_SIGNS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "-_."
+#define DIGITS       "0123456789"
+#define NAME_CHARSET "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "-_."
 
 enum { NAME_CHARS = 256, ID_CHARS = 128, TRACE_CHARS = 1024 };
 
@@ -33,10 +33,10 @@ size_t content_bytes(const char *body, Sqs__MessageAttribute *const *attributes,
     return bytes;
 }
 
-/* ---- texts */
+/* ---- strings */
 
-/* Are these eight bytes from 0x20 to 0x7f? A byte's highest bit is set if it is above, and by
- * subtracting from one that is below. */
+/* Return whether all eight bytes are in 0x20..0x7f. A byte above the range already has its top bit
+ * set; a byte below it gets the bit from the subtraction. */
 static bool is_plain_word(const unsigned char *at)
 {
     const uint64_t ones = UINT64_C(0x0101010101010101);
@@ -46,7 +46,8 @@ static bool is_plain_word(const unsigned char *at)
     return ((word | (word - ones * 0x20)) & ones * 0x80) == 0;
 }
 
-/* Has it only characters that XML has? Old clients get messages in XML. */
+/* Return whether the string has only characters that XML allows. Old clients receive messages as
+ * XML. */
 static bool is_xml_text(const char *text)
 {
     const unsigned char *at = (const unsigned char *)text, *end = at + strlen(text);
@@ -110,14 +111,14 @@ static bool is_attribute_name(const char *name)
 {
     size_t len = length_of(name);
 
-    return len > 0 && len <= NAME_CHARS && strspn(name, NAME_SIGNS) == len && name[0] != '.' &&
+    return len > 0 && len <= NAME_CHARS && strspn(name, NAME_CHARSET) == len && name[0] != '.' &&
            name[len - 1] != '.' && !strstr(name, "..") &&
            strncasecmp(name, "AWS.", strlen("AWS.")) != 0 &&
            strncasecmp(name, "Amazon.", strlen("Amazon.")) != 0;
 }
 
-/* What is wrong with it, or NULL. */
-static const char *value_fault(const Sqs__MessageAttributeValue *value)
+/* Return a description of what is wrong with the value, or NULL. */
+static const char *value_error(const Sqs__MessageAttributeValue *value)
 {
     const char *type = value && value->data_type ? value->data_type : "";
 
@@ -141,7 +142,7 @@ static Command__Problem *attributes_problem(Sqs__MessageAttribute *const *attrib
         return queue_problem(SQS_INVALID_VALUE, "A message may have %d attributes, not %zu.",
                              QUEUE_MESSAGE_ATTRIBUTES, count);
     for (size_t i = 0; i < count; i++) {
-        const char *name = attributes[i]->name, *fault = value_fault(attributes[i]->value);
+        const char *name = attributes[i]->name, *error = value_error(attributes[i]->value);
 
         if (!is_attribute_name(name))
             return queue_problem(SQS_INVALID_VALUE,
@@ -149,11 +150,11 @@ static Command__Problem *attributes_problem(Sqs__MessageAttribute *const *attrib
                                  "_ and single dots between them, and may not begin with AWS. or "
                                  "Amazon.",
                                  NAME_CHARS);
-        for (size_t j = 0; j < i && !fault; j++)
+        for (size_t j = 0; j < i && !error; j++)
             if (strcmp(attributes[j]->name, name) == 0)
-                fault = "is there twice";
-        if (fault)
-            return queue_problem(SQS_INVALID_VALUE, "The message attribute '%s' %s.", name, fault);
+                error = "is there twice";
+        if (error)
+            return queue_problem(SQS_INVALID_VALUE, "The message attribute '%s' %s.", name, error);
     }
     return NULL;
 }
@@ -165,7 +166,7 @@ Command__Problem *content_trace_header(Sqs__MessageAttribute *const *attributes,
     if (count == 0)
         return NULL;
     if (count > 1 || !attributes[0]->name || strcmp(attributes[0]->name, "AWSTraceHeader") != 0 ||
-        value_fault(attributes[0]->value) ||
+        value_error(attributes[0]->value) ||
         strcmp(attributes[0]->value->data_type, "String") != 0 ||
         strlen(attributes[0]->value->string_value) > TRACE_CHARS)
         return queue_problem(SQS_INVALID_VALUE,
@@ -176,7 +177,7 @@ Command__Problem *content_trace_header(Sqs__MessageAttribute *const *attributes,
     return NULL;
 }
 
-/* ---- the whole */
+/* ---- the whole message */
 
 Command__Problem *content_fifo_problem(const State__Queue *queue,
                                        const struct queue_sending *message)

@@ -1,5 +1,5 @@
 /*
- * What a message to a queue may hold, and how large it is.
+ * Validation and size of a queue message's content.
  */
 #pragma once
 
@@ -12,23 +12,24 @@
 
 struct queue_sending;
 
-/* As SQS counts: the body, and the name, type and value of each attribute. */
+/* Return the size as SQS counts it: the body plus each attribute's name, type and value. */
 size_t content_bytes(const char *body, Sqs__MessageAttribute *const *attributes, size_t count);
 
-/* Does this queue take this message? NULL: yes. Gives why not, which never quotes its content. */
+/* Return NULL if the queue accepts the message, or a problem that the caller frees. The problem
+ * never quotes the message's content. */
 Command__Problem *content_problem(const State__Queue *queue, const struct queue_sending *message);
-/* Only whether it has the members that a FIFO queue needs, and none that it forbids. */
+/* Check only that the message has the members that a FIFO queue requires, and none that it
+ * forbids. */
 Command__Problem *content_fifo_problem(const State__Queue *queue,
                                        const struct queue_sending *message);
 
-/* Of the system attributes that a sender may set there is only one. *out: its value, borrowed, or
- * NULL. Returns as content_problem(). */
+/* Extract AWSTraceHeader, the only system attribute that a sender may set. *out points into
+ * `attributes`, or is NULL. Returns the same as content_problem(). */
 Command__Problem *content_trace_header(Sqs__MessageAttribute *const *attributes, size_t count,
                                        const char **out);
 
-/* May this be the id of a group, for deduplication, or of an attempt? Returns as content_problem().
- */
+/* Validate a group, deduplication or receive attempt ID. Returns the same as content_problem(). */
 Command__Problem *content_id_problem(const char *member, const char *id);
 
-/* Does an attribute of this type have a BinaryValue, and no StringValue? */
+/* Return whether an attribute of this type has a BinaryValue rather than a StringValue. */
 bool content_is_binary(const char *data_type);

@@ -10,7 +10,7 @@
 Command__Problem *queue_problem(const char *name, const char *format, ...)
 {
     Command__Problem *problem;
-    char text[512]; /* Longer ones are cut. */
+    char text[512]; /* Longer messages are truncated. */
     va_list args;
 
     va_start(args, format);

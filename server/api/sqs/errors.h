@@ -1,5 +1,6 @@
 /*
- * SQS's errors. Most have no code of their own in command.ErrorCode, so problems carry their names.
+ * SQS errors. Most have no code of their own in command.ErrorCode, so problems carry the error
+ * name.
  */
 #pragma once
 
@@ -17,10 +18,10 @@
 #define SQS_THROTTLED        "RequestThrottled"
 #define SQS_UNSUPPORTED      "UnsupportedOperation"
 
-/* Gives. */
+/* The caller frees the result. */
 Command__Problem *queue_problem(const char *name, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 Command__Problem *queue_absent_problem(void);
 
-/* The code by which clients of forms, and the entries of a batch, know the error of this name. */
+/* Return the code that query-protocol clients and batch entries use for the named error. */
 const char *queue_error_code(const char *name);

@@ -1,12 +1,12 @@
 /*
- * The names under which CloudWatch has the metrics of queues.
+ * CloudWatch names of the queue metrics.
  */
 #pragma once
 
 #define QUEUE_METRICS          "AWS/SQS"
 #define QUEUE_METRIC_DIMENSION "QueueName"
 
-/* These say how a queue is, and not what was done with it. */
+/* Gauges: these describe a queue's state, not its activity. */
 #define QUEUE_METRIC_GAUGE     "Approximate"
 #define QUEUE_METRIC_VISIBLE   QUEUE_METRIC_GAUGE "NumberOfMessagesVisible"
 #define QUEUE_METRIC_IN_FLIGHT QUEUE_METRIC_GAUGE "NumberOfMessagesNotVisible"

@@ -1,5 +1,6 @@
-/* Move tasks take the messages of a dead letter queue back where they came from, or to another
- * queue. One goes on with its queue's upkeep (advance.c), and so under any leader. */
+/* Move tasks return the messages of a dead letter queue to their source queues, or move them to
+ * another queue. A task advances during its queue's upkeep (advance.c), so it continues under any
+ * leader. */
 #include <string.h>
 
 #include "server/api/sqs/apply.h"
@@ -30,7 +31,7 @@ static int note_source(void *context, const State__Queue *queue)
     struct source_search *search = context;
 
     search->is_found = queue_dead_letters_to(queue, search->name);
-    return search->is_found ? WALK_STOP : WALK_ON;
+    return search->is_found ? WALK_STOP : WALK_CONTINUE;
 }
 
 static int check_source(struct apply *a, const State__Queue *source)
@@ -45,7 +46,7 @@ static int check_source(struct apply *a, const State__Queue *source)
                                                                 "as a Dead Letter Queue."));
     if (running_task(source))
         return queue_refuse(a, queue_problem(SQS_UNSUPPORTED,
-                                             "A move task is running for the queue %s already.",
+                                             "A move task is already running for queue %s.",
                                              source->name));
     return 0;
 }
@@ -58,8 +59,9 @@ static int check_destination(struct apply *a, const State__Queue *source, const 
     if (r != 0)
         return r < 0
                    ? err_up(r)
-                   : queue_refuse(a, queue_problem(SQS_NO_RESOURCE,
-                                                   "The queue of DestinationArn does not exist."));
+                   : queue_refuse(
+                         a, queue_problem(SQS_NO_RESOURCE,
+                                          "The queue specified in DestinationArn does not exist."));
     if (destination->id == source->id || destination->fifo != source->fifo)
         return queue_refuse(a, queue_problem(SQS_INVALID_VALUE,
                                              "DestinationArn must be another %s queue.",
@@ -67,7 +69,7 @@ static int check_destination(struct apply *a, const State__Queue *source, const 
     return 0;
 }
 
-/* Takes the task. */
+/* Takes ownership of `task`. */
 static void add_task(State__Queue *queue, State__MoveTask *task)
 {
     if (queue->n_move_tasks == QUEUE_MOVE_TASKS)
@@ -90,7 +92,7 @@ int apply_start_move_task(struct apply *a, const void *message)
 
     if (r > 0)
         return queue_refuse(
-            a, queue_problem(SQS_NO_RESOURCE, "The queue of SourceArn does not exist."));
+            a, queue_problem(SQS_NO_RESOURCE, "The queue specified in SourceArn does not exist."));
     if (r == 0)
         r = check_source(a, store.queue);
     if (r == 0 && request->destination_arn && *request->destination_arn)
@@ -108,7 +110,7 @@ int apply_start_move_task(struct apply *a, const void *message)
     apply_answer(a, &response.base);
     r = table_put_queue(a->txn, store.queue);
     if (r == 0)
-        r = store_plan_upkeep(&store, a->now_ms);
+        r = store_schedule_upkeep(&store, a->now_ms);
     return r < 0 ? err_up(r) : err_up(store_write(&store));
 }
 
@@ -147,20 +149,20 @@ static int fail(State__MoveTask *task, const char *reason)
     return 0;
 }
 
-/* As in SQS it is a new message there, with another id. */
+/* As in SQS, the message gets a new ID in the destination queue. */
 static int move_to(struct store *from, const State__QueueMessage *message, struct store *to)
 {
-    State__QueueMessage as = STATE__QUEUE_MESSAGE__INIT;
+    State__QueueMessage moved = STATE__QUEUE_MESSAGE__INIT;
     char id[37];
-    int r = store_new_identity(to, &as.seq, id);
+    int r = store_new_identity(to, &moved.seq, id);
 
-    as.id = id;
-    as.body_seq = message->body_seq;
-    as.bytes = message->bytes;
-    as.group = message->group;
-    as.sent_ms = as.enqueued_ms = from->a->now_ms;
+    moved.id = id;
+    moved.body_seq = message->body_seq;
+    moved.bytes = message->bytes;
+    moved.group = message->group;
+    moved.sent_ms = moved.enqueued_ms = from->a->now_ms;
     if (r == 0)
-        r = store_move(from, message, to, &as);
+        r = store_move(from, message, to, &moved);
     return r < 0 ? err_up(r) : err_up(store_write(to));
 }
 
@@ -168,19 +170,20 @@ static int move_next(struct store *store, State__MoveTask *task)
 {
     scope(queue_message_record_free) State__QueueMessage *message = NULL;
     scope(store_fini) struct store to = {0};
-    struct queue_name asked;
+    struct queue_name destination;
     const char *name;
     int r = table_queue_first_ready(store->a->txn, store->seq, &message);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    name = queue_name_of_arn(task->destination_arn, &asked) ? asked.text : message->source;
+    name =
+        queue_name_of_arn(task->destination_arn, &destination) ? destination.text : message->source;
     if (!*name)
         return fail(task, NO_SOURCE);
     r = store_by_name(store->a, name, &to);
     if (r != 0)
         return r < 0 ? err_up(r) : fail(task, queue_error_code(SQS_NO_QUEUE));
-    /* The task's caller was asked only for rights on the queues that are sources. */
+    /* The task's caller was authorized only for the source queues of this dead letter queue. */
     if (!*task->destination_arn && !queue_dead_letters_to(to.queue, store->queue->name))
         return fail(task, NO_SOURCE);
     if (to.count->bytes + message->bytes > queue_capacity(to.queue))
@@ -189,7 +192,8 @@ static int move_next(struct store *store, State__MoveTask *task)
     return err_up(move_to(store, message, &to));
 }
 
-/* It ends with as many messages as it found, so that it does not chase those that fail again. */
+/* A task moves at most as many messages as there were at its start, so that it does not keep moving
+ * messages that fail again. */
 static bool has_more(const struct store *store, const State__MoveTask *task)
 {
     return task->status == RUNNING && task->moved < task->to_move && store->count->ready > 0;
@@ -198,10 +202,10 @@ static bool has_more(const struct store *store, const State__MoveTask *task)
 static int move_round(struct store *store, State__MoveTask *task, size_t *steps)
 {
     uint64_t per_second = task->per_second ? task->per_second : UNLIMITED_PER_SECOND;
-    uint64_t most = (per_second * ROUND_MS + 999) / 1000, count = 0;
+    uint64_t max_count = (per_second * ROUND_MS + 999) / 1000, count = 0;
     int r = 0;
 
-    for (; r == 0 && count<most && * steps> 0 && has_more(store, task); count++, (*steps)--)
+    for (; r == 0 && count<max_count && * steps> 0 && has_more(store, task); count++, (*steps)--)
         r = move_next(store, task);
     task->next_ms = store->a->now_ms + (count * 1000 + per_second - 1) / per_second;
     if (task->status == RUNNING && !has_more(store, task))
@@ -215,7 +219,7 @@ int move_task_advance(struct store *store, size_t *steps)
     int r = task && task->next_ms <= store->a->now_ms ? move_round(store, task, steps) : 0;
 
     if (r == 0 && task && task->status == RUNNING)
-        r = store_plan_upkeep(store, task->next_ms);
+        r = store_schedule_upkeep(store, task->next_ms);
     return err_up(r);
 }
 

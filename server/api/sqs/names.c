@@ -10,21 +10,21 @@
 #include "proto/base/mem.h"
 #include "server/api/page.h"
 
-#define NAME_SIGNS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
-#define FIFO       ".fifo"
-#define MOVE_TASKS "MessageMoveTask"
+#define NAME_CHARSET "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
+#define FIFO         ".fifo"
+#define MOVE_TASKS   "MessageMoveTask"
 
 enum {
     ARN_COLONS = 5,
-    RECEIPT_SAID = 24, /* The queue's id, the message's seq, the index; a checksum follows. */
-    RECEIPT_BYTES = RECEIPT_SAID + 4,
+    RECEIPT_PAYLOAD = 24, /* Queue ID, message seq and index. A checksum follows. */
+    RECEIPT_BYTES = RECEIPT_PAYLOAD + 4,
 };
 
 /* ---- queues */
 
 bool queue_name_is_valid(const char *name)
 {
-    size_t len = name ? strspn(name, NAME_SIGNS) : 0;
+    size_t len = name ? strspn(name, NAME_CHARSET) : 0;
 
     return len > 0 && (!name[len] || strcmp(name + len, FIFO) == 0) &&
            strlen(name) <= QUEUE_NAME_CHARS;
@@ -47,7 +47,7 @@ char *queue_url(const State__Settings *settings, const char *origin, const char 
                                settings->account, name);
 }
 
-static bool take_name(const void *text, size_t len, struct queue_name *out)
+static bool parse_name(const void *text, size_t len, struct queue_name *out)
 {
     struct queue_name name = {""};
 
@@ -69,7 +69,7 @@ bool queue_name_of_arn(const char *arn, struct queue_name *out)
         if (!arn++)
             return false;
     }
-    return take_name(arn, strlen(arn), out);
+    return parse_name(arn, strlen(arn), out);
 }
 
 bool queue_name_of_url(const char *url, struct queue_name *out)
@@ -83,7 +83,7 @@ bool queue_name_of_url(const char *url, struct queue_name *out)
         end--;
     for (begin = end; begin > 0 && url[begin - 1] != '/';)
         begin--;
-    return take_name(url + begin, end - begin, out);
+    return parse_name(url + begin, end - begin, out);
 }
 
 /* ---- handles */
@@ -94,7 +94,7 @@ static void receipt_pack(uint64_t queue_id, const struct receipt *receipt,
     be64_put(out, queue_id);
     be64_put(out + 8, receipt->message_seq);
     be64_put(out + 16, receipt->index);
-    be32_put(out + RECEIPT_SAID, crc32c(0, out, RECEIPT_SAID));
+    be32_put(out + RECEIPT_PAYLOAD, crc32c(0, out, RECEIPT_PAYLOAD));
 }
 
 char *receipt_handle(uint64_t queue_id, const struct receipt *receipt)
@@ -122,22 +122,22 @@ bool receipt_read(uint64_t queue_id, const char *handle, struct receipt *out)
 
 char *move_task_handle(const char *queue, uint64_t number)
 {
-    scope(buffer_fini) struct buffer said = {0};
+    scope(buffer_fini) struct buffer payload = {0};
 
-    be64_put(buffer_extend(&said, 8), number);
-    buffer_append_text(&said, queue);
-    return page_token(MOVE_TASKS, (struct bytes){said.base, said.len});
+    be64_put(buffer_extend(&payload, 8), number);
+    buffer_append_text(&payload, queue);
+    return page_token(MOVE_TASKS, (struct bytes){payload.base, payload.len});
 }
 
 bool move_task_read(const char *handle, struct queue_name *out_queue, uint64_t *out_number)
 {
-    uint8_t said[PAGE_POSITION_MAX];
+    uint8_t payload[PAGE_POSITION_MAX];
     size_t len;
 
-    if (!handle || page_position(MOVE_TASKS, handle, said, &len) != 0 || len < 8 ||
-        !take_name(said + 8, len - 8, out_queue))
+    if (!handle || page_position(MOVE_TASKS, handle, payload, &len) != 0 || len < 8 ||
+        !parse_name(payload + 8, len - 8, out_queue))
         return false;
-    *out_number = be64_get(said);
+    *out_number = be64_get(payload);
     return true;
 }
 

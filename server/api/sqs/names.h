@@ -1,10 +1,10 @@
 /*
- * What requests call queues and their messages:
+ * How requests identify queues and their messages:
  *
  *     arn:aws:sqs:REGION:ACCOUNT:NAME
  *     http://HOST:PORT/ACCOUNT/NAME
  *
- * Only the name counts in either, so a URL that one manager gave is good at every other.
+ * Only NAME is significant, so a URL returned by one manager works on every other.
  */
 #pragma once
 
@@ -18,47 +18,49 @@ struct queue_name {
     char text[QUEUE_NAME_CHARS + 1];
 };
 
-/* Letters, digits, - and _, and for a FIFO queue ".fifo" behind them. NULL is not valid. */
+/* A valid name has letters, digits, - and _, followed by ".fifo" for a FIFO queue. NULL is
+ * invalid. */
 bool queue_name_is_valid(const char *name);
 bool queue_name_is_fifo(const char *name);
 
-/* Each gives. origin: "http://HOST:PORT"; NULL: AWS's own. */
+/* The caller frees the result. `origin` is "http://HOST:PORT", or NULL for AWS's endpoint. */
 char *queue_arn(const State__Settings *settings, const char *name);
 char *queue_url(const State__Settings *settings, const char *origin, const char *name);
 
-/* False: the text, which may be NULL, names no queue. A name alone is taken for its URL. */
+/* Return false if the string, which may be NULL, does not name a queue. A bare name is accepted as
+ * a URL. */
 bool queue_name_of_arn(const char *arn, struct queue_name *out);
 bool queue_name_of_url(const char *url, struct queue_name *out);
 
-/* The SequenceNumber of a FIFO queue's message. All have 20 digits, so they can be compared as
- * texts too. */
+/* Return the SequenceNumber of a FIFO message. It always has 20 digits, so it also sorts correctly
+ * as a string. */
 static inline uint64_t queue_sequence_number(uint64_t message_seq)
 {
     return UINT64_C(10000000000000000000) + message_seq;
 }
 
-/* What a receipt handle says: a message, and which receive has given it. */
+/* The content of a receipt handle: a message, and the receive that returned it. */
 struct receipt {
     uint64_t message_seq;
     uint64_t index;
 };
 
-/* Gives. */
+/* The caller frees the result. */
 char *receipt_handle(uint64_t queue_id, const struct receipt *receipt);
-/* False: the text, which may be NULL, is no handle of this queue. */
+/* Return false if `handle`, which may be NULL, is not a receipt handle of this queue. */
 bool receipt_read(uint64_t queue_id, const char *handle, struct receipt *out);
 
-/* The handle of a queue's move task. Gives. */
+/* Return the handle of a queue's move task. The caller frees the result. */
 char *move_task_handle(const char *queue, uint64_t number);
 bool move_task_read(const char *handle, struct queue_name *out_queue, uint64_t *out_number);
 
-/* Stands in keys for a text of a user's, since keys are short and are not enciphered. */
+/* Replaces a user-supplied string in table keys, which are short and not encrypted. */
 struct queue_digest {
     uint8_t at[16];
 };
 
 enum queue_digest_kind { DIGEST_GROUP, DIGEST_DEDUPLICATION, DIGEST_ATTEMPT };
 
-/* within: a group's id, or "". */
+/* `within` is a group ID, or "". */
 struct queue_digest queue_digest(enum queue_digest_kind kind, uint64_t queue_id, const char *within,
                                  const char *text);

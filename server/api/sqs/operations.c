@@ -5,26 +5,25 @@
 #define OPERATION(Name, name)                                                                      \
     &queue_api, "sqs." #Name, &sqs__##name##_request__descriptor,                                  \
         &sqs__##name##_response__descriptor
-#define READS       .way = OPERATION_READS
-#define CHANGES     .way = OPERATION_CHANGES
-/* What is done with messages is a data event, which the audit trail does not have. */
-#define OF_MESSAGES CHANGES, .record = RECORD_NEVER
+#define READS      .kind = OPERATION_READS
+#define CHANGES    .kind = OPERATION_CHANGES
+/* Message operations are data events, which the audit trail does not record. */
+#define DATA_EVENT CHANGES, .record = RECORD_NEVER
 
 static const struct operation operations[] = {
-    {OPERATION(SendMessage, send_message), validate_send_message, render_managed, OF_MESSAGES,
+    {OPERATION(SendMessage, send_message), validate_send_message, render_managed, DATA_EVENT,
      .grows = true, .complete = complete_send_message},
     {OPERATION(SendMessageBatch, send_message_batch), validate_send_message_batch, render_managed,
-     OF_MESSAGES, .grows = true, .complete = complete_send_message_batch},
+     DATA_EVENT, .grows = true, .complete = complete_send_message_batch},
     {OPERATION(ReceiveMessage, receive_message), validate_receive_message, render_receive_message,
-     OF_MESSAGES, .polls = true, .complete = complete_receive_message},
-    {OPERATION(DeleteMessage, delete_message), validate_delete_message, render_managed,
-     OF_MESSAGES},
+     DATA_EVENT, .polls = true, .complete = complete_receive_message},
+    {OPERATION(DeleteMessage, delete_message), validate_delete_message, render_managed, DATA_EVENT},
     {OPERATION(DeleteMessageBatch, delete_message_batch), validate_delete_message_batch,
-     render_managed, OF_MESSAGES},
+     render_managed, DATA_EVENT},
     {OPERATION(ChangeMessageVisibility, change_message_visibility), validate_change_visibility,
-     render_managed, OF_MESSAGES},
+     render_managed, DATA_EVENT},
     {OPERATION(ChangeMessageVisibilityBatch, change_message_visibility_batch),
-     validate_change_visibility_batch, render_managed, OF_MESSAGES},
+     validate_change_visibility_batch, render_managed, DATA_EVENT},
     {OPERATION(CreateQueue, create_queue), validate_create_queue, render_create_queue, CHANGES,
      .grows = true},
     {OPERATION(DeleteQueue, delete_queue), validate_queue, render_managed, CHANGES},

@@ -7,7 +7,8 @@
 
 SCOPED(json_t *, json_decref);
 
-/* The queue's policy, or an empty one, with a list for its Statement. Gives. */
+/* Return the queue's policy, or an empty one, with Statement as an array. The caller frees the
+ * result. */
 static json_t *read_policy(const State__Queue *queue, const char *arn)
 {
     json_t *policy = json_loads(queue->policy, 0, NULL), *statement;
@@ -36,8 +37,10 @@ static bool find_label(const json_t *statements, const char *label, size_t *out_
     return false;
 }
 
-/* The texts, each between the other two: one alone, or a list. Gives. */
-static json_t *texts_of(const char *before, char *const *texts, size_t count, const char *after)
+/* Wrap each string in `before` and `after`. Return a single JSON string, or an array if there are
+ * several. The caller frees the result. */
+static json_t *string_or_array(const char *before, char *const *texts, size_t count,
+                               const char *after)
 {
     scope(json_decref) json_t *list = json_array();
 
@@ -48,10 +51,12 @@ static json_t *texts_of(const char *before, char *const *texts, size_t count, co
 
 static json_t *statement_of(const Sqs__AddPermissionRequest *request, const char *arn)
 {
-    return json_pack(
-        "{ss ss s{so} so ss}", "Sid", request->label, "Effect", "Allow", "Principal", "AWS",
-        texts_of("arn:aws:iam::", request->aws_account_ids, request->n_aws_account_ids, ":root"),
-        "Action", texts_of("SQS:", request->actions, request->n_actions, ""), "Resource", arn);
+    return json_pack("{ss ss s{so} so ss}", "Sid", request->label, "Effect", "Allow", "Principal",
+                     "AWS",
+                     string_or_array("arn:aws:iam::", request->aws_account_ids,
+                                     request->n_aws_account_ids, ":root"),
+                     "Action", string_or_array("SQS:", request->actions, request->n_actions, ""),
+                     "Resource", arn);
 }
 
 static int write_policy(struct store *store, const json_t *policy)
@@ -67,7 +72,7 @@ static int write_policy(struct store *store, const json_t *policy)
     return err_up(apply_modified_queue(store));
 }
 
-/* added: NULL if the statement is removed. */
+/* `added` is NULL to remove the statement. */
 static int change(struct apply *a, const char *url, const char *label,
                   const Sqs__AddPermissionRequest *added)
 {
@@ -90,7 +95,7 @@ static int change(struct apply *a, const char *url, const char *label,
         return queue_refuse(a,
                             queue_problem(SQS_INVALID_VALUE,
                                           "The queue's policy has %s statement with the label %s.",
-                                          added ? "already a" : "no", label));
+                                          added ? "an existing" : "no", label));
     if (added)
         json_array_append_new(statements, statement_of(added, arn));
     else

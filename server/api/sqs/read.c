@@ -1,4 +1,4 @@
-/* Answers about queues: their URLs, attributes, tags and move tasks. */
+/* Responses about queues: their URLs, attributes, tags and move tasks. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "server/api/sqs/errors.h"
 #include "server/api/sqs/read.h"
 
-/* Takes the problem. */
+/* Takes ownership of `problem`. */
 static int refuse(struct render *render, Command__Problem *problem)
 {
     render->problem = problem;
@@ -33,7 +33,7 @@ Ecs__MapEntry *queue_entry(const char *key, char *value)
     return entry;
 }
 
-bool queue_names_have(char *const *names, size_t count, const char *name)
+bool queue_names_include(char *const *names, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++)
         if (strcmp(names[i], name) == 0 || strcmp(names[i], "All") == 0)
@@ -68,12 +68,13 @@ int render_get_queue_url(struct render *render)
     return 0;
 }
 
-/* A page of URLs, which go into the response at once. */
+/* A page of URLs, written directly into the response. */
 struct url_page {
     struct render *render;
     const char *listing;
-    const char *dead_letters; /* Only the queues that have this one for them; NULL: all. */
-    size_t most;              /* 0: none was asked for, and SQS then gives no token. */
+    const char
+        *dead_letter_queue; /* List only queues with this dead letter queue. NULL lists all. */
+    size_t max_results;     /* 0 if the request set no limit; SQS then returns no token. */
     char ***urls;
     size_t *count;
     char **next_token;
@@ -84,19 +85,19 @@ static int add_url(void *context, const State__Queue *queue)
 {
     struct url_page *page = context;
 
-    if (page->dead_letters && !queue_dead_letters_to(queue, page->dead_letters))
-        return WALK_ON;
-    if (*page->count == (page->most ? page->most : QUEUE_PAGE)) {
-        if (page->most)
+    if (page->dead_letter_queue && !queue_dead_letters_to(queue, page->dead_letter_queue))
+        return WALK_CONTINUE;
+    if (*page->count == (page->max_results ? page->max_results : QUEUE_PAGE)) {
+        if (page->max_results)
             *page->next_token =
                 page_token(page->listing, (struct bytes){page->last.text, strlen(page->last.text)});
         return WALK_STOP;
     }
-    *page->urls = message_room(*page->urls, *page->count, sizeof **page->urls);
+    *page->urls = message_array_grow(*page->urls, *page->count, sizeof **page->urls);
     (*page->urls)[(*page->count)++] =
         queue_url(page->render->settings, page->render->origin, queue->name);
     snprintf(page->last.text, sizeof page->last.text, "%s", queue->name);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int fill_page(struct url_page *page, const char *prefix, const char *token)
@@ -117,7 +118,7 @@ int render_list_queues(struct render *render)
     Sqs__ListQueuesResponse *response = render->response;
     struct url_page page = {.render = render,
                             .listing = "ListQueues",
-                            .most = (size_t)request->max_results,
+                            .max_results = (size_t)request->max_results,
                             .urls = &response->queue_urls,
                             .count = &response->n_queue_urls,
                             .next_token = &response->next_token};
@@ -132,7 +133,7 @@ int render_list_source_queues(struct render *render)
     scope(queue_record_free) State__Queue *queue = NULL;
     struct url_page page = {.render = render,
                             .listing = "ListDeadLetterSourceQueues",
-                            .most = (size_t)request->max_results,
+                            .max_results = (size_t)request->max_results,
                             .urls = &response->source_queue_urls,
                             .count = &response->n_source_queue_urls,
                             .next_token = &response->next_token};
@@ -140,23 +141,24 @@ int render_list_source_queues(struct render *render)
 
     if (r != 0)
         return render_up(r);
-    page.dead_letters = queue->name;
+    page.dead_letter_queue = queue->name;
     return render_up(fill_page(&page, NULL, request->next_token));
 }
 
 /* ---- attributes and tags */
 
-/* The attributes that cannot be set, beside QueueArn. */
-enum { FACTS = 5 };
-struct fact {
+/* The read-only attributes other than QueueArn. */
+enum { READ_ONLY_COUNT = 5 };
+struct read_only_attribute {
     const char *name;
     uint64_t value;
 };
 
-static bool is_attribute(const struct fact facts[FACTS], const char *name)
+static bool is_attribute(const struct read_only_attribute read_only[READ_ONLY_COUNT],
+                         const char *name)
 {
-    for (size_t i = 0; i < FACTS; i++)
-        if (strcmp(facts[i].name, name) == 0)
+    for (size_t i = 0; i < READ_ONLY_COUNT; i++)
+        if (strcmp(read_only[i].name, name) == 0)
             return true;
     for (size_t i = 0; queue_attribute_name(i); i++)
         if (strcmp(queue_attribute_name(i), name) == 0)
@@ -164,13 +166,13 @@ static bool is_attribute(const struct fact facts[FACTS], const char *name)
     return strcmp(name, "All") == 0 || strcmp(name, "QueueArn") == 0;
 }
 
-/* Takes the value, which may be NULL. */
-static void add_if_asked(struct render *render, const char *name, char *value)
+/* Takes ownership of `value`, which may be NULL. */
+static void add_if_requested(struct render *render, const char *name, char *value)
 {
     const Sqs__GetQueueAttributesRequest *request = render->request;
     Sqs__GetQueueAttributesResponse *response = render->response;
 
-    if (value && queue_names_have(request->attribute_names, request->n_attribute_names, name))
+    if (value && queue_names_include(request->attribute_names, request->n_attribute_names, name))
         ADD(response, attributes, queue_entry(name, value));
     else
         free(value);
@@ -180,7 +182,7 @@ static int add_attributes(struct render *render, const State__Queue *queue,
                           const State__QueueCount *count)
 {
     const Sqs__GetQueueAttributesRequest *request = render->request;
-    const struct fact facts[FACTS] = {
+    const struct read_only_attribute read_only[READ_ONLY_COUNT] = {
         {"ApproximateNumberOfMessages", count->visible},
         {"ApproximateNumberOfMessagesNotVisible", count->in_flight},
         {"ApproximateNumberOfMessagesDelayed", count->delayed},
@@ -189,15 +191,15 @@ static int add_attributes(struct render *render, const State__Queue *queue,
     };
 
     for (size_t i = 0; i < request->n_attribute_names; i++)
-        if (!is_attribute(facts, request->attribute_names[i]))
+        if (!is_attribute(read_only, request->attribute_names[i]))
             return refuse(render, queue_problem(SQS_ATTRIBUTE_NAME, "Unknown Attribute " QUOTED ".",
                                                 request->attribute_names[i]));
-    add_if_asked(render, "QueueArn", queue_arn(render->settings, queue->name));
-    for (size_t i = 0; i < FACTS; i++)
-        add_if_asked(render, facts[i].name, mem_format("%" PRIu64, facts[i].value));
+    add_if_requested(render, "QueueArn", queue_arn(render->settings, queue->name));
+    for (size_t i = 0; i < READ_ONLY_COUNT; i++)
+        add_if_requested(render, read_only[i].name, mem_format("%" PRIu64, read_only[i].value));
     for (size_t i = 0; queue_attribute_name(i); i++)
-        add_if_asked(render, queue_attribute_name(i),
-                     queue_attribute_get(queue, queue_attribute_name(i)));
+        add_if_requested(render, queue_attribute_name(i),
+                         queue_attribute_get(queue, queue_attribute_name(i)));
     return 0;
 }
 
@@ -256,14 +258,14 @@ int render_list_move_tasks(struct render *render)
 {
     const Sqs__ListMessageMoveTasksRequest *request = render->request;
     Sqs__ListMessageMoveTasksResponse *response = render->response;
-    size_t most = request->has_max_results ? (size_t)request->max_results : 1;
+    size_t max_results = request->has_max_results ? (size_t)request->max_results : 1;
     scope(queue_record_free) State__Queue *queue = NULL;
     int r = table_queue_by_arn(render->txn, request->source_arn, &queue);
 
     if (r > 0)
-        return refuse(render,
-                      queue_problem(SQS_NO_RESOURCE, "The queue of SourceArn does not exist."));
-    for (size_t i = 0; r == 0 && i < queue->n_move_tasks && i < most; i++)
+        return refuse(render, queue_problem(SQS_NO_RESOURCE,
+                                            "The queue specified in SourceArn does not exist."));
+    for (size_t i = 0; r == 0 && i < queue->n_move_tasks && i < max_results; i++)
         ADD(response, results, describe_task(render, queue, queue->move_tasks[i]));
     return err_up(r);
 }

@@ -1,13 +1,13 @@
 /*
- * What SQS's renderers share.
+ * Helpers shared by the SQS renderers.
  */
 #pragma once
 
 #include "proto/sqs.pb-c.h"
 #include "server/api/sqs/tables.h"
 
-/* An entry of a map. Copies the key, takes the value. Gives. */
+/* Create a map entry. Copies `key` and takes ownership of `value`. The caller frees the result. */
 Ecs__MapEntry *queue_entry(const char *key, char *value);
 
-/* Does a request's list of names ask for this one, by itself or by "All"? */
-bool queue_names_have(char *const *names, size_t count, const char *name);
+/* Return whether a request's list of names contains `name` or "All". */
+bool queue_names_include(char *const *names, size_t count, const char *name);

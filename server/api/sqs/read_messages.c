@@ -1,4 +1,4 @@
-/* The answer to ReceiveMessage, and the MD5 digests by which clients check messages. */
+/* The ReceiveMessage response, and the MD5 digests that clients use to verify messages. */
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <openssl/md5.h>
@@ -16,9 +16,9 @@
 
 static bool wants(const Sqs__ReceiveMessageRequest *request, const char *name)
 {
-    return queue_names_have(request->attribute_names, request->n_attribute_names, name) ||
-           queue_names_have(request->message_system_attribute_names,
-                            request->n_message_system_attribute_names, name);
+    return queue_names_include(request->attribute_names, request->n_attribute_names, name) ||
+           queue_names_include(request->message_system_attribute_names,
+                               request->n_message_system_attribute_names, name);
 }
 
 static void add_text(const struct render *render, const char *name, const char *text,
@@ -55,24 +55,24 @@ static void add_system_attributes(const struct render *render, const State__Queu
     }
 }
 
-/* By its name, by "All", or by "*" behind its beginning, with or without a dot before that. */
+/* An attribute is requested by its name, by "All", or by a prefix followed by "*" or ".*". */
 static bool wants_attribute(const Sqs__ReceiveMessageRequest *request, const char *name)
 {
     for (size_t i = 0; i < request->n_message_attribute_names; i++) {
-        const char *asked = request->message_attribute_names[i];
-        size_t len = strlen(asked);
+        const char *pattern = request->message_attribute_names[i];
+        size_t len = strlen(pattern);
 
-        if (len == 0 || asked[--len] != '*')
+        if (len == 0 || pattern[--len] != '*')
             continue;
-        len -= len > 0 && asked[len - 1] == '.';
-        if (strncmp(asked, name, len) == 0)
+        len -= len > 0 && pattern[len - 1] == '.';
+        if (strncmp(pattern, name, len) == 0)
             return true;
     }
-    return queue_names_have(request->message_attribute_names, request->n_message_attribute_names,
-                            name);
+    return queue_names_include(request->message_attribute_names, request->n_message_attribute_names,
+                               name);
 }
 
-/* Takes the body apart. */
+/* Steals the body string from `body`. */
 static Sqs__Message *describe(const struct render *render, uint64_t queue_id,
                               const State__QueueMessage *message, State__QueueBody *body)
 {
@@ -90,7 +90,7 @@ static Sqs__Message *describe(const struct render *render, uint64_t queue_id,
     return out;
 }
 
-/* A follower may have applied more than the receive. A message that is gone by then is left out. */
+/* A follower may have applied commands after the receive. Messages deleted by then are omitted. */
 int render_receive_message(struct render *render)
 {
     const ProtobufCBinaryData *answer = &render->result->answer;
@@ -101,7 +101,7 @@ int render_receive_message(struct render *render)
 
     if (!receipt)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVER,
-                             "The leader's answer cannot be read: is it another version?");
+                             "Cannot parse the leader's response: it may run a different version.");
     for (size_t i = 0; i < receipt->n_messages && r >= 0; i++) {
         scope(queue_body_record_free) State__QueueBody *body = NULL;
 
@@ -113,7 +113,8 @@ int render_receive_message(struct render *render)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* ---- digests. Each gives, or is NULL where there is nothing to digest or OpenSSL has no MD5. */
+/* ---- digests: the caller frees each result, which is NULL if there is no input or OpenSSL lacks
+ * MD5 */
 
 static char *md5_of(const void *base, size_t len)
 {
@@ -129,7 +130,7 @@ static char *md5_of_body(const char *body)
     return md5_of(body, strlen(body));
 }
 
-static void add_counted(struct buffer *out, const void *base, size_t len)
+static void add_length_prefixed(struct buffer *out, const void *base, size_t len)
 {
     be32_put(buffer_extend(out, 4), (uint32_t)len);
     buffer_append(out, base, len);
@@ -141,8 +142,8 @@ static int by_name(const void *one, const void *other)
                   (*(Sqs__MessageAttribute *const *)other)->name);
 }
 
-/* Of attributes that a queue has taken. In the order of their names: name, type, 1 for a text or 2
- * for bytes, and value. */
+/* Hash attributes that a queue has accepted, sorted by name. Each contributes its name, type, 1
+ * (string) or 2 (binary), and value. */
 static char *md5_of_attributes(Sqs__MessageAttribute *const *attributes, size_t count)
 {
     const Sqs__MessageAttribute *sorted[QUEUE_MESSAGE_ATTRIBUTES];
@@ -156,18 +157,18 @@ static char *md5_of_attributes(Sqs__MessageAttribute *const *attributes, size_t 
         const Sqs__MessageAttributeValue *value = sorted[i]->value;
         bool is_binary = content_is_binary(value->data_type);
 
-        add_counted(&all, sorted[i]->name, strlen(sorted[i]->name));
-        add_counted(&all, value->data_type, strlen(value->data_type));
+        add_length_prefixed(&all, sorted[i]->name, strlen(sorted[i]->name));
+        add_length_prefixed(&all, value->data_type, strlen(value->data_type));
         buffer_append(&all, is_binary ? "\2" : "\1", 1);
         if (is_binary)
-            add_counted(&all, value->binary_value.data, value->binary_value.len);
+            add_length_prefixed(&all, value->binary_value.data, value->binary_value.len);
         else
-            add_counted(&all, value->string_value, strlen(value->string_value));
+            add_length_prefixed(&all, value->string_value, strlen(value->string_value));
     }
     return md5_of(all.base, all.len);
 }
 
-/* For a request and its response, or an entry of a batch and its result. */
+/* Set the digests of a response from its request, or of a batch result from its entry. */
 #define DIGEST_SENT(from, to)                                                                      \
     do {                                                                                           \
         (to)->md5_of_message_body = md5_of_body((from)->message_body);                             \
@@ -182,28 +183,28 @@ void complete_send_message(const void *request, void *response)
     DIGEST_SENT((const Sqs__SendMessageRequest *)request, (Sqs__SendMessageResponse *)response);
 }
 
-/* The successful entries are in the order of the request's. */
+/* The successful entries are in request order. */
 void complete_send_message_batch(const void *request, void *response)
 {
-    const Sqs__SendMessageBatchRequest *asked = request;
-    Sqs__SendMessageBatchResponse *answer = response;
+    const Sqs__SendMessageBatchRequest *batch = request;
+    Sqs__SendMessageBatchResponse *result = response;
     size_t done = 0;
 
-    for (size_t i = 0; i < asked->n_entries && done < answer->n_successful; i++) {
-        if (strcmp(asked->entries[i]->id, answer->successful[done]->id) != 0)
+    for (size_t i = 0; i < batch->n_entries && done < result->n_successful; i++) {
+        if (strcmp(batch->entries[i]->id, result->successful[done]->id) != 0)
             continue;
-        DIGEST_SENT(asked->entries[i], answer->successful[done]);
+        DIGEST_SENT(batch->entries[i], result->successful[done]);
         done++;
     }
 }
 
 void complete_receive_message(const void *request, void *response)
 {
-    const Sqs__ReceiveMessageResponse *answer = response;
+    const Sqs__ReceiveMessageResponse *result = response;
 
     (void)request;
-    for (size_t i = 0; i < answer->n_messages; i++) {
-        Sqs__Message *message = answer->messages[i];
+    for (size_t i = 0; i < result->n_messages; i++) {
+        Sqs__Message *message = result->messages[i];
 
         message->md5_of_body = md5_of_body(message->body);
         message->md5_of_message_attributes =

@@ -1,7 +1,7 @@
-/* What is done with a receipt handle: DeleteMessage, ChangeMessageVisibility, and their batches. */
+/* Operations on receipt handles: DeleteMessage, ChangeMessageVisibility, and their batch forms. */
 #include "server/api/sqs/apply.h"
 
-/* *out stays NULL if the message is gone, or was received again since. */
+/* *out stays NULL if the message was deleted or has been received again since. */
 static int find(struct store *store, const char *handle, State__QueueMessage **out,
                 Command__Problem **out_problem)
 {
@@ -11,7 +11,7 @@ static int find(struct store *store, const char *handle, State__QueueMessage **o
 
     if (!receipt_read(store->queue->id, handle, &receipt) || receipt.index == 0) {
         *out_problem =
-            queue_problem(SQS_INVALID_RECEIPT, "The receipt handle is not one of the queue %s.",
+            queue_problem(SQS_INVALID_RECEIPT, "The receipt handle is not valid for queue %s.",
                           store->queue->name);
         return 0;
     }
@@ -21,7 +21,7 @@ static int find(struct store *store, const char *handle, State__QueueMessage **o
     return r < 0 ? err_up(r) : 0;
 }
 
-/* ---- DeleteMessage: a handle that is out of date is no error, as in SQS */
+/* ---- DeleteMessage: as in SQS, a stale handle is not an error */
 
 static int delete_one(struct store *store, const char *handle, Command__Problem **out_problem)
 {
@@ -80,7 +80,7 @@ int apply_delete_message_batch(struct apply *a, const void *message)
 
 /* ---- ChangeMessageVisibility */
 
-/* message: NULL if it is gone. Gives, or NULL. */
+/* `message` is NULL if it no longer exists. Return NULL, or a problem that the caller frees. */
 static Command__Problem *visibility_problem(const State__QueueMessage *message, int32_t timeout_s,
                                             uint64_t now_ms)
 {

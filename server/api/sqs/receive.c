@@ -1,45 +1,47 @@
-/* ReceiveMessage: hides the next messages, and says which they are. Their bodies are not read here,
- * but by the one manager that answers (read_messages.c). */
+/* ReceiveMessage: makes the next messages invisible and reports which they are. Only the manager
+ * that responds reads their bodies (read_messages.c). */
 #include <errno.h>
 
 #include "server/api/sqs/apply.h"
 
 enum {
-    DEAD_LETTERS_MOST = 100, /* Moved by one command. The receive then comes again. */
-    ANSWER_BYTES = 2 * QUEUE_MESSAGE_BYTES, /* An answer that has so many gets no more messages. */
+    DEAD_LETTERS_MAX = 100, /* Messages moved by one command. The receive is then retried. */
+    /* No more messages are added once a response reaches this size. */
+    RESPONSE_BYTES = 2 * QUEUE_MESSAGE_BYTES,
 };
 
 struct receiving {
     struct store store;
-    struct store dead_letters; /* Opened when the first message has to go there. */
+    struct store dead_letters; /* Opened when the first message must be moved there. */
     size_t wanted;
     uint64_t until_ms;
-    State__QueueMessage *taken[QUEUE_BATCH];
+    State__QueueMessage *messages[QUEUE_BATCH];
     size_t count, bytes, dead_count;
 };
 
 static void receiving_fini_scoped(struct receiving *receiving)
 {
     for (size_t i = 0; i < receiving->count; i++)
-        queue_message_record_free(receiving->taken[i]);
+        queue_message_record_free(receiving->messages[i]);
     store_fini(&receiving->store);
     store_fini(&receiving->dead_letters);
 }
 
 static bool wants_more(const struct receiving *receiving)
 {
-    return receiving->count < receiving->wanted && receiving->bytes < ANSWER_BYTES &&
-           receiving->dead_count < DEAD_LETTERS_MOST;
+    return receiving->count < receiving->wanted && receiving->bytes < RESPONSE_BYTES &&
+           receiving->dead_count < DEAD_LETTERS_MAX;
 }
 
 /* ---- dead letters */
 
-/* TABLE_ABSENT: the message stays, because it may be received again or the dead letter queue is
- * gone. That queue takes it even if it is full: the managers have its bytes either way. */
+/* Return TABLE_ABSENT if the message stays, because it may be received again or the dead letter
+ * queue no longer exists. A full dead letter queue still accepts it, since the managers store its
+ * bytes either way. */
 static int dead_letter(struct receiving *receiving, const State__QueueMessage *message)
 {
     struct store *store = &receiving->store, *to = &receiving->dead_letters;
-    State__QueueMessage as = *message;
+    State__QueueMessage moved = *message;
     struct queue_name name;
     int r;
 
@@ -47,32 +49,33 @@ static int dead_letter(struct receiving *receiving, const State__QueueMessage *m
         !queue_name_of_arn(store->queue->dead_letter_arn, &name))
         return TABLE_ABSENT;
     r = to->queue ? 0 : store_by_name(store->a, name.text, to);
-    if (r == 0 && to->queue->fifo) { /* As in SQS, it comes last and its retention begins anew. */
-        as.enqueued_ms = store->a->now_ms;
-        r = apply_next_seq(store->a, COUNTER_MESSAGE, &as.seq);
+    /* As in SQS, it goes to the end of the queue and its retention period restarts. */
+    if (r == 0 && to->queue->fifo) {
+        moved.enqueued_ms = store->a->now_ms;
+        r = apply_next_seq(store->a, COUNTER_MESSAGE, &moved.seq);
     }
     if (r != 0)
         return out_up(r);
-    as.source = store->queue->name;
-    as.arrived_ms = store->a->now_ms;
+    moved.source = store->queue->name;
+    moved.arrived_ms = store->a->now_ms;
     store->count->dead_lettered++;
     receiving->dead_count++;
-    return err_up(store_move(store, message, to, &as));
+    return err_up(store_move(store, message, to, &moved));
 }
 
-/* ---- taking messages */
+/* ---- receiving messages */
 
-/* Takes the message, on failure too. */
-static int hide(struct receiving *receiving, State__QueueMessage *message)
+/* Takes ownership of `message`, even on failure. */
+static int make_invisible(struct receiving *receiving, State__QueueMessage *message)
 {
-    receiving->taken[receiving->count++] = message;
+    receiving->messages[receiving->count++] = message;
     receiving->bytes += message->bytes;
     return err_up(store_change(&receiving->store, message, STATE__QUEUE_MESSAGE__STATE__IN_FLIGHT,
                                receiving->until_ms));
 }
 
-/* Takes the message, on failure too. */
-static int take(struct receiving *receiving, State__QueueMessage *message)
+/* Takes ownership of `message`, even on failure. */
+static int receive_one(struct receiving *receiving, State__QueueMessage *message)
 {
     const struct apply *a = receiving->store.a;
     int r = dead_letter(receiving, message);
@@ -86,11 +89,12 @@ static int take(struct receiving *receiving, State__QueueMessage *message)
     message->received_ms = a->now_ms;
     message->receipt = a->index;
     receiving->store.count->received++;
-    return err_up(hide(receiving, message));
+    return err_up(make_invisible(receiving, message));
 }
 
-/* Take the messages of a group that come after this one, as far as they are visible. */
-static int take_rest(struct receiving *receiving, const struct queue_digest *group, uint64_t seq)
+/* Receive the group's messages after `seq`, up to the first that is not visible. */
+static int receive_rest_of_group(struct receiving *receiving, const struct queue_digest *group,
+                                 uint64_t seq)
 {
     const struct store *store = &receiving->store;
     int r = 0;
@@ -102,12 +106,12 @@ static int take_rest(struct receiving *receiving, const struct queue_digest *gro
         if (r != 0 || next->state != STATE__QUEUE_MESSAGE__STATE__VISIBLE)
             break;
         seq = next->seq;
-        r = take(receiving, steal(next));
+        r = receive_one(receiving, steal(next));
     }
     return r < 0 ? err_up(r) : 0;
 }
 
-static int take_next(struct receiving *receiving)
+static int receive_next(struct receiving *receiving)
 {
     State__QueueMessage *first;
     struct queue_digest group;
@@ -119,14 +123,14 @@ static int take_next(struct receiving *receiving)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     has_group = queue_message_group(first, &group);
     seq = first->seq;
-    r = take(receiving, first);
-    return r == 0 && has_group ? err_up(take_rest(receiving, &group, seq)) : err_up(r);
+    r = receive_one(receiving, first);
+    return r == 0 && has_group ? err_up(receive_rest_of_group(receiving, &group, seq)) : err_up(r);
 }
 
-/* ---- attempts of FIFO queues */
+/* ---- receive attempts on FIFO queues */
 
-/* The messages of an earlier attempt, with the handles that it gave. */
-static int take_again(struct receiving *receiving, const State__QueueToken *attempt)
+/* Return the messages of an earlier attempt again, with the same receipt handles. */
+static int replay_attempt(struct receiving *receiving, const State__QueueToken *attempt)
 {
     const struct store *store = &receiving->store;
     int r = 0;
@@ -136,13 +140,13 @@ static int take_again(struct receiving *receiving, const State__QueueToken *atte
 
         r = table_queue_message(store->a->txn, store->seq, attempt->message_seqs[i], &message);
         if (r == 0)
-            r = hide(receiving, message);
+            r = make_invisible(receiving, message);
     }
     return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
-/* Where there is no room for it, a repetition is a receive like any other. */
-static int remember(struct receiving *receiving, const char *attempt_id, uint64_t until_ms)
+/* Record the attempt. If the token table is full, a retry is treated as an ordinary receive. */
+static int record_attempt(struct receiving *receiving, const char *attempt_id, uint64_t until_ms)
 {
     const struct store *store = &receiving->store;
     State__QueueToken token = STATE__QUEUE_TOKEN__INIT;
@@ -154,14 +158,14 @@ static int remember(struct receiving *receiving, const char *attempt_id, uint64_
     if (!store->queue->fifo || !attempt_id || receiving->count == 0)
         return 0;
     r = txn_count(store->a->txn, TABLE_QUEUE_TOKEN, &tokens);
-    if (r < 0 || tokens >= QUEUE_TOKENS_MOST)
+    if (r < 0 || tokens >= QUEUE_TOKENS_MAX)
         return err_up(r);
     for (size_t i = 0; i < receiving->count; i++)
-        seqs[i] = receiving->taken[i]->seq;
+        seqs[i] = receiving->messages[i]->seq;
     token.until_ms = until_ms;
     token.message_seqs = seqs;
     token.n_message_seqs = receiving->count;
-    token.receipt = receiving->taken[0]->receipt;
+    token.receipt = receiving->messages[0]->receipt;
     token.hidden_until_ms = receiving->until_ms;
     digest = queue_digest(DIGEST_ATTEMPT, store->queue->id, "", attempt_id);
     return err_up(table_put_queue_token(store->a->txn, &digest, &token));
@@ -169,7 +173,7 @@ static int remember(struct receiving *receiving, const char *attempt_id, uint64_
 
 /* ---- the request */
 
-static int take_all(struct receiving *receiving, const char *attempt_id)
+static int receive_all(struct receiving *receiving, const char *attempt_id)
 {
     const struct store *store = &receiving->store;
     scope(queue_token_record_free) State__QueueToken *attempt = NULL;
@@ -178,27 +182,28 @@ static int take_all(struct receiving *receiving, const char *attempt_id)
 
     if (r < 0)
         return err_up(r);
-    r = attempt ? take_again(receiving, attempt) : 0;
+    r = attempt ? replay_attempt(receiving, attempt) : 0;
     while (r == 0 && !attempt && wants_more(receiving) && store->count->ready > 0)
-        r = take_next(receiving);
+        r = receive_next(receiving);
     if (r < 0)
         return err_up(r);
-    return err_up(
-        remember(receiving, attempt_id, attempt ? attempt->until_ms : now_ms + QUEUE_TOKEN_MS));
+    return err_up(record_attempt(receiving, attempt_id,
+                                 attempt ? attempt->until_ms : now_ms + QUEUE_TOKEN_MS));
 }
 
-/* With a timeout of 0 they were hidden only so that the answer has none twice. */
-static int show_again(struct receiving *receiving)
+/* With a timeout of 0, the messages were made invisible only so that none appears twice in the
+ * response. */
+static int restore_visibility(struct receiving *receiving)
 {
     int r = 0;
 
     for (size_t i = 0; i < receiving->count && r == 0; i++)
-        r = store_change(&receiving->store, receiving->taken[i],
+        r = store_change(&receiving->store, receiving->messages[i],
                          STATE__QUEUE_MESSAGE__STATE__VISIBLE, 0);
     return err_up(r);
 }
 
-/* The answer is empty if there was no message. */
+/* The response is empty if there was no message. */
 int apply_receive_message(struct apply *a, const void *message)
 {
     const Sqs__ReceiveMessageRequest *request = message;
@@ -214,15 +219,15 @@ int apply_receive_message(struct apply *a, const void *message)
     timeout_s = request->has_visibility_timeout ? (uint64_t)request->visibility_timeout
                                                 : receiving.store.queue->visibility_s;
     receiving.until_ms = a->now_ms + timeout_s * 1000;
-    r = take_all(&receiving, request->receive_request_attempt_id);
+    r = receive_all(&receiving, request->receive_request_attempt_id);
     if (r == 0 && timeout_s == 0)
-        r = show_again(&receiving);
+        r = restore_visibility(&receiving);
     if (r == 0 && receiving.dead_letters.queue)
         r = store_write(&receiving.dead_letters);
     if (r < 0)
         return err_up(r);
     receipt.queue_id = receiving.store.queue->id;
-    receipt.messages = receiving.taken;
+    receipt.messages = receiving.messages;
     receipt.n_messages = receiving.count;
     if (receiving.count > 0)
         apply_answer(a, &receipt.base);

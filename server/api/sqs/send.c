@@ -1,4 +1,4 @@
-/* SendMessage and SendMessageBatch, and the messages of other APIs. */
+/* SendMessage and SendMessageBatch, and messages sent by other APIs. */
 #include <inttypes.h>
 #include <openssl/sha.h>
 #include <string.h>
@@ -11,11 +11,12 @@
 #include "server/api/text.h"
 #include "server/policy/policy.h"
 
-/* What has come of a message: a problem, or its id. Texts live until the command ends. */
-struct sent {
+/* The result of sending one message: a problem or its ID. The strings live until the command
+ * ends. */
+struct send_result {
     Command__Problem *problem;
     char *id;
-    char *sequence_number; /* NULL: the queue is a standard one. */
+    char *sequence_number; /* NULL for a standard queue. */
 };
 
 static char *text_or_empty(const char *text)
@@ -23,7 +24,7 @@ static char *text_or_empty(const char *text)
     return (char *)(uintptr_t)(text ? text : "");
 }
 
-static void note_sent(struct store *store, const char *id, uint64_t seq, struct sent *out)
+static void note_sent(struct store *store, const char *id, uint64_t seq, struct send_result *out)
 {
     out->id = text_or_empty(apply_text(store->a, "%s", id));
     if (store->queue->fifo)
@@ -31,9 +32,9 @@ static void note_sent(struct store *store, const char *id, uint64_t seq, struct 
             text_or_empty(apply_text(store->a, "%" PRIu64, queue_sequence_number(seq)));
 }
 
-/* ---- room */
+/* ---- capacity */
 
-static int find_room(struct store *store, size_t bytes, Command__Problem **out_problem)
+static int check_capacity(struct store *store, size_t bytes, Command__Problem **out_problem)
 {
     scope(queue_count_record_free) State__QueueCount *all = NULL;
     const State__Queue *queue = store->queue;
@@ -57,11 +58,11 @@ static int find_room(struct store *store, size_t bytes, Command__Problem **out_p
                           "The queues are full: together their messages may have %" PRIu64
                           " bytes. Delete some, or purge a queue.",
                           QUEUES_BYTES);
-    else if (tokens >= QUEUE_TOKENS_MOST)
+    else if (tokens >= QUEUE_TOKENS_MAX)
         *out_problem = queue_problem(SQS_THROTTLED,
                                      "FIFO queues take %d messages in five minutes together: try "
                                      "again later.",
-                                     QUEUE_TOKENS_MOST);
+                                     QUEUE_TOKENS_MAX);
     return 0;
 }
 
@@ -81,8 +82,8 @@ static int put_body(struct store *store, const struct queue_sending *sending, ui
     return err_up(table_put_queue_body(store->a->txn, seq, &body));
 }
 
-/* *out_seq is set unless there is a problem. */
-static int add(struct store *store, const struct queue_sending *sending, struct sent *out,
+/* Sets *out_seq unless there is a problem. */
+static int add(struct store *store, const struct queue_sending *sending, struct send_result *out,
                uint64_t *out_seq)
 {
     const State__Queue *queue = store->queue;
@@ -96,7 +97,7 @@ static int add(struct store *store, const struct queue_sending *sending, struct 
 
     message.bytes =
         (uint32_t)(bytes + QUEUE_MESSAGE_OVERHEAD + strlen(text_or_empty(sending->trace_header)));
-    r = find_room(store, message.bytes, &out->problem);
+    r = check_capacity(store, message.bytes, &out->problem);
     if (r < 0 || out->problem)
         return err_up(r);
     r = store_new_identity(store, &message.seq, id);
@@ -109,7 +110,8 @@ static int add(struct store *store, const struct queue_sending *sending, struct 
         message.state = STATE__QUEUE_MESSAGE__STATE__DELAYED;
         message.until_ms = store->a->now_ms + delay_s * 1000;
     }
-    if (queue->fifo) { /* Not by the queue's id: it stays the same in a dead letter queue. */
+    /* The digest excludes the queue ID, so that it stays the same in a dead letter queue. */
+    if (queue->fifo) {
         group = queue_digest(DIGEST_GROUP, 0, "", sending->group_id);
         message.group = (ProtobufCBinaryData){sizeof group.at, group.at};
     }
@@ -120,20 +122,21 @@ static int add(struct store *store, const struct queue_sending *sending, struct 
     return r < 0 ? err_up(r) : err_up(store_add(store, &message));
 }
 
-/* A repetition is answered as the first was, and adds nothing. */
-static int add_once(struct store *store, const struct queue_sending *sending, struct sent *out)
+/* A duplicate gets the same response as the original and adds no message. */
+static int add_deduplicated(struct store *store, const struct queue_sending *sending,
+                            struct send_result *out)
 {
     const State__Queue *queue = store->queue;
     const struct queue_digest digest = queue_digest(
         DIGEST_DEDUPLICATION, queue->id, queue->deduplicates_by_group ? sending->group_id : "",
         sending->deduplication_id);
-    scope(queue_token_record_free) State__QueueToken *known = NULL;
+    scope(queue_token_record_free) State__QueueToken *existing = NULL;
     State__QueueToken token = STATE__QUEUE_TOKEN__INIT;
     uint64_t seq = 0;
-    int r = table_queue_token(store->a->txn, &digest, &known);
+    int r = table_queue_token(store->a->txn, &digest, &existing);
 
-    if (r == 0 && known->until_ms > store->a->now_ms && known->n_message_seqs == 1) {
-        note_sent(store, known->message_id, known->message_seqs[0], out);
+    if (r == 0 && existing->until_ms > store->a->now_ms && existing->n_message_seqs == 1) {
+        note_sent(store, existing->message_id, existing->message_seqs[0], out);
         return 0;
     }
     if (r >= 0)
@@ -147,11 +150,11 @@ static int add_once(struct store *store, const struct queue_sending *sending, st
     return err_up(table_put_queue_token(store->a->txn, &digest, &token));
 }
 
-/* With out->problem nothing was written. */
-static int send_one(struct store *store, struct queue_sending sending, struct sent *out)
+/* If out->problem is set, nothing was written. */
+static int send_one(struct store *store, struct queue_sending sending, struct send_result *out)
 {
     uint8_t digest[SHA256_DIGEST_LENGTH];
-    char of_content[2 * sizeof digest + 1];
+    char content_hash[2 * sizeof digest + 1];
     uint64_t seq;
 
     out->problem = content_problem(store->queue, &sending);
@@ -161,14 +164,14 @@ static int send_one(struct store *store, struct queue_sending sending, struct se
         return err_up(add(store, &sending, out, &seq));
     if (!sending.deduplication_id) {
         SHA256((const unsigned char *)sending.body, strlen(sending.body), digest);
-        sending.deduplication_id = hex_put(digest, sizeof digest, of_content);
+        sending.deduplication_id = hex_put(digest, sizeof digest, content_hash);
     }
-    return err_up(add_once(store, &sending, out));
+    return err_up(add_deduplicated(store, &sending, out));
 }
 
 /* ---- requests */
 
-/* Of a SendMessageRequest, or of an entry of a batch: they have the same members. */
+/* Build a queue_sending from a SendMessageRequest or a batch entry, which have the same members. */
 #define SENDING_OF(from, sender)                                                                   \
     ((struct queue_sending){.body = (from)->message_body,                                          \
                             .attributes = (from)->message_attributes,                              \
@@ -179,8 +182,9 @@ static int send_one(struct store *store, struct queue_sending sending, struct se
                             .has_delay = (from)->has_delay_seconds,                                \
                             .delay_s = (from)->delay_seconds})
 
-static int send_asked(struct store *store, struct queue_sending sending,
-                      Sqs__MessageAttribute *const *system, size_t system_count, struct sent *out)
+static int send_requested(struct store *store, struct queue_sending sending,
+                          Sqs__MessageAttribute *const *system, size_t system_count,
+                          struct send_result *out)
 {
     out->problem = content_trace_header(system, system_count, &sending.trace_header);
     return out->problem ? 0 : err_up(send_one(store, sending, out));
@@ -191,24 +195,24 @@ int apply_send_message(struct apply *a, const void *message)
     const Sqs__SendMessageRequest *request = message;
     Sqs__SendMessageResponse response = SQS__SEND_MESSAGE_RESPONSE__INIT;
     scope(store_fini) struct store store = {0};
-    struct sent sent = {0};
+    struct send_result send_result = {0};
     int r = apply_open_queue(a, request->queue_url, &store);
 
     if (r == 0)
-        r = send_asked(&store, SENDING_OF(request, request->sender_id),
-                       request->message_system_attributes, request->n_message_system_attributes,
-                       &sent);
-    if (sent.problem)
-        return queue_refuse(a, sent.problem);
+        r = send_requested(&store, SENDING_OF(request, request->sender_id),
+                           request->message_system_attributes, request->n_message_system_attributes,
+                           &send_result);
+    if (send_result.problem)
+        return queue_refuse(a, send_result.problem);
     if (r != 0)
         return out_up(r);
-    response.message_id = sent.id;
-    response.sequence_number = sent.sequence_number;
+    response.message_id = send_result.id;
+    response.sequence_number = send_result.sequence_number;
     apply_answer(a, &response.base);
     return err_up(store_write(&store));
 }
 
-/* As in AWS, an entry that is no message for a FIFO queue refuses the whole batch. */
+/* As in AWS, one entry that is invalid for a FIFO queue fails the whole batch. */
 static int check_fifo_batch(struct apply *a, const State__Queue *queue,
                             const Sqs__SendMessageBatchRequest *request)
 {
@@ -237,18 +241,19 @@ int apply_send_message_batch(struct apply *a, const void *message)
         r = check_fifo_batch(a, store.queue, request);
     for (size_t i = 0; i < request->n_entries && r == 0; i++) {
         const Sqs__SendMessageBatchRequestEntry *entry = request->entries[i];
-        struct sent sent = {0};
+        struct send_result send_result = {0};
 
-        r = send_asked(&store, SENDING_OF(entry, request->sender_id),
-                       entry->message_system_attributes, entry->n_message_system_attributes, &sent);
-        if (sent.problem) {
-            failures_add(a, &failures, entry->id, sent.problem);
+        r = send_requested(&store, SENDING_OF(entry, request->sender_id),
+                           entry->message_system_attributes, entry->n_message_system_attributes,
+                           &send_result);
+        if (send_result.problem) {
+            failures_add(a, &failures, entry->id, send_result.problem);
             continue;
         }
         sqs__send_message_batch_result_entry__init(&results[i]);
         results[i].id = entry->id;
-        results[i].message_id = sent.id;
-        results[i].sequence_number = sent.sequence_number;
+        results[i].message_id = send_result.id;
+        results[i].sequence_number = send_result.sequence_number;
         list[response.n_successful++] = &results[i];
     }
     if (r != 0)
@@ -262,8 +267,8 @@ int apply_send_message_batch(struct apply *a, const void *message)
 
 /* ---- from other APIs */
 
-static bool lets_send(const State__Settings *settings, const State__Queue *queue,
-                      const struct queue_sender *sender)
+static bool policy_allows_send(const State__Settings *settings, const State__Queue *queue,
+                               const struct queue_sender *sender)
 {
     scope(text_free) char *arn = queue_arn(settings, queue->name), *why = NULL;
     scope(policy_free) struct policy *policy = NULL;
@@ -279,7 +284,7 @@ static bool lets_send(const State__Settings *settings, const State__Queue *queue
         {"aws:PrincipalArn", &sender->role_arn, !is_service},
         {"aws:PrincipalAccount", &account, !is_service},
     };
-    const struct policy_question question = {
+    const struct policy_request question = {
         .principal = {sender->role_arn, sender->role_arn, is_service ? sender->service : NULL},
         .action = "sqs:SendMessage",
         .resource = arn,
@@ -313,22 +318,22 @@ int sqs_send(struct apply *a, const char *arn, const struct queue_sender *sender
     struct queue_sending sending = *message;
     const State__Settings *settings;
     struct queue_name name;
-    struct sent sent = {0};
+    struct send_result send_result = {0};
     int r = apply_settings(a, &settings);
 
     if (r == 0)
         r = queue_name_of_arn(arn, &name) ? store_by_name(a, name.text, &store) : TABLE_ABSENT;
     if (r != 0)
         return r < 0 ? err_up(r) : not_sent(SEND_NO_QUEUE, "The queue does not exist.", out_why);
-    if (!lets_send(settings, store.queue, sender))
+    if (!policy_allows_send(settings, store.queue, sender))
         return not_sent(SEND_DENIED,
                         apply_text(a, "The queue's policy does not allow sqs:SendMessage to %s.",
                                    sender->role_arn ? sender->role_arn : sender->service),
                         out_why);
     if (!sending.sender_id)
         sending.sender_id = sender->service;
-    r = send_one(&store, sending, &sent);
-    problem = sent.problem;
+    r = send_one(&store, sending, &send_result);
+    problem = send_result.problem;
     if (problem)
         return not_sent(strcmp(problem->name, SQS_THROTTLED) == 0 ? SEND_FULL : SEND_INVALID,
                         apply_text(a, "%s", problem->text), out_why);

@@ -7,7 +7,7 @@
 
 /* ---- opening and writing */
 
-/* Takes both records. */
+/* Takes ownership of both records. */
 static struct store store_of(struct apply *a, uint64_t seq, State__Queue *queue,
                              State__QueueCount *count)
 {
@@ -52,7 +52,7 @@ void store_fini(struct store *store)
     *store = (struct store){0};
 }
 
-/* It is said once, and again only after the queue has had room in between. */
+/* A nearly full queue is reported once, and again only after it has drained in between. */
 static void note_filling(struct apply *a, uint64_t seq, State__QueueCount *count, uint64_t capacity)
 {
     unsigned percent = count->filling ? QUEUE_RELIEVED_PERCENT : QUEUE_FILLING_PERCENT;
@@ -88,22 +88,22 @@ int store_write(struct store *store)
         note_filling(store->a, store->seq, count, queue_capacity(store->queue));
     store->ready_before = count->ready;
     store->bytes_before = count->bytes;
-    if (!store->queue && count->upkeep_ms == 0) /* Its last message is gone. */
+    if (!store->queue && count->upkeep_ms == 0) /* Its last message has been removed. */
         return err_up(table_del_queue_count(store->a->txn, store->seq));
     return err_up(table_put_queue_count(store->a->txn, store->seq, count));
 }
 
 /* ---- upkeep */
 
-static int set_upkeep_timer(struct store *store, bool is_there)
+static int set_upkeep_timer(struct store *store, bool present)
 {
     const struct queue_timer timer = {
         .due_ms = store->count->upkeep_ms, .kind = TIMER_UPKEEP, .queue_seq = store->seq};
 
-    return err_up(table_set_queue_timer(store->a->txn, &timer, is_there));
+    return err_up(table_set_queue_timer(store->a->txn, &timer, present));
 }
 
-int store_end_upkeep(struct store *store)
+int store_clear_upkeep(struct store *store)
 {
     int r = store->count->upkeep_ms == 0 ? 0 : set_upkeep_timer(store, false);
 
@@ -111,31 +111,31 @@ int store_end_upkeep(struct store *store)
     return err_up(r);
 }
 
-int store_plan_upkeep(struct store *store, uint64_t due_ms)
+int store_schedule_upkeep(struct store *store, uint64_t due_ms)
 {
     int r;
 
     if (store->count->upkeep_ms != 0 && store->count->upkeep_ms <= due_ms)
         return 0;
-    r = store_end_upkeep(store);
+    r = store_clear_upkeep(store);
     store->count->upkeep_ms = due_ms ? due_ms : 1;
     return r < 0 ? err_up(r) : err_up(set_upkeep_timer(store, true));
 }
 
 /* ---- indexes */
 
-static void count_one(uint64_t *count, bool is_more)
+static void adjust_count(uint64_t *count, bool increment)
 {
-    *count = is_more ? *count + 1 : *count - 1;
+    *count = increment ? *count + 1 : *count - 1;
 }
 
-static int set_ready(struct store *store, uint64_t seq, bool is_there)
+static int set_ready(struct store *store, uint64_t seq, bool present)
 {
-    count_one(&store->count->ready, is_there);
-    return err_up(table_set_queue_ready(store->a->txn, store->seq, seq, is_there));
+    adjust_count(&store->count->ready, present);
+    return err_up(table_set_queue_ready(store->a->txn, store->seq, seq, present));
 }
 
-/* A message enters its state, or leaves it. */
+/* Update the counts and indexes when a message enters or leaves its state. */
 static int set_state(struct store *store, const State__QueueMessage *message, bool enters)
 {
     const struct queue_timer timer = {.due_ms = message->until_ms,
@@ -145,16 +145,16 @@ static int set_state(struct store *store, const State__QueueMessage *message, bo
     State__QueueCount *count = store->count;
 
     if (message->state == VISIBLE) {
-        count_one(&count->visible, enters);
+        adjust_count(&count->visible, enters);
         return message->group.len > 0 ? 0 : err_up(set_ready(store, message->seq, enters));
     }
-    count_one(message->state == IN_FLIGHT ? &count->in_flight : &count->delayed, enters);
+    adjust_count(message->state == IN_FLIGHT ? &count->in_flight : &count->delayed, enters);
     return err_up(table_set_queue_timer(store->a->txn, &timer, enters));
 }
 
-/* After a change of one of a group's messages, by which `flown` more of them are in flight: bring
- * the group's record, and its key in queue_ready, up to date. */
-static int settle_group(struct store *store, const struct queue_digest *digest, int flown)
+/* Update a group's record and its key in queue_ready after one of its messages has changed.
+ * `in_flight_delta` is the change in its number of in-flight messages. */
+static int update_group(struct store *store, const struct queue_digest *digest, int in_flight_delta)
 {
     struct txn *txn = store->a->txn;
     scope(queue_group_record_free) State__QueueGroup *group = NULL;
@@ -166,7 +166,7 @@ static int settle_group(struct store *store, const struct queue_digest *digest, 
         r = table_queue_next_in_group(txn, store->seq, digest, 0, &first);
     if (r < 0)
         return err_up(r);
-    group->in_flight += (uint32_t)flown;
+    group->in_flight += (uint32_t)in_flight_delta;
     ready_seq = first && first->state == VISIBLE && group->in_flight == 0 ? first->seq : 0;
     if (ready_seq != group->ready_seq && group->ready_seq != 0)
         r = set_ready(store, group->ready_seq, false);
@@ -179,7 +179,7 @@ static int settle_group(struct store *store, const struct queue_digest *digest, 
                         : table_del_queue_group(txn, store->seq, digest));
 }
 
-/* A message joins its group, or leaves it. */
+/* Add a message to its group, or remove it. */
 static int set_member(struct store *store, const State__QueueMessage *message, bool joins)
 {
     struct queue_digest group;
@@ -190,7 +190,7 @@ static int set_member(struct store *store, const State__QueueMessage *message, b
     r = table_set_queue_order(store->a->txn, store->seq, &group, message->seq, joins);
     if (r < 0)
         return err_up(r);
-    return err_up(settle_group(store, &group, message->state != IN_FLIGHT ? 0 : joins ? 1 : -1));
+    return err_up(update_group(store, &group, message->state != IN_FLIGHT ? 0 : joins ? 1 : -1));
 }
 
 /* ---- messages */
@@ -205,13 +205,13 @@ int store_add(struct store *store, const State__QueueMessage *message)
         r = set_state(store, message, true);
     if (r == 0)
         r = set_member(store, message, true);
-    return r < 0 ? err_up(r) : err_up(store_plan_upkeep(store, expiry_ms));
+    return r < 0 ? err_up(r) : err_up(store_schedule_upkeep(store, expiry_ms));
 }
 
 int store_change(struct store *store, State__QueueMessage *message,
                  State__QueueMessage__State state, uint64_t until_ms)
 {
-    int flown = (state == IN_FLIGHT) - (message->state == IN_FLIGHT);
+    int in_flight_delta = (state == IN_FLIGHT) - (message->state == IN_FLIGHT);
     struct queue_digest group;
     int r = set_state(store, message, false);
 
@@ -222,11 +222,11 @@ int store_change(struct store *store, State__QueueMessage *message,
     if (r == 0)
         r = set_state(store, message, true);
     if (r == 0 && queue_message_group(message, &group))
-        r = settle_group(store, &group, flown);
+        r = update_group(store, &group, in_flight_delta);
     return err_up(r);
 }
 
-static int take_out(struct store *store, const State__QueueMessage *message)
+static int unlink_message(struct store *store, const State__QueueMessage *message)
 {
     int r = table_del_queue_message(store->a->txn, store->seq, message->seq);
 
@@ -238,16 +238,16 @@ static int take_out(struct store *store, const State__QueueMessage *message)
 
 int store_remove(struct store *store, const State__QueueMessage *message)
 {
-    int r = take_out(store, message);
+    int r = unlink_message(store, message);
 
     return r < 0 ? err_up(r) : err_up(table_del_queue_body(store->a->txn, message->body_seq));
 }
 
 int store_move(struct store *from, const State__QueueMessage *message, struct store *to,
-               const State__QueueMessage *as)
+               const State__QueueMessage *updated)
 {
-    State__QueueMessage moved = *as;
-    int r = take_out(from, message);
+    State__QueueMessage moved = *updated;
+    int r = unlink_message(from, message);
 
     moved.state = VISIBLE;
     moved.until_ms = 0;
@@ -255,8 +255,8 @@ int store_move(struct store *from, const State__QueueMessage *message, struct st
     return r < 0 ? err_up(r) : err_up(store_add(to, &moved));
 }
 
-/* No two messages of a cluster have one seq. The time keeps ids apart from those of other clusters,
- * and of the same one before a backup was restored. */
+/* A seq is unique within a cluster. Mixing in the time makes IDs differ from those of other
+ * clusters, and from those issued before a backup was restored. */
 int store_new_identity(struct store *store, uint64_t *out_seq, char out_id[37])
 {
     struct rng rng;

@@ -1,4 +1,4 @@
-/* Queues by name, and all else by the queue's seq (storage/format.md). */
+/* Queues are keyed by name, and everything else by the queue's seq (storage/format.md). */
 #include "server/api/sqs/tables.h"
 
 #include <errno.h>
@@ -10,15 +10,16 @@
 
 enum {
     TIMER_KEY_BYTES = 8 + 1 + 16,
-    TOKENS_TOGETHER_MS = 10000, /* Those that end within it are removed by one command. */
+    /* Tokens that expire within this window are removed by one command. */
+    TOKEN_EXPIRY_BATCH_MS = 10000,
 };
 
-static int set_key(struct txn *txn, enum table table, const struct key *key, bool is_there)
+static int set_key(struct txn *txn, enum table table, const struct key *key, bool present)
 {
-    return err_up(is_there ? record_mark(txn, table, key) : record_drop(txn, table, key));
+    return err_up(present ? record_mark(txn, table, key) : record_drop(txn, table, key));
 }
 
-/* As record_get(), with an empty record for one that is absent. */
+/* Like record_get(), but return an empty record if it is absent. */
 static int get_or_empty(struct txn *txn, enum table table, const struct key *key,
                         const ProtobufCMessageDescriptor *type, void *out)
 {
@@ -161,19 +162,19 @@ int table_queue_message(struct txn *txn, uint64_t queue_seq, uint64_t seq,
         record_get(txn, TABLE_QUEUE_MESSAGE, &key, &state__queue_message__descriptor, out));
 }
 
-static int keep_seq(void *context, struct txn *txn, uint64_t seq)
+static int save_seq(void *context, struct txn *txn, uint64_t seq)
 {
     (void)txn;
     *(uint64_t *)context = seq;
     return WALK_STOP;
 }
 
-/* The message that a table has first behind the prefix, which begins with the queue's seq. */
+/* Read the first message that `table` has under `prefix`, which starts with the queue's seq. */
 static int first_message(struct txn *txn, enum table table, const struct key *prefix,
                          uint64_t after_seq, State__QueueMessage **out)
 {
     uint64_t seq = 0;
-    int r = record_walk_seqs(txn, table, prefix, after_seq, keep_seq, &seq);
+    int r = record_walk_seqs(txn, table, prefix, after_seq, save_seq, &seq);
 
     if (r < 0)
         return err_up(r);
@@ -226,12 +227,12 @@ int table_del_queue_message(struct txn *txn, uint64_t queue_seq, uint64_t seq)
     return err_up(record_drop(txn, TABLE_QUEUE_MESSAGE, &key));
 }
 
-int table_set_queue_ready(struct txn *txn, uint64_t queue_seq, uint64_t seq, bool is_there)
+int table_set_queue_ready(struct txn *txn, uint64_t queue_seq, uint64_t seq, bool present)
 {
     struct key key;
 
     key_seqs(&key, queue_seq, seq);
-    return err_up(set_key(txn, TABLE_QUEUE_READY, &key, is_there));
+    return err_up(set_key(txn, TABLE_QUEUE_READY, &key, present));
 }
 
 int table_queue_body(struct txn *txn, uint64_t body_seq, State__QueueBody **out)
@@ -310,13 +311,13 @@ int table_queue_next_in_group(struct txn *txn, uint64_t queue_seq, const struct 
 }
 
 int table_set_queue_order(struct txn *txn, uint64_t queue_seq, const struct queue_digest *group,
-                          uint64_t seq, bool is_there)
+                          uint64_t seq, bool present)
 {
     struct key key;
 
     queue_group_key(&key, queue_seq, group);
     key_add_u64(&key, seq);
-    return err_up(set_key(txn, TABLE_QUEUE_ORDER, &key, is_there));
+    return err_up(set_key(txn, TABLE_QUEUE_ORDER, &key, present));
 }
 
 /* ---- timers */
@@ -333,12 +334,12 @@ void queue_timer_key(struct key *key, const struct queue_timer *timer)
     }
 }
 
-int table_set_queue_timer(struct txn *txn, const struct queue_timer *timer, bool is_there)
+int table_set_queue_timer(struct txn *txn, const struct queue_timer *timer, bool present)
 {
     struct key key;
 
     queue_timer_key(&key, timer);
-    return err_up(set_key(txn, TABLE_QUEUE_TIMER, &key, is_there));
+    return err_up(set_key(txn, TABLE_QUEUE_TIMER, &key, present));
 }
 
 int table_queue_first_timer(struct txn *txn, struct queue_timer *out)
@@ -373,7 +374,7 @@ static void token_key(struct key *key, const struct queue_digest *digest)
 struct queue_timer queue_token_timer(const struct queue_digest *digest,
                                      const State__QueueToken *record)
 {
-    uint64_t due_ms = (record->until_ms / TOKENS_TOGETHER_MS + 1) * TOKENS_TOGETHER_MS;
+    uint64_t due_ms = (record->until_ms / TOKEN_EXPIRY_BATCH_MS + 1) * TOKEN_EXPIRY_BATCH_MS;
 
     return (struct queue_timer){.due_ms = due_ms, .kind = TIMER_TOKEN, .token = *digest};
 }
@@ -387,7 +388,7 @@ int table_queue_token(struct txn *txn, const struct queue_digest *digest, State_
         record_get(txn, TABLE_QUEUE_TOKEN, &key, &state__queue_token__descriptor, out));
 }
 
-/* TABLE_ABSENT: there is none. */
+/* Return TABLE_ABSENT if there is no such token. */
 static int remove_token(struct txn *txn, const struct queue_digest *digest)
 {
     scope(queue_token_record_free) State__QueueToken *record = NULL;

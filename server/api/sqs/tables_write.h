@@ -1,6 +1,6 @@
 /*
- * Queues and their messages. Typed writes: state/tables_write.h has their rules. store.h keeps
- * messages, their indexes and their counts together.
+ * Typed writes of queues and their messages; state/tables_write.h has the general rules. store.h
+ * keeps messages, indexes and counts consistent.
  */
 #pragma once
 
@@ -17,17 +17,17 @@ int table_del_queue_message(struct txn *txn, uint64_t queue_seq, uint64_t seq);
 int table_put_queue_body(struct txn *txn, uint64_t body_seq, const State__QueueBody *record);
 int table_del_queue_body(struct txn *txn, uint64_t body_seq);
 
-/* Each adds a key to an index, or removes it. */
-int table_set_queue_ready(struct txn *txn, uint64_t queue_seq, uint64_t seq, bool is_there);
+/* Add a key to an index, or remove it. */
+int table_set_queue_ready(struct txn *txn, uint64_t queue_seq, uint64_t seq, bool present);
 int table_set_queue_order(struct txn *txn, uint64_t queue_seq, const struct queue_digest *group,
-                          uint64_t seq, bool is_there);
-int table_set_queue_timer(struct txn *txn, const struct queue_timer *timer, bool is_there);
+                          uint64_t seq, bool present);
+int table_set_queue_timer(struct txn *txn, const struct queue_timer *timer, bool present);
 
 int table_put_queue_group(struct txn *txn, uint64_t queue_seq, const struct queue_digest *group,
                           const State__QueueGroup *record);
 int table_del_queue_group(struct txn *txn, uint64_t queue_seq, const struct queue_digest *group);
 
-/* Each with its timer. put replaces the token that is there. */
+/* These also set or remove the token's timer. put replaces an existing token. */
 int table_put_queue_token(struct txn *txn, const struct queue_digest *digest,
                           const State__QueueToken *record);
 int table_del_queue_token(struct txn *txn, const struct queue_digest *digest);

@@ -1,4 +1,4 @@
-/* The form of SQS's requests, and what the manager that gets one puts into it. */
+/* Validation of SQS requests, and the fields that the receiving manager adds to them. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -11,21 +11,21 @@
 #include "server/api/sqs/errors.h"
 #include "server/api/sqs/tables.h"
 
-#define DIGITS   "0123456789"
-#define LETTERS  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-#define ID_SIGNS LETTERS DIGITS "-_"
+#define DIGITS     "0123456789"
+#define LETTERS    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define ID_CHARSET LETTERS DIGITS "-_"
 
 enum {
     ID_CHARS = 80,
     URL_CHARS = 1024,
     ACCOUNT_DIGITS = 12,
     PERMISSION_ITEMS = 50,
-    NAMES_MOST = 100,
-    NAME_PATTERN_CHARS = 256 + 2, /* An attribute's name and ".*". */
-    COMMAND_BYTES_BESIDE = 64,    /* What a command has beside its request. */
+    NAMES_MAX = 100,
+    NAME_PATTERN_CHARS = 256 + 2, /* An attribute name plus ".*". */
+    COMMAND_OVERHEAD_BYTES = 64,  /* Bytes in a command in addition to its request. */
 };
 
-/* Takes the problem, which may be NULL. */
+/* Takes ownership of `problem`, which may be NULL. */
 static void check_problem(struct check *check, Command__Problem *problem)
 {
     if (check->problem)
@@ -36,23 +36,23 @@ static void check_problem(struct check *check, Command__Problem *problem)
 
 #define check_named(check, ...) check_problem((check), queue_problem(__VA_ARGS__))
 
-static void check_given(struct check *check, const char *member, bool is_given)
+static void check_present(struct check *check, const char *member, bool is_present)
 {
-    if (!is_given)
+    if (!is_present)
         check_named(check, SQS_MISSING, "The request must contain the parameter %s.", member);
 }
 
 static void check_text(struct check *check, const char *member, const char *text)
 {
-    check_given(check, member, text && *text);
+    check_present(check, member, text && *text);
     check_length(check, member, text, URL_CHARS);
 }
 
-static bool is_made_of(const char *text, const char *signs, size_t least, size_t most)
+static bool is_made_of(const char *text, const char *charset, size_t min_len, size_t max_len)
 {
-    size_t len = text ? strspn(text, signs) : 0;
+    size_t len = text ? strspn(text, charset) : 0;
 
-    return len >= least && len <= most && len > 0 && !text[len];
+    return len >= min_len && len <= max_len && len > 0 && !text[len];
 }
 
 static void check_url(struct check *check, const char *url)
@@ -62,8 +62,8 @@ static void check_url(struct check *check, const char *url)
     check_text(check, "QueueUrl", url);
     if (url && !queue_name_of_url(url, &name))
         check_named(check, SQS_NO_QUEUE,
-                    "The specified queue does not exist: a QueueUrl ends with the queue's name, as "
-                    "GetQueueUrl gives it.");
+                    "The specified queue does not exist: QueueUrl must end with the queue name, as "
+                    "returned by GetQueueUrl.");
 }
 
 static void check_arn(struct check *check, const char *member, const char *arn)
@@ -72,11 +72,10 @@ static void check_arn(struct check *check, const char *member, const char *arn)
 
     check_text(check, member, arn);
     if (!queue_name_of_arn(arn, &name))
-        check_parameter(check, "%s must be a queue's ARN: arn:aws:sqs:REGION:ACCOUNT:NAME.",
-                        member);
+        check_parameter(check, "%s must be a queue ARN: arn:aws:sqs:REGION:ACCOUNT:NAME.", member);
 }
 
-/* ---- what the manager adds */
+/* ---- fields that the manager adds */
 
 void queue_request_locate(ProtobufCMessage *request, const char *uri)
 {
@@ -88,7 +87,7 @@ void queue_request_locate(ProtobufCMessage *request, const char *uri)
         message_member(request, char *, field->offset) = mem_string(name.text);
 }
 
-void queue_request_name_sender(ProtobufCMessage *request, const struct caller *caller)
+void queue_request_set_sender(ProtobufCMessage *request, const struct caller *caller)
 {
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "sender_id");
@@ -107,7 +106,7 @@ static void check_attributes(struct check *check, const char *name, Ecs__MapEntr
 {
     scope(queue_record_free) State__Queue *queue = queue_record_new(name);
 
-    check_count(check, "Attributes", count, NAMES_MOST);
+    check_count(check, "Attributes", count, NAMES_MAX);
     if (!check->problem)
         check_problem(check, queue_attributes_set(queue, entries, count));
 }
@@ -128,7 +127,7 @@ static void check_queue_tags(struct check *check, Ecs__MapEntry *const *entries,
     check_tags(check, count, list);
 }
 
-static bool names_attribute(Ecs__MapEntry *const *entries, size_t count, const char *name)
+static bool has_attribute(Ecs__MapEntry *const *entries, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++)
         if (entries[i]->key && strcmp(entries[i]->key, name) == 0)
@@ -144,11 +143,11 @@ void validate_create_queue(struct check *check, const void *message)
     check_text(check, "QueueName", name);
     if (!queue_name_is_valid(name))
         check_parameter(check,
-                        "A queue's name can have 1 to %d letters, digits, hyphens and underscores. "
-                        "That of a FIFO queue ends with .fifo.",
+                        "A queue name must have 1 to %d letters, digits, hyphens and underscores. "
+                        "A FIFO queue name must end with .fifo.",
                         QUEUE_NAME_CHARS);
     else if (queue_name_is_fifo(name) &&
-             !names_attribute(request->attributes, request->n_attributes, "FifoQueue"))
+             !has_attribute(request->attributes, request->n_attributes, "FifoQueue"))
         check_parameter(check, "A queue whose name ends with .fifo needs the attribute "
                                "FifoQueue=true.");
     else
@@ -180,7 +179,7 @@ void validate_get_queue_attributes(struct check *check, const void *message)
     const Sqs__GetQueueAttributesRequest *request = message;
 
     check_url(check, request->queue_url);
-    check_count(check, "AttributeNames", request->n_attribute_names, NAMES_MOST);
+    check_count(check, "AttributeNames", request->n_attribute_names, NAMES_MAX);
 }
 
 void validate_set_queue_attributes(struct check *check, const void *message)
@@ -189,7 +188,7 @@ void validate_set_queue_attributes(struct check *check, const void *message)
     struct queue_name name;
 
     check_url(check, request->queue_url);
-    check_given(check, "Attributes", request->n_attributes > 0);
+    check_present(check, "Attributes", request->n_attributes > 0);
     if (queue_name_of_url(request->queue_url, &name))
         check_attributes(check, name.text, request->attributes, request->n_attributes);
 }
@@ -197,8 +196,8 @@ void validate_set_queue_attributes(struct check *check, const void *message)
 static void check_label(struct check *check, const char *label)
 {
     check_text(check, "Label", label);
-    if (!is_made_of(label, ID_SIGNS, 1, ID_CHARS))
-        check_parameter(check, "Label can have %d letters, digits, hyphens and underscores.",
+    if (!is_made_of(label, ID_CHARSET, 1, ID_CHARS))
+        check_parameter(check, "Label must have 1 to %d letters, digits, hyphens and underscores.",
                         ID_CHARS);
 }
 
@@ -215,18 +214,19 @@ void validate_add_queue_permission(struct check *check, const void *message)
 
     check_url(check, request->queue_url);
     check_label(check, request->label);
-    check_given(check, "AWSAccountIds", request->n_aws_account_ids > 0);
-    check_given(check, "Actions", request->n_actions > 0);
+    check_present(check, "AWSAccountIds", request->n_aws_account_ids > 0);
+    check_present(check, "Actions", request->n_actions > 0);
     check_count(check, "AWSAccountIds", request->n_aws_account_ids, PERMISSION_ITEMS);
     check_count(check, "Actions", request->n_actions, PERMISSION_ITEMS);
     for (size_t i = 0; i < request->n_aws_account_ids && !check->problem; i++)
         if (!is_made_of(request->aws_account_ids[i], DIGITS, ACCOUNT_DIGITS, ACCOUNT_DIGITS))
-            check_parameter(check, "An account's id has %d digits: " QUOTED, ACCOUNT_DIGITS,
+            check_parameter(check, "An account ID must have %d digits: " QUOTED, ACCOUNT_DIGITS,
                             request->aws_account_ids[i]);
     for (size_t i = 0; i < request->n_actions && !check->problem; i++)
         if (!is_action(request->actions[i]))
-            check_parameter(check, "An action is * or an operation, such as SendMessage: " QUOTED,
-                            request->actions[i]);
+            check_parameter(
+                check, "An action must be * or an operation name, such as SendMessage: " QUOTED,
+                request->actions[i]);
 }
 
 void validate_remove_queue_permission(struct check *check, const void *message)
@@ -242,7 +242,7 @@ void validate_tag_queue(struct check *check, const void *message)
     const Sqs__TagQueueRequest *request = message;
 
     check_url(check, request->queue_url);
-    check_given(check, "Tags", request->n_tags > 0);
+    check_present(check, "Tags", request->n_tags > 0);
     check_queue_tags(check, request->tags, request->n_tags);
 }
 
@@ -251,7 +251,7 @@ void validate_untag_queue(struct check *check, const void *message)
     const Sqs__UntagQueueRequest *request = message;
 
     check_url(check, request->queue_url);
-    check_given(check, "TagKeys", request->n_tag_keys > 0);
+    check_present(check, "TagKeys", request->n_tag_keys > 0);
     check_count(check, "TagKeys", request->n_tag_keys, LIMIT_TAGS);
     for (size_t i = 0; i < request->n_tag_keys && !check->problem; i++)
         check_tag_key(check, request->tag_keys[i]);
@@ -259,14 +259,15 @@ void validate_untag_queue(struct check *check, const void *message)
 
 /* ---- messages */
 
-/* What is too large for the log has to be refused here, though apply would say more. */
+/* A request too large for the Raft log must be refused here, although apply would give a more
+ * specific error. */
 static void check_fits_log(struct check *check, const ProtobufCMessage *request)
 {
-    if (protobuf_c_message_get_packed_size(request) > LIMIT_SEND_BYTES - COMMAND_BYTES_BESIDE)
+    if (protobuf_c_message_get_packed_size(request) > LIMIT_SEND_BYTES - COMMAND_OVERHEAD_BYTES)
         check_parameter(check, "The request is too large.");
 }
 
-/* Each type of entry has its id first. */
+/* Every entry type has its ID as the first field. */
 static const char *id_of(const void *entries, size_t index)
 {
     const ProtobufCMessage *entry = ((ProtobufCMessage *const *)entries)[index];
@@ -279,10 +280,10 @@ static void check_batch(struct check *check, const void *entries, size_t count)
     if (count == 0)
         check_named(check, "EmptyBatchRequest", "A batch must have at least one entry.");
     if (count > QUEUE_BATCH)
-        check_named(check, "TooManyEntriesInBatchRequest", "A batch may have %d entries, not %zu.",
-                    QUEUE_BATCH, count);
+        check_named(check, "TooManyEntriesInBatchRequest",
+                    "A batch must have at most %d entries, not %zu.", QUEUE_BATCH, count);
     for (size_t i = 0; i < count && !check->problem; i++) {
-        if (!is_made_of(id_of(entries, i), ID_SIGNS, 1, ID_CHARS))
+        if (!is_made_of(id_of(entries, i), ID_CHARSET, 1, ID_CHARS))
             check_named(check, "InvalidBatchEntryId",
                         "An entry's Id must have 1 to %d letters, digits, hyphens and underscores.",
                         ID_CHARS);
@@ -300,7 +301,7 @@ void validate_send_message(struct check *check, const void *message)
                                  request->n_message_attributes);
 
     check_url(check, request->queue_url);
-    check_given(check, "MessageBody", request->message_body && *request->message_body);
+    check_present(check, "MessageBody", request->message_body && *request->message_body);
     check_length(check, "SenderId", request->sender_id, URL_CHARS);
     if (bytes > QUEUE_MESSAGE_BYTES)
         check_parameter(check,
@@ -323,14 +324,14 @@ void validate_send_message_batch(struct check *check, const void *message)
                                request->entries[i]->n_message_attributes);
     if (bytes > QUEUE_MESSAGE_BYTES)
         check_named(check, "BatchRequestTooLong",
-                    "The messages of a batch may have %d bytes together, not %zu.",
+                    "The messages of a batch must total at most %d bytes, not %zu.",
                     QUEUE_MESSAGE_BYTES, bytes);
     check_fits_log(check, message);
 }
 
 static void check_names(struct check *check, const char *member, char *const *names, size_t count)
 {
-    check_count(check, member, count, NAMES_MOST);
+    check_count(check, member, count, NAMES_MAX);
     for (size_t i = 0; i < count && !check->problem; i++)
         check_length(check, member, names[i], NAME_PATTERN_CHARS);
 }
@@ -378,7 +379,7 @@ void validate_change_visibility(struct check *check, const void *message)
 
     check_url(check, request->queue_url);
     check_text(check, "ReceiptHandle", request->receipt_handle);
-    check_given(check, "VisibilityTimeout", request->has_visibility_timeout);
+    check_present(check, "VisibilityTimeout", request->has_visibility_timeout);
 }
 
 void validate_change_visibility_batch(struct check *check, const void *message)

@@ -1,5 +1,5 @@
-/* What the Parameter Store's operations need of policies: the parameters that a request names, or
- * the path that is above them. */
+/* Authorization for Parameter Store operations. The resources are the parameters that a request
+ * names, or their parent path. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,7 +21,7 @@ int access_parameter(struct access *access, const char *action, const char *name
     while (len > 1 && whole[len - 1] == '/')
         whole[--len] = '\0';
     if (path || strncmp(name, "arn:", 4) != 0)
-        whole[strcspn(whole, ":")] = '\0'; /* A version, or a label. */
+        whole[strcspn(whole, ":")] = '\0'; /* Strip a version or label. */
     arn = parameter_arn(access->settings, whole);
     need = access_action(access, action, access_text(access, "%s", arn));
     r = access_wants_tags(access) ? parameter_find(access->txn, whole, &record) : TABLE_ABSENT;
@@ -42,8 +42,8 @@ int access_parameters(struct access *access)
     return r < 0 || access->needs ? err_up(r) : err_up(access_any(access));
 }
 
-/* As in AWS the resource is the path. It is asked about under the tags of each parameter in it as
- * well, so that a Deny by tag is not avoided this way. */
+/* As in AWS, the resource is the path. It is also evaluated with the tags of each parameter under
+ * it, so that this operation cannot bypass a tag-based Deny. */
 int access_parameters_by_path(struct access *access)
 {
     const Parameters__GetParametersByPathRequest *request = (const void *)access->request;

@@ -1,5 +1,5 @@
 /*
- * The operations and commands of Systems Manager's Parameter Store. operations.c has a row for
+ * Operations and commands of Systems Manager Parameter Store. operations.c has a table row for
  * each.
  */
 #pragma once
@@ -9,20 +9,20 @@
 
 extern const struct api_definition parameters_api;
 
-/* The form of requests (kit/rules.h). */
+/* Request validation rules (kit/rules.h). */
 extern const struct field_rule parameter_rules[];
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers: fill in the response from the tables (render.h). */
 int render_get_parameter(struct render *render);
 int render_get_parameter_history(struct render *render);
 int render_get_parameters(struct render *render);
 int render_get_parameters_by_path(struct render *render);
 int render_describe_parameters(struct render *render);
 
-/* Apply a command of the log to the tables (state/apply_internal.h). */
+/* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_change_parameter;
 
-/* What operations need of policies (access.h). */
-access_asker access_parameters_by_path, access_parameters;
-/* An action on the parameter of this name or ARN. */
+/* Declare the permissions that operations require (access.h). */
+access_collector access_parameters_by_path, access_parameters;
+/* Require an action on the parameter with this name or ARN. */
 int access_parameter(struct access *access, const char *action, const char *name);

@@ -1,5 +1,4 @@
-/* ChangeParameter: applies the changes that the Parameter Store's operations ask for, and answers
- * them. */
+/* ChangeParameter: applies Parameter Store's mutating operations and builds their responses. */
 #include <string.h>
 
 #include "proto/limits/secrets.h"
@@ -17,8 +16,8 @@ static int invalid(struct apply *a, const char *text)
 
 /* ---- PutParameter */
 
-static int make(struct apply *a, const Parameters__PutParameterRequest *request,
-                State__Parameter **out)
+static int create_parameter(struct apply *a, const Parameters__PutParameterRequest *request,
+                            State__Parameter **out)
 {
     State__Parameter *parameter;
 
@@ -31,8 +30,8 @@ static int make(struct apply *a, const Parameters__PutParameterRequest *request,
     return out_up(quota_check(a, TABLE_PARAMETER));
 }
 
-/* An existing parameter is replaced only if the request says so. */
-static int check_known(struct apply *a, const Parameters__PutParameterRequest *request)
+/* An existing parameter is replaced only if the request sets Overwrite. */
+static int check_overwrite_allowed(struct apply *a, const Parameters__PutParameterRequest *request)
 {
     if (!request->overwrite)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_PARAMETER_ALREADY_EXISTS,
@@ -41,7 +40,7 @@ static int check_known(struct apply *a, const Parameters__PutParameterRequest *r
     return 0;
 }
 
-static size_t before_bytes(const State__Parameter *parameter)
+static size_t history_bytes(const State__Parameter *parameter)
 {
     size_t len = 0;
 
@@ -50,7 +49,7 @@ static size_t before_bytes(const State__Parameter *parameter)
     return len;
 }
 
-static void forget_oldest(State__Parameter *parameter)
+static void drop_oldest_version(State__Parameter *parameter)
 {
     state__parameter_version__free_unpacked(parameter->before[0], NULL);
     parameter->n_before--;
@@ -58,8 +57,9 @@ static void forget_oldest(State__Parameter *parameter)
             parameter->n_before * sizeof *parameter->before);
 }
 
-/* Move the present value to the history, and drop what is too old or too much. */
-static void keep_before(State__Parameter *parameter)
+/* Move the current value to the history, and drop the oldest versions beyond the count and size
+ * limits. */
+static void push_history(State__Parameter *parameter)
 {
     State__ParameterVersion *version = mem_new(State__ParameterVersion);
 
@@ -73,8 +73,8 @@ static void keep_before(State__Parameter *parameter)
         mem_resize(parameter->before, parameter->n_before + 1, sizeof *parameter->before);
     parameter->before[parameter->n_before++] = version;
     while (parameter->n_before >= LIMIT_PARAMETER_VERSIONS ||
-           before_bytes(parameter) > LIMIT_PARAMETER_BEFORE_BYTES)
-        forget_oldest(parameter);
+           history_bytes(parameter) > LIMIT_PARAMETER_HISTORY_BYTES)
+        drop_oldest_version(parameter);
 }
 
 static int put(struct apply *a, const Parameters__PutParameterRequest *request)
@@ -85,10 +85,10 @@ static int put(struct apply *a, const Parameters__PutParameterRequest *request)
     int r;
 
     if (!request->name || !parameter_name_is_valid(request->name) || !request->value)
-        return invalid(a, "A parameter has a name and a value.");
+        return invalid(a, "A parameter must have a name and a value.");
     r = parameter_find(a->txn, request->name, &parameter);
     if (r >= 0)
-        r = r > 0 ? make(a, request, &parameter) : check_known(a, request);
+        r = r > 0 ? create_parameter(a, request, &parameter) : check_overwrite_allowed(a, request);
     if (r == 0)
         r = tags_put(a, &(struct tag_list){&parameter->tags, &parameter->n_tags}, request->tags,
                      request->n_tags);
@@ -97,7 +97,7 @@ static int put(struct apply *a, const Parameters__PutParameterRequest *request)
     if (r != 0)
         return out_up(r);
     if (parameter->version > 0 && level >= LEVEL_PARAMETER_HISTORY)
-        keep_before(parameter);
+        push_history(parameter);
     text_set(&parameter->value, request->value);
     if (request->type && *request->type)
         text_set(&parameter->type, request->type);
@@ -166,6 +166,7 @@ int apply_change_parameter(struct apply *a, const void *message)
     case COMMAND__CHANGE_PARAMETER__REQUEST_REMOVE_TAGS_FROM_RESOURCE:
         return out_up(apply_tags(a, &parameter_kind, &body->remove_tags_from_resource->base));
     default:
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
+                            "The change has an unknown request type.");
     }
 }

@@ -16,7 +16,7 @@ char *parameter_arn(const State__Settings *settings, const char *name)
 const char *parameter_path(const char *text)
 {
     const size_t kind = strlen("parameter");
-    const char *resource = arn_behind(text, "ssm");
+    const char *resource = arn_resource_part(text, "ssm");
 
     return resource && strncmp(resource, "parameter/", kind + 1) == 0 ? resource + kind : NULL;
 }
@@ -28,7 +28,8 @@ char *parameter_other_name(const char *name)
     return *name == '/' ? mem_string(name + 1) : mem_format("/%s", name);
 }
 
-/* A name with a slash in it is a path, which begins with one and has no empty part. */
+/* A name that contains a slash is a path: it must start with a slash and have no empty
+ * component. */
 bool parameter_name_is_valid(const char *name)
 {
     size_t len = strlen(name);
@@ -50,7 +51,7 @@ bool parameter_is_below(const char *name, const char *path, bool recursive)
     size_t len = strlen(path);
 
     len -= len > 0 && path[len - 1] == '/';
-    if (*name != '/') /* "db" is "/db". */
+    if (*name != '/') /* "db" is equivalent to "/db". */
         return len == 0;
     return strncmp(name, path, len) == 0 && name[len] == '/' &&
            (recursive || !strchr(name + len + 1, '/'));

@@ -1,8 +1,8 @@
 /*
- * Parameters of Systems Manager's Parameter Store: how they are named.
+ * Names and ARNs of Systems Manager Parameter Store parameters.
  *
- * A name is "db", or a path: "/prod/db". An ARN has the path without its first slash a second time:
- * arn:aws:ssm:REGION:ACCOUNT:parameter/prod/db, and parameter/db for "db" or "/db".
+ * A name is either plain ("db") or a path ("/prod/db"). The ARN does not repeat the leading slash:
+ * arn:aws:ssm:REGION:ACCOUNT:parameter/prod/db, and parameter/db for both "db" and "/db".
  */
 #pragma once
 
@@ -15,25 +15,26 @@
 #define PARAMETER_STRING_LIST "StringList"
 #define PARAMETER_SECURE      "SecureString"
 
-/* From this level on a parameter's former values are kept. */
+/* From this level on, a parameter's previous values are kept. */
 #define LEVEL_PARAMETER_HISTORY 2u
-/* From this level on "db" and "/db" name one parameter. */
+/* From this level on, "db" and "/db" name the same parameter. */
 #define LEVEL_PARAMETER_SLASH   3u
 
-/* The parameter's ARN. Gives. */
+/* Return the parameter's ARN. The caller frees the result. */
 char *parameter_arn(const State__Settings *settings, const char *name);
 
-/* The path, with its first slash, in the name or ARN of a parameter. Borrowed; NULL: the text is a
- * name without a path. What follows a colon is a selector, and not part of the name. */
+/* Return a pointer to the path in a parameter ARN, including its leading slash, or NULL if `text`
+ * is not such an ARN. Anything after a colon is a selector, not part of the name. */
 const char *parameter_path(const char *text);
 
-/* "/db" for "db", and "db" for "/db". Gives; NULL: the name has more levels, and one form only. */
+/* Return "/db" for "db" and "db" for "/db", or NULL for a multi-level name, which has only one
+ * form. The caller frees the result. */
 char *parameter_other_name(const char *name);
 
-/* Whether a name is directly below this path, or at any depth if recursive. */
+/* Return whether a name is directly under `path`, or at any depth if `recursive`. */
 bool parameter_is_below(const char *name, const char *path, bool recursive);
 
 bool parameter_name_is_valid(const char *name);
 
-/* Names that begin with aws or ssm are AWS's own. */
+/* Names that start with aws or ssm are reserved by AWS. */
 bool parameter_name_is_reserved(const char *name);

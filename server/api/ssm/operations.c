@@ -5,8 +5,9 @@
 #define OPERATION(Name, name)                                                                      \
     .api = &parameters_api, "AmazonSSM." #Name, &parameters__##name##_request__descriptor,         \
     &parameters__##name##_response__descriptor
-#define READ(Name, name)   .way = OPERATION_READS, OPERATION(Name, name)
-#define CHANGE(Name, name) .way = OPERATION_CHANGES, .render = render_managed, OPERATION(Name, name)
+#define READ(Name, name) .kind = OPERATION_READS, OPERATION(Name, name)
+#define CHANGE(Name, name)                                                                         \
+    .kind = OPERATION_CHANGES, .render = render_managed, OPERATION(Name, name)
 
 static const struct operation operations[] = {
     {CHANGE(PutParameter, put_parameter), .grows = true},

@@ -1,4 +1,5 @@
-/* Answers the reading operations of Systems Manager's Parameter Store. Apply answers the others. */
+/* Renders the read operations of Systems Manager Parameter Store. Apply builds the other
+ * responses. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,11 +11,11 @@
 #include "server/api/ssm/names.h"
 #include "server/api/ssm/tables.h"
 
-enum { DESCRIBED = 50, VALUES = 10 }; /* A page, unless it is asked for less. */
+enum { DESCRIBE_PAGE_SIZE = 50, VALUES_PAGE_SIZE = 10 }; /* Default page sizes. */
 
 /* ---- one parameter */
 
-/* The present value, as a version. Borrows. */
+/* Return the current value as a version that borrows from `record`. */
 static State__ParameterVersion newest_of(const State__Parameter *record)
 {
     State__ParameterVersion newest = STATE__PARAMETER_VERSION__INIT;
@@ -27,7 +28,7 @@ static State__ParameterVersion newest_of(const State__Parameter *record)
     return newest;
 }
 
-/* False: this version is not kept any more, or never was. */
+/* Return false if the version never existed or is no longer kept. */
 static bool find_version(const State__Parameter *record, uint64_t number,
                          State__ParameterVersion *out)
 {
@@ -40,19 +41,19 @@ static bool find_version(const State__Parameter *record, uint64_t number,
     return record->version == number;
 }
 
-/* Without decryption a SecureString is answered by a text that changes with its value, like AWS's
- * ciphertext: it says which version it is, and nothing of the value. */
+/* Without decryption, a SecureString is returned as a placeholder that changes with its value, like
+ * AWS's ciphertext. It identifies the version and reveals nothing about the value. */
 static char *value_of(const char *name, const State__ParameterVersion *version,
                       bool with_decryption)
 {
-    scope(text_free) char *which = NULL;
+    scope(text_free) char *identity = NULL;
     scope(buffer_fini) struct buffer text = {0};
 
     if (with_decryption || strcmp(version->type, PARAMETER_SECURE) != 0)
         return mem_string(version->value);
-    which = mem_format("%s:%llu:%llu", name, (unsigned long long)version->version,
-                       (unsigned long long)version->changed_ms);
-    base64_append((struct bytes){which, strlen(which)}, &text);
+    identity = mem_format("%s:%llu:%llu", name, (unsigned long long)version->version,
+                          (unsigned long long)version->changed_ms);
+    base64_append((struct bytes){identity, strlen(identity)}, &text);
     return mem_string(buffer_text(&text));
 }
 
@@ -73,15 +74,15 @@ static Parameters__Parameter *parameter_new(const struct render *render, const c
     return parameter;
 }
 
-/* NAME or ARN, with :VERSION or without. *out stays NULL if there is no such parameter;
- * *out_old: there is, but not this version any more. */
-static int find(struct render *render, const char *asked, bool with_decryption,
+/* Look up a NAME or ARN with an optional :VERSION. *out stays NULL if there is no such parameter.
+ * *out_old is set if the parameter exists but that version does not. */
+static int find(struct render *render, const char *reference, bool with_decryption,
                 Parameters__Parameter **out, bool *out_old)
 {
-    const char *path = parameter_path(asked);
-    const char *colon = strchr(path ? path : asked, ':');
-    scope(text_free) char *text =
-        mem_format("%.*s", (int)(colon ? (size_t)(colon - asked) : strlen(asked)), asked);
+    const char *path = parameter_path(reference);
+    const char *colon = strchr(path ? path : reference, ':');
+    scope(text_free) char *text = mem_format(
+        "%.*s", (int)(colon ? (size_t)(colon - reference) : strlen(reference)), reference);
     scope(parameter_record_free) State__Parameter *record = NULL;
     State__ParameterVersion version;
     int r = parameter_find(render->txn, text, &record);
@@ -109,8 +110,8 @@ int render_get_parameter(struct render *render)
         return err_up(r);
     if (is_old)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_PARAMETER_VERSION_NOT_FOUND,
-                             "Systems Manager could not find version %.255s: of a parameter the "
-                             "newest %u are kept.",
+                             "Systems Manager could not find version %.255s: only the newest %u "
+                             "versions of a parameter are kept.",
                              request->name, LIMIT_PARAMETER_VERSIONS);
     if (!response->parameter)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_PARAMETER_NOT_FOUND,
@@ -135,12 +136,12 @@ history_entry(const char *name, const State__ParameterVersion *version, bool wit
     return entry;
 }
 
-/* The oldest first. */
+/* Versions are listed oldest first. */
 int render_get_parameter_history(struct render *render)
 {
     const Parameters__GetParameterHistoryRequest *request = render->request;
     Parameters__GetParameterHistoryResponse *response = render->response;
-    size_t max = PAGE_SIZE_OR(request, DESCRIBED);
+    size_t max = PAGE_SIZE_OR(request, DESCRIBE_PAGE_SIZE);
     scope(parameter_record_free) State__Parameter *record = NULL;
     State__ParameterVersion newest;
     uint64_t after = 0;
@@ -188,7 +189,7 @@ int render_get_parameters(struct render *render)
 
 /* ---- filters */
 
-static bool fits(const char *text, const char *value, const char *option)
+static bool text_matches(const char *text, const char *value, const char *option)
 {
     if (strcmp(option, "BeginsWith") == 0)
         return strncmp(text, value, strlen(value)) == 0;
@@ -197,12 +198,12 @@ static bool fits(const char *text, const char *value, const char *option)
     return strcmp(text, value) == 0;
 }
 
-static bool name_fits(const char *name, const char *value, const char *option)
+static bool name_matches(const char *name, const char *value, const char *option)
 {
     scope(text_free) char *other = parameter_other_name(name);
 
-    return fits(name, value, option) ||
-           (other && strcmp(option, "Contains") != 0 && fits(other, value, option));
+    return text_matches(name, value, option) ||
+           (other && strcmp(option, "Contains") != 0 && text_matches(other, value, option));
 }
 
 static const char *tag_of(const State__Parameter *parameter, const char *key)
@@ -222,14 +223,15 @@ static bool matches(const State__Parameter *parameter,
     if (strcmp(filter->key, "Path") == 0)
         return parameter_is_below(parameter->name, value, strcmp(option, "Recursive") == 0);
     if (strcmp(filter->key, "Name") == 0)
-        return name_fits(parameter->name, value, option);
+        return name_matches(parameter->name, value, option);
     if (strcmp(filter->key, "Type") == 0)
-        return fits(parameter->type, value, option);
+        return text_matches(parameter->type, value, option);
     tag = tag_of(parameter, filter->key + strlen("tag:"));
-    return tag && fits(tag, value, option);
+    return tag && text_matches(tag, value, option);
 }
 
-/* Does the parameter have any of a filter's values? For a tag they may be left out. */
+/* Return whether the parameter matches any of a filter's values. A tag filter may omit the
+ * values. */
 static bool passes(const State__Parameter *parameter,
                    const Parameters__ParameterStringFilter *filter)
 {
@@ -251,9 +253,9 @@ static bool passes_all(const State__Parameter *parameter,
 
 /* ---- GetParametersByPath */
 
-static bool is_of_path(const void *asked, const void *record)
+static bool matches_path_request(const void *message, const void *record)
 {
-    const Parameters__GetParametersByPathRequest *request = asked;
+    const Parameters__GetParametersByPathRequest *request = message;
     const State__Parameter *parameter = record;
 
     return parameter_is_below(parameter->name, request->path, request->recursive) &&
@@ -266,10 +268,10 @@ int render_get_parameters_by_path(struct render *render)
     Parameters__GetParametersByPathResponse *response = render->response;
     scope(page_fini) struct page page =
         page_begin(render, scan_parameters_below(render->txn, request->path), request->next_token,
-                   PAGE_SIZE_OR(request, VALUES));
+                   PAGE_SIZE_OR(request, VALUES_PAGE_SIZE));
     const State__Parameter *record;
 
-    page.filter = is_of_path;
+    page.filter = matches_path_request;
     while (page_next(&page, &record)) {
         State__ParameterVersion newest = newest_of(record);
 
@@ -281,9 +283,9 @@ int render_get_parameters_by_path(struct render *render)
 
 /* ---- DescribeParameters */
 
-static bool is_described(const void *asked, const void *parameter)
+static bool matches_describe_request(const void *message, const void *parameter)
 {
-    const Parameters__DescribeParametersRequest *request = asked;
+    const Parameters__DescribeParametersRequest *request = message;
 
     return passes_all(parameter, request->filters, request->n_filters) &&
            passes_all(parameter, request->parameter_filters, request->n_parameter_filters);
@@ -313,10 +315,10 @@ int render_describe_parameters(struct render *render)
     Parameters__DescribeParametersResponse *response = render->response;
     scope(page_fini) struct page page =
         page_begin(render, scan_all(render->txn, &parameter_table), request->next_token,
-                   PAGE_SIZE_OR(request, DESCRIBED));
+                   PAGE_SIZE_OR(request, DESCRIBE_PAGE_SIZE));
     const State__Parameter *record;
 
-    page.filter = is_described;
+    page.filter = matches_describe_request;
     while (page_next(&page, &record))
         ADD(response, parameters, description_new(render, record));
     return page_end(&page, &response->next_token);

@@ -14,8 +14,8 @@ const struct api_resource parameter_kind = {
     .too_many_tags = "TooManyTagsError",
 };
 
-/* "/db" for "db", and the other way round. Below the level these are two parameters; where both
- * were made then, each keeps its name. */
+/* Look up "/db" for "db", and vice versa. Below LEVEL_PARAMETER_SLASH these are two parameters; if
+ * both were created back then, each keeps its name. */
 static int by_other_name(struct txn *txn, const char *name, void *out)
 {
     scope(text_free) char *other = parameter_other_name(name);
@@ -44,7 +44,7 @@ struct scan scan_parameters_below(struct txn *txn, const char *path)
     scope(text_free) char *prefix =
         mem_format("%.*s/", (int)(len - (len > 0 && path[len - 1] == '/')), path);
 
-    /* Names without a slash are below "/" too. */
+    /* Names without a slash are also under "/". */
     return prefix[1] ? scan_prefix(txn, &parameter_table, key_text(prefix))
                      : scan_all(txn, &parameter_table);
 }

@@ -1,5 +1,5 @@
 /*
- * The table of parameters, by name.
+ * The parameter table, keyed by name.
  */
 #pragma once
 
@@ -10,8 +10,8 @@ RECORD(Parameter, parameter);
 extern const struct record_table parameter_table;
 extern const struct api_resource parameter_kind;
 
-/* Get a parameter by its name or ARN, as table_get(). */
+/* Get a parameter by name or ARN. Returns the same as table_get(). */
 int parameter_find(struct txn *txn, const char *text, void *out);
 
-/* A scan that has at least the parameters below this path. */
+/* Return a scan that includes at least all parameters under `path`. */
 struct scan scan_parameters_below(struct txn *txn, const char *path);

@@ -1,4 +1,4 @@
-/* The form of requests to Systems Manager's Parameter Store (parameters.proto). */
+/* Validation of Systems Manager Parameter Store requests (parameters.proto). */
 #include <string.h>
 
 #include "proto/limits/ecs.h"
@@ -12,7 +12,7 @@
 static void check_given_name(struct check *check, const char *name)
 {
     if (!name || !*name || strlen(name) > LIMIT_SECRET_ID_CHARS)
-        check_valid(check, "A parameter's name is missing, or is none.");
+        check_valid(check, "Parameter name is missing or invalid.");
 }
 
 static void check_new_name(struct check *check, const void *message)
@@ -22,7 +22,7 @@ static void check_new_name(struct check *check, const void *message)
     if (!request->name || !parameter_name_is_valid(request->name))
         check_valid(check,
                     "Parameter name must be a fully qualified name: up to %u letters, digits and "
-                    "-_. and, if it has slashes, one before each part.",
+                    "-_. characters. A name that contains slashes must start with one.",
                     LIMIT_NAME_CHARS);
     else if (!request->overwrite && parameter_name_is_reserved(request->name))
         check_valid(check, "Parameter name: can't be prefixed with \"aws\" or \"ssm\" "
@@ -53,16 +53,15 @@ static void check_filter_key(struct check *check, const char *text)
 
     if (strcmp(key, "Name") != 0 && strcmp(key, "Type") != 0 && strcmp(key, "Path") != 0 &&
         strncmp(key, "tag:", 4) != 0)
-        check_valid(check,
-                    "Parameters are filtered by Name, Type, Path and tag:KEY; '" QUOTED
-                    "' is not supported.",
-                    key);
+        check_valid(
+            check, "Filter key must be Name, Type, Path or tag:KEY; '" QUOTED "' is not supported.",
+            key);
 }
 
 static const struct field_rule filter_rules[] = {
     {"key", .text = check_filter_key},
     {"option", .choices = CHOICES("Equals", "BeginsWith", "Contains", "Recursive", "OneLevel"),
-     .error = "The option '{value}' of a filter is not supported."},
+     .error = "Filter option '{value}' is not supported."},
     {"values", .max = LIMIT_TAGS},
     {0},
 };
@@ -71,19 +70,19 @@ const struct field_rule parameter_rules[] = {
     {.only = "PutParameter", .check = check_new_name},
     {"name", .text = check_given_name},
     {"names", .required = true, .max = LIMIT_PARAMETER_NAMES, .text = check_given_name,
-     .error = "1 to {max} names are given at a time."},
+     .error = "Names must have 1 to {max} entries."},
     {"resource_type", .required = true, .choices = CHOICES("Parameter"),
-     .error = "There is no ResourceType here but Parameter."},
+     .error = "ResourceType must be Parameter."},
     {"resource_id", .text = check_given_name},
     {"value", .required = true, .max = LIMIT_PARAMETER_BYTES,
-     .error = "A parameter's value has 1 to {max} bytes."},
+     .error = "A parameter value must have 1 to {max} bytes."},
     {"type", .choices = CHOICES("", PARAMETER_STRING, PARAMETER_STRING_LIST, PARAMETER_SECURE),
-     .error = "Type is String, StringList or SecureString."},
+     .error = "Type must be String, StringList or SecureString."},
     {"key_id", .unsupported = true},
     {"allowed_pattern", .unsupported = true},
     {"policies", .unsupported = true},
-    {"tier", .choices = CHOICES("", "Standard"), .error = "Tier is not supported, but Standard."},
-    {"data_type", .choices = CHOICES("", "text"), .error = "DataType is not supported, but text."},
+    {"tier", .choices = CHOICES("", "Standard"), .error = "Only the Standard tier is supported."},
+    {"data_type", .choices = CHOICES("", "text"), .error = "Only the DataType text is supported."},
     {.only = "PutParameter", .check = check_overwrite},
     {"description", .max = LIMIT_REASON_CHARS},
     {"tags", .tags = true},

@@ -17,12 +17,12 @@
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 
-/* ---- the end of a command */
+/* ---- command results */
 
 void apply_problem(struct apply *a, Command__ErrorCode code, const char *format, ...)
 {
     va_list args;
-    char text[512]; /* What is quoted of a request is a name; longer ones are cut. */
+    char text[512]; /* Only names are quoted from a request. Longer messages are truncated. */
 
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
@@ -83,9 +83,9 @@ static int compare_changes(const void *left, const void *right)
     return a->task.version < b->task.version ? -1 : a->task.version > b->task.version;
 }
 
-/* Hand over each change once, with its last content, in an order that depends on their kinds and
- * numbers alone. */
-static void hand_over(struct changes *from, struct changes *to)
+/* Append each change once, with its final content, in an order that depends only on kind and
+ * seq. */
+static void merge_changes(struct changes *from, struct changes *to)
 {
     if (from->count > 1)
         qsort(from->items, from->count, sizeof *from->items, compare_changes);
@@ -109,7 +109,7 @@ void apply_answer(struct apply *a, const ProtobufCMessage *response)
 const char *apply_text(struct apply *a, const char *format, ...)
 {
     va_list args;
-    char text[512]; /* Longer ones are cut. */
+    char text[512]; /* Longer strings are truncated. */
     size_t size;
 
     va_start(args, format);
@@ -190,7 +190,7 @@ static int write_counters(struct apply *a)
 
 /* ---- one command */
 
-/* Every body is a message of its own type, given by pointer. */
+/* Each body is a pointer to a message of its own type. */
 static int apply_body(struct apply *a, const Command__Command *command)
 {
     const struct command_row *row = command_row_of(command->body_case);
@@ -203,10 +203,10 @@ static int apply_body(struct apply *a, const Command__Command *command)
     }
     if (command->base.n_unknown_fields > 0)
         return err_new(-ENOPKG);
-    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command has no known body.");
+    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command has an unknown type.");
 }
 
-size_t command_most_bytes(const Command__Command *command)
+size_t command_max_bytes(const Command__Command *command)
 {
     return command && command->body_case == COMMAND__COMMAND__BODY_CHANGE_QUEUE
                ? LIMIT_SEND_BYTES
@@ -220,14 +220,14 @@ static int apply_bytes(struct apply *a, struct bytes bytes)
                                     : command__command__unpack(&a->memory, bytes.len, bytes.base);
     int r;
 
-    if (bytes.len > command_most_bytes(command))
+    if (bytes.len > command_max_bytes(command))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command is too large.");
     if (!command)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command cannot be read.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command cannot be parsed.");
     a->now_ms = command->time_ms;
     r = apply_body(a, command);
     if (r == 0)
-        r = task_targets_tell(a);
+        r = task_targets_add_events(a);
     if (r == 0)
         r = record_cache_write(a);
     if (r == 0)
@@ -249,14 +249,14 @@ int apply(struct txn *txn, uint64_t index, struct bytes command, struct changes 
     command__command_result__init(a.result);
     r = apply_bytes(&a, command);
     if (r == 0)
-        hand_over(&a.changes, changes);
+        merge_changes(&a.changes, changes);
     if (r >= 0 && out)
         *out = steal(a.result);
     command__command_result__free_unpacked(a.result, NULL);
     state__settings__free_unpacked(a.settings, NULL);
     changes_fini(&a.changes);
-    free(a.news);
-    buffer_fini(&a.noted);
+    free(a.target_updates);
+    buffer_fini(&a.state_changes);
     held_bus_free(a.bus);
     record_cache_fini(&a.loaded);
     arena_fini(&a.arena);

@@ -1,47 +1,49 @@
 /*
- * The state machine: (write transaction, log index, command) -> result, and what changed.
+ * The state machine: (write transaction, log index, command) -> result and list of changes.
  *
- * Deterministic: reads the command and the tables, nothing else; the same log gives the same
- * tables on every manager. Total: any bytes in any state end in a result, never in a must(); a
- * command that makes no sense, or no longer does, is refused with a Problem and changes nothing.
+ * It is deterministic: it reads only the command and the tables, so the same log produces the same
+ * tables on every manager. It is total: any bytes in any state produce a result and never fail a
+ * must(). A command that is invalid or obsolete is refused with a Problem and changes nothing.
  */
 #pragma once
 
 #include "proto/command.pb-c.h"
 #include "storage/env/env.h"
 
-/* What a command touched, so that views and dispatch can follow: each at most once a command,
- * in the order of these kinds and then of seq. */
+/* What a command changed, so that views and dispatch can be updated. Each change is reported at
+ * most once per command, sorted by kind and then by seq. */
 enum change_kind {
-    CHANGE_CLUSTER,     /* seq of a cluster */
-    CHANGE_SERVICE,     /* seq of a service that changed, or its deployments in more than counts */
-    CHANGE_TASK,        /* seq of a task: new, another state, or another desire */
-    CHANGE_TASK_GONE,   /* seq of a task that was forgotten */
-    CHANGE_WORKER,      /* seq of a worker: its record changed, or whether it is connected */
-    CHANGE_USAGE,       /* seq of a worker: its resources in use, or the tasks that it runs */
-    CHANGE_WORKER_LOST, /* seq of a worker that was given up, until it registers again */
+    CHANGE_CLUSTER, /* seq of a cluster */
+    /* seq of a service that changed, or whose deployments changed in more than their counts */
+    CHANGE_SERVICE,
+    CHANGE_TASK,        /* seq of a task that is new, or whose state or desired state changed */
+    CHANGE_TASK_GONE,   /* seq of a task whose records were deleted */
+    CHANGE_WORKER,      /* seq of a worker whose record or connection state changed */
+    CHANGE_USAGE,       /* seq of a worker whose resource usage or set of tasks changed */
+    CHANGE_WORKER_LOST, /* seq of a worker that was declared lost, until it registers again */
     CHANGE_LEVEL,       /* The cluster's level, instead of a seq. */
-    CHANGE_DIFFERS, /* An index: these tables have that entry applied, the other managers' have it
-                       passed over. */
-    CHANGE_QUEUE,   /* id of a queue: more can be received from it, or it is gone */
-    CHANGE_QUEUE_FILLING,     /* seq of a queue that is nearly full now; 0: all together are */
-    CHANGE_QUEUE_UNDELIVERED, /* 0: a queue did not get a topic's message */
+    /* A log index: this manager applied that entry, but the other managers skipped it. */
+    CHANGE_DIFFERS,
+    CHANGE_QUEUE,         /* id of a queue that has more messages to receive, or was deleted */
+    CHANGE_QUEUE_FILLING, /* seq of a queue that is now nearly full; 0 means all queues together */
+    CHANGE_QUEUE_UNDELIVERED, /* Always 0: a topic's message could not be delivered to a queue */
 };
 
-/* With CHANGE_TASK: the task after the command, so that nobody has to read it again. */
+/* For CHANGE_TASK: the task's state after the command, so that consumers need not read it again. */
 struct changed_task {
     uint64_t worker_seq;
-    uint64_t service_seq;    /* 0: standalone. */
-    uint64_t deployment_seq; /* 0: standalone. */
+    uint64_t service_seq;    /* 0 for a standalone task. */
+    uint64_t deployment_seq; /* 0 for a standalone task. */
     uint64_t version;
-    int state;                  /* state.TaskState */
-    State__HealthState health;  /* By its containers' checks, */
-    State__HealthState targets; /* and by its load balancers (proto/task/target_health.h). */
+    int state;                 /* state.TaskState */
+    State__HealthState health; /* Health according to its containers' checks. */
+    /* Health according to its load balancers (proto/task/target_health.h). */
+    State__HealthState targets;
     uint64_t started_ms;
     uint64_t protected_until_ms;
     bool desired_stopped;
     bool leaving;
-    bool is_order; /* Its worker must be told. */
+    bool is_order; /* Its worker must be sent an order. */
 };
 
 struct change {
@@ -58,20 +60,21 @@ struct changes {
 
 void changes_fini(struct changes *changes);
 
-/* How large this command may be when it is packed. NULL: one that cannot be read. */
-size_t command_most_bytes(const Command__Command *command);
+/* Return the maximum packed size of this command. Pass NULL for a command that cannot be
+ * unpacked. */
+size_t command_max_bytes(const Command__Command *command);
 
-/* Apply one command at `index`. Appends to changes. Gives *out (NULL is fine to pass), to be freed
- * with command__command_result__free_unpacked(). Fails only as storage fails (-ENOSPC, -EUCLEAN,
- * ...), or with -ENOPKG: a newer program made this command, and to pass over it would leave this
- * manager with other tables than the rest. The transaction must then be aborted. */
+/* Apply one command at `index` and append to `changes`. The caller frees *out (optional) with
+ * command__command_result__free_unpacked(). Fails only on a storage error (-ENOSPC, -EUCLEAN, ...),
+ * or with -ENOPKG if a newer version created the command, since skipping it would make this
+ * manager's tables diverge. On failure, the caller must abort the transaction. */
 int apply(struct txn *txn, uint64_t index, struct bytes command, struct changes *changes,
           Command__CommandResult **out);
 
-/* Pass over the entry at `index`, which ended a majority of managers (command.PassOver): it changes
- * nothing but the settings' list of such entries. Its command is not unpacked. */
+/* Skip the entry at `index`, which crashed a majority of managers (command.PassOver). This changes
+ * only the list of such entries in the settings. The command is not unpacked. */
 int apply_passed(struct txn *txn, uint64_t index, uint64_t term, struct bytes command);
 
-/* Would applying a worker's report change anything of its task? Cuts the report's texts to what
- * would be kept. */
-bool report_is_news(const State__TaskStatus *status, Command__TaskReport *report);
+/* Return whether applying a worker's report would change its task. Truncates the report's strings
+ * to the length that would be stored. */
+bool report_changes_task(const State__TaskStatus *status, Command__TaskReport *report);

@@ -1,9 +1,10 @@
 /*
- * What the files of apply share: the command at work, the records it holds, and how it ends.
+ * Shared by the files that implement apply: the running command, its cached records, and its
+ * result.
  *
- * A command reads, checks, and only then writes; records that many of its steps change (counts,
- * usage, services, deployments) are held: read once, changed in memory, written once when the
- * command is done, and forgotten when it is refused. So a refused command leaves no trace.
+ * A command reads and checks first, and only then writes. Records that many of its steps change
+ * (counts, usage, services, deployments) are cached: read once, changed in memory, and written once
+ * at the end, or discarded if the command is refused. So a refused command leaves no trace.
  */
 #pragma once
 
@@ -21,9 +22,9 @@
 #include "server/api/state/state_changes.h"
 #include "server/api/state/tables_write.h"
 
-/* Ends of a step that are not failures. They travel up to apply() by out_up(). */
+/* Early exits from a step that are not failures. out_up() passes them up to apply(). */
 enum apply_outcome {
-    APPLY_REFUSED = 1,  /* result->problem says why. */
+    APPLY_REFUSED = 1,  /* result->problem has the reason. */
     APPLY_ANSWERED = 2, /* The result is complete, and nothing changes. */
 };
 
@@ -36,11 +37,11 @@ enum loaded_kind {
     LOADED_SERVICE_DEPLOYMENT,
 };
 
-/* A record held for the length of a command. Set `changed` after changing it, or `counted` if only
- * counts changed by which nobody plans: a deployment's, or a worker's usage. */
+/* A record cached for the duration of a command. After modifying it, set `changed`, or `counted` if
+ * only counts that no planner uses have changed: a deployment's counts or a worker's usage. */
 struct loaded {
     enum loaded_kind kind;
-    uint64_t seq; /* Of the cluster, service, (service) deployment or worker. */
+    uint64_t seq; /* seq of the cluster, service, (service) deployment or worker. */
     bool changed;
     bool counted;
     union {
@@ -55,42 +56,43 @@ struct loaded {
 };
 
 struct record_cache {
-    struct loaded **items; /* In the order of first use, which is the order of writing. */
+    struct loaded **items; /* In order of first use, which is also the write order. */
     size_t count;
     size_t cap;
-    size_t *slots; /* Open addressing; 1 + position in items, 0: free. */
+    size_t *slots; /* Open addressing. Each slot is 1 + an index into `items`, or 0 if free. */
     size_t slot_count;
 };
 
-/* What a command does to targets of a service's tasks (elbv2/task_targets.h). */
+/* What a command does to the targets of a service's tasks (elbv2/task_targets.h). */
 enum target_event { TARGETS_REGISTERED, TARGETS_DEREGISTERED, TASKS_DRAIN };
 
-struct target_news {
+struct target_update {
     uint64_t service_seq;
-    uint64_t about_seq; /* The target group; with TASKS_DRAIN the task set, or 0. */
+    uint64_t about_seq; /* The target group, or for TASKS_DRAIN the task set or 0. */
     enum target_event event;
     uint32_t count;
 };
 
 struct apply {
-    struct arena arena; /* Of the command itself, and of what is only read. */
+    struct arena arena; /* Holds the unpacked command and read-only records. */
     ProtobufCAllocator memory;
     struct txn *txn;
     uint64_t index;
     uint64_t now_ms;
     Command__CommandResult *result;
     struct record_cache loaded;
-    struct changes changes;       /* In the order of the command's steps, with repetitions. */
-    State__Settings *settings;    /* Read when first asked for. */
-    uint64_t last[COUNTER_COUNT]; /* Sequence numbers handed out; 0: none by this command. */
-    struct target_news *news;     /* Told at the end, in this order. */
-    size_t news_count;
-    struct buffer noted;  /* Entries for the log of state changes. */
-    struct held_bus *bus; /* events/flow/bus_write.h; NULL: the command has not asked for it. */
-    size_t deletion_work; /* Done by this command so far (deletions.h). */
+    struct changes changes;    /* In the order of the command's steps, with duplicates. */
+    State__Settings *settings; /* Loaded on first use. */
+    /* Last sequence number allocated from each counter; 0 if this command has allocated none. */
+    uint64_t last[COUNTER_COUNT];
+    struct target_update *target_updates; /* Reported in this order when the command ends. */
+    size_t target_update_count;
+    struct buffer state_changes; /* Entries for the state change log. */
+    struct held_bus *bus;        /* See events/flow/bus_write.h. NULL until the command uses it. */
+    size_t deletion_work; /* Deletion work that this command has done so far (deletions.h). */
 };
 
-/* An outcome or a failure on its way up: a step's caller passes both on. */
+/* Pass an outcome or an error up to the caller. */
 static inline int out_up_at(int r, const char *file, int line, const char *func)
 {
     return r > 0 ? r : err_up_at(r, file, line, func);
@@ -98,10 +100,10 @@ static inline int out_up_at(int r, const char *file, int line, const char *func)
 
 #define out_up(r) out_up_at((r), __FILE__, __LINE__, __func__)
 
-/* ---- the end of a command (apply.c) */
+/* ---- command results (apply.c) */
 
-/* Refuse: the problem is the answer. Comes to APPLY_REFUSED, so that `return apply_refuse(...)`
- * is one line and static analysis sees what it returns. */
+/* Refuse the command with a problem. apply_refuse() evaluates to APPLY_REFUSED, so that `return
+ * apply_refuse(...)` is one line and static analysis sees the return value. */
 void apply_problem(struct apply *a, Command__ErrorCode code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 #define apply_refuse(a, ...) (apply_problem((a), __VA_ARGS__), APPLY_REFUSED)
@@ -109,41 +111,42 @@ void apply_problem(struct apply *a, Command__ErrorCode code, const char *format,
 void apply_changed(struct apply *a, enum change_kind kind, uint64_t seq);
 void apply_changed_task(struct apply *a, const State__Task *task, const State__TaskStatus *status);
 
-/* The whole response of the API, where nothing is left to be added to it. */
+/* Set the complete API response, for operations that need nothing added to it later. */
 void apply_answer(struct apply *a, const ProtobufCMessage *response);
 
-/* A text that lives until the command ends. */
+/* Format a string that lives until the command ends. */
 const char *apply_text(struct apply *a, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Copies. */
+/* These copy their arguments. */
 void apply_result_name(struct apply *a, const char *name);
 void apply_result_task(struct apply *a, const char *task_id);
 void apply_result_failure(struct apply *a, const char *arn, const char *reason, const char *detail);
 
-/* Region and account for ARNs; empty ones before Bootstrap. Borrowed until the command ends. */
+/* Get the settings, which hold the region and account for ARNs (empty before Bootstrap). *out is
+ * valid until the command ends. */
 int apply_settings(struct apply *a, const State__Settings **out);
 
-/* The cluster's level (proto/level/level.h). Apply may do something otherwise than a released
- * version only from a new level on. */
+/* Get the cluster's level (proto/level/level.h). Apply may behave differently from a released
+ * version only at a new level. */
 int apply_level(struct apply *a, uint32_t *out);
 
-/* ---- the log of state changes (state_changes_write.c) */
+/* ---- state change log (state_changes_write.c) */
 
-/* Note the state that a task or an instance has now. */
+/* Record the current state of a task or a container instance. */
 void state_changes_add_task(struct apply *a, const State__Task *task,
                             const State__TaskStatus *status);
 void state_changes_add_instance(struct apply *a, const State__Worker *worker, bool connected);
-/* Note an action of a service (deployment NULL), or a change of one of its deployments. */
+/* Record a service action (`deployment` is NULL) or a change to one of its deployments. */
 void state_changes_add_service(struct apply *a, const State__Service *service,
                                enum state_change_type type, const State__Deployment *deployment);
-/* Note that no task could be placed. message: the service's event that says why. */
+/* Record that no task could be placed. `message` is the service event that gives the reason. */
 void state_changes_add_unplaced(struct apply *a, const State__Service *service,
                                 const char *message);
-/* Append what the command has noted, and drop what is too old. */
+/* Append the entries that the command has recorded, and drop expired ones. */
 int state_changes_write(struct apply *a);
 
-/* ---- held records (record_cache.c). TABLE_ABSENT: there is none. */
+/* ---- cached records (record_cache.c); TABLE_ABSENT if the record does not exist */
 
 int load_cluster_count(struct apply *a, uint64_t cluster_seq, struct loaded **out);
 int load_service(struct apply *a, uint64_t service_seq, struct loaded **out);
@@ -154,102 +157,103 @@ int load_usage(struct apply *a, uint64_t worker_seq, struct loaded **out);
 int load_service_deployment(struct apply *a, uint64_t service_seq, uint64_t deployment_seq,
                             struct loaded **out);
 
-/* A worker's record as it was before the command, for reading only. Valid until the command ends.
- */
+/* Read a worker's record as it was before the command. *out is read-only and valid until the
+ * command ends. */
 int read_worker(struct apply *a, uint64_t worker_seq, const State__Worker **out);
 
 /* Write the records that have changed, and add them to the command's changes. */
 int record_cache_write(struct apply *a);
 void record_cache_fini(struct record_cache *set);
 
-/* ---- finding what a request names (find.c). They refuse as ECS does. */
+/* ---- looking up what a request names (find.c); these refuse as ECS does */
 
-/* The ACTIVE cluster. Gives. */
+/* Find an ACTIVE cluster. The caller frees *out. */
 int find_cluster(struct apply *a, const char *text, State__Cluster **out);
-/* A service of the cluster, whatever its status. */
+/* Find a service of the cluster, in any status. */
 int find_service(struct apply *a, uint64_t cluster_seq, const char *text, struct loaded **out);
-/* A container instance of the cluster, whatever its status, by id or ARN. TABLE_ABSENT: there is
- * none, and nothing is refused. */
+/* Find a container instance of the cluster by ID or ARN, in any status. Return TABLE_ABSENT,
+ * without refusing, if there is none. */
 int find_instance(struct apply *a, uint64_t cluster_seq, const char *text, struct loaded **out);
-/* The ACTIVE revision meant by FAMILY, FAMILY:REVISION or an ARN. Gives. */
+/* Find the ACTIVE revision named by FAMILY, FAMILY:REVISION or an ARN. The caller frees *out. */
 int find_definition(struct apply *a, const char *text, State__TaskDefinition **out);
 int find_revision(struct apply *a, const char *family, uint32_t revision,
                   State__TaskDefinition **out);
 
-/* ---- text (text.c) */
+/* ---- strings (text.c) */
 
 enum {
-    TEXT_REASON_BYTES = 1024, /* Why a task stopped: ECS's limit for StopTask's reason. */
+    TEXT_REASON_BYTES = 1024, /* Maximum length of a stop reason, as in ECS's StopTask. */
 };
 
-/* Replace a string field of a held record, or of a result. Copies text; NULL stores "". */
+/* Replace a string field of a cached record or a result with a copy of `text`. NULL stores "". */
 void text_set(char **field, const char *text);
-/* Cut a string of our own at max_len bytes, not within a UTF-8 sequence. NULL is fine. */
+/* Truncate a string in place to max_len bytes without splitting a UTF-8 sequence. Accepts NULL. */
 void text_cut(char *text, size_t max_len);
 bool digest_equal(ProtobufCBinaryData a, ProtobufCBinaryData b);
 
-/* ---- tasks and what is counted of them (task/apply_change.c) */
+/* ---- tasks and their counts (task/apply_change.c) */
 
 struct task_pair {
     State__Task *task;
     State__TaskStatus *status;
 };
 
-/* TABLE_ABSENT: no such task. Both records are valid until the command ends. */
+/* Return TABLE_ABSENT if there is no such task. Both records are valid until the command ends. */
 int task_load(struct apply *a, uint64_t seq, struct task_pair *out);
 
 /* Store a new task with its status, and count it. */
 int task_add(struct apply *a, const State__Task *task, State__TaskStatus *status);
 
-/* Store `after` (a changed copy of pair->status, of which it may borrow) and count the difference.
- * Sets its version, and its changed_index if the worker must hear of it. */
+/* Store `after` (a modified copy of pair->status, which may share its pointers) and update the
+ * counts. Sets its version, and its changed_index if the worker must be notified. */
 int task_change(struct apply *a, const struct task_pair *pair, State__TaskStatus *after,
-                bool tell_worker);
+                bool notify_worker);
 
-/* A service's task has started (apply_images.c). The first one settles what the image names of its
- * deployment stand for. One that runs other images has to be replaced, and `after` says so. Call it
- * before the status is stored. */
-int images_settle(struct apply *a, const struct task_pair *pair, State__TaskStatus *after);
+/* Handle the start of a service's task (apply_images.c). The first task pins the images that its
+ * deployment's image names resolve to. A task that runs other images must be replaced, which is
+ * marked in `after`. Call this before storing the status. */
+int images_pin(struct apply *a, const struct task_pair *pair, State__TaskStatus *after);
 
-/* Tell the task's service that its containers' health checks fail (apply_report.c). report has the
- * cause; it may be NULL. */
-int task_tell_checks(struct apply *a, const State__Task *task, const Command__TaskReport *report);
+/* Add a service event saying that the task's container health checks fail (apply_report.c).
+ * `report` has the cause and may be NULL. */
+int task_report_failed_checks(struct apply *a, const State__Task *task,
+                              const Command__TaskReport *report);
 
-/* Ask a task to stop, unless it was asked before or is stopping by itself. Targets of load
- * balancers drain first (elbv2/task_targets.h). *out_asked (NULL is fine) tells if this call did
- * it. */
+/* Ask a task to stop, unless it was already asked or is stopping by itself. Load balancer targets
+ * drain first (elbv2/task_targets.h). *out_asked (optional) is set if this call made the
+ * request. */
 int task_ask_to_stop(struct apply *a, const struct task_pair *pair, State__StopCode code,
                      const char *reason, bool *out_asked);
 
-/* ---- placing (apply_place.c) */
+/* ---- placement (apply_place.c) */
 
-/* What the tasks of one command have in common. All borrowed. */
+/* What all tasks placed by one command have in common. All pointers are borrowed. */
 struct placing {
     uint64_t cluster_seq;
-    uint64_t service_seq;    /* 0: standalone. */
-    uint64_t deployment_seq; /* 0: standalone. */
+    uint64_t service_seq;    /* 0 for standalone tasks. */
+    uint64_t deployment_seq; /* 0 for standalone tasks. */
     const State__TaskDefinition *definition;
     const char *group;
     const char *started_by;
-    Ecs__TaskOverride *overrides; /* NULL: none. */
+    Ecs__TaskOverride *overrides; /* May be NULL. */
     Ecs__Tag **tags;
     size_t tag_count;
-    struct strategy strategy;          /* The capacity provider strategy by which it was placed. */
+    struct strategy strategy;          /* The capacity provider strategy used for placement. */
     const struct attaching *attaching; /* ec2/attach/task_attachment.h */
     bool enable_execute_command;
     bool external; /* The launch type is EXTERNAL. */
 };
 
-/* The tags that RunTask and StartTask ask for. */
-struct tags_asked {
+/* The tags requested by RunTask or StartTask. */
+struct requested_tags {
     size_t count;
     Ecs__Tag *const *tags;
     bool propagate; /* Copy the task definition's tags. */
-    bool manage;    /* ECS's own. */
+    bool manage;    /* Add ECS managed tags. */
 };
 
-#define TAGS_ASKED(request)                                                                        \
-    ((struct tags_asked){                                                                          \
+#define REQUESTED_TAGS(request)                                                                    \
+    ((struct requested_tags){                                                                      \
         .count = (request)->n_tags,                                                                \
         .tags = (request)->tags,                                                                   \
         .propagate = (request)->has_propagate_tags &&                                              \
@@ -257,227 +261,233 @@ struct tags_asked {
         .manage = (request)->enable_ecs_managed_tags,                                              \
     })
 
-/* The tags of standalone tasks; refuses more than 50. */
+/* Choose the tags of standalone tasks. Refuses more than 50. */
 int placing_choose_tags(struct apply *a, const State__Cluster *cluster,
-                        const State__TaskDefinition *definition, struct tags_asked asked,
+                        const State__TaskDefinition *definition, struct requested_tags asked,
                         struct task_tags *out);
 
-/* Put the sizes into the definition that RunTask or StartTask ask for. Refuses invalid ones, and
+/* Apply the size overrides of RunTask or StartTask to the definition. Refuses invalid sizes, and
  * containers that the definition does not have. */
 int placing_override(struct apply *a, const Ecs__TaskOverride *overrides,
                      State__TaskDefinition *definition);
 
-/* Make the task where it was placed, if there is still room, and add it to the result. *out_refusal
- * is ECS's reason ("RESOURCE:CPU", ...) if it was not made, else NULL. */
+/* Create the task where it was placed, if there is still capacity, and add it to the result.
+ * *out_refusal is ECS's reason ("RESOURCE:CPU", ...) if it was not created, otherwise NULL. */
 int place_task(struct apply *a, const struct placing *placing, const Command__Placement *placement,
                const char **out_refusal);
 
 /* ---- join tokens (apply_join_token.c) */
 
-/* Forget those that expired or were revoked before a time, at most `limit`. */
-int join_tokens_forget(struct apply *a, uint64_t before_ms, uint32_t limit);
-int join_tokens_revoke(struct apply *a); /* All of them. */
+/* Delete at most `limit` tokens that expired or were revoked before `before_ms`. */
+int join_tokens_expire(struct apply *a, uint64_t before_ms, uint32_t limit);
+int join_tokens_revoke(struct apply *a); /* Revokes all tokens. */
 
-/* All access keys (apply_access_key.c). */
-int access_keys_forget(struct apply *a);
+/* Delete all access keys (apply_access_key.c). */
+int access_keys_delete_all(struct apply *a);
 
 /* ---- users, roles and policies (iam/changes/apply.c) */
 
-/* A record of theirs, or an access key, has changed: COUNTER_IDENTITY grows. Not at the first
- * level, which has no such counter. */
+/* Increment COUNTER_IDENTITY after a user, role, policy or access key has changed. Does nothing at
+ * the first level, which has no such counter. */
 int identities_changed(struct apply *a);
 
 /* ---- secrets (secretsmanager/apply.c) */
 
-/* Remove deleted secrets that cannot be restored any more, at most `limit`. */
-int secrets_forget(struct apply *a, size_t limit);
+/* Remove at most `limit` deleted secrets that can no longer be restored. */
+int secrets_expire(struct apply *a, size_t limit);
 
 /* ---- Service Connect (ecs/connect) */
 
-/* Make an HTTP namespace with a name that is free. Gives *out (cloudmap/apply.c). */
-int namespace_make(struct apply *a, const char *name, State__Namespace **out);
-/* Replace the name of a cluster's default namespace by its ARN, and make it if it is not there.
- * asked may be NULL, as in the next. */
-int connect_settle_default(struct apply *a, Ecs__ClusterServiceConnectDefaultsRequest *asked);
+/* Create an HTTP namespace; `name` must be unused. The caller frees *out (cloudmap/apply.c). */
+int namespace_create(struct apply *a, const char *name, State__Namespace **out);
+/* Replace the name of a cluster's default namespace with its ARN, creating the namespace if needed.
+ * Here and in the next function, the last argument may be NULL. */
+int connect_resolve_default(struct apply *a, Ecs__ClusterServiceConnectDefaultsRequest *defaults);
 /* Fill in the cluster's default namespace, unless one is named. */
 int connect_choose_namespace(struct apply *a, const State__Cluster *cluster,
-                             Ecs__ServiceConnectConfiguration *asked);
-/* Refuse deployment controllers and strategies that do not work with it. */
+                             Ecs__ServiceConnectConfiguration *config);
+/* Refuse deployment controllers and strategies that do not work with Service Connect. */
 int connect_check_rollouts(struct apply *a, const Ecs__CreateServiceRequest *spec);
-/* Refuse endpoints that the definition lacks, or that another service has. service_seq: 0 for a
- * new one. */
+/* Refuse endpoints that are missing from the definition or belong to another service. `service_seq`
+ * is 0 for a new service. */
 int connect_check(struct apply *a, uint64_t service_seq, const Ecs__CreateServiceRequest *spec,
                   const State__TaskDefinition *definition);
-/* Gives *out, which stays NULL if the revision has no Service Connect. */
+/* The caller frees *out, which stays NULL if the revision does not use Service Connect. */
 int connect_of_revision(struct apply *a, const State__ServiceRevision *revision,
                         State__Connect **out);
-/* Make and remove the registries of the service's endpoints. record_cache_write() calls it. */
-int service_keep_endpoints(struct apply *a, struct loaded *service);
+/* Create and remove the registries for the service's endpoints. Called by record_cache_write(). */
+int service_sync_endpoints(struct apply *a, struct loaded *service);
 
 /* ---- services (service/apply_change.c) */
 
-/* Add an event to the service, which its users read. id may be "": one is made. */
-int service_tell(struct apply *a, struct loaded *service, const char *id, const char *message);
-/* The service ends: remove its scalable target (autoscaling/apply.c). */
-int service_unscale(struct apply *a, uint64_t service_seq);
-/* Let Cloud Map find the service's tasks, by the registry that its spec names, while it is ACTIVE
- * (apply_registry.c). record_cache_write() calls it, so that nobody else has to think of that. */
+/* Add a user-visible event to the service. If `id` is "", one is generated. */
+int service_add_event(struct apply *a, struct loaded *service, const char *id, const char *message);
+/* Remove the scalable target of a service that is being deleted (autoscaling/apply.c). */
+int service_remove_scalable_target(struct apply *a, uint64_t service_seq);
+/* Make the tasks of an ACTIVE service discoverable through the Cloud Map registry in its spec
+ * (apply_registry.c). Called by record_cache_write(), so that other code need not. */
 int service_register(struct apply *a, struct loaded *service);
-/* Keep the target groups' lists of services whose tasks are their targets. record_cache_write()
- * calls it, too (service/load_balancers.c). */
+/* Update each target group's list of the services whose tasks are its targets
+ * (service/load_balancers.c). Also called by record_cache_write(). */
 int service_join_groups(struct apply *a, struct loaded *service);
-/* Refuse registries that are not there. */
+/* Refuse registries that do not exist. */
 int registry_check(struct apply *a, size_t count, Ecs__ServiceRegistry *const *registries);
-/* A new id for this command and number. Gives. */
+/* Generate an ID from this command and `number`. The caller frees the result. */
 char *service_uuid(const struct apply *a, uint64_t service_seq, uint64_t number);
-/* The service has left the steady state that an event has reported. */
-int service_unsettle(struct apply *a, uint64_t service_seq);
+/* Record that the service has left the steady state that an event reported. */
+int service_leave_steady_state(struct apply *a, uint64_t service_seq);
 /* Count the service's tasks that are not STOPPED. */
 int service_live_tasks(struct apply *a, uint64_t service_seq, uint64_t *out);
-/* To DRAINING or INACTIVE, keeping the cluster's count of ACTIVE ones. */
+/* Set the status to DRAINING or INACTIVE, and update the cluster's count of ACTIVE services. */
 int service_set_status(struct apply *a, struct loaded *service, State__ServiceStatus status);
 
-/* Roll out what CodeDeploy deploys (service/apply.c): the request's task definition, network,
- * capacity and load balancers, by its strategy. */
+/* Roll out a CodeDeploy deployment (service/apply.c): the request's task definition, network,
+ * capacity and load balancers, using its strategy. */
 int service_deploy(struct apply *a, struct loaded *service, const char *deployment_id,
                    const Ecs__UpdateServiceRequest *request);
 
-/* ---- deployments of CodeDeploy (codedeploy/rollback.c) */
+/* ---- CodeDeploy deployments (codedeploy/rollback.c) */
 
-/* The service deployment goes back: CodeDeploy calls that another deployment. */
-int code_deployment_back(struct apply *a, const State__ServiceDeployment *record);
-/* The service deployment is forgotten, and with it what CodeDeploy knows of it. */
-int code_deployment_forget(struct apply *a, const State__ServiceDeployment *record);
+/* Record that the service deployment is rolling back, which CodeDeploy treats as another
+ * deployment. */
+int code_deployment_roll_back(struct apply *a, const State__ServiceDeployment *record);
+/* Delete CodeDeploy's records of a service deployment that is being deleted. */
+int code_deployment_delete(struct apply *a, const State__ServiceDeployment *record);
 
 /* ---- DAEMON services (apply_daemon.c) */
 
-bool daemon_asked(const Ecs__CreateServiceRequest *spec);
-/* Refuse what makes no sense for a DAEMON service. */
+bool daemon_requested(const Ecs__CreateServiceRequest *spec);
+/* Refuse settings that are invalid for a DAEMON service. */
 int daemon_check(struct apply *a, bool has_desired_count, size_t strategies,
                  const Ecs__DeploymentConfiguration *configuration);
-/* Set its percentages, and a desired count of all workers until the scheduler knows which match. */
+/* Set the default percentages. The desired count is the number of all workers until the scheduler
+ * knows which ones match. */
 int daemon_defaults(struct apply *a, State__Service *service);
 /* ---- a service's spec (apply_fields.c) */
 
-/* Does the update change fields that a revision has, besides the task definition? */
+/* Return whether the update changes any field of a revision other than the task definition. */
 bool spec_update_rolls_out(const State__Service *service, const Ecs__UpdateServiceRequest *request);
-/* Put the fields that the update has into the spec. */
+/* Copy the fields present in the update into the spec. */
 void spec_update(State__Service *service, const Ecs__UpdateServiceRequest *request);
-/* The same for a deployment of CodeDeploy, whose strategy takes the place of the one before. */
+/* The same for a CodeDeploy deployment, whose strategy replaces the previous one. */
 void spec_deploy(State__Service *service, const Ecs__UpdateServiceRequest *request);
-/* Put the fields of this revision back into the spec. */
-void spec_take_back(State__Service *service, const State__ServiceRevision *revision);
+/* Restore the spec's fields from this revision. */
+void spec_restore(State__Service *service, const State__ServiceRevision *revision);
 
 /* ---- rollouts (apply_rollout.c) */
 
-/* The primary deployment is about to be replaced: if it was completed, remember it as what to roll
- * back to. Call it before the service's spec changes. */
+/* Prepare to replace the primary deployment: if it completed, record it as the rollback target.
+ * Call this before the service's spec changes. */
 int rollout_leave(struct apply *a, struct loaded *service);
-/* Make a new primary deployment, of this definition and the service's spec. */
+/* Create a new primary deployment from this definition and the service's spec. */
 int rollout_begin(struct apply *a, struct loaded *service, const char *id,
                   const State__TaskDefinition *definition);
-/* The primary has taken the place of all others; those without a task are forgotten. */
+/* Complete the rollout: the primary has replaced all other deployments. Those without tasks are
+ * deleted. */
 int rollout_complete(struct apply *a, struct loaded *service);
 
-/* The service ends before the primary is complete. */
+/* Stop the rollout because the service is deleted before the primary has completed. */
 int rollout_stop(struct apply *a, struct loaded *service, const char *reason);
 
 struct rollout_failure {
     const char *cause; /* "ECS deployment circuit breaker" */
     const char *what;  /* "tasks failed to start" */
-    bool back;         /* To the last deployment that was completed, if there is one. */
+    bool roll_back;    /* Roll back to the last completed deployment, if there is one. */
 };
 
-/* The primary's rollout has failed: it starts no more tasks. */
+/* Mark the primary's rollout as failed. It starts no more tasks. */
 int rollout_fail(struct apply *a, struct loaded *service, const struct rollout_failure *failure);
-/* rollout_fail, also while traffic is being shifted, which otherwise has to go back first. */
+/* Like rollout_fail(), but also during a traffic shift, which would otherwise have to roll back
+ * first. */
 int rollout_fail_now(struct apply *a, struct loaded *service,
                      const struct rollout_failure *failure);
 
-/* The service deployment of this ARN, and its service. */
+/* Find the service deployment with this ARN, and its service. */
 int find_service_deployment(struct apply *a, const char *arn, struct loaded **out_service,
                             struct loaded **out);
 
-/* Records of rollouts (rollout_record.c): the revision that a deployment rolls out, and a
- * state.ServiceDeployment of how that goes. The latter goes on during a rollback, and ends once.
- * Services older than these records have none. */
-/* task_set: the request that made this task set, or NULL. */
+/* Rollout records (rollout_record.c): the revision that a deployment rolls out, and a
+ * state.ServiceDeployment that tracks its progress. The latter continues through a rollback and
+ * ends only once. Services that predate these records have none. */
+/* `task_set` is the request that created this task set, or NULL. */
 int record_revision(struct apply *a, const State__Service *service,
                     const State__Deployment *deployment, Ecs__CreateTaskSetRequest *task_set);
 int record_begin(struct apply *a, const State__Service *service,
                  const State__Deployment *deployment);
 int record_complete(struct apply *a, const State__Deployment *primary);
-int record_back(struct apply *a, const State__Deployment *failed, const State__Deployment *back);
+int record_rollback(struct apply *a, const State__Deployment *failed,
+                    const State__Deployment *back);
 int record_stop(struct apply *a, const State__Deployment *primary, const char *reason);
 int record_breaker(struct apply *a, const State__Deployment *primary, uint32_t threshold,
                    bool triggered);
 /* Keep the newest LIMIT_SERVICE_REVISIONS, and revisions that are in use. */
-int record_forget_old(struct apply *a, const State__Service *service);
+int record_prune_old(struct apply *a, const State__Service *service);
 
-/* ---- failures of a deployment's tasks (circuit_breaker.c) */
+/* ---- task failures in a deployment (circuit_breaker.c) */
 
 enum task_failure {
-    FAILURE_START,  /* It was never RUNNING. */
-    FAILURE_SOON,   /* It was, and ended by itself too soon for its start to have succeeded. */
-    FAILURE_LATE,   /* It ended by itself after that. */
+    FAILURE_START, /* The task never reached RUNNING. */
+    /* It reached RUNNING, but exited too soon for the start to count as successful. */
+    FAILURE_SOON,
+    FAILURE_LATE,   /* It exited by itself after a successful start. */
     FAILURE_HEALTH, /* Its health checks fail. */
 };
 
-/* A task has failed: put off further starts, and maybe end the deployment's rollout. */
+/* Handle a task failure: delay further starts, and possibly fail the deployment's rollout. */
 int deployment_failure(struct apply *a, const State__Task *task, enum task_failure failure);
-/* A task of the deployment is ending by itself, and will be a failure then. Nothing starts in its
- * place before that, or before a while has passed. */
+/* Record that a task of the deployment is exiting by itself and will count as a failure. No
+ * replacement starts until then, or until a timeout passes. */
 int deployment_failing(struct apply *a, const State__Task *task);
-/* A task of the deployment became healthy. */
+/* Record that a task of the deployment became healthy. */
 int deployment_healthy(struct apply *a, const struct loaded *service, uint64_t deployment_seq);
-/* Starts are not put off any more. */
-void deployment_forgive(State__Deployment *deployment);
+/* Stop delaying the deployment's starts. */
+void deployment_reset_backoff(State__Deployment *deployment);
 
-/* ---- workers on which they keep failing (avoid_worker.c) */
+/* ---- workers on which tasks keep failing (avoid_worker.c) */
 
-/* A service's task failed to start, or ended too soon: its deployment may keep away from its worker
- * for a while. */
+/* Handle a service task that failed to start or exited too soon. Its deployment may avoid that
+ * worker for a while. */
 int deployment_avoid(struct apply *a, const State__Task *task);
-/* The deployment keeps away from no worker any more. */
-void deployment_avoid_none(State__Deployment *deployment);
+/* Clear the deployment's list of avoided workers. */
+void deployment_clear_avoided(State__Deployment *deployment);
 
 /* ---- deployments that shift traffic (apply_shift.c) */
 
-/* Begin to shift traffic to this new primary deployment, if the service's strategy says so. */
+/* Start shifting traffic to this new primary deployment, if the service's strategy requires it. */
 int shift_begin(struct apply *a, struct loaded *service, const State__Deployment *target);
-/* Take the shift's next step, or end it. */
-int shift_go_on(struct apply *a, struct loaded *service, const Command__ShiftStep *step);
-/* Ask the shift to go back. *out_asked stays false if nothing is being shifted, or not any more. */
-int shift_give_up(struct apply *a, struct loaded *service, const struct rollout_failure *failure,
-                  bool *out_asked);
-/* End the shift, since the service does something else from now on. One that only cleans up has
- * succeeded. */
+/* Perform the shift's next step, or finish it. */
+int shift_advance(struct apply *a, struct loaded *service, const Command__ShiftStep *step);
+/* Request a rollback of the shift. *out_asked stays false if no shift is in progress. */
+int shift_request_rollback(struct apply *a, struct loaded *service,
+                           const struct rollout_failure *failure, bool *out_rollback_requested);
+/* End the shift because the service is moving on to something else. A shift that is only cleaning
+ * up counts as successful. */
 int shift_leave(struct apply *a, struct loaded *service);
-/* Let both revisions run on with the traffic that they have, until the next deployment. */
+/* Leave both revisions running with their current traffic until the next deployment. */
 int shift_halt(struct apply *a, struct loaded *service, const char *reason);
-/* Do not wait for the bake time after the last step. *out_done: all traffic has moved, so that this
- * is all there is to wait for. */
+/* Skip the bake time after the last step. *out_done is set if all traffic has moved, so that only
+ * the bake time remained. */
 int shift_skip_bake(struct apply *a, struct loaded *service, bool *out_done);
-/* End the pauses of the present stage. *out_done: there was one. */
+/* End the pauses of the current stage. *out_done is set if there was one. */
 int shift_resume(struct apply *a, struct loaded *service, bool *out_done);
 
 /* ---- task sets (apply_task_set.c) */
 
-/* Remove the task set if it was deleted and has no task left; any other stays as it is. */
-int task_set_forget(struct apply *a, const State__Service *service, uint64_t seq);
+/* Remove the task set if it was deleted and has no tasks left. Otherwise do nothing. */
+int task_set_remove_if_drained(struct apply *a, const State__Service *service, uint64_t seq);
 
 /* Disconnect the worker, and declare all its tasks lost, even if their services would still wait.
  */
 int worker_lose_all(struct apply *a, struct loaded *worker, const char *reason);
 
-/* Make the cluster of this name (apply_cluster.c). Borrows asked, which may be NULL. */
-int cluster_make(struct apply *a, const char *name, const Ecs__CreateClusterRequest *asked,
-                 uint64_t *out_seq);
+/* Create a cluster with this name (apply_cluster.c). The request is borrowed and may be NULL. */
+int cluster_create(struct apply *a, const char *name, const Ecs__CreateClusterRequest *request,
+                   uint64_t *out_seq);
 
-/* The next sequence number of a noun (apply.c); `counter` is an enum counter. */
+/* Allocate the next sequence number from `counter`, which is an enum counter (apply.c). */
 int apply_next_seq(struct apply *a, int counter, uint64_t *out);
 
-/* Unpacked records that live in one function. */
+/* For unpacked records that are local to one function. */
 static inline void cluster_free(State__Cluster *record)
 {
     state__cluster__free_unpacked(record, NULL);

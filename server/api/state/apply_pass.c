@@ -1,4 +1,5 @@
-/* Entries that are passed over, since applying them ended a majority of managers. */
+/* Log entries that are skipped ("passed over") because applying them crashed a majority of
+ * managers. */
 #include <errno.h>
 
 #include "proto/codec/outline.h"
@@ -15,18 +16,19 @@ static bool is_passed(const State__Settings *settings, uint64_t index, uint64_t 
     return false;
 }
 
-/* The settings with one entry more, and without the oldest if there are too many. */
-static int put_passed(struct txn *txn, const State__Settings *known, State__PassedEntry *entry)
+/* Write the settings with `entry` added, dropping the oldest entry if the list is full. */
+static int put_passed(struct txn *txn, const State__Settings *current, State__PassedEntry *entry)
 {
     State__PassedEntry *kept[LIMIT_PASSED_ENTRIES];
-    State__Settings settings = *known;
-    size_t skipped =
-        known->n_passed < LIMIT_PASSED_ENTRIES ? 0 : known->n_passed - (LIMIT_PASSED_ENTRIES - 1);
+    State__Settings settings = *current;
+    size_t skipped = current->n_passed < LIMIT_PASSED_ENTRIES
+                         ? 0
+                         : current->n_passed - (LIMIT_PASSED_ENTRIES - 1);
 
     settings.passed = kept;
     settings.n_passed = 0;
-    for (size_t i = skipped; i < known->n_passed; i++)
-        kept[settings.n_passed++] = known->passed[i];
+    for (size_t i = skipped; i < current->n_passed; i++)
+        kept[settings.n_passed++] = current->passed[i];
     kept[settings.n_passed++] = entry;
     return err_up(table_put_settings(txn, &settings));
 }
@@ -38,7 +40,7 @@ int apply_passed(struct txn *txn, uint64_t index, uint64_t term, struct bytes co
     struct outline outline;
     int r = table_settings(txn, &settings);
 
-    if (r != 0) /* The first command makes the settings, and none is passed over before that. */
+    if (r != 0) /* The first command creates the settings, and no entry is skipped before that. */
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
     outline_read(command, &outline);
     entry.index = index;
@@ -50,8 +52,8 @@ int apply_passed(struct txn *txn, uint64_t index, uint64_t term, struct bytes co
     return err_up(r);
 }
 
-/* Managers that ended at the entry have looked for this command before they went on. A manager that
- * has applied the entry has other tables than they, and must not go on with them. */
+/* Managers that crashed at the entry waited for this command before continuing. A manager that did
+ * apply the entry has different tables from theirs, and must not continue with them. */
 int apply_pass_over(struct apply *a, const void *message)
 {
     const Command__PassOver *body = message;
@@ -62,7 +64,7 @@ int apply_pass_over(struct apply *a, const void *message)
         return err_up(r);
     if (body->index >= a->index)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "Only an earlier entry can be passed over.");
+                            "Only an earlier entry can be skipped.");
     if (!is_passed(settings, body->index, body->term))
         apply_changed(a, CHANGE_DIFFERS, body->index);
     return 0;

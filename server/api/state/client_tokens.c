@@ -1,4 +1,4 @@
-/* Client tokens: keep the answers given to them, so that a retry gets the same one. */
+/* Client tokens: stores the response for each token, so that a retry gets the same response. */
 #include <errno.h>
 #include <stdlib.h>
 

@@ -8,13 +8,13 @@
 #include "server/api/sqs/tables_write.h"
 #include "server/api/state/apply_internal.h"
 
-/* Work is counted in removed keys, of about a microsecond each. These numbers decide what apply
- * does: to change one needs a new level. */
+/* Work is counted in removed keys, about a microsecond each. These numbers affect what apply does,
+ * so changing one requires a new level. */
 enum {
     LEVEL_DELETION_IN_STEPS = 3,
     COMMAND_WORK = 4000,
-    SCHEDULE_WORK = 8, /* It is unpacked, and has a timer and a backlog. */
-    UNPACKED_BYTES_A_KEY = 1024,
+    SCHEDULE_WORK = 8, /* A schedule must be unpacked, and has a timer and a backlog. */
+    UNPACKED_BYTES_PER_KEY = 1024,
 };
 
 /* ---- ranges */
@@ -32,7 +32,7 @@ static void range_prefix(struct bytes range, struct key *out)
     key_add(out, (const uint8_t *)range.base + 1, range.len - 1);
 }
 
-/* The first key with this prefix. TABLE_ABSENT: there is none. */
+/* Find the first key with this prefix. Return TABLE_ABSENT if there is none. */
 static int first_key(struct txn *txn, enum table table, const struct key *prefix, struct key *out)
 {
     scope(cursor_close) struct cursor *cursor = NULL;
@@ -82,7 +82,7 @@ static int count_record(void *context, struct txn *txn, struct bytes key, struct
 {
     (void)txn, (void)key, (void)value;
     ++*(size_t *)context;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int count_range(void *context, struct txn *txn, struct bytes key, struct bytes value)
@@ -116,12 +116,12 @@ static int delete_schedule(struct apply *a, const struct key *key)
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     a->deletion_work +=
-        SCHEDULE_WORK + state__schedule__get_packed_size(schedule) / UNPACKED_BYTES_A_KEY;
+        SCHEDULE_WORK + state__schedule__get_packed_size(schedule) / UNPACKED_BYTES_PER_KEY;
     return err_up(schedule_remove(a, schedule));
 }
 
-/* Delete from the front of a range until the command has done `most` work. */
-static int delete_some(struct apply *a, enum table table, const struct key *prefix, size_t most,
+/* Delete from the front of a range until the command has done `max_work` work. */
+static int delete_some(struct apply *a, enum table table, const struct key *prefix, size_t max_work,
                        bool *out_empty)
 {
     for (;; a->deletion_work++) {
@@ -129,7 +129,7 @@ static int delete_some(struct apply *a, enum table table, const struct key *pref
         int r = first_key(a->txn, table, prefix, &key);
 
         *out_empty = r == TABLE_ABSENT;
-        if (r != 0 || a->deletion_work >= most)
+        if (r != 0 || a->deletion_work >= max_work)
             return r < 0 ? err_up(r) : 0;
         r = table == TABLE_SCHEDULE ? delete_schedule(a, &key) : record_drop(a->txn, table, &key);
         if (r < 0)

@@ -1,11 +1,11 @@
 /*
- * Deletion in steps, for the records that belong to a deleted resource and may be many: those of
- * one table whose keys begin with a prefix.
+ * Incremental deletion of the potentially many records that belong to a deleted resource. A range
+ * is the records of one table whose keys start with a prefix.
  *
  * A command deletes a bounded number of records. If some are left, their range is stored in
- * TABLE_DELETION and AdvanceQueues continues, under whichever leader. While a range is pending, its
- * readers must treat it as empty and nothing may be added to it. Below level 3 a command deletes
- * all at once.
+ * TABLE_DELETION and AdvanceQueues continues, under any leader. While a range is pending, readers
+ * must treat it as empty and nothing may be added to it. Below level 3, a command deletes
+ * everything at once.
  */
 #pragma once
 
@@ -14,18 +14,18 @@
 
 struct apply;
 
-/* Delete a range, or begin to. It may be empty or pending. */
+/* Delete a range, or start deleting it. It may be empty or already pending. */
 int deletion_begin(struct apply *a, enum table table, const struct key *prefix);
 
-/* Continue, for the TIMER_DELETION that is due. There is one while any range is pending. */
+/* Continue deleting when the TIMER_DELETION fires. That timer exists while any range is pending. */
 int deletion_resume(struct apply *a, const struct queue_timer *timer);
 
 int deletion_is_pending(struct txn *txn, enum table table, const struct key *prefix, bool *out);
 
-/* Call before a record is added to a range. If that is pending, refuses with an error that clients
- * retry. what: "images of a deleted repository of this name". */
+/* Call before adding a record to a range. If the range is pending, refuse with an error that
+ * clients retry. Example of `what`: "images of a deleted repository of this name". */
 int deletion_check_done(struct apply *a, enum table table, const struct key *prefix,
                         const char *what);
 
-/* How many records the pending ranges of a table have. Walks them all. */
+/* Count the records in a table's pending ranges, by walking them all. */
 int deletion_count_pending(struct txn *txn, enum table table, size_t *out);

@@ -1,4 +1,4 @@
-/* Expire: forgetting what has ended, in small steps. */
+/* Expire: deletes the records of things that have ended, in small batches. */
 #include <errno.h>
 
 #include "server/api/operator/api.h"
@@ -7,7 +7,7 @@
 #include "server/api/state/tables_write.h"
 
 enum {
-    EXPIRE_MAX = 1000, /* Tasks, and tokens, of one command: keeps the turn short. */
+    EXPIRE_MAX = 1000, /* Tasks, and tokens, per command. Keeps the turn short. */
 };
 
 struct due {
@@ -29,7 +29,7 @@ static int each_due(void *context, struct txn *txn, uint64_t seq)
     return 0;
 }
 
-static int forget(struct apply *a, uint64_t seq)
+static int expire_task(struct apply *a, uint64_t seq)
 {
     struct task_pair pair = {0};
     int r = task_load(a, seq, &pair);
@@ -43,9 +43,9 @@ static int forget(struct apply *a, uint64_t seq)
     return 0;
 }
 
-/* ---- workers that were deregistered */
+/* ---- deregistered workers */
 
-struct look {
+struct worker_batch {
     uint64_t seqs[EXPIRE_MAX];
     size_t count;
     size_t limit;
@@ -54,20 +54,20 @@ struct look {
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
-    struct look *look = context;
+    struct worker_batch *batch = context;
 
     (void)txn;
-    look->more = look->count == look->limit;
-    if (look->more)
+    batch->more = batch->count == batch->limit;
+    if (batch->more)
         return 1;
-    look->seqs[look->count++] = seq;
+    batch->seqs[batch->count++] = seq;
     return 0;
 }
 
-/* Forget a worker that was deregistered. Its record is kept while its agent calls, since that would
- * register it anew; and for good if the operator has removed it, since its key must stay refused.
- */
-static int forget_worker(struct apply *a, uint64_t seq, uint64_t before_ms)
+/* Delete a deregistered worker. Its record is kept while its agent is connected, because the agent
+ * would register again. If the operator removed the worker, it is kept permanently, because its key
+ * must stay revoked. */
+static int expire_worker(struct apply *a, uint64_t seq, uint64_t before_ms)
 {
     State__Worker *worker = NULL;
     State__WorkerUsage *usage = NULL;
@@ -86,26 +86,25 @@ static int forget_worker(struct apply *a, uint64_t seq, uint64_t before_ms)
     return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
-static int forget_workers(struct apply *a, const Command__Expire *body, size_t limit)
+static int expire_workers(struct apply *a, const Command__Expire *body, size_t limit)
 {
-    struct look look = {.limit = limit};
-    int r = table_all_workers(a->txn, body->after_worker_seq, each_worker, &look);
+    struct worker_batch batch = {.limit = limit};
+    int r = table_all_workers(a->txn, body->after_worker_seq, each_worker, &batch);
 
-    for (size_t i = 0; i < look.count && r == 0; i++)
-        r = forget_worker(a, look.seqs[i], body->stopped_before_ms);
-    if (r == 0 && look.more && look.count > 0)
-        a->result->seq = look.seqs[look.count - 1];
+    for (size_t i = 0; i < batch.count && r == 0; i++)
+        r = expire_worker(a, batch.seqs[i], body->stopped_before_ms);
+    if (r == 0 && batch.more && batch.count > 0)
+        a->result->seq = batch.seqs[batch.count - 1];
     return err_up(r);
 }
 
-/* This reads every secret, so it is left to the last of the commands that follow each other while
- * tasks are due. */
-static int forget_secrets(struct apply *a, const struct due *due)
+/* This reads every secret, so while tasks are due it is left to the last command in the series. */
+static int expire_secrets(struct apply *a, const struct due *due)
 {
     uint32_t level = 0;
     int r = due->more ? apply_level(a, &level) : 0;
 
-    return err_up(r < 0 || level >= LEVEL_QUOTAS ? r : secrets_forget(a, due->limit));
+    return err_up(r < 0 || level >= LEVEL_QUOTAS ? r : secrets_expire(a, due->limit));
 }
 
 int apply_expire(struct apply *a, const void *message)
@@ -115,15 +114,15 @@ int apply_expire(struct apply *a, const void *message)
     int r = table_tasks_stopped(a->txn, body->stopped_before_ms, each_due, &due);
 
     for (size_t i = 0; i < due.count && r == 0; i++)
-        r = forget(a, due.seqs[i]);
+        r = expire_task(a, due.seqs[i]);
     if (r == 0)
         r = table_del_tokens(a->txn, body->tokens_before_ms, (uint32_t)due.limit);
     if (r == 0)
-        r = join_tokens_forget(a, body->tokens_before_ms, (uint32_t)due.limit);
+        r = join_tokens_expire(a, body->tokens_before_ms, (uint32_t)due.limit);
     if (r == 0)
-        r = forget_secrets(a, &due);
+        r = expire_secrets(a, &due);
     if (r == 0)
-        r = forget_workers(a, body, due.limit);
+        r = expire_workers(a, body, due.limit);
     a->result->goes_on = due.more;
     return err_up(r);
 }

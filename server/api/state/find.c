@@ -1,4 +1,5 @@
-/* Look up what a request names: a cluster, a service...; refuse as ECS does if there is none. */
+/* Looks up the cluster, service, etc. that a request names, and refuses as ECS does if it is
+ * missing. */
 #include "proto/arn/arn.h"
 #include "server/api/state/apply_internal.h"
 
@@ -54,7 +55,7 @@ int find_instance(struct apply *a, uint64_t cluster_seq, const char *text, struc
     return r == 0 && (*out)->worker->cluster_seq == cluster_seq ? 0 : TABLE_ABSENT;
 }
 
-/* revision 0: the newest ACTIVE one. */
+/* Revision 0 means the newest ACTIVE one. */
 int find_revision(struct apply *a, const char *family, uint32_t revision,
                   State__TaskDefinition **out)
 {

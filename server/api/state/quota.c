@@ -4,10 +4,10 @@
 
 #define LIMIT_EXCEEDED "LimitExceededException"
 
-/* Apply goes by these, so a change of one needs a level. */
+/* Apply depends on these, so changing one requires a new level. */
 static const struct quota {
-    size_t most;
-    const char *things, *error;
+    size_t max;
+    const char *plural, *error;
 } quotas[TABLE_COUNT] = {
     [TABLE_CERTIFICATE] = {10000, "certificates", LIMIT_EXCEEDED},
     [TABLE_CODE_APPLICATION] = {10000, "applications", "ApplicationLimitExceededException"},
@@ -15,7 +15,7 @@ static const struct quota {
                                 "DeploymentGroupLimitExceededException"},
     [TABLE_LOG_GROUP] = {100000, "log groups", LIMIT_EXCEEDED},
     [TABLE_PARAMETER] = {100000, "parameters", "ParameterLimitExceeded"},
-    [TABLE_REGISTRY] = {50000, "services of Cloud Map", "ResourceLimitExceeded"},
+    [TABLE_REGISTRY] = {50000, "Cloud Map services", "ResourceLimitExceeded"},
     [TABLE_REPOSITORY] = {100000, "repositories", LIMIT_EXCEEDED},
     [TABLE_SECRET] = {50000, "secrets", LIMIT_EXCEEDED},
 };
@@ -27,13 +27,14 @@ int quota_check(struct apply *a, enum table table)
     size_t count = 0;
     int r = apply_level(a, &level);
 
-    must(quota->most > 0);
+    must(quota->max > 0);
     if (r == 0)
         r = txn_count(a->txn, table, &count);
-    if (r < 0 || level < LEVEL_QUOTAS || count < quota->most)
+    if (r < 0 || level < LEVEL_QUOTAS || count < quota->max)
         return err_up(r);
     apply_problem(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                  "There may be %zu %s. Delete one first.", quota->most, quota->things);
+                  "The limit of %zu %s has been reached. Delete one first.", quota->max,
+                  quota->plural);
     text_set(&a->result->problem->name, quota->error);
     return APPLY_REFUSED;
 }

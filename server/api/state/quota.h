@@ -1,6 +1,6 @@
 /*
- * Quotas that level 3 added, for kinds of things that had none (docs/reference/limits.md). What a
- * cluster has beyond one stays, and can be changed and deleted.
+ * Quotas added at level 3 for resource types that had none (docs/reference/limits.md). Resources
+ * that already exceed a quota remain, and can still be changed and deleted.
  */
 #pragma once
 
@@ -8,6 +8,6 @@
 
 enum { LEVEL_QUOTAS = 3 };
 
-/* Call before a record is added to the table, which has to have a row in quota.c. Refuses if the
- * table is full. */
+/* Call before adding a record to `table`, which must have a row in quota.c. Refuses if the table is
+ * full. */
 int quota_check(struct apply *a, enum table table);

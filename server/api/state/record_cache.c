@@ -1,4 +1,4 @@
-/* Held records: read once a command, written once. */
+/* The per-command record cache: each record is read once and written once. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -41,7 +41,7 @@ static void grow(struct record_cache *set)
         set->slots[slot_of(set, set->items[i]->kind, set->items[i]->seq)] = i + 1;
 }
 
-/* Takes message. */
+/* Takes ownership of `message`. */
 static struct loaded *add(struct record_cache *set, enum loaded_kind kind, uint64_t seq,
                           ProtobufCMessage *message)
 {
@@ -57,7 +57,7 @@ static struct loaded *add(struct record_cache *set, enum loaded_kind kind, uint6
     return loaded;
 }
 
-/* The end of every load_...() below. r: what reading the record returned. */
+/* Common tail of the load_...() functions below. `r` is the result of reading the record. */
 static int loaded(struct apply *a, enum loaded_kind kind, uint64_t seq, int r,
                   ProtobufCMessage *message, struct loaded **out)
 {
@@ -165,14 +165,14 @@ static int write_service(struct apply *a, struct loaded *loaded)
     if (r == 0)
         r = service_join_groups(a, loaded);
     if (r == 0)
-        r = service_keep_endpoints(a, loaded);
+        r = service_sync_endpoints(a, loaded);
     apply_changed(a, CHANGE_SERVICE, loaded->seq);
     return r < 0 ? err_up(r) : err_up(table_put_service(a->txn, loaded->service));
 }
 
 static int write_worker(struct apply *a, const State__Worker *worker)
 {
-    int r = map_follow_worker(a, worker);
+    int r = map_update_worker(a, worker);
 
     apply_changed(a, CHANGE_WORKER, worker->seq);
     return err_up(r < 0 ? r : table_put_worker(a->txn, worker));
@@ -195,7 +195,7 @@ static int write_one(struct apply *a, struct loaded *loaded)
     case LOADED_USAGE:
         apply_changed(a, loaded->changed ? CHANGE_WORKER : CHANGE_USAGE, loaded->seq);
         return err_up(table_put_worker_usage(a->txn, loaded->seq, loaded->usage));
-    case LOADED_SERVICE_DEPLOYMENT: /* No view shows it. */
+    case LOADED_SERVICE_DEPLOYMENT: /* No view includes this record, so no change is reported. */
         return err_up(table_put_service_deployment(a->txn, loaded->service_deployment));
     }
     return 0;

@@ -1,4 +1,4 @@
-/* Reads the log of state changes. state_changes_write.c writes it. */
+/* Reads the state change log, which state_changes_write.c writes. */
 #include "server/api/state/state_changes.h"
 
 #include <errno.h>
@@ -41,9 +41,9 @@ struct reader {
 };
 
 struct record {
-    struct reader entries; /* Those that are not read yet. */
+    struct reader entries; /* The entries not read yet. */
     uint64_t time_ms;
-    uint64_t before; /* The number before that of the next entry. */
+    uint64_t before; /* The next entry's number minus one. */
     uint64_t last;
 };
 
@@ -62,7 +62,7 @@ static bool record_open(struct bytes key, struct bytes value, struct record *out
     return count > 0 && count <= out->last;
 }
 
-static bool take_varint(struct reader *reader, uint64_t *out)
+static bool read_varint(struct reader *reader, uint64_t *out)
 {
     *out = 0;
     for (unsigned shift = 0; shift < 64 && reader->at < reader->end; shift += 7) {
@@ -75,11 +75,11 @@ static bool take_varint(struct reader *reader, uint64_t *out)
     return false;
 }
 
-static bool take_state(struct reader *entry, struct state_change *out)
+static bool read_state(struct reader *entry, struct state_change *out)
 {
     uint64_t status, flag;
 
-    if (!take_varint(entry, &status) || !take_varint(entry, &flag))
+    if (!read_varint(entry, &status) || !read_varint(entry, &flag))
         return false;
     if (out->type == STATE_CHANGE_INSTANCE) {
         out->instance.status = (State__WorkerStatus)status;
@@ -88,7 +88,7 @@ static bool take_state(struct reader *entry, struct state_change *out)
     }
     out->task.state = (State__TaskState)status;
     out->task.desired_stopped = flag;
-    return status <= STATE__TASK_STATE__TASK_STOPPED && take_varint(entry, &out->task.version);
+    return status <= STATE__TASK_STATE__TASK_STOPPED && read_varint(entry, &out->task.version);
 }
 
 /* Read the next entry. Returns false if the record is malformed there. */
@@ -102,12 +102,12 @@ static bool record_next(struct record *record, struct state_change *out)
     entry = (struct reader){rest->at + 1, rest->at + 1 + *rest->at};
     rest->at = entry.end;
     *out = (struct state_change){.number = ++record->before, .time_ms = record->time_ms};
-    if (!take_varint(&entry, &type) || type == 0 || type >= STATE_CHANGE_TYPE_END)
+    if (!read_varint(&entry, &type) || type == 0 || type >= STATE_CHANGE_TYPE_END)
         return false;
     out->type = (enum state_change_type)type;
-    if (!take_varint(&entry, &out->cluster_seq) || !take_varint(&entry, &out->service_seq))
+    if (!read_varint(&entry, &out->cluster_seq) || !read_varint(&entry, &out->service_seq))
         return false;
-    if ((type == STATE_CHANGE_TASK || type == STATE_CHANGE_INSTANCE) && !take_state(&entry, out))
+    if ((type == STATE_CHANGE_TASK || type == STATE_CHANGE_INSTANCE) && !read_state(&entry, out))
         return false;
     if (entry.end - entry.at > STATE_CHANGE_ID_BYTES)
         return false;
@@ -140,7 +140,7 @@ int state_changes_last(struct txn *txn, uint64_t *out)
 
 struct walk {
     uint64_t cursor;
-    bool begun;
+    bool started;
     uint64_t lost;
     int (*each)(void *context, const struct state_change *change);
     void *context;
@@ -154,7 +154,7 @@ static int each_record(void *context, struct txn *txn, struct bytes key, struct 
     int r = 0;
 
     (void)txn;
-    if (!record_open(key, value, &record) || (walk->begun && record.before != walk->cursor))
+    if (!record_open(key, value, &record) || (walk->started && record.before != walk->cursor))
         return err_new(-EUCLEAN);
     if (record.before > walk->cursor)
         walk->lost = record.before - walk->cursor;
@@ -164,7 +164,7 @@ static int each_record(void *context, struct txn *txn, struct bytes key, struct 
         if (change.number > walk->cursor)
             r = walk->each(walk->context, &change);
     }
-    walk->begun = true;
+    walk->started = true;
     walk->cursor = record.last;
     return r < 0 ? err_up(r) : r;
 }

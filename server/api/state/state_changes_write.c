@@ -1,7 +1,7 @@
 /*
- * Writes the log of state changes. A command collects its entries in memory, as they will be
- * stored, and appends them as one record when it is done. Every change of a task comes through
- * here, so the entries are packed by hand, without a message.
+ * Writes the state change log. A command collects its entries in memory, in their stored format,
+ * and appends them as one record at the end. Every task change passes through here, so entries are
+ * packed by hand rather than with protobuf.
  */
 #include <string.h>
 
@@ -28,15 +28,16 @@ static uint8_t *put_varint(uint8_t *at, uint64_t value)
 
 static void add(struct apply *a, const uint64_t *numbers, size_t count, const char *id)
 {
-    size_t head = a->noted.len == 0 ? CHANGES_HEAD_BYTES : 0; /* Room for the record's head. */
-    uint8_t *entry = buffer_extend(&a->noted, head + ENTRY_BYTES) + head, *at = entry + 1;
+    size_t head =
+        a->state_changes.len == 0 ? CHANGES_HEAD_BYTES : 0; /* Space for the record header. */
+    uint8_t *entry = buffer_extend(&a->state_changes, head + ENTRY_BYTES) + head, *at = entry + 1;
     size_t id_len = strnlen(id, STATE_CHANGE_ID_BYTES);
 
     for (size_t i = 0; i < count; i++)
         at = put_varint(at, numbers[i]);
     at = mempcpy(at, id, id_len);
     *entry = (uint8_t)(at - entry - 1);
-    a->noted.len = (size_t)(at - a->noted.base);
+    a->state_changes.len = (size_t)(at - a->state_changes.base);
 }
 
 void state_changes_add_task(struct apply *a, const State__Task *task,
@@ -82,20 +83,21 @@ void state_changes_add_unplaced(struct apply *a, const State__Service *service, 
 
 /* ---- the table */
 
-/* Append the entries from *offset on that fit into one record. Moves *offset and *last on. The head
- * is written just before them, over entries that are stored already if there are any. */
+/* Append as many entries from *offset as fit into one record, and advance *offset and *last. The
+ * header is written just before them in the buffer, overwriting any entries that are already
+ * stored. */
 static int append_record(struct apply *a, size_t *offset, uint64_t *last)
 {
-    uint8_t *head = a->noted.base + *offset - CHANGES_HEAD_BYTES;
+    uint8_t *head = a->state_changes.base + *offset - CHANGES_HEAD_BYTES;
     struct bytes value = {head, 0};
     uint32_t count = 0;
     struct key key;
 
-    for (; *offset < a->noted.len && count < CHANGES_PER_RECORD; count++)
-        *offset += 1 + (size_t)a->noted.base[*offset];
+    for (; *offset < a->state_changes.len && count < CHANGES_PER_RECORD; count++)
+        *offset += 1 + (size_t)a->state_changes.base[*offset];
     be64_put(head, a->now_ms);
     be32_put(head + 8, count);
-    value.len = (size_t)(a->noted.base + *offset - head);
+    value.len = (size_t)(a->state_changes.base + *offset - head);
     *last += count;
     key_seq(&key, *last);
     return err_up(txn_append(a->txn, TABLE_STATE_CHANGE, key_bytes(&key), value));
@@ -124,17 +126,18 @@ int state_changes_write(struct apply *a)
     uint64_t oldest, last;
     int r;
 
-    if (a->noted.len == 0)
+    if (a->state_changes.len == 0)
         return 0;
     r = state_changes_bounds(a->txn, &oldest, &last);
-    /* A level never falls, so a log that has begun spares each command reading the settings. */
+    /* The level never decreases, so once the log has entries, commands need not read the
+     * settings. */
     if (r == 0 && last == 0)
         r = apply_level(a, &level);
     if (r < 0 || level < FIRST_LEVEL)
         return err_up(r);
-    for (size_t offset = CHANGES_HEAD_BYTES; r == 0 && offset < a->noted.len;)
+    for (size_t offset = CHANGES_HEAD_BYTES; r == 0 && offset < a->state_changes.len;)
         r = append_record(a, &offset, &last);
-    /* Old records go many at a time, so that most commits write the table's last page only. */
+    /* Old records are dropped in batches, so that most commits write only the table's last page. */
     if (r == 0 && last - oldest >= STATE_CHANGES_KEPT + STATE_CHANGES_EXTRA - CHANGES_PER_RECORD)
         r = drop_until(a->txn, last - STATE_CHANGES_KEPT);
     return err_up(r);

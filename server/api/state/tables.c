@@ -25,7 +25,7 @@ int table_put_settings(struct txn *txn, const State__Settings *settings)
     struct key key;
 
     meta_key(&key, meta_state_names[META_SETTINGS]);
-    txn_set_urgent(txn); /* The rest of TABLE_META may wait for its commit. */
+    txn_set_urgent(txn); /* Other writes to TABLE_META may have their commit deferred. */
     return err_up(record_put(txn, TABLE_META, &key, &settings->base));
 }
 
@@ -57,8 +57,8 @@ int table_put_counter(struct txn *txn, enum counter counter, uint64_t last)
 
 /* ---- the hash */
 
-/* Multiply and fold, eight bytes at a time: order matters, and it is fast enough for a test of
- * a million tasks. Not for secrets. */
+/* Multiply and fold, eight bytes at a time. The hash is order-sensitive and fast enough for a test
+ * with a million tasks. It is not cryptographic. */
 static uint64_t hash_word(uint64_t hash, uint64_t word)
 {
     hash = (hash ^ word) * UINT64_C(0x9e3779b97f4a7c15);

@@ -1,13 +1,13 @@
 /*
- * The state tables: typed reads by id, by index and in order, within a transaction.
+ * The state tables: typed reads by ID, by index and in order, within a transaction.
  *
- * Keys are big-endian, so that key order is the order of sequence numbers and things made in
- * order fill pages in order. storage/format.md gives keys and values. Writing is in
- * tables_write.h, which only apply may include.
+ * Keys are big-endian, so key order is sequence number order, and records created in order fill
+ * pages in order. storage/format.md lists the keys and values. Writes are in tables_write.h, which
+ * only apply may include.
  *
- * Every read that gives a message gives it to the caller, who frees it with the generated
+ * The caller owns every message that a read returns, and frees it with the generated
  * *__free_unpacked(message, NULL). TABLE_ABSENT leaves *out untouched. A record that cannot be
- * unpacked is -EUCLEAN.
+ * unpacked yields -EUCLEAN.
  */
 #pragma once
 
@@ -20,14 +20,15 @@
 #include "storage/env/env.h"
 
 int table_settings(struct txn *txn, State__Settings **out);
-/* How often IAM's records were changed: what was made of them holds until that has grown. */
+/* Get the number of changes to IAM's records. Data derived from them stays valid until it
+ * increases. */
 int table_identity_version(struct txn *txn, uint64_t *out);
 
 int table_cluster(struct txn *txn, uint64_t cluster_seq, State__Cluster **out);
 int table_cluster_by_name(struct txn *txn, const char *name, State__Cluster **out);
 int table_cluster_count(struct txn *txn, uint64_t cluster_seq, State__ClusterCount **out);
 
-/* Client tokens, apart for each cluster and each kind of request. */
+/* Client tokens are separate for each cluster and each kind of request. */
 enum token_kind {
     TOKEN_RUN_TASK = 1,
 };
@@ -35,10 +36,10 @@ enum token_kind {
 int table_token(struct txn *txn, uint64_t cluster_seq, enum token_kind kind, const char *token,
                 State__ClientToken **out);
 
-/* One revision. */
+/* Read one revision. */
 int table_task_definition(struct txn *txn, const char *family, uint32_t revision,
                           State__TaskDefinition **out);
-/* The newest ACTIVE revision of a family. */
+/* Read the newest ACTIVE revision of a family. */
 int table_task_definition_newest(struct txn *txn, const char *family, State__TaskDefinition **out);
 
 int table_service(struct txn *txn, uint64_t service_seq, State__Service **out);
@@ -50,41 +51,41 @@ int table_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_
 int table_task(struct txn *txn, uint64_t task_seq, State__Task **out);
 int table_task_status(struct txn *txn, uint64_t task_seq, State__TaskStatus **out);
 int table_task_seq(struct txn *txn, const char *task_id, uint64_t *out);
-/* The task whose id begins so. TABLE_SEVERAL: there is more than one. */
-int table_task_seq_like(struct txn *txn, const char *beginning, uint64_t *out);
+/* Find the task whose ID starts with `prefix`. Return TABLE_SEVERAL if there is more than one. */
+int table_task_seq_by_prefix(struct txn *txn, const char *prefix, uint64_t *out);
 
 int table_worker(struct txn *txn, uint64_t worker_seq, State__Worker **out);
 int table_worker_seq(struct txn *txn, const char *worker_id, uint64_t *out);
 int table_worker_usage(struct txn *txn, uint64_t worker_seq, State__WorkerUsage **out);
 
 int table_capacity_provider(struct txn *txn, const char *name, State__CapacityProvider **out);
-/* The pool of a capacity provider: of one of Fargate's two, which are always there, or of an ACTIVE
- * one. *out stays NULL if there is none. Gives. */
+/* Get the pool of an ACTIVE capacity provider, or of one of the two Fargate providers, which always
+ * exist. *out stays NULL if there is none. The caller frees *out. */
 int table_provider_pool(struct txn *txn, const char *name, char **out);
 
-/* Walks, in ascending order. `each` gets a borrowed record and returns 0 to go on, or 1 to stop
- * there (the walk then returns 0), or -errno, which is passed up. The starting point is exclusive:
- * pass 0, or "" and 0, to begin with the first. */
+/* Walks, in ascending order. `each` borrows the record and returns 0 to continue, 1 to stop (the
+ * walk then returns 0), or -errno, which is passed up. The starting point is exclusive: pass 0, or
+ * "" and 0, to start at the first record. */
 
-/* By name. */
+/* In name order. */
 int table_capacity_providers(struct txn *txn, const char *after_name,
                              int (*each)(void *context, const State__CapacityProvider *provider),
                              void *context);
 int table_clusters(struct txn *txn, uint64_t after_seq,
                    int (*each)(void *context, const State__Cluster *cluster), void *context);
-/* Families of task definitions, in the order of names: those that begin with `prefix` and come
- * after `after`, which is "" or begins with it, too. active: the family has an ACTIVE revision. */
+/* Walk, in name order, the task definition families that start with `prefix` and sort after
+ * `after`, which must be "" or start with `prefix` too. `active` is true if the family has an
+ * ACTIVE revision. */
 int table_families(struct txn *txn, const char *prefix, const char *after,
                    int (*each)(void *context, const char *family, bool active), void *context);
-/* In the order of family, then ascending revision. */
+/* Ordered by family, then by ascending revision. */
 int table_task_definitions(struct txn *txn, const char *after_family, uint32_t after_revision,
                            int (*each)(void *context, const State__TaskDefinition *definition),
                            void *context);
-/* Backwards, from the one before that revision on; before_family "": from the end. */
-int table_task_definitions_back(struct txn *txn, const char *before_family,
-                                uint32_t before_revision,
-                                int (*each)(void *context, const State__TaskDefinition *definition),
-                                void *context);
+/* Walk backwards from just before the given revision, or from the end if `before_family` is "". */
+int table_task_definitions_reverse(
+    struct txn *txn, const char *before_family, uint32_t before_revision,
+    int (*each)(void *context, const State__TaskDefinition *definition), void *context);
 /* All services when cluster_seq is 0. */
 int table_services(struct txn *txn, uint64_t cluster_seq, uint64_t after_seq,
                    int (*each)(void *context, const State__Service *service), void *context);
@@ -92,13 +93,13 @@ int table_services(struct txn *txn, uint64_t cluster_seq, uint64_t after_seq,
 int table_deployments(struct txn *txn, uint64_t service_seq,
                       int (*each)(void *context, const State__Deployment *deployment),
                       void *context);
-/* The service revision that a deployment rolls out, and the service deployment, which records how
- * that goes. Both are kept longer than the deployment. */
+/* Read the service revision that a deployment rolls out, or the service deployment that tracks its
+ * progress. Both outlive the deployment. */
 int table_service_revision(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq,
                            State__ServiceRevision **out);
 int table_service_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq,
                              State__ServiceDeployment **out);
-/* Newest first, those older than before_seq; UINT64_MAX: from the newest on. */
+/* Walk the records older than `before_seq`, newest first. Pass UINT64_MAX for all. */
 int table_service_revisions(struct txn *txn, uint64_t service_seq, uint64_t before_seq,
                             int (*each)(void *context, const State__ServiceRevision *revision),
                             void *context);
@@ -116,7 +117,8 @@ int table_tasks_of_cluster(struct txn *txn, uint64_t cluster_seq, bool desired_s
                            uint64_t after_seq, table_each_seq each, void *context);
 int table_tasks_of_service(struct txn *txn, uint64_t service_seq, uint64_t after_seq,
                            table_each_seq each, void *context);
-/* Standalone tasks that have an attachment. The index of services has them under the seq 0. */
+/* Walk the standalone tasks that have an attachment. The by-service index lists them under seq
+ * 0. */
 int table_attached_tasks(struct txn *txn, table_each_seq each, void *context);
 
 static inline bool task_is_listed_by_service(const State__Task *task)
@@ -124,13 +126,14 @@ static inline bool task_is_listed_by_service(const State__Task *task)
     return task->service_seq != 0 || task->attachment;
 }
 
-/* Tasks not yet STOPPED. */
+/* Walk the worker's tasks that are not yet STOPPED. */
 int table_tasks_of_worker(struct txn *txn, uint64_t worker_seq, uint64_t after_seq,
                           table_each_seq each, void *context);
-/* Every task and every worker there is: for building the scheduler's view at start. */
+/* Walk all tasks or all workers, to build the scheduler's view at startup. */
 int table_all_tasks(struct txn *txn, uint64_t after_seq, table_each_seq each, void *context);
 int table_all_workers(struct txn *txn, uint64_t after_seq, table_each_seq each, void *context);
 
-/* A hash of all state tables (not META's Raft part, not LOG): equal on all managers at equal
- * applied index. Costs a pass over everything: for tests and `cais status --hash`. */
+/* Hash all state tables (excluding LOG and the Raft part of META). All managers get the same hash
+ * at the same applied index. This reads everything, so it is meant for tests and `cais status
+ * --hash`. */
 int table_hash(struct txn *txn, uint64_t *out);

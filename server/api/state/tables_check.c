@@ -1,7 +1,7 @@
 /*
- * One pass over clusters, services, deployments and workers collects what is stored; one over
- * tasks adds up what should be; the rest compares. An index is right when every record has its
- * key in it and it holds as many keys as there are such records.
+ * One pass over clusters, services, deployments and workers collects the stored values, and one
+ * over tasks adds up the expected values; the rest of the file compares them. An index is correct
+ * if it has the key of every record and no more keys than there are records.
  */
 #include "server/api/state/tables_check.h"
 
@@ -72,7 +72,7 @@ int check_key(struct tables_check *c, enum table table, const struct key *key, u
         return 0;
     return value.len == 0 && seq == 0
                ? 0
-               : check_differs(c, "%s: a key leads elsewhere", table_names[table]);
+               : check_differs(c, "%s: a key points to the wrong record", table_names[table]);
 }
 
 int check_mark(struct tables_check *c, enum table table, uint64_t first, uint64_t second)
@@ -85,7 +85,7 @@ int check_mark(struct tables_check *c, enum table table, uint64_t first, uint64_
 
 /* ---- clusters, services, deployments, workers */
 
-/* A name leads to the newest thing that has it. */
+/* A name must point to the newest resource with that name. */
 static int check_newest(struct tables_check *c, enum table table, const struct key *key,
                         uint64_t seq)
 {
@@ -95,8 +95,9 @@ static int check_newest(struct tables_check *c, enum table table, const struct k
     if (r < 0)
         return err_up(r);
     c->keys[table] += newest == seq;
-    return newest >= seq ? 0
-                         : check_differs(c, "%s: a name leads to an old one", table_names[table]);
+    return newest >= seq
+               ? 0
+               : check_differs(c, "%s: a name points to an old record", table_names[table]);
 }
 
 static int each_cluster(void *context, const State__Cluster *cluster)
@@ -172,7 +173,7 @@ static int each_record(void *context, const State__ServiceDeployment *record)
     return 0;
 }
 
-/* Records of rollouts belong to services that exist, and the revision to roll back to is there. */
+/* Check that rollout records belong to existing services, and that the rollback revision exists. */
 static int check_rollouts(struct tables_check *c, const State__Service *service)
 {
     State__ServiceRevision *revision;
@@ -265,7 +266,7 @@ uint64_t check_quantity_hash(const State__Quantity *quantity)
     return word * quantity->count;
 }
 
-/* ---- what was added up, against what is stored */
+/* ---- comparing computed totals with stored values */
 
 static int compare_cluster(struct tables_check *c, const struct sum *sum)
 {
@@ -276,16 +277,15 @@ static int compare_cluster(struct tables_check *c, const struct sum *sum)
         return r > 0 ? check_differs(c, "cluster: no count") : err_up(r);
     if (count->running_tasks != sum->running || count->pending_tasks != sum->pending ||
         count->active_services != sum->services || count->workers != sum->workers)
-        r = check_differs(
-            c,
-            "cluster %llu: %u running, %u pending, %u services, %u workers; not %llu, "
-            "%llu, %llu, %llu",
-            (unsigned long long)sum->seq, count->running_tasks, count->pending_tasks,
-            count->active_services, count->workers, (unsigned long long)sum->running,
-            (unsigned long long)sum->pending, (unsigned long long)sum->services,
-            (unsigned long long)sum->workers);
+        r = check_differs(c,
+                          "cluster %llu: %u running, %u pending, %u services, %u workers; expected "
+                          "%llu, %llu, %llu, %llu",
+                          (unsigned long long)sum->seq, count->running_tasks, count->pending_tasks,
+                          count->active_services, count->workers, (unsigned long long)sum->running,
+                          (unsigned long long)sum->pending, (unsigned long long)sum->services,
+                          (unsigned long long)sum->workers);
     else if (count->fargate_workers != sum->fargate_workers)
-        r = check_differs(c, "cluster %llu: %u workers of Fargate; not %llu",
+        r = check_differs(c, "cluster %llu: %u Fargate workers; expected %llu",
                           (unsigned long long)sum->seq, count->fargate_workers,
                           (unsigned long long)sum->fargate_workers);
     state__cluster_count__free_unpacked(count, NULL);
@@ -302,7 +302,7 @@ static int compare_deployment(struct tables_check *c, const struct sum *sum)
     if (deployment->running_count != sum->running || deployment->pending_count != sum->pending ||
         deployment->stopping_count != sum->stopping)
         r = check_differs(
-            c, "deployment %s: %u running, %u pending, %u stopping; not %llu, %llu, %llu",
+            c, "deployment %s: %u running, %u pending, %u stopping; expected %llu, %llu, %llu",
             deployment->id, deployment->running_count, deployment->pending_count,
             deployment->stopping_count, (unsigned long long)sum->running,
             (unsigned long long)sum->pending, (unsigned long long)sum->stopping);
@@ -313,28 +313,29 @@ static int compare_deployment(struct tables_check *c, const struct sum *sum)
 static int compare_usage(struct tables_check *c, const struct sum *sum,
                          const State__WorkerUsage *usage)
 {
-    uint64_t ports_hash = 0, pieces_hash = 0;
+    uint64_t ports_hash = 0, resources_hash = 0;
 
     for (size_t i = 0; i < usage->n_ports; i++)
         ports_hash += check_port_hash(usage->ports[i]);
     for (size_t i = 0; i < usage->n_resources; i++)
-        pieces_hash += check_quantity_hash(usage->resources[i]);
+        resources_hash += check_quantity_hash(usage->resources[i]);
     if (usage->running_tasks != sum->running || usage->pending_tasks != sum->pending)
-        return check_differs(c, "worker %llu: %u running, %u pending; not %llu, %llu",
+        return check_differs(c, "worker %llu: %u running, %u pending; expected %llu, %llu",
                              (unsigned long long)sum->seq, usage->running_tasks,
                              usage->pending_tasks, (unsigned long long)sum->running,
                              (unsigned long long)sum->pending);
     if (usage->cpu != sum->cpu || usage->memory != sum->memory)
-        return check_differs(c, "worker %llu: cpu %u, memory %u taken; not %llu, %llu",
+        return check_differs(c, "worker %llu: cpu %u, memory %u reserved; expected %llu, %llu",
                              (unsigned long long)sum->seq, usage->cpu, usage->memory,
                              (unsigned long long)sum->cpu, (unsigned long long)sum->memory);
     if (usage->n_ports != sum->ports || ports_hash != sum->ports_hash)
-        return check_differs(c, "worker %llu: other ports are taken", (unsigned long long)sum->seq);
-    if (pieces_hash != sum->pieces_hash)
-        return check_differs(c, "worker %llu: other resources are taken",
+        return check_differs(c, "worker %llu: reserved ports do not match its tasks",
+                             (unsigned long long)sum->seq);
+    if (resources_hash != sum->resources_hash)
+        return check_differs(c, "worker %llu: reserved resources do not match its tasks",
                              (unsigned long long)sum->seq);
     if (usage->changed_index < sum->changed_index)
-        return check_differs(c, "worker %llu: would not hear of a change",
+        return check_differs(c, "worker %llu: would not be notified of a change",
                              (unsigned long long)sum->seq);
     return 0;
 }
@@ -361,7 +362,7 @@ static int compare_all(struct tables_check *c, const struct sums *sums,
     return r;
 }
 
-/* ---- how many keys an index has; families, tokens */
+/* ---- index key counts, families, tokens */
 
 static int count_key(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
@@ -382,7 +383,7 @@ static int compare_keys(struct tables_check *c, enum table table)
         return err_up(r);
     return count == c->keys[table]
                ? 0
-               : check_differs(c, "%s: %llu keys, not %llu", table_names[table],
+               : check_differs(c, "%s: %llu keys, expected %llu", table_names[table],
                                (unsigned long long)count, (unsigned long long)c->keys[table]);
 }
 
@@ -431,7 +432,7 @@ static int check_family(struct tables_check *c, const State__TaskDefinition *def
     if (r > 0 || known.newest < definition->revision ||
         (definition->active && known.newest_active < definition->revision) ||
         (!definition->active && known.newest_active == definition->revision))
-        return check_differs(c, "task definition %s:%u: its family does not know it",
+        return check_differs(c, "task definition %s:%u: does not match its family record",
                              definition->family, definition->revision);
     c->keys[TABLE_FAMILY] += known.newest == definition->revision;
     return 0;
@@ -442,7 +443,7 @@ static int each_definition(void *context, const State__TaskDefinition *definitio
     return check_family(context, definition);
 }
 
-/* Every token has its age, and the other way round. */
+/* Every token has an entry in the age index, and vice versa. */
 static int each_age(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
     struct tables_check *c = context;
@@ -453,25 +454,26 @@ static int each_age(void *context, struct txn *txn, struct bytes key, struct byt
     return r > 0 ? check_differs(c, "token_age: no token") : err_up(r);
 }
 
-/* A token to join with lies under its own id. */
+/* A join token must be stored under its own ID. */
 static int each_join_token(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
     State__JoinToken *token;
-    bool fits;
+    bool is_valid;
     int r = record_unpack(value, &state__join_token__descriptor, &token);
 
     (void)txn;
     if (r < 0)
         return err_up(r);
-    fits = key.len == 4 && be32_get(key.base) == token->id && token->id != 0 &&
-           token->secret_digest.len > 0;
+    is_valid = key.len == 4 && be32_get(key.base) == token->id && token->id != 0 &&
+               token->secret_digest.len > 0;
     state__join_token__free_unpacked(token, NULL);
-    return fits ? 0 : check_differs(context, "join_token: a record under another id");
+    return is_valid ? 0
+                    : check_differs(context, "join_token: a record is stored under the wrong id");
 }
 
 struct changes_check {
     struct tables_check *check;
-    uint64_t clusters, services; /* The last seqs that were handed out. */
+    uint64_t clusters, services; /* The last seqs allocated. */
 };
 
 static int each_change(void *context, const struct state_change *change)
@@ -485,7 +487,7 @@ static int each_change(void *context, const struct state_change *change)
     return 0;
 }
 
-/* Reading the log proves that its records are well formed, and that their numbers have no gap. */
+/* Reading the log verifies that its records are well formed and that their numbers have no gaps. */
 static int check_state_changes(struct tables_check *c)
 {
     struct changes_check known = {.check = c};

@@ -1,10 +1,11 @@
 /*
- * Do the tables agree with themselves? Recomputes whatever is derived (counts, usage, indexes)
- * from the records, and compares. Costs a pass over everything: for tests and fuzzing.
+ * Consistency check of the tables: recomputes all derived data (counts, usage, indexes) from the
+ * records and compares. This reads everything, so it is meant for tests and fuzzing.
  */
 #pragma once
 
 #include "storage/env/env.h"
 
-/* Gives *out_text: the first difference found, for a developer to read; NULL if there is none. */
+/* Set *out_text to a description, for developers, of the first difference found, or to NULL if
+ * there is none. The caller frees it. */
 int tables_check(struct txn *txn, char **out_text);

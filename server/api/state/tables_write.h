@@ -1,18 +1,18 @@
 /*
- * Typed writes of the state tables, each keeping the record and its indexes together.
+ * Typed writes of the state tables. Each keeps a record and its indexes consistent.
  *
- * Only apply may include this: the tables are what the applied commands add up to. Every call
- * copies what it stores. "add" makes something new and its indexes; "put" writes a record
- * that is there over; "del" removes one and its indexes. What is derived from several nouns
- * (counts, usage) is apply's to keep; tables_check() proves it. Names in keys must have been
- * checked by key_name_fits(), ids by key_id(): must() says so otherwise.
+ * Only apply may include this header, because the tables must be exactly the result of the applied
+ * commands. Every call copies what it stores. "add" creates a record and its indexes, "put"
+ * overwrites an existing record, and "del" removes a record and its indexes. Apply maintains the
+ * data derived from several record types (counts, usage), and tables_check() verifies it. Names in
+ * keys must have passed key_name_fits(), and IDs key_id(); otherwise a must() fails.
  */
 #pragma once
 
 #include "server/api/state/tables.h"
 
-/* The last number handed out of each kind; 0 before the first. Whoever keeps what IAM's records say
- * looks at COUNTER_IDENTITY, which grows by one with each change of theirs. */
+/* The last number allocated for each kind, or 0 before the first. Code that caches IAM's records
+ * watches COUNTER_IDENTITY, which is incremented on each change to them. */
 enum counter {
     COUNTER_CLUSTER,
     COUNTER_SERVICE,
@@ -34,16 +34,16 @@ int table_put_cluster(struct txn *txn, const State__Cluster *cluster);
 int table_put_cluster_count(struct txn *txn, uint64_t cluster_seq,
                             const State__ClusterCount *count);
 
-/* What is known of a family: its newest revision ever and its newest active one (0: none). */
+/* A family's newest revision ever and its newest active revision (0 if none). */
 struct family {
     uint32_t newest;
     uint32_t newest_active;
 };
 
 int table_family(struct txn *txn, const char *family, struct family *out);
-/* Its revision must be the newest of the family, and active. */
+/* The revision must be active and the newest of its family. */
 int table_add_task_definition(struct txn *txn, const State__TaskDefinition *definition);
-/* Rewrite a revision; keeps the family's newest active one up to date. */
+/* Overwrite a revision, and update the family's newest active revision. */
 int table_put_task_definition(struct txn *txn, const State__TaskDefinition *definition);
 
 int table_add_service(struct txn *txn, const State__Service *service);
@@ -54,23 +54,24 @@ int table_put_service_revision(struct txn *txn, const State__ServiceRevision *re
 int table_del_service_revision(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq);
 int table_put_service_deployment(struct txn *txn, const State__ServiceDeployment *deployment);
 int table_del_service_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq);
-/* number counts the service's events from 1. Removes the event that is too old from now on. */
+/* `number` counts the service's events from 1. Also removes the event that falls out of the
+ * retained window. */
 int table_add_service_event(struct txn *txn, uint64_t service_seq, uint64_t number,
                             const State__ServiceEvent *event);
 
-/* A task that is not yet STOPPED. */
+/* The task must not be STOPPED. */
 int table_add_task(struct txn *txn, const State__Task *task, const State__TaskStatus *status);
-/* Rewrite a task's record. Only its tags may differ. */
+/* Overwrite a task's record. Only its tags may differ. */
 int table_put_task(struct txn *txn, const State__Task *task);
-/* Rewrite a task's status, and its indexes. `before`: the status as it is stored. */
+/* Overwrite a task's status and update its indexes. `before` is the currently stored status. */
 int table_put_task_status(struct txn *txn, const State__Task *task, const State__TaskStatus *before,
                           const State__TaskStatus *status);
-/* A task that is STOPPED. */
+/* The task must be STOPPED. */
 int table_del_task(struct txn *txn, const State__Task *task, const State__TaskStatus *status);
-/* Tasks that stopped before a time, the oldest first. */
+/* Walk the tasks that stopped before `before_ms`, oldest first. */
 int table_tasks_stopped(struct txn *txn, uint64_t before_ms, table_each_seq each, void *context);
 
-/* Reads, as without _in, whose record is allocated in `memory` and freed with it. */
+/* Like the reads without _in, but the record is allocated from `memory` and freed with it. */
 int table_task_in(ProtobufCAllocator *memory, struct txn *txn, uint64_t task_seq,
                   State__Task **out);
 int table_task_status_in(ProtobufCAllocator *memory, struct txn *txn, uint64_t task_seq,
@@ -80,14 +81,14 @@ int table_worker_in(ProtobufCAllocator *memory, struct txn *txn, uint64_t worker
 
 int table_add_worker(struct txn *txn, const State__Worker *worker, const State__WorkerUsage *usage);
 int table_put_worker(struct txn *txn, const State__Worker *worker);
-/* A worker that has no task but STOPPED ones. */
+/* All of the worker's tasks must be STOPPED. */
 int table_del_worker(struct txn *txn, const State__Worker *worker);
 int table_put_worker_usage(struct txn *txn, uint64_t worker_seq, const State__WorkerUsage *usage);
 
 int table_add_token(struct txn *txn, uint64_t cluster_seq, enum token_kind kind,
                     const State__ClientToken *token);
-/* Remove the oldest made before a time, at most `limit`. */
+/* Remove at most `limit` of the oldest tokens created before `before_ms`. */
 int table_del_tokens(struct txn *txn, uint64_t before_ms, uint32_t limit);
 
-/* Add or rewrite a capacity provider. */
+/* Add or overwrite a capacity provider. */
 int table_put_capacity_provider(struct txn *txn, const State__CapacityProvider *provider);

@@ -9,8 +9,8 @@ void text_set(char **field, const char *text)
 {
     if (*field != (const char *)protobuf_c_empty_string)
         free(*field);
-    *field =
-        mem_string(text ? text : ""); /* protobuf's own would be freed with a message of proto2. */
+    /* Always allocate: freeing a proto2 message would also free protobuf's static empty string. */
+    *field = mem_string(text ? text : "");
 }
 
 void text_cut(char *text, size_t max_len)

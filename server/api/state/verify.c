@@ -48,7 +48,7 @@ static int verify_entry(struct txn *txn, uint64_t index, struct storage_report *
     out->damaged_entry = index;
     PROBLEM(out,
             r == LOG_ABSENT ? "log entry %" PRIu64 " is missing"
-                            : "log entry %" PRIu64 ": its checksum does not fit",
+                            : "log entry %" PRIu64 ": checksum mismatch",
             index);
     return 0;
 }
@@ -69,10 +69,10 @@ static int verify_log(struct txn *txn, struct storage_report *out)
     if (r < 0 || out->problem)
         return err_up(r);
     if (out->log_first > out->applied.index + 1)
-        PROBLEM(out, "the log begins at %" PRIu64 ", and the tables end at %" PRIu64,
+        PROBLEM(out, "the log starts at %" PRIu64 ", but the tables end at %" PRIu64,
                 out->log_first, out->applied.index);
     else if (out->log_last < out->applied.index)
-        PROBLEM(out, "the log ends at %" PRIu64 ", before what the tables contain, %" PRIu64,
+        PROBLEM(out, "the log ends at %" PRIu64 ", before the tables' applied index %" PRIu64,
                 out->log_last, out->applied.index);
     return 0;
 }
@@ -83,11 +83,11 @@ static int verify_tables(struct txn *txn, struct storage_report *out)
     int r = tables_check(txn, &difference);
 
     if (r == -EUCLEAN) {
-        PROBLEM(out, "a record of the tables cannot be read");
+        PROBLEM(out, "a table record cannot be read");
         return 0;
     }
     if (difference)
-        PROBLEM(out, "the tables contradict themselves: %s", difference);
+        PROBLEM(out, "the tables are inconsistent: %s", difference);
     free(difference);
     return err_up(r);
 }
@@ -102,11 +102,11 @@ static int read_meta(struct txn *txn, struct storage_report *out)
         r = log_applied_get(txn, &out->applied);
     if (r != -EUCLEAN)
         return err_up(r);
-    PROBLEM(out, "what Raft keeps beside its log cannot be read");
+    PROBLEM(out, "the Raft metadata cannot be read");
     return 0;
 }
 
-/* Read all records: some, as the manager's identity, are looked at by no other check. */
+/* Read all records, because no other check reads some of them, such as the manager's identity. */
 static int verify_all_records(struct txn *txn, struct storage_report *out)
 {
     struct verify_records at = {0};
@@ -128,7 +128,7 @@ int storage_verify(struct txn *txn, struct storage_report *out)
     if (r < 0 || out->problem)
         return err_up(r);
     if (out->identity.format > LOG_FORMAT) {
-        PROBLEM(out, "it is of format %" PRIu64 ", and this program knows formats up to %d",
+        PROBLEM(out, "it has format %" PRIu64 ", but this version supports formats up to %d",
                 out->identity.format, LOG_FORMAT);
         return 0;
     }
@@ -140,10 +140,10 @@ int storage_verify(struct txn *txn, struct storage_report *out)
     return err_up(verify_tables(txn, out));
 }
 
-/* ---- what was restored */
+/* ---- restored state */
 
-/* The state's level, if this program does not know it; otherwise 0. */
-static int level_beyond(struct txn *txn, uint32_t *out)
+/* Get the state's level if this version does not support it, otherwise 0. */
+static int unsupported_level(struct txn *txn, uint32_t *out)
 {
     State__Settings *settings = NULL;
     int r = table_settings(txn, &settings);
@@ -164,14 +164,14 @@ int storage_check_restored(struct txn *txn, char **out_problem)
     int r = storage_verify(txn, &found);
 
     if (r == 0 && found.problem)
-        *out_problem = mem_format("what it holds is damaged: %s", found.problem);
+        *out_problem = mem_format("its content is damaged: %s", found.problem);
     storage_report_fini(&found);
     if (r < 0 || *out_problem)
         return err_up(r);
-    r = level_beyond(txn, &level);
+    r = unsupported_level(txn, &level);
     if (r == 0 && level > 0)
-        *out_problem = mem_format("it is of level %u, and this version of cais knows levels up to "
-                                  "%u: restore it with a newer one",
+        *out_problem = mem_format("it is at level %u, but this version of cais supports levels up "
+                                  "to %u: restore it with a newer version",
                                   level, levels_known.highest);
     return err_up(r);
 }
@@ -180,7 +180,7 @@ int storage_check_restored(struct txn *txn, char **out_problem)
 
 static const char *const entry_types[] = {[1] = "command", [2] = "barrier", [3] = "configuration"};
 
-/* As a message of the type if it is one, otherwise as bytes. */
+/* Dump the value as a message of `type` if it parses as one, otherwise as bytes. */
 static void dump_value(const ProtobufCMessageDescriptor *type, struct bytes value,
                        struct buffer *out)
 {
@@ -235,7 +235,7 @@ static int dump_log(struct txn *txn, struct dump *dump)
     return err_up(r);
 }
 
-/* The type of a record's value. Only one of META's is a message. */
+/* Return the message type of a record's value. In META, only the settings are a message. */
 static const ProtobufCMessageDescriptor *type_of(size_t table, struct bytes key)
 {
     static const char settings[] = "settings";

@@ -13,11 +13,11 @@
 #include "server/api/render.h"
 #include "storage/record.h"
 
-/* Field numbers in state.Worker, whose fields are packed in their order. */
+/* Field numbers in state.Worker, whose fields are packed in numeric order. */
 enum { FIELD_STATUS = 4, FIELD_ZONE = 6 };
 
-/* The position of the name, or where it belongs. */
-static size_t place_of(const struct zones *zones, const char *name)
+/* Return the index of the name, or the index at which to insert it. */
+static size_t index_of(const struct zones *zones, const char *name)
 {
     size_t at = 0;
 
@@ -28,14 +28,14 @@ static size_t place_of(const struct zones *zones, const char *name)
 
 bool zones_have(const struct zones *zones, const char *name)
 {
-    size_t at = place_of(zones, name);
+    size_t at = index_of(zones, name);
 
     return at < zones->count && strcmp(zones->names[at], name) == 0;
 }
 
 void zones_add(struct zones *zones, const char *name)
 {
-    size_t at = place_of(zones, name);
+    size_t at = index_of(zones, name);
 
     if (zones_have(zones, name))
         return;
@@ -98,7 +98,7 @@ static int add_if_balancing(struct node_zones *balancing, struct txn *txn, uint6
     return err_up(r);
 }
 
-/* Whether a packed worker may have the attribute, in a zone that is not in the set yet. */
+/* Return whether a packed worker may have the attribute, and its zone is not in the set yet. */
 static bool may_add(const struct zones *zones, const char *zone, struct bytes worker,
                     const char *attribute)
 {
@@ -113,7 +113,7 @@ static bool may_add_node(const struct node_zones *zones, const char *zone, struc
            may_add(&zones->ipv6, zone, worker, BALANCER_IPV6_ATTRIBUTE);
 }
 
-/* Every change of the network comes here for each worker, so the record stays packed. */
+/* This runs for every worker on every network change, so it avoids unpacking the record. */
 static int each_worker(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
     struct reading *reading = context;
@@ -129,10 +129,10 @@ static int each_worker(void *context, struct txn *txn, struct bytes key, struct 
                           member.content.len);
     }
     if (!zone || is_inactive)
-        return WALK_ON;
+        return WALK_CONTINUE;
     zones_add(reading->all, zone);
     if (!reading->balancing || !may_add_node(reading->balancing, zone, value))
-        return WALK_ON;
+        return WALK_CONTINUE;
     return err_up(add_if_balancing(reading->balancing, txn, be64_get(key.base)));
 }
 

@@ -1,5 +1,5 @@
 /*
- * The zones that have workers. Nobody declares a zone: it is there with its first worker.
+ * The zones that have workers. Zones are not declared: a zone exists once it has a worker.
  */
 #pragma once
 
@@ -9,7 +9,7 @@
 #include "proto/base/scope.h"
 #include "storage/env/env.h"
 
-/* Names in their order, each once. Starts as zeros. */
+/* A sorted set of names. Initialize it with zeros. */
 struct zones {
     char **names;
     size_t count;
@@ -19,16 +19,16 @@ void zones_add(struct zones *zones, const char *name);
 bool zones_have(const struct zones *zones, const char *name);
 void zones_fini(struct zones *zones);
 
-/* The zones that have a connected node of load balancers (proto/balancing/node_addresses.h). */
+/* The zones that have a connected load balancer node (proto/balancing/node_addresses.h). */
 struct node_zones {
     struct zones any;
-    struct zones udp;  /* One that serves UDP listeners. */
-    struct zones ipv6; /* One with an IPv6 address. */
+    struct zones udp;  /* Zones with a node that serves UDP listeners. */
+    struct zones ipv6; /* Zones with a node that has an IPv6 address. */
 };
 
 void node_zones_fini(struct node_zones *zones);
 
-/* Adds the zones whose workers are not INACTIVE. out_balancing may be NULL. */
+/* Add the zones of all workers that are not INACTIVE. `out_balancing` may be NULL. */
 int zones_read(struct txn *txn, struct zones *out, struct node_zones *out_balancing);
 
 static inline void zones_fini_scoped(struct zones *zones)

@@ -1,9 +1,10 @@
-/* Who may assume a role: his policies have to allow it, and the role's trust policy to name him. */
+/* Authorization for AssumeRole: the caller's policies must allow it, and the role's trust policy
+ * must name the caller. */
 #include "proto/sts.pb-c.h"
 #include "server/api/iam/tables.h"
 #include "server/api/sts/api.h"
 
-/* Consents to nobody. */
+/* A trust policy that allows nobody. */
 #define NO_TRUST                                                                                   \
     "{\"Version\":\"2012-10-17\",\"Statement\":{\"Effect\":\"Allow\",\"Action\":\"sts:None\","     \
     "\"Principal\":{\"Service\":\"none.amazonaws.com\"}}}"

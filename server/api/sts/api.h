@@ -1,5 +1,5 @@
 /*
- * STS's operations. operations.c has a row for each.
+ * Operations of the Security Token Service (STS). operations.c has a table row for each.
  */
 #pragma once
 
@@ -7,15 +7,16 @@
 
 extern const struct api_definition sts_api;
 
-/* Is a request well formed? (validate_check.h) */
+/* Check that a request is well formed (validate_check.h). */
 validate_operation validate_get_caller_identity;
 validate_operation validate_assume_role;
 validate_operation validate_get_session_token;
 
-/* Renderers: fill the answer from the tables (render.h). */
+/* Renderers: fill in the response from the tables (render.h). */
 int render_get_caller_identity(struct render *render);
 int render_assume_role(struct render *render);
 int render_get_session_token(struct render *render);
 
-/* What AssumeRole needs of its caller's policies, and of the role's trust policy (access.h). */
-access_asker access_assume_role;
+/* Declare what AssumeRole requires of the caller's policies and the role's trust policy
+ * (access.h). */
+access_collector access_assume_role;

@@ -7,11 +7,11 @@
 
 static const struct operation operations[] = {
     {OPERATION(GetCallerIdentity, get_caller_identity), validate_get_caller_identity,
-     render_get_caller_identity, .way = OPERATION_READS, .access = access_free},
+     render_get_caller_identity, .kind = OPERATION_READS, .access = access_unrestricted},
     {OPERATION(AssumeRole, assume_role), validate_assume_role, render_assume_role,
-     .way = OPERATION_READS, .access = access_assume_role, .record = RECORD_ALWAYS},
+     .kind = OPERATION_READS, .access = access_assume_role, .record = RECORD_ALWAYS},
     {OPERATION(GetSessionToken, get_session_token), validate_get_session_token,
-     render_get_session_token, .way = OPERATION_READS, .access = access_free,
+     render_get_session_token, .kind = OPERATION_READS, .access = access_unrestricted,
      .record = RECORD_ALWAYS},
 };
 

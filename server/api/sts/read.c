@@ -1,4 +1,4 @@
-/* Who calls, and credentials that hold for a while. Nothing of them is stored (session.h). */
+/* Caller identity and temporary credentials. The credentials are not stored (session.h). */
 #include <string.h>
 
 #include "proto/sts.pb-c.h"
@@ -9,13 +9,13 @@
 #include "server/api/sts/session.h"
 
 enum {
-    ROLE_S = 60 * 60, /* Unless a request says how long. */
-    USER_S = 12 * 60 * 60,
+    ROLE_SESSION_S = 60 * 60, /* Default session durations. */
+    USER_SESSION_S = 12 * 60 * 60,
 };
 
 /* ---- GetCallerIdentity */
 
-static int tell_user(struct render *render, Sts__GetCallerIdentityResponse *response)
+static int describe_user(struct render *render, Sts__GetCallerIdentityResponse *response)
 {
     scope(identity_record_free) State__Identity *user = NULL;
     int r = table_identity(render->txn, STATE__IDENTITY_KIND__IDENTITY_USER, render->caller->name,
@@ -28,8 +28,8 @@ static int tell_user(struct render *render, Sts__GetCallerIdentityResponse *resp
     return 0;
 }
 
-/* An access key of `cais keys` is a user of the account; a caller that needs no key is the account
- * itself. */
+/* An access key from `cais keys` appears as a user of the account. A caller that needs no key
+ * appears as the account root. */
 int render_get_caller_identity(struct render *render)
 {
     Sts__GetCallerIdentityResponse *response = render->response;
@@ -39,7 +39,7 @@ int render_get_caller_identity(struct render *render)
     response->account = mem_string(account);
     switch (caller->kind) {
     case CALLER_USER:
-        return render_up(tell_user(render, response));
+        return render_up(describe_user(render, response));
     case CALLER_ROLE:
         response->user_id = mem_format("%s:%s", caller->id, caller->session);
         response->arn = mem_format("arn:aws:sts::%s:assumed-role/%s/%s", account, caller->name,
@@ -49,7 +49,7 @@ int render_get_caller_identity(struct render *render)
         response->user_id = mem_string(caller->key);
         response->arn = mem_format("arn:aws:iam::%s:user/%s", account, caller->name);
         return 0;
-    case CALLER_ANYBODY:
+    case CALLER_ANONYMOUS:
     case CALLER_OPERATOR:
         break;
     }
@@ -60,25 +60,25 @@ int render_get_caller_identity(struct render *render)
 
 /* ---- sessions */
 
-/* Make the session's credentials, which end after so many seconds. */
+/* Create credentials for the session that expire after `seconds`. */
 static int issue(struct render *render, Sts__Session *session, uint64_t seconds,
                  Sts__Credentials **out)
 {
-    struct session_credentials made;
+    struct session_credentials issued;
     int r;
 
     SET(session, issued_ms, render->now_ms);
     SET(session, expires_ms, render->now_ms + seconds * 1000);
-    r = session_issue(render->settings, session, render->random_fill, &made);
+    r = session_issue(render->settings, session, render->random_fill, &issued);
     if (r < 0)
         return err_up(r);
     *out = mem_new(Sts__Credentials);
     sts__credentials__init(*out);
-    (*out)->access_key_id = mem_string(made.key);
-    (*out)->secret_access_key = mem_string(made.secret);
-    (*out)->session_token = mem_string(made.token);
+    (*out)->access_key_id = mem_string(issued.key);
+    (*out)->secret_access_key = mem_string(issued.secret);
+    (*out)->session_token = mem_string(issued.token);
     SET_TIME(*out, expiration, session->expires_ms);
-    session_credentials_fini(&made);
+    session_credentials_fini(&issued);
     return 0;
 }
 
@@ -94,22 +94,23 @@ int render_get_session_token(struct render *render)
     session.key = (char *)(uintptr_t)render->caller->key;
     return err_up(
         issue(render, &session,
-              request->has_duration_seconds ? (uint64_t)request->duration_seconds : USER_S,
+              request->has_duration_seconds ? (uint64_t)request->duration_seconds : USER_SESSION_S,
               &response->credentials));
 }
 
-/* How long the role's session may last. A role that assumes another one has an hour. */
+/* Determine the session's duration. A role that assumes another role is limited to one hour. */
 static int check_duration(struct render *render, const State__Identity *role, uint64_t *out)
 {
     const Sts__AssumeRoleRequest *request = render->request;
-    uint64_t seconds = request->has_duration_seconds ? (uint64_t)request->duration_seconds : ROLE_S;
+    uint64_t seconds =
+        request->has_duration_seconds ? (uint64_t)request->duration_seconds : ROLE_SESSION_S;
     bool chained = render->caller->kind == CALLER_ROLE;
 
     if (seconds > role->session_s && request->has_duration_seconds)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                              "The requested DurationSeconds exceeds the MaxSessionDuration set for "
                              "this role.");
-    if (chained && seconds > ROLE_S)
+    if (chained && seconds > ROLE_SESSION_S)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                              "The requested DurationSeconds exceeds the 1 hour session limit for "
                              "roles assumed by role chaining");
@@ -117,7 +118,8 @@ static int check_duration(struct render *render, const State__Identity *role, ui
     return 0;
 }
 
-/* What the session is to say. It borrows from request and role, but for the list of ARNs. */
+/* Fill in the session. It borrows from `request` and `role`, except for the policy_arns array,
+ * which the caller frees. */
 static void describe(const Sts__AssumeRoleRequest *request, const State__Identity *role,
                      Sts__Session *out)
 {
@@ -133,7 +135,7 @@ static void describe(const Sts__AssumeRoleRequest *request, const State__Identit
         out->policy_arns[out->n_policy_arns++] = request->policy_arns[i]->arn;
 }
 
-/* Session policies are looked up when they are used: here only whether they are there. */
+/* Check only that the session policies exist. They are looked up again when they are used. */
 static int check_policies(struct render *render)
 {
     const Sts__AssumeRoleRequest *request = render->request;
@@ -146,7 +148,7 @@ static int check_policies(struct render *render)
             return err_up(r);
         if (!document)
             return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                                 "There is no managed policy %.255s.",
+                                 "Managed policy %.255s does not exist.",
                                  request->policy_arns[i]->arn);
     }
     return 0;
@@ -164,7 +166,7 @@ int render_assume_role(struct render *render)
 
     if (r > 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
-                             "There is no role %.255s.", request->role_arn);
+                             "Role %.255s does not exist.", request->role_arn);
     if (r == 0)
         r = check_duration(render, role, &seconds);
     if (r == 0)
@@ -175,9 +177,10 @@ int render_assume_role(struct render *render)
     r = issue(render, &session, seconds, &response->credentials);
     free(session.policy_arns);
     if (r == 0 && strlen(response->credentials->session_token) > SESSION_TOKEN_BYTES)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                             "The session's policies and tags make a token of more than %d bytes.",
-                             SESSION_TOKEN_BYTES);
+        return render_refuse(
+            render, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
+            "The session's policies and tags produce a token of more than %d bytes.",
+            SESSION_TOKEN_BYTES);
     response->assumed_role_user = user = mem_new(Sts__AssumedRoleUser);
     sts__assumed_role_user__init(user);
     user->assumed_role_id = mem_format("%s:%s", role->id, request->role_session_name);

@@ -1,7 +1,6 @@
 /*
- * A token is base64 of: its version (one byte), a salt, the sealed message, and the seal's tag.
- * Each token is sealed with a key of its own, made from the salt, so that no key meets a nonce
- * twice.
+ * A token is the base64 of a version byte, a salt, the encrypted message and the GCM tag. Each
+ * token has its own key, derived from the salt, so a nonce is never reused with the same key.
  */
 #include "server/api/sts/session.h"
 
@@ -27,11 +26,11 @@ enum {
     KEY_BYTES = SHA256_DIGEST_LENGTH,
 };
 
-static const char id_signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-static const char secret_signs[] =
+static const char id_alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+static const char secret_alphabet[] =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/* What is made of the authority's key, the salt, and a word for what it is to be used for. */
+/* Derive a key from the authority's key, the salt and a purpose label. */
 static void derive(const State__Settings *settings, const uint8_t salt[SALT_BYTES],
                    const char *purpose, uint8_t out[KEY_BYTES])
 {
@@ -43,11 +42,11 @@ static void derive(const State__Settings *settings, const uint8_t salt[SALT_BYTE
                  subject.len, out, NULL) != NULL);
 }
 
-/* As many of these signs, of which there is a power of two, as out has room for. */
-static void spell(const uint8_t *from, size_t count, const char *signs, char *out)
+/* Map `count` bytes to characters of `alphabet`, whose length is a power of two. */
+static void encode_chars(const uint8_t *from, size_t count, const char *alphabet, char *out)
 {
     for (size_t i = 0; i < count; i++)
-        out[i] = signs[from[i] % strlen(signs)];
+        out[i] = alphabet[from[i] % strlen(alphabet)];
     out[count] = '\0';
 }
 
@@ -59,7 +58,7 @@ static void derive_key(const State__Settings *settings, const uint8_t *salt,
 
     derive(settings, salt, "cais session key", bytes);
     snprintf(out, prefix + 1, "%s", SESSION_KEY_PREFIX);
-    spell(bytes, ACCESS_KEY_ID_CHARS - prefix, id_signs, out + prefix);
+    encode_chars(bytes, ACCESS_KEY_ID_CHARS - prefix, id_alphabet, out + prefix);
 }
 
 static void derive_secret(const State__Settings *settings, const uint8_t *salt,
@@ -69,11 +68,11 @@ static void derive_secret(const State__Settings *settings, const uint8_t *salt,
 
     derive(settings, salt, "cais session secret 1", bytes);
     derive(settings, salt, "cais session secret 2", bytes + KEY_BYTES);
-    spell(bytes, ACCESS_KEY_SECRET_CHARS, secret_signs, out);
+    encode_chars(bytes, ACCESS_KEY_SECRET_CHARS, secret_alphabet, out);
     OPENSSL_cleanse(bytes, sizeof bytes);
 }
 
-/* ---- the seal: AES-256-GCM */
+/* ---- encryption: AES-256-GCM */
 
 static void seal(const uint8_t key[KEY_BYTES], struct bytes plain, uint8_t *out)
 {
@@ -110,10 +109,10 @@ static bool unseal(const uint8_t key[KEY_BYTES], struct bytes sealed, uint8_t *o
 
 /* ---- tokens */
 
-static const char of_sessions[] = "cais session seal";
-static const char of_logins[] = "cais login seal";
+static const char session_purpose[] = "cais session seal";
+static const char login_purpose[] = "cais login seal";
 
-/* Gives. */
+/* The caller frees the result. */
 static char *make_token(const State__Settings *settings, const char *purpose,
                         const Sts__Session *session, const uint8_t salt[SALT_BYTES])
 {
@@ -141,7 +140,7 @@ int session_issue(const State__Settings *settings, const Sts__Session *session,
         return err_up(r);
     derive_key(settings, salt, out->key);
     derive_secret(settings, salt, out->secret);
-    out->token = make_token(settings, of_sessions, session, salt);
+    out->token = make_token(settings, session_purpose, session, salt);
     return 0;
 }
 
@@ -153,7 +152,7 @@ int login_issue(const State__Settings *settings, const Sts__Session *session,
 
     if (r < 0)
         return err_up(r);
-    *out = make_token(settings, of_logins, session, salt);
+    *out = make_token(settings, login_purpose, session, salt);
     return 0;
 }
 
@@ -190,7 +189,7 @@ int session_open(const State__Settings *settings, const char *key, const char *t
     derive_key(settings, bytes.base + 1, own_key);
     if (strcmp(own_key, key) != 0)
         return SESSION_INVALID;
-    session = open_token(settings, of_sessions, &bytes);
+    session = open_token(settings, session_purpose, &bytes);
     if (!session)
         return SESSION_INVALID;
     derive_secret(settings, bytes.base + 1, out_secret);
@@ -204,7 +203,7 @@ int login_open(const State__Settings *settings, const char *password, Sts__Sessi
 
     if (!read_token(password, &bytes))
         return SESSION_INVALID;
-    *out = open_token(settings, of_logins, &bytes);
+    *out = open_token(settings, login_purpose, &bytes);
     return *out ? 0 : SESSION_INVALID;
 }
 

@@ -1,9 +1,10 @@
 /*
- * Sessions: credentials that hold for some time, for a role or for who has an access key.
+ * Sessions: temporary credentials for a role or for the holder of an access key.
  *
- * No table has them. A session's token says all of it (sts.Session), sealed with a key that every
- * manager derives from that of the cluster's authority; its access key and secret are derived from
- * the token. So any manager checks them, and a new authority ends them all.
+ * Sessions are not stored in any table. The token contains the whole session (sts.Session),
+ * encrypted with a key that every manager derives from the key of the cluster's authority. The
+ * session's access key and secret are derived from the token. So any manager can verify them, and
+ * replacing the authority invalidates them all.
  */
 #pragma once
 
@@ -13,10 +14,10 @@
 #include "proto/state.pb-c.h"
 #include "proto/sts.pb-c.h"
 
-/* The beginning of a session's access key, by which it is told from those that last. */
+/* The prefix that distinguishes a session's access key from a permanent one. */
 #define SESSION_KEY_PREFIX "ASIA"
 
-enum { SESSION_TOKEN_BYTES = 12288 }; /* More do not come in a request's head. */
+enum { SESSION_TOKEN_BYTES = 12288 }; /* A longer token would not fit in the request headers. */
 
 struct session_credentials {
     char key[ACCESS_KEY_ID_CHARS + 1];
@@ -25,27 +26,27 @@ struct session_credentials {
 };
 
 enum session_outcome {
-    SESSION_INVALID = 1, /* This cluster has made no such token, or not with this key. */
+    SESSION_INVALID = 1, /* This cluster did not issue the token, or not with this access key. */
 };
 
-/* Make credentials for a session. Gives out->token. */
+/* Create credentials for a session. The caller frees out->token. */
 int session_issue(const State__Settings *settings, const Sts__Session *session,
                   random_source *random_fill, struct session_credentials *out);
 
-/* Open the token that came with an access key. Gives *out, and fills in the secret. Whether the
- * session has expired, and whether its role is still there, is the caller's to check. */
+/* Decrypt the token that came with an access key, and fill in the secret. The caller frees *out,
+ * and must check that the session has not expired and that its role still exists. */
 int session_open(const State__Settings *settings, const char *key, const char *token,
                  Sts__Session **out, char out_secret[ACCESS_KEY_SECRET_CHARS + 1]);
 
-/* A login: a password that stands for a session or a key, where clients do not sign, as in front of
- * a registry of images. It is sealed otherwise than tokens are, which are sent in the open beside
- * signatures: neither can be used for the other. */
-enum { LOGIN_S = 12 * 60 * 60 }; /* As with ECR. */
+/* A login is a password that represents a session or a key, for clients that do not sign requests,
+ * such as those of an image registry. It is encrypted with a different key than tokens, which are
+ * sent in the clear next to signatures, so that neither can be used as the other. */
+enum { LOGIN_S = 12 * 60 * 60 }; /* Same as ECR. */
 
-/* Gives *out. */
+/* The caller frees *out. */
 int login_issue(const State__Settings *settings, const Sts__Session *session,
                 random_source *random_fill, char **out);
-/* Gives *out. SESSION_INVALID: this cluster has made no such password. */
+/* Return SESSION_INVALID if this cluster did not issue the password. The caller frees *out. */
 int login_open(const State__Settings *settings, const char *password, Sts__Session **out);
 
 void session_credentials_fini(struct session_credentials *credentials);

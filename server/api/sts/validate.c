@@ -1,4 +1,4 @@
-/* Requests of AWS's Security Token Service (sts.proto). */
+/* Validation of Security Token Service requests (sts.proto). */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,10 +10,10 @@
 #include "server/api/validate_check.h"
 #include "server/policy/policy.h"
 
-enum { /* As in AWS. */
-       SHORTEST_S = 900,
-       LONGEST_ROLE_S = 12 * 60 * 60,
-       LONGEST_USER_S = 36 * 60 * 60,
+enum { /* Same as in AWS. */
+       DURATION_MIN_S = 900,
+       ROLE_DURATION_MAX_S = 12 * 60 * 60,
+       USER_DURATION_MAX_S = 36 * 60 * 60,
        POLICY_CHARS = 2048,
        POLICY_ARNS = 10,
        EXTERNAL_ID_CHARS = 1224,
@@ -22,15 +22,15 @@ enum { /* As in AWS. */
 
 void validate_get_caller_identity(struct check *check, const void *request)
 {
-    (void)check, (void)request; /* It has no members. */
+    (void)check, (void)request; /* The request has no members. */
 }
 
 void validate_get_session_token(struct check *check, const void *request)
 {
-    const Sts__GetSessionTokenRequest *asked = request;
+    const Sts__GetSessionTokenRequest *body = request;
 
-    check_range(check, "DurationSeconds", asked->has_duration_seconds, asked->duration_seconds,
-                SHORTEST_S, LONGEST_USER_S);
+    check_range(check, "DurationSeconds", body->has_duration_seconds, body->duration_seconds,
+                DURATION_MIN_S, USER_DURATION_MAX_S);
 }
 
 /* [\w+=,.@-]{2,64} */
@@ -47,37 +47,37 @@ static bool is_session_name(const char *name)
 static void check_policy(struct check *check, const char *document)
 {
     scope(policy_free) struct policy *policy = NULL;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
 
     if (!document)
         return;
     check_length(check, "Policy", document, POLICY_CHARS);
-    if (policy_parse((struct bytes){document, strlen(document)}, POLICY_IDENTITY, &policy, &why))
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "Policy: %s", why);
+    if (policy_parse((struct bytes){document, strlen(document)}, POLICY_IDENTITY, &policy, &error))
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "Policy: %s", error);
 }
 
 void validate_assume_role(struct check *check, const void *request)
 {
-    const Sts__AssumeRoleRequest *asked = request;
+    const Sts__AssumeRoleRequest *body = request;
 
-    if (!asked->role_arn || !*asked->role_arn)
+    if (!body->role_arn || !*body->role_arn)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION, "RoleArn is missing.");
-    else if (strncmp(asked->role_arn, "arn:", strlen("arn:")) != 0)
+    else if (strncmp(body->role_arn, "arn:", strlen("arn:")) != 0)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION, QUOTED " is invalid",
-                     asked->role_arn);
-    check_length(check, "RoleArn", asked->role_arn, ARN_CHARS);
-    if (!is_session_name(asked->role_session_name))
+                     body->role_arn);
+    check_length(check, "RoleArn", body->role_arn, ARN_CHARS);
+    if (!is_session_name(body->role_session_name))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                      "RoleSessionName must have 2 to %u letters, digits and _+=,.@-",
                      LIMIT_SESSION_NAME_CHARS);
-    check_range(check, "DurationSeconds", asked->has_duration_seconds, asked->duration_seconds,
-                SHORTEST_S, LONGEST_ROLE_S);
-    check_length(check, "ExternalId", asked->external_id, EXTERNAL_ID_CHARS);
-    check_count(check, "PolicyArns", asked->n_policy_arns, POLICY_ARNS);
-    for (size_t i = 0; i < asked->n_policy_arns; i++)
-        if (!asked->policy_arns[i]->arn || !*asked->policy_arns[i]->arn)
+    check_range(check, "DurationSeconds", body->has_duration_seconds, body->duration_seconds,
+                DURATION_MIN_S, ROLE_DURATION_MAX_S);
+    check_length(check, "ExternalId", body->external_id, EXTERNAL_ID_CHARS);
+    check_count(check, "PolicyArns", body->n_policy_arns, POLICY_ARNS);
+    for (size_t i = 0; i < body->n_policy_arns; i++)
+        if (!body->policy_arns[i]->arn || !*body->policy_arns[i]->arn)
             check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                          "PolicyArns.%zu.arn is missing.", i + 1);
-    check_plain_tags(check, asked->n_tags, asked->tags);
-    check_policy(check, asked->policy);
+    check_plain_tags(check, body->n_tags, body->tags);
+    check_policy(check, body->policy);
 }

@@ -1,5 +1,5 @@
 /*
- * `cais audit`: who has changed what, as all managers have recorded it.
+ * `cais audit`: shows who changed what, from the records of all managers.
  */
 #include <errno.h>
 #include <jansson.h>
@@ -24,29 +24,30 @@
 
 enum {
     TIMEOUT_MS = 20000,
-    SHOWN = 50, /* Unless --since or --most say otherwise. */
-    SHOWN_MOST = 100000,
-    FOLLOW_EACH_S = 1,
-    LATE_MS = 5000, /* Managers' clocks differ: what is followed is asked for again for so long. */
+    DEFAULT_COUNT = 50, /* Records shown without --since or --most. */
+    MAX_COUNT = 100000,
+    FOLLOW_INTERVAL_S = 1,
+    FOLLOW_OVERLAP_MS =
+        5000, /* Managers' clocks differ, so --follow requests this much overlap each time. */
     ARN_COLONS = 5,
 };
 
 struct options {
     const char *program;
     struct contact_options contact;
-    const char *since, *most;
+    const char *since, *limit;
     const char *user, *name, *resource;
     bool json, follow;
 };
 
-/* ---- asking */
+/* ---- requests */
 
 struct search {
     const struct options *options;
     struct contact *contact;
-    int64_t from_ms; /* 0: from the first record. */
-    size_t most;
-    json_t *missing; /* Names of managers that did not answer last time. */
+    int64_t from_ms; /* 0 to start at the first record. */
+    size_t limit;
+    json_t *missing; /* Names of the managers that did not respond last time. */
 };
 
 static void add_attribute(json_t *list, const char *key, const char *value)
@@ -56,7 +57,7 @@ static void add_attribute(json_t *list, const char *key, const char *value)
                               json_pack("{s:s,s:s}", "AttributeKey", key, "AttributeValue", value));
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static json_t *request_of(const struct search *search, const char *token)
 {
     json_t *attributes = json_array(), *request;
@@ -72,15 +73,15 @@ static json_t *request_of(const struct search *search, const char *token)
     return request;
 }
 
-/* Gives the answer; NULL after printing why there is none. */
-static json_t *ask_page(const struct search *search, const char *token)
+/* Return the response, which the caller frees, or NULL after printing an error. */
+static json_t *fetch_page(const struct search *search, const char *token)
 {
-    return contact_ask(search->options->program, search->contact, TARGET, request_of(search, token),
-                       TIMEOUT_MS);
+    return contact_request(search->options->program, search->contact, TARGET,
+                           request_of(search, token), TIMEOUT_MS);
 }
 
-/* Tell the user of a manager whose records are missing, once until it answers again. Returns
- * whether the event says that. */
+/* Return whether the event marks a manager whose records are missing. Warns about that manager
+ * once, until it responds again. */
 static bool is_missing(const struct search *search, const json_t *event, json_t *missing)
 {
     const char *name = reply_text(event, "eventName");
@@ -89,50 +90,51 @@ static bool is_missing(const struct search *search, const json_t *event, json_t 
     if (!name || strcmp(name, MISSING_MANAGER) != 0 || !manager)
         return false;
     if (!json_object_get(search->missing, manager) && !json_object_get(missing, manager))
-        fprintf(stderr, "%s: manager %s does not answer: what it has recorded is missing here\n",
+        fprintf(stderr, "%s: manager %s is not responding: its records are missing here\n",
                 search->options->program, manager);
     json_object_set_new(missing, manager, json_true());
     return true;
 }
 
-static void take_events(const struct search *search, const json_t *answer, json_t *missing,
-                        json_t *records)
+static void collect_events(const struct search *search, const json_t *response, json_t *missing,
+                           json_t *records)
 {
     const json_t *event;
     size_t i;
 
-    json_array_foreach(json_object_get(answer, "Events"), i, event)
+    json_array_foreach(json_object_get(response, "Events"), i, event)
     {
         const char *text = reply_text(event, "CloudTrailEvent");
         json_t *record = text ? json_loads(text, 0, NULL) : NULL;
 
         if (record && !is_missing(search, record, missing) &&
-            json_array_size(records) < search->most)
+            json_array_size(records) < search->limit)
             json_array_append(records, record);
         json_decref(record);
     }
 }
 
-/* The records, newest first. Gives; NULL after printing why. */
+/* Return the records, newest first, or NULL after printing an error. The caller frees the
+ * result. */
 static json_t *find_records(struct search *search)
 {
     scope(text_free) char *token = NULL;
     json_t *records = json_array(), *missing = json_object();
 
     do {
-        json_t *answer = ask_page(search, token);
+        json_t *response = fetch_page(search, token);
 
-        if (!answer) {
+        if (!response) {
             json_decref(records);
             json_decref(missing);
             return NULL;
         }
-        take_events(search, answer, missing, records);
+        collect_events(search, response, missing, records);
         free(token);
-        token =
-            reply_text(answer, "NextToken") ? mem_string(reply_text(answer, "NextToken")) : NULL;
-        json_decref(answer);
-    } while (token && json_array_size(records) < search->most);
+        token = reply_text(response, "NextToken") ? mem_string(reply_text(response, "NextToken"))
+                                                  : NULL;
+        json_decref(response);
+    } while (token && json_array_size(records) < search->limit);
     json_decref(search->missing);
     search->missing = missing;
     return records;
@@ -140,7 +142,7 @@ static json_t *find_records(struct search *search)
 
 /* ---- printing */
 
-/* A cell, and what separates it from the next one; width 0: the last one of its line. */
+/* Print a cell and its padding. Width 0 means the last cell of the line. */
 static void print_cell(const char *text, int width)
 {
     scope(text_free) char *masked = safe_text_masked(text && *text ? text : "-");
@@ -155,7 +157,7 @@ static void print_cell(const char *text, int width)
         printf("%*s", width > shown ? width - shown + 2 : 2, "");
 }
 
-/* "role/session" for a role. */
+/* A role is printed as "role/session". */
 static void print_user(const json_t *identity)
 {
     const json_t *issuer =
@@ -167,7 +169,7 @@ static void print_user(const json_t *identity)
     print_cell(both ? both : reply_text(identity, "userName"), 16);
 }
 
-/* An ARN without what all have in common. */
+/* Print an ARN without its common prefix. */
 static void print_resource(const json_t *resources)
 {
     const char *arn = reply_text(json_array_get(resources, 0), "ARN"), *at = arn;
@@ -206,7 +208,7 @@ static void print_record(const json_t *record, bool json)
     print_resource(json_object_get(record, "resources"));
 }
 
-/* In the order of time, but for those whose ids are in `seen`. */
+/* Print the records oldest first, except those whose IDs are in `seen`. */
 static void print_records(const json_t *records, const json_t *seen, bool json)
 {
     for (size_t i = json_array_size(records); i-- > 0;) {
@@ -221,7 +223,7 @@ static void print_records(const json_t *records, const json_t *seen, bool json)
 
 /* ---- following */
 
-/* Gives. */
+/* The caller frees the result. */
 static json_t *ids_of(const json_t *records)
 {
     json_t *ids = json_object();
@@ -233,16 +235,17 @@ static json_t *ids_of(const json_t *records)
     return ids;
 }
 
-/* Until there is an error, or the user ends it. Takes the records that were printed. */
+/* Follow until an error or until the user interrupts. Takes ownership of `records`, which were
+ * already printed. */
 static int follow(struct search *search, json_t *records)
 {
-    search->most = SHOWN_MOST;
+    search->limit = MAX_COUNT;
     while (records) {
         json_t *seen = ids_of(records);
-        int64_t from_ms = (int64_t)clock_wall_ms() - LATE_MS;
+        int64_t from_ms = (int64_t)clock_wall_ms() - FOLLOW_OVERLAP_MS;
 
         json_decref(records);
-        sleep(FOLLOW_EACH_S);
+        sleep(FOLLOW_INTERVAL_S);
         search->from_ms = from_ms;
         records = find_records(search);
         if (records)
@@ -254,7 +257,7 @@ static int follow(struct search *search, json_t *records)
 
 /* ---- the command line */
 
-/* A duration until now, or a time. */
+/* Parse a duration before now, or a timestamp. */
 static bool read_since(const char *text, int64_t *out)
 {
     int64_t seconds = text ? duration_seconds(text) : 0;
@@ -266,18 +269,18 @@ static bool read_since(const char *text, int64_t *out)
     return timestamp_read(text, out);
 }
 
-static bool read_most(const struct options *options, size_t *out)
+static bool read_limit(const struct options *options, size_t *out)
 {
     char *end;
-    long most;
+    long limit;
 
-    *out = options->since ? SHOWN_MOST : SHOWN;
-    if (!options->most)
+    *out = options->since ? MAX_COUNT : DEFAULT_COUNT;
+    if (!options->limit)
         return true;
     errno = 0;
-    most = strtol(options->most, &end, 10);
-    *out = (size_t)most;
-    return errno == 0 && end != options->most && !*end && most > 0 && most <= SHOWN_MOST;
+    limit = strtol(options->limit, &end, 10);
+    *out = (size_t)limit;
+    return errno == 0 && end != options->limit && !*end && limit > 0 && limit <= MAX_COUNT;
 }
 
 static int show(struct search *search)
@@ -296,20 +299,21 @@ static int show(struct search *search)
     return EXIT_DONE;
 }
 
-static int look(const struct options *options)
+static int run_search(const struct options *options)
 {
     scope(contact_free) struct contact *contact = contact_find(options->program, &options->contact);
     struct search search = {.options = options, .contact = contact};
     int code;
 
     if (!read_since(options->since, &search.from_ms)) {
-        verb_failed(options->program, "--since %s: 90m, 2d, or 2026-12-24T08:00:00Z is expected",
-                    options->since);
+        cli_failed(options->program,
+                   "--since %s: expected a value such as 90m, 2d or 2026-12-24T08:00:00Z",
+                   options->since);
         return EXIT_USAGE;
     }
-    if (!read_most(options, &search.most)) {
-        verb_failed(options->program, "--most %s: a number from 1 to %d is expected", options->most,
-                    SHOWN_MOST);
+    if (!read_limit(options, &search.limit)) {
+        cli_failed(options->program, "--most %s: expected a number from 1 to %d", options->limit,
+                   MAX_COUNT);
         return EXIT_USAGE;
     }
     search.missing = json_object();
@@ -325,34 +329,37 @@ int audit_main(int argc, char **argv)
         CONTACT_FLAGS(&options.contact),
         {.name = "since",
          .argument = "TIME",
-         .help = "all of the last 90m or 2d, or from a time on",
+         .help = "show all records of the last 90m or 2d, or since a timestamp",
          .text = &options.since},
         {.name = "most",
          .argument = "N",
-         .help = "so many of the latest [50, or all with --since]",
-         .text = &options.most},
+         .help = "show at most N of the latest records [50, or all with --since]",
+         .text = &options.limit},
         {.name = "user",
          .argument = "NAME",
-         .help = "calls of this user, role or key",
+         .help = "only calls by this user, role or key",
          .text = &options.user},
         {.name = "name",
          .argument = "NAME",
-         .help = "calls of this operation: RunTask",
+         .help = "only calls of this operation, such as RunTask",
          .text = &options.name},
         {.name = "resource",
          .argument = "NAME",
-         .help = "calls about this: an ARN, or a name in it",
+         .help = "only calls on this resource: an ARN, or a name in it",
          .text = &options.resource},
-        {.name = "follow", .letter = 'f', .help = "go on with new ones", .set = &options.follow},
-        {.name = "json", .help = "whole records, one a line", .set = &options.json},
+        {.name = "follow",
+         .letter = 'f',
+         .help = "keep printing new records",
+         .set = &options.follow},
+        {.name = "json", .help = "print complete records, one per line", .set = &options.json},
     };
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .doc = "Show who has changed what, from where, and with what result, as all managers have "
-               "recorded it.",
+        .doc = "Show who changed what, from where, and with what result, from the records of all "
+               "managers.",
     };
 
     arguments_parse(argc, argv, &arguments);
-    return look(&options);
+    return run_search(&options);
 }

@@ -1,10 +1,10 @@
 /*
- * Reads the cluster's certificate authority from a manager's files, also while the manager runs.
+ * Reads the cluster's certificate authority from a manager's files, even while the manager runs.
  */
 #pragma once
 
 #include "server/net/tls/authority.h"
 
-/* dir: the manager's. Gives *out. -ENOENT: its tables have no authority yet. -ENOKEY: they are
- * enciphered. */
+/* `dir` is the manager's directory. The caller frees *out. Return -ENOENT if its tables have no
+ * authority yet, or -ENOKEY if they are encrypted. */
 int stored_authority_open(const char *dir, struct authority **out);

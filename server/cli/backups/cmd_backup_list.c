@@ -1,4 +1,4 @@
-/* `cais backups`: the backups that the schedule has made, and what has failed. */
+/* `cais backups`: lists the scheduled backups and recent failures. */
 #include <stdio.h>
 #include <time.h>
 
@@ -10,7 +10,7 @@
 
 static void print_backups(const json_t *backups)
 {
-    scope(table_free) struct table *table = table_new("MADE (UTC)", "BYTES", "ENCIPHERED",
+    scope(table_free) struct table *table = table_new("CREATED (UTC)", "BYTES", "ENCRYPTED",
                                                       "MANAGER", "DIRECTORY", "COPY", "NAME", NULL);
     const json_t *one;
     size_t i;
@@ -28,7 +28,7 @@ static void print_backups(const json_t *backups)
     table_print(table, stdout);
 }
 
-/* Print " at TIME", if the answer has this one. */
+/* Print " at TIME" if the object has this member. */
 static void print_at(const json_t *object, const char *key)
 {
     time_t at_s = (time_t)json_number_value(json_object_get(object, key));
@@ -50,43 +50,41 @@ static void print_failure(const char *what, const json_t *failure)
     putchar('\n');
 }
 
-static void print_list(const json_t *answer)
+static void print_list(const json_t *response)
 {
-    const char *schedule = reply_text(answer, "schedule");
+    const char *schedule = reply_text(response, "schedule");
 
-    if (json_array_size(json_object_get(answer, "backups")) > 0)
-        print_backups(json_object_get(answer, "backups"));
+    if (json_array_size(json_object_get(response, "backups")) > 0)
+        print_backups(json_object_get(response, "backups"));
     else
-        printf("The schedule has made no backup.\n");
+        printf("There are no scheduled backups yet.\n");
     if (schedule) {
-        printf("The schedule is %s, and keeps %lld; the next is due", schedule,
-               reply_number(answer, "keep"));
-        if (!json_object_get(answer, "nextDueAt"))
+        printf("The schedule is %s and keeps %lld backups; the next is due", schedule,
+               reply_number(response, "keep"));
+        if (!json_object_get(response, "nextDueAt"))
             printf(" never");
-        print_at(answer, "nextDueAt");
+        print_at(response, "nextDueAt");
         printf(".\n");
     } else {
         printf("This manager's backup-schedule is off.\n");
     }
-    print_failure("backup", json_object_get(answer, "failure"));
-    print_failure("copy", json_object_get(answer, "copyFailure"));
+    print_failure("backup", json_object_get(response, "failure"));
+    print_failure("copy", json_object_get(response, "copyFailure"));
 }
 
 int backup_list_main(int argc, char **argv)
 {
     struct operate operate = {0};
-    json_t *answer;
+    json_t *response;
 
     operate_parse(argc, argv, OPERATE_JSON, NULL,
-                  "List the backups that the schedule has made, newest first, and say what has "
-                  "failed.",
-                  &operate);
-    answer = operate_ask(argv[0], &operate, "ListBackups", json_object());
-    if (answer && operate.json)
-        reply_print(answer);
-    else if (answer)
-        print_list(answer);
+                  "List the scheduled backups, newest first, and report any failures.", &operate);
+    response = operate_request(argv[0], &operate, "ListBackups", json_object());
+    if (response && operate.json)
+        reply_print(response);
+    else if (response)
+        print_list(response);
     operate_fini(&operate);
-    json_decref(answer);
-    return answer ? EXIT_DONE : EXIT_FAILED;
+    json_decref(response);
+    return response ? EXIT_DONE : EXIT_FAILED;
 }

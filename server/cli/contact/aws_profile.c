@@ -15,26 +15,27 @@
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define NO_BREAK_SPACE  "\xc2\xa0"
 
-/* Settings by which a profile gets its key from elsewhere. */
+/* Settings with which a profile gets its key indirectly. */
 static const char *const indirect[] = {"role_arn", "credential_process", "sso_session",
                                        "sso_start_url"};
 
-/* A search for one profile, through both files. */
+/* A search for one profile in both files. */
 struct search {
     const char *name;
     struct aws_profile *out;
     bool is_found;
-    const char *indirect; /* One of those settings that it has; or NULL. */
-    char *unreadable;     /* Why a file could not be read; or NULL. */
+    const char *indirect; /* The indirect setting that the profile has, or NULL. */
+    char *unreadable;     /* Error message if a file could not be read, or NULL. */
 
-    bool is_config;   /* Of the file at hand: its sections are called "profile NAME". */
-    bool is_inside;   /* The lines are the profile's. */
-    size_t nested_at; /* Lines that are indented further belong to the setting before them. */
+    /* The current file is the config file, whose sections are named "profile NAME". */
+    bool is_config;
+    bool is_inside;   /* The current section is the profile's. */
+    size_t nested_at; /* Lines indented further than this belong to the preceding setting. */
 };
 
-/* ---- texts */
+/* ---- strings */
 
-static void forget(char **text)
+static void wipe(char **text)
 {
     if (*text)
         explicit_bzero(*text, strlen(*text));
@@ -42,14 +43,14 @@ static void forget(char **text)
     *text = NULL;
 }
 
-/* An empty value is none. */
-static void keep(char **text, const char *value)
+/* Replace *text with a copy of `value`. An empty value is stored as NULL. */
+static void set_string(char **text, const char *value)
 {
-    forget(text);
+    wipe(text);
     *text = value && *value ? mem_string(value) : NULL;
 }
 
-/* Text that was copied from a web page may have no-break spaces. */
+/* Text copied from a web page may contain no-break spaces. */
 static char *trim(char *text)
 {
     size_t len;
@@ -63,8 +64,8 @@ static char *trim(char *text)
     return text;
 }
 
-/* Without spaces and quotes around it, or a comment behind it. */
-static char *plain(char *text)
+/* Strip surrounding whitespace and quotes, and a trailing comment. */
+static char *strip_value(char *text)
 {
     size_t len;
 
@@ -79,8 +80,8 @@ static char *plain(char *text)
     return text + 1;
 }
 
-/* Gives. */
-static char *with_home(const char *path)
+/* Expand a leading "~/". The caller frees the result. */
+static char *expand_home(const char *path)
 {
     const char *home = getenv("HOME");
 
@@ -97,56 +98,57 @@ static const char *variable(const char *name)
 
 /* ---- files */
 
-/* head: what follows the bracket. */
-static void take_section(struct search *search, char *head)
+/* `head` is the text after the opening bracket. */
+static void parse_section(struct search *search, char *head)
 {
     const size_t word = strlen("profile");
-    bool is_marked;
+    bool has_prefix;
 
     head[strcspn(head, "]")] = '\0';
     head = trim(head);
-    is_marked = search->is_config && strncmp(head, "profile", word) == 0 &&
-                isspace((unsigned char)head[word]);
-    head = is_marked ? plain(head + word) : head;
+    has_prefix = search->is_config && strncmp(head, "profile", word) == 0 &&
+                 isspace((unsigned char)head[word]);
+    head = has_prefix ? strip_value(head + word) : head;
     search->is_inside = strcmp(head, search->name) == 0 &&
-                        (is_marked || !search->is_config || strcmp(head, "default") == 0);
+                        (has_prefix || !search->is_config || strcmp(head, "default") == 0);
     search->is_found |= search->is_inside;
     search->nested_at = SIZE_MAX;
 }
 
-static void take_setting(struct search *search, const char *name, const char *value,
-                         struct aws_profile *found)
+static void parse_setting(struct search *search, const char *name, const char *value,
+                          struct aws_profile *found)
 {
     if (strcasecmp(name, "aws_access_key_id") == 0)
-        keep(&found->key, value);
+        set_string(&found->key, value);
     else if (strcasecmp(name, "aws_secret_access_key") == 0)
-        keep(&found->secret, value);
+        set_string(&found->secret, value);
     else if (strcasecmp(name, "aws_session_token") == 0 ||
              strcasecmp(name, "aws_security_token") == 0)
-        keep(&found->token, value);
+        set_string(&found->token, value);
     else if (strcasecmp(name, "ca_bundle") == 0)
-        keep(&search->out->ca_bundle, value);
+        set_string(&search->out->ca_bundle, value);
     for (size_t i = 0; i < sizeof indirect / sizeof *indirect; i++)
         if (strcasecmp(name, indirect[i]) == 0)
             search->indirect = search->indirect == indirect[0] ? indirect[0] : indirect[i];
 }
 
-static void take_line(struct search *search, char *line, struct aws_profile *found)
+static void parse_line(struct search *search, char *line, struct aws_profile *found)
 {
     char *text = trim(line), *value = text + strcspn(text, "=:");
     size_t indent = (size_t)(text - line);
 
     if (*text == '[')
-        take_section(search, text + 1);
+        parse_section(search, text + 1);
     if (strchr("[#;", *text) || !*value || !search->is_inside || indent > search->nested_at)
         return;
     *value = '\0';
-    value = plain(value + 1);
+    value = strip_value(value + 1);
     search->nested_at = *value ? SIZE_MAX : indent;
-    take_setting(search, trim(text), value, found);
+    parse_setting(search, trim(text), value, found);
 }
 
-static void take_lines(struct search *search, const char *path, FILE *in, struct aws_profile *found)
+static void parse_lines(struct search *search, const char *path, FILE *in,
+                        struct aws_profile *found)
 {
     const size_t mark = strlen(BYTE_ORDER_MARK);
     char *line = NULL;
@@ -156,9 +158,9 @@ static void take_lines(struct search *search, const char *path, FILE *in, struct
     search->is_inside = false;
     while (!search->unreadable && (len = getline(&line, &size, in)) >= 0) {
         if (memchr(line, '\0', (size_t)len))
-            search->unreadable = mem_format("%s is not in UTF-8: save it so", path);
+            search->unreadable = mem_format("%s is not UTF-8: save it in that encoding", path);
         else
-            take_line(search, line + (strncmp(line, BYTE_ORDER_MARK, mark) ? 0 : mark), found);
+            parse_line(search, line + (strncmp(line, BYTE_ORDER_MARK, mark) ? 0 : mark), found);
     }
     if (ferror(in) && !search->unreadable)
         search->unreadable = mem_format("%s: %s", path, strerror(errno));
@@ -167,21 +169,22 @@ static void take_lines(struct search *search, const char *path, FILE *in, struct
     free(line);
 }
 
-/* Takes found. A key replaces an earlier one with its secret and its token, so that they never mix.
- */
+/* Takes ownership of `found`. A key replaces an earlier one together with its secret and token, so
+ * that they never get mixed. */
 static void adopt_key(struct aws_profile *profile, struct aws_profile *found)
 {
     if (found->key) {
-        keep(&profile->key, found->key);
-        keep(&profile->secret, found->secret);
-        keep(&profile->token, found->token);
+        set_string(&profile->key, found->key);
+        set_string(&profile->secret, found->secret);
+        set_string(&profile->token, found->token);
     }
     aws_profile_fini(found);
 }
 
-static void read_file(struct search *search, const char *named_by, const char *usual)
+static void read_file(struct search *search, const char *path_variable, const char *default_path)
 {
-    scope(text_free) char *path = with_home(variable(named_by) ? variable(named_by) : usual);
+    scope(text_free) char *path =
+        expand_home(variable(path_variable) ? variable(path_variable) : default_path);
     struct aws_profile found = {0};
     scope(file_fclose) FILE *in = fopen(path, "re");
 
@@ -190,7 +193,7 @@ static void read_file(struct search *search, const char *named_by, const char *u
             search->unreadable = mem_format("%s: %s", path, strerror(errno));
         return;
     }
-    take_lines(search, path, in, &found);
+    parse_lines(search, path, in, &found);
     adopt_key(search->out, &found);
 }
 
@@ -201,11 +204,11 @@ static void read_variable(const char *name, char **out)
     char *value = mem_string(variable(name));
 
     if (value)
-        keep(out, trim(value));
-    forget(&value);
+        set_string(out, trim(value));
+    wipe(&value);
 }
 
-/* False: they have no key. */
+/* Return false if the variables contain no key. */
 static bool read_variables(struct aws_profile *profile)
 {
     struct aws_profile found = {0};
@@ -220,10 +223,10 @@ static bool read_variables(struct aws_profile *profile)
     return has_key;
 }
 
-/* ---- what is wrong */
+/* ---- errors */
 
-/* These texts go into headers. */
-static bool is_word(const char *text)
+/* These strings go into HTTP headers. */
+static bool is_printable(const char *text)
 {
     for (; text && *text; text++)
         if (!isgraph((unsigned char)*text))
@@ -231,39 +234,39 @@ static bool is_word(const char *text)
     return true;
 }
 
-/* Each gives, or returns NULL. */
-static char *problem_of_key(const struct aws_profile *profile, const char *source)
+/* These return NULL, or an error message that the caller frees. */
+static char *key_error(const struct aws_profile *profile, const char *source)
 {
     if (!profile->secret)
-        return mem_format("the access key of %s lacks its secret", source);
-    if (!is_word(profile->key) || !is_word(profile->token) || strpbrk(profile->key, "/,"))
-        return mem_format("the access key of %s, or its token, has a space or another character "
-                          "that none has: copy it again",
+        return mem_format("the access key from %s has no secret", source);
+    if (!is_printable(profile->key) || !is_printable(profile->token) || strpbrk(profile->key, "/,"))
+        return mem_format("the access key from %s, or its token, contains a space or another "
+                          "invalid character: copy it again",
                           source);
     return NULL;
 }
 
-static char *problem_of_profile(const struct search *search, bool is_named)
+static char *profile_error(const struct search *search, bool is_named)
 {
     scope(text_free) char *source = mem_format("the profile \"%s\"", search->name);
 
     if (search->unreadable)
         return mem_string(search->unreadable);
     if (search->indirect == indirect[0] || (search->indirect && !search->out->key))
-        return mem_format("%s gets its key by %s, which cais does not follow: put the key that it "
-                          "gives into AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and "
-                          "AWS_SESSION_TOKEN",
-                          source, search->indirect);
+        return mem_format(
+            "%s gets its key through %s, which cais does not support: put the resulting key into "
+            "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN",
+            source, search->indirect);
     if (search->out->key)
-        return problem_of_key(search->out, source);
+        return key_error(search->out, source);
     if (is_named)
         return mem_format(search->is_found
                               ? "%s has no aws_access_key_id"
                               : "%s is neither in ~/.aws/credentials nor in ~/.aws/config",
                           source);
-    return mem_string("there is no access key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
-                      "name a profile by --profile. `cais keys create` makes one on a manager's "
-                      "machine");
+    return mem_string(
+        "no access key found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or choose a profile "
+        "with --profile. Run `cais keys create` on a manager's machine to create one");
 }
 
 void aws_profile_read(const char *name, struct aws_profile *out)
@@ -278,20 +281,20 @@ void aws_profile_read(const char *name, struct aws_profile *out)
     read_file(&search, "AWS_CONFIG_FILE", "~/.aws/config");
     search.is_config = false;
     read_file(&search, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials");
-    out->problem = !name && read_variables(out) ? problem_of_key(out, "AWS_ACCESS_KEY_ID")
-                                                : problem_of_profile(&search, named != NULL);
+    out->problem = !name && read_variables(out) ? key_error(out, "AWS_ACCESS_KEY_ID")
+                                                : profile_error(&search, named != NULL);
     read_variable("AWS_CA_BUNDLE", &out->ca_bundle);
     bundle = out->ca_bundle;
-    out->ca_bundle = bundle ? with_home(bundle) : NULL;
+    out->ca_bundle = bundle ? expand_home(bundle) : NULL;
     free(bundle);
     free(search.unreadable);
 }
 
 void aws_profile_fini(struct aws_profile *profile)
 {
-    forget(&profile->key);
-    forget(&profile->secret);
-    forget(&profile->token);
-    forget(&profile->ca_bundle);
-    forget(&profile->problem);
+    wipe(&profile->key);
+    wipe(&profile->secret);
+    wipe(&profile->token);
+    wipe(&profile->ca_bundle);
+    wipe(&profile->problem);
 }

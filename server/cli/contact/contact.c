@@ -11,8 +11,8 @@
 #include "server/cli/verb.h"
 #include "server/net/local.h"
 
-#define USUAL_ENDPOINT "http://127.0.0.1:4510"
-#define SEPARATORS     ", \t\r\n"
+#define DEFAULT_ENDPOINT "http://127.0.0.1:4510"
+#define SEPARATORS       ", \t\r\n"
 
 enum { PROBE_MS = 3000 };
 
@@ -25,13 +25,13 @@ struct arguments_flag contact_endpoint_flag(struct contact_options *options)
         .letter = options->is_status ? 'e' : 0,
         .argument = "URL",
         .help = options->is_status
-                    ? "A manager's API, or its directory here; may be repeated, or be a list with "
-                      "commas [the setting, or " USUAL_ENDPOINT ", or a manager of this machine]"
-                    : "Ask by the API of a manager, such as https://m1:4510, with an access key; "
-                      "several, with commas or repeated, are tried in turn",
+                    ? "A manager's API URL or local directory; may be repeated or comma-separated "
+                      "[the setting, or " DEFAULT_ENDPOINT ", or a local manager]"
+                    : "Call a manager's API, such as https://m1:4510, with an access key; several "
+                      "(repeated or comma-separated) are tried in turn",
         .texts = options->endpoints,
         .count = &options->endpoint_count,
-        .most = CONTACT_ENDPOINTS};
+        .max = CONTACT_ENDPOINTS};
 }
 
 struct arguments_flag contact_profile_flag(struct contact_options *options)
@@ -39,7 +39,7 @@ struct arguments_flag contact_profile_flag(struct contact_options *options)
     return (struct arguments_flag){
         .name = "profile",
         .argument = "NAME",
-        .help = "For an endpoint, take the key of this profile in ~/.aws [as the aws command does]",
+        .help = "With an endpoint, use the key of this profile in ~/.aws [same as the aws command]",
         .text = &options->profile};
 }
 
@@ -48,35 +48,36 @@ struct arguments_flag contact_authority_flag(struct contact_options *options)
     return (struct arguments_flag){
         .name = "authority",
         .argument = "FILE",
-        .help = "For HTTPS, trust this certificate: identity/ca.pem of a manager [$AWS_CA_BUNDLE]",
+        .help =
+            "For HTTPS, trust this CA certificate: a manager's identity/ca.pem [$AWS_CA_BUNDLE]",
         .text = &options->authority};
 }
 
-/* ---- places */
+/* ---- targets */
 
-static _Noreturn void refuse(const char *program, const char *subject, const char *why)
+static _Noreturn void refuse(const char *program, const char *subject, const char *reason)
 {
-    verb_failed(program, "%s: %s", subject, why);
+    cli_failed(program, "%s: %s", subject, reason);
     exit(EXIT_USAGE);
 }
 
-/* Takes place. */
-static void add_place(struct contact *contact, char *place)
+/* Takes ownership of `target`. */
+static void add_target(struct contact *contact, char *target)
 {
-    contact->places = mem_resize(contact->places, contact->place_count + 1, sizeof(char *));
-    contact->places[contact->place_count++] = place;
+    contact->targets = mem_resize(contact->targets, contact->target_count + 1, sizeof(char *));
+    contact->targets[contact->target_count++] = target;
 }
 
 static void add_endpoints(struct contact *contact, const char *list)
 {
-    if (*list == '/') { /* A directory, whose name may have anything. */
-        add_place(contact, mem_string(list));
+    if (*list == '/') { /* A directory, whose name may contain any character. */
+        add_target(contact, mem_string(list));
         return;
     }
     while (*(list += strspn(list, SEPARATORS))) {
         int len = (int)strcspn(list, SEPARATORS);
 
-        add_place(contact, mem_format("%.*s", len, list));
+        add_target(contact, mem_format("%.*s", len, list));
         list += len;
     }
 }
@@ -88,8 +89,9 @@ static bool is_lab_member(const char *dir)
     return access(lock, F_OK) == 0;
 }
 
-/* Where the other managers of its cluster are, if this machine has any. Gives. */
-static char *home_of(const char *found)
+/* Return the directory in which to look for other local managers of the same cluster. The caller
+ * frees the result. */
+static char *sibling_dir_of(const char *found)
 {
     bool has_siblings = is_lab_member(found) || text_starts_with(found, MANAGERS_DIR "/");
 
@@ -97,17 +99,18 @@ static char *home_of(const char *found)
                         : mem_string(found);
 }
 
-/* asked, found: as for find_manager(), and its result. */
-static void use_manager(struct contact *contact, const char *asked, const char *found)
+/* `requested` is the argument to find_manager(), and `found` is its result. */
+static void use_manager(struct contact *contact, const char *requested, const char *found)
 {
-    const char *usual = asked ? asked : MANAGERS_DIR;
+    const char *fallback = requested ? requested : MANAGERS_DIR;
 
     contact->is_local = true;
-    contact->home = found && !asked && strchr(found, '/') ? home_of(found) : mem_string(usual);
-    add_place(contact, mem_string(found ? found : usual));
+    contact->sibling_dir =
+        found && !requested && strchr(found, '/') ? sibling_dir_of(found) : mem_string(fallback);
+    add_target(contact, mem_string(found ? found : fallback));
 }
 
-/* ---- the rule */
+/* ---- lookup order */
 
 static bool is_set(const char *variable)
 {
@@ -116,12 +119,12 @@ static bool is_set(const char *variable)
     return value && *value;
 }
 
-static bool answers_as_usual(void)
+static bool default_endpoint_responds(void)
 {
-    struct client_answer answer = {0};
-    int r = client_get(USUAL_ENDPOINT, "/cais/status", PROBE_MS, &answer);
+    struct client_response response = {0};
+    int r = client_get(DEFAULT_ENDPOINT, "/cais/status", PROBE_MS, &response);
 
-    json_decref(answer.body);
+    json_decref(response.body);
     return r == 0;
 }
 
@@ -132,15 +135,15 @@ static void follow_flags(struct contact *contact, const struct contact_options *
 
     if (options->dir) {
         use_manager(contact, options->dir, found);
-        buffer_append_format(&contact->words, " --dir %s", options->dir);
+        buffer_append_format(&contact->flags_text, " --dir %s", options->dir);
     }
     for (size_t i = 0; i < options->endpoint_count; i++)
         add_endpoints(contact, options->endpoints[i]);
-    for (size_t i = 0; i < contact->place_count && !options->dir; i++)
-        buffer_append_format(&contact->words, " --endpoint %s", contact->places[i]);
+    for (size_t i = 0; i < contact->target_count && !options->dir; i++)
+        buffer_append_format(&contact->flags_text, " --endpoint %s", contact->targets[i]);
 }
 
-/* Does the setting `endpoint` go before the managers of this machine? */
+/* Return whether the `endpoint` setting takes precedence over local managers. */
 static bool setting_comes_first(const struct contact_options *options, bool is_in_file)
 {
     if (options->is_status && is_set("CAIS_ENDPOINT"))
@@ -164,18 +167,18 @@ static void follow_settings(const char *program, struct contact *contact,
     found = find_manager(dir, OPERATOR_SOCKET);
     if (!found && endpoint && !is_set("CAIS_DIR"))
         add_endpoints(contact, endpoint);
-    else if (options->is_status && (!found || answers_as_usual()))
-        add_endpoints(contact, USUAL_ENDPOINT);
+    else if (options->is_status && (!found || default_endpoint_responds()))
+        add_endpoints(contact, DEFAULT_ENDPOINT);
     else
         use_manager(contact, dir, found);
     if (found && endpoint && contact->is_local)
-        fprintf(stderr, "%s: asking the manager in %s; for %s, say --endpoint\n", program, found,
+        fprintf(stderr, "%s: using the manager in %s; to use %s, pass --endpoint\n", program, found,
                 endpoint);
 }
 
 /* ---- keys and certificates */
 
-/* Gives. */
+/* The caller frees the result. */
 static char *flag_or_setting(const char *flag, const char *name)
 {
     return flag ? mem_string(flag) : find_setting(name, NULL);
@@ -187,17 +190,17 @@ static void prepare_endpoints(const char *program, struct contact *contact,
     scope(text_free) char *profile = flag_or_setting(options->profile, "profile");
     struct client_url url;
 
-    if (contact->place_count == 0)
+    if (contact->target_count == 0)
         refuse(program, "endpoint", client_reason(-EINVAL));
-    for (size_t i = 0; i < contact->place_count && !options->is_status; i++)
-        if (client_url_read(contact->places[i], &url) < 0)
-            refuse(program, contact->places[i], client_reason(-EINVAL));
+    for (size_t i = 0; i < contact->target_count && !options->is_status; i++)
+        if (client_url_parse(contact->targets[i], &url) < 0)
+            refuse(program, contact->targets[i], client_reason(-EINVAL));
     aws_profile_read(profile, &contact->profile);
     contact->authority = flag_or_setting(options->authority, "authority");
     if (options->profile)
-        buffer_append_format(&contact->words, " --profile %s", options->profile);
+        buffer_append_format(&contact->flags_text, " --profile %s", options->profile);
     if (options->authority)
-        buffer_append_format(&contact->words, " --authority %s", options->authority);
+        buffer_append_format(&contact->flags_text, " --authority %s", options->authority);
 }
 
 struct contact *contact_find(const char *program, const struct contact_options *options)
@@ -213,8 +216,8 @@ struct contact *contact_find(const char *program, const struct contact_options *
         follow_settings(program, contact, options);
     if (!contact->is_local)
         prepare_endpoints(program, contact, options);
-    else if (options->profile) /* The socket would give more rights than were meant. */
-        refuse(program, "--profile", "a key counts at an endpoint only: say --endpoint too");
+    else if (options->profile) /* The socket would grant more rights than the user intended. */
+        refuse(program, "--profile", "a key is only used with an endpoint: also pass --endpoint");
     return contact;
 }
 
@@ -222,13 +225,13 @@ void contact_free(struct contact *contact)
 {
     if (!contact)
         return;
-    for (size_t i = 0; i < contact->place_count; i++)
-        free(contact->places[i]);
-    free(contact->places);
-    free(contact->home);
+    for (size_t i = 0; i < contact->target_count; i++)
+        free(contact->targets[i]);
+    free(contact->targets);
+    free(contact->sibling_dir);
     free(contact->authority);
     aws_profile_fini(&contact->profile);
-    buffer_fini(&contact->words);
+    buffer_fini(&contact->flags_text);
     buffer_fini(&contact->problem);
     free(contact);
 }
@@ -240,15 +243,15 @@ bool contact_is_local(const struct contact *contact)
 
 bool contact_is_lab(const struct contact *contact)
 {
-    return contact->is_local && is_lab_member(contact->places[0]);
+    return contact->is_local && is_lab_member(contact->targets[0]);
 }
 
-const char *contact_words(struct contact *contact)
+const char *contact_flags_text(struct contact *contact)
 {
-    return buffer_text(&contact->words);
+    return buffer_text(&contact->flags_text);
 }
 
-const char *contact_place(const struct contact *contact, size_t index)
+const char *contact_target(const struct contact *contact, size_t index)
 {
-    return index < contact->place_count ? contact->places[index] : NULL;
+    return index < contact->target_count ? contact->targets[index] : NULL;
 }

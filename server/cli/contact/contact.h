@@ -1,15 +1,15 @@
 /*
- * How a verb reaches a cluster: by the socket of a manager of this machine, or by endpoints and an
- * access key. The first of these that holds decides (docs/guides/remote.md):
+ * How a command reaches a cluster: through the socket of a local manager, or through endpoints with
+ * an access key. The first of these that applies wins (docs/guides/remote.md):
  *
- * 1. The flag --endpoint, or --dir.
- * 2. The setting `endpoint`, if the file of settings has it and neither CAIS_DIR nor CAIS_LAB_DIR
- *    is set.
- * 3. A manager that runs on this machine (find_manager.h). With CAIS_DIR the search ends here.
- * 4. The variable CAIS_ENDPOINT, or else the file's setting.
+ *   1. The flag --endpoint or --dir.
+ *   2. The setting `endpoint`, if it is in the settings file and neither CAIS_DIR nor
+ *      CAIS_LAB_DIR is set.
+ *   3. A manager running on this machine (find_manager.h). With CAIS_DIR the search ends here.
+ *   4. The variable CAIS_ENDPOINT, or else the setting in the file.
  *
- * The variable comes last since only `cais status` knew it in 0.1.0. For that verb it still comes
- * right after the flags, and the usual endpoint of this machine before step 3.
+ * The variable comes last because in 0.1.0 only `cais status` used it. For that command it still
+ * comes right after the flags, and the default local endpoint comes before step 3.
  *
  * All calls block.
  */
@@ -24,18 +24,19 @@
 
 enum { CONTACT_ENDPOINTS = 16, CONTACT_FLAG_COUNT = 4 };
 
-/* What the command line says. */
+/* The options from the command line. */
 struct contact_options {
     const char *dir;
-    const char *endpoints[CONTACT_ENDPOINTS]; /* Each may be a list, with commas. */
+    const char *endpoints[CONTACT_ENDPOINTS]; /* Each may be a comma-separated list. */
     size_t endpoint_count;
     const char *profile;
     const char *authority;
-    bool is_status; /* Set by that verb, which also takes directories as endpoints. */
-    bool is_local;  /* Set by verbs that are about this machine: endpoints do not count. */
+    bool is_status; /* Set by `cais status`, which also accepts directories as endpoints. */
+    bool is_local;  /* Set by commands that are about this machine, and so ignore endpoints. */
 };
 
-/* The flags that set them, as elements of an array of struct arguments_flag; --dir is first. */
+/* The flags that set these options, as elements of a struct arguments_flag array. --dir is
+ * first. */
 #define CONTACT_FLAGS(options)                                                                     \
     find_manager_flag(&(options)->dir), contact_endpoint_flag(options),                            \
         contact_profile_flag(options), contact_authority_flag(options)
@@ -46,62 +47,65 @@ struct arguments_flag contact_authority_flag(struct contact_options *options);
 
 struct contact;
 
-/* Decide where calls go. Options that make no sense end the process with EXIT_USAGE. Gives. */
+/* Decide where calls go. Invalid options exit the process with EXIT_USAGE. The caller frees the
+ * result. */
 struct contact *contact_find(const char *program, const struct contact_options *options);
 void contact_free(struct contact *contact);
 
 bool contact_is_local(const struct contact *contact);
-/* Is it a manager of a lab on this machine? */
+/* Return whether the contact is a manager of a lab on this machine. */
 bool contact_is_lab(const struct contact *contact);
 
-/* The flags by which another command comes to the same cluster, each behind a space; or "". */
-const char *contact_words(struct contact *contact);
+/* Return the flags with which another command reaches the same cluster, each preceded by a space,
+ * or "". */
+const char *contact_flags_text(struct contact *contact);
 
-/* The endpoints, or the one directory, from 0; NULL: there are no more. */
-const char *contact_place(const struct contact *contact, size_t index);
+/* Return the endpoint (or the single directory) at `index`, or NULL past the last one. */
+const char *contact_target(const struct contact *contact, size_t index);
 
 /* ---- calls (contact_call.c)
  *
- * Endpoints are tried in turn, from the one that answered last. A call that changes something goes
- * to the next one only if it cannot have been done. */
+ * Endpoints are tried in turn, starting with the one that responded last. A mutating call moves on
+ * to the next endpoint only if it cannot have been executed. */
 
-/* Why the last call returned -errno or was refused: a text for the user, valid until the next. */
+/* Return a message for the user about why the last call failed or was refused. It is valid until
+ * the next call. */
 const char *contact_problem(struct contact *contact);
 
-/* Call an operation, by its X-Amz-Target. Returns 0 also if it is refused. Borrows the request. */
+/* Call an operation by its X-Amz-Target. Return 0 even if it is refused. Borrows `request`. */
 int contact_call(struct contact *contact, const char *target, const json_t *request,
-                 unsigned timeout_ms, struct client_answer *out);
+                 unsigned timeout_ms, struct client_response *out);
 
-/* contact_call() that gives the answer; NULL after printing why there is none, unless program is
- * NULL. Takes the request. */
-json_t *contact_ask(const char *program, struct contact *contact, const char *target,
-                    json_t *request, unsigned timeout_ms);
+/* Like contact_call(), but return the response body, which the caller frees. On failure return
+ * NULL, after printing an error unless `program` is NULL. Takes ownership of `request`. */
+json_t *contact_request(const char *program, struct contact *contact, const char *target,
+                        json_t *request, unsigned timeout_ms);
 
-/* An answer that is read as it comes. */
+/* A streamed response. */
 struct contact_stream {
     struct channel channel;
-    struct buffer first; /* What has come with its head. */
+    struct buffer first; /* The bytes that arrived together with the response head. */
 };
 
 enum contact_outcome {
-    CONTACT_REFUSED = 1, /* By a manager: to ask again is of no use. */
+    CONTACT_REFUSED = 1, /* A manager refused the call, so retrying will not help. */
 };
 
-/* Call an operation whose answer is no JSON, and ends with the connection. headers: more of them,
- * each with its CRLF. Gives *out. Outcomes: enum contact_outcome. */
+/* Call an operation whose response is not JSON and ends when the connection closes. `headers` are
+ * extra headers, each ending in CRLF. The caller owns *out. May return an enum contact_outcome. */
 int contact_download(struct contact *contact, const char *target, const char *headers,
                      unsigned timeout_ms, struct contact_stream *out);
 
-/* Open a session (proto/ask.proto) by an operation that upgrades; not for a local contact. Borrows
- * the request. Gives *out. Outcomes: enum contact_outcome. */
+/* Open a session (proto/ask.proto) with an operation that upgrades the connection. Not for a local
+ * contact. Borrows `request`. The caller owns *out. May return an enum contact_outcome. */
 int contact_upgrade(struct contact *contact, const char *target, const json_t *request,
                     unsigned timeout_ms, struct contact_stream *out);
 
-/* Connect to a socket of the manager of a local contact. */
+/* Connect to one of the sockets of a local contact's manager. */
 int contact_dial_local(struct contact *contact, const char *socket, struct channel *out);
 
-/* GET a path of one place, without a signature. */
+/* GET a path from the target at `index`, unsigned. */
 int contact_get(struct contact *contact, size_t index, const char *path, unsigned timeout_ms,
-                struct client_answer *out);
+                struct client_response *out);
 
 SCOPED(struct contact *, contact_free);

@@ -16,24 +16,24 @@
 #include "server/net/local.h"
 
 enum {
-    DIAL_MS = 3000, /* If there are other endpoints to try. */
+    DIAL_MS = 3000, /* Connect timeout when there are other endpoints to try. */
     STATUS_UPGRADED = 101,
-    STATUS_DONE = 200,
+    STATUS_OK = 200,
     STATUS_FAILED = 500,
     STATUS_UNAVAILABLE = 503,
 };
 
-/* A call, and what has come of its last attempt. */
+/* A call, and the result of its last attempt. */
 struct call {
     const char *target;
-    const json_t *request; /* NULL: it has no members. */
+    const json_t *request; /* NULL for a request with no members. */
     const char *headers;
     unsigned timeout_ms;
-    int stream_status; /* With this status the answer is a stream; 0: it never is. */
+    int stream_status; /* The response is a stream if it has this status; 0 if it never is. */
 
-    const struct operation *operation; /* NULL: this program does not know it. */
+    const struct operation *operation; /* NULL if this version does not know the operation. */
     bool was_sent;
-    struct client_answer answer;
+    struct client_response response;
     struct contact_stream stream;
 };
 
@@ -44,10 +44,10 @@ const char *contact_problem(struct contact *contact)
     return buffer_text(&contact->problem);
 }
 
-/* place NULL: it is none of one place. */
-static void add_problem(struct contact *contact, const char *place, const char *why)
+/* `place` is NULL if the error is not specific to one endpoint or directory. */
+static void add_problem(struct contact *contact, const char *place, const char *message)
 {
-    scope(text_free) char *masked = safe_text_masked(why);
+    scope(text_free) char *masked = safe_text_masked(message);
     struct buffer *problem = &contact->problem;
 
     buffer_append_format(problem, "%s%s%s%s", problem->len > 0 ? "; " : "", place ? place : "",
@@ -58,37 +58,40 @@ static bool lacks_port(const char *place)
 {
     struct client_url url;
 
-    return client_url_read(place, &url) == 0 && strcmp(url.host_header, url.address) != 0;
+    return client_url_parse(place, &url) == 0 && strcmp(url.host_header, url.address) != 0;
 }
 
 static const char *reason(const char *place, int r)
 {
     if ((r == -ECONNREFUSED || r == -EPROTO) && lacks_port(place))
-        return "no manager answers there: is the port missing, which usually is :4510?";
+        return "no manager responds there: is the port missing? The default is :4510";
     if (!strstr(place, "://") && (r == -ENOENT || r == -ECONNREFUSED))
-        return "no manager runs there (--dir names another directory, --endpoint another machine)";
+        return "no manager is running there (use --dir for another directory, or --endpoint for "
+               "another machine)";
     if (!strstr(place, "://") && r == -EACCES)
-        return "permission denied: only its owner may ask, and others by --endpoint";
+        return "permission denied: only the directory's owner can use it; other users need "
+               "--endpoint";
     if (r == -ENOTSUP)
-        return "this would carry secrets in the clear: the endpoint has to be https://";
+        return "this would send secrets unencrypted: the endpoint must be https://";
     return client_reason(r);
 }
 
-/* A manager of 0.1.0 has the operator's operations on its socket only. */
+/* A 0.1.0 manager serves operator operations only on its socket. */
 static bool is_too_old(const struct call *call)
 {
-    const char *type = reply_text(call->answer.body, "__type");
+    const char *type = reply_text(call->response.body, "__type");
 
     return call->operation && type && strcmp(type, "UnknownOperationException") == 0;
 }
 
 static const char *refusal_of(const struct contact *contact, const struct call *call)
 {
-    const char *message = reply_text(call->answer.body, "message");
+    const char *message = reply_text(call->response.body, "message");
 
     if (!contact->is_local && is_too_old(call))
-        return "this manager does not serve that over the network: is it older than this cais?";
-    return message ? message : "the manager refused";
+        return "this manager does not serve that operation over the network: is it older than this "
+               "cais?";
+    return message ? message : "the manager refused the request";
 }
 
 /* ---- connecting */
@@ -99,16 +102,16 @@ static int dial_dir(const char *dir, const char *socket, struct channel *out)
     return err_up(local_dial(dir, socket, &out->fd));
 }
 
-/* If the manager has gone, another one of its cluster may run here. */
+/* If the manager is gone, another one of the same cluster may be running on this machine. */
 static int dial_local(struct contact *contact, const char *socket, struct channel *out)
 {
-    int r = dial_dir(contact->places[0], socket, out);
-    char *other = r < 0 ? find_manager(contact->home, socket) : NULL;
+    int r = dial_dir(contact->targets[0], socket, out);
+    char *other = r < 0 ? find_manager(contact->sibling_dir, socket) : NULL;
 
     if (!other)
         return err_up(r);
-    free(contact->places[0]);
-    contact->places[0] = other;
+    free(contact->targets[0]);
+    contact->targets[0] = other;
     return err_up(dial_dir(other, socket, out));
 }
 
@@ -118,7 +121,7 @@ int contact_dial_local(struct contact *contact, const char *socket, struct chann
 
     buffer_clear(&contact->problem);
     if (r < 0)
-        add_problem(contact, contact->places[0], reason(contact->places[0], r));
+        add_problem(contact, contact->targets[0], reason(contact->targets[0], r));
     return err_up(r);
 }
 
@@ -132,14 +135,14 @@ static struct channel_trust trust_of(const struct contact *contact)
 
 static int send_call(const struct contact *contact, const char *host, struct call *call)
 {
-    scope(disk_secret_fini) struct buffer bytes = {0}; /* Its headers may hold a key. */
+    scope(disk_secret_fini) struct buffer bytes = {0}; /* The headers may contain a key. */
     scope(text_free) char *body =
         call->request ? json_dumps(call->request, JSON_COMPACT) : mem_string("{}");
     const struct signing signing = {host, call->target, {body, strlen(body)}, time(NULL)};
     struct channel *channel = &call->stream.channel;
     struct bytes request;
 
-    /* With HTTP/1.0 an answer is never in chunks, and ends with the connection. */
+    /* With HTTP/1.0 the response is never chunked, and ends when the connection closes. */
     buffer_append_format(&bytes,
                          "POST / HTTP/1.%d\r\nHost: %s\r\nUser-Agent: cais/%s\r\n"
                          "Content-Type: application/x-amz-json-1.1\r\nX-Amz-Target: %s\r\n%s",
@@ -152,18 +155,18 @@ static int send_call(const struct contact *contact, const char *host, struct cal
     call->was_sent = true;
     return err_up(call->stream_status
                       ? client_begin(channel, request, call->stream_status, call->timeout_ms,
-                                     &call->stream.first, &call->answer)
-                      : client_exchange(channel, request, call->timeout_ms, &call->answer));
+                                     &call->stream.first, &call->response)
+                      : client_exchange(channel, request, call->timeout_ms, &call->response));
 }
 
 static int call_endpoint(const struct contact *contact, const char *endpoint, struct call *call)
 {
     const struct channel_trust trust = trust_of(contact);
     struct client_url url;
-    int r = client_url_read(endpoint, &url);
+    int r = client_url_parse(endpoint, &url);
 
     if (r == 0)
-        r = client_dial(&url, &trust, contact->place_count > 1 ? DIAL_MS : call->timeout_ms,
+        r = client_dial(&url, &trust, contact->target_count > 1 ? DIAL_MS : call->timeout_ms,
                         &call->stream.channel);
     if (r < 0)
         return err_up(r);
@@ -179,7 +182,7 @@ static int attempt(struct contact *contact, struct call *call)
 
     call->was_sent = false;
     if (!contact->is_local)
-        return err_up(call_endpoint(contact, contact->places[contact->current], call));
+        return err_up(call_endpoint(contact, contact->targets[contact->current], call));
     r = dial_local(contact, OPERATOR_SOCKET, &call->stream.channel);
     return r < 0 ? err_up(r) : err_up(send_call(contact, "localhost", call));
 }
@@ -190,7 +193,7 @@ static void drop_stream(struct call *call)
     buffer_fini(&call->stream.first);
 }
 
-/* ---- in turn */
+/* ---- failover */
 
 static const struct operation *operation_of(const char *target)
 {
@@ -200,38 +203,38 @@ static const struct operation *operation_of(const char *target)
     return operation_of_target(&targets, target, true);
 }
 
-/* Might another manager do what this one did not? */
-static bool is_its_fault(const struct contact *contact, const struct call *call)
+/* Return whether another manager might succeed where this one failed. */
+static bool is_manager_failure(const struct contact *contact, const struct call *call)
 {
-    return !contact->is_local && (call->answer.status >= STATUS_FAILED || is_too_old(call));
+    return !contact->is_local && (call->response.status >= STATUS_FAILED || is_too_old(call));
 }
 
 static bool may_send_again(const struct call *call)
 {
-    const char *message = reply_text(call->answer.body, "message");
+    const char *message = reply_text(call->response.body, "message");
 
     return !call->was_sent || (call->operation && !operation_is_recorded(call->operation)) ||
-           call->answer.status == STATUS_UNAVAILABLE || is_too_old(call) ||
+           call->response.status == STATUS_UNAVAILABLE || is_too_old(call) ||
            (message && strstr(message, NOTHING_DONE));
 }
 
-/* Returns whether the next endpoint may be tried. */
+/* Record the failure. Return whether the next endpoint may be tried. */
 static bool note_failure(struct contact *contact, struct call *call, int r)
 {
-    const char *place = contact->places[contact->current];
-    bool may_go_on = may_send_again(call);
+    const char *place = contact->targets[contact->current];
+    bool may_retry = may_send_again(call);
 
     add_problem(contact, place, r < 0 ? reason(place, r) : refusal_of(contact, call));
-    if (r < 0 && !may_go_on && call->stream_status != STATUS_DONE)
-        add_problem(contact, NULL, "it may have been done all the same");
-    json_decref(call->answer.body);
-    call->answer = (struct client_answer){0};
+    if (r < 0 && !may_retry && call->stream_status != STATUS_OK)
+        add_problem(contact, NULL, "the request may have been executed anyway");
+    json_decref(call->response.body);
+    call->response = (struct client_response){0};
     drop_stream(call);
-    contact->current = (contact->current + 1) % contact->place_count;
-    return may_go_on;
+    contact->current = (contact->current + 1) % contact->target_count;
+    return may_retry;
 }
 
-/* Returns 0 with call->answer, CONTACT_REFUSED with it too, or -errno. */
+/* Return 0 or CONTACT_REFUSED, both with call->response set, or -errno. */
 static int make_call(struct contact *contact, struct call *call)
 {
     int r = 0;
@@ -243,22 +246,22 @@ static int make_call(struct contact *contact, struct call *call)
         add_problem(contact, NULL, contact->profile.problem);
         return err_new(-EPERM);
     }
-    for (size_t i = 0; i < contact->place_count; i++) {
+    for (size_t i = 0; i < contact->target_count; i++) {
         r = attempt(contact, call);
-        if (r == 0 && !is_its_fault(contact, call))
+        if (r == 0 && !is_manager_failure(contact, call))
             break;
-        if (!note_failure(contact, call, r) || i + 1 == contact->place_count)
+        if (!note_failure(contact, call, r) || i + 1 == contact->target_count)
             return r < 0 ? err_up(r) : err_new(-EREMOTEIO);
     }
     buffer_clear(&contact->problem);
-    if (call->answer.status == (call->stream_status ? call->stream_status : STATUS_DONE))
+    if (call->response.status == (call->stream_status ? call->stream_status : STATUS_OK))
         return 0;
     add_problem(contact, NULL, refusal_of(contact, call));
     return CONTACT_REFUSED;
 }
 
 int contact_call(struct contact *contact, const char *target, const json_t *request,
-                 unsigned timeout_ms, struct client_answer *out)
+                 unsigned timeout_ms, struct client_response *out)
 {
     struct call call = {
         .target = target, .request = request, .headers = "", .timeout_ms = timeout_ms};
@@ -267,31 +270,31 @@ int contact_call(struct contact *contact, const char *target, const json_t *requ
     drop_stream(&call);
     if (r < 0)
         return err_up(r);
-    *out = call.answer;
+    *out = call.response;
     return 0;
 }
 
-json_t *contact_ask(const char *program, struct contact *contact, const char *target,
-                    json_t *request, unsigned timeout_ms)
+json_t *contact_request(const char *program, struct contact *contact, const char *target,
+                        json_t *request, unsigned timeout_ms)
 {
-    struct client_answer answer = {0};
-    int r = contact_call(contact, target, request, timeout_ms, &answer);
+    struct client_response response = {0};
+    int r = contact_call(contact, target, request, timeout_ms, &response);
 
     json_decref(request);
-    if (r == 0 && answer.status == STATUS_DONE)
-        return answer.body;
+    if (r == 0 && response.status == STATUS_OK)
+        return response.body;
     if (program)
-        verb_failed(program, "%s", contact_problem(contact));
-    json_decref(answer.body);
+        cli_failed(program, "%s", contact_problem(contact));
+    json_decref(response.body);
     return NULL;
 }
 
-/* Outcomes: enum contact_outcome. */
+/* May return an enum contact_outcome. */
 static int open_stream(struct contact *contact, struct call *call, struct contact_stream *out)
 {
     int r = make_call(contact, call);
 
-    json_decref(call->answer.body);
+    json_decref(call->response.body);
     if (r == 0)
         *out = call->stream;
     else
@@ -302,10 +305,8 @@ static int open_stream(struct contact *contact, struct call *call, struct contac
 int contact_download(struct contact *contact, const char *target, const char *headers,
                      unsigned timeout_ms, struct contact_stream *out)
 {
-    struct call call = {.target = target,
-                        .headers = headers,
-                        .timeout_ms = timeout_ms,
-                        .stream_status = STATUS_DONE};
+    struct call call = {
+        .target = target, .headers = headers, .timeout_ms = timeout_ms, .stream_status = STATUS_OK};
 
     return open_stream(contact, &call, out);
 }
@@ -323,10 +324,10 @@ int contact_upgrade(struct contact *contact, const char *target, const json_t *r
 }
 
 int contact_get(struct contact *contact, size_t index, const char *path, unsigned timeout_ms,
-                struct client_answer *out)
+                struct client_response *out)
 {
     const struct channel_trust trust = trust_of(contact);
-    const char *place = contact->places[index];
+    const char *place = contact->targets[index];
     int r = contact->is_local || *place == '/'
                 ? client_get_local(place, path, timeout_ms, out)
                 : client_get_trusting(place, &trust, path, timeout_ms, out);

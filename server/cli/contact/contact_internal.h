@@ -1,5 +1,5 @@
 /*
- * What contact.c, which finds a cluster, and contact_call.c, which calls it, have in common.
+ * Shared by contact.c, which finds a cluster, and contact_call.c, which calls it.
  */
 #pragma once
 
@@ -7,13 +7,14 @@
 #include "server/cli/contact/contact.h"
 
 struct contact {
-    char **places; /* Endpoints, or one directory. */
-    size_t place_count;
-    size_t current; /* The place that answered last. */
+    char **targets; /* Endpoints, or one directory. */
+    size_t target_count;
+    size_t current; /* Index of the target that responded last. */
     bool is_local;
-    char *home; /* Of a local one: where another manager of the same cluster is sought. */
+    char *sibling_dir; /* For a local contact: where to look for another manager of the same
+                          cluster. */
     struct aws_profile profile;
-    char *authority; /* NULL: that of the profile. */
-    struct buffer words;
+    char *authority; /* NULL to use the profile's. */
+    struct buffer flags_text;
     struct buffer problem;
 };

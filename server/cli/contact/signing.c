@@ -5,7 +5,7 @@
 #include "proto/base/text.h"
 #include "proto/sigv4/signature.h"
 
-#define REGION  "us-east-1" /* Managers take any. */
+#define REGION  "us-east-1" /* Managers accept any region. */
 #define SERVICE "cais"
 
 enum { DAY_CHARS = 8, DATE_CHARS = 16 };

@@ -1,6 +1,6 @@
 /*
- * Signs a call of an API with an access key (AWS Signature Version 4). It is signed for the service
- * `cais`, whatever its operation is, so that AWS would never take it.
+ * Signs an API call with an access key (AWS Signature Version 4). Every operation is signed for the
+ * service `cais`, so that AWS would never accept the request.
  */
 #pragma once
 
@@ -11,12 +11,12 @@
 
 /* A POST to the path "/". */
 struct signing {
-    const char *host;   /* Its Host, */
-    const char *target; /* and its X-Amz-Target. */
+    const char *host;   /* The Host header. */
+    const char *target; /* The X-Amz-Target header. */
     struct bytes body;
     time_t now;
 };
 
-/* Append the headers that sign it, each with its CRLF. The profile has a key. */
+/* Append the signature headers, each ending in CRLF. The profile must have a key. */
 void signing_append(const struct signing *call, const struct aws_profile *profile,
                     struct buffer *out);

@@ -1,4 +1,5 @@
-/* `cais cost`: what services reserve and use, what that costs, and which ones are too large. */
+/* `cais cost`: shows what services reserve and use, what that costs, and which services are
+ * oversized. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -16,20 +17,21 @@
 
 #define SEPARATORS ", "
 
-enum { BY_MOST = 8 };
+enum { BY_MAX = 8 };
 
 struct options {
     const char *program;
     struct operate operate;
     const char *since, *until, *cluster, *service, *after;
-    const char *by[BY_MOST];
+    const char *by[BY_MAX];
     size_t by_count;
-    bool csv, advises;
+    bool csv, is_advice;
 };
 
-/* ---- the request: each of these returns false after printing why */
+/* ---- building the request: these return false after printing an error */
 
-/* A time before now, a month, a day, or a moment. A bare number would be seconds since 1970. */
+/* Parse a duration before now, a month, a day or a timestamp. A bare number is refused, because it
+ * would be read as seconds since 1970. */
 static bool read_time(const char *text, int64_t *out_ms)
 {
     scope(text_free) char *month = mem_format("%s-01T00:00:00Z", text);
@@ -55,9 +57,10 @@ static bool add_time(const struct options *options, const char *name, const char
     if (!text)
         return true;
     if (!read_time(text, &ms)) {
-        verb_failed(options->program,
-                    "--%s %s: 24h, 30d, 2026-12, 2026-12-24 or 2026-12-24T08:00:00Z is expected",
-                    name, text);
+        cli_failed(options->program,
+                   "--%s %s: expected a value such as 24h, 30d, 2026-12, 2026-12-24 or "
+                   "2026-12-24T08:00:00Z",
+                   name, text);
         return false;
     }
     json_object_set_new(request, name, json_real((double)ms / 1000));
@@ -67,7 +70,7 @@ static bool add_time(const struct options *options, const char *name, const char
 static bool add_group(const struct options *options, const char *word, json_t *request)
 {
     static const struct {
-        const char *word, *group; /* group NULL: it is a period. */
+        const char *word, *group; /* `group` is NULL for a period. */
     } rows[] = {
         {"cluster", "cluster"},
         {"service", "service"},
@@ -89,16 +92,16 @@ static bool add_group(const struct options *options, const char *word, json_t *r
         if (!json_object_get(request, "period"))
             return json_object_set_new(request, "period", json_string(rows[i].word)) == 0;
     }
-    verb_failed(options->program,
-                "--by %s: cluster, service, launch-type, spot, zone, and one of hour, day and "
-                "month are expected",
-                word);
+    cli_failed(options->program,
+               "--by %s: expected cluster, service, launch-type, spot, zone, or at most one of "
+               "hour, day and month",
+               word);
     return false;
 }
 
 static bool add_groups(const struct options *options, json_t *request)
 {
-    if (options->by_count == 0 && !options->advises)
+    if (options->by_count == 0 && !options->is_advice)
         return add_group(options, "cluster", request) && add_group(options, "service", request);
     for (size_t i = 0; i < options->by_count; i++) {
         scope(text_free) char *words = mem_string(options->by[i]);
@@ -117,7 +120,7 @@ static bool add_name(const struct options *options, const char *name, const char
 {
     if (!text || json_object_set_new(request, name, json_string(text)) == 0)
         return true;
-    verb_failed(options->program, "--%s: that is no text in UTF-8", name);
+    cli_failed(options->program, "--%s: not valid UTF-8", name);
     return false;
 }
 
@@ -125,19 +128,20 @@ static bool add_advice(const struct options *options, json_t *request)
 {
     int64_t after_s = options->after ? duration_seconds(options->after) : 0;
 
-    if (options->advises)
+    if (options->is_advice)
         json_object_set_new(request, "advice", json_true());
     if (after_s > 0)
         json_object_set_new(request, "adviceAfterSeconds", json_integer(after_s));
     else if (options->after)
-        verb_failed(options->program, "--after %s: 90m, 24h or 7d is expected", options->after);
+        cli_failed(options->program, "--after %s: expected a duration such as 90m, 24h or 7d",
+                   options->after);
     return after_s > 0 || !options->after;
 }
 
 static bool fill_request(const struct options *options, json_t *request)
 {
     if (options->csv && options->operate.json) {
-        verb_failed(options->program, "--csv and --json exclude each other");
+        cli_failed(options->program, "--csv and --json cannot be used together");
         return false;
     }
     return add_time(options, "since", options->since, request) &&
@@ -146,7 +150,7 @@ static bool fill_request(const struct options *options, json_t *request)
            add_name(options, "service", options->service, request) && add_advice(options, request);
 }
 
-/* ---- asking */
+/* ---- requests */
 
 static void append_all(json_t *report, const json_t *page, const char *member)
 {
@@ -155,18 +159,20 @@ static void append_all(json_t *report, const json_t *page, const char *member)
     json_array_extend(json_object_get(report, member), json_object_get(page, member));
 }
 
-/* All pages as one. Gives; NULL after printing why. Changes the request's times. */
-static json_t *ask_all(const struct options *options, json_t *request)
+/* Fetch all pages and merge them. Return the report, which the caller frees, or NULL after printing
+ * an error. Modifies the request's times. */
+static json_t *fetch_all_pages(const struct options *options, json_t *request)
 {
     json_t *report =
-        operate_ask(options->program, &options->operate, "GetCost", json_incref(request));
+        operate_request(options->program, &options->operate, "GetCost", json_incref(request));
 
     while (json_object_get(report, "nextSince")) {
         json_t *page;
 
         json_object_set(request, "since", json_object_get(report, "nextSince"));
         json_object_set(request, "until", json_object_get(report, "until"));
-        page = operate_ask(options->program, &options->operate, "GetCost", json_incref(request));
+        page =
+            operate_request(options->program, &options->operate, "GetCost", json_incref(request));
         if (!page) {
             json_decref(report);
             return NULL;
@@ -186,18 +192,18 @@ static int print(const struct options *options, const json_t *request, const jso
 
     if (options->operate.json)
         reply_print(report);
-    else if (options->advises)
+    else if (options->is_advice)
         cost_print_advice(report, format);
     else
         cost_print_rows(request, report, format);
     if (fflush(stdout) != 0 || ferror(stdout))
-        return verb_failed(options->program, "the report could not be written in full");
+        return cli_failed(options->program, "the report could not be written in full");
     if (!options->operate.json)
         cost_print_notes(options->program, report);
     return EXIT_DONE;
 }
 
-/* own: the one flag in which the two verbs differ. */
+/* `own` is the one flag in which the two commands differ. */
 static int run(int argc, char **argv, struct options *options, struct arguments_flag own,
                const char *doc)
 {
@@ -205,13 +211,14 @@ static int run(int argc, char **argv, struct options *options, struct arguments_
         own,
         {.name = "since",
          .argument = "TIME",
-         .help = options->advises
-                     ? "From 30d ago, or from 2026-12 or 2026-12-24 on, in UTC [14d]"
-                     : "From 30d ago, or from 2026-12 or 2026-12-24 on, in UTC [this month]",
+         .help = options->is_advice ? "Start time in UTC: a duration ago (30d), a month (2026-12) "
+                                      "or a day (2026-12-24) [14d]"
+                                    : "Start time in UTC: a duration ago (30d), a month (2026-12) "
+                                      "or a day (2026-12-24) [this month]",
          .text = &options->since},
         {.name = "until",
          .argument = "TIME",
-         .help = "Up to this time, which is not included [now]",
+         .help = "End time, exclusive [now]",
          .text = &options->until},
         {.name = "cluster",
          .argument = "NAME",
@@ -230,10 +237,10 @@ static int run(int argc, char **argv, struct options *options, struct arguments_
     options->operate.own = flags;
     options->operate.own_count = sizeof flags / sizeof *flags;
     operate_parse(argc, argv, OPERATE_JSON, NULL, doc, &options->operate);
-    if (options->advises && !options->since && !options->until)
+    if (options->is_advice && !options->since && !options->until)
         options->since = "14d";
     if (fill_request(options, request)) {
-        report = ask_all(options, request);
+        report = fetch_all_pages(options, request);
         code = report ? print(options, request, report) : EXIT_FAILED;
     }
     json_decref(report);
@@ -245,43 +252,43 @@ static int run(int argc, char **argv, struct options *options, struct arguments_
 static int show_main(int argc, char **argv)
 {
     struct options options = {0};
-    const struct arguments_flag by = {
-        .name = "by",
-        .argument = "LIST",
-        .help = "A row for each cluster, service, launch-type, spot, zone, and hour, day or month "
-                "[cluster,service]",
-        .texts = options.by,
-        .count = &options.by_count,
-        .most = BY_MOST};
+    const struct arguments_flag by = {.name = "by",
+                                      .argument = "LIST",
+                                      .help = "Group by cluster, service, launch-type, spot, zone, "
+                                              "and one of hour, day or month [cluster,service]",
+                                      .texts = options.by,
+                                      .count = &options.by_count,
+                                      .max = BY_MAX};
 
     return run(argc, argv, &options, by,
-               "Show the hours of vCPUs, GB and GPUs that tasks have reserved and used, and what "
-               "the reserved ones cost at today's prices.");
+               "Show the vCPU, GB and GPU hours that tasks reserved and used, and what the "
+               "reservations cost at current prices.");
 }
 
 static int advice_main(int argc, char **argv)
 {
-    struct options options = {.advises = true};
-    const struct arguments_flag after = {.name = "after",
-                                         .argument = "TIME",
-                                         .help = "Only of tasks that were watched so long [24h]",
-                                         .text = &options.after};
+    struct options options = {.is_advice = true};
+    const struct arguments_flag after = {
+        .name = "after",
+        .argument = "TIME",
+        .help = "Only tasks that were measured for at least this long [24h]",
+        .text = &options.after};
 
     return run(argc, argv, &options, after,
-               "Show the services and families whose tasks reserve far more than they use at their "
-               "peak, the size that would do, and what it would have saved.");
+               "Show the services and families whose tasks reserve far more than their peak usage, "
+               "a size that would suffice, and what it would have saved.");
 }
 
 int cost_main(int argc, char **argv)
 {
-    static const struct verb verbs[] = {
-        {"show", "[--by LIST] [--csv] …", "amounts and costs; the verb may be left out", show_main},
-        {"advice", NULL, "tasks that reserve far more than they use", advice_main},
-        {"prices", "VERB …", "what an hour costs: list, set, remove", prices_main},
+    static const struct cli_command commands[] = {
+        {"show", "[--by LIST] [--csv] …", "show usage and costs (default)", show_main},
+        {"advice", NULL, "find tasks that reserve far more than they use", advice_main},
+        {"prices", "COMMAND …", "list, set or remove hourly prices", prices_main},
     };
 
-    if (verb_is_left_out(argc, argv))
+    if (cli_command_is_omitted(argc, argv))
         return show_main(argc, argv);
-    return verb_run("cais cost", "What services reserve and use, and what that costs.", verbs,
-                    sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais cost", "Show what services reserve and use, and what that costs.",
+                        commands, sizeof commands / sizeof *commands, argc, argv);
 }

@@ -1,4 +1,4 @@
-/* `cais cost prices`: lists, sets and removes what an hour of a vCPU, a GB and a GPU costs. */
+/* `cais cost prices`: lists, sets and removes the hourly prices of a vCPU, a GB and a GPU. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -47,21 +47,22 @@ static int list(const struct options *options)
 {
     scope(table_free) struct table *table = table_new("LAUNCH TYPE", "SPOT", "ZONE", "VCPU-HOUR",
                                                       "GB-HOUR", "GPU-HOUR", "CURRENCY", NULL);
-    json_t *answer = operate_ask(options->program, &options->operate, "GetPrices", json_object());
+    json_t *response =
+        operate_request(options->program, &options->operate, "GetPrices", json_object());
     const json_t *price;
     size_t index;
 
-    if (!answer)
+    if (!response)
         return EXIT_FAILED;
-    json_array_foreach(json_object_get(answer, "prices"), index, price)
-        add_price(table, price, reply_text(answer, "currency"));
+    json_array_foreach(json_object_get(response, "prices"), index, price)
+        add_price(table, price, reply_text(response, "currency"));
     if (options->operate.json)
-        reply_print(answer);
-    else if (reply_text(answer, "currency"))
+        reply_print(response);
+    else if (reply_text(response, "currency"))
         table_print(table, stdout);
     else
         puts(COST_NO_PRICES);
-    json_decref(answer);
+    json_decref(response);
     return EXIT_DONE;
 }
 
@@ -76,18 +77,18 @@ static int list_main(int argc, char **argv)
     return code;
 }
 
-/* ---- the price that the flags describe: these return false after printing why */
+/* ---- building the price from the flags: these return false after printing an error */
 
 static bool add_text(const struct options *options, json_t *to, const char *member,
-                     const char *text, bool in_capitals)
+                     const char *text, bool uppercase)
 {
     scope(text_free) char *copy = mem_string(text);
 
-    for (char *at = copy; in_capitals && at && *at; at++)
+    for (char *at = copy; uppercase && at && *at; at++)
         *at = (char)toupper((unsigned char)*at);
     if (!text || json_object_set_new(to, member, json_string(copy)) == 0)
         return true;
-    verb_failed(options->program, "%s: that is no text in UTF-8", member);
+    cli_failed(options->program, "%s: not valid UTF-8", member);
     return false;
 }
 
@@ -103,9 +104,9 @@ static bool add_rate(const struct options *options, json_t *price, size_t index)
     if (rate && end != text && !end[strspn(end, " ")] && json_real_value(rate) >= 0)
         return json_object_set_new(price, rate_members[index], rate) == 0;
     json_decref(rate);
-    verb_failed(options->program,
-                "--%s %s: a number such as 0.04 is expected, with a point and without a currency",
-                rate_flags[index], text);
+    cli_failed(options->program,
+               "--%s %s: expected a number such as 0.04, with a decimal point and no currency",
+               rate_flags[index], text);
     return false;
 }
 
@@ -115,13 +116,13 @@ static bool fill_price(const struct options *options, json_t *price)
                    add_text(options, price, "zone", options->zone, false);
 
     if (options->spot && options->on_demand) {
-        verb_failed(options->program, "--spot and --on-demand exclude each other");
+        cli_failed(options->program, "--spot and --on-demand cannot be used together");
         return false;
     }
     if (options->spot || options->on_demand)
         json_object_set_new(price, "spot", json_boolean(options->spot));
     if (options->all && json_object_size(price) > 0) {
-        verb_failed(options->program, "--all goes without a launch type, Spot or a zone");
+        cli_failed(options->program, "--all cannot be combined with a launch type, Spot or a zone");
         return false;
     }
     for (size_t i = 0; is_good && i < RATES; i++)
@@ -143,7 +144,7 @@ static bool has_conditions_of(const json_t *one, const json_t *other)
     return true;
 }
 
-/* The size of the list if there is none with these conditions. */
+/* Return the index of the price with the same conditions, or the list's size if there is none. */
 static size_t index_of(const json_t *prices, const json_t *price)
 {
     size_t index = 0;
@@ -154,24 +155,26 @@ static size_t index_of(const json_t *prices, const json_t *price)
     return index;
 }
 
-/* The price is set all the same: workers may come later. */
+/* The price is set anyway, because workers may join the zone later. */
 static void warn_of_unknown_zone(const struct options *options)
 {
-    json_t *answer = operate_ask(options->program, &options->operate, "ListZones", json_object());
+    json_t *response =
+        operate_request(options->program, &options->operate, "ListZones", json_object());
     const json_t *zone;
-    bool is_known = !answer;
+    bool is_known = !response;
     size_t index;
 
-    json_array_foreach(json_object_get(answer, "zones"), index, zone) is_known |=
+    json_array_foreach(json_object_get(response, "zones"), index, zone) is_known |=
         reply_text(zone, "name") && strcmp(reply_text(zone, "name"), options->zone) == 0;
     if (!is_known)
-        verb_failed(options->program,
-                    "warning: no worker is in the zone %s; `cais zone list` shows the zones",
-                    options->zone);
-    json_decref(answer);
+        cli_failed(options->program,
+                   "warning: no worker is in the zone %s; `cais zone list` shows the zones",
+                   options->zone);
+    json_decref(response);
 }
 
-/* Changes a request of PutPrices, which has the present prices. False after printing why not. */
+/* Edits a PutPrices request that holds the current prices. Returns false after printing an
+ * error. */
 typedef bool price_editor(const struct options *options, json_t *price, json_t *request);
 
 static bool set_price(const struct options *options, json_t *price, json_t *request)
@@ -181,11 +184,11 @@ static bool set_price(const struct options *options, json_t *price, json_t *requ
     bool has_rate = options->rates[0] || options->rates[1] || options->rates[2];
 
     if (!has_rate && !(options->currency && json_array_size(prices) > 0)) {
-        verb_failed(options->program, "which price? --vcpu, --gb or --gpu is expected");
+        cli_failed(options->program, "no price given: pass --vcpu, --gb or --gpu");
         return false;
     }
     if (!options->currency && !reply_text(request, "currency")) {
-        verb_failed(options->program, "the first price needs --currency, such as EUR or USD");
+        cli_failed(options->program, "the first price needs --currency, such as EUR or USD");
         return false;
     }
     if (options->zone)
@@ -205,16 +208,18 @@ static bool remove_price(const struct options *options, json_t *price, json_t *r
         return json_array_clear(prices) == 0;
     if (json_array_remove(prices, index_of(prices, price)) == 0)
         return true;
-    verb_failed(options->program,
-                "no price has just these conditions; `cais cost prices` lists them");
+    cli_failed(options->program,
+               "no price has exactly these conditions; `cais cost prices` lists them");
     return false;
 }
 
-/* The version makes the managers refuse it if somebody else was quicker. */
+/* The request carries the version that was read, so the managers refuse it after a concurrent
+ * change. */
 static int change(const struct options *options, json_t *price, price_editor *edit)
 {
-    json_t *request = operate_ask(options->program, &options->operate, "GetPrices", json_object());
-    json_t *answer = NULL;
+    json_t *request =
+        operate_request(options->program, &options->operate, "GetPrices", json_object());
+    json_t *response = NULL;
     int code;
 
     if (!request)
@@ -223,15 +228,15 @@ static int change(const struct options *options, json_t *price, price_editor *ed
     if (!json_object_get(request, "prices"))
         json_object_set_new(request, "prices", json_array());
     if (edit(options, price, request))
-        answer =
-            operate_ask(options->program, &options->operate, "PutPrices", json_incref(request));
-    code = answer ? list(options) : EXIT_FAILED;
-    json_decref(answer);
+        response =
+            operate_request(options->program, &options->operate, "PutPrices", json_incref(request));
+    code = response ? list(options) : EXIT_FAILED;
+    json_decref(response);
     json_decref(request);
     return code;
 }
 
-/* own: the flags that it has beside the conditions; RATES + 1 at most. */
+/* `own` are the command's flags other than the conditions, at most RATES + 1. */
 static int run(int argc, char **argv, struct options *options, const struct arguments_flag *own,
                size_t own_count, price_editor *edit, const char *doc)
 {
@@ -242,7 +247,9 @@ static int run(int argc, char **argv, struct options *options, const struct argu
          .help = "The price for EC2, FARGATE or EXTERNAL [any]",
          .text = &options->launch_type},
         {.name = "spot", .help = "The price for FARGATE_SPOT", .set = &options->spot},
-        {.name = "on-demand", .help = "The price for all but that", .set = &options->on_demand},
+        {.name = "on-demand",
+         .help = "The price for everything except FARGATE_SPOT",
+         .set = &options->on_demand},
         {.name = "zone",
          .argument = "ZONE",
          .help = "The price in this zone [any]",
@@ -268,31 +275,33 @@ static int set_main(int argc, char **argv)
     const struct arguments_flag own[] = {
         {.name = "vcpu",
          .argument = "PRICE",
-         .help = "Of 1,024 CPU units for an hour",
+         .help = "Hourly price of 1,024 CPU units",
          .text = &options.rates[0]},
         {.name = "gb",
          .argument = "PRICE",
-         .help = "Of 1,024 MiB for an hour",
+         .help = "Hourly price of 1,024 MiB",
          .text = &options.rates[1]},
         {.name = "gpu",
          .argument = "PRICE",
-         .help = "Of a GPU for an hour",
+         .help = "Hourly price of a GPU",
          .text = &options.rates[2]},
         {.name = "currency",
          .argument = "CODE",
-         .help = "Of all prices, such as EUR; no price is converted [as it is]",
+         .help =
+             "Currency of all prices, such as EUR; existing prices are not converted [unchanged]",
          .text = &options.currency},
     };
 
     return run(argc, argv, &options, own, sizeof own / sizeof *own, set_price,
-               "Set what reserving costs. The most specific price counts, and reports use it for "
-               "the past as well.");
+               "Set the price of reserved resources. The most specific price applies, and reports "
+               "also use it for the past.");
 }
 
 static int remove_main(int argc, char **argv)
 {
     struct options options = {0};
-    const struct arguments_flag all = {.name = "all", .help = "Every price", .set = &options.all};
+    const struct arguments_flag all = {
+        .name = "all", .help = "Remove all prices", .set = &options.all};
 
     return run(argc, argv, &options, &all, 1, remove_price,
                "Remove the price that was set with the same flags.");
@@ -300,15 +309,15 @@ static int remove_main(int argc, char **argv)
 
 int prices_main(int argc, char **argv)
 {
-    static const struct verb verbs[] = {
-        {"list", NULL, "which there are; the verb may be left out", list_main},
-        {"set", "--vcpu PRICE --gb PRICE …", "for all tasks, or by launch type, Spot and zone",
-         set_main},
-        {"remove", "[--all]", "one of them, or all", remove_main},
+    static const struct cli_command commands[] = {
+        {"list", NULL, "list the prices (default)", list_main},
+        {"set", "--vcpu PRICE --gb PRICE …",
+         "set prices for all tasks, or by launch type, Spot and zone", set_main},
+        {"remove", "[--all]", "remove one price, or all", remove_main},
     };
 
-    if (verb_is_left_out(argc, argv))
+    if (cli_command_is_omitted(argc, argv))
         return list_main(argc, argv);
-    return verb_run("cais cost prices", "What an hour of a vCPU, a GB and a GPU costs.", verbs,
-                    sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais cost prices", "Manage the hourly prices of a vCPU, a GB and a GPU.",
+                        commands, sizeof commands / sizeof *commands, argc, argv);
 }

@@ -11,13 +11,14 @@
 
 enum { TEXT_BYTES = 64, GAPS_SHOWN = 5 };
 
-/* A member of rows, or of advice. */
+/* A column, showing one JSON member of each row or advice item. */
 struct column {
     const char *member;
-    const char *csv;     /* Its name there. */
-    const char *heading; /* NULL: the table has no such column. */
-    enum { TEXT, SWITCH, WHOLE, AMOUNT } kind;
-    const char *group; /* It is there if rows are grouped by this; NULL: always. */
+    const char *csv;     /* The CSV column name. */
+    const char *heading; /* NULL if the column is not shown in the table. */
+    enum { TEXT, SWITCH, INTEGER, AMOUNT } kind;
+    /* The column is shown only when rows are grouped by this; NULL for always. */
+    const char *group;
 };
 
 static const struct column row_columns[] = {
@@ -42,19 +43,19 @@ static const struct column advice_columns[] = {
     {"cluster", "cluster", "CLUSTER", TEXT, NULL},
     {"service", "service", "SERVICE", TEXT, NULL},
     {"family", "family", NULL, TEXT, NULL},
-    {"cpu", "cpu", "CPU", WHOLE, NULL},
-    {"peakCpu", "peak_cpu", "PEAK", WHOLE, NULL},
-    {"advisedCpu", "advised_cpu", "WOULD DO", WHOLE, NULL},
-    {"memory", "memory", "MEMORY", WHOLE, NULL},
-    {"peakMemory", "peak_memory", "PEAK", WHOLE, NULL},
-    {"advisedMemory", "advised_memory", "WOULD DO", WHOLE, NULL},
+    {"cpu", "cpu", "CPU", INTEGER, NULL},
+    {"peakCpu", "peak_cpu", "PEAK", INTEGER, NULL},
+    {"advisedCpu", "advised_cpu", "ADVISED", INTEGER, NULL},
+    {"memory", "memory", "MEMORY", INTEGER, NULL},
+    {"peakMemory", "peak_memory", "PEAK", INTEGER, NULL},
+    {"advisedMemory", "advised_memory", "ADVISED", INTEGER, NULL},
     {"watchedHours", "watched_hours", "WATCHED-H", AMOUNT, NULL},
     {"savedVcpuHours", "saved_vcpu_hours", "SAVES VCPU-H", AMOUNT, NULL},
     {"savedGbHours", "saved_gb_hours", "GB-H", AMOUNT, NULL},
     {"saving", "saving", "SAVING", AMOUNT, NULL},
 };
 
-/* The items of a report, and the columns that are printed of them. */
+/* The items of a report, and the columns to print. */
 struct sheet {
     const json_t *report, *items;
     const char *period; /* "hour", "day" or "month"; or NULL. */
@@ -63,14 +64,15 @@ struct sheet {
     size_t count;
 };
 
-_Static_assert(sizeof advice_columns <= sizeof row_columns, "a sheet has room for either");
+_Static_assert(sizeof advice_columns <= sizeof row_columns,
+               "a sheet must fit either set of columns");
 
 static double real_of(const json_t *object, const char *member)
 {
     return json_number_value(json_object_get(object, member));
 }
 
-/* Returns out. */
+/* Return `out`. */
 static const char *time_text(double seconds, char out[TEXT_BYTES])
 {
     struct tm parts;
@@ -81,7 +83,7 @@ static const char *time_text(double seconds, char out[TEXT_BYTES])
     return out;
 }
 
-/* Rows are in the order of their periods, so the search goes on from *at. */
+/* Rows are sorted by period, so the search resumes from *at. */
 static const json_t *period_of(const json_t *report, const json_t *row, size_t *at)
 {
     const json_t *periods = json_object_get(report, "periods");
@@ -103,7 +105,7 @@ static void print_field(const struct column *column, const json_t *value)
     else if (column->kind == SWITCH)
         fputs(json_is_true(value) ? "true" : "false", stdout);
     else
-        printf("%.*f", column->kind == WHOLE ? 0 : 9, json_number_value(value));
+        printf("%.*f", column->kind == INTEGER ? 0 : 9, json_number_value(value));
 }
 
 static void print_csv(const struct sheet *sheet)
@@ -134,7 +136,7 @@ static void print_csv(const struct sheet *sheet)
 
 /* ---- tables */
 
-/* A small amount keeps two digits, so that it does not look like nothing. */
+/* Show two significant digits of a small amount, so that it does not look like zero. */
 static int decimals_of(double amount)
 {
     int decimals = 2;
@@ -167,7 +169,7 @@ static void add_cell(struct table *table, const struct column *column, const jso
         table_add(table, json_string_value(value));
     } else if (column->kind == SWITCH) {
         table_add(table, json_is_true(value) ? "yes" : "no");
-    } else if (column->kind == WHOLE) {
+    } else if (column->kind == INTEGER) {
         table_add_number(table, json_integer_value(value));
     } else {
         add_amount(table, json_number_value(value), is_partial ? "*" : "");
@@ -210,7 +212,7 @@ static void print_table(const struct sheet *sheet)
     table_print(table, stdout);
 }
 
-/* money: the member that is summed up. */
+/* `money` is the member to sum. */
 static void print_total(const struct sheet *sheet, const char *money, const char *what)
 {
     const char *currency = reply_text(sheet->report, "currency");
@@ -269,8 +271,8 @@ void cost_print_advice(const json_t *report, enum cost_format format)
     if (format == COST_CSV) {
         print_csv(&sheet);
     } else if (json_array_size(sheet.items) == 0) {
-        puts(
-            "No tasks that were watched for long enough (--after) reserve far more than they use.");
+        puts("No tasks that were measured for long enough (--after) reserve far more than they "
+             "use.");
     } else {
         print_table(&sheet);
         print_total(&sheet, "saving", "these sizes would have saved");
@@ -294,7 +296,7 @@ static void note_gaps(const char *program, const json_t *report)
     if (count > GAPS_SHOWN)
         fprintf(stderr, "%s: %zu more periods have gaps\n", program, count - GAPS_SHOWN);
     if (!json_object_get(report, "recordedSince"))
-        fprintf(stderr, "%s: nothing is recorded yet; that takes up to a minute\n", program);
+        fprintf(stderr, "%s: nothing has been recorded yet; this takes up to a minute\n", program);
     else if (real_of(report, "recordedSince") > real_of(report, "since"))
         fprintf(stderr, "%s: the records begin at %s\n", program,
                 time_text(real_of(report, "recordedSince"), since));
@@ -310,14 +312,15 @@ void cost_print_notes(const char *program, const json_t *report)
     note_gaps(program, report);
     json_array_foreach(json_object_get(report, "silentManagers"), index, one)
     {
-        fprintf(stderr, "%s: manager %s did not answer; the figures are from the others\n", program,
-                json_is_string(one) ? json_string_value(one) : "?");
+        fprintf(stderr, "%s: manager %s did not respond; the figures are from the others\n",
+                program, json_is_string(one) ? json_string_value(one) : "?");
     }
     json_array_foreach(json_object_get(report, "rows"), index, one) is_partial |=
         json_is_true(json_object_get(one, "unpriced"));
     if (is_partial)
         fprintf(stderr,
-                "%s: some of what is reserved has no price, and is left out (cais cost prices)\n",
+                "%s: some reserved resources have no price and are not included (see cais cost "
+                "prices)\n",
                 program);
     if (!reply_text(report, "currency"))
         fprintf(stderr, "%s: %s\n", program, COST_NO_PRICES);

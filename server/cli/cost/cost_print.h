@@ -1,5 +1,5 @@
 /*
- * Prints an answer of GetCost: its rows or its advice, as a table or as CSV.
+ * Prints a GetCost response, either its rows or its advice, as a table or as CSV.
  */
 #pragma once
 
@@ -8,11 +8,11 @@
 
 enum cost_format { COST_TABLE, COST_CSV };
 
-/* request: what was asked, which says what the rows are grouped by. */
+/* `request` determines how the rows are grouped. */
 void cost_print_rows(const json_t *request, const json_t *report, enum cost_format format);
 void cost_print_advice(const json_t *report, enum cost_format format);
 
-/* Say on standard error what the figures lack: gaps, silent managers, prices. */
+/* Print to standard error what is missing from the figures: gaps, unresponsive managers, prices. */
 void cost_print_notes(const char *program, const json_t *report);
 
 #define COST_NO_PRICES                                                                             \

@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-/* Spreadsheets pass over white space before they look for the sign of a formula. */
+/* Spreadsheets skip whitespace before they check for a formula character. */
 static bool may_be_formula(const char *text)
 {
     return *text && ((unsigned char)*text <= ' ' || strchr("=+-@", *text));

@@ -1,12 +1,12 @@
 /*
- * Prints CSV as in RFC 4180, for spreadsheets too.
+ * Prints RFC 4180 CSV that is also safe to open in a spreadsheet.
  */
 #pragma once
 
 #include <stdio.h>
 
-/* Print a text as one field, in quotes; NULL: an empty field. One that a spreadsheet would take for
- * a formula gets an apostrophe before it. */
+/* Print a string as one quoted field; NULL is an empty field. A string that a spreadsheet would
+ * treat as a formula is prefixed with an apostrophe. */
 void csv_print_text(const char *text, FILE *to);
 
 #define CSV_LINE_END "\r\n"

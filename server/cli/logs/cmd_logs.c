@@ -1,6 +1,6 @@
 /*
- * `cais logs`: prints the logs of a task, or of all tasks of a service, on whatever worker they
- * are.
+ * `cais logs`: prints the logs of a task, or of all tasks of a service, from whichever workers run
+ * them.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -35,15 +35,15 @@ static bool read_tail(const char *text, int64_t *out)
     return errno == 0 && end != text && *end == '\0' && *out >= 0;
 }
 
-static int ask_for(const char *program, const struct options *options)
+static int show_logs(const char *program, const struct options *options)
 {
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Logs logs = ASK__LOGS__INIT;
     scope(contact_free) struct contact *contact = contact_find(program, &options->contact);
-    const struct log_wish wish = {program, contact, &question, options->json};
+    const struct log_watch_request request = {program, contact, &question, options->json};
 
     if (!read_tail(options->tail, &logs.tail)) {
-        verb_failed(program, "--tail %s: a number of lines is expected", options->tail);
+        cli_failed(program, "--tail %s: expected a number of lines", options->tail);
         return EXIT_USAGE;
     }
     logs.follow = options->follow;
@@ -55,58 +55,64 @@ static int ask_for(const char *program, const struct options *options)
     question.cluster = (char *)options->cluster;
     question.worker = (char *)options->worker;
     question.container = (char *)options->container;
-    return log_watch(&wish);
+    return log_watch(&request);
 }
 
 int logs_main(int argc, char **argv)
 {
     struct options options = {.cluster = "", .worker = "", .container = ""};
-    static const char *const questions[] = {"which task?"};
+    static const char *const missing_errors[] = {"missing TASK argument"};
     const struct arguments_flag flags[] = {
         CONTACT_FLAGS(&options.contact),
-        {.name = "json", .letter = 'j', .help = "An object for each line", .set = &options.json},
+        {.name = "json",
+         .letter = 'j',
+         .help = "Print one JSON object per line",
+         .set = &options.json},
         {.name = "follow",
          .letter = 'f',
-         .help = "Go on until the task is over; of a service, also with tasks that it gets",
+         .help = "Keep printing until the task stops; for a service, include its new tasks",
          .set = &options.follow},
         {.name = "container",
          .letter = 'c',
          .argument = "NAME",
-         .help = "Of this container only",
+         .help = "Show only this container",
          .text = &options.container},
         {.name = "tail",
          .letter = 'n',
          .argument = "LINES",
-         .help = "The last so many lines of each container, and what follows [all]",
+         .help = "Start with the last LINES lines of each container [all]",
          .text = &options.tail},
-        {.name = "stderr", .letter = 'e', .help = "Standard error alone", .set = &options.errors},
+        {.name = "stderr",
+         .letter = 'e',
+         .help = "Show only standard error",
+         .set = &options.errors},
         {.name = "both",
          .letter = 'b',
-         .help = "Standard output and standard error, as always of a service",
+         .help = "Show standard output and standard error (the default for a service)",
          .set = &options.both},
         {.name = "cluster",
          .letter = 'C',
          .argument = "NAME",
-         .help = "Of the service [default]",
+         .help = "The service's cluster [default]",
          .text = &options.cluster},
         {.name = "worker",
          .letter = 'w',
          .argument = "NAME",
-         .help = "Where it ran: for a task that ended more than an hour ago",
+         .help = "The worker that ran the task; needed if it stopped more than an hour ago",
          .text = &options.worker},
     };
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .form = "TASK",
-        .doc = "Print what a task's containers wrote. TASK is the task's id, the beginning of it, "
-               "its ARN, or the name of a service: then all its tasks are told, both streams, each "
-               "line with its task in front.",
-        .words = &options.task,
-        .least = 1,
-        .most = 1,
-        .questions = questions};
+        .usage = "TASK",
+        .doc = "Print the output of a task's containers. TASK is a task ID, an ID prefix, an ARN, "
+               "or a service name. For a service, both streams of all its tasks are shown, and "
+               "each line is prefixed with its task.",
+        .positional = &options.task,
+        .min = 1,
+        .max = 1,
+        .missing_errors = missing_errors};
 
     arguments_parse(argc, argv, &arguments);
-    return ask_for(argv[0], &options);
+    return show_logs(argv[0], &options);
 }

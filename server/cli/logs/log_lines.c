@@ -13,10 +13,10 @@
 
 enum {
     LINE_BYTES = 64 << 10,
-    ID_SHOWN = 20, /* As in `cais top`. */
+    ID_SHOWN = 20, /* Same as in `cais top`. */
 };
 
-/* A stream of a container, with its unfinished line. */
+/* One stream of a container, with its incomplete last line. */
 struct log_source {
     Ask__Place place;
     struct buffer line;
@@ -55,7 +55,7 @@ static void print_object(const struct log_source *source, size_t len)
     json_decref(object);
 }
 
-/* A line is passed on as the container wrote it. */
+/* A line is passed through exactly as the container wrote it. */
 static void print_text(struct log_lines *lines, const struct log_source *source, size_t len)
 {
     if (lines->tasks)
@@ -100,7 +100,7 @@ static void print_lines(struct log_lines *lines, struct log_source *source)
     }
 }
 
-void log_lines_take(struct log_lines *lines, const char *task, const Ask__Output *output)
+void log_lines_add(struct log_lines *lines, const char *task, const Ask__Output *output)
 {
     const Ask__Place *place = output->place;
     struct log_source *source = source_of(lines, place ? place->task : task, output);
@@ -115,7 +115,7 @@ void log_lines_take(struct log_lines *lines, const char *task, const Ask__Output
     flush(lines);
 }
 
-bool log_lines_have(const struct log_lines *lines, const char *task)
+bool log_lines_has_output(const struct log_lines *lines, const char *task)
 {
     for (size_t i = 0; i < lines->count; i++)
         if (text_starts_with(lines->list[i]->place.task, task))
@@ -123,7 +123,7 @@ bool log_lines_have(const struct log_lines *lines, const char *task)
     return false;
 }
 
-void log_lines_places(const struct log_lines *lines, const char *task, Ask__Logs *logs)
+void log_lines_positions(const struct log_lines *lines, const char *task, Ask__Logs *logs)
 {
     for (size_t i = 0; i < lines->count; i++) {
         Ask__Place *place = &lines->list[i]->place;

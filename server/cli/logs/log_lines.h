@@ -1,7 +1,7 @@
 /*
- * Prints log lines of several tasks and containers: whole lines, so that they do not mix, with a
- * prefix if there are several sources. Remembers the position in each log, so that reading can be
- * resumed there.
+ * Prints the logs of several tasks and containers as whole lines, so that they do not interleave,
+ * with a prefix if there are several sources. It remembers the position in each log, so that
+ * reading can resume there.
  */
 #pragma once
 
@@ -13,27 +13,27 @@
 struct log_source;
 
 struct log_lines {
-    bool json;       /* An object for each line, in place of prefixes. */
+    bool json;       /* Print one JSON object per line instead of prefixes. */
     bool tasks;      /* The prefix names the task. */
     bool containers; /* The prefix names the container. */
     struct log_source **list;
     size_t count;
-    struct buffer raw; /* Lines that are about to be written. */
-    bool write_failed; /* Of `raw`. */
+    struct buffer raw; /* Lines waiting to be written. */
+    bool write_failed; /* Writing `raw` has failed. */
 };
 
-/* Whether standard output has failed, so that there is no use in going on. */
+/* Return whether writing to standard output has failed, so that there is no point in continuing. */
 bool log_lines_failed(const struct log_lines *lines);
 
-/* Print output of a worker. task: used if the worker is too old to name the task itself. */
-void log_lines_take(struct log_lines *lines, const char *task, const Ask__Output *output);
+/* Print output from a worker. `task` is used if the worker is too old to name the task itself. */
+void log_lines_add(struct log_lines *lines, const char *task, const Ask__Output *output);
 
-/* Has output of a task come whose id begins so? */
-bool log_lines_have(const struct log_lines *lines, const char *task);
+/* Return whether any output has arrived from a task whose ID starts with `task`. */
+bool log_lines_has_output(const struct log_lines *lines, const char *task);
 
-/* Add the positions in this task's logs to logs->from. The positions are borrowed until the next
- * call; the array must be freed by free(). */
-void log_lines_places(const struct log_lines *lines, const char *task, Ask__Logs *logs);
+/* Add the positions in this task's logs to logs->from. The positions are valid until the next call.
+ * The caller must free() the array. */
+void log_lines_positions(const struct log_lines *lines, const char *task, Ask__Logs *logs);
 
-/* Print what is left without a newline, and free everything. */
+/* Print any unterminated last lines, and free everything. */
 void log_lines_fini(struct log_lines *lines);

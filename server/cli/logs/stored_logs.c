@@ -11,19 +11,20 @@
 
 enum {
     TIMEOUT_MS = 15000,
-    ID_HALF = 16,        /* Hex digits. An event's id is two halves (log_ids.h). */
-    TAIL_SPAN_MS = 1000, /* The last lines are sought in so much time, and then in 8 times more. */
+    ID_HALF = 16, /* Hex digits in each half of an event ID (log_ids.h). */
+    /* Initial time window in which to search for the last lines. It grows by a factor of 8. */
+    TAIL_SPAN_MS = 1000,
 };
 
-/* The standard output or standard error of a container. A stream has both. */
+/* The standard output or standard error of a container. One log stream contains both. */
 struct output {
-    const json_t *log; /* As FindTaskLogs has told. */
+    const json_t *log; /* As returned by FindTaskLogs. */
     bool errors;
     char source[ID_HALF + 1];
-    int64_t tail;      /* So many last lines are to be sought; -1: none. */
-    uint64_t skipped;  /* So many events are yet to be passed over, since they come before these. */
-    int64_t from_ms;   /* Go on with events of this time, */
-    uint64_t position; /* from this position on. */
+    int64_t tail;      /* Number of last lines still to seek to, or -1. */
+    uint64_t skipped;  /* Events still to skip, because they precede the last lines. */
+    int64_t from_ms;   /* Resume with events at this time. */
+    uint64_t position; /* Resume at this position. */
 };
 
 struct stored_logs {
@@ -46,10 +47,10 @@ static int64_t number_of(const json_t *object, const char *member)
     return json_integer_value(json_object_get(object, member));
 }
 
-/* Takes request; gives *out. */
+/* Takes ownership of `request`. The caller frees *out. */
 static int call(struct contact *contact, const char *target, json_t *request, json_t **out)
 {
-    *out = contact_ask(NULL, contact, target, request, TIMEOUT_MS);
+    *out = contact_request(NULL, contact, target, request, TIMEOUT_MS);
     return *out ? 0 : err_new(-EREMOTEIO);
 }
 
@@ -65,9 +66,9 @@ static void add_output(struct stored_logs *logs, const json_t *log, bool errors,
 }
 
 struct stored_logs *stored_logs_find(struct contact *contact, const char *task,
-                                     const char *container, const Ask__Logs *asked)
+                                     const char *container, const Ask__Logs *requested)
 {
-    const char *slash = strrchr(task, '/'); /* Of an ARN. */
+    const char *slash = strrchr(task, '/'); /* The task may be given as an ARN. */
     struct stored_logs *logs;
     json_t *found, *all;
 
@@ -84,9 +85,9 @@ struct stored_logs *stored_logs_find(struct contact *contact, const char *task,
         for (size_t i = 0; i < json_array_size(all); i++) {
             const json_t *log = json_array_get(all, i);
 
-            if ((asked->both || asked->errors == (errors == 1)) &&
+            if ((requested->both || requested->errors == (errors == 1)) &&
                 (!*container || strcmp(container, text_of(log, "container")) == 0))
-                add_output(logs, log, errors == 1, asked->tail);
+                add_output(logs, log, errors == 1, requested->tail);
         }
     if (logs->count == 0)
         stored_logs_free(steal(logs));
@@ -109,58 +110,59 @@ const char *stored_logs_group(const struct stored_logs *logs)
 
 /* ---- reading */
 
-/* One pass over the events of an output from a time on. */
-struct pass {
+/* One scan of an output's events, from a start time. */
+struct event_scan {
     const struct stored_logs *logs;
     struct output *output;
-    struct log_lines *lines; /* NULL: they are only counted. */
+    struct log_lines *lines; /* NULL to only count the events. */
     uint64_t count;
 };
 
-static void print_event(const struct pass *pass, const json_t *event)
+static void print_event(const struct event_scan *scan, const json_t *event)
 {
-    const struct output *output = pass->output;
+    const struct output *output = scan->output;
     scope(text_free) char *line = mem_format("%s\n", text_of(event, "message"));
     Ask__Output piece = ASK__OUTPUT__INIT;
 
     piece.container = (char *)text_of(output->log, "container");
-    piece.containers = pass->logs->containers;
+    piece.containers = scan->logs->containers;
     piece.error = output->errors;
     piece.data = (ProtobufCBinaryData){strlen(line), (uint8_t *)line};
-    log_lines_take(pass->lines, text_of(output->log, "task"), &piece);
+    log_lines_add(scan->lines, text_of(output->log, "task"), &piece);
 }
 
-/* The output's place moves with each event, so that a pass that fails is taken up there. */
-static void take_event(struct pass *pass, const json_t *event)
+/* The output's position advances with each event, so that a failed scan resumes there. */
+static void handle_event(struct event_scan *scan, const json_t *event)
 {
-    struct output *output = pass->output;
+    struct output *output = scan->output;
     const char *id = text_of(event, "eventId");
     uint64_t position;
 
     if (strncmp(id, output->source, ID_HALF) != 0)
         return;
-    pass->count++;
+    scan->count++;
     position = strtoull(id + ID_HALF, NULL, 16);
-    if (!pass->lines || position < output->position)
+    if (!scan->lines || position < output->position)
         return;
     if (output->skipped > 0)
         output->skipped--;
     else
-        print_event(pass, event);
+        print_event(scan, event);
     output->from_ms = number_of(event, "timestamp");
     output->position = position + 1;
 }
 
-static int pass_over(struct pass *pass)
+static int scan_events(struct event_scan *scan)
 {
-    const json_t *log = pass->output->log;
-    const json_int_t from_ms = pass->output->from_ms;
-    const json_int_t until_ms = INT64_MAX; /* Without an end the newest events are held back. */
+    const json_t *log = scan->output->log;
+    const json_int_t from_ms = scan->output->from_ms;
+    /* Without an end time, the newest events are held back. */
+    const json_int_t until_ms = INT64_MAX;
     scope(text_free) char *token = NULL;
 
     do {
         json_t *page, *events;
-        int r = call(pass->logs->contact, "Logs_20140328.FilterLogEvents",
+        int r = call(scan->logs->contact, "Logs_20140328.FilterLogEvents",
                      json_pack("{ss s[s] sI sI ss*}", "logGroupName", text_of(log, "logGroupName"),
                                "logStreamNames", text_of(log, "logStreamName"), "startTime",
                                from_ms, "endTime", until_ms, "nextToken", token),
@@ -170,15 +172,15 @@ static int pass_over(struct pass *pass)
             return err_up(r);
         events = json_object_get(page, "events");
         for (size_t i = 0; i < json_array_size(events); i++)
-            take_event(pass, json_array_get(events, i));
+            handle_event(scan, json_array_get(events, i));
         free(token);
         token = mem_string(json_string_value(json_object_get(page, "nextToken")));
         json_decref(page);
-    } while (token && !(pass->lines && log_lines_failed(pass->lines)));
+    } while (token && !(scan->lines && log_lines_failed(scan->lines)));
     return 0;
 }
 
-/* Find the place before the last lines, without reading all of a long stream. */
+/* Find the position just before the last lines, without reading all of a long stream. */
 static int seek_tail(const struct stored_logs *logs, struct output *output)
 {
     const int64_t oldest_ms = number_of(output->log, "oldestMs");
@@ -186,15 +188,15 @@ static int seek_tail(const struct stored_logs *logs, struct output *output)
     const uint64_t tail = (uint64_t)output->tail;
 
     for (int64_t span_ms = TAIL_SPAN_MS;; span_ms *= 8) {
-        struct pass pass = {.logs = logs, .output = output};
+        struct event_scan scan = {.logs = logs, .output = output};
         int r;
 
         output->from_ms = newest_ms - span_ms > oldest_ms ? newest_ms - span_ms : 0;
-        r = pass_over(&pass);
+        r = scan_events(&scan);
         if (r < 0)
             return err_up(r);
-        if (pass.count >= tail || output->from_ms == 0) {
-            output->skipped = pass.count > tail ? pass.count - tail : 0;
+        if (scan.count >= tail || output->from_ms == 0) {
+            output->skipped = scan.count > tail ? scan.count - tail : 0;
             output->tail = -1;
             return 0;
         }
@@ -206,31 +208,31 @@ int stored_logs_print(struct stored_logs *logs, struct log_lines *lines)
     int r = 0;
 
     for (size_t i = 0; i < logs->count && r == 0; i++) {
-        struct pass pass = {.logs = logs, .output = &logs->outputs[i], .lines = lines};
+        struct event_scan scan = {.logs = logs, .output = &logs->outputs[i], .lines = lines};
 
-        if (pass.output->tail >= 0)
-            r = seek_tail(logs, pass.output);
+        if (scan.output->tail >= 0)
+            r = seek_tail(logs, scan.output);
         if (r == 0)
-            r = pass_over(&pass);
+            r = scan_events(&scan);
     }
     return err_up(r);
 }
 
-bool stored_logs_are_over(const struct stored_logs *logs)
+bool stored_logs_task_stopped(const struct stored_logs *logs)
 {
     const char *cluster = text_of(logs->found, "cluster");
-    json_t *answer, *task;
-    bool is_over;
+    json_t *response, *task;
+    bool has_stopped;
 
     if (!*cluster)
         return true;
     if (call(logs->contact, "AmazonEC2ContainerServiceV20141113.DescribeTasks",
              json_pack("{ss s[s]}", "cluster", cluster, "tasks",
                        text_of(logs->outputs[0].log, "task")),
-             &answer) < 0)
+             &response) < 0)
         return false;
-    task = json_array_get(json_object_get(answer, "tasks"), 0);
-    is_over = !task || strcmp(text_of(task, "lastStatus"), "STOPPED") == 0;
-    json_decref(answer);
-    return is_over;
+    task = json_array_get(json_object_get(response, "tasks"), 0);
+    has_stopped = !task || strcmp(text_of(task, "lastStatus"), "STOPPED") == 0;
+    json_decref(response);
+    return has_stopped;
 }

@@ -1,6 +1,6 @@
 /*
- * Reads what the managers keep of a task's containers with the log driver awslogs, for a task whose
- * worker does not answer for it. Blocks.
+ * Reads the logs that the managers store for containers that use the awslogs log driver, for a task
+ * whose worker cannot provide them. All calls block.
  */
 #pragma once
 
@@ -9,18 +9,20 @@
 
 struct stored_logs;
 
-/* task: its id or the beginning of it. container: "" is all. contact: borrowed until
- * freed. Gives; NULL: no manager has such logs, or none can be asked. */
+/* Find a task's stored logs. `task` is an ID or ID prefix, and `container` is "" for all
+ * containers. `contact` is borrowed until the result is freed. Return NULL if no manager has such
+ * logs or none is reachable. The caller frees the result. */
 struct stored_logs *stored_logs_find(struct contact *contact, const char *task,
-                                     const char *container, const Ask__Logs *asked);
-void stored_logs_free(struct stored_logs *logs); /* NULL is fine. */
+                                     const char *container, const Ask__Logs *requested);
+void stored_logs_free(struct stored_logs *logs); /* Accepts NULL. */
 
-/* The group of the first container. Borrowed. */
+/* Return the log group of the first container. The string is borrowed. */
 const char *stored_logs_group(const struct stored_logs *logs);
 
-/* Print what was not printed yet. Returns 0, or -errno with contact_problem(); it may be tried
- * again. */
+/* Print the lines not printed yet. Return 0, or -errno with a message in contact_problem(). The
+ * call can be retried. */
 int stored_logs_print(struct stored_logs *logs, struct log_lines *lines);
 
-/* Has the task stopped? False also if no manager can tell at the moment. */
-bool stored_logs_are_over(const struct stored_logs *logs);
+/* Return whether the task has stopped. Also return false if no manager can be reached at the
+ * moment. */
+bool stored_logs_task_stopped(const struct stored_logs *logs);

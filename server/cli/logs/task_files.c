@@ -28,9 +28,9 @@ void task_files_each(const char *worker_dir, void (*each)(void *context, const c
                      void *context)
 {
     scope(text_free) char *path = mem_format("%s/tasks", worker_dir);
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(directory_close) DIR *dir = opendir(path);
 
-    for (const char *entry; (entry = directory_read(folder));) {
+    for (const char *entry; (entry = directory_read(dir));) {
         scope(text_free) char *task = mem_format("%s/%s", path, entry);
 
         if (id_is_valid(entry))

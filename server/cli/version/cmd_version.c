@@ -1,6 +1,6 @@
 /*
- * `cais version`: the version of this program, and with --check those of the cluster's managers and
- * workers beside it.
+ * `cais version`: prints the version of this program, and with --check compares it with those of
+ * the cluster's managers and workers.
  */
 #include <stdio.h>
 
@@ -33,34 +33,34 @@ static void add_rows(struct table *table, const char *kind, const json_t *member
     }
 }
 
-static void print_survey(const json_t *survey)
+static void print_report(const json_t *report)
 {
     scope(table_free) struct table *table =
-        table_new("NAME", "ROLE", "VERSION", "COMPARED", "UP TO LEVEL", "ANSWERS", NULL);
+        table_new("NAME", "ROLE", "VERSION", "COMPARED", "MAX LEVEL", "RESPONDS", NULL);
 
     printf("cais %s, up to level %lld; the cluster is at level %lld\n\n",
-           reply_text(survey, "version"), reply_number(survey, "highestLevel"),
-           reply_number(survey, "level"));
-    add_rows(table, "manager", json_object_get(survey, "managers"));
-    add_rows(table, "worker", json_object_get(survey, "workers"));
+           reply_text(report, "version"), reply_number(report, "highestLevel"),
+           reply_number(report, "level"));
+    add_rows(table, "manager", json_object_get(report, "managers"));
+    add_rows(table, "worker", json_object_get(report, "workers"));
     table_print(table, stdout);
-    printf("\n%s\n", reply_text(json_object_get(survey, "next"), "advice"));
+    printf("\n%s\n", reply_text(json_object_get(report, "next"), "advice"));
 }
 
 static int check(const char *program, const struct contact_options *options, bool json)
 {
     scope(contact_free) struct contact *contact = contact_find(program, options);
-    json_t *managers = contact_ask(program, contact, "Cais.ListManagers", NULL, TIMEOUT_MS);
+    json_t *managers = contact_request(program, contact, "Cais.ListManagers", NULL, TIMEOUT_MS);
     json_t *workers =
-        managers ? contact_ask(program, contact, "Cais.ListWorkers", NULL, TIMEOUT_MS) : NULL;
-    json_t *survey = workers ? survey_make(&levels_known, managers, workers) : NULL;
+        managers ? contact_request(program, contact, "Cais.ListWorkers", NULL, TIMEOUT_MS) : NULL;
+    json_t *report = workers ? version_report_new(&levels_known, managers, workers) : NULL;
     int code = EXIT_FAILED;
 
-    if (survey) {
-        (json ? reply_print : print_survey)(survey);
-        code = json_is_true(json_object_get(survey, "upToDate")) ? EXIT_DONE : EXIT_DIFFERS;
+    if (report) {
+        (json ? reply_print : print_report)(report);
+        code = json_is_true(json_object_get(report, "upToDate")) ? EXIT_DONE : EXIT_DIFFERS;
     }
-    json_decref(survey);
+    json_decref(report);
     json_decref(workers);
     json_decref(managers);
     return code;
@@ -72,7 +72,8 @@ int version_main(int argc, char **argv)
     bool checks = false, json = false;
     const struct arguments_flag flags[] = {
         {.name = "check",
-         .help = "Compare it with the cluster's managers and workers, and say what to upgrade next",
+         .help =
+             "Compare it with the cluster's managers and workers, and show what to upgrade next",
          .set = &checks},
         reply_json_flag(&json),
         CONTACT_FLAGS(&contact),
@@ -80,14 +81,15 @@ int version_main(int argc, char **argv)
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .doc = "Print the version. With --check it exits with 0 if the whole cluster runs this "
-               "version at its highest level, with 3 if not, and with 1 if it cannot be asked."};
+        .doc =
+            "Print the version. With --check, exit with 0 if the whole cluster runs this version "
+            "at its highest level, 3 if it does not, and 1 if the cluster cannot be queried."};
 
     arguments_parse(argc, argv, &arguments);
     if (checks)
         return check(argv[0], &contact, json);
     if (json)
-        reply_give(survey_of_program(&levels_known));
+        reply_print_and_free(version_report_of_program(&levels_known));
     else
         printf("cais %s\n", levels_known.release);
     return EXIT_DONE;

@@ -10,13 +10,14 @@
 #include "server/cli/reply.h"
 
 enum {
-    SILENT_MS = 3000, /* A manager that the leader has not heard for so long is away. */
+    /* A manager that the leader has not heard from for this long counts as unreachable. */
+    SILENT_MS = 3000,
     NAMES_SHOWN = 5,
 };
 
 /* ---- versions */
 
-/* Where a character sorts; a digit ends the text before it. */
+/* Return a character's sort rank. A digit ends the text before it. */
 static int rank(char c)
 {
     if (c == '~')
@@ -26,7 +27,7 @@ static int rank(char c)
     return (unsigned char)c + (isalpha((unsigned char)c) ? 0 : UCHAR_MAX);
 }
 
-/* Both move on behind their digits. */
+/* Compare the leading numbers, and advance both pointers past their digits. */
 static int compare_numbers(const char **one, const char **other)
 {
     const char *a = *one + strspn(*one, "0"), *b = *other + strspn(*other, "0");
@@ -37,7 +38,7 @@ static int compare_numbers(const char **one, const char **other)
     return a_len == b_len ? strncmp(a, b, a_len) : a_len < b_len ? -1 : 1;
 }
 
-int survey_compare(const char *one, const char *other)
+int version_report_compare(const char *one, const char *other)
 {
     int order = 0;
 
@@ -57,20 +58,21 @@ static bool has(const json_t *object, const char *key)
     return json_is_true(json_object_get(object, key));
 }
 
-/* Gives. */
-static json_t *member_of(const struct levels *program, const json_t *listed, bool answers)
+/* The caller frees the result. */
+static json_t *member_of(const struct levels *program, const json_t *listed, bool responds)
 {
     const char *version = reply_text(listed, "release");
     bool is_known = version && *version;
-    int order = is_known ? survey_compare(version, program->release) : 0;
+    int order = is_known ? version_report_compare(version, program->release) : 0;
     const char *compared = order < 0 ? "older" : order > 0 ? "newer" : "same";
 
     return json_pack("{s:s?, s:s?, s:s, s:b}", "name", reply_text(listed, "name"), "version",
                      is_known ? version : NULL, "compared", is_known ? compared : "unknown",
-                     "answers", answers);
+                     "answers", responds);
 }
 
-/* In the order in which to upgrade them: stand-bys, voters, the leader. Gives. */
+/* List the managers in upgrade order: standbys, voters, then the leader. The caller frees the
+ * result. */
 static json_t *managers_of(const struct levels *program, const json_t *listed)
 {
     json_t *all = json_array();
@@ -93,7 +95,7 @@ static json_t *managers_of(const struct levels *program, const json_t *listed)
     return all;
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static json_t *workers_of(const struct levels *program, const json_t *listed)
 {
     json_t *all = json_array();
@@ -112,91 +114,92 @@ static json_t *workers_of(const struct levels *program, const json_t *listed)
 
 /* ---- the next step */
 
-typedef bool member_test(const json_t *member, const json_t *survey);
+typedef bool member_test(const json_t *member, const json_t *report);
 
 static bool is_compared(const json_t *member, const char *how)
 {
     return strcmp(reply_text(member, "compared"), how) == 0;
 }
 
-static bool is_newer(const json_t *member, const json_t *survey)
+static bool is_newer(const json_t *member, const json_t *report)
 {
-    (void)survey;
+    (void)report;
     return is_compared(member, "newer");
 }
 
-static bool is_older(const json_t *member, const json_t *survey)
+static bool is_older(const json_t *member, const json_t *report)
 {
-    (void)survey;
+    (void)report;
     return is_compared(member, "older");
 }
 
-static bool is_unknown(const json_t *member, const json_t *survey)
+static bool is_unknown(const json_t *member, const json_t *report)
 {
-    (void)survey;
+    (void)report;
     return is_compared(member, "unknown");
 }
 
-static bool is_away(const json_t *member, const json_t *survey)
+static bool is_unreachable(const json_t *member, const json_t *report)
 {
-    return !has(member, "answers") || is_unknown(member, survey);
+    return !has(member, "answers") || is_unknown(member, report);
 }
 
-static bool is_too_old(const json_t *member, const json_t *survey)
+static bool is_too_old(const json_t *member, const json_t *report)
 {
-    return is_older(member, survey) &&
-           reply_number(survey, "level") < reply_number(survey, "lowestLevel");
+    return is_older(member, report) &&
+           reply_number(report, "level") < reply_number(report, "lowestLevel");
 }
 
-static bool holds_level(const json_t *member, const json_t *survey)
+static bool holds_level(const json_t *member, const json_t *report)
 {
-    return reply_number(member, "highestLevel") < reply_number(survey, "highestLevel");
+    return reply_number(member, "highestLevel") < reply_number(report, "highestLevel");
 }
 
-static bool awaits_level(const json_t *member, const json_t *survey)
+static bool awaits_level(const json_t *member, const json_t *report)
 {
     return has(member, "leader") &&
-           reply_number(survey, "level") < reply_number(survey, "highestLevel");
+           reply_number(report, "level") < reply_number(report, "highestLevel");
 }
 
-/* The first that holds for some members is the next step. Their names end its advice. */
+/* The next step is the first row that applies to any member. Those members' names are appended to
+ * its advice. */
 static const struct step {
     const char *name, *members;
-    member_test *concerns;
+    member_test *applies_to;
     const char *advice;
 } steps[] = {
     {"upgrade-program", "managers", is_newer, "Upgrade this program first. It is older than"},
-    {"restore-managers", "managers", is_away,
-     "Upgrade nothing while a manager is away. Bring back, or remove,"},
+    {"restore-managers", "managers", is_unreachable,
+     "Do not upgrade while a manager is unreachable. Bring back or remove"},
     {"upgrade-by-steps", "managers", is_too_old,
-     "This version does not know the cluster's level. Put the version before it on"},
+     "This version does not support the cluster's level. First install the previous version on"},
     {"upgrade-managers", "managers", is_older,
      "Upgrade the managers one at a time, in this order:"},
     {"upgrade-workers", "workers", is_older, "Upgrade these workers, in any order:"},
     {"upgrade-program", "workers", is_newer,
      "Upgrade this program, and then the managers. They are older than"},
-    {"check-workers", "workers", is_unknown, "The version is not known of"},
+    {"check-workers", "workers", is_unknown, "The version is unknown for"},
     {"raise-level", "managers", holds_level,
-     "The level stays, and the way back is open. To let it rise, leave out --max-level on"},
-    {"wait", "managers", awaits_level, "The level is about to rise. That is up to"},
+     "The level is held, so a downgrade is still possible. To let it rise, remove --max-level on"},
+    {"wait", "managers", awaits_level, "The level is about to rise. Waiting for the leader,"},
 };
 
-/* Gives. */
-static json_t *names_for(const struct step *step, const json_t *survey)
+/* The caller frees the result. */
+static json_t *names_for(const struct step *step, const json_t *report)
 {
     json_t *names = json_array();
     const json_t *one;
     size_t i;
 
-    json_array_foreach(json_object_get(survey, step->members), i, one)
+    json_array_foreach(json_object_get(report, step->members), i, one)
     {
-        if (step->concerns(one, survey))
+        if (step->applies_to(one, report))
             json_array_append(names, json_object_get(one, "name"));
     }
     return names;
 }
 
-/* Takes names. Gives. */
+/* Takes ownership of `names`. The caller frees the result. */
 static json_t *next_of(const struct step *step, json_t *names)
 {
     scope(buffer_fini) struct buffer advice = {0};
@@ -215,11 +218,11 @@ static json_t *next_of(const struct step *step, json_t *names)
                      buffer_text(&advice));
 }
 
-/* Gives; NULL: there is nothing to do. */
-static json_t *find_next(const json_t *survey)
+/* Return NULL if there is nothing to do. The caller frees the result. */
+static json_t *find_next(const json_t *report)
 {
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
-        json_t *names = names_for(&steps[i], survey);
+        json_t *names = names_for(&steps[i], report);
 
         if (json_array_size(names) > 0)
             return next_of(&steps[i], names);
@@ -228,24 +231,25 @@ static json_t *find_next(const json_t *survey)
     return NULL;
 }
 
-json_t *survey_of_program(const struct levels *program)
+json_t *version_report_of_program(const struct levels *program)
 {
     return json_pack("{s:s, s:i, s:i}", "version", program->release, "lowestLevel",
                      (int)program->lowest, "highestLevel", (int)program->highest);
 }
 
-json_t *survey_make(const struct levels *program, const json_t *managers, const json_t *workers)
+json_t *version_report_new(const struct levels *program, const json_t *managers,
+                           const json_t *workers)
 {
     static const struct step none = {.name = "none", .advice = "There is nothing to upgrade"};
-    json_t *survey = survey_of_program(program), *next;
+    json_t *report = version_report_of_program(program), *next;
 
-    json_object_set_new(survey, "level", json_integer(reply_number(managers, "level")));
-    json_object_set_new(survey, "managers",
+    json_object_set_new(report, "level", json_integer(reply_number(managers, "level")));
+    json_object_set_new(report, "managers",
                         managers_of(program, json_object_get(managers, "managers")));
-    json_object_set_new(survey, "workers",
+    json_object_set_new(report, "workers",
                         workers_of(program, json_object_get(workers, "workers")));
-    next = find_next(survey);
-    json_object_set_new(survey, "upToDate", json_boolean(!next));
-    json_object_set_new(survey, "next", next ? next : next_of(&none, json_array()));
-    return survey;
+    next = find_next(report);
+    json_object_set_new(report, "upToDate", json_boolean(!next));
+    json_object_set_new(report, "next", next ? next : next_of(&none, json_array()));
+    return report;
 }

@@ -20,7 +20,7 @@ static bool covers(const json_t *rule, long port)
             port <= reply_number(rule, "ToPort"));
 }
 
-/* Whether the rule names a block or this group. */
+/* Return whether the rule names a CIDR block or this group. */
 static bool may_match(const json_t *rule, const char *group_id)
 {
     const json_t *one;
@@ -50,35 +50,35 @@ static bool may_admit(const json_t *groups, const char *group_id, long port)
     return false;
 }
 
-/* The id of a group of AWS stands for the default group. */
-static const char *meant_by(const json_t *id)
+/* A group ID copied from AWS stands for the default group. */
+static const char *resolve_group_id(const json_t *id)
 {
     const char *text = json_string_value(id);
 
-    return text && vpc_id_is_made(text) ? text : DEFAULT_GROUP_ID;
+    return text && vpc_id_is_user_created(text) ? text : DEFAULT_GROUP_ID;
 }
 
-char *admission_objection(const json_t *groups, const json_t *balancer, long port)
+char *admission_error(const json_t *groups, const json_t *balancer, long port)
 {
     const json_t *group = json_array_get(groups, 0), *one;
     const json_t *sources = json_object_get(balancer, "SecurityGroups");
-    const char *source = meant_by(json_array_get(sources, 0));
+    const char *source = resolve_group_id(json_array_get(sources, 0));
     const char *vpc_id = reply_text(group, "VpcId");
     size_t i;
 
     json_array_foreach(sources, i, one)
     {
-        if (may_admit(groups, meant_by(one), port))
+        if (may_admit(groups, resolve_group_id(one), port))
             return NULL;
     }
     if (may_admit(groups, source, port))
         return NULL;
-    if (strcmp(vpc_id, VPC_ID) != 0 && !vpc_id_is_made(source))
-        return mem_format("its security groups would not admit a load balancer of the default "
-                          "group at port %ld, and are of %s. Make a load balancer in that VPC, "
-                          "with a group that they admit",
-                          port, vpc_id);
-    return mem_format("its security groups do not admit the load balancer at port %ld. Add a "
+    if (strcmp(vpc_id, VPC_ID) != 0 && !vpc_id_is_user_created(source))
+        return mem_format(
+            "its security groups belong to another VPC and would not admit a load balancer in the "
+            "default group on port %ld. Create a load balancer in %s, with a group that they admit",
+            port, vpc_id);
+    return mem_format("its security groups do not admit the load balancer on port %ld. Add a "
                       "rule:\n  aws ec2 authorize-security-group-ingress --group-id %s --protocol "
                       "tcp --port %ld --source-group %s",
                       port, reply_text(group, "GroupId"), port, source);

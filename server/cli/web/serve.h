@@ -1,8 +1,8 @@
 /*
- * Runs a program or an image as a web service at one address: what `cais run` and `cais lab serve`
- * do. Task definition, target group, load balancer, listener and service all have its name, and are
- * made by the same calls as anybody's. Those that are there are used again, so the same command
- * rolls out a new version.
+ * Runs a program or an image as a web service behind one address, for `cais run` and `cais lab
+ * serve`. The task definition, target group, load balancer, listener and service all get the same
+ * name, and are created through the ordinary APIs. Existing ones are reused, so repeating the
+ * command rolls out a new version.
  */
 #pragma once
 
@@ -15,23 +15,24 @@ struct serve {
     const char *program; /* "cais run", for messages. */
     struct contact *contact;
     const char *name;           /* 1 to 32 letters, digits and hyphens. */
-    const char *image;          /* NULL: a program of the workers' machines, */
-    const char *cwd;            /* which begins in this directory. */
+    const char *image;          /* NULL to run a program installed on the workers' machines. */
+    const char *cwd;            /* Working directory of that program. */
     const char *const *command; /* May be empty for an image. */
     size_t command_count;
     const char *const *variables; /* "NAME=VALUE" */
     size_t variable_count;
-    long count;          /* Tasks; -1: as many as there are, or 3. */
-    long port;           /* At which the service is reached; 0: the one that it has, or else */
-    long usual_port;     /* this one, or the next that is free. */
-    long container_port; /* At which the image listens. Programs are told by PORT. */
-    const char *path;    /* That answers if a task is healthy. */
+    long count;          /* Number of tasks; -1 keeps the current count, or uses 3. */
+    long port;           /* The port to serve on; 0 keeps the current one, or uses default_port. */
+    long default_port;   /* The default port. If it is taken, the next free one is used. */
+    long container_port; /* The port the image listens on. Programs get theirs in PORT. */
+    const char *path;    /* Health check path. */
     bool no_wait;
     bool json;
 };
 
-/* Check, act, and wait until all tasks answer. Prints what happens. Returns an exit code. */
+/* Validate, create the resources, and wait until all tasks respond. Prints progress. Return an exit
+ * code. */
 int serve_run(const struct serve *serve);
 
-/* The same address for a service that is there already: its load balancer, and where it leads. */
+/* Give an existing service such an address, by creating its load balancer and target group. */
 int serve_open(const struct serve *serve);

@@ -21,23 +21,24 @@
 
 enum {
     STEP_MS = 5,
-    PATIENCE_MS = 15000, /* A process that survives SIGKILL for longer hangs in the kernel. */
+    KILL_TIMEOUT_MS =
+        15000, /* A process that survives SIGKILL for longer is stuck in the kernel. */
     NS_PER_MS = 1000000,
 };
 
 #define TASK_VARIABLE "CAIS_TASK_ID="
 
-/* What the lab's processes are known by. */
-struct signs {
+/* The markers by which the lab's processes are recognized. */
+struct markers {
     char *mark;
-    struct buffer tasks; /* Ids, each followed by a space. */
+    struct buffer tasks; /* Task IDs, each followed by a space. */
 };
 
-char *hunt_mark(const char *dir)
+char *force_kill_marker(const char *dir)
 {
     scope(text_free) char *resolved = realpath(dir, NULL);
 
-    return mem_format(HUNT_VARIABLE "=%s", resolved ? resolved : dir);
+    return mem_format(LAB_MARKER_VARIABLE "=%s", resolved ? resolved : dir);
 }
 
 /* ---- the lab's processes */
@@ -47,80 +48,80 @@ static void add_task(void *context, const char *path)
     buffer_append_format(context, "%s ", strrchr(path, '/') + 1);
 }
 
-static void signs_init(struct signs *signs, const char *dir)
+static void markers_init(struct markers *markers, const char *dir)
 {
-    *signs = (struct signs){.mark = hunt_mark(dir)};
-    workers_each_task(dir, add_task, &signs->tasks);
+    *markers = (struct markers){.mark = force_kill_marker(dir)};
+    workers_each_task(dir, add_task, &markers->tasks);
 }
 
-static void signs_fini(struct signs *signs)
+static void markers_fini(struct markers *markers)
 {
-    free(signs->mark);
-    buffer_fini(&signs->tasks);
+    free(markers->mark);
+    buffer_fini(&markers->tasks);
 }
 
-static bool is_sign(struct signs *signs, const char *variable)
+static bool is_marker(struct markers *markers, const char *variable)
 {
     const size_t name_len = strlen(TASK_VARIABLE);
 
     if (strncmp(variable, TASK_VARIABLE, name_len) != 0)
-        return strcmp(variable, signs->mark) == 0;
+        return strcmp(variable, markers->mark) == 0;
     return id_is_valid(variable + name_len) &&
-           strstr(buffer_text(&signs->tasks), variable + name_len);
+           strstr(buffer_text(&markers->tasks), variable + name_len);
 }
 
-static bool has_sign(struct signs *signs, pid_t pid)
+static bool has_marker(struct markers *markers, pid_t pid)
 {
     scope(buffer_fini) struct buffer environment = {0};
 
     procfs_read_environment(pid, &environment);
     for (const char *variable = NULL; (variable = procfs_next_variable(&environment, variable));)
-        if (is_sign(signs, variable))
+        if (is_marker(markers, variable))
             return true;
     return false;
 }
 
-/* Read the machine's processes, and mark the lab's. */
-static void find(struct signs *signs, struct proc_table *table)
+/* Read all processes, and mark the lab's. */
+static void find(struct markers *markers, struct proc_table *table)
 {
     proc_table_init(table);
     for (size_t i = 0; i < table->count; i++) {
         struct proc_row *row = &table->rows[i];
 
-        if (row->is_marked || !has_sign(signs, row->proc.pid))
+        if (row->is_marked || !has_marker(markers, row->proc.pid))
             continue;
         row->is_marked = true;
-        proc_table_mark_below(table, row->proc.pid);
+        proc_table_mark_descendants(table, row->proc.pid);
     }
     for (size_t i = 0; i < table->count; i++)
         table->rows[i].is_marked &= table->rows[i].proc.pid != getpid();
 }
 
-size_t hunt_count(const char *dir)
+size_t force_kill_count(const char *dir)
 {
     struct proc_table table;
-    struct signs signs;
+    struct markers markers;
     size_t count;
 
-    signs_init(&signs, dir);
-    find(&signs, &table);
+    markers_init(&markers, dir);
+    find(&markers, &table);
     count = proc_table_signal(&table, 0);
     proc_table_fini(&table);
-    signs_fini(&signs);
+    markers_fini(&markers);
     return count;
 }
 
-/* Kill the processes that are there now. Returns whether there were any.
+/* Kill the processes that exist now. Return whether there were any.
  *
- * They are stopped first, so that supervisors can be destroyed with all below them, even what has
- * no sign, while no agent starts others. A process that exits has lost its environment well before
- * it is gone, so it is this table that tells what to wait for. */
-static bool kill_all(struct signs *signs, const char *dir, uint64_t deadline_ns)
+ * They are stopped first, so that supervisors can be destroyed with all their descendants, even
+ * those without a marker, while no agent starts new ones. An exiting process loses its environment
+ * well before it is gone, so this table is what determines which processes to wait for. */
+static bool kill_all(struct markers *markers, const char *dir, uint64_t deadline_ns)
 {
     struct proc_table table;
     bool has_any;
 
-    find(signs, &table);
+    find(markers, &table);
     has_any = proc_table_signal(&table, 0) > 0;
     proc_table_signal(&table, SIGSTOP);
     machine_destroy_strays(dir);
@@ -130,23 +131,24 @@ static bool kill_all(struct signs *signs, const char *dir, uint64_t deadline_ns)
     return has_any;
 }
 
-void hunt_lab(const char *dir)
+void force_kill_lab(const char *dir)
 {
-    uint64_t deadline_ns = uv_hrtime() + (uint64_t)PATIENCE_MS * NS_PER_MS;
-    struct signs signs;
+    uint64_t deadline_ns = uv_hrtime() + (uint64_t)KILL_TIMEOUT_MS * NS_PER_MS;
+    struct markers markers;
 
-    signs_init(&signs, dir);
-    while (kill_all(&signs, dir, deadline_ns) && uv_hrtime() < deadline_ns)
+    markers_init(&markers, dir);
+    while (kill_all(&markers, dir, deadline_ns) && uv_hrtime() < deadline_ns)
         ;
-    signs_fini(&signs);
+    markers_fini(&markers);
 }
 
 /* ---- copies */
 
-/* The directory of the lab that a process belongs to. Gives; NULL: none, or it has ended. */
+/* Return the directory of the lab that a process belongs to, or NULL if it has none or has exited.
+ * The caller frees the result. */
 static char *lab_of(const struct proc *proc)
 {
-    static const char prefix[] = HUNT_VARIABLE "=";
+    static const char prefix[] = LAB_MARKER_VARIABLE "=";
     scope(buffer_fini) struct buffer environment = {0};
 
     procfs_read_environment(proc->pid, &environment);
@@ -158,7 +160,8 @@ static char *lab_of(const struct proc *proc)
     return NULL;
 }
 
-/* A lab that was moved has left no directory, and one may have several paths. */
+/* Compare inodes, because a moved lab leaves no directory behind and one directory may have several
+ * paths. */
 static bool is_another(const char *dir, const char *other)
 {
     struct stat ours, theirs;
@@ -167,7 +170,7 @@ static bool is_another(const char *dir, const char *other)
            (ours.st_dev != theirs.st_dev || ours.st_ino != theirs.st_ino);
 }
 
-char *hunt_original(const char *dir, const struct record *record)
+char *force_kill_find_original(const char *dir, const struct record *record)
 {
     for (size_t i = 0; i <= record->node_count; i++) {
         scope(text_free) char *lab =
@@ -181,9 +184,9 @@ char *hunt_original(const char *dir, const struct record *record)
 
 /* ---- holders of the lock */
 
-/* Whether the descriptor /proc/PID/fd/N is of this file, and has locked it. Others may have it open
- * just to read it. */
-static bool holds(const char *link, const struct stat *lock)
+/* Return whether the descriptor /proc/PID/fd/N refers to this file and holds a lock on it. Other
+ * processes may have it open just to read it. */
+static bool holds_lock(const char *link, const struct stat *lock)
 {
     scope(buffer_fini) struct buffer info = {0};
     scope(text_free) char *path = NULL;
@@ -210,12 +213,12 @@ static void kill_holder(void *context, pid_t pid)
         glob(pattern, GLOB_NOSORT, NULL, &links) != 0)
         return;
     for (size_t i = 0; i < links.gl_pathc; i++)
-        if (holds(links.gl_pathv[i], context))
+        if (holds_lock(links.gl_pathv[i], context))
             proc_signal(&proc, SIGKILL);
     globfree(&links);
 }
 
-void hunt_holders(const char *dir)
+void force_kill_lock_holders(const char *dir)
 {
     scope(text_free) char *path = mem_format("%s/lab.lock", dir);
     struct stat lock;

@@ -1,9 +1,9 @@
 /*
- * Finds and kills the processes of a lab without its daemon's help.
+ * Finds and kills a lab's processes without its daemon's help.
  *
- * The daemon has a variable in its environment that names the lab's directory, and all that it
- * starts inherits it. Tasks and HAProxy get environments of their own: tasks are known by their
- * ids, HAProxy by its command line. Whatever descends from one of these is the lab's, too.
+ * The daemon has an environment variable that names the lab's directory, and everything it starts
+ * inherits it. Tasks and HAProxy get their own environments, so tasks are recognized by their IDs
+ * and HAProxy by its command line. Every descendant of these processes belongs to the lab too.
  */
 #pragma once
 
@@ -11,20 +11,20 @@
 
 #include "server/lab/rehearsal/record.h"
 
-#define HUNT_VARIABLE "CAIS_LAB_MEMBER"
+#define LAB_MARKER_VARIABLE "CAIS_LAB_MEMBER"
 
-/* The variable for the daemon, as NAME=VALUE. Gives. */
-char *hunt_mark(const char *dir);
+/* Return the daemon's variable as NAME=VALUE. The caller frees the result. */
+char *force_kill_marker(const char *dir);
 
-/* Count the lab's processes, but not the caller. The directory may be gone. */
-size_t hunt_count(const char *dir);
+/* Count the lab's processes, excluding the caller. The directory may no longer exist. */
+size_t force_kill_count(const char *dir);
 
-/* Kill them, and wait until they have ended, 15 seconds at most. */
-void hunt_lab(const char *dir);
+/* Kill the lab's processes, and wait up to 15 seconds for them to exit. */
+void force_kill_lab(const char *dir);
 
-/* If the directory is a copy of a lab that runs, the processes and tasks that it names are that
- * lab's. Gives that lab's directory; NULL: it is no such copy. */
-char *hunt_original(const char *dir, const struct record *record);
+/* If the directory is a copy of a running lab, the processes and tasks that it names belong to that
+ * lab. Return that lab's directory, which the caller frees, or NULL if `dir` is not such a copy. */
+char *force_kill_find_original(const char *dir, const struct record *record);
 
-/* Kill whoever holds the lab's lock (home.h): its daemon, or an `up` or `down` that hangs. */
-void hunt_holders(const char *dir);
+/* Kill the holder of the lab's lock (lab_dir.h): its daemon, or a hung `up` or `down`. */
+void force_kill_lock_holders(const char *dir);

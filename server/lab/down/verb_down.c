@@ -1,5 +1,5 @@
 /*
- * `cais lab down`: asks the daemon to end the lab, or does that itself if there is none.
+ * `cais lab down`: asks the daemon to stop the lab, or stops it directly if there is no daemon.
  */
 #include <argp.h>
 #include <signal.h>
@@ -18,16 +18,21 @@
 #include "server/lab/verbs.h"
 #include "storage/files/file.h"
 
-enum { ANSWER_MS = 30 * 1000, ENDED_MS = 5 * 1000, HOLDERS_MS = 200, HOLDERS_ROUNDS = 50 };
+enum {
+    RESPONSE_TIMEOUT_MS = 30 * 1000,
+    ENDED_MS = 5 * 1000,
+    HOLDERS_MS = 200,
+    HOLDERS_ROUNDS = 50
+};
 
 #define USE_FORCE "`cais lab down --force` kills it"
 
-struct going {
+struct teardown {
     const char *program;
-    const char *asked_dir;
+    const char *requested_dir;
     char *dir;
     bool json, forces, purges;
-    json_t *said;
+    json_t *output;
 };
 
 static const struct argp_option flags[] = {
@@ -36,7 +41,9 @@ static const struct argp_option flags[] = {
      "~/.local/state/cais/lab)",
      0},
     {"force", 'f', NULL, 0,
-     "Kill all of the lab at once, as a power cut does, whatever hangs or was killed before", 0},
+     "Kill the whole lab immediately, like a power cut, even if parts of it hang or were killed "
+     "earlier",
+     0},
     {"purge", 'p', NULL, 0, "Remove the lab's directory too", 0},
     {"json", 'j', NULL, 0, "Print JSON", 0},
     {0},
@@ -44,20 +51,20 @@ static const struct argp_option flags[] = {
 
 static error_t parse(int key, char *text, struct argp_state *state)
 {
-    struct going *going = state->input;
+    struct teardown *teardown = state->input;
 
     switch (key) {
     case 'd':
-        going->asked_dir = text;
+        teardown->requested_dir = text;
         return 0;
     case 'f':
-        going->forces = true;
+        teardown->forces = true;
         return 0;
     case 'p':
-        going->purges = true;
+        teardown->purges = true;
         return 0;
     case 'j':
-        going->json = true;
+        teardown->json = true;
         return 0;
     case ARGP_KEY_ARG:
         argp_error(state, "unexpected argument: %s", text);
@@ -67,74 +74,75 @@ static error_t parse(int key, char *text, struct argp_state *state)
     }
 }
 
-static int say(struct going *going, const char *line)
+static int add_output(struct teardown *teardown, const char *line)
 {
-    json_array_append_new(going->said, reply_string(line));
+    json_array_append_new(teardown->output, reply_string(line));
     return EXIT_DONE;
 }
 
-static int fail(const struct going *going, int r)
+static int fail(const struct teardown *teardown, int r)
 {
-    return verb_failed(going->program, "%s: %s", going->dir, strerror(-r));
+    return cli_failed(teardown->program, "%s: %s", teardown->dir, strerror(-r));
 }
 
 /* ---- without the daemon */
 
-/* End all that is left of the lab, whose lock we hold. The record may be NULL. It also knows the
- * processes of a lab that an earlier version has started, which bear no mark. */
-static int clear(struct going *going, struct record *record)
+/* Stop everything that is left of the lab, whose lock the caller holds. `record` may be NULL. It
+ * also lists the processes of a lab started by an earlier version, which have no marker. */
+static int clear(struct teardown *teardown, struct record *record)
 {
     size_t left;
     int r;
 
     for (size_t i = 0; record && i < record->node_count; i++)
         proc_signal(&record->nodes[i], SIGKILL);
-    remains_clear(going->dir);
-    left = hunt_count(going->dir);
+    leftovers_clear(teardown->dir);
+    left = force_kill_count(teardown->dir);
     if (left > 0)
-        return verb_failed(going->program,
-                           "%zu processes of the lab hang in the kernel, and do not end; try again",
-                           left);
+        return cli_failed(
+            teardown->program,
+            "%zu processes of the lab are stuck in the kernel and do not exit; try again", left);
     if (!record)
         return EXIT_DONE;
     memset(record->nodes, 0, record->node_count * sizeof *record->nodes);
     record->daemon = (struct proc){0};
-    r = record_save(going->dir, record);
-    return r < 0 ? fail(going, r) : EXIT_DONE;
+    r = record_save(teardown->dir, record);
+    return r < 0 ? fail(teardown, r) : EXIT_DONE;
 }
 
-static int end_remains(struct going *going)
+static int stop_leftovers(struct teardown *teardown)
 {
     scope(record_free) struct record *record = NULL;
     scope(file_close) int lock = -1;
     bool has_any;
     int r;
 
-    if (record_load(going->dir, &record) != 0)
-        return verb_failed(going->program, "there is no lab in %s", going->dir);
-    r = home_lock(going->dir, &lock);
-    if (r == HOME_HELD)
-        return verb_failed(going->program,
-                           "the lab in %s is starting or ending: try again; " USE_FORCE,
-                           going->dir);
+    if (record_load(teardown->dir, &record) != 0)
+        return cli_failed(teardown->program, "there is no lab in %s", teardown->dir);
+    r = lab_dir_lock(teardown->dir, &lock);
+    if (r == LAB_DIR_HELD)
+        return cli_failed(teardown->program,
+                          "the lab in %s is starting or stopping: try again; " USE_FORCE,
+                          teardown->dir);
     if (r < 0)
-        return fail(going, r);
-    has_any = home_has_remains(going->dir, record);
-    if (clear(going, record) != EXIT_DONE)
+        return fail(teardown, r);
+    has_any = lab_dir_has_leftovers(teardown->dir, record);
+    if (clear(teardown, record) != EXIT_DONE)
         return EXIT_FAILED;
-    return say(going, has_any ? "the lab's daemon had been killed; what it left is ended"
-                              : "the lab was down already");
+    return add_output(teardown,
+                      has_any ? "the lab's daemon had been killed; its leftovers are now stopped"
+                              : "the lab was already down");
 }
 
-/* An `up` that is killed may just have started a daemon, which then holds the lock. */
-static int seize(const char *dir, int *out_lock)
+/* A killed `up` may have just started a daemon, which then holds the lock. */
+static int force_lock(const char *dir, int *out_lock)
 {
-    int r = home_lock(dir, out_lock);
+    int r = lab_dir_lock(dir, out_lock);
 
-    for (int round = 0; r == HOME_HELD && round < HOLDERS_ROUNDS; round++) {
-        hunt_holders(dir);
-        if (home_wait_free(dir, HOLDERS_MS) == 0)
-            r = home_lock(dir, out_lock);
+    for (int round = 0; r == LAB_DIR_HELD && round < HOLDERS_ROUNDS; round++) {
+        force_kill_lock_holders(dir);
+        if (lab_dir_wait_unlocked(dir, HOLDERS_MS) == 0)
+            r = lab_dir_lock(dir, out_lock);
     }
     return r;
 }
@@ -146,92 +154,95 @@ static bool has_file(const char *dir, const char *name)
     return access(path, F_OK) == 0;
 }
 
-/* Whether it is a lab, even one whose record is damaged or gone. A lock alone may be anybody's. */
+/* Return whether the directory is a lab, even one whose record is damaged or missing. A lock file
+ * alone could belong to anything. */
 static bool is_lab(const char *dir)
 {
-    return home_look(dir) == 0 ||
+    return lab_dir_check(dir) == 0 ||
            (has_file(dir, "lab.lock") && has_file(dir, "lab.log") && has_file(dir, "m1"));
 }
 
-static int force(struct going *going)
+static int force(struct teardown *teardown)
 {
     scope(record_free) struct record *record = NULL;
     scope(file_close) int lock = -1;
     int r;
 
-    if (!is_lab(going->dir))
-        return verb_failed(going->program, "there is no lab in %s", going->dir);
-    r = has_file(going->dir, "lab.lock") ? seize(going->dir, &lock) : 0;
-    if (r == HOME_HELD)
-        return verb_failed(going->program,
-                           "the lab in %s is locked by a process that cannot be killed; is it "
-                           "another user's?",
-                           going->dir);
+    if (!is_lab(teardown->dir))
+        return cli_failed(teardown->program, "there is no lab in %s", teardown->dir);
+    r = has_file(teardown->dir, "lab.lock") ? force_lock(teardown->dir, &lock) : 0;
+    if (r == LAB_DIR_HELD)
+        return cli_failed(teardown->program,
+                          "the lab in %s is locked by a process that cannot be killed; is it "
+                          "another user's?",
+                          teardown->dir);
     if (r < 0)
-        return fail(going, r);
-    if (record_load(going->dir, &record) != 0)
+        return fail(teardown, r);
+    if (record_load(teardown->dir, &record) != 0)
         record = NULL;
-    if (clear(going, record) != EXIT_DONE)
+    if (clear(teardown, record) != EXIT_DONE)
         return EXIT_FAILED;
-    return say(going, "the lab is down, and nothing of it is left running");
+    return add_output(teardown, "the lab is down, and nothing of it is left running");
 }
 
-/* ---- by the daemon */
+/* ---- through the daemon */
 
-static int take_down(struct going *going)
+static int take_down(struct teardown *teardown)
 {
-    json_t *question = json_pack("{s:s}", "verb", "down"), *answer = NULL;
-    int r = control_ask(going->dir, question, ANSWER_MS, &answer), code = EXIT_DONE;
+    json_t *request = json_pack("{s:s}", "verb", "down"), *response = NULL;
+    int r = control_request(teardown->dir, request, RESPONSE_TIMEOUT_MS, &response),
+        code = EXIT_DONE;
 
-    json_decref(question);
+    json_decref(request);
     if (r == CONTROL_ABSENT)
-        return end_remains(going);
+        return stop_leftovers(teardown);
     if (r < 0)
-        return verb_failed(going->program, "the lab in %s does not answer: %s; " USE_FORCE,
-                           going->dir, strerror(-r));
-    json_array_extend(going->said, json_object_get(answer, "said"));
-    if (!json_is_true(json_object_get(answer, "ok")))
-        code = verb_failed(going->program, "%s", reply_text(answer, "error"));
-    else if (home_wait_free(going->dir, ENDED_MS) < 0)
-        code = verb_failed(going->program, "its daemon does not end; " USE_FORCE);
-    json_decref(answer);
+        return cli_failed(teardown->program, "the lab in %s does not respond: %s; " USE_FORCE,
+                          teardown->dir, strerror(-r));
+    json_array_extend(teardown->output, json_object_get(response, "said"));
+    if (!json_is_true(json_object_get(response, "ok")))
+        code = cli_failed(teardown->program, "%s", reply_text(response, "error"));
+    else if (lab_dir_wait_unlocked(teardown->dir, ENDED_MS) < 0)
+        code = cli_failed(teardown->program, "its daemon does not exit; " USE_FORCE);
+    json_decref(response);
     return code;
 }
 
-/* ---- the verb */
+/* ---- the command */
 
-static int check_own(const struct going *going)
+static int check_not_a_copy(const struct teardown *teardown)
 {
     scope(record_free) struct record *record = NULL;
-    scope(text_free) char *original =
-        record_load(going->dir, &record) == 0 ? hunt_original(going->dir, record) : NULL;
+    scope(text_free) char *original = record_load(teardown->dir, &record) == 0
+                                          ? force_kill_find_original(teardown->dir, record)
+                                          : NULL;
 
     if (!original)
         return EXIT_DONE;
-    return verb_failed(going->program,
-                       "%s is a copy of the lab that runs in %s, and has no processes of its own; "
-                       "remove it with rm, or take that lab down first",
-                       going->dir, original);
+    return cli_failed(teardown->program,
+                      "%s is a copy of the lab running in %s, and has no processes of its own; "
+                      "remove it with rm, or take that lab down first",
+                      teardown->dir, original);
 }
 
-static int purge(struct going *going)
+static int purge(struct teardown *teardown)
 {
-    scope(text_free) char *line = mem_format("%s is removed", going->dir);
-    int r = home_purge(going->dir);
+    scope(text_free) char *line = mem_format("%s is removed", teardown->dir);
+    int r = lab_dir_purge(teardown->dir);
 
-    return r < 0 ? fail(going, r) : say(going, line);
+    return r < 0 ? fail(teardown, r) : add_output(teardown, line);
 }
 
-static void print_said(const struct going *going)
+static void print_output(const struct teardown *teardown)
 {
     const json_t *line;
     size_t i;
 
-    if (going->json) {
-        reply_give(json_pack("{s:s, s:O}", "verb", "down", "said", going->said));
+    if (teardown->json) {
+        reply_print_and_free(json_pack("{s:s, s:O}", "verb", "down", "said", teardown->output));
         return;
     }
-    json_array_foreach(going->said, i, line) printf("%s\n", json_string_value(line));
+    json_array_foreach(teardown->output, i, line) printf("%s\n", json_string_value(line));
 }
 
 int down_main(int argc, char **argv)
@@ -239,25 +250,25 @@ int down_main(int argc, char **argv)
     static const struct argp argp = {
         .options = flags,
         .parser = parse,
-        .doc = "Take the lab down: tasks, workers, managers. It can come up again as it was, "
-               "unless its files are purged.",
+        .doc = "Take the lab down: tasks, workers and managers. It can be restarted with its "
+               "state, unless its files are purged.",
     };
-    struct going going = {.program = argv[0]};
+    struct teardown teardown = {.program = argv[0]};
     int code;
 
-    argp_parse(&argp, argc, argv, 0, NULL, &going);
-    going.dir = home_dir(argv[0], going.asked_dir);
-    if (!going.dir)
+    argp_parse(&argp, argc, argv, 0, NULL, &teardown);
+    teardown.dir = lab_dir_path(argv[0], teardown.requested_dir);
+    if (!teardown.dir)
         return EXIT_FAILED;
-    going.said = json_array();
-    code = check_own(&going);
+    teardown.output = json_array();
+    code = check_not_a_copy(&teardown);
     if (code == EXIT_DONE)
-        code = going.forces ? force(&going) : take_down(&going);
-    if (code == EXIT_DONE && going.purges)
-        code = purge(&going);
-    if (code == EXIT_DONE || json_array_size(going.said) > 0)
-        print_said(&going);
-    json_decref(going.said);
-    free(going.dir);
+        code = teardown.forces ? force(&teardown) : take_down(&teardown);
+    if (code == EXIT_DONE && teardown.purges)
+        code = purge(&teardown);
+    if (code == EXIT_DONE || json_array_size(teardown.output) > 0)
+        print_output(&teardown);
+    json_decref(teardown.output);
+    free(teardown.dir);
     return code;
 }

@@ -24,20 +24,20 @@
 
 enum { STEP_MS = 5, STEPS_MAX = 400, CGROUP_DEPTH_MAX = 8 };
 
-static void note(const char *dir, int r)
+static void log_failure(const char *dir, int r)
 {
     if (r < 0)
         log_error("lab.unclear dir=\"%s\" error=\"%s\" trace=\"%s\"", dir, strerror(-r),
                   err_trace());
 }
 
-/* Workers are w1, w2 and so on, and spare ones s1, s2. */
+/* Workers are named w1, w2 and so on, and spare workers s1, s2. */
 static void each_worker(const char *dir, void (*each)(void *context, const char *worker_dir),
                         void *context)
 {
-    scope(directory_close) DIR *folder = opendir(dir);
+    scope(directory_close) DIR *listing = opendir(dir);
 
-    for (const char *name; (name = directory_read(folder));) {
+    for (const char *name; (name = directory_read(listing));) {
         scope(text_free) char *path = mem_format("%s/%s", dir, name);
 
         if (strchr("ws", *name) && name[1] && !name[1 + strspn(name + 1, "0123456789")])
@@ -63,9 +63,9 @@ void workers_each_task(const char *dir, void (*each)(void *context, const char *
     each_worker(dir, visit_worker, &(struct visit){each, context});
 }
 
-/* ---- control groups */
+/* ---- cgroups */
 
-/* A group is busy for a moment after its last process was killed. */
+/* A cgroup stays busy for a moment after its last process was killed. */
 static void remove_group(const char *group)
 {
     int r = cgroup_remove(group);
@@ -75,21 +75,21 @@ static void remove_group(const char *group)
         uv_sleep(STEP_MS);
         r = cgroup_remove(group);
     }
-    note(group, r);
+    log_failure(group, r);
 }
 
-/* An agent makes a task's groups before it writes the spec that names them. They are below a group
- * `cais`, whose place depends on how the agent was started. */
+/* An agent creates a task's cgroups before it writes the spec that names them. They are under a
+ * cgroup `cais`, whose location depends on how the agent was started. */
 static void remove_unnamed_groups(const char *task_id)
 {
-    scope(buffer_fini) struct buffer above = {0};
+    scope(buffer_fini) struct buffer parent = {0};
 
-    buffer_append_text(&above, "/sys/fs/cgroup");
+    buffer_append_text(&parent, "/sys/fs/cgroup");
     for (int depth = 0; depth < CGROUP_DEPTH_MAX; depth++) {
-        scope(text_free) char *pattern = mem_format("%s/cais-%s", buffer_text(&above), task_id);
+        scope(text_free) char *pattern = mem_format("%s/cais-%s", buffer_text(&parent), task_id);
         glob_t groups;
 
-        buffer_append_text(&above, "/*");
+        buffer_append_text(&parent, "/*");
         if (glob(pattern, GLOB_NOSORT | GLOB_ONLYDIR, NULL, &groups) != 0)
             continue;
         for (size_t i = 0; i < groups.gl_pathc; i++)
@@ -114,7 +114,8 @@ static void clear_task(void *context, const char *path)
     supervise__spec__free_unpacked(spec, NULL);
 }
 
-/* An empty record says that nobody knows what the kernel has; none, that it has nothing. */
+/* An empty `applied` file means that the kernel's rules are unknown. No file means that there are
+ * no rules. */
 static void clear_filter(const char *worker_dir)
 {
     scope(text_free) char *applied = filter_path(worker_dir, "applied");
@@ -130,11 +131,11 @@ static void clear_worker(void *context, const char *worker_dir)
     (void)context;
     machine_clear_tasks(worker_dir);
     task_files_each(worker_dir, clear_task, NULL);
-    note(worker_dir, network_leave(worker_dir));
+    log_failure(worker_dir, network_leave(worker_dir));
     clear_filter(worker_dir);
 }
 
-/* context: the lab's directory. */
+/* `context` is the lab's directory. */
 static void clear_orphan(void *context, const char *worker_dir)
 {
     const char *name = strrchr(worker_dir, '/');
@@ -142,13 +143,13 @@ static void clear_orphan(void *context, const char *worker_dir)
 
     if (name != worker_dir + len || strncmp(worker_dir, context, len) != 0)
         return;
-    note(worker_dir, network_leave(worker_dir));
+    log_failure(worker_dir, network_leave(worker_dir));
     filter_remove(worker_dir);
-    note(worker_dir, id_range_sweep());
+    log_failure(worker_dir, id_range_sweep());
 }
 
 void workers_clear(const char *dir)
 {
     each_worker(dir, clear_worker, NULL);
-    place_each_orphan(clear_orphan, (char *)dir);
+    worker_net_each_orphan(clear_orphan, (char *)dir);
 }

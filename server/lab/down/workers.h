@@ -1,8 +1,9 @@
 /*
- * What a lab's workers and their tasks have made on this machine, outside of the lab's directory:
- * control groups, network namespaces, bridges, routes, rules, and ranges of user ids.
+ * Removes what a lab's workers and tasks have created on this machine outside the lab's directory:
+ * cgroups, network namespaces, bridges, routes, rules and user ID ranges.
  *
- * Agents and supervisors remove all that when they end in order. This is for those that did not.
+ * Agents and supervisors remove all of this when they exit cleanly. This module cleans up after
+ * those that did not.
  */
 #pragma once
 
@@ -10,5 +11,6 @@
 void workers_each_task(const char *dir, void (*each)(void *context, const char *path),
                        void *context);
 
-/* Remove it. No process of the lab runs. Failures are logged. The directory may be gone. */
+/* Remove all of it. No process of the lab may be running. Failures are logged. The directory may no
+ * longer exist. */
 void workers_clear(const char *dir);

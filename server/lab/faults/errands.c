@@ -13,119 +13,121 @@
 #include "server/lab/daemon.h"
 
 enum {
-    PATIENCE_MS = 8000, /* From when an errand is added; whoever waits for it has more. */
+    /* Retry time, counted from when a job is added. Anything that waits for the job has a longer
+     * timeout. */
+    RETRY_TIMEOUT_MS = 8000,
     CALL_MS = 4000,
-    AGAIN_MS = 100,
+    RETRY_MS = 100,
     NS_PER_MS = 1000000,
 };
 
-struct errand {
+struct fault_job {
     struct list link;
-    struct errands *errands;
-    struct errand_plan plan;
+    struct fault_jobs *jobs;
+    struct fault_job_plan plan;
     uv_work_t work;
     unsigned fault;
     uint64_t deadline_ns;
-    json_t *said;  /* Of the order; NULL: nobody waits. For the loop alone. */
-    json_t *lines; /* Added to it at the end. */
+    json_t *output; /* The order's output; NULL if nobody is waiting. Accessed only on the loop. */
+    json_t *lines;  /* Lines that are appended to `output` when the job finishes. */
     char *problem;
 };
 
-/* An order that waits. */
+/* An order that is waiting for its jobs. */
 struct waiter {
     struct list link;
-    const json_t *said;
-    char *problem; /* The first. */
-    void (*over)(void *context, const char *problem);
+    const json_t *output;
+    char *problem; /* The first error. */
+    void (*on_done)(void *context, const char *problem);
     void *context;
 };
 
-struct errands {
+struct fault_jobs {
     struct daemon *daemon;
-    struct list lanes[ERRAND_LANES]; /* The first of each runs. */
+    struct list lanes[FAULT_JOB_LANES]; /* The first job of each lane is running. */
     struct list waiters;
-    atomic_bool hurries;
+    atomic_bool stops_retrying;
 };
 
-struct errands *errands_new(struct daemon *daemon)
+struct fault_jobs *fault_jobs_new(struct daemon *daemon)
 {
-    struct errands *errands = mem_new(struct errands);
+    struct fault_jobs *jobs = mem_new(struct fault_jobs);
 
-    errands->daemon = daemon;
-    for (size_t i = 0; i < ERRAND_LANES; i++)
-        list_init(&errands->lanes[i]);
-    list_init(&errands->waiters);
-    return errands;
+    jobs->daemon = daemon;
+    for (size_t i = 0; i < FAULT_JOB_LANES; i++)
+        list_init(&jobs->lanes[i]);
+    list_init(&jobs->waiters);
+    return jobs;
 }
 
-void errands_free(struct errands *errands)
+void fault_jobs_free(struct fault_jobs *jobs)
 {
-    must(!errands || errands_are_over(errands));
-    free(errands);
+    must(!jobs || fault_jobs_are_done(jobs));
+    free(jobs);
 }
 
-bool errands_are_over(const struct errands *errands)
+bool fault_jobs_are_done(const struct fault_jobs *jobs)
 {
-    for (size_t i = 0; i < ERRAND_LANES; i++)
-        if (!list_is_empty(&errands->lanes[i]))
+    for (size_t i = 0; i < FAULT_JOB_LANES; i++)
+        if (!list_is_empty(&jobs->lanes[i]))
             return false;
     return true;
 }
 
-bool errands_has(const struct errands *errands, const struct fault *fault)
+bool fault_jobs_has(const struct fault_jobs *jobs, const struct fault *fault)
 {
-    for (size_t i = 0; i < ERRAND_LANES; i++) {
-        list_each (link, &errands->lanes[i])
-            if (list_entry(link, struct errand, link)->fault == fault->number)
+    for (size_t i = 0; i < FAULT_JOB_LANES; i++) {
+        list_each (link, &jobs->lanes[i])
+            if (list_entry(link, struct fault_job, link)->fault == fault->number)
                 return true;
     }
     return false;
 }
 
-void errands_hurry(struct errands *errands)
+void fault_jobs_stop_retrying(struct fault_jobs *jobs)
 {
-    errands->hurries = true;
+    jobs->stops_retrying = true;
 }
 
-/* ---- orders that wait */
+/* ---- waiting orders */
 
-static bool is_awaited(const struct errands *errands, const json_t *said)
+static bool is_awaited(const struct fault_jobs *jobs, const json_t *output)
 {
-    for (size_t i = 0; i < ERRAND_LANES; i++) {
-        list_each (link, &errands->lanes[i])
-            if (list_entry(link, struct errand, link)->said == said)
+    for (size_t i = 0; i < FAULT_JOB_LANES; i++) {
+        list_each (link, &jobs->lanes[i])
+            if (list_entry(link, struct fault_job, link)->output == output)
                 return true;
     }
     return false;
 }
 
-void errands_await(struct errands *errands, const json_t *said,
-                   void (*over)(void *context, const char *problem), void *context)
+void fault_jobs_await(struct fault_jobs *jobs, const json_t *output,
+                      void (*on_done)(void *context, const char *problem), void *context)
 {
     struct waiter *waiter;
 
-    if (!is_awaited(errands, said)) {
-        over(context, NULL);
+    if (!is_awaited(jobs, output)) {
+        on_done(context, NULL);
         return;
     }
     waiter = mem_new(struct waiter);
-    *waiter = (struct waiter){.said = said, .over = over, .context = context};
-    list_append(&errands->waiters, &waiter->link);
+    *waiter = (struct waiter){.output = output, .on_done = on_done, .context = context};
+    list_append(&jobs->waiters, &waiter->link);
 }
 
-static void tell_waiter(struct errands *errands, struct errand *errand)
+static void notify_waiter(struct fault_jobs *jobs, struct fault_job *job)
 {
-    list_each (link, &errands->waiters) {
+    list_each (link, &jobs->waiters) {
         struct waiter *waiter = list_entry(link, struct waiter, link);
 
-        if (waiter->said != errand->said)
+        if (waiter->output != job->output)
             continue;
         if (!waiter->problem)
-            waiter->problem = steal(errand->problem);
-        if (is_awaited(errands, waiter->said))
+            waiter->problem = steal(job->problem);
+        if (is_awaited(jobs, waiter->output))
             return;
         list_remove(&waiter->link);
-        waiter->over(waiter->context, waiter->problem);
+        waiter->on_done(waiter->context, waiter->problem);
         free(waiter->problem);
         free(waiter);
         return;
@@ -134,84 +136,84 @@ static void tell_waiter(struct errands *errands, struct errand *errand)
 
 /* ---- running */
 
-static void start_first(struct errands *errands, enum errand_lane lane);
+static void start_first(struct fault_jobs *jobs, enum fault_job_lane lane);
 
 static void run(uv_work_t *work)
 {
-    struct errand *errand = work->data;
+    struct fault_job *job = work->data;
 
-    if (errand->plan.run)
-        errand->problem = errand->plan.run(errand, errand->plan.own);
+    if (job->plan.run)
+        job->problem = job->plan.run(job, job->plan.own);
 }
 
-static void ran(uv_work_t *work, int status)
+static void on_job_done(uv_work_t *work, int status)
 {
-    struct errand *errand = work->data;
-    struct errands *errands = errand->errands;
+    struct fault_job *job = work->data;
+    struct fault_jobs *jobs = job->jobs;
 
-    (void)status; /* It is never cancelled. */
-    if (errand->plan.done)
-        errand->plan.done(errand, errands->daemon, errand->plan.own);
-    if (errand->said)
-        json_array_extend(errand->said, errand->lines);
-    if (errand->problem) {
-        log_warning("lab.fault_failed number=%u error=\"%s\"", errand->fault, errand->problem);
-        ledger_end(errands->daemon->ledger, errand->fault, errand->said);
+    (void)status; /* The work is never cancelled. */
+    if (job->plan.done)
+        job->plan.done(job, jobs->daemon, job->plan.own);
+    if (job->output)
+        json_array_extend(job->output, job->lines);
+    if (job->problem) {
+        log_warning("lab.fault_failed number=%u error=\"%s\"", job->fault, job->problem);
+        active_faults_end(jobs->daemon->active_faults, job->fault, job->output);
     }
-    list_remove(&errand->link);
-    start_first(errands, errand->plan.lane);
-    tell_waiter(errands, errand);
-    json_decref(errand->said);
-    json_decref(errand->lines);
-    free(errand->problem);
-    free(errand);
+    list_remove(&job->link);
+    start_first(jobs, job->plan.lane);
+    notify_waiter(jobs, job);
+    json_decref(job->output);
+    json_decref(job->lines);
+    free(job->problem);
+    free(job);
 }
 
-static void start_first(struct errands *errands, enum errand_lane lane)
+static void start_first(struct fault_jobs *jobs, enum fault_job_lane lane)
 {
-    struct errand *errand;
+    struct fault_job *job;
 
-    if (list_is_empty(&errands->lanes[lane]))
+    if (list_is_empty(&jobs->lanes[lane]))
         return;
-    errand = list_entry(errands->lanes[lane].next, struct errand, link);
-    must_succeed(uv_queue_work(&errands->daemon->loop, &errand->work, run, ran));
+    job = list_entry(jobs->lanes[lane].next, struct fault_job, link);
+    must_succeed(uv_queue_work(&jobs->daemon->loop, &job->work, run, on_job_done));
 }
 
-void errands_add(struct errands *errands, const struct fault *fault, struct errand_plan plan)
+void fault_jobs_add(struct fault_jobs *jobs, const struct fault *fault, struct fault_job_plan plan)
 {
-    struct errand *errand = mem_new(struct errand);
-    bool is_first = list_is_empty(&errands->lanes[plan.lane]);
+    struct fault_job *job = mem_new(struct fault_job);
+    bool is_first = list_is_empty(&jobs->lanes[plan.lane]);
 
-    *errand = (struct errand){
-        .errands = errands,
+    *job = (struct fault_job){
+        .jobs = jobs,
         .plan = plan,
-        .work.data = errand,
+        .work.data = job,
         .fault = fault->number,
-        .deadline_ns = uv_hrtime() + (uint64_t)PATIENCE_MS * NS_PER_MS,
-        .said = json_incref(fault->said),
+        .deadline_ns = uv_hrtime() + (uint64_t)RETRY_TIMEOUT_MS * NS_PER_MS,
+        .output = json_incref(fault->output),
         .lines = json_array(),
     };
-    list_append(&errands->lanes[plan.lane], &errand->link);
+    list_append(&jobs->lanes[plan.lane], &job->link);
     if (is_first)
-        start_first(errands, plan.lane);
+        start_first(jobs, plan.lane);
 }
 
-void errand_say(struct errand *errand, const char *format, ...)
+void fault_job_report(struct fault_job *job, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    json_array_append_new(errand->lines, json_vsprintf(format, args));
+    json_array_append_new(job->lines, json_vsprintf(format, args));
     va_end(args);
 }
 
-/* ---- asking the managers. The daemon's layout and directory never change. */
+/* ---- calling the managers (the daemon's layout and directory never change) */
 
 typedef int (*call_once)(const struct daemon *daemon, unsigned attempt, const char *action,
-                         const json_t *request, struct client_answer *out);
+                         const json_t *request, struct client_response *out);
 
 static int call_ecs(const struct daemon *daemon, unsigned attempt, const char *action,
-                    const json_t *request, struct client_answer *out)
+                    const json_t *request, struct client_response *out)
 {
     const struct layout_options *options = &daemon->layout->options;
     scope(text_free) char *endpoint =
@@ -221,54 +223,54 @@ static int call_ecs(const struct daemon *daemon, unsigned attempt, const char *a
     return client_ecs(endpoint, action, false, request, CALL_MS, out);
 }
 
-/* Asks one manager after the other, as any of them may be dead or cut off. */
+/* Try the managers in turn, because any of them may be dead or cut off. */
 static int call_operator(const struct daemon *daemon, unsigned attempt, const char *action,
-                         const json_t *request, struct client_answer *out)
+                         const json_t *request, struct client_response *out)
 {
     scope(text_free) char *dir = daemon_node_dir(daemon, attempt % daemon->layout->manager_count);
 
     return client_operator(dir, action, request, CALL_MS, out);
 }
 
-static bool may_repeat(const struct errand *errand, unsigned attempts)
+static bool may_retry(const struct fault_job *job, unsigned attempts)
 {
-    const struct errands *errands = errand->errands;
+    const struct fault_jobs *jobs = job->jobs;
 
-    return uv_hrtime() < errand->deadline_ns &&
-           (!errands->hurries || attempts < errands->daemon->layout->manager_count);
+    return uv_hrtime() < job->deadline_ns &&
+           (!jobs->stops_retrying || attempts < jobs->daemon->layout->manager_count);
 }
 
-static json_t *ask(struct errand *errand, call_once call, const char *action, json_t *request,
-                   char **out_problem)
+static json_t *call_with_retries(struct fault_job *job, call_once call, const char *action,
+                                 json_t *request, char **out_problem)
 {
-    struct client_answer answer = {0};
+    struct client_response response = {0};
     const char *message;
     int r;
 
     for (unsigned attempt = 0;; attempt++) {
-        r = call(errand->errands->daemon, attempt, action, request, &answer);
-        if ((r == 0 && answer.status < 500) || !may_repeat(errand, attempt + 1))
+        r = call(job->jobs->daemon, attempt, action, request, &response);
+        if ((r == 0 && response.status < 500) || !may_retry(job, attempt + 1))
             break;
-        json_decref(steal(answer.body));
-        uv_sleep(AGAIN_MS);
+        json_decref(steal(response.body));
+        uv_sleep(RETRY_MS);
     }
     json_decref(request);
-    if (r == 0 && answer.status == 200)
-        return answer.body;
-    message = reply_text(answer.body, "message");
-    *out_problem = mem_format("%s: %s", action, message ? message : "no manager answers");
-    json_decref(answer.body);
+    if (r == 0 && response.status == 200)
+        return response.body;
+    message = reply_text(response.body, "message");
+    *out_problem = mem_format("%s: %s", action, message ? message : "no manager responds");
+    json_decref(response.body);
     return NULL;
 }
 
-json_t *errand_ask_ecs(struct errand *errand, const char *action, json_t *request,
-                       char **out_problem)
+json_t *fault_job_call_ecs(struct fault_job *job, const char *action, json_t *request,
+                           char **out_problem)
 {
-    return ask(errand, call_ecs, action, request, out_problem);
+    return call_with_retries(job, call_ecs, action, request, out_problem);
 }
 
-json_t *errand_ask_operator(struct errand *errand, const char *action, json_t *request,
-                            char **out_problem)
+json_t *fault_job_call_operator(struct fault_job *job, const char *action, json_t *request,
+                                char **out_problem)
 {
-    return ask(errand, call_operator, action, request, out_problem);
+    return call_with_retries(job, call_operator, action, request, out_problem);
 }

@@ -1,9 +1,10 @@
 /*
- * Work of faults that the daemon's loop must not wait for. That loop serves the lab's endpoint, so
- * it cannot call the API, and it cannot stand still while containers are removed.
+ * Background jobs for fault work that must not block the daemon's loop. That loop serves the lab's
+ * endpoint, so it cannot call the API, and it cannot stall while containers are removed.
  *
- * An errand runs in a thread. Errands of one lane run in the order in which they were added, so a
- * fault is undone after it was done. The order that has caused an errand is answered after it.
+ * A job runs in a worker thread. Jobs in one lane run in the order in which they were added, so a
+ * fault is undone only after it was applied. The order that caused a job gets its response after
+ * the job has finished.
  */
 #pragma once
 
@@ -12,53 +13,55 @@
 
 #include "server/lab/faults/fault.h"
 
-struct errands;
-struct errand;
+struct fault_jobs;
+struct fault_job;
 
-enum errand_lane { ERRAND_CLUSTER, ERRAND_MACHINES, ERRAND_LANES };
+enum fault_job_lane { FAULT_JOB_CLUSTER, FAULT_JOB_MACHINES, FAULT_JOB_LANES };
 
-struct errand_plan {
-    enum errand_lane lane;
+struct fault_job_plan {
+    enum fault_job_lane lane;
 
-    /* In the thread. Returns NULL, or gives a sentence that says what failed: then the fault is
-     * ended, if it is still in force. May be NULL. */
-    char *(*run)(struct errand *errand, void *own);
+    /* Runs in the worker thread. Returns NULL, or an allocated error message, which ends the fault
+     * if it is still active. May be NULL. */
+    char *(*run)(struct fault_job *fault_job, void *own);
 
-    /* In the loop, afterwards, whatever came of it. May be NULL. */
-    void (*done)(struct errand *errand, struct daemon *daemon, void *own);
+    /* Runs on the loop afterwards, whatever the outcome. May be NULL. */
+    void (*done)(struct fault_job *fault_job, struct daemon *daemon, void *own);
     void *own;
 };
 
-/* Borrows the daemon until errands_free(), which needs all errands to be over. Gives. */
-struct errands *errands_new(struct daemon *daemon);
-void errands_free(struct errands *errands);
+/* Borrows `daemon` until fault_jobs_free(), which requires all jobs to have finished. The caller
+ * frees the result. */
+struct fault_jobs *fault_jobs_new(struct daemon *daemon);
+void fault_jobs_free(struct fault_jobs *jobs);
 
-/* Add an errand of a fault. The fault may end before it does. */
-void errands_add(struct errands *errands, const struct fault *fault, struct errand_plan plan);
+/* Add a job for a fault. The fault may end before the job does. */
+void fault_jobs_add(struct fault_jobs *jobs, const struct fault *fault, struct fault_job_plan plan);
 
-/* Call `over` when the errands are over that were added while this array was their fault's `said`:
- * at once, if there are none. `problem` is borrowed, and NULL if all went well. */
-void errands_await(struct errands *errands, const json_t *said,
-                   void (*over)(void *context, const char *problem), void *context);
+/* Call `on_done` once all jobs have finished that were added while this array was their fault's
+ * `output`, or immediately if there are none. `problem` is borrowed, and is NULL on success. */
+void fault_jobs_await(struct fault_jobs *jobs, const json_t *output,
+                      void (*on_done)(void *context, const char *problem), void *context);
 
-/* Whether an errand of this fault is not over yet. */
-bool errands_has(const struct errands *errands, const struct fault *fault);
-bool errands_are_over(const struct errands *errands);
+/* Return whether this fault has an unfinished job. */
+bool fault_jobs_has(const struct fault_jobs *jobs, const struct fault *fault);
+bool fault_jobs_are_done(const struct fault_jobs *jobs);
 
-/* From now on calls that fail are not repeated. */
-void errands_hurry(struct errands *errands);
+/* Stop retrying failed calls from now on. */
+void fault_jobs_stop_retrying(struct fault_jobs *jobs);
 
 /* ---- for `run` and `done` */
 
-/* As fault_say(). */
-void errand_say(struct errand *errand, const char *format, ...)
+/* Like fault_report(). */
+void fault_job_report(struct fault_job *job, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* ---- for `run` */
 
-/* Call an action of ECS, or of proto/operator.proto, and repeat that for some seconds while there
- * is no leader. Takes the request. Gives the answer; NULL, and *out_problem is given. */
-json_t *errand_ask_ecs(struct errand *errand, const char *action, json_t *request,
-                       char **out_problem);
-json_t *errand_ask_operator(struct errand *errand, const char *action, json_t *request,
-                            char **out_problem);
+/* Call an ECS action or one from proto/operator.proto, retrying for a few seconds while there is no
+ * leader. Takes ownership of `request`. Return the response, or NULL with a message in
+ * *out_problem. The caller frees either. */
+json_t *fault_job_call_ecs(struct fault_job *job, const char *action, json_t *request,
+                           char **out_problem);
+json_t *fault_job_call_operator(struct fault_job *job, const char *action, json_t *request,
+                                char **out_problem);

@@ -13,7 +13,7 @@
 enum { FOR_MAX_MS = 24 * 60 * 60 * 1000, PERIOD_MIN_MS = 200 };
 
 const struct fault_kind *const fault_kinds[] = {
-    /* Of tasks and processes. */
+    /* Tasks and processes. */
     &fault_pause,
     &fault_stop,
     &fault_cont,
@@ -22,7 +22,7 @@ const struct fault_kind *const fault_kinds[] = {
     &fault_out_of_memory,
     &fault_bad_version,
 
-    /* Of traffic. */
+    /* Traffic. */
     &fault_delay,
     &fault_cut,
     &fault_reset,
@@ -31,16 +31,16 @@ const struct fault_kind *const fault_kinds[] = {
     &fault_flap,
     &fault_latencies,
 
-    /* Of servers that others need. */
+    /* Servers that others depend on. */
     &fault_dns_down,
     &fault_registry_down,
 
-    /* Of disks. */
+    /* Disks. */
     &fault_slow_disk,
     &fault_full_disk,
     &fault_dead_disk,
 
-    /* Of clocks and resources. */
+    /* Clocks and resources. */
     &fault_clock_ahead,
     &fault_clock_behind,
     &fault_clock_jump,
@@ -50,7 +50,7 @@ const struct fault_kind *const fault_kinds[] = {
     &fault_steal_cpu,
     &fault_steal_memory,
 
-    /* Of machines and zones. */
+    /* Machines and zones. */
     &fault_outage,
     &fault_reclaim_spot,
     &fault_rolling_reboot,
@@ -60,10 +60,10 @@ const struct fault_kind *const fault_kinds[] = {
     NULL,
 };
 
-static char *misses_of(const struct fault_kind *kind, const struct layout_options *options,
-                       const char *no_filters)
+static char *limitations_of(const struct fault_kind *kind, const struct layout_options *options,
+                            const char *no_filters)
 {
-    scope(text_free) char *own = kind->misses ? kind->misses(options) : NULL;
+    scope(text_free) char *own = kind->limitations ? kind->limitations(options) : NULL;
 
     if (!no_filters || kind->filters != FAULT_FILTERS_TOO)
         return steal(own);
@@ -71,29 +71,30 @@ static char *misses_of(const struct fault_kind *kind, const struct layout_option
                       no_filters);
 }
 
-/* no_filters: why packets cannot be filtered here, or NULL. */
+/* `no_filters` says why packets cannot be filtered here, or is NULL. */
 static json_t *describe(const struct fault_kind *kind, const struct layout_options *options,
                         const char *dir, const char *no_filters)
 {
     scope(text_free) char *lack = kind->lacks ? kind->lacks(options) : NULL;
-    scope(text_free) char *miss = NULL;
+    scope(text_free) char *limitation = NULL;
 
-    if (!lack && kind->objects_to)
-        lack = kind->objects_to(dir);
+    if (!lack && kind->check_dir)
+        lack = kind->check_dir(dir);
     if (!lack && no_filters && kind->filters == FAULT_FILTERS_ONLY)
         lack = mem_string(no_filters);
     if (!lack)
-        miss = misses_of(kind, options, no_filters);
+        limitation = limitations_of(kind, options, no_filters);
     return json_pack("{s:s, s:s, s:s, s:b, s:b, s:s?, s:s?}", "kind", kind->name, "usage",
                      kind->usage, "summary", kind->summary, "lasts", kind->end != NULL, "possible",
-                     !lack, "why_not", lack, "misses", miss);
+                     !lack, "why_not", lack, "misses", limitation);
 }
 
 json_t *fault_describe_kinds(const struct layout_options *options, const char *dir)
 {
-    /* Whoever is not root may ask from outside the shell of deploy/rootless, and cannot tell. */
+    /* A non-root user may be running this outside the deploy/rootless shell, where it cannot be
+     * determined. */
     scope(text_free) char *no_filters =
-        layout_has_containers(options) && geteuid() == 0 ? sites_try() : NULL;
+        layout_has_containers(options) && geteuid() == 0 ? filter_namespaces_probe() : NULL;
     json_t *kinds = json_array();
 
     for (const struct fault_kind *const *kind = fault_kinds; *kind; kind++)
@@ -120,11 +121,11 @@ const struct fault_kind *fault_kind_of(const struct words *words)
 
 static void read_duration(struct fault *fault, struct words *words)
 {
-    if (!words_take(words, "for"))
+    if (!words_accept(words, "for"))
         return;
     fault->for_ms = words_time(words, FOR_MAX_MS);
     if (!fault->kind->end)
-        words_refuse(words, "for: %s happens once, and has no end", fault->kind->name);
+        words_refuse(words, "for: %s happens once and has no duration", fault->kind->name);
     else if (fault->for_ms == 0)
         words_refuse(words, "for: expected a time above 0");
 }
@@ -179,7 +180,7 @@ void fault_read_any(struct fault *fault, struct words *words, const struct layou
 void fault_read_tasks(struct fault *fault, struct words *words, const struct layout *layout)
 {
     if (!target_is_of_tasks(fault_read_target(fault, words, layout)))
-        words_refuse(words, "%s: expected tasks; for nodes it is `cais lab %s`", words->text,
+        words_refuse(words, "%s: expected tasks; for nodes, use `cais lab %s`", words->text,
                      words->text);
 }
 
@@ -188,22 +189,22 @@ bool fault_claims_tasks(const struct words *words)
     return words->next < words->count && !target_is_at_place(words);
 }
 
-unsigned fault_read_period(struct words *words, unsigned usual_ms)
+unsigned fault_read_period(struct words *words, unsigned default_ms)
 {
-    unsigned ms = words_take(words, "every") ? words_time(words, FOR_MAX_MS) : usual_ms;
+    unsigned ms = words_accept(words, "every") ? words_time(words, FOR_MAX_MS) : default_ms;
 
     if (ms < PERIOD_MIN_MS)
         words_refuse(words, "every: expected at least %dms", PERIOD_MIN_MS);
     return ms;
 }
 
-void fault_say(struct fault *fault, const char *format, ...)
+void fault_report(struct fault *fault, const char *format, ...)
 {
     va_list args;
 
-    if (!fault->said)
+    if (!fault->output)
         return;
     va_start(args, format);
-    json_array_append_new(fault->said, json_vsprintf(format, args));
+    json_array_append_new(fault->output, json_vsprintf(format, args));
     va_end(args);
 }

@@ -1,11 +1,11 @@
 /*
- * A fault, and the kinds that there are.
+ * Faults and fault kinds.
  *
  *     KIND TARGET [ARGUMENT...] [for TIME]
  *
- * The same words are a statement of a scenario, the arguments of `cais lab inject`, and a request
- * to the lab's daemon. Reading them is pure. A kind is a file in kinds/ and a row in fault.c;
- * docs/reference/faults.md describes each.
+ * This syntax is used for a scenario statement, the arguments of `cais lab inject`, and a request
+ * to the lab daemon. Parsing it does no I/O. A kind consists of a file in kinds/ and a row in
+ * fault.c; docs/reference/faults.md describes each.
  */
 #pragma once
 
@@ -23,41 +23,46 @@ struct fault;
 
 enum { FAULT_TARGETS_MAX = 2 };
 
-/* Whether a kind acts by filters of containers' packets (server/lab/filters/filters.h). */
+/* Whether a kind works by filtering container packets (server/lab/filters/filters.h). */
 enum fault_filters { FAULT_FILTERS_NOT, FAULT_FILTERS_TOO, FAULT_FILTERS_ONLY };
 
 struct fault_kind {
     const char *name;    /* The statement's first word. */
-    const char *usage;   /* What follows it. */
-    const char *summary; /* What it does, in a line. */
-    size_t own_size;     /* Of fault.own. */
-    bool preloads;       /* It reaches tasks only with layout_options.preload_tasks. */
+    const char *usage;   /* The syntax after that word. */
+    const char *summary; /* A one-line description. */
+    size_t own_size;     /* Size of fault.own. */
+    bool preloads;       /* The kind affects tasks only with layout_options.preload_tasks. */
     enum fault_filters filters;
 
-    /* For a name that a plain order has too (orders.h): whether these words are the fault's, with
-     * words->next behind the name. NULL: they always are. */
+    /* For a name that is also a plain order (orders.h): returns whether the statement is this
+     * fault. words->next is just after the name. If NULL, it always is. */
     bool (*claims)(const struct words *words);
 
-    /* Gives what this machine lacks for it, and the mend; NULL, as result or function: nothing. */
+    /* Returns an allocated message that says what this machine lacks for the kind and how to fix
+     * it. A NULL result or function means that nothing is missing. */
     char *(*lacks)(const struct layout_options *options);
 
-    /* For `cais lab faults` alone, since begin() knows better. As `lacks`: why it cannot be done in
-     * a lab with this directory; and what it does not reach in this lab, though it can be done. */
-    char *(*objects_to)(const char *dir);
-    char *(*misses)(const struct layout_options *options);
+    /* Only for `cais lab faults`, because begin() has better information. Both return like `lacks`.
+     * The first says why the fault is impossible in a lab with this directory; the second, what it
+     * does not affect in this lab even though it is possible. */
+    char *(*check_dir)(const char *dir);
+    char *(*limitations)(const struct layout_options *options);
 
-    /* Read targets and arguments. */
+    /* Parses the targets and arguments. */
     void (*read)(struct fault *fault, struct words *words, const struct layout *layout);
 
-    /* The rest runs in the daemon's loop, with a fresh roster. The targets are fixed. */
+    /* The remaining callbacks run on the daemon's loop, with a fresh task inventory and resolved
+     * targets. */
 
-    /* Returns NULL; or gives a sentence that says why not, and has left nothing behind. */
+    /* Starts the fault. Returns NULL, or an allocated error message, in which case it has left
+     * nothing behind. */
     char *(*begin)(struct fault *fault, struct daemon *daemon);
 
-    /* Called ten times a second, for new tasks and nodes. False: the fault is over. May be NULL. */
-    bool (*keep)(struct fault *fault, struct daemon *daemon);
+    /* Called ten times a second, to apply the fault to new tasks and nodes. Returns false if the
+     * fault is over. May be NULL. */
+    bool (*maintain)(struct fault *fault, struct daemon *daemon);
 
-    /* Undo it. NULL: it happens once, and is over when it has begun. */
+    /* Undoes the fault. NULL for a one-shot fault, which is over as soon as it has started. */
     void (*end)(struct fault *fault, struct daemon *daemon);
 };
 
@@ -66,50 +71,53 @@ struct fault {
     char *text; /* As written, with single spaces. */
     struct target targets[FAULT_TARGETS_MAX];
     size_t target_count;
-    unsigned for_ms;  /* It ends by itself after this time; 0: by `heal`. */
-    void *own;        /* The kind's arguments and state; zeroes at first. */
-    bool needs_relay; /* Set by read(): it reaches processes only with layout_options.relay. */
+    unsigned for_ms; /* The fault ends by itself after this time; 0 means only on `heal`. */
+    void *own;       /* The kind's arguments and state, initially zeroed. */
+    /* Set by read() if the fault affects processes only with layout_options.relay. */
+    bool needs_relay;
 
-    /* Set by the ledger (ledger.h). */
+    /* The remaining fields are set by active_faults.h. */
     unsigned number;
-    unsigned whole;    /* The number of the fault that it is a part of; 0: none. */
-    uint64_t began_ms; /* By the loop's clock. */
+    unsigned parent;   /* Number of the fault that this one is part of, or 0. */
+    uint64_t began_ms; /* Loop time. */
     struct rng rng;
-    json_t *said; /* Lines for the user, while somebody waits for them. */
+    json_t *output; /* Lines for the user, while an order is waiting for them. */
 };
 
-/* All kinds, and NULL behind them. */
+/* All kinds, NULL-terminated. */
 extern const struct fault_kind *const fault_kinds[];
 
-/* An array of {"kind", "usage", "summary", "lasts", "possible", "why_not", "misses"}. Blocks while
- * it tries the kernel. Gives. */
+/* Return an array of {"kind", "usage", "summary", "lasts", "possible", "why_not", "misses"}. Blocks
+ * while it probes the kernel. The caller frees the result. */
 json_t *fault_describe_kinds(const struct layout_options *options, const char *dir);
 
-/* The kind that has this name; NULL: none. */
+/* Return the kind with this name, or NULL. */
 const struct fault_kind *fault_kind_named(const char *name);
 
-/* The kind of the statement that begins at words->next; NULL: it is no fault. */
+/* Return the kind of the statement that starts at words->next, or NULL if it is not a fault. */
 const struct fault_kind *fault_kind_of(const struct words *words);
 
-/* Read a fault, up to the end of the words. Gives; NULL, and words->problem says why. */
+/* Parse a fault from the remaining words. Return NULL with the error in words->problem if it is
+ * invalid. The caller frees the result. */
 struct fault *fault_read(struct words *words, const struct layout *layout);
 void fault_free(struct fault *fault);
 
-/* For kinds: read the next target. */
+/* For kinds: parse the next target. */
 struct target *fault_read_target(struct fault *fault, struct words *words,
                                  const struct layout *layout);
 
-/* For kinds, as `read`: nothing but a target; nothing but a target of tasks. */
+/* `read` callbacks for kinds that take only a target, or only a target of tasks. */
 void fault_read_any(struct fault *fault, struct words *words, const struct layout *layout);
 void fault_read_tasks(struct fault *fault, struct words *words, const struct layout *layout);
 
-/* For kinds, as `claims`: a target of tasks follows. */
+/* A `claims` callback that returns whether a target of tasks follows. */
 bool fault_claims_tasks(const struct words *words);
 
-/* For kinds: read "[every TIME]". */
-unsigned fault_read_period(struct words *words, unsigned usual_ms);
+/* For kinds: parse "[every TIME]". */
+unsigned fault_read_period(struct words *words, unsigned default_ms);
 
-/* For kinds: tell the user what happens. */
-void fault_say(struct fault *fault, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* For kinds: add a line of output for the user. */
+void fault_report(struct fault *fault, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 SCOPED(struct fault *, fault_free);

@@ -10,38 +10,40 @@
 #include "server/cli/reply.h"
 #include "server/lab/daemon.h"
 
-enum { TEXT_BYTES_MAX = 200 }; /* So that all fit into an answer of the control socket. */
+/* Small enough for the whole log to fit into one control socket response. */
+enum { TEXT_BYTES_MAX = 200 };
 
-/* ---- what is amiss: a set, as the keys of an object */
+/* ---- current effects: a set, stored as the keys of an object */
 
-/* Takes the key. */
+/* Takes ownership of `key`. */
 static void add_key(json_t *set, char *key)
 {
     json_object_set_new(set, key, json_true());
     free(key);
 }
 
-static json_t *amiss_now(const struct daemon *daemon)
+static json_t *current_effects(const struct daemon *daemon)
 {
-    json_t *amiss = json_object(), *links = faults_describe(daemon->faults);
+    json_t *current = json_object(), *links = faults_describe(daemon->faults);
     const struct fault *fault;
 
     for (size_t i = 0; i < json_array_size(links); i++)
-        add_key(amiss, json_dumps(json_array_get(links, i), JSON_COMPACT));
-    for (size_t i = 0; daemon->ledger && (fault = ledger_at(daemon->ledger, i)); i++)
-        add_key(amiss, mem_format("fault %u", fault->number));
+        add_key(current, json_dumps(json_array_get(links, i), JSON_COMPACT));
+    for (size_t i = 0;
+         daemon->active_faults && (fault = active_faults_at(daemon->active_faults, i)); i++)
+        add_key(current, mem_format("fault %u", fault->number));
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
         enum proc_state state = supervisor_state(daemon->supervisor, i);
 
         if (state != PROC_RUNNING)
-            add_key(amiss, mem_format("node %zu %d", i, (int)state));
+            add_key(current, mem_format("node %zu %d", i, (int)state));
     }
     json_decref(links);
-    return amiss;
+    return current;
 }
 
-/* Keep the members of `set` that are in `other`, or those that are not. */
-static void keep(json_t *set, const json_t *other, bool those_in_it)
+/* Keep the members of `set` that are in `other` (if `keep_common`), or those that are not. */
+static void filter_set(json_t *set, const json_t *other, bool keep_common)
 {
     const char *key;
     json_t *value;
@@ -49,14 +51,14 @@ static void keep(json_t *set, const json_t *other, bool those_in_it)
 
     json_object_foreach_safe(set, next, key, value)
     {
-        if ((json_object_get(other, key) != NULL) != those_in_it)
+        if ((json_object_get(other, key) != NULL) != keep_common)
             json_object_del(set, key);
     }
 }
 
-/* ---- ends. A fault in force has "amiss": what is left of its effects. */
+/* ---- ends: an active fault's "amiss" member holds its remaining effects */
 
-static void end_faults(struct fault_log *log, const json_t *amiss)
+static void end_faults(struct fault_log *log, const json_t *current)
 {
     json_t *fault;
     size_t i;
@@ -67,7 +69,7 @@ static void end_faults(struct fault_log *log, const json_t *amiss)
 
         if (!left)
             continue;
-        keep(left, amiss, true);
+        filter_set(left, current, true);
         if (json_object_size(left) > 0)
             continue;
         json_object_del(fault, "amiss");
@@ -75,7 +77,7 @@ static void end_faults(struct fault_log *log, const json_t *amiss)
     }
 }
 
-static bool has_fault_in_force(const struct fault_log *log)
+static bool has_active_fault(const struct fault_log *log)
 {
     for (size_t i = json_array_size(log->faults); i-- > 0;)
         if (json_object_get(json_array_get(log->faults, i), "amiss"))
@@ -83,18 +85,18 @@ static bool has_fault_in_force(const struct fault_log *log)
     return false;
 }
 
-void fault_log_settle(struct daemon *daemon)
+void fault_log_update(struct daemon *daemon)
 {
-    json_t *amiss;
+    json_t *current;
 
-    if (!has_fault_in_force(&daemon->fault_log))
+    if (!has_active_fault(&daemon->fault_log))
         return;
-    amiss = amiss_now(daemon);
-    end_faults(&daemon->fault_log, amiss);
-    json_decref(amiss);
+    current = current_effects(daemon);
+    end_faults(&daemon->fault_log, current);
+    json_decref(current);
 }
 
-/* ---- beginnings */
+/* ---- starts */
 
 static bool is_fault(const char *verb)
 {
@@ -104,7 +106,7 @@ static bool is_fault(const char *verb)
     return verb && text_in_list(verb, verbs);
 }
 
-static json_t *text_of(const char *verb, const json_t *question)
+static json_t *text_of(const char *verb, const json_t *request)
 {
     scope(buffer_fini) struct buffer text = {0};
     const json_t *arg;
@@ -112,20 +114,20 @@ static json_t *text_of(const char *verb, const json_t *question)
 
     if (strcmp(verb, "inject") != 0)
         buffer_append_text(&text,
-                           json_is_true(json_object_get(question, "tasks")) ? "fail-power" : verb);
-    json_array_foreach(json_object_get(question, "args"), i, arg)
+                           json_is_true(json_object_get(request, "tasks")) ? "fail-power" : verb);
+    json_array_foreach(json_object_get(request, "args"), i, arg)
         buffer_append_format(&text, "%s%s", text.len > 0 ? " " : "", json_string_value(arg));
     if (text.len > TEXT_BYTES_MAX)
         text.len = TEXT_BYTES_MAX;
     return reply_string(buffer_text(&text));
 }
 
-static void add_fault(struct fault_log *log, const json_t *question, const json_t *amiss)
+static void add_fault(struct fault_log *log, const json_t *request, const json_t *current)
 {
-    const char *verb = reply_text(question, "verb");
-    json_t *effects = json_deep_copy(amiss);
+    const char *verb = reply_text(request, "verb");
+    json_t *effects = json_deep_copy(current);
 
-    keep(effects, log->before, false);
+    filter_set(effects, log->before, false);
     if (!log->faults)
         log->faults = json_array();
     if (json_array_size(log->faults) == FAULT_LOG_MAX) {
@@ -133,7 +135,7 @@ static void add_fault(struct fault_log *log, const json_t *question, const json_
         log->dropped++;
     }
     json_array_append_new(log->faults, json_pack("{s:s, s:o, s:I, s:o}", "verb", verb, "text",
-                                                 text_of(verb, question), "beganMs", log->at_ms,
+                                                 text_of(verb, request), "beganMs", log->at_ms,
                                                  "amiss", effects));
 }
 
@@ -142,19 +144,19 @@ void fault_log_before_order(struct daemon *daemon)
     struct fault_log *log = &daemon->fault_log;
 
     json_decref(log->before);
-    log->before = amiss_now(daemon);
+    log->before = current_effects(daemon);
     log->at_ms = (json_int_t)clock_steady_ms();
     end_faults(log, log->before);
 }
 
-void fault_log_after_order(struct daemon *daemon, const json_t *question)
+void fault_log_after_order(struct daemon *daemon, const json_t *request)
 {
-    json_t *amiss = amiss_now(daemon);
+    json_t *current = current_effects(daemon);
 
-    if (is_fault(reply_text(question, "verb")))
-        add_fault(&daemon->fault_log, question, amiss);
-    end_faults(&daemon->fault_log, amiss);
-    json_decref(amiss);
+    if (is_fault(reply_text(request, "verb")))
+        add_fault(&daemon->fault_log, request, current);
+    end_faults(&daemon->fault_log, current);
+    json_decref(current);
 }
 
 /* ---- the log */
@@ -164,7 +166,7 @@ json_t *fault_log_describe(struct daemon *daemon)
     json_t *faults = json_array(), *fault;
     size_t i;
 
-    fault_log_settle(daemon);
+    fault_log_update(daemon);
     json_array_foreach(daemon->fault_log.faults, i, fault)
     {
         json_t *copy = json_copy(fault);

@@ -1,10 +1,10 @@
 /*
- * The faults that a lab has had, of plain orders and of the ledger alike, with their beginnings and
- * ends. Reports draw them.
+ * The history of a lab's faults, from both plain orders and injected faults, with their start and
+ * end times. Reports plot them.
  *
- * A fault lasts while anything that its order has brought about is so: a node that is dead or
- * stopped, a rule on a link, a zone without power, an entry of the ledger. An end that no order
- * causes is noticed at the next request, of which a rehearsal sends ten a second.
+ * A fault lasts as long as any effect of its order remains: a dead or stopped node, a rule on a
+ * link, a zone without power, or an active fault. An end that no order causes is noticed at the
+ * next request; a rehearsal sends ten per second.
  */
 #pragma once
 
@@ -13,25 +13,26 @@
 
 struct daemon;
 
-enum { FAULT_LOG_MAX = 2000 }; /* Older ones are dropped. */
+enum { FAULT_LOG_MAX = 2000 }; /* Older entries are dropped. */
 
-/* All zeroes is an empty log. */
+/* Initialize with zeroes. */
 struct fault_log {
     json_t *faults;
-    json_t *before;   /* What was amiss before the present order. */
-    json_int_t at_ms; /* When that order began. */
+    json_t *before;   /* The effects that were present before the current order. */
+    json_int_t at_ms; /* When that order started. */
     size_t dropped;
 };
 
-/* Call these around each order. The question is that of orders.h; NULL: it was refused. */
+/* Call these before and after each order. `request` is as described in orders.h, or NULL if the
+ * order was refused. */
 void fault_log_before_order(struct daemon *daemon);
-void fault_log_after_order(struct daemon *daemon, const json_t *question);
+void fault_log_after_order(struct daemon *daemon, const json_t *request);
 
-/* End the faults that are over. */
-void fault_log_settle(struct daemon *daemon);
+/* Record the end of the faults whose effects are gone. */
+void fault_log_update(struct daemon *daemon);
 
-/* Gives {"dropped": N, "faults": [{"verb", "text", "beganMs", "endedMs"}]}, the earliest first.
- * Times are those of the monotonic clock; a fault that is in force has no end. */
+/* Return {"dropped": N, "faults": [{"verb", "text", "beganMs", "endedMs"}]}, oldest first. Times
+ * are monotonic, and an active fault has no "endedMs". The caller frees the result. */
 json_t *fault_log_describe(struct daemon *daemon);
 
 void fault_log_fini(struct fault_log *log);

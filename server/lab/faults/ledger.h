@@ -1,5 +1,5 @@
 /*
- * The faults that are in force in a lab: begins them, keeps them up, and ends them.
+ * The active faults of a lab: starts, maintains and ends them.
  */
 #pragma once
 
@@ -9,44 +9,45 @@
 
 #include "server/lab/faults/fault.h"
 
-enum { LEDGER_FAULTS_MAX = 64 };
+enum { ACTIVE_FAULTS_MAX = 64 };
 
-struct ledger;
+struct active;
 
-struct ledger_request {
+struct fault_request {
     const char *statement;
-    const char *old; /* The place that `old` means; "": none. */
-    uint64_t seed;   /* For all that the fault chooses. */
+    const char *old; /* The node or zone that `old` refers to, or "". */
+    uint64_t seed;   /* Seed for all of the fault's random choices. */
 };
 
-/* Borrows the daemon until ledger_close(). Gives. */
-struct ledger *ledger_new(struct daemon *daemon);
+/* Borrows `daemon` until active_faults_close(). The caller closes the result. */
+struct active *active_faults_new(struct daemon *daemon);
 
-/* Takes a ledger without faults; freed by a later iteration of the loop. */
-void ledger_close(struct ledger *ledger);
+/* There must be no active faults. A later loop iteration frees the memory. */
+void active_faults_close(struct active *active);
 
-/* Begin a fault, and append what happens to `said`. Returns NULL, or gives a sentence that says why
- * not. If `leader` or `random` chose a place, that is out_chosen; else it is untouched. */
-char *ledger_inject(struct ledger *ledger, const struct ledger_request *request, json_t *said,
-                    char out_chosen[TARGET_PLACE_SIZE]);
+/* Start a fault, and append its progress to `output`. Return NULL, or an error message that the
+ * caller frees. If `leader` or `random` resolved to a node or zone, write it to `out_chosen`;
+ * otherwise leave that untouched. */
+char *active_faults_inject(struct active *active, const struct fault_request *request,
+                           json_t *output, char out_chosen[TARGET_PLACE_SIZE]);
 
-/* For a kind that is made of others, in its `begin` or `keep`: begin a fault that ends with the
- * whole one, and cannot be healed alone. If the whole has chosen tasks, the part's first target is
- * limited to them. Returns as ledger_inject(). */
-char *ledger_add_part(struct ledger *ledger, struct fault *whole, const char *statement);
+/* For the `begin` or `maintain` of a composite kind: start a fault that ends with `parent` and
+ * cannot be healed on its own. If the parent has chosen tasks, the part's first target is limited
+ * to them. Returns the same as active_faults_inject(). */
+char *active_faults_add_part(struct active *active, struct fault *parent, const char *statement);
 
-/* End the faults whose statements begin with these words, the latest first; "": all. `said` may be
- * NULL. Returns how many. */
-size_t ledger_heal(struct ledger *ledger, const char *words, json_t *said);
+/* End the faults whose statements start with `words` ("" for all), newest first. `output` may be
+ * NULL. Return how many were ended. */
+size_t active_faults_heal(struct active *active, const char *words, json_t *output);
 
-/* End the fault with this number. False: it is not in force. It does not take the roster, so kinds
- * may call it for other faults. */
-bool ledger_end(struct ledger *ledger, unsigned number, json_t *said);
+/* End the fault with this number. Return false if it is not active. This does not refresh the task
+ * inventory, so kinds may call it for other faults. */
+bool active_faults_end(struct active *active, unsigned number, json_t *output);
 
-/* The faults in force, the earliest first, for kinds whose effects add up. A fault is not among
- * them while it begins or ends. NULL: there are fewer. */
-struct fault *ledger_at(const struct ledger *ledger, size_t index);
+/* Return the active fault at `index`, oldest first, or NULL past the last. This is for kinds whose
+ * effects add up. A fault is not listed while it is starting or ending. */
+struct fault *active_faults_at(const struct active *active, size_t index);
 
-/* Append {"kind", "number", "statement"} for each fault in force; for a part also "part_of",
- * the number of its whole. */
-void ledger_describe(const struct ledger *ledger, json_t *out);
+/* Append {"kind", "number", "statement"} for each active fault. A part also gets "part_of", its
+ * parent's number. */
+void active_faults_describe(const struct active *active, json_t *out);

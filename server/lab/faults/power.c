@@ -11,16 +11,16 @@
 #include "server/lab/spares.h"
 
 struct supply {
-    unsigned cuts;  /* Faults that hold the machine off. */
-    bool is_wanted; /* The node starts when there are none. */
+    unsigned cuts;  /* Number of faults that keep the machine off. */
+    bool is_wanted; /* Start the node when `cuts` reaches 0. */
 };
 
 struct power {
     struct daemon *daemon;
-    struct supply *supplies; /* By node. */
+    struct supply *supplies; /* Indexed by node. */
 };
 
-/* What an errand works on. */
+/* The state of a background job. */
 struct switching {
     const struct daemon *daemon;
     bool *nodes;
@@ -80,59 +80,60 @@ static void switching_free(struct switching *switching)
 
 /* ---- off */
 
-/* Supervisors are stopped first, so that none notices the end of its programs. */
-static void halt_tasks(const struct roster *roster, const bool *nodes)
+/* Supervisors are stopped first, so that none notices its programs dying. */
+static void halt_tasks(const struct lab_inventory *inventory, const bool *nodes)
 {
     struct proc_table table;
 
-    for (size_t i = 0; i < roster->count; i++)
-        if (nodes[roster->tasks[i].node])
-            proc_signal(&roster->tasks[i].supervisor, SIGSTOP);
+    for (size_t i = 0; i < inventory->count; i++)
+        if (nodes[inventory->tasks[i].node])
+            proc_signal(&inventory->tasks[i].supervisor, SIGSTOP);
     proc_table_init(&table);
-    for (size_t i = 0; i < roster->count; i++)
-        if (nodes[roster->tasks[i].node])
-            proc_table_mark_below(&table, roster->tasks[i].supervisor.pid);
+    for (size_t i = 0; i < inventory->count; i++)
+        if (nodes[inventory->tasks[i].node])
+            proc_table_mark_descendants(&table, inventory->tasks[i].supervisor.pid);
     proc_table_signal(&table, SIGKILL);
     proc_table_fini(&table);
 }
 
-static char *clear_machines(struct errand *errand, void *own)
+static char *clear_machines(struct fault_job *job, void *own)
 {
     const struct switching *switching = own;
     const struct layout *layout = switching->daemon->layout;
 
-    (void)errand;
+    (void)job;
     for (size_t i = layout->manager_count; i < layout->node_count; i++) {
         scope(text_free) char *dir = daemon_node_dir(switching->daemon, i);
 
         if (!switching->nodes[i])
             continue;
-        machine_destroy_strays(dir); /* Also supervisors that were just being started. */
+        machine_destroy_strays(dir); /* Also catches supervisors that were just starting. */
         machine_destroy_tasks(dir);
     }
     return NULL;
 }
 
-static void cleared(struct errand *errand, struct daemon *daemon, void *own)
+static void cleared(struct fault_job *job, struct daemon *daemon, void *own)
 {
-    (void)errand, (void)daemon;
+    (void)job, (void)daemon;
     switching_free(own);
 }
 
-static void tell_loss(struct fault *fault, const struct roster *roster, size_t node)
+static void report_loss(struct fault *fault, const struct lab_inventory *inventory, size_t node)
 {
-    const char *name = roster->layout->nodes[node].name;
+    const char *name = inventory->layout->nodes[node].name;
     size_t tasks = 0;
 
-    for (size_t i = 0; i < roster->count; i++)
-        tasks += roster->tasks[i].node == node;
+    for (size_t i = 0; i < inventory->count; i++)
+        tasks += inventory->tasks[i].node == node;
     if (tasks == 0)
-        fault_say(fault, "%s has no power", name);
+        fault_report(fault, "%s has no power", name);
     else
-        fault_say(fault, "%s has no power, and lost %zu task%s", name, tasks, tasks > 1 ? "s" : "");
+        fault_report(fault, "%s has no power, and lost %zu task%s", name, tasks,
+                     tasks > 1 ? "s" : "");
 }
 
-/* Links are cut first, so that no other node notices the end of the processes. */
+/* Links are cut first, so that no other node notices the processes dying. */
 void power_cut(struct power *power, struct fault *fault, const bool *nodes)
 {
     struct daemon *daemon = power->daemon;
@@ -146,18 +147,18 @@ void power_cut(struct power *power, struct fault *fault, const bool *nodes)
         if (!nodes[i] || spare_is_unused(daemon, i))
             continue;
         power->supplies[i].is_wanted |= supervisor_signal(daemon->supervisor, i, SIGKILL) == 0;
-        tell_loss(fault, &daemon->roster, i);
+        report_loss(fault, &daemon->inventory, i);
     }
-    halt_tasks(&daemon->roster, nodes);
-    errands_add(daemon->errands, fault,
-                (struct errand_plan){ERRAND_MACHINES, clear_machines, cleared,
-                                     switching_new(daemon, nodes)});
+    halt_tasks(&daemon->inventory, nodes);
+    fault_jobs_add(daemon->jobs, fault,
+                   (struct fault_job_plan){FAULT_JOB_MACHINES, clear_machines, cleared,
+                                           switching_new(daemon, nodes)});
 }
 
 /* ---- on */
 
-/* A machine that has started anew knows none of its old connections. */
-static void switch_on(struct errand *errand, struct daemon *daemon, void *own)
+/* A restarted machine knows none of its old connections. */
+static void switch_on(struct fault_job *job, struct daemon *daemon, void *own)
 {
     struct switching *switching = own;
     struct power *power = daemon->power;
@@ -175,16 +176,16 @@ static void switch_on(struct errand *errand, struct daemon *daemon, void *own)
         if (power->supplies[i].is_wanted)
             power_start(power, i);
         if (supervisor_pid(daemon->supervisor, i) > 0)
-            errand_say(errand, "%s started (pid %d)", daemon->layout->nodes[i].name,
-                       (int)supervisor_pid(daemon->supervisor, i));
+            fault_job_report(job, "%s started (pid %d)", daemon->layout->nodes[i].name,
+                             (int)supervisor_pid(daemon->supervisor, i));
     }
     switching_free(switching);
 }
 
-/* As an errand it comes after the one that clears the machines. */
+/* This is a background job, so that it runs after the one that clears the machines. */
 void power_restore(struct power *power, struct fault *fault, const bool *nodes)
 {
-    errands_add(power->daemon->errands, fault,
-                (struct errand_plan){ERRAND_MACHINES, NULL, switch_on,
-                                     switching_new(power->daemon, nodes)});
+    fault_jobs_add(power->daemon->jobs, fault,
+                   (struct fault_job_plan){FAULT_JOB_MACHINES, NULL, switch_on,
+                                           switching_new(power->daemon, nodes)});
 }

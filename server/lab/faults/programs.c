@@ -6,12 +6,12 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 
-enum { PIDS_TOLD = 5 };
+enum { PIDS_SHOWN = 5 };
 
-void programs_add(struct programs *programs, const struct roster_task *task)
+void programs_add(struct programs *programs, const struct lab_task *task)
 {
     programs->tasks =
-        mem_resize(programs->tasks, programs->count + 1, sizeof(const struct roster_task *));
+        mem_resize(programs->tasks, programs->count + 1, sizeof(const struct lab_task *));
     programs->tasks[programs->count++] = task;
 }
 
@@ -20,13 +20,13 @@ void programs_fini(struct programs programs)
     free(programs.tasks);
 }
 
-struct programs programs_of(const struct target *target, const struct roster *roster)
+struct programs programs_of(const struct target *target, const struct lab_inventory *inventory)
 {
     struct programs programs = {0};
 
-    for (size_t i = 0; i < roster->count; i++)
-        if (roster->tasks[i].program_count > 0 && target_has_task(target, &roster->tasks[i]))
-            programs_add(&programs, &roster->tasks[i]);
+    for (size_t i = 0; i < inventory->count; i++)
+        if (inventory->tasks[i].program_count > 0 && target_has_task(target, &inventory->tasks[i]))
+            programs_add(&programs, &inventory->tasks[i]);
     return programs;
 }
 
@@ -40,18 +40,19 @@ char *programs_lack(const struct layout_options *options)
 
 /* ---- signalling */
 
-/* The supervisor's helpers, such as the keeper of a health check, are forks of it. */
+/* The supervisor's helpers, such as the subreaper of a health check, are forks of it. */
 static bool is_fork_of(pid_t pid, pid_t supervisor)
 {
-    char its[PROC_COMMAND_SIZE], parents[PROC_COMMAND_SIZE];
+    char own[PROC_COMMAND_SIZE], parents[PROC_COMMAND_SIZE];
 
-    return proc_command(pid, its) == 0 && proc_command(supervisor, parents) == 0 &&
-           memcmp(its, parents, sizeof its) == 0;
+    return proc_command(pid, own) == 0 && proc_command(supervisor, parents) == 0 &&
+           memcmp(own, parents, sizeof own) == 0;
 }
 
-/* Whether a child of the supervisor is a program. What a plain process leaves behind, as a daemon
- * does, becomes such a child; in a container it stays below the main process. */
-static bool is_program(const struct roster_task *task, pid_t child)
+/* Return whether a child of the supervisor is a program. Processes that a plain process leaves
+ * behind, as a daemon does, become such children. In a container they stay under the main
+ * process. */
+static bool is_program(const struct lab_task *task, pid_t child)
 {
     for (size_t i = 0; i < task->program_count; i++)
         if (task->programs[i] == child)
@@ -59,7 +60,7 @@ static bool is_program(const struct roster_task *task, pid_t child)
     return !*task->spec->runtime && !is_fork_of(child, task->supervisor.pid);
 }
 
-static void mark_programs(struct proc_table *table, const struct roster_task *task)
+static void mark_programs(struct proc_table *table, const struct lab_task *task)
 {
     for (size_t i = 0; i < table->count; i++) {
         struct proc_row *row = &table->rows[i];
@@ -67,7 +68,7 @@ static void mark_programs(struct proc_table *table, const struct roster_task *ta
         if (row->parent != task->supervisor.pid || !is_program(task, row->proc.pid))
             continue;
         row->is_marked = true;
-        proc_table_mark_below(table, row->proc.pid);
+        proc_table_mark_descendants(table, row->proc.pid);
     }
 }
 
@@ -86,49 +87,49 @@ size_t programs_signal(struct programs programs, int signal)
     return count;
 }
 
-/* ---- telling */
+/* ---- reporting */
 
-static bool are_told_together(const struct layout *layout, const struct roster_task *a,
-                              const struct roster_task *b)
+static bool are_reported_together(const struct layout *layout, const struct lab_task *a,
+                                  const struct lab_task *b)
 {
     return layout->nodes[a->node].zone == layout->nodes[b->node].zone &&
            strcmp(a->service, b->service) == 0;
 }
 
-/* Append the pids of the tasks that belong with this one. Returns their count; 0 if it is not the
- * first of them. */
+/* Append the pids of the tasks that are reported together with this one. Return their count, or 0
+ * if this task is not the first of them. */
 static size_t gather(struct programs programs, size_t index, const struct layout *layout,
                      struct buffer *pids)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < programs.count; i++) {
-        if (!are_told_together(layout, programs.tasks[i], programs.tasks[index]))
+        if (!are_reported_together(layout, programs.tasks[i], programs.tasks[index]))
             continue;
         if (i < index)
             return 0;
-        if (count < PIDS_TOLD)
+        if (count < PIDS_SHOWN)
             buffer_append_format(pids, "%s%d", count ? ", " : "", programs.tasks[i]->programs[0]);
-        else if (count == PIDS_TOLD)
+        else if (count == PIDS_SHOWN)
             buffer_append_text(pids, ", ...");
         count++;
     }
     return count;
 }
 
-void programs_tell(struct programs programs, struct fault *fault, const struct layout *layout,
-                   const char *one_does, const char *several_do)
+void programs_report(struct programs programs, struct fault *fault, const struct layout *layout,
+                     const char *singular_verb, const char *plural_verb)
 {
-    for (size_t i = 0; i < programs.count && fault->said; i++) {
-        const struct roster_task *task = programs.tasks[i];
+    for (size_t i = 0; i < programs.count && fault->output; i++) {
+        const struct lab_task *task = programs.tasks[i];
         scope(buffer_fini) struct buffer pids = {0};
         size_t count = gather(programs, i, layout, &pids);
         const char *plural = count > 1 ? "s" : "";
 
         if (count > 0)
-            fault_say(fault, "%zu task%s of %s in %s %s (pid%s %s)", count, plural,
-                      *task->service ? task->service : "no service",
-                      layout_zone_of(layout, task->node), count > 1 ? several_do : one_does, plural,
-                      buffer_text(&pids));
+            fault_report(fault, "%zu task%s of %s in %s %s (pid%s %s)", count, plural,
+                         *task->service ? task->service : "no service",
+                         layout_zone_of(layout, task->node),
+                         count > 1 ? plural_verb : singular_verb, plural, buffer_text(&pids));
     }
 }

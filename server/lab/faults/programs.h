@@ -1,8 +1,9 @@
 /*
- * Signals the programs of tasks: the main process of each container, and all that it has started.
+ * Signals the programs of tasks: the main process of each container, and everything that it has
+ * started.
  *
- * A task's supervisor and its health checks are left alone, so they see what they would see if the
- * program had hung or crashed by itself.
+ * A task's supervisor and health checks are left alone, so they see what they would if the program
+ * had hung or crashed by itself.
  */
 #pragma once
 
@@ -12,26 +13,27 @@
 #include "proto/base/scope.h"
 #include "server/lab/faults/fault.h"
 
-/* Some tasks of a roster. Valid until the next roster_take(). */
+/* A subset of the inventory's tasks. Valid until the next lab_inventory_refresh(). */
 struct programs {
-    const struct roster_task **tasks;
+    const struct lab_task **tasks;
     size_t count;
 };
 
-void programs_add(struct programs *programs, const struct roster_task *task);
+void programs_add(struct programs *programs, const struct lab_task *task);
 void programs_fini(struct programs programs);
 
-/* The tasks of a fixed target whose programs have started. Gives. */
-struct programs programs_of(const struct target *target, const struct roster *roster);
+/* Return the tasks of a resolved target whose programs have started. The caller frees the
+ * result. */
+struct programs programs_of(const struct target *target, const struct lab_inventory *inventory);
 
-/* Returns as proc_table_signal(). */
+/* Returns the same as proc_table_signal(). */
 size_t programs_signal(struct programs programs, int signal);
 
-/* Tell the user, as in "1 task of web in us-east-1b hangs (pid 20435)". */
-void programs_tell(struct programs programs, struct fault *fault, const struct layout *layout,
-                   const char *one_does, const char *several_do);
+/* Report to the user, as in "1 task of web in us-east-1b hangs (pid 20435)". */
+void programs_report(struct programs programs, struct fault *fault, const struct layout *layout,
+                     const char *singular_verb, const char *plural_verb);
 
-/* For kinds that need processes of tasks (fault_kind.lacks). */
+/* A fault_kind.lacks callback for kinds that need tasks with real processes. */
 char *programs_lack(const struct layout_options *options);
 
 SCOPED(struct programs, programs_fini);

@@ -4,19 +4,12 @@
 #include "server/lab/down/workers.h"
 #include "server/worker/impair/offline.h"
 
-/* Processes come first, since they keep mounts and control groups busy. */
-void remains_clear(const char *dir)
+/* Processes go first, because they keep mounts and cgroups busy. */
+void leftovers_clear(const char *dir)
 {
-    /* Of tasks and processes. */
-    hunt_lab(dir);
+    force_kill_lab(dir);
     workers_clear(dir);
 
-    /* Of traffic. */
-
-    /* Of servers that others need. */
+    /* Leftovers of faults in servers that others depend on. */
     offline_clear_below(dir);
-
-    /* Of clocks and resources. */
-
-    /* Of disks. */
 }

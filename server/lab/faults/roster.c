@@ -8,15 +8,15 @@
 #include "server/lab/launch.h"
 #include "server/worker/runtime/task_dir.h"
 
-/* The next list, while it is made. */
+/* The new list, while it is being built. */
 struct round {
-    const struct roster *roster;
+    const struct lab_inventory *inventory;
     size_t node;
-    struct roster_task *tasks;
+    struct lab_task *tasks;
     size_t count;
 };
 
-static void task_fini(struct roster_task *task)
+static void task_fini(struct lab_task *task)
 {
     free(task->dir);
     if (task->spec)
@@ -25,16 +25,17 @@ static void task_fini(struct roster_task *task)
 
 static int compare(const void *left, const void *right)
 {
-    const struct roster_task *a = left, *b = right;
+    const struct lab_task *a = left, *b = right;
 
     return a->node != b->node ? (a->node > b->node) - (a->node < b->node) : strcmp(a->dir, b->dir);
 }
 
-/* Give the task its spec: from the last list, or else from its file. */
-static bool find_spec(const struct roster *roster, struct roster_task *task)
+/* Set the task's spec, from the previous list or else from its file. */
+static bool find_spec(const struct lab_inventory *inventory, struct lab_task *task)
 {
-    struct roster_task *known =
-        roster->count ? bsearch(task, roster->tasks, roster->count, sizeof *task, compare) : NULL;
+    struct lab_task *known =
+        inventory->count ? bsearch(task, inventory->tasks, inventory->count, sizeof *task, compare)
+                         : NULL;
 
     if (!known)
         return task_dir_read_spec(task->dir, &task->spec) == 0;
@@ -43,8 +44,7 @@ static bool find_spec(const struct roster *roster, struct roster_task *task)
 }
 
 /* The report lists the containers in the order of the spec. */
-static void add_programs(struct roster_task *task, const Command__TaskReport *report,
-                         bool essential)
+static void add_programs(struct lab_task *task, const Command__TaskReport *report, bool essential)
 {
     for (size_t i = 0; i < report->n_containers && i < task->spec->n_containers; i++) {
         const State__Container *container = report->containers[i];
@@ -61,7 +61,7 @@ static void add_programs(struct roster_task *task, const Command__TaskReport *re
     }
 }
 
-static void read_state(struct roster_task *task)
+static void read_state(struct lab_task *task)
 {
     Supervise__State *state;
 
@@ -73,13 +73,14 @@ static void read_state(struct roster_task *task)
     supervise__state__free_unpacked(state, NULL);
 }
 
-static void count_task(void *context, const char *path)
+static void add_task(void *context, const char *path)
 {
     struct round *round = context;
-    struct roster_task task = {.dir = mem_string(path), .node = round->node};
+    struct lab_task task = {.dir = mem_string(path), .node = round->node};
     pid_t pid = task_files_supervisor(path);
 
-    if (pid <= 0 || proc_identify(pid, &task.supervisor) != 0 || !find_spec(round->roster, &task)) {
+    if (pid <= 0 || proc_identify(pid, &task.supervisor) != 0 ||
+        !find_spec(round->inventory, &task)) {
         task_fini(&task);
         return;
     }
@@ -90,40 +91,41 @@ static void count_task(void *context, const char *path)
     round->tasks[round->count++] = task;
 }
 
-void roster_init(struct roster *roster, const struct layout *layout, const char *dir)
+void lab_inventory_init(struct lab_inventory *inventory, const struct layout *layout,
+                        const char *dir)
 {
-    *roster = (struct roster){.layout = layout, .dir = dir};
+    *inventory = (struct lab_inventory){.layout = layout, .dir = dir};
 }
 
-void roster_fini(struct roster *roster)
+void lab_inventory_fini(struct lab_inventory *inventory)
 {
-    for (size_t i = 0; i < roster->count; i++)
-        task_fini(&roster->tasks[i]);
-    free(steal(roster->tasks));
-    roster->count = 0;
+    for (size_t i = 0; i < inventory->count; i++)
+        task_fini(&inventory->tasks[i]);
+    free(steal(inventory->tasks));
+    inventory->count = 0;
 }
 
-void roster_take(struct roster *roster)
+void lab_inventory_refresh(struct lab_inventory *inventory)
 {
-    const struct layout *layout = roster->layout;
-    struct round round = {.roster = roster};
+    const struct layout *layout = inventory->layout;
+    struct round round = {.inventory = inventory};
 
     for (round.node = layout->manager_count; round.node < layout->node_count; round.node++) {
-        scope(text_free) char *dir = launch_dir(layout, round.node, roster->dir);
+        scope(text_free) char *dir = launch_dir(layout, round.node, inventory->dir);
 
-        task_files_each(dir, count_task, &round);
+        task_files_each(dir, add_task, &round);
     }
     if (round.count > 0)
         qsort(round.tasks, round.count, sizeof *round.tasks, compare);
-    roster_fini(roster);
-    roster->tasks = round.tasks;
-    roster->count = round.count;
+    lab_inventory_fini(inventory);
+    inventory->tasks = round.tasks;
+    inventory->count = round.count;
 }
 
-const struct roster_task *roster_find(const struct roster *roster, const char *id)
+const struct lab_task *lab_inventory_find(const struct lab_inventory *inventory, const char *id)
 {
-    for (size_t i = 0; i < roster->count; i++)
-        if (strcmp(roster->tasks[i].id, id) == 0)
-            return &roster->tasks[i];
+    for (size_t i = 0; i < inventory->count; i++)
+        if (strcmp(inventory->tasks[i].id, id) == 0)
+            return &inventory->tasks[i];
     return NULL;
 }

@@ -1,7 +1,7 @@
 /*
- * The tasks that run in a lab, read from its workers' directories.
+ * An inventory of the tasks running in a lab, read from its workers' directories.
  *
- * The roster needs no manager and no agent, so faults find their tasks whatever else is broken.
+ * It needs no manager and no agent, so faults can find their tasks whatever else is broken.
  */
 #pragma once
 
@@ -13,34 +13,36 @@
 #include "server/lab/layout.h"
 #include "server/lab/proc.h"
 
-/* A task whose supervisor lives. */
-struct roster_task {
-    char *dir;           /* Its files (server/worker/runtime/task_dir.h). */
-    const char *id;      /* This and the next are part of the spec. */
-    const char *service; /* "": a standalone task. */
+/* A task whose supervisor is alive. */
+struct lab_task {
+    char *dir;           /* The task's directory (server/worker/runtime/task_dir.h). */
+    const char *id;      /* Points into `spec`. */
+    const char *service; /* Points into `spec`; "" for a standalone task. */
     size_t node;         /* Its worker. */
     struct proc supervisor;
     Supervise__Spec *spec;
 
-    bool is_running;                  /* It has started, and is not being stopped. */
+    bool is_running;                  /* The task has started and is not being stopped. */
     pid_t programs[LIMIT_CONTAINERS]; /* Main processes of its containers, essential ones first. */
     size_t program_count;
-    const char *container; /* The name of the first of these. Part of the spec. */
+    const char *container; /* Container name of programs[0]. Points into `spec`. */
 };
 
-struct roster {
+struct lab_inventory {
     const struct layout *layout;
     const char *dir;
-    struct roster_task *tasks; /* By worker, then by id. Valid until the next roster_take(). */
+    /* Sorted by worker, then by ID. Valid until the next lab_inventory_refresh(). */
+    struct lab_task *tasks;
     size_t count;
 };
 
-/* Borrows the layout and the lab's directory until roster_fini(). */
-void roster_init(struct roster *roster, const struct layout *layout, const char *dir);
-void roster_fini(struct roster *roster);
+/* Borrows `layout` and `dir` until lab_inventory_fini(). */
+void lab_inventory_init(struct lab_inventory *inventory, const struct layout *layout,
+                        const char *dir);
+void lab_inventory_fini(struct lab_inventory *inventory);
 
-/* Bring the list up to date. A task's spec is read only once. */
-void roster_take(struct roster *roster);
+/* Update the list. A task's spec is read only once. */
+void lab_inventory_refresh(struct lab_inventory *inventory);
 
-/* NULL: it does not run. */
-const struct roster_task *roster_find(const struct roster *roster, const char *id);
+/* Return NULL if the task is not running. */
+const struct lab_task *lab_inventory_find(const struct lab_inventory *inventory, const char *id);

@@ -13,7 +13,7 @@ enum { COUNT_MAX = 10000 };
 
 #define DIGITS "0123456789"
 
-/* ---- reading */
+/* ---- parsing */
 
 static bool is_node(const char *word)
 {
@@ -44,27 +44,27 @@ static void set_place(struct words *words, const struct layout *layout, const ch
 
 static enum target_choice read_random(struct words *words)
 {
-    if (words_take(words, "worker"))
+    if (words_accept(words, "worker"))
         return TARGET_RANDOM_WORKER;
-    if (words_take(words, "manager"))
+    if (words_accept(words, "manager"))
         return TARGET_RANDOM_MANAGER;
-    if (!words_take(words, "zone"))
-        words_refuse(words, "random: expected worker, manager or zone behind it");
+    if (!words_accept(words, "zone"))
+        words_refuse(words, "random: expected worker, manager or zone after it");
     return TARGET_RANDOM_ZONE;
 }
 
 static void read_place(struct words *words, const struct layout *layout, const char *prefix,
                        struct target *out)
 {
-    if (is_before_of(words) && words_take(words, "zone")) {
-        words_need(words, "of");
-        words_need(words, "leader");
+    if (is_before_of(words) && words_accept(words, "zone")) {
+        words_expect(words, "of");
+        words_expect(words, "leader");
         out->choice = TARGET_ZONE_OF_LEADER;
-    } else if (words_take(words, "leader")) {
+    } else if (words_accept(words, "leader")) {
         out->choice = TARGET_LEADER;
-    } else if (words_take(words, "old")) {
+    } else if (words_accept(words, "old")) {
         out->choice = TARGET_OLD;
-    } else if (words_take(words, "random")) {
+    } else if (words_accept(words, "random")) {
         out->choice = read_random(words);
     } else {
         const char *name = words_next(words, *prefix ? "a zone" : "a node");
@@ -79,18 +79,18 @@ static void read_count(struct words *words, struct target *out)
     size_t digits = strspn(text, DIGITS);
     unsigned long count = strcmp(text, "one") == 0 ? 1 : number_prefix(text);
 
-    out->is_share = strcmp(text + digits, "%") == 0;
-    if (count == 0 || count > (out->is_share ? 100 : COUNT_MAX) ||
-        (text[digits] && !out->is_share && strcmp(text, "one") != 0))
-        words_refuse(words, "%s: expected one, a number or a share such as 30%%", text);
+    out->is_percentage = strcmp(text + digits, "%") == 0;
+    if (count == 0 || count > (out->is_percentage ? 100 : COUNT_MAX) ||
+        (text[digits] && !out->is_percentage && strcmp(text, "one") != 0))
+        words_refuse(words, "%s: expected one, a number or a percentage such as 30%%", text);
     out->count = (unsigned)count;
-    words_need(words, "of");
+    words_expect(words, "of");
 }
 
 static void read_task(struct words *words, const char *id, struct target *out)
 {
     if (!*id || strlen(id) >= sizeof out->task || id[strspn(id, DIGITS "abcdef")])
-        words_refuse(words, "task:%s: expected a task's id, or its beginning", id);
+        words_refuse(words, "task:%s: expected a task ID or ID prefix", id);
     snprintf(out->task, sizeof out->task, "%s", id);
 }
 
@@ -101,7 +101,7 @@ static void read_tasks(struct words *words, const struct layout *layout, struct 
     if (is_before_of(words))
         read_count(words, out);
     if (out->count > 0 && target_is_at_place(words))
-        words_refuse(words, "of %s: expected a service; one node is `random worker`",
+        words_refuse(words, "of %s: expected a service; for one node, use `random worker`",
                      words->all[words->next]);
     name = words_next(words, "a node, zone:ZONE or service");
     if (text_starts_with(name, "task:")) {
@@ -109,20 +109,20 @@ static void read_tasks(struct words *words, const struct layout *layout, struct 
         return;
     }
     if (text_starts_with(name, "service:"))
-        name += strlen("service:"); /* For one whose name is another word here. */
+        name += strlen("service:"); /* For a service whose name is also a keyword. */
     if (!name_is_valid(name))
-        words_refuse(words, "%s: expected a node, zone:ZONE or a service's name", name);
+        words_refuse(words, "%s: expected a node, zone:ZONE or a service name", name);
     snprintf(out->service, sizeof out->service, "%s", name);
-    if (words_take(words, "in"))
+    if (words_accept(words, "in"))
         read_place(words, layout, "zone:", out);
-    else if (words_take(words, "on"))
+    else if (words_accept(words, "on"))
         read_place(words, layout, "", out);
 }
 
 bool target_is_at_place(const struct words *words)
 {
     return words->next < words->count && (target_is_place(words->all[words->next]) ||
-                                          (words_are(words, "zone") && is_before_of(words)));
+                                          (words_peek(words, "zone") && is_before_of(words)));
 }
 
 void target_read(struct words *words, const struct layout *layout, struct target *out)
@@ -140,38 +140,38 @@ void target_read_zone(struct words *words, const struct layout *layout, struct t
     read_place(words, layout, "zone:", out);
 }
 
-/* ---- fixing */
+/* ---- resolving */
 
-/* A node that runs and fits the choice; -1: none. */
-static int draw_node(enum target_choice choice, const struct target_moment *moment)
+/* Return a random running node that fits the choice, or -1. */
+static int draw_node(enum target_choice choice, const struct target_context *context)
 {
-    const struct layout *layout = moment->roster->layout;
+    const struct layout *layout = context->inventory->layout;
     size_t first = choice == TARGET_RANDOM_WORKER ? layout->manager_count : 0;
     size_t end = choice == TARGET_RANDOM_MANAGER ? layout->manager_count : layout->node_count;
     size_t seen = 0;
     int drawn = -1;
 
     for (size_t i = first; i < end; i++)
-        if (moment->runs[i] && rng_below(moment->rng, ++seen) == 0)
+        if (context->runs[i] && rng_below(context->rng, ++seen) == 0)
             drawn = (int)i;
     return drawn;
 }
 
-static char *fix_place(struct target *target, const struct target_moment *moment)
+static char *resolve_place(struct target *target, const struct target_context *context)
 {
-    const struct layout *layout = moment->roster->layout;
+    const struct layout *layout = context->inventory->layout;
     bool of_leader = target->choice == TARGET_LEADER || target->choice == TARGET_ZONE_OF_LEADER;
     int node;
 
     if (target->choice == TARGET_NAMED)
         return NULL;
     if (target->choice == TARGET_OLD) {
-        snprintf(target->place, sizeof target->place, "%s", moment->old);
-        return *moment->old ? NULL : mem_string("old: neither `leader` nor `random` came before");
+        snprintf(target->place, sizeof target->place, "%s", context->old);
+        return *context->old ? NULL : mem_string("old: there was no earlier `leader` or `random`");
     }
-    node = of_leader ? moment->leader : draw_node(target->choice, moment);
+    node = of_leader ? context->leader : draw_node(target->choice, context);
     if (node < 0)
-        return mem_string(of_leader ? "there is no leader now" : "none runs that could be chosen");
+        return mem_string(of_leader ? "there is no leader now" : "no running node can be chosen");
     if (target->choice == TARGET_ZONE_OF_LEADER || target->choice == TARGET_RANDOM_ZONE)
         snprintf(target->place, sizeof target->place, "zone:%s",
                  layout_zone_of(layout, (size_t)node));
@@ -180,26 +180,26 @@ static char *fix_place(struct target *target, const struct target_moment *moment
     return NULL;
 }
 
-static bool matches(const struct target *target, const struct roster_task *task)
+static bool matches(const struct target *target, const struct lab_task *task)
 {
     return target->nodes[task->node] && text_starts_with(task->id, target->task) &&
            (!*target->service || strcmp(task->service, target->service) == 0);
 }
 
-static size_t count_matching(const struct target *target, const struct roster *roster,
+static size_t count_matching(const struct target *target, const struct lab_inventory *inventory,
                              bool only_running)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < roster->count; i++)
-        count +=
-            matches(target, &roster->tasks[i]) && (roster->tasks[i].is_running || !only_running);
+    for (size_t i = 0; i < inventory->count; i++)
+        count += matches(target, &inventory->tasks[i]) &&
+                 (inventory->tasks[i].is_running || !only_running);
     return count;
 }
 
 size_t target_wanted(const struct target *target, size_t matching)
 {
-    return target->is_share ? (matching * target->count + 99) / 100 : target->count;
+    return target->is_percentage ? (matching * target->count + 99) / 100 : target->count;
 }
 
 static void add_chosen(struct target *target, const char *id)
@@ -207,18 +207,18 @@ static void add_chosen(struct target *target, const char *id)
     snprintf(target->chosen[target->chosen_count++], TARGET_ID_SIZE, "%s", id);
 }
 
-/* Keep so many of the matching tasks, each as likely as any other. Tasks that are starting or
- * stopping are left out if there are enough others. */
-static void choose(struct target *target, const struct roster *roster, struct rng *rng,
+/* Choose `wanted` of the matching tasks, uniformly at random. Tasks that are starting or stopping
+ * are excluded if there are enough others. */
+static void choose(struct target *target, const struct lab_inventory *inventory, struct rng *rng,
                    size_t wanted)
 {
-    bool only_running = count_matching(target, roster, true) >= wanted;
-    size_t left = count_matching(target, roster, only_running);
+    bool only_running = count_matching(target, inventory, true) >= wanted;
+    size_t left = count_matching(target, inventory, only_running);
 
     target->chosen = mem_resize(target->chosen, wanted + 1, sizeof *target->chosen);
     target->chosen_count = 0;
-    for (size_t i = 0; i < roster->count; i++) {
-        const struct roster_task *task = &roster->tasks[i];
+    for (size_t i = 0; i < inventory->count; i++) {
+        const struct lab_task *task = &inventory->tasks[i];
 
         if (matches(target, task) && (task->is_running || !only_running) &&
             rng_below(rng, left--) < wanted - target->chosen_count)
@@ -226,22 +226,23 @@ static void choose(struct target *target, const struct roster *roster, struct rn
     }
 }
 
-static char *fix_tasks(struct target *target, const struct target_moment *moment)
+static char *resolve_tasks(struct target *target, const struct target_context *context)
 {
     bool anywhere = strcmp(target->place, "*") == 0;
-    size_t matching = count_matching(target, moment->roster, false);
+    size_t matching = count_matching(target, context->inventory, false);
     size_t wanted = *target->task ? 1 : target_wanted(target, matching);
     unsigned zone;
 
     if (*target->task && matching != 1)
         return mem_format("task:%s: %s", target->task,
-                          matching ? "several tasks' ids begin so" : "no such task runs");
-    if (matching == 0 && strcmp(moment->roster->layout->options.runtime, "hollow") == 0)
+                          matching ? "several task IDs have this prefix"
+                                   : "no such task is running");
+    if (matching == 0 && strcmp(context->inventory->layout->options.runtime, "hollow") == 0)
         return mem_format("%s: tasks do not really run in a lab with --runtime hollow",
                           target->service);
-    if (matching == 0 && layout_find_zone(moment->roster->layout, target->service, &zone) == 0)
-        return mem_format("no task of a service %s runs; the zone is zone:%s", target->service,
-                          target->service);
+    if (matching == 0 && layout_find_zone(context->inventory->layout, target->service, &zone) == 0)
+        return mem_format("no task of a service %s is running; for the zone, use zone:%s",
+                          target->service, target->service);
     if (matching == 0)
         return mem_format("no task of %s runs%s%s", target->service, anywhere ? "" : " in ",
                           anywhere ? "" : target->place);
@@ -249,21 +250,21 @@ static char *fix_tasks(struct target *target, const struct target_moment *moment
         return mem_format("only %zu of %s can be chosen, not %zu", matching, target->service,
                           wanted);
     if (wanted > 0)
-        choose(target, moment->roster, moment->rng, wanted);
+        choose(target, context->inventory, context->rng, wanted);
     return NULL;
 }
 
-char *target_fix(struct target *target, const struct target_moment *moment)
+char *target_resolve(struct target *target, const struct target_context *context)
 {
-    const struct layout *layout = moment->roster->layout;
-    char *problem = fix_place(target, moment);
+    const struct layout *layout = context->inventory->layout;
+    char *problem = resolve_place(target, context);
 
     if (problem)
         return problem;
     target->nodes = mem_new_array(bool, layout->node_count);
     if (layout_select(layout, target->place, target->nodes) != 0)
         return mem_format("%s: no such node or zone", target->place);
-    return target_is_of_tasks(target) && !target->is_loose ? fix_tasks(target, moment) : NULL;
+    return target_is_of_tasks(target) && !target->is_loose ? resolve_tasks(target, context) : NULL;
 }
 
 void target_fini(struct target *target)
@@ -274,10 +275,12 @@ void target_fini(struct target *target)
 
 /* ---- changing the chosen tasks */
 
-void target_choose_again(struct target *target, const struct roster *roster, struct rng *rng)
+void target_choose_again(struct target *target, const struct lab_inventory *inventory,
+                         struct rng *rng)
 {
     if (target->count > 0)
-        choose(target, roster, rng, target_wanted(target, count_matching(target, roster, false)));
+        choose(target, inventory, rng,
+               target_wanted(target, count_matching(target, inventory, false)));
 }
 
 void target_narrow(struct target *target, const struct target *other)
@@ -290,17 +293,17 @@ void target_narrow(struct target *target, const struct target *other)
         add_chosen(target, other->chosen[i]);
 }
 
-void target_pin(struct target *target, const struct roster *roster)
+void target_pin(struct target *target, const struct lab_inventory *inventory)
 {
     if (target->chosen)
         return;
-    target->chosen = mem_zeroed(roster->count + 1, sizeof *target->chosen);
-    for (size_t i = 0; i < roster->count; i++)
-        if (matches(target, &roster->tasks[i]))
-            add_chosen(target, roster->tasks[i].id);
+    target->chosen = mem_zeroed(inventory->count + 1, sizeof *target->chosen);
+    for (size_t i = 0; i < inventory->count; i++)
+        if (matches(target, &inventory->tasks[i]))
+            add_chosen(target, inventory->tasks[i].id);
 }
 
-bool target_drop(struct target *target, const struct roster_task *task)
+bool target_drop(struct target *target, const struct lab_task *task)
 {
     for (size_t i = 0; i < target->chosen_count; i++) {
         if (strcmp(target->chosen[i], task->id) != 0)
@@ -311,14 +314,14 @@ bool target_drop(struct target *target, const struct roster_task *task)
     return false;
 }
 
-/* ---- asking */
+/* ---- queries */
 
 bool target_is_of_tasks(const struct target *target)
 {
     return *target->service || *target->task;
 }
 
-bool target_has_task(const struct target *target, const struct roster_task *task)
+bool target_has_task(const struct target *target, const struct lab_task *task)
 {
     for (size_t i = 0; i < target->chosen_count; i++)
         if (strcmp(target->chosen[i], task->id) == 0)
@@ -326,22 +329,23 @@ bool target_has_task(const struct target *target, const struct roster_task *task
     return !target->chosen && matches(target, task);
 }
 
-bool target_has_node(const struct target *target, const struct roster *roster, size_t node)
+bool target_has_node(const struct target *target, const struct lab_inventory *inventory,
+                     size_t node)
 {
     if (!target_is_of_tasks(target))
         return target->nodes[node];
-    for (size_t i = 0; i < roster->count; i++)
-        if (roster->tasks[i].node == node && target_has_task(target, &roster->tasks[i]))
+    for (size_t i = 0; i < inventory->count; i++)
+        if (inventory->tasks[i].node == node && target_has_task(target, &inventory->tasks[i]))
             return true;
     return false;
 }
 
-bool *target_machines(const struct target *target, const struct roster *roster)
+bool *target_machines(const struct target *target, const struct lab_inventory *inventory)
 {
-    bool *marks = mem_new_array(bool, roster->layout->node_count);
+    bool *marks = mem_new_array(bool, inventory->layout->node_count);
 
-    for (size_t i = 0; i < roster->layout->node_count; i++)
-        marks[i] = target_has_node(target, roster, i);
+    for (size_t i = 0; i < inventory->layout->node_count; i++)
+        marks[i] = target_has_node(target, inventory, i);
     return marks;
 }
 

@@ -1,14 +1,15 @@
 /*
- * What a fault is aimed at: nodes, or tasks.
+ * What a fault is aimed at: nodes or tasks.
  *
- *     m1   w3   zone:a   *                       nodes; for a fault of tasks, all that run there
+ *     m1   w3   zone:a   *                       nodes; for a task fault, all tasks on them
  *     leader   zone of leader   old
  *     random worker   random manager   random zone
- *     web   web in b   web on w3   task:01a2      tasks; for a fault of machines, their workers
+ *     web   web in b   web on w3   task:01a2      tasks; for a machine fault, their workers
  *     one of web   2 of web in b   30% of web
  *
- * A target is read before anything runs, and is fixed when its fault begins: `leader` and `random`
- * become a node or zone then, and `one of` certain tasks. A whole service includes its later tasks.
+ * A target is parsed before anything runs, and resolved when its fault starts: `leader` and
+ * `random` then become a node or zone, and `one of` becomes specific tasks. A whole service
+ * includes tasks that start later.
  */
 #pragma once
 
@@ -25,7 +26,7 @@ enum target_choice {
     TARGET_NAMED,
     TARGET_LEADER,
     TARGET_ZONE_OF_LEADER,
-    TARGET_OLD, /* What the last of the others was. */
+    TARGET_OLD, /* Whatever the last `leader` or `random` resolved to. */
     TARGET_RANDOM_WORKER,
     TARGET_RANDOM_MANAGER,
     TARGET_RANDOM_ZONE,
@@ -33,66 +34,72 @@ enum target_choice {
 
 struct target {
     enum target_choice choice;
-    char place[TARGET_PLACE_SIZE];      /* A word for layout_select(). */
-    char service[LIMIT_NAME_CHARS + 1]; /* "": any. */
-    char task[TARGET_ID_SIZE];          /* The beginning of an id. "": any. */
-    unsigned count;                     /* So many of the tasks; 0: all. */
-    bool is_share;                      /* The count is in per cent, rounded up. */
-    bool is_loose;                      /* Set by a kind: no task has to run, and none is chosen. */
+    char place[TARGET_PLACE_SIZE];      /* An argument for layout_select(). */
+    char service[LIMIT_NAME_CHARS + 1]; /* "" for any. */
+    char task[TARGET_ID_SIZE];          /* A task ID prefix; "" for any. */
+    unsigned count;                     /* Number of tasks to choose; 0 for all. */
+    bool is_percentage;                 /* `count` is a percentage, rounded up. */
+    bool is_loose; /* Set by a kind: no task has to be running, and none is chosen. */
 
-    /* Set by target_fix(). */
-    bool *nodes;                    /* Marks by node, for `place`. */
-    char (*chosen)[TARGET_ID_SIZE]; /* With `count` or `task`. */
+    /* The remaining fields are set by target_resolve(). */
+    bool *nodes;                    /* Marks the nodes of `place`. */
+    char (*chosen)[TARGET_ID_SIZE]; /* Task IDs, if `count` or `task` is set. */
     size_t chosen_count;
 };
 
-/* What a target's words mean at the moment. */
-struct target_moment {
-    const struct roster *roster;
-    const bool *runs; /* By node. */
-    int leader;       /* A node; -1: none. */
-    const char *old;  /* A place; "": none. */
+/* The current state of the lab, against which a target is resolved. */
+struct target_context {
+    const struct lab_inventory *inventory;
+    const bool *runs; /* Indexed by node. */
+    int leader;       /* A node, or -1. */
+    const char *old;  /* A node or zone, or "". */
     struct rng *rng;
 };
 
 void target_read(struct words *words, const struct layout *layout, struct target *out);
 
-/* Read a zone, with or without "zone:", or a choice of one. */
+/* Parse a zone, with or without "zone:", or a choice of one. */
 void target_read_zone(struct words *words, const struct layout *layout, struct target *out);
 
-/* Whether the target that begins at the next word is one of nodes. */
+/* Return whether the target that starts at the next word is a node target. */
 bool target_is_at_place(const struct words *words);
 
-/* Whether a word names a node or zone or begins a choice of one, even if this lab has none such. */
+/* Return whether a word names a node or zone, or starts a choice of one, even if this lab has no
+ * such node or zone. */
 bool target_is_place(const char *word);
 
-/* Returns NULL, or gives a sentence that says why the target means nothing now. */
-char *target_fix(struct target *target, const struct target_moment *moment);
+/* Return NULL, or a message that says why the target matches nothing now, which the caller
+ * frees. */
+char *target_resolve(struct target *target, const struct target_context *context);
 void target_fini(struct target *target);
 
-/* Whether it names tasks, and not nodes. */
+/* Return whether the target names tasks rather than nodes. */
 bool target_is_of_tasks(const struct target *target);
 
-/* How many of so many tasks its count means. */
+/* Return how many of `matching` tasks the target's count selects. */
 size_t target_wanted(const struct target *target, size_t matching);
 
-/* ---- for fixed targets */
+/* ---- for resolved targets */
 
-bool target_has_task(const struct target *target, const struct roster_task *task);
-bool target_has_node(const struct target *target, const struct roster *roster, size_t node);
+bool target_has_task(const struct target *target, const struct lab_task *task);
+bool target_has_node(const struct target *target, const struct lab_inventory *inventory,
+                     size_t node);
 
-/* Marks by node, of those for which target_has_node() holds. Gives. */
-bool *target_machines(const struct target *target, const struct roster *roster);
+/* Return an array that marks the nodes for which target_has_node() is true. The caller frees it. */
+bool *target_machines(const struct target *target, const struct lab_inventory *inventory);
 
-/* Words that mean the same from now on, but without its count. Gives. */
+/* Return the resolved target in statement syntax, without its count. The caller frees the
+ * result. */
 char *target_words(const struct target *target);
 
-/* Limit it to the tasks that another has chosen, if that has. */
+/* Limit the target to the tasks that `other` has chosen, if it has chosen any. */
 void target_narrow(struct target *target, const struct target *other);
 
-/* Limit it to the tasks that it has now. Afterwards drop() takes one away; false: it had not. */
-void target_pin(struct target *target, const struct roster *roster);
-bool target_drop(struct target *target, const struct roster_task *task);
+/* Limit the target to its current tasks. Afterwards target_drop() removes one, and returns false if
+ * the target did not have it. */
+void target_pin(struct target *target, const struct lab_inventory *inventory);
+bool target_drop(struct target *target, const struct lab_task *task);
 
-/* If it has a count: choose among the tasks of now, as many as there are. */
-void target_choose_again(struct target *target, const struct roster *roster, struct rng *rng);
+/* If the target has a count, choose again among the current tasks, as many as are available. */
+void target_choose_again(struct target *target, const struct lab_inventory *inventory,
+                         struct rng *rng);

@@ -26,14 +26,14 @@ void words_refuse(struct words *words, const char *format, ...)
     free(text);
 }
 
-bool words_are(const struct words *words, const char *word)
+bool words_peek(const struct words *words, const char *word)
 {
     return words->next < words->count && strcmp(words->all[words->next], word) == 0;
 }
 
-bool words_take(struct words *words, const char *word)
+bool words_accept(struct words *words, const char *word)
 {
-    bool is = words_are(words, word);
+    bool is = words_peek(words, word);
 
     words->next += is;
     return is;
@@ -47,7 +47,7 @@ const char *words_next(struct words *words, const char *what)
     return "";
 }
 
-void words_need(struct words *words, const char *expected)
+void words_expect(struct words *words, const char *expected)
 {
     const char *got = words_next(words, expected);
 
@@ -55,17 +55,17 @@ void words_need(struct words *words, const char *expected)
         words_refuse(words, "%s: expected %s", got, expected);
 }
 
-unsigned words_number(struct words *words, unsigned most)
+unsigned words_number(struct words *words, unsigned max)
 {
     const char *text = words_next(words, "a number");
     unsigned value = 0;
 
-    if (*text && !number_parse_u32(text, 0, most, &value))
-        words_refuse(words, "%s: expected a number, at most %u", text, most);
+    if (*text && !number_parse_u32(text, 0, max, &value))
+        words_refuse(words, "%s: expected a number, at most %u", text, max);
     return value;
 }
 
-unsigned words_time(struct words *words, unsigned most)
+unsigned words_time(struct words *words, unsigned max_ms)
 {
     static const struct {
         const char *unit;
@@ -79,24 +79,24 @@ unsigned words_time(struct words *words, unsigned most)
     for (size_t i = 0; is_decimal && i < sizeof units / sizeof *units; i++) {
         double us = value * units[i].ms * 1000 + 0.5;
 
-        if (strcmp(end, units[i].unit) == 0 && us < most * 1000.0 + 1 && (uint64_t)us % 1000 == 0)
+        if (strcmp(end, units[i].unit) == 0 && us < max_ms * 1000.0 + 1 && (uint64_t)us % 1000 == 0)
             return (unsigned)((uint64_t)us / 1000);
     }
     if (*text)
         words_refuse(words, "%s: expected a time, such as 300ms or 20s, at most %us", text,
-                     most / 1000);
+                     max_ms / 1000);
     return 0;
 }
 
 void words_add(struct words *words, const char *word)
 {
     if (words->count == WORDS_MAX) {
-        words_refuse(words, "%s: no statement has so many words", word);
+        words_refuse(words, "%s: the statement has too many words", word);
         return;
     }
-    buffer_append_format(&words->shown, "%s%s", words->count ? " " : "", word);
+    buffer_append_format(&words->text_buffer, "%s%s", words->count ? " " : "", word);
     words->all[words->count++] = word;
-    words->text = buffer_text(&words->shown);
+    words->text = buffer_text(&words->text_buffer);
 }
 
 void words_split(struct words *words, char *statement)
@@ -105,12 +105,12 @@ void words_split(struct words *words, char *statement)
 
     words->count = words->next = 0;
     words->text = "";
-    buffer_clear(&words->shown);
+    buffer_clear(&words->text_buffer);
     for (char *w = strtok_r(statement, " \t\r\n", &rest); w; w = strtok_r(NULL, " \t\r\n", &rest))
         words_add(words, w);
 }
 
 void words_fini(struct words *words)
 {
-    buffer_fini(&words->shown);
+    buffer_fini(&words->text_buffer);
 }

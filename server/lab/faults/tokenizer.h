@@ -1,8 +1,8 @@
 /*
- * The words of a statement, for a parser that takes one after the other.
+ * Splits a statement into words, which a parser consumes one at a time.
  *
- * The first error is kept, with its line. After an error, all functions return harmless values, so
- * the parser need not check each one.
+ * The first error is kept, with its line number. After an error all functions return harmless
+ * values, so the parser need not check each call.
  */
 #pragma once
 
@@ -13,34 +13,35 @@
 
 enum { WORDS_MAX = 24 };
 
-/* All zeroes except `line`. */
+/* Initialize with zeroes, except for `line`. */
 struct words {
-    unsigned line; /* 0: the words are not from a file. */
-    char *problem; /* The error, "line 3: m9: no such node", or NULL. The parser takes it. */
+    unsigned line; /* 0 if the statement is not from a file. */
+    /* The error, such as "line 3: m9: no such node", or NULL. The parser takes ownership of it. */
+    char *problem;
     const char *all[WORDS_MAX];
     size_t count;
-    size_t next;         /* Index of the next word. */
-    const char *text;    /* The whole statement, with single spaces. */
-    struct buffer shown; /* Holds `text`. */
+    size_t next;               /* Index of the next word. */
+    const char *text;          /* The whole statement, with single spaces. */
+    struct buffer text_buffer; /* Storage for `text`. */
 };
 
-/* Begin a statement. Changes the text, and borrows it until the next call. */
+/* Start a statement. Modifies `statement`, and borrows it until the next call. */
 void words_split(struct words *words, char *statement);
-/* Append a word, which may hold blanks. Borrows it as long. */
+/* Append a word, which may contain spaces. It is borrowed until the next words_split(). */
 void words_add(struct words *words, const char *word);
 void words_fini(struct words *words); /* Does not free the problem. */
 
-/* Set the problem, unless there is one. */
+/* Set the problem, unless there already is one. */
 void words_refuse(struct words *words, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Whether the next word is this one; take: and if so, skip it. */
-bool words_are(const struct words *words, const char *word);
-bool words_take(struct words *words, const char *word);
+/* Return whether the next word is `word`. words_accept() also consumes it if so. */
+bool words_peek(const struct words *words, const char *word);
+bool words_accept(struct words *words, const char *word);
 
-/* Take the next word: any one, with `what` for the error message if it is missing (returns "");
- * exactly this one; a number; a time such as 20s, in milliseconds. */
+/* Consume the next word: any word (if it is missing, return "" and name `what` in the error);
+ * exactly `word`; a number; or a duration such as 20s, in milliseconds. */
 const char *words_next(struct words *words, const char *what);
-void words_need(struct words *words, const char *word);
-unsigned words_number(struct words *words, unsigned most);
-unsigned words_time(struct words *words, unsigned most_ms);
+void words_expect(struct words *words, const char *word);
+unsigned words_number(struct words *words, unsigned max);
+unsigned words_time(struct words *words, unsigned max_ms);

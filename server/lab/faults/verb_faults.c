@@ -1,5 +1,5 @@
 /*
- * `cais lab faults`: the kinds of faults, and which of them this machine can do.
+ * `cais lab faults`: lists the fault kinds, and which of them work on this machine.
  */
 #include <argp.h>
 #include <stdio.h>
@@ -14,44 +14,44 @@
 #include "server/lab/relay/tap.h"
 #include "server/lab/verbs.h"
 
-struct asked {
+struct faults_options {
     const char *dir;
     bool json;
 };
 
 static const struct argp_option flags[] = {
-    {"dir", 'd', "DIR", 0, "The lab's directory. Without a lab the answer is for a new one", 0},
+    {"dir", 'd', "DIR", 0, "The lab's directory. If it has no lab, report on a new one", 0},
     {"json", 'j', NULL, 0, "Print JSON", 0},
     {0},
 };
 
 static error_t parse(int key, char *text, struct argp_state *state)
 {
-    struct asked *asked = state->input;
+    struct faults_options *given = state->input;
 
     if (key == 'd')
-        asked->dir = text;
+        given->dir = text;
     else if (key == 'j')
-        asked->json = true;
+        given->json = true;
     else
         return ARGP_ERR_UNKNOWN;
     return 0;
 }
 
-/* The orders of a lab that are no faults of the ledger. */
+/* Add the plain orders, which are not fault kinds. */
 static void add_orders(json_t *kinds)
 {
     static const struct {
         const char *verb, *usage, *summary;
         bool lasts;
     } orders[] = {
-        {"kill", "NODES [--tasks]", "processes of managers and workers die; `start` mends it",
+        {"kill", "NODES [--tasks]", "manager or worker processes die; `start` restarts them", true},
+        {"stop", "NODES", "manager or worker processes hang; `cont` resumes them", true},
+        {"cut", "A B [--one-way]", "all traffic between managers and workers is blocked", true},
+        {"delay", "A B MS [JITTER] [--one-way]", "traffic between managers and workers is delayed",
          true},
-        {"stop", "NODES", "processes of managers and workers hang; `cont` mends it", true},
-        {"cut", "A B [--one-way]", "nothing passes between managers and workers", true},
-        {"delay", "A B MS [JITTER] [--one-way]", "what they say to each other arrives late", true},
-        {"reset", "A B", "their connections break, once", false},
-        {"fail-zone", "ZONE|of leader", "a zone loses its power; `restore-zone` mends it", true},
+        {"reset", "A B", "their connections are reset, once", false},
+        {"fail-zone", "ZONE|of leader", "a zone loses power; `restore-zone` restores it", true},
     };
 
     for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
@@ -62,7 +62,7 @@ static void add_orders(json_t *kinds)
                                         true, "why_not", "misses", "is_order", true));
 }
 
-/* What `cais lab up` would choose on this machine. */
+/* Return the options that `cais lab up` would choose on this machine. */
 static struct layout_options options_of_new_lab(const char *dir)
 {
     scope(text_free) char *unfiltered = NULL;
@@ -75,13 +75,14 @@ static struct layout_options options_of_new_lab(const char *dir)
     return options;
 }
 
-/* Gives why the lab would be refused a relay; NULL: it would get one, has one, or needs none. */
+/* Return why the lab could not have a relay, which the caller frees, or NULL if it could, has one,
+ * or needs none. */
 static char *relay_lack(struct layout_options options)
 {
     if (options.relay)
         return NULL;
     options.relay = true;
-    return layout_has_relay(&options) ? tap_lack() : NULL;
+    return layout_has_relay(&options) ? tap_check_support() : NULL;
 }
 
 static void print(const json_t *kinds, const char *no_relay)
@@ -96,13 +97,14 @@ static void print(const json_t *kinds, const char *no_relay)
         if (reply_text(kind, "why_not"))
             printf("    NOT HERE: %s\n", reply_text(kind, "why_not"));
         if (reply_text(kind, "misses"))
-            printf("    misses %s\n", reply_text(kind, "misses"));
+            printf("    does not affect %s\n", reply_text(kind, "misses"));
     }
     if (no_relay)
         printf("cais lab up --relay\n    NOT HERE: %s\n", no_relay);
-    puts("\nA TARGET is m1, w3, leader, zone:a, web, web in b, one of web or 30% of web.\n"
-         "`cais lab inject FAULT [for 10s]` begins one, and `cais lab heal` ends them all.\n"
-         "Those with `cais lab` before them are verbs of their own, for nodes and zones.");
+    puts("\n"
+         "A TARGET is m1, w3, leader, zone:a, web, web in b, one of web or 30% of web.\n"
+         "`cais lab inject FAULT [for 10s]` starts a fault, and `cais lab heal` ends them all.\n"
+         "Entries that start with `cais lab` are separate commands, for nodes and zones.");
 }
 
 int faults_main(int argc, char **argv)
@@ -110,25 +112,25 @@ int faults_main(int argc, char **argv)
     static const struct argp argp = {
         .options = flags,
         .parser = parse,
-        .doc = "List the kinds of faults, and say which this machine cannot do, and why not.",
+        .doc = "List the fault kinds, and show which do not work on this machine, and why.",
     };
     scope(record_free) struct record *record = NULL;
     scope(text_free) char *dir = NULL;
     scope(text_free) char *no_relay = NULL;
     struct layout_options options;
-    struct asked asked = {0};
+    struct faults_options given = {0};
     json_t *kinds;
 
-    argp_parse(&argp, argc, argv, 0, NULL, &asked);
-    dir = home_dir(argv[0], asked.dir);
+    argp_parse(&argp, argc, argv, 0, NULL, &given);
+    dir = lab_dir_path(argv[0], given.dir);
     if (!dir)
         return EXIT_FAILED;
     options = record_load(dir, &record) == 0 ? record->options : options_of_new_lab(dir);
     no_relay = relay_lack(options);
     kinds = fault_describe_kinds(&options, dir);
     add_orders(kinds);
-    if (asked.json)
-        reply_give(json_pack("{s:O, s:s?}", "kinds", kinds, "why_no_relay", no_relay));
+    if (given.json)
+        reply_print_and_free(json_pack("{s:O, s:s?}", "kinds", kinds, "why_no_relay", no_relay));
     else
         print(kinds, no_relay);
     json_decref(kinds);

@@ -13,63 +13,64 @@ enum { AWAIT_MS = 10, LINGER_MS = 500 };
 
 struct waiting_call {
     struct control_call *call;
-    json_t *answer;
-    uint64_t change; /* It waits until this one is made. */
+    json_t *response;
+    uint64_t change; /* The call waits until this change has been applied. */
 };
 
 struct filters {
     struct daemon *daemon;
-    const struct target *silenced[LEDGER_FAULTS_MAX];
+    const struct target *silenced[ACTIVE_FAULTS_MAX];
     size_t silenced_count;
-    bool is_tried; /* The kernel can do it. */
+    bool is_supported; /* A probe has shown that the kernel supports filtering. */
     bool is_closing;
 
-    uint64_t wanted, begun; /* Changes are counted. */
+    /* Change counters: the last change requested, and the last one started. */
+    uint64_t wanted, started;
     struct waiting_call calls[CONTROL_CALLS_MAX];
     size_t call_count;
-    uv_timer_t timer; /* Between jobs, looks for what calls for the next. */
+    uv_timer_t timer; /* Between jobs, polls for anything that requires another job. */
 
-    /* One job at a time makes a scene true. The rest is the job's while it runs. */
+    /* One job at a time applies a scene. The remaining fields belong to the job while it runs. */
     bool is_busy;
     uv_work_t job;
     struct scene scene;
-    bool leaves; /* No fault is left, so the empty tables go too. */
-    struct sites sites;
+    bool removes_tables; /* No fault is left, so the empty tables are removed too. */
+    struct filter_namespaces namespaces;
     char *problem;
 };
 
 /* ---- scenes */
 
-/* Takes the conditions. */
-static struct scene scene_of(const struct roster *roster, struct conditions *conditions)
+/* Takes ownership of `conditions`. */
+static struct scene scene_of(const struct lab_inventory *inventory, struct conditions *conditions)
 {
-    struct scene scene = {roster->layout, conditions,
-                          mem_new_array(struct whereabouts, roster->count), 0};
+    struct scene scene = {inventory->layout, conditions,
+                          mem_new_array(struct task_location, inventory->count), 0};
 
-    for (size_t i = 0; i < roster->count; i++)
-        if (party_of_task(&roster->tasks[i]).is_container)
-            whereabouts_init(&scene.tasks[scene.task_count++], roster, &roster->tasks[i]);
+    for (size_t i = 0; i < inventory->count; i++)
+        if (traffic_peer_of_task(&inventory->tasks[i]).is_container)
+            task_location_init(&scene.tasks[scene.task_count++], inventory, &inventory->tasks[i]);
     return scene;
 }
 
 static void scene_read(struct scene *scene)
 {
     for (size_t i = 0; i < scene->task_count; i++)
-        whereabouts_read(&scene->tasks[i]);
+        task_location_read(&scene->tasks[i]);
 }
 
 static void scene_fini(struct scene *scene)
 {
     for (size_t i = 0; i < scene->task_count; i++)
-        whereabouts_fini(&scene->tasks[i]);
+        task_location_fini(&scene->tasks[i]);
     free(scene->tasks);
     conditions_free(scene->conditions);
     *scene = (struct scene){0};
 }
 
-static bool is_silenced(const struct filters *filters, const struct party *party)
+static bool is_silenced(const struct filters *filters, const struct traffic_peer *party)
 {
-    struct roster_task task = {.id = party->id, .service = party->service, .node = party->node};
+    struct lab_task task = {.id = party->id, .service = party->service, .node = party->node};
 
     for (size_t i = 0; i < filters->silenced_count; i++)
         if (target_has_task(filters->silenced[i], &task))
@@ -77,9 +78,9 @@ static bool is_silenced(const struct filters *filters, const struct party *party
     return false;
 }
 
-/* ---- answers */
+/* ---- responses */
 
-static void answer_calls(struct filters *filters, uint64_t change, const char *problem)
+static void respond_to_calls(struct filters *filters, uint64_t change, const char *problem)
 {
     size_t kept = 0;
 
@@ -90,24 +91,25 @@ static void answer_calls(struct filters *filters, uint64_t change, const char *p
             filters->calls[kept++] = waiting;
             continue;
         }
-        if (problem && json_is_true(json_object_get(waiting.answer, "ok"))) {
-            json_object_set_new(waiting.answer, "ok", json_false());
+        if (problem && json_is_true(json_object_get(waiting.response, "ok"))) {
+            json_object_set_new(waiting.response, "ok", json_false());
             json_object_set_new(
-                waiting.answer, "error",
-                json_sprintf("the faults in force do not reach all containers: %s", problem));
+                waiting.response, "error",
+                json_sprintf("the active faults could not be applied to all containers: %s",
+                             problem));
         }
-        control_answer(waiting.call, waiting.answer);
+        control_respond(waiting.call, waiting.response);
     }
     filters->call_count = kept;
 }
 
-void filters_answer(struct filters *filters, struct control_call *call, json_t *answer)
+void filters_respond(struct filters *filters, struct control_call *call, json_t *response)
 {
     if (!filters->is_busy || filters->call_count == CONTROL_CALLS_MAX)
-        control_answer(call, answer);
+        control_respond(call, response);
     else
         filters->calls[filters->call_count++] =
-            (struct waiting_call){call, answer, filters->wanted};
+            (struct waiting_call){call, response, filters->wanted};
 }
 
 /* ---- jobs */
@@ -121,15 +123,15 @@ static void change(struct filters *filters)
         begin_job(filters);
 }
 
-static void look_for_networks(uv_timer_t *timer)
+static void poll_networks(uv_timer_t *timer)
 {
     struct filters *filters = timer->data;
     bool is_any_missing = false;
 
     for (size_t i = 0; i < filters->scene.task_count; i++) {
-        const struct whereabouts *task = &filters->scene.tasks[i];
+        const struct task_location *task = &filters->scene.tasks[i];
 
-        if (!task->is_known && whereabouts_are_ready(task)) {
+        if (!task->is_known && task_location_is_ready(task)) {
             change(filters);
             return;
         }
@@ -139,12 +141,13 @@ static void look_for_networks(uv_timer_t *timer)
         uv_timer_stop(timer);
 }
 
-/* Empty tables stay while there are other faults: a link that flaps needs them again at once. */
-static void look_for_end(uv_timer_t *timer)
+/* Empty tables stay while there are other faults, because a flapping link needs them again
+ * immediately. */
+static void poll_last_fault(uv_timer_t *timer)
 {
     struct filters *filters = timer->data;
 
-    if (!ledger_at(filters->daemon->ledger, 0))
+    if (!active_faults_at(filters->daemon->active_faults, 0))
         change(filters);
 }
 
@@ -153,16 +156,16 @@ static void run_job(uv_work_t *job)
     struct filters *filters = job->data;
 
     scene_read(&filters->scene);
-    filters->problem = sites_follow(&filters->sites, &filters->scene);
-    if (filters->leaves)
-        sites_clear(&filters->sites);
+    filters->problem = filter_namespaces_sync(&filters->namespaces, &filters->scene);
+    if (filters->removes_tables)
+        filter_namespaces_clear(&filters->namespaces);
 }
 
 static void closed(uv_handle_t *timer)
 {
     struct filters *filters = timer->data;
 
-    sites_clear(&filters->sites);
+    filter_namespaces_clear(&filters->namespaces);
     scene_fini(&filters->scene);
     free(filters);
 }
@@ -182,15 +185,15 @@ static void end_job(uv_work_t *job, int status)
     filters->is_busy = false;
     if (problem)
         log_error("lab.traffic_failed error=\"%s\"", problem);
-    answer_calls(filters, filters->begun, problem);
+    respond_to_calls(filters, filters->started, problem);
     if (filters->is_closing)
         uv_close((uv_handle_t *)&filters->timer, closed);
-    else if (filters->begun < filters->wanted)
+    else if (filters->started < filters->wanted)
         begin_job(filters);
     else if (is_needed(filters))
-        uv_timer_start(&filters->timer, look_for_networks, AWAIT_MS, AWAIT_MS);
-    else if (filters->sites.count > 0)
-        uv_timer_start(&filters->timer, look_for_end, LINGER_MS, LINGER_MS);
+        uv_timer_start(&filters->timer, poll_networks, AWAIT_MS, AWAIT_MS);
+    else if (filters->namespaces.count > 0)
+        uv_timer_start(&filters->timer, poll_last_fault, LINGER_MS, LINGER_MS);
 }
 
 static void begin_job(struct filters *filters)
@@ -200,29 +203,29 @@ static void begin_job(struct filters *filters)
 
     uv_timer_stop(&filters->timer);
     scene_fini(scene);
-    *scene = scene_of(&daemon->roster, conditions_copy(traffic_conditions(daemon->traffic)));
+    *scene = scene_of(&daemon->inventory, conditions_copy(traffic_conditions(daemon->traffic)));
     for (size_t i = 0; i < scene->task_count; i++)
-        scene->tasks[i].has_no_names = is_silenced(filters, &scene->tasks[i].party);
-    filters->begun = filters->wanted;
-    filters->leaves = !is_needed(filters) && !ledger_at(daemon->ledger, 0);
-    if (filters->sites.count == 0 && (scene->task_count == 0 || !is_needed(filters))) {
-        answer_calls(filters, filters->begun, NULL);
+        scene->tasks[i].is_dns_blocked = is_silenced(filters, &scene->tasks[i].party);
+    filters->started = filters->wanted;
+    filters->removes_tables = !is_needed(filters) && !active_faults_at(daemon->active_faults, 0);
+    if (filters->namespaces.count == 0 && (scene->task_count == 0 || !is_needed(filters))) {
+        respond_to_calls(filters, filters->started, NULL);
         return;
     }
     filters->is_busy = true;
     must_succeed(uv_queue_work(&daemon->loop, &filters->job, run_job, end_job));
 }
 
-/* ---- names */
+/* ---- DNS */
 
-void filters_silence_names(struct filters *filters, const struct target *target)
+void filters_block_dns(struct filters *filters, const struct target *target)
 {
-    must(filters->silenced_count < LEDGER_FAULTS_MAX);
+    must(filters->silenced_count < ACTIVE_FAULTS_MAX);
     filters->silenced[filters->silenced_count++] = target;
     change(filters);
 }
 
-void filters_restore_names(struct filters *filters, const struct target *target)
+void filters_unblock_dns(struct filters *filters, const struct target *target)
 {
     for (size_t i = filters->silenced_count; i-- > 0;)
         if (filters->silenced[i] == target)
@@ -230,20 +233,20 @@ void filters_restore_names(struct filters *filters, const struct target *target)
     change(filters);
 }
 
-/* A job leaves the parties of its scene alone, so they can be read while it runs. */
-void filters_follow_roster(struct filters *filters)
+/* A job does not modify the parties of its scene, so they can be read while it runs. */
+void filters_sync_tasks(struct filters *filters)
 {
-    const struct roster *roster = &filters->daemon->roster;
+    const struct lab_inventory *inventory = &filters->daemon->inventory;
     const struct scene *scene = &filters->scene;
     size_t count = 0;
     bool is_same = true;
 
-    for (size_t i = 0; i < roster->count && is_same; i++) {
-        struct party party = party_of_task(&roster->tasks[i]);
+    for (size_t i = 0; i < inventory->count && is_same; i++) {
+        struct traffic_peer party = traffic_peer_of_task(&inventory->tasks[i]);
 
         if (party.is_container)
-            is_same =
-                count < scene->task_count && party_equals(&party, &scene->tasks[count++].party);
+            is_same = count < scene->task_count &&
+                      traffic_peer_equals(&party, &scene->tasks[count++].party);
     }
     if (!is_same || count < scene->task_count)
         change(filters);
@@ -253,9 +256,9 @@ void filters_follow_roster(struct filters *filters)
 
 char *filters_lack(struct filters *filters)
 {
-    char *problem = filters->is_tried ? NULL : sites_try();
+    char *problem = filters->is_supported ? NULL : filter_namespaces_probe();
 
-    filters->is_tried = !problem;
+    filters->is_supported = !problem;
     return problem;
 }
 
@@ -265,51 +268,54 @@ static char *lacks(void *owner, const struct traffic_rule *rule)
     return filters_lack(owner);
 }
 
-static bool touches(const struct traffic_rule *rule, const struct party *a, const struct party *b)
+static bool touches(const struct traffic_rule *rule, const struct traffic_peer *a,
+                    const struct traffic_peer *b)
 {
-    return traffic_path_of(a, b) == TRAFFIC_CONTAINERS && !party_equals(a, b) &&
-           (rule->latencies || traffic_rule_joins(rule, a, b));
+    return traffic_path_of(a, b) == TRAFFIC_CONTAINERS && !traffic_peer_equals(a, b) &&
+           (rule->latencies || traffic_rule_applies_between(rule, a, b));
 }
 
-/* Whether the rule holds between the party and a load balancer or the outside. */
-static bool touches_beyond_tasks(const struct traffic_rule *rule, const struct party *party,
+/* Return whether the rule applies between the party and a load balancer or the outside. */
+static bool touches_beyond_tasks(const struct traffic_rule *rule, const struct traffic_peer *party,
                                  const struct layout *layout)
 {
     for (size_t node = 0; node < layout->node_count; node++) {
         scope(text_free) char *balancer = layout_balancer(layout, node);
 
-        if (balancer && touches(rule, party, &(struct party){.kind = PARTY_BALANCER, .node = node}))
+        if (balancer &&
+            touches(rule, party,
+                    &(struct traffic_peer){.kind = TRAFFIC_PEER_BALANCER, .node = node}))
             return true;
     }
-    return touches(rule, party, &(struct party){.kind = PARTY_OUTSIDE});
+    return touches(rule, party, &(struct traffic_peer){.kind = TRAFFIC_PEER_OUTSIDE});
 }
 
-static char *misses(void *owner, const struct traffic_rule *rule, bool *out_is_all)
+static char *limitations(void *owner, const struct traffic_rule *rule, bool *out_is_all)
 {
-    const struct roster *roster = &((struct filters *)owner)->daemon->roster;
+    const struct lab_inventory *inventory = &((struct filters *)owner)->daemon->inventory;
     size_t missed = 0;
 
     *out_is_all = true;
-    for (size_t i = 0; i < roster->count; i++) {
-        struct party party = party_of_task(&roster->tasks[i]);
-        bool is_hidden = whereabouts_is_on_machine(&roster->tasks[i]);
-        bool is_touched = touches_beyond_tasks(rule, &party, roster->layout);
+    for (size_t i = 0; i < inventory->count; i++) {
+        struct traffic_peer party = traffic_peer_of_task(&inventory->tasks[i]);
+        bool is_hidden = task_location_is_on_machine(&inventory->tasks[i]);
+        bool is_touched = touches_beyond_tasks(rule, &party, inventory->layout);
 
         *out_is_all &= !is_touched;
-        for (size_t j = 0; j < roster->count; j++) {
-            struct party other = party_of_task(&roster->tasks[j]);
+        for (size_t j = 0; j < inventory->count; j++) {
+            struct traffic_peer other = traffic_peer_of_task(&inventory->tasks[j]);
 
             if (!touches(rule, &party, &other))
                 continue;
             is_touched = true;
-            *out_is_all &= is_hidden || whereabouts_is_on_machine(&roster->tasks[j]);
+            *out_is_all &= is_hidden || task_location_is_on_machine(&inventory->tasks[j]);
         }
         missed += is_hidden && is_touched;
     }
     if (missed == 0)
         return NULL;
-    return mem_format("the calls of %zu %s are missed: plain processes and networkMode host use "
-                      "the machine's network, where they look like the outside's",
+    return mem_format("the calls of %zu %s are not affected: plain processes and networkMode host "
+                      "use the machine's network, where they look like outside traffic",
                       missed, missed == 1 ? "task" : "tasks");
 }
 
@@ -322,16 +328,17 @@ static char *changed(void *owner, const struct conditions *conditions)
 
 static size_t reset(void *owner, const struct traffic_rule *rule)
 {
-    const struct roster *roster = &((struct filters *)owner)->daemon->roster;
-    struct scene scene = scene_of(roster, conditions_new(roster->layout, &(struct latencies){0}));
+    const struct lab_inventory *inventory = &((struct filters *)owner)->daemon->inventory;
+    struct scene scene =
+        scene_of(inventory, conditions_new(inventory->layout, &(struct latencies){0}));
     struct traffic_rule cut = *rule;
     size_t count;
 
-    cut.line = (struct line){.cut = true};
+    cut.impairment = (struct impairment){.cut = true};
     cut.one_way = false;
     conditions_add(scene.conditions, 0, &cut);
     scene_read(&scene);
-    count = sites_reset(&scene);
+    count = filter_namespaces_reset(&scene);
     scene_fini(&scene);
     return count;
 }
@@ -339,8 +346,11 @@ static size_t reset(void *owner, const struct traffic_rule *rule)
 struct filters *filters_new(struct daemon *daemon)
 {
     struct filters *filters = mem_new(struct filters);
-    struct traffic_back_end back_end = {
-        .lacks = lacks, .misses = misses, .changed = changed, .reset = reset, .owner = filters};
+    struct traffic_back_end back_end = {.check_support = lacks,
+                                        .find_unaffected = limitations,
+                                        .changed = changed,
+                                        .reset = reset,
+                                        .owner = filters};
 
     filters->daemon = daemon;
     filters->job.data = filters->timer.data = filters;
@@ -351,7 +361,7 @@ struct filters *filters_new(struct daemon *daemon)
 
 void filters_close(struct filters *filters)
 {
-    answer_calls(filters, UINT64_MAX, NULL);
+    respond_to_calls(filters, UINT64_MAX, NULL);
     filters->is_closing = true;
     if (!filters->is_busy)
         uv_close((uv_handle_t *)&filters->timer, closed);

@@ -1,10 +1,10 @@
 /*
- * The back end of traffic for containers (server/lab/traffic/traffic.h), which also silences their
- * name servers. Its rules are in the tasks' namespaces and in the machine's, and the kernel removes
+ * The traffic back end for containers (server/lab/traffic/traffic.h), which can also block their
+ * DNS. Its rules live in the tasks' and the machine's network namespaces, and the kernel removes
  * them when the daemon dies.
  *
- * Runs in the daemon's loop. Rules are changed on another thread, so the answers to orders wait
- * here until what they say is true.
+ * It runs on the daemon's loop. Rules are changed in another thread, so responses to orders wait
+ * here until the rules are in effect.
  */
 #pragma once
 
@@ -14,23 +14,25 @@
 struct daemon;
 struct filters;
 
-/* Attaches itself to daemon->traffic. Borrows the daemon until filters_close(). Gives. */
+/* Create the back end and attach it to daemon->traffic. Borrows `daemon` until filters_close(). The
+ * caller closes the result. */
 struct filters *filters_new(struct daemon *daemon);
 
-/* Answers the calls that wait. Takes it; freed by a later iteration of the loop. */
+/* Respond to the waiting calls. A later loop iteration frees `filters`. */
 void filters_close(struct filters *filters);
 
-/* Gives why packets cannot be filtered here; NULL: they can. */
+/* Return NULL if packets can be filtered here, or a message that says why not, which the caller
+ * frees. */
 char *filters_lack(struct filters *filters);
 
-/* The name servers of the target's tasks are silent from one call to the other. Borrows the fixed
- * target for that time. */
-void filters_silence_names(struct filters *filters, const struct target *target);
-void filters_restore_names(struct filters *filters, const struct target *target);
+/* Block DNS for the target's tasks from the first call until the second. The resolved target is
+ * borrowed for that time. */
+void filters_block_dns(struct filters *filters, const struct target *target);
+void filters_unblock_dns(struct filters *filters, const struct target *target);
 
-/* Call when daemon->roster may have other tasks. */
-void filters_follow_roster(struct filters *filters);
+/* Call when the tasks in daemon->inventory may have changed. */
+void filters_sync_tasks(struct filters *filters);
 
-/* control_answer(), as soon as the rules are as all orders so far have made them. If that fails,
- * the answer says so. */
-void filters_answer(struct filters *filters, struct control_call *call, json_t *answer);
+/* Call control_respond() as soon as the rules reflect all orders so far. If applying them fails,
+ * the response reports that. */
+void filters_respond(struct filters *filters, struct control_call *call, json_t *response);

@@ -11,17 +11,19 @@
 #include "proto/network/cidr.h"
 #include "proto/task/task_network.h"
 
-enum { DNS_PORT = 53, BALANCERS_PREFIX = 24 /* layout.h */ };
+enum { DNS_PORT = 53, BALANCERS_PREFIX = 24 /* See layout.h. */ };
 
-_Static_assert((int)LINE_LOSS_ALL == (int)PACKETS_ALL_LOST, "both count in millionths");
+_Static_assert((int)IMPAIRMENT_LOSS_ALL == (int)PACKETS_ALL_LOST, "both count in millionths");
 
-static const struct party outside;
+static const struct traffic_peer outside;
 
-/* A book, while it is written. */
+/* A rulebook under construction. */
 struct writer {
     const struct scene *scene;
     struct rulebook book;
-    size_t end; /* Behind the last rule. The book's count ends at the last one with an effect. */
+    /* Index past the last rule. book.count covers only the rules up to the last one with an
+     * effect. */
+    size_t end;
     size_t capacity;
 };
 
@@ -33,17 +35,17 @@ static struct packets_block block_of(const char *text)
     return block;
 }
 
-static uint32_t hash_of(const struct party *party)
+static uint32_t hash_of(const struct traffic_peer *party)
 {
     return crc32c(crc32c(0, &party->node, sizeof party->node), party->id, strlen(party->id)) +
            party->kind;
 }
 
-/* A line's jitter is only ever added. Each pair has a bandwidth of its own. */
-static struct packets_effect effect_of(const struct writer *writer, const struct party *from,
-                                       const struct party *to)
+/* A line's jitter only ever adds delay. Each pair has its own bandwidth limit. */
+static struct packets_effect effect_of(const struct writer *writer, const struct traffic_peer *from,
+                                       const struct traffic_peer *to)
 {
-    struct line line = conditions_line(writer->scene->conditions, from, to);
+    struct impairment line = conditions_impairment(writer->scene->conditions, from, to);
 
     return (struct packets_effect){
         .delay_us = (uint32_t)MIN(line.delay_us + line.jitter_us / 2, UINT32_MAX),
@@ -54,7 +56,7 @@ static struct packets_effect effect_of(const struct writer *writer, const struct
     };
 }
 
-/* Add a rule, also one that only keeps later ones off. */
+/* Add a rule, even one whose only purpose is to shadow later rules. */
 static void add(struct writer *writer, enum packets_direction direction, struct packets_match match,
                 struct packets_effect effect)
 {
@@ -75,40 +77,42 @@ static void add_if_any(struct writer *writer, enum packets_direction direction,
         add(writer, direction, match, effect);
 }
 
-/* Both directions of the connections that this namespace begins. */
-static void add_calls(struct writer *writer, struct packets_match match, const struct party *caller,
-                      const struct party *callee)
+/* Add rules for both directions of the connections that this namespace initiates. */
+static void add_calls(struct writer *writer, struct packets_match match,
+                      const struct traffic_peer *caller, const struct traffic_peer *callee)
 {
     match.caller = PACKETS_WE_CALL;
     add(writer, PACKETS_OUT, match, effect_of(writer, caller, callee));
     add(writer, PACKETS_IN, match, effect_of(writer, callee, caller));
 }
 
-/* Gives the addresses of its listeners; NULL: the node has no load balancers. */
-static char *balancer_at(const struct layout *layout, size_t node, struct party *out)
+/* Return the addresses of the node's listeners, or NULL if it has no load balancers. The caller
+ * frees the result. */
+static char *balancer_at(const struct layout *layout, size_t node, struct traffic_peer *out)
 {
-    *out = (struct party){.kind = PARTY_BALANCER, .node = node};
+    *out = (struct traffic_peer){.kind = TRAFFIC_PEER_BALANCER, .node = node};
     return layout_balancer(layout, node);
 }
 
 /* ---- in a task */
 
-static void add_other_task(struct writer *writer, const struct party *own,
-                           const struct whereabouts *other)
+static void add_other_task(struct writer *writer, const struct traffic_peer *own,
+                           const struct task_location *other)
 {
     struct packets_effect in = effect_of(writer, &other->party, own);
 
-    for (size_t i = 0; i < other->way_count; i++) {
-        add_if_any(writer, PACKETS_IN, other->ways[i], in);
-        if (other->ways[i].peer_ports.last && other->party.node == own->node)
-            add_if_any(writer, PACKETS_OUT, other->ways[i], effect_of(writer, own, &other->party));
+    for (size_t i = 0; i < other->endpoint_count; i++) {
+        add_if_any(writer, PACKETS_IN, other->endpoints[i], in);
+        if (other->endpoints[i].peer_ports.last && other->party.node == own->node)
+            add_if_any(writer, PACKETS_OUT, other->endpoints[i],
+                       effect_of(writer, own, &other->party));
     }
 }
 
-static void add_balancers(struct writer *writer, const struct party *own)
+static void add_balancers(struct writer *writer, const struct traffic_peer *own)
 {
     for (size_t node = 0; node < writer->scene->layout->node_count; node++) {
-        struct party balancer;
+        struct traffic_peer balancer;
         scope(text_free) char *addresses = balancer_at(writer->scene->layout, node, &balancer);
         char first[NODE_ADDRESS_CHARS + 1];
         struct packets_match match = {0};
@@ -121,7 +125,7 @@ static void add_balancers(struct writer *writer, const struct party *own)
     }
 }
 
-static void add_outside(struct writer *writer, const struct party *own)
+static void add_outside(struct writer *writer, const struct traffic_peer *own)
 {
     static const char *const inside[] = {VPC_ADDRESSES, VPC_IPV6_ADDRESSES, "127.0.0.0/8"};
 
@@ -130,11 +134,11 @@ static void add_outside(struct writer *writer, const struct party *own)
     add_calls(writer, (struct packets_match){0}, own, &outside);
 }
 
-struct rulebook rulebook_of_task(const struct scene *scene, const struct whereabouts *task)
+struct rulebook rulebook_of_task(const struct scene *scene, const struct task_location *task)
 {
     struct writer writer = {.scene = scene};
 
-    if (task->has_no_names)
+    if (task->is_dns_blocked)
         add(&writer, PACKETS_OUT, (struct packets_match){.peer_ports = {DNS_PORT, DNS_PORT}},
             (struct packets_effect){.loss_ppm = PACKETS_ALL_LOST});
     for (size_t i = 0; i < scene->task_count; i++)
@@ -146,20 +150,23 @@ struct rulebook rulebook_of_task(const struct scene *scene, const struct whereab
 
 /* ---- on the machine */
 
-static bool is_clear(const struct writer *writer, const struct party *a, const struct party *b)
+static bool is_clear(const struct writer *writer, const struct traffic_peer *a,
+                     const struct traffic_peer *b)
 {
-    return line_is_clear(conditions_line(writer->scene->conditions, a, b)) &&
-           line_is_clear(conditions_line(writer->scene->conditions, b, a));
+    return impairment_is_none(conditions_impairment(writer->scene->conditions, a, b)) &&
+           impairment_is_none(conditions_impairment(writer->scene->conditions, b, a));
 }
 
 /* Published ports are at loopback addresses. */
-static void add_caller(struct writer *writer, const struct party *caller, struct packets_block from)
+static void add_caller(struct writer *writer, const struct traffic_peer *caller,
+                       struct packets_block from)
 {
     for (size_t i = 0; i < writer->scene->task_count; i++) {
-        const struct whereabouts *task = &writer->scene->tasks[i];
+        const struct task_location *task = &writer->scene->tasks[i];
 
-        for (size_t j = 0; j < task->way_count && !is_clear(writer, caller, &task->party); j++) {
-            struct packets_match match = task->ways[j];
+        for (size_t j = 0; j < task->endpoint_count && !is_clear(writer, caller, &task->party);
+             j++) {
+            struct packets_match match = task->endpoints[j];
 
             match.own = from;
             match.with_loopback = true;
@@ -173,7 +180,7 @@ struct rulebook rulebook_of_machine(const struct scene *scene)
     struct writer writer = {.scene = scene};
 
     for (size_t node = 0; node < scene->layout->node_count; node++) {
-        struct party balancer;
+        struct traffic_peer balancer;
         scope(text_free) char *addresses = balancer_at(scene->layout, node, &balancer);
         struct packets_match own = {.own = {.family = AF_INET, .prefix = 32},
                                     .with_loopback = true};
@@ -182,13 +189,14 @@ struct rulebook rulebook_of_machine(const struct scene *scene)
             continue;
         memcpy(own.own.address, &scene->layout->nodes[node].real, sizeof(struct in_addr));
         add_caller(&writer, &balancer, own.own);
-        add_calls(&writer, own, &balancer, &balancer); /* It is not the outside. */
+        /* Load balancer traffic must not match the rules for the outside. */
+        add_calls(&writer, own, &balancer, &balancer);
     }
     add_caller(&writer, &outside, (struct packets_block){0});
     return writer.book;
 }
 
-/* ---- books */
+/* ---- rulebooks */
 
 static bool match_equals(const struct packets_match *a, const struct packets_match *b)
 {

@@ -1,7 +1,7 @@
 /*
- * The rules of packets that make a lab's conditions true for containers. Pure.
+ * Computes the packet rules that apply a lab's traffic conditions to containers. No I/O.
  *
- * Each direction of a connection is impaired once, and where it arrives if that is possible:
+ * Each direction of a connection is impaired once, at the receiving end if possible:
  *
  *     from a container to another    by the receiver, which knows the sender's address
  *     to a published port of the     by the caller, in both directions: the other container
@@ -15,23 +15,23 @@
 
 #include "server/lab/filters/whereabouts.h"
 
-/* All that rules follow from. */
+/* All the inputs from which rules are computed. */
 struct scene {
     const struct layout *layout;
     struct conditions *conditions;
-    struct whereabouts *tasks; /* Those in containers. */
+    struct task_location *tasks; /* The tasks that run in containers. */
     size_t task_count;
 };
 
-/* All zeroes: none. */
+/* A list of rules. All zeroes is an empty list. */
 struct rulebook {
     struct packets_rule *rules;
     size_t count;
 };
 
-/* The rules for each namespace of a task, and those for the machine's. Each gives; there are none
- * if nothing happens there. */
-struct rulebook rulebook_of_task(const struct scene *scene, const struct whereabouts *task);
+/* Return the rules for each of a task's namespaces, or for the machine's. The list is empty if
+ * nothing is impaired there. The caller frees the result. */
+struct rulebook rulebook_of_task(const struct scene *scene, const struct task_location *task);
 struct rulebook rulebook_of_machine(const struct scene *scene);
 
 bool rulebook_equals(const struct rulebook *a, const struct rulebook *b);

@@ -11,121 +11,124 @@
 #include "proto/base/mem.h"
 #include "server/base/log.h"
 
-#define MACHINE "" /* In the place of a path: the daemon's own namespace. */
+#define MACHINE "" /* Used instead of a path for the daemon's own namespace. */
 
-struct site {
-    char *space;
+struct filter_namespace {
+    char *netns;
     struct packets *packets;
-    struct rulebook book; /* What it has. */
+    struct rulebook book; /* The installed rules. */
     bool is_in_scene;
 };
 
-static const char *path_of(const char *space)
+static const char *path_of(const char *netns)
 {
-    return *space ? space : NULL;
+    return *netns ? netns : NULL;
 }
 
-/* Borrowed until the list changes; NULL: there is none. */
-static struct site *find(const struct sites *sites, const char *space)
+/* Return the entry, valid until the list changes, or NULL. */
+static struct filter_namespace *find(const struct filter_namespaces *namespaces, const char *netns)
 {
-    for (size_t i = 0; i < sites->count; i++)
-        if (strcmp(sites->list[i].space, space) == 0)
-            return &sites->list[i];
+    for (size_t i = 0; i < namespaces->count; i++)
+        if (strcmp(namespaces->list[i].netns, netns) == 0)
+            return &namespaces->list[i];
     return NULL;
 }
 
-static int enter(struct sites *sites, const char *space)
+static int attach(struct filter_namespaces *namespaces, const char *netns)
 {
-    struct packets_config config = {path_of(space), .seed = crc32c(0, space, strlen(space))};
+    struct packets_config config = {path_of(netns), .seed = crc32c(0, netns, strlen(netns))};
     struct packets *packets;
     int r = packets_open(&config, &packets);
 
     if (r < 0)
         return err_up(r);
-    sites->list = mem_resize(sites->list, sites->count + 1, sizeof *sites->list);
-    sites->list[sites->count++] = (struct site){.space = mem_string(space), .packets = packets};
+    namespaces->list =
+        mem_resize(namespaces->list, namespaces->count + 1, sizeof *namespaces->list);
+    namespaces->list[namespaces->count++] =
+        (struct filter_namespace){.netns = mem_string(netns), .packets = packets};
     return 0;
 }
 
-static void leave(struct site *site)
+static void detach(struct filter_namespace *entry)
 {
-    uint64_t overflow = packets_count(site->packets).overflow;
+    uint64_t overflow = packets_count(entry->packets).overflow;
 
     if (overflow > 0)
-        log_info("lab.packets_overflowed namespace=\"%s\" count=%" PRIu64, site->space, overflow);
-    packets_close(site->packets);
-    rulebook_free(site->book);
-    free(site->space);
+        log_info("lab.packets_overflowed namespace=\"%s\" count=%" PRIu64, entry->netns, overflow);
+    packets_close(entry->packets);
+    rulebook_free(entry->book);
+    free(entry->netns);
 }
 
-/* Borrows the book. A task that is ending may have lost its namespace already. */
-static int give(struct sites *sites, const char *space, const struct rulebook *book)
+/* Borrows `book`. A stopping task may already have lost its namespace. */
+static int install_rules(struct filter_namespaces *namespaces, const char *netns,
+                         const struct rulebook *book)
 {
-    struct site *site;
-    int r = book->count == 0 || find(sites, space) ? 0 : enter(sites, space);
+    struct filter_namespace *entry;
+    int r = book->count == 0 || find(namespaces, netns) ? 0 : attach(namespaces, netns);
 
     if (r < 0)
         return r == -ESRCH ? 0 : err_up(r);
-    site = find(sites, space);
-    if (!site)
+    entry = find(namespaces, netns);
+    if (!entry)
         return 0;
-    site->is_in_scene = true;
-    if (rulebook_equals(&site->book, book))
+    entry->is_in_scene = true;
+    if (rulebook_equals(&entry->book, book))
         return 0;
-    r = packets_set(site->packets, book->rules, book->count);
+    r = packets_set(entry->packets, book->rules, book->count);
     if (r < 0)
         return err_up(r);
-    rulebook_free(site->book);
-    site->book =
+    rulebook_free(entry->book);
+    entry->book =
         (struct rulebook){mem_copy(book->rules, book->count * sizeof *book->rules), book->count};
     return 0;
 }
 
-static void leave_others(struct sites *sites)
+static void detach_unused(struct filter_namespaces *namespaces)
 {
     size_t kept = 0;
 
-    for (size_t i = 0; i < sites->count; i++) {
-        struct site site = sites->list[i];
+    for (size_t i = 0; i < namespaces->count; i++) {
+        struct filter_namespace entry = namespaces->list[i];
 
-        if (site.is_in_scene) {
-            site.is_in_scene = false;
-            sites->list[kept++] = site;
+        if (entry.is_in_scene) {
+            entry.is_in_scene = false;
+            namespaces->list[kept++] = entry;
         } else {
-            leave(&site);
+            detach(&entry);
         }
     }
-    sites->count = kept;
+    namespaces->count = kept;
 }
 
-char *sites_follow(struct sites *sites, const struct scene *scene)
+char *filter_namespaces_sync(struct filter_namespaces *namespaces, const struct scene *scene)
 {
     scope(rulebook_free) struct rulebook of_machine = rulebook_of_machine(scene);
-    int first = give(sites, MACHINE, &of_machine);
+    int first = install_rules(namespaces, MACHINE, &of_machine);
 
     for (size_t i = 0; i < scene->task_count; i++) {
-        const struct whereabouts *task = &scene->tasks[i];
+        const struct task_location *task = &scene->tasks[i];
         scope(rulebook_free) struct rulebook book = rulebook_of_task(scene, task);
 
-        for (size_t j = 0; j < task->space_count; j++) {
-            int r = give(sites, task->spaces[j], &book);
+        for (size_t j = 0; j < task->namespace_count; j++) {
+            int r = install_rules(namespaces, task->namespaces[j], &book);
 
             first = first ? first : r;
         }
     }
-    leave_others(sites);
+    detach_unused(namespaces);
     return first < 0 ? packets_explain(first) : NULL;
 }
 
-void sites_clear(struct sites *sites)
+void filter_namespaces_clear(struct filter_namespaces *namespaces)
 {
-    leave_others(sites);
-    free(steal(sites->list));
+    detach_unused(namespaces);
+    free(steal(namespaces->list));
 }
 
-static void reset_in(const char *space, const struct rulebook *book, size_t *count)
+static void reset_in(const char *netns, const struct rulebook *book, size_t *count)
 {
-    int r = book->count > 0 ? packets_reset(path_of(space), book->rules, book->count, count) : 0;
+    int r = book->count > 0 ? packets_reset(path_of(netns), book->rules, book->count, count) : 0;
 
     if (r < 0 && r != -ESRCH) {
         scope(text_free) char *problem = packets_explain(r);
@@ -134,18 +137,18 @@ static void reset_in(const char *space, const struct rulebook *book, size_t *cou
     }
 }
 
-size_t sites_reset(const struct scene *scene)
+size_t filter_namespaces_reset(const struct scene *scene)
 {
     scope(rulebook_free) struct rulebook of_machine = rulebook_of_machine(scene);
     size_t count = 0;
 
     reset_in(MACHINE, &of_machine, &count);
     for (size_t i = 0; i < scene->task_count; i++) {
-        const struct whereabouts *task = &scene->tasks[i];
+        const struct task_location *task = &scene->tasks[i];
         scope(rulebook_free) struct rulebook book = rulebook_of_task(scene, task);
 
-        for (size_t j = 0; j < task->space_count; j++)
-            reset_in(task->spaces[j], &book, &count);
+        for (size_t j = 0; j < task->namespace_count; j++)
+            reset_in(task->namespaces[j], &book, &count);
     }
     return count;
 }
@@ -159,18 +162,19 @@ static int try_rule(void)
     return err_up(r < 0 ? r : packets_set(packets, &rule, 1));
 }
 
-/* The end of a rule drops all packets that wait in its namespace, so the trial has its own. */
-static void *try_apart(void *out)
+/* Removing a rule drops all packets queued in its namespace, so the probe uses a namespace of its
+ * own. */
+static void *probe_in_new_namespace(void *out)
 {
     *(int *)out = unshare(CLONE_NEWNET) < 0 ? -errno : try_rule();
     return NULL;
 }
 
-char *sites_try(void)
+char *filter_namespaces_probe(void)
 {
     pthread_t thread;
     int tried = 0;
-    int r = -pthread_create(&thread, NULL, try_apart, &tried);
+    int r = -pthread_create(&thread, NULL, probe_in_new_namespace, &tried);
 
     if (r == 0) {
         pthread_join(thread, NULL);

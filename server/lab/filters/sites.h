@@ -1,26 +1,27 @@
 /*
- * The network namespaces in which a lab has rules of packets. Calls block; one thread at a time.
+ * The network namespaces in which a lab has installed packet rules. All calls block, and only one
+ * thread may call at a time.
  */
 #pragma once
 
 #include "server/lab/filters/rulebook.h"
 
-/* All zeroes at first. */
-struct sites {
-    struct site *list;
+/* Initialize with zeroes. */
+struct filter_namespaces {
+    struct filter_namespace *list;
     size_t count;
 };
 
-/* Give each namespace of the scene its rules, and leave those of tasks that are gone. Returns NULL,
- * or gives the first failure. */
-char *sites_follow(struct sites *sites, const struct scene *scene);
+/* Install the rules for each namespace of the scene, and release the namespaces of tasks that are
+ * gone. Return NULL, or the first error message, which the caller frees. */
+char *filter_namespaces_sync(struct filter_namespaces *namespaces, const struct scene *scene);
 
-/* Leave all namespaces. */
-void sites_clear(struct sites *sites);
+/* Release all namespaces. */
+void filter_namespaces_clear(struct filter_namespaces *namespaces);
 
-/* Reset the connections that the scene's conditions would touch. Returns how many. */
-size_t sites_reset(const struct scene *scene);
+/* Reset the connections that the scene's conditions would affect. Return how many. */
+size_t filter_namespaces_reset(const struct scene *scene);
 
-/* Try whether rules can be made here, without touching those in force. Returns NULL, or gives why
- * not. */
-char *sites_try(void);
+/* Probe whether rules can be installed here, without touching the active ones. Return NULL, or an
+ * error message that the caller frees. */
+char *filter_namespaces_probe(void);

@@ -15,8 +15,8 @@ static void prepared_free(Supervise__Prepared *prepared)
 }
 SCOPED(Supervise__Prepared *, prepared_free);
 
-/* Gives; NULL: the task is not prepared yet. */
-static Supervise__Prepared *read_prepared(const struct whereabouts *task)
+/* Return NULL if the task is not prepared yet. The caller frees the result. */
+static Supervise__Prepared *read_prepared(const struct task_location *task)
 {
     scope(text_free) char *path = task_dir_path(task->worker_dir, task->party.id);
     Supervise__Prepared *prepared;
@@ -24,28 +24,29 @@ static Supervise__Prepared *read_prepared(const struct whereabouts *task)
     return task_dir_read_prepared(path, &prepared) == 0 ? prepared : NULL;
 }
 
-static void add_way(struct whereabouts *task, const char *address, struct packets_match way)
+static void add_endpoint(struct task_location *task, const char *address,
+                         struct packets_match endpoint)
 {
-    if (!packets_block_parse(address, &way.peer))
+    if (!packets_block_parse(address, &endpoint.peer))
         return;
-    task->ways = mem_resize(task->ways, task->way_count + 1, sizeof way);
-    task->ways[task->way_count++] = way;
+    task->endpoints = mem_resize(task->endpoints, task->endpoint_count + 1, sizeof endpoint);
+    task->endpoints[task->endpoint_count++] = endpoint;
 }
 
 /* The containers of an awsvpc task all name the same namespace. */
-static void add_space(struct whereabouts *task, const Supervise__ContainerNetwork *container)
+static void add_namespace(struct task_location *task, const Supervise__ContainerNetwork *container)
 {
-    if (!container->interface || task->space_count == LIMIT_CONTAINERS)
+    if (!container->interface || task->namespace_count == LIMIT_CONTAINERS)
         return;
-    for (size_t i = 0; i < task->space_count; i++)
-        if (strcmp(task->spaces[i], container->namespace_path) == 0)
+    for (size_t i = 0; i < task->namespace_count; i++)
+        if (strcmp(task->namespaces[i], container->namespace_path) == 0)
             return;
-    task->spaces[task->space_count++] = mem_string(container->namespace_path);
-    add_way(task, container->interface->address, (struct packets_match){0});
-    add_way(task, container->interface->ipv6_address, (struct packets_match){0});
+    task->namespaces[task->namespace_count++] = mem_string(container->namespace_path);
+    add_endpoint(task, container->interface->address, (struct packets_match){0});
+    add_endpoint(task, container->interface->ipv6_address, (struct packets_match){0});
 }
 
-static void add_ports(struct whereabouts *task, Supervise__ContainerNetwork *const *containers,
+static void add_ports(struct task_location *task, Supervise__ContainerNetwork *const *containers,
                       size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -53,17 +54,17 @@ static void add_ports(struct whereabouts *task, Supervise__ContainerNetwork *con
             const State__Binding *binding = containers[i]->bindings[j];
             uint32_t last = binding->host_port + MAX(binding->count, 1) - 1;
 
-            add_way(task, binding->address,
-                    (struct packets_match){
-                        .peer_ports = {(uint16_t)binding->host_port, (uint16_t)last},
-                        .protocol = binding->udp ? IPPROTO_UDP : IPPROTO_TCP,
-                        .caller = PACKETS_WE_CALL,
-                    });
+            add_endpoint(task, binding->address,
+                         (struct packets_match){
+                             .peer_ports = {(uint16_t)binding->host_port, (uint16_t)last},
+                             .protocol = binding->udp ? IPPROTO_UDP : IPPROTO_TCP,
+                             .caller = PACKETS_WE_CALL,
+                         });
         }
     }
 }
 
-static void add_public_ports(struct whereabouts *task)
+static void add_public_ports(struct task_location *task)
 {
     Supervise__Public *public = network_public(task->worker_dir, task->party.id);
 
@@ -73,7 +74,7 @@ static void add_public_ports(struct whereabouts *task)
     supervise__public__free_unpacked(public, NULL);
 }
 
-void whereabouts_read(struct whereabouts *task)
+void task_location_read(struct task_location *task)
 {
     scope(prepared_free) Supervise__Prepared *prepared = read_prepared(task);
     const Supervise__Network *network = prepared ? prepared->network : NULL;
@@ -82,21 +83,21 @@ void whereabouts_read(struct whereabouts *task)
     if (!network)
         return;
     for (size_t i = 0; i < network->n_containers; i++)
-        add_space(task, network->containers[i]);
+        add_namespace(task, network->containers[i]);
     if (network->mode == ECS__NETWORK_MODE__VALUE__awsvpc)
         add_public_ports(task);
     else
         add_ports(task, network->containers, network->n_containers);
 }
 
-bool whereabouts_are_ready(const struct whereabouts *task)
+bool task_location_is_ready(const struct task_location *task)
 {
     scope(prepared_free) Supervise__Prepared *prepared = read_prepared(task);
 
     return prepared != NULL;
 }
 
-bool whereabouts_is_on_machine(const struct roster_task *task)
+bool task_location_is_on_machine(const struct lab_task *task)
 {
     const Ecs__RegisterTaskDefinitionRequest *definition = task->spec->definition;
 
@@ -104,17 +105,18 @@ bool whereabouts_is_on_machine(const struct roster_task *task)
                                      definition->network_mode == ECS__NETWORK_MODE__VALUE__host);
 }
 
-void whereabouts_init(struct whereabouts *task, const struct roster *roster,
-                      const struct roster_task *of)
+void task_location_init(struct task_location *task, const struct lab_inventory *inventory,
+                        const struct lab_task *source)
 {
-    *task = (struct whereabouts){.party = party_of_task(of),
-                                 .worker_dir = launch_dir(roster->layout, of->node, roster->dir)};
+    *task = (struct task_location){.party = traffic_peer_of_task(source),
+                                   .worker_dir =
+                                       launch_dir(inventory->layout, source->node, inventory->dir)};
 }
 
-void whereabouts_fini(struct whereabouts *task)
+void task_location_fini(struct task_location *task)
 {
-    for (size_t i = 0; i < task->space_count; i++)
-        free(task->spaces[i]);
-    free(task->ways);
+    for (size_t i = 0; i < task->namespace_count; i++)
+        free(task->namespaces[i]);
+    free(task->endpoints);
     free(task->worker_dir);
 }

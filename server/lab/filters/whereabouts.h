@@ -1,36 +1,38 @@
 /*
- * Where a task in containers is found: its network namespaces, its addresses, and the ports of its
- * worker that lead to it. It is read from the worker's files.
+ * The network location of a container task: its network namespaces, its addresses, and the ports on
+ * its worker that forward to it. It is read from the worker's files.
  */
 #pragma once
 
 #include "server/lab/traffic/conditions.h"
 #include "server/worker/impair/packets/packets.h"
 
-struct whereabouts {
-    struct party party;
+struct task_location {
+    struct traffic_peer party;
     char *worker_dir;
-    bool has_no_names; /* Its name servers are down. */
+    bool is_dns_blocked; /* Its DNS is blocked. */
 
-    /* Set by whereabouts_read(). */
+    /* The remaining fields are set by task_location_read(). */
     bool is_known;
-    char *spaces[LIMIT_CONTAINERS]; /* Paths. A task with the host's network has none. */
-    size_t space_count;
-    struct packets_match *ways; /* Its addresses, then the ports: each as the peer of a caller. */
-    size_t way_count;
+    char
+        *namespaces[LIMIT_CONTAINERS]; /* Namespace paths. A task on the host's network has none. */
+    size_t namespace_count;
+    /* Its addresses, then its ports, each as the peer seen by a caller. */
+    struct packets_match *endpoints;
+    size_t endpoint_count;
 };
 
-/* Copies what it needs of the task. */
-void whereabouts_init(struct whereabouts *task, const struct roster *roster,
-                      const struct roster_task *of);
-void whereabouts_fini(struct whereabouts *task);
+/* Copies what it needs from `source`. */
+void task_location_init(struct task_location *task, const struct lab_inventory *inventory,
+                        const struct lab_task *source);
+void task_location_fini(struct task_location *task);
 
-/* Whether the task's network is made, so that whereabouts_read() finds it. */
-bool whereabouts_are_ready(const struct whereabouts *task);
+/* Return whether the task's network has been created, so that task_location_read() finds it. */
+bool task_location_is_ready(const struct task_location *task);
 
 /* Call once. */
-void whereabouts_read(struct whereabouts *task);
+void task_location_read(struct task_location *task);
 
-/* Whether a task uses the machine's network: a plain process, or one with networkMode host. Nobody
- * can tell its calls from those of the outside. */
-bool whereabouts_is_on_machine(const struct roster_task *task);
+/* Return whether a task uses the machine's network: a plain process, or a task with networkMode
+ * host. Its traffic cannot be distinguished from outside traffic. */
+bool task_location_is_on_machine(const struct lab_task *task);

@@ -9,18 +9,18 @@
 #include "server/lab/hardware/reach.h"
 
 enum {
-    TOLD_MAX = 5, /* Tasks that are named as out of reach. */
+    REPORTED_MAX = 5, /* Unreachable tasks that are listed individually. */
     SHORT_ID = 8,
-    LOOKS_AT_ONCE = 2,
+    CHECKS_PER_POLL = 2,
 };
 
 struct counts {
-    size_t nodes, tasks; /* That are reached. */
-    size_t missed;       /* A task with several programs may be both. */
-    char *why;           /* Of the latest miss. */
+    size_t nodes, tasks; /* Those that are reached. */
+    size_t missed;       /* A task with several programs may count as both reached and missed. */
+    char *why;           /* The reason for the latest miss. */
 };
 
-static struct reach reach_in(const struct layout *layout, const struct roster_task *task)
+static struct reach reach_in(const struct layout *layout, const struct lab_task *task)
 {
     if (layout->options.preload_tasks)
         return reach_of(task);
@@ -28,8 +28,8 @@ static struct reach reach_in(const struct layout *layout, const struct roster_ta
                               mem_string("tasks need a lab that was started with --preload-tasks")};
 }
 
-/* Takes why. */
-static void keep_reason(struct counts *counts, char *why)
+/* Takes ownership of `why`. */
+static void set_reason(struct counts *counts, char *why)
 {
     free(counts->why);
     counts->why = why;
@@ -41,23 +41,23 @@ static void count_node(struct counts *counts, struct fault *fault, const char *n
         counts->nodes++;
         return;
     }
-    keep_reason(counts,
-                mem_format("%s has not loaded the lab's library; its log may say why", name));
-    fault_say(fault, "not reached: %s", counts->why);
+    set_reason(counts,
+               mem_format("%s has not loaded the lab's library; its log may say why", name));
+    fault_report(fault, "not reached: %s", counts->why);
 }
 
-static void count_task(struct counts *counts, struct census *census, struct fault *fault,
-                       const struct layout *layout, const struct roster_task *task)
+static void count_task(struct counts *counts, struct coverage *coverage, struct fault *fault,
+                       const struct layout *layout, const struct lab_task *task)
 {
     struct reach reach = reach_in(layout, task);
 
     counts->tasks += reach.has_some;
     if (!reach.missed)
         return;
-    buffer_append_format(&census->told, "%s ", task->id);
-    if (++counts->missed <= TOLD_MAX && layout->options.preload_tasks)
-        fault_say(fault, "not reached: in task %.*s, %s", SHORT_ID, task->id, reach.missed);
-    keep_reason(counts, reach.missed);
+    buffer_append_format(&coverage->reported, "%s ", task->id);
+    if (++counts->missed <= REPORTED_MAX && layout->options.preload_tasks)
+        fault_report(fault, "not reached: in task %.*s, %s", SHORT_ID, task->id, reach.missed);
+    set_reason(counts, reach.missed);
 }
 
 static const char *plural(size_t count)
@@ -65,59 +65,61 @@ static const char *plural(size_t count)
     return count == 1 ? "" : "s";
 }
 
-char *census_begin(struct census *census, struct fault *fault, const struct daemon *daemon)
+char *coverage_begin(struct coverage *coverage, struct fault *fault, const struct daemon *daemon)
 {
     const struct target *target = &fault->targets[0];
     const struct layout *layout = daemon->layout;
     scope(text_free) char *why = NULL;
     struct counts counts = {0};
 
-    *census = (struct census){0};
+    *coverage = (struct coverage){0};
     for (size_t i = 0; i < layout->node_count && !target_is_of_tasks(target); i++)
         if (target->nodes[i] && supervisor_pid(daemon->supervisor, i) > 0)
             count_node(&counts, fault, layout->nodes[i].name,
                        supervisor_pid(daemon->supervisor, i));
-    for (size_t i = 0; i < daemon->roster.count; i++)
-        if (target_has_task(target, &daemon->roster.tasks[i]))
-            count_task(&counts, census, fault, layout, &daemon->roster.tasks[i]);
+    for (size_t i = 0; i < daemon->inventory.count; i++)
+        if (target_has_task(target, &daemon->inventory.tasks[i]))
+            count_task(&counts, coverage, fault, layout, &daemon->inventory.tasks[i]);
     why = counts.why;
     if (counts.nodes + counts.tasks == 0) {
-        buffer_fini(&census->told);
+        buffer_fini(&coverage->reported);
         return mem_format("%s: %s", fault->text, why ? why : "nothing runs there");
     }
-    fault_say(fault, "reached: %zu node%s, %zu task%s", counts.nodes, plural(counts.nodes),
-              counts.tasks, plural(counts.tasks));
-    if (counts.missed > (layout->options.preload_tasks ? TOLD_MAX : 0))
-        fault_say(fault, "not reached: %zu task%s; %s", counts.missed, plural(counts.missed), why);
+    fault_report(fault, "reached: %zu node%s, %zu task%s", counts.nodes, plural(counts.nodes),
+                 counts.tasks, plural(counts.tasks));
+    if (counts.missed > (layout->options.preload_tasks ? REPORTED_MAX : 0))
+        fault_report(fault, "not reached: %zu task%s; %s", counts.missed, plural(counts.missed),
+                     why);
     return NULL;
 }
 
-void census_keep(struct census *census, const struct fault *fault, const struct daemon *daemon)
+void coverage_poll(struct coverage *coverage, const struct fault *fault,
+                   const struct daemon *daemon)
 {
-    const struct roster *roster = &daemon->roster;
-    size_t looks = 0;
+    const struct lab_inventory *inventory = &daemon->inventory;
+    size_t checks = 0;
 
-    for (size_t i = 0; i < roster->count && looks < LOOKS_AT_ONCE && !census->late; i++) {
-        const struct roster_task *task = &roster->tasks[census->next++ % roster->count];
+    for (size_t i = 0; i < inventory->count && checks < CHECKS_PER_POLL && !coverage->late; i++) {
+        const struct lab_task *task = &inventory->tasks[coverage->next++ % inventory->count];
         scope(text_free) char *why = NULL;
 
         if (!task->is_running || !target_has_task(&fault->targets[0], task) ||
-            strstr(buffer_text(&census->told), task->id))
+            strstr(buffer_text(&coverage->reported), task->id))
             continue;
-        looks++;
+        checks++;
         why = reach_in(daemon->layout, task).missed;
         if (!why)
             continue;
-        census->late = mem_format("in task %.*s, %s", SHORT_ID, task->id, why);
+        coverage->late = mem_format("in task %.*s, %s", SHORT_ID, task->id, why);
         log_warning("lab.fault_missed number=%u task=%s error=\"%s\"", fault->number, task->id,
                     why);
     }
 }
 
-void census_end(struct census *census, struct fault *fault)
+void coverage_end(struct coverage *coverage, struct fault *fault)
 {
-    if (census->late)
-        fault_say(fault, "not reached, as was found later: %s", census->late);
-    free(census->late);
-    buffer_fini(&census->told);
+    if (coverage->late)
+        fault_report(fault, "not reached, as was found later: %s", coverage->late);
+    free(coverage->late);
+    buffer_fini(&coverage->reported);
 }

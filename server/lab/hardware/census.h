@@ -1,6 +1,6 @@
 /*
- * Finds out which nodes and tasks of a fault's target the preloaded library reaches, and tells the
- * user of the others: when the fault begins, and for what starts later when it ends.
+ * Determines which nodes and tasks of a fault's target the preloaded library reaches, and reports
+ * the others to the user: when the fault starts, and for tasks that started later, when it ends.
  */
 #pragma once
 
@@ -9,18 +9,20 @@
 #include "proto/base/bytes.h"
 #include "server/lab/faults/fault.h"
 
-struct census {
-    struct buffer told; /* The ids of the tasks that were out of reach at the beginning. */
-    size_t next;        /* The index in the roster at which census_keep() goes on. */
-    char *late;         /* The first task that was found out of reach later, and why. */
+struct coverage {
+    /* IDs of the tasks that were already reported as unreachable at the start. */
+    struct buffer reported;
+    size_t next; /* The inventory index at which coverage_poll() continues. */
+    char *late;  /* The first task that was later found to be unreachable, and why. */
 };
 
-/* Tell the user what is reached. Returns NULL; or gives a sentence if nothing is, and then needs no
- * census_end(). */
-char *census_begin(struct census *census, struct fault *fault, const struct daemon *daemon);
+/* Report what the library reaches. Return NULL, or if it reaches nothing, an error message that the
+ * caller frees; coverage_end() is then not needed. */
+char *coverage_begin(struct coverage *coverage, struct fault *fault, const struct daemon *daemon);
 
-/* Look at a few more tasks, and log the first that is newly out of reach. */
-void census_keep(struct census *census, const struct fault *fault, const struct daemon *daemon);
+/* Check a few more tasks, and log the first one that is newly unreachable. */
+void coverage_poll(struct coverage *coverage, const struct fault *fault,
+                   const struct daemon *daemon);
 
-/* Tell the user of that one. */
-void census_end(struct census *census, struct fault *fault);
+/* Report that task to the user. */
+void coverage_end(struct coverage *coverage, struct fault *fault);

@@ -18,30 +18,30 @@ struct file_limit {
     struct proc proc;
     pid_t owner;
     rlim_t before;
-    rlim_t lowered; /* The highest limit that we have given it; 0: none. */
-    bool is_held;   /* Since the last sweep. */
+    rlim_t lowered; /* The highest lowered limit set for it so far, or 0. */
+    bool is_held;   /* Held since the last sweep. */
 };
 
 static int lowest_free(pid_t pid, rlim_t *out)
 {
     scope(text_free) char *path = mem_format("/proc/%d/fd", (int)pid);
-    scope(file_close) int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    scope(file_close) int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct stat link;
     char name[24];
 
-    if (folder < 0)
+    if (dir < 0)
         return err_new(-errno);
     for (rlim_t fd = STDERR_FILENO + 1;; fd++) {
         snprintf(name, sizeof name, "%lu", fd);
-        if (fstatat(folder, name, &link, AT_SYMLINK_NOFOLLOW) < 0) {
+        if (fstatat(dir, name, &link, AT_SYMLINK_NOFOLLOW) < 0) {
             *out = fd;
             return 0;
         }
     }
 }
 
-/* A new process may have inherited a limit that was lowered: it gets that of its kin. A higher one
- * is its own. */
+/* A new process may have inherited a lowered limit, in which case it gets the original limit of its
+ * relatives. A higher limit is its own. */
 static struct file_limit *entry_of(struct file_limits *limits, struct file_limit new)
 {
     const rlim_t found = new.before;
@@ -85,7 +85,7 @@ int file_limits_hold(struct file_limits *limits, pid_t pid, pid_t owner)
     return prlimit(pid, RLIMIT_NOFILE, &limit, NULL) < 0 ? err_new(-errno) : 0;
 }
 
-static void give_back(const struct file_limit *held)
+static void restore_limit(const struct file_limit *held)
 {
     struct rlimit limit;
 
@@ -102,7 +102,7 @@ void file_limits_sweep(struct file_limits *limits)
 
     for (size_t i = 0; i < limits->count; i++) {
         if (!limits->held[i].is_held) {
-            give_back(&limits->held[i]);
+            restore_limit(&limits->held[i]);
             continue;
         }
         limits->held[kept] = limits->held[i];

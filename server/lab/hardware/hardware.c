@@ -14,23 +14,23 @@
 
 enum {
     TICK_MS = 100,
-    DYING_MS = 5000, /* A node that has met a defect may take so long to end. */
+    DYING_MS = 5000, /* A node that has hit a defect may take this long to exit. */
 };
 
 static const int64_t clock_max_ms = 3650 * 24 * 60 * 60 * 1000LL;
 
-/* A node is started again if it has failed within this time, by the loop's clock. */
-struct warranty {
+/* A node is restarted if it failed within this window of loop time. */
+struct restart_window {
     uint64_t from_ms, until_ms;
 };
 
 struct hardware {
     struct daemon *daemon;
-    struct sheets sheets;
+    struct defect_files tables;
     struct file_limits limits;
     struct list defects;
-    struct warranty *warranties; /* By node. */
-    uv_timer_t timer;            /* Runs while there are defects or warranties. */
+    struct restart_window *restart_windows; /* Indexed by node. */
+    uv_timer_t timer;                       /* Runs while there are defects or restart windows. */
 };
 
 static const struct target *target_of(const struct defect *defect)
@@ -43,23 +43,23 @@ static bool has_machine(const struct defect *defect, size_t node)
     return !target_is_of_tasks(target_of(defect)) && target_of(defect)->nodes[node];
 }
 
-/* ---- sheets */
+/* ---- defect tables */
 
 static int64_t clock_of(const struct defect *defect, size_t node, uint64_t now_ms)
 {
     uint64_t age_ms = now_ms - defect->fault->began_ms;
-    uint64_t percent = 100 - node * 37 % 51; /* Each machine has its own pace. */
+    uint64_t percent = 100 - node * 37 % 51; /* Each machine drifts at its own rate. */
 
     if (defect->jump_ms && age_ms / defect->jump_ms % 2 == 1)
         return 0;
     return defect->clock_ms + (int64_t)(age_ms * defect->drift_ms / 1000 * percent / 100);
 }
 
-/* The sum of the defects of a machine; or, with a task, of those that only tasks have. */
-static struct sheet_row row_of(const struct hardware *hardware, size_t node,
-                               const struct roster_task *task)
+/* Return the sum of a machine's defects, or with `task`, of the defects that target only tasks. */
+static struct defect_row row_of(const struct hardware *hardware, size_t node,
+                                const struct lab_task *task)
 {
-    struct sheet_row row = {0};
+    struct defect_row row = {0};
 
     list_each (link, &hardware->defects) {
         const struct defect *defect = list_entry(link, struct defect, link);
@@ -78,12 +78,12 @@ static struct sheet_row row_of(const struct hardware *hardware, size_t node,
     return row;
 }
 
-static bool is_well(const struct sheet_row *row)
+static bool is_healthy(const struct defect_row *row)
 {
     return !row->clock_ms && !row->sync_ms && !row->full && !row->is_dead;
 }
 
-static void write_row(struct sheet_row *to, const struct sheet_row *from)
+static void write_row(struct defect_row *to, const struct defect_row *from)
 {
     to->clock_ms = from->clock_ms;
     to->sync_ms = from->sync_ms;
@@ -91,58 +91,59 @@ static void write_row(struct sheet_row *to, const struct sheet_row *from)
     to->is_dead = from->is_dead;
 }
 
-/* The task's row, or a free one that becomes it. NULL: all are taken. */
-static struct sheet_row *claim_row(struct sheet *sheet, const char *id)
+/* Return the task's row, claiming a free one if needed, or NULL if all are in use. */
+static struct defect_row *claim_row(struct defect_table *table, const char *id)
 {
-    struct sheet_task *spare = NULL;
+    struct defect_task *spare = NULL;
 
-    for (size_t i = 0; i < sheet->task_count; i++) {
-        if (strcmp(sheet->tasks[i].id, id) == 0)
-            return &sheet->tasks[i].row;
-        if (is_well(&sheet->tasks[i].row))
-            spare = &sheet->tasks[i];
+    for (size_t i = 0; i < table->task_count; i++) {
+        if (strcmp(table->tasks[i].id, id) == 0)
+            return &table->tasks[i].row;
+        if (is_healthy(&table->tasks[i].row))
+            spare = &table->tasks[i];
     }
-    if (!spare && sheet->task_count == SHEET_TASKS_MAX)
+    if (!spare && table->task_count == DEFECT_TABLE_TASKS_MAX)
         return NULL;
     if (!spare)
-        spare = &sheet->tasks[sheet->task_count++];
+        spare = &table->tasks[table->task_count++];
     snprintf(spare->id, sizeof spare->id, "%s", id);
     return &spare->row;
 }
 
-static void write_machine(const struct hardware *hardware, size_t node, struct sheet *sheet)
+static void write_machine(const struct hardware *hardware, size_t node, struct defect_table *table)
 {
-    const struct sheet_row machine = row_of(hardware, node, NULL), well = {0};
+    const struct defect_row machine = row_of(hardware, node, NULL), healthy = {0};
 
-    write_row(&sheet->machine, &machine);
-    for (size_t i = 0; i < sheet->task_count; i++) {
-        const struct roster_task *task = roster_find(&hardware->daemon->roster, sheet->tasks[i].id);
-        const struct sheet_row row = task ? row_of(hardware, node, task) : well;
+    write_row(&table->machine, &machine);
+    for (size_t i = 0; i < table->task_count; i++) {
+        const struct lab_task *task =
+            lab_inventory_find(&hardware->daemon->inventory, table->tasks[i].id);
+        const struct defect_row row = task ? row_of(hardware, node, task) : healthy;
 
-        write_row(&sheet->tasks[i].row, &row);
+        write_row(&table->tasks[i].row, &row);
     }
     if (list_is_empty(&hardware->defects))
-        sheet->task_count = 0;
+        table->task_count = 0;
 }
 
-/* Returns how many tasks have found no row. */
-static size_t write_sheets(struct hardware *hardware)
+/* Return the number of tasks for which no row was free. */
+static size_t write_tables(struct hardware *hardware)
 {
-    const struct roster *roster = &hardware->daemon->roster;
+    const struct lab_inventory *inventory = &hardware->daemon->inventory;
     size_t left_out = 0;
 
-    for (size_t i = 0; i < roster->layout->node_count; i++)
-        if (hardware->sheets.mapped[i])
-            write_machine(hardware, i, hardware->sheets.mapped[i]);
-    for (size_t i = 0; i < roster->count; i++) {
-        const struct roster_task *task = &roster->tasks[i];
-        const struct sheet_row row = row_of(hardware, task->node, task);
-        struct sheet *sheet = hardware->sheets.mapped[task->node];
-        struct sheet_row *to = sheet && !is_well(&row) ? claim_row(sheet, task->id) : NULL;
+    for (size_t i = 0; i < inventory->layout->node_count; i++)
+        if (hardware->tables.mapped[i])
+            write_machine(hardware, i, hardware->tables.mapped[i]);
+    for (size_t i = 0; i < inventory->count; i++) {
+        const struct lab_task *task = &inventory->tasks[i];
+        const struct defect_row row = row_of(hardware, task->node, task);
+        struct defect_table *table = hardware->tables.mapped[task->node];
+        struct defect_row *to = table && !is_healthy(&row) ? claim_row(table, task->id) : NULL;
 
         if (to)
             write_row(to, &row);
-        left_out += !to && !is_well(&row);
+        left_out += !to && !is_healthy(&row);
     }
     return left_out;
 }
@@ -174,10 +175,10 @@ static struct holding hold_target(struct hardware *hardware, const struct defect
         if (holding.owner > 0)
             hold(&holding, holding.owner);
     }
-    for (size_t i = 0; i < daemon->roster.count; i++) {
-        holding.owner = daemon->roster.tasks[i].supervisor.pid;
-        if (target_has_task(target_of(defect), &daemon->roster.tasks[i]))
-            reach_each_program(&daemon->roster.tasks[i], hold, &holding);
+    for (size_t i = 0; i < daemon->inventory.count; i++) {
+        holding.owner = daemon->inventory.tasks[i].supervisor.pid;
+        if (target_has_task(target_of(defect), &daemon->inventory.tasks[i]))
+            reach_each_program(&daemon->inventory.tasks[i], hold, &holding);
     }
     return holding;
 }
@@ -193,40 +194,40 @@ static void hold_all(struct hardware *hardware)
     file_limits_sweep(&hardware->limits);
 }
 
-/* ---- nodes that have failed */
+/* ---- failed nodes */
 
-/* Returns whether the node was started. One without power starts when that is back. */
-static bool revive(struct hardware *hardware, size_t node)
+/* Return whether the node was started. A node without power starts when power returns. */
+static bool restart_if_failed(struct hardware *hardware, size_t node)
 {
     struct daemon *daemon = hardware->daemon;
-    struct warranty *warranty = &hardware->warranties[node];
+    struct restart_window *window = &hardware->restart_windows[node];
     uint64_t failed_ms = supervisor_failed_ms(daemon->supervisor, node);
 
-    if (uv_now(&daemon->loop) > warranty->until_ms || daemon->down)
-        *warranty = (struct warranty){0};
-    if (!warranty->until_ms || !failed_ms || failed_ms < warranty->from_ms)
+    if (uv_now(&daemon->loop) > window->until_ms || daemon->down)
+        *window = (struct restart_window){0};
+    if (!window->until_ms || !failed_ms || failed_ms < window->from_ms)
         return false;
-    *warranty = (struct warranty){0};
+    *window = (struct restart_window){0};
     power_start(daemon->power, node);
     return supervisor_pid(daemon->supervisor, node) > 0;
 }
 
-static void ticked(uv_timer_t *timer)
+static void on_tick(uv_timer_t *timer)
 {
     struct hardware *hardware = timer->data;
     bool is_needed = !list_is_empty(&hardware->defects);
 
-    write_sheets(hardware);
+    write_tables(hardware);
     hold_all(hardware);
     list_each (link, &hardware->defects) {
         struct defect *defect = list_entry(link, struct defect, link);
 
         if (!defect->lacks_descriptors)
-            census_keep(&defect->census, defect->fault, hardware->daemon);
+            coverage_poll(&defect->coverage, defect->fault, hardware->daemon);
     }
     for (size_t i = 0; i < hardware->daemon->layout->node_count; i++) {
-        revive(hardware, i);
-        is_needed |= hardware->warranties[i].until_ms > 0;
+        restart_if_failed(hardware, i);
+        is_needed |= hardware->restart_windows[i].until_ms > 0;
     }
     if (!is_needed)
         uv_timer_stop(timer);
@@ -238,14 +239,14 @@ static char *check_library(struct hardware *hardware, struct fault *fault, struc
 {
     char *problem;
 
-    if (hardware->sheets.problem)
-        return mem_format("%s: %s", fault->kind->name, hardware->sheets.problem);
-    problem = census_begin(&defect->census, fault, hardware->daemon);
-    if (problem || write_sheets(hardware) == 0)
+    if (hardware->tables.problem)
+        return mem_format("%s: %s", fault->kind->name, hardware->tables.problem);
+    problem = coverage_begin(&defect->coverage, fault, hardware->daemon);
+    if (problem || write_tables(hardware) == 0)
         return problem;
-    census_end(&defect->census, fault);
+    coverage_end(&defect->coverage, fault);
     return mem_format("%s: at most %d tasks of a worker can have faults of their own", fault->text,
-                      SHEET_TASKS_MAX);
+                      DEFECT_TABLE_TASKS_MAX);
 }
 
 static char *check_descriptors(struct hardware *hardware, struct fault *fault,
@@ -256,9 +257,9 @@ static char *check_descriptors(struct hardware *hardware, struct fault *fault,
 
     if (holding.held == 0)
         return mem_format("%s: %s", fault->text, holding.refused ? foreign : "nothing runs there");
-    fault_say(fault, "reached: %zu process%s", holding.held, holding.held == 1 ? "" : "es");
+    fault_report(fault, "reached: %zu process%s", holding.held, holding.held == 1 ? "" : "es");
     if (holding.refused)
-        fault_say(fault, "not reached: %zu more; %s", holding.refused, foreign);
+        fault_report(fault, "not reached: %zu more; %s", holding.refused, foreign);
     return NULL;
 }
 
@@ -274,47 +275,47 @@ char *hardware_break(struct hardware *hardware, struct fault *fault, struct defe
                                         : check_library(hardware, fault, defect);
     if (problem) {
         list_remove(&defect->link);
-        write_sheets(hardware);
+        write_tables(hardware);
     }
     hold_all(hardware);
     if (!uv_is_active((uv_handle_t *)&hardware->timer))
-        uv_timer_start(&hardware->timer, ticked, TICK_MS, TICK_MS);
+        uv_timer_start(&hardware->timer, on_tick, TICK_MS, TICK_MS);
     return problem;
 }
 
-void hardware_mend(struct hardware *hardware, struct fault *fault, struct defect *defect)
+void hardware_repair(struct hardware *hardware, struct fault *fault, struct defect *defect)
 {
     const struct layout *layout = hardware->daemon->layout;
 
-    hold_all(hardware); /* It finds the latest children, which have inherited a low limit. */
+    hold_all(hardware); /* This finds the newest children, which have inherited a low limit. */
     list_remove(&defect->link);
     hold_all(hardware);
-    write_sheets(hardware);
+    write_tables(hardware);
     if (!defect->lacks_descriptors)
-        census_end(&defect->census, fault);
+        coverage_end(&defect->coverage, fault);
     for (size_t i = 0; i < layout->node_count; i++) {
-        struct warranty *warranty = &hardware->warranties[i];
+        struct restart_window *window = &hardware->restart_windows[i];
 
         if (!has_machine(defect, i))
             continue;
-        if (!warranty->until_ms || fault->began_ms < warranty->from_ms)
-            warranty->from_ms = fault->began_ms;
-        warranty->until_ms = uv_now(&hardware->daemon->loop) + DYING_MS;
-        if (revive(hardware, i))
-            fault_say(fault, "%s had ended, and is started again", layout->nodes[i].name);
+        if (!window->until_ms || fault->began_ms < window->from_ms)
+            window->from_ms = fault->began_ms;
+        window->until_ms = uv_now(&hardware->daemon->loop) + DYING_MS;
+        if (restart_if_failed(hardware, i))
+            fault_report(fault, "%s had exited, and is restarted", layout->nodes[i].name);
     }
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct hardware *hardware_new(struct daemon *daemon)
 {
     struct hardware *hardware = mem_new(struct hardware);
 
     hardware->daemon = daemon;
-    sheets_init(&hardware->sheets, daemon->layout, daemon->dir, daemon->binary);
+    defect_files_init(&hardware->tables, daemon->layout, daemon->dir, daemon->binary);
     list_init(&hardware->defects);
-    hardware->warranties = mem_new_array(struct warranty, daemon->layout->node_count);
+    hardware->restart_windows = mem_new_array(struct restart_window, daemon->layout->node_count);
     uv_timer_init(&daemon->loop, &hardware->timer);
     hardware->timer.data = hardware;
     return hardware;
@@ -325,8 +326,8 @@ static void closed(uv_handle_t *timer)
     struct hardware *hardware = timer->data;
 
     file_limits_fini(&hardware->limits);
-    sheets_fini(&hardware->sheets);
-    free(hardware->warranties);
+    defect_files_fini(&hardware->tables);
+    free(hardware->restart_windows);
     free(hardware);
 }
 
@@ -338,9 +339,9 @@ void hardware_close(struct hardware *hardware)
 
 char **hardware_environment(struct hardware *hardware, size_t node)
 {
-    struct sheet *sheet = sheets_of(&hardware->sheets, node);
+    struct defect_table *table = defect_files_table(&hardware->tables, node);
 
-    if (sheet)
-        write_machine(hardware, node, sheet);
-    return sheets_environment(&hardware->sheets, node);
+    if (table)
+        write_machine(hardware, node, table);
+    return defect_files_environment(&hardware->tables, node);
 }

@@ -1,9 +1,9 @@
 /*
- * The disks, clocks and descriptors of a lab's machines and tasks, and their defects
+ * The disks, clocks and file descriptors of a lab's machines and tasks, and their defects
  * (docs/dev/decisions/0102-a-preloaded-library-breaks-disks-and-clocks.md).
  *
- * Defects add up, and also reach nodes and tasks that start later. A node that fails while it has a
- * defect is started again when that ends.
+ * Defects add up, and also affect nodes and tasks that start later. A node that fails while it has
+ * a defect is restarted when the defect ends.
  */
 #pragma once
 
@@ -17,32 +17,34 @@
 
 struct hardware;
 
-/* Zeroes mean that nothing is wrong. */
+/* Zero fields mean that nothing is wrong. */
 struct defect {
-    unsigned sync_ms; /* Each sync takes so much longer. */
+    unsigned sync_ms; /* Extra time that each sync takes. */
     bool is_full;
     bool is_dead;
-    int64_t clock_ms;  /* The clock is so far ahead; */
-    unsigned jump_ms;  /* if this is set, by turns for so long, and right for as long. */
-    unsigned drift_ms; /* The fastest clock gains so much each second; the slowest half of it. */
+    int64_t clock_ms; /* How far the clock is ahead. */
+    /* If set, the clock alternates between wrong and right, for this long each. */
+    unsigned jump_ms;
+    unsigned drift_ms; /* The fastest clock gains this much per second, the slowest half as much. */
     bool lacks_descriptors;
 
-    /* Set by hardware_break(). */
+    /* The remaining fields are set by hardware_break(). */
     const struct fault *fault;
     struct list link;
-    struct census census; /* Unless it is of descriptors. */
+    struct coverage coverage; /* Unused for a descriptor defect. */
 };
 
-/* Borrows the daemon, which has its layout, until hardware_close(). Gives. */
+/* Borrows `daemon`, whose layout must be set, until hardware_close(). The caller closes the
+ * result. */
 struct hardware *hardware_new(struct daemon *daemon);
 
-/* Takes hardware without defects; freed by a later iteration of the loop. */
+/* There must be no defects left. A later loop iteration frees `hardware`. */
 void hardware_close(struct hardware *hardware);
 
-/* The environment for a node's process. Gives the array and its strings. */
+/* Return the environment for a node's process. The caller frees the array and its strings. */
 char **hardware_environment(struct hardware *hardware, size_t node);
 
-/* Give the defect to the fault's first target, and tell the fault's user what is out of reach.
- * Returns NULL, and borrows both until hardware_mend(); or gives a sentence that says why not. */
+/* Apply the defect to the fault's first target, and report what it does not reach. Return NULL and
+ * borrow both until hardware_repair(), or return an error message that the caller frees. */
 char *hardware_break(struct hardware *hardware, struct fault *fault, struct defect *defect);
-void hardware_mend(struct hardware *hardware, struct fault *fault, struct defect *defect);
+void hardware_repair(struct hardware *hardware, struct fault *fault, struct defect *defect);

@@ -16,7 +16,7 @@ enum { NAMES_BYTES = 4096, NAME_SIZE = 32 };
 /* ---- processes */
 
 struct walk {
-    struct stat cais; /* The program of the task's supervisor. */
+    struct stat cais; /* The executable of the task's supervisor. */
     void (*each)(void *context, pid_t pid);
     void *context;
 };
@@ -50,7 +50,7 @@ static void walk_children(const struct walk *walk, pid_t parent, const char *thr
         walk_from(walk, pid);
 }
 
-/* The kernel lists children by the thread that has made them. */
+/* The kernel lists children under the thread that created them. */
 static void walk_below(const struct walk *walk, pid_t parent)
 {
     scope(text_free) char *path = mem_format("/proc/%d/task", (int)parent);
@@ -60,7 +60,7 @@ static void walk_below(const struct walk *walk, pid_t parent)
         walk_children(walk, parent, thread);
 }
 
-void reach_each_program(const struct roster_task *task, void (*each)(void *context, pid_t pid),
+void reach_each_program(const struct lab_task *task, void (*each)(void *context, pid_t pid),
                         void *context)
 {
     struct walk walk = {.each = each, .context = context};
@@ -71,7 +71,7 @@ void reach_each_program(const struct roster_task *task, void (*each)(void *conte
 
 /* ---- the library */
 
-/* The kernel tells a program where its dynamic linker is. */
+/* AT_BASE is the address of the dynamic linker, or 0 for a static program. */
 static bool is_static(pid_t pid)
 {
     scope(file_fclose) FILE *vector = procfs_open(pid, "auxv");
@@ -83,7 +83,7 @@ static bool is_static(pid_t pid)
     return false;
 }
 
-/* A process without a C library has ended, or is still being loaded. */
+/* A process without a C library has exited, or is still being loaded. */
 static bool maps_lack_library(pid_t pid)
 {
     scope(file_fclose) FILE *maps = procfs_open(pid, "maps");
@@ -92,21 +92,21 @@ static bool maps_lack_library(pid_t pid)
     bool is_loaded = false;
 
     while (maps && getline(&line, &size, maps) > 0) {
-        if (strstr(line, "/" SHEET_LIBRARY))
+        if (strstr(line, "/" PRELOAD_LIBRARY))
             return false;
         is_loaded |= strstr(line, "/libc.") || strstr(line, "/libc-") || strstr(line, "/ld-musl");
     }
     return is_loaded;
 }
 
-/* The first look may have ended early, because the process did. */
+/* Check twice, because the first read may have ended early when the process exited. */
 bool reach_lacks_library(pid_t pid)
 {
-    int looks = 0;
+    int checks = 0;
 
-    while (looks < 2 && maps_lack_library(pid))
-        looks++;
-    return looks == 2;
+    while (checks < 2 && maps_lack_library(pid))
+        checks++;
+    return checks == 2;
 }
 
 static size_t read_at(FILE *file, uint64_t offset, void *out, size_t size)
@@ -114,8 +114,8 @@ static size_t read_at(FILE *file, uint64_t offset, void *out, size_t size)
     return fseeko(file, (off_t)offset, SEEK_SET) == 0 ? fread(out, 1, size, file) : 0;
 }
 
-/* Go's linker makes a section of this name, also in programs without symbols or a build id. */
-static bool is_of_go(pid_t pid)
+/* Go's linker creates a section with this name, even in programs without symbols or a build ID. */
+static bool is_go_program(pid_t pid)
 {
     static const char section[] = ".go.buildinfo";
     scope(file_fclose) FILE *program = procfs_open(pid, "exe");
@@ -133,7 +133,7 @@ static bool is_of_go(pid_t pid)
     return memmem(names, size, section, sizeof section) != NULL;
 }
 
-/* A program's name, without bytes that are not ASCII. Gives. */
+/* Return a program's name, up to the first non-ASCII byte. The caller frees the result. */
 static char *name_of(pid_t pid)
 {
     scope(file_fclose) FILE *file = procfs_open(pid, "comm");
@@ -144,16 +144,17 @@ static char *name_of(pid_t pid)
 
 static const char *obstacle_of(pid_t pid)
 {
-    if (is_of_go(pid))
+    if (is_go_program(pid))
         return "is written in Go, which does not call the C library";
     if (is_static(pid))
         return "is linked statically";
     if (reach_lacks_library(pid))
-        return "has not loaded the lab's library: it has another user, or has dropped LD_PRELOAD";
+        return "has not loaded the lab's library: it runs as another user, or has dropped "
+               "LD_PRELOAD";
     return NULL;
 }
 
-static void look_at(void *context, pid_t pid)
+static void check_process(void *context, pid_t pid)
 {
     struct reach *reach = context;
     const char *why = obstacle_of(pid);
@@ -164,10 +165,11 @@ static void look_at(void *context, pid_t pid)
         reach->missed = mem_format("%s %s", name, why);
 }
 
-/* The OCI runtime is below the supervisor too, while it starts a container or a health check. */
-static void look_into_containers(const struct roster_task *task, struct reach *reach)
+/* The OCI runtime is also a descendant of the supervisor while it starts a container or a health
+ * check. */
+static void check_containers(const struct lab_task *task, struct reach *reach)
 {
-    struct walk walk = {.each = look_at, .context = reach};
+    struct walk walk = {.each = check_process, .context = reach};
 
     if (!find_program(task->supervisor.pid, &walk.cais))
         return;
@@ -175,14 +177,14 @@ static void look_into_containers(const struct roster_task *task, struct reach *r
         walk_from(&walk, task->programs[i]);
 }
 
-struct reach reach_of(const struct roster_task *task)
+struct reach reach_of(const struct lab_task *task)
 {
     struct reach reach = {0};
 
     if (*task->spec->runtime)
-        look_into_containers(task, &reach);
+        check_containers(task, &reach);
     else
-        reach_each_program(task, look_at, &reach);
+        reach_each_program(task, check_process, &reach);
     reach.has_some |= !reach.missed;
     return reach;
 }

@@ -1,5 +1,5 @@
 /*
- * Finds the programs of a task, and whether the preloaded library has a hold on them.
+ * Finds the programs of a task, and whether the preloaded library can affect them.
  */
 #pragma once
 
@@ -8,16 +8,17 @@
 
 #include "server/lab/faults/roster.h"
 
-/* Call each(context, pid) for the task's processes, without those of Cais itself. */
-void reach_each_program(const struct roster_task *task, void (*each)(void *context, pid_t pid),
+/* Call each(context, pid) for the task's processes, excluding Cais's own. */
+void reach_each_program(const struct lab_task *task, void (*each)(void *context, pid_t pid),
                         void *context);
 
 struct reach {
     bool has_some; /* A program of the task has the library, or none has started yet. */
-    char *missed;  /* The first one that is out of reach, and why; NULL: none. The caller's. */
+    /* The first program that the library cannot affect, and why, or NULL. The caller frees it. */
+    char *missed;
 };
 
-struct reach reach_of(const struct roster_task *task);
+struct reach reach_of(const struct lab_task *task);
 
-/* Whether a process has loaded a C library, but not ours. */
+/* Return whether a process has loaded a C library but not the preloaded one. */
 bool reach_lacks_library(pid_t pid);

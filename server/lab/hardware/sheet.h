@@ -1,8 +1,9 @@
 /*
- * What is wrong with the disk and the clock of one of a lab's machines: the file DIR/hardware/NODE.
+ * The defect table of one of a lab's machines, which says what is wrong with its disk and clock. It
+ * is the file DIR/hardware/NODE.
  *
- * The daemon writes it, and the library in preload/ maps it into each process of the machine. Each
- * member stands alone and is read without a lock.
+ * The daemon writes it, and the library in preload/ maps it into each process of the machine. The
+ * fields are independent of each other and are read without a lock.
  */
 #pragma once
 
@@ -11,33 +12,34 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Variables of a process with the library. They do not begin with CAIS_, since cais refuses such
- * names unless it knows them, and a node may run an older version. */
-#define SHEET_VARIABLE      "LAB_HARDWARE"      /* The path of the file. */
-#define SHEET_TASK_VARIABLE "LAB_HARDWARE_TASK" /* The id of its task, if it has one. */
+/* Environment variables of a process that has the library. They do not start with CAIS_, because
+ * cais refuses unknown names with that prefix and a node may run an older version. */
+#define DEFECT_TABLE_VARIABLE      "LAB_HARDWARE"      /* The path of the table's file. */
+#define DEFECT_TABLE_TASK_VARIABLE "LAB_HARDWARE_TASK" /* The ID of the process's task, if any. */
 
-#define SHEET_LIBRARY "preload.so" /* Beside the sheets. */
+#define PRELOAD_LIBRARY "preload.so" /* In the same directory as the tables. */
 
-enum { SHEET_TASKS_MAX = 256, SHEET_ID_SIZE = 40, SHEET_PATH_SIZE = 128 };
+enum { DEFECT_TABLE_TASKS_MAX = 256, DEFECT_TABLE_ID_SIZE = 40, DEFECT_TABLE_PATH_SIZE = 128 };
 
-struct sheet_row {
-    _Atomic int64_t clock_ms; /* So far is the clock ahead. */
-    _Atomic uint32_t sync_ms; /* So much longer takes each sync. */
-    _Atomic uint32_t full;    /* The disk is full, unless 0. Another number: it has filled again. */
+struct defect_row {
+    _Atomic int64_t clock_ms; /* How far the clock is ahead. */
+    _Atomic uint32_t sync_ms; /* Extra time that each sync takes. */
+    /* Nonzero if the disk is full. A different value means that it has filled up again. */
+    _Atomic uint32_t full;
     _Atomic bool is_dead;
 };
 
-struct sheet_task {
-    char id[SHEET_ID_SIZE]; /* Changes only while the row is all zeroes. */
-    struct sheet_row row;   /* Adds to the machine's. */
+struct defect_task {
+    char id[DEFECT_TABLE_ID_SIZE]; /* Changes only while the row is all zeroes. */
+    struct defect_row row;         /* Added to the machine's row. */
 };
 
-struct sheet {
-    /* These two never change, and are empty unless tasks are to get the library. */
-    char library[SHEET_PATH_SIZE];
-    char program[PATH_MAX]; /* The lab's `cais`. */
+struct defect_table {
+    /* These two never change, and are empty unless tasks get the library. */
+    char library[DEFECT_TABLE_PATH_SIZE];
+    char program[PATH_MAX]; /* The lab's `cais` executable. */
 
-    struct sheet_row machine;
+    struct defect_row machine;
     _Atomic uint32_t task_count;
-    struct sheet_task tasks[SHEET_TASKS_MAX];
+    struct defect_task tasks[DEFECT_TABLE_TASKS_MAX];
 };

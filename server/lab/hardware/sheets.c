@@ -14,16 +14,17 @@
 #include "proto/base/text.h"
 #include "storage/files/file.h"
 
-static char *path_of(const struct sheets *sheets, const char *name)
+static char *path_of(const struct defect_files *files, const char *name)
 {
-    return mem_format("%s/hardware/%s", sheets->dir, name);
+    return mem_format("%s/hardware/%s", files->dir, name);
 }
 
-/* Map a new file of zeroes. One of an earlier run is not written over, since it may be mapped.
- * Containers with other users read these files; the lab's directory keeps all others out. */
-static void *map_new(struct sheets *sheets, const char *name, size_t size)
+/* Map a new zero-filled file. A file from an earlier run is unlinked rather than overwritten,
+ * because it may still be mapped. Containers running as other users read these files; the lab's
+ * directory keeps everyone else out. */
+static void *map_new(struct defect_files *files, const char *name, size_t size)
 {
-    scope(text_free) char *path = path_of(sheets, name);
+    scope(text_free) char *path = path_of(files, name);
     scope(file_close) int fd = -1;
     void *base = MAP_FAILED;
 
@@ -33,12 +34,13 @@ static void *map_new(struct sheets *sheets, const char *name, size_t size)
         base = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (base != MAP_FAILED)
         return base;
-    sheets->problem = mem_format("%s: %s", path, strerror(errno));
+    files->problem = mem_format("%s: %s", path, strerror(errno));
     return NULL;
 }
 
-/* A directory that is not there yet will be on the file system of the nearest one above it. */
-static bool forbids_programs(const char *dir)
+/* A directory that does not exist yet will be on the file system of its nearest existing
+ * ancestor. */
+static bool is_noexec(const char *dir)
 {
     scope(text_free) char *path = mem_string(dir);
     struct statvfs system;
@@ -53,72 +55,73 @@ static bool forbids_programs(const char *dir)
     return system.f_flag & ST_NOEXEC;
 }
 
-char *sheets_objection(const char *dir)
+char *defect_files_check_dir(const char *dir)
 {
     if (strpbrk(dir, " :$"))
-        return mem_string("LD_PRELOAD takes no path with a space, a colon or a dollar sign; start "
-                          "the lab in another directory");
-    if (forbids_programs(dir))
+        return mem_string("LD_PRELOAD does not accept a path with a space, a colon or a dollar "
+                          "sign; start the lab in another directory");
+    if (is_noexec(dir))
         return mem_string("no library can be loaded from the lab's directory, which is mounted "
                           "with noexec; start the lab in another one");
     return NULL;
 }
 
-void sheets_init(struct sheets *sheets, const struct layout *layout, const char *dir,
-                 const char *binary)
+void defect_files_init(struct defect_files *files, const struct layout *layout, const char *dir,
+                       const char *binary)
 {
-    scope(text_free) char *folder = mem_format("%s/hardware", dir);
+    scope(text_free) char *hardware_dir = mem_format("%s/hardware", dir);
     void *library;
 
-    *sheets = (struct sheets){layout, dir, binary, sheets_objection(dir),
-                              mem_new_array(struct sheet *, layout->node_count)};
-    if (sheets->problem)
+    *files = (struct defect_files){layout, dir, binary, defect_files_check_dir(dir),
+                                   mem_new_array(struct defect_table *, layout->node_count)};
+    if (files->problem)
         return;
-    mkdir(folder, 0700); /* The next step tells of a failure. */
-    chmod(folder, 0755);
-    library = map_new(sheets, SHEET_LIBRARY, sheets_library.len);
+    mkdir(hardware_dir, 0700); /* The next step reports any failure. */
+    chmod(hardware_dir, 0755);
+    library = map_new(files, PRELOAD_LIBRARY, sheets_library.len);
     if (!library)
         return;
     memcpy(library, sheets_library.base, sheets_library.len);
     munmap(library, sheets_library.len);
 }
 
-void sheets_fini(struct sheets *sheets)
+void defect_files_fini(struct defect_files *files)
 {
-    for (size_t i = 0; i < sheets->layout->node_count; i++)
-        if (sheets->mapped[i])
-            munmap(sheets->mapped[i], sizeof(struct sheet));
-    free(sheets->mapped);
-    free(sheets->problem);
+    for (size_t i = 0; i < files->layout->node_count; i++)
+        if (files->mapped[i])
+            munmap(files->mapped[i], sizeof(struct defect_table));
+    free(files->mapped);
+    free(files->problem);
 }
 
-struct sheet *sheets_of(struct sheets *sheets, size_t node)
+struct defect_table *defect_files_table(struct defect_files *files, size_t node)
 {
     scope(text_free) char *library = NULL;
-    struct sheet *sheet;
+    struct defect_table *table;
 
-    if (sheets->mapped[node] || sheets->problem)
-        return sheets->mapped[node];
-    sheet = map_new(sheets, sheets->layout->nodes[node].name, sizeof *sheet);
-    library = path_of(sheets, SHEET_LIBRARY);
-    if (sheet && sheets->layout->options.preload_tasks) {
-        snprintf(sheet->library, sizeof sheet->library, "%s", library);
-        snprintf(sheet->program, sizeof sheet->program, "%s", sheets->binary);
+    if (files->mapped[node] || files->problem)
+        return files->mapped[node];
+    table = map_new(files, files->layout->nodes[node].name, sizeof *table);
+    library = path_of(files, PRELOAD_LIBRARY);
+    if (table && files->layout->options.preload_tasks) {
+        snprintf(table->library, sizeof table->library, "%s", library);
+        snprintf(table->program, sizeof table->program, "%s", files->binary);
     }
-    return sheets->mapped[node] = sheet;
+    return files->mapped[node] = table;
 }
 
 static bool is_ours(const char *variable)
 {
-    return text_starts_with(variable, "LD_PRELOAD=") || text_starts_with(variable, SHEET_VARIABLE);
+    return text_starts_with(variable, "LD_PRELOAD=") ||
+           text_starts_with(variable, DEFECT_TABLE_VARIABLE);
 }
 
-char **sheets_environment(struct sheets *sheets, size_t node)
+char **defect_files_environment(struct defect_files *files, size_t node)
 {
-    scope(text_free) char *library = path_of(sheets, SHEET_LIBRARY);
-    scope(text_free) char *sheet = path_of(sheets, sheets->layout->nodes[node].name);
+    scope(text_free) char *library = path_of(files, PRELOAD_LIBRARY);
+    scope(text_free) char *table = path_of(files, files->layout->nodes[node].name);
     const char *others = getenv("LD_PRELOAD");
-    bool preloads = sheets_of(sheets, node) != NULL;
+    bool preloads = defect_files_table(files, node) != NULL;
     size_t count = 0, at = 0;
     char **environment;
 
@@ -132,6 +135,6 @@ char **sheets_environment(struct sheets *sheets, size_t node)
         return environment;
     environment[at++] =
         mem_format("LD_PRELOAD=%s%s%s", library, others ? " " : "", others ? others : "");
-    environment[at] = mem_format(SHEET_VARIABLE "=%s", sheet);
+    environment[at] = mem_format(DEFECT_TABLE_VARIABLE "=%s", table);
     return environment;
 }

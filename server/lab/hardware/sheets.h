@@ -1,5 +1,6 @@
 /*
- * The files of DIR/hardware: the preloaded library, and a sheet (sheet.h) for each node.
+ * The files in DIR/hardware: the preloaded library, and a defect table (defect_table.h) for each
+ * node.
  */
 #pragma once
 
@@ -9,29 +10,30 @@
 #include "server/lab/hardware/sheet.h"
 #include "server/lab/layout.h"
 
-/* The library's file, which cmake/preload.cmake links into the program. */
+/* The library's contents, which cmake/preload.cmake links into the program. */
 extern const struct bytes sheets_library;
 
-struct sheets {
+struct defect_files {
     const struct layout *layout;
     const char *dir;
     const char *binary;
-    char *problem;         /* Why the library cannot be used in this lab; NULL: it can. */
-    struct sheet **mapped; /* By node; NULL: not made yet. */
+    char *problem; /* Why the library cannot be used in this lab, or NULL if it can. */
+    struct defect_table **mapped; /* Indexed by node; NULL if not created yet. */
 };
 
-/* Gives why the library cannot be used in a lab with this directory; NULL: it can. */
-char *sheets_objection(const char *dir);
+/* Return NULL if the library can be used in a lab in `dir`, or a message that says why not, which
+ * the caller frees. */
+char *defect_files_check_dir(const char *dir);
 
-/* Write the library. Borrows the layout and the paths of the lab and of `cais` until sheets_fini().
- */
-void sheets_init(struct sheets *sheets, const struct layout *layout, const char *dir,
-                 const char *binary);
-void sheets_fini(struct sheets *sheets);
+/* Write the library file. Borrows `layout`, `dir` and `binary` until defect_files_fini(). */
+void defect_files_init(struct defect_files *files, const struct layout *layout, const char *dir,
+                       const char *binary);
+void defect_files_fini(struct defect_files *files);
 
-/* A node's sheet, which the first call makes. NULL: that failed, and `problem` says why. */
-struct sheet *sheets_of(struct sheets *sheets, size_t node);
+/* Return a node's table, creating it on the first call. Return NULL on failure, with the reason in
+ * `problem`. */
+struct defect_table *defect_files_table(struct defect_files *files, size_t node);
 
-/* The environment for a node's process: ours, and the library if it can be used. Gives the array
- * and its strings. */
-char **sheets_environment(struct sheets *sheets, size_t node);
+/* Return the environment for a node's process: this process's, plus the library if it can be used.
+ * The caller frees the array and its strings. */
+char **defect_files_environment(struct defect_files *files, size_t node);

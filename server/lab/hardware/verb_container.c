@@ -1,10 +1,10 @@
 /*
- * `cais lab container SHEET RUNTIME ARGUMENT...`: gives a container the preloaded library, and then
- * becomes its OCI runtime.
+ * `cais lab container TABLE RUNTIME ARGUMENT...`: adds the preloaded library to a container, then
+ * executes its OCI runtime.
  *
- * The library calls it in the runtime's place. That is in the bundle, and in a mount namespace that
- * ends with the container (server/worker/oci/bundle.h). If anything fails, the container starts
- * without the library, and faults name it as out of reach.
+ * The library runs this command instead of the runtime. It runs in the bundle directory, in a mount
+ * namespace that ends with the container (server/worker/oci/bundle.h). If anything fails, the
+ * container starts without the library, and faults report it as not reached.
  */
 #include <errno.h>
 #include <glob.h>
@@ -23,7 +23,7 @@
 #include "server/lab/verbs.h"
 #include "server/worker/oci/oci_json.h"
 
-#define PLACE "/.cais-lab" /* Of DIR/hardware, in the container. */
+#define MOUNT_POINT "/.cais-lab" /* Where DIR/hardware is mounted in the container. */
 
 static bool has_library(const char *root, const char *name)
 {
@@ -35,25 +35,25 @@ static bool has_library(const char *root, const char *name)
     return has;
 }
 
-/* What to preload; NULL: the image has no C library that ours can use. Before version 2.34, glibc
- * has dlsym() and threads in libraries of their own. */
+/* Return the libraries to preload, or NULL if the image has no C library that the preloaded one can
+ * use. Before version 2.34, glibc has dlsym() and threads in separate libraries. */
 static const char *libraries_for(const char *root)
 {
     if (has_library(root, "ld-musl-*"))
-        return PLACE "/" SHEET_LIBRARY;
+        return MOUNT_POINT "/" PRELOAD_LIBRARY;
     if (has_library(root, "libdl.so.2") && has_library(root, "libpthread.so.0"))
-        return PLACE "/" SHEET_LIBRARY " libdl.so.2 libpthread.so.0";
+        return MOUNT_POINT "/" PRELOAD_LIBRARY " libdl.so.2 libpthread.so.0";
     return NULL;
 }
 
-static bool mount_sheets(const char *root, const char *folder)
+static bool mount_tables(const char *root, const char *dir)
 {
-    scope(text_free) char *place = mem_format("%s" PLACE, root);
-    struct stat there;
+    scope(text_free) char *place = mem_format("%s" MOUNT_POINT, root);
+    struct stat status;
 
-    mkdir(place, 0755); /* A container that restarts has it already. */
-    if (lstat(place, &there) < 0 || !S_ISDIR(there.st_mode) ||
-        mount(folder, place, NULL, MS_BIND, NULL) < 0)
+    mkdir(place, 0755); /* It already exists in a restarting container. */
+    if (lstat(place, &status) < 0 || !S_ISDIR(status.st_mode) ||
+        mount(dir, place, NULL, MS_BIND, NULL) < 0)
         return false;
     if (mount(NULL, place, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV, NULL) ==
         0)
@@ -62,13 +62,13 @@ static bool mount_sheets(const char *root, const char *folder)
     return false;
 }
 
-/* The first variable that begins so; NULL: none. */
-static json_t *find_variable(const json_t *variables, const char *beginning)
+/* Return the first variable that starts with `prefix`, or NULL. */
+static json_t *find_variable(const json_t *variables, const char *prefix)
 {
     for (size_t i = 0; i < json_array_size(variables); i++) {
         const char *text = json_string_value(json_array_get(variables, i));
 
-        if (text && text_starts_with(text, beginning))
+        if (text && text_starts_with(text, prefix))
             return json_array_get(variables, i);
     }
     return NULL;
@@ -86,11 +86,12 @@ static void add_variables(json_t *variables, const char *libraries, const char *
         json_string_set(own, all);
     else
         json_array_append_new(variables, json_string(all));
-    json_array_append_new(variables, json_sprintf(SHEET_VARIABLE "=" PLACE "/%s", node));
-    json_array_append_new(variables, json_sprintf(SHEET_TASK_VARIABLE "=%s", task));
+    json_array_append_new(variables,
+                          json_sprintf(DEFECT_TABLE_VARIABLE "=" MOUNT_POINT "/%s", node));
+    json_array_append_new(variables, json_sprintf(DEFECT_TABLE_TASK_VARIABLE "=%s", task));
 }
 
-/* The file has the task's secrets, so the new one is as private as the old. */
+/* The file contains the task's secrets, so the new one must be as private as the old. */
 static void save(const json_t *config)
 {
     mode_t before = umask(077);
@@ -100,19 +101,19 @@ static void save(const json_t *config)
     umask(before);
 }
 
-static void equip(const char *sheet, const char *task)
+static void add_library(const char *table_path, const char *task)
 {
     json_auto_t *config = oci_json_read("config.json");
     json_t *variables = json_object_get(json_object_get(config, "process"), "env");
     const char *root = json_string_value(json_object_get(json_object_get(config, "root"), "path"));
     const char *libraries = root ? libraries_for(root) : NULL;
-    scope(text_free) char *folder = mem_string(sheet);
-    char *slash = strrchr(folder, '/');
+    scope(text_free) char *dir = mem_string(table_path);
+    char *slash = strrchr(dir, '/');
 
     if (!libraries || !slash)
         return;
     *slash = '\0';
-    if (!mount_sheets(root, folder) || find_variable(variables, SHEET_VARIABLE "="))
+    if (!mount_tables(root, dir) || find_variable(variables, DEFECT_TABLE_VARIABLE "="))
         return;
     add_variables(variables, libraries, slash + 1, task);
     save(config);
@@ -123,8 +124,8 @@ int container_main(int argc, char **argv)
     const char *task = getenv("CAIS_TASK_ID");
 
     if (argc < 3 || !task)
-        return verb_failed(argv[0], "is started by the supervisors of a lab");
-    equip(argv[1], task);
+        return cli_failed(argv[0], "this command is only started by a lab's supervisors");
+    add_library(argv[1], task);
     execv(argv[2], argv + 2);
-    return verb_failed(argv[0], "%s: %s", argv[2], strerror(errno));
+    return cli_failed(argv[0], "%s: %s", argv[2], strerror(errno));
 }

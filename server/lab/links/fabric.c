@@ -1,7 +1,7 @@
 /*
- * The public functions run on the daemon's thread, and hand their work to the fabric's
- * (loop_thread.h). Only during such a call may that read the faults and the conditions: it notes
- * what they say for each link, and new connections go by that.
+ * The public functions run on the daemon's thread, and hand their work to the fabric's thread
+ * (loop_thread.h). That thread may read the faults and conditions only during such a call. It
+ * caches their effect on each link, and new connections use the cache.
  */
 #include "server/lab/links/fabric.h"
 
@@ -21,17 +21,17 @@
 #include "server/lab/links/loop_thread.h"
 #include "server/lab/links/relay.h"
 
-/* A port of a manager's face. */
-struct face {
+/* A listener on one port of a manager's proxy address. */
+struct proxy_port {
     struct fabric *fabric;
     size_t manager;
     unsigned port;
-    struct gate *gate;
+    struct acceptor *gate;
 };
 
-/* The way from a node to a manager, and back. */
+/* The link from a node to a manager and back. */
 struct link {
-    struct line lines[2];
+    struct impairment lines[2];
     uint64_t busy_us[2]; /* See flow.h. */
 };
 
@@ -47,12 +47,12 @@ struct fabric {
     struct loop_thread *thread;
     const struct layout *layout;
     const struct faults *faults;
-    const struct conditions *conditions; /* NULL: there are none. */
+    const struct conditions *conditions; /* NULL if there are none. */
     struct timers *timers;
     struct rng rng;
-    struct link *links; /* By callee and caller. */
-    struct face *faces;
-    size_t face_count;
+    struct link *links; /* Indexed by callee and caller. */
+    struct proxy_port *listeners;
+    size_t listener_count;
     struct list wires;
     size_t wire_count;
 };
@@ -64,22 +64,22 @@ static struct link *link_of(const struct fabric *fabric, size_t caller, size_t c
     return &fabric->links[callee * fabric->layout->node_count + caller];
 }
 
-static struct party party_of(size_t node)
+static struct traffic_peer party_of(size_t node)
 {
-    return (struct party){.kind = PARTY_NODE, .node = node};
+    return (struct traffic_peer){.kind = TRAFFIC_PEER_NODE, .node = node};
 }
 
-static struct line line_of(const struct fabric *fabric, size_t from, size_t to)
+static struct impairment line_of(const struct fabric *fabric, size_t from, size_t to)
 {
-    struct line line = faults_line(fabric->faults, from, to);
-    struct party sender = party_of(from), receiver = party_of(to);
+    struct impairment line = faults_line(fabric->faults, from, to);
+    struct traffic_peer sender = party_of(from), receiver = party_of(to);
 
     if (!fabric->conditions)
         return line;
-    return line_add(line, conditions_line(fabric->conditions, &sender, &receiver));
+    return impairment_add(line, conditions_impairment(fabric->conditions, &sender, &receiver));
 }
 
-static void note_lines(struct fabric *fabric)
+static void cache_lines(struct fabric *fabric)
 {
     for (size_t callee = 0; callee < fabric->layout->manager_count; callee++) {
         for (size_t caller = 0; caller < fabric->layout->node_count; caller++) {
@@ -95,13 +95,13 @@ static void refresh(void *context)
 {
     struct fabric *fabric = context;
 
-    note_lines(fabric);
+    cache_lines(fabric);
     list_each (link, &fabric->wires) {
         struct wire *wire = list_entry(link, struct wire, link);
 
-        for (int way = 0; way < 2; way++)
-            relay_set_line(wire->relay, way,
-                           link_of(fabric, wire->caller, wire->callee)->lines[way]);
+        for (int direction = 0; direction < 2; direction++)
+            relay_set_line(wire->relay, direction,
+                           link_of(fabric, wire->caller, wire->callee)->lines[direction]);
     }
 }
 
@@ -110,7 +110,7 @@ void fabric_refresh(struct fabric *fabric)
     loop_thread_call(fabric->thread, refresh, fabric);
 }
 
-/* ---- wires */
+/* ---- connections */
 
 static void wire_ended(void *owner)
 {
@@ -121,15 +121,15 @@ static void wire_ended(void *owner)
     free(wire);
 }
 
-static void join(struct face *face, int fd, size_t caller)
+static void start_relay(struct proxy_port *listener, int fd, size_t caller)
 {
-    struct fabric *fabric = face->fabric;
+    struct fabric *fabric = listener->fabric;
     struct wire *wire = mem_new(struct wire);
-    struct link *link = link_of(fabric, caller, face->manager);
+    struct link *link = link_of(fabric, caller, listener->manager);
     struct relay_options options = {
         .caller = fd,
-        .source = {.sin_family = AF_INET, .sin_addr = fabric->layout->nodes[caller].face},
-        .target = layout_real(fabric->layout, face->manager, face->port),
+        .source = {.sin_family = AF_INET, .sin_addr = fabric->layout->nodes[caller].proxy},
+        .target = layout_real(fabric->layout, listener->manager, listener->port),
         .lines = {link->lines[RELAY_OUT], link->lines[RELAY_BACK]},
         .timers = fabric->timers,
         .rng = &fabric->rng,
@@ -141,7 +141,7 @@ static void join(struct face *face, int fd, size_t caller)
 
     wire->fabric = fabric;
     wire->caller = caller;
-    wire->callee = face->manager;
+    wire->callee = listener->manager;
     r = relay_open(loop_thread_loop(fabric->thread), &options, &wire->relay);
     if (r < 0) {
         log_error("fabric.failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
@@ -152,37 +152,37 @@ static void join(struct face *face, int fd, size_t caller)
     fabric->wire_count++;
 }
 
-static void face_accepted(void *owner, int fd, const struct sockaddr_in *from)
+static void on_accepted(void *owner, int fd, const struct sockaddr_in *from)
 {
-    struct face *face = owner;
+    struct proxy_port *listener = owner;
     char text[INET_ADDRSTRLEN];
     size_t caller;
 
-    if (layout_find_address(face->fabric->layout, from->sin_addr, &caller) == 0) {
-        join(face, fd, caller);
+    if (layout_find_address(listener->fabric->layout, from->sin_addr, &caller) == 0) {
+        start_relay(listener, fd, caller);
         return;
     }
     inet_ntop(AF_INET, &from->sin_addr, text, sizeof text);
     log_warning("fabric.stranger from=%s to=%s port=%u", text,
-                face->fabric->layout->nodes[face->manager].name, face->port);
-    gate_refuse(fd);
+                listener->fabric->layout->nodes[listener->manager].name, listener->port);
+    acceptor_refuse(fd);
 }
 
-static int face_open(struct fabric *fabric, size_t manager, unsigned port)
+static int open_listener(struct fabric *fabric, size_t manager, unsigned port)
 {
-    struct face *face = &fabric->faces[fabric->face_count];
-    struct gate_options options = {
-        .at = layout_face(fabric->layout, manager, port),
-        .accepted = face_accepted,
-        .owner = face,
+    struct proxy_port *listener = &fabric->listeners[fabric->listener_count];
+    struct acceptor_options options = {
+        .at = layout_proxy(fabric->layout, manager, port),
+        .accepted = on_accepted,
+        .owner = listener,
     };
     int r;
 
-    *face = (struct face){.fabric = fabric, .manager = manager, .port = port};
-    r = gate_open(loop_thread_loop(fabric->thread), &options, &face->gate);
+    *listener = (struct proxy_port){.fabric = fabric, .manager = manager, .port = port};
+    r = acceptor_open(loop_thread_loop(fabric->thread), &options, &listener->gate);
     if (r < 0)
         return err_up(r);
-    fabric->face_count++;
+    fabric->listener_count++;
     return 0;
 }
 
@@ -210,19 +210,19 @@ size_t fabric_count(const struct fabric *fabric)
 
 struct reset {
     struct fabric *fabric;
-    bool (*hits)(const struct wire *wire, const void *which);
+    bool (*matches)(const struct wire *wire, const void *which);
     const void *which;
     size_t count;
 };
 
-static void reset_hit(void *context)
+static void reset_matching(void *context)
 {
     struct reset *reset = context;
 
     list_each (link, &reset->fabric->wires) {
         struct wire *wire = list_entry(link, struct wire, link);
 
-        if (!reset->hits(wire, reset->which))
+        if (!reset->matches(wire, reset->which))
             continue;
         relay_reset(wire->relay);
         reset->count++;
@@ -231,7 +231,7 @@ static void reset_hit(void *context)
 
 static size_t reset_wires(struct reset reset)
 {
-    loop_thread_call(reset.fabric->thread, reset_hit, &reset);
+    loop_thread_call(reset.fabric->thread, reset_matching, &reset);
     return reset.count;
 }
 
@@ -245,7 +245,7 @@ static bool is_of_pairs(const struct wire *wire, const void *which)
 
 size_t fabric_reset(struct fabric *fabric, const bool *pairs)
 {
-    return reset_wires((struct reset){.fabric = fabric, .hits = is_of_pairs, .which = pairs});
+    return reset_wires((struct reset){.fabric = fabric, .matches = is_of_pairs, .which = pairs});
 }
 
 static bool is_of_node(const struct wire *wire, const void *which)
@@ -257,21 +257,21 @@ static bool is_of_node(const struct wire *wire, const void *which)
 
 void fabric_reset_node(struct fabric *fabric, size_t node)
 {
-    reset_wires((struct reset){.fabric = fabric, .hits = is_of_node, .which = &node});
+    reset_wires((struct reset){.fabric = fabric, .matches = is_of_node, .which = &node});
 }
 
-/* ---- as a back end of traffic */
+/* ---- the traffic back end */
 
 static bool is_of_rule(const struct wire *wire, const void *rule)
 {
-    struct party caller = party_of(wire->caller), callee = party_of(wire->callee);
+    struct traffic_peer caller = party_of(wire->caller), callee = party_of(wire->callee);
 
-    return traffic_rule_joins(rule, &caller, &callee);
+    return traffic_rule_applies_between(rule, &caller, &callee);
 }
 
 static size_t reset_joined(void *fabric, const struct traffic_rule *rule)
 {
-    return reset_wires((struct reset){.fabric = fabric, .hits = is_of_rule, .which = rule});
+    return reset_wires((struct reset){.fabric = fabric, .matches = is_of_rule, .which = rule});
 }
 
 static char *conditions_changed(void *owner, const struct conditions *conditions)
@@ -291,23 +291,23 @@ void fabric_attach(struct fabric *fabric, struct traffic *traffic)
     traffic_attach(traffic, TRAFFIC_LINKS, &back_end);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct opening {
     struct fabric *fabric;
     int r;
 };
 
-static void open_faces(void *context)
+static void open_listeners(void *context)
 {
     struct opening *opening = context;
     struct fabric *fabric = opening->fabric;
     int r = timers_open(loop_thread_loop(fabric->thread), &fabric->timers);
 
-    punctual_begin();
-    note_lines(fabric);
+    low_latency_enable();
+    cache_lines(fabric);
     for (size_t i = 0; r == 0 && i < fabric->layout->manager_count * LAYOUT_PORTS; i++)
-        r = face_open(fabric, i / LAYOUT_PORTS, (unsigned)(i % LAYOUT_PORTS));
+        r = open_listener(fabric, i / LAYOUT_PORTS, (unsigned)(i % LAYOUT_PORTS));
     opening->r = r;
 }
 
@@ -325,11 +325,11 @@ int fabric_open(const struct layout *layout, const struct faults *faults, uint64
     fabric->thread = thread;
     fabric->layout = layout;
     fabric->faults = faults;
-    fabric->faces = mem_new_array(struct face, layout->manager_count * LAYOUT_PORTS);
+    fabric->listeners = mem_new_array(struct proxy_port, layout->manager_count * LAYOUT_PORTS);
     fabric->links = mem_new_array(struct link, layout->manager_count * layout->node_count);
     rng_seed(&fabric->rng, seed);
     list_init(&fabric->wires);
-    loop_thread_call(thread, open_faces, &opening);
+    loop_thread_call(thread, open_listeners, &opening);
     if (opening.r < 0) {
         fabric_close(fabric);
         return err_new(opening.r);
@@ -342,8 +342,8 @@ static void close_handles(void *context)
 {
     struct fabric *fabric = context;
 
-    for (size_t i = 0; i < fabric->face_count; i++)
-        gate_close(fabric->faces[i].gate);
+    for (size_t i = 0; i < fabric->listener_count; i++)
+        acceptor_close(fabric->listeners[i].gate);
     list_each (link, &fabric->wires)
         relay_reset(list_entry(link, struct wire, link)->relay);
     timers_close(fabric->timers);
@@ -357,6 +357,6 @@ void fabric_close(struct fabric *fabric)
     loop_thread_close(fabric->thread);
     must(fabric->wire_count == 0);
     free(fabric->links);
-    free(fabric->faces);
+    free(fabric->listeners);
     free(fabric);
 }

@@ -1,16 +1,16 @@
 /*
- * The lab's network: relays all connections between nodes, and applies the faults that were set.
+ * The lab's network: relays all connections between nodes, and applies the configured faults.
  *
- * It listens on the managers' faces (layout.h), identifies the caller by its source address, and
- * relays to the manager itself with the faults for that pair, in each direction. Callers from
- * addresses of no node are refused: a node that does not bind its own address would evade all
- * faults.
+ * It listens on the managers' proxy addresses (layout.h), identifies the caller by its source
+ * address, and relays to the manager's own address, applying that pair's faults in each direction.
+ * Callers whose address belongs to no node are refused, because a node that does not bind its own
+ * address would evade all faults.
  *
- * A connection to a process that does not run is reset at once. One over a cut line is accepted but
- * gets no data, which is as close as a relay comes to lost packets.
+ * A connection to a process that is not running is reset immediately. A connection over a cut line
+ * is accepted but gets no data, which is as close as a relay can come to lost packets.
  *
- * It has a thread of its own, so that managers hear each other while the daemon starts or ends
- * processes. All of these have had their effect when they return.
+ * The fabric has its own thread, so that managers can communicate while the daemon starts or stops
+ * processes. All these functions have taken effect when they return.
  */
 #pragma once
 
@@ -23,26 +23,26 @@
 
 struct fabric;
 
-/* Listen on every manager's face. Borrows layout and faults until fabric_close(); the seed is for
- * jitter. Gives *out. */
+/* Listen on every manager's proxy address. Borrows `layout` and `faults` until fabric_close().
+ * `seed` is for jitter. The caller closes *out. */
 int fabric_open(const struct layout *layout, const struct faults *faults, uint64_t seed,
                 struct fabric **out);
 
-/* Stop listening and close all connections. Takes the fabric. NULL is fine. */
+/* Stop listening, close all connections and free the fabric. Accepts NULL. */
 void fabric_close(struct fabric *fabric);
 
-/* Add the conditions of traffic to the faults, until fabric_close(). */
+/* Apply the traffic conditions in addition to the faults, until fabric_close(). */
 void fabric_attach(struct fabric *fabric, struct traffic *traffic);
 
-/* Apply changed faults to all connections, and to later ones. */
+/* Apply changed faults to all current and future connections. */
 void fabric_refresh(struct fabric *fabric);
 
-/* Reset the connections between marked pairs (faults_pairs()), in either direction. Returns how
+/* Reset the connections between marked pairs (faults_pairs()), in either direction. Return how
  * many. */
 size_t fabric_reset(struct fabric *fabric, const bool *pairs);
 
-/* Reset all connections of a node, whose machine has lost power and is back. */
+/* Reset all connections of a node whose machine has lost power and is back. */
 void fabric_reset_node(struct fabric *fabric, size_t node);
 
-/* Count of open connections. */
+/* Return the number of open connections. */
 size_t fabric_count(const struct fabric *fabric);

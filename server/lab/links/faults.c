@@ -22,8 +22,8 @@ struct faults {
     const struct layout *layout;
     struct rule *rules[FAULTS_MAX];
     size_t count;
-    bool dark[LAYOUT_ZONES_MAX];
-    bool *off; /* By node. */
+    bool zone_failed[LAYOUT_ZONES_MAX];
+    bool *off; /* Indexed by node. */
 };
 
 static void rule_free(struct rule *rule)
@@ -126,44 +126,45 @@ static void remove_rule(struct faults *faults, size_t index)
             (faults->count - index) * sizeof(struct rule *));
 }
 
-/* Whether a rule overrides all of an older one, which is then dropped. Cuts and delays do not
- * override each other. */
-static bool hides(const struct layout *layout, const struct rule *over, const struct rule *under)
+/* Return whether a rule completely overrides an older one, which can then be dropped. Cuts and
+ * delays do not override each other. */
+static bool overrides(const struct layout *layout, const struct rule *newer,
+                      const struct rule *older)
 {
-    if (over->kind != RULE_HEAL && over->kind != under->kind)
+    if (newer->kind != RULE_HEAL && newer->kind != older->kind)
         return false;
     for (size_t i = 0; i < pair_count(layout); i++) {
-        if (under->pairs[i] && !over->pairs[i])
+        if (older->pairs[i] && !newer->pairs[i])
             return false;
     }
     return true;
 }
 
-static void forget_hidden(struct faults *faults, const struct rule *over)
+static void drop_overridden(struct faults *faults, const struct rule *newer)
 {
     for (size_t i = faults->count; i-- > 0;) {
-        if (hides(faults->layout, over, faults->rules[i]))
+        if (overrides(faults->layout, newer, faults->rules[i]))
             remove_rule(faults, i);
     }
 }
 
-/* Drop heals at the beginning of the list: there is no fault before them. */
-static void forget_idle_heals(struct faults *faults)
+/* Drop heal rules at the start of the list, since no fault precedes them. */
+static void drop_leading_heals(struct faults *faults)
 {
     while (faults->count > 0 && faults->rules[0]->kind == RULE_HEAL)
         remove_rule(faults, 0);
 }
 
-/* Add a rule. Takes it, on failure too. */
+/* Add a rule. Takes ownership of it, even on failure. */
 static int add(struct faults *faults, struct rule *rule)
 {
     scope(rule_free) struct rule *held = rule;
 
-    forget_hidden(faults, held);
+    drop_overridden(faults, held);
     if (faults->count == FAULTS_MAX)
         return FAULTS_TOO_MANY;
     faults->rules[faults->count++] = steal(held);
-    forget_idle_heals(faults);
+    drop_leading_heals(faults);
     return 0;
 }
 
@@ -202,16 +203,16 @@ void faults_heal_all(struct faults *faults)
         remove_rule(faults, faults->count - 1);
 }
 
-void faults_set_dark(struct faults *faults, unsigned zone, bool dark)
+void faults_set_zone_failed(struct faults *faults, unsigned zone, bool failed)
 {
     must(zone < faults->layout->options.zones);
-    faults->dark[zone] = dark;
+    faults->zone_failed[zone] = failed;
 }
 
-bool faults_is_dark(const struct faults *faults, unsigned zone)
+bool faults_zone_has_failed(const struct faults *faults, unsigned zone)
 {
     must(zone < faults->layout->options.zones);
-    return faults->dark[zone];
+    return faults->zone_failed[zone];
 }
 
 void faults_set_off(struct faults *faults, size_t node, bool off)
@@ -223,13 +224,13 @@ void faults_set_off(struct faults *faults, size_t node, bool off)
 bool faults_has_power(const struct faults *faults, size_t node)
 {
     must(node < faults->layout->node_count);
-    return !faults->off[node] && !faults->dark[faults->layout->nodes[node].zone];
+    return !faults->off[node] && !faults->zone_failed[faults->layout->nodes[node].zone];
 }
 
-struct line faults_line(const struct faults *faults, size_t from, size_t to)
+struct impairment faults_line(const struct faults *faults, size_t from, size_t to)
 {
     const struct layout *layout = faults->layout;
-    struct line line = {0};
+    struct impairment line = {0};
 
     must(from < layout->node_count);
     must(to < layout->node_count);
@@ -239,7 +240,7 @@ struct line faults_line(const struct faults *faults, size_t from, size_t to)
         if (!rule->pairs[from * layout->node_count + to])
             continue;
         if (rule->kind == RULE_HEAL)
-            line = (struct line){0};
+            line = (struct impairment){0};
         if (rule->kind == RULE_CUT)
             line.cut = true;
         if (rule->kind == RULE_DELAY) {
@@ -270,7 +271,7 @@ json_t *faults_describe(const struct faults *faults)
     json_t *all = json_array();
 
     for (unsigned zone = 0; zone < faults->layout->options.zones; zone++) {
-        if (faults->dark[zone])
+        if (faults->zone_failed[zone])
             json_array_append_new(all, json_pack("{s:s, s:s}", "kind", "fail-zone", "zone",
                                                  faults->layout->zones[zone]));
     }

@@ -1,9 +1,9 @@
 /*
- * The faults of the lab's network: a list of rules for pairs of nodes, and failed zones. Pure.
+ * The faults of the lab's network: a list of rules for pairs of nodes, and the failed zones. No
+ * I/O.
  *
- * Rules are kept as they were given, and the last one for a pair counts: after `cut m1 '*'` and
- * `heal m1 m2`, m1 is only connected to m2. A failed (dark) zone has no connections, whatever the
- * rules say.
+ * Rules are kept as they were given, and the last one for a pair wins: after `cut m1 '*'` and `heal
+ * m1 m2`, m1 is connected only to m2. A failed zone has no connections, regardless of the rules.
  */
 #pragma once
 
@@ -17,23 +17,23 @@
 
 struct faults;
 
-enum { FAULTS_MAX = 256 }; /* Rules at a time. */
+enum { FAULTS_MAX = 256 }; /* Maximum number of rules. */
 
 enum faults_outcome {
     FAULTS_UNKNOWN_A = 1, /* Argument a is not a node or zone. */
     FAULTS_UNKNOWN_B,     /* Argument b is not a node or zone. */
-    FAULTS_NO_LINK,       /* The two never connect: only managers are called. */
+    FAULTS_NO_LINK,       /* The two never connect, because only managers accept connections. */
     FAULTS_TOO_MANY,
 };
 
-/* Between A and B, in both directions or from A to B alone. */
+/* The links between A and B, in both directions or only from A to B. */
 struct faults_between {
     const char *a;
     const char *b;
     bool one_way;
 };
 
-/* Borrows the layout until faults_free(). Gives. */
+/* Borrows `layout` until faults_free(). The caller frees the result. */
 struct faults *faults_new(const struct layout *layout);
 void faults_free(struct faults *faults);
 
@@ -41,26 +41,26 @@ int faults_cut(struct faults *faults, struct faults_between between);
 int faults_delay(struct faults *faults, struct faults_between between, unsigned delay_ms,
                  unsigned jitter_ms);
 
-/* Remove faults between A and B; remove all, except failed zones. */
+/* Remove the faults between A and B. faults_heal_all() removes all faults except failed zones. */
 int faults_heal(struct faults *faults, struct faults_between between);
 void faults_heal_all(struct faults *faults);
 
-void faults_set_dark(struct faults *faults, unsigned zone, bool dark);
-bool faults_is_dark(const struct faults *faults, unsigned zone);
+void faults_set_zone_failed(struct faults *faults, unsigned zone, bool failed);
+bool faults_zone_has_failed(const struct faults *faults, unsigned zone);
 
-/* A single machine that is off has no connections either (server/lab/faults/power.h). It has power
- * unless it is off or its zone is dark. */
+/* A single machine that is off has no connections either (server/lab/faults/power.h). A machine has
+ * power unless it is off or its zone has failed. */
 void faults_set_off(struct faults *faults, size_t node, bool off);
 bool faults_has_power(const struct faults *faults, size_t node);
 
-/* The faults for bytes that node `from` sends to node `to`. */
-struct line faults_line(const struct faults *faults, size_t from, size_t to);
+/* Return the faults that apply to bytes sent from node `from` to node `to`. */
+struct impairment faults_line(const struct faults *faults, size_t from, size_t to);
 
-/* Mark the affected pairs in an array of node_count by node_count (row: from). Returns 0,
+/* Mark the affected pairs in a node_count x node_count array, with one row per sender. Return 0,
  * FAULTS_UNKNOWN_* or FAULTS_NO_LINK. */
 int faults_pairs(const struct layout *layout, struct faults_between between, bool *out_pairs);
 
-/* The rules as JSON, in order. Gives. */
+/* Return the rules as JSON, in order. The caller frees the result. */
 json_t *faults_describe(const struct faults *faults);
 
 SCOPED(struct faults *, faults_free);

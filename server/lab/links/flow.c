@@ -8,13 +8,14 @@
 #include "proto/base/rng.h"
 
 enum {
-    QUEUE_BYTES = 1 << 20,  /* Most bytes under way; then the sender is not read any more. */
-    WINDOW_BYTES = 4 << 20, /* The same for a long line: the most that Linux sends unanswered. */
+    QUEUE_BYTES = 1 << 20, /* Maximum bytes in flight. Beyond this the sender is no longer read. */
+    /* The same for a line with delay: the most that Linux sends unacknowledged. */
+    WINDOW_BYTES = 4 << 20,
     PACKET_BYTES = 1448,
-    PORTION_US = 2000,  /* A narrow line delivers this often, */
-    BACKLOG_US = 20000, /* and so much waits for it. */
+    PORTION_US = 2000,  /* Delivery interval of a rate-limited line. */
+    BACKLOG_US = 20000, /* Backlog allowed for a rate-limited line, in transmission time. */
     RESEND_US = 200 * 1000,
-    RESENDS_MAX = 5, /* So that nothing waits for long after the line is healed. */
+    RESENDS_MAX = 5, /* Bounds how long anything still waits after the line is healed. */
 };
 
 struct chunk {
@@ -38,7 +39,7 @@ static void drop(struct chunk *chunk)
     free(chunk);
 }
 
-void flow_init(struct flow *flow, struct line line, uint64_t *busy_us)
+void flow_init(struct flow *flow, struct impairment line, uint64_t *busy_us)
 {
     *flow = (struct flow){0};
     flow->busy_us = busy_us;
@@ -46,8 +47,8 @@ void flow_init(struct flow *flow, struct line line, uint64_t *busy_us)
     flow_set_line(flow, line, 0);
 }
 
-/* Many flows that share a narrow line may have booked it for minutes. */
-static void cancel_bookings(struct flow *flow, uint64_t now_us)
+/* Many flows that share a rate-limited line may have reserved it for minutes. */
+static void cancel_reservations(struct flow *flow, uint64_t now_us)
 {
     uint64_t latest_us = now_us + flow->line.delay_us + flow->line.jitter_us;
 
@@ -62,12 +63,12 @@ static void cancel_bookings(struct flow *flow, uint64_t now_us)
     *flow->busy_us = now_us;
 }
 
-void flow_set_line(struct flow *flow, struct line line, uint64_t now_us)
+void flow_set_line(struct flow *flow, struct impairment line, uint64_t now_us)
 {
     if (flow->line.rate_bps > 0 && (line.rate_bps == 0 || line.rate_bps > flow->line.rate_bps))
-        cancel_bookings(flow, now_us);
+        cancel_reservations(flow, now_us);
     flow->line = line;
-    flow->line.cut = line_is_dead(line);
+    flow->line.cut = impairment_blocks_all(line);
 }
 
 void flow_fini(struct flow *flow)
@@ -77,8 +78,8 @@ void flow_fini(struct flow *flow)
     flow->queued = 0;
 }
 
-/* What a line with a rate carries in this time; a packet at least. */
-static size_t bytes_in(struct line line, uint64_t time_us)
+/* Return how many bytes a rate-limited line carries in this time, at least one packet. */
+static size_t bytes_in(struct impairment line, uint64_t time_us)
 {
     uint64_t bytes = line.rate_bps / 8 * (time_us / 1000) / 1000;
 
@@ -87,7 +88,7 @@ static size_t bytes_in(struct line line, uint64_t time_us)
 
 static size_t capacity(const struct flow *flow)
 {
-    struct line line = flow->line;
+    struct impairment line = flow->line;
 
     if (line.rate_bps > 0)
         return bytes_in(line, line.delay_us + line.jitter_us + BACKLOG_US);
@@ -99,37 +100,38 @@ bool flow_accepts(const struct flow *flow)
     return flow->end == END_NONE && !flow->line.cut && flow->queued < capacity(flow);
 }
 
-size_t flow_portion(const struct flow *flow)
+size_t flow_max_chunk(const struct flow *flow)
 {
     return flow->line.rate_bps > 0 ? bytes_in(flow->line, PORTION_US) : WINDOW_BYTES;
 }
 
-bool flow_is_straight(const struct flow *flow)
+bool flow_is_passthrough(const struct flow *flow)
 {
-    return line_is_clear(flow->line) && list_is_empty(&flow->chunks);
+    return impairment_is_none(flow->line) && list_is_empty(&flow->chunks);
 }
 
-/* How long a packet waits because it is lost. */
-static uint64_t stall_us(struct line line, struct rng *rng)
+/* Return the extra delay of a packet due to loss. */
+static uint64_t stall_us(struct impairment line, struct rng *rng)
 {
     unsigned lost = 0;
 
-    while (line.loss_ppm > 0 && lost < RESENDS_MAX && rng_below(rng, LINE_LOSS_ALL) < line.loss_ppm)
+    while (line.loss_ppm > 0 && lost < RESENDS_MAX &&
+           rng_below(rng, IMPAIRMENT_LOSS_ALL) < line.loss_ppm)
         lost++;
     return RESEND_US * ((UINT64_C(1) << lost) - 1);
 }
 
-static uint64_t travel_us(struct line line, struct rng *rng)
+static uint64_t travel_us(struct impairment line, struct rng *rng)
 {
     return line.delay_us + (line.jitter_us > 0 ? rng_below(rng, line.jitter_us + 1) : 0);
 }
 
-uint64_t flow_passage_us(struct line line, struct rng *rng)
+uint64_t flow_latency_us(struct impairment line, struct rng *rng)
 {
     return travel_us(line, rng) + stall_us(line, rng);
 }
 
-/* When the last of so many bytes has left. */
+/* Return when the last of `len` bytes has been sent. */
 static uint64_t departure_us(struct flow *flow, size_t len, uint64_t now_us)
 {
     uint64_t rate = flow->line.rate_bps;
@@ -142,7 +144,7 @@ static uint64_t departure_us(struct flow *flow, size_t len, uint64_t now_us)
     return *flow->busy_us;
 }
 
-/* When so many bytes, or an end, arrive that are added now. */
+/* Return the arrival time of `len` bytes, or of an end, added now. */
 static uint64_t due(struct flow *flow, size_t len, struct flow_moment at)
 {
     uint64_t when = departure_us(flow, len, at.now_us) + travel_us(flow->line, at.rng);
@@ -173,7 +175,7 @@ void flow_finish(struct flow *flow, enum flow_end end, struct flow_moment at)
     due(flow, 0, at);
 }
 
-void flow_lose(struct flow *flow)
+void flow_abort(struct flow *flow)
 {
     flow_fini(flow);
     flow->end = END_EOF;

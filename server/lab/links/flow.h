@@ -1,9 +1,9 @@
 /*
- * One direction of a relay: bytes under way, and how they end. No I/O: computes what is due when,
- * and the relay moves the bytes.
+ * One direction of a relay: the bytes in flight, and how the stream ends. No I/O: this module
+ * computes what is due when, and the relay moves the bytes.
  *
- * A stream loses no bytes. A packet that is lost comes again after 200 ms, as Linux sends it, and
- * after twice the time whenever it is lost again; all behind it waits.
+ * A stream never loses bytes. A lost packet is retransmitted after 200 ms, as Linux does, and the
+ * timeout doubles each time it is lost again. Everything behind it waits.
  */
 #pragma once
 
@@ -23,57 +23,60 @@ enum flow_end {
     END_RESET, /* Arrives when due, even if the receiver has not read everything. */
 };
 
-/* The time, and random numbers; rng may be NULL without jitter and loss. */
+/* The current time and a random source. `rng` may be NULL if there is no jitter or loss. */
 struct flow_moment {
     uint64_t now_us;
     struct rng *rng;
 };
 
 struct flow {
-    struct line line;
+    struct impairment line;
     struct list chunks;
-    size_t queued;     /* Bytes under way. */
-    uint64_t due_us;   /* Of the last item: later ones are not due earlier, so the order is kept. */
-    uint64_t *busy_us; /* Until when a line with a rate is taken; flows may share it. */
+    size_t queued; /* Bytes in flight. */
+    /* Due time of the last item. Later items are never due earlier, which preserves the order. */
+    uint64_t due_us;
+    uint64_t *busy_us; /* Time until which a rate-limited line is busy. Flows may share it. */
     enum flow_end end;
     bool ended;   /* The end has arrived. */
-    bool blocked; /* Set by the relay: the receiver takes nothing now. */
+    bool blocked; /* Set by the relay while the receiver accepts nothing. */
 };
 
-/* Borrows busy_us until flow_fini(); it may be NULL if no line will have a rate. */
-void flow_init(struct flow *flow, struct line line, uint64_t *busy_us);
+/* Borrows `busy_us` until flow_fini(). It may be NULL if no line will be rate-limited. */
+void flow_init(struct flow *flow, struct impairment line, uint64_t *busy_us);
 void flow_fini(struct flow *flow);
 
-/* Change the line. One that loses all packets is cut. Bytes under way keep their time, but wait no
- * longer for a narrow line that has become wider. */
-void flow_set_line(struct flow *flow, struct line line, uint64_t now_us);
+/* Change the line. A line that loses all packets counts as cut. Bytes in flight keep their due
+ * time, but stop waiting for a rate limit that has been raised. */
+void flow_set_line(struct flow *flow, struct impairment line, uint64_t now_us);
 
-/* How long a packet takes that is sent now, without its wait for a narrow line. */
-uint64_t flow_passage_us(struct line line, struct rng *rng);
+/* Return the latency of a packet sent now, excluding its wait for a rate-limited line. */
+uint64_t flow_latency_us(struct impairment line, struct rng *rng);
 
-/* Whether more bytes can be added: not while the line is cut, after the end, or when too much is
- * under way. */
+/* Return whether more bytes can be added, which is false while the line is cut, after the end, or
+ * when too much is in flight. */
 bool flow_accepts(const struct flow *flow);
 
-/* The most bytes to add at once, so that a narrow line delivers evenly. */
-size_t flow_portion(const struct flow *flow);
+/* Return the maximum number of bytes to add at once, so that a rate-limited line delivers
+ * evenly. */
+size_t flow_max_chunk(const struct flow *flow);
 
-/* Whether bytes would arrive at once, and need not be queued. */
-bool flow_is_straight(const struct flow *flow);
+/* Return whether bytes would arrive immediately, and so need not be queued. */
+bool flow_is_passthrough(const struct flow *flow);
 
-/* Add bytes, or the end. Copies. */
+/* Queue a copy of `bytes`, or the end of the stream. */
 void flow_queue(struct flow *flow, struct bytes bytes, struct flow_moment at);
 void flow_finish(struct flow *flow, enum flow_end end, struct flow_moment at);
 
-/* The receiver has gone: drop all bytes, and end. */
-void flow_lose(struct flow *flow);
+/* Drop all bytes and end the flow, because the receiver is gone. */
+void flow_abort(struct flow *flow);
 
-/* The bytes that are due, in one piece; len 0: none. Borrowed until the next call. */
+/* Return the next contiguous bytes that are due, with len 0 if there are none. They are valid until
+ * the next call. */
 struct bytes flow_head(const struct flow *flow, uint64_t now_us);
 void flow_advance(struct flow *flow, size_t len);
 
-/* The end, if it is due. */
+/* Return the end of the stream, if it is due. */
 enum flow_end flow_end_due(const struct flow *flow, uint64_t now_us);
 
-/* When the next item is due; UINT64_MAX: none. */
+/* Return when the next item is due, or UINT64_MAX if there is none. */
 uint64_t flow_next_us(const struct flow *flow);

@@ -19,21 +19,22 @@
 
 enum {
     TICK_MS = 250,
-    TICK_FAST_MS = 50, /* Without a leader, since clients may be waiting. */
-    LEAVE_MS = 500,    /* For a client to read the 503. */
-    STRAY_MS = 1500,   /* Then a manager without a leader, beside one that leads, is cut off. */
+    TICK_FAST_MS = 50, /* Used while there is no leader, because clients may be waiting. */
+    LEAVE_MS = 500,    /* Time for a client to read the 503. */
+    /* A manager that knows no leader for this long, while another one leads, counts as cut off. */
+    CUT_OFF_MS = 1500,
     WAITING_MAX = 4096,
 };
 
-enum client_state { CLIENT_WAITING, CLIENT_LEAVING, CLIENT_JOINED };
+enum client_state { CLIENT_WAITING, CLIENT_LEAVING, CLIENT_RELAYED };
 
 struct client {
     struct list link;
     struct front *front;
     enum client_state state;
-    int fd;               /* If not joined. */
-    uint64_t deadline_ms; /* If not joined. */
-    size_t manager;       /* If joined. */
+    int fd;               /* Valid unless CLIENT_RELAYED. */
+    uint64_t deadline_ms; /* Valid unless CLIENT_RELAYED. */
+    size_t manager;       /* Valid if CLIENT_RELAYED. */
     struct relay *relay;
 };
 
@@ -41,27 +42,27 @@ struct server {
     struct front *front;
     bool running;
     struct probe *probe;
-    uint64_t stray_ms; /* When it seemed to be cut off first; 0: it is not. */
+    uint64_t cut_off_ms; /* When it first appeared to be cut off, or 0. */
 };
 
 struct front {
     uv_loop_t *loop;
     const struct layout *layout;
     unsigned wait_ms;
-    struct gate *gate;
+    struct acceptor *gate;
     uv_timer_t timer;
     struct server servers[LIMIT_MANAGERS];
-    struct list joined;
-    struct list held; /* Clients that wait or leave, oldest first. */
-    size_t joined_count;
+    struct list relayed;
+    struct list held; /* Clients that are waiting or leaving, oldest first. */
+    size_t relayed_count;
     size_t held_count;
     bool closing;
     bool timer_closed;
 };
 
-static void free_when_over(struct front *front)
+static void free_if_done(struct front *front)
 {
-    if (front->closing && front->timer_closed && front->joined_count == 0)
+    if (front->closing && front->timer_closed && front->relayed_count == 0)
         free(front);
 }
 
@@ -101,9 +102,9 @@ uint64_t front_term(const struct front *front)
     return term;
 }
 
-/* For a client that has waited long enough: a manager that answers, preferably one that knows a
- * leader. */
-static int second_best(const struct front *front)
+/* Choose a manager for a client that has waited long enough: one that responds, preferably one that
+ * knows a leader. */
+static int fallback_manager(const struct front *front)
 {
     int best = FRONT_NONE;
 
@@ -128,8 +129,8 @@ static void client_ended(void *owner)
 
     list_remove(&client->link);
     free(client);
-    front->joined_count--;
-    free_when_over(front);
+    front->relayed_count--;
+    free_if_done(front);
 }
 
 static void release_held(struct client *client)
@@ -146,7 +147,7 @@ static void close_held(struct client *client)
 }
 
 /* Relay a waiting client's connection to the manager. */
-static void join(struct client *client, size_t manager)
+static void start_relay(struct client *client, size_t manager)
 {
     struct front *front = client->front;
     struct relay_options options = {
@@ -164,13 +165,13 @@ static void join(struct client *client, size_t manager)
         free(client);
         return;
     }
-    client->state = CLIENT_JOINED;
+    client->state = CLIENT_RELAYED;
     client->manager = manager;
-    list_append(&front->joined, &client->link);
-    front->joined_count++;
+    list_append(&front->relayed, &client->link);
+    front->relayed_count++;
 }
 
-/* Discard input. Returns whether the client has closed its side. */
+/* Discard input. Return whether the client has closed its side. */
 static bool drain(int fd)
 {
     char bytes[16 << 10];
@@ -182,7 +183,7 @@ static bool drain(int fd)
     return n == 0 || (errno != EAGAIN && errno != EINTR);
 }
 
-static void turn_away(struct client *client)
+static void send_unavailable(struct client *client)
 {
     static const char body[] =
         "{\"__type\":\"ServerException\",\"message\":\"No manager of the lab is able to serve.\"}";
@@ -202,7 +203,7 @@ static void turn_away(struct client *client)
     client->deadline_ms = uv_now(client->front->loop) + LEAVE_MS;
 }
 
-static void look_after(struct client *client, int leader)
+static void service_client(struct client *client, int leader)
 {
     uint64_t now = uv_now(client->front->loop);
     int other;
@@ -213,24 +214,24 @@ static void look_after(struct client *client, int leader)
         return;
     }
     if (leader != FRONT_NONE) {
-        join(client, (size_t)leader);
+        start_relay(client, (size_t)leader);
         return;
     }
     if (now < client->deadline_ms)
         return;
-    other = second_best(client->front);
+    other = fallback_manager(client->front);
     if (other != FRONT_NONE)
-        join(client, (size_t)other);
+        start_relay(client, (size_t)other);
     else
-        turn_away(client);
+        send_unavailable(client);
 }
 
-static void look_after_held(struct front *front)
+static void service_held_clients(struct front *front)
 {
     int leader = front_leader(front);
 
     list_each (link, &front->held)
-        look_after(list_entry(link, struct client, link), leader);
+        service_client(list_entry(link, struct client, link), leader);
 }
 
 static void accepted(void *owner, int fd, const struct sockaddr_in *from)
@@ -240,7 +241,7 @@ static void accepted(void *owner, int fd, const struct sockaddr_in *from)
 
     (void)from;
     if (front->held_count >= WAITING_MAX) {
-        gate_refuse(fd);
+        acceptor_refuse(fd);
         return;
     }
     client = mem_new(struct client);
@@ -249,22 +250,22 @@ static void accepted(void *owner, int fd, const struct sockaddr_in *from)
     client->deadline_ms = uv_now(front->loop) + front->wait_ms;
     list_append(&front->held, &client->link);
     front->held_count++;
-    look_after(client, front_leader(front));
+    service_client(client, front_leader(front));
 }
 
 static void break_connections(struct front *front, size_t manager, bool quiet_only)
 {
-    list_each (link, &front->joined) {
+    list_each (link, &front->relayed) {
         struct client *client = list_entry(link, struct client, link);
 
-        if (client->manager == manager && (!quiet_only || relay_is_quiet(client->relay)))
+        if (client->manager == manager && (!quiet_only || relay_is_idle(client->relay)))
             relay_reset(client->relay);
     }
 }
 
 /* ---- managers */
 
-static void heard(void *owner)
+static void on_probe_result(void *owner)
 {
     struct server *server = owner;
     struct front *front = server->front;
@@ -273,39 +274,39 @@ static void heard(void *owner)
     if (!probe_health(server->probe)->answering)
         break_connections(front, manager, false);
     if (!front->closing)
-        look_after_held(front);
+        service_held_clients(front);
 }
 
-static void look_for_stray(struct front *front, size_t manager, int leader)
+static void check_cut_off(struct front *front, size_t manager, int leader)
 {
     struct server *server = &front->servers[manager];
     const struct health *health = probe_health(server->probe);
     uint64_t now = uv_now(front->loop);
 
     if (leader == FRONT_NONE || !server->running || health->leader > 0) {
-        server->stray_ms = 0;
+        server->cut_off_ms = 0;
         return;
     }
-    if (server->stray_ms == 0)
-        server->stray_ms = now;
-    if (now - server->stray_ms >= STRAY_MS)
+    if (server->cut_off_ms == 0)
+        server->cut_off_ms = now;
+    if (now - server->cut_off_ms >= CUT_OFF_MS)
         break_connections(front, manager, true);
 }
 
-static void ticked(uv_timer_t *timer)
+static void on_tick(uv_timer_t *timer)
 {
     struct front *front = timer->data;
     int leader;
 
     for (size_t i = 0; i < front->layout->manager_count; i++) {
         if (front->servers[i].running)
-            probe_ask(front->servers[i].probe);
+            probe_poll(front->servers[i].probe);
     }
     leader = front_leader(front);
     for (size_t i = 0; i < front->layout->manager_count; i++)
-        look_for_stray(front, i, leader);
-    look_after_held(front);
-    uv_timer_start(timer, ticked, leader == FRONT_NONE ? TICK_FAST_MS : TICK_MS, 0);
+        check_cut_off(front, i, leader);
+    service_held_clients(front);
+    uv_timer_start(timer, on_tick, leader == FRONT_NONE ? TICK_FAST_MS : TICK_MS, 0);
 }
 
 void front_set_running(struct front *front, size_t manager, bool running)
@@ -316,10 +317,10 @@ void front_set_running(struct front *front, size_t manager, bool running)
     server->running = running;
     if (!running)
         probe_forget(server->probe);
-    uv_timer_start(&front->timer, ticked, TICK_FAST_MS, 0); /* A new leader may be needed. */
+    uv_timer_start(&front->timer, on_tick, TICK_FAST_MS, 0); /* A new leader may be needed. */
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static struct sockaddr_in endpoint(const struct layout *layout)
 {
@@ -335,8 +336,8 @@ static struct sockaddr_in endpoint(const struct layout *layout)
 int front_open(uv_loop_t *loop, const struct layout *layout, unsigned wait_ms, struct front **out)
 {
     struct front *front = mem_new(struct front);
-    struct gate_options gate = {endpoint(layout), accepted, front};
-    int r = gate_open(loop, &gate, &front->gate);
+    struct acceptor_options gate = {endpoint(layout), accepted, front};
+    int r = acceptor_open(loop, &gate, &front->gate);
 
     if (r < 0) {
         free(front);
@@ -345,18 +346,18 @@ int front_open(uv_loop_t *loop, const struct layout *layout, unsigned wait_ms, s
     front->loop = loop;
     front->layout = layout;
     front->wait_ms = wait_ms;
-    list_init(&front->joined);
+    list_init(&front->relayed);
     list_init(&front->held);
     uv_timer_init(loop, &front->timer);
     front->timer.data = front;
     for (size_t i = 0; i < layout->manager_count; i++) {
         struct server *server = &front->servers[i];
-        struct probe_options probe = {layout_real(layout, i, 0), heard, server};
+        struct probe_options probe = {layout_real(layout, i, 0), on_probe_result, server};
 
         server->front = front;
         server->probe = probe_new(loop, &probe);
     }
-    uv_timer_start(&front->timer, ticked, 0, 0);
+    uv_timer_start(&front->timer, on_tick, 0, 0);
     *out = front;
     return 0;
 }
@@ -366,7 +367,7 @@ static void timer_closed(uv_handle_t *handle)
     struct front *front = handle->data;
 
     front->timer_closed = true;
-    free_when_over(front);
+    free_if_done(front);
 }
 
 void front_close(struct front *front)
@@ -374,12 +375,12 @@ void front_close(struct front *front)
     if (!front)
         return;
     front->closing = true;
-    gate_close(front->gate);
+    acceptor_close(front->gate);
     for (size_t i = 0; i < front->layout->manager_count; i++)
         probe_close(front->servers[i].probe);
     list_each (link, &front->held)
         close_held(list_entry(link, struct client, link));
-    list_each (link, &front->joined)
+    list_each (link, &front->relayed)
         relay_reset(list_entry(link, struct client, link)->relay);
     uv_close((uv_handle_t *)&front->timer, timer_closed);
 }

@@ -1,13 +1,13 @@
 /*
- * The lab's endpoint for clients, which stays the same through every failover.
+ * The lab's client endpoint, which stays the same across failovers.
  *
- * It relays each connection to the leader. Without a leader a client waits, as long as a failover
- * should take; then any manager that answers gets the connection, and if none does, the client gets
- * a 503 with a ServerException, which every SDK retries.
+ * It relays each connection to the leader. If there is no leader, a client waits for as long as a
+ * failover should take. Then any responding manager gets the connection, or if there is none, the
+ * client gets a 503 with a ServerException, which every SDK retries.
  *
- * Connections to a dead manager are reset at once, those to one that stopped answering within about
- * a second. A manager that knows no leader although there is one (it is cut off) loses its idle
- * connections, so that clients which keep them open do not stay with it.
+ * Connections to a dead manager are reset immediately, and those to an unresponsive one within
+ * about a second. A manager that knows no leader although there is one is cut off; it loses its
+ * idle connections, so that keep-alive clients do not stay with it.
  */
 #pragma once
 
@@ -23,25 +23,25 @@ struct front;
 
 enum {
     FRONT_NONE = -1,
-    FRONT_WAIT_MS = 3000, /* A failover takes less. */
+    FRONT_WAIT_MS = 3000, /* Longer than a failover takes. */
 };
 
-/* Listen on the layout's endpoint. Borrows the layout until front_close(). wait_ms: how long
- * clients wait for a leader. Gives *out. */
+/* Listen on the layout's endpoint. Borrows `layout` until front_close(). `wait_ms` is how long
+ * clients wait for a leader. The caller closes *out. */
 int front_open(uv_loop_t *loop, const struct layout *layout, unsigned wait_ms, struct front **out);
 
-/* Stop listening and close all connections. Takes the front; freed by a later iteration of the
- * loop. NULL is fine. */
+/* Stop listening and close all connections. A later loop iteration frees `front`. Accepts NULL. */
 void front_close(struct front *front);
 
-/* Set whether the manager's process runs. Others are not used. */
+/* Record whether a manager's process is running. Only running managers are used. */
 void front_set_running(struct front *front, size_t manager, bool running);
 
-/* The manager that says it leads, in the latest term; or FRONT_NONE. */
+/* Return the manager that claims leadership in the highest term, or FRONT_NONE. */
 int front_leader(const struct front *front);
 
-/* That leader's term, also while others elect its successor; without one, the latest of any. */
+/* Return that leader's term, even while others elect its successor. Without a leader, return the
+ * highest term of any manager. */
 uint64_t front_term(const struct front *front);
 
-/* Borrowed until the next iteration of the loop. */
+/* The result is valid until the next loop iteration. */
 const struct health *front_health(const struct front *front, size_t manager);

@@ -12,15 +12,15 @@
 
 enum {
     BACKLOG = 512,
-    REST_MS = 100, /* Pause when no descriptor is free. */
+    BACKOFF_MS = 100, /* How long to pause when no descriptor is free. */
 };
 
-struct gate {
+struct acceptor {
     int fd;
     uv_poll_t poll;
-    uv_timer_t rest;
+    uv_timer_t backoff;
     unsigned handles;
-    struct gate_options options;
+    struct acceptor_options options;
 };
 
 static int listen_at(const struct sockaddr_in *at, int *out_fd)
@@ -43,81 +43,82 @@ static int listen_at(const struct sockaddr_in *at, int *out_fd)
 
 static void readable(uv_poll_t *poll, int status, int events);
 
-static void rested(uv_timer_t *timer)
+static void on_backoff_over(uv_timer_t *timer)
 {
-    struct gate *gate = timer->data;
+    struct acceptor *acceptor = timer->data;
 
-    uv_poll_start(&gate->poll, UV_READABLE, readable);
+    uv_poll_start(&acceptor->poll, UV_READABLE, readable);
 }
 
 static void readable(uv_poll_t *poll, int status, int events)
 {
-    struct gate *gate = poll->data;
+    struct acceptor *acceptor = poll->data;
 
     (void)status;
     (void)events;
     for (;;) {
         struct sockaddr_in from;
         socklen_t size = sizeof from;
-        int fd = accept4(gate->fd, (struct sockaddr *)&from, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int fd =
+            accept4(acceptor->fd, (struct sockaddr *)&from, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         if (fd >= 0) {
-            gate->options.accepted(gate->options.owner, fd, &from);
+            acceptor->options.accepted(acceptor->options.owner, fd, &from);
             continue;
         }
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
             log_warning("gate.full error=\"%s\"", strerror(errno));
-            uv_poll_stop(&gate->poll);
-            uv_timer_start(&gate->rest, rested, REST_MS, 0);
+            uv_poll_stop(&acceptor->poll);
+            uv_timer_start(&acceptor->backoff, on_backoff_over, BACKOFF_MS, 0);
         }
         return;
     }
 }
 
-int gate_open(uv_loop_t *loop, const struct gate_options *options, struct gate **out)
+int acceptor_open(uv_loop_t *loop, const struct acceptor_options *options, struct acceptor **out)
 {
-    struct gate *gate;
+    struct acceptor *acceptor;
     int fd;
     int r = listen_at(&options->at, &fd);
 
     if (r < 0)
         return err_up(r);
-    gate = mem_new(struct gate);
-    r = uv_poll_init_socket(loop, &gate->poll, fd);
+    acceptor = mem_new(struct acceptor);
+    r = uv_poll_init_socket(loop, &acceptor->poll, fd);
     if (r < 0) {
         close(fd);
-        free(gate);
+        free(acceptor);
         return err_new(r);
     }
-    uv_timer_init(loop, &gate->rest);
-    gate->fd = fd;
-    gate->options = *options;
-    gate->handles = 2;
-    gate->poll.data = gate;
-    gate->rest.data = gate;
-    uv_poll_start(&gate->poll, UV_READABLE, readable);
-    *out = gate;
+    uv_timer_init(loop, &acceptor->backoff);
+    acceptor->fd = fd;
+    acceptor->options = *options;
+    acceptor->handles = 2;
+    acceptor->poll.data = acceptor;
+    acceptor->backoff.data = acceptor;
+    uv_poll_start(&acceptor->poll, UV_READABLE, readable);
+    *out = acceptor;
     return 0;
 }
 
 static void closed(uv_handle_t *handle)
 {
-    struct gate *gate = handle->data;
+    struct acceptor *acceptor = handle->data;
 
-    if (--gate->handles == 0)
-        free(gate);
+    if (--acceptor->handles == 0)
+        free(acceptor);
 }
 
-void gate_close(struct gate *gate)
+void acceptor_close(struct acceptor *acceptor)
 {
-    if (!gate)
+    if (!acceptor)
         return;
-    uv_close((uv_handle_t *)&gate->poll, closed);
-    uv_close((uv_handle_t *)&gate->rest, closed);
-    close(gate->fd);
+    uv_close((uv_handle_t *)&acceptor->poll, closed);
+    uv_close((uv_handle_t *)&acceptor->backoff, closed);
+    close(acceptor->fd);
 }
 
-int gate_try(const struct sockaddr_in *at)
+int acceptor_probe(const struct sockaddr_in *at)
 {
     int fd;
     int r = listen_at(at, &fd);
@@ -128,7 +129,7 @@ int gate_try(const struct sockaddr_in *at)
     return 0;
 }
 
-void gate_refuse(int fd)
+void acceptor_refuse(int fd)
 {
     struct linger now = {.l_onoff = 1, .l_linger = 0};
 

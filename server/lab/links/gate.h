@@ -1,29 +1,29 @@
 /*
- * A listening socket that passes on accepted connections as plain sockets, for the lab's relays
- * (server/lab/links/relay.h says why).
+ * A listening socket that passes on accepted connections as plain descriptors, for the lab's relays
+ * (server/lab/links/relay.h explains why).
  */
 #pragma once
 
 #include <netinet/in.h>
 #include <uv.h>
 
-struct gate;
+struct acceptor;
 
-/* accepted() gives a non-blocking socket. */
-struct gate_options {
+/* accepted() receives ownership of a non-blocking socket. */
+struct acceptor_options {
     struct sockaddr_in at;
     void (*accepted)(void *owner, int fd, const struct sockaddr_in *from);
     void *owner;
 };
 
-/* Listen; -EADDRINUSE and the like. Gives *out. */
-int gate_open(uv_loop_t *loop, const struct gate_options *options, struct gate **out);
+/* Start listening. May return -EADDRINUSE and similar errors. The caller closes *out. */
+int acceptor_open(uv_loop_t *loop, const struct acceptor_options *options, struct acceptor **out);
 
-/* Stop listening. Takes the gate; freed by a later iteration of the loop. NULL is fine. */
-void gate_close(struct gate *gate);
+/* Stop listening. A later loop iteration frees `acceptor`. Accepts NULL. */
+void acceptor_close(struct acceptor *acceptor);
 
-/* Test whether the address is free, by listening for a moment. 0 or -errno. */
-int gate_try(const struct sockaddr_in *at);
+/* Test whether the address is free, by briefly listening on it. Return 0 or -errno. */
+int acceptor_probe(const struct sockaddr_in *at);
 
 /* Close a socket with a reset. */
-void gate_refuse(int fd);
+void acceptor_refuse(int fd);

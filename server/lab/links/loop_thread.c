@@ -16,25 +16,25 @@ struct loop_thread {
     uv_thread_t thread;
     uv_loop_t loop;
 
-    /* An eventfd. With uv_async_t the loop spins until the caller has finished ringing, which a
-     * thread with real-time priority keeps it from. */
-    int bell;
+    /* An eventfd. With uv_async_t, the loop spins until the sender has finished signalling, and a
+     * real-time thread would keep the sender from ever finishing. */
+    int wakeup_fd;
     uv_poll_t poll;
 
-    uv_sem_t asked, done; /* Between the two the call belongs to the thread. */
+    uv_sem_t requested, done; /* The call belongs to the thread from `requested` until `done`. */
     void (*function)(void *context);
     void *context;
 };
 
-static void rung(uv_poll_t *poll, int status, int events)
+static void on_wakeup(uv_poll_t *poll, int status, int events)
 {
     struct loop_thread *thread = poll->data;
-    eventfd_t rings;
+    eventfd_t count;
 
     (void)status, (void)events;
-    if (eventfd_read(thread->bell, &rings) < 0)
+    if (eventfd_read(thread->wakeup_fd, &count) < 0)
         return;
-    uv_sem_wait(&thread->asked);
+    uv_sem_wait(&thread->requested);
     thread->function(thread->context);
     uv_sem_post(&thread->done);
 }
@@ -44,13 +44,13 @@ static void run(void *context)
     struct loop_thread *thread = context;
 
     prctl(PR_SET_NAME, thread->name);
-    must_succeed(uv_poll_init(&thread->loop, &thread->poll, thread->bell));
+    must_succeed(uv_poll_init(&thread->loop, &thread->poll, thread->wakeup_fd));
     thread->poll.data = thread;
-    must_succeed(uv_poll_start(&thread->poll, UV_READABLE, rung));
+    must_succeed(uv_poll_start(&thread->poll, UV_READABLE, on_wakeup));
     uv_run(&thread->loop, UV_RUN_DEFAULT);
 }
 
-/* The process's signals are for its other threads. */
+/* Block all signals, which the process's other threads handle. */
 static int start(struct loop_thread *thread)
 {
     sigset_t all, before;
@@ -66,8 +66,8 @@ static int start(struct loop_thread *thread)
 static void thread_free(struct loop_thread *thread)
 {
     must_succeed(uv_loop_close(&thread->loop));
-    file_close(thread->bell);
-    uv_sem_destroy(&thread->asked);
+    file_close(thread->wakeup_fd);
+    uv_sem_destroy(&thread->requested);
     uv_sem_destroy(&thread->done);
     free(thread);
 }
@@ -82,10 +82,10 @@ int loop_thread_open(const char *name, struct loop_thread **out)
         return err_new(r);
     }
     thread->name = name;
-    must_succeed(uv_sem_init(&thread->asked, 0));
+    must_succeed(uv_sem_init(&thread->requested, 0));
     must_succeed(uv_sem_init(&thread->done, 0));
-    thread->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    r = thread->bell < 0 ? err_new(-errno) : start(thread);
+    thread->wakeup_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    r = thread->wakeup_fd < 0 ? err_new(-errno) : start(thread);
     if (r < 0) {
         thread_free(thread);
         return err_up(r);
@@ -98,8 +98,8 @@ void loop_thread_call(struct loop_thread *thread, void (*function)(void *context
 {
     thread->function = function;
     thread->context = context;
-    uv_sem_post(&thread->asked);
-    must_do(eventfd_write(thread->bell, 1) == 0);
+    uv_sem_post(&thread->requested);
+    must_do(eventfd_write(thread->wakeup_fd, 1) == 0);
     uv_sem_wait(&thread->done);
 }
 

@@ -1,8 +1,8 @@
 /*
- * A loop on a thread of its own, which goes on whatever its owner waits for.
+ * An event loop on its own thread, which keeps running whatever its owner is waiting for.
  *
- * The owner reaches it only by loop_thread_call(), and stands still meanwhile. So the function that
- * is called may use the data of both, and neither needs a lock.
+ * The owner reaches it only through loop_thread_call(), and blocks meanwhile. So the called
+ * function may use the data of both, and neither needs a lock.
  */
 #pragma once
 
@@ -10,14 +10,15 @@
 
 struct loop_thread;
 
-/* Borrows the name, which `top` shows, until loop_thread_close(). Gives *out. */
+/* Borrows `name`, which `top` shows, until loop_thread_close(). The caller closes *out. */
 int loop_thread_open(const char *name, struct loop_thread **out);
 
-/* Run a function on the thread, and wait until it has returned. For one caller at a time. */
+/* Run a function on the thread, and wait until it returns. Only one caller at a time. */
 void loop_thread_call(struct loop_thread *thread, void (*function)(void *context), void *context);
 
-/* For use on the thread alone. Borrowed until loop_thread_close(). */
+/* Return the loop, for use only on its thread. It is valid until loop_thread_close(). */
 uv_loop_t *loop_thread_loop(struct loop_thread *thread);
 
-/* Wait until all handles of the loop are closed, which a call must have begun. Takes the thread. */
+/* Wait until all of the loop's handles are closed, which an earlier call must have started, then
+ * free `thread`. */
 void loop_thread_close(struct loop_thread *thread);

@@ -1,7 +1,7 @@
 /*
- * Callbacks only record what happened and call turn(), which decides. It connects when the
- * connection is due, delivers bytes that are due, closes what has ended, and polls for exactly the
- * events that can change anything.
+ * Callbacks only record what happened and call advance(), which makes the decisions. It connects
+ * when the connection is due, delivers the bytes that are due, closes what has ended, and polls for
+ * exactly the events that can change anything.
  *
  *     WAITING ──due, no line cut──> CONNECTING ──connected──> OPEN ──both ends, or reset──> CLOSED
  *        └──caller gone─────────────────┴──refused─────────────────────────────────────────────┘
@@ -24,8 +24,8 @@ struct side {
     struct relay *relay;
     int fd;
     uv_poll_t poll;
-    int events; /* The events polled for now. */
-    bool gone;  /* Ended or broken while it was not being read. */
+    int events; /* The events currently polled for. */
+    bool gone;  /* The side closed or failed while it was not being read. */
 };
 
 enum phase { WAITING, CONNECTING, OPEN, CLOSED };
@@ -37,14 +37,14 @@ struct relay {
     struct flow flows[2];
     struct timer timer;
     uint64_t connect_us;
-    unsigned handles; /* Open handles; the last one frees the relay. */
-    int last_way;     /* Direction of the last bytes. */
+    unsigned handles;   /* Open handles. Closing the last one frees the relay. */
+    int last_direction; /* Direction of the most recent bytes. */
     struct relay_options options;
 };
 
-static void turn(struct relay *relay);
+static void advance(struct relay *relay);
 
-static void let_go(struct relay *relay)
+static void release_handle(struct relay *relay)
 {
     must(relay->handles > 0);
     if (--relay->handles > 0)
@@ -57,7 +57,7 @@ static void side_closed(uv_handle_t *handle)
 {
     struct side *side = handle->data;
 
-    let_go(side->relay);
+    release_handle(side->relay);
 }
 
 static void side_close(struct side *side, bool reset)
@@ -78,9 +78,9 @@ static void finish(struct relay *relay, bool reset)
     if (relay->phase == CLOSED)
         return;
     relay->phase = CLOSED;
-    for (int way = 0; way < 2; way++) {
-        flow_fini(&relay->flows[way]);
-        side_close(&relay->sides[way], reset);
+    for (int direction = 0; direction < 2; direction++) {
+        flow_fini(&relay->flows[direction]);
+        side_close(&relay->sides[direction], reset);
     }
     timer_set(relay->options.timers, &relay->timer, UINT64_MAX);
 }
@@ -90,25 +90,26 @@ static struct flow_moment moment(const struct relay *relay)
     return (struct flow_moment){timers_now_us(), relay->options.rng};
 }
 
-/* The receiver has reset the connection. The sender is told through the other line, with its
- * faults. */
-static void receiver_broke(struct relay *relay, int way)
+/* The receiver has reset the connection. The sender is notified through the other line, subject to
+ * its faults. */
+static void receiver_broke(struct relay *relay, int direction)
 {
-    flow_lose(&relay->flows[way]);
-    relay->sides[!way].gone = true;
-    if (relay->flows[!way].end != END_RESET)
-        flow_finish(&relay->flows[!way], END_RESET, moment(relay));
+    flow_abort(&relay->flows[direction]);
+    relay->sides[!direction].gone = true;
+    if (relay->flows[!direction].end != END_RESET)
+        flow_finish(&relay->flows[!direction], END_RESET, moment(relay));
 }
 
-/* Send as many bytes as the receiver takes now. Returns the count. If the connection broke, the
- * flow has ended. */
-static size_t send_some(struct relay *relay, int way, struct bytes bytes)
+/* Send as many bytes as the receiver accepts now, and return the count. If the connection broke,
+ * the flow has ended. */
+static size_t send_some(struct relay *relay, int direction, struct bytes bytes)
 {
-    struct flow *flow = &relay->flows[way];
-    ssize_t n = send(relay->sides[!way].fd, bytes.base, bytes.len, MSG_NOSIGNAL | MSG_DONTWAIT);
+    struct flow *flow = &relay->flows[direction];
+    ssize_t n =
+        send(relay->sides[!direction].fd, bytes.base, bytes.len, MSG_NOSIGNAL | MSG_DONTWAIT);
 
     if (n < 0 && errno != EAGAIN && errno != EINTR) {
-        receiver_broke(relay, way);
+        receiver_broke(relay, direction);
         return 0;
     }
     if (n < 0)
@@ -117,50 +118,50 @@ static size_t send_some(struct relay *relay, int way, struct bytes bytes)
     return (size_t)n;
 }
 
-static void take(struct relay *relay, int way, struct bytes bytes)
+static void forward(struct relay *relay, int direction, struct bytes bytes)
 {
-    struct flow *flow = &relay->flows[way];
+    struct flow *flow = &relay->flows[direction];
     size_t sent = 0;
 
-    relay->last_way = way;
-    if (flow_is_straight(flow))
-        sent = send_some(relay, way, bytes);
+    relay->last_direction = direction;
+    if (flow_is_passthrough(flow))
+        sent = send_some(relay, direction, bytes);
     if (!flow->ended && sent < bytes.len)
         flow_queue(flow, (struct bytes){(const uint8_t *)bytes.base + sent, bytes.len - sent},
                    moment(relay));
 }
 
-static bool wants(const struct relay *relay, int way)
+static bool wants_input(const struct relay *relay, int direction)
 {
-    return relay->phase == OPEN && flow_accepts(&relay->flows[way]);
+    return relay->phase == OPEN && flow_accepts(&relay->flows[direction]);
 }
 
-static void read_some(struct relay *relay, int way)
+static void read_some(struct relay *relay, int direction)
 {
-    struct flow *flow = &relay->flows[way];
-    size_t portion = flow_portion(flow);
+    struct flow *flow = &relay->flows[direction];
+    size_t portion = flow_max_chunk(flow);
     uint8_t bytes[READ_BYTES];
     ssize_t n;
 
-    if (!wants(relay, way))
+    if (!wants_input(relay, direction))
         return;
-    n = recv(relay->sides[way].fd, bytes, portion < sizeof bytes ? portion : sizeof bytes,
+    n = recv(relay->sides[direction].fd, bytes, portion < sizeof bytes ? portion : sizeof bytes,
              MSG_DONTWAIT);
     if (n > 0)
-        take(relay, way, (struct bytes){bytes, (size_t)n});
+        forward(relay, direction, (struct bytes){bytes, (size_t)n});
     else if (n == 0)
         flow_finish(flow, END_EOF, moment(relay));
     else if (errno != EAGAIN && errno != EINTR)
         flow_finish(flow, END_RESET, moment(relay));
 }
 
-static void deliver_bytes(struct relay *relay, int way, uint64_t now)
+static void deliver_bytes(struct relay *relay, int direction, uint64_t now)
 {
-    struct flow *flow = &relay->flows[way];
+    struct flow *flow = &relay->flows[direction];
     struct bytes head = flow_head(flow, now);
 
     while (head.len > 0 && !flow->blocked) {
-        size_t sent = send_some(relay, way, head);
+        size_t sent = send_some(relay, direction, head);
 
         if (sent > 0)
             flow_advance(flow, sent);
@@ -168,18 +169,18 @@ static void deliver_bytes(struct relay *relay, int way, uint64_t now)
     }
 }
 
-static void deliver(struct relay *relay, int way)
+static void deliver(struct relay *relay, int direction)
 {
-    struct flow *flow = &relay->flows[way];
+    struct flow *flow = &relay->flows[direction];
     uint64_t now = timers_now_us();
 
     if (flow_end_due(flow, now) == END_RESET) {
         finish(relay, true);
         return;
     }
-    deliver_bytes(relay, way, now);
+    deliver_bytes(relay, direction, now);
     if (flow_end_due(flow, now) == END_EOF) {
-        shutdown(relay->sides[!way].fd, SHUT_WR);
+        shutdown(relay->sides[!direction].fd, SHUT_WR);
         flow->ended = true;
     }
 }
@@ -189,17 +190,18 @@ static bool is_cut(const struct relay *relay)
     return relay->flows[RELAY_OUT].line.cut || relay->flows[RELAY_BACK].line.cut;
 }
 
-/* A side has reset the connection. Bytes that it sent before are still read, unless the other side
- * does not take them. */
-static void side_broke(struct relay *relay, int way)
+/* A side has reset the connection. Bytes that it sent earlier are still read, unless the other side
+ * does not accept them. */
+static void side_broke(struct relay *relay, int direction)
 {
-    struct flow *flow = &relay->flows[way];
+    struct flow *flow = &relay->flows[direction];
 
-    relay->sides[way].events = 0; /* libuv stops polling after an error. */
-    relay->sides[way].gone = true;
-    if (way == RELAY_OUT && relay->phase != OPEN)
+    relay->sides[direction].events = 0; /* libuv stops polling after an error. */
+    relay->sides[direction].gone = true;
+    if (direction == RELAY_OUT && relay->phase != OPEN)
         finish(relay, true);
-    if (relay->phase == OPEN && !wants(relay, way) && !flow->line.cut && flow->end == END_NONE)
+    if (relay->phase == OPEN && !wants_input(relay, direction) && !flow->line.cut &&
+        flow->end == END_NONE)
         flow_finish(flow, END_RESET, moment(relay));
 }
 
@@ -215,30 +217,30 @@ static void connected(struct relay *relay)
         relay->phase = OPEN;
 }
 
-static void side_happened(uv_poll_t *poll, int status, int events)
+static void on_side_event(uv_poll_t *poll, int status, int events)
 {
     struct side *side = poll->data;
     struct relay *relay = side->relay;
-    int way = side == &relay->sides[RELAY_BACK];
+    int direction = side == &relay->sides[RELAY_BACK];
 
     if (status < 0) {
-        side_broke(relay, way);
+        side_broke(relay, direction);
         events |= UV_READABLE | UV_WRITABLE;
     }
     if (events & UV_DISCONNECT)
         side->gone = true;
     if (events & UV_WRITABLE)
-        relay->flows[!way].blocked = false;
-    if (relay->phase == CONNECTING && way == RELAY_BACK && (events & UV_WRITABLE))
+        relay->flows[!direction].blocked = false;
+    if (relay->phase == CONNECTING && direction == RELAY_BACK && (events & UV_WRITABLE))
         connected(relay);
     else if (events & UV_READABLE)
-        read_some(relay, way);
-    turn(relay);
+        read_some(relay, direction);
+    advance(relay);
 }
 
-static int side_open(struct relay *relay, int way, int fd)
+static int side_open(struct relay *relay, int direction, int fd)
 {
-    struct side *side = &relay->sides[way];
+    struct side *side = &relay->sides[direction];
     int on = 1;
     int r;
 
@@ -290,43 +292,43 @@ static void connect_when_due(struct relay *relay)
         return;
     relay->phase = CONNECTING;
     if (dial(relay) < 0)
-        finish(relay, true); /* Refused at once, so the caller is, too. */
+        finish(relay, true); /* The callee refused immediately, so the caller is refused too. */
 }
 
-static int side_events(const struct relay *relay, int way)
+static int side_events(const struct relay *relay, int direction)
 {
-    const struct side *side = &relay->sides[way];
-    const struct flow *in = &relay->flows[!way];
+    const struct side *side = &relay->sides[direction];
+    const struct flow *in = &relay->flows[!direction];
     int events = 0;
 
-    if (relay->phase == CONNECTING && way == RELAY_BACK)
+    if (relay->phase == CONNECTING && direction == RELAY_BACK)
         return UV_WRITABLE;
-    if (wants(relay, way))
+    if (wants_input(relay, direction))
         events |= UV_READABLE;
-    else if (!side->gone && relay->flows[way].end == END_NONE)
+    else if (!side->gone && relay->flows[direction].end == END_NONE)
         events |= UV_DISCONNECT;
     if (in->blocked && !in->line.cut && !in->ended)
         events |= UV_WRITABLE;
     return events;
 }
 
-static void side_arm(struct relay *relay, int way)
+static void side_arm(struct relay *relay, int direction)
 {
-    struct side *side = &relay->sides[way];
-    int events = side->fd < 0 ? 0 : side_events(relay, way);
+    struct side *side = &relay->sides[direction];
+    int events = side->fd < 0 ? 0 : side_events(relay, direction);
 
     if (events == side->events)
         return;
     side->events = events;
     if (events)
-        uv_poll_start(&side->poll, events, side_happened);
+        uv_poll_start(&side->poll, events, on_side_event);
     else
         uv_poll_stop(&side->poll);
 }
 
-static void timer_rang(void *relay)
+static void on_timer(void *relay)
 {
-    turn(relay);
+    advance(relay);
 }
 
 static void timer_arm(struct relay *relay)
@@ -341,8 +343,8 @@ static void timer_arm(struct relay *relay)
         timer_set(relay->options.timers, &relay->timer, next);
 }
 
-/* Whether both sides have left while the line was cut: then there is nobody to inform when it is
- * healed. */
+/* Return whether both sides left while the line was cut, so that there is nobody to notify when it
+ * is healed. */
 static bool is_abandoned(const struct relay *relay)
 {
     if (!is_cut(relay) || !relay->sides[RELAY_OUT].gone)
@@ -350,11 +352,11 @@ static bool is_abandoned(const struct relay *relay)
     return relay->phase == WAITING || (relay->phase == OPEN && relay->sides[RELAY_BACK].gone);
 }
 
-static void turn(struct relay *relay)
+static void advance(struct relay *relay)
 {
     connect_when_due(relay);
-    for (int way = 0; way < 2 && relay->phase == OPEN; way++)
-        deliver(relay, way);
+    for (int direction = 0; direction < 2 && relay->phase == OPEN; direction++)
+        deliver(relay, direction);
     if (relay->phase == OPEN && relay->flows[0].ended && relay->flows[1].ended)
         finish(relay, false);
     if (is_abandoned(relay))
@@ -366,7 +368,7 @@ static void turn(struct relay *relay)
     timer_arm(relay);
 }
 
-/* Takes the caller's socket, on failure too. */
+/* Takes ownership of the caller's socket, even on failure. */
 static int relay_new(uv_loop_t *loop, const struct relay_options *options, struct relay **out)
 {
     struct relay *relay = mem_new(struct relay);
@@ -374,10 +376,10 @@ static int relay_new(uv_loop_t *loop, const struct relay_options *options, struc
 
     relay->loop = loop;
     relay->options = *options;
-    relay->timer = (struct timer){.ring = timer_rang, .owner = relay};
+    relay->timer = (struct timer){.fire = on_timer, .owner = relay};
     relay->sides[RELAY_BACK].fd = -1;
-    for (int way = 0; way < 2; way++)
-        flow_init(&relay->flows[way], options->lines[way], options->busy_us[way]);
+    for (int direction = 0; direction < 2; direction++)
+        flow_init(&relay->flows[direction], options->lines[direction], options->busy_us[direction]);
     r = side_open(relay, RELAY_OUT, options->caller);
     if (r < 0) {
         close(options->caller);
@@ -395,7 +397,7 @@ int relay_open(uv_loop_t *loop, const struct relay_options *options, struct rela
     if (r < 0)
         return err_up(r);
     (*out)->connect_us = timers_now_us() + options->lines[RELAY_OUT].delay_us;
-    turn(*out);
+    advance(*out);
     return 0;
 }
 
@@ -412,16 +414,16 @@ int relay_join(uv_loop_t *loop, const struct relay_options *options, int callee,
         close(callee);
         finish(*out, true);
     }
-    turn(*out);
+    advance(*out);
     return 0;
 }
 
-void relay_set_line(struct relay *relay, int way, struct line line)
+void relay_set_line(struct relay *relay, int direction, struct impairment line)
 {
-    must(way == RELAY_OUT || way == RELAY_BACK);
-    flow_set_line(&relay->flows[way], line, timers_now_us());
+    must(direction == RELAY_OUT || direction == RELAY_BACK);
+    flow_set_line(&relay->flows[direction], line, timers_now_us());
     if (relay->phase != CLOSED)
-        turn(relay);
+        advance(relay);
 }
 
 void relay_reset(struct relay *relay)
@@ -429,8 +431,8 @@ void relay_reset(struct relay *relay)
     finish(relay, true);
 }
 
-bool relay_is_quiet(const struct relay *relay)
+bool relay_is_idle(const struct relay *relay)
 {
-    return relay->phase == OPEN && relay->last_way == RELAY_BACK &&
+    return relay->phase == OPEN && relay->last_direction == RELAY_BACK &&
            relay->flows[RELAY_OUT].queued == 0 && relay->flows[RELAY_BACK].queued == 0;
 }

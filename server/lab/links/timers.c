@@ -13,9 +13,9 @@
 struct timers {
     int fd;
     uv_poll_t poll;
-    uint64_t armed_us;   /* When the timerfd expires: no later than the first timer. */
-    struct timer **heap; /* From 1; the earliest first. */
-    size_t count, room;
+    uint64_t armed_us;   /* When the timerfd expires, which is no later than the first timer. */
+    struct timer **heap; /* A min-heap by due time, indexed from 1. */
+    size_t count, capacity;
 };
 
 uint64_t timers_now_us(void)
@@ -23,38 +23,38 @@ uint64_t timers_now_us(void)
     return uv_hrtime() / 1000;
 }
 
-static void put(struct timers *timers, struct timer *timer, size_t place)
+static void put(struct timers *timers, struct timer *timer, size_t slot)
 {
-    timers->heap[place] = timer;
-    timer->place = place;
+    timers->heap[slot] = timer;
+    timer->heap_index = slot;
 }
 
-/* Move a timer from a free place to where it belongs. */
-static void settle(struct timers *timers, struct timer *timer, size_t place)
+/* Sift a timer from a free heap slot to where it belongs. */
+static void sift(struct timers *timers, struct timer *timer, size_t slot)
 {
     struct timer **heap = timers->heap;
 
-    for (; place > 1 && heap[place / 2]->due_us > timer->due_us; place /= 2)
-        put(timers, heap[place / 2], place);
-    for (size_t child = 2 * place; child <= timers->count; place = child, child *= 2) {
+    for (; slot > 1 && heap[slot / 2]->due_us > timer->due_us; slot /= 2)
+        put(timers, heap[slot / 2], slot);
+    for (size_t child = 2 * slot; child <= timers->count; slot = child, child *= 2) {
         child += child < timers->count && heap[child + 1]->due_us < heap[child]->due_us;
         if (heap[child]->due_us >= timer->due_us)
             break;
-        put(timers, heap[child], place);
+        put(timers, heap[child], slot);
     }
-    put(timers, timer, place);
+    put(timers, timer, slot);
 }
 
-static void take_out(struct timers *timers, struct timer *timer)
+static void heap_remove(struct timers *timers, struct timer *timer)
 {
     struct timer *last = timers->heap[timers->count--];
 
     if (last != timer)
-        settle(timers, last, timer->place);
-    timer->place = 0;
+        sift(timers, last, timer->heap_index);
+    timer->heap_index = 0;
 }
 
-/* This also makes a timerfd that has expired unreadable. */
+/* This also makes an expired timerfd unreadable. */
 static void arm(struct timers *timers, uint64_t due_us)
 {
     struct itimerspec when = {0};
@@ -73,30 +73,30 @@ static void expired(uv_poll_t *poll, int status, int events)
 
     (void)status;
     (void)events;
-    timers->armed_us = 0; /* So that it is armed once, at the end. */
+    timers->armed_us = 0; /* So that the timerfd is armed only once, at the end. */
     while (timers->count > 0 && timers->heap[1]->due_us <= now_us) {
         struct timer *timer = timers->heap[1];
 
-        take_out(timers, timer);
-        timer->ring(timer->owner);
+        heap_remove(timers, timer);
+        timer->fire(timer->owner);
     }
     arm(timers, timers->count > 0 ? timers->heap[1]->due_us : UINT64_MAX);
 }
 
 void timer_set(struct timers *timers, struct timer *timer, uint64_t due_us)
 {
-    if (timer->place && timer->due_us == due_us)
+    if (timer->heap_index && timer->due_us == due_us)
         return;
-    if (timer->place)
-        take_out(timers, timer);
+    if (timer->heap_index)
+        heap_remove(timers, timer);
     if (due_us == UINT64_MAX)
         return;
-    if (++timers->count >= timers->room) {
-        timers->room = 2 * timers->count;
-        timers->heap = mem_resize(timers->heap, timers->room, sizeof(struct timer *));
+    if (++timers->count >= timers->capacity) {
+        timers->capacity = 2 * timers->count;
+        timers->heap = mem_resize(timers->heap, timers->capacity, sizeof(struct timer *));
     }
     timer->due_us = due_us;
-    settle(timers, timer, timers->count);
+    sift(timers, timer, timers->count);
     if (due_us < timers->armed_us)
         arm(timers, due_us);
 }

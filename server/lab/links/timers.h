@@ -1,5 +1,6 @@
 /*
- * Timers in microseconds for a loop, whose own count milliseconds. All share one timerfd.
+ * Microsecond timers for a libuv loop, whose own timers count milliseconds. They all share one
+ * timerfd.
  */
 #pragma once
 
@@ -9,23 +10,23 @@
 
 struct timers;
 
-/* Set `ring` and `owner`; the rest is zeroes at first. */
+/* Set `fire` and `owner`, and initialize the rest with zeroes. */
 struct timer {
-    void (*ring)(void *owner);
+    void (*fire)(void *owner);
     void *owner;
     uint64_t due_us;
-    size_t place; /* In the heap, from 1; 0: it is not set. */
+    size_t heap_index; /* Heap index, from 1; 0 if the timer is not set. */
 };
 
-/* Gives *out. */
+/* The caller closes *out. */
 int timers_open(uv_loop_t *loop, struct timers **out);
 
-/* Takes timers of which none is set; freed by a later iteration of the loop. NULL is fine. */
+/* No timer may still be set. A later loop iteration frees `timers`. Accepts NULL. */
 void timers_close(struct timers *timers);
 
-/* The monotonic clock. */
+/* Read the monotonic clock. */
 uint64_t timers_now_us(void);
 
-/* Ring once, from the loop, not before this time; UINT64_MAX: never. Replaces an earlier setting,
- * and borrows the timer while it is set. */
+/* Fire the timer once, from the loop, no earlier than `due_us`; UINT64_MAX cancels it. Replaces an
+ * earlier setting, and borrows `timer` while it is set. */
 void timer_set(struct timers *timers, struct timer *timer, uint64_t due_us);

@@ -7,19 +7,19 @@
 #include "proto/base/must.h"
 #include "server/lab/rehearsal/service.h"
 
-enum { EVERY_MS = 250, API_MS = 1000 };
+enum { POLL_INTERVAL_MS = 250, API_TIMEOUT_MS = 1000 };
 
 struct discovery {
     char *endpoint, *service;
     uv_thread_t thread;
-    uv_mutex_t mutex; /* For the rest. */
-    uv_cond_t has_ended;
-    bool ends;
+    uv_mutex_t mutex; /* Guards the fields below. */
+    uv_cond_t stop_cond;
+    bool stopping;
     struct sockaddr_in *addresses;
     size_t count;
 };
 
-bool discovery_read_address(const char *text, struct sockaddr_in *out)
+bool discovery_parse_address(const char *text, struct sockaddr_in *out)
 {
     const char *colon = strchr(text, ':');
     scope(text_free) char *host = mem_format("%.*s", (int)strcspn(text, ":"), text);
@@ -30,16 +30,17 @@ bool discovery_read_address(const char *text, struct sockaddr_in *out)
 
 static void refresh(struct discovery *discovery)
 {
-    const struct service_api api = {discovery->endpoint, API_MS, true};
+    const struct service_api api = {discovery->endpoint, API_TIMEOUT_MS, true};
     struct sockaddr_in *addresses;
     struct service_tasks tasks;
     size_t count = 0;
 
-    if (!service_tasks_look(&api, discovery->service, &tasks))
+    if (!service_tasks_list(&api, discovery->service, &tasks))
         return;
     addresses = mem_new_array(struct sockaddr_in, tasks.count + 1);
     for (size_t i = 0; i < tasks.count; i++)
-        if (tasks.all[i].address && discovery_read_address(tasks.all[i].address, &addresses[count]))
+        if (tasks.all[i].address &&
+            discovery_parse_address(tasks.all[i].address, &addresses[count]))
             count++;
     service_tasks_fini(&tasks);
     uv_mutex_lock(&discovery->mutex);
@@ -49,23 +50,23 @@ static void refresh(struct discovery *discovery)
     uv_mutex_unlock(&discovery->mutex);
 }
 
-/* Returns whether to go on. */
-static bool rest(struct discovery *discovery)
+/* Sleep until the next poll. Returns false if the thread must stop. */
+static bool wait_interval(struct discovery *discovery)
 {
-    bool goes_on;
+    bool keep_running;
 
     uv_mutex_lock(&discovery->mutex);
-    if (!discovery->ends)
-        (void)uv_cond_timedwait(&discovery->has_ended, &discovery->mutex,
-                                EVERY_MS * UINT64_C(1000000));
-    goes_on = !discovery->ends;
+    if (!discovery->stopping)
+        (void)uv_cond_timedwait(&discovery->stop_cond, &discovery->mutex,
+                                POLL_INTERVAL_MS * UINT64_C(1000000));
+    keep_running = !discovery->stopping;
     uv_mutex_unlock(&discovery->mutex);
-    return goes_on;
+    return keep_running;
 }
 
 static void run(void *context)
 {
-    while (rest(context))
+    while (wait_interval(context))
         refresh(context);
 }
 
@@ -76,7 +77,7 @@ struct discovery *discovery_new(const char *endpoint, const char *service)
     discovery->endpoint = mem_string(endpoint);
     discovery->service = mem_string(service);
     must_succeed(uv_mutex_init(&discovery->mutex));
-    must_succeed(uv_cond_init(&discovery->has_ended));
+    must_succeed(uv_cond_init(&discovery->stop_cond));
     refresh(discovery);
     must_succeed(uv_thread_create(&discovery->thread, run, discovery));
     return discovery;
@@ -87,11 +88,11 @@ void discovery_free(struct discovery *discovery)
     if (!discovery)
         return;
     uv_mutex_lock(&discovery->mutex);
-    discovery->ends = true;
-    uv_cond_signal(&discovery->has_ended);
+    discovery->stopping = true;
+    uv_cond_signal(&discovery->stop_cond);
     uv_mutex_unlock(&discovery->mutex);
     must_succeed(uv_thread_join(&discovery->thread));
-    uv_cond_destroy(&discovery->has_ended);
+    uv_cond_destroy(&discovery->stop_cond);
     uv_mutex_destroy(&discovery->mutex);
     free(discovery->addresses);
     free(discovery->endpoint);

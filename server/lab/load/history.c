@@ -16,9 +16,9 @@
 
 enum {
     CLIENTS = 4,
-    CALL_MS = 500,
-    CREATE_MS = 5000, /* For the cluster, without which no call is answered. */
-    PAUSE_MS = 100,   /* A client rests up to so long between its calls. */
+    CALL_TIMEOUT_MS = 500,
+    CREATE_TIMEOUT_MS = 5000, /* Timeout for creating the cluster, which all other calls need. */
+    PAUSE_MS = 100,           /* Maximum pause between two calls of a client. */
     OPS_MAX = 1 << 20,
     SEARCH_STEPS_MAX = 20 * 1000 * 1000,
 };
@@ -31,20 +31,21 @@ struct client {
 
 struct history {
     const struct layout *layout;
-    int64_t began_ms;
-    uint64_t first_us; /* When the clients began. */
-    char *cluster;     /* Its ARN. */
-    char *key;         /* Of the tag; no other run has it, so the value is absent at first. */
+    int64_t start_ms;
+    uint64_t first_us; /* When the clients started. */
+    char *cluster;     /* The cluster's ARN. */
+    char *key;         /* Tag key. It is unique to this run, so the value is absent at first. */
     struct client clients[CLIENTS];
-    atomic_bool ends;
+    atomic_bool stopping;
 
-    uv_mutex_t mutex;  /* For the rest. */
-    struct buffer ops; /* struct linear_op, as they were begun. A write's value is its number. */
+    uv_mutex_t mutex; /* Guards the fields below. */
+    /* Array of struct linear_op in start order. A write's value is its number. */
+    struct buffer ops;
 };
 
 static uint64_t now_us(const struct history *history)
 {
-    return uv_hrtime() / 1000 - (uint64_t)history->began_ms * 1000;
+    return uv_hrtime() / 1000 - (uint64_t)history->start_ms * 1000;
 }
 
 static struct linear_op *op_at(const struct buffer *ops, size_t number)
@@ -52,25 +53,26 @@ static struct linear_op *op_at(const struct buffer *ops, size_t number)
     return (struct linear_op *)(void *)ops->base + number - 1;
 }
 
-static size_t count_of(const struct buffer *ops)
+static size_t op_count(const struct buffer *ops)
 {
     return ops->len / sizeof(struct linear_op);
 }
 
 /* ---- the clients */
 
-/* Takes the request. Gives the answer; NULL: it failed, or nobody knows. */
+/* Call the API. Takes ownership of `request`. Returns the response, which the caller frees, or NULL
+ * if the call failed or its outcome is unknown. */
 static json_t *call(const char *host, unsigned port, const char *action, json_t *request,
                     unsigned timeout_ms)
 {
     scope(text_free) char *endpoint = mem_format("http://%s:%u", host, port);
-    struct client_answer answer = {0};
-    int r = client_ecs(endpoint, action, false, request, timeout_ms, &answer);
+    struct client_response response = {0};
+    int r = client_ecs(endpoint, action, false, request, timeout_ms, &response);
 
     json_decref(request);
-    if (r == 0 && answer.status == 200)
-        return answer.body;
-    json_decref(answer.body);
+    if (r == 0 && response.status == 200)
+        return response.body;
+    json_decref(response.body);
     return NULL;
 }
 
@@ -81,24 +83,24 @@ static json_t *call_any(struct client *client, const char *action, json_t *reque
     char host[INET_ADDRSTRLEN];
 
     inet_ntop(AF_INET, &node->real, host, sizeof host);
-    return call(host, layout->options.api_port, action, request, CALL_MS);
+    return call(host, layout->options.api_port, action, request, CALL_TIMEOUT_MS);
 }
 
-/* An operation is in the history from its beginning, as one whose end is unknown. Returns its
- * number, from 1; 0: the history is full. */
-static size_t begin(struct history *history, enum linear_kind kind)
+/* Record the start of an operation, with an unknown end. Returns its number, counted from 1, or 0
+ * if the history is full. */
+static size_t begin_op(struct history *history, enum linear_kind kind)
 {
     struct linear_op op = {.kind = kind, .invoked = now_us(history), .returned = LINEAR_UNKNOWN};
 
     uv_mutex_lock(&history->mutex);
-    op.value = count_of(&history->ops) < OPS_MAX ? count_of(&history->ops) + 1 : 0;
+    op.value = op_count(&history->ops) < OPS_MAX ? op_count(&history->ops) + 1 : 0;
     if (op.value > 0)
         buffer_append(&history->ops, &op, sizeof op);
     uv_mutex_unlock(&history->mutex);
     return (size_t)op.value;
 }
 
-static void end(struct history *history, size_t number, uint64_t value)
+static void end_op(struct history *history, size_t number, uint64_t value)
 {
     uv_mutex_lock(&history->mutex);
     op_at(&history->ops, number)->value = value;
@@ -110,43 +112,43 @@ static void write_value(struct client *client, size_t number)
 {
     struct history *history = client->history;
     scope(text_free) char *value = mem_format("%zu", number);
-    json_t *answer = call_any(client, "TagResource",
-                              json_pack("{s:s, s:[{s:s, s:s}]}", "resourceArn", history->cluster,
-                                        "tags", "key", history->key, "value", value));
+    json_t *response = call_any(client, "TagResource",
+                                json_pack("{s:s, s:[{s:s, s:s}]}", "resourceArn", history->cluster,
+                                          "tags", "key", history->key, "value", value));
 
-    if (answer)
-        end(history, number, number);
-    json_decref(answer);
+    if (response)
+        end_op(history, number, number);
+    json_decref(response);
 }
 
 static void read_value(struct client *client, size_t number)
 {
     struct history *history = client->history;
-    json_t *answer = call_any(client, "ListTagsForResource",
-                              json_pack("{s:s}", "resourceArn", history->cluster));
+    json_t *response = call_any(client, "ListTagsForResource",
+                                json_pack("{s:s}", "resourceArn", history->cluster));
     uint64_t value = 0;
     const json_t *tag;
     size_t i;
 
-    json_array_foreach(json_object_get(answer, "tags"), i, tag)
+    json_array_foreach(json_object_get(response, "tags"), i, tag)
     {
         const char *key = reply_text(tag, "key"), *text = reply_text(tag, "value");
 
         if (key && text && strcmp(key, history->key) == 0)
             value = number_prefix(text);
     }
-    if (answer)
-        end(history, number, value);
-    json_decref(answer);
+    if (response)
+        end_op(history, number, value);
+    json_decref(response);
 }
 
 static void run(void *context)
 {
     struct client *client = context;
 
-    while (!atomic_load(&client->history->ends)) {
+    while (!atomic_load(&client->history->stopping)) {
         bool writes = rng_below(&client->rng, 2) == 0;
-        size_t number = begin(client->history, writes ? LINEAR_WRITE : LINEAR_READ);
+        size_t number = begin_op(client->history, writes ? LINEAR_WRITE : LINEAR_READ);
 
         if (number == 0)
             return;
@@ -158,18 +160,18 @@ static void run(void *context)
     }
 }
 
-struct history *history_new(const struct layout *layout, int64_t began_ms, uint64_t seed)
+struct history *history_new(const struct layout *layout, int64_t start_ms, uint64_t seed)
 {
     const struct layout_options *options = &layout->options;
     struct history *history = mem_new(struct history);
 
     history->layout = layout;
-    history->began_ms = began_ms;
+    history->start_ms = start_ms;
     history->cluster =
         mem_format("arn:aws:ecs:%s:%s:cluster/default", options->region, options->account);
     history->key = mem_format("rehearsal-%" PRIu64, uv_hrtime());
-    json_decref(
-        call(options->api_host, options->api_port, "CreateCluster", json_object(), CREATE_MS));
+    json_decref(call(options->api_host, options->api_port, "CreateCluster", json_object(),
+                     CREATE_TIMEOUT_MS));
     history->first_us = now_us(history);
     must_succeed(uv_mutex_init(&history->mutex));
     for (size_t i = 0; i < CLIENTS; i++) {
@@ -186,13 +188,13 @@ void history_free(struct history *history)
 {
     if (!history)
         return;
-    atomic_store(&history->ends, true);
+    atomic_store(&history->stopping, true);
     for (size_t i = 0; i < CLIENTS; i++)
         must_succeed(uv_thread_join(&history->clients[i].thread));
     json_decref(
         call(history->layout->options.api_host, history->layout->options.api_port, "UntagResource",
              json_pack("{s:s, s:[s]}", "resourceArn", history->cluster, "tagKeys", history->key),
-             CALL_MS));
+             CALL_TIMEOUT_MS));
     uv_mutex_destroy(&history->mutex);
     buffer_fini(&history->ops);
     free(history->cluster);
@@ -213,7 +215,7 @@ static size_t count_answered(const struct buffer *ops, enum linear_kind kind)
 {
     size_t count = 0;
 
-    for (size_t i = 1; i <= count_of(ops); i++)
+    for (size_t i = 1; i <= op_count(ops); i++)
         count += op_at(ops, i)->kind == kind && op_at(ops, i)->returned != LINEAR_UNKNOWN;
     return count;
 }
@@ -228,16 +230,16 @@ bool history_is_linearizable(struct history *history, struct buffer *out)
     writes = count_answered(&ops, LINEAR_WRITE);
     reads = count_answered(&ops, LINEAR_READ);
     buffer_append_format(out,
-                         "%zu writes and %zu reads of %d clients, and %zu calls without an answer",
-                         writes, reads, CLIENTS, count_of(&ops) - writes - reads);
-    if (writes == 0 || reads == 0 || count_of(&ops) == OPS_MAX) {
-        buffer_append_text(out, count_of(&ops) == OPS_MAX ? "; then the history was full"
-                                                          : "; that is too little to tell");
+                         "%zu writes and %zu reads by %d clients, and %zu calls without a response",
+                         writes, reads, CLIENTS, op_count(&ops) - writes - reads);
+    if (writes == 0 || reads == 0 || op_count(&ops) == OPS_MAX) {
+        buffer_append_text(out, op_count(&ops) == OPS_MAX ? "; then the history was full"
+                                                          : "; too few to decide");
         return false;
     }
-    verdict = linear_check(op_at(&ops, 1), count_of(&ops), 0, SEARCH_STEPS_MAX, &stuck);
+    verdict = linear_check(op_at(&ops, 1), op_count(&ops), 0, SEARCH_STEPS_MAX, &stuck);
     if (verdict == LINEAR_UNDECIDED)
-        buffer_append_text(out, "; the search for their order was given up");
+        buffer_append_text(out, "; the search for a valid order was abandoned");
     if (verdict == LINEAR_NO) {
         const struct linear_op *op = op_at(&ops, stuck + 1);
 
@@ -264,8 +266,8 @@ bool history_longest_gap(struct history *history, uint64_t *out_us)
     if (count_answered(&ops, LINEAR_WRITE) == 0)
         return false;
     since = now_us(history) + 1;
-    qsort(ops.base, count_of(&ops), sizeof(struct linear_op), compare_returns);
-    for (size_t i = 1; i <= count_of(&ops); i++) {
+    qsort(ops.base, op_count(&ops), sizeof(struct linear_op), compare_returns);
+    for (size_t i = 1; i <= op_count(&ops); i++) {
         const struct linear_op *op = op_at(&ops, i);
 
         if (op->kind != LINEAR_WRITE || op->returned == LINEAR_UNKNOWN)

@@ -1,8 +1,8 @@
 /*
- * Clients that write and read one value through the API, and the history of what they were told.
+ * Clients that write and read one value through the API, and the history of their operations.
  *
- * The value is a tag of the cluster `default`. Each client is a thread, and sends each call to a
- * manager of its choice, so one that has lost its place without knowing it is asked, too.
+ * The value is a tag of the cluster `default`. Each client is a thread that sends each call to a
+ * random manager, so calls also reach a deposed leader that does not know it yet.
  */
 #pragma once
 
@@ -14,16 +14,17 @@
 
 struct history;
 
-/* Begin. Borrows the layout until history_free(). began_ms: time 0, by CLOCK_MONOTONIC. Gives. */
-struct history *history_new(const struct layout *layout, int64_t began_ms, uint64_t seed);
+/* Start the clients. Borrows `layout` until history_free(). `start_ms` is time 0 on
+ * CLOCK_MONOTONIC. The caller frees the result. */
+struct history *history_new(const struct layout *layout, int64_t start_ms, uint64_t seed);
 
-/* End the clients, and remove the tag. */
+/* Stop the clients and remove the tag. */
 void history_free(struct history *history);
 
-/* Whether the history so far is linearizable. It is not said of one without an acknowledged write
- * and a read. Appends what was found. */
+/* Return whether the history so far is linearizable, and append the findings to `out`. A history
+ * without both an acknowledged write and a read counts as not linearizable. */
 bool history_is_linearizable(struct history *history, struct buffer *out);
 
-/* The longest time without an acknowledged write, from the beginning until now. Returns false if
- * there was none. */
+/* Get the longest interval without an acknowledged write, from the start until now. Returns false
+ * if no write was acknowledged. */
 bool history_longest_gap(struct history *history, uint64_t *out_us);

@@ -22,219 +22,231 @@
 
 enum {
     SECOND_US = 1000 * 1000,
-    TICK_US = 10 * 1000, /* The thread makes a round at least so often. */
-    BATCH = 64,          /* Of requests that are begun, and of events, in one round. */
-    ATTEMPTS = 4,        /* As many as a load balancer makes. */
+    TICK_US = 10 * 1000, /* Maximum interval between two iterations of the thread's loop. */
+    BATCH = 64,   /* Maximum number of requests started, and of events handled, per iteration. */
+    ATTEMPTS = 4, /* The same number as a load balancer makes. */
     READ_BYTES = 16 << 10,
 };
 
-/* A request that is under way. */
-struct flight {
+/* A request in flight. */
+struct pending_request {
     struct list link;
     uint64_t due_us, sent_us, deadline_us;
     size_t turn;
     unsigned attempts;
-    int fd; /* -1: between attempts. */
+    int fd; /* -1 between attempts. */
     struct sockaddr_in to;
-    char path[LOAD_PATH_SIZE]; /* The plan may change before the connection stands. */
-    bool has_asked;
-    struct answer answer;
+    /* Copied, because the plan may change before the connection is established. */
+    char path[LOAD_PATH_SIZE];
+    bool is_sent;
+    struct response_parser answer;
 };
 
 struct load {
     struct load_options options;
     uv_thread_t thread;
-    int poller, timer; /* libuv's timers have whole milliseconds, which would count as latency. */
-    int bell;          /* An eventfd that tells of a new plan. */
+    /* A timerfd, because libuv's millisecond resolution would show up as latency. */
+    int epoll_fd, timer_fd;
+    int wake_fd; /* An eventfd that signals a new plan. */
 
-    uv_mutex_t mutex; /* For this group. */
-    struct load_plan wanted;
-    uint64_t wanted_us; /* Since when; 0: it is followed. */
-    bool ends;
-    uint64_t settled_us;
-    struct tally tally;
+    uv_mutex_t mutex; /* Guards this group of fields. */
+    struct load_plan next_plan;
+    uint64_t next_plan_us; /* When next_plan takes effect; 0 if none is pending. */
+    bool stopping;
+    uint64_t done_until_us;
+    struct load_stats stats;
 
-    /* For the thread alone. */
+    /* Used only by the load's thread. */
     struct load_plan plan;
-    uint64_t planned_us; /* When the plan's first request was due. */
-    uint64_t begun;      /* Requests of this plan. */
-    uint64_t round_us;   /* When the round before asked the poller. */
+    uint64_t plan_start_us; /* When the plan's first request was due. */
+    uint64_t started_count; /* Number of requests started under this plan. */
+    uint64_t last_poll_us;  /* When the previous iteration called epoll_wait(). */
     size_t turn;
-    struct list flights; /* The earliest first. */
-    size_t flight_count;
+    struct list in_flight; /* Earliest first. */
+    size_t in_flight_count;
 };
 
 uint64_t load_now_us(const struct load *load)
 {
-    return clock_read_us(CLOCK_MONOTONIC) - (uint64_t)load->options.began_ms * 1000;
+    return clock_read_us(CLOCK_MONOTONIC) - (uint64_t)load->options.start_ms * 1000;
 }
 
 /* ---- one request */
 
-static void hang_up(struct flight *flight)
+static void disconnect(struct pending_request *pending_request)
 {
-    if (flight->fd >= 0)
-        close(flight->fd);
-    flight->fd = -1;
-    flight->has_asked = false;
-    answer_fini(&flight->answer);
+    if (pending_request->fd >= 0)
+        close(pending_request->fd);
+    pending_request->fd = -1;
+    pending_request->is_sent = false;
+    response_parser_fini(&pending_request->answer);
 }
 
-static void forget(struct load *load, struct flight *flight)
+static void free_request(struct load *load, struct pending_request *pending_request)
 {
-    hang_up(flight);
-    list_remove(&flight->link);
-    load->flight_count--;
-    free(flight);
+    disconnect(pending_request);
+    list_remove(&pending_request->link);
+    load->in_flight_count--;
+    free(pending_request);
 }
 
-static void finish(struct load *load, struct flight *flight, enum tally_outcome outcome)
+static void finish(struct load *load, struct pending_request *pending_request,
+                   enum load_stats_outcome outcome)
 {
-    uint64_t took_us = load_now_us(load) - flight->due_us;
-    uint64_t late_ms = (flight->sent_us - flight->due_us) / 1000;
-    const struct tally_request request = {
-        .due_us = flight->due_us,
-        .took_us = took_us < UINT32_MAX ? (uint32_t)took_us : UINT32_MAX,
+    uint64_t took_us = load_now_us(load) - pending_request->due_us;
+    uint64_t late_ms = (pending_request->sent_us - pending_request->due_us) / 1000;
+    const struct load_stats_request request = {
+        .due_us = pending_request->due_us,
+        .latency_us = took_us < UINT32_MAX ? (uint32_t)took_us : UINT32_MAX,
         .late_ms = late_ms < UINT16_MAX ? (uint16_t)late_ms : UINT16_MAX,
         .outcome = (uint8_t)outcome,
     };
 
-    forget(load, flight);
+    free_request(load, pending_request);
     uv_mutex_lock(&load->mutex);
-    tally_add(&load->tally, request);
+    load_stats_add(&load->stats, request);
     uv_mutex_unlock(&load->mutex);
 }
 
-/* Connect to the next address that is left. The request ends if there is none. */
-static void attempt(struct load *load, struct flight *flight)
+/* Connect to the next untried address, or finish the request if none is left. */
+static void attempt(struct load *load, struct pending_request *pending_request)
 {
-    struct epoll_event event = {.events = EPOLLOUT, .data.ptr = flight};
+    struct epoll_event event = {.events = EPOLLOUT, .data.ptr = pending_request};
 
     for (;;) {
-        size_t count =
-            load->options.where(load->options.owner, flight->turn + flight->attempts, &flight->to);
+        size_t count = load->options.pick_address(load->options.owner,
+                                                  pending_request->turn + pending_request->attempts,
+                                                  &pending_request->to);
         int r;
 
-        hang_up(flight);
-        if (flight->attempts >= count || flight->attempts == ATTEMPTS) {
-            finish(load, flight, TALLY_REFUSED);
+        disconnect(pending_request);
+        if (pending_request->attempts >= count || pending_request->attempts == ATTEMPTS) {
+            finish(load, pending_request, LOAD_STATS_REFUSED);
             return;
         }
-        flight->attempts++;
-        flight->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        r = flight->fd < 0 ? -1 : connect(flight->fd, &flight->to, sizeof flight->to);
-        if (flight->fd < 0 || (r < 0 && errno == EADDRNOTAVAIL))
+        pending_request->attempts++;
+        pending_request->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        r = pending_request->fd < 0
+                ? -1
+                : connect(pending_request->fd, &pending_request->to, sizeof pending_request->to);
+        if (pending_request->fd < 0 || (r < 0 && errno == EADDRNOTAVAIL))
             break;
         if (r < 0 && errno != EINPROGRESS)
             continue;
-        if (epoll_ctl(load->poller, EPOLL_CTL_ADD, flight->fd, &event) == 0)
+        if (epoll_ctl(load->epoll_fd, EPOLL_CTL_ADD, pending_request->fd, &event) == 0)
             return;
         break;
     }
-    finish(load, flight, TALLY_UNSENT);
+    finish(load, pending_request, LOAD_STATS_UNSENT);
 }
 
-static char *request_of(const struct load *load, const struct flight *flight)
+static char *format_request(const struct load *load, const struct pending_request *pending_request)
 {
     static const char rest[] = "Connection: close\r\n" PROXY_RETRIES ": ?\r\n\r\n";
     uint64_t first_key = load->options.first_key;
-    unsigned port = ntohs(flight->to.sin_port);
+    unsigned port = ntohs(pending_request->to.sin_port);
     char host[INET_ADDRSTRLEN];
 
-    inet_ntop(AF_INET, &flight->to.sin_addr, host, sizeof host);
+    inet_ntop(AF_INET, &pending_request->to.sin_addr, host, sizeof host);
     if (first_key > 0)
         return mem_format("PUT /%" PRIu64 " HTTP/1.1\r\nHost: %s:%u\r\nContent-Length: 0\r\n%s",
-                          first_key + flight->due_us, host, port, rest);
-    return mem_format("GET %s HTTP/1.1\r\nHost: %s:%u\r\n%s", flight->path, host, port, rest);
+                          first_key + pending_request->due_us, host, port, rest);
+    return mem_format("GET %s HTTP/1.1\r\nHost: %s:%u\r\n%s", pending_request->path, host, port,
+                      rest);
 }
 
-/* If this thread was held up since the last round, the request has only now been sent. */
-static void note_lateness(const struct load *load, struct flight *flight)
+/* If this thread was stalled since the last iteration, count the request as sent only now. */
+static void note_lateness(const struct load *load, struct pending_request *pending_request)
 {
-    uint64_t held_us =
-        load_now_us(load) - (flight->sent_us > load->round_us ? flight->sent_us : load->round_us);
+    uint64_t stalled_us = load_now_us(load) - (pending_request->sent_us > load->last_poll_us
+                                                   ? pending_request->sent_us
+                                                   : load->last_poll_us);
 
-    if (held_us <= TALLY_LATE_MS * UINT64_C(1000))
+    if (stalled_us <= LOAD_STATS_LATE_MS * UINT64_C(1000))
         return;
-    flight->sent_us += held_us;
-    flight->deadline_us += held_us;
+    pending_request->sent_us += stalled_us;
+    pending_request->deadline_us += stalled_us;
 }
 
-/* A new socket's buffer has room for the whole request. */
-static void ask(struct load *load, struct flight *flight)
+/* Send the request. A new socket's buffer has space for all of it. */
+static void send_request(struct load *load, struct pending_request *pending_request)
 {
-    scope(text_free) char *request = request_of(load, flight);
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = flight};
+    scope(text_free) char *request = format_request(load, pending_request);
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = pending_request};
     size_t len = strlen(request);
 
-    flight->has_asked = true;
-    flight->answer.takes_chunks = flight->answer.drops_body = true;
-    if (send(flight->fd, request, len, MSG_NOSIGNAL) != (ssize_t)len)
-        attempt(load, flight);
-    else if (epoll_ctl(load->poller, EPOLL_CTL_MOD, flight->fd, &event) < 0)
-        finish(load, flight, TALLY_UNSENT);
+    pending_request->is_sent = true;
+    pending_request->answer.accepts_chunks = pending_request->answer.drops_body = true;
+    if (send(pending_request->fd, request, len, MSG_NOSIGNAL) != (ssize_t)len)
+        attempt(load, pending_request);
+    else if (epoll_ctl(load->epoll_fd, EPOLL_CTL_MOD, pending_request->fd, &event) < 0)
+        finish(load, pending_request, LOAD_STATS_UNSENT);
     else
-        note_lateness(load, flight);
+        note_lateness(load, pending_request);
 }
 
-static enum tally_outcome outcome_of(const struct flight *flight)
+static enum load_stats_outcome outcome_of(const struct pending_request *pending_request)
 {
-    const char *retries = answer_header(&flight->answer, PROXY_RETRIES);
+    const char *retries = response_parser_header(&pending_request->answer, PROXY_RETRIES);
 
-    if (flight->answer.status >= 400)
-        return TALLY_ERROR;
-    return flight->attempts > 1 || (retries && *retries == '+') ? TALLY_RETRIED : TALLY_AT_ONCE;
+    if (pending_request->answer.status >= 400)
+        return LOAD_STATS_ERROR;
+    return pending_request->attempts > 1 || (retries && *retries == '+') ? LOAD_STATS_RETRIED
+                                                                         : LOAD_STATS_FIRST_TRY;
 }
 
-static void hear(struct load *load, struct flight *flight)
+static void read_response(struct load *load, struct pending_request *pending_request)
 {
     char bytes[READ_BYTES];
-    ssize_t n = recv(flight->fd, bytes, sizeof bytes, 0);
+    ssize_t n = recv(pending_request->fd, bytes, sizeof bytes, 0);
     int r = -ECONNRESET;
 
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
-    if (n <= 0 && flight->answer.bytes.len + flight->answer.interim_len == 0) {
-        attempt(load, flight);
+    if (n <= 0 && pending_request->answer.bytes.len + pending_request->answer.interim_len == 0) {
+        attempt(load, pending_request);
         return;
     }
     if (n >= 0)
-        r = n > 0 ? answer_take(&flight->answer, bytes, (size_t)n) : answer_end(&flight->answer);
-    if (r != ANSWER_PARTIAL)
-        finish(load, flight, r == 0 ? outcome_of(flight) : TALLY_REFUSED);
+        r = n > 0 ? response_parser_feed(&pending_request->answer, bytes, (size_t)n)
+                  : response_parser_end(&pending_request->answer);
+    if (r != RESPONSE_PARTIAL)
+        finish(load, pending_request, r == 0 ? outcome_of(pending_request) : LOAD_STATS_REFUSED);
 }
 
 /* ---- the thread */
 
-static struct flight *earliest(const struct load *load)
+static struct pending_request *earliest(const struct load *load)
 {
-    return list_is_empty(&load->flights) ? NULL
-                                         : list_entry(load->flights.next, struct flight, link);
+    return list_is_empty(&load->in_flight)
+               ? NULL
+               : list_entry(load->in_flight.next, struct pending_request, link);
 }
 
 static uint64_t next_due_us(const struct load *load)
 {
-    return load->plan.rate ? load->planned_us + load->begun * SECOND_US / load->plan.rate
+    return load->plan.rate ? load->plan_start_us + load->started_count * SECOND_US / load->plan.rate
                            : UINT64_MAX;
 }
 
-static void begin_due(struct load *load, uint64_t until_us)
+static void start_due_requests(struct load *load, uint64_t until_us)
 {
     for (int i = 0; i < BATCH && next_due_us(load) < until_us; i++) {
-        struct flight *flight = mem_new(struct flight);
+        struct pending_request *pending_request = mem_new(struct pending_request);
 
-        flight->due_us = next_due_us(load);
-        flight->sent_us = load_now_us(load);
-        flight->deadline_us = flight->sent_us + load->plan.timeout_ms * UINT64_C(1000);
-        flight->turn = load->turn++;
-        flight->fd = -1;
-        memcpy(flight->path, load->plan.path, sizeof flight->path);
-        list_append(&load->flights, &flight->link);
-        load->begun++;
-        if (++load->flight_count > LOAD_FLIGHTS_MAX)
-            finish(load, flight, TALLY_UNSENT);
+        pending_request->due_us = next_due_us(load);
+        pending_request->sent_us = load_now_us(load);
+        pending_request->deadline_us =
+            pending_request->sent_us + load->plan.timeout_ms * UINT64_C(1000);
+        pending_request->turn = load->turn++;
+        pending_request->fd = -1;
+        memcpy(pending_request->path, load->plan.path, sizeof pending_request->path);
+        list_append(&load->in_flight, &pending_request->link);
+        load->started_count++;
+        if (++load->in_flight_count > LOAD_IN_FLIGHT_MAX)
+            finish(load, pending_request, LOAD_STATS_UNSENT);
         else
-            attempt(load, flight);
+            attempt(load, pending_request);
     }
 }
 
@@ -245,67 +257,67 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 static void set_timer(const struct load *load)
 {
-    const struct flight *first = earliest(load);
+    const struct pending_request *first = earliest(load);
     uint64_t us = earlier(earlier(next_due_us(load), first ? first->deadline_us : UINT64_MAX),
                           load_now_us(load) + TICK_US) +
-                  (uint64_t)load->options.began_ms * 1000;
+                  (uint64_t)load->options.start_ms * 1000;
     const struct itimerspec when = {
         .it_value = {(time_t)(us / SECOND_US), (long)(us % SECOND_US) * 1000}};
 
-    timerfd_settime(load->timer, TFD_TIMER_ABSTIME, &when, NULL);
+    timerfd_settime(load->timer_fd, TFD_TIMER_ABSTIME, &when, NULL);
 }
 
-/* A request has hung only if nothing had come for it when the poller was asked after its deadline:
- * that this thread was held up is not the service's fault. */
+/* Wait for events and handle them. A request counts as hung only if an epoll_wait() that started
+ * after its deadline had nothing for it, so a stall of this thread is not blamed on the service. */
 static void await_events(struct load *load)
 {
     struct epoll_event events[BATCH];
-    uint64_t asked_us = load_now_us(load);
+    uint64_t polled_us = load_now_us(load);
     int count;
 
     set_timer(load);
-    count = epoll_wait(load->poller, events, BATCH, -1);
+    count = epoll_wait(load->epoll_fd, events, BATCH, -1);
     for (int i = 0; i < count; i++) {
-        struct flight *flight = events[i].data.ptr;
+        struct pending_request *pending_request = events[i].data.ptr;
 
-        if (flight && flight->has_asked)
-            hear(load, flight);
-        else if (flight)
-            ask(load, flight);
+        if (pending_request && pending_request->is_sent)
+            read_response(load, pending_request);
+        else if (pending_request)
+            send_request(load, pending_request);
     }
-    load->round_us = asked_us;
+    load->last_poll_us = polled_us;
     if (count < 0 || count == BATCH)
         return;
-    list_each (link, &load->flights) {
-        struct flight *flight = list_entry(link, struct flight, link);
+    list_each (link, &load->in_flight) {
+        struct pending_request *pending_request = list_entry(link, struct pending_request, link);
 
-        if (flight->deadline_us <= asked_us)
-            finish(load, flight, TALLY_HUNG);
-        else if (flight->due_us >= load->planned_us &&
-                 flight->due_us + load->plan.timeout_ms * UINT64_C(1000) > asked_us)
+        if (pending_request->deadline_us <= polled_us)
+            finish(load, pending_request, LOAD_STATS_HUNG);
+        else if (pending_request->due_us >= load->plan_start_us &&
+                 pending_request->due_us + load->plan.timeout_ms * UINT64_C(1000) > polled_us)
             break; /* The rest have the same timeout, and were due later. */
     }
 }
 
-/* Meet the other thread. Returns whether to go on, and sets the time before which the plan's
- * requests are due. A new plan waits until the old one has sent those. */
-static bool exchange(struct load *load, uint64_t *out_until_us)
+/* Exchange state with the owner's thread. Returns false if the thread must stop. Requests due
+ * before *out_until_us are sent under the current plan; a new plan starts only after that. */
+static bool sync_with_owner(struct load *load, uint64_t *out_until_us)
 {
-    const struct flight *first = earliest(load);
-    bool goes_on;
+    const struct pending_request *first = earliest(load);
+    bool keep_running;
 
     uv_mutex_lock(&load->mutex);
-    if (load->wanted_us > 0 && next_due_us(load) >= load->wanted_us) {
-        load->plan = load->wanted;
-        load->planned_us = load->wanted_us;
-        load->begun = 0;
-        load->wanted_us = 0;
+    if (load->next_plan_us > 0 && next_due_us(load) >= load->next_plan_us) {
+        load->plan = load->next_plan;
+        load->plan_start_us = load->next_plan_us;
+        load->started_count = 0;
+        load->next_plan_us = 0;
     }
-    *out_until_us = load->wanted_us > 0 ? load->wanted_us : load_now_us(load) + 1;
-    load->settled_us = first ? first->due_us : earlier(*out_until_us, next_due_us(load));
-    goes_on = !load->ends;
+    *out_until_us = load->next_plan_us > 0 ? load->next_plan_us : load_now_us(load) + 1;
+    load->done_until_us = first ? first->due_us : earlier(*out_until_us, next_due_us(load));
+    keep_running = !load->stopping;
     uv_mutex_unlock(&load->mutex);
-    return goes_on;
+    return keep_running;
 }
 
 static void run(void *context)
@@ -313,24 +325,24 @@ static void run(void *context)
     struct load *load = context;
     uint64_t until_us;
 
-    while (exchange(load, &until_us)) {
-        begin_due(load, until_us);
+    while (sync_with_owner(load, &until_us)) {
+        start_due_requests(load, until_us);
         await_events(load);
     }
-    list_each (link, &load->flights)
-        forget(load, list_entry(link, struct flight, link));
+    list_each (link, &load->in_flight)
+        free_request(load, list_entry(link, struct pending_request, link));
 }
 
-/* ---- for the owner */
+/* ---- public interface */
 
 static void free_load(struct load *load)
 {
-    if (load->bell >= 0)
-        close(load->bell);
-    if (load->timer >= 0)
-        close(load->timer);
-    if (load->poller >= 0)
-        close(load->poller);
+    if (load->wake_fd >= 0)
+        close(load->wake_fd);
+    if (load->timer_fd >= 0)
+        close(load->timer_fd);
+    if (load->epoll_fd >= 0)
+        close(load->epoll_fd);
     free(load);
 }
 
@@ -338,70 +350,71 @@ int load_open(const struct load_options *options, struct load **out)
 {
     struct load *load = mem_new(struct load);
     struct epoll_event event = {.events = EPOLLIN};
-    struct epoll_event ring = {.events = EPOLLIN | EPOLLET}; /* So it need not be read. */
+    /* Edge-triggered, so the eventfd never has to be read. */
+    struct epoll_event wake_event = {.events = EPOLLIN | EPOLLET};
 
     load->options = *options;
-    load->poller = epoll_create1(EPOLL_CLOEXEC);
-    load->timer = load->poller < 0 ? -1 : timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-    load->bell = load->timer < 0 ? -1 : eventfd(0, EFD_CLOEXEC);
-    if (load->bell < 0 || epoll_ctl(load->poller, EPOLL_CTL_ADD, load->timer, &event) < 0 ||
-        epoll_ctl(load->poller, EPOLL_CTL_ADD, load->bell, &ring) < 0) {
+    load->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    load->timer_fd = load->epoll_fd < 0 ? -1 : timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+    load->wake_fd = load->timer_fd < 0 ? -1 : eventfd(0, EFD_CLOEXEC);
+    if (load->wake_fd < 0 || epoll_ctl(load->epoll_fd, EPOLL_CTL_ADD, load->timer_fd, &event) < 0 ||
+        epoll_ctl(load->epoll_fd, EPOLL_CTL_ADD, load->wake_fd, &wake_event) < 0) {
         int r = err_new(-errno);
 
         free_load(load);
         return r;
     }
-    list_init(&load->flights);
+    list_init(&load->in_flight);
     must_succeed(uv_mutex_init(&load->mutex));
     must_succeed(uv_thread_create(&load->thread, run, load));
     *out = load;
     return 0;
 }
 
-void load_close(struct load *load, struct tally *out)
+void load_close(struct load *load, struct load_stats *out)
 {
     uv_mutex_lock(&load->mutex);
-    load->ends = true;
+    load->stopping = true;
     uv_mutex_unlock(&load->mutex);
     must_succeed(uv_thread_join(&load->thread));
     uv_mutex_destroy(&load->mutex);
-    *out = load->tally;
+    *out = load->stats;
     free_load(load);
 }
 
-uint64_t load_follow(struct load *load, const struct load_plan *plan)
+uint64_t load_set_plan(struct load *load, const struct load_plan *plan)
 {
     uint64_t from_us;
 
     uv_mutex_lock(&load->mutex);
-    while (load->wanted_us > 0) {
+    while (load->next_plan_us > 0) {
         uv_mutex_unlock(&load->mutex);
         uv_sleep(1);
         uv_mutex_lock(&load->mutex);
     }
-    load->wanted = *plan;
-    from_us = load->wanted_us = load_now_us(load) + 1;
+    load->next_plan = *plan;
+    from_us = load->next_plan_us = load_now_us(load) + 1;
     uv_mutex_unlock(&load->mutex);
-    eventfd_write(load->bell, 1);
+    eventfd_write(load->wake_fd, 1);
     return from_us;
 }
 
-bool load_is_settled(struct load *load, uint64_t until_us)
+bool load_is_done_until(struct load *load, uint64_t until_us)
 {
-    bool is;
+    bool is_done;
 
     uv_mutex_lock(&load->mutex);
-    is = load->settled_us >= until_us;
+    is_done = load->done_until_us >= until_us;
     uv_mutex_unlock(&load->mutex);
-    return is;
+    return is_done;
 }
 
-struct tally load_tally(struct load *load)
+struct load_stats load_copy_stats(struct load *load)
 {
-    struct tally copy;
+    struct load_stats copy;
 
     uv_mutex_lock(&load->mutex);
-    copy = load->tally;
+    copy = load->stats;
     copy.requests = mem_copy(copy.requests, copy.count * sizeof *copy.requests);
     uv_mutex_unlock(&load->mutex);
     copy.capacity = copy.count;

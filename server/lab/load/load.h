@@ -1,10 +1,11 @@
 /*
- * Sends requests to a service at a rate, from a thread of its own, and tallies how each ends.
+ * Load generator: sends requests to a service at a fixed rate from its own thread, and records the
+ * outcome of each.
  *
- * The loop is open: a request is sent when it is due, whatever has become of the earlier ones. Each
- * has a connection of its own, like a new user. If a connection fails before any byte of an answer
- * and there are several addresses, the next one is tried, as a load balancer would do. A request
- * that hangs or gets an error status is never repeated.
+ * The load is open-loop: a request is sent when it is due, regardless of earlier ones. Each request
+ * has its own connection, like a new user. If a connection fails before the first byte of the
+ * response and there are several addresses, the next one is tried, as a load balancer would do. A
+ * request that hangs or gets an error status is never retried.
  */
 #pragma once
 
@@ -16,43 +17,46 @@
 
 enum {
     LOAD_RATE_MAX = 5000,
-    LOAD_FLIGHTS_MAX = 8192, /* Requests under way; those beyond are TALLY_UNSENT. */
+    LOAD_IN_FLIGHT_MAX =
+        8192, /* Requests in flight; any further ones count as LOAD_STATS_UNSENT. */
     LOAD_PATH_SIZE = 256,
 };
 
 struct load;
 
 struct load_options {
-    int64_t began_ms; /* The tally's time 0, by CLOCK_MONOTONIC. */
-    /* Sets the address for this turn, and returns how many there are; 0: none. Called by the load's
-     * thread, and may not block. */
-    size_t (*where)(void *owner, size_t turn, struct sockaddr_in *out);
+    int64_t start_ms; /* Time 0 of the statistics, on CLOCK_MONOTONIC. */
+    /* Pick an address round-robin by `turn`, and return the number of addresses, which may be 0.
+     * Runs on the load's thread and must not block. */
+    size_t (*pick_address)(void *owner, size_t turn, struct sockaddr_in *out);
     void *owner;
-    /* Above 0: each request is `PUT /KEY`, where the key is this plus its due_us. */
+    /* If nonzero, each request is `PUT /KEY`, where KEY is this value plus the request's due_us. */
     uint64_t first_key;
 };
 
 struct load_plan {
-    unsigned rate; /* Requests a second; 0: none. */
+    unsigned rate; /* Requests per second; 0 sends nothing. */
     unsigned timeout_ms;
     char path[LOAD_PATH_SIZE];
 };
 
-/* Sends nothing yet. Borrows the owner until load_close(). Gives *out. */
+/* Create a load generator that sends nothing yet. Borrows the owner until load_close(). The caller
+ * closes *out. */
 int load_open(const struct load_options *options, struct load **out);
 
-/* Takes the load, and gives its tally. Requests that are still under way are in no tally. */
-void load_close(struct load *load, struct tally *out);
+/* Stop and free the load, and move its statistics to *out. Requests still in flight are not
+ * counted. */
+void load_close(struct load *load, struct load_stats *out);
 
-/* Follow this plan from now on. Returns that time: the requests of earlier plans were due before
- * it, and this one's first is due then. Waits until the plan before has begun. */
-uint64_t load_follow(struct load *load, const struct load_plan *plan);
+/* Switch to `plan` now, and return the current time. Requests of earlier plans were due before that
+ * time, and this plan's first request is due at it. Blocks until the previous plan has started. */
+uint64_t load_set_plan(struct load *load, const struct load_plan *plan);
 
-/* The time, as the tally counts it. */
+/* Return the current time on the clock of the statistics. */
 uint64_t load_now_us(const struct load *load);
 
-/* Whether all requests that were due before this time have ended. */
-bool load_is_settled(struct load *load, uint64_t until_us);
+/* Return whether all requests that were due before `until_us` have finished. */
+bool load_is_done_until(struct load *load, uint64_t until_us);
 
-/* Gives a copy of the tally so far. */
-struct tally load_tally(struct load *load);
+/* Return a copy of the statistics so far. The caller frees it. */
+struct load_stats load_copy_stats(struct load *load);

@@ -1,9 +1,10 @@
 /*
- * What a scenario expects of the requests of a load, and whether a tally meets it. Pure.
+ * A scenario's expectation about the requests of a load, and its evaluation against the statistics.
+ * Pure.
  *
- * What is in doubt counts against the expectation. Without requests none is met. A request without
- * an answer is slower than any upper bound, but proves no lower bound; nor does the time by which
- * the load itself was late.
+ * Doubtful cases count against the expectation, and none is met without requests. An unanswered
+ * request is slower than any upper bound but does not prove a lower bound. Neither does the time by
+ * which the load generator itself was late.
  */
 #pragma once
 
@@ -15,11 +16,12 @@
 enum { OBJECTIVE_WHOLE = 1000 * 1000 }; /* Shares are in millionths. */
 
 enum objective_kind {
-    OBJECTIVE_ANSWERS,    /* At least `share` are answered; in less than `ms`, unless that is 0. */
-    OBJECTIVE_LOST_SHARE, /* The requests without an answer, against `share`, */
-    OBJECTIVE_LOST_COUNT, /* or against `count`. */
-    OBJECTIVE_PERCENTILE, /* The latency at `share`, against `ms`. */
-    OBJECTIVE_GAP,        /* The longest gap, against `ms`. */
+    /* At least `share` of the requests are answered, in less than `ms` if that is nonzero. */
+    OBJECTIVE_ANSWERS,
+    OBJECTIVE_LOST_SHARE, /* Compares the unanswered requests with `share`. */
+    OBJECTIVE_LOST_COUNT, /* Compares the unanswered requests with `count`. */
+    OBJECTIVE_PERCENTILE, /* Compares the latency at percentile `share` with `ms`. */
+    OBJECTIVE_GAP,        /* Compares the longest gap with `ms`. */
 };
 
 struct objective {
@@ -30,6 +32,7 @@ struct objective {
     unsigned ms;
 };
 
-/* Appends the figure that was compared, and the span's sum. */
-bool objective_is_met(const struct objective *objective, const struct tally *tally,
-                      struct tally_span span, struct buffer *out);
+/* Return whether the objective is met. Appends the measured value and a summary of the span to
+ * `out`. */
+bool objective_is_met(const struct objective *objective, const struct load_stats *stats,
+                      struct load_stats_span span, struct buffer *out);

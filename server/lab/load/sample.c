@@ -21,9 +21,10 @@
 #include "server/lab/load/discovery.h"
 
 enum {
-    CALL_MS = 2000,
+    CALL_TIMEOUT_MS = 2000,
     CALL_ATTEMPTS = 4,
-    CONNECTIONS_MAX = 400, /* Each may have another to the callee, within 1,024 descriptors. */
+    /* Each may open another one to the callee, and all must fit in 1,024 descriptors. */
+    CONNECTIONS_MAX = 400,
     IDLE_S = 30,
     STACK_BYTES = 256 << 10,
     DRAIN_MS = 1500,
@@ -32,17 +33,17 @@ enum {
 };
 
 struct sample {
-    struct discovery *callee; /* NULL: it calls nobody. */
+    struct discovery *callee; /* NULL if it calls no other service. */
     unsigned calls;
     atomic_size_t turn;
-    atomic_uint busy; /* Open connections. */
-    int keys;         /* The file of a store; -1: it is none. */
+    atomic_uint connection_count; /* Number of open connections. */
+    int keys_fd;                  /* Descriptor of a store's key file; -1 if this is not a store. */
     char *greeting;
 };
 
 /* ---- calls */
 
-/* One call. Tasks that take no connection are passed over. */
+/* Make one call, skipping tasks that refuse the connection. */
 static bool call(struct sample *sample)
 {
     size_t turn = atomic_fetch_add(&sample->turn, 1);
@@ -50,11 +51,11 @@ static bool call(struct sample *sample)
 
     for (size_t i = 0; i < CALL_ATTEMPTS && i < discovery_pick(sample->callee, turn + i, &to);
          i++) {
-        scope(answer_fini) struct answer answer = {0};
+        scope(response_parser_fini) struct response_parser answer = {0};
         char host[INET_ADDRSTRLEN];
         scope(text_free) char *address = mem_format(
             "%s:%u", inet_ntop(AF_INET, &to.sin_addr, host, sizeof host), ntohs(to.sin_port));
-        int r = client_fetch(address, "/", CALL_MS, &answer);
+        int r = client_fetch(address, "/", CALL_TIMEOUT_MS, &answer);
 
         if (r == 0 || r == -ETIMEDOUT)
             return r == 0 && answer.status < 400;
@@ -72,8 +73,8 @@ static bool call_all(struct sample *sample)
 
 /* ---- the store */
 
-/* Two tasks may append at once. A key has a line feed before it, too, so that one which a full disk
- * has cut short does not spoil the next. */
+/* Append a key to the file. Two tasks may append concurrently. Each key is also preceded by a line
+ * feed, so a key truncated by a full disk does not corrupt the next one. */
 static unsigned put(const struct sample *sample, const char *key)
 {
     char line[KEY_DIGITS_MAX + sizeof "\n\n"];
@@ -83,24 +84,24 @@ static unsigned put(const struct sample *sample, const char *key)
     if (digits == 0 || digits > KEY_DIGITS_MAX || key[digits])
         return MHD_HTTP_BAD_REQUEST;
     len = snprintf(line, sizeof line, "\n%s\n", key);
-    if (write(sample->keys, line, (size_t)len) == len && fdatasync(sample->keys) == 0)
+    if (write(sample->keys_fd, line, (size_t)len) == len && fdatasync(sample->keys_fd) == 0)
         return MHD_HTTP_OK;
     return MHD_HTTP_INSUFFICIENT_STORAGE;
 }
 
-static struct MHD_Response *keys_of(const struct sample *sample)
+static struct MHD_Response *keys_response(const struct sample *sample)
 {
     struct stat status;
-    int fd = fstat(sample->keys, &status) == 0 ? fcntl(sample->keys, F_DUPFD_CLOEXEC, 0) : -1;
+    int fd = fstat(sample->keys_fd, &status) == 0 ? fcntl(sample->keys_fd, F_DUPFD_CLOEXEC, 0) : -1;
 
     return fd < 0 ? NULL : MHD_create_response_from_fd64((uint64_t)status.st_size, fd);
 }
 
-static int open_keys(bool forgets)
+static int open_keys(bool in_memory)
 {
     int dir, fd;
 
-    if (forgets) {
+    if (in_memory) {
         fd = memfd_create("keys", MFD_CLOEXEC);
         return fd < 0 || fcntl(fd, F_SETFL, O_APPEND) < 0 ? -1 : fd;
     }
@@ -122,9 +123,9 @@ static struct MHD_Response *respond(struct sample *sample, const char *method, c
                                     unsigned *out_status)
 {
     *out_status = MHD_HTTP_OK;
-    if (sample->keys >= 0 && strcmp(path, SAMPLE_KEYS_PATH) == 0)
-        return keys_of(sample);
-    if (sample->keys >= 0 && strcmp(method, "PUT") == 0)
+    if (sample->keys_fd >= 0 && strcmp(path, SAMPLE_KEYS_PATH) == 0)
+        return keys_response(sample);
+    if (sample->keys_fd >= 0 && strcmp(method, "PUT") == 0)
         *out_status = put(sample, path + (*path == '/'));
     else if (strcmp(path, SAMPLE_HEALTH_PATH) != 0 && !call_all(sample))
         *out_status = MHD_HTTP_BAD_GATEWAY;
@@ -155,17 +156,18 @@ static void on_connection(void *context, struct MHD_Connection *connection, void
 
     (void)connection, (void)state;
     if (code == MHD_CONNECTION_NOTIFY_STARTED)
-        atomic_fetch_add(&sample->busy, 1);
+        atomic_fetch_add(&sample->connection_count, 1);
     else
-        atomic_fetch_sub(&sample->busy, 1);
+        atomic_fetch_sub(&sample->connection_count, 1);
 }
 
-/* Only calls and writes block, and need a thread for each connection. */
+/* Start the server. It uses a thread per connection only if it makes calls or writes, which
+ * block. */
 static struct MHD_Daemon *start(struct sample *sample, const struct sockaddr_in *at)
 {
     unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
 
-    if (sample->callee || sample->keys >= 0)
+    if (sample->callee || sample->keys_fd >= 0)
         flags |= MHD_USE_THREAD_PER_CONNECTION;
     return MHD_start_daemon(flags, ntohs(at->sin_port), NULL, NULL, on_request, sample,
                             MHD_OPTION_SOCK_ADDR, at, MHD_OPTION_CONNECTION_LIMIT,
@@ -174,7 +176,7 @@ static struct MHD_Daemon *start(struct sample *sample, const struct sockaddr_in 
                             MHD_OPTION_NOTIFY_CONNECTION, on_connection, sample, MHD_OPTION_END);
 }
 
-static const char *variable(const char *name)
+static const char *getenv_or_empty(const char *name)
 {
     const char *value = getenv(name);
 
@@ -183,44 +185,46 @@ static const char *variable(const char *name)
 
 static int serve(const char *program, struct sample *sample, const sigset_t *signals)
 {
-    scope(text_free) char *address = mem_format("%s:%s", variable("HOST"), variable("PORT"));
+    scope(text_free) char *address =
+        mem_format("%s:%s", getenv_or_empty("HOST"), getenv_or_empty("PORT"));
     struct MHD_Daemon *server;
     struct sockaddr_in at;
     int listener, signal;
 
-    if (!discovery_read_address(address, &at))
-        return verb_failed(program, "HOST and PORT do not say where to listen");
+    if (!discovery_parse_address(address, &at))
+        return cli_failed(program, "HOST and PORT must be an IPv4 address and a port");
     server = start(sample, &at);
     if (!server)
-        return verb_failed(program, "cannot listen at %s: %s", address, strerror(errno));
+        return cli_failed(program, "cannot listen on %s: %s", address, strerror(errno));
     sigwait(signals, &signal);
     listener = MHD_quiesce_daemon(server);
     shutdown(listener, SHUT_RDWR);
-    for (unsigned ms = 0; ms < DRAIN_MS && atomic_load(&sample->busy) > 0; ms += STEP_MS)
+    for (unsigned ms = 0; ms < DRAIN_MS && atomic_load(&sample->connection_count) > 0;
+         ms += STEP_MS)
         uv_sleep(STEP_MS);
     MHD_stop_daemon(server);
     close(listener);
     return EXIT_DONE;
 }
 
-static unsigned number_of(const char *text, unsigned otherwise)
+static unsigned number_or(const char *text, unsigned fallback)
 {
-    return text ? (unsigned)number_prefix(text) : otherwise;
+    return text ? (unsigned)number_prefix(text) : fallback;
 }
 
 int sample_main(int argc, char **argv)
 {
     const char *callee = NULL, *calls = NULL, *endpoint = "", *warm_up = NULL;
-    bool stores = false, forgets = false;
+    bool stores = false, in_memory = false;
     const struct arguments_flag flags[] = {
         {"call", 'c', "SERVICE", "Call this service for each request", .text = &callee},
-        {"times", 't', "N", "So many times, one after the other", .text = &calls},
-        {"api", 'a', "URL", "Where its tasks are looked up", .text = &endpoint},
-        {"warm-up-ms", 'w', "MS", "Listen only after this time", .text = &warm_up},
-        {"store", 's', NULL, "Keep keys in the directory " SAMPLE_VOLUME, .set = &stores},
-        {"forget", 'f', NULL, "Keep keys in memory alone", .set = &forgets},
+        {"times", 't', "N", "Number of sequential calls per request", .text = &calls},
+        {"api", 'a', "URL", "API endpoint for looking up its tasks", .text = &endpoint},
+        {"warm-up-ms", 'w', "MS", "Wait this long before listening", .text = &warm_up},
+        {"store", 's', NULL, "Store keys in the directory " SAMPLE_VOLUME, .set = &stores},
+        {"forget", 'f', NULL, "Store keys in memory only", .set = &in_memory},
     };
-    struct sample sample = {.keys = -1};
+    struct sample sample = {.keys_fd = -1};
     sigset_t signals;
     int code;
 
@@ -228,22 +232,22 @@ int sample_main(int argc, char **argv)
                     &(struct arguments){.flags = flags,
                                         .flag_count = sizeof flags / sizeof *flags,
                                         .doc = "Internal: a sample service of `cais lab run`."});
-    uv_sleep(number_of(warm_up, 0));
+    uv_sleep(number_or(warm_up, 0));
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
     sigprocmask(SIG_BLOCK, &signals, NULL);
     signal(SIGPIPE, SIG_IGN);
-    if (stores || forgets) {
-        sample.keys = open_keys(forgets);
-        if (sample.keys < 0)
-            return verb_failed(argv[0], "cannot open its file of keys: %s", strerror(errno));
+    if (stores || in_memory) {
+        sample.keys_fd = open_keys(in_memory);
+        if (sample.keys_fd < 0)
+            return cli_failed(argv[0], "cannot open the key file: %s", strerror(errno));
     }
     if (callee) {
         sample.callee = discovery_new(endpoint, callee);
-        sample.calls = number_of(calls, 1);
+        sample.calls = number_or(calls, 1);
     }
-    sample.greeting =
-        mem_format("task %s zone %s\n", variable("CAIS_TASK_ID"), variable("CAIS_ZONE"));
+    sample.greeting = mem_format("task %s zone %s\n", getenv_or_empty("CAIS_TASK_ID"),
+                                 getenv_or_empty("CAIS_ZONE"));
     code = serve(argv[0], &sample, &signals);
     discovery_free(sample.callee);
     free(sample.greeting);

@@ -1,18 +1,19 @@
 /*
- * `cais lab sample`: the program of a scenario's sample services. It listens at HOST and PORT.
+ * `cais lab sample`: the program that a scenario's sample services run. It listens on HOST and
+ * PORT.
  *
- *     GET /health   is answered at once
- *     GET /keys     of a store: the keys that it has, one a line
- *     PUT /KEY      of a store: is answered when the key, a number, is on the disk
- *     GET /...      says who answers, after it has made its calls; 502 if one of them failed
+ *     GET /health   responds immediately
+ *     GET /keys     store only: lists the stored keys, one per line
+ *     PUT /KEY      store only: responds once the key, a number, is on disk
+ *     GET /...      makes its calls, then names the responding task; 502 if a call failed
  *
- * At SIGTERM it takes no more connections, and ends when the open ones have.
+ * On SIGTERM it stops accepting connections, and exits when the open ones have closed.
  */
 #pragma once
 
 #define SAMPLE_HEALTH_PATH "/health"
 #define SAMPLE_KEYS_PATH   "/keys"
-#define SAMPLE_VOLUME      "data" /* Where a store finds its volume. */
+#define SAMPLE_VOLUME      "data" /* Directory where a store's volume is mounted. */
 
 enum { SAMPLE_CALLS_MAX = 1000 };
 

@@ -1,8 +1,9 @@
 /*
- * What the load on a service has measured: each request, and sums over a span of time. Pure.
+ * Measurements of the load on a service: a record of each request, and summaries over a time span.
+ * Pure.
  *
- * Times are counted from the beginning of the rehearsal. A request belongs to the moment at which
- * it was due, and its latency is counted from then, so a client that is held up hides nothing.
+ * Times are relative to the start of the rehearsal. A request is attributed to the time when it was
+ * due, and its latency is measured from then, so a stalled client hides no latency.
  */
 #pragma once
 
@@ -11,76 +12,82 @@
 #include <stdint.h>
 
 enum {
-    TALLY_BUCKET_MS = 100,
-    TALLY_REQUESTS_MAX = 4 << 20,
-    TALLY_LATE_MS =
-        50, /* A request that is sent later than this shows that the load fell behind. */
+    LOAD_STATS_BUCKET_MS = 100,
+    LOAD_STATS_REQUESTS_MAX = 4 << 20,
+    LOAD_STATS_LATE_MS =
+        50, /* A request sent later than this shows that the load generator fell behind. */
 };
 
-enum tally_outcome {
-    TALLY_AT_ONCE, /* Answered at the first attempt. */
-    TALLY_RETRIED, /* Answered by another task, after the first attempt had failed. */
-    TALLY_REFUSED, /* From here on, not answered: no connection, or it broke. */
-    TALLY_ERROR,   /* The status was 400 or more. */
-    TALLY_HUNG,    /* Nothing came within the timeout. */
-    TALLY_UNSENT,  /* The load itself had no room or no descriptor for it. */
-    TALLY_OUTCOMES,
+enum load_stats_outcome {
+    LOAD_STATS_FIRST_TRY, /* Answered on the first attempt. */
+    LOAD_STATS_RETRIED,   /* Answered by another task after the first attempt failed. */
+    /* The connection failed or broke. This and the following outcomes are unanswered. */
+    LOAD_STATS_REFUSED,
+    LOAD_STATS_ERROR,  /* The status was 400 or higher. */
+    LOAD_STATS_HUNG,   /* No response within the timeout. */
+    LOAD_STATS_UNSENT, /* The load generator had no capacity or no descriptor for it. */
+    LOAD_STATS_OUTCOMES,
 };
 
-struct tally_request {
+struct load_stats_request {
     uint64_t due_us;
-    uint32_t took_us; /* From due_us until the answer, or until it was given up. */
-    uint16_t late_ms; /* From due_us until it was sent. */
-    uint8_t outcome;  /* enum tally_outcome */
+    uint32_t latency_us; /* From due_us until the response, or until the request was abandoned. */
+    uint16_t late_ms;    /* From due_us until it was sent. */
+    uint8_t outcome;     /* enum load_stats_outcome */
 };
 
-/* All zeroes: the service had no load. */
-struct tally {
-    struct tally_request *requests; /* In the order in which they ended. */
+/* All zeroes means that the service had no load. */
+struct load_stats {
+    struct load_stats_request *requests; /* In order of completion. */
     size_t count, capacity;
-    size_t dropped;  /* Requests beyond TALLY_REQUESTS_MAX, which no sum includes. */
-    uint64_t off_us; /* When a statement switched the load off for good; 0: it ran to the end. */
-    bool is_direct;  /* There was no load balancer: the requests went to the tasks in turn. */
+    size_t dropped;  /* Number of requests beyond LOAD_STATS_REQUESTS_MAX; summaries omit them. */
+    uint64_t off_us; /* When a statement switched the load off for good; 0 if it ran to the end. */
+    bool is_direct;  /* There was no load balancer: requests went to the tasks round-robin. */
 };
 
-/* The requests that were due from from_us on, and before until_us. */
-struct tally_span {
+/* Selects the requests that were due in [from_us, until_us). */
+struct load_stats_span {
     uint64_t from_us, until_us;
 };
 
-#define TALLY_ALL ((struct tally_span){0, UINT64_MAX})
+#define LOAD_STATS_ALL ((struct load_stats_span){0, UINT64_MAX})
 
-struct tally_sum {
+struct load_stats_summary {
     size_t requests;
-    size_t answered; /* At once or by another task. */
-    size_t outcomes[TALLY_OUTCOMES];
-    uint32_t p50_us, p90_us, p99_us, most_us; /* Latencies of the answered ones; 0 without any. */
-    uint64_t gap_us; /* The longest time from when a request was due until any answer came. */
-    size_t late;     /* Requests that were sent more than TALLY_LATE_MS after they were due, */
-    unsigned most_late_ms; /* and the worst of them. */
+    size_t answered; /* On the first attempt or by another task. */
+    size_t outcomes[LOAD_STATS_OUTCOMES];
+    /* Latencies of the answered requests; 0 if there are none. */
+    uint32_t p50_us, p90_us, p99_us, max_us;
+    uint64_t gap_us; /* The longest time from when a request was due until any response arrived. */
+    size_t late;     /* Number of requests sent more than LOAD_STATS_LATE_MS after they were due. */
+    unsigned max_late_ms; /* The longest delay in sending a request. */
 };
 
-static inline bool tally_is_answered(const struct tally_request *request)
+static inline bool load_stats_is_answered(const struct load_stats_request *request)
 {
-    return request->outcome <= TALLY_RETRIED;
+    return request->outcome <= LOAD_STATS_RETRIED;
 }
 
-void tally_add(struct tally *tally, struct tally_request request);
-void tally_fini(struct tally *tally);
+void load_stats_add(struct load_stats *stats, struct load_stats_request request);
+void load_stats_fini(struct load_stats *stats);
 
-struct tally_sum tally_sum(const struct tally *tally, struct tally_span span);
+struct load_stats_summary load_stats_summary(const struct load_stats *stats,
+                                             struct load_stats_span span);
 
-/* The latencies of the span's answered requests, the shortest first. Gives. */
-uint32_t *tally_latencies(const struct tally *tally, struct tally_span span, size_t *out_count);
+/* Return the latencies of the span's answered requests in ascending order. The caller frees the
+ * result. */
+uint32_t *load_stats_latencies(const struct load_stats *stats, struct load_stats_span span,
+                               size_t *out_count);
 
-/* The place, from 0, of a percentile among `count` sorted values, by the nearest rank. The share is
- * in millionths: 990000 for p99. The count is above 0. */
-size_t tally_rank(size_t count, unsigned millionths);
+/* Return the 0-based index of a percentile among `count` sorted values, by the nearest-rank method.
+ * The percentile is in millionths: 990000 for p99. `count` must be above 0. */
+size_t load_stats_rank(size_t count, unsigned millionths);
 
-/* "431 requests, 412 answered at once, 12 by another task, 7 not (5 hung, 2 refused); p99 38 ms;
- * longest gap 0.6 s", and a clause if the load fell behind. Gives. */
-char *tally_text(const struct tally_sum *sum);
+/* Format a summary: "431 requests, 412 answered at once, 12 by another task, 7 not (5 hung, 2
+ * refused); p99 38 ms; longest gap 0.6 s", plus a clause if the load fell behind. The caller frees
+ * the result. */
+char *load_stats_format(const struct load_stats_summary *sum);
 
-/* A latency as people say it: "0.4 ms", "38 ms", "1.2 s". Returns `out`. */
-enum { TALLY_TIME_SIZE = 24 };
-const char *tally_time(uint64_t us, char out[TALLY_TIME_SIZE]);
+/* Format a latency for people: "0.4 ms", "38 ms", "1.2 s". Returns `out`. */
+enum { LOAD_STATS_TIME_SIZE = 24 };
+const char *load_stats_format_time(uint64_t us, char out[LOAD_STATS_TIME_SIZE]);

@@ -10,7 +10,7 @@ static int compare(const void *a, const void *b)
            (*(const uint64_t *)a < *(const uint64_t *)b);
 }
 
-/* Append the numbers that a line feed ends. */
+/* Append each number that is terminated by a line feed to `out`. */
 static void read_keys(struct bytes text, struct buffer *out)
 {
     const unsigned char *at = text.base;
@@ -23,23 +23,24 @@ static void read_keys(struct bytes text, struct buffer *out)
     }
 }
 
-struct writes_check writes_check(const struct tally *tally, uint64_t first_key, struct bytes keys)
+struct writes_check writes_check(const struct load_stats *stats, uint64_t first_key,
+                                 struct bytes keys)
 {
-    scope(buffer_fini) struct buffer kept = {0};
+    scope(buffer_fini) struct buffer stored = {0};
     struct writes_check check = {.first_us = UINT64_MAX};
     size_t count;
 
-    read_keys(keys, &kept);
-    count = kept.len / sizeof(uint64_t);
+    read_keys(keys, &stored);
+    count = stored.len / sizeof(uint64_t);
     if (count > 0)
-        qsort(kept.base, count, sizeof(uint64_t), compare);
-    for (size_t i = 0; i < tally->count; i++) {
-        uint64_t due_us = tally->requests[i].due_us, key = first_key + due_us;
+        qsort(stored.base, count, sizeof(uint64_t), compare);
+    for (size_t i = 0; i < stats->count; i++) {
+        uint64_t due_us = stats->requests[i].due_us, key = first_key + due_us;
 
-        if (!tally_is_answered(&tally->requests[i]))
+        if (!load_stats_is_answered(&stats->requests[i]))
             continue;
         check.acknowledged++;
-        if (count > 0 && bsearch(&key, kept.base, count, sizeof key, compare))
+        if (count > 0 && bsearch(&key, stored.base, count, sizeof key, compare))
             continue;
         check.missing++;
         check.first_us = due_us < check.first_us ? due_us : check.first_us;

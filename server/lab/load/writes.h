@@ -1,5 +1,5 @@
 /*
- * Compares the writes that a sample store has acknowledged with the keys that it has. Pure.
+ * Compares the writes that a sample store acknowledged with the keys that it holds. Pure.
  */
 #pragma once
 
@@ -9,8 +9,9 @@
 struct writes_check {
     size_t acknowledged;
     size_t missing;
-    uint64_t first_us, last_us; /* When the earliest and the latest of the missing ones were due. */
+    uint64_t first_us, last_us; /* When the earliest and the latest missing write were due. */
 };
 
-/* The tally is that of a load with this first_key (load.h). `keys` has one key a line. */
-struct writes_check writes_check(const struct tally *tally, uint64_t first_key, struct bytes keys);
+/* `stats` comes from a load with this first_key (load.h). `keys` has one key per line. */
+struct writes_check writes_check(const struct load_stats *stats, uint64_t first_key,
+                                 struct bytes keys);

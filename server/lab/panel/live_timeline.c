@@ -13,33 +13,33 @@
 
 enum {
     ENTRIES_MAX = 1000,
-    EVERY_MS = 100,
+    POLL_INTERVAL_MS = 100,
     LINGER_MS = 60000,
-    NAMES_EVERY_MS = 2000, /* Interval of looking for services, */
-    NAMES_MS = 500,        /* and the timeout of that. */
+    NAMES_INTERVAL_MS = 2000, /* Interval between polls for the list of services. */
+    NAMES_TIMEOUT_MS = 500,   /* Timeout of such a poll. */
 };
 
 struct live_timeline {
     uv_thread_t thread;
 
-    uv_mutex_t lock; /* Guards what follows. */
+    uv_mutex_t lock; /* Guards the fields below. */
     uv_cond_t changed;
-    bool ends;
+    bool stopping;
     int64_t wanted_until_ms;
-    json_t *looks, *orders, *faults;
+    json_t *observations, *orders, *faults;
 
-    /* For the thread alone. */
+    /* Used only by the measuring thread. */
     const char *dir;
     char *endpoint;
-    struct scenario scenario; /* Has the layout and the services. */
-    json_t *names;            /* Of these services. */
-    int64_t named_ms;
+    struct scenario scenario; /* Holds the layout and the services. */
+    json_t *names;            /* Names of those services. */
+    int64_t names_polled_ms;
     struct watch *watch;
 };
 
 /* ---- measuring */
 
-/* Takes names. */
+/* Takes ownership of `names`. */
 static void watch_services(struct live_timeline *timeline, json_t *names)
 {
     struct scenario *scenario = &timeline->scenario;
@@ -55,19 +55,19 @@ static void watch_services(struct live_timeline *timeline, json_t *names)
     json_decref(timeline->names);
     timeline->names = names;
     watch_free(timeline->watch);
-    timeline->watch = watch_idle(timeline->dir, timeline->endpoint, scenario);
+    timeline->watch = watch_new_manual(timeline->dir, timeline->endpoint, scenario);
 }
 
-/* Without an answer the services stay the same. */
+/* Refresh the list of services. If the API does not respond, the list stays the same. */
 static void find_services(struct live_timeline *timeline)
 {
-    const struct service_api api = {timeline->endpoint, NAMES_MS, true};
+    const struct service_api api = {timeline->endpoint, NAMES_TIMEOUT_MS, true};
     json_t *names;
 
-    if (account_now_ms() - timeline->named_ms < NAMES_EVERY_MS)
+    if (timeline_now_ms() - timeline->names_polled_ms < NAMES_INTERVAL_MS)
         return;
     names = service_names(&api, SCENARIO_SERVICES_MAX);
-    timeline->named_ms = account_now_ms();
+    timeline->names_polled_ms = timeline_now_ms();
     if (names && !json_equal(names, timeline->names))
         watch_services(timeline, names);
     else
@@ -79,44 +79,45 @@ static json_t *measure(struct live_timeline *timeline)
     const struct scenario *scenario = &timeline->scenario;
     const struct layout *layout = scenario->layout;
     json_t *zones = json_object(), *services = json_object();
-    struct lab_look look;
+    struct lab_observation observation;
 
     find_services(timeline);
-    look = watch_look_at_lab(timeline->watch);
+    observation = watch_poll_lab(timeline->watch);
     for (unsigned i = 0; i < layout->options.zones; i++)
-        json_object_set_new(zones, layout->zones[i], json_integer(look.tasks[i]));
+        json_object_set_new(zones, layout->zones[i], json_integer(observation.tasks[i]));
     for (size_t i = 0; i < scenario->service_count; i++) {
-        enum watch_answer answer = watch_look_at_service(timeline->watch, i).answer;
+        enum watch_answer answer = watch_poll_service(timeline->watch, i).answer;
 
         json_object_set_new(services, scenario->services[i],
-                            answer == WATCH_NOBODY ? json_null()
-                                                   : json_boolean(answer != WATCH_SILENT));
+                            answer == WATCH_NO_TARGET ? json_null()
+                                                      : json_boolean(answer != WATCH_SILENT));
     }
     return json_pack("{s:s?, s:o, s:o}", "leader",
-                     look.leader < 0 ? NULL : layout->nodes[look.leader].name, "zones", zones,
-                     "services", services);
+                     observation.leader < 0 ? NULL : layout->nodes[observation.leader].name,
+                     "zones", zones, "services", services);
 }
 
-/* ---- entries, under the lock */
+/* ---- entries (the caller holds the lock) */
 
-/* Takes entry. */
+/* Takes ownership of `entry`. */
 static void append(json_t *entries, json_t *entry)
 {
-    json_object_set_new(entry, "at", json_integer(account_now_ms()));
+    json_object_set_new(entry, "at", json_integer(timeline_now_ms()));
     json_array_append_new(entries, entry);
     if (json_array_size(entries) > ENTRIES_MAX)
         json_array_remove(entries, 0);
 }
 
-/* Takes seen. */
-static void add_look(struct live_timeline *timeline, json_t *seen)
+/* Takes ownership of `seen`. */
+static void add_observation(struct live_timeline *timeline, json_t *seen)
 {
-    const json_t *last = json_array_get(timeline->looks, json_array_size(timeline->looks) - 1);
+    const json_t *last =
+        json_array_get(timeline->observations, json_array_size(timeline->observations) - 1);
 
     if (json_equal(json_object_get(last, "seen"), seen))
         json_decref(seen);
     else
-        append(timeline->looks, json_pack("{s:o}", "seen", seen));
+        append(timeline->observations, json_pack("{s:o}", "seen", seen));
 }
 
 static json_t *copy_since(const json_t *entries, int64_t since_ms)
@@ -133,26 +134,27 @@ static json_t *copy_since(const json_t *entries, int64_t since_ms)
     return copies;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void run(void *context)
 {
     struct live_timeline *timeline = context;
 
     uv_mutex_lock(&timeline->lock);
-    while (!timeline->ends) {
+    while (!timeline->stopping) {
         json_t *seen;
 
-        if (account_now_ms() >= timeline->wanted_until_ms) {
-            add_look(timeline, json_null());
+        if (timeline_now_ms() >= timeline->wanted_until_ms) {
+            add_observation(timeline, json_null());
             uv_cond_wait(&timeline->changed, &timeline->lock);
             continue;
         }
         uv_mutex_unlock(&timeline->lock);
         seen = measure(timeline);
         uv_mutex_lock(&timeline->lock);
-        add_look(timeline, seen);
-        uv_cond_timedwait(&timeline->changed, &timeline->lock, EVERY_MS * UINT64_C(1000000));
+        add_observation(timeline, seen);
+        uv_cond_timedwait(&timeline->changed, &timeline->lock,
+                          POLL_INTERVAL_MS * UINT64_C(1000000));
     }
     uv_mutex_unlock(&timeline->lock);
 }
@@ -165,7 +167,7 @@ struct live_timeline *live_timeline_new(const char *dir, struct layout *layout)
     timeline->endpoint =
         mem_format("http://%s:%u", layout->options.api_host, layout->options.api_port);
     timeline->scenario.layout = layout;
-    timeline->looks = json_array();
+    timeline->observations = json_array();
     timeline->orders = json_array();
     timeline->faults = json_array();
     watch_services(timeline, json_array());
@@ -180,7 +182,7 @@ void live_timeline_free(struct live_timeline *timeline)
     if (!timeline)
         return;
     uv_mutex_lock(&timeline->lock);
-    timeline->ends = true;
+    timeline->stopping = true;
     uv_cond_signal(&timeline->changed);
     uv_mutex_unlock(&timeline->lock);
     must_succeed(uv_thread_join(&timeline->thread));
@@ -188,17 +190,17 @@ void live_timeline_free(struct live_timeline *timeline)
     uv_mutex_destroy(&timeline->lock);
     watch_free(timeline->watch);
     json_decref(timeline->names);
-    json_decref(timeline->looks);
+    json_decref(timeline->observations);
     json_decref(timeline->orders);
     json_decref(timeline->faults);
     free(timeline->endpoint);
     free(timeline);
 }
 
-void live_timeline_note(struct live_timeline *timeline, const json_t *question)
+void live_timeline_note_order(struct live_timeline *timeline, const json_t *request)
 {
-    json_t *order = json_pack("{s:s, s:o*}", "verb", reply_text(question, "verb"), "args",
-                              json_deep_copy(json_object_get(question, "args")));
+    json_t *order = json_pack("{s:s, s:o*}", "verb", reply_text(request, "verb"), "args",
+                              json_deep_copy(json_object_get(request, "args")));
 
     uv_mutex_lock(&timeline->lock);
     append(timeline->orders, order);
@@ -217,18 +219,18 @@ void live_timeline_note_fault(struct live_timeline *timeline, unsigned number,
 
 json_t *live_timeline_since(struct live_timeline *timeline, int64_t since_ms)
 {
-    json_t *answer;
+    json_t *response;
     int64_t now;
 
     uv_mutex_lock(&timeline->lock);
-    now = account_now_ms();
+    now = timeline_now_ms();
     if (now >= timeline->wanted_until_ms)
         uv_cond_signal(&timeline->changed);
     timeline->wanted_until_ms = now + LINGER_MS;
-    answer = json_pack("{s:I, s:o, s:o, s:o}", "now", (json_int_t)now, "looks",
-                       copy_since(timeline->looks, since_ms), "orders",
-                       copy_since(timeline->orders, since_ms), "faults",
-                       copy_since(timeline->faults, since_ms));
+    response = json_pack("{s:I, s:o, s:o, s:o}", "now", (json_int_t)now, "looks",
+                         copy_since(timeline->observations, since_ms), "orders",
+                         copy_since(timeline->orders, since_ms), "faults",
+                         copy_since(timeline->faults, since_ms));
     uv_mutex_unlock(&timeline->lock);
-    return answer;
+    return response;
 }

@@ -16,7 +16,13 @@
 #include "server/lab/faults/fault.h"
 #include "server/lab/panel/live_timeline.h"
 
-enum { BACKLOG = 16, CONNECTIONS_MAX = 32, IDLE_S = 30, BODY_BYTES_MAX = 4096, ORDER_MS = 14000 };
+enum {
+    BACKLOG = 16,
+    CONNECTIONS_MAX = 32,
+    IDLE_S = 30,
+    BODY_BYTES_MAX = 4096,
+    ORDER_TIMEOUT_MS = 14000
+};
 
 struct panel {
     char *dir;
@@ -25,7 +31,7 @@ struct panel {
     struct MHD_Daemon *server;
 };
 
-/* ---- who may ask */
+/* ---- origin check */
 
 static bool is_origin_of(const char *origin, const char *host, unsigned port)
 {
@@ -35,7 +41,7 @@ static bool is_origin_of(const char *origin, const char *host, unsigned port)
     return strcmp(origin, own) == 0;
 }
 
-bool panel_admits(const struct layout *layout, const char *origin)
+bool panel_allows_origin(const struct layout *layout, const char *origin)
 {
     const struct layout_options *options = &layout->options;
     char host[INET_ADDRSTRLEN];
@@ -54,73 +60,74 @@ bool panel_admits(const struct layout *layout, const char *origin)
     return false;
 }
 
-/* ---- answers */
+/* ---- responses */
 
-static json_t *refusal(const char *why)
+static json_t *refusal(const char *message)
 {
-    return json_pack("{s:b, s:s}", "ok", 0, "error", why);
+    return json_pack("{s:b, s:s}", "ok", 0, "error", message);
 }
 
-static json_t *ask_lab(const struct panel *panel, const json_t *question)
+static json_t *query_lab(const struct panel *panel, const json_t *request)
 {
-    json_t *answer;
+    json_t *response_json;
 
-    if (control_ask(panel->dir, question, ORDER_MS, &answer) != 0)
-        return refusal("the lab does not answer");
-    return answer;
+    if (control_request(panel->dir, request, ORDER_TIMEOUT_MS, &response_json) != 0)
+        return refusal("the lab does not respond");
+    return response_json;
 }
 
-static json_t *give_order(const struct panel *panel, const json_t *question)
+static json_t *handle_order(const struct panel *panel, const json_t *request)
 {
     static const char *const faults[] = {"kill",      "stop",         "cont",   "start",
                                          "cut",       "heal",         "delay",  "reset",
                                          "fail-zone", "restore-zone", "inject", "withdraw"};
-    const char *verb = reply_text(question, "verb");
+    const char *verb = reply_text(request, "verb");
 
     for (size_t i = 0; verb && i < sizeof faults / sizeof *faults; i++)
         if (strcmp(verb, faults[i]) == 0)
-            return ask_lab(panel, question);
-    return refusal("the console may only make and mend faults");
+            return query_lab(panel, request);
+    return refusal("the console may only inject and undo faults");
 }
 
-static json_t *tell_timeline(const struct panel *panel, const json_t *question)
+static json_t *handle_timeline(const struct panel *panel, const json_t *request)
 {
     json_t *status = json_pack("{s:s}", "verb", "status");
-    json_t *answer = ask_lab(panel, status);
+    json_t *response_json = query_lab(panel, status);
 
     json_decref(status);
-    json_object_update_new(answer,
-                           live_timeline_since(panel->timeline, reply_number(question, "since")));
-    return answer;
+    json_object_update_new(response_json,
+                           live_timeline_since(panel->timeline, reply_number(request, "since")));
+    return response_json;
 }
 
-static json_t *tell_kinds(const struct panel *panel, const json_t *question)
+static json_t *handle_kinds(const struct panel *panel, const json_t *request)
 {
-    (void)question;
+    (void)request;
     return json_pack("{s:b, s:o}", "ok", 1, "kinds",
                      fault_describe_kinds(&panel->layout->options, panel->dir));
 }
 
-typedef json_t *(*handler)(const struct panel *panel, const json_t *question);
+typedef json_t *(*handler)(const struct panel *panel, const json_t *request);
 
 static handler handler_of(const char *path)
 {
-    return strcmp(path, "/order") == 0      ? give_order
-           : strcmp(path, "/timeline") == 0 ? tell_timeline
-           : strcmp(path, "/kinds") == 0    ? tell_kinds
+    return strcmp(path, "/order") == 0      ? handle_order
+           : strcmp(path, "/timeline") == 0 ? handle_timeline
+           : strcmp(path, "/kinds") == 0    ? handle_kinds
                                             : NULL;
 }
 
-/* Takes answer. origin: that of the page which may read it, or NULL. */
+/* Takes ownership of `response_json`. `origin` is the origin that may read the response, or
+ * NULL. */
 static enum MHD_Result respond(struct MHD_Connection *connection, unsigned status,
-                               const char *origin, json_t *answer)
+                               const char *origin, json_t *response_json)
 {
-    char *text = json_dumps(answer, JSON_COMPACT);
+    char *text = json_dumps(response_json, JSON_COMPACT);
     struct MHD_Response *response;
     enum MHD_Result result;
 
     mem_must_have(text);
-    json_decref(answer);
+    json_decref(response_json);
     response = MHD_create_response_from_buffer(strlen(text), text, MHD_RESPMEM_MUST_FREE);
     mem_must_have(response);
     MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "application/json");
@@ -136,32 +143,32 @@ static enum MHD_Result route(const struct panel *panel, struct MHD_Connection *c
 {
     const char *origin = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Origin");
     handler handle = handler_of(path);
-    json_t *question, *answer;
+    json_t *request, *response_json;
 
-    if (!panel_admits(panel->layout, origin))
+    if (!panel_allows_origin(panel->layout, origin))
         return respond(connection, MHD_HTTP_FORBIDDEN, NULL,
-                       refusal("only the lab's console is answered here: `cais lab status` has the "
-                               "endpoint, and the console is /console there"));
+                       refusal("only the lab's console may use this port: open /console at the "
+                               "endpoint that `cais lab status` shows"));
     if (strcmp(method, MHD_HTTP_METHOD_POST) != 0 || !handle)
-        return respond(connection, MHD_HTTP_NOT_FOUND, origin, refusal("there is nothing here"));
-    question = json_loadb((const char *)body->base, body->len, JSON_REJECT_DUPLICATES, NULL);
-    answer = handle(panel, question);
-    json_decref(question);
-    return respond(connection, MHD_HTTP_OK, origin, answer);
+        return respond(connection, MHD_HTTP_NOT_FOUND, origin, refusal("not found"));
+    request = json_loadb((const char *)body->base, body->len, JSON_REJECT_DUPLICATES, NULL);
+    response_json = handle(panel, request);
+    json_decref(request);
+    return respond(connection, MHD_HTTP_OK, origin, response_json);
 }
 
-/* ---- what libmicrohttpd calls */
+/* ---- libmicrohttpd callbacks */
 
-/* With a request's head, with each piece of its body, and then with *data_len 0. */
+/* Called for a request's headers, for each piece of its body, and finally with *data_len == 0. */
 static enum MHD_Result on_request(void *context, struct MHD_Connection *connection,
                                   const char *path, const char *method, const char *version,
-                                  const char *data, size_t *data_len, void **held)
+                                  const char *data, size_t *data_len, void **state)
 {
-    struct buffer *body = *held;
+    struct buffer *body = *state;
 
     (void)version;
     if (!body) {
-        *held = mem_new(struct buffer);
+        *state = mem_new(struct buffer);
         return MHD_YES;
     }
     if (*data_len == 0)
@@ -173,24 +180,24 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     return MHD_YES;
 }
 
-static void on_end(void *context, struct MHD_Connection *connection, void **held,
-                   enum MHD_RequestTerminationCode how)
+static void on_request_done(void *context, struct MHD_Connection *connection, void **state,
+                            enum MHD_RequestTerminationCode how)
 {
     (void)context;
     (void)connection;
     (void)how;
-    if (*held)
-        buffer_fini(*held);
-    free(steal(*held));
+    if (*state)
+        buffer_fini(*state);
+    free(steal(*state));
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static int listen_on(const struct layout_options *options, int *out)
 {
     struct sockaddr_in at = {.sin_family = AF_INET,
                              .sin_port =
-                                 htons((uint16_t)(options->api_port + LAYOUT_PANEL_BEHIND))};
+                                 htons((uint16_t)(options->api_port + LAYOUT_PANEL_PORT_OFFSET))};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int on = 1;
     int r;
@@ -220,11 +227,11 @@ int panel_open(const char *dir, const struct layout_options *options, struct pan
     panel->dir = mem_string(dir);
     panel->layout = layout_new(options);
     panel->timeline = live_timeline_new(panel->dir, panel->layout);
-    panel->server = MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION,
-                                     0, NULL, NULL, on_request, panel, MHD_OPTION_LISTEN_SOCKET, fd,
-                                     MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
-                                     MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S,
-                                     MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL, MHD_OPTION_END);
+    panel->server = MHD_start_daemon(
+        MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION, 0, NULL, NULL, on_request,
+        panel, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
+        MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S, MHD_OPTION_NOTIFY_COMPLETED,
+        on_request_done, NULL, MHD_OPTION_END);
     if (!panel->server) {
         panel_close(panel);
         return err_new(-ENOMEM);
@@ -245,10 +252,10 @@ void panel_close(struct panel *panel)
     free(panel);
 }
 
-void panel_note_order(struct panel *panel, const json_t *question)
+void panel_note_order(struct panel *panel, const json_t *request)
 {
     if (panel)
-        live_timeline_note(panel->timeline, question);
+        live_timeline_note_order(panel->timeline, request);
 }
 
 void panel_note_fault(struct panel *panel, unsigned number, const char *statement)

@@ -1,15 +1,14 @@
 /*
- * The lab's side of the console: an HTTP server, at the port after the endpoint's, that takes the
- * page's orders and tells it the timeline. It belongs to the lab and not to a manager, so its
- * buttons work while every manager is dead.
+ * The lab's backend for the console: an HTTP server on the port after the endpoint's, which accepts
+ * the page's orders and serves the timeline. It runs in the lab and not in a manager, so its
+ * buttons work even when all managers are down.
  *
- *     POST /order      as on the control socket (server/lab/orders.h), but only the faults
- *     POST /kinds      "kinds", as `cais lab faults --json` lists them
- *     POST /timeline   {"since": MS}: as live_timeline_since(), and "status" (server/lab/status.h)
+ *     POST /order      as on the control socket (server/lab/orders.h), but only faults
+ *     POST /kinds      "kinds", as listed by `cais lab faults --json`
+ *     POST /timeline   {"since": MS}: live_timeline_since() plus "status" (server/lab/status.h)
  *
- * A browser says in Origin which page asks, and no page can change that. Only the lab's own console
- * is answered. Any program of the machine can claim to be that page, and could as well run tasks by
- * the lab's API.
+ * Only requests whose Origin header is the lab's own console are served; a web page cannot forge
+ * that header. A local program can, but it could just as well run tasks through the lab's API.
  */
 #pragma once
 
@@ -20,18 +19,18 @@
 
 struct panel;
 
-/* Listen, and serve on threads of its own, which ask the lab by its control socket. Copies dir and
- * options. Gives *out. -EADDRINUSE and the like. */
+/* Listen, and serve on separate threads that query the lab through its control socket. Copies `dir`
+ * and `options`. The caller closes *out. Fails with -EADDRINUSE or similar. */
 int panel_open(const char *dir, const struct layout_options *options, struct panel **out);
 
-/* Waits for its threads: call it when the control socket is closed. NULL is fine. */
+/* Joins the panel's threads, so call it after the control socket is closed. Accepts NULL. */
 void panel_close(struct panel *panel);
 
-/* An order was carried out, whoever gave it. Borrows. A panel of NULL is fine. */
-void panel_note_order(struct panel *panel, const json_t *question);
+/* Record an executed order, from any source. Borrows `request`. `panel` may be NULL. */
+void panel_note_order(struct panel *panel, const json_t *request);
 
-/* A fault of the ledger has begun, or with a statement of NULL has ended. The same. */
+/* Record the start of an injected fault, or its end if `statement` is NULL. `panel` may be NULL. */
 void panel_note_fault(struct panel *panel, unsigned number, const char *statement);
 
-/* Is this Origin that of the lab's console, at its endpoint or at one of its managers? */
-bool panel_admits(const struct layout *layout, const char *origin);
+/* Return whether `origin` is the lab's console, at the lab's endpoint or at one of its managers. */
+bool panel_allows_origin(const struct layout *layout, const char *origin);

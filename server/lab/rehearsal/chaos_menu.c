@@ -63,9 +63,10 @@ const struct chaos_entry chaos_menu[] = {
 
 const size_t chaos_menu_count = sizeof chaos_menu / sizeof *chaos_menu;
 
-_Static_assert(sizeof chaos_menu / sizeof *chaos_menu <= CHAOS_MENU_MAX, "an entry has a bit");
+_Static_assert(sizeof chaos_menu / sizeof *chaos_menu <= CHAOS_MENU_MAX,
+               "each entry needs a bit in the mask");
 
-uint64_t chaos_menu_named(const char *kind)
+uint64_t chaos_menu_mask(const char *kind)
 {
     uint64_t bits = 0;
 
@@ -77,11 +78,12 @@ uint64_t chaos_menu_named(const char *kind)
 
 bool chaos_menu_has(struct chaos_choice choice, size_t index)
 {
-    return (!choice.named || (choice.named >> index & 1)) &&
-           (!choice.of_managers || chaos_menu[index].aim == CHAOS_MANAGER);
+    return (!choice.mask || (choice.mask >> index & 1)) &&
+           (!choice.managers_only || chaos_menu[index].target_type == CHAOS_MANAGER);
 }
 
-/* These are done and undone by the API, which a fault of the leader can take away. */
+/* These faults are injected and undone through the API, which a fault on the leader can make
+ * unavailable. */
 static bool needs_api(const struct chaos_entry *entry)
 {
     return strcmp(entry->kind, "bad-version") == 0 || strcmp(entry->kind, "reclaim-spot") == 0;
@@ -89,17 +91,18 @@ static bool needs_api(const struct chaos_entry *entry)
 
 static bool reaches_managers(const struct chaos_entry *entry)
 {
-    return entry->aim == CHAOS_MANAGER || entry->aim == CHAOS_ZONE || entry->aim == CHAOS_ZONE_NAME;
+    return entry->target_type == CHAOS_MANAGER || entry->target_type == CHAOS_ZONE ||
+           entry->target_type == CHAOS_ZONE_NAME;
 }
 
-bool chaos_menu_clash(const struct chaos_entry *a, const struct chaos_entry *b)
+bool chaos_menu_conflicts(const struct chaos_entry *a, const struct chaos_entry *b)
 {
-    return a->aim == CHAOS_LAB || b->aim == CHAOS_LAB || (needs_api(a) && reaches_managers(b)) ||
-           (needs_api(b) && reaches_managers(a));
+    return a->target_type == CHAOS_LAB || b->target_type == CHAOS_LAB ||
+           (needs_api(a) && reaches_managers(b)) || (needs_api(b) && reaches_managers(a));
 }
 
 char *chaos_menu_statement(const struct chaos_entry *entry, const char *target)
 {
     return mem_format("%s%s%s%s%s", entry->kind, *target ? " " : "", target,
-                      *entry->rest ? " " : "", entry->rest);
+                      *entry->suffix ? " " : "", entry->suffix);
 }

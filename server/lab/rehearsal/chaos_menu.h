@@ -1,5 +1,5 @@
 /*
- * The faults that `chaos` draws from: statements with a gap for their target. Pure.
+ * The faults that `chaos` chooses from, as statement templates without their target. Pure.
  */
 #pragma once
 
@@ -9,41 +9,42 @@
 
 enum { CHAOS_MENU_MAX = 64 };
 
-enum chaos_aim {
+enum chaos_target_type {
     CHAOS_MANAGER,
     CHAOS_WORKER,
     CHAOS_ZONE,      /* zone:a */
     CHAOS_ZONE_NAME, /* a */
     CHAOS_SERVICE,
     CHAOS_ONE_TASK, /* one of web */
-    CHAOS_LAB,      /* It has no target, and no other fault is in force beside it. */
+    CHAOS_LAB,      /* No target; no other fault may be active at the same time. */
 };
 
-/* The statement is `kind`, the target and `rest`. */
+/* The statement consists of `kind`, the target and `suffix`. */
 struct chaos_entry {
     const char *kind;
-    enum chaos_aim aim;
-    const char *rest;
-    const char *undo; /* The verb that ends a plain order, with the same target; or NULL. */
-    bool ends_nodes;  /* Managers or workers may die of it. */
+    enum chaos_target_type target_type;
+    const char *suffix;
+    /* For a plain order, the command that undoes it on the same target; otherwise NULL. */
+    const char *undo;
+    bool kills_nodes; /* The fault may kill managers or workers. */
 };
 
-/* What a statement says behind `of`. All zeroes: everything. */
+/* The faults that a statement selects after `of`. All zeroes selects everything. */
 struct chaos_choice {
-    uint64_t named;   /* A bit for each entry; 0: all. */
-    bool of_managers; /* Only what is aimed at a manager. */
+    uint64_t mask;      /* One bit per entry; 0 selects all. */
+    bool managers_only; /* Only faults that target a manager. */
 };
 
 extern const struct chaos_entry chaos_menu[];
 extern const size_t chaos_menu_count;
 
-/* The bits of the entries of this kind. */
-uint64_t chaos_menu_named(const char *kind);
+/* Return the bit mask of the entries of this kind. */
+uint64_t chaos_menu_mask(const char *kind);
 
 bool chaos_menu_has(struct chaos_choice choice, size_t index);
 
-/* Whether two faults must not be in force together, wherever they are. */
-bool chaos_menu_clash(const struct chaos_entry *a, const struct chaos_entry *b);
+/* Return whether two faults must not be active at the same time, whatever their targets. */
+bool chaos_menu_conflicts(const struct chaos_entry *a, const struct chaos_entry *b);
 
-/* Gives. target: "" for CHAOS_LAB. */
+/* Build the statement; `target` is "" for CHAOS_LAB. The caller frees the result. */
 char *chaos_menu_statement(const struct chaos_entry *entry, const char *target);

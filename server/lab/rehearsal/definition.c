@@ -32,14 +32,14 @@ static const char web_command[] =
     "mkdir -p www && echo \"task $CAIS_TASK_ID zone $CAIS_ZONE\" >www/index.html && "
     "exec busybox httpd -f -p \"$HOST:$PORT\" -h www";
 
-/* ---- made here */
+/* ---- generated definitions */
 
 static json_t *container_of(const json_t *definition)
 {
     return json_array_get(json_object_get(definition, "containerDefinitions"), 0);
 }
 
-/* The check comes as often, and fails as soon, as ECS allows. */
+/* Uses the shortest interval and the fewest retries that ECS allows. */
 static json_t *health_check_of(const struct scenario_program *program)
 {
     const char *path = *program->health_path ? program->health_path
@@ -53,7 +53,7 @@ static json_t *health_check_of(const struct scenario_program *program)
         (int)(program->warm_up_ms + 999) / 1000);
 }
 
-/* Takes the command. */
+/* Takes ownership of `command`. */
 static json_t *web_definition(const struct scenario *scenario, const struct scenario_step *step,
                               const char *image, int memory_mib, json_t *command)
 {
@@ -77,7 +77,7 @@ static json_t *sample_command(const struct scenario *scenario,
     if (!command)
         return NULL;
     if (program->source == SCENARIO_STORE)
-        json_array_append_new(command, json_string(program->forgets ? "--forget" : "--store"));
+        json_array_append_new(command, json_string(program->in_memory ? "--forget" : "--store"));
     if (program->warm_up_ms > 0)
         json_array_append_new(command, json_sprintf("--warm-up-ms=%u", program->warm_up_ms));
     if (program->calls > 0) {
@@ -104,7 +104,7 @@ static void add_volume(json_t *definition, const char *name, bool is_local)
         json_pack("[{s:s, s:s}]", "sourceVolume", name, "containerPath", "/" SAMPLE_VOLUME));
 }
 
-/* Without control groups a limit counts what is mapped, used or not. Left to itself, the allocator
+/* Without cgroups, a memory limit counts all mapped memory, used or not. By default the allocator
  * maps 32 MiB at once for some threads. */
 static void allow_threads(json_t *container)
 {
@@ -114,8 +114,8 @@ static void allow_threads(json_t *container)
                         json_pack("[{s:s, s:s}]", "name", "MIMALLOC_EAGER_COMMIT", "value", "0"));
 }
 
-/* Busybox is the smallest, and also an image. But it forks for each request, and has room for few
- * connections that wait, which would count against a service that is measured. */
+/* Busybox is the smallest server, and is also available as an image. But it forks for each request
+ * and has a short listen backlog, which would distort the measurements of a service. */
 static bool is_busybox_enough(const struct scenario *scenario, const struct scenario_step *step)
 {
     const struct scenario_use *use = &scenario->uses[step->service];
@@ -130,7 +130,7 @@ json_t *definition_of_sample(const struct scenario *scenario, const struct scena
 {
     json_t *command, *definition;
 
-    must(!step->program.text); /* definition_read_all() has made those. */
+    must(!step->program.text); /* Those were built by definition_read_all(). */
     if (is_busybox_enough(scenario, step))
         return web_definition(scenario, step, "busybox", BUSYBOX_MIB,
                               json_pack("[s, s, s]", "/bin/sh", "-c", web_command));
@@ -145,9 +145,10 @@ json_t *definition_of_sample(const struct scenario *scenario, const struct scena
     return definition;
 }
 
-/* `exec` lets a single program get the stop signal, and `env` takes the variables before it. */
-static json_t *of_command(const struct scenario *scenario, const struct scenario_step *step,
-                          const char *dir)
+/* `exec` lets a single program receive the stop signal, and `env` handles variable assignments
+ * before it. */
+static json_t *command_definition(const struct scenario *scenario, const struct scenario_step *step,
+                                  const char *dir)
 {
     json_t *definition =
         web_definition(scenario, step, "none", PROGRAM_MIB,
@@ -209,7 +210,7 @@ bool definition_has_own_loopback(const json_t *definition, const char *runtime)
     return false;
 }
 
-void definition_fit_balancer(json_t *definition, const json_t *service)
+void definition_match_balancer(json_t *definition, const json_t *service)
 {
     const json_t *balancer = json_array_get(json_object_get(service, "loadBalancers"), 0);
     json_t *container = container_of(definition);
@@ -221,11 +222,11 @@ void definition_fit_balancer(json_t *definition, const json_t *service)
                     json_object_get(balancer, "containerPort"));
 }
 
-/* ---- the user's */
+/* ---- the user's definitions */
 
 json_t *definition_request(const json_t *document)
 {
-    static const char *const told[] = {
+    static const char *const read_only_members[] = {
         "taskDefinitionArn",  "revision",        "status",
         "requiresAttributes", "compatibilities", "registeredAt",
         "deregisteredAt",     "registeredBy",    "deleteRequestedAt",
@@ -234,8 +235,8 @@ json_t *definition_request(const json_t *document)
     json_t *request = json_deep_copy(inner ? inner : document);
     json_t *tags = json_object_get(document, "tags");
 
-    for (size_t i = 0; i < sizeof told / sizeof *told; i++)
-        json_object_del(request, told[i]);
+    for (size_t i = 0; i < sizeof read_only_members / sizeof *read_only_members; i++)
+        json_object_del(request, read_only_members[i]);
     if (json_array_size(tags) > 0)
         json_object_set(request, "tags", tags);
     else
@@ -254,22 +255,22 @@ static char *parse(const char *path, json_t **out)
     if (r < 0)
         return mem_string(strerror(-r));
     if (strncmp(text, "\xff\xfe", 2) == 0 || strncmp(text, "\xfe\xff", 2) == 0)
-        return mem_string("it is UTF-16; save it as UTF-8");
+        return mem_string("the file is UTF-16; save it as UTF-8");
     skipped = text_starts_with(text, BOM) ? strlen(BOM) : 0;
     *out = json_loadb(text + skipped, content.len - skipped, 0, &error);
     return *out ? NULL : mem_format("line %d is not JSON: %s", error.line, error.text);
 }
 
-static bool is_file(const char *dir, const char *name, size_t len, const char *ending)
+static bool is_file(const char *dir, const char *name, size_t len, const char *suffix)
 {
-    scope(text_free) char *path = mem_format("%s/%.*s%s", dir, (int)len, name, ending);
+    scope(text_free) char *path = mem_format("%s/%.*s%s", dir, (int)len, name, suffix);
     struct stat status;
 
     return *name != '/' && stat(path, &status) == 0 && S_ISREG(status.st_mode);
 }
 
-/* Whether a word of the list, or of a line for the shell in it, is a file of the directory or a
- * module of Python there. */
+/* Return whether an argument in the list, or a word of a shell command in it, names a file or a
+ * Python module in `dir`. */
 static bool names_file(const json_t *list, const char *dir)
 {
     const json_t *item;
@@ -288,19 +289,20 @@ static bool names_file(const json_t *list, const char *dir)
     return false;
 }
 
-/* Let a plain process start where its relative paths lead to something. */
-static void root_at(json_t *container, const char *dir)
+/* Set a plain process's working directory so that its relative paths resolve. */
+static void set_working_dir(json_t *container, const char *dir)
 {
-    const char *asked = reply_text(container, "workingDirectory");
+    const char *requested = reply_text(container, "workingDirectory");
 
-    if (asked && *asked && *asked != '/')
-        json_object_set_new(container, "workingDirectory", json_sprintf("%s/%s", dir, asked));
-    else if ((!asked || !*asked) && (names_file(json_object_get(container, "entryPoint"), dir) ||
-                                     names_file(json_object_get(container, "command"), dir)))
+    if (requested && *requested && *requested != '/')
+        json_object_set_new(container, "workingDirectory", json_sprintf("%s/%s", dir, requested));
+    else if ((!requested || !*requested) &&
+             (names_file(json_object_get(container, "entryPoint"), dir) ||
+              names_file(json_object_get(container, "command"), dir)))
         json_object_set_new(container, "workingDirectory", json_string(dir));
 }
 
-static char *fit_containers(json_t *request, const char *runtime, const char *dir)
+static char *adapt_containers(json_t *request, const char *runtime, const char *dir)
 {
     bool has_no_containers = strcmp(runtime, "process") == 0;
     json_t *container;
@@ -315,12 +317,13 @@ static char *fit_containers(json_t *request, const char *runtime, const char *di
             return mem_string("a container without a command needs its image, and this lab runs "
                               "plain processes; a lab with `runtime mixed` runs images");
         if (!runs_image(container, runtime))
-            root_at(container, dir);
+            set_working_dir(container, dir);
     }
     return NULL;
 }
 
-/* The directory in which a file is named, from the root. Gives; NULL, and gives *out_problem. */
+/* Return the absolute path of the directory that contains `path`, or NULL with an error message in
+ * *out_problem. The caller frees either. */
 static char *directory_of(const char *path, char **out_problem)
 {
     scope(text_free) char *copy = mem_string(path);
@@ -343,7 +346,7 @@ static char *read_file(const struct scenario *scenario, struct scenario_step *st
         request = step->program.definition = definition_request(document);
         if (!reply_text(request, "family"))
             json_object_set_new(request, "family", json_string(scenario->services[step->service]));
-        problem = fit_containers(request, scenario->layout->options.runtime, dir);
+        problem = adapt_containers(request, scenario->layout->options.runtime, dir);
     }
     json_decref(document);
     return problem;
@@ -361,7 +364,7 @@ static char *read_one(const struct scenario *scenario, struct scenario_step *ste
     if (!dir)
         return mem_format("line %u: %s: %s", step->line, scenario_path, problem);
     if (step->program.source == SCENARIO_COMMAND) {
-        step->program.definition = of_command(scenario, step, dir);
+        step->program.definition = command_definition(scenario, step, dir);
         return NULL;
     }
     if (text_starts_with(name, "file://"))

@@ -14,11 +14,11 @@
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
-enum { ABOUT_BYTES_MAX = 1000 };
+enum { DESCRIPTION_BYTES_MAX = 1000 };
 
-static bool refuse(const struct playlist *playlist, const char *path, const char *why)
+static bool refuse(const struct playlist *playlist, const char *path, const char *message)
 {
-    verb_failed(playlist->program, "%s: %s", path, why);
+    cli_failed(playlist->program, "%s: %s", path, message);
     return false;
 }
 
@@ -31,27 +31,29 @@ static int read_text(const char *path, struct buffer *out)
     return r == 0 && memchr(out->base, '\0', out->len) ? -EILSEQ : r;
 }
 
-/* The first lines of comment, as one. Gives; NULL: there are none. */
-static char *about_of(const char *text)
+/* Return the leading comment lines joined into one, or NULL if there are none. The caller frees the
+ * result. */
+static char *read_description(const char *text)
 {
-    scope(buffer_fini) struct buffer about = {0};
+    scope(buffer_fini) struct buffer description = {0};
 
-    while (*text == '#' && about.len < ABOUT_BYTES_MAX) {
+    while (*text == '#' && description.len < DESCRIPTION_BYTES_MAX) {
         size_t len;
 
         text += strspn(text, "# \t");
         len = strcspn(text, "\r\n");
         if (len == 0)
             break;
-        buffer_append_format(&about, "%s%.*s", about.len > 0 ? " " : "", (int)len, text);
+        buffer_append_format(&description, "%s%.*s", description.len > 0 ? " " : "", (int)len,
+                             text);
         text += len;
         text += *text == '\r';
         text += *text == '\n';
     }
-    return about.len > 0 ? mem_string(buffer_text(&about)) : NULL;
+    return description.len > 0 ? mem_string(buffer_text(&description)) : NULL;
 }
 
-static bool has(const struct playlist *playlist, const struct stat *file)
+static bool contains(const struct playlist *playlist, const struct stat *file)
 {
     for (size_t i = 0; i < playlist->count; i++)
         if (playlist->entries[i].device == file->st_dev &&
@@ -68,15 +70,15 @@ static bool add_text(struct playlist *playlist, const char *path, const struct s
 
     if (text_starts_with(text, BYTE_ORDER_MARK))
         text += strlen(BYTE_ORDER_MARK);
-    problem = scenario_read(text, playlist->options, playlist->runs, &scenario);
-    if (!problem && !playlist->runs)
+    problem = scenario_read(text, playlist->options, playlist->lab_is_running, &scenario);
+    if (!problem && !playlist->lab_is_running)
         problem = scenario_check_services(scenario);
     if (!problem)
         problem = definition_read_all(scenario, path);
     if (problem)
         return refuse(playlist, path, problem);
     playlist->entries[playlist->count++] = (struct playlist_entry){
-        mem_string(path), about_of(text), steal(scenario), file->st_dev, file->st_ino};
+        mem_string(path), read_description(text), steal(scenario), file->st_dev, file->st_ino};
     return true;
 }
 
@@ -88,15 +90,16 @@ static bool add_file(struct playlist *playlist, const char *path)
 
     if (stat(path, &file) < 0)
         return refuse(playlist, path, strerror(errno));
-    if (has(playlist, &file))
+    if (contains(playlist, &file))
         return true;
     if (playlist->count == PLAYLIST_MAX) {
-        verb_failed(playlist->program, "%s: a run has up to %d scenarios", path, PLAYLIST_MAX);
+        cli_failed(playlist->program, "%s: a run must have at most %d scenarios", path,
+                   PLAYLIST_MAX);
         return false;
     }
     r = read_text(path, &text);
     if (r < 0)
-        return refuse(playlist, path, r == -EILSEQ ? "is no text in UTF-8" : strerror(-r));
+        return refuse(playlist, path, r == -EILSEQ ? "not a UTF-8 text file" : strerror(-r));
     return add_text(playlist, path, &file, buffer_text(&text));
 }
 
@@ -109,7 +112,7 @@ bool playlist_is_scenario(const char *name)
     return dot && strcmp(dot, ".lab") == 0;
 }
 
-/* Editors keep their locks in hidden files. */
+/* Skips hidden files, because editors use them as lock files. */
 static int is_wanted(const struct dirent *entry)
 {
     return entry->d_name[0] != '.' && entry->d_type != DT_DIR &&
@@ -121,7 +124,7 @@ static bool add_directory(struct playlist *playlist, const char *dir)
     struct dirent **names;
     int count = scandir(dir, &names, is_wanted, versionsort);
     size_t len = strlen(dir);
-    bool is_well = true;
+    bool ok = true;
 
     if (count < 0)
         return refuse(playlist, dir, strerror(errno));
@@ -130,21 +133,21 @@ static bool add_directory(struct playlist *playlist, const char *dir)
     for (int i = 0; i < count; i++) {
         scope(text_free) char *path = mem_format("%.*s/%s", (int)len, dir, names[i]->d_name);
 
-        is_well &= add_file(playlist, path);
+        ok &= add_file(playlist, path);
         free(names[i]);
     }
     free(names);
     playlist->has_directory = true;
-    return count > 0 ? is_well : refuse(playlist, dir, "has no scenario, no file NAME.lab");
+    return count > 0 ? ok : refuse(playlist, dir, "contains no scenario files (*.lab)");
 }
 
 /* ---- the list */
 
 bool playlist_add(struct playlist *playlist, const char *path)
 {
-    struct stat about;
+    struct stat status;
 
-    if (stat(path, &about) == 0 && S_ISDIR(about.st_mode))
+    if (stat(path, &status) == 0 && S_ISDIR(status.st_mode))
         return add_directory(playlist, path);
     return add_file(playlist, path);
 }
@@ -153,7 +156,7 @@ void playlist_fini(struct playlist *playlist)
 {
     for (size_t i = 0; i < playlist->count; i++) {
         free(playlist->entries[i].file);
-        free(playlist->entries[i].about);
+        free(playlist->entries[i].description);
         scenario_free(playlist->entries[i].scenario);
     }
 }

@@ -1,6 +1,6 @@
 /*
- * The scenarios that one `cais lab run` plays: found by the names of files and directories, and all
- * read before any runs.
+ * The list of scenarios for one `cais lab run`. They are collected from file and directory
+ * arguments, and all are parsed before any of them runs.
  */
 #pragma once
 
@@ -14,27 +14,29 @@ enum { PLAYLIST_MAX = 256 };
 
 struct playlist_entry {
     char *file;
-    char *about; /* The comment that the file begins with; NULL: none. */
+    char *description; /* The comment at the top of the file, or NULL. */
     struct scenario *scenario;
-    dev_t device; /* A file that is named twice is played once. */
+    /* With `inode`, identifies the file, so that a file given twice runs only once. */
+    dev_t device;
     ino_t inode;
 };
 
-/* All zeroes, but for the first three. */
+/* Set the first three fields and zero the rest. */
 struct playlist {
     const char *program;
-    const struct layout_options *options; /* These two are for scenario_read(). */
-    bool runs;
+    /* This and the next field are passed to scenario_read(). */
+    const struct layout_options *options;
+    bool lab_is_running;
 
     struct playlist_entry entries[PLAYLIST_MAX];
     size_t count;
     bool has_directory;
 };
 
-/* Add a file, or the files NAME.lab of a directory by the order of their names. Returns false after
- * printing what is wrong with each. */
+/* Add a file, or a directory's *.lab files in name order. On failure, prints an error for each bad
+ * file and returns false. */
 bool playlist_add(struct playlist *playlist, const char *path);
 void playlist_fini(struct playlist *playlist);
 
-/* Whether a name ends with .lab. */
+/* Return whether `name` ends with .lab. */
 bool playlist_is_scenario(const char *name);

@@ -11,72 +11,73 @@
 
 enum { READ_BYTES = 4096 };
 
-/* A connection. Lives on until the loop has closed it, even if the probe has dropped it. */
-struct line_in_use {
+/* A connection. It outlives being dropped by the probe, until the loop has closed it. */
+struct probe_connection {
     uv_tcp_t tcp;
     uv_connect_t connect;
     uv_write_t write;
     struct probe *probe; /* NULL once dropped. */
-    struct answer answer;
-    bool used; /* It has carried an answer: if it ends now, that says nothing about the manager. */
+    struct response_parser answer;
+    /* It has carried a response, so closing now says nothing about the manager's health. */
+    bool used;
     char bytes[READ_BYTES];
 };
 
 struct probe {
     uv_loop_t *loop;
     struct probe_options options;
-    struct line_in_use *line;
-    bool asking;
-    uint64_t asked_ms;
+    struct probe_connection *connection;
+    bool in_flight;
+    uint64_t sent_ms;
     struct health health;
 };
 
-static void line_closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
-    struct line_in_use *line = handle->data;
+    struct probe_connection *connection = handle->data;
 
-    answer_fini(&line->answer);
-    free(line);
+    response_parser_fini(&connection->answer);
+    free(connection);
 }
 
-static void drop_line(struct probe *probe)
+static void drop_connection(struct probe *probe)
 {
-    struct line_in_use *line = probe->line;
+    struct probe_connection *connection = probe->connection;
 
-    probe->asking = false;
-    probe->line = NULL;
-    if (!line)
+    probe->in_flight = false;
+    probe->connection = NULL;
+    if (!connection)
         return;
-    line->probe = NULL;
-    uv_close((uv_handle_t *)&line->tcp, line_closed);
+    connection->probe = NULL;
+    uv_close((uv_handle_t *)&connection->tcp, on_closed);
 }
 
-static void heard(struct probe *probe, const struct health *health)
+static void update_health(struct probe *probe, const struct health *health)
 {
     probe->health = *health;
-    probe->options.heard(probe->options.owner);
+    probe->options.on_update(probe->options.owner);
 }
 
 static void fail(struct probe *probe)
 {
     const struct health none = {0};
 
-    drop_line(probe);
-    heard(probe, &none);
+    drop_connection(probe);
+    update_health(probe, &none);
 }
 
-bool probe_read(const char *body, size_t len, struct health *out)
+bool probe_parse(const char *body, size_t len, struct health *out)
 {
     json_t *json = json_loadb(body, len, JSON_REJECT_DUPLICATES, NULL);
     const char *role = json_string_value(json_object_get(json, "role"));
     const char *member = json_string_value(json_object_get(json, "member"));
     const json_t *leader = json_object_get(json, "leader");
     const json_t *term = json_object_get(json, "term");
-    bool whole = role && strlen(role) < PROBE_ROLE_SIZE && json_is_integer(leader) &&
-                 json_is_integer(term) && json_integer_value(leader) >= 0 &&
-                 json_integer_value(term) >= 0;
+    bool is_valid = role && strlen(role) < PROBE_ROLE_SIZE && json_is_integer(leader) &&
+                    json_is_integer(term) && json_integer_value(leader) >= 0 &&
+                    json_integer_value(term) >= 0;
 
-    if (whole) {
+    if (is_valid) {
         *out = (struct health){
             .answering = true,
             .ready = json_is_true(json_object_get(json, "ready")),
@@ -89,95 +90,98 @@ bool probe_read(const char *body, size_t len, struct health *out)
             snprintf(out->member, sizeof out->member, "%s", member);
     }
     json_decref(json);
-    return whole;
+    return is_valid;
 }
 
 static void finish(struct probe *probe)
 {
-    struct line_in_use *line = probe->line;
-    const struct answer *answer = &line->answer;
+    struct probe_connection *connection = probe->connection;
+    const struct response_parser *answer = &connection->answer;
     const char *body = (const char *)answer->bytes.base + answer->head_len;
     bool keep = answer->keeps_alive;
     struct health health;
 
-    if (answer->status != 200 || !probe_read(body, answer->body_len, &health)) {
+    if (answer->status != 200 || !probe_parse(body, answer->body_len, &health)) {
         fail(probe);
         return;
     }
-    probe->asking = false;
-    line->used = true;
-    answer_fini(&line->answer);
+    probe->in_flight = false;
+    connection->used = true;
+    response_parser_fini(&connection->answer);
     if (!keep)
-        drop_line(probe);
-    heard(probe, &health);
+        drop_connection(probe);
+    update_health(probe, &health);
 }
 
-static void line_alloc(uv_handle_t *handle, size_t wanted, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, size_t wanted, uv_buf_t *out)
 {
-    struct line_in_use *line = handle->data;
+    struct probe_connection *connection = handle->data;
 
     (void)wanted;
-    *out = uv_buf_init(line->bytes, sizeof line->bytes);
+    *out = uv_buf_init(connection->bytes, sizeof connection->bytes);
 }
 
-static void line_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 {
-    struct line_in_use *line = stream->data;
-    struct probe *probe = line->probe;
+    struct probe_connection *connection = stream->data;
+    struct probe *probe = connection->probe;
     int r;
 
     if (!probe || n == 0)
         return;
-    if (n < 0 && line->used) { /* The manager closes idle connections: use a new one. */
-        drop_line(probe);
+    if (n < 0 && connection->used) { /* The manager closes idle connections: use a new one. */
+        drop_connection(probe);
         return;
     }
-    r = n < 0 || !probe->asking ? -EPROTO : answer_take(&line->answer, buffer->base, (size_t)n);
+    r = n < 0 || !probe->in_flight
+            ? -EPROTO
+            : response_parser_feed(&connection->answer, buffer->base, (size_t)n);
     if (r == 0)
         finish(probe);
     else if (r < 0)
         fail(probe);
 }
 
-static void line_wrote(uv_write_t *write, int status)
+static void on_write_done(uv_write_t *write, int status)
 {
     (void)write;
-    (void)status; /* Reading fails, too, if this did. */
+    (void)status; /* If the write failed, the read fails too. */
 }
 
-static void line_ask(struct line_in_use *line)
+static void send_request(struct probe_connection *connection)
 {
     static char request[] = "GET /cais/status HTTP/1.1\r\nHost: lab\r\n\r\n";
     uv_buf_t buffer = uv_buf_init(request, sizeof request - 1);
 
-    if (uv_write(&line->write, (uv_stream_t *)&line->tcp, &buffer, 1, line_wrote) < 0)
-        fail(line->probe);
+    if (uv_write(&connection->write, (uv_stream_t *)&connection->tcp, &buffer, 1, on_write_done) <
+        0)
+        fail(connection->probe);
 }
 
-static void line_connected(uv_connect_t *connect, int status)
+static void on_connect(uv_connect_t *connect, int status)
 {
-    struct line_in_use *line = connect->data;
+    struct probe_connection *connection = connect->data;
 
-    if (!line->probe)
+    if (!connection->probe)
         return;
-    if (status < 0 || uv_read_start((uv_stream_t *)&line->tcp, line_alloc, line_read) < 0)
-        fail(line->probe);
+    if (status < 0 || uv_read_start((uv_stream_t *)&connection->tcp, on_alloc, on_read) < 0)
+        fail(connection->probe);
     else
-        line_ask(line);
+        send_request(connection);
 }
 
-static void line_open(struct probe *probe)
+static void open_connection(struct probe *probe)
 {
-    struct line_in_use *line = mem_new(struct line_in_use);
-    const struct sockaddr *at = (const struct sockaddr *)&probe->options.at;
-    int r = uv_tcp_init(probe->loop, &line->tcp);
+    struct probe_connection *connection = mem_new(struct probe_connection);
+    const struct sockaddr *at = (const struct sockaddr *)&probe->options.address;
+    int r = uv_tcp_init(probe->loop, &connection->tcp);
 
     must(r == 0);
-    line->tcp.data = line;
-    line->connect.data = line;
-    line->probe = probe;
-    probe->line = line;
-    if (uv_tcp_connect(&line->connect, &line->tcp, at, line_connected) < 0)
+    connection->tcp.data = connection;
+    connection->connect.data = connection;
+    connection->probe = probe;
+    probe->connection = connection;
+    if (uv_tcp_connect(&connection->connect, &connection->tcp, at, on_connect) < 0)
         fail(probe);
 }
 
@@ -192,25 +196,25 @@ struct probe *probe_new(uv_loop_t *loop, const struct probe_options *options)
 
 void probe_close(struct probe *probe)
 {
-    drop_line(probe);
+    drop_connection(probe);
     free(probe);
 }
 
-void probe_ask(struct probe *probe)
+void probe_poll(struct probe *probe)
 {
     uint64_t now = uv_now(probe->loop);
 
-    if (probe->asking) {
-        if (now - probe->asked_ms >= PROBE_DEADLINE_MS)
+    if (probe->in_flight) {
+        if (now - probe->sent_ms >= PROBE_DEADLINE_MS)
             fail(probe);
         return;
     }
-    probe->asking = true;
-    probe->asked_ms = now;
-    if (probe->line)
-        line_ask(probe->line);
+    probe->in_flight = true;
+    probe->sent_ms = now;
+    if (probe->connection)
+        send_request(probe->connection);
     else
-        line_open(probe);
+        open_connection(probe);
 }
 
 void probe_forget(struct probe *probe)

@@ -1,7 +1,7 @@
 /*
- * Asks a manager for its health, over a persistent connection.
+ * Polls a manager's health over a persistent connection.
  *
- * The owner calls probe_ask() at intervals. There is one request at a time, with a timeout.
+ * The owner calls probe_poll() periodically. One request is in flight at a time, with a timeout.
  */
 #pragma once
 
@@ -11,43 +11,45 @@
 #include <uv.h>
 
 enum {
-    PROBE_DEADLINE_MS = 1000, /* For three missed ticks, and a busy machine. */
+    PROBE_DEADLINE_MS = 1000, /* Allows for three missed ticks and a busy machine. */
     PROBE_ROLE_SIZE = 16,
 };
 
 struct probe;
 
-/* The manager's last answer; all zeroes if it does not answer. */
+/* The manager's last response; all zeroes if it does not respond. */
 struct health {
     bool answering;
-    bool ready;      /* It leads and can serve. */
-    uint64_t leader; /* The id of the leader that it knows; 0: none. */
+    bool ready;      /* It is the leader and can serve requests. */
+    uint64_t leader; /* Id of the leader that it knows, or 0. */
     uint64_t term;
-    size_t workers_awaited;     /* They count as connected, but have not reached this leader yet. */
-    char role[PROBE_ROLE_SIZE]; /* leader, follower or candidate. */
-    char member[PROBE_ROLE_SIZE]; /* voter, standby or none; "" if it does not say. */
+    /* Workers that count as connected but have not reached this leader yet. */
+    size_t workers_awaited;
+    char role[PROBE_ROLE_SIZE];   /* leader, follower or candidate. */
+    char member[PROBE_ROLE_SIZE]; /* voter, standby or none; "" if not reported. */
 };
 
 struct probe_options {
-    struct sockaddr_in at;      /* Of its API. */
-    void (*heard)(void *owner); /* The health may have changed. */
+    struct sockaddr_in address;     /* Address of the manager's API. */
+    void (*on_update)(void *owner); /* Called when the health may have changed. */
     void *owner;
 };
 
-/* Does not ask yet. Gives. */
+/* Create a probe, without sending a request yet. The caller closes the result. */
 struct probe *probe_new(uv_loop_t *loop, const struct probe_options *options);
 
-/* Takes the probe; freed by a later iteration of the loop. heard() is not called again. */
+/* Close the probe. Its connection is freed in a later loop iteration. on_update() is not called
+ * again. */
 void probe_close(struct probe *probe);
 
-/* Send a request unless one is under way; give up one that has timed out. */
-void probe_ask(struct probe *probe);
+/* Send a request unless one is in flight; abandon one that has timed out. */
+void probe_poll(struct probe *probe);
 
-/* The process has ended: forget its last answer. */
+/* Clear the last response, because the manager's process has exited. */
 void probe_forget(struct probe *probe);
 
-/* Borrowed until the next iteration of the loop. */
+/* The result is valid until the next loop iteration. */
 const struct health *probe_health(const struct probe *probe);
 
-/* Parse the body of an answer. False: invalid. */
-bool probe_read(const char *body, size_t len, struct health *out);
+/* Parse a response body. Returns false if it is invalid. */
+bool probe_parse(const char *body, size_t len, struct health *out);

@@ -37,7 +37,7 @@ void record_free(struct record *record)
     free(record);
 }
 
-/* The file has spare workers apart from the nodes before them, so that 0.1.0 can read it. */
+/* The file lists spare workers separately from the other nodes, so that 0.1.0 can read it. */
 static size_t first_spare(const struct record *record)
 {
     return record->node_count - record->options.spare_workers;
@@ -94,7 +94,7 @@ static json_t *record_json(const struct record *record)
 
 int record_save(const char *dir, const struct record *record)
 {
-    scope(text_free) char *draft = mem_format("%s/.lab.json", dir);
+    scope(text_free) char *temp_path = mem_format("%s/.lab.json", dir);
     scope(text_free) char *path = mem_format("%s/lab.json", dir);
     json_t *json = record_json(record);
     scope(text_free) char *text = json_dumps(json, JSON_INDENT(1));
@@ -103,7 +103,7 @@ int record_save(const char *dir, const struct record *record)
     json_decref(json);
     if (!line)
         return err_new(-EIO);
-    return err_up(file_replace_via(path, draft, text_bytes(line), 0666, FILE_NO_SYNC));
+    return err_up(file_replace_via(path, temp_path, text_bytes(line), 0666, FILE_NO_SYNC));
 }
 
 /* ---- loading */
@@ -142,10 +142,11 @@ static bool read_options(const json_t *from, struct layout_options *out)
         !read_text(from, "region", out->region, sizeof out->region) ||
         !read_text(from, "account", out->account, sizeof out->account))
         return false;
-    if (json_object_get(from, "fargate_workers") && /* Missing in older labs, */
+    if (json_object_get(from, "fargate_workers") && /* Missing in older labs. */
         !read_count(from, "fargate_workers", &out->fargate_workers))
         return false;
-    if (json_object_get(from, "capacity_providers") && /* as these are. */
+    /* This and the following members are missing in older labs too. */
+    if (json_object_get(from, "capacity_providers") &&
         !read_text(from, "capacity_providers", out->capacity_providers,
                    sizeof out->capacity_providers))
         return false;
@@ -190,7 +191,8 @@ static bool read_spares(const json_t *spares, struct record *record)
     return true;
 }
 
-/* After a restart of the machine, a stranger may have the same pid and the same time of start. */
+/* Clear the processes if the machine has rebooted: an unrelated process may now have the same pid
+ * and start time. */
 static void forget_other_boot(const char *recorded, struct record *record)
 {
     char boot_id[BOOT_ID_BYTES];
@@ -202,7 +204,7 @@ static void forget_other_boot(const char *recorded, struct record *record)
     memset(record->nodes, 0, record->node_count * sizeof *record->nodes);
 }
 
-/* Gives; NULL: invalid. */
+/* Return NULL if the JSON is invalid. The caller frees the result. */
 static struct record *read_record(const json_t *json)
 {
     scope(record_free) struct record *record = NULL;

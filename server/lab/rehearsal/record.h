@@ -1,9 +1,9 @@
 /*
- * DIR/lab.json: the options and the processes of a lab.
+ * DIR/lab.json: a lab's options and processes.
  *
- * Replaced as a whole at each change, so that readers see one state or the next. With it a lab that
- * was taken down can be started again, and the processes of a killed daemon are found. It stays
- * when the lab is taken down: a directory with this file belongs to a lab.
+ * The file is replaced atomically on each change. It is used to restart a lab that was taken down,
+ * and to find the processes of a killed daemon. It remains after the lab is taken down, and marks
+ * the directory as a lab's.
  */
 #pragma once
 
@@ -13,23 +13,23 @@
 
 enum record_outcome {
     RECORD_ABSENT = 1,  /* No lab.json, so no lab. */
-    RECORD_DAMAGED = 2, /* It exists, but is invalid. */
+    RECORD_DAMAGED = 2, /* The file exists but is invalid. */
 };
 
 struct record {
     struct layout_options options;
-    struct proc daemon; /* pid 0: the lab is down. */
-    struct proc *nodes; /* By node; pid 0: not running. */
+    struct proc daemon; /* The pid is 0 if the lab is down. */
+    struct proc *nodes; /* Indexed by node; the pid is 0 if the node is not running. */
     size_t node_count;
     struct layout_pool
-        *spares; /* Whose each spare worker is. One that is unused keeps its cluster. */
+        *spares; /* The pool of each spare worker. An unused spare keeps its cluster. */
 };
 
-/* A record for a new lab, with nothing running. Gives. */
+/* Create a record for a new lab, with nothing running. The caller frees the result. */
 struct record *record_new(const struct layout_options *options);
 void record_free(struct record *record);
 
-/* The pool of a node that is a spare worker. */
+/* Return the pool of `node`, which must be a spare worker. */
 struct layout_pool *record_spare(const struct record *record, size_t node);
 
 int record_load(const char *dir, struct record **out);

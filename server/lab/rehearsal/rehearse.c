@@ -4,18 +4,18 @@
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/play/play.h"
 
-bool play_rest(struct rehearsal *rehearsal, unsigned ms)
+bool play_sleep(struct rehearsal *rehearsal, unsigned ms)
 {
-    int64_t until = account_now_ms() + ms;
+    int64_t until = timeline_now_ms() + ms;
 
-    while (!rehearsal->interrupted && account_now_ms() < until)
+    while (!rehearsal->interrupted && timeline_now_ms() < until)
         rehearsal->interrupted = ready_pause();
     return !rehearsal->interrupted;
 }
 
-static void carry_out(struct rehearsal *rehearsal, const struct scenario_step *step)
+static void run_step(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
-    account_tell(rehearsal->account, ACCOUNT_STEP, rehearsal->at, "%s", step->text);
+    timeline_log(rehearsal->timeline, TIMELINE_STEP, rehearsal->step_index, "%s", step->text);
     switch (step->kind) {
     case SCENARIO_SERVICE:
         play_service(rehearsal, step);
@@ -26,8 +26,8 @@ static void carry_out(struct rehearsal *rehearsal, const struct scenario_step *s
     case SCENARIO_LOAD:
         play_load(rehearsal, step);
         return;
-    case SCENARIO_ANEW:
-        play_anew(rehearsal, step);
+    case SCENARIO_RESET_STATS:
+        play_reset_stats(rehearsal, step);
         return;
     case SCENARIO_CHAOS:
         play_chaos(rehearsal, step);
@@ -38,7 +38,7 @@ static void carry_out(struct rehearsal *rehearsal, const struct scenario_step *s
         play_order(rehearsal, step);
         return;
     case SCENARIO_PAUSE:
-        play_rest(rehearsal, step->ms);
+        play_sleep(rehearsal, step->ms);
         return;
     case SCENARIO_WAIT:
     case SCENARIO_EXPECT:
@@ -48,22 +48,22 @@ static void carry_out(struct rehearsal *rehearsal, const struct scenario_step *s
 }
 
 bool rehearse(const struct scenario *scenario, const struct rehearsal_options *options,
-              struct account *account)
+              struct timeline *timeline)
 {
     struct rehearsal rehearsal = {.scenario = scenario,
                                   .options = *options,
-                                  .api = {options->endpoint, PLAY_API_MS, false},
-                                  .account = account};
+                                  .api = {options->endpoint, PLAY_API_TIMEOUT_MS, false},
+                                  .timeline = timeline};
     json_t *status = play_status(&rehearsal);
 
     play_note_term(&rehearsal, status);
     json_decref(status);
     rng_seed(&rehearsal.rng, options->seed);
     if (scenario->has_history)
-        rehearsal.history = history_new(scenario->layout, account->began_ms, options->seed);
+        rehearsal.history = history_new(scenario->layout, timeline->start_ms, options->seed);
     for (size_t i = 0; i < scenario->step_count && !rehearsal.interrupted; i++) {
-        rehearsal.at = i;
-        carry_out(&rehearsal, &scenario->steps[i]);
+        rehearsal.step_index = i;
+        run_step(&rehearsal, &scenario->steps[i]);
     }
     play_end_loads(&rehearsal);
     history_free(rehearsal.history);

@@ -9,12 +9,12 @@
 #include "server/lab/rehearsal/timeline.h"
 
 struct rehearsal_options {
-    const char *dir;      /* Of the lab. */
+    const char *dir;      /* The lab's directory. */
     const char *endpoint; /* http://HOST:PORT */
     uint64_t seed;        /* For random choices. */
 };
 
-/* Run all statements, even after failures, and add the results to the account. Returns false if a
- * signal ended it (ready_hold_signals()). */
+/* Run all statements, even after failures, and add the results to the timeline. Returns false if a
+ * signal interrupted the run (see ready_block_signals()). */
 bool rehearse(const struct scenario *scenario, const struct rehearsal_options *options,
-              struct account *account);
+              struct timeline *timeline);

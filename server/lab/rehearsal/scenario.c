@@ -19,22 +19,22 @@ enum { DELAY_MAX_MS = 60000 };
 
 /* ---- the lab's options */
 
-static void choose(struct reading *reading, unsigned *choice)
+static void read_option(struct reading *reading, unsigned *choice)
 {
     unsigned value = words_number(&reading->words, 10000);
 
-    if (reading->runs && value != *choice)
-        words_refuse(&reading->words, "%s: the lab that runs has %u", reading->words.text, *choice);
+    if (reading->lab_is_running && value != *choice)
+        words_refuse(&reading->words, "%s: the running lab has %u", reading->words.text, *choice);
     *choice = value;
 }
 
-/* Fargate's workers are added to these. */
-static void choose_workers(struct reading *reading)
+/* Fargate workers are added on top of this number. */
+static void read_workers(struct reading *reading)
 {
     struct layout_options *options = &reading->options;
     unsigned plain = options->workers - options->fargate_workers;
 
-    choose(reading, &plain);
+    read_option(reading, &plain);
     options->workers = plain + options->fargate_workers;
 }
 
@@ -44,29 +44,29 @@ static bool has_runtime(const char *lab, const char *wanted)
     return strcmp(lab, wanted) == 0 || (strcmp(lab, "mixed") == 0 && strcmp(wanted, "hollow") != 0);
 }
 
-static void choose_runtime(struct reading *reading)
+static void read_runtime(struct reading *reading)
 {
     const char *name = words_next(&reading->words, "a runtime: process, runc, mixed or hollow");
     char *choice = reading->options.runtime;
 
-    if (reading->runs && !has_runtime(choice, name))
-        words_refuse(&reading->words, "%s: the lab that runs has %s", reading->words.text, choice);
+    if (reading->lab_is_running && !has_runtime(choice, name))
+        words_refuse(&reading->words, "%s: the running lab has %s", reading->words.text, choice);
     if (strlen(name) >= sizeof reading->options.runtime)
         words_refuse(&reading->words, "%s: no such runtime", name);
-    else if (!reading->runs)
+    else if (!reading->lab_is_running)
         snprintf(choice, sizeof reading->options.runtime, "%s", name);
 }
 
-/* Before all that is done, latencies are the lab's own, which `heal` leaves. Later, for a time, or
- * in a lab that runs they are a fault. */
-static bool choose_latencies(struct reading *reading)
+/* Before the first step, latencies are a lab option, which `heal` does not undo. After it, with a
+ * duration, or in a running lab, they are a fault. */
+static bool read_latencies(struct reading *reading)
 {
     struct layout_options *options = &reading->options;
     struct words *words = &reading->words;
     const char *text;
 
-    if (reading->runs || reading->scenario->layout || words->count < 2 ||
-        strstr(words->text, " for") || !words_take(words, "latencies"))
+    if (reading->lab_is_running || reading->scenario->layout || words->count < 2 ||
+        strstr(words->text, " for") || !words_accept(words, "latencies"))
         return false;
     text = words->text + strlen("latencies ");
     if (strlen(text) >= sizeof options->latencies)
@@ -82,19 +82,19 @@ static bool read_setup(struct reading *reading)
     struct layout_options *options = &reading->options;
     char *problem;
 
-    if (words_take(&reading->words, "managers"))
-        choose(reading, &options->managers);
-    else if (words_take(&reading->words, "zones"))
-        choose(reading, &options->zones);
-    else if (words_take(&reading->words, "workers"))
-        choose_workers(reading);
-    else if (words_take(&reading->words, "runtime"))
-        choose_runtime(reading);
-    else if (!choose_latencies(reading))
+    if (words_accept(&reading->words, "managers"))
+        read_option(reading, &options->managers);
+    else if (words_accept(&reading->words, "zones"))
+        read_option(reading, &options->zones);
+    else if (words_accept(&reading->words, "workers"))
+        read_workers(reading);
+    else if (words_accept(&reading->words, "runtime"))
+        read_runtime(reading);
+    else if (!read_latencies(reading))
         return false;
     problem = layout_problem(options);
     if (reading->scenario->layout)
-        words_refuse(&reading->words, "%s: comes before everything that is done",
+        words_refuse(&reading->words, "%s: must come before all other statements",
                      reading->words.text);
     else if (problem)
         words_refuse(&reading->words, "%s", problem + strspn(problem, "-"));
@@ -116,34 +116,34 @@ static void add_argument(struct reading *reading, const char *text)
 
 static void refuse_old(struct reading *reading)
 {
-    words_refuse(&reading->words,
-                 "old: means whoever `leader` or `random` meant last, and there was nobody yet");
+    words_refuse(&reading->words, "old: refers to the node last chosen by `leader` or `random`, "
+                                  "but none has been chosen yet");
 }
 
 static void read_random(struct reading *reading)
 {
-    if (words_take(&reading->words, "worker"))
+    if (words_accept(&reading->words, "worker"))
         add_argument(reading, "random worker");
-    else if (words_take(&reading->words, "manager"))
+    else if (words_accept(&reading->words, "manager"))
         add_argument(reading, "random manager");
-    else if (words_take(&reading->words, "zone"))
+    else if (words_accept(&reading->words, "zone"))
         add_argument(reading, "random zone");
     else
-        words_refuse(&reading->words, "random: expected worker, manager or zone behind it");
+        words_refuse(&reading->words, "random: must be followed by worker, manager or zone");
 }
 
-/* Parse a word for a node that is chosen when the statement runs. Returns false if it is none. */
+/* Parse a node that is chosen at run time. Returns false if the next word is something else. */
 static bool read_chosen(struct reading *reading)
 {
-    if (words_take(&reading->words, "leader")) {
+    if (words_accept(&reading->words, "leader")) {
         add_argument(reading, "leader");
-    } else if (words_take(&reading->words, "zone")) {
-        words_need(&reading->words, "of");
-        words_need(&reading->words, "leader");
+    } else if (words_accept(&reading->words, "zone")) {
+        words_expect(&reading->words, "of");
+        words_expect(&reading->words, "leader");
         add_argument(reading, "zone of leader");
-    } else if (words_take(&reading->words, "random")) {
+    } else if (words_accept(&reading->words, "random")) {
         read_random(reading);
-    } else if (words_take(&reading->words, "old")) {
+    } else if (words_accept(&reading->words, "old")) {
         if (!reading->has_chosen)
             refuse_old(reading);
         add_argument(reading, "old");
@@ -170,15 +170,15 @@ static void read_node(struct reading *reading, bool may_be_all)
     add_argument(reading, name);
 }
 
-/* Parse A and B, or A alone, which means A and all others. */
-static void read_ends(struct reading *reading)
+/* Parse the endpoints A and B, or A alone, which means A and all others. */
+static void read_endpoints(struct reading *reading)
 {
     const struct scenario_step *step = last_step(reading);
     const struct layout *layout = reading->scenario->layout;
     bool *pairs;
 
     read_node(reading, true);
-    if (reading->words.next < reading->words.count && !words_are(&reading->words, "one-way") &&
+    if (reading->words.next < reading->words.count && !words_peek(&reading->words, "one-way") &&
         !isdigit((unsigned char)*reading->words.all[reading->words.next]))
         read_node(reading, true);
     else
@@ -187,28 +187,28 @@ static void read_ends(struct reading *reading)
     if (!reading->words.problem &&
         faults_pairs(layout, (struct faults_between){step->args[0], step->args[1], false}, pairs) ==
             FAULTS_NO_LINK)
-        words_refuse(&reading->words, "no link runs between %s and %s", step->args[0],
+        words_refuse(&reading->words, "there is no link between %s and %s", step->args[0],
                      step->args[1]);
     free(pairs);
-    last_step(reading)->one_way = words_take(&reading->words, "one-way");
+    last_step(reading)->one_way = words_accept(&reading->words, "one-way");
 }
 
 static void read_target(struct reading *reading)
 {
-    if (!words_take(&reading->words, "every"))
+    if (!words_accept(&reading->words, "every"))
         read_node(reading, false);
-    else if (words_take(&reading->words, "worker"))
+    else if (words_accept(&reading->words, "worker"))
         add_argument(reading, "every worker");
-    else if (words_take(&reading->words, "manager"))
+    else if (words_accept(&reading->words, "manager"))
         add_argument(reading, "every manager");
     else
-        words_refuse(&reading->words, "every: expected worker or manager behind it");
+        words_refuse(&reading->words, "every: must be followed by worker or manager");
 }
 
 static void read_power(struct reading *reading)
 {
-    last_step(reading)->verb = "kill";
-    last_step(reading)->tasks = true;
+    last_step(reading)->command = "kill";
+    last_step(reading)->kills_tasks = true;
     read_target(reading);
 }
 
@@ -219,14 +219,15 @@ static void read_heal(struct reading *reading)
     if (words->next == words->count)
         return;
     if (!fault_kind_named(words->all[words->next])) {
-        read_ends(reading);
+        read_endpoints(reading);
         return;
     }
     last_step(reading)->kind = SCENARIO_HEAL;
     words->next = words->count;
 }
 
-/* A fault between a user's program and a service that it calls would miss those calls. */
+/* Refuse a fault directly between a user's program and a service that it calls: the calls go
+ * through a load balancer and would not be affected. */
 static void check_direct(struct reading *reading, const char *caller, const char *callee)
 {
     const struct scenario *scenario = reading->scenario;
@@ -235,10 +236,10 @@ static void check_direct(struct reading *reading, const char *caller, const char
         for (size_t k = 0; k < scenario->service_count; k++)
             if (scenario->uses[i].callees & 1U << k && strcmp(scenario->services[i], caller) == 0 &&
                 strcmp(scenario->services[k], callee) == 0)
-                words_refuse(&reading->words,
-                             "%s calls %s by way of a load balancer: say `balancer %s`, or `%s "
-                             "balancer`",
-                             caller, callee, callee, caller);
+                words_refuse(
+                    &reading->words,
+                    "%s calls %s through a load balancer: use `balancer %s` or `%s balancer`",
+                    caller, callee, callee, caller);
 }
 
 static void read_fault(struct reading *reading)
@@ -246,9 +247,9 @@ static void read_fault(struct reading *reading)
     scope(fault_free) struct fault *fault = fault_read(&reading->words, reading->scenario->layout);
 
     last_step(reading)->kind = SCENARIO_FAULT;
-    if (fault && fault->needs_relay && !reading->runs)
+    if (fault && fault->needs_relay && !reading->lab_is_running)
         reading->scenario->layout->options.relay = true;
-    if (fault && fault->kind->preloads && !reading->runs)
+    if (fault && fault->kind->preloads && !reading->lab_is_running)
         reading->scenario->layout->options.preload_tasks = true;
     if (fault && fault->target_count == 2) {
         check_direct(reading, fault->targets[0].service, fault->targets[1].service);
@@ -265,23 +266,23 @@ static void read_delay(struct reading *reading)
 {
     char text[SCENARIO_ARG_SIZE];
 
-    read_ends(reading);
+    read_endpoints(reading);
     snprintf(text, sizeof text, "%u", words_time(&reading->words, DELAY_MAX_MS));
     add_argument(reading, text);
 }
 
-/* A zone's name, `of` and a node, or a zone that is chosen when the statement runs. */
+/* Parse a zone name, `of` and a node, or a zone that is chosen at run time. */
 static void read_zone(struct reading *reading)
 {
     struct words *words = &reading->words;
 
     last_step(reading)->of_zone = true;
-    words_take(words, "of");
-    if (words_are(words, "leader")) {
+    words_accept(words, "of");
+    if (words_peek(words, "leader")) {
         words->next++;
         add_argument(reading, "zone of leader");
         reading->has_chosen = true;
-    } else if (words_are(words, "zone") ||
+    } else if (words_peek(words, "zone") ||
                (words->next < words->count && target_is_place(words->all[words->next]))) {
         read_node(reading, false);
     } else {
@@ -295,17 +296,31 @@ static void read_zone(struct reading *reading)
 static const struct {
     const char *word;
     void (*read)(struct reading *reading);
-} verbs[] = {
-    {"service", reading_service}, {"scale", reading_scale}, {"store", reading_store},
-    {"deploy", reading_deploy},   {"load", reading_load},   {"chaos", reading_chaos},
-    {"wait", reading_wait},       {"run", reading_wait}, /* As in the simulator's stories. */
-    {"expect", reading_expect},   {"kill", read_target},    {"stop", read_target},
-    {"cont", read_target},        {"start", read_target},   {"fail-power", read_power},
-    {"cut", read_ends},           {"heal", read_heal},      {"delay", read_delay},
-    {"reset", read_ends},         {"fail-zone", read_zone}, {"restore-zone", read_zone},
+} statements[] = {
+    {"service", reading_service},
+    {"scale", reading_scale},
+    {"store", reading_store},
+    {"deploy", reading_deploy},
+    {"load", reading_load},
+    {"chaos", reading_chaos},
+    /* Alias used by the simulator's scenarios. */
+    {"wait", reading_wait},
+    {"run", reading_wait},
+    {"expect", reading_expect},
+    {"kill", read_target},
+    {"stop", read_target},
+    {"cont", read_target},
+    {"start", read_target},
+    {"fail-power", read_power},
+    {"cut", read_endpoints},
+    {"heal", read_heal},
+    {"delay", read_delay},
+    {"reset", read_endpoints},
+    {"fail-zone", read_zone},
+    {"restore-zone", read_zone},
 };
 
-static void add_step(struct reading *reading, const char *verb)
+static void add_step(struct reading *reading, const char *keyword)
 {
     struct scenario *scenario = reading->scenario;
 
@@ -315,14 +330,14 @@ static void add_step(struct reading *reading, const char *verb)
         .kind = SCENARIO_ORDER,
         .line = reading->words.line,
         .text = mem_string(reading->words.text),
-        .verb = verb,
-        .service = SCENARIO_EVERY,
+        .command = keyword,
+        .service = SCENARIO_ALL_SERVICES,
         .service_count = scenario->service_count,
         .zone = -1,
     };
 }
 
-/* A fault would take `every` for a service's name. */
+/* Excludes statements with `every`, which the fault parser would read as a service name. */
 static bool is_fault(const struct words *words)
 {
     return fault_kind_of(words) && !(words->count == 3 && strcmp(words->all[1], "every") == 0);
@@ -331,12 +346,13 @@ static bool is_fault(const struct words *words)
 static void read_step(struct reading *reading)
 {
     struct scenario *scenario = reading->scenario;
-    const char *verb;
+    const char *keyword;
 
     if (!scenario->layout)
         scenario->layout = layout_new(&reading->options);
     if (scenario->step_count == SCENARIO_STEPS_MAX) {
-        words_refuse(&reading->words, "a scenario has up to %d statements", SCENARIO_STEPS_MAX);
+        words_refuse(&reading->words, "a scenario must have at most %d statements",
+                     SCENARIO_STEPS_MAX);
         return;
     }
     if (is_fault(&reading->words)) {
@@ -344,33 +360,34 @@ static void read_step(struct reading *reading)
         read_fault(reading);
         return;
     }
-    verb = words_next(&reading->words, "a statement");
-    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
-        if (strcmp(verbs[i].word, verb) != 0)
+    keyword = words_next(&reading->words, "a statement");
+    for (size_t i = 0; i < sizeof statements / sizeof *statements; i++) {
+        if (strcmp(statements[i].word, keyword) != 0)
             continue;
-        add_step(reading, verbs[i].word);
-        verbs[i].read(reading);
+        add_step(reading, statements[i].word);
+        statements[i].read(reading);
         return;
     }
-    words_refuse(&reading->words, "%s: there is no such word", verb);
+    words_refuse(&reading->words, "%s: unknown statement", keyword);
 }
 
-/* A message that quoted such a character would show a word that looks right. */
+/* Refuse invisible characters, because an error message that quoted one would show a word that
+ * looks correct. */
 static void check_visible(struct words *words, const char *text)
 {
     static const struct {
         const char *bytes, *problem;
     } rows[] = {
-        {"\xc2\xa0", "a no-break space; type a plain one"},
-        {"\xe2\x80\xaf", "a no-break space; type a plain one"},
-        {"\xe2\x80\x8b", "a space without width (U+200B); type the line again"},
-        {BOM, "an invisible byte order mark (U+FEFF); type the line again"},
-        {"\033", "a terminal's escape sequence; type the line again"},
+        {"\xc2\xa0", "a no-break space; use a plain space"},
+        {"\xe2\x80\xaf", "a no-break space; use a plain space"},
+        {"\xe2\x80\x8b", "a zero-width space (U+200B); retype the line"},
+        {BOM, "an invisible byte order mark (U+FEFF); retype the line"},
+        {"\033", "a terminal escape sequence; retype the line"},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         if (strstr(text, rows[i].bytes))
-            words_refuse(words, "there is %s", rows[i].problem);
+            words_refuse(words, "the line contains %s", rows[i].problem);
 }
 
 /* Returns the statement's length. */
@@ -408,10 +425,11 @@ static void read_all(struct reading *reading, const char *text)
         at += *at == '\n' || *at == ';';
     }
     if (!reading->words.problem && reading->scenario->step_count == 0)
-        words_refuse(&reading->words, "the scenario does nothing");
+        words_refuse(&reading->words, "the scenario has no steps");
 }
 
-/* A carriage return alone ends a line, too; else a comment would hide all that follows. Gives. */
+/* Convert lone carriage returns to line feeds; otherwise a comment would hide the rest of the file.
+ * The caller frees the result. */
 static char *with_line_feeds(const char *text)
 {
     char *copy = mem_string(text);
@@ -422,11 +440,12 @@ static char *with_line_feeds(const char *text)
     return copy;
 }
 
-char *scenario_read(const char *text, const struct layout_options *options, bool runs,
+char *scenario_read(const char *text, const struct layout_options *options, bool lab_is_running,
                     struct scenario **out)
 {
-    struct reading reading = {
-        .scenario = mem_new(struct scenario), .options = *options, .runs = runs};
+    struct reading reading = {.scenario = mem_new(struct scenario),
+                              .options = *options,
+                              .lab_is_running = lab_is_running};
     scope(text_free) char *lines = with_line_feeds(text);
 
     read_all(&reading, lines);
@@ -438,36 +457,37 @@ char *scenario_read(const char *text, const struct layout_options *options, bool
     return reading.words.problem;
 }
 
-static char *tell_unmade(const struct scenario *scenario, unsigned line, size_t service)
+static char *missing_service_error(const struct scenario *scenario, unsigned line, size_t service)
 {
     const char *name = scenario->services[service];
-    scope(buffer_fini) struct buffer made = {0};
+    scope(buffer_fini) struct buffer created = {0};
 
-    if (scenario->uses[service].is_made)
-        return mem_format("line %u: `service %s` has to come first", line, name);
+    if (scenario->uses[service].is_created)
+        return mem_format("line %u: `service %s` must come first", line, name);
     for (size_t i = 0; i < scenario->service_count; i++)
-        if (scenario->uses[i].is_made)
-            buffer_append_format(&made, "%s%s", made.len > 0 ? ", " : "", scenario->services[i]);
-    return mem_format("line %u: %s: no such service; the scenario makes %s, and only with --dir it "
-                      "has those of a lab that runs",
-                      line, name, made.len > 0 ? buffer_text(&made) : "none");
+        if (scenario->uses[i].is_created)
+            buffer_append_format(&created, "%s%s", created.len > 0 ? ", " : "",
+                                 scenario->services[i]);
+    return mem_format("line %u: %s: no such service; the scenario creates %s; use --dir for the "
+                      "services of a running lab",
+                      line, name, created.len > 0 ? buffer_text(&created) : "none");
 }
 
-/* A sample may call a service that is made after it. */
+/* A sample may call a service that is created later. */
 char *scenario_check_services(const struct scenario *scenario)
 {
-    bool is_there[SCENARIO_SERVICES_MAX] = {0};
+    bool exists[SCENARIO_SERVICES_MAX] = {0};
 
     for (size_t i = 0; i < scenario->step_count; i++) {
         const struct scenario_step *step = &scenario->steps[i];
 
-        if (step->service == SCENARIO_EVERY)
+        if (step->service == SCENARIO_ALL_SERVICES)
             continue;
-        is_there[step->service] |= step->kind == SCENARIO_SERVICE;
-        if (!is_there[step->service])
-            return tell_unmade(scenario, step->line, step->service);
-        if (step->program.calls > 0 && !scenario->uses[step->program.callee].is_made)
-            return tell_unmade(scenario, step->line, step->program.callee);
+        exists[step->service] |= step->kind == SCENARIO_SERVICE;
+        if (!exists[step->service])
+            return missing_service_error(scenario, step->line, step->service);
+        if (step->program.calls > 0 && !scenario->uses[step->program.callee].is_created)
+            return missing_service_error(scenario, step->line, step->program.callee);
     }
     return NULL;
 }

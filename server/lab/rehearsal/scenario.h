@@ -1,5 +1,5 @@
 /*
- * Parses scenarios: text that says what to do to a lab, and what to expect.
+ * Parses scenarios: text files that say what to do to a lab and what to expect.
  *
  *     # The leader dies, and nobody notices.
  *     service web count 6
@@ -8,9 +8,9 @@
  *     wait until new leader within 10s
  *     expect no task of web restarted
  *
- * There is one statement a line, or several with semicolons, in the language of the simulator's
- * stories; docs/guides/rehearsals.md lists them. Parsing is pure, and finds all errors that can be
- * known before the scenario runs, except those in the files that it names (definition.h).
+ * Statements are separated by newlines or semicolons, and use the same language as the simulator's
+ * scenarios; docs/guides/rehearsals.md lists them. Parsing is pure. It finds all errors that can be
+ * detected before the scenario runs, except those in referenced files (definition.h).
  */
 #pragma once
 
@@ -31,42 +31,49 @@ enum {
     SCENARIO_SERVICE_SIZE = 64,
     SCENARIO_ARGS_MAX = 4,
     SCENARIO_ARG_SIZE = 64,
-    SCENARIO_TASKS_MAX = 1000,              /* Of a service. */
-    SCENARIO_EVERY = SCENARIO_SERVICES_MAX, /* As a step's service: all, or none in particular. */
+    SCENARIO_TASKS_MAX = 1000, /* Per service. */
+    /* As a step's service, means all services or no specific one. */
+    SCENARIO_ALL_SERVICES = SCENARIO_SERVICES_MAX,
 };
 
 enum scenario_kind {
-    SCENARIO_SERVICE, /* Set a service's desired count; makes a missing service. */
-    SCENARIO_DEPLOY,  /* Roll out `program`, or else a new revision of what the service runs. */
-    SCENARIO_LOAD,    /* Send requests as `load` says; with a rate they are counted anew. */
-    SCENARIO_ANEW,    /* Count a service's requests from now on. */
-    SCENARIO_CHAOS,   /* Deal `count` faults in `ms`. */
-    SCENARIO_ORDER,   /* A verb of the lab. */
-    SCENARIO_FAULT,   /* Begin the fault that `text` says (server/lab/faults/fault.h). */
-    SCENARIO_HEAL,    /* End the faults whose words follow `heal` in `text`. */
-    SCENARIO_PAUSE,   /* Wait for `ms`. */
-    SCENARIO_WAIT,    /* Wait for `condition`, at most `ms`. */
-    SCENARIO_EXPECT,  /* Check that `condition` holds now, or within `ms`. */
+    SCENARIO_SERVICE, /* Set a service's desired count, creating the service if it is missing. */
+    /* Roll out `program`, or else a new revision of the service's current definition. */
+    SCENARIO_DEPLOY,
+    /* Send requests according to `load`; a nonzero rate also restarts the counting. */
+    SCENARIO_LOAD,
+    SCENARIO_RESET_STATS, /* Restart counting a service's requests. */
+    SCENARIO_CHAOS,       /* Inject `count` faults within `ms`. */
+    SCENARIO_ORDER,       /* Run a lab command. */
+    SCENARIO_FAULT,       /* Start the fault described by `text` (server/lab/faults/fault.h). */
+    SCENARIO_HEAL,        /* End the faults that match the words after `heal` in `text`. */
+    SCENARIO_PAUSE,       /* Wait for `ms`. */
+    SCENARIO_WAIT,        /* Wait up to `ms` for `condition`. */
+    SCENARIO_EXPECT,      /* Check that `condition` holds now, or within `ms`. */
 };
 
 enum scenario_condition {
     SCENARIO_LEADER,
-    SCENARIO_NEW_LEADER, /* In a later term than the last leader before the last order. */
-    SCENARIO_RUNNING,    /* `count` tasks of `service` are running, in `zone` if that is set. */
-    SCENARIO_ANSWERS,    /* All desired tasks of `service` are running and answer by HTTP. */
-    SCENARIO_RESTARTED,  /* No task of `service` was restarted since all were last seen running. */
-    SCENARIO_SOME_RESTARTED, /* At least one was. */
-    SCENARIO_STABLE,         /* Its deployment is complete, and all its tasks run. */
+    /* There is a leader in a later term than the last one seen before the last order. */
+    SCENARIO_NEW_LEADER,
+    SCENARIO_RUNNING,        /* `count` tasks of `service` are running, in `zone` if that is set. */
+    SCENARIO_ANSWERS,        /* All desired tasks of `service` are running and respond to HTTP. */
+    SCENARIO_NONE_RESTARTED, /* No task of `service` was restarted since all were last seen running.
+                              */
+    SCENARIO_SOME_RESTARTED, /* At least one task was restarted. */
+    SCENARIO_STABLE, /* The service's deployment is complete and all its tasks are running. */
     SCENARIO_ROLLED_BACK,
-    SCENARIO_CONNECTED,    /* Every worker is. */
-    SCENARIO_OBJECTIVE,    /* The requests to `service` meet `objective`. */
-    SCENARIO_KEPT,         /* The store has all writes that it acknowledged. */
-    SCENARIO_LINEARIZABLE, /* The history of the API's clients is (server/lab/load/history.h). */
-    SCENARIO_HISTORY_GAP,  /* Its longest time without a write, against the bound of `objective`. */
+    SCENARIO_CONNECTED,   /* Every worker is connected. */
+    SCENARIO_OBJECTIVE,   /* The requests to `service` meet `objective`. */
+    SCENARIO_WRITES_KEPT, /* The store has all writes that it acknowledged. */
+    /* The history of the API clients is linearizable (server/lab/load/history.h). */
+    SCENARIO_LINEARIZABLE,
+    /* The history's longest interval without a write meets the bound in `objective`. */
+    SCENARIO_HISTORY_GAP,
 };
 
 enum scenario_source {
-    SCENARIO_AS_IT_IS, /* What the service runs; a plain sample for a new one. */
+    SCENARIO_UNCHANGED, /* Whatever the service already runs; a plain sample for a new service. */
     SCENARIO_SAMPLE,
     SCENARIO_STORE,
     SCENARIO_FILE,
@@ -76,29 +83,30 @@ enum scenario_source {
 /* What a service runs, and where. */
 struct scenario_program {
     enum scenario_source source;
-    char *text;         /* The file's name or the command; else NULL. */
-    bool is_compound;   /* The command has `&&`, a pipe or the like. */
-    json_t *definition; /* Made of `text` by definition_read_all(). */
-    size_t callee;      /* A sample calls this service, */
-    unsigned calls;     /* so often for each request. */
-    unsigned callees;   /* A bit for each service that `calls` has named. */
+    char *text;         /* The file name or the command; otherwise NULL. */
+    bool is_compound;   /* The command contains `&&`, a pipe or similar. */
+    json_t *definition; /* Built from `text` by definition_read_all(). */
+    size_t callee;      /* The service that a sample calls. */
+    unsigned calls;     /* Number of calls to `callee` per request. */
+    unsigned callees;   /* One bit for each service named after `calls`. */
     unsigned warm_up_ms;
     bool has_health_check;
-    char health_path[LOAD_PATH_SIZE]; /* "": the usual one. */
-    bool forgets;                     /* A store keeps its keys in memory, */
-    bool is_local;                    /* or on its worker's disk. */
-    char worker[LAYOUT_NAME_SIZE];    /* "": any. */
-    bool stays;                       /* The tasks of a silent worker are not replaced. */
+    char health_path[LOAD_PATH_SIZE]; /* "" selects the default. */
+    bool in_memory;                   /* A store keeps its keys in memory only. */
+    bool is_local;                    /* A store keeps its keys on its worker's disk. */
+    char worker[LAYOUT_NAME_SIZE];    /* "" means any worker. */
+    bool stays;                       /* Tasks on an unresponsive worker are not replaced. */
 };
 
-/* What all statements together do with a service, which decides how it is made. */
+/* How the scenario as a whole uses a service; this determines how the service is created. */
 struct scenario_use {
-    bool is_made; /* By a statement, unless the lab has it. */
+    bool is_created; /* A statement creates it, unless the lab already has it. */
     bool is_loaded, is_called, is_store;
-    bool calls;        /* It is a sample that does. */
-    bool is_users;     /* It runs a command or a definition of the user's. */
-    bool is_addressed; /* The user's program in another service is told its address. */
-    unsigned callees;  /* A bit for each service whose address its programs are told. */
+    bool calls;           /* It is a sample that calls another service. */
+    bool is_user_defined; /* It runs the user's own command or task definition. */
+    bool is_addressed;    /* Its address is passed to the user's program in another service. */
+    /* One bit for each service whose address is passed to this service's programs. */
+    unsigned callees;
     bool rolls_back;
 };
 
@@ -109,19 +117,19 @@ struct scenario_step {
 
     /* An order for the lab. Arguments such as `leader`, `old`, `random worker` and `every manager`
      * are replaced when it runs. */
-    const char *verb;
+    const char *command;
     char args[SCENARIO_ARGS_MAX][SCENARIO_ARG_SIZE];
     size_t arg_count;
     bool one_way;
-    bool tasks;   /* The machine fails, not only the agent. */
-    bool of_zone; /* A node stands for its zone. */
+    bool kills_tasks; /* The whole machine fails, not only the agent. */
+    bool of_zone;     /* A node argument stands for its zone. */
 
     enum scenario_condition condition;
     size_t service; /* Index into scenario.services. */
     unsigned count;
-    int zone; /* Index into the layout's zones; -1: any. */
+    int zone; /* Index into the layout's zones, or -1 for any. */
     unsigned ms;
-    size_t service_count; /* Of the services that earlier statements have named. */
+    size_t service_count; /* Number of services named by earlier statements. */
     struct scenario_program program;
     struct load_plan load;
     struct objective objective;
@@ -129,7 +137,7 @@ struct scenario_step {
 };
 
 struct scenario {
-    struct layout *layout; /* Of the lab that it is for. */
+    struct layout *layout; /* Layout of the lab that the scenario runs in. */
     char services[SCENARIO_SERVICES_MAX][SCENARIO_SERVICE_SIZE];
     size_t service_count;
     struct scenario_use uses[SCENARIO_SERVICES_MAX];
@@ -138,15 +146,15 @@ struct scenario {
     size_t step_count;
 };
 
-/* Parse a scenario for a lab with these options. Its first lines may change them or, if `runs`,
- * must match the running lab. Returns NULL and gives *out; or gives a sentence with line and
- * word. */
-char *scenario_read(const char *text, const struct layout_options *options, bool runs,
+/* Parse a scenario for a lab with these options. Its first lines may change the options or, if
+ * `lab_is_running`, must match them. Returns NULL and sets *out, or returns an error message with
+ * the line and word. The caller frees either. */
+char *scenario_read(const char *text, const struct layout_options *options, bool lab_is_running,
                     struct scenario **out);
 void scenario_free(struct scenario *scenario);
 
-/* A new lab has only the services that the scenario makes. Returns NULL, or gives a sentence with
- * the first line that needs another one. */
+/* Check that the scenario creates every service that it uses, as a new lab requires. Returns NULL,
+ * or an error message for the first offending line, which the caller frees. */
 char *scenario_check_services(const struct scenario *scenario);
 
 SCOPED(struct scenario *, scenario_free);

@@ -15,39 +15,39 @@ enum { PAGE = 100, RECENT_EVENTS = 10 };
 
 /* ---- calling the API */
 
-json_t *service_ask(const struct service_api *api, const char *action, json_t *request,
-                    struct service_refusal *out)
+json_t *service_call(const struct service_api *api, const char *action, json_t *request,
+                     struct service_refusal *out)
 {
-    struct client_answer answer = {0};
+    struct client_response response = {0};
     int r;
 
     must(request);
-    r = client_ecs(api->endpoint, action, api->stale, request, api->timeout_ms, &answer);
+    r = client_ecs(api->endpoint, action, api->stale, request, api->timeout_ms, &response);
     json_decref(request);
-    if (r == 0 && answer.status == 200)
-        return answer.body;
-    out->passes = r < 0 || answer.status >= 500;
-    out->text =
-        mem_format("%s: %s", action, r < 0 ? client_reason(r) : reply_text(answer.body, "message"));
-    json_decref(answer.body);
+    if (r == 0 && response.status == 200)
+        return response.body;
+    out->is_transient = r < 0 || response.status >= 500;
+    out->text = mem_format("%s: %s", action,
+                           r < 0 ? client_reason(r) : reply_text(response.body, "message"));
+    json_decref(response.body);
     return NULL;
 }
 
-/* service_ask() without the reason of an error. */
-static json_t *look(const struct service_api *api, const char *action, json_t *request)
+/* Like service_call(), but discards the error. */
+static json_t *try_call(const struct service_api *api, const char *action, json_t *request)
 {
     struct service_refusal refusal = {0};
-    json_t *answer = service_ask(api, action, request, &refusal);
+    json_t *response = service_call(api, action, request, &refusal);
 
     free(refusal.text);
-    return answer;
+    return response;
 }
 
 /* ---- services */
 
-json_t *service_active_in(const json_t *answer)
+json_t *service_active_in(const json_t *response)
 {
-    json_t *service = json_array_get(json_object_get(answer, "services"), 0);
+    json_t *service = json_array_get(json_object_get(response, "services"), 0);
     const char *status = reply_text(service, "status");
 
     return status && strcmp(status, "ACTIVE") == 0 ? service : NULL;
@@ -55,32 +55,33 @@ json_t *service_active_in(const json_t *answer)
 
 json_t *service_describe(const struct service_api *api, const char *name)
 {
-    json_t *answer = look(api, "DescribeServices", json_pack("{s:[s]}", "services", name));
-    json_t *service = json_incref(service_active_in(answer));
+    json_t *response = try_call(api, "DescribeServices", json_pack("{s:[s]}", "services", name));
+    json_t *service = json_incref(service_active_in(response));
 
-    json_decref(answer);
+    json_decref(response);
     return service;
 }
 
-json_t *service_names(const struct service_api *api, unsigned most)
+json_t *service_names(const struct service_api *api, unsigned max_count)
 {
-    json_t *answer = look(api, "ListServices", json_pack("{s:i}", "maxResults", (int)most));
-    json_t *names = answer ? json_array() : NULL;
+    json_t *response =
+        try_call(api, "ListServices", json_pack("{s:i}", "maxResults", (int)max_count));
+    json_t *names = response ? json_array() : NULL;
     const json_t *arn;
     size_t i;
 
-    json_array_foreach(json_object_get(answer, "serviceArns"), i, arn)
+    json_array_foreach(json_object_get(response, "serviceArns"), i, arn)
     {
         const char *name = json_is_string(arn) ? strrchr(json_string_value(arn), '/') : NULL;
 
         if (name)
             json_array_append_new(names, json_string(name + 1));
     }
-    json_decref(answer);
+    json_decref(response);
     return names;
 }
 
-long service_wanted(const struct service_api *api, const char *name)
+long service_desired_count(const struct service_api *api, const char *name)
 {
     json_t *service = service_describe(api, name);
     long count = service ? (long)reply_number(service, "desiredCount") : -1;
@@ -91,48 +92,49 @@ long service_wanted(const struct service_api *api, const char *name)
 
 char *service_deployment_status(const struct service_api *api, const char *name)
 {
-    json_t *answer = look(api, "ListServiceDeployments",
-                          json_pack("{s:s, s:i}", "service", name, "maxResults", 1));
+    json_t *response = try_call(api, "ListServiceDeployments",
+                                json_pack("{s:s, s:i}", "service", name, "maxResults", 1));
     char *status = mem_string(
-        reply_text(json_array_get(json_object_get(answer, "serviceDeployments"), 0), "status"));
+        reply_text(json_array_get(json_object_get(response, "serviceDeployments"), 0), "status"));
 
-    json_decref(answer);
+    json_decref(response);
     return status;
 }
 
-char *service_trouble(const struct service_api *api, const char *name)
+char *service_failure_event(const struct service_api *api, const char *name)
 {
     json_t *service = service_describe(api, name);
-    char *trouble = NULL;
+    char *event = NULL;
 
-    for (size_t i = 0; i < RECENT_EVENTS && !trouble; i++) {
+    for (size_t i = 0; i < RECENT_EVENTS && !event; i++) {
         const char *text =
             reply_text(json_array_get(json_object_get(service, "events"), i), "message");
 
         if (text && (strstr(text, "failed to start: ") || strstr(text, ") stopped: ") ||
                      strstr(text, "unable to place")))
-            trouble = mem_string(text);
+            event = mem_string(text);
     }
     json_decref(service);
-    return trouble;
+    return event;
 }
 
-/* ---- its address */
+/* ---- service address */
 
 #define ELB "ElasticLoadBalancing_v10."
 
-/* The first element of a list in the answer to a stale read. Takes the request. Gives, or NULL. */
+/* Do a stale read and return the first element of `list` in the response, or NULL. Takes ownership
+ * of `request`. The caller frees the result. */
 static json_t *first_of(const struct service_api *api, const char *target, json_t *request,
                         const char *list)
 {
-    struct client_answer answer = {0};
-    int r = client_call(api->endpoint, target, true, request, api->timeout_ms, &answer);
-    json_t *found = r == 0 && answer.status == 200
-                        ? json_incref(json_array_get(json_object_get(answer.body, list), 0))
+    struct client_response response = {0};
+    int r = client_call(api->endpoint, target, true, request, api->timeout_ms, &response);
+    json_t *found = r == 0 && response.status == 200
+                        ? json_incref(json_array_get(json_object_get(response.body, list), 0))
                         : NULL;
 
     json_decref(request);
-    json_decref(answer.body);
+    json_decref(response.body);
     return found;
 }
 
@@ -142,7 +144,8 @@ static const char *group_of(const json_t *service)
                       "targetGroupArn");
 }
 
-/* A listener of the load balancer that leads to the service's target group. Gives, or NULL. */
+/* Return a listener of the load balancer that forwards to the service's target group, or NULL. The
+ * caller frees the result. */
 static json_t *listener_of(const struct service_api *api, const char *name)
 {
     json_t *service = service_describe(api, name);
@@ -167,9 +170,9 @@ char *service_address(const struct service_api *api, const char *name)
 {
     json_t *listener = listener_of(api, name);
     long port = (long)reply_number(listener, "Port");
-    json_t *nodes = port ? look(api, "ListAttributes",
-                                json_pack("{s:s, s:s}", "targetType", "container-instance",
-                                          "attributeName", BALANCER_ATTRIBUTE))
+    json_t *nodes = port ? try_call(api, "ListAttributes",
+                                    json_pack("{s:s, s:s}", "targetType", "container-instance",
+                                              "attributeName", BALANCER_ATTRIBUTE))
                          : NULL;
     char host[NODE_ADDRESS_CHARS + 1];
     bool is_found = node_address_shared(
@@ -205,33 +208,33 @@ long service_group_count(const struct service_api *api, const char *name)
     return count;
 }
 
-bool service_targets_are_judged(const struct service_api *api, const char *name)
+bool service_targets_are_checked(const struct service_api *api, const char *name)
 {
     json_t *service = service_describe(api, name);
     json_t *request = json_pack("{s:s}", "TargetGroupArn", group_of(service));
     json_int_t missing = reply_number(service, "desiredCount");
-    struct client_answer answer = {0};
+    struct client_response response = {0};
     const json_t *target;
     size_t i;
 
     if (request)
         (void)client_call(api->endpoint, ELB "DescribeTargetHealth", api->stale, request,
-                          api->timeout_ms, &answer);
-    json_array_foreach(json_object_get(answer.body, "TargetHealthDescriptions"), i, target)
+                          api->timeout_ms, &response);
+    json_array_foreach(json_object_get(response.body, "TargetHealthDescriptions"), i, target)
     {
         const char *state = reply_text(json_object_get(target, "TargetHealth"), "State");
 
         missing -= state && (strcmp(state, "healthy") == 0 || strcmp(state, "unhealthy") == 0);
     }
-    json_decref(answer.body);
+    json_decref(response.body);
     json_decref(request);
     json_decref(service);
-    return answer.status == 200 && missing <= 0;
+    return response.status == 200 && missing <= 0;
 }
 
 /* ---- reading tasks */
 
-static void append_life(struct buffer *out, const json_t *task)
+static void append_runtime_ids(struct buffer *out, const json_t *task)
 {
     const json_t *container;
     size_t i;
@@ -244,7 +247,7 @@ static void append_life(struct buffer *out, const json_t *task)
     }
 }
 
-/* Of the first container that has a port. */
+/* Return the address of the first container that has a port. */
 static char *address_of(const json_t *task)
 {
     const json_t *container;
@@ -261,16 +264,17 @@ static char *address_of(const json_t *task)
     return NULL;
 }
 
-/* The first port of a task definition, which is asked for once for a run of tasks. */
+/* The first port of a task definition, cached across consecutive tasks with the same definition. */
 struct defined_port {
     const char *arn;
-    long port; /* 0: none. */
+    long port; /* 0 if there is none. */
 };
 
 static long first_port(const struct service_api *api, const char *arn)
 {
-    json_t *answer = look(api, "DescribeTaskDefinition", json_pack("{s:s}", "taskDefinition", arn));
-    const json_t *definition = json_object_get(answer, "taskDefinition"), *container;
+    json_t *response =
+        try_call(api, "DescribeTaskDefinition", json_pack("{s:s}", "taskDefinition", arn));
+    const json_t *definition = json_object_get(response, "taskDefinition"), *container;
     long port = 0;
     size_t i;
 
@@ -280,13 +284,13 @@ static long first_port(const struct service_api *api, const char *arn)
             port = (long)reply_number(json_array_get(json_object_get(container, "portMappings"), 0),
                                       "containerPort");
     }
-    json_decref(answer);
+    json_decref(response);
     return port;
 }
 
-/* A task with the network mode awsvpc has no bindings. */
-static char *own_address_of(const struct service_api *api, const json_t *task,
-                            struct defined_port *known)
+/* Return the address of a task in network mode awsvpc, which has no bindings. */
+static char *awsvpc_address_of(const struct service_api *api, const json_t *task,
+                               struct defined_port *cache)
 {
     const json_t *container = json_array_get(json_object_get(task, "containers"), 0);
     const char *host = reply_text(
@@ -295,70 +299,70 @@ static char *own_address_of(const struct service_api *api, const json_t *task,
 
     if (!host || !arn)
         return NULL;
-    if (!known->arn || strcmp(known->arn, arn) != 0)
-        *known = (struct defined_port){arn, first_port(api, arn)};
-    return known->port ? mem_format("%s:%ld", host, known->port) : NULL;
+    if (!cache->arn || strcmp(cache->arn, arn) != 0)
+        *cache = (struct defined_port){arn, first_port(api, arn)};
+    return cache->port ? mem_format("%s:%ld", host, cache->port) : NULL;
 }
 
-static void add_task(const struct service_api *api, const json_t *task, struct defined_port *known,
+static void add_task(const struct service_api *api, const json_t *task, struct defined_port *cache,
                      struct service_tasks *tasks)
 {
     const char *arn = reply_text(task, "taskArn"), *status = reply_text(task, "lastStatus");
     const char *zone = reply_text(task, "availabilityZone");
-    struct buffer life = {0};
+    struct buffer runtime_ids = {0};
     char *address;
 
     if (!arn || !status || strcmp(status, "RUNNING") != 0)
         return;
-    append_life(&life, task);
+    append_runtime_ids(&runtime_ids, task);
     address = address_of(task);
     tasks->all = mem_resize(tasks->all, tasks->count + 1, sizeof *tasks->all);
     tasks->all[tasks->count++] = (struct service_task){
         .id = mem_string(strrchr(arn, '/') ? strrchr(arn, '/') + 1 : arn),
-        .life = mem_string(buffer_text(&life)),
+        .runtime_ids = mem_string(buffer_text(&runtime_ids)),
         .zone = mem_string(zone ? zone : ""),
-        .address = address ? address : own_address_of(api, task, known),
+        .address = address ? address : awsvpc_address_of(api, task, cache),
     };
-    buffer_fini(&life);
+    buffer_fini(&runtime_ids);
 }
 
 /* Describe a page of tasks and add them. */
 static bool add_page(const struct service_api *api, json_t *arns, struct service_tasks *tasks)
 {
-    struct defined_port known = {0};
-    json_t *answer;
+    struct defined_port cache = {0};
+    json_t *response;
     const json_t *task;
     size_t i;
 
     if (json_array_size(arns) == 0)
         return true;
-    answer = look(api, "DescribeTasks", json_pack("{s:O}", "tasks", arns));
-    json_array_foreach(json_object_get(answer, "tasks"), i, task)
-        add_task(api, task, &known, tasks);
-    json_decref(answer);
-    return answer != NULL;
+    response = try_call(api, "DescribeTasks", json_pack("{s:O}", "tasks", arns));
+    json_array_foreach(json_object_get(response, "tasks"), i, task)
+        add_task(api, task, &cache, tasks);
+    json_decref(response);
+    return response != NULL;
 }
 
 static bool add_all(const struct service_api *api, const char *name, struct service_tasks *tasks)
 {
     char *next = NULL;
-    bool is_well;
+    bool ok;
 
     do {
-        json_t *page = look(api, "ListTasks",
-                            json_pack("{s:s, s:i, s:s*}", "serviceName", name, "maxResults", PAGE,
-                                      "nextToken", next));
+        json_t *page = try_call(api, "ListTasks",
+                                json_pack("{s:s, s:i, s:s*}", "serviceName", name, "maxResults",
+                                          PAGE, "nextToken", next));
 
         free(next);
         next = mem_string(reply_text(page, "nextToken"));
-        is_well = page && add_page(api, json_object_get(page, "taskArns"), tasks);
+        ok = page && add_page(api, json_object_get(page, "taskArns"), tasks);
         json_decref(page);
-    } while (is_well && next);
+    } while (ok && next);
     free(next);
-    return is_well;
+    return ok;
 }
 
-bool service_tasks_look(const struct service_api *api, const char *name, struct service_tasks *out)
+bool service_tasks_list(const struct service_api *api, const char *name, struct service_tasks *out)
 {
     struct service_tasks tasks = {0};
 
@@ -382,7 +386,7 @@ void service_tasks_fini(struct service_tasks *tasks)
 {
     for (size_t i = 0; i < tasks->count; i++) {
         free(tasks->all[i].id);
-        free(tasks->all[i].life);
+        free(tasks->all[i].runtime_ids);
         free(tasks->all[i].zone);
         free(tasks->all[i].address);
     }

@@ -1,6 +1,6 @@
 /*
- * Uses a service of the lab as its users do: changes it by the ECS API, and connects to its tasks.
- * Blocks.
+ * Accesses a lab's service as a user would: changes it through the ECS API and connects to its
+ * tasks. All calls block.
  */
 #pragma once
 
@@ -19,10 +19,10 @@ struct service_api {
 
 /* A task that is RUNNING, according to the API. */
 struct service_task {
-    char *id;      /* From its ARN. */
-    char *life;    /* Changes when one of its containers was restarted. */
-    char *zone;    /* The full name. */
-    char *address; /* HOST:PORT of its first port, or NULL. */
+    char *id;          /* From its ARN. */
+    char *runtime_ids; /* Changes whenever one of its containers is restarted. */
+    char *zone;        /* The full name. */
+    char *address;     /* HOST:PORT of its first port, or NULL. */
 };
 
 struct service_tasks {
@@ -30,53 +30,60 @@ struct service_tasks {
     size_t count;
 };
 
-/* An error of the API. All zeroes: none. */
+/* An API error. All zeroes means no error. */
 struct service_refusal {
     char *text;
-    bool passes; /* Retrying may help, since there was no leader or no answer. */
+    bool is_transient; /* Retrying may help: there was no leader or no response. */
 };
 
-/* Call an action of ECS. Takes the request. Gives the answer's body; NULL, and gives *out. */
-json_t *service_ask(const struct service_api *api, const char *action, json_t *request,
-                    struct service_refusal *out);
+/* Call an ECS action. Takes ownership of `request`. Returns the response body, or NULL with the
+ * error in *out. The caller frees either. */
+json_t *service_call(const struct service_api *api, const char *action, json_t *request,
+                     struct service_refusal *out);
 
-/* The service in an answer of DescribeServices, if it is ACTIVE. Borrowed; or NULL. */
-json_t *service_active_in(const json_t *answer);
+/* Return the service in a DescribeServices response if it is ACTIVE, else NULL. The result is
+ * borrowed. */
+json_t *service_active_in(const json_t *response);
 
-/* A service of the cluster `default`. Gives; NULL: no answer, or no such service. */
+/* Describe a service of the cluster `default`. Returns NULL if there is no response or no such
+ * service. The caller frees the result. */
 json_t *service_describe(const struct service_api *api, const char *name);
 
-/* The status of its latest deployment, as ListServiceDeployments says it. Gives; or NULL. */
+/* Return the status of the service's latest deployment, from ListServiceDeployments, or NULL. The
+ * caller frees the result. */
 char *service_deployment_status(const struct service_api *api, const char *name);
 
-/* The latest of its recent events that tells of a task that failed or has no place. Gives; or
- * NULL. */
-char *service_trouble(const struct service_api *api, const char *name);
+/* Return the latest recent event about a task that failed or could not be placed, or NULL. The
+ * caller frees the result. */
+char *service_failure_event(const struct service_api *api, const char *name);
 
-/* How many target groups it has; -1: no answer, or no such service. */
+/* Return the service's number of target groups, or -1 if there is no response or no such
+ * service. */
 long service_group_count(const struct service_api *api, const char *name);
 
-/* Whether its target group has as many targets as it is to have tasks, and knows their health. */
-bool service_targets_are_judged(const struct service_api *api, const char *name);
+/* Return whether the target group knows the health of as many targets as the service's desired
+ * count. */
+bool service_targets_are_checked(const struct service_api *api, const char *name);
 
-/* The names of the first services of the cluster `default`, as an array. Gives; NULL: no answer. */
-json_t *service_names(const struct service_api *api, unsigned most);
+/* Return an array with the names of up to `max_count` services of the cluster `default`, or NULL if
+ * there is no response. The caller frees the result. */
+json_t *service_names(const struct service_api *api, unsigned max_count);
 
-/* The service's desired count; -1: no answer, or no such service. */
-long service_wanted(const struct service_api *api, const char *name);
+/* Return the service's desired count, or -1 if there is no response or no such service. */
+long service_desired_count(const struct service_api *api, const char *name);
 
-/* Where clients find the service: at its load balancer, HOST:PORT. Gives; NULL: no answer, or it
- * has none. */
+/* Return HOST:PORT of the service's load balancer, or NULL if there is no response or no load
+ * balancer. The caller frees the result. */
 char *service_address(const struct service_api *api, const char *name);
 
-/* As service_address(), for containers: with the load balancer's DNSName as HOST. */
+/* Like service_address(), but for containers: HOST is the load balancer's DNSName. */
 char *service_named_address(const struct service_api *api, const char *name);
 
-/* The service's running tasks. Returns false, with *out untouched, if there is no answer or no such
- * service. */
-bool service_tasks_look(const struct service_api *api, const char *name, struct service_tasks *out);
+/* List the service's running tasks. Returns false, leaving *out untouched, if there is no response
+ * or no such service. */
+bool service_tasks_list(const struct service_api *api, const char *name, struct service_tasks *out);
 
-/* NULL if it is not among them. */
+/* Return NULL if there is no task with this id. */
 const struct service_task *service_tasks_find(const struct service_tasks *tasks, const char *id);
 
 void service_tasks_fini(struct service_tasks *tasks);

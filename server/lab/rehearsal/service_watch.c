@@ -7,227 +7,233 @@
 #include "server/lab/rehearsal/timeline.h"
 
 enum {
-    API_MS = 500, /* Timeouts. */
-    ANSWER_MS = 1000,
-    STARTING_MS = 2000, /* The time for a first answer. */
+    API_TIMEOUT_MS = 500,
+    PROBE_TIMEOUT_MS = 1000,
+    STARTING_MS = 2000, /* Grace period for a task's first answer. */
     BALANCER_STARTING_MS = 10 * 1000,
-    FIND_EVERY_MS = 2000, /* Interval of looking for the load balancer. */
-    IN_TURN = 12,
-    PROBES = 20, /* Of a new load balancer. One of three nodes is missed once in 3,000 times. */
-    PROBING_MS = 300, /* A slow service gets fewer. */
+    FIND_INTERVAL_MS = 2000, /* Interval between lookups of the load balancer. */
+    TASKS_PER_POLL = 12,
+    /* Probes of a new load balancer. They miss one of three nodes once in 3,000 times. */
+    PROBES = 20,
+    PROBING_MS = 300, /* Time limit for those probes, so a slow service gets fewer. */
 };
 
 enum task_state { TASK_STARTING, TASK_FAILS, TASK_ANSWERS };
 
 struct known_task {
     enum task_state state;
-    int64_t listed_ms; /* For the first time. */
+    int64_t listed_ms; /* When the task was first listed. */
 };
 
 struct service_watch {
     struct service_api api;
     const char *name;
-    unsigned wanted;
+    unsigned desired;
     struct service_tasks tasks;
-    struct known_task *known; /* For each of them. */
-    size_t turn;              /* The task that a look begins with. */
-    bool has_answered;        /* Since it was last to have no task. */
-    char *balancer;           /* Its address; NULL: it has none. */
+    struct known_task *known; /* One entry per task. */
+    size_t next_task;         /* Index of the task that the next poll starts with. */
+    bool has_answered;        /* The service has answered since its desired count was last 0. */
+    char *balancer;           /* The load balancer's address, or NULL. */
     int64_t found_ms;
-    bool has_group;  /* A target group, without which it has no load balancer. */
-    int64_t bare_ms; /* When it last had no group, or as a new service no task; 0 once its load
-                        balancer is up. */
-    size_t excused;  /* Requests that the load balancer has not answered since. */
+    bool has_group; /* The service has a target group, which a load balancer requires. */
+    /* When the service last had no target group or, while new, no task; 0 once its load balancer is
+     * up. */
+    int64_t unready_ms;
+    size_t
+        startup_failures; /* Requests that the load balancer has not answered since unready_ms. */
     struct watch_requests requests;
 };
 
-/* The requests of one look: to tasks, and behind them to the load balancer. */
+/* The requests of one poll: those to tasks, followed by one to the load balancer. */
 struct round {
-    struct survey_question questions[SURVEY_MAX];
-    size_t tasks[SURVEY_MAX];
+    struct http_check_target targets[HTTP_CHECK_MAX];
+    size_t tasks[HTTP_CHECK_MAX];
     size_t task_count;
 };
 
-/* ---- the API. Without an answer what is known stays. */
+/* ---- API queries (without a response, the known state is kept) */
 
-/* Returns the desired count; -1: no answer, or no such service. */
+/* Return the desired count, or -1 if there is no response or no such service. */
 static long describe(struct service_watch *watch)
 {
     json_t *service = service_describe(&watch->api, watch->name);
-    long wanted = service ? (long)reply_number(service, "desiredCount") : -1;
+    long desired = service ? (long)reply_number(service, "desiredCount") : -1;
 
     if (service)
         watch->has_group = json_array_size(json_object_get(service, "loadBalancers")) > 0;
     if (service && !watch->has_group) {
         free(steal(watch->balancer));
         watch->found_ms = 0;
-        watch->bare_ms = account_now_ms();
+        watch->unready_ms = timeline_now_ms();
     }
     json_decref(service);
-    return wanted;
+    return desired;
 }
 
 static void list_tasks(struct service_watch *watch)
 {
-    long wanted = describe(watch);
+    long desired = describe(watch);
     struct service_tasks tasks;
     struct known_task *known;
 
-    if (wanted < 0 || !service_tasks_look(&watch->api, watch->name, &tasks))
+    if (desired < 0 || !service_tasks_list(&watch->api, watch->name, &tasks))
         return;
     known = mem_new_array(struct known_task, tasks.count + 1);
     for (size_t i = 0; i < tasks.count; i++) {
         const struct service_task *old = service_tasks_find(&watch->tasks, tasks.all[i].id);
 
         known[i] = old ? watch->known[old - watch->tasks.all]
-                       : (struct known_task){TASK_STARTING, account_now_ms()};
+                       : (struct known_task){TASK_STARTING, timeline_now_ms()};
     }
     service_tasks_fini(&watch->tasks);
     free(watch->known);
     watch->tasks = tasks;
     watch->known = known;
-    watch->wanted = (unsigned)wanted;
+    watch->desired = (unsigned)desired;
 }
 
 static void find_balancer(struct service_watch *watch)
 {
     char *address;
 
-    if (watch->wanted == 0 || !watch->has_group ||
-        (watch->found_ms != 0 && account_now_ms() - watch->found_ms < FIND_EVERY_MS))
+    if (watch->desired == 0 || !watch->has_group ||
+        (watch->found_ms != 0 && timeline_now_ms() - watch->found_ms < FIND_INTERVAL_MS))
         return;
     address = service_address(&watch->api, watch->name);
-    watch->found_ms = account_now_ms();
+    watch->found_ms = timeline_now_ms();
     if (!address)
         return;
     free(watch->balancer);
     watch->balancer = address;
 }
 
-/* ---- asking */
+/* ---- probing */
 
-/* Add up to `most` tasks that answered last time, or that did not. */
-static void choose_tasks(const struct service_watch *watch, bool answering, size_t most,
+/* Add up to `max_count` tasks that did, or did not, answer last time. */
+static void choose_tasks(const struct service_watch *watch, bool answering, size_t max_count,
                          struct round *round)
 {
-    for (size_t i = 0; i < watch->tasks.count && most > 0; i++) {
-        size_t task = (watch->turn + i) % watch->tasks.count;
+    for (size_t i = 0; i < watch->tasks.count && max_count > 0; i++) {
+        size_t task = (watch->next_task + i) % watch->tasks.count;
         const char *address = watch->tasks.all[task].address;
 
         if (!address || (watch->known[task].state == TASK_ANSWERS) != answering)
             continue;
-        round->questions[round->task_count].address = address;
+        round->targets[round->task_count].address = address;
         round->tasks[round->task_count++] = task;
-        most--;
+        max_count--;
     }
 }
 
 static void note_task(struct service_watch *watch, struct known_task *task, bool is_answered)
 {
     if (!is_answered && task->state == TASK_STARTING &&
-        account_now_ms() - task->listed_ms < STARTING_MS)
+        timeline_now_ms() - task->listed_ms < STARTING_MS)
         return;
     task->state = is_answered ? TASK_ANSWERS : TASK_FAILS;
     watch->requests.to_tasks++;
     watch->requests.tasks_failed += !is_answered;
 }
 
-/* A task that is being replaced may be stopped between the listing and the request. So one that
- * ceases to answer counts only if it is still listed. If it has died, the next look finds one too
- * few. */
+/* A task that is being replaced may stop between the listing and the request, so a task that stops
+ * answering counts only if it is still listed. If it died, the next poll finds one task too few. */
 static void note_tasks(struct service_watch *watch, const struct round *round)
 {
-    const struct service_api leader = {watch->api.endpoint, API_MS, false}; /* Stale reads lag. */
+    const struct service_api leader = {watch->api.endpoint, API_TIMEOUT_MS,
+                                       false}; /* Stale reads lag. */
     struct service_tasks listed = {0};
-    bool has_asked = false, is_listed_anew = false;
+    bool has_queried = false, is_relisted = false;
 
     for (size_t i = 0; i < round->task_count; i++) {
         struct known_task *task = &watch->known[round->tasks[i]];
-        bool ceases = task->state == TASK_ANSWERS && !round->questions[i].is_answered;
+        bool stopped_answering = task->state == TASK_ANSWERS && !round->targets[i].is_answered;
 
-        if (ceases && !has_asked)
-            is_listed_anew = service_tasks_look(&leader, watch->name, &listed);
-        has_asked |= ceases;
-        if (!ceases || !is_listed_anew ||
+        if (stopped_answering && !has_queried)
+            is_relisted = service_tasks_list(&leader, watch->name, &listed);
+        has_queried |= stopped_answering;
+        if (!stopped_answering || !is_relisted ||
             service_tasks_find(&listed, watch->tasks.all[round->tasks[i]].id))
-            note_task(watch, task, round->questions[i].is_answered);
+            note_task(watch, task, round->targets[i].is_answered);
     }
     service_tasks_fini(&listed);
 }
 
-/* The nodes of a load balancer share its address, and each begins to serve in its own time. */
+/* The nodes of a load balancer share its address, and each starts serving at a different time. */
 static bool do_all_nodes_answer(const struct service_watch *watch)
 {
-    struct survey_question question = {watch->balancer, true};
-    int64_t until_ms = account_now_ms() + PROBING_MS;
+    struct http_check_target target = {watch->balancer, true};
+    int64_t until_ms = timeline_now_ms() + PROBING_MS;
 
-    for (int i = 0; i < PROBES && question.is_answered && account_now_ms() < until_ms; i++)
-        survey(&question, 1, ANSWER_MS);
-    return question.is_answered;
+    for (int i = 0; i < PROBES && target.is_answered && timeline_now_ms() < until_ms; i++)
+        http_check(&target, 1, PROBE_TIMEOUT_MS);
+    return target.is_answered;
 }
 
 static enum watch_balancer note_balancer(struct service_watch *watch, bool is_answered)
 {
-    bool is_new = watch->bare_ms != 0 && account_now_ms() - watch->bare_ms < BALANCER_STARTING_MS;
+    bool is_new =
+        watch->unready_ms != 0 && timeline_now_ms() - watch->unready_ms < BALANCER_STARTING_MS;
 
     if (is_new && !(is_answered && do_all_nodes_answer(watch))) {
-        watch->excused++;
+        watch->startup_failures++;
         return WATCH_BALANCER_STARTS;
     }
     if (is_answered) {
-        watch->bare_ms = 0;
-        watch->excused = 0;
+        watch->unready_ms = 0;
+        watch->startup_failures = 0;
     }
     watch->requests.to_balancer++;
     watch->requests.balancer_failed += !is_answered;
     return is_answered ? WATCH_BALANCER_ANSWERS : WATCH_BALANCER_FAILS;
 }
 
-static enum watch_balancer ask(struct service_watch *watch)
+static enum watch_balancer probe_all(struct service_watch *watch)
 {
-    bool asks_balancer = watch->balancer && watch->wanted > 0;
+    bool probes_balancer = watch->balancer && watch->desired > 0;
     struct round round = {0};
 
-    choose_tasks(watch, true, IN_TURN, &round);
-    choose_tasks(watch, false, SURVEY_MAX - 1 - round.task_count, &round);
-    watch->turn += IN_TURN;
-    round.questions[round.task_count].address = watch->balancer;
-    survey(round.questions, round.task_count + asks_balancer, ANSWER_MS);
+    choose_tasks(watch, true, TASKS_PER_POLL, &round);
+    choose_tasks(watch, false, HTTP_CHECK_MAX - 1 - round.task_count, &round);
+    watch->next_task += TASKS_PER_POLL;
+    round.targets[round.task_count].address = watch->balancer;
+    http_check(round.targets, round.task_count + probes_balancer, PROBE_TIMEOUT_MS);
     note_tasks(watch, &round);
-    if (!asks_balancer)
+    if (!probes_balancer)
         return WATCH_NO_BALANCER;
-    return note_balancer(watch, round.questions[round.task_count].is_answered);
+    return note_balancer(watch, round.targets[round.task_count].is_answered);
 }
 
-static void sum_up(struct service_watch *watch, struct service_look *look)
+static void summarize(struct service_watch *watch, struct service_observation *observation)
 {
-    bool answers = look->balancer == WATCH_BALANCER_ANSWERS;
-    bool goes_by_tasks = look->balancer == WATCH_NO_BALANCER ||
-                         (look->balancer == WATCH_BALANCER_STARTS && watch->has_answered);
+    bool answers = observation->balancer == WATCH_BALANCER_ANSWERS;
+    bool uses_tasks = observation->balancer == WATCH_NO_BALANCER ||
+                      (observation->balancer == WATCH_BALANCER_STARTS && watch->has_answered);
 
-    look->wanted = watch->wanted;
-    look->running = (unsigned)watch->tasks.count;
+    observation->desired = watch->desired;
+    observation->running = (unsigned)watch->tasks.count;
     for (size_t i = 0; i < watch->tasks.count; i++) {
         enum task_state state = watch->known[i].state;
 
-        look->failing += state == TASK_FAILS;
-        look->starting += state == TASK_STARTING && watch->tasks.all[i].address;
-        answers |= state == TASK_ANSWERS && goes_by_tasks;
+        observation->failing += state == TASK_FAILS;
+        observation->starting += state == TASK_STARTING && watch->tasks.all[i].address;
+        answers |= state == TASK_ANSWERS && uses_tasks;
     }
-    watch->has_answered = answers || (watch->has_answered && watch->wanted > 0);
+    watch->has_answered = answers || (watch->has_answered && watch->desired > 0);
     if (answers)
-        look->answer = look->failing > 0 ? WATCH_IN_PART : WATCH_ANSWERED;
-    else if (watch->has_answered || look->failing > 0 || look->balancer == WATCH_BALANCER_FAILS)
-        look->answer = WATCH_SILENT;
+        observation->answer = observation->failing > 0 ? WATCH_PARTIAL : WATCH_ANSWERED;
+    else if (watch->has_answered || observation->failing > 0 ||
+             observation->balancer == WATCH_BALANCER_FAILS)
+        observation->answer = WATCH_SILENT;
 }
 
-/* ---- the watch */
+/* ---- public interface */
 
 struct service_watch *service_watch_new(const char *endpoint, const char *name)
 {
     struct service_watch *watch = mem_new(struct service_watch);
 
-    watch->api = (struct service_api){.endpoint = endpoint, .timeout_ms = API_MS, .stale = true};
+    watch->api =
+        (struct service_api){.endpoint = endpoint, .timeout_ms = API_TIMEOUT_MS, .stale = true};
     watch->name = name;
     return watch;
 }
@@ -242,26 +248,26 @@ void service_watch_free(struct service_watch *watch)
     free(watch);
 }
 
-struct service_look service_watch_look(struct service_watch *watch, int64_t began_ms)
+struct service_observation service_watch_poll(struct service_watch *watch, int64_t start_ms)
 {
-    struct service_look look = {0};
+    struct service_observation observation = {0};
 
     list_tasks(watch);
     if (watch->tasks.count == 0 && !watch->has_answered && watch->requests.to_balancer == 0)
-        watch->bare_ms = account_now_ms();
+        watch->unready_ms = timeline_now_ms();
     find_balancer(watch);
-    look.at_ms = (unsigned)(account_now_ms() - began_ms);
-    look.balancer = ask(watch);
-    look.done_ms = (unsigned)(account_now_ms() - began_ms);
-    sum_up(watch, &look);
-    return look;
+    observation.at_ms = (unsigned)(timeline_now_ms() - start_ms);
+    observation.balancer = probe_all(watch);
+    observation.done_ms = (unsigned)(timeline_now_ms() - start_ms);
+    summarize(watch, &observation);
+    return observation;
 }
 
 struct watch_requests service_watch_requests(const struct service_watch *watch)
 {
     struct watch_requests requests = watch->requests;
 
-    requests.to_balancer += watch->excused;
-    requests.balancer_failed += watch->excused;
+    requests.to_balancer += watch->startup_failures;
+    requests.balancer_failed += watch->startup_failures;
     return requests;
 }

@@ -13,18 +13,19 @@
 
 enum {
     READ_BYTES = 16 << 10,
-    ROUND_MS = 25,     /* A round waits so long for the servers. */
-    ROUND_MAX_MS = 50, /* Beyond this the thread was held up, which is not their time. */
+    ROUND_MS = 25, /* Timeout of one poll() call. */
+    /* Maximum time charged per round; any more means that this thread was stalled. */
+    ROUND_MAX_MS = 50,
 };
 
-/* The beginning of an answer. */
+/* The start of a response. */
 struct head {
     char bytes[sizeof "HTTP/1.1 200" - 1];
     size_t len;
-    bool is_line_empty; /* So far, in an interim answer. */
+    bool is_line_empty; /* The current line of an interim response is empty so far. */
 };
 
-/* Begin to connect. Gives the socket; -1: it has failed. */
+/* Start connecting. Returns the socket, which the caller closes, or -1 on failure. */
 static int dial(const char *address)
 {
     struct sockaddr_storage to;
@@ -39,16 +40,17 @@ static int dial(const char *address)
     return -1;
 }
 
-/* The first digit of the status; 0: there is none. */
-static int class_of(const struct head *head)
+/* Return the first digit of the status code, or 0 if there is none. */
+static int status_class(const struct head *head)
 {
     bool has_status = head->len == sizeof head->bytes && memcmp(head->bytes, "HTTP/1.", 7) == 0;
 
     return has_status ? head->bytes[sizeof "HTTP/1.1 " - 1] - '0' : 0;
 }
 
-/* An interim answer, such as 103, ends with an empty line, and the next answer follows it. */
-static void take(struct head *head, char byte)
+/* Parse one byte. An interim response such as 103 ends with an empty line and is followed by the
+ * next response. */
+static void parse_byte(struct head *head, char byte)
 {
     if (head->len < sizeof head->bytes)
         head->bytes[head->len++] = byte;
@@ -58,58 +60,59 @@ static void take(struct head *head, char byte)
         head->is_line_empty = byte == '\n';
 }
 
-/* Returns whether more is to come. An answer is read to its end, so that servers do not log a
+/* Return whether more data is expected. A response is read to its end, so that servers do not log a
  * broken connection. */
 static bool receive(int fd, struct head *head)
 {
     char bytes[READ_BYTES];
     ssize_t n = recv(fd, bytes, sizeof bytes, 0);
 
-    for (ssize_t i = 0; i < n && (head->len < sizeof head->bytes || class_of(head) == 1); i++)
-        take(head, bytes[i]);
+    for (ssize_t i = 0; i < n && (head->len < sizeof head->bytes || status_class(head) == 1); i++)
+        parse_byte(head, bytes[i]);
     return n > 0 || (n < 0 && errno == EAGAIN);
 }
 
-static bool ask(struct pollfd *line)
+static bool send_request(struct pollfd *connection)
 {
     static const char request[] = "GET / HTTP/1.1\r\nHost: service\r\nConnection: close\r\n\r\n";
 
-    line->events = POLLIN;
-    return send(line->fd, request, sizeof request - 1, MSG_NOSIGNAL) == sizeof request - 1;
+    connection->events = POLLIN;
+    return send(connection->fd, request, sizeof request - 1, MSG_NOSIGNAL) == sizeof request - 1;
 }
 
-void survey(struct survey_question *questions, size_t count, unsigned timeout_ms)
+void http_check(struct http_check_target *targets, size_t count, unsigned timeout_ms)
 {
-    int64_t left_ms = timeout_ms, now_ms = account_now_ms();
-    struct pollfd lines[SURVEY_MAX];
-    struct head heads[SURVEY_MAX] = {0};
-    size_t open = 0;
+    int64_t left_ms = timeout_ms, now_ms = timeline_now_ms();
+    struct pollfd connections[HTTP_CHECK_MAX];
+    struct head heads[HTTP_CHECK_MAX] = {0};
+    size_t open_count = 0;
 
-    must(count <= SURVEY_MAX);
+    must(count <= HTTP_CHECK_MAX);
     for (size_t i = 0; i < count; i++) {
-        lines[i] = (struct pollfd){.fd = dial(questions[i].address), .events = POLLOUT};
-        open += lines[i].fd >= 0;
+        connections[i] = (struct pollfd){.fd = dial(targets[i].address), .events = POLLOUT};
+        open_count += connections[i].fd >= 0;
     }
-    while (open > 0 && left_ms > 0) {
-        int64_t began_ms = now_ms;
-        bool is_any_ready = poll(lines, count, ROUND_MS) > 0;
+    while (open_count > 0 && left_ms > 0) {
+        int64_t start_ms = now_ms;
+        bool is_any_ready = poll(connections, count, ROUND_MS) > 0;
 
         for (size_t i = 0; i < count && is_any_ready; i++) {
-            struct pollfd *line = &lines[i];
+            struct pollfd *connection = &connections[i];
 
-            if (!line->revents ||
-                (line->events == POLLOUT ? ask(line) : receive(line->fd, &heads[i])))
+            if (!connection->revents ||
+                (connection->events == POLLOUT ? send_request(connection)
+                                               : receive(connection->fd, &heads[i])))
                 continue;
-            close(line->fd);
-            line->fd = -1;
-            open--;
+            close(connection->fd);
+            connection->fd = -1;
+            open_count--;
         }
-        now_ms = account_now_ms();
-        left_ms -= MIN(now_ms - began_ms, ROUND_MAX_MS);
+        now_ms = timeline_now_ms();
+        left_ms -= MIN(now_ms - start_ms, ROUND_MAX_MS);
     }
     for (size_t i = 0; i < count; i++) {
-        questions[i].is_answered = class_of(&heads[i]) == 2 || class_of(&heads[i]) == 3;
-        if (lines[i].fd >= 0)
-            close(lines[i].fd);
+        targets[i].is_answered = status_class(&heads[i]) == 2 || status_class(&heads[i]) == 3;
+        if (connections[i].fd >= 0)
+            close(connections[i].fd);
     }
 }

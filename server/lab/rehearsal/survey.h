@@ -1,18 +1,18 @@
 /*
- * Asks several web servers for `/` at once, so that those that hang cost one timeout together.
- * Blocks.
+ * Sends `GET /` to several web servers concurrently, so that all hanging servers together cost one
+ * timeout. Blocks.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { SURVEY_MAX = 64 };
+enum { HTTP_CHECK_MAX = 64 };
 
-struct survey_question {
+struct http_check_target {
     const char *address; /* HOST:PORT */
-    bool is_answered;    /* Set by survey(): a status below 400 came in time. */
+    bool is_answered;    /* Set by http_check(): a status below 400 arrived in time. */
 };
 
-/* count is at most SURVEY_MAX. */
-void survey(struct survey_question *questions, size_t count, unsigned timeout_ms);
+/* `count` must be at most HTTP_CHECK_MAX. */
+void http_check(struct http_check_target *targets, size_t count, unsigned timeout_ms);

@@ -8,19 +8,19 @@
 #include "proto/base/must.h"
 #include "server/base/clock.h"
 
-int64_t account_now_ms(void)
+int64_t timeline_now_ms(void)
 {
     return (int64_t)clock_steady_ms();
 }
 
-void account_tell(struct account *account, enum account_mark mark, size_t step, const char *format,
-                  ...)
+void timeline_log(struct timeline *timeline, enum timeline_mark mark, size_t step,
+                  const char *format, ...)
 {
-    static const char *const heads[] = {[ACCOUNT_STEP] = "",
-                                        [ACCOUNT_SAID] = "  ",
-                                        [ACCOUNT_HELD] = "  yes: ",
-                                        [ACCOUNT_FAILED] = "  NO: "};
-    unsigned at_ms = (unsigned)(account_now_ms() - account->began_ms);
+    static const char *const prefixes[] = {[TIMELINE_STEP] = "",
+                                           [TIMELINE_INFO] = "  ",
+                                           [TIMELINE_PASSED] = "  yes: ",
+                                           [TIMELINE_FAILED] = "  NO: "};
+    unsigned at_ms = (unsigned)(timeline_now_ms() - timeline->start_ms);
     char *text = NULL;
     va_list args;
     int len;
@@ -29,28 +29,29 @@ void account_tell(struct account *account, enum account_mark mark, size_t step, 
     len = vasprintf(&text, format, args);
     va_end(args);
     must(len >= 0);
-    if (!account->is_quiet)
-        printf("[%7.2f] %s%s\n", at_ms / 1000.0, heads[mark], text);
+    if (!timeline->is_quiet)
+        printf("[%7.2f] %s%s\n", at_ms / 1000.0, prefixes[mark], text);
     fflush(stdout);
-    account->lines = mem_resize(account->lines, account->line_count + 1, sizeof *account->lines);
-    account->lines[account->line_count++] = (struct account_line){at_ms, mark, step, text};
+    timeline->lines =
+        mem_resize(timeline->lines, timeline->line_count + 1, sizeof *timeline->lines);
+    timeline->lines[timeline->line_count++] = (struct timeline_line){at_ms, mark, step, text};
 }
 
-size_t account_count(const struct account *account, enum account_mark mark)
+size_t timeline_count(const struct timeline *timeline, enum timeline_mark mark)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < account->line_count; i++)
-        count += account->lines[i].mark == mark;
+    for (size_t i = 0; i < timeline->line_count; i++)
+        count += timeline->lines[i].mark == mark;
     return count;
 }
 
-void account_fini(struct account *account)
+void timeline_fini(struct timeline *timeline)
 {
-    for (size_t i = 0; i < account->line_count; i++)
-        free(account->lines[i].text);
-    free(account->lines);
+    for (size_t i = 0; i < timeline->line_count; i++)
+        free(timeline->lines[i].text);
+    free(timeline->lines);
     for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++)
-        tally_fini(&account->tallies[i]);
-    *account = (struct account){0};
+        load_stats_fini(&timeline->stats[i]);
+    *timeline = (struct timeline){0};
 }

@@ -1,5 +1,5 @@
 /*
- * The log of a rehearsal: printed as it happens, and kept for the report.
+ * The log of a rehearsal, printed as it happens and stored for the report.
  */
 #pragma once
 
@@ -10,36 +10,37 @@
 #include "server/lab/load/tally.h"
 #include "server/lab/rehearsal/scenario.h"
 
-enum account_mark {
-    ACCOUNT_STEP, /* A statement begins. */
-    ACCOUNT_SAID, /* The lab's answer. */
-    ACCOUNT_HELD, /* The expectation holds. */
-    ACCOUNT_FAILED,
+enum timeline_mark {
+    TIMELINE_STEP,   /* A statement starts. */
+    TIMELINE_INFO,   /* The lab's response. */
+    TIMELINE_PASSED, /* The expectation holds. */
+    TIMELINE_FAILED,
 };
 
-struct account_line {
-    unsigned at_ms; /* Since the beginning. */
-    enum account_mark mark;
+struct timeline_line {
+    unsigned at_ms; /* Relative to the start. */
+    enum timeline_mark mark;
     size_t step; /* Index into the scenario's steps. */
     char *text;
 };
 
-/* All zeroes except the first two. */
-struct account {
-    int64_t began_ms; /* By account_now_ms(). */
-    bool is_quiet;    /* Lines are only kept. */
-    struct account_line *lines;
+/* Set the first two fields and zero the rest. */
+struct timeline {
+    int64_t start_ms; /* A value of timeline_now_ms(). */
+    bool is_quiet;    /* Lines are stored but not printed. */
+    struct timeline_line *lines;
     size_t line_count;
-    struct tally tallies[SCENARIO_SERVICES_MAX]; /* By service; complete when rehearse() returns. */
+    /* Indexed by service; complete when rehearse() returns. */
+    struct load_stats stats[SCENARIO_SERVICES_MAX];
 };
 
-/* Monotonic clock. */
-int64_t account_now_ms(void);
+/* Return the monotonic time. */
+int64_t timeline_now_ms(void);
 
-void account_tell(struct account *account, enum account_mark mark, size_t step, const char *format,
-                  ...) __attribute__((format(printf, 4, 5)));
+void timeline_log(struct timeline *timeline, enum timeline_mark mark, size_t step,
+                  const char *format, ...) __attribute__((format(printf, 4, 5)));
 
-/* Count of lines with this mark. */
-size_t account_count(const struct account *account, enum account_mark mark);
+/* Return the number of lines with this mark. */
+size_t timeline_count(const struct timeline *timeline, enum timeline_mark mark);
 
-void account_fini(struct account *account);
+void timeline_fini(struct timeline *timeline);

@@ -35,10 +35,10 @@ struct run {
     const char *program;
     const char *paths[PLAYLIST_MAX];
     size_t path_count;
-    const char *asked_dir; /* NULL: a new lab for each scenario. */
+    const char *requested_dir; /* NULL means a new lab for each scenario. */
     uint64_t seed;
     bool json;
-    char *dir; /* Of the present lab. */
+    char *dir; /* Directory of the current lab. */
     struct layout_options options;
     struct playlist playlist;
     struct outputs outputs;
@@ -52,7 +52,7 @@ static int read_seed(struct run *run, const char *text)
     run->seed = 1;
     if (!text || number_parse(text, 0, UINT64_MAX, &run->seed))
         return EXIT_DONE;
-    verb_failed(run->program, "--seed %s: expected a number", text);
+    cli_failed(run->program, "--seed %s: expected a number", text);
     return EXIT_USAGE;
 }
 
@@ -63,13 +63,13 @@ static int read_arguments(int argc, char **argv, struct run *run)
         {.name = "dir",
          .letter = 'd',
          .argument = "DIR",
-         .help = "Use the lab that runs there, and let it run on. Without it, one is made for each "
-                 "scenario, and removed afterwards",
-         .text = &run->asked_dir},
+         .help = "Use the lab running in DIR and leave it running. By default, each scenario gets "
+                 "a new lab that is removed afterwards",
+         .text = &run->requested_dir},
         {.name = "report",
          .letter = 'r',
          .argument = "FILE.html",
-         .help = "Write a page with the verdict and a picture of what happened",
+         .help = "Write an HTML report with the verdict and a timeline",
          .text = &run->outputs.paths[OUTPUT_HTML]},
         {.name = "junit",
          .argument = "FILE.xml",
@@ -77,20 +77,21 @@ static int read_arguments(int argc, char **argv, struct run *run)
          .text = &run->outputs.paths[OUTPUT_JUNIT]},
         {.name = "json-file",
          .argument = "FILE.json",
-         .help = "Write the report as JSON, after comparing with the one that is there",
+         .help = "Write the report as JSON, after comparing with the file's previous contents",
          .text = &run->outputs.paths[OUTPUT_JSON]},
         {.name = "markdown",
          .argument = "FILE.md",
-         .help = "Write a short summary, such as to $GITHUB_STEP_SUMMARY",
+         .help = "Write a short summary, for example to $GITHUB_STEP_SUMMARY",
          .text = &run->outputs.paths[OUTPUT_MARKDOWN]},
         {.name = "compare",
          .argument = "FILE.json",
-         .help = "Tell what has changed since the run that wrote this by --json-file",
+         .help = "Show what changed since the run that wrote this file with --json-file",
          .text = &run->outputs.earlier_path},
         {.name = "seed",
          .letter = 's',
          .argument = "N",
-         .help = "Of what is `random` in a scenario (default 1): the same choices each time",
+         .help =
+             "Seed for `random` in a scenario (default 1); the same seed gives the same choices",
          .text = &seed},
         reply_json_flag(&run->json),
     };
@@ -98,17 +99,15 @@ static int read_arguments(int argc, char **argv, struct run *run)
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .form = "FILE.lab|DIR...",
-        .doc =
-            "Do to a lab what each file says, and look whether what it expects is so. A "
-            "directory stands for its files NAME.lab. docs/guides/rehearsals.md has their words, "
-            "docs/reference/reports.md the reports, docs/samples some scenarios. Exits 0 if "
-            "everything "
-            "held, 1 if not, 2 if a file makes no sense.",
-        .words = run->paths,
-        .least = 1,
-        .most = PLAYLIST_MAX,
-        .questions = questions,
+        .usage = "FILE.lab|DIR...",
+        .doc = "Run each scenario on a lab and check its expectations. A directory stands for its "
+               "*.lab files. See docs/guides/rehearsals.md for the syntax, "
+               "docs/reference/reports.md for the reports and docs/samples for examples. Exits 0 "
+               "if all expectations held, 1 if not, 2 if a file is invalid.",
+        .positional = run->paths,
+        .min = 1,
+        .max = PLAYLIST_MAX,
+        .missing_errors = questions,
     };
 
     run->path_count = arguments_parse(argc, argv, &arguments);
@@ -117,17 +116,17 @@ static int read_arguments(int argc, char **argv, struct run *run)
 
 static int read_scenarios(struct run *run)
 {
-    bool is_well = true;
+    bool ok = true;
 
     run->playlist.program = run->program;
     run->playlist.options = &run->options;
-    run->playlist.runs = run->asked_dir != NULL;
+    run->playlist.lab_is_running = run->requested_dir != NULL;
     for (size_t i = 0; i < run->path_count; i++)
-        is_well &= playlist_add(&run->playlist, run->paths[i]);
-    return is_well ? EXIT_DONE : EXIT_USAGE;
+        ok &= playlist_add(&run->playlist, run->paths[i]);
+    return ok ? EXIT_DONE : EXIT_USAGE;
 }
 
-/* Append a path as one word of a shell, which is no flag. */
+/* Append a path, quoted as one shell argument that cannot be mistaken for a flag. */
 static void append_path(struct buffer *out, const char *path)
 {
     static const char plain[] =
@@ -140,13 +139,14 @@ static void append_path(struct buffer *out, const char *path)
     buffer_append_text(out, quote);
 }
 
-/* The command that plays these again, with the same choices. Gives. */
-static char *command_of(const struct run *run, const char *const *paths, size_t count)
+/* Return the command that reruns these scenarios with the same seed. The caller frees the
+ * result. */
+static char *rerun_command(const struct run *run, const char *const *paths, size_t count)
 {
     scope(buffer_fini) struct buffer line = {0};
 
     buffer_append_format(&line, "cais lab run --seed %llu", (unsigned long long)run->seed);
-    if (run->asked_dir) {
+    if (run->requested_dir) {
         buffer_append_text(&line, " --dir");
         append_path(&line, run->dir);
     }
@@ -157,26 +157,26 @@ static char *command_of(const struct run *run, const char *const *paths, size_t 
 
 /* ---- the lab */
 
-/* Use the lab that runs in the given directory. */
+/* Use the lab that is running in the given directory. */
 static int find_lab(struct run *run)
 {
     scope(record_free) struct record *record = NULL;
     int lock = -1;
     int r;
 
-    run->dir = home_dir(run->program, run->asked_dir);
+    run->dir = lab_dir_path(run->program, run->requested_dir);
     if (!run->dir)
         return EXIT_FAILED;
     r = record_load(run->dir, &record);
-    if (r == 0 && home_lock(run->dir, &lock) == HOME_HELD) {
+    if (r == 0 && lab_dir_lock(run->dir, &lock) == LAB_DIR_HELD) {
         run->options = record->options;
         return EXIT_DONE;
     }
     if (lock >= 0)
         close(lock);
-    return verb_failed(run->program,
-                       "no lab is running in %s; without --dir, one is made for the scenario",
-                       run->dir);
+    return cli_failed(run->program,
+                      "no lab is running in %s; omit --dir to create one for the scenario",
+                      run->dir);
 }
 
 static bool is_free(const struct layout *layout)
@@ -184,32 +184,33 @@ static bool is_free(const struct layout *layout)
     struct sockaddr_in front = {.sin_family = AF_INET,
                                 .sin_port = htons((uint16_t)layout->options.api_port),
                                 .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    bool is = gate_try(&front) == 0;
+    bool all_free = acceptor_probe(&front) == 0;
 
-    for (size_t i = 0; is && i < layout->manager_count * LAYOUT_PORTS; i++) {
+    for (size_t i = 0; all_free && i < layout->manager_count * LAYOUT_PORTS; i++) {
         unsigned port = (unsigned)(i % LAYOUT_PORTS);
         struct sockaddr_in real = layout_real(layout, i / LAYOUT_PORTS, port);
-        struct sockaddr_in face = layout_face(layout, i / LAYOUT_PORTS, port);
+        struct sockaddr_in face = layout_proxy(layout, i / LAYOUT_PORTS, port);
 
-        is = gate_try(&real) == 0 && gate_try(&face) == 0;
+        all_free = acceptor_probe(&real) == 0 && acceptor_probe(&face) == 0;
     }
-    return is;
+    return all_free;
 }
 
-/* Find free ports: other labs may run or be starting, so each begins its search elsewhere. */
+/* Find free ports. Other labs may be running or starting, so each process starts its search at a
+ * different offset. */
 static void choose_port(struct layout_options *options)
 {
     unsigned first = options->api_port, turn = (unsigned)getpid();
 
     for (unsigned i = 0; i < PORTS; i++) {
         struct layout *layout;
-        bool is;
+        bool all_free;
 
         options->api_port = first + (turn + i) % PORTS * PORT_STEP;
         layout = layout_new(options);
-        is = is_free(layout);
+        all_free = is_free(layout);
         layout_free(layout);
-        if (is)
+        if (all_free)
             return;
     }
 }
@@ -217,26 +218,26 @@ static void choose_port(struct layout_options *options)
 static int start_lab(struct run *run, struct layout_options *options)
 {
     const char *parent = getenv("TMPDIR");
-    scope(text_free) char *made =
+    scope(text_free) char *temp_dir =
         mem_format("%s/cais-lab-XXXXXX", parent && *parent ? parent : "/tmp");
 
-    if (!mkdtemp(made))
-        return verb_failed(run->program, "%s: %s", made, strerror(errno));
-    run->dir = home_dir(run->program, made);
+    if (!mkdtemp(temp_dir))
+        return cli_failed(run->program, "%s: %s", temp_dir, strerror(errno));
+    run->dir = lab_dir_path(run->program, temp_dir);
     if (!run->dir)
         return EXIT_FAILED;
     choose_port(options);
     if (!run->json)
-        printf("A lab starts in %s, at http://%s:%u.\n", run->dir, options->api_host,
+        printf("Starting a lab in %s, at http://%s:%u.\n", run->dir, options->api_host,
                options->api_port);
     fflush(stdout);
     return up_quietly(run->program, run->dir, options);
 }
 
-static void end_lab(struct run *run)
+static void remove_lab(struct run *run)
 {
-    ready_end_daemon(run->dir);
-    home_purge(run->dir);
+    ready_stop_daemon(run->dir);
+    lab_dir_purge(run->dir);
     free(steal(run->dir));
 }
 
@@ -247,7 +248,7 @@ static bool has_several(const struct run *run)
     return run->playlist.count > 1 || run->playlist.has_directory;
 }
 
-static void conclude(struct run *run, const struct playing *playing)
+static void report_scenario(struct run *run, const struct scenario_run *playing)
 {
     scope(buffer_fini) struct buffer text = {0};
     json_t *result = result_of(playing);
@@ -255,54 +256,54 @@ static void conclude(struct run *run, const struct playing *playing)
     if (run->outputs.earlier)
         compare_result(result, run->outputs.earlier);
     report_add(run->report, result);
-    if (run->json || playing->account->line_count == 0)
+    if (run->json || playing->timeline->line_count == 0)
         return;
     report_text(run->report, result, &text);
     printf("\n%s%s", buffer_text(&text), has_several(run) ? "\n" : "");
     fflush(stdout);
 }
 
-static enum playing_end perform(const struct run *run, const struct scenario *scenario,
-                                struct account *account, struct watched *out)
+static enum run_outcome run_and_watch(const struct run *run, const struct scenario *scenario,
+                                      struct timeline *timeline, struct watched *out)
 {
     const struct layout_options *options = &scenario->layout->options;
     scope(text_free) char *endpoint =
         mem_format("http://%s:%u", options->api_host, options->api_port);
-    const struct rehearsal_options how = {run->dir, endpoint, run->seed};
+    const struct rehearsal_options rehearsal_options = {run->dir, endpoint, run->seed};
     struct watch *watch;
-    bool is_whole;
+    bool is_complete;
 
-    account->began_ms = account_now_ms();
-    watch = watch_new(run->dir, endpoint, scenario, account->began_ms);
-    is_whole = rehearse(scenario, &how, account);
+    timeline->start_ms = timeline_now_ms();
+    watch = watch_new(run->dir, endpoint, scenario, timeline->start_ms);
+    is_complete = rehearse(scenario, &rehearsal_options, timeline);
     watch_end(watch, out);
-    return is_whole ? PLAYING_WHOLE : PLAYING_INTERRUPTED;
+    return is_complete ? RUN_COMPLETE : RUN_INTERRUPTED;
 }
 
-/* After a signal a scenario is only reported, as not played. */
-static enum playing_end play(struct run *run, const struct playlist_entry *entry)
+/* After a signal, the scenario is skipped and reported as not run. */
+static enum run_outcome run_scenario(struct run *run, const struct playlist_entry *entry)
 {
     const char *file = entry->file;
-    scope(text_free) char *command = command_of(run, &file, 1);
-    struct account account = {.is_quiet = run->json};
+    scope(text_free) char *command = rerun_command(run, &file, 1);
+    struct timeline timeline = {.is_quiet = run->json};
     struct watched watched = {0};
-    struct playing playing = {file,     entry->about,       command, entry->scenario, &account,
-                              &watched, PLAYING_INTERRUPTED};
+    struct scenario_run playing = {file,      entry->description, command,        entry->scenario,
+                                   &timeline, &watched,           RUN_INTERRUPTED};
 
     if (!ready_is_interrupted()) {
         if (has_several(run) && !run->json)
             printf("== %s\n", file);
-        if (run->asked_dir || start_lab(run, &entry->scenario->layout->options) == EXIT_DONE)
-            playing.end = perform(run, entry->scenario, &account, &watched);
+        if (run->requested_dir || start_lab(run, &entry->scenario->layout->options) == EXIT_DONE)
+            playing.outcome = run_and_watch(run, entry->scenario, &timeline, &watched);
         else if (!ready_is_interrupted())
-            playing.end = PLAYING_NO_LAB;
+            playing.outcome = RUN_NO_LAB;
     }
-    conclude(run, &playing);
-    if (!run->asked_dir && run->dir)
-        end_lab(run);
+    report_scenario(run, &playing);
+    if (!run->requested_dir && run->dir)
+        remove_lab(run);
     watched_fini(&watched);
-    account_fini(&account);
-    return playing.end;
+    timeline_fini(&timeline);
+    return playing.outcome;
 }
 
 /* ---- the run */
@@ -311,7 +312,7 @@ static void begin_report(struct run *run)
 {
     bool is_modified;
     scope(text_free) char *commit = commit_find(run->playlist.entries[0].file, &is_modified);
-    scope(text_free) char *command = command_of(run, run->paths, run->path_count);
+    scope(text_free) char *command = rerun_command(run, run->paths, run->path_count);
 
     run->report = report_begin(&(struct report_subject){version_text, (int64_t)time(NULL) * 1000,
                                                         run->seed, command, commit, is_modified});
@@ -319,13 +320,13 @@ static void begin_report(struct run *run)
         compare_begin(run->report, run->outputs.earlier);
 }
 
-static int end_report(struct run *run, bool is_whole)
+static int end_report(struct run *run, bool is_complete)
 {
     int code = outputs_write(&run->outputs, run->report, !run->json);
 
     fflush(stdout);
-    if (!is_whole)
-        code = verb_failed(run->program, "it was interrupted");
+    if (!is_complete)
+        code = cli_failed(run->program, "the run was interrupted");
     if (run->json)
         reply_print(run->report);
     else if (has_several(run))
@@ -336,8 +337,8 @@ static int end_report(struct run *run, bool is_whole)
 
 static int run_all(struct run *run)
 {
-    int code = run->asked_dir ? find_lab(run) : EXIT_DONE;
-    bool is_whole = true;
+    int code = run->requested_dir ? find_lab(run) : EXIT_DONE;
+    bool is_complete = true;
 
     if (code == EXIT_DONE)
         code = read_scenarios(run);
@@ -345,12 +346,12 @@ static int run_all(struct run *run)
         code = outputs_open(&run->outputs);
     if (code != EXIT_DONE)
         return code;
-    ready_hold_signals();
-    signal(SIGPIPE, SIG_IGN); /* If our reader goes, the lab must still be taken down. */
+    ready_block_signals();
+    signal(SIGPIPE, SIG_IGN); /* The lab must be taken down even if the reader of stdout exits. */
     begin_report(run);
     for (size_t i = 0; i < run->playlist.count; i++)
-        is_whole &= play(run, &run->playlist.entries[i]) != PLAYING_INTERRUPTED;
-    return end_report(run, is_whole);
+        is_complete &= run_scenario(run, &run->playlist.entries[i]) != RUN_INTERRUPTED;
+    return end_report(run, is_complete);
 }
 
 int run_main(int argc, char **argv)

@@ -14,10 +14,10 @@
 #include "server/lab/rehearsal/timeline.h"
 
 enum {
-    EVERY_MS = 100,
-    SERVICE_EVERY_MS = 200, /* Half of it while the service waits for tasks. */
-    STATUS_MS = 1000,       /* Timeouts. */
-    FAULT_LOG_MS = 10 * 1000,
+    LAB_INTERVAL_MS = 100,
+    SERVICE_INTERVAL_MS = 200, /* Halved while the service waits for tasks. */
+    STATUS_TIMEOUT_MS = 1000,
+    FAULT_LOG_TIMEOUT_MS = 10 * 1000,
 };
 
 struct watcher {
@@ -30,33 +30,34 @@ struct watch {
     char *dir;
     char *endpoint;
     const struct scenario *scenario;
-    int64_t began_ms;
+    int64_t start_ms;
     struct service_watch *services[SCENARIO_SERVICES_MAX];
 
-    uv_thread_t thread; /* For the lab. */
+    uv_thread_t thread; /* Polls the lab. */
     struct watcher watchers[SCENARIO_SERVICES_MAX];
-    struct watched watched; /* Each part is for its thread alone, until that has ended. */
+    struct watched watched; /* Each part belongs to its thread until that thread exits. */
 
-    uv_mutex_t lock; /* Guards `ends`. */
+    uv_mutex_t lock; /* Guards `stopping`. */
     uv_cond_t changed;
-    bool ends;
+    bool stopping;
 };
 
-/* ---- single looks */
+/* ---- single polls */
 
-/* Gives; NULL: no answer. */
-static json_t *ask_lab(const struct watch *watch, const char *verb, unsigned timeout_ms)
+/* Return NULL if the lab does not respond. The caller frees the result. */
+static json_t *query_lab(const struct watch *watch, const char *command, unsigned timeout_ms)
 {
-    json_t *question = json_pack("{s:s}", "verb", verb), *answer = NULL, *content;
+    json_t *request = json_pack("{s:s}", "verb", command), *response = NULL, *content;
 
-    control_ask(watch->dir, question, timeout_ms, &answer);
-    content = json_incref(json_object_get(answer, verb));
-    json_decref(question);
-    json_decref(answer);
+    control_request(watch->dir, request, timeout_ms, &response);
+    content = json_incref(json_object_get(response, command));
+    json_decref(request);
+    json_decref(response);
     return content;
 }
 
-static void count_tasks(const struct layout *layout, const json_t *workers, struct lab_look *out)
+static void count_tasks(const struct layout *layout, const json_t *workers,
+                        struct lab_observation *out)
 {
     const json_t *worker;
     unsigned zone;
@@ -69,33 +70,35 @@ static void count_tasks(const struct layout *layout, const json_t *workers, stru
     }
 }
 
-/* The lab names a leader that is stopped until its own look at it has timed out. */
-static bool runs(const json_t *managers, size_t node)
+/* The lab still reports a stopped manager as leader until its own probe times out. */
+static bool is_running(const json_t *managers, size_t node)
 {
     return text_equals(reply_text(json_array_get(managers, node), "state"), "running");
 }
 
-struct lab_look watch_look_at_lab(const struct watch *watch)
+struct lab_observation watch_poll_lab(const struct watch *watch)
 {
-    json_t *status = ask_lab(watch, "status", STATUS_MS);
-    struct lab_look look = {.at_ms = (unsigned)(account_now_ms() - watch->began_ms), .leader = -1};
+    json_t *status = query_lab(watch, "status", STATUS_TIMEOUT_MS);
+    struct lab_observation observation = {.at_ms = (unsigned)(timeline_now_ms() - watch->start_ms),
+                                          .leader = -1};
     const char *leader = reply_text(status, "leader");
     size_t node;
 
     if (leader && layout_find(watch->scenario->layout, leader, &node) == 0 &&
-        runs(json_object_get(status, "managers"), node))
-        look.leader = (int)node;
-    count_tasks(watch->scenario->layout, json_object_get(status, "workers"), &look);
+        is_running(json_object_get(status, "managers"), node))
+        observation.leader = (int)node;
+    count_tasks(watch->scenario->layout, json_object_get(status, "workers"), &observation);
     json_decref(status);
-    return look;
+    return observation;
 }
 
-struct service_look watch_look_at_service(struct watch *watch, size_t service)
+struct service_observation watch_poll_service(struct watch *watch, size_t service)
 {
-    return service_watch_look(watch->services[service], watch->began_ms);
+    return service_watch_poll(watch->services[service], watch->start_ms);
 }
 
-struct watch *watch_idle(const char *dir, const char *endpoint, const struct scenario *scenario)
+struct watch *watch_new_manual(const char *dir, const char *endpoint,
+                               const struct scenario *scenario)
 {
     struct watch *watch = mem_new(struct watch);
 
@@ -120,89 +123,93 @@ void watch_free(struct watch *watch)
 
 /* ---- threads */
 
-/* Returns whether the watch ends, which cuts the rest short. */
-static bool rest(struct watch *watch, unsigned ms)
+/* Sleep for `ms`, or until the watch is stopped. Returns whether it was stopped. */
+static bool sleep_or_stop(struct watch *watch, unsigned ms)
 {
-    bool ends;
+    bool stopping;
 
     uv_mutex_lock(&watch->lock);
-    if (!watch->ends)
+    if (!watch->stopping)
         uv_cond_timedwait(&watch->changed, &watch->lock, ms * UINT64_C(1000000));
-    ends = watch->ends;
+    stopping = watch->stopping;
     uv_mutex_unlock(&watch->lock);
-    return ends;
+    return stopping;
 }
 
-static void note_lab(struct watch *watch)
+static void record_lab(struct watch *watch)
 {
     struct watched *watched = &watch->watched;
-    const struct lab_look *last = watched->count ? &watched->looks[watched->count - 1] : NULL;
-    struct lab_look look = watch_look_at_lab(watch);
+    const struct lab_observation *last =
+        watched->count ? &watched->observations[watched->count - 1] : NULL;
+    struct lab_observation observation = watch_poll_lab(watch);
 
-    if (last && last->leader == look.leader &&
-        memcmp(last->tasks, look.tasks, sizeof look.tasks) == 0)
+    if (last && last->leader == observation.leader &&
+        memcmp(last->tasks, observation.tasks, sizeof observation.tasks) == 0)
         return;
-    watched->looks = mem_resize(watched->looks, watched->count + 1, sizeof look);
-    watched->looks[watched->count++] = look;
+    watched->observations =
+        mem_resize(watched->observations, watched->count + 1, sizeof observation);
+    watched->observations[watched->count++] = observation;
 }
 
 static void watch_lab(void *context)
 {
     struct watch *watch = context;
-    unsigned rest_ms;
+    unsigned sleep_ms;
 
     do {
-        int64_t from_ms = account_now_ms();
+        int64_t from_ms = timeline_now_ms();
 
-        note_lab(watch);
-        rest_ms = ready_rest_ms(watch->scenario->layout, account_now_ms() - from_ms);
-    } while (!rest(watch, MAX(rest_ms, EVERY_MS)));
-    note_lab(watch);
+        record_lab(watch);
+        sleep_ms = ready_backoff_ms(watch->scenario->layout, timeline_now_ms() - from_ms);
+    } while (!sleep_or_stop(watch, MAX(sleep_ms, LAB_INTERVAL_MS)));
+    record_lab(watch);
 }
 
-static bool are_alike(const struct service_look *a, const struct service_look *b)
+static bool are_equal(const struct service_observation *a, const struct service_observation *b)
 {
-    return a->answer == b->answer && a->balancer == b->balancer && a->wanted == b->wanted &&
+    return a->answer == b->answer && a->balancer == b->balancer && a->desired == b->desired &&
            a->running == b->running && a->failing == b->failing && a->starting == b->starting;
 }
 
-/* Returns how long to rest: no less than the listing took, which is long for a large service. */
-static unsigned note_service(struct watch *watch, size_t service)
+/* Returns how long to sleep: at least as long as the listing took, which is slow for a large
+ * service. */
+static unsigned record_service(struct watch *watch, size_t service)
 {
     struct watched_service *seen = &watch->watched.services[service];
-    unsigned from_ms = (unsigned)(account_now_ms() - watch->began_ms);
-    struct service_look look = watch_look_at_service(watch, service);
-    bool waits = look.running == 0 || look.running - look.starting < look.wanted;
-    unsigned rest_ms = waits ? SERVICE_EVERY_MS / 2 : SERVICE_EVERY_MS;
+    unsigned from_ms = (unsigned)(timeline_now_ms() - watch->start_ms);
+    struct service_observation observation = watch_poll_service(watch, service);
+    bool waits = observation.running == 0 ||
+                 observation.running - observation.starting < observation.desired;
+    unsigned sleep_ms = waits ? SERVICE_INTERVAL_MS / 2 : SERVICE_INTERVAL_MS;
 
-    if (seen->count == 0 || !are_alike(&seen->looks[seen->count - 1], &look)) {
-        seen->looks = mem_resize(seen->looks, seen->count + 1, sizeof look);
-        seen->looks[seen->count++] = look;
+    if (seen->count == 0 || !are_equal(&seen->observations[seen->count - 1], &observation)) {
+        seen->observations = mem_resize(seen->observations, seen->count + 1, sizeof observation);
+        seen->observations[seen->count++] = observation;
     }
-    rest_ms = MAX(rest_ms, look.at_ms - from_ms);
-    return MAX(rest_ms, ready_rest_ms(watch->scenario->layout, look.at_ms - from_ms));
+    sleep_ms = MAX(sleep_ms, observation.at_ms - from_ms);
+    return MAX(sleep_ms, ready_backoff_ms(watch->scenario->layout, observation.at_ms - from_ms));
 }
 
 static void watch_service(void *context)
 {
     const struct watcher *watcher = context;
-    unsigned rest_ms;
+    unsigned sleep_ms;
 
     do
-        rest_ms = note_service(watcher->watch, watcher->service);
-    while (!rest(watcher->watch, rest_ms));
-    note_service(watcher->watch, watcher->service);
+        sleep_ms = record_service(watcher->watch, watcher->service);
+    while (!sleep_or_stop(watcher->watch, sleep_ms));
+    record_service(watcher->watch, watcher->service);
 }
 
 struct watch *watch_new(const char *dir, const char *endpoint, const struct scenario *scenario,
-                        int64_t began_ms)
+                        int64_t start_ms)
 {
-    struct watch *watch = watch_idle(dir, endpoint, scenario);
+    struct watch *watch = watch_new_manual(dir, endpoint, scenario);
 
-    watch->began_ms = began_ms;
+    watch->start_ms = start_ms;
     must_succeed(uv_mutex_init(&watch->lock));
     must_succeed(uv_cond_init(&watch->changed));
-    note_lab(watch); /* Before the first statement can change anything. */
+    record_lab(watch); /* Before the first statement can change anything. */
     must_succeed(uv_thread_create(&watch->thread, watch_lab, watch));
     for (size_t i = 0; i < scenario->service_count; i++) {
         struct watcher *watcher = &watch->watchers[i];
@@ -216,7 +223,7 @@ struct watch *watch_new(const char *dir, const char *endpoint, const struct scen
 void watch_end(struct watch *watch, struct watched *out)
 {
     uv_mutex_lock(&watch->lock);
-    watch->ends = true;
+    watch->stopping = true;
     uv_cond_broadcast(&watch->changed);
     uv_mutex_unlock(&watch->lock);
     must_succeed(uv_thread_join(&watch->thread));
@@ -224,21 +231,21 @@ void watch_end(struct watch *watch, struct watched *out)
         must_succeed(uv_thread_join(&watch->watchers[i].thread));
         watch->watched.services[i].requests = service_watch_requests(watch->services[i]);
     }
-    watch->watched.fault_log = ask_lab(watch, "faultLog", FAULT_LOG_MS);
-    watch->watched.end_ms = (unsigned)(account_now_ms() - watch->began_ms) + 1;
+    watch->watched.fault_log = query_lab(watch, "faultLog", FAULT_LOG_TIMEOUT_MS);
+    watch->watched.end_ms = (unsigned)(timeline_now_ms() - watch->start_ms) + 1;
     *out = watch->watched;
     uv_cond_destroy(&watch->changed);
     uv_mutex_destroy(&watch->lock);
     watch_free(watch);
 }
 
-/* ---- what was seen */
+/* ---- results */
 
 void watched_fini(struct watched *watched)
 {
     for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++)
-        free(watched->services[i].looks);
-    free(watched->looks);
+        free(watched->services[i].observations);
+    free(watched->observations);
     json_decref(watched->fault_log);
     *watched = (struct watched){0};
 }
@@ -249,9 +256,11 @@ unsigned watched_longest_ms(const struct watched *watched, size_t service, enum 
     unsigned longest_ms = 0, run_ms = 0;
 
     for (size_t i = 0; i < seen->count; i++) {
-        unsigned until_ms = i + 1 < seen->count ? seen->looks[i + 1].at_ms : watched->end_ms;
+        unsigned until_ms = i + 1 < seen->count ? seen->observations[i + 1].at_ms : watched->end_ms;
 
-        run_ms = seen->looks[i].answer == answer ? run_ms + until_ms - seen->looks[i].at_ms : 0;
+        run_ms = seen->observations[i].answer == answer
+                     ? run_ms + until_ms - seen->observations[i].at_ms
+                     : 0;
         if (run_ms > longest_ms)
             longest_ms = run_ms;
     }

@@ -1,9 +1,9 @@
 /*
- * Measures a lab while a scenario runs: ten times a second the leader and the running tasks in each
- * zone, and five times a second each service (service_watch.h).
+ * Measures a lab while a scenario runs: the leader and the running tasks in each zone ten times a
+ * second, and each service five times a second (service_watch.h).
  *
- * The lab and each service have a thread of their own, since a scenario's statements block, and so
- * does a service that hangs.
+ * The lab and each service are polled on their own threads, because a scenario's statements block,
+ * and so does a hanging service.
  */
 #pragma once
 
@@ -14,47 +14,50 @@
 #include "server/lab/rehearsal/scenario.h"
 #include "server/lab/rehearsal/service_watch.h"
 
-struct lab_look {
+struct lab_observation {
     unsigned at_ms;
-    int leader; /* Index into the layout's nodes; -1: none. */
+    int leader; /* Index into the layout's nodes, or -1 if there is no leader. */
     unsigned tasks[LAYOUT_ZONES_MAX];
 };
 
-/* Only looks that differ from the one before are kept: each holds until the next. */
+/* An observation is stored only if it differs from the previous one, and is valid until the
+ * next. */
 struct watched_service {
-    struct service_look *looks;
+    struct service_observation *observations;
     size_t count;
     struct watch_requests requests;
 };
 
 struct watched {
-    struct lab_look *looks;
+    struct lab_observation *observations;
     size_t count;
     struct watched_service services[SCENARIO_SERVICES_MAX];
-    json_t *fault_log; /* The lab's faults (faults/fault_log.h); NULL: it did not tell them. */
+    /* The lab's faults (faults/fault_log.h); NULL if the lab did not report them. */
+    json_t *fault_log;
     unsigned end_ms;
 };
 
 struct watch;
 
-/* A watch without threads, for a caller who looks by himself. Copies the texts, borrows the
- * scenario, of which only layout and services count. Gives. */
-struct watch *watch_idle(const char *dir, const char *endpoint, const struct scenario *scenario);
+/* Create a watch without threads, for a caller that polls by itself. Copies the strings. Borrows
+ * `scenario`, of which only the layout and services are used. The caller frees the result. */
+struct watch *watch_new_manual(const char *dir, const char *endpoint,
+                               const struct scenario *scenario);
 /* Measure once. Blocks. */
-struct lab_look watch_look_at_lab(const struct watch *watch);
-struct service_look watch_look_at_service(struct watch *watch, size_t service);
-/* Of watch_idle(). NULL is fine. */
+struct lab_observation watch_poll_lab(const struct watch *watch);
+struct service_observation watch_poll_service(struct watch *watch, size_t service);
+/* Free a watch from watch_new_manual(). Accepts NULL. */
 void watch_free(struct watch *watch);
 
-/* Begin. Copies the texts, borrows the scenario until watch_end(). began_ms: the beginning, by
- * account_now_ms(). Gives. */
+/* Start watching. Copies the strings and borrows `scenario` until watch_end(). `start_ms` is the
+ * start time, from timeline_now_ms(). The caller passes the result to watch_end(). */
 struct watch *watch_new(const char *dir, const char *endpoint, const struct scenario *scenario,
-                        int64_t began_ms);
+                        int64_t start_ms);
 
-/* Look a last time, and end. Takes the watch; gives *out. */
+/* Poll one last time, then stop and free the watch. The caller frees *out. */
 void watch_end(struct watch *watch, struct watched *out);
 void watched_fini(struct watched *watched);
 
-/* The longest time for which a service gave this answer. */
+/* Return the longest time for which a service stayed in this state. */
 unsigned watched_longest_ms(const struct watched *watched, size_t service,
                             enum watch_answer answer);

@@ -20,15 +20,15 @@
 
 #define MARKER "CAIS_TASK_ID="
 
-enum { KNOWN_MAX = 509, ANCESTORS_MAX = 256 };
+enum { CACHE_SIZE = 509, ANCESTORS_MAX = 256 };
 
 struct callers {
     const struct layout *layout;
     const char *dir;
-    struct caller known[KNOWN_MAX]; /* By the thread's remainder. */
+    struct caller cache[CACHE_SIZE]; /* Cache, indexed by thread id modulo CACHE_SIZE. */
 };
 
-/* A number in /proc/PID/status, such as "PPid:"; 0: the process has gone. */
+/* Return a number from /proc/PID/status, such as "PPid:", or 0 if the process has exited. */
 static pid_t status_number(pid_t pid, const char *name)
 {
     scope(file_fclose) FILE *file = procfs_open(pid, "status");
@@ -40,45 +40,45 @@ static pid_t status_number(pid_t pid, const char *name)
     return 0;
 }
 
-static const char *next_word(const char *word)
+static const char *next_argument(const char *argument)
 {
-    return word + strlen(word) + 1;
+    return argument + strlen(argument) + 1;
 }
 
-static bool read_task(const char *path, struct party *party)
+static bool read_task(const char *path, struct traffic_peer *peer)
 {
-    struct roster_task task = {.node = party->node};
+    struct lab_task task = {.node = peer->node};
 
     if (task_dir_read_spec(path, &task.spec) != 0)
         return false;
     task.id = task.spec->task_id;
     task.service = task.spec->assignment ? task.spec->assignment->service : "";
-    *party = party_of_task(&task);
+    *peer = traffic_peer_of_task(&task);
     supervise__spec__free_unpacked(task.spec, NULL);
     return true;
 }
 
-/* Whether this is a task's supervisor, or the worker's HAProxy. */
-static bool command_tells(pid_t pid, const char *worker_dir, struct party *party)
+/* Return whether the process is a task's supervisor or the worker's HAProxy. */
+static bool identify_by_command(pid_t pid, const char *worker_dir, struct traffic_peer *peer)
 {
     scope(text_free) char *tasks = mem_format("%s/tasks/", worker_dir);
     scope(text_free) char *configuration = mem_format("%s/balancer/" PROXY_FILE, worker_dir);
-    char words[PROC_COMMAND_SIZE];
+    char arguments[PROC_COMMAND_SIZE];
     const char *path;
 
-    if (proc_command(pid, words) < 0)
+    if (proc_command(pid, arguments) < 0)
         return false;
-    path = next_word(next_word(words));
-    if (strcmp(next_word(words), "shim") == 0 && text_starts_with(path, tasks))
-        return read_task(path, party);
-    for (const char *word = words; *word; word = next_word(word))
-        if (strcmp(word, configuration) == 0)
-            party->kind = PARTY_BALANCER;
-    return party->kind == PARTY_BALANCER;
+    path = next_argument(next_argument(arguments));
+    if (strcmp(next_argument(arguments), "shim") == 0 && text_starts_with(path, tasks))
+        return read_task(path, peer);
+    for (const char *argument = arguments; *argument; argument = next_argument(argument))
+        if (strcmp(argument, configuration) == 0)
+            peer->kind = TRAFFIC_PEER_BALANCER;
+    return peer->kind == TRAFFIC_PEER_BALANCER;
 }
 
-/* A command of `cais exec` descends from the agent, but has its task's variables. */
-static bool environment_tells(pid_t pid, const char *worker_dir, struct party *party)
+/* A `cais exec` command descends from the agent, but has its task's environment variables. */
+static bool identify_by_environment(pid_t pid, const char *worker_dir, struct traffic_peer *peer)
 {
     scope(buffer_fini) struct buffer environment = {0};
     scope(text_free) char *task = NULL;
@@ -88,38 +88,40 @@ static bool environment_tells(pid_t pid, const char *worker_dir, struct party *p
     while (!task && (variable = procfs_next_variable(&environment, variable)))
         if (text_starts_with(variable, MARKER))
             task = task_dir_path(worker_dir, variable + strlen(MARKER));
-    return task && read_task(task, party);
+    return task && read_task(task, peer);
 }
 
-/* The nearest ancestor in the lab that tells, the process itself included; 0: none. */
-static pid_t ask_ancestors(struct caller *caller, const char *worker_dir,
-                           bool (*tells)(pid_t pid, const char *worker_dir, struct party *party))
+/* Return the nearest ancestor in the lab, starting with the process itself, that `identify`
+ * recognizes, or 0. */
+static pid_t search_ancestors(struct caller *caller, const char *worker_dir,
+                              bool (*identify)(pid_t pid, const char *worker_dir,
+                                               struct traffic_peer *peer))
 {
     pid_t pid = caller->process;
 
     for (int i = 0; i < ANCESTORS_MAX && pid > 1 && pid != getpid(); i++) {
-        if (tells(pid, worker_dir, &caller->party))
+        if (identify(pid, worker_dir, &caller->peer))
             return pid;
         pid = status_number(pid, "PPid:");
     }
     return 0;
 }
 
-static void find_party(const struct callers *callers, size_t node, struct caller *caller)
+static void find_peer(const struct callers *callers, size_t node, struct caller *caller)
 {
     scope(text_free) char *worker_dir = launch_dir(callers->layout, node, callers->dir);
     pid_t owner;
 
-    caller->party = (struct party){.kind = PARTY_NODE, .node = node};
-    owner = ask_ancestors(caller, worker_dir, command_tells);
+    caller->peer = (struct traffic_peer){.kind = TRAFFIC_PEER_NODE, .node = node};
+    owner = search_ancestors(caller, worker_dir, identify_by_command);
     if (!owner)
-        owner = ask_ancestors(caller, worker_dir, environment_tells);
+        owner = search_ancestors(caller, worker_dir, identify_by_environment);
     if (proc_identify(owner ? owner : caller->process, &caller->owner) < 0)
         caller->owner = (struct proc){0};
 }
 
-/* Whether the process still lives, and has this thread. */
-static bool is_still(const struct caller *caller, pid_t thread)
+/* Return whether the cached process is still alive and has this thread. */
+static bool is_cache_valid(const struct caller *caller, pid_t thread)
 {
     struct pollfd ended = {.fd = caller->pidfd, .events = POLLIN};
 
@@ -127,7 +129,7 @@ static bool is_still(const struct caller *caller, pid_t thread)
            tgkill(caller->process, thread, 0) == 0;
 }
 
-static void forget(struct caller *caller)
+static void clear_entry(struct caller *caller)
 {
     if (caller->thread)
         close(caller->pidfd);
@@ -136,18 +138,18 @@ static void forget(struct caller *caller)
 
 int callers_find(struct callers *callers, size_t node, pid_t thread, const struct caller **out)
 {
-    struct caller *caller = &callers->known[(unsigned)thread % KNOWN_MAX];
+    struct caller *caller = &callers->cache[(unsigned)thread % CACHE_SIZE];
 
     if (thread <= 0)
         return err_new(-ESRCH);
-    if (!is_still(caller, thread)) {
-        forget(caller);
+    if (!is_cache_valid(caller, thread)) {
+        clear_entry(caller);
         caller->process = status_number(thread, "Tgid:");
         caller->pidfd = pidfd_open(caller->process, 0);
         if (caller->pidfd < 0)
             return err_new(errno == EINVAL ? -ESRCH : -errno);
         caller->thread = thread;
-        find_party(callers, node, caller);
+        find_peer(callers, node, caller);
     }
     *out = caller;
     return 0;

@@ -1,6 +1,6 @@
 /*
- * Finds out whose a thread is that a worker's tap has stopped: a task's, the load balancer's, or
- * else the agent's. Its ancestors tell.
+ * Determines the owner of a thread that a worker's tap has intercepted: a task, the load balancer,
+ * or otherwise the agent. The owner is found from the thread's ancestor processes.
  */
 #pragma once
 
@@ -14,14 +14,14 @@ struct caller {
     pid_t thread;
     pid_t process;
     int pidfd;
-    struct party party; /* PARTY_NODE: the agent, or a helper of its. */
-    struct proc owner;  /* The ancestor that has told: a task's supervisor, say. */
+    struct traffic_peer peer; /* TRAFFIC_PEER_NODE means the agent or one of its helpers. */
+    struct proc owner; /* The ancestor that identified the caller, such as a task's supervisor. */
 };
 
 struct callers;
 
-/* Borrows the layout and the lab's directory for good. The result lasts as long as the process. */
+/* Borrows `layout` and the lab's directory permanently. The result is never freed. */
 struct callers *callers_new(const struct layout *layout, const char *dir);
 
-/* *out is borrowed until the next call. -ESRCH: the thread has gone. */
+/* *out is valid until the next call. Returns -ESRCH if the thread has exited. */
 int callers_find(struct callers *callers, size_t node, pid_t thread, const struct caller **out);

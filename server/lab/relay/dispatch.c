@@ -28,37 +28,37 @@ struct dispatch {
     uv_poll_t poll;
     uv_timer_t sweep;
     struct callers *callers;
-    struct port_book *book;
-    uint64_t network; /* Of this process. */
+    struct port_table *ports;
+    uint64_t netns; /* Network namespace cookie of this process. */
     struct log_quota quota;
 };
 
-struct tapped {
+struct tap_handle {
     struct dispatch *dispatch;
     uv_poll_t poll;
     int tap;
     size_t node;
 };
 
-/* A call, and what is known of it. */
-struct stop {
+/* An intercepted system call and what is known about it. */
+struct intercept {
     struct dispatch *dispatch;
     int tap;
     struct seccomp_notif call;
     const struct caller *caller;
-    int socket;       /* Our copy of its first argument. */
-    bool is_answered; /* By us, with `error`; else the kernel carries it out. */
+    int socket;       /* Our copy of the socket in its first argument. */
+    bool is_answered; /* If set, the call returns `error`; otherwise the kernel executes it. */
     int error;
 };
 
-static void answer(struct stop *stop, int error)
+static void answer(struct intercept *intercept, int error)
 {
-    stop->is_answered = true;
-    stop->error = error;
+    intercept->is_answered = true;
+    intercept->error = error;
 }
 
-/* Which network namespace a socket is of; 0 before Linux 5.14. */
-static uint64_t network_of(int socket)
+/* Return the cookie of a socket's network namespace; 0 before Linux 5.14. */
+static uint64_t netns_of(int socket)
 {
     uint64_t cookie = 0;
     socklen_t size = sizeof cookie;
@@ -69,23 +69,24 @@ static uint64_t network_of(int socket)
 
 /* ---- listen() */
 
-static int note_listener(struct stop *stop)
+static int record_listener(struct intercept *intercept)
 {
     struct port_entry entry = {
-        .is_v6_only = socket_option(stop->socket, IPPROTO_IPV6, IPV6_V6ONLY),
-        .party = stop->caller->party,
-        .owner = stop->caller->owner,
+        .is_v6_only = socket_option(intercept->socket, IPPROTO_IPV6, IPV6_V6ONLY),
+        .peer = intercept->caller->peer,
+        .owner = intercept->caller->owner,
     };
     socklen_t size = sizeof entry.at;
 
-    if (getsockname(stop->socket, &entry.at.any, &size) < 0)
+    if (getsockname(intercept->socket, &entry.at.any, &size) < 0)
         return err_new(-errno);
-    if (endpoint_port(&entry.at) == 0) { /* listen() would choose one when we have gone. */
-        if (bind(stop->socket, &entry.at.any, size) < 0 ||
-            getsockname(stop->socket, &entry.at.any, &size) < 0)
+    /* Bind now, or listen() would choose a port that is never recorded. */
+    if (endpoint_port(&entry.at) == 0) {
+        if (bind(intercept->socket, &entry.at.any, size) < 0 ||
+            getsockname(intercept->socket, &entry.at.any, &size) < 0)
             return err_new(-errno);
     }
-    return err_up(port_book_add(stop->dispatch->book, &entry));
+    return err_up(port_table_add(intercept->dispatch->ports, &entry));
 }
 
 /* ---- connect() */
@@ -99,18 +100,19 @@ static bool is_unconnected(int socket)
            info.tcpi_state == TCP_CLOSE;
 }
 
-/* False: the kernel will refuse it, or it names no peer. */
-static bool read_target(const struct stop *stop, union endpoint *out)
+/* Returns false if the kernel will refuse the address, or if it names no peer. */
+static bool read_target(const struct intercept *intercept, union endpoint *out)
 {
-    size_t size = (socklen_t)stop->call.data.args[2];
+    size_t size = (socklen_t)intercept->call.data.args[2];
 
     *out = (union endpoint){.v6 = {0}};
-    return tap_read(&stop->call, 1, out, size < sizeof *out ? size : sizeof *out) == 0 &&
-           out->any.sa_family == socket_option(stop->socket, SOL_SOCKET, SO_DOMAIN) &&
+    return tap_read(&intercept->call, 1, out, size < sizeof *out ? size : sizeof *out) == 0 &&
+           out->any.sa_family == socket_option(intercept->socket, SOL_SOCKET, SO_DOMAIN) &&
            size >= endpoint_size(out);
 }
 
-/* A listener at a wildcard takes only what goes to this machine, whose addresses can be bound. */
+/* A wildcard listener only gets connections to local addresses, which are those that can be
+ * bound. */
 static bool is_local(union endpoint target)
 {
     scope(file_close) int fd = -1;
@@ -122,7 +124,7 @@ static bool is_local(union endpoint target)
     return fd >= 0 && bind(fd, &target.any, endpoint_size(&target)) == 0;
 }
 
-/* Containers have networks of their own, and ports at their worker's address. */
+/* Containers have their own networks, and ports at their worker's address. */
 static bool may_be_container(const struct layout *layout, union endpoint target)
 {
     size_t node;
@@ -134,145 +136,152 @@ static bool may_be_container(const struct layout *layout, union endpoint target)
             !layout->nodes[node].manager);
 }
 
-static struct party callee_at(const struct stop *stop, union endpoint target)
+static struct traffic_peer callee_at(const struct intercept *intercept, union endpoint target)
 {
-    const struct layout *layout = stop->dispatch->options.layout;
-    unsigned zone = layout->nodes[stop->caller->party.node].zone;
-    const struct party *known = port_book_find(stop->dispatch->book, target, zone);
+    const struct layout *layout = intercept->dispatch->options.layout;
+    unsigned zone = layout->nodes[intercept->caller->peer.node].zone;
+    const struct traffic_peer *known = port_table_find(intercept->dispatch->ports, target, zone);
 
     target = endpoint_unmapped(target);
     if (known && is_local(target))
         return *known;
     if (may_be_container(layout, target))
-        return (struct party){.kind = PARTY_TASK, .is_container = true};
-    return (struct party){.kind = PARTY_OUTSIDE};
+        return (struct traffic_peer){.kind = TRAFFIC_PEER_TASK, .is_container = true};
+    return (struct traffic_peer){.kind = TRAFFIC_PEER_OUTSIDE};
 }
 
-/* An agent calls tasks to check them for its load balancer. */
-static struct party caller_of(const struct stop *stop)
+/* An agent connects to tasks for the health checks of its load balancer. */
+static struct traffic_peer caller_of(const struct intercept *intercept)
 {
-    struct party party = stop->caller->party;
+    struct traffic_peer peer = intercept->caller->peer;
 
-    if (party.kind == PARTY_NODE)
-        party.kind = PARTY_BALANCER;
-    return party;
+    if (peer.kind == TRAFFIC_PEER_NODE)
+        peer.kind = TRAFFIC_PEER_BALANCER;
+    return peer;
 }
 
-static int relay_connection(struct stop *stop)
+static int relay_connection(struct intercept *intercept)
 {
-    struct party caller = caller_of(stop), callee;
+    struct traffic_peer caller = caller_of(intercept), callee;
     struct switchboard_call call = {
-        .socket = stop->socket,
-        .process = stop->caller->process,
-        .number = (int)stop->call.data.args[0],
+        .socket = intercept->socket,
+        .process = intercept->caller->process,
+        .number = (int)intercept->call.data.args[0],
         .caller = &caller,
         .callee = &callee,
     };
     int r;
 
-    if (!is_unconnected(stop->socket) || !read_target(stop, &call.target))
+    if (!is_unconnected(intercept->socket) || !read_target(intercept, &call.target))
         return 0;
-    callee = callee_at(stop, call.target);
-    if (traffic_path_of(&caller, &callee) != TRAFFIC_PROCESSES || party_equals(&caller, &callee))
+    callee = callee_at(intercept, call.target);
+    if (traffic_path_of(&caller, &callee) != TRAFFIC_PROCESSES ||
+        traffic_peer_equals(&caller, &callee))
         return 0;
-    socket_set_option(stop->socket, IPPROTO_TCP, TCP_FASTOPEN_CONNECT, 0); /* It defers the SYN. */
-    r = switchboard_connect(stop->dispatch->options.board, &call);
+    /* It would defer the SYN. */
+    socket_set_option(intercept->socket, IPPROTO_TCP, TCP_FASTOPEN_CONNECT, 0);
+    r = switchboard_connect(intercept->dispatch->options.board, &call);
     if (r < 0)
         return err_up(r);
-    /* A call that blocks goes on: on a socket that is connecting, connect() only waits. */
-    if (r > 0 || (fcntl(stop->socket, F_GETFL) & O_NONBLOCK))
-        answer(stop, r > 0 ? r : EINPROGRESS);
+    /* A blocking call continues in the kernel: on a socket that is already connecting, connect()
+     * just waits. */
+    if (r > 0 || (fcntl(intercept->socket, F_GETFL) & O_NONBLOCK))
+        answer(intercept, r > 0 ? r : EINPROGRESS);
     return 0;
 }
 
 /* ---- getpeername() */
 
-static void tell_peer(struct stop *stop)
+static void answer_getpeername(struct intercept *intercept)
 {
     union endpoint peer;
     socklen_t size;
-    int room;
+    int capacity;
 
-    if (!switchboard_peer(stop->dispatch->options.board, stop->socket, &peer) ||
-        tap_read(&stop->call, 2, &room, sizeof room) < 0 || room < 0)
+    if (!switchboard_peer(intercept->dispatch->options.board, intercept->socket, &peer) ||
+        tap_read(&intercept->call, 2, &capacity, sizeof capacity) < 0 || capacity < 0)
         return;
     size = endpoint_size(&peer);
-    if (tap_write(&stop->call, 1, &peer, (socklen_t)room < size ? (socklen_t)room : size) == 0 &&
-        tap_write(&stop->call, 2, &size, sizeof size) == 0)
-        answer(stop, 0);
+    if (tap_write(&intercept->call, 1, &peer,
+                  (socklen_t)capacity < size ? (socklen_t)capacity : size) == 0 &&
+        tap_write(&intercept->call, 2, &size, sizeof size) == 0)
+        answer(intercept, 0);
 }
 
 /* ---- taps */
 
-static int consider(struct stop *stop, size_t node)
+static int handle_call(struct intercept *intercept, size_t node)
 {
-    struct dispatch *dispatch = stop->dispatch;
-    int r = callers_find(dispatch->callers, node, (pid_t)stop->call.pid, &stop->caller);
+    struct dispatch *dispatch = intercept->dispatch;
+    int r = callers_find(dispatch->callers, node, (pid_t)intercept->call.pid, &intercept->caller);
 
     if (r < 0)
         return r == -ESRCH ? 0 : err_up(r);
-    if (stop->caller->party.is_container && stop->call.data.nr != SYS_listen)
+    if (intercept->caller->peer.is_container && intercept->call.data.nr != SYS_listen)
         return 0;
-    stop->socket = pidfd_getfd(stop->caller->pidfd, (int)stop->call.data.args[0], 0);
-    if (stop->socket < 0)
+    intercept->socket = pidfd_getfd(intercept->caller->pidfd, (int)intercept->call.data.args[0], 0);
+    if (intercept->socket < 0)
         return errno == EBADF || errno == ESRCH ? 0 : err_new(-errno);
-    if (socket_option(stop->socket, SOL_SOCKET, SO_PROTOCOL) != IPPROTO_TCP ||
-        socket_option(stop->socket, SOL_SOCKET, SO_TYPE) != SOCK_STREAM ||
-        network_of(stop->socket) != dispatch->network || !tap_is_waiting(stop->tap, &stop->call))
+    if (socket_option(intercept->socket, SOL_SOCKET, SO_PROTOCOL) != IPPROTO_TCP ||
+        socket_option(intercept->socket, SOL_SOCKET, SO_TYPE) != SOCK_STREAM ||
+        netns_of(intercept->socket) != dispatch->netns ||
+        !tap_is_waiting(intercept->tap, &intercept->call))
         return 0;
-    if (stop->call.data.nr == SYS_listen)
-        return err_up(note_listener(stop));
-    if (stop->call.data.nr == SYS_connect)
-        return err_up(relay_connection(stop));
-    tell_peer(stop);
+    if (intercept->call.data.nr == SYS_listen)
+        return err_up(record_listener(intercept));
+    if (intercept->call.data.nr == SYS_connect)
+        return err_up(relay_connection(intercept));
+    answer_getpeername(intercept);
     return 0;
 }
 
-static void log_missed(struct dispatch *dispatch, const struct party *party, int r)
+static void log_missed(struct dispatch *dispatch, const struct traffic_peer *peer, int r)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    if (log_quota_admits(&dispatch->quota, uv_now(dispatch->poll.loop), &unsaid))
+    if (log_quota_admits(&dispatch->quota, uv_now(dispatch->poll.loop), &suppressed))
         log_warning("relay.missed task=%s error=\"%s\" unsaid=%llu",
-                    party && *party->id ? party->id : "-", strerror(-r),
-                    (unsigned long long)unsaid);
+                    peer && *peer->id ? peer->id : "-", strerror(-r),
+                    (unsigned long long)suppressed);
 }
 
-static void tapped_closed(uv_handle_t *poll)
+static void on_tap_closed(uv_handle_t *poll)
 {
-    struct tapped *tapped = poll->data;
+    struct tap_handle *tap_handle = poll->data;
 
-    close(tapped->tap);
-    free(tapped);
+    close(tap_handle->tap);
+    free(tap_handle);
 }
 
-static void tapped_stirred(uv_poll_t *poll, int status, int events)
+static void on_tap_readable(uv_poll_t *poll, int status, int events)
 {
-    struct tapped *tapped = poll->data;
-    struct stop stop = {.dispatch = tapped->dispatch, .tap = tapped->tap, .socket = -1};
-    int r = tap_receive(tapped->tap, &stop.call);
+    struct tap_handle *tap_handle = poll->data;
+    struct intercept intercept = {
+        .dispatch = tap_handle->dispatch, .tap = tap_handle->tap, .socket = -1};
+    int r = tap_receive(tap_handle->tap, &intercept.call);
 
     (void)events;
-    if (status < 0) /* A signal has interrupted the kernel's poll, and libuv has given up. */
-        uv_poll_start(poll, UV_READABLE, tapped_stirred);
+    if (status < 0) /* A signal interrupted the kernel's poll, and libuv stopped the handle. */
+        uv_poll_start(poll, UV_READABLE, on_tap_readable);
     if (r == TAP_ENDED)
-        uv_close((uv_handle_t *)poll, tapped_closed);
+        uv_close((uv_handle_t *)poll, on_tap_closed);
     if (r != 0)
         return;
-    r = consider(&stop, tapped->node);
+    r = handle_call(&intercept, tap_handle->node);
     if (r < 0)
-        log_missed(stop.dispatch, stop.caller ? &stop.caller->party : NULL, r);
-    file_close(stop.socket); /* First, or the caller's close() might not be the last. */
-    if (stop.is_answered)
-        tap_answer(stop.tap, &stop.call, stop.error);
+        log_missed(intercept.dispatch, intercept.caller ? &intercept.caller->peer : NULL, r);
+    /* Close our copy first, or the caller's close() might not be the last one. */
+    file_close(intercept.socket);
+    if (intercept.is_answered)
+        tap_answer(intercept.tap, &intercept.call, intercept.error);
     else
-        tap_continue(stop.tap, &stop.call);
+        tap_continue(intercept.tap, &intercept.call);
 }
 
-static void tap_arrived(uv_poll_t *poll, int status, int events)
+static void on_new_tap(uv_poll_t *poll, int status, int events)
 {
     struct dispatch *dispatch = poll->data;
-    struct tapped *tapped;
+    struct tap_handle *tap_handle;
     size_t node;
     int tap;
     int r = tap_accept(dispatch->options.socket, &node, &tap);
@@ -282,21 +291,21 @@ static void tap_arrived(uv_poll_t *poll, int status, int events)
         log_missed(dispatch, NULL, r);
     if (r != 0)
         return;
-    tapped = mem_new(struct tapped);
-    *tapped = (struct tapped){.dispatch = dispatch, .tap = tap, .node = node};
+    tap_handle = mem_new(struct tap_handle);
+    *tap_handle = (struct tap_handle){.dispatch = dispatch, .tap = tap, .node = node};
     if (node >= dispatch->options.layout->node_count ||
-        uv_poll_init(poll->loop, &tapped->poll, tap) < 0) {
+        uv_poll_init(poll->loop, &tap_handle->poll, tap) < 0) {
         close(tap);
-        free(tapped);
+        free(tap_handle);
         return;
     }
-    tapped->poll.data = tapped;
-    uv_poll_start(&tapped->poll, UV_READABLE, tapped_stirred);
+    tap_handle->poll.data = tap_handle;
+    uv_poll_start(&tap_handle->poll, UV_READABLE, on_tap_readable);
 }
 
 static void sweep(uv_timer_t *timer)
 {
-    port_book_sweep(timer->data);
+    port_table_sweep(timer->data);
 }
 
 void dispatch_start(uv_loop_t *loop, const struct dispatch_options *options)
@@ -305,12 +314,12 @@ void dispatch_start(uv_loop_t *loop, const struct dispatch_options *options)
 
     dispatch->options = *options;
     dispatch->callers = callers_new(options->layout, options->dir);
-    dispatch->book = port_book_new(options->layout);
-    dispatch->network = network_of(options->socket);
+    dispatch->ports = port_table_new(options->layout);
+    dispatch->netns = netns_of(options->socket);
     must_do(uv_poll_init(loop, &dispatch->poll, options->socket) == 0);
     dispatch->poll.data = dispatch;
-    uv_poll_start(&dispatch->poll, UV_READABLE, tap_arrived);
+    uv_poll_start(&dispatch->poll, UV_READABLE, on_new_tap);
     uv_timer_init(loop, &dispatch->sweep);
-    dispatch->sweep.data = dispatch->book;
+    dispatch->sweep.data = dispatch->ports;
     uv_timer_start(&dispatch->sweep, sweep, SWEEP_MS, SWEEP_MS);
 }

@@ -1,7 +1,7 @@
 /*
- * Answers the calls that workers' taps have stopped: notes who listens where, gives connections
- * between parties to the switchboard, and hides that from getpeername(). All else goes on as it
- * was asked.
+ * Handles the system calls that workers' taps intercept: records who listens where, passes
+ * connections between peers to the switchboard, and hides that from getpeername(). All other calls
+ * continue unchanged.
  */
 #pragma once
 
@@ -17,5 +17,5 @@ struct dispatch_options {
     int socket; /* From tap_listen(). */
 };
 
-/* Begin, for as long as the process lives. Borrows all in the options for good. */
+/* Start dispatching, for the life of the process. Borrows everything in `options` permanently. */
 void dispatch_start(uv_loop_t *loop, const struct dispatch_options *options);

@@ -1,5 +1,5 @@
 /*
- * An address and port of IPv4 or IPv6, as sockets have them. Pure.
+ * An IPv4 or IPv6 socket address. Pure.
  */
 #pragma once
 
@@ -13,14 +13,14 @@ union endpoint {
     struct sockaddr_in6 v6;
 };
 
-/* 0: it is of another family. */
+/* Returns 0 for other address families. */
 socklen_t endpoint_size(const union endpoint *endpoint);
 uint16_t endpoint_port(const union endpoint *endpoint);
 
-/* As IPv4, if it is such an address that is written as IPv6 (::ffff:1.2.3.4); and the reverse. */
+/* Convert an IPv4-mapped IPv6 address (::ffff:1.2.3.4) to IPv4, and the reverse. */
 union endpoint endpoint_unmapped(union endpoint endpoint);
 union endpoint endpoint_mapped(struct sockaddr_in v4);
 
-/* Whether the address is 0.0.0.0 or ::. */
+/* Return whether the address is 0.0.0.0 or ::. */
 bool endpoint_is_wildcard(const union endpoint *endpoint);
 bool endpoint_equals(const union endpoint *a, const union endpoint *b);

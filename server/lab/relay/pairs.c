@@ -9,12 +9,13 @@
 static int compare(const void *left, const void *right)
 {
     const struct pair *a = left, *b = right;
-    int order = party_compare(&a->from, &b->from);
+    int order = traffic_peer_compare(&a->from, &b->from);
 
-    return order ? order : party_compare(&a->to, &b->to);
+    return order ? order : traffic_peer_compare(&a->to, &b->to);
 }
 
-struct pair *pairs_take(struct pairs *pairs, const struct party *from, const struct party *to)
+struct pair *pairs_acquire(struct pairs *pairs, const struct traffic_peer *from,
+                           const struct traffic_peer *to)
 {
     struct pair *pair = mem_new(struct pair), **found;
 

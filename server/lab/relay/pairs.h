@@ -1,5 +1,5 @@
 /*
- * What all connections from one party to another share: the bandwidth.
+ * State shared by all connections from one peer to another: their bandwidth.
  */
 #pragma once
 
@@ -9,16 +9,17 @@
 #include "server/lab/traffic/conditions.h"
 
 struct pair {
-    struct party from, to;
+    struct traffic_peer from, to;
     uint64_t busy_us; /* See server/lab/links/flow.h. */
     size_t user_count;
 };
 
-/* All zeroes at first, and again when all are released. */
+/* All zeroes initially, and again once all pairs are released. */
 struct pairs {
     void *tree;
 };
 
-/* Borrowed until pairs_release(). */
-struct pair *pairs_take(struct pairs *pairs, const struct party *from, const struct party *to);
+/* The result is valid until pairs_release(). */
+struct pair *pairs_acquire(struct pairs *pairs, const struct traffic_peer *from,
+                           const struct traffic_peer *to);
 void pairs_release(struct pairs *pairs, struct pair *pair);

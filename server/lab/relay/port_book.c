@@ -7,42 +7,42 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 
-enum { PAGES = 1024 };
+enum { BUCKETS = 1024 };
 
 struct row {
     struct list link;
     struct port_entry entry;
 };
 
-struct port_book {
+struct port_table {
     const struct layout *layout;
-    struct list pages[PAGES]; /* By the port's remainder. */
+    struct list buckets[BUCKETS]; /* Indexed by port modulo BUCKETS. */
     size_t count;
 };
 
-static void erase(struct port_book *book, struct row *row)
+static void erase(struct port_table *table, struct row *row)
 {
     list_remove(&row->link);
-    book->count--;
+    table->count--;
     free(row);
 }
 
-struct port_book *port_book_new(const struct layout *layout)
+struct port_table *port_table_new(const struct layout *layout)
 {
-    struct port_book *book = mem_new(struct port_book);
+    struct port_table *table = mem_new(struct port_table);
 
-    book->layout = layout;
-    for (size_t i = 0; i < PAGES; i++)
-        list_init(&book->pages[i]);
-    return book;
+    table->layout = layout;
+    for (size_t i = 0; i < BUCKETS; i++)
+        list_init(&table->buckets[i]);
+    return table;
 }
 
-void port_book_free(struct port_book *book)
+void port_table_free(struct port_table *table)
 {
-    for (size_t i = 0; book && i < PAGES; i++)
-        list_each (link, &book->pages[i])
+    for (size_t i = 0; table && i < BUCKETS; i++)
+        list_each (link, &table->buckets[i])
             free(list_entry(link, struct row, link));
-    free(book);
+    free(table);
 }
 
 static bool covers(const struct port_entry *entry, const union endpoint *target)
@@ -55,58 +55,58 @@ static bool covers(const struct port_entry *entry, const union endpoint *target)
            (family == target->any.sa_family || (family == AF_INET6 && !entry->is_v6_only));
 }
 
-/* Only load balancers listen at one address together; else the old socket must have been closed. */
+/* Only load balancers share an address; in any other case the old socket must have been closed. */
 static bool replaces(const struct port_entry *entry, const struct port_entry *old)
 {
-    if (entry->party.kind == PARTY_BALANCER && old->party.kind == PARTY_BALANCER)
-        return entry->party.node == old->party.node && endpoint_equals(&entry->at, &old->at);
+    if (entry->peer.kind == TRAFFIC_PEER_BALANCER && old->peer.kind == TRAFFIC_PEER_BALANCER)
+        return entry->peer.node == old->peer.node && endpoint_equals(&entry->at, &old->at);
     return covers(entry, &old->at) || covers(old, &entry->at);
 }
 
-int port_book_add(struct port_book *book, const struct port_entry *entry)
+int port_table_add(struct port_table *table, const struct port_entry *entry)
 {
-    struct list *page = &book->pages[endpoint_port(&entry->at) % PAGES];
+    struct list *bucket = &table->buckets[endpoint_port(&entry->at) % BUCKETS];
     struct row added = {.entry = *entry}, *row;
 
     added.entry.at = endpoint_unmapped(entry->at);
-    list_each (link, page) {
+    list_each (link, bucket) {
         row = list_entry(link, struct row, link);
         if (replaces(&added.entry, &row->entry))
-            erase(book, row);
+            erase(table, row);
     }
-    if (book->count == PORT_BOOK_MAX)
+    if (table->count == PORT_TABLE_MAX)
         return err_new(-ENOSPC);
     row = mem_new(struct row);
     *row = added;
-    list_append(page, &row->link);
-    book->count++;
+    list_append(bucket, &row->link);
+    table->count++;
     return 0;
 }
 
-void port_book_sweep(struct port_book *book)
+void port_table_sweep(struct port_table *table)
 {
-    for (size_t i = 0; i < PAGES; i++) {
-        list_each (link, &book->pages[i]) {
+    for (size_t i = 0; i < BUCKETS; i++) {
+        list_each (link, &table->buckets[i]) {
             struct row *row = list_entry(link, struct row, link);
 
             if (proc_state(&row->entry.owner) == PROC_GONE)
-                erase(book, row);
+                erase(table, row);
         }
     }
 }
 
-const struct party *port_book_find(const struct port_book *book, union endpoint target,
-                                   unsigned caller_zone)
+const struct traffic_peer *port_table_find(const struct port_table *table, union endpoint target,
+                                           unsigned caller_zone)
 {
-    const struct party *found = NULL;
+    const struct traffic_peer *found = NULL;
 
     target = endpoint_unmapped(target);
-    list_each (link, &book->pages[endpoint_port(&target) % PAGES]) {
+    list_each (link, &table->buckets[endpoint_port(&target) % BUCKETS]) {
         const struct port_entry *entry = &list_entry(link, struct row, link)->entry;
 
         if (covers(entry, &target) &&
-            (!found || book->layout->nodes[found->node].zone != caller_zone))
-            found = &entry->party;
+            (!found || table->layout->nodes[found->node].zone != caller_zone))
+            found = &entry->peer;
     }
     return found;
 }

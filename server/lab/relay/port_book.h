@@ -1,6 +1,6 @@
 /*
- * Who listens where, as far as the taps have seen it. Nobody tells when a socket is closed, so an
- * entry stays until another takes its place or its owner ends.
+ * Table of who listens where, as seen by the taps. Closing a socket is not intercepted, so an entry
+ * stays until it is replaced or its owner exits.
  */
 #pragma once
 
@@ -8,28 +8,28 @@
 #include "server/lab/relay/endpoint.h"
 #include "server/lab/traffic/conditions.h"
 
-enum { PORT_BOOK_MAX = 1 << 16 };
+enum { PORT_TABLE_MAX = 1 << 16 };
 
 struct port_entry {
     union endpoint at;
     bool is_v6_only;
-    struct party party;
+    struct traffic_peer peer;
     struct proc owner;
 };
 
-struct port_book;
+struct port_table;
 
-/* Borrows the layout until port_book_free(). Gives. */
-struct port_book *port_book_new(const struct layout *layout);
-void port_book_free(struct port_book *book);
+/* Borrows `layout` until port_table_free(). The caller frees the result. */
+struct port_table *port_table_new(const struct layout *layout);
+void port_table_free(struct port_table *table);
 
-/* Copies. -ENOSPC: there are PORT_BOOK_MAX. */
-int port_book_add(struct port_book *book, const struct port_entry *entry);
+/* Copies `entry`. Returns -ENOSPC if the table has PORT_TABLE_MAX entries. */
+int port_table_add(struct port_table *table, const struct port_entry *entry);
 
-/* Forget the entries whose owner has gone. */
-void port_book_sweep(struct port_book *book);
+/* Remove the entries whose owner has exited. */
+void port_table_sweep(struct port_table *table);
 
-/* Who gets a connection to this address; NULL: nobody that is known. Of the load balancers that
- * share an address, it is the one in the caller's zone. Borrowed until the book changes. */
-const struct party *port_book_find(const struct port_book *book, union endpoint target,
-                                   unsigned caller_zone);
+/* Return who gets a connection to `target`, or NULL if unknown. Among load balancers that share an
+ * address, the one in the caller's zone wins. The result is valid until the table changes. */
+const struct traffic_peer *port_table_find(const struct port_table *table, union endpoint target,
+                                           unsigned caller_zone);

@@ -20,19 +20,21 @@
 #define NAME "cais-relay"
 
 enum {
-    PATIENCE_S = 10,
-    CHANNEL_FD = 3, /* In the relay. */
+    TIMEOUT_S = 10,
+    CHANNEL_FD = 3, /* Descriptor numbers in the relay process. */
     TAPS_FD,
 };
 
-/* Conditions of `size` bytes follow it. The answer is a count of connections, as a size_t. */
+/* Followed by `size` bytes of packed conditions. The response is a connection count, as a
+ * size_t. */
 struct request {
-    bool resets; /* What the conditions would cut; else they are the new ones. */
+    /* Reset the connections that the conditions would cut, instead of installing the conditions. */
+    bool resets;
     size_t size;
 };
 
-/* Both return whether all bytes have passed. */
-static bool hear(int fd, void *out, size_t size)
+/* This and send_all() return whether all bytes were transferred. */
+static bool recv_all(int fd, void *out, size_t size)
 {
     for (uint8_t *at = out, *end = at + size; at < end;) {
         ssize_t n = recv(fd, at, (size_t)(end - at), 0);
@@ -44,7 +46,7 @@ static bool hear(int fd, void *out, size_t size)
     return true;
 }
 
-static bool tell(int fd, const void *bytes, size_t size)
+static bool send_all(int fd, const void *bytes, size_t size)
 {
     for (const uint8_t *at = bytes, *end = at + size; at < end;) {
         ssize_t n = send(fd, at, (size_t)(end - at), MSG_NOSIGNAL);
@@ -66,7 +68,7 @@ struct server {
     uv_signal_t children;
 };
 
-static struct conditions *clear_conditions(const struct layout *layout)
+static struct conditions *empty_conditions(const struct layout *layout)
 {
     return conditions_new(layout, &(struct latencies){0});
 }
@@ -78,8 +80,8 @@ static bool serve_request(struct server *server)
     struct request request;
     size_t count = 0;
 
-    if (!hear(CHANNEL_FD, &request, sizeof request) ||
-        !hear(CHANNEL_FD, buffer_extend(&bytes, request.size), request.size))
+    if (!recv_all(CHANNEL_FD, &request, sizeof request) ||
+        !recv_all(CHANNEL_FD, buffer_extend(&bytes, request.size), request.size))
         return false;
     conditions = conditions_unpack(server->layout, (struct bytes){bytes.base, bytes.len});
     if (request.resets)
@@ -87,10 +89,10 @@ static bool serve_request(struct server *server)
     else
         switchboard_set(server->board, steal(conditions));
     conditions_free(conditions);
-    return tell(CHANNEL_FD, &count, sizeof count);
+    return send_all(CHANNEL_FD, &count, sizeof count);
 }
 
-static void asked(uv_poll_t *poll, int status, int events)
+static void on_request(uv_poll_t *poll, int status, int events)
 {
     struct server *server = poll->data;
 
@@ -99,7 +101,7 @@ static void asked(uv_poll_t *poll, int status, int events)
         return;
     uv_poll_stop(poll);
     shutdown(CHANNEL_FD, SHUT_RDWR);
-    switchboard_set(server->board, clear_conditions(server->layout));
+    switchboard_set(server->board, empty_conditions(server->layout));
 }
 
 static void reap(uv_signal_t *handle, int signal)
@@ -113,7 +115,7 @@ static void reap(uv_signal_t *handle, int signal)
         _exit(0);
 }
 
-/* Close all other descriptors, the lab's lock among them. */
+/* Close all other descriptors, including the lab's lock. */
 static void keep_only(int channel, int taps)
 {
     channel = fcntl(channel, F_DUPFD_CLOEXEC, TAPS_FD + 1);
@@ -129,32 +131,32 @@ static _Noreturn void serve(const struct layout *layout, const char *dir)
     int r = uv_loop_init(&server.loop);
 
     if (r == 0)
-        r = switchboard_open(&server.loop, clear_conditions(layout), &server.board);
-    if (!tell(CHANNEL_FD, &r, sizeof r) || r < 0)
+        r = switchboard_open(&server.loop, empty_conditions(layout), &server.board);
+    if (!send_all(CHANNEL_FD, &r, sizeof r) || r < 0)
         _exit(1);
     dispatch_start(&server.loop, &(struct dispatch_options){layout, dir, server.board, TAPS_FD});
     must_do(uv_poll_init(&server.loop, &server.channel, CHANNEL_FD) == 0);
-    fcntl(CHANNEL_FD, F_SETFL, 0); /* A request that has begun is read to its end. */
-    uv_poll_start(&server.channel, UV_READABLE, asked);
+    fcntl(CHANNEL_FD, F_SETFL, 0); /* Blocking, so that a request is always read to its end. */
+    uv_poll_start(&server.channel, UV_READABLE, on_request);
     uv_signal_init(&server.loop, &server.children);
     uv_signal_start(&server.children, reap, SIGCHLD);
     reap(NULL, 0);
-    punctual_begin();
+    low_latency_enable();
     uv_run(&server.loop, UV_RUN_DEFAULT);
     _exit(1);
 }
 
-/* ---- its start */
+/* ---- starting the relay */
 
 static int open_channel(int out[2])
 {
-    const struct timeval patience = {.tv_sec = PATIENCE_S};
+    const struct timeval timeout = {.tv_sec = TIMEOUT_S};
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, out) < 0)
         return err_new(-errno);
     for (int i = 0; i < 2; i++) {
-        setsockopt(out[i], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-        setsockopt(out[i], SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+        setsockopt(out[i], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+        setsockopt(out[i], SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
     }
     return 0;
 }
@@ -184,7 +186,7 @@ int relay_process_start(const struct layout *layout, const char *dir, struct rel
     r = daemon < 0 ? -errno : 0;
     close(ends[1]);
     out->channel = ends[0];
-    if (r == 0 && !hear(out->channel, &r, sizeof r)) /* How the relay's start has gone. */
+    if (r == 0 && !recv_all(out->channel, &r, sizeof r)) /* Result of the relay's startup. */
         r = -ECHILD;
     if (r == 0 && (prctl(PR_SET_PDEATHSIG, SIGTERM) < 0 || getppid() != relay))
         r = -ECHILD;
@@ -193,46 +195,46 @@ int relay_process_start(const struct layout *layout, const char *dir, struct rel
 
 /* ---- the daemon's side */
 
-/* A relay that was held up carries out all requests when it goes on, and so ends with the lines
- * that the daemon believes in. */
-static void skip_late_answers(struct relay_process *relay)
+/* A stalled relay executes all queued requests when it resumes, so it ends up with the conditions
+ * that the daemon expects. */
+static void skip_late_responses(struct relay_process *relay)
 {
     size_t count;
 
-    while (relay->owed > 0 &&
+    while (relay->late_responses > 0 &&
            recv(relay->channel, &count, sizeof count, MSG_DONTWAIT) == sizeof count)
-        relay->owed--;
+        relay->late_responses--;
 }
 
-static bool ask(struct relay_process *relay, bool resets, const struct conditions *conditions,
-                size_t *out_count)
+static bool call_relay(struct relay_process *relay, bool resets,
+                       const struct conditions *conditions, size_t *out_count)
 {
     scope(buffer_fini) struct buffer bytes = {0};
     struct request request = {.resets = resets};
 
     conditions_pack(conditions, &bytes);
     request.size = bytes.len;
-    skip_late_answers(relay);
-    if (!tell(relay->channel, &request, sizeof request) ||
-        !tell(relay->channel, bytes.base, bytes.len)) {
-        shutdown(relay->channel, SHUT_RDWR); /* Nothing can follow half a request. */
+    skip_late_responses(relay);
+    if (!send_all(relay->channel, &request, sizeof request) ||
+        !send_all(relay->channel, bytes.base, bytes.len)) {
+        shutdown(relay->channel, SHUT_RDWR); /* The stream is unusable after a partial request. */
         return false;
     }
-    if (relay->owed == 0 && hear(relay->channel, out_count, sizeof *out_count))
+    if (relay->late_responses == 0 && recv_all(relay->channel, out_count, sizeof *out_count))
         return true;
-    relay->owed++;
+    relay->late_responses++;
     return false;
 }
 
-static char *lacks(void *owner, const struct traffic_rule *rule)
+static char *check_support(void *owner, const struct traffic_rule *rule)
 {
     const struct relay_process *relay = owner;
 
     (void)rule;
     if (relay->channel >= 0)
         return NULL;
-    return mem_string("what plain processes say passes the lab only if it has a relay: `cais lab "
-                      "down`, and `cais lab up --relay`");
+    return mem_string("traffic of plain processes can only be changed in a lab with a relay: run "
+                      "`cais lab down`, then `cais lab up --relay`");
 }
 
 static bool has_udp_port(const Supervise__Spec *spec)
@@ -244,66 +246,70 @@ static bool has_udp_port(const Supervise__Spec *spec)
     return false;
 }
 
-static bool joins_anybody(const struct traffic_rule *rule, const struct party *party,
-                          const struct roster *roster)
+static bool matches_any_peer(const struct traffic_rule *rule, const struct traffic_peer *peer,
+                             const struct lab_inventory *roster)
 {
     for (size_t i = 0; i < roster->count; i++) {
-        struct party other = party_of_task(&roster->tasks[i]);
+        struct traffic_peer other = traffic_peer_of_task(&roster->tasks[i]);
 
-        if (traffic_rule_joins(rule, party, &other))
+        if (traffic_rule_applies_between(rule, peer, &other))
             return true;
     }
-    return traffic_rule_joins(rule, party, &(struct party){.kind = PARTY_OUTSIDE});
+    return traffic_rule_applies_between(rule, peer,
+                                        &(struct traffic_peer){.kind = TRAFFIC_PEER_OUTSIDE});
 }
 
-static char *misses(void *owner, const struct traffic_rule *rule, bool *out_is_all)
+static char *find_unaffected(void *owner, const struct traffic_rule *rule, bool *out_is_all)
 {
     const struct relay_process *relay = owner;
 
     *out_is_all = false;
     for (size_t i = 0; relay->channel >= 0 && i < relay->roster->count; i++) {
-        const struct roster_task *task = &relay->roster->tasks[i];
-        struct party party = party_of_task(task);
+        const struct lab_task *task = &relay->roster->tasks[i];
+        struct traffic_peer peer = traffic_peer_of_task(task);
 
-        if (!party.is_container && has_udp_port(task->spec) &&
-            (rule->latencies || joins_anybody(rule, &party, relay->roster)))
-            return mem_format("UDP of plain processes passes, and task %.8s has a port for UDP",
-                              task->id);
+        if (!peer.is_container && has_udp_port(task->spec) &&
+            (rule->latencies || matches_any_peer(rule, &peer, relay->roster)))
+            return mem_format(
+                "UDP of plain processes is not affected, and task %.8s has a UDP port", task->id);
     }
     return NULL;
 }
 
-static char *changed(void *owner, const struct conditions *conditions)
+static char *on_changed(void *owner, const struct conditions *conditions)
 {
     struct relay_process *relay = owner;
     size_t count;
 
-    if (relay->channel < 0 || ask(relay, false, conditions, &count))
+    if (relay->channel < 0 || call_relay(relay, false, conditions, &count))
         return NULL;
-    return mem_string(
-        "the lab's relay does not answer; if that lasts: `cais lab down`, and `cais lab up`");
+    return mem_string("the lab's relay does not respond; if this persists, run `cais lab down`, "
+                      "then `cais lab up`");
 }
 
 static size_t reset(void *owner, const struct traffic_rule *rule)
 {
     struct relay_process *relay = owner;
-    struct conditions *which = clear_conditions(relay->layout);
+    struct conditions *which = empty_conditions(relay->layout);
     struct traffic_rule cut = *rule;
     size_t count = 0;
 
-    cut.line.cut = true;
+    cut.impairment.cut = true;
     conditions_add(which, 0, &cut);
-    if (relay->channel >= 0 && !ask(relay, true, which, &count))
+    if (relay->channel >= 0 && !call_relay(relay, true, which, &count))
         count = 0;
     conditions_free(which);
     return count;
 }
 
-void relay_process_attach(struct relay_process *relay, const struct roster *roster,
+void relay_process_attach(struct relay_process *relay, const struct lab_inventory *roster,
                           struct traffic *traffic)
 {
-    struct traffic_back_end back_end = {
-        .lacks = lacks, .misses = misses, .changed = changed, .reset = reset, .owner = relay};
+    struct traffic_back_end back_end = {.check_support = check_support,
+                                        .find_unaffected = find_unaffected,
+                                        .changed = on_changed,
+                                        .reset = reset,
+                                        .owner = relay};
 
     relay->roster = roster;
     traffic_attach(traffic, TRAFFIC_PROCESSES, &back_end);

@@ -1,10 +1,10 @@
 /*
- * The relay of tasks that are processes (docs/dev/decisions/0100-connect-is-tapped.md).
+ * The relay for tasks that are plain processes (docs/dev/decisions/0100-connect-is-tapped.md).
  *
- * It is a process of its own, and the parent of the lab's daemon: where Yama is on, only an
- * ancestor may reach into a task. It adopts the lab's orphans, and so stays their ancestor. If the
- * daemon is killed, it heals all lines and goes on until the last of them has ended. If it is
- * killed itself, the daemon takes the lab down. It is ended with the lab's other processes
+ * It is a separate process and the parent of the lab's daemon, because with Yama only an ancestor
+ * may access a task. It adopts the lab's orphans to stay their ancestor. If the daemon is killed,
+ * the relay heals all links and runs until the last orphan has exited. If the relay is killed, the
+ * daemon takes the lab down. It is terminated with the lab's other processes
  * (server/lab/down/hunt.h).
  */
 #pragma once
@@ -12,19 +12,20 @@
 #include "server/lab/layout.h"
 #include "server/lab/traffic/traffic.h"
 
-/* The daemon's line to the relay. */
+/* The daemon's connection to the relay. */
 struct relay_process {
     const struct layout *layout;
-    const struct roster *roster;
-    int channel; /* -1: the lab has no relay. */
-    size_t owed; /* Answers that it has not given in time. */
+    const struct lab_inventory *roster;
+    int channel;           /* -1 if the lab has no relay. */
+    size_t late_responses; /* Number of responses that timed out and are still outstanding. */
 };
 
-/* If the lab has a relay, fork; this returns in the child, and the parent is the relay. Call before
- * there are loops or threads. Borrows layout and directory for good. Sets *out, on failure too. */
+/* If the lab has a relay, fork: the parent becomes the relay, and this function returns in the
+ * child. Call it before creating loops or threads. Borrows `layout` and `dir` permanently. Sets
+ * *out even on failure. */
 int relay_process_start(const struct layout *layout, const char *dir, struct relay_process *out);
 
-/* Be the back end for processes, which without a relay refuses every rule. Borrows relay and roster
- * until traffic_close(). */
-void relay_process_attach(struct relay_process *relay, const struct roster *roster,
+/* Register as the traffic back end for processes; without a relay it refuses every rule. Borrows
+ * `relay` and the task list until traffic_close(). */
+void relay_process_attach(struct relay_process *relay, const struct lab_inventory *roster,
                           struct traffic *traffic);

@@ -62,12 +62,12 @@ bool socket_is_connecting(int fd)
     return poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, 0) <= 0;
 }
 
-int socket_copy(struct socket_place place)
+int socket_copy(struct foreign_socket foreign)
 {
-    scope(file_close) int pidfd = pidfd_open(place.process, 0);
-    int fd = pidfd < 0 ? -1 : pidfd_getfd(pidfd, place.number, 0);
+    scope(file_close) int pidfd = pidfd_open(foreign.process, 0);
+    int fd = pidfd < 0 ? -1 : pidfd_getfd(pidfd, foreign.number, 0);
 
-    if (fd >= 0 && socket_inode(fd) == place.inode)
+    if (fd >= 0 && socket_inode(fd) == foreign.inode)
         return fd;
     file_close(fd);
     return -1;

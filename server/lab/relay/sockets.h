@@ -1,5 +1,5 @@
 /*
- * What the relay does with sockets, its own and its copies of other processes'.
+ * Socket helpers for the relay's own sockets and its copies of other processes' sockets.
  */
 #pragma once
 
@@ -7,27 +7,27 @@
 
 #include "server/lab/relay/endpoint.h"
 
-/* Where a process has a socket. */
-struct socket_place {
+/* Identifies a socket in another process. */
+struct foreign_socket {
     pid_t process;
     int number;
     ino_t inode;
 };
 
-/* 0: the socket has no such option. */
+/* Returns 0 if the socket has no such option. */
 int socket_option(int fd, int level, int name);
 void socket_set_option(int fd, int level, int name, int value);
 
-/* Its own address, unmapped; and its inode. */
+/* Return a socket's local address (unmapped), and its inode. */
 union endpoint socket_name(int fd);
 ino_t socket_inode(int fd);
 
-/* Gives a socket that is connecting, or -errno. from: NULL for any address; with a port it shares
- * that with sockets that allow it. */
+/* Return a connecting socket, which the caller closes, or -errno. `from` may be NULL for any
+ * address; if it has a port, the port is shared with SO_REUSEPORT. */
 int socket_dial(const union endpoint *from, const union endpoint *to);
 
-/* Whether connect() has neither succeeded nor failed. Leaves an error where it is. */
+/* Return whether connect() is still in progress. Does not clear a pending error. */
 bool socket_is_connecting(int fd);
 
-/* Gives a copy of the socket; -1: the process has closed it. */
-int socket_copy(struct socket_place place);
+/* Return a duplicate of the socket, which the caller closes, or -1 if the process has closed it. */
+int socket_copy(struct foreign_socket foreign);

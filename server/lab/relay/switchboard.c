@@ -1,8 +1,9 @@
 /*
- *     HELD ──no line cut──> DIALLING ──callee answers──> ANSWERED ──round trip over──> OPEN
+ * HELD ──not cut──> DIALLING ──callee answers──> ANSWERED ──round trip over──> OPEN
  *
- * Until it is open, a wire ends when its caller gives up or the callee refuses. No copy of the
- * caller's socket is kept meanwhile: that would keep it open, and in the caller's epoll sets.
+ * A wire is one relayed connection. Before it is open, it ends if the caller gives up or the callee
+ * refuses. No copy of the caller's socket is held in the meantime, because that would keep the
+ * socket open and in the caller's epoll sets.
  */
 #include "server/lab/relay/switchboard.h"
 
@@ -21,8 +22,9 @@
 #include "storage/files/file.h"
 
 enum {
-    PAGES = 4096,
-    LOOK_US = 1000 * 1000, /* How often a wire that waits looks whether its caller still does. */
+    BUCKETS = 4096,
+    RECHECK_US =
+        1000 * 1000, /* How often a waiting wire checks that its caller is still waiting. */
 };
 
 enum phase { HELD, DIALLING, ANSWERED, OPEN };
@@ -32,14 +34,14 @@ struct wire {
     struct switchboard *board;
     enum phase phase;
     struct pair *pairs[2];
-    union endpoint target; /* As the caller wrote it. */
-    union endpoint source; /* What the caller had bound. */
-    union endpoint from;   /* Its socket's address now. */
-    struct socket_place place;
+    union endpoint target; /* As passed by the caller. */
+    union endpoint source; /* The address that the caller had bound. */
+    union endpoint from;   /* Current address of the caller's socket. */
+    struct foreign_socket foreign;
 
-    /* Until it is open. */
-    int callee;      /* -1: not dialled. */
-    uv_poll_t *poll; /* Of a callee that does not answer at once. */
+    /* Used until the wire is open. */
+    int callee;      /* -1 if not dialled yet. */
+    uv_poll_t *poll; /* Polls a callee that does not accept immediately. */
     uint64_t due_us;
     struct timer timer;
 
@@ -52,9 +54,9 @@ struct switchboard {
     struct timers *timers;
     struct pairs pairs;
     struct rng rng;
-    int sink; /* Listens, but takes no packet: their TTL is below the least that it allows. */
+    int sink; /* Listens but drops every packet, because their TTL is below its IP_MINTTL. */
     union endpoint sink_at;
-    struct list pages[PAGES]; /* Wires, by the remainder of their caller's port. */
+    struct list buckets[BUCKETS]; /* Wires, indexed by the caller's port modulo BUCKETS. */
     size_t wire_count;
 };
 
@@ -62,8 +64,8 @@ static void advance(struct wire *wire);
 
 /* ---- the sink */
 
-/* The caller is stopped, so it does not see that its socket does not block for a moment. */
-static int lead_to_sink(const struct switchboard *board, int socket, sa_family_t family)
+/* The caller is suspended, so it cannot notice that its socket is briefly non-blocking. */
+static int connect_to_sink(const struct switchboard *board, int socket, sa_family_t family)
 {
     union endpoint to = family == AF_INET ? board->sink_at : endpoint_mapped(board->sink_at.v4);
     int flags = fcntl(socket, F_GETFL);
@@ -78,7 +80,7 @@ static int lead_to_sink(const struct switchboard *board, int socket, sa_family_t
     return error == EINPROGRESS ? 0 : error;
 }
 
-/* One that is bound to an address of IPv6, or to IPv6 alone, cannot. */
+/* A socket bound to an IPv6 address, or to IPv6 only, cannot reach the sink. */
 static bool can_reach_sink(int socket)
 {
     union endpoint name = socket_name(socket);
@@ -89,9 +91,9 @@ static bool can_reach_sink(int socket)
            !(endpoint_port(&name) && socket_option(socket, IPPROTO_IPV6, IPV6_V6ONLY));
 }
 
-/* ---- a wire's end */
+/* ---- closing a wire */
 
-static void poll_closed(uv_handle_t *poll)
+static void on_poll_closed(uv_handle_t *poll)
 {
     free(poll);
 }
@@ -99,7 +101,7 @@ static void poll_closed(uv_handle_t *poll)
 static void stop_polling(struct wire *wire)
 {
     if (wire->poll)
-        uv_close((uv_handle_t *)steal(wire->poll), poll_closed);
+        uv_close((uv_handle_t *)steal(wire->poll), on_poll_closed);
 }
 
 static void wire_free(void *owner)
@@ -110,48 +112,51 @@ static void wire_free(void *owner)
     stop_polling(wire);
     file_close(wire->callee);
     timer_set(board->timers, &wire->timer, UINT64_MAX);
-    for (int way = 0; way < 2; way++)
-        pairs_release(&board->pairs, wire->pairs[way]);
+    for (int direction = 0; direction < 2; direction++)
+        pairs_release(&board->pairs, wire->pairs[direction]);
     list_remove(&wire->link);
     free(wire);
     board->wire_count--;
 }
 
-/* The caller's connect() fails with ECONNRESET: no other error can be given to a socket so late. */
+/* The caller's connect() fails with ECONNRESET, the only error that can be set on a socket this
+ * late. */
 static void wire_fail(struct wire *wire)
 {
-    scope(file_close) int socket = socket_copy(wire->place);
+    scope(file_close) int socket = socket_copy(wire->foreign);
 
     if (socket >= 0)
         shutdown(socket, SHUT_RDWR);
     wire_free(wire);
 }
 
-/* ---- a wire's way to being open */
+/* ---- opening a wire */
 
-static struct line line_of(const struct wire *wire, const struct conditions *conditions, int way)
+static struct impairment impairment_of(const struct wire *wire, const struct conditions *conditions,
+                                       int direction)
 {
-    return conditions_line(conditions, &wire->pairs[way]->from, &wire->pairs[way]->to);
+    return conditions_impairment(conditions, &wire->pairs[direction]->from,
+                                 &wire->pairs[direction]->to);
 }
 
 static bool is_cut(const struct wire *wire, const struct conditions *conditions)
 {
-    return line_is_dead(line_of(wire, conditions, RELAY_OUT)) ||
-           line_is_dead(line_of(wire, conditions, RELAY_BACK));
+    return impairment_blocks_all(impairment_of(wire, conditions, RELAY_OUT)) ||
+           impairment_blocks_all(impairment_of(wire, conditions, RELAY_BACK));
 }
 
-static void callee_stirred(uv_poll_t *poll, int status, int events)
+static void on_callee_ready(uv_poll_t *poll, int status, int events)
 {
     (void)status, (void)events;
     advance(poll->data);
 }
 
-static void timer_rang(void *wire)
+static void on_timer(void *wire)
 {
     advance(wire);
 }
 
-/* Returns 0, or why the callee cannot be reached. */
+/* Returns 0, or the errno for an unreachable callee. */
 static int dial(struct wire *wire)
 {
     struct switchboard *board = wire->board;
@@ -163,12 +168,13 @@ static int dial(struct wire *wire)
     wire->callee = fd;
     wire->phase = DIALLING;
     wire->due_us = timers_now_us();
-    for (int way = 0; way < 2; way++)
-        wire->due_us += flow_passage_us(line_of(wire, board->conditions, way), &board->rng);
+    for (int direction = 0; direction < 2; direction++)
+        wire->due_us +=
+            flow_latency_us(impairment_of(wire, board->conditions, direction), &board->rng);
     return 0;
 }
 
-/* Go as far as the lines and the callee allow now. Returns as dial() does. */
+/* Make as much progress as the conditions and the callee allow. Returns the same as dial(). */
 static int reach_callee(struct wire *wire)
 {
     int error = wire->phase == HELD && !is_cut(wire, wire->board->conditions) ? dial(wire) : 0;
@@ -184,12 +190,12 @@ static int reach_callee(struct wire *wire)
         wire->poll = mem_new(uv_poll_t);
         must_do(uv_poll_init(wire->board->loop, wire->poll, wire->callee) == 0);
         wire->poll->data = wire;
-        uv_poll_start(wire->poll, UV_WRITABLE, callee_stirred);
+        uv_poll_start(wire->poll, UV_WRITABLE, on_callee_ready);
     }
     return 0;
 }
 
-static void put_through(struct wire *wire)
+static void open_wire(struct wire *wire)
 {
     struct switchboard *board = wire->board;
     struct relay_options options = {
@@ -205,9 +211,9 @@ static void put_through(struct wire *wire)
         wire_fail(wire);
         return;
     }
-    for (int way = 0; way < 2; way++) {
-        options.lines[way] = line_of(wire, board->conditions, way);
-        options.busy_us[way] = &wire->pairs[way]->busy_us;
+    for (int direction = 0; direction < 2; direction++) {
+        options.lines[direction] = impairment_of(wire, board->conditions, direction);
+        options.busy_us[direction] = &wire->pairs[direction]->busy_us;
     }
     timer_set(board->timers, &wire->timer, UINT64_MAX);
     wire->phase = OPEN;
@@ -216,20 +222,20 @@ static void put_through(struct wire *wire)
         wire_free(wire);
 }
 
-static void put_through_when_due(struct wire *wire)
+static void open_wire_when_due(struct wire *wire)
 {
     bool is_ready = wire->phase == ANSWERED && !is_cut(wire, wire->board->conditions);
     uint64_t now_us = timers_now_us();
 
     if (is_ready && wire->due_us <= now_us)
-        put_through(wire);
+        open_wire(wire);
     else
-        timer_set(wire->board->timers, &wire->timer, is_ready ? wire->due_us : now_us + LOOK_US);
+        timer_set(wire->board->timers, &wire->timer, is_ready ? wire->due_us : now_us + RECHECK_US);
 }
 
 static bool caller_waits(const struct wire *wire)
 {
-    scope(file_close) int socket = socket_copy(wire->place);
+    scope(file_close) int socket = socket_copy(wire->foreign);
 
     return socket >= 0 && socket_is_connecting(socket);
 }
@@ -241,7 +247,7 @@ static void advance(struct wire *wire)
     else if (reach_callee(wire) != 0)
         wire_fail(wire);
     else
-        put_through_when_due(wire);
+        open_wire_when_due(wire);
 }
 
 /* ---- calls */
@@ -252,15 +258,15 @@ static struct wire *wire_new(struct switchboard *board, const struct switchboard
 
     *wire = (struct wire){
         .board = board,
-        .pairs[RELAY_OUT] = pairs_take(&board->pairs, call->caller, call->callee),
-        .pairs[RELAY_BACK] = pairs_take(&board->pairs, call->callee, call->caller),
+        .pairs[RELAY_OUT] = pairs_acquire(&board->pairs, call->caller, call->callee),
+        .pairs[RELAY_BACK] = pairs_acquire(&board->pairs, call->callee, call->caller),
         .target = call->target,
         .source = socket_name(call->socket),
-        .place = {call->process, call->number, socket_inode(call->socket)},
+        .foreign = {call->process, call->number, socket_inode(call->socket)},
         .callee = -1,
-        .timer = {.ring = timer_rang, .owner = wire},
+        .timer = {.fire = on_timer, .owner = wire},
     };
-    wire->source.v4.sin_port = 0; /* The caller's socket has it. */
+    wire->source.v4.sin_port = 0; /* The port is in use by the caller's socket. */
     list_init(&wire->link);
     board->wire_count++;
     return wire;
@@ -278,14 +284,14 @@ int switchboard_connect(struct switchboard *board, const struct switchboard_call
     wire = wire_new(board, call);
     error = reach_callee(wire);
     if (!error)
-        error = lead_to_sink(board, call->socket, call->target.any.sa_family);
+        error = connect_to_sink(board, call->socket, call->target.any.sa_family);
     if (error) {
         wire_free(wire);
         return error;
     }
     wire->from = socket_name(call->socket);
-    list_append(&board->pages[endpoint_port(&wire->from) % PAGES], &wire->link);
-    put_through_when_due(wire);
+    list_append(&board->buckets[endpoint_port(&wire->from) % BUCKETS], &wire->link);
+    open_wire_when_due(wire);
     return 0;
 }
 
@@ -296,10 +302,10 @@ bool switchboard_peer(const struct switchboard *board, int socket, union endpoin
 
     if (endpoint_size(&from) == 0)
         return false;
-    list_each (link, &board->pages[endpoint_port(&from) % PAGES]) {
+    list_each (link, &board->buckets[endpoint_port(&from) % BUCKETS]) {
         const struct wire *wire = list_entry(link, struct wire, link);
 
-        if (wire->phase == OPEN && wire->place.inode == inode) {
+        if (wire->phase == OPEN && wire->foreign.inode == inode) {
             *out = wire->target;
             return true;
         }
@@ -313,12 +319,12 @@ void switchboard_set(struct switchboard *board, struct conditions *conditions)
 {
     conditions_free(board->conditions);
     board->conditions = conditions;
-    for (size_t i = 0; i < PAGES; i++) {
-        list_each (link, &board->pages[i]) {
+    for (size_t i = 0; i < BUCKETS; i++) {
+        list_each (link, &board->buckets[i]) {
             struct wire *wire = list_entry(link, struct wire, link);
 
-            for (int way = 0; wire->phase == OPEN && way < 2; way++)
-                relay_set_line(wire->relay, way, line_of(wire, conditions, way));
+            for (int direction = 0; wire->phase == OPEN && direction < 2; direction++)
+                relay_set_line(wire->relay, direction, impairment_of(wire, conditions, direction));
             if (wire->phase != OPEN)
                 advance(wire);
         }
@@ -329,8 +335,8 @@ size_t switchboard_reset(struct switchboard *board, const struct conditions *whi
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < PAGES; i++) {
-        list_each (link, &board->pages[i]) {
+    for (size_t i = 0; i < BUCKETS; i++) {
+        list_each (link, &board->buckets[i]) {
             struct wire *wire = list_entry(link, struct wire, link);
 
             if (wire->phase == OPEN && is_cut(wire, which)) {
@@ -342,7 +348,7 @@ size_t switchboard_reset(struct switchboard *board, const struct conditions *whi
     return count;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static int open_sink(struct switchboard *board)
 {
@@ -352,7 +358,7 @@ static int open_sink(struct switchboard *board)
     if (fd < 0 || bind(fd, (struct sockaddr *)&at, sizeof at) < 0)
         return err_new(-errno);
     socket_set_option(fd, SOL_SOCKET, SO_REUSEPORT,
-                      1); /* Only now, so that the port is nobody else's. */
+                      1); /* Set only after bind(), so that no other socket has the port. */
     if (setsockopt(fd, IPPROTO_IP, IP_MINTTL, &(int){MAXTTL}, sizeof(int)) < 0 || listen(fd, 1) < 0)
         return err_new(-errno);
     board->sink_at = socket_name(fd);
@@ -367,8 +373,8 @@ int switchboard_open(uv_loop_t *loop, struct conditions *conditions, struct swit
     board->loop = loop;
     board->conditions = conditions;
     rng_seed(&board->rng, uv_hrtime());
-    for (size_t i = 0; i < PAGES; i++)
-        list_init(&board->pages[i]);
+    for (size_t i = 0; i < BUCKETS; i++)
+        list_init(&board->buckets[i]);
     if (r == 0)
         r = timers_open(loop, &board->timers);
     if (r < 0) {

@@ -1,11 +1,11 @@
 /*
- * Puts a relay (server/lab/links/relay.h) into connections while they are made, and keeps their
- * lines as the conditions say.
+ * Inserts a relay (server/lab/links/relay.h) into connections as they are established, and applies
+ * the current conditions to them.
  *
- * The caller's own socket is connected to a port that drops every SYN, and so it waits as it would
- * for a distant machine. When the callee has answered and the round trip is over, a socket of that
- * same port connects to the caller's. TCP takes that as a simultaneous open, and both are
- * established at once.
+ * The caller's own socket is connected to a port that drops every SYN, so it waits as it would for
+ * a distant machine. When the callee has accepted and the round-trip time has passed, a socket
+ * bound to that same port connects to the caller's. TCP treats this as a simultaneous open, and
+ * both become established at once.
  */
 #pragma once
 
@@ -18,28 +18,28 @@
 
 enum { SWITCHBOARD_WIRES_MAX = 1 << 16 };
 
-/* A connect() that was stopped. */
+/* An intercepted connect(). */
 struct switchboard_call {
-    int socket;    /* Our copy of a TCP socket that is not connected. */
-    pid_t process; /* Who has the original, */
-    int number;    /* as this descriptor. */
+    int socket;    /* Our copy of the unconnected TCP socket. */
+    pid_t process; /* The process that has the original socket. */
+    int number;    /* The socket's descriptor number in that process. */
     union endpoint target;
-    const struct party *caller, *callee;
+    const struct traffic_peer *caller, *callee;
 };
 
 struct switchboard;
 
-/* Takes the conditions, on failure too. *out lasts as long as the process. */
+/* Takes ownership of `conditions`, even on failure. *out is never freed. */
 int switchboard_open(uv_loop_t *loop, struct conditions *conditions, struct switchboard **out);
 
-/* Borrows the call. 0: the socket is connecting. Above 0: the errno with which the call fails.
- * -errno: this socket cannot be relayed, and is as it was. */
+/* Borrows `call`. Returns 0 if the socket is connecting, a positive errno that the call must fail
+ * with, or -errno if the socket cannot be relayed and is unchanged. */
 int switchboard_connect(struct switchboard *board, const struct switchboard_call *call);
 
-/* Whom the program has called by this socket. False: it is not relayed. */
+/* Get the address that the program connected this socket to. Returns false if it is not relayed. */
 bool switchboard_peer(const struct switchboard *board, int socket, union endpoint *out);
 
-/* Takes the conditions. They hold for open connections too. */
+/* Takes ownership of `conditions`. They also apply to open connections. */
 void switchboard_set(struct switchboard *board, struct conditions *conditions);
 
 /* Reset the open connections that these conditions would cut. Returns how many. */

@@ -30,25 +30,25 @@
 #elif defined(__aarch64__)
 #define OUR_ARCH AUDIT_ARCH_AARCH64
 #else
-#define OUR_ARCH 0 /* install() refuses. */
+#define OUR_ARCH 0 /* install() then fails. */
 #endif
 
 /* A message with a node's number and its tap. */
-struct letter {
+struct tap_message {
     size_t node;
     struct iovec body;
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
     struct msghdr header;
 };
 
-static void letter_init(struct letter *letter)
+static void tap_message_init(struct tap_message *tap_message)
 {
-    *letter = (struct letter){
-        .body = {&letter->node, sizeof letter->node},
-        .header = {.msg_iov = &letter->body,
+    *tap_message = (struct tap_message){
+        .body = {&tap_message->node, sizeof tap_message->node},
+        .header = {.msg_iov = &tap_message->body,
                    .msg_iovlen = 1,
-                   .msg_control = letter->control,
-                   .msg_controllen = sizeof letter->control},
+                   .msg_control = tap_message->control,
+                   .msg_controllen = sizeof tap_message->control},
     };
 }
 
@@ -62,7 +62,7 @@ static struct sockaddr_un address_in(const char *dir)
 
 /* ---- the worker's side */
 
-static int load(const struct sock_fprog *filter)
+static int load_filter(const struct sock_fprog *filter)
 {
     unsigned flags = SECCOMP_FILTER_FLAG_NEW_LISTENER;
     long tap = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
@@ -73,8 +73,8 @@ static int load(const struct sock_fprog *filter)
     return tap < 0 ? -errno : (int)tap;
 }
 
-/* Gives the tap of this process, or -errno. An ordinary user pays with programs such as sudo, which
- * no longer gain privileges. */
+/* Install the filter, and return this process's tap or -errno. Unprivileged users need
+ * no_new_privs, so programs such as sudo no longer gain privileges. */
 static int install(void)
 {
     struct sock_filter code[] = {
@@ -88,19 +88,19 @@ static int install(void)
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
     };
     struct sock_fprog filter = {sizeof code / sizeof *code, code};
-    int tap = OUR_ARCH == 0 ? -ENOTSUP : load(&filter);
+    int tap = OUR_ARCH == 0 ? -ENOTSUP : load_filter(&filter);
 
     if (tap == -EACCES && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0)
-        tap = load(&filter);
+        tap = load_filter(&filter);
     return tap;
 }
 
-static int hand_over(const char *dir, size_t node)
+static int install_and_send(const char *dir, size_t node)
 {
     struct sockaddr_un to = address_in(dir);
     scope(file_close) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     scope(file_close) int tap = -1;
-    struct letter letter;
+    struct tap_message tap_message;
     struct cmsghdr *rights;
 
     if (fd < 0 || connect(fd, (struct sockaddr *)&to, sizeof to) < 0)
@@ -108,13 +108,13 @@ static int hand_over(const char *dir, size_t node)
     tap = install();
     if (tap < 0)
         return err_new(tap);
-    letter_init(&letter);
-    letter.node = node;
-    rights = CMSG_FIRSTHDR(&letter.header);
+    tap_message_init(&tap_message);
+    tap_message.node = node;
+    rights = CMSG_FIRSTHDR(&tap_message.header);
     *rights = (struct cmsghdr){
         .cmsg_len = CMSG_LEN(sizeof tap), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
     memcpy(CMSG_DATA(rights), &tap, sizeof tap);
-    return sendmsg(fd, &letter.header, 0) < 0 ? err_new(-errno) : 0;
+    return sendmsg(fd, &tap_message.header, 0) < 0 ? err_new(-errno) : 0;
 }
 
 /* cais lab tap DIR NODE PROGRAM ARGUMENT... */
@@ -123,17 +123,17 @@ int tap_main(int argc, char **argv)
     int r;
 
     if (argc < 4)
-        return verb_failed(argv[0], "is started by a lab's daemon");
-    r = hand_over(argv[1], number_prefix(argv[2]));
+        return cli_failed(argv[0], "this command is started only by a lab's daemon");
+    r = install_and_send(argv[1], number_prefix(argv[2]));
     if (r < 0)
-        return verb_failed(argv[0], "the lab's relay: %s", strerror(-r));
+        return cli_failed(argv[0], "the lab's relay: %s", strerror(-r));
     execv(argv[3], argv + 3);
-    return verb_failed(argv[0], "%s: %s", argv[3], strerror(errno));
+    return cli_failed(argv[0], "%s: %s", argv[3], strerror(errno));
 }
 
-/* ---- the trial */
+/* ---- support check */
 
-/* The child stops if it has got a tap. Its memory is a copy of ours. */
+/* The child stops itself if it got a tap. Its memory is a copy of ours. */
 static char *try_child(pid_t child, int *out_status)
 {
     struct seccomp_notif call = {.pid = (uint32_t)child, .data.args = {(uintptr_t)&child}};
@@ -144,22 +144,22 @@ static char *try_child(pid_t child, int *out_status)
     while (waitpid(child, out_status, WUNTRACED) < 0 && errno == EINTR)
         ;
     if (!WIFSTOPPED(*out_status))
-        return mem_format("seccomp's notifications cannot be used here: %s",
+        return mem_format("seccomp notifications cannot be used here: %s",
                           strerror(WIFEXITED(*out_status) ? WEXITSTATUS(*out_status) : EPERM));
-    copy = pidfd_getfd(pidfd, pidfd, 0); /* The child has no such descriptor, or another. */
+    copy = pidfd_getfd(pidfd, pidfd, 0); /* The child has no such descriptor, or a different one. */
     if ((copy >= 0 || (pidfd >= 0 && errno == EBADF)) &&
         tap_read(&call, 0, &read, sizeof read) == 0)
         return NULL;
-    return mem_format("a process may not look into its children here (%s): it needs Linux 5.9, "
+    return mem_format("a process may not inspect its children here (%s): this needs Linux 5.9, "
                       "kernel.yama.ptrace_scope 0 or 1, and in Docker --cap-add SYS_PTRACE",
                       strerror(errno));
 }
 
-char *tap_lack(void)
+char *tap_check_support(void)
 {
     pid_t child = fork();
     int status = 0;
-    char *lack;
+    char *error;
 
     if (child < 0)
         return mem_format("fork: %s", strerror(errno));
@@ -170,10 +170,10 @@ char *tap_lack(void)
             raise(SIGSTOP);
         _exit(-tap);
     }
-    lack = try_child(child, &status);
+    error = try_child(child, &status);
     if (WIFSTOPPED(status) && kill(child, SIGKILL) == 0)
         waitpid(child, NULL, 0);
-    return lack;
+    return error;
 }
 
 /* ---- the relay's side */
@@ -184,7 +184,8 @@ int tap_listen(const char *dir, int *out_socket)
     scope(file_close) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     unlink(at.sun_path);
-    /* The file gets the socket's mode. The lab's directory may be open to other users. */
+    /* The file inherits the socket's mode, which matters because other users may have access to the
+     * lab's directory. */
     if (fd < 0 || fchmod(fd, 0600) < 0 || bind(fd, (struct sockaddr *)&at, sizeof at) < 0)
         return err_new(-errno);
     *out_socket = fd;
@@ -194,21 +195,21 @@ int tap_listen(const char *dir, int *out_socket)
 
 int tap_accept(int socket, size_t *out_node, int *out_tap)
 {
-    struct letter letter;
+    struct tap_message tap_message;
     struct cmsghdr *rights;
 
-    letter_init(&letter);
-    if (recvmsg(socket, &letter.header, MSG_CMSG_CLOEXEC) < 0)
+    tap_message_init(&tap_message);
+    if (recvmsg(socket, &tap_message.header, MSG_CMSG_CLOEXEC) < 0)
         return errno == EAGAIN ? TAP_IDLE : err_new(-errno);
-    rights = CMSG_FIRSTHDR(&letter.header);
+    rights = CMSG_FIRSTHDR(&tap_message.header);
     if (!rights || rights->cmsg_type != SCM_RIGHTS)
-        return err_new(letter.header.msg_flags & MSG_CTRUNC ? -EMFILE : -EBADMSG);
+        return err_new(tap_message.header.msg_flags & MSG_CTRUNC ? -EMFILE : -EBADMSG);
     memcpy(out_tap, CMSG_DATA(rights), sizeof *out_tap);
-    *out_node = letter.node;
+    *out_node = tap_message.node;
     return 0;
 }
 
-/* The ioctl blocks while nothing waits, whatever the descriptor's flags say. */
+/* Poll first: the ioctl blocks if nothing is pending, even with O_NONBLOCK. */
 int tap_receive(int tap, struct seccomp_notif *out)
 {
     struct pollfd state = {.fd = tap, .events = POLLIN};
@@ -219,7 +220,7 @@ int tap_receive(int tap, struct seccomp_notif *out)
     return ioctl(tap, SECCOMP_IOCTL_NOTIF_RECV, out) == 0 ? 0 : TAP_IDLE;
 }
 
-/* It fails only if the caller has gone. */
+/* This fails only if the caller has exited. */
 static void respond(int tap, struct seccomp_notif_resp response)
 {
     while (ioctl(tap, SECCOMP_IOCTL_NOTIF_SEND, &response) < 0 && errno == EINTR)

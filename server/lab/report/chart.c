@@ -14,13 +14,13 @@ enum {
     ZONE = 24,
     COLUMNS = 56,
     GAP = 8,
-    NAMED_FAULTS_MAX = 12, /* More faults than these share rows, and have no labels. */
+    NAMED_FAULTS_MAX = 12, /* With more faults than this, they share rows and have no labels. */
     LANES = 6,
     TICKS_MAX = 7,
 };
 
-#define LEAST_PERCENT 0.3 /* The width of what takes no time, */
-#define ROOM_PERCENT  7.0 /* and of what holds a short text on a narrow screen. */
+#define MIN_WIDTH_PERCENT   0.3 /* Minimum width of a box. */
+#define LABEL_WIDTH_PERCENT 7.0 /* Width that a short label needs on a narrow screen. */
 
 struct chart {
     struct buffer *out;
@@ -50,25 +50,26 @@ static struct box box_of(const json_t *span, double y, double height)
     return (struct box){number(span, "fromMs"), number(span, "toMs"), y, height};
 }
 
-static void draw_box(const struct chart *chart, const char *class, struct box box, const char *what)
+static void draw_box(const struct chart *chart, const char *class, struct box box,
+                     const char *title)
 {
     double x = percent(chart, box.from_ms), width = percent(chart, box.to_ms) - x;
 
     buffer_append_format(
         chart->out,
         "<rect class=\"%s\" x=\"%.2f%%\" y=\"%.1f\" width=\"%.2f%%\" height=\"%.1f\"><title>",
-        class, x, box.y, width > LEAST_PERCENT ? width : LEAST_PERCENT, box.height);
-    markup_text(chart->out, what);
+        class, x, box.y, width > MIN_WIDTH_PERCENT ? width : MIN_WIDTH_PERCENT, box.height);
+    markup_text(chart->out, title);
     buffer_append_format(chart->out, ", %.1f s to %.1f s</title></rect>\n", box.from_ms / 1000,
                          box.to_ms / 1000);
 }
 
-/* Write into a box, if there is room. */
-static void write_into(const struct chart *chart, struct box box, const char *text)
+/* Write a label into a box, if it fits. */
+static void label_box(const struct chart *chart, struct box box, const char *text)
 {
     double x = percent(chart, box.from_ms);
 
-    if (percent(chart, box.to_ms) - x < ROOM_PERCENT)
+    if (percent(chart, box.to_ms) - x < LABEL_WIDTH_PERCENT)
         return;
     buffer_append_format(chart->out, "<text class=\"inner\" x=\"%.2f%%\" dx=\"3\" y=\"%.1f\">", x,
                          box.y + box.height - 4);
@@ -76,7 +77,7 @@ static void write_into(const struct chart *chart, struct box box, const char *te
     buffer_append_text(chart->out, "</text>\n");
 }
 
-/* Begin a row with its name, and a remark behind that, which may be NULL. */
+/* Start a row with its name, followed by `remark`, which may be NULL. */
 static void label_row(struct chart *chart, const char *name, const char *remark)
 {
     buffer_append_format(chart->out, "<text class=\"label\" x=\"0\" y=\"%.1f\">",
@@ -123,7 +124,7 @@ static void draw_faults(struct chart *chart, const json_t *faults)
     size_t i;
 
     if (json_array_size(faults) > NAMED_FAULTS_MAX) {
-        label_row(chart, "faults", "the table below names them");
+        label_row(chart, "faults", "see the table below");
         json_array_foreach(faults, i, fault)
             draw_fault(chart, fault, chart->y + (double)(i % LANES) * (height + 2));
         end_row(chart, LANES * (height + 2));
@@ -156,13 +157,13 @@ static void draw_leaders(struct chart *chart, const json_t *spans)
             continue;
         }
         draw_box(chart, count++ % 2 ? "leader other" : "leader", box, name);
-        write_into(chart, box, name);
+        label_box(chart, box, name);
     }
     end_row(chart, BAR);
 }
 
-/* The largest value of these spans, or of a member of their values; at least `most`. */
-static double largest(const json_t *spans, const char *member, double most)
+/* Return the largest value of these spans, or of a member of their values, but at least `max`. */
+static double largest(const json_t *spans, const char *member, double max)
 {
     const json_t *span;
     size_t i;
@@ -172,12 +173,12 @@ static double largest(const json_t *spans, const char *member, double most)
         double value =
             member ? number(json_object_get(span, "value"), member) : number(span, "value");
 
-        most = value > most ? value : most;
+        max = value > max ? value : max;
     }
-    return most;
+    return max;
 }
 
-static void draw_zone(struct chart *chart, const json_t *zone, double most)
+static void draw_zone(struct chart *chart, const json_t *zone, double max)
 {
     const json_t *span;
     size_t i;
@@ -185,13 +186,13 @@ static void draw_zone(struct chart *chart, const json_t *zone, double most)
     label_row(chart, reply_text(zone, "name"), "running tasks");
     json_array_foreach(json_object_get(zone, "tasks"), i, span)
     {
-        double tasks = number(span, "value"), height = tasks * ZONE / most;
+        double tasks = number(span, "value"), height = tasks * ZONE / max;
         struct box box = box_of(span, chart->y + ZONE - height, height);
         scope(text_free) char *count = mem_format("%.0f", tasks);
 
         if (tasks > 0)
             draw_box(chart, "zone", box, count);
-        write_into(chart, box, count);
+        label_box(chart, box, count);
     }
     end_row(chart, ZONE);
 }
@@ -199,12 +200,12 @@ static void draw_zone(struct chart *chart, const json_t *zone, double most)
 static void draw_zones(struct chart *chart, const json_t *zones)
 {
     const json_t *zone;
-    double most = 0;
+    double max = 0;
     size_t i;
 
-    json_array_foreach(zones, i, zone) most = largest(json_object_get(zone, "tasks"), NULL, most);
-    if (most > 0)
-        json_array_foreach(zones, i, zone) draw_zone(chart, zone, most);
+    json_array_foreach(zones, i, zone) max = largest(json_object_get(zone, "tasks"), NULL, max);
+    if (max > 0)
+        json_array_foreach(zones, i, zone) draw_zone(chart, zone, max);
 }
 
 /* ---- services */
@@ -214,7 +215,7 @@ static void draw_answers(struct chart *chart, const json_t *service)
     const json_t *span;
     size_t i;
 
-    label_row(chart, reply_text(service, "name"), "answers to the watch");
+    label_row(chart, reply_text(service, "name"), "answers to probes");
     json_array_foreach(json_object_get(json_object_get(service, "watch"), "answers"), i, span)
     {
         if (!report_is(span, "value", "unasked"))
@@ -224,11 +225,11 @@ static void draw_answers(struct chart *chart, const json_t *service)
     end_row(chart, BAR);
 }
 
-/* Lost requests are at the bottom, and at least two pixels high, so that a single one shows. */
-static void draw_requests_of(const struct chart *chart, const json_t *span, double most)
+/* Lost requests are at the bottom and at least two pixels high, so that a single one is visible. */
+static void draw_requests_of(const struct chart *chart, const json_t *span, double max)
 {
     static const struct {
-        const char *member, *class, *words;
+        const char *member, *class, *description;
     } parts[] = {{"lost", "silent", "not answered"},
                  {"retried", "partly", "answered by another task"},
                  {"atOnce", "answered", "answered at once"}};
@@ -236,58 +237,58 @@ static void draw_requests_of(const struct chart *chart, const json_t *span, doub
 
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         double count = number(json_object_get(span, "value"), parts[i].member);
-        double height = count * COLUMNS / most < 2 ? 2 : count * COLUMNS / most;
-        scope(text_free) char *what = mem_format("%.0f %s", count, parts[i].words);
+        double height = count * COLUMNS / max < 2 ? 2 : count * COLUMNS / max;
+        scope(text_free) char *title = mem_format("%.0f %s", count, parts[i].description);
 
         if (count == 0)
             continue;
         y -= height;
-        draw_box(chart, parts[i].class, box_of(span, y, height), what);
+        draw_box(chart, parts[i].class, box_of(span, y, height), title);
     }
 }
 
 static void draw_requests(struct chart *chart, const char *name, const json_t *series)
 {
     const json_t *first = json_array_get(series, 0), *span;
-    double most = largest(series, "requests", 1);
+    double max = largest(series, "requests", 1);
     scope(text_free) char *remark =
-        mem_format("requests, up to %.0f a second",
-                   most * 1000 / (number(first, "toMs") - number(first, "fromMs")));
+        mem_format("requests, up to %.0f per second",
+                   max * 1000 / (number(first, "toMs") - number(first, "fromMs")));
     size_t i;
 
     label_row(chart, name, remark);
-    json_array_foreach(series, i, span) draw_requests_of(chart, span, most);
+    json_array_foreach(series, i, span) draw_requests_of(chart, span, max);
     end_row(chart, COLUMNS);
 }
 
 static void draw_percentile(const struct chart *chart, const json_t *span, const char *name,
-                            double most_us)
+                            double max_us)
 {
-    scope(text_free) char *member = mem_format("%sUs", name), *what = NULL;
+    scope(text_free) char *member = mem_format("%sUs", name), *title = NULL;
     double us = number(json_object_get(span, "value"), member);
-    double height = us * COLUMNS / most_us < 1 ? 1 : us * COLUMNS / most_us;
-    char time[TALLY_TIME_SIZE];
+    double height = us * COLUMNS / max_us < 1 ? 1 : us * COLUMNS / max_us;
+    char time[LOAD_STATS_TIME_SIZE];
 
     if (us == 0)
         return;
-    what = mem_format("%s %s", name, tally_time((uint64_t)us, time));
-    draw_box(chart, name, box_of(span, chart->y + COLUMNS - height, height), what);
+    title = mem_format("%s %s", name, load_stats_format_time((uint64_t)us, time));
+    draw_box(chart, name, box_of(span, chart->y + COLUMNS - height, height), title);
 }
 
 static void draw_latency(struct chart *chart, const char *name, const json_t *series)
 {
-    double most_us = largest(series, "p99Us", 1);
-    char time[TALLY_TIME_SIZE];
+    double max_us = largest(series, "p99Us", 1);
+    char time[LOAD_STATS_TIME_SIZE];
     scope(text_free) char *remark =
-        mem_format("latency of answers, up to %s", tally_time((uint64_t)most_us, time));
+        mem_format("latency of answers, up to %s", load_stats_format_time((uint64_t)max_us, time));
     const json_t *span;
     size_t i;
 
     label_row(chart, name, remark);
     json_array_foreach(series, i, span)
     {
-        draw_percentile(chart, span, "p99", most_us);
-        draw_percentile(chart, span, "p50", most_us);
+        draw_percentile(chart, span, "p99", max_us);
+        draw_percentile(chart, span, "p50", max_us);
     }
     end_row(chart, COLUMNS);
 }
@@ -305,41 +306,42 @@ static void draw_service(struct chart *chart, const json_t *service)
 
 /* ---- time */
 
-/* Mark what did not hold by a line through all rows. It has a label at the top, unless that would
- * cover the one before. */
+/* Mark each failure with a line through all rows. It gets a label at the top, unless that would
+ * overlap the previous one. */
 static void draw_failures(const struct chart *chart, const json_t *statements)
 {
-    const json_t *statement, *said;
+    const json_t *statement, *entry;
     double labelled = -100;
     size_t i, k;
 
     json_array_foreach(statements, i, statement)
     {
-        json_array_foreach(json_object_get(statement, "said"), k, said)
+        json_array_foreach(json_object_get(statement, "said"), k, entry)
         {
-            double x = percent(chart, number(said, "atMs"));
+            double x = percent(chart, number(entry, "atMs"));
 
-            if (!report_is(said, "kind", "failed"))
+            if (!report_is(entry, "kind", "failed"))
                 continue;
             buffer_append_format(chart->out,
                                  "<line class=\"failure\" x1=\"%.2f%%\" x2=\"%.2f%%\" y2=\"%.1f\">",
                                  x, x, chart->y - GAP);
             markup_element(chart->out, "title", reply_text(statement, "text"));
             buffer_append_text(chart->out, "</line>\n");
-            if (x - labelled < 3 * ROOM_PERCENT)
+            if (x - labelled < 3 * LABEL_WIDTH_PERCENT)
                 continue;
             labelled = x;
             buffer_append_format(
                 chart->out,
                 "<text class=\"failure\" x=\"%.2f%%\" y=\"11\" %s>✗ line %.0f"
                 "</text>\n",
-                x, x < 3 * ROOM_PERCENT ? "dx=\"4\"" : "dx=\"-4\" text-anchor=\"end\"",
+                x, x < 3 * LABEL_WIDTH_PERCENT ? "dx=\"4\"" : "dx=\"-4\" text-anchor=\"end\"",
                 number(statement, "line"));
         }
     }
 }
 
-/* The interval of labels on the time axis: round, and not too many. */
+/* Return the interval between labels on the time axis: a round number that does not give too
+ * many. */
 static unsigned tick_ms(double end_ms)
 {
     static const unsigned round_ms[] = {100,   200,   500,   1000,   2000,   5000,
@@ -355,7 +357,7 @@ static void draw_time(struct chart *chart)
 {
     unsigned tick = tick_ms(chart->end_ms);
 
-    for (unsigned ms = 0; percent(chart, ms) < 100 - ROOM_PERCENT; ms += tick)
+    for (unsigned ms = 0; percent(chart, ms) < 100 - LABEL_WIDTH_PERCENT; ms += tick)
         buffer_append_format(chart->out,
                              "<line class=\"base\" x1=\"%.2f%%\" x2=\"%.2f%%\" y1=\"%.1f\" "
                              "y2=\"%.1f\"/><text x=\"%.2f%%\" dx=\"3\" y=\"%.1f\">%g s</text>\n",

@@ -1,9 +1,9 @@
 /*
- * Draws a scenario's timeline as SVG: its faults, who led, the tasks in each zone, what services
- * answered, their load, and where a statement did not hold.
+ * Draws a scenario's timeline as SVG: faults, leaders, the tasks in each zone, the services'
+ * responses and load, and failed statements.
  *
- * Places from left to right are percentages and there is no viewBox, so the chart fits any width
- * while its letters keep their size. Colours are those of the page's classes (html.c).
+ * Horizontal positions are percentages and there is no viewBox, so the chart fits any width while
+ * its text keeps its size. Colours come from the page's CSS classes (html.c).
  */
 #pragma once
 
@@ -11,5 +11,5 @@
 
 #include "proto/base/bytes.h"
 
-/* Append the chart of a result (result.h) that has taken some time. */
+/* Append the chart of a result (result.h), whose duration must be above 0. */
 void chart_draw(const json_t *result, struct buffer *out);

@@ -6,21 +6,21 @@
 #include "proto/base/mem.h"
 #include "server/base/program.h"
 
-enum { GIT_MS = 5000, DIGITS_LEAST = 7, DIGITS_MOST = 64 };
+enum { GIT_TIMEOUT_MS = 5000, DIGITS_MIN = 7, DIGITS_MAX = 64 };
 
-/* Gives the id of a commit that a text is; NULL: it is none. */
-static char *id_of(const char *text)
+/* Return the commit id in `text`, or NULL if it is not one. The caller frees the result. */
+static char *parse_commit_id(const char *text)
 {
     size_t len = text ? strspn(text, "0123456789abcdef") : 0;
 
-    if (len < DIGITS_LEAST || len > DIGITS_MOST || (text[len] && text[len] != '\n'))
+    if (len < DIGITS_MIN || len > DIGITS_MAX || (text[len] && text[len] != '\n'))
         return NULL;
     return mem_format("%.*s", (int)len, text);
 }
 
-static bool ask_git(const char *const *argv, struct buffer *out)
+static bool run_git(const char *const *argv, struct buffer *out)
 {
-    const struct program git = {.argv = argv, .timeout_ms = GIT_MS, .is_foreign = true};
+    const struct program git = {.argv = argv, .timeout_ms = GIT_TIMEOUT_MS, .is_foreign = true};
     scope(text_free) char *problem = NULL;
 
     return program_run(&git, out, &problem) == 0;
@@ -38,13 +38,13 @@ char *commit_find(const char *file, bool *out_is_modified)
 
     *out_is_modified = false;
     for (size_t i = 0; i < sizeof variables / sizeof *variables; i++) {
-        char *commit = id_of(getenv(variables[i]));
+        char *commit = parse_commit_id(getenv(variables[i]));
 
         if (commit)
             return commit;
     }
-    if (!ask_git(head, &id))
+    if (!run_git(head, &id))
         return NULL;
-    *out_is_modified = ask_git(status, &changes) && changes.len > 0;
-    return id_of(buffer_text(&id));
+    *out_is_modified = run_git(status, &changes) && changes.len > 0;
+    return parse_commit_id(buffer_text(&id));
 }

@@ -1,10 +1,11 @@
 /*
- * The commit of the user's repository that a run tests.
+ * Finds the commit of the user's repository that a run tests.
  */
 #pragma once
 
 #include <stdbool.h>
 
-/* What the variables of GitHub Actions, GitLab or Jenkins say, or else git, of the repository that
- * holds this file. *out_is_modified: git knows of changes to its files. Gives; NULL: unknown. */
+/* Return the commit from the variables of GitHub Actions, GitLab or Jenkins, or else from git for
+ * the repository that contains `file`; NULL if unknown. *out_is_modified is set if git reports
+ * changes to tracked files. The caller frees the result. */
 char *commit_find(const char *file, bool *out_is_modified);

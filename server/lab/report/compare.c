@@ -9,27 +9,27 @@
 #include "server/lab/load/tally.h"
 #include "server/lab/report/report.h"
 
-/* A figure has changed if one is a quarter above the other, and by this much. */
+/* A value counts as changed if it differs by this factor, and also by the absolute amount below. */
 #define CHANGED_FACTOR 1.25
 #define RECOVERY_MS    500.0
 #define LATENCY_US     2000.0
 #define LOST_PERCENT   0.1
 
-static bool differ(double a, double b, double least)
+static bool differ(double a, double b, double min_difference)
 {
     double low = a < b ? a : b, high = a < b ? b : a;
 
-    return high - low >= least && high >= low * CHANGED_FACTOR;
+    return high - low >= min_difference && high >= low * CHANGED_FACTOR;
 }
 
-/* Takes the summary. */
+/* Takes ownership of `summary`. */
 static void add(json_t *changes, const char *subject, bool is_worse, json_t *summary)
 {
     json_array_append_new(changes, json_pack("{s:s, s:b, s:o}", "subject", subject, "isWorse",
                                              is_worse, "summary", summary));
 }
 
-/* ---- statements, faults and services. `then` is NULL for one that is new. */
+/* ---- statements, faults and services (`then` is NULL for a new one) */
 
 static void compare_statement(json_t *changes, const json_t *now, const json_t *then)
 {
@@ -55,18 +55,18 @@ static void compare_fault(json_t *changes, const json_t *fault, const json_t *ea
     const json_t *now = json_object_get(fault, "recovery");
     const json_t *then = json_object_get(earlier, "recovery");
     const char *name = reply_text(fault, "name"), *summary = reply_text(now, "summary");
-    bool lasts = report_is(now, "outcome", "unrecovered");
+    bool is_unrecovered = report_is(now, "outcome", "unrecovered");
 
     if (!then)
         return;
     if (report_is(then, "outcome", "unrecovered")) {
-        if (!lasts)
-            add(changes, name, false, json_sprintf("%s; then it did not recover", summary));
-    } else if (lasts || differ(recovery_ms(now), recovery_ms(then), RECOVERY_MS)) {
-        add(changes, name, lasts || recovery_ms(now) > recovery_ms(then),
+        if (!is_unrecovered)
+            add(changes, name, false, json_sprintf("%s; previously it did not recover", summary));
+    } else if (is_unrecovered || differ(recovery_ms(now), recovery_ms(then), RECOVERY_MS)) {
+        add(changes, name, is_unrecovered || recovery_ms(now) > recovery_ms(then),
             report_is(then, "outcome", "recovered")
-                ? json_sprintf("%s; then it took %.1f s", summary, recovery_ms(then) / 1000)
-                : json_sprintf("%s; then it was not disturbed", summary));
+                ? json_sprintf("%s; previously it took %.1f s", summary, recovery_ms(then) / 1000)
+                : json_sprintf("%s; previously it was not disturbed", summary));
     }
 }
 
@@ -85,23 +85,23 @@ static void compare_service(json_t *changes, const json_t *service, const json_t
         return;
     if (differ(lost_percent(now), lost_percent(then), LOST_PERCENT))
         add(changes, name, lost_percent(now) > lost_percent(then),
-            json_sprintf("lost %.2f%% of its requests; then %.2f%%", lost_percent(now),
+            json_sprintf("lost %.2f%% of its requests; previously %.2f%%", lost_percent(now),
                          lost_percent(then)));
     for (size_t i = 0; i < sizeof percentiles / sizeof *percentiles; i++) {
         json_int_t is = reply_number(now, percentiles[i]), was = reply_number(then, percentiles[i]);
-        char is_text[TALLY_TIME_SIZE], was_text[TALLY_TIME_SIZE];
+        char is_text[LOAD_STATS_TIME_SIZE], was_text[LOAD_STATS_TIME_SIZE];
 
         if (is > 0 && was > 0 && differ((double)is, (double)was, LATENCY_US))
             add(changes, name, is > was,
-                json_sprintf("%.3s is %s; then %s", percentiles[i],
-                             tally_time((uint64_t)is, is_text),
-                             tally_time((uint64_t)was, was_text)));
+                json_sprintf("%.3s is %s; previously %s", percentiles[i],
+                             load_stats_format_time((uint64_t)is, is_text),
+                             load_stats_format_time((uint64_t)was, was_text)));
     }
 }
 
 /* ---- scenarios */
 
-static const char *plain(const char *name)
+static const char *strip_dot_slash(const char *name)
 {
     while (text_starts_with(name, "./"))
         name += 2;
@@ -117,7 +117,7 @@ static const json_t *find(const json_t *list, const char *key, const json_t *lik
     {
         const char *name = reply_text(one, key);
 
-        if (name && strcmp(plain(name), plain(reply_text(like, key))) == 0)
+        if (name && strcmp(strip_dot_slash(name), strip_dot_slash(reply_text(like, key))) == 0)
             return one;
     }
     return NULL;
@@ -133,7 +133,7 @@ static void compare_all(json_t *result, const json_t *then, const char *list,
         json_object_get(result, "changes"), one, find(json_object_get(then, list), "name", one));
 }
 
-static bool is_whole(const json_t *result)
+static bool is_complete(const json_t *result)
 {
     return json_is_true(json_object_get(result, "isWhole"));
 }
@@ -149,9 +149,9 @@ void compare_result(json_t *result, const json_t *earlier)
         return;
     }
     compare_all(result, then, "statements", compare_statement);
-    if (!is_whole(result) || !is_whole(then)) {
+    if (!is_complete(result) || !is_complete(then)) {
         add(changes, file, false,
-            json_string("one of the two was not played to its end, so no figures are compared"));
+            json_string("one of the two runs did not finish, so no measurements are compared"));
         return;
     }
     compare_all(result, then, "faults", compare_fault);
@@ -165,11 +165,11 @@ const char *compare_problem(const json_t *earlier)
     int64_t ms;
 
     if (reply_number(earlier, "format") > REPORT_FORMAT)
-        return "it is the report of a later version of Cais";
+        return "the report was written by a later version of Cais";
     if (reply_number(earlier, "format") != REPORT_FORMAT ||
         !json_is_array(json_object_get(earlier, "scenarios")) || !reply_text(earlier, "began") ||
         !timestamp_read(reply_text(earlier, "began"), &ms))
-        return "it is no report that --json-file has written";
+        return "not a report written by --json-file";
     return NULL;
 }
 
@@ -187,5 +187,5 @@ void compare_begin(json_t *report, const json_t *earlier)
         json_pack("{s:s, s:s?, s:s?, s:o}", "began", buffer_text(&began), "commit",
                   reply_text(earlier, "commit"), "seed", reply_text(earlier, "seed"), "summary",
                   json_sprintf("the run of %s%s", report_date(buffer_text(&began), date),
-                               has_same_seed ? "" : ", which had another seed")));
+                               has_same_seed ? "" : ", which had a different seed")));
 }

@@ -1,19 +1,20 @@
 /*
- * Compares a run with an earlier one: what newly fails or holds again, and which times to recovery,
- * percentiles and shares of lost requests have changed by more than chance does. Pure.
+ * Compares a run with an earlier one: which statements newly fail or pass again, and which recovery
+ * times, percentiles and shares of lost requests changed by more than noise. Pure.
  *
- * Scenarios are matched by their files, statements and faults by their words, so lines may move.
- * The earlier report comes from a file: any of its members may be missing or of another type.
+ * Scenarios are matched by file, and statements and faults by their text, so lines may move. The
+ * earlier report comes from a file, so any of its members may be missing or have the wrong type.
  */
 #pragma once
 
 #include <jansson.h>
 
-/* Returns NULL if this is a report that can be compared with; else a constant that says why not. */
+/* Return NULL if `earlier` is a report that can be compared with, or else a static error
+ * message. */
 const char *compare_problem(const json_t *earlier);
 
-/* Set the report's "comparedWith". Borrows. */
+/* Set the report's "comparedWith". Borrows both arguments. */
 void compare_begin(json_t *report, const json_t *earlier);
 
-/* Fill the "changes" of a scenario's result. Borrows. */
+/* Fill in the "changes" of a scenario's result. Borrows both arguments. */
 void compare_result(json_t *result, const json_t *earlier);

@@ -1,13 +1,13 @@
 /*
- * A report as one HTML page, which has no script and asks for nothing else. It is well-formed XML,
- * too.
+ * Renders a report as one self-contained HTML page without scripts. The page is also well-formed
+ * XML.
  */
 #include "server/cli/reply.h"
 #include "server/lab/report/chart.h"
 #include "server/lab/report/markup.h"
 #include "server/lab/report/report.h"
 
-enum { OPEN_STATEMENTS_MAX = 40 }; /* A longer list is folded, unless something in it failed. */
+enum { OPEN_STATEMENTS_MAX = 40 }; /* A longer list is collapsed, unless something in it failed. */
 
 static const char head[] =
     "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"/>\n"
@@ -52,18 +52,18 @@ static const char style[] =
     ".legend span::before{content:'';display:inline-block;width:.9em;height:.9em;"
     "margin-right:.4em;vertical-align:-.1em;background:var(--c);print-color-adjust:exact}\n";
 
-static const char *sign_of(const json_t *judged)
+static const char *symbol_of(const json_t *object)
 {
-    if (report_is(judged, "verdict", "held"))
+    if (report_is(object, "verdict", "held"))
         return "✓";
-    return report_is(judged, "verdict", "failed") ? "✗" : "!";
+    return report_is(object, "verdict", "failed") ? "✗" : "!";
 }
 
-static const char *colour_of(const json_t *judged)
+static const char *colour_of(const json_t *object)
 {
-    if (report_is(judged, "verdict", "held"))
+    if (report_is(object, "verdict", "held"))
         return "good";
-    return report_is(judged, "verdict", "failed") ? "bad" : "warn";
+    return report_is(object, "verdict", "failed") ? "bad" : "warn";
 }
 
 static double seconds(const json_t *object, const char *key)
@@ -71,10 +71,10 @@ static double seconds(const json_t *object, const char *key)
     return (double)reply_number(object, key) / 1000;
 }
 
-/* ---- the top */
+/* ---- page header */
 
-static void put_fact(struct buffer *out, const char *name, const char *tag, const char *text,
-                     const char *remark)
+static void put_field(struct buffer *out, const char *name, const char *tag, const char *text,
+                      const char *remark)
 {
     if (!text)
         return;
@@ -89,14 +89,14 @@ static void put_subject(const json_t *report, struct buffer *out)
     char date[REPORT_DATE_SIZE];
 
     buffer_append_text(out, "<dl>\n");
-    put_fact(out, "Date", "span", report_date(reply_text(report, "began"), date), "");
-    put_fact(out, "Commit", "code", reply_text(report, "commit"),
-             is_modified ? " with changes" : "");
-    put_fact(out, "Cais", "span", reply_text(report, "cais"), "");
-    put_fact(out, "Seed", "span", reply_text(report, "seed"), "");
-    put_fact(out, "Compared with", "span",
-             reply_text(json_object_get(report, "comparedWith"), "summary"), "");
-    put_fact(out, "To repeat it", "code", reply_text(report, "command"), "");
+    put_field(out, "Date", "span", report_date(reply_text(report, "began"), date), "");
+    put_field(out, "Commit", "code", reply_text(report, "commit"),
+              is_modified ? " with local changes" : "");
+    put_field(out, "Cais", "span", reply_text(report, "cais"), "");
+    put_field(out, "Seed", "span", reply_text(report, "seed"), "");
+    put_field(out, "Compared with", "span",
+              reply_text(json_object_get(report, "comparedWith"), "summary"), "");
+    put_field(out, "To repeat it", "code", reply_text(report, "command"), "");
     buffer_append_text(out, "</dl>\n");
 }
 
@@ -109,7 +109,7 @@ static void put_contents(const json_t *results, struct buffer *out)
     json_array_foreach(results, i, result)
     {
         buffer_append_format(out, "<tr class=\"step %s\"><td>%s <a href=\"#s%zu\">",
-                             colour_of(result), sign_of(result), i + 1);
+                             colour_of(result), symbol_of(result), i + 1);
         markup_text(out, reply_text(result, "file"));
         buffer_append_text(out, "</a></td>");
         markup_element(out, "td", reply_text(result, "summary"));
@@ -125,7 +125,7 @@ static void put_heading(const json_t *result, struct buffer *out)
     const json_t *lab = json_object_get(result, "lab");
 
     buffer_append_format(out, "<h2><span class=\"%s\">%s</span> ", colour_of(result),
-                         sign_of(result));
+                         symbol_of(result));
     markup_text(out, reply_text(result, "file"));
     buffer_append_text(out, "</h2>\n");
     if (reply_text(result, "about"))
@@ -189,14 +189,13 @@ static void put_timeline(const json_t *result, struct buffer *out)
     json_array_foreach(json_object_get(result, "services"), i, service) has_load |=
         json_is_object(json_object_get(service, "load"));
     chart_draw(result, out);
-    buffer_append_format(out,
-                         "<p class=\"legend\"><span class=\"fault\">fault in force</span>"
-                         "<span class=\"answered\">answered</span>"
-                         "<span class=\"partly\">recovering, or answered in part%s</span>"
-                         "<span class=\"silent\">not answered, or not recovered</span>%s</p>\n",
-                         has_load ? " or by another task" : "",
-                         has_load ? "<span class=\"p50\">p50</span><span class=\"p99\">p99</span>"
-                                  : "");
+    buffer_append_format(
+        out,
+        "<p class=\"legend\"><span class=\"fault\">fault active</span><span "
+        "class=\"answered\">answered</span><span class=\"partly\">recovering, or partly "
+        "answered%s</span><span class=\"silent\">not answered, or not recovered</span>%s</p>\n",
+        has_load ? " or retried" : "",
+        has_load ? "<span class=\"p50\">p50</span><span class=\"p99\">p99</span>" : "");
 }
 
 static void put_fault(const json_t *fault, struct buffer *out)
@@ -254,26 +253,26 @@ static void put_services(const json_t *services, struct buffer *out)
     }
 }
 
-static void put_said(const json_t *said, struct buffer *out)
+static void put_entry(const json_t *entry, struct buffer *out)
 {
-    bool has_failed = report_is(said, "kind", "failed"), holds = report_is(said, "kind", "held");
+    bool has_failed = report_is(entry, "kind", "failed"), holds = report_is(entry, "kind", "held");
 
     buffer_append_format(out, "<tr class=\"%s\"><td class=\"n\">%.2f s</td><td></td><td>%s",
                          has_failed ? "bad"
                          : holds    ? "good"
                                     : "said",
-                         seconds(said, "atMs"),
+                         seconds(entry, "atMs"),
                          has_failed ? "NO: "
                          : holds    ? "yes: "
                                     : "");
-    markup_text(out, reply_text(said, "text"));
+    markup_text(out, reply_text(entry, "text"));
     buffer_append_text(out, "</td></tr>\n");
 }
 
 static void put_statement(const json_t *statement, struct buffer *out)
 {
     bool is_unplayed = report_is(statement, "outcome", "unplayed");
-    const json_t *said;
+    const json_t *entry;
     size_t i;
 
     buffer_append_format(out, "<tr class=\"step%s\"><td class=\"n\">",
@@ -286,9 +285,9 @@ static void put_statement(const json_t *statement, struct buffer *out)
                          (long long)reply_number(statement, "line"));
     markup_element(out, "code", reply_text(statement, "text"));
     if (is_unplayed || report_is(statement, "outcome", "interrupted"))
-        buffer_append_text(out, is_unplayed ? " (not played)" : " (interrupted)");
+        buffer_append_text(out, is_unplayed ? " (not run)" : " (interrupted)");
     buffer_append_text(out, "</td></tr>\n");
-    json_array_foreach(json_object_get(statement, "said"), i, said) put_said(said, out);
+    json_array_foreach(json_object_get(statement, "said"), i, entry) put_entry(entry, out);
 }
 
 static void put_statements(const json_t *result, struct buffer *out)
@@ -322,11 +321,11 @@ void report_html(const json_t *report, struct buffer *out)
     const json_t *results = json_object_get(report, "scenarios"), *result;
     size_t i;
 
-    buffer_append_format(out, "%s<title>%s ", head, sign_of(report));
+    buffer_append_format(out, "%s<title>%s ", head, symbol_of(report));
     markup_text(out, reply_text(report, "summary"));
     buffer_append_format(out, "</title>\n<style>\n%s</style></head>\n<body>\n<header", style);
     markup_attribute(out, "class", reply_text(report, "verdict"));
-    buffer_append_format(out, "><h1>%s %s</h1>", sign_of(report), report_heading(report));
+    buffer_append_format(out, "><h1>%s %s</h1>", symbol_of(report), report_heading(report));
     markup_element(out, "p", reply_text(report, "summary"));
     buffer_append_text(out, "</header>\n");
     put_subject(report, out);

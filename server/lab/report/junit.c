@@ -1,9 +1,9 @@
 /*
- * A report as JUnit XML, by the schema junit-10.xsd of Jenkins's xUnit plugin.
+ * Renders a report as JUnit XML, following the schema junit-10.xsd of the Jenkins xUnit plugin.
  *
- * A scenario is a suite. Its cases are the statements that check something or have failed, and one
- * for being played to its end. GitLab follows a case between runs by its class and name, drops
- * those whose names repeat, and shows a failure's text but not its message.
+ * Each scenario is a suite. Its test cases are the statements that check something or have failed,
+ * plus one for running to the end. GitLab tracks a case across runs by class and name, drops cases
+ * with duplicate names, and shows a failure's text but not its message.
  */
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
@@ -55,7 +55,7 @@ static void append_statement(const json_t *result, const json_t *statement, stru
         append_problem(result, "failure", message, out);
         counts->failures++;
     } else if (!report_is(statement, "outcome", "held")) {
-        buffer_append_text(out, "<skipped message=\"the scenario ended before\"/>");
+        buffer_append_text(out, "<skipped message=\"the scenario ended early\"/>");
         counts->skipped++;
     }
     buffer_append_text(out, "</testcase>\n");

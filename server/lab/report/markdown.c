@@ -1,6 +1,6 @@
 /*
- * A short report in Markdown, for a step's summary or a comment. All text that is not ours is in
- * code spans, where it is no markup, no link and no mention of anybody.
+ * Renders a short report in Markdown, for a CI step summary or a comment. All user-supplied text
+ * goes into code spans, so it cannot become markup, a link or an @-mention.
  */
 #include <string.h>
 
@@ -8,8 +8,8 @@
 #include "server/lab/report/report.h"
 
 enum {
-    ITEMS_MAX = 8,            /* Of one kind, for one scenario. */
-    DETAILS_BYTES = 40 << 10, /* Behind this, a scenario gets one line. */
+    ITEMS_MAX = 8,            /* Per kind and scenario. */
+    DETAILS_BYTES = 40 << 10, /* Beyond this output size, each scenario gets only one line. */
 };
 
 static void append_code(struct buffer *out, const char *text)
@@ -28,14 +28,14 @@ static void append_code(struct buffer *out, const char *text)
     memset(buffer_extend(out, fence), '`', fence);
 }
 
-static const char *sign_of(const json_t *judged)
+static const char *symbol_of(const json_t *object)
 {
-    if (report_is(judged, "verdict", "held"))
+    if (report_is(object, "verdict", "held"))
         return "✅";
-    return report_is(judged, "verdict", "failed") ? "❌" : "⚠️";
+    return report_is(object, "verdict", "failed") ? "❌" : "⚠️";
 }
 
-/* ---- items. Each appends nothing if it has nothing to say. */
+/* ---- items (each appends nothing if it does not apply) */
 
 static void append_failure(const json_t *statement, struct buffer *out)
 {
@@ -100,7 +100,7 @@ static void append_items(const json_t *result, const char *list,
 
 static void append_result(const json_t *result, struct buffer *out)
 {
-    buffer_append_format(out, "* %s ", sign_of(result));
+    buffer_append_format(out, "* %s ", symbol_of(result));
     append_code(out, reply_text(result, "file"));
     buffer_append_format(out, ": %s\n", reply_text(result, "summary"));
     if (out->len > DETAILS_BYTES)
@@ -123,7 +123,7 @@ static void append_subject(const json_t *report, struct buffer *out)
         buffer_append_text(out, ", commit ");
         append_code(out, reply_text(report, "commit"));
         if (json_is_true(json_object_get(report, "isModified")))
-            buffer_append_text(out, " with changes");
+            buffer_append_text(out, " with local changes");
     }
     if (last)
         buffer_append_format(out, ", compared with %s", last);
@@ -137,7 +137,8 @@ void report_markdown(const json_t *report, struct buffer *out)
     const json_t *result;
     size_t i;
 
-    buffer_append_format(out, "### %s Rehearsal: %s\n\n", sign_of(report), report_heading(report));
+    buffer_append_format(out, "### %s Rehearsal: %s\n\n", symbol_of(report),
+                         report_heading(report));
     json_array_foreach(json_object_get(report, "scenarios"), i, result) append_result(result, out);
     append_subject(report, out);
 }

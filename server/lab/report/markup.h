@@ -1,5 +1,5 @@
 /*
- * Writes texts into HTML, SVG and XML so that they stay text. NULL is an empty text.
+ * Escapes text for HTML, SVG and XML. NULL is treated as an empty string.
  */
 #pragma once
 
@@ -7,8 +7,8 @@
 
 void markup_text(struct buffer *out, const char *text);
 
-/* <tag>text</tag>. The tag is ours, and may have attributes behind its name. */
+/* Append <tag>text</tag>. `tag` is not escaped, and may include attributes. */
 void markup_element(struct buffer *out, const char *tag, const char *text);
 
-/* A space, and name="value". */
+/* Append a space and name="value". */
 void markup_attribute(struct buffer *out, const char *name, const char *value);

@@ -17,8 +17,8 @@ enum { EARLIER_BYTES_MAX = 256 << 20 };
 
 static const struct {
     const char *flag;
-    void (*make)(const json_t *report, struct buffer *out);
-} forms[OUTPUT_FORMS] = {
+    void (*render)(const json_t *report, struct buffer *out);
+} formats[OUTPUT_FORMAT_COUNT] = {
     [OUTPUT_HTML] = {"--report", report_html},
     [OUTPUT_JUNIT] = {"--junit", report_junit},
     [OUTPUT_JSON] = {"--json-file", report_json},
@@ -27,17 +27,17 @@ static const struct {
 
 /* ---- the earlier report */
 
-/* Returns NULL and gives *out, or returns a constant that says why not. */
+/* Return NULL and set *out, which the caller frees, or return a static error message. */
 static const char *load(const char *path, json_t **out)
 {
     scope(file_fclose) FILE *file = fopen(path, "re");
     const char *problem;
-    struct stat about;
+    struct stat status;
     json_t *earlier = NULL;
 
     if (!file)
         return strerror(errno);
-    if (fstat(fileno(file), &about) == 0 && about.st_size <= EARLIER_BYTES_MAX)
+    if (fstat(fileno(file), &status) == 0 && status.st_size <= EARLIER_BYTES_MAX)
         earlier = json_loadf(file, 0, NULL);
     problem = compare_problem(earlier);
     if (problem)
@@ -50,21 +50,21 @@ static const char *load(const char *path, json_t **out)
 static int read_earlier(struct outputs *outputs)
 {
     const char *path = outputs->earlier_path, *problem;
-    struct stat about;
+    struct stat status;
 
     if (path) {
         problem = load(path, &outputs->earlier);
         if (problem)
-            verb_failed(outputs->program, "--compare %s: %s", path, problem);
+            cli_failed(outputs->program, "--compare %s: %s", path, problem);
         return problem ? EXIT_USAGE : EXIT_DONE;
     }
     path = outputs->paths[OUTPUT_JSON];
-    if (!path || stat(path, &about) < 0 || !S_ISREG(about.st_mode) || about.st_size == 0)
+    if (!path || stat(path, &status) < 0 || !S_ISREG(status.st_mode) || status.st_size == 0)
         return EXIT_DONE;
     problem = load(path, &outputs->earlier);
     if (problem)
-        fprintf(stderr, "%s: %s is not compared with, and will be replaced: %s\n", outputs->program,
-                path, problem);
+        fprintf(stderr, "%s: cannot compare with %s, which will be replaced: %s\n",
+                outputs->program, path, problem);
     return EXIT_DONE;
 }
 
@@ -72,38 +72,38 @@ static int read_earlier(struct outputs *outputs)
 
 static bool is_same_file(const struct output *file, const struct stat *other)
 {
-    struct stat about;
+    struct stat status;
 
-    return file->is_open && file->is_regular && fstat(file->fd, &about) == 0 &&
-           about.st_dev == other->st_dev && about.st_ino == other->st_ino;
+    return file->is_open && file->is_regular && fstat(file->fd, &status) == 0 &&
+           status.st_dev == other->st_dev && status.st_ino == other->st_ino;
 }
 
-static int open_file(struct outputs *outputs, size_t form)
+static int open_file(struct outputs *outputs, size_t format)
 {
-    const char *path = outputs->paths[form];
-    struct output *file = &outputs->files[form];
+    const char *path = outputs->paths[format];
+    struct output *file = &outputs->files[format];
     bool is_new = access(path, F_OK) < 0;
-    struct stat about;
+    struct stat status;
     int fd;
 
-    if (playlist_is_scenario(path)) { /* As from `--junit *.lab`. */
-        verb_failed(outputs->program, "%s %s: that is a scenario's name; say where the report goes",
-                    forms[form].flag, path);
+    if (playlist_is_scenario(path)) { /* This happens with `--junit *.lab`. */
+        cli_failed(outputs->program, "%s %s: that is a scenario file; give a path for the report",
+                   formats[format].flag, path);
         return EXIT_USAGE;
     }
     fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
     if (fd < 0)
-        return verb_failed(outputs->program, "%s: %s%s", path, strerror(errno),
-                           errno == ENOENT && *path ? "; make its directory first" : "");
-    *file = (struct output){true, is_new, fstat(fd, &about) == 0 && S_ISREG(about.st_mode), fd};
-    for (size_t i = 0; i < form && file->is_regular; i++)
-        if (is_same_file(&outputs->files[i], &about))
-            return verb_failed(outputs->program, "%s: %s and %s need a file each", path,
-                               forms[i].flag, forms[form].flag);
+        return cli_failed(outputs->program, "%s: %s%s", path, strerror(errno),
+                          errno == ENOENT && *path ? "; create its directory first" : "");
+    *file = (struct output){true, is_new, fstat(fd, &status) == 0 && S_ISREG(status.st_mode), fd};
+    for (size_t i = 0; i < format && file->is_regular; i++)
+        if (is_same_file(&outputs->files[i], &status))
+            return cli_failed(outputs->program, "%s: %s and %s must use different files", path,
+                              formats[i].flag, formats[format].flag);
     return EXIT_DONE;
 }
 
-static int empty(const struct output *file)
+static int truncate_output(const struct output *file)
 {
     return file->is_regular && ftruncate(file->fd, 0) < 0 ? -errno : 0;
 }
@@ -112,14 +112,14 @@ int outputs_open(struct outputs *outputs)
 {
     int code = read_earlier(outputs);
 
-    for (size_t i = 0; i < OUTPUT_FORMS && code == EXIT_DONE; i++)
+    for (size_t i = 0; i < OUTPUT_FORMAT_COUNT && code == EXIT_DONE; i++)
         if (outputs->paths[i])
             code = open_file(outputs, i);
-    for (size_t i = 0; i < OUTPUT_FORMS; i++) {
+    for (size_t i = 0; i < OUTPUT_FORMAT_COUNT; i++) {
         if (code != EXIT_DONE && outputs->files[i].is_new)
             unlink(outputs->paths[i]);
         else if (code == EXIT_DONE && i != OUTPUT_JSON)
-            empty(&outputs->files[i]); /* A failure shows again when it is written. */
+            truncate_output(&outputs->files[i]); /* An error will recur when the file is written. */
     }
     return code;
 }
@@ -128,7 +128,7 @@ int outputs_open(struct outputs *outputs)
 
 static int write_file(struct output *file, const struct buffer *content)
 {
-    int r = empty(file);
+    int r = truncate_output(file);
 
     if (r == 0)
         r = file_write_all(file->fd, (struct bytes){content->base, content->len});
@@ -136,23 +136,23 @@ static int write_file(struct output *file, const struct buffer *content)
     return close(file->fd) < 0 && r == 0 ? -errno : r;
 }
 
-int outputs_write(struct outputs *outputs, const json_t *report, bool tells)
+int outputs_write(struct outputs *outputs, const json_t *report, bool prints_names)
 {
     int code = EXIT_DONE;
 
-    for (size_t i = 0; i < OUTPUT_FORMS; i++) {
+    for (size_t i = 0; i < OUTPUT_FORMAT_COUNT; i++) {
         scope(buffer_fini) struct buffer content = {0};
         int r;
 
         if (!outputs->files[i].is_open)
             continue;
-        forms[i].make(report, &content);
+        formats[i].render(report, &content);
         fflush(stdout);
         r = write_file(&outputs->files[i], &content);
         if (r < 0)
-            code = verb_failed(outputs->program, "%s: could not be written: %s", outputs->paths[i],
-                               strerror(-r));
-        else if (tells)
+            code = cli_failed(outputs->program, "%s: could not be written: %s", outputs->paths[i],
+                              strerror(-r));
+        else if (prints_names)
             printf("%s %s\n", i == OUTPUT_HTML ? "the report is" : "written:", outputs->paths[i]);
     }
     return code;
@@ -160,7 +160,7 @@ int outputs_write(struct outputs *outputs, const json_t *report, bool tells)
 
 void outputs_close(struct outputs *outputs)
 {
-    for (size_t i = 0; i < OUTPUT_FORMS; i++)
+    for (size_t i = 0; i < OUTPUT_FORMAT_COUNT; i++)
         if (outputs->files[i].is_open)
             close(outputs->files[i].fd);
     json_decref(outputs->earlier);

@@ -1,36 +1,36 @@
 /*
- * The files that a run writes its report to, and the earlier report that it is compared with.
+ * The files that a run writes its report to, and the earlier report to compare with.
  *
- * The files are opened before anything starts, so that a wrong path costs no run. They are written
- * in place, since CI hands over files and devices that must not be replaced. Functions that return
- * an exit status (server/cli/verb.h) have printed their errors.
+ * The files are opened before anything starts, so that a wrong path does not waste a run. They are
+ * written in place, because CI systems provide files and devices that must not be replaced.
+ * Functions that return an exit status (server/cli/verb.h) print their own errors.
  */
 #pragma once
 
 #include <jansson.h>
 #include <stdbool.h>
 
-enum output_form { OUTPUT_HTML, OUTPUT_JUNIT, OUTPUT_JSON, OUTPUT_MARKDOWN, OUTPUT_FORMS };
+enum output_format { OUTPUT_HTML, OUTPUT_JUNIT, OUTPUT_JSON, OUTPUT_MARKDOWN, OUTPUT_FORMAT_COUNT };
 
-/* All zeroes, but for what the flags set. */
+/* All zeroes, except for what the flags set. */
 struct outputs {
     const char *program;
-    const char *paths[OUTPUT_FORMS]; /* NULL: this form is not wanted. */
-    const char *earlier_path;        /* NULL: the JSON file, if it holds a report. */
+    const char *paths[OUTPUT_FORMAT_COUNT]; /* NULL if this format was not requested. */
+    const char *earlier_path; /* If NULL, the JSON file is used, provided that it holds a report. */
 
-    json_t *earlier; /* NULL: there is nothing to compare with. */
+    json_t *earlier; /* NULL if there is nothing to compare with. */
     struct output {
         bool is_open, is_new, is_regular;
         int fd;
-    } files[OUTPUT_FORMS];
+    } files[OUTPUT_FORMAT_COUNT];
 };
 
-/* Read the earlier report and open the files. On failure no file is made or changed. Else all are
- * emptied, so that a run that is killed leaves no old verdict; but the JSON file, which the next
- * run compares with, stays until it is written. */
+/* Read the earlier report and open the files. On failure no file is created or changed. On success
+ * the files are truncated, so that a killed run leaves no stale verdict. The exception is the JSON
+ * file, which the next run compares with: it is kept until it is rewritten. */
 int outputs_open(struct outputs *outputs);
 
-/* Write all files, even if one fails. `tells`: print their names. */
-int outputs_write(struct outputs *outputs, const json_t *report, bool tells);
+/* Write all files, even if one fails. With `prints_names`, print their names. */
+int outputs_write(struct outputs *outputs, const json_t *report, bool prints_names);
 
 void outputs_close(struct outputs *outputs);

@@ -1,14 +1,15 @@
 /*
- * The time to recovery of a fault: from its beginning until a manager leads, each service has as
- * many tasks that answer as it is to have, and neither its load balancer nor its load fails. Pure.
+ * Computes a fault's time to recovery: from its start until there is a leader, each service has its
+ * desired count of responding tasks, and neither its load balancer nor its load sees failures.
+ * Pure.
  *
- * A disturbance counts for the faults that began last before it, and for those that begin while it
- * lasts. A service that merely grows is not disturbed. One that never answers over HTTP is judged
- * by its count of running tasks.
+ * A disturbance is attributed to the faults that started last before it, and to those that start
+ * while it lasts. A service that is only scaling up is not disturbed. A service that never answers
+ * HTTP is evaluated by its count of running tasks.
  *
- * A load that is switched off while it loses requests does not show when that ends. If the watch
- * saw the service amiss then, the watch tells. Otherwise it lasts until one of the faults ends that
- * were in force then.
+ * If a load is switched off while it is losing requests, the end of the loss is unknown. If the
+ * watch saw the service unhealthy at that time, the watch's data decides. Otherwise the loss lasts
+ * until one of the faults that were active then ends.
  */
 #pragma once
 
@@ -20,16 +21,17 @@
 #include "server/lab/rehearsal/watch.h"
 
 enum {
-    RECOVERY_TOGETHER_MS = 1000, /* Faults that begin within this time share what follows. */
+    /* Faults that start within this time of each other share the following disturbances. */
+    RECOVERY_TOGETHER_MS = 1000,
     RECOVERY_CAUSE_SIZE = 160,
 };
 
-/* A time in which one thing was amiss. */
+/* A period in which one thing was unhealthy. */
 struct disturbance {
     unsigned from_ms;
     unsigned until_ms;
-    bool lasts;                      /* To the end of the rehearsal. */
-    char cause[RECOVERY_CAUSE_SIZE]; /* As it was last seen. */
+    bool is_ongoing;                 /* It lasted until the end of the rehearsal. */
+    char cause[RECOVERY_CAUSE_SIZE]; /* As last observed. */
 };
 
 struct disturbances {
@@ -41,16 +43,18 @@ enum recovery_outcome { RECOVERY_UNDISTURBED, RECOVERY_RECOVERED, RECOVERY_UNREC
 
 struct recovery {
     enum recovery_outcome outcome;
-    unsigned ms;       /* Until it had recovered; else for how long it was watched. */
-    const char *cause; /* What was amiss last, borrowed from the disturbances; NULL: nothing. */
+    unsigned ms; /* Time until recovery, or else how long the lab was watched. */
+    /* The last thing that was unhealthy, or NULL. Borrowed from the disturbances. */
+    const char *cause;
 };
 
-/* Gives. */
+/* The caller frees the result. */
 struct disturbances disturbances_find(const struct scenario *scenario,
-                                      const struct watched *watched, const struct account *account);
+                                      const struct watched *watched,
+                                      const struct timeline *timeline);
 void disturbances_fini(struct disturbances *disturbances);
 
-/* Of a fault that began at from_ms. until_ms: when the next one began that does not act together
- * with it, or else the end of the rehearsal. */
+/* Compute the recovery from a fault that started at `from_ms`. `until_ms` is the start of the next
+ * fault that is not grouped with it, or else the end of the rehearsal. */
 struct recovery recovery_of(const struct disturbances *disturbances, unsigned from_ms,
                             unsigned until_ms);

@@ -7,9 +7,10 @@
 #include "proto/base/timestamp.h"
 #include "server/cli/reply.h"
 
-enum { PLACES_MAX = 10 }; /* That the summary names. */
+enum { LOCATIONS_MAX = 10 }; /* Maximum number of failures named in the summary. */
 
-/* In the order of the summary. Of those that occur, the heaviest is the report's. */
+/* In the order of the summary. The report's verdict is the occurring one with the highest
+ * weight. */
 static const struct verdict {
     const char *name, *heading, *counted;
     int weight;
@@ -18,7 +19,7 @@ static const struct verdict {
     {"failed", "Did not hold", "did not", 4},
     {"unchecked", "Nothing was expected", "expected nothing", 1},
     {"interrupted", "Interrupted", "interrupted", 3},
-    {"unplayed", "Not played", "not played", 3},
+    {"unplayed", "Not run", "not run", 3},
 };
 
 enum { VERDICTS = sizeof verdicts / sizeof *verdicts };
@@ -30,29 +31,29 @@ bool report_is(const json_t *object, const char *key, const char *text)
     return value && strcmp(value, text) == 0;
 }
 
-static const struct verdict *verdict_of(const json_t *judged)
+static const struct verdict *verdict_of(const json_t *object)
 {
     size_t i = 0;
 
-    while (i + 1 < VERDICTS && !report_is(judged, "verdict", verdicts[i].name))
+    while (i + 1 < VERDICTS && !report_is(object, "verdict", verdicts[i].name))
         i++;
     return &verdicts[i];
 }
 
-const char *report_heading(const json_t *judged)
+const char *report_heading(const json_t *object)
 {
-    return verdict_of(judged)->heading;
+    return verdict_of(object)->heading;
 }
 
 const char *report_failure(const json_t *statement)
 {
-    const json_t *said;
+    const json_t *entry;
     size_t i;
 
-    json_array_foreach(json_object_get(statement, "said"), i, said)
+    json_array_foreach(json_object_get(statement, "said"), i, entry)
     {
-        if (report_is(said, "kind", "failed"))
-            return reply_text(said, "text");
+        if (report_is(entry, "kind", "failed"))
+            return reply_text(entry, "text");
     }
     return NULL;
 }
@@ -65,8 +66,8 @@ const char *report_date(const char *began, char out[REPORT_DATE_SIZE])
 
 /* ---- the summary: "3 scenarios: 2 held, 1 did not (hang.lab, line 4)" */
 
-/* The first line that did not hold, or what else went wrong. */
-static void append_place(const json_t *result, struct buffer *out)
+/* Append the first line that failed, or what else went wrong. */
+static void append_location(const json_t *result, struct buffer *out)
 {
     const json_t *statement;
     size_t i;
@@ -85,20 +86,20 @@ static void append_place(const json_t *result, struct buffer *out)
     buffer_append_text(out, reply_text(result, "summary"));
 }
 
-static void append_places(const json_t *results, struct buffer *out)
+static void append_locations(const json_t *results, struct buffer *out)
 {
     const json_t *result;
     size_t count = 0, i;
 
     json_array_foreach(results, i, result)
     {
-        if (!report_is(result, "verdict", "failed") || count++ >= PLACES_MAX)
+        if (!report_is(result, "verdict", "failed") || count++ >= LOCATIONS_MAX)
             continue;
         buffer_append_text(out, count == 1 ? " (" : "; ");
-        append_place(result, out);
+        append_location(result, out);
     }
     if (count > 0)
-        buffer_append_text(out, count > PLACES_MAX ? "; and others)" : ")");
+        buffer_append_text(out, count > LOCATIONS_MAX ? "; and others)" : ")");
 }
 
 static json_t *summary_of(const json_t *results)
@@ -116,7 +117,7 @@ static json_t *summary_of(const json_t *results)
         if (count > 0 || i == 0 || is_failed)
             buffer_append_format(&text, "%s %zu %s", i > 0 ? "," : "", count, verdicts[i].counted);
         if (is_failed)
-            append_places(results, &text);
+            append_locations(results, &text);
     }
     return json_string(buffer_text(&text));
 }

@@ -1,6 +1,6 @@
 /*
- * The report of a run of scenarios. It is the JSON that docs/reference/reports.md describes, and
- * every other form is made from that alone, so all say the same. Pure.
+ * The report of a run of scenarios: the JSON described in docs/reference/reports.md. All other
+ * formats are rendered from this JSON alone, so they always agree. Pure.
  */
 #pragma once
 
@@ -10,44 +10,44 @@
 
 #include "proto/base/bytes.h"
 
-enum { REPORT_FORMAT = 1 }; /* Changes when a member goes, or changes its meaning. */
+enum { REPORT_FORMAT = 1 }; /* Incremented when a member is removed or changes its meaning. */
 
 /* What is tested. */
 struct report_subject {
-    const char *version; /* Of Cais. */
+    const char *version; /* Cais version. */
     int64_t began_ms;    /* Since 1970. */
     uint64_t seed;
-    const char *command; /* That repeats the run. */
-    const char *commit;  /* NULL: unknown. */
+    const char *command; /* The command that repeats the run. */
+    const char *commit;  /* NULL if unknown. */
     bool is_modified;    /* Files differ from that commit. */
 };
 
-/* A report without scenarios. Copies. Gives. */
+/* Create a report without scenarios. Copies the strings. The caller frees the result. */
 json_t *report_begin(const struct report_subject *subject);
 
-/* Add a scenario, and bring verdict and summary up to date. Takes the result (result.h). */
+/* Add a scenario, and update the verdict and summary. Takes ownership of `result` (result.h). */
 void report_add(json_t *report, json_t *result);
 
-/* Each appends the whole report in one form. */
+/* Each of these appends the whole report in one format. */
 void report_json(const json_t *report, struct buffer *out);
 void report_html(const json_t *report, struct buffer *out);
 void report_junit(const json_t *report, struct buffer *out);
 void report_markdown(const json_t *report, struct buffer *out);
 
-/* Append the lines that end one of its scenarios on the terminal. */
+/* Append the summary that is printed on the terminal after one scenario. */
 void report_text(const json_t *report, const json_t *result, struct buffer *out);
 
-/* ---- for these forms */
+/* ---- helpers for the formats */
 
-/* Whether a member is this text. */
+/* Return whether a member equals this string. */
 bool report_is(const json_t *object, const char *key, const char *text);
 
-/* "Held", "Did not hold": the verdict of a report or a scenario, as a heading. */
-const char *report_heading(const json_t *judged);
+/* Return the verdict of a report or scenario as a heading, such as "Held" or "Did not hold". */
+const char *report_heading(const json_t *object);
 
-/* Why a statement did not hold; NULL: it has not failed. */
+/* Return why a statement failed, or NULL if it did not. */
 const char *report_failure(const json_t *statement);
 
-/* "2026-12-24 08:00 UTC" for a report's "began". Returns `out`. */
+/* Format a report's "began" as "2026-12-24 08:00 UTC". Returns `out`. */
 enum { REPORT_DATE_SIZE = 24 };
 const char *report_date(const char *began, char out[REPORT_DATE_SIZE]);

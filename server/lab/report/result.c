@@ -42,14 +42,14 @@ static void set_text(json_t *object, const char *key, const char *text)
     json_object_set_new(object, key, json_string(text));
 }
 
-static void add_line(json_t *statement, const struct account_line *line, bool was_cut_short)
+static void add_line(json_t *statement, const struct timeline_line *line, bool was_cut_short)
 {
     static const char *const kinds[] = {
-        [ACCOUNT_SAID] = "said", [ACCOUNT_HELD] = "held", [ACCOUNT_FAILED] = "failed"};
-    enum account_mark mark =
-        was_cut_short && line->mark == ACCOUNT_FAILED ? ACCOUNT_SAID : line->mark;
+        [TIMELINE_INFO] = "said", [TIMELINE_PASSED] = "held", [TIMELINE_FAILED] = "failed"};
+    enum timeline_mark mark =
+        was_cut_short && line->mark == TIMELINE_FAILED ? TIMELINE_INFO : line->mark;
 
-    if (mark == ACCOUNT_STEP) {
+    if (mark == TIMELINE_STEP) {
         json_object_set_new(statement, "beganMs", json_integer(line->at_ms));
         set_text(statement, "outcome", was_cut_short ? "interrupted" : "done");
         return;
@@ -57,26 +57,26 @@ static void add_line(json_t *statement, const struct account_line *line, bool wa
     json_array_append_new(json_object_get(statement, "said"),
                           json_pack("{s:I, s:s, s:o}", "atMs", (json_int_t)line->at_ms, "kind",
                                     kinds[mark], "text", reply_string(line->text)));
-    if (mark != ACCOUNT_SAID && !report_is(statement, "outcome", "failed"))
+    if (mark != TIMELINE_INFO && !report_is(statement, "outcome", "failed"))
         set_text(statement, "outcome", kinds[mark]);
 }
 
-static json_t *statements_of(const struct playing *playing)
+static json_t *statements_of(const struct scenario_run *run)
 {
-    const struct account *account = playing->account;
-    json_t *statements = unplayed_statements(playing->scenario), *before = NULL;
+    const struct timeline *timeline = run->timeline;
+    json_t *statements = unplayed_statements(run->scenario), *before = NULL;
 
-    for (size_t i = 0; i < account->line_count; i++) {
-        const struct account_line *line = &account->lines[i];
+    for (size_t i = 0; i < timeline->line_count; i++) {
+        const struct timeline_line *line = &timeline->lines[i];
         json_t *statement = json_array_get(statements, line->step);
-        bool is_last = line->step == account->lines[account->line_count - 1].step;
+        bool is_last = line->step == timeline->lines[timeline->line_count - 1].step;
 
-        add_line(statement, line, is_last && playing->end == PLAYING_INTERRUPTED);
-        if (line->mark != ACCOUNT_STEP)
+        add_line(statement, line, is_last && run->outcome == RUN_INTERRUPTED);
+        if (line->mark != TIMELINE_STEP)
             continue;
         if (before)
             json_object_set_new(before, "endedMs", json_integer(line->at_ms));
-        json_object_set_new(statement, "endedMs", json_integer(playing->watched->end_ms));
+        json_object_set_new(statement, "endedMs", json_integer(run->watched->end_ms));
         before = statement;
     }
     return statements;
@@ -84,56 +84,57 @@ static json_t *statements_of(const struct playing *playing)
 
 /* ---- the verdict */
 
-static json_int_t count_said(const json_t *statements, const char *kind)
+static json_int_t count_entries(const json_t *statements, const char *kind)
 {
-    const json_t *statement, *said;
+    const json_t *statement, *entry;
     json_int_t count = 0;
     size_t i, k;
 
     json_array_foreach(statements, i, statement)
     {
-        json_array_foreach(json_object_get(statement, "said"), k, said) count +=
-            report_is(said, "kind", kind);
+        json_array_foreach(json_object_get(statement, "said"), k, entry) count +=
+            report_is(entry, "kind", kind);
     }
     return count;
 }
 
-static const char *verdict_of(const struct playing *playing, json_int_t held, json_int_t failed)
+static const char *verdict_of(const struct scenario_run *run, json_int_t held, json_int_t failed)
 {
-    if (failed > 0 || playing->end == PLAYING_NO_LAB)
+    if (failed > 0 || run->outcome == RUN_NO_LAB)
         return "failed";
-    if (playing->end == PLAYING_INTERRUPTED)
-        return playing->account->line_count > 0 ? "interrupted" : "unplayed";
+    if (run->outcome == RUN_INTERRUPTED)
+        return run->timeline->line_count > 0 ? "interrupted" : "unplayed";
     return held > 0 ? "held" : "unchecked";
 }
 
-static json_t *summary_of(const struct playing *playing, json_int_t held, json_int_t failed)
+static json_t *summary_of(const struct scenario_run *run, json_int_t held, json_int_t failed)
 {
-    if (playing->end == PLAYING_NO_LAB)
+    if (run->outcome == RUN_NO_LAB)
         return json_string("its lab did not start");
-    if (playing->account->line_count == 0)
-        return json_string("not played");
+    if (run->timeline->line_count == 0)
+        return json_string("not run");
     return json_sprintf("%lld held, %lld did not%s", (long long)held, (long long)failed,
-                        playing->end == PLAYING_INTERRUPTED ? ", then it was interrupted" : "");
+                        run->outcome == RUN_INTERRUPTED ? ", then it was interrupted" : "");
 }
 
-json_t *result_of(const struct playing *playing)
+json_t *result_of(const struct scenario_run *run)
 {
-    const struct layout_options *lab = &playing->scenario->layout->options;
-    json_t *statements = statements_of(playing);
-    json_int_t held = count_said(statements, "held"), failed = count_said(statements, "failed");
+    const struct layout_options *lab = &run->scenario->layout->options;
+    json_t *statements = statements_of(run);
+    json_int_t held = count_entries(statements, "held"),
+               failed = count_entries(statements, "failed");
     json_t *result = json_pack(
         "{s:o, s:o?, s:o, s:s, s:o, s:I, s:I, s:b, s:I, s:{s:i, s:i, s:i, s:s}, s:o, s:[], s:[]}",
-        "file", reply_string(playing->file), "about",
-        playing->about ? reply_string(playing->about) : NULL, "command",
-        reply_string(playing->command), "verdict", verdict_of(playing, held, failed), "summary",
-        summary_of(playing, held, failed), "held", held, "failed", failed, "isWhole",
-        playing->end == PLAYING_WHOLE, "tookMs", (json_int_t)playing->watched->end_ms, "lab",
-        "managers", (int)lab->managers, "zones", (int)lab->zones, "workers", (int)lab->workers,
-        "runtime", lab->runtime, "statements", statements, "changes", "notes");
+        "file", reply_string(run->file), "about",
+        run->description ? reply_string(run->description) : NULL, "command",
+        reply_string(run->command), "verdict", verdict_of(run, held, failed), "summary",
+        summary_of(run, held, failed), "held", held, "failed", failed, "isWhole",
+        run->outcome == RUN_COMPLETE, "tookMs", (json_int_t)run->watched->end_ms, "lab", "managers",
+        (int)lab->managers, "zones", (int)lab->zones, "workers", (int)lab->workers, "runtime",
+        lab->runtime, "statements", statements, "changes", "notes");
 
     mem_must_have(result);
-    result_add_faults(playing, result);
-    result_add_measures(playing, result);
+    result_add_faults(run, result);
+    result_add_measures(run, result);
     return result;
 }

@@ -11,30 +11,31 @@
 #include "server/lab/rehearsal/timeline.h"
 #include "server/lab/rehearsal/watch.h"
 
-enum playing_end {
-    PLAYING_WHOLE,
-    PLAYING_INTERRUPTED, /* In its middle, or before it began. */
-    PLAYING_NO_LAB,      /* Its lab did not start. */
+enum run_outcome {
+    RUN_COMPLETE,
+    RUN_INTERRUPTED, /* Interrupted while running, or before it started. */
+    RUN_NO_LAB,      /* Its lab did not start. */
 };
 
-/* A scenario, and what came of it. Account and watched are all zeroes if it never began. */
-struct playing {
+/* A scenario and its outcome. `timeline` and `watched` are all zeroes if it never started. */
+struct scenario_run {
     const char *file;
-    const char *about;   /* Its first comment; NULL: it has none. */
-    const char *command; /* That plays it again. */
+    const char *description; /* Its leading comment, or NULL. */
+    const char *command;     /* The command that reruns it. */
     const struct scenario *scenario;
-    const struct account *account;
+    const struct timeline *timeline;
     const struct watched *watched;
-    enum playing_end end;
+    enum run_outcome outcome;
 };
 
-/* Borrows everything. Gives. */
-json_t *result_of(const struct playing *playing);
+/* Build the result. Borrows everything in `run`. The caller frees the result. */
+json_t *result_of(const struct scenario_run *run);
 
-/* Its parts (result_faults.c, result_measures.c). Each sets members of the result. */
-void result_add_faults(const struct playing *playing, json_t *result);
-void result_add_measures(const struct playing *playing, json_t *result);
+/* Helpers in result_faults.c and result_measures.c. Each sets some members of the result. */
+void result_add_faults(const struct scenario_run *run, json_t *result);
+void result_add_measures(const struct scenario_run *run, json_t *result);
 
-/* A name that is the same in each run and unique in a scenario: the text, and " (2)" behind it for
- * the second of its kind. `counts` is an object that remembers the texts. Gives. */
+/* Return a name that is stable across runs and unique within a scenario: the text, followed by "
+ * (2)" for its second occurrence. `counts` is an object that counts the texts seen so far. The
+ * caller frees the result. */
 json_t *result_name(json_t *counts, const char *text);

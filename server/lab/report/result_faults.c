@@ -1,5 +1,6 @@
 /*
- * The faults of a result: the lab's log of them, with each fault's statement and its recovery.
+ * Builds the faults of a result from the lab's fault log, adding each fault's statement and
+ * recovery.
  */
 #include <string.h>
 #include <sys/param.h>
@@ -10,27 +11,27 @@
 #include "server/lab/report/result.h"
 
 struct listing {
-    const struct playing *playing;
-    const json_t *entries; /* Of the lab's log. */
+    const struct scenario_run *run;
+    const json_t *entries; /* Entries of the lab's fault log. */
     const json_t *statements;
     struct disturbances disturbances;
-    size_t next_step; /* The steps before it have their faults. */
+    size_t next_step; /* Steps before this one are already matched with their faults. */
     json_t *counts;   /* For result_name(). */
 };
 
-/* A time of a fault in the log, since the beginning of the scenario. */
+/* Return one of a logged fault's times, relative to the start of the scenario. */
 static json_int_t time_of(const struct listing *listing, size_t fault, const char *key)
 {
     return reply_number(json_array_get(listing->entries, fault), key) -
-           listing->playing->account->began_ms;
+           listing->run->timeline->start_ms;
 }
 
-/* The step during which a fault began. Several may share a millisecond, so the first that gave this
- * order is preferred; *out_is_own says whether there is one. `chaos` gives orders of other names,
- * and so may somebody else who uses the lab. */
+/* Return the step during which a fault started. Several steps may share a millisecond, so the first
+ * one that sent this order is preferred; *out_is_own is set if there is one. `chaos` sends orders
+ * with other names, and so may another user of the lab. */
 static size_t step_of(struct listing *listing, size_t fault, bool *out_is_own)
 {
-    const struct scenario *scenario = listing->playing->scenario;
+    const struct scenario *scenario = listing->run->scenario;
     const char *verb = reply_text(json_array_get(listing->entries, fault), "verb");
     json_int_t at_ms = time_of(listing, fault, "beganMs");
     size_t step = 0;
@@ -45,33 +46,35 @@ static size_t step_of(struct listing *listing, size_t fault, bool *out_is_own)
         step = i;
         *out_is_own = i >= listing->next_step && reply_number(statement, "endedMs") >= at_ms &&
                       !report_is(statement, "outcome", "failed") && verb &&
-                      strcmp(scenario->steps[i].verb, verb) == 0;
+                      strcmp(scenario->steps[i].command, verb) == 0;
     }
     if (*out_is_own)
         listing->next_step = step + 1;
     return step;
 }
 
-/* `kill every worker` gives an order for each, and is one fault. Returns the last of them. */
+/* Return the last log entry of a fault. `kill every worker` sends one order per worker, but counts
+ * as one fault. */
 static size_t last_order_of(const struct listing *listing, size_t fault, size_t step)
 {
-    const struct scenario *scenario = listing->playing->scenario;
+    const struct scenario *scenario = listing->run->scenario;
     const struct scenario_step *own = &scenario->steps[step];
     json_int_t ended_ms = reply_number(json_array_get(listing->statements, step), "endedMs");
-    size_t last = fault, most = 1;
+    size_t last = fault, max_orders = 1;
 
     if (own->arg_count > 0 && strcmp(own->args[0], "every manager") == 0)
-        most = scenario->layout->manager_count;
+        max_orders = scenario->layout->manager_count;
     if (own->arg_count > 0 && strcmp(own->args[0], "every worker") == 0)
-        most = scenario->layout->node_count - scenario->layout->manager_count;
-    while (last + 1 < fault + most &&
-           report_is(json_array_get(listing->entries, last + 1), "verb", own->verb) &&
+        max_orders = scenario->layout->node_count - scenario->layout->manager_count;
+    while (last + 1 < fault + max_orders &&
+           report_is(json_array_get(listing->entries, last + 1), "verb", own->command) &&
            time_of(listing, last + 1, "beganMs") <= ended_ms)
         last++;
     return last;
 }
 
-/* Gives when the last of these orders had no effect any more; NULL: one still has. */
+/* Return when the last of these orders ended, or NULL if one is still active. The caller frees the
+ * result. */
 static json_t *end_of(const struct listing *listing, size_t first, size_t last)
 {
     json_int_t end_ms = 0;
@@ -84,10 +87,10 @@ static json_t *end_of(const struct listing *listing, size_t first, size_t last)
     return json_integer(end_ms);
 }
 
-static struct recovery recover(const struct listing *listing, size_t fault, size_t last)
+static struct recovery compute_recovery(const struct listing *listing, size_t fault, size_t last)
 {
     json_int_t from_ms = time_of(listing, fault, "beganMs");
-    json_int_t until_ms = listing->playing->watched->end_ms;
+    json_int_t until_ms = listing->run->watched->end_ms;
 
     for (size_t i = last + 1; i < json_array_size(listing->entries); i++) {
         json_int_t next_ms = time_of(listing, i, "beganMs");
@@ -101,23 +104,24 @@ static struct recovery recover(const struct listing *listing, size_t fault, size
 static json_t *recovery_json(struct recovery recovery)
 {
     static const struct {
-        const char *outcome, *words;
+        const char *outcome, *phrase;
     } rows[] = {[RECOVERY_UNDISTURBED] = {"undisturbed", "was not disturbed in"},
                 [RECOVERY_RECOVERED] = {"recovered", "recovered after"},
                 [RECOVERY_UNRECOVERED] = {"unrecovered", "did not recover in"}};
 
-    return json_pack("{s:s, s:I, s:s?, s:o}", "outcome", rows[recovery.outcome].outcome, "ms",
-                     (json_int_t)recovery.ms, "cause", recovery.cause, "summary",
-                     json_sprintf("%s %.1f s", rows[recovery.outcome].words, recovery.ms / 1000.0));
+    return json_pack(
+        "{s:s, s:I, s:s?, s:o}", "outcome", rows[recovery.outcome].outcome, "ms",
+        (json_int_t)recovery.ms, "cause", recovery.cause, "summary",
+        json_sprintf("%s %.1f s", rows[recovery.outcome].phrase, recovery.ms / 1000.0));
 }
 
-/* *out_last: the last entry of the log that is part of it. */
+/* *out_last is set to the last log entry that belongs to the fault. */
 static json_t *fault_json(struct listing *listing, size_t fault, size_t *out_last)
 {
     const json_t *entry = json_array_get(listing->entries, fault);
     bool is_own;
     size_t index = step_of(listing, fault, &is_own);
-    const struct scenario_step *step = &listing->playing->scenario->steps[index];
+    const struct scenario_step *step = &listing->run->scenario->steps[index];
     const char *text =
         is_own || !reply_text(entry, "text") ? step->text : reply_text(entry, "text");
     size_t last = is_own ? last_order_of(listing, fault, index) : fault;
@@ -126,29 +130,28 @@ static json_t *fault_json(struct listing *listing, size_t fault, size_t *out_las
     return json_pack("{s:i, s:o, s:o, s:I, s:o?, s:o}", "line", (int)step->line, "text",
                      reply_string(text), "name", result_name(listing->counts, text), "beganMs",
                      time_of(listing, fault, "beganMs"), "endedMs", end_of(listing, fault, last),
-                     "recovery", recovery_json(recover(listing, fault, last)));
+                     "recovery", recovery_json(compute_recovery(listing, fault, last)));
 }
 
-/* What the list lacks; NULL: nothing. */
-static const char *gap_of(const struct listing *listing)
+/* Return a note about what is missing from the list, or NULL. */
+static const char *missing_data_note(const struct listing *listing)
 {
-    const struct playing *playing = listing->playing;
+    const struct scenario_run *run = listing->run;
 
-    if (!playing->watched->fault_log && playing->account->line_count > 0)
-        return "the lab did not tell its faults, so no recovery was measured";
-    if (reply_number(playing->watched->fault_log, "dropped") > 0 &&
-        time_of(listing, 0, "beganMs") > 0)
-        return "there were more faults than a lab remembers: the earliest are missing";
+    if (!run->watched->fault_log && run->timeline->line_count > 0)
+        return "the lab did not report its faults, so no recovery was measured";
+    if (reply_number(run->watched->fault_log, "dropped") > 0 && time_of(listing, 0, "beganMs") > 0)
+        return "there were more faults than the lab's log holds; the earliest are missing";
     return NULL;
 }
 
-void result_add_faults(const struct playing *playing, json_t *result)
+void result_add_faults(const struct scenario_run *run, json_t *result)
 {
     struct listing listing = {
-        .playing = playing,
-        .entries = json_object_get(playing->watched->fault_log, "faults"),
+        .run = run,
+        .entries = json_object_get(run->watched->fault_log, "faults"),
         .statements = json_object_get(result, "statements"),
-        .disturbances = disturbances_find(playing->scenario, playing->watched, playing->account),
+        .disturbances = disturbances_find(run->scenario, run->watched, run->timeline),
         .counts = json_object(),
     };
     json_t *faults = json_array();
@@ -156,11 +159,12 @@ void result_add_faults(const struct playing *playing, json_t *result)
     for (size_t i = 0; i < json_array_size(listing.entries); i++) {
         json_int_t at_ms = time_of(&listing, i, "beganMs");
 
-        if (at_ms >= 0 && at_ms < playing->watched->end_ms)
+        if (at_ms >= 0 && at_ms < run->watched->end_ms)
             json_array_append_new(faults, fault_json(&listing, i, &i));
     }
-    if (gap_of(&listing))
-        json_array_append_new(json_object_get(result, "notes"), json_string(gap_of(&listing)));
+    if (missing_data_note(&listing))
+        json_array_append_new(json_object_get(result, "notes"),
+                              json_string(missing_data_note(&listing)));
     json_object_set_new(result, "faults", faults);
     json_decref(listing.counts);
     disturbances_fini(&listing.disturbances);

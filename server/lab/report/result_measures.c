@@ -1,14 +1,15 @@
 /*
- * What the watch and the load have measured, for a result: leaders, zones and services.
+ * Adds the measurements of the watch and the load to a result: leaders, zones and services.
  */
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/report/result.h"
 
-enum { COLUMNS_MAX = 150 }; /* Of a load's series. */
+enum { COLUMNS_MAX = 150 }; /* Maximum length of a load's series. */
 
-/* Let the last span last until to_ms if it has this value, or else add one. Takes the value. */
+/* Extend the last span to `to_ms` if it has this value, or else add a span. Takes ownership of
+ * `value`. */
 static void add_span(json_t *spans, unsigned from_ms, unsigned to_ms, json_t *value)
 {
     json_t *last = json_array_get(spans, json_array_size(spans) - 1);
@@ -24,9 +25,9 @@ static void add_span(json_t *spans, unsigned from_ms, unsigned to_ms, json_t *va
 
 /* ---- the lab */
 
-static unsigned end_of(const struct watched *watched, size_t look)
+static unsigned end_of(const struct watched *watched, size_t index)
 {
-    return look + 1 < watched->count ? watched->looks[look + 1].at_ms : watched->end_ms;
+    return index + 1 < watched->count ? watched->observations[index + 1].at_ms : watched->end_ms;
 }
 
 static json_t *leaders_of(const struct layout *layout, const struct watched *watched)
@@ -34,9 +35,9 @@ static json_t *leaders_of(const struct layout *layout, const struct watched *wat
     json_t *spans = json_array();
 
     for (size_t i = 0; i < watched->count; i++) {
-        int leader = watched->looks[i].leader;
+        int leader = watched->observations[i].leader;
 
-        add_span(spans, watched->looks[i].at_ms, end_of(watched, i),
+        add_span(spans, watched->observations[i].at_ms, end_of(watched, i),
                  leader < 0 ? json_null() : json_string(layout->nodes[leader].name));
     }
     return spans;
@@ -50,46 +51,46 @@ static json_t *zones_of(const struct layout *layout, const struct watched *watch
         json_t *spans = json_array();
 
         for (size_t i = 0; i < watched->count; i++)
-            add_span(spans, watched->looks[i].at_ms, end_of(watched, i),
-                     json_integer(watched->looks[i].tasks[zone]));
+            add_span(spans, watched->observations[i].at_ms, end_of(watched, i),
+                     json_integer(watched->observations[i].tasks[zone]));
         json_array_append_new(zones,
                               json_pack("{s:s, s:o}", "name", layout->zones[zone], "tasks", spans));
     }
     return zones;
 }
 
-/* ---- what the watch asked a service */
+/* ---- the watch's probes of a service */
 
 static json_t *answers_of(const struct watched *watched, size_t service)
 {
-    static const char *const names[] = {[WATCH_NOBODY] = "unasked",
+    static const char *const names[] = {[WATCH_NO_TARGET] = "unasked",
                                         [WATCH_SILENT] = "silent",
-                                        [WATCH_IN_PART] = "partly",
+                                        [WATCH_PARTIAL] = "partly",
                                         [WATCH_ANSWERED] = "answered"};
     const struct watched_service *seen = &watched->services[service];
     json_t *spans = json_array();
 
     for (size_t i = 0; i < seen->count; i++)
-        add_span(spans, seen->looks[i].at_ms,
-                 i + 1 < seen->count ? seen->looks[i + 1].at_ms : watched->end_ms,
-                 json_string(names[seen->looks[i].answer]));
+        add_span(spans, seen->observations[i].at_ms,
+                 i + 1 < seen->count ? seen->observations[i + 1].at_ms : watched->end_ms,
+                 json_string(names[seen->observations[i].answer]));
     return spans;
 }
 
-static json_t *in_part_summary(const struct watched *watched, size_t service)
+static json_t *partial_summary(const struct watched *watched, size_t service)
 {
     const struct watched_service *seen = &watched->services[service];
-    struct service_look worst = {0};
+    struct service_observation worst = {0};
 
     for (size_t i = 0; i < seen->count; i++)
-        if (seen->looks[i].failing > worst.failing)
-            worst = seen->looks[i];
+        if (seen->observations[i].failing > worst.failing)
+            worst = seen->observations[i];
     return json_sprintf("answered in part for up to %.1f s: %u of its %u tasks did not",
-                        watched_longest_ms(watched, service, WATCH_IN_PART) / 1000.0, worst.failing,
+                        watched_longest_ms(watched, service, WATCH_PARTIAL) / 1000.0, worst.failing,
                         worst.running);
 }
 
-/* To be read behind the service's name. Programs read some of these. */
+/* Return a phrase that follows the service's name. Programs parse some of these. */
 static json_t *watch_summary(const struct watched *watched, size_t service, bool has_lost)
 {
     const struct watch_requests *requests = &watched->services[service].requests;
@@ -98,7 +99,7 @@ static json_t *watch_summary(const struct watched *watched, size_t service, bool
     if (silent_ms > 0)
         return json_sprintf("did not answer for up to %.1f s", silent_ms / 1000.0);
     if (requests->tasks_failed > 0)
-        return in_part_summary(watched, service);
+        return partial_summary(watched, service);
     if (requests->balancer_failed > 0)
         return json_string("did not answer at its load balancer yet");
     if (has_lost)
@@ -136,91 +137,91 @@ static json_t *watch_json(const struct watched *watched, size_t service)
                      answers_of(watched, service));
 }
 
-/* ---- its load */
+/* ---- the service's load */
 
-static json_t *latency_json(const struct tally_sum *sum, uint32_t us)
+static json_t *latency_json(const struct load_stats_summary *sum, uint32_t us)
 {
     return sum->answered > 0 ? json_integer(us) : json_null();
 }
 
-static json_t *sum_json(const struct tally_sum *sum)
+static json_t *sum_json(const struct load_stats_summary *sum)
 {
-    return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o}", "requests",
-                     (json_int_t)sum->requests, "atOnce", (json_int_t)sum->outcomes[TALLY_AT_ONCE],
-                     "retried", (json_int_t)sum->outcomes[TALLY_RETRIED], "lost",
-                     (json_int_t)(sum->requests - sum->answered), "p50Us",
-                     latency_json(sum, sum->p50_us), "p90Us", latency_json(sum, sum->p90_us),
-                     "p99Us", latency_json(sum, sum->p99_us), "maxUs",
-                     latency_json(sum, sum->most_us));
+    return json_pack(
+        "{s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o}", "requests", (json_int_t)sum->requests, "atOnce",
+        (json_int_t)sum->outcomes[LOAD_STATS_FIRST_TRY], "retried",
+        (json_int_t)sum->outcomes[LOAD_STATS_RETRIED], "lost",
+        (json_int_t)(sum->requests - sum->answered), "p50Us", latency_json(sum, sum->p50_us),
+        "p90Us", latency_json(sum, sum->p90_us), "p99Us", latency_json(sum, sum->p99_us), "maxUs",
+        latency_json(sum, sum->max_us));
 }
 
-/* Each column gets a tally of its own, since a sum sorts all that its tally has. */
-static json_t *series_of(const struct tally *tally, unsigned end_ms)
+/* Each column gets its own statistics, because a summary sorts all of its requests. */
+static json_t *series_of(const struct load_stats *stats, unsigned end_ms)
 {
-    uint64_t width_ms = (end_ms / TALLY_BUCKET_MS / COLUMNS_MAX + 1) * (uint64_t)TALLY_BUCKET_MS;
-    struct tally columns[COLUMNS_MAX] = {0};
+    uint64_t width_ms =
+        (end_ms / LOAD_STATS_BUCKET_MS / COLUMNS_MAX + 1) * (uint64_t)LOAD_STATS_BUCKET_MS;
+    struct load_stats columns[COLUMNS_MAX] = {0};
     json_t *series = json_array();
 
-    for (size_t i = 0; i < tally->count; i++) {
-        uint64_t column = tally->requests[i].due_us / 1000 / width_ms;
+    for (size_t i = 0; i < stats->count; i++) {
+        uint64_t column = stats->requests[i].due_us / 1000 / width_ms;
 
         if (column < COLUMNS_MAX)
-            tally_add(&columns[column], tally->requests[i]);
+            load_stats_add(&columns[column], stats->requests[i]);
     }
     for (size_t i = 0; i < COLUMNS_MAX; i++) {
-        struct tally_sum sum = tally_sum(&columns[i], TALLY_ALL);
+        struct load_stats_summary sum = load_stats_summary(&columns[i], LOAD_STATS_ALL);
 
         if (sum.requests > 0)
             json_array_append_new(
                 series, json_pack("{s:I, s:I, s:o}", "fromMs", (json_int_t)(i * width_ms), "toMs",
                                   (json_int_t)((i + 1) * width_ms), "value", sum_json(&sum)));
-        tally_fini(&columns[i]);
+        load_stats_fini(&columns[i]);
     }
     return series;
 }
 
-static json_t *load_json(const struct tally *tally, unsigned end_ms)
+static json_t *load_json(const struct load_stats *stats, unsigned end_ms)
 {
-    struct tally_sum sum = tally_sum(tally, TALLY_ALL);
-    scope(text_free) char *text = tally_text(&sum);
+    struct load_stats_summary sum = load_stats_summary(stats, LOAD_STATS_ALL);
+    scope(text_free) char *text = load_stats_format(&sum);
     json_t *load = sum_json(&sum);
 
     json_object_update_new(load, json_pack("{s:s, s:I, s:I, s:b, s:o}", "summary", text,
                                            "longestGapUs", (json_int_t)sum.gap_us, "uncounted",
-                                           (json_int_t)tally->dropped, "isDirect", tally->is_direct,
-                                           "series", series_of(tally, end_ms)));
+                                           (json_int_t)stats->dropped, "isDirect", stats->is_direct,
+                                           "series", series_of(stats, end_ms)));
     return load;
 }
 
-/* ---- all together */
+/* ---- combining the results */
 
-static json_t *service_json(const struct playing *playing, size_t service)
+static json_t *service_json(const struct scenario_run *run, size_t service)
 {
-    const struct tally *tally = &playing->account->tallies[service];
-    json_t *load = tally->count > 0 ? load_json(tally, playing->watched->end_ms) : NULL;
+    const struct load_stats *stats = &run->timeline->stats[service];
+    json_t *load = stats->count > 0 ? load_json(stats, run->watched->end_ms) : NULL;
 
-    return json_pack("{s:s, s:o, s:o, s:o?}", "name", playing->scenario->services[service],
-                     "summary",
-                     watch_summary(playing->watched, service, reply_number(load, "lost") > 0),
-                     "watch", watch_json(playing->watched, service), "load", load);
+    return json_pack("{s:s, s:o, s:o, s:o?}", "name", run->scenario->services[service], "summary",
+                     watch_summary(run->watched, service, reply_number(load, "lost") > 0), "watch",
+                     watch_json(run->watched, service), "load", load);
 }
 
-void result_add_measures(const struct playing *playing, json_t *result)
+void result_add_measures(const struct scenario_run *run, json_t *result)
 {
-    const struct scenario *scenario = playing->scenario;
+    const struct scenario *scenario = run->scenario;
     json_t *services = json_array();
 
-    for (size_t i = 0; i < scenario->service_count && playing->account->line_count > 0; i++) {
-        size_t dropped = playing->account->tallies[i].dropped;
+    for (size_t i = 0; i < scenario->service_count && run->timeline->line_count > 0; i++) {
+        size_t dropped = run->timeline->stats[i].dropped;
 
-        json_array_append_new(services, service_json(playing, i));
+        json_array_append_new(services, service_json(run, i));
         if (dropped > 0)
             json_array_append_new(json_object_get(result, "notes"),
-                                  json_sprintf("the last %zu requests of the load on %s are in no "
-                                               "figure and no time to recovery",
+                                  json_sprintf("the last %zu requests of the load on %s are "
+                                               "omitted from all statistics and recovery times",
                                                dropped, scenario->services[i]));
     }
     json_object_set_new(result, "services", services);
-    json_object_set_new(result, "leaders", leaders_of(scenario->layout, playing->watched));
-    json_object_set_new(result, "zones", zones_of(scenario->layout, playing->watched));
+    json_object_set_new(result, "leaders", leaders_of(scenario->layout, run->watched));
+    json_object_set_new(result, "zones", zones_of(scenario->layout, run->watched));
 }

@@ -1,6 +1,6 @@
 /*
- * The lines that end a scenario on the terminal. Programs read those about services, the count and
- * the failed statements, and expect these last.
+ * Renders the summary that is printed on the terminal after a scenario. Programs parse the lines
+ * about services, the count and the failed statements, and expect the latter two at the end.
  */
 #include "server/cli/reply.h"
 #include "server/lab/report/report.h"
@@ -43,15 +43,15 @@ static void append_changes(const json_t *report, const json_t *result, struct bu
 
 static void append_failures(const json_t *statement, struct buffer *out)
 {
-    const json_t *said;
+    const json_t *entry;
     size_t i;
 
-    json_array_foreach(json_object_get(statement, "said"), i, said)
+    json_array_foreach(json_object_get(statement, "said"), i, entry)
     {
-        if (report_is(said, "kind", "failed"))
+        if (report_is(entry, "kind", "failed"))
             buffer_append_format(out, "  line %lld, %s: %s\n",
                                  (long long)reply_number(statement, "line"),
-                                 reply_text(statement, "text"), reply_text(said, "text"));
+                                 reply_text(statement, "text"), reply_text(entry, "text"));
     }
 }
 

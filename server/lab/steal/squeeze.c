@@ -15,40 +15,40 @@
 #include "server/worker/impair/process_table.h"
 #include "storage/files/file.h"
 
-enum { VALUE_SIZE = 32, MARKS = 4095 };
+enum { VALUE_SIZE = 32, TAG_MASK = 4095 };
 
 struct lowered {
     rlim_t before;
     rlim_t after;
 };
 
-/* A file of a control group. */
+/* A cgroup file. */
 struct setting {
-    char *path; /* NULL: it was not changed. */
+    char *path; /* NULL if it was not changed. */
     char before[VALUE_SIZE];
 };
 
 struct squeeze {
     uint64_t left_bytes;
     struct setting memory, swap;
-    struct lowered *limits; /* Of processes. */
+    struct lowered *limits; /* The lowered limits of processes. */
     size_t limit_count;
 };
 
-static uint64_t left_of(uint64_t has, uint64_t uses, unsigned percent)
+static uint64_t left_of(uint64_t limit_bytes, uint64_t used_bytes, unsigned percent)
 {
-    return has > uses ? (has - uses) / 100 * (100 - percent) : 0;
+    return limit_bytes > used_bytes ? (limit_bytes - used_bytes) / 100 * (100 - percent) : 0;
 }
 
-/* ---- a control group */
+/* ---- cgroups */
 
-/* Gives the path of one of a group's files. */
+/* Return the path of one of a cgroup's memory files. The caller frees the result. */
 static char *path_of(const char *dir, const char *name)
 {
     return mem_format("%s/memory.%s", dir, name);
 }
 
-/* 0 for "max". */
+/* "max" is read as 0. */
 static int read_number(const char *dir, const char *name, uint64_t *out)
 {
     scope(text_free) char *path = path_of(dir, name);
@@ -78,11 +78,11 @@ static int setting_change(struct setting *setting, const char *dir, const char *
 static void setting_restore(struct setting *setting)
 {
     if (setting->path)
-        (void)file_write_setting(setting->path, setting->before); /* The task may have ended. */
+        (void)file_write_setting(setting->path, setting->before); /* The task may have exited. */
     free(setting->path);
 }
 
-/* How much a group has in swap. Version 1 counts it together with the memory. */
+/* Read a cgroup's swap usage. Cgroup v1 reports it combined with memory. */
 static int read_swapped(const char *dir, bool is_unified, uint64_t memory_bytes, uint64_t *out)
 {
     int r = read_number(dir, is_unified ? "swap.current" : "memsw.usage_in_bytes", out);
@@ -92,23 +92,25 @@ static int read_swapped(const char *dir, bool is_unified, uint64_t memory_bytes,
     return err_up(r);
 }
 
-/* The group gets no more swap than it uses, or it would find there all that it has lost. A kernel
- * that counts no swap has no files for that. */
+/* Swap is capped at its current usage, or the cgroup would make up for the lost memory there. A
+ * kernel without swap accounting has no files for this. */
 static int lower_group(struct squeeze *squeeze, const char *dir, bool is_unified,
                        uint64_t machine_bytes, unsigned percent)
 {
     const char *limit = is_unified ? "max" : "limit_in_bytes";
-    uint64_t has = 0, uses = 0, swapped = 0, lowered;
-    int r = read_number(dir, limit, &has);
+    uint64_t limit_bytes = 0, used_bytes = 0, swapped = 0, lowered;
+    int r = read_number(dir, limit, &limit_bytes);
 
     if (r == 0)
-        r = read_number(dir, is_unified ? "current" : "usage_in_bytes", &uses);
+        r = read_number(dir, is_unified ? "current" : "usage_in_bytes", &used_bytes);
     if (r < 0)
         return err_up(r);
-    squeeze->left_bytes = left_of(has && has < machine_bytes ? has : machine_bytes, uses, percent);
-    lowered = uses + squeeze->left_bytes;
+    squeeze->left_bytes =
+        left_of(limit_bytes && limit_bytes < machine_bytes ? limit_bytes : machine_bytes,
+                used_bytes, percent);
+    lowered = used_bytes + squeeze->left_bytes;
     r = setting_change(&squeeze->memory, dir, limit, lowered);
-    if (r < 0 || read_swapped(dir, is_unified, uses, &swapped) < 0)
+    if (r < 0 || read_swapped(dir, is_unified, used_bytes, &swapped) < 0)
         return err_up(r);
     return err_up(is_unified ? setting_change(&squeeze->swap, dir, "swap.max", swapped)
                              : setting_change(&squeeze->swap, dir, "memsw.limit_in_bytes",
@@ -130,8 +132,8 @@ static int read_sizes(pid_t pid, uint64_t *out_resident, uint64_t *out_data)
     return 0;
 }
 
-/* Children inherit the limit, and may lose their parent. So the limit gets odd last digits, by
- * which they are found: the kernel counts whole pages alone. */
+/* Children inherit the limit and may be orphaned. To find them later, the limit is tagged in its
+ * low bits, which the kernel ignores because it counts whole pages. */
 static int lower_process(struct squeeze *squeeze, pid_t pid, uint64_t machine_bytes,
                          unsigned percent)
 {
@@ -148,7 +150,7 @@ static int lower_process(struct squeeze *squeeze, pid_t pid, uint64_t machine_by
                               ? left_of(machine_bytes, resident, percent)
                               : left_of(limit.rlim_cur, data, percent);
     lowered.before = limit.rlim_cur;
-    lowered.after = ((data + squeeze->left_bytes) & ~(rlim_t)MARKS) + (rlim_t)pid % MARKS + 1;
+    lowered.after = ((data + squeeze->left_bytes) & ~(rlim_t)TAG_MASK) + (rlim_t)pid % TAG_MASK + 1;
     if (lowered.after >= lowered.before)
         return 0;
     limit.rlim_cur = lowered.after;
@@ -159,7 +161,7 @@ static int lower_process(struct squeeze *squeeze, pid_t pid, uint64_t machine_by
     return 0;
 }
 
-/* It is enough if one was reached: others may have ended meanwhile. */
+/* Succeeds if at least one process was limited; others may have exited meanwhile. */
 static int lower_descendants(struct squeeze *squeeze, pid_t ancestor, uint64_t machine_bytes,
                              unsigned percent)
 {
@@ -169,7 +171,7 @@ static int lower_descendants(struct squeeze *squeeze, pid_t ancestor, uint64_t m
 
     process_table_init(&table);
     for (size_t i = 0; i < table.count; i++) {
-        if (!process_table_is_below(&table, &table.rows[i], ancestor))
+        if (!process_table_is_descendant(&table, &table.rows[i], ancestor))
             continue;
         r = lower_process(squeeze, table.rows[i].pid, machine_bytes, percent);
         has_one |= r == 0;
@@ -194,10 +196,10 @@ static void restore_process(void *context, pid_t pid)
     }
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* Takes squeeze. */
-static int give_if_done(struct squeeze *squeeze, int r, struct squeeze **out)
+/* Takes ownership of `squeeze`. */
+static int return_or_undo(struct squeeze *squeeze, int r, struct squeeze **out)
 {
     if (r < 0)
         squeeze_end(squeeze);
@@ -206,7 +208,7 @@ static int give_if_done(struct squeeze *squeeze, int r, struct squeeze **out)
     return err_up(r);
 }
 
-int squeeze_task(const struct roster_task *task, uint64_t machine_bytes, unsigned percent,
+int squeeze_task(const struct lab_task *task, uint64_t machine_bytes, unsigned percent,
                  struct squeeze **out)
 {
     struct squeeze *squeeze = mem_new(struct squeeze);
@@ -215,14 +217,15 @@ int squeeze_task(const struct roster_task *task, uint64_t machine_bytes, unsigne
                                  machine_bytes, percent)
                    : lower_descendants(squeeze, task->supervisor.pid, machine_bytes, percent);
 
-    return err_up(give_if_done(squeeze, r, out));
+    return err_up(return_or_undo(squeeze, r, out));
 }
 
 int squeeze_node(pid_t pid, uint64_t machine_bytes, unsigned percent, struct squeeze **out)
 {
     struct squeeze *squeeze = mem_new(struct squeeze);
 
-    return err_up(give_if_done(squeeze, lower_process(squeeze, pid, machine_bytes, percent), out));
+    return err_up(
+        return_or_undo(squeeze, lower_process(squeeze, pid, machine_bytes, percent), out));
 }
 
 uint64_t squeeze_left_bytes(const struct squeeze *squeeze)
@@ -232,7 +235,8 @@ uint64_t squeeze_left_bytes(const struct squeeze *squeeze)
 
 void squeeze_end(struct squeeze *squeeze)
 {
-    setting_restore(&squeeze->swap); /* In version 1 it is never below the limit of memory. */
+    /* Swap first: in cgroup v1 its limit cannot be below the memory limit. */
+    setting_restore(&squeeze->swap);
     setting_restore(&squeeze->memory);
     if (squeeze->limit_count > 0)
         procfs_each(restore_process, squeeze);

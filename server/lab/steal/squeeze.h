@@ -1,9 +1,10 @@
 /*
- * Takes memory from a task or a node by lowering its limit, so that the machine loses none.
+ * Takes memory away from a task or a node by lowering its limit, without using any of the
+ * machine's.
  *
- * What is taken is a share of the memory that was still free for it. A task's control group gets a
- * lower limit, and no more swap: the kernel drops its caches, and kills it if it needs more.
- * Processes without a group get a lower RLIMIT_DATA: their allocations fail.
+ * The amount is a percentage of the memory that was still free for it. A task's cgroup gets a lower
+ * limit and no additional swap: the kernel drops its caches, and kills it if it needs more.
+ * Processes without a cgroup get a lower RLIMIT_DATA, so their allocations fail.
  */
 #pragma once
 
@@ -14,13 +15,14 @@
 
 struct squeeze;
 
-/* machine_bytes: what a task without a limit has, or the node. These give *out; -errno. */
-int squeeze_task(const struct roster_task *task, uint64_t machine_bytes, unsigned percent,
+/* `machine_bytes` is the memory available to the node, or to a task without a limit. These return 0
+ * or -errno. The caller passes *out to squeeze_end(). */
+int squeeze_task(const struct lab_task *task, uint64_t machine_bytes, unsigned percent,
                  struct squeeze **out);
 int squeeze_node(pid_t pid, uint64_t machine_bytes, unsigned percent, struct squeeze **out);
 
-/* By how much it could still grow when the squeeze began. */
+/* Return how much the target could still grow when the squeeze started. */
 uint64_t squeeze_left_bytes(const struct squeeze *squeeze);
 
-/* Give the memory back. Takes squeeze. */
+/* Restore the limits and free `squeeze`. */
 void squeeze_end(struct squeeze *squeeze);

@@ -12,8 +12,8 @@
 #include "storage/files/file.h"
 
 enum {
-    PERIOD_MS = 100, /* So a per cent is a millisecond. */
-    PERIODS_A_SEARCH = 5,
+    PERIOD_MS = 100, /* So one percent is one millisecond. */
+    PERIODS_PER_SCAN = 5,
 };
 
 struct claim {
@@ -24,18 +24,18 @@ struct claim {
 struct victim {
     struct procfs_stat process;
     unsigned percent;
-    bool is_held; /* We have stopped it. */
+    bool is_held; /* The throttle has stopped it. */
 };
 
 struct throttle {
     struct daemon *daemon;
     uv_timer_t timer;
-    struct claim claims[LEDGER_FAULTS_MAX];
+    struct claim claims[ACTIVE_FAULTS_MAX];
     size_t claim_count;
     struct victim *victims;
     size_t victim_count;
     unsigned periods;
-    unsigned phase_ms; /* The place in the period for which the timer is set. */
+    unsigned phase_ms; /* Offset in the period at which the timer fires next. */
 };
 
 /* ---- one process */
@@ -57,7 +57,7 @@ static struct stop_state stop_state_of(pid_t pid)
     return (struct stop_state){state == 'T', pending >> (SIGSTOP - 1) & 1};
 }
 
-static void hold(struct throttle *throttle, struct victim *victim)
+static void suspend(struct throttle *throttle, struct victim *victim)
 {
     struct stop_state state = stop_state_of(victim->process.pid);
 
@@ -66,9 +66,9 @@ static void hold(struct throttle *throttle, struct victim *victim)
     supervisor_note_held(throttle->daemon->supervisor, victim->process.pid, victim->is_held);
 }
 
-/* SIGSTOP for a process that stands still already stays pending. So it shows that somebody else
- * wants the process stopped. */
-static void let_go(struct throttle *throttle, struct victim *victim)
+/* Resume the process, unless someone else wants it stopped. That shows as a pending SIGSTOP,
+ * because the signal stays pending on an already stopped process. */
+static void resume(struct throttle *throttle, struct victim *victim)
 {
     struct stop_state state;
 
@@ -81,37 +81,37 @@ static void let_go(struct throttle *throttle, struct victim *victim)
     supervisor_note_held(throttle->daemon->supervisor, victim->process.pid, false);
 }
 
-static void let_all_go(struct throttle *throttle)
+static void resume_all(struct throttle *throttle)
 {
     for (size_t i = 0; i < throttle->victim_count; i++)
-        let_go(throttle, &throttle->victims[i]);
+        resume(throttle, &throttle->victims[i]);
 }
 
-/* ---- who is throttled */
+/* ---- selecting processes */
 
-static bool is_aimed_at(const struct target *target, const struct daemon *daemon,
+static bool is_targeted(const struct target *target, const struct daemon *daemon,
                         const struct process_table *table, const struct procfs_stat *row)
 {
-    const struct roster *roster = &daemon->roster;
+    const struct lab_inventory *roster = &daemon->inventory;
 
     for (size_t i = 0; i < daemon->layout->node_count && !target_is_of_tasks(target); i++) {
         pid_t node = target->nodes[i] ? supervisor_pid(daemon->supervisor, i) : 0;
 
-        if (row->pid == node || process_table_is_below(table, row, node))
+        if (row->pid == node || process_table_is_descendant(table, row, node))
             return true;
     }
     for (size_t i = 0; i < roster->count; i++)
-        if (process_table_is_below(table, row, roster->tasks[i].supervisor.pid) &&
+        if (process_table_is_descendant(table, row, roster->tasks[i].supervisor.pid) &&
             target_has_task(target, &roster->tasks[i]))
             return true;
     return false;
 }
 
-/* Returns how many processes the latest claim has. */
-static size_t search(struct throttle *throttle)
+/* Returns the number of processes that match the latest claim. */
+static size_t scan_processes(struct throttle *throttle)
 {
     struct process_table table;
-    size_t of_latest = 0;
+    size_t latest_count = 0;
 
     process_table_init(&table);
     throttle->victims = mem_resize(throttle->victims, table.count + 1, sizeof *throttle->victims);
@@ -122,9 +122,9 @@ static size_t search(struct throttle *throttle)
         for (size_t j = 0; j < throttle->claim_count; j++) {
             const struct claim *claim = &throttle->claims[j];
 
-            if (!is_aimed_at(&claim->fault->targets[0], throttle->daemon, &table, &table.rows[i]))
+            if (!is_targeted(&claim->fault->targets[0], throttle->daemon, &table, &table.rows[i]))
                 continue;
-            of_latest += j + 1 == throttle->claim_count;
+            latest_count += j + 1 == throttle->claim_count;
             if (claim->percent > victim.percent)
                 victim.percent = claim->percent;
         }
@@ -132,41 +132,41 @@ static size_t search(struct throttle *throttle)
             throttle->victims[throttle->victim_count++] = victim;
     }
     process_table_fini(&table);
-    return of_latest;
+    return latest_count;
 }
 
 /* ---- periods */
 
-static void step(uv_timer_t *timer)
+static void on_timer(uv_timer_t *timer)
 {
     struct throttle *throttle = timer->data;
     unsigned now_ms = throttle->phase_ms, next_ms = PERIOD_MS;
 
-    if (now_ms == 0 && ++throttle->periods % PERIODS_A_SEARCH == 0)
-        search(throttle);
+    if (now_ms == 0 && ++throttle->periods % PERIODS_PER_SCAN == 0)
+        scan_processes(throttle);
     for (size_t i = 0; i < throttle->victim_count; i++) {
         struct victim *victim = &throttle->victims[i];
 
         if (now_ms == 0)
-            hold(throttle, victim);
+            suspend(throttle, victim);
         if (victim->percent <= now_ms)
-            let_go(throttle, victim);
+            resume(throttle, victim);
         else if (victim->percent < next_ms)
             next_ms = victim->percent;
     }
     throttle->phase_ms = next_ms % PERIOD_MS;
     uv_update_time(timer->loop);
-    uv_timer_start(timer, step, next_ms - now_ms, 0);
+    uv_timer_start(timer, on_timer, next_ms - now_ms, 0);
 }
 
-/* Begin a period with the claims as they are now. Returns as search(). */
+/* Start a new period with the current claims. Returns the same as scan_processes(). */
 static size_t restart(struct throttle *throttle)
 {
-    let_all_go(throttle);
+    resume_all(throttle);
     throttle->phase_ms = 0;
     throttle->periods = 0;
-    uv_timer_start(&throttle->timer, step, 0, 0);
-    return search(throttle);
+    uv_timer_start(&throttle->timer, on_timer, 0, 0);
+    return scan_processes(throttle);
 }
 
 /* ---- claims */
@@ -183,7 +183,7 @@ size_t throttle_begin(struct daemon *daemon, const struct fault *fault, unsigned
         uv_timer_init(&daemon->loop, &throttle->timer);
         throttle->timer.data = throttle;
     }
-    must(throttle->claim_count < LEDGER_FAULTS_MAX);
+    must(throttle->claim_count < ACTIVE_FAULTS_MAX);
     throttle->claims[throttle->claim_count++] = (struct claim){fault, percent};
     count = restart(throttle);
     if (count == 0)
@@ -191,7 +191,7 @@ size_t throttle_begin(struct daemon *daemon, const struct fault *fault, unsigned
     return count;
 }
 
-static void closed(uv_handle_t *timer)
+static void on_closed(uv_handle_t *timer)
 {
     struct throttle *throttle = timer->data;
 
@@ -212,7 +212,7 @@ void throttle_end(struct daemon *daemon, const struct fault *fault)
         restart(throttle);
         return;
     }
-    let_all_go(throttle);
-    uv_close((uv_handle_t *)&throttle->timer, closed);
+    resume_all(throttle);
+    uv_close((uv_handle_t *)&throttle->timer, on_closed);
     daemon->throttle = NULL;
 }

@@ -1,8 +1,8 @@
 /*
- * Takes processor time from nodes and tasks as a hypervisor does: their processes stand still for a
- * share of every tenth of a second. That costs nobody else anything, and needs no control groups.
+ * Steals CPU time from nodes and tasks like a hypervisor: their processes are stopped for a share
+ * of every 100 ms. This costs other processes nothing and needs no cgroups.
  *
- * Where several faults aim at a process, the largest share holds. A process that somebody else has
+ * If several faults target a process, the largest share applies. A process that someone else has
  * stopped stays stopped.
  */
 #pragma once
@@ -13,7 +13,7 @@
 
 enum { THROTTLE_PERCENT_MAX = 99 };
 
-/* Throttle a fault's first target, and what starts there later. Borrows the fault until
- * throttle_end(). Returns the count of processes; 0: there are none, and nothing has begun. */
+/* Throttle a fault's first target, including processes that start there later. Borrows `fault`
+ * until throttle_end(). Returns the number of processes; if that is 0, nothing was started. */
 size_t throttle_begin(struct daemon *daemon, const struct fault *fault, unsigned percent);
 void throttle_end(struct daemon *daemon, const struct fault *fault);

@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-/* A rule, and what it points to. */
+/* A rule, with the data that it points to. */
 struct entry {
     struct list link;
     unsigned key;
@@ -20,25 +20,25 @@ struct entry {
 struct conditions {
     const struct layout *layout;
     struct latencies latencies;
-    struct list entries; /* The earliest first. */
+    struct list entries; /* Oldest first. */
 };
 
-/* ---- parties */
+/* ---- peers */
 
-struct party party_of_task(const struct roster_task *task)
+struct traffic_peer traffic_peer_of_task(const struct lab_task *task)
 {
-    struct party party = {
-        .kind = PARTY_TASK,
+    struct traffic_peer peer = {
+        .kind = TRAFFIC_PEER_TASK,
         .node = task->node,
         .is_container = task->spec && *task->spec->runtime,
     };
 
-    snprintf(party.id, sizeof party.id, "%s", task->id);
-    snprintf(party.service, sizeof party.service, "%s", task->service);
-    return party;
+    snprintf(peer.id, sizeof peer.id, "%s", task->id);
+    snprintf(peer.service, sizeof peer.service, "%s", task->service);
+    return peer;
 }
 
-int party_compare(const struct party *a, const struct party *b)
+int traffic_peer_compare(const struct traffic_peer *a, const struct traffic_peer *b)
 {
     if (a->kind != b->kind)
         return a->kind < b->kind ? -1 : 1;
@@ -47,49 +47,51 @@ int party_compare(const struct party *a, const struct party *b)
     return strcmp(a->id, b->id);
 }
 
-bool party_equals(const struct party *a, const struct party *b)
+bool traffic_peer_equals(const struct traffic_peer *a, const struct traffic_peer *b)
 {
-    return party_compare(a, b) == 0;
+    return traffic_peer_compare(a, b) == 0;
 }
 
 /* ---- rules */
 
-static bool target_means(const struct target *target, const struct party *party)
+static bool target_matches(const struct target *target, const struct traffic_peer *peer)
 {
-    struct roster_task task = {.id = party->id, .service = party->service, .node = party->node};
+    struct lab_task task = {.id = peer->id, .service = peer->service, .node = peer->node};
 
-    if (party->kind == PARTY_TASK)
+    if (peer->kind == TRAFFIC_PEER_TASK)
         return target_has_task(target, &task);
-    return party->kind != PARTY_OUTSIDE && !target_is_of_tasks(target) &&
-           target->nodes[party->node];
+    return peer->kind != TRAFFIC_PEER_OUTSIDE && !target_is_of_tasks(target) &&
+           target->nodes[peer->node];
 }
 
-static bool end_means(struct rule_end end, const struct party *party)
+static bool end_matches(struct rule_end end, const struct traffic_peer *peer)
 {
     if (end.kind == RULE_TARGET)
-        return target_means(end.target, party);
-    return party->kind == (end.kind == RULE_BALANCERS ? PARTY_BALANCER : PARTY_OUTSIDE);
+        return target_matches(end.target, peer);
+    return peer->kind ==
+           (end.kind == RULE_BALANCERS ? TRAFFIC_PEER_BALANCER : TRAFFIC_PEER_OUTSIDE);
 }
 
-static bool are_ends(const struct traffic_rule *rule, const struct party *a, const struct party *b)
+static bool ends_match(const struct traffic_rule *rule, const struct traffic_peer *a,
+                       const struct traffic_peer *b)
 {
-    return end_means(rule->a, a) &&
-           (rule->b.kind == RULE_OTHERS ? !end_means(rule->a, b) : end_means(rule->b, b));
+    return end_matches(rule->a, a) &&
+           (rule->b.kind == RULE_OTHERS ? !end_matches(rule->a, b) : end_matches(rule->b, b));
 }
 
-bool traffic_rule_holds(const struct traffic_rule *rule, const struct party *from,
-                        const struct party *to)
+bool traffic_rule_applies(const struct traffic_rule *rule, const struct traffic_peer *from,
+                          const struct traffic_peer *to)
 {
-    if (rule->latencies || party_equals(from, to) ||
-        !(from->kind == PARTY_NODE ? rule->of_links : rule->of_tasks))
+    if (rule->latencies || traffic_peer_equals(from, to) ||
+        !(from->kind == TRAFFIC_PEER_NODE ? rule->affects_links : rule->affects_tasks))
         return false;
-    return are_ends(rule, from, to) || (!rule->one_way && are_ends(rule, to, from));
+    return ends_match(rule, from, to) || (!rule->one_way && ends_match(rule, to, from));
 }
 
-bool traffic_rule_joins(const struct traffic_rule *rule, const struct party *a,
-                        const struct party *b)
+bool traffic_rule_applies_between(const struct traffic_rule *rule, const struct traffic_peer *a,
+                                  const struct traffic_peer *b)
 {
-    return traffic_rule_holds(rule, a, b) || traffic_rule_holds(rule, b, a);
+    return traffic_rule_applies(rule, a, b) || traffic_rule_applies(rule, b, a);
 }
 
 /* ---- conditions */
@@ -138,8 +140,8 @@ static void *copy_of(const void *items, size_t count, size_t size)
     return items ? memcpy(mem_zeroed(count, size), items, count * size) : NULL;
 }
 
-/* Point the end to a copy of its target. */
-static void keep_target(struct rule_end *end, size_t node_count, struct target *out)
+/* Make `end` point to a copy of its target. */
+static void copy_target(struct rule_end *end, size_t node_count, struct target *out)
 {
     if (end->kind != RULE_TARGET)
         return;
@@ -155,8 +157,8 @@ void conditions_add(struct conditions *conditions, unsigned key, const struct tr
 
     entry->key = key;
     entry->rule = *rule;
-    keep_target(&entry->rule.a, conditions->layout->node_count, &entry->targets[0]);
-    keep_target(&entry->rule.b, conditions->layout->node_count, &entry->targets[1]);
+    copy_target(&entry->rule.a, conditions->layout->node_count, &entry->targets[0]);
+    copy_target(&entry->rule.b, conditions->layout->node_count, &entry->targets[1]);
     if (rule->latencies) {
         entry->latencies = *rule->latencies;
         entry->rule.latencies = &entry->latencies;
@@ -179,27 +181,29 @@ bool conditions_are_clear(const struct conditions *conditions)
     return list_is_empty(&conditions->entries) && latencies_are_none(&conditions->latencies);
 }
 
-struct line conditions_line(const struct conditions *conditions, const struct party *from,
-                            const struct party *to)
+struct impairment conditions_impairment(const struct conditions *conditions,
+                                        const struct traffic_peer *from,
+                                        const struct traffic_peer *to)
 {
     const struct latencies *latencies = &conditions->latencies;
     const struct layout_node *nodes = conditions->layout->nodes;
-    struct line line = {0};
+    struct impairment impairment = {0};
 
     list_each (link, &conditions->entries) {
         const struct traffic_rule *rule = &list_entry(link, struct entry, link)->rule;
 
         if (rule->latencies)
             latencies = rule->latencies;
-        else if (traffic_rule_holds(rule, from, to))
-            line = line_add(line, rule->line);
+        else if (traffic_rule_applies(rule, from, to))
+            impairment = impairment_add(impairment, rule->impairment);
     }
-    if (from->kind != PARTY_OUTSIDE && to->kind != PARTY_OUTSIDE)
-        line.delay_us += latencies->round_trip_us[nodes[from->node].zone][nodes[to->node].zone] / 2;
-    return line;
+    if (from->kind != TRAFFIC_PEER_OUTSIDE && to->kind != TRAFFIC_PEER_OUTSIDE)
+        impairment.delay_us +=
+            latencies->round_trip_us[nodes[from->node].zone][nodes[to->node].zone] / 2;
+    return impairment;
 }
 
-/* ---- for another process. Pointers are packed too, but say only whether there is something. */
+/* ---- serialization (pointers are packed too, but only indicate whether data follows) */
 
 void conditions_pack(const struct conditions *conditions, struct buffer *out)
 {
@@ -217,7 +221,7 @@ void conditions_pack(const struct conditions *conditions, struct buffer *out)
     }
 }
 
-static void *take(struct bytes *packed, size_t size)
+static void *consume(struct bytes *packed, size_t size)
 {
     uint8_t *first = (uint8_t *)packed->base;
 
@@ -231,15 +235,15 @@ struct conditions *conditions_unpack(const struct layout *layout, struct bytes p
     struct conditions *conditions;
     struct entry entry;
 
-    memcpy(&entry.latencies, take(&packed, sizeof entry.latencies), sizeof entry.latencies);
+    memcpy(&entry.latencies, consume(&packed, sizeof entry.latencies), sizeof entry.latencies);
     conditions = conditions_new(layout, &entry.latencies);
     while (packed.len > 0) {
-        memcpy(&entry, take(&packed, sizeof entry), sizeof entry);
+        memcpy(&entry, consume(&packed, sizeof entry), sizeof entry);
         for (struct target *target = entry.targets; target < entry.targets + 2; target++) {
             if (target->nodes)
-                target->nodes = take(&packed, layout->node_count * sizeof(bool));
+                target->nodes = consume(&packed, layout->node_count * sizeof(bool));
             if (target->chosen)
-                target->chosen = take(&packed, target->chosen_count * TARGET_ID_SIZE);
+                target->chosen = consume(&packed, target->chosen_count * TARGET_ID_SIZE);
         }
         entry.rule.a.target = &entry.targets[0];
         entry.rule.b.target = &entry.targets[1];

@@ -1,8 +1,8 @@
 /*
- * The conditions of a lab's traffic: which line holds from one party to another. Pure.
+ * The conditions of a lab's traffic: which impairment applies from one peer to another. Pure.
  *
- * They are the sum of the rules in force and of the latencies between zones. Back ends ask for
- * lines, and make them true (traffic.h).
+ * The conditions are the sum of the active rules and the latencies between zones. Back ends look up
+ * impairments here and enforce them (traffic.h).
  */
 #pragma once
 
@@ -13,76 +13,83 @@
 #include "server/lab/traffic/latencies.h"
 #include "server/lab/traffic/line.h"
 
-enum party_kind {
-    PARTY_OUTSIDE,  /* All that is none of the others. */
-    PARTY_TASK,     /* A task of the roster. */
-    PARTY_BALANCER, /* The HAProxy of a worker. */
-    PARTY_NODE,     /* A manager or an agent, which talks only to its like. */
+enum traffic_peer_kind {
+    TRAFFIC_PEER_OUTSIDE,  /* Anything that is not one of the other kinds. */
+    TRAFFIC_PEER_TASK,     /* A running task. */
+    TRAFFIC_PEER_BALANCER, /* A worker's HAProxy. */
+    TRAFFIC_PEER_NODE,     /* A manager or an agent; it talks only to other nodes. */
 };
 
-/* Somebody who sends and receives. A plain value; all zeroes: the outside. */
-struct party {
-    enum party_kind kind;
+/* A sender or receiver of traffic. A plain value; all zeroes means the outside. */
+struct traffic_peer {
+    enum traffic_peer_kind kind;
     size_t node;
-    bool is_container; /* This and the rest are a task's. */
+    bool is_container; /* This and the following fields are for tasks only. */
     char id[TARGET_ID_SIZE];
     char service[LIMIT_NAME_CHARS + 1];
 };
 
 enum rule_end_kind {
-    RULE_OTHERS, /* Only for B: every party that A does not mean. */
-    RULE_TARGET, /* Nodes mean their tasks, their load balancers and themselves. */
+    RULE_OTHERS, /* Only for B: every peer that A does not match. */
+    RULE_TARGET, /* A node matches itself, its tasks and its load balancer. */
     RULE_BALANCERS,
     RULE_OUTSIDE,
 };
 
 struct rule_end {
     enum rule_end_kind kind;
-    const struct target *target; /* With RULE_TARGET. Fixed. */
+    const struct target *target; /* For RULE_TARGET. Already resolved to fixed nodes and tasks. */
 };
 
-/* A fault of the traffic between A and B. */
+/* A traffic fault between A and B. */
 struct traffic_rule {
     struct rule_end a, b;
-    bool one_way;  /* Only what goes from A to B. */
-    bool of_tasks; /* It holds for tasks, load balancers and the outside, */
-    bool of_links; /* and for managers and agents. */
-    struct line line;
-    const struct latencies *latencies; /* If set, it replaces the lab's; all else is unused. */
+    bool one_way;       /* Applies only to traffic from A to B. */
+    bool affects_tasks; /* Applies to tasks, load balancers and the outside. */
+    bool affects_links; /* Applies to managers and agents. */
+    struct impairment impairment;
+    /* If set, replaces the lab's latencies, and all other fields are unused. */
+    const struct latencies *latencies;
 };
 
 struct conditions;
 
-struct party party_of_task(const struct roster_task *task);
-int party_compare(const struct party *a, const struct party *b);
-bool party_equals(const struct party *a, const struct party *b);
+struct traffic_peer traffic_peer_of_task(const struct lab_task *task);
+int traffic_peer_compare(const struct traffic_peer *a, const struct traffic_peer *b);
+bool traffic_peer_equals(const struct traffic_peer *a, const struct traffic_peer *b);
 
-/* Whether the rule holds for what `from` sends to `to`. None holds within one party. */
-bool traffic_rule_holds(const struct traffic_rule *rule, const struct party *from,
-                        const struct party *to);
+/* Return whether the rule applies to traffic from `from` to `to`. No rule applies within one
+ * peer. */
+bool traffic_rule_applies(const struct traffic_rule *rule, const struct traffic_peer *from,
+                          const struct traffic_peer *to);
 
-/* Whether it holds in at least one direction. */
-bool traffic_rule_joins(const struct traffic_rule *rule, const struct party *a,
-                        const struct party *b);
+/* Return whether the rule applies in at least one direction. */
+bool traffic_rule_applies_between(const struct traffic_rule *rule, const struct traffic_peer *a,
+                                  const struct traffic_peer *b);
 
-/* Borrows the layout until conditions_free(). Copies the lab's latencies. Gives. */
+/* Borrows `layout` until conditions_free(). Copies the lab's latencies. The caller frees the
+ * result. */
 struct conditions *conditions_new(const struct layout *layout, const struct latencies *latencies);
 void conditions_free(struct conditions *conditions);
 
-/* Gives a copy that borrows nothing but the layout, and so can go to another thread. */
+/* Return a copy that borrows only the layout, so that it can be passed to another thread. The
+ * caller frees it. */
 struct conditions *conditions_copy(const struct conditions *conditions);
 
-/* The same for a process that was forked from this one: append them, and give them from that. */
+/* Serialize the conditions for a process forked from this one, and deserialize them there. The
+ * caller frees the result of conditions_unpack(). */
 void conditions_pack(const struct conditions *conditions, struct buffer *out);
 struct conditions *conditions_unpack(const struct layout *layout, struct bytes packed);
 
-/* Copies the rule, with its targets. `key` is what removes it, together with its like. */
+/* Copies the rule and its targets. conditions_remove() removes all rules with the same `key`. */
 void conditions_add(struct conditions *conditions, unsigned key, const struct traffic_rule *rule);
 void conditions_remove(struct conditions *conditions, unsigned key);
 
-/* Whether all lines are clear, whoever the parties are. */
+/* Return whether no traffic at all is impaired. */
 bool conditions_are_clear(const struct conditions *conditions);
 
-/* What happens to that which `from` sends to `to`, whoever of them has made the connection. */
-struct line conditions_line(const struct conditions *conditions, const struct party *from,
-                            const struct party *to);
+/* Return the impairment of traffic from `from` to `to`, regardless of which one opened the
+ * connection. */
+struct impairment conditions_impairment(const struct conditions *conditions,
+                                        const struct traffic_peer *from,
+                                        const struct traffic_peer *to);

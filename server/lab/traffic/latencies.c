@@ -9,8 +9,8 @@
 
 static const struct preset {
     const char *name;
-    uint32_t near_us; /* Between any two zones, */
-    uint32_t far_us;  /* but between the last one and the others. */
+    uint32_t near_us; /* Between any two zones except the last. */
+    uint32_t far_us;  /* Between the last zone and the others. */
 } presets[] = {
     {"same-city", 250, 250},
     {"us-east", 1000, 1000},
@@ -60,7 +60,8 @@ static void read_list(struct words *words, const char *text, unsigned zone_count
         if (strcmp(item, "none") == 0)
             *out = (struct latencies){0};
         else if (zone_count < 2)
-            words_refuse(words, "%s: latencies are between zones, and the lab has one", item);
+            words_refuse(words, "%s: latencies apply between zones, but the lab has only one",
+                         item);
         else if (!read_preset(item, zone_count, out))
             read_pair(words, item, zone_count, out);
     }
@@ -71,7 +72,7 @@ void latencies_read(struct words *words, unsigned zone_count, struct latencies *
     *out = (struct latencies){0};
     do
         read_list(words, words_next(words, "a preset, or pairs such as a-b=1ms"), zone_count, out);
-    while (words->next < words->count && !words_are(words, "for"));
+    while (words->next < words->count && !words_peek(words, "for"));
 }
 
 char *latencies_parse(const char *text, unsigned zone_count, struct latencies *out)

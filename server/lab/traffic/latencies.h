@@ -1,11 +1,11 @@
 /*
- * How far a lab's zones are from each other. Pure.
+ * The latencies between a lab's zones. Pure. The accepted forms are:
  *
- *     same-city   us-east   eu-us          a preset; docs/reference/faults.md has its figures and
- * sources a-b=1ms a-c=40ms                     round trips, as ping shows them; other pairs have
- * none none
+ *     same-city   us-east   eu-us    a preset; figures and sources are in docs/reference/faults.md
+ *     a-b=1ms a-c=40ms               round-trip times as ping shows them; other pairs have none
+ *     none                           no latencies
  *
- * Words after a preset change it. Commas may stand for the spaces.
+ * Items after a preset modify it. Commas may be used instead of spaces.
  */
 #pragma once
 
@@ -19,13 +19,14 @@ struct latencies {
     uint32_t round_trip_us[LAYOUT_ZONES_MAX][LAYOUT_ZONES_MAX]; /* Symmetric. */
 };
 
-/* Read words up to the last, or up to `for`. */
+/* Parse the remaining words, stopping at `for`. */
 void latencies_read(struct words *words, unsigned zone_count, struct latencies *out);
 
-/* The same for a text; "": none. Returns NULL, or gives a sentence that says what is wrong. */
+/* Parse a string; "" means no latencies. Returns NULL, or an error message that the caller
+ * frees. */
 char *latencies_parse(const char *text, unsigned zone_count, struct latencies *out);
 
 bool latencies_are_none(const struct latencies *latencies);
 
-/* Gives "a-b=1ms a-c=40ms". */
+/* Format as "a-b=1ms a-c=40ms". The caller frees the result. */
 char *latencies_text(const struct latencies *latencies);

@@ -1,11 +1,11 @@
 #include "server/lab/traffic/line.h"
 
-struct line line_add(struct line a, struct line b)
+struct impairment impairment_add(struct impairment a, struct impairment b)
 {
-    uint64_t lost_twice = (uint64_t)a.loss_ppm * b.loss_ppm / LINE_LOSS_ALL;
+    uint64_t lost_twice = (uint64_t)a.loss_ppm * b.loss_ppm / IMPAIRMENT_LOSS_ALL;
     bool a_is_narrower = a.rate_bps > 0 && (b.rate_bps == 0 || a.rate_bps < b.rate_bps);
 
-    return (struct line){
+    return (struct impairment){
         .cut = a.cut || b.cut,
         .delay_us = a.delay_us + b.delay_us,
         .jitter_us = a.jitter_us + b.jitter_us,
@@ -14,17 +14,17 @@ struct line line_add(struct line a, struct line b)
     };
 }
 
-bool line_is_dead(struct line line)
+bool impairment_blocks_all(struct impairment impairment)
 {
-    return line.cut || line.loss_ppm == LINE_LOSS_ALL;
+    return impairment.cut || impairment.loss_ppm == IMPAIRMENT_LOSS_ALL;
 }
 
-bool line_is_clear(struct line line)
+bool impairment_is_none(struct impairment impairment)
 {
-    return line_equals(line, (struct line){0});
+    return impairment_equals(impairment, (struct impairment){0});
 }
 
-bool line_equals(struct line a, struct line b)
+bool impairment_equals(struct impairment a, struct impairment b)
 {
     return a.cut == b.cut && a.delay_us == b.delay_us && a.jitter_us == b.jitter_us &&
            a.loss_ppm == b.loss_ppm && a.rate_bps == b.rate_bps;

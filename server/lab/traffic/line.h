@@ -1,27 +1,29 @@
 /*
- * What happens to the traffic in one direction between two ends. Pure.
+ * The impairment of traffic in one direction between two peers: cut, delay, loss and bandwidth.
+ * Pure.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { LINE_LOSS_ALL = 1000 * 1000 };
+enum { IMPAIRMENT_LOSS_ALL = 1000 * 1000 };
 
-/* All zeroes: nothing happens to it. */
-struct line {
+/* All zeroes means no impairment. */
+struct impairment {
     bool cut; /* Nothing passes. */
     uint64_t delay_us;
     uint64_t jitter_us; /* A random time up to this is added to the delay. */
-    unsigned loss_ppm;  /* Of LINE_LOSS_ALL packets, so many are lost. */
-    uint64_t rate_bps;  /* Bits a second, for all connections of the two ends. 0: no limit. */
+    unsigned loss_ppm;  /* Packets lost out of IMPAIRMENT_LOSS_ALL. */
+    /* Bits per second, shared by all connections between the two peers; 0 means unlimited. */
+    uint64_t rate_bps;
 };
 
-/* The line that two lines make, one behind the other. */
-struct line line_add(struct line a, struct line b);
+/* Return the combined effect of two impairments in series. */
+struct impairment impairment_add(struct impairment a, struct impairment b);
 
-/* Whether nothing passes: it is cut, or loses all packets. */
-bool line_is_dead(struct line line);
+/* Return whether nothing passes, because of a cut or total loss. */
+bool impairment_blocks_all(struct impairment impairment);
 
-bool line_is_clear(struct line line);
-bool line_equals(struct line a, struct line b);
+bool impairment_is_none(struct impairment impairment);
+bool impairment_equals(struct impairment a, struct impairment b);

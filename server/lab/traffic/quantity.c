@@ -6,37 +6,39 @@
 
 enum { UNITS_MAX = 6 };
 
-struct measure {
+struct quantity_kind {
     const char *expected;
-    double least, most;
+    double min, max;
     struct {
         const char *name;
         double factor;
     } units[UNITS_MAX];
 };
 
-static uint64_t read_quantity(struct words *words, const char *text, const struct measure *measure)
+static uint64_t read_quantity(struct words *words, const char *text,
+                              const struct quantity_kind *quantity_kind)
 {
     size_t len = strspn(text, "0123456789.");
     char *end;
     double number = strtod(text, &end);
 
     for (size_t i = 0; len > 0 && end == text + len && i < UNITS_MAX; i++) {
-        const char *unit = measure->units[i].name;
-        double value = number * measure->units[i].factor;
+        const char *unit = quantity_kind->units[i].name;
+        double value = number * quantity_kind->units[i].factor;
 
-        if (unit && strcasecmp(end, unit) == 0 && value >= measure->least && value <= measure->most)
+        if (unit && strcasecmp(end, unit) == 0 && value >= quantity_kind->min &&
+            value <= quantity_kind->max)
             return (uint64_t)(value + 0.5);
     }
-    words_refuse(words, "%s: expected %s", text, measure->expected);
+    words_refuse(words, "%s: expected %s", text, quantity_kind->expected);
     return 0;
 }
 
 uint64_t quantity_us(struct words *words, const char *text)
 {
-    static const struct measure time = {
+    static const struct quantity_kind time = {
         .expected = "a time, such as 80ms or 0.3ms, at most 60s",
-        .most = 60e6,
+        .max = 60e6,
         .units = {{"us", 1}, {"ms", 1e3}, {"s", 1e6}, {"min", 60e6}},
     };
 
@@ -45,10 +47,10 @@ uint64_t quantity_us(struct words *words, const char *text)
 
 unsigned quantity_ppm(struct words *words, const char *text)
 {
-    static const struct measure share = {
-        .expected = "a share above 0, such as 5% or 0.1%",
-        .least = 1,
-        .most = 1e6,
+    static const struct quantity_kind share = {
+        .expected = "a percentage above 0, such as 5% or 0.1%",
+        .min = 1,
+        .max = 1e6,
         .units = {{"%", 1e4}},
     };
 
@@ -57,10 +59,10 @@ unsigned quantity_ppm(struct words *words, const char *text)
 
 uint64_t quantity_bps(struct words *words, const char *text)
 {
-    static const struct measure rate = {
+    static const struct quantity_kind rate = {
         .expected = "a rate from 1kbit to 100gbit, such as 10mbit",
-        .least = 1e3,
-        .most = 100e9,
+        .min = 1e3,
+        .max = 100e9,
         .units = {{"kbit", 1e3},
                   {"mbit", 1e6},
                   {"gbit", 1e9},

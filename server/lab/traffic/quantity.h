@@ -1,7 +1,7 @@
 /*
- * Reads the quantities of traffic, which may have decimals: 0.3ms, 2.5%, 10mbit. Pure.
+ * Parses traffic quantities, which may have decimals: 0.3ms, 2.5%, 10mbit. Pure.
  *
- * Errors go to words->problem (server/lab/faults/tokenizer.h), and the result is 0 then.
+ * On error, the message goes to words->problem (server/lab/faults/tokenizer.h) and the result is 0.
  */
 #pragma once
 
@@ -9,11 +9,11 @@
 
 #include "server/lab/faults/tokenizer.h"
 
-/* A time of at most a minute, in us, ms, s or min. */
+/* Parse a time of at most a minute, in us, ms, s or min. */
 uint64_t quantity_us(struct words *words, const char *text);
 
-/* A share above 0, in millionths. */
+/* Parse a percentage above 0; the result is in millionths. */
 unsigned quantity_ppm(struct words *words, const char *text);
 
-/* A rate in kbit, mbit or gbit, as bits a second. */
+/* Parse a rate in kbit, mbit or gbit; the result is in bits per second. */
 uint64_t quantity_bps(struct words *words, const char *text);

@@ -1,14 +1,13 @@
 /*
- * The faults of a lab's traffic: keeps the conditions, and tells the back ends that make them true.
+ * A lab's traffic faults: stores the conditions, and notifies the back ends that enforce them.
  *
- * Each pair of parties belongs to one back end, so that nothing is impaired twice:
+ * Each pair of peers belongs to one back end, so that nothing is impaired twice:
  *
  *     two nodes                          the fabric (server/lab/links/fabric.h)
- *     a container, and anybody else      the filters of packets
- *     all other pairs                    the relay of processes
+ *     a container and any other peer     the packet filters
+ *     all other pairs                    the relay for processes
  *
- * Nothing is done to what passes between the outside and a load balancer. Runs in the daemon's
- * loop.
+ * Traffic between the outside and a load balancer is never impaired. Runs on the daemon's loop.
  */
 #pragma once
 
@@ -21,50 +20,56 @@ enum traffic_path { TRAFFIC_LINKS, TRAFFIC_CONTAINERS, TRAFFIC_PROCESSES, TRAFFI
 
 struct traffic;
 
-/* All of these find daemon->roster fresh. */
+/* The daemon's list of tasks is up to date whenever one of these is called. */
 struct traffic_back_end {
-    /* Gives why it cannot make the rule true, and the mend; NULL, as result or function: it can.
-     * Asked only if the rule holds for one of its pairs. */
-    char *(*lacks)(void *owner, const struct traffic_rule *rule);
+    /* Return why the back end cannot enforce the rule and how to fix that, or NULL if it can. The
+     * caller frees the result. Optional; called only if the rule applies to one of the back end's
+     * pairs. */
+    char *(*check_support)(void *owner, const struct traffic_rule *rule);
 
-    /* Gives which of its pairs the rule would miss, and sets *out_is_all if it reaches none; NULL,
-     * as result or function: it reaches all. Asked after `lacks`. */
-    char *(*misses)(void *owner, const struct traffic_rule *rule, bool *out_is_all);
+    /* Describe the pairs that the rule would not affect, or return NULL if it affects all. Sets
+     * *out_is_all if it affects none. The caller frees the result. Optional; called after
+     * `check_support`. */
+    char *(*find_unaffected)(void *owner, const struct traffic_rule *rule, bool *out_is_all);
 
-    /* The conditions have changed, or the roster has while they are not clear. Returns NULL, or
-     * gives a sentence that says what failed: a fault that begins is refused with it. */
+    /* Called when the conditions change, or when the tasks change while any traffic is impaired.
+     * Returns NULL, or an error message that the caller frees; a starting fault is refused with
+     * it. */
     char *(*changed)(void *owner, const struct conditions *conditions);
 
-    /* Reset the connections of its pairs that the rule joins. Returns how many. */
+    /* Reset the back end's connections that the rule applies to. Returns how many. */
     size_t (*reset)(void *owner, const struct traffic_rule *rule);
 
     void *owner;
 };
 
-/* Whose the pair is; TRAFFIC_PATHS: nobody's. */
-enum traffic_path traffic_path_of(const struct party *a, const struct party *b);
+/* Return the back end for a pair, or TRAFFIC_PATHS if there is none. */
+enum traffic_path traffic_path_of(const struct traffic_peer *a, const struct traffic_peer *b);
 
-/* Borrows the daemon, which has its layout, until traffic_close(). Gives. */
+/* Borrows `daemon`, whose layout must be set, until traffic_close(). The caller closes the
+ * result. */
 struct traffic *traffic_new(struct daemon *daemon);
 
-/* Takes it; freed by a later iteration of the loop. No back end is called any more. */
+/* Close `traffic`, which is freed in a later loop iteration. No back end is called again. */
 void traffic_close(struct traffic *traffic);
 
-/* Copies. The back end is told of the lab's latencies by a later iteration of the loop. */
+/* Copies `back_end`. It is notified of the lab's latencies in a later loop iteration. */
 void traffic_attach(struct traffic *traffic, enum traffic_path path,
                     const struct traffic_back_end *back_end);
 
-/* For kinds: put a rule in force, which is copied; a fault may have several. Returns NULL, or gives
- * a sentence that says why not, and the fault has none then. If the rule is of links and of tasks,
- * and `may_be_partial`, it is enough that it reaches the links: the fault says what it misses. */
-char *traffic_impose(struct traffic *traffic, struct fault *fault, const struct traffic_rule *rule,
-                     bool may_be_partial);
+/* For fault kinds: activate a rule, which is copied; a fault may have several. Returns NULL, or an
+ * error message that the caller frees, in which case all of the fault's rules are removed. With
+ * `may_be_partial`, a rule for both links and tasks only has to affect the links; the fault then
+ * reports what is unaffected. */
+char *traffic_add_rule(struct traffic *traffic, struct fault *fault,
+                       const struct traffic_rule *rule, bool may_be_partial);
 
-/* End the fault's rules, if it has any. */
-void traffic_lift(struct traffic *traffic, const struct fault *fault);
+/* Remove the fault's rules, if it has any. */
+void traffic_remove_rules(struct traffic *traffic, const struct fault *fault);
 
-/* Reset the connections that the rule joins, and say how many. Returns as traffic_impose(). */
+/* Reset the connections that the rule applies to, and report how many. Returns the same as
+ * traffic_add_rule(). */
 char *traffic_reset(struct traffic *traffic, struct fault *fault, const struct traffic_rule *rule);
 
-/* Borrowed until traffic_close(). */
+/* The result is valid until traffic_close(). */
 const struct conditions *traffic_conditions(const struct traffic *traffic);

@@ -15,8 +15,9 @@
 #include "storage/files/file.h"
 
 enum {
-    FILES = 8, /* Before the oldest goes, if they are not of the greatest size already. */
-    FILE_BYTES_MOST = 8 << 20, /* One is read as a whole. */
+    /* Number of files before the oldest is removed, unless that would exceed FILE_BYTES_MAX. */
+    FILES = 8,
+    FILE_BYTES_MAX = 8 << 20, /* Each file is read into memory whole. */
 };
 
 char *audit_file_path(const struct audit_files *files, uint64_t number)
@@ -24,7 +25,7 @@ char *audit_file_path(const struct audit_files *files, uint64_t number)
     return mem_format("%s/events-%06" PRIu64 ".jsonl", files->dir, number);
 }
 
-/* ---- what is there */
+/* ---- existing files */
 
 static int compare(const void *a, const void *b)
 {
@@ -41,7 +42,7 @@ static struct audit_file *add_file(struct audit_files *files, uint64_t number, u
     return &files->items[files->count++];
 }
 
-static void note_file(struct audit_files *files, const char *name)
+static void add_if_audit_file(struct audit_files *files, const char *name)
 {
     scope(text_free) char *path = NULL;
     uint64_t number;
@@ -61,21 +62,21 @@ static int find_files(struct audit_files *files)
     if (!dir)
         return err_new(-errno);
     for (const char *entry; (entry = directory_read(dir));)
-        note_file(files, entry);
+        add_if_audit_file(files, entry);
     if (files->count > 0)
         qsort(files->items, files->count, sizeof *files->items, compare);
     return 0;
 }
 
-int audit_files_open(const char *manager_dir, uint64_t most_bytes, struct audit_files *out)
+int audit_files_open(const char *manager_dir, uint64_t max_bytes, struct audit_files *out)
 {
     int r;
 
-    *out = (struct audit_files){
-        .dir = mem_format("%s/audit", manager_dir),
-        .most_bytes = most_bytes,
-        .file_bytes = most_bytes / FILES < FILE_BYTES_MOST ? most_bytes / FILES : FILE_BYTES_MOST,
-        .fd = -1};
+    *out = (struct audit_files){.dir = mem_format("%s/audit", manager_dir),
+                                .max_bytes = max_bytes,
+                                .file_bytes = max_bytes / FILES < FILE_BYTES_MAX ? max_bytes / FILES
+                                                                                 : FILE_BYTES_MAX,
+                                .fd = -1};
     r = mkdir(out->dir, 0700) < 0 && errno != EEXIST ? err_new(-errno) : find_files(out);
     if (r < 0)
         audit_files_close(out);
@@ -102,11 +103,11 @@ static uint64_t all_bytes(const struct audit_files *files)
     return bytes;
 }
 
-/* Make room for a new file of the full size. */
+/* Remove old files until there is space for a new full-size one. */
 static void remove_oldest(struct audit_files *files)
 {
     while (files->items && files->count > 0 &&
-           all_bytes(files) + files->file_bytes > files->most_bytes) {
+           all_bytes(files) + files->file_bytes > files->max_bytes) {
         scope(text_free) char *path = audit_file_path(files, files->items[0].number);
 
         unlink(path);
@@ -123,8 +124,8 @@ static int open_file(struct audit_files *files, uint64_t number)
     return files->fd < 0 ? err_new(-errno) : 0;
 }
 
-/* The last file of an earlier process: its last line may have been cut short. */
-static int go_on_with(struct audit_files *files, struct audit_file *last)
+/* Reopen the last file of an earlier process, whose last line may be truncated. */
+static int reopen_last(struct audit_files *files, struct audit_file *last)
 {
     char end = '\n';
     int r = open_file(files, last->number);
@@ -137,21 +138,21 @@ static int go_on_with(struct audit_files *files, struct audit_file *last)
     return 0;
 }
 
-/* last: the one until now, or NULL. */
-static int begin_file(struct audit_files *files, const struct audit_file *last)
+/* `last` is the current file, or NULL. */
+static int start_file(struct audit_files *files, const struct audit_file *last)
 {
     uint64_t number = last ? last->number + 1 : 1;
     int r;
 
     if (files->fd >= 0) {
-        (void)fdatasync(files->fd); /* Nobody will again. */
+        (void)fdatasync(files->fd); /* This is the last chance to sync it. */
         close(files->fd);
         files->fd = -1;
     }
     remove_oldest(files);
     r = open_file(files, number);
     if (r == 0)
-        r = directory_sync(files->dir); /* Its name has to last as its records do. */
+        r = directory_sync(files->dir); /* The name must be as durable as the records. */
     if (r < 0)
         return err_up(r);
     *add_file(files, number, 0) = (struct audit_file){.number = number, .oldest_ms = UINT64_MAX};
@@ -165,15 +166,15 @@ int audit_files_append(struct audit_files *files, struct bytes lines, uint64_t o
     int r = 0;
 
     if (!last || last->bytes + lines.len > files->file_bytes)
-        r = begin_file(files, last);
+        r = start_file(files, last);
     else if (files->fd < 0)
-        r = go_on_with(files, last);
+        r = reopen_last(files, last);
     if (r < 0)
         return err_up(r);
     last = &files->items[files->count - 1];
     r = file_write_all(files->fd, lines);
     if (r < 0) {
-        (void)!ftruncate(files->fd, (off_t)last->bytes); /* If not, a line is damaged. */
+        (void)!ftruncate(files->fd, (off_t)last->bytes); /* If this fails, one line is corrupt. */
         return err_up(r);
     }
     last->bytes += lines.len;

@@ -1,5 +1,5 @@
 /*
- * Answers CloudTrail's LookupEvents from the audit trail of this manager alone, for whoever asks
+ * Answers CloudTrail's LookupEvents from this manager's own audit trail, as its part of a query to
  * all managers (members/inquiries.h).
  */
 #pragma once
@@ -7,5 +7,5 @@
 #include "server/manager/audit/audit_trail.h"
 #include "server/manager/members/question.h"
 
-/* The room is the audit trail; NULL: -ENOENT. */
-answer_question audit_lookup;
+/* The context is the audit trail; if it is NULL, returns -ENOENT. */
+peer_query_handler audit_lookup;

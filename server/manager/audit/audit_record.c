@@ -14,7 +14,7 @@
 #include "server/api/operation.h"
 #include "server/base/random_bytes.h"
 
-enum { TEXT_MOST = 1000 }; /* Of what a client says of itself, and of an error. */
+enum { TEXT_MAX = 1000 }; /* Maximum length of client-supplied strings and error messages. */
 
 struct audit_record *audit_record_new(void)
 {
@@ -39,11 +39,11 @@ void audit_record_free(struct audit_record *record)
 
 /* ---- JSON */
 
-/* A member of an object that is being printed; none if there is no text. */
+/* Append a member to the object being printed, unless `text` is NULL. */
 static void add_text(struct buffer *out, const char *name, const char *text)
 {
     scope(text_free) char *cut =
-        text && strlen(text) > TEXT_MOST ? mem_format("%.*s...", TEXT_MOST, text) : NULL;
+        text && strlen(text) > TEXT_MAX ? mem_format("%.*s...", TEXT_MAX, text) : NULL;
     bool is_first = out->len > 0 && out->base[out->len - 1] == '{';
 
     if (!text)
@@ -55,7 +55,7 @@ static void add_text(struct buffer *out, const char *name, const char *text)
     json_print_text(cut ? cut : text, out);
 }
 
-/* As CloudTrail has them: in whole seconds. */
+/* In whole seconds, as in CloudTrail. */
 static void add_time(struct buffer *out, const char *name, uint64_t ms)
 {
     time_t seconds = (time_t)(ms / 1000);
@@ -66,9 +66,9 @@ static void add_time(struct buffer *out, const char *name, uint64_t ms)
     add_text(out, name, text);
 }
 
-/* ---- who */
+/* ---- the caller */
 
-/* The role of a session. */
+/* Add the role of a session. */
 static void add_issuer(struct audit_record *record, const State__Settings *settings,
                        const State__Identity *role)
 {
@@ -118,7 +118,7 @@ void audit_record_caller(struct audit_record *record, const State__Settings *set
     record->region = mem_string(settings->region);
     record->task = session && session->task ? mem_string(session->task) : NULL;
     buffer_append_text(out, "{");
-    if (caller->kind == CALLER_ANYBODY) {
+    if (caller->kind == CALLER_ANONYMOUS) {
         add_text(out, "type", "AWSAccount");
         add_text(out, "accountId", "ANONYMOUS_PRINCIPAL");
         buffer_append_text(out, "}");
@@ -136,13 +136,13 @@ void audit_record_caller(struct audit_record *record, const State__Settings *set
     buffer_append_text(out, "}");
 }
 
-/* ---- what */
+/* ---- the request */
 
-static void print_shown(ProtobufCMessage *message, size_t most, struct buffer *out)
+static void print_redacted(ProtobufCMessage *message, size_t max_bytes, struct buffer *out)
 {
-    hide_secrets(message);
+    redact_secrets(message);
     json_print(message, out);
-    if (out->len <= most)
+    if (out->len <= max_bytes)
         return;
     buffer_clear(out);
     buffer_append_text(out, "{\"omitted\":true}");
@@ -160,8 +160,9 @@ static void add_resource(struct audit_record *record, const char *arn)
 
 void audit_record_request(struct audit_record *record, ProtobufCMessage *request)
 {
-    print_shown(request, RECORD_REQUEST_BYTES, &record->request);
-    if (strcmp(request->descriptor->package_name, "operator") == 0) /* They have no ARNs. */
+    print_redacted(request, RECORD_REQUEST_BYTES, &record->request);
+    /* Operator resources have no ARNs. */
+    if (strcmp(request->descriptor->package_name, "operator") == 0)
         add_resource(record, access_text_in(request, "name"));
 }
 
@@ -192,9 +193,9 @@ void audit_record_need(struct audit_record *record, const struct access_need *ne
         add_verdict(record, need, decision);
 }
 
-/* ---- what came of it */
+/* ---- the response */
 
-/* Is the member the message's own ARN: task_arn of a Task, arn of whatever? */
+/* Return whether the field is the message's own ARN: task_arn in a Task, or arn in any message. */
 static bool is_own_arn(const ProtobufCMessageDescriptor *type, const char *field)
 {
     const char *name = type->short_name;
@@ -212,7 +213,7 @@ static bool is_text(const ProtobufCFieldDescriptor *field)
     return field->type == PROTOBUF_C_TYPE_STRING && field->label != PROTOBUF_C_LABEL_REPEATED;
 }
 
-/* The ARN of a resource in an answer. */
+/* Add the ARN of a resource in a response. */
 static void find_arn(struct audit_record *record, const ProtobufCMessage *message)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
@@ -226,7 +227,7 @@ void audit_record_response(struct audit_record *record, ProtobufCMessage *respon
 {
     const ProtobufCMessageDescriptor *type = response->descriptor;
 
-    print_shown(response, RECORD_RESPONSE_BYTES, &record->response);
+    print_redacted(response, RECORD_RESPONSE_BYTES, &record->response);
     find_arn(record, response);
     for (unsigned i = 0; i < type->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->fields[i];
@@ -271,8 +272,8 @@ static void add_resources(const struct audit_record *record, struct buffer *out)
     buffer_append_text(out, "]");
 }
 
-static void add_own(const struct audit_record *record, const struct audit_call *call,
-                    struct buffer *out)
+static void add_cais_data(const struct audit_record *record, const struct audit_call *call,
+                          struct buffer *out)
 {
     buffer_append_text(out, ",\"additionalEventData\":{");
     add_text(out, "manager", call->manager);
@@ -295,7 +296,7 @@ void audit_record_print(const struct audit_record *record, const struct audit_ca
     bool changes = !operation_reads(operation) || operation->upgrades;
     char id[EVENT_ID_CHARS + 1];
 
-    event_id_make(call->now_ms, call->request_id, id);
+    event_id_generate(call->now_ms, call->request_id, id);
     buffer_append_format(out, RECORD_HEAD "%s\",\"eventVersion\":\"1.11\"", id);
     add_time(out, "eventTime", call->now_ms);
     add_text(out, "eventSource", source);
@@ -314,7 +315,7 @@ void audit_record_print(const struct audit_record *record, const struct audit_ca
     buffer_append_text(out, ",\"eventType\":\"AwsApiCall\",\"managementEvent\":true,"
                             "\"eventCategory\":\"Management\"");
     add_text(out, "recipientAccountId", record->account);
-    add_own(record, call, out);
+    add_cais_data(record, call, out);
 }
 
 void audit_event_print(const char *name, uint64_t now_ms, const char *manager, const char *detail,
@@ -327,7 +328,7 @@ void audit_event_print(const char *name, uint64_t now_ms, const char *manager, c
     (void)random_bytes(&seed, sizeof seed);
     rng_seed(&rng, seed);
     rng_uuid(&rng, random);
-    event_id_make(now_ms, random, id);
+    event_id_generate(now_ms, random, id);
     buffer_append_format(out, RECORD_HEAD "%s\",\"eventVersion\":\"1.11\"", id);
     add_time(out, "eventTime", now_ms);
     add_text(out, "eventSource", "cais.amazonaws.com");

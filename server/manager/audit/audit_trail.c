@@ -20,50 +20,51 @@
 #include "storage/files/file.h"
 
 enum {
-    WAITING_BYTES = 4 << 20, /* Records that are not written yet, or as many as fit a file. */
-    GATHER_MS = 50,          /* Records that come within this are written together. */
+    WAITING_BYTES = 4 << 20, /* Limit for unwritten records, unless a file is smaller. */
+    GATHER_MS = 50,          /* Records that arrive within this time are written together. */
     SYNC_MS = 1000,
-    FLUSH_MS = 1000, /* The longest that a reader waits for the writer. */
+    FLUSH_MS = 1000, /* Maximum time that a reader waits for the writer. */
 };
 
 struct audit_trail {
     pthread_t writer;
-    pthread_mutex_t lock; /* Guards all that follows. The writer writes without it. */
-    pthread_cond_t wake;  /* There is something to write, or to end. */
+    pthread_mutex_t lock; /* Guards the fields below. The writer releases it while writing. */
+    pthread_cond_t wake;  /* Signalled when there is something to write, or on close. */
     pthread_cond_t wrote;
-    struct buffer waiting; /* Lines, */
-    size_t waiting_most;   /* in bytes. */
+    struct buffer waiting; /* Unwritten lines. */
+    size_t waiting_max;    /* Capacity of `waiting`, in bytes. */
     uint64_t waiting_count, oldest_ms, newest_ms;
-    uint64_t added, settled; /* Records that were added; that were written or dropped. */
-    bool is_wanted;          /* Somebody reads: write at once. */
+    uint64_t added, finished; /* Numbers of records added, and of records written or dropped. */
+    bool flush_requested;     /* A reader is waiting, so write immediately. */
     struct audit_counts counts;
     struct log_quota failures;
     bool closing;
-    struct audit_files files; /* The writer alone changes it, with the lock or not; others read it
-                                 while `writing` is false. */
+    /* Only the writer changes this, with or without the lock; others read it only while `writing`
+     * is false. */
+    struct audit_files files;
     bool writing;
 };
 
 /* ---- the writer's thread */
 
-/* Logged at most ten times a minute: call with the lock held. */
-static void note_dropped(struct audit_trail *trail, uint64_t count, const char *why)
+/* Logs at most ten times a minute. Call with the lock held. */
+static void note_dropped(struct audit_trail *trail, uint64_t count, const char *reason)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
     trail->counts.dropped += count;
-    if (log_quota_admits(&trail->failures, core_loop_now_ms(), &unsaid))
+    if (log_quota_admits(&trail->failures, core_loop_now_ms(), &suppressed))
         log_error("audit.dropped records=%llu unsaid=%llu error=\"%s\"", (unsigned long long)count,
-                  (unsigned long long)unsaid, why);
+                  (unsigned long long)suppressed, reason);
 }
 
-/* What one write takes from the others. */
+/* The records of one write. */
 struct batch {
     struct buffer lines;
     uint64_t count, oldest_ms, newest_ms;
 };
 
-/* The lines of the last batch leave their memory to those that come next. */
+/* Swap buffers, so that the next records reuse the last batch's memory. */
 static void take_batch(struct audit_trail *trail, struct batch *batch)
 {
     struct buffer spare = batch->lines;
@@ -76,15 +77,16 @@ static void take_batch(struct audit_trail *trail, struct batch *batch)
     trail->writing = true;
 }
 
-/* Wait for more that can be written in one go, but not for long. */
+/* Wait briefly for more records to write in one batch. */
 static void gather(struct audit_trail *trail)
 {
     const struct timespec until = clock_deadline(GATHER_MS);
 
-    while (!trail->is_wanted && !trail->closing && trail->waiting.len < trail->waiting_most / 4 &&
+    while (!trail->flush_requested && !trail->closing &&
+           trail->waiting.len < trail->waiting_max / 4 &&
            pthread_cond_timedwait(&trail->wake, &trail->lock, &until) != ETIMEDOUT)
         ;
-    trail->is_wanted = false;
+    trail->flush_requested = false;
 }
 
 static void write_batch(struct audit_trail *trail, struct batch *batch)
@@ -98,7 +100,7 @@ static void write_batch(struct audit_trail *trail, struct batch *batch)
                            batch->oldest_ms, batch->newest_ms);
     pthread_mutex_lock(&trail->lock);
     trail->writing = false;
-    trail->settled += batch->count;
+    trail->finished += batch->count;
     if (r < 0)
         note_dropped(trail, batch->count, strerror(-r));
     else
@@ -113,10 +115,10 @@ static void sync_file(struct audit_trail *trail)
         log_warning("audit.unsynced error=\"%s\"", strerror(errno));
 }
 
-static void *write_on(void *context)
+static void *writer_main(void *context)
 {
     struct audit_trail *trail = context;
-    uint64_t sync_ms = 0; /* When; 0: all is durable. */
+    uint64_t sync_ms = 0; /* Time of the next sync; 0 if everything is durable. */
     struct batch batch = {0};
     struct timespec due;
 
@@ -154,9 +156,9 @@ void audit_trail_add(struct audit_trail *trail, struct buffer *line)
     (void)record_time((struct bytes){line->base, line->len}, &ms);
     pthread_mutex_lock(&trail->lock);
     trail->added++;
-    if (trail->waiting.len + line->len >= trail->waiting_most) {
-        trail->settled++;
-        note_dropped(trail, 1, "the disk is slower than the calls that are to be recorded");
+    if (trail->waiting.len + line->len >= trail->waiting_max) {
+        trail->finished++;
+        note_dropped(trail, 1, "the disk cannot keep up with the calls to be recorded");
     } else {
         if (trail->waiting_count++ == 0)
             trail->oldest_ms = trail->newest_ms = ms;
@@ -164,7 +166,7 @@ void audit_trail_add(struct audit_trail *trail, struct buffer *line)
         trail->newest_ms = ms > trail->newest_ms ? ms : trail->newest_ms;
         buffer_append(&trail->waiting, line->base, line->len);
         buffer_append_text(&trail->waiting, "\n");
-        if (trail->waiting_count == 1 || trail->waiting.len >= trail->waiting_most / 4)
+        if (trail->waiting_count == 1 || trail->waiting.len >= trail->waiting_max / 4)
             pthread_cond_signal(&trail->wake);
     }
     pthread_mutex_unlock(&trail->lock);
@@ -180,17 +182,17 @@ void audit_trail_counts(struct audit_trail *trail, struct audit_counts *out)
 
 /* ---- reading */
 
-/* Wait until all is written that was added before. Returns with the lock held. */
-static void lock_settled(struct audit_trail *trail)
+/* Wait until everything added so far is written. Returns with the lock held. */
+static void flush_and_lock(struct audit_trail *trail)
 {
     const struct timespec until = clock_deadline(FLUSH_MS);
     uint64_t added;
 
     pthread_mutex_lock(&trail->lock);
     added = trail->added;
-    trail->is_wanted = true;
+    trail->flush_requested = true;
     pthread_cond_signal(&trail->wake);
-    while (trail->settled < added &&
+    while (trail->finished < added &&
            pthread_cond_timedwait(&trail->wrote, &trail->lock, &until) != ETIMEDOUT)
         ;
     while (trail->writing)
@@ -201,13 +203,14 @@ static int read_whole(const char *path, uint64_t bytes, struct buffer *out)
 {
     scope(file_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
 
+    /* It was the oldest file, and has been removed. */
     if (fd < 0)
-        return errno == ENOENT ? 0 : err_new(-errno); /* It was the oldest. */
+        return errno == ENOENT ? 0 : err_new(-errno);
     return err_up(file_read_at(fd, 0, bytes, out));
 }
 
-/* Pass on each whole line. */
-static void take_lines(const struct buffer *bytes, const struct audit_reader *reader,
+/* Pass each complete line to the reader. */
+static void read_lines(const struct buffer *bytes, const struct audit_reader *reader,
                        struct audit_file *span)
 {
     const char *at = (const char *)bytes->base, *end = at + bytes->len, *stop;
@@ -222,12 +225,12 @@ static void take_lines(const struct buffer *bytes, const struct audit_reader *re
             continue;
         span->oldest_ms = ms < span->oldest_ms ? ms : span->oldest_ms;
         span->newest_ms = ms > span->newest_ms ? ms : span->newest_ms;
-        reader->take(reader->context, line);
+        reader->on_line(reader->context, line);
     }
 }
 
-/* Keep the span of a file of an earlier process, if nothing was added to it since. */
-static void learn_span(struct audit_trail *trail, const struct audit_file *read)
+/* Cache the time span of a file from an earlier process, unless it has grown since it was read. */
+static void cache_span(struct audit_trail *trail, const struct audit_file *read)
 {
     pthread_mutex_lock(&trail->lock);
     while (trail->writing)
@@ -250,9 +253,9 @@ static void read_file(struct audit_trail *trail, const struct audit_file *file, 
         log_warning("audit.unread file=\"%s\" error=\"%s\"", path, strerror(-r));
         return;
     }
-    take_lines(&bytes, reader, &read);
+    read_lines(&bytes, reader, &read);
     if (file->newest_ms == UINT64_MAX)
-        learn_span(trail, &read);
+        cache_span(trail, &read);
 }
 
 void audit_trail_read(struct audit_trail *trail, const struct audit_reader *reader)
@@ -260,7 +263,7 @@ void audit_trail_read(struct audit_trail *trail, const struct audit_reader *read
     struct audit_file *files;
     size_t count;
 
-    lock_settled(trail);
+    flush_and_lock(trail);
     count = trail->files.count;
     files = mem_new_array(struct audit_file, count + 1);
     if (count > 0)
@@ -269,13 +272,13 @@ void audit_trail_read(struct audit_trail *trail, const struct audit_reader *read
     for (size_t i = count; i-- > 0;) {
         scope(text_free) char *path = audit_file_path(&trail->files, files[i].number);
 
-        if (reader->wants(reader->context, files[i].oldest_ms, files[i].newest_ms))
+        if (reader->wants_span(reader->context, files[i].oldest_ms, files[i].newest_ms))
             read_file(trail, &files[i], path, reader);
     }
     free(files);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void init_locks(struct audit_trail *trail)
 {
@@ -299,17 +302,17 @@ static void trail_free(struct audit_trail *trail)
     free(trail);
 }
 
-int audit_trail_open(const char *manager_dir, uint64_t most_bytes, struct audit_trail **out)
+int audit_trail_open(const char *manager_dir, uint64_t max_bytes, struct audit_trail **out)
 {
     struct audit_trail *trail = mem_new(struct audit_trail);
     int r;
 
     init_locks(trail);
-    r = audit_files_open(manager_dir, most_bytes, &trail->files);
-    trail->waiting_most =
+    r = audit_files_open(manager_dir, max_bytes, &trail->files);
+    trail->waiting_max =
         trail->files.file_bytes < WAITING_BYTES ? trail->files.file_bytes : WAITING_BYTES;
     if (r == 0)
-        r = -pthread_create(&trail->writer, NULL, write_on, trail);
+        r = -pthread_create(&trail->writer, NULL, writer_main, trail);
     if (r < 0) {
         trail_free(trail);
         return err_up(r);

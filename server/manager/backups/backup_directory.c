@@ -20,7 +20,7 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-/* One long sync at the end would hold up those of the Raft log, if the disk is the same. */
+/* One long sync at the end would delay the Raft log's syncs on the same disk. */
 enum { SYNC_EVERY_BYTES = 4 << 20 };
 
 static char *failed(const char *what, const char *path, int error)
@@ -28,7 +28,7 @@ static char *failed(const char *what, const char *path, int error)
     return mem_format("cannot %s %s: %s", what, path, strerror(error));
 }
 
-/* ---- what is there */
+/* ---- existing files */
 
 static bool is_file(DIR *dir, const char *name)
 {
@@ -62,29 +62,29 @@ char *backup_directory_remove(const struct backup_directory *directory, const ch
 char *backup_directory_prune(const struct backup_directory *directory, const char *newest,
                              const char *spared, size_t keep, struct backup_names *out)
 {
-    struct name_list *whole = &out->whole;
+    struct name_list *complete = &out->complete;
     char *problem = list(directory, out);
 
     if (!problem && !backup_names_rank(out, newest))
-        return mem_format("%s is gone from %s", newest, directory->path);
-    for (size_t i = whole->count; !problem && i-- > keep;) {
-        if (spared && strcmp(whole->names[i], spared) == 0)
+        return mem_format("%s is missing from %s", newest, directory->path);
+    for (size_t i = complete->count; !problem && i-- > keep;) {
+        if (spared && strcmp(complete->names[i], spared) == 0)
             continue;
-        problem = backup_directory_remove(directory, whole->names[i]);
+        problem = backup_directory_remove(directory, complete->names[i]);
         if (!problem)
-            name_list_drop(whole, i);
+            name_list_drop(complete, i);
     }
     return problem;
 }
 
-/* Drafts are left by a manager that was killed while it wrote. */
+/* A manager that is killed while writing leaves a partial file behind, which prepare() removes. */
 char *backup_directory_check(const struct backup_directory *directory)
 {
     int r = directory_make(directory->path);
 
     if (r < 0)
         return failed("make", directory->path, -r);
-    return access(directory->path, W_OK) < 0 ? failed("write in", directory->path, errno) : NULL;
+    return access(directory->path, W_OK) < 0 ? failed("write to", directory->path, errno) : NULL;
 }
 
 static char *prepare(const struct backup_directory *directory)
@@ -114,7 +114,7 @@ static int check_space(int fd, size_t len)
 
     if (fstatvfs(fd, &disk) < 0)
         return err_new(-errno);
-    if ((uint64_t)disk.f_bavail * disk.f_frsize < ((uint64_t)BACKUP_LEAVES_MB << 20) + len)
+    if ((uint64_t)disk.f_bavail * disk.f_frsize < ((uint64_t)BACKUP_MIN_FREE_MB << 20) + len)
         return err_new(-ENOSPC);
     return 0;
 }
@@ -142,20 +142,20 @@ static char *write_problem(const struct draft *draft, int r)
     case BACKUP_NOTHING:
         return mem_string("this manager has no state yet");
     case -ESTALE:
-        return mem_string("the state was mapped anew or exchanged while it was read");
+        return mem_string("the state was remapped or replaced while it was being read");
     case -EUCLEAN:
         return mem_string("this manager's state is damaged: see cais storage check");
     case -ENOSPC:
-        return mem_format("the disk of %s is full, but for %d MiB that backups leave free: make "
-                          "space, or set backup-dir",
-                          draft->directory->path, BACKUP_LEAVES_MB);
+        return mem_format("the disk of %s is full, except for the %d MiB that backups leave free: "
+                          "make space, or set backup-dir",
+                          draft->directory->path, BACKUP_MIN_FREE_MB);
     default:
         return failed("write", draft->path, -r);
     }
 }
 
-static char *fill(struct draft *draft, struct env *env, const struct disk_lock *lock,
-                  State__Backup *backup)
+static char *write_contents(struct draft *draft, struct env *env, const struct disk_kek *lock,
+                            State__Backup *backup)
 {
     uint8_t digest[SHA256_DIGEST_LENGTH];
     char hex[2 * sizeof digest + 1];
@@ -173,20 +173,21 @@ static char *fill(struct draft *draft, struct env *env, const struct disk_lock *
     return r != 0 ? write_problem(draft, r) : NULL;
 }
 
-static char *verify(const struct draft *draft, const struct disk_lock *lock, State__Backup *backup)
+static char *verify(const struct draft *draft, const struct disk_kek *lock, State__Backup *backup)
 {
     struct backup_report report;
     char *problem = NULL;
     int r;
 
-    posix_fadvise(draft->fd, 0, 0, POSIX_FADV_DONTNEED); /* So that the disk itself is read. */
+    /* Drop the page cache, so that the disk itself is read. */
+    posix_fadvise(draft->fd, 0, 0, POSIX_FADV_DONTNEED);
     if (lseek(draft->fd, 0, SEEK_SET) < 0)
         return failed("read", draft->path, errno);
-    r = backup_verify_locked(draft->fd, lock, &report);
+    r = backup_verify_with_kek(draft->fd, lock, &report);
     if (r < 0)
         problem = failed("read", draft->path, -r);
     else if (r > 0)
-        problem = mem_format("%s is not what was written: %s", draft->path, report.problem);
+        problem = mem_format("%s differs from what was written: %s", draft->path, report.problem);
     backup->bytes = report.bytes;
     backup->index = report.applied.index;
     backup->enciphered = report.sealed;
@@ -208,8 +209,8 @@ static char *publish(const struct draft *draft, const char *path)
     return r < 0 ? failed("sync", draft->directory->path, -r) : NULL;
 }
 
-static char *make_file(const struct backup_directory *directory, struct env *env,
-                       const struct disk_lock *lock, State__Backup *backup)
+static char *write_file(const struct backup_directory *directory, struct env *env,
+                        const struct disk_kek *lock, State__Backup *backup)
 {
     scope(text_free) char *path = mem_format("%s/%s", directory->path, backup->name);
     scope(text_free) char *draft_path = mem_format("%s" BACKUP_DRAFT, path);
@@ -219,7 +220,7 @@ static char *make_file(const struct backup_directory *directory, struct env *env
     draft.fd = open(draft_path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (draft.fd < 0)
         return write_problem(&draft, -errno);
-    problem = fill(&draft, env, lock, backup);
+    problem = write_contents(&draft, env, lock, backup);
     if (!problem)
         problem = verify(&draft, lock, backup);
     if (!problem)
@@ -230,8 +231,8 @@ static char *make_file(const struct backup_directory *directory, struct env *env
     return problem;
 }
 
-char *backup_directory_make(const struct backup_directory *directory, struct env *env,
-                            const struct disk_lock *lock, uint64_t now_ms, State__Backup **out)
+char *backup_directory_write(const struct backup_directory *directory, struct env *env,
+                             const struct disk_kek *lock, uint64_t now_ms, State__Backup **out)
 {
     scope(message_free) ProtobufCMessage *message = message_new(&state__backup__descriptor);
     State__Backup *backup = (State__Backup *)message;
@@ -241,7 +242,7 @@ char *backup_directory_make(const struct backup_directory *directory, struct env
     backup->directory = mem_string(directory->path);
     backup->made_ms = now_ms;
     if (!problem)
-        problem = make_file(directory, env, lock, backup);
+        problem = write_file(directory, env, lock, backup);
     if (!problem)
         *out = (State__Backup *)steal(message);
     return problem;

@@ -7,7 +7,7 @@
 #include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 
-enum { EVERY_MS = 1000, PAUSE_LEAST_MS = 2000, PAUSE_MOST_MS = 10 * 60 * 1000 };
+enum { INTERVAL_MS = 1000, BACKOFF_MIN_MS = 2000, BACKOFF_MAX_MS = 10 * 60 * 1000 };
 
 int backups_read(struct env *env, State__Backups **out)
 {
@@ -17,7 +17,7 @@ int backups_read(struct env *env, State__Backups **out)
     return err_up(r < 0 ? r : table_backups(txn, out));
 }
 
-/* ---- calls of the core */
+/* ---- calls to the core */
 
 static bool call(struct backup_job *job, Command__ReportBackup *report)
 {
@@ -47,16 +47,17 @@ bool backup_job_report_files(struct backup_job *job, Command__ReportBackup__What
 
     body.place = (char *)(uintptr_t)place;
     body.names = files->names;
-    body.n_names = files->count < BACKUP_RECORDS_MOST ? files->count : BACKUP_RECORDS_MOST;
+    body.n_names = files->count < BACKUP_RECORDS_MAX ? files->count : BACKUP_RECORDS_MAX;
     report.what_case = what;
-    report.kept = &body; /* `copies` is the same member of the union. */
+    report.kept = &body; /* `copies` shares this field of the union. */
     return call(job, &report);
 }
 
 /* ---- failures */
 
-/* What another program has said becomes one value of one line of the log, and a reason. */
-static void flatten(char *text)
+/* Sanitize another program's output, so that it can be one value in a log line and a stored
+ * reason. */
+static void sanitize(char *text)
 {
     text[strnlen(text, BACKUP_TEXT_CHARS)] = '\0';
     while (*text) {
@@ -70,44 +71,44 @@ static void flatten(char *text)
     }
 }
 
-static void tell_failure(struct backup_job *job, char *problem)
+static void report_failure_to_core(struct backup_job *job, char *problem)
 {
     Command__ReportBackup report = COMMAND__REPORT_BACKUP__INIT;
 
-    flatten(problem);
+    sanitize(problem);
     if (job->failure == COMMAND__REPORT_BACKUP__WHAT_FAILED)
-        log_error("backup.failed error=\"%s\" again_in_ms=%u", problem, job->pause_ms);
+        log_error("backup.failed error=\"%s\" again_in_ms=%u", problem, job->backoff_ms);
     else
-        log_error("backup.copy_failed error=\"%s\" again_in_ms=%u", problem, job->pause_ms);
+        log_error("backup.copy_failed error=\"%s\" again_in_ms=%u", problem, job->backoff_ms);
     report.what_case = job->failure;
-    report.failed = problem; /* `copy_failed` is the same member of the union. */
+    report.failed = problem; /* `copy_failed` shares this field of the union. */
     call(job, &report);
 }
 
 /* ---- the controller */
 
 /* Returns how long to wait. */
-static unsigned look_once(struct backup_job *job)
+static unsigned run_once(struct backup_job *job)
 {
     scope(backups_record_free) State__Backups *known = NULL;
     int r = backups_read(job->controller.host.env, &known);
     scope(text_free) char *problem =
-        r < 0 ? mem_format("cannot read the state: %s", strerror(-r)) : job->look(job, known);
+        r < 0 ? mem_format("cannot read the state: %s", strerror(-r)) : job->step(job, known);
 
     if (!problem || job->controller.is_stopping) {
-        job->pause_ms = 0;
-        return EVERY_MS - (unsigned)(core_loop_wall_ms() % EVERY_MS);
+        job->backoff_ms = 0;
+        return INTERVAL_MS - (unsigned)(core_loop_wall_ms() % INTERVAL_MS);
     }
-    job->pause_ms = job->pause_ms ? 2 * job->pause_ms : PAUSE_LEAST_MS;
-    if (job->pause_ms > PAUSE_MOST_MS)
-        job->pause_ms = PAUSE_MOST_MS;
-    tell_failure(job, problem);
-    return job->pause_ms;
+    job->backoff_ms = job->backoff_ms ? 2 * job->backoff_ms : BACKOFF_MIN_MS;
+    if (job->backoff_ms > BACKOFF_MAX_MS)
+        job->backoff_ms = BACKOFF_MAX_MS;
+    report_failure_to_core(job, problem);
+    return job->backoff_ms;
 }
 
 static uint64_t backup_job_run(struct controller *controller)
 {
-    unsigned wait_ms = look_once(list_entry(controller, struct backup_job, controller));
+    unsigned wait_ms = run_once(list_entry(controller, struct backup_job, controller));
 
     return core_loop_now_ms() + wait_ms;
 }

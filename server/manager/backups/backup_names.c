@@ -9,7 +9,7 @@
 
 #define TIME_FORM "00000000T000000Z-"
 
-/* A manager's name may be longer than a file's. */
+/* A manager's name may be too long for a file name. */
 enum { MANAGER_CHARS = 64 };
 
 char *backup_name(const char *cluster, const char *manager, uint64_t made_ms)
@@ -22,7 +22,7 @@ char *backup_name(const char *cluster, const char *manager, uint64_t made_ms)
     return mem_format("cais-%s-%s-%.*s.backup", cluster, time, MANAGER_CHARS, manager);
 }
 
-/* Each of these moves *at behind what it looks for, or returns false. */
+/* Each of these advances *at past what it expects, or returns false. */
 
 static bool skip_text(const char **at, const char *text)
 {
@@ -67,7 +67,7 @@ void backup_names_add(struct backup_names *names, const char *name)
         !skip_time(&at) || !skip_manager(&at, names->manager) || !skip_text(&at, ".backup"))
         return;
     if (!*at)
-        add(&names->whole, name);
+        add(&names->complete, name);
     else if (strcmp(at, BACKUP_DRAFT) == 0)
         add(&names->drafts, name);
 }
@@ -88,7 +88,7 @@ static void name_list_fini(struct name_list *list)
 
 void backup_names_fini(struct backup_names *names)
 {
-    name_list_fini(&names->whole);
+    name_list_fini(&names->complete);
     name_list_fini(&names->drafts);
 }
 
@@ -102,7 +102,7 @@ static int by_rank(const void *one, const void *other, void *newest)
 
 bool backup_names_rank(struct backup_names *names, const char *newest)
 {
-    struct name_list *whole = &names->whole;
+    struct name_list *whole = &names->complete;
 
     if (whole->count == 0)
         return false;

@@ -1,10 +1,10 @@
 /*
- * The names of scheduled backups, by which a manager knows which files it may remove:
+ * The file names of scheduled backups, which tell a manager which files it may remove:
  *
  *     cais-CLUSTER-20261226T120000Z-MANAGER.backup
  *
- * with the cluster's id and the time in UTC at which the backup began. A file has ".part" behind
- * this until it is verified. A file with any other name is somebody else's.
+ * CLUSTER is the cluster's id, and the time is the backup's start in UTC. A file has the suffix
+ * ".part" until it is verified. Files with any other name belong to someone else.
  */
 #pragma once
 
@@ -14,7 +14,7 @@
 
 #define BACKUP_DRAFT ".part"
 
-/* Gives. */
+/* The caller frees the result. */
 char *backup_name(const char *cluster, const char *manager, uint64_t made_ms);
 
 struct name_list {
@@ -22,22 +22,22 @@ struct name_list {
     size_t count;
 };
 
-/* Remove one; the last takes its place. */
+/* Remove one name; the last one takes its place. */
 void name_list_drop(struct name_list *list, size_t index);
 
-/* What a directory holds of ours. Set the first two members, and zero the rest. */
+/* This cluster's backup files in a directory. Set the first two fields and zero the rest. */
 struct backup_names {
     const char *cluster;
-    const char *manager; /* NULL: those of all managers. */
-    struct name_list whole, drafts;
+    const char *manager; /* NULL matches all managers. */
+    struct name_list complete, drafts;
 };
 
-/* Note a file of the directory, if it is ours. Copies. */
+/* Add a copy of `name` if it matches. */
 void backup_names_add(struct backup_names *names, const char *name);
 void backup_names_fini(struct backup_names *names);
 
-/* Sort the whole ones so that those to keep come first: `newest`, whatever the others' clocks have
- * said, and then the later before the earlier. False: `newest` is not among them. */
+/* Sort the complete backups so that those to keep come first: `newest`, regardless of other
+ * managers' clocks, and then newer before older. Returns false if `newest` is not among them. */
 bool backup_names_rank(struct backup_names *names, const char *newest);
 
 static inline void backup_names_fini_scoped(struct backup_names *names)

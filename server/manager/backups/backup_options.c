@@ -8,7 +8,7 @@
 
 static char *read_schedule(const char *text, struct backup_plan *plan)
 {
-    const char *why = NULL;
+    const char *error = NULL;
 
     if (strcmp(text, "off") == 0)
         return NULL;
@@ -21,24 +21,24 @@ static char *read_schedule(const char *text, struct backup_plan *plan)
         return mem_format("--backup-schedule: \"%s\" is not a time such as 12h, rate(1 day), "
                           "cron(30 2 * * ? *) or off",
                           text);
-    if (!schedule_parse(text, &plan->schedule, &why))
-        return mem_format("--backup-schedule: \"%s\": %s", text, why);
+    if (!schedule_parse(text, &plan->schedule, &error))
+        return mem_format("--backup-schedule: \"%s\": %s", text, error);
     return NULL;
 }
 
-static char *check_places(const struct backup_options *options)
+static char *check_locations(const struct backup_options *options)
 {
-    const char *why;
+    const char *error;
 
     if (options->dir && !*options->dir)
         return mem_string("--backup-dir is empty");
     if (options->copy && (!*options->copy || strlen(options->copy) > BACKUP_TEXT_CHARS))
         return mem_string("--backup-copy is empty or too long");
-    why = options->copy ? backup_target_objection(options->copy) : NULL;
-    if (why)
-        return mem_format("--backup-copy: %s", why);
+    error = options->copy ? backup_target_validate(options->copy) : NULL;
+    if (error)
+        return mem_format("--backup-copy: %s", error);
     if (options->rclone_config && !(options->copy && backup_target_is_remote(options->copy)))
-        return mem_string("--backup-rclone-config is of use with --backup-copy NAME:PATH only");
+        return mem_string("--backup-rclone-config requires --backup-copy NAME:PATH");
     return NULL;
 }
 
@@ -48,7 +48,7 @@ char *backup_options_plan(const struct backup_options *options, struct backup_pl
     char *problem = read_schedule(options->schedule, &plan);
 
     if (!problem)
-        problem = check_places(options);
+        problem = check_locations(options);
     if (!problem && out)
         *out = plan;
     return problem;

@@ -7,11 +7,11 @@
 #include "server/base/program.h"
 
 enum step { STEP_COPY, STEP_SYNC, STEP_DIGEST, STEP_RENAME, STEP_LIST, STEP_REMOVE, STEP_COUNT };
-enum { STEP_WORDS = 5, WORDS_MOST = 16 };
+enum { STEP_ARGS = 5, ARGS_MAX = 16 };
 
-/* The words before the paths. ls marks what is no plain file and quotes odd names, so that neither
- * looks like one of ours. */
-static const char *const directory_steps[STEP_COUNT][STEP_WORDS] = {
+/* The arguments before the paths. ls marks non-regular files and quotes unusual names, so that
+ * neither looks like a backup. */
+static const char *const directory_steps[STEP_COUNT][STEP_ARGS] = {
     [STEP_COPY] = {"cp", "--no-target-directory", "--remove-destination", "--"},
     [STEP_SYNC] = {"sync", "--"},
     [STEP_DIGEST] = {"sha256sum", "--"},
@@ -20,9 +20,9 @@ static const char *const directory_steps[STEP_COUNT][STEP_WORDS] = {
     [STEP_REMOVE] = {"rm", "--force", "--"},
 };
 
-/* A remote has no step to sync by. Without --ignore-times rclone would take a damaged draft of an
- * earlier attempt for a copy. */
-static const char *const rclone_steps[STEP_COUNT][STEP_WORDS] = {
+/* A remote has no sync step. Without --ignore-times, rclone would mistake a damaged partial file
+ * from an earlier attempt for a valid copy. */
+static const char *const rclone_steps[STEP_COUNT][STEP_ARGS] = {
     [STEP_COPY] = {"copyto", "--ignore-times", "--"},
     [STEP_DIGEST] = {"hashsum", "sha256", "--download", "--"},
     [STEP_RENAME] = {"moveto", "--ignore-times", "--"},
@@ -30,29 +30,29 @@ static const char *const rclone_steps[STEP_COUNT][STEP_WORDS] = {
     [STEP_REMOVE] = {"deletefile", "--"},
 };
 
-/* Whoever calls tries again by itself, and has to learn of a failure to tell it. */
-static const char *const rclone_words[] = {"rclone",
-                                           "--quiet",
-                                           "--log-format=",
-                                           "--ask-password=false",
-                                           "--retries=1",
-                                           "--low-level-retries=2",
-                                           NULL};
+/* Few retries, because the caller retries by itself and must see a failure to report it. */
+static const char *const rclone_args[] = {"rclone",
+                                          "--quiet",
+                                          "--log-format=",
+                                          "--ask-password=false",
+                                          "--retries=1",
+                                          "--low-level-retries=2",
+                                          NULL};
 
 bool backup_target_is_remote(const char *place)
 {
     return *place != '/';
 }
 
-const char *backup_target_objection(const char *place)
+const char *backup_target_validate(const char *place)
 {
     size_t name_len = strcspn(place, ":/");
 
     if (!backup_target_is_remote(place))
         return NULL;
     if (place[name_len] != ':')
-        return "a directory begins with /, and a remote of rclone's is NAME:PATH";
-    /* A remote that is described in place may hold a password, and targets are shown and logged. */
+        return "a directory must start with /, and an rclone remote must be NAME:PATH";
+    /* An inline remote definition may contain a password, and targets are displayed and logged. */
     if (name_len == 0 || strcspn(place, ",@") < name_len || strstr(place, "://"))
         return "describe the server as a remote in rclone's configuration (rclone config), and "
                "name it here as NAME:PATH";
@@ -61,19 +61,20 @@ const char *backup_target_objection(const char *place)
 
 /* ---- steps */
 
-struct words {
-    const char *argv[WORDS_MOST];
+struct arg_list {
+    const char *argv[ARGS_MAX];
     size_t count;
 };
 
-static void add_words(struct words *words, const char *const *more)
+static void add_args(struct arg_list *arg_list, const char *const *more)
 {
     while (*more)
-        words->argv[words->count++] = *more++;
+        arg_list->argv[arg_list->count++] = *more++;
 }
 
-/* Ours, without the manager's settings, among which may be a token. Users of Cais's API often have
- * AWS_CA_BUNDLE, with which Debian's rclone reaches no S3 at all. Gives the array alone. */
+/* Return this process's environment without the manager's settings, which may include a token, and
+ * without AWS_CA_BUNDLE, which users of Cais's API often set and which breaks S3 in Debian's
+ * rclone. The caller frees only the array. */
 static const char **environment_new(void)
 {
     size_t count = 0;
@@ -90,7 +91,7 @@ static const char **environment_new(void)
     return kept;
 }
 
-static bool goes_on(void *context, pid_t pid)
+static bool should_continue(void *context, pid_t pid)
 {
     const struct backup_target *target = context;
 
@@ -98,37 +99,38 @@ static bool goes_on(void *context, pid_t pid)
     return !*target->is_closing;
 }
 
-/* other_path and output may be NULL. */
+/* `other_path` and `output` may be NULL. */
 static char *run(const struct backup_target *target, enum step step, const char *path,
                  const char *other_path, struct buffer *output)
 {
     bool is_remote = backup_target_is_remote(target->place);
-    const char *const *own = is_remote ? rclone_steps[step] : directory_steps[step];
-    struct words words = {0};
+    const char *const *step_args = is_remote ? rclone_steps[step] : directory_steps[step];
+    struct arg_list arg_list = {0};
     const char **environment;
-    struct program program = {.argv = words.argv,
+    struct program program = {.argv = arg_list.argv,
                               .timeout_ms = target->timeout_ms,
                               .is_foreign = true,
-                              .goes_on = goes_on,
+                              .should_continue = should_continue,
                               .context = (void *)(uintptr_t)target};
     char *problem = NULL;
     int r;
 
-    if (!*own)
+    if (!*step_args)
         return NULL;
     if (is_remote)
-        add_words(&words, rclone_words);
+        add_args(&arg_list, rclone_args);
     if (is_remote && target->rclone_config)
-        add_words(&words, (const char *const[]){"--config", target->rclone_config, NULL});
-    add_words(&words, own);
-    add_words(&words, (const char *const[]){path, other_path, NULL});
+        add_args(&arg_list, (const char *const[]){"--config", target->rclone_config, NULL});
+    add_args(&arg_list, step_args);
+    add_args(&arg_list, (const char *const[]){path, other_path, NULL});
     program.environment = environment = environment_new();
     r = program_run(&program, output, &problem);
     free(environment);
-    return r < 0 ? mem_format("%s: %s", words.argv[0], strerror(-r)) : problem;
+    return r < 0 ? mem_format("%s: %s", arg_list.argv[0], strerror(-r)) : problem;
 }
 
-/* Gives. "NAME:" is the remote's own directory, while "NAME:/" may be its root. */
+/* "NAME:" is the remote's default directory, while "NAME:/" may be its root. The caller frees the
+ * result. */
 static char *path_of(const struct backup_target *target, const char *name)
 {
     size_t len = strlen(target->place);
@@ -142,12 +144,11 @@ static char *path_of(const struct backup_target *target, const char *name)
 
 static char *compare(const struct backup_target *target, const char *path, const char *sha256)
 {
-    scope(buffer_fini) struct buffer said = {0};
-    char *problem = run(target, STEP_DIGEST, path, NULL, &said);
+    scope(buffer_fini) struct buffer output = {0};
+    char *problem = run(target, STEP_DIGEST, path, NULL, &output);
 
-    if (!problem && !strstr(buffer_text(&said), sha256))
-        return mem_format("%s does not have the SHA-256 that the backup had when it was made",
-                          path);
+    if (!problem && !strstr(buffer_text(&output), sha256))
+        return mem_format("%s does not match the SHA-256 of the original backup", path);
     return problem;
 }
 
@@ -166,7 +167,8 @@ char *backup_target_put(const struct backup_target *target, const State__Backup 
         problem = run(target, STEP_RENAME, draft, to, NULL);
     if (!problem)
         return run(target, STEP_SYNC, target->place, NULL, NULL);
-    free(run(target, STEP_REMOVE, draft, NULL, NULL)); /* Or drafts would fill the target. */
+    /* Otherwise partial files would fill the target. */
+    free(run(target, STEP_REMOVE, draft, NULL, NULL));
     return problem;
 }
 
@@ -174,10 +176,10 @@ char *backup_target_put(const struct backup_target *target, const State__Backup 
 
 static char *list(const struct backup_target *target, struct backup_names *out)
 {
-    scope(buffer_fini) struct buffer said = {0};
+    scope(buffer_fini) struct buffer output = {0};
     scope(text_free) char *path = path_of(target, "");
-    char *problem = run(target, STEP_LIST, path, NULL, &said);
-    scope(text_free) char *lines = mem_string(buffer_text(&said));
+    char *problem = run(target, STEP_LIST, path, NULL, &output);
+    scope(text_free) char *lines = mem_string(buffer_text(&output));
 
     *out = (struct backup_names){.cluster = target->cluster};
     for (char *rest = lines; !problem && rest;)
@@ -195,17 +197,18 @@ static char *remove_file(const struct backup_target *target, const char *name)
 char *backup_target_prune(const struct backup_target *target, const char *newest, size_t keep,
                           struct backup_names *out)
 {
-    struct name_list *whole = &out->whole;
+    struct name_list *complete = &out->complete;
     char *problem = list(target, out);
 
     if (!problem && !backup_names_rank(out, newest)) {
         backup_names_fini(out);
-        return mem_format("%s does not list %s, which it has just taken", target->place, newest);
+        return mem_format("%s does not list %s, which was just copied there", target->place,
+                          newest);
     }
-    while (!problem && whole->count > keep) {
-        problem = remove_file(target, whole->names[whole->count - 1]);
+    while (!problem && complete->count > keep) {
+        problem = remove_file(target, complete->names[complete->count - 1]);
         if (!problem)
-            name_list_drop(whole, whole->count - 1);
+            name_list_drop(complete, complete->count - 1);
     }
     for (size_t i = 0; !problem && i < out->drafts.count; i++)
         if (strcmp(out->drafts.names[i], newest) < 0)

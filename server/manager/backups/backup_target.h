@@ -1,12 +1,12 @@
 /*
- * The place elsewhere that gets a copy of each backup: a directory, or a remote of rclone's, by
- * which SSH, S3 and others are reached.
+ * The destination that gets a copy of each backup: a directory, or an rclone remote for SSH, S3 and
+ * others.
  *
- * Every step is a program with a time limit, also for a directory: a mount whose server is gone
- * would hold a thread for ever, while a process can be killed. No shell is involved. All functions
- * block.
+ * Every step runs as a separate program with a timeout, even for a directory: a mount whose server
+ * is gone would block a thread forever, but a process can be killed. No shell is involved. All
+ * functions block.
  *
- * Those that return a text return NULL, or give a sentence that says what failed.
+ * Functions that return `char *` return NULL, or an error message that the caller frees.
  */
 #pragma once
 
@@ -17,22 +17,22 @@
 
 struct backup_target {
     const char *place;         /* "/mnt/backups" or "REMOTE:PATH". */
-    const char *rclone_config; /* NULL: rclone finds its own. */
+    const char *rclone_config; /* If NULL, rclone uses its default. */
     const char *cluster;
-    uint64_t timeout_ms;           /* Of each step. */
-    const atomic_bool *is_closing; /* Once it is set, the step is killed. */
+    uint64_t timeout_ms;           /* Per step. */
+    const atomic_bool *is_closing; /* Once this is set, the running step is killed. */
 };
 
-/* NULL, or why this is no target. Static. */
-const char *backup_target_objection(const char *place);
+/* Return NULL if `place` is a valid target, or else a static error message. */
+const char *backup_target_validate(const char *place);
 bool backup_target_is_remote(const char *place);
 
-/* Copy a backup of this machine. The copy gets its name once it has been read back, and has the
- * backup's SHA-256. */
+/* Copy a local backup to the target. The copy gets its final name once it has been read back and
+ * matches the backup's SHA-256. */
 char *backup_target_put(const struct backup_target *target, const State__Backup *backup);
 
-/* Remove this cluster's backups but `keep` of them, of which `newest` is one, and drafts that are
- * older than it. Fills *out with those that stay, to be ended with backup_names_fini(), on failure
- * too; it has none if the target could not be listed. */
+/* Remove all but `keep` of this cluster's backups, always keeping `newest` as one of them, and
+ * remove partial files older than it. Fills *out with the remaining backups, or with none if the
+ * target could not be listed; call backup_names_fini() on it even after a failure. */
 char *backup_target_prune(const struct backup_target *target, const char *newest, size_t keep,
                           struct backup_names *out);

@@ -16,7 +16,7 @@
 #include "server/manager/prometheus/exposition.h"
 
 #define YEAR_MS                                                                                    \
-    (UINT64_C(366) * 24 * 60 * 60 * 1000) /* How far back a missed due time is sought. */
+    (UINT64_C(366) * 24 * 60 * 60 * 1000) /* How far back to search for a missed due time. */
 
 struct backups {
     struct backups_config config;
@@ -25,42 +25,44 @@ struct backups {
     struct backup_directory directory;
     struct backup_target target;
     struct backup_job maker, copier;
-    _Atomic uint64_t began_ms;   /* The first backup of a cluster is due after this. */
-    _Atomic uint64_t copying_ms; /* When the backup was made that is being copied; 0: none is. */
+    _Atomic uint64_t started_ms; /* A cluster's first backup is due after this time. */
+    /* Creation time of the backup that is being copied; 0 if there is none. */
+    _Atomic uint64_t copying_ms;
 
-    /* The maker's own. */
-    State__Backup *unsettled; /* It is made, and may or may not be accepted. NULL: none. */
-    bool has_told_level;
+    /* Used only by `maker`. */
+    /* A backup that is written but not yet accepted or rejected, or NULL. */
+    State__Backup *pending;
+    bool has_logged_level;
 };
 
-/* Backups are wanted for the due times after this. If a cluster has none yet, a failure on record
- * tells that one was due, maybe before this manager began. */
-static uint64_t wanted_after(const struct backups *backups, const State__Backups *known,
+/* Return the time after which due times need a backup. If the cluster has no backup yet, a recorded
+ * failure shows that one was due, possibly before this manager started. */
+static uint64_t needed_after(const struct backups *backups, const State__Backups *known,
                              uint64_t now_ms)
 {
     uint64_t done_ms = backups_done_until(known, now_ms);
-    uint64_t began_ms = backups->began_ms, missed_ms = BACKUP_NEVER;
+    uint64_t started_ms = backups->started_ms, missed_ms = BACKUP_NEVER;
 
     if (done_ms)
         return done_ms;
     if (known->failure && known->failure->failed_ms > YEAR_MS)
         missed_ms = backup_plan_last(&backups->plan, known->failure->failed_ms - YEAR_MS,
                                      known->failure->failed_ms);
-    return missed_ms <= began_ms ? missed_ms - 1 : began_ms;
+    return missed_ms <= started_ms ? missed_ms - 1 : started_ms;
 }
 
-/* BACKUP_NEVER: none is due. */
+/* Returns BACKUP_NEVER if no backup is due. */
 static uint64_t due_now(const struct backups *backups, const State__Backups *known)
 {
     uint64_t now_ms = core_loop_wall_ms();
 
-    return backup_plan_last(&backups->plan, wanted_after(backups, known, now_ms), now_ms);
+    return backup_plan_last(&backups->plan, needed_after(backups, known, now_ms), now_ms);
 }
 
-/* ---- making */
+/* ---- taking backups */
 
-/* The one that is being copied stays, or a target that is slower than the schedule would get none.
- */
+/* The backup that is being copied is kept, or a target slower than the schedule would never get
+ * one. */
 static char *prune(struct backups *backups, const char *newest)
 {
     const struct backup_directory *directory = &backups->directory;
@@ -70,23 +72,25 @@ static char *prune(struct backups *backups, const char *newest)
     scope(backup_names_fini) struct backup_names kept = {0};
     char *problem = backup_directory_prune(directory, newest, spared, backups->plan.keep, &kept);
 
-    if (kept.whole.count > 0) /* If the report is lost, the next backup's says it all. */
+    if (kept.complete.count > 0) /* If this report is lost, the next backup's report replaces it. */
         backup_job_report_files(&backups->maker, COMMAND__REPORT_BACKUP__WHAT_KEPT, backups->path,
-                                &kept.whole);
+                                &kept.complete);
     return problem;
 }
 
-/* Find out whether the backup counts. While that cannot be known, as without a leader, it stays. */
-static char *settle(struct backups *backups, const State__Backups *known)
+/* Find out whether the cluster accepts the backup. It stays pending while that is unknown, for
+ * example without a leader. */
+static char *resolve_pending(struct backups *backups, const State__Backups *known)
 {
-    State__Backup *made = backups->unsettled;
-    bool counts = backups_find(known, made->name) != NULL;
-    bool is_second = !counts && made->due_ms <= backups_done_until(known, core_loop_wall_ms());
+    State__Backup *made = backups->pending;
+    bool is_accepted = backups_find(known, made->name) != NULL;
+    bool is_superseded =
+        !is_accepted && made->due_ms <= backups_done_until(known, core_loop_wall_ms());
     char *problem;
 
-    if (!counts && !is_second && !backup_job_report_made(&backups->maker, made))
+    if (!is_accepted && !is_superseded && !backup_job_report_made(&backups->maker, made))
         return NULL;
-    if (is_second) {
+    if (is_superseded) {
         log_info("backup.superseded name=%s", made->name);
         problem = backup_directory_remove(&backups->directory, made->name);
     } else {
@@ -94,13 +98,13 @@ static char *settle(struct backups *backups, const State__Backups *known)
                  made->index);
         problem = prune(backups, made->name);
     }
-    message_free(&steal(backups->unsettled)->base);
+    message_free(&steal(backups->pending)->base);
     return problem;
 }
 
-/* The file is read for each backup, so that the operator can change the key at any time. Gives
- * *out, unless there is no such file. */
-static char *read_key(const struct backup_options *options, struct disk_lock **out)
+/* Read the key file into *out, which the caller frees; does nothing if none is configured. The file
+ * is read for each backup, so that the operator can change the key at any time. */
+static char *read_key(const struct backup_options *options, struct disk_kek **out)
 {
     scope(disk_secret_fini) struct buffer secret = {0};
     scope(text_free) char *problem = NULL;
@@ -110,28 +114,28 @@ static char *read_key(const struct backup_options *options, struct disk_lock **o
     problem = disk_secret_read(options->key, NULL, &secret);
     if (problem)
         return mem_format("--backup-key: %s", problem);
-    *out = disk_lock_new((struct bytes){secret.base, secret.len}, NULL);
+    *out = disk_kek_new((struct bytes){secret.base, secret.len}, NULL);
     return NULL;
 }
 
-static char *make(struct backups *backups, uint64_t due_ms)
+static char *take_backup(struct backups *backups, uint64_t due_ms)
 {
-    scope(disk_lock_free) struct disk_lock *own = NULL;
+    scope(disk_kek_free) struct disk_kek *own = NULL;
     char *problem = read_key(backups->config.options, &own);
     const struct disk_key *disk_key = backups->config.disk_key;
-    const struct disk_lock *lock = !own && disk_key ? disk_key->lock : own;
+    const struct disk_kek *lock = !own && disk_key ? disk_key->kek : own;
     uint64_t now_ms = core_loop_wall_ms();
 
     if (!problem)
-        problem = backup_directory_make(&backups->directory, backups->config.env, lock,
-                                        now_ms > due_ms ? now_ms : due_ms, &backups->unsettled);
+        problem = backup_directory_write(&backups->directory, backups->config.env, lock,
+                                         now_ms > due_ms ? now_ms : due_ms, &backups->pending);
     if (!problem)
-        backups->unsettled->due_ms = due_ms;
+        backups->pending->due_ms = due_ms;
     return problem;
 }
 
-/* Another leader may have made it a moment ago. */
-static char *make_if_still_due(struct backups *backups)
+/* Another leader may have taken it a moment ago. */
+static char *take_if_still_due(struct backups *backups)
 {
     scope(backups_record_free) State__Backups *known = NULL;
     uint64_t due_ms;
@@ -146,29 +150,29 @@ static char *make_if_still_due(struct backups *backups)
     due_ms = due_now(backups, known);
     if (due_ms == BACKUP_NEVER)
         return NULL;
-    problem = make(backups, due_ms);
-    return problem ? problem : settle(backups, known);
+    problem = take_backup(backups, due_ms);
+    return problem ? problem : resolve_pending(backups, known);
 }
 
-static char *look_to_make(struct backup_job *job, const State__Backups *known)
+static char *maker_step(struct backup_job *job, const State__Backups *known)
 {
     struct backups *backups = list_entry(job, struct backups, maker);
     const struct core_status *status = &job->controller.status;
     uint64_t now_ms = job->controller.wall_ms;
 
-    if (now_ms < backups->began_ms) /* The clock was set back. */
-        backups->began_ms = now_ms;
-    if (backups->unsettled)
-        return settle(backups, known);
+    if (now_ms < backups->started_ms) /* The clock was set back. */
+        backups->started_ms = now_ms;
+    if (backups->pending)
+        return resolve_pending(backups, known);
     if (!job->controller.is_leader || due_now(backups, known) == BACKUP_NEVER)
         return NULL;
     if (status->level >= LEVEL_BACKUPS)
-        return make_if_still_due(backups);
-    if (!backups->has_told_level)
+        return take_if_still_due(backups);
+    if (!backups->has_logged_level)
         log_warning("backup.waits level=%" PRIu32 " help=\"the schedule needs level %d: finish the "
                     "upgrade of all managers, and use cais backup until then\"",
                     status->level, LEVEL_BACKUPS);
-    backups->has_told_level = true;
+    backups->has_logged_level = true;
     return NULL;
 }
 
@@ -183,17 +187,18 @@ static char *copy(struct backups *backups, const State__Backup *backup)
         return problem;
     log_info("backup.copied name=%s to=\"%s\"", backup->name, backups->plan.copy);
     problem = backup_target_prune(&backups->target, backup->name, backups->plan.keep, &copies);
-    if (copies.whole.count == 0)
+    if (copies.complete.count == 0)
         return problem;
     if (!backup_job_report_files(&backups->copier, COMMAND__REPORT_BACKUP__WHAT_COPIES,
-                                 backups->plan.copy, &copies.whole) &&
+                                 backups->plan.copy, &copies.complete) &&
         !problem)
-        return mem_string("the copy is made, but no leader has taken note of it");
-    backup_job_catch_up(&backups->copier); /* Or the next look might find it uncopied. */
+        return mem_string("the copy was made, but no leader has recorded it");
+    /* Otherwise the next check might see it as not copied. */
+    backup_job_catch_up(&backups->copier);
     return problem;
 }
 
-static char *look_to_copy(struct backup_job *job, const State__Backups *known)
+static char *copier_step(struct backup_job *job, const State__Backups *known)
 {
     struct backups *backups = list_entry(job, struct backups, copier);
     const State__Backup *newest = known->n_backups ? known->backups[known->n_backups - 1] : NULL;
@@ -208,9 +213,10 @@ static char *look_to_copy(struct backup_job *job, const State__Backups *known)
     return problem;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* Gives. It is absolute, since operators read it in other directories and on other machines. */
+/* Return an absolute path, because operators read it from other directories and machines. The
+ * caller frees the result. */
 static char *directory_path(const struct backups_config *config)
 {
     const char *dir = config->options->dir ? config->options->dir : config->manager_dir;
@@ -223,16 +229,16 @@ static char *directory_path(const struct backups_config *config)
                       config->options->dir ? "" : "/backups");
 }
 
-/* Mistakes in the settings are told at the start, and not in the night. */
-static char *check_means(const struct backups_config *config)
+/* Report configuration errors at startup, not when the first backup is due. */
+static char *check_prerequisites(const struct backups_config *config)
 {
     const struct backup_options *options = config->options;
-    scope(disk_lock_free) struct disk_lock *lock = NULL;
+    scope(disk_kek_free) struct disk_kek *lock = NULL;
     scope(text_free) char *rclone = program_path("rclone");
     scope(text_free) char *path = directory_path(config);
 
     if (strlen(path) > BACKUP_TEXT_CHARS)
-        return mem_string("the path of the backups' directory is too long: set --backup-dir");
+        return mem_string("the path of the backup directory is too long: set --backup-dir");
     if (options->copy && backup_target_is_remote(options->copy) && !rclone)
         return mem_string("--backup-copy: a remote needs the program rclone: apt install rclone");
     if (options->rclone_config && access(options->rclone_config, R_OK) < 0)
@@ -241,14 +247,14 @@ static char *check_means(const struct backups_config *config)
     return read_key(options, &lock);
 }
 
-/* The first backup may be half a day away, and this manager may not lead for months. */
+/* Warn early: the first backup may be half a day away, and this manager may not lead for months. */
 static void warn_of_directory(const struct backup_directory *directory)
 {
     scope(text_free) char *problem = backup_directory_check(directory);
 
     if (problem)
         log_warning("backup.no_directory error=\"%s\" help=\"backups will fail while this manager "
-                    "leads: mend that, or set another backup-dir\"",
+                    "leads: fix the directory, or set another backup-dir\"",
                     problem);
 }
 
@@ -264,7 +270,7 @@ static void add_maker(struct backups *backups)
     backups->maker = (struct backup_job){.controller.type = &backup_job_type,
                                          .manager = config->manager,
                                          .failure = COMMAND__REPORT_BACKUP__WHAT_FAILED,
-                                         .look = look_to_make};
+                                         .step = maker_step};
     runner_add(config->runner, &backups->maker.controller);
 }
 
@@ -274,8 +280,8 @@ static void add_copier(struct backups *backups)
     const struct backup_options *options = config->options;
 
     if (!options->key && !config->disk_key)
-        log_warning("backup.copies_plain to=\"%s\" help=\"whoever reads them has the cluster's "
-                    "secrets and keys: set backup-key\"",
+        log_warning("backup.copies_plain to=\"%s\" help=\"anyone who can read the copies has the "
+                    "cluster's secrets and keys: set backup-key\"",
                     options->copy);
     backups->target = (struct backup_target){options->copy, options->rclone_config, config->cluster,
                                              (uint64_t)options->copy_timeout_s * 1000,
@@ -283,7 +289,7 @@ static void add_copier(struct backups *backups)
     backups->copier = (struct backup_job){.controller.type = &backup_job_type,
                                           .manager = config->manager,
                                           .failure = COMMAND__REPORT_BACKUP__WHAT_COPY_FAILED,
-                                          .look = look_to_copy};
+                                          .step = copier_step};
     runner_add(config->runner, &backups->copier.controller);
 }
 
@@ -294,13 +300,13 @@ char *backups_open(const struct backups_config *config, struct backups **out)
     char *problem = backup_options_plan(config->options, &plan);
 
     if (!problem && plan.text)
-        problem = check_means(config);
+        problem = check_prerequisites(config);
     if (problem)
         return problem;
     backups = mem_new(struct backups);
     backups->config = *config;
     backups->plan = plan;
-    backups->began_ms = core_loop_wall_ms();
+    backups->started_ms = core_loop_wall_ms();
     if (plan.text)
         add_maker(backups);
     if (plan.text && plan.copy)
@@ -313,12 +319,12 @@ void backups_close(struct backups *backups)
 {
     if (!backups)
         return;
-    message_free((ProtobufCMessage *)backups->unsettled);
+    message_free((ProtobufCMessage *)backups->pending);
     free(backups->path);
     free(backups);
 }
 
-/* ---- what others read */
+/* ---- queries */
 
 const struct backup_plan *backups_plan(const struct backups *backups)
 {
@@ -339,7 +345,7 @@ void backups_print(const struct backups *backups, struct buffer *out)
         return;
     exposition_gauge(out, "cais_backup_failing", "1 if the last attempt at a backup has failed.",
                      known->failure != NULL);
-    due_ms = backup_plan_next(&backups->plan, wanted_after(backups, known, core_loop_wall_ms()));
+    due_ms = backup_plan_next(&backups->plan, needed_after(backups, known, core_loop_wall_ms()));
     if (due_ms != BACKUP_NEVER)
         exposition_gauge(out, "cais_backup_due_timestamp_seconds",
                          "When the next backup is due; in the past while it is late.",

@@ -1,13 +1,13 @@
 /*
- * Makes backups by a schedule, copies them elsewhere, and removes old ones
- * (docs/guides/recovery.md).
+ * Takes scheduled backups, copies them elsewhere, and removes old ones (docs/guides/recovery.md).
  *
- * The leader makes a backup when one is due, and reports it to the cluster, which accepts one for
- * each due time. A manager whose report comes second removes its file. Due times that have passed
- * without a backup are made up for by one. Whoever made the newest backup copies it, whether it
- * still leads or not.
+ * The leader takes a backup when one is due and reports it to the cluster, which accepts one per
+ * due time. A manager whose report comes second removes its file. One backup makes up for all
+ * missed due times. The manager that took the newest backup copies it, whether or not it is still
+ * the leader.
  *
- * Making and copying have a controller each, so that a target that hangs delays no backup.
+ * Taking and copying backups have separate controllers, so that a hanging target does not delay
+ * backups.
  */
 #pragma once
 
@@ -18,22 +18,22 @@
 
 struct backups;
 
-/* All of it is borrowed until backups_close(). */
+/* Everything is borrowed until backups_close(). */
 struct backups_config {
     const struct backup_options *options;
     const char *manager_dir, *manager, *cluster;
-    struct runner *runner; /* Gets the controllers. */
+    struct runner *runner; /* The controllers are added to it. */
     struct env *env;
-    const struct disk_key *disk_key; /* NULL: the manager's disk is not enciphered. */
+    const struct disk_key *disk_key; /* NULL if the manager's disk is not encrypted. */
 };
 
-/* Returns NULL and gives *out, also if there is no schedule; or gives what is wrong with the
- * options. */
+/* Return NULL and set *out, even if there is no schedule, or return an error message about the
+ * options. The caller frees either. */
 char *backups_open(const struct backups_config *config, struct backups **out);
-/* After runner_free(). NULL is fine. */
+/* Call after runner_free(). Accepts NULL. */
 void backups_close(struct backups *backups);
 
-/* The next two are for any thread, and take NULL. */
-const struct backup_plan *backups_plan(const struct backups *backups); /* Borrowed. */
+/* The next two functions are thread-safe and accept NULL. */
+const struct backup_plan *backups_plan(const struct backups *backups); /* The result is borrowed. */
 /* Append lines for /metrics. */
 void backups_print(const struct backups *backups, struct buffer *out);

@@ -31,10 +31,10 @@ static int count_target(void *context, const struct target *target)
         target->health ? target->health->state : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
 
     if (target->drain_until_ms != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     counts->healthy += state == STATE__HEALTH_STATE__HEALTH_HEALTHY;
     counts->unhealthy += state == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int target_counts_read(struct txn *txn, const State__TargetGroup *group, struct target_counts *out)
@@ -43,7 +43,7 @@ int target_counts_read(struct txn *txn, const State__TargetGroup *group, struct 
     return err_up(targets_read(txn, group, count_target, out));
 }
 
-/* As CloudWatch's dimensions LoadBalancer and TargetGroup. */
+/* The labels match CloudWatch's dimensions LoadBalancer and TargetGroup. */
 static char *labels_of(const State__LoadBalancer *balancer, const State__TargetGroup *record)
 {
     scope(text_free) char *path = balancer_path(balancer);
@@ -67,7 +67,7 @@ static int each_group(void *context, const State__TargetGroup *record)
                 : TABLE_ABSENT;
 
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
     reading->groups = mem_resize(reading->groups, reading->count + 1, sizeof *reading->groups);
     group = &reading->groups[reading->count++];
     *group = (struct group){.labels = labels_of(balancer, record),
@@ -75,7 +75,7 @@ static int each_group(void *context, const State__TargetGroup *record)
     return err_up(target_counts_read(reading->txn, record, &group->targets));
 }
 
-/* ---- lines */
+/* ---- output */
 
 static void add_head(struct buffer *out, const char *name, const char *type, const char *help)
 {
@@ -95,12 +95,12 @@ static void add_metric(const struct reading *reading, const char *name, const ch
 
 static void add_responses(const struct reading *reading, struct buffer *out)
 {
-    add_head(out, "responses_total", "counter", "Responses of targets, by class of their status.");
+    add_head(out, "responses_total", "counter", "Responses from targets, by status class.");
     for (size_t i = 0; i < reading->count; i++)
         for (size_t class = 0; class < TRAFFIC_CLASSES; class ++)
             buffer_append_format(
                 out, "cais_target_group_responses_total{%s,code=\"%zuxx\"} %" PRIu64 "\n",
-                reading->groups[i].labels, class + 2, reading->groups[i].sums.answers[class]);
+                reading->groups[i].labels, class + 2, reading->groups[i].sums.responses[class]);
 }
 
 static void add_all(const struct reading *reading, struct buffer *out)
@@ -112,7 +112,7 @@ static void add_all(const struct reading *reading, struct buffer *out)
     add_metric(reading, "requests_total", "counter", "Requests to the target group.",
                offsetof(struct group, sums.requests), out);
     add_metric(reading, "connection_errors_total", "counter",
-               "Connections that targets did not take.",
+               "Connections that targets did not accept.",
                offsetof(struct group, sums.connection_errors), out);
     add_responses(reading, out);
 }

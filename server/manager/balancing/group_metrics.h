@@ -1,5 +1,5 @@
 /*
- * Target groups for /metrics: CloudWatch's figures of an application load balancer, by load
+ * Target group metrics for /metrics: CloudWatch's metrics of an application load balancer, by load
  * balancer and target group.
  */
 #pragma once
@@ -9,13 +9,14 @@
 #include "server/manager/balancing/group_traffic.h"
 #include "storage/env/env.h"
 
-/* Append a line for each target group that a load balancer sends requests to. Health is of the
- * tables, and the rest counted by this manager since it leads. On failure nothing is appended. */
+/* Append lines for each target group that a load balancer forwards to. Health comes from the
+ * tables; the counters cover the time since this manager became leader. On failure nothing is
+ * appended. */
 int group_metrics(struct group_traffic *traffic, struct env *env, struct buffer *out);
 
 struct target_counts {
     uint64_t healthy, unhealthy;
 };
 
-/* How many targets of a group are healthy, and how many are not, but for those that are drained. */
+/* Count a group's healthy and unhealthy targets, excluding draining ones. */
 int target_counts_read(struct txn *txn, const State__TargetGroup *group, struct target_counts *out);

@@ -12,28 +12,29 @@
 
 #define MINUTE_MS 60000.0
 
-/* What a node has told of a group. */
-struct told {
+/* A node's last report about a group. */
+struct group_report {
     uint64_t group_seq;
     struct traffic_sums sums;
-    uint64_t span_requests; /* The node's sum and clock when the present measurement began. */
+    /* The node's total and clock at the start of the current measurement. */
+    uint64_t span_requests;
     uint64_t span_ms;
     bool is_measured;
-    double rate; /* Of the last whole measurement, a minute. */
+    double rate; /* Requests per minute in the last complete measurement. */
 };
 
 struct node {
     struct list link;
     char *worker_id;
-    uint64_t heard_ms;
-    struct told *groups;
+    uint64_t reported_ms;
+    struct group_report *groups;
     size_t count;
-    Balancer__Measurements *open; /* Its connections, as it has last told them. */
+    Balancer__Measurements *open; /* Its open connections, as last reported. */
 };
 
 struct total {
     uint64_t group_seq;
-    uint64_t told_ms;
+    uint64_t reported_ms;
     struct traffic_sums sums;
 };
 
@@ -42,10 +43,10 @@ struct group_traffic {
     uint64_t span_ms;
     struct list nodes;
     struct seqmap totals;
-    Balancer__Measurements *measurements; /* Not taken yet; without open connections. */
+    Balancer__Measurements *measurements; /* Not collected yet; excludes open connections. */
 };
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct group_traffic *group_traffic_new(uint64_t span_ms)
 {
@@ -67,7 +68,7 @@ static void node_free(struct node *node)
     free(node);
 }
 
-/* Forget what was told for the last time before this. */
+/* Drop the nodes and groups whose last report was before `before_ms`. */
 static void drop_before(struct group_traffic *traffic, uint64_t before_ms)
 {
     struct total *total;
@@ -77,11 +78,11 @@ static void drop_before(struct group_traffic *traffic, uint64_t before_ms)
         struct node *node = list_entry(link, struct node, link);
 
         next = link->next;
-        if (node->heard_ms < before_ms)
+        if (node->reported_ms < before_ms)
             node_free(node);
     }
     while ((total = seqmap_next(&traffic->totals, &at))) {
-        if (total->told_ms >= before_ms)
+        if (total->reported_ms >= before_ms)
             continue;
         seqmap_remove(&traffic->totals, total->group_seq);
         free(total);
@@ -109,7 +110,7 @@ void group_traffic_free(struct group_traffic *traffic)
     free(traffic);
 }
 
-/* ---- what nodes tell */
+/* ---- reports from nodes */
 
 static struct node *node_of(struct group_traffic *traffic, const char *worker_id)
 {
@@ -136,17 +137,17 @@ static struct total *total_of(struct group_traffic *traffic, uint64_t group_seq)
     return total;
 }
 
-static struct traffic_sums sums_of(const Balancer__Traffic *told)
+static struct traffic_sums sums_of(const Balancer__Traffic *report)
 {
-    struct traffic_sums sums = {.requests = told->requests,
-                                .connection_errors = told->connection_errors};
+    struct traffic_sums sums = {.requests = report->requests,
+                                .connection_errors = report->connection_errors};
 
-    for (size_t i = 0; i < told->n_answers && i < TRAFFIC_CLASSES; i++)
-        sums.answers[i] = told->answers[i];
+    for (size_t i = 0; i < report->n_answers && i < TRAFFIC_CLASSES; i++)
+        sums.responses[i] = report->answers[i];
     return sums;
 }
 
-/* Of a sum that fell: it began anew. */
+/* A total that decreased was restarted from 0. */
 static uint64_t growth(uint64_t now, uint64_t before)
 {
     return now >= before ? now - before : now;
@@ -158,27 +159,30 @@ static void add_growth(struct traffic_sums *total, const struct traffic_sums *no
     total->requests += growth(now->requests, before->requests);
     total->connection_errors += growth(now->connection_errors, before->connection_errors);
     for (size_t i = 0; i < TRAFFIC_CLASSES; i++)
-        total->answers[i] += growth(now->answers[i], before->answers[i]);
+        total->responses[i] += growth(now->responses[i], before->responses[i]);
 }
 
-/* A measurement ends when it is long enough. One in which the node began anew is left out. */
-static void measure(struct told *told, uint64_t requests, uint64_t counted_ms, uint64_t span_ms)
+/* Complete the measurement if it is long enough. One during which the node restarted is
+ * discarded. */
+static void measure(struct group_report *report, uint64_t requests, uint64_t counted_ms,
+                    uint64_t span_ms)
 {
-    bool is_anew = requests < told->sums.requests || counted_ms < told->span_ms;
+    bool has_restarted = requests < report->sums.requests || counted_ms < report->span_ms;
 
-    if (!is_anew && counted_ms < told->span_ms + span_ms)
+    if (!has_restarted && counted_ms < report->span_ms + span_ms)
         return;
-    if (!is_anew) {
-        told->rate = (double)(requests - told->span_requests) * MINUTE_MS /
-                     (double)(counted_ms - told->span_ms);
-        told->is_measured = true;
+    if (!has_restarted) {
+        report->rate = (double)(requests - report->span_requests) * MINUTE_MS /
+                       (double)(counted_ms - report->span_ms);
+        report->is_measured = true;
     }
-    told->span_requests = requests;
-    told->span_ms = counted_ms;
+    report->span_requests = requests;
+    report->span_ms = counted_ms;
 }
 
-/* What the node said of this group before: mostly it is at the same place. */
-static const struct told *before_of(const struct node *node, uint64_t group_seq, size_t at)
+/* Find the node's previous report about this group, which is usually at the same index. */
+static const struct group_report *find_report(const struct node *node, uint64_t group_seq,
+                                              size_t at)
 {
     for (size_t i = 0; i < node->count; i++)
         if (node->groups[(at + i) % node->count].group_seq == group_seq)
@@ -186,60 +190,62 @@ static const struct told *before_of(const struct node *node, uint64_t group_seq,
     return NULL;
 }
 
-static struct told take(struct group_traffic *traffic, const struct told *before,
-                        const Balancer__Traffic *now, uint64_t counted_ms, uint64_t now_ms)
+static struct group_report apply_report(struct group_traffic *traffic,
+                                        const struct group_report *before,
+                                        const Balancer__Traffic *now, uint64_t counted_ms,
+                                        uint64_t now_ms)
 {
     struct total *total = total_of(traffic, now->group_seq);
     struct traffic_sums sums = sums_of(now);
-    struct told told = {
+    struct group_report report = {
         .group_seq = now->group_seq, .span_requests = now->requests, .span_ms = counted_ms};
 
-    total->told_ms = now_ms;
+    total->reported_ms = now_ms;
     if (before) {
-        told = *before;
+        report = *before;
         add_growth(&total->sums, &sums, &before->sums);
-        measure(&told, now->requests, counted_ms, traffic->span_ms);
+        measure(&report, now->requests, counted_ms, traffic->span_ms);
     }
-    told.sums = sums;
-    return told;
+    report.sums = sums;
+    return report;
 }
 
-static void take_measurements(struct group_traffic *traffic, struct node *node,
-                              const Balancer__Measurements *told)
+static void add_measurements(struct group_traffic *traffic, struct node *node,
+                             const Balancer__Measurements *report)
 {
     measurements_free(node->open);
     node->open = measurements_new();
-    if (!told)
+    if (!report)
         return;
-    measurements_add_open(node->open, told);
-    measurements_add_counts(traffic->measurements, told);
+    measurements_add_open(node->open, report);
+    measurements_add_counts(traffic->measurements, report);
 }
 
 void group_traffic_put(struct group_traffic *traffic, const Balancer__BalanceRequest *request,
                        uint64_t now_ms)
 {
-    struct told *groups;
+    struct group_report *groups;
     struct node *node;
 
     if (request->n_traffic == 0 && !request->measurements)
         return;
-    groups = mem_new_array(struct told, request->n_traffic + 1);
+    groups = mem_new_array(struct group_report, request->n_traffic + 1);
     pthread_mutex_lock(&traffic->lock);
     node = node_of(traffic, request->worker_id);
     for (size_t i = 0; i < request->n_traffic; i++)
-        groups[i] = take(traffic, before_of(node, request->traffic[i]->group_seq, i),
-                         request->traffic[i], request->counted_ms, now_ms);
+        groups[i] = apply_report(traffic, find_report(node, request->traffic[i]->group_seq, i),
+                                 request->traffic[i], request->counted_ms, now_ms);
     free(node->groups);
     node->groups = groups;
     node->count = request->n_traffic;
-    node->heard_ms = now_ms;
-    take_measurements(traffic, node, request->measurements);
+    node->reported_ms = now_ms;
+    add_measurements(traffic, node, request->measurements);
     if (now_ms > TRAFFIC_KEPT_MS)
         drop_before(traffic, now_ms - TRAFFIC_KEPT_MS);
     pthread_mutex_unlock(&traffic->lock);
 }
 
-/* ---- what it comes to */
+/* ---- results */
 
 bool group_traffic_rate(struct group_traffic *traffic, uint64_t group_seq, uint64_t now_ms,
                         double *out)
@@ -250,13 +256,13 @@ bool group_traffic_rate(struct group_traffic *traffic, uint64_t group_seq, uint6
     pthread_mutex_lock(&traffic->lock);
     list_each (link, &traffic->nodes) {
         const struct node *node = list_entry(link, struct node, link);
-        const struct told *told =
-            now_ms < node->heard_ms + TRAFFIC_FRESH_MS ? before_of(node, group_seq, 0) : NULL;
+        const struct group_report *report =
+            now_ms < node->reported_ms + TRAFFIC_FRESH_MS ? find_report(node, group_seq, 0) : NULL;
 
-        if (!told || !told->is_measured)
+        if (!report || !report->is_measured)
             continue;
         is_measured = true;
-        sum += told->rate;
+        sum += report->rate;
     }
     pthread_mutex_unlock(&traffic->lock);
     if (is_measured)
@@ -287,7 +293,7 @@ Balancer__Measurements *group_traffic_take(struct group_traffic *traffic, uint64
     list_each (link, &traffic->nodes) {
         const struct node *node = list_entry(link, struct node, link);
 
-        if (now_ms < node->heard_ms + TRAFFIC_FRESH_MS)
+        if (now_ms < node->reported_ms + TRAFFIC_FRESH_MS)
             measurements_add_open(taken, node->open);
     }
     pthread_mutex_unlock(&traffic->lock);

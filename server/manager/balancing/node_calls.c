@@ -21,10 +21,10 @@
 #include "server/net/tls/identity.h"
 
 enum {
-    LOOK_MS = 10,    /* Between looks at whether anything is new, */
-    IDLE_MS = 500,   /* while no node calls, */
-    LOOK_SHARE = 10, /* and at least so many times the processor time of the last one. */
-    WAIT_MS = 1000,  /* The longest that a call waits, which is also a node's sign of life. */
+    POLL_MS = 10,           /* Interval between checks for changes. */
+    IDLE_MS = 500,          /* The interval while no node is calling. */
+    SCAN_PAUSE_FACTOR = 10, /* The pause after a scan is at least this multiple of its CPU time. */
+    WAIT_MS = 1000, /* Maximum wait of a call; the calls also serve as a node's heartbeat. */
     VERSION_BYTES = 8,
 };
 
@@ -34,10 +34,12 @@ struct node {
     char *worker_id;
     uint64_t worker_seq;
     uint64_t session;
-    uint64_t has;  /* The version that it has carried out. */
-    bool was_told; /* Another one, maybe in vain: its next call is looked at in any case. */
+    uint64_t applied_version; /* The configuration version that it has applied. */
+    /* It was sent a new configuration, which may have been lost, so its next call always triggers a
+     * scan. */
+    bool was_sent_config;
     uint64_t since_ms;
-    struct grpc_call *call; /* Waiting, or NULL. */
+    struct grpc_call *call; /* The waiting call, or NULL. */
 };
 
 struct node_calls {
@@ -45,14 +47,14 @@ struct node_calls {
     uv_loop_t *loop;
     uv_timer_t timer;
     struct list nodes;
-    struct verdicts *verdicts; /* NULL: this manager does not lead. */
-    uint64_t looked_index;     /* The tables were looked at as of this index, */
-    uint64_t next_ms;          /* and are again at this time at the earliest. */
-    bool heard;                /* A node has said something new since. */
-    bool waits;                /* Time alone may change something. */
-    uint64_t told_index;       /* The last report to the log is in the tables from this index on. */
-    bool is_telling;
-    atomic_bool told; /* Set by the core's thread: that report was applied or refused. */
+    struct verdicts *verdicts; /* NULL if this manager is not the leader. */
+    uint64_t scanned_index;    /* Applied index at the last scan. */
+    uint64_t next_ms;          /* Earliest time of the next scan. */
+    bool has_updates;          /* A node has reported something new since the last scan. */
+    bool has_deadline;         /* The passage of time alone may change something. */
+    uint64_t reported_index;   /* The tables contain the last report from this index on. */
+    bool is_reporting;
+    atomic_bool report_done; /* Set by the core's thread once that report was applied or refused. */
 };
 
 static void node_free(struct node *node)
@@ -73,9 +75,9 @@ static void forget_all(struct node_calls *calls)
     verdicts_free(steal(calls->verdicts));
 }
 
-/* ---- answers */
+/* ---- responses */
 
-static void answer(struct node *node, uint64_t version, Balancer__Configuration *configuration)
+static void respond(struct node *node, uint64_t version, Balancer__Configuration *configuration)
 {
     Balancer__BalanceResponse response = BALANCER__BALANCE_RESPONSE__INIT;
     scope(buffer_fini) struct buffer packed = {0};
@@ -84,13 +86,13 @@ static void answer(struct node *node, uint64_t version, Balancer__Configuration 
     response.version = version;
     response.configuration = configuration;
     if (configuration)
-        node->was_told = true;
+        node->was_sent_config = true;
     len = protobuf_c_message_get_packed_size(&response.base);
     protobuf_c_message_pack(&response.base, buffer_extend(&packed, len));
     grpc_reply(steal(node->call), (struct bytes){packed.base, len});
 }
 
-/* Never 0, which says that a node has none. */
+/* Never returns 0, which means that a node has no configuration. */
 static uint64_t version_of(const Balancer__Configuration *configuration)
 {
     scope(buffer_fini) struct buffer packed = {0};
@@ -104,7 +106,7 @@ static uint64_t version_of(const Balancer__Configuration *configuration)
     return version ? version : 1;
 }
 
-/* Work out what the node should serve, and tell it if it has something else. */
+/* Compute the node's configuration, and send it if the node has a different one. */
 static int serve(struct node_calls *calls, struct txn *txn, const State__Settings *settings,
                  struct node *node)
 {
@@ -120,8 +122,8 @@ static int serve(struct node_calls *calls, struct txn *txn, const State__Setting
         return err_up(r);
     version = version_of(configuration);
     verdicts_expect(calls->verdicts, node->worker_seq, version, core_loop_now_ms());
-    if (node->call && version != node->has)
-        answer(node, version, configuration);
+    if (node->call && version != node->applied_version)
+        respond(node, version, configuration);
     balancer__configuration__free_unpacked(configuration, NULL);
     return 0;
 }
@@ -142,17 +144,17 @@ static void change_done(struct call *call)
     if (call->result)
         command__command_result__free_unpacked(call->result, NULL);
     command__report_targets__free_unpacked(change->command, NULL);
-    atomic_store(&change->calls->told, true);
+    atomic_store(&change->calls->report_done, true);
     free(change);
 }
 
-/* Internal: clients cannot ask for it. */
+/* Internal: clients cannot call it. */
 static const struct operation report_targets = {.name = "ReportTargets",
                                                 .request = &command__report_targets__descriptor,
-                                                .way = OPERATION_CHANGES,
+                                                .kind = OPERATION_CHANGES,
                                                 .build = build_report_targets};
 
-/* Takes command. */
+/* Takes ownership of `command`. */
 static void submit(struct node_calls *calls, Command__ReportTargets *command)
 {
     struct change *change = mem_new(struct change);
@@ -163,7 +165,7 @@ static void submit(struct node_calls *calls, Command__ReportTargets *command)
                                  .write = true,
                                  .request = &command->base,
                                  .done = change_done};
-    calls->is_telling = true;
+    calls->is_reporting = true;
     core_submit(calls->config.core, &change->call);
 }
 
@@ -171,16 +173,16 @@ static int decide(struct node_calls *calls, struct txn *txn)
 {
     const struct verdict_time time = {core_loop_now_ms(), core_loop_wall_ms()};
     Command__ReportTargets *command = NULL;
-    int r = verdicts_decide(calls->verdicts, txn, time, &command, &calls->waits);
+    int r = verdicts_decide(calls->verdicts, txn, time, &command, &calls->has_deadline);
 
     if (r == 0 && command)
         submit(calls, command);
     return err_up(r);
 }
 
-/* ---- looks */
+/* ---- scans */
 
-static int look(struct node_calls *calls)
+static int scan_tables(struct node_calls *calls)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;
@@ -195,41 +197,42 @@ static int look(struct node_calls *calls)
         if (r < 0)
             return err_up(r);
     }
-    return calls->is_telling ? 0 : err_up(decide(calls, txn));
+    return calls->is_reporting ? 0 : err_up(decide(calls, txn));
 }
 
-static void answer_old(struct node_calls *calls, uint64_t now_ms)
+static void expire_calls(struct node_calls *calls, uint64_t now_ms)
 {
     list_each (link, &calls->nodes) {
         struct node *node = list_entry(link, struct node, link);
 
         if (node->call && now_ms >= node->since_ms + WAIT_MS)
-            answer(node, node->has, NULL);
+            respond(node, node->applied_version, NULL);
         else if (!node->call && now_ms >= node->since_ms + NODE_SILENT_MS)
             node_free(node);
     }
 }
 
-/* The last report has been applied, or refused. What it changed is in the tables once they show
- * this index. */
-static void take_told(struct node_calls *calls, const struct core_status *status)
+/* Check whether the last report has been applied or refused. Its changes are visible once the
+ * tables reach the current commit index. */
+static void check_report_done(struct node_calls *calls, const struct core_status *status)
 {
-    if (!atomic_exchange(&calls->told, false))
+    if (!atomic_exchange(&calls->report_done, false))
         return;
-    calls->is_telling = false;
-    calls->told_index = status->commit_index;
-    calls->heard = true;
+    calls->is_reporting = false;
+    calls->reported_index = status->commit_index;
+    calls->has_updates = true;
 }
 
 static bool is_due(const struct node_calls *calls, const struct core_status *status,
                    uint64_t now_ms)
 {
-    return now_ms >= calls->next_ms && status->applied_index >= calls->told_index &&
-           (status->applied_index != calls->looked_index || calls->heard || calls->waits);
+    return now_ms >= calls->next_ms && status->applied_index >= calls->reported_index &&
+           (status->applied_index != calls->scanned_index || calls->has_updates ||
+            calls->has_deadline);
 }
 
-/* Unlike the time on a clock, this does not grow while other programs have the processors. */
-static uint64_t processor_ns(void)
+/* Unlike elapsed time, this does not grow while other programs use the CPU. */
+static uint64_t thread_cpu_ns(void)
 {
     struct timespec used;
 
@@ -245,25 +248,25 @@ static void tick(uv_timer_t *timer)
     int r;
 
     core_status(calls->config.core, &status);
-    take_told(calls, &status);
+    check_report_done(calls, &status);
     if (!status.ready) {
         forget_all(calls);
     } else {
         if (!calls->verdicts)
             calls->verdicts = verdicts_new(now_ms);
-        answer_old(calls, now_ms);
+        expire_calls(calls, now_ms);
         if (is_due(calls, &status, now_ms)) {
-            calls->looked_index = status.applied_index;
-            calls->heard = false;
-            took_ns = processor_ns();
-            r = look(calls);
-            took_ns = processor_ns() - took_ns;
-            calls->next_ms = now_ms + took_ns * LOOK_SHARE / 1000000;
+            calls->scanned_index = status.applied_index;
+            calls->has_updates = false;
+            took_ns = thread_cpu_ns();
+            r = scan_tables(calls);
+            took_ns = thread_cpu_ns() - took_ns;
+            calls->next_ms = now_ms + took_ns * SCAN_PAUSE_FACTOR / 1000000;
             if (r < 0)
                 log_error("balancing.failed error=\"%s\"", strerror(-r));
         }
     }
-    must_succeed(uv_timer_start(timer, tick, list_is_empty(&calls->nodes) ? IDLE_MS : LOOK_MS, 0));
+    must_succeed(uv_timer_start(timer, tick, list_is_empty(&calls->nodes) ? IDLE_MS : POLL_MS, 0));
 }
 
 /* ---- calls */
@@ -279,7 +282,7 @@ static struct node *node_of(struct node_calls *calls, const char *worker_id)
     return NULL;
 }
 
-/* The worker's number in the tables, if this is its present registration; otherwise 0. */
+/* Return the worker's sequence number if `session` is its current registration, or else 0. */
 static uint64_t seq_of(const struct node_calls *calls, const char *worker_id, uint64_t session)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -292,7 +295,7 @@ static uint64_t seq_of(const struct node_calls *calls, const char *worker_id, ui
     return worker->session == session ? seq : 0;
 }
 
-/* The node that calls. NULL: the tables do not know its session. */
+/* Return the calling node, or NULL if its session is not in the tables. */
 static struct node *identify(struct node_calls *calls, const Balancer__BalanceRequest *request)
 {
     struct node *node = node_of(calls, request->worker_id);
@@ -315,19 +318,19 @@ static struct node *identify(struct node_calls *calls, const Balancer__BalanceRe
 
 static void log_problems(const struct node *node, const Balancer__BalanceRequest *request)
 {
-    for (size_t i = 0; i < request->n_problems && node->has != request->version; i++)
+    for (size_t i = 0; i < request->n_problems && node->applied_version != request->version; i++)
         log_warning("balancing.listener worker=%s problem=\"%s\"", node->worker_id,
                     request->problems[i]->text);
 }
 
-static void take(struct node_calls *calls, struct grpc_call *call,
-                 Balancer__BalanceRequest *request)
+static void handle_balance(struct node_calls *calls, struct grpc_call *call,
+                           Balancer__BalanceRequest *request)
 {
     const struct identity *peer = grpc_call_peer(call);
     struct node *node;
 
     if (peer && strcmp(peer->worker_id, request->worker_id) != 0) {
-        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
+        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
         return;
     }
     node = calls->verdicts ? identify(calls, request) : NULL;
@@ -338,19 +341,20 @@ static void take(struct node_calls *calls, struct grpc_call *call,
         return;
     }
     if (node->call)
-        grpc_fail(steal(node->call), GRPC_CANCELLED, "a newer call has come");
+        grpc_fail(steal(node->call), GRPC_CANCELLED, "superseded by a newer call");
     log_problems(node, request);
-    calls->heard |= node->has != request->version || node->was_told;
-    node->was_told = false;
+    calls->has_updates |= node->applied_version != request->version || node->was_sent_config;
+    node->was_sent_config = false;
     node->call = call;
-    node->has = request->version;
+    node->applied_version = request->version;
     node->since_ms = core_loop_now_ms();
     if (calls->config.traffic)
         group_traffic_put(calls->config.traffic, request, node->since_ms);
-    calls->heard |= verdicts_hear(calls->verdicts, node->worker_seq, request, node->since_ms);
+    calls->has_updates |=
+        verdicts_record(calls->verdicts, node->worker_seq, request, node->since_ms);
 }
 
-bool node_calls_called(struct node_calls *calls, struct grpc_call *call, const char *path,
+bool node_calls_handle(struct node_calls *calls, struct grpc_call *call, const char *path,
                        struct bytes message)
 {
     Balancer__BalanceRequest *request;
@@ -363,12 +367,12 @@ bool node_calls_called(struct node_calls *calls, struct grpc_call *call, const c
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
         return true;
     }
-    take(calls, call, request);
+    handle_balance(calls, call, request);
     balancer__balance_request__free_unpacked(request, NULL);
     return true;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct node_calls *node_calls_open(uv_loop_t *loop, const struct node_calls_config *config)
 {
@@ -379,11 +383,11 @@ struct node_calls *node_calls_open(uv_loop_t *loop, const struct node_calls_conf
     list_init(&calls->nodes);
     must_succeed(uv_timer_init(loop, &calls->timer));
     calls->timer.data = calls;
-    must_succeed(uv_timer_start(&calls->timer, tick, LOOK_MS, 0));
+    must_succeed(uv_timer_start(&calls->timer, tick, POLL_MS, 0));
     return calls;
 }
 
-static void closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
     free(handle->data);
 }
@@ -393,5 +397,5 @@ void node_calls_close(struct node_calls *calls)
     if (!calls)
         return;
     forget_all(calls);
-    uv_close((uv_handle_t *)&calls->timer, closed);
+    uv_close((uv_handle_t *)&calls->timer, on_closed);
 }

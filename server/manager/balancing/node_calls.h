@@ -1,10 +1,10 @@
 /*
- * The Balance calls that nodes of load balancers keep waiting at their leader
- * (proto/balancer.proto): answered when what a node has to serve has changed, or after a while.
- * What the nodes say of their targets goes into the log when it changes something (verdicts.h).
+ * The long-polling Balance calls from load balancer nodes to the leader (proto/balancer.proto). A
+ * call is answered when the node's configuration has changed, or after a timeout. The nodes'
+ * reports about their targets go into the log if they change something (verdicts.h).
  *
- * All of it happens on the worker RPC's thread, by read transactions. The tables are looked at when
- * something was applied, and the more seldom the longer a look takes.
+ * Everything runs on the worker RPC thread, using read transactions. The tables are scanned after
+ * something was applied, and less often the longer a scan takes.
  */
 #pragma once
 
@@ -18,16 +18,17 @@
 struct node_calls;
 
 struct node_calls_config {
-    struct core *core;             /* Borrowed until node_calls_close(), as the next. */
+    struct core *core;             /* Borrowed until node_calls_close(), like `env`. */
     struct env *env;               /* The tables, read only. */
-    struct group_traffic *traffic; /* Gets what nodes have counted; NULL: nobody does. */
+    struct group_traffic *traffic; /* Receives the nodes' traffic counts; may be NULL. */
 };
 
 struct node_calls *node_calls_open(uv_loop_t *loop, const struct node_calls_config *config);
 
-/* Handle a worker's call. False: it is for somebody else. Takes call on true. */
-bool node_calls_called(struct node_calls *calls, struct grpc_call *call, const char *path,
+/* Handle a worker's call and take ownership of it. Returns false, without taking it, if the call is
+ * for another handler. */
+bool node_calls_handle(struct node_calls *calls, struct grpc_call *call, const char *path,
                        struct bytes message);
 
-/* Fail every call. Takes calls; the loop has to run until it is freed. NULL is fine. */
+/* Fail every call and free `calls`; the loop must keep running until that is done. Accepts NULL. */
 void node_calls_close(struct node_calls *calls);

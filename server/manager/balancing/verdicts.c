@@ -10,33 +10,34 @@
 #include "server/api/elbv2/targets.h"
 
 enum {
-    VERDICTS_MOST = 500, /* In one command. */
-    UNSURE_MS = 3000,    /* The longest that others wait for a node to make up its mind. */
+    VERDICTS_MAX = 500, /* Per command. */
+    UNSURE_MS = 3000,   /* Maximum wait for an undecided node. */
 };
 
-/* A node, and what it last said. */
+/* A node and its last reports. */
 struct node {
     struct list link;
     uint64_t worker_seq;
-    uint64_t heard_ms;
-    uint64_t has;      /* Versions of its configuration: the one that it has carried out, */
-    uint64_t expects;  /* and the one that it should have, */
-    uint64_t since_ms; /* since this time. */
-    Balancer__TargetReport **reports; /* In the order of group and number, */
-    uint64_t *unsure_ms;              /* and since when each of them is unsure; 0: it is not. */
+    uint64_t reported_ms;
+    uint64_t applied_version;         /* The configuration version that it has applied. */
+    uint64_t expected_version;        /* The version that it should have. */
+    uint64_t since_ms;                /* When `expected_version` was set. */
+    Balancer__TargetReport **reports; /* Sorted by group and number. */
+    /* For each report, since when it has been undecided; 0 if it is decided. */
+    uint64_t *unsure_ms;
     size_t count;
 };
 
 struct verdicts {
-    uint64_t begins_ms;
+    uint64_t leader_since_ms;
     struct list nodes;
 };
 
-struct verdicts *verdicts_new(uint64_t begins_ms)
+struct verdicts *verdicts_new(uint64_t leader_since_ms)
 {
     struct verdicts *verdicts = mem_new(struct verdicts);
 
-    verdicts->begins_ms = begins_ms;
+    verdicts->leader_since_ms = leader_since_ms;
     list_init(&verdicts->nodes);
     return verdicts;
 }
@@ -83,7 +84,7 @@ static struct node *node_of(struct verdicts *verdicts, uint64_t worker_seq)
     return node;
 }
 
-/* ---- what nodes say */
+/* ---- reports from nodes */
 
 static int compare(const Balancer__TargetReport *report, uint64_t group_seq, uint64_t number)
 {
@@ -101,7 +102,7 @@ static int compare_reports(const void *a, const void *b)
 
 static bool are_equal(const struct node *node, const Balancer__BalanceRequest *request)
 {
-    if (node->count != request->n_targets || node->has != request->version)
+    if (node->count != request->n_targets || node->applied_version != request->version)
         return false;
     for (size_t i = 0; i < node->count; i++) {
         const Balancer__TargetReport *was = node->reports[i], *is = request->targets[i];
@@ -113,7 +114,7 @@ static bool are_equal(const struct node *node, const Balancer__BalanceRequest *r
     return true;
 }
 
-/* Its place among the reports; node->count: the node says nothing of this target. */
+/* Return the index of the target's report, or node->count if there is none. */
 static size_t find(const struct node *node, uint64_t group_seq, uint64_t number)
 {
     size_t low = 0, high = node->count;
@@ -132,7 +133,8 @@ static size_t find(const struct node *node, uint64_t group_seq, uint64_t number)
     return node->count;
 }
 
-/* Since when the node is unsure of each target in its request, which is sorted. Gives. */
+/* Return, for each target in the sorted request, since when the node has been undecided. The caller
+ * frees the result. */
 static uint64_t *unsure_since(const struct node *node, const Balancer__BalanceRequest *request,
                               uint64_t now_ms)
 {
@@ -150,27 +152,27 @@ static uint64_t *unsure_since(const struct node *node, const Balancer__BalanceRe
     return out;
 }
 
-bool verdicts_hear(struct verdicts *verdicts, uint64_t worker_seq,
-                   Balancer__BalanceRequest *request, uint64_t now_ms)
+bool verdicts_record(struct verdicts *verdicts, uint64_t worker_seq,
+                     Balancer__BalanceRequest *request, uint64_t now_ms)
 {
     struct node *node = node_of(verdicts, worker_seq);
     uint64_t *unsure_ms;
-    bool is_news;
+    bool has_changed;
 
     if (request->n_targets > 0)
         qsort(request->targets, request->n_targets, sizeof(Balancer__TargetReport *),
               compare_reports);
-    is_news = node->heard_ms == 0 || !are_equal(node, request);
+    has_changed = node->reported_ms == 0 || !are_equal(node, request);
     unsure_ms = unsure_since(node, request, now_ms);
     forget_reports(node);
     node->unsure_ms = unsure_ms;
-    node->heard_ms = now_ms;
-    node->has = request->version;
+    node->reported_ms = now_ms;
+    node->applied_version = request->version;
     node->reports = request->targets;
     node->count = request->n_targets;
     request->targets = NULL;
     request->n_targets = 0;
-    return is_news;
+    return has_changed;
 }
 
 void verdicts_expect(struct verdicts *verdicts, uint64_t worker_seq, uint64_t version,
@@ -178,31 +180,33 @@ void verdicts_expect(struct verdicts *verdicts, uint64_t worker_seq, uint64_t ve
 {
     struct node *node = node_of(verdicts, worker_seq);
 
-    if (node->expects == version)
+    if (node->expected_version == version)
         return;
-    node->expects = version;
+    node->expected_version = version;
     node->since_ms = now_ms;
 }
 
-/* ---- taken together */
+/* ---- combining reports */
 
-/* All nodes' words on one target. */
+/* All nodes' reports about one target. */
 struct opinion {
     bool any_healthy;
-    bool any_unsure; /* A node checks it for the first time, or does not know of it yet. */
-    bool any_busy;   /* A node may have requests at it. */
-    const Balancer__TargetReport *unhealthy; /* One who says so. */
+    bool any_unsure; /* A node is checking it for the first time, or does not know it yet. */
+    bool any_busy;   /* A node may have open requests to it. */
+    const Balancer__TargetReport *unhealthy; /* One of the reports that call it unhealthy. */
 };
 
-static void ask(const struct node *node, uint64_t group_seq, uint64_t number, uint64_t now_ms,
-                struct opinion *out)
+static void add_opinion(const struct node *node, uint64_t group_seq, uint64_t number,
+                        uint64_t now_ms, struct opinion *out)
 {
     size_t at = find(node, group_seq, number);
     const Balancer__TargetReport *report;
 
-    if (at == node->count) { /* It does not serve the target, if it is up to date. */
-        out->any_unsure |= node->has != node->expects && now_ms < node->since_ms + UNSURE_MS;
-        out->any_busy |= node->has != node->expects;
+    /* The node does not serve the target, provided that it is up to date. */
+    if (at == node->count) {
+        out->any_unsure |=
+            node->applied_version != node->expected_version && now_ms < node->since_ms + UNSURE_MS;
+        out->any_busy |= node->applied_version != node->expected_version;
         return;
     }
     report = node->reports[at];
@@ -213,7 +217,7 @@ static void ask(const struct node *node, uint64_t group_seq, uint64_t number, ui
         out->unhealthy = report;
 }
 
-struct deciding {
+struct decision {
     const struct verdicts *verdicts;
     const State__TargetGroup *group;
     struct verdict_time time;
@@ -221,13 +225,13 @@ struct deciding {
     bool waits;
 };
 
-static struct opinion hear_all(const struct deciding *deciding, uint64_t number)
+static struct opinion combine_reports(const struct decision *decision, uint64_t number)
 {
     struct opinion opinion = {0};
 
-    list_each (link, &deciding->verdicts->nodes)
-        ask(list_entry(link, struct node, link), deciding->group->seq, number,
-            deciding->time.now_ms, &opinion);
+    list_each (link, &decision->verdicts->nodes)
+        add_opinion(list_entry(link, struct node, link), decision->group->seq, number,
+                    decision->time.now_ms, &opinion);
     return opinion;
 }
 
@@ -243,19 +247,20 @@ static State__TargetHealth *health_new(State__HealthState state, const char *rea
     return health;
 }
 
-/* NULL: it stays what it is. */
+/* Return NULL if the health does not change. */
 static State__TargetHealth *new_health(const struct target *target, const struct opinion *opinion,
-                                       bool all_speak)
+                                       bool all_have_reported)
 {
     const State__TargetHealth *old = target->health;
     State__HealthState state = old ? old->state : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
 
-    if (opinion->any_healthy) /* A new one is, once no node would refuse a request for it. */
+    /* A new target becomes healthy only once no node would refuse a request for it. */
+    if (opinion->any_healthy)
         return state == STATE__HEALTH_STATE__HEALTH_HEALTHY ||
                        (state == STATE__HEALTH_STATE__HEALTH_UNKNOWN && opinion->any_unsure)
                    ? NULL
                    : health_new(STATE__HEALTH_STATE__HEALTH_HEALTHY, "", "");
-    if (!opinion->unhealthy || opinion->any_unsure || !all_speak)
+    if (!opinion->unhealthy || opinion->any_unsure || !all_have_reported)
         return NULL;
     if (state == STATE__HEALTH_STATE__HEALTH_UNHEALTHY &&
         strcmp(old->reason, opinion->unhealthy->reason) == 0)
@@ -266,32 +271,33 @@ static State__TargetHealth *new_health(const struct target *target, const struct
 
 static int each_target(void *context, const struct target *target)
 {
-    struct deciding *deciding = context;
-    const struct opinion opinion = hear_all(deciding, target_number(target));
-    bool all_speak = deciding->time.now_ms >= deciding->verdicts->begins_ms + NODES_RETURN_MS;
+    struct decision *decision = context;
+    const struct opinion opinion = combine_reports(decision, target_number(target));
+    bool all_have_reported =
+        decision->time.now_ms >= decision->verdicts->leader_since_ms + NODES_RETURN_MS;
     bool drains = target->drain_until_ms != 0;
-    bool drained = drains && (deciding->time.wall_ms >= target->drain_until_ms ||
-                              (all_speak && !opinion.any_busy));
-    State__TargetHealth *health = drains ? NULL : new_health(target, &opinion, all_speak);
+    bool drained = drains && (decision->time.wall_ms >= target->drain_until_ms ||
+                              (all_have_reported && !opinion.any_busy));
+    State__TargetHealth *health = drains ? NULL : new_health(target, &opinion, all_have_reported);
     Command__TargetVerdict *verdict;
 
-    deciding->waits |= (drains && !drained) || (opinion.any_unsure && !drains && !health);
+    decision->waits |= (drains && !drained) || (opinion.any_unsure && !drains && !health);
     if (!health && !drained)
-        return WALK_ON;
+        return WALK_CONTINUE;
     verdict = mem_new(Command__TargetVerdict);
     command__target_verdict__init(verdict);
-    verdict->group_seq = deciding->group->seq;
+    verdict->group_seq = decision->group->seq;
     verdict->task_seq = target->task_seq;
     verdict->number = target->number;
     verdict->health = health;
     verdict->drained = drained;
-    ADD(deciding->out, verdicts, verdict);
-    return deciding->out->n_verdicts < VERDICTS_MOST ? WALK_ON : WALK_STOP;
+    ADD(decision->out, verdicts, verdict);
+    return decision->out->n_verdicts < VERDICTS_MAX ? WALK_CONTINUE : WALK_STOP;
 }
 
 struct groups {
     struct txn *txn;
-    struct deciding *deciding;
+    struct decision *decision;
 };
 
 static int each_group(void *context, const State__TargetGroup *group)
@@ -299,11 +305,11 @@ static int each_group(void *context, const State__TargetGroup *group)
     struct groups *groups = context;
     int r;
 
-    groups->deciding->group = group;
-    r = targets_read(groups->txn, group, each_target, groups->deciding);
+    groups->decision->group = group;
+    r = targets_read(groups->txn, group, each_target, groups->decision);
     if (r < 0)
         return err_up(r);
-    return groups->deciding->out->n_verdicts < VERDICTS_MOST ? WALK_ON : WALK_STOP;
+    return groups->decision->out->n_verdicts < VERDICTS_MAX ? WALK_CONTINUE : WALK_STOP;
 }
 
 static void forget_silent(struct verdicts *verdicts, uint64_t now_ms)
@@ -311,7 +317,7 @@ static void forget_silent(struct verdicts *verdicts, uint64_t now_ms)
     list_each (link, &verdicts->nodes) {
         struct node *node = list_entry(link, struct node, link);
 
-        if (now_ms > node->heard_ms + NODE_SILENT_MS)
+        if (now_ms > node->reported_ms + NODE_SILENT_MS)
             node_free(node);
     }
 }
@@ -319,20 +325,20 @@ static void forget_silent(struct verdicts *verdicts, uint64_t now_ms)
 int verdicts_decide(struct verdicts *verdicts, struct txn *txn, struct verdict_time time,
                     Command__ReportTargets **out, bool *out_waits)
 {
-    struct deciding deciding = {.verdicts = verdicts, .time = time};
-    struct groups groups = {txn, &deciding};
+    struct decision decision = {.verdicts = verdicts, .time = time};
+    struct groups groups = {txn, &decision};
     int r;
 
     forget_silent(verdicts, time.now_ms);
-    deciding.out = mem_new(Command__ReportTargets);
-    command__report_targets__init(deciding.out);
+    decision.out = mem_new(Command__ReportTargets);
+    command__report_targets__init(decision.out);
     r = table_target_groups(txn, 0, each_group, &groups);
-    *out_waits = deciding.waits;
+    *out_waits = decision.waits;
     *out = NULL;
-    if (r < 0 || deciding.out->n_verdicts == 0) {
-        command__report_targets__free_unpacked(deciding.out, NULL);
+    if (r < 0 || decision.out->n_verdicts == 0) {
+        command__report_targets__free_unpacked(decision.out, NULL);
         return err_up(r);
     }
-    *out = deciding.out;
+    *out = decision.out;
     return 0;
 }

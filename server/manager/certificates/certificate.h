@@ -1,6 +1,6 @@
 /*
- * This manager's certificate, while it runs: shown to other managers, known to the leader, and
- * renewed in time (renewal.h). It belongs to the core's loop.
+ * This manager's certificate at run time: presented to other managers, reported to the leader, and
+ * renewed before it expires (renewal.h). Used on the core's loop.
  */
 #pragma once
 
@@ -9,29 +9,29 @@
 #include "server/manager/identity.h"
 
 struct certificate {
-    struct core_loop *core_loop; /* The core's, which asks for the next certificate. */
+    struct core_loop *core_loop; /* The loop of the core, which requests the next certificate. */
     struct tls_identity *identity;
-    struct renewal *renewal; /* NULL: it is not renewed yet. */
-    uv_timer_t look;
+    struct renewal *renewal; /* NULL until renewal has been started. */
+    uv_timer_t timer;
 };
 
-/* Use the certificate in credentials. -EUCLEAN: it is invalid, or another manager's. Borrows both.
- */
+/* Use the certificate in `credentials`. Returns -EUCLEAN if it is invalid or belongs to another
+ * manager. Borrows both arguments. */
 int certificate_open(struct certificate *certificate, const struct credentials *credentials,
                      const struct manager_identity *self);
 
-/* Renew the certificate in time from now on, through the core of core_loop, whose turns must have
- * begun. dir, credentials: as renewal_config has them. Borrows core_loop until certificate_leave.
- */
-int certificate_tend(struct certificate *certificate, const char *dir,
-                     struct credentials *credentials, int64_t life_s, struct core_loop *core_loop);
+/* Start renewing the certificate through the core of `core_loop`, which must be running. `dir` and
+ * `credentials` are as in renewal_config. Borrows `core_loop` until certificate_stop_renewal(). */
+int certificate_start_renewal(struct certificate *certificate, const char *dir,
+                              struct credentials *credentials, int64_t life_s,
+                              struct core_loop *core_loop);
 
-/* For core_config.certified. True: the credentials have a new certificate, and handshakes show it
- * from now on. */
-bool certificate_take(struct certificate *certificate, const char *problem, struct bytes pem);
+/* For core_config.certified. Returns true if the credentials now have a new certificate, which
+ * future handshakes present. */
+bool certificate_install(struct certificate *certificate, const char *problem, struct bytes pem);
 
-/* Renew it no more. The loop has to run until that has ended. */
-void certificate_leave(struct certificate *certificate);
+/* Stop renewing. The loop must keep running until that is done. */
+void certificate_stop_renewal(struct certificate *certificate);
 
-/* Call it once no link uses the certificate any more. */
+/* Call this once no connection uses the certificate any more. */
 void certificate_close(struct certificate *certificate);

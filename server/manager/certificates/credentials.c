@@ -19,10 +19,10 @@
 static const char KEY[] = "key.pem";
 static const char CERTIFICATE[] = "cert.pem";
 static const char AUTHORITY[] = "ca.pem";
-static const char CURRENT[] = "current.pem"; /* A key, then its certificate. */
+static const char CURRENT[] = "current.pem"; /* A key followed by its certificate. */
 static const char AUTHORITY_KEY[] = "authority.pem";
 static const char LOG_KEY[] = "logs.pem";
-static const char DRAFT[] = ".draft";
+static const char TEMP_FILE[] = ".draft";
 
 static char *path_of(const char *dir, const char *name)
 {
@@ -39,17 +39,17 @@ static struct bytes bytes_of(const struct buffer *buffer)
 static int load(const char *dir, const char *name, struct buffer *out)
 {
     scope(text_free) char *path = path_of(dir, name);
-    uint8_t room[IDENTITY_PEM_BYTES + SEAL_BYTES + 1];
-    ssize_t len = file_read_into(path, room, sizeof room);
-    int r = len < 0 ? (int)len : len == 0 || len == sizeof room ? -EUCLEAN : 0;
+    uint8_t bytes[IDENTITY_PEM_BYTES + SEAL_BYTES + 1];
+    ssize_t len = file_read_into(path, bytes, sizeof bytes);
+    int r = len < 0 ? (int)len : len == 0 || len == sizeof bytes ? -EUCLEAN : 0;
 
     if (r == 0)
-        buffer_append(out, room, (size_t)len);
-    explicit_bzero(room, sizeof room);
+        buffer_append(out, bytes, (size_t)len);
+    explicit_bzero(bytes, sizeof bytes);
     return err_new(r);
 }
 
-static int sync_folder(const char *dir)
+static int sync_directory(const char *dir)
 {
     char *path = mem_format("%s/identity", dir);
     int r = directory_sync(path);
@@ -60,13 +60,13 @@ static int sync_folder(const char *dir)
 
 static int save(const char *dir, const char *name, struct bytes text)
 {
-    scope(text_free) char *draft = path_of(dir, DRAFT);
+    scope(text_free) char *temp_path = path_of(dir, TEMP_FILE);
     scope(text_free) char *path = path_of(dir, name);
 
-    return err_up(file_replace_via(path, draft, text, 0600, FILE_FSYNC));
+    return err_up(file_replace_via(path, temp_path, text, 0600, FILE_FSYNC));
 }
 
-static int make_folder(const char *dir)
+static int make_directory(const char *dir)
 {
     char *path = mem_format("%s/identity", dir);
     int r = directory_make(path);
@@ -75,7 +75,7 @@ static int make_folder(const char *dir)
     return err_up(r);
 }
 
-/* Remove a file. Returns whether it was there. */
+/* Remove a file. Returns whether it existed. */
 static bool discard(const char *dir, const char *name)
 {
     char *path = path_of(dir, name);
@@ -85,7 +85,7 @@ static bool discard(const char *dir, const char *name)
     return was_there;
 }
 
-/* ---- files with a key */
+/* ---- files that contain a key */
 
 static bool is_pem(const struct buffer *text)
 {
@@ -102,9 +102,9 @@ static int unseal(struct keyring *keys, const char *name, const struct buffer *s
 
     if (!keys)
         return err_new(-ENOKEY);
-    sealer = keyring_lend(keys);
+    sealer = keyring_borrow_sealer(keys);
     r = sealer_unseal_to(sealer, text_bytes(name), bytes_of(sealed), out);
-    keyring_take_back(sealer);
+    keyring_return_sealer(sealer);
     return err_up(r);
 }
 
@@ -133,21 +133,23 @@ static int save_private(const char *dir, struct keyring *keys, const char *name,
     return err_up(save(dir, name, bytes_of(&sealed)));
 }
 
-/* Is the file as `to` wants it? */
-static bool is_settled(const char *dir, struct keyring *to, const char *name)
+/* Return whether the file is already encrypted as `to` requires. */
+static bool is_up_to_date(const char *dir, struct keyring *to, const char *name)
 {
     struct buffer text = {0};
-    bool settled = load(dir, name, &text) == 0 &&
-                   (to ? !is_pem(&text) && keyring_seals_so(to, bytes_of(&text)) : is_pem(&text));
+    bool is_current =
+        load(dir, name, &text) == 0 &&
+        (to ? !is_pem(&text) && keyring_is_newest_key(to, bytes_of(&text)) : is_pem(&text));
 
     pem_wipe(&text);
-    return settled;
+    return is_current;
 }
 
-static int encipher(const char *dir, struct keyring *from, struct keyring *to, const char *name)
+static int reencrypt_file(const char *dir, struct keyring *from, struct keyring *to,
+                          const char *name)
 {
     struct buffer text = {0};
-    int r = is_settled(dir, to, name) ? 0 : load_private(dir, from, name, &text);
+    int r = is_up_to_date(dir, to, name) ? 0 : load_private(dir, from, name, &text);
 
     if (r == 0 && text.len > 0)
         r = save_private(dir, to, name, bytes_of(&text));
@@ -155,30 +157,30 @@ static int encipher(const char *dir, struct keyring *from, struct keyring *to, c
     return r == -ENOENT ? 0 : err_up(r);
 }
 
-int credentials_encipher(const char *dir, struct keyring *from, struct keyring *to)
+int credentials_reencrypt(const char *dir, struct keyring *from, struct keyring *to)
 {
     static const char *const names[] = {KEY, CURRENT, AUTHORITY_KEY, LOG_KEY};
     int r = 0;
 
-    (void)discard(dir, DRAFT); /* Of an attempt that was cut short: it may hold a key. */
+    (void)discard(dir, TEMP_FILE); /* Left by an interrupted attempt; it may contain a key. */
     for (size_t i = 0; r == 0 && i < sizeof names / sizeof *names; i++)
-        r = encipher(dir, from, to, names[i]);
+        r = reencrypt_file(dir, from, to, names[i]);
     return err_up(r);
 }
 
-/* ---- what they hold */
+/* ---- keys and certificates */
 
-static const char log_key_begins[] = "-----BEGIN CAIS LOG KEY-----\n";
+static const char log_key_header[] = "-----BEGIN CAIS LOG KEY-----\n";
 
-static int make_log_key(const char *dir, struct keyring *keys, uint8_t out[SEAL_KEY_BYTES])
+static int generate_log_key(const char *dir, struct keyring *keys, uint8_t out[SEAL_KEY_BYTES])
 {
     scope(buffer_fini) struct buffer text = {0};
     int r = random_bytes(out, SEAL_KEY_BYTES);
 
-    buffer_append_text(&text, log_key_begins);
+    buffer_append_text(&text, log_key_header);
     base64_append((struct bytes){out, SEAL_KEY_BYTES}, &text);
     if (r == 0)
-        r = make_folder(dir);
+        r = make_directory(dir);
     if (r == 0)
         r = save_private(dir, keys, LOG_KEY, bytes_of(&text));
     explicit_bzero(text.base, text.len);
@@ -187,13 +189,13 @@ static int make_log_key(const char *dir, struct keyring *keys, uint8_t out[SEAL_
 
 int credentials_log_key(const char *dir, struct keyring *keys, uint8_t out[SEAL_KEY_BYTES])
 {
-    const size_t head = sizeof log_key_begins - 1;
+    const size_t head = sizeof log_key_header - 1;
     struct buffer text = {0};
     scope(buffer_fini) struct buffer key = {0};
     int r = load_private(dir, keys, LOG_KEY, &text);
 
     if (r == -ENOENT && keys)
-        return err_up(make_log_key(dir, keys, out));
+        return err_up(generate_log_key(dir, keys, out));
     if (r == 0 && (text.len <= head || !base64_read(buffer_text(&text) + head, &key) ||
                    key.len != SEAL_KEY_BYTES))
         r = err_new(-EUCLEAN);
@@ -205,23 +207,24 @@ int credentials_log_key(const char *dir, struct keyring *keys, uint8_t out[SEAL_
     return err_up(r);
 }
 
-static int make_key(const char *dir, struct credentials *credentials, struct buffer *out_request)
+static int generate_key(const char *dir, struct credentials *credentials,
+                        struct buffer *out_request)
 {
     authority_request(&credentials->key, out_request);
     return err_up(save_private(dir, credentials->keys, KEY, bytes_of(&credentials->key)));
 }
 
-int credentials_begin(const char *dir, struct credentials *credentials, struct buffer *out_request,
-                      char out_name[MEMBER_KEY_CHARS + 1])
+int credentials_prepare_key(const char *dir, struct credentials *credentials,
+                            struct buffer *out_request, char out_name[MEMBER_KEY_CHARS + 1])
 {
-    int r = make_folder(dir);
+    int r = make_directory(dir);
 
     if (r < 0)
         return err_up(r);
-    (void)discard(dir, CURRENT); /* A former manager's. */
+    (void)discard(dir, CURRENT); /* Left by a former manager. */
     r = load_private(dir, credentials->keys, KEY, &credentials->key);
     if (r == -ENOENT)
-        r = make_key(dir, credentials, out_request);
+        r = generate_key(dir, credentials, out_request);
     else if (r == 0 && authority_request_again(bytes_of(&credentials->key), out_request) != 0)
         r = err_new(-EUCLEAN);
     if (r == 0 && authority_request_key(bytes_of(out_request), out_name) != 0)
@@ -275,7 +278,7 @@ int credentials_renew(const char *dir, const struct credentials *credentials)
     if (r < 0)
         return err_up(r);
     if (discard(dir, CERTIFICATE) + discard(dir, KEY) > 0)
-        (void)sync_folder(dir); /* After a crash they may be back, and are ignored. */
+        (void)sync_directory(dir); /* After a crash they may reappear, and are ignored. */
     return 0;
 }
 
@@ -298,20 +301,22 @@ int credentials_load(const char *dir, struct credentials *credentials)
     return err_up(r);
 }
 
-int credentials_keep(const char *dir, struct keyring *keys, struct bytes authority_key)
+int credentials_save_authority_key(const char *dir, struct keyring *keys,
+                                   struct bytes authority_key)
 {
     return err_up(save_private(dir, keys, AUTHORITY_KEY, authority_key));
 }
 
-int credentials_kept(const char *dir, struct keyring *keys, struct buffer *out_authority_key)
+int credentials_load_authority_key(const char *dir, struct keyring *keys,
+                                   struct buffer *out_authority_key)
 {
     return err_up(load_private(dir, keys, AUTHORITY_KEY, out_authority_key));
 }
 
-void credentials_forget(const char *dir)
+void credentials_remove_authority_key(const char *dir)
 {
-    if (discard(dir, AUTHORITY_KEY)) /* After a crash it may be back, and is removed again. */
-        (void)sync_folder(dir);
+    if (discard(dir, AUTHORITY_KEY)) /* After a crash it may reappear, and is removed again. */
+        (void)sync_directory(dir);
 }
 
 struct tls_files credentials_files(const struct credentials *credentials)

@@ -1,10 +1,11 @@
 /*
- * Certificates of managers: each asks the leader for its next one, over the links that stand, and
- * tells it when its present one ends. Every member may have one. Whom it names is taken from the
- * list of members and the link, not from the request.
+ * Manager certificates. Each manager requests its next certificate from the leader over the
+ * existing links, and reports when its current one expires. Every member is entitled to one. The
+ * subject comes from the member list and the link, not from the request.
  *
- * The authority's key is in every manager's tables, so that any leader can sign. A manager whose
- * certificate has expired is heard by nobody: it signs for itself (docs/dev/decisions/0017).
+ * The authority's key is in every manager's tables, so that any leader can sign. Nobody accepts
+ * connections from a manager whose certificate has expired, so it signs its own
+ * (docs/dev/decisions/0017).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -15,14 +16,15 @@
 #include "server/manager/certificates/sign.h"
 #include "server/manager/core/core_internal.h"
 
-enum { TELL_EVERY_MS = 2000 }; /* Frames are lost, and leaders begin with no notes. */
+/* Repeated because frames can be lost and a new leader starts without this data. */
+enum { REPORT_INTERVAL_MS = 2000 };
 
-/* ---- in */
+/* ---- input */
 
 void core_certificate(struct core *core, int64_t ends_s)
 {
     core->certify.ends_s = ends_s;
-    core->certify.is_told = false;
+    core->certify.is_reported = false;
 }
 
 void core_certify(struct core *core, const struct certificate_request *request)
@@ -36,45 +38,45 @@ void core_certify(struct core *core, const struct certificate_request *request)
     certify->until_s = request->until_s;
 }
 
-/* What is known of this member's certificate. There is a place for each member, once former ones
- * have lost theirs. NULL: it is no member. */
-static struct certify_note *note_of(struct core *core, uint64_t id)
+/* Return the member's slot, reusing that of a former member if needed, or NULL if `id` is not a
+ * member. */
+static struct certify_slot *slot_of(struct core *core, uint64_t id)
 {
     size_t count;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
-    struct certify_note *free_note = NULL;
+    struct certify_slot *free_slot = NULL;
 
     if (!member_find(members, count, id))
         return NULL;
     for (size_t i = 0; i < LIMIT_MANAGERS; i++) {
-        struct certify_note *note = &core->certify.notes[i];
+        struct certify_slot *slot = &core->certify.slots[i];
 
-        if (note->id == id)
-            return note;
-        if (note->id == 0 || !member_find(members, count, note->id))
-            free_note = note;
+        if (slot->id == id)
+            return slot;
+        if (slot->id == 0 || !member_find(members, count, slot->id))
+            free_slot = slot;
     }
-    must(free_note);
-    free_note->id = id;
-    free_note->ends_s = 0;
-    buffer_clear(&free_note->request);
-    return free_note;
+    must(free_slot);
+    free_slot->id = id;
+    free_slot->ends_s = 0;
+    buffer_clear(&free_slot->request);
+    return free_slot;
 }
 
-static void take_certificate(struct core *core, uint64_t from, const Peer__Certificate *frame)
+static void handle_certificate(struct core *core, uint64_t from, const Peer__Certificate *frame)
 {
-    struct certify_note *note = raft_node_leads(core->raft) ? note_of(core, from) : NULL;
+    struct certify_slot *slot = raft_node_leads(core->raft) ? slot_of(core, from) : NULL;
 
-    if (!note)
+    if (!slot)
         return;
-    note->ends_s = frame->ends_s;
+    slot->ends_s = frame->ends_s;
     if (frame->request.len == 0 || frame->request.len > IDENTITY_PEM_BYTES)
         return;
-    buffer_clear(&note->request);
-    buffer_append(&note->request, frame->request.data, frame->request.len);
+    buffer_clear(&slot->request);
+    buffer_append(&slot->request, frame->request.data, frame->request.len);
 }
 
-static void answer(struct core *core, const char *problem, struct bytes certificate)
+static void set_response(struct core *core, const char *problem, struct bytes certificate)
 {
     struct certify *certify = &core->certify;
 
@@ -89,29 +91,30 @@ static void answer(struct core *core, const char *problem, struct bytes certific
 bool certify_receive(struct core *core, const Peer__PeerFrame *frame)
 {
     if (frame->body_case == PEER__PEER_FRAME__BODY_CERTIFICATE) {
-        take_certificate(core, frame->from, frame->certificate);
+        handle_certificate(core, frame->from, frame->certificate);
         return true;
     }
     if (frame->body_case != PEER__PEER_FRAME__BODY_CERTIFIED)
         return false;
-    answer(core, frame->certified->problem,
-           (struct bytes){frame->certified->certificate.data, frame->certified->certificate.len});
+    set_response(
+        core, frame->certified->problem,
+        (struct bytes){frame->certified->certificate.data, frame->certified->certificate.len});
     return true;
 }
 
 /* ---- signing */
 
-int certify_sign(const struct core *core, const struct certify_wish *wish, struct buffer *out,
+int certify_sign(const struct core *core, const struct certify_params *params, struct buffer *out,
                  const char **out_problem)
 {
     const struct authority_grant grant = {
         .cluster = core->config.cluster,
         .role = IDENTITY_MANAGER,
-        .id = wish->id,
+        .id = params->id,
         .now_s = (int64_t)(core->wall_ms / 1000),
         .life_s = core->config.certificate_life_s,
-        .from_s = wish->from_s,
-        .until_s = wish->until_s,
+        .from_s = params->from_s,
+        .until_s = params->until_s,
     };
     State__Settings *settings = NULL;
     int r = table_settings(core->txn, &settings);
@@ -119,9 +122,9 @@ int certify_sign(const struct core *core, const struct certify_wish *wish, struc
     if (r < 0)
         return err_up(r);
     if (r == 0)
-        *out_problem = issue(settings, &grant, wish->request, out);
+        *out_problem = sign_certificate(settings, &grant, params->request, out);
     else
-        *out_problem = "the state of the cluster is not here yet";
+        *out_problem = "this manager does not have the cluster's state yet";
     if (settings)
         state__settings__free_unpacked(settings, NULL);
     return 0;
@@ -144,55 +147,55 @@ static void send_certified(struct core *core, uint64_t to, const char *problem,
     core_hold(core, to, &frame);
 }
 
-static int answer_note(struct core *core, struct certify_note *note)
+static int sign_for_slot(struct core *core, struct certify_slot *slot)
 {
     scope(buffer_fini) struct buffer certificate = {0};
-    const struct certify_wish wish = {.id = note->id,
-                                      .request = {note->request.base, note->request.len}};
+    const struct certify_params params = {.id = slot->id,
+                                          .request = {slot->request.base, slot->request.len}};
     const char *problem;
-    int r = certify_sign(core, &wish, &certificate, &problem);
+    int r = certify_sign(core, &params, &certificate, &problem);
 
     if (r < 0)
         return err_up(r);
-    send_certified(core, note->id, problem, &certificate);
-    buffer_clear(&note->request);
+    send_certified(core, slot->id, problem, &certificate);
+    buffer_clear(&slot->request);
     return 0;
 }
 
-static int answer_notes(struct core *core)
+static int sign_pending(struct core *core)
 {
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < LIMIT_MANAGERS; i++)
-        if (core->certify.notes[i].request.len > 0)
-            r = answer_note(core, &core->certify.notes[i]);
+        if (core->certify.slots[i].request.len > 0)
+            r = sign_for_slot(core, &core->certify.slots[i]);
     return err_up(r);
 }
 
-/* ---- our own */
+/* ---- this manager's certificate */
 
 static int sign_own(struct core *core)
 {
     struct certify *certify = &core->certify;
     scope(buffer_fini) struct buffer certificate = {0};
-    const struct certify_wish wish = {
+    const struct certify_params params = {
         .id = core->config.id,
         .request = {certify->request.base, certify->request.len},
         .from_s = certify->alone ? certify->from_s : 0,
         .until_s = certify->alone ? certify->until_s : 0,
     };
     const char *problem;
-    int r = certify_sign(core, &wish, &certificate, &problem);
+    int r = certify_sign(core, &params, &certificate, &problem);
 
     if (r < 0)
         return err_up(r);
-    answer(core, problem ? problem : "", (struct bytes){certificate.base, certificate.len});
+    set_response(core, problem ? problem : "", (struct bytes){certificate.base, certificate.len});
     buffer_clear(&certify->request);
     return 0;
 }
 
-/* The request is sent once: renewal.c asks again if no certificate comes. */
-static void tell_leader(struct core *core, uint64_t leader)
+/* The request is sent once; renewal.c retries if no certificate arrives. */
+static void report_to_leader(struct core *core, uint64_t leader)
 {
     struct certify *certify = &core->certify;
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
@@ -206,17 +209,17 @@ static void tell_leader(struct core *core, uint64_t leader)
     frame.certificate = &body;
     core_hold(core, leader, &frame);
     buffer_clear(&certify->request);
-    certify->is_told = true;
-    certify->told_to = leader;
-    certify->told_ms = core->now_ms;
+    certify->is_reported = true;
+    certify->reported_to = leader;
+    certify->reported_ms = core->now_ms;
 }
 
-static bool has_news(const struct core *core, uint64_t leader)
+static bool needs_report(const struct core *core, uint64_t leader)
 {
     const struct certify *certify = &core->certify;
 
-    return !certify->is_told || certify->told_to != leader || certify->request.len > 0 ||
-           core->now_ms >= certify->told_ms + TELL_EVERY_MS;
+    return !certify->is_reported || certify->reported_to != leader || certify->request.len > 0 ||
+           core->now_ms >= certify->reported_ms + REPORT_INTERVAL_MS;
 }
 
 int certify_turn(struct core *core)
@@ -228,15 +231,16 @@ int certify_turn(struct core *core)
     if (certify->request.len > 0 && (certify->alone || core->ready))
         r = sign_own(core);
     if (r == 0 && core->ready)
-        r = answer_notes(core);
+        r = sign_pending(core);
     if (r < 0)
         return err_up(r);
-    if (leader != 0 && leader != core->config.id && certify->ends_s != 0 && has_news(core, leader))
-        tell_leader(core, leader);
+    if (leader != 0 && leader != core->config.id && certify->ends_s != 0 &&
+        needs_report(core, leader))
+        report_to_leader(core, leader);
     return 0;
 }
 
-/* ---- out */
+/* ---- output */
 
 void certify_finish(struct core *core)
 {
@@ -255,8 +259,8 @@ int64_t certify_ends_s(const struct core *core, uint64_t id)
     if (id == core->config.id)
         return core->certify.ends_s;
     for (size_t i = 0; i < LIMIT_MANAGERS; i++)
-        if (core->certify.notes[i].id == id)
-            return core->certify.notes[i].ends_s;
+        if (core->certify.slots[i].id == id)
+            return core->certify.slots[i].ends_s;
     return 0;
 }
 
@@ -268,5 +272,5 @@ void certify_fini(struct core *core)
     buffer_fini(&certify->problem);
     buffer_fini(&certify->certificate);
     for (size_t i = 0; i < LIMIT_MANAGERS; i++)
-        buffer_fini(&certify->notes[i].request);
+        buffer_fini(&certify->slots[i].request);
 }

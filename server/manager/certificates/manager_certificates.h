@@ -1,6 +1,6 @@
 /*
- * Certificates of managers: each asks the leader for its next one before its own ends, and the
- * leader signs with the authority's key.
+ * Manager certificates: each manager requests its next one from the leader before the current one
+ * expires, and the leader signs it with the authority's key.
  */
 #pragma once
 
@@ -13,43 +13,44 @@
 
 struct core;
 
-/* What the leader knows of a member's certificate, and the request for its next one. */
-struct certify_note {
-    uint64_t id; /* 0: free. */
+/* The leader's record of a member's certificate and of its request for the next one. */
+struct certify_slot {
+    uint64_t id; /* 0 if the slot is free. */
     int64_t ends_s;
-    struct buffer request; /* Empty: none. */
+    struct buffer request; /* Empty if there is none. */
 };
 
-/* This manager's certificate, and as the leader the members': manager_certificates.c. */
+/* The state of this manager's certificate and, on the leader, of the members'
+ * (manager_certificates.c). */
 struct certify {
-    int64_t ends_s; /* When ours ends; 0: there is none. */
-    bool is_told;   /* The leader told_to was told ends_s, at told_ms. */
-    uint64_t told_to, told_ms;
-    struct buffer request; /* PKCS #10, for our next one; empty: none is wanted. */
+    int64_t ends_s;   /* Expiry of our certificate; 0 if there is none. */
+    bool is_reported; /* `ends_s` was sent to the leader `reported_to` at `reported_ms`. */
+    uint64_t reported_to, reported_ms;
+    struct buffer request; /* PKCS #10 request for our next certificate; empty if none is needed. */
     bool alone;
     int64_t from_s, until_s;
-    bool is_answered; /* An answer has come: problem or certificate. */
+    bool is_answered; /* A response has arrived, in `problem` or `certificate`. */
     struct buffer problem, certificate;
-    struct certify_note notes[LIMIT_MANAGERS];
+    struct certify_slot slots[LIMIT_MANAGERS];
 };
 
-struct certify_wish {
+struct certify_params {
     uint64_t id;          /* The manager that the certificate names. */
     struct bytes request; /* PKCS #10, PEM. */
-    int64_t from_s;       /* As authority_grant has it. */
-    int64_t until_s;      /* A later end than by its life; 0: none. */
+    int64_t from_s;       /* As in authority_grant. */
+    int64_t until_s;      /* An expiry later than the normal lifetime gives, or 0. */
 };
 
-/* (turn) Sign with the authority's key, from the tables. Appends the certificate to out, or sets
- * *out_problem to the reason; otherwise that is NULL. */
-int certify_sign(const struct core *core, const struct certify_wish *wish, struct buffer *out,
+/* Sign with the authority's key from the tables; call within a turn. Appends the certificate to
+ * `out` and sets *out_problem to NULL, or sets it to an error message. */
+int certify_sign(const struct core *core, const struct certify_params *params, struct buffer *out,
                  const char **out_problem);
-/* Take a frame about certificates. False: it is about something else. */
+/* Handle a certificate frame. Returns false for any other frame. */
 bool certify_receive(struct core *core, const Peer__PeerFrame *frame);
-/* Ask for this manager's certificate, and as the leader sign those that were asked for. */
+/* Request this manager's certificate and, on the leader, sign pending requests. */
 int certify_turn(struct core *core);
-/* After the commit: call config.certified with the answer. */
+/* After the commit, call config.certified with the response. */
 void certify_finish(struct core *core);
-/* When this member's ends; 0: unknown. */
+/* Return when this member's certificate expires, or 0 if unknown. */
 int64_t certify_ends_s(const struct core *core, uint64_t id);
 void certify_fini(struct core *core);

@@ -1,18 +1,17 @@
 /*
- * The renewal of this manager's certificate: when, with which key, and what becomes of it.
+ * Renews this manager's certificate: decides when, generates the key, and installs the result.
  *
- * At 50 to 80 % of its life a new key is made, the leader is asked to certify it, and both take the
- * place of the old ones: in the directory by one rename, then in every handshake that begins from
- * then on. Connections that stand are not touched. If no certificate comes, the leader is asked
- * again, less and less often. A manager whose certificate has expired, or begins in the future, is
- * heard by nobody: it signs for itself, by the authority's key in its own tables
+ * At 50 to 80 % of the certificate's lifetime, a new key is generated and the leader is asked to
+ * certify it. Both then replace the old ones, first in the directory with one rename and then in
+ * all new handshakes. Existing connections are not affected. If no certificate arrives, the request
+ * is retried with backoff. Nobody accepts connections from a manager whose certificate has expired
+ * or is not yet valid, so it signs its own, with the authority's key from its tables
  * (docs/dev/decisions/0017).
  *
- * There are two clocks: the wall clock says whether a certificate is valid, and may jump; the
- * monotonic one says when something may be tried again. So there are few renewals, whatever the
- * wall clock does.
+ * Two clocks are used. The wall clock, which may jump, decides whether a certificate is valid; the
+ * monotonic clock decides when to retry. So renewals stay infrequent, whatever the wall clock does.
  *
- * Belongs to the core's loop, knows no clock and no socket.
+ * Runs on the core's loop, and uses no clock and no socket itself.
  */
 #pragma once
 
@@ -25,32 +24,34 @@
 struct renewal;
 
 enum {
-    RENEWAL_ASK_ALONE = 3, /* Requests to the leader before a manager with an expired certificate
-                              signs for itself. */
+    /* Number of requests to the leader before a manager with an expired certificate signs its
+     * own. */
+    RENEWAL_TRIES_BEFORE_SELF_SIGN = 3,
 };
 
 struct renewal_config {
-    const char *dir;                 /* Of the manager. Borrowed for good, as all this. */
-    struct credentials *credentials; /* In use; a new certificate goes here, */
-    struct tls_identity *identity;   /* and here, for handshakes. */
-    int64_t life_s;                  /* Of certificates, as this manager would sign them. */
+    const char *dir; /* The manager's directory. Borrowed permanently, like all these fields. */
+    struct credentials *credentials; /* The credentials in use; they receive the new certificate. */
+    /* The identity for handshakes; it also receives the new certificate. */
+    struct tls_identity *identity;
+    int64_t life_s; /* Lifetime of the certificates that this manager would sign. */
     uint64_t seed;
-    /* core_certify(). */
-    void (*ask)(void *context, const struct certificate_request *request);
+    /* Calls core_certify(). */
+    void (*send_request)(void *context, const struct certificate_request *request);
     void *context;
 };
 
-/* Begin with the certificate that config has. Gives. */
+/* Start with the certificate in `config`. The caller frees the result. */
 struct renewal *renewal_new(const struct renewal_config *config, uint64_t now_ms, int64_t wall_s);
-void renewal_free(struct renewal *renewal); /* NULL is fine. */
+void renewal_free(struct renewal *renewal); /* Accepts NULL. */
 
-/* Ask for a certificate if it is time. now_ms: a clock that never goes back; wall_s: since the
- * epoch. */
+/* Request a certificate if one is due. `now_ms` is monotonic; `wall_s` is since the epoch. */
 void renewal_turn(struct renewal *renewal, uint64_t now_ms, int64_t wall_s);
 
-/* How often to call renewal_turn. */
-uint64_t renewal_every_ms(const struct renewal *renewal);
+/* Return how often to call renewal_turn(). */
+uint64_t renewal_interval_ms(const struct renewal *renewal);
 
-/* The answer to `ask`, as core_config.certified has it. True: it is in use now. */
-bool renewal_take(struct renewal *renewal, const char *problem, struct bytes certificate,
-                  uint64_t now_ms, int64_t wall_s);
+/* Handle the response to `send_request`, as passed to core_config.certified. Returns true if the
+ * new certificate is now in use. */
+bool renewal_handle_response(struct renewal *renewal, const char *problem, struct bytes certificate,
+                             uint64_t now_ms, int64_t wall_s);

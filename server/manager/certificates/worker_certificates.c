@@ -1,10 +1,10 @@
 /*
- * Decides whether a worker gets a certificate. The thread of the worker RPC signs it then (sign.h),
- * since that takes longer.
+ * Decides whether a worker gets a certificate. The worker RPC thread then signs it (sign.h),
+ * because that takes longer.
  *
- * A worker is known by its key, which it keeps for life. With that key it needs no token, even if
- * its certificate has expired, or is another authority's. With another key nobody can take its
- * place, whatever the token.
+ * A worker is identified by its key, which never changes. With that key it needs no token, even if
+ * its certificate has expired or comes from another authority. No token lets a different key take
+ * its place.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +17,7 @@
 #include "server/manager/dispatch/assignments.h"
 #include "server/net/tls/join_token.h"
 
-/* Gives *out; NULL: it is not known. */
+/* Set *out to the worker, which the caller frees, or to NULL if it is unknown. */
 static int find_worker(struct core *core, const char *worker_id, State__Worker **out)
 {
     uint64_t seq;
@@ -45,22 +45,22 @@ static int check_token(struct core *core, const char *text, const char **out_pro
     return 0;
 }
 
-/* *out_problem: why not, or NULL. */
+/* Sets *out_problem to the reason for a refusal, or to NULL. */
 static int decide(struct core *core, const struct rpc *rpc, const char **out_problem)
 {
     const Worker__CertifyRequest *request = (const Worker__CertifyRequest *)rpc->request;
     State__Worker *worker;
     int r = find_worker(core, request->worker_id, &worker);
-    bool has_key = worker && *worker->key; /* If not, the worker joined without TLS. */
+    bool has_key = worker && *worker->key; /* Otherwise the worker joined without TLS. */
 
     if (r < 0)
         return err_up(r);
     *out_problem = NULL;
     if (worker && worker->removed_ms != 0)
-        *out_problem = "this worker was removed: give it an empty directory, and let it join anew";
+        *out_problem = "this worker was removed: give it an empty directory and join again";
     else if (has_key && strcmp(worker->key, rpc->key) != 0)
-        *out_problem = "the worker of this id is known by another key: give this one an empty "
-                       "directory";
+        *out_problem = "a worker with this id is registered with another key: give this one an "
+                       "empty directory";
     else if (!has_key && !rpc->is_certified)
         r = check_token(core, request->token, out_problem);
     if (worker)
@@ -68,15 +68,16 @@ static int decide(struct core *core, const struct rpc *rpc, const char **out_pro
     return err_up(r);
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static char *refusal(const char *problem)
 {
-    return mem_format(
-        "%s%s", problem,
-        strstr(problem, "token") ? ": `cais token create worker` at a manager makes one" : "");
+    return mem_format("%s%s", problem,
+                      strstr(problem, "token")
+                          ? ": create one with `cais token create worker` on a manager"
+                          : "");
 }
 
-int enrol_take(struct core *core, struct rpc *rpc)
+int enrol_handle(struct core *core, struct rpc *rpc)
 {
     const char *problem = NULL;
     int r = decide(core, rpc, &problem);
@@ -86,7 +87,7 @@ int enrol_take(struct core *core, struct rpc *rpc)
     if (r < 0)
         return err_up(r);
     if (r > 0)
-        problem = "the cluster has not begun yet";
+        problem = "the cluster has not started yet";
     if (problem)
         dispatch_answer_certify(core, rpc, WORKER__OUTCOME__REFUSED, refusal(problem));
     else

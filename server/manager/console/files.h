@@ -1,5 +1,5 @@
 /*
- * The console's files, as they are linked into the program. cmake/embed.cmake writes the array.
+ * The console's files, embedded in the program. cmake/embed.cmake generates the array.
  */
 #pragma once
 
@@ -8,10 +8,10 @@
 #include "proto/base/bytes.h"
 
 struct console_file {
-    const char *name;   /* NULL: the end of the array. */
-    const char *digest; /* Of its content, in hex. */
+    const char *name;   /* NULL ends the array. */
+    const char *digest; /* Digest of the content, in hex. */
     struct bytes zipped;
-    size_t size; /* Unpacked. */
+    size_t size; /* Uncompressed size. */
 };
 
 extern const struct console_file console_files[];

@@ -1,6 +1,6 @@
 /*
- * Serves the console's files, and /console/manager.json, which tells the page what kind of manager
- * it has come from. Browsers ask each time whether a file has changed, so an upgrade shows at once.
+ * Serves the console's files, and /console/manager.json, which tells the page how its manager is
+ * configured. Browsers revalidate each file on every load, so an upgrade shows immediately.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,14 +13,14 @@
 
 #define ROOT "/console"
 
-/* With Trusted Types a browser refuses markup from scripts. The default policy is the page's own,
+/* With Trusted Types a browser refuses markup from scripts. The page defines the default policy,
  * which lets the chart library write plain labels. */
 #define POLICY                                                                                     \
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; base-uri 'none'; "   \
     "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; "             \
     "trusted-types default; connect-src 'self'"
 
-static const char *header(const struct exchange *exchange, const char *name)
+static const char *header(const struct http_exchange *exchange, const char *name)
 {
     const char *value = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
 
@@ -34,8 +34,8 @@ bool is_console_path(const char *path)
     return strncmp(path, ROOT, len) == 0 && (path[len] == '\0' || path[len] == '/');
 }
 
-/* Gives. */
-static char *name_asked(const struct exchange *exchange)
+/* The caller frees the result. */
+static char *requested_name(const struct http_exchange *exchange)
 {
     const char *path = strchrnul(exchange_uri(exchange) + 1, '/');
     const char *query = strchrnul(exchange_uri(exchange), '?');
@@ -62,7 +62,7 @@ static const char *content_type(const char *name)
     return "text/plain; charset=utf-8";
 }
 
-static bool takes_gzip(const struct exchange *exchange)
+static bool accepts_gzip(const struct http_exchange *exchange)
 {
     const char *at = strcasestr(header(exchange, MHD_HTTP_HEADER_ACCEPT_ENCODING), "gzip");
 
@@ -91,14 +91,14 @@ static struct MHD_Response *response_of(const struct console_file *file, bool zi
     return response;
 }
 
-/* The tag is weak, since it stands for both encodings. libmicrohttpd sends no body with a 304. */
-static enum MHD_Result answer_file(struct exchange *exchange, const struct console_file *file)
+/* The ETag is weak because it covers both encodings. libmicrohttpd sends no body with a 304. */
+static enum MHD_Result answer_file(struct http_exchange *exchange, const struct console_file *file)
 {
     const char *panel = exchange->api->config.lab_panel;
     scope(text_free) char *policy = mem_format(POLICY "%s%s", panel ? " " : "", panel ? panel : "");
     scope(text_free) char *tag = mem_format("W/\"%s\"", file->digest);
-    bool is_known = strstr(header(exchange, MHD_HTTP_HEADER_IF_NONE_MATCH), file->digest);
-    struct MHD_Response *response = response_of(file, takes_gzip(exchange));
+    bool is_cached = strstr(header(exchange, MHD_HTTP_HEADER_IF_NONE_MATCH), file->digest);
+    struct MHD_Response *response = response_of(file, accepts_gzip(exchange));
 
     MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, content_type(file->name));
     MHD_add_response_header(response, MHD_HTTP_HEADER_ETAG, tag);
@@ -107,10 +107,10 @@ static enum MHD_Result answer_file(struct exchange *exchange, const struct conso
     MHD_add_response_header(response, "Content-Security-Policy", policy);
     MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
     MHD_add_response_header(response, "Referrer-Policy", "strict-origin");
-    return answer_with(exchange, is_known ? MHD_HTTP_NOT_MODIFIED : MHD_HTTP_OK, response);
+    return answer_with(exchange, is_cached ? MHD_HTTP_NOT_MODIFIED : MHD_HTTP_OK, response);
 }
 
-static enum MHD_Result answer_manager(struct exchange *exchange)
+static enum MHD_Result answer_manager(struct http_exchange *exchange)
 {
     const struct api_config *config = &exchange->api->config;
     struct buffer body = {0};
@@ -124,9 +124,9 @@ static enum MHD_Result answer_manager(struct exchange *exchange)
     return answer_text(exchange, MHD_HTTP_OK, "application/json", &body);
 }
 
-enum MHD_Result answer_console_file(struct exchange *exchange)
+enum MHD_Result answer_console_file(struct http_exchange *exchange)
 {
-    scope(text_free) char *name = name_asked(exchange);
+    scope(text_free) char *name = requested_name(exchange);
 
     if (strcmp(name, "manager.json") == 0)
         return answer_manager(exchange);
@@ -137,13 +137,13 @@ enum MHD_Result answer_console_file(struct exchange *exchange)
                        "The console has no such file: its page is " ROOT ".", NULL);
 }
 
-bool is_browser_visit(const struct exchange *exchange)
+bool is_browser_visit(const struct http_exchange *exchange)
 {
     return strcmp(exchange->method, MHD_HTTP_METHOD_GET) == 0 &&
            strstr(header(exchange, MHD_HTTP_HEADER_ACCEPT), "text/html");
 }
 
-enum MHD_Result answer_way_to_console(struct exchange *exchange)
+enum MHD_Result answer_console_redirect(struct http_exchange *exchange)
 {
     struct MHD_Response *response =
         MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT);

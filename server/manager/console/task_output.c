@@ -1,9 +1,9 @@
 /*
- * Answers GetTaskOutput. A thread asks this manager's own socket for the logs of one task after the
- * other, as `cais logs` does (server/manager/remote/remote.h), and follows none of them. So a page
- * that stays open holds none of the few sessions that a leader has.
+ * Handles GetTaskOutput. A thread queries this manager's own socket for each task's logs in turn,
+ * as `cais logs` does (server/manager/remote/remote.h), without following them. So an open page
+ * does not hold one of the leader's few sessions.
  *
- * A cursor is a packed ask.Logs with nothing but the places in a task's streams.
+ * A cursor is a packed ask.Logs that contains only the positions in a task's streams.
  */
 #include <errno.h>
 #include <poll.h>
@@ -21,25 +21,25 @@
 #include "server/net/local.h"
 
 enum {
-    FETCHES_MAX = 8, /* At a time. */
+    FETCHES_MAX = 8, /* Concurrent fetches. */
     TAIL_LINES = 100,
-    TASK_BYTES_MAX = 128 << 10, /* Of one task in an answer; a piece may go beyond it. */
-    TASK_MS = 2000,
+    TASK_BYTES_MAX = 128 << 10, /* Per task and response; the last piece may exceed it. */
+    TASK_TIMEOUT_MS = 2000,
     READ_BYTES = 32 << 10,
 };
 
-/* The thread's own, since the API may close before it ends. */
+/* Owned by the thread, because the API may close before the thread exits. */
 struct fetch {
-    struct waiting *waiting;
+    struct pending_call *waiting;
     char *dir;
 };
 
-/* The session about one task. */
+/* The session for one task. */
 struct session {
     int fd;
     uint64_t until_ms;
     struct frame_reader reader;
-    Ask__Logs *places;
+    Ask__Logs *positions;
     size_t bytes;
     Operator__TaskOutput *output;
 };
@@ -88,7 +88,7 @@ static int receive(struct session *session)
     return 0;
 }
 
-/* Gives *out. */
+/* The caller frees *out. */
 static int next_frame(struct session *session, ProtobufCMessage **out)
 {
     struct bytes packed;
@@ -106,16 +106,16 @@ static int next_frame(struct session *session, ProtobufCMessage **out)
 
 /* ---- one task */
 
-/* Of the cursor only the places are passed on: policies were asked about this task alone. */
-static int ask(const struct session *session)
+/* Only the cursor's positions are passed on, because policies were checked for this task alone. */
+static int send_query(const struct session *session)
 {
     Ask__Frame frame = ASK__FRAME__INIT;
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Logs logs = ASK__LOGS__INIT;
 
     logs.both = true;
-    logs.from = session->places->from;
-    logs.n_from = session->places->n_from;
+    logs.from = session->positions->from;
+    logs.n_from = session->positions->n_from;
     logs.tail = logs.n_from > 0 ? -1 : TAIL_LINES;
     question.task = session->output->task;
     question.what_case = ASK__QUESTION__WHAT_LOGS;
@@ -125,22 +125,22 @@ static int ask(const struct session *session)
     return err_up(send_frame(session, &frame));
 }
 
-/* Takes place. */
-static void move_on(Ask__Logs *places, Ask__Place *place)
+/* Takes ownership of `place`. */
+static void update_position(Ask__Logs *positions, Ask__Place *place)
 {
-    for (size_t i = 0; i < places->n_from; i++) {
-        Ask__Place *known = places->from[i];
+    for (size_t i = 0; i < positions->n_from; i++) {
+        Ask__Place *known = positions->from[i];
 
         if (known->error != place->error || strcmp(known->container, place->container) != 0)
             continue;
         message_free(&known->base);
-        places->from[i] = place;
+        positions->from[i] = place;
         return;
     }
-    ADD(places, from, place);
+    ADD(positions, from, place);
 }
 
-/* Gives. A NUL would end the text, so it becomes a space. */
+/* A NUL would end the string, so it becomes a space. The caller frees the result. */
 static char *text_of(ProtobufCBinaryData data)
 {
     char *text = mem_new_array(char, data.len + 1);
@@ -150,21 +150,21 @@ static char *text_of(ProtobufCBinaryData data)
     return text;
 }
 
-static void add_piece(struct session *session, Ask__Output *said)
+static void add_piece(struct session *session, Ask__Output *output)
 {
     Operator__OutputPiece *piece =
         (Operator__OutputPiece *)message_new(&operator__output_piece__descriptor);
 
-    piece->container = mem_string(said->container);
-    piece->text = text_of(said->data);
-    SET(piece, standard_error, said->error);
+    piece->container = mem_string(output->container);
+    piece->text = text_of(output->data);
+    SET(piece, standard_error, output->error);
     ADD(session->output, pieces, piece);
-    session->bytes += said->data.len + sizeof *piece;
-    if (said->place)
-        move_on(session->places, steal(said->place));
+    session->bytes += output->data.len + sizeof *piece;
+    if (output->place)
+        update_position(session->positions, steal(output->place));
 }
 
-static int listen_to(struct session *session)
+static int read_output(struct session *session)
 {
     while (session->bytes < TASK_BYTES_MAX) {
         scope(message_free) ProtobufCMessage *message = NULL;
@@ -184,55 +184,55 @@ static int listen_to(struct session *session)
     return 0;
 }
 
-static int converse(const char *dir, struct session *session)
+static int run_session(const char *dir, struct session *session)
 {
     int r = local_dial(dir, ASK_SOCKET, &session->fd);
 
     if (r < 0)
         return err_up(r);
-    r = ask(session);
+    r = send_query(session);
     if (r == 0)
-        r = listen_to(session);
+        r = read_output(session);
     close(session->fd);
     frame_reader_fini(&session->reader);
     return err_up(r);
 }
 
-static void give_cursor(const Ask__Logs *places, Operator__TaskOutput *output)
+static void set_cursor(const Ask__Logs *positions, Operator__TaskOutput *output)
 {
-    if (places->n_from == 0)
+    if (positions->n_from == 0)
         return;
     output->has_cursor = true;
-    output->cursor.data = mem_new_array(uint8_t, ask__logs__get_packed_size(places));
-    output->cursor.len = ask__logs__pack(places, output->cursor.data);
+    output->cursor.data = mem_new_array(uint8_t, ask__logs__get_packed_size(positions));
+    output->cursor.len = ask__logs__pack(positions, output->cursor.data);
 }
 
-/* Gives. */
-static Operator__TaskOutput *output_of(const char *dir, const Operator__OutputCursor *asked)
+/* The caller frees the result. */
+static Operator__TaskOutput *output_of(const char *dir, const Operator__OutputCursor *requested)
 {
     struct session session = {
-        .until_ms = core_loop_now_ms() + TASK_MS,
-        .places = ask__logs__unpack(&unpacking, asked->cursor.len, asked->cursor.data),
+        .until_ms = core_loop_now_ms() + TASK_TIMEOUT_MS,
+        .positions = ask__logs__unpack(&unpacking, requested->cursor.len, requested->cursor.data),
         .output = (Operator__TaskOutput *)message_new(&operator__task_output__descriptor)};
     int r;
 
-    session.output->task = mem_string(asked->task);
-    if (!session.places) {
-        session.output->problem = mem_string("the cursor is none that an answer has given");
+    session.output->task = mem_string(requested->task);
+    if (!session.positions) {
+        session.output->problem = mem_string("the cursor did not come from an earlier response");
         return session.output;
     }
-    r = converse(dir, &session);
+    r = run_session(dir, &session);
     if (r < 0)
         session.output->problem = mem_format("its worker does not answer: %s", strerror(-r));
-    give_cursor(session.places, session.output);
-    message_free(&session.places->base);
+    set_cursor(session.positions, session.output);
+    message_free(&session.positions->base);
     return session.output;
 }
 
 /* ---- the call */
 
-/* Without a response the call is refused as one too many. */
-static void hand_back(struct waiting *waiting)
+/* If there is no response, the call is refused as throttled. */
+static void finish_call(struct pending_call *waiting)
 {
     atomic_fetch_sub(&waiting->api->output_fetches, 1);
     waiting->call.outcome = CALL_DONE;
@@ -242,7 +242,7 @@ static void hand_back(struct waiting *waiting)
 static void *run(void *context)
 {
     struct fetch *fetch = context;
-    struct waiting *waiting = fetch->waiting;
+    struct pending_call *waiting = fetch->waiting;
     const Operator__GetTaskOutputRequest *request = (const void *)waiting->request;
     Operator__GetTaskOutputResponse *response =
         (Operator__GetTaskOutputResponse *)message_new(waiting->operation->response);
@@ -252,11 +252,11 @@ static void *run(void *context)
     free(fetch->dir);
     free(fetch);
     waiting->response = &response->base;
-    hand_back(waiting);
+    finish_call(waiting);
     return NULL;
 }
 
-static bool start(struct waiting *waiting, const char *dir)
+static bool start(struct pending_call *waiting, const char *dir)
 {
     struct fetch *fetch = mem_new(struct fetch);
     pthread_t thread;
@@ -271,22 +271,23 @@ static bool start(struct waiting *waiting, const char *dir)
     return false;
 }
 
-void task_output_fetch(struct waiting *waiting)
+void task_output_fetch(struct pending_call *waiting)
 {
     const char *dir = waiting->api->config.operator_dir;
 
     if (atomic_fetch_add(&waiting->api->output_fetches, 1) >= FETCHES_MAX || !dir ||
         !start(waiting, dir))
-        hand_back(waiting);
+        finish_call(waiting);
 }
 
-enum MHD_Result answer_task_output(struct exchange *exchange)
+enum MHD_Result answer_task_output(struct http_exchange *exchange)
 {
     struct buffer body = {0};
 
-    if (!exchange->waiting->response)
+    if (!exchange->pending->response)
         return answer_http(exchange, MHD_HTTP_BAD_REQUEST, "ThrottlingException",
-                           "Too many clients read tasks' output at this manager. Try again.", NULL);
-    protocols[exchange->protocol].print(exchange, exchange->waiting->response, &body);
+                           "Too many clients are reading task output from this manager. Try again.",
+                           NULL);
+    protocols[exchange->protocol].print(exchange, exchange->pending->response, &body);
     return answer_printed(exchange, &body);
 }

@@ -1,6 +1,6 @@
 /*
- * Answers CheckAccess. Each call is read, validated and judged by the code that would do so if it
- * were made, as if it had come by this connection. Nothing is submitted, and nothing is recorded.
+ * Handles CheckAccess. Each call is parsed, validated and authorized by the same code as a real
+ * call on this connection. Nothing is submitted or recorded.
  */
 
 #include "proto/base/text.h"
@@ -12,58 +12,59 @@
 #include "server/manager/http/authorize.h"
 #include "server/manager/http/protocol.h"
 
-/* Guarded work fills it in. */
-struct reading {
+/* Filled in by guarded work. */
+struct parsed_call {
     const struct operation *operation;
-    struct http_request asked;
+    struct http_request http;
     ProtobufCMessage *request;
     Command__Problem *problem;
 };
 
-static void read_call(void *context)
+static void parse_call(void *context)
 {
-    struct reading *reading = context;
+    struct parsed_call *parsed_call = context;
     char secret[TOKEN_SECRET_TEXT];
 
-    operation_read(reading->operation, API_JSON, &reading->asked, secret, &reading->request,
-                   &reading->problem);
+    operation_read(parsed_call->operation, API_JSON, &parsed_call->http, secret,
+                   &parsed_call->request, &parsed_call->problem);
 }
 
-/* Why a call of trial->operation would be refused, or NULL. Gives. */
-static Command__Problem *judge(struct exchange *trial, const Sts__Session *session,
-                               const char *body)
+/* Return why a call of trial->operation would be refused, or NULL. The caller frees the result. */
+static Command__Problem *evaluate(struct http_exchange *trial, const Sts__Session *session,
+                                  const char *body)
 {
-    struct reading reading = {.operation = trial->operation,
-                              .asked = exchange_request(trial, text_bytes(body)),
-                              .problem = operation_problem(trial, session)};
+    struct parsed_call parsed_call = {.operation = trial->operation,
+                                      .http = exchange_request(trial, text_bytes(body)),
+                                      .problem = operation_problem(trial, session)};
 
-    if (!reading.problem && trial->operation->upgrades)
+    if (!parsed_call.problem && trial->operation->upgrades)
         return problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                           "%s opens a session, which is judged only when it is opened.",
+                           "%s opens a session, which is authorized only when it is opened.",
                            trial->operation->name);
-    if (!reading.problem && !guard_run(GUARD_THREAD, trial->operation->name, read_call, &reading))
+    if (!parsed_call.problem &&
+        !guard_run(GUARD_THREAD, trial->operation->name, parse_call, &parsed_call))
         return problem_new(COMMAND__ERROR_CODE__ERROR_SERVER, "This call could not be read.");
-    if (!reading.problem && trial->caller.kind == CALLER_USER)
-        name_caller(reading.request, trial->caller.name);
-    if (!reading.problem)
-        reading.problem = authorize(trial, session, reading.request);
-    message_free(reading.request);
+    if (!parsed_call.problem && trial->caller.kind == CALLER_USER)
+        iam_default_to_caller(parsed_call.request, trial->caller.name);
+    if (!parsed_call.problem)
+        parsed_call.problem = authorize(trial, session, parsed_call.request);
+    message_free(parsed_call.request);
     audit_record_free(trial->record);
-    return reading.problem;
+    return parsed_call.problem;
 }
 
-static Operator__TrialVerdict *verdict_of(const struct exchange *exchange,
+static Operator__TrialVerdict *verdict_of(const struct http_exchange *exchange,
                                           const Operator__TrialCall *call)
 {
     Operator__TrialVerdict *verdict =
         (Operator__TrialVerdict *)message_new(&operator__trial_verdict__descriptor);
     scope(problem_free) Command__Problem *problem = NULL;
-    struct exchange trial = *exchange;
+    struct http_exchange trial = *exchange;
 
     trial.operation = operation_of_target(&exchange->api->targets, call->target, true);
     trial.record = NULL;
     problem = trial.operation
-                  ? judge(&trial, exchange->waiting->session, call->request ? call->request : "")
+                  ? evaluate(&trial, exchange->pending->session, call->request ? call->request : "")
                   : problem_new(COMMAND__ERROR_CODE__ERROR_UNKNOWN_OPERATION,
                                 "This manager has no operation " QUOTED ".", call->target);
     SET(verdict, allowed, !problem);
@@ -71,9 +72,9 @@ static Operator__TrialVerdict *verdict_of(const struct exchange *exchange,
     return verdict;
 }
 
-enum MHD_Result answer_verdicts(struct exchange *exchange)
+enum MHD_Result answer_verdicts(struct http_exchange *exchange)
 {
-    const Operator__CheckAccessRequest *request = (const void *)exchange->waiting->request;
+    const Operator__CheckAccessRequest *request = (const void *)exchange->pending->request;
     scope(message_free) ProtobufCMessage *message = message_new(exchange->operation->response);
     Operator__CheckAccessResponse *response = (Operator__CheckAccessResponse *)message;
     struct buffer body = {0};

@@ -8,8 +8,8 @@
 
 SCOPED(struct alarm_point *, free);
 
-/* A statistic in the periods from from_ms on; NULL: the alarm's own. Of the points that are there,
- * `samples` is set, or else the value. */
+/* Read a statistic for the periods from `from_ms` on. With a `statistic`, sets the points'
+ * `samples`; with NULL, reads the alarm's own statistic and sets their values. */
 static int read_into(struct metrics *metrics, const Cloudwatch__PutMetricAlarmRequest *alarm,
                      const struct alarm_plan *plan, uint64_t from_ms, const char *statistic,
                      struct alarm_point *out)
@@ -17,28 +17,28 @@ static int read_into(struct metrics *metrics, const Cloudwatch__PutMetricAlarmRe
     scope(metric_points_fini) struct metric_points points = {0};
     struct metric_reading reading = {.from_ms = from_ms,
                                      .to_ms = from_ms + plan->range * plan->period_ms};
-    struct alarm_question question;
+    struct alarm_queries query;
     int r;
 
-    alarm_question_init(&question, alarm, statistic);
-    reading.queries = question.queries;
-    reading.query_count = question.count;
+    alarm_queries_init(&query, alarm, statistic);
+    reading.queries = query.queries;
+    reading.query_count = query.count;
     r = metrics_read(metrics, &reading, &points);
     if (r == -EINVAL)
         return ALARM_POINTS_TOO_MANY;
     for (size_t i = 0; i < points.count && r == 0; i++) {
-        uint64_t place = points.items[i].at_ms < from_ms
-                             ? plan->range
-                             : (points.items[i].at_ms - from_ms) / plan->period_ms;
-        struct alarm_point *point = &out[plan->range - 1 - place];
+        uint64_t period = points.items[i].at_ms < from_ms
+                              ? plan->range
+                              : (points.items[i].at_ms - from_ms) / plan->period_ms;
+        struct alarm_point *point = &out[plan->range - 1 - period];
 
-        if (place >= plan->range)
+        if (period >= plan->range)
             continue;
         if (statistic) {
             point->samples = points.items[i].value;
         } else {
             point->value = points.items[i].value;
-            point->is_there = true;
+            point->is_present = true;
         }
     }
     return err_up(r);
@@ -65,7 +65,7 @@ int alarm_points_read(struct metrics *metrics, const Cloudwatch__PutMetricAlarmR
         points[i] = (struct alarm_point){.at_ms = from_ms + (plan->range - 1 - i) * plan->period_ms,
                                          .samples = 1};
     r = read_into(metrics, alarm, plan, from_ms, NULL, points);
-    if (r == 0 && plan->terms.least_samples > 0)
+    if (r == 0 && plan->terms.min_samples > 0)
         r = alarm_points_count(metrics, alarm, plan, points);
     if (r != 0)
         return r < 0 ? err_up(r) : r;

@@ -12,8 +12,8 @@
 #include "server/manager/core/visibility.h"
 
 enum {
-    AFTER_MS = 300, /* After the end of a period, so that its last samples are there. */
-    RETRY_MS = 500, /* Between two tries while this manager catches up on samples. */
+    AFTER_MS = 300, /* Delay after the end of a period, so that its last samples have arrived. */
+    RETRY_MS = 500, /* Retry interval while this manager catches up on samples. */
 };
 
 struct alarms {
@@ -22,12 +22,12 @@ struct alarms {
     struct alarms_memory *memory;
 };
 
-/* Internal: clients cannot ask for these. */
+/* Internal: clients cannot call these. */
 static const struct operation move_alarm = {
-    .name = "MoveAlarm", .request = &command__move_alarm__descriptor, .way = OPERATION_CHANGES};
+    .name = "MoveAlarm", .request = &command__move_alarm__descriptor, .kind = OPERATION_CHANGES};
 static const struct operation fail_deployment = {.name = "FailDeployment",
                                                  .request = &command__fail_deployment__descriptor,
-                                                 .way = OPERATION_CHANGES};
+                                                 .kind = OPERATION_CHANGES};
 
 static struct alarms *alarms_of(struct controller *controller)
 {
@@ -58,13 +58,13 @@ static void log_move(struct controller *controller, struct submission *submissio
         log_info("alarm.changed alarm=\"%s\" state=%s", move->name, alarm_state_name(move->state));
 }
 
-/* Returns what alarms_look() does. */
+/* Returns the result of alarms_scan(). */
 static int move_alarms(struct controller *controller)
 {
     struct alarms *alarms = alarms_of(controller);
     Command__MoveAlarm **moves;
     size_t count;
-    int r = alarms_look(alarms->memory, controller->host.env, alarms->metrics, controller->wall_ms,
+    int r = alarms_scan(alarms->memory, controller->host.env, alarms->metrics, controller->wall_ms,
                         &moves, &count);
 
     for (size_t i = 0; i < count; i++)
@@ -75,8 +75,8 @@ static int move_alarms(struct controller *controller)
 
 static uint64_t next_period_ms(const struct controller *controller)
 {
-    return controller->now_ms + ALARMS_EVERY_MS -
-           (controller->wall_ms + ALARMS_EVERY_MS - AFTER_MS) % ALARMS_EVERY_MS;
+    return controller->now_ms + ALARMS_INTERVAL_MS -
+           (controller->wall_ms + ALARMS_INTERVAL_MS - AFTER_MS) % ALARMS_INTERVAL_MS;
 }
 
 static uint64_t alarms_run(struct controller *controller)
@@ -87,7 +87,7 @@ static uint64_t alarms_run(struct controller *controller)
         r = move_alarms(controller);
     if (r < 0)
         log_error("alarms.failed error=\"%s\"", strerror(-r));
-    return r == ALARMS_LOOK_LATER ? controller->now_ms + RETRY_MS : next_period_ms(controller);
+    return r == ALARMS_SCAN_LATER ? controller->now_ms + RETRY_MS : next_period_ms(controller);
 }
 
 static uint64_t alarms_start(struct controller *controller)

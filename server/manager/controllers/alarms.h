@@ -1,7 +1,7 @@
 /*
- * The controller of CloudWatch's alarms. It evaluates them every ten seconds of the wall clock
- * (alarms_look.h) and submits changes of their states. Apply refuses a change that rests on an old
- * version of an alarm. It also finds the deployments that alarms make fail
+ * The controller for CloudWatch alarms. It evaluates them every ten seconds of wall time
+ * (alarms_scan.h) and submits their state changes. Apply refuses a change that is based on an old
+ * version of an alarm. The controller also finds the deployments that alarms cause to fail
  * (server/api/ecs/deployment/alarms.h).
  */
 #pragma once
@@ -10,5 +10,5 @@
 
 struct metrics;
 
-/* Borrows metrics until the controller is freed. */
+/* Borrows `metrics` until the controller is freed. */
 struct controller *alarms_new(struct metrics *metrics);

@@ -19,7 +19,7 @@ enum { MINUTE_MS = 60000 };
 
 SCOPED(struct alarm_point *, free);
 
-/* An alarm in its present form: it was looked at for the periods before until_ms. */
+/* This version of an alarm has been evaluated for the periods before `until_ms`. */
 struct known {
     uint64_t version, until_ms;
     char name[];
@@ -29,8 +29,8 @@ struct alarms_memory {
     struct textmap known;
 };
 
-struct look {
-    struct textmap *before, known;
+struct alarm_pass {
+    struct textmap *previous, known;
     uint64_t now_ms;
     State__Alarm **due;
     size_t due_count;
@@ -59,20 +59,20 @@ void alarms_memory_free(struct alarms_memory *memory)
     free(memory);
 }
 
-/* ---- which are due */
+/* ---- finding due alarms */
 
-/* What was known before moves from the last look's map to this one's. */
-static struct known *remember(struct look *look, const State__Alarm *alarm)
+/* Move the alarm's entry from the previous scan's map to this scan's. */
+static struct known *remember(struct alarm_pass *alarm_pass, const State__Alarm *alarm)
 {
-    struct known *known = textmap_get(look->before, alarm->name);
+    struct known *known = textmap_get(alarm_pass->previous, alarm->name);
 
     if (known) {
-        textmap_remove(look->before, known->name);
+        textmap_remove(alarm_pass->previous, known->name);
     } else {
         known = mem_zeroed(1, sizeof *known + strlen(alarm->name) + 1);
         memcpy(known->name, alarm->name, strlen(alarm->name) + 1);
     }
-    textmap_add(&look->known, known->name, known);
+    textmap_add(&alarm_pass->known, known->name, known);
     if (known->version != alarm->version)
         known->until_ms = 0;
     known->version = alarm->version;
@@ -88,31 +88,32 @@ static uint64_t end_of_periods(const struct alarm_plan *plan, uint64_t now_ms)
 
 static int add_due(void *context, const State__Alarm *alarm)
 {
-    struct look *look = context;
-    struct known *known = remember(look, alarm);
+    struct alarm_pass *alarm_pass = context;
+    struct known *known = remember(alarm_pass, alarm);
     struct alarm_plan plan;
 
     if (!alarm->metric || !alarm_plan_read(alarm->metric, &plan) ||
-        known->until_ms == end_of_periods(&plan, look->now_ms))
-        return WALK_ON;
-    look->due = mem_resize(look->due, look->due_count + 1, sizeof *look->due);
-    look->due[look->due_count++] = (State__Alarm *)message_copy(&alarm->base);
-    return WALK_ON;
+        known->until_ms == end_of_periods(&plan, alarm_pass->now_ms))
+        return WALK_CONTINUE;
+    alarm_pass->due =
+        mem_resize(alarm_pass->due, alarm_pass->due_count + 1, sizeof *alarm_pass->due);
+    alarm_pass->due[alarm_pass->due_count++] = (State__Alarm *)message_copy(&alarm->base);
+    return WALK_CONTINUE;
 }
 
 /* The transaction ends before metrics are read. */
-static int find_due(struct look *look, struct env *env)
+static int find_due(struct alarm_pass *alarm_pass, struct env *env)
 {
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(env, &txn);
 
-    return r < 0 ? err_up(r) : err_up(table_alarms(txn, false, "", add_due, look));
+    return r < 0 ? err_up(r) : err_up(table_alarms(txn, false, "", add_due, alarm_pass));
 }
 
-/* ---- what their points come to */
+/* ---- evaluating */
 
-static void add_move(struct look *look, const State__Alarm *alarm, State__AlarmState state,
-                     const char *reason, const char *data)
+static void add_move(struct alarm_pass *alarm_pass, const State__Alarm *alarm,
+                     State__AlarmState state, const char *reason, const char *data)
 {
     Command__MoveAlarm *move = mem_new(Command__MoveAlarm);
 
@@ -122,34 +123,37 @@ static void add_move(struct look *look, const State__Alarm *alarm, State__AlarmS
     move->state = state;
     move->reason = mem_string(reason);
     move->reason_data = mem_string(data);
-    look->moves = mem_resize(look->moves, look->move_count + 1, sizeof(Command__MoveAlarm *));
-    look->moves[look->move_count++] = move;
+    alarm_pass->moves =
+        mem_resize(alarm_pass->moves, alarm_pass->move_count + 1, sizeof(Command__MoveAlarm *));
+    alarm_pass->moves[alarm_pass->move_count++] = move;
 }
 
-static void add_verdict(struct look *look, const State__Alarm *alarm, const struct alarm_plan *plan,
-                        const struct alarm_point *points, const struct alarm_verdict *verdict)
+static void add_verdict(struct alarm_pass *alarm_pass, const State__Alarm *alarm,
+                        const struct alarm_plan *plan, const struct alarm_point *points,
+                        const struct alarm_verdict *verdict)
 {
     scope(buffer_fini) struct buffer reason = {0}, data = {0};
 
     alarm_reason(alarm->metric, plan, points, verdict, &reason);
-    alarm_reason_data(alarm->metric, plan, points, look->now_ms, &data);
-    add_move(look, alarm, verdict->state, buffer_text(&reason), buffer_text(&data));
+    alarm_reason_data(alarm->metric, plan, points, alarm_pass->now_ms, &data);
+    add_move(alarm_pass, alarm, verdict->state, buffer_text(&reason), buffer_text(&data));
 }
 
-/* TreatMissingData does not apply: the data may be there, and breach the threshold. */
-static void add_too_many_points(struct look *look, const State__Alarm *alarm)
+/* TreatMissingData does not apply, because the data may exist and breach the threshold. */
+static void add_too_many_points(struct alarm_pass *alarm_pass, const State__Alarm *alarm)
 {
     static const char reason[] =
         "The alarm cannot be evaluated: its expression needs too many points. Use fewer "
         "EvaluationPeriods, or fewer series.";
 
     if (strcmp(alarm->reason, reason) != 0)
-        add_move(look, alarm, STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA, reason, "");
+        add_move(alarm_pass, alarm, STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA, reason, "");
 }
 
-static int look_at(struct look *look, struct metrics *metrics, const State__Alarm *alarm)
+static int evaluate_alarm(struct alarm_pass *alarm_pass, struct metrics *metrics,
+                          const State__Alarm *alarm)
 {
-    struct known *known = textmap_get(&look->known, alarm->name);
+    struct known *known = textmap_get(&alarm_pass->known, alarm->name);
     scope(free) struct alarm_point *points = NULL;
     struct alarm_verdict verdict;
     struct alarm_plan plan;
@@ -157,46 +161,46 @@ static int look_at(struct look *look, struct metrics *metrics, const State__Alar
     int r;
 
     alarm_plan_read(alarm->metric, &plan);
-    until_ms = end_of_periods(&plan, look->now_ms);
+    until_ms = end_of_periods(&plan, alarm_pass->now_ms);
     r = alarm_points_read(metrics, alarm->metric, &plan, until_ms, &points);
     if (r < 0)
         return err_up(r);
     if (r == ALARM_POINTS_TOO_MANY) {
         known->until_ms = until_ms;
-        add_too_many_points(look, alarm);
+        add_too_many_points(alarm_pass, alarm);
         return 0;
     }
     alarm_evaluate(&plan.terms, points, plan.range, &verdict);
-    if (verdict.stays || verdict.state == alarm->state) {
-        known->until_ms = points[0].is_there ? until_ms : 0;
+    if (verdict.keeps_state || verdict.state == alarm->state) {
+        known->until_ms = points[0].is_present ? until_ms : 0;
         return 0;
     }
     r = alarm_points_count(metrics, alarm->metric, &plan, points);
     if (r == 0)
-        add_verdict(look, alarm, &plan, points, &verdict);
+        add_verdict(alarm_pass, alarm, &plan, points, &verdict);
     return err_up(r);
 }
 
-int alarms_look(struct alarms_memory *memory, struct env *env, struct metrics *metrics,
+int alarms_scan(struct alarms_memory *memory, struct env *env, struct metrics *metrics,
                 uint64_t wall_ms, Command__MoveAlarm ***out, size_t *out_count)
 {
-    struct look look = {.before = &memory->known, .now_ms = wall_ms};
+    struct alarm_pass alarm_pass = {.previous = &memory->known, .now_ms = wall_ms};
     int r;
 
     *out = NULL;
     *out_count = 0;
     if (!metrics_are_caught_up(metrics))
-        return ALARMS_LOOK_LATER;
-    r = find_due(&look, env);
-    for (size_t i = 0; i < look.due_count; i++) {
+        return ALARMS_SCAN_LATER;
+    r = find_due(&alarm_pass, env);
+    for (size_t i = 0; i < alarm_pass.due_count; i++) {
         if (r == 0)
-            r = look_at(&look, metrics, look.due[i]);
-        state__alarm__free_unpacked(look.due[i], NULL);
+            r = evaluate_alarm(&alarm_pass, metrics, alarm_pass.due[i]);
+        state__alarm__free_unpacked(alarm_pass.due[i], NULL);
     }
-    free(look.due);
-    known_fini(&memory->known); /* What is left there has gone. */
-    memory->known = look.known;
-    *out = look.moves;
-    *out_count = look.move_count;
+    free(alarm_pass.due);
+    known_fini(&memory->known); /* The remaining entries are for deleted alarms. */
+    memory->known = alarm_pass.known;
+    *out = alarm_pass.moves;
+    *out_count = alarm_pass.move_count;
     return err_up(r);
 }

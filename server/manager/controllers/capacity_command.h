@@ -1,9 +1,9 @@
 /*
- * Runs the operator's command that adds and removes machines (docs/reference/scheduling.md has its
- * contract), and keeps it from being run again too soon after it has failed.
+ * Runs the operator's command that adds and removes machines (see docs/reference/scheduling.md for
+ * its contract), with backoff after failures.
  *
- * The command is a line for /bin/sh. What Cais adds to it are positional parameters, which the
- * shell does not parse.
+ * The command is a line for /bin/sh. Cais appends positional parameters, which the shell does not
+ * parse.
  */
 #pragma once
 
@@ -12,28 +12,29 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { CAPACITY_PAUSE_LEAST_MS = 1000, CAPACITY_PAUSE_MOST_MS = 5 * 60 * 1000 };
+enum { CAPACITY_PAUSE_MIN_MS = 1000, CAPACITY_PAUSE_MAX_MS = 5 * 60 * 1000 };
 
 struct capacity_command {
     const char *line;
     unsigned timeout_ms;
-    bool (*goes_on)(void *context, pid_t pid); /* Whether this manager leads. May be NULL. */
+    /* Returns whether this manager still leads. May be NULL. */
+    bool (*should_continue)(void *context, pid_t pid);
     void *context;
-    atomic_uint_fast64_t done_count, failed_count; /* For any thread to read. */
+    atomic_uint_fast64_t done_count, failed_count; /* May be read from any thread. */
 };
 
 /* The command's arguments: `grow CLUSTER POOL COUNT` or `remove CLUSTER POOL WORKER`. */
 struct capacity_order {
-    const char *verb, *cluster, *pool, *what;
+    const char *action, *cluster, *pool, *argument;
 };
 
-/* All zeroes: nothing has failed. */
+/* All zeroes means no failure. */
 struct capacity_backoff {
     uint64_t until_ms; /* On the clock of core_loop_now_ms(). */
     unsigned pause_ms;
 };
 
-/* Run the command and wait for its end. False: it has failed, which is logged, or it was not run
- * because the pause after its last failure is not over. */
+/* Run the command and wait for it. Returns false if it failed, which is logged, or if it was
+ * skipped because of the backoff. */
 bool capacity_command_run(struct capacity_command *command, const struct capacity_order *order,
                           struct capacity_backoff *backoff);

@@ -12,7 +12,7 @@
 #include "server/api/state/tables.h"
 #include "server/manager/core/visibility.h"
 
-struct look {
+struct pool_scan {
     const char *pool;
     uint64_t wall_ms;
     struct capacity_machines *machines;
@@ -34,8 +34,8 @@ static uint64_t since(uint64_t then_ms, uint64_t wall_ms)
     return wall_ms > then_ms ? wall_ms - then_ms : 0;
 }
 
-/* *out_ms is 0 if the zone is open. */
-static int find_closing(struct txn *txn, const char *name, uint64_t *out_ms)
+/* Get the time when the zone was closed; 0 if it is open. */
+static int find_closed_ms(struct txn *txn, const char *name, uint64_t *out_ms)
 {
     State__Zone *zone;
     int r = table_zone(txn, name, &zone);
@@ -49,8 +49,8 @@ static int find_closing(struct txn *txn, const char *name, uint64_t *out_ms)
     return 0;
 }
 
-/* The command knows nothing of closed zones. If the machines that it starts there stayed, the pool
- * would grow for as long as the zone is closed. */
+/* The command does not know about closed zones. If the machines that it starts there were kept, the
+ * pool would keep growing while the zone is closed. */
 static void set_state(struct pool_machine *machine, const State__Worker *worker, uint64_t closed_ms,
                       uint64_t wall_ms)
 {
@@ -60,7 +60,7 @@ static void set_state(struct pool_machine *machine, const State__Worker *worker,
         machine->state_ms = since(worker->draining_ms, wall_ms);
     } else if (worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE ||
                worker->registered_ms < closed_ms) {
-        machine->state = MACHINE_ASIDE;
+        machine->state = MACHINE_UNAVAILABLE;
     } else if (closed_ms != 0 || !machine->is_connected) {
         machine->state = MACHINE_LOST;
         machine->state_ms = closed_ms ? machine->age_ms : since(worker->silent_ms, wall_ms);
@@ -75,7 +75,7 @@ static int describe(struct txn *txn, const State__Worker *worker, uint64_t wall_
     State__WorkerUsage *usage;
     uint64_t closed_ms;
     bool is_idle = false;
-    int r = find_closing(txn, worker->zone, &closed_ms);
+    int r = find_closed_ms(txn, worker->zone, &closed_ms);
 
     if (r == 0)
         r = worker_is_idle(txn, worker->seq, &is_idle);
@@ -92,17 +92,17 @@ static int describe(struct txn *txn, const State__Worker *worker, uint64_t wall_
     return 0;
 }
 
-/* Takes worker. */
-static int add(struct look *look, struct txn *txn, State__Worker *worker)
+/* Takes ownership of `worker`. */
+static int add(struct pool_scan *pool_scan, struct txn *txn, State__Worker *worker)
 {
-    struct capacity_machines *machines = look->machines;
+    struct capacity_machines *machines = pool_scan->machines;
     size_t at = machines->count++;
     int r;
 
     machines->items = mem_resize(machines->items, machines->count, sizeof *machines->items);
     machines->records = mem_resize(machines->records, machines->count, sizeof(State__Worker *));
     machines->records[at] = worker;
-    r = describe(txn, worker, look->wall_ms, &machines->items[at]);
+    r = describe(txn, worker, pool_scan->wall_ms, &machines->items[at]);
     if (r == 0)
         machines->ready_count += machines->items[at].state == MACHINE_READY;
     return err_up(r);
@@ -110,15 +110,15 @@ static int add(struct look *look, struct txn *txn, State__Worker *worker)
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
-    struct look *look = context;
+    struct pool_scan *pool_scan = context;
     State__Worker *worker;
     int r = table_worker(txn, seq, &worker);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE &&
-        strcmp(worker->capacity_provider, look->pool) == 0)
-        return err_up(add(look, txn, worker));
+        strcmp(worker->capacity_provider, pool_scan->pool) == 0)
+        return err_up(add(pool_scan, txn, worker));
     state__worker__free_unpacked(worker, NULL);
     return 0;
 }
@@ -126,12 +126,12 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 int capacity_machines_read(struct env *env, const struct managed_pool *pool, uint64_t wall_ms,
                            struct capacity_machines *out)
 {
-    struct look look = {pool->name, wall_ms, out};
+    struct pool_scan pool_scan = {pool->name, wall_ms, out};
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(env, &txn);
 
     if (r == 0)
-        r = table_workers(txn, pool->cluster_seq, 0, each_worker, &look);
+        r = table_workers(txn, pool->cluster_seq, 0, each_worker, &pool_scan);
     return err_up(r);
 }
 

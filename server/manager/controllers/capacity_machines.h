@@ -7,21 +7,21 @@
 #include "server/manager/planning/reservations.h"
 #include "storage/env/env.h"
 
-/* All but those that are deregistered, in the order in which they first registered. */
+/* All workers except deregistered ones, in order of first registration. */
 struct capacity_machines {
-    struct pool_machine *items; /* They borrow from the records. */
+    struct pool_machine *items; /* They borrow from `records`. */
     State__Worker **records;
     size_t count;
     size_t ready_count;
 };
 
-/* `out` is all zeroes before. Call capacity_machines_fini() after a failure, too. */
+/* `out` must be all zeroes. Call capacity_machines_fini() even after a failure. */
 int capacity_machines_read(struct env *env, const struct managed_pool *pool, uint64_t wall_ms,
                            struct capacity_machines *out);
 void capacity_machines_fini(struct capacity_machines machines);
 
-/* Whether a worker that stays has the name of this one, which leaves. Then its machine was set up
- * anew, and the name means the new worker. */
+/* Return whether a remaining worker has the same name as this leaving one. If so, the machine was
+ * reinstalled, and the name now refers to the new worker. */
 bool capacity_machine_is_replaced(const struct capacity_machines *machines, size_t index);
 
 SCOPED(struct capacity_machines, capacity_machines_fini);

@@ -7,7 +7,7 @@
 #include "proto/codec/message.h"
 #include "server/manager/core/call_wait.h"
 
-enum { COMMIT_POLL_MS = 10 }; /* While a new leader waits for its tables. */
+enum { COMMIT_POLL_MS = 10 }; /* Used while a new leader waits for its tables to catch up. */
 
 /* ---- leadership */
 
@@ -18,12 +18,12 @@ static uint64_t leading_term(const struct core_status *status)
 
 bool controller_leads(struct controller *controller)
 {
-    const struct core_door *door = &controller->host.door;
+    const struct core_handle *handle = &controller->host.handle;
     struct core_status status;
 
     if (!controller->is_leader || controller->is_stopping)
         return false;
-    door->status(door->core, &status);
+    handle->status(handle->core, &status);
     controller->has_lost_term |= leading_term(&status) != controller->term;
     return !controller->has_lost_term;
 }
@@ -68,7 +68,7 @@ static bool may_submit(struct controller *controller)
     return controller->type->runs_on_followers || controller_leads(controller);
 }
 
-/* NULL: it is dropped. */
+/* Returns NULL if the request is dropped. */
 static struct submission *submission_new(struct controller *controller, ProtobufCMessage *request,
                                          submission_done *done, void *context)
 {
@@ -96,7 +96,7 @@ static void submission_free(struct submission *submission)
     free(submission);
 }
 
-/* On any thread. */
+/* Runs on any thread. */
 static void complete(struct submission *submission)
 {
     struct controller *controller = submission->controller;
@@ -136,13 +136,13 @@ static struct call call_of(const struct operation *operation, const ProtobufCMes
 void controller_submit(struct controller *controller, const struct operation *operation,
                        ProtobufCMessage *request, submission_done *done, void *context)
 {
-    const struct core_door *door = &controller->host.door;
+    const struct core_handle *handle = &controller->host.handle;
     struct submission *submission = submission_new(controller, request, done, context);
 
     if (!submission)
         return;
     submission->call = call_of(operation, request);
-    door->submit(door->core, &submission->call);
+    handle->submit(handle->core, &submission->call);
 }
 
 void controller_broadcast(struct controller *controller, ProtobufCMessage *request, uint64_t at_ms,
@@ -153,24 +153,25 @@ void controller_broadcast(struct controller *controller, ProtobufCMessage *reque
 
     if (!submission)
         return;
-    question_answer(request, &submission->packed);
-    submission->inquiry.question =
-        (struct question){operation_of_request(request->descriptor)->name,
-                          {submission->packed.base, submission->packed.len},
-                          at_ms};
-    submission->inquiry.tells = true;
+    peer_query_pack(request, &submission->packed);
+    submission->inquiry.query =
+        (struct peer_query){operation_of_request(request->descriptor)->name,
+                            {submission->packed.base, submission->packed.len},
+                            at_ms};
+    submission->inquiry.is_broadcast = true;
     submission->inquiry.done = inquiry_done;
-    if (!inquiries || !inquiries_ask(inquiries, &submission->inquiry))
+    if (!inquiries || !inquiries_submit(inquiries, &submission->inquiry))
         complete(submission);
 }
 
 bool controller_call(struct controller *controller, const struct operation *operation,
                      const ProtobufCMessage *request)
 {
-    return may_submit(controller) && call_wait(&controller->host.door, call_of(operation, request));
+    return may_submit(controller) &&
+           call_wait(&controller->host.handle, call_of(operation, request));
 }
 
-static void hand_over_completed(struct controller *controller)
+static void deliver_completed(struct controller *controller)
 {
     struct list completed;
 
@@ -203,18 +204,18 @@ static bool may_run(const struct controller *controller)
 }
 
 /* The flag is cleared before the status is read, so that no change is missed. The status is read
- * before the tables are, so that they show at least what it says. */
+ * before the tables, so that they are at least as recent. */
 uint64_t controller_step(struct controller *controller, uint64_t now_ms, uint64_t wall_ms)
 {
-    const struct core_door *door = &controller->host.door;
+    const struct core_handle *handle = &controller->host.handle;
     uint64_t deadline_ms;
 
     if (atomic_exchange(&controller->has_changes, false))
         controller->due_ms = 0;
     controller->now_ms = now_ms;
     controller->wall_ms = wall_ms;
-    door->status(door->core, &controller->status);
-    hand_over_completed(controller);
+    handle->status(handle->core, &controller->status);
+    deliver_completed(controller);
     follow_leadership(controller);
     if (may_run(controller) && controller->due_ms <= now_ms)
         controller->due_ms = controller->type->run(controller);

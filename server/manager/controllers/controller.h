@@ -1,13 +1,13 @@
 /*
- * A controller is work that the leader does by itself: it reads the tables at a given time, submits
- * commands, and returns when it wants to run again.
+ * A controller is periodic background work on the leader: it reads the tables, submits commands,
+ * and returns when it wants to run next.
  *
- * This module follows leadership, and carries submissions to the core and back. It has no thread
- * and no clock. Its host calls controller_step(): in a manager that is the runner (runner.h), in
- * tests the simulator. All functions of a controller_type, but interrupt() and free(), are called
- * on the thread that steps it, so a controller needs no lock.
+ * This module tracks leadership and carries submissions to the core and back. It has no thread and
+ * no clock. Its host calls controller_step(); the host is the runner (runner.h) in a manager, and
+ * the simulator in tests. All functions of a controller_type except interrupt() and free() run on
+ * the stepping thread, so a controller needs no lock.
  *
- * Nothing is remembered from one term to the next, since another leader may have acted in between.
+ * No state is kept from one term to the next, because another leader may have acted in between.
  */
 #pragma once
 
@@ -22,44 +22,48 @@
 
 struct controller;
 
-/* Deadlines are on the clock of controller.now_ms; 0 is at once. Only name and run are required. */
+/* Deadlines are on the clock of controller.now_ms; 0 means immediately. Only `name` and `run` are
+ * required. */
 struct controller_type {
-    const char *name; /* Of its thread: up to 15 characters. */
-    /* run() is called, and submissions are accepted, while this manager does not lead, too. */
+    const char *name; /* Name of its thread, at most 15 characters. */
+    /* run() is called, and submissions are accepted, even while this manager is not the leader. */
     bool runs_on_followers;
 
-    /* This manager has begun to lead, and its tables show all that earlier leaders have committed.
-     * Returns the deadline of the first run. */
+    /* Called when this manager has become leader and its tables contain everything that earlier
+     * leaders committed. Returns the deadline of the first run. */
     uint64_t (*start)(struct controller *controller);
     /* Returns the deadline of the next run. */
     uint64_t (*run)(struct controller *controller);
-    /* Leadership is lost, or the manager stops: undo start(). */
+    /* Undo start(). Called when leadership is lost or the manager stops. */
     void (*stop)(struct controller *controller);
     void (*free)(struct controller *controller);
 
-    /* For a controller with connections: move their bytes, until one needs a run, fd is readable or
-     * most_ms have passed. Returns false, without waiting, if it has none. */
-    bool (*wait)(struct controller *controller, int fd, int most_ms);
-    /* From any thread, when the manager stops: make a run that blocks return. */
+    /* For a controller with connections: do their I/O until one needs a run, `fd` is readable or
+     * `max_ms` have passed. Returns false immediately if there are no connections. */
+    bool (*wait)(struct controller *controller, int fd, int max_ms);
+    /* Make a blocking run return. Called from any thread when the manager stops. */
     void (*interrupt)(struct controller *controller);
 };
 
-/* All of it is borrowed until controller_free(). */
+/* Everything is borrowed until controller_free(). */
 struct controller_host {
-    struct core_door door;
+    struct core_handle handle;
     struct env *env;
-    struct inquiries *inquiries; /* NULL: no broadcast reaches anybody. */
-    void (*wake)(void *context); /* From any thread: call controller_step() soon. */
+    struct inquiries *inquiries; /* If NULL, broadcasts reach nobody. */
+    /* Asks the host to call controller_step() soon. Called from any thread. */
+    void (*wake)(void *context);
     void *context;
 };
 
-/* Part of each controller's own struct, whose constructor sets `type`. */
+/* Embedded in each controller's own struct, whose constructor sets `type`. */
 struct controller {
     const struct controller_type *type;
-    uint64_t due_ms;           /* Of the next run. Set it to 0 in a done() that needs a run. */
-    atomic_bool wants_changes; /* Set it to be run whenever the leader's tables have changed. */
+    /* Deadline of the next run. A done() callback sets it to 0 to request a run. */
+    uint64_t due_ms;
+    /* If set, the controller runs whenever the leader's tables have changed. */
+    atomic_bool wants_changes;
 
-    /* To be read by the controller. The first four are as of the beginning of the step. */
+    /* Read-only for the controller. The first four fields are set at the start of each step. */
     uint64_t now_ms, wall_ms;
     struct core_status status;
     bool is_leader; /* Between start() and stop(). */
@@ -67,14 +71,14 @@ struct controller {
     struct controller_host host;
 
     /* Private. */
-    uint64_t term;        /* In which this manager leads; 0: it does not. */
-    uint64_t first_index; /* start() waits until the tables show this entry. */
+    uint64_t term;        /* The term in which this manager leads; 0 if it does not. */
+    uint64_t first_index; /* start() is delayed until the tables contain this entry. */
     uint64_t generation;  /* Counts the calls of stop(). */
     bool has_lost_term;
     atomic_bool has_changes;
-    uint64_t notified_term, notified_index; /* On the core's thread. */
+    uint64_t notified_term, notified_index; /* Used on the core's thread. */
     pthread_mutex_t lock;
-    struct list completed; /* Submissions, under the lock. */
+    struct list completed; /* Completed submissions, guarded by `lock`. */
 };
 
 /* ---- for controllers */
@@ -87,8 +91,9 @@ typedef void submission_done(struct controller *controller, struct submission *s
 struct submission {
     ProtobufCMessage *request;
     void *context;
-    bool succeeded;   /* The call is done and was not refused; a manager has kept the broadcast. */
-    struct call call; /* Has the outcome, result and index, unless it is a broadcast. */
+    /* The call completed and was not refused, or at least one manager stored the broadcast. */
+    bool succeeded;
+    struct call call; /* Holds the outcome, result and index; unused for a broadcast. */
 
     /* Private. */
     struct list link;
@@ -99,38 +104,42 @@ struct submission {
     struct buffer packed;
 };
 
-/* Whether this manager still leads in the term of start(), and is not stopping. Once this is false,
- * stop() follows in the next step. */
+/* Return whether this manager still leads in the term of start() and is not stopping. Once this is
+ * false, stop() follows in the next step. */
 bool controller_leads(struct controller *controller);
 
-/* Propose a command, or with request NULL confirm a read. Takes the request, and drops it unless
- * controller_leads(): the next leader decides for itself. done may be NULL. */
+/* Propose a command, or confirm a read if `request` is NULL. Takes ownership of `request`, and
+ * drops it unless controller_leads(), because the next leader decides for itself. `done` may be
+ * NULL. */
 void controller_submit(struct controller *controller, const struct operation *operation,
                        ProtobufCMessage *request, submission_done *done, void *context);
 
-/* The same for a request that all managers should keep, as of at_ms (inquiries.h). */
+/* Like controller_submit(), for a request that all managers should store, as of `at_ms`
+ * (inquiries.h). */
 void controller_broadcast(struct controller *controller, ProtobufCMessage *request, uint64_t at_ms,
                           submission_done *done, void *context);
 
-/* controller_submit() that borrows the request and blocks, so the simulator cannot run it. False:
- * it was dropped or refused, or may not have been done. */
+/* Like controller_submit(), but borrows `request` and blocks, so the simulator cannot use it.
+ * Returns false if the call was dropped or refused, or its outcome is unknown. */
 bool controller_call(struct controller *controller, const struct operation *operation,
                      const ProtobufCMessage *request);
 
 /* ---- for hosts */
 
-/* Copies the host. */
+/* Copies `host`. */
 void controller_attach(struct controller *controller, const struct controller_host *host);
 
-/* Hand over completed submissions, follow leadership, and run the controller if that is due.
- * Returns when the next step is due unless the host is woken before, or CONTROLLER_NEVER. */
+/* Deliver completed submissions, track leadership, and run the controller if it is due. Returns
+ * when the next step is due, unless the host is woken earlier, or CONTROLLER_NEVER. */
 uint64_t controller_step(struct controller *controller, uint64_t now_ms, uint64_t wall_ms);
 
-/* On the core's thread after each turn: wakes the host if the status concerns this controller. */
+/* Wake the host if `status` is relevant to this controller. Call on the core's thread after each
+ * turn. */
 void controller_notify(struct controller *controller, const struct core_status *status);
 
-/* From any thread: the manager stops. The next step stops the controller, and none runs it. */
+/* Signal, from any thread, that the manager is stopping. The next step stops the controller, and it
+ * never runs again. */
 void controller_interrupt(struct controller *controller);
 
-/* After that step, and once the core and the inquiries have handed back all submissions. */
+/* Call after that step, and after the core and the inquiries have completed all submissions. */
 void controller_free(struct controller *controller);

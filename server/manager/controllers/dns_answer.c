@@ -19,12 +19,12 @@
 
 enum {
     HEADER_BYTES = 12,
-    INSTANCE_TTL_S = 60, /* An instance keeps its address. */
+    INSTANCE_TTL_S = 60, /* An instance's address does not change. */
     SRV_NUMBERS = 3,     /* Priority, weight, port. */
-    REMEMBERED = 32,     /* Services whose places are remembered, */
-    REMEMBERED_MS = 100, /* for so long. */
-    ADDRESS_BYTES = 16,  /* Least bytes of an address record, */
-    SRV_BYTES = 64,      /* and usually of an SRV record. */
+    CACHE_SIZE = 32,     /* Number of services whose endpoints are cached. */
+    CACHE_MS = 100,      /* Lifetime of a cache entry. */
+    ADDRESS_BYTES = 16,  /* Minimum size of an address record. */
+    SRV_BYTES = 64,      /* Typical size of an SRV record. */
 };
 
 static inline void pkt_free(ldns_pkt *pkt)
@@ -33,141 +33,141 @@ static inline void pkt_free(ldns_pkt *pkt)
 }
 SCOPED(ldns_pkt *, pkt_free);
 
-/* Where the tasks of a service were found. */
-struct remembered {
-    uint64_t registry_seq; /* 0: it is free. */
+/* Cached endpoints of a service's tasks. */
+struct cache_entry {
+    uint64_t registry_seq; /* 0 if the entry is free. */
     uint64_t read_ms;
     struct endpoints endpoints;
 };
 
-struct dns_oracle {
+struct dns_answerer {
     struct env *env;
     struct dns_nodes *nodes;
-    struct remembered places[REMEMBERED];
+    struct cache_entry cache[CACHE_SIZE];
 };
 
-struct dns_oracle *dns_oracle_new(struct env *env)
+struct dns_answerer *dns_answerer_new(struct env *env)
 {
-    struct dns_oracle *oracle = mem_new(struct dns_oracle);
+    struct dns_answerer *answerer = mem_new(struct dns_answerer);
 
-    oracle->env = env;
-    oracle->nodes = dns_nodes_new();
-    return oracle;
+    answerer->env = env;
+    answerer->nodes = dns_nodes_new();
+    return answerer;
 }
 
-void dns_oracle_free(struct dns_oracle *oracle)
+void dns_answerer_free(struct dns_answerer *answerer)
 {
-    for (size_t i = 0; i < REMEMBERED; i++)
-        endpoints_fini(&oracle->places[i].endpoints);
-    dns_nodes_free(oracle->nodes);
-    free(oracle);
+    for (size_t i = 0; i < CACHE_SIZE; i++)
+        endpoints_fini(&answerer->cache[i].endpoints);
+    dns_nodes_free(answerer->nodes);
+    free(answerer);
 }
 
-/* A question on its way to an answer. */
-struct asking {
-    struct dns_oracle *oracle;
+/* The state of one query while it is being answered. */
+struct resolution {
+    struct dns_answerer *answerer;
     uint64_t now_ms;
     struct txn *txn;
-    const ldns_pkt *question;
-    const ldns_rr *about;
-    const char *name; /* Without the last dot. */
-    size_t most;      /* Bytes of the answer. */
+    const ldns_pkt *query;
+    const ldns_rr *question_rr;
+    const char *name; /* Without the trailing dot. */
+    size_t max_bytes; /* Maximum size of the answer. */
 
-    State__Namespace *within;
+    State__Namespace *zone_record;
     State__Registry *registry;
-    char *instance_id; /* The one instance asked for; NULL: all of the service. */
+    char *instance_id; /* The requested instance; NULL for all instances of the service. */
     const Discovery__Instance **found;
     size_t count;
-    size_t shown; /* How many of them are in the answer. */
+    size_t answer_count; /* How many of them are in the answer. */
 };
 
-static void asking_fini(struct asking *asking)
+static void resolution_fini(struct resolution *resolution)
 {
-    state__namespace__free_unpacked(asking->within, NULL);
-    state__registry__free_unpacked(asking->registry, NULL);
-    free(asking->instance_id);
-    free(asking->found);
+    state__namespace__free_unpacked(resolution->zone_record, NULL);
+    state__registry__free_unpacked(resolution->registry, NULL);
+    free(resolution->instance_id);
+    free(resolution->found);
 }
 
-/* ---- what is asked for */
+/* ---- resolving the name */
 
-/* Find the longest namespace that the name is in. *out_rest: the name's part before it, "" if there
- * is none. */
-static int find_namespace(struct asking *asking, char **out_rest)
+/* Find the longest namespace that contains the name. *out_rest is set to the part of the name
+ * before it, or "". */
+static int find_namespace(struct resolution *resolution, char **out_rest)
 {
-    const char *at = asking->name;
+    const char *at = resolution->name;
     int r;
 
-    while ((r = table_namespace_by_name(asking->txn, at, &asking->within)) >= 0) {
-        if (r == 0 && asking->within->dns)
+    while ((r = table_namespace_by_name(resolution->txn, at, &resolution->zone_record)) >= 0) {
+        if (r == 0 && resolution->zone_record->dns)
             break;
-        state__namespace__free_unpacked(steal(asking->within), NULL);
+        state__namespace__free_unpacked(steal(resolution->zone_record), NULL);
         at = strchr(at, '.');
         if (!at)
             return TABLE_ABSENT;
         at++;
     }
     if (r == 0)
-        *out_rest =
-            mem_format("%.*s", at > asking->name ? (int)(at - asking->name - 1) : 0, asking->name);
+        *out_rest = mem_format("%.*s", at > resolution->name ? (int)(at - resolution->name - 1) : 0,
+                               resolution->name);
     return err_up(r);
 }
 
-/* Find the service that `rest` names, as SERVICE or as INSTANCE.SERVICE: ids may have dots, too. */
-static int find_registry(struct asking *asking, const char *rest)
+/* Find the service that `rest` names, as SERVICE or INSTANCE.SERVICE. Ids may contain dots too. */
+static int find_registry(struct resolution *resolution, const char *rest)
 {
     const char *at = rest;
     int r;
 
-    while ((r = table_registry_by_name(asking->txn, asking->within->seq, at, &asking->registry)) >
-           0) {
+    while ((r = table_registry_by_name(resolution->txn, resolution->zone_record->seq, at,
+                                       &resolution->registry)) > 0) {
         at = strchr(at, '.');
         if (!at)
             return TABLE_ABSENT;
         at++;
     }
     if (r == 0 && at > rest)
-        asking->instance_id = mem_format("%.*s", (int)(at - rest - 1), rest);
+        resolution->instance_id = mem_format("%.*s", (int)(at - rest - 1), rest);
     return err_up(r);
 }
 
-/* The entry of this service; or else the oldest, to be used for it. */
-static struct remembered *place_of(struct dns_oracle *oracle, uint64_t registry_seq)
+/* Return this service's cache entry, or else the oldest entry for reuse. */
+static struct cache_entry *cache_entry_of(struct dns_answerer *answerer, uint64_t registry_seq)
 {
-    struct remembered *oldest = &oracle->places[0];
+    struct cache_entry *oldest = &answerer->cache[0];
 
-    for (size_t i = 0; i < REMEMBERED; i++) {
-        if (oracle->places[i].registry_seq == registry_seq)
-            return &oracle->places[i];
-        if (oracle->places[i].read_ms < oldest->read_ms)
-            oldest = &oracle->places[i];
+    for (size_t i = 0; i < CACHE_SIZE; i++) {
+        if (answerer->cache[i].registry_seq == registry_seq)
+            return &answerer->cache[i];
+        if (answerer->cache[i].read_ms < oldest->read_ms)
+            oldest = &answerer->cache[i];
     }
     return oldest;
 }
 
-static int read_endpoints(struct asking *asking, const struct endpoints **out)
+static int read_endpoints(struct resolution *resolution, const struct endpoints **out)
 {
-    struct remembered *place = place_of(asking->oracle, asking->registry->seq);
+    struct cache_entry *entry = cache_entry_of(resolution->answerer, resolution->registry->seq);
     scope(settings_record_free) State__Settings *settings = NULL;
     int r;
 
-    *out = &place->endpoints;
-    if (place->registry_seq == asking->registry->seq &&
-        asking->now_ms < place->read_ms + REMEMBERED_MS)
+    *out = &entry->endpoints;
+    if (entry->registry_seq == resolution->registry->seq &&
+        resolution->now_ms < entry->read_ms + CACHE_MS)
         return 0;
-    endpoints_fini(&place->endpoints);
-    place->registry_seq = 0;
-    r = table_settings(asking->txn, &settings);
+    endpoints_fini(&entry->endpoints);
+    entry->registry_seq = 0;
+    r = table_settings(resolution->txn, &settings);
     if (r == 0)
-        r = endpoints_read(asking->txn, settings, asking->registry, &place->endpoints);
+        r = endpoints_read(resolution->txn, settings, resolution->registry, &entry->endpoints);
     if (r != 0)
         return render_up(r);
-    place->registry_seq = asking->registry->seq;
-    place->read_ms = asking->now_ms;
+    entry->registry_seq = resolution->registry->seq;
+    entry->read_ms = resolution->now_ms;
     return 0;
 }
 
-/* Clients take the first instance: let each answer begin with another. */
+/* Clients use the first instance, so vary the order between answers. */
 static void shuffle(const Discovery__Instance **found, size_t count)
 {
     for (size_t left = count; left > 1; left--) {
@@ -179,32 +179,33 @@ static void shuffle(const Discovery__Instance **found, size_t count)
     }
 }
 
-static int find_instances(struct asking *asking)
+static int find_instances(struct resolution *resolution)
 {
     const struct endpoints *endpoints;
     bool any_healthy = false;
-    int r = read_endpoints(asking, &endpoints);
+    int r = read_endpoints(resolution, &endpoints);
 
     if (r != 0)
         return render_up(r);
     for (size_t i = 0; i < endpoints->count; i++)
         any_healthy |= endpoints->items[i].is_healthy;
-    asking->found = mem_new_array(const Discovery__Instance *, endpoints->count + 1);
+    resolution->found = mem_new_array(const Discovery__Instance *, endpoints->count + 1);
     for (size_t i = 0; i < endpoints->count; i++) {
         const struct endpoint *endpoint = &endpoints->items[i];
 
-        if (asking->instance_id ? strcasecmp(endpoint->instance->id, asking->instance_id) == 0
-                                : endpoint->is_healthy || !any_healthy)
-            asking->found[asking->count++] = endpoint->instance;
+        if (resolution->instance_id
+                ? strcasecmp(endpoint->instance->id, resolution->instance_id) == 0
+                : endpoint->is_healthy || !any_healthy)
+            resolution->found[resolution->count++] = endpoint->instance;
     }
-    if (asking->instance_id && asking->count == 0)
+    if (resolution->instance_id && resolution->count == 0)
         return TABLE_ABSENT;
     return 0;
 }
 
 /* ---- records */
 
-/* Takes value. */
+/* Takes ownership of `value`. */
 static ldns_rr *record_new(ldns_rr_type type, const char *owner, uint32_t ttl_s, ldns_rdf *value)
 {
     ldns_rr *record = ldns_rr_new();
@@ -217,22 +218,22 @@ static ldns_rr *record_new(ldns_rr_type type, const char *owner, uint32_t ttl_s,
     return record;
 }
 
-/* NULL: the instance has none of this family. */
+/* Returns NULL if the instance has no address of this family. */
 static ldns_rr *address_record(const Discovery__Instance *instance, ldns_rr_type type,
                                const char *owner, uint32_t ttl_s)
 {
-    bool is_old = type == LDNS_RR_TYPE_A;
-    const char *text = discovery_attribute(instance, is_old ? DISCOVERY_IPV4 : DISCOVERY_IPV6);
+    bool is_ipv4 = type == LDNS_RR_TYPE_A;
+    const char *text = discovery_attribute(instance, is_ipv4 ? DISCOVERY_IPV4 : DISCOVERY_IPV6);
     uint8_t address[16];
 
-    if (!text || inet_pton(is_old ? AF_INET : AF_INET6, text, address) != 1)
+    if (!text || inet_pton(is_ipv4 ? AF_INET : AF_INET6, text, address) != 1)
         return NULL;
     return record_new(type, owner, ttl_s,
-                      ldns_rdf_new_frm_data(is_old ? LDNS_RDF_TYPE_A : LDNS_RDF_TYPE_AAAA,
-                                            is_old ? 4 : 16, address));
+                      ldns_rdf_new_frm_data(is_ipv4 ? LDNS_RDF_TYPE_A : LDNS_RDF_TYPE_AAAA,
+                                            is_ipv4 ? 4 : 16, address));
 }
 
-/* NULL: the instance has no known port, or its id cannot be a DNS name. */
+/* Returns NULL if the instance has no known port, or its id is not valid in a DNS name. */
 static ldns_rr *srv_record(const Discovery__Instance *instance, const char *owner,
                            const char *target, uint32_t ttl_s)
 {
@@ -251,17 +252,17 @@ static ldns_rr *srv_record(const Discovery__Instance *instance, const char *owne
     return record;
 }
 
-/* Takes record, which may be NULL. */
+/* Takes ownership of `record`, which may be NULL. */
 static bool push(ldns_pkt *answer, ldns_pkt_section section, ldns_rr *record)
 {
     return record && ldns_pkt_push_rr(answer, section, record);
 }
 
-static ldns_rr *soa_record(const State__Namespace *within)
+static ldns_rr *soa_record(const State__Namespace *zone_record)
 {
     scope(text_free) char *text =
-        mem_format("%s. %u IN SOA ns.%s. hostmaster.%s. 1 7200 900 1209600 %u", within->name,
-                   within->ttl_s, within->name, within->name, within->ttl_s);
+        mem_format("%s. %u IN SOA ns.%s. hostmaster.%s. 1 7200 900 1209600 %u", zone_record->name,
+                   zone_record->ttl_s, zone_record->name, zone_record->name, zone_record->ttl_s);
     ldns_rr *record = NULL;
 
     return ldns_rr_new_frm_str(&record, text, 0, NULL, NULL) == LDNS_STATUS_OK ? record : NULL;
@@ -269,7 +270,8 @@ static ldns_rr *soa_record(const State__Namespace *within)
 
 /* ---- the answer */
 
-/* The service's settings for records of this type, with their TTL; NULL: it has no such records. */
+/* Return the service's settings (with the TTL) for this record type, or NULL if it has no such
+ * records. */
 static const Discovery__DnsRecord *rule_of(const State__Registry *registry, const char *type)
 {
     for (size_t i = 0; registry->dns && i < registry->dns->n_dns_records; i++)
@@ -279,33 +281,33 @@ static const Discovery__DnsRecord *rule_of(const State__Registry *registry, cons
     return NULL;
 }
 
-/* A proxy of Service Connect gets one address of each target: HAProxy takes the first that it
- * reads, and its task may have no IPv6. */
-static bool push_srv(const struct asking *asking, ldns_pkt *answer,
+/* A Service Connect proxy gets only one address per target, because HAProxy uses the first one that
+ * it reads and its task may have no IPv6. */
+static bool push_srv(const struct resolution *resolution, ldns_pkt *answer,
                      const Discovery__Instance *instance, uint32_t ttl_s)
 {
-    scope(text_free) char *target = mem_format("%s.%s", instance->id, asking->name);
+    scope(text_free) char *target = mem_format("%s.%s", instance->id, resolution->name);
     bool has_ipv4;
 
-    if (!push(answer, LDNS_SECTION_ANSWER, srv_record(instance, asking->name, target, ttl_s)))
+    if (!push(answer, LDNS_SECTION_ANSWER, srv_record(instance, resolution->name, target, ttl_s)))
         return false;
     has_ipv4 = push(answer, LDNS_SECTION_ADDITIONAL,
                     address_record(instance, LDNS_RR_TYPE_A, target, ttl_s));
-    if (!has_ipv4 || !asking->registry->endpoint)
+    if (!has_ipv4 || !resolution->registry->endpoint)
         push(answer, LDNS_SECTION_ADDITIONAL,
              address_record(instance, LDNS_RR_TYPE_AAAA, target, ttl_s));
     return true;
 }
 
 /* With the routing policy WEIGHTED an answer has one instance. */
-static bool is_one(const struct asking *asking)
+static bool wants_one_instance(const struct resolution *resolution)
 {
-    const Discovery__DnsConfig *dns = asking->registry ? asking->registry->dns : NULL;
+    const Discovery__DnsConfig *dns = resolution->registry ? resolution->registry->dns : NULL;
 
     return dns && dns->routing_policy && strcmp(dns->routing_policy, "WEIGHTED") == 0;
 }
 
-static void push_instances(const struct asking *asking, ldns_pkt *answer)
+static void push_instances(const struct resolution *resolution, ldns_pkt *answer)
 {
     static const struct {
         ldns_rr_type type;
@@ -313,156 +315,161 @@ static void push_instances(const struct asking *asking, ldns_pkt *answer)
     } types[] = {{LDNS_RR_TYPE_A, DISCOVERY_A},
                  {LDNS_RR_TYPE_AAAA, DISCOVERY_AAAA},
                  {LDNS_RR_TYPE_SRV, DISCOVERY_SRV}};
-    ldns_rr_type asked = ldns_rr_get_type(asking->about);
+    ldns_rr_type requested = ldns_rr_get_type(resolution->question_rr);
 
     for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
-        const Discovery__DnsRecord *rule = rule_of(asking->registry, types[i].name);
+        const Discovery__DnsRecord *rule = rule_of(resolution->registry, types[i].name);
         bool is_address = types[i].type != LDNS_RR_TYPE_SRV;
         uint32_t ttl_s = rule && rule->ttl >= 0 ? (uint32_t)rule->ttl : INSTANCE_TTL_S;
         bool is_enough = false;
 
-        if (asked != types[i].type || (!rule && !(asking->instance_id && is_address)))
+        if (requested != types[i].type || (!rule && !(resolution->instance_id && is_address)))
             continue;
-        for (size_t at = 0; at < asking->shown && !is_enough; at++) {
-            const Discovery__Instance *instance = asking->found[at];
+        for (size_t at = 0; at < resolution->answer_count && !is_enough; at++) {
+            const Discovery__Instance *instance = resolution->found[at];
 
             if (is_address)
                 is_enough = push(answer, LDNS_SECTION_ANSWER,
-                                 address_record(instance, types[i].type, asking->name, ttl_s));
-            else if (!asking->instance_id)
-                is_enough = push_srv(asking, answer, instance, ttl_s);
-            is_enough &= is_one(asking);
+                                 address_record(instance, types[i].type, resolution->name, ttl_s));
+            else if (!resolution->instance_id)
+                is_enough = push_srv(resolution, answer, instance, ttl_s);
+            is_enough &= wants_one_instance(resolution);
         }
     }
 }
 
-static ldns_pkt *answer_new(const struct asking *asking, ldns_pkt_rcode rcode)
+static ldns_pkt *answer_new(const struct resolution *resolution, ldns_pkt_rcode rcode)
 {
     ldns_pkt *answer = ldns_pkt_new();
 
     must(answer);
-    ldns_pkt_set_id(answer, ldns_pkt_id(asking->question));
+    ldns_pkt_set_id(answer, ldns_pkt_id(resolution->query));
     ldns_pkt_set_qr(answer, true);
-    ldns_pkt_set_rd(answer, ldns_pkt_rd(asking->question));
-    ldns_pkt_set_opcode(answer, ldns_pkt_get_opcode(asking->question));
+    ldns_pkt_set_rd(answer, ldns_pkt_rd(resolution->query));
+    ldns_pkt_set_opcode(answer, ldns_pkt_get_opcode(resolution->query));
     ldns_pkt_set_rcode(answer, (uint8_t)rcode);
-    if (asking->about)
-        must_do(ldns_pkt_push_rr(answer, LDNS_SECTION_QUESTION, ldns_rr_clone(asking->about)));
-    if (ldns_pkt_edns(asking->question))
-        ldns_pkt_set_edns_udp_size(answer, DNS_UDP_MOST);
+    if (resolution->question_rr)
+        must_do(ldns_pkt_push_rr(answer, LDNS_SECTION_QUESTION,
+                                 ldns_rr_clone(resolution->question_rr)));
+    if (ldns_pkt_edns(resolution->query))
+        ldns_pkt_set_edns_udp_size(answer, DNS_UDP_MAX);
     return answer;
 }
 
-/* Append the answer if it has `most` bytes at most. Returns its size. */
-static size_t write_out(const ldns_pkt *answer, size_t most, struct buffer *out)
+/* Append the answer if it has at most `max_bytes`. Returns its size. */
+static size_t write_out(const ldns_pkt *answer, size_t max_bytes, struct buffer *out)
 {
     uint8_t *wire = NULL;
     size_t len = 0;
 
-    if (ldns_pkt2wire(&wire, answer, &len) == LDNS_STATUS_OK && len <= most)
+    if (ldns_pkt2wire(&wire, answer, &len) == LDNS_STATUS_OK && len <= max_bytes)
         buffer_append(out, wire, len);
     free(wire);
     return len;
 }
 
-static ldns_pkt *answer_with(const struct asking *asking, size_t all)
+static ldns_pkt *answer_with(const struct resolution *resolution, size_t all)
 {
-    ldns_pkt *answer = answer_new(asking, LDNS_RCODE_NOERROR);
+    ldns_pkt *answer = answer_new(resolution, LDNS_RCODE_NOERROR);
 
     ldns_pkt_set_aa(answer, true);
-    ldns_pkt_set_tc(answer, asking->shown < all);
-    if (asking->registry)
-        push_instances(asking, answer);
-    else if (ldns_rr_get_type(asking->about) == LDNS_RR_TYPE_SOA)
-        push(answer, LDNS_SECTION_ANSWER, soa_record(asking->within));
+    ldns_pkt_set_tc(answer, resolution->answer_count < all);
+    if (resolution->registry)
+        push_instances(resolution, answer);
+    else if (ldns_rr_get_type(resolution->question_rr) == LDNS_RR_TYPE_SOA)
+        push(answer, LDNS_SECTION_ANSWER, soa_record(resolution->zone_record));
     if (ldns_pkt_ancount(answer) == 0)
-        push(answer, LDNS_SECTION_AUTHORITY, soa_record(asking->within));
+        push(answer, LDNS_SECTION_AUTHORITY, soa_record(resolution->zone_record));
     return answer;
 }
 
-/* All that was found; or as much of it as fits. */
-static void answer_found(struct asking *asking, struct buffer *out)
+/* Answer with everything that was found, or as much as fits. */
+static void answer_found(struct resolution *resolution, struct buffer *out)
 {
-    bool is_srv = ldns_rr_get_type(asking->about) == LDNS_RR_TYPE_SRV;
-    size_t room = asking->most / (is_srv ? SRV_BYTES : ADDRESS_BYTES);
-    size_t all = asking->count, len;
+    bool is_srv = ldns_rr_get_type(resolution->question_rr) == LDNS_RR_TYPE_SRV;
+    size_t capacity = resolution->max_bytes / (is_srv ? SRV_BYTES : ADDRESS_BYTES);
+    size_t all = resolution->count, len;
 
-    asking->shown = all < room || is_one(asking) ? all : room;
+    resolution->answer_count = all < capacity || wants_one_instance(resolution) ? all : capacity;
     for (;;) {
-        scope(pkt_free) ldns_pkt *answer = answer_with(asking, all);
+        scope(pkt_free) ldns_pkt *answer = answer_with(resolution, all);
 
-        len = write_out(answer, asking->most, out);
-        if (len <= asking->most || asking->shown == 0)
+        len = write_out(answer, resolution->max_bytes, out);
+        if (len <= resolution->max_bytes || resolution->answer_count == 0)
             return;
-        asking->shown = (asking->shown - 1) * asking->most / len;
+        resolution->answer_count = (resolution->answer_count - 1) * resolution->max_bytes / len;
     }
 }
 
-static void answer_plainly(const struct asking *asking, ldns_pkt_rcode rcode, struct buffer *out)
+static void answer_with_rcode(const struct resolution *resolution, ldns_pkt_rcode rcode,
+                              struct buffer *out)
 {
-    scope(pkt_free) ldns_pkt *answer = answer_new(asking, rcode);
+    scope(pkt_free) ldns_pkt *answer = answer_new(resolution, rcode);
 
-    if (asking->within) {
+    if (resolution->zone_record) {
         ldns_pkt_set_aa(answer, true);
-        push(answer, LDNS_SECTION_AUTHORITY, soa_record(asking->within));
+        push(answer, LDNS_SECTION_AUTHORITY, soa_record(resolution->zone_record));
     }
-    write_out(answer, asking->most, out);
+    write_out(answer, resolution->max_bytes, out);
 }
 
-/* BADVERS, whose upper bits are in the EDNS record: RFC 6891. */
-static void answer_version(const struct asking *asking, struct buffer *out)
+/* Answer BADVERS, whose upper bits are in the EDNS record (RFC 6891). */
+static void answer_version(const struct resolution *resolution, struct buffer *out)
 {
-    scope(pkt_free) ldns_pkt *answer = answer_new(asking, LDNS_RCODE_NOERROR);
+    scope(pkt_free) ldns_pkt *answer = answer_new(resolution, LDNS_RCODE_NOERROR);
 
     ldns_pkt_set_edns_extended_rcode(answer, 1);
-    write_out(answer, asking->most, out);
+    write_out(answer, resolution->max_bytes, out);
 }
 
-/* RFC 8020: a name without records exists if names below it do; else NXDOMAIN. */
-static int answer_absent(struct asking *asking, const char *rest, struct buffer *out)
+/* RFC 8020: a name without records exists if names below it do; otherwise it is NXDOMAIN. */
+static int answer_absent(struct resolution *resolution, const char *rest, struct buffer *out)
 {
     bool has_others;
-    int r = table_name_has_others(asking->txn, asking->within->seq, rest, &has_others);
+    int r =
+        table_name_has_subdomains(resolution->txn, resolution->zone_record->seq, rest, &has_others);
 
     if (r == 0 && !has_others)
-        r = table_name_has_others(asking->txn, 0, asking->name, &has_others);
+        r = table_name_has_subdomains(resolution->txn, 0, resolution->name, &has_others);
     if (r == 0)
-        answer_plainly(asking, has_others ? LDNS_RCODE_NOERROR : LDNS_RCODE_NXDOMAIN, out);
+        answer_with_rcode(resolution, has_others ? LDNS_RCODE_NOERROR : LDNS_RCODE_NXDOMAIN, out);
     return err_up(r);
 }
 
-/* The name of a load balancer: its nodes are the instances. */
-static int find_balancer(struct asking *asking)
+/* Resolve a load balancer's name; its nodes are the instances. */
+static int find_balancer(struct resolution *resolution)
 {
-    int r = dns_balancer_find(asking->oracle->nodes, asking->txn, asking->now_ms, asking->name,
-                              &asking->registry);
+    int r = dns_balancer_find(resolution->answerer->nodes, resolution->txn, resolution->now_ms,
+                              resolution->name, &resolution->registry);
 
     if (r != 0)
         return render_up(r);
-    asking->within = dns_balancer_zone();
-    asking->found = mem_new_array(const Discovery__Instance *, asking->registry->n_instances + 1);
-    for (size_t i = 0; i < asking->registry->n_instances; i++)
-        asking->found[asking->count++] = asking->registry->instances[i];
-    shuffle(asking->found, asking->count);
+    resolution->zone_record = dns_balancer_zone();
+    resolution->found =
+        mem_new_array(const Discovery__Instance *, resolution->registry->n_instances + 1);
+    for (size_t i = 0; i < resolution->registry->n_instances; i++)
+        resolution->found[resolution->count++] = resolution->registry->instances[i];
+    shuffle(resolution->found, resolution->count);
     return 0;
 }
 
-/* Keep the instances that the proxies of this share call: always the same ones, while none comes or
- * goes. */
-static void keep_share(struct asking *asking, uint8_t share)
+/* Keep only the instances that the proxies of this share call. The set is stable while no instance
+ * is added or removed. */
+static void keep_share(struct resolution *resolution, uint8_t share)
 {
-    const Discovery__Instance **all = asking->found;
-    size_t first = share * asking->count / CONNECT_SHARES;
-    size_t count = asking->count < CONNECT_TARGETS_MOST ? asking->count : CONNECT_TARGETS_MOST;
+    const Discovery__Instance **all = resolution->found;
+    size_t first = share * resolution->count / CONNECT_SHARES;
+    size_t count =
+        resolution->count < CONNECT_TARGETS_MAX ? resolution->count : CONNECT_TARGETS_MAX;
 
-    asking->found = mem_new_array(const Discovery__Instance *, count + 1);
+    resolution->found = mem_new_array(const Discovery__Instance *, count + 1);
     for (size_t i = 0; i < count; i++)
-        asking->found[i] = all[(first + i) % asking->count];
-    asking->count = count;
+        resolution->found[i] = all[(first + i) % resolution->count];
+    resolution->count = count;
     free(all);
 }
 
-/* Give the registry of an endpoint SRV records, with a TTL of 0. */
+/* Configure an endpoint's registry for SRV records with a TTL of 0. */
 static void offer_targets(State__Registry *registry)
 {
     Discovery__DnsRecord rule = DISCOVERY__DNS_RECORD__INIT, *rules = &rule;
@@ -476,7 +483,7 @@ static void offer_targets(State__Registry *registry)
     registry->dns = (Discovery__DnsConfig *)message_copy(&dns.base);
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static State__Namespace *connect_zone(void)
 {
     State__Namespace *zone = mem_new(State__Namespace);
@@ -486,75 +493,77 @@ static State__Namespace *connect_zone(void)
     return zone;
 }
 
-/* The targets of an endpoint of Service Connect, or one of them as ID.NAME. Where there are none
- * the name does not exist: HAProxy takes an empty answer for an error, and keeps the targets it
- * has. */
-static int find_targets(struct asking *asking)
+/* Resolve the targets of a Service Connect endpoint, or one of them as ID.NAME. Without targets the
+ * name does not exist, because HAProxy treats an empty answer as an error and keeps its old
+ * targets. */
+static int find_targets(struct resolution *resolution)
 {
-    const char *dot = strchr(asking->name, '.');
+    const char *dot = strchr(resolution->name, '.');
     uint64_t seq;
     uint8_t share;
     int r;
 
-    if (!connect_targets_parse(asking->name, &seq, &share)) {
+    if (!connect_targets_parse(resolution->name, &seq, &share)) {
         if (!dot || !connect_targets_parse(dot + 1, &seq, &share))
             return TABLE_ABSENT;
-        asking->instance_id = mem_format("%.*s", (int)(dot - asking->name), asking->name);
+        resolution->instance_id =
+            mem_format("%.*s", (int)(dot - resolution->name), resolution->name);
     }
-    asking->within = connect_zone();
-    r = table_registry(asking->txn, seq, &asking->registry);
+    resolution->zone_record = connect_zone();
+    r = table_registry(resolution->txn, seq, &resolution->registry);
     if (r == 0)
-        r = asking->registry->owner_seq ? find_instances(asking) : TABLE_ABSENT;
-    if (r != 0 || asking->count == 0)
+        r = resolution->registry->owner_seq ? find_instances(resolution) : TABLE_ABSENT;
+    if (r != 0 || resolution->count == 0)
         return r < 0 ? err_up(r) : TABLE_ABSENT;
-    offer_targets(asking->registry);
-    keep_share(asking, share);
+    offer_targets(resolution->registry);
+    keep_share(resolution, share);
     return 0;
 }
 
-/* The name is in no namespace. */
-static void answer_foreign(struct asking *asking, struct buffer *out)
+/* Answer for a name that is in no namespace. */
+static void answer_foreign(struct resolution *resolution, struct buffer *out)
 {
-    if (dns_balancer_owns(asking->name))
-        asking->within = dns_balancer_zone();
-    else if (discovery_name_is_in(asking->name, CONNECT_DOMAIN))
-        asking->within = connect_zone();
-    answer_plainly(asking, asking->within ? LDNS_RCODE_NXDOMAIN : LDNS_RCODE_REFUSED, out);
+    if (dns_balancer_owns(resolution->name))
+        resolution->zone_record = dns_balancer_zone();
+    else if (discovery_name_is_in(resolution->name, CONNECT_DOMAIN))
+        resolution->zone_record = connect_zone();
+    answer_with_rcode(resolution,
+                      resolution->zone_record ? LDNS_RCODE_NXDOMAIN : LDNS_RCODE_REFUSED, out);
 }
 
-static int look_up(struct asking *asking, struct buffer *out)
+static int look_up(struct resolution *resolution, struct buffer *out)
 {
     scope(text_free) char *rest = NULL;
-    int r = find_balancer(asking);
+    int r = find_balancer(resolution);
 
     if (r > 0)
-        r = find_targets(asking);
+        r = find_targets(resolution);
     if (r == 0)
-        answer_found(asking, out);
-    if (r > 0 && asking->within)
-        answer_plainly(asking, LDNS_RCODE_NXDOMAIN, out);
-    if (r <= 0 || asking->within)
+        answer_found(resolution, out);
+    if (r > 0 && resolution->zone_record)
+        answer_with_rcode(resolution, LDNS_RCODE_NXDOMAIN, out);
+    if (r <= 0 || resolution->zone_record)
         return r < 0 ? err_up(r) : 0;
-    r = find_namespace(asking, &rest);
+    r = find_namespace(resolution, &rest);
     if (r > 0)
-        answer_foreign(asking, out);
+        answer_foreign(resolution, out);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     if (*rest != '\0') {
-        r = find_registry(asking, rest);
+        r = find_registry(resolution, rest);
         if (r == 0)
-            r = find_instances(asking);
-        shuffle(asking->found, asking->count);
+            r = find_instances(resolution);
+        shuffle(resolution->found, resolution->count);
     }
     if (r == 0)
-        answer_found(asking, out);
-    return r > 0 ? err_up(answer_absent(asking, rest, out)) : err_up(r);
+        answer_found(resolution, out);
+    return r > 0 ? err_up(answer_absent(resolution, rest, out)) : err_up(r);
 }
 
-/* The question's name, without the final dot. Gives. */
-static char *name_of(const ldns_rr *about)
+/* Return the queried name without the trailing dot. The caller frees the result. */
+static char *name_of(const ldns_rr *question_rr)
 {
-    char *name = ldns_rdf2str(ldns_rr_owner(about));
+    char *name = ldns_rdf2str(ldns_rr_owner(question_rr));
     size_t len = name ? strlen(name) : 0;
 
     if (len > 0 && name[len - 1] == '.')
@@ -562,63 +571,63 @@ static char *name_of(const ldns_rr *about)
     return name;
 }
 
-static size_t size_allowed(const ldns_pkt *question, size_t most)
+static size_t size_allowed(const ldns_pkt *query, size_t max_bytes)
 {
-    size_t asked = ldns_pkt_edns(question) ? ldns_pkt_edns_udp_size(question) : 0;
+    size_t requested = ldns_pkt_edns(query) ? ldns_pkt_edns_udp_size(query) : 0;
 
-    if (most != DNS_UDP_BYTES || asked < DNS_UDP_BYTES)
-        return most;
-    return asked < DNS_UDP_MOST ? asked : DNS_UDP_MOST;
+    if (max_bytes != DNS_UDP_BYTES || requested < DNS_UDP_BYTES)
+        return max_bytes;
+    return requested < DNS_UDP_MAX ? requested : DNS_UDP_MAX;
 }
 
-void dns_answer_header(struct bytes question, int code, struct buffer *out)
+void dns_answer_header(struct bytes query, int code, struct buffer *out)
 {
     uint8_t header[HEADER_BYTES] = {0};
 
-    if (question.len < HEADER_BYTES || ((const uint8_t *)question.base)[2] & 0x80)
+    if (query.len < HEADER_BYTES || ((const uint8_t *)query.base)[2] & 0x80)
         return;
-    memcpy(header, question.base, 2);
-    header[2] = (uint8_t)(0x80 | (((const uint8_t *)question.base)[2] & 0x79));
+    memcpy(header, query.base, 2);
+    header[2] = (uint8_t)(0x80 | (((const uint8_t *)query.base)[2] & 0x79));
     header[3] = (uint8_t)code;
     buffer_append(out, header, sizeof header);
 }
 
-int dns_answer(struct dns_oracle *oracle, uint64_t now_ms, struct bytes question, size_t most,
+int dns_answer(struct dns_answerer *answerer, uint64_t now_ms, struct bytes query, size_t max_bytes,
                struct buffer *out)
 {
     scope(guard_read_end) struct txn *txn = NULL;
     scope(pkt_free) ldns_pkt *pkt = NULL;
     scope(text_free) char *name = NULL;
-    struct asking asking = {.oracle = oracle, .now_ms = now_ms};
+    struct resolution resolution = {.answerer = answerer, .now_ms = now_ms};
     int r;
 
-    if (ldns_wire2pkt(&pkt, question.base, question.len) != LDNS_STATUS_OK) {
-        dns_answer_header(question, LDNS_RCODE_FORMERR, out);
+    if (ldns_wire2pkt(&pkt, query.base, query.len) != LDNS_STATUS_OK) {
+        dns_answer_header(query, LDNS_RCODE_FORMERR, out);
         return 0;
     }
     if (ldns_pkt_qr(pkt))
         return 0;
-    asking.question = pkt;
-    asking.most = size_allowed(pkt, most);
+    resolution.query = pkt;
+    resolution.max_bytes = size_allowed(pkt, max_bytes);
     if (ldns_pkt_get_opcode(pkt) != LDNS_PACKET_QUERY || ldns_pkt_qdcount(pkt) != 1) {
-        answer_plainly(&asking,
-                       ldns_pkt_get_opcode(pkt) != LDNS_PACKET_QUERY ? LDNS_RCODE_NOTIMPL
-                                                                     : LDNS_RCODE_FORMERR,
-                       out);
+        answer_with_rcode(&resolution,
+                          ldns_pkt_get_opcode(pkt) != LDNS_PACKET_QUERY ? LDNS_RCODE_NOTIMPL
+                                                                        : LDNS_RCODE_FORMERR,
+                          out);
         return 0;
     }
-    asking.about = ldns_rr_list_rr(ldns_pkt_question(pkt), 0);
+    resolution.question_rr = ldns_rr_list_rr(ldns_pkt_question(pkt), 0);
     if (ldns_pkt_edns(pkt) && ldns_pkt_edns_version(pkt) > 0) {
-        answer_version(&asking, out);
+        answer_version(&resolution, out);
         return 0;
     }
-    asking.name = name = name_of(asking.about);
-    r = name ? guard_read(oracle->env, &txn) : -ENOMEM;
-    asking.txn = txn;
+    resolution.name = name = name_of(resolution.question_rr);
+    r = name ? guard_read(answerer->env, &txn) : -ENOMEM;
+    resolution.txn = txn;
     if (r == 0)
-        r = look_up(&asking, out);
+        r = look_up(&resolution, out);
     if (r < 0)
-        answer_plainly(&asking, LDNS_RCODE_SERVFAIL, out);
-    asking_fini(&asking);
+        answer_with_rcode(&resolution, LDNS_RCODE_SERVFAIL, out);
+    resolution_fini(&resolution);
     return err_up(r);
 }

@@ -1,12 +1,14 @@
 /*
- * Answers DNS questions about the namespaces and services of Cloud Map (RFC 1035, 2782 for SRV,
- * 6891 for larger answers): from the tables, so any manager can, also while there is no leader.
+ * Answers DNS queries for Cloud Map namespaces and services (RFC 1035, RFC 2782 for SRV, RFC 6891
+ * for larger answers). Answers come from the tables, so any manager can give them, even without a
+ * leader.
  *
- *   web.internal            A, AAAA, SRV as the service's DnsConfig has them: all healthy instances
- *   ID.web.internal         one instance: what an SRV record leads to
+ *   web.internal            A, AAAA or SRV, per the service's DnsConfig: all healthy instances
+ *   ID.web.internal         one instance; this is the target of an SRV record
  *   internal                SOA
  *
- * It also answers for load balancers, and to the proxies of Service Connect (service_connect.h).
+ * It also answers queries for load balancers, and those of Service Connect proxies
+ * (service_connect.h).
  */
 #pragma once
 
@@ -14,24 +16,24 @@
 #include "storage/env/env.h"
 
 enum {
-    DNS_UDP_BYTES = 512, /* Unless the question allows more, */
-    DNS_UDP_MOST = 4096, /* up to here. */
-    DNS_TCP_MOST = 65535,
+    DNS_UDP_BYTES = 512, /* Maximum size of a UDP answer, unless the query allows more. */
+    DNS_UDP_MAX = 4096,  /* Upper limit for what a query may allow. */
+    DNS_TCP_MAX = 65535,
 };
 
-/* Answers, and remembers for a moment where the tasks of a service are, as the next question is
- * mostly about the same. For one thread at a time. */
-struct dns_oracle;
+/* Answers queries, and briefly caches the addresses of a service's tasks, because the next query is
+ * often for the same service. Not thread-safe. */
+struct dns_answerer;
 
-struct dns_oracle *dns_oracle_new(struct env *env); /* Borrows. */
-void dns_oracle_free(struct dns_oracle *oracle);
+struct dns_answerer *dns_answerer_new(struct env *env); /* Borrows `env`. */
+void dns_answerer_free(struct dns_answerer *answerer);
 
-/* Answer a question, which may be any bytes. Appends the answer to out, or nothing if there is none
- * to give. most: the largest answer, if the question does not name a size itself; what does not fit
- * is left out, and the answer says so (TC). now_ms never goes back. */
-int dns_answer(struct dns_oracle *oracle, uint64_t now_ms, struct bytes question, size_t most,
+/* Answer a query, which may be arbitrary bytes. Appends the answer to `out`, or nothing if there is
+ * none. `max_bytes` limits the answer unless the query specifies a size; what does not fit is
+ * omitted and the TC flag is set. `now_ms` is monotonic. */
+int dns_answer(struct dns_answerer *answerer, uint64_t now_ms, struct bytes query, size_t max_bytes,
                struct buffer *out);
 
-/* Append an answer with the question's id and an error code (ldns_enum_pkt_rcode) alone, for what
- * cannot be read. Nothing if the question has no id, or is an answer itself. */
-void dns_answer_header(struct bytes question, int code, struct buffer *out);
+/* Append a header-only answer with the query's id and an error code (ldns_enum_pkt_rcode), for a
+ * query that cannot be parsed. Appends nothing if the query has no id or is itself an answer. */
+void dns_answer_header(struct bytes query, int code, struct buffer *out);

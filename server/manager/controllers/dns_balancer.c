@@ -11,31 +11,31 @@
 #include "server/api/elbv2/targets.h"
 
 enum {
-    REMEMBERED_MS = 300,
-    TTL_S = 2, /* A node that has died is out of all answers five seconds later. */
+    CACHE_MS = 300,
+    TTL_S = 2, /* A dead node disappears from all answers within five seconds. */
 };
 
 struct found {
     char *addresses, *zone;
-    char *first_ipv6; /* NULL: none. */
+    char *first_ipv6; /* May be NULL. */
     bool serves_udp;
 };
 
-/* The nodes that are in a load balancer's answers. */
+/* The nodes that appear in a load balancer's answers. */
 struct chosen {
     uint64_t balancer_seq;
-    bool *has; /* For each node. */
+    bool *is_included; /* Indexed by node. */
 };
 
 struct dns_nodes {
-    uint64_t read_ms; /* 0: never. */
+    uint64_t read_ms; /* 0 if never read. */
     struct found *items;
     size_t count;
-    struct chosen *chosen; /* Of the load balancers that were asked for since. */
+    struct chosen *chosen; /* For the load balancers that were queried since `read_ms`. */
     size_t chosen_count;
 };
 
-static void forget(struct dns_nodes *nodes)
+static void clear_cache(struct dns_nodes *nodes)
 {
     for (size_t i = 0; i < nodes->count; i++) {
         free(nodes->items[i].addresses);
@@ -43,7 +43,7 @@ static void forget(struct dns_nodes *nodes)
         free(nodes->items[i].first_ipv6);
     }
     for (size_t i = 0; i < nodes->chosen_count; i++)
-        free(nodes->chosen[i].has);
+        free(nodes->chosen[i].is_included);
     free(nodes->chosen);
     free(nodes->items);
     *nodes = (struct dns_nodes){0};
@@ -58,7 +58,7 @@ void dns_nodes_free(struct dns_nodes *nodes)
 {
     if (!nodes)
         return;
-    forget(nodes);
+    clear_cache(nodes);
     free(nodes);
 }
 
@@ -78,7 +78,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     addresses = node_addresses_of(worker);
     if (!addresses || !usage->connected)
-        return WALK_ON;
+        return WALK_CONTINUE;
     nodes->items = mem_resize(nodes->items, nodes->count + 1, sizeof *nodes->items);
     nodes->items[nodes->count++] = (struct found){
         .addresses = mem_string(addresses),
@@ -86,16 +86,16 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
         .first_ipv6 = mem_string(node_ipv6_of(worker)),
         .serves_udp = attribute_find(worker, BALANCER_UDP_ATTRIBUTE) != NULL,
     };
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int find_nodes(struct dns_nodes *nodes, struct txn *txn, uint64_t now_ms)
 {
     int r;
 
-    if (nodes->read_ms != 0 && now_ms < nodes->read_ms + REMEMBERED_MS)
+    if (nodes->read_ms != 0 && now_ms < nodes->read_ms + CACHE_MS)
         return 0;
-    forget(nodes);
+    clear_cache(nodes);
     r = table_all_workers(txn, 0, each_worker, nodes);
     if (r < 0)
         return err_up(r);
@@ -105,100 +105,102 @@ static int find_nodes(struct dns_nodes *nodes, struct txn *txn, uint64_t now_ms)
 
 /* ---- zones without a healthy target */
 
-struct choosing {
+struct node_filter {
     const struct dns_nodes *nodes;
     struct txn *txn;
     uint64_t balancer_seq;
-    bool *has;             /* For each node: it is still among the answers, */
-    bool *has_target;      /* and its zone has a healthy target of the group being read. */
+    bool *is_included;     /* By node: it is still included in the answers. */
+    bool *has_target;      /* By node: its zone has a healthy target of the group being read. */
     State__Worker *worker; /* For target_zone(). */
 };
 
 static int each_target(void *context, const struct target *target)
 {
-    struct choosing *choosing = context;
+    struct node_filter *node_filter = context;
     const char *zone;
     int r;
 
     if (target->drain_until_ms != 0 || !target->health ||
         target->health->state != STATE__HEALTH_STATE__HEALTH_HEALTHY)
-        return WALK_ON;
-    r = target_zone(choosing->txn, target, &choosing->worker, &zone);
+        return WALK_CONTINUE;
+    r = target_zone(node_filter->txn, target, &node_filter->worker, &zone);
     if (r < 0)
         return err_up(r);
-    for (size_t i = 0; i < choosing->nodes->count; i++)
-        choosing->has_target[i] |=
-            choosing->has[i] && (!zone || strcmp(zone, choosing->nodes->items[i].zone) == 0);
-    return WALK_ON;
+    for (size_t i = 0; i < node_filter->nodes->count; i++)
+        node_filter->has_target[i] |=
+            node_filter->is_included[i] &&
+            (!zone || strcmp(zone, node_filter->nodes->items[i].zone) == 0);
+    return WALK_CONTINUE;
 }
 
-/* A group never takes the last nodes out: they pass its traffic on to other zones. */
+/* A group never excludes the last nodes; they forward its traffic to other zones. */
 static int each_group(void *context, const State__TargetGroup *group)
 {
-    struct choosing *choosing = context;
-    size_t count = choosing->nodes->count;
+    struct node_filter *node_filter = context;
+    size_t count = node_filter->nodes->count;
     bool is_zonal = false;
-    int r = group->load_balancer_seq == choosing->balancer_seq
-                ? targets_are_zonal(choosing->txn, group, &is_zonal)
+    int r = group->load_balancer_seq == node_filter->balancer_seq
+                ? targets_are_zonal(node_filter->txn, group, &is_zonal)
                 : 0;
 
     if (r < 0 || !is_zonal)
-        return r < 0 ? err_up(r) : WALK_ON;
-    memset(choosing->has_target, false, count);
-    r = targets_read(choosing->txn, group, each_target, choosing);
-    if (r == 0 && memchr(choosing->has_target, true, count))
-        memcpy(choosing->has, choosing->has_target, count);
-    return r < 0 ? err_up(r) : WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
+    memset(node_filter->has_target, false, count);
+    r = targets_read(node_filter->txn, group, each_target, node_filter);
+    if (r == 0 && memchr(node_filter->has_target, true, count))
+        memcpy(node_filter->is_included, node_filter->has_target, count);
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
-/* Nodes of 0.2.0 serve no UDP listeners. They stay only if there are no others, for those of TCP.
- */
-static int drop_older_nodes(struct choosing *choosing, const State__LoadBalancer *balancer)
+/* Nodes of 0.2.0 serve no UDP listeners. They are kept, for the TCP listeners, only if there are no
+ * others. */
+static int drop_older_nodes(struct node_filter *node_filter, const State__LoadBalancer *balancer)
 {
-    const struct dns_nodes *nodes = choosing->nodes;
+    const struct dns_nodes *nodes = node_filter->nodes;
     bool has_older = false, has_newer = false, has_udp = false;
     int r = 0;
 
     for (size_t i = 0; i < nodes->count; i++) {
-        has_older |= choosing->has[i] && !nodes->items[i].serves_udp;
-        has_newer |= choosing->has[i] && nodes->items[i].serves_udp;
+        has_older |= node_filter->is_included[i] && !nodes->items[i].serves_udp;
+        has_newer |= node_filter->is_included[i] && nodes->items[i].serves_udp;
     }
     if (has_older && has_newer)
-        r = balancer_has_udp(choosing->txn, balancer, &has_udp);
+        r = balancer_has_udp(node_filter->txn, balancer, &has_udp);
     for (size_t i = 0; i < nodes->count && has_udp; i++)
-        choosing->has[i] &= nodes->items[i].serves_udp;
+        node_filter->is_included[i] &= nodes->items[i].serves_udp;
     return err_up(r);
 }
 
-/* For each node, whether it is in the load balancer's answers. *out borrows from nodes. */
+/* Compute, for each node, whether it appears in the load balancer's answers. *out borrows from
+ * `nodes`. */
 static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
                         const State__LoadBalancer *balancer, const bool **out)
 {
-    struct choosing choosing = {.nodes = nodes, .txn = txn, .balancer_seq = balancer->seq};
+    struct node_filter node_filter = {.nodes = nodes, .txn = txn, .balancer_seq = balancer->seq};
     int r;
 
     for (size_t i = 0; i < nodes->chosen_count; i++) {
         if (nodes->chosen[i].balancer_seq == balancer->seq) {
-            *out = nodes->chosen[i].has;
+            *out = nodes->chosen[i].is_included;
             return 0;
         }
     }
-    choosing.has = mem_new_array(bool, nodes->count + 1);
-    choosing.has_target = mem_new_array(bool, nodes->count + 1);
+    node_filter.is_included = mem_new_array(bool, nodes->count + 1);
+    node_filter.has_target = mem_new_array(bool, nodes->count + 1);
     for (size_t i = 0; i < nodes->count; i++)
-        choosing.has[i] = balancer_has_zone(balancer, nodes->items[i].zone);
-    r = drop_older_nodes(&choosing, balancer);
+        node_filter.is_included[i] = balancer_has_zone(balancer, nodes->items[i].zone);
+    r = drop_older_nodes(&node_filter, balancer);
     if (r == 0)
-        r = table_target_groups(txn, 0, each_group, &choosing);
-    worker_record_free(choosing.worker);
-    free(choosing.has_target);
+        r = table_target_groups(txn, 0, each_group, &node_filter);
+    worker_record_free(node_filter.worker);
+    free(node_filter.has_target);
     if (r < 0) {
-        free(choosing.has);
+        free(node_filter.is_included);
         return err_up(r);
     }
     nodes->chosen = mem_resize(nodes->chosen, nodes->chosen_count + 1, sizeof *nodes->chosen);
-    nodes->chosen[nodes->chosen_count++] = (struct chosen){balancer->seq, choosing.has};
-    *out = choosing.has;
+    nodes->chosen[nodes->chosen_count++] = (struct chosen){balancer->seq, node_filter.is_included};
+    *out = node_filter.is_included;
     return 0;
 }
 
@@ -220,8 +222,8 @@ State__Namespace *dns_balancer_zone(void)
     return zone;
 }
 
-/* The load balancer's own name: what stands before the last hyphen of the first label. */
-static char *name_within(const char *name)
+/* Return the load balancer's own name: the part of the first label before its last hyphen. */
+static char *balancer_name_of(const char *name)
 {
     static const char internal[] = "internal-";
     size_t label = strcspn(name, "."), len = label;
@@ -237,26 +239,26 @@ static char *name_within(const char *name)
 
 static int find_balancer(struct txn *txn, const char *name, State__LoadBalancer **out)
 {
-    scope(text_free) char *within = name_within(name);
-    scope(text_free) char *whole = NULL;
+    scope(text_free) char *balancer_name = balancer_name_of(name);
+    scope(text_free) char *dns_name = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;
     scope(load_balancer_record_free) State__LoadBalancer *found = NULL;
-    int r = table_load_balancer_by_name(txn, within, &found);
+    int r = table_load_balancer_by_name(txn, balancer_name, &found);
 
     if (r == 0)
         r = table_settings(txn, &settings);
     if (r != 0)
         return r > 0 ? TABLE_ABSENT : err_up(r);
-    whole = balancer_dns_name(settings, found);
-    if (strcasecmp(whole, name) != 0)
+    dns_name = balancer_dns_name(settings, found);
+    if (strcasecmp(dns_name, name) != 0)
         return TABLE_ABSENT;
     *out = steal(found);
     return 0;
 }
 
-/* ---- as a service of Cloud Map */
+/* ---- presenting it as a Cloud Map service */
 
-/* key: DISCOVERY_IPV4 or DISCOVERY_IPV6. */
+/* `key` is DISCOVERY_IPV4 or DISCOVERY_IPV6. */
 static void add_address(Discovery__Instance *instance, const char *key, const char *address)
 {
     Ecs__MapEntry *entry = mem_new(Ecs__MapEntry);
@@ -312,18 +314,18 @@ int dns_balancer_find(struct dns_nodes *nodes, struct txn *txn, uint64_t now_ms,
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     State__Registry *registry;
-    const bool *has = NULL;
+    const bool *is_included = NULL;
     int r = dns_balancer_owns(name) ? find_balancer(txn, name, &balancer) : TABLE_ABSENT;
 
     if (r == 0)
         r = find_nodes(nodes, txn, now_ms);
     if (r == 0)
-        r = choose_nodes(nodes, txn, balancer, &has);
+        r = choose_nodes(nodes, txn, balancer, &is_included);
     if (r != 0)
         return r > 0 ? TABLE_ABSENT : err_up(r);
     registry = registry_new();
     for (size_t i = 0; i < nodes->count; i++)
-        if (has[i])
+        if (is_included[i])
             add_instance(registry, balancer, &nodes->items[i]);
     *out = registry;
     return 0;

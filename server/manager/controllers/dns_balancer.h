@@ -1,9 +1,9 @@
 /*
- * Names of load balancers in DNS: each is answered like a Cloud Map service whose instances are the
- * nodes that serve it. Where cross-zone load balancing is off, the nodes of a zone without a
- * healthy target are left out, as long as others remain.
+ * DNS names of load balancers. Each is answered like a Cloud Map service whose instances are the
+ * nodes that serve it. With cross-zone load balancing off, nodes in a zone without a healthy target
+ * are omitted, as long as others remain.
  *
- * Nodes are looked for among all workers and targets, so what was found is remembered for a moment.
+ * Finding the nodes scans all workers and targets, so the result is cached briefly.
  */
 #pragma once
 
@@ -14,13 +14,13 @@ struct dns_nodes;
 struct dns_nodes *dns_nodes_new(void);
 void dns_nodes_free(struct dns_nodes *nodes);
 
-/* Whether the name is one of load balancers, or would be. */
+/* Return whether the name is in the load balancers' domain, whether or not it exists. */
 bool dns_balancer_owns(const char *name);
 
-/* The zone that they are all in. Gives. */
+/* Return the DNS zone of all load balancers. The caller frees the result. */
 State__Namespace *dns_balancer_zone(void);
 
-/* The load balancer of this name, with an instance for each address at which a connected node
- * serves it. Gives *out; TABLE_ABSENT: there is no such load balancer. */
+/* Find the load balancer with this name, with one instance for each address at which a connected
+ * node serves it. The caller frees *out. Returns TABLE_ABSENT if there is no such load balancer. */
 int dns_balancer_find(struct dns_nodes *nodes, struct txn *txn, uint64_t now_ms, const char *name,
                       State__Registry **out);

@@ -10,43 +10,43 @@
 
 struct dns_responder {
     struct env *env;
-    struct dns_oracle *oracle;
-    bool has_failed; /* It was logged. */
+    struct dns_answerer *answerer;
+    bool has_failed; /* The failure has been logged. */
 };
 
-struct answering {
+struct guarded_query {
     struct dns_responder *responder;
     uint64_t now_ms;
-    struct bytes question;
-    size_t most;
+    struct bytes query;
+    size_t max_bytes;
     struct buffer out;
 };
 
-static void say(void *context)
+static void answer_query(void *context)
 {
-    struct answering *answering = context;
-    struct dns_responder *responder = answering->responder;
-    int r = dns_answer(responder->oracle, answering->now_ms, answering->question, answering->most,
-                       &answering->out);
+    struct guarded_query *guarded_query = context;
+    struct dns_responder *responder = guarded_query->responder;
+    int r = dns_answer(responder->answerer, guarded_query->now_ms, guarded_query->query,
+                       guarded_query->max_bytes, &guarded_query->out);
 
     if (r < 0 && !responder->has_failed)
         log_error("dns.failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
     responder->has_failed = r < 0;
 }
 
-/* If a fault ends the work, the oracle may be half changed: begin with a new one. */
-void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes question,
-                 size_t most, struct buffer *out)
+/* After a crash the answerer may be inconsistent, so it is replaced. */
+void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes query,
+                 size_t max_bytes, struct buffer *out)
 {
-    struct answering answering = {responder, now_ms, question, most, {0}};
+    struct guarded_query guarded_query = {responder, now_ms, query, max_bytes, {0}};
 
-    if (!guard_run(GUARD_THREAD, "DNS", say, &answering)) {
-        responder->oracle = dns_oracle_new(responder->env);
-        dns_answer_header(question, LDNS_RCODE_SERVFAIL, out);
+    if (!guard_run(GUARD_THREAD, "DNS", answer_query, &guarded_query)) {
+        responder->answerer = dns_answerer_new(responder->env);
+        dns_answer_header(query, LDNS_RCODE_SERVFAIL, out);
         return;
     }
-    buffer_append(out, answering.out.base, answering.out.len);
-    buffer_fini(&answering.out);
+    buffer_append(out, guarded_query.out.base, guarded_query.out.len);
+    buffer_fini(&guarded_query.out);
 }
 
 struct dns_responder *dns_responder_new(struct env *env)
@@ -54,12 +54,12 @@ struct dns_responder *dns_responder_new(struct env *env)
     struct dns_responder *responder = mem_new(struct dns_responder);
 
     responder->env = env;
-    responder->oracle = dns_oracle_new(env);
+    responder->answerer = dns_answerer_new(env);
     return responder;
 }
 
 void dns_responder_free(struct dns_responder *responder)
 {
-    dns_oracle_free(responder->oracle);
+    dns_answerer_free(responder->answerer);
     free(responder);
 }

@@ -1,6 +1,6 @@
 /*
- * dns_answer() for those who serve clients: a fault costs one answer (guard.h), and a failure is
- * logged once. For one thread.
+ * Wraps dns_answer() for servers: a crash fails only one answer (guard.h), and repeated failures
+ * are logged once. Not thread-safe.
  */
 #pragma once
 
@@ -8,8 +8,8 @@
 
 struct dns_responder;
 
-struct dns_responder *dns_responder_new(struct env *env); /* Borrows. */
+struct dns_responder *dns_responder_new(struct env *env); /* Borrows `env`. */
 void dns_responder_free(struct dns_responder *responder);
 
-void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes question,
-                 size_t most, struct buffer *out);
+void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes query,
+                 size_t max_bytes, struct buffer *out);

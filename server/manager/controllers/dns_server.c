@@ -17,47 +17,47 @@ enum {
     CONNECTIONS = 256,
     IDLE_MS = 10000,
     SWEEP_MS = 2000,
-    LENGTH_BYTES = 2,        /* Before each message that comes by TCP. */
-    TURN_BYTES = 64 << 10,   /* Of answers to one client, before others have their turn. */
-    ASKED_BYTES = 256 << 10, /* Of one client's questions that wait. */
+    LENGTH_BYTES = 2,              /* Length prefix of each TCP message. */
+    TURN_BYTES = 64 << 10,         /* Bytes of answers to one client before others are served. */
+    PENDING_BYTES_MAX = 256 << 10, /* Limit for one client's pending queries. */
     LOCAL_BYTES = 65536,
-    TRIES = 20, /* To find a free port. */
+    TRIES = 20, /* Attempts to find a free port. */
 };
 
 struct dns_server {
     struct dns_responder *responder;
-    struct curtain *curtain;
+    struct pause_gate *pause_gate;
     uv_thread_t thread;
     uv_loop_t loop;
     uv_async_t stop;
     uv_udp_t udp;
     uv_timer_t sweep;
     struct listener *listener;
-    struct list talks;
+    struct list connections;
     uint16_t port;
     char received[LOCAL_BYTES];
 };
 
-/* A connection by TCP. */
-struct remote_session {
+/* A TCP connection. */
+struct tcp_connection {
     struct list link;
     struct dns_server *server;
     struct stream *stream;
     struct buffer received;
-    uint64_t heard_ms;
-    bool is_full; /* It has to read answers before more of its questions are looked at. */
+    uint64_t active_ms;
+    bool is_full; /* The client must read answers before more of its queries are handled. */
 };
 
-static void answer(struct dns_server *server, struct bytes question, size_t most,
+static void answer(struct dns_server *server, struct bytes query, size_t max_bytes,
                    struct buffer *out)
 {
-    curtain_pass(server->curtain);
-    dns_respond(server->responder, uv_now(&server->loop), question, most, out);
+    pause_gate_wait(server->pause_gate);
+    dns_respond(server->responder, uv_now(&server->loop), query, max_bytes, out);
 }
 
 /* ---- UDP */
 
-static void lend(uv_handle_t *handle, size_t wanted, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, size_t wanted, uv_buf_t *out)
 {
     struct dns_server *server = handle->data;
 
@@ -65,9 +65,9 @@ static void lend(uv_handle_t *handle, size_t wanted, uv_buf_t *out)
     *out = uv_buf_init(server->received, sizeof server->received);
 }
 
-/* What the kernel does not take now is lost, as anything may be by UDP. */
-static void heard(uv_udp_t *udp, ssize_t len, const uv_buf_t *from, const struct sockaddr *peer,
-                  unsigned flags)
+/* An answer that the kernel does not accept immediately is dropped, as UDP allows. */
+static void on_datagram(uv_udp_t *udp, ssize_t len, const uv_buf_t *from,
+                        const struct sockaddr *peer, unsigned flags)
 {
     struct dns_server *server = udp->data;
     scope(buffer_fini) struct buffer out = {0};
@@ -83,19 +83,19 @@ static void heard(uv_udp_t *udp, ssize_t len, const uv_buf_t *from, const struct
 
 /* ---- TCP */
 
-static void remote_session_end(struct remote_session *talk)
+static void close_connection(struct tcp_connection *connection)
 {
-    stream_close(talk->stream, NULL, NULL);
-    list_remove(&talk->link);
-    buffer_fini(&talk->received);
-    free(talk);
+    stream_close(connection->stream, NULL, NULL);
+    list_remove(&connection->link);
+    buffer_fini(&connection->received);
+    free(connection);
 }
 
-/* The first question of what was received, if it is whole. */
-static bool take_question(struct remote_session *talk, size_t at, struct bytes *out)
+/* Get the query at offset `at` of the received data. Returns whether it is complete. */
+static bool next_query(struct tcp_connection *connection, size_t at, struct bytes *out)
 {
-    const uint8_t *base = talk->received.base + at;
-    size_t left = talk->received.len - at;
+    const uint8_t *base = connection->received.base + at;
+    size_t left = connection->received.len - at;
 
     size_t len = left < LENGTH_BYTES ? 0 : (size_t)(base[0] << 8 | base[1]);
 
@@ -103,98 +103,99 @@ static bool take_question(struct remote_session *talk, size_t at, struct bytes *
     return left >= LENGTH_BYTES + len;
 }
 
-/* Set the length before an answer; without an answer remove it. */
-static void put_length(struct buffer *out, size_t began)
+/* Fill in an answer's length prefix, or remove the prefix if there is no answer. */
+static void put_length(struct buffer *out, size_t start)
 {
-    size_t len = out->len - began - LENGTH_BYTES;
+    size_t len = out->len - start - LENGTH_BYTES;
 
-    out->base[began] = (uint8_t)(len >> 8);
-    out->base[began + 1] = (uint8_t)len;
+    out->base[start] = (uint8_t)(len >> 8);
+    out->base[start + 1] = (uint8_t)len;
     if (len == 0)
-        out->len = began;
+        out->len = start;
 }
 
-/* Answer as much as may leave in one turn, and the rest when that has left: a client that asks and
- * does not read costs no more than that, and keeps nobody waiting. */
-static void answer_some(struct remote_session *talk)
+/* Answer up to TURN_BYTES, and the rest once that has been sent. So a client that sends queries
+ * without reading uses bounded memory and does not delay others. */
+static void answer_some(struct tcp_connection *connection)
 {
     struct buffer out = {0};
-    struct bytes question;
+    struct bytes query;
     size_t at = 0;
 
-    talk->heard_ms = uv_now(&talk->server->loop);
-    while (out.len < TURN_BYTES && take_question(talk, at, &question)) {
-        size_t began = out.len;
+    connection->active_ms = uv_now(&connection->server->loop);
+    while (out.len < TURN_BYTES && next_query(connection, at, &query)) {
+        size_t start = out.len;
 
         memset(buffer_extend(&out, LENGTH_BYTES), 0, LENGTH_BYTES);
-        answer(talk->server, question, DNS_TCP_MOST, &out);
-        put_length(&out, began);
-        at += LENGTH_BYTES + question.len;
+        answer(connection->server, query, DNS_TCP_MAX, &out);
+        put_length(&out, start);
+        at += LENGTH_BYTES + query.len;
     }
-    buffer_consume(&talk->received, at);
-    talk->is_full = take_question(talk, 0, &question);
-    if (talk->is_full)
-        stream_ask(talk->stream);
-    if (stream_write_buffer(talk->stream, &out) < 0)
-        remote_session_end(talk);
+    buffer_consume(&connection->received, at);
+    connection->is_full = next_query(connection, 0, &query);
+    if (connection->is_full)
+        stream_request_writable(connection->stream);
+    if (stream_write_buffer(connection->stream, &out) < 0)
+        close_connection(connection);
 }
 
 static void received(void *context, struct bytes bytes)
 {
-    struct remote_session *talk = context;
+    struct tcp_connection *connection = context;
 
-    buffer_append(&talk->received, bytes.base, bytes.len);
-    if (!talk->is_full)
-        answer_some(talk);
-    else if (talk->received.len > ASKED_BYTES)
-        remote_session_end(talk);
+    buffer_append(&connection->received, bytes.base, bytes.len);
+    if (!connection->is_full)
+        answer_some(connection);
+    else if (connection->received.len > PENDING_BYTES_MAX)
+        close_connection(connection);
 }
 
-static void writable(void *context)
+static void on_writable(void *context)
 {
     answer_some(context);
 }
 
-static void ended(void *context, int reason)
+static void on_ended(void *context, int reason)
 {
     (void)reason;
-    remote_session_end(context);
+    close_connection(context);
 }
 
-static void accepted(void *context, struct stream *stream)
+static void on_accept(void *context, struct stream *stream)
 {
     struct dns_server *server = context;
-    struct remote_session *talk = mem_new(struct remote_session);
+    struct tcp_connection *connection = mem_new(struct tcp_connection);
 
-    talk->server = server;
-    talk->stream = stream;
-    talk->heard_ms = uv_now(&server->loop);
-    list_append(&server->talks, &talk->link);
-    stream_own(stream,
-               &(struct stream_owner){
-                   .received = received, .writable = writable, .ended = ended, .context = talk});
+    connection->server = server;
+    connection->stream = stream;
+    connection->active_ms = uv_now(&server->loop);
+    list_append(&server->connections, &connection->link);
+    stream_own(stream, &(struct stream_owner){.received = received,
+                                              .writable = on_writable,
+                                              .ended = on_ended,
+                                              .context = connection});
 }
 
 static void sweep(uv_timer_t *timer)
 {
     struct dns_server *server = timer->data;
 
-    list_each (link, &server->talks) {
-        struct remote_session *talk = list_entry(link, struct remote_session, link);
+    list_each (link, &server->connections) {
+        struct tcp_connection *connection = list_entry(link, struct tcp_connection, link);
 
-        if (uv_now(&server->loop) > talk->heard_ms + IDLE_MS)
-            remote_session_end(talk);
+        if (uv_now(&server->loop) > connection->active_ms + IDLE_MS)
+            close_connection(connection);
     }
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-static void stopping(uv_async_t *stop)
+static void on_stop(uv_async_t *stop)
 {
     struct dns_server *server = stop->data;
 
-    list_each (link, &server->talks)
-        remote_session_end(list_entry(link, struct remote_session, link));
+    list_each (link, &server->connections)
+        close_connection(list_entry(link, struct tcp_connection, link));
     if (server->listener)
         listener_close(server->listener, NULL, NULL);
     uv_close((uv_handle_t *)&server->udp, NULL);
@@ -218,18 +219,18 @@ static int listen_at(struct dns_server *server, const struct sockaddr_storage *a
     if (r == 0)
         r = uv_udp_getsockname(&server->udp, (struct sockaddr *)&own, &len);
     if (r == 0)
-        r = uv_udp_recv_start(&server->udp, lend, heard);
+        r = uv_udp_recv_start(&server->udp, on_alloc, on_datagram);
     if (r < 0)
         return err_new(r);
     server->port = address_port(&own);
     return err_up(listener_open(
         &server->loop,
         &(struct listener_config){
-            .at = &own, .connections_max = CONNECTIONS, .accepted = accepted, .context = server},
+            .at = &own, .connections_max = CONNECTIONS, .accepted = on_accept, .context = server},
         &server->listener));
 }
 
-static void end(struct dns_server *server)
+static void server_free(struct dns_server *server)
 {
     must_succeed(uv_loop_close(&server->loop));
     dns_responder_free(server->responder);
@@ -242,10 +243,10 @@ static int try_to_open(const struct dns_server_config *config, struct dns_server
     int r;
 
     server->responder = dns_responder_new(config->env);
-    list_init(&server->talks);
-    server->curtain = config->curtain;
+    list_init(&server->connections);
+    server->pause_gate = config->pause_gate;
     must_succeed(uv_loop_init(&server->loop));
-    must_succeed(uv_async_init(&server->loop, &server->stop, stopping));
+    must_succeed(uv_async_init(&server->loop, &server->stop, on_stop));
     must_succeed(uv_udp_init(&server->loop, &server->udp));
     must_succeed(uv_timer_init(&server->loop, &server->sweep));
     server->stop.data = server->udp.data = server->sweep.data = server;
@@ -254,16 +255,16 @@ static int try_to_open(const struct dns_server_config *config, struct dns_server
     if (r == 0)
         r = uv_thread_create(&server->thread, run, server);
     if (r < 0) {
-        stopping(&server->stop);
+        on_stop(&server->stop);
         run(server);
-        end(server);
+        server_free(server);
         return err_up(r);
     }
     *out = server;
     return 0;
 }
 
-/* A port that the system chooses for UDP may be taken for TCP: then it chooses another. */
+/* A port that the kernel chooses for UDP may be in use for TCP; in that case, try another. */
 int dns_server_open(const struct dns_server_config *config, struct dns_server **out)
 {
     int r = try_to_open(config, out);
@@ -284,5 +285,5 @@ void dns_server_close(struct dns_server *server)
         return;
     must_succeed(uv_async_send(&server->stop));
     must_succeed(uv_thread_join(&server->thread));
-    end(server);
+    server_free(server);
 }

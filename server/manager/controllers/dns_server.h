@@ -1,6 +1,6 @@
 /*
- * A DNS server, by UDP and TCP (RFC 7766). It answers from the tables (dns_answer.h), on a thread
- * of its own, so that questions never keep the manager's loop from its work.
+ * A DNS server over UDP and TCP (RFC 7766). It answers from the tables (dns_answer.h) on its own
+ * thread, so that queries never block the manager's loop.
  */
 #pragma once
 
@@ -13,14 +13,15 @@ struct dns_server;
 
 struct dns_server_config {
     struct env *env;                   /* Borrowed until dns_server_close(). */
-    const struct sockaddr_storage *at; /* Copies. Port 0: the kernel chooses. */
-    struct curtain *curtain;           /* Holds up answers; NULL: nothing does. Borrowed. */
+    const struct sockaddr_storage *at; /* Copied. With port 0, the kernel chooses one. */
+    struct pause_gate *pause_gate;     /* Can pause answers; may be NULL. Borrowed. */
 };
 
-/* Gives *out. -EADDRINUSE, -EACCES, ...: nothing listens. */
+/* The caller closes *out. Fails with -EADDRINUSE, -EACCES or similar, in which case nothing
+ * listens. */
 int dns_server_open(const struct dns_server_config *config, struct dns_server **out);
 
 uint16_t dns_server_port(const struct dns_server *server);
 
-/* Takes server; waits for the thread. NULL is fine. */
+/* Join the thread and free the server. Accepts NULL. */
 void dns_server_close(struct dns_server *server);

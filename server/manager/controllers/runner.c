@@ -16,7 +16,7 @@
 struct controller_thread {
     struct list link;
     struct controller *controller;
-    int wake_fd; /* An eventfd; -1: the thread was not started. */
+    int wake_fd; /* An eventfd; -1 if the thread was not started. */
     pthread_t thread;
 };
 
@@ -31,7 +31,8 @@ static void wake(void *context)
 {
     const struct controller_thread *thread = context;
 
-    (void)eventfd_write(thread->wake_fd, 1); /* If it fails, the thread is awake or not there. */
+    /* If this fails, the thread is already awake or does not exist. */
+    (void)eventfd_write(thread->wake_fd, 1);
 }
 
 static int timeout_ms(uint64_t deadline_ms)
@@ -70,17 +71,17 @@ static void *thread_main(void *context)
     prctl(PR_SET_NAME, controller->type->name);
     while (!controller->is_stopping)
         wait_until(thread, step(controller));
-    step(controller); /* This one stops it. */
+    step(controller); /* This last step stops the controller. */
     return NULL;
 }
 
-/* ---- all of them */
+/* ---- all threads */
 
-struct runner *runner_new(struct core_door door, struct env *env, struct inquiries *inquiries)
+struct runner *runner_new(struct core_handle handle, struct env *env, struct inquiries *inquiries)
 {
     struct runner *runner = mem_new(struct runner);
 
-    runner->host = (struct controller_host){door, env, inquiries, .wake = wake};
+    runner->host = (struct controller_host){handle, env, inquiries, .wake = wake};
     list_init(&runner->threads);
     return runner;
 }

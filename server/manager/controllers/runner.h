@@ -1,9 +1,9 @@
 /*
- * Runs a manager's controllers (controller.h), each on a thread of its own, so that one that waits
- * for a disk, a program or another server delays no other. A thread sleeps until its controller is
- * due, a submission has completed, or leadership has changed.
+ * Runs a manager's controllers (controller.h), each on its own thread, so that one that waits for a
+ * disk, a program or another server does not delay the others. A thread sleeps until its controller
+ * is due, a submission has completed, or leadership has changed.
  *
- * All functions are for the core's thread.
+ * Call all functions on the core's thread.
  */
 #pragma once
 
@@ -12,21 +12,21 @@
 struct runner;
 
 /* Borrows its arguments until runner_free(). The caller frees the result. */
-struct runner *runner_new(struct core_door door, struct env *env, struct inquiries *inquiries);
+struct runner *runner_new(struct core_handle handle, struct env *env, struct inquiries *inquiries);
 
-/* Before runner_start(). Takes the controller; NULL is fine. */
+/* Call before runner_start(). Takes ownership of `controller`, which may be NULL. */
 void runner_add(struct runner *runner, struct controller *controller);
 
-/* Start the threads. Stop and free the runner on failure too. */
+/* Start the threads. The caller must stop and free the runner even on failure. */
 int runner_start(struct runner *runner);
 
-/* After each turn of the core. */
+/* Call after each turn of the core. */
 void runner_notify(struct runner *runner, const struct core_status *status);
 
-/* After core_stop(), which ends the calls that controllers wait for. Interrupts what runs, stops
- * the controllers and joins their threads. NULL is fine. */
+/* Interrupt and stop the controllers, and join their threads. Call after core_stop(), which
+ * completes the calls that controllers wait for. Accepts NULL. */
 void runner_stop(struct runner *runner);
 
-/* After inquiries_close(), once the loop has ended: until then broadcasts may complete. Frees the
- * controllers. NULL is fine. */
+/* Free the runner and its controllers. Call after inquiries_close() and once the loop has ended,
+ * because broadcasts may complete until then. Accepts NULL. */
 void runner_free(struct runner *runner);

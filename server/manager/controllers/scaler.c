@@ -10,29 +10,29 @@
 #include "server/manager/controllers/scheduled_actions.h"
 
 enum {
-    MEASUREMENTS = 3, /* At least, before a service is scaled out. */
-    LEAST_MS = 500,
-    MOST_MS = 10000,
+    MEASUREMENTS = 3, /* Minimum number of measurements before a service is scaled out. */
+    INTERVAL_MIN_MS = 500,
+    INTERVAL_MAX_MS = 10000,
 };
 
 struct scaler {
     struct controller controller;
     struct track_rules rules;
     struct scale_sources sources;
-    unsigned every_ms;
+    unsigned period_ms;
     struct scale_memory *memory;
     struct scheduled_actions *scheduled;
 };
 
-/* Internal: clients cannot ask for these. */
+/* Internal: clients cannot call these. */
 static const struct operation scale_service = {.name = "ScaleService",
                                                .request = &command__scale_service__descriptor,
-                                               .way = OPERATION_CHANGES,
+                                               .kind = OPERATION_CHANGES,
                                                .build = build_scale_service};
 static const struct operation run_scheduled_action = {
     .name = "RunScheduledAction",
     .request = &command__run_scheduled_action__descriptor,
-    .way = OPERATION_CHANGES};
+    .kind = OPERATION_CHANGES};
 
 static struct scaler *scaler_of(struct controller *controller)
 {
@@ -53,8 +53,8 @@ static int run_actions(struct controller *controller)
 {
     Command__RunScheduledAction **due;
     size_t count;
-    int r = scheduled_actions_look(scaler_of(controller)->scheduled, controller->host.env,
-                                   controller->wall_ms, &due, &count);
+    int r = scheduled_actions_find_due(scaler_of(controller)->scheduled, controller->host.env,
+                                       controller->wall_ms, &due, &count);
 
     for (size_t i = 0; i < count; i++)
         controller_submit(controller, &run_scheduled_action, &due[i]->base, log_action, NULL);
@@ -72,14 +72,14 @@ static void log_scaled(struct controller *controller, struct submission *submiss
                  scale->service_seq, scale->from, scale->to, scale->cause);
 }
 
-/* Scheduled actions are submitted first: they move the bounds within which policies act. */
+/* Scheduled actions are submitted first, because they move the bounds within which policies act. */
 static uint64_t scaler_run(struct controller *controller)
 {
     struct scaler *scaler = scaler_of(controller);
     Command__ScaleService **scales;
     size_t count, policies;
-    int r = scale_look(scaler->memory, &scaler->rules, controller->host.env, &scaler->sources,
-                       controller->now_ms, controller->wall_ms, &scales, &count, &policies);
+    int r = scale_evaluate(scaler->memory, &scaler->rules, controller->host.env, &scaler->sources,
+                           controller->now_ms, controller->wall_ms, &scales, &count, &policies);
 
     if (r == 0)
         r = run_actions(controller);
@@ -88,8 +88,8 @@ static uint64_t scaler_run(struct controller *controller)
     for (size_t i = 0; i < count; i++)
         controller_submit(controller, &scale_service, &scales[i]->base, log_scaled, NULL);
     free(scales);
-    usages_want(scaler->sources.usages, USAGES_FOR_SCALING, policies > 0 ? scaler->every_ms : 0);
-    return controller->now_ms + scaler->every_ms;
+    usages_want(scaler->sources.usages, USAGES_FOR_SCALING, policies > 0 ? scaler->period_ms : 0);
+    return controller->now_ms + scaler->period_ms;
 }
 
 static uint64_t scaler_start(struct controller *controller)
@@ -118,9 +118,9 @@ static unsigned interval_ms(const struct track_rules *rules)
 {
     uint64_t ms = rules->out_after_ms / MEASUREMENTS;
 
-    if (ms < LEAST_MS)
-        return LEAST_MS;
-    return ms < MOST_MS ? (unsigned)ms : MOST_MS;
+    if (ms < INTERVAL_MIN_MS)
+        return INTERVAL_MIN_MS;
+    return ms < INTERVAL_MAX_MS ? (unsigned)ms : INTERVAL_MAX_MS;
 }
 
 struct controller *scaler_new(const struct track_rules *rules, const struct scale_sources *sources)
@@ -137,6 +137,6 @@ struct controller *scaler_new(const struct track_rules *rules, const struct scal
     scaler->controller.type = &type;
     scaler->rules = *rules;
     scaler->sources = *sources;
-    scaler->every_ms = interval_ms(rules);
+    scaler->period_ms = interval_ms(rules);
     return &scaler->controller;
 }

@@ -17,11 +17,11 @@
 #include "server/manager/controllers/alarm_points.h"
 
 enum {
-    COOLDOWN_S = 300, /* Application Auto Scaling's default for ECS services. */
-    AGAIN_MS = 60000, /* An alarm calls a policy so often. */
+    COOLDOWN_S = 300,  /* Application Auto Scaling's default for ECS services. */
+    REPEAT_MS = 60000, /* Interval at which an alarm invokes a policy. */
 };
 
-/* The alarms that call one policy. */
+/* A list of the alarms that invoke one policy. */
 struct call {
     struct call *next;
     State__Alarm *alarm;
@@ -34,7 +34,7 @@ struct alarm_calls {
     size_t count;
 };
 
-/* ---- who calls whom */
+/* ---- which alarms invoke which policies */
 
 static void add_call(struct alarm_calls *calls, const char *policy, const State__Alarm *alarm)
 {
@@ -54,13 +54,13 @@ static int add_calls(void *context, const State__Alarm *alarm)
 {
     struct alarm_actions actions = alarm_actions_of(alarm, alarm->state);
 
-    for (size_t i = 0; i < actions.count && alarm_acts(alarm); i++) {
+    for (size_t i = 0; i < actions.count && alarm_actions_enabled(alarm); i++) {
         const char *policy = scaling_policy_id(actions.arns[i]);
 
         if (policy)
             add_call(context, policy, alarm);
     }
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int alarm_calls_read(struct txn *txn, struct alarm_calls **out)
@@ -87,83 +87,86 @@ void alarm_calls_free(struct alarm_calls *calls)
     free(calls);
 }
 
-/* ---- how much it is about */
+/* ---- the metric's value */
 
-/* Several values taken together, as a policy wants it. */
-struct taken {
-    const char *how; /* "Minimum", "Maximum"; others: the average. */
-    double sum, least, most;
+/* Aggregates several values as a policy specifies. */
+struct aggregate {
+    const char *statistic; /* "Minimum" or "Maximum"; anything else means the average. */
+    double sum, min, max;
     size_t count;
 };
 
-static void take(struct taken *taken, double value)
+static void aggregate_add(struct aggregate *aggregate, double value)
 {
-    taken->sum += value;
-    taken->least = taken->count == 0 || value < taken->least ? value : taken->least;
-    taken->most = taken->count == 0 || value > taken->most ? value : taken->most;
-    taken->count++;
+    aggregate->sum += value;
+    aggregate->min = aggregate->count == 0 || value < aggregate->min ? value : aggregate->min;
+    aggregate->max = aggregate->count == 0 || value > aggregate->max ? value : aggregate->max;
+    aggregate->count++;
 }
 
-static double taken_value(const struct taken *taken)
+static double aggregate_value(const struct aggregate *aggregate)
 {
-    if (taken->how && strcmp(taken->how, "Minimum") == 0)
-        return taken->least;
-    if (taken->how && strcmp(taken->how, "Maximum") == 0)
-        return taken->most;
-    return taken->sum / (double)taken->count;
+    if (aggregate->statistic && strcmp(aggregate->statistic, "Minimum") == 0)
+        return aggregate->min;
+    if (aggregate->statistic && strcmp(aggregate->statistic, "Maximum") == 0)
+        return aggregate->max;
+    return aggregate->sum / (double)aggregate->count;
 }
 
-/* What the alarm was put into its state for: also by SetAlarmState, whose caller says it. */
-static void take_reason(const State__Alarm *alarm, struct taken *taken)
+/* Add the data points from the alarm's state reason, which a caller of SetAlarmState may also
+ * supply. */
+static void add_reason_points(const State__Alarm *alarm, struct aggregate *aggregate)
 {
     json_t *data = json_loads(alarm->reason_data, 0, NULL);
     json_t *points = json_object_get(data, "recentDatapoints");
 
     for (size_t i = 0; i < json_array_size(points); i++)
         if (json_is_number(json_array_get(points, i)))
-            take(taken, json_number_value(json_array_get(points, i)));
+            aggregate_add(aggregate, json_number_value(json_array_get(points, i)));
     json_decref(data);
 }
 
-static void take_points(struct metrics *metrics, const State__Alarm *alarm,
-                        const struct alarm_plan *plan, uint64_t wall_ms, struct taken *taken)
+static void add_metric_points(struct metrics *metrics, const State__Alarm *alarm,
+                              const struct alarm_plan *plan, uint64_t wall_ms,
+                              struct aggregate *aggregate)
 {
     struct alarm_point *points = NULL;
 
-    if (!metrics ||
-        alarm_points_read(metrics, alarm->metric, plan, wall_ms - wall_ms % AGAIN_MS, &points) != 0)
-        return; /* The next look has another try. */
-    for (size_t i = 0; i < plan->range && taken->count < plan->terms.periods; i++)
-        if (points[i].is_there)
-            take(taken, points[i].value);
+    if (!metrics || alarm_points_read(metrics, alarm->metric, plan, wall_ms - wall_ms % REPEAT_MS,
+                                      &points) != 0)
+        return; /* The next evaluation retries. */
+    for (size_t i = 0; i < plan->range && aggregate->count < plan->terms.periods; i++)
+        if (points[i].is_present)
+            aggregate_add(aggregate, points[i].value);
     free(points);
 }
 
-/* The metric's value for this call. False: it is not known. */
+/* Get the metric's value for this invocation. Returns false if it is unknown. */
 static bool value_of(struct metrics *metrics, const State__Alarm *alarm,
-                     const struct alarm_plan *plan, const char *how, uint64_t wall_ms, double *out)
+                     const struct alarm_plan *plan, const char *statistic, uint64_t wall_ms,
+                     double *out)
 {
-    struct taken taken = {.how = how};
+    struct aggregate aggregate = {.statistic = statistic};
 
-    if (wall_ms < alarm->state_ms + AGAIN_MS)
-        take_reason(alarm, &taken);
-    if (taken.count == 0)
-        take_points(metrics, alarm, plan, wall_ms, &taken);
-    if (taken.count == 0)
+    if (wall_ms < alarm->state_ms + REPEAT_MS)
+        add_reason_points(alarm, &aggregate);
+    if (aggregate.count == 0)
+        add_metric_points(metrics, alarm, plan, wall_ms, &aggregate);
+    if (aggregate.count == 0)
         return false;
-    *out = taken_value(&taken);
+    *out = aggregate_value(&aggregate);
     return true;
 }
 
-/* ---- what follows */
+/* ---- the resulting count */
 
 /* Round up, but ignore a millionth, which rounding errors may add. */
-static uint32_t whole(double tasks)
+static uint32_t round_up_tasks(double tasks)
 {
     return tasks < INT32_MAX ? (uint32_t)ceil(tasks - 1e-6 > 0 ? tasks - 1e-6 : 0) : INT32_MAX;
 }
 
-/* The count that a policy wants instead of this one. */
+/* Return the count that a policy wants instead of `count`. */
 static uint32_t wanted_of(const State__ScalingPolicy *policy, const struct alarm_plan *plan,
                           double value, uint32_t count)
 {
@@ -172,60 +175,60 @@ static uint32_t wanted_of(const State__ScalingPolicy *policy, const struct alarm
 
     if (policy->steps)
         return step_rules_read(policy->steps, &rules)
-                   ? step_wanted(&rules, above, value - plan->terms.threshold, count)
+                   ? step_desired_count(&rules, above, value - plan->terms.threshold, count)
                    : count;
-    if (above && count == 0) /* It is taken for the load of one task. */
+    if (above && count == 0) /* Treat the value as the load of one task. */
         count = 1;
-    return whole(count * value / policy->configuration->target_value);
+    return round_up_tasks(count * value / policy->configuration->target_value);
 }
 
-static uint64_t cooldown_ms(const State__ScalingPolicy *policy, bool out)
+static uint64_t cooldown_ms(const State__ScalingPolicy *policy, bool is_scale_out)
 {
     const Scaling__TargetTrackingScalingPolicyConfiguration *tracking = policy->configuration;
     int32_t s = COOLDOWN_S;
 
     if (policy->steps)
         s = policy->steps->has_cooldown ? policy->steps->cooldown : s;
-    else if (out)
+    else if (is_scale_out)
         s = tracking->has_scale_out_cooldown ? tracking->scale_out_cooldown : s;
     else
         s = tracking->has_scale_in_cooldown ? tracking->scale_in_cooldown : s;
     return (uint64_t)s * 1000;
 }
 
-static void answer_call(struct metrics *metrics, const State__Scaling *scaling,
-                        const State__ScalingPolicy *policy, const State__Alarm *alarm,
-                        uint32_t desired, uint64_t wall_ms, struct alarm_wish *out)
+static void evaluate_call(struct metrics *metrics, const State__Scaling *scaling,
+                          const State__ScalingPolicy *policy, const State__Alarm *alarm,
+                          uint32_t desired, uint64_t wall_ms, struct alarm_scale_request *out)
 {
     uint64_t last_ms = scaling->out_ms > scaling->in_ms ? scaling->out_ms : scaling->in_ms;
-    bool goes_on = scaling->out_ms && wall_ms < scaling->out_ms + cooldown_ms(policy, true);
+    bool in_cooldown = scaling->out_ms && wall_ms < scaling->out_ms + cooldown_ms(policy, true);
     struct alarm_plan plan;
     uint32_t wanted;
     double value;
 
-    if (alarm->state_ms < last_ms && wall_ms < last_ms + AGAIN_MS)
-        return; /* It was answered. */
+    if (alarm->state_ms < last_ms && wall_ms < last_ms + REPEAT_MS)
+        return; /* This invocation was already handled. */
     if (!alarm->metric || !alarm_plan_read(alarm->metric, &plan) ||
         !value_of(metrics, alarm, &plan,
                   policy->steps ? policy->steps->metric_aggregation_type : NULL, wall_ms, &value))
         return;
     wanted = wanted_of(policy, &plan, value, desired);
-    if (wanted > desired && goes_on)
+    if (wanted > desired && in_cooldown)
         wanted = wanted_of(policy, &plan, value, scaling->out_from);
     if (wanted == desired ||
-        (wanted < desired && (goes_on || wall_ms < last_ms + cooldown_ms(policy, false))))
+        (wanted < desired && (in_cooldown || wall_ms < last_ms + cooldown_ms(policy, false))))
         return;
     if (!out->alarm || wanted > out->wanted)
-        *out = (struct alarm_wish){alarm, wanted, wanted > desired && goes_on};
+        *out = (struct alarm_scale_request){alarm, wanted, wanted > desired && in_cooldown};
 }
 
-void alarm_calls_ask(const struct alarm_calls *calls, struct metrics *metrics,
-                     const State__Scaling *scaling, const State__ScalingPolicy *policy,
-                     uint32_t desired, uint64_t wall_ms, struct alarm_wish *out)
+void alarm_calls_evaluate(const struct alarm_calls *calls, struct metrics *metrics,
+                          const State__Scaling *scaling, const State__ScalingPolicy *policy,
+                          uint32_t desired, uint64_t wall_ms, struct alarm_scale_request *out)
 {
     const struct call *call = textmap_get(&calls->by_policy, policy->id);
 
-    *out = (struct alarm_wish){0};
+    *out = (struct alarm_scale_request){0};
     for (; call; call = call->next)
-        answer_call(metrics, scaling, policy, call->alarm, desired, wall_ms, out);
+        evaluate_call(metrics, scaling, policy, call->alarm, desired, wall_ms, out);
 }

@@ -1,9 +1,9 @@
 /*
- * What alarms ask of scaled services: an alarm calls a scaling policy while it is in a state whose
- * actions name that. Once it has got there, and then each minute as long as it stays.
+ * Scaling requests from alarms. An alarm invokes a scaling policy while it is in a state whose
+ * actions name that policy: once on entering the state, and then every minute.
  *
- * After scaling out, a policy's cooldown lets only a larger step through, which counts from where
- * that began; and nothing is scaled in.
+ * During a policy's cooldown after scaling out, only a larger step is allowed, counted from the
+ * start of that scale-out, and nothing is scaled in.
  */
 #pragma once
 
@@ -17,20 +17,21 @@
 struct alarm_calls;
 struct metrics;
 
-/* Gives *out. */
+/* The caller frees *out. */
 int alarm_calls_read(struct txn *txn, struct alarm_calls **out);
-void alarm_calls_free(struct alarm_calls *calls); /* NULL is fine. */
+void alarm_calls_free(struct alarm_calls *calls); /* Accepts NULL. */
 
-struct alarm_wish {
-    const State__Alarm *alarm; /* Borrowed from the calls; NULL: nobody asks for anything. */
+struct alarm_scale_request {
+    const State__Alarm *alarm; /* Borrowed from the calls; NULL if no alarm requests a change. */
     uint32_t wanted;
     bool goes_on; /* Command__ScaleService.goes_on */
 };
 
-/* The largest count that alarms ask a policy for, other than the desired one. It has steps, or a
- * customised metric. On any thread but the core's, and outside of a transaction: reads metrics. */
-void alarm_calls_ask(const struct alarm_calls *calls, struct metrics *metrics,
-                     const State__Scaling *scaling, const State__ScalingPolicy *policy,
-                     uint32_t desired, uint64_t wall_ms, struct alarm_wish *out);
+/* Compute the largest count, other than `desired`, that alarms request through a policy with steps
+ * or a customized metric. Reads metrics, so it must not run on the core's thread or inside a
+ * transaction. */
+void alarm_calls_evaluate(const struct alarm_calls *calls, struct metrics *metrics,
+                          const State__Scaling *scaling, const State__ScalingPolicy *policy,
+                          uint32_t desired, uint64_t wall_ms, struct alarm_scale_request *out);
 
 SCOPED(struct alarm_calls *, alarm_calls_free);

@@ -16,7 +16,7 @@ enum kind { OTHER, EXPRESSION, VISIBLE, IN_FLIGHT, DELAYED, RUNNING, DESIRED, PE
 struct input {
     enum kind kind;
     double value;
-    double in_flight; /* Of a queue. */
+    double in_flight; /* For a queue. */
 };
 
 struct reading {
@@ -29,12 +29,12 @@ struct reading {
 
 /* ---- what a policy reads */
 
-static bool is_of_queue(enum kind kind)
+static bool is_queue_metric(enum kind kind)
 {
     return kind == VISIBLE || kind == IN_FLIGHT || kind == DELAYED;
 }
 
-static bool is(const char *text, const char *other)
+static bool is_text(const char *text, const char *other)
 {
     return text && strcmp(text, other) == 0;
 }
@@ -42,7 +42,7 @@ static bool is(const char *text, const char *other)
 static const char *dimension(const Cloudwatch__Metric *metric, const char *name)
 {
     for (size_t i = 0; i < metric->n_dimensions; i++)
-        if (is(metric->dimensions[i]->name, name))
+        if (is_text(metric->dimensions[i]->name, name))
             return metric->dimensions[i]->value;
     return NULL;
 }
@@ -54,18 +54,20 @@ static enum kind kind_of(const Cloudwatch__Metric *metric, const struct backlog_
         [DELAYED] = QUEUE_METRIC_DELAYED, [RUNNING] = "RunningTaskCount",
         [DESIRED] = "DesiredTaskCount",   [PENDING] = "PendingTaskCount",
     };
-    bool of_queue = is(metric->namespace_, QUEUE_METRICS) && metric->n_dimensions == 1;
-    bool of_service = is(metric->namespace_, METRICS_INSIGHTS) && metric->n_dimensions == 2 &&
-                      is(dimension(metric, "ClusterName"), service->cluster) &&
-                      is(dimension(metric, "ServiceName"), service->name);
+    bool is_for_queue = is_text(metric->namespace_, QUEUE_METRICS) && metric->n_dimensions == 1;
+    bool is_for_service = is_text(metric->namespace_, METRICS_INSIGHTS) &&
+                          metric->n_dimensions == 2 &&
+                          is_text(dimension(metric, "ClusterName"), service->cluster) &&
+                          is_text(dimension(metric, "ServiceName"), service->name);
 
     for (enum kind kind = VISIBLE; kind < KINDS; kind++)
-        if ((is_of_queue(kind) ? of_queue : of_service) && is(metric->metric_name, names[kind]))
+        if ((is_queue_metric(kind) ? is_for_queue : is_for_service) &&
+            is_text(metric->metric_name, names[kind]))
             return kind;
     return OTHER;
 }
 
-/* TABLE_ABSENT: there is no such queue. */
+/* Returns TABLE_ABSENT if there is no such queue. */
 static int read_queue(struct txn *txn, const char *name, struct input *input, struct backlog *sum)
 {
     scope(queue_record_free) State__Queue *queue = NULL;
@@ -98,7 +100,7 @@ static int read_metric(struct reading *reading, const Cloudwatch__Metric *metric
 
     input->kind = kind_of(metric, service);
     input->value = tasks[input->kind];
-    if (is_of_queue(input->kind))
+    if (is_queue_metric(input->kind))
         r = read_queue(reading->txn, dimension(metric, QUEUE_METRIC_DIMENSION), input, sum);
     if (r < 0)
         return err_up(r);
@@ -106,33 +108,36 @@ static int read_metric(struct reading *reading, const Cloudwatch__Metric *metric
     return 0;
 }
 
-/* ---- its expression */
+/* ---- the policy's expression */
 
-enum supposing { AS_IT_IS = 0, ONE_TASK = 1, ALL_VISIBLE = 2 };
+enum assumption { NO_ASSUMPTION = 0, ONE_TASK = 1, ALL_VISIBLE = 2 };
 
-static double supposed(const struct reading *reading, const struct input *input, unsigned how)
+static double assumed_value(const struct reading *reading, const struct input *input,
+                            unsigned assumptions)
 {
-    if ((how & ONE_TASK) && (input->kind == RUNNING || input->kind == DESIRED))
+    if ((assumptions & ONE_TASK) && (input->kind == RUNNING || input->kind == DESIRED))
         return fmax(input->value, 1);
-    if ((how & ALL_VISIBLE) && input->kind == VISIBLE && !reading->has[IN_FLIGHT])
+    if ((assumptions & ALL_VISIBLE) && input->kind == VISIBLE && !reading->has[IN_FLIGHT])
         return input->value + input->in_flight;
     return input->value;
 }
 
-/* Each metric has one sample, in the first minute of the epoch. NaN: there is no value. */
-static double evaluate(const struct reading *reading, unsigned how)
+/* Each metric gets one sample, in the first minute of the epoch. Returns NaN if there is no
+ * value. */
+static double evaluate(const struct reading *reading, unsigned assumptions)
 {
     size_t count = reading->queries.count;
     struct metric_sets *sets = mem_new_array(struct metric_sets, count);
     struct math_value *values = mem_new_array(struct math_value, count);
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     double value = NAN;
 
     for (size_t i = 0; i < count; i++)
-        metric_sets_add_value(&sets[i], 0, supposed(reading, &reading->inputs[i], how), 1);
-    why = metric_queries_evaluate(reading->queries, sets, 0, MINUTE_MS, values);
+        metric_sets_add_value(&sets[i], 0, assumed_value(reading, &reading->inputs[i], assumptions),
+                              1);
+    error = metric_queries_evaluate(reading->queries, sets, 0, MINUTE_MS, values);
     for (size_t i = 0; i < count; i++) {
-        if (!why && metric_query_is_returned(reading->queries.items[i]) && values[i].count > 0 &&
+        if (!error && metric_query_is_returned(reading->queries.items[i]) && values[i].count > 0 &&
             values[i].items[0].points.count > 0)
             value = values[i].items[0].points.items[0].value;
         math_value_fini(&values[i]);
@@ -143,16 +148,16 @@ static double evaluate(const struct reading *reading, unsigned how)
     return value;
 }
 
-/* Without tasks an expression may have no value, or the 0 by which it avoids the division. fmax()
- * passes over NaN. */
-static double value_of(const struct reading *reading, bool has_tasks, unsigned how)
+/* Without tasks an expression may have no value, or be 0 to avoid a division by zero. fmax()
+ * ignores NaN. */
+static double value_of(const struct reading *reading, bool has_tasks, unsigned assumptions)
 {
-    double value = evaluate(reading, how);
+    double value = evaluate(reading, assumptions);
 
-    return has_tasks ? value : fmax(value, evaluate(reading, how | ONE_TASK));
+    return has_tasks ? value : fmax(value, evaluate(reading, assumptions | ONE_TASK));
 }
 
-static void work_out(const struct reading *reading, struct backlog *backlog)
+static void compute_value(const struct reading *reading, struct backlog *backlog)
 {
     const bool *has = reading->has;
     uint32_t tasks = has[RUNNING] ? reading->service->running : reading->service->desired;
@@ -160,7 +165,7 @@ static void work_out(const struct reading *reading, struct backlog *backlog)
 
     if (!has[VISIBLE] || has[OTHER] || (!has[RUNNING] && !has[DESIRED]))
         return;
-    value = value_of(reading, tasks > 0, AS_IT_IS);
+    value = value_of(reading, tasks > 0, NO_ASSUMPTION);
     if (isnan(value))
         return;
     backlog->has_value = true;
@@ -169,7 +174,7 @@ static void work_out(const struct reading *reading, struct backlog *backlog)
     backlog->held_value = fmax(backlog->value, value_of(reading, tasks > 0, ALL_VISIBLE));
 }
 
-/* ---- */
+/* ---- reading a policy */
 
 static int read_queries(struct reading *reading, struct backlog *backlog)
 {
@@ -184,7 +189,7 @@ static int read_queries(struct reading *reading, struct backlog *backlog)
             r = read_metric(reading, stat->metric, &reading->inputs[i], backlog);
     }
     if (r == 0)
-        work_out(reading, backlog);
+        compute_value(reading, backlog);
     free(reading->inputs);
     return err_up(r);
 }

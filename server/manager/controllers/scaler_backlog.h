@@ -1,10 +1,11 @@
 /*
- * The backlog that a target tracking policy follows: the messages of the queues whose
+ * The backlog that a target tracking policy follows: the messages in the queues whose
  * ApproximateNumberOfMessagesVisible it reads.
  *
- * If its expression has nothing but the counts of queues' messages and of the service's own tasks,
- * it is worked out here, from the tables as they are now. So it waits for no metric, needs no
- * Container Insights, and has a value without tasks: what it would be with one.
+ * If the policy's expression uses only message counts of queues and task counts of the service
+ * itself, it is evaluated here from the current tables. So it does not wait for metrics, does not
+ * need Container Insights, and has a value even without tasks: the value that it would have with
+ * one.
  */
 #pragma once
 
@@ -19,15 +20,16 @@ struct backlog_service {
     uint32_t desired, running, pending;
 };
 
-/* All zeroes: the policy follows no queue, or none that exists. */
+/* All zeroes if the policy follows no existing queue. */
 struct backlog {
     uint64_t visible, in_flight;
-    uint64_t received; /* So far. It shows the messages that came and went between two looks. */
+    /* Running total, which reveals messages that came and went between two evaluations. */
+    uint64_t received;
 
     bool has_value;    /* Otherwise the policy is left to its alarms. */
-    uint32_t tasks;    /* That share the backlog; at least 1. */
-    double value;      /* Of the expression: the backlog for a task. */
-    double held_value; /* The same if the messages in flight were visible. */
+    uint32_t tasks;    /* Number of tasks that share the backlog; at least 1. */
+    double value;      /* Value of the expression: the backlog per task. */
+    double held_value; /* The value if the in-flight messages were visible. */
 };
 
 int backlog_read(struct txn *txn, const State__ScalingPolicy *policy,

@@ -15,7 +15,7 @@
 
 enum { SECOND_MS = 1000 };
 
-/* An action in its present form, by its id: nothing is to be done before next_ms. */
+/* Cache entry, by id, for the current version of an action: nothing is due before `next_ms`. */
 struct known {
     uint64_t put_ms, done_ms, next_ms;
     char id[];
@@ -25,8 +25,8 @@ struct scheduled_actions {
     struct textmap known;
 };
 
-struct look {
-    struct textmap *before, known;
+struct action_scan {
+    struct textmap *previous, known;
     uint64_t now_ms;
     Command__RunScheduledAction **due;
     size_t count;
@@ -53,18 +53,18 @@ void scheduled_actions_free(struct scheduled_actions *actions)
     free(actions);
 }
 
-/* What was worked out before moves from the last look's map to this one's. */
-static struct known *remember(struct look *look, const State__ScheduledAction *action)
+/* Move the action's entry from the previous scan's map to this scan's. */
+static struct known *remember(struct action_scan *action_scan, const State__ScheduledAction *action)
 {
-    struct known *known = textmap_get(look->before, action->id);
+    struct known *known = textmap_get(action_scan->previous, action->id);
 
     if (known) {
-        textmap_remove(look->before, known->id);
+        textmap_remove(action_scan->previous, known->id);
     } else {
         known = mem_zeroed(1, sizeof *known + strlen(action->id) + 1);
         memcpy(known->id, action->id, strlen(action->id) + 1);
     }
-    textmap_add(&look->known, known->id, known);
+    textmap_add(&action_scan->known, known->id, known);
     if (known->put_ms != action->put_ms || known->done_ms != action->done_ms)
         known->next_ms = 0;
     known->put_ms = action->put_ms;
@@ -77,17 +77,18 @@ static int64_t later(uint64_t a_ms, uint64_t b_ms)
     return (int64_t)((a_ms > b_ms ? a_ms : b_ms) / SECOND_MS);
 }
 
-/* The last time until now for which the action was not carried out yet, or SCHEDULE_NEVER. */
+/* Return the latest scheduled time up to now for which the action has not run, or
+ * SCHEDULE_NEVER. */
 static int64_t due_s(const State__ScheduledAction *action, uint64_t now_ms, uint64_t *out_next_ms)
 {
     scope(time_zone_free) struct time_zone *zone = time_zone_open(action->timezone);
     int64_t begin_s = (int64_t)((action->start_ms ? action->start_ms : action->put_ms) / SECOND_MS);
     int64_t after_s = later(action->put_ms, action->done_ms), until_s, last_s, next_s;
     struct schedule schedule;
-    const char *why;
+    const char *error;
 
     *out_next_ms = UINT64_MAX;
-    if (!zone || !schedule_parse(action->schedule, &schedule, &why)) {
+    if (!zone || !schedule_parse(action->schedule, &schedule, &error)) {
         log_warning("schedule.unknown action=\"%s\" schedule=\"%s\" time_zone=\"%s\"", action->name,
                     action->schedule, action->timezone);
         return SCHEDULE_NEVER;
@@ -105,29 +106,30 @@ static int64_t due_s(const State__ScheduledAction *action, uint64_t now_ms, uint
 
 static int add_due(void *context, const State__Scaling *scaling)
 {
-    struct look *look = context;
+    struct action_scan *action_scan = context;
 
     for (size_t i = 0; i < scaling->n_scheduled_actions; i++) {
         const State__ScheduledAction *action = scaling->scheduled_actions[i];
-        struct known *known = remember(look, action);
+        struct known *known = remember(action_scan, action);
         Command__RunScheduledAction *run;
         int64_t at_s;
 
-        if (look->now_ms < known->next_ms)
+        if (action_scan->now_ms < known->next_ms)
             continue;
-        at_s = due_s(action, look->now_ms, &known->next_ms);
+        at_s = due_s(action, action_scan->now_ms, &known->next_ms);
         if (at_s == SCHEDULE_NEVER)
             continue;
-        known->next_ms = 0; /* Until it is done. */
+        known->next_ms = 0; /* Keep checking until it has run. */
         run = mem_new(Command__RunScheduledAction);
         command__run_scheduled_action__init(run);
         run->service_seq = scaling->service_seq;
         run->id = mem_string(action->id);
         run->at_ms = (uint64_t)at_s * SECOND_MS;
-        look->due = mem_resize(look->due, look->count + 1, sizeof(Command__RunScheduledAction *));
-        look->due[look->count++] = run;
+        action_scan->due = mem_resize(action_scan->due, action_scan->count + 1,
+                                      sizeof(Command__RunScheduledAction *));
+        action_scan->due[action_scan->count++] = run;
     }
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int by_time(const void *a, const void *b)
@@ -138,20 +140,20 @@ static int by_time(const void *a, const void *b)
     return (one->at_ms > other->at_ms) - (one->at_ms < other->at_ms);
 }
 
-int scheduled_actions_look(struct scheduled_actions *actions, struct env *env, uint64_t wall_ms,
-                           Command__RunScheduledAction ***out, size_t *out_count)
+int scheduled_actions_find_due(struct scheduled_actions *actions, struct env *env, uint64_t wall_ms,
+                               Command__RunScheduledAction ***out, size_t *out_count)
 {
-    struct look look = {.before = &actions->known, .now_ms = wall_ms};
+    struct action_scan action_scan = {.previous = &actions->known, .now_ms = wall_ms};
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(env, &txn);
 
     if (r == 0)
-        r = table_scalings(txn, 0, add_due, &look);
-    known_fini(&actions->known); /* What is left there has gone. */
-    actions->known = look.known;
-    if (look.count > 0)
-        qsort(look.due, look.count, sizeof(Command__RunScheduledAction *), by_time);
-    *out = look.due;
-    *out_count = look.count;
+        r = table_scalings(txn, 0, add_due, &action_scan);
+    known_fini(&actions->known); /* The remaining entries are for deleted actions. */
+    actions->known = action_scan.known;
+    if (action_scan.count > 0)
+        qsort(action_scan.due, action_scan.count, sizeof(Command__RunScheduledAction *), by_time);
+    *out = action_scan.due;
+    *out_count = action_scan.count;
     return r < 0 ? err_up(r) : 0;
 }

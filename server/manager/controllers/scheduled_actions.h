@@ -1,8 +1,8 @@
 /*
  * Finds the scheduled actions of Application Auto Scaling that are due (proto/schedule/schedule.h).
  *
- * Each time of a schedule counts once, whoever leads. Of several that were missed while no manager
- * led, an action is carried out for the last one.
+ * Each scheduled time runs once, whichever manager leads. If several were missed while there was no
+ * leader, the action runs only for the last one.
  */
 #pragma once
 
@@ -13,14 +13,14 @@
 #include "proto/command.pb-c.h"
 #include "storage/env/env.h"
 
-struct scheduled_actions; /* When each is due next. */
+struct scheduled_actions; /* Caches when each action is next due. */
 
 struct scheduled_actions *scheduled_actions_new(void);
 void scheduled_actions_free(struct scheduled_actions *actions);
 
-/* On any thread. wall_ms: since the epoch. Gives *out, each command and the array, in the order of
- * their times. */
-int scheduled_actions_look(struct scheduled_actions *actions, struct env *env, uint64_t wall_ms,
-                           Command__RunScheduledAction ***out, size_t *out_count);
+/* Runs on any thread. `wall_ms` is since the epoch. *out is sorted by time; the caller frees it and
+ * each command in it. */
+int scheduled_actions_find_due(struct scheduled_actions *actions, struct env *env, uint64_t wall_ms,
+                               Command__RunScheduledAction ***out, size_t *out_count);
 
 SCOPED(struct scheduled_actions *, scheduled_actions_free);

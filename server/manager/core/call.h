@@ -1,12 +1,13 @@
 /*
- * An API call on its way through the core: the only way from the API's threads into it.
+ * An API call on its way through the core. This is the only path from the API's threads into the
+ * core.
  *
- * A thread that has parsed and validated a request fills a call and submits it. The core proposes
- * the change (on the leader), or hands the call to the leader (on a follower), or confirms a read
- * index; when the outcome is known it calls `done` once, on the core's thread: `done` must only
- * hand the call back to its thread. For a read, what it asks for is visible to read transactions by
- * then: the thread opens one and renders the answer. What a write has put into deferred tables may
- * not be visible yet (visibility.h): `collect` takes it from the core's own transaction.
+ * A thread that has parsed and validated a request fills in a call and submits it. The core
+ * proposes the change (on the leader), forwards the call to the leader (on a follower), or confirms
+ * a read index. When the outcome is known, it calls `done` once, on the core's thread; `done` must
+ * only pass the call back to its own thread. For a read, the data is visible to read transactions
+ * by then, so the thread opens one and renders the response. A write's changes to deferred tables
+ * may not be visible yet (visibility.h), so `collect` copies them from the core's own transaction.
  */
 #pragma once
 
@@ -23,87 +24,99 @@ struct core;
 struct txn;
 
 enum call_outcome {
-    CALL_DONE,      /* result is set; its problem, if any, is for the user. */
-    CALL_NO_LEADER, /* Nothing was done: no leader, no majority, or too many calls wait. */
-    CALL_UNKNOWN,   /* It may or may not have been done: leadership was lost on the way, or time was
-                       up. */
-    CALL_STALE,     /* Read without confirmation, as the caller had asked. */
-    CALL_THROTTLED, /* Nothing was done: its caller sends more than his share (calls.h). */
+    CALL_DONE, /* `result` is set; its problem, if any, is for the user. */
+    /* Nothing was done: there is no leader or no majority, or too many calls are waiting. */
+    CALL_NO_LEADER,
+    /* It may or may not have been done: leadership was lost in between, or it timed out. */
+    CALL_UNKNOWN,
+    CALL_STALE,     /* An unconfirmed read, as the caller requested. */
+    CALL_THROTTLED, /* Nothing was done: the caller exceeds its fair share (calls.h). */
 };
 
 struct call {
-    struct list link;                  /* The core's while submitted. */
-    const struct operation *operation; /* NULL: a read that is no API call of this manager. */
-    bool write;                        /* Proposes a command; otherwise confirms a read. */
-    bool stale;                        /* A read of this manager's own state is enough. */
-    const ProtobufCMessage *request;   /* Borrowed until done. Writes only. */
-    /* Called on the core's thread once this write is applied, unless it was refused: copy what the
-     * answer needs from the tables, which contain the write by then. May be NULL. */
+    struct list link; /* Used by the core while the call is submitted. */
+    /* NULL for a read that is not an API call to this manager. */
+    const struct operation *operation;
+    bool write;                      /* Proposes a command; otherwise confirms a read. */
+    bool stale;                      /* A read of this manager's own state is enough. */
+    const ProtobufCMessage *request; /* Borrowed until `done`. For writes only. */
+    /* Called on the core's thread once this write is applied, unless it was refused, to copy what
+     * the response needs from the tables. May be NULL. */
     void (*collect)(struct call *call, const Command__CommandResult *result, struct txn *txn);
     void (*done)(struct call *call);
-    /* Of an operation that polls, on the core's thread: has its client gone? May be NULL. */
+    /* For a long poll: return whether the client has disconnected. Called on the core's thread; may
+     * be NULL. */
     bool (*is_abandoned)(struct call *call);
-    bool in_turn; /* A read for the core itself, which needs no commit to see what was applied. */
-    bool local; /* A read of what this manager has applied: it waits for a commit, not a leader. */
-    unsigned timeout_ms;    /* 0: LIMIT_API_TIMEOUT_MS. */
-    uint64_t wall_ms;       /* When it came, which may be after its turn has begun; 0: no matter. */
-    const void *owner;      /* Who wants to hear of is_followed; NULL: nobody. */
-    struct fair_item share; /* Of a client's write: its caller and size. Zeroed: it never waits. */
+    bool in_turn; /* A read by the core itself, which sees applied changes without a commit. */
+    /* A read of what this manager has applied. It waits for a commit, but not for a leader. */
+    bool local;
+    unsigned timeout_ms; /* 0 means LIMIT_API_TIMEOUT_MS. */
+    /* Arrival time, which may be later than the start of its turn; 0 if irrelevant. */
+    uint64_t wall_ms;
+    const void *owner; /* Groups calls for `is_followed`; may be NULL. */
+    /* Caller and size of a client's write, for the fair queue. If zeroed, the call bypasses the
+     * queue. */
+    struct fair_item share;
 
-    /* Set by the core before done. */
+    /* Set by the core before `done`. */
     enum call_outcome outcome;
-    Command__CommandResult *result; /* Gives. Writes that are CALL_DONE; otherwise NULL. */
-    bool is_followed; /* Another call of its owner is done right after it: a wake-up can wait. */
+    /* Set for writes that are CALL_DONE, otherwise NULL. The submitter frees it. */
+    Command__CommandResult *result;
+    /* Another call of the same owner completes right after this one, so a wake-up can wait. */
+    bool is_followed;
 
-    /* The core's own. */
-    uint64_t number; /* Names the call while it is forwarded, */
-    uint64_t to;     /* to this leader. */
-    uint64_t index;  /* Answer once this index is applied here. */
+    /* Private to the core. */
+    uint64_t number; /* Identifies the call while it is forwarded. */
+    uint64_t to;     /* The leader that it was forwarded to. */
+    uint64_t index;  /* Respond once this index is applied here. */
     uint64_t deadline_ms;
     const ProtobufCMessage
-        *asked;     /* The caller's request, while `request` is a trimmed copy of ours. */
-    uint64_t term;  /* Raft's, when a change of members began. */
-    size_t weight;  /* Its part of calls.admitted_bytes. */
-    bool transfers; /* Waits until another manager leads. */
+        *original_request; /* The caller's request, while `request` is the core's trimmed copy. */
+    uint64_t term;         /* The Raft term in which a membership change started. */
+    size_t weight;         /* Its contribution to calls.admitted_bytes. */
+    bool transfers;        /* Waits until another manager leads. */
 };
 
-/* Submit from any thread. Borrows the call until done. */
+/* Submit a call from any thread. Borrows `call` until `done`. */
 void core_submit(struct core *core, struct call *call);
 
 struct manager_count {
     uint8_t members;
-    uint8_t reachable; /* Those that answer the leader, itself included. Only a leader knows. */
+    /* Those that respond to the leader, including itself. Known only on the leader. */
+    uint8_t reachable;
 };
 
-/* What the core was at the end of its last turn. From any thread. */
+/* The core's status at the end of its last turn. core_status() is thread-safe. */
 struct core_status {
     uint64_t id;
-    uint64_t leader; /* Manager id, 0: none known. */
+    uint64_t leader; /* Manager id; 0 if unknown. */
     uint64_t term;
     uint64_t last_index;
     uint64_t commit_index;
-    uint64_t applied_index; /* As of what read transactions show. */
-    bool ready;             /* Leads and has committed an entry of its term. */
-    uint32_t level;         /* Of the cluster (proto/level/level.h), as this manager knows it. */
-    bool disk_full;         /* Only the reserve is left, or less. */
-    enum member_role role;  /* Of this manager, MEMBER_SPARE while it is no member. */
-    size_t workers_awaited; /* Count as connected, but have not reached this leader yet. */
+    uint64_t applied_index; /* As visible to read transactions. */
+    bool ready;             /* This manager leads and has committed an entry of its term. */
+    uint32_t level; /* The cluster's level (proto/level/level.h), as this manager knows it. */
+    bool disk_full; /* At most the reserve is left. */
+    enum member_role role; /* This manager's role; MEMBER_SPARE while it is not a member. */
+    /* Workers that count as connected but have not reached this leader yet. */
+    size_t workers_awaited;
     struct manager_count voters, standbys;
-    int64_t certificate_ends_s; /* End of this manager's certificate, since the epoch; 0: none. */
-    char leader_name[LIMIT_NAME_CHARS + 1]; /* "" while there is no leader, or an unknown one. */
+    /* Expiry of this manager's certificate, since the epoch; 0 if there is none. */
+    int64_t certificate_ends_s;
+    char leader_name[LIMIT_NAME_CHARS + 1]; /* "" if there is no leader or it is unknown. */
 };
 void core_status(struct core *core, struct core_status *out);
 
-/* Append lines for /metrics that say how much of each pool is in use; only a leader knows. From any
- * thread. */
+/* Append /metrics lines with each pool's reservations, which only the leader knows. Thread-safe. */
 void core_reservations(struct core *core, struct buffer *out);
 
-/* The way to a core for other threads: the functions above, or a test's own. */
-struct core_door {
+/* The interface through which other threads use a core: the functions above, or a test's own. */
+struct core_handle {
     struct core *core;
     void (*submit)(struct core *core, struct call *call);
     void (*status)(struct core *core, struct core_status *out);
-    void (*reservations)(struct core *core, struct buffer *out); /* NULL: there are none. */
+    void (*reservations)(struct core *core, struct buffer *out); /* May be NULL. */
 };
 
-#define CORE_DOOR(core) ((struct core_door){(core), core_submit, core_status, core_reservations})
+#define CORE_HANDLE(core)                                                                          \
+    ((struct core_handle){(core), core_submit, core_status, core_reservations})

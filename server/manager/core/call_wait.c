@@ -15,14 +15,14 @@ static void wake_waiter(struct call *call)
     sem_post(&list_entry(call, struct waiter, call)->done);
 }
 
-bool call_wait(const struct core_door *door, struct call call)
+bool call_wait(const struct core_handle *handle, struct call call)
 {
     struct waiter waiter = {.call = call};
     bool is_refused;
 
     waiter.call.done = wake_waiter;
     must_succeed(sem_init(&waiter.done, 0, 0));
-    door->submit(door->core, &waiter.call);
+    handle->submit(handle->core, &waiter.call);
     while (sem_wait(&waiter.done) < 0)
         must(errno == EINTR);
     sem_destroy(&waiter.done);

@@ -18,7 +18,7 @@
 #include "server/manager/core/reads.h"
 #include "server/manager/members/member_changes.h"
 
-enum { CHECK_EVERY_MS = 100 }; /* Deadlines are looked at this often. */
+enum { CHECK_INTERVAL_MS = 100 }; /* Interval between deadline checks. */
 
 void call_finish(struct core *core, struct call *call, enum call_outcome outcome)
 {
@@ -40,13 +40,14 @@ static void refuse(struct core *core, struct call *call, Command__Problem *probl
     call_refuse(core, call, problem);
 }
 
-/* The disk is full: this was not done, or the turn in which it was done has failed. */
+/* Refuse a call because the disk is full: it was not executed, or the turn that executed it
+ * failed. */
 static void refuse_full(struct core *core, struct call *call, bool submitted)
 {
     refuse(core, call, core_full_problem(core, submitted));
 }
 
-/* A core without a node is one that waits for space. */
+/* A core without a Raft node is waiting for disk space. */
 static void expire_call(struct core *core, struct call *call, bool may_be_done)
 {
     if (!core->raft && call->write && !may_be_done)
@@ -55,7 +56,7 @@ static void expire_call(struct core *core, struct call *call, bool may_be_done)
         call_finish(core, call, may_be_done && call->write ? CALL_UNKNOWN : CALL_NO_LEADER);
 }
 
-void calls_hand_back(struct core *core)
+void calls_complete(struct core *core)
 {
     list_each (link, &core->answered) {
         struct call *call = list_entry(link, struct call, link);
@@ -98,7 +99,7 @@ static void admit(struct calls *calls)
     }
 }
 
-/* Without a leader the window is full because nothing gets done, which is no caller's fault. */
+/* Without a leader the window is full because nothing completes, so callers are not throttled. */
 static void shed(struct core *core, uint64_t wait_ms)
 {
     struct list calls;
@@ -119,11 +120,11 @@ static void shed(struct core *core, uint64_t wait_ms)
 
 void calls_add(struct core *core, struct call *call)
 {
-    call->asked = NULL;
+    call->original_request = NULL;
     call->weight = 0;
-    if (call->wall_ms > core->wall_ms) /* Nothing is made before it was asked for. */
+    if (call->wall_ms > core->wall_ms) /* A resource's timestamp must not precede its request. */
         core->wall_ms = call->wall_ms;
-    if (polls_want(call)) {
+    if (polls_handles(call)) {
         polls_add(core, call);
         return;
     }
@@ -142,7 +143,7 @@ void calls_add(struct core *core, struct call *call)
     admit(&core->calls);
 }
 
-void calls_take(struct core *core, struct list *arrived)
+void calls_accept(struct core *core, struct list *arrived)
 {
     list_each (link, arrived) {
         list_remove(link);
@@ -163,7 +164,7 @@ static void call_applied(struct core *core, struct proposal *proposal,
     view_release(core->view, proposal->token, 0);
     core->view_changed = true;
     if (!call)
-        return; /* The call's time was up: it was answered. */
+        return; /* The call timed out and was already answered. */
     if (!proposal->result && core->shutting) {
         refuse_full(core, call, proposal->submitted);
         return;
@@ -215,9 +216,9 @@ static int propose_call(struct core *core, struct call *call)
         refuse(core, call, core_short_problem(full));
         return 0;
     }
-    if (operation->way == OPERATION_PLACES)
+    if (operation->kind == OPERATION_PLACES)
         return err_up(propose_run_task(core, call));
-    if (operation->way == OPERATION_MANAGES)
+    if (operation->kind == OPERATION_MANAGES)
         return err_up(manage_begin(core, call));
     command = command_build(operation, call->request, &stamp);
     propose_copy(core, command, call_applied)->call = call;
@@ -230,7 +231,7 @@ void calls_leadership(struct core *core)
     uint64_t leader = raft_node_leader(core->raft);
 
     if (leader != core->calls.known_leader && core->calls.known_leader != 0)
-        forward_hurry(core, core->calls.known_leader);
+        forward_leader_changed(core, core->calls.known_leader);
     core->calls.known_leader = leader;
     if (!core->ready)
         reads_drop(core);
@@ -253,7 +254,7 @@ static int route(struct core *core)
         if (call->write && raft_node_transferring(core->raft))
             continue; /* The next leader will propose it. */
         list_remove(link);
-        if (call->write && !core_level_takes(core, call)) {
+        if (call->write && !core_level_accepts(core, call)) {
             refuse(core, call, core_level_problem(core, call));
             continue;
         }
@@ -315,7 +316,7 @@ static void expire_proposed(struct core *core)
 
 static void expire(struct core *core)
 {
-    if (core->now_ms < core->calls.checked_ms + CHECK_EVERY_MS)
+    if (core->now_ms < core->calls.checked_ms + CHECK_INTERVAL_MS)
         return;
     core->calls.checked_ms = core->now_ms;
     expire_list(core, &core->calls.parked, false);
@@ -351,7 +352,7 @@ uint64_t calls_deadline(const struct core *core)
         return core->now_ms;
     if (!list_is_empty(&core->calls.parked) && core->forwarding.after_ms > core->now_ms)
         return core->forwarding.after_ms;
-    return core->calls.checked_ms + CHECK_EVERY_MS;
+    return core->calls.checked_ms + CHECK_INTERVAL_MS;
 }
 
 static void stop_list(struct core *core, struct list *head, enum call_outcome outcome)
@@ -377,7 +378,7 @@ void calls_stop(struct core *core)
     stop_list(core, &core->calls.managing, CALL_UNKNOWN);
 }
 
-void calls_unanswer(struct core *core)
+void calls_requeue_reads(struct core *core)
 {
     list_each (link, &core->answered) {
         struct call *call = list_entry(link, struct call, link);
@@ -398,8 +399,8 @@ void calls_shut_turn(struct core *core)
 
     list_init(&calls);
     inbox_take(&core->inbox, &calls, NULL);
-    calls_take(core, &calls);
+    calls_accept(core, &calls);
     polls_shut_turn(core);
     expire(core);
-    calls_hand_back(core);
+    calls_complete(core);
 }

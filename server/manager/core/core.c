@@ -1,6 +1,7 @@
 /*
- * The turn. Its order is the promise: frames and calls in, Raft, apply, the leader's plans, what
- * was stored made durable (core_commit.c), and only then frames and answers out.
+ * The core's turn. Correctness depends on its order: read frames and calls, run Raft, apply, make
+ * the leader's plans, make the writes durable (core_commit.c), and only then send frames and
+ * responses.
  */
 #include "server/manager/core/core.h"
 
@@ -17,13 +18,14 @@
 #include "storage/log.h"
 
 enum {
-    /* Applied in one turn at most: a manager far behind must still answer and lead. */
+    /* Limits on what one turn applies, so that a manager that is far behind can still respond and
+     * lead. */
     APPLY_ENTRIES = 512,
     APPLY_CHANGES = 500,
     APPLY_BYTES = 2 << 20,
 };
 
-/* ---- in */
+/* ---- input */
 
 void core_submit(struct core *core, struct call *call)
 {
@@ -44,18 +46,18 @@ void core_rpc(struct core *core, struct rpc *rpc)
     if (inbox_add(&core->inbox, &core->inbox.rpcs, &rpc->link))
         core->config.wake(core->config.context);
     else
-        rpc->done(rpc); /* Without a response: the connection ends with the process. */
+        rpc->done(rpc); /* No response: the connection ends with the process. */
 }
 
-static int take_inbox(struct core *core)
+static int drain_inbox(struct core *core)
 {
     struct list calls, rpcs;
 
     list_init(&calls);
     list_init(&rpcs);
     inbox_take(&core->inbox, &calls, &rpcs);
-    calls_take(core, &calls);
-    return err_up(dispatch_take(core, &rpcs));
+    calls_accept(core, &calls);
+    return err_up(dispatch_accept(core, &rpcs));
 }
 
 /* ---- apply */
@@ -68,7 +70,7 @@ static int follow_changes(struct core *core, uint64_t index)
     for (size_t i = 0; r == 0 && i < core->changes.count; i++) {
         dispatch_changed(core, index, &core->changes.items[i]);
         if (core->changes.items[i].kind == CHANGE_LEVEL)
-            r = core_take_level(core, core->changes.items[i].seq);
+            r = core_set_level(core, core->changes.items[i].seq);
         if (core->changes.items[i].kind == CHANGE_DIFFERS)
             r = core_fatal_differs(core, index);
         if (r == 0)
@@ -80,8 +82,8 @@ static int follow_changes(struct core *core, uint64_t index)
     return err_up(r);
 }
 
-/* Tells the core's owner which entry comes next, in case applying it ends the process. */
-static int tell_applying(struct core *core, uint64_t index, uint64_t term)
+/* Report to the core's owner which entry comes next, in case applying it crashes the process. */
+static int report_applying(struct core *core, uint64_t index, uint64_t term)
 {
     return core->config.applying ? err_up(core->config.applying(core->config.context, index, term))
                                  : 0;
@@ -90,19 +92,19 @@ static int tell_applying(struct core *core, uint64_t index, uint64_t term)
 static int apply_entry(struct core *core, uint64_t index, const struct log_entry *entry)
 {
     Command__CommandResult *result = NULL;
-    int r = tell_applying(core, index, entry->term);
+    int r = report_applying(core, index, entry->term);
 
     if (r == 0)
         r = apply(core->txn, index, entry->data, &core->changes, &result);
     if (r < 0)
         return err_up(r);
-    core->kept_changes += core->changes.count;
+    core->uncommitted_changes += core->changes.count;
     r = follow_changes(core, index);
     proposals_applied(core, index, result);
-    return r < 0 ? err_up(r) : err_up(tell_applying(core, 0, 0));
+    return r < 0 ? err_up(r) : err_up(report_applying(core, 0, 0));
 }
 
-static int pass_entry(struct core *core, uint64_t index, const struct log_entry *entry)
+static int skip_entry(struct core *core, uint64_t index, const struct log_entry *entry)
 {
     int r = apply_passed(core->txn, index, entry->term, entry->data);
 
@@ -118,16 +120,16 @@ static int apply_committed(struct core *core)
 
     core->behind = false;
     while ((r = raft_node_next(core->raft, &index, &entry)) == 0) {
-        size_t before = core->kept_changes;
+        size_t before = core->uncommitted_changes;
 
         bytes += entry.data.len;
-        r = core_is_fatal(core, index) ? pass_entry(core, index, &entry)
+        r = core_is_fatal(core, index) ? skip_entry(core, index, &entry)
                                        : apply_entry(core, index, &entry);
         if (r < 0)
             return err_up(r);
         if (core_fatal_applied(core, index))
             return 0;
-        changes += core->kept_changes - before;
+        changes += core->uncommitted_changes - before;
         core->behind = ++count == APPLY_ENTRIES || changes >= APPLY_CHANGES || bytes >= APPLY_BYTES;
         if (core->behind)
             return 0;
@@ -159,23 +161,23 @@ static int notice_leadership(struct core *core)
 
 /* ---- the turn */
 
-static int collect(struct core *core)
+static int read_input(struct core *core)
 {
     int r = raft_node_begin(core->raft, core->txn, core->now_ms);
 
     if (r < 0)
         return err_up(r);
-    r = core_take_frames(core);
+    r = core_handle_frames(core);
     if (r < 0)
         return err_up(r);
-    core_take_lost_peers(core);
+    core_handle_lost_peers(core);
     r = raft_node_tick(core->raft);
     if (r < 0)
         return err_up(r);
     r = notice_leadership(core);
     if (r < 0)
         return err_up(r);
-    return err_up(take_inbox(core));
+    return err_up(drain_inbox(core));
 }
 
 static int decide(struct core *core)
@@ -229,35 +231,35 @@ static int turn_once(struct core *core)
 
     if (r < 0)
         return err_up(r);
-    r = collect(core);
+    r = read_input(core);
     if (r == 0)
         r = decide(core);
     if (r < 0) {
         txn_abort(steal(core->txn));
         return err_up(r);
     }
-    if (core_must_settle(core)) {
+    if (core_must_flush(core)) {
         core_send_appends(core);
-        r = core_settle(core);
+        r = core_flush(core);
         if (r < 0)
             return err_up(r);
     } else {
-        core_keep(core);
+        core_keep_open(core);
     }
     core_send_held(core);
-    core_tell_members(core);
+    core_publish_members(core);
     core_publish_status(core);
     proposals_finish(core);
-    calls_hand_back(core);
-    core_hand_back_rpcs(core);
+    calls_complete(core);
+    core_complete_rpcs(core);
     admission_finish(core);
     certify_finish(core);
-    core_send_held(core); /* Answers to calls of other managers. */
+    core_send_held(core); /* Responses to calls from other managers. */
     return 0;
 }
 
-/* A fetched snapshot replaces the whole state: nothing may be uncommitted. */
-static int adopt(struct core *core)
+/* A fetched snapshot replaces the whole state, so nothing may be uncommitted. */
+static int adopt_snapshot(struct core *core)
 {
     int r = core->txn ? core_commit(core) : 0;
 
@@ -265,9 +267,9 @@ static int adopt(struct core *core)
         r = snapshot_fetch_adopt(core);
     if (r < 0 || !core->raft)
         return err_up(r);
-    core_tell_members(core);
+    core_publish_members(core);
     core_publish_status(core);
-    calls_hand_back(core);
+    calls_complete(core);
     return 0;
 }
 
@@ -278,23 +280,23 @@ int core_turn(struct core *core, uint64_t now_ms, uint64_t wall_ms)
         core->now_ms = now_ms;
     core->wall_ms = wall_ms;
     do {
-        int r = core->raft ? core_survive(core, turn_once(core)) : core_shut_turn(core);
+        int r = core->raft ? core_handle_result(core, turn_once(core)) : core_shut_turn(core);
 
         if (r < 0)
             return err_up(r);
     } while (core->raft && raft_node_has_pending(core->raft));
     if (core->raft && snapshot_fetch_is_due(core))
-        return err_up(core_survive(core, adopt(core)));
+        return err_up(core_handle_result(core, adopt_snapshot(core)));
     if (!core->raft)
         core_publish_status(core);
-    core_look_at_space(core);
-    return core->raft ? err_up(core_survive(core, core_make_room(core))) : 0;
+    core_check_space(core);
+    return core->raft ? err_up(core_handle_result(core, core_grow_map(core))) : 0;
 }
 
 void core_poll_done(struct core *core, uint64_t now_ms)
 {
     if (core->raft)
-        raft_node_turned(core->raft, now_ms);
+        raft_node_turn_ended(core->raft, now_ms);
 }
 
 static uint64_t sooner(uint64_t a, uint64_t b)
@@ -320,7 +322,7 @@ uint64_t core_deadline(const struct core *core)
     return sooner(at, lead_deadline(core));
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void init_lists(struct core *core)
 {
@@ -328,8 +330,8 @@ static void init_lists(struct core *core)
         &core->frames,           &core->proposals.finished,  &core->answered,
         &core->answered_rpcs,    &core->proposals.proposing, &core->proposals.proposed,
         &core->calls.parked,     &core->calls.reading,       &core->calls.rounds,
-        &core->forwarding.calls, &core->calls.applying,      &core->newcomers,
-        &core->admitted,         &core->calls.managing,      &core->informing.line,
+        &core->forwarding.calls, &core->calls.applying,      &core->joining,
+        &core->admitted,         &core->calls.managing,      &core->informing.queue,
     };
 
     for (size_t i = 0; i < sizeof heads / sizeof *heads; i++)
@@ -361,7 +363,7 @@ int core_open(const struct core_config *config, uint64_t now_ms, uint64_t wall_m
         return err_up(r);
     }
     if (core->raft)
-        core_tell_members(core);
+        core_publish_members(core);
     else
         core_log_full(core);
     core_publish_status(core);
@@ -378,16 +380,16 @@ void core_stop(struct core *core)
     core->stopped = true;
     inbox_close(&core->inbox);
     inbox_take(&core->inbox, &calls, &rpcs);
-    calls_take(core, &calls);
+    calls_accept(core, &calls);
     list_splice(&core->answered_rpcs, &rpcs);
     proposals_abandon(core);
     proposals_finish(core);
     polls_stop(core);
     calls_stop(core);
     dispatch_stop(core);
-    calls_hand_back(core);
-    core_hand_back_rpcs(core);
-    core_leave(core);
+    calls_complete(core);
+    core_complete_rpcs(core);
+    core_final_commit(core);
 }
 
 void core_free(struct core *core)

@@ -1,14 +1,13 @@
 /*
- * The core of a manager: one thread, one write transaction at a time, one sync a turn.
+ * The core of a manager: one thread, one write transaction at a time, and one sync per turn.
  *
- * Frames from peers, API calls, worker calls and timers become events for Raft; what Raft has
- * committed is applied to the tables in the same transaction; only when what a turn stored is
- * durable do frames leave and answers go out. It knows no socket and no clock: time comes with each
- * turn, so the same core runs in a manager's loop and under a simulated clock, network and disk.
+ * Frames from peers, API calls, worker calls and timers become events for Raft. Committed entries
+ * are applied to the tables in the same transaction. Frames and responses leave only once the
+ * turn's writes are durable. The core uses no socket and no clock: the time is passed to each turn,
+ * so the same code runs in a manager's loop and with a simulated clock, network and disk.
  *
- * A full disk or map is survived (docs/dev/decisions/0014). Any other -errno of core_turn means
- * that memory is ahead of the disk: log it and end the process; opening the directory again is the
- * recovery.
+ * The core survives a full disk or map (docs/dev/decisions/0014). Any other -errno from core_turn()
+ * means that memory is ahead of the disk: log it and exit; reopening the directory recovers.
  */
 #pragma once
 
@@ -25,140 +24,152 @@
 
 struct core;
 
-enum { CORE_COMMIT_DELAY_MS = 20 }; /* The commit_delay_ms of managers. */
+enum { CORE_COMMIT_DELAY_MS = 20 }; /* The commit_delay_ms that managers use. */
 
-/* A log entry that ended a manager while it was applied. Index 0: none. */
+/* A log entry that crashed a manager while it was being applied. Index 0 means none. */
 struct fatal_entry {
     uint64_t index, term;
-    unsigned deaths; /* How often in a row. */
+    unsigned crashes; /* Number of consecutive crashes. */
 };
 
 struct core_config {
     uint64_t id;
     const struct member *first; /* Members of Raft's first configuration. */
-    size_t first_count;         /* Borrowed until core_free. */
-    const char *cluster;        /* Borrowed for good. */
-    const char *record; /* This manager's own member record, to be stored; NULL: it is stored. */
-    const char *region; /* In ARNs. Borrowed for good. The first leader stores it, once. */
+    size_t first_count;         /* `first` is borrowed until core_free(). */
+    const char *cluster;        /* Borrowed permanently. */
+    /* This manager's own member record, to be stored; NULL if it is already stored. */
+    const char *record;
+    const char *region; /* Used in ARNs. Borrowed permanently. The first leader stores it once. */
     const char *account;
-    const char
-        *registry;   /* The host of images, as operators name it. Borrowed for good; or NULL. */
-    bool has_store;  /* There is a store of objects (gateway/s3.h): workers fetch files from it. */
+    /* The registry host for images, as operators name it, or NULL. Borrowed permanently. */
+    const char *registry;
+    bool has_store;  /* There is an object store (gateway/s3.h) that workers fetch files from. */
     struct env *env; /* Borrowed until core_free. */
-    bool map_grows;  /* Map more of env before its map is full. */
-    uint64_t reserve_bytes; /* Disk space kept for votes and reports; 0: none. With less free,
-                               users' writes are refused. */
-    size_t journal_bytes;   /* Size of the journal, where there is none yet. 0: no journal, and each
-                               turn that stores something commits. */
-    const char *incoming;   /* Directory beside env's, for a snapshot that is fetched from another
-                               manager. Borrowed for good. NULL: none is ever fetched. */
-    uint64_t keep_entries;  /* As raft_node_config has it. */
-    unsigned commit_delay_ms; /* How long changes of deferred tables may wait for their commit
-                                 (visibility.h); up to 100 ms more under load. 0: not at all. */
+    bool map_grows;  /* Grow the map of `env` before it is full. */
+    /* Disk space reserved for votes and reports, or 0. With less free space, users' writes are
+     * refused. */
+    uint64_t reserve_bytes;
+    /* Size for a new journal. With 0 there is no journal, and every turn that writes commits. */
+    size_t journal_bytes;
+    /* Directory next to that of `env`, for a snapshot fetched from another manager. Borrowed
+     * permanently. If NULL, snapshots are never fetched. */
+    const char *incoming;
+    uint64_t keep_entries; /* As in raft_node_config. */
+    /* How long changes to deferred tables may wait for their commit (visibility.h), plus up to 100
+     * ms under load. 0 disables the delay. */
+    unsigned commit_delay_ms;
     unsigned election_ms;
     unsigned raft_heartbeat_ms;
-    unsigned worker_heartbeat_ms; /* The longest that a worker's Pull waits for news. */
-    unsigned worker_lost_ms;      /* Silence after which a worker's tasks are replaced. */
-    unsigned healthy_after_ms; /* A task without health checks is healthy when RUNNING so long. */
-    unsigned manager_lost_ms;  /* Silence after which a voter is replaced by a stand-by. */
-    unsigned reservations_ms; /* Between two counts of what pools need; 0: a quarter of a minute. */
-    unsigned voters;          /* Voters wanted; 0: members keep their roles. */
+    unsigned worker_heartbeat_ms; /* Maximum time that a worker's Pull waits for updates. */
+    unsigned worker_lost_ms; /* A worker's tasks are replaced after it has been silent this long. */
+    /* A task without health checks is healthy once it has been RUNNING this long. */
+    unsigned healthy_after_ms;
+    unsigned manager_lost_ms; /* A standby replaces a voter that has been silent this long. */
+    unsigned reservations_ms; /* Interval between counts of what pools need; 0 means 15 seconds. */
+    unsigned voters;          /* Desired number of voters; with 0, members keep their roles. */
     uint64_t seed;
-    struct levels levels;   /* What this program knows. */
-    uint32_t highest_level; /* The highest that this manager lets the cluster rise to. */
+    struct levels levels;   /* The levels that this program supports. */
+    uint32_t highest_level; /* The highest level that this manager lets the cluster rise to. */
 
-    /* The entry at which this manager's last process ended, if it was one. It is not applied again
-     * before the managers have agreed about it (docs/dev/consensus.md, Fatal entries). */
+    /* The entry that crashed this manager's last process, if any. It is not applied again until the
+     * managers have agreed on it (docs/dev/consensus.md, Fatal entries). */
     struct fatal_entry fatal;
-    /* Called before an entry is applied, and with index 0 after it: the next process can learn from
-     * it where this one ended. An error (< 0) ends the turn. May be NULL. */
+    /* Called before an entry is applied, and with index 0 afterwards, so that the next process can
+     * tell where this one crashed. A negative result ends the turn. May be NULL. */
     int (*applying)(void *context, uint64_t index, uint64_t term);
 
-    /* Join tokens that the first leader of a new cluster creates, for managers and for workers (id
-     * 0: none), with digests of their secrets. token_made is called once both can be used. */
+    /* Ids (0 for none) and secret digests of the join tokens that a new cluster's first leader
+     * creates for managers and workers. token_made is called once both are usable. */
     uint32_t token_id, worker_token_id;
     uint8_t token_digest[32], worker_token_digest[32];
     void (*token_made)(void *context);
 
-    /* PEM of the cluster's certificate authority. The first leader stores it with the settings, so
-     * that any leader can sign. Empty: there is none. Borrowed for good. */
+    /* The cluster's certificate authority as PEM, or empty. The first leader stores it with the
+     * settings, so that any leader can sign. Borrowed permanently. */
     struct bytes authority, authority_key;
-    int64_t certificate_life_s; /* Of the certificates that it signs; 0: AUTHORITY_LIFE_S. */
+    /* Lifetime of the certificates that it signs; 0 means AUTHORITY_LIFE_S. */
+    int64_t certificate_life_s;
 
-    /* Send a frame to a peer: all that it promises is durable. Borrows the bytes. */
+    /* Send a frame to a peer; everything that it promises is already durable. Borrows the bytes. */
     void (*send)(void *context, uint64_t to, struct bytes frame);
-    /* Flush what was sent so far, if possible: a commit follows, and takes its time. */
+    /* Flush the frames sent so far, if possible, because a slow commit follows. */
     void (*push)(void *context);
-    /* Called with the members in force, committed or not (Raft 4.1): at opening, unless there are
-     * none yet, and after the commit of each turn that changed them. Borrows. May be NULL. */
+    /* Called with the current members, committed or not (Raft 4.1): on opening, unless there are
+     * none yet, and after the commit of each turn that changed them. Borrows `members`. May be
+     * NULL. */
     void (*members_changed)(void *context, const struct member *members, size_t count);
-    /* The answer to core_join(), for the newcomer: a packed PeerFrame. Borrows. */
+    /* Delivers the response to core_join(), a packed PeerFrame, for the joining manager. Borrows
+     * `frame`. */
     void (*answer)(void *context, uint64_t guest, struct bytes frame);
-    /* The answer to core_certify(): a certificate (PEM), or the reason why there is none. Borrows.
-     */
+    /* Delivers the response to core_certify(): a certificate (PEM), or the reason why there is
+     * none. Borrows both. */
     void (*certified)(void *context, const char *problem, struct bytes certificate);
-    /* From any thread: run a turn soon. */
+    /* Requests a turn. Called from any thread. */
     void (*wake)(void *context);
-    /* Called on the core's thread: run this work on another thread, and a turn once it has ended.
-     * NULL: the core runs it within the turn. None may be running at core_free. */
+    /* Called on the core's thread to run `work` on another thread, followed by a turn. If NULL, the
+     * core runs it within the turn. No work may be running at core_free(). */
     void (*work)(void *context, struct core_work *work);
     void *context;
 };
 
-/* Load the state and take part in Raft. now_ms never goes back; wall_ms is since the epoch. A core
- * whose disk is full opens, too, and goes on once there is space. Gives *out. */
+/* Load the state and take part in Raft. `now_ms` is monotonic; `wall_ms` is since the epoch. A core
+ * whose disk is full also opens, and continues once there is space. The caller frees *out. */
 int core_open(const struct core_config *config, uint64_t now_ms, uint64_t wall_ms,
               struct core **out);
 
-/* End every call and refuse new ones; no turn may follow. */
+/* Finish every call and refuse new ones. No turn may follow. */
 void core_stop(struct core *core);
 void core_free(struct core *core);
 
-/* Run a turn: all that is due and has arrived. On -errno end the process (see above). */
+/* Run a turn, handling everything that is due or has arrived. On -errno the process must exit (see
+ * above). */
 int core_turn(struct core *core, uint64_t now_ms, uint64_t wall_ms);
 
-/* The turn ended at now_ms. Input that arrived during it is still unread: a leader that seems
- * silent since then is not lost yet. */
+/* Report that the turn ended at `now_ms`. Input that arrived during the turn is still unread, so
+ * that time must not count as silence of the leader. */
 void core_poll_done(struct core *core, uint64_t now_ms);
 
-/* When core_turn is next due if nothing arrives, on now_ms's clock. */
+/* Return when core_turn() is next due if nothing arrives, on the clock of `now_ms`. */
 uint64_t core_deadline(const struct core *core);
 
-/* On the core's thread, between turns, as all below: a frame arrived (takes it); the connection to
- * a peer broke. */
+/* Deliver a frame, of which the core takes ownership, or report that the connection to a peer
+ * broke. These and the following functions run on the core's thread, between turns. */
 void core_receive(struct core *core, Peer__PeerFrame *frame);
 void core_peer_lost(struct core *core, uint64_t peer);
 
-/* A peer has connected and sent this Hello; NULL: it has disconnected. Borrows. */
-void core_greeted(struct core *core, uint64_t peer, const Peer__Hello *hello);
+/* Report that a peer has connected and sent `hello`, or has disconnected if it is NULL. Borrows
+ * `hello`. */
+void core_peer_hello(struct core *core, uint64_t peer, const Peer__Hello *hello);
 
-/* A newcomer asks to become a manager. Takes the frame, a Join. config.answer gets the reply. */
+/* Handle a request to join as a manager. Takes ownership of `frame`, a Join. The reply goes to
+ * config.answer. */
 void core_join(struct core *core, uint64_t guest, Peer__PeerFrame *frame);
 
-/* This manager's certificate ends then (seconds since the epoch). The leader is told. */
+/* Set the expiry of this manager's certificate, in seconds since the epoch. It is reported to the
+ * leader. */
 void core_certificate(struct core *core, int64_t ends_s);
 
-/* Have a new certificate for this manager signed by the leader; or, if `alone`, by this manager
- * itself, which has the authority's key if it has the cluster's state. config.certified gets the
- * answer, if there is one: ask again after a while. */
+/* Request a new certificate for this manager from the leader. With `alone`, this manager signs it
+ * itself; it has the authority's key if it has the cluster's state. The response goes to
+ * config.certified; if none comes, retry after a while. */
 struct certificate_request {
-    struct bytes pem; /* PKCS #10. Copies. */
+    struct bytes pem; /* PKCS #10. Copied. */
     bool alone;
-    int64_t from_s;  /* If alone: the certificate is valid from this time at the latest, */
-    int64_t until_s; /* and at least until this one. */
+    int64_t from_s;  /* With `alone`: the certificate is valid from this time at the latest. */
+    int64_t until_s; /* With `alone`: the certificate is valid at least until this time. */
 };
 void core_certify(struct core *core, const struct certificate_request *request);
 
-/* Is it certain that this id belonged to a member that was removed? Only a leader whose
- * configuration is committed knows: ids are never used again, and a manager gets one of this
- * cluster only by becoming a member. */
+/* Return whether it is certain that this id belonged to a removed member. Only a leader with a
+ * committed configuration can know: ids are never reused, and a manager gets an id in this cluster
+ * only by becoming a member. */
 bool core_has_removed(const struct core *core, uint64_t id);
 
-/* From any thread: call `each` with every member, and with whether it has answered this manager
- * lately. Only a leader knows that. `each` must not call the core. */
+/* Call `each` for every member, with whether it has recently responded to this manager, which only
+ * a leader knows. Thread-safe. `each` must not call the core. */
 void core_each_member(struct core *core,
                       void (*each)(void *context, const struct member *member, bool answers),
                       void *context);
 
-/* From any thread: submit a worker's call. Borrows it until its done. */
+/* Submit a worker's call from any thread. Borrows `rpc` until its `done`. */
 void core_rpc(struct core *core, struct rpc *rpc);

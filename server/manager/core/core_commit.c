@@ -1,17 +1,17 @@
 /*
  * When the core commits, and why it may wait (docs/dev/decisions/0003):
  *
- * S1  What leaves the process rests on this disk only through term, vote and log entries. A turn
- *     that stores one of these secures it, by one write to the journal, before anything leaves.
- * S2  What was applied is a function of entries that a majority has on disk. Answers may be drawn
- *     from it at once: a crash loses the tables' newest state, and applying makes the same again.
- * S3  Other threads see what was committed, and only that: a read that was promised an index is
- *     handed back when it is visible, and what they see never goes back, not even over a crash.
- * S4  A turn that changes a table which is not deferred (storage/databases.h) commits before
+ * S1  What leaves the process depends on this disk only through term, vote and log entries. A turn
+ *     that stores one of these makes it durable, with one journal write, before anything leaves.
+ * S2  Applied state is a function of entries that a majority has on disk. Responses may use it
+ *     immediately: a crash loses the tables' newest state, and applying again reproduces it.
+ * S3  Other threads see committed state only. A read that was promised an index completes when
+ *     that index is visible, and what they see never goes backwards, not even across a crash.
+ * S4  A turn that changes a table that is not deferred (storage/databases.h) commits before
  *     anything leaves. Threads that read deferred tables choose whether to wait (visibility.h).
  *
- * Any other turn keeps its transaction open for the next one. That saves a commit for each write.
- * keep_until_ms() and KEEP_ENTRIES bound the delay, and a full journal asks for a commit, too.
+ * Any other turn keeps its transaction open for the next one, which saves a commit per write.
+ * keep_until_ms() and KEEP_ENTRIES bound the delay, and a full journal also forces a commit.
  */
 #include <errno.h>
 #include <string.h>
@@ -22,11 +22,12 @@
 #include "storage/databases.h"
 
 enum {
-    KEEP_MORE_MS = 100, /* Most that changes add to the commit delay. */
-    KEEP_CHANGES = 10,  /* Changes or entries that add 1 ms: committing them takes longer. */
+    KEEP_MORE_MS = 100, /* Maximum that changes add to the commit delay. */
+    KEEP_CHANGES = 10, /* Changes or entries that add 1 ms, because committing them takes longer. */
     KEEP_ENTRIES = 4096,
-    ROOM_MS = 100,       /* Between looks at how full the map is. */
-    ROOM_BUSY_MS = 5000, /* After waiting for a reader in vain: waiting stops the core. */
+    MAP_SIZE_CHECK_MS = 100, /* Interval between checks of how full the map is. */
+    /* The interval after a failed wait for a reader, because waiting blocks the core. */
+    MAP_BUSY_MS = 5000,
 };
 
 int core_begin(struct core *core)
@@ -37,41 +38,41 @@ int core_begin(struct core *core)
 static uint64_t keep_until_ms(const struct core *core)
 {
     uint64_t entries = raft_node_applied_index(core->raft) - core->visible_index;
-    uint64_t more_ms = (core->kept_changes + entries) / KEEP_CHANGES;
+    uint64_t more_ms = (core->uncommitted_changes + entries) / KEEP_CHANGES;
 
-    return core->kept_since_ms + core->config.commit_delay_ms +
+    return core->uncommitted_since_ms + core->config.commit_delay_ms +
            (more_ms < KEEP_MORE_MS ? more_ms : KEEP_MORE_MS);
 }
 
-/* Has the transaction been open for long enough, by entries or by time? */
-static bool has_kept_enough(const struct core *core)
+/* Return whether the transaction has been open long enough, by entries or by time. */
+static bool is_open_too_long(const struct core *core)
 {
     if (!txn_changed(core->txn))
         return false;
     return core->config.commit_delay_ms == 0 ||
            raft_node_applied_index(core->raft) >= core->visible_index + KEEP_ENTRIES ||
-           (core->kept_since_ms != 0 && core->now_ms >= keep_until_ms(core));
+           (core->uncommitted_since_ms != 0 && core->now_ms >= keep_until_ms(core));
 }
 
 static bool commit_is_due(const struct core *core)
 {
-    return raft_node_must_show(core->raft) || core->commit_wanted || core->reader_waits ||
-           tables_need_commit(core->txn) || has_kept_enough(core);
+    return raft_node_must_publish(core->raft) || core->commit_wanted || core->reader_waits ||
+           tables_need_commit(core->txn) || is_open_too_long(core);
 }
 
-bool core_must_settle(const struct core *core)
+bool core_must_flush(const struct core *core)
 {
     return raft_node_must_secure(core->raft) || commit_is_due(core);
 }
 
-int core_settle(struct core *core)
+int core_flush(struct core *core)
 {
-    int r = commit_is_due(core) ? ENV_NO_ROOM : txn_secure(core->txn);
+    int r = commit_is_due(core) ? ENV_JOURNAL_FULL : txn_sync_journal(core->txn);
 
-    if (r == ENV_NO_ROOM)
+    if (r == ENV_JOURNAL_FULL)
         return err_up(core_commit(core));
     if (r == 0)
-        core_keep(core);
+        core_keep_open(core);
     return err_up(r);
 }
 
@@ -85,18 +86,18 @@ int core_commit(struct core *core)
     core->visible_index = raft_node_applied_index(core->raft);
     if (changed)
         core->reload_ms = 0;
-    core->kept_since_ms = 0;
-    core->kept_changes = 0;
+    core->uncommitted_since_ms = 0;
+    core->uncommitted_changes = 0;
     core->commit_wanted = core->reader_waits = false;
     return 0;
 }
 
-void core_keep(struct core *core)
+void core_keep_open(struct core *core)
 {
     if (!txn_changed(core->txn))
         txn_abort(steal(core->txn));
-    else if (core->kept_since_ms == 0)
-        core->kept_since_ms = core->now_ms;
+    else if (core->uncommitted_since_ms == 0)
+        core->uncommitted_since_ms = core->now_ms;
 }
 
 uint64_t core_commit_deadline(const struct core *core)
@@ -104,28 +105,28 @@ uint64_t core_commit_deadline(const struct core *core)
     return core->txn ? keep_until_ms(core) : UINT64_MAX;
 }
 
-int core_make_room(struct core *core)
+int core_grow_map(struct core *core)
 {
     int r;
 
-    if (!core->config.map_grows || core->now_ms < core->room_at_ms)
+    if (!core->config.map_grows || core->now_ms < core->map_check_at_ms)
         return 0;
-    core->room_at_ms = core->now_ms + ROOM_MS;
-    if (!env_lacks_room(core->config.env))
+    core->map_check_at_ms = core->now_ms + MAP_SIZE_CHECK_MS;
+    if (!env_map_is_nearly_full(core->config.env))
         return 0;
     r = core->txn ? core_commit(core) : 0;
     if (r == 0)
-        r = env_make_room(core->config.env);
+        r = env_grow_if_needed(core->config.env);
     if (r != -EBUSY)
         return err_up(r);
-    core->room_at_ms = core->now_ms + ROOM_BUSY_MS;
+    core->map_check_at_ms = core->now_ms + MAP_BUSY_MS;
     return 0;
 }
 
-void core_leave(struct core *core)
+void core_final_commit(struct core *core)
 {
     int r = core->txn ? core_commit(core) : 0;
 
-    if (r < 0) /* The log has it all. */
+    if (r < 0) /* Nothing is lost, because the log has it all. */
         log_warning("core.left_uncommitted error=\"%s\"", strerror(-r));
 }

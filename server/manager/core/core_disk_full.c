@@ -1,5 +1,5 @@
 /*
- * Messages about a full disk or map, for those who have to make room.
+ * Messages about a full disk or map, for operators who must free space.
  */
 #include "proto/base/err.h"
 #include "proto/codec/problem.h"
@@ -12,7 +12,7 @@ static unsigned long long limit_mb(const struct core *core)
     return (unsigned long long)env_mapped(core->config.env) >> 20;
 }
 
-/* This manager's name; from its stored identity if Raft's node has never been open. */
+/* Return this manager's name, from its stored identity if the Raft node has never been open. */
 static const char *name(const struct core *core, struct manager_identity *self)
 {
     if (*core->full_name)
@@ -33,7 +33,7 @@ void core_log_full(const struct core *core)
 Command__Problem *core_short_problem(const char *manager)
 {
     return problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
-                       "The disk of manager %s is full but for its reserve: nothing was done.",
+                       "The disk of manager %s is full except for its reserve: nothing was done.",
                        manager);
 }
 

@@ -1,17 +1,18 @@
 /*
- * Log entries that end managers (docs/dev/consensus.md, Fatal entries).
+ * Log entries that crash managers (docs/dev/consensus.md, Fatal entries).
  *
- * A manager that ended while it applied an entry stops before it in its next life. It votes and
- * stores entries as ever, and waits for one of these:
- * - the leader has applied the entry: so it was this manager's own trouble. It tries again, once;
- *   if it ends there again it fetches the leader's tables instead (snapshot_fetch.h);
- * - a PassOver of it is committed: it is applied as a refusal, by every manager.
- * A leader that waits itself proposes the PassOver when a majority of the voters has ended there.
- * It hands on to a voter that has applied the entry, and gives those it has not heard a while to
- * say so.
+ * A manager that crashed while applying an entry stops before that entry after its restart. It
+ * votes and stores entries as usual, and waits for one of these:
+ * - The leader has applied the entry, so the problem was local. The manager retries once;
+ *   if it crashes there again, it fetches the leader's tables instead (snapshot_fetch.h).
+ * - A PassOver for the entry is committed. Every manager then applies the entry as a refusal.
  *
- * A manager that was away meanwhile may have applied the entry after all. It notices at the
- * PassOver that its tables differ from the others', takes that turn back, and fetches the leader's
+ * A leader that is itself waiting proposes the PassOver once a majority of the voters has crashed
+ * there. It transfers leadership to a voter that has applied the entry, and gives silent voters
+ * some time to report that.
+ *
+ * A manager that was away meanwhile may have applied the entry after all. At the PassOver it
+ * notices that its tables differ from the others', rolls back that turn, and fetches the leader's
  * tables.
  */
 #include <errno.h>
@@ -23,57 +24,59 @@
 #include "server/manager/core/core_internal.h"
 
 enum {
-    DEATHS_MAX = 2,       /* Crashes at one entry before this manager stops trying it. */
-    UNHEARD_MS = 5000,    /* How long a new leader waits to hear from every voter. */
-    RETRY_MS = 60 * 1000, /* Before another try, if the leader does not say what it has applied. */
-    LOOK_AGAIN_MS = 50,   /* Between checks while the entry is held back. */
-    PASS_OVER_MAX_BYTES = 64 /* A PassOver is shorter: longer commands are not unpacked. */
+    CRASHES_MAX = 2,       /* Crashes at one entry before this manager stops trying it. */
+    REPORT_WAIT_MS = 5000, /* How long a new leader waits for a report from every voter. */
+    /* Delay before another try, if the leader does not report what it has applied. */
+    RETRY_MS = 60 * 1000,
+    RECHECK_MS = 50,         /* Interval between checks while the entry is held back. */
+    PASS_OVER_MAX_BYTES = 64 /* A PassOver is shorter, so longer commands are not unpacked. */
 };
 
-/* ---- how far the others are */
+/* ---- other managers' progress */
 
-static struct progress *place_of(struct core *core, uint64_t id, uint64_t term)
+static struct progress *slot_of(struct core *core, uint64_t id, uint64_t term)
 {
-    struct progress *free_place = NULL;
+    struct progress *free_slot = NULL;
 
     for (size_t i = 0; i < LIMIT_MANAGERS; i++) {
-        struct progress *of = &core->fatal.of[i];
+        struct progress *progress = &core->fatal.progress[i];
 
-        if (of->id == id)
-            return of;
-        if (!free_place && of->term != term)
-            free_place = of;
+        if (progress->id == id)
+            return progress;
+        if (!free_slot && progress->term != term)
+            free_slot = progress;
     }
-    return free_place;
+    return free_slot;
 }
 
 void core_note_progress(struct core *core, const Peer__PeerFrame *frame)
 {
-    struct progress said = {.id = frame->from};
-    struct progress *place;
+    struct progress report = {.id = frame->from};
+    struct progress *slot;
 
     if (frame->body_case == PEER__PEER_FRAME__BODY_APPEND) {
-        said.term = frame->append->term;
-        said.applied = frame->append->applied;
+        report.term = frame->append->term;
+        report.applied = frame->append->applied;
     } else if (frame->body_case == PEER__PEER_FRAME__BODY_APPEND_RESULT) {
-        said.term = frame->append_result->term;
-        said.applied = frame->append_result->applied;
-        said.fatal.index = frame->append_result->fatal_index;
-        said.fatal.term = frame->append_result->fatal_term;
+        report.term = frame->append_result->term;
+        report.applied = frame->append_result->applied;
+        report.fatal.index = frame->append_result->fatal_index;
+        report.fatal.term = frame->append_result->fatal_term;
     }
-    if (said.term == 0 || said.term != raft_node_term(core->raft))
+    if (report.term == 0 || report.term != raft_node_term(core->raft))
         return;
-    place = place_of(core, said.id, said.term);
-    if (place)
-        *place = said;
+    slot = slot_of(core, report.id, report.term);
+    if (slot)
+        *slot = report;
 }
 
 /* The member's last report in the current term, or NULL. */
 static const struct progress *progress_of(const struct core *core, uint64_t id)
 {
     for (size_t i = 0; i < LIMIT_MANAGERS; i++)
-        if (core->fatal.of[i].id == id && core->fatal.of[i].term == raft_node_term(core->raft))
-            return &core->fatal.of[i];
+        if (core->fatal.progress[i].id == id &&
+            core->fatal.progress[i].term == raft_node_term(core->raft))
+            return &core->fatal.progress[i];
     return NULL;
 }
 
@@ -81,7 +84,7 @@ static const struct progress *progress_of(const struct core *core, uint64_t id)
 
 #define ENTRY "index=%llu term=%llu command=%s deaths=%u"
 
-static int tell(struct core *core, bool passed)
+static int log_verdict(struct core *core, bool passed)
 {
     const struct fatal_entry *fatal = &core->fatal.entry;
     struct log_entry entry;
@@ -93,10 +96,10 @@ static int tell(struct core *core, bool passed)
     outline_read(entry.data, &outline);
     if (passed)
         log_error("entry.passed_over " ENTRY, (unsigned long long)fatal->index,
-                  (unsigned long long)fatal->term, outline_name(outline.body), fatal->deaths);
+                  (unsigned long long)fatal->term, outline_name(outline.body), fatal->crashes);
     else
         log_warning("entry.retried " ENTRY, (unsigned long long)fatal->index,
-                    (unsigned long long)fatal->term, outline_name(outline.body), fatal->deaths);
+                    (unsigned long long)fatal->term, outline_name(outline.body), fatal->crashes);
     return 0;
 }
 
@@ -110,7 +113,7 @@ void core_fatal_load(struct core *core)
     raft_node_stop_before(core->raft, core->fatal.entry.index);
 }
 
-/* Only one entry is remembered: should the next one end this manager, too, it must not come to this
+/* Only one entry is remembered. If the next one also crashes this manager, it must not apply this
  * one again. */
 bool core_fatal_applied(struct core *core, uint64_t index)
 {
@@ -123,10 +126,10 @@ bool core_fatal_applied(struct core *core, uint64_t index)
 
 int core_fatal_differs(struct core *core, uint64_t index)
 {
-    log_error("entry.differs index=%llu help=\"this manager has applied an entry that the others "
-              "passed over: it fetches their state\"",
+    log_error("entry.differs index=%llu help=\"this manager applied an entry that the others "
+              "skipped, so it fetches their state\"",
               (unsigned long long)index);
-    core->fatal.entry = (struct fatal_entry){.index = index, .deaths = DEATHS_MAX};
+    core->fatal.entry = (struct fatal_entry){.index = index, .crashes = CRASHES_MAX};
     return err_new(-ESTALE);
 }
 
@@ -135,30 +138,30 @@ bool core_is_fatal(const struct core *core, uint64_t index)
     return index == core->fatal.entry.index && core->fatal.verdict == FATAL_PASSED;
 }
 
-static int go_on(struct core *core, bool passed)
+static int resume(struct core *core, bool passed)
 {
     core->fatal.verdict = passed ? FATAL_PASSED : FATAL_RETRIED;
     raft_node_stop_before(core->raft, 0);
-    return err_up(tell(core, passed));
+    return err_up(log_verdict(core, passed));
 }
 
-/* ---- what was agreed */
+/* ---- the agreement */
 
 static bool passes_over(const struct fatal_entry *fatal, struct bytes bytes)
 {
     Command__Command *command = bytes.len <= PASS_OVER_MAX_BYTES
                                     ? command__command__unpack(NULL, bytes.len, bytes.base)
                                     : NULL;
-    bool is_it = command && command->body_case == COMMAND__COMMAND__BODY_PASS_OVER &&
-                 command->pass_over->index == fatal->index &&
-                 command->pass_over->term == fatal->term;
+    bool matches = command && command->body_case == COMMAND__COMMAND__BODY_PASS_OVER &&
+                   command->pass_over->index == fatal->index &&
+                   command->pass_over->term == fatal->term;
 
     if (command)
         command__command__free_unpacked(command, NULL);
-    return is_it;
+    return matches;
 }
 
-/* Is there a PassOver among the committed entries behind the fatal one? */
+/* Find out whether a PassOver is among the committed entries after the fatal one. */
 static int find_agreement(struct core *core, bool *out)
 {
     uint64_t committed = raft_node_commit_index(core->raft);
@@ -179,22 +182,22 @@ static int find_agreement(struct core *core, bool *out)
 /* ---- the leader's part */
 
 struct votes {
-    size_t voters, ended, unheard;
-    uint64_t applied_by; /* One that has applied the entry; 0: none has said so. */
+    size_t voters, crashed, silent;
+    uint64_t applied_by; /* A voter that has applied the entry; 0 if none has reported that. */
 };
 
 static void count_vote(const struct core *core, uint64_t id, struct votes *votes)
 {
     const struct fatal_entry *entry = &core->fatal.entry;
-    const struct progress *of = progress_of(core, id);
+    const struct progress *progress = progress_of(core, id);
 
     votes->voters++;
     if (id == core->config.id ||
-        (of && of->fatal.index == entry->index && of->fatal.term == entry->term))
-        votes->ended++;
-    else if (!of)
-        votes->unheard++;
-    else if (of->applied >= entry->index)
+        (progress && progress->fatal.index == entry->index && progress->fatal.term == entry->term))
+        votes->crashed++;
+    else if (!progress)
+        votes->silent++;
+    else if (progress->applied >= entry->index)
         votes->applied_by = id;
 }
 
@@ -210,8 +213,8 @@ static struct votes count_votes(const struct core *core)
     return votes;
 }
 
-static void proposed(struct core *core, struct proposal *proposal,
-                     const Command__CommandResult *result)
+static void on_proposed(struct core *core, struct proposal *proposal,
+                        const Command__CommandResult *result)
 {
     (void)core, (void)proposal, (void)result;
 }
@@ -225,7 +228,7 @@ static void propose_pass_over(struct core *core)
     command__pass_over__init(command->pass_over);
     command->pass_over->index = core->fatal.entry.index;
     command->pass_over->term = core->fatal.entry.term;
-    propose(core, command, proposed);
+    propose(core, command, on_proposed);
     core->fatal.is_proposed = true;
 }
 
@@ -246,9 +249,9 @@ static int lead_agreement(struct core *core)
 
         return r < 0 ? err_up(r) : 0;
     }
-    if (votes.unheard > 0 && core->now_ms < core->fatal.led_ms + UNHEARD_MS)
+    if (votes.silent > 0 && core->now_ms < core->fatal.led_ms + REPORT_WAIT_MS)
         return 0;
-    if (2 * votes.ended > votes.voters && core->fatal.entry.term != 0)
+    if (2 * votes.crashed > votes.voters && core->fatal.entry.term != 0)
         propose_pass_over(core);
     return 0;
 }
@@ -260,7 +263,7 @@ bool core_fatal_wants_state(const struct core *core, uint64_t *out_leader, uint6
     const struct fatal_entry *entry = &core->fatal.entry;
     const struct progress *leader = progress_of(core, raft_node_leader(core->raft));
 
-    if (entry->index == 0 || core->fatal.verdict != FATAL_WAITS || entry->deaths < DEATHS_MAX ||
+    if (entry->index == 0 || core->fatal.verdict != FATAL_WAITS || entry->crashes < CRASHES_MAX ||
         !leader || leader->applied < entry->index)
         return false;
     *out_leader = leader->id;
@@ -268,14 +271,14 @@ bool core_fatal_wants_state(const struct core *core, uint64_t *out_leader, uint6
     return true;
 }
 
-/* A leader whose program knows only level 1 does not say how far it has applied. */
+/* A leader that supports only level 1 does not report how far it has applied. */
 static bool may_try_again(const struct core *core)
 {
     const struct progress *leader = progress_of(core, raft_node_leader(core->raft));
 
     if (!leader || (leader->applied > 0 && leader->applied < core->fatal.entry.index))
         return false;
-    return core->fatal.entry.deaths < DEATHS_MAX ||
+    return core->fatal.entry.crashes < CRASHES_MAX ||
            (leader->applied == 0 && core->now_ms >= core->fatal.retry_at_ms);
 }
 
@@ -291,11 +294,11 @@ int core_fatal_turn(struct core *core)
     if (r < 0)
         return err_up(r);
     if (is_agreed)
-        return err_up(go_on(core, true));
+        return err_up(resume(core, true));
     if (raft_node_leads(core->raft))
         return err_up(lead_agreement(core));
     if (may_try_again(core))
-        return err_up(go_on(core, false));
+        return err_up(resume(core, false));
     return 0;
 }
 
@@ -303,5 +306,5 @@ uint64_t core_fatal_deadline(const struct core *core)
 {
     bool waits = core->fatal.entry.index != 0 && core->fatal.verdict == FATAL_WAITS;
 
-    return waits ? core->now_ms + LOOK_AGAIN_MS : UINT64_MAX;
+    return waits ? core->now_ms + RECHECK_MS : UINT64_MAX;
 }

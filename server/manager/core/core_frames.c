@@ -1,5 +1,5 @@
 /*
- * What other managers say: frames in the order in which they came, then connections that broke.
+ * Input from other managers: frames in order of arrival, then broken connections.
  */
 #include <stdlib.h>
 
@@ -11,7 +11,7 @@
 #include "server/manager/dispatch/worker_timeouts.h"
 #include "server/manager/raft/snapshot_fetch.h"
 
-/* A frame received and not yet looked at. */
+/* A received frame that has not been handled yet. */
 struct received {
     struct list link;
     Peer__PeerFrame *frame;
@@ -30,12 +30,12 @@ void core_peer_lost(struct core *core, uint64_t peer)
     for (size_t i = 0; i < core->lost_count; i++)
         if (core->lost_peers[i] == peer)
             return;
-    if (core->lost_count < LIMIT_MANAGERS) /* More can only be former members. */
+    if (core->lost_count < LIMIT_MANAGERS) /* Any more must be former members. */
         core->lost_peers[core->lost_count++] = peer;
 }
 
-/* Logged once for each peer and term: a peer that says such things says them all the time. */
-static void note_refused(struct core *core, const Peer__PeerFrame *frame)
+/* Logged once per peer and term, because a peer that sends such frames keeps sending them. */
+static void log_refused(struct core *core, const Peer__PeerFrame *frame)
 {
     uint64_t term = raft_node_term(core->raft);
 
@@ -57,9 +57,9 @@ static int receive_frame(struct core *core, const Peer__PeerFrame *frame)
         core_note_progress(core, frame);
     if (r == 0 && frame->body_case == PEER__PEER_FRAME__BODY_APPEND &&
         frame->append->term == raft_node_term(core->raft))
-        return err_up(worker_timeouts_hear(core, frame->append->return_ms));
+        return err_up(worker_timeouts_adopt(core, frame->append->return_ms));
     if (r == RAFT_NODE_REFUSED)
-        note_refused(core, frame);
+        log_refused(core, frame);
     else if (r == 0 && !snapshot_fetch_receive(core, frame) && !certify_receive(core, frame))
         forward_receive(core, frame);
     return r < 0 ? err_up(r) : 0;
@@ -76,7 +76,7 @@ void core_drop_frames(struct core *core)
     }
 }
 
-int core_take_frames(struct core *core)
+int core_handle_frames(struct core *core)
 {
     int r = 0;
 
@@ -92,11 +92,11 @@ int core_take_frames(struct core *core)
     return err_up(r);
 }
 
-void core_take_lost_peers(struct core *core)
+void core_handle_lost_peers(struct core *core)
 {
     for (size_t i = 0; i < core->lost_count; i++) {
         raft_node_peer_lost(core->raft, core->lost_peers[i]);
-        forward_recall(core, core->lost_peers[i]);
+        forward_peer_lost(core, core->lost_peers[i]);
     }
     core->lost_count = 0;
 }

@@ -1,6 +1,6 @@
 /*
- * The cluster's level (proto/level/level.h): what this manager makes of it, what the others know,
- * and, as the leader, when it rises.
+ * The cluster's level (proto/level/level.h): how this manager uses it, what the other managers
+ * support, and when the leader raises it.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -17,7 +17,7 @@
 #include "server/manager/core/core_internal.h"
 #include "server/manager/members/member_changes.h"
 
-/* ---- the cluster's */
+/* ---- the cluster's level */
 
 static bool is_possible(const struct core *core, uint64_t level)
 {
@@ -43,37 +43,38 @@ int core_load_level(struct core *core, struct txn *txn)
 {
     int r;
 
-    core->level.now = core->level.wanted = 0;
+    core->level.now = core->level.proposed = 0;
     r = core_find_level(core, txn, &core->level.now);
     core->level.is_known = r == 0;
     return r < 0 ? err_up(r) : 0;
 }
 
-int core_take_level(struct core *core, uint64_t level)
+int core_set_level(struct core *core, uint64_t level)
 {
     if (!is_possible(core, level))
         return err_new(-ENOPKG);
-    if (core->level.is_known) { /* Newcomers get a snapshot from now on: a later program may not
-                                   know the log's old entries. */
+    /* From now on, joining managers get a snapshot, because a later version may not understand the
+     * log's old entries. */
+    if (core->level.is_known) {
         log_info("level.raised from=%u to=%llu", core->level.now, (unsigned long long)level);
-        raft_node_cut(core->raft);
+        raft_node_require_snapshots(core->raft);
     }
     core->level.now = (uint32_t)level;
     core->level.is_known = true;
     return 0;
 }
 
-/* ---- the managers' */
+/* ---- the managers' levels */
 
 static struct manager_level *find(struct core *core, uint64_t id)
 {
     for (size_t i = 0; i < LIMIT_MANAGERS; i++)
-        if (core->level.of[i].id == id)
-            return &core->level.of[i];
+        if (core->level.managers[i].id == id)
+            return &core->level.managers[i];
     return NULL;
 }
 
-void core_greeted(struct core *core, uint64_t peer, const Peer__Hello *hello)
+void core_peer_hello(struct core *core, uint64_t peer, const Peer__Hello *hello)
 {
     struct manager_level *level = find(core, peer);
 
@@ -90,18 +91,18 @@ void core_greeted(struct core *core, uint64_t peer, const Peer__Hello *hello)
 
 struct manager_level core_level_of(const struct core *core, uint64_t id)
 {
-    const struct manager_level *said = find((struct core *)core, id);
+    const struct manager_level *reported = find((struct core *)core, id);
     struct manager_level ours = {.id = id, .highest = core->config.highest_level};
 
     if (id != core->config.id)
-        return said ? *said : (struct manager_level){0};
+        return reported ? *reported : (struct manager_level){0};
     snprintf(ours.release, sizeof ours.release, "%s", levels_known.release);
     return ours;
 }
 
-/* Members that may not know a level: they have not said so, or are disconnected. */
-static size_t those_below(const struct core *core, uint32_t level,
-                          struct member out[LIMIT_MANAGERS])
+/* List the members that may not support `level`: they have not reported it, or are disconnected. */
+static size_t members_below(const struct core *core, uint32_t level,
+                            struct member out[LIMIT_MANAGERS])
 {
     size_t count, found = 0;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
@@ -112,7 +113,7 @@ static size_t those_below(const struct core *core, uint32_t level,
     return found;
 }
 
-/* ---- what is too new for it */
+/* ---- requests that are too new for the level */
 
 bool core_level_allows(const struct core *core, const ProtobufCMessage *message)
 {
@@ -120,9 +121,9 @@ bool core_level_allows(const struct core *core, const ProtobufCMessage *message)
            level_needed(&core->config.levels, message, NULL) <= core->level.now;
 }
 
-/* An older manager passes over fields that it does not know. While there may be such managers all
- * do that, so that a client gets the same answer from each. */
-bool core_level_takes(const struct core *core, struct call *call)
+/* An older manager ignores fields that it does not know. While there may be such managers, all of
+ * them do that, so that a client gets the same response from each. */
+bool core_level_accepts(const struct core *core, struct call *call)
 {
     scope(message_free) ProtobufCMessage *copy = NULL;
 
@@ -135,24 +136,24 @@ bool core_level_takes(const struct core *core, struct call *call)
     if (!core_level_allows(core, copy))
         return false;
     core_level_restore(call);
-    call->asked = call->request;
+    call->original_request = call->request;
     call->request = steal(copy);
     return true;
 }
 
 void core_level_restore(struct call *call)
 {
-    if (!call->asked)
+    if (!call->original_request)
         return;
     message_free((ProtobufCMessage *)(uintptr_t)call->request);
-    call->request = steal(call->asked);
+    call->request = steal(call->original_request);
 }
 
 Command__Command *core_level_trimmed(const struct core *core, const Command__Command *command)
 {
     ProtobufCMessage *copy;
 
-    /* Bootstrap comes before any level, and holds no more than the one that it sets. */
+    /* Bootstrap precedes any level, and contains nothing beyond the level that it sets. */
     if (command->body_case == COMMAND__COMMAND__BODY_BOOTSTRAP ||
         core_level_allows(core, &command->base))
         return NULL;
@@ -161,7 +162,8 @@ Command__Command *core_level_trimmed(const struct core *core, const Command__Com
     return (Command__Command *)copy;
 }
 
-/* The API's name for the operation, or for a field of its request. Gives. */
+/* Return the API's name for the operation, or for a field of its request. The caller frees the
+ * result. */
 static char *name_of(const struct call *call, const char *field)
 {
     struct buffer out = {0};
@@ -180,19 +182,20 @@ Command__Problem *core_level_problem(const struct core *core, const struct call 
     Command__Problem *problem;
     const char *field;
     uint32_t level = level_needed(&core->config.levels, call->request, &field);
-    size_t count = those_below(core, level, below);
+    size_t count = members_below(core, level, below);
     char *names = count > 0 ? manage_names(below, count) : NULL;
     char *what = name_of(call, field);
 
     if (names)
         problem = problem_new(COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
-                              "%s has to wait until all managers know it: upgrade %s, or start "
+                              "%s has to wait until all managers support it: upgrade %s, or start "
                               "%s without --max-level.",
                               what, names, count > 1 ? "them" : "it");
     else
-        problem = problem_new(COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
-                              "%s is about to be possible, as all managers know it now: try again.",
-                              what);
+        problem = problem_new(
+            COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
+            "%s is about to become available, because all managers now support it: try again.",
+            what);
     free(names);
     free(what);
     return problem;
@@ -200,11 +203,11 @@ Command__Problem *core_level_problem(const struct core *core, const struct call 
 
 /* ---- the leader's part */
 
-static void raised(struct core *core, struct proposal *proposal,
-                   const Command__CommandResult *result)
+static void on_level_raised(struct core *core, struct proposal *proposal,
+                            const Command__CommandResult *result)
 {
     (void)proposal, (void)result;
-    core->level.wanted = 0;
+    core->level.proposed = 0;
 }
 
 uint32_t lead_common_level(const struct core *core)
@@ -212,7 +215,7 @@ uint32_t lead_common_level(const struct core *core)
     struct member below[LIMIT_MANAGERS];
     uint32_t level = core->config.highest_level;
 
-    while (level > core->level.now && those_below(core, level, below) > 0)
+    while (level > core->level.now && members_below(core, level, below) > 0)
         level--;
     return level;
 }
@@ -222,28 +225,28 @@ void lead_level_turn(struct core *core)
     uint32_t level = lead_common_level(core);
     Command__Command *command;
 
-    if (!core->level.is_known || core->level.wanted != 0 || level <= core->level.now)
+    if (!core->level.is_known || core->level.proposed != 0 || level <= core->level.now)
         return;
     command = command_new(core);
     command->body_case = COMMAND__COMMAND__BODY_RAISE_LEVEL;
     command->raise_level = mem_new(Command__RaiseLevel);
     command__raise_level__init(command->raise_level);
     command->raise_level->level = level;
-    core->level.wanted = level;
-    propose(core, command, raised);
+    core->level.proposed = level;
+    propose(core, command, on_level_raised);
 }
 
-char *core_level_obstacle(const struct core *core, const Peer__Join *join)
+char *core_level_check_join(const struct core *core, const Peer__Join *join)
 {
-    uint32_t level = core->level.wanted ? core->level.wanted : core->level.now;
+    uint32_t level = core->level.proposed ? core->level.proposed : core->level.now;
 
     if (join->highest_level < level)
-        return mem_format("its program is older than this cluster's: it knows level %u, and level "
-                          "%u is needed; start a newer one, without --max-level",
+        return mem_format("its version is older than the cluster's: it supports level %u, and "
+                          "level %u is needed; start a newer version, without --max-level",
                           join->highest_level, level);
     if (join->lowest_level > core->level.now)
-        return mem_format("its program is much newer than this cluster's, of level %u: upgrade the "
-                          "managers there first",
+        return mem_format("its version is much newer than the cluster's, which is at level %u: "
+                          "upgrade the cluster's managers first",
                           core->level.now);
     return NULL;
 }

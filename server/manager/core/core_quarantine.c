@@ -1,12 +1,11 @@
 /*
- * Keeps commands out of the log for a while after one like them was passed over (core_fatal.c).
+ * Keeps commands out of the log for a while after a similar one was skipped (core_fatal.c).
  *
- * Clients repeat a request that nobody answered, and each time it would end the managers. So the
- * very same request is refused for a while. Managers repeat what they want themselves, in other
- * words each time: commands of that kind wait, and longer if it happens again.
+ * Clients retry an unanswered request, and each retry would crash the managers, so the identical
+ * request is refused for a while. Managers retry their own commands with different contents each
+ * time, so all commands of that kind are paused, and for longer if it happens again.
  *
- * The settings list the entries that were passed over, and the log still has them, so any leader
- * knows.
+ * The settings list the skipped entries and the log still has them, so any leader can do this.
  */
 #include <string.h>
 
@@ -20,7 +19,7 @@
 enum {
     REFUSED_MS = 10 * 60 * 1000,
     PAUSE_MS = 5000,
-    PAUSE_DOUBLES = 4, /* At most. */
+    PAUSE_DOUBLES = 4, /* Maximum number of times that the pause doubles. */
 };
 
 void core_quarantine_fini(struct core *core)
@@ -30,17 +29,17 @@ void core_quarantine_fini(struct core *core)
     core->quarantine.count = 0;
 }
 
-/* An entry that the log no longer has is too old to matter. */
+/* An entry that is no longer in the log is too old to matter. */
 static int add(struct core *core, struct txn *txn, const State__PassedEntry *entry)
 {
     struct quarantined *item = &core->quarantine.items[core->quarantine.count];
-    struct log_entry of;
+    struct log_entry logged;
     struct outline outline;
-    int r = log_get(txn, entry->index, &of);
+    int r = log_get(txn, entry->index, &logged);
 
-    if (r != 0 || of.term != entry->term)
+    if (r != 0 || logged.term != entry->term)
         return r < 0 ? err_up(r) : 0;
-    outline_read(of.data, &outline);
+    outline_read(logged.data, &outline);
     *item = (struct quarantined){
         .index = entry->index, .body = entry->command, .since_ms = entry->time_ms};
     buffer_append(&item->request, outline.request.base, outline.request.len);
@@ -62,8 +61,8 @@ int core_quarantine_load(struct core *core, struct txn *txn)
     return err_up(r);
 }
 
-/* This clock may be far behind the one that dated the entry, and nothing waits for it to catch up.
- */
+/* Checks both directions, because this clock may be far behind the one that dated the entry, and
+ * nothing should wait for it to catch up. */
 static bool is_within(const struct core *core, const struct quarantined *item, uint64_t ms)
 {
     return core->wall_ms < item->since_ms + ms && item->since_ms < core->wall_ms + ms;
@@ -79,11 +78,11 @@ static void refuse(struct proposal *proposal, const struct quarantined *item)
 {
     proposal->result = mem_new(Command__CommandResult);
     command__command_result__init(proposal->result);
-    proposal->result->problem = problem_new(
-        COMMAND__ERROR_CODE__ERROR_CLIENT,
-        "This request has ended the managers that carried it out, by a mistake of theirs (entry "
-        "%llu of the log): it is refused for ten minutes. Change it, or report it.",
-        (unsigned long long)item->index);
+    proposal->result->problem =
+        problem_new(COMMAND__ERROR_CODE__ERROR_CLIENT,
+                    "This request crashed the managers that executed it, because of a bug in Cais "
+                    "(log entry %llu): it is refused for ten minutes. Change it, or report it.",
+                    (unsigned long long)item->index);
 }
 
 static bool is_refused(const struct core *core, struct proposal *proposal,

@@ -1,8 +1,8 @@
 /*
- * A full disk. Memory is ahead of the disk then, as with any failure of the storage; but this one
- * passes, and reads can go on. So the turn is taken back, who waited for a write is answered, and
- * Raft's node and the view are opened again from what is durable, as a restart would do, until that
- * succeeds (docs/dev/decisions/0014).
+ * Recovery from a full disk. As with any storage failure, memory is then ahead of the disk; but
+ * this failure is temporary, and reads can continue. So the turn is rolled back, waiting writes are
+ * answered, and the Raft node and the view are reopened from the durable state, as a restart would
+ * do, until that succeeds (docs/dev/decisions/0014).
  */
 #include <errno.h>
 #include <stdio.h>
@@ -19,12 +19,12 @@ enum {
     RELOAD_MAX_MS = 2000,
 };
 
-/* Make the journal. If a full disk has no room for it, turns that store something commit. */
-static int have_journal(struct core *core)
+/* Create the journal. If a full disk has no space for it, turns that write commit instead. */
+static int ensure_journal(struct core *core)
 {
     int r = core->config.journal_bytes == 0
                 ? 0
-                : env_journal(core->config.env, core->config.journal_bytes);
+                : env_journal_enable(core->config.env, core->config.journal_bytes);
 
     return r == -ENOSPC ? 0 : err_up(r);
 }
@@ -52,9 +52,9 @@ static int load(struct core *core)
     if (!fed)
         core->view = view_new();
     core->view_changed = true;
-    r = have_journal(core);
+    r = ensure_journal(core);
     if (r == 0)
-        r = core_take_reserve(core);
+        r = core_allocate_reserve(core);
     if (r == 0)
         r = env_write(core->config.env, &txn);
     if (r < 0)
@@ -78,14 +78,14 @@ static int load(struct core *core)
     if (r < 0)
         return err_up(r);
     core->visible_index = raft_node_applied_index(core->raft);
-    polls_stir_all(core);
+    polls_wake_all(core);
     core_fatal_load(core);
     snapshot_serve_hold_log(core);
     return err_up(txn_commit(steal(txn)));
 }
 
-/* The node is still as the failed turn has left it: good for names only. */
-static void note_name(struct core *core)
+/* The node is still as the failed turn left it, so only its member names may be used. */
+static void save_name(struct core *core)
 {
     size_t count;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
@@ -94,36 +94,36 @@ static void note_name(struct core *core)
     snprintf(core->full_name, sizeof core->full_name, "%s", self ? self->name : "");
 }
 
-/* Take the turn back and close raft and view. Writes that wait are answered, with the full disk as
- * the reason if `full`; reads go on waiting. */
+/* Roll back the turn, and close `raft` and `view`. Waiting writes are answered, with a full disk as
+ * the reason if `full`; reads keep waiting. */
 static void shut(struct core *core, bool full)
 {
     txn_abort(steal(core->txn));
     outbox_drop(&core->outbox); /* They may promise what was not stored. */
-    calls_unanswer(core);
+    calls_requeue_reads(core);
     if (full)
-        note_name(core);
+        save_name(core);
     core->shutting = full;
     proposals_abandon(core);
     dispatch_lose(core);
     proposals_finish(core);
     core->shutting = false;
     admission_stop(core);
-    calls_hand_back(core);
-    core_hand_back_rpcs(core);
-    core_send_held(core); /* Answers to calls of other managers. */
+    calls_complete(core);
+    core_complete_rpcs(core);
+    core_send_held(core); /* Responses to calls from other managers. */
     core_drop_frames(core);
     raft_node_free(steal(core->raft));
     view_free(steal(core->view));
     core->changes.count = 0;
     core->lost_count = 0;
     core->behind = core->reader_waits = core->commit_wanted = false;
-    core->kept_since_ms = 0;
+    core->uncommitted_since_ms = 0;
     core->calls.known_leader = 0;
     core->leads = core->ready = core->settings_proposed = false;
 }
 
-static void put_off(struct core *core)
+static void schedule_reload(struct core *core)
 {
     core->reload_ms = core->reload_ms ? 2 * core->reload_ms : RELOAD_FIRST_MS;
     if (core->reload_ms > RELOAD_MAX_MS)
@@ -131,13 +131,13 @@ static void put_off(struct core *core)
     core->reload_at_ms = core->now_ms + core->reload_ms;
 }
 
-int core_survive(struct core *core, int r)
+int core_handle_result(struct core *core, int r)
 {
-    if (r == -ESTALE) /* Our tables are not the others' (core_fatal.c). */
+    if (r == -ESTALE) /* Our tables differ from the other managers' (core_fatal.c). */
         return err_up(core_reopen(core));
     if (r != -ENOSPC)
         return r < 0 ? err_up(r) : 0;
-    put_off(core);
+    schedule_reload(core);
     if (core_spend_reserve(core))
         core->reload_at_ms = core->now_ms;
     core_log_full(core);
@@ -155,7 +155,7 @@ int core_try_load(struct core *core)
     view_free(steal(core->view));
     if (r != -ENOSPC)
         return err_up(r);
-    put_off(core);
+    schedule_reload(core);
     return 0;
 }
 

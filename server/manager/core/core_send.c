@@ -1,5 +1,5 @@
 /*
- * What leaves the core: frames for other managers and answers to workers, held until the commit.
+ * The core's output: frames for other managers and responses to workers, held until the commit.
  */
 #include "server/manager/core/core_internal.h"
 #include "server/manager/dispatch/worker_timeouts.h"
@@ -9,7 +9,7 @@ void core_hold(struct core *core, uint64_t to, const Peer__PeerFrame *frame)
     outbox_add(&core->outbox, to, frame);
 }
 
-/* Raft's node may send frames while it is still being opened. */
+/* The Raft node may send frames while it is still being opened. */
 static uint64_t applied_index(const struct core *core)
 {
     return core->raft ? raft_node_applied_index(core->raft) : core->visible_index;
@@ -46,24 +46,25 @@ void core_answer_rpc(struct core *core, struct rpc *rpc, ProtobufCMessage *respo
 
 void core_send_held(struct core *core)
 {
-    const struct outbox_way way = {core->config.send, core->config.context};
+    const struct outbox_sender sender = {core->config.send, core->config.context};
 
-    outbox_send(&core->outbox, &way);
+    outbox_send(&core->outbox, &sender);
 }
 
-/* Raft 10.2.1: the leader's disk and its followers' work side by side. An Append says what the
- * leader has decided, not what its disk has; the leader counts itself only when it has. */
+/* Raft 10.2.1: the leader writes to its disk in parallel with its followers. An Append states what
+ * the leader has decided, not what is on its disk; the leader counts itself only once its write is
+ * durable. */
 void core_send_appends(struct core *core)
 {
-    const struct outbox_way way = {core->config.send, core->config.context};
+    const struct outbox_sender sender = {core->config.send, core->config.context};
 
     if (!raft_node_may_send_early(core->raft))
         return;
-    outbox_send_appends(&core->outbox, &way);
+    outbox_send_appends(&core->outbox, &sender);
     core->config.push(core->config.context);
 }
 
-void core_hand_back_rpcs(struct core *core)
+void core_complete_rpcs(struct core *core)
 {
     list_each (link, &core->answered_rpcs) {
         struct rpc *rpc = list_entry(link, struct rpc, link);

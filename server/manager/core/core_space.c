@@ -1,9 +1,9 @@
 /*
- * A disk that is nearly full (docs/dev/decisions/0014). Users' writes are refused while there is
- * still space for what keeps the cluster alive: votes, reports, the bookkeeping of reads. A manager
- * is short of space when less is free than it keeps in reserve, or when it had to spend the
- * reserve. It says so with each answer to an Append; a leader that is short hands on to one that is
- * not, and refuses writes that no majority has space for.
+ * Handling of a nearly full disk (docs/dev/decisions/0014). Users' writes are refused while there
+ * is still space for what keeps the cluster alive: votes, reports and the bookkeeping of reads. A
+ * manager is short of space when less is free than its reserve, or when it had to spend the
+ * reserve. It reports that in each Append result. A leader that is short of space transfers
+ * leadership to a voter that is not, and refuses writes for which no majority has space.
  */
 #include <errno.h>
 #include <string.h>
@@ -13,8 +13,8 @@
 #include "server/manager/core/core_internal.h"
 
 enum {
-    LOOK_EVERY_MS = 250,
-    HAND_ON_EVERY_MS = 1000,
+    CHECK_INTERVAL_MS = 250,
+    TRANSFER_INTERVAL_MS = 1000,
 };
 
 /* ---- this manager's disk */
@@ -24,20 +24,20 @@ static bool has_reserve(struct core *core)
     uint64_t want = core->config.reserve_bytes, free_bytes;
 
     if (env_space(core->config.env, &free_bytes) < 0)
-        return !core->space.is_short; /* Unknown: as last time. */
+        return !core->space.is_short; /* Unknown, so keep the last result. */
     if (free_bytes < want)
         return false;
     return !core->space.spent ||
            (free_bytes >= 2 * want && env_reserve(core->config.env, want) == 0);
 }
 
-void core_look_at_space(struct core *core)
+void core_check_space(struct core *core)
 {
     bool was_short = core->space.is_short;
 
-    if (core->config.reserve_bytes == 0 || core->now_ms < core->space.look_at_ms)
+    if (core->config.reserve_bytes == 0 || core->now_ms < core->space.check_at_ms)
         return;
-    core->space.look_at_ms = core->now_ms + LOOK_EVERY_MS;
+    core->space.check_at_ms = core->now_ms + CHECK_INTERVAL_MS;
     core->space.is_short = !has_reserve(core);
     if (!core->space.is_short)
         core->space.spent = false;
@@ -48,9 +48,9 @@ void core_look_at_space(struct core *core)
         log_info("core.disk_has_space");
 }
 
-/* At opening. Without space for it the reserve counts as spent. Once spent, it is taken anew only
- * when there is plenty. */
-int core_take_reserve(struct core *core)
+/* Without space for it, the reserve counts as spent. Once spent, it is allocated again only when
+ * there is plenty of space. */
+int core_allocate_reserve(struct core *core)
 {
     int r = 0;
 
@@ -59,8 +59,8 @@ int core_take_reserve(struct core *core)
     if (r < 0 && r != -ENOSPC)
         return err_up(r);
     core->space.spent = core->space.spent || r == -ENOSPC;
-    core->space.look_at_ms = 0;
-    core_look_at_space(core);
+    core->space.check_at_ms = 0;
+    core_check_space(core);
     return 0;
 }
 
@@ -70,32 +70,32 @@ bool core_spend_reserve(struct core *core)
         !env_release_reserve(core->config.env))
         return false;
     core->space.spent = true;
-    core->space.look_at_ms = 0;
-    core_look_at_space(core);
+    core->space.check_at_ms = 0;
+    core_check_space(core);
     return true;
 }
 
-/* ---- the others' */
+/* ---- other managers' disks */
 
 void core_note_space(struct core *core, uint64_t peer, bool is_short)
 {
-    struct space_of *free_place = NULL;
+    struct peer_space *free_slot = NULL;
 
     for (size_t i = 0; i < LIMIT_MANAGERS; i++) {
-        struct space_of *of = &core->space.peers[i];
+        struct peer_space *slot = &core->space.peers[i];
 
-        if (of->id == peer) {
-            of->is_short = is_short;
+        if (slot->id == peer) {
+            slot->is_short = is_short;
             return;
         }
-        if (!free_place && (of->id == 0 || raft_node_heard_ms(core->raft, of->id) == 0))
-            free_place = of;
+        if (!free_slot && (slot->id == 0 || raft_node_heard_ms(core->raft, slot->id) == 0))
+            free_slot = slot;
     }
-    if (free_place)
-        *free_place = (struct space_of){.id = peer, .is_short = is_short};
+    if (free_slot)
+        *free_slot = (struct peer_space){.id = peer, .is_short = is_short};
 }
 
-bool core_is_short(const struct core *core, uint64_t id)
+bool core_is_short_of_space(const struct core *core, uint64_t id)
 {
     if (id == core->config.id)
         return core->space.is_short;
@@ -107,24 +107,24 @@ bool core_is_short(const struct core *core, uint64_t id)
 
 bool core_lacks_space(const struct core *core, const char **out_name)
 {
-    size_t count, voters = 0, having = 0;
+    size_t count, voters = 0, with_space = 0;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
 
     for (size_t i = 0; i < count; i++) {
         if (members[i].role != MEMBER_VOTER)
             continue;
         voters++;
-        if (core_is_short(core, members[i].id))
+        if (core_is_short_of_space(core, members[i].id))
             *out_name = members[i].name;
         else
-            having++;
+            with_space++;
     }
-    return having <= voters / 2 && having < voters;
+    return with_space <= voters / 2 && with_space < voters;
 }
 
 /* ---- the leader */
 
-static uint64_t one_with_space(const struct core *core)
+static uint64_t best_voter_with_space(const struct core *core)
 {
     uint64_t best = 0, best_match = 0;
     size_t count;
@@ -133,7 +133,7 @@ static uint64_t one_with_space(const struct core *core)
     for (size_t i = 0; i < count; i++) {
         uint64_t match = raft_node_match(core->raft, members[i].id);
 
-        if (members[i].role == MEMBER_VOTER && !core_is_short(core, members[i].id) &&
+        if (members[i].role == MEMBER_VOTER && !core_is_short_of_space(core, members[i].id) &&
             match > best_match)
             best = members[i].id, best_match = match;
     }
@@ -145,11 +145,11 @@ int lead_space_turn(struct core *core)
     uint64_t to;
     int r;
 
-    if (!core->ready || !core->space.is_short || core->now_ms < core->space.hand_on_at_ms ||
+    if (!core->ready || !core->space.is_short || core->now_ms < core->space.transfer_at_ms ||
         raft_node_transferring(core->raft))
         return 0;
-    core->space.hand_on_at_ms = core->now_ms + HAND_ON_EVERY_MS;
-    to = one_with_space(core);
+    core->space.transfer_at_ms = core->now_ms + TRANSFER_INTERVAL_MS;
+    to = best_voter_with_space(core);
     if (to == 0)
         return 0;
     r = raft_node_transfer(core->raft, to);

@@ -1,29 +1,31 @@
 /*
- * What the core publishes of itself: the members, and its status.
+ * What the core publishes to other threads: the members and its status.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "server/manager/core/core_internal.h"
 
-/* Under the status lock. */
-static void note_answers(struct core *core)
+/* Call with the status lock held. */
+static void update_reachable(struct core *core)
 {
-    for (size_t i = 0; i < core->told_count; i++)
-        core->told_answers[i] = core->raft && manage_answers(core, &core->told[i]);
+    for (size_t i = 0; i < core->published_count; i++)
+        core->published_reachable[i] =
+            core->raft && manage_is_reachable(core, &core->published_members[i]);
 }
 
-void core_tell_members(struct core *core)
+void core_publish_members(struct core *core)
 {
     size_t count;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
 
-    if (count == core->told_count && memcmp(members, core->told, count * sizeof *members) == 0)
+    if (count == core->published_count &&
+        memcmp(members, core->published_members, count * sizeof *members) == 0)
         return;
     pthread_mutex_lock(&core->status_lock);
-    memcpy(core->told, members, count * sizeof *members);
-    core->told_count = count;
-    note_answers(core);
+    memcpy(core->published_members, members, count * sizeof *members);
+    core->published_count = count;
+    update_reachable(core);
     pthread_mutex_unlock(&core->status_lock);
     if (core->config.members_changed)
         core->config.members_changed(core->config.context, members, count);
@@ -47,8 +49,8 @@ void core_each_member(struct core *core,
                       void *context)
 {
     pthread_mutex_lock(&core->status_lock);
-    for (size_t i = 0; i < core->told_count; i++)
-        each(context, &core->told[i], core->told_answers[i]);
+    for (size_t i = 0; i < core->published_count; i++)
+        each(context, &core->published_members[i], core->published_reachable[i]);
     pthread_mutex_unlock(&core->status_lock);
 }
 
@@ -59,7 +61,7 @@ static void count_member(const struct core *core, const struct member *member,
         member->role == MEMBER_VOTER ? &status->voters : &status->standbys;
 
     count->members++;
-    if (status->leader == status->id && manage_answers(core, member))
+    if (status->leader == status->id && manage_is_reachable(core, member))
         count->reachable++;
 }
 
@@ -96,7 +98,7 @@ void core_publish_status(struct core *core)
     }
     pthread_mutex_lock(&core->status_lock);
     core->status = status;
-    note_answers(core);
+    update_reachable(core);
     pthread_mutex_unlock(&core->status_lock);
 }
 

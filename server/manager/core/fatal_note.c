@@ -25,20 +25,20 @@
 
 enum {
     PAGE_BYTES = 4096,
-    LOOK_MS = 100,  /* Between looks at an entry that takes long. */
-    LOOP_MS = 2000, /* Processor time after which an entry counts as a loop without end. */
+    WATCHDOG_MS = 100, /* Interval at which the watchdog checks the current entry. */
+    LOOP_MS = 2000,    /* CPU time after which an entry counts as an infinite loop. */
     STACK_BYTES = 64 << 10,
-    FRAMES = 32,       /* At most, in the backtrace. */
-    WORDS_BYTES = 512, /* Longest line before the backtrace. */
-    TRACE_S = 5,       /* Printing the backtrace may take so long. */
+    FRAMES = 32,         /* Maximum depth of the backtrace. */
+    MESSAGE_BYTES = 512, /* Maximum length of the line before the backtrace. */
+    TRACE_S = 5,         /* Timeout for printing the backtrace. */
 };
 
 /* Layout of DIR/applying. */
 struct page {
     uint64_t magic;
-    uint64_t program; /* The program that ended at last_index (find_program). */
-    uint64_t last_index, last_term, last_deaths;
-    _Atomic uint64_t index, term; /* Being applied now. */
+    uint64_t program; /* The executable that crashed at last_index (see find_program()). */
+    uint64_t last_index, last_term, last_crashes;
+    _Atomic uint64_t index, term; /* The entry being applied now. */
 };
 
 static const uint64_t MAGIC = UINT64_C(0x6361697361707031);
@@ -47,33 +47,33 @@ struct fatal_note {
     struct page *page;
     uint64_t program;
     size_t text_len;
-    char text[WORDS_BYTES]; /* The log line that announces the restart. */
-    void *stack;            /* Signal stack of the applying thread; NULL: it had one. */
+    char text[MESSAGE_BYTES]; /* The log line that announces the restart. */
+    void *stack; /* Signal stack for the applying thread; NULL if it already had one. */
     pthread_t applier, watcher;
-    atomic_bool ended;
-    last_chance *before;
+    atomic_bool stopping;
+    crash_hook *previous_hook;
 };
 
 /* For the signal handler, which gets no context. */
 static struct fatal_note *the_note;
 
-/* ---- the end */
+/* ---- crashes */
 
-static void note_death(struct fatal_note *note)
+static void record_crash(struct fatal_note *note)
 {
     struct page *page = note->page;
 
     if (page->last_index != page->index || page->last_term != page->term ||
         page->program != note->program)
-        page->last_deaths = 0;
+        page->last_crashes = 0;
     page->program = note->program;
     page->last_index = page->index;
     page->last_term = page->term;
-    page->last_deaths++;
+    page->last_crashes++;
 }
 
-/* Print a backtrace. Looking up names may hang in a damaged process: the alarm ends that. */
-static void tell_frames(void)
+/* Print a backtrace. Symbol lookup may hang in a corrupt process, so an alarm limits it. */
+static void print_backtrace(void)
 {
     void *frames[FRAMES];
 
@@ -83,17 +83,17 @@ static void tell_frames(void)
     alarm(0);
 }
 
-static void died(int number, const siginfo_t *info)
+static void on_crash(int number, const siginfo_t *info)
 {
     struct fatal_note *note = the_note;
     bool was_sent = info->si_code == SI_USER || info->si_code == SI_QUEUE;
 
     if (!note || note->page->index == 0 || number == SIGBUS || was_sent || mem_is_out())
         return;
-    crash_handler_chance(NULL); /* A second fault, from here on, ends the process. */
-    note_death(note);
+    crash_handler_set_hook(NULL); /* From here on, a second fault terminates the process. */
+    record_crash(note);
     if (write(STDERR_FILENO, note->text, note->text_len) > 0)
-        tell_frames();
+        print_backtrace();
     restart_now();
 }
 
@@ -106,7 +106,7 @@ void fatal_note_failed(struct fatal_note *note, int r)
     for (size_t i = 0; i < sizeof not_ours / sizeof *not_ours; i++)
         if (r == not_ours[i])
             return;
-    note_death(note);
+    record_crash(note);
     restart_now();
 }
 
@@ -117,23 +117,24 @@ int fatal_note_applying(struct fatal_note *note, uint64_t index, uint64_t term)
     struct page *page = note->page;
 
     if (index == 0 && page->last_index != 0 && page->index >= page->last_index)
-        page->last_index = page->last_deaths = 0; /* That entry is applied now. */
+        page->last_index = page->last_crashes = 0; /* That entry has now been applied. */
     atomic_store_explicit(&page->term, term, memory_order_relaxed);
     atomic_store_explicit(&page->index, index, memory_order_relaxed);
     return 0;
 }
 
-/* An entry that takes the applying thread more than LOOP_MS is ended like a failed check. */
+/* Watchdog thread: aborts an entry that uses more than LOOP_MS of the applying thread's CPU time,
+ * like a failed check. */
 static void *watch(void *context)
 {
     struct fatal_note *note = context;
-    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
+    const struct timespec pause = {.tv_nsec = WATCHDOG_MS * 1000000L};
     uint64_t seen = 0, since_ms = 0;
     clockid_t clock;
 
     if (pthread_getcpuclockid(note->applier, &clock) != 0)
         return NULL;
-    while (!atomic_load(&note->ended)) {
+    while (!atomic_load(&note->stopping)) {
         uint64_t index = atomic_load_explicit(&note->page->index, memory_order_relaxed);
 
         if (index != seen || index == 0) {
@@ -159,7 +160,8 @@ static int map_page(struct fatal_note *note, const char *dir)
 
     if (fd < 0)
         return err_new(-errno);
-    r = -posix_fallocate(fd, 0, PAGE_BYTES); /* A page that has no place on the disk is a SIGBUS. */
+    /* Accessing a page without disk blocks can raise SIGBUS. */
+    r = -posix_fallocate(fd, 0, PAGE_BYTES);
     page = r == 0 ? mmap(NULL, PAGE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0) : MAP_FAILED;
     if (r == 0 && page == MAP_FAILED)
         r = -errno;
@@ -170,31 +172,34 @@ static int map_page(struct fatal_note *note, const char *dir)
     return 0;
 }
 
-/* Identify the program by its file: an upgrade under the same name is another one. */
+/* Identify the executable by its file, so that an upgrade under the same name counts as
+ * different. */
 static int find_program(struct fatal_note *note)
 {
-    struct stat of;
+    struct stat status;
 
-    if (stat("/proc/self/exe", &of) < 0)
+    if (stat("/proc/self/exe", &status) < 0)
         return err_new(-errno);
-    note->program = (uint64_t)of.st_ino ^ (uint64_t)of.st_size << 20 ^
-                    (uint64_t)of.st_mtim.tv_sec << 32 ^ (uint64_t)of.st_mtim.tv_nsec;
+    note->program = (uint64_t)status.st_ino ^ (uint64_t)status.st_size << 20 ^
+                    (uint64_t)status.st_mtim.tv_sec << 32 ^ (uint64_t)status.st_mtim.tv_nsec;
     return 0;
 }
 
-static void take_last(struct fatal_note *note, struct fatal_entry *out)
+static void read_last_crash(struct fatal_note *note, struct fatal_entry *out)
 {
     struct page *page = note->page;
 
     if (page->magic != MAGIC)
         *page = (struct page){.magic = MAGIC};
     if (page->program == note->program)
-        *out = (struct fatal_entry){page->last_index, page->last_term, (unsigned)page->last_deaths};
+        *out =
+            (struct fatal_entry){page->last_index, page->last_term, (unsigned)page->last_crashes};
     page->index = 0;
 }
 
-/* A signal stack, so that a stack overflow is noted as well. Under a sanitizer there is one. */
-static void have_stack(struct fatal_note *note)
+/* Install a signal stack, so that a stack overflow is recorded too. Sanitizers install their
+ * own. */
+static void ensure_signal_stack(struct fatal_note *note)
 {
     stack_t stack;
 
@@ -217,13 +222,13 @@ static int open_note(struct fatal_note *note, const char *dir, struct fatal_entr
         r = restart_prepare();
     if (r < 0)
         return err_up(r);
-    note->text_len = log_ahead(note->text, sizeof note->text,
-                               "manager.begins_again dir=\"%s\" help=\"a mistake of this program "
-                               "ended it while it applied an entry of the log; where, follows\"",
-                               dir);
-    take_last(note, out_last);
-    have_stack(note);
-    backtrace(&frame, 1); /* The first call loads a library, which no handler may. */
+    note->text_len = log_preformat(note->text, sizeof note->text,
+                                   "manager.begins_again dir=\"%s\" help=\"a bug in Cais crashed "
+                                   "it while it applied a log entry; the backtrace follows\"",
+                                   dir);
+    read_last_crash(note, out_last);
+    ensure_signal_stack(note);
+    backtrace(&frame, 1); /* The first call loads a library, which a signal handler must not do. */
     note->applier = pthread_self();
     return err_new(-pthread_create(&note->watcher, NULL, watch, note));
 }
@@ -242,7 +247,7 @@ int fatal_note_open(const char *dir, struct fatal_entry *out_last, struct fatal_
         return err_up(r);
     }
     the_note = note;
-    note->before = crash_handler_chance(died);
+    note->previous_hook = crash_handler_set_hook(on_crash);
     *out = note;
     return 0;
 }
@@ -253,9 +258,9 @@ void fatal_note_close(struct fatal_note *note)
 
     if (!note)
         return;
-    crash_handler_chance(note->before);
+    crash_handler_set_hook(note->previous_hook);
     the_note = NULL;
-    atomic_store(&note->ended, true);
+    atomic_store(&note->stopping, true);
     must_succeed(pthread_join(note->watcher, NULL));
     munmap(note->page, PAGE_BYTES);
     if (note->stack)

@@ -12,11 +12,12 @@
 #include "server/manager/core/core_internal.h"
 
 enum {
-    PAUSE_MS = 20,         /* Before sending again, after the answer "I do not lead". */
-    RECALL_PAUSE_MS = 500, /* How long a former leader may take to say what became of a write. */
+    PAUSE_MS = 20, /* Delay before retrying after a "not leader" response. */
+    FORMER_LEADER_WAIT_MS =
+        500, /* How long a former leader may take to report a write's outcome. */
 };
 
-/* ---- ours, at the leader */
+/* ---- our calls, forwarded to the leader */
 
 void forward_call(struct core *core, struct call *call, uint64_t leader)
 {
@@ -49,7 +50,7 @@ static struct call *find_forwarded(struct core *core, uint64_t number)
         if (call->number == number)
             return call;
     }
-    return NULL; /* Answered already: its time was up. */
+    return NULL; /* It timed out and was already answered. */
 }
 
 static void receive_forwarded(struct core *core, uint64_t from, Peer__Forwarded *body)
@@ -71,7 +72,7 @@ static void receive_forwarded(struct core *core, uint64_t from, Peer__Forwarded 
     }
 }
 
-void forward_hurry(struct core *core, uint64_t to)
+void forward_leader_changed(struct core *core, uint64_t to)
 {
     list_each (link, &core->forwarding.calls) {
         struct call *call = list_entry(link, struct call, link);
@@ -81,13 +82,13 @@ void forward_hurry(struct core *core, uint64_t to)
         if (!call->write) {
             list_remove(link);
             list_append(&core->calls.parked, &call->link);
-        } else if (call->deadline_ms > core->now_ms + RECALL_PAUSE_MS) {
-            call->deadline_ms = core->now_ms + RECALL_PAUSE_MS;
+        } else if (call->deadline_ms > core->now_ms + FORMER_LEADER_WAIT_MS) {
+            call->deadline_ms = core->now_ms + FORMER_LEADER_WAIT_MS;
         }
     }
 }
 
-void forward_recall(struct core *core, uint64_t to)
+void forward_peer_lost(struct core *core, uint64_t to)
 {
     list_each (link, &core->forwarding.calls) {
         struct call *call = list_entry(link, struct call, link);
@@ -102,9 +103,9 @@ void forward_recall(struct core *core, uint64_t to)
     }
 }
 
-/* ---- theirs, while we lead */
+/* ---- other managers' calls, while we lead */
 
-/* A call of another manager. */
+/* A call from another manager. */
 struct remote_call {
     struct call call;
     struct core *core;
@@ -152,7 +153,7 @@ static bool is_valid(const ProtobufCMessage *request)
     return valid;
 }
 
-/* NULL: this manager does not know the operation, or it is none that the core carries out. */
+/* Returns NULL if this manager does not know the operation, or the core does not execute it. */
 static const struct operation *write_named(const char *name)
 {
     const struct operation *operation = operation_named(name);
@@ -164,8 +165,8 @@ static const struct operation *write_named(const char *name)
     return operation && operation_writes(operation) ? operation : NULL;
 }
 
-/* False: this manager does not know the operation, or the bytes are no valid request of it. The
- * other manager has validated it too, but apply must not depend on that. */
+/* Returns false if this manager does not know the operation, or the bytes are not a valid request
+ * for it. The other manager has validated it too, but apply must not depend on that. */
 static bool unpack_forward(const Peer__Forward *body, struct remote_call *remote)
 {
     const struct operation *operation = write_named(body->action);
@@ -179,7 +180,7 @@ static bool unpack_forward(const Peer__Forward *body, struct remote_call *remote
                                                 body->request.data);
     remote->call.request = remote->request;
     remote->call.write = true;
-    /* Apply checks the form of an operation that is none of an API's. */
+    /* Apply itself validates operations that belong to no API. */
     return remote->request && (!operation->api || is_valid(remote->request));
 }
 
@@ -199,11 +200,12 @@ static void receive_forward(struct core *core, uint64_t from, const Peer__Forwar
     }
     core->calls.count++;
     if (raft_node_leads(core->raft) && !write_named(body->action))
-        call_refuse(core, &remote->call,
-                    problem_new(COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
-                                "The manager that leads is of an older version of cais, which does "
-                                "not know %s: upgrade it.",
-                                body->action));
+        call_refuse(
+            core, &remote->call,
+            problem_new(
+                COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
+                "The leader runs an older version of cais, which does not support %s: upgrade it.",
+                body->action));
     else
         call_finish(core, &remote->call, CALL_NO_LEADER);
 }
@@ -213,10 +215,11 @@ bool forward_is_remote(const struct call *call)
     return call->done == remote_call_done;
 }
 
-void forward_tell_index(struct core *core, const struct call *call, uint64_t index)
+void forward_notify_commit(struct core *core, const struct call *call, uint64_t index)
 {
     if (forward_is_remote(call))
-        raft_node_tell_commit(core->raft, list_entry(call, struct remote_call, call)->from, index);
+        raft_node_notify_commit(core->raft, list_entry(call, struct remote_call, call)->from,
+                                index);
 }
 
 void forward_receive(struct core *core, const Peer__PeerFrame *frame)

@@ -1,6 +1,6 @@
 /*
- * Calls between managers. A follower hands its calls to the leader, which treats each like its own
- * and sends back the result and its index. The follower answers once it has applied that index.
+ * Calls between managers. A follower forwards its calls to the leader, which handles each like its
+ * own and returns the result and its index. The follower responds once it has applied that index.
  */
 #pragma once
 
@@ -13,32 +13,34 @@
 
 struct core;
 
-/* Calls handed to the leader. */
+/* Calls forwarded to the leader. */
 struct forwarding {
     struct list calls;
-    uint64_t number;   /* Of the last call. Begins at random: answers meant for an earlier process
-                          may come. */
-    uint64_t after_ms; /* Forward none before: the leader known to us says that it is none. */
+    /* Number of the last call. Starts at a random value, because responses meant for an earlier
+     * process may arrive. */
+    uint64_t number;
+    /* Forward nothing before this time, because the known leader replied that it does not lead. */
+    uint64_t after_ms;
 };
 
-/* Follower only: hand this call to the leader. */
+/* Follower only: forward this call to the leader. */
 void forward_call(struct core *core, struct call *call, uint64_t leader);
 
-/* Take a forwarded call, or the answer to one of ours; other frames are ignored. */
+/* Handle a forwarded call, or the response to one of ours. Other frames are ignored. */
 void forward_receive(struct core *core, const Peer__PeerFrame *frame);
 
-/* Manager `to` no longer leads. Reads forwarded to it are asked again. For writes it still answers
- * itself, even if it has handed leadership on; they wait a little for that, and then end as
+/* Handle manager `to` losing leadership. Reads forwarded to it are retried. It still responds to
+ * writes, even after transferring leadership, so those wait briefly and then finish as
  * CALL_UNKNOWN. */
-void forward_hurry(struct core *core, uint64_t to);
+void forward_leader_changed(struct core *core, uint64_t to);
 
-/* The connection to `to` broke. Reads forwarded to it are asked again, writes end as CALL_UNKNOWN.
- */
-void forward_recall(struct core *core, uint64_t to);
+/* Handle a broken connection to `to`. Reads forwarded to it are retried, and writes finish as
+ * CALL_UNKNOWN. */
+void forward_peer_lost(struct core *core, uint64_t to);
 
-/* Was this call forwarded by another manager? */
+/* Return whether another manager forwarded this call. */
 bool forward_is_remote(const struct call *call);
 
-/* This call's answer depends on `index`, which is committed: if another manager forwarded it, tell
- * that manager at once. */
-void forward_tell_index(struct core *core, const struct call *call, uint64_t index);
+/* If another manager forwarded this call, notify it immediately that `index`, which the response
+ * depends on, is committed. */
+void forward_notify_commit(struct core *core, const struct call *call, uint64_t index);

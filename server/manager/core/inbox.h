@@ -1,5 +1,5 @@
 /*
- * Queue of calls from other threads to the core (call.h, rpc.h), in order, until its next turn.
+ * Queue that holds calls from other threads (call.h, rpc.h), in order, until the core's next turn.
  */
 #pragma once
 
@@ -18,12 +18,13 @@ struct inbox {
 void inbox_init(struct inbox *inbox);
 void inbox_fini(struct inbox *inbox);
 
-/* From any thread. `to` is one of the inbox's two lists. False: it is closed, and nothing was done.
- */
+/* Append `link` to `to`, one of the inbox's two lists. Thread-safe. Returns false if the inbox is
+ * closed. */
 bool inbox_add(struct inbox *inbox, struct list *to, struct list *link);
 
-/* Move what has come to the ends of the caller's lists. rpcs NULL: workers' calls stay. */
+/* Move the queued items to the ends of the caller's lists. If `rpcs` is NULL, worker calls stay
+ * queued. */
 void inbox_take(struct inbox *inbox, struct list *calls, struct list *rpcs);
 
-/* Nothing more is taken. */
+/* Accept no more items. */
 void inbox_close(struct inbox *inbox);

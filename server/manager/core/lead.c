@@ -1,6 +1,6 @@
 /*
- * The leader's own work in each turn, once it is ready: the first settings, members, plans, and the
- * removal of old records. Time, random numbers and ids enter commands here, before propose.
+ * The ready leader's own work in each turn: the initial settings, members, plans and the removal of
+ * old records. Time, random numbers and ids are put into commands here, before they are proposed.
  */
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
@@ -9,18 +9,19 @@
 #include "server/manager/core/core_internal.h"
 
 enum {
-    EXPIRE_EVERY_MS = 60000,
-    EXPIRE_AGAIN_MS = 50, /* While more is due: 5,000 tasks/s, an eighth of the core's time. */
+    EXPIRE_INTERVAL_MS = 60000,
+    /* The interval while more is due: 5,000 tasks/s, an eighth of the core's time. */
+    EXPIRE_AGAIN_MS = 50,
     EXPIRE_TASKS = 250,
 };
 
-/* The time `ms` ago, or 0: a clock that was never set says a time near 0. */
+/* Return the time `ms` ago, or 0, because a clock that was never set is near 0. */
 static uint64_t ago(const struct core *core, uint64_t ms)
 {
     return core->wall_ms > ms ? core->wall_ms - ms : 0;
 }
 
-/* The next Expire goes on where this one ended. */
+/* The next Expire continues where this one ended. */
 static void expire_applied(struct core *core, struct proposal *proposal,
                            const Command__CommandResult *result)
 {
@@ -37,7 +38,7 @@ static void expire(struct core *core)
 
     if (core->now_ms < core->expire_at_ms)
         return;
-    core->expire_at_ms = core->now_ms + EXPIRE_EVERY_MS;
+    core->expire_at_ms = core->now_ms + EXPIRE_INTERVAL_MS;
     command = command_new(core);
     body = mem_new(Command__Expire);
     command__expire__init(body);
@@ -56,7 +57,7 @@ int lead_turn(struct core *core)
 
     if (!core->ready)
         return 0;
-    r = lead_begin(core);
+    r = lead_bootstrap(core);
     if (r < 0)
         return err_up(r);
     r = lead_members_turn(core);
@@ -88,7 +89,7 @@ uint64_t lead_deadline(const struct core *core)
         return UINT64_MAX;
     at = core->expire_at_ms;
     if (!lead_may_plan(core))
-        return at; /* The next applied entry brings a turn. */
+        return at; /* The next applied entry triggers a turn. */
     if (core->view_changed)
         return core->now_ms;
     if (core->schedule_at_ms != PLAN_NEVER) {

@@ -1,6 +1,6 @@
 /*
- * The first commands of a new cluster: its settings with its certificate authority, and the tokens
- * with which its other managers and its workers join.
+ * The first commands of a new cluster: its settings with its certificate authority, and the join
+ * tokens for other managers and workers.
  */
 #include <string.h>
 
@@ -11,7 +11,7 @@
 
 enum {
     FIRST_TOKEN_MS = 24 * 60 * 60 * 1000,
-    GUARDED_LEVEL = 2, /* The first at which security groups filter. */
+    GUARDED_LEVEL = 2, /* The first level at which security groups filter traffic. */
 };
 
 static void token_applied(struct core *core, struct proposal *proposal,
@@ -24,10 +24,10 @@ static void token_applied(struct core *core, struct proposal *proposal,
     core->config.token_made(core->config.context);
 }
 
-static void make_token(struct core *core, State__TokenRole role, uint32_t id,
-                       const uint8_t digest[32],
-                       void (*applied)(struct core *core, struct proposal *proposal,
-                                       const Command__CommandResult *result))
+static void propose_token(struct core *core, State__TokenRole role, uint32_t id,
+                          const uint8_t digest[32],
+                          void (*applied)(struct core *core, struct proposal *proposal,
+                                          const Command__CommandResult *result))
 {
     Command__Command *command = command_new(core);
     Command__CreateToken *body = mem_new(Command__CreateToken);
@@ -46,20 +46,20 @@ static void make_token(struct core *core, State__TokenRole role, uint32_t id,
 static void worker_token_applied(struct core *core, struct proposal *proposal,
                                  const Command__CommandResult *result)
 {
-    /* token_applied() reports for both tokens: the managers' is applied next. */
+    /* token_applied() reports for both tokens, because the manager token is applied next. */
     (void)core, (void)proposal, (void)result;
 }
 
-static void make_tokens(struct core *core)
+static void propose_tokens(struct core *core)
 {
     const struct core_config *config = &core->config;
 
     if (config->token_id != 0 && config->worker_token_id != 0)
-        make_token(core, STATE__TOKEN_ROLE__TOKEN_WORKER, config->worker_token_id,
-                   config->worker_token_digest, worker_token_applied);
+        propose_token(core, STATE__TOKEN_ROLE__TOKEN_WORKER, config->worker_token_id,
+                      config->worker_token_digest, worker_token_applied);
     if (config->token_id != 0)
-        make_token(core, STATE__TOKEN_ROLE__TOKEN_MANAGER, config->token_id, config->token_digest,
-                   token_applied);
+        propose_token(core, STATE__TOKEN_ROLE__TOKEN_MANAGER, config->token_id,
+                      config->token_digest, token_applied);
 }
 
 static void settings_applied(struct core *core, struct proposal *proposal,
@@ -96,7 +96,7 @@ static void propose_settings(struct core *core)
     propose(core, command, settings_applied);
 }
 
-/* Does the cluster go on from a backup, with a new certificate authority? */
+/* Return whether the cluster was restored from a backup with a new certificate authority. */
 static bool has_another_authority(const struct core *core, const State__Settings *settings)
 {
     const struct bytes ours = core->config.authority;
@@ -119,9 +119,9 @@ static void propose_authority(struct core *core)
     propose(core, command, settings_applied);
 }
 
-/* A new cluster gets settings and tokens; one that goes on from a backup gets tokens, and an
- * authority if it is to have a new one. */
-int lead_begin(struct core *core)
+/* A new cluster gets settings and tokens. One restored from a backup gets tokens, and a new
+ * authority if requested. */
+int lead_bootstrap(struct core *core)
 {
     State__Settings *settings = NULL;
     int r;
@@ -138,6 +138,6 @@ int lead_begin(struct core *core)
         propose_authority(core);
     if (settings)
         state__settings__free_unpacked(settings, NULL);
-    make_tokens(core);
+    propose_tokens(core);
     return 0;
 }

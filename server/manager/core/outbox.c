@@ -29,26 +29,26 @@ void outbox_add(struct outbox *outbox, uint64_t to, const Peer__PeerFrame *frame
     list_append(&outbox->frames, &held->link);
 }
 
-static void send_frame(struct held_frame *held, const struct outbox_way *way)
+static void send_frame(struct held_frame *held, const struct outbox_sender *sender)
 {
     list_remove(&held->link);
-    way->send(way->context, held->to, (struct bytes){held->bytes, held->len});
+    sender->send(sender->context, held->to, (struct bytes){held->bytes, held->len});
     free(held);
 }
 
-void outbox_send(struct outbox *outbox, const struct outbox_way *way)
+void outbox_send(struct outbox *outbox, const struct outbox_sender *sender)
 {
     list_each (link, &outbox->frames)
-        send_frame(list_entry(link, struct held_frame, link), way);
+        send_frame(list_entry(link, struct held_frame, link), sender);
 }
 
-void outbox_send_appends(struct outbox *outbox, const struct outbox_way *way)
+void outbox_send_appends(struct outbox *outbox, const struct outbox_sender *sender)
 {
     list_each (link, &outbox->frames) {
         struct held_frame *held = list_entry(link, struct held_frame, link);
 
         if (held->is_append)
-            send_frame(held, way);
+            send_frame(held, sender);
     }
 }
 

@@ -13,17 +13,17 @@ struct outbox {
 
 void outbox_init(struct outbox *outbox);
 
-/* Copies the frame. */
+/* Copies `frame`. */
 void outbox_add(struct outbox *outbox, uint64_t to, const Peer__PeerFrame *frame);
 
-/* Send all frames; or only Appends, which promise nothing about our own disk (Raft 10.2.1). `send`
+/* Send all frames, or only Appends, which promise nothing about our own disk (Raft 10.2.1). `send`
  * borrows the bytes. */
-struct outbox_way {
+struct outbox_sender {
     void (*send)(void *context, uint64_t to, struct bytes frame);
     void *context;
 };
-void outbox_send(struct outbox *outbox, const struct outbox_way *way);
-void outbox_send_appends(struct outbox *outbox, const struct outbox_way *way);
+void outbox_send(struct outbox *outbox, const struct outbox_sender *sender);
+void outbox_send_appends(struct outbox *outbox, const struct outbox_sender *sender);
 
-/* Discard all: the turn failed, and will not keep what they promise. */
+/* Discard all frames, because the turn failed and what they promise was not stored. */
 void outbox_drop(struct outbox *outbox);

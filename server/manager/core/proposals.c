@@ -1,6 +1,6 @@
 /*
  * Commands on their way into the log. Raft gets all commands of a turn as one batch. When an entry
- * has been applied, whoever proposed it gets its result.
+ * has been applied, its proposer gets the result.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -33,7 +33,7 @@ struct proposal *propose_copy(struct core *core, const Command__Command *command
 
     command__command__pack(fitting, buffer_extend(&proposal->command, len));
     command__command__free_unpacked(trimmed, NULL);
-    proposal->most_bytes = command_most_bytes(command);
+    proposal->max_bytes = command_max_bytes(command);
     proposal->applied = applied;
     list_init(&proposal->rpcs);
     list_append(has_body ? &core->proposals.proposing : &core->proposals.finished, &proposal->link);
@@ -48,12 +48,12 @@ struct proposal *propose(struct core *core, Command__Command *command, proposal_
     return proposal;
 }
 
-bool propose_may_wait(const struct core *core)
+bool propose_should_wait(const struct core *core)
 {
     return core->proposals.ahead >= AHEAD_TASKS;
 }
 
-void propose_weighed(struct core *core, struct proposal *proposal, size_t tasks)
+void propose_set_weight(struct core *core, struct proposal *proposal, size_t tasks)
 {
     proposal->weight = tasks;
     core->proposals.ahead += tasks;
@@ -68,15 +68,15 @@ static void proposal_free(struct proposal *proposal)
     free(proposal);
 }
 
-/* Move the first proposals, as many as the log takes, to `fitting`; the others are finished. A
- * command beyond the limit would not fit a frame: no follower could ever have it. */
+/* Move as many proposals as the log accepts to `fitting`, and finish the others. A command over its
+ * size limit would not fit in a frame, so no follower could ever receive it. */
 static size_t choose(struct core *core, struct list *fitting)
 {
-    size_t room = raft_node_room(core->raft), count = 0;
+    size_t capacity = raft_node_capacity(core->raft), count = 0;
 
     list_each (link, &core->proposals.proposing) {
         struct proposal *proposal = list_entry(link, struct proposal, link);
-        bool fits = count < room && proposal->command.len <= proposal->most_bytes &&
+        bool fits = count < capacity && proposal->command.len <= proposal->max_bytes &&
                     !core_quarantines(core, proposal);
 
         list_remove(link);
@@ -100,7 +100,7 @@ static int submit(struct core *core, struct list *fitting, size_t count)
     }
     r = raft_node_submit(core->raft, commands, count, &first);
     free(commands);
-    if (r != 0) { /* Not leader any more: nothing was submitted. */
+    if (r != 0) { /* No longer the leader, so nothing was submitted. */
         list_splice(&core->proposals.finished, fitting);
         return r < 0 ? err_up(r) : 0;
     }
@@ -132,11 +132,12 @@ void proposals_applied(struct core *core, uint64_t index, Command__CommandResult
 
     if (!list_is_empty(&core->proposals.proposed)) {
         first = list_entry(core->proposals.proposed.next, struct proposal, link);
-        must(first->index >= index); /* Applied in order; abandoned when leadership is lost. */
+        /* Entries are applied in order, and proposals are abandoned when leadership is lost. */
+        must(first->index >= index);
         if (first->index == index) {
             first->result = result;
             if (first->call) {
-                forward_tell_index(core, first->call, index);
+                forward_notify_commit(core, first->call, index);
                 call_collect(core, first->call, result);
             }
             list_remove(&first->link);

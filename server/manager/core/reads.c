@@ -46,14 +46,14 @@ static void finish_round(struct core *core, struct read_round *round)
 
         list_remove(link);
         call->index = round->index;
-        forward_tell_index(core, call, round->index);
+        forward_notify_commit(core, call, round->index);
         reads_finish(core, call);
     }
     list_remove(&round->link);
     free(round);
 }
 
-/* A later round that is confirmed confirms the earlier ones: their seq is lower. */
+/* Confirming a later round also confirms the earlier ones, whose seq is lower. */
 static void check_rounds(struct core *core)
 {
     list_each (link, &core->calls.rounds) {

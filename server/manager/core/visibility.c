@@ -7,21 +7,21 @@
 
 enum { LEADER_TIMEOUT_MS = 1000 };
 
-int read_catch_up(const struct core_door *door)
+int read_catch_up(const struct core_handle *handle)
 {
-    return call_wait(door, (struct call){.local = true}) ? 0 : err_new(-EAGAIN);
+    return call_wait(handle, (struct call){.local = true}) ? 0 : err_new(-EAGAIN);
 }
 
-int read_latest(const struct core_door *door, struct env *env, struct txn **out)
+int read_latest(const struct core_handle *handle, struct env *env, struct txn **out)
 {
-    int r = read_catch_up(door);
+    int r = read_catch_up(handle);
 
     return err_up(r < 0 ? r : env_read(env, out));
 }
 
-int read_linearizable(const struct core_door *door, struct env *env, struct txn **out)
+int read_linearizable(const struct core_handle *handle, struct env *env, struct txn **out)
 {
-    if (!call_wait(door, (struct call){.timeout_ms = LEADER_TIMEOUT_MS}))
+    if (!call_wait(handle, (struct call){.timeout_ms = LEADER_TIMEOUT_MS}))
         return err_new(-EAGAIN);
     return err_up(env_read(env, out));
 }

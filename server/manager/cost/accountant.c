@@ -22,15 +22,15 @@
 enum {
     MINUTE_S = 60,
     WINDOW_S = 50 * MINUTE_S,
-    STRETCHES_MOST = 6, /* Of one look: each is a message to all managers. */
-    ENTRY_BYTES = 100,  /* The most that an entry takes beside its account's text. */
-    MESSAGE_BYTES_MOST = LIMIT_FRAME_BYTES - (64 << 10),
+    INTERVALS_MAX = 6, /* Per sample; each is one message to all managers. */
+    ENTRY_BYTES = 100, /* Maximum size of an entry, excluding its account string. */
+    MESSAGE_BYTES_MAX = LIMIT_FRAME_BYTES - (64 << 10),
 };
 
 _Static_assert((WINDOW_S + 5 * MINUTE_S) * 1000 <= LIMIT_TASK_KEPT_MS,
-               "the records of all tasks that ran in the window are still there");
+               "the records of all tasks that ran in the window must still exist");
 
-/* What the looks of one period have found of a task: CPU units and MiB. */
+/* One period's samples of a task, in CPU units and MiB. */
 struct samples {
     char id[2 * USAGES_ID_BYTES + 1];
     unsigned count;
@@ -38,11 +38,12 @@ struct samples {
     double peak_cpu, peak_memory;
 };
 
-struct accountant {
-    struct accountant_config config;
-    struct textmap samples;  /* By the tasks' ids. */
-    uint32_t period_begin_s; /* Of the period that the samples are of. */
-    struct metric_sets told; /* Its own stretches, which may not be in the ledger yet. */
+struct cost_collector {
+    struct cost_collector_config config;
+    struct textmap samples;  /* Keyed by task id. */
+    uint32_t period_begin_s; /* Start of the period that the samples belong to. */
+    /* Intervals that this collector has broadcast, which may not be in the store yet. */
+    struct metric_sets sent;
 };
 
 static void free_values(struct textmap *map)
@@ -66,7 +67,7 @@ static void add_sample(struct usages_walk *walk, const char *worker, const Worke
                        const struct usages_rate *rate)
 {
     struct textmap *all = ((struct sampling *)walk)->samples;
-    double cpu = rate->cpu / 1000 * LEDGER_UNITS, memory = (double)rate->memory / (1 << 20);
+    double cpu = rate->cpu / 1000 * USAGE_STORE_UNITS, memory = (double)rate->memory / (1 << 20);
     char id[2 * USAGES_ID_BYTES + 1];
     struct samples *samples;
 
@@ -88,12 +89,12 @@ static void add_sample(struct usages_walk *walk, const char *worker, const Worke
     samples->count++;
 }
 
-/* ---- the stretches that are due */
+/* ---- the intervals that are due */
 
-struct stretch {
+struct interval {
     uint32_t from_s, to_s;
     bool has_samples;
-    struct textmap sums; /* By their accounts. */
+    struct textmap sums; /* Keyed by account. */
 };
 
 struct sum {
@@ -102,22 +103,22 @@ struct sum {
 };
 
 struct pass {
-    struct accountant *accountant;
-    struct stretch stretches[STRETCHES_MOST]; /* The newest first. */
+    struct cost_collector *collector;
+    struct interval intervals[INTERVALS_MAX]; /* Newest first. */
     size_t count;
-    struct seqmap clusters, workers; /* The records that were read. */
+    struct seqmap clusters, workers; /* Cache of the records that were read. */
 };
 
-/* The seconds of the window that ends at end_s for which nothing is due. */
-static void find_done(struct accountant *accountant, uint32_t end_s, bool out[WINDOW_S])
+/* Mark the seconds of the window ending at `end_s` that are already recorded. */
+static void find_done(struct cost_collector *collector, uint32_t end_s, bool out[WINDOW_S])
 {
     const uint32_t begin_s = end_s - WINDOW_S;
     const struct metric_range range = {begin_s - MINUTE_S, end_s, 1, end_s};
     scope(metric_sets_fini) struct metric_sets recorded = {0};
-    const struct metric_sets *both[] = {&recorded, &accountant->told};
+    const struct metric_sets *both[] = {&recorded, &collector->sent};
 
-    ledger_recorded(metrics_ledger(accountant->config.metrics), &range, &recorded);
-    metric_sets_cut(&accountant->told, range.from_s, UINT32_MAX);
+    usage_store_recorded(metrics_usage_store(collector->config.metrics), &range, &recorded);
+    metric_sets_clip(&collector->sent, range.from_s, UINT32_MAX);
     for (size_t i = 0; i < sizeof both / sizeof *both; i++)
         for (size_t n = 0; n < both[i]->count; n++) {
             const struct metric_set *set = &both[i]->items[n];
@@ -128,24 +129,24 @@ static void find_done(struct accountant *accountant, uint32_t end_s, bool out[WI
         }
 }
 
-/* A stretch stays within a minute, and so within an hour and a day. The period that has just ended
- * is one of its own, since the samples are of it. */
-static void find_stretches(struct pass *pass, uint32_t end_s, bool has_samples)
+/* An interval stays within one minute, and so within one hour and day. The period that just ended
+ * is its own interval, because the samples belong to it. */
+static void find_intervals(struct pass *pass, uint32_t end_s, bool has_samples)
 {
     const uint32_t begin_s = end_s - WINDOW_S;
     bool is_done[WINDOW_S] = {0};
 
-    find_done(pass->accountant, end_s, is_done);
-    for (uint32_t to_s = end_s; to_s > begin_s && pass->count < STRETCHES_MOST;) {
+    find_done(pass->collector, end_s, is_done);
+    for (uint32_t to_s = end_s; to_s > begin_s && pass->count < INTERVALS_MAX;) {
         bool is_sampled = has_samples && to_s == end_s;
-        uint32_t step_s = is_sampled ? pass->accountant->config.every_s : MINUTE_S;
+        uint32_t step_s = is_sampled ? pass->collector->config.period_s : MINUTE_S;
         uint32_t from_s = to_s - 1;
 
         if (!is_done[from_s - begin_s]) {
             while (from_s > begin_s && from_s % step_s != 0 && !is_done[from_s - 1 - begin_s])
                 from_s--;
-            pass->stretches[pass->count++] =
-                (struct stretch){.from_s = from_s, .to_s = to_s, .has_samples = is_sampled};
+            pass->intervals[pass->count++] =
+                (struct interval){.from_s = from_s, .to_s = to_s, .has_samples = is_sampled};
         }
         to_s = from_s;
     }
@@ -153,7 +154,8 @@ static void find_stretches(struct pass *pass, uint32_t end_s, bool has_samples)
 
 /* ---- what tasks reserve */
 
-/* *out is borrowed until the pass ends, and NULL if the record is gone; as in the next one. */
+/* *out is valid until the pass ends, and NULL if the record is gone. The same holds for
+ * find_cluster(). */
 static int find_worker(struct pass *pass, struct txn *txn, uint64_t seq, State__Worker **out)
 {
     int r = (*out = seqmap_get(&pass->workers, seq)) ? TABLE_ABSENT : table_worker(txn, seq, out);
@@ -172,11 +174,11 @@ static int find_cluster(struct pass *pass, struct txn *txn, uint64_t seq, State_
     return r < 0 ? err_up(r) : 0;
 }
 
-/* A service's name is in its tasks' group, so it is known after the service is gone. */
+/* A service's name is in its tasks' group, so it is still known after the service is deleted. */
 static int print_account(struct pass *pass, struct txn *txn, const State__Task *task,
                          struct buffer *out)
 {
-    struct ledger_account account = {.name = task->family};
+    struct usage_account account = {.name = task->family};
     State__Cluster *cluster = NULL;
     State__Worker *worker = NULL;
     int r = find_cluster(pass, txn, task->cluster_seq, &cluster);
@@ -195,26 +197,27 @@ static int print_account(struct pass *pass, struct txn *txn, const State__Task *
             ->name;
     account.spot = worker && strcmp(worker->capacity_provider, PROVIDER_SPOT) == 0;
     account.zone = worker ? worker->zone : "";
-    ledger_account_print(&account, out);
+    usage_account_print(&account, out);
     return 0;
 }
 
-static struct sum *sum_of(struct stretch *stretch, const char *account)
+static struct sum *sum_of(struct interval *interval, const char *account)
 {
-    struct sum *sum = textmap_get(&stretch->sums, account);
+    struct sum *sum = textmap_get(&interval->sums, account);
 
     if (sum)
         return sum;
     sum = mem_zeroed(1, sizeof *sum + strlen(account) + 1);
     memcpy(sum->account, account, strlen(account) + 1);
-    textmap_add(&stretch->sums, sum->account, sum);
+    textmap_add(&interval->sums, sum->account, sum);
     return sum;
 }
 
-/* Each sample stands for the time between two looks, but for no more than the task has run. */
-static void add_use(struct sum *sum, const struct samples *samples, double task_s, uint32_t look_s)
+/* Each sample stands for one sampling interval, but in total for no more than the task has run. */
+static void add_use(struct sum *sum, const struct samples *samples, double task_s,
+                    uint32_t sample_s)
 {
-    double measured_s = fmin(task_s, (double)samples->count * look_s);
+    double measured_s = fmin(task_s, (double)samples->count * sample_s);
 
     sum->peak_cpu = fmax(sum->peak_cpu, samples->peak_cpu);
     sum->peak_memory = fmax(sum->peak_memory, samples->peak_memory);
@@ -225,25 +228,25 @@ static void add_use(struct sum *sum, const struct samples *samples, double task_
     sum->used_memory += samples->memory / samples->count * measured_s;
 }
 
-static void add_task(const struct accountant *accountant, struct stretch *stretch,
+static void add_task(const struct cost_collector *collector, struct interval *interval,
                      const char *account, const State__Task *task, uint64_t stopped_ms)
 {
-    double task_s = (fmin((double)stopped_ms, stretch->to_s * 1000.0) -
-                     fmax((double)task->created_ms, stretch->from_s * 1000.0)) /
+    double task_s = (fmin((double)stopped_ms, interval->to_s * 1000.0) -
+                     fmax((double)task->created_ms, interval->from_s * 1000.0)) /
                     1000;
     const struct samples *samples;
     struct sum *sum;
 
     if (task_s <= 0)
         return;
-    sum = sum_of(stretch, account);
+    sum = sum_of(interval, account);
     sum->task_s += task_s;
     sum->cpu += task->cpu * task_s;
     sum->memory += task->memory * task_s;
     sum->gpu_s += quantity_of(task->resources, task->n_resources, "GPU") * task_s;
-    samples = stretch->has_samples ? textmap_get(&accountant->samples, task->id) : NULL;
+    samples = interval->has_samples ? textmap_get(&collector->samples, task->id) : NULL;
     if (samples)
-        add_use(sum, samples, task_s, accountant->config.look_s);
+        add_use(sum, samples, task_s, collector->config.sample_s);
 }
 
 static int read_task(void *context, struct txn *txn, uint64_t seq)
@@ -256,22 +259,22 @@ static int read_task(void *context, struct txn *txn, uint64_t seq)
     int r = table_task_status(txn, seq, &status);
 
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
     stopped_ms = status->state == STATE__TASK_STATE__TASK_STOPPED ? status->stopped_ms : UINT64_MAX;
-    if (stopped_ms / 1000 < pass->stretches[pass->count - 1].from_s)
-        return WALK_ON;
+    if (stopped_ms / 1000 < pass->intervals[pass->count - 1].from_s)
+        return WALK_CONTINUE;
     r = table_task(txn, seq, &task);
-    if (r != 0 || task->worker_seq == 0) /* A task that waits for a worker reserves nothing. */
-        return r < 0 ? err_up(r) : WALK_ON;
+    if (r != 0 || task->worker_seq == 0) /* A task that is waiting for a worker reserves nothing. */
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
     r = print_account(pass, txn, task, &account);
     for (size_t i = 0; r == 0 && i < pass->count; i++)
-        add_task(pass->accountant, &pass->stretches[i], buffer_text(&account), task, stopped_ms);
+        add_task(pass->collector, &pass->intervals[i], buffer_text(&account), task, stopped_ms);
     return err_up(r);
 }
 
-/* ---- telling */
+/* ---- broadcasting */
 
-/* A worker may report any use. */
+/* Clamped, because a worker may report any value. */
 static uint64_t amount(double value)
 {
     return (uint64_t)llround(fmin(value, 1e15));
@@ -282,7 +285,7 @@ static uint32_t peak(double value)
     return (uint32_t)ceil(fmin(value, INT32_MAX));
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static Metrics__LedgerEntry *entry_of(const struct sum *sum)
 {
     Metrics__LedgerEntry *entry = (void *)message_new(&metrics__ledger_entry__descriptor);
@@ -300,30 +303,31 @@ static Metrics__LedgerEntry *entry_of(const struct sum *sum)
     return entry;
 }
 
-static void tell(struct accountant *accountant, const struct stretch *stretch,
-                 struct broadcast *out)
+static void broadcast_interval(struct cost_collector *collector, const struct interval *interval,
+                               struct broadcast *out)
 {
-    Metrics__Ledger *told = (void *)message_new(&metrics__ledger__descriptor);
+    Metrics__Ledger *message = (void *)message_new(&metrics__ledger__descriptor);
     size_t bytes = 0;
 
-    SET(told, from_s, stretch->from_s);
-    SET(told, to_s, stretch->to_s);
-    told->entries = mem_new_array(Metrics__LedgerEntry *, stretch->sums.count + 1);
-    for (size_t i = 0; i < stretch->sums.cap; i++) {
-        const struct textmap_slot *slot = &stretch->sums.slots[i];
+    SET(message, from_s, interval->from_s);
+    SET(message, to_s, interval->to_s);
+    message->entries = mem_new_array(Metrics__LedgerEntry *, interval->sums.count + 1);
+    for (size_t i = 0; i < interval->sums.cap; i++) {
+        const struct textmap_slot *slot = &interval->sums.slots[i];
 
         if (!slot->key)
             continue;
         bytes += strlen(slot->key) + ENTRY_BYTES;
-        if (bytes > MESSAGE_BYTES_MOST)
-            SET(told, is_partial, true);
+        if (bytes > MESSAGE_BYTES_MAX)
+            SET(message, is_partial, true);
         else
-            told->entries[told->n_entries++] = entry_of(slot->value);
+            message->entries[message->n_entries++] = entry_of(slot->value);
     }
-    broadcast_add(out, LEDGER_TOLD, &told->base, stretch->to_s * UINT64_C(1000));
-    metric_sets_add(&accountant->told,
-                    &(struct metric_set){.at_s = told->from_s, .count = told->to_s - told->from_s});
-    message_free(&told->base);
+    broadcast_add(out, USAGE_STORE_ACTION, &message->base, interval->to_s * UINT64_C(1000));
+    metric_sets_add(
+        &collector->sent,
+        &(struct metric_set){.at_s = message->from_s, .count = message->to_s - message->from_s});
+    message_free(&message->base);
 }
 
 static void free_records(struct seqmap *records)
@@ -335,65 +339,65 @@ static void free_records(struct seqmap *records)
     seqmap_fini(records);
 }
 
-static int tell_what_is_due(struct accountant *accountant, uint32_t end_s, bool has_samples,
-                            struct broadcast *out)
+static int broadcast_due(struct cost_collector *collector, uint32_t end_s, bool has_samples,
+                         struct broadcast *out)
 {
-    struct pass pass = {.accountant = accountant};
+    struct pass pass = {.collector = collector};
     scope(txn_abort) struct txn *txn = NULL;
     int r;
 
-    find_stretches(&pass, end_s, has_samples);
+    find_intervals(&pass, end_s, has_samples);
     if (pass.count == 0)
         return 0;
-    r = read_stale(accountant->config.env, &txn);
+    r = read_stale(collector->config.env, &txn);
     if (r == 0)
         r = table_all_tasks(txn, 0, read_task, &pass);
     for (size_t i = 0; i < pass.count; i++) {
         if (r == 0)
-            tell(accountant, &pass.stretches[i], out);
-        free_values(&pass.stretches[i].sums);
+            broadcast_interval(collector, &pass.intervals[i], out);
+        free_values(&pass.intervals[i].sums);
     }
     free_records(&pass.clusters);
     free_records(&pass.workers);
     return err_up(r);
 }
 
-int accountant_look(struct accountant *accountant, uint32_t at_s, uint64_t now_ms,
-                    struct broadcast *out)
+int cost_collector_sample(struct cost_collector *collector, uint32_t at_s, uint64_t now_ms,
+                          struct broadcast *out)
 {
-    struct sampling sampling = {{.now_ms = now_ms, .each = add_sample}, &accountant->samples};
-    uint32_t end_s = at_s - at_s % accountant->config.every_s;
+    struct sampling sampling = {{.now_ms = now_ms, .each = add_sample}, &collector->samples};
+    uint32_t end_s = at_s - at_s % collector->config.period_s;
     bool ends_period =
-        end_s == at_s || (accountant->period_begin_s != 0 && accountant->period_begin_s != end_s);
+        end_s == at_s || (collector->period_begin_s != 0 && collector->period_begin_s != end_s);
     int r = 0;
 
-    usages_walk(accountant->config.usages, &sampling.walk);
-    /* A manager that was away does not know what is recorded, and its tables may be old. */
-    if (metrics_are_caught_up(accountant->config.metrics) && end_s > WINDOW_S + MINUTE_S)
-        r = tell_what_is_due(accountant, end_s, ends_period, out);
+    usages_walk(collector->config.usages, &sampling.walk);
+    /* A manager that was away does not know what is recorded, and its tables may be stale. */
+    if (metrics_are_caught_up(collector->config.metrics) && end_s > WINDOW_S + MINUTE_S)
+        r = broadcast_due(collector, end_s, ends_period, out);
     if (ends_period)
-        free_values(&accountant->samples);
-    accountant->period_begin_s = end_s;
+        free_values(&collector->samples);
+    collector->period_begin_s = end_s;
     return err_up(r);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-struct accountant *accountant_new(const struct accountant_config *config)
+struct cost_collector *cost_collector_new(const struct cost_collector_config *config)
 {
-    struct accountant *accountant = mem_new(struct accountant);
+    struct cost_collector *collector = mem_new(struct cost_collector);
 
-    accountant->config = *config;
-    if (MINUTE_S % config->every_s != 0)
-        accountant->config.every_s = MINUTE_S;
-    return accountant;
+    collector->config = *config;
+    if (MINUTE_S % config->period_s != 0)
+        collector->config.period_s = MINUTE_S;
+    return collector;
 }
 
-void accountant_free(struct accountant *accountant)
+void cost_collector_free(struct cost_collector *collector)
 {
-    if (!accountant)
+    if (!collector)
         return;
-    free_values(&accountant->samples);
-    metric_sets_fini(&accountant->told);
-    free(accountant);
+    free_values(&collector->samples);
+    metric_sets_fini(&collector->sent);
+    free(collector);
 }

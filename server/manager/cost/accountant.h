@@ -1,13 +1,14 @@
 /*
- * Works out, on the leader, what all tasks have reserved and used, for the ledger (ledger.h).
+ * Computes, on the leader, what all tasks have reserved and used, for the usage store
+ * (usage_store.h).
  *
- * What is reserved follows from the tasks' records, from a task's placement until it has stopped,
- * so a task of one second counts for one second. The records stay for an hour after that. So the
- * accountant also makes up for each stretch of the last 50 minutes that the ledger lacks, as after
- * a change of leaders. What is used is known only from the workers' reports that this leader has
- * looked at, and the ledger says for how much of the tasks' time that is.
+ * Reservations come from the task records, from a task's placement until it has stopped, so a
+ * one-second task counts for one second. The records remain for an hour after that, so the
+ * collector also backfills every interval of the last 50 minutes that is missing from the store,
+ * for example after a leader change. Usage is known only from the worker reports that this leader
+ * has sampled, and the store records how much of the tasks' time they cover.
  *
- * For one thread at a time, but not the core's.
+ * Not thread-safe, and not for the core's thread.
  */
 #pragma once
 
@@ -15,21 +16,22 @@
 #include "server/manager/metrics/metrics.h"
 #include "server/manager/remote/usage.h"
 
-struct accountant;
+struct cost_collector;
 
-struct accountant_config {
+struct cost_collector_config {
     struct env *env;
     struct usages *usages;
-    struct metrics *metrics; /* This manager's. */
-    uint32_t look_s;         /* Between two looks. */
-    uint32_t every_s;        /* Between two entries; a minute unless it divides one. */
+    struct metrics *metrics; /* This manager's metrics. */
+    uint32_t sample_s;       /* Interval between two samples. */
+    /* Interval between two entries. A minute is used unless this divides a minute. */
+    uint32_t period_s;
 };
 
-/* Gives. */
-struct accountant *accountant_new(const struct accountant_config *config);
-void accountant_free(struct accountant *accountant); /* NULL is fine. */
+/* The caller frees the result. */
+struct cost_collector *cost_collector_new(const struct cost_collector_config *config);
+void cost_collector_free(struct cost_collector *collector); /* Accepts NULL. */
 
-/* Note what workers have reported, and add what all managers have to be told. at_s: since the
- * epoch; now_ms: by the clock of the reports. */
-int accountant_look(struct accountant *accountant, uint32_t at_s, uint64_t now_ms,
-                    struct broadcast *out);
+/* Sample the workers' reports, and add to `out` what must be broadcast to all managers. `at_s` is
+ * since the epoch; `now_ms` is on the clock of the reports. */
+int cost_collector_sample(struct cost_collector *collector, uint32_t at_s, uint64_t now_ms,
+                          struct broadcast *out);

@@ -11,26 +11,27 @@
 
 enum {
     HEADROOM_PERCENT = 30,
-    SIZE_STEP = 32,  /* CPU units, and MiB. */
-    CPU_LEAST = 128, /* Of a task, in ECS. */
-    FARGATE_CPU_LEAST = 256,
+    SIZE_STEP = 32, /* In CPU units or MiB. */
+    CPU_MIN = 128,  /* The minimum for a task in ECS. */
+    FARGATE_CPU_MIN = 256,
     FARGATE_MEMORY_STEP = 512,
 };
 
-/* All accounts of a service, or of a family. */
+/* All accounts of a service or family. */
 struct group {
     char *key, *cluster, *name;
     bool is_service;
-    struct ledger_amounts amounts;
-    double vcpu_cost, gb_cost; /* Of one vCPU, or GB, in each of its tasks for as long as it ran. */
+    struct usage_amounts amounts;
+    /* Cost of one vCPU, or one GB, in each of its tasks for as long as they ran. */
+    double vcpu_cost, gb_cost;
 };
 
 struct size {
     uint32_t cpu, memory;
 };
 
-void adviser_add(struct adviser *adviser, const struct ledger_account *account,
-                 const struct ledger_amounts *amounts, const struct hourly_rates *rates)
+void adviser_add(struct adviser *adviser, const struct usage_account *account,
+                 const struct usage_amounts *amounts, const struct hourly_rates *rates)
 {
     scope(text_free) char *key =
         mem_format("%s %d %s", account->cluster, account->is_service, account->name);
@@ -44,7 +45,7 @@ void adviser_add(struct adviser *adviser, const struct ledger_account *account,
         group->is_service = account->is_service;
         textmap_add(&adviser->groups, group->key, group);
     }
-    ledger_amounts_add(&group->amounts, amounts);
+    usage_amounts_add(&group->amounts, amounts);
     group->vcpu_cost += amounts->task_s / COST_HOUR_S * rates->rate[PRICED_VCPU];
     group->gb_cost += amounts->task_s / COST_HOUR_S * rates->rate[PRICED_GB];
 }
@@ -64,7 +65,7 @@ void adviser_fini(struct adviser *adviser)
     textmap_fini(&adviser->groups);
 }
 
-/* ---- the size that a task has */
+/* ---- a task's current size */
 
 struct newest {
     struct txn *txn;
@@ -72,7 +73,7 @@ struct newest {
     State__TaskDefinition *definition;
 };
 
-/* The primary deployment's; if there is none, the newest one's. */
+/* Keep the definition of the primary deployment, or else of the newest one. */
 static int read_deployment(void *context, const State__Deployment *deployment)
 {
     struct newest *newest = context;
@@ -83,10 +84,11 @@ static int read_deployment(void *context, const State__Deployment *deployment)
                               &newest->definition);
     if (r < 0)
         return err_up(r);
-    return deployment->seq == newest->primary_seq ? WALK_STOP : WALK_ON;
+    return deployment->seq == newest->primary_seq ? WALK_STOP : WALK_CONTINUE;
 }
 
-/* Gives *out, on failure too; it stays NULL if the service or the family is gone. */
+/* The caller frees *out, even on failure. It stays NULL if the service or family no longer
+ * exists. */
 static int find_definition(struct txn *txn, const struct group *group, State__TaskDefinition **out)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
@@ -105,13 +107,13 @@ static int find_definition(struct txn *txn, const struct group *group, State__Ta
     return err_up(r);
 }
 
-/* ---- the size that would do */
+/* ---- the recommended size */
 
-static uint32_t advised(uint32_t reserved, double peak, uint32_t least)
+static uint32_t advised(uint32_t reserved, double peak, uint32_t min)
 {
     double needed = ceil(peak * (100 + HEADROOM_PERCENT) / 100 / SIZE_STEP) * SIZE_STEP;
 
-    needed = fmax(needed, least);
+    needed = fmax(needed, min);
     return 2 * needed <= reserved ? (uint32_t)needed : reserved;
 }
 
@@ -129,27 +131,27 @@ static bool is_fargate_size(struct size size)
 
     snprintf(cpu, sizeof cpu, "%u", size.cpu);
     snprintf(memory, sizeof memory, "%u", size.memory);
-    return fargate_runs(cpu, memory);
+    return fargate_accepts(cpu, memory);
 }
 
-/* The smallest of Fargate's sizes from `least` on, up to `most`, which is one of them. */
-static struct size fargate_size(struct size least, struct size most)
+/* Return the smallest Fargate size from `min` up to `max`, which must itself be one. */
+static struct size fargate_size(struct size min, struct size max)
 {
-    for (struct size size = {.cpu = FARGATE_CPU_LEAST}; size.cpu <= most.cpu; size.cpu *= 2)
-        for (size.memory = FARGATE_MEMORY_STEP; size.cpu >= least.cpu && size.memory <= most.memory;
+    for (struct size size = {.cpu = FARGATE_CPU_MIN}; size.cpu <= max.cpu; size.cpu *= 2)
+        for (size.memory = FARGATE_MEMORY_STEP; size.cpu >= min.cpu && size.memory <= max.memory;
              size.memory += FARGATE_MEMORY_STEP)
-            if (size.memory >= least.memory && is_fargate_size(size))
+            if (size.memory >= min.memory && is_fargate_size(size))
                 return size;
-    return most;
+    return max;
 }
 
-/* Gives; NULL: the tasks are of a fair size. */
+/* Returns NULL if the tasks are reasonably sized. The caller frees the result. */
 static Operator__CostAdvice *advice_for(const struct group *group,
                                         const State__TaskDefinition *definition, bool has_prices)
 {
-    const struct ledger_amounts *amounts = &group->amounts;
+    const struct usage_amounts *amounts = &group->amounts;
     const struct size now = {definition->cpu, definition->memory};
-    struct size size = {advised(now.cpu, amounts->peak_cpu, CPU_LEAST),
+    struct size size = {advised(now.cpu, amounts->peak_cpu, CPU_MIN),
                         advised(now.memory, amounts->peak_memory, SIZE_STEP)};
     double vcpus, gbs;
     Operator__CostAdvice *advice;
@@ -158,8 +160,8 @@ static Operator__CostAdvice *advice_for(const struct group *group,
         size = fargate_size(size, now);
     if (size.cpu == now.cpu && size.memory == now.memory)
         return NULL;
-    vcpus = (double)(now.cpu - size.cpu) / LEDGER_UNITS;
-    gbs = (double)(now.memory - size.memory) / LEDGER_UNITS;
+    vcpus = (double)(now.cpu - size.cpu) / USAGE_STORE_UNITS;
+    gbs = (double)(now.memory - size.memory) / USAGE_STORE_UNITS;
     advice = (void *)message_new(&operator__cost_advice__descriptor);
     advice->cluster = mem_string(group->cluster);
     *(group->is_service ? &advice->service : &advice->family) = mem_string(group->name);
@@ -177,10 +179,10 @@ static Operator__CostAdvice *advice_for(const struct group *group,
     return advice;
 }
 
-/* Peaks say little if the tasks are new, or were mostly not measured. */
-static bool is_known(const struct ledger_amounts *amounts, uint32_t least_s)
+/* Peaks mean little if the tasks are new or were mostly not measured. */
+static bool has_enough_data(const struct usage_amounts *amounts, uint32_t min_s)
 {
-    return amounts->last_s - amounts->first_s >= least_s && amounts->measured_s > 0 &&
+    return amounts->last_s - amounts->first_s >= min_s && amounts->measured_s > 0 &&
            2 * amounts->measured_s >= amounts->task_s;
 }
 
@@ -197,7 +199,7 @@ static int by_saving(const void *a, const void *b)
     return (more > 0) - (more < 0);
 }
 
-int adviser_advise(const struct adviser *adviser, struct txn *txn, uint32_t least_s,
+int adviser_advise(const struct adviser *adviser, struct txn *txn, uint32_t min_s,
                    Operator__GetCostResponse *out)
 {
     for (size_t i = 0; i < adviser->groups.cap; i++) {
@@ -206,7 +208,7 @@ int adviser_advise(const struct adviser *adviser, struct txn *txn, uint32_t leas
         Operator__CostAdvice *advice;
         int r;
 
-        if (!adviser->groups.slots[i].key || !is_known(&group->amounts, least_s))
+        if (!adviser->groups.slots[i].key || !has_enough_data(&group->amounts, min_s))
             continue;
         r = find_definition(txn, group, &definition);
         if (r < 0)
@@ -217,7 +219,7 @@ int adviser_advise(const struct adviser *adviser, struct txn *txn, uint32_t leas
     }
     if (out->n_advice > 1)
         qsort(out->advice, out->n_advice, sizeof(Operator__CostAdvice *), by_saving);
-    while (out->n_advice > COST_ADVICE_MOST)
+    while (out->n_advice > COST_ADVICE_MAX)
         message_free(&out->advice[--out->n_advice]->base);
     return 0;
 }

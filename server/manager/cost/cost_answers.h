@@ -1,16 +1,16 @@
 /*
- * Answers GetCost from the ledger and the prices of this manager alone, for whoever asks all
- * managers, and keeps what the leader tells of the ledger (members/question.h).
+ * Answers GetCost from this manager's own usage store and prices, as its part of a query to all
+ * managers, and stores the usage that the leader broadcasts (members/question.h).
  */
 #pragma once
 
 #include "server/manager/members/question.h"
 #include "server/manager/metrics/metrics.h"
 
-struct cost_room {
-    struct metrics *metrics; /* NULL: -ENOENT. */
+struct cost_context {
+    struct metrics *metrics; /* If NULL, queries fail with -ENOENT. */
     struct env *env;
 };
 
-/* The room is a struct cost_room. */
-answer_question cost_answers;
+/* The context is a struct cost_context. */
+peer_query_handler cost_answers;

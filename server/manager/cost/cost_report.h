@@ -1,20 +1,20 @@
 /*
- * Works out GetCost from one manager's ledger: rows by group and period, at these prices.
+ * Computes GetCost from one manager's usage store: rows by group and period, at the given prices.
  *
- * It takes a read of each of the ledger's files for each account that is asked about. A report has
- * as many periods as leave it with COST_ROWS_MOST rows if each group had a row in each.
+ * It reads each of the store's files for each requested account. A report has as many periods as
+ * fit in COST_ROWS_MAX rows, assuming that every group has a row in every period.
  */
 #pragma once
 
 #include "server/manager/cost/advice.h"
 
-struct cost_question {
-    const Operator__GetCostRequest *request; /* It is valid. */
+struct cost_query {
+    const Operator__GetCostRequest *request; /* Already validated. */
     const Operator__GetPricesResponse *prices;
     uint64_t now_ms;
-    struct adviser *adviser; /* Gets all accounts for the whole range; or NULL. */
+    struct adviser *adviser; /* Receives all accounts for the whole range; may be NULL. */
 };
 
-/* Gives; NULL: the request has no range (cost_range_of()), or a period has too many rows. */
-Operator__GetCostResponse *cost_report(struct metric_store *ledger,
-                                       const struct cost_question *question);
+/* Returns NULL if the request has no valid range (cost_range_of()) or a period has too many rows.
+ * The caller frees the result. */
+Operator__GetCostResponse *cost_report(struct metric_store *store, const struct cost_query *query);

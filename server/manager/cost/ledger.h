@@ -1,13 +1,13 @@
 /*
- * The ledger: what tasks have reserved and used, kept by every manager in a store of metrics
- * (storage/metrics/store.h) that has hours and days.
+ * The usage store: what tasks have reserved and used. Every manager keeps it in a metric store
+ * (storage/metrics/store.h) with hourly and daily resolution.
  *
- * An account is the tasks of one service, or the standalone ones of one family, in one place. The
- * leader tells all managers the amounts of all accounts for a stretch of time (accountant.h). A
- * manager keeps a stretch once, however often and by whomever it is told. One more series says
- * which seconds were recorded, so that a time without tasks differs from a gap.
+ * An account is the tasks of one service, or the standalone tasks of one family, in one location.
+ * The leader broadcasts the amounts of all accounts for an interval (cost_collector.h). A manager
+ * stores each interval only once, however often and from whomever it arrives. One more series marks
+ * which seconds were recorded, so that a time without tasks can be told from a gap.
  *
- * Amounts hold no prices. Every function is for any thread but the core's.
+ * Amounts contain no prices. All functions may be called on any thread except the core's.
  */
 #pragma once
 
@@ -15,51 +15,54 @@
 #include "server/api/operator/cost/prices.h"
 #include "storage/metrics/store.h"
 
-/* The question by which all managers are told a metrics.Ledger. */
-#define LEDGER_TOLD "cais.Ledger"
+/* The action with which a metrics.Ledger is broadcast to all managers. */
+#define USAGE_STORE_ACTION "cais.Ledger"
 
 enum {
-    LEDGER_SERIES_MOST = 300000, /* An account has three, or four with GPUs. */
-    LEDGER_UNITS = 1024,         /* CPU units in a vCPU, and MiB in a GB. */
+    USAGE_STORE_SERIES_MAX = 300000, /* An account has three series, or four with GPUs. */
+    USAGE_STORE_UNITS = 1024,        /* CPU units per vCPU, and MiB per GB. */
 };
 
-extern const struct metric_ladder ledger_ladder;
+extern const struct metric_tiers usage_store_ladder;
 
-struct ledger_account {
+struct usage_account {
     const char *cluster, *name, *launch_type, *zone;
-    bool is_service; /* Otherwise the name is a family's. */
+    bool is_service; /* Otherwise `name` is a family. */
     bool spot;
 };
 
-/* Append the text by which the ledger knows an account. */
-void ledger_account_print(const struct ledger_account *account, struct buffer *out);
-/* Cut such a text into its parts, to which *out points. False: it is none. */
-bool ledger_account_parse(char *text, struct ledger_account *out);
+/* Append the string that identifies an account in the store. */
+void usage_account_print(const struct usage_account *account, struct buffer *out);
+/* Split such a string in place; *out points into it. Returns false if it is malformed. */
+bool usage_account_parse(char *text, struct usage_account *out);
 
-/* -EPROTO: it is malformed. -ENOSPC: some of it found no room, and the stretch stays a gap. */
-int ledger_keep(struct metric_store *ledger, const Metrics__Ledger *told);
+/* Store an interval. Returns -EPROTO if it is malformed, or -ENOSPC if part of it did not fit, in
+ * which case the interval remains a gap. */
+int usage_store_add(struct metric_store *store, const Metrics__Ledger *message);
 
-/* Append the texts of the accounts that may have amounts since this time, each with its NUL. */
-void ledger_accounts(struct metric_store *ledger, uint32_t since_s, struct buffer *out);
+/* Append the NUL-terminated strings of the accounts that may have amounts since `since_s`. */
+void usage_store_accounts(struct metric_store *store, uint32_t since_s, struct buffer *out);
 
-/* Of one account or several, in some time. */
-struct ledger_amounts {
+/* The amounts of one or more accounts over some time. */
+struct usage_amounts {
     double task_s, measured_s;
-    double reserved_s[PRICED_COUNT]; /* Seconds of a vCPU, a GB, a GPU. */
+    double reserved_s[PRICED_COUNT]; /* vCPU-seconds, GB-seconds and GPU-seconds. */
     double used_vcpu_s, used_gb_s;
-    double peak_cpu, peak_memory; /* Of one task: CPU units and MiB. */
-    uint32_t first_s, last_s;     /* The stretches lie between these; both 0: there are none. */
+    double peak_cpu, peak_memory; /* Of a single task, in CPU units and MiB. */
+    /* The intervals lie between these times; both are 0 if there are none. */
+    uint32_t first_s, last_s;
 };
 
-void ledger_amounts_add(struct ledger_amounts *sum, const struct ledger_amounts *other);
+void usage_amounts_add(struct usage_amounts *sum, const struct usage_amounts *other);
 
-/* Call `each` with parts of an account's amounts, which add up to all that it has in the range.
- * at_s: the beginning of the part's step. */
-void ledger_read(struct metric_store *ledger, const char *account, const struct metric_range *range,
-                 void (*each)(void *context, uint32_t at_s, const struct ledger_amounts *part),
-                 void *context);
+/* Call `each` with parts of an account's amounts that add up to its total in the range. `at_s` is
+ * the start of the part's step. */
+void usage_store_read(struct metric_store *store, const char *account,
+                      const struct metric_range *range,
+                      void (*each)(void *context, uint32_t at_s, const struct usage_amounts *part),
+                      void *context);
 
-/* Append a set for each step in which something was recorded: `count` seconds, which lie between
- * `min` and `max`. In steps of one second each set is one stretch. */
-void ledger_recorded(struct metric_store *ledger, const struct metric_range *range,
-                     struct metric_sets *out);
+/* Append a set for each step in which something was recorded: `count` seconds between `min` and
+ * `max`. With one-second steps, each set is one interval. */
+void usage_store_recorded(struct metric_store *store, const struct metric_range *range,
+                          struct metric_sets *out);

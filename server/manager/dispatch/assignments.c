@@ -19,12 +19,14 @@
 #include "server/manager/dispatch/secrets.h"
 
 enum {
-    RETURN_EACH_US = 600, /* What each worker of a crowd costs the leader, and a little more. */
-    FOUND_MS = 1500,      /* By then clients and proxies have looked up a service's name again. */
-    GONE_MS = 10000,      /* A manager that was only started again is back by then. */
+    RECONNECT_COST_US =
+        600, /* The leader's time per worker in a mass reconnect, with some margin. */
+    RESOLVE_AGAIN_MS =
+        1500, /* By this time clients and proxies have resolved a service's name again. */
+    MANAGER_GONE_MS = 10000, /* A manager that was only restarted is back by this time. */
 };
 
-/* ---- answers that carry no work */
+/* ---- responses without orders */
 
 static char *leader_address(const struct core *core)
 {
@@ -38,7 +40,8 @@ static char *leader_address(const struct core *core)
     return mem_string(member_address(leader, leader->rpc_port, text));
 }
 
-/* The addresses of the managers' worker RPC, or of their API. Gives. */
+/* Return the addresses of the managers' worker RPC, or of their API. The caller frees the
+ * result. */
 static char **manager_addresses(const struct core *core, bool api, size_t *out_count)
 {
     const struct member *members = raft_node_members(core->raft, out_count, NULL);
@@ -65,25 +68,26 @@ uint64_t dispatch_managers_index(const struct core *core)
     return index;
 }
 
-/* Workers spread their return to the next leader over this time: each has a handshake and a
- * registration to make. It is short enough that none is lost before its turn. */
+/* Workers spread their reconnects to the next leader over this time, because each needs a handshake
+ * and a registration. It is short enough that none counts as lost while it waits. */
 static uint32_t spread_ms(const struct core *core)
 {
-    size_t ms = core->connected > SESSIONS_CROWD ? core->connected * RETURN_EACH_US / 1000 : 0;
+    size_t ms = core->connected > SESSIONS_CROWD ? core->connected * RECONNECT_COST_US / 1000 : 0;
 
     return (uint32_t)(ms < core->config.worker_lost_ms / 2 ? ms : core->config.worker_lost_ms / 2);
 }
 
-static bool may_follow(const struct core *core, const struct member *member)
+static bool may_succeed(const struct core *core, const struct member *member)
 {
-    uint64_t heard_ms = raft_node_heard_ms(core->raft, member->id);
+    uint64_t last_seen_ms = raft_node_heard_ms(core->raft, member->id);
 
     return member->role == MEMBER_VOTER && member->id != core->config.id &&
-           core->now_ms < heard_ms + GONE_MS;
+           core->now_ms < last_seen_ms + MANAGER_GONE_MS;
 }
 
-/* The probable next leader: the first of the other voters that live, since it campaigns before the
- * rest (raft_campaign.c). "" where workers are few, and any manager will do. Gives. */
+/* Return the probable next leader: the first of the other live voters, because it campaigns first
+ * (raft_campaign.c). Returns "" if there are few workers and any manager will do. The caller frees
+ * the result. */
 static char *successor_address(const struct core *core)
 {
     size_t count;
@@ -93,7 +97,7 @@ static char *successor_address(const struct core *core)
     if (spread_ms(core) == 0)
         return mem_string("");
     for (size_t i = 0; i < count; i++)
-        if (may_follow(core, &members[i]))
+        if (may_succeed(core, &members[i]))
             return mem_string(member_address(&members[i], members[i].rpc_port, text));
     return mem_string("");
 }
@@ -154,7 +158,7 @@ void dispatch_answer_certify(struct core *core, struct rpc *rpc, Worker__Outcome
     core_answer_rpc(core, rpc, &response->base);
 }
 
-void dispatch_answer_plainly(struct core *core, struct rpc *rpc, Worker__Outcome outcome)
+void dispatch_answer_outcome(struct core *core, struct rpc *rpc, Worker__Outcome outcome)
 {
     switch (rpc->kind) {
     case RPC_CERTIFY:
@@ -179,8 +183,9 @@ struct assembly {
     State__Settings *settings;
     Worker__PullResponse *response;
     uint64_t since;
-    bool *starting;                   /* Per definition: will the worker start a task of it? */
-    State__ServiceRevision *revision; /* The last one read: many tasks share it. */
+    bool *starting; /* Per definition: whether the worker will start a task of it. */
+    /* The last revision read, cached because many tasks share it. */
+    State__ServiceRevision *revision;
 };
 
 static void append_pointer(void ***items, size_t *count, void *item)
@@ -200,7 +205,7 @@ static size_t find_definition(const Worker__PullResponse *response, const State_
     return at;
 }
 
-/* Each revision once: its definition may be large. */
+/* Each revision is added only once, because its definition may be large. */
 static int add_definition(struct assembly *all, const State__Task *task, bool is_starting)
 {
     size_t at = find_definition(all->response, task);
@@ -228,7 +233,7 @@ static int add_definition(struct assembly *all, const State__Task *task, bool is
     return 0;
 }
 
-/* The service's name; "" if there is none. Gives *out. */
+/* Get the service's name, or "" if there is no service. The caller frees *out. */
 static int service_name(struct core *core, uint64_t service_seq, char **out)
 {
     State__Service *service = NULL;
@@ -258,7 +263,7 @@ static int add_cluster(struct core *core, uint64_t cluster_seq, Worker__Assignme
     return 0;
 }
 
-/* The revision of the task's service, or NULL. Borrowed until the next call. */
+/* Get the revision of the task's service, or NULL. *out is valid until the next call. */
 static int find_revision(struct assembly *all, const State__Task *task,
                          const State__ServiceRevision **out)
 {
@@ -275,7 +280,7 @@ static int find_revision(struct assembly *all, const State__Task *task,
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Add what the task's image names stood for when the first task of its deployment started. */
+/* Add what the task's image names resolved to when the first task of its deployment started. */
 static int add_images(struct assembly *all, const State__Task *task, Worker__Assignment *assignment)
 {
     const State__ServiceRevision *revision = NULL;
@@ -296,10 +301,10 @@ static int add_connect(struct assembly *all, const State__Task *task,
     return err_up(revision ? connect_orders_add(all->core->txn, revision, assignment) : r);
 }
 
-/* A task that is listed in Cloud Map stops a little later: clients that have just looked up its
+/* Delay stopping a task that is registered in Cloud Map, because clients that just resolved its
  * service may still call it. */
-static int let_serve_on(struct assembly *all, const State__Task *task,
-                        const State__TaskStatus *status, Worker__Assignment *assignment)
+static int delay_stop(struct assembly *all, const State__Task *task,
+                      const State__TaskStatus *status, Worker__Assignment *assignment)
 {
     State__Service *service = NULL;
     bool runs = status->state == STATE__TASK_STATE__TASK_RUNNING ||
@@ -311,21 +316,21 @@ static int let_serve_on(struct assembly *all, const State__Task *task,
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     if (service->n_endpoint_seqs > 0 || (service->spec && service->spec->n_service_registries > 0))
-        assignment->stop_after_ms = FOUND_MS;
+        assignment->stop_after_ms = RESOLVE_AGAIN_MS;
     state__service__free_unpacked(service, NULL);
     return 0;
 }
 
-/* Name the role of a task that is to be started, if there is such a role. Its definition is there.
- */
+/* Set the role of a task that will be started, if that role exists. The task's definition must have
+ * been added already. */
 static int add_role(struct assembly *all, const State__Task *task, Worker__Assignment *assignment)
 {
     size_t at = find_definition(all->response, task);
     bool has_definition = at < all->response->n_definitions;
-    const char *asked = task_role_asked(
+    const char *requested = task_role_requested(
         assignment->overrides, has_definition ? all->response->definitions[at]->spec : NULL);
     scope(identity_record_free) State__Identity *role = NULL;
-    int r = *asked ? task_role(all->core->txn, asked, &role) : TABLE_ABSENT;
+    int r = *requested ? task_role(all->core->txn, requested, &role) : TABLE_ABSENT;
 
     if (r == 0)
         assignment->role = identity_arn(all->settings, role);
@@ -334,7 +339,7 @@ static int add_role(struct assembly *all, const State__Task *task, Worker__Assig
 
 static int add_assignment(struct assembly *all, State__Task *task, const State__TaskStatus *status)
 {
-    /* While its targets drain a task runs on as before. */
+    /* A task keeps running while its targets drain. */
     bool stop = status->desired_stopped && status->drain_until_ms == 0;
     bool starts = status->state <= STATE__TASK_STATE__TASK_PENDING;
     Worker__Assignment *assignment = mem_new(Worker__Assignment);
@@ -346,7 +351,7 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     append_pointer((void ***)&all->response->assignments, &all->response->n_assignments,
                    assignment);
     if (stop)
-        return err_up(let_serve_on(all, task, status, assignment));
+        return err_up(delay_stop(all, task, status, assignment));
     r = add_cluster(all->core, task->cluster_seq, assignment);
     if (r == 0)
         r = service_name(all->core, task->service_seq, &assignment->service);
@@ -396,13 +401,14 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     return r < 0 ? err_up(r) : 0;
 }
 
-static int add_tasks(struct assembly *all, uint64_t worker_seq, const struct pending_orders *news)
+static int add_tasks(struct assembly *all, uint64_t worker_seq,
+                     const struct pending_orders *pending)
 {
     uint64_t *seqs;
     size_t count;
     int r = 0;
 
-    if (all->since == 0 || !pending_orders_after(news, all->since, &seqs, &count))
+    if (all->since == 0 || !pending_orders_after(pending, all->since, &seqs, &count))
         return err_up(table_tasks_of_worker(all->core->txn, worker_seq, 0, each_task, all));
     for (size_t i = 0; i < count && r == 0; i++)
         r = each_task(all, all->core->txn, seqs[i]);
@@ -424,7 +430,7 @@ static int add_secrets_as(struct assembly *all, const struct secrets_wanted *wan
 
     if (r == 0 && core->config.has_store)
         r = dispatch_add_files(core->txn, all->settings, wanted, core->wall_ms, all->response);
-    if (r < 0 || !task_definition_names_registries(wanted->definition))
+    if (r < 0 || !task_definition_uses_registries(wanted->definition))
         return err_up(r);
     hosts.addresses = addresses = manager_addresses(core, true, &hosts.address_count);
     r = dispatch_add_logins(core->txn, all->settings, &hosts, wanted, core->wall_ms, all->response);
@@ -434,7 +440,7 @@ static int add_secrets_as(struct assembly *all, const struct secrets_wanted *wan
     return err_up(r);
 }
 
-/* Those of the tasks that have this definition, of which most have the same role. */
+/* Add the secrets for the tasks with this definition, most of which have the same role. */
 static int add_secrets_of(struct assembly *all, const Worker__Definition *definition)
 {
     const char *last = NULL;
@@ -455,7 +461,7 @@ static int add_secrets_of(struct assembly *all, const Worker__Definition *defini
     return err_up(r);
 }
 
-/* Only for tasks to be started: what runs has had its secrets. */
+/* Only for tasks that will be started; running tasks already have their secrets. */
 static int add_secrets(struct assembly *all)
 {
     int r = 0;
@@ -467,7 +473,7 @@ static int add_secrets(struct assembly *all)
 }
 
 int dispatch_orders(struct core *core, uint64_t worker_seq, uint64_t since,
-                    const struct pending_orders *news, Worker__PullResponse **out)
+                    const struct pending_orders *pending, Worker__PullResponse **out)
 {
     struct assembly all = {.core = core, .since = since};
     int r = table_settings(core->txn, &all.settings);
@@ -478,9 +484,9 @@ int dispatch_orders(struct core *core, uint64_t worker_seq, uint64_t since,
     if (r == TABLE_ABSENT)
         return 0; /* No settings yet: this leader is about to write them. */
     all.response = dispatch_pull_response(core, WORKER__OUTCOME__OK);
-    all.response->version = news->newest ? news->newest : 1;
+    all.response->version = pending->newest ? pending->newest : 1;
     all.response->complete = since == 0;
-    r = add_tasks(&all, worker_seq, news);
+    r = add_tasks(&all, worker_seq, pending);
     if (r == 0)
         r = add_secrets(&all);
     state__settings__free_unpacked(all.settings, NULL);

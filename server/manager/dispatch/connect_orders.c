@@ -12,7 +12,7 @@ static int add_endpoint(void *context, const State__Registry *registry)
 
     if (registry->endpoint && !registry->is_retired)
         ADD(connect, endpoints, (State__Endpoint *)message_copy(&registry->endpoint->base));
-    return connect->n_endpoints < CONNECT_ENDPOINTS_MOST ? WALK_ON : WALK_STOP;
+    return connect->n_endpoints < CONNECT_ENDPOINTS_MAX ? WALK_CONTINUE : WALK_STOP;
 }
 
 int connect_orders_add(struct txn *txn, const State__ServiceRevision *revision,

@@ -1,5 +1,5 @@
 /*
- * What a task's proxy of Service Connect has to know, for the order to start the task.
+ * Adds what a task's Service Connect proxy needs to the order that starts the task.
  */
 #pragma once
 
@@ -7,6 +7,6 @@
 #include "proto/worker.pb-c.h"
 #include "storage/env/env.h"
 
-/* Add the endpoints that the namespace of the task's revision has now, if it has a namespace. */
+/* Add the current endpoints of the namespace of the task's revision, if it has a namespace. */
 int connect_orders_add(struct txn *txn, const State__ServiceRevision *revision,
                        Worker__Assignment *assignment);

@@ -1,7 +1,7 @@
 /*
- * Takes workers' calls at the leader: finds the caller's session, and passes the call on
- * (register.h, pulls.h, reports.h). Answers are built in assignments.h, and sessions.h has what the
- * leader remembers.
+ * Handles workers' calls on the leader: finds the caller's session and passes the call on
+ * (register.h, pulls.h, reports.h). Responses are built in assignments.h, and the leader's
+ * per-worker state is in sessions.h.
  */
 #include "proto/base/err.h"
 #include "server/manager/dispatch/assignments.h"
@@ -13,13 +13,14 @@
 
 enum {
     REQUEST_BYTES = LIMIT_COMMAND_BYTES -
-                    4096, /* Largest request: it becomes one command, with little more in it. */
-    APPLY_MS = 3000, /* A Report or Register that is not applied by then is answered NOT_LEADER. */
+                    4096, /* Maximum request size; a request becomes one slightly larger command. */
+    /* A Report or Register that is not applied within this time gets NOT_LEADER. */
+    APPLY_TIMEOUT_MS = 3000,
 };
 
 /* ---- calls */
 
-/* The caller's session. *out is NULL if there is none: the worker was told to register. */
+/* Find the caller's session. If there is none, the worker is told to register and *out is NULL. */
 static int identify(struct core *core, struct rpc *rpc, const char *worker_id, uint64_t number,
                     struct session **out)
 {
@@ -28,15 +29,15 @@ static int identify(struct core *core, struct rpc *rpc, const char *worker_id, u
     if (r < 0)
         return err_up(r);
     if (*out) {
-        (*out)->heard_ms = core->now_ms;
+        (*out)->last_seen_ms = core->now_ms;
         (*out)->is_back = true;
     } else {
-        dispatch_answer_plainly(core, rpc, WORKER__OUTCOME__REGISTER);
+        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REGISTER);
     }
     return 0;
 }
 
-static int take_pull(struct core *core, struct rpc *rpc)
+static int handle_pull(struct core *core, struct rpc *rpc)
 {
     const Worker__PullRequest *request = (const Worker__PullRequest *)rpc->request;
     struct session *session;
@@ -45,40 +46,40 @@ static int take_pull(struct core *core, struct rpc *rpc)
     if (r < 0 || !session)
         return err_up(r);
     if (request->examined)
-        health_hear(core, session, request->impairment);
-    pulls_take(core, session, rpc);
+        health_record(core, session, request->impairment);
+    pulls_accept(core, session, rpc);
     return 0;
 }
 
-static int take_report(struct core *core, struct rpc *rpc, struct list *reports)
+static int handle_report(struct core *core, struct rpc *rpc, struct list *reports)
 {
     const Worker__ReportRequest *request = (const Worker__ReportRequest *)rpc->request;
     struct session *session;
     int r = identify(core, rpc, request->worker_id, request->session, &session);
 
     if (r == 0 && session)
-        r = dispatch_report_take(core, session, rpc, reports);
+        r = dispatch_report_add(core, session, rpc, reports);
     return err_up(r);
 }
 
-static int take(struct core *core, struct rpc *rpc, struct list *reports)
+static int handle_rpc(struct core *core, struct rpc *rpc, struct list *reports)
 {
-    rpc->deadline_ms = core->now_ms + APPLY_MS;
+    rpc->deadline_ms = core->now_ms + APPLY_TIMEOUT_MS;
     if (!core->ready)
-        dispatch_answer_plainly(core, rpc, WORKER__OUTCOME__NOT_LEADER);
+        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__NOT_LEADER);
     else if (protobuf_c_message_get_packed_size(rpc->request) > REQUEST_BYTES)
-        dispatch_answer_plainly(core, rpc, WORKER__OUTCOME__REFUSED);
+        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REFUSED);
     else if (rpc->kind == RPC_REGISTER)
         return err_up(dispatch_register(core, rpc));
     else if (rpc->kind == RPC_CERTIFY)
-        return err_up(enrol_take(core, rpc));
+        return err_up(enrol_handle(core, rpc));
     else
-        return err_up(rpc->kind == RPC_PULL ? take_pull(core, rpc)
-                                            : take_report(core, rpc, reports));
+        return err_up(rpc->kind == RPC_PULL ? handle_pull(core, rpc)
+                                            : handle_report(core, rpc, reports));
     return 0;
 }
 
-int dispatch_take(struct core *core, struct list *arrived)
+int dispatch_accept(struct core *core, struct list *arrived)
 {
     struct list reports;
     int r = 0;
@@ -88,7 +89,7 @@ int dispatch_take(struct core *core, struct list *arrived)
         struct rpc *rpc = list_entry(arrived->next, struct rpc, link);
 
         list_remove(&rpc->link);
-        r = take(core, rpc, &reports);
+        r = handle_rpc(core, rpc, &reports);
     }
     dispatch_report(core, &reports);
     return err_up(r);
@@ -105,7 +106,7 @@ static void expire_proposed(struct core *core)
             if (core->now_ms < rpc->deadline_ms)
                 continue;
             list_remove(waiting);
-            dispatch_answer_plainly(core, rpc, WORKER__OUTCOME__NOT_LEADER);
+            dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__NOT_LEADER);
         }
     }
 }
@@ -130,7 +131,8 @@ uint64_t dispatch_deadline(const struct core *core)
 {
     if (!core->ready)
         return UINT64_MAX;
-    return list_is_empty(&core->informing.line) ? worker_timeouts_deadline(core) : core->now_ms + 1;
+    return list_is_empty(&core->informing.queue) ? worker_timeouts_deadline(core)
+                                                 : core->now_ms + 1;
 }
 
 void dispatch_changed(struct core *core, uint64_t index, const struct change *change)
@@ -141,7 +143,7 @@ void dispatch_changed(struct core *core, uint64_t index, const struct change *ch
     if (!session)
         return;
     if (change->kind == CHANGE_TASK && change->task.is_order) {
-        pulls_note(core, session, index, change->seq);
+        pulls_add_order(core, session, index, change->seq);
     } else if (change->kind == CHANGE_WORKER_LOST) {
         session->connected = false;
         pulls_end(core, session, WORKER__OUTCOME__REGISTER);
@@ -164,7 +166,7 @@ void dispatch_lose(struct core *core)
     for (size_t i = 0; i < core->sessions.count; i++)
         if (core->sessions.items[i])
             pulls_end(core, core->sessions.items[i], WORKER__OUTCOME__NOT_LEADER);
-    list_init(&core->informing.line);
+    list_init(&core->informing.queue);
     sessions_clear(&core->sessions);
 }
 

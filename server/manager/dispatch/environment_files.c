@@ -23,9 +23,10 @@ static const char *host_of(const void *context, const char *name, size_t index)
     return index == 0 && strcmp(name, "host") == 0 ? "cais" : NULL;
 }
 
-/* The path and query of a GET of this object, signed with these credentials. Gives. */
-static char *make_link(const State__Settings *settings, const char *object,
-                       const struct session_credentials *credentials, uint64_t now_ms)
+/* Return the path and query of a GET for this object, signed with these credentials. The caller
+ * frees the result. */
+static char *presign_link(const State__Settings *settings, const char *object,
+                          const struct session_credentials *credentials, uint64_t now_ms)
 {
     static const char service[] = "s3", covered[] = "host";
     scope(buffer_fini) struct buffer uri = {0};
@@ -52,7 +53,7 @@ static char *make_link(const State__Settings *settings, const char *object,
     return mem_format("%s&X-Amz-Signature=%s", buffer_text(&uri), signature);
 }
 
-/* role NULL: there is none that somebody has made, and the session may read. */
+/* `role` is NULL if no such role exists; the session then has read access. */
 static int issue(const State__Settings *settings, const struct principal *role, uint64_t now_ms,
                  struct session_credentials *out)
 {
@@ -68,15 +69,15 @@ static int issue(const State__Settings *settings, const struct principal *role, 
     return err_up(session_issue(settings, &session, random_bytes, out));
 }
 
-/* As whom files are fetched. */
-struct fetching {
+/* The identity under which files are fetched. */
+struct fetch_identity {
     const State__Settings *settings;
-    const char *role_arn; /* As the task has it; "" without a role. */
+    const char *role_arn; /* As in the task; "" without a role. */
     struct session_credentials credentials;
     uint64_t now_ms;
 };
 
-static bool is_there(const Worker__PullResponse *response, const char *arn, const char *role)
+static bool has_link(const Worker__PullResponse *response, const char *arn, const char *role)
 {
     for (size_t i = 0; i < response->n_secrets; i++)
         if (*response->secrets[i]->link && strcmp(response->secrets[i]->value_from, arn) == 0 &&
@@ -85,20 +86,21 @@ static bool is_there(const Worker__PullResponse *response, const char *arn, cons
     return false;
 }
 
-static void add_file(const struct fetching *as, const char *arn, Worker__PullResponse *response)
+static void add_file(const struct fetch_identity *identity, const char *arn,
+                     Worker__PullResponse *response)
 {
-    const char *object = arn ? arn_behind(arn, "s3") : NULL;
+    const char *object = arn ? arn_resource_part(arn, "s3") : NULL;
     Worker__Secret *file;
 
-    if (!object || is_there(response, arn, as->role_arn))
+    if (!object || has_link(response, arn, identity->role_arn))
         return;
     file = mem_new(Worker__Secret);
     worker__secret__init(file);
     file->value_from = mem_string(arn);
     file->value = mem_string("");
     file->problem = mem_string("");
-    file->execution_role = mem_string(as->role_arn);
-    file->link = make_link(as->settings, object, &as->credentials, as->now_ms);
+    file->execution_role = mem_string(identity->role_arn);
+    file->link = presign_link(identity->settings, object, &identity->credentials, identity->now_ms);
     ADD(response, secrets, file);
 }
 
@@ -108,25 +110,25 @@ int dispatch_add_files(struct txn *txn, const State__Settings *settings,
 {
     const Ecs__RegisterTaskDefinitionRequest *definition = wanted->definition;
     scope(principal_free) struct principal *role = NULL;
-    struct fetching as = {.settings = settings, .role_arn = "", .now_ms = now_ms};
+    struct fetch_identity identity = {.settings = settings, .role_arn = "", .now_ms = now_ms};
     int r;
 
-    if (!task_definition_names_files(definition))
+    if (!task_definition_uses_files(definition))
         return 0;
     r = dispatch_find_role(txn, settings, wanted, &role);
     if (r == 0)
-        r = issue(settings, role, now_ms, &as.credentials);
+        r = issue(settings, role, now_ms, &identity.credentials);
     if (r < 0)
         return err_up(r);
     if (role && wanted->execution_role)
-        as.role_arn = wanted->execution_role;
+        identity.role_arn = wanted->execution_role;
     for (size_t i = 0; i < definition->n_container_definitions; i++) {
         const Ecs__ContainerDefinition *container = definition->container_definitions[i];
 
         for (size_t j = 0; j < container->n_environment_files; j++)
-            add_file(&as, container->environment_files[j]->value, response);
-        add_file(&as, firelens_object(container), response);
+            add_file(&identity, container->environment_files[j]->value, response);
+        add_file(&identity, firelens_object(container), response);
     }
-    session_credentials_fini(&as.credentials);
+    session_credentials_fini(&identity.credentials);
     return 0;
 }

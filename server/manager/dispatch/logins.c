@@ -19,7 +19,7 @@ static bool is_host(const char *image, const char *host)
     return strncmp(image, host, len) == 0 && image[len] == '/';
 }
 
-/* The repository in "HOST/REPOSITORY:TAG" or "...@DIGEST". Gives. */
+/* Return the repository in "HOST/REPOSITORY:TAG" or "...@DIGEST". The caller frees the result. */
 static char *repository_of(const char *image)
 {
     const char *path = strchr(image, '/') + 1;
@@ -27,7 +27,8 @@ static char *repository_of(const char *image)
     return mem_format("%.*s", (int)strcspn(path, ":@"), path);
 }
 
-/* ECR's own host is Amazon's, too: there a repository has to be made here to be meant. */
+/* The ECR host name is also Amazon's, so it means this cluster only if the repository exists
+ * here. */
 static int is_own_ecr(struct txn *txn, const State__Settings *settings, const char *image,
                       bool *out)
 {
@@ -52,7 +53,7 @@ static int is_own(struct txn *txn, const State__Settings *settings,
     return *out ? 0 : err_up(is_own_ecr(txn, settings, image, out));
 }
 
-static bool is_there(const Worker__PullResponse *response, const char *host, const char *role)
+static bool has_login(const Worker__PullResponse *response, const char *host, const char *role)
 {
     for (size_t i = 0; i < response->n_secrets; i++)
         if (strcmp(response->secrets[i]->registry, host) == 0 &&
@@ -61,7 +62,7 @@ static bool is_there(const Worker__PullResponse *response, const char *host, con
     return false;
 }
 
-/* role NULL: there is none that somebody has made. */
+/* `role` is NULL if no such role exists. */
 static int issue(const State__Settings *settings, const struct principal *role, uint64_t now_ms,
                  char **out)
 {
@@ -92,7 +93,7 @@ static int add_login(struct txn *txn, const State__Settings *settings, const cha
         return err_up(r);
     if (role && wanted->execution_role)
         role_arn = wanted->execution_role;
-    if (is_there(response, host, role_arn))
+    if (has_login(response, host, role_arn))
         return 0;
     r = issue(settings, role, now_ms, &password);
     if (r < 0)

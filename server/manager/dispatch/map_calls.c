@@ -23,11 +23,11 @@
 #include "server/net/tls/identity.h"
 
 enum {
-    LOOK_MS = 20,    /* Between looks at whether anything is new: changes within it go together. */
-    WAIT_MS = 20000, /* The longest that a call waits. */
-    REQUEST_BYTES = 1024, /* What a worker says of itself is sent to all others. */
-    /* The thread serves heartbeats too, and each call gets a copy of its answer. So a tick sends
-     * and reads about this much, and after a longer read it rests for as many ticks. */
+    POLL_MS = 20,         /* Interval between checks for changes; changes within it are batched. */
+    WAIT_MS = 20000,      /* Maximum wait of a call. */
+    REQUEST_BYTES = 1024, /* Small, because a worker's report about itself is sent to all others. */
+    /* The thread also serves heartbeats, and each call gets its own copy of the response. So a tick
+     * sends and reads about this much, and a longer read is followed by a proportional pause. */
     TICK_SEND_BYTES = 2 << 20,
     TICK_READ_BYTES = 256 << 10,
 };
@@ -38,23 +38,23 @@ struct waiting {
     Network__WatchRequest *request;
     uint64_t worker_seq;
     uint64_t since_ms;
-    bool is_due; /* As of the last look. */
+    bool is_due; /* As of the last scan. */
 };
 
 struct map_calls {
     struct core *core;
     struct env *env;
     struct map_pace pace;
-    uv_timer_t timer;      /* Runs while calls wait, or it rests. */
-    struct list waiting;   /* The oldest first. */
-    struct buffer answer;  /* The last that was read, */
-    struct list ready;     /* and the calls that are yet to get it. */
-    size_t sent_bytes;     /* In this tick. */
-    size_t read_bytes;     /* Less TICK_READ_BYTES for each tick since. */
-    uint64_t looked_index; /* The tables were looked at as of this index, */
-    bool has_new;          /* and a call has come since, or was left for later. */
-    bool has_failed;       /* The last look did, and that was logged. */
-    bool is_too_large;     /* The last whole map was, and that was logged. */
+    uv_timer_t timer;       /* Runs while calls are waiting, or during a pause. */
+    struct list waiting;    /* Oldest first. */
+    struct buffer response; /* The last response that was read. */
+    struct list ready;      /* The calls that have yet to receive it. */
+    size_t sent_bytes;      /* Bytes sent in this tick. */
+    size_t read_bytes;      /* Bytes read, minus TICK_READ_BYTES for each tick since. */
+    uint64_t scanned_index; /* Applied index at the last scan. */
+    bool has_new;           /* A call has arrived since the last scan, or was deferred. */
+    bool has_failed;        /* The last scan failed, and that was logged. */
+    bool is_too_large;      /* The last complete map was too large, and that was logged. */
 };
 
 static void waiting_free(struct waiting *waiting)
@@ -80,7 +80,7 @@ static void fail_all(struct map_calls *calls, enum grpc_status status, const cha
     fail_each(&calls->waiting, status, text);
 }
 
-/* ---- answers */
+/* ---- responses */
 
 static bool versions_equal(const Network__Version *a, const Network__Version *b)
 {
@@ -94,15 +94,15 @@ static void send_ready(struct map_calls *calls)
 
         if (calls->sent_bytes >= TICK_SEND_BYTES)
             return;
-        calls->sent_bytes += calls->answer.len;
+        calls->sent_bytes += calls->response.len;
         map_pace_count(&calls->pace);
-        grpc_reply(waiting->call, (struct bytes){calls->answer.base, calls->answer.len});
+        grpc_reply(waiting->call, (struct bytes){calls->response.base, calls->response.len});
         waiting_free(waiting);
     }
 }
 
-/* The calls that are due and have this version become ready: mostly that is every one. */
-static void gather_alike(struct map_calls *calls, const Network__Version *since)
+/* Move the due calls that have this version, usually all of them, to the ready list. */
+static void gather_same_version(struct map_calls *calls, const Network__Version *since)
 {
     list_each (link, &calls->waiting) {
         const struct waiting *waiting = list_entry(link, struct waiting, link);
@@ -114,17 +114,18 @@ static void gather_alike(struct map_calls *calls, const Network__Version *since)
     }
 }
 
-/* Other workers go on getting the changes that fit. */
+/* Other workers keep getting the changes that fit. */
 static void refuse_ready(struct map_calls *calls, size_t len)
 {
     if (!calls->is_too_large)
         log_error("network.map_too_large bytes=%zu help=\"let fewer workers serve load balancers\"",
                   len);
     calls->is_too_large = true;
-    fail_each(&calls->ready, GRPC_RESOURCE_EXHAUSTED, "the map of the network is too large");
+    fail_each(&calls->ready, GRPC_RESOURCE_EXHAUSTED, "the network map is too large");
 }
 
-static int answer_alike(struct map_calls *calls, struct txn *txn, const Network__Version *since)
+static int respond_same_version(struct map_calls *calls, struct txn *txn,
+                                const Network__Version *since)
 {
     scope(map_free) Network__Map *map = NULL;
     size_t len;
@@ -132,7 +133,7 @@ static int answer_alike(struct map_calls *calls, struct txn *txn, const Network_
 
     if (r < 0)
         return err_up(r);
-    gather_alike(calls, since);
+    gather_same_version(calls, since);
     len = network__map__get_packed_size(map);
     calls->read_bytes += len;
     if (len > LIMIT_RPC_BYTES) {
@@ -141,8 +142,8 @@ static int answer_alike(struct map_calls *calls, struct txn *txn, const Network_
     }
     if (map->complete)
         calls->is_too_large = false;
-    calls->answer.len = 0;
-    network__map__pack(map, buffer_extend(&calls->answer, len));
+    calls->response.len = 0;
+    network__map__pack(map, buffer_extend(&calls->response, len));
     send_ready(calls);
     return 0;
 }
@@ -152,16 +153,16 @@ static bool may_read(const struct map_calls *calls)
     return list_is_empty(&calls->ready) && calls->read_bytes < TICK_READ_BYTES;
 }
 
-static int mark_due(struct map_calls *calls, struct txn *txn, const Network__Version *present)
+static int mark_due(struct map_calls *calls, struct txn *txn, const Network__Version *current)
 {
-    int r = map_pace_look(&calls->pace, txn, present->number, core_loop_now_ms());
+    int r = map_pace_update(&calls->pace, txn, current->number, core_loop_now_ms());
 
     list_each (link, &calls->waiting) {
         struct waiting *waiting = list_entry(link, struct waiting, link);
         const Network__Version *known = waiting->request->version;
 
         waiting->is_due =
-            !known || (!versions_equal(known, present) &&
+            !known || (!versions_equal(known, current) &&
                        !map_pace_holds_for(&calls->pace, waiting->worker_seq, known->number));
     }
     return err_up(r);
@@ -178,25 +179,25 @@ static struct waiting *first_due(struct map_calls *calls)
     return NULL;
 }
 
-static int look(struct map_calls *calls)
+static int scan_tables(struct map_calls *calls)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    Network__Version present;
+    Network__Version current;
     struct waiting *due;
     int r = read_stale(calls->env, &txn);
 
     if (r == 0)
-        r = map_version(txn, &present);
+        r = map_version(txn, &current);
     if (r == 0)
-        r = mark_due(calls, txn, &present);
+        r = mark_due(calls, txn, &current);
     while (r == 0 && may_read(calls) && (due = first_due(calls)))
-        r = answer_alike(calls, txn, due->request->version);
+        r = respond_same_version(calls, txn, due->request->version);
     calls->has_new = !may_read(calls) || map_pace_holds(&calls->pace);
     return err_up(r);
 }
 
-/* They get a change with nothing in it, and their workers call again. */
-static void answer_old(struct map_calls *calls, uint64_t now_ms)
+/* Timed-out calls get an empty change, and their workers call again. */
+static void expire_calls(struct map_calls *calls, uint64_t now_ms)
 {
     list_each (link, &calls->waiting) {
         struct waiting *waiting = list_entry(link, struct waiting, link);
@@ -213,19 +214,19 @@ static void answer_old(struct map_calls *calls, uint64_t now_ms)
     }
 }
 
-static void look_if_due(struct map_calls *calls, uint64_t applied_index)
+static void scan_if_due(struct map_calls *calls, uint64_t applied_index)
 {
     int r;
 
-    if (applied_index == calls->looked_index && !calls->has_new)
+    if (applied_index == calls->scanned_index && !calls->has_new)
         return;
-    calls->looked_index = applied_index;
-    r = look(calls);
+    calls->scanned_index = applied_index;
+    r = scan_tables(calls);
     if (r < 0 && !calls->has_failed)
         log_error("network.map_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
     calls->has_failed = r < 0;
     if (r < 0)
-        fail_all(calls, GRPC_INTERNAL, "the map of the network cannot be read");
+        fail_all(calls, GRPC_INTERNAL, "the network map cannot be read");
 }
 
 static void tick(uv_timer_t *timer)
@@ -240,20 +241,20 @@ static void tick(uv_timer_t *timer)
     calls->read_bytes -= calls->read_bytes < TICK_READ_BYTES ? calls->read_bytes : TICK_READ_BYTES;
     send_ready(calls);
     if (status.ready && may_read(calls))
-        look_if_due(calls, status.applied_index);
-    answer_old(calls, core_loop_now_ms());
+        scan_if_due(calls, status.applied_index);
+    expire_calls(calls, core_loop_now_ms());
     if (list_is_empty(&calls->waiting) && may_read(calls))
         uv_timer_stop(timer);
 }
 
-/* ---- what workers say of themselves */
+/* ---- workers' reports about themselves */
 
 struct report {
     struct call call;
     Command__ReportHost command;
 };
 
-/* On the core's thread. If it was refused, the worker's next call brings the same news. */
+/* Runs on the core's thread. If the report was refused, the worker's next call repeats it. */
 static void report_done(struct call *call)
 {
     struct report *report = list_entry(call, struct report, call);
@@ -264,10 +265,10 @@ static void report_done(struct call *call)
     free(report);
 }
 
-/* Internal: clients cannot ask for it. */
+/* Internal: clients cannot call it. */
 static const struct operation report_host = {.name = "ReportHost",
                                              .request = &command__report_host__descriptor,
-                                             .way = OPERATION_CHANGES,
+                                             .kind = OPERATION_CHANGES,
                                              .build = build_report_host};
 
 static void submit(struct map_calls *calls, const State__Worker *worker, const Network__Host *host)
@@ -285,7 +286,7 @@ static void submit(struct map_calls *calls, const State__Worker *worker, const N
     core_submit(calls->core, &report->call);
 }
 
-static bool is_news(struct txn *txn, const State__Worker *worker, const Network__Host *host)
+static bool has_changed(struct txn *txn, const State__Worker *worker, const Network__Host *host)
 {
     scope(settings_record_free) State__Settings *settings = NULL;
     Network__Host granted;
@@ -305,8 +306,9 @@ static bool is_news(struct txn *txn, const State__Worker *worker, const Network_
     return differs;
 }
 
-/* False: the tables do not show the caller's session. */
-static bool hear(struct map_calls *calls, const Network__WatchRequest *request, uint64_t *out_seq)
+/* Returns false if the caller's session is not in the tables. */
+static bool handle_host_report(struct map_calls *calls, const Network__WatchRequest *request,
+                               uint64_t *out_seq)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -315,7 +317,7 @@ static bool hear(struct map_calls *calls, const Network__WatchRequest *request, 
     if (read_stale(calls->env, &txn) != 0 || table_worker_seq(txn, request->worker_id, &seq) != 0 ||
         table_worker(txn, seq, &worker) != 0 || worker->session != request->session)
         return false;
-    if (request->host && is_news(txn, worker, request->host))
+    if (request->host && has_changed(txn, worker, request->host))
         submit(calls, worker, request->host);
     *out_seq = seq;
     return true;
@@ -323,9 +325,9 @@ static bool hear(struct map_calls *calls, const Network__WatchRequest *request, 
 
 /* ---- calls */
 
-/* Takes request. */
-static void let_wait(struct map_calls *calls, struct grpc_call *call,
-                     Network__WatchRequest *request, uint64_t worker_seq)
+/* Takes ownership of `request`. */
+static void park_call(struct map_calls *calls, struct grpc_call *call,
+                      Network__WatchRequest *request, uint64_t worker_seq)
 {
     struct waiting *waiting = mem_new(struct waiting);
 
@@ -336,10 +338,10 @@ static void let_wait(struct map_calls *calls, struct grpc_call *call,
     list_append(&calls->waiting, &waiting->link);
     calls->has_new = true;
     if (!uv_is_active((uv_handle_t *)&calls->timer))
-        must_succeed(uv_timer_start(&calls->timer, tick, 0, LOOK_MS));
+        must_succeed(uv_timer_start(&calls->timer, tick, 0, POLL_MS));
 }
 
-bool map_calls_called(struct map_calls *calls, struct grpc_call *call, const char *path,
+bool map_calls_handle(struct map_calls *calls, struct grpc_call *call, const char *path,
                       struct bytes message)
 {
     const struct identity *peer = grpc_call_peer(call);
@@ -356,15 +358,15 @@ bool map_calls_called(struct map_calls *calls, struct grpc_call *call, const cha
     if (!request)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
     else if (peer && strcmp(peer->worker_id, request->worker_id) != 0)
-        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
-    else if (!hear(calls, request, &seq))
+        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
+    else if (!handle_host_report(calls, request, &seq))
         grpc_fail(call, GRPC_FAILED_PRECONDITION, "the tables do not show this session");
     else
-        let_wait(calls, call, (Network__WatchRequest *)steal(unpacked), seq);
+        park_call(calls, call, (Network__WatchRequest *)steal(unpacked), seq);
     return true;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct map_calls *map_calls_open(uv_loop_t *loop, struct core *core, struct env *env)
 {
@@ -379,7 +381,7 @@ struct map_calls *map_calls_open(uv_loop_t *loop, struct core *core, struct env 
     return calls;
 }
 
-static void closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
     free(handle->data);
 }
@@ -389,7 +391,7 @@ void map_calls_close(struct map_calls *calls)
     if (!calls)
         return;
     fail_all(calls, GRPC_UNAVAILABLE, "this manager is stopping");
-    buffer_fini(&calls->answer);
+    buffer_fini(&calls->response);
     map_pace_fini(&calls->pace);
-    uv_close((uv_handle_t *)&calls->timer, closed);
+    uv_close((uv_handle_t *)&calls->timer, on_closed);
 }

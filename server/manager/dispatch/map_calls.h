@@ -1,9 +1,9 @@
 /*
- * The Watch calls that workers keep waiting at their leader (proto/network.proto): answered when
- * the map of the network has changed (map_pace.h), or after a while. What a worker says of itself
- * goes into the log if it is news.
+ * The long-polling Watch calls from workers to the leader (proto/network.proto). A call is answered
+ * when the network map has changed (map_pace.h), or after a timeout. A worker's report about itself
+ * goes into the log if it has changed.
  *
- * All of it happens on the worker RPC's thread, by read transactions.
+ * Everything runs on the worker RPC thread, using read transactions.
  */
 #pragma once
 
@@ -16,12 +16,13 @@
 
 struct map_calls;
 
-/* Borrows core and env, which is only read, until map_calls_close(). */
+/* Borrows `core` and `env`, which is only read, until map_calls_close(). */
 struct map_calls *map_calls_open(uv_loop_t *loop, struct core *core, struct env *env);
 
-/* Handle a worker's call. False: it is for somebody else. Takes call on true. */
-bool map_calls_called(struct map_calls *calls, struct grpc_call *call, const char *path,
+/* Handle a worker's call and take ownership of it. Returns false, without taking it, if the call is
+ * for another handler. */
+bool map_calls_handle(struct map_calls *calls, struct grpc_call *call, const char *path,
                       struct bytes message);
 
-/* Fail every call. Takes calls; the loop has to run until it is freed. NULL is fine. */
+/* Fail every call and free `calls`; the loop must keep running until that is done. Accepts NULL. */
 void map_calls_close(struct map_calls *calls);

@@ -9,7 +9,7 @@ void map_pace_fini(struct map_pace *pace)
     map_peer_changes_fini(&pace->held);
 }
 
-int map_pace_look(struct map_pace *pace, struct txn *txn, uint64_t number, uint64_t now_ms)
+int map_pace_update(struct map_pace *pace, struct txn *txn, uint64_t number, uint64_t now_ms)
 {
     map_peer_changes_fini(&pace->held);
     if (number == pace->due_number)

@@ -7,7 +7,7 @@
 #include "proto/network.pb-c.h"
 #include "server/manager/controllers/dns_responder.h"
 
-enum { ANSWER_BYTES = DNS_TCP_MOST - 64 }; /* The worker adds a little. */
+enum { ANSWER_BYTES = DNS_TCP_MAX - 64 }; /* The worker adds a little. */
 
 struct name_calls {
     uv_loop_t *loop;
@@ -21,7 +21,7 @@ static void reply(struct name_calls *calls, struct grpc_call *call, struct bytes
 
     dns_respond(calls->responder, uv_now(calls->loop), query, ANSWER_BYTES, &answer);
     if (answer.len == 0) {
-        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message holds no query of DNS");
+        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message contains no DNS query");
         return;
     }
     response.wire = (ProtobufCBinaryData){answer.len, answer.base};
@@ -29,7 +29,7 @@ static void reply(struct name_calls *calls, struct grpc_call *call, struct bytes
     grpc_reply(call, (struct bytes){packed.base, packed.len});
 }
 
-bool name_calls_called(struct name_calls *calls, struct grpc_call *call, const char *path,
+bool name_calls_handle(struct name_calls *calls, struct grpc_call *call, const char *path,
                        struct bytes message)
 {
     Network__Dns *request;
@@ -37,7 +37,7 @@ bool name_calls_called(struct name_calls *calls, struct grpc_call *call, const c
     if (strcmp(path, "/worker.Dispatcher/Resolve") != 0)
         return false;
     request = network__dns__unpack(&unpacking, message.len, message.base);
-    if (!request || request->wire.len == 0 || request->wire.len > DNS_UDP_MOST)
+    if (!request || request->wire.len == 0 || request->wire.len > DNS_UDP_MAX)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
     else
         reply(calls, call, (struct bytes){request->wire.data, request->wire.len});

@@ -1,6 +1,6 @@
 /*
- * Answers the call Resolve, by which workers ask what their containers ask them by DNS. Any manager
- * answers, from its own tables. On the RPC's thread.
+ * Handles the Resolve call, with which workers forward their containers' DNS queries. Any manager
+ * answers from its own tables. Runs on the worker RPC thread.
  */
 #pragma once
 
@@ -9,9 +9,10 @@
 
 struct name_calls;
 
-struct name_calls *name_calls_new(uv_loop_t *loop, struct env *env); /* Borrows both. */
+struct name_calls *name_calls_new(uv_loop_t *loop, struct env *env); /* Borrows both arguments. */
 void name_calls_free(struct name_calls *calls);
 
-/* False: the path is another's. Else takes call. */
-bool name_calls_called(struct name_calls *calls, struct grpc_call *call, const char *path,
+/* Takes ownership of `call`, unless the path is for another handler, in which case it returns
+ * false. */
+bool name_calls_handle(struct name_calls *calls, struct grpc_call *call, const char *path,
                        struct bytes message);

@@ -4,12 +4,12 @@
 #include "server/manager/dispatch/assignments.h"
 
 enum {
-    INFORM_EACH_MS = 1,
-    INFORM_AT_ONCE = 250,
+    RESPONSES_PER_MS = 1,
+    RESPONSE_BURST = 250,
 };
 
-/* Adds the managers' addresses if they are others than this worker was told: while it stays
- * registered, all managers that it knew may be replaced. */
+/* Adds the managers' addresses if they changed since this worker last got them, because all the
+ * managers that it knows may be replaced while it stays registered. */
 static void answer(struct core *core, struct session *session, Worker__PullResponse *response)
 {
     uint64_t members = dispatch_managers_index(core);
@@ -31,20 +31,21 @@ static void answer_nothing_new(struct core *core, struct session *session)
 void pulls_end(struct core *core, struct session *session, Worker__Outcome outcome)
 {
     if (session->pull)
-        dispatch_answer_plainly(core, steal(session->pull), outcome);
+        dispatch_answer_outcome(core, steal(session->pull), outcome);
 }
 
-/* ---- news */
+/* ---- new orders */
 
-static bool has_news(const struct session *session)
+static bool has_new_orders(const struct session *session)
 {
-    return session->pull && (session->version == 0 || session->news.newest > session->version);
+    return session->pull && (session->version == 0 || session->pending.newest > session->version);
 }
 
-static int inform(struct core *core, struct session *session)
+static int send_orders(struct core *core, struct session *session)
 {
     Worker__PullResponse *response;
-    int r = dispatch_orders(core, session->worker_seq, session->version, &session->news, &response);
+    int r =
+        dispatch_orders(core, session->worker_seq, session->version, &session->pending, &response);
 
     if (r < 0)
         return err_up(r);
@@ -55,60 +56,60 @@ static int inform(struct core *core, struct session *session)
     return 0;
 }
 
-static void stand_in_line(struct core *core, struct session *session)
+static void enqueue(struct core *core, struct session *session)
 {
-    if (has_news(session) && list_is_empty(&session->informing))
-        list_append(&core->informing.line, &session->informing);
+    if (has_new_orders(session) && list_is_empty(&session->informing))
+        list_append(&core->informing.queue, &session->informing);
 }
 
-void pulls_take(struct core *core, struct session *session, struct rpc *rpc)
+void pulls_accept(struct core *core, struct session *session, struct rpc *rpc)
 {
     const Worker__PullRequest *request = (const Worker__PullRequest *)rpc->request;
 
-    if (session->pull) /* Its connection broke, and it asks again. */
+    if (session->pull) /* Its connection broke, and it is retrying. */
         answer_nothing_new(core, session);
     session->pull = rpc;
-    session->returns = false;
+    session->is_rejoining = false;
     session->version = request->version;
-    pending_orders_acknowledge(&session->news, request->version);
+    pending_orders_acknowledge(&session->pending, request->version);
     rpc->deadline_ms = core->now_ms + core->config.worker_heartbeat_ms;
-    stand_in_line(core, session);
+    enqueue(core, session);
 }
 
-void pulls_note(struct core *core, struct session *session, uint64_t index, uint64_t task_seq)
+void pulls_add_order(struct core *core, struct session *session, uint64_t index, uint64_t task_seq)
 {
-    pending_orders_add(&session->news, index, task_seq);
-    stand_in_line(core, session);
+    pending_orders_add(&session->pending, index, task_seq);
+    enqueue(core, session);
 }
 
 int pulls_heartbeat(struct core *core, struct session *session)
 {
     if (!session->pull || core->now_ms < session->pull->deadline_ms)
         return 0;
-    if (has_news(session))
-        return err_up(inform(core, session));
+    if (has_new_orders(session))
+        return err_up(send_orders(core, session));
     answer_nothing_new(core, session);
     return 0;
 }
 
 int pulls_turn(struct core *core)
 {
-    uint64_t room =
-        core->informing.room + INFORM_EACH_MS * (core->now_ms - core->informing.since_ms);
+    uint64_t budget =
+        core->informing.budget + RESPONSES_PER_MS * (core->now_ms - core->informing.since_ms);
 
-    core->informing.room = room < INFORM_AT_ONCE ? room : INFORM_AT_ONCE;
+    core->informing.budget = budget < RESPONSE_BURST ? budget : RESPONSE_BURST;
     core->informing.since_ms = core->now_ms;
-    list_each (link, &core->informing.line) {
+    list_each (link, &core->informing.queue) {
         struct session *session = list_entry(link, struct session, informing);
         int r;
 
-        if (core->informing.room == 0)
+        if (core->informing.budget == 0)
             return 0;
         list_remove(link);
-        if (!has_news(session))
+        if (!has_new_orders(session))
             continue;
-        core->informing.room--;
-        r = inform(core, session);
+        core->informing.budget--;
+        r = send_orders(core, session);
         if (r < 0)
             return err_up(r);
     }

@@ -1,24 +1,26 @@
 /*
- * The Pulls that workers keep waiting at their leader, and when they are answered.
+ * The long-polling Pulls from workers to the leader, and when they are answered.
  *
- * A worker gets its orders at once while few workers have any. Beyond a rate workers stand in line,
- * and each gets more in one answer, which costs less than many answers.
+ * A worker gets its orders immediately while few workers have any. Above a certain rate, workers
+ * are queued, and each gets more orders in one response, which costs less than many responses.
  */
 #pragma once
 
 #include "server/manager/core/core_internal.h"
 
-/* Let this worker wait for orders, or answer it if it has missed some. Takes rpc, a Pull. */
-void pulls_take(struct core *core, struct session *session, struct rpc *rpc);
+/* Park this worker's Pull until there are orders, or answer it if it has missed some. Takes
+ * ownership of `rpc`. */
+void pulls_accept(struct core *core, struct session *session, struct rpc *rpc);
 
-/* The command at `index`, being applied, has placed a task on the worker or told one to stop. */
-void pulls_note(struct core *core, struct session *session, uint64_t index, uint64_t task_seq);
+/* Record that the command at `index`, which is being applied, placed a task on the worker or
+ * stopped one. */
+void pulls_add_order(struct core *core, struct session *session, uint64_t index, uint64_t task_seq);
 
-/* If the worker's Pull has waited as long as one may, answer that nothing is new. */
+/* If the worker's Pull has reached its deadline, answer it, with no orders if there are none. */
 int pulls_heartbeat(struct core *core, struct session *session);
 
-/* Answer the worker's Pull, if one waits, with nothing but this outcome. */
+/* Answer the worker's waiting Pull, if any, with only this outcome. */
 void pulls_end(struct core *core, struct session *session, Worker__Outcome outcome);
 
-/* Answer workers that stand in line, as many as the rate allows. */
+/* Answer as many queued workers as the rate allows. */
 int pulls_turn(struct core *core);

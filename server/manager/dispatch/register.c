@@ -31,7 +31,7 @@ static char *instance_arn(struct txn *txn, uint64_t worker_seq)
     return arn ? arn : mem_string("");
 }
 
-/* What was applied is in the transaction that is still open, or else committed. */
+/* The applied changes are in the open transaction if there is one, and otherwise committed. */
 static char *registered_arn(struct core *core, uint64_t worker_seq)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -41,29 +41,30 @@ static char *registered_arn(struct core *core, uint64_t worker_seq)
     return read_stale(core->config.env, &txn) == 0 ? instance_arn(txn, worker_seq) : mem_string("");
 }
 
-/* ---- two workers at one address: each counts its fixed ports alone, and both may give one to a
- * task */
+/* ---- two workers at one address: each tracks its fixed ports separately, so both may assign the
+ * same one */
 
-#define GIVE_OWN "a host port may be given to a task of each; give them addresses of their own"
+#define SHARED_ADDRESS_ADVICE                                                                      \
+    "the same host port may be given to a task on each; give each worker its own address"
 
-/* Another worker than `one` (NULL: any worker) that is surely alive at this address; NULL: there is
- * none. */
-static const struct session *find_neighbour(const struct core *core, const struct session *one,
+/* Return a worker other than `except` (which may be NULL) that is certainly alive at this address,
+ * or NULL. */
+static const struct session *find_neighbour(const struct core *core, const struct session *except,
                                             const char *address)
 {
     for (size_t i = 0; i < core->sessions.count; i++) {
         const struct session *other = core->sessions.items[i];
 
-        if (other && other != one && other->connected && other->address &&
+        if (other && other != except && other->connected && other->address &&
             strcmp(other->address, address) == 0 &&
-            core->now_ms < other->heard_ms + core->config.worker_lost_ms)
+            core->now_ms < other->last_seen_ms + core->config.worker_lost_ms)
             return other;
     }
     return NULL;
 }
 
-/* Note the worker's address. Registered workers that share one may go on, with a warning. Gives;
- * "": no warning. */
+/* Record the worker's address. Registered workers that share an address may continue. Returns a
+ * warning, or "". The caller frees the result. */
 static char *warn_of_address(struct session *session, const struct core *core,
                              const Worker__RegisterRequest *request)
 {
@@ -73,12 +74,13 @@ static char *warn_of_address(struct session *session, const struct core *core,
     free(session->name);
     session->address = mem_string(request->address);
     session->name = mem_string(request->name);
-    return other ? mem_format("the worker %s has --address %s, too: " GIVE_OWN, other->name,
-                              other->address)
+    return other ? mem_format("the worker %s also has --address %s: " SHARED_ADDRESS_ADVICE,
+                              other->name, other->address)
                  : mem_string("");
 }
 
-/* Gives why a worker that was never here may not join at its address; NULL: it may. */
+/* If a new worker may not join at its address, set *out_problem to a message that the caller
+ * frees. */
 static int check_address(const struct core *core, const Worker__RegisterRequest *request,
                          char **out_problem)
 {
@@ -87,24 +89,24 @@ static int check_address(const struct core *core, const Worker__RegisterRequest 
     int r = other ? table_worker_seq(core->txn, request->worker_id, &seq) : 0;
 
     if (r == TABLE_ABSENT)
-        *out_problem = mem_format("the worker %s runs with --address %s: " GIVE_OWN, other->name,
-                                  other->address);
+        *out_problem = mem_format("the worker %s runs with --address %s: " SHARED_ADDRESS_ADVICE,
+                                  other->name, other->address);
     return r < 0 ? err_up(r) : 0;
 }
 
-/* The tables have this worker: answer that it is registered. */
-static void welcome(struct core *core, struct rpc *rpc, uint64_t worker_seq)
+/* Respond that the worker is registered; it is in the tables. */
+static void confirm_registration(struct core *core, struct rpc *rpc, uint64_t worker_seq)
 {
     const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
     Worker__RegisterResponse *response = dispatch_register_response(core, WORKER__OUTCOME__OK);
     struct session *session = sessions_get(&core->sessions, worker_seq);
 
     session->number = request->session;
-    session->heard_ms = core->now_ms;
+    session->last_seen_ms = core->now_ms;
     session->losing = false;
     session->connected = true;
     session->is_back = true;
-    session->returns = true;
+    session->is_rejoining = true;
     session->members = dispatch_managers_index(core);
     free(response->message);
     response->message = warn_of_address(session, core, request);
@@ -132,24 +134,25 @@ static void register_applied(struct core *core, struct proposal *proposal,
     rpc = list_entry(proposal->rpcs.next, struct rpc, link);
     list_remove(&rpc->link);
     if (!result) {
-        dispatch_answer_plainly(core, rpc, WORKER__OUTCOME__NOT_LEADER);
+        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__NOT_LEADER);
         return;
     }
     if (result->problem) {
         refuse(core, rpc, mem_string(result->problem->text));
         return;
     }
-    welcome(core, rpc, result->seq);
+    confirm_registration(core, rpc, result->seq);
 }
 
-/* ---- environment files: who keeps none can fetch them, if this manager has a store of objects */
+/* ---- environment files: a worker without its own can fetch them if this manager has an object
+ * store */
 
-static const char has_files[] = "ecs.capability.env-files.s3";
+static const char env_files_attribute[] = "ecs.capability.env-files.s3";
 
 static bool names_files(Ecs__Attribute *const *attributes, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if (attributes[i]->name && strcmp(attributes[i]->name, has_files) == 0)
+        if (attributes[i]->name && strcmp(attributes[i]->name, env_files_attribute) == 0)
             return true;
     return false;
 }
@@ -161,7 +164,7 @@ static bool gets_files(const struct core *core, const Worker__RegisterRequest *r
            !names_files(request->attributes, request->n_attributes);
 }
 
-/* Operators may have named a store, or none any more, since the worker registered. */
+/* Operators may have added or removed the store since the worker registered. */
 static bool is_up_to_date(const struct core *core, const Worker__RegisterRequest *request,
                           const State__Worker *worker)
 {
@@ -181,8 +184,9 @@ static Ecs__Attribute *make_attribute(const char *name, const char *value)
 
 /* ---- the worker's record */
 
-/* Do the tables have this very registration? Its number says so: the worker's agent draws a new one
- * at each start. *out_seq is 0 if not, or if the worker is just being declared lost. */
+/* Find this exact registration in the tables by its session number, which the agent chooses at
+ * random on each start. *out_seq is 0 if it is not there, or if the worker is being declared
+ * lost. */
 static int find_registered(struct core *core, const struct rpc *rpc, uint64_t *out_seq)
 {
     const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
@@ -227,7 +231,7 @@ static void propose_worker(struct core *core, struct rpc *rpc)
         body->attributes[body->n_attributes++] =
             make_attribute(request->attributes[i]->name, request->attributes[i]->value);
     if (gets_files(core, request))
-        body->attributes[body->n_attributes++] = make_attribute(has_files, "");
+        body->attributes[body->n_attributes++] = make_attribute(env_files_attribute, "");
     body->n_resources = request->n_resources;
     body->resources = quantities_copy(request->resources, request->n_resources);
     command->body_case = COMMAND__COMMAND__BODY_REGISTER_WORKER;
@@ -235,8 +239,8 @@ static void propose_worker(struct core *core, struct rpc *rpc)
     list_append(&propose(core, command, register_applied)->rpcs, &rpc->link);
 }
 
-/* Is there this cluster for a worker to join? "default" is made for its first worker. A worker
- * without a cluster asks again and again: so this is checked without a log entry. */
+/* Check whether the cluster exists for a worker to join; "default" is created for its first worker.
+ * A worker without a cluster retries constantly, so this is checked without a log entry. */
 static int has_cluster(struct core *core, const char *name, bool *out)
 {
     State__Cluster *cluster = NULL;
@@ -252,14 +256,14 @@ static int has_cluster(struct core *core, const char *name, bool *out)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Gives why this worker may not register; NULL: it may. */
-static int find_obstacle(struct core *core, const Worker__RegisterRequest *request,
-                         char **out_problem)
+/* If this worker may not register, set *out_problem to a message that the caller frees. */
+static int check_registration(struct core *core, const Worker__RegisterRequest *request,
+                              char **out_problem)
 {
-    bool is_there = false;
-    int r = has_cluster(core, request->cluster, &is_there);
+    bool exists = false;
+    int r = has_cluster(core, request->cluster, &exists);
 
-    if (r == 0 && is_there)
+    if (r == 0 && exists)
         return err_up(check_address(core, request, out_problem));
     if (r == 0)
         *out_problem = mem_format("there is no cluster \"%.255s\": create it, or start this worker "
@@ -275,11 +279,11 @@ int dispatch_register(struct core *core, struct rpc *rpc)
     int r = find_registered(core, rpc, &seq);
 
     if (r == 0 && seq == 0)
-        r = find_obstacle(core, (const Worker__RegisterRequest *)rpc->request, &problem);
+        r = check_registration(core, (const Worker__RegisterRequest *)rpc->request, &problem);
     if (r < 0)
         return err_up(r);
     if (seq != 0)
-        welcome(core, rpc, seq);
+        confirm_registration(core, rpc, seq);
     else if (problem)
         refuse(core, rpc, problem);
     else

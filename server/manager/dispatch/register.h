@@ -1,10 +1,11 @@
 /*
- * Registration of workers: proposes a command, and answers once that is applied. A worker that
- * comes back to a new leader is in the tables already, and costs the log nothing.
+ * Registration of workers: proposes a command, and responds once it is applied. A worker that
+ * reconnects to a new leader is already in the tables, and needs no log entry.
  */
 #pragma once
 
 #include "server/manager/core/core_internal.h"
 
-/* (turn) Answer this Register: at once, or when its command is applied. Takes rpc. */
+/* Answer this Register, immediately or once its command is applied. Call within a turn. Takes
+ * ownership of `rpc`. */
 int dispatch_register(struct core *core, struct rpc *rpc);

@@ -8,8 +8,8 @@
 #include "server/manager/dispatch/assignments.h"
 
 enum {
-    TOGETHER_TASKS = 250, /* Tasks in one command, unless a single call has more. */
-    TOGETHER_BYTES = LIMIT_COMMAND_BYTES / 2,
+    BATCH_TASKS = 250, /* Tasks per command, unless a single call has more. */
+    BATCH_BYTES = LIMIT_COMMAND_BYTES / 2,
 };
 
 static bool is_refused(const Command__CommandResult *result, uint64_t worker_seq)
@@ -32,12 +32,12 @@ static void reports_applied(struct core *core, struct proposal *proposal,
             outcome = WORKER__OUTCOME__NOT_LEADER;
         else if (result->problem || is_refused(result, rpc->worker_seq))
             outcome = WORKER__OUTCOME__REGISTER;
-        dispatch_answer_plainly(core, rpc, outcome);
+        dispatch_answer_outcome(core, rpc, outcome);
     }
 }
 
-/* Would applying it change anything? */
-static int is_news(struct core *core, Command__TaskReport *report, bool *out)
+/* Find out whether applying the report would change anything. */
+static int changes_anything(struct core *core, Command__TaskReport *report, bool *out)
 {
     State__TaskStatus *status = NULL;
     uint64_t seq;
@@ -47,14 +47,14 @@ static int is_news(struct core *core, Command__TaskReport *report, bool *out)
         r = table_task_status(core->txn, seq, &status);
     if (r < 0)
         return err_up(r);
-    *out = r == 0 && report_is_news(status, report);
+    *out = r == 0 && report_changes_task(status, report);
     if (status)
         state__task_status__free_unpacked(status, NULL);
     return 0;
 }
 
-/* A worker that returns reports all its tasks. Drop what says nothing new: the tables have it, so
- * a majority has. */
+/* A reconnecting worker reports all its tasks. Drop the reports with nothing new: they are in the
+ * tables, so a majority has them. */
 static int drop_known(struct core *core, struct rpc *rpc)
 {
     Worker__ReportRequest *request = (Worker__ReportRequest *)rpc->request;
@@ -63,11 +63,11 @@ static int drop_known(struct core *core, struct rpc *rpc)
 
     for (size_t i = 0; i < request->n_reports; i++) {
         Command__TaskReport *report = request->reports[i];
-        bool news = true;
+        bool is_new = true;
 
         if (r == 0)
-            r = is_news(core, report, &news);
-        if (news)
+            r = changes_anything(core, report, &is_new);
+        if (is_new)
             request->reports[kept++] = report;
         else
             command__task_report__free_unpacked(report, NULL);
@@ -76,29 +76,29 @@ static int drop_known(struct core *core, struct rpc *rpc)
     return err_up(r);
 }
 
-int dispatch_report_take(struct core *core, const struct session *session, struct rpc *rpc,
-                         struct list *reports)
+int dispatch_report_add(struct core *core, const struct session *session, struct rpc *rpc,
+                        struct list *reports)
 {
     const Worker__ReportRequest *request = (const Worker__ReportRequest *)rpc->request;
     int r;
 
     if (request->n_reports > LIMIT_REPORTS) {
-        dispatch_answer_plainly(core, rpc, WORKER__OUTCOME__REFUSED);
+        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REFUSED);
         return 0;
     }
     rpc->worker_seq = session->worker_seq;
-    r = session->returns ? drop_known(core, rpc) : 0;
+    r = session->is_rejoining ? drop_known(core, rpc) : 0;
     if (r < 0 || request->n_reports > 0)
         list_append(reports, &rpc->link);
     else
-        dispatch_answer_plainly(core, rpc, WORKER__OUTCOME__OK);
+        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__OK);
     return err_up(r);
 }
 
 /* ---- into the log */
 
-/* Moves the reports out of the request, without what a newer worker says that the log may not hold.
- */
+/* Move the reports out of the request, dropping fields from newer workers that the log may not
+ * contain. */
 static Command__ReportTasks *take_body(const struct core *core, struct rpc *rpc)
 {
     Worker__ReportRequest *request = (Worker__ReportRequest *)rpc->request;
@@ -116,8 +116,8 @@ static Command__ReportTasks *take_body(const struct core *core, struct rpc *rpc)
     return body;
 }
 
-/* How many of the first calls make one command. */
-static size_t count_together(const struct list *reports)
+/* Return how many of the first calls fit in one command. */
+static size_t batch_size(const struct list *reports)
 {
     size_t count = 0, tasks = 0, bytes = 0;
 
@@ -126,7 +126,7 @@ static size_t count_together(const struct list *reports)
 
         tasks += ((const Worker__ReportRequest *)rpc->request)->n_reports;
         bytes += protobuf_c_message_get_packed_size(rpc->request);
-        if (count > 0 && (tasks > TOGETHER_TASKS || bytes > TOGETHER_BYTES))
+        if (count > 0 && (tasks > BATCH_TASKS || bytes > BATCH_BYTES))
             break;
         count++;
     }
@@ -144,7 +144,7 @@ static void propose_one(struct core *core, struct list *reports)
     list_append(&propose(core, command, reports_applied)->rpcs, &rpc->link);
 }
 
-static void propose_together(struct core *core, struct list *reports, size_t count)
+static void propose_batch(struct core *core, struct list *reports, size_t count)
 {
     Command__Command *command = command_new(core);
     Command__ReportWorkers *body = mem_new(Command__ReportWorkers);
@@ -168,11 +168,11 @@ static void propose_together(struct core *core, struct list *reports, size_t cou
 void dispatch_report(struct core *core, struct list *reports)
 {
     while (!list_is_empty(reports)) {
-        size_t count = count_together(reports);
+        size_t count = batch_size(reports);
 
         if (count == 1)
             propose_one(core, reports);
         else
-            propose_together(core, reports, count);
+            propose_batch(core, reports, count);
     }
 }

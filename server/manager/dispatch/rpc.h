@@ -18,25 +18,26 @@ enum rpc_kind {
 };
 
 struct rpc {
-    struct list link; /* The core's while it has the call. */
+    struct list link; /* Used by the core while it holds the call. */
     enum rpc_kind kind;
-    ProtobufCMessage *request;     /* Of the kind's type; borrowed until done. */
-    void (*done)(struct rpc *rpc); /* On the core's thread, once; must only hand over. */
-    ProtobufCMessage *response;    /* Set before done. Gives. */
+    ProtobufCMessage *request; /* Its type depends on `kind`. Borrowed until `done`. */
+    /* Called once, on the core's thread. It must only pass the call back. */
+    void (*done)(struct rpc *rpc);
+    ProtobufCMessage *response; /* Set before `done`. The submitter frees it. */
 
-    /* The caller has shown the certificate of the worker that the request names. Always true
+    /* The caller presented the certificate of the worker that the request names. Always true
      * without TLS. */
     bool is_certified;
 
-    /* The public key of the worker's certificate, or with RPC_CERTIFY the key to be certified: as
+    /* The public key of the worker's certificate or, for RPC_CERTIFY, the key to be certified, as
      * in struct identity. "" without TLS. */
     char key[IDENTITY_KEY_CHARS + 1];
 
-    /* With RPC_CERTIFY, if the outcome is OK: the settings, with the authority that signs. Set
-     * before done. Gives. */
+    /* For RPC_CERTIFY with outcome OK: the settings, which hold the signing authority. Set before
+     * `done`. The submitter frees them. */
     State__Settings *settings;
 
-    /* The core's own. */
+    /* Private to the core. */
     uint64_t worker_seq;
     uint64_t deadline_ms;
 };

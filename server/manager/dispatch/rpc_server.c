@@ -25,7 +25,7 @@
 #include "server/net/stream.h"
 #include "server/net/tls/pem.h"
 
-enum { LOOK_EVERY_MS = 200 };
+enum { KEY_POLL_MS = 200 };
 
 struct rpc_server {
     struct rpc_server_config config;
@@ -34,25 +34,25 @@ struct rpc_server {
     uv_async_t stop;
     uv_async_t renew;
     uv_prepare_t before_poll;
-    uv_timer_t look;          /* Looks for the authority's key, until it is found. */
+    uv_timer_t key_timer;     /* Polls for the authority's key until it is found. */
     struct buffer authority;  /* The authority's certificate, PEM. */
-    struct authority *signer; /* Once the key is found: the authority, */
-    struct buffer secret;     /* and its key, for passes. */
+    struct authority *signer; /* The authority, once its key is found. */
+    struct buffer secret;     /* The authority's key, for passes. */
     struct tls_identity *identity;
-    _Atomic(struct tls_identity *) fresh; /* Replaces `identity`; NULL: none. */
+    _Atomic(struct tls_identity *) fresh; /* Pending replacement for `identity`, or NULL. */
     struct grpc_server *grpc;
     struct remote_broker *remote_broker;
-    struct node_calls *node_calls;     /* NULL: there are no tables to serve nodes from. */
-    struct map_calls *map_calls;       /* The same. */
-    struct name_calls *name_calls;     /* The same. */
-    struct impair_calls *impair_calls; /* The same. */
+    struct node_calls *node_calls; /* NULL without tables, like the next three fields. */
+    struct map_calls *map_calls;
+    struct name_calls *name_calls;
+    struct impair_calls *impair_calls;
     struct worker_lines *lines;
-    struct task_api *tasks; /* NULL: they have no way to the API. */
+    struct task_api *tasks; /* NULL if tasks have no access to the API. */
     struct queue *answers;
     uint16_t port;
 };
 
-/* A worker's call, on its way between the RPC's thread and the core's. */
+/* A worker's call on its way between the RPC thread and the core's thread. */
 struct pending {
     struct rpc rpc;
     struct rpc_server *server;
@@ -77,20 +77,20 @@ static const struct method {
 
 /* ---- certificates */
 
-/* Add a pass, by which the worker's next handshakes need no certificate (net/tls/tls_psk.h). */
+/* Add a pass, with which the worker's next handshakes need no certificate (net/tls/tls_psk.h). */
 static void add_pass(const struct rpc_server *server, Worker__CertifyResponse *response)
 {
     const struct bytes certificate = {response->certificate.data, response->certificate.len};
     struct identity worker;
     struct tls_pass pass;
 
-    must_succeed(identity_of_pem(certificate, &worker)); /* It was made here. */
+    must_succeed(identity_of_pem(certificate, &worker)); /* It was just issued here. */
     tls_pass_make((struct bytes){server->secret.base, server->secret.len}, &worker, &pass);
     response->pass.len = sizeof pass;
     response->pass.data = mem_copy(&pass, sizeof pass);
 }
 
-/* The core has allowed this certificate: sign it. If that fails, the answer is a refusal. */
+/* Sign a certificate that the core has approved. If that fails, the response becomes a refusal. */
 static void sign(const struct rpc_server *server, const State__Settings *settings,
                  const Worker__CertifyRequest *request, Worker__CertifyResponse *response)
 {
@@ -102,10 +102,11 @@ static void sign(const struct rpc_server *server, const State__Settings *setting
         .life_s = server->config.certificate_life_s,
     };
     const ProtobufCBinaryData *authority = &settings->ca_certificate;
-    const struct bytes asked = {request->request.data, request->request.len};
+    const struct bytes csr = {request->request.data, request->request.len};
     struct buffer certificate = {0};
-    const char *problem = server->signer ? issue_by(server->signer, &grant, asked, &certificate)
-                                         : issue(settings, &grant, asked, &certificate);
+    const char *problem = server->signer
+                              ? sign_certificate_with(server->signer, &grant, csr, &certificate)
+                              : sign_certificate(settings, &grant, csr, &certificate);
 
     if (problem) {
         response->outcome = WORKER__OUTCOME__REFUSED;
@@ -120,8 +121,8 @@ static void sign(const struct rpc_server *server, const State__Settings *setting
         add_pass(server, response);
 }
 
-/* Every manager has the authority's key as soon as it has the state, so all make and take the same
- * passes. The key of an authority that was replaced is of no use: it may have leaked. */
+/* Every manager has the authority's key once it has the state, so all issue and accept the same
+ * passes. The key of a replaced authority is not used, because it may have leaked. */
 static bool find_secret(const struct rpc_server *server, State__Settings **out)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -131,25 +132,25 @@ static bool find_secret(const struct rpc_server *server, State__Settings **out)
            memcmp((*out)->ca_certificate.data, server->authority.base, server->authority.len) == 0;
 }
 
-static void look_for_secret(uv_timer_t *look)
+static void poll_for_secret(uv_timer_t *key_timer)
 {
-    struct rpc_server *server = look->data;
+    struct rpc_server *server = key_timer->data;
     State__Settings *settings = NULL;
 
     if (find_secret(server, &settings)) {
         const struct bytes key = {settings->ca_key.data, settings->ca_key.len};
 
-        tls_identity_take_passes(server->identity, key);
+        tls_identity_accept_passes(server->identity, key);
         buffer_append(&server->secret, key.base, key.len);
         (void)authority_open((struct bytes){server->authority.base, server->authority.len}, key,
                              &server->signer);
-        uv_timer_stop(look);
+        uv_timer_stop(key_timer);
     }
     if (settings)
         state__settings__free_unpacked(settings, NULL);
 }
 
-static void take_renewed(uv_async_t *renew)
+static void on_renewed(uv_async_t *renew)
 {
     struct rpc_server *server = renew->data;
     struct tls_identity *fresh = atomic_exchange(&server->fresh, NULL);
@@ -163,15 +164,15 @@ void rpc_server_renew(struct rpc_server *server, const struct tls_files *files)
     struct tls_identity *fresh;
 
     must(server->identity);
-    must_succeed(tls_identity_new(files, &fresh)); /* They are in use already. */
+    must_succeed(tls_identity_new(files, &fresh)); /* These files are already in use. */
     tls_identity_free(atomic_exchange(&server->fresh, fresh));
     uv_async_send(&server->renew);
 }
 
-/* ---- answers */
+/* ---- responses */
 
-/* On the core's thread. */
-static void answered(struct rpc *rpc)
+/* Runs on the core's thread. */
+static void on_core_done(struct rpc *rpc)
 {
     struct pending *pending = list_entry(rpc, struct pending, rpc);
 
@@ -202,15 +203,15 @@ static void finish(struct pending *pending)
         reply(pending, rpc->response);
         protobuf_c_message_free_unpacked(rpc->response, NULL);
     } else {
-        grpc_fail(pending->call, GRPC_UNAVAILABLE, "this manager is going away");
+        grpc_fail(pending->call, GRPC_UNAVAILABLE, "this manager is stopping");
     }
     protobuf_c_message_free_unpacked(rpc->request, NULL);
     free(pending);
 }
 
-static void took_answers(void *context, struct list *items)
+static void on_responses(void *context, struct list *items)
 {
-    curtain_pass(((struct rpc_server *)context)->config.curtain);
+    pause_gate_wait(((struct rpc_server *)context)->config.pause_gate);
     list_each (link, items) {
         list_remove(link);
         finish(list_entry(list_entry(link, struct rpc, link), struct pending, rpc));
@@ -219,24 +220,25 @@ static void took_answers(void *context, struct list *items)
 
 /* ---- calls */
 
-/* May the owner of this certificate (NULL: it has shown none) speak for this worker? GRPC_OK; or
- * else *out_why says why not. */
+/* Check that the owner of `peer`'s certificate (NULL if none was presented) may act for this
+ * worker. Returns GRPC_OK, or an error with the reason in *out_reason. */
 static enum grpc_status admit(enum rpc_kind kind, const struct identity *peer,
-                              const char *worker_id, const char **out_why)
+                              const char *worker_id, const char **out_reason)
 {
     if (!peer) {
-        *out_why = "a worker's certificate is needed; Certify gives one for a token";
+        *out_reason = "a worker's certificate is needed; Certify issues one for a token";
         return kind == RPC_CERTIFY ? GRPC_OK : GRPC_UNAUTHENTICATED;
     }
-    *out_why = peer->role == IDENTITY_WORKER ? "the certificate is another worker's"
-                                             : "the certificate is a manager's, not a worker's";
+    *out_reason = peer->role == IDENTITY_WORKER ? "the certificate belongs to another worker"
+                                                : "the certificate is a manager's, not a worker's";
     return peer->role == IDENTITY_WORKER && strcmp(peer->worker_id, worker_id) == 0
                ? GRPC_OK
                : GRPC_PERMISSION_DENIED;
 }
 
 /* Set rpc->key. */
-static enum grpc_status fill_key(struct rpc *rpc, const struct identity *peer, const char **out_why)
+static enum grpc_status fill_key(struct rpc *rpc, const struct identity *peer,
+                                 const char **out_reason)
 {
     const Worker__CertifyRequest *request = (const Worker__CertifyRequest *)rpc->request;
 
@@ -245,7 +247,8 @@ static enum grpc_status fill_key(struct rpc *rpc, const struct identity *peer, c
             memcpy(rpc->key, peer->key, sizeof rpc->key);
         return GRPC_OK;
     }
-    *out_why = "worker_id is not 32 hex digits, or the request is not one for a P-256 key";
+    *out_reason =
+        "worker_id is not 32 hex digits, or the certificate request is not for a P-256 key";
     if (!id_is_valid(request->worker_id) || request->request.len > IDENTITY_PEM_BYTES ||
         authority_request_key((struct bytes){request->request.data, request->request.len},
                               rpc->key) != 0)
@@ -255,95 +258,95 @@ static enum grpc_status fill_key(struct rpc *rpc, const struct identity *peer, c
 
 static enum grpc_status check(const struct rpc_server *server, struct rpc *rpc,
                               const char *worker_id, const struct identity *peer,
-                              const char **out_why)
+                              const char **out_reason)
 {
     enum grpc_status status = GRPC_OK;
 
     if (server->identity)
-        status = admit(rpc->kind, peer, worker_id, out_why);
+        status = admit(rpc->kind, peer, worker_id, out_reason);
     rpc->is_certified = peer != NULL || !server->identity;
-    return status == GRPC_OK ? fill_key(rpc, peer, out_why) : status;
+    return status == GRPC_OK ? fill_key(rpc, peer, out_reason) : status;
 }
 
-/* Takes the call; the message is borrowed. */
-static void take(struct rpc_server *server, struct grpc_call *call, const struct method *method,
-                 struct bytes message)
+/* Takes ownership of `call`; borrows `message`. */
+static void submit_to_core(struct rpc_server *server, struct grpc_call *call,
+                           const struct method *method, struct bytes message)
 {
     struct pending *pending = mem_new(struct pending);
     struct rpc *rpc = &pending->rpc;
-    const char *why = "the message is not this call's request";
+    const char *reason = "the message is not this call's request";
     enum grpc_status status = GRPC_INVALID_ARGUMENT;
 
     pending->server = server;
     pending->call = call;
     rpc->kind = method->kind;
-    rpc->done = answered;
+    rpc->done = on_core_done;
     rpc->request =
         protobuf_c_message_unpack(method->request, &unpacking, message.len, message.base);
     if (rpc->request)
         status = check(server, rpc, *(char **)((char *)rpc->request + method->worker_id),
-                       grpc_call_peer(call), &why);
+                       grpc_call_peer(call), &reason);
     if (status == GRPC_OK) {
         core_rpc(server->config.core, rpc);
         return;
     }
-    grpc_fail(call, status, why);
+    grpc_fail(call, status, reason);
     if (rpc->request)
         protobuf_c_message_free_unpacked(rpc->request, NULL);
     free(pending);
 }
 
-/* Calls that are not for the core: what tasks write, operators' sessions, the map of the
- * network, names, faults, and those of load balancers' nodes. */
-static void take_other(struct rpc_server *server, struct grpc_call *call, const char *path,
-                       struct bytes message)
+/* Handle the calls that are not for the core: task logs, operator sessions, the network map, DNS,
+ * faults and load balancer nodes. */
+static void handle_other(struct rpc_server *server, struct grpc_call *call, const char *path,
+                         struct bytes message)
 {
     const struct identity *peer = grpc_call_peer(call);
 
     if (server->identity && (!peer || peer->role != IDENTITY_WORKER))
         grpc_fail(call, GRPC_UNAUTHENTICATED, "a worker's certificate is needed");
-    else if (!(server->lines && worker_lines_called(server->lines, call, path, message,
+    else if (!(server->lines && worker_lines_handle(server->lines, call, path, message,
                                                     peer ? peer->worker_id : NULL)) &&
-             !(server->node_calls && node_calls_called(server->node_calls, call, path, message)) &&
-             !(server->map_calls && map_calls_called(server->map_calls, call, path, message)) &&
-             !(server->name_calls && name_calls_called(server->name_calls, call, path, message)) &&
+             !(server->node_calls && node_calls_handle(server->node_calls, call, path, message)) &&
+             !(server->map_calls && map_calls_handle(server->map_calls, call, path, message)) &&
+             !(server->name_calls && name_calls_handle(server->name_calls, call, path, message)) &&
              !(server->impair_calls &&
-               impair_calls_called(server->impair_calls, call, path, message)) &&
+               impair_calls_handle(server->impair_calls, call, path, message)) &&
              !(server->remote_broker &&
-               remote_broker_called(server->remote_broker, call, path, message)))
+               remote_broker_handle(server->remote_broker, call, path, message)))
         grpc_fail(call, GRPC_UNIMPLEMENTED, "unknown call");
 }
 
-static void called(void *context, struct grpc_call *call, const char *path, struct bytes message)
+static void on_call(void *context, struct grpc_call *call, const char *path, struct bytes message)
 {
-    curtain_pass(((struct rpc_server *)context)->config.curtain);
+    pause_gate_wait(((struct rpc_server *)context)->config.pause_gate);
     for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
         if (strcmp(methods[i].path, path) != 0)
             continue;
-        take(context, call, &methods[i], message);
+        submit_to_core(context, call, &methods[i], message);
         return;
     }
-    take_other(context, call, path, message);
+    handle_other(context, call, path, message);
 }
 
-static void tunnelled(void *context, struct stream *stream)
+static void on_tunnel(void *context, struct stream *stream)
 {
     const struct rpc_server *server = context;
 
     if (server->tasks)
-        task_api_took(server->tasks, stream);
+        task_api_accept(server->tasks, stream);
     else
         stream_close(stream, NULL, NULL);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-static void pass_curtain(uv_prepare_t *before_poll)
+static void wait_at_pause_gate(uv_prepare_t *before_poll)
 {
-    curtain_pass(((struct rpc_server *)before_poll->data)->config.curtain);
+    pause_gate_wait(((struct rpc_server *)before_poll->data)->config.pause_gate);
 }
 
-static void nothing_left(void *context)
+static void on_closed(void *context)
 {
     (void)context;
 }
@@ -358,11 +361,11 @@ static void stop_now(uv_async_t *stop)
     impair_calls_close(server->impair_calls);
     worker_lines_close(server->lines);
     server->lines = NULL;
-    grpc_server_close(server->grpc, nothing_left, server);
+    grpc_server_close(server->grpc, on_closed, server);
     task_api_close(server->tasks);
-    queue_close(server->answers, nothing_left, server);
+    queue_close(server->answers, on_closed, server);
     uv_close((uv_handle_t *)&server->renew, NULL);
-    uv_close((uv_handle_t *)&server->look, NULL);
+    uv_close((uv_handle_t *)&server->key_timer, NULL);
     uv_close((uv_handle_t *)&server->before_poll, NULL);
     uv_close((uv_handle_t *)stop, NULL);
 }
@@ -392,8 +395,8 @@ static int open_grpc(struct rpc_server *server)
     const struct rpc_server_config *config = &server->config;
     struct grpc_server_config grpc = {.listen = config->listen,
                                       .socket = config->socket,
-                                      .called = called,
-                                      .tunnelled = tunnelled,
+                                      .called = on_call,
+                                      .tunnelled = on_tunnel,
                                       .context = server};
 
     if (config->files && tls_identity_new(config->files, &server->identity) != 0)
@@ -408,7 +411,7 @@ static int open_grpc(struct rpc_server *server)
 int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **out)
 {
     struct rpc_server *server = mem_new(struct rpc_server);
-    struct queue_config answers = {.max = SIZE_MAX, .took = took_answers, .context = server};
+    struct queue_config answers = {.max = SIZE_MAX, .on_items = on_responses, .context = server};
     int r;
 
     server->config = *config;
@@ -421,13 +424,14 @@ int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **
     server->port = grpc_server_port(server->grpc);
     must_succeed(queue_open(&server->loop, &answers, &server->answers));
     must_succeed(uv_async_init(&server->loop, &server->stop, stop_now));
-    must_succeed(uv_async_init(&server->loop, &server->renew, take_renewed));
-    must_succeed(uv_timer_init(&server->loop, &server->look));
+    must_succeed(uv_async_init(&server->loop, &server->renew, on_renewed));
+    must_succeed(uv_timer_init(&server->loop, &server->key_timer));
     must_succeed(uv_prepare_init(&server->loop, &server->before_poll));
-    server->stop.data = server->renew.data = server->look.data = server->before_poll.data = server;
-    uv_prepare_start(&server->before_poll, pass_curtain);
+    server->stop.data = server->renew.data = server->key_timer.data = server->before_poll.data =
+        server;
+    uv_prepare_start(&server->before_poll, wait_at_pause_gate);
     if (server->identity && config->env)
-        uv_timer_start(&server->look, look_for_secret, 0, LOOK_EVERY_MS);
+        uv_timer_start(&server->key_timer, poll_for_secret, 0, KEY_POLL_MS);
     if (config->env && config->core)
         server->node_calls = node_calls_open(
             &server->loop, &(struct node_calls_config){config->core, config->env, config->traffic});
@@ -467,7 +471,7 @@ void rpc_server_close(struct rpc_server *server)
     release(server);
 }
 
-struct remote_broker *rpc_server_asks(const struct rpc_server *server)
+struct remote_broker *rpc_server_broker(const struct rpc_server *server)
 {
     return server->remote_broker;
 }

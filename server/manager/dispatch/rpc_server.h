@@ -1,10 +1,10 @@
 /*
- * The worker RPC's own thread: TLS, gRPC, protobuf and HTTP/2 stay off the core's, and so does the
- * signing of workers' certificates. Each call becomes a struct rpc for the core; its answer comes
- * back through a queue.
+ * The worker RPC thread. It keeps TLS, gRPC, protobuf, HTTP/2 and the signing of worker
+ * certificates off the core's thread. Each call becomes a struct rpc for the core, and its response
+ * comes back through a queue.
  *
- * A worker speaks for itself alone: the request has to name the worker of the certificate that its
- * connection has shown. Without a certificate it can only ask for its first, by a join token.
+ * A worker may act only for itself: the request must name the worker in the connection's
+ * certificate. Without a certificate, it can only request its first one, with a join token.
  */
 #pragma once
 
@@ -21,34 +21,41 @@ struct rpc_server;
 
 struct rpc_server_config {
     struct core *core;
-    const struct sockaddr_storage *listen; /* Copies. Port 0: see rpc_server_port(). */
-    int socket;                            /* As listener_config has it. */
+    const struct sockaddr_storage *listen; /* Copied. For port 0, see rpc_server_port(). */
+    int socket;                            /* As in listener_config. */
 
-    const struct tls_files *files; /* Ours. Copies. NULL: no TLS; workers are who they say. */
-    const char *cluster; /* In certificates that it signs. Borrowed until closed, as all below. */
+    /* This manager's TLS files; copied. If NULL, there is no TLS and workers are not
+     * authenticated. */
+    const struct tls_files *files;
+    /* Cluster name for the certificates that it signs. Borrowed until the server is closed, like
+     * the fields below. */
+    const char *cluster;
     int64_t certificate_life_s;
-    struct env *env; /* The tables, read only: they hold the secret of passes (net/tls/tls_psk.h).
-                        NULL: there are no passes. */
+    /* The tables, read only; they hold the secret for passes (net/tls/tls_psk.h). If NULL, there
+     * are no passes. */
+    struct env *env;
     struct group_traffic *traffic;                    /* As in node_calls_config. */
-    const struct remote_broker_config *remote_broker; /* Copies; NULL: no operators' sessions. */
-    struct log_keeper *logs;         /* What tasks write; NULL: this manager keeps no lines. */
-    struct curtain *curtain;         /* Holds up the thread; NULL: nothing does. */
-    const char *zone;                /* This manager's. */
-    const struct task_api_door *api; /* For tasks' connections to the API. Copies; NULL: they are
-                                      * closed. */
+    const struct remote_broker_config *remote_broker; /* Copied. NULL disables operator sessions. */
+    struct log_service *logs;      /* Receives tasks' logs; NULL if this manager stores none. */
+    struct pause_gate *pause_gate; /* Can pause the thread; may be NULL. */
+    const char *zone;              /* This manager's zone. */
+    /* For tasks' connections to the API. Copied. If NULL, such connections are closed. */
+    const struct task_api_server *api;
 };
 
-/* Listen and start the thread. Gives *out. -EADDRINUSE, ...; -EUCLEAN: the files are of no use. */
+/* Listen and start the thread. The caller closes *out. Fails with -EADDRINUSE or similar, or with
+ * -EUCLEAN if the TLS files are invalid. */
 int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **out);
 
-/* Show another certificate in handshakes from now on. From one thread at a time. Copies. */
+/* Present a new certificate in future handshakes. Copies `files`. Call from one thread at a
+ * time. */
 void rpc_server_renew(struct rpc_server *server, const struct tls_files *files);
 
-/* Stop. Takes server. Call it after core_stop, which has answered every call. */
+/* Stop and free the server. Call after core_stop(), which has answered every call. */
 void rpc_server_close(struct rpc_server *server);
 
 uint16_t rpc_server_port(const struct rpc_server *server);
 
-/* The broker that takes Relay frames of other managers; NULL: there is none. Valid until
+/* Return the broker for other managers' Relay frames, or NULL. It is valid until
  * rpc_server_close(). */
-struct remote_broker *rpc_server_asks(const struct rpc_server *server);
+struct remote_broker *rpc_server_broker(const struct rpc_server *server);

@@ -16,7 +16,7 @@
 #include "server/api/ssm/tables.h"
 #include "server/api/state/tables.h"
 
-/* ---- one secret or parameter: gives *out_value, or else *out_problem */
+/* ---- one secret or parameter: these set *out_value or *out_problem, which the caller frees */
 
 static char *describe_absence(const struct secret_reference *reference)
 {
@@ -37,19 +37,20 @@ static char *describe_version(const struct secret_reference *reference)
     return mem_string("it has no value yet (aws secretsmanager put-secret-value)");
 }
 
-/* The secret's text, or the JSON member that the reference names. */
-static void take_text(const State__SecretValue *value, const struct secret_reference *reference,
-                      char **out_value, char **out_problem)
+/* Extract the secret's string, or the JSON member that the reference names. */
+static void extract_value(const State__SecretValue *value, const struct secret_reference *reference,
+                          char **out_value, char **out_problem)
 {
     if (!*value->secret_string) {
-        *out_problem = mem_string("its value is binary, and a variable is text: it has to be a "
-                                  "SecretString");
+        *out_problem = mem_string(
+            "its value is binary, but a variable must be text: store it as a SecretString");
         return;
     }
     *out_value = *reference->key ? secret_member(value->secret_string, reference->key)
                                  : mem_string(value->secret_string);
     if (!*out_value)
-        *out_problem = mem_format("it is no JSON object with a member \"%.255s\"", reference->key);
+        *out_problem =
+            mem_format("it is not a JSON object with a member \"%.255s\"", reference->key);
 }
 
 static int read_version(struct txn *txn, const State__Secret *secret,
@@ -69,7 +70,7 @@ static int read_version(struct txn *txn, const State__Secret *secret,
         *out_problem = describe_version(reference);
         return 0;
     }
-    take_text(value, reference, out_value, out_problem);
+    extract_value(value, reference, out_value, out_problem);
     state__secret_value__free_unpacked(value, NULL);
     return 0;
 }
@@ -92,8 +93,9 @@ static int read_secret(struct txn *txn, const struct secret_reference *reference
     return r < 0 ? err_up(r) : 0;
 }
 
-/* As in ECS, a name that is no ARN means a parameter, or else a secret. */
-static int read_kept(struct txn *txn, const char *value_from, char **out_value, char **out_problem)
+/* As in ECS, a name that is not an ARN means a parameter, or else a secret. */
+static int read_stored(struct txn *txn, const char *value_from, char **out_value,
+                       char **out_problem)
 {
     scope(secret_reference_fini) struct secret_reference reference = {0};
     State__Parameter *parameter;
@@ -108,29 +110,31 @@ static int read_kept(struct txn *txn, const char *value_from, char **out_value, 
     return 0;
 }
 
-/* ---- may the task have it? */
+/* ---- authorization */
 
-/* Whose secrets are looked for. */
-struct asking {
+/* The identity for which secrets are looked up. */
+struct requester {
     struct txn *txn;
     const State__Settings *settings;
-    struct principal *role; /* The execution role; NULL: there is none that somebody has made. */
-    const char *role_arn;   /* As the task has it; "" without a role. */
+    struct principal *role; /* The execution role; NULL if it was never created. */
+    const char *role_arn;   /* As in the task; "" without a role. */
 };
 
-/* Asks for the action that ECS takes as the execution role. Gives *out_problem if it may not. */
-static int ask_role(const struct asking *asking, const char *value_from, char **out_problem)
+/* Check the action that ECS performs as the execution role. If it is denied, sets *out_problem,
+ * which the caller frees. */
+static int authorize_role(const struct requester *requester, const char *value_from,
+                          char **out_problem)
 {
-    struct access access = {.txn = asking->txn, .settings = asking->settings};
+    struct access access = {.txn = requester->txn, .settings = requester->settings};
     int r = access_value(&access, value_from);
 
     if (r >= 0)
-        *out_problem = service_role_refusal(asking->role, &access);
+        *out_problem = service_role_refusal(requester->role, &access);
     access_fini(&access);
     return r < 0 ? err_up(r) : 0;
 }
 
-/* ---- those of a definition */
+/* ---- the secrets of a definition */
 
 /* Bytes of all secret values in the response. */
 static size_t size_of(const Worker__PullResponse *response)
@@ -142,7 +146,8 @@ static size_t size_of(const Worker__PullResponse *response)
     return size;
 }
 
-static bool is_there(const Worker__PullResponse *response, const char *value_from, const char *role)
+static bool has_secret(const Worker__PullResponse *response, const char *value_from,
+                       const char *role)
 {
     for (size_t i = 0; i < response->n_secrets; i++)
         if (strcmp(response->secrets[i]->value_from, value_from) == 0 &&
@@ -151,21 +156,21 @@ static bool is_there(const Worker__PullResponse *response, const char *value_fro
     return false;
 }
 
-static int add_secret(const struct asking *asking, const char *value_from,
+static int add_secret(const struct requester *requester, const char *value_from,
                       Worker__PullResponse *response)
 {
     char *value = NULL, *problem = NULL;
     Worker__Secret *secret;
     int r = 0;
 
-    if (!value_from || is_there(response, value_from, asking->role_arn))
+    if (!value_from || has_secret(response, value_from, requester->role_arn))
         return 0;
     if (size_of(response) > LIMIT_SECRETS_SENT_BYTES)
         problem = mem_string("too many large secrets are needed on this worker at once: try again");
-    else if (asking->role)
-        r = ask_role(asking, value_from, &problem);
+    else if (requester->role)
+        r = authorize_role(requester, value_from, &problem);
     if (r >= 0 && !problem)
-        r = read_kept(asking->txn, value_from, &value, &problem);
+        r = read_stored(requester->txn, value_from, &value, &problem);
     if (r < 0)
         return err_up(r);
     secret = mem_new(Worker__Secret);
@@ -173,14 +178,14 @@ static int add_secret(const struct asking *asking, const char *value_from,
     secret->value_from = mem_string(value_from);
     secret->value = value ? value : mem_string("");
     secret->problem = problem ? problem : mem_string("");
-    secret->execution_role = mem_string(asking->role_arn);
+    secret->execution_role = mem_string(requester->role_arn);
     response->secrets =
         mem_resize(response->secrets, response->n_secrets + 1, sizeof *response->secrets);
     response->secrets[response->n_secrets++] = secret;
     return 0;
 }
 
-static int add_all(const struct asking *asking,
+static int add_all(const struct requester *requester,
                    const Ecs__RegisterTaskDefinitionRequest *definition,
                    Worker__PullResponse *response)
 {
@@ -192,11 +197,11 @@ static int add_all(const struct asking *asking,
         const Ecs__LogConfiguration *logging = firelens_logging(container);
 
         for (size_t j = 0; j < container->n_secrets && r == 0; j++)
-            r = add_secret(asking, container->secrets[j]->value_from, response);
+            r = add_secret(requester, container->secrets[j]->value_from, response);
         for (size_t j = 0; logging && j < logging->n_secret_options && r == 0; j++)
-            r = add_secret(asking, logging->secret_options[j]->value_from, response);
+            r = add_secret(requester, logging->secret_options[j]->value_from, response);
         if (registry && r == 0)
-            r = add_secret(asking, registry->credentials_parameter, response);
+            r = add_secret(requester, registry->credentials_parameter, response);
     }
     return err_up(r);
 }
@@ -206,7 +211,7 @@ int dispatch_find_role(struct txn *txn, const State__Settings *settings,
 {
     int r = service_role_find(txn, settings, wanted->execution_role, out);
 
-    if (r > 0) /* An override with a role that is not there frees nobody from the definition's. */
+    if (r > 0) /* An override with a nonexistent role does not bypass the definition's role. */
         r = service_role_find(txn, settings, wanted->definition->execution_role_arn, out);
     return r < 0 ? err_up(r) : 0;
 }
@@ -215,17 +220,17 @@ int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
                          const struct secrets_wanted *wanted, Worker__PullResponse *response)
 {
     scope(principal_free) struct principal *role = NULL;
-    struct asking asking = {.txn = txn, .settings = settings, .role_arn = ""};
+    struct requester requester = {.txn = txn, .settings = settings, .role_arn = ""};
     int r;
 
-    if (!task_definition_names_secrets(wanted->definition))
+    if (!task_definition_uses_secrets(wanted->definition))
         return 0;
     r = dispatch_find_role(txn, settings, wanted, &role);
     if (r < 0)
         return err_up(r);
     if (role) {
-        asking.role = role;
-        asking.role_arn = wanted->execution_role ? wanted->execution_role : "";
+        requester.role = role;
+        requester.role_arn = wanted->execution_role ? wanted->execution_role : "";
     }
-    return err_up(add_all(&asking, wanted->definition, response));
+    return err_up(add_all(&requester, wanted->definition, response));
 }

@@ -1,6 +1,6 @@
 /*
- * Gives workers the secrets for their tasks: those that the tasks' definitions name, and no others,
- * as of the turn in which the worker gets its orders.
+ * Sends workers the secrets for their tasks: only those that the task definitions name, as of the
+ * turn in which the worker gets its orders.
  */
 #pragma once
 
@@ -9,18 +9,18 @@
 
 struct secrets_wanted {
     const Ecs__RegisterTaskDefinitionRequest *definition;
-    const char *execution_role; /* The task's, by its ARN; NULL: it has none. */
+    const char *execution_role; /* ARN of the task's execution role, or NULL. */
 };
 
 struct principal;
 
-/* The task's execution role, also if it was deleted; *out stays NULL if nobody has made it. Gives
- * *out. */
+/* Find the task's execution role, even if it was deleted. *out stays NULL if the role was never
+ * created; otherwise the caller frees it. */
 int dispatch_find_role(struct txn *txn, const State__Settings *settings,
                        const struct secrets_wanted *wanted, struct principal **out);
 
-/* Add to the answer what a task's definition names, unless it is there already: the value, or why
- * there is none. If it names one member of a JSON secret, only that is sent. The task's execution
- * role has to allow it, if somebody has made that role. */
+/* Add to the response each secret that a task's definition names, unless it is already there: its
+ * value, or why there is none. If it names one member of a JSON secret, only that member is sent.
+ * If the task's execution role exists, it must allow the access. */
 int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
                          const struct secrets_wanted *wanted, Worker__PullResponse *response);

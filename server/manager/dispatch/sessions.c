@@ -11,7 +11,7 @@ void sessions_clear(struct sessions *sessions)
     for (size_t i = 0; i < sessions->count; i++) {
         if (!sessions->items[i])
             continue;
-        pending_orders_fini(&sessions->items[i]->news);
+        pending_orders_fini(&sessions->items[i]->pending);
         free(sessions->items[i]->impairment);
         free(sessions->items[i]->address);
         free(sessions->items[i]->name);
@@ -21,7 +21,7 @@ void sessions_clear(struct sessions *sessions)
     *sessions = (struct sessions){0};
 }
 
-static void make_room(struct sessions *sessions, uint64_t worker_seq)
+static void grow(struct sessions *sessions, uint64_t worker_seq)
 {
     size_t count = worker_seq + 1 > 2 * sessions->count ? worker_seq + 1 : 2 * sessions->count;
 
@@ -36,7 +36,7 @@ struct session *sessions_get(struct sessions *sessions, uint64_t worker_seq)
     struct session *session;
 
     if (worker_seq >= sessions->count)
-        make_room(sessions, worker_seq);
+        grow(sessions, worker_seq);
     session = sessions->items[worker_seq];
     if (!session) {
         session = sessions->items[worker_seq] = mem_new(struct session);
@@ -51,25 +51,25 @@ struct session *sessions_find(const struct sessions *sessions, uint64_t worker_s
     return worker_seq < sessions->count ? sessions->items[worker_seq] : NULL;
 }
 
-/* ---- as the tables have it */
+/* ---- loading from the tables */
 
-struct beginning {
+struct load_context {
     struct sessions *sessions;
     uint64_t now_ms;
 };
 
-static int begin_one(void *context, struct txn *txn, uint64_t seq)
+static int load_connected(void *context, struct txn *txn, uint64_t seq)
 {
-    const struct beginning *beginning = context;
+    const struct load_context *load_context = context;
     State__WorkerUsage *usage = NULL;
     int r = table_worker_usage(txn, seq, &usage);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     if (usage->connected) {
-        struct session *session = sessions_get(beginning->sessions, seq);
+        struct session *session = sessions_get(load_context->sessions, seq);
 
-        session->heard_ms = beginning->now_ms; /* It has a full interval to return. */
+        session->last_seen_ms = load_context->now_ms; /* It has a full interval to reconnect. */
         session->connected = session->is_inherited = true;
     }
     state__worker_usage__free_unpacked(usage, NULL);
@@ -78,9 +78,9 @@ static int begin_one(void *context, struct txn *txn, uint64_t seq)
 
 int sessions_begin(struct sessions *sessions, struct txn *txn, uint64_t now_ms)
 {
-    struct beginning beginning = {sessions, now_ms};
+    struct load_context load_context = {sessions, now_ms};
 
-    return err_up(table_all_workers(txn, 0, begin_one, &beginning));
+    return err_up(table_all_workers(txn, 0, load_connected, &load_context));
 }
 
 size_t sessions_connected(const struct sessions *sessions)
@@ -99,13 +99,13 @@ size_t sessions_awaited(const struct sessions *sessions)
     for (size_t seq = 0; seq < sessions->count; seq++) {
         const struct session *session = sessions->items[seq];
 
-        count += session && session->connected && (!session->is_back || session->returns);
+        count += session && session->connected && (!session->is_back || session->is_rejoining);
     }
     return count;
 }
 
-/* What the tables say of a worker of which this leader has not heard before. */
-static int learn(struct session *session, struct txn *txn)
+/* Load from the tables a worker that this leader has not seen before. */
+static int load_session(struct session *session, struct txn *txn)
 {
     State__Worker *worker = NULL;
     State__WorkerUsage *usage = NULL;
@@ -118,7 +118,7 @@ static int learn(struct session *session, struct txn *txn)
         session->connected = usage->connected;
         free(session->impairment);
         session->impairment = worker->health_ms ? mem_string(worker->impairment) : NULL;
-        pending_orders_begin(&session->news, usage->changed_index);
+        pending_orders_reset(&session->pending, usage->changed_index);
         session->is_known = true;
     }
     if (worker)
@@ -140,7 +140,7 @@ int sessions_identify(struct sessions *sessions, struct txn *txn, const char *wo
         return r < 0 ? err_up(r) : 0;
     session = sessions_get(sessions, seq);
     if (!session->is_known)
-        r = learn(session, txn);
+        r = load_session(session, txn);
     if (r < 0)
         return err_up(r);
     if (session->number == number && session->connected)

@@ -1,7 +1,7 @@
 /*
- * What a leader remembers of the workers that call it: for each its waiting Pull, its pending
- * orders, and when it was last heard. What a worker should run is in the tables, so a new leader,
- * who remembers nothing, can go on at once.
+ * The leader's state for the workers that call it: each one's waiting Pull, its pending orders, and
+ * when it was last seen. What a worker should run is in the tables, so a new leader, which has none
+ * of this state, can continue immediately.
  */
 #pragma once
 
@@ -10,52 +10,54 @@
 
 struct txn;
 
-enum { SESSIONS_CROWD = 250 }; /* More workers than this cannot return to a new leader at once. */
+/* More workers than this cannot reconnect to a new leader at once. */
+enum { SESSIONS_CROWD = 250 };
 
 struct session {
     uint64_t worker_seq;
-    uint64_t number;   /* Of its registration, as chosen by the worker. */
-    bool is_known;     /* It was read from the tables, and follows their changes. */
-    bool connected;    /* As the tables say. */
-    bool is_back;      /* It has spoken to this leader. */
-    bool is_inherited; /* It was connected when this leader began, and is not seen back yet. */
-    bool returns;      /* It has registered, and not pulled since: it will report all tasks. */
-    bool losing;       /* A LoseWorkers that names it is proposed. */
-    uint64_t members;  /* Index of the managers' configuration that it was told. */
-    uint64_t heard_ms;
-    char *address, *name;   /* As it registered with this leader; NULL: it has not. */
-    char *impairment;       /* As in state.Worker, or as proposed; NULL: unknown. */
-    uint64_t health_due_ms; /* No change is proposed before. */
+    uint64_t number;   /* Number of its registration, chosen by the worker. */
+    bool is_known;     /* It was loaded from the tables, and tracks their changes. */
+    bool connected;    /* According to the tables. */
+    bool is_back;      /* It has called this leader. */
+    bool is_inherited; /* It was connected when this leader started, and has not been seen since. */
+    bool is_rejoining; /* It has registered but not pulled yet, and will report all its tasks. */
+    bool losing;       /* A LoseWorkers command that names it has been proposed. */
+    uint64_t members;  /* Index of the managers' configuration that it was last sent. */
+    uint64_t last_seen_ms;
+    char *address, *name;   /* As registered with this leader; NULL if it has not. */
+    char *impairment;       /* As in state.Worker, or as proposed; NULL if unknown. */
+    uint64_t health_due_ms; /* No health change is proposed before this time. */
 
-    struct rpc *pull; /* Waiting, or NULL. */
-    uint64_t version; /* Of its orders (pending_orders.h). */
-    struct pending_orders news;
-    struct list informing; /* In the line for answers (pulls.h), or in none. */
+    struct rpc *pull; /* The waiting Pull, or NULL. */
+    uint64_t version; /* Version of its orders (pending_orders.h). */
+    struct pending_orders pending;
+    struct list informing; /* Link in the queue for responses (pulls.h), if it is queued. */
 };
 
 struct sessions {
-    struct session **items; /* By worker seq, which are dense. */
+    struct session **items; /* Indexed by worker seq; the seqs are dense. */
     size_t count;
 };
 
-/* Forget all sessions; their Pulls must be answered. */
+/* Drop all sessions. Their Pulls must have been answered. */
 void sessions_clear(struct sessions *sessions);
 
-/* The session of this worker. If there is none sessions_get makes it, and sessions_find returns
- * NULL. Valid until sessions_clear. */
+/* Return this worker's session, which is valid until sessions_clear(). If there is none,
+ * sessions_get() creates it and sessions_find() returns NULL. */
 struct session *sessions_get(struct sessions *sessions, uint64_t worker_seq);
 struct session *sessions_find(const struct sessions *sessions, uint64_t worker_seq);
 
-/* Make a session for each worker that is connected by the tables, as if it was heard now. */
+/* Create a session for each worker that is connected according to the tables, as if it was seen
+ * now. */
 int sessions_begin(struct sessions *sessions, struct txn *txn, uint64_t now_ms);
 
-/* How many workers are connected. */
+/* Return the number of connected workers. */
 size_t sessions_connected(const struct sessions *sessions);
 
-/* How many of those have not come back to this leader yet, with a report of their tasks. */
+/* Return how many of those have not yet reconnected to this leader and reported their tasks. */
 size_t sessions_awaited(const struct sessions *sessions);
 
-/* The session of the worker with this id and this number of its registration. *out is NULL if the
- * tables have no such worker, have another number, or do not count it as connected. */
+/* Find the session of the worker with this id and registration number. *out is NULL if the tables
+ * have no such worker, have another number, or do not count it as connected. */
 int sessions_identify(struct sessions *sessions, struct txn *txn, const char *worker_id,
                       uint64_t number, struct session **out);

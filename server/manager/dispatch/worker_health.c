@@ -6,15 +6,15 @@
 #include "proto/base/mem.h"
 #include "proto/limits/ecs.h"
 
-enum { REPORT_EVERY_MS = 5000 };
+enum { REPORT_INTERVAL_MS = 5000 };
 
-static bool is_news(const struct session *session, const char *impairment)
+static bool has_changed(const struct session *session, const char *impairment)
 {
     return strnlen(impairment, LIMIT_REASON_CHARS + 1) <= LIMIT_REASON_CHARS &&
            !(session->impairment && strcmp(session->impairment, impairment) == 0);
 }
 
-/* If the tables did not take it, the worker's next Pull proposes it again. */
+/* If the command was not applied, the worker's next Pull proposes it again. */
 static void applied(struct core *core, struct proposal *proposal,
                     const Command__CommandResult *result)
 {
@@ -43,12 +43,12 @@ static void report(struct core *core, const struct session *session)
     proposal->worker_count = 1;
 }
 
-void health_hear(struct core *core, struct session *session, const char *impairment)
+void health_record(struct core *core, struct session *session, const char *impairment)
 {
-    if (!is_news(session, impairment) || core->now_ms < session->health_due_ms)
+    if (!has_changed(session, impairment) || core->now_ms < session->health_due_ms)
         return;
     free(session->impairment);
     session->impairment = mem_string(impairment);
-    session->health_due_ms = core->now_ms + REPORT_EVERY_MS;
+    session->health_due_ms = core->now_ms + REPORT_INTERVAL_MS;
     report(core, session);
 }

@@ -1,11 +1,11 @@
 /*
- * Whether workers are fit to start tasks. Each says so whenever it pulls; only a change is
- * proposed, so that every manager knows, and the next leader.
+ * Tracks whether workers are able to start tasks. Each reports that in every Pull. Only changes are
+ * proposed, so that every manager, including the next leader, knows.
  */
 #pragma once
 
 #include "server/manager/core/core_internal.h"
 
-/* What keeps this worker from starting tasks, as it says; "": nothing. Proposed at most every few
- * seconds for each worker. */
-void health_hear(struct core *core, struct session *session, const char *impairment);
+/* Record what prevents this worker from starting tasks, or "" if nothing does. Proposed at most
+ * once every few seconds per worker. */
+void health_record(struct core *core, struct session *session, const char *impairment);

@@ -9,16 +9,18 @@
 #include "storage/log.h"
 
 enum {
-    CHECK_EVERY_MS = 100,
-    ASLEEP_MS = 1000,   /* This late, a check tells of our own delay, not of silent workers. */
-    LOSE_TOGETHER = 10, /* Most workers in one command; fewer if they have LOSE_TASKS tasks. */
+    CHECK_INTERVAL_MS = 100,
+    STALLED_MS =
+        1000,        /* A check this late indicates a stall of this manager, not silent workers. */
+    LOSE_BATCH = 10, /* Maximum workers per command; fewer if they have LOSE_TASKS tasks. */
     LOSE_TASKS = 250,
     RETURN_MS = 5 * 60 * 1000,
-    STRAGGLE_MS = 60 * 1000, /* For so long a crowd may be returning to a new leader. */
-    LOSE_FIRST_MS = 3000, /* Tasks are replaced once all lost workers are declared, or by then. */
+    STRAGGLE_MS = 60 * 1000, /* How long a mass reconnect to a new leader may take. */
+    /* Tasks are replaced once all lost workers are declared, or after this time. */
+    LOSE_FIRST_MS = 3000,
 };
 
-/* Workers that were not declared lost after all may be now. */
+/* Workers that the command did not declare lost may be proposed again. */
 static void lose_applied(struct core *core, struct proposal *proposal,
                          const Command__CommandResult *result)
 {
@@ -32,9 +34,9 @@ static void lose_applied(struct core *core, struct proposal *proposal,
 }
 
 struct silent {
-    struct session *sessions[LOSE_TOGETHER];
+    struct session *sessions[LOSE_BATCH];
     size_t count;
-    size_t tasks; /* That the workers have. */
+    size_t tasks; /* Total tasks of these workers. */
 };
 
 static void lose(struct core *core, const struct silent *silent)
@@ -52,7 +54,7 @@ static void lose(struct core *core, const struct silent *silent)
         struct session *session = silent->sessions[i];
 
         body->worker_seqs[body->n_worker_seqs++] = session->worker_seq;
-        /* A worker that registers anew meanwhile is not lost. */
+        /* A worker that registers again in the meantime is not lost. */
         body->sessions[body->n_sessions++] = session->number;
         session->losing = true;
     }
@@ -64,15 +66,15 @@ static void lose(struct core *core, const struct silent *silent)
     proposal = propose(core, command, lose_applied);
     proposal->worker_seqs = seqs;
     proposal->worker_count = count;
-    propose_weighed(core, proposal, silent->tasks);
+    propose_set_weight(core, proposal, silent->tasks);
 }
 
-static int fall_silent(struct core *core, struct session *session, struct silent *silent)
+static int add_silent(struct core *core, struct session *session, struct silent *silent)
 {
     State__WorkerUsage *usage = NULL;
     int r;
 
-    if (propose_may_wait(core)) {
+    if (propose_should_wait(core)) {
         core->worker_timeouts.more = true;
         return 0;
     }
@@ -82,24 +84,24 @@ static int fall_silent(struct core *core, struct session *session, struct silent
     silent->sessions[silent->count++] = session;
     silent->tasks += (size_t)usage->running_tasks + usage->pending_tasks;
     state__worker_usage__free_unpacked(usage, NULL);
-    if (silent->count == LOSE_TOGETHER || silent->tasks >= LOSE_TASKS) {
+    if (silent->count == LOSE_BATCH || silent->tasks >= LOSE_TASKS) {
         lose(core, silent);
         *silent = (struct silent){0};
     }
     return 0;
 }
 
-/* By its turn (assignments.c) a worker is back within two thirds of the interval. One that comes
- * later shows that the crowd is held up, and that silence says nothing yet. */
+/* With spread reconnects (assignments.c), a worker is back within two thirds of the interval. A
+ * later one shows that the mass reconnect is delayed, so silence means nothing yet. */
 static void note_stragglers(struct core *core, uint64_t late)
 {
-    uint64_t led_ms = core->now_ms - core->worker_timeouts.began_ms;
+    uint64_t led_ms = core->now_ms - core->worker_timeouts.started_ms;
     uint64_t interval_ms = core->config.worker_lost_ms;
     bool is_overdue =
         core->connected > SESSIONS_CROWD && 3 * led_ms > 2 * interval_ms && led_ms < STRAGGLE_MS;
     uint64_t *straggled_ms = &core->worker_timeouts.straggled_ms;
 
-    if (late > ASLEEP_MS && *straggled_ms > 0)
+    if (late > STALLED_MS && *straggled_ms > 0)
         *straggled_ms = MIN(*straggled_ms + late, core->now_ms);
     for (size_t seq = 0; seq < core->sessions.count; seq++) {
         struct session *session = core->sessions.items[seq];
@@ -114,47 +116,48 @@ static void note_stragglers(struct core *core, uint64_t late)
 
 static bool is_lost(const struct core *core, const struct session *session)
 {
-    uint64_t silent_since_ms = MAX(session->heard_ms, core->worker_timeouts.straggled_ms);
+    uint64_t silent_since_ms = MAX(session->last_seen_ms, core->worker_timeouts.straggled_ms);
 
     if (session->losing || core->now_ms < silent_since_ms + core->config.worker_lost_ms)
         return false;
     return session->is_back || core->now_ms >= core->worker_timeouts.return_until_ms;
 }
 
-/* late: time since the last check of all sessions. */
-static int look_at(struct core *core, struct session *session, uint64_t late, struct silent *silent)
+/* `late` is the time since the last check of all sessions. */
+static int check_session(struct core *core, struct session *session, uint64_t late,
+                         struct silent *silent)
 {
     int r;
 
-    if (late > ASLEEP_MS)
-        session->heard_ms += late;
-    if (session->heard_ms > core->now_ms)
-        session->heard_ms = core->now_ms;
+    if (late > STALLED_MS)
+        session->last_seen_ms += late;
+    if (session->last_seen_ms > core->now_ms)
+        session->last_seen_ms = core->now_ms;
     r = pulls_heartbeat(core, session);
     if (r == 0 && is_lost(core, session))
-        r = fall_silent(core, session, silent);
+        r = add_silent(core, session, silent);
     return err_up(r);
 }
 
-/* ---- workers that are still to return */
+/* ---- the grace period for reconnecting */
 
-static int note_return(struct core *core, struct txn *txn, uint64_t until_ms)
+static int set_grace_period(struct core *core, struct txn *txn, uint64_t until_ms)
 {
-    bool lasts = until_ms != 0;
+    bool is_active = until_ms != 0;
 
     core->worker_timeouts.return_until_ms = until_ms;
-    if (lasts == core->worker_timeouts.is_noted)
+    if (is_active == core->worker_timeouts.is_stored)
         return 0;
-    core->worker_timeouts.is_noted = lasts;
-    return err_up(log_alone_put(txn, lasts));
+    core->worker_timeouts.is_stored = is_active;
+    return err_up(log_alone_put(txn, is_active));
 }
 
 int worker_timeouts_load(struct core *core, struct txn *txn)
 {
-    int r = log_alone_get(txn, &core->worker_timeouts.is_noted);
+    int r = log_alone_get(txn, &core->worker_timeouts.is_stored);
 
     core->worker_timeouts.return_until_ms =
-        core->worker_timeouts.is_noted ? core->now_ms + RETURN_MS : 0;
+        core->worker_timeouts.is_stored ? core->now_ms + RETURN_MS : 0;
     return err_up(r);
 }
 
@@ -165,9 +168,9 @@ uint32_t worker_timeouts_left_ms(const struct core *core)
     return until_ms > core->now_ms ? (uint32_t)(until_ms - core->now_ms) : 0;
 }
 
-int worker_timeouts_hear(struct core *core, uint32_t left_ms)
+int worker_timeouts_adopt(struct core *core, uint32_t left_ms)
 {
-    return err_up(note_return(core, core->txn, left_ms ? core->now_ms + left_ms : 0));
+    return err_up(set_grace_period(core, core->txn, left_ms ? core->now_ms + left_ms : 0));
 }
 
 /* ---- the leader's part */
@@ -176,7 +179,7 @@ int worker_timeouts_check(struct core *core)
 {
     uint64_t late = core->now_ms - core->worker_timeouts.checked_ms;
     struct silent silent = {0};
-    int r = worker_timeouts_left_ms(core) ? 0 : note_return(core, core->txn, 0);
+    int r = worker_timeouts_left_ms(core) ? 0 : set_grace_period(core, core->txn, 0);
 
     core->worker_timeouts.checked_ms = core->now_ms;
     core->worker_timeouts.more = false;
@@ -188,7 +191,7 @@ int worker_timeouts_check(struct core *core)
 
         if (!session || !session->connected)
             continue;
-        r = look_at(core, session, late, &silent);
+        r = check_session(core, session, late, &silent);
     }
     if (silent.count > 0)
         lose(core, &silent);
@@ -199,7 +202,7 @@ int worker_timeouts_check(struct core *core)
 
 void worker_timeouts_begin(struct core *core)
 {
-    core->worker_timeouts.began_ms = core->worker_timeouts.checked_ms = core->now_ms;
+    core->worker_timeouts.started_ms = core->worker_timeouts.checked_ms = core->now_ms;
     core->worker_timeouts.straggled_ms = 0;
     core->worker_timeouts.more = false;
 }
@@ -207,12 +210,12 @@ void worker_timeouts_begin(struct core *core)
 bool worker_timeouts_are_due(const struct core *core)
 {
     return core->now_ms >= worker_timeouts_deadline(core) ||
-           (core->worker_timeouts.more && !propose_may_wait(core));
+           (core->worker_timeouts.more && !propose_should_wait(core));
 }
 
 uint64_t worker_timeouts_deadline(const struct core *core)
 {
-    return core->worker_timeouts.checked_ms + CHECK_EVERY_MS;
+    return core->worker_timeouts.checked_ms + CHECK_INTERVAL_MS;
 }
 
 bool zone_loss_suspected(const struct core *core)

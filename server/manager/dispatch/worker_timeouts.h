@@ -1,34 +1,36 @@
 /*
- * Timeouts of workers' heartbeats. A worker that is not heard of for worker_lost_ms is declared
- * lost, by a command; when a zone is lost, its workers are given up as fast as that can be applied.
+ * Timeouts of workers' heartbeats. A worker that is silent for worker_lost_ms is declared lost by a
+ * command. When a zone is lost, its workers are declared lost as fast as the commands can be
+ * applied.
  *
- * Silence is counted anew when this manager begins to lead, and when it was itself asleep: a fault
- * in the control plane must never cost a healthy task. So it is, too, while hundreds of workers
- * are still finding their way to a new leader. A manager that went on alone, from a backup
- * or after the majority was lost, waits for minutes: workers must find it first. It tells its
- * followers, and one that leads next goes on waiting.
+ * The timeout restarts when this manager becomes leader, and when it was stalled itself, because a
+ * fault in the control plane must never cost a healthy task. It also restarts while hundreds of
+ * workers are still reconnecting to a new leader. A manager that continued alone, from a backup or
+ * after the majority was lost, waits for minutes, because workers must find it first. It reports
+ * that to its followers, so that the next leader keeps waiting.
  */
 #pragma once
 
 #include "server/manager/core/core_internal.h"
 
-/* At opening: does the disk say that workers have minutes to return? */
+/* On opening, read from disk whether workers have that long grace period to reconnect. */
 int worker_timeouts_load(struct core *core, struct txn *txn);
 
-/* How long workers may still take to return; and (turn) take over what the leader says of that. */
+/* Return the rest of the grace period; and, within a turn, adopt the value that the leader
+ * reports. */
 uint32_t worker_timeouts_left_ms(const struct core *core);
-int worker_timeouts_hear(struct core *core, uint32_t left_ms);
+int worker_timeouts_adopt(struct core *core, uint32_t left_ms);
 
-/* This manager begins to lead: count silence from now on. */
+/* Restart the timeouts, because this manager has become leader. */
 void worker_timeouts_begin(struct core *core);
 
-/* Is worker_timeouts_check due? */
+/* Return whether worker_timeouts_check() is due. */
 bool worker_timeouts_are_due(const struct core *core);
 uint64_t worker_timeouts_deadline(const struct core *core);
 
-/* Propose to declare silent workers lost, and answer Pulls that have waited as long as they may. */
+/* Propose to declare silent workers lost, and answer Pulls that have reached their deadline. */
 int worker_timeouts_check(struct core *core);
 
-/* Was a zone lost, it seems, whose workers are still being declared lost? Then replacing tasks
- * waits a little: a few at a time would take longer. */
+/* Return whether a zone seems to be lost and its workers are still being declared lost. Task
+ * replacement then waits briefly, because replacing a few at a time would take longer. */
 bool zone_loss_suspected(const struct core *core);

@@ -1,25 +1,25 @@
 /*
- * Carries out jobs for as long as this manager leads: RunTask by the core, log lines by all
- * managers, HTTP requests by libcurl. It tells the invoker what came of each.
+ * Executes jobs while this manager leads: RunTask through the core, log lines through all managers,
+ * and HTTP requests through libcurl. It reports each outcome to the invoker.
  */
 #pragma once
 
 #include "server/manager/events/events.h"
 #include "server/manager/events/invoker.h"
 
-struct courier;
+struct job_runner;
 
-/* Borrows all this until courier_free(). Gives. */
-struct courier *courier_new(struct controller *controller, const struct allowed *allowed,
-                            struct invoker *invoker);
-/* In the controller's stop(). Breaks off the HTTP requests that are under way. NULL is fine. */
-void courier_free(struct courier *courier);
+/* Borrows its arguments until job_runner_free(). The caller frees the result. */
+struct job_runner *job_runner_new(struct controller *controller, const struct allowed *allowed,
+                                  struct invoker *invoker);
+/* Call from the controller's stop(). Aborts the HTTP requests in flight. Accepts NULL. */
+void job_runner_free(struct job_runner *job_runner);
 
-/* Takes the job. */
-void courier_start(struct courier *courier, struct job *job, struct rng *rng);
+/* Takes ownership of `job`. */
+void job_runner_start(struct job_runner *job_runner, struct job *job, struct rng *rng);
 
-/* As controller_type.wait, for the HTTP requests that are under way. */
-bool courier_wait(struct courier *courier, int fd, int most_ms);
+/* Implements controller_type.wait for the HTTP requests in flight. */
+bool job_runner_wait(struct job_runner *job_runner, int fd, int max_ms);
 
-/* Tell the invoker of the HTTP requests that have ended. */
-void courier_collect(struct courier *courier);
+/* Report the finished HTTP requests to the invoker. */
+void job_runner_collect(struct job_runner *job_runner);

@@ -9,15 +9,15 @@
 
 enum {
     SECOND_MS = 1000,
-    UNKNOWN_AGAIN_MS = 500,
-    /* How far a target looks ahead for invocations that need not wait. */
+    UNKNOWN_RETRY_MS = 500,
+    /* Limits on how far a target looks ahead for invocations that need not wait. */
     WINDOW_EVENTS = 1024,
     WINDOW_BYTES = 4 << 20,
-    WINDOW_RESOURCES = 64,   /* That wait. */
-    LINES_BYTES = 512 << 10, /* A batch of log lines ends once it has so many. */
+    WINDOW_RESOURCES = 64,   /* Resources with waiting invocations. */
+    LINES_BYTES = 512 << 10, /* A batch of log lines ends at this size. */
     REPORT_ATTEMPTS = 1024,
     REPORT_BYTES = LIMIT_COMMAND_BYTES / 2,
-    /* No attempt begins while so many have ended and are not reported. */
+    /* No attempt starts while this many are finished but not reported. */
     ENDED_ATTEMPTS = 2 * REPORT_ATTEMPTS,
     ENDED_BYTES = 4 << 20,
 };
@@ -25,27 +25,29 @@ enum {
 /* A target that has a backlog. */
 struct lane {
     uint64_t target_seq;
-    uint64_t version; /* Of the backlog when it was last looked at, */
-    uint64_t look_ms; /* and when to look at that version again. */
-    uint64_t pass;    /* The last in which it had a backlog. */
+    uint64_t version; /* The backlog's version at the last scan. */
+    uint64_t scan_ms; /* When to scan that version again. */
+    uint64_t pass;    /* The last pass in which it had a backlog. */
     unsigned jobs;
 };
 
-/* What is known of an invocation beyond the tables. Marks are told apart by their addresses. */
-static char holds_up; /* It is under way, or has failed. */
-static char is_gone;  /* Later ones need not wait for it. */
+/* Marks for what is known about an invocation beyond the tables. They are distinguished by their
+ * addresses. */
+static char mark_blocking; /* It is in progress, or has failed. */
+static char mark_done;     /* Later invocations need not wait for it. */
 
 struct invoker {
     struct seqmap lanes; /* By target seq. */
     struct seqmap marks; /* By invocation seq. */
     unsigned jobs[TARGET_DESTINATION + 1];
-    Command__Attempt **ended; /* In the order in which they have. */
+    Command__Attempt **ended; /* In order of completion. */
     size_t n_ended, ended_bytes;
-    uint64_t version, look_ms; /* As in a lane, for all. */
+    uint64_t version, scan_ms; /* As in a lane, but for all targets. */
     uint64_t pass;
-    uint64_t resume_seq; /* The next pass begins after it: there the last one ran out of room. */
-    struct seqmap calls; /* Counts, by a hash of an API destination's id, */
-    uint64_t calls_s;    /* in this second. */
+    /* The next pass starts after this seq, where the last one ran out of capacity. */
+    uint64_t resume_seq;
+    struct seqmap calls; /* Call counts, keyed by a hash of the API destination's id. */
+    uint64_t calls_s;    /* The second that those counts are for. */
 };
 
 struct invoker *invoker_new(void)
@@ -78,27 +80,28 @@ void invoker_free(struct invoker *invoker)
 
 uint64_t invoker_next_ms(const struct invoker *invoker)
 {
-    return invoker->look_ms;
+    return invoker->scan_ms;
 }
 
-static void bring_forward(uint64_t *look_ms, uint64_t at_ms)
+static void lower_deadline(uint64_t *scan_ms, uint64_t at_ms)
 {
-    if (at_ms < *look_ms)
-        *look_ms = at_ms;
+    if (at_ms < *scan_ms)
+        *scan_ms = at_ms;
 }
 
-static void mark(struct invoker *invoker, uint64_t seq, char *as)
+static void mark(struct invoker *invoker, uint64_t seq, char *value)
 {
     seqmap_remove(&invoker->marks, seq);
-    seqmap_add(&invoker->marks, seq, as);
+    seqmap_add(&invoker->marks, seq, value);
 }
 
-/* Takes the attempt. One that apply makes holds up nothing here, since apply keeps the order. */
+/* Takes ownership of `attempt`. An attempt that apply performs blocks nothing here, because apply
+ * keeps the order. */
 static void add_ended(struct invoker *invoker, Command__Attempt *attempt)
 {
     bool has_failed = attempt->outcome == COMMAND__ATTEMPT_OUTCOME__ATTEMPT_FAILED;
 
-    mark(invoker, attempt->seq, has_failed ? &holds_up : &is_gone);
+    mark(invoker, attempt->seq, has_failed ? &mark_blocking : &mark_done);
     invoker->ended_bytes += command__attempt__get_packed_size(attempt);
     ADD(invoker, ended, attempt);
 }
@@ -111,8 +114,8 @@ struct pass {
     const State__Settings *settings;
     uint64_t wall_ms;
     struct list *jobs;
-    uint64_t until_seq;   /* Of the part that is walked. */
-    uint64_t starved_seq; /* The first target that found no room; 0: none. */
+    uint64_t until_seq;   /* End of the range that is being walked. */
+    uint64_t starved_seq; /* The first target that found no capacity; 0 if none. */
 };
 
 struct window {
@@ -121,9 +124,10 @@ struct window {
     const State__TargetBacklog *backlog;
     enum target_kind kind;
     struct invoking invoking;
-    bool is_read; /* invoking is. */
+    bool is_read; /* `invoking` has been read. */
     struct job *job;
-    uint64_t waiting[WINDOW_RESOURCES]; /* Orders of the invocations that hold others up. */
+    /* The `order` values of the invocations that block others. */
+    uint64_t waiting[WINDOW_RESOURCES];
     size_t waiting_count, events, bytes;
     bool is_starved;
 };
@@ -141,16 +145,16 @@ static bool must_wait(const struct window *window, uint64_t order)
     return false;
 }
 
-static int hold_up(struct window *window, uint64_t order)
+static int block_later(struct window *window, uint64_t order)
 {
     if (!is_parallel(window->kind) || window->waiting_count == WINDOW_RESOURCES)
         return WALK_STOP;
     if (order != 0)
         window->waiting[window->waiting_count++] = order;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-static bool has_room(const struct window *window, bool is_first_attempt)
+static bool has_capacity(const struct window *window, bool is_first_attempt)
 {
     const struct invoker *invoker = window->pass->invoker;
     bool is_preferred = is_first_attempt && window->lane->jobs == 0;
@@ -180,7 +184,7 @@ static bool count_call(const struct window *window)
     return true;
 }
 
-static void hand_out(struct window *window)
+static void emit_job(struct window *window)
 {
     if (!window->job)
         return;
@@ -201,7 +205,7 @@ static int attempt(struct window *window, const State__Invocation *invocation)
     if (r < 0)
         return err_up(r);
     if (!count_call(window)) {
-        bring_forward(&window->lane->look_ms, (pass->wall_ms / SECOND_MS + 1) * SECOND_MS);
+        lower_deadline(&window->lane->scan_ms, (pass->wall_ms / SECOND_MS + 1) * SECOND_MS);
         return WALK_STOP;
     }
     r = invoking_begin(&window->invoking, invocation, pass->wall_ms, &window->job, &ended);
@@ -209,13 +213,13 @@ static int attempt(struct window *window, const State__Invocation *invocation)
         return err_up(r);
     if (ended) {
         add_ended(pass->invoker, ended);
-        return WALK_ON;
+        return WALK_CONTINUE;
     }
-    mark(pass->invoker, invocation->seq, &holds_up);
+    mark(pass->invoker, invocation->seq, &mark_blocking);
     if (!is_parallel(window->kind))
-        return window->job->bytes < LINES_BYTES ? WALK_ON : WALK_STOP;
-    hand_out(window);
-    return window->lane->jobs < INVOKER_TARGET_JOBS ? hold_up(window, invocation->order)
+        return window->job->bytes < LINES_BYTES ? WALK_CONTINUE : WALK_STOP;
+    emit_job(window);
+    return window->lane->jobs < INVOKER_TARGET_JOBS ? block_later(window, invocation->order)
                                                     : WALK_STOP;
 }
 
@@ -227,35 +231,36 @@ static int each_invocation(void *context, const State__Invocation *invocation)
     if (window->events++ == WINDOW_EVENTS || window->bytes > WINDOW_BYTES)
         return WALK_STOP;
     window->bytes += strlen(invocation->event);
-    if (known == &is_gone || must_wait(window, invocation->order))
-        return WALK_ON;
+    if (known == &mark_done || must_wait(window, invocation->order))
+        return WALK_CONTINUE;
     if (known)
-        return hold_up(window, invocation->order);
+        return block_later(window, invocation->order);
     if (invocation->retry_ms > window->pass->wall_ms) {
-        bring_forward(&window->lane->look_ms, invocation->retry_ms);
-        return hold_up(window, invocation->order);
+        lower_deadline(&window->lane->scan_ms, invocation->retry_ms);
+        return block_later(window, invocation->order);
     }
-    if (!has_room(window, invocation->attempts == 0)) {
+    if (!has_capacity(window, invocation->attempts == 0)) {
         window->is_starved = true;
         return WALK_STOP;
     }
     return attempt(window, invocation);
 }
 
-static int look_at(struct pass *pass, struct lane *lane, const State__TargetBacklog *backlog)
+static int scan_backlog(struct pass *pass, struct lane *lane, const State__TargetBacklog *backlog)
 {
     struct window window = {pass, lane, backlog, .kind = target_kind_of(backlog->target->arn)};
     int r = 0;
 
     lane->version = backlog->version;
-    lane->look_ms = UINT64_MAX;
-    window.is_starved = !has_room(&window, true);
+    lane->scan_ms = UINT64_MAX;
+    window.is_starved = !has_capacity(&window, true);
     if (!window.is_starved && lane->jobs < INVOKER_TARGET_JOBS)
         r = table_invocations(pass->txn, backlog->target_seq, each_invocation, &window);
-    hand_out(&window);
+    emit_job(&window);
     if (window.is_read)
         invoking_fini(&window.invoking);
-    /* Room comes when a job ends or a report is settled, and then there is another pass. */
+    /* Capacity is freed when a job finishes or a report is applied, and another pass follows
+     * then. */
     if (window.is_starved || r < 0)
         lane->version = 0;
     if (window.is_starved && pass->starved_seq == 0)
@@ -280,13 +285,13 @@ static int each_backlog(void *context, const State__TargetBacklog *backlog)
         seqmap_add(&invoker->lanes, lane->target_seq, lane);
     }
     lane->pass = invoker->pass;
-    if (lane->version != backlog->version || lane->look_ms <= pass->wall_ms)
-        r = look_at(pass, lane, backlog);
-    bring_forward(&invoker->look_ms, lane->look_ms);
+    if (lane->version != backlog->version || lane->scan_ms <= pass->wall_ms)
+        r = scan_backlog(pass, lane, backlog);
+    lower_deadline(&invoker->scan_ms, lane->scan_ms);
     return err_up(r);
 }
 
-static void forget_idle(struct invoker *invoker)
+static void drop_idle_lanes(struct invoker *invoker)
 {
     struct seqmap kept = {0};
     struct lane *lane;
@@ -300,15 +305,15 @@ static void forget_idle(struct invoker *invoker)
     invoker->lanes = kept;
 }
 
-int invoker_look(struct invoker *invoker, struct txn *txn, const State__Settings *settings,
+int invoker_scan(struct invoker *invoker, struct txn *txn, const State__Settings *settings,
                  const State__Bus *bus, uint64_t wall_ms, struct list *jobs)
 {
     struct pass pass = {invoker, txn, settings, wall_ms, jobs, .until_seq = UINT64_MAX};
     int r;
 
-    if (invoker->version == bus->backlogs_version && wall_ms < invoker->look_ms)
+    if (invoker->version == bus->backlogs_version && wall_ms < invoker->scan_ms)
         return 0;
-    invoker->look_ms = UINT64_MAX;
+    invoker->scan_ms = UINT64_MAX;
     invoker->pass++;
     r = table_target_backlogs(txn, invoker->resume_seq, each_backlog, &pass);
     pass.until_seq = invoker->resume_seq;
@@ -317,21 +322,21 @@ int invoker_look(struct invoker *invoker, struct txn *txn, const State__Settings
     invoker->resume_seq = pass.starved_seq > 0 ? pass.starved_seq - 1 : 0;
     invoker->version = bus->backlogs_version;
     if (r < 0)
-        invoker->look_ms = wall_ms + UNKNOWN_AGAIN_MS;
+        invoker->scan_ms = wall_ms + UNKNOWN_RETRY_MS;
     else
-        forget_idle(invoker);
+        drop_idle_lanes(invoker);
     return err_up(r);
 }
 
-/* ---- what came of it */
+/* ---- outcomes */
 
-static void look_again(struct invoker *invoker, uint64_t target_seq, uint64_t at_ms)
+static void schedule_scan(struct invoker *invoker, uint64_t target_seq, uint64_t at_ms)
 {
     struct lane *lane = seqmap_get(&invoker->lanes, target_seq);
 
     if (lane)
-        bring_forward(&lane->look_ms, at_ms);
-    bring_forward(&invoker->look_ms, at_ms);
+        lower_deadline(&lane->scan_ms, at_ms);
+    lower_deadline(&invoker->scan_ms, at_ms);
 }
 
 void invoker_ended(struct invoker *invoker, struct job *job, const struct job_end *end,
@@ -349,7 +354,7 @@ void invoker_ended(struct invoker *invoker, struct job *job, const struct job_en
         attempt_end(job->attempts[i], end);
         add_ended(invoker, steal(job->attempts[i]));
     }
-    look_again(invoker, job->target_seq, end ? 0 : wall_ms + UNKNOWN_AGAIN_MS);
+    schedule_scan(invoker, job->target_seq, end ? 0 : wall_ms + UNKNOWN_RETRY_MS);
     job_free(job);
 }
 
@@ -371,10 +376,10 @@ Command__EndInvocations *invoker_report(struct invoker *invoker)
     return report;
 }
 
-void invoker_settled(struct invoker *invoker, const Command__EndInvocations *report)
+void invoker_report_applied(struct invoker *invoker, const Command__EndInvocations *report)
 {
     for (size_t i = 0; i < report->n_attempts; i++) {
         seqmap_remove(&invoker->marks, report->attempts[i]->seq);
-        look_again(invoker, report->attempts[i]->target_seq, 0);
+        schedule_scan(invoker, report->attempts[i]->target_seq, 0);
     }
 }

@@ -1,13 +1,13 @@
 /*
- * Which invocations are attempted when: the leader's memory of what is under way, and of what the
- * tables do not show yet.
+ * Decides which invocations are attempted when. It holds the leader's state of what is in progress
+ * and of what the tables do not show yet.
  *
- * Each target goes through its backlog by itself. An invocation waits while an earlier one of the
- * same resource is under way or is to be repeated; for queues, topics and log groups, while any
- * earlier one is. Half of the jobs that may be under way are kept for the first attempts of
- * targets that have none under way, so those that stall cannot take them all.
+ * Each target works through its backlog independently. An invocation waits while an earlier one for
+ * the same resource is in progress or will be retried; for queues, topics and log groups, while any
+ * earlier one is. Half of the job slots are reserved for first attempts of targets that have no job
+ * in progress, so that stalled targets cannot take them all.
  *
- * No socket and no clock: time comes with each call. Not for several threads at once.
+ * It uses no socket and no clock: the time is passed to each call. Not thread-safe.
  */
 #pragma once
 
@@ -16,29 +16,30 @@
 struct invoker;
 
 enum {
-    INVOKER_JOBS = 128,      /* Under way at once, of each kind of target, */
-    INVOKER_TARGET_JOBS = 8, /* and for one target. */
+    INVOKER_JOBS = 128,      /* Concurrent jobs per kind of target. */
+    INVOKER_TARGET_JOBS = 8, /* Concurrent jobs per target. */
 };
 
 struct invoker *invoker_new(void);
-void invoker_free(struct invoker *invoker); /* NULL is fine. Jobs stay their holders'. */
+void invoker_free(struct invoker *invoker); /* Accepts NULL. Jobs remain owned by their holders. */
 
-/* Begin what is due. Gives the new jobs by appending them to `jobs`, on failure too. It costs next
- * to nothing if no backlog has changed and nothing has ended or become due. */
-int invoker_look(struct invoker *invoker, struct txn *txn, const State__Settings *settings,
+/* Start what is due, appending the new jobs to `jobs`. The caller owns them, even on failure. This
+ * is nearly free if no backlog has changed and nothing has finished or become due. */
+int invoker_scan(struct invoker *invoker, struct txn *txn, const State__Settings *settings,
                  const State__Bus *bus, uint64_t wall_ms, struct list *jobs);
 
-/* When to look again although nothing else happens; UINT64_MAX: never. */
+/* Return when to scan again if nothing else happens, or UINT64_MAX for never. */
 uint64_t invoker_next_ms(const struct invoker *invoker);
 
-/* A job has ended. Takes it. end NULL: nobody knows whether it was done, so the same attempts are
- * made again after a moment. */
+/* Report that a job has finished, and take ownership of it. If `end` is NULL, its outcome is
+ * unknown, so the same attempts are repeated shortly. */
 void invoker_ended(struct invoker *invoker, struct job *job, const struct job_end *end,
                    uint64_t wall_ms);
 
-/* The attempts that have ended, as many as one command takes. Gives; NULL: there are none. Call
- * invoker_settled() once the tables show that command, and only then this again. */
+/* Return a command with as many finished attempts as fit, or NULL if there are none. The caller
+ * frees it. Call invoker_report_applied() once the tables show that command, and only then call
+ * this again. */
 Command__EndInvocations *invoker_report(struct invoker *invoker);
-void invoker_settled(struct invoker *invoker, const Command__EndInvocations *report);
+void invoker_report_applied(struct invoker *invoker, const Command__EndInvocations *report);
 
 SCOPED(struct invoker *, invoker_free);

@@ -38,21 +38,21 @@ void attempt_end(Command__Attempt *attempt, const struct job_end *end)
     message_set_text(&attempt->error, mem_string(text_or(end->error, "")));
     if (end->outcome != COMMAND__ATTEMPT_OUTCOME__ATTEMPT_DELIVERED)
         return;
-    attempt->has_input = false; /* The log need not have it. */
+    attempt->has_input = false; /* The log does not need the input. */
     message_set_text(&attempt->input, mem_string(""));
 }
 
-/* ---- what holds for all invocations of a target */
+/* ---- state shared by all invocations of a target */
 
 static int find_destination(struct invoking *invoking)
 {
     struct txn *txn = invoking->rights.txn;
-    int r = table_api_destination_of(txn, invoking->rights.backlog->target->arn,
-                                     &invoking->destination);
+    int r = table_api_destination_by_arn(txn, invoking->rights.backlog->target->arn,
+                                         &invoking->destination);
 
     if (r == 0)
-        r = table_connection_of(txn, invoking->destination->spec->connection_arn,
-                                &invoking->connection);
+        r = table_connection_by_arn(txn, invoking->destination->spec->connection_arn,
+                                    &invoking->connection);
     if (r > 0)
         invoking->error =
             mem_string(invoking->destination ? "The connection of the API destination was deleted."
@@ -81,7 +81,7 @@ int invoking_read(struct txn *txn, const State__Settings *settings,
     r = target_rights_read(&out->rights);
     if (r < 0)
         return err_up(r);
-    if (out->kind != TARGET_CLUSTER) /* There it depends on each request. */
+    if (out->kind != TARGET_CLUSTER) /* For a cluster, it depends on each request. */
         r = target_refusal(&out->rights, NULL, &out->error);
     if (r < 0 || out->error) {
         out->error_code = NO_PERMISSIONS;
@@ -92,7 +92,7 @@ int invoking_read(struct txn *txn, const State__Settings *settings,
     else if (out->kind == TARGET_LOG_GROUP)
         r = find_log_group(out);
     else if (out->kind == TARGET_UNKNOWN)
-        out->error = mem_string("This manager does not know such a target.");
+        out->error = mem_string("This manager does not support this kind of target.");
     out->error_code = out->error ? NO_RESOURCE : NULL;
     return err_up(r);
 }
@@ -107,108 +107,109 @@ void invoking_fini(struct invoking *invoking)
 
 /* ---- one invocation */
 
-/* An attempt while it is begun. */
-struct beginning {
+/* The state of an attempt while it is being started. */
+struct attempt_state {
     const struct invoking *invoking;
     const State__TargetBacklog *backlog;
     const State__Invocation *invocation;
-    const char *input; /* NULL: the target gets the event. */
+    const char *input; /* If NULL, the target gets the event. */
     Command__Attempt *attempt;
     struct job **job;
     bool has_job;
 };
 
 /* An input may be empty. */
-static const char *payload_of(const struct beginning *beginning)
+static const char *payload_of(const struct attempt_state *attempt_state)
 {
-    return beginning->input ? beginning->input : beginning->invocation->event;
+    return attempt_state->input ? attempt_state->input : attempt_state->invocation->event;
 }
 
-static void refuse(struct beginning *beginning, const char *code, const char *error)
+static void refuse(struct attempt_state *attempt_state, const char *code, const char *error)
 {
-    attempt_end(beginning->attempt,
+    attempt_end(attempt_state->attempt,
                 &(struct job_end){COMMAND__ATTEMPT_OUTCOME__ATTEMPT_REFUSED, code, error, 0});
 }
 
-/* The job that takes the attempt. */
-static struct job *join(struct beginning *beginning)
+/* Add the attempt to the job, and return the job. */
+static struct job *add_to_job(struct attempt_state *attempt_state)
 {
-    struct job *job = *beginning->job;
+    struct job *job = *attempt_state->job;
 
     if (!job) {
-        job = *beginning->job = mem_new(struct job);
+        job = *attempt_state->job = mem_new(struct job);
         list_init(&job->link);
-        job->kind = beginning->invoking->kind;
-        job->target_seq = beginning->backlog->target_seq;
-        job->source_arn = mem_string(beginning->backlog->source_arn);
+        job->kind = attempt_state->invoking->kind;
+        job->target_seq = attempt_state->backlog->target_seq;
+        job->source_arn = mem_string(attempt_state->backlog->source_arn);
     }
-    ADD(job, attempts, beginning->attempt);
-    job->bytes += strlen(payload_of(beginning));
-    beginning->has_job = true;
+    ADD(job, attempts, attempt_state->attempt);
+    job->bytes += strlen(payload_of(attempt_state));
+    attempt_state->has_job = true;
     return job;
 }
 
-/* Whoever repeats this attempt uses the same token, and so starts no second task. The next attempt
- * has another, since a token also remembers that no task was placed. */
-static int begin_tasks(struct beginning *beginning)
+/* A repeat of this attempt uses the same token, and so starts no second task. The next attempt has
+ * a different token, because a token also remembers that no task was placed. */
+static int begin_tasks(struct attempt_state *attempt_state)
 {
-    const State__Invocation *invocation = beginning->invocation;
+    const State__Invocation *invocation = attempt_state->invocation;
     scope(message_free) ProtobufCMessage *message = NULL;
-    scope(text_free) char *why =
-        run_task_request(beginning->backlog->target, beginning->input, &message);
+    scope(text_free) char *error =
+        run_task_request(attempt_state->backlog->target, attempt_state->input, &message);
     Ecs__RunTaskRequest *request = (Ecs__RunTaskRequest *)message;
     int r;
 
-    if (why) {
-        refuse(beginning, INVALID_PARAMETER, why);
+    if (error) {
+        refuse(attempt_state, INVALID_PARAMETER, error);
         return 0;
     }
-    request->started_by = run_task_started_by(beginning->backlog->source_arn);
+    request->started_by = run_task_started_by(attempt_state->backlog->source_arn);
     request->client_token =
         mem_format("events-%" PRIx64 "-%" PRIx64 "-%" PRIu32, invocation->created_ms,
                    invocation->seq, invocation->attempts);
-    r = target_refusal(&beginning->invoking->rights, message, &why);
-    if (why)
-        refuse(beginning, NO_PERMISSIONS, why);
+    r = target_refusal(&attempt_state->invoking->rights, message, &error);
+    if (error)
+        refuse(attempt_state, NO_PERMISSIONS, error);
     else if (r == 0)
-        join(beginning)->request = steal(message);
+        add_to_job(attempt_state)->request = steal(message);
     return err_up(r);
 }
 
-static void begin_request(struct beginning *beginning)
+static void begin_request(struct attempt_state *attempt_state)
 {
-    const struct invoking *invoking = beginning->invoking;
+    const struct invoking *invoking = attempt_state->invoking;
     struct http_call call;
     struct job *job;
 
-    if (!http_call_write(invoking->destination, invoking->connection, beginning->backlog->target,
-                         beginning->invocation->event, &call)) {
+    if (!http_call_build(invoking->destination, invoking->connection,
+                         attempt_state->backlog->target, attempt_state->invocation->event, &call)) {
         http_call_fini(&call);
-        refuse(beginning, INVALID_PARAMETER,
-               "PathParameterValues put . or .. into the path, which would lead elsewhere.");
+        refuse(attempt_state, INVALID_PARAMETER,
+               "PathParameterValues must not put . or .. into the path.");
         return;
     }
-    job = join(beginning);
+    job = add_to_job(attempt_state);
     job->http = call;
     job->method = mem_string(text_or(invoking->destination->spec->http_method, "POST"));
-    job->body = mem_string(payload_of(beginning));
+    job->body = mem_string(payload_of(attempt_state));
 }
 
-/* For a log group AWS wants a template of the form {"timestamp": ..., "message": ...}. Gives. */
-static char *line_of(const struct beginning *beginning)
+/* For a log group, AWS expects a template of the form {"timestamp": ..., "message": ...}. The
+ * caller frees the result. */
+static char *line_of(const struct attempt_state *attempt_state)
 {
-    scope(document_free) json_t *input = document_parse(beginning->input);
+    scope(document_free) json_t *input = document_parse(attempt_state->input);
     const char *message = json_string_value(json_object_get(input, "message"));
 
     if (json_object_get(input, "timestamp") && text_or(message, NULL))
         return mem_string(message);
-    return mem_string(payload_of(beginning));
+    return mem_string(payload_of(attempt_state));
 }
 
-/* The lines of a batch may not go back in time, whatever the leaders' clocks did. */
-static void begin_line(struct beginning *beginning)
+/* Timestamps in a batch must not decrease, whatever the leaders' clocks did. */
+static void begin_line(struct attempt_state *attempt_state)
 {
-    struct job *job = join(beginning);
+    struct job *job = add_to_job(attempt_state);
     Logs__PutLogEventsRequest *request = (Logs__PutLogEventsRequest *)job->request;
     Logs__InputLogEvent *line =
         (Logs__InputLogEvent *)message_new(&logs__input_log_event__descriptor);
@@ -216,45 +217,45 @@ static void begin_line(struct beginning *beginning)
     if (!request) {
         job->request = message_new(&logs__put_log_events_request__descriptor);
         request = (Logs__PutLogEventsRequest *)job->request;
-        request->log_group_name = log_group_of(beginning->backlog->target->arn);
+        request->log_group_name = log_group_of(attempt_state->backlog->target->arn);
         request->log_stream_name = mem_string(source_name(job->source_arn));
     }
-    SET(line, timestamp, (int64_t)beginning->invocation->created_ms);
+    SET(line, timestamp, (int64_t)attempt_state->invocation->created_ms);
     if (request->n_log_events > 0 &&
         line->timestamp < request->log_events[request->n_log_events - 1]->timestamp)
         line->timestamp = request->log_events[request->n_log_events - 1]->timestamp;
-    line->message = line_of(beginning);
+    line->message = line_of(attempt_state);
     ADD(request, log_events, line);
 }
 
-static int begin(struct beginning *beginning)
+static int begin(struct attempt_state *attempt_state)
 {
-    const struct invoking *invoking = beginning->invoking;
+    const struct invoking *invoking = attempt_state->invoking;
 
     if (invoking->error_code)
-        refuse(beginning, invoking->error_code, invoking->error);
+        refuse(attempt_state, invoking->error_code, invoking->error);
     else if (invoking->kind == TARGET_CLUSTER)
-        return err_up(begin_tasks(beginning));
+        return err_up(begin_tasks(attempt_state));
     else if (invoking->kind == TARGET_DESTINATION)
-        begin_request(beginning);
-    else if (invoking->kind == TARGET_LOG_GROUP && !*payload_of(beginning))
-        refuse(beginning, INVALID_PARAMETER, "The input is empty, and a log line cannot be.");
+        begin_request(attempt_state);
+    else if (invoking->kind == TARGET_LOG_GROUP && !*payload_of(attempt_state))
+        refuse(attempt_state, INVALID_PARAMETER, "The input is empty, but a log line must not be.");
     else if (invoking->kind == TARGET_LOG_GROUP)
-        begin_line(beginning);
+        begin_line(attempt_state);
     else
-        beginning->attempt->outcome = COMMAND__ATTEMPT_OUTCOME__ATTEMPT_SEND;
+        attempt_state->attempt->outcome = COMMAND__ATTEMPT_OUTCOME__ATTEMPT_SEND;
     return 0;
 }
 
-static Command__Attempt *attempt_new(const struct beginning *beginning)
+static Command__Attempt *attempt_new(const struct attempt_state *attempt_state)
 {
     Command__Attempt *attempt = (Command__Attempt *)message_new(&command__attempt__descriptor);
 
-    attempt->target_seq = beginning->backlog->target_seq;
-    attempt->seq = beginning->invocation->seq;
-    attempt->attempts = beginning->invocation->attempts;
-    attempt->has_input = beginning->input != NULL;
-    attempt->input = mem_string(text_or(beginning->input, ""));
+    attempt->target_seq = attempt_state->backlog->target_seq;
+    attempt->seq = attempt_state->invocation->seq;
+    attempt->attempts = attempt_state->invocation->attempts;
+    attempt->has_input = attempt_state->input != NULL;
+    attempt->input = mem_string(text_or(attempt_state->input, ""));
     return attempt;
 }
 
@@ -264,19 +265,20 @@ int invoking_begin(const struct invoking *invoking, const State__Invocation *inv
     const State__TargetBacklog *backlog = invoking->rights.backlog;
     scope(text_free) char *input = NULL;
     bool is_too_large = target_input(backlog, invocation, &input) == INPUT_TOO_LARGE;
-    struct beginning beginning = {invoking, backlog, invocation, input, .job = job};
+    struct attempt_state attempt_state = {invoking, backlog, invocation, input, .job = job};
     int r = 0;
 
-    beginning.attempt = attempt_new(&beginning);
+    attempt_state.attempt = attempt_new(&attempt_state);
     if (wall_ms >= invocation->created_ms + target_retry_age_ms(backlog->target))
-        beginning.attempt->outcome = COMMAND__ATTEMPT_OUTCOME__ATTEMPT_EXPIRED;
+        attempt_state.attempt->outcome = COMMAND__ATTEMPT_OUTCOME__ATTEMPT_EXPIRED;
     else if (is_too_large)
-        refuse(&beginning, INVALID_PARAMETER, "What the InputTransformer makes is over 256 KiB.");
+        refuse(&attempt_state, INVALID_PARAMETER,
+               "The output of the InputTransformer is over 256 KiB.");
     else
-        r = begin(&beginning);
+        r = begin(&attempt_state);
     if (r < 0)
-        command__attempt__free_unpacked(beginning.attempt, NULL);
-    else if (!beginning.has_job)
-        *out_ended = beginning.attempt;
+        command__attempt__free_unpacked(attempt_state.attempt, NULL);
+    else if (!attempt_state.has_job)
+        *out_ended = attempt_state.attempt;
     return err_up(r);
 }

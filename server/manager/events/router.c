@@ -8,13 +8,14 @@
 #include "server/api/events/content/pattern.h"
 #include "server/base/log.h"
 
-/* A batch is kept small, since timers wait for it here, and the core for its invocations. */
+/* Batches are small, because timers wait for them here, and the core waits for their
+ * invocations. */
 enum {
     BATCH_EVENTS = 512,
     BATCH_MATCHES = 1024,
     BATCH_COMPARISONS = 50000,
     BATCH_BYTES = LIMIT_COMMAND_BYTES / 2,
-    FIELD_BYTES = 8, /* What a member adds to its text in a command, at most. */
+    FIELD_BYTES = 8, /* Maximum overhead of a field in a command, beyond its contents. */
 };
 
 struct listener {
@@ -25,7 +26,7 @@ struct listener {
 };
 
 struct router {
-    uint64_t version; /* Bus.rules_version of the listeners. */
+    uint64_t version; /* The Bus.rules_version that the listeners were loaded at. */
     struct listener *listeners;
     size_t count;
 };
@@ -35,7 +36,7 @@ struct router *router_new(void)
     return mem_new(struct router);
 }
 
-static void forget(struct router *router)
+static void clear_listeners(struct router *router)
 {
     for (size_t i = 0; i < router->count; i++) {
         free(router->listeners[i].name);
@@ -48,7 +49,7 @@ static void forget(struct router *router)
 void router_free(struct router *router)
 {
     if (router)
-        forget(router);
+        clear_listeners(router);
     free(router);
 }
 
@@ -58,12 +59,13 @@ static int add_listener(void *context, const char *name, const void *record)
     struct router *router = context;
 
     if (rule->kinds == 0)
-        return WALK_ON;
-    router->listeners = message_room(router->listeners, router->count, sizeof *router->listeners);
+        return WALK_CONTINUE;
+    router->listeners =
+        message_array_grow(router->listeners, router->count, sizeof *router->listeners);
     router->listeners[router->count++] =
         (struct listener){mem_string(name), document_parse(rule->spec->event_pattern), rule->kinds,
                           rule->since_event};
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int read_listeners(struct router *router, struct txn *txn, const State__Bus *bus)
@@ -72,7 +74,7 @@ static int read_listeners(struct router *router, struct txn *txn, const State__B
 
     if (router->version == bus->rules_version)
         return 0;
-    forget(router);
+    clear_listeners(router);
     r = table_named(txn, TABLE_EVENT_RULE, "", "", add_listener, router);
     if (r == 0)
         router->version = bus->rules_version;
@@ -96,20 +98,20 @@ static void match(struct batch *batch, const State__BusEvent *event, Command__Ma
 
     for (size_t i = 0; i < batch->router->count; i++) {
         const struct listener *listener = &batch->router->listeners[i];
-        enum pattern_fit fit;
+        enum event_pattern_result fit;
 
         if (!(listener->kinds & kind) || event->seq <= listener->since_event)
             continue;
         batch->comparisons++;
         fit = event_pattern_match(&event_patterns, listener->pattern, parsed);
-        if (fit == PATTERN_FITS)
+        if (fit == EVENT_PATTERN_MATCH)
             ADD(matched, rules, mem_string(listener->name));
-        else if (fit == PATTERN_TOO_COSTLY)
+        else if (fit == EVENT_PATTERN_TOO_COSTLY)
             costly = listener->name;
     }
     if (costly) {
         log_warning("rule.too_costly rule=%s", costly);
-        batch->comparisons += BATCH_COMPARISONS; /* It has taken the time of a whole batch. */
+        batch->comparisons += BATCH_COMPARISONS; /* It took as long as a whole batch. */
     }
 }
 
@@ -141,12 +143,12 @@ static int add_event(void *context, const State__BusEvent *event)
     batch->route->last = event->seq;
     return batch->events < BATCH_EVENTS && batch->matches < BATCH_MATCHES &&
                    batch->comparisons < BATCH_COMPARISONS
-               ? WALK_ON
+               ? WALK_CONTINUE
                : WALK_STOP;
 }
 
-int router_look(struct router *router, struct txn *txn, const State__Settings *settings,
-                const State__Bus *bus, Command__RouteEvents **out)
+int router_match(struct router *router, struct txn *txn, const State__Settings *settings,
+                 const State__Bus *bus, Command__RouteEvents **out)
 {
     scope(message_free) ProtobufCMessage *route = NULL;
     struct batch batch = {router, .render = {.txn = txn, .settings = settings}};

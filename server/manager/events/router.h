@@ -1,8 +1,8 @@
 /*
- * Matches the events on the bus against the rules, for the leader.
+ * Matches the events on the bus against the rules, on the leader.
  *
- * It keeps the rules' patterns parsed, and reads them again when one has changed and an event
- * waits. No socket and no clock. Not for several threads at once.
+ * It caches the rules' parsed patterns, and reloads them when one has changed and an event is
+ * waiting. It uses no socket and no clock. Not thread-safe.
  */
 #pragma once
 
@@ -11,11 +11,11 @@
 struct router;
 
 struct router *router_new(void);
-void router_free(struct router *router); /* NULL is fine. */
+void router_free(struct router *router); /* Accepts NULL. */
 
-/* Match the oldest events, as many as one command takes. Gives *out, which stays NULL if no event
- * waits. */
-int router_look(struct router *router, struct txn *txn, const State__Settings *settings,
-                const State__Bus *bus, Command__RouteEvents **out);
+/* Match the oldest events, as many as fit in one command. The caller frees *out, which stays NULL
+ * if no event is waiting. */
+int router_match(struct router *router, struct txn *txn, const State__Settings *settings,
+                 const State__Bus *bus, Command__RouteEvents **out);
 
 SCOPED(struct router *, router_free);

@@ -1,8 +1,8 @@
 /*
- * Works out when rules and schedules run, for the leader. All that it knows is in the tables, so a
- * new leader has nothing to load.
+ * Computes when rules and schedules run, on the leader. All its state is in the tables, so a new
+ * leader has nothing to load.
  *
- * Of several times that have passed only the last is run.
+ * If several scheduled times have passed, only the last one runs.
  */
 #pragma once
 
@@ -10,11 +10,11 @@
 #include "server/api/events/tables.h"
 
 struct timers_due {
-    Command__RunTimers *runs; /* NULL: no timer is due, or new. */
-    uint64_t next_ms;         /* When the next of the others is due; UINT64_MAX: never. */
+    Command__RunTimers *runs; /* NULL if no timer is due or new. */
+    uint64_t next_ms; /* When the next of the other timers is due, or UINT64_MAX for never. */
 };
 
-/* Look at the first timers, as many as one command takes. rng: for flexible windows. Gives
- * out->runs. */
-int timers_look(struct txn *txn, const State__Settings *settings, uint64_t wall_ms, struct rng *rng,
+/* Scan the first timers, as many as fit in one command. `rng` is for flexible windows. The caller
+ * frees out->runs. */
+int timers_scan(struct txn *txn, const State__Settings *settings, uint64_t wall_ms, struct rng *rng,
                 struct timers_due *out);

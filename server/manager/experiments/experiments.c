@@ -9,15 +9,16 @@
 #include "server/manager/experiments/experiments_look.h"
 
 enum {
-    BUSY_MS = 100,  /* Between two runs while an experiment runs, */
-    IDLE_MS = 1000, /* and while none does. */
+    BUSY_MS = 100,  /* Interval between runs while an experiment is active. */
+    IDLE_MS = 1000, /* Interval between runs otherwise. */
 };
 
 struct experiments {
     struct controller controller;
     uint32_t limit_percent;
-    unsigned pending_count;                /* Commands that the core has not completed. */
-    Command__AdvanceExperiment *delivered; /* Follows the log lines that are under way; or NULL. */
+    unsigned pending_count; /* Commands that the core has not completed. */
+    /* Submitted once the log lines in flight are delivered; or NULL. */
+    Command__AdvanceExperiment *delivered;
 };
 
 struct manager_list {
@@ -25,11 +26,11 @@ struct manager_list {
     size_t count;
 };
 
-/* Internal: clients cannot ask for it. */
+/* Internal operation: clients cannot call it. */
 static const struct operation advance_experiment = {.name = "AdvanceExperiment",
                                                     .request =
                                                         &command__advance_experiment__descriptor,
-                                                    .way = OPERATION_CHANGES};
+                                                    .kind = OPERATION_CHANGES};
 
 static struct experiments *experiments_of(struct controller *controller)
 {
@@ -45,7 +46,7 @@ static void advance_done(struct controller *controller, struct submission *submi
     experiments_of(controller)->pending_count--;
 }
 
-/* Takes the command. */
+/* Takes ownership of `command`. */
 static void advance(struct controller *controller, Command__AdvanceExperiment *command)
 {
     experiments_of(controller)->pending_count++;
@@ -62,7 +63,8 @@ static void delivery_done(struct controller *controller, struct submission *subm
         message_free(&delivered->base);
 }
 
-/* A line's id is made of the broadcast's time, so that is the line's own, and not the clock's. */
+/* A line's id is derived from the broadcast's time, so use the line's timestamp instead of the
+ * clock. */
 static void deliver(struct controller *controller, struct experiments_due *due)
 {
     uint64_t at_ms = (uint64_t)due->lines->log_events[0]->timestamp;
@@ -90,11 +92,11 @@ static int find_due(struct controller *controller, struct experiments_due *out)
     struct manager_list managers = {0};
     int r = read_stale(controller->host.env, &txn);
 
-    core_each_member(controller->host.door.core, add_manager, &managers);
+    core_each_member(controller->host.handle.core, add_manager, &managers);
     if (r == 0)
-        r = experiments_look(txn,
-                             &(struct plan_world){managers.items, managers.count,
-                                                  experiments_of(controller)->limit_percent},
+        r = experiments_scan(txn,
+                             &(struct plan_inputs){managers.items, managers.count,
+                                                   experiments_of(controller)->limit_percent},
                              controller->wall_ms, out);
     for (size_t i = 0; i < managers.count; i++)
         message_free(&managers.items[i]->base);

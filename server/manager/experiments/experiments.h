@@ -1,10 +1,10 @@
 /*
- * The controller of the Fault Injection Service's experiments. It submits what is due for them
- * (experiments_look.h), and hands the lines of their logs to all managers.
+ * The controller for Fault Injection Service experiments. It submits the commands that are due
+ * (experiments_scan.h) and broadcasts experiment log lines to all managers.
  */
 #pragma once
 
 #include "server/manager/controllers/controller.h"
 
-/* limit_percent: of tasks and workers that experiments may hit at once. */
+/* `limit_percent` is the maximum share of tasks and workers that experiments may affect at once. */
 struct controller *experiments_new(uint32_t limit_percent);

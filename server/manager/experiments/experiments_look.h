@@ -1,6 +1,6 @@
 /*
- * Finds what is due for experiments. All that it knows is in the tables, so a new leader has
- * nothing to load. No socket and no clock.
+ * Finds the work that is due for experiments. All state is in the tables, so a new leader has
+ * nothing to load. Uses no sockets and no clock.
  */
 #pragma once
 
@@ -8,21 +8,21 @@
 #include "proto/logs.pb-c.h"
 #include "server/api/fis/plan/plan.h"
 
-/* Starts as zeros. */
+/* Zero-initialize before use. */
 struct experiments_due {
-    Command__AdvanceExperiment **commands; /* One at most for each experiment. */
+    Command__AdvanceExperiment **commands; /* At most one per experiment. */
     size_t n_commands;
-    bool is_busy; /* An experiment has not ended, or its log is not delivered. */
+    bool is_busy; /* An experiment has not ended, or its log has not been delivered. */
 
-    /* The next lines of one log, or NULL; and the command that follows their delivery. The same
-     * lines always come in the same request, so that delivering them again adds none. */
+    /* The next lines of one log (or NULL), and the command to submit after their delivery. The same
+     * lines always produce the same request, so delivering them again adds no duplicates. */
     Logs__PutLogEventsRequest *lines;
     Command__AdvanceExperiment *delivered;
 };
 
-/* On any thread. Release out with experiments_due_fini(), on failure too. */
-int experiments_look(struct txn *txn, const struct plan_world *world, uint64_t wall_ms,
+/* Callable on any thread. Release `out` with experiments_due_fini(), even on failure. */
+int experiments_scan(struct txn *txn, const struct plan_inputs *world, uint64_t wall_ms,
                      struct experiments_due *out);
 
-/* Frees what has not been taken out of it, and leaves zeros. */
+/* Free the fields that the caller has not stolen, and zero the struct. */
 void experiments_due_fini(struct experiments_due *due);

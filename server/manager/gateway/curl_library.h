@@ -1,6 +1,6 @@
 /*
- * libcurl, loaded when it is first needed: it brings some twenty libraries along, for which every
- * supervisor of a task would wait, and spend memory, if the program were linked to it.
+ * Loads libcurl on first use. It depends on some twenty libraries, which would cost every task
+ * supervisor startup time and memory if the program were linked against it.
  */
 #pragma once
 
@@ -33,5 +33,6 @@ struct curl_library {
 #undef CURL_MEMBER
 };
 
-/* Gives, to free(). NULL: it cannot be loaded, which was logged. */
+/* Return the function table, which the caller frees with free(). On failure, log an error and
+ * return NULL. */
 struct curl_library *curl_library_load(void);

@@ -22,74 +22,76 @@ void gateway_stop(const struct gateway *gateway)
     image_registry_stop(gateway->images);
 }
 
-static const char *header(const struct exchange *exchange, const char *name)
+static const char *header(const struct http_exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
 }
 
-/* Does the client wait for an answer before it sends its body? */
-static bool waits_for_leave(const struct exchange *exchange)
+/* Return whether the client waits for a response before it sends its body. */
+static bool expects_continue(const struct http_exchange *exchange)
 {
     const char *expects = header(exchange, MHD_HTTP_HEADER_EXPECT);
 
     return expects && strcasecmp(expects, "100-continue") == 0;
 }
 
-bool gateway_begin(struct exchange *exchange, enum MHD_Result *out)
+bool gateway_begin(struct http_exchange *exchange, enum MHD_Result *out)
 {
     for (size_t i = 0; services[i] && !exchange->service; i++)
-        if (services[i]->wants(exchange))
+        if (services[i]->matches(exchange))
             exchange->service = services[i];
     if (!exchange->service)
         return false;
-    exchange->is_coming = !waits_for_leave(exchange);
+    exchange->is_receiving = !expects_continue(exchange);
     *out = exchange->service->begin(exchange);
-    exchange->is_coming = true;
+    exchange->is_receiving = true;
     return true;
 }
 
-/* libmicrohttpd takes no answer between the head and the end of a body; and one before the body
- * ends the connection. */
-bool gateway_keeps(struct exchange *exchange, unsigned status, struct MHD_Response *response)
+/* libmicrohttpd accepts no response between the headers and the end of the body, and a response
+ * sent before the body closes the connection. */
+bool gateway_defer_response(struct http_exchange *exchange, unsigned status,
+                            struct MHD_Response *response)
 {
-    if (!exchange->service || !exchange->is_coming)
+    if (!exchange->service || !exchange->is_receiving)
         return false;
-    exchange->kept = response;
-    exchange->kept_status = status;
+    exchange->deferred_response = response;
+    exchange->deferred_status = status;
     return true;
 }
 
-static enum MHD_Result answer_kept(struct exchange *exchange)
+static enum MHD_Result send_deferred_response(struct http_exchange *exchange)
 {
-    struct MHD_Response *response = steal(exchange->kept);
+    struct MHD_Response *response = steal(exchange->deferred_response);
     enum MHD_Result result =
-        MHD_queue_response(exchange->connection, exchange->kept_status, response);
+        MHD_queue_response(exchange->connection, exchange->deferred_status, response);
 
     MHD_destroy_response(response);
     return result;
 }
 
-enum MHD_Result gateway_go_on(struct exchange *exchange, const char *data, size_t *len)
+enum MHD_Result gateway_continue(struct http_exchange *exchange, const char *data, size_t *len)
 {
     enum MHD_Result result = MHD_YES;
 
     if (*len == 0) {
-        exchange->is_coming = false;
-        return exchange->kept ? answer_kept(exchange) : exchange->service->finish(exchange);
+        exchange->is_receiving = false;
+        return exchange->deferred_response ? send_deferred_response(exchange)
+                                           : exchange->service->finish(exchange);
     }
-    if (!exchange->kept)
-        result = exchange->service->take(exchange, data, len);
-    if (!exchange->kept)
+    if (!exchange->deferred_response)
+        result = exchange->service->on_body(exchange, data, len);
+    if (!exchange->deferred_response)
         return result;
     exchange->body_seen += *len;
     *len = 0;
-    return exchange->body_seen > RELAY_SWALLOWED_BYTES ? MHD_NO : MHD_YES;
+    return exchange->body_seen > RELAY_DISCARD_BYTES ? MHD_NO : MHD_YES;
 }
 
-void gateway_end(struct exchange *exchange)
+void gateway_end(struct http_exchange *exchange)
 {
     if (exchange->service)
         exchange->service->end(exchange);
-    if (exchange->kept)
-        MHD_destroy_response(exchange->kept);
+    if (exchange->deferred_response)
+        MHD_destroy_response(exchange->deferred_response);
 }

@@ -1,9 +1,9 @@
 /*
- * Services of which the API only passes on requests, to servers of the operator's.
+ * Services for which the API only proxies requests to the operator's servers.
  *
- * A service tells by a request's head whether it is for it, and sees to the whole exchange then:
- * the API neither collects the body nor looks for an operation. `services` in gateway.c lists them;
- * upstream.h carries what they pass on.
+ * A service decides from the request headers whether a request is its own, and then handles the
+ * whole exchange: the API neither buffers the body nor looks up an operation. `services` in
+ * gateway.c lists the services; upstream.h does the forwarding.
  */
 #pragma once
 
@@ -11,40 +11,42 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct exchange;
+struct http_exchange;
 
-/* The operator's servers; NULL: he has none for this. */
+/* The operator's servers. A field is NULL if that server is not configured. */
 struct gateway {
     struct s3_store *s3;
     struct image_registry *images;
 };
 
-/* Cut off all that is passed on, before the API's threads end. */
+/* Abort all proxied requests. Call this before the API's threads exit. */
 void gateway_stop(const struct gateway *gateway);
 
-/* All are called on the connection's thread. begin, take and finish return MHD_YES, too, when they
- * have suspended the connection; take and finish are called again then. Each may answer: a part of
- * the body that is yet to come is read and forgotten first, unless the client waits for leave to
- * send it. */
+/* All callbacks run on the connection's thread. begin, on_body and finish also return MHD_YES when
+ * they have suspended the connection; on_body and finish are then called again. Any of them may
+ * respond: the rest of the body is then read and discarded first, unless the client is waiting for
+ * 100 Continue. */
 struct gateway_service {
-    /* Is this request for it? */
-    bool (*wants)(const struct exchange *exchange);
-    /* The head is there. */
-    enum MHD_Result (*begin)(struct exchange *exchange);
-    /* A piece of the body: *len becomes what is left of it. */
-    enum MHD_Result (*take)(struct exchange *exchange, const char *data, size_t *len);
-    /* The body is complete. */
-    enum MHD_Result (*finish)(struct exchange *exchange);
-    /* Free exchange->passed, which is the service's own. */
-    void (*end)(struct exchange *exchange);
+    /* Return whether the request belongs to this service. */
+    bool (*matches)(const struct http_exchange *exchange);
+    /* Called when the headers have arrived. */
+    enum MHD_Result (*begin)(struct http_exchange *exchange);
+    /* Handle a piece of the body, and set *len to the number of bytes not consumed. */
+    enum MHD_Result (*on_body)(struct http_exchange *exchange, const char *data, size_t *len);
+    /* Called when the body is complete. */
+    enum MHD_Result (*finish)(struct http_exchange *exchange);
+    /* Free exchange->service_state, which the service owns. */
+    void (*end)(struct http_exchange *exchange);
 };
 
-/* For http_server.c: the head of a request has come. False: it is for an operation of the API. */
-bool gateway_begin(struct exchange *exchange, enum MHD_Result *out);
-/* That request goes on; *len 0: its body is complete. */
-enum MHD_Result gateway_go_on(struct exchange *exchange, const char *data, size_t *len);
-void gateway_end(struct exchange *exchange);
+/* Called by http_server.c when the request headers have arrived. Return false if the request is for
+ * an API operation. */
+bool gateway_begin(struct http_exchange *exchange, enum MHD_Result *out);
+/* Continue a proxied request. *len == 0 means that the body is complete. */
+enum MHD_Result gateway_continue(struct http_exchange *exchange, const char *data, size_t *len);
+void gateway_end(struct http_exchange *exchange);
 
-/* For reply.c: keep the answer until the body has come, if it could not be sent before. Takes
- * response if it does. */
-bool gateway_keeps(struct exchange *exchange, unsigned status, struct MHD_Response *response);
+/* Called by reply.c: defer the response until the body has arrived, if it cannot be sent earlier.
+ * Takes ownership of `response` if it returns true. */
+bool gateway_defer_response(struct http_exchange *exchange, unsigned status,
+                            struct MHD_Response *response);

@@ -13,22 +13,22 @@ enum { HEADERS_MAX = 64 };
 struct image_registry {
     struct upstream *upstream;
     char *url;
-    char *authorization; /* A header; NULL: there is no login. */
+    char *authorization; /* The Authorization header, or NULL if there is no login. */
 };
 
-/* Gives *out. Or gives a sentence. */
+/* Return NULL and set *out, or return an error message. The caller frees either. */
 static char *read_login(const char *file, char **out)
 {
     scope(disk_secret_fini) struct buffer text = {0};
     scope(buffer_fini) struct buffer encoded = {0};
-    char *why = disk_secret_read(file, NULL, &text);
+    char *error = disk_secret_read(file, NULL, &text);
     size_t len;
 
-    if (why)
-        return why;
+    if (error)
+        return error;
     len = strcspn(buffer_text(&text), "\r\n");
     if (!memchr(text.base, ':', len))
-        return mem_format("%s: its first line has to be USER:PASSWORD", file);
+        return mem_format("%s: the first line must be USER:PASSWORD", file);
     base64_append((struct bytes){text.base, len}, &encoded);
     *out = mem_format("Authorization: Basic %s", buffer_text(&encoded));
     explicit_bzero(encoded.base, encoded.len);
@@ -86,18 +86,19 @@ void image_registry_free(struct image_registry *registry)
     free(registry);
 }
 
-struct relay *image_registry_ask(struct image_registry *registry, struct MHD_Connection *connection,
-                                 const struct image_registry_request *request)
+struct relay *image_registry_forward(struct image_registry *registry,
+                                     struct MHD_Connection *connection,
+                                     const struct image_registry_request *request)
 {
-    bool is_own = *request->uri == '/';
-    scope(text_free) char *url = mem_format("%s%s", is_own ? registry->url : "", request->uri);
+    bool is_relative = *request->uri == '/';
+    scope(text_free) char *url = mem_format("%s%s", is_relative ? registry->url : "", request->uri);
     struct bytes headers[HEADERS_MAX];
-    struct relay_request asked = {
+    struct relay_request forwarded = {
         .method = request->method, .url = url, .headers = headers, .length = request->length};
 
     for (size_t i = 0; i < request->header_count && i + 1 < HEADERS_MAX; i++)
-        headers[asked.header_count++] = request->headers[i];
-    if (is_own && registry->authorization)
-        headers[asked.header_count++] = text_bytes(registry->authorization);
-    return relay_begin(registry->upstream, connection, &asked);
+        headers[forwarded.header_count++] = request->headers[i];
+    if (is_relative && registry->authorization)
+        headers[forwarded.header_count++] = text_bytes(registry->authorization);
+    return relay_begin(registry->upstream, connection, &forwarded);
 }

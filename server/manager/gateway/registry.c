@@ -1,10 +1,10 @@
 /*
- * A request's way:
+ * Request flow:
  *
- *   begin   who calls, may he, is the repository there? ──no──> refused
- *     ├─ a manifest that is pushed is collected, since its digest has to be known first
- *     └─ all else goes on to the operator's registry as it arrives
- *   finish  its answer goes back; of a manifest once the core has recorded it
+ *   begin   authenticate, authorize, check the repository ──fails──> refused
+ *     ├─ a pushed manifest is buffered, because its digest must be known first
+ *     └─ everything else is streamed to the operator's registry
+ *   finish  return the response; for a manifest, after the core has recorded it
  */
 #include "server/manager/gateway/registry.h"
 
@@ -37,33 +37,33 @@
 
 enum { REDIRECTS_MAX = 4, HEADERS_MAX = 40, TEXT_CHARS = 700 };
 
-/* exchange->passed */
-struct passing {
+/* Stored in exchange->service_state. */
+struct proxied {
     struct registry_request request;
     struct relay *relay;
     unsigned redirects;
-    char digest[IMAGE_DIGEST_CHARS + 1]; /* Of a manifest that is pushed, which is the body; */
-    size_t passed;                       /* so much of it has gone on. */
+    char digest[IMAGE_DIGEST_CHARS + 1]; /* Digest of the pushed manifest (the body). */
+    size_t forwarded_bytes;              /* Bytes of the manifest forwarded so far. */
 };
 
-static const char *header(const struct exchange *exchange, const char *name)
+static const char *header(const struct http_exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
 }
 
-static struct image_registry *registry_of(const struct exchange *exchange)
+static struct image_registry *registry_of(const struct http_exchange *exchange)
 {
     return exchange->api->config.gateway.images;
 }
 
-/* ---- the audit trail, in which pushes are (http/recorded.h) */
+/* ---- audit trail of pushes (http/audit_calls.h) */
 
 static const struct operation put_image = {.api = &registry_api,
                                            .name = "AmazonEC2ContainerRegistry_V20150921.PutImage",
-                                           .way = OPERATION_CHANGES};
+                                           .kind = OPERATION_CHANGES};
 
-/* error: as in record_answer(). */
-static void note_push(struct exchange *exchange, const char *error, const char *text)
+/* See record_answer() for `error`. */
+static void audit_push(struct http_exchange *exchange, const char *error, const char *text)
 {
     if (!exchange->record)
         return;
@@ -72,9 +72,9 @@ static void note_push(struct exchange *exchange, const char *error, const char *
     exchange->operation = NULL;
 }
 
-/* ---- answers of our own, as registries give them */
+/* ---- Cais's own responses, in registry format */
 
-static enum MHD_Result answer_json(struct exchange *exchange, unsigned status, json_t *json)
+static enum MHD_Result answer_json(struct http_exchange *exchange, unsigned status, json_t *json)
 {
     char *text = json_dumps(json, JSON_COMPACT);
     struct MHD_Response *response;
@@ -91,10 +91,10 @@ static enum MHD_Result answer_json(struct exchange *exchange, unsigned status, j
     return answer_with(exchange, status, response);
 }
 
-static enum MHD_Result refuse(struct exchange *exchange, unsigned status, const char *code,
+static enum MHD_Result refuse(struct http_exchange *exchange, unsigned status, const char *code,
                               const char *format, ...) __attribute__((format(printf, 4, 5)));
 
-static enum MHD_Result refuse(struct exchange *exchange, unsigned status, const char *code,
+static enum MHD_Result refuse(struct http_exchange *exchange, unsigned status, const char *code,
                               const char *format, ...)
 {
     char text[TEXT_CHARS];
@@ -103,53 +103,54 @@ static enum MHD_Result refuse(struct exchange *exchange, unsigned status, const 
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    note_push(exchange, code, text);
+    audit_push(exchange, code, text);
     return answer_json(exchange, status,
                        json_pack("{s:[{s:s,s:s+}]}", "errors", "code", code, "message", text, ""));
 }
 
-static enum MHD_Result refuse_request(struct exchange *exchange, int outcome)
+static enum MHD_Result refuse_request(struct http_exchange *exchange, int outcome)
 {
     switch (outcome) {
     case REGISTRY_UNSUPPORTED:
         return refuse(exchange, MHD_HTTP_METHOD_NOT_ALLOWED, "UNSUPPORTED",
-                      "%s is not supported here: images are removed in the operator's registry, "
-                      "and `aws ecr describe-repositories` lists repositories.",
+                      "%s is not supported here: delete images in the operator's registry, and "
+                      "list repositories with `aws ecr describe-repositories`.",
                       exchange->method);
-    case REGISTRY_NO_NAME:
+    case REGISTRY_INVALID_NAME:
         return refuse(exchange, MHD_HTTP_BAD_REQUEST, "NAME_INVALID",
-                      "A repository's name has 2 to %d small letters and digits, with . _ - and / "
-                      "between them.",
+                      "A repository name must have 2 to %d lowercase letters and digits, with . _ "
+                      "- and / between them.",
                       REPOSITORY_NAME_CHARS);
-    case REGISTRY_NO_REFERENCE:
+    case REGISTRY_INVALID_REFERENCE:
         return refuse(exchange, MHD_HTTP_BAD_REQUEST, "MANIFEST_INVALID",
-                      "An image is named by a tag, or by sha256: and 64 hex digits.");
+                      "An image reference must be a tag, or sha256: and 64 hex digits.");
     default:
-        return refuse(exchange, MHD_HTTP_NOT_FOUND, "UNSUPPORTED", "A registry has nothing there.");
+        return refuse(exchange, MHD_HTTP_NOT_FOUND, "UNSUPPORTED",
+                      "The registry has no such path.");
     }
 }
 
-/* ---- may he? */
+/* ---- authentication and authorization */
 
-/* What guarded work finds out (guard.h). */
-struct looking {
-    struct exchange *exchange;
+/* Input and output of the guarded login check (guard.h). */
+struct login_check {
+    struct http_exchange *exchange;
     const char *password;
     struct caller caller;
     Sts__Session *session;
     Command__Problem *problem;
 };
 
-static void look_at_caller(void *context)
+static void check_login(void *context)
 {
-    struct looking *looking = context;
+    struct login_check *login_check = context;
 
-    looking->problem =
-        login_problem(looking->exchange, looking->password, &looking->caller, &looking->session);
+    login_check->problem = login_problem(login_check->exchange, login_check->password,
+                                         &login_check->caller, &login_check->session);
 }
 
-/* The password of the user AWS, or NULL. Gives. */
-static char *password_of(const struct exchange *exchange)
+/* Return the password of the user "AWS", or NULL. The caller frees the result. */
+static char *password_of(const struct http_exchange *exchange)
 {
     static const char scheme[] = "Basic ", user[] = "AWS:";
     const char *value = header(exchange, MHD_HTTP_HEADER_AUTHORIZATION);
@@ -163,35 +164,39 @@ static char *password_of(const struct exchange *exchange)
     return text_starts_with(text, user) ? mem_string(text + strlen(user)) : NULL;
 }
 
-/* Ask the caller's policies as if he had called ECR's operation of this name. Gives, or NULL. */
-static Command__Problem *judge(struct exchange *exchange, const struct registry_request *request)
+/* Evaluate the caller's policies for the equivalent ECR operation. Return NULL, or a problem that
+ * the caller frees. */
+static Command__Problem *check_policies(struct http_exchange *exchange,
+                                        const struct registry_request *request)
 {
     scope(text_free) char *name = mem_format("%s%s", registry_api.prefix, request->action);
     const struct operation operation = {.api = &registry_api, .name = name};
-    Ecr__RecordImageRequest asked = ECR__RECORD_IMAGE_REQUEST__INIT;
+    Ecr__RecordImageRequest record_request = ECR__RECORD_IMAGE_REQUEST__INIT;
     Command__Problem *problem;
 
     if (request->writes && exchange->caller.read_only)
         return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                            "This login may only pull images.");
-    asked.repository_name = (char *)(uintptr_t)request->repository;
+    record_request.repository_name = (char *)(uintptr_t)request->repository;
     if (request->puts_manifest)
-        *(reference_is_digest(request->reference) ? &asked.image_digest : &asked.image_tag) =
+        *(reference_is_digest(request->reference) ? &record_request.image_digest
+                                                  : &record_request.image_tag) =
             (char *)(uintptr_t)request->reference;
     exchange->operation = request->puts_manifest ? &put_image : &operation;
-    problem = authorize(exchange, exchange->session, &asked.base);
-    message_free(exchange->asked);
-    exchange->asked = exchange->record ? message_copy(&asked.base) : NULL; /* For that. */
+    problem = authorize(exchange, exchange->session, &record_request.base);
+    message_free(exchange->parsed_request);
+    /* For the audit record. */
+    exchange->parsed_request = exchange->record ? message_copy(&record_request.base) : NULL;
     exchange->operation = NULL;
     return problem;
 }
 
-/* False: he was answered. */
-static bool admit(struct exchange *exchange, const struct registry_request *request,
+/* Return false if a response was sent. */
+static bool admit(struct http_exchange *exchange, const struct registry_request *request,
                   enum MHD_Result *out)
 {
     scope(text_free) char *password = password_of(exchange);
-    struct looking looking = {.exchange = exchange, .password = password ? password : ""};
+    struct login_check login_check = {.exchange = exchange, .password = password ? password : ""};
     scope(problem_free) Command__Problem *problem = NULL;
     unsigned status = MHD_HTTP_UNAUTHORIZED;
 
@@ -199,16 +204,16 @@ static bool admit(struct exchange *exchange, const struct registry_request *requ
         *out = refuse(exchange, status, "UNAUTHORIZED", "no basic auth credentials");
         return false;
     }
-    if (!guard_run(GUARD_THREAD, "registry", look_at_caller, &looking)) {
-        *out = answer_left(exchange);
+    if (!guard_run(GUARD_THREAD, "registry", check_login, &login_check)) {
+        *out = answer_internal_error(exchange);
         return false;
     }
-    problem = looking.problem;
-    exchange->session = looking.session;
-    exchange->caller = looking.caller;
+    problem = login_check.problem;
+    exchange->session = login_check.session;
+    exchange->caller = login_check.caller;
     if (!problem && request->action) {
         status = MHD_HTTP_FORBIDDEN;
-        problem = judge(exchange, request);
+        problem = check_policies(exchange, request);
     }
     if (!problem)
         return true;
@@ -217,65 +222,66 @@ static bool admit(struct exchange *exchange, const struct registry_request *requ
     return false;
 }
 
-/* ---- is there such a repository, and may the tag be given to this image? */
+/* ---- check that the repository exists and that the tag may be assigned to this image */
 
-struct finding {
-    const struct exchange *exchange;
-    const struct passing *passing;
+struct repository_lookup {
+    const struct http_exchange *exchange;
+    const struct proxied *proxied;
     char *account;
     int found; /* 0, TABLE_ABSENT or -errno. */
-    bool is_taken;
+    bool is_tag_taken;
 };
 
-static int find(struct finding *finding, struct txn *txn)
+static int look_up_repository(struct repository_lookup *repository_lookup, struct txn *txn)
 {
-    const struct registry_request *request = &finding->passing->request;
+    const struct registry_request *request = &repository_lookup->proxied->request;
     scope(settings_record_free) State__Settings *settings = NULL;
     scope(repository_record_free) State__Repository *repository = NULL;
     scope(repository_image_record_free) State__RepositoryImage *tag = NULL;
     int r = table_settings(txn, &settings);
 
     if (r == 0) {
-        finding->account = mem_string(settings->account);
+        repository_lookup->account = mem_string(settings->account);
         r = table_repository(txn, request->repository, &repository);
     }
-    if (r != 0 || !repository->immutable || !*finding->passing->digest)
+    if (r != 0 || !repository->immutable || !*repository_lookup->proxied->digest)
         return r;
     r = table_repository_image(txn, request->repository, request->reference, &tag);
-    finding->is_taken = r == 0 && strcmp(tag->digest, finding->passing->digest) != 0;
+    repository_lookup->is_tag_taken =
+        r == 0 && strcmp(tag->digest, repository_lookup->proxied->digest) != 0;
     return r < 0 ? r : 0;
 }
 
-static void find_guarded(void *context)
+static void look_up_guarded(void *context)
 {
-    struct finding *finding = context;
+    struct repository_lookup *repository_lookup = context;
     scope(guard_read_end) struct txn *txn = NULL;
 
-    finding->found = guard_read(finding->exchange->api->config.env, &txn);
-    if (finding->found == 0)
-        finding->found = find(finding, txn);
+    repository_lookup->found = guard_read(repository_lookup->exchange->api->config.env, &txn);
+    if (repository_lookup->found == 0)
+        repository_lookup->found = look_up_repository(repository_lookup, txn);
 }
 
-/* False: it was answered. */
-static bool check_repository(struct exchange *exchange, const struct passing *passing,
+/* Return false if a response was sent. */
+static bool check_repository(struct http_exchange *exchange, const struct proxied *proxied,
                              enum MHD_Result *out)
 {
-    struct finding finding = {.exchange = exchange, .passing = passing};
-    const struct registry_request *request = &passing->request;
+    struct repository_lookup repository_lookup = {.exchange = exchange, .proxied = proxied};
+    const struct registry_request *request = &proxied->request;
     scope(text_free) char *account = NULL;
 
-    if (!guard_run(GUARD_THREAD, "registry", find_guarded, &finding)) {
-        *out = answer_left(exchange);
+    if (!guard_run(GUARD_THREAD, "registry", look_up_guarded, &repository_lookup)) {
+        *out = answer_internal_error(exchange);
         return false;
     }
-    account = finding.account;
-    if (finding.found == 0 && !finding.is_taken)
+    account = repository_lookup.account;
+    if (repository_lookup.found == 0 && !repository_lookup.is_tag_taken)
         return true;
-    if (finding.found < 0) {
-        log_error("registry.read_failed error=\"%s\"", strerror(-finding.found));
+    if (repository_lookup.found < 0) {
+        log_error("registry.read_failed error=\"%s\"", strerror(-repository_lookup.found));
         *out = refuse(exchange, MHD_HTTP_INTERNAL_SERVER_ERROR, "UNKNOWN",
                       "The state of this manager could not be read.");
-    } else if (finding.is_taken)
+    } else if (repository_lookup.is_tag_taken)
         *out = refuse(exchange, MHD_HTTP_BAD_REQUEST, "TAG_INVALID", TAG_EXISTS, request->reference,
                       request->repository);
     else
@@ -284,31 +290,32 @@ static bool check_repository(struct exchange *exchange, const struct passing *pa
     return false;
 }
 
-/* ---- to the operator's registry */
+/* ---- forwarding to the operator's registry */
 
-struct heads {
+struct header_list {
     struct bytes lines[HEADERS_MAX];
     size_t count;
 };
 
-static enum MHD_Result add_head(void *context, enum MHD_ValueKind kind, const char *name,
-                                const char *value)
+static enum MHD_Result add_header(void *context, enum MHD_ValueKind kind, const char *name,
+                                  const char *value)
 {
-    static const char *const passed[] = {"Accept",        "Content-Type", "Content-Range", "Range",
-                                         "If-None-Match", "User-Agent",   "OCI-Subject",   NULL};
-    struct heads *heads = context;
+    static const char *const forwarded[] = {
+        "Accept",        "Content-Type", "Content-Range", "Range",
+        "If-None-Match", "User-Agent",   "OCI-Subject",   NULL};
+    struct header_list *header_list = context;
     char *line;
 
     (void)kind;
-    for (size_t i = 0; passed[i] && heads->count < HEADERS_MAX; i++)
-        if (strcasecmp(passed[i], name) == 0) {
+    for (size_t i = 0; forwarded[i] && header_list->count < HEADERS_MAX; i++)
+        if (strcasecmp(forwarded[i], name) == 0) {
             line = mem_format("%s: %s", name, value ? value : "");
-            heads->lines[heads->count++] = text_bytes(line);
+            header_list->lines[header_list->count++] = text_bytes(line);
         }
     return MHD_YES;
 }
 
-static int64_t length_of(const struct exchange *exchange)
+static int64_t length_of(const struct http_exchange *exchange)
 {
     const char *length = header(exchange, MHD_HTTP_HEADER_CONTENT_LENGTH);
 
@@ -317,116 +324,119 @@ static int64_t length_of(const struct exchange *exchange)
     return length ? strtoll(length, NULL, 10) : 0;
 }
 
-/* False: it was answered. */
-static bool ask(struct exchange *exchange, const char *uri, int64_t length, enum MHD_Result *out)
+/* Return false if a response was sent. */
+static bool forward(struct http_exchange *exchange, const char *uri, int64_t length,
+                    enum MHD_Result *out)
 {
-    struct passing *passing = exchange->passed;
-    struct heads heads = {.count = 0};
+    struct proxied *proxied = exchange->service_state;
+    struct header_list header_list = {.count = 0};
     struct image_registry_request request = {.method = exchange->method, .uri = uri};
 
-    MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, add_head, &heads);
-    request.headers = heads.lines;
-    request.header_count = heads.count;
+    MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, add_header, &header_list);
+    request.headers = header_list.lines;
+    request.header_count = header_list.count;
     request.length = length;
-    relay_free(passing->relay);
-    passing->relay = image_registry_ask(registry_of(exchange), exchange->connection, &request);
-    for (size_t i = 0; i < heads.count; i++)
-        free((void *)(uintptr_t)heads.lines[i].base);
-    if (passing->relay)
+    relay_free(proxied->relay);
+    proxied->relay = image_registry_forward(registry_of(exchange), exchange->connection, &request);
+    for (size_t i = 0; i < header_list.count; i++)
+        free((void *)(uintptr_t)header_list.lines[i].base);
+    if (proxied->relay)
         return true;
     *out = refuse(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOOMANYREQUESTS",
-                  "This manager passes on as much as it can: try again.");
+                  "This manager is forwarding too many requests: try again.");
     return false;
 }
 
-static enum MHD_Result begin(struct exchange *exchange)
+static enum MHD_Result begin(struct http_exchange *exchange)
 {
-    struct passing *passing = mem_new(struct passing);
+    struct proxied *proxied = mem_new(struct proxied);
     const char *uri = exchange_uri(exchange);
     enum MHD_Result result = MHD_YES;
-    scope(text_free) char *alone = mem_format("%.*s", (int)strcspn(uri, "?"), uri);
-    int r = registry_request_read(exchange->method, uri, &passing->request);
+    scope(text_free) char *path_only = mem_format("%.*s", (int)strcspn(uri, "?"), uri);
+    int r = registry_request_read(exchange->method, uri, &proxied->request);
 
-    exchange->passed = passing;
-    if (!admit(exchange, &passing->request, &result))
+    exchange->service_state = proxied;
+    if (!admit(exchange, &proxied->request, &result))
         return result;
     if (r != 0)
         return refuse_request(exchange, r);
-    if (!passing->request.action)
+    if (!proxied->request.action)
         return answer_json(exchange, MHD_HTTP_OK, json_object());
-    if (!check_repository(exchange, passing, &result))
+    if (!check_repository(exchange, proxied, &result))
         return result;
     if (!registry_of(exchange))
-        return refuse(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "UNAVAILABLE",
-                      "This manager has no registry for images: `cais manager --registry URL` "
-                      "names one.");
-    if (!passing->request.puts_manifest)
-        ask(exchange, passing->request.drops_query ? alone : uri, length_of(exchange), &result);
+        return refuse(
+            exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "UNAVAILABLE",
+            "This manager has no image registry: set one with `cais manager --registry URL`.");
+    if (!proxied->request.puts_manifest)
+        forward(exchange, proxied->request.drops_query ? path_only : uri, length_of(exchange),
+                &result);
     return result;
 }
 
-static enum MHD_Result take(struct exchange *exchange, const char *data, size_t *len)
+static enum MHD_Result on_body(struct http_exchange *exchange, const char *data, size_t *len)
 {
-    const struct passing *passing = exchange->passed;
+    const struct proxied *proxied = exchange->service_state;
     enum MHD_Result result;
 
-    if (!passing->request.puts_manifest)
-        return relay_take(passing->relay, data, len);
-    result = exchange_take_body(exchange, data, *len);
+    if (!proxied->request.puts_manifest)
+        return relay_write(proxied->relay, data, len);
+    result = exchange_append_body(exchange, data, *len);
     *len = 0;
     return result;
 }
 
-/* ---- a manifest */
+/* ---- manifests */
 
-static void set_digest(struct passing *passing, const struct buffer *manifest)
+static void set_digest(struct proxied *proxied, const struct buffer *manifest)
 {
     uint8_t digest[SHA256_DIGEST_LENGTH];
-    size_t len = (size_t)snprintf(passing->digest, sizeof passing->digest, "sha256:");
+    size_t len = (size_t)snprintf(proxied->digest, sizeof proxied->digest, "sha256:");
 
     SHA256(manifest->base, manifest->len, digest);
-    hex_put(digest, sizeof digest, passing->digest + len);
+    hex_put(digest, sizeof digest, proxied->digest + len);
 }
 
-/* False: it was answered. */
-static bool begin_manifest(struct exchange *exchange, enum MHD_Result *out)
+/* Return false if a response was sent. */
+static bool begin_manifest(struct http_exchange *exchange, enum MHD_Result *out)
 {
-    struct passing *passing = exchange->passed;
+    struct proxied *proxied = exchange->service_state;
 
     if (exchange->body_seen > LIMIT_BODY_BYTES) {
         *out = refuse(exchange, MHD_HTTP_CONTENT_TOO_LARGE, "SIZE_INVALID",
-                      "A manifest may have 1 MiB.");
+                      "A manifest must be at most 1 MiB.");
         return false;
     }
     if (exchange->throttled) {
         *out = refuse(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOOMANYREQUESTS",
-                      "This manager has no room for the manifest now: try again.");
+                      "This manager has no buffer space for the manifest now: try again.");
         return false;
     }
-    set_digest(passing, &exchange->body);
-    return check_repository(exchange, passing, out) &&
-           ask(exchange, exchange_uri(exchange), (int64_t)exchange->body.len, out);
+    set_digest(proxied, &exchange->body);
+    return check_repository(exchange, proxied, out) &&
+           forward(exchange, exchange_uri(exchange), (int64_t)exchange->body.len, out);
 }
 
-/* False: the connection waits until there is room for more, or ends. */
-static bool pass_manifest(struct exchange *exchange, enum MHD_Result *out)
+/* Return false if the connection was suspended until there is more buffer space, or must be
+ * closed. */
+static bool forward_manifest(struct http_exchange *exchange, enum MHD_Result *out)
 {
-    struct passing *passing = exchange->passed;
+    struct proxied *proxied = exchange->service_state;
 
-    while (passing->passed < exchange->body.len) {
-        size_t left = exchange->body.len - passing->passed, room = 0;
+    while (proxied->forwarded_bytes < exchange->body.len) {
+        size_t left = exchange->body.len - proxied->forwarded_bytes, room = 0;
 
-        *out = relay_room(passing->relay, &room) ? MHD_YES : MHD_NO;
+        *out = relay_space(proxied->relay, &room) ? MHD_YES : MHD_NO;
         if (room == 0 || *out == MHD_NO)
             return false;
         room = room < left ? room : left;
-        relay_put(passing->relay, exchange->body.base + passing->passed, room);
-        passing->passed += room;
+        relay_put(proxied->relay, exchange->body.base + proxied->forwarded_bytes, room);
+        proxied->forwarded_bytes += room;
     }
     return true;
 }
 
-/* The layers' bytes, as the manifest has them; an index has none. */
+/* Return the total size of the layers listed in the manifest. An index has no layers. */
 static int64_t size_of(const struct buffer *manifest)
 {
     json_t *json = json_loadb((const char *)manifest->base, manifest->len, 0, NULL);
@@ -443,17 +453,17 @@ static int64_t size_of(const struct buffer *manifest)
     return size;
 }
 
-/* Have the core record the image. */
-static enum MHD_Result record(struct exchange *exchange)
+/* Submit a command to the core to record the image. */
+static enum MHD_Result record(struct http_exchange *exchange)
 {
-    const struct passing *passing = exchange->passed;
-    const struct registry_request *request = &passing->request;
+    const struct proxied *proxied = exchange->service_state;
+    const struct registry_request *request = &proxied->request;
     const char *type = header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE);
     Ecr__RecordImageRequest *image = mem_new(Ecr__RecordImageRequest);
 
     ecr__record_image_request__init(image);
     image->repository_name = mem_string(request->repository);
-    image->image_digest = mem_string(passing->digest);
+    image->image_digest = mem_string(proxied->digest);
     if (!reference_is_digest(request->reference))
         image->image_tag = mem_string(request->reference);
     if (type && strlen(type) <= LIMIT_NAME_CHARS)
@@ -461,13 +471,14 @@ static enum MHD_Result record(struct exchange *exchange)
     SET(image, image_size_in_bytes, size_of(&exchange->body));
     return exchange_submit(exchange, operation_named("RecordImage"), &image->base, false, NULL)
                ? MHD_YES
-               : MHD_NO; /* No: closing. */
+               : MHD_NO; /* MHD_NO when shutting down. */
 }
 
-/* True: the core has recorded it, and the registry's answer can go back. */
-static bool is_listed(struct exchange *exchange, enum MHD_Result *out)
+/* Return true if the core has recorded the image, so that the registry's response can be
+ * returned. */
+static bool was_image_recorded(struct http_exchange *exchange, enum MHD_Result *out)
 {
-    const struct call *call = &exchange->waiting->call;
+    const struct call *call = &exchange->pending->call;
     const Command__Problem *problem = call->result ? call->result->problem : NULL;
 
     if (call->outcome != CALL_DONE)
@@ -481,128 +492,129 @@ static bool is_listed(struct exchange *exchange, enum MHD_Result *out)
     return call->outcome == CALL_DONE && !problem;
 }
 
-/* ---- the answer */
+/* ---- the response */
 
-/* Clients are to stay with Cais: what the registry says of its own address and login is not for
- * them. */
-static bool filter(void *context, const char *name, const char *value, struct buffer *instead)
+/* Clients must keep talking to Cais, so remove the registry's own address and login headers. */
+static bool filter(void *context, const char *name, const char *value, struct buffer *replacement)
 {
     const char *host = strstr(value, "://"), *path = host ? strchr(host + 3, '/') : NULL;
 
     (void)context;
     if (strcasecmp(name, MHD_HTTP_HEADER_LOCATION) == 0 && path)
-        buffer_append_text(instead, path);
+        buffer_append_text(replacement, path);
     return strcasecmp(name, MHD_HTTP_HEADER_WWW_AUTHENTICATE) != 0 &&
            strcasecmp(name, MHD_HTTP_HEADER_SET_COOKIE) != 0;
 }
 
-/* A layer may be elsewhere, as in a store of objects: fetch it from there. */
-static bool is_redirect(const struct exchange *exchange)
+/* A layer may be stored elsewhere, such as in an object store, and is then fetched from there. */
+static bool is_redirect(const struct http_exchange *exchange)
 {
-    const struct passing *passing = exchange->passed;
-    unsigned status = relay_status(passing->relay);
+    const struct proxied *proxied = exchange->service_state;
+    unsigned status = relay_status(proxied->relay);
 
-    return !passing->request.writes && passing->redirects < REDIRECTS_MAX &&
+    return !proxied->request.writes && proxied->redirects < REDIRECTS_MAX &&
            (status == MHD_HTTP_MOVED_PERMANENTLY || status == MHD_HTTP_FOUND ||
             status == MHD_HTTP_SEE_OTHER || status == MHD_HTTP_TEMPORARY_REDIRECT ||
             status == MHD_HTTP_PERMANENT_REDIRECT) &&
-           relay_header(passing->relay, MHD_HTTP_HEADER_LOCATION);
+           relay_header(proxied->relay, MHD_HTTP_HEADER_LOCATION);
 }
 
-static enum MHD_Result answer(struct exchange *exchange)
+static enum MHD_Result answer(struct http_exchange *exchange)
 {
-    const struct passing *passing = exchange->passed;
-    unsigned status = relay_status(passing->relay);
+    const struct proxied *proxied = exchange->service_state;
+    unsigned status = relay_status(proxied->relay);
 
     if (status == MHD_HTTP_UNAUTHORIZED || status == MHD_HTTP_FORBIDDEN) {
         log_warning("registry.refused status=%u", status);
-        if (passing->redirects > 0)
-            return refuse(exchange, MHD_HTTP_BAD_GATEWAY, "UNAVAILABLE",
-                          "The operator's registry leads to another server for this, which refuses "
-                          "it with status %u: are the registry's keys for it right, and its clock?",
-                          status);
+        if (proxied->redirects > 0)
+            return refuse(
+                exchange, MHD_HTTP_BAD_GATEWAY, "UNAVAILABLE",
+                "The operator's registry redirected to another server, which refused the request "
+                "with status %u: check the registry's keys for that server, and its clock.",
+                status);
         return refuse(exchange, MHD_HTTP_BAD_GATEWAY, "UNAVAILABLE",
-                      "The operator's registry does not take the login that this manager has for "
-                      "it (--registry-login).");
+                      "The operator's registry rejected this manager's login (--registry-login).");
     }
-    note_push(exchange, status < MHD_HTTP_BAD_REQUEST ? NULL : "RegistryException",
-              "The operator's registry refused it.");
-    return answer_with(exchange, status, relay_response(passing->relay, filter, NULL));
+    audit_push(exchange, status < MHD_HTTP_BAD_REQUEST ? NULL : "RegistryException",
+               "The operator's registry refused it.");
+    return answer_with(exchange, status, relay_response(proxied->relay, filter, NULL));
 }
 
-/* False: the connection waits, or there is none and it was answered. */
-static bool await(struct exchange *exchange, enum MHD_Result *out)
+/* Return false if the connection was suspended, or if the registry did not respond and an error was
+ * sent. */
+static bool await(struct http_exchange *exchange, enum MHD_Result *out)
 {
-    struct passing *passing = exchange->passed;
-    enum relay_state state = relay_await(passing->relay);
+    struct proxied *proxied = exchange->service_state;
+    enum relay_state state = relay_await(proxied->relay);
 
     while (state == RELAY_ANSWERED && is_redirect(exchange)) {
         scope(text_free) char *location =
-            mem_string(relay_header(passing->relay, MHD_HTTP_HEADER_LOCATION));
+            mem_string(relay_header(proxied->relay, MHD_HTTP_HEADER_LOCATION));
 
-        passing->redirects++;
-        if (!ask(exchange, location, 0, out))
+        proxied->redirects++;
+        if (!forward(exchange, location, 0, out))
             return false;
-        relay_end_body(passing->relay);
-        state = relay_await(passing->relay);
+        relay_end_body(proxied->relay);
+        state = relay_await(proxied->relay);
     }
     if (state == RELAY_FAILED)
         *out = refuse(exchange, MHD_HTTP_BAD_GATEWAY, "UNAVAILABLE",
-                      "The operator's registry does not answer: %s", relay_failure(passing->relay));
+                      "The operator's registry does not answer: %s", relay_failure(proxied->relay));
     return state == RELAY_ANSWERED;
 }
 
-/* The operator's registry has all, or gets the rest now. */
-static enum MHD_Result go_on(struct exchange *exchange)
+/* Forward the rest of the request, if any, and handle the registry's response. */
+static enum MHD_Result complete_request(struct http_exchange *exchange)
 {
-    struct passing *passing = exchange->passed;
-    bool is_manifest = passing->request.puts_manifest;
+    struct proxied *proxied = exchange->service_state;
+    bool is_manifest = proxied->request.puts_manifest;
     enum MHD_Result result = MHD_YES;
     unsigned status;
 
-    if (!passing->relay && !begin_manifest(exchange, &result))
+    if (!proxied->relay && !begin_manifest(exchange, &result))
         return result;
-    if (is_manifest && !pass_manifest(exchange, &result))
+    if (is_manifest && !forward_manifest(exchange, &result))
         return result;
-    relay_end_body(passing->relay);
+    relay_end_body(proxied->relay);
     if (!await(exchange, &result))
         return result;
-    status = relay_status(passing->relay);
+    status = relay_status(proxied->relay);
     return is_manifest && status >= MHD_HTTP_OK && status < MHD_HTTP_MULTIPLE_CHOICES
                ? record(exchange)
                : answer(exchange);
 }
 
-static enum MHD_Result finish(struct exchange *exchange)
+static enum MHD_Result finish(struct http_exchange *exchange)
 {
     enum MHD_Result result = MHD_YES;
 
     switch (exchange->state) {
-    case EXCHANGE_CUT_OFF:
+    case EXCHANGE_DETACHED:
         return MHD_NO;
     case EXCHANGE_WAITING:
         return MHD_YES;
     case EXCHANGE_RETURNED:
-        return is_listed(exchange, &result) ? answer(exchange) : result;
+        return was_image_recorded(exchange, &result) ? answer(exchange) : result;
     case EXCHANGE_NEW:
     case EXCHANGE_READING:
         break;
     }
-    return go_on(exchange);
+    return complete_request(exchange);
 }
 
-static void end(struct exchange *exchange)
+static void end(struct http_exchange *exchange)
 {
-    struct passing *passing = exchange->passed;
+    struct proxied *proxied = exchange->service_state;
 
-    note_push(exchange, "NotAnswered", "The client has gone: this may have been done.");
-    relay_free(passing->relay);
-    free(passing);
-    exchange->passed = NULL;
+    audit_push(exchange, "NotAnswered",
+               "The client disconnected: the request may have been executed.");
+    relay_free(proxied->relay);
+    free(proxied);
+    exchange->service_state = NULL;
 }
 
-/* What is signed is for another service, as for S3's, where a bucket may be called v2. */
-static bool wants(const struct exchange *exchange)
+/* A SigV4-signed request is for another service, such as S3, where a bucket may be named v2. */
+static bool matches(const struct http_exchange *exchange)
 {
     const char *uri = exchange_uri(exchange), *authorization = exchange_authorization(exchange);
 
@@ -611,4 +623,4 @@ static bool wants(const struct exchange *exchange)
 }
 
 const struct gateway_service registry_gateway = {
-    .wants = wants, .begin = begin, .take = take, .finish = finish, .end = end};
+    .matches = matches, .begin = begin, .on_body = on_body, .finish = finish, .end = end};

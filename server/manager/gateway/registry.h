@@ -1,10 +1,10 @@
 /*
- * The registry of images that clients see: `docker login`, `push` and `pull` talk to Cais, and what
- * the caller's policies allow goes on to the operator's registry.
+ * The image registry that clients see. `docker login`, `push` and `pull` talk to Cais, which
+ * forwards to the operator's registry whatever the caller's policies allow.
  *
- * Clients show a login of GetAuthorizationToken. Their repository has to be there
- * (CreateRepository), and each manifest that the operator's registry takes is recorded in the
- * replicated state before its client hears of it: so all managers list the same images.
+ * Clients log in with a token from GetAuthorizationToken. The repository must exist
+ * (CreateRepository). Each manifest that the operator's registry accepts is recorded in the
+ * replicated state before the client gets its response, so all managers list the same images.
  */
 #pragma once
 

@@ -8,11 +8,11 @@
 
 #define READS "GET HEAD"
 
-/* What may stand behind a repository's name. The first row that fits counts. */
+/* The paths that may follow a repository name. The first matching row wins. */
 static const struct {
     const char *kind;    /* Between the name and the last segment. */
-    const char *methods; /* Between blanks. */
-    const char *action;  /* NULL: refused. */
+    const char *methods; /* Space-separated. */
+    const char *action;  /* NULL if the request is refused. */
 } rows[] = {
     {"/manifests/", READS, "BatchGetImage"},
     {"/manifests/", "PUT", "PutImage"},
@@ -37,7 +37,8 @@ static bool has_method(const char *methods, const char *method)
     return false;
 }
 
-/* Where the kind begins, if exactly one segment (which may be empty for uploads) follows it. */
+/* Return the position of `kind` in `path`, if exactly one segment follows it. The segment may be
+ * empty for uploads. */
 static const char *find_kind(const char *path, const char *kind)
 {
     const char *found = NULL;
@@ -59,13 +60,14 @@ static bool copy(const char *from, size_t len, char *out, size_t size)
 static int read_manifest(const char *reference, struct registry_request *out)
 {
     if (!image_tag_is_valid(reference) && !image_digest_is_valid(reference))
-        return REGISTRY_NO_REFERENCE;
+        return REGISTRY_INVALID_REFERENCE;
     return copy(reference, strlen(reference), out->reference, sizeof out->reference)
                ? 0
-               : REGISTRY_NO_REFERENCE;
+               : REGISTRY_INVALID_REFERENCE;
 }
 
-/* However it is spelt, nothing else may ask for a layer of another repository. */
+/* Accept only a lone digest parameter, so that no spelling of the query can mount a layer from
+ * another repository. */
 static bool is_digest_alone(const char *query)
 {
     static const char begin[] = "?digest=";
@@ -80,7 +82,7 @@ static int read_row(size_t row, const char *path, const char *kind, const char *
 
     if (!copy(path, (size_t)(kind - path), out->repository, sizeof out->repository) ||
         !repository_name_is_valid(out->repository))
-        return REGISTRY_NO_NAME;
+        return REGISTRY_INVALID_NAME;
     if (!rows[row].action)
         return REGISTRY_UNSUPPORTED;
     out->action = rows[row].action;

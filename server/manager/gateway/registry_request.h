@@ -1,6 +1,6 @@
 /*
- * What a request to a registry of images asks for, by its method and path (OCI Distribution
- * Specification 1.1), and what ECR calls that in policies. Pure.
+ * Parses the method and path of a registry request (OCI Distribution Specification 1.1), and maps
+ * them to the ECR action used in policies. Pure.
  */
 #pragma once
 
@@ -10,20 +10,22 @@
 #include "server/api/ecr/names.h"
 
 struct registry_request {
-    const char *action; /* "BatchGetImage"; NULL: any login will do. Static. */
-    char repository[REPOSITORY_NAME_CHARS + 1]; /* "": the request is for the registry itself. */
-    char reference[IMAGE_TAG_CHARS + 1];        /* Of a manifest: its tag or digest; else "". */
+    const char *action; /* Static string such as "BatchGetImage"; NULL if any login is allowed. */
+    /* Empty if the request is for the registry itself. */
+    char repository[REPOSITORY_NAME_CHARS + 1];
+    char reference[IMAGE_TAG_CHARS + 1]; /* The manifest's tag or digest; otherwise empty. */
     bool puts_manifest;
     bool writes;
-    bool drops_query; /* It asks to take a layer from another repository: to be sent without. */
+    /* Forward without the query, which could mount a layer from another repository. */
+    bool drops_query;
 };
 
 enum registry_request_outcome {
-    REGISTRY_UNKNOWN = 1,     /* There is no such path. */
-    REGISTRY_UNSUPPORTED = 2, /* Of this, ECR has nothing. */
-    REGISTRY_NO_NAME = 3,     /* The repository's name is none. */
-    REGISTRY_NO_REFERENCE = 4 /* Nor is the tag or digest. */
+    REGISTRY_UNKNOWN = 1,          /* There is no such path. */
+    REGISTRY_UNSUPPORTED = 2,      /* ECR has no equivalent. */
+    REGISTRY_INVALID_NAME = 3,     /* The repository name is invalid. */
+    REGISTRY_INVALID_REFERENCE = 4 /* The tag or digest is invalid. */
 };
 
-/* uri: path and query, as sent. */
+/* `uri` is the path and query as sent. */
 int registry_request_read(const char *method, const char *uri, struct registry_request *out);

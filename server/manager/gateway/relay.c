@@ -1,4 +1,4 @@
-/* A relay as its client's connection sees it, on the thread of that connection. */
+/* The client side of a relay, which runs on the thread of the client's connection. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -7,9 +7,9 @@
 #include "proto/base/must.h"
 #include "server/manager/gateway/upstream_internal.h"
 
-enum { READ_AGAIN_BYTES = RELAY_FLOW_BYTES / 2, ANSWER_PIECE_BYTES = 64 << 10 };
+enum { RESUME_BYTES = RELAY_FLOW_BYTES / 2, RESPONSE_BLOCK_BYTES = 64 << 10 };
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void free_all(struct relay *relay)
 {
@@ -21,7 +21,7 @@ static void free_all(struct relay *relay)
     free(relay->failure);
     ring_fini(&relay->up);
     ring_fini(&relay->down);
-    buffer_fini(&relay->head);
+    buffer_fini(&relay->response_headers);
     pthread_mutex_destroy(&relay->lock);
     free(relay);
 
@@ -36,7 +36,8 @@ void relay_release(struct relay *relay)
         free_all(relay);
 }
 
-/* libcurl wants "Name;" for a header without a value; "Name:" leaves out one of its own. */
+/* libcurl needs "Name;" for a header with an empty value; "Name:" suppresses one of its default
+ * headers. */
 static void add_header(struct relay *relay, struct bytes header)
 {
     scope(buffer_fini) struct buffer line = {0};
@@ -59,10 +60,10 @@ static struct relay *relay_new(struct upstream *upstream, const struct relay_req
     relay->method = mem_string(request->method);
     relay->url = mem_string(request->url);
     relay->length = request->length;
-    relay->answer_length = -1;
+    relay->response_length = -1;
     atomic_init(&relay->references, 2);
     list_init(&relay->link);
-    list_init(&relay->news);
+    list_init(&relay->pending_link);
     must_succeed(pthread_mutex_init(&relay->lock, NULL));
     for (size_t i = 0; i < sizeof unwanted / sizeof *unwanted; i++)
         relay->headers = relay->upstream->curl->slist_append(relay->headers, unwanted[i]);
@@ -77,11 +78,11 @@ struct relay *relay_begin(struct upstream *upstream, struct MHD_Connection *conn
     struct relay *relay = NULL;
 
     pthread_mutex_lock(&upstream->lock);
-    if (!upstream->stopping && upstream->relay_count < RELAYS_AT_ONCE) {
+    if (!upstream->stopping && upstream->relay_count < UPSTREAM_RELAYS_MAX) {
         upstream->relay_count++;
         relay = relay_new(upstream, request);
         relay->connection = connection;
-        list_append(&upstream->news, &relay->news);
+        list_append(&upstream->pending, &relay->pending_link);
     }
     pthread_mutex_unlock(&upstream->lock);
     if (relay)
@@ -89,21 +90,23 @@ struct relay *relay_begin(struct upstream *upstream, struct MHD_Connection *conn
     return relay;
 }
 
-/* Has each side had all of the other's? A server may answer before the end of the body, and waits
- * for the rest all the same. */
+/* Return whether each side has received all of the other's data. A server may respond before the
+ * end of the body and still wait for the rest. */
 static bool is_complete(const struct relay *relay)
 {
-    return relay->is_over || (relay->up_ended && relay->is_answered && relay->answer_length >= 0 &&
-                              relay->passed >= (uint64_t)relay->answer_length);
+    return relay->is_finished ||
+           (relay->up_ended && relay->is_answered && relay->response_length >= 0 &&
+            relay->delivered >= (uint64_t)relay->response_length);
 }
 
-/* Have libcurl end it, unless it is about to do so by itself: then the connection can be kept. */
+/* Make libcurl abort the transfer, unless it is about to complete, in which case the connection can
+ * be reused. */
 static void drop(struct relay *relay)
 {
     pthread_mutex_lock(&relay->lock);
     if (!is_complete(relay)) {
         relay->is_dropped = true;
-        upstream_tell(relay);
+        upstream_notify(relay);
     }
     pthread_mutex_unlock(&relay->lock);
 }
@@ -112,7 +115,7 @@ void relay_free(struct relay *relay)
 {
     if (!relay)
         return;
-    must(relay->wait == CLIENT_GOES_ON);
+    must(relay->wait == CLIENT_NOT_WAITING);
     drop(relay);
     relay_release(relay);
 }
@@ -122,18 +125,18 @@ void relay_abort(struct relay *relay)
     drop(relay);
 }
 
-/* ---- waiting, under the lock */
+/* ---- waiting (with the lock held) */
 
-static bool is_there(const struct relay *relay, enum client_wait wait)
+static bool is_ready(const struct relay *relay, enum client_wait wait)
 {
     switch (wait) {
-    case CLIENT_WAITS_FOR_ROOM:
-        return relay->is_over || ring_room(&relay->up) >= READ_AGAIN_BYTES;
-    case CLIENT_WAITS_FOR_HEAD:
-        return relay->is_over || relay->is_answered;
+    case CLIENT_WAITS_FOR_SPACE:
+        return relay->is_finished || ring_space(&relay->up) >= RESUME_BYTES;
+    case CLIENT_WAITS_FOR_HEADERS:
+        return relay->is_finished || relay->is_answered;
     case CLIENT_WAITS_FOR_BODY:
-        return relay->is_over || relay->down.len > 0;
-    case CLIENT_GOES_ON:
+        return relay->is_finished || relay->down.len > 0;
+    case CLIENT_NOT_WAITING:
         break;
     }
     return false;
@@ -141,9 +144,9 @@ static bool is_there(const struct relay *relay, enum client_wait wait)
 
 void relay_wake(struct relay *relay)
 {
-    if (!is_there(relay, relay->wait))
+    if (!is_ready(relay, relay->wait))
         return;
-    relay->wait = CLIENT_GOES_ON;
+    relay->wait = CLIENT_NOT_WAITING;
     MHD_resume_connection(relay->connection);
 }
 
@@ -153,42 +156,43 @@ static void suspend(struct relay *relay, enum client_wait wait)
     MHD_suspend_connection(relay->connection);
 }
 
-/* ---- the request's body */
+/* ---- request body */
 
-bool relay_room(struct relay *relay, size_t *out)
+bool relay_space(struct relay *relay, size_t *out)
 {
-    bool goes_on = true;
+    bool can_continue = true;
 
     pthread_mutex_lock(&relay->lock);
-    *out = relay->is_over ? RELAY_FLOW_BYTES : ring_room(&relay->up);
-    if (relay->is_over)
-        goes_on = relay->swallowed < RELAY_SWALLOWED_BYTES;
+    *out = relay->is_finished ? RELAY_FLOW_BYTES : ring_space(&relay->up);
+    if (relay->is_finished)
+        can_continue = relay->discarded < RELAY_DISCARD_BYTES;
     else if (*out == 0)
-        suspend(relay, CLIENT_WAITS_FOR_ROOM);
+        suspend(relay, CLIENT_WAITS_FOR_SPACE);
     pthread_mutex_unlock(&relay->lock);
-    return goes_on;
+    return can_continue;
 }
 
 void relay_put(struct relay *relay, const void *data, size_t len)
 {
     pthread_mutex_lock(&relay->lock);
-    if (relay->is_over)
-        relay->swallowed += len;
+    if (relay->is_finished)
+        relay->discarded += len;
     else {
         ring_put(&relay->up, data, len);
         if (relay->up_paused)
-            upstream_tell(relay);
+            upstream_notify(relay);
     }
     pthread_mutex_unlock(&relay->lock);
 }
 
-/* What is left of a piece has to wait: libmicrohttpd brings it again only after a suspension. */
-enum MHD_Result relay_take(struct relay *relay, const char *data, size_t *len)
+/* Suspend if part of the data does not fit: libmicrohttpd delivers the remainder again only after a
+ * suspension. */
+enum MHD_Result relay_write(struct relay *relay, const char *data, size_t *len)
 {
     size_t room;
 
     while (*len > 0) {
-        if (!relay_room(relay, &room))
+        if (!relay_space(relay, &room))
             return MHD_NO;
         if (room == 0)
             return MHD_YES;
@@ -203,26 +207,26 @@ enum MHD_Result relay_take(struct relay *relay, const char *data, size_t *len)
 void relay_end_body(struct relay *relay)
 {
     pthread_mutex_lock(&relay->lock);
-    if (!relay->up_ended && !relay->is_over) {
+    if (!relay->up_ended && !relay->is_finished) {
         relay->up_ended = true;
-        upstream_tell(relay);
+        upstream_notify(relay);
     }
     pthread_mutex_unlock(&relay->lock);
 }
 
-/* ---- the answer */
+/* ---- response */
 
 enum relay_state relay_await(struct relay *relay)
 {
-    enum relay_state state = RELAY_WAITS;
+    enum relay_state state = RELAY_WAITING;
 
     pthread_mutex_lock(&relay->lock);
     if (relay->is_answered)
         state = RELAY_ANSWERED;
-    else if (relay->is_over)
+    else if (relay->is_finished)
         state = RELAY_FAILED;
     else
-        suspend(relay, CLIENT_WAITS_FOR_HEAD);
+        suspend(relay, CLIENT_WAITS_FOR_HEADERS);
     pthread_mutex_unlock(&relay->lock);
     return state;
 }
@@ -237,11 +241,11 @@ const char *relay_failure(const struct relay *relay)
     return relay->failure ? relay->failure : "the server has not answered";
 }
 
-/* Walk the headers: the next name after this one, or the first for NULL. NULL: there is none. */
+/* Return the header name after `name` (the first if `name` is NULL), or NULL at the end. */
 static const char *next_header(const struct relay *relay, const char *name, const char **out_value)
 {
-    const char *end = (const char *)relay->head.base + relay->head.len;
-    const char *next = (const char *)relay->head.base;
+    const char *end = (const char *)relay->response_headers.base + relay->response_headers.len;
+    const char *next = (const char *)relay->response_headers.base;
 
     if (name) {
         next = name + strlen(name) + 1;
@@ -264,8 +268,8 @@ const char *relay_header(const struct relay *relay, const char *name)
     return NULL;
 }
 
-/* RFC 9110, 7.6.1; the length is libmicrohttpd's to say. */
-static bool is_of_the_connection(const char *name)
+/* Hop-by-hop headers (RFC 9110, 7.6.1), plus Content-Length, which libmicrohttpd sets. */
+static bool is_hop_by_hop(const char *name)
 {
     static const char *const names[] = {
         "Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Connection", "TE",
@@ -277,33 +281,34 @@ static bool is_of_the_connection(const char *name)
     return false;
 }
 
-static void pass_headers(const struct relay *relay, relay_filter *filter, void *context,
+static void copy_headers(const struct relay *relay, relay_filter *filter, void *context,
                          struct MHD_Response *response)
 {
     const char *value = NULL;
 
     for (const char *name = NULL; (name = next_header(relay, name, &value));) {
-        scope(buffer_fini) struct buffer instead = {0};
+        scope(buffer_fini) struct buffer replacement = {0};
 
-        if (is_of_the_connection(name) || (filter && !filter(context, name, value, &instead)))
+        if (is_hop_by_hop(name) || (filter && !filter(context, name, value, &replacement)))
             continue;
-        MHD_add_response_header(response, name, instead.len ? buffer_text(&instead) : value);
+        MHD_add_response_header(response, name,
+                                replacement.len ? buffer_text(&replacement) : value);
     }
 }
 
-/* libmicrohttpd wants more of the answer's body. */
-static ssize_t read_answer(void *context, uint64_t position, char *out, size_t most)
+/* Called when libmicrohttpd wants more of the response body. */
+static ssize_t read_response(void *context, uint64_t position, char *out, size_t max_len)
 {
     struct relay *relay = context;
     ssize_t len;
 
     (void)position;
     pthread_mutex_lock(&relay->lock);
-    len = (ssize_t)ring_take(&relay->down, out, most);
-    relay->passed += (uint64_t)len;
-    if (relay->down_paused && ring_room(&relay->down) >= READ_AGAIN_BYTES)
-        upstream_tell(relay);
-    if (len == 0 && relay->is_over)
+    len = (ssize_t)ring_take(&relay->down, out, max_len);
+    relay->delivered += (uint64_t)len;
+    if (relay->down_paused && ring_space(&relay->down) >= RESUME_BYTES)
+        upstream_notify(relay);
+    if (len == 0 && relay->is_finished)
         len = relay->failure ? MHD_CONTENT_READER_END_WITH_ERROR : MHD_CONTENT_READER_END_OF_STREAM;
     else if (len == 0)
         suspend(relay, CLIENT_WAITS_FOR_BODY);
@@ -316,8 +321,8 @@ static void release(void *context)
     relay_release(context);
 }
 
-/* Where there is none, libmicrohttpd 0.9.75 writes the end of one all the same if no length is
- * known: the client must not take that for the next answer. */
+/* If the length is unknown, libmicrohttpd 0.9.75 writes a body terminator even for a response
+ * without a body. The client must not mistake that for the next response. */
 static bool has_body(const struct relay *relay)
 {
     return strcmp(relay->method, "HEAD") != 0 && relay->status != MHD_HTTP_NOT_MODIFIED;
@@ -325,16 +330,17 @@ static bool has_body(const struct relay *relay)
 
 struct MHD_Response *relay_response(struct relay *relay, relay_filter *filter, void *context)
 {
-    uint64_t length = relay->answer_length < 0 ? MHD_SIZE_UNKNOWN : (uint64_t)relay->answer_length;
+    uint64_t length =
+        relay->response_length < 0 ? MHD_SIZE_UNKNOWN : (uint64_t)relay->response_length;
     struct MHD_Response *response;
 
     if (relay->status == MHD_HTTP_NO_CONTENT)
         length = 0;
     atomic_fetch_add(&relay->references, 1);
-    response =
-        MHD_create_response_from_callback(length, ANSWER_PIECE_BYTES, read_answer, relay, release);
+    response = MHD_create_response_from_callback(length, RESPONSE_BLOCK_BYTES, read_response, relay,
+                                                 release);
     mem_must_have(response);
-    pass_headers(relay, filter, context, response);
+    copy_headers(relay, filter, context, response);
     if (length == MHD_SIZE_UNKNOWN && !has_body(relay))
         MHD_add_response_header(response, "Connection", "close");
     return response;

@@ -7,7 +7,7 @@
 #include "proto/base/must.h"
 #include "server/manager/gateway/upstream.h"
 
-static size_t lesser(size_t one, size_t other)
+static size_t min_size(size_t one, size_t other)
 {
     return one < other ? one : other;
 }
@@ -18,7 +18,7 @@ void ring_fini(struct ring *ring)
     *ring = (struct ring){0};
 }
 
-size_t ring_room(const struct ring *ring)
+size_t ring_space(const struct ring *ring)
 {
     return RELAY_FLOW_BYTES - ring->len;
 }
@@ -26,9 +26,9 @@ size_t ring_room(const struct ring *ring)
 void ring_put(struct ring *ring, const void *data, size_t len)
 {
     size_t at = (ring->begin + ring->len) % RELAY_FLOW_BYTES;
-    size_t first = lesser(len, RELAY_FLOW_BYTES - at);
+    size_t first = min_size(len, RELAY_FLOW_BYTES - at);
 
-    must(len <= ring_room(ring));
+    must(len <= ring_space(ring));
     if (len == 0)
         return;
     if (!ring->bytes)
@@ -38,10 +38,10 @@ void ring_put(struct ring *ring, const void *data, size_t len)
     ring->len += len;
 }
 
-size_t ring_take(struct ring *ring, void *out, size_t most)
+size_t ring_take(struct ring *ring, void *out, size_t max_len)
 {
-    size_t len = lesser(most, ring->len);
-    size_t first = lesser(len, RELAY_FLOW_BYTES - ring->begin);
+    size_t len = min_size(max_len, ring->len);
+    size_t first = min_size(len, RELAY_FLOW_BYTES - ring->begin);
 
     if (len == 0)
         return 0;

@@ -1,8 +1,8 @@
 /*
- * S3: requests that were signed for it are judged by the policies of IAM here, and go on to the
- * operator's store, signed anew with his key. server/api/s3 knows what they mean.
+ * The S3 gateway. Requests signed for S3 are checked against IAM policies, re-signed with the
+ * operator's key and forwarded to the operator's store. server/api/s3 parses them.
  *
- * Whatever is signed for S3 comes here and never to an operation of the API, since such a signature
+ * Anything signed for S3 comes here and never reaches an API operation, because such a signature
  * need not cover the body.
  */
 #pragma once

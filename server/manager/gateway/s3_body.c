@@ -17,15 +17,15 @@
 #define UNSIGNED   "UNSIGNED-PAYLOAD"
 #define CHECKSUM   "x-amz-checksum-"
 
-enum { LINE_CHARS = 1024, TRAILERS_MOST = 4 };
+enum { LINE_CHARS = 1024, TRAILERS_MAX = 4 };
 
 enum form { FORM_PLAIN, FORM_CHUNKS, FORM_SIGNED_CHUNKS };
 
-enum place {
-    AT_HEAD,     /* Of a chunk: its length, and its signature. */
-    AT_DATA,     /* Or in a plain body. */
-    AT_DATA_END, /* The line end behind a chunk. */
-    AT_TRAILERS, /* Behind the last chunk. */
+enum position {
+    AT_CHUNK_HEADER, /* In a chunk header: length and signature. */
+    AT_DATA,         /* In chunk data, or in a plain body. */
+    AT_DATA_END,     /* At the line break after a chunk. */
+    AT_TRAILERS,     /* After the last chunk. */
     AT_END,
 };
 
@@ -34,20 +34,20 @@ struct s3_body {
     bool has_trailer;
     char *payload; /* x-amz-content-sha256, or UNSIGNED. */
     int64_t length, seen;
-    uint8_t last; /* Kept back, once all was seen. */
+    uint8_t last; /* The last byte, which is held back. */
     struct s3_signing signing;
     struct s3_checksum checksum;
-    char *expected; /* The checksum; NULL: it has not come yet. */
-    char *trailer;  /* The name of the header that brings it, or NULL. */
+    char *expected; /* The checksum, or NULL until it arrives. */
+    char *trailer;  /* Name of the trailer that carries the checksum, or NULL. */
 
-    enum place place;
-    uint64_t left;    /* Of the chunk. */
-    EVP_MD_CTX *hash; /* Of the chunk, or of a plain body. */
+    enum position position;
+    uint64_t left;    /* Bytes left in the chunk. */
+    EVP_MD_CTX *hash; /* Hash of the current chunk, or of a plain body. */
     char chunk_signature[SIGNATURE_CHARS + 1];
     struct buffer line;
-    struct buffer trailers; /* As they are signed. */
+    struct buffer trailers; /* In the form in which they are signed. */
     size_t trailer_count;
-    bool is_sealed; /* The signature of the trailers has come. */
+    bool has_trailer_signature; /* The trailer signature has arrived. */
 };
 
 static int refuse(struct s3_refusal *out, const char *code, unsigned status, const char *text)
@@ -58,17 +58,18 @@ static int refuse(struct s3_refusal *out, const char *code, unsigned status, con
 
 static int malformed(struct s3_refusal *out)
 {
-    return refuse(out, "IncompleteBody", 400,
-                  "The body is not in the chunks that x-amz-content-sha256 promises.");
+    return refuse(
+        out, "IncompleteBody", 400,
+        "The body does not have the chunked encoding that x-amz-content-sha256 specifies.");
 }
 
-static int is_not_signed(struct s3_refusal *out)
+static int signature_mismatch(struct s3_refusal *out)
 {
     return refuse(out, "SignatureDoesNotMatch", 403,
-                  "The signature of a chunk of the body does not match what came.");
+                  "The signature of a body chunk does not match its content.");
 }
 
-/* ---- the head */
+/* ---- request headers */
 
 static const char *header(const struct http_request *http, const char *name)
 {
@@ -112,8 +113,8 @@ static int read_length(struct s3_body *body, const struct http_request *http,
 
     if (!length && (!is_plain || header(http, "Transfer-Encoding")))
         return refuse(out, "MissingContentLength", 411,
-                      "You must provide the Content-Length HTTP header, and with chunks of a "
-                      "signature x-amz-decoded-content-length.");
+                      "You must provide the Content-Length HTTP header, and "
+                      "x-amz-decoded-content-length for a chunked payload.");
     if (!length)
         return 0;
     if (!number_parse(length, 0, INT64_MAX - 1, &bytes))
@@ -126,15 +127,14 @@ static int begin_checksum(struct s3_body *body, const char *name, struct s3_refu
 {
     if (s3_checksum_begin(&body->checksum, name))
         return 0;
-    *out = (struct s3_refusal){
-        "NotImplemented", 501,
-        mem_format("Cais checks no checksum of this kind: %s%.50s. It knows crc32, crc32c, "
-                   "crc64nvme, sha1 and sha256.",
-                   CHECKSUM, name)};
+    *out = (struct s3_refusal){"NotImplemented", 501,
+                               mem_format("Cais does not support the checksum %s%.50s. Use crc32, "
+                                          "crc32c, crc64nvme, sha1 or sha256.",
+                                          CHECKSUM, name)};
     return S3_REFUSED;
 }
 
-/* The checksum is in a header, or will be in the trailer that a header names. */
+/* The checksum is in a header, or in the trailer that x-amz-trailer names. */
 static int read_checksum(struct s3_body *body, const struct http_request *http,
                          struct s3_refusal *out)
 {
@@ -179,7 +179,7 @@ int s3_body_open(const struct http_request *http, const struct s3_signing *signi
         r = read_length(body, http, out_refusal);
     if (r == 0)
         r = read_checksum(body, http, out_refusal);
-    body->place = body->form == FORM_PLAIN ? AT_DATA : AT_HEAD;
+    body->position = body->form == FORM_PLAIN ? AT_DATA : AT_CHUNK_HEADER;
     if (r != 0)
         s3_body_free(body);
     else
@@ -214,9 +214,9 @@ const char *s3_body_payload(const struct s3_body *body)
     return body->form == FORM_PLAIN ? body->payload : UNSIGNED;
 }
 
-/* ---- signatures of chunks: each covers the one before */
+/* ---- chunk signatures: each covers the previous one */
 
-static void take_hash(struct s3_body *body, char out[SIGNATURE_CHARS + 1])
+static void finish_hash(struct s3_body *body, char out[SIGNATURE_CHARS + 1])
 {
     uint8_t hash[EVP_MAX_MD_SIZE];
     unsigned len = 0;
@@ -226,7 +226,7 @@ static void take_hash(struct s3_body *body, char out[SIGNATURE_CHARS + 1])
     begin_hash(body);
 }
 
-/* what: "PAYLOAD\n" and what else stands before the hash. */
+/* `kind` is "PAYLOAD" or "TRAILER"; `before_hash` precedes the hash in the string to sign. */
 static bool is_signed(struct s3_body *body, const char *kind, const char *before_hash,
                       const char *signature)
 {
@@ -234,7 +234,7 @@ static bool is_signed(struct s3_body *body, const char *kind, const char *before
     scope(text_free) char *subject = NULL;
     char hash[SIGNATURE_CHARS + 1], expected[SIGNATURE_CHARS + 1];
 
-    take_hash(body, hash);
+    finish_hash(body, hash);
     if (!signing->is_known)
         return true;
     subject = mem_format("AWS4-HMAC-SHA256-%s\n%s\n%s\n%s\n%s%s", kind, signing->date,
@@ -249,52 +249,52 @@ static int end_chunk(struct s3_body *body, struct s3_refusal *out)
 {
     if (body->form == FORM_SIGNED_CHUNKS &&
         !is_signed(body, "PAYLOAD", EMPTY_HASH "\n", body->chunk_signature))
-        return is_not_signed(out);
+        return signature_mismatch(out);
     return 0;
 }
 
 /* ---- lines between the chunks */
 
 /* "10000;chunk-signature=..." */
-static int read_head(struct s3_body *body, const char *line, struct s3_refusal *out)
+static int read_chunk_header(struct s3_body *body, const char *line, struct s3_refusal *out)
 {
     static const char signature[] = ";chunk-signature=";
     size_t digits = strspn(line, "0123456789abcdefABCDEF");
     const char *rest = line + digits;
-    bool is_signed_one = text_starts_with(rest, signature);
+    bool has_signature = text_starts_with(rest, signature);
 
     if (digits == 0 || digits > 15 || (*rest && *rest != ';') ||
         (body->form == FORM_SIGNED_CHUNKS &&
-         (!is_signed_one || strlen(rest + strlen(signature)) != SIGNATURE_CHARS)))
+         (!has_signature || strlen(rest + strlen(signature)) != SIGNATURE_CHARS)))
         return malformed(out);
     if (body->form == FORM_SIGNED_CHUNKS)
         memcpy(body->chunk_signature, rest + strlen(signature), SIGNATURE_CHARS + 1);
     body->left = strtoull(line, NULL, 16);
-    body->place = body->left > 0 ? AT_DATA : AT_TRAILERS;
+    body->position = body->left > 0 ? AT_DATA : AT_TRAILERS;
     return body->left > 0 ? 0 : end_chunk(body, out);
 }
 
 static int end_trailers(struct s3_body *body, const char *signature, struct s3_refusal *out)
 {
     must_do(EVP_DigestUpdate(body->hash, body->trailers.base, body->trailers.len) == 1);
-    return is_signed(body, "TRAILER", "", signature) ? 0 : is_not_signed(out);
+    return is_signed(body, "TRAILER", "", signature) ? 0 : signature_mismatch(out);
 }
 
-/* A trailer, "name:value"; or the empty line behind them. */
+/* Parse a "name:value" trailer, or the empty line after the trailers. */
 static int read_trailer(struct s3_body *body, char *line, struct s3_refusal *out)
 {
     char *colon = strchr(line, ':');
     const char *value = colon ? colon + 1 + strspn(colon + 1, " \t") : "";
 
     if (!*line) {
-        body->place = AT_END;
+        body->position = AT_END;
         return 0;
     }
-    if (!colon || ++body->trailer_count > TRAILERS_MOST)
+    if (!colon || ++body->trailer_count > TRAILERS_MAX)
         return malformed(out);
     *colon = '\0';
     if (strcasecmp(line, "x-amz-trailer-signature") == 0 && body->form == FORM_SIGNED_CHUNKS) {
-        body->is_sealed = true;
+        body->has_trailer_signature = true;
         return end_trailers(body, value, out);
     }
     if (!body->trailer || strcasecmp(line, body->trailer) != 0 || body->expected)
@@ -311,16 +311,16 @@ static int read_line(struct s3_body *body, struct s3_refusal *out)
     scope(text_free) char *line = mem_string(buffer_text(&body->line));
 
     buffer_clear(&body->line);
-    if (body->place == AT_HEAD)
-        return read_head(body, line, out);
-    if (body->place == AT_TRAILERS)
+    if (body->position == AT_CHUNK_HEADER)
+        return read_chunk_header(body, line, out);
+    if (body->position == AT_TRAILERS)
         return read_trailer(body, line, out);
-    body->place = AT_HEAD;
+    body->position = AT_CHUNK_HEADER;
     return *line ? malformed(out) : 0;
 }
 
-/* Collect a line, and read it when it is complete. */
-static int take_line(struct s3_body *body, struct bytes *piece, struct s3_refusal *out)
+/* Buffer a line, and parse it when it is complete. */
+static int consume_line(struct s3_body *body, struct bytes *piece, struct s3_refusal *out)
 {
     const char *base = piece->base, *end = memchr(base, '\n', piece->len);
     size_t len = end ? (size_t)(end - base) : piece->len;
@@ -339,11 +339,11 @@ static int take_line(struct s3_body *body, struct bytes *piece, struct s3_refusa
     return read_line(body, out);
 }
 
-/* ---- the data */
+/* ---- payload */
 
-/* Take what belongs to the body, and keep back its last byte. */
-static int take_data(struct s3_body *body, struct bytes *piece, struct bytes *out,
-                     struct s3_refusal *out_refusal)
+/* Consume payload bytes, holding back the body's last byte. */
+static int consume_data(struct s3_body *body, struct bytes *piece, struct bytes *out,
+                        struct s3_refusal *out_refusal)
 {
     size_t len = piece->len;
 
@@ -351,7 +351,7 @@ static int take_data(struct s3_body *body, struct bytes *piece, struct bytes *ou
         len = (size_t)body->left;
     if ((uint64_t)len > (uint64_t)(body->length - body->seen))
         return refuse(out_refusal, "IncompleteBody", 400,
-                      "The body has more bytes than its length says.");
+                      "The body is longer than its declared length.");
     *out = (struct bytes){piece->base, len};
     *piece = (struct bytes){(const char *)piece->base + len, piece->len - len};
     body->seen += (int64_t)len;
@@ -362,48 +362,49 @@ static int take_data(struct s3_body *body, struct bytes *piece, struct bytes *ou
         body->last = ((const uint8_t *)out->base)[--out->len];
     if (body->form == FORM_PLAIN || (body->left -= len) > 0)
         return 0;
-    body->place = AT_DATA_END;
+    body->position = AT_DATA_END;
     return end_chunk(body, out_refusal);
 }
 
-int s3_body_take(struct s3_body *body, struct bytes *piece, struct bytes *out,
+int s3_body_feed(struct s3_body *body, struct bytes *piece, struct bytes *out,
                  struct s3_refusal *out_refusal)
 {
     *out = (struct bytes){0};
-    if (body->place == AT_DATA)
-        return take_data(body, piece, out, out_refusal);
-    return body->place == AT_END ? malformed(out_refusal) : take_line(body, piece, out_refusal);
+    if (body->position == AT_DATA)
+        return consume_data(body, piece, out, out_refusal);
+    return body->position == AT_END ? malformed(out_refusal)
+                                    : consume_line(body, piece, out_refusal);
 }
 
-/* ---- the end */
+/* ---- end of the body */
 
-/* Was everything signed that had to be? */
-static bool is_whole(const struct s3_body *body)
+/* Return whether the whole body has arrived, with every required signature. */
+static bool is_complete(const struct s3_body *body)
 {
-    bool lacks_seal =
-        body->form == FORM_SIGNED_CHUNKS && body->trailer_count > 0 && !body->is_sealed;
+    bool is_signature_missing =
+        body->form == FORM_SIGNED_CHUNKS && body->trailer_count > 0 && !body->has_trailer_signature;
 
-    return body->seen == body->length && !lacks_seal &&
-           (body->form == FORM_PLAIN || body->place == AT_END);
+    return body->seen == body->length && !is_signature_missing &&
+           (body->form == FORM_PLAIN || body->position == AT_END);
 }
 
 int s3_body_end(struct s3_body *body, struct bytes *out, struct s3_refusal *out_refusal)
 {
     char hash[SIGNATURE_CHARS + 1];
 
-    if (!is_whole(body))
+    if (!is_complete(body))
         return refuse(out_refusal, "IncompleteBody", 400,
                       "You did not provide the number of bytes specified by the Content-Length "
                       "HTTP header.");
     if (body->form == FORM_PLAIN && strcmp(body->payload, UNSIGNED) != 0) {
-        take_hash(body, hash);
+        finish_hash(body, hash);
         if (strcmp(hash, body->payload) != 0)
             return refuse(out_refusal, "XAmzContentSHA256Mismatch", 400,
                           "The provided 'x-amz-content-sha256' header does not match what was "
                           "computed.");
     }
     if (body->checksum.algorithm &&
-        (!body->expected || !s3_checksum_is(&body->checksum, body->expected)))
+        (!body->expected || !s3_checksum_matches(&body->checksum, body->expected)))
         return refuse(out_refusal, "BadDigest", 400,
                       "The checksum that you specified did not match the calculated checksum.");
     *out = (struct bytes){&body->last, body->length > 0};

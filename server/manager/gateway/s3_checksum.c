@@ -12,9 +12,9 @@ enum { BITS = 8, TABLE = 256 };
 
 struct s3_algorithm {
     const char *name;
-    size_t bytes;                  /* Of a CRC. */
-    uint64_t polynomial;           /* Of a CRC, reflected; 0: zlib has it. */
-    const EVP_MD *(*digest)(void); /* NULL: it is a CRC. */
+    size_t bytes;                  /* Size of a CRC. */
+    uint64_t polynomial;           /* Reflected CRC polynomial; 0 to use zlib's CRC-32. */
+    const EVP_MD *(*digest)(void); /* NULL for a CRC. */
 };
 
 static const struct s3_algorithm algorithms[] = {
@@ -93,7 +93,7 @@ static size_t finish(struct s3_checksum *checksum, uint8_t out[EVP_MAX_MD_SIZE])
     return algorithm->bytes;
 }
 
-bool s3_checksum_is(struct s3_checksum *checksum, const char *expected)
+bool s3_checksum_matches(struct s3_checksum *checksum, const char *expected)
 {
     scope(buffer_fini) struct buffer text = {0};
     uint8_t value[EVP_MAX_MD_SIZE];

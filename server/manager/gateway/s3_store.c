@@ -23,7 +23,7 @@ struct s3_store {
     struct upstream *upstream;
 };
 
-/* ---- the configuration */
+/* ---- configuration */
 
 static struct bytes trimmed(const char *from, const char *to)
 {
@@ -34,18 +34,18 @@ static struct bytes trimmed(const char *from, const char *to)
     return (struct bytes){from, (size_t)(to - from)};
 }
 
-static void set(char **member, struct bytes value)
+static void set(char **field, struct bytes value)
 {
-    free(*member);
-    *member = strndup(value.base, value.len);
-    mem_must_have(*member);
+    free(*field);
+    *field = strndup(value.base, value.len);
+    mem_must_have(*field);
 }
 
-static void take_line(struct s3_store *store, const char *line, size_t len)
+static void parse_line(struct s3_store *store, const char *line, size_t len)
 {
     const struct {
         const char *name;
-        char **member;
+        char **field;
     } known[] = {{"aws_access_key_id", &store->key},
                  {"aws_secret_access_key", &store->secret},
                  {"region", &store->region}};
@@ -54,31 +54,31 @@ static void take_line(struct s3_store *store, const char *line, size_t len)
 
     for (size_t i = 0; equals && i < sizeof known / sizeof *known; i++)
         if (name.len == strlen(known[i].name) && memcmp(name.base, known[i].name, name.len) == 0)
-            set(known[i].member, trimmed(equals + 1, line + len));
+            set(known[i].field, trimmed(equals + 1, line + len));
 }
 
-/* Gives a sentence, or NULL. */
+/* Return NULL, or an error message that the caller frees. */
 static char *read_keys(struct s3_store *store, const char *file)
 {
     scope(disk_secret_fini) struct buffer text = {0};
-    char *why = disk_secret_read(file, NULL, &text);
+    char *error = disk_secret_read(file, NULL, &text);
 
-    if (why)
-        return why;
+    if (error)
+        return error;
     for (const char *line = buffer_text(&text); *line;) {
         size_t len = strcspn(line, "\n");
 
-        take_line(store, line, len);
+        parse_line(store, line, len);
         line += len + (line[len] == '\n');
     }
     if (store->key && *store->key && store->secret && *store->secret)
         return NULL;
-    return mem_format("%s: it needs the lines aws_access_key_id = ... and "
-                      "aws_secret_access_key = ...",
-                      file);
+    return mem_format(
+        "%s: the file must have the lines aws_access_key_id = ... and aws_secret_access_key = ...",
+        file);
 }
 
-/* As libcurl writes it into the request: without the port that goes without saying. */
+/* Return the host as libcurl writes it in the request, without a default port. */
 static char *host_of(const char *url)
 {
     static const char *const defaults[][2] = {{"http://", ":80"}, {"https://", ":443"}};
@@ -95,7 +95,7 @@ static char *host_of(const char *url)
     return mem_format("%.*s", (int)len, host);
 }
 
-/* Gives a sentence, or NULL. */
+/* Return NULL, or an error message that the caller frees. */
 static char *read_url(struct s3_store *store, const char *url)
 {
     size_t scheme = text_starts_with(url, "http://")    ? 7
@@ -106,8 +106,7 @@ static char *read_url(struct s3_store *store, const char *url)
     while (len > 0 && url[len - 1] == '/')
         len--;
     if (scheme == 0 || len <= scheme || strcspn(url + scheme, "/?#@ ") < len - scheme)
-        return mem_format("\"%s\" is not the address of a store, such as http://10.0.0.7:8333",
-                          url);
+        return mem_format("\"%s\" is not a valid store URL, such as http://10.0.0.7:8333", url);
     store->url = mem_format("%.*s", (int)len, url);
     store->host = host_of(store->url);
     return NULL;
@@ -117,19 +116,19 @@ char *s3_store_open(const struct s3_store_config *config, struct s3_store **out)
 {
     const struct upstream_config upstream = {.name = "s3", .authority = config->authority};
     struct s3_store *store = mem_new(struct s3_store);
-    char *why;
+    char *error;
     int r;
 
     store->region = mem_string(REGION);
-    why = read_url(store, config->url);
-    if (!why)
-        why = read_keys(store, config->keys);
-    r = why ? 0 : upstream_open(&upstream, &store->upstream);
+    error = read_url(store, config->url);
+    if (!error)
+        error = read_keys(store, config->keys);
+    r = error ? 0 : upstream_open(&upstream, &store->upstream);
     if (r < 0)
-        why = mem_format("no thread could be started: %s", strerror(-r));
-    if (why) {
+        error = mem_format("cannot start a thread: %s", strerror(-r));
+    if (error) {
         s3_store_free(store);
-        return why;
+        return error;
     }
     *out = store;
     return NULL;
@@ -158,7 +157,7 @@ void s3_store_free(struct s3_store *store)
 
 /* ---- requests */
 
-/* A request with its headers, among them ours, in the order of their names. */
+/* All headers of a request, including the ones added here, sorted by name. */
 struct signing {
     struct bytes *headers;
     size_t header_count;
@@ -172,7 +171,7 @@ static bool is_named(struct bytes header, const char *name)
            ((const char *)header.base)[len] == ':';
 }
 
-/* signature_make() asks for the headers that are signed. Each is a text with a NUL. */
+/* Header lookup callback for signature_make(). Each header is a NUL-terminated string. */
 static const char *value_of(const void *context, const char *name, size_t index)
 {
     const struct signing *signing = context;
@@ -193,7 +192,7 @@ static int by_name(const void *one, const void *other)
     return strcmp(a->base, b->base);
 }
 
-/* Names of headers that are signed, between semicolons. */
+/* Append the names of the signed headers, separated by semicolons. */
 static void append_signed(const struct signing *signing, struct buffer *out)
 {
     for (size_t i = 0; i < signing->header_count; i++) {
@@ -205,7 +204,7 @@ static void append_signed(const struct signing *signing, struct buffer *out)
     }
 }
 
-/* The Authorization header. Gives. */
+/* Return the Authorization header. The caller frees the result. */
 static char *sign(const struct s3_store *store, const struct s3_store_request *request,
                   const struct signing *signing, const char *date)
 {
@@ -225,8 +224,8 @@ static char *sign(const struct s3_store *store, const struct s3_store_request *r
                       store->key, DAY_CHARS, date, store->region, buffer_text(&names), signature);
 }
 
-struct relay *s3_store_ask(struct s3_store *store, struct MHD_Connection *connection,
-                           const struct s3_store_request *request)
+struct relay *s3_store_forward(struct s3_store *store, struct MHD_Connection *connection,
+                               const struct s3_store_request *request)
 {
     struct bytes *headers = mem_new_array(struct bytes, request->header_count + OWN_HEADERS + 1);
     struct signing signing = {headers, request->header_count + OWN_HEADERS};

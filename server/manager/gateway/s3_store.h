@@ -1,6 +1,6 @@
 /*
- * The operator's store of objects: a server that speaks S3, such as SeaweedFS, Garage, MinIO or
- * Ceph, and the access key by which Cais asks it.
+ * The operator's object store (an S3-compatible server such as SeaweedFS, Garage, MinIO or Ceph),
+ * and the access key that Cais uses for it.
  */
 #pragma once
 
@@ -9,29 +9,30 @@
 struct s3_store;
 
 struct s3_store_config {
-    const char *url;       /* "http://10.0.0.7:8333", without a path. */
-    const char *keys;      /* A file in the form of ~/.aws/credentials: aws_access_key_id and
-                              aws_secret_access_key, and region, if it is not us-east-1. */
-    const char *authority; /* As upstream_config.authority. */
+    const char *url; /* "http://10.0.0.7:8333", without a path. */
+    /* A file in the format of ~/.aws/credentials with aws_access_key_id, aws_secret_access_key and,
+     * unless it is us-east-1, region. */
+    const char *keys;
+    const char *authority; /* See upstream_config.authority. */
 };
 
-/* Gives *out. Or gives a sentence that says what is wrong with the configuration. */
+/* Return NULL and set *out, or return a configuration error message. The caller frees either. */
 char *s3_store_open(const struct s3_store_config *config, struct s3_store **out);
-/* As upstream_stop() and upstream_free(). */
+/* See upstream_stop() and upstream_free(). */
 void s3_store_stop(struct s3_store *store);
 void s3_store_free(struct s3_store *store);
 
 struct s3_store_request {
     const char *method;
     const char *uri; /* Path and query, encoded. */
-    /* Further headers, each a text "name: value" with its name in lower case, and each name once.
-     * Those that begin with x-amz- are signed. */
+    /* Additional headers as "name: value" strings, with unique lowercase names. Those that start
+     * with x-amz- are signed. */
     const struct bytes *headers;
     size_t header_count;
     const char *payload; /* The body's SHA-256 in hex, or UNSIGNED-PAYLOAD. */
-    int64_t length;      /* Of the body. */
+    int64_t length;      /* Body length. */
 };
 
-/* Sign a request, and begin to pass it on. As relay_begin(). */
-struct relay *s3_store_ask(struct s3_store *store, struct MHD_Connection *connection,
-                           const struct s3_store_request *request);
+/* Sign a request and start forwarding it. See relay_begin(). */
+struct relay *s3_store_forward(struct s3_store *store, struct MHD_Connection *connection,
+                               const struct s3_store_request *request);

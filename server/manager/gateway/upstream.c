@@ -1,4 +1,4 @@
-/* The thread that has libcurl: it begins requests, moves their bytes, and ends them. */
+/* The libcurl thread, which starts transfers, moves their bytes and finishes them. */
 #include "server/manager/gateway/upstream.h"
 
 #include <errno.h>
@@ -15,21 +15,22 @@
 
 enum {
     CONNECT_MS = 10000,
-    LOOK_MS = 250,          /* So often is looked for servers that stand still, */
-    REST_MS = 60000,        /* unless there is no request. */
-    HEAD_BYTES = 64 << 10,  /* Of an answer. */
-    PIECE_BYTES = 64 << 10, /* libcurl's buffers. */
-    KEPT_CONNECTIONS = 32,
-    KEPT_S = 20, /* Idle. A server closes it after some time, and a body cannot be sent twice. */
+    STALL_CHECK_MS = 250,    /* Interval for checking for stalled servers. */
+    IDLE_POLL_MS = 60000,    /* Poll timeout when there are no requests. */
+    HEADER_BYTES = 64 << 10, /* Max size of the response headers. */
+    PIECE_BYTES = 64 << 10,  /* Size of libcurl's buffers. */
+    IDLE_CONNECTIONS_MAX = 32,
+    /* Max idle time. Servers close idle connections, and a body cannot be sent twice. */
+    IDLE_CONNECTION_S = 20,
 };
 
-static const char silent[] = "the server stands still";
+static const char stalled[] = "the server has stalled";
 static const char stopped[] = "this manager is stopping";
 
-/* ---- what libcurl calls */
+/* ---- libcurl callbacks */
 
-/* A request that is given up is broken off in its body. SeaweedFS 4 takes a head without any body
- * for an empty object, whatever length it names: so a first piece goes on all the same. */
+/* A cancelled request is aborted in the middle of its body. SeaweedFS 4 treats headers without any
+ * body as an empty object, whatever the declared length, so the first piece is always sent. */
 static size_t send_piece(char *out, size_t size, size_t count, void *context)
 {
     struct relay *relay = context;
@@ -46,7 +47,7 @@ static size_t send_piece(char *out, size_t size, size_t count, void *context)
         len = CURL_READFUNC_ABORT;
     relay_wake(relay);
     pthread_mutex_unlock(&relay->lock);
-    relay->moved_ms = core_loop_now_ms();
+    relay->progress_ms = core_loop_now_ms();
     return len;
 }
 
@@ -56,18 +57,18 @@ static size_t receive_piece(char *data, size_t size, size_t count, void *context
     size_t len = size * count;
 
     pthread_mutex_lock(&relay->lock);
-    relay->down_paused = len > ring_room(&relay->down);
+    relay->down_paused = len > ring_space(&relay->down);
     if (relay->down_paused)
         len = CURL_WRITEFUNC_PAUSE;
     else
         ring_put(&relay->down, data, len);
     relay_wake(relay);
     pthread_mutex_unlock(&relay->lock);
-    relay->moved_ms = core_loop_now_ms();
+    relay->progress_ms = core_loop_now_ms();
     return len;
 }
 
-static void take_header(struct relay *relay, const char *line, size_t len)
+static void store_header(struct relay *relay, const char *line, size_t len)
 {
     const char *colon = memchr(line, ':', len);
     size_t name = colon ? (size_t)(colon - line) : 0;
@@ -77,14 +78,14 @@ static void take_header(struct relay *relay, const char *line, size_t len)
         return;
     while (value < len && (line[value] == ' ' || line[value] == '\t'))
         value++;
-    buffer_append(&relay->head, line, name);
-    buffer_append(&relay->head, "", 1);
-    buffer_append(&relay->head, line + value, len - value);
-    buffer_append(&relay->head, "", 1);
+    buffer_append(&relay->response_headers, line, name);
+    buffer_append(&relay->response_headers, "", 1);
+    buffer_append(&relay->response_headers, line + value, len - value);
+    buffer_append(&relay->response_headers, "", 1);
 }
 
-/* The head is complete, unless it was that of an interim answer, such as 100 Continue. */
-static void end_head(struct relay *relay)
+/* Handle the end of the headers, unless they belong to an interim response such as 100 Continue. */
+static void end_headers(struct relay *relay)
 {
     const char *length = relay_header(relay, "Content-Length");
     long status = 0;
@@ -93,7 +94,7 @@ static void end_head(struct relay *relay)
     if (status < 200)
         return;
     relay->status = (unsigned)status;
-    relay->answer_length =
+    relay->response_length =
         length && !relay_header(relay, "Transfer-Encoding") ? strtoll(length, NULL, 10) : -1;
     pthread_mutex_lock(&relay->lock);
     relay->is_answered = true;
@@ -101,26 +102,26 @@ static void end_head(struct relay *relay)
     pthread_mutex_unlock(&relay->lock);
 }
 
-/* libcurl brings each line of a head; after a body that came in chunks more may follow. */
+/* libcurl delivers each header line. Trailers may follow a chunked body. */
 static size_t receive_header(char *line, size_t size, size_t count, void *context)
 {
     struct relay *relay = context;
     size_t len = size * count;
     size_t end = len;
 
-    relay->moved_ms = core_loop_now_ms();
+    relay->progress_ms = core_loop_now_ms();
     if (relay->is_answered)
         return len;
     while (end > 0 && (line[end - 1] == '\r' || line[end - 1] == '\n'))
         end--;
-    if (relay->head.len + end > HEAD_BYTES)
+    if (relay->response_headers.len + end > HEADER_BYTES)
         return 0;
     if (end >= 5 && memcmp(line, "HTTP/", 5) == 0)
-        buffer_clear(&relay->head);
+        buffer_clear(&relay->response_headers);
     else if (end == 0)
-        end_head(relay);
+        end_headers(relay);
     else if (!memchr(line, '\0', end))
-        take_header(relay, line, end);
+        store_header(relay, line, end);
     return len;
 }
 
@@ -144,7 +145,7 @@ static void set_method(const struct relay *relay)
         curl->easy_setopt(relay->easy, CURLOPT_CUSTOMREQUEST, relay->method);
 }
 
-static void set_way(const struct relay *relay)
+static void set_connection_options(const struct relay *relay)
 {
     const struct curl_library *curl = relay->upstream->curl;
     CURL *easy = relay->easy;
@@ -157,7 +158,7 @@ static void set_way(const struct relay *relay)
     curl->easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 0L);
     curl->easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl->easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    curl->easy_setopt(easy, CURLOPT_MAXAGE_CONN, (long)KEPT_S);
+    curl->easy_setopt(easy, CURLOPT_MAXAGE_CONN, (long)IDLE_CONNECTION_S);
     if (relay->upstream->config.authority)
         curl->easy_setopt(easy, CURLOPT_CAINFO, relay->upstream->config.authority);
 }
@@ -186,34 +187,34 @@ static void start(struct relay *relay)
 
     relay->easy = upstream->curl->easy_init();
     mem_must_have(relay->easy);
-    set_way(relay);
+    set_connection_options(relay);
     set_method(relay);
     set_callbacks(relay);
-    relay->moved_ms = core_loop_now_ms();
-    list_append(&upstream->carried, &relay->link);
+    relay->progress_ms = core_loop_now_ms();
+    list_append(&upstream->active, &relay->link);
     must_do(upstream->curl->multi_add_handle(upstream->multi, relay->easy) == CURLM_OK);
 }
 
-/* Log what is wrong with a server once, until it answers again. */
-static void tell_trouble(struct upstream *upstream, const struct relay *relay, const char *failure)
+/* Log a server's failure once, until it responds again. */
+static void log_failure(struct upstream *upstream, const struct relay *relay, const char *failure)
 {
     const char *host = strstr(relay->url, "://");
     size_t len = host ? (size_t)(host - relay->url) + 3 : 0;
 
     if (!failure) {
-        free(steal(upstream->troubled));
+        free(steal(upstream->logged_failure));
         return;
     }
-    if (upstream->troubled && strcmp(upstream->troubled, failure) == 0)
+    if (upstream->logged_failure && strcmp(upstream->logged_failure, failure) == 0)
         return;
-    free(upstream->troubled);
-    upstream->troubled = mem_string(failure);
+    free(upstream->logged_failure);
+    upstream->logged_failure = mem_string(failure);
     len += strcspn(relay->url + len, "/?");
     log_warning("gateway.failed service=%s server=%.*s error=\"%s\"", upstream->config.name,
                 (int)len, relay->url, failure);
 }
 
-/* failure: NULL, if it was answered. Releases the thread's reference. */
+/* `failure` is NULL if the server responded. Releases the thread's reference. */
 static void finish(struct relay *relay, const char *failure)
 {
     struct upstream *upstream = relay->upstream;
@@ -226,58 +227,58 @@ static void finish(struct relay *relay, const char *failure)
     list_remove(&relay->link);
     pthread_mutex_lock(&relay->lock);
     if (!relay->is_dropped && failure != stopped)
-        tell_trouble(upstream, relay, failure);
+        log_failure(upstream, relay, failure);
     relay->failure = mem_string(failure);
-    relay->is_over = true;
-    relay->up_paused = relay->down_paused = false; /* There is nothing left to go on. */
+    relay->is_finished = true;
+    relay->up_paused = relay->down_paused = false; /* There is nothing left to resume. */
     relay_wake(relay);
     pthread_mutex_unlock(&relay->lock);
 
     pthread_mutex_lock(&upstream->lock);
-    list_remove(&relay->news);
+    list_remove(&relay->pending_link);
     pthread_mutex_unlock(&upstream->lock);
     relay_release(relay);
 }
 
 /* ---- the thread */
 
-void upstream_tell(struct relay *relay)
+void upstream_notify(struct relay *relay)
 {
     struct upstream *upstream = relay->upstream;
 
     pthread_mutex_lock(&upstream->lock);
-    if (list_is_empty(&relay->news))
-        list_append(&upstream->news, &relay->news);
+    if (list_is_empty(&relay->pending_link))
+        list_append(&upstream->pending, &relay->pending_link);
     pthread_mutex_unlock(&upstream->lock);
     upstream->curl->multi_wakeup(upstream->multi);
 }
 
-static struct relay *next_news(struct upstream *upstream)
+static struct relay *next_pending(struct upstream *upstream)
 {
     struct relay *relay = NULL;
 
     pthread_mutex_lock(&upstream->lock);
-    if (!list_is_empty(&upstream->news)) {
-        relay = list_entry(upstream->news.next, struct relay, news);
-        list_remove(&relay->news);
+    if (!list_is_empty(&upstream->pending)) {
+        relay = list_entry(upstream->pending.next, struct relay, pending_link);
+        list_remove(&relay->pending_link);
     }
     pthread_mutex_unlock(&upstream->lock);
     return relay;
 }
 
-static void look_at(struct relay *relay)
+static void update_relay(struct relay *relay)
 {
-    bool is_dropped, goes_on;
+    bool is_dropped, is_paused;
 
     pthread_mutex_lock(&relay->lock);
     is_dropped = relay->is_dropped;
-    goes_on = relay->up_paused || relay->down_paused;
+    is_paused = relay->up_paused || relay->down_paused;
     pthread_mutex_unlock(&relay->lock);
     if (is_dropped && (!relay->easy || relay->has_sent || relay->length == 0))
-        finish(relay, "the client has gone");
+        finish(relay, "the client disconnected");
     else if (!relay->easy)
         start(relay);
-    else if (goes_on) /* This may call receive_piece() at once. */
+    else if (is_paused) /* This may call receive_piece() at once. */
         relay->upstream->curl->easy_pause(relay->easy, CURLPAUSE_CONT);
 }
 
@@ -297,62 +298,63 @@ static void end_finished(struct upstream *upstream)
     }
 }
 
-/* Is it the client that has to do something next? */
-static bool is_clients_turn(struct relay *relay)
+/* Return whether the transfer is waiting for the client. */
+static bool is_waiting_for_client(struct relay *relay)
 {
-    bool is;
+    bool is_paused;
 
     pthread_mutex_lock(&relay->lock);
-    is = relay->up_paused || relay->down_paused;
+    is_paused = relay->up_paused || relay->down_paused;
     pthread_mutex_unlock(&relay->lock);
-    return is;
+    return is_paused;
 }
 
-static void end_silent(struct upstream *upstream)
+static void abort_stalled(struct upstream *upstream)
 {
     uint64_t now_ms = core_loop_now_ms();
 
-    if (now_ms - upstream->looked_ms < LOOK_MS)
+    if (now_ms - upstream->checked_ms < STALL_CHECK_MS)
         return;
-    upstream->looked_ms = now_ms;
-    list_each (link, &upstream->carried) {
+    upstream->checked_ms = now_ms;
+    list_each (link, &upstream->active) {
         struct relay *relay = list_entry(link, struct relay, link);
 
-        if (is_clients_turn(relay))
-            relay->moved_ms = now_ms;
-        else if (now_ms - relay->moved_ms >= upstream->config.silence_ms)
-            finish(relay, silent);
+        if (is_waiting_for_client(relay))
+            relay->progress_ms = now_ms;
+        else if (now_ms - relay->progress_ms >= upstream->config.silence_ms)
+            finish(relay, stalled);
     }
 }
 
 static bool is_stopping(struct upstream *upstream)
 {
-    bool is;
+    bool stopping;
 
     pthread_mutex_lock(&upstream->lock);
-    is = upstream->stopping;
+    stopping = upstream->stopping;
     pthread_mutex_unlock(&upstream->lock);
-    return is;
+    return stopping;
 }
 
-static void *carry(void *context)
+static void *thread_main(void *context)
 {
     struct upstream *upstream = context;
     struct relay *relay;
     int running;
 
     while (!is_stopping(upstream)) {
-        while ((relay = next_news(upstream)))
-            look_at(relay);
+        while ((relay = next_pending(upstream)))
+            update_relay(relay);
         upstream->curl->multi_perform(upstream->multi, &running);
         end_finished(upstream);
-        end_silent(upstream);
+        abort_stalled(upstream);
         upstream->curl->multi_poll(upstream->multi, NULL, 0,
-                                   list_is_empty(&upstream->carried) ? REST_MS : LOOK_MS, NULL);
+                                   list_is_empty(&upstream->active) ? IDLE_POLL_MS : STALL_CHECK_MS,
+                                   NULL);
     }
-    while ((relay = next_news(upstream)))
+    while ((relay = next_pending(upstream)))
         finish(relay, stopped);
-    list_each (link, &upstream->carried)
+    list_each (link, &upstream->active)
         finish(list_entry(link, struct relay, link), stopped);
     return NULL;
 }
@@ -372,13 +374,13 @@ int upstream_open(const struct upstream_config *config, struct upstream **out)
     upstream->config = *config;
     if (config->silence_ms == 0)
         upstream->config.silence_ms = RELAY_SILENCE_MS;
-    list_init(&upstream->news);
-    list_init(&upstream->carried);
+    list_init(&upstream->pending);
+    list_init(&upstream->active);
     must_succeed(pthread_mutex_init(&upstream->lock, NULL));
     upstream->multi = upstream->curl->multi_init();
     mem_must_have(upstream->multi);
-    upstream->curl->multi_setopt(upstream->multi, CURLMOPT_MAXCONNECTS, (long)KEPT_CONNECTIONS);
-    r = -pthread_create(&upstream->thread, NULL, carry, upstream);
+    upstream->curl->multi_setopt(upstream->multi, CURLMOPT_MAXCONNECTS, (long)IDLE_CONNECTIONS_MAX);
+    r = -pthread_create(&upstream->thread, NULL, thread_main, upstream);
     if (r < 0) {
         upstream->stopping = true;
         upstream_free(upstream);
@@ -412,7 +414,7 @@ void upstream_free(struct upstream *upstream)
     must(upstream->relay_count == 0);
     upstream->curl->multi_cleanup(upstream->multi);
     pthread_mutex_destroy(&upstream->lock);
-    free(upstream->troubled);
+    free(upstream->logged_failure);
     free(upstream->curl);
     free(upstream);
 }

@@ -1,10 +1,10 @@
 /*
- * What the two sides of a relay share: relay.c runs on the client's thread, upstream.c on that of
- * libcurl.
+ * State shared by the two sides of a relay: relay.c runs on the client's thread, upstream.c on
+ * libcurl's.
  *
- * A relay's lock guards the link between them. Connections are suspended and resumed under it: so
- * relay_free() returns after whoever resumes the connection has done so, and libmicrohttpd's daemon
- * may be stopped then.
+ * A relay's lock guards the link between them. Connections are suspended and resumed with it held,
+ * so relay_free() returns only after any resume has completed, and libmicrohttpd's daemon may then
+ * be stopped.
  */
 #pragma once
 
@@ -22,61 +22,61 @@ struct upstream {
     pthread_t thread;
     CURLM *multi;
 
-    pthread_mutex_t lock; /* Guards what follows. Taken after a relay's. */
-    struct list news;     /* Of relays that libcurl's thread has to look at. */
+    pthread_mutex_t lock; /* Guards the fields below. Acquire after a relay's lock. */
+    struct list pending;  /* Relays that libcurl's thread must check. */
     size_t relay_count;
     bool stopping;
 
-    struct list carried; /* The thread's own: those that libcurl has. */
-    uint64_t looked_ms;  /* When it last looked for servers that stand still. */
-    char *troubled;      /* What was logged since a request was answered, or NULL. */
+    struct list active;   /* Relays that libcurl is transferring. Private to its thread. */
+    uint64_t checked_ms;  /* Time of the last check for stalled servers. */
+    char *logged_failure; /* The failure logged since the last response, or NULL. */
 };
 
 enum client_wait {
-    CLIENT_GOES_ON,
-    CLIENT_WAITS_FOR_ROOM,
-    CLIENT_WAITS_FOR_HEAD,
+    CLIENT_NOT_WAITING,
+    CLIENT_WAITS_FOR_SPACE,
+    CLIENT_WAITS_FOR_HEADERS,
     CLIENT_WAITS_FOR_BODY
 };
 
 struct relay {
     struct upstream *upstream;
     struct MHD_Connection *connection;
-    atomic_uint references; /* The client's, the thread's, and the answer's. */
+    atomic_uint references; /* Held by the client, the thread and the response. */
 
-    /* The thread's own, once the relay is among the news. */
-    struct list link; /* Of upstream.carried. */
+    /* Private to libcurl's thread once the relay has been queued. */
+    struct list link; /* In upstream.active. */
     CURL *easy;
     struct curl_slist *headers;
     char *method, *url;
     int64_t length;
     char error[CURL_ERROR_SIZE];
-    bool has_sent;     /* Something of the body has gone on. */
-    uint64_t moved_ms; /* When the server did something, or it was not its turn. */
+    bool has_sent;        /* Part of the body has been sent. */
+    uint64_t progress_ms; /* When the server last made progress, or was not being waited for. */
 
-    struct list news; /* Of upstream.news, behind its lock. */
+    struct list pending_link; /* In upstream.pending; guarded by the upstream's lock. */
 
-    pthread_mutex_t lock; /* Guards what follows. */
+    pthread_mutex_t lock; /* Guards the fields below. */
     enum client_wait wait;
     struct ring up, down;
-    bool up_ended;    /* The body is complete. */
-    bool up_paused;   /* libcurl waits for more of it, */
-    bool down_paused; /* or for room for more of the answer. */
-    bool is_dropped;  /* Nobody wants the answer, or the body is spoilt. */
-    bool is_answered; /* The answer's head is complete, and does not change any more. */
-    bool is_over;     /* libcurl has done with it, */
-    char *failure;    /* and this was wrong; or NULL. */
-    size_t swallowed;
+    bool up_ended;    /* The request body is complete. */
+    bool up_paused;   /* libcurl is waiting for more of the request body. */
+    bool down_paused; /* libcurl is waiting for buffer space for the response. */
+    bool is_dropped;  /* Nobody wants the response, or the body is invalid. */
+    bool is_answered; /* The response headers are complete and no longer change. */
+    bool is_finished; /* libcurl has finished the transfer. */
+    char *failure;    /* Error message of a finished transfer, or NULL. */
+    size_t discarded;
 
-    struct buffer head; /* Names and values, each with a NUL at its end. */
+    struct buffer response_headers; /* Response header names and values, each NUL-terminated. */
     unsigned status;
-    int64_t answer_length; /* -1: not known. */
-    uint64_t passed;       /* Bytes of the answer that the client got. */
+    int64_t response_length; /* -1 if unknown. */
+    uint64_t delivered;      /* Response bytes delivered to the client. */
 };
 
-/* Have libcurl's thread look at it. */
-void upstream_tell(struct relay *relay);
+/* Queue the relay for libcurl's thread to check. */
+void upstream_notify(struct relay *relay);
 
-/* Under the relay's lock: let the client go on, if it waits for what is there now. */
+/* Resume the client if what it waits for is now available. Call with the relay's lock held. */
 void relay_wake(struct relay *relay);
 void relay_release(struct relay *relay);

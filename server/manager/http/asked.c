@@ -4,39 +4,39 @@
 #include "proto/codec/unpacking.h"
 #include "server/manager/core_loop.h"
 
-/* On the core's thread. */
-static void asked(struct inquiry *inquiry)
+/* Runs on the core's thread. */
+static void on_inquiry_done(struct inquiry *inquiry)
 {
-    struct waiting *waiting = list_entry(inquiry, struct waiting, inquiry);
+    struct pending_call *pending = list_entry(inquiry, struct pending_call, inquiry);
 
-    waiting->call.outcome = inquiry->was_shed ? CALL_THROTTLED : CALL_DONE;
-    waiting->call.done(&waiting->call);
+    pending->call.outcome = inquiry->was_shed ? CALL_THROTTLED : CALL_DONE;
+    pending->call.done(&pending->call);
 }
 
-void managers_ask(struct waiting *waiting)
+void fanout_start(struct pending_call *pending)
 {
-    const struct api *api = waiting->api;
-    const ProtobufCMessage *request = waiting->request;
+    const struct api *api = pending->api;
+    const ProtobufCMessage *request = pending->request;
 
-    protobuf_c_message_pack(
-        request, buffer_extend(&waiting->question, protobuf_c_message_get_packed_size(request)));
-    waiting->inquiry =
-        (struct inquiry){.question = {.action = waiting->operation->name,
-                                      .request = {waiting->question.base, waiting->question.len},
-                                      .at_ms = core_loop_wall_ms()},
-                         .tells = waiting->operation->way == OPERATION_TELLS,
-                         .done = asked,
-                         .caller = waiting->call.share.caller};
-    if (api->config.inquiries && inquiries_ask(api->config.inquiries, &waiting->inquiry))
+    protobuf_c_message_pack(request, buffer_extend(&pending->packed_request,
+                                                   protobuf_c_message_get_packed_size(request)));
+    pending->inquiry = (struct inquiry){
+        .query = {.action = pending->operation->name,
+                  .request = {pending->packed_request.base, pending->packed_request.len},
+                  .at_ms = core_loop_wall_ms()},
+        .is_broadcast = pending->operation->kind == OPERATION_WRITES_LOCAL,
+        .done = on_inquiry_done,
+        .caller = pending->call.share.caller};
+    if (api->config.inquiries && inquiries_submit(api->config.inquiries, &pending->inquiry))
         return;
-    waiting->call.outcome = CALL_NO_LEADER;
-    waiting->call.done(&waiting->call);
+    pending->call.outcome = CALL_NO_LEADER;
+    pending->call.done(&pending->call);
 }
 
-size_t managers_answers(const struct waiting *waiting, struct manager_part out[LIMIT_MANAGERS])
+size_t fanout_responses(const struct pending_call *pending, struct manager_part out[LIMIT_MANAGERS])
 {
-    const struct inquiry *inquiry = &waiting->inquiry;
-    const struct operation *operation = waiting->operation;
+    const struct inquiry *inquiry = &pending->inquiry;
+    const struct operation *operation = pending->operation;
     const ProtobufCMessageDescriptor *type =
         operation->finding ? operation->finding : operation->response;
 
@@ -51,7 +51,7 @@ size_t managers_answers(const struct waiting *waiting, struct manager_part out[L
     return inquiry->part_count;
 }
 
-void managers_answers_free(const struct manager_part *parts, size_t count)
+void fanout_responses_free(const struct manager_part *parts, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         message_free((ProtobufCMessage *)(uintptr_t)parts[i].response);

@@ -1,14 +1,16 @@
 /*
- * Carries out an operation that goes round all managers (members/inquiries.h): its renderer gets
- * what they have answered. No leader and no majority is needed for it.
+ * Executes an operation that fans out to all managers (members/inquiries.h). Its renderer gets
+ * their responses. It needs neither a leader nor a majority.
  */
 #pragma once
 
 #include "server/manager/http/http_internal.h"
 
-/* In place of the core: ask, and then call waiting->call.done(). */
-void managers_ask(struct waiting *waiting);
+/* Used instead of submitting to the core: query the managers, then call pending->call.done(). */
+void fanout_start(struct pending_call *pending);
 
-/* The answers, for render.parts; one that is malformed counts as missing. Returns their number. */
-size_t managers_answers(const struct waiting *waiting, struct manager_part out[LIMIT_MANAGERS]);
-void managers_answers_free(const struct manager_part *parts, size_t count);
+/* Unpack the responses for render.parts and return their number. A malformed response counts as
+ * missing. */
+size_t fanout_responses(const struct pending_call *pending,
+                        struct manager_part out[LIMIT_MANAGERS]);
+void fanout_responses_free(const struct manager_part *parts, size_t count);

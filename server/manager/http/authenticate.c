@@ -1,7 +1,7 @@
 /*
- * Authenticates a caller, and checks what it may do. On the operator's socket the file's mode has
- * done that. On the API's port a request is signed with an access key; the signature also shows
- * whether the request was changed on the way.
+ * Authenticates a caller and checks its basic restrictions. On the operator's socket, the file mode
+ * has already done that. On the API port, requests are signed with an access key; the signature
+ * also shows whether a request was modified in transit.
  */
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -28,54 +28,54 @@
 
 enum { SKEW_S = 15 * 60, DATE_CHARS = 16, EXPIRY_MAX_S = 7 * 24 * 60 * 60 };
 
-/* Headers that change the meaning of a request must be signed; all but the first only if they are
- * there. */
-static const char *const covered[] = {"host", "x-amz-date", "x-amz-target"};
+/* Headers that change the meaning of a request must be signed: the first always, the others if
+ * present. */
+static const char *const must_sign[] = {"host", "x-amz-date", "x-amz-target"};
 
-static const char *header(const struct exchange *exchange, const char *name)
+static const char *header(const struct http_exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
 }
 
-static bool is_presigned(const struct exchange *exchange)
+static bool is_presigned(const struct http_exchange *exchange)
 {
     return exchange->presigned.authorization != NULL;
 }
 
-const char *exchange_authorization(const struct exchange *exchange)
+const char *exchange_authorization(const struct http_exchange *exchange)
 {
     return is_presigned(exchange) ? exchange->presigned.authorization
                                   : header(exchange, MHD_HTTP_HEADER_AUTHORIZATION);
 }
 
-static const char *date_of(const struct exchange *exchange)
+static const char *date_of(const struct http_exchange *exchange)
 {
     return is_presigned(exchange) ? exchange->presigned.date : header(exchange, "X-Amz-Date");
 }
 
 static Command__Problem *refuse(Command__ErrorCode code, char *text)
 {
-    scope(text_free) char *words = text;
+    scope(text_free) char *message = text;
 
-    return problem_new(code, "%s", words);
+    return problem_new(code, "%s", message);
 }
 
-/* ---- the form */
+/* ---- signature format */
 
-static Command__Problem *read_signature(const struct exchange *exchange, struct sigv4 *out)
+static Command__Problem *read_signature(const struct http_exchange *exchange, struct sigv4 *out)
 {
     const char *date = date_of(exchange);
-    char why[SIGV4_WHY_CHARS];
+    char error[SIGV4_WHY_CHARS];
     int r = sigv4_parse(exchange_authorization(exchange),
-                        date ? date : header(exchange, MHD_HTTP_HEADER_DATE), out, why);
+                        date ? date : header(exchange, MHD_HTTP_HEADER_DATE), out, error);
 
     if (r == SIGV4_MISSING)
         return problem_new(COMMAND__ERROR_CODE__ERROR_MISSING_AUTHENTICATION_TOKEN,
                            "Missing Authentication Token");
-    return r ? problem_new(COMMAND__ERROR_CODE__ERROR_INCOMPLETE_SIGNATURE, "%s", why) : NULL;
+    return r ? problem_new(COMMAND__ERROR_CODE__ERROR_INCOMPLETE_SIGNATURE, "%s", error) : NULL;
 }
 
-/* ---- the time: who has seen a request can repeat it for so long */
+/* ---- time limits, which bound how long a captured request can be replayed */
 
 static char *time_text(time_t when)
 {
@@ -86,43 +86,44 @@ static char *time_text(time_t when)
     return mem_string(text);
 }
 
-/* How long after its date a request is valid, in seconds. Below 0: its X-Amz-Expires is invalid. */
-static long life_of(const struct exchange *exchange)
+/* Return how many seconds after its date a request is valid, or a negative value if X-Amz-Expires
+ * is invalid. */
+static long validity_s(const struct http_exchange *exchange)
 {
     const char *expires = exchange->presigned.expires;
-    uint32_t life;
+    uint32_t validity;
 
     if (!is_presigned(exchange))
         return SKEW_S;
-    return expires && number_parse_u32(expires, 1, EXPIRY_MAX_S, &life) ? (long)life : -1;
+    return expires && number_parse_u32(expires, 1, EXPIRY_MAX_S, &validity) ? (long)validity : -1;
 }
 
-static char *check_date(const struct exchange *exchange, const struct sigv4 *parts)
+static char *check_date(const struct http_exchange *exchange, const struct sigv4 *parts)
 {
     const char *date = date_of(exchange);
-    long life = life_of(exchange);
+    long validity = validity_s(exchange);
     scope(text_free) char *now = time_text(time(NULL));
     struct tm tm = {0};
     const char *end = date ? strptime(date, DATE_FORMAT, &tm) : NULL;
-    double apart;
+    double skew_s;
 
-    if (life < 0)
+    if (validity < 0)
         return mem_format("X-Amz-Expires must be a number of seconds from 1 to %d.", EXPIRY_MAX_S);
     if (!end || *end || strlen(date) != DATE_CHARS)
         return mem_string("X-Amz-Date must be a time such as 20260801T120000Z.");
     if (memcmp(parts->date.base, date, parts->date.len) != 0)
         return mem_format("Date in Credential scope does not match YYYYMMDD from X-Amz-Date, %s.",
                           date);
-    apart = difftime(timegm(&tm), time(NULL));
-    if (apart > SKEW_S)
+    skew_s = difftime(timegm(&tm), time(NULL));
+    if (skew_s > SKEW_S)
         return mem_format("Signature not yet current: %s is more than 15 minutes after %s. Is the "
                           "clock right?",
                           date, now);
-    if (apart >= (double)-life)
+    if (skew_s >= (double)-validity)
         return NULL;
     return is_presigned(exchange)
-               ? mem_format("Signature expired: %s is more than %ld seconds before %s.", date, life,
-                            now)
+               ? mem_format("Signature expired: %s is more than %ld seconds before %s.", date,
+                            validity, now)
                : mem_format("Signature expired: %s is more than 15 minutes before %s. Is the clock "
                             "right?",
                             date, now);
@@ -130,63 +131,66 @@ static char *check_date(const struct exchange *exchange, const struct sigv4 *par
 
 /* ---- the signature */
 
-static char *check_covered(const struct exchange *exchange, const struct sigv4 *parts)
+static char *check_signed_headers(const struct http_exchange *exchange, const struct sigv4 *parts)
 {
-    for (size_t i = 0; i < sizeof covered / sizeof *covered; i++)
-        if (!signature_covers(parts, covered[i]) && (i == 0 || header(exchange, covered[i])))
+    for (size_t i = 0; i < sizeof must_sign / sizeof *must_sign; i++)
+        if (!signature_covers(parts, must_sign[i]) && (i == 0 || header(exchange, must_sign[i])))
             return mem_format("'%s' must be a 'SignedHeader' in the AWS Authorization.",
-                              covered[i]);
+                              must_sign[i]);
     return NULL;
 }
 
-struct covering {
+struct unsigned_search {
     const struct sigv4 *parts;
-    const char *left_out;
+    const char *unsigned_header;
 };
 
-static enum MHD_Result look_at(void *context, enum MHD_ValueKind kind, const char *name,
-                               const char *value)
+static enum MHD_Result check_header_signed(void *context, enum MHD_ValueKind kind, const char *name,
+                                           const char *value)
 {
-    struct covering *covering = context;
+    struct unsigned_search *unsigned_search = context;
     scope(text_free) char *lower = mem_string(name);
 
     (void)kind;
     (void)value;
     for (char *at = lower; *at; at++)
         *at = (char)tolower((unsigned char)*at);
-    if (text_starts_with(lower, "x-amz-") && !signature_covers(covering->parts, lower))
-        covering->left_out = name;
-    return covering->left_out ? MHD_NO : MHD_YES;
+    if (text_starts_with(lower, "x-amz-") && !signature_covers(unsigned_search->parts, lower))
+        unsigned_search->unsigned_header = name;
+    return unsigned_search->unsigned_header ? MHD_NO : MHD_YES;
 }
 
-/* Most of what is said to S3 is said in headers: all of Amazon's have to be signed. */
-static char *check_all_covered(const struct exchange *exchange, const struct sigv4 *parts)
+/* S3 requests carry most of their parameters in headers, so all x-amz- headers must be signed. */
+static char *check_s3_signed_headers(const struct http_exchange *exchange,
+                                     const struct sigv4 *parts)
 {
-    struct covering covering = {parts, NULL};
+    struct unsigned_search unsigned_search = {parts, NULL};
 
     if (parts->service.len != 2 || memcmp(parts->service.base, "s3", 2) != 0)
         return NULL;
-    MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, look_at, &covering);
-    return covering.left_out ? mem_format("There were headers present in the request which were "
-                                          "not signed: %.100s",
-                                          covering.left_out)
-                             : NULL;
+    MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, check_header_signed,
+                              &unsigned_search);
+    return unsigned_search.unsigned_header
+               ? mem_format("There were headers present in the request which were "
+                            "not signed: %.100s",
+                            unsigned_search.unsigned_header)
+               : NULL;
 }
 
-static char *check_signature(const struct exchange *exchange, const struct sigv4 *parts,
+static char *check_signature(const struct http_exchange *exchange, const struct sigv4 *parts,
                              const char *secret)
 {
     const struct http_request request =
         exchange_request(exchange, (struct bytes){exchange->body.base, exchange->body.len});
     char expected[SIGNATURE_CHARS + 1];
-    char *why = check_covered(exchange, parts);
+    char *error = check_signed_headers(exchange, parts);
 
-    if (!why)
-        why = check_all_covered(exchange, parts);
-    if (!why)
-        why = check_date(exchange, parts);
-    if (why)
-        return why;
+    if (!error)
+        error = check_s3_signed_headers(exchange, parts);
+    if (!error)
+        error = check_date(exchange, parts);
+    if (error)
+        return error;
     signature_make(parts, &request, date_of(exchange), secret, expected);
     if (parts->signature.len == SIGNATURE_CHARS &&
         CRYPTO_memcmp(parts->signature.base, expected, SIGNATURE_CHARS) == 0)
@@ -197,41 +201,41 @@ static char *check_signature(const struct exchange *exchange, const struct sigv4
 
 /* ---- the key */
 
-/* What an access key is good for. */
+/* The secret and the identity behind an access key. */
 struct credentials {
     char secret[ACCESS_KEY_SECRET_CHARS + 1];
     struct caller caller;
-    Sts__Session *session; /* NULL: the key lasts. */
+    Sts__Session *session; /* NULL for a long-term key. */
 };
 
 enum key_outcome {
     KEY_UNKNOWN = 1,
-    KEY_EXPIRED = 2, /* Of a session that was ours. */
-    KEY_ENDED = 3,   /* It is ours, and counts no more. */
+    KEY_EXPIRED = 2, /* A session issued by this cluster has expired. */
+    KEY_REVOKED = 3, /* The key was issued by this cluster but is no longer valid. */
 };
 
 static void use_key(const State__AccessKey *key, struct credentials *out)
 {
     struct caller *caller = &out->caller;
-    bool is_users = *key->user != '\0';
+    bool is_user_key = *key->user != '\0';
 
-    caller->kind = is_users ? CALLER_USER : CALLER_KEY;
+    caller->kind = is_user_key ? CALLER_USER : CALLER_KEY;
     caller->read_only = key->read_only;
     snprintf(caller->key, sizeof caller->key, "%s", key->id);
-    snprintf(caller->name, sizeof caller->name, "%s", is_users ? key->user : key->name);
+    snprintf(caller->name, sizeof caller->name, "%s", is_user_key ? key->user : key->name);
     snprintf(out->secret, sizeof out->secret, "%s", key->secret);
 }
 
 /* Outcomes: enum key_outcome. */
-static int find_lasting(struct txn *txn, const char *id, struct credentials *out)
+static int find_long_term_key(struct txn *txn, const char *id, struct credentials *out)
 {
     State__AccessKey *key;
     int r = table_access_key(txn, id, &key);
 
     if (r != 0)
-        return r < 0 ? err_up(r) : key_is_marked(id) ? KEY_ENDED : KEY_UNKNOWN;
+        return r < 0 ? err_up(r) : key_is_marked(id) ? KEY_REVOKED : KEY_UNKNOWN;
     if (key->inactive)
-        r = KEY_ENDED;
+        r = KEY_REVOKED;
     else
         use_key(key, out);
     explicit_bzero(key->secret, strlen(key->secret));
@@ -248,7 +252,8 @@ static void use_role(const Sts__Session *session, const char *id, struct caller 
     snprintf(out->session, sizeof out->session, "%s", session->name ? session->name : "");
 }
 
-/* A session of an access key counts as long as the key does. Outcomes: enum key_outcome. */
+/* A session created with an access key is valid only as long as that key. Outcomes: enum
+ * key_outcome. */
 static int find_session(struct txn *txn, const char *id, const char *token, struct credentials *out)
 {
     scope(settings_record_free) State__Settings *settings = NULL;
@@ -266,23 +271,23 @@ static int find_session(struct txn *txn, const char *id, const char *token, stru
     else if (!out->session->key && out->session->name) /* dispatch/environment_files.h */
         out->caller.read_only = true;
     else
-        r = find_lasting(txn, out->session->key ? out->session->key : "", out);
+        r = find_long_term_key(txn, out->session->key ? out->session->key : "", out);
     if (r == KEY_UNKNOWN && out->session->key && *out->session->key)
-        r = KEY_ENDED;
+        r = KEY_REVOKED;
     memcpy(out->secret, secret, sizeof secret);
     explicit_bzero(secret, sizeof secret);
     return r < 0 ? err_up(r) : r;
 }
 
-/* The token of a session, which comes with its key. */
-static const char *token_of(const struct exchange *exchange)
+/* Return the session token that accompanies a temporary key. */
+static const char *token_of(const struct http_exchange *exchange)
 {
     return is_presigned(exchange) ? exchange->presigned.token
                                   : header(exchange, "X-Amz-Security-Token");
 }
 
 /* Outcomes: enum key_outcome. */
-static int find_credentials(const struct exchange *exchange, struct bytes id,
+static int find_credentials(const struct http_exchange *exchange, struct bytes id,
                             struct credentials *out)
 {
     scope(text_free) char *name = strndup(id.base, id.len);
@@ -294,14 +299,14 @@ static int find_credentials(const struct exchange *exchange, struct bytes id,
     if (r < 0)
         return err_up(r);
     r = token && text_starts_with(name, SESSION_KEY_PREFIX) ? find_session(txn, name, token, out)
-                                                            : find_lasting(txn, name, out);
+                                                            : find_long_term_key(txn, name, out);
     return r < 0 ? err_up(r) : r;
 }
 
-/* Everybody who has a valid key may ask who he is. */
+/* Anyone with a valid key may ask for their own identity. */
 static bool reads_only(const struct operation *operation)
 {
-    return operation->access == access_free || operation_only_lists(operation);
+    return operation->access == access_unrestricted || operation_only_lists(operation);
 }
 
 static Command__Problem *check_read_only(const struct caller *caller,
@@ -314,17 +319,17 @@ static Command__Problem *check_read_only(const struct caller *caller,
                        caller->name, operation->name);
 }
 
-static Command__Problem *check_key(const struct exchange *exchange, const struct sigv4 *parts,
+static Command__Problem *check_key(const struct http_exchange *exchange, const struct sigv4 *parts,
                                    const struct credentials *credentials)
 {
-    char *why = check_signature(exchange, parts, credentials->secret);
+    char *error = check_signature(exchange, parts, credentials->secret);
 
-    if (why)
-        return refuse(COMMAND__ERROR_CODE__ERROR_INVALID_SIGNATURE, why);
+    if (error)
+        return refuse(COMMAND__ERROR_CODE__ERROR_INVALID_SIGNATURE, error);
     return check_read_only(&credentials->caller, exchange->operation);
 }
 
-static Command__Problem *refuse_key(const struct exchange *exchange, struct bytes id, int r)
+static Command__Problem *refuse_key(const struct http_exchange *exchange, struct bytes id, int r)
 {
     if (r < 0) {
         log_error("api.key_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
@@ -340,32 +345,34 @@ static Command__Problem *refuse_key(const struct exchange *exchange, struct byte
                        token_of(exchange) ? "session with the access key" : "access key",
                        (int)(id.len < 64 ? id.len : 64), (const char *)id.base,
                        token_of(exchange)
-                           ? "`aws sts assume-role` begins one."
-                           : "On a manager's machine, `cais keys create` makes one.");
+                           ? "Start one with `aws sts assume-role`."
+                           : "Create one with `cais keys create` on a manager's machine.");
 }
 
-/* Where any key is taken, those have to count that say more: of IAM's users, and of sessions. Tasks
- * need one everywhere. */
-static bool is_any_key(const struct exchange *exchange, int found, const struct credentials *of)
+/* Even when any key is accepted, the keys of IAM users and sessions keep their identity. Tasks
+ * always need a real key. */
+static bool is_any_key(const struct http_exchange *exchange, int found,
+                       const struct credentials *credentials)
 {
     if (!exchange->api->config.any_key || exchange->from_task)
         return false;
-    return found == KEY_UNKNOWN || (found == 0 && of->caller.kind < CALLER_USER);
+    return found == KEY_UNKNOWN || (found == 0 && credentials->caller.kind < CALLER_USER);
 }
 
-/* Any page in a browser can have a link followed, though it cannot read the answer: where
- * signatures are not checked, a link changes nothing. */
-static Command__Problem *check_any_key(const struct exchange *exchange)
+/* Any web page can make a browser follow a link, although it cannot read the response. So when
+ * signatures are not checked, a link must not change anything. */
+static Command__Problem *check_any_key(const struct http_exchange *exchange)
 {
     if (!is_presigned(exchange) || operation_reads(exchange->operation))
         return NULL;
     return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
-                       "This manager takes any key, so a presigned request may only read.");
+                       "This manager accepts any key, so presigned requests are limited to reads.");
 }
 
-/* out_key: as caller_problem() has it. */
-static Command__Problem *check_caller(const struct exchange *exchange, const struct sigv4 *parts,
-                                      struct caller *out, Sts__Session **out_session,
+/* See caller_problem() for `out_key`. */
+static Command__Problem *check_caller(const struct http_exchange *exchange,
+                                      const struct sigv4 *parts, struct caller *out,
+                                      Sts__Session **out_session,
                                       uint8_t out_key[SIGNATURE_KEY_BYTES])
 {
     struct credentials credentials = {.session = NULL};
@@ -388,14 +395,14 @@ static Command__Problem *check_caller(const struct exchange *exchange, const str
     return problem;
 }
 
-/* ---- the way */
+/* ---- the connection */
 
 static bool is_tls(struct MHD_Connection *connection)
 {
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_PROTOCOL) != NULL;
 }
 
-/* Could nobody listen? The request came by TLS, or has not left this machine. */
+/* Return whether the request is safe from eavesdropping: it used TLS or came from this machine. */
 static bool is_private(struct MHD_Connection *connection)
 {
     const union MHD_ConnectionInfo *from =
@@ -404,7 +411,7 @@ static bool is_private(struct MHD_Connection *connection)
     return is_tls(connection) || (from && address_is_loopback(from->client_addr));
 }
 
-/* Does the header Host have a name that its owner's DNS could lead anywhere? */
+/* Return whether the Host header is a DNS name, which its owner could point anywhere. */
 static bool is_dns_name(const char *host)
 {
     scope(text_free) char *name = mem_format("%.*s", (int)strcspn(host, ":"), host);
@@ -415,59 +422,62 @@ static bool is_dns_name(const char *host)
            strcasecmp(dot ? dot + 1 : name, "localhost") != 0;
 }
 
-/* A site can lead its own name to this address (DNS rebinding), and its pages may then send any
+/* A site can point its own name at this address (DNS rebinding), and its pages may then send any
  * header. Browsers send Origin with every method but GET and HEAD, so a signed link that changes
  * something is suspect as well. Other clients may use any name. */
-static bool may_be_rebound(const struct exchange *exchange)
+static bool may_be_rebound(const struct http_exchange *exchange)
 {
     const char *host = header(exchange, MHD_HTTP_HEADER_HOST);
-    bool changes_by_link = exchange_is_link(exchange) && exchange_authorization(exchange) &&
-                           exchange->operation && !operation_reads(exchange->operation);
+    bool is_mutating_link = exchange_is_link(exchange) && exchange_authorization(exchange) &&
+                            exchange->operation && !operation_reads(exchange->operation);
 
-    return (header(exchange, "Origin") || changes_by_link) && host && is_dns_name(host) &&
+    return (header(exchange, "Origin") || is_mutating_link) && host && is_dns_name(host) &&
            !is_tls(exchange->connection);
 }
 
-static Command__Problem *check_way(const struct exchange *exchange)
+static Command__Problem *check_connection(const struct http_exchange *exchange)
 {
     if (exchange->api->config.any_key && !exchange->from_task && may_be_rebound(exchange))
         return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
-                           "This manager takes any key, so a browser has to ask it by its address, "
-                           "as localhost, or over HTTPS.");
+                           "This manager accepts any key, so a browser must reach it by IP "
+                           "address, as localhost, or over HTTPS.");
     if (!exchange->api->config.https_only || exchange->from_task ||
         is_private(exchange->connection))
         return NULL;
     return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
-                       "This manager takes requests from other machines over HTTPS only: the "
-                       "endpoint is https:// and the same address.");
+                       "This manager accepts requests from other machines over HTTPS only: use "
+                       "https:// with the same address.");
 }
 
-/* With these a session could outlast its end. AWS takes MFA for IAM's, which Cais does not have. */
-static bool needs_lasting_key(const struct operation *operation)
+/* These operations would let a session outlive its expiry. AWS requires MFA for the IAM ones, and
+ * Cais has no MFA. */
+static bool needs_long_term_key(const struct operation *operation)
 {
     return strcmp(operation->api->service, "iam") == 0 || operation->access == access_whole_cluster;
 }
 
-/* Some operations are not for every connection, nor for tasks, whatever policies say. */
-static Command__Problem *check_reach(const struct exchange *exchange, const Sts__Session *session)
+/* Some operations are restricted to certain connections, or denied to tasks, regardless of
+ * policies. */
+static Command__Problem *check_reach(const struct http_exchange *exchange,
+                                     const Sts__Session *session)
 {
     const struct operation *operation = exchange->operation;
-    const char *why = NULL;
+    const char *error = NULL;
 
     if (operation->api->operators && session && session->task)
-        why = "is for operators: the credentials of a task may not call it";
-    else if (session && !session->role && needs_lasting_key(operation))
-        why = "may not be called with the credentials of GetSessionToken";
+        error = "is for operators: the credentials of a task may not call it";
+    else if (session && !session->role && needs_long_term_key(operation))
+        error = "may not be called with the credentials of GetSessionToken";
     else if (operation->reach == REACH_SOCKET)
-        why = "is answered on a manager's own socket only";
+        error = "is only served on a manager's own socket";
     else if (operation->reach == REACH_PRIVATE && !is_private(exchange->connection))
-        why = "carries secrets, so it needs HTTPS: the endpoint is https:// and the same address";
-    return why ? problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED, "%s %s.", operation->name,
-                             why)
-               : NULL;
+        error = "carries secrets, so it needs HTTPS: use https:// with the same address";
+    return error ? problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED, "%s %s.", operation->name,
+                               error)
+                 : NULL;
 }
 
-Command__Problem *caller_problem(const struct exchange *exchange, struct caller *out,
+Command__Problem *caller_problem(const struct http_exchange *exchange, struct caller *out,
                                  Sts__Session **out_session, uint8_t out_key[SIGNATURE_KEY_BYTES])
 {
     const struct api_config *config = &exchange->api->config;
@@ -476,9 +486,9 @@ Command__Problem *caller_problem(const struct exchange *exchange, struct caller 
 
     if (!config->listen)
         return NULL;
-    problem = check_way(exchange);
+    problem = check_connection(exchange);
     if (!problem && exchange->operation->open && !exchange_authorization(exchange)) {
-        out->kind = CALLER_ANYBODY;
+        out->kind = CALLER_ANONYMOUS;
         return NULL;
     }
     if (!problem)
@@ -488,7 +498,8 @@ Command__Problem *caller_problem(const struct exchange *exchange, struct caller 
     return problem ? problem : check_reach(exchange, *out_session);
 }
 
-Command__Problem *operation_problem(const struct exchange *exchange, const Sts__Session *session)
+Command__Problem *operation_problem(const struct http_exchange *exchange,
+                                    const Sts__Session *session)
 {
     Command__Problem *problem = check_read_only(&exchange->caller, exchange->operation);
 
@@ -497,8 +508,8 @@ Command__Problem *operation_problem(const struct exchange *exchange, const Sts__
 
 /* ---- logins */
 
-/* Who was given the login, as he is now. Outcomes: enum key_outcome. */
-static int find_login(const struct exchange *exchange, const char *password,
+/* Look up the current identity that the login was issued to. Outcomes: enum key_outcome. */
+static int find_login(const struct http_exchange *exchange, const char *password,
                       struct credentials *out)
 {
     scope(guard_read_end) struct txn *txn = NULL;
@@ -518,11 +529,11 @@ static int find_login(const struct exchange *exchange, const char *password,
     if (session->role)
         use_role(session, "", &out->caller);
     else if (session->key)
-        return render_up(find_lasting(txn, session->key, out));
-    else if (session->name) /* A worker's (dispatch/logins.h). */
+        return render_up(find_long_term_key(txn, session->key, out));
+    else if (session->name) /* A worker's login (dispatch/logins.h). */
         out->caller.read_only = true;
     else if (!exchange->api->config.any_key)
-        return KEY_ENDED;
+        return KEY_REVOKED;
     return 0;
 }
 
@@ -534,15 +545,15 @@ static Command__Problem *refuse_login(int r)
                ? problem_new(COMMAND__ERROR_CODE__ERROR_EXPIRED_TOKEN,
                              "Your authorization token has expired. Reauthenticate and try again.")
                : problem_new(COMMAND__ERROR_CODE__ERROR_UNRECOGNIZED_CLIENT,
-                             "Not Authorized: `aws ecr get-login-password` gives the password of "
-                             "the user AWS.");
+                             "Not Authorized: get the password for the user AWS from `aws ecr "
+                             "get-login-password`.");
 }
 
-Command__Problem *login_problem(const struct exchange *exchange, const char *password,
+Command__Problem *login_problem(const struct http_exchange *exchange, const char *password,
                                 struct caller *out, Sts__Session **out_session)
 {
     struct credentials credentials = {.session = NULL};
-    Command__Problem *problem = check_way(exchange);
+    Command__Problem *problem = check_connection(exchange);
     int r;
 
     if (problem)

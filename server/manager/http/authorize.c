@@ -14,25 +14,26 @@
 #include "server/manager/http/request_keys.h"
 #include "server/policy/managed.h"
 
-#define POLICY_OF_ADMINISTRATORS "arn:aws:iam::aws:policy/AdministratorAccess"
+#define ADMINISTRATOR_POLICY_ARN "arn:aws:iam::aws:policy/AdministratorAccess"
 
-enum { SESSION_POLICIES = 11 }; /* One document and ten managed ones, as AssumeRole takes them. */
+/* One inline document and ten managed policies, as AssumeRole accepts. */
+enum { SESSION_POLICIES = 11 };
 
-/* A call that is judged; guarded work fills it in. */
-struct judging {
-    const struct exchange *exchange;
+/* The state of one authorization, filled in by guarded work. */
+struct authorization {
+    const struct http_exchange *exchange;
     const struct caller *caller;
     const Sts__Session *session;
     const ProtobufCMessage *request;
-    struct principal *kept;  /* As it was when the caller called last; NULL: not known. */
-    struct principal *fresh; /* As it is now, if that is another state. */
+    struct principal *cached; /* The principal as of its last call, or NULL. */
+    struct principal *fresh;  /* The current principal, if the cached one is out of date. */
     struct access access;
     struct policy_principal principal;
     struct policy_named session_policies[SESSION_POLICIES];
     size_t session_count;
-    struct audit_record *record; /* NULL: none is wanted. */
-    bool only_identifies;        /* The call was refused already. */
-    bool was_stale;              /* The tables that were read lacked an answered write. */
+    struct audit_record *record; /* NULL if the call is not audited. */
+    bool only_identifies;        /* The call was already refused. */
+    bool was_stale;              /* The tables that were read were missing an acknowledged write. */
     bool lacks_definition;
     Command__Problem *problem;
 };
@@ -42,10 +43,10 @@ static bool has_policies(const struct caller *caller)
     return caller->kind == CALLER_USER || caller->kind == CALLER_ROLE;
 }
 
-static bool needs_judging(const struct judging *judging)
+static bool needs_policy_check(const struct authorization *authorization)
 {
-    return has_policies(judging->caller) ||
-           judging->exchange->operation->access == access_assume_role;
+    return has_policies(authorization->caller) ||
+           authorization->exchange->operation->access == access_assume_role;
 }
 
 static State__IdentityKind kind_of(const struct caller *caller)
@@ -54,34 +55,34 @@ static State__IdentityKind kind_of(const struct caller *caller)
                                        : STATE__IDENTITY_KIND__IDENTITY_USER;
 }
 
-/* ---- the verdict */
+/* ---- the decision */
 
-/* Parse a session's policies. Returns 0, -errno, or RENDER_PROBLEM if one is gone or not
- * understood: then nothing is allowed. */
-static int read_session_policies(struct judging *judging)
+/* Parse a session's policies. Return 0, -errno, or RENDER_PROBLEM if one is deleted or cannot be
+ * parsed, in which case nothing is allowed. */
+static int read_session_policies(struct authorization *authorization)
 {
-    const Sts__Session *session = judging->session;
+    const Sts__Session *session = authorization->session;
     size_t count = session ? session->n_policies + session->n_policy_arns : 0;
 
     for (size_t i = 0; i < count && i < SESSION_POLICIES; i++) {
         bool managed = i >= session->n_policies;
         const char *arn = managed ? session->policy_arns[i - session->n_policies] : NULL;
         scope(text_free) char *document = managed ? NULL : mem_string(session->policies[i]);
-        scope(text_free) char *why = NULL;
+        scope(text_free) char *error = NULL;
         struct policy *policy = NULL;
-        int r = managed ? managed_policy_document(judging->access.txn, arn, &document) : 0;
+        int r = managed ? managed_policy_document(authorization->access.txn, arn, &document) : 0;
 
         if (r < 0)
             return err_up(r);
-        if (!document || policy_parse(text_bytes(document), POLICY_IDENTITY, &policy, &why) != 0)
+        if (!document || policy_parse(text_bytes(document), POLICY_IDENTITY, &policy, &error) != 0)
             return RENDER_PROBLEM;
-        judging->session_policies[judging->session_count++] =
+        authorization->session_policies[authorization->session_count++] =
             (struct policy_named){policy, arn ? arn : "the session's policy"};
     }
     return 0;
 }
 
-static Command__Problem *refuse(const struct policy_question *question,
+static Command__Problem *refuse(const struct policy_request *question,
                                 const struct policy_decision *decision)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -90,18 +91,18 @@ static Command__Problem *refuse(const struct policy_question *question,
     return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED, "%s", buffer_text(&text));
 }
 
-/* NULL: it is not understood. Gives. */
+/* Return NULL if the policy cannot be parsed. The caller frees the result. */
 static struct policy *read_policy(const char *document, enum policy_kind kind)
 {
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     struct policy *policy = NULL;
 
-    policy_parse(text_bytes(document), kind, &policy, &why);
+    policy_parse(text_bytes(document), kind, &policy, &error);
     return policy;
 }
 
-static void judge_need(struct judging *judging, const struct policy_set *own,
-                       const struct access_need *need)
+static void evaluate_need(struct authorization *authorization, const struct policy_set *own,
+                          const struct access_need *need)
 {
     const char *document = need->trust_policy ? need->trust_policy : need->resource_policy;
     scope(policy_free) struct policy *policy =
@@ -109,32 +110,32 @@ static void judge_need(struct judging *judging, const struct policy_set *own,
                  : NULL;
     const struct policy_named resource = {policy, need->trust_policy ? "the role's trust policy"
                                                                      : "the resource's policy"};
-    struct policy_question question = {.principal = judging->principal};
+    struct policy_request question = {.principal = authorization->principal};
     struct policy_set set = *own;
     struct policy_decision decision;
 
     if (document && !policy) {
-        judging->problem =
-            problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED, "The %s of %s is not understood.",
+        authorization->problem =
+            problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED, "The %s of %s cannot be parsed.",
                         need->trust_policy ? "trust policy" : "policy", need->resource);
         return;
     }
     set.resource = policy ? &resource : NULL;
     need = access_decide(need, &set, &question, &decision);
-    if (judging->record)
-        audit_record_need(judging->record, need, &decision);
+    if (authorization->record)
+        audit_record_need(authorization->record, need, &decision);
     if (decision.verdict != POLICY_ALLOWED)
-        judging->problem = refuse(&question, &decision);
+        authorization->problem = refuse(&question, &decision);
 }
 
-/* The policies of the caller's, or for who has none one that allows everything. */
-static void judge_needs(struct judging *judging, const struct principal *principal)
+/* Evaluate the caller's policies. A caller without policies gets one that allows everything. */
+static void evaluate_needs(struct authorization *authorization, const struct principal *principal)
 {
-    const struct managed_policy *all = managed_policy_find(POLICY_OF_ADMINISTRATORS);
+    const struct managed_policy *all = managed_policy_find(ADMINISTRATOR_POLICY_ARN);
     scope(policy_free) struct policy *everything = NULL;
     struct policy_named own;
-    struct policy_set set = {.session = judging->session_policies,
-                             .session_count = judging->session_count};
+    struct policy_set set = {.session = authorization->session_policies,
+                             .session_count = authorization->session_count};
 
     if (principal) {
         set.identity = principal->policies;
@@ -146,68 +147,68 @@ static void judge_needs(struct judging *judging, const struct principal *princip
         set.identity = &own;
         set.identity_count = 1;
     }
-    for (struct access_need *need = judging->access.needs; need && !judging->problem;
+    for (struct access_need *need = authorization->access.needs; need && !authorization->problem;
          need = need->next)
-        judge_need(judging, &set, need);
+        evaluate_need(authorization, &set, need);
 }
 
-static const char *arn_of(struct judging *judging, const struct principal *principal)
+static const char *arn_of(struct authorization *authorization, const struct principal *principal)
 {
-    const struct caller *caller = judging->caller;
-    const char *account = judging->access.settings->account;
+    const struct caller *caller = authorization->caller;
+    const char *account = authorization->access.settings->account;
 
     if (principal && caller->kind == CALLER_ROLE)
-        return access_text(&judging->access, "arn:aws:sts::%s:assumed-role/%s/%s", account,
+        return access_text(&authorization->access, "arn:aws:sts::%s:assumed-role/%s/%s", account,
                            principal->record->name, caller->session);
     if (principal)
         return principal->arn;
-    return *caller->key
-               ? access_text(&judging->access, "arn:aws:iam::%s:user/%s", account, caller->name)
-               : access_text(&judging->access, "arn:aws:iam::%s:root", account);
+    return *caller->key ? access_text(&authorization->access, "arn:aws:iam::%s:user/%s", account,
+                                      caller->name)
+                        : access_text(&authorization->access, "arn:aws:iam::%s:root", account);
 }
 
-/* The caller as he is now. Returns 0, -errno, or TABLE_ABSENT. */
-static int find_principal(struct judging *judging, const struct principal **out)
+/* Look up the caller's current principal. Return 0, -errno, or TABLE_ABSENT. */
+static int find_principal(struct authorization *authorization, const struct principal **out)
 {
-    const struct caller *caller = judging->caller;
-    struct txn *txn = judging->access.txn;
+    const struct caller *caller = authorization->caller;
+    struct txn *txn = authorization->access.txn;
     uint64_t version;
     int r = table_identity_version(txn, &version);
 
-    if (r == 0 && judging->kept && judging->kept->version == version)
-        *out = judging->kept;
+    if (r == 0 && authorization->cached && authorization->cached->version == version)
+        *out = authorization->cached;
     else if (r == 0) {
-        r = principal_read(txn, judging->access.settings, kind_of(caller), caller->name,
-                           &judging->fresh);
-        *out = judging->fresh;
+        r = principal_read(txn, authorization->access.settings, kind_of(caller), caller->name,
+                           &authorization->fresh);
+        *out = authorization->fresh;
     }
     return r < 0 ? err_up(r) : r;
 }
 
-static Command__Problem *refuse_gone(const struct judging *judging)
+static Command__Problem *refuse_deleted(const struct authorization *authorization)
 {
-    return problem_new(COMMAND__ERROR_CODE__ERROR_UNRECOGNIZED_CLIENT,
-                       "The security token included in the request is invalid: its %s %s is gone.",
-                       judging->caller->kind == CALLER_ROLE ? "role" : "user",
-                       judging->caller->name);
+    return problem_new(
+        COMMAND__ERROR_CODE__ERROR_UNRECOGNIZED_CLIENT,
+        "The security token included in the request is invalid: its %s %s no longer exists.",
+        authorization->caller->kind == CALLER_ROLE ? "role" : "user", authorization->caller->name);
 }
 
-static Command__Problem *refuse_unread(const struct principal *principal)
+static Command__Problem *refuse_unparsable(const struct principal *principal)
 {
     return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
-                       "%s has a policy that this manager does not understand, so nothing is "
-                       "allowed. %s",
-                       principal->arn, principal->unread);
+                       "%s has a policy that this manager cannot parse, so nothing is allowed. %s",
+                       principal->arn, principal->unparsed);
 }
 
-/* Was the role of this session deleted, and another one made with its name? */
-static bool is_another(const struct judging *judging, const struct principal *principal)
+/* Return whether the session's role was deleted and then recreated with the same name. */
+static bool is_role_recreated(const struct authorization *authorization,
+                              const struct principal *principal)
 {
-    return judging->caller->kind == CALLER_ROLE &&
-           strcmp(principal->record->id, judging->caller->id) != 0;
+    return authorization->caller->kind == CALLER_ROLE &&
+           strcmp(principal->record->id, authorization->caller->id) != 0;
 }
 
-/* Does what is asked for have a policy of its own, beside those of the caller's? */
+/* Return whether a requested resource has a policy of its own, besides the caller's. */
 static bool has_other_policies(const struct access *access)
 {
     for (const struct access_need *need = access->needs; need; need = need->next)
@@ -216,181 +217,186 @@ static bool has_other_policies(const struct access *access)
     return false;
 }
 
-/* Ask the operation what it needs. Condition keys that the caller's policies do not name are not
- * found out, unless there are others that may name them. */
-static int find_needs(struct judging *judging, const struct principal *principal)
+/* Get the permissions that the operation needs. Condition keys that the caller's policies do not
+ * mention are not computed, unless a resource's policy might mention them. */
+static int find_needs(struct authorization *authorization, const struct principal *principal)
 {
-    struct access *access = &judging->access;
+    struct access *access = &authorization->access;
     int r;
 
-    if (principal && judging->session_count == 0) {
+    if (principal && authorization->session_count == 0) {
         access->wanted = principal->keys;
         access->wanted_count = principal->key_count;
     }
-    request_keys(access, judging->exchange, judging->session, principal);
-    r = access_ask(access);
+    request_keys(access, authorization->exchange, authorization->session, principal);
+    r = access_collect(access);
     if (r < 0 || !access->wanted || !has_other_policies(access))
         return err_up(r);
     access->wanted = NULL;
     access->needs = NULL;
     access->request_keys = (struct access_need){0};
-    request_keys(access, judging->exchange, judging->session, principal);
-    return err_up(access_ask(access));
+    request_keys(access, authorization->exchange, authorization->session, principal);
+    return err_up(access_collect(access));
 }
 
-/* Outcomes as operation.access has them, and RENDER_PROBLEM. */
-static int judge_as(struct judging *judging, const struct principal *principal)
+/* Outcomes: those of operation.access, and RENDER_PROBLEM. */
+static int authorize_as(struct authorization *authorization, const struct principal *principal)
 {
-    int r = read_session_policies(judging);
+    int r = read_session_policies(authorization);
 
     if (r == RENDER_PROBLEM)
-        judging->problem = problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
-                                       "A policy of this session is gone or not understood, so "
-                                       "nothing is allowed.");
+        authorization->problem = problem_new(
+            COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
+            "A policy of this session was deleted or cannot be parsed, so nothing is allowed.");
     if (r != 0)
         return render_up(r);
-    r = find_needs(judging, principal);
+    r = find_needs(authorization, principal);
     if (r == 0)
-        judge_needs(judging, principal);
+        evaluate_needs(authorization, principal);
     return err_up(r);
 }
 
-/* Nobody is asked about this caller: see only what the call concerns. */
-static int note_needs(struct judging *judging)
+/* No policies apply to this caller, so only record which resources the call affects. */
+static int record_needs(struct authorization *authorization)
 {
     static char *const no_keys[1];
     int r;
 
-    judging->access.wanted = no_keys;
-    r = operation_access(judging->exchange->operation)(&judging->access);
-    for (struct access_need *need = judging->access.needs; need; need = need->next)
-        audit_record_need(judging->record, need, NULL);
+    authorization->access.wanted = no_keys;
+    r = operation_access(authorization->exchange->operation)(&authorization->access);
+    for (struct access_need *need = authorization->access.needs; need; need = need->next)
+        audit_record_need(authorization->record, need, NULL);
     return err_up(r);
 }
 
-static void identify(struct judging *judging, const struct principal *principal)
+static void identify(struct authorization *authorization, const struct principal *principal)
 {
-    bool is_role = principal && judging->caller->kind == CALLER_ROLE;
+    bool is_role = principal && authorization->caller->kind == CALLER_ROLE;
 
-    judging->principal = (struct policy_principal){.arn = arn_of(judging, principal),
-                                                   .role = is_role ? principal->arn : NULL};
-    if (judging->record)
-        audit_record_caller(judging->record, judging->access.settings, judging->caller,
-                            judging->principal.arn, principal ? principal->record : NULL,
-                            judging->session);
+    authorization->principal = (struct policy_principal){.arn = arn_of(authorization, principal),
+                                                         .role = is_role ? principal->arn : NULL};
+    if (authorization->record)
+        audit_record_caller(authorization->record, authorization->access.settings,
+                            authorization->caller, authorization->principal.arn,
+                            principal ? principal->record : NULL, authorization->session);
 }
 
-/* A call that comes while the cluster's first entry is on its way may still be done. No account is
- * known yet, and no caller but root. */
-static void identify_early(struct judging *judging)
+/* A call that arrives while the cluster's first log entry is in flight may still be executed. No
+ * account is known yet, and the only caller is root. */
+static void identify_early(struct authorization *authorization)
 {
     static const State__Settings unknown;
 
-    if (judging->record)
-        audit_record_caller(judging->record, &unknown, judging->caller, NULL, NULL, NULL);
+    if (authorization->record)
+        audit_record_caller(authorization->record, &unknown, authorization->caller, NULL, NULL,
+                            NULL);
 }
 
-static int judge_in(struct judging *judging, struct txn *txn)
+static int authorize_in_txn(struct authorization *authorization, struct txn *txn)
 {
     scope(settings_record_free) State__Settings *settings = NULL;
     const struct principal *principal = NULL;
     int r = table_settings(txn, &settings);
 
-    judging->access.txn = txn;
-    judging->access.settings = settings;
-    if (r == TABLE_ABSENT && !needs_judging(judging)) {
-        identify_early(judging);
+    authorization->access.txn = txn;
+    authorization->access.settings = settings;
+    if (r == TABLE_ABSENT && !needs_policy_check(authorization)) {
+        identify_early(authorization);
         return 0;
     }
-    if (r == 0 && has_policies(judging->caller))
-        r = find_principal(judging, &principal);
-    if (r == TABLE_ABSENT || (principal && is_another(judging, principal)))
-        judging->problem = refuse_gone(judging);
-    else if (principal && principal->unread)
-        judging->problem = refuse_unread(principal);
+    if (r == 0 && has_policies(authorization->caller))
+        r = find_principal(authorization, &principal);
+    if (r == TABLE_ABSENT || (principal && is_role_recreated(authorization, principal)))
+        authorization->problem = refuse_deleted(authorization);
+    else if (principal && principal->unparsed)
+        authorization->problem = refuse_unparsable(principal);
     if (r >= 0 && settings)
-        identify(judging, principal);
-    if (r != 0 || judging->problem || judging->only_identifies)
+        identify(authorization, principal);
+    if (r != 0 || authorization->problem || authorization->only_identifies)
         return render_up(r);
-    r = needs_judging(judging) ? judge_as(judging, principal) : note_needs(judging);
+    r = needs_policy_check(authorization) ? authorize_as(authorization, principal)
+                                          : record_needs(authorization);
     return render_up(r);
 }
 
-static void judge(void *context)
+static void authorize_guarded(void *context)
 {
-    struct judging *judging = context;
+    struct authorization *authorization = context;
     scope(guard_read_end) struct txn *txn = NULL;
-    int r = guard_read(judging->exchange->api->config.env, &txn);
+    int r = guard_read(authorization->exchange->api->config.env, &txn);
 
     if (r == 0)
-        r = judge_in(judging, txn);
-    judging->was_stale = r == 0 && needs_judging(judging) && tables_read_was_stale(txn);
-    judging->lacks_definition = needs_judging(judging) && judging->access.lacks_definition;
-    for (size_t i = 0; i < judging->session_count; i++)
-        policy_free((struct policy *)(uintptr_t)judging->session_policies[i].policy);
-    access_fini(&judging->access);
+        r = authorize_in_txn(authorization, txn);
+    authorization->was_stale =
+        r == 0 && needs_policy_check(authorization) && tables_read_was_stale(txn);
+    authorization->lacks_definition =
+        needs_policy_check(authorization) && authorization->access.is_definition_missing;
+    for (size_t i = 0; i < authorization->session_count; i++)
+        policy_free((struct policy *)(uintptr_t)authorization->session_policies[i].policy);
+    access_fini(&authorization->access);
     if (r >= 0)
         return;
     log_error("api.authorize_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
-    judging->problem = problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
-                                   "The state of this manager could not be read.");
+    authorization->problem = problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
+                                         "The state of this manager could not be read.");
 }
 
-/* Work was left: the call is recorded without what was found out of it. */
-static void forget(struct judging *judging)
+/* Guarded work was aborted, so record the call without its results. */
+static void discard_results(struct authorization *authorization)
 {
-    judging->fresh = NULL;
-    judging->record = judging->record ? audit_record_new() : NULL;
-    judging->problem = problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
-                                   "A mistake of this manager's program kept it from judging "
-                                   "this call: its log has answer.failed with the place.");
+    authorization->fresh = NULL;
+    authorization->record = authorization->record ? audit_record_new() : NULL;
+    authorization->problem =
+        problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
+                    "An internal error kept this manager from authorizing this call: see "
+                    "answer.failed in its log for the location.");
 }
 
-static Command__Problem *judge_call(struct exchange *exchange, const Sts__Session *session,
-                                    const ProtobufCMessage *request, bool only_identifies,
-                                    bool *out_was_stale)
+static Command__Problem *authorize_once(struct http_exchange *exchange, const Sts__Session *session,
+                                        const ProtobufCMessage *request, bool only_identifies,
+                                        bool *out_was_stale)
 {
     const struct caller *caller = &exchange->caller;
     struct principals *principals = exchange->api->principals;
-    struct judging judging = {.exchange = exchange,
-                              .caller = caller,
-                              .session = session,
-                              .request = request,
-                              .record = is_recorded(exchange) ? audit_record_new() : NULL,
-                              .only_identifies = only_identifies,
-                              .access = {.operation = exchange->operation,
-                                         .request = request,
-                                         .subject = exchange->subject}};
+    struct authorization authorization = {
+        .exchange = exchange,
+        .caller = caller,
+        .session = session,
+        .request = request,
+        .record = is_recorded(exchange) ? audit_record_new() : NULL,
+        .only_identifies = only_identifies,
+        .access = {
+            .operation = exchange->operation, .request = request, .subject = exchange->subject}};
 
     *out_was_stale = false;
-    if (!needs_judging(&judging) && !judging.record)
+    if (!needs_policy_check(&authorization) && !authorization.record)
         return NULL;
     if (has_policies(caller))
-        judging.kept = principals_find(principals, kind_of(caller), caller->name);
-    if (!guard_run(GUARD_THREAD, exchange->operation->name, judge, &judging))
-        forget(&judging);
-    if (!needs_judging(&judging)) { /* Nothing was asked that could be refused. */
-        problem_free(judging.problem);
-        judging.problem = NULL;
+        authorization.cached = principals_find(principals, kind_of(caller), caller->name);
+    if (!guard_run(GUARD_THREAD, exchange->operation->name, authorize_guarded, &authorization))
+        discard_results(&authorization);
+    if (!needs_policy_check(&authorization)) { /* No check was made that could refuse the call. */
+        problem_free(authorization.problem);
+        authorization.problem = NULL;
     }
     audit_record_free(exchange->record);
-    exchange->record = judging.record;
-    if (judging.fresh)
-        principals_keep(principals, judging.fresh);
-    principal_free(judging.fresh);
-    principal_free(judging.kept);
-    exchange->lacks_definition = judging.lacks_definition;
-    *out_was_stale = judging.was_stale;
-    return judging.problem;
+    exchange->record = authorization.record;
+    if (authorization.fresh)
+        principals_put(principals, authorization.fresh);
+    principal_free(authorization.fresh);
+    principal_free(authorization.cached);
+    exchange->lacks_definition = authorization.lacks_definition;
+    *out_was_stale = authorization.was_stale;
+    return authorization.problem;
 }
 
-/* Policies can depend on deferred tables: on a task's tags, or on a family's newest revision. Most
- * calls read none that has uncommitted changes, so the wait comes only when one did. */
-Command__Problem *authorize(struct exchange *exchange, const Sts__Session *session,
+/* Policies can depend on deferred tables, such as a task's tags or a family's newest revision. Most
+ * calls read none that has uncommitted changes, so wait only if this one did. */
+Command__Problem *authorize(struct http_exchange *exchange, const Sts__Session *session,
                             const ProtobufCMessage *request)
 {
     bool was_stale;
-    Command__Problem *problem = judge_call(exchange, session, request, false, &was_stale);
+    Command__Problem *problem = authorize_once(exchange, session, request, false, &was_stale);
 
     if (!was_stale)
         return problem;
@@ -399,13 +405,13 @@ Command__Problem *authorize(struct exchange *exchange, const Sts__Session *sessi
         return problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
                            "This manager is stopping, or its disk is full, so it cannot check the "
                            "caller's permissions: " NOTHING_DONE ". Try again.");
-    return judge_call(exchange, session, request, false, &was_stale);
+    return authorize_once(exchange, session, request, false, &was_stale);
 }
 
-void record_refused(struct exchange *exchange, const Sts__Session *session)
+void record_refused(struct http_exchange *exchange, const Sts__Session *session)
 {
     bool was_stale;
 
     if (is_recorded(exchange))
-        problem_free(judge_call(exchange, session, NULL, true, &was_stale));
+        problem_free(authorize_once(exchange, session, NULL, true, &was_stale));
 }

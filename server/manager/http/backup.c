@@ -1,7 +1,7 @@
 /*
- * The operator's Backup: the state as a file (storage/backup.h), sent while it is read. Whoever
- * receives it tells by its trailer whether all of it came. It is enciphered by the key that was
- * sent along, in hex digits, or else as the manager is.
+ * The operator's Backup operation: streams the state as a file (storage/backup.h). The receiver
+ * uses the trailer to verify that the file is complete. The file is encrypted with the key sent in
+ * the request (in hex), or else like the manager's own state.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -16,57 +16,57 @@
 
 enum { PIECE_BYTES = 128 << 10 };
 
-struct sending {
-    struct disk_lock *lock; /* Of a key that was sent. */
+struct backup_stream {
+    struct disk_kek *lock; /* For the key sent in the request. */
     struct backup *backup;
     struct buffer bytes;
-    size_t sent; /* How many of `bytes` are sent. */
+    size_t sent; /* How much of `bytes` has been sent. */
 };
 
-static void sending_free(void *context)
+static void backup_stream_free(void *context)
 {
-    struct sending *sending = context;
+    struct backup_stream *backup_stream = context;
 
-    backup_free(sending->backup);
-    disk_lock_free(sending->lock);
-    buffer_fini(&sending->bytes);
-    free(sending);
+    backup_free(backup_stream->backup);
+    disk_kek_free(backup_stream->lock);
+    buffer_fini(&backup_stream->bytes);
+    free(backup_stream);
 }
 
 static ssize_t send_more(void *context, uint64_t position, char *to, size_t max)
 {
-    struct sending *sending = context;
-    size_t left = sending->bytes.len - sending->sent;
+    struct backup_stream *backup_stream = context;
+    size_t left = backup_stream->bytes.len - backup_stream->sent;
 
     (void)position;
     if (left == 0) {
         int r;
 
-        buffer_clear(&sending->bytes);
-        sending->sent = 0;
-        r = backup_read(sending->backup, &sending->bytes);
+        buffer_clear(&backup_stream->bytes);
+        backup_stream->sent = 0;
+        r = backup_read(backup_stream->backup, &backup_stream->bytes);
         if (r == BACKUP_END)
             return MHD_CONTENT_READER_END_OF_STREAM;
         if (r < 0) {
             log_warning("backup.broken_off error=\"%s\"", strerror(-r));
             return MHD_CONTENT_READER_END_WITH_ERROR;
         }
-        left = sending->bytes.len;
+        left = backup_stream->bytes.len;
     }
     if (left > max)
         left = max;
-    memcpy(to, sending->bytes.base + sending->sent, left);
-    sending->sent += left;
+    memcpy(to, backup_stream->bytes.base + backup_stream->sent, left);
+    backup_stream->sent += left;
     return (ssize_t)left;
 }
 
-/* NULL: no key was sent, or none that is whole bytes. */
-static struct disk_lock *lock_sent(const struct exchange *exchange)
+/* Return NULL if no key was sent, or if it is not valid hex. */
+static struct disk_kek *lock_from_request(const struct http_exchange *exchange)
 {
     const char *hex =
         MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, "X-Cais-Disk-Key");
     scope(buffer_fini) struct buffer secret = {0};
-    struct disk_lock *lock;
+    struct disk_kek *lock;
 
     for (; hex && hex[0] && hex[1]; hex += 2) {
         int high = key_hex_digit(hex[0]), low = key_hex_digit(hex[1]);
@@ -77,30 +77,30 @@ static struct disk_lock *lock_sent(const struct exchange *exchange)
     }
     if (secret.len == 0)
         return NULL;
-    lock = disk_lock_new((struct bytes){secret.base, secret.len}, NULL);
+    lock = disk_kek_new((struct bytes){secret.base, secret.len}, NULL);
     explicit_bzero(secret.base, secret.len);
     return lock;
 }
 
-enum MHD_Result answer_backup(struct exchange *exchange)
+enum MHD_Result answer_backup(struct http_exchange *exchange)
 {
-    struct sending *sending = mem_new(struct sending);
+    struct backup_stream *backup_stream = mem_new(struct backup_stream);
     const struct api_config *config = &exchange->api->config;
-    const struct disk_lock *lock = sending->lock = lock_sent(exchange);
+    const struct disk_kek *lock = backup_stream->lock = lock_from_request(exchange);
     struct MHD_Response *response;
     int r;
 
     if (!lock && config->disk_key)
-        lock = config->disk_key->lock;
-    r = backup_open(config->env, lock, &sending->backup);
+        lock = config->disk_key->kek;
+    r = backup_open(config->env, lock, &backup_stream->backup);
     if (r != 0) {
-        sending_free(sending);
+        backup_stream_free(backup_stream);
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER, "%s",
                               r == BACKUP_NOTHING ? "This manager has no state yet."
                                                   : "The state of this manager could not be read.");
     }
-    response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, PIECE_BYTES, send_more, sending,
-                                                 sending_free);
+    response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, PIECE_BYTES, send_more,
+                                                 backup_stream, backup_stream_free);
     must(response != NULL);
     MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "application/octet-stream");
     record_answer(exchange, NULL, NULL);

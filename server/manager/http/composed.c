@@ -9,9 +9,9 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/guard.h"
 
-enum { STEPS_MOST = 250 }; /* A service with many revisions has one for each when it is deleted. */
+enum { STEPS_MAX = 250 }; /* Deleting a service takes one step per revision. */
 
-/* ---- what is missing */
+/* ---- finding the next request */
 
 static int compose(const struct operation *operation, struct render *render, unsigned step,
                    ProtobufCMessage **out_next)
@@ -60,32 +60,32 @@ void composed_translate(const struct operation *operation, const struct operatio
 /* ---- steps */
 
 /* The results of guarded work (guard.h). */
-struct looking {
-    const struct exchange *exchange;
+struct next_step {
+    const struct http_exchange *exchange;
     int r;
     ProtobufCMessage *next;
     Command__Problem *problem;
 };
 
-static void look(void *context)
+static void find_next_step(void *context)
 {
-    struct looking *looking = context;
-    const struct exchange *exchange = looking->exchange;
+    struct next_step *next_step = context;
+    const struct http_exchange *exchange = next_step->exchange;
     scope(guard_read_end) struct txn *txn = NULL;
 
-    looking->r = guard_read(exchange->api->config.env, &txn);
-    if (looking->r == 0)
-        looking->r = composed_next(exchange->operation, exchange->asked, exchange->steps, txn,
-                                   &looking->next, &looking->problem);
+    next_step->r = guard_read(exchange->api->config.env, &txn);
+    if (next_step->r == 0)
+        next_step->r = composed_next(exchange->operation, exchange->parsed_request, exchange->steps,
+                                     txn, &next_step->next, &next_step->problem);
 }
 
-static enum MHD_Result submit(struct exchange *exchange, const struct operation *operation,
+static enum MHD_Result submit(struct http_exchange *exchange, const struct operation *operation,
                               ProtobufCMessage *request)
 {
     return exchange_submit(exchange, operation, request, false, NULL) ? MHD_YES : MHD_NO;
 }
 
-static enum MHD_Result answer_unread(struct exchange *exchange, int r)
+static enum MHD_Result answer_read_failed(struct http_exchange *exchange, int r)
 {
     log_error("api.render_failed action=%s error=\"%s\" trace=\"%s\"", exchange->operation->name,
               strerror(-r), err_trace());
@@ -93,49 +93,49 @@ static enum MHD_Result answer_unread(struct exchange *exchange, int r)
                           "The state of this manager could not be read.");
 }
 
-static bool take_step(struct exchange *exchange, enum MHD_Result *out)
+static bool take_step(struct http_exchange *exchange, enum MHD_Result *out)
 {
-    struct looking looking = {.exchange = exchange};
+    struct next_step next_step = {.exchange = exchange};
 
-    if (!guard_run(GUARD_THREAD, exchange->operation->name, look, &looking)) {
-        *out = answer_left(exchange);
-    } else if (looking.r < 0) {
-        *out = answer_unread(exchange, looking.r);
-    } else if (looking.problem) {
-        *out = answer_problem(exchange, looking.problem);
-        problem_free(looking.problem);
-    } else if (!looking.next) {
-        exchange->waiting->request = steal(exchange->asked);
+    if (!guard_run(GUARD_THREAD, exchange->operation->name, find_next_step, &next_step)) {
+        *out = answer_internal_error(exchange);
+    } else if (next_step.r < 0) {
+        *out = answer_read_failed(exchange, next_step.r);
+    } else if (next_step.problem) {
+        *out = answer_problem(exchange, next_step.problem);
+        problem_free(next_step.problem);
+    } else if (!next_step.next) {
+        exchange->pending->request = steal(exchange->parsed_request);
         return false;
-    } else if (exchange->steps++ == STEPS_MOST) {
-        message_free(looking.next);
-        *out = answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
-                              "This takes more steps than one call may have: the same call goes on "
-                              "from here.");
+    } else if (exchange->steps++ == STEPS_MAX) {
+        message_free(next_step.next);
+        *out = answer_refusal(
+            exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
+            "This operation needs more steps than one call allows: repeat the call to continue.");
     } else {
-        *out = submit(exchange, operation_of_request(looking.next->descriptor), looking.next);
+        *out = submit(exchange, operation_of_request(next_step.next->descriptor), next_step.next);
     }
     return true;
 }
 
-bool composed_go_on(struct exchange *exchange, enum MHD_Result *out)
+bool composed_continue(struct http_exchange *exchange, enum MHD_Result *out)
 {
-    struct waiting *waiting = exchange->waiting;
-    struct call *call = &waiting->call;
+    struct pending_call *pending = exchange->pending;
+    struct call *call = &pending->call;
     Command__Problem *problem = call->result ? call->result->problem : NULL;
 
     if (problem) {
-        composed_translate(exchange->operation, waiting->operation, problem);
+        composed_translate(exchange->operation, pending->operation, problem);
         *out = answer_problem(exchange, problem);
         return true;
     }
-    if (call->write) { /* Whatever became of it: the tables say. */
+    if (call->write) { /* Whatever the outcome, the tables will show it. */
         *out = submit(exchange, exchange->operation, NULL);
         return true;
     }
     if (call->outcome == CALL_DONE || call->outcome == CALL_STALE)
         return take_step(exchange, out);
     if (exchange->steps > 0)
-        call->outcome = CALL_UNKNOWN; /* It is half done. */
+        call->outcome = CALL_UNKNOWN; /* The operation is partly done. */
     return false;
 }

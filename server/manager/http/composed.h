@@ -1,24 +1,24 @@
 /*
- * Carries out an operation that others make up (OPERATION_COMPOSES): after a read that the leader
- * has confirmed its composer says which request is missing, this is submitted as if a client had
- * sent it, and so on until nothing is missing. So whatever ends a call half way, the same call goes
- * on from there, and the loss of a leader only delays it.
+ * Executes an operation that is composed of others (OPERATION_COMPOSES). After a leader-confirmed
+ * read, its composer returns the next missing request, which is submitted as if a client had sent
+ * it. This repeats until nothing is missing. So an interrupted call resumes when it is repeated,
+ * and losing the leader only delays it.
  */
 #pragma once
 
 #include "server/manager/http/http_internal.h"
 
-/* Find the next request that is missing, as of this transaction. It is checked as a client's would
- * be. *out_next stays NULL if nothing is missing. Gives *out_next; RENDER_PROBLEM: gives
- * *out_problem. */
+/* Find the next missing request as of this transaction, and validate it like a client's. *out_next
+ * stays NULL if nothing is missing. The caller frees *out_next, or *out_problem on
+ * RENDER_PROBLEM. */
 int composed_next(const struct operation *operation, const ProtobufCMessage *request, unsigned step,
                   struct txn *txn, ProtobufCMessage **out_next, Command__Problem **out_problem);
 
-/* Makes of what a step was refused with an error that clients of the operation know. */
+/* Convert a step's refusal into an error that the operation's clients know. */
 void composed_translate(const struct operation *operation, const struct operation *step,
                         Command__Problem *problem);
 
-/* The core has done with a step, or with the read before one. True: there is another step, or an
- * answer was queued, and *out is for libmicrohttpd. False: exchange->waiting is a read with the
- * original request, to be answered as any other. */
-bool composed_go_on(struct exchange *exchange, enum MHD_Result *out);
+/* Continue after the core has completed a step, or the read before one. Return true if another step
+ * was submitted or a response was queued; *out is then the result for libmicrohttpd. Return false
+ * if exchange->pending is a read with the original request, to be answered like any other. */
+bool composed_continue(struct http_exchange *exchange, enum MHD_Result *out);

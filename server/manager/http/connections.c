@@ -23,416 +23,440 @@
 
 enum {
     TLS_HANDSHAKE = 22,
-    SPREAD_CLIENTS = 1024, /* So many have all lanes: each of a lane's clients is polled. */
-    FULL_AGAIN_MS = 100,   /* No descriptor was left. */
-    START_AGAIN_MS = 5000, /* A service could not be started. */
+    /* With this many clients all threads are used, since a thread polls each of its clients. */
+    SPREAD_CLIENTS = 1024,
+    NO_FD_RETRY_MS = 100,  /* Retry delay after running out of file descriptors. */
+    START_RETRY_MS = 5000, /* Retry delay after a daemon pool failed to start. */
 };
 
-/* A thread of libmicrohttpd, which must never have more clients than its daemon takes: 0.9.75
- * would keep a lock. So they are counted here, before it hears of them. */
-struct lane {
-    struct entrance *entrance;
+/* A libmicrohttpd thread. It must never get more clients than its daemon's limit, or 0.9.75 leaks a
+ * lock. So clients are counted here before they are handed over. */
+struct server_thread {
+    struct api_listener *api_listener;
     struct MHD_Daemon *daemon;
     atomic_uint clients;
 };
 
-/* The daemons that show the same certificate, or speak plain HTTP. */
-struct service {
-    struct lane lanes[ENTRANCE_LANES];
+/* The daemons that serve the same certificate, or plain HTTP. */
+struct daemon_pool {
+    struct server_thread threads[API_LISTENER_THREADS];
 };
 
 /* A connection that has sent nothing yet: it may be HTTP or HTTPS. */
-struct newcomer {
+struct new_connection {
     int fd;
-    uint64_t until_ms; /* Then it is closed. */
+    uint64_t until_ms; /* Deadline after which it is closed. */
     struct sockaddr_storage from;
     socklen_t from_len;
 };
 
-struct entrance {
-    struct entrance_config config;
+struct api_listener {
+    struct api_listener_config config;
     pthread_t thread;
     bool has_thread;
-    atomic_bool is_shut;
-    size_t processors;
-    int wake;           /* An eventfd: it was shut, or there is room again. */
-    atomic_uint inside; /* Connections, newcomers included. */
+    atomic_bool is_shut_down;
+    size_t cpu_count;
+    int wake; /* An eventfd, signalled on shutdown and when a slot becomes free. */
+    atomic_uint connection_count; /* Includes new connections that have sent nothing yet. */
     pthread_mutex_t lock;
-    int *brought; /* By entrance_take(), for the thread. Behind the lock. */
-    size_t brought_count;
+    /* Descriptors from api_listener_adopt(), queued for the thread. Guarded by `lock`. */
+    int *adopted;
+    size_t adopted_count;
 
-    /* The thread's own. */
-    struct newcomer *newcomers; /* In the order in which they came. */
-    size_t newcomer_count;
-    struct pollfd *waiting; /* WAKE, SOCKET, and one for each newcomer. */
-    struct service *http;
-    struct service *https; /* With the certificate that is shown now; NULL: none yet. */
-    struct service **former;
-    size_t former_count;
-    uint64_t start_again_ms; /* No service is started before. */
-    bool is_bare;            /* It was logged that there is no certificate. */
+    /* Private to the accept thread. */
+    struct new_connection *new_connections; /* In order of arrival. */
+    size_t new_connection_count;
+    struct pollfd *poll_fds; /* WAKE, SOCKET, and one for each new connection. */
+    struct daemon_pool *http;
+    struct daemon_pool *https; /* Serves the current certificate; NULL if there is none yet. */
+    struct daemon_pool **old_pools;
+    size_t old_pool_count;
+    uint64_t retry_ms;          /* No pool is started before this time. */
+    bool logged_no_certificate; /* The missing certificate has been logged. */
 };
 
-enum { WAKE, SOCKET, NEWCOMERS };
+enum { WAKE, SOCKET, NEW_CONNECTIONS };
 
-/* ---- services */
+/* ---- daemon pools */
 
-static void service_stop(struct service *service)
+static void pool_stop(struct daemon_pool *daemon_pool)
 {
-    if (!service)
+    if (!daemon_pool)
         return;
-    for (size_t i = 0; i < ENTRANCE_LANES; i++)
-        if (service->lanes[i].daemon)
-            MHD_stop_daemon(service->lanes[i].daemon);
-    free(service);
+    for (size_t i = 0; i < API_LISTENER_THREADS; i++)
+        if (daemon_pool->threads[i].daemon)
+            MHD_stop_daemon(daemon_pool->threads[i].daemon);
+    free(daemon_pool);
 }
 
-/* certificate, key: PEM texts, or NULL for HTTP. Gives; NULL: libmicrohttpd refused. */
-static struct service *service_start(struct entrance *entrance, const char *certificate,
-                                     const char *key)
+/* `certificate` and `key` are PEM strings, or NULL for HTTP. Return NULL if libmicrohttpd fails.
+ * The caller frees the result. */
+static struct daemon_pool *pool_start(struct api_listener *api_listener, const char *certificate,
+                                      const char *key)
 {
-    struct service *service = mem_new(struct service);
+    struct daemon_pool *daemon_pool = mem_new(struct daemon_pool);
 
-    for (size_t i = 0; i < ENTRANCE_LANES; i++) {
-        struct lane *lane = &service->lanes[i];
+    for (size_t i = 0; i < API_LISTENER_THREADS; i++) {
+        struct server_thread *server_thread = &daemon_pool->threads[i];
 
-        lane->entrance = entrance;
-        lane->daemon = entrance->config.start(entrance->config.context, certificate, key, lane);
-        if (!lane->daemon) {
-            service_stop(service);
+        server_thread->api_listener = api_listener;
+        server_thread->daemon = api_listener->config.start(api_listener->config.context,
+                                                           certificate, key, server_thread);
+        if (!server_thread->daemon) {
+            pool_stop(daemon_pool);
             return NULL;
         }
     }
-    return service;
+    return daemon_pool;
 }
 
-/* How many lanes get clients: as many as there are processors, since more threads than that only
- * take turns, or as many as there have to be for all clients. */
-static size_t lanes_open(const struct entrance *entrance)
+/* Return how many threads get clients: one per CPU, since more would only compete, or as many as
+ * the number of clients requires. */
+static size_t threads_in_use(const struct api_listener *api_listener)
 {
-    size_t room = entrance->config.room < SPREAD_CLIENTS ? entrance->config.room : SPREAD_CLIENTS;
-    size_t needed = atomic_load(&entrance->inside) * ENTRANCE_LANES / room + 1;
-    size_t wanted = needed > entrance->processors ? needed : entrance->processors;
+    size_t capacity = api_listener->config.max_connections < SPREAD_CLIENTS
+                          ? api_listener->config.max_connections
+                          : SPREAD_CLIENTS;
+    size_t needed =
+        atomic_load(&api_listener->connection_count) * API_LISTENER_THREADS / capacity + 1;
+    size_t wanted = needed > api_listener->cpu_count ? needed : api_listener->cpu_count;
 
-    return wanted < ENTRANCE_LANES ? wanted : ENTRANCE_LANES;
+    return wanted < API_LISTENER_THREADS ? wanted : API_LISTENER_THREADS;
 }
 
-static struct lane *emptiest(struct service *service, size_t lane_count)
+static struct server_thread *least_loaded(struct daemon_pool *daemon_pool, size_t thread_count)
 {
-    struct lane *found = &service->lanes[0];
+    struct server_thread *found = &daemon_pool->threads[0];
 
-    for (size_t i = 1; i < lane_count; i++)
-        if (atomic_load(&service->lanes[i].clients) < atomic_load(&found->clients))
-            found = &service->lanes[i];
+    for (size_t i = 1; i < thread_count; i++)
+        if (atomic_load(&daemon_pool->threads[i].clients) < atomic_load(&found->clients))
+            found = &daemon_pool->threads[i];
     return found;
 }
 
-static bool is_deserted(const struct service *service)
+static bool has_no_clients(const struct daemon_pool *daemon_pool)
 {
-    for (size_t i = 0; i < ENTRANCE_LANES; i++)
-        if (atomic_load(&service->lanes[i].clients) > 0)
+    for (size_t i = 0; i < API_LISTENER_THREADS; i++)
+        if (atomic_load(&daemon_pool->threads[i].clients) > 0)
             return false;
     return true;
 }
 
-/* Stop the former services that have no client any more, unless one may still be being resumed. */
-static void end_former(struct entrance *entrance)
+/* Stop the old pools that have no clients left, unless a connection may still be in the middle of a
+ * resume. */
+static void stop_old_pools(struct api_listener *api_listener)
 {
     size_t kept = 0;
 
-    for (size_t i = 0; i < entrance->former_count; i++) {
-        if (is_deserted(entrance->former[i]) && entrance->config.is_calm(entrance->config.context))
-            service_stop(entrance->former[i]);
+    for (size_t i = 0; i < api_listener->old_pool_count; i++) {
+        if (has_no_clients(api_listener->old_pools[i]) &&
+            api_listener->config.is_quiescent(api_listener->config.context))
+            pool_stop(api_listener->old_pools[i]);
         else
-            entrance->former[kept++] = entrance->former[i];
+            api_listener->old_pools[kept++] = api_listener->old_pools[i];
     }
-    entrance->former_count = kept;
+    api_listener->old_pool_count = kept;
 }
 
-static void replace(struct entrance *entrance, struct service *fresh)
+static void replace(struct api_listener *api_listener, struct daemon_pool *fresh)
 {
-    if (entrance->https) {
-        entrance->former =
-            mem_resize(entrance->former, entrance->former_count + 1, sizeof(struct service *));
-        entrance->former[entrance->former_count++] = entrance->https;
+    if (api_listener->https) {
+        api_listener->old_pools =
+            mem_resize(api_listener->old_pools, api_listener->old_pool_count + 1,
+                       sizeof(struct daemon_pool *));
+        api_listener->old_pools[api_listener->old_pool_count++] = api_listener->https;
     }
-    entrance->https = fresh;
+    api_listener->https = fresh;
 }
 
-/* Start a new HTTPS service if there is a new certificate to show. */
-static void renew_https(struct entrance *entrance)
+/* Start a new HTTPS pool if there is a new certificate. */
+static void renew_https(struct api_listener *api_listener)
 {
     scope(pem_wipe) struct buffer certificate = {0}, key = {0};
-    struct service *fresh;
+    struct daemon_pool *fresh;
 
-    if (!entrance->config.https || clock_steady_ms() < entrance->start_again_ms ||
-        https_look(entrance->config.https, time(NULL), &certificate, &key) != 0)
+    if (!api_listener->config.https || clock_steady_ms() < api_listener->retry_ms ||
+        https_refresh(api_listener->config.https, time(NULL), &certificate, &key) != 0)
         return;
-    fresh = service_start(entrance, buffer_text(&certificate), buffer_text(&key));
+    fresh = pool_start(api_listener, buffer_text(&certificate), buffer_text(&key));
     if (fresh) {
-        https_shown(entrance->config.https);
-        replace(entrance, fresh);
+        https_mark_active(api_listener->config.https);
+        replace(api_listener, fresh);
     } else {
         log_error("api.https_failed error=\"%s\"", strerror(errno));
-        entrance->start_again_ms = clock_steady_ms() + START_AGAIN_MS;
+        api_listener->retry_ms = clock_steady_ms() + START_RETRY_MS;
     }
 }
 
-/* The service that speaks TLS, or NULL. */
-static struct service *find_https(struct entrance *entrance)
+/* Return the TLS pool, or NULL. */
+static struct daemon_pool *find_https(struct api_listener *api_listener)
 {
-    renew_https(entrance);
-    if (!entrance->https && !entrance->is_bare)
-        log_warning("api.no_certificate help=\"clients that come by HTTPS are turned away\"");
-    entrance->is_bare = !entrance->https;
-    return entrance->https;
+    renew_https(api_listener);
+    if (!api_listener->https && !api_listener->logged_no_certificate)
+        log_warning("api.no_certificate help=\"HTTPS clients are rejected\"");
+    api_listener->logged_no_certificate = !api_listener->https;
+    return api_listener->https;
 }
 
 /* ---- clients */
 
-static void wake(struct entrance *entrance)
+static void wake(struct api_listener *api_listener)
 {
-    must_do(eventfd_write(entrance->wake, 1) == 0);
+    must_do(eventfd_write(api_listener->wake, 1) == 0);
 }
 
-static void give_place(struct entrance *entrance)
+static void release_slot(struct api_listener *api_listener)
 {
-    if (atomic_fetch_sub(&entrance->inside, 1) == entrance->config.room)
-        wake(entrance);
+    if (atomic_fetch_sub(&api_listener->connection_count, 1) ==
+        api_listener->config.max_connections)
+        wake(api_listener);
 }
 
-/* A client has left. libmicrohttpd does not tell of one for which it got no memory, whose place is
- * lost: then the process is about to end. */
-static void left(struct lane *lane)
+/* Account for a closed connection. libmicrohttpd does not report a client for which it ran out of
+ * memory, so that slot leaks; but the process is then about to exit. */
+static void on_client_closed(struct server_thread *server_thread)
 {
-    atomic_fetch_sub(&lane->clients, 1);
-    give_place(lane->entrance);
+    atomic_fetch_sub(&server_thread->clients, 1);
+    release_slot(server_thread->api_listener);
 }
 
-void entrance_notify(void *lane, struct MHD_Connection *connection, void **held,
-                     enum MHD_ConnectionNotificationCode what)
+void api_listener_notify(void *server_thread, struct MHD_Connection *connection,
+                         void **socket_context, enum MHD_ConnectionNotificationCode what)
 {
-    const struct entrance_config *config = &((struct lane *)lane)->entrance->config;
+    const struct api_listener_config *config =
+        &((struct server_thread *)server_thread)->api_listener->config;
 
     (void)connection;
-    (void)held;
+    (void)socket_context;
     if (what != MHD_CONNECTION_NOTIFY_CLOSED)
         return;
     if (config->closing)
         config->closing(config->context);
-    left(lane);
+    on_client_closed(server_thread);
 }
 
-static void turn_away(struct entrance *entrance, int fd)
+static void reject(struct api_listener *api_listener, int fd)
 {
     close(fd);
-    give_place(entrance);
+    release_slot(api_listener);
 }
 
-static void let_in(struct entrance *entrance, const struct newcomer *newcomer, uint8_t first)
+static void hand_over(struct api_listener *api_listener,
+                      const struct new_connection *new_connection, uint8_t first)
 {
-    struct service *service = first == TLS_HANDSHAKE ? find_https(entrance) : entrance->http;
-    struct lane *lane;
+    struct daemon_pool *daemon_pool =
+        first == TLS_HANDSHAKE ? find_https(api_listener) : api_listener->http;
+    struct server_thread *server_thread;
 
-    if (!service) {
-        turn_away(entrance, newcomer->fd);
+    if (!daemon_pool) {
+        reject(api_listener, new_connection->fd);
         return;
     }
-    lane = emptiest(service, lanes_open(entrance));
-    atomic_fetch_add(&lane->clients, 1);
-    if (MHD_add_connection(lane->daemon, newcomer->fd, (const struct sockaddr *)&newcomer->from,
-                           newcomer->from_len) != MHD_YES)
-        left(lane); /* The library has closed it. */
+    server_thread = least_loaded(daemon_pool, threads_in_use(api_listener));
+    atomic_fetch_add(&server_thread->clients, 1);
+    if (MHD_add_connection(server_thread->daemon, new_connection->fd,
+                           (const struct sockaddr *)&new_connection->from,
+                           new_connection->from_len) != MHD_YES)
+        on_client_closed(server_thread); /* The library has closed it. */
 }
 
-/* False: it has still sent nothing. */
-static bool meet(struct entrance *entrance, const struct newcomer *newcomer)
+/* Return false if the client has still sent nothing. */
+static bool try_dispatch(struct api_listener *api_listener,
+                         const struct new_connection *new_connection)
 {
     uint8_t first;
-    ssize_t n = recv(newcomer->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT);
+    ssize_t n = recv(new_connection->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT);
 
     if (n == 1)
-        let_in(entrance, newcomer, first);
+        hand_over(api_listener, new_connection, first);
     else if (n == 0 || (errno != EAGAIN && errno != EINTR) ||
-             clock_steady_ms() >= newcomer->until_ms)
-        turn_away(entrance, newcomer->fd);
+             clock_steady_ms() >= new_connection->until_ms)
+        reject(api_listener, new_connection->fd);
     else
         return false;
     return true;
 }
 
-static void meet_newcomers(struct entrance *entrance)
+static void dispatch_new_connections(struct api_listener *api_listener)
 {
     uint64_t now = clock_steady_ms();
     size_t kept = 0;
 
-    for (size_t i = 0; i < entrance->newcomer_count; i++) {
-        const struct newcomer *newcomer = &entrance->newcomers[i];
-        bool has_news = entrance->waiting[NEWCOMERS + i].revents || now >= newcomer->until_ms;
+    for (size_t i = 0; i < api_listener->new_connection_count; i++) {
+        const struct new_connection *new_connection = &api_listener->new_connections[i];
+        bool is_ready =
+            api_listener->poll_fds[NEW_CONNECTIONS + i].revents || now >= new_connection->until_ms;
 
-        if (!has_news || !meet(entrance, newcomer))
-            entrance->newcomers[kept++] = *newcomer;
+        if (!is_ready || !try_dispatch(api_listener, new_connection))
+            api_listener->new_connections[kept++] = *new_connection;
     }
-    entrance->newcomer_count = kept;
+    api_listener->new_connection_count = kept;
 }
 
-/* Keep it until its first byte has come, unless that is there. Its place is taken already. */
-static void receive(struct entrance *entrance, struct newcomer *newcomer)
+/* Hold a connection until its first byte arrives, unless it already has. Its slot is already
+ * reserved. */
+static void add_connection(struct api_listener *api_listener, struct new_connection *new_connection)
 {
-    newcomer->until_ms = clock_steady_ms() + entrance->config.silence_ms;
-    if (meet(entrance, newcomer))
+    new_connection->until_ms = clock_steady_ms() + api_listener->config.first_byte_timeout_ms;
+    if (try_dispatch(api_listener, new_connection))
         return;
-    entrance->newcomers =
-        mem_resize(entrance->newcomers, entrance->newcomer_count + 1, sizeof *newcomer);
-    entrance->newcomers[entrance->newcomer_count++] = *newcomer;
+    api_listener->new_connections =
+        mem_resize(api_listener->new_connections, api_listener->new_connection_count + 1,
+                   sizeof *new_connection);
+    api_listener->new_connections[api_listener->new_connection_count++] = *new_connection;
 }
 
-static void receive_brought(struct entrance *entrance)
+static void add_adopted(struct api_listener *api_listener)
 {
-    int *brought;
+    int *adopted;
     size_t count;
 
-    pthread_mutex_lock(&entrance->lock);
-    brought = steal(entrance->brought);
-    count = entrance->brought_count;
-    entrance->brought_count = 0;
-    pthread_mutex_unlock(&entrance->lock);
+    pthread_mutex_lock(&api_listener->lock);
+    adopted = steal(api_listener->adopted);
+    count = api_listener->adopted_count;
+    api_listener->adopted_count = 0;
+    pthread_mutex_unlock(&api_listener->lock);
     for (size_t i = 0; i < count; i++)
-        receive(entrance, &(struct newcomer){.fd = brought[i],
-                                             .from = {.ss_family = AF_UNIX},
-                                             .from_len = sizeof(struct sockaddr_storage)});
-    free(brought);
+        add_connection(api_listener,
+                       &(struct new_connection){.fd = adopted[i],
+                                                .from = {.ss_family = AF_UNIX},
+                                                .from_len = sizeof(struct sockaddr_storage)});
+    free(adopted);
 }
 
-/* Take a place, unless all are taken. */
-static bool take_place(struct entrance *entrance)
+/* Reserve a connection slot, unless all are in use. */
+static bool reserve_slot(struct api_listener *api_listener)
 {
-    unsigned inside = atomic_load(&entrance->inside);
+    unsigned connection_count = atomic_load(&api_listener->connection_count);
 
-    while (inside < entrance->config.room)
-        if (atomic_compare_exchange_weak(&entrance->inside, &inside, inside + 1))
+    while (connection_count < api_listener->config.max_connections)
+        if (atomic_compare_exchange_weak(&api_listener->connection_count, &connection_count,
+                                         connection_count + 1))
             return true;
     return false;
 }
 
-bool entrance_take(struct entrance *entrance, int fd)
+bool api_listener_adopt(struct api_listener *api_listener, int fd)
 {
-    if (!take_place(entrance)) {
+    if (!reserve_slot(api_listener)) {
         close(fd);
         return false;
     }
-    pthread_mutex_lock(&entrance->lock);
-    entrance->brought =
-        mem_resize(entrance->brought, entrance->brought_count + 1, sizeof *entrance->brought);
-    entrance->brought[entrance->brought_count++] = fd;
-    pthread_mutex_unlock(&entrance->lock);
-    wake(entrance);
+    pthread_mutex_lock(&api_listener->lock);
+    api_listener->adopted = mem_resize(api_listener->adopted, api_listener->adopted_count + 1,
+                                       sizeof *api_listener->adopted);
+    api_listener->adopted[api_listener->adopted_count++] = fd;
+    pthread_mutex_unlock(&api_listener->lock);
+    wake(api_listener);
     return true;
 }
 
-/* Accept a connection. -errno: none waits, or it could not be accepted. */
-static int take_one(struct entrance *entrance)
+/* Accept a connection. Return -errno if none is waiting or accepting fails. */
+static int accept_one(struct api_listener *api_listener)
 {
-    struct newcomer newcomer = {.from_len = sizeof newcomer.from};
+    struct new_connection new_connection = {.from_len = sizeof new_connection.from};
     int r;
 
-    if (!take_place(entrance))
+    if (!reserve_slot(api_listener))
         return -EAGAIN;
-    newcomer.fd = accept4(entrance->config.socket, (struct sockaddr *)&newcomer.from,
-                          &newcomer.from_len, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (newcomer.fd < 0) {
+    new_connection.fd =
+        accept4(api_listener->config.socket, (struct sockaddr *)&new_connection.from,
+                &new_connection.from_len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (new_connection.fd < 0) {
         r = -errno;
-        give_place(entrance);
+        release_slot(api_listener);
         return r;
     }
-    receive(entrance, &newcomer);
+    add_connection(api_listener, &new_connection);
     return 0;
 }
 
-static bool is_full(struct entrance *entrance)
+static bool is_full(struct api_listener *api_listener)
 {
-    return atomic_load(&entrance->inside) >= entrance->config.room;
+    return atomic_load(&api_listener->connection_count) >= api_listener->config.max_connections;
 }
 
-static void take_all(struct entrance *entrance)
+static void accept_all(struct api_listener *api_listener)
 {
     int r = 0;
 
     while (r == 0)
-        r = take_one(entrance);
+        r = accept_one(api_listener);
     if (r == -EMFILE || r == -ENFILE)
-        poll(entrance->waiting, 1, FULL_AGAIN_MS);
+        poll(api_listener->poll_fds, 1, NO_FD_RETRY_MS);
 }
 
-static void await_news(struct entrance *entrance)
+static void poll_events(struct api_listener *api_listener)
 {
-    size_t count = entrance->newcomer_count;
+    size_t count = api_listener->new_connection_count;
     uint64_t now = clock_steady_ms();
     eventfd_t ignored;
     int timeout_ms = -1;
 
     if (count > 0)
-        timeout_ms = entrance->newcomers[0].until_ms > now
-                         ? (int)(entrance->newcomers[0].until_ms - now)
+        timeout_ms = api_listener->new_connections[0].until_ms > now
+                         ? (int)(api_listener->new_connections[0].until_ms - now)
                          : 0;
-    entrance->waiting = mem_resize(entrance->waiting, NEWCOMERS + count, sizeof(struct pollfd));
-    entrance->waiting[WAKE] = (struct pollfd){.fd = entrance->wake, .events = POLLIN};
-    entrance->waiting[SOCKET] =
-        (struct pollfd){.fd = is_full(entrance) ? -1 : entrance->config.socket, .events = POLLIN};
+    api_listener->poll_fds =
+        mem_resize(api_listener->poll_fds, NEW_CONNECTIONS + count, sizeof(struct pollfd));
+    api_listener->poll_fds[WAKE] = (struct pollfd){.fd = api_listener->wake, .events = POLLIN};
+    api_listener->poll_fds[SOCKET] = (struct pollfd){
+        .fd = is_full(api_listener) ? -1 : api_listener->config.socket, .events = POLLIN};
     for (size_t i = 0; i < count; i++)
-        entrance->waiting[NEWCOMERS + i] =
-            (struct pollfd){.fd = entrance->newcomers[i].fd, .events = POLLIN};
-    poll(entrance->waiting, NEWCOMERS + count, timeout_ms);
-    (void)eventfd_read(entrance->wake, &ignored);
+        api_listener->poll_fds[NEW_CONNECTIONS + i] =
+            (struct pollfd){.fd = api_listener->new_connections[i].fd, .events = POLLIN};
+    poll(api_listener->poll_fds, NEW_CONNECTIONS + count, timeout_ms);
+    (void)eventfd_read(api_listener->wake, &ignored);
 }
 
-static void *attend(void *context)
+static void *thread_main(void *context)
 {
-    struct entrance *entrance = context;
+    struct api_listener *api_listener = context;
 
-    while (!atomic_load(&entrance->is_shut)) {
-        await_news(entrance);
-        meet_newcomers(entrance);
-        receive_brought(entrance);
-        if (entrance->waiting[SOCKET].revents)
-            take_all(entrance);
-        end_former(entrance);
+    while (!atomic_load(&api_listener->is_shut_down)) {
+        poll_events(api_listener);
+        dispatch_new_connections(api_listener);
+        add_adopted(api_listener);
+        if (api_listener->poll_fds[SOCKET].revents)
+            accept_all(api_listener);
+        stop_old_pools(api_listener);
     }
     return NULL;
 }
 
 /* ---- open and close */
 
-static int begin(struct entrance *entrance)
+static int begin(struct api_listener *api_listener)
 {
-    if (entrance->wake < 0)
+    if (api_listener->wake < 0)
         return err_new(-errno);
-    entrance->http = service_start(entrance, NULL, NULL);
-    if (!entrance->http)
+    api_listener->http = pool_start(api_listener, NULL, NULL);
+    if (!api_listener->http)
         return err_new(-ENOMEM);
-    entrance->has_thread = pthread_create(&entrance->thread, NULL, attend, entrance) == 0;
-    return entrance->has_thread ? 0 : err_new(-EAGAIN);
+    api_listener->has_thread =
+        pthread_create(&api_listener->thread, NULL, thread_main, api_listener) == 0;
+    return api_listener->has_thread ? 0 : err_new(-EAGAIN);
 }
 
-int entrance_open(const struct entrance_config *config, struct entrance **out)
+int api_listener_open(const struct api_listener_config *config, struct api_listener **out)
 {
-    struct entrance *entrance = mem_new(struct entrance);
+    struct api_listener *api_listener = mem_new(struct api_listener);
     int r;
 
-    entrance->config = *config;
-    must_succeed(pthread_mutex_init(&entrance->lock, NULL));
-    entrance->processors = (size_t)get_nprocs();
-    entrance->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    r = begin(entrance);
+    api_listener->config = *config;
+    must_succeed(pthread_mutex_init(&api_listener->lock, NULL));
+    api_listener->cpu_count = (size_t)get_nprocs();
+    api_listener->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    r = begin(api_listener);
     if (r < 0) {
-        entrance_free(entrance);
+        api_listener_free(api_listener);
         return err_up(r);
     }
-    *out = entrance;
+    *out = api_listener;
     return 0;
 }
 
-uint16_t entrance_port(const struct entrance *entrance)
+uint16_t api_listener_port(const struct api_listener *api_listener)
 {
     union {
         struct sockaddr any;
@@ -441,40 +465,40 @@ uint16_t entrance_port(const struct entrance *entrance)
     } at = {.six.sin6_port = 0};
     socklen_t len = sizeof at;
 
-    must_do(getsockname(entrance->config.socket, &at.any, &len) == 0);
+    must_do(getsockname(api_listener->config.socket, &at.any, &len) == 0);
     return ntohs(at.any.sa_family == AF_INET6 ? at.six.sin6_port : at.four.sin_port);
 }
 
-void entrance_shut(struct entrance *entrance)
+void api_listener_shutdown(struct api_listener *api_listener)
 {
-    if (!entrance || !entrance->has_thread)
+    if (!api_listener || !api_listener->has_thread)
         return;
-    atomic_store(&entrance->is_shut, true);
-    wake(entrance);
-    pthread_join(entrance->thread, NULL);
-    entrance->has_thread = false;
+    atomic_store(&api_listener->is_shut_down, true);
+    wake(api_listener);
+    pthread_join(api_listener->thread, NULL);
+    api_listener->has_thread = false;
 }
 
-void entrance_free(struct entrance *entrance)
+void api_listener_free(struct api_listener *api_listener)
 {
-    if (!entrance)
+    if (!api_listener)
         return;
-    for (size_t i = 0; i < entrance->former_count; i++)
-        service_stop(entrance->former[i]);
-    service_stop(entrance->https);
-    service_stop(entrance->http);
-    for (size_t i = 0; i < entrance->newcomer_count; i++)
-        close(entrance->newcomers[i].fd);
-    for (size_t i = 0; i < entrance->brought_count; i++)
-        close(entrance->brought[i]);
-    free(entrance->brought);
-    pthread_mutex_destroy(&entrance->lock);
-    free(entrance->former);
-    free(entrance->newcomers);
-    free(entrance->waiting);
-    https_free(entrance->config.https);
-    close(entrance->config.socket);
-    if (entrance->wake >= 0)
-        close(entrance->wake);
-    free(entrance);
+    for (size_t i = 0; i < api_listener->old_pool_count; i++)
+        pool_stop(api_listener->old_pools[i]);
+    pool_stop(api_listener->https);
+    pool_stop(api_listener->http);
+    for (size_t i = 0; i < api_listener->new_connection_count; i++)
+        close(api_listener->new_connections[i].fd);
+    for (size_t i = 0; i < api_listener->adopted_count; i++)
+        close(api_listener->adopted[i]);
+    free(api_listener->adopted);
+    pthread_mutex_destroy(&api_listener->lock);
+    free(api_listener->old_pools);
+    free(api_listener->new_connections);
+    free(api_listener->poll_fds);
+    https_free(api_listener->config.https);
+    close(api_listener->config.socket);
+    if (api_listener->wake >= 0)
+        close(api_listener->wake);
+    free(api_listener);
 }

@@ -1,10 +1,10 @@
 /*
- * The API's port, which takes HTTP and HTTPS alike: a client that begins as TLS does (RFC 8446,
- * 5.1: a record of type 22) is served by a daemon of libmicrohttpd that speaks it, any other by one
- * that does not.
+ * The listener on the API port, which accepts both HTTP and HTTPS. A client whose first byte starts
+ * a TLS handshake (RFC 8446, 5.1: record type 22) goes to a libmicrohttpd daemon with TLS, any
+ * other to a plain one.
  *
- * One thread accepts connections, and keeps each until its first byte has come. A new certificate
- * gets daemons of its own; the former ones serve their connections to the end.
+ * One thread accepts connections and holds each until its first byte arrives. A new certificate
+ * gets new daemons; the old ones keep serving their existing connections.
  */
 #pragma once
 
@@ -13,41 +13,44 @@
 
 #include "server/manager/http/https.h"
 
-struct entrance;
+struct api_listener;
 
-enum { ENTRANCE_LANES = 9 }; /* Threads for HTTP, and as many for HTTPS, once a client uses it. */
+enum {
+    API_LISTENER_THREADS = 9
+}; /* Number of threads for HTTP, and for HTTPS once a client uses it. */
 
-struct entrance_config {
-    int socket;          /* Listens already. Owned, even if opening fails. */
-    unsigned room;       /* Connections at a time; more have to wait. */
-    unsigned silence_ms; /* A client that has sent nothing by then is disconnected. */
-    struct https *https; /* The certificate; NULL: no HTTPS. Owned, too. */
-    /* Start a daemon with one thread and without a socket, for room / ENTRANCE_LANES connections
-     * and some more, that calls entrance_notify() with `lane`. PEM texts, or NULL: HTTP. */
+struct api_listener_config {
+    int socket;                     /* A listening socket. Owned, even if opening fails. */
+    unsigned max_connections;       /* Further connections must wait. */
+    unsigned first_byte_timeout_ms; /* A client that sends nothing for this long is disconnected. */
+    struct https *https;            /* The certificate source, or NULL for no HTTPS. Also owned. */
+    /* Start a single-threaded daemon without a socket, for somewhat more than max_connections /
+     * API_LISTENER_THREADS connections. It must call api_listener_notify() with `server_thread`.
+     * `certificate` and `key` are PEM strings, or NULL for HTTP. */
     struct MHD_Daemon *(*start)(void *context, const char *certificate, const char *key,
-                                void *lane);
-    /* Is no connection being resumed at this moment? */
-    bool (*is_calm)(void *context);
-    /* A connection is about to be freed; on its daemon's thread. May be NULL. */
+                                void *server_thread);
+    /* Return true if no connection is being resumed at the moment. */
+    bool (*is_quiescent)(void *context);
+    /* Called on the daemon's thread just before a connection is freed. May be NULL. */
     void (*closing)(void *context);
     void *context;
 };
 
-/* Gives *out. */
-int entrance_open(const struct entrance_config *config, struct entrance **out);
+/* The caller frees *out. */
+int api_listener_open(const struct api_listener_config *config, struct api_listener **out);
 
-/* Accept no more connections; those that stand last until entrance_free(). NULL is fine, for both.
- */
-void entrance_shut(struct entrance *entrance);
-void entrance_free(struct entrance *entrance);
+/* Stop accepting connections. Existing ones last until api_listener_free(). Both functions accept
+ * NULL. */
+void api_listener_shutdown(struct api_listener *api_listener);
+void api_listener_free(struct api_listener *api_listener);
 
-uint16_t entrance_port(const struct entrance *entrance);
+uint16_t api_listener_port(const struct api_listener *api_listener);
 
-/* Let in a connection that came another way, as a stream socket. Takes fd. Its client's address is
- * of family AF_UNIX, as no other's here. False: there is no room, and fd is closed. From any
- * thread, until entrance_shut(). */
-bool entrance_take(struct entrance *entrance, int fd);
+/* Add a connection that arrived by another route, as a stream socket. Takes ownership of `fd`.
+ * These are the only connections here whose client address is AF_UNIX. Return false and close `fd`
+ * if the connection limit is reached. Callable from any thread until api_listener_shutdown(). */
+bool api_listener_adopt(struct api_listener *api_listener, int fd);
 
 /* For MHD_OPTION_NOTIFY_CONNECTION. */
-void entrance_notify(void *lane, struct MHD_Connection *connection, void **held,
-                     enum MHD_ConnectionNotificationCode what);
+void api_listener_notify(void *server_thread, struct MHD_Connection *connection,
+                         void **socket_context, enum MHD_ConnectionNotificationCode what);

@@ -1,12 +1,12 @@
 /*
- * What the files of the API share: an exchange (one HTTP request and its answer), and what it
- * passes on the way. Nobody includes this outside of server/manager/http and
- * server/manager/gateway.
+ * Internals shared by the HTTP server's files: `struct http_exchange` (one HTTP request and its
+ * response), and the stages it goes through. Only server/manager/http and server/manager/gateway
+ * include this.
  *
- * An exchange belongs to its connection's thread. What it submits to the core is a `waiting`, on
- * the heap by itself, because it must outlive the exchange when the API closes first. Both the
- * thread and the core reach it, so `lock` guards the link between the two, and nothing is done
- * under it that could wait.
+ * An exchange belongs to its connection's thread. It submits a `struct pending_call` to the core.
+ * That is allocated separately, because it must outlive the exchange if the API closes first. Both
+ * the thread and the core access it, so `lock` guards the link between the two, and nothing that
+ * could block is done with it held.
  */
 #pragma once
 
@@ -31,185 +31,199 @@
 
 enum { OPERATIONS_MAX = 640 };
 
-/* Answers by operation and status, for /metrics. */
+/* Responses are counted by operation and status, for /metrics. */
 enum counted_status { COUNTED_200, COUNTED_400, COUNTED_500, COUNTED_OTHER, COUNTED_STATUSES };
 
 struct api {
     struct api_config config;
     struct operation_targets targets;
     struct principals *principals;
-    struct carriers *carriers;    /* Of sessions (sessions/carriers.h). */
-    struct entrance *entrance;    /* The API's port; or: */
-    struct MHD_Daemon *operators; /* the operator's socket. */
-    atomic_size_t body_bytes;     /* Of all exchanges. */
-    uint64_t seed;                /* With the number of an exchange, what its id is made from. */
+    struct session_proxies
+        *session_proxies;               /* For operators' sessions (sessions/session_proxy.h). */
+    struct api_listener *listener;      /* Set when serving the API port. */
+    struct MHD_Daemon *operator_daemon; /* Set when serving the operator's socket. */
+    atomic_size_t body_bytes;           /* Total buffered by all exchanges. */
+    uint64_t seed; /* Request ids are derived from this and the exchange's number. */
     atomic_uint_fast64_t exchanges;
-    atomic_uint output_fetches; /* Calls of GetTaskOutput that are under way. */
+    atomic_uint output_fetches; /* GetTaskOutput calls in progress. */
     atomic_uint_fast64_t answers[OPERATIONS_MAX + 1][COUNTED_STATUSES];
     struct histogram durations[OPERATIONS_MAX + 1];
-    struct census *census;
-    char *_Atomic region;               /* The cluster's; NULL: not read yet. */
-    atomic_uint_fast64_t region_log_ms; /* No request of another region is logged before. */
+    struct workload_counts *workload_counts;
+    char *_Atomic region;               /* The cluster's region; NULL until it has been read. */
+    atomic_uint_fast64_t region_log_ms; /* No region mismatch is logged before this time. */
 
-    pthread_mutex_t lock; /* Guards what follows. */
-    struct list waiting; /* Of struct waiting: in the core, with an exchange that waits for them. */
-    struct list returned; /* Of struct exchange: back from the core, and not resumed yet. */
-    size_t references;    /* The owner's, and one for each call in the core. The last one frees. */
-    size_t resuming;      /* Calls that are back, until their connections are resumed. */
+    pthread_mutex_t lock; /* Guards the fields below. */
+    struct list
+        pending_calls; /* List of struct pending_call: in the core, with an exchange waiting. */
+    /* List of struct http_exchange: completed by the core, not yet resumed. */
+    struct list returned;
+    /* One for the owner and one for each call in the core. The last one frees the struct. */
+    size_t references;
+    size_t resuming; /* Completed calls whose connections have not been resumed yet. */
     pthread_cond_t resumed;
     bool closing;
 };
 
-/* A call in the core. */
-struct waiting {
+/* A call that was submitted to the core on behalf of an exchange. */
+struct pending_call {
     struct call call;
     struct list link;
     struct api *api;
-    struct exchange *exchange; /* NULL: cut loose, nobody waits for it any more. */
-    ProtobufCMessage *request; /* Owned; the call borrows it. */
+    struct http_exchange *exchange; /* NULL once detached: nobody waits for the call any more. */
+    ProtobufCMessage *request;      /* Owned; the call borrows it. */
     const struct operation *operation;
-    int rendered;               /* As operation.render, when the response is there. */
-    ProtobufCMessage *response; /* Owned, as is the problem. */
+    int rendered;               /* The result of operation.render, once the response is built. */
+    ProtobufCMessage *response; /* Owned, like `problem`. */
     Command__Problem *problem;
-    char secret[TOKEN_SECRET_TEXT]; /* Of a token that this call makes: only the answer has it. */
+    /* Secret of a token that this call creates. Only the response contains it. */
+    char secret[TOKEN_SECRET_TEXT];
     struct caller caller;
-    Sts__Session *session; /* The caller's, or NULL. Owned. */
+    Sts__Session *session; /* The caller's session, or NULL. Owned. */
     const char *registry;  /* As in api_config. */
     const struct backup_plan *backups;
-    char *origin;           /* As in struct render. Owned. */
-    int socket;             /* The exchange's, as long as there is one. */
-    struct inquiry inquiry; /* This and the next: of one that goes round all managers (asked.h). */
-    struct buffer question;
+    char *origin; /* As in struct render. Owned. */
+    int socket;   /* The exchange's socket; valid only while `exchange` is set. */
+    /* This and the next field are for operations that fan out to all managers (fanout.h). */
+    struct inquiry inquiry;
+    struct buffer packed_request;
 };
 
 enum exchange_state {
-    EXCHANGE_NEW,      /* Its first line has come. */
-    EXCHANGE_READING,  /* Head and body arrive. */
-    EXCHANGE_WAITING,  /* Suspended, the core has the call. */
-    EXCHANGE_RETURNED, /* The core has done with it, and waiting holds the outcome. */
-    EXCHANGE_CUT_OFF,  /* The API closed first. */
+    EXCHANGE_NEW,      /* The request line has arrived. */
+    EXCHANGE_READING,  /* Headers and body are arriving. */
+    EXCHANGE_WAITING,  /* Suspended while the core has the call. */
+    EXCHANGE_RETURNED, /* The core has completed the call; `pending` holds the outcome. */
+    EXCHANGE_DETACHED, /* The API closed first. */
 };
 
-struct exchange {
+struct http_exchange {
     struct api *api;
     struct MHD_Connection *connection;
-    struct MHD_Daemon *daemon;  /* Whose thread serves it. */
-    struct list link;           /* In api.returned, and then among the companions of another. */
-    struct list companions;     /* Returned with it, to its thread, which resumes them. */
-    char id[37];                /* x-amzn-RequestId */
-    uint64_t began_ns;          /* By uv_hrtime(). */
-    char *uri;                  /* Path and query as sent; NULL: "/". */
-    const char *method;         /* Borrowed from libmicrohttpd. */
-    bool from_task;             /* Its worker has brought it (api_take). */
-    struct presigned presigned; /* What its query has in place of an Authorization header. */
+    struct MHD_Daemon *daemon; /* The daemon whose thread serves the connection. */
+    struct list link;          /* In api.returned, and then in another exchange's `resume_batch`. */
+    /* Exchanges of the same daemon that completed with this one. Its thread resumes them. */
+    struct list resume_batch;
+    char id[37];        /* x-amzn-RequestId */
+    uint64_t began_ns;  /* From uv_hrtime(). */
+    char *uri;          /* Path and query as sent; NULL means "/". */
+    const char *method; /* Borrowed from libmicrohttpd. */
+    bool from_task;     /* A task's worker forwarded the connection (api_adopt_connection). */
+    struct presigned presigned; /* Query parameters that replace the Authorization header. */
     enum api_protocol protocol;
     enum exchange_state state;
-    struct buffer body; /* As it was sent, and signed. */
+    struct buffer body; /* As sent and signed. */
     struct buffer unzipped;
-    struct bytes content; /* The body, unzipped; or for a link its query. Borrowed. */
-    size_t body_seen;     /* Bytes that came, kept or not. */
-    bool throttled;       /* No room for this body among all the others. */
+    struct bytes content; /* The decompressed body, or the query of a link. Borrowed. */
+    size_t body_seen;     /* Body bytes received, including discarded ones. */
+    bool throttled;       /* The body does not fit in the shared budget. */
     const struct operation *operation;
     struct caller caller;
-    Sts__Session *session; /* The caller's, until the core has the call; or NULL. */
-    struct waiting *waiting;
-    ProtobufCMessage *asked;     /* Not submitted; of one that OPERATION_COMPOSES, for which */
-    unsigned steps;              /* so many requests were made until now. */
-    bool lacks_definition;       /* As authorize() found it last (struct access). */
-    struct audit_record *record; /* NULL: this call is not recorded, or was already (recorded.h). */
-    struct carrier *carrier;     /* Of a session, until the connection is upgraded; or NULL. */
+    Sts__Session *session; /* The caller's session (or NULL), until the call is submitted. */
+    struct pending_call *pending;
+    /* The parsed request while it is not submitted, as for OPERATION_COMPOSES. */
+    ProtobufCMessage *parsed_request;
+    unsigned steps;        /* Requests submitted so far for a composed operation. */
+    bool lacks_definition; /* The result of the last authorize() (see struct access). */
+    /* NULL if the call is not audited, or was already recorded (audit_calls.h). */
+    struct audit_record *record;
+    struct session_proxy
+        *session_proxy; /* For a session, until the connection is upgraded; or NULL. */
 
-    const struct gateway_service *service; /* To which it is passed on (gateway.h), or NULL. */
-    void *passed;                          /* That service's own. */
-    const void *subject;                   /* Of its operation: as access.subject. */
-    bool is_coming;                        /* It is not complete, so that its answer has to wait: */
-    struct MHD_Response *kept;             /* this one, or NULL. */
-    unsigned kept_status;
+    /* The service that proxies the request (gateway.h), or NULL. */
+    const struct gateway_service *service;
+    void *service_state; /* Private to `service`. */
+    const void *subject; /* The operation's subject; see access.subject. */
+    bool is_receiving;   /* The request is incomplete, so the response must be deferred. */
+    struct MHD_Response *deferred_response; /* Sent once the body has arrived; or NULL. */
+    unsigned deferred_status;
 };
 
-/* request.c: begin with a call of an API, whose body is complete; and finish it when the core has
- * answered. Both queue an answer, or suspend. */
-enum MHD_Result exchange_begin(struct exchange *exchange);
-enum MHD_Result exchange_finish(struct exchange *exchange);
-/* The path and the query as they were sent. */
-const char *exchange_uri(const struct exchange *exchange);
-/* The request for parsers, with this body. Borrows the exchange. */
-struct http_request exchange_request(const struct exchange *exchange, struct bytes body);
-/* Is it a GET with a form for its query, "/?Action=..."? */
-bool exchange_is_link(const struct exchange *exchange);
-/* Guarded work for this exchange was left (guard.h). */
-enum MHD_Result answer_left(struct exchange *exchange);
-/* Parse and validate what was asked. Gives *out. RENDER_PROBLEM: gives *out_problem, and *out all
- * the same if a cluster that is not there has to be reported before that problem. */
+/* request.c: start an API call whose body is complete, and finish it when the core has completed
+ * it. Both queue a response or suspend the connection. */
+enum MHD_Result exchange_begin(struct http_exchange *exchange);
+enum MHD_Result exchange_finish(struct http_exchange *exchange);
+/* Return the path and query as sent. */
+const char *exchange_uri(const struct http_exchange *exchange);
+/* Return the request in the form that parsers use, with the given body. Borrows `exchange`. */
+struct http_request exchange_request(const struct http_exchange *exchange, struct bytes body);
+/* Return whether the request is a GET with a form as its query: "/?Action=...". */
+bool exchange_is_link(const struct http_exchange *exchange);
+/* Respond with an internal error after guarded work was aborted (guard.h). */
+enum MHD_Result answer_internal_error(struct http_exchange *exchange);
+/* Parse and validate a request. The caller frees *out. On RENDER_PROBLEM the caller frees
+ * *out_problem; *out is then also set if a missing cluster must be reported ahead of that
+ * problem. */
 int operation_read(const struct operation *operation, enum api_protocol protocol,
-                   const struct http_request *asked, char secret[TOKEN_SECRET_TEXT],
+                   const struct http_request *http, char secret[TOKEN_SECRET_TEXT],
                    ProtobufCMessage **out, Command__Problem **out_problem);
-/* call.collect of every write: the answer, from the core's transaction. */
-void waiting_collect(struct call *call, const Command__CommandResult *result, struct txn *txn);
+/* The call.collect callback of every write: render the response from the core's transaction. */
+void pending_call_collect(struct call *call, const Command__CommandResult *result, struct txn *txn);
 
-/* reply.c: queue an answer. */
-/* As answer_text. */
-enum MHD_Result answer_printed(struct exchange *exchange, struct buffer *body);
-enum MHD_Result answer_problem(struct exchange *exchange, const Command__Problem *problem);
-enum MHD_Result answer_refusal(struct exchange *exchange, Command__ErrorCode code,
+/* reply.c: queue a response. */
+/* Like answer_text(), for a successful response in the request's protocol. */
+enum MHD_Result answer_printed(struct http_exchange *exchange, struct buffer *body);
+enum MHD_Result answer_problem(struct http_exchange *exchange, const Command__Problem *problem);
+enum MHD_Result answer_refusal(struct http_exchange *exchange, Command__ErrorCode code,
                                const char *format, ...) __attribute__((format(printf, 3, 4)));
-/* Takes the contents of body. */
-enum MHD_Result answer_text(struct exchange *exchange, unsigned status, const char *content_type,
-                            struct buffer *body);
-/* Queue this response. Takes it. */
-enum MHD_Result answer_with(struct exchange *exchange, unsigned status,
+/* Takes ownership of the contents of `body`. */
+enum MHD_Result answer_text(struct http_exchange *exchange, unsigned status,
+                            const char *content_type, struct buffer *body);
+/* Queue `response`, taking ownership of it. */
+enum MHD_Result answer_with(struct http_exchange *exchange, unsigned status,
                             struct MHD_Response *response);
-/* An HTTP error outside of the API's own list; allow (may be NULL) is its Allow header. */
-enum MHD_Result answer_http(struct exchange *exchange, unsigned status, const char *name,
+/* Send an HTTP error that is not one of the API's own. `allow` is the Allow header, or NULL. */
+enum MHD_Result answer_http(struct http_exchange *exchange, unsigned status, const char *name,
                             const char *text, const char *allow);
 
-/* unserved.c: exchange has no operation, since Cais has no such operation. */
-enum MHD_Result answer_unserved(struct exchange *exchange);
-/* Was the request signed for another service than ECS? S3's, say, have paths and methods of their
- * own. */
-bool is_of_other_service(const struct exchange *exchange);
+/* unserved.c: respond to a request for an operation that Cais does not implement. */
+enum MHD_Result answer_unserved(struct http_exchange *exchange);
+/* Return whether the request was signed for a service other than ECS. Some, such as S3, have their
+ * own paths and methods. */
+bool is_for_other_service(const struct http_exchange *exchange);
 
-/* authenticate.c: the Authorization header, or what stands for it. NULL: there is none. */
-const char *exchange_authorization(const struct exchange *exchange);
-/* Why nobody has proved who he is, or NULL. Gives. *out_session: the caller's, if he is in one;
- * gives, with a problem too. out_key: gets what he signs with; untouched where any key is good. It
- * may be NULL. */
-Command__Problem *caller_problem(const struct exchange *exchange, struct caller *out,
+/* authenticate.c: return the Authorization header or its presigned equivalent, or NULL. */
+const char *exchange_authorization(const struct http_exchange *exchange);
+/* Authenticate the request. Return NULL, or a problem that the caller frees. *out_session gets the
+ * session, if any; the caller frees it even if there is a problem. `out_key` (may be NULL) gets the
+ * signing key, and is untouched when any key is accepted. */
+Command__Problem *caller_problem(const struct http_exchange *exchange, struct caller *out,
                                  Sts__Session **out_session, uint8_t out_key[SIGNATURE_KEY_BYTES]);
-/* Why exchange->caller, who is known, may not call exchange->operation by this connection, whatever
- * policies say; or NULL. Gives. */
-Command__Problem *operation_problem(const struct exchange *exchange, const Sts__Session *session);
-/* As caller_problem(), of a client that shows a login's password (sts/session.h) and does not sign.
- */
-Command__Problem *login_problem(const struct exchange *exchange, const char *password,
+/* Check whether the authenticated exchange->caller may call exchange->operation over this
+ * connection, regardless of policies. Return NULL, or a problem that the caller frees. */
+Command__Problem *operation_problem(const struct http_exchange *exchange,
+                                    const Sts__Session *session);
+/* Like caller_problem(), for a client that presents a login password (sts/session.h) instead of a
+ * signature. */
+Command__Problem *login_problem(const struct http_exchange *exchange, const char *password,
                                 struct caller *out, Sts__Session **out_session);
 
-/* region.c: log a request that is signed for another region than the cluster's, now and then. */
-void region_log_mismatch(const struct exchange *exchange);
-/* The problem's text with a note on such a mismatch, if that may be its cause; or NULL. Gives. */
-char *region_explain(const struct exchange *exchange, const Command__Problem *problem);
+/* region.c: log a request that is signed for a region other than the cluster's. Rate-limited. */
+void region_log_mismatch(const struct http_exchange *exchange);
+/* Return the problem's text with a note on the region mismatch, if that may be its cause; otherwise
+ * NULL. The caller frees the result. */
+char *region_explain(const struct http_exchange *exchange, const Command__Problem *problem);
 
-/* status.c: the row of api.answers for an operation (NULL: none), and the operation of a row. */
+/* status.c: return the row of api.answers for an operation, or for NULL (no operation). */
 size_t counted_row(const struct operation *operation);
-enum MHD_Result answer_status(struct exchange *exchange);
-enum MHD_Result answer_metrics(struct exchange *exchange);
+enum MHD_Result answer_status(struct http_exchange *exchange);
+enum MHD_Result answer_metrics(struct http_exchange *exchange);
 
-/* The certificate of the authority that signs notifications, which is no secret
+/* Serves the public certificate of the authority that signs notifications
  * (notifications/signer.c). */
 #define SIGNER_PATH "/SimpleNotificationService-"
-enum MHD_Result answer_signer(struct exchange *exchange);
+enum MHD_Result answer_signer(struct http_exchange *exchange);
 
-/* backup.c: the state, as a file. */
-enum MHD_Result answer_backup(struct exchange *exchange);
+/* backup.c: send the state as a file. */
+enum MHD_Result answer_backup(struct http_exchange *exchange);
 
-/* sessions/upgrade.c: judge a call of an operation that upgrades, and open its session. */
-enum MHD_Result answer_upgrade(struct exchange *exchange);
+/* sessions/upgrade.c: authorize a call that upgrades the connection, and open its session. */
+enum MHD_Result answer_upgrade(struct http_exchange *exchange);
 
-/* http_server.c: a piece of a body has come, for exchange->body. One that is too large, or for
- * which there is no room now (exchange->throttled), is read and forgotten. */
-enum MHD_Result exchange_take_body(struct exchange *exchange, const char *data, size_t len);
-/* Hand a call to the core and suspend; takes request, which may be NULL for a read.
- * False: closing, nothing was done and the request is freed. secret (NULL: none) is
- * TOKEN_SECRET_TEXT long; copied. */
-bool exchange_submit(struct exchange *exchange, const struct operation *operation,
+/* http_server.c: append a piece of the body to exchange->body. A body that is too large, or that
+ * does not fit in the budget now (exchange->throttled), is read and discarded. */
+enum MHD_Result exchange_append_body(struct http_exchange *exchange, const char *data, size_t len);
+/* Submit a call to the core and suspend the connection. Takes ownership of `request`, which may be
+ * NULL for a read. Return false if the API is closing: nothing was done and `request` is freed.
+ * Copies `secret`, which is NULL or TOKEN_SECRET_TEXT bytes long. */
+bool exchange_submit(struct http_exchange *exchange, const struct operation *operation,
                      ProtobufCMessage *request, bool stale, const char *secret);

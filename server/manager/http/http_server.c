@@ -1,14 +1,14 @@
 /*
- * Life of an exchange
+ * Lifecycle of an exchange
  *
  *     READING ── exchange_begin ──> answered at once (refused)
  *        │
- *        └─> WAITING (suspended) ── core: waiting_done ──> RETURNED ── exchange_finish ──> answered
- *                  └──────────────── api_close ─────────> CUT_OFF ── connection closed
+ *        └─> WAITING (suspended) ── core: on_call_done ──> RETURNED ── exchange_finish ──> answered
+ *                  └──────────────── api_close ─────────> DETACHED ── connection closed
  *
- * The connection is suspended before the core hears of the call: resuming one that is not yet
- * suspended would be lost. A suspended connection cannot end, so the exchange of a client that
- * went away lives until the core is done, and is freed once, by exchange_ended().
+ * The connection is suspended before the call is submitted, because a resume that came before the
+ * suspension would be lost. A suspended connection cannot end, so the exchange of a disconnected
+ * client lives until the core is done. It is freed exactly once, by exchange_ended().
  */
 #include "server/manager/http/http_server.h"
 
@@ -45,28 +45,29 @@
 #include "server/net/local.h"
 
 enum {
-    CLIENTS_MOST = 464, /* Of one thread, with some room for clients that are leaving. */
+    CLIENTS_MAX = 464, /* Per thread, with a margin for clients that are disconnecting. */
     BACKLOG = 1024,
     OPERATOR_BACKLOG = 16,
     OPERATOR_CONNECTIONS = 32,
     LOG_CHARS = 300,
-    SMALL_BODY_BYTES = 16384, /* Is taken even while large ones fill the budget. */
-    SWALLOWED_BODIES = 8,     /* Times LIMIT_BODY_BYTES: read this far, so that 413 is received. */
+    SMALL_BODY_BYTES = 16384, /* Accepted even while large bodies fill the budget. */
+    /* Read up to this multiple of LIMIT_BODY_BYTES, so that the client receives the 413. */
+    DISCARD_FACTOR = 8,
 };
 
-static_assert(LIMIT_API_CONNECTIONS / ENTRANCE_LANES + 2 < CLIENTS_MOST, "too few threads");
+static_assert(LIMIT_API_CONNECTIONS / API_LISTENER_THREADS + 2 < CLIENTS_MAX, "too few threads");
 
-/* ---- the API's memory: the owner and the calls in the core share it */
+/* ---- the api struct, shared by its owner and the calls in the core */
 
 static void api_free(struct api *api)
 {
-    must(list_is_empty(&api->waiting));
+    must(list_is_empty(&api->pending_calls));
     pthread_cond_destroy(&api->resumed);
     pthread_mutex_destroy(&api->lock);
     free(api->region);
     principals_free(api->principals);
-    carriers_free(api->carriers);
-    census_free(api->census);
+    session_proxies_free(api->session_proxies);
+    workload_counts_free(api->workload_counts);
     free(api);
 }
 
@@ -84,8 +85,9 @@ static void api_release(struct api *api)
 
 /* ---- bodies */
 
-/* The bodies of all exchanges share a budget: what one client may send, all may not at once. */
-static void drop_body(struct exchange *exchange)
+/* The bodies of all exchanges share one budget, so not all clients can send a maximum-size body at
+ * once. */
+static void drop_body(struct http_exchange *exchange)
 {
     atomic_fetch_sub(&exchange->api->body_bytes, exchange->body.len);
     buffer_fini(&exchange->body);
@@ -93,32 +95,32 @@ static void drop_body(struct exchange *exchange)
 
 /* ---- calls in the core */
 
-static void waiting_free(struct waiting *waiting)
+static void pending_call_free(struct pending_call *pending)
 {
-    if (!waiting)
+    if (!pending)
         return;
-    message_free(waiting->request);
-    session_free(waiting->session);
-    message_free(waiting->response);
-    problem_free(waiting->problem);
-    explicit_bzero(waiting->secret, sizeof waiting->secret);
-    if (waiting->call.result)
-        command__command_result__free_unpacked(waiting->call.result, NULL);
-    inquiry_fini(&waiting->inquiry);
-    buffer_fini(&waiting->question);
-    free(waiting->origin);
-    free(waiting);
+    message_free(pending->request);
+    session_free(pending->session);
+    message_free(pending->response);
+    problem_free(pending->problem);
+    explicit_bzero(pending->secret, sizeof pending->secret);
+    if (pending->call.result)
+        command__command_result__free_unpacked(pending->call.result, NULL);
+    inquiry_fini(&pending->inquiry);
+    buffer_fini(&pending->packed_request);
+    free(pending->origin);
+    free(pending);
 }
 
-/* Resume these exchanges, each of which may end at once. Call without api->lock: the daemon thread
- * that this wakes takes it. */
+/* Resume these exchanges, each of which may end immediately. Call without api->lock, which the
+ * woken daemon thread acquires. */
 static void resume_all(struct api *api, struct list *exchanges)
 {
     size_t count = 0;
 
     list_each (link, exchanges) {
         list_remove(link);
-        MHD_resume_connection(list_entry(link, struct exchange, link)->connection);
+        MHD_resume_connection(list_entry(link, struct http_exchange, link)->connection);
         count++;
     }
     if (count == 0)
@@ -130,86 +132,87 @@ static void resume_all(struct api *api, struct list *exchanges)
     pthread_mutex_unlock(&api->lock);
 }
 
-/* Leave one exchange of each daemon in the list, with the others as its companions. libmicrohttpd
- * wakes its thread for every connection that is resumed; so the core does that once, and not for
- * each answer of a turn. */
+/* Leave one exchange per daemon in the list, and move the others to its `resume_batch`.
+ * libmicrohttpd wakes its thread for every resumed connection; this way the core does so once per
+ * turn instead of once per response. */
 static void gather_by_daemon(struct list *exchanges)
 {
     for (struct list *at = exchanges->next; at != exchanges; at = at->next) {
-        struct exchange *first = list_entry(at, struct exchange, link);
+        struct http_exchange *first = list_entry(at, struct http_exchange, link);
 
         for (struct list *link = at->next, *next; link != exchanges; link = next) {
             next = link->next;
-            if (list_entry(link, struct exchange, link)->daemon != first->daemon)
+            if (list_entry(link, struct http_exchange, link)->daemon != first->daemon)
                 continue;
             list_remove(link);
-            list_append(&first->companions, link);
+            list_append(&first->resume_batch, link);
         }
     }
 }
 
-/* On the core's thread: hand the call back. */
-static void waiting_done(struct call *call)
+/* Hand a completed call back to its exchange. Runs on the core's thread. */
+static void on_call_done(struct call *call)
 {
-    struct waiting *waiting = list_entry(call, struct waiting, call);
-    struct api *api = waiting->api;
+    struct pending_call *pending = list_entry(call, struct pending_call, call);
+    struct api *api = pending->api;
     struct list ready;
-    bool cut_loose;
+    bool is_detached;
 
     list_init(&ready);
     pthread_mutex_lock(&api->lock);
-    cut_loose = !waiting->exchange;
-    if (!cut_loose) {
-        list_remove(&waiting->link);
-        waiting->exchange->state = EXCHANGE_RETURNED;
-        list_append(&api->returned, &waiting->exchange->link);
+    is_detached = !pending->exchange;
+    if (!is_detached) {
+        list_remove(&pending->link);
+        pending->exchange->state = EXCHANGE_RETURNED;
+        list_append(&api->returned, &pending->exchange->link);
         api->resuming++;
     }
     if (!call->is_followed)
         list_splice(&ready, &api->returned);
     pthread_mutex_unlock(&api->lock);
-    if (cut_loose)
-        waiting_free(waiting);
+    if (is_detached)
+        pending_call_free(pending);
     gather_by_daemon(&ready);
     resume_all(api, &ready);
     api_release(api);
 }
 
-/* On the core's thread. libmicrohttpd does not watch a connection that is suspended, but keeps it
- * open as long as its exchange waits: the lock sees to that, and poll() returns at once. */
-static bool waiting_is_abandoned(struct call *call)
+/* Runs on the core's thread. libmicrohttpd does not watch a suspended connection, but keeps it open
+ * while its exchange waits. The lock ensures that it still does, and poll() returns immediately. */
+static bool is_call_abandoned(struct call *call)
 {
-    struct waiting *waiting = list_entry(call, struct waiting, call);
-    struct pollfd client = {.fd = waiting->socket, .events = POLLRDHUP};
+    struct pending_call *pending = list_entry(call, struct pending_call, call);
+    struct pollfd client = {.fd = pending->socket, .events = POLLRDHUP};
     bool is_gone;
 
-    pthread_mutex_lock(&waiting->api->lock);
-    is_gone = !waiting->exchange || poll(&client, 1, 0) > 0;
-    pthread_mutex_unlock(&waiting->api->lock);
+    pthread_mutex_lock(&pending->api->lock);
+    is_gone = !pending->exchange || poll(&client, 1, 0) > 0;
+    pthread_mutex_unlock(&pending->api->lock);
     return is_gone;
 }
 
-/* "http://host:4510", as the client has named this manager. Gives; NULL: it has not. */
-static char *origin_of(const struct exchange *exchange)
+/* Return this manager's origin as the client named it ("http://host:4510"), or NULL if there is no
+ * valid Host header. The caller frees the result. */
+static char *origin_of(const struct http_exchange *exchange)
 {
-    static const char signs[] =
+    static const char allowed_chars[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]";
     struct MHD_Connection *connection = exchange->connection;
     const char *host =
         MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST);
-    const char *before =
+    const char *forwarded_proto =
         MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "X-Forwarded-Proto");
     bool is_secure = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_PROTOCOL) ||
-                     (before && strcasecmp(before, "https") == 0);
+                     (forwarded_proto && strcasecmp(forwarded_proto, "https") == 0);
 
-    if (!host || !*host || host[strspn(host, signs)])
+    if (!host || !*host || host[strspn(host, allowed_chars)])
         return NULL;
     return mem_format("%s://%s", is_secure ? "https" : "http", host);
 }
 
-/* Under overload each user, role or key has a share of each API. */
-static struct fair_item share_of(const struct exchange *exchange, const struct operation *operation,
-                                 const ProtobufCMessage *write)
+/* Under overload, each user, role or key gets a fair share of each API. */
+static struct fair_item share_of(const struct http_exchange *exchange,
+                                 const struct operation *operation, const ProtobufCMessage *write)
 {
     char name[2 * LIMIT_NAME_CHARS];
 
@@ -219,78 +222,78 @@ static struct fair_item share_of(const struct exchange *exchange, const struct o
                               .bytes = write ? protobuf_c_message_get_packed_size(write) : 0};
 }
 
-bool exchange_submit(struct exchange *exchange, const struct operation *operation,
+bool exchange_submit(struct http_exchange *exchange, const struct operation *operation,
                      ProtobufCMessage *request, bool stale, const char *secret)
 {
     struct api *api = exchange->api;
-    struct waiting *waiting = mem_new(struct waiting);
+    struct pending_call *pending = mem_new(struct pending_call);
     bool writes = request && operation_writes(operation), closing;
 
     if (secret)
-        memcpy(waiting->secret, secret, sizeof waiting->secret);
+        memcpy(pending->secret, secret, sizeof pending->secret);
 
-    waiting->api = api;
-    waiting->exchange = exchange;
-    waiting->request = request;
-    waiting->operation = operation;
-    waiting->caller = exchange->caller;
-    waiting->session = steal(exchange->session);
-    waiting->registry = api->config.registry;
-    waiting->backups = backups_plan(api->config.backups);
-    waiting->origin = operation->api == &queue_api ? origin_of(exchange) : NULL;
-    waiting->socket =
+    pending->api = api;
+    pending->exchange = exchange;
+    pending->request = request;
+    pending->operation = operation;
+    pending->caller = exchange->caller;
+    pending->session = steal(exchange->session);
+    pending->registry = api->config.registry;
+    pending->backups = backups_plan(api->config.backups);
+    pending->origin = operation->api == &queue_api ? origin_of(exchange) : NULL;
+    pending->socket =
         MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
             ->connect_fd;
-    waiting->call = (struct call){.operation = operation,
+    pending->call = (struct call){.operation = operation,
                                   .write = writes,
                                   .stale = stale && !writes,
                                   .request = request,
-                                  .collect = waiting_collect,
-                                  .done = waiting_done,
-                                  .is_abandoned = waiting_is_abandoned,
+                                  .collect = pending_call_collect,
+                                  .done = on_call_done,
+                                  .is_abandoned = is_call_abandoned,
                                   .wall_ms = core_loop_wall_ms(),
                                   .owner = api,
                                   .share = share_of(exchange, operation, writes ? request : NULL)};
-    list_init(&waiting->call.link);
-    list_init(&waiting->link);
-    drop_body(exchange); /* The request says it all. */
+    list_init(&pending->call.link);
+    list_init(&pending->link);
+    drop_body(exchange); /* The parsed request has everything. */
 
     pthread_mutex_lock(&api->lock);
     closing = api->closing;
     if (!closing) {
-        list_append(&api->waiting, &waiting->link);
+        list_append(&api->pending_calls, &pending->link);
         api->references++;
-        waiting_free(exchange->waiting); /* Of the step before. */
-        exchange->waiting = waiting;
+        pending_call_free(exchange->pending); /* From the previous step. */
+        exchange->pending = pending;
         exchange->state = EXCHANGE_WAITING;
         MHD_suspend_connection(exchange->connection);
     }
     pthread_mutex_unlock(&api->lock);
     if (closing) {
-        waiting_free(waiting);
+        pending_call_free(pending);
         return false;
     }
-    if (operation_goes_round(operation))
-        managers_ask(waiting);
+    if (operation_fans_out(operation))
+        fanout_start(pending);
     else if (operation->request == &operator__get_task_output_request__descriptor)
-        task_output_fetch(waiting);
+        task_output_fetch(pending);
     else
-        api->config.door.submit(api->config.door.core, &waiting->call);
+        api->config.door.submit(api->config.door.core, &pending->call);
     return true;
 }
 
-static void cut_loose_all(struct api *api)
+static void detach_all(struct api *api)
 {
     pthread_mutex_lock(&api->lock);
     api->closing = true;
-    list_each (link, &api->waiting) {
-        struct waiting *waiting = list_entry(link, struct waiting, link);
-        struct exchange *exchange = waiting->exchange;
+    list_each (link, &api->pending_calls) {
+        struct pending_call *pending = list_entry(link, struct pending_call, link);
+        struct http_exchange *exchange = pending->exchange;
 
         list_remove(link);
-        waiting->exchange = NULL;
-        exchange->waiting = NULL;
-        exchange->state = EXCHANGE_CUT_OFF;
+        pending->exchange = NULL;
+        exchange->pending = NULL;
+        exchange->state = EXCHANGE_DETACHED;
         MHD_resume_connection(exchange->connection);
     }
     while (api->resuming > 0)
@@ -300,7 +303,7 @@ static void cut_loose_all(struct api *api)
 
 /* ---- exchanges */
 
-/* A client that believes in a proxy sends "http://manager:4510/" (RFC 9112, 3.2.2). */
+/* A client that assumes a proxy sends "http://manager:4510/" (RFC 9112, 3.2.2). */
 static const char *path_of(const char *url)
 {
     const char *authority = strstr(url, "://");
@@ -311,39 +314,39 @@ static const char *path_of(const char *url)
     return url ? url : "/";
 }
 
-const char *exchange_uri(const struct exchange *exchange)
+const char *exchange_uri(const struct http_exchange *exchange)
 {
     return exchange->uri ? exchange->uri : "/";
 }
 
-struct seeking {
+struct header_search {
     const char *name;
     size_t index;
     const char *found;
 };
 
-static enum MHD_Result seek(void *context, enum MHD_ValueKind kind, const char *name,
-                            const char *value)
+static enum MHD_Result match_header(void *context, enum MHD_ValueKind kind, const char *name,
+                                    const char *value)
 {
-    struct seeking *seeking = context;
+    struct header_search *header_search = context;
 
     (void)kind;
-    if (strcasecmp(name, seeking->name) != 0 || seeking->index-- > 0)
+    if (strcasecmp(name, header_search->name) != 0 || header_search->index-- > 0)
         return MHD_YES;
-    seeking->found = value;
+    header_search->found = value;
     return MHD_NO;
 }
 
 static const char *header_at(const void *context, const char *name, size_t index)
 {
-    const struct exchange *exchange = context;
-    struct seeking seeking = {name, index, NULL};
+    const struct http_exchange *exchange = context;
+    struct header_search header_search = {name, index, NULL};
 
-    MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, seek, &seeking);
-    return seeking.found;
+    MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, match_header, &header_search);
+    return header_search.found;
 }
 
-struct http_request exchange_request(const struct exchange *exchange, struct bytes body)
+struct http_request exchange_request(const struct http_exchange *exchange, struct bytes body)
 {
     return (struct http_request){.method = exchange->method,
                                  .uri = exchange_uri(exchange),
@@ -352,7 +355,7 @@ struct http_request exchange_request(const struct exchange *exchange, struct byt
                                  .context = exchange};
 }
 
-bool exchange_is_link(const struct exchange *exchange)
+bool exchange_is_link(const struct http_exchange *exchange)
 {
     const char *query = strchr(exchange_uri(exchange), '?');
 
@@ -360,7 +363,7 @@ bool exchange_is_link(const struct exchange *exchange)
            (text_starts_with(query + 1, "Action=") || strstr(query, "&Action="));
 }
 
-static void keep_uri(struct exchange *exchange, const char *uri)
+static void store_uri(struct http_exchange *exchange, const char *uri)
 {
     const char *query = strchr(uri, '?');
 
@@ -370,8 +373,8 @@ static void keep_uri(struct exchange *exchange, const char *uri)
         presigned_read((struct bytes){query + 1, strlen(query + 1)}, &exchange->presigned);
 }
 
-/* libmicrohttpd takes the query apart in the connection's memory, and closes the connection if 200
- * values do not fit. The exchange has its own copy, so the library is left an empty one. */
+/* libmicrohttpd parses the query in the connection's memory, and closes the connection if 200
+ * values do not fit. The exchange has its own copy, so the library is given an empty query. */
 static void hide_query(const char *uri)
 {
     char *query = strchr(uri, '?');
@@ -380,7 +383,7 @@ static void hide_query(const char *uri)
         query[1] = '\0';
 }
 
-/* Only those of api_take() are Unix sockets at the API's port. */
+/* On the API port, only connections from api_adopt_connection() are Unix sockets. */
 static bool is_from_task(const struct api *api, struct MHD_Connection *connection)
 {
     const union MHD_ConnectionInfo *from =
@@ -389,10 +392,10 @@ static bool is_from_task(const struct api *api, struct MHD_Connection *connectio
     return api->config.listen && from && from->client_addr->sa_family == AF_UNIX;
 }
 
-/* The library calls this with a request's first line, before it takes its URI apart. */
+/* libmicrohttpd calls this with the request line, before it parses the URI. */
 static void *exchange_new(void *context, const char *uri, struct MHD_Connection *connection)
 {
-    struct exchange *exchange = mem_new(struct exchange);
+    struct http_exchange *exchange = mem_new(struct http_exchange);
     struct api *api = context;
     struct rng rng;
 
@@ -401,19 +404,19 @@ static void *exchange_new(void *context, const char *uri, struct MHD_Connection 
     exchange->began_ns = uv_hrtime();
     exchange->daemon = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_DAEMON)->daemon;
     list_init(&exchange->link);
-    list_init(&exchange->companions);
+    list_init(&exchange->resume_batch);
     exchange->from_task = is_from_task(api, connection);
     rng_seed(&rng, api->seed + atomic_fetch_add(&api->exchanges, 1));
     rng_uuid(&rng, exchange->id);
-    keep_uri(exchange, path_of(uri));
+    store_uri(exchange, path_of(uri));
     hide_query(uri);
     return exchange;
 }
 
-enum MHD_Result exchange_take_body(struct exchange *exchange, const char *data, size_t len)
+enum MHD_Result exchange_append_body(struct http_exchange *exchange, const char *data, size_t len)
 {
     exchange->body_seen += len;
-    if (exchange->body_seen > SWALLOWED_BODIES * (size_t)LIMIT_BODY_BYTES)
+    if (exchange->body_seen > DISCARD_FACTOR * (size_t)LIMIT_BODY_BYTES)
         return MHD_NO;
     if (!protocol_body_fits(exchange) || exchange->throttled) {
         drop_body(exchange);
@@ -430,10 +433,10 @@ enum MHD_Result exchange_take_body(struct exchange *exchange, const char *data, 
     return MHD_YES;
 }
 
-static void exchange_ended(void *context, struct MHD_Connection *connection, void **held,
+static void exchange_ended(void *context, struct MHD_Connection *connection, void **request_context,
                            enum MHD_RequestTerminationCode how)
 {
-    struct exchange *exchange = *held;
+    struct http_exchange *exchange = *request_context;
 
     (void)context;
     (void)connection;
@@ -441,34 +444,35 @@ static void exchange_ended(void *context, struct MHD_Connection *connection, voi
     if (!exchange)
         return;
     must(exchange->state != EXCHANGE_WAITING);
-    resume_all(exchange->api, &exchange->companions);
+    resume_all(exchange->api, &exchange->resume_batch);
     gateway_end(exchange);
-    carrier_free(exchange->carrier);
+    session_proxy_free(exchange->session_proxy);
     if (exchange->record) /* The API closed first. */
-        record_answer(exchange, "NotAnswered", "The manager stopped: this may have been done.");
-    waiting_free(exchange->waiting);
-    message_free(exchange->asked);
+        record_answer(exchange, "NotAnswered",
+                      "The manager stopped: the request may have been executed.");
+    pending_call_free(exchange->pending);
+    message_free(exchange->parsed_request);
     session_free(exchange->session);
     drop_body(exchange);
     free(exchange->uri);
     presigned_fini(&exchange->presigned);
     free(exchange);
-    *held = NULL;
+    *request_context = NULL;
 }
 
-/* ---- what libmicrohttpd calls */
+/* ---- libmicrohttpd callbacks */
 
-static enum MHD_Result answer_get(struct exchange *exchange, const char *method,
-                                  enum MHD_Result (*answer)(struct exchange *))
+static enum MHD_Result answer_get(struct http_exchange *exchange, const char *method,
+                                  enum MHD_Result (*answer)(struct http_exchange *))
 {
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
         return answer_http(exchange, MHD_HTTP_METHOD_NOT_ALLOWED, "MethodNotAllowed",
-                           "Only GET is answered here.", "GET, HEAD");
+                           "Only GET is allowed here.", "GET, HEAD");
     return answer(exchange);
 }
 
-/* Who asks SQS posts to the path of a queue. */
-static bool is_call(const struct exchange *exchange, const char *url)
+/* SQS clients post to the queue's path. */
+static bool is_call(const struct http_exchange *exchange, const char *url)
 {
     if (exchange_is_link(exchange) ||
         (exchange->protocol == API_REST && protocol_operation(exchange)))
@@ -478,14 +482,14 @@ static bool is_call(const struct exchange *exchange, const char *url)
             protocol_is_form(exchange->protocol) || protocol_is_signed_for(exchange, "sqs"));
 }
 
-static enum MHD_Result route(struct exchange *exchange, const char *url, const char *method)
+static enum MHD_Result route(struct http_exchange *exchange, const char *url, const char *method)
 {
     bool is_own =
         strcmp(url, "/cais/status") == 0 || strcmp(url, "/metrics") == 0 || is_console_path(url);
 
     if (is_own && exchange->from_task)
         return answer_http(exchange, MHD_HTTP_FORBIDDEN, "AccessDeniedException",
-                           "Tasks are not told this: for them there is only the API.", NULL);
+                           "Tasks may only use the API, not this path.", NULL);
     if (strcmp(url, "/cais/status") == 0)
         return answer_get(exchange, method, answer_status);
     if (strcmp(url, "/metrics") == 0)
@@ -494,23 +498,22 @@ static enum MHD_Result route(struct exchange *exchange, const char *url, const c
         return answer_get(exchange, method, answer_console_file);
     if (text_starts_with(url, SIGNER_PATH))
         return answer_get(exchange, method, answer_signer);
-    exchange->protocol = protocol_asked(exchange);
+    exchange->protocol = protocol_detect(exchange);
     if (is_call(exchange, url))
         return exchange_begin(exchange);
-    if (is_of_other_service(exchange))
+    if (is_for_other_service(exchange))
         return answer_unserved(exchange);
     if (strcmp(url, "/") != 0)
         return answer_http(exchange, MHD_HTTP_NOT_FOUND, "NotFound",
-                           "There is nothing here: POST / is the API, and /console the console.",
-                           NULL);
+                           "Not found: the API is at POST /, and the console at /console.", NULL);
     if (!exchange->from_task && is_browser_visit(exchange))
-        return answer_get(exchange, method, answer_way_to_console);
+        return answer_get(exchange, method, answer_console_redirect);
     return answer_http(exchange, MHD_HTTP_METHOD_NOT_ALLOWED, "MethodNotAllowed",
                        "The ECS API is POST / with X-Amz-Target. The console is at /console.",
                        "POST");
 }
 
-static enum MHD_Result begin(struct exchange *exchange, const char *method)
+static enum MHD_Result begin(struct http_exchange *exchange, const char *method)
 {
     enum MHD_Result result = MHD_YES;
 
@@ -521,26 +524,26 @@ static enum MHD_Result begin(struct exchange *exchange, const char *method)
     return result;
 }
 
-/* libmicrohttpd calls this with a request's head, then with each piece of its body, then with
- * *data_len 0; and with 0 once more after a suspension. */
+/* libmicrohttpd calls this with the request headers, then with each piece of the body, then with
+ * *data_len == 0, and with 0 once more after a suspension. */
 static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *url,
                                   const char *method, const char *version, const char *data,
-                                  size_t *data_len, void **held)
+                                  size_t *data_len, void **request_context)
 {
-    struct exchange *exchange = *held;
+    struct http_exchange *exchange = *request_context;
 
     (void)context;
     (void)connection;
     (void)version;
-    curtain_pass(exchange->api->config.curtain);
-    resume_all(exchange->api, &exchange->companions);
+    pause_gate_wait(exchange->api->config.pause_gate);
+    resume_all(exchange->api, &exchange->resume_batch);
     if (exchange->service)
-        return gateway_go_on(exchange, data, data_len);
+        return gateway_continue(exchange, data, data_len);
     if (*data_len > 0) {
         size_t len = *data_len;
 
         *data_len = 0;
-        return exchange_take_body(exchange, data, len);
+        return exchange_append_body(exchange, data, len);
     }
     switch (exchange->state) {
     case EXCHANGE_NEW:
@@ -551,7 +554,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
         return MHD_YES;
     case EXCHANGE_RETURNED:
         return exchange_finish(exchange);
-    case EXCHANGE_CUT_OFF:
+    case EXCHANGE_DETACHED:
         break;
     }
     return MHD_NO;
@@ -560,15 +563,15 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
 static void on_library_message(void *context, const char *format, va_list args)
     __attribute__((format(printf, 2, 0)));
 
-/* Tasks' connections are Unix sockets, which have no options of TCP's: libmicrohttpd 0.9.75 tries
- * to set them for each answer all the same, and complains. */
+/* Task connections are Unix sockets, which have no TCP options. libmicrohttpd 0.9.75 tries to set
+ * them for each response anyway, and logs the failure. */
 static bool is_about_tcp(const char *format)
 {
     return text_starts_with(format, "Setting %s option") ||
            text_starts_with(format, "Failed to push");
 }
 
-/* What the library complains of is mostly clients that went away. */
+/* Most of the library's messages are about clients that disconnected. */
 static void on_library_message(void *context, const char *format, va_list args)
 {
     char text[LOG_CHARS];
@@ -616,20 +619,20 @@ static int start_operator(struct api *api)
 
     if (r < 0)
         return err_up(r);
-    api->operators = MHD_start_daemon(
+    api->operator_daemon = MHD_start_daemon(
         flags, 0, NULL, NULL, on_request, api, MHD_OPTION_EXTERNAL_LOGGER, on_library_message, api,
         MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT, OPERATOR_CONNECTIONS,
         MHD_OPTION_CONNECTION_TIMEOUT, LIMIT_API_IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
         (size_t)LIMIT_API_HEAD_BYTES, MHD_OPTION_URI_LOG_CALLBACK, exchange_new, api,
         MHD_OPTION_NOTIFY_COMPLETED, exchange_ended, NULL, MHD_OPTION_END);
-    return api->operators ? 0 : err_new(-ENOMEM);
+    return api->operator_daemon ? 0 : err_new(-ENOMEM);
 }
 
 /* A thread has few connections, so poll is cheaper than epoll, which takes two more system calls
- * for each call that is suspended. With epoll libmicrohttpd also spins while it waits for the rest
- * of a TLS handshake. */
+ * for each suspended call. With epoll, libmicrohttpd also spins while it waits for the rest of a
+ * TLS handshake. */
 static struct MHD_Daemon *start_clients(void *context, const char *certificate, const char *key,
-                                        void *lane)
+                                        void *server_thread)
 {
     struct api *api = context;
     unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG |
@@ -643,56 +646,56 @@ static struct MHD_Daemon *start_clients(void *context, const char *certificate, 
 
     return MHD_start_daemon(
         flags, 0, NULL, NULL, on_request, api, MHD_OPTION_EXTERNAL_LOGGER, on_library_message, api,
-        MHD_OPTION_CONNECTION_LIMIT, (unsigned)CLIENTS_MOST, MHD_OPTION_CONNECTION_TIMEOUT,
+        MHD_OPTION_CONNECTION_LIMIT, (unsigned)CLIENTS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
         LIMIT_API_IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)LIMIT_API_HEAD_BYTES,
         MHD_OPTION_URI_LOG_CALLBACK, exchange_new, api, MHD_OPTION_NOTIFY_COMPLETED, exchange_ended,
-        NULL, MHD_OPTION_NOTIFY_CONNECTION, entrance_notify, lane, MHD_OPTION_ARRAY,
+        NULL, MHD_OPTION_NOTIFY_CONNECTION, api_listener_notify, server_thread, MHD_OPTION_ARRAY,
         certificate ? tls : plain, MHD_OPTION_END);
 }
 
-static bool is_calm(void *context)
+static bool is_quiescent(void *context)
 {
     struct api *api = context;
-    bool calm;
+    bool quiescent;
 
     pthread_mutex_lock(&api->lock);
-    calm = api->resuming == 0;
+    quiescent = api->resuming == 0;
     pthread_mutex_unlock(&api->lock);
-    return calm;
+    return quiescent;
 }
 
 static void await_closing(void *context)
 {
     const struct api *api = context;
 
-    carriers_await_closing(api->carriers);
+    session_proxies_await_closing(api->session_proxies);
 }
 
 static int start(struct api *api)
 {
-    struct entrance_config config = {.socket = api->config.socket,
-                                     .room = LIMIT_API_CONNECTIONS,
-                                     .silence_ms = LIMIT_API_IDLE_S * 1000,
-                                     .start = start_clients,
-                                     .is_calm = is_calm,
-                                     .closing = await_closing,
-                                     .context = api};
+    struct api_listener_config config = {.socket = api->config.socket,
+                                         .max_connections = LIMIT_API_CONNECTIONS,
+                                         .first_byte_timeout_ms = LIMIT_API_IDLE_S * 1000,
+                                         .start = start_clients,
+                                         .is_quiescent = is_quiescent,
+                                         .closing = await_closing,
+                                         .context = api};
     int r = config.socket ? 0 : listen_on(api->config.listen, &config.socket);
 
     if (r < 0)
         return err_up(r);
     if (api->config.https)
         config.https = https_new(api->config.https);
-    api->config.https = NULL; /* It was the caller's. */
-    return err_up(entrance_open(&config, &api->entrance));
+    api->config.https = NULL; /* The caller owns it. */
+    return err_up(api_listener_open(&config, &api->listener));
 }
 
-/* Call it once all calls in the core are cut loose. */
+/* Call this once all calls in the core are detached. */
 static void stop(struct api *api)
 {
-    entrance_free(api->entrance);
-    if (api->operators) {
-        MHD_stop_daemon(api->operators);
+    api_listener_free(api->listener);
+    if (api->operator_daemon) {
+        MHD_stop_daemon(api->operator_daemon);
         local_remove(api->config.operator_dir, OPERATOR_SOCKET);
     }
 }
@@ -706,10 +709,10 @@ int api_open(const struct api_config *config, struct api **out)
     api->config = *config;
     operation_targets_init(&api->targets);
     api->principals = principals_new();
-    api->carriers = carriers_new();
-    api->census = census_new(config->env);
+    api->session_proxies = session_proxies_new();
+    api->workload_counts = workload_counts_new(config->env);
     api->references = 1;
-    list_init(&api->waiting);
+    list_init(&api->pending_calls);
     list_init(&api->returned);
     must_succeed(pthread_mutex_init(&api->lock, NULL));
     must_succeed(pthread_cond_init(&api->resumed, NULL));
@@ -729,20 +732,20 @@ void api_close(struct api *api)
 {
     if (!api)
         return;
-    entrance_shut(api->entrance);
-    cut_loose_all(api);
-    carriers_stop(api->carriers);
+    api_listener_shutdown(api->listener);
+    detach_all(api);
+    session_proxies_stop(api->session_proxies);
     gateway_stop(&api->config.gateway);
     stop(api);
     api_release(api);
 }
 
-bool api_take(struct api *api, int fd)
+bool api_adopt_connection(struct api *api, int fd)
 {
-    return entrance_take(api->entrance, fd);
+    return api_listener_adopt(api->listener, fd);
 }
 
 uint16_t api_port(const struct api *api)
 {
-    return entrance_port(api->entrance);
+    return api_listener_port(api->listener);
 }

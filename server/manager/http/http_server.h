@@ -1,18 +1,18 @@
 /*
- * The HTTP server of the APIs, on threads of its own.
+ * The HTTP server for the APIs. It runs on its own threads.
  *
- * A request is parsed and validated here, and submitted to the core (call.h). When the core has
- * done with it, it is answered: a read from a read transaction, a write by what was collected of it
- * in the core's turn. The core's thread sees no JSON and no socket. GET /cais/status and GET
- * /metrics tell how this manager is, from its own state, also when there is no leader; all else is
- * for the APIs, in the protocols of protocol.h.
+ * A request is parsed and validated here, and submitted to the core (call.h). Once the core has
+ * completed it, a read is answered from a read transaction, and a write from what was collected
+ * during the core's turn. The core's thread handles no JSON and no sockets. GET /cais/status and
+ * GET /metrics report this manager's health from local state, even without a leader. Everything
+ * else goes to the APIs, in the protocols of protocol.h.
  *
- * The same code serves the operator's socket, DIR/operator.sock, where nobody has to sign, since
- * the file's mode says who may. The operations of proto/operator.proto, X-Amz-Target: Cais.NAME,
- * are served there and at the API's port, but not to tasks.
+ * The same code serves the operator's socket, DIR/operator.sock, where the file mode controls
+ * access and requests need no signature. The operations of proto/operator.proto (X-Amz-Target:
+ * Cais.NAME) are served there and on the API port, but not to tasks.
  *
- * Requests at the API's port are signed with an access key (AWS Signature Version 4), which the
- * operator makes. With any_key the signature only has to be well-formed.
+ * Requests on the API port are signed (AWS Signature Version 4) with an access key that the
+ * operator creates. With any_key the signature only has to be well-formed.
  */
 #pragma once
 
@@ -32,7 +32,7 @@ struct group_traffic;
 struct audit_trail;
 struct backups;
 struct controller;
-struct curtain;
+struct pause_gate;
 struct inquiries;
 struct metrics;
 struct event_counts;
@@ -40,47 +40,51 @@ struct notification_counts;
 struct remote_write_counts;
 
 struct api_config {
-    struct core_door door;
-    struct env *env;                  /* The tables: read only. */
-    uint64_t state_limit_bytes;       /* For /metrics; 0: there is none. */
-    const struct sockaddr *listen;    /* IPv4 or IPv6; port 0 takes any free one. */
-    int socket;                       /* As in listener_config: one that listens already. */
-    const char *operator_dir;         /* Has the operator's sockets; if listen is NULL, ours too. */
-    const struct disk_key *disk_key;  /* By which backups are enciphered; NULL: they are not. */
-    bool any_key;                     /* Signatures are not checked. */
-    bool https_only;                  /* For all but this machine. */
-    const struct https_config *https; /* NULL: there is no HTTPS. Copied, as all this. */
-    struct usages *usages; /* For /metrics; NULL: it does not tell. Borrowed until api_close. */
-    struct group_traffic *traffic;                   /* The same. */
-    struct controller *capacity;                     /* The same. */
-    const struct notification_counts *notifications; /* The same. */
-    const struct event_counts *events;               /* The same. */
-    const struct remote_write_counts *remote_write;  /* The same. */
-    const struct backups *backups;                   /* The same, and for ListBackups. */
-    struct audit_trail *audit;   /* NULL: calls are not recorded. Borrowed, as the next. */
-    struct metrics *metrics;     /* NULL: this manager keeps none. */
-    struct inquiries *inquiries; /* NULL: other managers cannot be asked. */
-    struct curtain *curtain;     /* Holds up requests; NULL: nothing does. */
-    struct gateway gateway;      /* Borrowed until api_close, which stops it. */
-    const char *registry;        /* The host of images, as operators name it; NULL: as ECR does. */
-    const char *lab_panel;       /* The URL at which its lab takes the console's orders; or NULL. */
-    const char *name;            /* Of this manager, and its zone. */
+    struct core_handle door;
+    struct env *env;               /* The tables; only read. */
+    uint64_t state_limit_bytes;    /* For /metrics; 0 if there is no limit. */
+    const struct sockaddr *listen; /* IPv4 or IPv6; port 0 picks a free port. */
+    int socket;                    /* An already listening socket, as in listener_config. */
+    /* Holds the operator's sockets, including this server's if `listen` is NULL. */
+    const char *operator_dir;
+    const struct disk_key *disk_key; /* Encrypts backups; NULL for no encryption. */
+    bool any_key;                    /* Signatures are not checked. */
+    bool https_only;                 /* Applies to clients on other machines. */
+    /* NULL disables HTTPS. Copied, like the rest of this struct. */
+    const struct https_config *https;
+    /* This and the next six fields are for /metrics, which omits NULL ones. Borrowed until
+     * api_close(). */
+    struct usages *usages;
+    struct group_traffic *traffic;
+    struct controller *capacity;
+    const struct notification_counts *notifications;
+    const struct event_counts *events;
+    const struct remote_write_counts *remote_write;
+    const struct backups *backups; /* Also used by ListBackups. */
+    struct audit_trail *audit;     /* NULL disables auditing. Borrowed, like `metrics`. */
+    struct metrics *metrics;       /* NULL if this manager stores no metrics. */
+    struct inquiries *inquiries;   /* NULL if other managers cannot be queried. */
+    struct pause_gate *pause_gate; /* Blocks requests while closed; may be NULL. */
+    struct gateway gateway;        /* Borrowed until api_close(), which stops it. */
+    const char *registry;          /* The operator's host name for images; NULL for ECR's naming. */
+    const char *lab_panel; /* The URL at which the lab accepts the console's commands, or NULL. */
+    const char *name;      /* This manager's name. */
     const char *zone;
 };
 
-/* Listen and serve. Copies the config; borrows door.core and env until api_close, and what its
- * texts point to. Gives *out. -EADDRINUSE and its like: the address cannot be had. */
+/* Listen and serve. Copies `config`; borrows door.core, env and the strings until api_close(). The
+ * caller closes *out. Return -EADDRINUSE or similar if the address cannot be bound. */
 int api_open(const struct api_config *config, struct api **out);
 
-/* Stop serving; safe in any state of the core, from any thread but the API's own. Returns when no
- * thread of the API runs any more. Calls still in the core are cut loose: the core may call their
- * `done` later, or never. NULL is fine. */
+/* Stop serving. Safe in any state of the core, and from any thread but the API's own. Returns when
+ * all API threads have exited. Calls still in the core are detached: the core may call their `done`
+ * later, or never. Accepts NULL. */
 void api_close(struct api *api);
 
-/* Serve a task's connection, which its worker has carried here; fd is a stream socket. Takes fd.
- * Such a client is told nothing but what an API answers to a valid signature. False: there is no
- * room. From any thread, until api_close(). */
-bool api_take(struct api *api, int fd);
+/* Serve a task's connection that its worker forwarded here. Takes ownership of `fd`, a stream
+ * socket. Such a client only gets API responses to validly signed requests. Return false if the
+ * connection limit is reached. Callable from any thread until api_close(). */
+bool api_adopt_connection(struct api *api, int fd);
 
-/* The port it listens on. */
+/* Return the port that the API listens on. */
 uint16_t api_port(const struct api *api);

@@ -16,30 +16,31 @@
 #include "server/net/tls/pem.h"
 #include "storage/files/file.h"
 
-/* Tells whether a file was replaced, or written anew. */
+/* Detects that a file was replaced or rewritten. */
 struct stamp {
     ino_t inode;
     off_t size;
     struct timespec changed;
 };
 
-/* What a certificate was made from: if that differs, there is a new one to show. */
+/* The inputs of a certificate. If they change, there is a new certificate. */
 struct source {
-    struct stamp files[2];   /* The operator's; or */
-    struct buffer authority; /* if it is ours, the authority that signed it, */
-    int64_t again_s;         /* and when to make it anew. */
+    struct stamp files[2];   /* The operator's files. */
+    struct buffer authority; /* For a self-issued certificate: the authority that signed it. */
+    int64_t renew_s;         /* For a self-issued certificate: when to reissue it. */
 };
 
 struct https {
     struct https_config config;
-    char *names;          /* The names in our own certificate. */
-    struct source shown;  /* Valid if has_shown. */
-    struct source given;  /* By https_look(). */
-    struct stamp told[2]; /* Files that were complained of. */
-    bool has_shown;
+    char *names;            /* The names in a self-issued certificate. */
+    struct source active;   /* Valid if has_active. */
+    struct source offered;  /* Last returned by https_refresh(). */
+    struct stamp warned[2]; /* The files for which a warning was logged. */
+    bool has_active;
 };
 
-/* A host that is no name and no address, as one with a port, cannot be in a certificate. */
+/* A host that is neither a name nor an address, such as one with a port, cannot go in a
+ * certificate. */
 static char *all_names(const struct https_config *config)
 {
     bool has_host = config->host && authority_names_are_valid(config->host);
@@ -62,36 +63,36 @@ void https_free(struct https *https)
 {
     if (!https)
         return;
-    buffer_fini(&https->shown.authority);
-    buffer_fini(&https->given.authority);
+    buffer_fini(&https->active.authority);
+    buffer_fini(&https->offered.authority);
     free(https->names);
     free(https);
 }
 
-void https_shown(struct https *https)
+void https_mark_active(struct https *https)
 {
-    struct buffer authority = https->shown.authority;
+    struct buffer authority = https->active.authority;
 
-    https->shown = https->given;
-    https->given = (struct source){.authority = authority};
-    https->has_shown = true;
+    https->active = https->offered;
+    https->offered = (struct source){.authority = authority};
+    https->has_active = true;
 }
 
-/* ---- the operator's */
+/* ---- the operator's certificate */
 
 static int read_pem(const char *path, struct buffer *out)
 {
-    uint8_t room[IDENTITY_PEM_BYTES + 1];
-    ssize_t len = file_read_into(path, room, sizeof room);
-    int r = len < 0 ? (int)len : len == sizeof room ? -EFBIG : 0;
+    uint8_t content[IDENTITY_PEM_BYTES + 1];
+    ssize_t len = file_read_into(path, content, sizeof content);
+    int r = len < 0 ? (int)len : len == sizeof content ? -EFBIG : 0;
 
     if (r == 0)
-        buffer_append(out, room, (size_t)len);
-    explicit_bzero(room, sizeof room);
+        buffer_append(out, content, (size_t)len);
+    explicit_bzero(content, sizeof content);
     return r;
 }
 
-static bool go_together(const struct buffer *certificate, const struct buffer *key)
+static bool key_matches(const struct buffer *certificate, const struct buffer *key)
 {
     scope(x509_free) X509 *read_certificate =
         pem_certificate((struct bytes){certificate->base, certificate->len});
@@ -110,7 +111,7 @@ static int read_pair(const struct https_config *config, struct buffer *certifica
 
     if (r == 0)
         r = read_pem(config->key, key);
-    return r == 0 && !go_together(certificate, key) ? -EINVAL : r;
+    return r == 0 && !key_matches(certificate, key) ? -EINVAL : r;
 }
 
 int https_check(const struct https_config *config)
@@ -139,55 +140,55 @@ static bool are_same(const struct stamp a[2], const struct stamp b[2])
     return true;
 }
 
-/* Log that the files are of no use, once for each state of theirs. */
-static void complain(struct https *https, const struct stamp files[2], int r)
+/* Log that the files are unusable, once per version of the files. */
+static void warn_once(struct https *https, const struct stamp files[2], int r)
 {
-    if (are_same(files, https->told))
+    if (are_same(files, https->warned))
         return;
-    memcpy(https->told, files, sizeof https->told);
+    memcpy(https->warned, files, sizeof https->warned);
     log_warning("api.certificate_unread certificate=\"%s\" key=\"%s\" error=\"%s\"",
                 https->config.certificate, https->config.key,
                 r == -EINVAL ? "they are not a certificate and its key" : strerror(-r));
 }
 
-/* Both, or neither: a program that writes them may have written only one so far. */
-static int look_at_files(struct https *https, struct buffer *out_certificate,
-                         struct buffer *out_key)
+/* Load both files or neither: a renewal tool may have written only one so far. */
+static int refresh_from_files(struct https *https, struct buffer *out_certificate,
+                              struct buffer *out_key)
 {
     const struct https_config *config = &https->config;
     const struct stamp files[2] = {stamp_of(config->certificate), stamp_of(config->key)};
     scope(pem_wipe) struct buffer certificate = {0}, key = {0};
     int r;
 
-    if (https->has_shown && are_same(files, https->shown.files))
-        return HTTPS_SAME;
+    if (https->has_active && are_same(files, https->active.files))
+        return HTTPS_UNCHANGED;
     r = read_pair(config, &certificate, &key);
     if (r < 0) {
-        complain(https, files, r);
-        return https->has_shown ? HTTPS_SAME : HTTPS_NONE;
+        warn_once(https, files, r);
+        return https->has_active ? HTTPS_UNCHANGED : HTTPS_NONE;
     }
     buffer_append(out_certificate, certificate.base, certificate.len);
     buffer_append(out_key, key.base, key.len);
-    memcpy(https->given.files, files, sizeof files);
+    memcpy(https->offered.files, files, sizeof files);
     return 0;
 }
 
-/* ---- ours */
+/* ---- self-issued certificates */
 
-/* Is our own certificate still good? Not if the clock was set back to before it: that must not keep
- * an old one. */
-static bool holds(const struct https *https, const State__Settings *settings, int64_t now_s)
+/* Return whether the self-issued certificate is still good. It is not if the clock was set back to
+ * before it was issued. */
+static bool is_current(const struct https *https, const State__Settings *settings, int64_t now_s)
 {
-    const struct buffer *authority = &https->shown.authority;
+    const struct buffer *authority = &https->active.authority;
 
-    return https->has_shown && now_s < https->shown.again_s &&
-           now_s >= https->shown.again_s - https->config.life_s &&
+    return https->has_active && now_s < https->active.renew_s &&
+           now_s >= https->active.renew_s - https->config.lifetime_s &&
            settings->ca_certificate.len == authority->len &&
            memcmp(settings->ca_certificate.data, authority->base, authority->len) == 0;
 }
 
-static int make(struct https *https, const State__Settings *settings, int64_t now_s,
-                struct buffer *out_certificate, struct buffer *out_key)
+static int issue_certificate(struct https *https, const State__Settings *settings, int64_t now_s,
+                             struct buffer *out_certificate, struct buffer *out_key)
 {
     const struct bytes certificate = {settings->ca_certificate.data, settings->ca_certificate.len};
     const struct bytes key = {settings->ca_key.data, settings->ca_key.len};
@@ -195,32 +196,34 @@ static int make(struct https *https, const State__Settings *settings, int64_t no
 
     if (authority_open(certificate, key, &authority) != 0)
         return HTTPS_NONE;
-    authority_issue_site(authority, https->names, now_s, https->config.life_s, out_certificate,
-                         out_key);
-    https->given.again_s = now_s + https->config.life_s / 2;
-    https->given.authority.len = 0;
-    buffer_append(&https->given.authority, certificate.base, certificate.len);
+    authority_issue_https(authority, https->names, now_s, https->config.lifetime_s, out_certificate,
+                          out_key);
+    https->offered.renew_s = now_s + https->config.lifetime_s / 2;
+    https->offered.authority.len = 0;
+    buffer_append(&https->offered.authority, certificate.base, certificate.len);
     return 0;
 }
 
-static int look_at_authority(struct https *https, int64_t now_s, struct buffer *out_certificate,
-                             struct buffer *out_key)
+static int refresh_from_authority(struct https *https, int64_t now_s,
+                                  struct buffer *out_certificate, struct buffer *out_key)
 {
     scope(txn_abort) struct txn *txn = NULL;
     State__Settings *settings = NULL;
     int r = HTTPS_NONE;
 
     if (read_stale(https->config.env, &txn) == 0 && table_settings(txn, &settings) == 0)
-        r = holds(https, settings, now_s) ? HTTPS_SAME
-                                          : make(https, settings, now_s, out_certificate, out_key);
+        r = is_current(https, settings, now_s)
+                ? HTTPS_UNCHANGED
+                : issue_certificate(https, settings, now_s, out_certificate, out_key);
     if (settings)
         state__settings__free_unpacked(settings, NULL);
-    return r == HTTPS_NONE && https->has_shown ? HTTPS_SAME : r;
+    return r == HTTPS_NONE && https->has_active ? HTTPS_UNCHANGED : r;
 }
 
-int https_look(struct https *https, int64_t now_s, struct buffer *out_certificate,
-               struct buffer *out_key)
+int https_refresh(struct https *https, int64_t now_s, struct buffer *out_certificate,
+                  struct buffer *out_key)
 {
-    return https->config.certificate ? look_at_files(https, out_certificate, out_key)
-                                     : look_at_authority(https, now_s, out_certificate, out_key);
+    return https->config.certificate
+               ? refresh_from_files(https, out_certificate, out_key)
+               : refresh_from_authority(https, now_s, out_certificate, out_key);
 }

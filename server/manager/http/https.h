@@ -1,13 +1,13 @@
 /*
- * The API's certificate for HTTPS: the operator's own, or else one for this manager's names, made
- * here by the cluster's authority.
+ * The API's HTTPS certificate: either the operator's own, or one for this manager's names that is
+ * issued here by the cluster's authority.
  *
- * The operator's files are looked at for each client, so that programs which renew certificates
- * need tell nobody. A pair that cannot be read, or that does not go together, changes nothing. Our
- * own certificate is made when the first client comes, as a newcomer has no authority before it has
- * the state, and anew at half of its life, or if the cluster has another authority.
+ * The operator's files are checked for each client, so renewal tools need not notify the manager. A
+ * pair that cannot be read or does not match is ignored. A self-issued certificate is created when
+ * the first client connects, because a joining manager has no authority until it has the state. It
+ * is reissued at half of its lifetime, or when the cluster's authority changes.
  *
- * Belongs to one thread.
+ * Not thread-safe.
  */
 #pragma once
 
@@ -19,30 +19,30 @@
 struct https;
 
 struct https_config {
-    struct env *env;         /* Where the authority is. Borrowed until https_free, as all this. */
-    const char *host;        /* Where this manager is reached, besides localhost. */
-    const char *names;       /* Further names, as authority_names_are_valid() has it; or NULL. */
-    int64_t life_s;          /* Of a certificate that is made here. */
-    const char *certificate; /* The operator's files, PEM: a chain, its server's first, */
-    const char *key;         /* and the key. Both or neither. */
+    struct env *env;   /* Holds the authority. All pointers here are borrowed until https_free(). */
+    const char *host;  /* This manager's address, besides localhost. */
+    const char *names; /* Additional names (see authority_names_are_valid()), or NULL. */
+    int64_t lifetime_s;      /* Lifetime of a self-issued certificate. */
+    const char *certificate; /* The operator's PEM chain file, server certificate first. */
+    const char *key;         /* The operator's PEM key file. Set both or neither. */
 };
 
 enum https_outcome {
-    HTTPS_SAME = 1, /* The certificate that is shown is still good. */
-    HTTPS_NONE = 2, /* There is nothing to show yet. */
+    HTTPS_UNCHANGED = 1, /* The certificate in use is still good. */
+    HTTPS_NONE = 2,      /* No certificate is available yet. */
 };
 
-/* Can the operator's files be shown? Yes, too, if there are none. -EINVAL: they are not a
- * certificate and its key; or why they cannot be read. */
+/* Check that the operator's files are usable. Return 0 if they are or none are configured, -EINVAL
+ * if they are not a certificate and its key, or the read error. */
 int https_check(const struct https_config *config);
 
 struct https *https_new(const struct https_config *config);
-void https_free(struct https *https); /* NULL is fine. */
+void https_free(struct https *https); /* Accepts NULL. */
 
-/* Append the certificate and the key (PEM) to show from now on, or return an outcome. They are
- * given at each call until https_shown() says that they are in use. now_s: since the epoch. */
-int https_look(struct https *https, int64_t now_s, struct buffer *out_certificate,
-               struct buffer *out_key);
-void https_shown(struct https *https);
+/* Append the certificate and key (PEM) to use from now on, or return an outcome. Every call returns
+ * them until https_mark_active() reports that they are in use. `now_s` is Unix time. */
+int https_refresh(struct https *https, int64_t now_s, struct buffer *out_certificate,
+                  struct buffer *out_key);
+void https_mark_active(struct https *https);
 
 SCOPED(struct https *, https_free);

@@ -8,11 +8,11 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-enum { PLACES = 512 }; /* Names may share one: then the last that called has it. */
+enum { SLOTS = 512 }; /* If names collide, the latest caller gets the slot. */
 
 struct principals {
     pthread_mutex_t lock;
-    struct principal *places[PLACES];
+    struct principal *slots[SLOTS];
 };
 
 struct principals *principals_new(void)
@@ -27,20 +27,20 @@ void principals_free(struct principals *principals)
 {
     if (!principals)
         return;
-    for (size_t i = 0; i < PLACES; i++)
-        principal_free(principals->places[i]);
+    for (size_t i = 0; i < SLOTS; i++)
+        principal_free(principals->slots[i]);
     pthread_mutex_destroy(&principals->lock);
     free(principals);
 }
 
-static struct principal **place_of(struct principals *principals, State__IdentityKind kind,
-                                   const char *name)
+static struct principal **slot_of(struct principals *principals, State__IdentityKind kind,
+                                  const char *name)
 {
     uint32_t hash = 2166136261u ^ (uint32_t)kind;
 
     for (; *name; name++)
         hash = (hash ^ (uint32_t)tolower((unsigned char)*name)) * 16777619u;
-    return &principals->places[hash % PLACES];
+    return &principals->slots[hash % SLOTS];
 }
 
 static bool is_named(const struct principal *principal, State__IdentityKind kind, const char *name)
@@ -54,20 +54,20 @@ struct principal *principals_find(struct principals *principals, State__Identity
     struct principal *found;
 
     pthread_mutex_lock(&principals->lock);
-    found = *place_of(principals, kind, name);
-    found = found && is_named(found, kind, name) ? principal_share(found) : NULL;
+    found = *slot_of(principals, kind, name);
+    found = found && is_named(found, kind, name) ? principal_ref(found) : NULL;
     pthread_mutex_unlock(&principals->lock);
     return found;
 }
 
-void principals_keep(struct principals *principals, struct principal *principal)
+void principals_put(struct principals *principals, struct principal *principal)
 {
-    struct principal **place, *former;
+    struct principal **slot, *previous;
 
     pthread_mutex_lock(&principals->lock);
-    place = place_of(principals, principal->record->kind, principal->record->name);
-    former = *place;
-    *place = principal_share(principal);
+    slot = slot_of(principals, principal->record->kind, principal->record->name);
+    previous = *slot;
+    *slot = principal_ref(principal);
     pthread_mutex_unlock(&principals->lock);
-    principal_free(former);
+    principal_free(previous);
 }

@@ -1,8 +1,9 @@
 /*
- * The users and roles that called last, with their parsed policies, for all threads of the API.
+ * A cache of the users and roles that called recently, with their parsed policies. Shared by all
+ * API threads.
  *
- * Whether one still holds is for its user to see (principal.h): then it is read anew, and kept in
- * the place of the other.
+ * The user of an entry must check whether it is still current (principal.h), and otherwise read it
+ * again and replace it.
  */
 #pragma once
 
@@ -11,11 +12,12 @@
 struct principals;
 
 struct principals *principals_new(void);
-void principals_free(struct principals *principals); /* NULL is fine. */
+void principals_free(struct principals *principals); /* Accepts NULL. */
 
-/* The one of this name, in any case; NULL: none is kept. Gives. */
+/* Return the cached principal with this name (case-insensitive), or NULL. The caller frees the
+ * result. */
 struct principal *principals_find(struct principals *principals, State__IdentityKind kind,
                                   const char *name);
 
-/* Keep it for the next call. Borrows: the caller still has to free his own. */
-void principals_keep(struct principals *principals, struct principal *principal);
+/* Cache `principal` for the next call. The caller must still free its own reference. */
+void principals_put(struct principals *principals, struct principal *principal);

@@ -12,14 +12,14 @@
 
 #define FORM_TYPE "application/x-www-form-urlencoded"
 
-/* ---- which one */
+/* ---- protocol detection */
 
-static const char *header(const struct exchange *exchange, const char *name)
+static const char *header(const struct http_exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
 }
 
-bool protocol_has_type(const struct exchange *exchange, const char *expected)
+bool protocol_has_type(const struct http_exchange *exchange, const char *expected)
 {
     const char *type = header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE);
     size_t len = strlen(expected);
@@ -28,19 +28,19 @@ bool protocol_has_type(const struct exchange *exchange, const char *expected)
            (type[len] == '\0' || type[len] == ';' || isblank((unsigned char)type[len]));
 }
 
-bool protocol_service(const struct exchange *exchange, struct bytes *out)
+bool protocol_service(const struct http_exchange *exchange, struct bytes *out)
 {
-    char why[SIGV4_WHY_CHARS];
+    char error[SIGV4_WHY_CHARS];
     struct sigv4 parts;
 
-    if (sigv4_parse(exchange_authorization(exchange), "", &parts, why) != 0)
+    if (sigv4_parse(exchange_authorization(exchange), "", &parts, error) != 0)
         return false;
     *out = parts.service;
     return true;
 }
 
-/* Every request is asked this, and most are spared being taken apart. */
-bool protocol_is_signed_for(const struct exchange *exchange, const char *name)
+/* This runs for every request, so a substring test avoids parsing the header for most of them. */
+bool protocol_is_signed_for(const struct http_exchange *exchange, const char *name)
 {
     const char *authorization = exchange_authorization(exchange);
     struct bytes service;
@@ -49,14 +49,14 @@ bool protocol_is_signed_for(const struct exchange *exchange, const char *name)
            service.len == strlen(name) && memcmp(service.base, name, service.len) == 0;
 }
 
-/* These have paths, and XML in them, of which clients understand Query's errors. */
-static bool is_rest_of_xml(const struct exchange *exchange)
+/* These services use REST-XML, whose clients understand errors in the Query format. */
+static bool is_rest_xml(const struct http_exchange *exchange)
 {
     return protocol_is_signed_for(exchange, "route53") ||
            protocol_is_signed_for(exchange, "cloudfront");
 }
 
-enum api_protocol protocol_asked(const struct exchange *exchange)
+enum api_protocol protocol_detect(const struct http_exchange *exchange)
 {
     const char *smithy = header(exchange, "Smithy-Protocol");
 
@@ -68,10 +68,10 @@ enum api_protocol protocol_asked(const struct exchange *exchange)
         return protocol_is_signed_for(exchange, "ec2") ? API_EC2 : API_QUERY;
     if (strcmp(exchange_uri(exchange), "/") == 0)
         return API_JSON;
-    return is_rest_of_xml(exchange) ? API_QUERY : API_REST;
+    return is_rest_xml(exchange) ? API_QUERY : API_REST;
 }
 
-/* ---- which operation */
+/* ---- operation lookup */
 
 static const struct operation *operation_in_form(struct bytes form)
 {
@@ -81,16 +81,17 @@ static const struct operation *operation_in_form(struct bytes form)
     return action && version ? operation_of_form(action, version) : NULL;
 }
 
-/* Smithy wants a request refused that has X-Amz-Target as well, since others on its way might go by
- * that. */
-static const struct operation *operation_in_path(const struct exchange *exchange, bool operators)
+/* Smithy requires refusing a request that also has X-Amz-Target, since intermediaries might rely on
+ * that header. */
+static const struct operation *operation_in_path(const struct http_exchange *exchange,
+                                                 bool operators)
 {
     return header(exchange, "X-Amz-Target")
                ? NULL
                : operation_of_path(&exchange->api->targets, exchange_uri(exchange), operators);
 }
 
-const struct operation *protocol_operation(const struct exchange *exchange)
+const struct operation *protocol_operation(const struct http_exchange *exchange)
 {
     const char *target = header(exchange, "X-Amz-Target");
     bool operators = !exchange->from_task;
@@ -109,21 +110,22 @@ const struct operation *protocol_operation(const struct exchange *exchange)
     return target ? operation_of_target(&exchange->api->targets, target, operators) : NULL;
 }
 
-size_t protocol_body_most(const struct exchange *exchange)
+size_t protocol_body_max(const struct http_exchange *exchange)
 {
     const char *target = header(exchange, "X-Amz-Target");
     const struct operation *operation =
         target ? operation_of_target(&exchange->api->targets, target, false) : NULL;
 
-    if (!target && protocol_is_signed_for(exchange, "sqs")) /* A form names it only in its body. */
+    /* A form names the operation only in its body. */
+    if (!target && protocol_is_signed_for(exchange, "sqs"))
         return body_limits_of(&sqs__send_message_request__descriptor).bytes;
     return body_limits_of(operation ? operation->request : NULL).bytes;
 }
 
-bool protocol_body_fits(const struct exchange *exchange)
+bool protocol_body_fits(const struct http_exchange *exchange)
 {
     return exchange->body_seen <= LIMIT_BODY_BYTES ||
-           exchange->body_seen <= protocol_body_most(exchange);
+           exchange->body_seen <= protocol_body_max(exchange);
 }
 
 /* ---- JSON */
@@ -134,14 +136,14 @@ static int parse_json(const struct operation *operation, const struct http_reque
     return json_parse(operation->request, request->body, out, out_problem);
 }
 
-static void print_json(const struct exchange *exchange, const ProtobufCMessage *response,
+static void print_json(const struct http_exchange *exchange, const ProtobufCMessage *response,
                        struct buffer *out)
 {
     (void)exchange;
     json_print(response, out);
 }
 
-static void refuse_json(const struct exchange *exchange, const struct refusal *refusal,
+static void refuse_json(const struct http_exchange *exchange, const struct refusal *refusal,
                         struct buffer *out)
 {
     (void)exchange;
@@ -164,15 +166,15 @@ static int parse_cbor(const struct operation *operation, const struct http_reque
     return cbor_parse(operation->request, request->body, out, out_problem);
 }
 
-static void print_cbor(const struct exchange *exchange, const ProtobufCMessage *response,
+static void print_cbor(const struct http_exchange *exchange, const ProtobufCMessage *response,
                        struct buffer *out)
 {
     (void)exchange;
     cbor_print(response, out);
 }
 
-/* The error is named with its namespace, as in the service's model. */
-static void refuse_cbor(const struct exchange *exchange, const struct refusal *refusal,
+/* The error name includes its namespace, as in the service's model. */
+static void refuse_cbor(const struct http_exchange *exchange, const struct refusal *refusal,
                         struct buffer *out)
 {
     scope(text_free) char *type =
@@ -193,7 +195,7 @@ static void refuse_cbor(const struct exchange *exchange, const struct refusal *r
         cbor_print_text(refusal->resource_ids[i], out);
 }
 
-/* ---- forms, answered in XML */
+/* ---- forms, with XML responses */
 
 static int parse_form(const struct operation *operation, const struct http_request *request,
                       ProtobufCMessage **out, Command__Problem **out_problem)
@@ -201,8 +203,8 @@ static int parse_form(const struct operation *operation, const struct http_reque
     return form_parse(operation->request, request->body, out, out_problem);
 }
 
-/* The XML namespace of the API's answers. */
-static void print_space(const struct exchange *exchange, struct buffer *out)
+/* Append the XML namespace of the API's responses. */
+static void print_namespace(const struct http_exchange *exchange, struct buffer *out)
 {
     const struct api_definition *api = exchange->operation ? exchange->operation->api : NULL;
 
@@ -212,14 +214,15 @@ static void print_space(const struct exchange *exchange, struct buffer *out)
     buffer_append_text(out, ">");
 }
 
-static void print_query(const struct exchange *exchange, const ProtobufCMessage *response,
+static void print_query(const struct http_exchange *exchange, const ProtobufCMessage *response,
                         struct buffer *out)
 {
     const char *name = exchange->operation->name + strlen(exchange->operation->api->prefix);
 
     buffer_append_format(out, "<%sResponse", name);
-    print_space(exchange, out);
-    buffer_append_format(out, "<%sResult>", name); /* Clients miss it even where it is empty. */
+    print_namespace(exchange, out);
+    /* Clients need this element even if it is empty. */
+    buffer_append_format(out, "<%sResult>", name);
     xml_print(response, XML_QUERY, out);
     buffer_append_format(out, "</%sResult>", name);
     buffer_append_format(
@@ -227,13 +230,13 @@ static void print_query(const struct exchange *exchange, const ProtobufCMessage 
         exchange->id, name);
 }
 
-static void refuse_query(const struct exchange *exchange, const struct refusal *refusal,
+static void refuse_query(const struct http_exchange *exchange, const struct refusal *refusal,
                          struct buffer *out)
 {
     buffer_append_text(out, "<ErrorResponse");
-    print_space(exchange, out);
+    print_namespace(exchange, out);
     buffer_append_format(out, "<Error><Type>%s</Type><Code>%s</Code><Message>",
-                         refusal_is_ours(refusal) ? "Receiver" : "Sender",
+                         refusal_is_server_error(refusal) ? "Receiver" : "Sender",
                          operation_query_error(exchange->operation, refusal->name));
     xml_print_text(refusal->text, out);
     buffer_append_format(out, "</Message></Error><RequestId>%s</RequestId></ErrorResponse>\n",
@@ -242,19 +245,19 @@ static void refuse_query(const struct exchange *exchange, const struct refusal *
 
 /* ---- EC2's dialect */
 
-static void print_ec2(const struct exchange *exchange, const ProtobufCMessage *response,
+static void print_ec2(const struct http_exchange *exchange, const ProtobufCMessage *response,
                       struct buffer *out)
 {
     const char *name = exchange->operation->name + strlen(exchange->operation->api->prefix);
 
     buffer_append_format(out, "<%sResponse", name);
-    print_space(exchange, out);
+    print_namespace(exchange, out);
     buffer_append_format(out, "<requestId>%s</requestId>", exchange->id);
     xml_print(response, XML_EC2, out);
     buffer_append_format(out, "</%sResponse>\n", name);
 }
 
-static void refuse_ec2(const struct exchange *exchange, const struct refusal *refusal,
+static void refuse_ec2(const struct http_exchange *exchange, const struct refusal *refusal,
                        struct buffer *out)
 {
     buffer_append_format(out, "<Response><Errors><Error><Code>%s</Code><Message>", refusal->name);
@@ -263,7 +266,7 @@ static void refuse_ec2(const struct exchange *exchange, const struct refusal *re
                          exchange->id);
 }
 
-/* ---- REST-JSON: answers are JSON, and an error's name is in a header too (reply.c) */
+/* ---- REST-JSON: responses are JSON, and the error name is also in a header (reply.c) */
 
 static int parse_rest(const struct operation *operation, const struct http_request *request,
                       ProtobufCMessage **out, Command__Problem **out_problem)

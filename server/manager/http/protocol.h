@@ -1,58 +1,60 @@
 /*
- * The protocols that AWS's clients speak (enum api_protocol): how a request's head shows which it
- * is, and how its requests, answers and errors are written. An API is served in each protocol for
- * which its api_definition has the names.
+ * The protocols of AWS clients (enum api_protocol): detecting them from the request headers, and
+ * encoding their requests, responses and errors. An API is served in every protocol for which its
+ * api_definition has the names.
  */
 #pragma once
 
 #include "server/manager/http/http_internal.h"
 
-/* An error that the client gets. */
+/* An error returned to the client. */
 struct refusal {
     const char *name;
     const char *text;
     unsigned status;
-    char *const *resource_ids; /* Of a ConflictException. */
+    char *const *resource_ids; /* For a ConflictException. */
     size_t resource_id_count;
 };
 
-static inline bool refusal_is_ours(const struct refusal *refusal)
+static inline bool refusal_is_server_error(const struct refusal *refusal)
 {
     return refusal->status >= MHD_HTTP_INTERNAL_SERVER_ERROR;
 }
 
 struct protocol {
-    const char *content_type; /* Content-Type of answers. */
+    const char *content_type; /* Content-Type of responses. */
     int (*parse)(const struct operation *operation, const struct http_request *request,
-                 ProtobufCMessage **out, Command__Problem **out_problem); /* As json_parse(). */
-    void (*print)(const struct exchange *exchange, const ProtobufCMessage *response,
+                 ProtobufCMessage **out, Command__Problem **out_problem); /* Like json_parse(). */
+    void (*print)(const struct http_exchange *exchange, const ProtobufCMessage *response,
                   struct buffer *out);
-    void (*refuse)(const struct exchange *exchange, const struct refusal *refusal,
+    void (*refuse)(const struct http_exchange *exchange, const struct refusal *refusal,
                    struct buffer *out);
 };
 
 extern const struct protocol protocols[];
 
-/* Is Action the operation? */
+/* Return whether the Action parameter names the operation. */
 static inline bool protocol_is_form(enum api_protocol protocol)
 {
     return protocol == API_QUERY || protocol == API_EC2;
 }
 
-/* The request's protocol, by its head alone, also if its operation is unknown. */
-enum api_protocol protocol_asked(const struct exchange *exchange);
+/* Return the request's protocol, from its headers alone, even if the operation is unknown. */
+enum api_protocol protocol_detect(const struct http_exchange *exchange);
 
-/* The operation that the request names, or NULL. */
-const struct operation *protocol_operation(const struct exchange *exchange);
+/* Return the operation that the request names, or NULL. */
+const struct operation *protocol_operation(const struct http_exchange *exchange);
 
-/* How many bytes its body may have, and whether those that have come are within that. The head is
- * enough to tell. */
-size_t protocol_body_most(const struct exchange *exchange);
-bool protocol_body_fits(const struct exchange *exchange);
+/* Return the maximum body size, and whether the bytes received so far are within it. Both need only
+ * the headers. */
+size_t protocol_body_max(const struct http_exchange *exchange);
+bool protocol_body_fits(const struct http_exchange *exchange);
 
-/* The service that the request was signed for: "ec2". False: it is not signed. Borrowed. */
-bool protocol_service(const struct exchange *exchange, struct bytes *out);
-bool protocol_is_signed_for(const struct exchange *exchange, const char *name);
+/* Set *out (borrowed) to the service that the request was signed for, such as "ec2". Return false
+ * if it is not signed. */
+bool protocol_service(const struct http_exchange *exchange, struct bytes *out);
+bool protocol_is_signed_for(const struct http_exchange *exchange, const char *name);
 
-/* Has the request this Content-Type? A parameter may follow, as in "; charset=utf-8". */
-bool protocol_has_type(const struct exchange *exchange, const char *expected);
+/* Return whether the request has this Content-Type. A parameter may follow, as in ";
+ * charset=utf-8". */
+bool protocol_has_type(const struct http_exchange *exchange, const char *expected);

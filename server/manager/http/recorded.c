@@ -10,13 +10,13 @@
 #include "server/manager/http/request_keys.h"
 #include "server/net/local.h"
 
-bool is_recorded(const struct exchange *exchange)
+bool is_recorded(const struct http_exchange *exchange)
 {
     return exchange->api->config.audit && operation_is_recorded(exchange->operation);
 }
 
-/* Where the call came from: an address, or what stands for one. */
-static const char *source_of(const struct exchange *exchange, char out[INET6_ADDRSTRLEN])
+/* Return the call's source: an address, or a placeholder for one. */
+static const char *source_of(const struct http_exchange *exchange, char out[INET6_ADDRSTRLEN])
 {
     if (exchange->from_task)
         return "ecs-tasks.amazonaws.com";
@@ -24,8 +24,8 @@ static const char *source_of(const struct exchange *exchange, char out[INET6_ADD
                                         : OPERATOR_SOCKET;
 }
 
-/* Who on this machine has connected to the operator's socket? */
-static void find_user(const struct exchange *exchange, struct audit_call *call)
+/* Find the local user who connected to the operator's socket. */
+static void find_user(const struct http_exchange *exchange, struct audit_call *call)
 {
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
@@ -39,49 +39,50 @@ static void find_user(const struct exchange *exchange, struct audit_call *call)
     call->uid = user.uid;
 }
 
-/* What was asked and answered; guarded work fills it in. */
-struct describing {
+/* The request and response to record; used by guarded work. */
+struct description {
     struct audit_record *record;
     ProtobufCMessage *request, *response; /* Either may be NULL. */
-    const char *message;                  /* Of an error, or NULL. */
+    const char *message;                  /* The error message, or NULL. */
     bool is_quotable;
 };
 
-/* An error may quote what was sent. If the request was not understood, nobody knows which part of
- * it was a secret. */
+/* An error may quote the request. If the request could not be parsed, it is unknown which part was
+ * a secret. */
 static void describe(void *context)
 {
-    struct describing *describing = context;
-    ProtobufCMessage *request = describing->request;
+    struct description *description = context;
+    ProtobufCMessage *request = description->request;
 
-    describing->is_quotable =
-        request && describing->message && !quotes_secret(request, describing->message);
+    description->is_quotable =
+        request && description->message && !quotes_secret(request, description->message);
     if (request)
-        audit_record_request(describing->record, request);
-    if (describing->response)
-        audit_record_response(describing->record, describing->response);
+        audit_record_request(description->record, request);
+    if (description->response)
+        audit_record_response(description->record, description->response);
 }
 
-/* The answer is printed already, and nobody else needs these messages any more. */
-static bool describe_call(const struct exchange *exchange, const char *error, const char *message)
+/* The response is already printed, so nothing else needs these messages any more. */
+static bool describe_call(const struct http_exchange *exchange, const char *error,
+                          const char *message)
 {
-    const struct waiting *waiting = exchange->waiting;
-    struct describing describing = {
+    const struct pending_call *pending = exchange->pending;
+    struct description description = {
         .record = exchange->record,
-        .request = exchange->asked ? exchange->asked
-                   : waiting       ? waiting->request
-                                   : NULL,
-        .response = waiting && !error && waiting->rendered == 0 ? waiting->response : NULL,
+        .request = exchange->parsed_request ? exchange->parsed_request
+                   : pending                ? pending->request
+                                            : NULL,
+        .response = pending && !error && pending->rendered == 0 ? pending->response : NULL,
         .message = error ? message : NULL,
     };
 
-    if (guard_run(GUARD_THREAD, exchange->operation->name, describe, &describing))
-        return describing.is_quotable;
+    if (guard_run(GUARD_THREAD, exchange->operation->name, describe, &description))
+        return description.is_quotable;
     exchange->record->request = exchange->record->response = (struct buffer){0};
     return false;
 }
 
-void record_answer(struct exchange *exchange, const char *error, const char *message)
+void record_answer(struct http_exchange *exchange, const char *error, const char *message)
 {
     char source[INET6_ADDRSTRLEN];
     struct buffer line = {0};

@@ -1,15 +1,15 @@
 /*
- * Records calls in the audit trail: each answer to a call that changes something, also a refusal.
+ * Records calls in the audit trail: every response to a mutating call, including refusals.
  *
- * A record is begun when the caller has proved who he is (authorize.h); who has not, is only
- * counted in /metrics, so that nobody without a key can push out what others have done.
+ * A record is started once the caller is authenticated (authorize.h). Unauthenticated calls are
+ * only counted in /metrics, so that nobody without a key can push other records out.
  */
 #pragma once
 
 #include "server/manager/http/http_internal.h"
 
-/* Are calls of the exchange's operation recorded? */
-bool is_recorded(const struct exchange *exchange);
+/* Return whether calls of the exchange's operation are audited. */
+bool is_recorded(const struct http_exchange *exchange);
 
-/* Before the answer is queued. error: NULL if the call was carried out. */
-void record_answer(struct exchange *exchange, const char *error, const char *message);
+/* Call this before the response is queued. `error` is NULL if the call succeeded. */
+void record_answer(struct http_exchange *exchange, const char *error, const char *message);

@@ -1,5 +1,5 @@
-/* Requests that are signed for another region than the cluster's. They are served, but the ARNs
- * and zones that their sender expects are not there, so the mismatch is named. */
+/* Handles requests that are signed for a region other than the cluster's. They are served, but the
+ * ARNs and zones that the sender expects do not exist, so the mismatch is pointed out. */
 #include <string.h>
 
 #include "proto/base/text.h"
@@ -11,7 +11,7 @@
 
 enum { LOG_EVERY_MS = 10 * 60 * 1000 };
 
-/* The cluster's region, which never changes. NULL: not known yet. */
+/* Return the cluster's region, which never changes, or NULL if it is not known yet. */
 static const char *own_region(struct api *api)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -30,8 +30,9 @@ static bool begins_with(const char *text, const char *beginning)
     return text && text_starts_with(text, beginning);
 }
 
-/* SDKs sign for us-east-1 with the global services, as `cais` and the console do with all. */
-static bool names_its_region(const struct exchange *exchange)
+/* SDKs sign for us-east-1 for the global services; `cais` and the console do so for all
+ * services. */
+static bool has_meaningful_region(const struct http_exchange *exchange)
 {
     const char *agent = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
                                                     MHD_HTTP_HEADER_USER_AGENT);
@@ -42,14 +43,15 @@ static bool names_its_region(const struct exchange *exchange)
            !begins_with(agent, "Mozilla/");
 }
 
-/* Gives the region of the signature; NULL: it is the cluster's, or says nothing. */
-static char *other_region(const struct exchange *exchange, const char **out_own)
+/* Return the signature's region, or NULL if it is the cluster's or is not meaningful. The caller
+ * frees the result. */
+static char *other_region(const struct http_exchange *exchange, const char **out_own)
 {
-    char why[SIGV4_WHY_CHARS];
+    char error[SIGV4_WHY_CHARS];
     struct sigv4 parts;
 
-    if (!exchange->operation || !names_its_region(exchange) ||
-        sigv4_parse(exchange_authorization(exchange), "any date", &parts, why) != 0)
+    if (!exchange->operation || !has_meaningful_region(exchange) ||
+        sigv4_parse(exchange_authorization(exchange), "any date", &parts, error) != 0)
         return NULL;
     *out_own = own_region(exchange->api);
     if (!*out_own || (parts.region.len == strlen(*out_own) &&
@@ -59,7 +61,7 @@ static char *other_region(const struct exchange *exchange, const char **out_own)
                       (const char *)parts.region.base);
 }
 
-void region_log_mismatch(const struct exchange *exchange)
+void region_log_mismatch(const struct http_exchange *exchange)
 {
     uint_fast64_t next_ms = atomic_load(&exchange->api->region_log_ms), now_ms = core_loop_now_ms();
     const char *own = NULL;
@@ -71,7 +73,7 @@ void region_log_mismatch(const struct exchange *exchange)
                     other, own);
 }
 
-char *region_explain(const struct exchange *exchange, const Command__Problem *problem)
+char *region_explain(const struct http_exchange *exchange, const Command__Problem *problem)
 {
     const char *own = NULL;
     bool may_be_cause = problem->code == COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED ||
@@ -81,7 +83,7 @@ char *region_explain(const struct exchange *exchange, const Command__Problem *pr
     if (!other)
         return NULL;
     return mem_format(
-        "%s (The request is signed for the region %s, but this cluster is %s, and so "
-        "are its ARNs and zones. Use that region, or make the cluster with --region.)",
+        "%s (The request is signed for the region %s, but this cluster is %s, and so are its ARNs "
+        "and zones. Use that region, or create the cluster with --region.)",
         problem->text, other, own);
 }

@@ -11,13 +11,14 @@
 
 #define JSON_1_0 "application/x-amz-json-1.0"
 
-/* Objects and images are users' files. A browser that shows one must not give it the origin of the
- * console, which has a key. */
+/* Objects and images are user content. A browser that displays one must not give it the origin of
+ * the console, which holds a key. */
 #define SANDBOX "sandbox allow-downloads allow-forms allow-modals allow-popups allow-scripts"
 
-enum { TEXT_CHARS = 500 }; /* Of a refusal; longer than any sentence of sigv4_parse(). */
+/* Max length of a refusal; longer than any message from sigv4_parse(). */
+enum { TEXT_CHARS = 500 };
 
-static void count(struct exchange *exchange, unsigned status)
+static void count(struct http_exchange *exchange, unsigned status)
 {
     size_t row = counted_row(exchange->operation);
     enum counted_status column = status <= MHD_HTTP_OK                      ? COUNTED_200
@@ -29,7 +30,7 @@ static void count(struct exchange *exchange, unsigned status)
     histogram_add(&exchange->api->durations[row], (uv_hrtime() - exchange->began_ns) / 1000);
 }
 
-enum MHD_Result answer_with(struct exchange *exchange, unsigned status,
+enum MHD_Result answer_with(struct http_exchange *exchange, unsigned status,
                             struct MHD_Response *response)
 {
     enum MHD_Result result;
@@ -38,14 +39,14 @@ enum MHD_Result answer_with(struct exchange *exchange, unsigned status,
     if (exchange->service)
         MHD_add_response_header(response, "Content-Security-Policy", SANDBOX);
     count(exchange, status);
-    if (gateway_keeps(exchange, status, response))
+    if (gateway_defer_response(exchange, status, response))
         return MHD_YES;
     result = MHD_queue_response(exchange->connection, status, response);
     MHD_destroy_response(response);
     return result;
 }
 
-/* Headers that only some answers have. Their values may be NULL. */
+/* Optional response headers. Each value may be NULL. */
 struct headers {
     const char *allow, *error, *query_error, *connection;
 };
@@ -56,8 +57,9 @@ static void add_header(struct MHD_Response *response, const char *name, const ch
         MHD_add_response_header(response, name, value);
 }
 
-static enum MHD_Result queue(struct exchange *exchange, unsigned status, const char *content_type,
-                             struct buffer *body, const struct headers *headers)
+static enum MHD_Result queue(struct http_exchange *exchange, unsigned status,
+                             const char *content_type, struct buffer *body,
+                             const struct headers *headers)
 {
     struct MHD_Response *response =
         MHD_create_response_from_buffer(body->len, body->base, MHD_RESPMEM_MUST_FREE);
@@ -73,41 +75,42 @@ static enum MHD_Result queue(struct exchange *exchange, unsigned status, const c
     return answer_with(exchange, status, response);
 }
 
-enum MHD_Result answer_text(struct exchange *exchange, unsigned status, const char *content_type,
-                            struct buffer *body)
+enum MHD_Result answer_text(struct http_exchange *exchange, unsigned status,
+                            const char *content_type, struct buffer *body)
 {
     return queue(exchange, status, content_type, body, &(struct headers){0});
 }
 
-/* Answers in the version of JSON in which the request came. */
-static const char *content_type(const struct exchange *exchange)
+/* Respond in the same JSON version as the request. */
+static const char *content_type(const struct http_exchange *exchange)
 {
     return exchange->protocol == API_JSON && protocol_has_type(exchange, JSON_1_0)
                ? JSON_1_0
                : protocols[exchange->protocol].content_type;
 }
 
-enum MHD_Result answer_printed(struct exchange *exchange, struct buffer *body)
+enum MHD_Result answer_printed(struct http_exchange *exchange, struct buffer *body)
 {
     record_answer(exchange, NULL, NULL);
     return queue(exchange, MHD_HTTP_OK, content_type(exchange), body, &(struct headers){0});
 }
 
-/* Clients that used to send forms to a service ask for the error as it was there. SQS's first
- * clients of JSON read it without asking. Gives, or NULL. */
-static char *query_error(const struct exchange *exchange, const struct refusal *refusal)
+/* Clients of a service that used to take forms ask for the Query form of the error. The first JSON
+ * clients of SQS read it without asking. Return that header's value, or NULL. The caller frees the
+ * result. */
+static char *query_error(const struct http_exchange *exchange, const struct refusal *refusal)
 {
     const char *mode =
         MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, "x-amzn-query-mode");
-    bool is_of_queues = exchange->operation && exchange->operation->api == &queue_api;
+    bool is_sqs = exchange->operation && exchange->operation->api == &queue_api;
 
-    if (!is_of_queues && (!mode || strcasecmp(mode, "true") != 0))
+    if (!is_sqs && (!mode || strcasecmp(mode, "true") != 0))
         return NULL;
     return mem_format("%s;%s", operation_query_error(exchange->operation, refusal->name),
-                      refusal_is_ours(refusal) ? "Receiver" : "Sender");
+                      refusal_is_server_error(refusal) ? "Receiver" : "Sender");
 }
 
-static enum MHD_Result refuse(struct exchange *exchange, const struct refusal *refusal,
+static enum MHD_Result refuse(struct http_exchange *exchange, const struct refusal *refusal,
                               const char *allow)
 {
     scope(text_free) char *query = query_error(exchange, refusal);
@@ -119,11 +122,11 @@ static enum MHD_Result refuse(struct exchange *exchange, const struct refusal *r
     headers.error = exchange->protocol == API_REST ? refusal->name : NULL;
     if (exchange->operation && exchange->operation->polls &&
         strcmp(refusal->name, SQS_THROTTLED) == 0)
-        headers.connection = "close"; /* Its place is needed for other requests. */
+        headers.connection = "close"; /* Free the connection slot for other requests. */
     return queue(exchange, refusal->status, content_type(exchange), &body, &headers);
 }
 
-enum MHD_Result answer_problem(struct exchange *exchange, const Command__Problem *problem)
+enum MHD_Result answer_problem(struct http_exchange *exchange, const Command__Problem *problem)
 {
     const char *name =
         *problem->name ? problem->name : operation_error(exchange->operation, problem->code);
@@ -136,7 +139,7 @@ enum MHD_Result answer_problem(struct exchange *exchange, const Command__Problem
     return refuse(exchange, &refusal, NULL);
 }
 
-enum MHD_Result answer_refusal(struct exchange *exchange, Command__ErrorCode code,
+enum MHD_Result answer_refusal(struct http_exchange *exchange, Command__ErrorCode code,
                                const char *format, ...)
 {
     scope(problem_free) Command__Problem *problem = NULL;
@@ -150,7 +153,7 @@ enum MHD_Result answer_refusal(struct exchange *exchange, Command__ErrorCode cod
     return answer_problem(exchange, problem);
 }
 
-enum MHD_Result answer_http(struct exchange *exchange, unsigned status, const char *name,
+enum MHD_Result answer_http(struct http_exchange *exchange, unsigned status, const char *name,
                             const char *text, const char *allow)
 {
     const struct refusal refusal = {.name = name, .text = text, .status = status};

@@ -1,6 +1,6 @@
 /*
- * Handles a call of an API, from its head to its answer: finds the operation, checks the caller and
- * the request, submits a call to the core, and renders the answer from the tables.
+ * Handles an API call from its headers to its response: finds the operation, checks the caller and
+ * the request, submits a call to the core, and renders the response from the tables.
  */
 #include <string.h>
 
@@ -32,40 +32,41 @@
 #define JSON_TYPE     "application/x-amz-json-1.1"
 #define JSON_1_0_TYPE "application/x-amz-json-1.0"
 
-static const char *header(const struct exchange *exchange, const char *name)
+static const char *header(const struct http_exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
 }
 
-/* JSON without a type is tolerated. */
-static bool content_type_fits(const struct exchange *exchange)
+/* JSON without a Content-Type is tolerated. */
+static bool content_type_fits(const struct http_exchange *exchange)
 {
     return exchange->protocol != API_JSON || protocol_has_type(exchange, JSON_TYPE) ||
            protocol_has_type(exchange, JSON_1_0_TYPE) ||
            !header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE);
 }
 
-static bool has_encoding(const struct exchange *exchange, const char *name)
+static bool has_encoding(const struct http_exchange *exchange, const char *name)
 {
     const char *encoding = header(exchange, MHD_HTTP_HEADER_CONTENT_ENCODING);
 
     return strcasecmp(encoding && *encoding ? encoding : "identity", name) == 0;
 }
 
-/* The results of guarded work (guard.h). If it was left, they are not touched again. */
-struct asking {
-    struct exchange *exchange;
+/* The results of authenticating and parsing a request, which is guarded work (guard.h). If that was
+ * aborted, they are not touched again. */
+struct request_check {
+    struct http_exchange *exchange;
     char secret[TOKEN_SECRET_TEXT];
     struct caller caller;
-    Sts__Session *session; /* The caller's, or NULL. */
-    bool is_known;         /* He has proved who he is, or need not. */
+    Sts__Session *session; /* The caller's session, or NULL. */
+    bool is_authenticated; /* The caller is authenticated, or need not be. */
     ProtobufCMessage *request;
     Command__Problem *problem;
 };
 
-/* To ECS an empty cluster is the default one, as no cluster is: Terraform sends it for a service
- * that names none. Managers of 0.1.0 refuse it, so it is not passed on. */
-static void leave_out_empty_cluster(ProtobufCMessage *request)
+/* ECS treats an empty cluster name like a missing one, as the default cluster; Terraform sends it
+ * for a service that names none. Managers of 0.1.0 refuse it, so it is removed. */
+static void omit_empty_cluster(ProtobufCMessage *request)
 {
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "cluster");
@@ -80,21 +81,21 @@ static void leave_out_empty_cluster(ProtobufCMessage *request)
 }
 
 int operation_read(const struct operation *operation, enum api_protocol protocol,
-                   const struct http_request *asked, char secret[TOKEN_SECRET_TEXT],
+                   const struct http_request *http, char secret[TOKEN_SECRET_TEXT],
                    ProtobufCMessage **out, Command__Problem **out_problem)
 {
     scope(message_free) ProtobufCMessage *request = NULL;
     Command__Problem *unsupported;
     int r;
 
-    if (protocols[protocol].parse(operation, asked, &request, out_problem) == JSON_REFUSED)
+    if (protocols[protocol].parse(operation, http, &request, out_problem) == JSON_REFUSED)
         return RENDER_PROBLEM;
-    leave_out_empty_cluster(request);
+    omit_empty_cluster(request);
     if (operation->api == &queue_api)
-        queue_request_locate(request, asked->uri);
+        queue_request_locate(request, http->uri);
     if (operation->prepare && operation->prepare(request, random_bytes, secret) < 0) {
         *out_problem = problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
-                                   "The kernel of this manager gives no random bytes.");
+                                   "This manager could not get random bytes from the kernel.");
         return RENDER_PROBLEM;
     }
     r = validate_request(request, out_problem);
@@ -115,7 +116,7 @@ int operation_read(const struct operation *operation, enum api_protocol protocol
     return 0;
 }
 
-static bool wants_stale(const struct exchange *exchange)
+static bool wants_stale(const struct http_exchange *exchange)
 {
     const char *consistency = header(exchange, "X-Cais-Consistency");
 
@@ -123,48 +124,49 @@ static bool wants_stale(const struct exchange *exchange)
 }
 
 /* The problem is a malformed id. If the cluster does not exist, ECS reports that first. */
-static void name_cluster_first(struct asking *asking)
+static void report_cluster_first(struct request_check *request_check)
 {
-    scope(message_free) ProtobufCMessage *request = steal(asking->request);
+    scope(message_free) ProtobufCMessage *request = steal(request_check->request);
     scope(guard_read_end) struct txn *txn = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     struct render render = {0};
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "cluster");
 
-    if (!field || guard_read(asking->exchange->api->config.env, &txn) != 0)
+    if (!field || guard_read(request_check->exchange->api->config.env, &txn) != 0)
         return;
     render.txn = txn;
     if (render_cluster(&render, message_member(request, char *, field->offset), &cluster) !=
         RENDER_PROBLEM)
         return;
-    problem_free(asking->problem);
-    asking->problem = render.problem;
+    problem_free(request_check->problem);
+    request_check->problem = render.problem;
 }
 
-/* Unpack a body that is gzip, once. The signature is that of the packed one. */
-static Command__Problem *unzip_body(struct exchange *exchange)
+/* Decompress a gzip body, at most once. The signature covers the compressed body. */
+static Command__Problem *unzip_body(struct http_exchange *exchange)
 {
-    size_t most;
+    size_t max_bytes;
     int r;
 
     if (!has_encoding(exchange, "gzip") || exchange->unzipped.base)
         return NULL;
-    most = protocol_body_most(exchange);
-    r = unzip(exchange->content, most, &exchange->unzipped);
+    max_bytes = protocol_body_max(exchange);
+    r = unzip(exchange->content, max_bytes, &exchange->unzipped);
     exchange->content = (struct bytes){exchange->unzipped.base, exchange->unzipped.len};
     if (r == 0)
         return NULL;
     if (r == UNZIP_TOO_LARGE)
         return problem_new(COMMAND__ERROR_CODE__ERROR_SERIALIZATION,
-                           "A request may have %zu MiB, unpacked.", most >> 20);
+                           "A request must be at most %zu MiB after decompression.",
+                           max_bytes >> 20);
     return problem_new(COMMAND__ERROR_CODE__ERROR_SERIALIZATION,
-                       "The body is not in gzip's form, as its Content-Encoding says.");
+                       "Content-Encoding is gzip, but the body is not valid gzip.");
 }
 
-/* A form has to be unpacked before it tells its operation, all others only if the caller may ask.
- */
-static Command__Problem *find_content(struct exchange *exchange)
+/* A form must be decompressed to find its operation. Other bodies are decompressed only after
+ * authentication. */
+static Command__Problem *find_content(struct http_exchange *exchange)
 {
     const char *query = strchr(exchange_uri(exchange), '?');
 
@@ -174,14 +176,15 @@ static Command__Problem *find_content(struct exchange *exchange)
     return protocol_is_form(exchange->protocol) ? unzip_body(exchange) : NULL;
 }
 
-/* Was the caller refused though his key and signature are right? Then it only reads. */
-static bool is_of_known(const Command__Problem *problem, const struct caller *caller)
+/* Return whether the caller was refused despite a valid key and signature, as with a read-only
+ * key. */
+static bool is_authenticated_refusal(const Command__Problem *problem, const struct caller *caller)
 {
     return problem->code == COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED && *caller->key;
 }
 
-/* Below their level the empty lists are not kept, and the request is taken all the same. */
-static void note_empty_lists(const struct api *api, ProtobufCMessage *request)
+/* Below LEVEL_EMPTY_LISTS, empty lists are not preserved, but the request is still accepted. */
+static void mark_empty_lists(const struct api *api, ProtobufCMessage *request)
 {
     struct core_status status;
 
@@ -189,98 +192,102 @@ static void note_empty_lists(const struct api *api, ProtobufCMessage *request)
         return;
     api->config.door.status(api->config.door.core, &status);
     if (status.level >= LEVEL_EMPTY_LISTS)
-        empty_lists_note((Ecs__RegisterTaskDefinitionRequest *)request);
+        empty_lists_record((Ecs__RegisterTaskDefinitionRequest *)request);
 }
 
-static void ask(void *context)
+static void authenticate_and_parse(void *context)
 {
-    struct asking *asking = context;
-    struct exchange *exchange = asking->exchange;
+    struct request_check *request_check = context;
+    struct http_exchange *exchange = request_check->exchange;
     struct http_request request;
 
-    asking->problem = caller_problem(exchange, &asking->caller, &asking->session, NULL);
-    asking->is_known = !asking->problem || is_of_known(asking->problem, &asking->caller);
-    if (!asking->problem)
-        asking->problem = unzip_body(exchange);
+    request_check->problem =
+        caller_problem(exchange, &request_check->caller, &request_check->session, NULL);
+    request_check->is_authenticated =
+        !request_check->problem ||
+        is_authenticated_refusal(request_check->problem, &request_check->caller);
+    if (!request_check->problem)
+        request_check->problem = unzip_body(exchange);
     request = exchange_request(exchange, exchange->content);
-    if (!asking->problem)
-        operation_read(exchange->operation, exchange->protocol, &request, asking->secret,
-                       &asking->request, &asking->problem);
-    if (asking->problem && asking->request)
-        name_cluster_first(asking);
-    else if (asking->request && asking->caller.kind == CALLER_USER)
-        name_caller(asking->request, asking->caller.name);
-    if (asking->request)
-        note_empty_lists(exchange->api, asking->request);
-    if (asking->request && exchange->operation->api == &queue_api)
-        queue_request_name_sender(asking->request, &asking->caller);
-    if (asking->request && exchange->operation->open)
-        note_unsigned(asking->request, asking->caller.kind == CALLER_ANYBODY);
+    if (!request_check->problem)
+        operation_read(exchange->operation, exchange->protocol, &request, request_check->secret,
+                       &request_check->request, &request_check->problem);
+    if (request_check->problem && request_check->request)
+        report_cluster_first(request_check);
+    else if (request_check->request && request_check->caller.kind == CALLER_USER)
+        iam_default_to_caller(request_check->request, request_check->caller.name);
+    if (request_check->request)
+        mark_empty_lists(exchange->api, request_check->request);
+    if (request_check->request && exchange->operation->api == &queue_api)
+        queue_request_set_sender(request_check->request, &request_check->caller);
+    if (request_check->request && exchange->operation->open)
+        request_set_unsigned(request_check->request,
+                             request_check->caller.kind == CALLER_ANONYMOUS);
 }
 
-enum MHD_Result answer_left(struct exchange *exchange)
+enum MHD_Result answer_internal_error(struct http_exchange *exchange)
 {
     return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
-                          "A mistake of this manager's program kept it from answering: its log has "
-                          "answer.failed with the place.");
+                          "An internal error kept this manager from responding: see answer.failed "
+                          "in its log for the location.");
 }
 
-static enum MHD_Result answer_too_large(struct exchange *exchange)
+static enum MHD_Result answer_too_large(struct http_exchange *exchange)
 {
     scope(text_free) char *text =
-        mem_format("A request may have %zu MiB.", protocol_body_most(exchange) >> 20);
+        mem_format("A request must be at most %zu MiB.", protocol_body_max(exchange) >> 20);
 
     return answer_http(exchange, MHD_HTTP_CONTENT_TOO_LARGE, "RequestEntityTooLargeException", text,
                        NULL);
 }
 
-static enum MHD_Result answer_throttled(struct exchange *exchange)
+static enum MHD_Result answer_throttled(struct http_exchange *exchange)
 {
     return answer_http(exchange, MHD_HTTP_BAD_REQUEST, "ThrottlingException", "Rate exceeded",
                        NULL);
 }
 
-/* Takes request. One whose task definition is missing here, or unpinned, may meet one in apply
- * whose roles nobody has checked. So it waits for a linearizable read, and for authorize_again().
- */
-static enum MHD_Result submit(struct exchange *exchange, ProtobufCMessage *request,
+/* Takes ownership of `request`. If its task definition is missing here or not pinned, apply might
+ * find one whose roles were never checked. Such a request waits for a linearizable read, and then
+ * for authorize_again(). */
+static enum MHD_Result submit(struct http_exchange *exchange, ProtobufCMessage *request,
                               const char *secret)
 {
     bool is_held = exchange->operation->compose || exchange->lacks_definition;
 
-    exchange->asked = is_held ? steal(request) : NULL;
+    exchange->parsed_request = is_held ? steal(request) : NULL;
     return exchange_submit(exchange, exchange->operation, request,
                            !is_held && wants_stale(exchange), secret)
                ? MHD_YES
-               : MHD_NO; /* Closing. */
+               : MHD_NO; /* MHD_NO when shutting down. */
 }
 
-static int pin_definition(struct exchange *exchange)
+static int pin_definition(struct http_exchange *exchange)
 {
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(exchange->api->config.env, &txn);
 
-    return err_up(r < 0 ? r : definition_pin(txn, exchange->asked));
+    return err_up(r < 0 ? r : definition_pin(txn, exchange->parsed_request));
 }
 
-static enum MHD_Result authorize_again(struct exchange *exchange)
+static enum MHD_Result authorize_again(struct http_exchange *exchange)
 {
     scope(problem_free) Command__Problem *problem = NULL;
 
     if (pin_definition(exchange) < 0)
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
                               "The state of this manager could not be read.");
-    exchange->session = steal(exchange->waiting->session);
-    problem = authorize(exchange, exchange->session, exchange->asked);
+    exchange->session = steal(exchange->pending->session);
+    problem = authorize(exchange, exchange->session, exchange->parsed_request);
     if (!problem && exchange->lacks_definition)
         problem = problem_new(COMMAND__ERROR_CODE__ERROR_CLIENT, "TaskDefinition not found.");
     return problem ? answer_problem(exchange, problem)
-                   : submit(exchange, steal(exchange->asked), NULL);
+                   : submit(exchange, steal(exchange->parsed_request), NULL);
 }
 
-static enum MHD_Result begin(struct exchange *exchange)
+static enum MHD_Result begin(struct http_exchange *exchange)
 {
-    struct asking asking = {.exchange = exchange};
+    struct request_check request_check = {.exchange = exchange};
     scope(problem_free) Command__Problem *unreadable = NULL;
     enum MHD_Result result;
 
@@ -290,7 +297,7 @@ static enum MHD_Result begin(struct exchange *exchange)
         return answer_throttled(exchange);
     if (!has_encoding(exchange, "identity") && !has_encoding(exchange, "gzip"))
         return answer_http(exchange, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "SerializationException",
-                           "Content-Encoding is gzip, or left out.", NULL);
+                           "Content-Encoding must be gzip or omitted.", NULL);
     unreadable = find_content(exchange);
     if (unreadable)
         return answer_problem(exchange, unreadable);
@@ -301,30 +308,31 @@ static enum MHD_Result begin(struct exchange *exchange)
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_UNKNOWN_OPERATION,
                               "The requested operation is not recognized by the service: "
                               "Content-Type has to be " JSON_TYPE ".");
-    if (!guard_run(GUARD_THREAD, exchange->operation->name, ask, &asking))
-        return answer_left(exchange);
-    exchange->caller = asking.caller;
-    if (asking.is_known)
+    if (!guard_run(GUARD_THREAD, exchange->operation->name, authenticate_and_parse, &request_check))
+        return answer_internal_error(exchange);
+    exchange->caller = request_check.caller;
+    if (request_check.is_authenticated)
         region_log_mismatch(exchange);
-    if (asking.problem && asking.is_known)
-        record_refused(exchange, asking.session);
-    else if (!asking.problem && !exchange->operation->upgrades) /* answer_upgrade() judges those. */
-        asking.problem = authorize(exchange, asking.session, asking.request);
-    exchange->session = asking.session;
-    if (asking.problem) {
-        scope(problem_free) Command__Problem *problem = asking.problem;
+    if (request_check.problem && request_check.is_authenticated)
+        record_refused(exchange, request_check.session);
+    /* answer_upgrade() authorizes those. */
+    else if (!request_check.problem && !exchange->operation->upgrades)
+        request_check.problem = authorize(exchange, request_check.session, request_check.request);
+    exchange->session = request_check.session;
+    if (request_check.problem) {
+        scope(problem_free) Command__Problem *problem = request_check.problem;
 
-        exchange->asked = steal(asking.request); /* For its record. */
-        explicit_bzero(asking.secret, sizeof asking.secret);
+        exchange->parsed_request = steal(request_check.request); /* For the audit record. */
+        explicit_bzero(request_check.secret, sizeof request_check.secret);
         return answer_problem(exchange, problem);
     }
-    result = submit(exchange, asking.request, asking.secret);
-    explicit_bzero(asking.secret, sizeof asking.secret);
+    result = submit(exchange, request_check.request, request_check.secret);
+    explicit_bzero(request_check.secret, sizeof request_check.secret);
     return result;
 }
 
-/* What was unpacked does not wait until a slow client has read its answer. */
-enum MHD_Result exchange_begin(struct exchange *exchange)
+/* Free the decompressed body now, not after a slow client has read its response. */
+enum MHD_Result exchange_begin(struct http_exchange *exchange)
 {
     enum MHD_Result result = begin(exchange);
 
@@ -333,7 +341,7 @@ enum MHD_Result exchange_begin(struct exchange *exchange)
     return result;
 }
 
-/* ---- the way back */
+/* ---- the response */
 
 static int render_in(struct render *render, const struct operation *operation)
 {
@@ -352,123 +360,124 @@ static int render_in(struct render *render, const struct operation *operation)
     return r < 0 ? err_up(r) : r;
 }
 
-/* What an answer is made from. */
-struct collecting {
-    struct waiting *waiting;
-    const Command__CommandResult *result; /* Of a write. */
+/* The data that a response is rendered from. */
+struct render_input {
+    struct pending_call *pending;
+    const Command__CommandResult *result; /* Set for a write. */
     struct txn *txn;
-    const struct manager_part *parts; /* Of one that goes round all managers. */
+    const struct manager_part *parts; /* Set for an operation that fans out to all managers. */
     size_t part_count;
 };
 
-static void render_from(struct waiting *waiting, const struct collecting *from)
+static void render_from(struct pending_call *pending, const struct render_input *from)
 {
-    struct render render = {.request = waiting->request,
+    struct render render = {.request = pending->request,
                             .result = from->result,
                             .parts = from->parts,
                             .part_count = from->part_count,
-                            .caller = &waiting->caller,
-                            .session = waiting->session,
-                            .registry = waiting->registry,
-                            .backups = waiting->backups,
-                            .origin = waiting->origin,
-                            .secret = waiting->secret,
+                            .caller = &pending->caller,
+                            .session = pending->session,
+                            .registry = pending->registry,
+                            .backups = pending->backups,
+                            .origin = pending->origin,
+                            .secret = pending->secret,
                             .now_ms = core_loop_wall_ms(),
                             .random_fill = random_bytes,
                             .txn = from->txn};
 
-    waiting->response = message_new(waiting->operation->response);
-    render.response = waiting->response;
-    waiting->rendered = render_in(&render, waiting->operation);
-    waiting->problem = render.problem;
-    if (waiting->rendered < 0)
-        log_error("api.render_failed action=%s error=\"%s\" trace=\"%s\"", waiting->operation->name,
-                  strerror(-waiting->rendered), err_trace());
+    pending->response = message_new(pending->operation->response);
+    render.response = pending->response;
+    pending->rendered = render_in(&render, pending->operation);
+    pending->problem = render.problem;
+    if (pending->rendered < 0)
+        log_error("api.render_failed action=%s error=\"%s\" trace=\"%s\"", pending->operation->name,
+                  strerror(-pending->rendered), err_trace());
 }
 
 static void collect(void *context)
 {
-    const struct collecting *collecting = context;
+    const struct render_input *render_input = context;
 
-    render_from(collecting->waiting, collecting);
+    render_from(render_input->pending, render_input);
 }
 
-/* Guarded work was left. Abandon what it has made: some may be freed already, or half made. */
-static void forget(struct waiting *waiting)
+/* Guarded work was aborted. Abandon its results, which may be half built or already freed. */
+static void discard_results(struct pending_call *pending)
 {
-    waiting->response = NULL;
-    waiting->problem = NULL;
-    waiting->rendered = RENDER_LEFT;
+    pending->response = NULL;
+    pending->problem = NULL;
+    pending->rendered = RENDER_ABORTED;
 }
 
-void waiting_collect(struct call *call, const Command__CommandResult *result, struct txn *txn)
+void pending_call_collect(struct call *call, const Command__CommandResult *result, struct txn *txn)
 {
-    struct collecting collecting = {
-        .waiting = list_entry(call, struct waiting, call), .result = result, .txn = txn};
+    struct render_input render_input = {
+        .pending = list_entry(call, struct pending_call, call), .result = result, .txn = txn};
 
-    if (!guard_run(GUARD_CORE, call->operation->name, collect, &collecting))
-        forget(collecting.waiting);
+    if (!guard_run(GUARD_CORE, call->operation->name, collect, &render_input))
+        discard_results(render_input.pending);
 }
 
-/* A read. The transaction ends before anything is printed or sent. */
-static void render_from_tables(const struct api *api, struct waiting *waiting)
+/* Render a read. The transaction ends before anything is printed or sent. */
+static void render_from_tables(const struct api *api, struct pending_call *pending)
 {
     scope(guard_read_end) struct txn *txn = NULL;
     struct manager_part parts[LIMIT_MANAGERS];
-    size_t count = managers_answers(waiting, parts);
+    size_t count = fanout_responses(pending, parts);
     int r = guard_read(api->config.env, &txn);
 
     if (r == 0)
-        render_from(waiting, &(struct collecting){.txn = txn, .parts = parts, .part_count = count});
+        render_from(pending,
+                    &(struct render_input){.txn = txn, .parts = parts, .part_count = count});
     else
-        waiting->rendered = r;
-    managers_answers_free(parts, count);
+        pending->rendered = r;
+    fanout_responses_free(parts, count);
 }
 
-struct finishing {
-    const struct exchange *exchange;
+struct response_output {
+    const struct http_exchange *exchange;
     struct buffer body;
 };
 
-static void finish(void *context)
+static void render_and_print(void *context)
 {
-    struct finishing *finishing = context;
-    struct waiting *waiting = finishing->exchange->waiting;
+    struct response_output *response_output = context;
+    struct pending_call *pending = response_output->exchange->pending;
 
-    if (!waiting->call.write)
-        render_from_tables(finishing->exchange->api, waiting);
-    if (waiting->rendered == 0 && waiting->operation->complete)
-        waiting->operation->complete(waiting->request, waiting->response);
-    if (waiting->rendered == 0)
-        protocols[finishing->exchange->protocol].print(finishing->exchange, waiting->response,
-                                                       &finishing->body);
+    if (!pending->call.write)
+        render_from_tables(response_output->exchange->api, pending);
+    if (pending->rendered == 0 && pending->operation->complete)
+        pending->operation->complete(pending->request, pending->response);
+    if (pending->rendered == 0)
+        protocols[response_output->exchange->protocol].print(
+            response_output->exchange, pending->response, &response_output->body);
 }
 
-static enum MHD_Result answer_rendered(struct exchange *exchange)
+static enum MHD_Result answer_rendered(struct http_exchange *exchange)
 {
-    struct finishing finishing = {.exchange = exchange};
-    struct waiting *waiting = exchange->waiting;
+    struct response_output response_output = {.exchange = exchange};
+    struct pending_call *pending = exchange->pending;
 
-    if (!guard_run(GUARD_THREAD, exchange->operation->name, finish, &finishing))
-        forget(waiting);
-    if (waiting->rendered == RENDER_LEFT)
-        return answer_left(exchange);
-    if (waiting->rendered == RENDER_PROBLEM)
-        return answer_problem(exchange, waiting->problem);
-    if (waiting->rendered < 0)
+    if (!guard_run(GUARD_THREAD, exchange->operation->name, render_and_print, &response_output))
+        discard_results(pending);
+    if (pending->rendered == RENDER_ABORTED)
+        return answer_internal_error(exchange);
+    if (pending->rendered == RENDER_PROBLEM)
+        return answer_problem(exchange, pending->problem);
+    if (pending->rendered < 0)
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
                               "The state of this manager could not be read.");
-    return answer_printed(exchange, &finishing.body);
+    return answer_printed(exchange, &response_output.body);
 }
 
-enum MHD_Result exchange_finish(struct exchange *exchange)
+enum MHD_Result exchange_finish(struct http_exchange *exchange)
 {
-    const struct call *call = &exchange->waiting->call;
+    const struct call *call = &exchange->pending->call;
     enum MHD_Result result;
 
     if (exchange->lacks_definition && call->outcome == CALL_DONE)
         return authorize_again(exchange);
-    if (exchange->operation->compose && composed_go_on(exchange, &result))
+    if (exchange->operation->compose && composed_continue(exchange, &result))
         return result;
     switch (call->outcome) {
     case CALL_NO_LEADER:
@@ -477,9 +486,9 @@ enum MHD_Result exchange_finish(struct exchange *exchange)
             "No leader is known to this manager, or it has no majority: " NOTHING_DONE
             ". Try again.");
     case CALL_UNKNOWN:
-        return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
-                              "Leadership was lost or time ran out on the way: this may or may "
-                              "not have been done.");
+        return answer_refusal(
+            exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
+            "Leadership was lost or the request timed out: this may or may not have been done.");
     case CALL_THROTTLED:
         return answer_throttled(exchange);
     case CALL_DONE:

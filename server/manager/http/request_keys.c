@@ -37,7 +37,7 @@ const char *request_source(struct MHD_Connection *connection, char out[INET6_ADD
 }
 
 /* A task's call crosses the network in its worker's TLS connection. */
-static void put_source(struct access *access, const struct exchange *exchange)
+static void put_source(struct access *access, const struct http_exchange *exchange)
 {
     struct MHD_Connection *connection = exchange->connection;
     bool secure = exchange->from_task ||
@@ -79,7 +79,7 @@ static void put_tag(struct access *access, const Secrets__Tag *tag)
             tag->value ? tag->value : "");
 }
 
-/* A session's own tags go before those of its role. */
+/* A session's tags override its role's. */
 static void put_tags(struct access *access, const Sts__Session *session,
                      const State__Identity *record)
 {
@@ -106,7 +106,7 @@ static void put_identity(struct access *access, const struct caller *caller,
     put_tags(access, session, record);
 }
 
-void request_keys(struct access *access, const struct exchange *exchange,
+void request_keys(struct access *access, const struct http_exchange *exchange,
                   const Sts__Session *session, const struct principal *principal)
 {
     struct MHD_Connection *connection = exchange->connection;

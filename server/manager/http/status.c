@@ -21,26 +21,27 @@
 #include "server/manager/queues/queue_metrics.h"
 #include "server/manager/remote/usage.h"
 
-static void read_status(const struct exchange *exchange, struct core_status *out)
+static void read_status(const struct http_exchange *exchange, struct core_status *out)
 {
-    const struct core_door *door = &exchange->api->config.door;
+    const struct core_handle *door = &exchange->api->config.door;
 
     door->status(door->core, out);
 }
 
-static bool leads(const struct core_status *status)
+static bool is_leader(const struct core_status *status)
 {
     return status->leader != 0 && status->leader == status->id;
 }
 
-/* Does this manager serve requests? A follower hands them to the leader that it knows. */
+/* Return whether this manager serves requests. A follower forwards them to the leader that it
+ * knows. */
 static bool serves(const struct core_status *status)
 {
-    return leads(status) ? status->ready : status->leader != 0 && status->role != MEMBER_SPARE;
+    return is_leader(status) ? status->ready : status->leader != 0 && status->role != MEMBER_SPARE;
 }
 
-/* This manager's role, whoever leads. */
-static const char *member_name(enum member_role role)
+/* Return the name of this manager's role, regardless of who leads. */
+static const char *role_name(enum member_role role)
 {
     static const char *const names[] = {
         [MEMBER_STANDBY] = "standby", [MEMBER_VOTER] = "voter", [MEMBER_SPARE] = "none"};
@@ -60,7 +61,7 @@ static void add_number(struct buffer *out, const char *member, uint64_t number)
     buffer_append_format(out, "\"%s\":%" PRIu64 ",", member, number);
 }
 
-enum MHD_Result answer_status(struct exchange *exchange)
+enum MHD_Result answer_status(struct http_exchange *exchange)
 {
     const struct api_config *config = &exchange->api->config;
     struct core_status status;
@@ -74,8 +75,8 @@ enum MHD_Result answer_status(struct exchange *exchange)
     add_number(&body, "leader", status.leader);
     add_text(&body, "leader_name", status.leader_name);
     add_number(&body, "term", status.term);
-    add_text(&body, "role", leads(&status) ? "leader" : "follower");
-    add_text(&body, "member", member_name(status.role));
+    add_text(&body, "role", is_leader(&status) ? "leader" : "follower");
+    add_text(&body, "member", role_name(status.role));
     buffer_append_format(&body, "\"ready\":%s,", status.ready ? "true" : "false");
     buffer_append_format(&body, "\"serves\":%s,", serves(&status) ? "true" : "false");
     buffer_append_format(&body, "\"disk_full\":%s,", status.disk_full ? "true" : "false");
@@ -90,7 +91,8 @@ enum MHD_Result answer_status(struct exchange *exchange)
     return answer_text(exchange, MHD_HTTP_OK, "application/json", &body);
 }
 
-/* The operations of the APIs, none, and those of S3, which are in no list of APIs. */
+/* The rows are: the APIs' operations, "no operation", and S3's operations, which are in no API
+ * list. */
 size_t counted_row(const struct operation *operation)
 {
     for (size_t i = 0; i < s3_operation_count; i++)
@@ -132,7 +134,7 @@ static void add_durations(struct buffer *out, const struct api *api)
     scope(buffer_fini) struct buffer labels = {0};
 
     exposition_family(out, "histogram", name,
-                      "From the first line of a request until its answer begins, by operation.");
+                      "Time from the request line to the start of the response, by operation.");
     for (size_t row = 0; row <= operation_count() + s3_operation_count; row++) {
         if (row == counted_row(NULL))
             continue;
@@ -142,25 +144,26 @@ static void add_durations(struct buffer *out, const struct api *api)
     }
 }
 
-/* Only the leader has them. */
+/* Only the leader has reservations. */
 static void add_reservations(struct buffer *out, const struct api *api,
                              const struct core_status *status)
 {
-    const struct core_door *door = &api->config.door;
+    const struct core_handle *door = &api->config.door;
 
-    if (!leads(status) || !door->reservations)
+    if (!is_leader(status) || !door->reservations)
         return;
-    buffer_append_text(out, "# HELP cais_capacity_provider_reservation ECS's "
-                            "CapacityProviderReservation: machines needed, in percent of those "
-                            "that are there.\n# TYPE cais_capacity_provider_reservation gauge\n");
+    buffer_append_text(out,
+                       "# HELP cais_capacity_provider_reservation ECS's "
+                       "CapacityProviderReservation: machines needed, as a percentage of existing "
+                       "machines.\n# TYPE cais_capacity_provider_reservation gauge\n");
     door->reservations(door->core, out);
 }
 
-/* The leader's alone, to which nodes tell what they count. */
+/* Only the leader has these, because nodes report their counters to it. */
 static void add_target_groups(struct buffer *out, const struct api *api,
                               const struct core_status *status)
 {
-    int r = leads(status) && api->config.traffic
+    int r = is_leader(status) && api->config.traffic
                 ? group_metrics(api->config.traffic, api->config.env, out)
                 : 0;
 
@@ -168,9 +171,10 @@ static void add_target_groups(struct buffer *out, const struct api *api,
         log_error("metrics.failed error=\"%s\"", strerror(-r));
 }
 
-static void add_census(struct buffer *out, const struct api *api, const struct core_status *status)
+static void add_workload_counts(struct buffer *out, const struct api *api,
+                                const struct core_status *status)
 {
-    int r = census_print(api->census, status->applied_index, out);
+    int r = workload_counts_print(api->workload_counts, status->applied_index, out);
 
     if (r < 0)
         log_error("metrics.failed error=\"%s\"", strerror(-r));
@@ -192,14 +196,14 @@ static void add_audit(struct buffer *out, const struct api *api)
         return;
     audit_trail_counts(api->config.audit, &counts);
     buffer_append_format(out,
-                         "# HELP cais_audit_records_total Records of the audit trail, by what "
-                         "became of them.\n# TYPE cais_audit_records_total counter\n"
+                         "# HELP cais_audit_records_total Audit trail records, by outcome.\n"
+                         "# TYPE cais_audit_records_total counter\n"
                          "cais_audit_records_total{outcome=\"written\"} %" PRIu64 "\n"
                          "cais_audit_records_total{outcome=\"dropped\"} %" PRIu64 "\n",
                          counts.written, counts.dropped);
 }
 
-enum MHD_Result answer_metrics(struct exchange *exchange)
+enum MHD_Result answer_metrics(struct http_exchange *exchange)
 {
     struct core_status status;
     struct buffer body = {0};
@@ -207,7 +211,7 @@ enum MHD_Result answer_metrics(struct exchange *exchange)
     read_status(exchange, &status);
     manager_health_print(&status, exchange->api->config.env,
                          exchange->api->config.state_limit_bytes, &body);
-    add_census(&body, exchange->api, &status);
+    add_workload_counts(&body, exchange->api, &status);
     add_reservations(&body, exchange->api, &status);
     capacity_scaler_print(exchange->api->config.capacity, &body);
     if (exchange->api->config.usages)

@@ -1,6 +1,6 @@
 /*
- * An operation that Cais does not have is refused by its name, and in the form that the clients of
- * its service read: JSON, or XML in one of three manners.
+ * Refuses an operation that Cais does not implement, by name and in the format that its service's
+ * clients read: JSON, or one of three XML formats.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -14,17 +14,17 @@
 enum { WORD_CHARS = 64 };
 
 struct unserved {
-    char service[WORD_CHARS + 1]; /* "iam"; "" if nothing tells it. */
+    char service[WORD_CHARS + 1]; /* Such as "iam"; empty if unknown. */
     char operation[WORD_CHARS + 1];
 };
 
-static const char *header(const struct exchange *exchange, const char *name)
+static const char *header(const struct http_exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
 }
 
-/* Copies the leading letters, digits and '-': they need no quoting in JSON or XML. */
-static void take_word(struct bytes from, char out[WORD_CHARS + 1])
+/* Copy the leading letters, digits and '-', which need no quoting in JSON or XML. */
+static void copy_word(struct bytes from, char out[WORD_CHARS + 1])
 {
     const char *text = from.base;
     size_t len = 0;
@@ -36,8 +36,8 @@ static void take_word(struct bytes from, char out[WORD_CHARS + 1])
     out[len] = '\0';
 }
 
-/* The service: by X-Amz-Target, or else by the request's signature. */
-static void find_service(const struct exchange *exchange, const char *target,
+/* Find the service from X-Amz-Target, or else from the request's signature. */
+static void find_service(const struct http_exchange *exchange, const char *target,
                          struct unserved *unserved)
 {
     const struct api_definition *api = target ? api_of_target(target) : NULL;
@@ -46,11 +46,11 @@ static void find_service(const struct exchange *exchange, const char *target,
     if (api && !api->operators)
         snprintf(unserved->service, sizeof unserved->service, "%s", api->service);
     else if (protocol_service(exchange, &service))
-        take_word(service, unserved->service);
+        copy_word(service, unserved->service);
 }
 
-/* The operation's name, where the request's protocol has it. */
-static void find_operation(const struct exchange *exchange, struct unserved *unserved)
+/* Find the operation's name, wherever the request's protocol puts it. */
+static void find_operation(const struct http_exchange *exchange, struct unserved *unserved)
 {
     const char *target = header(exchange, "X-Amz-Target");
     const char *uri = exchange_uri(exchange);
@@ -62,38 +62,38 @@ static void find_operation(const struct exchange *exchange, struct unserved *uns
         protocol_is_form(exchange->protocol) ? form_value(exchange->content, "Action") : NULL;
 
     if (name)
-        take_word((struct bytes){name + 1, strcspn(name + 1, "?")}, unserved->operation);
+        copy_word((struct bytes){name + 1, strcspn(name + 1, "?")}, unserved->operation);
     else if (action)
-        take_word(text_bytes(action), unserved->operation);
+        copy_word(text_bytes(action), unserved->operation);
 }
 
-/* Neither ECS nor unknown. */
+/* Return whether the service is known and is not ECS. */
 static bool is_other(const struct unserved *unserved)
 {
     return unserved->service[0] && strcmp(unserved->service, "ecs") != 0;
 }
 
-/* What to do instead of some operations: a sentence, with a space before it, or "". */
-static const char *instead_of(const struct unserved *unserved)
+/* Return advice on an alternative to the operation, with a leading space, or "". */
+static const char *alternative_for(const struct unserved *unserved)
 {
     static const struct {
-        const char *service, *operation, *what;
+        const char *service, *operation, *advice;
     } rows[] = {
         {"acm", "RequestCertificate",
          " Get one from your certificate authority and import it: aws acm import-certificate."},
         {"iam", "CreateLoginProfile",
          " Users have access keys, and no passwords: aws iam create-access-key."},
-        {"iam", "CreateInstanceProfile", " Workers need no role: leave it out."},
+        {"iam", "CreateInstanceProfile", " Workers need no role: omit it."},
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         if (strcmp(rows[i].service, unserved->service) == 0 &&
             strcmp(rows[i].operation, unserved->operation) == 0)
-            return rows[i].what;
+            return rows[i].advice;
     return "";
 }
 
-static char *sentence(const struct exchange *exchange, const struct unserved *unserved)
+static char *error_message(const struct http_exchange *exchange, const struct unserved *unserved)
 {
     const char *uri = exchange_uri(exchange);
 
@@ -106,11 +106,12 @@ static char *sentence(const struct exchange *exchange, const struct unserved *un
     if (!unserved->operation[0])
         return mem_string("The requested operation is not recognized by the service.");
     return mem_format("Cais does not serve %s%s%s.%s", unserved->service,
-                      unserved->service[0] ? ":" : "", unserved->operation, instead_of(unserved));
+                      unserved->service[0] ? ":" : "", unserved->operation,
+                      alternative_for(unserved));
 }
 
-/* S3 has XML of its own. */
-static enum MHD_Result answer_s3(struct exchange *exchange, const char *text)
+/* S3 has its own XML error format. */
+static enum MHD_Result answer_s3(struct http_exchange *exchange, const char *text)
 {
     struct buffer body = {0};
 
@@ -121,7 +122,7 @@ static enum MHD_Result answer_s3(struct exchange *exchange, const char *text)
     return answer_text(exchange, MHD_HTTP_BAD_REQUEST, "text/xml", &body);
 }
 
-bool is_of_other_service(const struct exchange *exchange)
+bool is_for_other_service(const struct http_exchange *exchange)
 {
     struct unserved unserved = {0};
 
@@ -129,7 +130,7 @@ bool is_of_other_service(const struct exchange *exchange)
     return is_other(&unserved);
 }
 
-enum MHD_Result answer_unserved(struct exchange *exchange)
+enum MHD_Result answer_unserved(struct http_exchange *exchange)
 {
     const char *name =
         protocol_is_form(exchange->protocol) ? "InvalidAction" : "UnknownOperationException";
@@ -138,7 +139,7 @@ enum MHD_Result answer_unserved(struct exchange *exchange)
 
     find_service(exchange, header(exchange, "X-Amz-Target"), &unserved);
     find_operation(exchange, &unserved);
-    text = sentence(exchange, &unserved);
+    text = error_message(exchange, &unserved);
     if (strcmp(unserved.service, "s3") == 0)
         return answer_s3(exchange, text);
     return answer_http(exchange, MHD_HTTP_BAD_REQUEST, name, text, NULL);

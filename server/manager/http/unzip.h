@@ -1,5 +1,5 @@
 /*
- * Unpacks gzip.
+ * Decompresses gzip.
  */
 #pragma once
 
@@ -9,9 +9,9 @@
 
 enum unzip_outcome {
     UNZIP_MALFORMED = 1,
-    UNZIP_TOO_LARGE = 2, /* There is more than `most` bytes in it. */
+    UNZIP_TOO_LARGE = 2, /* The output would exceed `max_bytes`. */
 };
 
-/* Append the unpacked bytes, all or nothing. Takes memory for what there is, and never for more
- * than `most`, whatever the head promises. */
-int unzip(struct bytes zipped, size_t most, struct buffer *out);
+/* Append the decompressed bytes, all or nothing. Memory use follows the actual output and never
+ * exceeds `max_bytes`, whatever size the data declares. */
+int unzip(struct bytes zipped, size_t max_bytes, struct buffer *out);

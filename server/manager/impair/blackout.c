@@ -10,8 +10,8 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/impair/outcomes.h"
 
-/* Between looks and vigils. It also dies this long after it may, so that a leader can still give
- * the zone's workers their orders. */
+/* Interval between table scans and between Vigil frames. A blackout also starts this long after it
+ * is cleared, so that a leader can still send the zone's workers their orders. */
 enum { TICK_MS = 200 };
 
 enum phase { ALIVE, DYING, DEAD };
@@ -20,11 +20,12 @@ struct blackout {
     struct blackout_config config;
     uv_timer_t timer;
     enum phase phase;
-    uint64_t seq;   /* Of the last injection that it has taken up. */
-    uint64_t index; /* The tables showed that one as of this index. */
+    uint64_t seq;   /* The last injection that was started. */
+    uint64_t index; /* The log index at which the tables showed that injection. */
     uint64_t until_ms;
-    uint64_t led_ms; /* When another manager last said that it has a leader. */
-    bool was_needed; /* It came back early, since the others had none, and has yet to say so. */
+    uint64_t leader_seen_ms; /* When another manager last reported that it has a leader. */
+    /* It resumed early because the others had no leader, and has not reported that yet. */
+    bool resumed_early;
 };
 
 static void send_vigil(struct blackout *blackout, uint64_t to, Impair__Vigil *vigil)
@@ -44,14 +45,14 @@ static void send_vigil(struct blackout *blackout, uint64_t to, Impair__Vigil *vi
 
 /* ---- alive */
 
-struct look {
+struct injection_scan {
     struct blackout *blackout;
     struct core_status status;
-    bool goes_on; /* Look again, even if the tables stay as they are. */
+    bool needs_rescan; /* Scan again even if the tables do not change. */
 };
 
-static void report(struct look *look, const Impair__Injection *injection, size_t part,
-                   const char *problem)
+static void report(struct injection_scan *injection_scan, const Impair__Injection *injection,
+                   size_t part, const char *problem)
 {
     Impair__Outcome outcome = IMPAIR__OUTCOME__INIT, *outcomes[] = {&outcome};
     Impair__Report body = IMPAIR__REPORT__INIT;
@@ -59,97 +60,101 @@ static void report(struct look *look, const Impair__Injection *injection, size_t
     outcome.injection_seq = injection->seq;
     outcome.part = (uint32_t)part;
     outcome.problem = (char *)problem;
-    body.manager = look->status.id;
+    body.manager = injection_scan->status.id;
     body.outcomes = outcomes;
     body.n_outcomes = 1;
-    if (look->status.leader)
-        outcomes_submit(look->blackout->config.core, &body);
-    look->goes_on = true;
+    if (injection_scan->status.leader)
+        outcomes_submit(injection_scan->blackout->config.core, &body);
+    injection_scan->needs_rescan = true;
 }
 
-static void take_up(struct look *look, const Impair__Injection *injection)
+static void start_blackout(struct injection_scan *injection_scan,
+                           const Impair__Injection *injection)
 {
-    struct blackout *blackout = look->blackout;
+    struct blackout *blackout = injection_scan->blackout;
     uint64_t remaining_ms = injection_remaining_ms(injection, core_loop_wall_ms());
 
     if (remaining_ms == 0 || blackout->phase != ALIVE || !blackout->config.is_allowed)
         return;
     blackout->phase = DYING;
     blackout->seq = injection->seq;
-    blackout->index = look->status.applied_index;
+    blackout->index = injection_scan->status.applied_index;
     blackout->until_ms = core_loop_now_ms() + remaining_ms;
-    look->goes_on = true;
+    injection_scan->needs_rescan = true;
     log_warning("fault.plays_dead experiment=%s for_ms=%" PRIu64, injection->experiment_id,
                 remaining_ms);
 }
 
-/* "": none. */
-static const char *objection(const struct blackout *blackout, const Impair__Injection *injection)
+/* Return the reason for refusing the injection, or "". */
+static const char *refusal_reason(const struct blackout *blackout,
+                                  const Impair__Injection *injection)
 {
     if (!blackout->config.is_allowed)
-        return "it takes no faults: start it with --fault-injection";
+        return "fault injection is disabled: start it with --fault-injection";
     if (injection_remaining_ms(injection, core_loop_wall_ms()) == 0)
-        return "by its clock the time was up before it could begin";
+        return "by its clock the duration had expired before it could start";
     return "";
 }
 
-static int look_at(void *context, const Impair__Injection *injection)
+static int check_injection(void *context, const Impair__Injection *injection)
 {
-    struct look *look = context;
-    const struct blackout *blackout = look->blackout;
+    struct injection_scan *injection_scan = context;
+    const struct blackout *blackout = injection_scan->blackout;
 
     for (size_t i = 0; i < injection->n_parts; i++) {
         const Impair__Part *part = injection->parts[i];
 
-        if (part->manager != look->status.id || part->progress == IMPAIR__PROGRESS__FAILED)
+        if (part->manager != injection_scan->status.id ||
+            part->progress == IMPAIR__PROGRESS__FAILED)
             continue;
         if (part->progress == IMPAIR__PROGRESS__ORDERED)
-            report(look, injection, i, objection(blackout, injection));
-        else if (injection->seq >= blackout->seq && blackout->was_needed)
-            report(look, injection, i, "it came back early, since the others had no leader");
-        else if (injection->seq > blackout->seq && injection_is_cleared(injection))
-            take_up(look, injection);
+            report(injection_scan, injection, i, refusal_reason(blackout, injection));
+        else if (injection->seq >= blackout->seq && blackout->resumed_early)
+            report(injection_scan, injection, i,
+                   "it came back early, since the others had no leader");
+        else if (injection->seq > blackout->seq && injection_may_proceed(injection))
+            start_blackout(injection_scan, injection);
     }
     return 0;
 }
 
-/* Returns whether to look again. Once it was needed, all actions that are aimed at it fail before
- * it takes up another. */
-static bool look_at_tables(struct blackout *blackout)
+/* Return whether to scan again. After an early resume, all actions that target this manager fail
+ * before it starts another. */
+static bool scan_tables(struct blackout *blackout)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    struct look look = {.blackout = blackout};
+    struct injection_scan injection_scan = {.blackout = blackout};
 
-    core_status(blackout->config.core, &look.status);
-    if (read_stale(blackout->config.env, &txn) < 0 || table_injections(txn, look_at, &look) < 0 ||
-        look.goes_on)
+    core_status(blackout->config.core, &injection_scan.status);
+    if (read_stale(blackout->config.env, &txn) < 0 ||
+        table_injections(txn, check_injection, &injection_scan) < 0 || injection_scan.needs_rescan)
         return true;
-    blackout->was_needed = false;
+    blackout->resumed_early = false;
     return false;
 }
 
 /* ---- dead */
 
-static void come_back(struct blackout *blackout, const char *why)
+static void end_blackout(struct blackout *blackout, const char *reason)
 {
     if (blackout->phase == ALIVE)
         return;
     blackout->phase = ALIVE;
-    blackout->config.switched(blackout->config.context, false);
-    log_info("fault.comes_back reason=\"%s\"", why);
+    blackout->config.on_switch(blackout->config.context, false);
+    log_info("fault.comes_back reason=\"%s\"", reason);
 }
 
-static void keep_vigil(struct blackout *blackout, uint64_t now_ms)
+static void tick_dead(struct blackout *blackout, uint64_t now_ms)
 {
     Impair__Vigil vigil = IMPAIR__VIGIL__INIT;
 
     vigil.injection_seq = blackout->seq;
     vigil.index = blackout->index;
     if (now_ms >= blackout->until_ms) {
-        come_back(blackout, "the time is up");
-    } else if (now_ms >= blackout->led_ms + BLACKOUT_LEASE_MS) {
-        blackout->was_needed = true;
-        come_back(blackout, "the others have no leader");
+        end_blackout(blackout, "the time is up");
+    } else if (now_ms >= blackout->leader_seen_ms + BLACKOUT_LEASE_MS) {
+        blackout->resumed_early = true;
+        end_blackout(blackout, "the others have no leader");
     } else {
         send_vigil(blackout, 0, &vigil);
     }
@@ -162,12 +167,12 @@ static void tick(uv_timer_t *timer)
 
     if (blackout->phase == DYING) {
         blackout->phase = DEAD;
-        blackout->led_ms = now_ms;
-        blackout->config.switched(blackout->config.context, true);
+        blackout->leader_seen_ms = now_ms;
+        blackout->config.on_switch(blackout->config.context, true);
     }
     if (blackout->phase == DEAD)
-        keep_vigil(blackout, now_ms);
-    if (blackout->phase == ALIVE && !look_at_tables(blackout))
+        tick_dead(blackout, now_ms);
+    if (blackout->phase == ALIVE && !scan_tables(blackout))
         uv_timer_stop(timer);
 }
 
@@ -177,9 +182,9 @@ void blackout_wake(struct blackout *blackout)
         uv_timer_start(&blackout->timer, tick, TICK_MS, TICK_MS);
 }
 
-/* ---- vigils */
+/* ---- Vigil frames */
 
-static void answer(struct blackout *blackout, uint64_t asker, const Impair__Vigil *asked)
+static void answer(struct blackout *blackout, uint64_t sender, const Impair__Vigil *request)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(injection_free) Impair__Injection *injection = NULL;
@@ -187,13 +192,13 @@ static void answer(struct blackout *blackout, uint64_t asker, const Impair__Vigi
     struct core_status status;
 
     core_status(blackout->config.core, &status);
-    vigil.injection_seq = asked->injection_seq;
+    vigil.injection_seq = request->injection_seq;
     vigil.is_answer = true;
-    vigil.has_leader = status.leader && status.leader != asker;
-    vigil.is_over = status.applied_index >= asked->index &&
+    vigil.has_leader = status.leader && status.leader != sender;
+    vigil.is_over = status.applied_index >= request->index &&
                     read_stale(blackout->config.env, &txn) == 0 &&
-                    table_injection(txn, asked->injection_seq, &injection) == TABLE_ABSENT;
-    send_vigil(blackout, asker, &vigil);
+                    table_injection(txn, request->injection_seq, &injection) == TABLE_ABSENT;
+    send_vigil(blackout, sender, &vigil);
 }
 
 void blackout_receive(struct blackout *blackout, const Peer__PeerFrame *frame)
@@ -205,13 +210,13 @@ void blackout_receive(struct blackout *blackout, const Peer__PeerFrame *frame)
             answer(blackout, frame->from, vigil);
     } else if (vigil->injection_seq == blackout->seq) {
         if (vigil->has_leader)
-            blackout->led_ms = core_loop_now_ms();
+            blackout->leader_seen_ms = core_loop_now_ms();
         if (vigil->is_over)
-            come_back(blackout, "the action has ended");
+            end_blackout(blackout, "the action has ended");
     }
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct blackout *blackout_open(uv_loop_t *loop, const struct blackout_config *config)
 {
@@ -224,7 +229,7 @@ struct blackout *blackout_open(uv_loop_t *loop, const struct blackout_config *co
     return blackout;
 }
 
-static void closed(uv_handle_t *timer)
+static void on_closed(uv_handle_t *timer)
 {
     free(timer->data);
 }
@@ -233,6 +238,6 @@ void blackout_close(struct blackout *blackout)
 {
     if (!blackout)
         return;
-    come_back(blackout, "the manager stops");
-    uv_close((uv_handle_t *)&blackout->timer, closed);
+    end_blackout(blackout, "the manager stops");
+    uv_close((uv_handle_t *)&blackout->timer, on_closed);
 }

@@ -2,33 +2,33 @@
 
 #include "proto/base/must.h"
 
-void curtain_init(struct curtain *curtain)
+void pause_gate_init(struct pause_gate *pause_gate)
 {
-    must_succeed(pthread_mutex_init(&curtain->lock, NULL));
-    must_succeed(pthread_cond_init(&curtain->lifted, NULL));
-    atomic_init(&curtain->is_down, false);
+    must_succeed(pthread_mutex_init(&pause_gate->lock, NULL));
+    must_succeed(pthread_cond_init(&pause_gate->opened, NULL));
+    atomic_init(&pause_gate->is_closed, false);
 }
 
-void curtain_fini(struct curtain *curtain)
+void pause_gate_fini(struct pause_gate *pause_gate)
 {
-    pthread_cond_destroy(&curtain->lifted);
-    pthread_mutex_destroy(&curtain->lock);
+    pthread_cond_destroy(&pause_gate->opened);
+    pthread_mutex_destroy(&pause_gate->lock);
 }
 
-void curtain_set(struct curtain *curtain, bool is_down)
+void pause_gate_set(struct pause_gate *pause_gate, bool is_closed)
 {
-    pthread_mutex_lock(&curtain->lock);
-    curtain->is_down = is_down;
-    pthread_cond_broadcast(&curtain->lifted);
-    pthread_mutex_unlock(&curtain->lock);
+    pthread_mutex_lock(&pause_gate->lock);
+    pause_gate->is_closed = is_closed;
+    pthread_cond_broadcast(&pause_gate->opened);
+    pthread_mutex_unlock(&pause_gate->lock);
 }
 
-void curtain_pass(struct curtain *curtain)
+void pause_gate_wait(struct pause_gate *pause_gate)
 {
-    if (!curtain || !curtain->is_down)
+    if (!pause_gate || !pause_gate->is_closed)
         return;
-    pthread_mutex_lock(&curtain->lock);
-    while (curtain->is_down)
-        pthread_cond_wait(&curtain->lifted, &curtain->lock);
-    pthread_mutex_unlock(&curtain->lock);
+    pthread_mutex_lock(&pause_gate->lock);
+    while (pause_gate->is_closed)
+        pthread_cond_wait(&pause_gate->opened, &pause_gate->lock);
+    pthread_mutex_unlock(&pause_gate->lock);
 }

@@ -1,5 +1,6 @@
 /*
- * Holds up the threads that serve workers and clients while a manager plays dead (blackout.h).
+ * Pauses the threads that serve workers and clients while a manager simulates being dead
+ * (blackout.h).
  */
 #pragma once
 
@@ -7,16 +8,16 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-struct curtain {
+struct pause_gate {
     pthread_mutex_t lock;
-    pthread_cond_t lifted;
-    atomic_bool is_down;
+    pthread_cond_t opened;
+    atomic_bool is_closed;
 };
 
-void curtain_init(struct curtain *curtain);
-void curtain_fini(struct curtain *curtain);
+void pause_gate_init(struct pause_gate *pause_gate);
+void pause_gate_fini(struct pause_gate *pause_gate);
 
-void curtain_set(struct curtain *curtain, bool is_down);
+void pause_gate_set(struct pause_gate *pause_gate, bool is_closed);
 
-/* Blocks while it is down: hold no lock and no transaction. NULL is fine. */
-void curtain_pass(struct curtain *curtain);
+/* Block while the gate is closed. Hold no lock and no transaction. Accepts NULL. */
+void pause_gate_wait(struct pause_gate *pause_gate);

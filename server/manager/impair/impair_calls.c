@@ -16,7 +16,7 @@
 #include "server/net/tls/identity.h"
 
 enum {
-    LOOK_MS = 50,
+    POLL_MS = 50,
     REQUEST_BYTES = 256 << 10,
     WAITING_MAX = 20000,
 };
@@ -31,11 +31,11 @@ struct waiting {
 struct impair_calls {
     struct core *core;
     struct env *env;
-    uv_timer_t timer; /* Runs while calls wait. */
+    uv_timer_t timer; /* Runs while calls are waiting. */
     struct list waiting;
     size_t waiting_count;
 
-    /* The table of injections as of this index. */
+    /* A copy of the injections table as of this index. */
     uint64_t index;
     Impair__Injection **injections;
     size_t count;
@@ -43,17 +43,17 @@ struct impair_calls {
 
 /* ---- the table */
 
-struct reading {
+struct table_copy {
     struct impair_calls *calls;
     size_t at;
     bool differs;
 };
 
-static int keep(void *context, const Impair__Injection *injection)
+static int copy_injection(void *context, const Impair__Injection *injection)
 {
-    struct reading *reading = context;
-    struct impair_calls *calls = reading->calls;
-    size_t at = reading->at++;
+    struct table_copy *table_copy = context;
+    struct impair_calls *calls = table_copy->calls;
+    size_t at = table_copy->at++;
 
     if (at < calls->count && message_equals(&calls->injections[at]->base, &injection->base))
         return 0;
@@ -63,21 +63,21 @@ static int keep(void *context, const Impair__Injection *injection)
         calls->injections =
             mem_resize(calls->injections, ++calls->count, sizeof(Impair__Injection *));
     calls->injections[at] = (Impair__Injection *)message_copy(&injection->base);
-    reading->differs = true;
+    table_copy->differs = true;
     return 0;
 }
 
-static void forget_from(struct impair_calls *calls, size_t at)
+static void truncate_injections(struct impair_calls *calls, size_t at)
 {
     while (calls->count > at)
         injection_free(calls->injections[--calls->count]);
 }
 
-/* Returns NULL, or why this manager cannot answer now. */
+/* Return NULL, or the reason why this manager cannot respond now. */
 static const char *refresh(struct impair_calls *calls, bool *out_differs)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    struct reading reading = {.calls = calls};
+    struct table_copy table_copy = {.calls = calls};
     struct core_status status;
 
     core_status(calls->core, &status);
@@ -86,15 +86,15 @@ static const char *refresh(struct impair_calls *calls, bool *out_differs)
         return "this manager knows no leader";
     if (status.applied_index == calls->index)
         return NULL;
-    if (read_stale(calls->env, &txn) < 0 || table_injections(txn, keep, &reading) < 0)
+    if (read_stale(calls->env, &txn) < 0 || table_injections(txn, copy_injection, &table_copy) < 0)
         return "the injections cannot be read";
-    *out_differs = reading.differs || reading.at < calls->count;
-    forget_from(calls, reading.at);
+    *out_differs = table_copy.differs || table_copy.at < calls->count;
+    truncate_injections(calls, table_copy.at);
     calls->index = status.applied_index;
     return NULL;
 }
 
-/* ---- answers */
+/* ---- responses */
 
 static void add_order(Impair__ImpairResponse *response, const Impair__Injection *injection,
                       size_t index)
@@ -110,12 +110,13 @@ static void add_order(Impair__ImpairResponse *response, const Impair__Injection 
     order->fault = (Impair__Fault *)message_copy(&injection->fault->base);
     order->remaining_ms = injection_remaining_ms(injection, core_loop_wall_ms());
     order->progress = part->progress;
-    response->orders = message_room(response->orders, response->n_orders, sizeof(Impair__Order *));
+    response->orders =
+        message_array_grow(response->orders, response->n_orders, sizeof(Impair__Order *));
     response->orders[response->n_orders++] = order;
     response->digest = crc32c(response->digest, identity, sizeof identity);
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static Impair__ImpairResponse *orders_of(const struct impair_calls *calls, const char *worker_id)
 {
     Impair__ImpairResponse *response =
@@ -124,7 +125,7 @@ static Impair__ImpairResponse *orders_of(const struct impair_calls *calls, const
     response->index = calls->index;
     for (size_t i = 0; i < calls->count; i++) {
         const Impair__Injection *injection = calls->injections[i];
-        size_t count = injection_is_cleared(injection) ? injection->n_parts : 0;
+        size_t count = injection_may_proceed(injection) ? injection->n_parts : 0;
 
         for (size_t j = 0; j < count; j++)
             if (strcmp(injection->parts[j]->worker_id, worker_id) == 0)
@@ -155,48 +156,48 @@ static void answer_if_due(struct impair_calls *calls, struct waiting *waiting, u
     message_free(&response->base);
 }
 
-static void fail_all(struct impair_calls *calls, const char *why)
+static void fail_all(struct impair_calls *calls, const char *error)
 {
     list_each (link, &calls->waiting) {
         struct waiting *waiting = list_entry(link, struct waiting, link);
 
-        grpc_fail(waiting->call, GRPC_UNAVAILABLE, why);
+        grpc_fail(waiting->call, GRPC_UNAVAILABLE, error);
         waiting_free(calls, waiting);
     }
 }
 
-/* Returns as refresh(). */
-static const char *look(struct impair_calls *calls, bool at_times)
+/* Returns the same as refresh(). */
+static const char *check_waiting(struct impair_calls *calls, bool check_deadlines)
 {
     uint64_t now_ms = core_loop_now_ms();
     bool differs;
-    const char *why = refresh(calls, &differs);
+    const char *error = refresh(calls, &differs);
 
-    if (why)
-        fail_all(calls, why);
-    if (!differs && !at_times)
-        return why;
+    if (error)
+        fail_all(calls, error);
+    if (!differs && !check_deadlines)
+        return error;
     list_each (link, &calls->waiting) {
         struct waiting *waiting = list_entry(link, struct waiting, link);
 
         if (differs || now_ms >= waiting->until_ms)
             answer_if_due(calls, waiting, now_ms);
     }
-    return why;
+    return error;
 }
 
 static void tick(uv_timer_t *timer)
 {
     struct impair_calls *calls = timer->data;
 
-    look(calls, true);
+    check_waiting(calls, true);
     if (list_is_empty(&calls->waiting))
         uv_timer_stop(timer);
 }
 
 /* ---- calls */
 
-static bool has_news(const struct impair_calls *calls, const Impair__Report *report)
+static bool has_new_outcomes(const struct impair_calls *calls, const Impair__Report *report)
 {
     for (size_t i = 0; i < report->n_outcomes; i++)
         for (size_t j = 0; j < calls->count; j++)
@@ -206,8 +207,9 @@ static bool has_news(const struct impair_calls *calls, const Impair__Report *rep
     return false;
 }
 
-/* Takes request. */
-static void take(struct impair_calls *calls, struct grpc_call *call, Impair__ImpairRequest *request)
+/* Takes ownership of `request`. */
+static void add_call(struct impair_calls *calls, struct grpc_call *call,
+                     Impair__ImpairRequest *request)
 {
     struct waiting *waiting = mem_new(struct waiting);
     Impair__Report report = IMPAIR__REPORT__INIT;
@@ -216,7 +218,7 @@ static void take(struct impair_calls *calls, struct grpc_call *call, Impair__Imp
     report.worker_id = request->worker_id;
     report.outcomes = request->outcomes;
     report.n_outcomes = request->n_outcomes;
-    if (has_news(calls, &report))
+    if (has_new_outcomes(calls, &report))
         outcomes_submit(calls->core, &report);
     waiting->call = call;
     waiting->request = request;
@@ -226,16 +228,16 @@ static void take(struct impair_calls *calls, struct grpc_call *call, Impair__Imp
     calls->waiting_count++;
     answer_if_due(calls, waiting, now_ms);
     if (!uv_is_active((uv_handle_t *)&calls->timer))
-        must_succeed(uv_timer_start(&calls->timer, tick, LOOK_MS, LOOK_MS));
+        must_succeed(uv_timer_start(&calls->timer, tick, POLL_MS, POLL_MS));
 }
 
-bool impair_calls_called(struct impair_calls *calls, struct grpc_call *call, const char *path,
+bool impair_calls_handle(struct impair_calls *calls, struct grpc_call *call, const char *path,
                          struct bytes message)
 {
     const struct identity *peer = grpc_call_peer(call);
     scope(message_free) ProtobufCMessage *unpacked = NULL;
     const Impair__ImpairRequest *request;
-    const char *why;
+    const char *error;
 
     if (strcmp(path, "/worker.Dispatcher/Impair") != 0)
         return false;
@@ -244,21 +246,21 @@ bool impair_calls_called(struct impair_calls *calls, struct grpc_call *call, con
                                              message.len, message.base);
     request = (const Impair__ImpairRequest *)unpacked;
     if (!request || !*request->worker_id)
-        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
+        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the request message is invalid");
     else if (peer && strcmp(peer->worker_id, request->worker_id) != 0)
-        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
+        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
     else if (calls->waiting_count == WAITING_MAX)
-        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "too many calls wait");
-    else if ((why = look(calls, false)))
-        grpc_fail(call, GRPC_UNAVAILABLE, why);
+        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "too many calls are waiting");
+    else if ((error = check_waiting(calls, false)))
+        grpc_fail(call, GRPC_UNAVAILABLE, error);
     else if (calls->index < request->index)
         grpc_fail(call, GRPC_UNAVAILABLE, "this manager is behind");
     else
-        take(calls, call, (Impair__ImpairRequest *)steal(unpacked));
+        add_call(calls, call, (Impair__ImpairRequest *)steal(unpacked));
     return true;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct impair_calls *impair_calls_open(uv_loop_t *loop, struct core *core, struct env *env)
 {
@@ -272,7 +274,7 @@ struct impair_calls *impair_calls_open(uv_loop_t *loop, struct core *core, struc
     return calls;
 }
 
-static void closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
     free(handle->data);
 }
@@ -282,7 +284,7 @@ void impair_calls_close(struct impair_calls *calls)
     if (!calls)
         return;
     fail_all(calls, "this manager is stopping");
-    forget_from(calls, 0);
+    truncate_injections(calls, 0);
     free(calls->injections);
-    uv_close((uv_handle_t *)&calls->timer, closed);
+    uv_close((uv_handle_t *)&calls->timer, on_closed);
 }

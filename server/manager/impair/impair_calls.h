@@ -1,9 +1,9 @@
 /*
- * The Impair calls that workers keep waiting (proto/impair.proto): answered when the worker's
- * orders have changed, or after a while. Any manager that knows a leader answers, from its own
- * tables. Outcomes that are news go into the log.
+ * Serves workers' long-polling Impair calls (proto/impair.proto). A call is answered when the
+ * worker's orders change, or after a timeout. Any manager that knows a leader answers from its own
+ * tables. New outcomes are written to the log.
  *
- * All of it happens on the worker RPC's thread, by read transactions.
+ * Everything runs on the worker RPC thread, using read transactions.
  */
 #pragma once
 
@@ -17,12 +17,12 @@
 
 struct impair_calls;
 
-/* Borrows core and env, which is only read, until impair_calls_close(). */
+/* Borrows `core` and `env` (read only) until impair_calls_close(). */
 struct impair_calls *impair_calls_open(uv_loop_t *loop, struct core *core, struct env *env);
 
-/* False: the path is another's. Else takes call. */
-bool impair_calls_called(struct impair_calls *calls, struct grpc_call *call, const char *path,
+/* Return false if `path` belongs to another handler. Otherwise takes ownership of `call`. */
+bool impair_calls_handle(struct impair_calls *calls, struct grpc_call *call, const char *path,
                          struct bytes message);
 
-/* Fail every call. Takes calls; the loop has to run until it is freed. NULL is fine. */
+/* Fail every call and free `calls`. The loop must run until it is freed. Accepts NULL. */
 void impair_calls_close(struct impair_calls *calls);

@@ -1,11 +1,11 @@
 /*
- * Brings into the log how machines have fared with their parts of injections.
+ * Writes the outcomes of machines' parts of injections to the log.
  */
 #pragma once
 
 #include "proto/impair.pb-c.h"
 #include "server/manager/core/call.h"
 
-/* From any thread, at any manager. Copies. Nothing is told of the result: whoever reports does so
- * again until the tables show it. */
+/* Callable from any thread, on any manager. Copies `report`. There is no result: the reporter
+ * repeats until the tables show the outcome. */
 void outcomes_submit(struct core *core, const Impair__Report *report);

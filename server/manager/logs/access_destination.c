@@ -10,8 +10,8 @@
 #include "server/api/logs/tables.h"
 #include "server/manager/logs/destination.h"
 
-/* Whoever may change a load balancer chooses the rest of the name, and can so write to no group of
- * anything else. */
+/* Anyone who may modify a load balancer chooses the rest of the name. The prefix keeps them from
+ * writing to unrelated groups. */
 #define GROUPS "/aws/elasticloadbalancing/"
 
 static int refuse(struct destination *out, const char *problem)
@@ -21,9 +21,10 @@ static int refuse(struct destination *out, const char *problem)
     return DESTINATION_REFUSED;
 }
 
-/* TABLE_ABSENT: there is no such load balancer, or the worker is none of its nodes. */
-static int find_served(struct txn *txn, const char *worker_id, const char *path,
-                       State__Worker **out_node, State__LoadBalancer **out_balancer)
+/* Return TABLE_ABSENT if the load balancer does not exist, or the worker is not one of its
+ * nodes. */
+static int find_balancer_and_node(struct txn *txn, const char *worker_id, const char *path,
+                                  State__Worker **out_node, State__LoadBalancer **out_balancer)
 {
     const char *slash = strchr(path, '/');
     scope(text_free) char *name =
@@ -45,11 +46,11 @@ static int find_served(struct txn *txn, const char *worker_id, const char *path,
                : TABLE_ABSENT;
 }
 
-/* Gives; NULL: it has no bucket. Lines that are under way still have a group when logs are switched
- * off. */
+/* Return the log group name, or NULL if no bucket is set. The caller frees the result. Lines in
+ * flight still have a group after logging is disabled. */
 static char *group_of(const State__LoadBalancer *balancer)
 {
-    enum attribute_of of = attributes_of_balancer(balancer->spec->type);
+    enum attribute_owner of = attributes_of_balancer(balancer->spec->type);
     const char *bucket =
         attribute_value(of, balancer->attributes, balancer->n_attributes, ACCESS_LOGS_BUCKET);
     const char *prefix =
@@ -69,10 +70,10 @@ int destination_of_access_log(struct txn *txn, const char *worker_id, const char
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(log_group_record_free) State__LogGroup *record = NULL;
     scope(text_free) char *group = NULL;
-    int r = find_served(txn, worker_id, load_balancer, &node, &balancer);
+    int r = find_balancer_and_node(txn, worker_id, load_balancer, &node, &balancer);
 
     if (r != 0)
-        return r < 0 ? err_up(r) : refuse(out, "the worker is no node of such a load balancer");
+        return r < 0 ? err_up(r) : refuse(out, "the worker is not a node of this load balancer");
     group = group_of(balancer);
     if (!group)
         return refuse(out, "the load balancer has no " ACCESS_LOGS_BUCKET " any more");
@@ -80,8 +81,8 @@ int destination_of_access_log(struct txn *txn, const char *worker_id, const char
     if (r < 0)
         return err_up(r);
     if (r == TABLE_ABSENT) {
-        out->problem = mem_format("the log group %s is being made", group);
-        out->missing = steal(group);
+        out->problem = mem_format("the log group %s is being created", group);
+        out->missing_group = steal(group);
         return DESTINATION_REFUSED;
     }
     out->group = record->id;

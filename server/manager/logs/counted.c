@@ -4,24 +4,24 @@
 
 #include "proto/base/mem.h"
 
-/* A hash set with open addressing, half full at most. */
+/* A hash set with open addressing, at most half full. */
 struct generation {
-    uint64_t *slots; /* 0 is free. NULL: it is empty. */
+    uint64_t *slots; /* 0 marks a free slot. NULL if the set is empty. */
     size_t count;
     uint64_t newest_ms;
 };
 
 struct counted {
     struct generation young, old;
-    size_t least;
+    size_t min_ids;
     uint64_t horizon_ms;
 };
 
-struct counted *counted_new(size_t least, uint64_t now_ms)
+struct counted *counted_new(size_t min_ids, uint64_t now_ms)
 {
     struct counted *counted = mem_new(struct counted);
 
-    counted->least = least;
+    counted->min_ids = min_ids;
     counted->horizon_ms = now_ms;
     return counted;
 }
@@ -35,10 +35,10 @@ void counted_free(struct counted *counted)
     free(counted);
 }
 
-/* The slot that has this id, or the free one where it belongs. */
+/* Return the slot that holds `id`, or the free slot where it belongs. */
 static uint64_t *slot_of(const struct counted *counted, uint64_t *slots, uint64_t id)
 {
-    const size_t mask = 2 * counted->least - 1;
+    const size_t mask = 2 * counted->min_ids - 1;
     size_t at = id & mask;
 
     while (slots[at] != 0 && slots[at] != id)
@@ -57,7 +57,7 @@ void counted_move_horizon(struct counted *counted, uint64_t until_ms)
         counted->horizon_ms = until_ms;
 }
 
-static void forget_old(struct counted *counted)
+static void evict_old(struct counted *counted)
 {
     counted_move_horizon(counted, counted->old.newest_ms);
     free(counted->old.slots);
@@ -65,25 +65,26 @@ static void forget_old(struct counted *counted)
     counted->young = (struct generation){0};
 }
 
-enum counted_answer counted_note(struct counted *counted, uint64_t id, uint64_t made_ms,
-                                 uint64_t now_ms)
+enum counted_result counted_add(struct counted *counted, uint64_t id, uint64_t created_ms,
+                                uint64_t now_ms)
 {
     struct generation *young = &counted->young;
 
     id += id == 0;
     if (has(counted, young, id) || has(counted, &counted->old, id))
         return COUNTED_ALREADY;
-    if (made_ms <= counted->horizon_ms)
-        return COUNTED_PERHAPS;
-    if (young->count == counted->least)
-        forget_old(counted);
+    if (created_ms <= counted->horizon_ms)
+        return COUNTED_UNKNOWN;
+    if (young->count == counted->min_ids)
+        evict_old(counted);
     if (!young->slots)
-        young->slots = mem_new_array(uint64_t, 2 * counted->least);
+        young->slots = mem_new_array(uint64_t, 2 * counted->min_ids);
     *slot_of(counted, young->slots, id) = id;
     young->count++;
-    if (made_ms > now_ms) /* One worker's wrong clock must not put the horizon into the future. */
-        made_ms = now_ms;
-    if (made_ms > young->newest_ms)
-        young->newest_ms = made_ms;
+    if (created_ms >
+        now_ms) /* One worker's wrong clock must not put the horizon into the future. */
+        created_ms = now_ms;
+    if (created_ms > young->newest_ms)
+        young->newest_ms = created_ms;
     return COUNTED_NOT_YET;
 }

@@ -1,9 +1,9 @@
 /*
- * Remembers which tallies were counted (tallies.h), in bounded memory, so that none counts twice.
+ * Remembers which tallies were already counted (tallies.h), in bounded memory, so that none counts
+ * twice.
  *
- * What is forgotten moves a horizon: a tally that was made until then may have been counted, and is
- * not any more. At first the horizon is the start of this process. Not for several threads at a
- * time.
+ * Evicting ids advances a horizon: a tally created up to that time may have been counted, and is
+ * skipped. The initial horizon is the start of this process. Not thread-safe.
  */
 #pragma once
 
@@ -12,19 +12,20 @@
 
 struct counted;
 
-enum counted_answer {
-    COUNTED_NOT_YET, /* Count it: it is remembered from now on. */
+enum counted_result {
+    COUNTED_NOT_YET, /* Count it; it is remembered from now on. */
     COUNTED_ALREADY,
-    COUNTED_PERHAPS, /* It is from before the horizon. */
+    COUNTED_UNKNOWN, /* It was created before the horizon. */
 };
 
-/* Remembers the last `least` ids, a power of two, and at most twice as many. Gives. */
-struct counted *counted_new(size_t least, uint64_t now_ms);
-void counted_free(struct counted *counted); /* NULL is fine. */
+/* Create a set that remembers at least the last `min_ids` ids (a power of two), and at most twice
+ * as many. The caller frees the result. */
+struct counted *counted_new(size_t min_ids, uint64_t now_ms);
+void counted_free(struct counted *counted); /* Accepts NULL. */
 
-/* Tallies that were made until then may have been counted in another way. */
+/* Declare that tallies created up to `until_ms` may have been counted some other way. */
 void counted_move_horizon(struct counted *counted, uint64_t until_ms);
 
-/* Ids are hashes. */
-enum counted_answer counted_note(struct counted *counted, uint64_t id, uint64_t made_ms,
-                                 uint64_t now_ms);
+/* `id` must be a hash. */
+enum counted_result counted_add(struct counted *counted, uint64_t id, uint64_t created_ms,
+                                uint64_t now_ms);

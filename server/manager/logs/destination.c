@@ -17,10 +17,10 @@ void destination_fini(struct destination *destination)
     log_group_record_free(destination->filtered);
     free(destination->stream);
     free(destination->problem);
-    free(destination->missing);
+    free(destination->missing_group);
 }
 
-/* Takes problem. */
+/* Takes ownership of `problem`. */
 static int refuse(struct destination *out, bool is_final, char *problem)
 {
     out->problem = problem;
@@ -42,8 +42,7 @@ static bool is_awslogs(const Ecs__LogConfiguration *logging)
            logging->log_driver == ECS__LOG_DRIVER__VALUE__awslogs;
 }
 
-/* The proxy of Service Connect has its configuration in the service's revision, which may be NULL.
- */
+/* The Service Connect proxy is configured in the service's revision, which may be NULL. */
 static const Ecs__LogConfiguration *logging_of_proxy(const State__ServiceRevision *revision)
 {
     const Ecs__LogConfiguration *logging =
@@ -66,7 +65,7 @@ static const Ecs__LogConfiguration *logging_of(const State__TaskDefinition *defi
     return NULL;
 }
 
-/* The task of this id, if this worker has it or had it. */
+/* Find the task with this id, if it is or was on this worker. */
 static int find_task(struct txn *txn, const char *worker_id, const char *task_id, State__Task **out)
 {
     uint64_t worker_seq, task_seq;
@@ -81,10 +80,10 @@ static int find_task(struct txn *txn, const char *worker_id, const char *task_id
     return r < 0 ? err_up(r) : r;
 }
 
-/* May the task's execution role write there? */
-static int ask_role(struct txn *txn, const State__Task *task,
-                    const State__TaskDefinition *definition, const char *group, bool creates,
-                    struct destination *out)
+/* Check that the task's execution role may write to the stream. */
+static int check_role(struct txn *txn, const State__Task *task,
+                      const State__TaskDefinition *definition, const char *group, bool creates,
+                      struct destination *out)
 {
     scope(principal_free) struct principal *role = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;
@@ -134,7 +133,7 @@ int destination_find(struct txn *txn, const char *worker_id, const char *task_id
     }
     group = log_group_of_container(logging);
     if (!group)
-        return refuse(out, true, mem_string("awslogs-group names no log group"));
+        return refuse(out, true, mem_string("awslogs-group is not a valid log group name"));
     creates = option(logging, "awslogs-create-group");
     out->stream = log_stream_of_container(logging, container, task_id);
     r = table_log_group(txn, group, &record);
@@ -142,15 +141,15 @@ int destination_find(struct txn *txn, const char *worker_id, const char *task_id
         return err_up(r);
     if (r == 0)
         out->group = record->id;
-    r = ask_role(txn, task, definition, group, !record, out);
+    r = check_role(txn, task, definition, group, !record, out);
     if (r == 0 && record && record->n_metric_filters > 0)
         out->filtered = steal(record);
     if (r != 0 || out->group != 0)
         return r < 0 ? err_up(r) : r;
     if (creates && strcmp(creates, "true") == 0)
-        out->missing = mem_string(group);
+        out->missing_group = mem_string(group);
     return refuse(out, false,
-                  mem_format("there is no log group %s: aws logs create-log-group makes it, and "
-                             "awslogs-create-group has the first task make it",
+                  mem_format("there is no log group %s: create it with aws logs create-log-group, "
+                             "or set awslogs-create-group so that the first task creates it",
                              group));
 }

@@ -1,6 +1,6 @@
 /*
- * Where the lines of a container go: the log group and the stream that its task's definition names.
- * Where those of a load balancer's access log go follows from its attributes.
+ * Finds where a container's log lines go: the log group and stream named in its task definition.
+ * For a load balancer's access log they follow from its attributes.
  */
 #pragma once
 
@@ -11,19 +11,19 @@
 #include "storage/env/env.h"
 
 enum destination_outcome {
-    DESTINATION_REFUSED = 1, /* `problem` says why. */
+    DESTINATION_REFUSED = 1, /* `problem` has the reason. */
 };
 
 struct destination {
-    uint64_t group;            /* Its id. */
-    State__LogGroup *filtered; /* Its record, if it has metric filters. */
+    uint64_t group;            /* The group's id. */
+    State__LogGroup *filtered; /* The group's record, if it has metric filters. */
     char *stream;
     char *problem;
-    bool is_final; /* Refused for good. */
-    char *missing; /* The name of a group that is to be made. */
+    bool is_final;       /* The refusal is permanent. */
+    char *missing_group; /* The name of a group that must be created. */
 };
 
-/* Fills out, on failure too. */
+/* Fills in `out`, even on failure. */
 int destination_find(struct txn *txn, const char *worker_id, const char *task_id,
                      const char *container, struct destination *out);
 int destination_of_access_log(struct txn *txn, const char *worker_id, const char *load_balancer,

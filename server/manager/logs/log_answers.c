@@ -1,5 +1,4 @@
-/* Answers what goes round all managers about log streams and their events, from what this one
- * keeps. */
+/* Answers the fan-out queries about log streams and their events from this manager's own store. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -20,72 +19,72 @@
 #include "server/manager/members/inquiries.h"
 
 enum {
-    INDEX_BITS = 16, /* Room for the index of an event in the low half of its id. */
-    /* A manager that answers after INQUIRY_MS counts as one without lines, so a search ends its
-     * page early. One with a pattern so slow that it cannot is given up. */
+    INDEX_BITS = 16, /* Bits for an event's index in the low half of its id. */
+    /* A manager that responds after INQUIRY_MS counts as having no lines, so a search ends its page
+     * early. A search whose pattern is too slow for that is abandoned. */
     STOP_AFTER_MS = INQUIRY_MS / 5,
     GIVE_UP_AFTER_MS = INQUIRY_MS * 3 / 5,
 };
 
-/* What is asked, with its group. */
-struct asking {
-    struct log_keeper *keeper;
+/* The context of a query, with its log group. */
+struct group_query {
+    struct log_service *service;
     const State__LogGroup *group;
     uint64_t now_ms;
 };
 
-/* The first time of which the group keeps lines. */
-static uint64_t kept_from_ms(const struct asking *asking)
+/* Return the oldest time that the group retains. */
+static uint64_t retention_start_ms(const struct group_query *group_query)
 {
-    uint64_t span_ms = (uint64_t)asking->group->retention_days * 86400000;
+    uint64_t span_ms = (uint64_t)group_query->group->retention_days * 86400000;
 
-    return span_ms > 0 && span_ms < asking->now_ms ? asking->now_ms - span_ms : 0;
+    return span_ms > 0 && span_ms < group_query->now_ms ? group_query->now_ms - span_ms : 0;
 }
 
-/* ---- keeping */
+/* ---- writes */
 
-static bool has_stream(const struct asking *asking, const char *name)
+static bool has_stream(const struct group_query *group_query, const char *name)
 {
     scope(log_batch_fini) struct log_batch known = {0};
 
-    log_store_streams(asking->keeper->store, asking->group->id, false, &known);
-    return stream_is_there(log_batch_entry(&known, name));
+    log_store_streams(group_query->service->store, group_query->group->id, false, &known);
+    return log_stream_is_live(log_batch_entry(&known, name));
 }
 
-static int keep_stream(const struct asking *asking, const char *name, bool deletes,
-                       ProtobufCMessage *finding)
+static int update_stream(const struct group_query *group_query, const char *name, bool deletes,
+                         ProtobufCMessage *finding)
 {
     scope(log_batch_fini) struct log_batch lines = {0};
     struct log_stream_entry *entry = log_batch_entry(&lines, name);
     Logs__KeepFinding *answer = (Logs__KeepFinding *)finding;
 
-    SET(answer, existed, has_stream(asking, name));
-    if (answer->existed != deletes) /* It is as it should be. */
+    SET(answer, existed, has_stream(group_query, name));
+    if (answer->existed != deletes) /* Already in the desired state. */
         return 0;
     if (deletes)
-        entry->deleted_ms = asking->now_ms;
+        entry->deleted_ms = group_query->now_ms;
     else
-        entry->created_ms = asking->now_ms;
-    return err_up(log_keeper_append(asking->keeper, asking->group->id, &lines));
+        entry->created_ms = group_query->now_ms;
+    return err_up(log_service_append(group_query->service, group_query->group->id, &lines));
 }
 
-static int create_stream(const struct asking *asking, const ProtobufCMessage *message,
+static int create_stream(const struct group_query *group_query, const ProtobufCMessage *message,
                          ProtobufCMessage *finding)
 {
     const Logs__CreateLogStreamRequest *request = (const void *)message;
 
-    return err_up(keep_stream(asking, request->log_stream_name, false, finding));
+    return err_up(update_stream(group_query, request->log_stream_name, false, finding));
 }
 
-static int delete_stream(const struct asking *asking, const ProtobufCMessage *message,
+static int delete_stream(const struct group_query *group_query, const ProtobufCMessage *message,
                          ProtobufCMessage *finding)
 {
     const Logs__DeleteLogStreamRequest *request = (const void *)message;
 
-    return err_up(keep_stream(asking, request->log_stream_name, true, finding));
+    return err_up(update_stream(group_query, request->log_stream_name, true, finding));
 }
 
-static int put_events(const struct asking *asking, const ProtobufCMessage *message,
+static int put_events(const struct group_query *group_query, const ProtobufCMessage *message,
                       ProtobufCMessage *finding)
 {
     const Logs__PutLogEventsRequest *request = (const void *)message;
@@ -96,55 +95,56 @@ static int put_events(const struct asking *asking, const ProtobufCMessage *messa
     int r;
 
     (void)finding;
-    events_to_keep(request, asking->now_ms, asking->group->retention_days, &span);
+    events_to_store(request, group_query->now_ms, group_query->group->retention_days, &span);
     for (size_t i = span.from; i < span.until; i++) {
         const Logs__InputLogEvent *event = request->log_events[i];
         const struct log_line line = {
             .time_ms = (uint64_t)event->timestamp,
-            .ingested_ms = asking->now_ms,
-            .id = {asking->now_ms << INDEX_BITS | (put & low), (put & ~low) | (i + 1)},
+            .ingested_ms = group_query->now_ms,
+            .id = {group_query->now_ms << INDEX_BITS | (put & low), (put & ~low) | (i + 1)},
             .stream = stream,
         };
 
         log_batch_add(&lines, &line, text_bytes(event->message));
     }
-    r = lines.count == 0 ? 0 : log_keeper_append(asking->keeper, asking->group->id, &lines);
+    r = lines.count == 0 ? 0
+                         : log_service_append(group_query->service, group_query->group->id, &lines);
     if (r == 0)
-        log_keeper_count(asking->keeper, asking->group, &lines,
-                         &(struct tally_run){lines.count, asking->now_ms}, 1,
-                         &(uint64_t){TALLIES_CALL_US});
+        log_service_count(group_query->service, group_query->group, &lines,
+                          &(struct tally_run){lines.count, group_query->now_ms}, 1,
+                          &(uint64_t){TALLIES_CALL_US});
     return err_up(r);
 }
 
 /* ---- searching */
 
-struct searching {
+struct search_state {
     const struct events_query *query;
-    const struct log_pattern *pattern; /* NULL: all. */
+    const struct log_pattern *pattern; /* NULL matches everything. */
     uint64_t begun_ms;
     bool gave_up;
 };
 
 static bool should_stop(void *context)
 {
-    return core_loop_now_ms() - ((const struct searching *)context)->begun_ms >= STOP_AFTER_MS;
+    return core_loop_now_ms() - ((const struct search_state *)context)->begun_ms >= STOP_AFTER_MS;
 }
 
 static bool wants_stream(void *context, const char *name)
 {
-    return events_want_stream(((const struct searching *)context)->query, name);
+    return events_match_stream(((const struct search_state *)context)->query, name);
 }
 
-static bool wants(void *context, const struct log_line *line, struct bytes text)
+static bool wants_line(void *context, const struct log_line *line, struct bytes text)
 {
-    struct searching *searching = context;
+    struct search_state *search_state = context;
 
-    if (!events_want(searching->query, line))
+    if (!events_match_position(search_state->query, line))
         return false;
-    if (!searching->pattern)
+    if (!search_state->pattern)
         return true;
-    searching->gave_up = core_loop_now_ms() - searching->begun_ms >= GIVE_UP_AFTER_MS;
-    return !searching->gave_up && log_pattern_fits(searching->pattern, text);
+    search_state->gave_up = core_loop_now_ms() - search_state->begun_ms >= GIVE_UP_AFTER_MS;
+    return !search_state->gave_up && log_pattern_matches(search_state->pattern, text);
 }
 
 static Logs__FoundStream *stream_new(const struct log_stream_entry *entry)
@@ -161,7 +161,7 @@ static Logs__FoundStream *stream_new(const struct log_stream_entry *entry)
     return stream;
 }
 
-/* Takes the texts of found. */
+/* Takes ownership of the strings in `found`. */
 static Logs__FoundLine *line_new(struct log_found *found)
 {
     Logs__FoundLine *line = mem_new(Logs__FoundLine);
@@ -176,68 +176,68 @@ static Logs__FoundLine *line_new(struct log_found *found)
     return line;
 }
 
-static void answer_page(const struct asking *asking, struct log_page *page,
+static void answer_page(const struct group_query *group_query, struct log_page *page,
                         Logs__LinesFinding *finding)
 {
     scope(log_batch_fini) struct log_batch deleted = {0};
 
     log_page_end(page);
-    SET(finding, more, page->is_cut);
+    SET(finding, more, page->is_truncated);
     finding->has_searched_ms = log_page_was_stopped(page, &finding->searched_ms);
     for (size_t i = 0; i < page->count; i++)
         ADD(finding, lines, line_new(&page->items[i]));
-    log_store_streams(asking->keeper->store, asking->group->id, true, &deleted);
+    log_store_streams(group_query->service->store, group_query->group->id, true, &deleted);
     for (size_t i = 0; i < deleted.stream_count; i++)
         ADD(finding, deleted, stream_new(&deleted.streams[i]));
 }
 
-static void search(const struct asking *asking, const struct events_query *query,
+static void search(const struct group_query *group_query, const struct events_query *query,
                    const struct log_pattern *pattern, Logs__LinesFinding *finding)
 {
-    struct searching searching = {query, pattern, core_loop_now_ms(), false};
-    uint64_t kept_ms = kept_from_ms(asking);
-    struct log_search sought = {
-        .group = asking->group->id,
-        .from_ms = query->from_ms > kept_ms ? query->from_ms : kept_ms,
+    struct search_state search_state = {query, pattern, core_loop_now_ms(), false};
+    uint64_t retained_ms = retention_start_ms(group_query);
+    struct log_search criteria = {
+        .group = group_query->group->id,
+        .from_ms = query->from_ms > retained_ms ? query->from_ms : retained_ms,
         .until_ms = query->until_ms,
         .stream = query->stream,
         .wants_stream = wants_stream,
-        .wants = wants,
+        .wants = wants_line,
         .should_stop = query->stream ? NULL : should_stop, /* GetLogEvents ends at an empty page. */
-        .context = &searching,
+        .context = &search_state,
     };
     struct log_page page = {
-        .most_lines = query->limit, .most_bytes = EVENTS_PAGE_BYTES, .backward = query->backward};
+        .max_lines = query->limit, .max_bytes = EVENTS_PAGE_BYTES, .backward = query->backward};
 
     if (pattern)
-        sought.word_count = log_pattern_words(pattern, &sought.words);
-    log_store_search(asking->keeper->store, &sought, &page);
-    answer_page(asking, &page, finding);
-    SET(finding, gave_up, searching.gave_up);
+        criteria.word_count = log_pattern_words(pattern, &criteria.words);
+    log_store_search(group_query->service->store, &criteria, &page);
+    answer_page(group_query, &page, finding);
+    SET(finding, gave_up, search_state.gave_up);
     log_page_fini(&page);
 }
 
-static int get_events(const struct asking *asking, const ProtobufCMessage *message,
+static int get_events(const struct group_query *group_query, const ProtobufCMessage *message,
                       ProtobufCMessage *finding)
 {
     const Logs__GetLogEventsRequest *request = (const void *)message;
     Logs__LinesFinding *answer = (Logs__LinesFinding *)finding;
     struct events_query query;
 
-    if (!events_of_get(request, &query))
+    if (!events_query_from_get(request, &query))
         return err_new(-EPROTO);
-    search(asking, &query, NULL, answer);
-    SET(answer, known, answer->n_lines > 0 || has_stream(asking, request->log_stream_name));
+    search(group_query, &query, NULL, answer);
+    SET(answer, known, answer->n_lines > 0 || has_stream(group_query, request->log_stream_name));
     return 0;
 }
 
-/* Leave out the time for which lines are still expected (log_writers.h). This comes before the
- * search, so that all lines that it vouches for are found. */
-static void hold_back(const struct asking *asking, struct events_query *query,
-                      Logs__LinesFinding *finding)
+/* Exclude the period for which lines are still expected (log_writers.h). Do this before the search,
+ * so that it finds all lines up to the reported time. */
+static void exclude_incomplete(const struct group_query *group_query, struct events_query *query,
+                               Logs__LinesFinding *finding)
 {
-    uint64_t complete_ms =
-        log_writers_complete_ms(asking->keeper->writers, asking->group->id, asking->now_ms);
+    uint64_t complete_ms = log_writers_complete_ms(group_query->service->writers,
+                                                   group_query->group->id, group_query->now_ms);
 
     if (complete_ms == UINT64_MAX)
         return;
@@ -245,7 +245,7 @@ static void hold_back(const struct asking *asking, struct events_query *query,
     query->until_ms = complete_ms - 1;
 }
 
-static int filter_events(const struct asking *asking, const ProtobufCMessage *message,
+static int filter_events(const struct group_query *group_query, const ProtobufCMessage *message,
                          ProtobufCMessage *finding)
 {
     const Logs__FilterLogEventsRequest *request = (const void *)message;
@@ -253,16 +253,16 @@ static int filter_events(const struct asking *asking, const ProtobufCMessage *me
     scope(text_free) char *problem = NULL;
     struct events_query query;
 
-    if (!events_of_filter(request, &query) ||
+    if (!events_query_from_filter(request, &query) ||
         log_pattern_parse(request->filter_pattern, &pattern, &problem) != 0)
         return err_new(-EPROTO);
     if (!request->has_end_time)
-        hold_back(asking, &query, (Logs__LinesFinding *)finding);
-    search(asking, &query, pattern, (Logs__LinesFinding *)finding);
+        exclude_incomplete(group_query, &query, (Logs__LinesFinding *)finding);
+    search(group_query, &query, pattern, (Logs__LinesFinding *)finding);
     return 0;
 }
 
-static int describe_streams(const struct asking *asking, const ProtobufCMessage *message,
+static int describe_streams(const struct group_query *group_query, const ProtobufCMessage *message,
                             ProtobufCMessage *finding)
 {
     Logs__StreamsFinding *answer = (Logs__StreamsFinding *)finding;
@@ -273,19 +273,19 @@ static int describe_streams(const struct asking *asking, const ProtobufCMessage 
 
     if (!streams_query_of((const void *)message, &query))
         return err_new(-EPROTO);
-    log_store_streams(asking->keeper->store, asking->group->id, false, &known);
-    count = streams_choose(&query, &known, &chosen);
+    log_store_streams(group_query->service->store, group_query->group->id, false, &known);
+    count = streams_select(&query, &known, &chosen);
     for (size_t i = 0; i < count; i++)
         ADD(answer, streams, stream_new(chosen[i]));
     free(chosen);
     return 0;
 }
 
-/* ---- questions */
+/* ---- dispatch */
 
 static const struct {
     const ProtobufCMessageDescriptor *request;
-    int (*answer)(const struct asking *asking, const ProtobufCMessage *request,
+    int (*answer)(const struct group_query *group_query, const ProtobufCMessage *request,
                   ProtobufCMessage *finding);
 } rows[] = {
     {&logs__create_log_stream_request__descriptor, create_stream},
@@ -296,44 +296,43 @@ static const struct {
     {&logs__describe_log_streams_request__descriptor, describe_streams},
 };
 
-/* Whether to wait for what the leader has applied. A follower that is behind may know a group that
- * was deleted since, in the place of the new one of that name. Without a leader logs are served all
- * the same; and events follow the creation of their stream, for which the managers have caught up.
- */
-static bool should_catch_up(const struct log_keeper *keeper, const ProtobufCMessage *request)
+/* Return whether to wait for what the leader has applied. A lagging follower may know a deleted
+ * group instead of the new one with the same name. Without a leader, logs are served anyway. Events
+ * need no wait: they follow the creation of their stream, for which the managers caught up. */
+static bool should_catch_up(const struct log_service *service, const ProtobufCMessage *request)
 {
     struct core_status status;
 
-    core_status(keeper->core, &status);
+    core_status(service->core, &status);
     return status.leader != 0 && request->descriptor != &logs__put_log_events_request__descriptor;
 }
 
-/* The group that a request names. A follower may get the request before it has applied the group's
- * creation. -ENOENT: this manager does not know the group. */
-static int find_group(const struct log_keeper *keeper, const ProtobufCMessage *request,
+/* Look up the group that a request names. A follower may get the request before it has applied the
+ * group's creation. Return -ENOENT if this manager does not know the group. */
+static int find_group(const struct log_service *service, const ProtobufCMessage *request,
                       State__LogGroup **out)
 {
-    const char *asked = access_text_in(request, "log_group_name");
+    const char *group_name = access_text_in(request, "log_group_name");
     scope(text_free) char *name =
-        log_group_of(asked ? asked : access_text_in(request, "log_group_identifier"));
-    const struct core_door door = CORE_DOOR(keeper->core);
-    bool catches_up = should_catch_up(keeper, request);
+        log_group_of(group_name ? group_name : access_text_in(request, "log_group_identifier"));
+    const struct core_handle door = CORE_HANDLE(service->core);
+    bool catches_up = should_catch_up(service, request);
     scope(txn_abort) struct txn *txn = NULL;
     int r = 0;
 
-    if (!catches_up || read_linearizable(&door, keeper->env, &txn) != 0)
-        r = read_stale(keeper->env, &txn);
+    if (!catches_up || read_linearizable(&door, service->env, &txn) != 0)
+        r = read_stale(service->env, &txn);
     if (r == 0)
         r = table_log_group(txn, name, out);
     txn_abort(steal(txn));
-    if (r == TABLE_ABSENT && !catches_up && read_linearizable(&door, keeper->env, &txn) == 0)
+    if (r == TABLE_ABSENT && !catches_up && read_linearizable(&door, service->env, &txn) == 0)
         r = table_log_group(txn, name, out);
     return r == TABLE_ABSENT ? -ENOENT : err_up(r);
 }
 
-int log_answers(void *room, const struct question *question, struct buffer *out)
+int log_service_answer(void *context, const struct peer_query *peer_query, struct buffer *out)
 {
-    const struct operation *operation = operation_named(question->action);
+    const struct operation *operation = operation_named(peer_query->action);
     scope(message_free) ProtobufCMessage *request = NULL, *finding = NULL;
     scope(log_group_record_free) State__LogGroup *group = NULL;
     int r;
@@ -341,16 +340,17 @@ int log_answers(void *room, const struct question *question, struct buffer *out)
     for (size_t i = 0; operation && i < sizeof rows / sizeof *rows; i++) {
         if (rows[i].request != operation->request)
             continue;
-        r = room ? question_request(question, operation, &request) : err_new(-ENOENT);
+        r = context ? peer_query_unpack(peer_query, operation, &request) : err_new(-ENOENT);
         if (r == 0)
-            r = find_group(room, request, &group);
+            r = find_group(context, request, &group);
         if (r < 0)
             return err_up(r);
         finding = message_new(operation->finding);
-        r = rows[i].answer(&(struct asking){room, group, question->at_ms}, request, finding);
+        r = rows[i].answer(&(struct group_query){context, group, peer_query->at_ms}, request,
+                           finding);
         if (r == 0)
-            question_answer(finding, out);
+            peer_query_pack(finding, out);
         return err_up(r);
     }
-    return task_streams_answer(room, question, out);
+    return task_streams_answer(context, peer_query, out);
 }

@@ -19,38 +19,39 @@
 #include "storage/env/seal.h"
 
 enum {
-    TIDY_S = 60,
-    FINISH_S = 3600, /* However few lines there are: only finished files lose what is too old. */
-    AGAIN_S = 5,     /* After a file could not be finished. */
+    CLEANUP_S = 60,
+    /* Finish files this often, however small: only finished files drop expired lines. */
+    FINISH_S = 3600,
+    RETRY_S = 5, /* Retry delay after finishing a file failed. */
     DAY_MS = 86400000,
 };
 
-/* ---- what groups keep */
+/* ---- retention */
 
-struct kept {
+struct retention {
     uint64_t id, from_ms;
 };
 
-struct all_kept {
-    struct kept *items;
+struct retention_list {
+    struct retention *items;
     size_t count;
     uint64_t now_ms;
 };
 
-static int note_group(void *context, const State__LogGroup *record)
+static int add_retention(void *context, const State__LogGroup *record)
 {
-    struct all_kept *all = context;
+    struct retention_list *all = context;
     uint64_t span_ms = (uint64_t)record->retention_days * DAY_MS;
 
     all->items = mem_resize(all->items, all->count + 1, sizeof *all->items);
-    all->items[all->count++] =
-        (struct kept){record->id, span_ms > 0 && span_ms < all->now_ms ? all->now_ms - span_ms : 0};
-    return WALK_ON;
+    all->items[all->count++] = (struct retention){
+        record->id, span_ms > 0 && span_ms < all->now_ms ? all->now_ms - span_ms : 0};
+    return WALK_CONTINUE;
 }
 
-static uint64_t keep_from_ms(void *context, uint64_t group)
+static uint64_t retention_start_ms(void *context, uint64_t group)
 {
-    const struct all_kept *all = context;
+    const struct retention_list *all = context;
 
     for (size_t i = 0; i < all->count; i++)
         if (all->items[i].id == group)
@@ -58,35 +59,35 @@ static uint64_t keep_from_ms(void *context, uint64_t group)
     return UINT64_MAX;
 }
 
-/* Lines are appended only while this manager knows their group: if it is not there it was deleted.
+/* Lines are appended only while this manager knows their group, so a missing group was deleted.
  * Without settings there is no state yet. */
-static void tidy(struct log_keeper *keeper)
+static void clean_up(struct log_service *service)
 {
     scope(settings_record_free) State__Settings *settings = NULL;
     scope(txn_abort) struct txn *txn = NULL;
-    struct all_kept all = {.now_ms = core_loop_wall_ms()};
+    struct retention_list all = {.now_ms = core_loop_wall_ms()};
 
-    if (read_stale(keeper->env, &txn) == 0 && table_settings(txn, &settings) == 0 &&
-        table_log_groups(txn, "", note_group, &all) == 0) {
+    if (read_stale(service->env, &txn) == 0 && table_settings(txn, &settings) == 0 &&
+        table_log_groups(txn, "", add_retention, &all) == 0) {
         txn_abort(steal(txn));
-        log_store_tidy(keeper->store, keep_from_ms, &all);
+        log_store_expire(service->store, retention_start_ms, &all);
     }
     free(all.items);
 }
 
-static void tell(struct log_keeper *keeper)
+static void log_losses(struct log_service *service)
 {
     struct log_store_counts counts;
 
-    log_store_counts(keeper->store, &counts);
-    if (counts.dropped > keeper->told.dropped)
+    log_store_counts(service->store, &counts);
+    if (counts.dropped > service->logged.dropped)
         log_warning("logs.dropped lines=%" PRIu64 " bytes=%" PRIu64
-                    " help=\"the oldest lines had to go: --logs-mb gives them more room, and "
-                    "put-retention-policy says how long they are needed\"",
-                    counts.dropped - keeper->told.dropped, counts.bytes);
-    if (counts.damaged > keeper->told.damaged)
-        log_warning("logs.damaged chunks=%" PRIu64, counts.damaged - keeper->told.damaged);
-    keeper->told = counts;
+                    " help=\"the oldest lines were dropped: raise --logs-mb, or set how long lines "
+                    "are needed with put-retention-policy\"",
+                    counts.dropped - service->logged.dropped, counts.bytes);
+    if (counts.damaged > service->logged.damaged)
+        log_warning("logs.damaged chunks=%" PRIu64, counts.damaged - service->logged.damaged);
+    service->logged = counts;
 }
 
 static time_t steady_s(void)
@@ -94,124 +95,125 @@ static time_t steady_s(void)
     return (time_t)(clock_steady_ms() / 1000);
 }
 
-/* Wait until this time, or if it `wakes` until the store is full. False: the keeper is closing. */
-static bool rest(struct log_keeper *keeper, time_t until_s, bool wakes)
+/* Wait until `until_s` or, if `wake_when_full`, until the store is full. Return false if the
+ * service is closing. */
+static bool sleep_until(struct log_service *service, time_t until_s, bool wake_when_full)
 {
     const struct timespec until = {.tv_sec = until_s};
-    bool goes_on;
+    bool is_running;
 
-    pthread_mutex_lock(&keeper->lock);
-    while (!keeper->closing && !(wakes && keeper->is_full) &&
-           pthread_cond_clockwait(&keeper->wake, &keeper->lock, CLOCK_MONOTONIC, &until) == 0)
+    pthread_mutex_lock(&service->lock);
+    while (!service->closing && !(wake_when_full && service->is_full) &&
+           pthread_cond_clockwait(&service->wake, &service->lock, CLOCK_MONOTONIC, &until) == 0)
         continue;
-    keeper->is_full = false;
-    goes_on = !keeper->closing;
-    pthread_mutex_unlock(&keeper->lock);
-    return goes_on;
+    service->is_full = false;
+    is_running = !service->closing;
+    pthread_mutex_unlock(&service->lock);
+    return is_running;
 }
 
-static bool finish(struct log_keeper *keeper)
+static bool finish(struct log_service *service)
 {
-    int r = log_store_finish(keeper->store);
+    int r = log_store_finish(service->store);
 
     if (r < 0)
         log_warning("logs.unfinished error=\"%s\"", strerror(-r));
     return r == 0;
 }
 
-static void *tend(void *context)
+static void *maintenance_main(void *context)
 {
-    struct log_keeper *keeper = context;
-    time_t tidy_s = 0, finish_s = steady_s() + FINISH_S;
-    bool is_well;
+    struct log_service *service = context;
+    time_t cleanup_s = 0, finish_s = steady_s() + FINISH_S;
+    bool ok;
 
     do {
-        is_well = true;
-        if (log_store_is_full(keeper->store) || steady_s() >= finish_s) {
-            is_well = finish(keeper);
+        ok = true;
+        if (log_store_is_full(service->store) || steady_s() >= finish_s) {
+            ok = finish(service);
             finish_s = steady_s() + FINISH_S;
         }
-        if (steady_s() >= tidy_s) {
-            tidy(keeper);
-            tell(keeper);
-            tidy_s = steady_s() + TIDY_S;
+        if (steady_s() >= cleanup_s) {
+            clean_up(service);
+            log_losses(service);
+            cleanup_s = steady_s() + CLEANUP_S;
         }
-    } while (rest(keeper, is_well ? tidy_s : steady_s() + AGAIN_S, is_well));
+    } while (sleep_until(service, ok ? cleanup_s : steady_s() + RETRY_S, ok));
     return NULL;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-int log_keeper_append(struct log_keeper *keeper, uint64_t group, const struct log_batch *lines)
+int log_service_append(struct log_service *service, uint64_t group, const struct log_batch *lines)
 {
-    int r = log_store_append(keeper->store, group, lines);
+    int r = log_store_append(service->store, group, lines);
 
-    if (log_store_is_full(keeper->store)) {
-        pthread_mutex_lock(&keeper->lock);
-        keeper->is_full = true;
-        pthread_cond_signal(&keeper->wake);
-        pthread_mutex_unlock(&keeper->lock);
+    if (log_store_is_full(service->store)) {
+        pthread_mutex_lock(&service->lock);
+        service->is_full = true;
+        pthread_cond_signal(&service->wake);
+        pthread_mutex_unlock(&service->lock);
     }
     return err_up(r);
 }
 
-void log_keeper_note(struct log_keeper *keeper, const struct log_progress *progress)
+void log_service_record_progress(struct log_service *service, const struct log_progress *progress)
 {
-    log_writers_note(keeper->writers, progress, core_loop_wall_ms());
+    log_writers_update(service->writers, progress, core_loop_wall_ms());
 }
 
-void log_keeper_count(struct log_keeper *keeper, const State__LogGroup *group,
-                      const struct log_batch *lines, const struct tally_run *runs, size_t run_count,
-                      uint64_t *left_us)
+void log_service_count(struct log_service *service, const State__LogGroup *group,
+                       const struct log_batch *lines, const struct tally_run *runs,
+                       size_t run_count, uint64_t *left_us)
 {
-    tallies_count(keeper->tallies, group, lines, runs, run_count, left_us);
+    tallies_count(service->tallies, group, lines, runs, run_count, left_us);
 }
 
-int log_keeper_open(const struct log_keeper_config *config, struct log_keeper **out)
+int log_service_open(const struct log_service_config *config, struct log_service **out)
 {
     scope(text_free) char *dir = mem_format("%s/logs", config->manager_dir);
-    struct log_store_config store = {.dir = dir, .most_bytes = config->most_bytes};
-    struct log_keeper *keeper = mem_new(struct log_keeper);
+    struct log_store_config store = {.dir = dir, .max_bytes = config->max_bytes};
+    struct log_service *service = mem_new(struct log_service);
     int r;
 
     if (config->key) {
-        keeper->keys = keyring_new();
-        keyring_add(keeper->keys, 1, config->key);
+        service->keys = keyring_new();
+        keyring_add(service->keys, 1, config->key);
     }
-    store.keys = keeper->keys;
-    store.enciphers = config->enciphers;
-    r = log_store_open(&store, &keeper->store);
-    keeper->env = config->env;
-    keeper->tallies = config->tallies;
-    must_succeed(pthread_mutex_init(&keeper->lock, NULL));
-    must_succeed(pthread_cond_init(&keeper->wake, NULL));
+    store.keys = service->keys;
+    store.encrypts = config->encrypts;
+    r = log_store_open(&store, &service->store);
+    service->env = config->env;
+    service->tallies = config->tallies;
+    must_succeed(pthread_mutex_init(&service->lock, NULL));
+    must_succeed(pthread_cond_init(&service->wake, NULL));
     if (r == 0)
-        r = -pthread_create(&keeper->tender, NULL, tend, keeper);
+        r = -pthread_create(&service->maintenance_thread, NULL, maintenance_main, service);
     if (r < 0) {
-        log_store_close(keeper->store);
-        keyring_free(keeper->keys);
-        free(keeper);
+        log_store_close(service->store);
+        keyring_free(service->keys);
+        free(service);
         return err_up(r);
     }
-    keeper->core = config->core;
-    keeper->writers = log_writers_new();
-    *out = keeper;
+    service->core = config->core;
+    service->writers = log_writers_new();
+    *out = service;
     return 0;
 }
 
-void log_keeper_close(struct log_keeper *keeper)
+void log_service_close(struct log_service *service)
 {
-    if (!keeper)
+    if (!service)
         return;
-    pthread_mutex_lock(&keeper->lock);
-    keeper->closing = true;
-    pthread_cond_signal(&keeper->wake);
-    pthread_mutex_unlock(&keeper->lock);
-    pthread_join(keeper->tender, NULL);
-    log_store_close(keeper->store);
-    keyring_free(keeper->keys);
-    log_writers_free(keeper->writers);
-    pthread_cond_destroy(&keeper->wake);
-    pthread_mutex_destroy(&keeper->lock);
-    free(keeper);
+    pthread_mutex_lock(&service->lock);
+    service->closing = true;
+    pthread_cond_signal(&service->wake);
+    pthread_mutex_unlock(&service->lock);
+    pthread_join(service->maintenance_thread, NULL);
+    log_store_close(service->store);
+    keyring_free(service->keys);
+    log_writers_free(service->writers);
+    pthread_cond_destroy(&service->wake);
+    pthread_mutex_destroy(&service->lock);
+    free(service);
 }

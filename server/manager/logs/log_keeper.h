@@ -1,8 +1,8 @@
 /*
- * The log lines that this manager keeps (storage/logs/log_store.h), in DIR/logs: what is asked of
- * them and what is to be kept by whoever goes round all managers, and how long groups keep it.
+ * The log lines that this manager stores in DIR/logs (storage/logs/log_store.h). The service
+ * handles the fan-out reads and writes of them, and enforces each group's retention.
  *
- * A thread of its own finishes files, and removes what is too old or has no group any more.
+ * A background thread finishes files, and removes lines that have expired or whose group is gone.
  */
 #pragma once
 
@@ -13,32 +13,33 @@
 #include "storage/env/env.h"
 #include "storage/logs/log_store.h"
 
-struct log_keeper;
+struct log_service;
 
-struct log_keeper_config {
+struct log_service_config {
     const char *manager_dir;
-    uint64_t most_bytes; /* On the disk. */
-    struct env *env;     /* The tables, which have the groups. Borrowed until closed. */
-    struct core *core;   /* Borrowed while questions are answered. */
-    const uint8_t *key;  /* Of enciphered lines, SEAL_KEY_BYTES. Copied; NULL: there are none. */
-    bool enciphers;      /* What comes from now on. */
-    struct tallies *tallies; /* Count what comes. Borrowed until closed. */
+    uint64_t max_bytes; /* Disk space limit. */
+    struct env *env;    /* The tables, which hold the groups. Borrowed until closed. */
+    struct core *core;  /* Borrowed while queries are answered. */
+    /* Key for encrypted lines, SEAL_KEY_BYTES long. Copied; NULL if there are none. */
+    const uint8_t *key;
+    bool encrypts;           /* Whether new lines are encrypted. */
+    struct tallies *tallies; /* Counts incoming lines. Borrowed until closed. */
 };
 
-/* Gives *out. */
-int log_keeper_open(const struct log_keeper_config *config, struct log_keeper **out);
-void log_keeper_close(struct log_keeper *keeper); /* NULL is fine. */
+/* The caller closes *out. */
+int log_service_open(const struct log_service_config *config, struct log_service **out);
+void log_service_close(struct log_service *service); /* Accepts NULL. */
 
-/* The room is the keeper; NULL: -ENOENT. */
-answer_question log_answers;
+/* The context is the log service; if it is NULL, the result is -ENOENT. */
+peer_query_handler log_service_answer;
 
-/* Keep lines of this group, durably. From any thread. */
-int log_keeper_append(struct log_keeper *keeper, uint64_t group, const struct log_batch *lines);
+/* Store lines of this group durably. Callable from any thread. */
+int log_service_append(struct log_service *service, uint64_t group, const struct log_batch *lines);
 
-/* Note how far a worker has come, once its lines are kept. From any thread. */
-void log_keeper_note(struct log_keeper *keeper, const struct log_progress *progress);
+/* Record a worker's progress after its lines are stored. Callable from any thread. */
+void log_service_record_progress(struct log_service *service, const struct log_progress *progress);
 
-/* Count lines for the metric filters of their group, once they are kept: tallies_count(). */
-void log_keeper_count(struct log_keeper *keeper, const State__LogGroup *group,
-                      const struct log_batch *lines, const struct tally_run *runs, size_t run_count,
-                      uint64_t *left_us);
+/* Count stored lines for their group's metric filters; see tallies_count(). */
+void log_service_count(struct log_service *service, const State__LogGroup *group,
+                       const struct log_batch *lines, const struct tally_run *runs,
+                       size_t run_count, uint64_t *left_us);

@@ -1,5 +1,5 @@
 /*
- * What the files of a log keeper share.
+ * Internals shared by the log service's files.
  */
 #pragma once
 
@@ -8,17 +8,17 @@
 
 #include "server/manager/logs/log_keeper.h"
 
-struct log_keeper {
+struct log_service {
     struct log_store *store;
     struct log_writers *writers;
     struct env *env;
     struct core *core;
     struct tallies *tallies;
-    struct keyring *keys; /* NULL: there is no key. */
-    pthread_t tender;
+    struct keyring *keys; /* NULL if there is no key. */
+    pthread_t maintenance_thread;
     pthread_mutex_t lock;
     pthread_cond_t wake;
     bool closing;
-    bool is_full;                 /* The store has said so since the tender last looked. */
-    struct log_store_counts told; /* As last logged; the tender's. */
+    bool is_full; /* The store has reported being full since the maintenance thread last checked. */
+    struct log_store_counts logged; /* As last logged. Private to the maintenance thread. */
 };

@@ -8,14 +8,14 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-enum { WRITERS_MOST = 16384 }; /* More are not waited for. */
+enum { WRITERS_MAX = 16384 }; /* Further writers are not waited for. */
 
-/* A worker in one group. */
+/* A worker that writes to one group. */
 struct writer {
     char *worker_id;
     uint64_t group;
-    uint64_t complete_ms; /* UINT64_MAX: it has no more for now. */
-    uint64_t heard_ms;    /* With lines of this group. */
+    uint64_t complete_ms; /* UINT64_MAX if it has nothing more for now. */
+    uint64_t seen_ms;     /* When it last sent lines of this group. */
 };
 
 struct log_writers {
@@ -43,40 +43,40 @@ void log_writers_free(struct log_writers *writers)
     free(writers);
 }
 
-/* Also if the clock was set back since. */
-static bool is_over(const struct writer *writer, uint64_t now_ms)
+/* A writer also expires if the clock was set back. */
+static bool is_expired(const struct writer *writer, uint64_t now_ms)
 {
-    return writer->heard_ms + LOG_AWAITED_MS < now_ms || now_ms + LOG_AWAITED_MS < writer->heard_ms;
+    return writer->seen_ms + LOG_WAIT_MAX_MS < now_ms || now_ms + LOG_WAIT_MAX_MS < writer->seen_ms;
 }
 
-static void hear(struct log_writers *writers, const char *worker_id, uint64_t group,
-                 uint64_t now_ms)
+static void touch_writer(struct log_writers *writers, const char *worker_id, uint64_t group,
+                         uint64_t now_ms)
 {
     for (size_t i = 0; i < writers->count; i++) {
         struct writer *writer = &writers->items[i];
 
         if (writer->group == group && strcmp(writer->worker_id, worker_id) == 0) {
-            writer->heard_ms = now_ms;
+            writer->seen_ms = now_ms;
             return;
         }
     }
-    if (writers->count == WRITERS_MOST)
+    if (writers->count == WRITERS_MAX)
         return;
     writers->items = mem_resize(writers->items, writers->count + 1, sizeof *writers->items);
     writers->items[writers->count++] =
-        (struct writer){.worker_id = mem_string(worker_id), .group = group, .heard_ms = now_ms};
+        (struct writer){.worker_id = mem_string(worker_id), .group = group, .seen_ms = now_ms};
 }
 
-void log_writers_note(struct log_writers *writers, const struct log_progress *progress,
-                      uint64_t now_ms)
+void log_writers_update(struct log_writers *writers, const struct log_progress *progress,
+                        uint64_t now_ms)
 {
     pthread_mutex_lock(&writers->lock);
     for (size_t i = 0; i < progress->group_count; i++)
-        hear(writers, progress->worker_id, progress->groups[i], now_ms);
+        touch_writer(writers, progress->worker_id, progress->groups[i], now_ms);
     for (size_t i = writers->count; i-- > 0;) {
         struct writer *writer = &writers->items[i];
 
-        if (is_over(writer, now_ms)) {
+        if (is_expired(writer, now_ms)) {
             free(writer->worker_id);
             *writer = writers->items[--writers->count];
         } else if (strcmp(writer->worker_id, progress->worker_id) == 0) {
@@ -94,11 +94,11 @@ uint64_t log_writers_complete_ms(struct log_writers *writers, uint64_t group, ui
     for (size_t i = 0; i < writers->count; i++) {
         const struct writer *writer = &writers->items[i];
 
-        if (writer->group != group || is_over(writer, now_ms))
+        if (writer->group != group || is_expired(writer, now_ms))
             continue;
         ms = writer->complete_ms < ms ? writer->complete_ms : ms;
-        ms = now_ms - LOG_ARRIVES_MS < ms ? now_ms - LOG_ARRIVES_MS : ms;
+        ms = now_ms - LOG_LATENCY_MS < ms ? now_ms - LOG_LATENCY_MS : ms;
     }
     pthread_mutex_unlock(&writers->lock);
-    return ms > now_ms - LOG_AWAITED_MS ? ms : now_ms - LOG_AWAITED_MS;
+    return ms > now_ms - LOG_WAIT_MAX_MS ? ms : now_ms - LOG_WAIT_MAX_MS;
 }

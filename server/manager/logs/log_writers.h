@@ -1,11 +1,11 @@
 /*
- * The workers that have lately sent lines of a group to this manager, and how far they have come.
+ * Tracks the workers that recently sent lines of a group to this manager, and their progress.
  *
- * A reader that follows a group, as `aws logs tail` does, asks for what is not older than the
- * newest event that it has seen. It would never see a line that arrives after a newer one of
- * another worker. So readers are shown only the time for which no more lines are expected.
+ * A reader that follows a group, as `aws logs tail` does, asks for events no older than the newest
+ * it has seen. It would miss a line that arrives after another worker's newer line. So readers only
+ * see the period for which no more lines are expected.
  *
- * Any thread may call these functions.
+ * All functions are thread-safe.
  */
 #pragma once
 
@@ -13,16 +13,17 @@
 #include <stdint.h>
 
 enum {
-    LOG_ARRIVES_MS = 600,  /* A worker that had nothing to send needs so long for a new line. */
-    LOG_AWAITED_MS = 5000, /* No worker is waited for longer: it may be gone. */
+    /* Time for a new line to arrive from a worker that had nothing to send. */
+    LOG_LATENCY_MS = 600,
+    LOG_WAIT_MAX_MS = 5000, /* Max time to wait for a worker, which may be gone. */
 };
 
 struct log_writers;
 
-struct log_writers *log_writers_new(void);          /* Gives. */
-void log_writers_free(struct log_writers *writers); /* NULL is fine. */
+struct log_writers *log_writers_new(void);          /* The caller frees the result. */
+void log_writers_free(struct log_writers *writers); /* Accepts NULL. */
 
-/* A worker's call, whose lines are kept. */
+/* A worker's call whose lines have been stored. */
 struct log_progress {
     const char *worker_id;
     uint64_t complete_ms; /* As in worker.Lines. */
@@ -30,8 +31,9 @@ struct log_progress {
     size_t group_count;
 };
 
-void log_writers_note(struct log_writers *writers, const struct log_progress *progress,
-                      uint64_t now_ms);
+void log_writers_update(struct log_writers *writers, const struct log_progress *progress,
+                        uint64_t now_ms);
 
-/* The time from which on lines of this group may still come; UINT64_MAX: no worker writes to it. */
+/* Return the time from which lines of this group may still arrive, or UINT64_MAX if no worker
+ * writes to it. */
 uint64_t log_writers_complete_ms(struct log_writers *writers, uint64_t group, uint64_t now_ms);

@@ -13,7 +13,8 @@
 #include "server/manager/core/visibility.h"
 #include "server/manager/logs/log_keeper_internal.h"
 
-enum { FOUND_MOST = 200 }; /* More than a task has containers: then it is several tasks. */
+/* More than one task has containers, so reaching this means that several tasks match. */
+enum { FOUND_MAX = 200 };
 
 struct group {
     uint64_t id;
@@ -25,13 +26,13 @@ struct groups {
     size_t count;
 };
 
-static int note_group(void *context, const State__LogGroup *record)
+static int add_group(void *context, const State__LogGroup *record)
 {
     struct groups *groups = context;
 
-    groups->items = message_room(groups->items, groups->count, sizeof *groups->items);
+    groups->items = message_array_grow(groups->items, groups->count, sizeof *groups->items);
     groups->items[groups->count++] = (struct group){record->id, mem_string(record->name)};
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 /* No transaction stays open while files are read. */
@@ -40,17 +41,17 @@ static int list_groups(struct env *env, struct groups *out)
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(env, &txn);
 
-    return err_up(r < 0 ? r : table_log_groups(txn, "", note_group, out));
+    return err_up(r < 0 ? r : table_log_groups(txn, "", add_group, out));
 }
 
-static void add_stream(const char *group, const struct log_stream_entry *stream, const char *sought,
+static void add_stream(const char *group, const struct log_stream_entry *stream, const char *prefix,
                        Operator__FindTaskLogsResponse *found)
 {
     const char *slash = strrchr(stream->name, '/'), *container = slash;
     Operator__TaskLog *log;
 
-    if (!slash || !text_starts_with(slash + 1, sought) || !id_is_valid(slash + 1) ||
-        !stream_is_there(stream))
+    if (!slash || !text_starts_with(slash + 1, prefix) || !id_is_valid(slash + 1) ||
+        !log_stream_is_live(stream))
         return;
     while (container > stream->name && container[-1] != '/')
         container--;
@@ -65,17 +66,17 @@ static void add_stream(const char *group, const struct log_stream_entry *stream,
     ADD(found, logs, log);
 }
 
-static int find(const struct log_keeper *keeper, const char *task,
+static int find(const struct log_service *service, const char *task,
                 Operator__FindTaskLogsResponse *found)
 {
     struct groups groups = {0};
-    int r = list_groups(keeper->env, &groups);
+    int r = list_groups(service->env, &groups);
 
     for (size_t i = 0; i < groups.count; i++) {
         scope(log_batch_fini) struct log_batch known = {0};
 
-        log_store_streams(keeper->store, groups.items[i].id, false, &known);
-        for (size_t j = 0; j < known.stream_count && found->n_logs < FOUND_MOST; j++)
+        log_store_streams(service->store, groups.items[i].id, false, &known);
+        for (size_t j = 0; j < known.stream_count && found->n_logs < FOUND_MAX; j++)
             add_stream(groups.items[i].name, &known.streams[j], task, found);
         free(groups.items[i].name);
     }
@@ -83,20 +84,20 @@ static int find(const struct log_keeper *keeper, const char *task,
     return err_up(r);
 }
 
-int task_streams_answer(void *room, const struct question *question, struct buffer *out)
+int task_streams_answer(void *context, const struct peer_query *query, struct buffer *out)
 {
-    const struct operation *operation = operation_named(question->action);
+    const struct operation *operation = operation_named(query->action);
     scope(message_free) ProtobufCMessage *request = NULL, *found = NULL;
     int r;
 
     if (!operation || operation->request != &operator__find_task_logs_request__descriptor)
         return -ENOSYS;
-    r = room ? question_request(question, operation, &request) : err_new(-ENOENT);
+    r = context ? peer_query_unpack(query, operation, &request) : err_new(-ENOENT);
     if (r < 0)
         return err_up(r);
     found = message_new(operation->response);
-    r = find(room, ((const Operator__FindTaskLogsRequest *)request)->task, (void *)found);
+    r = find(context, ((const Operator__FindTaskLogsRequest *)request)->task, (void *)found);
     if (r == 0)
-        question_answer(found, out);
+        peer_query_pack(found, out);
     return err_up(r);
 }

@@ -1,10 +1,10 @@
 /*
- * Answers FindTaskLogs from what this manager keeps: the streams of tasks whose ids begin so. Their
- * names end with CONTAINER/TASK (destination.h).
+ * Answers FindTaskLogs from this manager's store: finds the streams of tasks whose ids have the
+ * given prefix. Stream names end with CONTAINER/TASK (destination.h).
  */
 #pragma once
 
 #include "server/manager/members/question.h"
 
-/* The room is a log keeper; NULL: -ENOENT. */
-answer_question task_streams_answer;
+/* The context is the log service; if it is NULL, the result is -ENOENT. */
+peer_query_handler task_streams_answer;

@@ -18,8 +18,8 @@
 #include "server/manager/logs/destination.h"
 
 enum {
-    PLAIN_BYTES = 16 << 20, /* Of a call's lines, unpacked. */
-    CALLS_AT_ONCE = 64,
+    PLAIN_BYTES = 16 << 20, /* Max size of a call's lines after decompression. */
+    CALLS_MAX = 64,
 };
 
 struct worker_lines {
@@ -30,7 +30,7 @@ struct worker_lines {
 };
 
 /* Lines for one group. */
-struct portion {
+struct group_batch {
     uint64_t group;
     struct log_batch lines;
     State__LogGroup *filtered; /* As in struct destination. */
@@ -38,59 +38,59 @@ struct portion {
     size_t run_count;
 };
 
-/* A call, in a thread of the loop's pool until it is answered. */
-struct keeping {
+/* A call, which runs on the loop's thread pool until it is answered. */
+struct store_job {
     uv_work_t work;
     struct worker_lines *owner;
     struct grpc_call *call;
     Worker__KeepLinesRequest *request;
     Worker__KeepLinesResponse *response;
-    struct portion *portions;
-    size_t portion_count;
+    struct group_batch *batches;
+    size_t batch_count;
     int r;
 };
 
-/* ---- groups that are made for their first task */
+/* ---- creating a group for its first task */
 
-struct making {
+struct group_creation {
     struct call call;
     Logs__CreateLogGroupRequest *request;
 };
 
-/* On the core's thread. Whether it was made is seen when the worker sends the lines again. */
-static void was_made(struct call *call)
+/* Runs on the core's thread. The result shows when the worker resends the lines. */
+static void on_group_created(struct call *call)
 {
-    struct making *making = list_entry(call, struct making, call);
+    struct group_creation *group_creation = list_entry(call, struct group_creation, call);
 
     if (call->result)
         command__command_result__free_unpacked(call->result, NULL);
-    message_free(&making->request->base);
-    free(making);
+    message_free(&group_creation->request->base);
+    free(group_creation);
 }
 
-static void make_group(struct core *core, const char *name)
+static void create_group(struct core *core, const char *name)
 {
-    struct making *making = mem_new(struct making);
+    struct group_creation *group_creation = mem_new(struct group_creation);
 
-    making->request = mem_new(Logs__CreateLogGroupRequest);
-    logs__create_log_group_request__init(making->request);
-    making->request->log_group_name = mem_string(name);
-    making->call =
-        (struct call){.operation = operation_of_request(making->request->base.descriptor),
+    group_creation->request = mem_new(Logs__CreateLogGroupRequest);
+    logs__create_log_group_request__init(group_creation->request);
+    group_creation->request->log_group_name = mem_string(name);
+    group_creation->call =
+        (struct call){.operation = operation_of_request(group_creation->request->base.descriptor),
                       .write = true,
-                      .request = &making->request->base,
-                      .done = was_made};
-    core_submit(core, &making->call);
+                      .request = &group_creation->request->base,
+                      .done = on_group_created};
+    core_submit(core, &group_creation->call);
 }
 
-/* ---- in the pool's thread */
+/* ---- on a pool thread */
 
 static Worker__Lines *unpack(const ProtobufCBinaryData *packed)
 {
     scope(buffer_fini) struct buffer plain = {0};
     unsigned long long len = ZSTD_getFrameContentSize(packed->data, packed->len);
 
-    if (len > PLAIN_BYTES) /* Or not known. */
+    if (len > PLAIN_BYTES) /* Also true if the size is unknown. */
         return NULL;
     if (ZSTD_decompress(buffer_extend(&plain, (size_t)len), (size_t)len, packed->data,
                         packed->len) != len)
@@ -98,19 +98,19 @@ static Worker__Lines *unpack(const ProtobufCBinaryData *packed)
     return worker__lines__unpack(&unpacking, plain.len, plain.base);
 }
 
-static struct portion *portion_of(struct keeping *keeping, struct destination *to)
+static struct group_batch *batch_for(struct store_job *store_job, struct destination *to)
 {
-    for (size_t i = 0; i < keeping->portion_count; i++)
-        if (keeping->portions[i].group == to->group)
-            return &keeping->portions[i];
-    keeping->portions =
-        mem_resize(keeping->portions, keeping->portion_count + 1, sizeof *keeping->portions);
-    keeping->portions[keeping->portion_count] =
-        (struct portion){.group = to->group, .filtered = steal(to->filtered)};
-    return &keeping->portions[keeping->portion_count++];
+    for (size_t i = 0; i < store_job->batch_count; i++)
+        if (store_job->batches[i].group == to->group)
+            return &store_job->batches[i];
+    store_job->batches =
+        mem_resize(store_job->batches, store_job->batch_count + 1, sizeof *store_job->batches);
+    store_job->batches[store_job->batch_count] =
+        (struct group_batch){.group = to->group, .filtered = steal(to->filtered)};
+    return &store_job->batches[store_job->batch_count++];
 }
 
-/* Texts end at a NUL wherever they are shown: programs that write some lose nothing by that. */
+/* Text ends at a NUL wherever it is displayed, so replace NULs to lose nothing after them. */
 static void add_text(struct log_batch *lines, const struct log_line *line,
                      const ProtobufCBinaryData *text)
 {
@@ -120,11 +120,11 @@ static void add_text(struct log_batch *lines, const struct log_line *line,
     log_batch_add(lines, line, (struct bytes){text->data, text->len});
 }
 
-static void add_container(struct keeping *keeping, const Worker__ContainerLines *container,
+static void add_container(struct store_job *store_job, const Worker__ContainerLines *container,
                           struct destination *to, uint64_t now_ms)
 {
-    struct portion *portion = portion_of(keeping, to);
-    struct log_batch *lines = &portion->lines;
+    struct group_batch *group_batch = batch_for(store_job, to);
+    struct log_batch *lines = &group_batch->lines;
     uint32_t stream = container->n_lines > 0 ? log_batch_stream(lines, to->stream) : 0;
 
     for (size_t i = 0; i < container->n_lines; i++) {
@@ -136,11 +136,13 @@ static void add_container(struct keeping *keeping, const Worker__ContainerLines 
 
         add_text(lines, &line, &from->text);
     }
-    portion->runs = message_room(portion->runs, portion->run_count, sizeof *portion->runs);
-    portion->runs[portion->run_count++] = (struct tally_run){lines->count, container->sent_ms};
+    group_batch->runs =
+        message_array_grow(group_batch->runs, group_batch->run_count, sizeof *group_batch->runs);
+    group_batch->runs[group_batch->run_count++] =
+        (struct tally_run){lines->count, container->sent_ms};
 }
 
-static void refuse(struct keeping *keeping, size_t index, const struct destination *to)
+static void refuse(struct store_job *store_job, size_t index, const struct destination *to)
 {
     Worker__RefusedLines *refused = mem_new(Worker__RefusedLines);
 
@@ -148,12 +150,12 @@ static void refuse(struct keeping *keeping, size_t index, const struct destinati
     refused->container = (uint32_t)index;
     refused->reason = mem_string(to->problem);
     refused->later = !to->is_final;
-    ADD(keeping->response, refused, refused);
+    ADD(store_job->response, refused, refused);
 }
 
-static int sort_lines(struct keeping *keeping, const Worker__Lines *lines)
+static int route_lines(struct store_job *store_job, const Worker__Lines *lines)
 {
-    const struct worker_lines_config *config = &keeping->owner->config;
+    const struct worker_lines_config *config = &store_job->owner->config;
     scope(txn_abort) struct txn *txn = NULL;
     uint64_t now_ms = core_loop_wall_ms();
     int r = read_stale(config->env, &txn);
@@ -163,53 +165,53 @@ static int sort_lines(struct keeping *keeping, const Worker__Lines *lines)
         struct destination to = {0};
 
         r = *container->load_balancer
-                ? destination_of_access_log(txn, keeping->request->worker_id,
+                ? destination_of_access_log(txn, store_job->request->worker_id,
                                             container->load_balancer, &to)
-                : destination_find(txn, keeping->request->worker_id, container->task_id,
+                : destination_find(txn, store_job->request->worker_id, container->task_id,
                                    container->container, &to);
         if (r == 0)
-            add_container(keeping, container, &to, now_ms);
+            add_container(store_job, container, &to, now_ms);
         if (r > 0)
-            refuse(keeping, i, &to);
-        if (to.missing)
-            make_group(config->core, to.missing);
+            refuse(store_job, i, &to);
+        if (to.missing_group)
+            create_group(config->core, to.missing_group);
         destination_fini(&to);
     }
     return r < 0 ? err_up(r) : 0;
 }
 
-static int keep_portions(const struct keeping *keeping, uint64_t complete_ms)
+static int store_batches(const struct store_job *store_job, uint64_t complete_ms)
 {
-    struct log_keeper *keeper = keeping->owner->config.keeper;
-    uint64_t *groups = mem_new_array(uint64_t, keeping->portion_count + 1);
-    struct log_progress progress = {keeping->request->worker_id, complete_ms, groups, 0};
+    struct log_service *service = store_job->owner->config.log_service;
+    uint64_t *groups = mem_new_array(uint64_t, store_job->batch_count + 1);
+    struct log_progress progress = {store_job->request->worker_id, complete_ms, groups, 0};
     uint64_t left_us = TALLIES_CALL_US;
     int r = 0;
 
-    for (size_t i = 0; i < keeping->portion_count && r == 0; i++) {
-        const struct portion *portion = &keeping->portions[i];
+    for (size_t i = 0; i < store_job->batch_count && r == 0; i++) {
+        const struct group_batch *group_batch = &store_job->batches[i];
 
-        groups[progress.group_count++] = portion->group;
-        if (portion->lines.count > 0)
-            r = log_keeper_append(keeper, portion->group, &portion->lines);
-        if (r == 0 && portion->filtered)
-            log_keeper_count(keeper, portion->filtered, &portion->lines, portion->runs,
-                             portion->run_count, &left_us);
+        groups[progress.group_count++] = group_batch->group;
+        if (group_batch->lines.count > 0)
+            r = log_service_append(service, group_batch->group, &group_batch->lines);
+        if (r == 0 && group_batch->filtered)
+            log_service_count(service, group_batch->filtered, &group_batch->lines,
+                              group_batch->runs, group_batch->run_count, &left_us);
     }
     if (r == 0)
-        log_keeper_note(keeper, &progress);
+        log_service_record_progress(service, &progress);
     free(groups);
     return err_up(r);
 }
 
-static void keep(uv_work_t *work)
+static void run_job(uv_work_t *work)
 {
-    struct keeping *keeping = work->data;
-    Worker__Lines *lines = unpack(&keeping->request->lines);
+    struct store_job *store_job = work->data;
+    Worker__Lines *lines = unpack(&store_job->request->lines);
 
-    keeping->r = lines ? sort_lines(keeping, lines) : err_new(-EPROTO);
-    if (keeping->r == 0)
-        keeping->r = keep_portions(keeping, lines->complete_ms);
+    store_job->r = lines ? route_lines(store_job, lines) : err_new(-EPROTO);
+    if (store_job->r == 0)
+        store_job->r = store_batches(store_job, lines->complete_ms);
     if (lines)
         worker__lines__free_unpacked(lines, NULL);
 }
@@ -222,46 +224,47 @@ static void release(struct worker_lines *lines)
         free(lines);
 }
 
-static void reply(const struct keeping *keeping)
+static void reply(const struct store_job *store_job)
 {
     scope(buffer_fini) struct buffer packed = {0};
-    size_t len = worker__keep_lines_response__get_packed_size(keeping->response);
+    size_t len = worker__keep_lines_response__get_packed_size(store_job->response);
 
-    worker__keep_lines_response__pack(keeping->response, buffer_extend(&packed, len));
-    grpc_reply(keeping->call, (struct bytes){packed.base, len});
+    worker__keep_lines_response__pack(store_job->response, buffer_extend(&packed, len));
+    grpc_reply(store_job->call, (struct bytes){packed.base, len});
 }
 
-static void kept(uv_work_t *work, int status)
+static void on_job_done(uv_work_t *work, int status)
 {
-    struct keeping *keeping = work->data;
-    struct worker_lines *owner = keeping->owner;
+    struct store_job *store_job = work->data;
+    struct worker_lines *owner = store_job->owner;
 
     (void)status;
-    if (keeping->r == 0) {
-        reply(keeping);
+    if (store_job->r == 0) {
+        reply(store_job);
     } else {
-        log_warning("logs.unkept worker=%s error=\"%s\"", keeping->request->worker_id,
-                    strerror(-keeping->r));
-        grpc_fail(keeping->call, keeping->r == -EPROTO ? GRPC_INVALID_ARGUMENT : GRPC_UNAVAILABLE,
-                  strerror(-keeping->r));
+        log_warning("logs.unkept worker=%s error=\"%s\"", store_job->request->worker_id,
+                    strerror(-store_job->r));
+        grpc_fail(store_job->call,
+                  store_job->r == -EPROTO ? GRPC_INVALID_ARGUMENT : GRPC_UNAVAILABLE,
+                  strerror(-store_job->r));
     }
-    for (size_t i = 0; i < keeping->portion_count; i++) {
-        log_batch_fini(&keeping->portions[i].lines);
-        log_group_record_free(keeping->portions[i].filtered);
-        free(keeping->portions[i].runs);
+    for (size_t i = 0; i < store_job->batch_count; i++) {
+        log_batch_fini(&store_job->batches[i].lines);
+        log_group_record_free(store_job->batches[i].filtered);
+        free(store_job->batches[i].runs);
     }
-    free(keeping->portions);
-    worker__keep_lines_request__free_unpacked(keeping->request, NULL);
-    worker__keep_lines_response__free_unpacked(keeping->response, NULL);
-    free(keeping);
+    free(store_job->batches);
+    worker__keep_lines_request__free_unpacked(store_job->request, NULL);
+    worker__keep_lines_response__free_unpacked(store_job->response, NULL);
+    free(store_job);
     owner->calls--;
     release(owner);
 }
 
-bool worker_lines_called(struct worker_lines *lines, struct grpc_call *call, const char *path,
+bool worker_lines_handle(struct worker_lines *lines, struct grpc_call *call, const char *path,
                          struct bytes message, const char *peer)
 {
-    struct keeping *keeping;
+    struct store_job *store_job;
     Worker__KeepLinesRequest *request;
 
     if (strcmp(path, "/worker.Dispatcher/KeepLines") != 0)
@@ -269,26 +272,26 @@ bool worker_lines_called(struct worker_lines *lines, struct grpc_call *call, con
     request = worker__keep_lines_request__unpack(&unpacking, message.len, message.base);
     if (!request || (peer && strcmp(peer, request->worker_id) != 0)) {
         grpc_fail(call, request ? GRPC_PERMISSION_DENIED : GRPC_INVALID_ARGUMENT,
-                  "a worker speaks for itself alone");
+                  "a worker may only send its own lines");
         if (request)
             worker__keep_lines_request__free_unpacked(request, NULL);
         return true;
     }
-    if (!lines->config.keeper || lines->is_closed || lines->calls == CALLS_AT_ONCE) {
-        grpc_fail(call, GRPC_UNAVAILABLE, "this manager takes no lines now");
+    if (!lines->config.log_service || lines->is_closed || lines->calls == CALLS_MAX) {
+        grpc_fail(call, GRPC_UNAVAILABLE, "this manager is not accepting log lines now");
         worker__keep_lines_request__free_unpacked(request, NULL);
         return true;
     }
-    keeping = mem_new(struct keeping);
-    keeping->owner = lines;
-    keeping->call = call;
-    keeping->request = request;
-    keeping->response = mem_new(Worker__KeepLinesResponse);
-    worker__keep_lines_response__init(keeping->response);
-    keeping->response->zone = mem_string(lines->config.zone);
-    keeping->work.data = keeping;
+    store_job = mem_new(struct store_job);
+    store_job->owner = lines;
+    store_job->call = call;
+    store_job->request = request;
+    store_job->response = mem_new(Worker__KeepLinesResponse);
+    worker__keep_lines_response__init(store_job->response);
+    store_job->response->zone = mem_string(lines->config.zone);
+    store_job->work.data = store_job;
     lines->calls++;
-    must_succeed(uv_queue_work(lines->loop, &keeping->work, keep, kept));
+    must_succeed(uv_queue_work(lines->loop, &store_job->work, run_job, on_job_done));
     return true;
 }
 

@@ -1,9 +1,10 @@
 /*
- * Takes what containers with the log driver awslogs write, from their workers (KeepLines in
- * proto/worker.proto). Every manager does, leading or not: no line comes near the core.
+ * Receives the output of containers that use the awslogs log driver from their workers (KeepLines
+ * in proto/worker.proto). Every manager does this, leader or not, and no line passes through the
+ * core.
  *
- * A worker speaks for tasks that it has. Group and stream are what the task's definition says, and
- * the task's execution role has to allow it, if somebody has made that role.
+ * A worker may only send lines for its own tasks. The task definition determines the group and
+ * stream. The task's execution role must allow the write, if that role exists.
  */
 #pragma once
 
@@ -17,19 +18,19 @@
 struct worker_lines;
 
 struct worker_lines_config {
-    struct log_keeper *keeper; /* All this is borrowed until closed. */
+    struct log_service *log_service; /* All pointers here are borrowed until closed. */
     struct env *env;
-    struct core *core; /* Makes groups for awslogs-create-group. */
+    struct core *core; /* Creates groups for awslogs-create-group. */
     const char *zone;
 };
 
-/* Gives. */
+/* The caller closes the result. */
 struct worker_lines *worker_lines_open(uv_loop_t *loop, const struct worker_lines_config *config);
 
-/* Takes the call if it is one of these: false, it is not. Borrows message. peer: the worker whose
- * certificate was shown; NULL: there is no TLS. */
-bool worker_lines_called(struct worker_lines *lines, struct grpc_call *call, const char *path,
+/* Handle the call and take ownership of it, or return false if `path` belongs to another handler.
+ * Borrows `message`. `peer` is the worker whose certificate was presented, or NULL without TLS. */
+bool worker_lines_handle(struct worker_lines *lines, struct grpc_call *call, const char *path,
                          struct bytes message, const char *peer);
 
-/* Takes lines; freed by a later iteration of the loop. NULL is fine. */
+/* Takes ownership of `lines`, which a later loop iteration frees. Accepts NULL. */
 void worker_lines_close(struct worker_lines *lines);

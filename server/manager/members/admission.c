@@ -1,8 +1,8 @@
 /*
- * Answers managers that ask to join. The leader checks their token, makes them members, and answers
- * when that configuration is committed. Any other manager names the leader.
+ * Handles managers' requests to join. The leader checks the token, adds the manager as a member,
+ * and responds once that configuration is committed. Any other manager redirects to the leader.
  *
- * Asking again is harmless: a newcomer is known by its key.
+ * Repeating a request is harmless: a joining manager is identified by its key.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -17,28 +17,28 @@
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"
 
-enum { NEWCOMERS_MAX = 16 };
+enum { JOINERS_MAX = 16 };
 
-/* A newcomer that waits for its answer. */
-struct newcomer {
-    struct list link; /* Of core.newcomers, then of core.admitted. */
+/* A joining manager that is waiting for its response. */
+struct joiner {
+    struct list link; /* In the core's list of joining managers, then in core.admitted. */
     uint64_t guest;
-    Peer__PeerFrame *asked;
-    Peer__PeerFrame *answer; /* NULL: not yet. */
+    Peer__PeerFrame *request;
+    Peer__PeerFrame *response; /* NULL until decided. */
 };
 
 void core_join(struct core *core, uint64_t guest, Peer__PeerFrame *frame)
 {
-    struct newcomer *newcomer = mem_new(struct newcomer);
+    struct joiner *joiner = mem_new(struct joiner);
 
-    newcomer->guest = guest;
-    newcomer->asked = frame;
-    list_append(&core->newcomers, &newcomer->link);
+    joiner->guest = guest;
+    joiner->request = frame;
+    list_append(&core->joining, &joiner->link);
 }
 
-/* ---- answers */
+/* ---- responses */
 
-static Peer__Joined *answer(struct core *core, struct newcomer *newcomer)
+static Peer__Joined *new_response(struct core *core, struct joiner *joiner)
 {
     Peer__PeerFrame *frame = mem_new(Peer__PeerFrame);
 
@@ -47,26 +47,26 @@ static Peer__Joined *answer(struct core *core, struct newcomer *newcomer)
     frame->body_case = PEER__PEER_FRAME__BODY_JOINED;
     frame->joined = mem_new(Peer__Joined);
     peer__joined__init(frame->joined);
-    newcomer->answer = frame;
+    joiner->response = frame;
     return frame->joined;
 }
 
-/* Takes the text. Returns 0: it is decided. */
-static int refuse(struct core *core, struct newcomer *newcomer, char *problem)
+/* Takes ownership of `problem`. Always returns 0. */
+static int refuse(struct core *core, struct joiner *joiner, char *problem)
 {
-    Peer__Joined *joined = answer(core, newcomer);
+    Peer__Joined *joined = new_response(core, joiner);
 
     joined->problem = problem;
     joined->is_final = true;
     return 0;
 }
 
-static void send_to_leader(struct core *core, struct newcomer *newcomer)
+static void redirect_to_leader(struct core *core, struct joiner *joiner)
 {
     size_t count;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
     const struct member *leader = member_find(members, count, raft_node_leader(core->raft));
-    Peer__Joined *joined = answer(core, newcomer);
+    Peer__Joined *joined = new_response(core, joiner);
     char text[MEMBER_ADDRESS];
 
     if (leader && leader->id != core->config.id)
@@ -80,7 +80,7 @@ static struct bytes bytes_of(const ProtobufCBinaryData *data)
     return (struct bytes){data->data, data->len};
 }
 
-/* Takes the buffer. */
+/* Takes ownership of `buffer`. */
 static void put_buffer(ProtobufCBinaryData *out, struct buffer *buffer)
 {
     out->len = buffer->len;
@@ -88,17 +88,17 @@ static void put_buffer(ProtobufCBinaryData *out, struct buffer *buffer)
     buffer_fini(buffer);
 }
 
-/* Sign the certificate of a new member. Its request was checked before. */
-static int sign(struct core *core, const struct newcomer *newcomer, uint64_t id, struct buffer *out)
+/* Sign a new member's certificate. Its request has already been checked. */
+static int sign(struct core *core, const struct joiner *joiner, uint64_t id, struct buffer *out)
 {
-    const struct certify_wish wish = {.id = id,
-                                      .request = bytes_of(&newcomer->asked->join->request)};
+    const struct certify_params request = {.id = id,
+                                           .request = bytes_of(&joiner->request->join->request)};
     const char *problem;
 
-    return err_up(certify_sign(core, &wish, out, &problem));
+    return err_up(certify_sign(core, &request, out, &problem));
 }
 
-static int welcome(struct core *core, struct newcomer *newcomer, uint64_t id)
+static int welcome(struct core *core, struct joiner *joiner, uint64_t id)
 {
     State__Settings *settings = NULL;
     struct buffer certificate = {0};
@@ -106,10 +106,10 @@ static int welcome(struct core *core, struct newcomer *newcomer, uint64_t id)
     int r = table_settings(core->txn, &settings);
 
     if (r != 0)
-        return r < 0 ? err_up(r) : 0; /* There are no settings yet: again in a later turn. */
+        return r < 0 ? err_up(r) : 0; /* No settings yet: retry in a later turn. */
     if (settings->ca_certificate.len > 0)
-        r = sign(core, newcomer, id, &certificate);
-    joined = answer(core, newcomer);
+        r = sign(core, joiner, id, &certificate);
+    joined = new_response(core, joiner);
     joined->id = id;
     joined->cluster = mem_string(core->config.cluster);
     if (settings->ca_certificate.len > 0) {
@@ -121,8 +121,8 @@ static int welcome(struct core *core, struct newcomer *newcomer, uint64_t id)
     return err_up(r);
 }
 
-/* Does it ask for a certificate of the key that its record names? */
-static bool asks_for(const Peer__Join *join, const struct member *wanted)
+/* Return whether the certificate request is for the key in the manager's record. */
+static bool csr_matches_key(const Peer__Join *join, const struct member *wanted)
 {
     char key[IDENTITY_KEY_CHARS + 1];
 
@@ -140,8 +140,9 @@ static const struct member *find_key(const struct member *members, size_t count,
     return NULL;
 }
 
-/* What stands in the way of a newcomer with this record, as a sentence; NULL if nothing. Gives. */
-static char *obstacle(const struct core *core, const struct member *wanted)
+/* Return NULL, or an error message that says why this manager cannot join. The caller frees the
+ * result. */
+static char *find_conflict(const struct core *core, const struct member *wanted)
 {
     size_t count;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
@@ -149,26 +150,26 @@ static char *obstacle(const struct core *core, const struct member *wanted)
 
     for (size_t i = 0; i < count; i++) {
         if (strcmp(members[i].name, wanted->name) == 0)
-            return mem_format("there is a manager called %s already: remove it first, or choose "
-                              "another name",
-                              wanted->name);
+            return mem_format(
+                "a manager called %s already exists: remove it first, or choose another name",
+                wanted->name);
         if (strcmp(members[i].host, wanted->host) == 0 && members[i].peer_port == wanted->peer_port)
-            return mem_format("the manager %s is known to be at %s already", members[i].name,
+            return mem_format("the manager %s already has the address %s", members[i].name,
                               member_address(wanted, wanted->peer_port, text));
     }
     if (count == LIMIT_MANAGERS)
-        return mem_format("there are %u managers, and there cannot be more", LIMIT_MANAGERS);
+        return mem_format("the cluster already has the maximum of %u managers", LIMIT_MANAGERS);
     return NULL;
 }
 
-static int add(struct core *core, struct newcomer *newcomer, struct member *wanted)
+static int add(struct core *core, struct joiner *joiner, struct member *wanted)
 {
-    char *problem = obstacle(core, wanted);
+    char *problem = find_conflict(core, wanted);
     uint64_t index;
     int r;
 
     if (problem)
-        return refuse(core, newcomer, problem);
+        return refuse(core, joiner, problem);
     do
         wanted->id = rng_next(&core->rng) & INT64_MAX;
     while (!member_id_is_valid(wanted->id));
@@ -176,7 +177,7 @@ static int add(struct core *core, struct newcomer *newcomer, struct member *want
     if (r == 0)
         log_info("member.added id=%llu name=%s zone=%s host=%s", (unsigned long long)wanted->id,
                  wanted->name, wanted->zone, wanted->host);
-    return r < 0 ? err_up(r) : 0; /* Busy: again in a later turn. */
+    return r < 0 ? err_up(r) : 0; /* If Raft is busy, retry in a later turn. */
 }
 
 static int check_token(struct core *core, const char *text, const char **out_problem)
@@ -195,37 +196,37 @@ static int check_token(struct core *core, const char *text, const char **out_pro
     return 0;
 }
 
-static int decide(struct core *core, struct newcomer *newcomer)
+static int decide(struct core *core, struct joiner *joiner)
 {
-    const Peer__Join *join = newcomer->asked->join;
+    const Peer__Join *join = joiner->request->join;
     struct member wanted = {.role = MEMBER_STANDBY};
     const struct member *members, *known;
     const char *problem;
-    char *obstructed;
+    char *level_error;
     uint64_t index;
     size_t count;
     int r;
 
-    if (!peers_understand(join->oldest_version, join->version))
-        return refuse(core, newcomer, mem_string("it speaks another version"));
-    obstructed = core_level_obstacle(core, join);
-    if (obstructed)
-        return refuse(core, newcomer, obstructed);
+    if (!peers_version_supported(join->oldest_version, join->version))
+        return refuse(core, joiner, mem_string("its protocol version is incompatible"));
+    level_error = core_level_check_join(core, join);
+    if (level_error)
+        return refuse(core, joiner, level_error);
     if (member_parse(join->record, &wanted) != 0 || !*wanted.key)
-        return refuse(core, newcomer, mem_string("its record cannot be read"));
-    if (!asks_for(join, &wanted))
-        return refuse(core, newcomer, mem_string("it does not prove that its key is its own"));
+        return refuse(core, joiner, mem_string("its record cannot be read"));
+    if (!csr_matches_key(join, &wanted))
+        return refuse(core, joiner, mem_string("it does not prove that it owns its key"));
     r = check_token(core, join->token, &problem);
     if (r < 0)
         return err_up(r);
     if (problem)
-        return refuse(core, newcomer, mem_string(problem));
+        return refuse(core, joiner, mem_string(problem));
     members = raft_node_members(core->raft, &count, &index);
     known = find_key(members, count, wanted.key);
     if (!known)
-        return err_up(add(core, newcomer, &wanted));
+        return err_up(add(core, joiner, &wanted));
     if (index <= raft_node_commit_index(core->raft))
-        return err_up(welcome(core, newcomer, known->id));
+        return err_up(welcome(core, joiner, known->id));
     return 0;
 }
 
@@ -233,20 +234,21 @@ int admission_turn(struct core *core)
 {
     size_t waiting = 0;
 
-    list_each (link, &core->newcomers) {
-        struct newcomer *newcomer = list_entry(link, struct newcomer, link);
+    list_each (link, &core->joining) {
+        struct joiner *joiner = list_entry(link, struct joiner, link);
         int r = 0;
 
         if (!raft_node_leads(core->raft))
-            send_to_leader(core, newcomer);
-        else if (waiting == NEWCOMERS_MAX)
-            answer(core, newcomer)->problem = mem_string("too many ask at once");
+            redirect_to_leader(core, joiner);
+        else if (waiting == JOINERS_MAX)
+            new_response(core, joiner)->problem =
+                mem_string("too many managers are joining at once");
         else if (core->ready)
-            r = decide(core, newcomer);
+            r = decide(core, joiner);
         if (r < 0)
             return err_up(r);
-        waiting += newcomer->answer == NULL;
-        if (!newcomer->answer)
+        waiting += joiner->response == NULL;
+        if (!joiner->response)
             continue;
         list_remove(link);
         list_append(&core->admitted, link);
@@ -256,43 +258,43 @@ int admission_turn(struct core *core)
 
 /* ---- after the commit */
 
-static void newcomer_free(struct newcomer *newcomer)
+static void joiner_free(struct joiner *joiner)
 {
-    peer__peer_frame__free_unpacked(newcomer->asked, NULL);
-    if (newcomer->answer)
-        peer__peer_frame__free_unpacked(newcomer->answer, NULL);
-    free(newcomer);
+    peer__peer_frame__free_unpacked(joiner->request, NULL);
+    if (joiner->response)
+        peer__peer_frame__free_unpacked(joiner->response, NULL);
+    free(joiner);
 }
 
-static void tell(struct core *core, const struct newcomer *newcomer)
+static void send_response(struct core *core, const struct joiner *joiner)
 {
-    size_t len = peer__peer_frame__get_packed_size(newcomer->answer);
+    size_t len = peer__peer_frame__get_packed_size(joiner->response);
     uint8_t *packed = mem_new_array(uint8_t, len);
 
-    peer__peer_frame__pack(newcomer->answer, packed);
-    core->config.answer(core->config.context, newcomer->guest, (struct bytes){packed, len});
+    peer__peer_frame__pack(joiner->response, packed);
+    core->config.answer(core->config.context, joiner->guest, (struct bytes){packed, len});
     free(packed);
 }
 
 void admission_finish(struct core *core)
 {
     list_each (link, &core->admitted) {
-        struct newcomer *newcomer = list_entry(link, struct newcomer, link);
+        struct joiner *joiner = list_entry(link, struct joiner, link);
 
         list_remove(link);
-        tell(core, newcomer);
-        newcomer_free(newcomer);
+        send_response(core, joiner);
+        joiner_free(joiner);
     }
 }
 
 void admission_stop(struct core *core)
 {
-    struct list *lists[] = {&core->newcomers, &core->admitted};
+    struct list *lists[] = {&core->joining, &core->admitted};
 
     for (size_t i = 0; i < 2; i++) {
         list_each (link, lists[i]) {
             list_remove(link);
-            newcomer_free(list_entry(link, struct newcomer, link));
+            joiner_free(list_entry(link, struct joiner, link));
         }
     }
 }

@@ -10,9 +10,10 @@
 #include "server/net/queue.h"
 
 enum {
-    WAITING_MOST = 1024,
-    GREETED_MOST = 2 * LIMIT_MANAGERS,
-    ANSWERS_AT_ONCE = INQUIRIES_AT_ONCE * LIMIT_MANAGERS, /* What well-behaved managers ask. */
+    WAITING_MAX = 1024,
+    CONNECTED_MAX = 2 * LIMIT_MANAGERS,
+    /* The most that well-behaved managers request. */
+    ANSWERS_AT_ONCE = INQUIRIES_AT_ONCE * LIMIT_MANAGERS,
 };
 
 struct inquiries {
@@ -20,26 +21,26 @@ struct inquiries {
     uv_loop_t *loop;
     uv_timer_t timer;
     struct queue *queue;
-    unsigned open_things; /* What has to end before this is freed. */
+    unsigned references; /* Handles and jobs that must end before this is freed. */
     bool closing;
 
     struct member members[LIMIT_MANAGERS];
     size_t member_count;
-    uint64_t greeted[GREETED_MOST]; /* Peers that are connected, and can be asked. */
-    size_t greeted_count;
+    uint64_t connected[CONNECTED_MAX]; /* Connected peers that support inquiries. */
+    size_t connected_count;
 
     struct fair_queue waiting;
-    struct list asked; /* In the order of their ends. */
-    size_t asked_count;
+    struct list running; /* In order of deadline. */
+    size_t running_count;
     uint64_t last_number;
-    unsigned answering;
+    unsigned job_count;
 };
 
-/* An answer of this manager, in the making. */
-struct answering {
+/* A response that this manager is computing. */
+struct answer_job {
     uv_work_t work;
     struct inquiries *inquiries;
-    uint64_t from, number; /* Who asks. */
+    uint64_t from, number; /* The sender and its inquiry number. */
     char *action;
     uint64_t at_ms;
     struct buffer request, response;
@@ -55,7 +56,7 @@ void inquiry_fini(struct inquiry *inquiry)
 
 static void release(struct inquiries *inquiries)
 {
-    if (--inquiries->open_things > 0)
+    if (--inquiries->references > 0)
         return;
     queue_free(inquiries->queue);
     free(inquiries);
@@ -83,107 +84,108 @@ static void send_inquiry(struct inquiries *inquiries, uint64_t to, const struct 
     Peer__Inquiry body = PEER__INQUIRY__INIT;
 
     body.number = inquiry->number;
-    body.action = (char *)(uintptr_t)inquiry->question.action;
-    body.request = binary(inquiry->question.request);
-    body.at_ms = inquiry->question.at_ms;
+    body.action = (char *)(uintptr_t)inquiry->query.action;
+    body.request = binary(inquiry->query.request);
+    body.at_ms = inquiry->query.at_ms;
     frame.body_case = PEER__PEER_FRAME__BODY_INQUIRY;
     frame.inquiry = &body;
     send_frame(inquiries, to, &frame);
 }
 
-static void send_finding(struct inquiries *inquiries, const struct answering *answering)
+static void send_finding(struct inquiries *inquiries, const struct answer_job *answer_job)
 {
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__Finding body = PEER__FINDING__INIT;
 
-    body.number = answering->number;
-    body.failed = answering->r < 0;
+    body.number = answer_job->number;
+    body.failed = answer_job->r < 0;
     if (!body.failed)
-        body.response = binary((struct bytes){answering->response.base, answering->response.len});
+        body.response = binary((struct bytes){answer_job->response.base, answer_job->response.len});
     frame.body_case = PEER__PEER_FRAME__BODY_FINDING;
     frame.finding = &body;
-    send_frame(inquiries, answering->from, &frame);
+    send_frame(inquiries, answer_job->from, &frame);
 }
 
-/* ---- answering */
+/* ---- responding */
 
-static void answer(uv_work_t *work)
+static void run_answer_job(uv_work_t *work)
 {
-    struct answering *answering = work->data;
-    const struct inquiries_config *config = &answering->inquiries->config;
-    const struct question question = {.action = answering->action,
-                                      .request = {answering->request.base, answering->request.len},
-                                      .at_ms = answering->at_ms};
+    struct answer_job *answer_job = work->data;
+    const struct inquiries_config *config = &answer_job->inquiries->config;
+    const struct peer_query query = {.action = answer_job->action,
+                                     .request = {answer_job->request.base, answer_job->request.len},
+                                     .at_ms = answer_job->at_ms};
 
-    answering->r = config->answer(config->context, &question, &answering->response);
-    if (answering->r == 0 && answering->response.len > FINDING_BYTES)
-        answering->r = -EMSGSIZE;
+    answer_job->r = config->answer(config->context, &query, &answer_job->response);
+    if (answer_job->r == 0 && answer_job->response.len > FINDING_BYTES)
+        answer_job->r = -EMSGSIZE;
 }
 
-static void take_finding(struct inquiries *inquiries, uint64_t from, uint64_t number, bool failed,
-                         struct bytes response);
+static void handle_finding(struct inquiries *inquiries, uint64_t from, uint64_t number, bool failed,
+                           struct bytes response);
 
-static void answered(uv_work_t *work, int status)
+static void on_answer_job_done(uv_work_t *work, int status)
 {
-    struct answering *answering = work->data;
-    struct inquiries *inquiries = answering->inquiries;
+    struct answer_job *answer_job = work->data;
+    struct inquiries *inquiries = answer_job->inquiries;
 
     (void)status;
-    inquiries->answering--;
-    if (answering->r < 0 && answering->r != -ENOENT)
-        log_warning("inquiry.failed action=%.64s error=\"%s\"", answering->action,
-                    strerror(-answering->r));
-    if (answering->from == inquiries->config.self)
-        take_finding(inquiries, answering->from, answering->number, answering->r < 0,
-                     (struct bytes){answering->response.base, answering->response.len});
+    inquiries->job_count--;
+    if (answer_job->r < 0 && answer_job->r != -ENOENT)
+        log_warning("inquiry.failed action=%.64s error=\"%s\"", answer_job->action,
+                    strerror(-answer_job->r));
+    if (answer_job->from == inquiries->config.self)
+        handle_finding(inquiries, answer_job->from, answer_job->number, answer_job->r < 0,
+                       (struct bytes){answer_job->response.base, answer_job->response.len});
     else if (!inquiries->closing)
-        send_finding(inquiries, answering);
-    free(answering->action);
-    buffer_fini(&answering->request);
-    buffer_fini(&answering->response);
-    free(answering);
+        send_finding(inquiries, answer_job);
+    free(answer_job->action);
+    buffer_fini(&answer_job->request);
+    buffer_fini(&answer_job->response);
+    free(answer_job);
     release(inquiries);
 }
 
-/* Copies. Beyond what managers ask together an inquiry is passed over. */
+/* Copies `query`. An inquiry beyond ANSWERS_AT_ONCE is ignored. */
 static void begin_answer(struct inquiries *inquiries, uint64_t from, uint64_t number,
-                         const struct question *question)
+                         const struct peer_query *query)
 {
-    struct answering *answering;
+    struct answer_job *answer_job;
 
-    if (inquiries->closing || inquiries->answering == ANSWERS_AT_ONCE)
+    if (inquiries->closing || inquiries->job_count == ANSWERS_AT_ONCE)
         return;
-    answering = mem_new(struct answering);
-    answering->inquiries = inquiries;
-    answering->from = from;
-    answering->number = number;
-    answering->action = mem_string(question->action);
-    answering->at_ms = question->at_ms;
-    buffer_append(&answering->request, question->request.base, question->request.len);
-    answering->work.data = answering;
-    inquiries->answering++;
-    inquiries->open_things++;
-    must_succeed(uv_queue_work(inquiries->loop, &answering->work, answer, answered));
+    answer_job = mem_new(struct answer_job);
+    answer_job->inquiries = inquiries;
+    answer_job->from = from;
+    answer_job->number = number;
+    answer_job->action = mem_string(query->action);
+    answer_job->at_ms = query->at_ms;
+    buffer_append(&answer_job->request, query->request.base, query->request.len);
+    answer_job->work.data = answer_job;
+    inquiries->job_count++;
+    inquiries->references++;
+    must_succeed(
+        uv_queue_work(inquiries->loop, &answer_job->work, run_answer_job, on_answer_job_done));
 }
 
-/* ---- asking */
+/* ---- querying */
 
-static bool is_greeted(const struct inquiries *inquiries, uint64_t peer)
+static bool is_connected(const struct inquiries *inquiries, uint64_t peer)
 {
-    for (size_t i = 0; i < inquiries->greeted_count; i++)
-        if (inquiries->greeted[i] == peer)
+    for (size_t i = 0; i < inquiries->connected_count; i++)
+        if (inquiries->connected[i] == peer)
             return true;
     return false;
 }
 
-/* Ask one manager, if it can be asked. */
-static void ask_one(struct inquiries *inquiries, const struct inquiry *inquiry,
-                    struct inquiry_part *part)
+/* Query one manager, if possible. */
+static void query_manager(struct inquiries *inquiries, const struct inquiry *inquiry,
+                          struct inquiry_part *part)
 {
     part->is_awaited = true;
     if (part->manager == inquiries->config.self)
-        begin_answer(inquiries, part->manager, inquiry->number, &inquiry->question);
-    else if (is_greeted(inquiries, part->manager))
+        begin_answer(inquiries, part->manager, inquiry->number, &inquiry->query);
+    else if (is_connected(inquiries, part->manager))
         send_inquiry(inquiries, part->manager, inquiry);
     else
         part->is_awaited = false;
@@ -199,10 +201,10 @@ static void begin_inquiry(struct inquiries *inquiries, struct inquiry *inquiry)
 
         *part = (struct inquiry_part){.manager = inquiries->members[i].id};
         memcpy(part->name, inquiries->members[i].name, sizeof part->name);
-        ask_one(inquiries, inquiry, part);
+        query_manager(inquiries, inquiry, part);
     }
-    list_append(&inquiries->asked, &inquiry->link);
-    inquiries->asked_count++;
+    list_append(&inquiries->running, &inquiry->link);
+    inquiries->running_count++;
 }
 
 static bool is_awaited(const struct inquiry *inquiry)
@@ -213,31 +215,31 @@ static bool is_awaited(const struct inquiry *inquiry)
         awaited += inquiry->parts[i].is_awaited;
         answered += inquiry->parts[i].has_answered;
     }
-    return awaited > 0 && !(inquiry->tells && answered > inquiry->part_count / 2);
+    return awaited > 0 && !(inquiry->is_broadcast && answered > inquiry->part_count / 2);
 }
 
 static void timed_out(uv_timer_t *timer);
 
-/* End what is complete or too late. */
-static void end_some(struct inquiries *inquiries)
+/* Complete the inquiries that are answered or have timed out. */
+static void complete_finished(struct inquiries *inquiries)
 {
-    list_each (link, &inquiries->asked) {
+    list_each (link, &inquiries->running) {
         struct inquiry *inquiry = list_entry(link, struct inquiry, link);
 
         if (is_awaited(inquiry) && inquiry->until_ms > uv_now(inquiries->loop) &&
             !inquiries->closing)
             continue;
         list_remove(link);
-        inquiries->asked_count--;
+        inquiries->running_count--;
         inquiry->done(inquiry);
     }
 }
 
-/* Begin one that waits, if it is its turn. */
-static bool begin_one(struct inquiries *inquiries)
+/* Start a waiting inquiry if there is capacity. */
+static bool start_next(struct inquiries *inquiries)
 {
     struct fair_item *next =
-        inquiries->asked_count < INQUIRIES_AT_ONCE ? fair_queue_take(&inquiries->waiting) : NULL;
+        inquiries->running_count < INQUIRIES_AT_ONCE ? fair_queue_take(&inquiries->waiting) : NULL;
 
     if (next)
         begin_inquiry(inquiries, list_entry(next, struct inquiry, share));
@@ -259,27 +261,27 @@ static void shed(struct inquiries *inquiries, uint64_t now_ms)
     }
 }
 
-static void go_on(struct inquiries *inquiries)
+static void advance(struct inquiries *inquiries)
 {
     uint64_t now_ms = uv_now(inquiries->loop), until_ms;
 
     do
-        end_some(inquiries);
-    while (begin_one(inquiries));
+        complete_finished(inquiries);
+    while (start_next(inquiries));
     shed(inquiries, now_ms);
-    if (inquiries->closing || list_is_empty(&inquiries->asked))
+    if (inquiries->closing || list_is_empty(&inquiries->running))
         return;
-    until_ms = list_entry(inquiries->asked.next, struct inquiry, link)->until_ms;
+    until_ms = list_entry(inquiries->running.next, struct inquiry, link)->until_ms;
     must_succeed(
         uv_timer_start(&inquiries->timer, timed_out, until_ms > now_ms ? until_ms - now_ms : 0, 0));
 }
 
 static void timed_out(uv_timer_t *timer)
 {
-    go_on(timer->data);
+    advance(timer->data);
 }
 
-static void took(void *context, struct list *items)
+static void on_submitted(void *context, struct list *items)
 {
     struct inquiries *inquiries = context;
 
@@ -288,19 +290,19 @@ static void took(void *context, struct list *items)
 
         list_remove(link);
         inquiry->share =
-            (struct fair_item){.caller = inquiry->caller, .bytes = inquiry->question.request.len};
+            (struct fair_item){.caller = inquiry->caller, .bytes = inquiry->query.request.len};
         fair_queue_add(&inquiries->waiting, &inquiry->share, uv_now(inquiries->loop));
     }
-    go_on(inquiries);
+    advance(inquiries);
 }
 
-bool inquiries_ask(struct inquiries *inquiries, struct inquiry *inquiry)
+bool inquiries_submit(struct inquiries *inquiries, struct inquiry *inquiry)
 {
     list_init(&inquiry->link);
     return queue_push(inquiries->queue, &inquiry->link);
 }
 
-/* ---- what others answer */
+/* ---- responses from other managers */
 
 static struct inquiry_part *find_part(struct inquiry *inquiry, uint64_t manager)
 {
@@ -310,10 +312,10 @@ static struct inquiry_part *find_part(struct inquiry *inquiry, uint64_t manager)
     return NULL;
 }
 
-static void take_finding(struct inquiries *inquiries, uint64_t from, uint64_t number, bool failed,
-                         struct bytes response)
+static void handle_finding(struct inquiries *inquiries, uint64_t from, uint64_t number, bool failed,
+                           struct bytes response)
 {
-    list_each (link, &inquiries->asked) {
+    list_each (link, &inquiries->running) {
         struct inquiry *inquiry = list_entry(link, struct inquiry, link);
         struct inquiry_part *part = inquiry->number == number ? find_part(inquiry, from) : NULL;
 
@@ -324,7 +326,7 @@ static void take_finding(struct inquiries *inquiries, uint64_t from, uint64_t nu
         if (!failed)
             buffer_append(&part->response, response.base, response.len);
     }
-    go_on(inquiries);
+    advance(inquiries);
 }
 
 bool inquiries_receive(struct inquiries *inquiries, const Peer__PeerFrame *frame)
@@ -334,63 +336,64 @@ bool inquiries_receive(struct inquiries *inquiries, const Peer__PeerFrame *frame
 
     if (frame->body_case == PEER__PEER_FRAME__BODY_INQUIRY)
         begin_answer(inquiries, frame->from, inquiry->number,
-                     &(struct question){.action = inquiry->action,
-                                        .request = {inquiry->request.data, inquiry->request.len},
-                                        .at_ms = inquiry->at_ms});
+                     &(struct peer_query){.action = inquiry->action,
+                                          .request = {inquiry->request.data, inquiry->request.len},
+                                          .at_ms = inquiry->at_ms});
     else if (frame->body_case == PEER__PEER_FRAME__BODY_FINDING)
-        take_finding(inquiries, frame->from, finding->number, finding->failed,
-                     (struct bytes){finding->response.data, finding->response.len});
+        handle_finding(inquiries, frame->from, finding->number, finding->failed,
+                       (struct bytes){finding->response.data, finding->response.len});
     else
         return false;
     return true;
 }
 
-/* ---- who is there */
+/* ---- membership */
 
-void inquiries_set(struct inquiries *inquiries, const struct member *members, size_t count)
+void inquiries_set_members(struct inquiries *inquiries, const struct member *members, size_t count)
 {
     inquiries->member_count = count;
     if (count > 0)
         memcpy(inquiries->members, members, count * sizeof *members);
 }
 
-void inquiries_greeted(struct inquiries *inquiries, uint64_t peer, const Peer__Hello *hello)
+void inquiries_on_hello(struct inquiries *inquiries, uint64_t peer, const Peer__Hello *hello)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < inquiries->greeted_count; i++)
-        if (inquiries->greeted[i] != peer)
-            inquiries->greeted[count++] = inquiries->greeted[i];
-    inquiries->greeted_count = count;
-    if (hello && hello->answers_inquiries && count < GREETED_MOST)
-        inquiries->greeted[inquiries->greeted_count++] = peer;
+    for (size_t i = 0; i < inquiries->connected_count; i++)
+        if (inquiries->connected[i] != peer)
+            inquiries->connected[count++] = inquiries->connected[i];
+    inquiries->connected_count = count;
+    if (hello && hello->answers_inquiries && count < CONNECTED_MAX)
+        inquiries->connected[inquiries->connected_count++] = peer;
     if (!hello)
-        inquiries_lost(inquiries, peer);
+        inquiries_on_lost(inquiries, peer);
 }
 
-void inquiries_lost(struct inquiries *inquiries, uint64_t peer)
+void inquiries_on_lost(struct inquiries *inquiries, uint64_t peer)
 {
-    list_each (link, &inquiries->asked) {
+    list_each (link, &inquiries->running) {
         struct inquiry_part *part = find_part(list_entry(link, struct inquiry, link), peer);
 
         if (part)
             part->is_awaited = false;
     }
-    go_on(inquiries);
+    advance(inquiries);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct inquiries *inquiries_open(uv_loop_t *loop, const struct inquiries_config *config)
 {
     struct inquiries *inquiries = mem_new(struct inquiries);
-    const struct queue_config waiting = {.max = WAITING_MOST, .took = took, .context = inquiries};
+    const struct queue_config waiting = {
+        .max = WAITING_MAX, .on_items = on_submitted, .context = inquiries};
 
     inquiries->config = *config;
     inquiries->loop = loop;
-    inquiries->open_things = 2; /* The queue and the timer. */
+    inquiries->references = 2; /* The queue and the timer. */
     fair_queue_init(&inquiries->waiting);
-    list_init(&inquiries->asked);
+    list_init(&inquiries->running);
     must_succeed(uv_timer_init(loop, &inquiries->timer));
     inquiries->timer.data = inquiries;
     must_succeed(queue_open(loop, &waiting, &inquiries->queue));
@@ -413,7 +416,7 @@ void inquiries_close(struct inquiries *inquiries)
         return;
     inquiries->closing = true;
     inquiries->member_count = 0;
-    go_on(inquiries);
+    advance(inquiries);
     uv_close((uv_handle_t *)&inquiries->timer, timer_closed);
     queue_close(inquiries->queue, queue_closed, inquiries);
 }

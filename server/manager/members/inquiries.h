@@ -1,15 +1,15 @@
 /*
- * Asks all managers for what each keeps by itself, and not in the tables: its part of the audit
- * trail, say. Or tells all of them what each should keep. Mostly the request is that of an
- * operation that OPERATION_ASKS or OPERATION_TELLS (server/api/operation.h); this manager answers
- * as the others do.
+ * Queries all managers for data that each stores locally instead of in the tables, such as its part
+ * of the audit trail. Also broadcasts data that each should store. The request is usually that of
+ * an operation marked OPERATION_READS_LOCAL or OPERATION_WRITES_LOCAL (server/api/operation.h).
+ * This manager responds like any other.
  *
- * A manager that is not connected, whose program is too old to be asked, or that needs longer than
- * INQUIRY_MS, is named all the same, as one that has not answered. What is told is done as soon as
- * a majority keeps it, and the others may still get it. INQUIRIES_AT_ONCE are asked at a time, and
- * others wait in a fair queue, which sheds clients' inquiries if they wait too long or too many do.
+ * A manager that is not connected, is too old to support inquiries, or takes longer than INQUIRY_MS
+ * is still listed, as not having answered. A broadcast is done as soon as a majority has stored it;
+ * the others may still receive it. At most INQUIRIES_AT_ONCE run at a time. The rest wait in a fair
+ * queue, which sheds clients' inquiries if they wait too long or there are too many.
  *
- * Belongs to the core's loop. Answers are made on libuv's threads.
+ * Runs on the core's loop. Responses are computed on libuv's thread pool.
  */
 #pragma once
 
@@ -32,29 +32,29 @@ enum {
     INQUIRIES_AT_ONCE = 4,
     INQUIRY_WAIT_MS = 30000,
     INQUIRIES_WAITING_BYTES = 64 << 20,
-    FINDING_BYTES = 2 << 20, /* The longest answer. */
+    FINDING_BYTES = 2 << 20, /* Max size of a response. */
 };
 
 struct inquiry_part {
     uint64_t manager;
     char name[LIMIT_NAME_CHARS + 1];
     bool has_answered;
-    bool is_awaited;        /* The inquiries' own. */
+    bool is_awaited;        /* Private to inquiries.c. */
     struct buffer response; /* Packed. */
 };
 
 struct inquiry {
-    struct question question;              /* What it points to is borrowed until done. */
-    bool tells;                            /* All should keep it, and a majority is enough. */
-    void (*done)(struct inquiry *inquiry); /* On the loop's thread, once. */
+    struct peer_query query; /* Its pointers are borrowed until done(). */
+    bool is_broadcast;       /* All managers should store it, and a majority is enough. */
+    void (*done)(struct inquiry *inquiry); /* Called once, on the loop's thread. */
     uint64_t caller;                       /* As in fair_item. */
 
-    /* For done(), and then inquiry_fini(). */
+    /* Results for done(). Release them with inquiry_fini(). */
     struct inquiry_part parts[LIMIT_MANAGERS]; /* One for each manager. */
     size_t part_count;
-    bool was_shed; /* Nobody was asked. */
+    bool was_shed; /* No manager was queried. */
 
-    struct list link; /* This and the rest are the inquiries' own. */
+    struct list link; /* This and the fields below are private to inquiries.c. */
     struct fair_item share;
     uint64_t number;
     uint64_t until_ms;
@@ -63,29 +63,30 @@ struct inquiry {
 void inquiry_fini(struct inquiry *inquiry);
 
 struct inquiries_config {
-    uint64_t self;           /* This manager's id. */
-    answer_question *answer; /* For this manager; the context is what is below. */
-    void (*send)(void *context, uint64_t to, struct bytes peer_frame); /* Borrows. */
+    uint64_t self;              /* This manager's id. */
+    peer_query_handler *answer; /* Computes this manager's response; called with `context` below. */
+    void (*send)(void *context, uint64_t to, struct bytes peer_frame); /* Borrows the frame. */
     void *context;
 };
 
-/* Gives. */
+/* The caller closes the result. */
 struct inquiries *inquiries_open(uv_loop_t *loop, const struct inquiries_config *config);
 
-/* Takes inquiries, once no thread asks any more. What is still asked is done with what there is.
- * The loop has to run until it is freed. NULL is fine. */
+/* Takes ownership of `inquiries`. Call this once no thread submits any more. Running inquiries
+ * complete with the responses received so far. The loop must run until it is freed. Accepts
+ * NULL. */
 void inquiries_close(struct inquiries *inquiries);
 
-/* Ask. From any thread. Borrows the inquiry until it is done. False: this manager is stopping, or
- * too many wait. */
-bool inquiries_ask(struct inquiries *inquiries, struct inquiry *inquiry);
+/* Submit an inquiry from any thread. Borrows `inquiry` until it is done. Return false if this
+ * manager is stopping or too many are waiting. */
+bool inquiries_submit(struct inquiries *inquiries, struct inquiry *inquiry);
 
-/* Who is asked: all these, this manager among them. Copies. */
-void inquiries_set(struct inquiries *inquiries, const struct member *members, size_t count);
+/* Set the managers to query, including this one. Copies `members`. */
+void inquiries_set_members(struct inquiries *inquiries, const struct member *members, size_t count);
 
-/* As peers_config has them. */
-void inquiries_greeted(struct inquiries *inquiries, uint64_t peer, const Peer__Hello *hello);
-void inquiries_lost(struct inquiries *inquiries, uint64_t peer);
+/* See the callbacks in peers_config. */
+void inquiries_on_hello(struct inquiries *inquiries, uint64_t peer, const Peer__Hello *hello);
+void inquiries_on_lost(struct inquiries *inquiries, uint64_t peer);
 
-/* Takes an Inquiry or a Finding. False: the frame is another. Borrows. */
+/* Handle an Inquiry or Finding frame; return false for any other. Borrows `frame`. */
 bool inquiries_receive(struct inquiries *inquiries, const Peer__PeerFrame *frame);

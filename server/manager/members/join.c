@@ -23,14 +23,14 @@ enum {
     ANSWER_MS = 8000,
     RETRY_FIRST_MS = 50,
     RETRY_MAX_MS = 3000,
-    RETRY_FILE_MS = 100, /* Between looks for a token file that is yet to be written. */
+    RETRY_FILE_MS = 100, /* Poll interval for a token file that has not been written yet. */
     REASON_BYTES = 512,
 };
 
 struct join {
     uv_loop_t *loop;
     const struct manager_options *options;
-    const struct join_newcomer *newcomer;
+    const struct join_applicant *applicant;
     const struct sockaddr_storage *source;
     struct token token; /* As last read. */
     struct credentials *credentials;
@@ -39,14 +39,14 @@ struct join {
     struct stream *stream;
     struct frame_reader reader;
     char *first;  /* The address that --join names. */
-    char *leader; /* The leader's, as the first has told us; or NULL. */
+    char *leader; /* The leader's address, as reported by the first manager; or NULL. */
     unsigned retry_ms;
     char reason[REASON_BYTES]; /* As last logged. */
     int result;
     bool done;
 };
 
-/* ---- what is decided */
+/* ---- outcomes */
 
 static void finish(struct join *join, int result)
 {
@@ -55,27 +55,26 @@ static void finish(struct join *join, int result)
     uv_stop(join->loop);
 }
 
-static const char *help_for(const char *why)
+static const char *help_for(const char *reason_text)
 {
-    if (strcmp(why, TLS_OTHER_PORT) == 0)
-        return "--join wants the port of the managers among themselves (--peer-port there): 4512, "
-               "unless you chose another";
-    if (strstr(why, "token"))
-        return "`cais token create manager` at a manager of the cluster makes a new token";
+    if (strcmp(reason_text, TLS_OTHER_PORT) == 0)
+        return "--join needs the managers' peer port (--peer-port there), which is 4512 by default";
+    if (strstr(reason_text, "token"))
+        return "run `cais token create manager` on a manager of the cluster to get a new token";
     return "";
 }
 
-static void refuse(struct join *join, const char *why)
+static void refuse(struct join *join, const char *reason_text)
 {
-    const char *help = help_for(why);
+    const char *help = help_for(reason_text);
 
     log_error("join.refused by=%s reason=\"%.400s\"%s%s%s",
-              join->leader ? join->leader : join->first, why, *help ? " help=\"" : "", help,
+              join->leader ? join->leader : join->first, reason_text, *help ? " help=\"" : "", help,
               *help ? "\"" : "");
     finish(join, JOIN_REFUSED);
 }
 
-static void hang_up(struct join *join)
+static void disconnect(struct join *join)
 {
     if (join->stream)
         stream_close(join->stream, NULL, NULL);
@@ -86,24 +85,25 @@ static void hang_up(struct join *join)
 
 static void retry_due(uv_timer_t *timer);
 
-static void retry(struct join *join, const char *why, unsigned most_ms)
+static void retry(struct join *join, const char *reason_text, unsigned max_ms)
 {
-    unsigned wait_ms = join->retry_ms < most_ms ? join->retry_ms : most_ms;
+    unsigned wait_ms = join->retry_ms < max_ms ? join->retry_ms : max_ms;
 
-    if (strncmp(why, join->reason, sizeof join->reason - 1) != 0)
+    if (strncmp(reason_text, join->reason, sizeof join->reason - 1) != 0)
         log_warning("join.waits at=%s reason=\"%.400s\"", join->leader ? join->leader : join->first,
-                    why);
-    snprintf(join->reason, sizeof join->reason, "%s", why);
-    hang_up(join);
-    free(steal(join->leader)); /* It may have changed: begin anew. */
+                    reason_text);
+    snprintf(join->reason, sizeof join->reason, "%s", reason_text);
+    disconnect(join);
+    free(steal(join->leader)); /* The leader may have changed, so start over. */
     join->retry_ms = wait_ms * 2;
     uv_timer_start(&join->timer, retry_due, wait_ms, 0);
 }
 
-/* ---- answers */
+/* ---- responses */
 
-/* Are these certificates for us, of the authority that the token names? */
-static bool takes_certificates(struct join *join, const Peer__Joined *joined)
+/* Return whether the certificates are for this manager, and from the authority that the token
+ * names. */
+static bool are_certificates_valid(struct join *join, const Peer__Joined *joined)
 {
     scope(tls_identity_free) struct tls_identity *identity = NULL;
     const struct tls_files files = {
@@ -123,14 +123,14 @@ static bool takes_certificates(struct join *join, const Peer__Joined *joined)
            strcmp(self->cluster, joined->cluster) == 0;
 }
 
-static void take_success(struct join *join, const Peer__Joined *joined)
+static void handle_success(struct join *join, const Peer__Joined *joined)
 {
-    struct manager_identity self = {.member = *join->newcomer->described};
+    struct manager_identity self = {.member = *join->applicant->member};
 
     self.member.id = joined->id;
     if (!member_id_is_valid(joined->id) || !*joined->cluster ||
-        strlen(joined->cluster) >= MANAGER_CLUSTER_CHARS || !takes_certificates(join, joined)) {
-        retry(join, "its answer makes no sense", RETRY_MAX_MS);
+        strlen(joined->cluster) >= MANAGER_CLUSTER_CHARS || !are_certificates_valid(join, joined)) {
+        retry(join, "its response is invalid", RETRY_MAX_MS);
         return;
     }
     snprintf(self.cluster, sizeof self.cluster, "%s", joined->cluster);
@@ -141,26 +141,26 @@ static void take_success(struct join *join, const Peer__Joined *joined)
     finish(join, 0);
 }
 
-static void ask(struct join *join);
+static void attempt(struct join *join);
 
-static void take_answer(struct join *join, const Peer__Joined *joined)
+static void handle_response(struct join *join, const Peer__Joined *joined)
 {
     if (*joined->problem && joined->is_final) {
         refuse(join, joined->problem);
     } else if (*joined->problem) {
         retry(join, joined->problem, RETRY_MAX_MS);
     } else if (joined->id != 0) {
-        take_success(join, joined);
+        handle_success(join, joined);
     } else if (*joined->leader && !join->leader) {
-        hang_up(join);
+        disconnect(join);
         join->leader = mem_string(joined->leader);
-        ask(join);
+        attempt(join);
     } else {
-        retry(join, "it does not know who leads", RETRY_MAX_MS);
+        retry(join, "it does not know the leader", RETRY_MAX_MS);
     }
 }
 
-static void received(void *context, struct bytes bytes)
+static void on_received(void *context, struct bytes bytes)
 {
     struct join *join = context;
     Peer__PeerFrame *frame = NULL;
@@ -174,47 +174,49 @@ static void received(void *context, struct bytes bytes)
     if (r == 0)
         frame = peer__peer_frame__unpack(&unpacking, message.len, message.base);
     if (frame && frame->body_case == PEER__PEER_FRAME__BODY_JOINED)
-        take_answer(join, frame->joined);
+        handle_response(join, frame->joined);
     else
-        retry(join, "it does not answer as a manager does", RETRY_MAX_MS);
+        retry(join, "it does not respond like a manager", RETRY_MAX_MS);
     if (frame)
         peer__peer_frame__free_unpacked(frame, NULL);
 }
 
-static void ended(void *context, int reason)
+static void on_ended(void *context, int reason)
 {
     struct join *join = context;
-    char why[REASON_BYTES];
+    char reason_text[REASON_BYTES];
 
-    snprintf(why, sizeof why, "%s", stream_error(join->stream, reason));
+    snprintf(reason_text, sizeof reason_text, "%s", stream_error(join->stream, reason));
+    /* It belongs to a different cluster than the token, which will not change. */
     if (reason == -EACCES)
-        refuse(join, why); /* It is another cluster than the token's, and will stay so. */
+        refuse(join, reason_text);
     else
-        retry(join, why, RETRY_MAX_MS);
+        retry(join, reason_text, RETRY_MAX_MS);
 }
 
-static void answer_late(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
     retry(timer->data, "it does not answer", RETRY_MAX_MS);
 }
 
-/* ---- asking */
+/* ---- requests */
 
-/* The token's text; NULL, and the next try is set, while there is none. Gives. */
+/* Return the token, which the caller frees. If there is none yet, schedule a retry and return
+ * NULL. */
 static char *read_token(struct join *join)
 {
     const char *path = join->options->token_file;
     char text[TOKEN_TEXT + 1];
-    char why[REASON_BYTES];
+    char reason_text[REASON_BYTES];
     ssize_t len;
 
     if (!path)
         return mem_string(join->options->token);
     len = file_read_text(path, text, sizeof text);
-    snprintf(why, sizeof why, "--token-file %.300s: %s", path,
+    snprintf(reason_text, sizeof reason_text, "--token-file %.300s: %s", path,
              len < 0 ? strerror((int)-len) : "it is empty");
     if (len <= 0) {
-        retry(join, why, RETRY_FILE_MS);
+        retry(join, reason_text, RETRY_FILE_MS);
         return NULL;
     }
     return mem_string(token_trim(text));
@@ -232,9 +234,9 @@ static void send_join(struct join *join, const char *token)
     body.lowest_level = levels_known.lowest;
     body.highest_level = join->options->max_level;
     body.token = (char *)token;
-    body.record = (char *)member_format(join->newcomer->described, record);
-    body.request.data = (uint8_t *)join->newcomer->request.base;
-    body.request.len = join->newcomer->request.len;
+    body.record = (char *)member_format(join->applicant->member, record);
+    body.request.data = (uint8_t *)join->applicant->request.base;
+    body.request.len = join->applicant->request.len;
     frame.body_case = PEER__PEER_FRAME__BODY_JOIN;
     frame.join = &body;
     peer__peer_frame__pack(&frame, frame_open(&bytes, peer__peer_frame__get_packed_size(&frame)));
@@ -250,7 +252,7 @@ static void dial(struct join *join, const struct sockaddr_storage *to, const cha
         .source = join->source,
         .timeout_ms = CONNECT_MS,
         .tls = &tls,
-        .owner = {.received = received, .ended = ended, .context = join},
+        .owner = {.received = on_received, .ended = on_ended, .context = join},
     };
     int r = stream_connect(join->loop, &config, &join->stream);
 
@@ -260,10 +262,10 @@ static void dial(struct join *join, const struct sockaddr_storage *to, const cha
         return;
     }
     send_join(join, token);
-    uv_timer_start(&join->timer, answer_late, ANSWER_MS, 0);
+    uv_timer_start(&join->timer, on_timeout, ANSWER_MS, 0);
 }
 
-static void ask(struct join *join)
+static void attempt(struct join *join)
 {
     char problem[ADDRESS_PROBLEM];
     struct sockaddr_storage to;
@@ -282,7 +284,7 @@ static void ask(struct join *join)
 
 static void retry_due(uv_timer_t *timer)
 {
-    ask(timer->data);
+    attempt(timer->data);
 }
 
 char *join_address(const char *text)
@@ -296,13 +298,13 @@ char *join_address(const char *text)
 }
 
 int join_run(uv_loop_t *loop, const struct manager_options *options,
-             const struct join_newcomer *newcomer, const struct sockaddr_storage *source,
+             const struct join_applicant *applicant, const struct sockaddr_storage *source,
              struct credentials *credentials, struct manager_identity *out)
 {
     struct join join = {
         .loop = loop,
         .options = options,
-        .newcomer = newcomer,
+        .applicant = applicant,
         .source = source,
         .credentials = credentials,
         .out = out,
@@ -310,14 +312,14 @@ int join_run(uv_loop_t *loop, const struct manager_options *options,
         .retry_ms = RETRY_FIRST_MS,
     };
 
-    must(member_is_valid(newcomer->described));
+    must(member_is_valid(applicant->member));
     must_succeed(uv_timer_init(loop, &join.timer));
     join.timer.data = &join;
     uv_timer_start(&join.timer, retry_due, 0, 0);
     uv_run(loop, UV_RUN_DEFAULT);
-    hang_up(&join);
+    disconnect(&join);
     uv_close((uv_handle_t *)&join.timer, NULL);
-    uv_run(loop, UV_RUN_NOWAIT); /* The timer is on our stack. */
+    uv_run(loop, UV_RUN_NOWAIT); /* The timer is on this function's stack. */
     must(!uv_is_active((uv_handle_t *)&join.timer));
     free(join.first);
     free(join.leader);

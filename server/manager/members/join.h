@@ -1,6 +1,6 @@
 /*
- * Joins a cluster, as the newcomer: asks the manager that --join names, goes on to the leader that
- * it names, and asks again until this manager is a member or is refused for good.
+ * The client side of joining a cluster. It contacts the manager that --join names, follows its
+ * redirect to the leader, and retries until this manager is a member or is permanently refused.
  */
 #pragma once
 
@@ -11,22 +11,22 @@
 #include "server/manager/manager_options.h"
 
 enum join_outcome {
-    JOIN_REFUSED = 1, /* For good; the log says why. */
-    JOIN_STOPPED = 2, /* Somebody else has stopped the loop. */
+    JOIN_REFUSED = 1, /* Permanently; the log has the reason. */
+    JOIN_STOPPED = 2, /* Something else stopped the loop. */
 };
 
-/* The manager that asks. Borrows. */
-struct join_newcomer {
-    const struct member *described; /* With its key. */
-    struct bytes request;           /* For a certificate of that key, PEM. */
+/* The joining manager. The fields are borrowed. */
+struct join_applicant {
+    const struct member *member; /* Including its key. */
+    struct bytes request;        /* PEM certificate request for that key. */
 };
 
-/* Run the loop until that is decided. Sends the token only to managers of the authority that it
- * names. source: for outgoing connections (port 0). Adds the certificates to the key in
- * credentials. */
+/* Run the loop until the join succeeds or is refused. The token is sent only to managers of the
+ * authority that it names. `source` is the address for outgoing connections (port 0). Adds the
+ * certificates to the key in `credentials`. */
 int join_run(uv_loop_t *loop, const struct manager_options *options,
-             const struct join_newcomer *newcomer, const struct sockaddr_storage *source,
+             const struct join_applicant *applicant, const struct sockaddr_storage *source,
              struct credentials *credentials, struct manager_identity *out);
 
-/* HOST:PORT of a --join that may leave out the port. Gives. */
+/* Return HOST:PORT for a --join value, which may omit the port. The caller frees the result. */
 char *join_address(const char *text);

@@ -1,12 +1,13 @@
 /*
- * Who votes: the leader carries out what members.h advises, one change at a time, and says why.
+ * Manages the set of voters: the leader executes what members.h advises, one change at a time, and
+ * logs the reason.
  */
 #include "proto/base/err.h"
 #include "server/base/log.h"
 #include "server/manager/core/core_internal.h"
 #include "server/manager/members/members.h"
 
-enum { LOOK_EVERY_MS = 20 };
+enum { CHECK_EVERY_MS = 20 };
 
 static uint64_t silence(const struct core *core, uint64_t id)
 {
@@ -17,7 +18,7 @@ static uint64_t silence(const struct core *core, uint64_t id)
     return core->now_ms - heard_ms;
 }
 
-static size_t look(const struct core *core, struct members_state out[LIMIT_MANAGERS])
+static size_t collect_states(const struct core *core, struct members_state out[LIMIT_MANAGERS])
 {
     uint64_t last = raft_node_last_index(core->raft);
     size_t count;
@@ -46,17 +47,17 @@ static const char *reason_of(const struct core *core, enum members_change change
         bool is_lost = states[i].silent_ms > core->config.manager_lost_ms;
 
         if (states[i].member->id == id && change == MEMBERS_DEMOTE)
-            return is_lost ? "it is silent" : "others vote better spread over the zones";
+            return is_lost ? "it is silent" : "other voters give a better spread over the zones";
         voters += states[i].member->role == MEMBER_VOTER;
         lost = lost || (is_lost && states[i].member->role == MEMBER_VOTER);
     }
     if (voters < core->config.voters)
-        return "it has caught up, and voters are too few";
+        return "it has caught up, and there are too few voters";
     return lost ? "a voter is silent" : "it spreads the voters over the zones";
 }
 
-static int carry_out(struct core *core, struct members_advice advice,
-                     const struct members_state *states, size_t count)
+static int execute(struct core *core, struct members_advice advice,
+                   const struct members_state *states, size_t count)
 {
     const struct member *members = raft_node_members(core->raft, &(size_t){0}, NULL);
     const struct member member = *member_find(members, count, advice.id);
@@ -69,7 +70,7 @@ static int carry_out(struct core *core, struct members_advice advice,
     if (r < 0)
         return err_up(r);
     if (r > 0)
-        return 0; /* Busy: later. */
+        return 0; /* Raft is busy: retry later. */
     if (promotes)
         log_info("member.promoted id=%llu name=%s zone=%s reason=\"%s\"",
                  (unsigned long long)member.id, member.name, member.zone, reason);
@@ -82,14 +83,14 @@ static int carry_out(struct core *core, struct members_advice advice,
 int lead_members_turn(struct core *core)
 {
     struct members_state states[LIMIT_MANAGERS] = {0};
-    struct members_wish wish = {core->config.voters, core->config.manager_lost_ms};
+    struct members_policy policy = {core->config.voters, core->config.manager_lost_ms};
     struct members_advice advice;
     size_t count;
 
     if (core->config.voters == 0 || core->now_ms < core->members_at_ms)
         return 0;
-    core->members_at_ms = core->now_ms + LOOK_EVERY_MS;
-    count = look(core, states);
-    advice = members_advise(states, count, &wish);
-    return advice.change == MEMBERS_NOTHING ? 0 : err_up(carry_out(core, advice, states, count));
+    core->members_at_ms = core->now_ms + CHECK_EVERY_MS;
+    count = collect_states(core, states);
+    advice = members_advise(states, count, &policy);
+    return advice.change == MEMBERS_NOTHING ? 0 : err_up(execute(core, advice, states, count));
 }

@@ -32,8 +32,8 @@ bool member_is_valid(const struct member *member)
            member->rpc_port > 0 && member->api_port > 0;
 }
 
-/* Copies the next field, up to a space; -1: too long for `out`. */
-static int take_field(const char **at, char *out, size_t size)
+/* Copy the next field, up to a space. Return -1 if it is too long for `out`. */
+static int parse_field(const char **at, char *out, size_t size)
 {
     size_t len = strcspn(*at, " ");
 
@@ -45,8 +45,8 @@ static int take_field(const char **at, char *out, size_t size)
     return 0;
 }
 
-/* A space must follow: no field but the last may end the text. */
-static int take_space(const char **at)
+/* A space must follow: only the last field may end the string. */
+static int parse_space(const char **at)
 {
     if (**at != ' ')
         return -1;
@@ -54,17 +54,17 @@ static int take_space(const char **at)
     return 0;
 }
 
-static int take_text(const char **at, char *out, size_t size)
+static int parse_text(const char **at, char *out, size_t size)
 {
-    return take_field(at, out, size) == 0 ? take_space(at) : -1;
+    return parse_field(at, out, size) == 0 ? parse_space(at) : -1;
 }
 
-static int take_port(const char **at, uint16_t *out)
+static int parse_port(const char **at, uint16_t *out)
 {
     char digits[6];
     unsigned port = 0;
 
-    if (take_text(at, digits, sizeof digits) < 0 || digits[0] == '0')
+    if (parse_text(at, digits, sizeof digits) < 0 || digits[0] == '0')
         return -1;
     for (const char *digit = digits; *digit; digit++) {
         if (*digit < '0' || *digit > '9')
@@ -77,17 +77,17 @@ static int take_port(const char **at, uint16_t *out)
     return 0;
 }
 
-static int take_key(const char **at, char out[MEMBER_KEY_CHARS + 1])
+static int parse_key(const char **at, char out[MEMBER_KEY_CHARS + 1])
 {
-    if (take_field(at, out, MEMBER_KEY_CHARS + 1) < 0 || !*out)
+    if (parse_field(at, out, MEMBER_KEY_CHARS + 1) < 0 || !*out)
         return -1;
     if (strcmp(out, "-") == 0)
         out[0] = '\0';
     return 0;
 }
 
-/* The end of the record, or the one word that may stand there. */
-static int take_held(const char *at, bool *out)
+/* Accept the end of the record, or the optional "held". */
+static int parse_held(const char *at, bool *out)
 {
     *out = strcmp(at, HELD) == 0;
     return *out || *at == '\0' ? 0 : -1;
@@ -97,12 +97,12 @@ int member_parse(const char *text, struct member *out)
 {
     struct member parsed = {.id = out->id, .role = out->role};
 
-    if (take_text(&text, parsed.name, sizeof parsed.name) < 0 ||
-        take_text(&text, parsed.zone, sizeof parsed.zone) < 0 ||
-        take_text(&text, parsed.host, sizeof parsed.host) < 0 ||
-        take_port(&text, &parsed.peer_port) < 0 || take_port(&text, &parsed.rpc_port) < 0 ||
-        take_port(&text, &parsed.api_port) < 0 || take_key(&text, parsed.key) < 0 ||
-        take_held(text, &parsed.held) < 0)
+    if (parse_text(&text, parsed.name, sizeof parsed.name) < 0 ||
+        parse_text(&text, parsed.zone, sizeof parsed.zone) < 0 ||
+        parse_text(&text, parsed.host, sizeof parsed.host) < 0 ||
+        parse_port(&text, &parsed.peer_port) < 0 || parse_port(&text, &parsed.rpc_port) < 0 ||
+        parse_port(&text, &parsed.api_port) < 0 || parse_key(&text, parsed.key) < 0 ||
+        parse_held(text, &parsed.held) < 0)
         return MEMBER_MALFORMED;
     if (!member_is_valid(&parsed))
         return MEMBER_MALFORMED;

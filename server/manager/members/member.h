@@ -1,15 +1,15 @@
 /*
- * A manager as a member of its cluster: what every manager knows of every other one.
+ * A manager as a member of its cluster: what every manager knows about every other.
  *
- * Raft's configuration gives each server an id, a role and an address that Raft itself never looks
- * at; ours is a record, so whoever has the log knows where everybody is, and a change of members is
- * one entry:
+ * Raft's configuration gives each server an id, a role and an address, which Raft itself never
+ * interprets. Cais stores a record there, so anyone who has the log knows where every manager is,
+ * and a membership change is a single entry:
  *
  *     NAME ZONE HOST PEER_PORT RPC_PORT API_PORT KEY [held]
  *
- * separated by one space each. KEY is 32 hex digits, the first 16 bytes of the SHA-256 of the
- * public key it joined with (SubjectPublicKeyInfo, DER), or "-" for none. "held" is there if the
- * operator wants it to stand by (docs/dev/decisions/0027).
+ * Fields are separated by single spaces. KEY is 32 hex digits, the first 16 bytes of the SHA-256 of
+ * the public key the manager joined with (SubjectPublicKeyInfo, DER), or "-" for none. "held" is
+ * present if the operator wants it to remain a standby (docs/dev/decisions/0027).
  */
 #pragma once
 
@@ -26,11 +26,11 @@ enum {
     MEMBER_ADDRESS = MEMBER_HOST_CHARS + 9, /* [HOST]:PORT and a NUL. */
 };
 
-/* Numbered as by libraft. */
+/* The values match libraft's. */
 enum member_role {
     MEMBER_STANDBY, /* Has the log, does not vote. */
     MEMBER_VOTER,
-    MEMBER_SPARE, /* Has not even the log. We make none. */
+    MEMBER_SPARE, /* Does not even have the log. Cais never creates one. */
 };
 
 enum member_outcome {
@@ -38,30 +38,30 @@ enum member_outcome {
 };
 
 struct member {
-    uint64_t id;           /* Random, not 0, 63 bits, never used again. Not part of the record. */
-    enum member_role role; /* Not part of the record either. */
+    uint64_t id;           /* Random, nonzero, 63 bits, never reused. Not part of the record. */
+    enum member_role role; /* Not part of the record. */
     char name[LIMIT_NAME_CHARS + 1];
     char zone[LIMIT_NAME_CHARS + 1];
-    char host[MEMBER_HOST_CHARS + 1]; /* A name or an address, an IPv6 one without brackets. */
+    char host[MEMBER_HOST_CHARS + 1]; /* A name or an address; IPv6 without brackets. */
     uint16_t peer_port, rpc_port, api_port;
     char key[MEMBER_KEY_CHARS + 1]; /* "" for none. */
-    bool held;                      /* The operator made it a stand-by: only he may promote it. */
+    bool held; /* The operator made it a standby, and only the operator may promote it. */
 };
 
-/* Parse a record, strictly: what member_format would not write is MEMBER_MALFORMED, and *out is
- * untouched. Id and role are left as they are. */
+/* Parse a record strictly. Anything that member_format() would not write is MEMBER_MALFORMED and
+ * leaves *out untouched. The id and role are never changed. */
 int member_parse(const char *text, struct member *out);
 
-/* Could member_parse read it back? */
+/* Return whether member_parse() could read the member back. */
 bool member_is_valid(const struct member *member);
 
-/* Returns out. The member must be valid. */
+/* Return `out`. The member must be valid. */
 const char *member_format(const struct member *member, char out[MEMBER_TEXT]);
 
 bool member_id_is_valid(uint64_t id);
 
-/* "HOST:PORT", with brackets around an IPv6 address. Returns out. */
+/* Write "HOST:PORT", with brackets around an IPv6 address, and return `out`. */
 const char *member_address(const struct member *member, uint16_t port, char out[MEMBER_ADDRESS]);
 
-/* The one with this id, or NULL. Borrows. */
+/* Return the element of `members` with this id, or NULL. */
 const struct member *member_find(const struct member *members, size_t count, uint64_t id);

@@ -12,13 +12,13 @@
 #include "server/manager/core/core_internal.h"
 
 enum {
-    ANSWERS_WITHIN_MS = 2000,   /* A member that was heard since then answers. */
-    PROMOTE_LAG_ENTRIES = 1000, /* Further behind, a new voter would hold up every commit. */
+    REACHABLE_WITHIN_MS = 2000, /* A member heard from within this time is reachable. */
+    PROMOTE_LAG_ENTRIES = 1000, /* A new voter that is further behind would delay every commit. */
 };
 
 #define REFUSED COMMAND__ERROR_CODE__ERROR_CLIENT
 
-/* ---- what may be done */
+/* ---- safety checks */
 
 char *manage_names(const struct member *members, size_t count)
 {
@@ -34,52 +34,53 @@ char *manage_names(const struct member *members, size_t count)
     return (char *)out.base;
 }
 
-char *manage_objection(const struct manage_view *view, size_t target, enum manage_change change)
+char *manage_check_majority(const struct manage_view *view, size_t target,
+                            enum manage_change change)
 {
-    static const char *const doing[] = {"removing", "promoting", "demoting"};
-    size_t voters = 0, answering = 0;
+    static const char *const verbs[] = {"removing", "promoting", "demoting"};
+    size_t voters = 0, reachable = 0;
 
     for (size_t i = 0; i < view->count; i++) {
         bool votes = i == target ? change == MANAGE_PROMOTE : view->members[i].role == MEMBER_VOTER;
 
         voters += votes;
-        answering += votes && view->answers[i];
+        reachable += votes && view->reachable[i];
     }
     if (view->members[target].role != MEMBER_VOTER && change != MANAGE_PROMOTE)
         return NULL;
     if (change == MANAGE_PROMOTE && view->members[target].role != MEMBER_VOTER &&
-        !view->answers[target])
+        !view->reachable[target])
         return mem_format("%s does not answer: it can be promoted when it does",
                           view->members[target].name);
     if (voters == 0)
-        return mem_format("%s %s would leave nobody to vote", doing[change],
-                          view->members[target].name);
-    if (answering > voters / 2)
+        return mem_format("%s %s would leave no voters", verbs[change], view->members[target].name);
+    if (reachable > voters / 2)
         return NULL;
     return mem_format("%s %s would leave %zu of %zu voters reachable, fewer than a majority: bring "
                       "another back%s",
-                      doing[change], view->members[target].name, answering, voters,
+                      verbs[change], view->members[target].name, reachable, voters,
                       change == MANAGE_PROMOTE ? "" : ", or use --force");
 }
 
-char *manage_stranding(const struct manage_view *view, size_t target, enum manage_change change)
+char *manage_check_leader_change(const struct manage_view *view, size_t target,
+                                 enum manage_change change)
 {
-    static const char *const doing[] = {"leave", "vote", "stop voting"};
+    static const char *const verbs[] = {"leave", "vote", "stop voting"};
     size_t voters = 0;
 
     for (size_t i = 0; i < view->count; i++)
         voters += view->members[i].role == MEMBER_VOTER;
     if (change == MANAGE_PROMOTE || voters != 2 || view->members[target].role != MEMBER_VOTER)
         return NULL;
-    return mem_format("%s leads, and only one other votes: it may %s when that one leads; transfer "
-                      "leadership first",
-                      view->members[target].name, doing[change]);
+    return mem_format("%s is the leader, and there is only one other voter: it may %s once that "
+                      "one leads; transfer leadership first",
+                      view->members[target].name, verbs[change]);
 }
 
 /* ---- the leader's part */
 
-/* A voter that lacks the state, or much of the log, would be counted for commits it cannot confirm.
- */
+/* A voter that is missing the state, or much of the log, would count toward commits that it cannot
+ * acknowledge. */
 static bool has_caught_up(const struct core *core, uint64_t id)
 {
     uint64_t match = raft_node_match(core->raft, id);
@@ -102,16 +103,16 @@ static void finish(struct core *core, struct call *call, const ProtobufCMessage 
 
 static uint64_t silent_ms(const struct core *core, const struct member *member)
 {
-    uint64_t heard = raft_node_heard_ms(core->raft, member->id);
+    uint64_t heard_ms = raft_node_heard_ms(core->raft, member->id);
 
     if (member->id == raft_node_id(core->raft))
         return 0;
-    return core->now_ms > heard ? core->now_ms - heard : 0;
+    return core->now_ms > heard_ms ? core->now_ms - heard_ms : 0;
 }
 
-bool manage_answers(const struct core *core, const struct member *member)
+bool manage_is_reachable(const struct core *core, const struct member *member)
 {
-    return silent_ms(core, member) < ANSWERS_WITHIN_MS;
+    return silent_ms(core, member) < REACHABLE_WITHIN_MS;
 }
 
 static size_t find(const struct member *members, size_t count, const char *name)
@@ -162,7 +163,7 @@ static Operator__Manager *describe(const struct core *core, const struct member 
     out->match_index = (int64_t)match;
     out->lag = last > match ? (int64_t)(last - match) : 0;
     out->has_disk_full = true;
-    out->disk_full = core_is_short(core, member->id);
+    out->disk_full = core_is_short_of_space(core, member->id);
     out->release = level.id ? mem_string(level.release) : NULL;
     out->has_highest_level = level.id != 0;
     out->highest_level = (int32_t)level.highest;
@@ -196,10 +197,10 @@ static void list_managers(struct core *core, struct call *call)
         operator__manager__free_unpacked(managers[i], NULL);
 }
 
-/* ---- changes of members */
+/* ---- membership changes */
 
-/* The change of members was begun, with this result. If it was, the call waits for its commit. */
-static int begun(struct core *core, struct call *call, int r)
+/* Handle the result of starting a membership change. On success the call waits for the commit. */
+static int handle_start_result(struct core *core, struct call *call, int r)
 {
     switch (r) {
     case 0:
@@ -210,12 +211,12 @@ static int begun(struct core *core, struct call *call, int r)
         finish(core, call, NULL);
         return 0;
     case RAFT_NODE_BUSY:
-        call_refuse(
-            core, call,
-            problem_new(COMMAND__ERROR_CODE__ERROR_CONFLICT, "a change is under way: try again"));
+        call_refuse(core, call,
+                    problem_new(COMMAND__ERROR_CODE__ERROR_CONFLICT,
+                                "another membership change is in progress: try again"));
         return 0;
     case RAFT_NODE_LAST_VOTER:
-        call_refuse(core, call, problem_new(REFUSED, "it is the last one that votes"));
+        call_refuse(core, call, problem_new(REFUSED, "it is the last voter"));
         return 0;
     case RAFT_NODE_NOT_LEADER:
         call_finish(core, call, CALL_NO_LEADER);
@@ -230,7 +231,7 @@ static int begun(struct core *core, struct call *call, int r)
 static void log_change(const struct member *member, enum manage_change change)
 {
     unsigned long long id = member->id;
-    const char *reason = "the operator says so";
+    const char *reason = "requested by the operator";
 
     if (change == MANAGE_REMOVE)
         log_info("member.removed id=%llu name=%s zone=%s reason=\"%s\"", id, member->name,
@@ -243,8 +244,8 @@ static void log_change(const struct member *member, enum manage_change change)
                  member->zone, reason);
 }
 
-static int carry_out(struct core *core, struct call *call, struct member member,
-                     enum manage_change change)
+static int execute(struct core *core, struct call *call, struct member member,
+                   enum manage_change change)
 {
     int r;
 
@@ -253,55 +254,54 @@ static int carry_out(struct core *core, struct call *call, struct member member,
     else if (change == MANAGE_PROMOTE)
         r = raft_node_assign(core->raft, member.id, MEMBER_VOTER, &call->index);
     else
-        r = raft_node_hold_back(core->raft, member.id, &call->index);
+        r = raft_node_hold_as_standby(core->raft, member.id, &call->index);
     if (r == 0)
         log_change(&member, change);
-    return err_up(begun(core, call, r));
+    return err_up(handle_start_result(core, call, r));
 }
 
 static int change_members(struct core *core, struct call *call, const char *name, bool force,
                           enum manage_change change)
 {
-    bool answers[LIMIT_MANAGERS] = {0};
+    bool reachable[LIMIT_MANAGERS] = {0};
     size_t count;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
-    struct manage_view view = {members, answers, count};
+    struct manage_view view = {members, reachable, count};
     size_t target = find(members, count, name);
     uint64_t id;
-    char *why;
+    char *error;
 
     if (target == count) {
         refuse_unknown(core, call, name);
         return 0;
     }
     for (size_t i = 0; i < count && i < LIMIT_MANAGERS; i++)
-        answers[i] = manage_answers(core, &members[i]);
+        reachable[i] = manage_is_reachable(core, &members[i]);
     id = members[target].id;
-    why = force ? NULL : manage_objection(&view, target, change);
-    if (!why && id == raft_node_id(core->raft))
-        why = manage_stranding(&view, target, change);
-    if (!why && change == MANAGE_PROMOTE && members[target].role != MEMBER_VOTER &&
+    error = force ? NULL : manage_check_majority(&view, target, change);
+    if (!error && id == raft_node_id(core->raft))
+        error = manage_check_leader_change(&view, target, change);
+    if (!error && change == MANAGE_PROMOTE && members[target].role != MEMBER_VOTER &&
         !has_caught_up(core, id))
-        why = mem_format("%s has not caught up yet: try again", name);
-    if (why) {
-        call_refuse(core, call, problem_new(REFUSED, "%s", why));
-        free(why);
+        error = mem_format("%s has not caught up yet: try again", name);
+    if (error) {
+        call_refuse(core, call, problem_new(REFUSED, "%s", error));
+        free(error);
         return 0;
     }
-    return err_up(carry_out(core, call, members[target], change));
+    return err_up(execute(core, call, members[target], change));
 }
 
 /* ---- TransferLeadership */
 
-static char *objection_to_lead(const struct core *core, const struct member *member)
+static char *check_can_lead(const struct core *core, const struct member *member)
 {
     uint64_t silent = silent_ms(core, member);
 
     if (member->role != MEMBER_VOTER)
-        return mem_format("%s is a stand-by: it has to be promoted before it can lead",
-                          member->name);
-    if (silent >= ANSWERS_WITHIN_MS)
-        return mem_format("%s has been silent for %llu s: it could not take over", member->name,
+        return mem_format("%s is a standby: it must be promoted before it can lead", member->name);
+    if (silent >= REACHABLE_WITHIN_MS)
+        return mem_format("%s has been silent for %llu s, so it cannot take over", member->name,
                           (unsigned long long)silent / 1000);
     return NULL;
 }
@@ -316,7 +316,7 @@ static void answer_leader(struct core *core, struct call *call, const char *name
 
 static int begin_transfer(struct core *core, struct call *call, uint64_t to)
 {
-    /* First the commands that wait: Raft takes none during a transfer. */
+    /* Submit waiting commands first: Raft accepts none during a transfer. */
     int r = proposals_submit(core);
 
     if (r == 0)
@@ -326,7 +326,7 @@ static int begin_transfer(struct core *core, struct call *call, uint64_t to)
         return 0;
     }
     call->transfers = r == 0;
-    return err_up(begun(core, call, r));
+    return err_up(handle_start_result(core, call, r));
 }
 
 static int transfer(struct core *core, struct call *call,
@@ -334,7 +334,7 @@ static int transfer(struct core *core, struct call *call,
 {
     size_t count, target;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
-    char *why;
+    char *error;
 
     if (!request->name)
         return err_up(begin_transfer(core, call, 0));
@@ -344,18 +344,19 @@ static int transfer(struct core *core, struct call *call,
         return 0;
     }
     if (members[target].id == raft_node_id(core->raft)) {
-        answer_leader(core, call, request->name); /* It leads already. */
+        answer_leader(core, call, request->name); /* It is already the leader. */
         return 0;
     }
-    why = objection_to_lead(core, &members[target]);
-    if (!why)
+    error = check_can_lead(core, &members[target]);
+    if (!error)
         return err_up(begin_transfer(core, call, members[target].id));
-    call_refuse(core, call, problem_new(REFUSED, "%s", why));
-    free(why);
+    call_refuse(core, call, problem_new(REFUSED, "%s", error));
+    free(error);
     return 0;
 }
 
-/* Another leads: that is what was asked for, unless somebody else was meant. */
+/* The transfer counts as done once any other manager leads, even if it is not the one that was
+ * named. */
 static void check_transfer(struct core *core, struct call *call)
 {
     uint64_t leader = raft_node_leader(core->raft);
@@ -368,8 +369,9 @@ static void check_transfer(struct core *core, struct call *call)
         answer_leader(core, call, member->name);
     } else if (core->ready && !raft_node_transferring(core->raft)) {
         list_remove(&call->link);
-        call_refuse(core, call,
-                    problem_new(REFUSED, "nobody took over in time: this manager leads on"));
+        call_refuse(
+            core, call,
+            problem_new(REFUSED, "no manager took over in time: this manager remains the leader"));
     }
 }
 
@@ -405,8 +407,8 @@ int manage_begin(struct core *core, struct call *call)
     return 0;
 }
 
-/* A leader that leaves steps down when its leaving is committed, maybe a turn before it is applied:
- * so only another term leaves it in doubt. */
+/* A leader that removes itself steps down when the change is committed, possibly a turn before it
+ * is applied. So only a new term makes the outcome unknown. */
 static void check_change(struct core *core, struct call *call)
 {
     if (raft_node_applied_index(core->raft) >= call->index && core->term == call->term) {

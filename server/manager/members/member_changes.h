@@ -1,10 +1,9 @@
 /*
- * The operator's actions on managers: to remove, promote and demote them, and to transfer
- * leadership.
+ * The operator's actions on managers: remove, promote, demote, and transfer leadership.
  *
- * They are calls like any other (call.h) but propose no command: a change of members is an entry of
- * Raft's own. The leader refuses what would cost the cluster its majority; the answer comes when
- * the change is committed, or when another manager leads.
+ * These are ordinary calls (call.h) but propose no command, since a membership change is a Raft
+ * configuration entry. The leader refuses a change that would cost the cluster its majority. The
+ * response is sent when the change is committed, or when another manager leads.
  */
 #pragma once
 
@@ -15,24 +14,27 @@
 
 enum manage_change { MANAGE_REMOVE, MANAGE_PROMOTE, MANAGE_DEMOTE };
 
-/* What the leader knows of its members. */
+/* What the leader knows about the members. */
 struct manage_view {
     const struct member *members;
-    const bool *answers; /* For each member: was it heard lately? The leader counts as heard. */
+    /* For each member, whether it was heard from recently. True for the leader. */
+    const bool *reachable;
     size_t count;
 };
 
-/* Would the voters after this change of member `target` (an index) have a majority that answers?
- * NULL if so, else the reason. Gives. */
-char *manage_objection(const struct manage_view *view, size_t target, enum manage_change change);
+/* Check that a majority of the voters would be reachable after this change to member `target` (an
+ * index). Return NULL, or an error message that the caller frees. */
+char *manage_check_majority(const struct manage_view *view, size_t target,
+                            enum manage_change change);
 
-/* May the leader, at `target`, remove or demote itself? Not if there are two voters: its log then
- * ends with an entry that makes the other one the only voter, and that only the other one can
- * commit. If the leader was lost before it could send that entry, nobody could ever lead again: the
- * other one needs a vote, which the longer log refuses it, and the owner of the longer log does not
- * vote any more, by that very entry (Raft 4.2.2). `force` is no way around that. NULL if it may,
- * else the reason. Gives. */
-char *manage_stranding(const struct manage_view *view, size_t target, enum manage_change change);
+/* Check whether the leader, at `target`, may remove or demote itself. With two voters it may not:
+ * its log would end with an entry that makes the other manager the only voter, and that only the
+ * other can commit. If the leader were lost before sending that entry, nobody could ever lead
+ * again. The other manager needs a vote, which the owner of the longer log refuses; and that entry
+ * makes the owner of the longer log a non-voter (Raft 4.2.2). `force` does not override this.
+ * Return NULL, or an error message that the caller frees. */
+char *manage_check_leader_change(const struct manage_view *view, size_t target,
+                                 enum manage_change change);
 
-/* "m1, m2 and m3". Gives. */
+/* Return a list such as "m1, m2 and m3". The caller frees the result. */
 char *manage_names(const struct member *members, size_t count);

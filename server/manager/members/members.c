@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* A stand-by that lacks no more than this is as good as caught up: the rest is on its way. */
+/* A standby that lags by no more than this counts as caught up: the rest is in flight. */
 enum { LAG_MAX = 64 };
 
 static bool is_voter(const struct members_state *state)
@@ -29,7 +29,7 @@ static size_t voter_count(const struct members_state *states, size_t count)
     return voters;
 }
 
-/* The living voters of a zone: a lost one is to be replaced, wherever it is. */
+/* Count the live voters of a zone. A lost voter must be replaced wherever it is. */
 static size_t voters_in(const struct members_state *states, size_t count, const char *zone,
                         uint64_t lost_ms)
 {
@@ -41,36 +41,36 @@ static size_t voters_in(const struct members_state *states, size_t count, const 
     return voters;
 }
 
-/* How many voters can acknowledge new entries. */
-static size_t able_voters(const struct members_state *states, size_t count, uint64_t lost_ms)
+/* Count the voters that can acknowledge new entries. */
+static size_t live_voters(const struct members_state *states, size_t count, uint64_t lost_ms)
 {
-    size_t able = 0;
+    size_t live = 0;
 
     for (size_t i = 0; i < count; i++)
-        able += is_voter(&states[i]) && is_alive(&states[i], lost_ms);
-    return able;
+        live += is_voter(&states[i]) && is_alive(&states[i], lost_ms);
+    return live;
 }
 
-bool members_may_lose(const struct members_state *states, size_t count, uint64_t lost_ms,
-                      uint64_t id)
+bool members_can_remove(const struct members_state *states, size_t count, uint64_t lost_ms,
+                        uint64_t id)
 {
     size_t voters = voter_count(states, count);
-    size_t able = able_voters(states, count, lost_ms);
+    size_t live = live_voters(states, count, lost_ms);
 
     for (size_t i = 0; i < count; i++) {
         if (states[i].member->id != id)
             continue;
         if (!is_voter(&states[i]))
             return true;
-        able -= is_alive(&states[i], lost_ms);
-        return voters > 1 && able > (voters - 1) / 2;
+        live -= is_alive(&states[i], lost_ms);
+        return voters > 1 && live > (voters - 1) / 2;
     }
     return false;
 }
 
 /* ---- whom to promote */
 
-/* Fewer voters in its zone first, then the order of the configuration. */
+/* Prefer the zone with the fewest voters, then configuration order. */
 static const struct members_state *best_standby(const struct members_state *states, size_t count,
                                                 uint64_t lost_ms)
 {
@@ -92,8 +92,8 @@ static const struct members_state *best_standby(const struct members_state *stat
 
 /* ---- whom to demote */
 
-/* A voter of a zone with most of the voters; the leader last, then the end of the configuration
- * first. */
+/* Pick a voter from the zone with the most voters. Prefer one that is not the leader, then the last
+ * in the configuration. */
 static const struct members_state *spare_voter(const struct members_state *states, size_t count,
                                                uint64_t lost_ms)
 {
@@ -123,11 +123,11 @@ static const struct members_state *lost_voter(const struct members_state *states
     return NULL;
 }
 
-/* Would a swap of two voters leave fewer of them in the fullest zone? Only by two or more in its
- * favour: else they would be swapped back. */
-static bool spreads(const struct members_state *states, size_t count,
-                    const struct members_state *in, const struct members_state *out,
-                    uint64_t lost_ms)
+/* Return whether swapping two voters would leave fewer in the fullest zone. The difference must be
+ * at least two, or they would be swapped back. */
+static bool improves_spread(const struct members_state *states, size_t count,
+                            const struct members_state *in, const struct members_state *out,
+                            uint64_t lost_ms)
 {
     size_t to = voters_in(states, count, in->member->zone, lost_ms);
     size_t from = voters_in(states, count, out->member->zone, lost_ms);
@@ -140,36 +140,36 @@ static struct members_advice advice(enum members_change change, const struct mem
     return (struct members_advice){change, state->member->id};
 }
 
-static struct members_advice too_many(const struct members_state *states, size_t count,
-                                      const struct members_wish *wish)
+static struct members_advice advise_demotion(const struct members_state *states, size_t count,
+                                             const struct members_policy *policy)
 {
-    const struct members_state *out = lost_voter(states, count, wish->lost_ms);
+    const struct members_state *out = lost_voter(states, count, policy->lost_ms);
 
     if (!out)
-        out = spare_voter(states, count, wish->lost_ms);
-    if (!out || !members_may_lose(states, count, wish->lost_ms, out->member->id))
+        out = spare_voter(states, count, policy->lost_ms);
+    if (!out || !members_can_remove(states, count, policy->lost_ms, out->member->id))
         return (struct members_advice){MEMBERS_NOTHING, 0};
     return advice(MEMBERS_DEMOTE, out);
 }
 
-/* Promote first, then demote: there is never one voter less than before. */
+/* Promote first, then demote, so that the number of voters never drops below what it was. */
 struct members_advice members_advise(const struct members_state *states, size_t count,
-                                     const struct members_wish *wish)
+                                     const struct members_policy *policy)
 {
     size_t voters = voter_count(states, count);
-    const struct members_state *in = best_standby(states, count, wish->lost_ms);
+    const struct members_state *in = best_standby(states, count, policy->lost_ms);
     const struct members_state *out;
 
-    if (voters > wish->voters)
-        return too_many(states, count, wish);
-    if (!in || able_voters(states, count, wish->lost_ms) <= voters / 2)
+    if (voters > policy->voters)
+        return advise_demotion(states, count, policy);
+    if (!in || live_voters(states, count, policy->lost_ms) <= voters / 2)
         return (struct members_advice){MEMBERS_NOTHING, 0}; /* Nothing could be committed. */
-    if (voters < wish->voters)
+    if (voters < policy->voters)
         return advice(MEMBERS_PROMOTE, in);
-    if (lost_voter(states, count, wish->lost_ms))
+    if (lost_voter(states, count, policy->lost_ms))
         return advice(MEMBERS_PROMOTE, in);
-    out = spare_voter(states, count, wish->lost_ms);
-    if (out && spreads(states, count, in, out, wish->lost_ms))
+    out = spare_voter(states, count, policy->lost_ms);
+    if (out && improves_spread(states, count, in, out, policy->lost_ms))
         return advice(MEMBERS_PROMOTE, in);
     return (struct members_advice){MEMBERS_NOTHING, 0};
 }

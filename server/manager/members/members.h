@@ -1,10 +1,10 @@
 /*
- * Decides who should vote: the leader's policy about members, as a pure function.
+ * Decides who should vote: the leader's membership policy, as a pure function.
  *
- * It wants as many voters as configured, all of them alive, and at most half of them in one zone
- * whenever the managers there are allow it. Only one member is changed at a time, a voter that is
- * lost is replaced before it is left out, and no change is proposed that takes from the living
- * voters their majority. A member that the operator holds as a stand-by is never promoted.
+ * The goal is the configured number of voters, all alive, with at most half of them in one zone if
+ * the available managers allow it. Only one member changes at a time, a lost voter is replaced
+ * before it is demoted, and no change is proposed that would cost the live voters their majority. A
+ * member that the operator holds as a standby is never promoted.
  */
 #pragma once
 
@@ -16,20 +16,20 @@
 
 struct members_state {
     const struct member *member; /* Borrowed. */
-    uint64_t silent_ms;          /* Since its last sign of life; 0 for the leader. */
-    uint64_t match_lag;          /* Entries of the leader that the member lacks. */
+    uint64_t silent_ms;          /* Time since it was last heard from; 0 for the leader. */
+    uint64_t match_lag;          /* Entries of the leader's log that the member is missing. */
     bool is_leader;
 };
 
-struct members_wish {
-    size_t voters;    /* Wanted. */
+struct members_policy {
+    size_t voters;    /* The desired number of voters. */
     uint64_t lost_ms; /* A member silent for longer is lost. */
 };
 
 enum members_change {
     MEMBERS_NOTHING,
     MEMBERS_PROMOTE, /* Make it a voter. */
-    MEMBERS_DEMOTE,  /* Make it a stand-by. */
+    MEMBERS_DEMOTE,  /* Make it a standby. */
 };
 
 struct members_advice {
@@ -37,12 +37,12 @@ struct members_advice {
     uint64_t id;
 };
 
-/* The next change, or none. The same states give the same advice, and following it again and again
- * comes to an end. */
+/* Return the next change, or MEMBERS_NOTHING. The same states give the same advice, and following
+ * it repeatedly terminates. */
 struct members_advice members_advise(const struct members_state *states, size_t count,
-                                     const struct members_wish *wish);
+                                     const struct members_policy *policy);
 
-/* May this member be removed or demoted without taking the majority from the living voters? False
- * if there is no such member. One that does not vote may always go. */
-bool members_may_lose(const struct members_state *states, size_t count, uint64_t lost_ms,
-                      uint64_t id);
+/* Return whether this member can be removed or demoted without costing the live voters their
+ * majority. False if there is no such member; always true for a non-voter. */
+bool members_can_remove(const struct members_state *states, size_t count, uint64_t lost_ms,
+                        uint64_t id);

@@ -1,5 +1,5 @@
 /*
- * Dialling one peer: a name is looked up anew each time, without holding up the loop.
+ * Dials one peer. Its name is resolved again on each attempt, without blocking the loop.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -21,7 +21,9 @@ enum {
     DIAL_TIMEOUT_MS = 1000,
     REDIAL_FIRST_MS = 20,
     REDIAL_MAX_MS = 500,
-    SETTLED_MS = 1000, /* A connection this old has succeeded: relays accept for dead peers. */
+    /* A connection counts as established at this age, because relays accept connections for dead
+     * peers. */
+    ESTABLISHED_MS = 1000,
 };
 
 static void send_hello(struct peer_link *link)
@@ -48,11 +50,11 @@ static void send_hello(struct peer_link *link)
     (void)stream_write(link->stream, (struct bytes){bytes.base, bytes.len});
 }
 
-static void link_settled(uv_timer_t *timer)
+static void link_established(uv_timer_t *timer)
 {
     struct peer_link *link = timer->data;
 
-    link->told_lost = false;
+    link->logged_lost = false;
     link->redial_ms = REDIAL_FIRST_MS;
     log_info("peer.connected peer=%llu name=%s", (unsigned long long)link->member.id,
              link->member.name);
@@ -63,7 +65,7 @@ static void link_opened(void *context)
     struct peer_link *link = context;
 
     link->open = true;
-    uv_timer_start(&link->redial, link_settled, SETTLED_MS, 0);
+    uv_timer_start(&link->redial, link_established, ESTABLISHED_MS, 0);
 }
 
 static void link_drop(struct peer_link *link)
@@ -84,12 +86,12 @@ static void dial_later(struct peer_link *link)
     link->redial_ms = link->redial_ms * 2 < REDIAL_MAX_MS ? link->redial_ms * 2 : REDIAL_MAX_MS;
 }
 
-static void link_lost(struct peer_link *link, const char *why)
+static void link_lost(struct peer_link *link, const char *error)
 {
-    if (!link->told_lost)
+    if (!link->logged_lost)
         log_warning("peer.lost peer=%llu name=%s error=\"%s\"", (unsigned long long)link->member.id,
-                    link->member.name, why);
-    link->told_lost = true;
+                    link->member.name, error);
+    link->logged_lost = true;
     link_drop(link);
     dial_later(link);
     link->peers->config.lost(link->peers->config.context, link->member.id);
@@ -98,13 +100,13 @@ static void link_lost(struct peer_link *link, const char *why)
 static void link_ended(void *context, int reason)
 {
     struct peer_link *link = context;
-    char why[TLS_REASON];
+    char error[TLS_REASON];
 
-    snprintf(why, sizeof why, "%s", stream_error(link->stream, reason));
-    link_lost(link, why);
+    snprintf(error, sizeof error, "%s", stream_error(link->stream, reason));
+    link_lost(link, error);
 }
 
-/* A peer has one thing to say here: that we are no member any more. */
+/* The only frame that a peer sends on this link says that this manager is no longer a member. */
 static void link_received(void *context, struct bytes bytes)
 {
     struct peer_link *link = context;
@@ -123,7 +125,7 @@ static void link_received(void *context, struct bytes bytes)
         config->goodbye(config->context, frame->from, frame->goodbye->reason);
     if (frame)
         peer__peer_frame__free_unpacked(frame, NULL);
-    link_lost(link, "it does not take us for a peer");
+    link_lost(link, "it does not accept this manager as a peer");
 }
 
 static void dial_address(struct peer_link *link, const struct sockaddr_storage *to)
@@ -172,7 +174,7 @@ static void resolved(uv_getaddrinfo_t *resolve, int status, struct addrinfo *fou
         memcpy(&to, found->ai_addr, found->ai_addrlen);
     }
     uv_freeaddrinfo(found);
-    if (link->ended) {
+    if (link->is_closing) {
         if (link->timer_closed)
             link_free(link);
         return;
@@ -228,13 +230,14 @@ void peer_link_new(struct peers *peers, const struct member *member)
     link->peers = peers;
     link->member = *member;
     link->redial_ms = REDIAL_FIRST_MS;
-    link->told_lost = true; /* No link was lost yet. */
+    link->logged_lost = true; /* No link has been lost yet. */
     must_succeed(uv_timer_init(peers->loop, &link->redial));
     link->redial.data = link;
     link->resolve.data = link;
     list_append(&peers->links, &link->on_peers);
-    peers->open_things++;
-    uv_timer_start(&link->redial, redial_due, 0, 0); /* Nobody is called back from in here. */
+    peers->references++;
+    /* Defer the dial so that no callback runs from here. */
+    uv_timer_start(&link->redial, redial_due, 0, 0);
 }
 
 static void timer_closed(uv_handle_t *handle)
@@ -246,10 +249,10 @@ static void timer_closed(uv_handle_t *handle)
         link_free(link);
 }
 
-void peer_link_end(struct peer_link *link)
+void peer_link_close(struct peer_link *link)
 {
     list_remove(&link->on_peers);
-    link->ended = true;
+    link->is_closing = true;
     link_drop(link);
     if (link->resolving)
         uv_cancel((uv_req_t *)&link->resolve);
@@ -267,8 +270,8 @@ void peer_link_send(struct peer_link *link, struct bytes packed)
         return;
     log_warning("peer.slow peer=%llu name=%s", (unsigned long long)link->member.id,
                 link->member.name);
-    link->told_lost = true;
-    link_lost(link, "it does not read");
+    link->logged_lost = true;
+    link_lost(link, "it is not reading");
 }
 
 struct peer_link *peer_link_find(struct peers *peers, uint64_t id)
@@ -282,7 +285,7 @@ struct peer_link *peer_link_find(struct peers *peers, uint64_t id)
     return NULL;
 }
 
-void peer_link_hurry(struct peers *peers, uint64_t id)
+void peer_link_redial_now(struct peers *peers, uint64_t id)
 {
     struct peer_link *link = peer_link_find(peers, id);
 

@@ -8,7 +8,7 @@
 #include "proto/base/must.h"
 #include "server/net/queue.h"
 
-enum { LETTERS_MAX = 1024 };
+enum { FRAMES_MAX = 1024 };
 
 struct peer_mailbox {
     struct queue *queue;
@@ -16,23 +16,24 @@ struct peer_mailbox {
     void *context;
 };
 
-struct letter {
+struct queued_frame {
     struct list link;
     uint64_t to;
     size_t len;
     uint8_t frame[];
 };
 
-static void took(void *context, struct list *items)
+static void on_frames(void *context, struct list *items)
 {
-    const struct peer_mailbox *post = context;
+    const struct peer_mailbox *mailbox = context;
 
     list_each (link, items) {
-        struct letter *letter = list_entry(link, struct letter, link);
+        struct queued_frame *queued_frame = list_entry(link, struct queued_frame, link);
 
         list_remove(link);
-        post->send(post->context, letter->to, (struct bytes){letter->frame, letter->len});
-        free(letter);
+        mailbox->send(mailbox->context, queued_frame->to,
+                      (struct bytes){queued_frame->frame, queued_frame->len});
+        free(queued_frame);
     }
 }
 
@@ -40,37 +41,38 @@ struct peer_mailbox *peer_mailbox_open(uv_loop_t *loop,
                                        void (*send)(void *context, uint64_t to, struct bytes frame),
                                        void *context)
 {
-    struct peer_mailbox *post = mem_new(struct peer_mailbox);
-    const struct queue_config config = {.max = LETTERS_MAX, .took = took, .context = post};
+    struct peer_mailbox *mailbox = mem_new(struct peer_mailbox);
+    const struct queue_config config = {
+        .max = FRAMES_MAX, .on_items = on_frames, .context = mailbox};
 
-    post->send = send;
-    post->context = context;
-    must_succeed(queue_open(loop, &config, &post->queue));
-    return post;
+    mailbox->send = send;
+    mailbox->context = context;
+    must_succeed(queue_open(loop, &config, &mailbox->queue));
+    return mailbox;
 }
 
-void peer_mailbox_send(struct peer_mailbox *post, uint64_t to, struct bytes frame)
+void peer_mailbox_send(struct peer_mailbox *mailbox, uint64_t to, struct bytes frame)
 {
-    struct letter *letter = mem_zeroed(1, sizeof *letter + frame.len);
+    struct queued_frame *queued_frame = mem_zeroed(1, sizeof *queued_frame + frame.len);
 
-    list_init(&letter->link);
-    letter->to = to;
-    letter->len = frame.len;
-    memcpy(letter->frame, frame.base, frame.len);
-    if (!queue_push(post->queue, &letter->link))
-        free(letter);
+    list_init(&queued_frame->link);
+    queued_frame->to = to;
+    queued_frame->len = frame.len;
+    memcpy(queued_frame->frame, frame.base, frame.len);
+    if (!queue_push(mailbox->queue, &queued_frame->link))
+        free(queued_frame);
 }
 
-static void gone(void *context)
+static void on_closed(void *context)
 {
-    struct peer_mailbox *post = context;
+    struct peer_mailbox *mailbox = context;
 
-    queue_free(post->queue);
-    free(post);
+    queue_free(mailbox->queue);
+    free(mailbox);
 }
 
-void peer_mailbox_close(struct peer_mailbox *post)
+void peer_mailbox_close(struct peer_mailbox *mailbox)
 {
-    if (post)
-        queue_close(post->queue, gone, post);
+    if (mailbox)
+        queue_close(mailbox->queue, on_closed, mailbox);
 }

@@ -1,5 +1,6 @@
 /*
- * Takes frames for other managers from any thread, and hands them to the loop that owns the links.
+ * Accepts frames for other managers from any thread, and hands them to the loop that owns the
+ * links.
  */
 #pragma once
 
@@ -10,14 +11,15 @@
 
 struct peer_mailbox;
 
-/* `send` is called on the loop's thread. Gives. */
+/* `send` is called on the loop's thread. The caller closes the result. */
 struct peer_mailbox *peer_mailbox_open(uv_loop_t *loop,
                                        void (*send)(void *context, uint64_t to, struct bytes frame),
                                        void *context);
 
-/* From any thread. Borrows the bytes, a packed PeerFrame; dropped if too many wait. */
-void peer_mailbox_send(struct peer_mailbox *post, uint64_t to, struct bytes frame);
+/* Callable from any thread. Borrows `frame`, a packed PeerFrame. It is dropped if too many are
+ * waiting. */
+void peer_mailbox_send(struct peer_mailbox *mailbox, uint64_t to, struct bytes frame);
 
-/* Takes post, once no thread sends any more. The loop has to run until it is freed. NULL is fine.
- */
-void peer_mailbox_close(struct peer_mailbox *post);
+/* Takes ownership of `mailbox`. Call this once no thread sends any more. The loop must run until it
+ * is freed. Accepts NULL. */
+void peer_mailbox_close(struct peer_mailbox *mailbox);

@@ -1,5 +1,5 @@
 /*
- * The list of members, and the connections that they make to us. Ours to them are in peer_link.c.
+ * The member list and the incoming connections. Outgoing connections are in peer_link.c.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -14,7 +14,8 @@
 
 enum {
     INCOMING_MAX = 4 * LIMIT_MANAGERS,
-    STRANGERS_MAX = LIMIT_MANAGERS, /* Most of these that have not sent a Hello yet. */
+    UNIDENTIFIED_MAX =
+        LIMIT_MANAGERS, /* Max incoming connections that have not sent a Hello yet. */
 };
 
 /* A connection that a peer has dialled. */
@@ -23,11 +24,11 @@ struct incoming {
     struct peers *peers;
     struct stream *stream;
     struct frame_reader reader;
-    uint64_t from;  /* 0 until its Hello. */
-    uint64_t guest; /* A newcomer's number, for peers_answer(). */
+    uint64_t from;    /* 0 until its Hello arrives. */
+    uint64_t join_id; /* Identifies a join request, for peers_answer(). */
 };
 
-bool peers_understand(uint32_t oldest, uint32_t newest)
+bool peers_version_supported(uint32_t oldest, uint32_t newest)
 {
     return newest >= PEERS_OLDEST && (oldest ? oldest : newest) <= PEERS_VERSION;
 }
@@ -42,7 +43,7 @@ void peers_send(struct peers *peers, uint64_t to, struct bytes packed)
         peer_link_send(link, packed);
 }
 
-void peers_push(struct peers *peers)
+void peers_flush(struct peers *peers)
 {
     list_each (at, &peers->links) {
         struct peer_link *link = list_entry(at, struct peer_link, on_peers);
@@ -52,7 +53,7 @@ void peers_push(struct peers *peers)
     }
 }
 
-/* ---- being dialled */
+/* ---- incoming connections */
 
 static bool is_connected(const struct peers *peers, uint64_t id)
 {
@@ -62,35 +63,35 @@ static bool is_connected(const struct peers *peers, uint64_t id)
     return false;
 }
 
-static void tell_greeted(const struct peers *peers, uint64_t peer, const Peer__Hello *hello)
+static void notify_hello(const struct peers *peers, uint64_t peer, const Peer__Hello *hello)
 {
-    if (peers->config.greeted)
-        peers->config.greeted(peers->config.context, peer, hello);
+    if (peers->config.on_hello)
+        peers->config.on_hello(peers->config.context, peer, hello);
 }
 
-static void incoming_end(struct incoming *incoming)
+static void incoming_close(struct incoming *incoming)
 {
     list_remove(&incoming->on_peers);
     if (incoming->from != 0 && !is_connected(incoming->peers, incoming->from))
-        tell_greeted(incoming->peers, incoming->from, NULL);
+        notify_hello(incoming->peers, incoming->from, NULL);
     stream_close(incoming->stream, NULL, NULL);
     frame_reader_fini(&incoming->reader);
     free(incoming);
 }
 
-/* A peer has one connection at a time: what an older one still holds must not be read after
- * the new one's. */
-static void end_older(struct incoming *newest)
+/* A peer has one connection at a time: data left in an older one must not be read after the new
+ * one's. */
+static void close_older(struct incoming *newest)
 {
     list_each (at, &newest->peers->incoming) {
         struct incoming *other = list_entry(at, struct incoming, on_peers);
 
         if (other != newest && other->from == newest->from)
-            incoming_end(other);
+            incoming_close(other);
     }
 }
 
-static void say(struct incoming *incoming, const Peer__PeerFrame *frame)
+static void send_frame(struct incoming *incoming, const Peer__PeerFrame *frame)
 {
     scope(buffer_fini) struct buffer bytes = {0};
 
@@ -99,20 +100,20 @@ static void say(struct incoming *incoming, const Peer__PeerFrame *frame)
     (void)stream_write_buffer(incoming->stream, &bytes);
 }
 
-static void say_goodbye(struct incoming *incoming)
+static void send_goodbye(struct incoming *incoming)
 {
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__Goodbye goodbye = PEER__GOODBYE__INIT;
 
-    goodbye.reason = (char *)"it is no member any more";
+    goodbye.reason = (char *)"it is no longer a member";
     frame.from = incoming->peers->config.self.id;
     frame.body_case = PEER__PEER_FRAME__BODY_GOODBYE;
     frame.goodbye = &goodbye;
-    say(incoming, &frame);
+    send_frame(incoming, &frame);
 }
 
-/* We do not know the members yet: connect to whoever connects to us. */
-static void learn(struct peers *peers, const Peer__PeerFrame *frame)
+/* The members are not known yet, so connect back to any manager that connects. */
+static void dial_back(struct peers *peers, const Peer__PeerFrame *frame)
 {
     struct member member = {.id = frame->from, .role = MEMBER_VOTER};
 
@@ -132,17 +133,17 @@ static int admit(struct incoming *incoming, const Peer__PeerFrame *frame)
     const struct peers_config *config = &peers->config;
 
     if (peers->member_count == 0) {
-        learn(peers, frame);
+        dial_back(peers, frame);
         return 0;
     }
     if (member_find(peers->members, peers->member_count, frame->from))
         return 0;
     if (config->is_removed(config->context, frame->from))
-        say_goodbye(incoming);
+        send_goodbye(incoming);
     return -EACCES;
 }
 
-/* Has the peer shown the certificate of this manager? */
+/* Return whether the peer presented the certificate of manager `id`. */
 static bool is_certified(const struct incoming *incoming, uint64_t id)
 {
     const struct identity *identity = stream_identity(incoming->stream);
@@ -152,25 +153,26 @@ static bool is_certified(const struct incoming *incoming, uint64_t id)
     return stream_protocol(incoming->stream) == TLS_PEER && identity && identity->id == id;
 }
 
-/* May a newcomer speak here? */
+/* Return whether this connection may carry a join request. */
 static bool is_for_joining(const struct incoming *incoming)
 {
     return !incoming->peers->config.identity || stream_protocol(incoming->stream) == TLS_JOIN;
 }
 
-static int greet(struct incoming *incoming, const Peer__PeerFrame *frame)
+static int handle_hello(struct incoming *incoming, const Peer__PeerFrame *frame)
 {
     const struct peers_config *config = &incoming->peers->config;
     int r;
 
     if (!is_certified(incoming, frame->from)) {
-        log_warning("peer.refused peer=%llu name=\"%.64s\" reason=\"its certificate is another's\"",
+        log_warning("peer.refused peer=%llu name=\"%.64s\" reason=\"its certificate belongs to "
+                    "another manager\"",
                     (unsigned long long)frame->from, frame->hello->name);
         return -EACCES;
     }
     if (frame->from == config->self.id || !member_id_is_valid(frame->from))
         return -EACCES;
-    if (!peers_understand(frame->hello->oldest_version, frame->hello->version) ||
+    if (!peers_version_supported(frame->hello->oldest_version, frame->hello->version) ||
         strcmp(frame->hello->cluster, config->cluster) != 0) {
         log_warning("peer.refused peer=%llu name=\"%.64s\" reason=\"another cluster or version\"",
                     (unsigned long long)frame->from, frame->hello->name);
@@ -180,26 +182,27 @@ static int greet(struct incoming *incoming, const Peer__PeerFrame *frame)
     if (r < 0)
         return r;
     incoming->from = frame->from;
-    end_older(incoming);
-    peer_link_hurry(incoming->peers, frame->from); /* Without our link it has no answers. */
-    tell_greeted(incoming->peers, frame->from, frame->hello);
+    close_older(incoming);
+    /* It gets no responses without the outgoing link. */
+    peer_link_redial_now(incoming->peers, frame->from);
+    notify_hello(incoming->peers, frame->from, frame->hello);
     return 0;
 }
 
-/* The first frame says what the connection is for. Takes the frame. */
-static int take_first(struct incoming *incoming, Peer__PeerFrame *frame)
+/* The first frame determines the connection's purpose. Takes ownership of `frame`. */
+static int handle_first_frame(struct incoming *incoming, Peer__PeerFrame *frame)
 {
     const struct peers_config *config = &incoming->peers->config;
     int r = -EPROTO;
 
-    if (frame->body_case == PEER__PEER_FRAME__BODY_JOIN && incoming->guest == 0 &&
+    if (frame->body_case == PEER__PEER_FRAME__BODY_JOIN && incoming->join_id == 0 &&
         config->joining && is_for_joining(incoming)) {
-        incoming->guest = ++incoming->peers->guests;
-        config->joining(config->context, incoming->guest, frame);
+        incoming->join_id = ++incoming->peers->last_join_id;
+        config->joining(config->context, incoming->join_id, frame);
         return 0;
     }
-    if (frame->body_case == PEER__PEER_FRAME__BODY_HELLO && incoming->guest == 0)
-        r = greet(incoming, frame);
+    if (frame->body_case == PEER__PEER_FRAME__BODY_HELLO && incoming->join_id == 0)
+        r = handle_hello(incoming, frame);
     peer__peer_frame__free_unpacked(frame, NULL);
     return r;
 }
@@ -211,7 +214,7 @@ static int incoming_message(struct incoming *incoming, struct bytes message)
     if (!frame)
         return -EPROTO;
     if (incoming->from == 0)
-        return take_first(incoming, frame);
+        return handle_first_frame(incoming, frame);
     if (frame->from == incoming->from) {
         incoming->peers->config.received(incoming->peers->config.context, frame);
         return 0;
@@ -237,69 +240,70 @@ static void incoming_received(void *context, struct bytes bytes)
     if (r != -EACCES)
         log_warning("peer.malformed peer=%llu error=\"%s\"", (unsigned long long)incoming->from,
                     strerror(-r));
-    incoming_end(incoming);
+    incoming_close(incoming);
 }
 
-/* Log only some refusals: a peer that is refused tries again, maybe for months. */
-static void note_refused(struct peers *peers, const char *reason)
+/* Rate-limit the log: a refused peer keeps retrying, possibly for months. */
+static void log_refused(struct peers *peers, const char *reason)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    if (log_quota_admits(&peers->refused, uv_now(peers->loop), &unsaid))
-        log_warning("peer.refused reason=\"%s\" unsaid=%llu", reason, (unsigned long long)unsaid);
+    if (log_quota_admits(&peers->refused, uv_now(peers->loop), &suppressed))
+        log_warning("peer.refused reason=\"%s\" unsaid=%llu", reason,
+                    (unsigned long long)suppressed);
 }
 
 static void incoming_ended(void *context, int reason)
 {
     struct incoming *incoming = context;
 
-    /* Our own link tells when a peer is gone. */
+    /* The outgoing link already logs when a peer is gone. */
     if (reason == -EACCES || (reason == -EPROTO && incoming->from == 0))
-        note_refused(incoming->peers, stream_error(incoming->stream, reason));
-    incoming_end(incoming);
+        log_refused(incoming->peers, stream_error(incoming->stream, reason));
+    incoming_close(incoming);
 }
 
-void peers_answer(struct peers *peers, uint64_t guest, struct bytes packed)
+void peers_answer(struct peers *peers, uint64_t join_id, struct bytes packed)
 {
     list_each (at, &peers->incoming) {
         struct incoming *incoming = list_entry(at, struct incoming, on_peers);
         scope(buffer_fini) struct buffer bytes = {0};
 
-        if (incoming->guest != guest)
+        if (incoming->join_id != join_id)
             continue;
         frame_append(&bytes, packed);
         /* The first write on a stream always fits its buffer. */
         (void)stream_write_buffer(incoming->stream, &bytes);
-        return; /* The newcomer hangs up when it has read it. */
+        return; /* The joining manager disconnects after reading it. */
     }
 }
 
-/* Connections without a Hello must not keep managers out: end the oldest of them. */
-static void end_a_stranger(struct peers *peers)
+/* Connections without a Hello must not lock managers out, so close the oldest of them. */
+static void evict_unidentified(struct peers *peers)
 {
     struct incoming *oldest = NULL;
-    unsigned strangers = 0;
+    unsigned unidentified = 0;
 
     list_each (at, &peers->incoming) {
         struct incoming *other = list_entry(at, struct incoming, on_peers);
 
         if (other->from != 0)
             continue;
-        strangers++;
+        unidentified++;
         oldest = oldest ? oldest : other;
     }
-    if (strangers >= STRANGERS_MAX)
-        incoming_end(oldest);
+    if (unidentified >= UNIDENTIFIED_MAX)
+        incoming_close(oldest);
 }
 
-static void accepted(void *context, struct stream *stream)
+static void on_accepted(void *context, struct stream *stream)
 {
     struct peers *peers = context;
     struct incoming *incoming = mem_new(struct incoming);
     struct stream_owner owner = {
         .received = incoming_received, .ended = incoming_ended, .context = incoming};
 
-    end_a_stranger(peers);
+    evict_unidentified(peers);
     incoming->peers = peers;
     incoming->stream = stream;
     list_append(&peers->incoming, &incoming->on_peers);
@@ -308,8 +312,9 @@ static void accepted(void *context, struct stream *stream)
 
 /* ---- members */
 
-/* Is the link's peer still a member, at the same address? */
-static bool stays(const struct peer_link *link, const struct member *members, size_t count)
+/* Return whether the link's peer is still a member, at the same address. */
+static bool is_still_member(const struct peer_link *link, const struct member *members,
+                            size_t count)
 {
     const struct member *member = member_find(members, count, link->member.id);
 
@@ -317,20 +322,20 @@ static bool stays(const struct peer_link *link, const struct member *members, si
            member->peer_port == link->member.peer_port;
 }
 
-static void end_removed(struct peers *peers)
+static void close_removed(struct peers *peers)
 {
     list_each (at, &peers->links) {
         struct peer_link *link = list_entry(at, struct peer_link, on_peers);
 
-        if (!stays(link, peers->members, peers->member_count))
-            peer_link_end(link);
+        if (!is_still_member(link, peers->members, peers->member_count))
+            peer_link_close(link);
     }
     list_each (at, &peers->incoming) {
         struct incoming *incoming = list_entry(at, struct incoming, on_peers);
 
         if (incoming->from != 0 &&
             !member_find(peers->members, peers->member_count, incoming->from))
-            incoming_end(incoming); /* It connects again, and is told then that it was removed. */
+            incoming_close(incoming); /* It reconnects, and is then notified that it was removed. */
     }
 }
 
@@ -341,14 +346,14 @@ void peers_set(struct peers *peers, const struct member *members, size_t count)
         memcpy(peers->members, members, count * sizeof *members);
     peers->member_count = count;
     if (count == 0)
-        return; /* We do not know the members yet: keep the links that learn() has made. */
-    end_removed(peers);
+        return; /* The members are not known yet, so keep the links that dial_back() has made. */
+    close_removed(peers);
     for (size_t i = 0; i < count; i++)
         if (members[i].id != peers->config.self.id && !peer_link_find(peers, members[i].id))
             peer_link_new(peers, &members[i]);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 int peers_open(uv_loop_t *loop, const struct peers_config *config, struct peers **out)
 {
@@ -357,7 +362,7 @@ int peers_open(uv_loop_t *loop, const struct peers_config *config, struct peers 
                                         .socket = config->socket,
                                         .tls = config->identity,
                                         .connections_max = INCOMING_MAX,
-                                        .accepted = accepted,
+                                        .accepted = on_accepted,
                                         .context = peers};
     int r;
 
@@ -372,15 +377,15 @@ int peers_open(uv_loop_t *loop, const struct peers_config *config, struct peers 
         free(peers);
         return err_up(r);
     }
-    peers->open_things = 1;
+    peers->references = 1;
     *out = peers;
     return 0;
 }
 
 void peers_release(struct peers *peers)
 {
-    must(peers->open_things > 0);
-    if (--peers->open_things > 0)
+    must(peers->references > 0);
+    if (--peers->references > 0)
         return;
     if (peers->closed)
         peers->closed(peers->closed_context);
@@ -397,8 +402,8 @@ void peers_close(struct peers *peers, void (*closed)(void *context), void *conte
     peers->closed = closed;
     peers->closed_context = context;
     list_each (at, &peers->links)
-        peer_link_end(list_entry(at, struct peer_link, on_peers));
+        peer_link_close(list_entry(at, struct peer_link, on_peers));
     list_each (at, &peers->incoming)
-        incoming_end(list_entry(at, struct incoming, on_peers));
+        incoming_close(list_entry(at, struct incoming, on_peers));
     listener_close(peers->listener, listener_closed, peers);
 }

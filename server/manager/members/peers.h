@@ -1,16 +1,16 @@
 /*
- * The links between managers: each manager connects to every other one, sends over the connections
- * that it has made, and receives over those that the others have made. Frames are lost when a link
- * breaks: Raft repeats itself, and forwarded calls are answered as unknown.
+ * The links between managers. Each manager connects to every other one, sends on its outgoing
+ * connections and receives on its incoming ones. Frames are lost when a link breaks: Raft
+ * retransmits, and forwarded calls get the outcome "unknown".
  *
- * Links are made to, and taken from, the members last given to peers_set(). A manager that knows no
- * members yet, since it has just joined, listens to every manager of its cluster, and dials back
- * whoever has said where it is.
+ * Links are made to, and accepted from, the members last given to peers_set(). A manager that has
+ * just joined and knows no members yet accepts every manager of its cluster, and dials back any
+ * that announces its address.
  *
- * Both ends of a link show the cluster's certificate of a manager, before anything is said; a
- * newcomer that wants to join shows none, and may only ask for that (server/net/tls/tls.h).
+ * Both ends of a link present a manager certificate of the cluster before any frame is sent. A
+ * joining manager presents none, and may only ask to join (server/net/tls/tls.h).
  *
- * Belongs to the core's loop.
+ * Runs on the core's loop.
  */
 #pragma once
 
@@ -27,56 +27,58 @@
 
 struct peers;
 
-/* The versions of this protocol that this program speaks. A new field needs none, as protobuf skips
- * those that it does not know; a frame that an older manager would misunderstand does. Commands in
- * the log have levels instead: proto/level/level.h. */
+/* The protocol versions that this program supports. A new field needs no new version, since
+ * protobuf skips unknown fields; a frame that an older manager would misinterpret does. Commands in
+ * the log use levels instead: proto/level/level.h. */
 enum { PEERS_OLDEST = 4, PEERS_VERSION = 4 };
 
-/* Do we speak one of the peer's versions? oldest 0: it speaks the newest alone. */
-bool peers_understand(uint32_t oldest, uint32_t newest);
+/* Return whether this program supports one of the peer's versions. `oldest` 0 means that the peer
+ * supports only `newest`. */
+bool peers_version_supported(uint32_t oldest, uint32_t newest);
 
 struct peers_config {
     struct member self;
-    const char *cluster;           /* A Hello of another one is refused. Borrowed for good. */
-    struct tls_identity *identity; /* Borrowed until all is closed. NULL: no TLS. */
-    const struct sockaddr_storage *listen; /* Copies, as below. */
-    int socket;                            /* As listener_config has it. */
-    uint32_t highest_level;                /* Said in Hello. */
-    const struct sockaddr_storage *source; /* To dial from (port 0). */
+    const char *cluster; /* A Hello from another cluster is refused. Borrowed permanently. */
+    struct tls_identity *identity; /* Borrowed until everything is closed. NULL for no TLS. */
+    const struct sockaddr_storage *listen; /* Copied, like `source`. */
+    int socket;                            /* As in listener_config. */
+    uint32_t highest_level;                /* Announced in Hello. */
+    const struct sockaddr_storage *source; /* The address to dial from (port 0). */
 
-    /* A frame that is neither a Hello nor a Join. Gives frame. */
+    /* Called for a frame other than Hello or Join. The callback takes ownership of `frame`. */
     void (*received)(void *context, Peer__PeerFrame *frame);
-    /* The link that we dialled broke, or could not be had; or was given up, from inside
-     * peers_send(), since the peer does not read. */
+    /* Called when an outgoing link breaks or cannot be established. Also called from inside
+     * peers_send() when the link is dropped because the peer is not reading. */
     void (*lost)(void *context, uint64_t peer);
-    /* A manager has dialled us, and this is its Hello; NULL: it has gone. Borrows.
-     * May be NULL. */
-    void (*greeted)(void *context, uint64_t peer, const Peer__Hello *hello);
-    /* Was this manager, which is no member, removed for certain? Then it is told. */
+    /* Called with the Hello of a manager that has connected, or with NULL when it disconnects.
+     * Borrows `hello`. May be NULL. */
+    void (*on_hello)(void *context, uint64_t peer, const Peer__Hello *hello);
+    /* Return whether this non-member was definitely removed. If so, it is notified. */
     bool (*is_removed)(void *context, uint64_t id);
-    /* A member says that this manager was removed. */
+    /* Called when a member reports that this manager was removed. */
     void (*goodbye)(void *context, uint64_t from, const char *reason);
-    /* A newcomer asks, to be answered by peers_answer(). Gives frame, a Join. May be NULL. */
-    void (*joining)(void *context, uint64_t guest, Peer__PeerFrame *frame);
+    /* Called for a join request; respond with peers_answer(). The callback takes ownership of
+     * `frame`. May be NULL. */
+    void (*joining)(void *context, uint64_t join_id, Peer__PeerFrame *frame);
     void *context;
 };
 
-/* Listen. Gives *out. */
+/* Start listening. The caller closes *out. */
 int peers_open(uv_loop_t *loop, const struct peers_config *config, struct peers **out);
 
-/* Set the members: begin links to new ones, end those to former ones, and dial anew where the
- * address has changed. This manager itself is passed over. Copies. */
+/* Set the members: open links to new ones, close links to former ones, and redial where the address
+ * has changed. This manager itself is skipped. Copies `members`. */
 void peers_set(struct peers *peers, const struct member *members, size_t count);
 
-/* Send, or drop it when there is no link. Borrows the bytes, a packed PeerFrame. */
+/* Send a packed PeerFrame, or drop it if there is no link. Borrows `packed`. */
 void peers_send(struct peers *peers, uint64_t to, struct bytes packed);
 
-/* Let what was sent leave now: the loop is about to block. */
-void peers_push(struct peers *peers);
+/* Flush pending writes. Call this when the loop is about to block. */
+void peers_flush(struct peers *peers);
 
-/* Answer a newcomer, once; nothing happens if it has gone. Borrows the bytes, a packed PeerFrame.
- */
-void peers_answer(struct peers *peers, uint64_t guest, struct bytes packed);
+/* Respond once to a join request; does nothing if the sender has disconnected. Borrows `packed`, a
+ * packed PeerFrame. */
+void peers_answer(struct peers *peers, uint64_t join_id, struct bytes packed);
 
-/* Close every link. Takes peers; closed is called when nothing is left on the loop. */
+/* Close every link and free `peers`. `closed` is called when nothing is left on the loop. */
 void peers_close(struct peers *peers, void (*closed)(void *context), void *context);

@@ -1,5 +1,5 @@
 /*
- * What peers.c and peer_link.c share; for them only.
+ * Internals shared by peers.c and peer_link.c only.
  */
 #pragma once
 
@@ -10,16 +10,16 @@
 #include "server/net/grpc/frame.h"
 #include "server/net/stream.h"
 
-/* Our link to one peer. */
+/* The outgoing link to one peer. */
 struct peer_link {
     struct list on_peers;
     struct peers *peers;
     struct member member;
-    struct stream *stream; /* NULL: waiting to dial again, or for an address. */
+    struct stream *stream; /* NULL while waiting to redial, or for name resolution. */
     struct frame_reader reader;
     bool open;
-    bool told_lost; /* The log says so already. */
-    bool ended;     /* It is being closed. */
+    bool logged_lost; /* The loss has already been logged. */
+    bool is_closing;  /* It is being closed. */
     bool resolving;
     bool timer_closed;
     uint64_t redial_ms;
@@ -36,22 +36,22 @@ struct peers {
     struct list incoming;
     struct member members[LIMIT_MANAGERS];
     size_t member_count;
-    uint64_t guests;          /* The last newcomer's number. */
-    struct log_quota refused; /* At the handshake. */
-    unsigned open_things;     /* What peers_close waits for. */
+    uint64_t last_join_id;    /* The id of the last join request. */
+    struct log_quota refused; /* For refused handshakes. */
+    unsigned references;      /* What peers_close() waits for. */
     void (*closed)(void *context);
     void *closed_context;
 };
 
-/* Dial a peer, again and again until it is ended. */
+/* Dial a peer, and keep redialling until the link is closed. */
 void peer_link_new(struct peers *peers, const struct member *member);
-void peer_link_end(struct peer_link *link);
+void peer_link_close(struct peer_link *link);
 void peer_link_send(struct peer_link *link, struct bytes packed);
 
-/* The peer has just connected to us: if we wait to dial it again, do it now. */
-void peer_link_hurry(struct peers *peers, uint64_t id);
+/* Redial now instead of waiting, because the peer has just connected to this manager. */
+void peer_link_redial_now(struct peers *peers, uint64_t id);
 
 struct peer_link *peer_link_find(struct peers *peers, uint64_t id);
 
-/* One of open_things is gone. */
+/* Drop one of `references`. */
 void peers_release(struct peers *peers);

@@ -7,11 +7,11 @@
 #include "proto/codec/problem.h"
 #include "proto/codec/unpacking.h"
 
-int question_request(const struct question *question, const struct operation *operation,
-                     ProtobufCMessage **out)
+int peer_query_unpack(const struct peer_query *peer_query, const struct operation *operation,
+                      ProtobufCMessage **out)
 {
     scope(message_free) ProtobufCMessage *request = protobuf_c_message_unpack(
-        operation->request, &unpacking, question->request.len, question->request.base);
+        operation->request, &unpacking, peer_query->request.len, peer_query->request.base);
     Command__Problem *problem = NULL;
 
     if (!request || validate_request(request, &problem) != 0) {
@@ -22,7 +22,8 @@ int question_request(const struct question *question, const struct operation *op
     return 0;
 }
 
-void question_answer(const ProtobufCMessage *answer, struct buffer *out)
+void peer_query_pack(const ProtobufCMessage *message, struct buffer *out)
 {
-    protobuf_c_message_pack(answer, buffer_extend(out, protobuf_c_message_get_packed_size(answer)));
+    protobuf_c_message_pack(message,
+                            buffer_extend(out, protobuf_c_message_get_packed_size(message)));
 }

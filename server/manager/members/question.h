@@ -1,7 +1,7 @@
 /*
- * A question to a manager about what it keeps by itself, or something that it should keep
- * (inquiries.h). The rooms of a manager are asked in turn (manager.c): each has a function of the
- * type answer_question.
+ * A query to a manager about data that it stores locally, or data that it should store
+ * (inquiries.h). manager.c offers the query to each subsystem in turn, through a
+ * peer_query_handler.
  */
 #pragma once
 
@@ -10,21 +10,20 @@
 #include "proto/base/bytes.h"
 #include "server/api/operation.h"
 
-struct question {
-    const char *action;   /* An operation's name; or another one that managers have agreed on. */
+struct peer_query {
+    const char *action;   /* An operation's name, or another name that the managers agree on. */
     struct bytes request; /* Packed. */
-    uint64_t at_ms;       /* The asking manager's time since the epoch: "now", for all of them. */
+    uint64_t at_ms;       /* The sending manager's Unix time, which all managers use as "now". */
 };
 
-/* Append the answer to out. -ENOSYS: the question is for another room; -EPROTO: it is malformed;
- * -ENOENT: this manager keeps nothing of it.
- * Called on any thread. */
-typedef int answer_question(void *room, const struct question *question, struct buffer *out);
+/* Append the response to `out`. Return -ENOSYS if the query is for another subsystem, -EPROTO if it
+ * is malformed, or -ENOENT if this manager stores no such data. Called on any thread. */
+typedef int peer_query_handler(void *context, const struct peer_query *peer_query,
+                               struct buffer *out);
 
-/* The request of a question for this operation, as other managers have sent it: well formed, as
- * validation has it. Gives *out. */
-int question_request(const struct question *question, const struct operation *operation,
-                     ProtobufCMessage **out);
+/* Unpack and validate a query's request for this operation. The caller frees *out. */
+int peer_query_unpack(const struct peer_query *peer_query, const struct operation *operation,
+                      ProtobufCMessage **out);
 
-/* Append a message, packed: an answer. */
-void question_answer(const ProtobufCMessage *answer, struct buffer *out);
+/* Pack a message, such as a response, and append it to `out`. */
+void peer_query_pack(const ProtobufCMessage *message, struct buffer *out);

@@ -18,7 +18,7 @@ static void item_free(struct broadcast_item *item)
     free(item);
 }
 
-static void was_told(struct inquiry *inquiry)
+static void on_sent(struct inquiry *inquiry)
 {
     item_free(list_entry(inquiry, struct broadcast_item, inquiry));
 }
@@ -29,21 +29,20 @@ void broadcast_add(struct broadcast *broadcast, const char *action, const Protob
     struct broadcast_item *item = mem_new(struct broadcast_item);
 
     if (message)
-        question_answer(message, &item->request);
-    item->inquiry =
-        (struct inquiry){.question = {.action = action,
-                                      .request = {item->request.base, item->request.len},
-                                      .at_ms = at_ms},
-                         .tells = true,
-                         .done = was_told};
+        peer_query_pack(message, &item->request);
+    item->inquiry = (struct inquiry){.query = {.action = action,
+                                               .request = {item->request.base, item->request.len},
+                                               .at_ms = at_ms},
+                                     .is_broadcast = true,
+                                     .done = on_sent};
     broadcast->items =
         mem_resize(broadcast->items, broadcast->count + 1, sizeof(struct broadcast_item *));
     broadcast->items[broadcast->count++] = item;
 }
 
-const struct question *broadcast_question(const struct broadcast *broadcast, size_t index)
+const struct peer_query *broadcast_query(const struct broadcast *broadcast, size_t index)
 {
-    return &broadcast->items[index]->inquiry.question;
+    return &broadcast->items[index]->inquiry.query;
 }
 
 size_t broadcast_send(struct broadcast *broadcast, struct inquiries *inquiries)
@@ -51,7 +50,7 @@ size_t broadcast_send(struct broadcast *broadcast, struct inquiries *inquiries)
     size_t lost = 0;
 
     for (size_t i = 0; i < broadcast->count; i++) {
-        if (inquiries_ask(inquiries, &broadcast->items[i]->inquiry))
+        if (inquiries_submit(inquiries, &broadcast->items[i]->inquiry))
             broadcast->items[i] = NULL;
         else
             lost++;

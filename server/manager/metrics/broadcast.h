@@ -1,26 +1,27 @@
 /*
- * Messages that all managers should keep (members/inquiries.h), and for whose answers nobody waits.
- * They are packed on any thread, and sent together.
+ * Messages that all managers should store (members/inquiries.h), and whose responses nobody waits
+ * for. They are packed on any thread and sent together.
  */
 #pragma once
 
 #include "server/manager/members/inquiries.h"
 
-/* All zeroes is an empty one. */
+/* A zeroed struct is an empty broadcast. */
 struct broadcast {
     struct broadcast_item **items;
     size_t count;
 };
 
-/* Add a question. The action is static; the message is copied, and NULL if there is none. */
+/* Add a query. `action` must be static. `message` is copied, and may be NULL. */
 void broadcast_add(struct broadcast *broadcast, const char *action, const ProtobufCMessage *message,
                    uint64_t at_ms);
 
 /* Borrowed until the broadcast changes. */
-const struct question *broadcast_question(const struct broadcast *broadcast, size_t index);
+const struct peer_query *broadcast_query(const struct broadcast *broadcast, size_t index);
 
-/* Send all in their order, which empties it. Returns how many are lost, since too many waited. */
+/* Send all queries in order and empty the broadcast. Return how many were dropped because too many
+ * were waiting. */
 size_t broadcast_send(struct broadcast *broadcast, struct inquiries *inquiries);
 
-/* Drop what was not sent. */
+/* Drop the unsent queries. */
 void broadcast_fini(struct broadcast *broadcast);

@@ -1,4 +1,5 @@
-/* The looks. What a task reserves is read from the tables once, when it is first reported. */
+/* Takes the readings. A task's reservations are read from the tables once, when it is first
+ * reported. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,24 +12,24 @@
 #include "server/manager/core/visibility.h"
 #include "server/manager/metrics/enhanced_internal.h"
 
-enum { UNITS = 1024 }; /* Of CPU, in a core. */
+enum { UNITS = 1024 }; /* CPU units per core. */
 
-struct look {
+struct sampling {
     struct usages_walk walk;
     struct enhanced *enhanced;
     struct txn *txn;
-    struct textmap clusters; /* The names of those that are enhanced; each is its own value. */
+    struct textmap clusters; /* Names of the enhanced clusters; each key is its own value. */
     size_t unmeasured;
     int r;
 };
 
-/* ---- life */
+/* ---- lifecycle */
 
-struct enhanced *enhanced_new(size_t most)
+struct enhanced *enhanced_new(size_t max_subjects)
 {
     struct enhanced *enhanced = mem_new(struct enhanced);
 
-    enhanced->most = most;
+    enhanced->max_subjects = max_subjects;
     return enhanced;
 }
 
@@ -61,14 +62,14 @@ void enhanced_begin_period(struct enhanced *enhanced)
 
         if (!enhanced->tasks.slots[i].key)
             continue;
-        if (task->subjects[0].looks == 0) {
+        if (task->subjects[0].readings == 0) {
             enhanced->subject_count -= task->subject_count;
             task_free(task);
             continue;
         }
         for (size_t n = 0; n < task->subject_count; n++) {
             memset(task->subjects[n].sums, 0, sizeof task->subjects[n].sums);
-            task->subjects[n].looks = 0;
+            task->subjects[n].readings = 0;
         }
         textmap_add(&kept, task->id, task);
     }
@@ -80,15 +81,15 @@ void enhanced_begin_period(struct enhanced *enhanced)
 
 static int read_cluster(void *context, const State__Cluster *record)
 {
-    struct look *look = context;
+    struct sampling *sampling = context;
 
     if (record->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE &&
         cluster_insights(record) == INSIGHTS_ENHANCED) {
         char *name = mem_string(record->name);
 
-        textmap_add(&look->clusters, name, name);
+        textmap_add(&sampling->clusters, name, name);
     }
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static const Ecs__ContainerOverride *override_of(const State__Task *record, const char *container)
@@ -130,8 +131,8 @@ static struct enhanced_task *task_new(const State__Task *record,
     snprintf(task->id, sizeof task->id, "%s", record->id);
     task->seq = record->seq;
     task->cluster = mem_string(cluster);
-    task->is_of_service = record->service_seq != 0 && colon;
-    task->group = mem_string(task->is_of_service ? colon + 1 : record->family);
+    task->has_service = record->service_seq != 0 && colon;
+    task->group = mem_string(task->has_service ? colon + 1 : record->family);
     task->subject_count = count;
     task->subjects[0] =
         (struct enhanced_subject){.cpu = record->cpu, .memory = record->memory, .restarts = NAN};
@@ -142,28 +143,28 @@ static struct enhanced_task *task_new(const State__Task *record,
     return task;
 }
 
-/* *out stays NULL if the tables do not have the task any more. */
-static int add_task(struct look *look, const char *id, const char *cluster,
+/* *out stays NULL if the task is no longer in the tables. */
+static int add_task(struct sampling *sampling, const char *id, const char *cluster,
                     struct enhanced_task **out)
 {
     scope(task_record_free) State__Task *record = NULL;
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     uint64_t seq;
-    int r = table_task_seq(look->txn, id, &seq);
+    int r = table_task_seq(sampling->txn, id, &seq);
 
     if (r == 0)
-        r = table_task(look->txn, seq, &record);
+        r = table_task(sampling->txn, seq, &record);
     if (r == 0)
-        r = table_task_definition(look->txn, record->family, record->revision, &definition);
+        r = table_task_definition(sampling->txn, record->family, record->revision, &definition);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     *out = task_new(record, definition->spec, cluster);
-    textmap_add(&look->enhanced->tasks, (*out)->id, *out);
-    look->enhanced->subject_count += (*out)->subject_count;
+    textmap_add(&sampling->enhanced->tasks, (*out)->id, *out);
+    sampling->enhanced->subject_count += (*out)->subject_count;
     return 0;
 }
 
-/* NULL: the task has no container of this name. */
+/* Return NULL if the task has no container with this name. */
 static struct enhanced_subject *container_named(struct enhanced_task *task, const char *name)
 {
     for (size_t i = 1; i < task->subject_count; i++)
@@ -186,16 +187,17 @@ static int read_restarts(struct txn *txn, struct enhanced_task *task)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* ---- what workers report */
+/* ---- workers' reports */
 
-/* Of its own reservation; of its task's, if a container has none. */
+/* Return usage as a percentage of the subject's own reservation, or of its task's if a container
+ * has none. */
 static double percent_of(double used, double own, double task)
 {
     return own > 0 ? used / own * 100 : task > 0 ? used / task * 100 : NAN;
 }
 
-static void add_look(struct enhanced_subject *subject, const struct enhanced_subject *task,
-                     const struct usages_rate *rate, bool has_network)
+static void add_reading(struct enhanced_subject *subject, const struct enhanced_subject *task,
+                        const struct usages_rate *rate, bool has_network)
 {
     double cpu = rate->cpu / 1000 * UNITS, memory = (double)rate->memory / (1 << 20);
     double *sums = subject->sums;
@@ -210,54 +212,55 @@ static void add_look(struct enhanced_subject *subject, const struct enhanced_sub
     sums[COLUMN_SENT] += has_network ? rate->sent : NAN;
     sums[COLUMN_READ] += rate->read;
     sums[COLUMN_WRITTEN] += rate->written;
-    subject->looks++;
+    subject->readings++;
 }
 
 static void add_usage(struct usages_walk *walk, const char *worker, const Worker__Group *group,
                       const Worker__TaskUsage *usage, const Worker__ContainerUsage *container,
                       const struct usages_rate *rate)
 {
-    struct look *look = list_entry(walk, struct look, walk);
-    struct enhanced *enhanced = look->enhanced;
+    struct sampling *sampling = list_entry(walk, struct sampling, walk);
+    struct enhanced *enhanced = sampling->enhanced;
     struct enhanced_subject *subject;
     struct enhanced_task *task;
     char id[sizeof task->id];
 
     (void)worker;
-    if (look->r < 0 || walk->is_new || !textmap_get(&look->clusters, group->cluster))
+    if (sampling->r < 0 || walk->is_new || !textmap_get(&sampling->clusters, group->cluster))
         return;
     hex_put(usage->id.data, USAGES_ID_BYTES, id);
     task = textmap_get(&enhanced->tasks, id);
-    if (!task && enhanced->subject_count >= enhanced->most)
-        look->unmeasured += container == NULL;
+    if (!task && enhanced->subject_count >= enhanced->max_subjects)
+        sampling->unmeasured += container == NULL;
     else if (!task)
-        look->r = add_task(look, id, group->cluster, &task);
+        sampling->r = add_task(sampling, id, group->cluster, &task);
     if (!task)
         return;
     subject = container ? container_named(task, container->name) : &task->subjects[0];
     if (subject)
-        add_look(subject, &task->subjects[0], rate, usage->received > 0 || usage->sent > 0);
+        add_reading(subject, &task->subjects[0], rate, usage->received > 0 || usage->sent > 0);
     if (!container && task->may_restart)
-        look->r = read_restarts(look->txn, task);
+        sampling->r = read_restarts(sampling->txn, task);
 }
 
-int enhanced_look(struct enhanced *enhanced, const struct measure_sources *sources, uint64_t now_ms,
-                  size_t *out_unmeasured)
+int enhanced_sample(struct enhanced *enhanced, const struct measure_sources *sources,
+                    uint64_t now_ms, size_t *out_unmeasured)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    struct look look = {.walk = {.now_ms = now_ms, .each = add_usage}, .enhanced = enhanced};
+    struct sampling sampling = {.walk = {.now_ms = now_ms, .each = add_usage},
+                                .enhanced = enhanced};
 
-    look.r = read_stale(sources->env, &txn);
-    look.txn = txn;
-    if (look.r == 0)
-        look.r = table_clusters(txn, 0, read_cluster, &look);
-    if (look.r == 0 && look.clusters.count > 0)
-        usages_walk(sources->usages, &look.walk);
-    for (size_t i = 0; i < look.clusters.cap; i++)
-        if (look.clusters.slots[i].key)
-            free(look.clusters.slots[i].value);
-    textmap_fini(&look.clusters);
-    if (look.r == 0)
-        *out_unmeasured = look.unmeasured;
-    return err_up(look.r);
+    sampling.r = read_stale(sources->env, &txn);
+    sampling.txn = txn;
+    if (sampling.r == 0)
+        sampling.r = table_clusters(txn, 0, read_cluster, &sampling);
+    if (sampling.r == 0 && sampling.clusters.count > 0)
+        usages_walk(sources->usages, &sampling.walk);
+    for (size_t i = 0; i < sampling.clusters.cap; i++)
+        if (sampling.clusters.slots[i].key)
+            free(sampling.clusters.slots[i].value);
+    textmap_fini(&sampling.clusters);
+    if (sampling.r == 0)
+        *out_unmeasured = sampling.unmeasured;
+    return err_up(sampling.r);
 }

@@ -1,12 +1,12 @@
 /*
- * Container Insights "with enhanced observability": the metrics of single tasks and containers, in
- * clusters whose setting containerInsights is `enhanced`.
+ * Container Insights "with enhanced observability": per-task and per-container metrics, for
+ * clusters whose containerInsights setting is `enhanced`.
  *
- * Each task and each container is one sample of a period: the mean of the looks at it. They are
- * named by their service, or by their family if they have none. The samples also go into metrics
- * without a TaskId: of the service or family, and of the cluster.
+ * Each task and each container yields one sample per period: the mean of its readings. They are
+ * named by their service, or by their family if they have none. The samples also go into the
+ * metrics without a TaskId, for the service or family and for the cluster.
  *
- * For one thread at a time, but not the core's.
+ * Use from one thread at a time, and not from the core's.
  */
 #pragma once
 
@@ -15,15 +15,18 @@
 
 struct enhanced;
 
-enum { ENHANCED_MOST = 25000 }; /* Tasks and containers together; each has about ten series. */
+enum { ENHANCED_MAX = 25000 }; /* Tasks and containers together; each has about ten series. */
 
-/* Gives. most: how many tasks and containers it measures in a period. */
-struct enhanced *enhanced_new(size_t most);
-void enhanced_free(struct enhanced *enhanced); /* NULL is fine. */
+/* `max_subjects` is how many tasks and containers are measured per period. The caller frees the
+ * result. */
+struct enhanced *enhanced_new(size_t max_subjects);
+void enhanced_free(struct enhanced *enhanced); /* Accepts NULL. */
 
-/* Add what workers have reported. *out_unmeasured: the tasks for which there was no room. */
-int enhanced_look(struct enhanced *enhanced, const struct measure_sources *sources, uint64_t now_ms,
-                  size_t *out_unmeasured);
+/* Add a reading of what workers have reported. *out_unmeasured is the number of tasks that exceeded
+ * the limit. */
+int enhanced_sample(struct enhanced *enhanced, const struct measure_sources *sources,
+                    uint64_t now_ms, size_t *out_unmeasured);
 
-/* End a period, as measured_take() does, and add what all managers have to be told of it. */
-void enhanced_take(struct enhanced *enhanced, uint32_t at_s, bool is_fine, struct broadcast *out);
+/* End a period, like measured_end_period(), and add its messages for all managers to `out`. */
+void enhanced_end_period(struct enhanced *enhanced, uint32_t at_s, bool is_fine,
+                         struct broadcast *out);

@@ -1,6 +1,5 @@
 /*
- * What the looks at single tasks have found (enhanced.c), for the code that makes points of it
- * (enhanced_points.c).
+ * The per-task readings, which enhanced.c collects and enhanced_points.c turns into data points.
  */
 #pragma once
 
@@ -19,33 +18,34 @@ enum enhanced_column {
     COLUMN_SENT,
     COLUMN_READ,
     COLUMN_WRITTEN,
-    COLUMN_MEANS, /* Those above are means of the looks. */
+    COLUMN_MEANS, /* The columns above are means of the readings. */
     COLUMN_RESTARTS = COLUMN_MEANS,
     COLUMNS,
 };
 
 /* A task as a whole, or one of its containers. */
 struct enhanced_subject {
-    char *container;           /* NULL: the task. */
-    double cpu, memory;        /* Reserved: units and MiB. */
-    double sums[COLUMN_MEANS]; /* Of this period's looks. NaN: it has no such metric. */
-    unsigned looks;
-    double restarts; /* NaN: it has no restart policy. */
+    char *container;    /* NULL for the task itself. */
+    double cpu, memory; /* Reserved CPU units and MiB. */
+    /* Sums of this period's readings; NaN if the metric does not apply. */
+    double sums[COLUMN_MEANS];
+    unsigned readings;
+    double restarts; /* NaN if there is no restart policy. */
 };
 
 struct enhanced_task {
     char id[2 * USAGES_ID_BYTES + 1];
     uint64_t seq;
-    char *cluster, *group; /* The name of its service, or of its family. */
-    bool is_of_service, may_restart;
+    char *cluster, *group; /* `group` is the name of its service, or of its family. */
+    bool has_service, may_restart;
     size_t subject_count;
     struct enhanced_subject subjects[]; /* The task is the first. */
 };
 
 struct enhanced {
     struct textmap tasks; /* By id. */
-    size_t subject_count, most;
+    size_t subject_count, max_subjects;
 };
 
-/* Forget the tasks that no look of this period has found, and begin the next. */
+/* Drop the tasks that had no reading in this period, and start the next period. */
 void enhanced_begin_period(struct enhanced *enhanced);

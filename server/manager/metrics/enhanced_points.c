@@ -1,4 +1,5 @@
-/* The points of a period: rows of tables for single tasks and containers, and their totals. */
+/* Builds a period's data points: table rows for individual tasks and containers, and their
+ * totals. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,12 +11,12 @@
 #include "server/manager/metrics/metric_answers.h"
 
 enum {
-    ROWS_MOST = 500, /* Of a table. */
-    TEXTS_MOST = 8,  /* The names and values of a row's dimensions. */
+    ROWS_MAX = 500,        /* Per table. */
+    DIMENSION_STRINGS = 8, /* The names and values of a row's dimensions. */
 };
 
 static const struct {
-    char *of_task, *of_container, *unit;
+    char *task_metric, *container_metric, *unit;
 } columns[COLUMNS] = {
     [COLUMN_CPU_UTILIZED] = {"CpuUtilized", "ContainerCpuUtilized", "None"},
     [COLUMN_CPU_RESERVED] = {"CpuReserved", "ContainerCpuReserved", "None"},
@@ -33,37 +34,37 @@ static const struct {
 
 struct row {
     Metrics__Row message;
-    char *dimensions[TEXTS_MOST];
+    char *dimensions[DIMENSION_STRINGS];
     double values[COLUMNS];
 };
 
-/* The samples of all tasks, or all containers, that have some dimensions in common. */
+/* The samples of all tasks, or all containers, that share some dimensions. */
 struct total {
     struct measured_name name; /* Its values are borrowed from a task. */
     struct metric_set sets[COLUMNS];
     char key[];
 };
 
-/* One pass over the tasks as wholes, or over their containers. */
+/* One pass over the tasks, or over their containers. */
 struct pass {
-    bool is_of_containers;
+    bool is_container_pass;
     uint32_t at_s;
     bool is_fine;
     struct broadcast *out;
     struct textmap totals;
     struct buffer key;
-    struct row rows[ROWS_MOST];
+    struct row rows[ROWS_MAX];
     size_t row_count;
 };
 
 static char *metric_of(const struct pass *pass, size_t column)
 {
-    return pass->is_of_containers ? columns[column].of_container : columns[column].of_task;
+    return pass->is_container_pass ? columns[column].container_metric : columns[column].task_metric;
 }
 
 static char *group_dimension(const struct enhanced_task *task)
 {
-    return task->is_of_service ? "ServiceName" : "TaskDefinitionFamily";
+    return task->has_service ? "ServiceName" : "TaskDefinitionFamily";
 }
 
 /* ---- rows */
@@ -72,7 +73,7 @@ static void end_table(struct pass *pass)
 {
     Metrics__Table table = METRICS__TABLE__INIT;
     Metrics__Column heads[COLUMNS], *head_list[COLUMNS];
-    Metrics__Row *rows[ROWS_MOST];
+    Metrics__Row *rows[ROWS_MAX];
 
     if (pass->row_count == 0)
         return;
@@ -95,20 +96,20 @@ static void end_table(struct pass *pass)
     pass->row_count = 0;
 }
 
-/* A hundredth of a percent or of a MiB says enough, and whole bytes do. More takes room on disks.
- */
+/* A hundredth of a percent or of a MiB is precise enough, as are whole bytes. More digits cost disk
+ * space. */
 static double rounded(size_t column, double value)
 {
     return column >= COLUMN_RECEIVED ? round(value) : round(value * 100) / 100;
 }
 
-/* Returns the row's values. */
+/* Return the row's values. */
 static const double *add_row(struct pass *pass, struct enhanced_task *task,
                              const struct enhanced_subject *subject)
 {
     struct row *row;
 
-    if (pass->row_count == ROWS_MOST)
+    if (pass->row_count == ROWS_MAX)
         end_table(pass);
     row = &pass->rows[pass->row_count++];
     *row = (struct row){.message = METRICS__ROW__INIT,
@@ -116,9 +117,9 @@ static const double *add_row(struct pass *pass, struct enhanced_task *task,
                                        task->group, "TaskId", task->id, "ContainerName",
                                        subject->container}};
     for (size_t i = 0; i < COLUMN_MEANS; i++)
-        row->values[i] = rounded(i, subject->sums[i] / subject->looks);
+        row->values[i] = rounded(i, subject->sums[i] / subject->readings);
     row->values[COLUMN_RESTARTS] = subject->restarts;
-    row->message.n_dimensions = subject->container ? TEXTS_MOST : TEXTS_MOST - 2;
+    row->message.n_dimensions = subject->container ? DIMENSION_STRINGS : DIMENSION_STRINGS - 2;
     row->message.dimensions = row->dimensions;
     row->message.n_values = COLUMNS;
     row->message.values = row->values;
@@ -166,10 +167,10 @@ static void add_to_totals(struct pass *pass, const struct enhanced_task *task,
     }
 }
 
-/* The other totals of tasks are plain Container Insights, which measure_tasks() has. */
+/* The other task totals belong to plain Container Insights, which measure_tasks() covers. */
 static bool has_total(const struct pass *pass, size_t column)
 {
-    return pass->is_of_containers || column == COLUMN_CPU_UTILIZATION ||
+    return pass->is_container_pass || column == COLUMN_CPU_UTILIZATION ||
            column == COLUMN_MEMORY_UTILIZATION;
 }
 
@@ -193,16 +194,16 @@ static void end_totals(struct pass *pass, struct measured *measured)
     pass->totals = (struct textmap){0};
 }
 
-/* ---- */
+/* ---- passes */
 
 static void add_task(struct pass *pass, struct enhanced_task *task)
 {
-    size_t end = pass->is_of_containers ? task->subject_count : 1;
+    size_t end = pass->is_container_pass ? task->subject_count : 1;
 
-    for (size_t i = pass->is_of_containers ? 1 : 0; i < end; i++) {
+    for (size_t i = pass->is_container_pass ? 1 : 0; i < end; i++) {
         const struct enhanced_subject *subject = &task->subjects[i];
 
-        if (subject->looks > 0)
+        if (subject->readings > 0)
             add_to_totals(pass, task, subject->container, add_row(pass, task, subject));
     }
 }
@@ -216,7 +217,8 @@ static void run_pass(struct pass *pass, const struct textmap *tasks, struct meas
     end_totals(pass, totals);
 }
 
-void enhanced_take(struct enhanced *enhanced, uint32_t at_s, bool is_fine, struct broadcast *out)
+void enhanced_end_period(struct enhanced *enhanced, uint32_t at_s, bool is_fine,
+                         struct broadcast *out)
 {
     struct measured *totals = measured_new();
     struct pass *pass = mem_new(struct pass);
@@ -225,7 +227,7 @@ void enhanced_take(struct enhanced *enhanced, uint32_t at_s, bool is_fine, struc
     pass->is_fine = is_fine;
     pass->out = out;
     run_pass(pass, &enhanced->tasks, totals);
-    pass->is_of_containers = true;
+    pass->is_container_pass = true;
     run_pass(pass, &enhanced->tasks, totals);
     measured_broadcast(totals, at_s, is_fine, out);
     measured_free(totals);

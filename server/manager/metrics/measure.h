@@ -1,7 +1,7 @@
 /*
- * One look at clusters, services and load balancers, for CloudWatch's metrics AWS/ECS,
- * ECS/ContainerInsights, AWS/ApplicationELB and AWS/NetworkELB: what the tables have, and what
- * workers and nodes have reported to the leader.
+ * Takes one reading of clusters, services and load balancers for the CloudWatch namespaces AWS/ECS,
+ * ECS/ContainerInsights, AWS/ApplicationELB and AWS/NetworkELB. The data comes from the tables, and
+ * from what workers and nodes have reported to the leader.
  */
 #pragma once
 
@@ -19,19 +19,19 @@ struct measure_sources {
     struct group_traffic *traffic;
 };
 
-/* A cluster's setting containerInsights. */
+/* A cluster's containerInsights setting. */
 enum insights { INSIGHTS_DISABLED, INSIGHTS_ENABLED, INSIGHTS_ENHANCED };
 enum insights cluster_insights(const State__Cluster *record);
 
-/* Clusters and services. */
+/* Measure clusters and services. */
 int measure_tasks(const struct measure_sources *sources, uint64_t now_ms,
                   struct measured *measured);
 
-/* Capacity providers with managed scaling, as the core has last counted them. */
+/* Measure capacity providers with managed scaling, as the core last counted them. */
 struct core;
 void measure_capacity(struct core *core, struct measured *measured);
 
-/* What the proxies of Service Connect had counted at the last look. */
+/* The Service Connect proxies' counters at the last reading. */
 struct measured_proxies;
 struct measured_proxies *measured_proxies_new(uint64_t now_ms);
 void measured_proxies_free(struct measured_proxies *proxies);
@@ -39,7 +39,7 @@ void measured_proxies_free(struct measured_proxies *proxies);
 int measure_connect(const struct measure_sources *sources, struct measured_proxies *proxies,
                     uint64_t now_ms, struct measured *measured);
 
-/* What each target group had counted at the last look; all zeroes at first. */
+/* Each target group's counters at the last reading. Zero-initialize before use. */
 struct measured_groups {
     struct measured_group *items;
     size_t count;

@@ -20,14 +20,15 @@ struct measured_group {
     struct traffic_sums sums;
 };
 
-struct look {
+struct sampling {
     const struct measure_sources *sources;
     const struct measured_groups *before;
     struct measured_groups now;
     struct measured *measured;
     struct txn *txn;
-    Balancer__Measurements *measurements; /* Of all nodes, since the last look. */
-    Balancer__Measurements *targets; /* Connections to targets, as "groups" by load balancer. */
+    Balancer__Measurements *measurements; /* From all nodes, since the last reading. */
+    /* Connections to targets, stored as one "group" per load balancer. */
+    Balancer__Measurements *targets;
 };
 
 static bool is_network(const State__LoadBalancer *balancer)
@@ -37,70 +38,73 @@ static bool is_network(const State__LoadBalancer *balancer)
 
 /* ---- target groups */
 
-/* Since the last look. A leader that was another one meanwhile has forgotten all. */
-static struct traffic_sums grown(struct look *look, uint64_t seq)
+/* Return the increase since the last reading. The counters restart if another manager led in
+ * between. */
+static struct traffic_sums traffic_delta(struct sampling *sampling, uint64_t seq)
 {
-    struct traffic_sums now = group_traffic_sums(look->sources->traffic, seq), before = {0};
+    struct traffic_sums now = group_traffic_sums(sampling->sources->traffic, seq), before = {0};
 
-    for (size_t i = 0; i < look->before->count; i++)
-        if (look->before->items[i].seq == seq &&
-            look->before->items[i].sums.requests <= now.requests)
-            before = look->before->items[i].sums;
-    look->now.items = mem_resize(look->now.items, look->now.count + 1, sizeof *look->now.items);
-    look->now.items[look->now.count++] = (struct measured_group){seq, now};
+    for (size_t i = 0; i < sampling->before->count; i++)
+        if (sampling->before->items[i].seq == seq &&
+            sampling->before->items[i].sums.requests <= now.requests)
+            before = sampling->before->items[i].sums;
+    sampling->now.items =
+        mem_resize(sampling->now.items, sampling->now.count + 1, sizeof *sampling->now.items);
+    sampling->now.items[sampling->now.count++] = (struct measured_group){seq, now};
     now.requests -= before.requests;
     now.connection_errors -= before.connection_errors;
     for (size_t i = 0; i < TRAFFIC_CLASSES; i++)
-        now.answers[i] -= before.answers[i];
+        now.responses[i] -= before.responses[i];
     return now;
 }
 
-/* Of a load balancer alone, and of it with one target group. */
-static void count(struct look *look, const struct measured_name *of, const char *metric,
-                  uint64_t number)
+/* Add a counter for the load balancer with one target group, and for the load balancer alone. */
+static void count(struct sampling *sampling, const struct measured_name *base_name,
+                  const char *metric, uint64_t number)
 {
-    struct measured_name name = *of;
+    struct measured_name name = *base_name;
 
     name.metric = metric;
     name.unit = "Count";
-    measured_count(look->measured, &name, (double)number);
+    measured_count(sampling->measured, &name, (double)number);
     name.dimensions[1][0] = NULL;
-    measured_count(look->measured, &name, (double)number);
+    measured_count(sampling->measured, &name, (double)number);
 }
 
-static void note(struct look *look, const struct measured_name *of, const char *metric,
-                 double number)
+static void add_gauge(struct sampling *sampling, const struct measured_name *base_name,
+                      const char *metric, double number)
 {
-    struct measured_name name = *of;
+    struct measured_name name = *base_name;
 
     name.metric = metric;
     name.unit = "Count";
-    measured_gauge(look->measured, &name,
+    measured_gauge(sampling->measured, &name,
                    &(struct metric_set){.count = 1, .sum = number, .min = number, .max = number});
 }
 
-static void note_traffic(struct look *look, const struct measured_name *name,
-                         const struct traffic_sums *sums, const struct target_counts *targets)
+static void add_traffic(struct sampling *sampling, const struct measured_name *name,
+                        const struct traffic_sums *sums, const struct target_counts *targets)
 {
     static const char *const answers[TRAFFIC_CLASSES] = {
         "HTTPCode_Target_2XX_Count", "HTTPCode_Target_3XX_Count", "HTTPCode_Target_4XX_Count",
         "HTTPCode_Target_5XX_Count"};
     struct measured_name each = *name;
 
-    count(look, name, "RequestCount", sums->requests);
-    count(look, name, "TargetConnectionErrorCount", sums->connection_errors);
+    count(sampling, name, "RequestCount", sums->requests);
+    count(sampling, name, "TargetConnectionErrorCount", sums->connection_errors);
     for (size_t i = 0; i < TRAFFIC_CLASSES; i++)
-        count(look, name, answers[i], sums->answers[i]);
+        count(sampling, name, answers[i], sums->responses[i]);
     each.metric = "RequestCountPerTarget";
     each.unit = "Count";
     if (targets->healthy > 0)
-        measured_count(look->measured, &each, (double)sums->requests / (double)targets->healthy);
+        measured_count(sampling->measured, &each,
+                       (double)sums->requests / (double)targets->healthy);
 }
 
-static void note_times(struct look *look, const struct measured_name *of,
-                       const Balancer__Measurement *group)
+static void add_response_times(struct sampling *sampling, const struct measured_name *base_name,
+                               const Balancer__Measurement *group)
 {
-    struct measured_name name = *of, whole;
+    struct measured_name name = *base_name, whole;
 
     name.metric = "TargetResponseTime";
     name.unit = "Seconds";
@@ -109,8 +113,8 @@ static void note_times(struct look *look, const struct measured_name *of,
     for (size_t i = 0; i < group->n_times_ms; i++) {
         double seconds = group->times_ms[i] / 1000.0, times = (double)group->time_counts[i];
 
-        measured_value(look->measured, &name, seconds, times);
-        measured_value(look->measured, &whole, seconds, times);
+        measured_value(sampling->measured, &name, seconds, times);
+        measured_value(sampling->measured, &whole, seconds, times);
     }
 }
 
@@ -122,36 +126,36 @@ static void add_connections(Balancer__Measurement *to, const Balancer__Measureme
 
 static int each_group(void *context, const State__TargetGroup *record)
 {
-    struct look *look = context;
+    struct sampling *sampling = context;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(text_free) char *balancer_name = NULL, *group_name = NULL;
-    const Balancer__Measurement *group = measurements_group(look->measurements, record->seq);
+    const Balancer__Measurement *group = measurements_group(sampling->measurements, record->seq);
     struct measured_name name = {.dimensions = {{"LoadBalancer"}, {"TargetGroup"}}};
     struct target_counts targets;
     struct traffic_sums sums;
     int r = record->load_balancer_seq
-                ? table_load_balancer(look->txn, record->load_balancer_seq, &balancer)
+                ? table_load_balancer(sampling->txn, record->load_balancer_seq, &balancer)
                 : TABLE_ABSENT;
 
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
-    r = target_counts_read(look->txn, record, &targets);
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
+    r = target_counts_read(sampling->txn, record, &targets);
     if (r < 0)
         return err_up(r);
-    sums = grown(look, record->seq);
+    sums = traffic_delta(sampling, record->seq);
     balancer_name = balancer_path(balancer);
     group_name = target_group_path(record);
     name.dimensions[0][1] = balancer_name;
     name.dimensions[1][1] = group_name;
     name.space = is_network(balancer) ? NETWORK : APPLICATION;
-    note(look, &name, "HealthyHostCount", (double)targets.healthy);
-    note(look, &name, "UnHealthyHostCount", (double)targets.unhealthy);
+    add_gauge(sampling, &name, "HealthyHostCount", (double)targets.healthy);
+    add_gauge(sampling, &name, "UnHealthyHostCount", (double)targets.unhealthy);
     if (is_network(balancer))
-        return WALK_ON;
-    note_traffic(look, &name, &sums, &targets);
-    note_times(look, &name, group);
-    add_connections(measurements_group(look->targets, balancer->seq), group);
-    return WALK_ON;
+        return WALK_CONTINUE;
+    add_traffic(sampling, &name, &sums, &targets);
+    add_response_times(sampling, &name, group);
+    add_connections(measurements_group(sampling->targets, balancer->seq), group);
+    return WALK_CONTINUE;
 }
 
 /* ---- load balancers */
@@ -160,7 +164,7 @@ struct listeners {
     Balancer__Measurements *measurements;
     Balancer__Measurement connections;
     uint64_t bytes;
-    uint64_t own_answers[OWN_ANSWERS];
+    uint64_t own_answers[LOCAL_RESPONSE_KINDS];
 };
 
 static int each_listener(void *context, const State__Listener *record)
@@ -172,11 +176,11 @@ static int each_listener(void *context, const State__Listener *record)
     sum->bytes += listener->bytes;
     for (size_t i = 0; i < listener->n_own_answers; i++)
         sum->own_answers[i] += listener->own_answers[i];
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-static void note_connections(struct look *look, const State__LoadBalancer *balancer,
-                             const char *path, const struct listeners *sum)
+static void add_connection_metrics(struct sampling *sampling, const State__LoadBalancer *balancer,
+                                   const char *path, const struct listeners *sum)
 {
     bool has_flows = is_network(balancer);
     struct measured_name name = {.space = has_flows ? NETWORK : APPLICATION,
@@ -184,48 +188,49 @@ static void note_connections(struct look *look, const State__LoadBalancer *balan
                                  .unit = "Count",
                                  .dimensions = {{"LoadBalancer", path}}};
 
-    measured_count(look->measured, &name, (double)sum->connections.new_connections);
-    note(look, &name, has_flows ? "ActiveFlowCount" : "ActiveConnectionCount",
-         (double)sum->connections.open_connections);
+    measured_count(sampling->measured, &name, (double)sum->connections.new_connections);
+    add_gauge(sampling, &name, has_flows ? "ActiveFlowCount" : "ActiveConnectionCount",
+              (double)sum->connections.open_connections);
     name.metric = "ProcessedBytes";
     name.unit = "Bytes";
-    measured_amount(look->measured, &name, (double)sum->bytes);
+    measured_amount(sampling->measured, &name, (double)sum->bytes);
 }
 
-static void note_answers(struct look *look, const char *path, const struct listeners *sum)
+static void add_status_counts(struct sampling *sampling, const char *path,
+                              const struct listeners *sum)
 {
-    static const char *const answers[OWN_ANSWERS] = {
-        [OWN_3XX] = "HTTPCode_ELB_3XX_Count", [OWN_4XX] = "HTTPCode_ELB_4XX_Count",
-        [OWN_5XX] = "HTTPCode_ELB_5XX_Count", [OWN_500] = "HTTPCode_ELB_500_Count",
-        [OWN_502] = "HTTPCode_ELB_502_Count", [OWN_503] = "HTTPCode_ELB_503_Count",
-        [OWN_504] = "HTTPCode_ELB_504_Count"};
+    static const char *const answers[LOCAL_RESPONSE_KINDS] = {
+        [LOCAL_3XX] = "HTTPCode_ELB_3XX_Count", [LOCAL_4XX] = "HTTPCode_ELB_4XX_Count",
+        [LOCAL_5XX] = "HTTPCode_ELB_5XX_Count", [LOCAL_500] = "HTTPCode_ELB_500_Count",
+        [LOCAL_502] = "HTTPCode_ELB_502_Count", [LOCAL_503] = "HTTPCode_ELB_503_Count",
+        [LOCAL_504] = "HTTPCode_ELB_504_Count"};
     struct measured_name name = {
         .space = APPLICATION, .unit = "Count", .dimensions = {{"LoadBalancer", path}}};
 
-    for (size_t i = 0; i < OWN_ANSWERS; i++) {
+    for (size_t i = 0; i < LOCAL_RESPONSE_KINDS; i++) {
         name.metric = answers[i];
-        measured_count(look->measured, &name, (double)sum->own_answers[i]);
+        measured_count(sampling->measured, &name, (double)sum->own_answers[i]);
     }
 }
 
 static int each_balancer(void *context, const State__LoadBalancer *record)
 {
-    struct look *look = context;
-    struct listeners sum = {.measurements = look->measurements};
+    struct sampling *sampling = context;
+    struct listeners sum = {.measurements = sampling->measurements};
     scope(text_free) char *path = NULL;
-    int r = table_listeners(look->txn, record->seq, each_listener, &sum);
+    int r = table_listeners(sampling->txn, record->seq, each_listener, &sum);
 
     if (r < 0)
         return err_up(r);
-    add_connections(&sum.connections, measurements_group(look->targets, record->seq));
+    add_connections(&sum.connections, measurements_group(sampling->targets, record->seq));
     path = balancer_path(record);
-    note_connections(look, record, path, &sum);
+    add_connection_metrics(sampling, record, path, &sum);
     if (!is_network(record))
-        note_answers(look, path, &sum);
-    return WALK_ON;
+        add_status_counts(sampling, path, &sum);
+    return WALK_CONTINUE;
 }
 
-/* ---- all of them */
+/* ---- entry points */
 
 int measure_balancers(const struct measure_sources *sources, struct measured_groups *groups,
                       struct measured *measured)
@@ -233,21 +238,21 @@ int measure_balancers(const struct measure_sources *sources, struct measured_gro
     scope(measurements_free) Balancer__Measurements *measurements =
         group_traffic_take(sources->traffic, core_loop_now_ms());
     scope(measurements_free) Balancer__Measurements *targets = measurements_new();
-    struct look look = {.sources = sources,
-                        .before = groups,
-                        .measured = measured,
-                        .measurements = measurements,
-                        .targets = targets};
+    struct sampling sampling = {.sources = sources,
+                                .before = groups,
+                                .measured = measured,
+                                .measurements = measurements,
+                                .targets = targets};
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(sources->env, &txn);
 
-    look.txn = txn;
+    sampling.txn = txn;
     if (r == 0)
-        r = table_target_groups(txn, 0, each_group, &look);
+        r = table_target_groups(txn, 0, each_group, &sampling);
     if (r == 0)
-        r = table_load_balancers(txn, 0, each_balancer, &look);
+        r = table_load_balancers(txn, 0, each_balancer, &sampling);
     measured_groups_fini(groups);
-    *groups = look.now;
+    *groups = sampling.now;
     return err_up(r);
 }
 

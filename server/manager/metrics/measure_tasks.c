@@ -17,13 +17,13 @@
 
 enum {
     KEY_BYTES = 2 * LIMIT_NAME_CHARS + 16,
-    UNITS = 1024, /* Of CPU, in a core. */
+    UNITS = 1024, /* CPU units per core. */
 };
 
-/* Of a service, a family or a cluster: what its tasks use and reserve. */
+/* What the tasks of a service, family or cluster use and reserve. */
 struct used {
     struct usages_rate rate;
-    double cpu, memory; /* Reserved: units and MiB. */
+    double cpu, memory; /* Reserved CPU units and MiB. */
 };
 
 struct cluster {
@@ -31,26 +31,25 @@ struct cluster {
     bool has_insights;
     State__ClusterCount *count;
     struct used used;
-    double cpu, memory, gpus; /* Of its workers. */
+    double cpu, memory, gpus; /* Total capacity of its workers. */
     double gpus_reserved;
-    bool is_known; /* All workers have told what their tasks use. */
+    bool is_complete; /* All workers have reported their tasks' usage. */
 };
 
-/* The tasks of a service, or of a family: "service:web", "family:job". */
+/* The tasks of a service or a family: "service:web", "family:job". */
 struct group {
     char key[KEY_BYTES]; /* "CLUSTER service:NAME" */
     struct cluster *cluster;
-    const char *name; /* In the key. */
+    const char *name; /* Points into `key`. */
     bool is_service;
     char family[LIMIT_NAME_CHARS + 1];
-    uint32_t cpu,
-        memory; /* What each task reserves; 0: nothing. While they are replaced: the most. */
+    uint32_t cpu, memory; /* Reservation per task, or 0. During a deployment, the largest. */
     uint32_t desired, running, pending, deployments, task_sets;
     struct used used;
-    struct metric_set cpu_used, memory_used; /* Percent, a sample a task. */
+    struct metric_set cpu_used, memory_used; /* Percent, one sample per task. */
 };
 
-struct look {
+struct sampling {
     struct usages_walk walk;
     const struct measure_sources *sources;
     struct measured *measured;
@@ -60,7 +59,7 @@ struct look {
     struct group **groups;
     size_t group_count;
     struct textmap by_key;
-    struct cluster *reading;
+    struct cluster *current_cluster;
 };
 
 /* ---- the tables */
@@ -80,8 +79,8 @@ enum insights cluster_insights(const State__Cluster *record)
 
 static int read_worker(void *context, struct txn *txn, uint64_t seq)
 {
-    struct look *look = context;
-    struct cluster *cluster = look->reading;
+    struct sampling *sampling = context;
+    struct cluster *cluster = sampling->current_cluster;
     scope(worker_record_free) State__Worker *worker = NULL;
     scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
     int r = table_worker(txn, seq, &worker);
@@ -89,22 +88,22 @@ static int read_worker(void *context, struct txn *txn, uint64_t seq)
     if (r == 0)
         r = table_worker_usage(txn, seq, &usage);
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
     if (!usage->connected || (worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE &&
                               worker->status != STATE__WORKER_STATUS__WORKER_DRAINING))
-        return WALK_ON;
+        return WALK_CONTINUE;
     cluster->cpu += worker->cpu;
     cluster->memory += worker->memory;
     cluster->gpus += quantity_of(worker->resources, worker->n_resources, "GPU");
     cluster->gpus_reserved += quantity_of(usage->resources, usage->n_resources, "GPU");
     cluster->used.cpu += usage->cpu;
     cluster->used.memory += usage->memory;
-    if (!usages_has(look->sources->usages, worker->id, look->walk.now_ms))
-        cluster->is_known = false;
-    return WALK_ON;
+    if (!usages_has(sampling->sources->usages, worker->id, sampling->walk.now_ms))
+        cluster->is_complete = false;
+    return WALK_CONTINUE;
 }
 
-static struct group *add_group(struct look *look, struct cluster *cluster, const char *name)
+static struct group *add_group(struct sampling *sampling, struct cluster *cluster, const char *name)
 {
     struct group *group = mem_new(struct group);
 
@@ -112,21 +111,22 @@ static struct group *add_group(struct look *look, struct cluster *cluster, const
     group->is_service = strncmp(name, "service:", strlen("service:")) == 0;
     snprintf(group->key, sizeof group->key, "%s %s", cluster->name, name);
     group->name = strchr(group->key, ':') ? strchr(group->key, ':') + 1 : group->key;
-    look->groups = mem_resize(look->groups, look->group_count + 1, sizeof *look->groups);
-    look->groups[look->group_count++] = group;
-    textmap_add(&look->by_key, group->key, group);
+    sampling->groups =
+        mem_resize(sampling->groups, sampling->group_count + 1, sizeof *sampling->groups);
+    sampling->groups[sampling->group_count++] = group;
+    textmap_add(&sampling->by_key, group->key, group);
     return group;
 }
 
-struct reserving {
+struct deployment_walk {
     struct txn *txn;
     struct group *group;
 };
 
 static int read_deployment(void *context, const State__Deployment *deployment)
 {
-    struct reserving *reserving = context;
-    struct group *group = reserving->group;
+    struct deployment_walk *deployment_walk = context;
+    struct group *group = deployment_walk->group;
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r;
 
@@ -136,104 +136,108 @@ static int read_deployment(void *context, const State__Deployment *deployment)
         group->deployments++;
     group->running += deployment->running_count;
     group->pending += deployment->pending_count;
-    r = table_task_definition(reserving->txn, deployment->family, deployment->revision,
+    r = table_task_definition(deployment_walk->txn, deployment->family, deployment->revision,
                               &definition);
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
     snprintf(group->family, sizeof group->family, "%s", deployment->family);
     group->cpu = definition->cpu > group->cpu ? definition->cpu : group->cpu;
     group->memory = definition->memory > group->memory ? definition->memory : group->memory;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int read_service(void *context, const State__Service *service)
 {
-    struct look *look = context;
+    struct sampling *sampling = context;
     scope(text_free) char *name = mem_format("service:%s", service->name);
-    struct reserving reserving = {look->txn, NULL};
+    struct deployment_walk deployment_walk = {sampling->txn, NULL};
 
     if (service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE)
-        return WALK_ON;
-    reserving.group = add_group(look, look->reading, name);
-    reserving.group->desired = service->desired_count;
-    return err_up(table_deployments(look->txn, service->seq, read_deployment, &reserving));
+        return WALK_CONTINUE;
+    deployment_walk.group = add_group(sampling, sampling->current_cluster, name);
+    deployment_walk.group->desired = service->desired_count;
+    return err_up(
+        table_deployments(sampling->txn, service->seq, read_deployment, &deployment_walk));
 }
 
 static int read_cluster(void *context, const State__Cluster *record)
 {
-    struct look *look = context;
+    struct sampling *sampling = context;
     struct cluster *cluster;
     int r;
 
     if (record->status != STATE__CLUSTER_STATUS__CLUSTER_ACTIVE)
-        return WALK_ON;
+        return WALK_CONTINUE;
     cluster = mem_new(struct cluster);
-    look->clusters = mem_resize(look->clusters, look->cluster_count + 1, sizeof *look->clusters);
-    look->clusters[look->cluster_count++] = cluster;
+    sampling->clusters =
+        mem_resize(sampling->clusters, sampling->cluster_count + 1, sizeof *sampling->clusters);
+    sampling->clusters[sampling->cluster_count++] = cluster;
     snprintf(cluster->name, sizeof cluster->name, "%s", record->name);
     cluster->has_insights = cluster_insights(record) != INSIGHTS_DISABLED;
-    cluster->is_known = true;
-    look->reading = cluster;
-    r = table_cluster_count(look->txn, record->seq, &cluster->count);
+    cluster->is_complete = true;
+    sampling->current_cluster = cluster;
+    r = table_cluster_count(sampling->txn, record->seq, &cluster->count);
     if (r >= 0)
-        r = table_workers(look->txn, record->seq, 0, read_worker, look);
+        r = table_workers(sampling->txn, record->seq, 0, read_worker, sampling);
     if (r >= 0)
-        r = table_services(look->txn, record->seq, 0, read_service, look);
-    return r < 0 ? err_up(r) : WALK_ON;
+        r = table_services(sampling->txn, record->seq, 0, read_service, sampling);
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
-/* ---- what tasks use */
+/* ---- task usage */
 
-static struct cluster *cluster_named(const struct look *look, const char *name)
+static struct cluster *cluster_named(const struct sampling *sampling, const char *name)
 {
-    for (size_t i = 0; i < look->cluster_count; i++)
-        if (strcmp(look->clusters[i]->name, name) == 0)
-            return look->clusters[i];
+    for (size_t i = 0; i < sampling->cluster_count; i++)
+        if (strcmp(sampling->clusters[i]->name, name) == 0)
+            return sampling->clusters[i];
     return NULL;
 }
 
-/* A family of tasks without a service. Each reserves about what its newest definition says. */
-static struct group *add_family(struct look *look, struct cluster *cluster, const char *name)
+/* Add a family of tasks without a service. Each is assumed to reserve what the newest definition
+ * says. */
+static struct group *add_family(struct sampling *sampling, struct cluster *cluster,
+                                const char *name)
 {
-    struct group *group = add_group(look, cluster, name);
+    struct group *group = add_group(sampling, cluster, name);
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
 
-    if (table_task_definition_newest(look->txn, group->name, &definition) == 0) {
+    if (table_task_definition_newest(sampling->txn, group->name, &definition) == 0) {
         group->cpu = definition->cpu;
         group->memory = definition->memory;
     }
     return group;
 }
 
-/* Families are found as they come. */
-static struct group *group_of(struct look *look, const Worker__Group *told)
+/* Families are added as they are first reported. */
+static struct group *group_of(struct sampling *sampling, const Worker__Group *reported)
 {
     char key[KEY_BYTES];
     struct cluster *cluster;
     struct group *group;
 
-    if ((size_t)snprintf(key, sizeof key, "%s %s", told->cluster, told->name) >= sizeof key)
+    if ((size_t)snprintf(key, sizeof key, "%s %s", reported->cluster, reported->name) >= sizeof key)
         return NULL;
-    group = textmap_get(&look->by_key, key);
+    group = textmap_get(&sampling->by_key, key);
     if (group)
         return group;
-    cluster = strncmp(told->name, "family:", strlen("family:")) == 0
-                  ? cluster_named(look, told->cluster)
+    cluster = strncmp(reported->name, "family:", strlen("family:")) == 0
+                  ? cluster_named(sampling, reported->cluster)
                   : NULL;
-    return cluster ? add_family(look, cluster, told->name) : NULL;
+    return cluster ? add_family(sampling, cluster, reported->name) : NULL;
 }
 
-static void add_usage(struct usages_walk *walk, const char *worker, const Worker__Group *told,
+static void add_usage(struct usages_walk *walk, const char *worker, const Worker__Group *reported,
                       const Worker__TaskUsage *task, const Worker__ContainerUsage *container,
                       const struct usages_rate *rate)
 {
-    struct look *look = (struct look *)walk;
+    struct sampling *sampling = (struct sampling *)walk;
     struct group *group;
 
     (void)worker, (void)task;
-    if (container || walk->is_new) /* What a new task uses is known the next time. */
+    if (container || walk->is_new) /* A new task's usage is only known at the next reading. */
         return;
-    group = group_of(look, told);
+    group = group_of(sampling, reported);
     if (!group)
         return;
     usages_add(&group->used.rate, rate);
@@ -249,14 +253,15 @@ static void add_usage(struct usages_walk *walk, const char *worker, const Worker
 
 /* ---- metrics */
 
-static void note(struct look *look, const struct measured_name *name, double value)
+static void add_gauge(struct sampling *sampling, const struct measured_name *name, double value)
 {
-    measured_gauge(look->measured, name,
+    measured_gauge(sampling->measured, name,
                    &(struct metric_set){.count = 1, .sum = value, .min = value, .max = value});
 }
 
-/* Of what Container Insights have for clusters, services and families alike. */
-static void note_used(struct look *look, const struct used *used, struct measured_name name)
+/* Add the Container Insights metrics that clusters, services and families have in common. */
+static void add_usage_metrics(struct sampling *sampling, const struct used *used,
+                              struct measured_name name)
 {
     const struct {
         const char *metric, *unit;
@@ -276,52 +281,53 @@ static void note_used(struct look *look, const struct used *used, struct measure
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         name.metric = rows[i].metric;
         name.unit = rows[i].unit;
-        note(look, &name, rows[i].value);
+        add_gauge(sampling, &name, rows[i].value);
     }
 }
 
-static void note_count(struct look *look, struct measured_name name, const char *metric,
-                       double value)
+static void add_count(struct sampling *sampling, struct measured_name name, const char *metric,
+                      double value)
 {
     name.space = METRICS_INSIGHTS;
     name.metric = metric;
     name.unit = "Count";
-    note(look, &name, value);
+    add_gauge(sampling, &name, value);
 }
 
-static void note_percent(struct look *look, struct measured_name name, const char *metric,
-                         double part, double whole)
+static void add_percent(struct sampling *sampling, struct measured_name name, const char *metric,
+                        double part, double whole)
 {
     name.space = ECS;
     name.metric = metric;
     name.unit = "Percent";
     if (whole > 0)
-        note(look, &name, part / whole * 100);
+        add_gauge(sampling, &name, part / whole * 100);
 }
 
-static void note_cluster(struct look *look, const struct cluster *cluster)
+static void add_cluster_metrics(struct sampling *sampling, const struct cluster *cluster)
 {
     const struct measured_name name = {.dimensions = {{"ClusterName", cluster->name}}};
     const struct usages_rate *rate = &cluster->used.rate;
 
-    note_percent(look, name, "CPUReservation", cluster->used.cpu, cluster->cpu);
-    note_percent(look, name, "MemoryReservation", cluster->used.memory, cluster->memory);
-    note_percent(look, name, "GPUReservation", cluster->gpus_reserved, cluster->gpus);
-    if (cluster->is_known) {
-        note_percent(look, name, "CPUUtilization", rate->cpu / 1000 * UNITS, cluster->cpu);
-        note_percent(look, name, "MemoryUtilization", (double)rate->memory / (1 << 20),
-                     cluster->memory);
+    add_percent(sampling, name, "CPUReservation", cluster->used.cpu, cluster->cpu);
+    add_percent(sampling, name, "MemoryReservation", cluster->used.memory, cluster->memory);
+    add_percent(sampling, name, "GPUReservation", cluster->gpus_reserved, cluster->gpus);
+    if (cluster->is_complete) {
+        add_percent(sampling, name, "CPUUtilization", rate->cpu / 1000 * UNITS, cluster->cpu);
+        add_percent(sampling, name, "MemoryUtilization", (double)rate->memory / (1 << 20),
+                    cluster->memory);
     }
     if (!cluster->has_insights)
         return;
-    if (cluster->is_known)
-        note_used(look, &cluster->used, name);
-    note_count(look, name, "ContainerInstanceCount", cluster->count ? cluster->count->workers : 0);
-    note_count(look, name, "ServiceCount", cluster->count ? cluster->count->active_services : 0);
-    note_count(look, name, "TaskCount", cluster->count ? cluster->count->running_tasks : 0);
+    if (cluster->is_complete)
+        add_usage_metrics(sampling, &cluster->used, name);
+    add_count(sampling, name, "ContainerInstanceCount",
+              cluster->count ? cluster->count->workers : 0);
+    add_count(sampling, name, "ServiceCount", cluster->count ? cluster->count->active_services : 0);
+    add_count(sampling, name, "TaskCount", cluster->count ? cluster->count->running_tasks : 0);
 }
 
-static void note_service(struct look *look, const struct group *group)
+static void add_service_metrics(struct sampling *sampling, const struct group *group)
 {
     struct measured_name name = {
         .space = ECS,
@@ -329,88 +335,88 @@ static void note_service(struct look *look, const struct group *group)
         .dimensions = {{"ClusterName", group->cluster->name}, {"ServiceName", group->name}}};
 
     name.metric = "CPUUtilization";
-    measured_gauge(look->measured, &name, &group->cpu_used);
+    measured_gauge(sampling->measured, &name, &group->cpu_used);
     name.metric = "MemoryUtilization";
-    measured_gauge(look->measured, &name, &group->memory_used);
+    measured_gauge(sampling->measured, &name, &group->memory_used);
     if (!group->cluster->has_insights)
         return;
-    note_used(look, &group->used, name);
-    note_count(look, name, "DesiredTaskCount", group->desired);
-    note_count(look, name, "RunningTaskCount", group->running);
-    note_count(look, name, "PendingTaskCount", group->pending);
-    note_count(look, name, "DeploymentCount", group->deployments);
-    note_count(look, name, "TaskSetCount", group->task_sets);
+    add_usage_metrics(sampling, &group->used, name);
+    add_count(sampling, name, "DesiredTaskCount", group->desired);
+    add_count(sampling, name, "RunningTaskCount", group->running);
+    add_count(sampling, name, "PendingTaskCount", group->pending);
+    add_count(sampling, name, "DeploymentCount", group->deployments);
+    add_count(sampling, name, "TaskSetCount", group->task_sets);
 }
 
-/* The group of a family, which is there if it has tasks without a service. */
-static struct group *family_of(struct look *look, const struct group *service)
+/* Return a family's group. It already exists if the family has tasks without a service. */
+static struct group *family_of(struct sampling *sampling, const struct group *service)
 {
     scope(text_free) char *name = mem_format("family:%s", service->family);
     scope(text_free) char *key = mem_format("%s %s", service->cluster->name, name);
-    struct group *family = textmap_get(&look->by_key, key);
+    struct group *family = textmap_get(&sampling->by_key, key);
 
-    return family ? family : add_group(look, service->cluster, name);
+    return family ? family : add_group(sampling, service->cluster, name);
 }
 
-/* Services of one family, and its other tasks, are one. */
-static void note_families(struct look *look)
+/* A family's metrics combine its services and its standalone tasks. */
+static void add_family_metrics(struct sampling *sampling)
 {
-    for (size_t i = 0, count = look->group_count; i < count; i++) {
-        const struct group *service = look->groups[i];
+    for (size_t i = 0, count = sampling->group_count; i < count; i++) {
+        const struct group *service = sampling->groups[i];
         struct used *all;
 
         if (!service->is_service || !service->cluster->has_insights || !*service->family)
             continue;
-        all = &family_of(look, service)->used;
+        all = &family_of(sampling, service)->used;
         usages_add(&all->rate, &service->used.rate);
         all->cpu += service->used.cpu;
         all->memory += service->used.memory;
     }
-    for (size_t i = 0; i < look->group_count; i++) {
-        const struct group *family = look->groups[i];
+    for (size_t i = 0; i < sampling->group_count; i++) {
+        const struct group *family = sampling->groups[i];
 
         if (!family->is_service && family->cluster->has_insights)
-            note_used(
-                look, &family->used,
+            add_usage_metrics(
+                sampling, &family->used,
                 (struct measured_name){.dimensions = {{"ClusterName", family->cluster->name},
                                                       {"TaskDefinitionFamily", family->name}}});
     }
 }
 
-/* ---- */
+/* ---- entry point */
 
-static void look_fini(struct look *look)
+static void sampling_fini(struct sampling *sampling)
 {
-    for (size_t i = 0; i < look->group_count; i++)
-        free(look->groups[i]);
-    for (size_t i = 0; i < look->cluster_count; i++) {
-        cluster_count_record_free(look->clusters[i]->count);
-        free(look->clusters[i]);
+    for (size_t i = 0; i < sampling->group_count; i++)
+        free(sampling->groups[i]);
+    for (size_t i = 0; i < sampling->cluster_count; i++) {
+        cluster_count_record_free(sampling->clusters[i]->count);
+        free(sampling->clusters[i]);
     }
-    free(look->groups);
-    free(look->clusters);
-    textmap_fini(&look->by_key);
+    free(sampling->groups);
+    free(sampling->clusters);
+    textmap_fini(&sampling->by_key);
 }
 
 int measure_tasks(const struct measure_sources *sources, uint64_t now_ms, struct measured *measured)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    struct look look = {
+    struct sampling sampling = {
         .walk = {.now_ms = now_ms, .each = add_usage}, .sources = sources, .measured = measured};
     int r = read_stale(sources->env, &txn);
 
-    look.txn = txn;
+    sampling.txn = txn;
     if (r == 0)
-        r = table_clusters(txn, 0, read_cluster, &look);
+        r = table_clusters(txn, 0, read_cluster, &sampling);
     if (r == 0)
-        usages_walk(sources->usages, &look.walk);
-    for (size_t i = 0; r == 0 && i < look.cluster_count; i++)
-        note_cluster(&look, look.clusters[i]);
-    for (size_t i = 0; r == 0 && i < look.group_count; i++)
-        if (look.groups[i]->is_service)
-            note_service(&look, look.groups[i]);
+        usages_walk(sources->usages, &sampling.walk);
+    for (size_t i = 0; r == 0 && i < sampling.cluster_count; i++)
+        add_cluster_metrics(&sampling, sampling.clusters[i]);
+    for (size_t i = 0; r == 0 && i < sampling.group_count; i++)
+        if (sampling.groups[i]->is_service)
+            add_service_metrics(&sampling, sampling.groups[i]);
     if (r == 0)
-        note_families(&look);
-    look_fini(&look);
+        add_family_metrics(&sampling);
+    sampling_fini(&sampling);
     return err_up(r);
 }

@@ -13,16 +13,16 @@
 #include "server/manager/metrics/metric_answers.h"
 
 enum {
-    DATA_MOST = 1000,    /* Of a request. */
-    VALUES_MOST = 32768, /* Of a request, about. */
+    DATA_MAX = 1000,    /* Per request. */
+    VALUES_MAX = 32768, /* Per request, approximately. */
     DIMENSIONS = MEASURED_DIMENSIONS,
 };
 
 struct series {
-    struct measured_name name; /* Its texts are in the key, one after the other. */
+    struct measured_name name; /* Its dimension values are stored after the key. */
     struct metric_set sum;
-    unsigned looks;               /* 0: it is a counter. */
-    struct metric_bucket *values; /* Each once. If there are any, they are all that it has. */
+    unsigned readings;            /* 0 for a counter. */
+    struct metric_bucket *values; /* Distinct values. If there are any, `sum` is unused. */
     size_t value_count;
     char *key;
 };
@@ -62,9 +62,9 @@ void measured_free(struct measured *measured)
     free(measured);
 }
 
-/* ---- by name */
+/* ---- lookup by name */
 
-/* All texts of a name, with a sign between them that none of them has. */
+/* Join the strings of a name with a separator that none of them contains. */
 static void print_key(const struct measured_name *name, struct buffer *out)
 {
     buffer_append_text(out, name->space);
@@ -78,7 +78,7 @@ static void print_key(const struct measured_name *name, struct buffer *out)
     }
 }
 
-/* The names of metrics and dimensions are static; values are copied behind the key. */
+/* Metric and dimension names are static; dimension values are copied after the key. */
 static struct series *add_series(struct measured *measured, const struct measured_name *name,
                                  const char *key)
 {
@@ -120,11 +120,11 @@ void measured_gauge(struct measured *measured, const struct measured_name *name,
         return;
     series = series_of(measured, name);
     sum = &series->sum;
-    sum->min = series->looks == 0 || set->min < sum->min ? set->min : sum->min;
-    sum->max = series->looks == 0 || set->max > sum->max ? set->max : sum->max;
+    sum->min = series->readings == 0 || set->min < sum->min ? set->min : sum->min;
+    sum->max = series->readings == 0 || set->max > sum->max ? set->max : sum->max;
     sum->count += set->count;
     sum->sum += set->sum;
-    series->looks++;
+    series->readings++;
 }
 
 void measured_count(struct measured *measured, const struct measured_name *name, double count)
@@ -170,7 +170,7 @@ void measured_amount(struct measured *measured, const struct measured_name *name
 
 /* ---- requests */
 
-/* More decimals would say nothing, and take room. */
+/* More decimals would be meaningless and cost space. */
 static double rounded(double value)
 {
     return fabs(value) < 10000 ? round(value * 1000) / 1000 : round(value);
@@ -180,15 +180,15 @@ static Cloudwatch__StatisticSet *statistics_of(const struct series *series)
 {
     Cloudwatch__StatisticSet *set = mem_new(Cloudwatch__StatisticSet);
     const struct metric_set *sum = &series->sum;
-    double count = series->looks > 1 ? round(sum->count / series->looks) : sum->count;
+    double count = series->readings > 1 ? round(sum->count / series->readings) : sum->count;
 
     count = count < 1 ? 1 : count;
     cloudwatch__statistic_set__init(set);
     SET(set, sample_count, count);
-    SET(set, sum, rounded(series->looks > 1 ? sum->sum / sum->count * count : sum->sum));
+    SET(set, sum, rounded(series->readings > 1 ? sum->sum / sum->count * count : sum->sum));
     SET(set, minimum, rounded(sum->min));
     SET(set, maximum, rounded(sum->max));
-    if (count == 1) /* All the same, so that it takes the room of one number. */
+    if (count == 1) /* Make them equal, so that the set is stored as a single number. */
         set->minimum = set->maximum = set->sum;
     return set;
 }
@@ -221,16 +221,16 @@ static Cloudwatch__MetricDatum *datum_of(const struct series *series, uint32_t a
     return datum;
 }
 
-static bool has_room(const Cloudwatch__PutMetricDataRequest *request, const struct series *series)
+static bool has_space(const Cloudwatch__PutMetricDataRequest *request, const struct series *series)
 {
     size_t values = 0;
 
     for (size_t i = 0; i < request->n_metric_data && series->value_count > 0; i++)
         values += request->metric_data[i]->n_values;
-    return request->n_metric_data < DATA_MOST && values < VALUES_MOST;
+    return request->n_metric_data < DATA_MAX && values < VALUES_MAX;
 }
 
-/* The request of its namespace that has room; a new one if there is none. */
+/* Return a request for the series' namespace that has space, creating one if needed. */
 static Cloudwatch__PutMetricDataRequest *request_for(Cloudwatch__PutMetricDataRequest ***all,
                                                      size_t *count, const struct series *series)
 {
@@ -238,19 +238,19 @@ static Cloudwatch__PutMetricDataRequest *request_for(Cloudwatch__PutMetricDataRe
     Cloudwatch__PutMetricDataRequest *request;
 
     for (size_t i = *count; i-- > 0;)
-        if (strcmp((*all)[i]->namespace_, space) == 0 && has_room((*all)[i], series))
+        if (strcmp((*all)[i]->namespace_, space) == 0 && has_space((*all)[i], series))
             return (*all)[i];
     request = mem_new(Cloudwatch__PutMetricDataRequest);
     cloudwatch__put_metric_data_request__init(request);
     request->namespace_ = mem_string(space);
-    request->metric_data = mem_new_array(Cloudwatch__MetricDatum *, DATA_MOST);
+    request->metric_data = mem_new_array(Cloudwatch__MetricDatum *, DATA_MAX);
     *all = mem_resize(*all, *count + 1, sizeof **all);
     (*all)[(*count)++] = request;
     return request;
 }
 
-Cloudwatch__PutMetricDataRequest **measured_take(struct measured *measured, uint32_t at_s,
-                                                 bool is_fine, size_t *out_count)
+Cloudwatch__PutMetricDataRequest **measured_end_period(struct measured *measured, uint32_t at_s,
+                                                       bool is_fine, size_t *out_count)
 {
     Cloudwatch__PutMetricDataRequest **all = NULL;
     size_t count = 0;
@@ -274,7 +274,8 @@ void measured_broadcast(struct measured *measured, uint32_t at_s, bool is_fine,
                         struct broadcast *out)
 {
     size_t count;
-    Cloudwatch__PutMetricDataRequest **requests = measured_take(measured, at_s, is_fine, &count);
+    Cloudwatch__PutMetricDataRequest **requests =
+        measured_end_period(measured, at_s, is_fine, &count);
 
     for (size_t i = 0; i < count; i++) {
         broadcast_add(out, METRICS_MEASURED, &requests[i]->base, (uint64_t)at_s * 1000);

@@ -1,9 +1,10 @@
 /*
- * Measures clusters, services and load balancers while this manager leads, and tells all managers
- * each minute (measure.h). It looks each ten seconds, when the clock says so, and the points of a
- * minute are there when it is over. A new leader goes on with what is left of the minute.
+ * Measures clusters, services and load balancers while this manager leads, and broadcasts the
+ * results every minute (measure.h). It takes a reading every ten seconds, aligned to the wall
+ * clock, and a minute's points are available when the minute ends. A new leader measures the
+ * remainder of the minute.
  *
- * Queues have a point for each look (queues/measure_queues.h).
+ * Queues get a point for every reading (queues/measure_queues.h).
  */
 #pragma once
 
@@ -14,9 +15,9 @@ struct metrics;
 
 struct measurer_config {
     struct measure_sources sources;
-    struct metrics *metrics; /* Its own; NULL: it keeps none. */
-    unsigned every_ms;       /* Between two points: whole seconds, up to a minute. */
+    struct metrics *metrics; /* This manager's store, or NULL if it has none. */
+    unsigned every_ms;       /* Interval between points: whole seconds, up to a minute. */
 };
 
-/* Copies the configuration, and borrows its members until the controller is freed. */
+/* Copies `config`, and borrows its pointers until the controller is freed. */
 struct controller *measurer_new(const struct measurer_config *config);

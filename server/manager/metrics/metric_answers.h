@@ -1,18 +1,18 @@
 /*
- * Answers CloudWatch's questions about metrics from the store of this manager alone, for whoever
- * asks all managers, and keeps what all are told (members/question.h).
+ * Answers CloudWatch fan-out queries from this manager's own store, and stores what is broadcast to
+ * all managers (members/peer_query.h).
  */
 #pragma once
 
 #include "server/manager/members/question.h"
 #include "server/manager/metrics/metrics.h"
 
-/* What the leader has measured: a PutMetricDataRequest, in namespaces of AWS, too. */
+/* The leader's measurements: a PutMetricDataRequest, which may use AWS's namespaces. */
 #define METRICS_MEASURED "cais.MeasuredMetrics"
-/* The same of single tasks and containers: a metrics.Table. */
+/* The leader's per-task and per-container measurements: a metrics.Table. */
 #define METRICS_TABLE    "cais.MeasuredTable"
-/* Prometheus has the minutes before the question's time. There is no request. */
+/* Prometheus has received the minutes before the query's time. There is no request message. */
 #define METRICS_WRITTEN  "cais.WrittenMetrics"
 
-/* The room is a struct metrics; NULL: -ENOENT. */
-answer_question metric_answers;
+/* The context is a struct metrics; if it is NULL, the result is -ENOENT. */
+peer_query_handler metric_query_handler;

@@ -8,7 +8,7 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/metrics/metrics.h"
 
-/* Move the points of the query whose data is wanted. */
+/* Move the points of the query that returns data to `out`. */
 static void take_points(const struct metric_reading *reading, struct math_value *values,
                         struct metric_points *out)
 {
@@ -27,7 +27,7 @@ int metrics_read(struct metrics *metrics, const struct metric_reading *reading,
     struct metric_sets *sets = mem_new_array(struct metric_sets, queries.count + 1);
     struct math_value *values = mem_new_array(struct math_value, queries.count + 1);
     uint64_t from_ms = reading->from_ms;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
 
     for (size_t i = 0; i < queries.count; i++) {
         const Cloudwatch__MetricStat *stat = queries.items[i]->metric_stat;
@@ -39,10 +39,10 @@ int metrics_read(struct metrics *metrics, const struct metric_reading *reading,
                                 core_loop_wall_ms());
         from_ms = (uint64_t)range.from_s * 1000;
         metrics_find(metrics, stat->metric, stat->unit, &range, &sets[i]);
-        metric_sets_join(&sets[i], range.from_s, range.step_s);
+        metric_sets_aggregate(&sets[i], range.from_s, range.step_s);
     }
-    why = metric_queries_evaluate(queries, sets, from_ms, reading->to_ms, values);
-    if (!why)
+    error = metric_queries_evaluate(queries, sets, from_ms, reading->to_ms, values);
+    if (!error)
         take_points(reading, values, out);
     for (size_t i = 0; i < queries.count; i++) {
         math_value_fini(&values[i]);
@@ -50,5 +50,5 @@ int metrics_read(struct metrics *metrics, const struct metric_reading *reading,
     }
     free(values);
     free(sets);
-    return why ? err_new(-EINVAL) : 0;
+    return error ? err_new(-EINVAL) : 0;
 }

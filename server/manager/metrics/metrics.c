@@ -21,103 +21,104 @@
 #include "server/manager/cost/ledger.h"
 #include "server/manager/prometheus/exposition.h"
 
-enum { TEND_MS = 1000, TASK_SERIES_MOST = 400000, MINUTE_S = 60, DAY_S = 24 * 60 * 60 };
+enum { MAINTENANCE_MS = 1000, TASK_SERIES_MAX = 400000, MINUTE_S = 60, DAY_S = 24 * 60 * 60 };
 
 struct metrics {
-    struct metric_store *store, *ledger;
-    struct keyring *keys; /* NULL: nothing was ever enciphered. */
-    char *dir, *ledger_dir;
+    struct metric_store *store, *usage_store;
+    struct keyring *keys; /* NULL if nothing was ever encrypted. */
+    char *dir, *usage_dir;
     _Atomic uint64_t caught_up_until_ms;
     _Atomic uint64_t copied_ms;
-    pthread_t tender;
-    pthread_mutex_t lock; /* Guards the rest. */
-    pthread_cond_t ends;
+    pthread_t maintenance_thread;
+    pthread_mutex_t lock; /* Guards the fields below. */
+    pthread_cond_t wake;
     bool closing;
     struct log_quota dropped, failures, damages;
 };
 
-/* ---- events */
+/* ---- logging */
 
-static bool admits(struct metrics *metrics, struct log_quota *quota, uint64_t *out_unsaid)
+static bool may_log(struct metrics *metrics, struct log_quota *quota, uint64_t *out_suppressed)
 {
     bool may;
 
     pthread_mutex_lock(&metrics->lock);
-    may = log_quota_admits(quota, core_loop_now_ms(), out_unsaid);
+    may = log_quota_admits(quota, core_loop_now_ms(), out_suppressed);
     pthread_mutex_unlock(&metrics->lock);
     return may;
 }
 
 static void log_damaged(struct metrics *metrics, const char *dir, const char *file, int r)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    if (admits(metrics, &metrics->damages, &unsaid))
-        log_warning("metrics.damaged file=\"%s/%s\" unsaid=%" PRIu64 " error=\"%s\" help=\"it is "
-                    "passed over\"",
-                    dir, file, unsaid, strerror(-r));
+    if (may_log(metrics, &metrics->damages, &suppressed))
+        log_warning("metrics.damaged file=\"%s/%s\" unsaid=%" PRIu64
+                    " error=\"%s\" help=\"it is skipped\"",
+                    dir, file, suppressed, strerror(-r));
 }
 
-static void damaged(void *context, const char *file, int r)
+static void on_damaged(void *context, const char *file, int r)
 {
     struct metrics *metrics = context;
 
     log_damaged(metrics, metrics->dir, file, r);
 }
 
-static void ledger_damaged(void *context, const char *file, int r)
+static void on_usage_damaged(void *context, const char *file, int r)
 {
     struct metrics *metrics = context;
 
-    log_damaged(metrics, metrics->ledger_dir, file, r);
+    log_damaged(metrics, metrics->usage_dir, file, r);
 }
 
 static void log_dropped(struct metrics *metrics, size_t count)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    if (admits(metrics, &metrics->dropped, &unsaid))
-        log_warning("metrics.dropped samples=%zu unsaid=%" PRIu64 " error=\"there are %d metrics, "
-                    "or %d of single tasks, or the disk is full\"",
-                    count, unsaid, LIMIT_METRICS, TASK_SERIES_MOST);
+    if (may_log(metrics, &metrics->dropped, &suppressed))
+        log_warning("metrics.dropped samples=%zu unsaid=%" PRIu64
+                    " error=\"the limit of %d metrics or %d per-task metrics is reached, or the "
+                    "disk is full\"",
+                    count, suppressed, LIMIT_METRICS, TASK_SERIES_MAX);
 }
 
-/* ---- tending */
+/* ---- maintenance */
 
-static void tend(struct metrics *metrics, struct metric_store *store, const char *dir)
+static void maintain(struct metrics *metrics, struct metric_store *store, const char *dir)
 {
-    int r = metric_store_tend(store, (uint32_t)(core_loop_wall_ms() / 1000));
-    uint64_t unsaid;
+    int r = metric_store_maintain(store, (uint32_t)(core_loop_wall_ms() / 1000));
+    uint64_t suppressed;
 
-    if (r < 0 && admits(metrics, &metrics->failures, &unsaid))
-        log_error("metrics.unwritten dir=\"%s\" unsaid=%" PRIu64 " error=\"%s\"", dir, unsaid,
+    if (r < 0 && may_log(metrics, &metrics->failures, &suppressed))
+        log_error("metrics.unwritten dir=\"%s\" unsaid=%" PRIu64 " error=\"%s\"", dir, suppressed,
                   strerror(-r));
 }
 
-static void *tend_on(void *context)
+static void *maintenance_main(void *context)
 {
     struct metrics *metrics = context;
     struct timespec next;
     bool closing = false;
 
     while (!closing) {
-        next = clock_deadline(TEND_MS);
+        next = clock_deadline(MAINTENANCE_MS);
         pthread_mutex_lock(&metrics->lock);
         while (!metrics->closing &&
-               pthread_cond_timedwait(&metrics->ends, &metrics->lock, &next) != ETIMEDOUT)
+               pthread_cond_timedwait(&metrics->wake, &metrics->lock, &next) != ETIMEDOUT)
             ;
         closing = metrics->closing;
         pthread_mutex_unlock(&metrics->lock);
-        tend(metrics, metrics->store, metrics->dir);
-        tend(metrics, metrics->ledger, metrics->ledger_dir);
+        maintain(metrics, metrics->store, metrics->dir);
+        maintain(metrics, metrics->usage_store, metrics->usage_dir);
     }
     return NULL;
 }
 
 /* ---- samples */
 
-static int keep_datum(struct metrics *metrics, const char *name,
-                      const Cloudwatch__MetricDatum *datum, uint64_t now_ms)
+static int put_datum(struct metrics *metrics, const char *name,
+                     const Cloudwatch__MetricDatum *datum, uint64_t now_ms)
 {
     Cloudwatch__Metric metric = CLOUDWATCH__METRIC__INIT;
     scope(metric_sets_fini) struct metric_sets sets = {0};
@@ -136,23 +137,24 @@ static int keep_datum(struct metrics *metrics, const char *name,
     return r;
 }
 
-int metrics_keep(struct metrics *metrics, const Cloudwatch__PutMetricDataRequest *request,
-                 uint64_t now_ms)
+int metrics_put(struct metrics *metrics, const Cloudwatch__PutMetricDataRequest *request,
+                uint64_t now_ms)
 {
     size_t dropped = 0;
 
-    if (!request->namespace_ || metric_data_untimely(request, now_ms) < request->n_metric_data)
+    if (!request->namespace_ ||
+        metric_data_first_out_of_range(request, now_ms) < request->n_metric_data)
         return 0;
     for (size_t i = 0; i < request->n_metric_data; i++)
-        if (metric_datum_is_whole(request->metric_data[i]))
-            dropped += keep_datum(metrics, request->namespace_, request->metric_data[i], now_ms) ==
+        if (metric_datum_is_complete(request->metric_data[i]))
+            dropped += put_datum(metrics, request->namespace_, request->metric_data[i], now_ms) ==
                        METRIC_STORE_FULL;
     if (dropped > 0)
         log_dropped(metrics, dropped);
     return dropped > 0 && dropped == request->n_metric_data ? err_new(-ENOSPC) : 0;
 }
 
-static bool is_table(const Metrics__Table *table)
+static bool is_valid_table(const Metrics__Table *table)
 {
     for (size_t i = 0; i < table->n_columns; i++)
         if (!table->columns[i]->metric)
@@ -167,9 +169,9 @@ static bool is_table(const Metrics__Table *table)
     return table->space != NULL;
 }
 
-/* Returns how many samples found no room. key: a buffer to work in. */
-static size_t keep_row(struct metrics *metrics, const Metrics__Table *table,
-                       const Metrics__Row *row, struct buffer *key)
+/* Return how many samples did not fit. `key` is a scratch buffer. */
+static size_t put_row(struct metrics *metrics, const Metrics__Table *table, const Metrics__Row *row,
+                      struct buffer *key)
 {
     Cloudwatch__Dimension dimensions[METRIC_DIMENSIONS], *list[METRIC_DIMENSIONS];
     Cloudwatch__Metric metric = {
@@ -181,7 +183,7 @@ static size_t keep_row(struct metrics *metrics, const Metrics__Table *table,
                                                 .value = row->dimensions[2 * i + 1]};
         list[i] = &dimensions[i];
     }
-    metric_sort(metric.n_dimensions, list);
+    metric_sort_dimensions(metric.n_dimensions, list);
     for (size_t i = 0; i < row->n_values; i++) {
         struct metric_set set = {.at_s = table->at_s};
 
@@ -197,33 +199,33 @@ static size_t keep_row(struct metrics *metrics, const Metrics__Table *table,
     return dropped;
 }
 
-int metrics_keep_table(struct metrics *metrics, const Metrics__Table *table)
+int metrics_put_table(struct metrics *metrics, const Metrics__Table *table)
 {
     scope(buffer_fini) struct buffer key = {0};
     size_t dropped = 0;
 
-    if (!is_table(table))
+    if (!is_valid_table(table))
         return err_new(-EPROTO);
     for (size_t i = 0; i < table->n_rows; i++)
-        dropped += keep_row(metrics, table, table->rows[i], &key);
+        dropped += put_row(metrics, table, table->rows[i], &key);
     if (dropped > 0)
         log_dropped(metrics, dropped);
     return 0;
 }
 
-int metrics_keep_ledger(struct metrics *metrics, const Metrics__Ledger *told)
+int metrics_put_usage(struct metrics *metrics, const Metrics__Ledger *usage)
 {
-    int r = ledger_keep(metrics->ledger, told);
-    uint64_t unsaid;
+    int r = usage_store_add(metrics->usage_store, usage);
+    uint64_t suppressed;
 
-    if (r == -ENOSPC && admits(metrics, &metrics->dropped, &unsaid))
+    if (r == -ENOSPC && may_log(metrics, &metrics->dropped, &suppressed))
         log_warning("cost.unrecorded unsaid=%" PRIu64 " error=\"there are too many services and "
                     "families, or the disk is full\"",
-                    unsaid);
+                    suppressed);
     return err_up(r);
 }
 
-bool metrics_key_is_of_task(struct bytes key)
+bool metrics_key_is_per_task(struct bytes key)
 {
     return metric_key_has(key, METRICS_INSIGHTS, "TaskId");
 }
@@ -253,9 +255,9 @@ struct metric_store *metrics_store(struct metrics *metrics)
     return metrics->store;
 }
 
-struct metric_store *metrics_ledger(struct metrics *metrics)
+struct metric_store *metrics_usage_store(struct metrics *metrics)
 {
-    return metrics->ledger;
+    return metrics->usage_store;
 }
 
 bool metrics_are_caught_up(struct metrics *metrics)
@@ -273,7 +275,7 @@ uint64_t metrics_copied_ms(struct metrics *metrics)
     return atomic_load(&metrics->copied_ms);
 }
 
-void metrics_note_copied(struct metrics *metrics)
+void metrics_mark_copied(struct metrics *metrics)
 {
     atomic_store(&metrics->copied_ms, core_loop_wall_ms());
 }
@@ -282,7 +284,7 @@ void metrics_note_copied(struct metrics *metrics)
 
 static const struct bytes written_key = {"remote write", sizeof "remote write" - 1};
 
-int metrics_keep_written(struct metrics *metrics, uint32_t until_s)
+int metrics_put_written(struct metrics *metrics, uint32_t until_s)
 {
     const struct metric_set set = {.at_s = until_s, .count = 1};
 
@@ -309,51 +311,53 @@ void metrics_print(struct metrics *metrics, struct buffer *out)
         return;
     metric_store_size(metrics->store, &size);
     exposition_gauge(out, "cais_metric_series",
-                     "Metrics, in each of their units, that this manager keeps.", size.series);
-    exposition_gauge(out, "cais_metric_store_bytes", "Their files.", size.bytes);
+                     "Metrics that this manager stores, counted once per unit.", size.series);
+    exposition_gauge(out, "cais_metric_store_bytes", "Size of the metric store's files.",
+                     size.bytes);
     exposition_gauge(out, "cais_metric_store_limit_bytes",
-                     "Beyond which the oldest go (--metrics-mb).", size.most_bytes);
+                     "Size above which the oldest files are deleted (--metrics-mb).",
+                     size.max_bytes);
     exposition_counter(out, "cais_metric_samples_dropped_total",
-                       "Samples for which there was no room.", size.dropped);
+                       "Samples dropped because the store was full.", size.dropped);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void metrics_free(struct metrics *metrics)
 {
     metric_store_close(metrics->store);
-    metric_store_close(metrics->ledger);
+    metric_store_close(metrics->usage_store);
     keyring_free(metrics->keys);
-    pthread_cond_destroy(&metrics->ends);
+    pthread_cond_destroy(&metrics->wake);
     pthread_mutex_destroy(&metrics->lock);
     free(metrics->dir);
-    free(metrics->ledger_dir);
+    free(metrics->usage_dir);
     free(metrics);
 }
 
-static int open_ledger(struct metrics *metrics, const struct metrics_config *config)
+static int open_usage_store(struct metrics *metrics, const struct metrics_config *config)
 {
-    const struct metric_store_config store = {.ladder = &ledger_ladder,
-                                              .dir = metrics->ledger_dir,
-                                              .most_bytes = config->most_bytes / 4,
-                                              .series_most = LEDGER_SERIES_MOST,
+    const struct metric_store_config store = {.tiers = &usage_store_ladder,
+                                              .dir = metrics->usage_dir,
+                                              .max_bytes = config->max_bytes / 4,
+                                              .max_series = USAGE_STORE_SERIES_MAX,
                                               .keys = metrics->keys,
-                                              .enciphers = config->enciphers,
-                                              .damaged = ledger_damaged,
+                                              .encrypts = config->encrypts,
+                                              .on_damaged = on_usage_damaged,
                                               .context = metrics};
 
-    return err_up(metric_store_open(&store, &metrics->ledger));
+    return err_up(metric_store_open(&store, &metrics->usage_store));
 }
 
 int metrics_open(const struct metrics_config *config, struct metrics **out)
 {
     struct metrics *metrics = mem_new(struct metrics);
-    struct metric_store_config store = {.most_bytes = config->most_bytes,
-                                        .series_most = LIMIT_METRICS,
-                                        .transient_most = TASK_SERIES_MOST,
-                                        .is_transient = metrics_key_is_of_task,
-                                        .enciphers = config->enciphers,
-                                        .damaged = damaged,
+    struct metric_store_config store = {.max_bytes = config->max_bytes,
+                                        .max_series = LIMIT_METRICS,
+                                        .max_transient = TASK_SERIES_MAX,
+                                        .is_transient = metrics_key_is_per_task,
+                                        .encrypts = config->encrypts,
+                                        .on_damaged = on_damaged,
                                         .context = metrics};
     pthread_condattr_t clock;
     int r;
@@ -361,20 +365,20 @@ int metrics_open(const struct metrics_config *config, struct metrics **out)
     must_succeed(pthread_condattr_init(&clock));
     must_succeed(pthread_condattr_setclock(&clock, CLOCK_MONOTONIC));
     must_succeed(pthread_mutex_init(&metrics->lock, NULL));
-    must_succeed(pthread_cond_init(&metrics->ends, &clock));
+    must_succeed(pthread_cond_init(&metrics->wake, &clock));
     pthread_condattr_destroy(&clock);
     metrics_set_caught_up(metrics, UINT64_MAX);
     store.dir = metrics->dir = mem_format("%s/metrics", config->manager_dir);
-    metrics->ledger_dir = mem_format("%s/cost", config->manager_dir);
+    metrics->usage_dir = mem_format("%s/cost", config->manager_dir);
     if (config->key) {
         store.keys = metrics->keys = keyring_new();
         keyring_add(metrics->keys, 0, config->key);
     }
     r = metric_store_open(&store, &metrics->store);
     if (r == 0)
-        r = open_ledger(metrics, config);
+        r = open_usage_store(metrics, config);
     if (r == 0)
-        r = -pthread_create(&metrics->tender, NULL, tend_on, metrics);
+        r = -pthread_create(&metrics->maintenance_thread, NULL, maintenance_main, metrics);
     if (r < 0) {
         metrics_free(metrics);
         return err_up(r);
@@ -389,8 +393,8 @@ void metrics_close(struct metrics *metrics)
         return;
     pthread_mutex_lock(&metrics->lock);
     metrics->closing = true;
-    pthread_cond_signal(&metrics->ends);
+    pthread_cond_signal(&metrics->wake);
     pthread_mutex_unlock(&metrics->lock);
-    pthread_join(metrics->tender, NULL);
+    pthread_join(metrics->maintenance_thread, NULL);
     metrics_free(metrics);
 }

@@ -1,14 +1,14 @@
 /*
- * What this manager has missed while it was away: after its start, and after it was stopped or knew
- * of no leader for some seconds. It asks the others for the samples of that time, three hours at
- * most. Until it has them metrics_are_caught_up() is false, so that no alarm takes the gap for
- * missing data.
+ * Catches up on the samples that this manager missed while it was offline: after it starts, and
+ * after it was paused or knew no leader for some seconds. It asks the other managers for that
+ * period, up to three hours. Until it has the samples, metrics_are_caught_up() is false, so that no
+ * alarm treats the gap as missing data.
  *
- * The series are asked for in slices, by a digest of their keys, so that no answer is too long. Of
- * each period the own store gets what another one has more. The series of single tasks are left
- * out: they are many, and whoever reads them by the API asks all managers.
+ * Series are requested in slices, by a hash of their keys, so that no response is too large. For
+ * each period, the local store gets whatever another store has in addition. Per-task series are
+ * omitted: there are many, and API reads query all managers anyway.
  *
- * Belongs to the core's loop; samples are merged on libuv's threads.
+ * Runs on the core's loop; samples are merged on libuv's thread pool.
  */
 #pragma once
 
@@ -22,16 +22,16 @@
 
 struct missed;
 
-/* Gives. */
+/* The caller closes the result. */
 struct missed *missed_open(uv_loop_t *loop, struct core *core, struct metrics *metrics,
                            struct inquiries *inquiries);
-/* Before the inquiries are closed. The loop has to run until it is freed. NULL is fine. */
+/* Call this before the inquiries are closed. The loop must run until it is freed. Accepts NULL. */
 void missed_close(struct missed *missed);
 
-/* Answer another manager: append to out. */
-int missed_answer(struct metrics *metrics, const struct question *question, struct buffer *out);
+/* Append the response to another manager's query to `out`. */
+int missed_answer(struct metrics *metrics, const struct peer_query *query, struct buffer *out);
 
-/* Keep what others have answered to this question, and the own store lacks. Returns of how many
- * series it lacked something. */
-size_t missed_keep(struct metrics *metrics, const struct question *question,
-                   const struct inquiry_part *parts, size_t count);
+/* Store the samples from other managers' responses that are missing locally. Return the number of
+ * series that were missing something. */
+size_t missed_merge(struct metrics *metrics, const struct peer_query *query,
+                    const struct inquiry_part *parts, size_t count);

@@ -12,15 +12,15 @@
 
 enum { ADDRESS_BYTES = 16, BITS_IN_BYTE = 8, V4_BITS = 32, V6_BITS = 128, V4_AT = 12 };
 
-struct place {
-    char *name;                     /* NULL: a network. */
+struct allow_entry {
+    char *name;                     /* NULL for a network. */
     uint8_t network[ADDRESS_BYTES]; /* As IPv6; IPv4 is mapped. */
     unsigned bits;
-    uint16_t port; /* 0: any. */
+    uint16_t port; /* 0 for any port. */
 };
 
 struct allowed {
-    struct place *places;
+    struct allow_entry *entries;
     size_t count;
     const uint16_t *own_ports;
     size_t own_port_count;
@@ -28,21 +28,21 @@ struct allowed {
 
 /* ---- addresses, all as IPv6 */
 
-static void map(const void *v4, uint8_t out[ADDRESS_BYTES])
+static void map_v4(const void *v4, uint8_t out[ADDRESS_BYTES])
 {
     memset(out, 0, ADDRESS_BYTES);
     memset(out + V4_AT - 2, UINT8_MAX, 2);
     memcpy(out + V4_AT, v4, ADDRESS_BYTES - V4_AT);
 }
 
-/* False: neither IPv4 nor IPv6. */
-static bool unify(const struct sockaddr *address, uint8_t out[ADDRESS_BYTES], uint16_t *out_port)
+/* Return false if the address is neither IPv4 nor IPv6. */
+static bool to_v6(const struct sockaddr *address, uint8_t out[ADDRESS_BYTES], uint16_t *out_port)
 {
     const struct sockaddr_in *v4 = (const void *)address;
     const struct sockaddr_in6 *v6 = (const void *)address;
 
     if (address->sa_family == AF_INET) {
-        map(&v4->sin_addr, out);
+        map_v4(&v4->sin_addr, out);
         *out_port = ntohs(v4->sin_port);
         return true;
     }
@@ -62,7 +62,7 @@ static bool is_within(const uint8_t *address, const uint8_t *network, unsigned b
     return rest == 0 || (address[whole] ^ network[whole]) >> (BITS_IN_BYTE - rest) == 0;
 }
 
-/* Loopback, link-local, and what is no machine's address: 0.0.0.0 leads to this one, too. */
+/* Match loopback, link-local and non-unicast addresses. 0.0.0.0 also reaches this machine. */
 static bool is_special(const uint8_t *address)
 {
     static const struct {
@@ -72,12 +72,12 @@ static bool is_special(const uint8_t *address)
         {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127}, 104},
         {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 169, 254}, 112},
         {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0}, 104},
-        {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 224}, 99}, /* Multicast, and above it. */
+        {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 224}, 99}, /* Multicast and above. */
         {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, 96},            /* ::, ::1, and ::127.0.0.1. */
         {{0xfe, 0x80}, 10},
         {{0xff}, 8},
-        {{0, 0x64, 0xff, 0x9b}, 32}, /* NAT64 leads to IPv4, */
-        {{0x20, 0x02}, 16},          /* and 6to4 as well. */
+        {{0, 0x64, 0xff, 0x9b}, 32}, /* NAT64, which maps to IPv4. */
+        {{0x20, 0x02}, 16},          /* 6to4, which maps to IPv4. */
     };
 
     for (size_t i = 0; i < sizeof special / sizeof *special; i++)
@@ -86,10 +86,10 @@ static bool is_special(const uint8_t *address)
     return false;
 }
 
-/* ---- reading */
+/* ---- parsing */
 
-/* Cut off ":PORT", unless the text is an IPv6 address. */
-static bool take_port(char *text, struct place *out)
+/* Parse and remove ":PORT", unless the string is an IPv6 address. */
+static bool parse_port(char *text, struct allow_entry *out)
 {
     char *colon = strrchr(text, ':');
     unsigned port;
@@ -103,8 +103,8 @@ static bool take_port(char *text, struct place *out)
     return true;
 }
 
-/* Without the brackets of "[fd00::]/8" and "[fd00::/8]". */
-static void strip(char *text)
+/* Remove the brackets from "[fd00::]/8" and "[fd00::/8]". */
+static void strip_brackets(char *text)
 {
     char *to = text;
 
@@ -114,25 +114,25 @@ static void strip(char *text)
     *to = '\0';
 }
 
-/* False: it is no address. */
-static bool read_network(char *text, struct place *out)
+/* Return false if the string is not an address. */
+static bool read_network(char *text, struct allow_entry *out)
 {
     char *slash = strchr(text, '/');
     struct in_addr v4;
-    unsigned most, bits;
+    unsigned max_bits, bits;
     bool is_v4;
 
     if (slash)
         *slash = '\0';
     is_v4 = inet_pton(AF_INET, text, &v4) == 1;
     if (is_v4)
-        map(&v4, out->network);
+        map_v4(&v4, out->network);
     else if (inet_pton(AF_INET6, text, out->network) != 1)
         return false;
-    most = bits = is_v4 ? V4_BITS : V6_BITS;
-    if (slash && !number_parse_u32(slash + 1, 0, most, &bits))
+    max_bits = bits = is_v4 ? V4_BITS : V6_BITS;
+    if (slash && !number_parse_u32(slash + 1, 0, max_bits, &bits))
         return false;
-    out->bits = bits + V6_BITS - most;
+    out->bits = bits + V6_BITS - max_bits;
     return true;
 }
 
@@ -150,14 +150,14 @@ static bool is_name(const char *text)
     return true;
 }
 
-static bool read_place(const char *asked, struct place *out)
+static bool parse_entry(const char *source, struct allow_entry *out)
 {
-    scope(text_free) char *text = mem_string(asked);
+    scope(text_free) char *text = mem_string(source);
     scope(text_free) char *name = NULL;
 
-    if (!take_port(text, out))
+    if (!parse_port(text, out))
         return false;
-    strip(text);
+    strip_brackets(text);
     name = mem_string(text);
     if (read_network(text, out))
         return true;
@@ -167,8 +167,8 @@ static bool read_place(const char *asked, struct place *out)
     return true;
 }
 
-char *allowed_read(const char *list, const uint16_t *own_ports, size_t own_port_count,
-                   struct allowed **out)
+char *allowed_parse(const char *list, const uint16_t *own_ports, size_t own_port_count,
+                    struct allowed **out)
 {
     scope(allowed_free) struct allowed *allowed = mem_new(struct allowed);
 
@@ -177,14 +177,15 @@ char *allowed_read(const char *list, const uint16_t *own_ports, size_t own_port_
     while (list && *list) {
         size_t len = strcspn(list, ",");
         scope(text_free) char *text = mem_format("%.*s", (int)len, list);
-        struct place place = {0};
+        struct allow_entry allow_entry = {0};
 
-        if (!read_place(text, &place))
-            return mem_format("\"%s\" is no host, such as hooks.example.com:443, nor a network, "
-                              "such as 10.0.0.0/8",
+        if (!parse_entry(text, &allow_entry))
+            return mem_format("\"%s\" is neither a host, such as hooks.example.com:443, nor a "
+                              "network, such as 10.0.0.0/8",
                               text);
-        allowed->places = mem_resize(allowed->places, allowed->count + 1, sizeof *allowed->places);
-        allowed->places[allowed->count++] = place;
+        allowed->entries =
+            mem_resize(allowed->entries, allowed->count + 1, sizeof *allowed->entries);
+        allowed->entries[allowed->count++] = allow_entry;
         list += len + (list[len] == ',');
     }
     *out = steal(allowed);
@@ -196,14 +197,14 @@ void allowed_free(struct allowed *allowed)
     if (!allowed)
         return;
     for (size_t i = 0; i < allowed->count; i++)
-        free(allowed->places[i].name);
-    free(allowed->places);
+        free(allowed->entries[i].name);
+    free(allowed->entries);
     free(allowed);
 }
 
-/* ---- asking */
+/* ---- matching */
 
-static bool has_name(const char *pattern, const char *host)
+static bool name_matches(const char *pattern, const char *host)
 {
     size_t len = strlen(host), end = strlen(pattern) - 1;
 
@@ -220,23 +221,24 @@ static bool is_own_port(const struct allowed *allowed, uint16_t port)
     return false;
 }
 
-bool allowed_has(const struct allowed *allowed, const char *host, const struct sockaddr *address)
+bool allowed_permits(const struct allowed *allowed, const char *host,
+                     const struct sockaddr *address)
 {
     uint8_t at[ADDRESS_BYTES];
     uint16_t port;
     bool is_own, special;
 
-    if (!unify(address, at, &port))
+    if (!to_v6(address, at, &port))
         return false;
     is_own = is_own_port(allowed, port);
     special = is_special(at);
     for (size_t i = 0; i < allowed->count; i++) {
-        const struct place *place = &allowed->places[i];
+        const struct allow_entry *allow_entry = &allowed->entries[i];
 
-        if (place->port ? place->port != port : is_own)
+        if (allow_entry->port ? allow_entry->port != port : is_own)
             continue;
-        if (place->name ? !special && has_name(place->name, host)
-                        : is_within(at, place->network, place->bits))
+        if (allow_entry->name ? !special && name_matches(allow_entry->name, host)
+                              : is_within(at, allow_entry->network, allow_entry->bits))
             return true;
     }
     return false;

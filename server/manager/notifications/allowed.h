@@ -1,14 +1,14 @@
 /*
- * Where notifications may go. Users of the API choose the addresses, and a manager calls them, so
- * the operator says which ones that may be (`--notify`), as a list separated by commas:
+ * The allowlist of notification destinations. API users choose the addresses and a manager connects
+ * to them, so the operator lists the permitted ones (`--notify`), separated by commas:
  *
- *     hooks.example.com:443    this host; *.example.com: any below that name; *: any host
- *     10.0.0.0/8, [fd00::]/8   these addresses, whatever the name that led there
+ *     hooks.example.com:443    this host; *.example.com: any subdomain; *: any host
+ *     10.0.0.0/8, [fd00::]/8   these addresses, whatever name resolved to them
  *
- * each with a port behind it or without, then any. What a name leads to is looked at once more when
- * the connection is made. A name alone never leads to loopback or link-local addresses, whoever
- * keeps that name: these have to be named as addresses. The cluster's own ports are reached by an
- * entry that has the port, and by no other.
+ * Each entry may have a port; without one, any port matches. The address that a name resolves to is
+ * checked again when the connection is made. A name entry never permits loopback or link-local
+ * addresses, whoever controls the name: those must be listed as addresses. The cluster's own ports
+ * are only permitted by an entry that names the port.
  */
 #pragma once
 
@@ -21,13 +21,14 @@
 
 struct allowed;
 
-/* Read the list; "" and NULL: nothing is allowed. own_ports are borrowed until allowed_free().
- * Returns NULL and gives *out, or gives a sentence that says what is wrong. */
-char *allowed_read(const char *list, const uint16_t *own_ports, size_t own_port_count,
-                   struct allowed **out);
+/* Parse the list; "" or NULL allows nothing. Borrows `own_ports` until allowed_free(). Return NULL
+ * and set *out, or return an error message. The caller frees either. */
+char *allowed_parse(const char *list, const uint16_t *own_ports, size_t own_port_count,
+                    struct allowed **out);
 void allowed_free(struct allowed *allowed);
 
-/* May a connection that is for this host, as the URL has it, be made to this address? */
-bool allowed_has(const struct allowed *allowed, const char *host, const struct sockaddr *address);
+/* Return whether a connection for `host`, as written in the URL, may be made to `address`. */
+bool allowed_permits(const struct allowed *allowed, const char *host,
+                     const struct sockaddr *address);
 
 SCOPED(struct allowed *, allowed_free);

@@ -1,6 +1,6 @@
 /*
- * What a subscription's endpoint is sent: a message as SNS has it in JSON, as it is (raw), as a
- * line for a chat program, or as a mail; or the question whether it wants to be subscribed.
+ * Formats what is sent to a subscription's endpoint: a message as SNS's JSON, as raw text, as a
+ * line for a chat program, or as an email; or a subscription confirmation request.
  */
 #pragma once
 
@@ -9,24 +9,26 @@
 #include "server/api/sns/delivery_policy.h"
 #include "server/net/tls/authority.h"
 
-struct letter_office {
+struct notification_origin {
     const State__Settings *settings;
-    const struct authority *authority; /* Signs; NULL: nothing is signed. */
-    const char *url;                   /* Where people reach the API: "https://cais.example:4510" */
-    const char *signer;                /* The name of the authority's certificate there. */
-    const char *from;                  /* The address that mails come from. */
+    const struct authority *authority; /* Signs notifications; NULL for no signature. */
+    const char *url;    /* The API's public URL, such as "https://cais.example:4510". */
+    const char *signer; /* The name of the authority's certificate under that URL. */
+    const char *from;   /* The sender address for emails. */
 };
 
-enum { LETTER_HEADERS = 8 };
+enum { NOTIFICATION_HEADERS = 8 };
 
-struct letter {
+struct notification {
     struct buffer body;
-    char *headers[LETTER_HEADERS]; /* "Name: value"; none of a mail, whose body has its own. */
+    /* "Name: value". Empty for an email, whose headers are in its body. */
+    char *headers[NOTIFICATION_HEADERS];
     size_t header_count;
 };
 
-/* Write to this subscription. policy: the subscription's. Release out with letter_fini(). */
-void letter_write(const struct letter_office *office, const State__Topic *topic,
-                  const State__Subscription *to, const State__TopicMessage *message,
-                  const struct delivery_policy *policy, struct letter *out);
-void letter_fini(struct letter *letter);
+/* Format a notification for subscription `to`, whose delivery policy is `policy`. Release `out`
+ * with notification_fini(). */
+void notification_format(const struct notification_origin *origin, const State__Topic *topic,
+                         const State__Subscription *to, const State__TopicMessage *message,
+                         const struct delivery_policy *policy, struct notification *out);
+void notification_fini(struct notification *notification);

@@ -1,4 +1,4 @@
-/* The controller that delivers: it reads the tables, sends, and reports what came of it. */
+/* The delivery controller: it reads the tables, sends notifications, and reports the results. */
 #include "server/manager/notifications/notifications.h"
 
 #include <openssl/sha.h>
@@ -20,23 +20,23 @@
 #include "server/manager/prometheus/exposition.h"
 
 enum {
-    LOOK_MS = 200,      /* So often it looks for new messages, */
-    REPORT_MS = 500,    /* and tells what was delivered. */
-    LIBRARY_MS = 60000, /* So often it looks for a libcurl that was not there. */
+    SCAN_MS = 200,            /* Interval between scans for new messages. */
+    REPORT_MS = 500,          /* Interval between delivery reports. */
+    LIBRARY_RETRY_MS = 60000, /* Interval between attempts to load libcurl. */
     LOGIN_BYTES = 1024,
     SIGNER_BYTES = 16,
-    STARTS = 32, /* Letters that are written in one read transaction. */
+    BATCH_MAX = 32, /* Max notifications formatted in one read transaction. */
 };
 
 struct notifications {
     struct controller controller;
     struct notifications_config config;
     struct allowed *allowed;
-    char *login; /* To the relay. */
+    char *login; /* For the mail relay. */
     char *from;
 
-    /* While this manager leads. */
-    bool is_reporting; /* A report is on its way through the core. */
+    /* Only set while this manager leads. */
+    bool is_reporting; /* A report is pending in the core. */
     bool has_lost_report;
     struct sender *sender;
     struct outbox *outbox;
@@ -44,7 +44,7 @@ struct notifications {
     struct authority *authority;
     char *signer;
 
-    uint64_t looked_ms, reported_ms, sender_ms, dropped;
+    uint64_t scanned_ms, reported_ms, sender_ms, dropped;
     struct log_quota given_up, failures;
 };
 
@@ -53,12 +53,12 @@ static struct notifications *notifications_of(struct controller *controller)
     return list_entry(controller, struct notifications, controller);
 }
 
-/* ---- what came of messages */
+/* ---- delivery results */
 
-/* Internal: clients cannot ask for it. */
+/* Internal operation: clients cannot call it. */
 static const struct operation end_deliveries = {.name = "EndDeliveries",
                                                 .request = &command__end_deliveries__descriptor,
-                                                .way = OPERATION_CHANGES};
+                                                .kind = OPERATION_CHANGES};
 
 static void report_done(struct controller *controller, struct submission *submission)
 {
@@ -80,27 +80,28 @@ static void report(struct notifications *notifications, uint64_t now_ms)
     controller_submit(&notifications->controller, &end_deliveries, &ends->base, report_done, NULL);
 }
 
-static void log_ended(struct notifications *notifications, const struct sent *sent, uint64_t now_ms)
+static void log_given_up(struct notifications *notifications, const struct sent *sent,
+                         uint64_t now_ms)
 {
     const struct delivery *delivery = &sent->delivery;
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    if (log_quota_admits(&notifications->given_up, now_ms, &unsaid))
+    if (log_quota_admits(&notifications->given_up, now_ms, &suppressed))
         log_warning("notification.given_up topic=%s subscription=%s message=%llu attempts=%u "
                     "error=\"%s\" unsaid=%llu",
                     delivery->topic, delivery->subscription,
-                    (unsigned long long)delivery->message_seq, delivery->failures + 1, sent->why,
-                    (unsigned long long)unsaid);
+                    (unsigned long long)delivery->message_seq, delivery->failures + 1, sent->error,
+                    (unsigned long long)suppressed);
 }
 
-static void take_ended(struct notifications *notifications, const struct sent *sent,
-                       uint64_t now_ms)
+static void handle_result(struct notifications *notifications, const struct sent *sent,
+                          uint64_t now_ms)
 {
     struct notification_counts *counts = notifications->config.counts;
 
     if (!outbox_ended(notifications->outbox, &sent->delivery, sent->end, now_ms)) {
         counts->given_up++;
-        log_ended(notifications, sent, now_ms);
+        log_given_up(notifications, sent, now_ms);
     } else if (sent->end == DELIVERY_DONE) {
         counts->delivered++;
     } else {
@@ -119,28 +120,29 @@ static bool has_sender(struct notifications *notifications, uint64_t now_ms)
 
     if (notifications->sender || now_ms < notifications->sender_ms)
         return notifications->sender != NULL;
-    notifications->sender_ms = now_ms + LIBRARY_MS;
+    notifications->sender_ms = now_ms + LIBRARY_RETRY_MS;
     return sender_open(&own, &notifications->sender) == 0;
 }
 
 static void send_item(struct notifications *notifications, struct outbox_item *item,
                       uint64_t now_ms)
 {
-    const struct letter_office office = {notifications->settings, notifications->authority,
-                                         notifications->config.url, notifications->signer,
-                                         notifications->from};
-    struct letter letter;
+    const struct notification_origin origin = {notifications->settings, notifications->authority,
+                                               notifications->config.url, notifications->signer,
+                                               notifications->from};
+    struct notification notification;
 
     if (protocol_is_email(item->subscription->protocol) && !notifications->config.smtp) {
         struct sent sent = {.delivery = item->delivery, .end = DELIVERY_REFUSED};
 
-        snprintf(sent.why, sizeof sent.why, "no mail server is named: --smtp");
-        take_ended(notifications, &sent, now_ms);
+        snprintf(sent.error, sizeof sent.error, "no mail server is configured: use --smtp");
+        handle_result(notifications, &sent, now_ms);
         return;
     }
-    letter_write(&office, item->topic, item->subscription, item->message, &item->policy, &letter);
-    sender_send(notifications->sender, &item->delivery, item->subscription, &letter);
-    letter_fini(&letter);
+    notification_format(&origin, item->topic, item->subscription, item->message, &item->policy,
+                        &notification);
+    sender_send(notifications->sender, &item->delivery, item->subscription, &notification);
+    notification_fini(&notification);
 }
 
 static int send_due(struct notifications *notifications, struct txn *txn, uint64_t now_ms)
@@ -148,13 +150,13 @@ static int send_due(struct notifications *notifications, struct txn *txn, uint64
     bool found = true;
     int r = 0;
 
-    for (unsigned i = 0; i < STARTS && found && r == 0; i++) {
+    for (unsigned i = 0; i < BATCH_MAX && found && r == 0; i++) {
         size_t count = sender_count(notifications->sender);
         struct outbox_item item;
 
-        if (count >= SENDER_MOST)
+        if (count >= SENDER_MAX)
             break;
-        r = outbox_next(notifications->outbox, txn, now_ms, count >= SENDER_MOST_SICK, &item,
+        r = outbox_next(notifications->outbox, txn, now_ms, count >= SENDER_MAX_FAILING, &item,
                         &found);
         if (r == 0 && found)
             send_item(notifications, &item, now_ms);
@@ -163,7 +165,7 @@ static int send_due(struct notifications *notifications, struct txn *txn, uint64
     return err_up(r);
 }
 
-/* ---- looking */
+/* ---- scanning */
 
 char *signer_name(const State__Settings *settings)
 {
@@ -191,7 +193,7 @@ static int read_settings(struct notifications *notifications, struct txn *txn)
     return 0;
 }
 
-/* Messages that apply did not take, since too many waited. */
+/* Log the messages that apply dropped because too many were waiting. */
 static int log_dropped(struct notifications *notifications, struct txn *txn)
 {
     scope(backlog_record_free) State__Backlog *backlog = NULL;
@@ -210,13 +212,13 @@ static int log_dropped(struct notifications *notifications, struct txn *txn)
     return 0;
 }
 
-static int look(struct notifications *notifications, struct txn *txn)
+static int scan_tables(struct notifications *notifications, struct txn *txn)
 {
     size_t old;
     int r = read_settings(notifications, txn);
 
     if (r == 0)
-        r = outbox_look(notifications->outbox, txn, notifications->controller.wall_ms);
+        r = outbox_refresh(notifications->outbox, txn, notifications->controller.wall_ms);
     if (r == 0)
         r = log_dropped(notifications, txn);
     old = outbox_given_up(notifications->outbox);
@@ -231,9 +233,9 @@ static int work(struct notifications *notifications, uint64_t now_ms)
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(notifications->controller.host.env, &txn);
 
-    if (r == 0 && now_ms >= notifications->looked_ms + LOOK_MS) {
-        notifications->looked_ms = now_ms;
-        r = look(notifications, txn);
+    if (r == 0 && now_ms >= notifications->scanned_ms + SCAN_MS) {
+        notifications->scanned_ms = now_ms;
+        r = scan_tables(notifications, txn);
     }
     if (r < 0 || outbox_is_empty(notifications->outbox) || !has_sender(notifications, now_ms))
         return err_up(r);
@@ -265,30 +267,30 @@ static void notifications_stop(struct controller *controller)
 static uint64_t notifications_run(struct controller *controller)
 {
     struct notifications *notifications = notifications_of(controller);
-    uint64_t now_ms = controller->now_ms, unsaid;
+    uint64_t now_ms = controller->now_ms, suppressed;
     struct sent sent;
     int r;
 
-    if (notifications->has_lost_report) { /* Begin anew with what the tables hold. */
+    if (notifications->has_lost_report) { /* Start over from the tables. */
         notifications_stop(controller);
         notifications_start(controller);
     }
     while (notifications->sender && sender_ended(notifications->sender, &sent))
-        take_ended(notifications, &sent, now_ms);
+        handle_result(notifications, &sent, now_ms);
     r = work(notifications, now_ms);
-    if (r < 0 && log_quota_admits(&notifications->failures, now_ms, &unsaid))
+    if (r < 0 && log_quota_admits(&notifications->failures, now_ms, &suppressed))
         log_error("notification.failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
     report(notifications, now_ms);
-    return now_ms + LOOK_MS;
+    return now_ms + SCAN_MS;
 }
 
-static bool notifications_wait(struct controller *controller, int fd, int most_ms)
+static bool notifications_wait(struct controller *controller, int fd, int max_ms)
 {
     struct sender *sender = notifications_of(controller)->sender;
 
     if (!sender || sender_count(sender) == 0)
         return false;
-    sender_wait(sender, fd, most_ms);
+    sender_wait(sender, fd, max_ms);
     return true;
 }
 
@@ -299,21 +301,22 @@ void notifications_print(const struct notification_counts *counts, struct buffer
     if (!counts)
         return;
     exposition_counter(out, "cais_notifications_delivered_total",
-                       "Messages of topics that a subscriber has taken.", counts->delivered);
+                       "Topic messages that a subscriber has accepted.", counts->delivered);
     exposition_counter(out, "cais_notifications_retries_total",
-                       "Attempts that have failed, and are repeated.", counts->retried);
-    exposition_counter(out, "cais_notifications_given_up_total",
-                       "Messages that a subscriber will never get.", counts->given_up);
+                       "Failed delivery attempts that will be retried.", counts->retried);
+    exposition_counter(out, "cais_notifications_given_up_total", "Deliveries that were abandoned.",
+                       counts->given_up);
     exposition_gauge(out, "cais_notifications_waiting",
-                     "Messages that wait in topics; 0 but on the leader.", counts->waiting);
-    exposition_gauge(out, "cais_notifications_dropped",
-                     "Messages that topics ever had no room for; 0 but on the leader.",
-                     counts->dropped);
+                     "Messages waiting in topics; 0 except on the leader.", counts->waiting);
+    exposition_gauge(
+        out, "cais_notifications_dropped",
+        "Messages ever dropped because a topic's backlog was full; 0 except on the leader.",
+        counts->dropped);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* One line, which nobody else may read. */
+/* The file has one line, and must not be readable by others. */
 static char *read_login(const char *path, char **out)
 {
     char line[LOGIN_BYTES] = "";
@@ -327,10 +330,10 @@ static char *read_login(const char *path, char **out)
     }
     fclose(file);
     if (stat.st_mode & (S_IRWXG | S_IRWXO))
-        return mem_format("--smtp-login: others may read %s: chmod 600", path);
+        return mem_format("--smtp-login: %s is accessible to others: run chmod 600", path);
     line[strcspn(line, "\r\n")] = '\0';
     if (!strchr(line, ':'))
-        return mem_format("--smtp-login: %s has no USER:PASSWORD", path);
+        return mem_format("--smtp-login: %s must contain USER:PASSWORD", path);
     *out = mem_string(line);
     explicit_bzero(line, sizeof line);
     return NULL;
@@ -340,12 +343,13 @@ static char *check(const struct notifications_config *config)
 {
     if (config->smtp && strncmp(config->smtp, "smtp://", 7) != 0 &&
         strncmp(config->smtp, "smtps://", 8) != 0)
-        return mem_string("--smtp is a URL, such as smtp://10.0.0.7:25 or smtps://mail.example");
+        return mem_string(
+            "--smtp must be a URL, such as smtp://10.0.0.7:25 or smtps://mail.example");
     if (config->smtp_login && !config->smtp)
-        return mem_string("--smtp-login is of use with --smtp only");
+        return mem_string("--smtp-login requires --smtp");
     if (config->smtp_from &&
         (!strchr(config->smtp_from, '@') || strpbrk(config->smtp_from, " <>\r\n")))
-        return mem_string("--smtp-from is an address, such as cais@example.com");
+        return mem_string("--smtp-from must be an address, such as cais@example.com");
     return NULL;
 }
 
@@ -372,21 +376,21 @@ char *notifications_new(const struct notifications_config *config, struct contro
         .wait = notifications_wait,
     };
     struct notifications *notifications = mem_new(struct notifications);
-    char *why = check(config), *problem = NULL;
+    char *error = check(config), *problem = NULL;
 
     notifications->controller.type = &type;
     notifications->config = *config;
-    if (!why)
-        problem = allowed_read(config->allowed, notifications->config.ports, NOTIFICATIONS_PORTS,
-                               &notifications->allowed);
+    if (!error)
+        problem = allowed_parse(config->allowed, notifications->config.ports, NOTIFICATIONS_PORTS,
+                                &notifications->allowed);
     if (problem)
-        why = mem_format("--notify: %s", problem);
+        error = mem_format("--notify: %s", problem);
     free(problem);
-    if (!why && config->smtp_login)
-        why = read_login(config->smtp_login, &notifications->login);
-    if (why) {
+    if (!error && config->smtp_login)
+        error = read_login(config->smtp_login, &notifications->login);
+    if (error) {
         notifications_free(&notifications->controller);
-        return why;
+        return error;
     }
     notifications->from = mem_string(config->smtp_from ? config->smtp_from : "cais@localhost");
     *out = &notifications->controller;

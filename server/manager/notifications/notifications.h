@@ -1,10 +1,10 @@
 /*
- * Delivers the messages of topics: while this manager leads, to the subscriptions that are in the
- * tables. Its controller does it, with libcurl, which is loaded when there is something to send.
+ * Delivers topics' messages to the subscriptions in the tables while this manager leads. A
+ * controller does this with libcurl, which is loaded when there is something to send.
  *
- * Users choose the addresses. A connection is made only if the operator allows its address
- * (allowed.h), over HTTP, HTTPS, or for mails to the operator's own relay; no redirect is followed,
- * no proxy of the environment asked, and of an answer only the status counts.
+ * Users choose the addresses. A connection is made only to an address that the operator allows
+ * (allowed.h), over HTTP or HTTPS, or for email to the operator's own relay. Redirects are not
+ * followed, no proxy from the environment is used, and only the status of a response matters.
  */
 #pragma once
 
@@ -16,31 +16,33 @@ struct allowed;
 
 enum { NOTIFICATIONS_PORTS = 4 };
 
-/* Deliveries of this manager since its start: each is one message for one subscription. */
+/* This manager's deliveries since it started. Each is one message for one subscription. */
 struct notification_counts {
     _Atomic uint64_t delivered, retried, given_up;
-    _Atomic uint64_t waiting, dropped; /* Messages, as the tables say; 0: it does not lead. */
+    /* Message counts from the tables; 0 unless this manager leads. */
+    _Atomic uint64_t waiting, dropped;
 };
 
-/* All of it is borrowed until the controller is freed. */
+/* All pointers are borrowed until the controller is freed. */
 struct notifications_config {
     struct notification_counts *counts;
-    const char *allowed;    /* --notify; NULL: nobody but the mail relay is called. */
-    const char *url;        /* Where people reach the API. */
-    const char *smtp;       /* The relay's URL: smtp://10.0.0.7:25; NULL: there is none. */
-    const char *smtp_login; /* USER:PASSWORD for it, in a file; or NULL. */
-    const char *smtp_from;  /* The mails' sender. */
-    uint16_t ports[NOTIFICATIONS_PORTS]; /* Of this manager. */
+    const char *allowed;    /* --notify. If NULL, only the mail relay is contacted. */
+    const char *url;        /* The API's public URL. */
+    const char *smtp;       /* The mail relay's URL, such as smtp://10.0.0.7:25; or NULL. */
+    const char *smtp_login; /* A file with USER:PASSWORD for the relay, or NULL. */
+    const char *smtp_from;  /* The sender address for emails. */
+    uint16_t ports[NOTIFICATIONS_PORTS]; /* This manager's own ports. */
 };
 
-/* Gives *out. Returns NULL, or gives what is wrong with the options. */
+/* Return NULL and set *out, or return an error message about the options. The caller frees
+ * either. */
 char *notifications_new(const struct notifications_config *config, struct controller **out);
 
-/* Where the operator lets this manager call. Borrowed until the controller is freed. */
+/* Return the operator's allowlist, borrowed until the controller is freed. */
 const struct allowed *notifications_allowed(struct controller *controller);
 
-/* Append lines for /metrics; counts NULL: nothing. */
+/* Append lines for /metrics. Does nothing if `counts` is NULL. */
 void notifications_print(const struct notification_counts *counts, struct buffer *out);
 
-/* The name under which the API's port shows the certificate of the authority that signs. */
+/* Return the name under which the API port serves the signing authority's certificate. */
 char *signer_name(const State__Settings *settings);

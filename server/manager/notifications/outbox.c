@@ -10,46 +10,46 @@
 #include "server/api/sns/attributes.h"
 #include "server/api/sns/filter.h"
 
-enum { SECOND_MS = 1000, EACH_MORE = 8, REPORT_MOST = 1000 };
+enum { SECOND_MS = 1000, BACKLOG_PER_DELIVERY = 8, REPORT_MAX = 1000 };
 
-/* A message that was begun and is not done. */
+/* A message whose delivery has started but is not complete. */
 struct waiting {
     uint64_t seq;
-    uint64_t due_ms; /* Not before. */
+    uint64_t due_ms; /* Not sent before this time. */
     unsigned failures;
-    bool is_sent; /* It is under way. */
+    bool is_sent; /* It is in flight. */
 };
 
 struct subscriber {
     State__Subscription *record;
     struct delivery_policy policy;
-    uint64_t passed; /* The last message that was begun or is not for it. */
+    uint64_t passed; /* The last message that was started or does not apply to this subscriber. */
     struct waiting *waiting;
     size_t count, sent;
-    uint64_t next_ms; /* By its policy's throttle. */
-    bool is_sick;     /* The last delivery failed. */
-    bool is_new;      /* It has got further than was reported. */
+    uint64_t next_ms; /* Earliest next delivery under its policy's throttle. */
+    bool is_failing;  /* The last delivery failed. */
+    bool is_dirty;    /* It has progressed since the last report. */
     bool is_seen;
 };
 
-struct box {
-    State__Topic *topic; /* NULL: it was deleted. */
+struct topic_box {
+    State__Topic *topic; /* NULL if the topic was deleted. */
     char *name;
     uint64_t *messages; /* Ascending. */
     size_t count;
     struct subscriber *subscribers;
     size_t subscriber_count;
-    size_t turn; /* Whose it is. */
+    size_t turn; /* The next subscriber in the round robin. */
 };
 
 struct outbox {
-    struct box *boxes;
+    struct topic_box *boxes;
     size_t count, turn;
     uint64_t last_seq;
-    size_t given_up; /* Deliveries, for their age. */
+    size_t given_up; /* Deliveries that have expired. */
 };
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void subscriber_fini(struct subscriber *subscriber)
 {
@@ -57,14 +57,14 @@ static void subscriber_fini(struct subscriber *subscriber)
     free(subscriber->waiting);
 }
 
-static void box_fini(struct box *box)
+static void box_fini(struct topic_box *topic_box)
 {
-    for (size_t i = 0; i < box->subscriber_count; i++)
-        subscriber_fini(&box->subscribers[i]);
-    topic_record_free(box->topic);
-    free(box->subscribers);
-    free(box->messages);
-    free(box->name);
+    for (size_t i = 0; i < topic_box->subscriber_count; i++)
+        subscriber_fini(&topic_box->subscribers[i]);
+    topic_record_free(topic_box->topic);
+    free(topic_box->subscribers);
+    free(topic_box->messages);
+    free(topic_box->name);
 }
 
 struct outbox *outbox_new(void)
@@ -89,7 +89,7 @@ bool outbox_is_empty(const struct outbox *outbox)
 
 /* ---- messages */
 
-static struct box *find_box(struct outbox *outbox, const char *name)
+static struct topic_box *find_box(struct outbox *outbox, const char *name)
 {
     for (size_t i = 0; i < outbox->count; i++)
         if (strcmp(outbox->boxes[i].name, name) == 0)
@@ -99,29 +99,30 @@ static struct box *find_box(struct outbox *outbox, const char *name)
 
 static void add_message(struct outbox *outbox, const State__TopicMessage *record)
 {
-    struct box *box = find_box(outbox, record->topic);
+    struct topic_box *topic_box = find_box(outbox, record->topic);
 
     outbox->last_seq = record->seq;
-    if (record->resume_ms != 0) /* Apply delivers it, to queues. */
+    if (record->resume_ms != 0) /* Apply delivers it to queues. */
         return;
-    if (!box) {
+    if (!topic_box) {
         outbox->boxes = mem_resize(outbox->boxes, outbox->count + 1, sizeof *outbox->boxes);
-        box = &outbox->boxes[outbox->count++];
-        *box = (struct box){.name = mem_string(record->topic)};
+        topic_box = &outbox->boxes[outbox->count++];
+        *topic_box = (struct topic_box){.name = mem_string(record->topic)};
     }
-    box->messages = message_room(box->messages, box->count, sizeof *box->messages);
-    box->messages[box->count++] = record->seq;
+    topic_box->messages =
+        message_array_grow(topic_box->messages, topic_box->count, sizeof *topic_box->messages);
+    topic_box->messages[topic_box->count++] = record->seq;
 }
 
-/* The place of the first message after this one. */
-static size_t place_after(const struct box *box, uint64_t seq)
+/* Return the index of the first message after `seq`. */
+static size_t index_after(const struct topic_box *topic_box, uint64_t seq)
 {
-    size_t low = 0, high = box->count;
+    size_t low = 0, high = topic_box->count;
 
     while (low < high) {
         size_t middle = (low + high) / 2;
 
-        if (box->messages[middle] <= seq)
+        if (topic_box->messages[middle] <= seq)
             low = middle + 1;
         else
             high = middle;
@@ -131,16 +132,16 @@ static size_t place_after(const struct box *box, uint64_t seq)
 
 /* ---- subscriptions */
 
-static struct subscriber *find_subscriber(struct box *box, const char *id)
+static struct subscriber *find_subscriber(struct topic_box *topic_box, const char *id)
 {
-    for (size_t i = 0; i < box->subscriber_count; i++)
-        if (strcmp(box->subscribers[i].record->id, id) == 0)
-            return &box->subscribers[i];
+    for (size_t i = 0; i < topic_box->subscriber_count; i++)
+        if (strcmp(topic_box->subscribers[i].record->id, id) == 0)
+            return &topic_box->subscribers[i];
     return NULL;
 }
 
-/* Where the last leader has left it. */
-static int take_up(struct txn *txn, struct subscriber *subscriber)
+/* Resume where the previous leader left off. */
+static int load_cursor(struct txn *txn, struct subscriber *subscriber)
 {
     const State__Subscription *record = subscriber->record;
     scope(cursor_record_free) State__Cursor *cursor = NULL;
@@ -156,78 +157,80 @@ static int take_up(struct txn *txn, struct subscriber *subscriber)
     return 0;
 }
 
-static int see_subscription(struct txn *txn, struct box *box, const State__Subscription *record)
+static int refresh_subscription(struct txn *txn, struct topic_box *topic_box,
+                                const State__Subscription *record)
 {
-    struct subscriber *subscriber = find_subscriber(box, record->id);
+    struct subscriber *subscriber = find_subscriber(topic_box, record->id);
     int r = 0;
 
-    if (protocol_is_queue(record->protocol)) /* Apply has delivered to it. */
+    if (protocol_is_queue(record->protocol)) /* Apply has already delivered to it. */
         return 0;
     if (!subscriber) {
-        box->subscribers =
-            mem_resize(box->subscribers, box->subscriber_count + 1, sizeof *box->subscribers);
-        subscriber = &box->subscribers[box->subscriber_count++];
+        topic_box->subscribers = mem_resize(topic_box->subscribers, topic_box->subscriber_count + 1,
+                                            sizeof *topic_box->subscribers);
+        subscriber = &topic_box->subscribers[topic_box->subscriber_count++];
         *subscriber = (struct subscriber){0};
     }
     subscription_record_free(subscriber->record);
     subscriber->record = (State__Subscription *)message_copy(&record->base);
-    subscriber->policy = subscription_delivery_policy(box->topic, record);
+    subscriber->policy = subscription_delivery_policy(topic_box->topic, record);
     subscriber->is_seen = true;
     if (subscriber->passed == 0 && !subscriber->waiting)
-        r = take_up(txn, subscriber);
+        r = load_cursor(txn, subscriber);
     return err_up(r);
 }
 
-static void drop_unseen(struct box *box)
+static void drop_unseen(struct topic_box *topic_box)
 {
     size_t kept = 0;
 
-    for (size_t i = 0; i < box->subscriber_count; i++) {
-        struct subscriber subscriber = box->subscribers[i];
+    for (size_t i = 0; i < topic_box->subscriber_count; i++) {
+        struct subscriber subscriber = topic_box->subscribers[i];
 
         if (subscriber.is_seen) {
             subscriber.is_seen = false;
-            box->subscribers[kept++] = subscriber;
+            topic_box->subscribers[kept++] = subscriber;
         } else {
             subscriber_fini(&subscriber);
         }
     }
-    box->subscriber_count = kept;
+    topic_box->subscriber_count = kept;
 }
 
-static int look_at_box(struct txn *txn, struct box *box)
+static int refresh_box(struct txn *txn, struct topic_box *topic_box)
 {
-    scope(scan_fini) struct scan scan = scan_subscriptions(txn, box->name);
+    scope(scan_fini) struct scan scan = scan_subscriptions(txn, topic_box->name);
     const State__Subscription *record;
     int r;
 
-    topic_record_free(steal(box->topic));
-    r = table_get(txn, &topic_table, key_text(box->name), &box->topic);
+    topic_record_free(steal(topic_box->topic));
+    r = table_get(txn, &topic_table, key_text(topic_box->name), &topic_box->topic);
     while (r >= 0 && scan_next(&scan, &record))
-        r = see_subscription(txn, box, record);
-    drop_unseen(box);
+        r = refresh_subscription(txn, topic_box, record);
+    drop_unseen(topic_box);
     return err_up(r < 0 ? r : scan.error);
 }
 
-/* The last message of those that have waited too long; 0: there is none. */
-static int find_old(struct txn *txn, const struct box *box, uint64_t wall_ms, uint64_t *out)
+/* Set *out to the last message that has expired, or 0. */
+static int find_expired(struct txn *txn, const struct topic_box *topic_box, uint64_t wall_ms,
+                        uint64_t *out)
 {
     int r = 0;
 
     *out = 0;
-    for (size_t i = 0; i < box->count && i < REPORT_MOST && r == 0; i++) {
+    for (size_t i = 0; i < topic_box->count && i < REPORT_MAX && r == 0; i++) {
         scope(topic_message_record_free) State__TopicMessage *message = NULL;
 
-        r = table_get(txn, &topic_message_table, key_number(box->messages[i]), &message);
+        r = table_get(txn, &topic_message_table, key_number(topic_box->messages[i]), &message);
         if (r == 0 && message->created_ms + LIMIT_TOPIC_MESSAGE_KEPT_MS > wall_ms)
             break;
-        *out = box->messages[i];
+        *out = topic_box->messages[i];
     }
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Messages up to this one are given up. */
-static size_t pass_over(struct subscriber *subscriber, uint64_t seq)
+/* Abandon the messages up to and including `seq`. */
+static size_t abandon_up_to(struct subscriber *subscriber, uint64_t seq)
 {
     size_t kept = 0, given_up;
 
@@ -241,13 +244,14 @@ static size_t pass_over(struct subscriber *subscriber, uint64_t seq)
     return given_up;
 }
 
-static int drop_old(struct outbox *outbox, struct txn *txn, struct box *box, uint64_t wall_ms)
+static int drop_expired(struct outbox *outbox, struct txn *txn, struct topic_box *topic_box,
+                        uint64_t wall_ms)
 {
     uint64_t old;
-    int r = find_old(txn, box, wall_ms, &old);
+    int r = find_expired(txn, topic_box, wall_ms, &old);
 
-    for (size_t i = 0; i < box->subscriber_count && r == 0 && old != 0; i++)
-        outbox->given_up += pass_over(&box->subscribers[i], old);
+    for (size_t i = 0; i < topic_box->subscriber_count && r == 0 && old != 0; i++)
+        outbox->given_up += abandon_up_to(&topic_box->subscribers[i], old);
     return err_up(r);
 }
 
@@ -259,7 +263,7 @@ size_t outbox_given_up(struct outbox *outbox)
     return count;
 }
 
-int outbox_look(struct outbox *outbox, struct txn *txn, uint64_t wall_ms)
+int outbox_refresh(struct outbox *outbox, struct txn *txn, uint64_t wall_ms)
 {
     scope(scan_fini) struct scan scan = scan_all(txn, &topic_message_table);
     const State__TopicMessage *record;
@@ -269,16 +273,16 @@ int outbox_look(struct outbox *outbox, struct txn *txn, uint64_t wall_ms)
         add_message(outbox, record);
     r = scan.error;
     for (size_t i = 0; i < outbox->count && r == 0; i++) {
-        r = look_at_box(txn, &outbox->boxes[i]);
+        r = refresh_box(txn, &outbox->boxes[i]);
         if (r == 0)
-            r = drop_old(outbox, txn, &outbox->boxes[i], wall_ms);
+            r = drop_expired(outbox, txn, &outbox->boxes[i], wall_ms);
     }
     return err_up(r);
 }
 
-/* ---- what is next */
+/* ---- choosing the next delivery */
 
-/* A question is for one subscription alone, as long as it has not answered. */
+/* A confirmation request is for one subscription only, and only until that is confirmed. */
 static bool is_for(const State__Subscription *to, const State__TopicMessage *message)
 {
     const char *filter = attributes_get(to->attributes, to->n_attributes, "FilterPolicy");
@@ -287,19 +291,19 @@ static bool is_for(const State__Subscription *to, const State__TopicMessage *mes
         return message->subscription_seq == to->seq && to->confirmed_ms == 0;
     if (to->confirmed_ms == 0 || message->seq <= to->confirmed_seq)
         return false;
-    return !filter || filter_wants(filter, subscription_filters_body(to), message);
+    return !filter || filter_accepts(filter, subscription_filters_body(to), message);
 }
 
-/* Is it time for another delivery? The more messages there are to come, the more go at once. */
-static bool may_send(const struct box *box, const struct subscriber *subscriber, uint64_t now_ms,
-                     bool only_healthy)
+/* Return whether another delivery may start. A longer backlog allows more at once. */
+static bool may_send(const struct topic_box *topic_box, const struct subscriber *subscriber,
+                     uint64_t now_ms, bool only_healthy)
 {
-    size_t left = box->count - place_after(box, subscriber->passed) + subscriber->count;
-    size_t most = subscriber->is_sick ? 1 : 1 + left / EACH_MORE;
+    size_t left = topic_box->count - index_after(topic_box, subscriber->passed) + subscriber->count;
+    size_t max_parallel = subscriber->is_failing ? 1 : 1 + left / BACKLOG_PER_DELIVERY;
 
-    if (subscriber->is_sick && only_healthy)
+    if (subscriber->is_failing && only_healthy)
         return false;
-    return subscriber->sent < (most < OUTBOX_PARALLEL ? most : OUTBOX_PARALLEL) &&
+    return subscriber->sent < (max_parallel < OUTBOX_PARALLEL ? max_parallel : OUTBOX_PARALLEL) &&
            subscriber->next_ms <= now_ms;
 }
 
@@ -318,7 +322,7 @@ static void remove_waiting(struct subscriber *subscriber, const struct waiting *
     memmove(subscriber->waiting + at, subscriber->waiting + at + 1,
             (subscriber->count - at - 1) * sizeof *waiting);
     subscriber->count--;
-    subscriber->is_new = true;
+    subscriber->is_dirty = true;
 }
 
 static struct waiting *add_waiting(struct subscriber *subscriber, uint64_t seq)
@@ -329,9 +333,9 @@ static struct waiting *add_waiting(struct subscriber *subscriber, uint64_t seq)
     return &subscriber->waiting[subscriber->count++];
 }
 
-/* The next message for this one, due again or new. *out stays NULL if there is none. Gives the
- * message. */
-static int find_message(struct txn *txn, struct box *box, struct subscriber *subscriber,
+/* Find the subscriber's next message, either due for a retry or new. *out stays NULL if there is
+ * none. The caller frees *out_message. */
+static int find_message(struct txn *txn, struct topic_box *topic_box, struct subscriber *subscriber,
                         uint64_t now_ms, struct waiting **out, State__TopicMessage **out_message)
 {
     struct waiting *due;
@@ -345,13 +349,13 @@ static int find_message(struct txn *txn, struct box *box, struct subscriber *sub
         }
         remove_waiting(subscriber, due);
     }
-    for (size_t i = place_after(box, subscriber->passed);
-         r >= 0 && i < box->count && subscriber->count < OUTBOX_WAITING; i++) {
+    for (size_t i = index_after(topic_box, subscriber->passed);
+         r >= 0 && i < topic_box->count && subscriber->count < OUTBOX_WAITING; i++) {
         scope(topic_message_record_free) State__TopicMessage *message = NULL;
 
-        r = table_get(txn, &topic_message_table, key_number(box->messages[i]), &message);
-        subscriber->passed = box->messages[i];
-        subscriber->is_new = true;
+        r = table_get(txn, &topic_message_table, key_number(topic_box->messages[i]), &message);
+        subscriber->passed = topic_box->messages[i];
+        subscriber->is_dirty = true;
         if (r != 0 || !is_for(subscriber->record, message))
             continue;
         *out = add_waiting(subscriber, message->seq);
@@ -361,17 +365,18 @@ static int find_message(struct txn *txn, struct box *box, struct subscriber *sub
     return r < 0 ? err_up(r) : 0;
 }
 
-static int next_of_box(struct txn *txn, struct box *box, uint64_t now_ms, bool only_healthy,
-                       struct outbox_item *out, bool *out_found)
+static int next_in_box(struct txn *txn, struct topic_box *topic_box, uint64_t now_ms,
+                       bool only_healthy, struct outbox_item *out, bool *out_found)
 {
-    for (size_t i = 0; i < box->subscriber_count; i++) {
-        struct subscriber *subscriber = &box->subscribers[(box->turn + i) % box->subscriber_count];
+    for (size_t i = 0; i < topic_box->subscriber_count; i++) {
+        struct subscriber *subscriber =
+            &topic_box->subscribers[(topic_box->turn + i) % topic_box->subscriber_count];
         struct waiting *waiting = NULL;
         int r;
 
-        if (!may_send(box, subscriber, now_ms, only_healthy))
+        if (!may_send(topic_box, subscriber, now_ms, only_healthy))
             continue;
-        r = find_message(txn, box, subscriber, now_ms, &waiting, &out->message);
+        r = find_message(txn, topic_box, subscriber, now_ms, &waiting, &out->message);
         if (r < 0)
             return err_up(r);
         if (!waiting)
@@ -382,12 +387,12 @@ static int next_of_box(struct txn *txn, struct box *box, uint64_t now_ms, bool o
             subscriber->next_ms = now_ms + SECOND_MS / subscriber->policy.per_second;
         out->delivery.message_seq = waiting->seq;
         out->delivery.failures = waiting->failures;
-        memcpy(out->delivery.topic, box->name, strlen(box->name) + 1);
+        memcpy(out->delivery.topic, topic_box->name, strlen(topic_box->name) + 1);
         memcpy(out->delivery.subscription, subscriber->record->id, SUBSCRIPTION_ID_CHARS + 1);
         out->subscription = (State__Subscription *)message_copy(&subscriber->record->base);
-        out->topic = (State__Topic *)message_copy(&box->topic->base);
+        out->topic = (State__Topic *)message_copy(&topic_box->topic->base);
         out->policy = subscriber->policy;
-        box->turn = (box->turn + i + 1) % box->subscriber_count;
+        topic_box->turn = (topic_box->turn + i + 1) % topic_box->subscriber_count;
         *out_found = true;
         return 0;
     }
@@ -402,10 +407,10 @@ int outbox_next(struct outbox *outbox, struct txn *txn, uint64_t now_ms, bool on
     *out = (struct outbox_item){0};
     *out_found = false;
     for (size_t i = 0; i < outbox->count && r == 0 && !*out_found; i++) {
-        struct box *box = &outbox->boxes[(outbox->turn + i) % outbox->count];
+        struct topic_box *topic_box = &outbox->boxes[(outbox->turn + i) % outbox->count];
 
-        if (box->topic)
-            r = next_of_box(txn, box, now_ms, only_healthy, out, out_found);
+        if (topic_box->topic)
+            r = next_in_box(txn, topic_box, now_ms, only_healthy, out, out_found);
     }
     outbox->turn++;
     return err_up(r);
@@ -418,7 +423,7 @@ void outbox_item_fini(struct outbox_item *item)
     topic_message_record_free(item->message);
 }
 
-/* ---- how it ended */
+/* ---- delivery results */
 
 static struct waiting *find_waiting(struct subscriber *subscriber, uint64_t seq)
 {
@@ -428,19 +433,20 @@ static struct waiting *find_waiting(struct subscriber *subscriber, uint64_t seq)
     return NULL;
 }
 
-bool outbox_ended(struct outbox *outbox, const struct delivery *delivery, enum delivery_end end,
+bool outbox_ended(struct outbox *outbox, const struct delivery *delivery, enum delivery_result end,
                   uint64_t now_ms)
 {
-    struct box *box = find_box(outbox, delivery->topic);
-    struct subscriber *subscriber = box ? find_subscriber(box, delivery->subscription) : NULL;
+    struct topic_box *topic_box = find_box(outbox, delivery->topic);
+    struct subscriber *subscriber =
+        topic_box ? find_subscriber(topic_box, delivery->subscription) : NULL;
     struct waiting *waiting = find_waiting(subscriber, delivery->message_seq);
     uint64_t delay_ms;
 
-    if (!subscriber || !waiting) /* The subscription has ended. */
+    if (!subscriber || !waiting) /* The subscription was deleted. */
         return true;
     waiting->is_sent = false;
     subscriber->sent--;
-    subscriber->is_sick = end == DELIVERY_FAILED;
+    subscriber->is_failing = end == DELIVERY_FAILED;
     if (end == DELIVERY_FAILED &&
         delivery_policy_delay(&subscriber->policy, ++waiting->failures, &delay_ms)) {
         waiting->due_ms = now_ms + delay_ms;
@@ -450,7 +456,7 @@ bool outbox_ended(struct outbox *outbox, const struct delivery *delivery, enum d
     return end == DELIVERY_DONE;
 }
 
-/* ---- what is told */
+/* ---- reports */
 
 static int by_seq(const void *one, const void *other)
 {
@@ -459,59 +465,60 @@ static int by_seq(const void *one, const void *other)
     return (a > b) - (a < b);
 }
 
-/* All that subscriptions have put aside, sorted. Gives. */
-static uint64_t *aside_of(const struct box *box, size_t *out_count)
+/* Return the sorted messages that subscriptions have set aside. The caller frees the result. */
+static uint64_t *aside_of(const struct topic_box *topic_box, size_t *out_count)
 {
     uint64_t *aside;
     size_t count = 0;
 
-    for (size_t i = 0; i < box->subscriber_count; i++)
-        count += box->subscribers[i].count;
+    for (size_t i = 0; i < topic_box->subscriber_count; i++)
+        count += topic_box->subscribers[i].count;
     aside = mem_new_array(uint64_t, count + 1);
     *out_count = 0;
-    for (size_t i = 0; i < box->subscriber_count; i++)
-        for (size_t j = 0; j < box->subscribers[i].count; j++)
-            aside[(*out_count)++] = box->subscribers[i].waiting[j].seq;
+    for (size_t i = 0; i < topic_box->subscriber_count; i++)
+        for (size_t j = 0; j < topic_box->subscribers[i].count; j++)
+            aside[(*out_count)++] = topic_box->subscribers[i].waiting[j].seq;
     qsort(aside, count, sizeof *aside, by_seq);
     return aside;
 }
 
-/* Up to which message all have got. */
-static uint64_t passed_by_all(const struct box *box)
+/* Return the last message that all subscribers have passed. */
+static uint64_t passed_by_all(const struct topic_box *topic_box)
 {
-    uint64_t least = UINT64_MAX;
+    uint64_t min_passed = UINT64_MAX;
 
-    for (size_t i = 0; i < box->subscriber_count; i++)
-        if (box->subscribers[i].passed < least)
-            least = box->subscribers[i].passed;
-    return least;
+    for (size_t i = 0; i < topic_box->subscriber_count; i++)
+        if (topic_box->subscribers[i].passed < min_passed)
+            min_passed = topic_box->subscribers[i].passed;
+    return min_passed;
 }
 
-static void report_messages(struct box *box, Command__EndDeliveries *out)
+static void report_messages(struct topic_box *topic_box, Command__EndDeliveries *out)
 {
     size_t aside_count, kept = 0;
-    uint64_t *aside = aside_of(box, &aside_count), least = passed_by_all(box);
+    uint64_t *aside = aside_of(topic_box, &aside_count), min_passed = passed_by_all(topic_box);
 
-    for (size_t i = 0; i < box->count; i++) {
-        uint64_t seq = box->messages[i];
+    for (size_t i = 0; i < topic_box->count; i++) {
+        uint64_t seq = topic_box->messages[i];
 
-        if (seq > least || out->n_messages >= REPORT_MOST ||
+        if (seq > min_passed || out->n_messages >= REPORT_MAX ||
             bsearch(&seq, aside, aside_count, sizeof seq, by_seq)) {
-            box->messages[kept++] = seq;
+            topic_box->messages[kept++] = seq;
             continue;
         }
-        out->messages = message_room(out->messages, out->n_messages, sizeof seq);
+        out->messages = message_array_grow(out->messages, out->n_messages, sizeof seq);
         out->messages[out->n_messages++] = seq;
     }
-    box->count = kept;
+    topic_box->count = kept;
     free(aside);
 }
 
-static State__Cursor *cursor_of(const struct box *box, const struct subscriber *subscriber)
+static State__Cursor *cursor_of(const struct topic_box *topic_box,
+                                const struct subscriber *subscriber)
 {
     State__Cursor *cursor = (State__Cursor *)message_new(&state__cursor__descriptor);
 
-    message_set_text(&cursor->topic, mem_string(box->name));
+    message_set_text(&cursor->topic, mem_string(topic_box->name));
     message_set_text(&cursor->subscription, mem_string(subscriber->record->id));
     cursor->passed = subscriber->passed;
     cursor->waiting = mem_new_array(uint64_t, subscriber->count + 1);
@@ -520,18 +527,18 @@ static State__Cursor *cursor_of(const struct box *box, const struct subscriber *
     return cursor;
 }
 
-/* Only if there is a message that it might be sent again. */
-static void report_cursors(struct box *box, Command__EndDeliveries *out)
+/* Report a cursor only if there is a message that its subscriber might be sent again. */
+static void report_cursors(struct topic_box *topic_box, Command__EndDeliveries *out)
 {
-    for (size_t i = 0; i < box->subscriber_count; i++) {
-        struct subscriber *subscriber = &box->subscribers[i];
+    for (size_t i = 0; i < topic_box->subscriber_count; i++) {
+        struct subscriber *subscriber = &topic_box->subscribers[i];
 
-        if (!subscriber->is_new || box->count == 0 || box->messages[0] > subscriber->passed ||
-            out->n_cursors >= REPORT_MOST)
+        if (!subscriber->is_dirty || topic_box->count == 0 ||
+            topic_box->messages[0] > subscriber->passed || out->n_cursors >= REPORT_MAX)
             continue;
-        out->cursors = message_room(out->cursors, out->n_cursors, sizeof *out->cursors);
-        out->cursors[out->n_cursors++] = cursor_of(box, subscriber);
-        subscriber->is_new = false;
+        out->cursors = message_array_grow(out->cursors, out->n_cursors, sizeof *out->cursors);
+        out->cursors[out->n_cursors++] = cursor_of(topic_box, subscriber);
+        subscriber->is_dirty = false;
     }
 }
 
@@ -542,14 +549,14 @@ Command__EndDeliveries *outbox_report(struct outbox *outbox)
     size_t kept = 0;
 
     for (size_t i = 0; i < outbox->count; i++) {
-        struct box box = outbox->boxes[i];
+        struct topic_box topic_box = outbox->boxes[i];
 
-        report_messages(&box, out);
-        report_cursors(&box, out);
-        if (box.count > 0)
-            outbox->boxes[kept++] = box;
+        report_messages(&topic_box, out);
+        report_cursors(&topic_box, out);
+        if (topic_box.count > 0)
+            outbox->boxes[kept++] = topic_box;
         else
-            box_fini(&box);
+            box_fini(&topic_box);
     }
     outbox->count = kept;
     if (out->n_messages > 0 || out->n_cursors > 0)

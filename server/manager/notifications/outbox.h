@@ -1,13 +1,13 @@
 /*
- * Which messages wait for which subscriptions, and what is to be sent when: the leader's memory of
- * the deliveries that the tables hold (server/api/sns/tables.h).
+ * Tracks which messages wait for which subscriptions, and what to send when. This is the leader's
+ * in-memory view of the deliveries in the tables (server/api/sns/tables.h).
  *
- * Each subscription goes through its topic's messages by itself, and puts those aside that failed,
- * until they are due again. So one dead receiver holds up no other. What it has got to is told to
- * all managers where others still wait (state.Cursor): the next leader goes on there, and sends
- * again only what was sent since.
+ * Each subscription goes through its topic's messages independently, and sets failed ones aside
+ * until they are due again, so one dead receiver delays no other. Its position is replicated
+ * (state.Cursor) while others are still waiting. The next leader continues from there, and only
+ * resends what was sent since.
  *
- * No socket and no clock: time comes with each call. Not for several threads at once.
+ * Uses no sockets and no clock: each call passes the time. Not thread-safe.
  */
 #pragma once
 
@@ -19,8 +19,8 @@
 struct outbox;
 
 enum {
-    OUTBOX_WAITING = 100, /* Messages that a subscription puts aside; then it stands still. */
-    OUTBOX_PARALLEL = 16, /* Deliveries to one subscription at once, if it has many to get. */
+    OUTBOX_WAITING = 100, /* A subscription stalls once it has set aside this many messages. */
+    OUTBOX_PARALLEL = 16, /* Max concurrent deliveries to one subscription with a long backlog. */
 };
 
 /* One message for one subscription. */
@@ -28,21 +28,21 @@ struct delivery {
     char topic[TOPIC_NAME_CHARS + 1];
     char subscription[SUBSCRIPTION_ID_CHARS + 1];
     uint64_t message_seq;
-    unsigned failures; /* Before this attempt. */
+    unsigned failures; /* Failures before this attempt. */
 };
 
 struct outbox *outbox_new(void);
 void outbox_free(struct outbox *outbox);
 
-/* Take up new messages, and how the subscriptions of topics with messages are now. */
-int outbox_look(struct outbox *outbox, struct txn *txn, uint64_t wall_ms);
-/* How many deliveries were given up since the last call, since they had waited too long. */
+/* Load new messages, and refresh the subscriptions of topics that have messages. */
+int outbox_refresh(struct outbox *outbox, struct txn *txn, uint64_t wall_ms);
+/* Return how many deliveries have expired since the last call. */
 size_t outbox_given_up(struct outbox *outbox);
-/* Is there any message? */
+/* Return whether there are no messages. */
 bool outbox_is_empty(const struct outbox *outbox);
 
-/* What is to be sent now. *out_found stays false if there is nothing; otherwise *out is under way
- * until outbox_ended(), and the records are given. */
+/* The next delivery to send. outbox_next() leaves *out_found false if there is none. Otherwise the
+ * delivery is in flight until outbox_ended(), and the caller owns the records. */
 struct outbox_item {
     struct delivery delivery;
     State__Topic *topic;
@@ -54,16 +54,17 @@ int outbox_next(struct outbox *outbox, struct txn *txn, uint64_t now_ms, bool on
                 struct outbox_item *out, bool *out_found);
 void outbox_item_fini(struct outbox_item *item);
 
-enum delivery_end {
+enum delivery_result {
     DELIVERY_DONE,
-    DELIVERY_FAILED,  /* To be repeated, as the policy says. */
-    DELIVERY_REFUSED, /* Not to be repeated. */
+    DELIVERY_FAILED,  /* Retry according to the policy. */
+    DELIVERY_REFUSED, /* Do not retry. */
 };
 
-/* Returns false if it was the last attempt, and failed. */
-bool outbox_ended(struct outbox *outbox, const struct delivery *delivery, enum delivery_end end,
+/* Return false if the delivery failed and will not be retried. */
+bool outbox_ended(struct outbox *outbox, const struct delivery *delivery, enum delivery_result end,
                   uint64_t now_ms);
 
-/* What the managers have to be told: gives a command's body, or NULL if there is nothing. What it
- * says counts as done from here on. If it was not carried out, begin with a new outbox. */
+/* Return the body of a command that reports progress, or NULL if there is nothing to report. The
+ * caller frees the result. The reported progress counts as stored from now on, so start a new
+ * outbox if the command is not applied. */
 Command__EndDeliveries *outbox_report(struct outbox *outbox);

@@ -13,7 +13,13 @@
 #include "server/api/sns/attributes.h"
 #include "server/manager/gateway/curl_library.h"
 
-enum { CONNECT_MS = 5000, KEPT_S = 20, HOST_CHARS = 255, SUCCESS = 200, AFTER_SUCCESS = 300 };
+enum {
+    CONNECT_MS = 5000,
+    IDLE_CONNECTION_S = 20,
+    HOST_CHARS = 255,
+    SUCCESS = 200,
+    AFTER_SUCCESS = 300
+};
 
 struct sender {
     struct sender_config config;
@@ -28,18 +34,18 @@ struct transfer {
     struct sender *sender;
     struct delivery delivery;
     void *context;
-    struct letter letter;
+    struct notification notification;
     CURL *easy;
     struct curl_slist *headers, *recipients;
-    char host[HOST_CHARS + 1]; /* Of the URL, unless it is a mail for the operator's relay. */
+    char host[HOST_CHARS + 1]; /* The URL's host; unset for an email to the operator's relay. */
     char error[CURL_ERROR_SIZE];
-    size_t read, answered;
+    size_t sent_bytes, response_bytes;
     bool is_refused;
 };
 
-/* ---- what libcurl calls */
+/* ---- libcurl callbacks */
 
-/* The address is the one that is really connected to. */
+/* Check the address that libcurl is actually about to connect to. */
 static curl_socket_t open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {
     struct transfer *transfer = context;
@@ -47,36 +53,36 @@ static curl_socket_t open_socket(void *context, curlsocktype purpose, struct cur
     if (purpose != CURLSOCKTYPE_IPCXN)
         return CURL_SOCKET_BAD;
     if (!transfer->recipients &&
-        !allowed_has(transfer->sender->config.allowed, transfer->host, &address->addr)) {
+        !allowed_permits(transfer->sender->config.allowed, transfer->host, &address->addr)) {
         transfer->is_refused = true;
         return CURL_SOCKET_BAD;
     }
     return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
 }
 
-static size_t take_answer(char *data, size_t size, size_t count, void *context)
+static size_t discard_response(char *data, size_t size, size_t count, void *context)
 {
     struct transfer *transfer = context;
 
     (void)data;
-    transfer->answered += size * count;
-    return transfer->answered > SENDER_ANSWER ? 0 : size * count;
+    transfer->response_bytes += size * count;
+    return transfer->response_bytes > SENDER_RESPONSE_BYTES ? 0 : size * count;
 }
 
-static size_t give_mail(char *out, size_t size, size_t count, void *context)
+static size_t read_mail(char *out, size_t size, size_t count, void *context)
 {
     struct transfer *transfer = context;
-    size_t left = transfer->letter.body.len - transfer->read, len = size * count;
+    size_t left = transfer->notification.body.len - transfer->sent_bytes, len = size * count;
 
     if (len > left)
         len = left;
     if (len > 0)
-        memcpy(out, (const char *)transfer->letter.body.base + transfer->read, len);
-    transfer->read += len;
+        memcpy(out, (const char *)transfer->notification.body.base + transfer->sent_bytes, len);
+    transfer->sent_bytes += len;
     return len;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 int sender_open(const struct sender_config *config, struct sender **out)
 {
@@ -95,7 +101,7 @@ int sender_open(const struct sender_config *config, struct sender **out)
     return 0;
 }
 
-static void end(struct transfer *transfer)
+static void transfer_free(struct transfer *transfer)
 {
     struct sender *sender = transfer->sender;
 
@@ -105,7 +111,7 @@ static void end(struct transfer *transfer)
     sender->curl->slist_free_all(transfer->recipients);
     list_remove(&transfer->link);
     sender->count--;
-    letter_fini(&transfer->letter);
+    notification_fini(&transfer->notification);
     free(transfer);
 }
 
@@ -114,7 +120,7 @@ void sender_free(struct sender *sender)
     if (!sender)
         return;
     while (!list_is_empty(&sender->transfers))
-        end(list_entry(sender->transfers.next, struct transfer, link));
+        transfer_free(list_entry(sender->transfers.next, struct transfer, link));
     sender->curl->multi_cleanup(sender->multi);
     free(sender->curl);
     free(sender);
@@ -125,10 +131,10 @@ size_t sender_count(const struct sender *sender)
     return sender->count;
 }
 
-/* ---- to begin one */
+/* ---- starting a request */
 
-/* The host of "https://user:password@[::1]:8080/path", without brackets and port. What an endpoint
- * may look like (sns/attributes.c) leaves no doubt which part that is. */
+/* Extract the host from "https://user:password@[::1]:8080/path", without brackets and port. The
+ * rules for endpoints (sns/attributes.c) make this unambiguous. */
 static void read_host(const char *url, char out[HOST_CHARS + 1])
 {
     const char *begin = strstr(url, "://"), *name;
@@ -181,15 +187,15 @@ static void set_mail(struct transfer *transfer, const State__Subscription *to)
     curl->easy_setopt(easy, CURLOPT_MAIL_FROM, config->smtp_from);
     curl->easy_setopt(easy, CURLOPT_MAIL_RCPT, transfer->recipients);
     curl->easy_setopt(easy, CURLOPT_UPLOAD, 1L);
-    curl->easy_setopt(easy, CURLOPT_READFUNCTION, give_mail);
+    curl->easy_setopt(easy, CURLOPT_READFUNCTION, read_mail);
     curl->easy_setopt(easy, CURLOPT_READDATA, transfer);
     curl->easy_setopt(easy, CURLOPT_USE_SSL,
                       (long)(config->smtp_login ? CURLUSESSL_ALL : CURLUSESSL_TRY));
     if (config->smtp_login)
         curl->easy_setopt(easy, CURLOPT_USERPWD, config->smtp_login);
     else if (config->smtp && strncmp(config->smtp, "smtp://", strlen("smtp://")) == 0) {
-        /* As mail servers do among each other: what would else go in the clear need not prove to
-         * whom. */
+        /* Opportunistic TLS, as between mail servers: the alternative is plaintext, so the
+         * certificate is not verified. */
         curl->easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
         curl->easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
     }
@@ -205,7 +211,7 @@ static struct transfer *transfer_new(struct sender *sender)
     return transfer;
 }
 
-static void begin(struct transfer *transfer, long patience_ms)
+static void begin(struct transfer *transfer, long timeout_ms)
 {
     struct sender *sender = transfer->sender;
     const struct curl_library *curl = sender->curl;
@@ -214,37 +220,38 @@ static void begin(struct transfer *transfer, long patience_ms)
     curl->easy_setopt(transfer->easy, CURLOPT_ERRORBUFFER, transfer->error);
     curl->easy_setopt(transfer->easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
     curl->easy_setopt(transfer->easy, CURLOPT_OPENSOCKETDATA, transfer);
-    curl->easy_setopt(transfer->easy, CURLOPT_WRITEFUNCTION, take_answer);
+    curl->easy_setopt(transfer->easy, CURLOPT_WRITEFUNCTION, discard_response);
     curl->easy_setopt(transfer->easy, CURLOPT_WRITEDATA, transfer);
     curl->easy_setopt(transfer->easy, CURLOPT_PROXY, "");
     curl->easy_setopt(transfer->easy, CURLOPT_FOLLOWLOCATION, 0L);
     curl->easy_setopt(transfer->easy, CURLOPT_NOSIGNAL, 1L);
     curl->easy_setopt(transfer->easy, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    curl->easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, patience_ms);
-    /* When time is up, do not wait for a name server that stalls. */
+    curl->easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, timeout_ms);
+    /* On timeout, do not wait for a stalled DNS server. */
     curl->easy_setopt(transfer->easy, CURLOPT_QUICK_EXIT, 1L);
-    /* One that is kept is used for the same host alone, for which it was allowed. */
-    curl->easy_setopt(transfer->easy, CURLOPT_MAXAGE_CONN, (long)KEPT_S);
+    /* A pooled connection is only reused for the host for which it was allowed. */
+    curl->easy_setopt(transfer->easy, CURLOPT_MAXAGE_CONN, (long)IDLE_CONNECTION_S);
     list_append(&sender->transfers, &transfer->link);
     sender->count++;
     must(curl->multi_add_handle(sender->multi, transfer->easy) == CURLM_OK);
 }
 
 void sender_send(struct sender *sender, const struct delivery *delivery,
-                 const State__Subscription *to, struct letter *letter)
+                 const State__Subscription *to, struct notification *notification)
 {
     struct transfer *transfer = transfer_new(sender);
 
     transfer->delivery = *delivery;
-    transfer->letter = *letter;
-    *letter = (struct letter){0};
+    transfer->notification = *notification;
+    *notification = (struct notification){0};
     if (protocol_is_email(to->protocol)) {
         set_mail(transfer, to);
     } else {
-        set_http(transfer, to->endpoint, transfer->letter.headers, transfer->letter.header_count);
-        set_body(transfer, transfer->letter.body.base, transfer->letter.body.len);
+        set_http(transfer, to->endpoint, transfer->notification.headers,
+                 transfer->notification.header_count);
+        set_body(transfer, transfer->notification.body.base, transfer->notification.body.len);
     }
-    begin(transfer, SENDER_PATIENCE_MS);
+    begin(transfer, SENDER_TIMEOUT_MS);
 }
 
 void sender_request(struct sender *sender, const struct sender_request *request)
@@ -259,12 +266,12 @@ void sender_request(struct sender *sender, const struct sender_request *request)
         set_body(transfer, request->body, strlen(request->body));
         sender->curl->easy_setopt(transfer->easy, CURLOPT_CUSTOMREQUEST, request->method);
     }
-    begin(transfer, request->patience_ms);
+    begin(transfer, request->timeout_ms);
 }
 
-/* ---- how they end */
+/* ---- results */
 
-static void judge(const struct transfer *transfer, CURLcode code, struct sent *out)
+static void classify_result(const struct transfer *transfer, CURLcode code, struct sent *out)
 {
     const struct curl_library *curl = transfer->sender->curl;
     bool is_mail = transfer->recipients != NULL;
@@ -274,11 +281,11 @@ static void judge(const struct transfer *transfer, CURLcode code, struct sent *o
     out->end = DELIVERY_FAILED;
     if (transfer->is_refused) {
         out->end = DELIVERY_REFUSED;
-        snprintf(out->why, sizeof out->why, "--notify does not allow this address");
+        snprintf(out->error, sizeof out->error, "--notify does not allow this address");
         return;
     }
     curl->easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
-    if (code == CURLE_WRITE_ERROR && transfer->answered > SENDER_ANSWER)
+    if (code == CURLE_WRITE_ERROR && transfer->response_bytes > SENDER_RESPONSE_BYTES)
         code = CURLE_OK; /* The status is known. */
     curl->easy_getinfo(transfer->easy, CURLINFO_RETRY_AFTER, &retry_after_s);
     out->status = code == CURLE_OK ? status : 0;
@@ -287,9 +294,9 @@ static void judge(const struct transfer *transfer, CURLcode code, struct sent *o
     if (code == CURLE_OK && (is_mail || (status >= SUCCESS && status < AFTER_SUCCESS)))
         out->end = DELIVERY_DONE;
     else if (code == CURLE_OK)
-        snprintf(out->why, sizeof out->why, "the answer is %ld", status);
+        snprintf(out->error, sizeof out->error, "the response status is %ld", status);
     else
-        snprintf(out->why, sizeof out->why, "%s",
+        snprintf(out->error, sizeof out->error, "%s",
                  *transfer->error ? transfer->error : curl->easy_strerror(code));
 }
 
@@ -306,12 +313,12 @@ bool sender_ended(struct sender *sender, struct sent *out)
         return false;
     sender->curl->easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &transfer);
     *out = (struct sent){.delivery = transfer->delivery, .context = transfer->context};
-    judge(transfer, message->data.result, out);
-    end(transfer);
+    classify_result(transfer, message->data.result, out);
+    transfer_free(transfer);
     return true;
 }
 
-void sender_wait(struct sender *sender, int fd, int most_ms)
+void sender_wait(struct sender *sender, int fd, int max_ms)
 {
     struct curl_waitfd other = {.fd = fd, .events = CURL_WAIT_POLLIN};
     int running;
@@ -319,6 +326,6 @@ void sender_wait(struct sender *sender, int fd, int most_ms)
     sender->curl->multi_perform(sender->multi, &running);
     if ((size_t)running < sender->count)
         return;
-    sender->curl->multi_poll(sender->multi, &other, 1, most_ms, NULL);
+    sender->curl->multi_poll(sender->multi, &other, 1, max_ms, NULL);
     sender->curl->multi_perform(sender->multi, &running);
 }

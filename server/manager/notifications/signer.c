@@ -1,5 +1,5 @@
-/* Shows the certificate of the cluster's authority to receivers of notifications, who check their
- * signatures with it. */
+/* Serves the certificate of the cluster's authority, which receivers of notifications use to verify
+ * signatures. */
 #include <string.h>
 
 #include "proto/base/err.h"
@@ -7,7 +7,7 @@
 #include "server/manager/http/http_internal.h"
 #include "server/manager/notifications/notifications.h"
 
-enum MHD_Result answer_signer(struct exchange *exchange)
+enum MHD_Result answer_signer(struct http_exchange *exchange)
 {
     scope(guard_read_end) struct txn *txn = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;

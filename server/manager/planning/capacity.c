@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "server/api/state/tables.h"
 
-/* Takes pool. */
+/* Takes ownership of `pool`. */
 static void add(struct capacity *capacity, char *pool, uint32_t base, uint32_t weight)
 {
     capacity->pools[capacity->count] = pool;
@@ -28,7 +28,7 @@ int capacity_init(struct txn *txn, struct strategy strategy, bool is_fargate, st
 
         if (r < 0)
             return err_up(r);
-        if (!pool) /* The provider was deleted: name a pool that no worker can be of. */
+        if (!pool) /* The provider was deleted: use a pool name that no worker can have. */
             pool = mem_format("/%s", name);
         add(out, pool, item->has_base_count ? (uint32_t)item->base_count : 0,
             item->has_weight ? (uint32_t)item->weight : 0);

@@ -7,17 +7,17 @@
 #include "scheduler/view/view.h"
 #include "storage/env/env.h"
 
-/* All zeroes: any worker but Fargate's. */
+/* A zeroed struct means any worker except Fargate's. */
 struct capacity {
-    struct view_share *shares; /* Their names are those in `pools`. */
+    struct view_share *shares; /* Their pool names point into `pools`. */
     char **pools;
     size_t count;
 };
 
-/* Without a strategy launch type FARGATE means the pool of this name. Call capacity_fini() after a
- * failure, too. */
+/* Without a strategy, launch type FARGATE means the pool of that name. Call capacity_fini() even
+ * after a failure. */
 int capacity_init(struct txn *txn, struct strategy strategy, bool is_fargate, struct capacity *out);
 void capacity_fini(struct capacity *capacity);
 
-/* Does the pool serve all clusters? Fargate's do, since level 2. */
+/* Set *out to whether the pool serves all clusters. Fargate's pools do, from level 2 on. */
 int capacity_is_shared(struct txn *txn, const char *pool, bool *out);

@@ -11,11 +11,13 @@
 
 enum {
     SCHEDULE_BUDGET = 2048,
-    RETRY_REFUSED_MS = 100, /* When to plan anew what apply has refused, in part or whole. */
+    /* Delay before replanning what apply has refused, in whole or in part. */
+    RETRY_REFUSED_MS = 100,
 };
 
-/* A task's id begins with when it was made, in 48 bits: so the newest are neighbours in the tables,
- * and a thousand of them touch a few pages instead of a thousand. The other 80 are random. */
+/* A task id starts with its creation time in 48 bits, so the newest tasks are adjacent in the
+ * tables, and a thousand of them touch a few pages instead of a thousand. The other 80 bits are
+ * random. */
 static char *new_task_id(struct core *core)
 {
     char id[33], time[13];
@@ -83,10 +85,10 @@ static Command__Command *stop_command(struct core *core, const struct plan_item 
 static Command__ShiftStep *shift_step(const struct plan_item *item)
 {
     static const Command__ShiftEnd ends[] = {
-        [SHIFT_GOES_ON] = COMMAND__SHIFT_END__SHIFT_END_NONE,
+        [SHIFT_IN_PROGRESS] = COMMAND__SHIFT_END__SHIFT_END_NONE,
         [SHIFT_SUCCEEDED] = COMMAND__SHIFT_END__SHIFT_END_SUCCEEDED,
-        [SHIFT_WENT_BACK] = COMMAND__SHIFT_END__SHIFT_END_WENT_BACK,
-        [SHIFT_BACK_FAILED] = COMMAND__SHIFT_END__SHIFT_END_BACK_FAILED,
+        [SHIFT_ROLLED_BACK] = COMMAND__SHIFT_END__SHIFT_END_WENT_BACK,
+        [SHIFT_ROLLBACK_FAILED] = COMMAND__SHIFT_END__SHIFT_END_BACK_FAILED,
         [SHIFT_STOPPED] = COMMAND__SHIFT_END__SHIFT_END_STOPPED,
     };
     Command__ShiftStep *step = mem_new(Command__ShiftStep);
@@ -94,7 +96,8 @@ static Command__ShiftStep *shift_step(const struct plan_item *item)
     command__shift_step__init(step);
     step->from_step = item->from_step;
     step->end = ends[item->shift.end];
-    step->stage = (State__ShiftStage)item->shift.at.stage; /* view_shift.c: their numbers agree. */
+    /* The enum values match; see view_shift.c. */
+    step->stage = (State__ShiftStage)item->shift.at.stage;
     step->production = item->shift.at.production;
     step->test = item->shift.at.test;
     step->back = item->shift.at.back;
@@ -160,7 +163,7 @@ static Command__Command *note_command(struct core *core, const struct plan_item 
     return command;
 }
 
-/* If the command was refused, lost, or done in part only, plan again, but not at once. */
+/* If the command was refused, lost, or only partly applied, plan again after a delay. */
 static void plan_applied(struct core *core, struct proposal *proposal,
                          const Command__CommandResult *result)
 {
@@ -178,11 +181,11 @@ static void propose_item(struct core *core, const struct plan_item *item)
     case PLAN_START:
         proposal = propose(core, start_command(core, item), plan_applied);
         proposal->task_count = item->count;
-        propose_weighed(core, proposal, item->count);
+        propose_set_weight(core, proposal, item->count);
         break;
     case PLAN_STOP:
         proposal = propose(core, stop_command(core, item), plan_applied);
-        propose_weighed(core, proposal, item->count);
+        propose_set_weight(core, proposal, item->count);
         break;
     case PLAN_MOVE:
         proposal = propose(core, move_command(core, item), plan_applied);
@@ -200,7 +203,7 @@ static void propose_item(struct core *core, const struct plan_item *item)
 
 bool lead_may_plan(const struct core *core)
 {
-    return !propose_may_wait(core) && !zone_loss_suspected(core);
+    return !propose_should_wait(core) && !zone_loss_suspected(core);
 }
 
 void lead_plan(struct core *core)

@@ -12,11 +12,11 @@
 
 enum { EVERY_MS = 15 * 1000 };
 
-struct tally {
+struct pool_list {
     struct core *core;
     struct managed_pool *pools;
     size_t count;
-    bool any; /* A provider with managed scaling. */
+    bool any; /* There is a provider with managed scaling. */
 };
 
 static bool is_managed(const State__CapacityProvider *provider)
@@ -43,8 +43,8 @@ static struct pool_rules rules_of(const Ecs__AutoScalingGroupProvider *group)
 
     return (struct pool_rules){
         .target_percent = positive_or(scaling->target_capacity, 100),
-        .least_step = positive_or(scaling->minimum_scaling_step_size, 1),
-        .most_step = positive_or(scaling->maximum_scaling_step_size, LIMIT_SCALING_STEP),
+        .min_step = positive_or(scaling->minimum_scaling_step_size, 1),
+        .max_step = positive_or(scaling->maximum_scaling_step_size, LIMIT_SCALING_STEP),
         .warmup_ms = warmup_s * 1000,
         .drains = !group->has_managed_draining ||
                   group->managed_draining == ECS__MANAGED_DRAINING__VALUE__ENABLED,
@@ -53,36 +53,36 @@ static struct pool_rules rules_of(const Ecs__AutoScalingGroupProvider *group)
 
 static int each_provider(void *context, const State__CapacityProvider *provider)
 {
-    struct tally *tally = context;
+    struct pool_list *pool_list = context;
 
-    tally->any = is_managed(provider);
-    return tally->any;
+    pool_list->any = is_managed(provider);
+    return pool_list->any;
 }
 
-static void add_managed(struct tally *tally, const State__Cluster *cluster,
+static void add_managed(struct pool_list *pool_list, const State__Cluster *cluster,
                         const State__CapacityProvider *provider)
 {
     struct managed_pool *pool;
 
-    tally->pools = mem_resize(tally->pools, tally->count + 1, sizeof *tally->pools);
-    pool = &tally->pools[tally->count++];
+    pool_list->pools = mem_resize(pool_list->pools, pool_list->count + 1, sizeof *pool_list->pools);
+    pool = &pool_list->pools[pool_list->count++];
     pool->cluster_seq = cluster->seq;
     snprintf(pool->cluster, sizeof pool->cluster, "%s", cluster->name);
     snprintf(pool->provider, sizeof pool->provider, "%s", provider->name);
     snprintf(pool->name, sizeof pool->name, "%s", provider_pool(provider->spec));
     pool->rules = rules_of(provider->spec->auto_scaling_group_provider);
-    reservation_of(tally->core->view, cluster->seq, pool->name, &pool->reservation);
+    reservation_of(pool_list->core->view, cluster->seq, pool->name, &pool->reservation);
 }
 
-static int add(struct tally *tally, const State__Cluster *cluster, const char *name)
+static int add(struct pool_list *pool_list, const State__Cluster *cluster, const char *name)
 {
     State__CapacityProvider *provider;
-    int r = table_capacity_provider(tally->core->txn, name, &provider);
+    int r = table_capacity_provider(pool_list->core->txn, name, &provider);
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r); /* Fargate's providers have no record. */
     if (is_managed(provider))
-        add_managed(tally, cluster, provider);
+        add_managed(pool_list, cluster, provider);
     state__capacity_provider__free_unpacked(provider, NULL);
     return 0;
 }
@@ -98,7 +98,7 @@ static int each_cluster(void *context, const State__Cluster *cluster)
     return err_up(r);
 }
 
-/* Takes pools. */
+/* Takes ownership of `pools`. */
 static void publish(struct core *core, struct managed_pool *pools, size_t count)
 {
     struct managed_pool *old = core->managed_pools;
@@ -112,17 +112,17 @@ static void publish(struct core *core, struct managed_pool *pools, size_t count)
 
 int reservations_turn(struct core *core)
 {
-    struct tally tally = {.core = core};
+    struct pool_list pool_list = {.core = core};
     unsigned every_ms = core->config.reservations_ms;
     int r;
 
     if (core->now_ms < core->reservations_at_ms)
         return 0;
     core->reservations_at_ms = core->now_ms + (every_ms ? every_ms : EVERY_MS);
-    r = table_capacity_providers(core->txn, "", each_provider, &tally);
-    if (r == 0 && tally.any)
-        r = table_clusters(core->txn, 0, each_cluster, &tally);
-    publish(core, tally.pools, tally.count);
+    r = table_capacity_providers(core->txn, "", each_provider, &pool_list);
+    if (r == 0 && pool_list.any)
+        r = table_clusters(core->txn, 0, each_cluster, &pool_list);
+    publish(core, pool_list.pools, pool_list.count);
     return err_up(r);
 }
 
@@ -134,14 +134,14 @@ void reservations_forget(struct core *core)
 
 bool core_managed_pool(struct core *core, size_t index, struct managed_pool *out)
 {
-    bool is_there;
+    bool exists;
 
     pthread_mutex_lock(&core->status_lock);
-    is_there = index < core->managed_pool_count;
-    if (is_there)
+    exists = index < core->managed_pool_count;
+    if (exists)
         *out = core->managed_pools[index];
     pthread_mutex_unlock(&core->status_lock);
-    return is_there;
+    return exists;
 }
 
 void core_reservations(struct core *core, struct buffer *out)

@@ -1,7 +1,7 @@
 /*
- * What the leader has last counted of each cluster's capacity providers with managed scaling. The
- * core counts every few seconds (core_config.reservations_ms), since only its thread may look at
- * the scheduler's view.
+ * The leader's latest counts for each cluster's capacity providers with managed scaling. The core
+ * counts every few seconds (core_config.reservations_ms), since only its thread may read the
+ * scheduler's view.
  */
 #pragma once
 
@@ -22,6 +22,6 @@ struct managed_pool {
     struct reservation reservation;
 };
 
-/* Copy one of them, from any thread. False: there are no more, or this manager does not lead. They
- * may be counted anew between two calls. */
+/* Copy one pool, from any thread. Return false if there are no more, or this manager does not lead.
+ * The pools may be recounted between two calls. */
 bool core_managed_pool(struct core *core, size_t index, struct managed_pool *out);

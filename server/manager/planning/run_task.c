@@ -1,5 +1,5 @@
 /*
- * RunTask: places its tasks by the current view, before the command is proposed.
+ * RunTask: places the tasks using the current view, before the command is proposed.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
 
-/* The revision that a RunTask names; *out stays NULL when there is none: apply will say so. */
+/* Find the revision that a RunTask names. *out stays NULL if there is none; apply reports that. */
 static int find_definition(struct core *core, const char *text, State__TaskDefinition **out)
 {
     char *family = NULL;
@@ -58,8 +58,8 @@ static int add_failures(struct core *core, const State__Cluster *cluster,
         Ecs__Failure *failure = mem_new(Ecs__Failure);
 
         ecs__failure__init(failure);
-        failure->reason = place_reason_text(placed->reason, placed->lacks);
-        failure->detail = place_mend_text(placed->reason, placed->lacks);
+        failure->reason = place_reason_text(placed->reason, placed->missing);
+        failure->detail = place_hint_text(placed->reason, placed->missing);
         if (settings && placed->closest_seq != 0)
             failure->arn = arn_container_instance(settings, cluster->name, placed->closest_id);
         body->failures[body->n_failures++] = failure;
@@ -72,17 +72,17 @@ static int add_failures(struct core *core, const State__Cluster *cluster,
 static int run_capacity(struct txn *txn, const Ecs__RunTaskRequest *request,
                         const State__Cluster *cluster, struct capacity *out)
 {
-    struct strategy asked = {request->n_capacity_provider_strategy,
-                             request->capacity_provider_strategy};
+    struct strategy requested = {request->n_capacity_provider_strategy,
+                                 request->capacity_provider_strategy};
     bool is_fargate =
         request->has_launch_type && request->launch_type == ECS__LAUNCH_TYPE__VALUE__FARGATE;
 
-    return err_up(capacity_init(txn, strategy_choose(asked, request->has_launch_type, cluster),
+    return err_up(capacity_init(txn, strategy_choose(requested, request->has_launch_type, cluster),
                                 is_fargate, out));
 }
 
-/* Was a RunTask with this client token answered before? Then apply repeats the answer, whatever
- * room there is now. */
+/* Check whether a RunTask with this client token was already answered. If so, apply repeats the
+ * response, regardless of the current capacity. */
 static int is_answered(struct core *core, const Ecs__RunTaskRequest *request,
                        const State__Cluster *cluster, bool *out)
 {
@@ -104,16 +104,16 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
 {
     scope(place_result_fini) struct place_result placed = {0};
     scope(vpc_choice_fini) struct vpc_choice network = {0};
-    struct task_rules asked = {request->n_placement_constraints,
-                               request->placement_constraints,
-                               request->n_placement_strategy,
-                               request->placement_strategy,
-                               &network,
-                               false};
+    struct task_rules requested = {request->n_placement_constraints,
+                                   request->placement_constraints,
+                                   request->n_placement_strategy,
+                                   request->placement_strategy,
+                                   &network,
+                                   false};
     char *group = request->group && *request->group ? mem_string(request->group)
                                                     : mem_format("family:%s", definition->family);
     struct capacity capacity;
-    struct task_needs wish;
+    struct task_needs needs;
     bool is_shared = false, answered = false;
     int r = run_capacity(core->txn, request, cluster, &capacity);
 
@@ -121,7 +121,7 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
         r = capacity_is_shared(core->txn, capacity.shares[0].pool, &is_shared);
     if (r == 0 && request->network_configuration)
         r = vpc_choice_read(core->txn, vpc_names_of(request->network_configuration), &network);
-    task_needs_init(&wish, definition, &asked);
+    task_needs_init(&needs, definition, &requested);
     if (r == 0)
         place(core->view,
               &(struct place_request){
@@ -129,11 +129,11 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
                   .shared = is_shared,
                   .cpu = definition->cpu,
                   .memory = definition->memory,
-                  .ports = wish.ports,
-                  .port_count = wish.port_count,
-                  .pieces = wish.pieces,
-                  .piece_count = wish.piece_count,
-                  .rules = wish.rules,
+                  .ports = needs.ports,
+                  .port_count = needs.port_count,
+                  .resources = needs.resources,
+                  .resource_count = needs.resource_count,
+                  .rules = needs.rules,
                   .shares = capacity.shares,
                   .share_count = capacity.count,
                   .group = group,
@@ -141,7 +141,7 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
                   .count = request->has_count ? (size_t)request->count : 1,
               },
               &placed);
-    task_needs_fini(&wish);
+    task_needs_fini(&needs);
     capacity_fini(&capacity);
     free(group);
     if (r == 0 && placed.reason == PLACE_NO_WORKERS)
@@ -150,10 +150,10 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
         return err_up(r);
     *out_token = placed.token;
     if (placed.reason == PLACE_NO_WORKERS && !answered) {
-        scope(text_free) char *mend = place_mend_text(placed.reason, NULL);
+        scope(text_free) char *advice = place_hint_text(placed.reason, NULL);
 
         *out_problem = problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                                   "No Container Instances were found in your cluster. %s", mend);
+                                   "No Container Instances were found in your cluster. %s", advice);
         return 0;
     }
     body->family = mem_string(definition->family);
@@ -179,7 +179,7 @@ int lead_run_task(struct core *core, const Ecs__RunTaskRequest *request, Command
     r = find_cluster(core, request->cluster, &cluster);
     if (r == 0)
         r = find_definition(core, request->task_definition, &definition);
-    /* Apply will say what is wrong with a size. */
+    /* Apply reports an invalid size. */
     if (r == 0 && cluster && definition && definition->active &&
         task_override_sizes(definition, request->overrides) == 0 &&
         cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE)

@@ -21,17 +21,17 @@ struct view_quantity *quantities_of(State__Quantity *const *from, size_t count)
     return quantities;
 }
 
-struct view_quantity *pieces_of(const State__Worker *worker, size_t *out_count)
+struct view_quantity *worker_resources_of(const State__Worker *worker, size_t *out_count)
 {
-    struct view_quantity *pieces = quantities_of(worker->resources, worker->n_resources);
+    struct view_quantity *resources = quantities_of(worker->resources, worker->n_resources);
     size_t count = worker->n_resources;
 
     if (quantity_of(worker->resources, count, QUANTITY_ENI) == 0) {
-        pieces = mem_resize(pieces, count + 1, sizeof *pieces);
-        pieces[count++] = (struct view_quantity){QUANTITY_ENI, UINT32_MAX};
+        resources = mem_resize(resources, count + 1, sizeof *resources);
+        resources[count++] = (struct view_quantity){QUANTITY_ENI, UINT32_MAX};
     }
     *out_count = count;
-    return pieces;
+    return resources;
 }
 
 struct view_port *ports_of(State__Port *const *from, size_t count)
@@ -43,7 +43,7 @@ struct view_port *ports_of(State__Port *const *from, size_t count)
     return ports;
 }
 
-/* A worker that does not tell its architecture may have any. */
+/* A worker that does not report its architecture matches any. */
 static void add_architecture(struct buffer *out, const Ecs__RuntimePlatform *platform)
 {
     if (platform && platform->has_cpu_architecture)
@@ -57,10 +57,10 @@ static void add_architecture(struct buffer *out, const Ecs__RuntimePlatform *pla
 static void add_need(struct buffer *out, const struct task_requirement *need)
 {
     buffer_append_format(out, "%s%sattribute:%s %s%s", out->len ? " && " : "",
-                         need->before ? "(" : "", need->name, need->value ? "== " : "exists",
-                         need->value ? need->value : "");
-    if (need->before)
-        buffer_append_format(out, " || %s)", need->before);
+                         need->fallback_query ? "(" : "", need->name,
+                         need->value ? "== " : "exists", need->value ? need->value : "");
+    if (need->fallback_query)
+        buffer_append_format(out, " || %s)", need->fallback_query);
 }
 
 static void add_file_systems(struct buffer *out, const Ecs__RegisterTaskDefinitionRequest *spec)
@@ -76,8 +76,8 @@ static void add_file_systems(struct buffer *out, const Ecs__RegisterTaskDefiniti
     buffer_append_text(out, " || attribute:" EFS_ANY_ATTRIBUTE " exists)");
 }
 
-/* Zones count among the attributes, since an event then names them if no worker fits. */
-static void add_made_network(struct buffer *out, const struct vpc_choice *network)
+/* Zones are treated as attributes, so that the event names them if no worker fits. */
+static void add_vpc_network(struct buffer *out, const struct vpc_choice *network)
 {
     static const struct task_requirement filter = {
         SECURITY_GROUPS_ATTRIBUTE, NULL, "attribute:" LOOPBACK_TASKS_ATTRIBUTE " exists", true};
@@ -88,7 +88,8 @@ static void add_made_network(struct buffer *out, const struct vpc_choice *networ
         buffer_append_format(out, " && (%s)", zones);
 }
 
-/* Call last. What does not fit into a query is left to the worker, which checks it all. */
+/* Call this last. Whatever does not fit in the query is left to the worker, which checks
+ * everything. */
 static void add_host_access(struct buffer *out, const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     scope(host_items_fini) struct host_items requests = {0};
@@ -106,9 +107,10 @@ static void add_host_access(struct buffer *out, const Ecs__RegisterTaskDefinitio
     }
 }
 
-/* An expression for the attributes that the worker must have. Gives; NULL: it needs none. */
+/* Return an expression for the attributes that the worker must have, or NULL if there are none. The
+ * caller frees the result. */
 static char *platform_of(const Ecs__RegisterTaskDefinitionRequest *spec,
-                         const struct task_rules *asked)
+                         const struct task_rules *placement)
 {
     const struct task_requirement *needs[TASK_REQUIREMENTS_MAX];
     size_t count = task_definition_requires(spec, needs);
@@ -118,35 +120,37 @@ static char *platform_of(const Ecs__RegisterTaskDefinitionRequest *spec,
     for (size_t i = 0; i < count; i++)
         add_need(&text, needs[i]);
     add_file_systems(&text, spec);
-    if (asked->network && vpc_choice_is_made(asked->network))
-        add_made_network(&text, asked->network);
-    if (asked->connects)
+    if (placement->network && vpc_choice_is_custom(placement->network))
+        add_vpc_network(&text, placement->network);
+    if (placement->uses_service_connect)
         add_need(&text, &(struct task_requirement){.name = CONNECT_ATTRIBUTE});
     add_host_access(&text, spec);
     return text.len ? mem_string(buffer_text(&text)) : NULL;
 }
 
-/* A constraint without an expression allows no worker. */
+/* A constraint without an expression matches no worker. */
 static const char *text_of(const char *expression)
 {
     return expression ? expression : "";
 }
 
-static void add_members(struct view_rules *rules, const Ecs__RegisterTaskDefinitionRequest *spec,
-                        const struct task_rules *asked, const char *subnets)
+static void add_member_of_constraints(struct view_rules *rules,
+                                      const Ecs__RegisterTaskDefinitionRequest *spec,
+                                      const struct task_rules *placement, const char *subnets)
 {
-    const char **members =
-        mem_new_array(const char *, spec->n_placement_constraints + asked->constraint_count + 1);
+    const char **members = mem_new_array(const char *, spec->n_placement_constraints +
+                                                           placement->constraint_count + 1);
 
     if (subnets)
         members[rules->member_count++] = subnets;
     for (size_t i = 0; i < spec->n_placement_constraints; i++)
         members[rules->member_count++] = text_of(spec->placement_constraints[i]->expression);
-    for (size_t i = 0; i < asked->constraint_count; i++) {
-        if (asked->constraints[i]->type == ECS__PLACEMENT_CONSTRAINT_TYPE__VALUE__distinctInstance)
+    for (size_t i = 0; i < placement->constraint_count; i++) {
+        if (placement->constraints[i]->type ==
+            ECS__PLACEMENT_CONSTRAINT_TYPE__VALUE__distinctInstance)
             rules->distinct = true;
         else
-            members[rules->member_count++] = text_of(asked->constraints[i]->expression);
+            members[rules->member_count++] = text_of(placement->constraints[i]->expression);
     }
     rules->members = members;
 }
@@ -163,42 +167,43 @@ static enum view_strategy_kind kind_of(Ecs__PlacementStrategyType__Value type)
     }
 }
 
-static void add_strategies(struct view_rules *rules, const struct task_rules *asked)
+static void add_strategies(struct view_rules *rules, const struct task_rules *placement)
 {
-    struct view_strategy *strategies = mem_new_array(struct view_strategy, asked->strategy_count);
+    struct view_strategy *strategies =
+        mem_new_array(struct view_strategy, placement->strategy_count);
 
-    for (size_t i = 0; i < asked->strategy_count; i++)
+    for (size_t i = 0; i < placement->strategy_count; i++)
         strategies[i] = (struct view_strategy){
-            .kind = kind_of(asked->strategies[i]->type),
-            .field = asked->strategies[i]->field ? asked->strategies[i]->field : "",
+            .kind = kind_of(placement->strategies[i]->type),
+            .field = placement->strategies[i]->field ? placement->strategies[i]->field : "",
         };
     rules->strategies = strategies;
-    rules->strategy_count = asked->strategy_count;
+    rules->strategy_count = placement->strategy_count;
 }
 
 void task_needs_init(struct task_needs *out, const State__TaskDefinition *definition,
-                     const struct task_rules *asked)
+                     const struct task_rules *rules)
 {
     *out = (struct task_needs){
         .ports = ports_of(definition->host_ports, definition->n_host_ports),
         .port_count = definition->n_host_ports,
-        .pieces = quantities_of(definition->resources, definition->n_resources),
-        .piece_count = definition->n_resources,
-        .platform = platform_of(definition->spec, asked),
+        .resources = quantities_of(definition->resources, definition->n_resources),
+        .resource_count = definition->n_resources,
+        .platform = platform_of(definition->spec, rules),
     };
     out->rules.platform = out->platform;
-    if (asked->network && !vpc_choice_is_made(asked->network))
-        out->subnets = vpc_choice_expression(asked->network);
-    add_members(&out->rules, definition->spec, asked, out->subnets);
-    add_strategies(&out->rules, asked);
+    if (rules->network && !vpc_choice_is_custom(rules->network))
+        out->subnets = vpc_choice_expression(rules->network);
+    add_member_of_constraints(&out->rules, definition->spec, rules, out->subnets);
+    add_strategies(&out->rules, rules);
 }
 
-void task_needs_fini(struct task_needs *wish)
+void task_needs_fini(struct task_needs *needs)
 {
-    free(wish->ports);
-    free(wish->pieces);
-    free(wish->platform);
-    free(wish->subnets);
-    free((void *)wish->rules.members);
-    free((void *)wish->rules.strategies);
+    free(needs->ports);
+    free(needs->resources);
+    free(needs->platform);
+    free(needs->subnets);
+    free((void *)needs->rules.members);
+    free((void *)needs->rules.strategies);
 }

@@ -15,8 +15,9 @@
 
 /* ---- workers */
 
-/* May tasks start on the worker, and until when may its tasks stay? */
-static void set_stay(struct view_worker *put, const State__Worker *worker, State__ZoneStatus zone)
+/* Set whether tasks may start on the worker, and until when its tasks may stay. */
+static void set_availability(struct view_worker *put, const State__Worker *worker,
+                             State__ZoneStatus zone)
 {
     put->active = worker->status == STATE__WORKER_STATUS__WORKER_ACTIVE &&
                   zone == STATE__ZONE_STATUS__ZONE_OPEN;
@@ -51,8 +52,8 @@ static void put_worker(struct view *view, const State__Worker *worker,
         .memory_used = usage->memory,
         .ports_used = ports,
         .port_count = usage->n_ports,
-        .pieces_used = used,
-        .piece_used_count = usage->n_resources,
+        .resources_used = used,
+        .resource_used_count = usage->n_resources,
         .name = worker->name,
         .version = worker->version,
         .registered_ms = worker->registered_ms,
@@ -60,15 +61,15 @@ static void put_worker(struct view *view, const State__Worker *worker,
     scope(text_free) char *subnet = subnet_id_of_zone(worker->zone);
     struct query_attribute *attributes = attributes_with(
         worker, &(struct query_attribute){SUBNET_ATTRIBUTE, subnet}, &put.attribute_count);
-    struct view_quantity *has = pieces_of(worker, &put.piece_count);
+    struct view_quantity *resources = worker_resources_of(worker, &put.resource_count);
 
-    put.pieces = has;
+    put.resources = resources;
     put.attributes = attributes;
-    set_stay(&put, worker, zone);
+    set_availability(&put, worker, zone);
     view_put_worker(view, &put);
     free(attributes);
     free(used);
-    free(has);
+    free(resources);
     free(ports);
 }
 
@@ -103,22 +104,22 @@ static int feed_usage(struct view *view, struct txn *txn, uint64_t seq)
 {
     State__WorkerUsage *usage = NULL;
     struct view_port *ports;
-    struct view_quantity *pieces;
+    struct view_quantity *resources;
     int r = table_worker_usage(txn, seq, &usage);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     ports = ports_of(usage->ports, usage->n_ports);
-    pieces = quantities_of(usage->resources, usage->n_resources);
+    resources = quantities_of(usage->resources, usage->n_resources);
     view_use_worker(view, seq,
                     &(struct view_use){.cpu = usage->cpu,
                                        .memory = usage->memory,
                                        .ports = ports,
                                        .port_count = usage->n_ports,
-                                       .pieces = pieces,
-                                       .piece_count = usage->n_resources});
+                                       .resources = resources,
+                                       .resource_count = usage->n_resources});
     free(ports);
-    free(pieces);
+    free(resources);
     state__worker_usage__free_unpacked(usage, NULL);
     return 0;
 }
@@ -141,42 +142,42 @@ static int feed_service(struct view *view, struct txn *txn, uint64_t seq)
 
 /* ---- tasks */
 
-struct health_said {
-    State__HealthState checks; /* By the containers' own. */
+struct health_report {
+    State__HealthState checks; /* From the containers' own health checks. */
     State__HealthState targets;
     uint64_t started_ms;
 };
 
-/* view_task.healthy_ms. What a task's load balancers say counts together with its checks, and if
- * they say it the time that it has run does not count. */
-static uint64_t healthy_ms(const struct health_said *said, const struct feed_time *time)
+/* Compute view_task.healthy_ms. The load balancers' verdict counts together with the task's checks;
+ * if there is one, the time that the task has run is ignored. */
+static uint64_t healthy_ms(const struct health_report *report, const struct feed_time *time)
 {
-    uint64_t at_ms = said->started_ms + time->healthy_after_ms;
+    uint64_t at_ms = report->started_ms + time->healthy_after_ms;
 
-    if (said->targets != STATE__HEALTH_STATE__HEALTH_NONE &&
-        said->targets != STATE__HEALTH_STATE__HEALTH_HEALTHY)
+    if (report->targets != STATE__HEALTH_STATE__HEALTH_NONE &&
+        report->targets != STATE__HEALTH_STATE__HEALTH_HEALTHY)
         return VIEW_NEVER;
-    if (said->checks == STATE__HEALTH_STATE__HEALTH_HEALTHY)
+    if (report->checks == STATE__HEALTH_STATE__HEALTH_HEALTHY)
         return 0;
-    if (said->checks != STATE__HEALTH_STATE__HEALTH_NONE)
+    if (report->checks != STATE__HEALTH_STATE__HEALTH_NONE)
         return VIEW_NEVER;
-    if (said->targets == STATE__HEALTH_STATE__HEALTH_HEALTHY)
+    if (report->targets == STATE__HEALTH_STATE__HEALTH_HEALTHY)
         return 0;
     return time->healthy_after_ms == 0 || at_ms <= time->now_ms ? 0 : at_ms;
 }
 
-/* Put what is said of the task's health into the view. Without load balancers an unhealthy task is
- * replaced at once; otherwise the scheduler chooses when (scheduler/service/unhealthy.h). */
-static void set_health(struct view_task *put, const struct health_said *said,
+/* Put the task's reported health into the view. Without load balancers an unhealthy task is
+ * replaced immediately; otherwise the scheduler chooses when (scheduler/service/unhealthy.h). */
+static void set_health(struct view_task *put, const struct health_report *report,
                        const struct feed_time *time)
 {
-    bool fails = said->checks == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
-    bool balanced = said->targets != STATE__HEALTH_STATE__HEALTH_NONE;
+    bool fails = report->checks == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
+    bool balanced = report->targets != STATE__HEALTH_STATE__HEALTH_NONE;
 
-    put->healthy_ms = healthy_ms(said, time);
+    put->healthy_ms = healthy_ms(report, time);
     put->leaving |= fails && !balanced;
-    put->unhealthy = fails || said->targets == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
-    put->started_ms = balanced ? said->started_ms : 0;
+    put->unhealthy = fails || report->targets == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
+    put->started_ms = balanced ? report->started_ms : 0;
 }
 
 static int feed_task(struct view *view, struct txn *txn, const struct feed_time *time, uint64_t seq)
@@ -201,7 +202,8 @@ static int feed_task(struct view *view, struct txn *txn, const struct feed_time 
         };
 
         set_health(
-            &put, &(struct health_said){status->health, targets_health(status), status->started_ms},
+            &put,
+            &(struct health_report){status->health, targets_health(status), status->started_ms},
             time);
         view_put_task(view, &put);
     } else if (r == TABLE_ABSENT) {
@@ -215,10 +217,10 @@ static int feed_task(struct view *view, struct txn *txn, const struct feed_time 
     return err_up(r);
 }
 
-/* Updates a service's task from the change alone. For a standalone task the tables are read, which
- * have its group. */
-static void follow_task(struct view *view, const struct change *change,
-                        const struct feed_time *time)
+/* Update a service's task from the change alone. A standalone task is read from the tables instead,
+ * which have its group. */
+static void update_from_change(struct view *view, const struct change *change,
+                               const struct feed_time *time)
 {
     const struct changed_task *task = &change->task;
     struct view_task put = {
@@ -231,7 +233,7 @@ static void follow_task(struct view *view, const struct change *change,
         .protected_until_ms = task->protected_until_ms,
     };
 
-    set_health(&put, &(struct health_said){task->health, task->targets, task->started_ms}, time);
+    set_health(&put, &(struct health_report){task->health, task->targets, task->started_ms}, time);
     view_put_task(view, &put);
 }
 
@@ -254,9 +256,9 @@ static int each_service(void *context, const State__Service *service)
     return view_service_put(walk->view, walk->txn, service);
 }
 
-/* Feed all workers and services: the cluster's level decides whom a worker serves, and so where
- * services find room. */
-static int feed_owners(struct view *view, struct txn *txn)
+/* Feed all workers and services. The cluster's level determines which clusters a worker serves, and
+ * so where services find capacity. */
+static int feed_workers_and_services(struct view *view, struct txn *txn)
 {
     struct service_walk walk = {view, txn};
     int r = table_all_workers(txn, 0, each_worker, view);
@@ -281,7 +283,7 @@ int view_feed(struct view *view, struct txn *txn, const struct feed_time *time,
             break;
         case CHANGE_TASK:
             if (change->task.service_seq != 0)
-                follow_task(view, change, time);
+                update_from_change(view, change, time);
             else
                 r = feed_task(view, txn, time, change->seq);
             break;
@@ -295,7 +297,7 @@ int view_feed(struct view *view, struct txn *txn, const struct feed_time *time,
             r = feed_usage(view, txn, change->seq);
             break;
         case CHANGE_LEVEL:
-            r = feed_owners(view, txn);
+            r = feed_workers_and_services(view, txn);
             break;
         case CHANGE_WORKER_LOST:
         case CHANGE_DIFFERS:
@@ -327,7 +329,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
 int view_feed_all(struct view *view, struct txn *txn, const struct feed_time *time)
 {
     struct task_walk tasks = {view, time};
-    int r = feed_owners(view, txn);
+    int r = feed_workers_and_services(view, txn);
 
     if (r == 0)
         r = table_all_tasks(txn, 0, each_task, &tasks);

@@ -1,6 +1,6 @@
 /*
- * Feeds the scheduler's view from the tables: everything when a manager starts, then what has
- * changed.
+ * Feeds the scheduler's view from the tables: everything when a manager starts, and then the
+ * changes.
  */
 #pragma once
 
@@ -9,8 +9,8 @@
 #include "scheduler/view/view.h"
 #include "server/api/state/apply.h"
 
-/* A task without health checks is healthy when it has been RUNNING for healthy_after_ms. now_ms is
- * the wall clock. */
+/* A task without health checks is healthy once it has been RUNNING for healthy_after_ms. now_ms is
+ * wall-clock time. */
 struct feed_time {
     uint64_t now_ms;
     uint64_t healthy_after_ms;

@@ -14,35 +14,35 @@
 #include "server/manager/planning/task_needs.h"
 #include "server/manager/planning/view_shift.h"
 
-/* What a deployment in the view borrows. */
+/* The data that a deployment in the view borrows. */
 struct deployment_feed {
     char *id;
     struct view_avoided *avoided;
-    State__TaskDefinition *definition; /* NULL: there is none. */
-    struct task_needs wish;
+    State__TaskDefinition *definition; /* NULL if it does not exist. */
+    struct task_needs needs;
 };
 
 struct deployments {
     struct txn *txn;
     const State__Service *service;
-    const struct view_shift *shift; /* NULL: none. */
+    const struct view_shift *shift; /* May be NULL. */
     struct view_deployment *items;
     struct deployment_feed *feeds;
     size_t count;
 };
 
-static int make_wish(const struct deployments *all, const State__Deployment *deployment,
-                     struct deployment_feed *feed)
+static int init_needs(const struct deployments *all, const State__Deployment *deployment,
+                      struct deployment_feed *feed)
 {
     const Ecs__CreateServiceRequest *spec = all->service->spec;
     State__ServiceRevision *revision = NULL;
     scope(vpc_choice_fini) struct vpc_choice network = {0};
-    struct task_rules asked = {0};
+    struct task_rules rules = {0};
     bool has_address = feed->definition->spec && task_has_address(feed->definition->spec);
     int r = 0;
 
     if (spec)
-        asked = (struct task_rules){spec->n_placement_constraints,
+        rules = (struct task_rules){spec->n_placement_constraints,
                                     spec->placement_constraints,
                                     spec->n_placement_strategy,
                                     spec->placement_strategy,
@@ -52,11 +52,11 @@ static int make_wish(const struct deployments *all, const State__Deployment *dep
         r = table_service_revision(all->txn, deployment->service_seq, deployment->seq, &revision);
     if (revision) {
         r = vpc_choice_read(all->txn, vpc_names_of(revision_network(revision)), &network);
-        asked.network = has_address ? &network : NULL;
-        asked.connects = revision->connect != NULL;
+        rules.network = has_address ? &network : NULL;
+        rules.uses_service_connect = revision->connect != NULL;
     }
     if (r >= 0)
-        task_needs_init(&feed->wish, feed->definition, &asked);
+        task_needs_init(&feed->needs, feed->definition, &rules);
     if (revision)
         state__service_revision__free_unpacked(revision, NULL);
     return r < 0 ? err_up(r) : 0;
@@ -70,11 +70,11 @@ static enum deploy_rollout rollout_of(State__RolloutState state)
     case STATE__ROLLOUT_STATE__ROLLOUT_FAILED:
         return DEPLOY_FAILED;
     default:
-        return DEPLOY_GOING;
+        return DEPLOY_IN_PROGRESS;
     }
 }
 
-/* The deployment's own count, where each has one: in a traffic shift, or as a task set. */
+/* Return the deployment's own desired count, which it has in a traffic shift or as a task set. */
 static uint32_t desired_of(const struct deployments *all, const State__Deployment *deployment)
 {
     uint32_t desired = all->service->desired_count;
@@ -83,7 +83,7 @@ static uint32_t desired_of(const struct deployments *all, const State__Deploymen
                       : task_set_desired(desired, deployment->scale_permyriad);
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static struct view_avoided *avoided_of(const State__Deployment *deployment)
 {
     struct view_avoided *all = mem_new_array(struct view_avoided, deployment->n_failing_workers);
@@ -106,7 +106,7 @@ static int add_deployment(void *context, const State__Deployment *deployment)
     feed.id = mem_string(deployment->id);
     feed.avoided = avoided_of(deployment);
     if (feed.definition)
-        r = make_wish(all, deployment, &feed);
+        r = init_needs(all, deployment, &feed);
     all->items = mem_resize(all->items, all->count + 1, sizeof *all->items);
     all->feeds = mem_resize(all->feeds, all->count + 1, sizeof *all->feeds);
     all->feeds[all->count] = feed;
@@ -115,22 +115,22 @@ static int add_deployment(void *context, const State__Deployment *deployment)
         .id = feed.id,
         .primary = deployment->seq == all->service->primary_deployment_seq,
         .rollout = rollout_of(deployment->rollout_state),
-        .breaker_active = deployment_is_doubted(all->service, deployment),
+        .breaker_active = deployment_needs_healthy_task(all->service, deployment),
         .bake_ms = deployment->bake_ms,
         .cpu = feed.definition ? feed.definition->cpu : 0,
         .memory = feed.definition ? feed.definition->memory : 0,
-        .ports = feed.wish.ports,
-        .port_count = feed.wish.port_count,
-        .pieces = feed.wish.pieces,
-        .piece_count = feed.wish.piece_count,
-        .rules = feed.wish.rules,
+        .ports = feed.needs.ports,
+        .port_count = feed.needs.port_count,
+        .resources = feed.needs.resources,
+        .resource_count = feed.needs.resource_count,
+        .rules = feed.needs.rules,
         .start_after_ms = deployment->start_after_ms,
         .avoided = feed.avoided,
         .avoided_count = deployment->n_failing_workers,
         .desired_count = desired_of(all, deployment),
         .ends = deployment->draining,
     };
-    /* After a failure, too: what the deployment holds is freed with the others. */
+    /* Added even after a failure, so that its data is freed with the others. */
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -139,7 +139,7 @@ static void deployments_fini(struct deployments *all)
     for (size_t i = 0; i < all->count; i++) {
         struct deployment_feed *feed = &all->feeds[i];
 
-        task_needs_fini(&feed->wish);
+        task_needs_fini(&feed->needs);
         if (feed->definition)
             state__task_definition__free_unpacked(feed->definition, NULL);
         free(feed->avoided);
@@ -182,8 +182,8 @@ static uint64_t grace_ms(const Ecs__CreateServiceRequest *spec)
                : 0;
 }
 
-static int put_with(struct view *view, struct txn *txn, const State__Service *service,
-                    const struct view_shift *shift)
+static int put_service(struct view *view, struct txn *txn, const State__Service *service,
+                       const struct view_shift *shift)
 {
     struct capacity capacity = {0};
     bool is_shared = false;
@@ -209,9 +209,9 @@ static int put_with(struct view *view, struct txn *txn, const State__Service *se
             .grace_ms = grace_ms(service->spec),
             .shares = capacity.shares,
             .share_count = capacity.count,
-            .apart = shift || service_is_external(service->spec),
+            .independent = shift || service_is_external(service->spec),
             .shift = shift,
-            .balances = service->spec && balance_wanted(service->spec),
+            .balances = service->spec && balance_is_enabled(service->spec),
             .deployments = all.items,
             .deployment_count = all.count,
         };
@@ -232,13 +232,13 @@ int view_service_put(struct view *view, struct txn *txn, const State__Service *s
     int r;
 
     if (service->shifting_deployment_seq == 0)
-        return err_up(put_with(view, txn, service, NULL));
+        return err_up(put_service(view, txn, service, NULL));
     r = table_service_deployment(txn, service->seq, service->shifting_deployment_seq, &record);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (record->shift) {
         view_shift_of(record, &shift);
-        r = put_with(view, txn, service, &shift);
+        r = put_service(view, txn, service, &shift);
         view_shift_fini(&shift);
     } else {
         r = err_new(-EUCLEAN);

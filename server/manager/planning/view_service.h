@@ -1,5 +1,5 @@
 /*
- * Puts services with their deployments from the tables into the scheduler's view.
+ * Puts services and their deployments from the tables into the scheduler's view.
  */
 #pragma once
 
@@ -8,5 +8,5 @@
 
 struct txn;
 
-/* Put the service into the view, or replace it there. */
+/* Add the service to the view, or replace it. */
 int view_service_put(struct view *view, struct txn *txn, const State__Service *service);

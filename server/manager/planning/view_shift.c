@@ -15,12 +15,12 @@ enum {
     CANARY_BAKE_MINUTES = 10,
 };
 
-/* So long CodeDeploy waits for tasks. */
-#define CODE_DEPLOY_PATIENCE_MS (60 * MINUTE_MS)
+/* How long CodeDeploy waits for tasks. */
+#define CODE_DEPLOY_TIMEOUT_MS (60 * MINUTE_MS)
 
 static_assert((int)SHIFT_RECONCILE_SERVICE == (int)STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE &&
                   (int)SHIFT_CLEAN_UP == (int)STATE__SHIFT_STAGE__SHIFT_CLEAN_UP,
-              "the numbers of stages are on disk");
+              "the stage numbers are stored on disk");
 
 static uint64_t minutes_ms(bool has, int32_t minutes, int32_t otherwise)
 {
@@ -39,10 +39,10 @@ static uint32_t step_of(bool has, double percent, uint32_t otherwise)
 static struct shift_config config_of(const Ecs__DeploymentConfiguration *configuration)
 {
     struct shift_config config = {.first_step = SHIFT_ALL, .later_step = SHIFT_ALL};
-    const Ecs__LinearConfiguration none = ECS__LINEAR_CONFIGURATION__INIT;
-    const Ecs__CanaryConfiguration nothing = ECS__CANARY_CONFIGURATION__INIT;
-    const Ecs__LinearConfiguration *linear = &none;
-    const Ecs__CanaryConfiguration *canary = &nothing;
+    const Ecs__LinearConfiguration default_linear = ECS__LINEAR_CONFIGURATION__INIT;
+    const Ecs__CanaryConfiguration default_canary = ECS__CANARY_CONFIGURATION__INIT;
+    const Ecs__LinearConfiguration *linear = &default_linear;
+    const Ecs__CanaryConfiguration *canary = &default_canary;
 
     if (!configuration)
         return config;
@@ -73,14 +73,14 @@ static struct shift_hook hook_of(const Ecs__DeploymentLifecycleHookDetail *detai
         .on_timeout =
             detail->timeout_action == ECS__DEPLOYMENT_LIFECYCLE_HOOK_ACTION__VALUE__CONTINUE
                 ? SHIFT_HOOK_CONTINUES
-                : SHIFT_HOOK_GOES_BACK,
+                : SHIFT_HOOK_ROLLS_BACK,
         .expires_ms = (uint64_t)detail->expires_at,
     };
 
     if (detail->status == ECS__DEPLOYMENT_LIFECYCLE_HOOK_STATUS__VALUE__SUCCEEDED)
         hook.state = SHIFT_HOOK_CONTINUES;
     else if (detail->status == ECS__DEPLOYMENT_LIFECYCLE_HOOK_STATUS__VALUE__FAILED)
-        hook.state = SHIFT_HOOK_GOES_BACK;
+        hook.state = SHIFT_HOOK_ROLLS_BACK;
     return hook;
 }
 
@@ -95,7 +95,7 @@ void view_shift_of(const State__ServiceDeployment *record, struct view_shift *ou
     if (shift->baked)
         config.bake_ms = 0;
     if (record->code_deployment_id[0])
-        config.patience_ms = CODE_DEPLOY_PATIENCE_MS;
+        config.timeout_ms = CODE_DEPLOY_TIMEOUT_MS;
     *out = (struct view_shift){
         .config = config,
         .at = {.stage = (enum shift_stage)shift->stage,

@@ -1,9 +1,9 @@
 /*
- * Counts the tasks of each service and the workers of each zone, for /metrics. Every manager counts
- * in its own tables, so that there are figures while none leads.
+ * Counts each service's tasks and each zone's workers, for /metrics. Every manager counts in its
+ * own tables, so the figures are available even without a leader.
  *
- * Anybody may ask for /metrics, and a count reads all services. So its text is kept while the
- * tables stay as they are; and while they change, counting takes at most a twentieth of the time.
+ * Anyone may request /metrics, and a count reads all services. So the text is cached while the
+ * tables are unchanged, and while they change, counting takes at most a twentieth of the time.
  */
 #pragma once
 
@@ -12,14 +12,16 @@
 #include "proto/base/bytes.h"
 #include "storage/env/env.h"
 
-struct census;
+struct workload_counts;
 
-/* Borrows env until census_free(). Gives. */
-struct census *census_new(struct env *env);
-void census_free(struct census *census); /* NULL is fine. */
+/* Borrows `env` until workload_counts_free(). The caller frees the result. */
+struct workload_counts *workload_counts_new(struct env *env);
+void workload_counts_free(struct workload_counts *workload_counts); /* Accepts NULL. */
 
-/* Append the lines. applied_index: what the tables show at least. From any thread. */
-int census_print(struct census *census, uint64_t applied_index, struct buffer *out);
+/* Append the lines. `applied_index` is an index that the tables have reached. Callable from any
+ * thread. */
+int workload_counts_print(struct workload_counts *workload_counts, uint64_t applied_index,
+                          struct buffer *out);
 
-/* The lines of one count, with nothing kept. */
-int census_take(struct txn *txn, struct buffer *out);
+/* Count and append the lines, without caching. */
+int workload_counts_collect(struct txn *txn, struct buffer *out);

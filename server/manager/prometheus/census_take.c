@@ -1,4 +1,4 @@
-/* One count of the services and workers of all clusters. */
+/* Counts the services and workers of all clusters once. */
 #include <errno.h>
 #include <string.h>
 
@@ -12,12 +12,14 @@ static const struct {
     const char *name, *help;
 } families[FAMILIES] = {
     [DESIRED] = {"cais_service_tasks_desired", "The service's desired count."},
-    [RUNNING] = {"cais_service_tasks_running", "Its tasks that run, and are not being stopped."},
-    [PENDING] = {"cais_service_tasks_pending", "Its tasks that are placed, and do not run yet."},
+    [RUNNING] = {"cais_service_tasks_running",
+                 "The service's tasks that are running and not being stopped."},
+    [PENDING] = {"cais_service_tasks_pending",
+                 "The service's tasks that are placed but not running yet."},
     [FAILED_AT] = {"cais_service_deployment_failed_timestamp_seconds",
                    "When the service's newest deployment failed or was stopped, if it did."},
-    [CONNECTED] = {"cais_workers_connected", "Workers that are in touch with the leader."},
-    [LOST] = {"cais_workers_lost", "Workers that were given up as silent, and are not removed."},
+    [CONNECTED] = {"cais_workers_connected", "Workers that are connected to the leader."},
+    [LOST] = {"cais_workers_lost", "Workers that were declared lost and have not been removed."},
     [DRAINING] = {"cais_workers_draining", "Workers that are being drained, connected or not."},
 };
 
@@ -26,13 +28,13 @@ struct zone {
     uint64_t connected, lost, draining;
 };
 
-/* Prometheus wants the lines of a family together, so each is collected by itself. */
+/* Prometheus needs a family's lines together, so each family has its own buffer. */
 struct count {
     struct txn *txn;
     struct buffer lines[FAMILIES];
     uint64_t failed_count;
 
-    /* Of the cluster that is being counted. */
+    /* State for the cluster that is being counted. */
     const char *cluster;
     struct buffer labels;
     struct zone *zones;
@@ -64,10 +66,10 @@ static int add_tasks(void *context, const State__Deployment *deployment)
 
     tasks->running += deployment->running_count;
     tasks->pending += deployment->pending_count;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-/* NULL: it has not failed. */
+/* Return NULL if the deployment has not failed. */
 static const char *failure_outcome(State__Course course)
 {
     switch (course) {
@@ -102,7 +104,7 @@ static int add_service(void *context, const State__Service *service)
     int r;
 
     if (service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE)
-        return WALK_ON;
+        return WALK_CONTINUE;
     r = table_deployments(count->txn, service->seq, add_tasks, &tasks);
     if (r < 0)
         return err_up(r);
@@ -134,7 +136,7 @@ static int count_worker(void *context, struct txn *txn, uint64_t seq)
     int r = table_worker(txn, seq, &worker);
 
     if (r == 0 && worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
-        return WALK_ON;
+        return WALK_CONTINUE;
     if (r == 0)
         r = table_worker_usage(txn, seq, &usage);
     if (r != 0)
@@ -143,7 +145,7 @@ static int count_worker(void *context, struct txn *txn, uint64_t seq)
     zone->connected += usage->connected != 0;
     zone->lost += !usage->connected;
     zone->draining += worker->status == STATE__WORKER_STATUS__WORKER_DRAINING;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int add_workers(struct count *count, uint64_t cluster_seq)
@@ -163,7 +165,7 @@ static int add_workers(struct count *count, uint64_t cluster_seq)
     return err_up(r);
 }
 
-/* ---- all of it */
+/* ---- entry point */
 
 static int add_cluster(void *context, const State__Cluster *cluster)
 {
@@ -175,7 +177,7 @@ static int add_cluster(void *context, const State__Cluster *cluster)
     return err_up(r < 0 ? r : add_workers(count, cluster->seq));
 }
 
-int census_take(struct txn *txn, struct buffer *out)
+int workload_counts_collect(struct txn *txn, struct buffer *out)
 {
     struct count count = {.txn = txn};
     int r = table_clusters(txn, 0, add_cluster, &count);

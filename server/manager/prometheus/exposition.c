@@ -26,7 +26,7 @@ void exposition_sample(struct buffer *out, const char *name, const char *labels,
     buffer_append_format(out, "%s{%s} %" PRIu64 "\n", name, labels, value);
 }
 
-/* The format has these three escapes, and refuses the others of JSON. */
+/* The format has these three escapes, and rejects JSON's others. */
 static const char *escape_of(char c)
 {
     return c == '\\' ? "\\\\" : c == '"' ? "\\\"" : c == '\n' ? "\\n" : NULL;

@@ -11,7 +11,8 @@ static void add_version(const struct core_status *status, struct buffer *out)
     scope(buffer_fini) struct buffer labels = {0};
 
     exposition_label(&labels, "version", levels_known.release);
-    exposition_family(out, "gauge", "cais_build_info", "1, with this manager's version.");
+    exposition_family(out, "gauge", "cais_build_info",
+                      "Always 1, labelled with this manager's version.");
     exposition_sample(out, "cais_build_info", buffer_text(&labels), 1);
     exposition_gauge(out, "cais_cluster_level", "The cluster's level.", status->level);
 }
@@ -40,18 +41,18 @@ static void add_raft(const struct core_status *status, struct buffer *out)
                 status->standbys.members);
     if (leads)
         add_by_role(out, "cais_managers_reachable",
-                    "Of them, those that answer the leader, and the leader itself.",
+                    "Members that respond to the leader, including the leader itself.",
                     status->voters.reachable, status->standbys.reachable);
 }
 
-/* The transaction keeps the environment from being grown or exchanged meanwhile. */
+/* The transaction prevents the environment from being resized or replaced in the meantime. */
 static void add_state(struct env *env, uint64_t limit_bytes, struct buffer *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
     size_t used, mapped;
 
     if (limit_bytes > 0)
-        exposition_gauge(out, "cais_state_limit_bytes", "The most that the state may take.",
+        exposition_gauge(out, "cais_state_limit_bytes", "The maximum size of the state.",
                          limit_bytes);
     if (read_stale(env, &txn) < 0)
         return;
@@ -63,16 +64,15 @@ static void add_disk(const struct core_status *status, const struct env *env, st
 {
     struct statvfs disk;
 
-    exposition_gauge(out, "cais_disk_full", "1 if this manager's disk is full but for its reserve.",
-                     status->disk_full);
-    exposition_gauge(out, "cais_enciphered",
-                     "1 if what this manager keeps on its disk is enciphered.",
+    exposition_gauge(out, "cais_disk_full",
+                     "1 if this manager's disk is full except for its reserve.", status->disk_full);
+    exposition_gauge(out, "cais_enciphered", "1 if this manager's data on disk is encrypted.",
                      env_keys(env) != NULL);
     if (statvfs(env_dir(env), &disk) < 0)
         return;
     exposition_gauge(out, "cais_disk_size_bytes", "The size of the state's file system.",
                      (uint64_t)disk.f_blocks * disk.f_frsize);
-    exposition_gauge(out, "cais_disk_free_bytes", "What is free there.",
+    exposition_gauge(out, "cais_disk_free_bytes", "Free space on the state's file system.",
                      (uint64_t)disk.f_bavail * disk.f_frsize);
 }
 
@@ -84,6 +84,6 @@ void manager_health_print(const struct core_status *status, struct env *env, uin
     add_state(env, limit_bytes, out);
     add_disk(status, env, out);
     exposition_gauge(out, "cais_certificate_ends_seconds",
-                     "When this manager's certificate runs out, in seconds since the epoch.",
+                     "When this manager's certificate expires, in seconds since the epoch.",
                      (uint64_t)status->certificate_ends_s);
 }

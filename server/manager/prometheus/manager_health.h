@@ -1,5 +1,5 @@
 /*
- * The lines of /metrics about a manager itself: its version, its place in Raft, and its disk.
+ * The /metrics lines about the manager itself: its version, Raft state and disk.
  */
 #pragma once
 
@@ -7,6 +7,6 @@
 #include "server/manager/core/call.h"
 #include "storage/env/env.h"
 
-/* limit_bytes: the most that the state may take; 0: there is no limit. From any thread. */
+/* `limit_bytes` is the maximum size of the state, or 0 for no limit. Callable from any thread. */
 void manager_health_print(const struct core_status *status, struct env *env, uint64_t limit_bytes,
                           struct buffer *out);

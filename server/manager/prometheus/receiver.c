@@ -21,8 +21,8 @@
 
 enum {
     CONNECT_MS = 5000,
-    PATIENCE_MS = 30000,
-    ANSWER_CHARS = 200, /* Of an answer's body, for the log. */
+    TIMEOUT_MS = 30000,
+    RESPONSE_CHARS = 200, /* How much of a response body is logged. */
     TOO_MANY_REQUESTS = 429,
 };
 
@@ -30,14 +30,14 @@ struct receiver {
     struct receiver_config config;
     struct curl_library *curl;
     __typeof__(&snappy_compress) compress;
-    __typeof__(&snappy_max_compressed_length) compressed_most;
-    CURLM *multi; /* It keeps the connection. */
+    __typeof__(&snappy_max_compressed_length) max_compressed_length;
+    CURLM *multi; /* Keeps the connection open. */
     atomic_bool is_stopped;
-    char answer[ANSWER_CHARS + 1];
-    char why[CURL_ERROR_SIZE];
+    char response[RESPONSE_CHARS + 1];
+    char error[CURL_ERROR_SIZE];
 };
 
-/* ---- who asks */
+/* ---- credentials */
 
 static bool is_token(const char *text, size_t len)
 {
@@ -47,22 +47,23 @@ static bool is_token(const char *text, size_t len)
     return len > 0;
 }
 
-/* Append the header, if there is one. Returns NULL, or gives a sentence. */
+/* Append the Authorization header, if there is one. Return NULL, or an error message that the
+ * caller frees. */
 static char *read_authorization(const struct receiver_config *config, struct buffer *out)
 {
     scope(disk_secret_fini) struct buffer secret = {0};
     const char *file = config->token ? config->token : config->login, *line;
-    char *why = file ? disk_secret_read(file, NULL, &secret) : NULL;
+    char *error = file ? disk_secret_read(file, NULL, &secret) : NULL;
     size_t len;
 
-    if (!file || why)
-        return why;
+    if (!file || error)
+        return error;
     line = buffer_text(&secret);
     len = strcspn(line, "\r\n");
     if (config->token && !is_token(line, len))
-        return mem_format("%s: its first line has to be the token, without spaces", file);
+        return mem_format("%s: the first line must be the token, without spaces", file);
     if (!config->token && !memchr(line, ':', len))
-        return mem_format("%s: its first line has to be USER:PASSWORD", file);
+        return mem_format("%s: the first line must be USER:PASSWORD", file);
     buffer_append_text(out, config->token ? "Authorization: Bearer " : "Authorization: Basic ");
     if (config->token)
         buffer_append(out, line, len);
@@ -71,7 +72,7 @@ static char *read_authorization(const struct receiver_config *config, struct buf
     return NULL;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static char *check(const struct receiver_config *config)
 {
@@ -82,7 +83,7 @@ static char *check(const struct receiver_config *config)
     size_t host_len = strcspn(host, "/?#");
 
     if (host_len == 0 || !is_token(url, strlen(url)))
-        return mem_string("it is a URL, such as http://10.0.0.7:9090/api/v1/write");
+        return mem_string("it must be a URL, such as http://10.0.0.7:9090/api/v1/write");
     if (memchr(host, '@', host_len))
         return mem_string("a password belongs in a file: --prometheus-login");
     if (config->authority && access(config->authority, R_OK) < 0)
@@ -90,7 +91,8 @@ static char *check(const struct receiver_config *config)
     return read_authorization(config, &header);
 }
 
-/* It is not linked, since each supervisor of a task would load it, and C++'s library with it. */
+/* libsnappy is not linked, since every task supervisor would then load it, along with the C++
+ * library. */
 static bool load_snappy(struct receiver *receiver)
 {
     void *handle = dlopen(SNAPPY, RTLD_NOW); /* Never closed. */
@@ -98,17 +100,17 @@ static bool load_snappy(struct receiver *receiver)
     if (!handle)
         return false;
     *(void **)&receiver->compress = dlsym(handle, "snappy_compress");
-    *(void **)&receiver->compressed_most = dlsym(handle, "snappy_max_compressed_length");
-    return receiver->compress && receiver->compressed_most;
+    *(void **)&receiver->max_compressed_length = dlsym(handle, "snappy_max_compressed_length");
+    return receiver->compress && receiver->max_compressed_length;
 }
 
 char *receiver_open(const struct receiver_config *config, struct receiver **out)
 {
-    char *why = check(config);
+    char *error = check(config);
     struct receiver *receiver;
 
-    if (why)
-        return why;
+    if (error)
+        return error;
     receiver = mem_new(struct receiver);
     receiver->config = *config;
     receiver->curl = load_snappy(receiver) ? curl_library_load() : NULL;
@@ -131,7 +133,7 @@ void receiver_free(struct receiver *receiver)
     free(receiver);
 }
 
-bool receiver_rest(struct receiver *receiver, unsigned ms)
+bool receiver_sleep(struct receiver *receiver, unsigned ms)
 {
     uint64_t now_ms = core_loop_now_ms(), until_ms = now_ms + ms;
 
@@ -150,27 +152,27 @@ void receiver_stop(struct receiver *receiver)
 
 static void compress(const struct receiver *receiver, struct bytes plain, struct buffer *out)
 {
-    size_t len = receiver->compressed_most(plain.len);
+    size_t len = receiver->max_compressed_length(plain.len);
     snappy_status status = receiver->compress(plain.base ? plain.base : "", plain.len,
                                               (char *)buffer_extend(out, len), &len);
 
-    must(status == SNAPPY_OK); /* It fails only for want of room. */
+    must(status == SNAPPY_OK); /* It only fails if the buffer is too small. */
     out->len = len;
 }
 
-/* Keeps its beginning. */
-static size_t take_answer(char *data, size_t size, size_t count, void *context)
+/* Store the start of the response body. */
+static size_t store_response(char *data, size_t size, size_t count, void *context)
 {
     struct receiver *receiver = context;
-    size_t had = strlen(receiver->answer);
-    size_t len = size * count < ANSWER_CHARS - had ? size * count : ANSWER_CHARS - had;
+    size_t used = strlen(receiver->response);
+    size_t len = size * count < RESPONSE_CHARS - used ? size * count : RESPONSE_CHARS - used;
 
-    memcpy(receiver->answer + had, data, len);
-    receiver->answer[had + len] = '\0';
+    memcpy(receiver->response + used, data, len);
+    receiver->response[used + len] = '\0';
     return size * count;
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static struct curl_slist *headers_of(const struct curl_library *curl, struct buffer *authorization)
 {
     static const char *const fixed[] = {"Content-Encoding: snappy",
@@ -198,13 +200,13 @@ static void set_request(struct receiver *receiver, CURL *easy, struct curl_slist
     curl->easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
     curl->easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body->len);
     curl->easy_setopt(easy, CURLOPT_POSTFIELDS, body->base);
-    curl->easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_answer);
+    curl->easy_setopt(easy, CURLOPT_WRITEFUNCTION, store_response);
     curl->easy_setopt(easy, CURLOPT_WRITEDATA, receiver);
-    curl->easy_setopt(easy, CURLOPT_ERRORBUFFER, receiver->why);
+    curl->easy_setopt(easy, CURLOPT_ERRORBUFFER, receiver->error);
     curl->easy_setopt(easy, CURLOPT_PROXY, "");
     curl->easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl->easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    curl->easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)PATIENCE_MS);
+    curl->easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)TIMEOUT_MS);
     if (receiver->config.authority) {
         curl->easy_setopt(easy, CURLOPT_CAINFO, receiver->config.authority);
         curl->easy_setopt(easy, CURLOPT_CAPATH, NULL);
@@ -221,7 +223,7 @@ static CURLcode perform(struct receiver *receiver, CURL *easy)
     must(curl->multi_add_handle(receiver->multi, easy) == CURLM_OK);
     while (!atomic_load(&receiver->is_stopped) &&
            curl->multi_perform(receiver->multi, &count) == CURLM_OK && count > 0)
-        curl->multi_poll(receiver->multi, NULL, 0, PATIENCE_MS, NULL);
+        curl->multi_poll(receiver->multi, NULL, 0, TIMEOUT_MS, NULL);
     message = curl->multi_info_read(receiver->multi, &count);
     if (message && message->msg == CURLMSG_DONE)
         code = message->data.result;
@@ -229,22 +231,23 @@ static CURLcode perform(struct receiver *receiver, CURL *easy)
     return code;
 }
 
-/* A redirect is repeated like a failure: nobody has refused the samples, and the operator can mend
+/* A redirect is retried like a failure: nobody has refused the samples, and the operator can fix
  * the URL while they wait. */
-static enum receiver_outcome judge(struct receiver *receiver, CURL *easy, CURLcode code)
+static enum receiver_outcome classify_result(struct receiver *receiver, CURL *easy, CURLcode code)
 {
     long status = 0;
 
     if (code != CURLE_OK) {
-        if (!*receiver->why)
-            snprintf(receiver->why, sizeof receiver->why, "%s",
+        if (!*receiver->error)
+            snprintf(receiver->error, sizeof receiver->error, "%s",
                      receiver->curl->easy_strerror(code));
         return RECEIVER_FAILED;
     }
     receiver->curl->easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
-    snprintf(receiver->why, sizeof receiver->why, "the answer is %ld %s", status, receiver->answer);
+    snprintf(receiver->error, sizeof receiver->error, "the response is %ld %s", status,
+             receiver->response);
     if (status / 100 == 2)
-        return RECEIVER_TOOK;
+        return RECEIVER_ACCEPTED;
     return status / 100 == 4 && status != TOO_MANY_REQUESTS ? RECEIVER_REFUSED : RECEIVER_FAILED;
 }
 
@@ -258,7 +261,7 @@ static enum receiver_outcome post(struct receiver *receiver, struct buffer *auth
 
     mem_must_have(easy);
     set_request(receiver, easy, headers, body);
-    outcome = judge(receiver, easy, perform(receiver, easy));
+    outcome = classify_result(receiver, easy, perform(receiver, easy));
     curl->easy_cleanup(easy);
     curl->slist_free_all(headers);
     return outcome;
@@ -271,19 +274,19 @@ enum receiver_outcome receiver_write(struct receiver *receiver, struct bytes req
     scope(text_free) char *problem = read_authorization(&receiver->config, &authorization);
     enum receiver_outcome outcome = RECEIVER_FAILED;
 
-    *receiver->answer = '\0';
-    snprintf(receiver->why, sizeof receiver->why, "%s", problem ? problem : "");
+    *receiver->response = '\0';
+    snprintf(receiver->error, sizeof receiver->error, "%s", problem ? problem : "");
     if (!problem) {
         compress(receiver, request, &body);
         outcome = post(receiver, &authorization, &body);
     }
-    for (char *at = receiver->why; *at; at++)
+    for (char *at = receiver->error; *at; at++)
         if (!isprint((unsigned char)*at) || *at == '"' || *at == '\\')
             *at = ' ';
     return outcome;
 }
 
-const char *receiver_why(const struct receiver *receiver)
+const char *receiver_error(const struct receiver *receiver)
 {
-    return receiver->why;
+    return receiver->error;
 }

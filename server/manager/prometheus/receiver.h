@@ -1,9 +1,9 @@
 /*
- * The operator's server that takes remote writes: one request at a time, by libcurl and libsnappy,
- * which are both loaded when it is opened. No redirect is followed, and no proxy of the environment
- * is used.
+ * A client for the operator's remote write receiver. It sends one request at a time with libcurl
+ * and libsnappy, which are loaded on open. Redirects are not followed, and no proxy from the
+ * environment is used.
  *
- * For one thread, but for receiver_stop().
+ * Not thread-safe, except for receiver_stop().
  */
 #pragma once
 
@@ -14,29 +14,32 @@
 struct receiver;
 
 struct receiver_config {
-    const char *url; /* Borrowed until receiver_free(), as all this. */
-    /* Files, or NULL. The first two are read for each request, so that they may be replaced. */
-    const char *token;     /* A bearer token. */
-    const char *login;     /* USER:PASSWORD. */
-    const char *authority; /* PEM: by which an HTTPS server is known. NULL: as this machine does. */
+    const char *url; /* All strings here are borrowed until receiver_free(). */
+    /* File paths, or NULL. The first two files are read for each request, so they can be
+     * replaced. */
+    const char *token; /* A bearer token. */
+    const char *login; /* USER:PASSWORD. */
+    /* PEM CA certificates for an HTTPS server; NULL for the system's trust store. */
+    const char *authority;
 };
 
-/* Gives *out. Returns NULL, or gives a sentence that says what is wrong. */
+/* Return NULL and set *out, or return an error message. The caller frees either. */
 char *receiver_open(const struct receiver_config *config, struct receiver **out);
-void receiver_free(struct receiver *receiver); /* NULL is fine. */
+void receiver_free(struct receiver *receiver); /* Accepts NULL. */
 
 enum receiver_outcome {
-    RECEIVER_TOOK,
+    RECEIVER_ACCEPTED,
     RECEIVER_REFUSED, /* The same request must not be sent again. */
-    RECEIVER_FAILED,  /* It should be, later. */
+    RECEIVER_FAILED,  /* The request should be retried later. */
 };
 
-/* Send a packed prometheus.WriteRequest, and wait for the answer, 30 seconds at most. */
+/* Send a packed prometheus.WriteRequest, and wait up to 30 seconds for the response. */
 enum receiver_outcome receiver_write(struct receiver *receiver, struct bytes request);
-/* Why the last one was not taken, fit for a line of the log. Borrowed until the next. */
-const char *receiver_why(const struct receiver *receiver);
+/* Return why the last write was not accepted, sanitized for a log line. Valid until the next
+ * write. */
+const char *receiver_error(const struct receiver *receiver);
 
-/* Wait for so long. False: it was stopped. */
-bool receiver_rest(struct receiver *receiver, unsigned ms);
-/* Break off the write or the rest that goes on, and all later ones. From any thread. */
+/* Wait for `ms`. Return false if the receiver was stopped. */
+bool receiver_sleep(struct receiver *receiver, unsigned ms);
+/* Abort the current write or sleep, and all later ones. Callable from any thread. */
 void receiver_stop(struct receiver *receiver);

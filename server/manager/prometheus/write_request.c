@@ -11,7 +11,7 @@
 #include "server/api/cloudwatch/statistic.h"
 #include "server/manager/metrics/metrics.h"
 
-enum { LABELS_MOST = METRIC_DIMENSIONS + 3 }; /* With the name, the job and the unit. */
+enum { LABELS_MAX = METRIC_DIMENSIONS + 3 }; /* Including the name, job and unit. */
 
 static const struct {
     const char *suffix;
@@ -27,23 +27,27 @@ static const struct {
     {"_p99", {.kind = STATISTIC_PERCENTILE, .percent = 99}},
 };
 
-/* How many of them a metric has. */
-enum { OF_TASKS = 1, OF_OTHERS = 5, OF_TIMES = sizeof statistics / sizeof *statistics };
+/* How many of the statistics a metric has. */
+enum {
+    TASK_STATISTICS = 1,
+    DEFAULT_STATISTICS = 5,
+    DURATION_STATISTICS = sizeof statistics / sizeof *statistics
+};
 
 /* ---- names */
 
-/* Append a text in lower case, with one underscore for each run of what is no letter or digit.
- * parts_words: and one before a capital that follows a small letter or a digit. */
-static void append_name(struct buffer *out, const char *text, bool parts_words)
+/* Append a string in lowercase, with one underscore for each run of non-alphanumeric characters.
+ * With `split_words`, also add one before a capital that follows a lowercase letter or a digit. */
+static void append_name(struct buffer *out, const char *text, bool split_words)
 {
     unsigned char before = 0;
 
     for (const unsigned char *at = (const unsigned char *)text; *at; before = *at++) {
         bool is_kept = isascii(*at) && isalnum(*at);
-        bool begins_word = parts_words && isupper(*at) && (islower(before) || isdigit(before));
-        bool is_parted = out->len > 0 && out->base[out->len - 1] == '_';
+        bool begins_word = split_words && isupper(*at) && (islower(before) || isdigit(before));
+        bool ends_in_underscore = out->len > 0 && out->base[out->len - 1] == '_';
 
-        if ((!is_kept || begins_word || (out->len == 0 && isdigit(*at))) && !is_parted)
+        if ((!is_kept || begins_word || (out->len == 0 && isdigit(*at))) && !ends_in_underscore)
             buffer_append_text(out, "_");
         if (is_kept)
             buffer_append(out, &(char){(char)tolower(*at)}, 1);
@@ -51,7 +55,7 @@ static void append_name(struct buffer *out, const char *text, bool parts_words)
 }
 
 struct labels {
-    Prometheus__Label items[LABELS_MOST], *sorted[LABELS_MOST]; /* Their names are owned. */
+    Prometheus__Label items[LABELS_MAX], *sorted[LABELS_MAX]; /* Their names are owned. */
     size_t count;
 };
 
@@ -83,7 +87,7 @@ static void add_label(struct labels *labels, const char *name, const char *value
     labels->sorted[at] = label;
 }
 
-/* A name that is taken gets a prefix, as Prometheus does it with what it scrapes. */
+/* A name that is already in use gets a prefix, as Prometheus does for scraped labels. */
 static void add_dimension(struct labels *labels, const Cloudwatch__Dimension *dimension)
 {
     scope(buffer_fini) struct buffer plain = {0};
@@ -114,7 +118,7 @@ static void add_labels(struct labels *labels, const struct metric_view *view, co
         add_dimension(labels, view->metric.dimensions[i]);
 }
 
-/* False: a metric with these labels was there before. */
+/* Return false if a metric with these labels was already added. */
 static bool claim(struct write_request *request, const struct labels *labels)
 {
     scope(buffer_fini) struct buffer all = {0};
@@ -136,7 +140,7 @@ static bool claim(struct write_request *request, const struct labels *labels)
 
 /* ---- samples */
 
-/* The NaN that says that a series has ended. */
+/* The NaN value that marks a series as ended. */
 static double stale_marker(void)
 {
     const uint64_t bits = 0x7ff0000000000002;
@@ -146,7 +150,7 @@ static double stale_marker(void)
     return marker;
 }
 
-/* Requests that are packed one after the other are one request. */
+/* Concatenated packed requests form one request. */
 static void add_sample(struct write_request *request, struct labels *labels, double value)
 {
     Prometheus__Sample sample = PROMETHEUS__SAMPLE__INIT, *samples[] = {&sample};
@@ -167,12 +171,12 @@ static void add_sample(struct write_request *request, struct labels *labels, dou
 
 static size_t statistic_count(struct bytes key, const char *unit)
 {
-    if (metrics_key_is_of_task(key))
-        return OF_TASKS;
+    if (metrics_key_is_per_task(key))
+        return TASK_STATISTICS;
     return strcmp(unit, "Seconds") == 0 || strcmp(unit, "Milliseconds") == 0 ||
                    strcmp(unit, "Microseconds") == 0
-               ? OF_TIMES
-               : OF_OTHERS;
+               ? DURATION_STATISTICS
+               : DEFAULT_STATISTICS;
 }
 
 static bool add_metric(struct write_request *request, const struct metric_view *view,
@@ -186,7 +190,7 @@ static bool add_metric(struct write_request *request, const struct metric_view *
     append_name(&name, view->metric.namespace_, false);
     append_name(&name, "_", false);
     append_name(&name, view->metric.metric_name, true);
-    name.len -= name.base[name.len - 1] == '_'; /* Each suffix begins with one. */
+    name.len -= name.base[name.len - 1] == '_'; /* Each suffix starts with an underscore. */
     name_len = name.len;
     add_labels(&labels, view, buffer_text(&name), request->job);
     is_new = claim(request, &labels);

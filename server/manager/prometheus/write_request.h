@@ -1,11 +1,11 @@
 /*
- * CloudWatch's points of one minute as requests of Prometheus's remote write 1.0, under the names
- * that Prometheus's cloudwatch_exporter gives them:
+ * Encodes one minute of CloudWatch points as Prometheus remote write 1.0 requests, under the names
+ * that Prometheus's cloudwatch_exporter uses:
  *
  *     aws_ecs_cpuutilization_average{cluster_name="default",job="cais",unit="Percent"}
  *
- * A metric is a series for each statistic. Times also have three percentiles. A single task's
- * metrics have their average alone, since each is one sample.
+ * A metric becomes one series per statistic. Durations also get three percentiles. Per-task metrics
+ * get only the average, since each is one sample.
  */
 #pragma once
 
@@ -16,23 +16,23 @@
 #include "scheduler/view/textmap.h"
 #include "storage/metrics/set.h"
 
-/* Set `job` and `at_ms`; the rest begins as zeroes. */
+/* Set `job` and `at_ms`, and zero the rest. */
 struct write_request {
-    const char *job; /* The value of this label. Borrowed. */
+    const char *job; /* The value of the job label. Borrowed. */
     uint64_t at_ms;  /* The time of all samples. */
 
     struct buffer packed; /* A prometheus.WriteRequest. */
-    size_t sample_count;  /* In it. */
-    struct textmap names; /* Digests of all metrics that were added, also before it was cleared. */
+    size_t sample_count;  /* Samples in `packed`. */
+    struct textmap names; /* Digests of all added metrics, including those before a clear. */
 };
 
-/* Add the point of a metric, whose key metric_key() has made; other keys are passed over. set NULL:
- * the metric has ended, and its series are marked as stale. False: another metric that was added
- * has the same name and labels, and a receiver would refuse both. */
+/* Add a metric's point. Keys not made by metric_key() are skipped. If `set` is NULL, the metric has
+ * ended and its series are marked stale. Return false if another added metric has the same name and
+ * labels, since a receiver would refuse both. */
 bool write_request_add(struct write_request *request, struct bytes key,
                        const struct metric_set *set);
 
-/* Begin the next request of the same minute. */
+/* Start the next request for the same minute. */
 void write_request_clear(struct write_request *request);
 
 void write_request_fini(struct write_request *request);

@@ -10,7 +10,7 @@ void empty_receives_add(struct empty_receives *receives, const char *queue)
 {
     struct empty_receive_count *known = textmap_get(&receives->by_queue, queue);
 
-    if (!known && receives->by_queue.count < QUEUES_MOST) {
+    if (!known && receives->by_queue.count < QUEUES_MAX) {
         known = mem_zeroed(1, sizeof *known + strlen(queue) + 1);
         memcpy(known->queue, queue, strlen(queue) + 1);
         textmap_add(&receives->by_queue, known->queue, known);

@@ -1,6 +1,6 @@
 /*
- * Counts the receives that this manager has answered without a message, for each queue. They are in
- * no log and no table, so each manager tells its own (measure_queues.h).
+ * Counts, per queue, the receives that this manager has answered without a message. They are in no
+ * log and no table, so each manager reports its own (measure_queues.h).
  */
 #pragma once
 
@@ -11,11 +11,12 @@ struct empty_receive_count {
     char queue[];
 };
 
-/* All zeroes is an empty one. */
+/* A zeroed struct is empty. */
 struct empty_receives {
-    struct textmap by_queue; /* Of struct empty_receive_count. */
+    struct textmap by_queue; /* Values are struct empty_receive_count. */
 };
 
-/* Count one. It has at most as many names as there can be queues: further ones are not counted. */
+/* Count one receive. At most as many names are tracked as there can be queues; further ones are not
+ * counted. */
 void empty_receives_add(struct empty_receives *receives, const char *queue);
 void empty_receives_fini(struct empty_receives *receives);

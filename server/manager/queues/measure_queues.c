@@ -15,7 +15,7 @@
 enum {
     MINUTE_MS = 60000,
     AWAKE_MS = 15 * MINUTE_MS,
-    ROWS = 1000, /* Of one message to all managers. */
+    ROWS = 1000, /* Per broadcast message. */
 };
 
 enum column { VISIBLE, IN_FLIGHT, DELAYED, AGE, SENT, RECEIVED, DELETED, EMPTY, COLUMNS };
@@ -37,12 +37,12 @@ static const struct {
 
 struct row {
     struct queue_name name;
-    double values[COLUMNS]; /* NaN: it has no sample. */
+    double values[COLUMNS]; /* NaN if there is no sample. */
     char *dimensions[2];
     Metrics__Row message;
 };
 
-/* Gathers the rows of one period, and makes a message whenever there are enough. */
+/* Collects the rows of one period, and emits a message whenever there are enough. */
 struct points {
     struct broadcast *out;
     uint64_t from_ms;
@@ -84,7 +84,7 @@ static void points_flush(struct points *points)
     points->count = 0;
 }
 
-/* Returns the values of a new row, none of which has a sample yet. */
+/* Add a row without samples, and return its values. */
 static double *points_add(struct points *points, const char *queue)
 {
     struct row *row;
@@ -106,7 +106,7 @@ static double *points_add(struct points *points, const char *queue)
     return row->values;
 }
 
-/* Takes points. */
+/* Takes ownership of `points`. */
 static void points_end(struct points *points)
 {
     points_flush(points);
@@ -131,24 +131,24 @@ void measure_empty_receives(const struct empty_receives *receives, uint64_t from
     points_end(points);
 }
 
-/* ---- what is remembered */
+/* ---- state between readings */
 
 struct known {
-    uint64_t id; /* A queue of the same name that comes later has another. */
+    uint64_t id; /* A later queue with the same name has a different id. */
     uint64_t sent, received, deleted;
     uint64_t awake_until_ms;
-    bool is_watched; /* In this look an alarm wants each of its points. */
+    bool is_watched; /* In this reading, an alarm needs each of its points. */
     struct queue_name name;
 };
 
 struct measured_queues {
     struct textmap known;
-    uint64_t to_ms; /* Of the last look that came to its end; 0: there was none. */
+    uint64_t to_ms; /* Time of the last completed reading; 0 if there was none. */
 };
 
-struct look {
+struct sampling {
     struct txn *txn;
-    struct measured_queues *before; /* Queues move from there to `known`, unless they are gone. */
+    struct measured_queues *before; /* Queues that still exist move from here to `known`. */
     struct textmap known;
     struct points *points;
     uint64_t to_ms;
@@ -175,21 +175,21 @@ void measured_queues_free(struct measured_queues *queues)
     free(queues);
 }
 
-static struct known *remember(struct look *look, const State__Queue *queue)
+static struct known *remember(struct sampling *sampling, const State__Queue *queue)
 {
-    struct known *known = textmap_get(&look->before->known, queue->name);
+    struct known *known = textmap_get(&sampling->before->known, queue->name);
 
     if (known)
-        textmap_remove(&look->before->known, queue->name);
+        textmap_remove(&sampling->before->known, queue->name);
     else
         known = mem_new(struct known);
     if (known->id != queue->id) {
         *known = (struct known){.id = queue->id};
         snprintf(known->name.text, sizeof known->name.text, "%s", queue->name);
-        if (look->before->to_ms != 0) /* It was just made. */
-            known->awake_until_ms = look->to_ms + AWAKE_MS;
+        if (sampling->before->to_ms != 0) /* The queue was just created. */
+            known->awake_until_ms = sampling->to_ms + AWAKE_MS;
     }
-    textmap_add(&look->known, known->name.text, known);
+    textmap_add(&sampling->known, known->name.text, known);
     return known;
 }
 
@@ -209,86 +209,87 @@ static void watch(struct measured_queues *queues, const Cloudwatch__Metric *metr
 
 static int read_alarm(void *context, const State__Alarm *alarm)
 {
-    struct alarm_question question;
+    struct alarm_queries query;
     struct alarm_plan plan;
 
     if (!alarm->metric || !alarm_plan_read(alarm->metric, &plan) || plan.period_ms >= MINUTE_MS)
-        return WALK_ON;
-    alarm_question_init(&question, alarm->metric, NULL);
-    for (size_t i = 0; i < question.count; i++)
-        if (question.queries[i]->metric_stat)
-            watch(context, question.queries[i]->metric_stat->metric);
-    return WALK_ON;
+        return WALK_CONTINUE;
+    alarm_queries_init(&query, alarm->metric, NULL);
+    for (size_t i = 0; i < query.count; i++)
+        if (query.queries[i]->metric_stat)
+            watch(context, query.queries[i]->metric_stat->metric);
+    return WALK_CONTINUE;
 }
 
-/* ---- a look */
+/* ---- taking a reading */
 
-/* The tables may have been exchanged for older ones. */
-static double grown(uint64_t before, uint64_t now)
+/* The tables may have been replaced by older ones. */
+static double delta(uint64_t before, uint64_t now)
 {
     return now > before ? (double)(now - before) : 0;
 }
 
-static int add_point(struct look *look, const State__Queue *queue, const State__QueueCount *count,
-                     const struct known *known)
+static int add_point(struct sampling *sampling, const State__Queue *queue,
+                     const State__QueueCount *count, const struct known *known)
 {
     uint64_t oldest_ms;
     double *values;
-    int r = table_queue_oldest(look->txn, queue->seq, &oldest_ms);
+    int r = table_queue_oldest(sampling->txn, queue->seq, &oldest_ms);
 
     if (r < 0)
         return err_up(r);
-    values = points_add(look->points, queue->name);
+    values = points_add(sampling->points, queue->name);
     values[VISIBLE] = (double)count->visible;
     values[IN_FLIGHT] = (double)count->in_flight;
     values[DELAYED] = (double)count->delayed;
-    values[AGE] = oldest_ms ? floor(grown(oldest_ms, look->to_ms) / 1000) : 0;
+    values[AGE] = oldest_ms ? floor(delta(oldest_ms, sampling->to_ms) / 1000) : 0;
     values[EMPTY] = 0;
-    if (look->before->to_ms == 0)
+    if (sampling->before->to_ms == 0)
         return 0;
-    values[SENT] = grown(known->sent, count->sent);
-    values[RECEIVED] = grown(known->received, count->received);
-    values[DELETED] = grown(known->deleted, count->deleted);
+    values[SENT] = delta(known->sent, count->sent);
+    values[RECEIVED] = delta(known->received, count->received);
+    values[DELETED] = delta(known->deleted, count->deleted);
     return 0;
 }
 
 static int read_queue(void *context, const State__Queue *queue)
 {
-    struct look *look = context;
+    struct sampling *sampling = context;
     scope(queue_count_record_free) State__QueueCount *count = NULL;
-    struct known *known = remember(look, queue);
-    bool ends_minute = look->to_ms / MINUTE_MS != look->before->to_ms / MINUTE_MS;
-    int r = table_queue_count(look->txn, queue->seq, &count);
+    struct known *known = remember(sampling, queue);
+    bool ends_minute = sampling->to_ms / MINUTE_MS != sampling->before->to_ms / MINUTE_MS;
+    int r = table_queue_count(sampling->txn, queue->seq, &count);
 
     if (r < 0)
         return err_up(r);
     if (count->visible + count->in_flight + count->delayed > 0 ||
-        (look->before->to_ms != 0 &&
+        (sampling->before->to_ms != 0 &&
          (count->sent != known->sent || count->deleted != known->deleted)))
-        known->awake_until_ms = look->to_ms + AWAKE_MS;
-    if (ends_minute || known->is_watched || look->to_ms < known->awake_until_ms)
-        r = add_point(look, queue, count, known);
+        known->awake_until_ms = sampling->to_ms + AWAKE_MS;
+    if (ends_minute || known->is_watched || sampling->to_ms < known->awake_until_ms)
+        r = add_point(sampling, queue, count, known);
     known->sent = count->sent;
     known->received = count->received;
     known->deleted = count->deleted;
     known->is_watched = false;
-    return r < 0 ? err_up(r) : WALK_ON;
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
 int measure_queues(struct measured_queues *queues, struct env *env, uint64_t from_ms,
                    uint64_t to_ms, struct broadcast *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    struct look look = {.before = queues, .points = points_new(from_ms, out), .to_ms = to_ms};
+    struct sampling sampling = {
+        .before = queues, .points = points_new(from_ms, out), .to_ms = to_ms};
     int r = read_stale(env, &txn);
 
-    look.txn = txn;
+    sampling.txn = txn;
     if (r == 0 && queues->known.count > 0)
         r = table_alarms(txn, false, "", read_alarm, queues);
     if (r == 0)
-        r = table_queues(txn, "", "", read_queue, &look);
-    points_end(look.points);
+        r = table_queues(txn, "", "", read_queue, &sampling);
+    points_end(sampling.points);
     known_fini(&queues->known);
-    *queues = (struct measured_queues){.known = look.known, .to_ms = r < 0 ? 0 : to_ms};
+    *queues = (struct measured_queues){.known = sampling.known, .to_ms = r < 0 ? 0 : to_ms};
     return err_up(r);
 }

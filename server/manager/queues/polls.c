@@ -14,30 +14,31 @@
 
 static_assert(POLL_WAITS == QUEUE_WAIT_S + 1, "a list for each number of seconds");
 
-/* The polls of one queue. It exists while it has any. */
-struct line {
-    struct list link; /* In polls.lines. */
-    struct list stir; /* In polls.stirred, or in none. */
+/* The polls waiting on one queue. It exists only while it has any. */
+struct wait_list {
+    struct list link;       /* In polls.wait_lists. */
+    struct list dirty_link; /* In polls.dirty, or in no list. */
     uint64_t queue_id;
     struct queue_name name;
-    struct list polls; /* First come, first served. */
-    struct list hasty; /* Those of them that do not wait for a message. */
-    size_t writes;     /* Polls that were submitted and have not come back, */
-    size_t claimed;    /* and how many messages they may take. */
+    struct list polls;       /* First come, first served. */
+    struct list short_polls; /* The subset that does not wait for a message. */
+    size_t writes;           /* Polls that were submitted and have not returned. */
+    size_t claimed;          /* How many messages those polls may take. */
 };
 
 struct poll {
-    struct list link;  /* In polls.arrived or in its line; in none while its step is in the core. */
-    struct list haste; /* In its line's hasty, or in none. */
-    struct list timer; /* In polls.waits, from its first look until its time is up. */
+    /* In polls.arrived or its wait list; in no list while its step is in the core. */
+    struct list link;
+    struct list short_link; /* In its wait list's short_polls, or in no list. */
+    struct list timer;      /* In polls.waits, from when its queue is found until it times out. */
     struct core *core;
     struct call *call;
-    struct call step;  /* The read or the write that it has submitted. */
-    struct line *line; /* In which it stands, or which counts its write; or NULL. */
-    uint64_t until_ms; /* 0: it has not found its queue yet. */
+    struct call step;            /* The read or the write that it has submitted. */
+    struct wait_list *wait_list; /* The wait list that holds it or counts its write; or NULL. */
+    uint64_t until_ms;           /* 0 until it has found its queue. */
     unsigned wait_s;
     bool is_confirmed; /* The tables are at least as new as the call. */
-    bool was_beaten;   /* Its write found nothing: it keeps its place at the head. */
+    bool lost_race;    /* Its write found nothing, so it keeps its place at the head. */
 };
 
 static const Sqs__ReceiveMessageRequest *request_of(const struct poll *poll)
@@ -52,72 +53,72 @@ static size_t wanted_by(const struct poll *poll)
     return request->has_max_number_of_messages ? (size_t)request->max_number_of_messages : 1;
 }
 
-/* ---- lines */
+/* ---- wait lists */
 
-static struct line *find_line(struct polls *polls, uint64_t queue_id)
+static struct wait_list *find_wait_list(struct polls *polls, uint64_t queue_id)
 {
-    list_each (link, &polls->lines[queue_id % POLL_BUCKETS]) {
-        struct line *line = list_entry(link, struct line, link);
+    list_each (link, &polls->wait_lists[queue_id % POLL_BUCKETS]) {
+        struct wait_list *wait_list = list_entry(link, struct wait_list, link);
 
-        if (line->queue_id == queue_id)
-            return line;
+        if (wait_list->queue_id == queue_id)
+            return wait_list;
     }
     return NULL;
 }
 
-static struct line *line_of(struct polls *polls, const State__Queue *queue)
+static struct wait_list *wait_list_of(struct polls *polls, const State__Queue *queue)
 {
-    struct line *line = find_line(polls, queue->id);
+    struct wait_list *wait_list = find_wait_list(polls, queue->id);
 
-    if (line)
-        return line;
-    line = mem_new(struct line);
-    line->queue_id = queue->id;
-    snprintf(line->name.text, sizeof line->name.text, "%s", queue->name);
-    list_init(&line->stir);
-    list_init(&line->polls);
-    list_init(&line->hasty);
-    list_append(&polls->lines[queue->id % POLL_BUCKETS], &line->link);
-    return line;
+    if (wait_list)
+        return wait_list;
+    wait_list = mem_new(struct wait_list);
+    wait_list->queue_id = queue->id;
+    snprintf(wait_list->name.text, sizeof wait_list->name.text, "%s", queue->name);
+    list_init(&wait_list->dirty_link);
+    list_init(&wait_list->polls);
+    list_init(&wait_list->short_polls);
+    list_append(&polls->wait_lists[queue->id % POLL_BUCKETS], &wait_list->link);
+    return wait_list;
 }
 
-static void stir(struct polls *polls, struct line *line)
+static void mark_dirty(struct polls *polls, struct wait_list *wait_list)
 {
-    if (list_is_empty(&line->stir))
-        list_append(&polls->stirred, &line->stir);
+    if (list_is_empty(&wait_list->dirty_link))
+        list_append(&polls->dirty, &wait_list->dirty_link);
 }
 
-static void free_if_idle(struct line *line)
+static void free_if_idle(struct wait_list *wait_list)
 {
-    if (line->writes > 0 || !list_is_empty(&line->polls))
+    if (wait_list->writes > 0 || !list_is_empty(&wait_list->polls))
         return;
-    list_remove(&line->link);
-    list_remove(&line->stir);
-    free(line);
+    list_remove(&wait_list->link);
+    list_remove(&wait_list->dirty_link);
+    free(wait_list);
 }
 
-static void step_out(struct poll *poll)
+static void unlink_poll(struct poll *poll)
 {
     list_remove(&poll->link);
-    list_remove(&poll->haste);
-    poll->line = NULL;
+    list_remove(&poll->short_link);
+    poll->wait_list = NULL;
 }
 
-/* ---- the end of a poll */
+/* ---- finishing a poll */
 
-/* Returns its call. */
+/* Return the poll's call. */
 static struct call *poll_free(struct poll *poll)
 {
     struct call *call = poll->call;
 
     poll->core->polls.count -= poll->wait_s > 0;
-    step_out(poll);
+    unlink_poll(poll);
     list_remove(&poll->timer);
     free(poll);
     return call;
 }
 
-/* Make it one of the core's calls, which is then finished. */
+/* Free the poll and register its call with the core, so that it can be finished. */
 static struct call *hand_over(struct poll *poll)
 {
     struct core *core = poll->core;
@@ -126,7 +127,7 @@ static struct call *hand_over(struct poll *poll)
     core->calls.count++;
     call->index = core->raft ? raft_node_applied_index(core->raft) : 0;
     if (core->raft)
-        forward_tell_index(core, call, call->index);
+        forward_notify_commit(core, call, call->index);
     return call;
 }
 
@@ -137,7 +138,7 @@ static void fail(struct poll *poll)
     call_finish(core, hand_over(poll), CALL_NO_LEADER);
 }
 
-/* Takes the problem. */
+/* Takes ownership of `problem`. */
 static void refuse(struct poll *poll, Command__Problem *problem)
 {
     struct core *core = poll->core;
@@ -145,7 +146,7 @@ static void refuse(struct poll *poll, Command__Problem *problem)
     call_refuse(core, hand_over(poll), problem);
 }
 
-/* A manager that knows no leader cannot know that there is no message. */
+/* A manager that knows no leader cannot be sure that there is no message. */
 static void answer_empty(struct poll *poll)
 {
     struct core *core = poll->core;
@@ -175,27 +176,27 @@ static void step_collect(struct call *step, const Command__CommandResult *result
     struct poll *poll = list_entry(step, struct poll, step);
     struct call *call = poll->call;
 
-    forward_tell_index(poll->core, call, raft_node_applied_index(poll->core->raft));
+    forward_notify_commit(poll->core, call, raft_node_applied_index(poll->core->raft));
     if (result->answer.len == 0)
         return;
-    step->owner = call->owner; /* Only now is it certain that the call is done with its step. */
+    step->owner = call->owner; /* Only now is it certain that the call completes with this step. */
     if (call->collect)
         call->collect(call, result, txn);
 }
 
-static void leave_line(struct poll *poll)
+static void release_claim(struct poll *poll)
 {
-    struct line *line = steal(poll->line);
+    struct wait_list *wait_list = steal(poll->wait_list);
 
-    if (!line)
+    if (!wait_list)
         return;
-    line->writes--;
-    line->claimed -= wanted_by(poll);
-    stir(&poll->core->polls, line);
-    free_if_idle(line);
+    wait_list->writes--;
+    wait_list->claimed -= wanted_by(poll);
+    mark_dirty(&poll->core->polls, wait_list);
+    free_if_idle(wait_list);
 }
 
-/* After the turn. */
+/* Runs after the turn. */
 static void step_done(struct call *step)
 {
     struct poll *poll = list_entry(step, struct poll, step);
@@ -204,12 +205,12 @@ static void step_done(struct call *step)
     bool is_empty =
         step->outcome == CALL_DONE && (!result || (!result->problem && result->answer.len == 0));
 
-    leave_line(poll);
+    release_claim(poll);
     if (is_empty)
         command__command_result__free_unpacked(steal(step->result), NULL);
     if (is_empty && !poll->core->stopped) {
         poll->is_confirmed = true;
-        poll->was_beaten = step->write;
+        poll->lost_race = step->write;
         list_append(&poll->core->polls.arrived, &poll->link);
         return;
     }
@@ -223,7 +224,7 @@ static void step_done(struct call *step)
 
 static void submit(struct poll *poll, bool write)
 {
-    step_out(poll);
+    unlink_poll(poll);
     poll->step = (struct call){.operation = poll->call->operation,
                                .write = write,
                                .request = poll->call->request,
@@ -234,9 +235,9 @@ static void submit(struct poll *poll, bool write)
     calls_add(poll->core, &poll->step);
 }
 
-/* ---- arriving */
+/* ---- new polls */
 
-bool polls_want(const struct call *call)
+bool polls_handles(const struct call *call)
 {
     return call->operation && call->operation->polls && call->done != step_done;
 }
@@ -247,14 +248,15 @@ void polls_add(struct core *core, struct call *call)
 
     poll->core = core;
     poll->call = call;
-    poll->is_confirmed = forward_is_remote(call); /* The follower has decided to ask. */
-    list_init(&poll->haste);
+    /* The follower has already decided to forward it. */
+    poll->is_confirmed = forward_is_remote(call);
+    list_init(&poll->short_link);
     list_init(&poll->timer);
     list_append(&core->polls.arrived, &poll->link);
 }
 
-/* A follower's poll waits there, and not here. One that does not wait for a message may still have
- * to wait for its turn, as long as any call. */
+/* A follower's poll waits at the follower, not here. A short poll may still have to wait for its
+ * turn, with the same timeout as any call. */
 static void start_timer(struct poll *poll, const State__Queue *queue)
 {
     const Sqs__ReceiveMessageRequest *request = request_of(poll);
@@ -269,38 +271,38 @@ static void start_timer(struct poll *poll, const State__Queue *queue)
     list_append(&core->polls.waits[poll->wait_s], &poll->timer);
 }
 
-static void line_up(struct poll *poll, const State__Queue *queue)
+static void enqueue(struct poll *poll, const State__Queue *queue)
 {
-    struct line *line = line_of(&poll->core->polls, queue);
+    struct wait_list *wait_list = wait_list_of(&poll->core->polls, queue);
 
     list_remove(&poll->link);
-    poll->line = line;
-    list_append(poll->was_beaten ? line->polls.next : &line->polls, &poll->link);
+    poll->wait_list = wait_list;
+    list_append(poll->lost_race ? wait_list->polls.next : &wait_list->polls, &poll->link);
     if (poll->wait_s == 0)
-        list_append(&line->hasty, &poll->haste);
-    stir(&poll->core->polls, line);
+        list_append(&wait_list->short_polls, &poll->short_link);
+    mark_dirty(&poll->core->polls, wait_list);
 }
 
-/* One poll too many is served only if it need not wait. */
-static int line_up_if_room(struct poll *poll, const State__Queue *queue, bool is_new)
+/* A poll beyond the limit is served only if it need not wait. */
+static int enqueue_or_throttle(struct poll *poll, const State__Queue *queue, bool is_new)
 {
     scope(queue_count_record_free) State__QueueCount *count = NULL;
-    bool is_crowded = is_new && poll->wait_s > 0 && poll->core->polls.count > LIMIT_API_POLLS;
-    int r = is_crowded ? table_queue_count(poll->core->txn, queue->seq, &count) : 0;
+    bool is_over_limit = is_new && poll->wait_s > 0 && poll->core->polls.count > LIMIT_API_POLLS;
+    int r = is_over_limit ? table_queue_count(poll->core->txn, queue->seq, &count) : 0;
 
     if (r < 0)
         return err_up(r);
     if (count && count->ready == 0)
         refuse(poll, queue_problem(SQS_THROTTLED,
-                                   "%u receives wait at this manager already: try again, or ask "
-                                   "another manager.",
+                                   "%u receives are already waiting at this manager: try again, or "
+                                   "use another manager.",
                                    LIMIT_API_POLLS));
     else
-        line_up(poll, queue);
+        enqueue(poll, queue);
     return 0;
 }
 
-static int place(struct poll *poll)
+static int route_poll(struct poll *poll)
 {
     const Sqs__ReceiveMessageRequest *request = request_of(poll);
     struct core *core = poll->core;
@@ -324,40 +326,40 @@ static int place(struct poll *poll)
         submit(poll, false);
     else if (core->now_ms >= poll->until_ms)
         answer_empty(poll);
-    else if (attempt && !poll->was_beaten)
+    else if (attempt && !poll->lost_race)
         submit(poll, true);
     else
-        return err_up(line_up_if_room(poll, queue, is_new));
+        return err_up(enqueue_or_throttle(poll, queue, is_new));
     return 0;
 }
 
 /* ---- serving */
 
-/* Is there something that the writes under way will leave? Each of them takes at least one of the
- * groups or messages that are ready. */
-static bool has_unclaimed(const struct line *line, const State__QueueCount *count)
+/* Return whether the pending writes will leave any message. Each of them takes at least one of the
+ * ready groups or messages. */
+static bool has_unclaimed(const struct wait_list *wait_list, const State__QueueCount *count)
 {
-    return count->ready > line->writes && count->visible > line->claimed;
+    return count->ready > wait_list->writes && count->visible > wait_list->claimed;
 }
 
-static void serve(struct line *line, const State__QueueCount *count)
+static void serve(struct wait_list *wait_list, const State__QueueCount *count)
 {
-    while (!list_is_empty(&line->polls) && has_unclaimed(line, count)) {
-        struct poll *poll = list_entry(line->polls.next, struct poll, link);
+    while (!list_is_empty(&wait_list->polls) && has_unclaimed(wait_list, count)) {
+        struct poll *poll = list_entry(wait_list->polls.next, struct poll, link);
 
         if (poll->call->is_abandoned && poll->call->is_abandoned(poll->call)) {
             answer_empty(poll);
             continue;
         }
-        line->writes++;
-        line->claimed += wanted_by(poll);
+        wait_list->writes++;
+        wait_list->claimed += wanted_by(poll);
         submit(poll, true);
-        poll->line = line;
+        poll->wait_list = wait_list;
     }
     if (count->ready > 0)
         return;
-    list_each (link, &line->hasty) {
-        struct poll *poll = list_entry(link, struct poll, haste);
+    list_each (link, &wait_list->short_polls) {
+        struct poll *poll = list_entry(link, struct poll, short_link);
 
         if (poll->is_confirmed)
             answer_empty(poll);
@@ -366,31 +368,31 @@ static void serve(struct line *line, const State__QueueCount *count)
     }
 }
 
-/* Its queue was deleted: the polls look for one of that name again. */
-static void dissolve(struct polls *polls, struct line *line)
+/* The queue was deleted, so its polls look up the name again. */
+static void requeue_all(struct polls *polls, struct wait_list *wait_list)
 {
-    list_each (link, &line->polls) {
-        step_out(list_entry(link, struct poll, link));
+    list_each (link, &wait_list->polls) {
+        unlink_poll(list_entry(link, struct poll, link));
         list_append(&polls->arrived, link);
     }
 }
 
-static int look_at(struct core *core, struct line *line)
+static int check_wait_list(struct core *core, struct wait_list *wait_list)
 {
     scope(queue_record_free) State__Queue *queue = NULL;
     scope(queue_count_record_free) State__QueueCount *count = NULL;
-    int r = table_queue(core->txn, line->name.text, &queue);
+    int r = table_queue(core->txn, wait_list->name.text, &queue);
 
-    if (r == 0 && queue->id == line->queue_id)
+    if (r == 0 && queue->id == wait_list->queue_id)
         r = table_queue_count(core->txn, queue->seq, &count);
     if (r < 0)
         return err_up(r);
-    list_remove(&line->stir);
+    list_remove(&wait_list->dirty_link);
     if (count)
-        serve(line, count);
+        serve(wait_list, count);
     else
-        dissolve(&core->polls, line);
-    free_if_idle(line);
+        requeue_all(&core->polls, wait_list);
+    free_if_idle(wait_list);
     return 0;
 }
 
@@ -399,48 +401,48 @@ static int look_at(struct core *core, struct line *line)
 void polls_init(struct polls *polls)
 {
     list_init(&polls->arrived);
-    list_init(&polls->stirred);
+    list_init(&polls->dirty);
     for (size_t i = 0; i < POLL_BUCKETS; i++)
-        list_init(&polls->lines[i]);
+        list_init(&polls->wait_lists[i]);
     for (size_t i = 0; i < POLL_WAITS; i++)
         list_init(&polls->waits[i]);
 }
 
-void polls_stir(struct core *core, uint64_t queue_id, uint64_t index)
+void polls_wake(struct core *core, uint64_t queue_id, uint64_t index)
 {
-    struct line *line = find_line(&core->polls, queue_id);
+    struct wait_list *wait_list = find_wait_list(&core->polls, queue_id);
 
-    if (line)
-        stir(&core->polls, line);
-    core->polls.news_index = index;
+    if (wait_list)
+        mark_dirty(&core->polls, wait_list);
+    core->polls.notify_index = index;
 }
 
-void polls_stir_all(struct core *core)
+void polls_wake_all(struct core *core)
 {
     for (size_t i = 0; i < POLL_BUCKETS; i++)
-        list_each (link, &core->polls.lines[i])
-            stir(&core->polls, list_entry(link, struct line, link));
+        list_each (link, &core->polls.wait_lists[i])
+            mark_dirty(&core->polls, list_entry(link, struct wait_list, link));
 }
 
-/* Followers would learn only with the next heartbeat that the entry is committed, and their polls
- * would wait until then. */
-static void tell_followers(struct core *core)
+/* Otherwise followers would only learn of the commit with the next heartbeat, and their polls would
+ * wait until then. */
+static void notify_followers(struct core *core)
 {
     size_t count;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
 
     for (size_t i = 0; i < count; i++)
-        raft_node_tell_commit(core->raft, members[i].id, core->polls.news_index);
-    core->polls.news_index = 0;
+        raft_node_notify_commit(core->raft, members[i].id, core->polls.notify_index);
+    core->polls.notify_index = 0;
 }
 
-/* One whose step is in the core is answered when that comes back. */
+/* A poll whose step is in the core is answered when the step returns. */
 static void expire(struct core *core)
 {
     for (size_t i = 0; i < POLL_WAITS; i++) {
         list_each (link, &core->polls.waits[i]) {
             struct poll *poll = list_entry(link, struct poll, timer);
-            struct line *line = poll->line;
+            struct wait_list *wait_list = poll->wait_list;
 
             if (poll->until_ms > core->now_ms)
                 break;
@@ -448,8 +450,8 @@ static void expire(struct core *core)
             if (list_is_empty(&poll->link))
                 continue;
             answer_empty(poll);
-            if (line)
-                free_if_idle(line);
+            if (wait_list)
+                free_if_idle(wait_list);
         }
     }
 }
@@ -465,12 +467,12 @@ int polls_turn(struct core *core)
     struct polls *polls = &core->polls;
     int r = 0;
 
-    if (polls->news_index != 0)
-        tell_followers(core);
+    if (polls->notify_index != 0)
+        notify_followers(core);
     while (r == 0 && !list_is_empty(&polls->arrived))
-        r = place(list_entry(polls->arrived.next, struct poll, link));
-    while (r == 0 && !list_is_empty(&polls->stirred))
-        r = look_at(core, list_entry(polls->stirred.next, struct line, stir));
+        r = route_poll(list_entry(polls->arrived.next, struct poll, link));
+    while (r == 0 && !list_is_empty(&polls->dirty))
+        r = check_wait_list(core, list_entry(polls->dirty.next, struct wait_list, dirty_link));
     if (r == 0)
         expire(core);
     return err_up(r);
@@ -487,7 +489,7 @@ uint64_t polls_deadline(const struct core *core)
     const struct polls *polls = &core->polls;
     uint64_t at = UINT64_MAX;
 
-    if (!list_is_empty(&polls->arrived) || (core->raft && !list_is_empty(&polls->stirred)))
+    if (!list_is_empty(&polls->arrived) || (core->raft && !list_is_empty(&polls->dirty)))
         return core->now_ms;
     for (size_t i = 0; i < POLL_WAITS; i++) {
         const struct list *waits = &polls->waits[i];
@@ -514,11 +516,11 @@ void polls_stop(struct core *core)
     empty_receives_fini(&empty);
     fail_all(&core->polls.arrived);
     for (size_t i = 0; i < POLL_BUCKETS; i++) {
-        list_each (link, &core->polls.lines[i]) {
-            struct line *line = list_entry(link, struct line, link);
+        list_each (link, &core->polls.wait_lists[i]) {
+            struct wait_list *wait_list = list_entry(link, struct wait_list, link);
 
-            fail_all(&line->polls);
-            free_if_idle(line);
+            fail_all(&wait_list->polls);
+            free_if_idle(wait_list);
         }
     }
 }

@@ -1,18 +1,18 @@
 /*
- * Receives from queues, within the core's turn.
+ * Serves SQS receives, including long polls, within the core's turn.
  *
- * A receive waits at the manager that was asked, in the line of its queue, and costs nothing there:
- * every manager applies the log, and so sees by itself when a message comes. Only then is the first
- * of the line submitted as a write. So a receive that finds nothing is never in the log, and the
- * leader does not hear of those that wait at followers.
+ * A receive waits at the manager that got the request, in its queue's wait list, at no cost: every
+ * manager applies the log, and so sees for itself when a message arrives. Only then is the first
+ * waiter submitted as a write. So a receive that finds nothing never enters the log, and the leader
+ * is unaware of receives that wait at followers.
  *
- *   arrived ──> line ── a message is there ──> write ──> answered
+ *   arrived ──> wait ── a message is ready ──> write ──> answered
  *      │        ▲ │ ▲                            │
  *      └─> read ┘ │ └──── another was faster ────┘
- *                 └── its time is up, or its client has gone ──> answered, with nothing
+ *                 └── timeout, or the client disconnected ──> answered, with nothing
  *
- * A manager's tables may be behind. So it asks the leader, by a read, before it says that a queue
- * does not exist, or tells a receive that does not wait that there is no message.
+ * A manager's tables may lag. So it does a leader-confirmed read before it reports that a queue
+ * does not exist, or tells a non-waiting receive that there is no message.
  */
 #pragma once
 
@@ -32,34 +32,36 @@ enum {
 };
 
 struct polls {
-    struct list arrived;             /* Polls that have to look for their queue. */
-    struct list lines[POLL_BUCKETS]; /* By their queue's id. */
-    struct list stirred;             /* Lines at which this turn has to look. */
-    struct list waits[POLL_WAITS];   /* Polls by their seconds, so each list is in order of time. */
+    struct list arrived;                  /* Polls that must look up their queue. */
+    struct list wait_lists[POLL_BUCKETS]; /* Hashed by queue id. */
+    struct list dirty;                    /* Wait lists that this turn must check. */
+    /* Polls by wait time in seconds, so each list is in deadline order. */
+    struct list waits[POLL_WAITS];
     size_t count;
-    uint64_t news_index; /* Of the last entry that brought messages, until followers are told. */
-    struct empty_receives empty; /* Under the core's status lock. */
+    uint64_t notify_index; /* The last entry that added messages, until followers are notified. */
+    struct empty_receives empty; /* Guarded by the core's status lock. */
 };
 
 void polls_init(struct polls *polls);
 
-/* Is this a call for polls_add()? Those that a poll submits itself are not. */
-bool polls_want(const struct call *call);
-/* Borrows the call until its done. */
+/* Return whether a call should go to polls_add(). False for the calls that a poll submits
+ * itself. */
+bool polls_handles(const struct call *call);
+/* Borrows `call` until its done() is called. */
 void polls_add(struct core *core, struct call *call);
 
-/* The entry at `index` has brought messages to this queue, or has deleted it. */
-void polls_stir(struct core *core, uint64_t queue_id, uint64_t index);
-/* The tables were exchanged. */
-void polls_stir_all(struct core *core);
+/* Report that the entry at `index` has added messages to this queue, or has deleted it. */
+void polls_wake(struct core *core, uint64_t queue_id, uint64_t index);
+/* Report that the tables were replaced. */
+void polls_wake_all(struct core *core);
 
-/* Submit the receives for which there are messages, and answer those whose time is up. */
+/* Submit the receives for which there are messages, and answer those that have timed out. */
 int polls_turn(struct core *core);
-void polls_shut_turn(struct core *core); /* Of a core that a full disk has shut. */
+void polls_shut_turn(struct core *core); /* For a core that a full disk has shut down. */
 uint64_t polls_deadline(const struct core *core);
 
-/* Move the counts of empty answers to *out. From any thread. */
+/* Move the counts of empty responses to *out. Callable from any thread. */
 void polls_take_empty(struct core *core, struct empty_receives *out);
 
-/* End all that wait, for good. */
+/* Fail all waiting polls, permanently. */
 void polls_stop(struct core *core);

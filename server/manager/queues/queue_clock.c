@@ -8,14 +8,15 @@
 
 enum {
     STEPS = 500,
-    PAUSE_MS = 10, /* Between two commands: timers share them, and clients keep most of the time. */
+    /* Pause between commands, so that timers share a command and clients get most of the time. */
+    PAUSE_MS = 10,
     QUIET_MS = 10000,
 };
 
 /* ---- timers */
 
-static void advanced(struct core *core, struct proposal *proposal,
-                     const Command__CommandResult *result)
+static void on_advanced(struct core *core, struct proposal *proposal,
+                        const Command__CommandResult *result)
 {
     (void)proposal, (void)result;
     core->queue_clock.is_proposed = false;
@@ -31,7 +32,7 @@ static void advance(struct core *core)
     command__advance_queues__init(command->advance_queues);
     command->advance_queues->steps = STEPS;
     core->queue_clock.is_proposed = true;
-    propose(core, command, advanced);
+    propose(core, command, on_advanced);
 }
 
 int queue_clock_turn(struct core *core)
@@ -59,7 +60,7 @@ uint64_t queue_clock_deadline(const struct core *core)
     return at > clock->resume_ms ? at : clock->resume_ms;
 }
 
-/* ---- what apply has noticed */
+/* ---- conditions detected by apply */
 
 static int log_filling(struct core *core, uint64_t queue_seq)
 {
@@ -97,7 +98,7 @@ static int log_undelivered(struct core *core)
 int queues_changed(struct core *core, uint64_t index, const struct change *change)
 {
     if (change->kind == CHANGE_QUEUE)
-        polls_stir(core, change->seq, index);
+        polls_wake(core, change->seq, index);
     else if (change->kind == CHANGE_QUEUE_FILLING && core->ready)
         return err_up(log_filling(core, change->seq));
     else if (change->kind == CHANGE_QUEUE_UNDELIVERED && core->ready)

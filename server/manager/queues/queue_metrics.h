@@ -1,5 +1,5 @@
 /*
- * What /metrics says of queues. Every manager has it, from its own tables.
+ * The /metrics lines about queues. Every manager produces them from its own tables.
  */
 #pragma once
 
@@ -8,5 +8,5 @@
 #include "proto/base/bytes.h"
 #include "storage/env/env.h"
 
-/* Append the lines. From any thread. */
+/* Append the lines. Callable from any thread. */
 int queue_metrics_print(struct env *env, uint64_t wall_ms, struct buffer *out);

@@ -1,5 +1,5 @@
 /*
- * The configuration in force: the newest one in the log, committed or not (Raft 4.1).
+ * The configuration in effect: the newest one in the log, committed or not (Raft 4.1).
  */
 #include <errno.h>
 #include <string.h>
@@ -27,7 +27,7 @@ void raft_node_configuration_encode(const struct member *members, size_t count,
     raft_configuration_close(&configuration);
 }
 
-static void take_members(struct raft_node *node, const struct raft_configuration *from)
+static void set_members(struct raft_node *node, const struct raft_configuration *from)
 {
     uint64_t heard_ms[LIMIT_MANAGERS];
 
@@ -55,13 +55,13 @@ int raft_node_configuration_set(struct raft_node *node, uint64_t index, struct b
 
     if (r < 0)
         return err_up(r);
-    take_members(node, &decoded);
+    set_members(node, &decoded);
     raft_configuration_close(&decoded);
     node->configuration_index = index;
     return 0;
 }
 
-/* The newest configuration in the log, or else the one the tables have. */
+/* Load the newest configuration in the log, or else the one in the tables. */
 int raft_node_configuration_find(struct raft_node *node)
 {
     struct log_entry entry;
@@ -100,7 +100,7 @@ bool raft_node_is_sole_voter(const struct raft_node *node)
     return voters == 1 && self;
 }
 
-/* ---- questions */
+/* ---- accessors */
 
 const struct member *raft_node_members(const struct raft_node *node, size_t *out_count,
                                        uint64_t *out_index)
@@ -121,7 +121,7 @@ uint64_t raft_node_match(const struct raft_node *node, uint64_t id)
     return match;
 }
 
-void raft_node_note_contact(struct raft_node *node, uint64_t id)
+void raft_node_record_contact(struct raft_node *node, uint64_t id)
 {
     for (size_t i = 0; i < node->member_count; i++)
         if (node->members[i].id == id)

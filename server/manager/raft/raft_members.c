@@ -1,5 +1,5 @@
 /*
- * Changes of the members, one at a time (Raft 4.1), and of the leader (Raft 3.10).
+ * Membership changes, one at a time (Raft 4.1), and leadership transfer (Raft 3.10).
  */
 #include <string.h>
 
@@ -7,20 +7,20 @@
 #include "proto/base/must.h"
 #include "server/manager/raft/raft_internal.h"
 
-/* Rule 2, and one change at a time: libraft refuses the next one until it has been told that the
- * last is committed. */
+/* Rule 2, and one change at a time: libraft refuses the next until it is notified that the last is
+ * committed. */
 static int may_change(const struct raft_node *node)
 {
     if (!raft_node_leads(node))
         return RAFT_NODE_NOT_LEADER;
-    if (!raft_node_ready(node) || raft_node_room(node) == 0 ||
+    if (!raft_node_ready(node) || raft_node_capacity(node) == 0 ||
         node->configured_index < node->configuration_index)
         return RAFT_NODE_BUSY;
     return 0;
 }
 
-/* Rule 7: a configuration is submitted alone. Members keep their order, new ones come last: libraft
- * finds what it knows of each by position. */
+/* Rule 7: a configuration is submitted alone. Members keep their order and new ones go last,
+ * because libraft finds its per-member state by position. */
 static int change(struct raft_node *node, const struct member *members, size_t count,
                   uint64_t *out_index)
 {
@@ -38,7 +38,7 @@ static int change(struct raft_node *node, const struct member *members, size_t c
     return err_up(r);
 }
 
-static size_t voters_but(const struct raft_node *node, uint64_t id)
+static size_t voters_except(const struct raft_node *node, uint64_t id)
 {
     size_t count = 0;
 
@@ -47,7 +47,7 @@ static size_t voters_but(const struct raft_node *node, uint64_t id)
     return count;
 }
 
-/* Are these the same member: by id, or by every other field but `held`? */
+/* Return whether these are the same member: by id, or by every other field except `held`. */
 static bool is_same(const struct member *one, const struct member *other)
 {
     struct member plain = *other;
@@ -89,7 +89,7 @@ static int assign(struct raft_node *node, uint64_t id, enum member_role role, bo
         return RAFT_NODE_ABSENT;
     if (found->role == role && found->held == held)
         return RAFT_NODE_EXISTS;
-    if (voters_but(node, id) == 0 && role != MEMBER_VOTER)
+    if (voters_except(node, id) == 0 && role != MEMBER_VOTER)
         return RAFT_NODE_LAST_VOTER;
     if (r != 0)
         return r;
@@ -105,7 +105,7 @@ int raft_node_assign(struct raft_node *node, uint64_t id, enum member_role role,
     return assign(node, id, role, false, out_index);
 }
 
-int raft_node_hold_back(struct raft_node *node, uint64_t id, uint64_t *out_index)
+int raft_node_hold_as_standby(struct raft_node *node, uint64_t id, uint64_t *out_index)
 {
     return assign(node, id, MEMBER_STANDBY, true, out_index);
 }
@@ -118,7 +118,7 @@ int raft_node_remove(struct raft_node *node, uint64_t id, uint64_t *out_index)
 
     if (!member_find(node->members, node->member_count, id))
         return RAFT_NODE_ABSENT;
-    if (voters_but(node, id) == 0)
+    if (voters_except(node, id) == 0)
         return RAFT_NODE_LAST_VOTER;
     if (r != 0)
         return r;
@@ -130,40 +130,40 @@ int raft_node_remove(struct raft_node *node, uint64_t id, uint64_t *out_index)
 
 /* ---- transfer */
 
-static bool may_follow(const struct raft_node *node, const struct member *member)
+static bool may_succeed(const struct raft_node *node, const struct member *member)
 {
     return member->role == MEMBER_VOTER && member->id != node->config.self;
 }
 
-/* The voter that has most of the log, of those heard lately if there are any. */
-static uint64_t best_follower(const struct raft_node *node)
+/* Return the voter with the most log, preferring those heard from recently. */
+static uint64_t best_successor(const struct raft_node *node)
 {
     uint64_t best = 0, best_match = 0;
-    bool best_answers = false;
+    bool best_is_reachable = false;
 
     for (size_t i = 0; i < node->member_count; i++) {
         const struct member *member = &node->members[i];
         uint64_t match = raft_node_match(node, member->id);
-        bool answers = node->now_ms < node->heard_ms[i] + node->config.election_ms;
+        bool is_reachable = node->now_ms < node->heard_ms[i] + node->config.election_ms;
 
-        if (!may_follow(node, member))
+        if (!may_succeed(node, member))
             continue;
-        if (best == 0 || answers > best_answers ||
-            (answers == best_answers && match > best_match)) {
+        if (best == 0 || is_reachable > best_is_reachable ||
+            (is_reachable == best_is_reachable && match > best_match)) {
             best = member->id;
             best_match = match;
-            best_answers = answers;
+            best_is_reachable = is_reachable;
         }
     }
     return best;
 }
 
-/* As may_change(), but for what is applied: a leader that has stopped before an entry hands on to
- * one that has not (docs/dev/consensus.md, Fatal entries). */
-static bool may_hand_on(const struct raft_node *node)
+/* Like may_change(), but ignoring what is applied: a leader that has stopped before an entry hands
+ * over to one that has not (docs/dev/consensus.md, Fatal entries). */
+static bool may_transfer(const struct raft_node *node)
 {
     return node->term_first != 0 && node->commit_index >= node->term_first &&
-           raft_node_room(node) > 0 && node->configured_index >= node->configuration_index;
+           raft_node_capacity(node) > 0 && node->configured_index >= node->configuration_index;
 }
 
 int raft_node_transfer(struct raft_node *node, uint64_t id)
@@ -172,10 +172,10 @@ int raft_node_transfer(struct raft_node *node, uint64_t id)
 
     if (!raft_node_leads(node))
         return RAFT_NODE_NOT_LEADER;
-    to = member_find(node->members, node->member_count, id != 0 ? id : best_follower(node));
-    if (!to || !may_follow(node, to))
+    to = member_find(node->members, node->member_count, id != 0 ? id : best_successor(node));
+    if (!to || !may_succeed(node, to))
         return RAFT_NODE_ABSENT;
-    if (!may_hand_on(node))
+    if (!may_transfer(node))
         return RAFT_NODE_BUSY;
     node->transfer.to = to->id;
     node->transfer.began_ms = node->now_ms;
@@ -189,8 +189,8 @@ bool raft_node_transferring(const struct raft_node *node)
            (node->transfer.to != 0 || raft_transferee((struct raft *)&node->raft) != 0);
 }
 
-/* Rule 12: only a server with the whole log is told to campaign (TimeoutNow). Another would ignore
- * it, and writes would wait until the transfer lapses. */
+/* Rule 12: only a server with the whole log is told to campaign (TimeoutNow). Any other would
+ * ignore it, and writes would wait until the transfer times out. */
 int raft_node_pump_transfer(struct raft_node *node)
 {
     struct raft_event event = {.type = RAFT_TRANSFER};
@@ -198,10 +198,10 @@ int raft_node_pump_transfer(struct raft_node *node)
     if (!raft_node_leads(node) || node->transfer.to == 0)
         return 0;
     if (node->now_ms >= node->transfer.began_ms + node->config.election_ms) {
-        node->transfer.to = 0; /* The transfer lapses, as libraft's own does by its clock. */
+        node->transfer.to = 0; /* The transfer times out, as libraft's own does by its clock. */
         return 0;
     }
-    /* And only when all is committed, so that no caller is left in doubt. */
+    /* Also wait until everything is committed, so that no caller gets an unknown outcome. */
     if (node->transfer.sent || node->commit_index < node->last_index ||
         raft_node_match(node, node->transfer.to) != node->last_index)
         return 0;

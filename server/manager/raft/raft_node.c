@@ -1,7 +1,7 @@
 /*
- * The driver around raft_step(): feeds libraft and carries out its updates. It is opened in
- * raft_open.c; what a received frame must pass first is in raft_receive.c, time-outs are in
- * raft_campaign.c, reads in raft_reads.c.
+ * The driver around raft_step(): feeds libraft and executes its updates. Opening is in raft_open.c,
+ * validation of received frames in raft_receive.c, timeouts in raft_campaign.c, and reads in
+ * raft_reads.c.
  */
 #include "server/manager/raft/raft_node.h"
 
@@ -31,7 +31,7 @@ int raft_node_term_at(struct raft_node *node, uint64_t index, uint64_t *out)
     return 0;
 }
 
-/* ---- what libraft decided */
+/* ---- libraft's updates */
 
 static int store(struct raft_node *node, uint64_t index, const struct raft_entry *entries,
                  unsigned count)
@@ -67,18 +67,18 @@ static int store(struct raft_node *node, uint64_t index, const struct raft_entry
     return rewrites_configuration ? err_up(raft_node_configuration_find(node)) : 0;
 }
 
-/* Bytes that an Append may have. libraft counts entries instead, and repeats all that it may to a
- * dead peer with each heartbeat. What goes beyond this is left out: the peer's next answer says how
- * far it got. */
+/* Return the byte limit for an Append. libraft counts entries instead, and resends as many as it
+ * may to a dead peer with each heartbeat. Anything beyond the limit is omitted; the peer's next
+ * response says how far it got. */
 static size_t append_budget(const struct raft_node *node, uint64_t to)
 {
-    bool answers = node->now_ms < raft_node_heard_ms(node, to) + node->config.election_ms;
+    bool is_reachable = node->now_ms < raft_node_heard_ms(node, to) + node->config.election_ms;
 
-    return answers ? LIMIT_APPENDS_BYTES : LIMIT_PROBE_BYTES;
+    return is_reachable ? LIMIT_APPENDS_BYTES : LIMIT_PROBE_BYTES;
 }
 
-/* Send entries prev+1..prev+count, cut into frames of bounded size: each is a legal Append of its
- * own. */
+/* Send entries prev+1..prev+count, split into frames of bounded size. Each frame is a valid Append
+ * by itself. */
 static int send_append(struct raft_node *node, const struct raft_message *message)
 {
     const struct raft_append_entries *append = &message->append_entries;
@@ -127,7 +127,7 @@ static int send_append(struct raft_node *node, const struct raft_message *messag
 }
 
 /* Rule 11: name the last entry that can match, by its term, so that a deposed leader's stray
- * entries cost one round trip a term, not one each. */
+ * entries cost one round trip per term instead of one per entry. */
 static int lower_hint(struct raft_node *node, const struct raft_event *event,
                       Peer__AppendResult *result)
 {
@@ -152,7 +152,7 @@ static int lower_hint(struct raft_node *node, const struct raft_event *event,
     return 0;
 }
 
-/* Offer the peer a snapshot: it is as new as our tables, not as libraft's last snapshot. */
+/* Offer the peer a snapshot. It is as new as the local tables, not as libraft's last snapshot. */
 static int send_ticket(struct raft_node *node, const struct raft_message *message)
 {
     struct wire_frame wire;
@@ -168,7 +168,7 @@ static int send_ticket(struct raft_node *node, const struct raft_message *messag
     wire.install.configuration_index = node->applied.configuration_index;
     wire.install.configuration =
         (ProtobufCBinaryData){configuration.len, (uint8_t *)configuration.base};
-    node->promised_image = true;
+    node->offered_snapshot = true;
     node->config.send(node->config.context, message->server_id, &wire.frame);
     return 0;
 }
@@ -193,9 +193,10 @@ static int send_message(struct raft_node *node, const struct raft_message *messa
         if (node->heard.id == message->server_id && node->heard.term == wire.append_result.term)
             wire.append_result.echo_seq = node->heard.seq;
     }
+    /* Rule 9: otherwise the node with the newest log could wait forever. */
     if (message->type == RAFT_REQUEST_VOTE_RESULT && wire.vote_result.pre_vote &&
         !wire.vote_result.vote_granted && term > wire.vote_result.term)
-        wire.vote_result.term = term; /* Rule 9: else the newest log could wait for ever. */
+        wire.vote_result.term = term;
     node->config.send(node->config.context, message->server_id, &wire.frame);
     return 0;
 }
@@ -209,9 +210,9 @@ int raft_node_submit_entries(struct raft_node *node, struct raft_entry *entries,
     return err_up(raft_node_step(node, &event));
 }
 
-/* Rule 2: nothing is read and no membership changed before an entry of the own term is committed.
- */
-static int lead(struct raft_node *node)
+/* Rule 2: no reads and no membership changes until an entry of the leader's own term is
+ * committed. */
+static int begin_leading(struct raft_node *node)
 {
     uint64_t term;
     uint8_t zeroes[8] = {0};
@@ -220,7 +221,7 @@ static int lead(struct raft_node *node)
 
     if (r < 0)
         return err_up(r);
-    if (term == raft_current_term(&node->raft)) { /* libraft has made a barrier itself. */
+    if (term == raft_current_term(&node->raft)) { /* libraft has added a barrier itself. */
         node->term_first = node->last_index;
         return 0;
     }
@@ -231,8 +232,8 @@ static int lead(struct raft_node *node)
     return err_up(raft_node_submit_entries(node, &barrier, 1));
 }
 
-static int carry_out(struct raft_node *node, const struct raft_event *event,
-                     const struct raft_update *update)
+static int execute_update(struct raft_node *node, const struct raft_event *event,
+                          const struct raft_update *update)
 {
     int r;
 
@@ -268,7 +269,7 @@ int raft_node_step(struct raft_node *node, struct raft_event *event)
     if (r != 0)
         return err_new(-EPROTO);
     state_changed = update.flags & (RAFT_UPDATE_STATE);
-    r = carry_out(node, event, &update);
+    r = execute_update(node, event, &update);
     if (r < 0)
         return err_up(r);
     if (raft_commit_index(&node->raft) > node->commit_index)
@@ -277,8 +278,8 @@ int raft_node_step(struct raft_node *node, struct raft_event *event)
         return 0;
     node->term_first = 0;
     node->transfer.to = 0;
-    raft_node_forget_acks(node);
-    return raft_node_leads(node) ? err_up(lead(node)) : 0;
+    raft_node_reset_acks(node);
+    return raft_node_leads(node) ? err_up(begin_leading(node)) : 0;
 }
 
 /* ---- the turn */
@@ -291,10 +292,10 @@ int raft_node_begin(struct raft_node *node, struct txn *txn, uint64_t now_ms)
     must(now_ms >= node->now_ms);
     node->txn = txn;
     node->now_ms = now_ms;
-    if (node->owed == 0)
+    if (node->unreported_index == 0)
         return 0;
-    event.persisted_entries.index = node->owed;
-    node->owed = 0;
+    event.persisted_entries.index = node->unreported_index;
+    node->unreported_index = 0;
     return err_up(raft_node_step(node, &event));
 }
 
@@ -306,8 +307,8 @@ int raft_node_end(struct raft_node *node)
     must(node->txn);
     r = raft_node_pump_transfer(node);
     if (r == 0)
-        r = raft_node_tell_commits(node);
-    if (r == 0 && (node->stored_from != 0 || node->is_cut))
+        r = raft_node_send_commit_notices(node);
+    if (r == 0 && (node->stored_from != 0 || node->must_trim_first))
         r = raft_node_trim(node);
     if (r < 0)
         return err_up(r);
@@ -322,10 +323,10 @@ int raft_node_end(struct raft_node *node)
         return err_up(r);
     node->may_send_early = !node->term_dirty && !raft_node_is_sole_voter(node);
     node->must_secure = node->term_dirty || node->stored_from != 0;
-    node->must_show = node->promised_image;
-    node->owed = node->stored_from ? node->last_index : 0;
+    node->must_publish = node->offered_snapshot;
+    node->unreported_index = node->stored_from ? node->last_index : 0;
     node->stored_from = 0;
-    node->promised_image = false;
+    node->offered_snapshot = false;
     node->term_dirty = false;
     node->applied_dirty = false;
     node->txn = NULL;
@@ -334,7 +335,7 @@ int raft_node_end(struct raft_node *node)
 
 bool raft_node_has_pending(const struct raft_node *node)
 {
-    return node->owed != 0;
+    return node->unreported_index != 0;
 }
 
 bool raft_node_must_secure(const struct raft_node *node)
@@ -342,9 +343,9 @@ bool raft_node_must_secure(const struct raft_node *node)
     return node->must_secure;
 }
 
-bool raft_node_must_show(const struct raft_node *node)
+bool raft_node_must_publish(const struct raft_node *node)
 {
-    return node->must_show;
+    return node->must_publish;
 }
 
 bool raft_node_may_send_early(const struct raft_node *node)
@@ -352,7 +353,7 @@ bool raft_node_may_send_early(const struct raft_node *node)
     return node->may_send_early;
 }
 
-size_t raft_node_room(const struct raft_node *node)
+size_t raft_node_capacity(const struct raft_node *node)
 {
     uint64_t waiting = node->last_index - node->commit_index;
 
@@ -370,7 +371,7 @@ int raft_node_submit(struct raft_node *node, const struct bytes *commands, size_
     must(count > 0);
     if (!raft_node_leads(node))
         return RAFT_NODE_NOT_LEADER;
-    if (count > raft_node_room(node))
+    if (count > raft_node_capacity(node))
         return RAFT_NODE_BUSY;
     entries = mem_new_array(struct raft_entry, count);
     for (size_t i = 0; i < count; i++) {
@@ -385,8 +386,8 @@ int raft_node_submit(struct raft_node *node, const struct bytes *commands, size_
     return err_up(r);
 }
 
-/* Tell libraft of every committed configuration, in order, as soon as it is committed; keep it
- * beside the tables. */
+/* Notify libraft of every configuration, in order, as soon as it is committed, and store it with
+ * the tables. */
 static int feed_configuration(struct raft_node *node, uint64_t index, struct bytes bytes)
 {
     struct raft_event event = {.type = RAFT_CONFIGURATION};
@@ -397,7 +398,8 @@ static int feed_configuration(struct raft_node *node, uint64_t index, struct byt
     node->applied.configuration_index = index;
     node->configured_index = index;
     event.configuration.index = index;
-    r = raft_node_configuration_decode(bytes, &event.configuration.conf); /* Moves into libraft. */
+    /* libraft takes ownership. */
+    r = raft_node_configuration_decode(bytes, &event.configuration.conf);
     if (r < 0)
         return err_up(r);
     return err_up(raft_node_step(node, &event));
@@ -448,7 +450,7 @@ int raft_node_next(struct raft_node *node, uint64_t *out_index, struct log_entry
     return RAFT_NODE_NONE;
 }
 
-/* ---- questions */
+/* ---- accessors */
 
 bool raft_node_leads(const struct raft_node *node)
 {

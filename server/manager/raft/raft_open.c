@@ -1,5 +1,5 @@
 /*
- * Opens Raft's node from what is durable, or from the first configuration.
+ * Opens the Raft node from durable state, or from the first configuration.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,10 +12,10 @@
 #include "server/manager/raft/raft_internal.h"
 
 enum {
-    INFLIGHT_ENTRIES = 2048, /* Per follower; the ceiling of entries in a round trip. */
+    INFLIGHT_ENTRIES = 2048, /* Per follower: the maximum number of entries in a round trip. */
 };
 
-/* The first configuration: as the first entry of all, or behind tables that were restored. */
+/* Store the first configuration as the very first entry, or after restored tables. */
 static int bootstrap(struct raft_node *node, uint64_t term)
 {
     struct raft_buffer encoded;
@@ -33,7 +33,7 @@ static int bootstrap(struct raft_node *node, uint64_t term)
     return err_up(r);
 }
 
-/* Restoring a backup has put the term beyond all that the backup knew. */
+/* Restoring a backup has set the term above any that the backup knew. */
 static int bootstrap_restored(struct raft_node *node)
 {
     struct log_vote vote;
@@ -49,18 +49,18 @@ static int bootstrap_restored(struct raft_node *node)
     return r < 0 ? err_up(r) : err_up(bootstrap(node, vote.term));
 }
 
-struct loading {
+struct entry_loader {
     struct raft_entry *entries;
     uint64_t first;
 };
 
-/* libraft reads only types and terms, and the bytes of configurations, which are copied: what a
- * walk hands over is gone after it. */
+/* libraft reads only types, terms and the bytes of configurations. Those are copied, since a walk's
+ * data is only valid during the walk. */
 static int load_entry(void *context, uint64_t index, const struct log_entry *entry)
 {
     static uint8_t unread[1];
-    struct loading *loading = context;
-    struct raft_entry *to = &loading->entries[index - loading->first];
+    struct entry_loader *entry_loader = context;
+    struct raft_entry *to = &entry_loader->entries[index - entry_loader->first];
 
     to->term = entry->term;
     to->type = (enum raft_entry_type)entry->type;
@@ -71,12 +71,12 @@ static int load_entry(void *context, uint64_t index, const struct log_entry *ent
     return 0;
 }
 
-static void loading_fini(struct loading *loading, size_t count)
+static void entry_loader_fini(struct entry_loader *entry_loader, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if (loading->entries[i].type == RAFT_CHANGE)
-            free(loading->entries[i].buf.base);
-    free(loading->entries);
+        if (entry_loader->entries[i].type == RAFT_CHANGE)
+            free(entry_loader->entries[i].buf.base);
+    free(entry_loader->entries);
 }
 
 static int start_metadata(struct raft_node *node, struct raft_snapshot_metadata *out)
@@ -86,7 +86,7 @@ static int start_metadata(struct raft_node *node, struct raft_snapshot_metadata 
 
     if (r != 0)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-    r = raft_node_configuration_decode(stored, &out->configuration); /* Moves into libraft. */
+    r = raft_node_configuration_decode(stored, &out->configuration); /* libraft takes ownership. */
     if (r < 0)
         return err_up(r);
     out->index = node->applied.index;
@@ -99,7 +99,7 @@ static int start(struct raft_node *node, const struct log_vote *vote)
 {
     struct raft_event event = {.type = RAFT_START};
     struct raft_snapshot_metadata metadata = {0};
-    struct loading loading = {.first = node->first_index};
+    struct entry_loader entry_loader = {.first = node->first_index};
     int r;
 
     event.start.term = vote->term;
@@ -111,20 +111,20 @@ static int start(struct raft_node *node, const struct log_vote *vote)
     }
     event.start.start_index = node->first_index;
     event.start.n_entries = (unsigned)(node->last_index - node->first_index + 1);
-    loading.entries = mem_new_array(struct raft_entry, event.start.n_entries);
-    event.start.entries = loading.entries;
-    r = log_walk(node->txn, node->first_index, load_entry, &loading);
+    entry_loader.entries = mem_new_array(struct raft_entry, event.start.n_entries);
+    event.start.entries = entry_loader.entries;
+    r = log_walk(node->txn, node->first_index, load_entry, &entry_loader);
     if (r == 0 && node->applied.index > 0) {
         r = start_metadata(node, &metadata);
         event.start.metadata = &metadata;
     }
     if (r == 0)
         r = raft_node_step(node, &event);
-    loading_fini(&loading, event.start.n_entries);
+    entry_loader_fini(&entry_loader, event.start.n_entries);
     return err_up(r);
 }
 
-/* No log entry is kept: there are only tables, or nothing at all. The log begins with the next
+/* The log is empty: there are only tables, or nothing at all. The log starts with the next
  * entry. */
 static int load_empty(struct raft_node *node)
 {
@@ -142,7 +142,7 @@ static int load_empty(struct raft_node *node)
     return 0;
 }
 
-/* Find out which entries are kept: first_index to last_index. */
+/* Find the range of retained entries, first_index to last_index. */
 static int load_bounds(struct raft_node *node)
 {
     int r = log_applied_get(node->txn, &node->applied);
@@ -154,7 +154,7 @@ static int load_bounds(struct raft_node *node)
     if (r == LOG_ABSENT)
         return err_up(load_empty(node));
     if (node->applied.index > node->last_index || node->first_index > node->applied.index + 1)
-        return err_new(-EUCLEAN); /* The tables and the log do not meet. */
+        return err_new(-EUCLEAN); /* There is a gap between the tables and the log. */
     return 0;
 }
 
@@ -179,7 +179,7 @@ static int init_core(struct raft_node *node)
 {
     struct raft *raft = &node->raft;
 
-    raft_node_stop_without_memory();
+    raft_node_set_allocator();
     if (raft_version_number() != RAFT_VERSION_NUMBER)
         return err_new(-ELIBBAD); /* Versions differ in who frees what: docs/dev/consensus.md. */
     if (raft_init(raft, NULL, NULL, node->config.self, node->address) != 0)
@@ -202,8 +202,9 @@ int raft_node_reopen(struct raft_node *node, const struct log_vote *vote)
     if (r < 0)
         return err_up(r);
     node->term_dirty = true;
-    node->stored_from = 0; /* libraft takes what this turn has stored for durable: so it is, when
-                              anything leaves. */
+    /* libraft treats what this turn has stored as durable, which it is by the time anything is
+     * sent. */
+    node->stored_from = 0;
     node->trim_to = node->first_index - 1;
     node->wanted.index = 0;
     node->heard.id = 0;

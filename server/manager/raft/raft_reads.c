@@ -1,13 +1,13 @@
 /*
- * ReadIndex (Raft 6.4): every Append and Ping carries a growing seq; a peer that answers within
- * the term confirms that it knew of no newer one when it did. A majority of such answers to a
- * seq sent after a read began proves that no other leader had committed anything by then.
+ * ReadIndex (Raft 6.4). Every Append and Ping carries an increasing seq. A peer that responds
+ * within the term confirms that it knew of no newer term at that time. A majority of such responses
+ * to a seq sent after a read started proves that no other leader had committed anything by then.
  */
 #include "proto/base/err.h"
 #include "proto/base/must.h"
 #include "server/manager/raft/raft_internal.h"
 
-void raft_node_forget_acks(struct raft_node *node)
+void raft_node_reset_acks(struct raft_node *node)
 {
     node->peer_count = 0;
 }
@@ -25,7 +25,7 @@ static struct raft_peer *peer_of(struct raft_node *node, uint64_t id)
     return &node->peers[i];
 }
 
-void raft_node_note_ack(struct raft_node *node, uint64_t peer, uint64_t seq)
+void raft_node_record_ack(struct raft_node *node, uint64_t peer, uint64_t seq)
 {
     struct raft_peer *known = raft_node_leads(node) ? peer_of(node, peer) : NULL;
 
@@ -33,17 +33,17 @@ void raft_node_note_ack(struct raft_node *node, uint64_t peer, uint64_t seq)
         known->acked_seq = seq;
 }
 
-void raft_node_tell_commit(struct raft_node *node, uint64_t peer, uint64_t index)
+void raft_node_notify_commit(struct raft_node *node, uint64_t peer, uint64_t index)
 {
     struct raft_peer *known = raft_node_leads(node) ? peer_of(node, peer) : NULL;
 
-    if (known && index > known->tell)
-        known->tell = index;
+    if (known && index > known->notify_index)
+        known->notify_index = index;
 }
 
-/* An empty Append behind the last entry that the peer has acknowledged: a heartbeat, out of turn.
- * It cannot be rejected, and carries our commit index. */
-static int tell_commit(struct raft_node *node, struct raft_peer *peer)
+/* Send an empty Append after the last entry that the peer has acknowledged, as an extra heartbeat.
+ * It cannot be rejected, and carries the commit index. */
+static int send_commit_notice(struct raft_node *node, struct raft_peer *peer)
 {
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES, .server_id = peer->id};
     struct wire_frame wire;
@@ -52,10 +52,10 @@ static int tell_commit(struct raft_node *node, struct raft_peer *peer)
     bool known;
     int r;
 
-    if (raft_match_index(&node->raft, peer->id, &match) != 0 || match <= peer->told)
+    if (raft_match_index(&node->raft, peer->id, &match) != 0 || match <= peer->notified_index)
         return 0;
     r = raft_node_term_at(node, match, &term);
-    if (r < 0 || term == 0) /* 0: the entry is not kept any more. */
+    if (r < 0 || term == 0) /* 0 means that the entry has been trimmed. */
         return err_up(r);
     message.append_entries.term = raft_current_term(&node->raft);
     message.append_entries.prev_log_index = match;
@@ -65,17 +65,17 @@ static int tell_commit(struct raft_node *node, struct raft_peer *peer)
     must(known);
     wire.append.seq = ++node->seq;
     node->config.send(node->config.context, peer->id, &wire.frame);
-    peer->told = match < node->commit_index ? match : node->commit_index;
+    peer->notified_index = match < node->commit_index ? match : node->commit_index;
     return 0;
 }
 
-int raft_node_tell_commits(struct raft_node *node)
+int raft_node_send_commit_notices(struct raft_node *node)
 {
     for (size_t i = 0; raft_node_leads(node) && i < node->peer_count; i++) {
         int r = 0;
 
-        if (node->peers[i].tell > node->peers[i].told)
-            r = tell_commit(node, &node->peers[i]);
+        if (node->peers[i].notify_index > node->peers[i].notified_index)
+            r = send_commit_notice(node, &node->peers[i]);
         if (r < 0)
             return err_up(r);
     }

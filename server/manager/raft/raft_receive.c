@@ -1,7 +1,7 @@
 /*
- * What a frame from a peer must pass before libraft sees it. The numbers are those of the rules in
- * docs/dev/consensus.md; each is for a defect of libraft 0.22.1 that loses or forks committed
- * entries, or halts elections, when it is left to itself.
+ * The checks that a peer's frame must pass before libraft sees it. Rule numbers refer to
+ * docs/dev/consensus.md. Each rule works around a defect of libraft 0.22.1 that would otherwise
+ * lose or fork committed entries, or halt elections.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -20,8 +20,8 @@ static int feed(struct raft_node *node, struct raft_message *message)
     return err_up(raft_node_step(node, &event));
 }
 
-/* Rule 1: an Append of an older term never reaches libraft, whose answer would carry garbage that a
- * later leader takes for an acknowledgement. Our own answer counts for its term only. */
+/* Rule 1: an Append of an older term never reaches libraft, whose response would carry garbage that
+ * a later leader mistakes for an acknowledgement. Only the term in this response counts. */
 static void refuse_stale(struct raft_node *node, uint64_t to)
 {
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES_RESULT, .server_id = to};
@@ -37,8 +37,8 @@ static void refuse_stale(struct raft_node *node, uint64_t to)
     node->config.send(node->config.context, to, &wire.frame);
 }
 
-/* Note the leader's newest seq, which our answers echo (raft_reads.c). */
-static void note_heard(struct raft_node *node, uint64_t from, uint64_t term, uint64_t seq)
+/* Record the leader's newest seq, which responses echo (raft_reads.c). */
+static void record_leader_seq(struct raft_node *node, uint64_t from, uint64_t term, uint64_t seq)
 {
     if (node->heard.id != from || node->heard.term != term) {
         node->heard.id = from;
@@ -49,7 +49,7 @@ static void note_heard(struct raft_node *node, uint64_t from, uint64_t term, uin
         node->heard.seq = seq;
 }
 
-/* One raft_malloc'd batch with the bytes of all entries, as libraft wants it. */
+/* Copy the bytes of all entries into one raft_malloc() batch, as libraft requires. */
 static struct raft_entry *entries_new(Peer__Entry *const *from, size_t count)
 {
     struct raft_entry *entries = mem_new_array(struct raft_entry, count);
@@ -72,7 +72,7 @@ static struct raft_entry *entries_new(Peer__Entry *const *from, size_t count)
     return entries;
 }
 
-/* A part of a received Append: entries first..first+count-1 of it. */
+/* Feed libraft entries first..first+count-1 of a received Append. */
 static int feed_part(struct raft_node *node, const struct raft_message *whole,
                      const Peer__Append *append, size_t first, size_t count)
 {
@@ -93,8 +93,8 @@ static int feed_part(struct raft_node *node, const struct raft_message *whole,
     return err_up(r);
 }
 
-/* Rule 4: a configuration must be the first entry of its event, or libraft files it under the wrong
- * index. */
+/* Rule 4: a configuration must be the first entry of its event, or libraft records it under the
+ * wrong index. */
 static int feed_split(struct raft_node *node, const struct raft_message *message,
                       const Peer__Append *append, size_t first)
 {
@@ -111,10 +111,10 @@ static int feed_split(struct raft_node *node, const struct raft_message *message
     return err_up(feed_part(node, message, append, first, append->n_entries - first));
 }
 
-/* The library asserts what it takes for granted, and the packaged build asserts nothing: a frame
- * whose numbers contradict each other, terms that fall, kinds unknown and configurations that do
- * not decode are kept from it. */
-static bool entries_make_sense(const struct raft_message *message, const Peer__Append *append)
+/* libraft only asserts its preconditions, and the packaged build has assertions disabled. So reject
+ * contradictory numbers, decreasing terms, unknown entry types and configurations that do not
+ * decode. */
+static bool are_entries_valid(const struct raft_message *message, const Peer__Append *append)
 {
     uint64_t term = append->prev_log_term;
 
@@ -139,8 +139,8 @@ static bool entries_make_sense(const struct raft_message *message, const Peer__A
     return term <= message->append_entries.term;
 }
 
-/* What is committed here is the same everywhere (Raft 3.6.3). A frame that says otherwise comes
- * from another history; libraft would give up over it. */
+/* Committed entries are the same everywhere (Raft 3.6.3). A frame that disagrees comes from another
+ * history, and would make libraft shut down. */
 static int agrees_with_committed(struct raft_node *node, const Peer__Append *append, bool *out)
 {
     uint64_t ours, theirs;
@@ -158,8 +158,8 @@ static int agrees_with_committed(struct raft_node *node, const Peer__Append *app
     return err_up(r);
 }
 
-/* Rule 3: an Append that begins below our commit index is cut to begin there. What lies below is
- * the same by Raft's own proof (5.4.3), and libraft would append it a second time. */
+/* Rule 3: an Append that starts below the local commit index is cut to start there. Raft guarantees
+ * that the entries below are the same (5.4.3), and libraft would append them a second time. */
 static int feed_above_commit(struct raft_node *node, struct raft_message *message,
                              const Peer__Append *append)
 {
@@ -177,8 +177,9 @@ static int feed_above_commit(struct raft_node *node, struct raft_message *messag
     return err_up(feed_part(node, message, append, 0, 0));
 }
 
-/* An Append that fits our log: the leader has entries for us after all. */
-static int forget_ticket(struct raft_node *node, const Peer__Append *append)
+/* Drop the snapshot ticket if an Append fits the local log: the leader has the entries after
+ * all. */
+static int drop_ticket(struct raft_node *node, const Peer__Append *append)
 {
     uint64_t term = 0;
     int r = 0;
@@ -198,13 +199,13 @@ static int receive_append(struct raft_node *node, struct raft_message *message,
     bool agrees;
     int r;
 
-    if (!entries_make_sense(message, append))
+    if (!are_entries_valid(message, append))
         return RAFT_NODE_REFUSED;
     if (message->append_entries.term < raft_current_term(&node->raft)) {
         refuse_stale(node, message->server_id);
         return 0;
     }
-    /* A term has one leader: libraft would write into the wrong member of a union. */
+    /* A term has only one leader; libraft would write to the wrong field of a union. */
     if (message->append_entries.term == raft_current_term(&node->raft) && raft_node_leads(node))
         return RAFT_NODE_REFUSED;
     r = agrees_with_committed(node, append, &agrees);
@@ -212,10 +213,10 @@ static int receive_append(struct raft_node *node, struct raft_message *message,
         return err_up(r);
     if (!agrees)
         return RAFT_NODE_REFUSED;
-    node->lost_leader = 0; /* A leader speaks. */
+    node->lost_leader = 0; /* There is a live leader. */
     node->leader_heard_ms = node->now_ms;
-    note_heard(node, message->server_id, message->append_entries.term, append->seq);
-    r = forget_ticket(node, append);
+    record_leader_seq(node, message->server_id, message->append_entries.term, append->seq);
+    r = drop_ticket(node, append);
     if (r < 0)
         return err_up(r);
     if (append->prev_log_index < node->commit_index)
@@ -223,8 +224,8 @@ static int receive_append(struct raft_node *node, struct raft_message *message,
     return err_up(feed_split(node, message, append, 0));
 }
 
-/* Rule 11, the sender's half: skip our own entries of later terms than the one it named, but none
- * that it has acknowledged. */
+/* Rule 11, the sender's half: skip local entries with later terms than the one the follower named,
+ * but none that it has acknowledged. */
 static int lower_by_hint(struct raft_node *node, struct raft_append_entries_result *result,
                          uint64_t hint_term, uint64_t match)
 {
@@ -241,20 +242,21 @@ static int lower_by_hint(struct raft_node *node, struct raft_append_entries_resu
     return 0;
 }
 
-/* Nobody can have, or have refused, what this leader never had; and a follower that refuses an
- * entry names one before it. libraft counts on both. */
-static bool result_makes_sense(const struct raft_node *node,
-                               const struct raft_append_entries_result *result)
+/* A follower cannot have, or have rejected, an entry that this leader never had; and a follower
+ * that rejects an entry names an earlier one. libraft relies on both. */
+static bool is_result_valid(const struct raft_node *node,
+                            const struct raft_append_entries_result *result)
 {
     if (result->rejected == 0)
         return result->last_log_index <= node->last_index;
     return result->rejected <= node->last_index && result->last_log_index < result->rejected;
 }
 
-/* Rule 16: a rejection names an entry that the follower has, and by its term whether it is ours;
- * then so is all before it (Raft 3.5), and this is an acknowledgement, too. libraft has use for it
- * while it takes the follower to be installing a snapshot, when it is deaf to rejections: one that
- * has adopted a snapshot, and lacks what was written meanwhile, would wait half a minute. */
+/* Rule 16: a rejection names an entry that the follower has, and its term shows whether the leader
+ * has the same one. If so, all earlier entries match too (Raft 3.5), so this is also an
+ * acknowledgement. libraft needs that while it believes the follower is installing a snapshot, when
+ * it ignores rejections. Otherwise a follower that has adopted a snapshot, and is missing what was
+ * written since, would wait half a minute. */
 static int acknowledge_hint(struct raft_node *node, const struct raft_message *message,
                             uint64_t hint_term, uint64_t match)
 {
@@ -279,10 +281,10 @@ static int receive_rejection(struct raft_node *node, struct raft_message *messag
     bool known = raft_match_index(&node->raft, message->server_id, &match) == 0;
     int r;
 
-    /* Rule 8: a repeated rejection would lower what has been acknowledged already. */
+    /* Rule 8: a duplicated rejection would lower what has already been acknowledged. */
     if (known && (result->rejected <= match || result->last_log_index < match))
         return 0;
-    /* By the index that the follower named: lower_by_hint() changes it. */
+    /* Use the index that the follower named, before lower_by_hint() changes it. */
     r = acknowledge_hint(node, message, hint_term, match);
     if (r == 0 && hint_term != 0)
         r = lower_by_hint(node, result, hint_term, match);
@@ -299,24 +301,26 @@ static int receive_append_result(struct raft_node *node, struct raft_message *me
         return result->term > term ? err_up(feed(node, message)) : 0;
     if (!raft_node_leads(node) || result->term != term)
         return err_up(feed(node, message));
-    if (!result_makes_sense(node, result))
+    if (!is_result_valid(node, result))
         return RAFT_NODE_REFUSED;
-    raft_node_note_ack(node, message->server_id, frame->echo_seq);
+    raft_node_record_ack(node, message->server_id, frame->echo_seq);
     return result->rejected != 0 ? err_up(receive_rejection(node, message, frame->hint_term))
                                  : err_up(feed(node, message));
 }
 
-/* Does a server that does not vote still hear a leader? libraft there never forgets one. */
+/* Return whether this non-voter still hears from a leader. On a non-voter, libraft never forgets
+ * one. */
 static bool hears_a_leader(const struct raft_node *node)
 {
     return raft_node_leader(node) != 0 && node->lost_leader == 0 &&
            node->now_ms < node->leader_heard_ms + node->config.election_ms;
 }
 
-/* Rule 10: we are no voter as far as our log goes, but may be one by an entry that we lack; without
- * our vote nobody might ever lead who could send it. Any server may vote, once a term, for a log
- * that is not behind its own (Raft 4.1). */
-static int may_vote_unasked(struct raft_node *node, const struct raft_request_vote *vote, bool *out)
+/* Rule 10: this node is not a voter according to its log, but may be one by an entry that it is
+ * missing. Without its vote, no node that could send that entry might ever be elected. Any server
+ * may vote, once per term, for a log that is not behind its own (Raft 4.1). */
+static int may_vote_as_non_voter(struct raft_node *node, const struct raft_request_vote *vote,
+                                 bool *out)
 {
     const struct member *self = member_find(node->members, node->member_count, node->config.self);
     uint64_t term = raft_current_term(&node->raft), last_term;
@@ -337,7 +341,7 @@ static int may_vote_unasked(struct raft_node *node, const struct raft_request_vo
     return 0;
 }
 
-static int vote_unasked(struct raft_node *node, const struct raft_request_vote *vote)
+static int vote_as_non_voter(struct raft_node *node, const struct raft_request_vote *vote)
 {
     struct raft_message message = {.type = RAFT_REQUEST_VOTE_RESULT,
                                    .server_id = vote->candidate_id};
@@ -363,20 +367,21 @@ static int vote_unasked(struct raft_node *node, const struct raft_request_vote *
 
 static int receive_vote(struct raft_node *node, struct raft_message *message)
 {
-    bool unasked;
+    bool as_non_voter;
     int r;
 
     if (message->request_vote.candidate_id != message->server_id)
         return RAFT_NODE_REFUSED;
-    r = may_vote_unasked(node, &message->request_vote, &unasked);
+    r = may_vote_as_non_voter(node, &message->request_vote, &as_non_voter);
     if (r < 0)
         return err_up(r);
-    if (unasked)
-        return err_up(vote_unasked(node, &message->request_vote));
-    /* We have lost the same leader: do not defend it (Raft 4.2.3 with 6.4 needs no lease). */
+    if (as_non_voter)
+        return err_up(vote_as_non_voter(node, &message->request_vote));
+    /* This node has lost the same leader, so do not defend it (Raft 4.2.3 with 6.4 needs no
+     * lease). */
     if (node->lost_leader != 0 && raft_node_leader(node) == node->lost_leader)
         message->request_vote.disrupt_leader = true;
-    raft_node_note_early(node, &message->request_vote);
+    raft_node_save_early_vote(node, &message->request_vote);
     return err_up(feed(node, message));
 }
 
@@ -386,12 +391,12 @@ static int receive_vote_result(struct raft_node *node, struct raft_message *mess
 
     if (result->vote_granted && result->term > raft_current_term(&node->raft) + 1)
         return RAFT_NODE_REFUSED; /* Not even a pre-vote asked for that term. */
-    /* Rule 14: at any other time libraft would read the wrong member of a union. */
+    /* Rule 14: in any other state libraft would read the wrong field of a union. */
     return raft_node_is_candidate(node) ? err_up(feed(node, message)) : 0;
 }
 
-/* Rule 15: libraft is never fed an InstallSnapshot, which nothing takes back. It is a ticket:
- * whoever owns this node fetches a snapshot meanwhile, and opens the node again from it. */
+/* Rule 15: libraft is never fed an InstallSnapshot, which cannot be undone. The frame is only a
+ * ticket: the node's owner fetches a snapshot in the meantime, and reopens the node from it. */
 static int receive_install(struct raft_node *node, const struct raft_install_snapshot *install,
                            const Peer__PeerFrame *frame)
 {
@@ -409,7 +414,7 @@ static int receive_install(struct raft_node *node, const struct raft_install_sna
     }
     if (install->term == raft_current_term(&node->raft) && raft_node_leads(node))
         return RAFT_NODE_REFUSED;
-    r = raft_node_installs(node, install->last_index, install->last_term, &installs);
+    r = raft_node_may_install(node, install->last_index, install->last_term, &installs);
     if (r < 0 || !installs)
         return err_up(r);
     if (node->wanted.index != 0 && node->wanted.leader == frame->from &&
@@ -426,15 +431,15 @@ static void receive_ping(struct raft_node *node, uint64_t from, const Peer__Ping
     struct wire_frame pong;
 
     if (ping->term < raft_current_term(&node->raft))
-        return; /* A newer term is known: it must not be confirmed. */
+        return; /* A newer term is known, so this one must not be confirmed. */
     wire_encode_pong(node->config.self, ping->term, ping->seq, &pong);
     node->config.send(node->config.context, from, &pong.frame);
 }
 
-/* Answers count only from members, whom we ask. Anything else may come from a leader or a candidate
- * of a configuration that we have not heard of (Raft 4.1): that it is a manager of this cluster was
- * checked when it connected. */
-static bool may_speak(const struct raft_node *node, const Peer__PeerFrame *frame)
+/* Responses count only from members, since only they get requests. Any other frame may come from a
+ * leader or candidate of a configuration that is not known here yet (Raft 4.1). The sender was
+ * verified as a manager of this cluster when it connected. */
+static bool is_sender_allowed(const struct raft_node *node, const Peer__PeerFrame *frame)
 {
     switch (frame->body_case) {
     case PEER__PEER_FRAME__BODY_APPEND_RESULT:
@@ -453,16 +458,16 @@ int raft_node_receive(struct raft_node *node, const Peer__PeerFrame *frame)
     char address[24];
 
     must(node->txn);
-    if (!may_speak(node, frame))
+    if (!is_sender_allowed(node, frame))
         return RAFT_NODE_REFUSED;
-    raft_node_note_contact(node, frame->from);
+    raft_node_record_contact(node, frame->from);
     if (frame->body_case == PEER__PEER_FRAME__BODY_PING) {
         receive_ping(node, frame->from, frame->ping);
         return 0;
     }
     if (frame->body_case == PEER__PEER_FRAME__BODY_PONG) {
         if (frame->pong->term == raft_current_term(&node->raft))
-            raft_node_note_ack(node, frame->from, frame->pong->seq);
+            raft_node_record_ack(node, frame->from, frame->pong->seq);
         return 0;
     }
     if (!wire_is_raft(frame))
@@ -480,7 +485,7 @@ int raft_node_receive(struct raft_node *node, const Peer__PeerFrame *frame)
     case RAFT_REQUEST_VOTE_RESULT:
         return receive_vote_result(node, &message);
     case RAFT_TIMEOUT_NOW:
-        /* Rule 5: a sole voter needs no leave to lead, and libraft would take this term for it. */
+        /* Rule 5: a sole voter needs no permission to lead, and libraft would reuse this term. */
         return raft_node_is_sole_voter(node) ? 0 : err_up(feed(node, &message));
     case RAFT_INSTALL_SNAPSHOT:
         return receive_install(node, &message.install_snapshot, frame);

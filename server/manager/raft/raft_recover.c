@@ -1,5 +1,5 @@
 /*
- * After the majority is lost for good: one manager goes on alone, from what it has.
+ * Recovery after the majority is permanently lost: one manager continues alone, from what it has.
  */
 #include <errno.h>
 
@@ -7,8 +7,8 @@
 #include "proto/base/must.h"
 #include "server/manager/raft/raft_internal.h"
 
-/* Terms that others may have reached meanwhile: what they promised, and what workers have obeyed,
- * must be older than whatever comes now. */
+/* Skip the terms that other managers may have reached meanwhile. What they promised, and what
+ * workers have obeyed, must be older than anything from now on. */
 static const uint64_t TERMS_SKIPPED = 1 << 20;
 
 static int last_entry(struct txn *txn, uint64_t *out_index, uint64_t *out_term)

@@ -1,7 +1,7 @@
 /*
- * Log compaction (Raft 5.1). The tables are the snapshot: of the entries that they contain the log
- * keeps a trail, for followers that are a little behind. Those that are further behind fetch a
- * snapshot (snapshot_fetch.h).
+ * Log compaction (Raft 5.1). The tables are the snapshot. The log retains a tail of the entries
+ * that they contain, for followers that lag slightly. Followers that lag further fetch a snapshot
+ * (snapshot_fetch.h).
  */
 #include <errno.h>
 
@@ -9,19 +9,19 @@
 #include "proto/base/must.h"
 #include "server/manager/raft/raft_internal.h"
 
-/* The last entry that may be trimmed: everything applied may, but for the trail and what follows a
- * snapshot that is being fetched from us. */
+/* Return the last entry that may be trimmed: everything applied, except the tail and the entries
+ * after a snapshot that is being fetched from this node. */
 static uint64_t trim_limit(const struct raft_node *node)
 {
     uint64_t keep = node->config.keep_entries;
-    uint64_t to = node->applied.index > keep ? node->applied.index - keep : node->is_cut;
+    uint64_t to = node->applied.index > keep ? node->applied.index - keep : node->must_trim_first;
 
     return to < node->hold_index ? to : node->hold_index;
 }
 
-/* Tell libraft that the state as of the newest applied entry can be sent instead of entries: it is
- * durable when anything of this turn leaves. */
-static int forget(struct raft_node *node, uint64_t to)
+/* Tell libraft that the state as of the newest applied entry can be sent instead of entries. It is
+ * durable by the time this turn sends anything. */
+static int report_snapshot(struct raft_node *node, uint64_t to)
 {
     struct raft_event event = {.type = RAFT_SNAPSHOT};
     struct raft_snapshot_metadata *metadata = &event.snapshot.metadata;
@@ -30,7 +30,8 @@ static int forget(struct raft_node *node, uint64_t to)
 
     if (r != 0)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-    r = raft_node_configuration_decode(stored, &metadata->configuration); /* Moves into libraft. */
+    /* libraft takes ownership. */
+    r = raft_node_configuration_decode(stored, &metadata->configuration);
     if (r < 0)
         return err_up(r);
     metadata->index = node->applied.index;
@@ -41,17 +42,18 @@ static int forget(struct raft_node *node, uint64_t to)
     return err_up(raft_node_step(node, &event));
 }
 
-/* Rarely, and then in steps: a follower's answer must not wait for a large removal. */
+/* Trim rarely, and in steps: a follower's response must not wait for a large deletion. */
 int raft_node_trim(struct raft_node *node)
 {
     uint64_t limit = trim_limit(node);
-    uint64_t slack = node->is_cut && node->trim_to == 0 ? 0 : node->config.keep_entries / 8;
+    uint64_t slack =
+        node->must_trim_first && node->trim_to == 0 ? 0 : node->config.keep_entries / 8;
     uint64_t removed;
     int r;
 
-    node->is_cut = false;
+    node->must_trim_first = false;
     if (limit > node->trim_to + slack && limit >= node->first_index) {
-        r = forget(node, limit);
+        r = report_snapshot(node, limit);
         if (r < 0)
             return err_up(r);
     }
@@ -64,17 +66,17 @@ int raft_node_trim(struct raft_node *node)
     return 0;
 }
 
-void raft_node_cut(struct raft_node *node)
+void raft_node_require_snapshots(struct raft_node *node)
 {
-    node->is_cut = true;
+    node->must_trim_first = true;
 }
 
-void raft_node_hold(struct raft_node *node, uint64_t index)
+void raft_node_retain_after(struct raft_node *node, uint64_t index)
 {
     node->hold_index = index;
 }
 
-int raft_node_installs(struct raft_node *node, uint64_t index, uint64_t term, bool *out)
+int raft_node_may_install(struct raft_node *node, uint64_t index, uint64_t term, bool *out)
 {
     uint64_t ours = 0;
     int r = index > node->commit_index ? raft_node_term_at(node, index, &ours) : 0;

@@ -6,18 +6,18 @@
 #include "proto/limits/consensus.h"
 #include "server/manager/members/member.h"
 
-/* Versions of the messages that this manager understands: what raft.h of 0.22.1 defines. A newer
- * one would mean a peer with another library. */
+/* The message versions that this manager supports: those in raft.h of 0.22.1. A newer one would
+ * mean a peer with another library. */
 enum {
     VERSION_MAX = 2,
-    VOTE_RESULT_VERSION = 2, /* An older one would let a pre-vote pass for a vote. */
+    VOTE_RESULT_VERSION = 2, /* With an older version, a pre-vote could pass for a vote. */
 };
 
-/* Terms grow by elections; whoever claims more than this would make the next one wrap around. */
+/* Terms grow with elections. A claimed term above this could make later ones wrap around. */
 static const uint64_t TERM_MAX = UINT64_MAX / 2;
 
-/* A configuration as raft_configuration_encode() writes it: a format, how many, and for each its
- * id, its address with a NUL, and its role. */
+/* raft_configuration_encode() writes a format byte, a count, and for each server its id,
+ * NUL-terminated address and role. */
 enum {
     CONFIGURATION_FORMAT = 1,
     CONFIGURATION_HEAD = 1 + 8,
@@ -254,7 +254,7 @@ bool wire_is_raft(const Peer__PeerFrame *frame)
     }
 }
 
-/* Walk the bytes as libraft's decoder does, but within their bounds. */
+/* Walk the bytes as libraft's decoder does, but with bounds checks. */
 static bool configuration_is_whole(struct bytes bytes)
 {
     const uint8_t *at = bytes.base;

@@ -15,31 +15,32 @@
 #include "storage/snapshot.h"
 
 enum {
-    ASK_AGAIN_MS = 1000,
-    ASK_MAX = 10,          /* Requests for one chunk; then the fetch begins again. */
-    BEGIN_AGAIN_MS = 1000, /* After a failure. */
+    RETRY_MS = 1000,
+    ATTEMPTS_MAX = 10, /* Requests per chunk before the fetch starts over. */
+    RESTART_MS = 1000, /* Delay after a failure. */
 };
 
 /* The snapshot that is being fetched. */
 struct fetch {
-    uint64_t from;                     /* The peer that sends it; 0: no fetch is under way. */
-    uint64_t image;                    /* The sender's id for it; 0: no chunk has come yet. */
+    uint64_t from;        /* The sending peer; 0 if no fetch is in progress. */
+    uint64_t snapshot_id; /* The sender's id for the snapshot; 0 until a chunk arrives. */
     struct snapshot_position position; /* Of the requested chunk. */
-    uint64_t asked_ms;
-    unsigned asked; /* Requests sent for this chunk; 0: none is awaited. */
+    uint64_t requested_ms;
+    unsigned attempts; /* Requests sent for this chunk; 0 if none is outstanding. */
     uint64_t began_ms, bytes;
-    bool last;   /* The chunk that is being written is the last. */
-    bool doomed; /* To be removed once the running step has ended. */
-    bool due;    /* Complete, and judged fit to be adopted. */
+    bool last;         /* The chunk that is being written is the last. */
+    bool is_discarded; /* Remove the snapshot once the running step has ended. */
+    bool due;          /* The snapshot is complete and should be adopted. */
 };
 
 struct snapshot_fetch {
     struct fetch fetch;
-    struct snapshot_work work; /* Runs one step at a time, on another thread: not to be looked at
-                                  during one. The last step removes all. */
-    bool is_stepping;          /* A step is running, or its result is yet to be looked at. */
-    struct view *view;         /* Of the state that was just adopted. */
-    uint64_t begin_at_ms;      /* Fetch nothing before. */
+    /* Runs one step at a time on another thread; do not access it during a step. The last step
+     * removes everything. */
+    struct snapshot_work work;
+    bool is_stepping;     /* A step is running, or its result has not been handled yet. */
+    struct view *view;    /* The view of the state that was just adopted. */
+    uint64_t begin_at_ms; /* No fetch starts before this time. */
 };
 
 struct snapshot_fetch *snapshot_fetch_new(void)
@@ -52,8 +53,8 @@ struct snapshot_fetch *snapshot_fetch_new(void)
 
 static void step_ended(struct core *core);
 
-/* Run the next step: on another thread, and snapshot_fetch_turn takes its result; or at once, where
- * the core has no `work` function. */
+/* Run the next step on another thread; snapshot_fetch_turn() handles its result. If the core has no
+ * `work` function, run it immediately. */
 static void begin_step(struct core *core, enum snapshot_step step)
 {
     struct snapshot_work *work = &core->snapshot_fetch->work;
@@ -74,35 +75,35 @@ static void begin_step(struct core *core, enum snapshot_step step)
 /* Remove what was fetched, once no step is running. */
 static void discard(struct core *core)
 {
-    core->snapshot_fetch->fetch.doomed = true;
+    core->snapshot_fetch->fetch.is_discarded = true;
     if (!core->snapshot_fetch->is_stepping)
         begin_step(core, SNAPSHOT_STEP_REMOVE);
 }
 
-static void give_up(struct core *core, const char *why)
+static void give_up(struct core *core, const char *reason)
 {
     log_warning("image.given_up peer=%llu bytes=%llu reason=\"%s\"",
                 (unsigned long long)core->snapshot_fetch->fetch.from,
-                (unsigned long long)core->snapshot_fetch->fetch.bytes, why);
+                (unsigned long long)core->snapshot_fetch->fetch.bytes, reason);
     core->snapshot_fetch->fetch.due = false;
-    core->snapshot_fetch->fetch.asked = 0;
-    core->snapshot_fetch->begin_at_ms = core->now_ms + BEGIN_AGAIN_MS;
+    core->snapshot_fetch->fetch.attempts = 0;
+    core->snapshot_fetch->begin_at_ms = core->now_ms + RESTART_MS;
     discard(core);
 }
 
-static void ask(struct core *core)
+static void request_chunk(struct core *core)
 {
     struct fetch *fetch = &core->snapshot_fetch->fetch;
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__ImageGet get = PEER__IMAGE_GET__INIT;
 
-    get.image = fetch->image;
+    get.image = fetch->snapshot_id;
     get.position = (ProtobufCBinaryData){fetch->position.len, fetch->position.at};
     frame.from = core->config.id;
     frame.body_case = PEER__PEER_FRAME__BODY_IMAGE_GET;
     frame.image_get = &get;
-    fetch->asked_ms = core->now_ms;
-    fetch->asked++;
+    fetch->requested_ms = core->now_ms;
+    fetch->attempts++;
     core_hold(core, fetch->from, &frame);
 }
 
@@ -123,18 +124,18 @@ static void begin_fetch(struct core *core, uint64_t from, uint64_t index)
     begin_step(core, SNAPSHOT_STEP_BEGIN);
 }
 
-static const char *what_failed(const struct snapshot_work *work)
+static const char *failure_reason(const struct snapshot_work *work)
 {
     if (work->map_full) /* Only a larger limit helps. */
         return "it is larger than --map-mb allows here";
     if (work->r < 0)
         return strerror(-work->r);
     if (work->r == SNAPSHOT_MISMATCH)
-        return "what came together is not what the leader read";
-    return work->step == SNAPSHOT_STEP_WRITE ? "a chunk is damaged" : "it is not whole";
+        return "the assembled snapshot differs from what the leader read";
+    return work->step == SNAPSHOT_STEP_WRITE ? "a chunk is damaged" : "it is incomplete";
 }
 
-static void removed(struct core *core)
+static void on_removed(struct core *core)
 {
     struct snapshot_fetch *snapshot_fetch = core->snapshot_fetch;
 
@@ -144,7 +145,7 @@ static void removed(struct core *core)
     snapshot_fetch->fetch = (struct fetch){0};
 }
 
-/* A step was done: is there another? */
+/* Handle a finished step, and start the next if there is one. */
 static void step_ended(struct core *core)
 {
     struct fetch *fetch = &core->snapshot_fetch->fetch;
@@ -152,21 +153,22 @@ static void step_ended(struct core *core)
 
     core->snapshot_fetch->is_stepping = false;
     if (work->step == SNAPSHOT_STEP_REMOVE)
-        removed(core);
-    else if (fetch->doomed)
+        on_removed(core);
+    else if (fetch->is_discarded)
         begin_step(core, SNAPSHOT_STEP_REMOVE);
     else if (work->r != 0)
-        give_up(core, what_failed(work));
+        give_up(core, failure_reason(work));
     else if (work->step == SNAPSHOT_STEP_WRITE && fetch->last)
         begin_step(core, SNAPSHOT_STEP_FINISH);
     else if (work->step != SNAPSHOT_STEP_FINISH)
-        ask(core);
+        request_chunk(core);
 }
 
-static bool is_position(const ProtobufCBinaryData *said, const struct snapshot_position *position)
+static bool is_position(const ProtobufCBinaryData *received,
+                        const struct snapshot_position *position)
 {
-    return said->len == position->len &&
-           (said->len == 0 || memcmp(said->data, position->at, said->len) == 0);
+    return received->len == position->len &&
+           (received->len == 0 || memcmp(received->data, position->at, received->len) == 0);
 }
 
 static void write_chunk(struct core *core, const Peer__ImageChunk *chunk)
@@ -175,7 +177,7 @@ static void write_chunk(struct core *core, const Peer__ImageChunk *chunk)
     struct snapshot_work *work = &core->snapshot_fetch->work;
 
     fetch->bytes += chunk->chunk.len;
-    fetch->asked = 0;
+    fetch->attempts = 0;
     fetch->last = chunk->last;
     fetch->position.len = chunk->next.len;
     if (chunk->next.len > 0)
@@ -186,24 +188,24 @@ static void write_chunk(struct core *core, const Peer__ImageChunk *chunk)
     begin_step(core, SNAPSHOT_STEP_WRITE);
 }
 
-static void take_chunk(struct core *core, uint64_t from, const Peer__ImageChunk *chunk)
+static void handle_chunk(struct core *core, uint64_t from, const Peer__ImageChunk *chunk)
 {
     struct fetch *fetch = &core->snapshot_fetch->fetch;
 
-    if (fetch->from != from || fetch->asked == 0)
+    if (fetch->from != from || fetch->attempts == 0)
         return;
     if (chunk->image == 0) {
-        bool began = fetch->image != 0;
+        bool began = fetch->snapshot_id != 0;
 
-        give_up(core, "the leader has it no more");
+        give_up(core, "the leader no longer has it");
         if (began) /* A leader that refused the first chunk would refuse it again. */
             core->snapshot_fetch->begin_at_ms = core->now_ms;
         return;
     }
-    if (fetch->image == 0)
-        fetch->image = chunk->image;
-    if (chunk->image != fetch->image || !is_position(&chunk->position, &fetch->position))
-        return; /* An answer to an older question. */
+    if (fetch->snapshot_id == 0)
+        fetch->snapshot_id = chunk->image;
+    if (chunk->image != fetch->snapshot_id || !is_position(&chunk->position, &fetch->position))
+        return; /* A response to an earlier request. */
     if (chunk->next.len > sizeof fetch->position.at)
         give_up(core, "a chunk is damaged");
     else
@@ -217,23 +219,23 @@ bool snapshot_fetch_receive(struct core *core, const Peer__PeerFrame *frame)
         snapshot_serve_answer(core, frame->from, frame->image_get);
         return true;
     case PEER__PEER_FRAME__BODY_IMAGE_CHUNK:
-        take_chunk(core, frame->from, frame->image_chunk);
+        handle_chunk(core, frame->from, frame->image_chunk);
         return true;
     default:
         return false;
     }
 }
 
-/* The leader whose tables are needed, and as of which index at least. */
+/* Return whether a snapshot is needed, with the leader to fetch it from and the minimum index. */
 static bool is_wanted(const struct core *core, uint64_t *out_leader, uint64_t *out_index)
 {
     return core_fatal_wants_state(core, out_leader, out_index) ||
            raft_node_snapshot_wanted(core->raft, out_leader, out_index);
 }
 
-/* Is the complete snapshot to be adopted? Not if our log has its entry or more is known to be
- * committed (Raft 5.1), unless it is to replace tables that are wrong (core_fatal.c). */
-static int judge(struct core *core)
+/* Decide whether to adopt the complete snapshot. Do not if the local log has its entry or more is
+ * known to be committed (Raft 5.1), unless it replaces corrupt tables (core_fatal.c). */
+static int evaluate(struct core *core)
 {
     struct fetch *fetch = &core->snapshot_fetch->fetch;
     scope(txn_abort) struct txn *txn = NULL;
@@ -248,14 +250,14 @@ static int judge(struct core *core)
     if (r >= 0)
         r = log_applied_get(txn, &applied);
     if (r == 0)
-        r = raft_node_installs(core->raft, applied.index, applied.term, &installs);
+        r = raft_node_may_install(core->raft, applied.index, applied.term, &installs);
     if (r < 0)
         return err_up(r);
     txn_abort(steal(txn));
     if (installs || (core_fatal_wants_state(core, &leader, &index) && applied.index >= index))
         fetch->due = true;
     else
-        give_up(core, "there is no need of it any more");
+        give_up(core, "it is no longer needed");
     return 0;
 }
 
@@ -273,14 +275,14 @@ int snapshot_fetch_turn(struct core *core)
         step_ended(core);
     wanted = is_wanted(core, &leader, &index);
     if (!snapshot_fetch->is_stepping && snapshot_fetch->work.complete)
-        return core->now_ms < snapshot_fetch->begin_at_ms ? 0 : err_up(judge(core));
-    if (fetch->from != 0 && !fetch->doomed && (!wanted || leader != fetch->from))
+        return core->now_ms < snapshot_fetch->begin_at_ms ? 0 : err_up(evaluate(core));
+    if (fetch->from != 0 && !fetch->is_discarded && (!wanted || leader != fetch->from))
         give_up(core, "the leader has changed, or sends entries again");
-    if (fetch->asked > 0 && core->now_ms >= fetch->asked_ms + ASK_AGAIN_MS) {
-        if (fetch->asked == ASK_MAX)
+    if (fetch->attempts > 0 && core->now_ms >= fetch->requested_ms + RETRY_MS) {
+        if (fetch->attempts == ATTEMPTS_MAX)
             give_up(core, "no answer");
         else
-            ask(core);
+            request_chunk(core);
     }
     if (wanted && fetch->from == 0 && core->now_ms >= snapshot_fetch->begin_at_ms)
         begin_fetch(core, leader, index);
@@ -294,30 +296,31 @@ bool snapshot_fetch_is_due(const struct core *core)
     return core->snapshot_fetch->fetch.due;
 }
 
-static int keep_entry(void *to, uint64_t index, const struct log_entry *entry)
+static int copy_entry(void *to, uint64_t index, const struct log_entry *entry)
 {
     return err_up(log_append(to, index, entry));
 }
 
-/* Entries behind the snapshot's last one, if our log goes on from it: others may count on them. */
-static int keep_entries(struct txn *from, struct txn *to)
+/* Copy the entries after the snapshot's last one, if the local log continues from it. Other
+ * managers may rely on them. */
+static int copy_entries(struct txn *from, struct txn *to)
 {
-    struct log_applied image;
+    struct log_applied snapshot;
     struct log_entry last = {0};
-    int r = log_applied_get(to, &image);
+    int r = log_applied_get(to, &snapshot);
 
     if (r == 0)
-        r = log_get(from, image.index, &last);
+        r = log_get(from, snapshot.index, &last);
     if (r < 0)
         return err_up(r);
-    if (r == LOG_ABSENT || last.term != image.term)
+    if (r == LOG_ABSENT || last.term != snapshot.term)
         return 0;
-    return err_up(log_walk(from, image.index + 1, keep_entry, to));
+    return err_up(log_walk(from, snapshot.index + 1, copy_entry, to));
 }
 
-/* Put into the snapshot what is this manager's own: its identity, its vote, and the entries that it
- * has stored behind the snapshot's last. */
-static int make_ours(struct core *core, struct env *image)
+/* Add this manager's own data to the snapshot: its identity, its vote, and its entries after the
+ * snapshot's last. */
+static int add_local_state(struct core *core, struct env *snapshot)
 {
     scope(txn_abort) struct txn *from = NULL;
     scope(txn_abort) struct txn *to = NULL;
@@ -326,7 +329,7 @@ static int make_ours(struct core *core, struct env *image)
     int r = env_read(core->config.env, &from);
 
     if (r == 0)
-        r = env_write(image, &to);
+        r = env_write(snapshot, &to);
     if (r == 0)
         r = log_vote_get(from, &vote);
     if (r == 0)
@@ -334,7 +337,7 @@ static int make_ours(struct core *core, struct env *image)
     if (r == 0)
         r = log_owner(to, core->config.id);
     if (r == 0)
-        r = keep_entries(from, to);
+        r = copy_entries(from, to);
     if (r == 0)
         r = log_self_get(from, &self);
     if (r == 0)
@@ -349,14 +352,14 @@ int snapshot_fetch_adopt(struct core *core)
     struct fetch *fetch = &core->snapshot_fetch->fetch;
     uint64_t took_ms = core->now_ms - fetch->began_ms;
     struct snapshot_work *work = &core->snapshot_fetch->work;
-    int r = make_ours(core, work->complete);
+    int r = add_local_state(core, work->complete);
 
-    fetch->due = false; /* judge() decides again if it cannot be adopted now. */
+    fetch->due = false; /* evaluate() decides again if it cannot be adopted now. */
     if (r == 0)
-        r = env_adopt(core->config.env, work->complete);
+        r = env_swap(core->config.env, work->complete);
     if (r == -EBUSY) {
         core->snapshot_fetch->begin_at_ms =
-            core->now_ms + BEGIN_AGAIN_MS; /* Waiting stops the core. */
+            core->now_ms + RESTART_MS; /* Waiting would block the core. */
         return 0;
     }
     if (r < 0)
@@ -364,7 +367,7 @@ int snapshot_fetch_adopt(struct core *core)
     log_info("image.adopted peer=%llu bytes=%llu ms=%llu", (unsigned long long)fetch->from,
              (unsigned long long)fetch->bytes, (unsigned long long)took_ms);
     core->snapshot_fetch->view = steal(work->view);
-    discard(core); /* The directory has the old state now. */
+    discard(core); /* The directory now holds the old state. */
     return err_up(core_reopen(core));
 }
 
@@ -380,8 +383,8 @@ uint64_t snapshot_fetch_deadline(const struct core *core)
     uint64_t at = waits ? snapshot_fetch->begin_at_ms : UINT64_MAX;
     uint64_t idle_ms = snapshot_serve_deadline(core);
 
-    if (snapshot_fetch->fetch.asked > 0)
-        at = snapshot_fetch->fetch.asked_ms + ASK_AGAIN_MS;
+    if (snapshot_fetch->fetch.attempts > 0)
+        at = snapshot_fetch->fetch.requested_ms + RETRY_MS;
     return at < idle_ms ? at : idle_ms;
 }
 

@@ -1,13 +1,13 @@
 /*
- * Fetches a snapshot, the whole state of another manager: for a newcomer, or for a follower that
- * lacks entries which the leader no longer has (Raft 5.1; docs/dev/decisions/0016). Part of the
- * core; for core*.c only.
+ * Fetches a snapshot, which is another manager's whole state. A joining manager needs one, and so
+ * does a follower that is missing entries which the leader no longer has (Raft 5.1;
+ * docs/dev/decisions/0016). Part of the core; for core*.c only.
  *
- * The follower pulls: it asks for a chunk by its position, writes it into a fresh environment
- * beside its own, and asks for the next, one at a time, so that a heartbeat waits for one chunk at
- * most. The leader reads all chunks from one picture (a read transaction). Whatever breaks, the
- * follower has its old state; a chunk that does not come is asked for again, and when the picture
- * is gone everything begins again.
+ * The follower pulls. It requests a chunk by position, writes it to a fresh environment next to its
+ * own, and requests the next, so a heartbeat waits for at most one chunk. The leader reads all
+ * chunks from one read transaction. After any failure the follower still has its old state. A chunk
+ * that does not arrive is requested again, and if the leader's transaction is gone the fetch starts
+ * over.
  */
 #pragma once
 
@@ -21,21 +21,21 @@ struct snapshot_fetch;
 struct view;
 
 struct snapshot_fetch *snapshot_fetch_new(void);
-void snapshot_fetch_free(struct snapshot_fetch *snapshot_fetch); /* NULL is fine. */
+void snapshot_fetch_free(struct snapshot_fetch *snapshot_fetch); /* Accepts NULL. */
 
-/* In the turn: a frame from a member; true if it was about snapshots. */
+/* In the turn: handle a frame from a member. Return true if it was a snapshot frame. */
 bool snapshot_fetch_receive(struct core *core, const Peer__PeerFrame *frame);
 
-/* In the turn: begin, ask again, give up, judge what is complete. */
+/* In the turn: start, retry or abandon a fetch, or evaluate a complete snapshot. */
 int snapshot_fetch_turn(struct core *core);
 
-/* Is a complete snapshot to be adopted? Then, between turns and with nothing uncommitted, let it
- * replace our state, and open the core again from it. */
+/* Return whether a complete snapshot should be adopted. If so, call snapshot_fetch_adopt() between
+ * turns, with nothing uncommitted, to replace the local state and reopen the core from it. */
 bool snapshot_fetch_is_due(const struct core *core);
 int snapshot_fetch_adopt(struct core *core);
 
-/* The scheduler's view of the state that was just adopted, made beforehand. Gives it once; NULL:
- * there is none. */
+/* Return the prebuilt scheduler's view of the state that was just adopted, or NULL. Ownership
+ * passes to the caller, so this works only once. */
 struct view *snapshot_fetch_take_view(struct core *core);
 
 uint64_t snapshot_fetch_deadline(const struct core *core);

@@ -17,22 +17,22 @@ void snapshot_serve_hold_log(struct core *core)
     uint64_t oldest = UINT64_MAX;
 
     for (size_t i = 0; i < LIMIT_MANAGERS; i++) {
-        const struct served *other = &core->serving.to[i];
+        const struct served_snapshot *other = &core->serving.to[i];
 
         if (other->peer != 0 && snapshot_reader_index(other->reader) < oldest)
             oldest = snapshot_reader_index(other->reader);
     }
-    raft_node_hold(core->raft, oldest);
+    raft_node_retain_after(core->raft, oldest);
 }
 
-static void serve_no_more(struct core *core, struct served *served)
+static void stop_serving(struct core *core, struct served_snapshot *served)
 {
     snapshot_reader_free(served->reader);
-    *served = (struct served){0};
+    *served = (struct served_snapshot){0};
     snapshot_serve_hold_log(core);
 }
 
-static struct served *served_to(struct core *core, uint64_t peer)
+static struct served_snapshot *served_to(struct core *core, uint64_t peer)
 {
     for (size_t i = 0; i < LIMIT_MANAGERS; i++)
         if (core->serving.to[i].peer == peer)
@@ -40,34 +40,35 @@ static struct served *served_to(struct core *core, uint64_t peer)
     return NULL;
 }
 
-/* A free place. There is one for each possible manager, once former members have lost theirs. */
-static struct served *room_to_serve(struct core *core)
+/* Return a free slot. There is one for each possible manager, once former members have lost
+ * theirs. */
+static struct served_snapshot *find_free_slot(struct core *core)
 {
     size_t count;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
 
     for (size_t i = 0; i < LIMIT_MANAGERS; i++) {
-        struct served *served = &core->serving.to[i];
+        struct served_snapshot *served = &core->serving.to[i];
 
         if (served->peer != 0 && member_find(members, count, served->peer))
             continue;
         if (served->peer != 0)
-            serve_no_more(core, served);
+            stop_serving(core, served);
         return served;
     }
     return NULL;
 }
 
-/* Begin to serve this peer a snapshot as of now. NULL: that failed. */
-static struct served *serve(struct core *core, uint64_t peer)
+/* Start serving this peer a snapshot as of now. Return NULL on failure. */
+static struct served_snapshot *serve(struct core *core, uint64_t peer)
 {
-    struct served *served = served_to(core, peer);
+    struct served_snapshot *served = served_to(core, peer);
     struct snapshot_reader *reader;
     int r;
 
     if (served)
-        serve_no_more(core, served);
-    served = room_to_serve(core);
+        stop_serving(core, served);
+    served = find_free_slot(core);
     if (!served)
         return NULL;
     r = snapshot_reader_open(core->config.env, &reader);
@@ -75,7 +76,7 @@ static struct served *serve(struct core *core, uint64_t peer)
         log_warning("image.refused peer=%llu error=\"%s\"", (unsigned long long)peer, strerror(-r));
         return NULL;
     }
-    *served = (struct served){peer, rng_next(&core->rng) | 1, reader, core->now_ms};
+    *served = (struct served_snapshot){peer, rng_next(&core->rng) | 1, reader, core->now_ms};
     log_info("image.sending peer=%llu index=%llu", (unsigned long long)peer,
              (unsigned long long)snapshot_reader_index(reader));
     snapshot_serve_hold_log(core);
@@ -92,7 +93,7 @@ static void send_chunk(struct core *core, uint64_t to, Peer__ImageChunk *chunk)
     core_hold(core, to, &frame);
 }
 
-/* Tell the peer, by id 0, that its snapshot is gone or never was. */
+/* Send id 0, which tells the peer that its snapshot is gone or never existed. */
 static void send_gone(struct core *core, uint64_t to)
 {
     Peer__ImageChunk chunk = PEER__IMAGE_CHUNK__INIT;
@@ -105,13 +106,13 @@ void snapshot_serve_answer(struct core *core, uint64_t from, const Peer__ImageGe
     scope(buffer_fini) struct buffer bytes = {0};
     struct snapshot_position position = {0}, next = {0};
     Peer__ImageChunk chunk = PEER__IMAGE_CHUNK__INIT;
-    struct served *served = get->image == 0 ? serve(core, from) : served_to(core, from);
+    struct served_snapshot *served = get->image == 0 ? serve(core, from) : served_to(core, from);
     bool last = false;
     int r;
 
     if (get->position.len > sizeof position.at)
         return;
-    if (!served || (get->image != 0 && served->image != get->image)) {
+    if (!served || (get->image != 0 && served->snapshot_id != get->image)) {
         send_gone(core, from);
         return;
     }
@@ -122,12 +123,12 @@ void snapshot_serve_answer(struct core *core, uint64_t from, const Peer__ImageGe
     if (r != 0) {
         log_warning("image.ended peer=%llu error=\"%s\"", (unsigned long long)from,
                     r < 0 ? strerror(-r) : "no such position");
-        serve_no_more(core, served);
+        stop_serving(core, served);
         send_gone(core, from);
         return;
     }
     served->used_ms = core->now_ms;
-    chunk.image = served->image;
+    chunk.image = served->snapshot_id;
     chunk.position = get->position;
     chunk.next = (ProtobufCBinaryData){next.len, next.at};
     chunk.chunk = (ProtobufCBinaryData){bytes.len, bytes.base};
@@ -139,10 +140,10 @@ void snapshot_serve_answer(struct core *core, uint64_t from, const Peer__ImageGe
 void snapshot_serve_end_idle(struct core *core)
 {
     for (size_t i = 0; i < LIMIT_MANAGERS; i++) {
-        struct served *served = &core->serving.to[i];
+        struct served_snapshot *served = &core->serving.to[i];
 
         if (served->peer != 0 && core->now_ms >= served->used_ms + IDLE_MS)
-            serve_no_more(core, served);
+            stop_serving(core, served);
     }
 }
 
@@ -151,7 +152,7 @@ uint64_t snapshot_serve_deadline(const struct core *core)
     uint64_t at = UINT64_MAX;
 
     for (size_t i = 0; i < LIMIT_MANAGERS; i++) {
-        const struct served *served = &core->serving.to[i];
+        const struct served_snapshot *served = &core->serving.to[i];
 
         if (served->peer != 0 && served->used_ms + IDLE_MS < at)
             at = served->used_ms + IDLE_MS;

@@ -19,8 +19,8 @@ static int begin(struct snapshot_work *work)
                                        &work->writer));
 }
 
-/* Committed at once: the next chunk may be written by another thread, and a transaction belongs to
- * one. */
+/* Commit immediately: the next chunk may be written by another thread, and a transaction belongs to
+ * one thread. */
 static int write_chunk(struct snapshot_work *work)
 {
     int r =

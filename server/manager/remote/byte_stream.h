@@ -1,11 +1,11 @@
 /*
- * A wire: a byte stream between an operator and this manager, with one piece at a time on its way
- * in each direction. So a slow end slows the other one, and fills nobody's memory. It is one of
- * these:
+ * A byte stream between an operator and this manager, with one piece in flight in each direction.
+ * So a slow end slows the other, and no buffer grows. It is one of:
  * - the operator's socket on this machine (unix_stream.c);
- * - a relay: to another manager, whose operator asks, or to the leader, for ours (relay.h).
+ * - a relay (relay.h), either from another manager's operator or to the leader.
  *
- * Two wires can be joined: what one receives the other sends. All is for one loop's thread.
+ * Two streams can be spliced, so that each sends what the other receives. Use them from one loop's
+ * thread only.
  */
 #pragma once
 
@@ -16,43 +16,45 @@
 #include "proto/base/bytes.h"
 #include "proto/base/list.h"
 
-enum { ASK_PIECE_BYTES = 64 << 10 }; /* The most that is received at once. */
+enum { ASK_PIECE_BYTES = 64 << 10 }; /* Max bytes received at once. */
 
-struct ask_wire;
+struct byte_stream;
 
-struct ask_wire_ops {
-    /* Send a piece; the next may follow once owner.sent was called. Borrows. */
-    void (*send)(struct ask_wire *wire, struct bytes piece);
+struct byte_stream_ops {
+    /* Send a piece. The next may follow once owner.sent has been called. Borrows `piece`. */
+    void (*send)(struct byte_stream *stream, struct bytes piece);
 
-    /* The last piece received was dealt with: receive the next. */
-    void (*more)(struct ask_wire *wire);
+    /* Acknowledge the last received piece, and receive the next. */
+    void (*more)(struct byte_stream *stream);
 
-    /* Takes wire. The owner is called no more; a piece that was not reported as `sent` may be lost.
-     */
-    void (*close)(struct ask_wire *wire);
+    /* Close and free the stream. The owner gets no more calls. A piece that was not reported as
+     * `sent` may be lost. */
+    void (*close)(struct byte_stream *stream);
 };
 
-/* Called from the loop, or from inside `more`; never from inside `send`. */
-struct ask_wire_owner {
-    void (*received)(void *context, struct bytes piece); /* Borrows. Next: after `more`. */
+/* Called from the loop or from inside `more`, but never from inside `send`. */
+struct byte_stream_owner {
+    /* Borrows `piece`. The next comes after `more`. */
+    void (*received)(void *context, struct bytes piece);
     void (*sent)(void *context);
-    void (*ended)(void *context); /* The other end has gone: close the wire. Called once. */
+    void (*ended)(void *context); /* The other end is gone, so close the stream. Called once. */
     void *context;
 };
 
-/* Every wire begins with this. Its holder sets the owner, and then calls `more`. */
-struct ask_wire {
-    const struct ask_wire_ops *ops;
-    struct ask_wire_owner owner;
-    bool is_lost; /* It ended because it broke: the other end did not close it. */
+/* The first field of every implementation. Its holder sets the owner, and then calls `more`. */
+struct byte_stream {
+    const struct byte_stream_ops *ops;
+    struct byte_stream_owner owner;
+    bool is_lost; /* It ended because it broke, not because the other end closed it. */
 };
 
-/* A wire on a connected Unix socket. Takes fd. Gives; NULL: libuv refuses the socket. */
-struct ask_wire *ask_pipe_new(uv_loop_t *loop, int fd);
+/* Create a stream on a connected Unix socket, taking ownership of `fd`. Return NULL if libuv
+ * rejects the socket. The caller closes the result. */
+struct byte_stream *byte_stream_new_unix(uv_loop_t *loop, int fd);
 
-/* Let each of the two send what the other receives, until one of them ends. Takes both, and keeps
- * them on the list `joined` meanwhile. */
-void ask_wires_join(struct ask_wire *one, struct ask_wire *other, struct list *joined);
+/* Make each stream send what the other receives, until one of them ends. Takes ownership of both,
+ * and keeps them on the list `joined` meanwhile. */
+void byte_streams_splice(struct byte_stream *one, struct byte_stream *other, struct list *joined);
 
-/* Close all wires on the list. */
-void ask_wires_part(struct list *joined);
+/* Close all streams on the list. */
+void byte_streams_close_all(struct list *joined);

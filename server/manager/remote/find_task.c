@@ -20,14 +20,14 @@ static int refuse(struct search *search, char *problem)
     return ASK_FIND_REFUSED;
 }
 
-/* ---- a task */
+/* ---- finding a task */
 
 struct newest {
     uint64_t seq;
     bool runs;
 };
 
-/* Keep the newest task, but a running one before one that is not. Tasks come from the oldest on. */
+/* Pick the newest task, preferring a running one. Tasks are visited oldest first. */
 static int each_task(void *context, struct txn *txn, uint64_t seq)
 {
     scope(task_status_record_free) State__TaskStatus *status = NULL;
@@ -42,14 +42,14 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     return 0;
 }
 
-static int find_of_service(struct search *search, uint64_t *out)
+static int find_in_service(struct search *search, uint64_t *out)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     scope(service_record_free) State__Service *service = NULL;
     const char *name = search->question->task;
-    const char *of = *search->question->cluster ? search->question->cluster : "default";
+    const char *cluster_name = *search->question->cluster ? search->question->cluster : "default";
     struct newest newest = {0};
-    int r = table_cluster_by_name(search->txn, of, &cluster);
+    int r = table_cluster_by_name(search->txn, cluster_name, &cluster);
 
     if (r == 0)
         r = table_service_by_name(search->txn, cluster->seq, name, &service);
@@ -60,7 +60,7 @@ static int find_of_service(struct search *search, uint64_t *out)
     if (r > 0)
         return refuse(search, mem_format("there is no task %s, and no service of that name in "
                                          "cluster %s",
-                                         name, of));
+                                         name, cluster_name));
     if (newest.seq == 0)
         return refuse(search, mem_format("service %s has no task", name));
     *out = newest.seq;
@@ -70,25 +70,26 @@ static int find_of_service(struct search *search, uint64_t *out)
 static int find_task(struct search *search, uint64_t *out)
 {
     const char *id = search->question->task;
-    int r = table_task_seq_like(search->txn, id, out);
+    int r = table_task_seq_by_prefix(search->txn, id, out);
 
     if (r == TABLE_SEVERAL)
         return refuse(search, mem_format("several tasks begin with %s", id));
     if (r == TABLE_ABSENT)
-        return find_of_service(search, out);
+        return find_in_service(search, out);
     return err_up(r);
 }
 
-/* An ARN becomes the id in it. */
+/* Reduce an ARN to the id in it. */
 static int read_task(struct search *search)
 {
     char *id;
 
     if (arn_parse_member(search->question->task, "task", &id) != 0)
-        return refuse(search,
-                      mem_format("\"%s\" is no task: say its id, the beginning of it, its ARN, or "
-                                 "a service",
-                                 search->question->task));
+        return refuse(
+            search,
+            mem_format(
+                "\"%s\" is not a task: give a task id, an id prefix, an ARN, or a service name",
+                search->question->task));
     free(search->question->task);
     search->question->task = id;
     return 0;
@@ -110,43 +111,44 @@ static int find_tasks_worker(struct search *search, State__Worker **out)
     return r > 0 ? refuse(search, mem_format("task %s has no worker", task->id)) : err_up(r);
 }
 
-/* ---- a worker by its name */
+/* ---- finding a worker by name */
 
-struct named {
+struct worker_search {
     const char *name;
-    State__Worker *worker; /* The newest. */
+    State__Worker *worker; /* The newest match. */
 };
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
-    struct named *named = context;
+    struct worker_search *worker_search = context;
     State__Worker *worker = NULL;
     int r = table_worker(txn, seq, &worker);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    if (strcmp(worker->name, named->name) != 0 && strcmp(worker->id, named->name) != 0) {
+    if (strcmp(worker->name, worker_search->name) != 0 &&
+        strcmp(worker->id, worker_search->name) != 0) {
         worker_record_free(worker);
         return 0;
     }
-    worker_record_free(named->worker);
-    named->worker = worker;
+    worker_record_free(worker_search->worker);
+    worker_search->worker = worker;
     return 0;
 }
 
-/* The worker itself will say whether it has the task. */
+/* The worker itself reports whether it has the task. */
 static int find_named_worker(struct search *search, State__Worker **out)
 {
-    struct named named = {.name = search->question->worker};
-    int r = table_all_workers(search->txn, 0, each_worker, &named);
+    struct worker_search worker_search = {.name = search->question->worker};
+    int r = table_all_workers(search->txn, 0, each_worker, &worker_search);
 
     if (r < 0) {
-        worker_record_free(named.worker);
+        worker_record_free(worker_search.worker);
         return err_up(r);
     }
-    if (!named.worker)
-        return refuse(search, mem_format("there is no worker %s", named.name));
-    *out = named.worker;
+    if (!worker_search.worker)
+        return refuse(search, mem_format("there is no worker %s", worker_search.name));
+    *out = worker_search.worker;
     return 0;
 }
 
@@ -174,7 +176,7 @@ int ask_find(struct env *env, Ask__Question *question, char **out_worker, char *
     return 0;
 }
 
-bool ask_find_session(struct env *env, const char *worker_id, uint64_t session)
+bool is_current_worker_session(struct env *env, const char *worker_id, uint64_t session)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -203,7 +205,7 @@ static int find_own_task(struct txn *txn, const struct task_caller *caller, Stat
     return 0;
 }
 
-int task_caller_find(const struct core_door *door, struct env *env,
+int task_caller_find(const struct core_handle *door, struct env *env,
                      const struct task_caller *caller, struct txn **out_txn, State__Task **out_task)
 {
     struct core_status status;

@@ -1,5 +1,5 @@
 /*
- * Finds the task that an operator's question (ask.proto) or a worker's call is about, and the
+ * Finds the task that an operator's request (ask.proto) or a worker's call refers to, and the
  * worker that has it.
  */
 #pragma once
@@ -12,13 +12,13 @@ enum ask_find_outcome {
     ASK_FIND_REFUSED = 1,
 };
 
-/* Sets question->task to the task's id. Gives *out_worker, the worker's id, and *out_name, its
- * name. ASK_FIND_REFUSED: gives *out_problem, a sentence. */
+/* Set question->task to the task's id, *out_worker to the worker's id and *out_name to its name. On
+ * ASK_FIND_REFUSED, set *out_problem to an error message instead. The caller frees the strings. */
 int ask_find(struct env *env, Ask__Question *question, char **out_worker, char **out_name,
              char **out_problem);
 
-/* Is this the number of the worker's present registration? */
-bool ask_find_session(struct env *env, const char *worker_id, uint64_t session);
+/* Return whether `session` is the number of the worker's current registration. */
+bool is_current_worker_session(struct env *env, const char *worker_id, uint64_t session);
 
 /* A task on whose behalf a worker calls. */
 struct task_caller {
@@ -27,10 +27,10 @@ struct task_caller {
     uint64_t session;
 };
 
-/* Begin a read transaction and find the task in it. A worker is told to start a task before that is
- * committed, so this waits for the commit if it finds none. Sets *out_txn, which the caller ends,
- * on failure too. The caller frees *out_task. TABLE_ABSENT: the worker has no such task in this
- * session. -EAGAIN: none was found, but only a leader could be sure. */
-int task_caller_find(const struct core_door *door, struct env *env,
+/* Start a read transaction and find the task in it. A worker is ordered to start a task before that
+ * is committed, so this waits for the commit if it finds none. The caller ends *out_txn, even on
+ * failure, and frees *out_task. Return TABLE_ABSENT if the worker has no such task in this session,
+ * or -EAGAIN if none was found but only a leader could be sure. */
+int task_caller_find(const struct core_handle *door, struct env *env,
                      const struct task_caller *caller, struct txn **out_txn,
                      State__Task **out_task);

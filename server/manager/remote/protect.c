@@ -14,7 +14,7 @@
 #include "server/net/queue.h"
 #include "server/net/tls/identity.h"
 
-struct ask_protect {
+struct protect_server {
     struct core *core;
     struct env *env;
     struct queue *done;
@@ -22,11 +22,11 @@ struct ask_protect {
     void *context;
 };
 
-/* A change on its way through the core. */
+/* A change that is pending in the core. */
 struct change {
     struct call call;
     struct list link;
-    struct ask_protect *protect;
+    struct protect_server *protect;
     struct grpc_call *grpc;
     Ecs__UpdateTaskProtectionRequest *request;
     uint64_t task_seq;
@@ -67,9 +67,9 @@ static void reply_until(struct grpc_call *call, uint64_t until_ms)
     reply(call, &response);
 }
 
-/* ---- a change */
+/* ---- changing the protection */
 
-/* Called on the core's thread, as is the next function. */
+/* This and the next function run on the core's thread. */
 static void collect(struct call *call, const Command__CommandResult *result, struct txn *txn)
 {
     struct change *change = list_entry(call, struct change, call);
@@ -80,14 +80,14 @@ static void collect(struct call *call, const Command__CommandResult *result, str
         change->until_ms = status->protected_until_ms;
 }
 
-static void decided(struct call *call)
+static void on_call_done(struct call *call)
 {
     struct change *change = list_entry(call, struct change, call);
 
     must_do(queue_push(change->protect->done, &change->link));
 }
 
-static void tell(struct change *change)
+static void send_result(struct change *change)
 {
     const Command__CommandResult *result = change->call.result;
 
@@ -101,14 +101,14 @@ static void tell(struct change *change)
         reply_until(change->grpc, change->until_ms);
 }
 
-static void took_done(void *context, struct list *items)
+static void on_changes_done(void *context, struct list *items)
 {
     (void)context;
     list_each (link, items) {
         struct change *change = list_entry(link, struct change, link);
 
         list_remove(link);
-        tell(change);
+        send_result(change);
         if (change->call.result)
             command__command_result__free_unpacked(change->call.result, NULL);
         message_free(&change->request->base);
@@ -116,7 +116,7 @@ static void took_done(void *context, struct list *items)
     }
 }
 
-static Ecs__UpdateTaskProtectionRequest *request_of(const Worker__ProtectRequest *asked,
+static Ecs__UpdateTaskProtectionRequest *request_of(const Worker__ProtectRequest *worker_request,
                                                     const char *cluster)
 {
     Ecs__UpdateTaskProtectionRequest *out = mem_new(Ecs__UpdateTaskProtectionRequest);
@@ -124,18 +124,18 @@ static Ecs__UpdateTaskProtectionRequest *request_of(const Worker__ProtectRequest
     ecs__update_task_protection_request__init(out);
     out->cluster = mem_string(cluster);
     out->tasks = mem_new_array(char *, 1);
-    out->tasks[out->n_tasks++] = mem_string(asked->task_id);
-    SET(out, protection_enabled, asked->enabled);
-    if (asked->minutes != 0)
-        SET(out, expires_in_minutes, asked->minutes);
+    out->tasks[out->n_tasks++] = mem_string(worker_request->task_id);
+    SET(out, protection_enabled, worker_request->enabled);
+    if (worker_request->minutes != 0)
+        SET(out, expires_in_minutes, worker_request->minutes);
     return out;
 }
 
-static void begin_change(struct ask_protect *protect, struct grpc_call *call,
-                         const Worker__ProtectRequest *asked, uint64_t task_seq,
+static void begin_change(struct protect_server *protect, struct grpc_call *call,
+                         const Worker__ProtectRequest *worker_request, uint64_t task_seq,
                          const char *cluster)
 {
-    Ecs__UpdateTaskProtectionRequest *request = request_of(asked, cluster);
+    Ecs__UpdateTaskProtectionRequest *request = request_of(worker_request, cluster);
     Command__Problem *problem = NULL;
     struct change *change;
 
@@ -155,25 +155,27 @@ static void begin_change(struct ask_protect *protect, struct grpc_call *call,
                                  .write = true,
                                  .request = &request->base,
                                  .collect = collect,
-                                 .done = decided};
+                                 .done = on_call_done};
     list_init(&change->call.link);
     core_submit(protect->core, &change->call);
 }
 
-/* ---- what is asked */
+/* ---- requests */
 
-static void answer(struct ask_protect *protect, struct grpc_call *call,
-                   const Worker__ProtectRequest *asked)
+static void answer(struct protect_server *protect, struct grpc_call *call,
+                   const Worker__ProtectRequest *worker_request)
 {
-    const struct task_caller caller = {asked->task_id, asked->worker_id, asked->session};
+    const struct task_caller caller = {worker_request->task_id, worker_request->worker_id,
+                                       worker_request->session};
     scope(txn_abort) struct txn *txn = NULL;
     scope(task_record_free) State__Task *task = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
-    int r = asked->change ? 0 : read_catch_up(&CORE_DOOR(protect->core)); /* Its last change. */
+    /* So that the task sees its own last change. */
+    int r = worker_request->change ? 0 : read_catch_up(&CORE_HANDLE(protect->core));
 
     if (r == 0)
-        r = task_caller_find(&CORE_DOOR(protect->core), protect->env, &caller, &txn, &task);
+        r = task_caller_find(&CORE_HANDLE(protect->core), protect->env, &caller, &txn, &task);
     if (r == 0)
         r = table_task_status(txn, task->seq, &status);
     if (r == 0)
@@ -184,34 +186,36 @@ static void answer(struct ask_protect *protect, struct grpc_call *call,
         reply_failure(call, "MISSING");
     else if (task->service_seq == 0)
         reply_failure(call, "TASK_NOT_VALID");
-    else if (asked->change)
-        begin_change(protect, call, asked, task->seq, cluster->name);
+    else if (worker_request->change)
+        begin_change(protect, call, worker_request, task->seq, cluster->name);
     else
         reply_until(call, status->protected_until_ms);
 }
 
-void ask_protect_called(struct ask_protect *protect, struct grpc_call *call, struct bytes message)
+void protect_server_handle(struct protect_server *protect, struct grpc_call *call,
+                           struct bytes message)
 {
-    Worker__ProtectRequest *asked =
+    Worker__ProtectRequest *worker_request =
         worker__protect_request__unpack(&unpacking, message.len, message.base);
     const struct identity *peer = grpc_call_peer(call);
 
-    if (!asked)
-        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
-    else if (peer && strcmp(peer->worker_id, asked->worker_id) != 0)
-        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
+    if (!worker_request)
+        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the request message is invalid");
+    else if (peer && strcmp(peer->worker_id, worker_request->worker_id) != 0)
+        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
     else
-        answer(protect, call, asked);
-    if (asked)
-        worker__protect_request__free_unpacked(asked, NULL);
+        answer(protect, call, worker_request);
+    if (worker_request)
+        worker__protect_request__free_unpacked(worker_request, NULL);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-struct ask_protect *ask_protect_new(uv_loop_t *loop, struct core *core, struct env *env)
+struct protect_server *protect_server_new(uv_loop_t *loop, struct core *core, struct env *env)
 {
-    struct ask_protect *protect = mem_new(struct ask_protect);
-    const struct queue_config done = {.max = SIZE_MAX, .took = took_done, .context = protect};
+    struct protect_server *protect = mem_new(struct protect_server);
+    const struct queue_config done = {
+        .max = SIZE_MAX, .on_items = on_changes_done, .context = protect};
 
     protect->core = core;
     protect->env = env;
@@ -219,18 +223,19 @@ struct ask_protect *ask_protect_new(uv_loop_t *loop, struct core *core, struct e
     return protect;
 }
 
-static void queue_gone(void *context)
+static void on_queue_closed(void *context)
 {
-    struct ask_protect *protect = context;
+    struct protect_server *protect = context;
 
     queue_free(protect->done);
     protect->closed(protect->context);
     free(protect);
 }
 
-void ask_protect_close(struct ask_protect *protect, void (*closed)(void *context), void *context)
+void protect_server_close(struct protect_server *protect, void (*closed)(void *context),
+                          void *context)
 {
     protect->closed = closed;
     protect->context = context;
-    queue_close(protect->done, queue_gone, protect);
+    queue_close(protect->done, on_queue_closed, protect);
 }

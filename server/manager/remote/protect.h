@@ -1,5 +1,5 @@
 /*
- * Lets a task protect itself from being stopped (ECS's agent API): its worker calls, and the core
+ * Lets a task protect itself from being stopped (ECS's agent API). Its worker calls, and the core
  * makes the same change as for a user's UpdateTaskProtection.
  */
 #pragma once
@@ -9,14 +9,16 @@
 #include "server/manager/core/core.h"
 #include "server/net/grpc/grpc_server.h"
 
-struct ask_protect;
+struct protect_server;
 
-/* Gives. */
-struct ask_protect *ask_protect_new(uv_loop_t *loop, struct core *core, struct env *env);
+/* The caller closes the result. */
+struct protect_server *protect_server_new(uv_loop_t *loop, struct core *core, struct env *env);
 
-/* Answer the worker's call /worker.Dispatcher/Protect. Takes call. */
-void ask_protect_called(struct ask_protect *protect, struct grpc_call *call, struct bytes message);
+/* Handle a worker's /worker.Dispatcher/Protect call. Takes ownership of `call`. */
+void protect_server_handle(struct protect_server *protect, struct grpc_call *call,
+                           struct bytes message);
 
-/* Takes protect, after core_stop(), which has ended every change. The loop calls `closed` at the
- * end. */
-void ask_protect_close(struct ask_protect *protect, void (*closed)(void *context), void *context);
+/* Takes ownership of `protect`. Call this after core_stop(), which completes every pending change.
+ * The loop calls `closed` at the end. */
+void protect_server_close(struct protect_server *protect, void (*closed)(void *context),
+                          void *context);

@@ -5,17 +5,17 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 
-enum { SILENT_TICKS = 3 }; /* Then the other end counts as gone. */
+enum { SILENT_TICKS = 3 }; /* After this many silent ticks the other end counts as gone. */
 
 struct relay {
-    struct ask_wire wire;
+    struct byte_stream stream;
     struct list link;
     struct relays *relays;
     uint64_t peer;
-    uint64_t number; /* Chosen by the manager that the operator asked. */
-    bool down;       /* We are that manager: what we send goes down to the worker. */
-    bool owes;       /* The last piece received is still being handled. */
-    unsigned silent; /* Ticks since the other end was heard. */
+    uint64_t number;       /* Chosen by the manager that the operator connected to. */
+    bool down;             /* This is that manager, so what it sends goes down to the worker. */
+    bool owes_ack;         /* The last received piece is still being handled. */
+    unsigned silent_ticks; /* Ticks since the last frame from the other end. */
 };
 
 struct relays {
@@ -47,30 +47,30 @@ static Peer__Relay frame_of(const struct relay *relay)
     return body;
 }
 
-static void relay_send(struct ask_wire *wire, struct bytes piece)
+static void relay_send(struct byte_stream *stream, struct bytes piece)
 {
-    struct relay *relay = (struct relay *)wire;
+    struct relay *relay = (struct relay *)stream;
     Peer__Relay body = frame_of(relay);
 
     body.piece = (ProtobufCBinaryData){piece.len, (uint8_t *)(uintptr_t)piece.base};
     send_frame(relay->relays, relay->peer, &body);
 }
 
-static void relay_more(struct ask_wire *wire)
+static void relay_more(struct byte_stream *stream)
 {
-    struct relay *relay = (struct relay *)wire;
+    struct relay *relay = (struct relay *)stream;
     Peer__Relay body = frame_of(relay);
 
-    if (!relay->owes)
+    if (!relay->owes_ack)
         return;
-    relay->owes = false;
+    relay->owes_ack = false;
     body.taken = true;
     send_frame(relay->relays, relay->peer, &body);
 }
 
-static void relay_close(struct ask_wire *wire)
+static void relay_close(struct byte_stream *stream)
 {
-    struct relay *relay = (struct relay *)wire;
+    struct relay *relay = (struct relay *)stream;
     Peer__Relay body = frame_of(relay);
 
     body.end = true;
@@ -80,7 +80,7 @@ static void relay_close(struct ask_wire *wire)
     free(relay);
 }
 
-static const struct ask_wire_ops relay_ops = {
+static const struct byte_stream_ops relay_ops = {
     .send = relay_send,
     .more = relay_more,
     .close = relay_close,
@@ -90,7 +90,7 @@ static struct relay *relay_new(struct relays *relays, uint64_t peer, uint64_t nu
 {
     struct relay *relay = mem_new(struct relay);
 
-    relay->wire.ops = &relay_ops;
+    relay->stream.ops = &relay_ops;
     relay->relays = relays;
     relay->peer = peer;
     relay->number = number;
@@ -100,7 +100,7 @@ static struct relay *relay_new(struct relays *relays, uint64_t peer, uint64_t nu
     return relay;
 }
 
-struct ask_wire *relays_dial(struct relays *relays, uint64_t leader)
+struct byte_stream *relays_dial(struct relays *relays, uint64_t leader)
 {
     struct relay *relay;
     Peer__Relay body;
@@ -111,10 +111,10 @@ struct ask_wire *relays_dial(struct relays *relays, uint64_t leader)
     body = frame_of(relay);
     body.begin = true;
     send_frame(relays, leader, &body);
-    return &relay->wire;
+    return &relay->stream;
 }
 
-/* What comes down to us belongs to a relay whose pieces go up, and the reverse. */
+/* A downward frame belongs to a relay that sends upward, and vice versa. */
 static struct relay *find(struct relays *relays, uint64_t from, const Peer__Relay *frame)
 {
     list_each (link, &relays->all) {
@@ -126,7 +126,7 @@ static struct relay *find(struct relays *relays, uint64_t from, const Peer__Rela
     return NULL;
 }
 
-static void answer_nobody(struct relays *relays, uint64_t from, const Peer__Relay *frame)
+static void reject_unknown(struct relays *relays, uint64_t from, const Peer__Relay *frame)
 {
     Peer__Relay body = PEER__RELAY__INIT;
 
@@ -138,15 +138,15 @@ static void answer_nobody(struct relays *relays, uint64_t from, const Peer__Rela
 
 static void receive_for(struct relay *relay, const Peer__Relay *frame)
 {
-    const struct ask_wire_owner *owner = &relay->wire.owner;
+    const struct byte_stream_owner *owner = &relay->stream.owner;
 
-    relay->silent = 0;
+    relay->silent_ticks = 0;
     if (frame->end) {
         owner->ended(owner->context);
     } else if (frame->taken) {
         owner->sent(owner->context);
-    } else if (frame->piece.len > 0 && !relay->owes) {
-        relay->owes = true;
+    } else if (frame->piece.len > 0 && !relay->owes_ack) {
+        relay->owes_ack = true;
         owner->received(owner->context, (struct bytes){frame->piece.data, frame->piece.len});
     }
 }
@@ -159,16 +159,16 @@ void relays_receive(struct relays *relays, uint64_t from, const Peer__Relay *fra
         receive_for(relay, frame);
     } else if (frame->begin && frame->down && relays->count < RELAYS_MAX) {
         relay = relay_new(relays, from, frame->number, false);
-        relays->config.begun(relays->config.context, &relay->wire);
+        relays->config.on_session(relays->config.context, &relay->stream);
     } else if (!frame->end) {
-        answer_nobody(relays, from, frame);
+        reject_unknown(relays, from, frame);
     }
 }
 
 static void end(struct relay *relay)
 {
-    relay->wire.is_lost = true;
-    relay->wire.owner.ended(relay->wire.owner.context);
+    relay->stream.is_lost = true;
+    relay->stream.owner.ended(relay->stream.owner.context);
 }
 
 void relays_lost(struct relays *relays, uint64_t peer)
@@ -182,12 +182,12 @@ void relays_tick(struct relays *relays)
 {
     list_each (link, &relays->all) {
         struct relay *relay = list_entry(link, struct relay, link);
-        Peer__Relay sign = frame_of(relay);
+        Peer__Relay keepalive = frame_of(relay);
 
-        if (++relay->silent > SILENT_TICKS)
+        if (++relay->silent_ticks > SILENT_TICKS)
             end(relay);
         else
-            send_frame(relays, relay->peer, &sign);
+            send_frame(relays, relay->peer, &keepalive);
     }
 }
 
@@ -205,6 +205,6 @@ void relays_free(struct relays *relays)
     if (!relays)
         return;
     while (!list_is_empty(&relays->all))
-        relay_close(&list_entry(relays->all.next, struct relay, link)->wire);
+        relay_close(&list_entry(relays->all.next, struct relay, link)->stream);
     free(relays);
 }

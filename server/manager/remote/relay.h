@@ -1,7 +1,7 @@
 /*
- * Relays operators' sessions between their manager and the leader, by frames between managers: each
- * end is a wire (byte_stream.h). Frames get lost when a link breaks, so both ends send signs of
- * life, and an end that gets none closes.
+ * Relays operators' sessions between their manager and the leader, in frames between managers. Each
+ * end is a byte stream (byte_stream.h). Frames are lost when a link breaks, so both ends send
+ * keepalives, and an end that receives none closes.
  */
 #pragma once
 
@@ -14,30 +14,31 @@ struct relays;
 
 enum {
     RELAY_TICK_MS = 5000,
-    RELAYS_MAX = 32, /* At a time. */
+    RELAYS_MAX = 32, /* Concurrent relays. */
 };
 
 struct relays_config {
     uint64_t self;                                                     /* This manager's id. */
-    void (*send)(void *context, uint64_t to, struct bytes peer_frame); /* Borrows. */
+    void (*send)(void *context, uint64_t to, struct bytes peer_frame); /* Borrows the frame. */
 
-    /* A session of another manager's operator begins. Gives wire. */
-    void (*begun)(void *context, struct ask_wire *wire);
+    /* Called when another manager's operator starts a session. The callback takes ownership of the
+     * stream. */
+    void (*on_session)(void *context, struct byte_stream *stream);
     void *context;
 };
 
 struct relays *relays_new(const struct relays_config *config);
 
-/* Closes the wires that are left. NULL is fine. */
+/* Close the remaining streams and free `relays`. Accepts NULL. */
 void relays_free(struct relays *relays);
 
-/* Begin a relay to the leader. Gives; NULL: there are too many. */
-struct ask_wire *relays_dial(struct relays *relays, uint64_t leader);
+/* Start a relay to the leader. Return NULL if there are too many. The caller closes the result. */
+struct byte_stream *relays_dial(struct relays *relays, uint64_t leader);
 
 void relays_receive(struct relays *relays, uint64_t from, const Peer__Relay *frame);
 
-/* The link to this manager broke, and frames may be lost: end its relays. */
+/* End the relays to `peer`, whose link broke, so that frames may be lost. */
 void relays_lost(struct relays *relays, uint64_t peer);
 
-/* Call it every RELAY_TICK_MS. */
+/* Call this every RELAY_TICK_MS. */
 void relays_tick(struct relays *relays);

@@ -18,214 +18,220 @@
 #include "server/net/local.h"
 #include "server/net/queue.h"
 
-enum { BACKLOG = 16, LETTERS_MAX = 1024 };
+enum { BACKLOG = 16, EVENTS_MAX = 1024 };
 
 struct remote_broker {
     struct remote_broker_config config;
     uv_loop_t *loop;
     int socket;
-    uv_poll_t door;
+    uv_poll_t accept_poll;
     uv_timer_t timer;
-    struct queue *letters;
+    struct queue *peer_events;
     struct remote_sessions *sessions;
-    struct ask_protect *protect;
+    struct protect_server *protect;
     struct relays *relays;
-    struct list joined; /* Wires of this manager's operator and to the leader. */
+    struct list joined; /* Local operators' streams that are spliced to the leader. */
     unsigned ticks;
     unsigned open_handles;
 };
 
-/* News from the core's thread, which has the links to other managers. */
-struct letter {
+/* An event from the core's thread, which owns the links to other managers. */
+struct peer_event {
     struct list link;
-    Peer__PeerFrame *frame; /* NULL: the link to `lost` broke. */
+    Peer__PeerFrame *frame; /* NULL if the link to `lost` broke. */
     uint64_t lost;
 };
 
-/* ---- who asks */
+/* ---- operators */
 
 static void send_relay(void *context, uint64_t to, struct bytes frame)
 {
-    const struct remote_broker *asks = context;
+    const struct remote_broker *broker = context;
 
-    peer_mailbox_send(asks->config.post, to, frame);
+    peer_mailbox_send(broker->config.mailbox, to, frame);
 }
 
-/* At the leader. The operator may ask about a task that was started a moment ago. */
-static void begin_session(struct remote_broker *asks, struct ask_wire *wire)
+/* Runs on the leader. Catch up first, since the operator may name a task that was only just
+ * started. */
+static void begin_session(struct remote_broker *broker, struct byte_stream *stream)
 {
-    if (read_catch_up(&CORE_DOOR(asks->config.core)) == 0)
-        remote_sessions_begin(asks->sessions, wire, uv_now(asks->loop));
+    if (read_catch_up(&CORE_HANDLE(broker->config.core)) == 0)
+        remote_sessions_begin(broker->sessions, stream, uv_now(broker->loop));
     else
-        ask_refuse(wire, "this manager is stopping, or its disk is full: try again");
+        remote_refuse(stream, "this manager is stopping, or its disk is full: try again");
 }
 
-/* Another manager's operator asks: that manager took this one for the leader. */
-static void relay_begun(void *context, struct ask_wire *wire)
+/* Start a session relayed by another manager, which believed this one to be the leader. */
+static void on_relayed_session(void *context, struct byte_stream *stream)
 {
-    struct remote_broker *asks = context;
+    struct remote_broker *broker = context;
     struct core_status status;
 
-    core_status(asks->config.core, &status);
+    core_status(broker->config.core, &status);
     if (status.ready)
-        begin_session(asks, wire);
+        begin_session(broker, stream);
     else
-        ask_refuse(wire, "another manager leads by now: try again");
+        remote_refuse(stream, "another manager is now the leader: try again");
 }
 
-static void ask_leader(struct remote_broker *asks, struct ask_wire *wire, uint64_t leader)
+static void relay_to_leader(struct remote_broker *broker, struct byte_stream *stream,
+                            uint64_t leader)
 {
-    struct ask_wire *relay = relays_dial(asks->relays, leader);
+    struct byte_stream *relay = relays_dial(broker->relays, leader);
 
     if (relay)
-        ask_wires_join(wire, relay, &asks->joined);
+        byte_streams_splice(stream, relay, &broker->joined);
     else
-        ask_refuse(wire, "this manager is being asked enough already");
+        remote_refuse(stream, "this manager has too many sessions");
 }
 
-static void somebody_asks(struct remote_broker *asks, struct ask_wire *wire)
+static void route_session(struct remote_broker *broker, struct byte_stream *stream)
 {
     struct core_status status;
 
-    core_status(asks->config.core, &status);
+    core_status(broker->config.core, &status);
     if (status.ready)
-        begin_session(asks, wire);
+        begin_session(broker, stream);
     else if (status.leader != 0 && status.leader != status.id)
-        ask_leader(asks, wire, status.leader);
+        relay_to_leader(broker, stream, status.leader);
     else
-        ask_refuse(wire, "no manager leads at the moment: try again");
+        remote_refuse(stream, "there is no leader at the moment: try again");
 }
 
-static void knocked(uv_poll_t *door, int status, int events)
+static void on_connection(uv_poll_t *accept_poll, int status, int events)
 {
-    struct remote_broker *asks = door->data;
-    struct ask_wire *wire;
-    int fd = accept4(asks->socket, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    struct remote_broker *broker = accept_poll->data;
+    struct byte_stream *stream;
+    int fd = accept4(broker->socket, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
     (void)status, (void)events;
     if (fd < 0)
         return;
-    wire = ask_pipe_new(asks->loop, fd);
-    if (wire)
-        somebody_asks(asks, wire);
+    stream = byte_stream_new_unix(broker->loop, fd);
+    if (stream)
+        route_session(broker, stream);
 }
 
 /* ---- other managers */
 
-static void take_letter(struct remote_broker *asks, const struct letter *letter)
+static void handle_peer_event(struct remote_broker *broker, const struct peer_event *peer_event)
 {
-    if (letter->frame)
-        relays_receive(asks->relays, letter->frame->from, letter->frame->relay);
+    if (peer_event->frame)
+        relays_receive(broker->relays, peer_event->frame->from, peer_event->frame->relay);
     else
-        relays_lost(asks->relays, letter->lost);
+        relays_lost(broker->relays, peer_event->lost);
 }
 
-static void took_letters(void *context, struct list *items)
+static void on_peer_events(void *context, struct list *items)
 {
-    struct remote_broker *asks = context;
+    struct remote_broker *broker = context;
 
     list_each (link, items) {
-        struct letter *letter = list_entry(link, struct letter, link);
+        struct peer_event *peer_event = list_entry(link, struct peer_event, link);
 
         list_remove(link);
-        if (asks->relays)
-            take_letter(asks, letter);
-        if (letter->frame)
-            peer__peer_frame__free_unpacked(letter->frame, NULL);
-        free(letter);
+        if (broker->relays)
+            handle_peer_event(broker, peer_event);
+        if (peer_event->frame)
+            peer__peer_frame__free_unpacked(peer_event->frame, NULL);
+        free(peer_event);
     }
 }
 
-static void put_letter(struct remote_broker *asks, Peer__PeerFrame *frame, uint64_t lost)
+static void queue_peer_event(struct remote_broker *broker, Peer__PeerFrame *frame, uint64_t lost)
 {
-    struct letter *letter = mem_new(struct letter);
+    struct peer_event *peer_event = mem_new(struct peer_event);
 
-    list_init(&letter->link);
-    letter->frame = frame;
-    letter->lost = lost;
-    if (queue_push(asks->letters, &letter->link))
+    list_init(&peer_event->link);
+    peer_event->frame = frame;
+    peer_event->lost = lost;
+    if (queue_push(broker->peer_events, &peer_event->link))
         return;
     if (frame)
         peer__peer_frame__free_unpacked(frame, NULL);
-    free(letter);
+    free(peer_event);
 }
 
-void remote_broker_receive(struct remote_broker *asks, Peer__PeerFrame *frame)
+void remote_broker_receive(struct remote_broker *broker, Peer__PeerFrame *frame)
 {
-    put_letter(asks, frame, 0);
+    queue_peer_event(broker, frame, 0);
 }
 
-void remote_broker_lost(struct remote_broker *asks, uint64_t peer)
+void remote_broker_lost(struct remote_broker *broker, uint64_t peer)
 {
-    put_letter(asks, NULL, peer);
+    queue_peer_event(broker, NULL, peer);
 }
 
 /* ---- workers */
 
-bool remote_broker_called(struct remote_broker *asks, struct grpc_call *call, const char *path,
+bool remote_broker_handle(struct remote_broker *broker, struct grpc_call *call, const char *path,
                           struct bytes message)
 {
     if (strcmp(path, "/worker.Dispatcher/Protect") == 0) {
-        ask_protect_called(asks->protect, call, message);
+        protect_server_handle(broker->protect, call, message);
         return true;
     }
     if (strcmp(path, "/worker.Dispatcher/Credentials") == 0) {
-        task_credentials_called(&CORE_DOOR(asks->config.core), asks->config.env, call, message);
+        task_credentials_handle(&CORE_HANDLE(broker->config.core), broker->config.env, call,
+                                message);
         return true;
     }
-    return remote_sessions_called(asks->sessions, call, path, message, uv_now(asks->loop));
+    return remote_sessions_handle(broker->sessions, call, path, message, uv_now(broker->loop));
 }
 
-static void ticked(uv_timer_t *timer)
+static void on_tick(uv_timer_t *timer)
 {
-    struct remote_broker *asks = timer->data;
+    struct remote_broker *broker = timer->data;
 
-    remote_sessions_tick(asks->sessions, uv_now(asks->loop));
-    if (++asks->ticks % (RELAY_TICK_MS / REMOTE_SESSIONS_TICK_MS) == 0)
-        relays_tick(asks->relays);
+    remote_sessions_tick(broker->sessions, uv_now(broker->loop));
+    if (++broker->ticks % (RELAY_TICK_MS / REMOTE_SESSIONS_TICK_MS) == 0)
+        relays_tick(broker->relays);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 int remote_broker_open(uv_loop_t *loop, const struct remote_broker_config *config,
                        struct remote_broker **out)
 {
-    struct remote_broker *asks = mem_new(struct remote_broker);
-    const struct queue_config letters = {.max = LETTERS_MAX, .took = took_letters, .context = asks};
-    const struct relays_config relays = {
-        .self = config->self, .send = send_relay, .begun = relay_begun, .context = asks};
+    struct remote_broker *broker = mem_new(struct remote_broker);
+    const struct queue_config peer_events = {
+        .max = EVENTS_MAX, .on_items = on_peer_events, .context = broker};
+    const struct relays_config relays = {.self = config->self,
+                                         .send = send_relay,
+                                         .on_session = on_relayed_session,
+                                         .context = broker};
     const struct remote_sessions_config sessions = {loop, config->env, config->usages};
-    int r = local_listen(config->dir, ASK_SOCKET, BACKLOG, &asks->socket);
+    int r = local_listen(config->dir, ASK_SOCKET, BACKLOG, &broker->socket);
 
     if (r < 0) {
-        free(asks);
+        free(broker);
         return err_up(r);
     }
-    asks->config = *config;
-    asks->loop = loop;
-    list_init(&asks->joined);
-    asks->sessions = remote_sessions_new(&sessions);
-    asks->protect = ask_protect_new(loop, config->core, config->env);
-    asks->relays = relays_new(&relays);
-    must_succeed(queue_open(loop, &letters, &asks->letters));
-    must_succeed(uv_poll_init(loop, &asks->door, asks->socket));
-    must_succeed(uv_timer_init(loop, &asks->timer));
-    asks->door.data = asks->timer.data = asks;
-    must_succeed(uv_poll_start(&asks->door, UV_READABLE, knocked));
+    broker->config = *config;
+    broker->loop = loop;
+    list_init(&broker->joined);
+    broker->sessions = remote_sessions_new(&sessions);
+    broker->protect = protect_server_new(loop, config->core, config->env);
+    broker->relays = relays_new(&relays);
+    must_succeed(queue_open(loop, &peer_events, &broker->peer_events));
+    must_succeed(uv_poll_init(loop, &broker->accept_poll, broker->socket));
+    must_succeed(uv_timer_init(loop, &broker->timer));
+    broker->accept_poll.data = broker->timer.data = broker;
+    must_succeed(uv_poll_start(&broker->accept_poll, UV_READABLE, on_connection));
     must_succeed(
-        uv_timer_start(&asks->timer, ticked, REMOTE_SESSIONS_TICK_MS, REMOTE_SESSIONS_TICK_MS));
-    asks->open_handles = 4;
-    *out = asks;
+        uv_timer_start(&broker->timer, on_tick, REMOTE_SESSIONS_TICK_MS, REMOTE_SESSIONS_TICK_MS));
+    broker->open_handles = 4;
+    *out = broker;
     return 0;
 }
 
-static void part_closed(struct remote_broker *asks)
+static void part_closed(struct remote_broker *broker)
 {
-    if (--asks->open_handles > 0)
+    if (--broker->open_handles > 0)
         return;
-    queue_free(asks->letters);
-    close(asks->socket);
-    free(asks);
+    queue_free(broker->peer_events);
+    close(broker->socket);
+    free(broker);
 }
 
 static void handle_closed(uv_handle_t *handle)
@@ -233,21 +239,21 @@ static void handle_closed(uv_handle_t *handle)
     part_closed(handle->data);
 }
 
-static void part_gone(void *context)
+static void on_part_closed(void *context)
 {
     part_closed(context);
 }
 
-void remote_broker_close(struct remote_broker *asks)
+void remote_broker_close(struct remote_broker *broker)
 {
-    if (!asks)
+    if (!broker)
         return;
-    local_remove(asks->config.dir, ASK_SOCKET);
-    remote_sessions_free(asks->sessions);
-    ask_wires_part(&asks->joined);
-    relays_free(steal(asks->relays));
-    uv_close((uv_handle_t *)&asks->door, handle_closed);
-    uv_close((uv_handle_t *)&asks->timer, handle_closed);
-    queue_close(asks->letters, part_gone, asks);
-    ask_protect_close(asks->protect, part_gone, asks);
+    local_remove(broker->config.dir, ASK_SOCKET);
+    remote_sessions_free(broker->sessions);
+    byte_streams_close_all(&broker->joined);
+    relays_free(steal(broker->relays));
+    uv_close((uv_handle_t *)&broker->accept_poll, handle_closed);
+    uv_close((uv_handle_t *)&broker->timer, handle_closed);
+    queue_close(broker->peer_events, on_part_closed, broker);
+    protect_server_close(broker->protect, on_part_closed, broker);
 }

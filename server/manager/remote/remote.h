@@ -1,15 +1,15 @@
 /*
- * Operators' sessions with running tasks (logs, exec, top: proto/ask.proto), on their way through a
+ * Routes operators' sessions with running tasks (logs, exec, top: proto/ask.proto) through a
  * manager.
  *
- *     cais logs ──> DIR/ask.sock ──> his manager ══> the leader ══> the worker that has the task
+ *     cais logs ──> DIR/ask.sock ──> local manager ══> the leader ══> the worker that has the task
  *
- * Workers dial managers and never the other way. So a worker keeps a Listen waiting, and carries
- * each session by calls of its own: by Hear it reads the operator's input, and by Say it writes to
- * him (worker.proto). Only the leader has workers; other managers relay to it (relay.h). There is
- * one piece on its way in each direction, so a slow end slows the other one.
+ * Workers dial managers, never the reverse. So a worker keeps a Listen call pending, and drives
+ * each session with its own calls: Hear reads the operator's input, and Say writes output
+ * (worker.proto). Only the leader has workers; other managers relay to it (relay.h). One piece is
+ * in flight in each direction, so a slow end slows the other.
  *
- * All of it happens on the worker RPC's thread. Raft and the core's thread have no part in it.
+ * Everything runs on the worker RPC thread. Raft and the core's thread are not involved.
  */
 #pragma once
 
@@ -26,26 +26,27 @@
 struct remote_broker;
 
 struct remote_broker_config {
-    uint64_t self;             /* This manager's id. */
-    struct core *core;         /* Borrowed until remote_broker_close(), as the next four. */
-    struct env *env;           /* The tables, read only. */
-    struct peer_mailbox *post; /* For frames to other managers. */
-    struct usages *usages;     /* Gets what workers measure of their tasks. */
-    const char *dir;           /* Where the socket is. */
+    uint64_t self;     /* This manager's id. */
+    struct core *core; /* This and the next four are borrowed until remote_broker_close(). */
+    struct env *env;   /* The tables, read only. */
+    struct peer_mailbox *mailbox; /* For frames to other managers. */
+    struct usages *usages;        /* Receives workers' measurements of their tasks. */
+    const char *dir;              /* The directory for the socket. */
 };
 
-/* Listen. Gives *out. */
+/* Start listening. The caller closes *out. */
 int remote_broker_open(uv_loop_t *loop, const struct remote_broker_config *config,
                        struct remote_broker **out);
 
-/* Handle a worker's call. False: it is for somebody else. Takes call on true. */
-bool remote_broker_called(struct remote_broker *asks, struct grpc_call *call, const char *path,
+/* Handle a worker's call and take ownership of it, or return false if `path` belongs to another
+ * handler. */
+bool remote_broker_handle(struct remote_broker *broker, struct grpc_call *call, const char *path,
                           struct bytes message);
 
-/* From any thread, until remote_broker_close(): another manager has sent a Relay (takes frame); the
- * link to a manager broke. */
-void remote_broker_receive(struct remote_broker *asks, Peer__PeerFrame *frame);
-void remote_broker_lost(struct remote_broker *asks, uint64_t peer);
+/* Report a Relay frame from another manager (taking ownership of `frame`), or a broken link to a
+ * manager. Callable from any thread until remote_broker_close(). */
+void remote_broker_receive(struct remote_broker *broker, Peer__PeerFrame *frame);
+void remote_broker_lost(struct remote_broker *broker, uint64_t peer);
 
-/* End every session and answer every call. Takes asks; the loop has to run until it is freed. */
-void remote_broker_close(struct remote_broker *asks);
+/* End every session, answer every call and free `broker`. The loop must run until it is freed. */
+void remote_broker_close(struct remote_broker *broker);

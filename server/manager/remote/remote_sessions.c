@@ -13,19 +13,19 @@
 
 enum { LOG_TEXT_BYTES = 300, ASK_QUESTION_BYTES = 256 << 10 };
 
-/* ---- the end of a session */
+/* ---- ending a session */
 
 void remote_session_free(struct remote_session *remote)
 {
     remote_session_answer_calls(remote);
-    if (remote->wire)
-        remote->wire->ops->close(remote->wire);
+    if (remote->stream)
+        remote->stream->ops->close(remote->stream);
     if (remote->listener)
         remote->listener->count--;
     if (remote->top)
-        ask_top_forget(remote->top);
+        ask_top_cancel(remote->top);
     list_remove(&remote->link);
-    list_remove(&remote->of_listener);
+    list_remove(&remote->listener_link);
     remote->sessions->count--;
     frame_reader_fini(&remote->reader);
     if (remote->question)
@@ -49,26 +49,26 @@ static void pack_problem(const char *problem, bool again, struct buffer *out)
     ask__frame__pack(&frame, frame_open(out, ask__frame__get_packed_size(&frame)));
 }
 
-static void tell_problem(struct remote_session *remote)
+static void send_problem(struct remote_session *remote)
 {
     scope(buffer_fini) struct buffer packed = {0};
 
     pack_problem(remote->problem, remote->state == CONNECTED, &packed);
-    remote_session_tell(remote, (struct bytes){packed.base, packed.len}, true);
+    remote_session_notify(remote, (struct bytes){packed.base, packed.len}, true);
 }
 
-/* End the session, once the operator was told this problem. Takes problem. */
+/* End the session after sending the operator this error. Takes ownership of `problem`. */
 static void remote_session_give_up(struct remote_session *remote, char *problem)
 {
     free(remote->problem);
     remote->problem = problem;
-    if (!remote->wire)
+    if (!remote->stream)
         remote_session_free(remote);
     else if (!remote->is_sending)
-        tell_problem(remote);
+        send_problem(remote);
 }
 
-/* ---- who asks */
+/* ---- operators' requests */
 
 static void add_quoted(struct buffer *out, const char *text)
 {
@@ -79,12 +79,12 @@ static void add_quoted(struct buffer *out, const char *text)
     }
 }
 
-/* Log who asks for what, so that it can be found later. */
-static void log_question(const struct remote_session *remote)
+/* Log who requested what, so that it can be traced later. */
+static void log_request(const struct remote_session *remote)
 {
     const Ask__Question *question = remote->question;
     scope(buffer_fini) struct buffer by = {0}, container = {0}, command = {0};
-    /* A check is of no task, so nothing has looked at that text. */
+    /* A check has no task, so that string has not been validated. */
     const char *task = question->what_case == ASK__QUESTION__WHAT_CHECK ? "" : question->task;
 
     add_quoted(&by, question->by);
@@ -102,7 +102,7 @@ static void log_question(const struct remote_session *remote)
              buffer_text(&command));
 }
 
-static void asked(struct remote_session *remote, uint64_t now_ms)
+static void route_to_worker(struct remote_session *remote, uint64_t now_ms)
 {
     char *worker = NULL, *problem = NULL;
     int r = ask_find(remote->sessions->config.env, remote->question, &worker, &remote->worker,
@@ -116,21 +116,21 @@ static void asked(struct remote_session *remote, uint64_t now_ms)
     remote->listener = worker_listener_of(remote->sessions, worker);
     free(worker);
     remote->listener->count++;
-    list_append(&remote->listener->sessions, &remote->of_listener);
-    if (remote->listener->count > REMOTE_SESSIONS_OF_WORKER) {
+    list_append(&remote->listener->sessions, &remote->listener_link);
+    if (remote->listener->count > REMOTE_SESSIONS_PER_WORKER) {
         remote_session_give_up(remote,
-                               mem_format("worker %s is being asked enough already: %u at a time",
-                                          remote->worker, REMOTE_SESSIONS_OF_WORKER));
+                               mem_format("worker %s has too many sessions: the limit is %u",
+                                          remote->worker, REMOTE_SESSIONS_PER_WORKER));
         return;
     }
-    log_question(remote);
+    log_request(remote);
     remote->state = WAITING;
     remote->since_ms = now_ms;
     worker_listener_serve(remote->listener, now_ms);
 }
 
-/* The answer needs no worker, unless the question is about one task after all. */
-static void found_top(void *context, int r, struct bytes frames)
+/* The response needs no worker, unless the request turns out to be about a single task. */
+static void on_top_done(void *context, int r, struct bytes frames)
 {
     struct remote_session *remote = context;
 
@@ -138,12 +138,12 @@ static void found_top(void *context, int r, struct bytes frames)
     if (r < 0)
         remote_session_give_up(remote, mem_format("the tables cannot be read: %s", strerror(-r)));
     else if (r == ASK_TOP_NONE)
-        asked(remote, uv_now(remote->sessions->config.loop));
+        route_to_worker(remote, uv_now(remote->sessions->config.loop));
     else
-        remote_session_tell(remote, frames, true);
+        remote_session_notify(remote, frames, true);
 }
 
-static void asked_for_top(struct remote_session *remote, uint64_t now_ms)
+static void start_top(struct remote_session *remote, uint64_t now_ms)
 {
     const struct remote_sessions_config *config = &remote->sessions->config;
     const struct ask_top_config top = {
@@ -152,7 +152,7 @@ static void asked_for_top(struct remote_session *remote, uint64_t now_ms)
         .usages = config->usages,
         .question = remote->question,
         .now_ms = now_ms,
-        .found = found_top,
+        .found = on_top_done,
         .context = remote,
     };
 
@@ -161,8 +161,8 @@ static void asked_for_top(struct remote_session *remote, uint64_t now_ms)
     remote->top = ask_top_begin(&top);
 }
 
-/* Does top.h answer this? It does for `cais top`, and for the list of a service's tasks, whose logs
- * are wanted. */
+/* Return whether top.h answers this: `cais top`, or the list of a service's tasks for their
+ * logs. */
 static bool is_for_top(const Ask__Question *question)
 {
     return question->what_case == ASK__QUESTION__WHAT_TOP ||
@@ -170,9 +170,9 @@ static bool is_for_top(const Ask__Question *question)
             !*question->worker);
 }
 
-/* Unpack a question; NULL: the message is none. Texts of an unpacked message are never NULL, so
- * only its kind is checked. */
-static Ask__Question *take_question(struct bytes message)
+/* Unpack a request; return NULL if the message is not one. Strings of an unpacked message are never
+ * NULL, so only its kind is checked. */
+static Ask__Question *unpack_request(struct bytes message)
 {
     Ask__Frame *frame = ask__frame__unpack(&unpacking, message.len, message.base);
     Ask__Question *question = NULL;
@@ -187,7 +187,7 @@ static Ask__Question *take_question(struct bytes message)
     return question;
 }
 
-static void read_question(struct remote_session *remote, struct bytes piece)
+static void read_request(struct remote_session *remote, struct bytes piece)
 {
     struct frame_reader *reader = &remote->reader;
     struct bytes message;
@@ -196,41 +196,41 @@ static void read_question(struct remote_session *remote, struct bytes piece)
     frame_feed(reader, piece);
     r = frame_next(reader, &message);
     if (r == FRAME_PARTIAL) {
-        remote->wire->ops->more(remote->wire);
+        remote->stream->ops->more(remote->stream);
         return;
     }
-    remote->question = r == 0 && message.len <= ASK_QUESTION_BYTES ? take_question(message) : NULL;
+    remote->question = r == 0 && message.len <= ASK_QUESTION_BYTES ? unpack_request(message) : NULL;
     if (!remote->question) {
-        remote_session_give_up(
-            remote, mem_string("this manager does not understand the question: is it older, or the "
-                               "question very long?"));
+        remote_session_give_up(remote,
+                               mem_string("this manager cannot parse the request: the manager may "
+                                          "be too old, or the request too long"));
         return;
     }
     buffer_append(&remote->down, reader->pending.base + reader->at,
                   reader->pending.len -
-                      reader->at); /* Input that came right behind the question. */
+                      reader->at); /* Input that arrived right after the request. */
     if (remote->down.len == 0)
-        remote->wire->ops->more(remote->wire);
+        remote->stream->ops->more(remote->stream);
     if (is_for_top(remote->question))
-        asked_for_top(remote, remote->since_ms);
+        start_top(remote, remote->since_ms);
     else
-        asked(remote, remote->since_ms);
+        route_to_worker(remote, remote->since_ms);
 }
 
-static void wire_received(void *context, struct bytes piece)
+static void on_stream_received(void *context, struct bytes piece)
 {
     struct remote_session *remote = context;
 
     if (!remote->question) {
-        read_question(remote, piece);
+        read_request(remote, piece);
         return;
     }
     buffer_append(&remote->down, piece.base, piece.len);
     remote_session_serve(remote);
 }
 
-/* Send the operator the next piece. True: there was none. */
-static bool send_on(struct remote_session *remote)
+/* Send the operator the next piece. Return true if there was none. */
+static bool send_next_piece(struct remote_session *remote)
 {
     size_t left = remote->up.len - remote->up_sent;
     const struct bytes piece = {remote->up.base + remote->up_sent,
@@ -239,27 +239,27 @@ static bool send_on(struct remote_session *remote)
     if (left == 0)
         return true;
     remote->up_sent += piece.len;
-    remote->wire->ops->send(remote->wire, piece);
+    remote->stream->ops->send(remote->stream, piece);
     return false;
 }
 
-static void told(struct remote_session *remote)
+static void on_all_sent(struct remote_session *remote)
 {
     remote->is_sending = false;
-    remote_session_said(remote);
+    remote_session_ack_output(remote);
     if (remote->is_last)
         remote_session_free(remote);
     else if (remote->problem)
-        tell_problem(remote);
+        send_problem(remote);
 }
 
-static void wire_sent(void *context)
+static void on_stream_sent(void *context)
 {
-    if (send_on(context))
-        told(context);
+    if (send_next_piece(context))
+        on_all_sent(context);
 }
 
-void remote_session_tell(struct remote_session *remote, struct bytes bytes, bool last)
+void remote_session_notify(struct remote_session *remote, struct bytes bytes, bool last)
 {
     must(!remote->is_sending);
     remote->is_sending = true;
@@ -267,70 +267,73 @@ void remote_session_tell(struct remote_session *remote, struct bytes bytes, bool
     remote->up_sent = 0;
     buffer_clear(&remote->up);
     buffer_append(&remote->up, bytes.base, bytes.len);
-    if (send_on(remote))
-        told(remote);
+    if (send_next_piece(remote))
+        on_all_sent(remote);
 }
 
-/* The operator has gone: the worker hears of it by its waiting call, or by the next one. */
-static void wire_ended(void *context)
+/* The operator is gone. The worker finds out through its pending call, or its next one. */
+static void on_stream_ended(void *context)
 {
     struct remote_session *remote = context;
 
-    remote->is_cut = remote->wire->is_lost;
-    remote->wire->ops->close(steal(remote->wire));
+    remote->is_broken = remote->stream->is_lost;
+    remote->stream->ops->close(steal(remote->stream));
     if (remote->state != CONNECTED || remote->read_input || remote->write_output)
         remote_session_free(remote);
 }
 
-void remote_sessions_begin(struct remote_sessions *sessions, struct ask_wire *wire, uint64_t now_ms)
+void remote_sessions_begin(struct remote_sessions *sessions, struct byte_stream *stream,
+                           uint64_t now_ms)
 {
     struct remote_session *remote;
 
     if (sessions->count >= REMOTE_SESSIONS_MAX) {
-        ask_refuse(wire, "this manager is being asked enough already");
+        remote_refuse(stream, "this manager has too many sessions");
         return;
     }
     remote = mem_new(struct remote_session);
     remote->sessions = sessions;
-    remote->wire = wire;
+    remote->stream = stream;
     remote->since_ms = now_ms;
     must_do(getrandom(&remote->number, sizeof remote->number, 0) == sizeof remote->number);
-    list_init(&remote->of_listener);
+    list_init(&remote->listener_link);
     list_append(&sessions->all, &remote->link);
     sessions->count++;
-    wire->owner = (struct ask_wire_owner){wire_received, wire_sent, wire_ended, remote};
-    wire->ops->more(wire);
+    stream->owner =
+        (struct byte_stream_owner){on_stream_received, on_stream_sent, on_stream_ended, remote};
+    stream->ops->more(stream);
 }
 
 /* ---- refusing without a session */
 
-static void refusal_over(void *context)
+static void on_refusal_done(void *context)
 {
-    struct ask_wire *wire = context;
+    struct byte_stream *stream = context;
 
-    wire->ops->close(wire);
+    stream->ops->close(stream);
 }
 
 static void refusal_received(void *context, struct bytes piece)
 {
-    struct ask_wire *wire = context;
+    struct byte_stream *stream = context;
 
     (void)piece;
-    wire->ops->more(wire);
+    stream->ops->more(stream);
 }
 
-void ask_refuse(struct ask_wire *wire, const char *problem)
+void remote_refuse(struct byte_stream *stream, const char *problem)
 {
     scope(buffer_fini) struct buffer packed = {0};
 
     pack_problem(problem, true, &packed);
-    wire->owner = (struct ask_wire_owner){refusal_received, refusal_over, refusal_over, wire};
-    wire->ops->send(wire, (struct bytes){packed.base, packed.len});
+    stream->owner =
+        (struct byte_stream_owner){refusal_received, on_refusal_done, on_refusal_done, stream};
+    stream->ops->send(stream, (struct bytes){packed.base, packed.len});
 }
 
-/* ---- time */
+/* ---- timeouts */
 
-/* The worker's waiting calls tell: its Listen and its Hear are on one connection. */
+/* The worker's pending calls show this: its Listen and its Hear share one connection. */
 static bool worker_is_gone(const struct remote_session *remote, uint64_t now_ms)
 {
     const struct worker_listener *listener = remote->listener;
@@ -367,7 +370,7 @@ void remote_sessions_tick(struct remote_sessions *sessions, uint64_t now_ms)
     usages_sweep(sessions->config.usages, now_ms);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct remote_sessions *remote_sessions_new(const struct remote_sessions_config *config)
 {

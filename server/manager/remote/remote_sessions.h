@@ -1,9 +1,10 @@
 /*
- * Operators' sessions at the leader, between the operators' wires (byte_stream.h) and the workers.
+ * Operators' sessions on the leader, between the operators' streams (byte_stream.h) and the
+ * workers.
  *
- *   ASKED ──question read──> WAITING ──worker listens──> CONNECTED ──> over
+ *   READING_REQUEST ──request read──> WAITING ──worker listens──> CONNECTED ──> closed
  *
- * Nothing of a session is kept but one piece in each direction. For the worker RPC's thread.
+ * A session buffers only one piece in each direction. Runs on the worker RPC thread.
  */
 #pragma once
 
@@ -19,43 +20,45 @@
 struct remote_sessions;
 
 enum remote_sessions_limit {
-    REMOTE_SESSIONS_MAX = 64,      /* At a time. */
-    REMOTE_SESSIONS_OF_WORKER = 5, /* Two calls each, of LIMIT_RPC_STREAMS. */
-    ASK_LISTEN_MS = 5000,          /* So long a worker may take to listen. */
-    ASK_SILENT_MS = 10000,         /* A worker that has a session and makes no call is gone. */
+    REMOTE_SESSIONS_MAX = 64,       /* Concurrent sessions. */
+    REMOTE_SESSIONS_PER_WORKER = 5, /* Each uses two of the LIMIT_RPC_STREAMS calls. */
+    ASK_LISTEN_MS = 5000,           /* How long to wait for a worker's Listen. */
+    /* A worker with a session counts as gone after this long without a call. */
+    ASK_SILENT_MS = 10000,
     REMOTE_SESSIONS_TICK_MS = 1000,
-    ASK_SWEEP_MS = 60000, /* Workers that are gone are forgotten. */
+    ASK_SWEEP_MS = 60000, /* Interval for dropping workers that are gone. */
 
-    /* Workers tell what their tasks use every ten seconds; while somebody looks every two, but no
-     * more than a thousand of them a second. */
+    /* Workers report their tasks' usage every ten seconds, or every two while someone is watching;
+     * but no more than a thousand workers report per second. */
     ASK_MEASURE_MS = 10000,
     ASK_MEASURE_WATCHED_MS = 2000,
-    ASK_WATCHED_MS = 30000, /* Somebody looks until so long after his last question. */
+    ASK_WATCHED_MS = 30000, /* Someone counts as watching for this long after their last request. */
 };
 
 struct remote_sessions_config {
-    uv_loop_t *loop;       /* Borrowed until remote_sessions_free(), as the next two. */
+    uv_loop_t *loop;       /* This and the next two are borrowed until remote_sessions_free(). */
     struct env *env;       /* The tables. */
-    struct usages *usages; /* Gets what workers measure. */
+    struct usages *usages; /* Receives workers' measurements. */
 };
 
 struct remote_sessions *remote_sessions_new(const struct remote_sessions_config *config);
 
-/* Ends every session and answers every call. */
+/* End every session and answer every call. */
 void remote_sessions_free(struct remote_sessions *sessions);
 
-/* An operator's session begins. Takes wire. */
-void remote_sessions_begin(struct remote_sessions *sessions, struct ask_wire *wire,
+/* Start an operator's session. Takes ownership of `stream`. */
+void remote_sessions_begin(struct remote_sessions *sessions, struct byte_stream *stream,
                            uint64_t now_ms);
 
-/* Handle a worker's call. False: it is for somebody else. Takes call on true. */
-bool remote_sessions_called(struct remote_sessions *sessions, struct grpc_call *call,
+/* Handle a worker's call and take ownership of it, or return false if `path` belongs to another
+ * handler. */
+bool remote_sessions_handle(struct remote_sessions *sessions, struct grpc_call *call,
                             const char *path, struct bytes message, uint64_t now_ms);
 
-/* Call it every REMOTE_SESSIONS_TICK_MS: ends sessions whose worker is gone. */
+/* End the sessions whose worker is gone. Call this every REMOTE_SESSIONS_TICK_MS. */
 void remote_sessions_tick(struct remote_sessions *sessions, uint64_t now_ms);
 
-/* Send the operator this problem instead of an answer, and close. Takes wire. */
-void ask_refuse(struct ask_wire *wire, const char *problem);
+/* Send the operator this error instead of a response, and close. Takes ownership of `stream`. */
+void remote_refuse(struct byte_stream *stream, const char *problem);
 
 SCOPED(struct remote_sessions *, remote_sessions_free);

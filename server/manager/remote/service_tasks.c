@@ -12,11 +12,11 @@ struct search {
     State__Service *service;
     uint64_t failing_seq; /* The first deployment whose failures are still of interest. */
     Ask__Tasks *out;
-    Ask__Placed *newest; /* The newest that has stopped; NULL: none has. */
+    Ask__Placed *newest; /* The newest stopped task, or NULL. */
     uint64_t failed_ms;
 };
 
-/* ---- what failed */
+/* ---- failures */
 
 static bool failed_by_itself(const State__TaskStatus *status)
 {
@@ -25,8 +25,8 @@ static bool failed_by_itself(const State__TaskStatus *status)
             status->stop_code == STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED);
 }
 
-static void note_failure(struct search *search, const State__Task *task,
-                         const State__TaskStatus *status)
+static void record_failure(struct search *search, const State__Task *task,
+                           const State__TaskStatus *status)
 {
     Ask__Tasks *out = search->out;
 
@@ -40,22 +40,22 @@ static void note_failure(struct search *search, const State__Task *task,
     message_set_text(&out->failure, mem_string(status->stopped_reason));
 }
 
-/* The newest event comes first, and says more than the task's own reason. */
+/* The newest event comes first, and has more detail than the task's own reason. */
 static int each_event(void *context, const State__ServiceEvent *event)
 {
     struct search *search = context;
     const char *about = strstr(event->message, search->out->failed_task);
-    const char *said = about ? strstr(about, ": ") : NULL;
+    const char *detail = about ? strstr(about, ": ") : NULL;
 
-    if (!said || search->failed_ms == 0)
+    if (!detail || search->failed_ms == 0)
         return 0;
-    message_set_text(&search->out->failure, mem_string(said + 2));
+    message_set_text(&search->out->failure, mem_string(detail + 2));
     search->failed_ms = 0;
     return 0;
 }
 
-/* After a rollback failures count from the deployment on that was rolled back; otherwise only those
- * of the present one. */
+/* After a rollback, failures count from the rolled-back deployment on; otherwise only those of the
+ * current deployment count. */
 static int find_failing(struct search *search, struct txn *txn)
 {
     scope(deployment_record_free) State__Deployment *primary = NULL;
@@ -72,7 +72,7 @@ static int find_failing(struct search *search, struct txn *txn)
 
 /* ---- tasks */
 
-static int place(struct txn *txn, const State__Task *task, Ask__Placed **out)
+static int placed_new(struct txn *txn, const State__Task *task, Ask__Placed **out)
 {
     scope(worker_record_free) State__Worker *worker = NULL;
     int r = table_worker(txn, task->worker_seq, &worker);
@@ -86,7 +86,7 @@ static int place(struct txn *txn, const State__Task *task, Ask__Placed **out)
     return 0;
 }
 
-/* Drops tasks beyond those that a frame holds. */
+/* Tasks beyond what a frame holds are dropped. */
 static void add(Ask__Tasks *out, Ask__Placed *placed)
 {
     if (out->n_tasks == 2 * LIMIT_DESIRED_COUNT) {
@@ -108,10 +108,10 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     if (r == 0)
         r = table_task_status(txn, seq, &status);
     if (r == 0)
-        r = place(txn, task, &placed);
+        r = placed_new(txn, task, &placed);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    note_failure(search, task, status);
+    record_failure(search, task, status);
     if (status->state != STATE__TASK_STATE__TASK_STOPPED) {
         add(search->out, placed);
         return 0;
@@ -139,12 +139,12 @@ static int list_tasks(struct search *search, struct txn *txn)
 
 /* ---- the service */
 
-/* As ask_find() takes the name: what begins a task's id is that task. */
+/* As in ask_find(), a name that is a prefix of a task's id means that task. */
 static int find_service(struct txn *txn, const Ask__Question *question, State__Service **out)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     uint64_t seq;
-    int r = table_task_seq_like(txn, question->task, &seq);
+    int r = table_task_seq_by_prefix(txn, question->task, &seq);
 
     if (r < 0)
         return err_up(r);

@@ -1,6 +1,6 @@
 /*
- * Lists the tasks of a service, for `cais logs`, which follows all of them: those that have not
- * stopped, and why others have failed lately.
+ * Lists a service's tasks for `cais logs`, which follows all of them: the tasks that have not
+ * stopped, and why others have failed recently.
  */
 #pragma once
 
@@ -8,8 +8,8 @@
 #include "storage/env/env.h"
 
 enum ask_tasks_outcome {
-    ASK_TASKS_NONE = 1, /* Not about a service with tasks: ask_find() answers it. */
+    ASK_TASKS_NONE = 1, /* Not about a service with tasks; use ask_find() instead. */
 };
 
-/* Gives *out. ASK_TASKS_NONE; -errno. */
+/* The caller frees *out. Return 0, ASK_TASKS_NONE or -errno. */
 int ask_tasks(struct env *env, const Ask__Question *question, Ask__Tasks **out);

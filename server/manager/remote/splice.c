@@ -3,63 +3,63 @@
 #include "proto/base/mem.h"
 #include "server/manager/remote/byte_stream.h"
 
-struct join;
+struct stream_splice;
 
 struct side {
-    struct join *join;
-    struct ask_wire *wire;
+    struct stream_splice *stream_splice;
+    struct byte_stream *stream;
     struct side *other;
 };
 
-struct join {
+struct stream_splice {
     struct list link;
     struct side sides[2];
 };
 
 static void side_received(void *context, struct bytes piece)
 {
-    struct ask_wire *to = ((struct side *)context)->other->wire;
+    struct byte_stream *to = ((struct side *)context)->other->stream;
 
     to->ops->send(to, piece);
 }
 
 static void side_sent(void *context)
 {
-    struct ask_wire *from = ((struct side *)context)->other->wire;
+    struct byte_stream *from = ((struct side *)context)->other->stream;
 
     from->ops->more(from);
 }
 
-static void part(struct join *join)
+static void close_splice(struct stream_splice *stream_splice)
 {
-    list_remove(&join->link);
+    list_remove(&stream_splice->link);
     for (int i = 0; i < 2; i++)
-        join->sides[i].wire->ops->close(join->sides[i].wire);
-    free(join);
+        stream_splice->sides[i].stream->ops->close(stream_splice->sides[i].stream);
+    free(stream_splice);
 }
 
 static void side_ended(void *context)
 {
-    part(((struct side *)context)->join);
+    close_splice(((struct side *)context)->stream_splice);
 }
 
-void ask_wires_part(struct list *joined)
+void byte_streams_close_all(struct list *joined)
 {
     while (!list_is_empty(joined))
-        part(list_entry(joined->next, struct join, link));
+        close_splice(list_entry(joined->next, struct stream_splice, link));
 }
 
-void ask_wires_join(struct ask_wire *one, struct ask_wire *other, struct list *joined)
+void byte_streams_splice(struct byte_stream *one, struct byte_stream *other, struct list *joined)
 {
-    struct join *join = mem_new(struct join);
-    struct ask_wire *wires[] = {one, other};
+    struct stream_splice *stream_splice = mem_new(struct stream_splice);
+    struct byte_stream *streams[] = {one, other};
 
-    list_append(joined, &join->link);
+    list_append(joined, &stream_splice->link);
     for (int i = 0; i < 2; i++) {
-        struct side *side = &join->sides[i];
+        struct side *side = &stream_splice->sides[i];
 
-        *side = (struct side){join, wires[i], &join->sides[1 - i]};
-        wires[i]->owner = (struct ask_wire_owner){side_received, side_sent, side_ended, side};
+        *side = (struct side){stream_splice, streams[i], &stream_splice->sides[1 - i]};
+        streams[i]->owner = (struct byte_stream_owner){side_received, side_sent, side_ended, side};
     }
     one->ops->more(one);
     other->ops->more(other);

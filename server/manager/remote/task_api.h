@@ -1,8 +1,8 @@
 /*
- * Tasks' way to the API: their workers carry each connection here (net/tunnel.h), and it goes on to
- * the API's own HTTP server. So a task reaches this manager's API, and nothing else of it.
+ * Tasks' access to the API. Workers tunnel each connection here (net/tunnel.h), and it is handed to
+ * the API's HTTP server. So a task reaches this manager's API and nothing else.
  *
- * All is for one loop's thread.
+ * Use from one loop's thread only.
  */
 #pragma once
 
@@ -12,18 +12,19 @@
 struct stream;
 struct task_api;
 
-/* Where the connections go. Takes fd, a stream socket; false: there is no room. */
-struct task_api_door {
-    bool (*take)(void *context, int fd);
+/* The server that receives the connections. `adopt` takes ownership of `fd`, a stream socket, and
+ * returns false if the server is full. */
+struct task_api_server {
+    bool (*adopt)(void *context, int fd);
     void *context;
 };
 
-/* Copies door. Gives. */
-struct task_api *task_api_new(uv_loop_t *loop, const struct task_api_door *door);
+/* Copies `server`. The caller closes the result. */
+struct task_api *task_api_new(uv_loop_t *loop, const struct task_api_server *server);
 
-/* A worker has connected for a task. Takes stream. If there is no room for it, it is closed before
- * anything was said: the worker tries another manager. */
-void task_api_took(struct task_api *tasks, struct stream *stream);
+/* Accept a worker's connection for a task. Takes ownership of `stream`. If the limit is reached, it
+ * is closed before anything is sent, and the worker tries another manager. */
+void task_api_accept(struct task_api *tasks, struct stream *stream);
 
-/* Closes all connections. Takes tasks; the loop has to run until it is freed. NULL is fine. */
+/* Close all connections and free `tasks`. The loop must run until it is freed. Accepts NULL. */
 void task_api_close(struct task_api *tasks);

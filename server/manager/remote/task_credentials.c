@@ -17,27 +17,27 @@
 #include "server/manager/remote/find_task.h"
 #include "server/net/tls/identity.h"
 
-enum { LIFE_MS = 6 * 60 * 60 * 1000 }; /* As in ECS. */
+enum { LIFETIME_MS = 6 * 60 * 60 * 1000 }; /* As in ECS. */
 
-/* A task that asks, and what the tables say of it. */
-struct asker {
+/* The requesting task and its records. */
+struct requester {
     State__Settings *settings;
     State__Task *task;
     State__Identity *role;
     char *arn;
 };
 
-static void asker_fini(struct asker *asker)
+static void asker_fini(struct requester *requester)
 {
-    settings_record_free(asker->settings);
-    task_record_free(asker->task);
-    identity_record_free(asker->role);
-    text_free(asker->arn);
+    settings_record_free(requester->settings);
+    task_record_free(requester->task);
+    identity_record_free(requester->role);
+    text_free(requester->arn);
 }
 
-static void asker_fini_scoped(struct asker *asker)
+static void asker_fini_scoped(struct requester *requester)
 {
-    asker_fini(asker);
+    asker_fini(requester);
 }
 
 static void reply(struct grpc_call *call, const Worker__CredentialsResponse *response)
@@ -51,26 +51,26 @@ static void reply(struct grpc_call *call, const Worker__CredentialsResponse *res
     buffer_fini(&packed);
 }
 
-static void refuse(struct grpc_call *call, const char *why)
+static void refuse(struct grpc_call *call, const char *error)
 {
     Worker__CredentialsResponse response = WORKER__CREDENTIALS_RESPONSE__INIT;
 
-    response.failure = (char *)why;
+    response.failure = (char *)error;
     reply(call, &response);
 }
 
-/* ---- who asks */
+/* ---- identifying the task */
 
-static int find_role(struct txn *txn, struct asker *out)
+static int find_role(struct txn *txn, struct requester *out)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r = table_task_definition(txn, out->task->family, out->task->revision, &definition);
 
     if (r >= 0)
-        r = task_role(txn,
-                      task_role_asked(out->task->overrides, definition ? definition->spec : NULL),
-                      &out->role);
+        r = task_role(
+            txn, task_role_requested(out->task->overrides, definition ? definition->spec : NULL),
+            &out->role);
     if (r == 0)
         r = table_cluster(txn, out->task->cluster_seq, &cluster);
     if (r == 0)
@@ -78,11 +78,11 @@ static int find_role(struct txn *txn, struct asker *out)
     return r < 0 ? err_up(r) : r;
 }
 
-/* Fills out, on failure too. TABLE_ABSENT: gives *out_why. */
-static int find(const struct core_door *door, struct env *env,
-                const Worker__CredentialsRequest *asked, struct asker *out, char **out_why)
+/* Fills in `out`, even on failure. On TABLE_ABSENT, the caller frees *out_error. */
+static int find(const struct core_handle *door, struct env *env,
+                const Worker__CredentialsRequest *request, struct requester *out, char **out_error)
 {
-    const struct task_caller caller = {asked->task_id, asked->worker_id, asked->session};
+    const struct task_caller caller = {request->task_id, request->worker_id, request->session};
     scope(txn_abort) struct txn *txn = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     int r = task_caller_find(door, env, &caller, &txn, &out->task);
@@ -94,34 +94,34 @@ static int find(const struct core_door *door, struct env *env,
     if (r == 0 && status->state == STATE__TASK_STATE__TASK_STOPPED)
         r = TABLE_ABSENT;
     if (r == TABLE_ABSENT)
-        *out_why = mem_string("This worker runs no such task, as far as the managers know.");
+        *out_error = mem_string("This worker runs no such task, as far as the managers know.");
     if (r != 0)
         return r < 0 ? err_up(r) : r;
     r = find_role(txn, out);
     if (r == TABLE_ABSENT)
-        *out_why =
-            mem_string("The task's role is not there any more: `aws iam create-role` makes it.");
+        *out_error =
+            mem_string("The task's role no longer exists: create it with `aws iam create-role`.");
     return r < 0 ? err_up(r) : r;
 }
 
-/* ---- the answer */
+/* ---- the response */
 
-static int issue(const struct asker *asker, struct grpc_call *call)
+static int issue(const struct requester *requester, struct grpc_call *call)
 {
     Worker__CredentialsResponse response = WORKER__CREDENTIALS_RESPONSE__INIT;
     Sts__Session session = STS__SESSION__INIT;
-    scope(text_free) char *role_arn = identity_arn(asker->settings, asker->role);
+    scope(text_free) char *role_arn = identity_arn(requester->settings, requester->role);
     struct session_credentials credentials;
     int r;
 
-    session.role = asker->role->name;
-    session.id = asker->role->id;
-    session.name = asker->task->id;
-    session.task = asker->arn;
+    session.role = requester->role->name;
+    session.id = requester->role->id;
+    session.name = requester->task->id;
+    session.task = requester->arn;
     session.has_issued_ms = session.has_expires_ms = true;
     session.issued_ms = core_loop_wall_ms();
-    session.expires_ms = session.issued_ms + LIFE_MS;
-    r = session_issue(asker->settings, &session, random_bytes, &credentials);
+    session.expires_ms = session.issued_ms + LIFETIME_MS;
+    r = session_issue(requester->settings, &session, random_bytes, &credentials);
     if (r < 0)
         return err_up(r);
     response.role_arn = role_arn;
@@ -134,43 +134,43 @@ static int issue(const struct asker *asker, struct grpc_call *call)
     return 0;
 }
 
-static void answer(const struct core_door *door, struct env *env, struct grpc_call *call,
-                   const Worker__CredentialsRequest *asked)
+static void answer(const struct core_handle *door, struct env *env, struct grpc_call *call,
+                   const Worker__CredentialsRequest *request)
 {
-    scope(asker_fini) struct asker asker = {0};
-    scope(text_free) char *why = NULL;
-    int r = find(door, env, asked, &asker, &why);
+    scope(asker_fini) struct requester requester = {0};
+    scope(text_free) char *error = NULL;
+    int r = find(door, env, request, &requester, &error);
 
     if (r == 0)
-        why = task_role_refusal(asker.settings, asker.role, asker.arn);
-    if (why) {
-        refuse(call, why);
+        error = task_role_refusal(requester.settings, requester.role, requester.arn);
+    if (error) {
+        refuse(call, error);
         return;
     }
     if (r == 0)
-        r = issue(&asker, call);
+        r = issue(&requester, call);
     if (r == -EAGAIN) {
         grpc_fail(call, GRPC_UNAVAILABLE, "this manager cannot look up the task now");
     } else if (r < 0) {
-        log_error("api.credentials_failed task=%s error=\"%s\" trace=\"%s\"", asked->task_id,
+        log_error("api.credentials_failed task=%s error=\"%s\" trace=\"%s\"", request->task_id,
                   strerror(-r), err_trace());
         grpc_fail(call, GRPC_INTERNAL, "the manager could not read its state");
     }
 }
 
-void task_credentials_called(const struct core_door *door, struct env *env, struct grpc_call *call,
-                             struct bytes message)
+void task_credentials_handle(const struct core_handle *door, struct env *env,
+                             struct grpc_call *call, struct bytes message)
 {
-    Worker__CredentialsRequest *asked =
+    Worker__CredentialsRequest *request =
         worker__credentials_request__unpack(&unpacking, message.len, message.base);
     const struct identity *peer = grpc_call_peer(call);
 
-    if (!asked)
-        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
-    else if (peer && strcmp(peer->worker_id, asked->worker_id) != 0)
-        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
+    if (!request)
+        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the request message is invalid");
+    else if (peer && strcmp(peer->worker_id, request->worker_id) != 0)
+        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
     else
-        answer(door, env, call, asked);
-    if (asked)
-        worker__credentials_request__free_unpacked(asked, NULL);
+        answer(door, env, call, request);
+    if (request)
+        worker__credentials_request__free_unpacked(request, NULL);
 }

@@ -1,6 +1,6 @@
 /*
- * Gives workers credentials of their tasks' roles: the call /worker.Dispatcher/Credentials. Nothing
- * is written for them, so they cost Raft nothing.
+ * Issues credentials for tasks' roles to workers: the /worker.Dispatcher/Credentials call. Nothing
+ * is stored, so they cost Raft nothing.
  */
 #pragma once
 
@@ -8,6 +8,6 @@
 #include "server/net/grpc/grpc_server.h"
 #include "storage/env/env.h"
 
-/* Answer a call, for a task that runs on the calling worker. Takes call. */
-void task_credentials_called(const struct core_door *door, struct env *env, struct grpc_call *call,
-                             struct bytes message);
+/* Handle a call for a task that runs on the calling worker. Takes ownership of `call`. */
+void task_credentials_handle(const struct core_handle *door, struct env *env,
+                             struct grpc_call *call, struct bytes message);

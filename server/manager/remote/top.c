@@ -21,7 +21,7 @@ struct ask_top {
     int r;
 };
 
-/* Splits the answer into frames of at most LINES lines. */
+/* Split the response into frames of at most LINES lines. */
 static void pack(const Ask__Usages *usages, struct buffer *out)
 {
     size_t at = 0;
@@ -40,7 +40,7 @@ static void pack(const Ask__Usages *usages, struct buffer *out)
     } while (at < usages->n_lines);
 }
 
-/* ---- a name that nothing has */
+/* ---- unknown names */
 
 struct search {
     struct txn *txn;
@@ -48,21 +48,21 @@ struct search {
     bool found;
 };
 
-static int look_in(void *context, const State__Cluster *cluster)
+static int search_cluster(void *context, const State__Cluster *cluster)
 {
     scope(service_record_free) State__Service *service = NULL;
     struct search *search = context;
-    const char *of = search->question->cluster;
+    const char *cluster_name = search->question->cluster;
     int r;
 
-    if (search->found || (*of && strcmp(of, cluster->name) != 0))
+    if (search->found || (*cluster_name && strcmp(cluster_name, cluster->name) != 0))
         return 0;
     r = table_service_by_name(search->txn, cluster->seq, search->question->task, &service);
     search->found = r == 0;
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Is there such a service, though no worker has reported tasks of it? */
+/* Return whether the service exists, although no worker has reported its tasks. */
 static bool is_service(struct env *env, const Ask__Question *question)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -71,13 +71,13 @@ static bool is_service(struct env *env, const Ask__Question *question)
     if (read_stale(env, &txn) < 0)
         return true;
     search.txn = txn;
-    return table_clusters(txn, 0, look_in, &search) < 0 || search.found;
+    return table_clusters(txn, 0, search_cluster, &search) < 0 || search.found;
 }
 
-static void pack_absence(const Ask__Question *question, struct buffer *out)
+static void pack_not_found(const Ask__Question *question, struct buffer *out)
 {
     scope(text_free) char *problem =
-        mem_format("there is no service %s, and no task of such a family runs", question->task);
+        mem_format("there is no service %s, and no task of that family is running", question->task);
     Ask__Frame frame = ASK__FRAME__INIT;
     Ask__End end = ASK__END__INIT;
 
@@ -87,9 +87,9 @@ static void pack_absence(const Ask__Question *question, struct buffer *out)
     ask__frame__pack(&frame, frame_open(out, ask__frame__get_packed_size(&frame)));
 }
 
-/* ---- in the pool's thread */
+/* ---- on a pool thread */
 
-static int look_for_tasks(struct ask_top *top)
+static int list_service_tasks(struct ask_top *top)
 {
     Ask__Frame frame = ASK__FRAME__INIT;
     int r = ask_tasks(top->config.env, top->question, &frame.tasks);
@@ -102,13 +102,13 @@ static int look_for_tasks(struct ask_top *top)
     return 0;
 }
 
-static void look(uv_work_t *work)
+static void run_job(uv_work_t *work)
 {
     struct ask_top *top = work->data;
     Ask__Usages *usages;
 
     if (top->question->what_case == ASK__QUESTION__WHAT_LOGS) {
-        top->r = look_for_tasks(top);
+        top->r = list_service_tasks(top);
         return;
     }
     top->r =
@@ -116,13 +116,13 @@ static void look(uv_work_t *work)
     if (top->r < 0)
         return;
     if (usages->tasks == 0 && *top->question->task && !is_service(top->config.env, top->question))
-        pack_absence(top->question, &top->frames);
+        pack_not_found(top->question, &top->frames);
     else
         pack(usages, &top->frames);
     ask__usages__free_unpacked(usages, NULL);
 }
 
-static void looked(uv_work_t *work, int status)
+static void on_job_done(uv_work_t *work, int status)
 {
     struct ask_top *top = work->data;
 
@@ -142,11 +142,11 @@ struct ask_top *ask_top_begin(const struct ask_top_config *config)
     top->config = *config;
     top->question = (Ask__Question *)message_copy(&config->question->base);
     top->work.data = top;
-    must_succeed(uv_queue_work(config->loop, &top->work, look, looked));
+    must_succeed(uv_queue_work(config->loop, &top->work, run_job, on_job_done));
     return top;
 }
 
-void ask_top_forget(struct ask_top *top)
+void ask_top_cancel(struct ask_top *top)
 {
     top->config.found = NULL;
 }

@@ -1,6 +1,6 @@
 /*
- * Answers `cais top` (usage.h), and which tasks a service has (service_tasks.h), on a thread of the
- * loop's pool: with many thousands of tasks that takes a moment.
+ * Answers `cais top` (usage.h) and lists a service's tasks (service_tasks.h). It runs on the loop's
+ * thread pool, since that is slow with many thousands of tasks.
  */
 #pragma once
 
@@ -14,21 +14,22 @@
 struct ask_top;
 
 enum ask_top_outcome {
-    ASK_TOP_NONE = 1, /* For logs: the question is about one task. */
+    ASK_TOP_NONE = 1, /* For logs: the request is about a single task. */
 };
 
 struct ask_top_config {
     uv_loop_t *loop;
-    struct env *env; /* Borrowed until the loop has nothing left to do, as the next. */
+    struct env *env; /* This and `usages` are borrowed until the loop has nothing left to do. */
     struct usages *usages;
-    const Ask__Question *question; /* Copies. */
+    const Ask__Question *question; /* Copied. */
     uint64_t now_ms;
-    void (*found)(void *context, int r, struct bytes frames); /* Borrows. 0, an outcome, -errno. */
+    /* Borrows `frames`. `r` is 0, an outcome or -errno. */
+    void (*found)(void *context, int r, struct bytes frames);
     void *context;
 };
 
-/* Begin; `found` is called once, later. The returned handle is valid until then. */
+/* Start the work. `found` is called once, later; the returned handle is valid until then. */
 struct ask_top *ask_top_begin(const struct ask_top_config *config);
 
-/* Do not call `found` any more. */
-void ask_top_forget(struct ask_top *top);
+/* Cancel the call to `found`. */
+void ask_top_cancel(struct ask_top *top);

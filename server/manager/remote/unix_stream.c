@@ -8,16 +8,16 @@
 #include "server/manager/remote/byte_stream.h"
 
 struct pipe {
-    struct ask_wire wire;
+    struct byte_stream byte_stream;
     uv_pipe_t handle;
     uv_write_t write;
     struct buffer sending;
     bool is_sending;
-    bool is_over; /* The owner was told so, or the wire is closed. */
-    char room[ASK_PIECE_BYTES];
+    bool is_over; /* The owner was notified of the end, or the stream is closed. */
+    char read_buffer[ASK_PIECE_BYTES];
 };
 
-static void pipe_gone(uv_handle_t *handle)
+static void on_pipe_closed(uv_handle_t *handle)
 {
     struct pipe *pipe = handle->data;
 
@@ -31,7 +31,7 @@ static void pipe_ended(struct pipe *pipe)
         return;
     pipe->is_over = true;
     uv_read_stop((uv_stream_t *)&pipe->handle);
-    pipe->wire.owner.ended(pipe->wire.owner.context);
+    pipe->byte_stream.owner.ended(pipe->byte_stream.owner.context);
 }
 
 static void pipe_sent(uv_write_t *write, int status)
@@ -42,12 +42,12 @@ static void pipe_sent(uv_write_t *write, int status)
     if (status < 0)
         pipe_ended(pipe);
     else if (!pipe->is_over)
-        pipe->wire.owner.sent(pipe->wire.owner.context);
+        pipe->byte_stream.owner.sent(pipe->byte_stream.owner.context);
 }
 
-static void pipe_send(struct ask_wire *wire, struct bytes piece)
+static void pipe_send(struct byte_stream *byte_stream, struct bytes piece)
 {
-    struct pipe *pipe = (struct pipe *)wire;
+    struct pipe *pipe = (struct pipe *)byte_stream;
     uv_buf_t buf;
 
     must(!pipe->is_sending);
@@ -58,18 +58,18 @@ static void pipe_send(struct ask_wire *wire, struct bytes piece)
     must_succeed(uv_write(&pipe->write, (uv_stream_t *)&pipe->handle, &buf, 1, pipe_sent));
 }
 
-static void give_room(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
 {
     struct pipe *pipe = handle->data;
 
     (void)suggested;
-    *out = uv_buf_init(pipe->room, sizeof pipe->room);
+    *out = uv_buf_init(pipe->read_buffer, sizeof pipe->read_buffer);
 }
 
 static void pipe_received(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
     struct pipe *pipe = stream->data;
-    struct ask_wire_owner *owner = &pipe->wire.owner;
+    struct byte_stream_owner *owner = &pipe->byte_stream.owner;
 
     if (n == 0)
         return;
@@ -80,40 +80,40 @@ static void pipe_received(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         owner->received(owner->context, (struct bytes){buf->base, (size_t)n});
 }
 
-static void pipe_more(struct ask_wire *wire)
+static void pipe_more(struct byte_stream *byte_stream)
 {
-    struct pipe *pipe = (struct pipe *)wire;
+    struct pipe *pipe = (struct pipe *)byte_stream;
 
     if (!pipe->is_over)
-        must_succeed(uv_read_start((uv_stream_t *)&pipe->handle, give_room, pipe_received));
+        must_succeed(uv_read_start((uv_stream_t *)&pipe->handle, on_alloc, pipe_received));
 }
 
-static void pipe_close(struct ask_wire *wire)
+static void pipe_close(struct byte_stream *byte_stream)
 {
-    struct pipe *pipe = (struct pipe *)wire;
+    struct pipe *pipe = (struct pipe *)byte_stream;
 
     pipe->is_over = true;
-    uv_close((uv_handle_t *)&pipe->handle, pipe_gone);
+    uv_close((uv_handle_t *)&pipe->handle, on_pipe_closed);
 }
 
-static const struct ask_wire_ops pipe_ops = {
+static const struct byte_stream_ops pipe_ops = {
     .send = pipe_send,
     .more = pipe_more,
     .close = pipe_close,
 };
 
-struct ask_wire *ask_pipe_new(uv_loop_t *loop, int fd)
+struct byte_stream *byte_stream_new_unix(uv_loop_t *loop, int fd)
 {
     struct pipe *pipe = mem_new(struct pipe);
 
-    pipe->wire.ops = &pipe_ops;
+    pipe->byte_stream.ops = &pipe_ops;
     must_succeed(uv_pipe_init(loop, &pipe->handle, 0));
     pipe->handle.data = pipe;
     pipe->write.data = pipe;
     if (uv_pipe_open(&pipe->handle, fd) < 0) {
         close(fd);
-        uv_close((uv_handle_t *)&pipe->handle, pipe_gone);
+        uv_close((uv_handle_t *)&pipe->handle, on_pipe_closed);
         return NULL;
     }
-    return &pipe->wire;
+    return &pipe->byte_stream;
 }

@@ -14,11 +14,11 @@
 enum { KIB = 1024 };
 
 struct report {
-    struct buffer usage; /* A packed worker.Usage; empty: none. */
+    struct buffer usage; /* A packed worker.Usage; empty if there is none. */
     uint64_t at_ms;
 };
 
-struct told {
+struct worker_reports {
     char *worker;
     struct report last, before;
 };
@@ -37,17 +37,17 @@ struct usages *usages_new(void)
     return usages;
 }
 
-static void reports_fini(struct told *told)
+static void reports_fini(struct worker_reports *worker_reports)
 {
-    buffer_fini(&told->last.usage);
-    buffer_fini(&told->before.usage);
+    buffer_fini(&worker_reports->last.usage);
+    buffer_fini(&worker_reports->before.usage);
 }
 
-static void told_free(struct told *told)
+static void worker_reports_free(struct worker_reports *worker_reports)
 {
-    reports_fini(told);
-    free(told->worker);
-    free(told);
+    reports_fini(worker_reports);
+    free(worker_reports->worker);
+    free(worker_reports);
 }
 
 void usages_sweep(struct usages *usages, uint64_t now_ms)
@@ -57,14 +57,15 @@ void usages_sweep(struct usages *usages, uint64_t now_ms)
     pthread_mutex_lock(&usages->lock);
     while (at < usages->workers.cap) {
         const struct textmap_slot *slot = &usages->workers.slots[at];
-        struct told *told = slot->key ? slot->value : NULL;
+        struct worker_reports *worker_reports = slot->key ? slot->value : NULL;
 
-        if (!told || now_ms < told->last.at_ms + USAGES_FRESH_MS) {
+        if (!worker_reports || now_ms < worker_reports->last.at_ms + USAGES_FRESH_MS) {
             at++;
             continue;
         }
-        textmap_remove(&usages->workers, told->worker); /* This may move another entry to `at`. */
-        told_free(told);
+        textmap_remove(&usages->workers,
+                       worker_reports->worker); /* This may move another entry to `at`. */
+        worker_reports_free(worker_reports);
     }
     pthread_mutex_unlock(&usages->lock);
 }
@@ -81,34 +82,34 @@ void usages_free(struct usages *usages)
 
 void usages_put(struct usages *usages, const char *worker_id, struct bytes usage, uint64_t now_ms)
 {
-    struct told *told;
+    struct worker_reports *worker_reports;
     struct report oldest;
 
     if (usage.len > USAGES_BYTES_MAX)
         return;
     pthread_mutex_lock(&usages->lock);
-    told = textmap_get(&usages->workers, worker_id);
-    if (!told) {
-        told = mem_new(struct told);
-        told->worker = mem_string(worker_id);
-        textmap_add(&usages->workers, told->worker, told);
+    worker_reports = textmap_get(&usages->workers, worker_id);
+    if (!worker_reports) {
+        worker_reports = mem_new(struct worker_reports);
+        worker_reports->worker = mem_string(worker_id);
+        textmap_add(&usages->workers, worker_reports->worker, worker_reports);
     }
-    oldest = told->before;
-    told->before = told->last;
-    told->last = (struct report){oldest.usage, now_ms};
-    buffer_clear(&told->last.usage);
-    buffer_append(&told->last.usage, usage.base, usage.len);
+    oldest = worker_reports->before;
+    worker_reports->before = worker_reports->last;
+    worker_reports->last = (struct report){oldest.usage, now_ms};
+    buffer_clear(&worker_reports->last.usage);
+    buffer_append(&worker_reports->last.usage, usage.base, usage.len);
     pthread_mutex_unlock(&usages->lock);
 }
 
 bool usages_has(struct usages *usages, const char *worker_id, uint64_t now_ms)
 {
-    const struct told *told;
+    const struct worker_reports *worker_reports;
     bool has;
 
     pthread_mutex_lock(&usages->lock);
-    told = textmap_get(&usages->workers, worker_id);
-    has = told && now_ms < told->last.at_ms + USAGES_FRESH_MS;
+    worker_reports = textmap_get(&usages->workers, worker_id);
+    has = worker_reports && now_ms < worker_reports->last.at_ms + USAGES_FRESH_MS;
     pthread_mutex_unlock(&usages->lock);
     return has;
 }
@@ -131,9 +132,9 @@ unsigned usages_wanted_ms(struct usages *usages)
     return wanted_ms;
 }
 
-/* ---- looking into them */
+/* ---- reading the reports */
 
-static double since(uint64_t now, uint64_t before, double elapsed_s)
+static double rate_of(uint64_t now, uint64_t before, double elapsed_s)
 {
     return now > before ? (double)(now - before) / elapsed_s : 0;
 }
@@ -151,7 +152,7 @@ void usages_add(struct usages_rate *sum, const struct usages_rate *other)
 static const Worker__TaskUsage *same_task(const Worker__Usage *before,
                                           const Worker__TaskUsage *task, size_t at)
 {
-    /* Mostly the task is at the same place in both reports. */
+    /* The task usually has the same index in both reports. */
     for (size_t i = 0; before && i < before->n_tasks; i++) {
         const Worker__TaskUsage *other = before->tasks[(at + i) % before->n_tasks];
 
@@ -171,7 +172,7 @@ static const Worker__ContainerUsage *same_container(const Worker__TaskUsage *bef
     return NULL;
 }
 
-/* Of a container that the earlier report lacks only the memory is known. */
+/* For a container that is missing from the earlier report, only the memory is known. */
 static struct usages_rate container_rate(const Worker__ContainerUsage *container,
                                          const Worker__ContainerUsage *before, double elapsed_s)
 {
@@ -179,11 +180,11 @@ static struct usages_rate container_rate(const Worker__ContainerUsage *container
 
     if (!before)
         return rate;
-    rate.cpu = since(container->cpu_ms, before->cpu_ms, elapsed_s);
-    rate.received = since(container->received, before->received, elapsed_s);
-    rate.sent = since(container->sent, before->sent, elapsed_s);
-    rate.read = since(container->read_kib, before->read_kib, elapsed_s) * KIB;
-    rate.written = since(container->written_kib, before->written_kib, elapsed_s) * KIB;
+    rate.cpu = rate_of(container->cpu_ms, before->cpu_ms, elapsed_s);
+    rate.received = rate_of(container->received, before->received, elapsed_s);
+    rate.sent = rate_of(container->sent, before->sent, elapsed_s);
+    rate.read = rate_of(container->read_kib, before->read_kib, elapsed_s) * KIB;
+    rate.written = rate_of(container->written_kib, before->written_kib, elapsed_s) * KIB;
     return rate;
 }
 
@@ -204,8 +205,8 @@ static void walk_task(struct usages_walk *walk, const char *worker, const Worker
         walk->each(walk, worker, group, task, container, &rate);
     }
     if (before) { /* Not the sum: containers may share a network. */
-        all.received = since(task->received, before->received, elapsed_s);
-        all.sent = since(task->sent, before->sent, elapsed_s);
+        all.received = rate_of(task->received, before->received, elapsed_s);
+        all.sent = rate_of(task->sent, before->sent, elapsed_s);
     }
     walk->each(walk, worker, group, task, NULL, &all);
 }
@@ -217,16 +218,16 @@ static Worker__Usage *unpack(const struct report *report)
                : NULL;
 }
 
-static void walk_worker(struct usages_walk *walk, const struct told *told)
+static void walk_worker(struct usages_walk *walk, const struct worker_reports *worker_reports)
 {
-    Worker__Usage *usage = unpack(&told->last), *before = unpack(&told->before);
-    double elapsed_s = (double)(told->last.at_ms - told->before.at_ms) / 1000;
+    Worker__Usage *usage = unpack(&worker_reports->last), *before = unpack(&worker_reports->before);
+    double elapsed_s = (double)(worker_reports->last.at_ms - worker_reports->before.at_ms) / 1000;
 
     walk->workers++;
     walk->disk_short += usage && usage->disk_short;
     for (size_t i = 0; usage && i < usage->n_tasks; i++)
         if (usage->tasks[i]->id.len == USAGES_ID_BYTES && usage->tasks[i]->group < usage->n_groups)
-            walk_task(walk, told->worker, usage, usage->tasks[i],
+            walk_task(walk, worker_reports->worker, usage, usage->tasks[i],
                       elapsed_s > 0 ? same_task(before, usage->tasks[i], i) : NULL, elapsed_s);
     if (usage)
         worker__usage__free_unpacked(usage, NULL);
@@ -234,18 +235,18 @@ static void walk_worker(struct usages_walk *walk, const struct told *told)
         worker__usage__free_unpacked(before, NULL);
 }
 
-/* Copy a worker's reports, so that the lock is held for a moment only. False: they were forgotten.
- */
-static bool copy_told(struct usages *usages, const char *worker, struct told *out)
+/* Copy a worker's reports, so that the lock is held only briefly. Return false if they were
+ * dropped. */
+static bool copy_reports(struct usages *usages, const char *worker, struct worker_reports *out)
 {
-    const struct told *from;
+    const struct worker_reports *from;
 
     pthread_mutex_lock(&usages->lock);
     from = textmap_get(&usages->workers, worker);
     if (from) {
-        *out = (struct told){.worker = (char *)(uintptr_t)worker,
-                             .last.at_ms = from->last.at_ms,
-                             .before.at_ms = from->before.at_ms};
+        *out = (struct worker_reports){.worker = (char *)(uintptr_t)worker,
+                                       .last.at_ms = from->last.at_ms,
+                                       .before.at_ms = from->before.at_ms};
         buffer_append(&out->last.usage, from->last.usage.base, from->last.usage.len);
         buffer_append(&out->before.usage, from->before.usage.base, from->before.usage.len);
     }
@@ -253,7 +254,7 @@ static bool copy_told(struct usages *usages, const char *worker, struct told *ou
     return from != NULL;
 }
 
-/* The ids of the workers that have reported. Gives the array and each id. */
+/* Return the ids of the workers that have reported. The caller frees the array and each id. */
 static char **list_workers(struct usages *usages, size_t *out_count)
 {
     size_t count = 0;
@@ -275,11 +276,12 @@ void usages_walk(struct usages *usages, struct usages_walk *walk)
     char **all = list_workers(usages, &count);
 
     for (size_t i = 0; i < count; i++) {
-        struct told told = {0};
+        struct worker_reports worker_reports = {0};
 
-        if (copy_told(usages, all[i], &told) && walk->now_ms < told.last.at_ms + USAGES_FRESH_MS)
-            walk_worker(walk, &told);
-        reports_fini(&told);
+        if (copy_reports(usages, all[i], &worker_reports) &&
+            walk->now_ms < worker_reports.last.at_ms + USAGES_FRESH_MS)
+            walk_worker(walk, &worker_reports);
+        reports_fini(&worker_reports);
         free(all[i]);
     }
     free(all);

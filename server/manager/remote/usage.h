@@ -1,9 +1,9 @@
 /*
- * What tasks use, as their workers measure it: the leader keeps the last two reports of each worker
- * as they came, and unpacks them only when somebody wants to know, so that taking one costs a copy.
+ * Tasks' resource usage, as their workers measure it. The leader stores each worker's last two
+ * reports as received and unpacks them only on demand, so accepting a report costs one copy.
  *
- * In memory alone: a new leader knows the reports since it leads. Every function is for any thread;
- * times are of one clock that never goes back.
+ * Kept in memory only: a new leader has only the reports since it was elected. All functions are
+ * thread-safe; all times come from one monotonic clock.
  */
 #pragma once
 
@@ -18,34 +18,35 @@
 struct usages;
 
 enum {
-    USAGES_BYTES_MAX = 512 << 10, /* Of a report: some 8,000 tasks. */
-    /* An older report is of a worker that is gone, or of another leader. */
+    USAGES_BYTES_MAX = 512 << 10, /* Per report: about 8,000 tasks. */
+    /* An older report is from a worker that is gone, or that reports to another leader. */
     USAGES_FRESH_MS = 30000,
 };
 
 struct usages *usages_new(void);
 void usages_free(struct usages *usages);
 
-/* Keep a worker's report. Copies. One above USAGES_BYTES_MAX is ignored. */
+/* Store a copy of a worker's report. A report above USAGES_BYTES_MAX is ignored. */
 void usages_put(struct usages *usages, const char *worker_id, struct bytes usage, uint64_t now_ms);
 
-/* Is there a report of this worker that is fresh? */
+/* Return whether there is a fresh report from this worker. */
 bool usages_has(struct usages *usages, const char *worker_id, uint64_t now_ms);
 
-/* Workers should report so often; 0: as they like. usages_wanted_ms returns what is wanted most
- * often, or 0. */
+/* Request that workers report at this interval; 0 for no preference. usages_wanted_ms() returns the
+ * shortest requested interval, or 0. */
 enum usages_for { USAGES_FOR_SCALING, USAGES_FOR_METRICS, USAGES_FOR_ALL };
 void usages_want(struct usages *usages, enum usages_for what, unsigned every_ms);
 unsigned usages_wanted_ms(struct usages *usages);
 
-/* Forget the workers whose last report is not fresh any more. */
+/* Drop the workers whose last report is no longer fresh. */
 void usages_sweep(struct usages *usages, uint64_t now_ms);
 
-/* The tasks that use most. env: has the workers' names. Gives *out. */
+/* List the tasks with the highest usage. `env` provides the workers' names. The caller frees
+ * *out. */
 int usages_top(struct usages *usages, struct env *env, const Ask__Question *question,
                uint64_t now_ms, Ask__Usages **out);
 
-/* Append what each group of tasks uses, as lines for /metrics; nothing if nothing is fresh. */
+/* Append each task group's usage as lines for /metrics. Appends nothing if no report is fresh. */
 void usages_metrics(struct usages *usages, uint64_t now_ms, struct buffer *out);
 
 SCOPED(struct usages *, usages_free);

@@ -12,25 +12,25 @@
 
 enum { USAGES_ID_BYTES = 16 };
 
-/* What one container, task, group or all of them use now. */
+/* The current usage of a container, a task, a group or all of them. */
 struct usages_rate {
     double cpu; /* Thousandths of a core. */
     uint64_t memory;
-    double received, sent, read, written; /* Bytes a second. */
+    double received, sent, read, written; /* Bytes per second. */
 };
 
 void usages_add(struct usages_rate *sum, const struct usages_rate *other);
 
-/* A walk through all fresh reports: calls `each` for every container, then for its task. */
+/* A walk through all fresh reports. It calls `each` for every container, and then for its task. */
 struct usages_walk {
     uint64_t now_ms;
-    size_t workers;    /* How many have fresh reports, */
-    size_t disk_short; /* and of them with a disk that is nearly full. */
-    bool is_new;       /* Of the task at hand only its memory is known yet. */
-    void (*each)(
-        struct usages_walk *walk, const char *worker, const Worker__Group *group,
-        const Worker__TaskUsage *task, const Worker__ContainerUsage *container,
-        const struct usages_rate *rate); /* container NULL: the task as a whole, and last. */
+    size_t workers;    /* Workers with fresh reports. */
+    size_t disk_short; /* Workers with fresh reports whose disk is nearly full. */
+    bool is_new;       /* Only the memory of the current task is known so far. */
+    void (*each)(struct usages_walk *walk, const char *worker, const Worker__Group *group,
+                 const Worker__TaskUsage *task, const Worker__ContainerUsage *container,
+                 /* `container` is NULL for the task as a whole, which comes last. */
+                 const struct usages_rate *rate);
 };
 
 void usages_walk(struct usages *usages, struct usages_walk *walk);

@@ -1,4 +1,4 @@
-/* What tasks use, for /metrics: one line for each group of tasks, however many it has. */
+/* Task usage for /metrics: one line per task group, however many tasks it has. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -84,13 +84,14 @@ static const struct {
     const char *name, *help;
     double (*value)(const struct sum *sum);
 } gauges[] = {
-    {"tasks_measured", "Tasks whose use is known.", tasks_in},
+    {"tasks_measured", "Tasks whose usage is known.", tasks_in},
     {"tasks_cpu_cores", "Cores that the tasks of a group keep busy.", cores_of},
-    {"tasks_memory_bytes", "Memory that they have resident.", memory_of},
-    {"tasks_received_bytes_per_second", "From networks of their own.", received_of},
-    {"tasks_sent_bytes_per_second", "To networks of their own.", sent_of},
-    {"tasks_read_bytes_per_second", "From disks.", read_of},
-    {"tasks_written_bytes_per_second", "To disks.", written_of},
+    {"tasks_memory_bytes", "Resident memory of a group's tasks.", memory_of},
+    {"tasks_received_bytes_per_second", "Bytes per second received on the tasks' own networks.",
+     received_of},
+    {"tasks_sent_bytes_per_second", "Bytes per second sent on the tasks' own networks.", sent_of},
+    {"tasks_read_bytes_per_second", "Bytes per second read from disks.", read_of},
+    {"tasks_written_bytes_per_second", "Bytes per second written to disks.", written_of},
 };
 
 static void add_gauge(const struct metrics *metrics, size_t gauge, struct buffer *out)
@@ -109,13 +110,15 @@ static void add_gauge(const struct metrics *metrics, size_t gauge, struct buffer
 
 static void add_workers(const struct usages_walk *walk, struct buffer *out)
 {
-    buffer_append_format(out,
-                         "# HELP cais_workers_measured Workers that tell what they use.\n"
-                         "# TYPE cais_workers_measured gauge\ncais_workers_measured %zu\n"
-                         "# HELP cais_workers_disk_short Of them, those whose disk is nearly "
-                         "full.\n# TYPE cais_workers_disk_short gauge\n"
-                         "cais_workers_disk_short %zu\n",
-                         walk->workers, walk->disk_short);
+    buffer_append_format(
+        out,
+        "# HELP cais_workers_measured Workers that report their usage.\n"
+        "# TYPE cais_workers_measured gauge\n"
+        "cais_workers_measured %zu\n"
+        "# HELP cais_workers_disk_short Reporting workers whose disk is nearly full.\n"
+        "# TYPE cais_workers_disk_short gauge\n"
+        "cais_workers_disk_short %zu\n",
+        walk->workers, walk->disk_short);
 }
 
 void usages_metrics(struct usages *usages, uint64_t now_ms, struct buffer *out)

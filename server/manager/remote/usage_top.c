@@ -1,4 +1,4 @@
-/* The tasks that use most: the lines of `cais top`. */
+/* Finds the tasks with the highest usage: the lines of `cais top`. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,7 +21,7 @@ struct top {
     struct usages_walk walk;
     const Ask__Question *question;
     struct line *lines;
-    size_t count, room;
+    size_t count, capacity;
     struct usages_rate total;
     uint32_t tasks;
 };
@@ -40,7 +40,7 @@ static double weight_of(const struct usages_rate *rate, Ask__Top__By by)
     }
 }
 
-/* Bounds the length of a line, whatever a worker sends. */
+/* Bound the length of a line, whatever a worker sends. */
 static bool is_sane(const Worker__Group *group, const Worker__ContainerUsage *container)
 {
     return strlen(group->cluster) <= LIMIT_NAME_CHARS &&
@@ -48,7 +48,7 @@ static bool is_sane(const Worker__Group *group, const Worker__ContainerUsage *co
            (!container || strlen(container->name) <= LIMIT_NAME_CHARS);
 }
 
-static bool is_asked_for(const Ask__Question *question, const Worker__Group *group)
+static bool matches_filter(const Ask__Question *question, const Worker__Group *group)
 {
     const char *name = strchr(group->name, ':');
 
@@ -63,7 +63,7 @@ static void add_line(struct usages_walk *walk, const char *worker, const Worker_
     struct top *top = (struct top *)walk;
     struct line *line;
 
-    if (!is_sane(group, container) || !is_asked_for(top->question, group))
+    if (!is_sane(group, container) || !matches_filter(top->question, group))
         return;
     if (!container) {
         usages_add(&top->total, rate);
@@ -71,9 +71,9 @@ static void add_line(struct usages_walk *walk, const char *worker, const Worker_
     }
     if (top->question->top->containers != (container != NULL))
         return;
-    if (top->count == top->room) {
-        top->room = top->room ? 2 * top->room : 256;
-        top->lines = mem_resize(top->lines, top->room, sizeof *top->lines);
+    if (top->count == top->capacity) {
+        top->capacity = top->capacity ? 2 * top->capacity : 256;
+        top->lines = mem_resize(top->lines, top->capacity, sizeof *top->lines);
     }
     line = &top->lines[top->count++];
     *line = (struct line){.rate = *rate, .weight = weight_of(rate, top->question->top->by)};
@@ -103,7 +103,7 @@ static char *name_of_worker(struct txn *txn, const char *id)
     return mem_string(id);
 }
 
-static uint64_t whole(double value)
+static uint64_t round_u64(double value)
 {
     return (uint64_t)(value + 0.5);
 }
@@ -113,16 +113,16 @@ static Ask__UsageLine *describe(const struct usages_rate *rate)
     Ask__UsageLine *out = mem_new(Ask__UsageLine);
 
     ask__usage_line__init(out);
-    out->cpu = (uint32_t)whole(rate->cpu);
+    out->cpu = (uint32_t)round_u64(rate->cpu);
     out->memory = rate->memory;
-    out->received = whole(rate->received);
-    out->sent = whole(rate->sent);
-    out->read = whole(rate->read);
-    out->written = whole(rate->written);
+    out->received = round_u64(rate->received);
+    out->sent = round_u64(rate->sent);
+    out->read = round_u64(rate->read);
+    out->written = round_u64(rate->written);
     return out;
 }
 
-/* Takes the line apart. */
+/* Takes ownership of the line's strings. */
 static Ask__UsageLine *describe_line(struct txn *txn, struct line *line)
 {
     Ask__UsageLine *out = describe(&line->rate);
@@ -135,7 +135,7 @@ static Ask__UsageLine *describe_line(struct txn *txn, struct line *line)
     return out;
 }
 
-/* ---- who has told nothing */
+/* ---- workers that have not reported */
 
 struct silent {
     struct usages *usages;
@@ -160,12 +160,12 @@ static int count_silent(void *context, struct txn *txn, uint64_t seq)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* ---- all of it */
+/* ---- entry point */
 
 static Ask__Usages *describe_top(struct txn *txn, struct top *top)
 {
     Ask__Usages *out = mem_new(Ask__Usages);
-    size_t most = top->question->top->most;
+    size_t max_lines = top->question->top->most;
 
     ask__usages__init(out);
     out->tasks = top->tasks;
@@ -173,10 +173,10 @@ static Ask__Usages *describe_top(struct txn *txn, struct top *top)
     out->total = describe(&top->total);
     if (top->count > 0)
         qsort(top->lines, top->count, sizeof *top->lines, by_weight);
-    if (most == 0 || most > top->count)
-        most = top->count;
-    out->lines = mem_new_array(Ask__UsageLine *, most);
-    while (out->n_lines < most) {
+    if (max_lines == 0 || max_lines > top->count)
+        max_lines = top->count;
+    out->lines = mem_new_array(Ask__UsageLine *, max_lines);
+    while (out->n_lines < max_lines) {
         out->lines[out->n_lines] = describe_line(txn, &top->lines[out->n_lines]);
         out->n_lines++;
     }

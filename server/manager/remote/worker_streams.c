@@ -1,4 +1,4 @@
-/* The calls by which workers take part in sessions. */
+/* The calls through which workers take part in sessions. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,16 +18,16 @@ static void reply(struct grpc_call *call, const ProtobufCMessage *response)
     grpc_reply(call, (struct bytes){packed.base, len});
 }
 
-static void reply_heard(struct grpc_call *call, struct bytes said, bool over)
+static void reply_hear(struct grpc_call *call, struct bytes input, bool over)
 {
     Worker__HearResponse response = WORKER__HEAR_RESPONSE__INIT;
 
-    response.said = (ProtobufCBinaryData){said.len, (uint8_t *)(uintptr_t)said.base};
+    response.said = (ProtobufCBinaryData){input.len, (uint8_t *)(uintptr_t)input.base};
     response.over = over;
     reply(call, &response.base);
 }
 
-static void reply_said(struct grpc_call *call, bool over)
+static void reply_say(struct grpc_call *call, bool over)
 {
     Worker__SayResponse response = WORKER__SAY_RESPONSE__INIT;
 
@@ -35,7 +35,7 @@ static void reply_said(struct grpc_call *call, bool over)
     reply(call, &response.base);
 }
 
-/* ---- a worker that listens */
+/* ---- listening workers */
 
 struct worker_listener *worker_listener_of(struct remote_sessions *sessions, const char *worker_id)
 {
@@ -50,8 +50,8 @@ struct worker_listener *worker_listener_of(struct remote_sessions *sessions, con
     return listener;
 }
 
-static void tell_question(struct worker_listener *listener, struct remote_session *remote,
-                          uint64_t now_ms)
+static void send_request(struct worker_listener *listener, struct remote_session *remote,
+                         uint64_t now_ms)
 {
     Worker__ListenResponse response = WORKER__LISTEN_RESPONSE__INIT;
 
@@ -66,28 +66,28 @@ static void tell_question(struct worker_listener *listener, struct remote_sessio
 void worker_listener_serve(struct worker_listener *listener, uint64_t now_ms)
 {
     list_each (link, &listener->sessions) {
-        struct remote_session *remote = list_entry(link, struct remote_session, of_listener);
+        struct remote_session *remote = list_entry(link, struct remote_session, listener_link);
 
         if (!listener->listen || remote->state != WAITING || remote->problem)
             continue;
         if (grpc_call_is_gone(listener->listen))
             grpc_fail(steal(listener->listen), GRPC_CANCELLED, "");
         else
-            tell_question(listener, remote, now_ms);
+            send_request(listener, remote, now_ms);
     }
 }
 
 void worker_listener_free(struct worker_listener *listener)
 {
     if (listener->listen)
-        grpc_fail(listener->listen, GRPC_UNAVAILABLE, "this manager is going away");
+        grpc_fail(listener->listen, GRPC_UNAVAILABLE, "this manager is shutting down");
     free(listener->worker);
     free(listener);
 }
 
 static bool is_gone(const struct worker_listener *listener, uint64_t now_ms)
 {
-    return list_is_empty(&listener->sessions) && now_ms > listener->heard_ms + ASK_SILENT_MS &&
+    return list_is_empty(&listener->sessions) && now_ms > listener->listened_ms + ASK_SILENT_MS &&
            (!listener->listen || grpc_call_is_gone(listener->listen));
 }
 
@@ -109,41 +109,43 @@ void worker_listeners_sweep(struct remote_sessions *sessions, uint64_t now_ms)
     }
 }
 
-void remote_session_said(struct remote_session *remote)
+void remote_session_ack_output(struct remote_session *remote)
 {
     if (remote->write_output)
-        reply_said(steal(remote->write_output), false);
+        reply_say(steal(remote->write_output), false);
 }
 
 void remote_session_answer_calls(struct remote_session *remote)
 {
-    bool is_cut = remote->is_cut || remote->sessions->is_closing;
+    bool is_broken = remote->is_broken || remote->sessions->is_closing;
 
-    if (remote->read_input && is_cut)
-        grpc_fail(steal(remote->read_input), GRPC_UNAVAILABLE, "the way to who asked broke");
-    if (remote->write_output && is_cut)
-        grpc_fail(steal(remote->write_output), GRPC_UNAVAILABLE, "the way to who asked broke");
+    if (remote->read_input && is_broken)
+        grpc_fail(steal(remote->read_input), GRPC_UNAVAILABLE,
+                  "the connection to the operator broke");
+    if (remote->write_output && is_broken)
+        grpc_fail(steal(remote->write_output), GRPC_UNAVAILABLE,
+                  "the connection to the operator broke");
     if (remote->read_input)
-        reply_heard(steal(remote->read_input), (struct bytes){0}, true);
+        reply_hear(steal(remote->read_input), (struct bytes){0}, true);
     if (remote->write_output)
-        reply_said(steal(remote->write_output), true);
+        reply_say(steal(remote->write_output), true);
 }
 
-/* ---- what is said */
+/* ---- operator input */
 
 void remote_session_serve(struct remote_session *remote)
 {
     if (!remote->read_input || remote->down.len == 0)
         return;
-    reply_heard(steal(remote->read_input), (struct bytes){remote->down.base, remote->down.len},
-                false);
+    reply_hear(steal(remote->read_input), (struct bytes){remote->down.base, remote->down.len},
+               false);
     buffer_clear(&remote->down);
-    remote->wire->ops->more(remote->wire);
+    remote->stream->ops->more(remote->stream);
 }
 
 /* ---- the worker's calls */
 
-/* Does the call come from this worker? Without TLS anybody is believed. */
+/* Return whether the call comes from this worker. Without TLS, any caller is trusted. */
 static bool is_from(const struct grpc_call *call, const char *worker_id)
 {
     const struct identity *peer = grpc_call_peer(call);
@@ -151,7 +153,7 @@ static bool is_from(const struct grpc_call *call, const char *worker_id)
     return !peer || strcmp(peer->worker_id, worker_id) == 0;
 }
 
-/* The session of this number, if it is one of the worker that calls. */
+/* Return the session with this number, if it belongs to the calling worker. */
 static struct remote_session *find(struct remote_sessions *sessions, const struct grpc_call *call,
                                    uint64_t number)
 {
@@ -165,29 +167,29 @@ static struct remote_session *find(struct remote_sessions *sessions, const struc
     return NULL;
 }
 
-static void take_listen(struct remote_sessions *sessions, struct grpc_call *call,
-                        const Worker__ListenRequest *request, uint64_t now_ms)
+static void handle_listen(struct remote_sessions *sessions, struct grpc_call *call,
+                          const Worker__ListenRequest *request, uint64_t now_ms)
 {
     struct worker_listener *listener;
 
     if (!is_from(call, request->worker_id)) {
-        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
+        grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
         return;
     }
-    if (!ask_find_session(sessions->config.env, request->worker_id, request->session)) {
+    if (!is_current_worker_session(sessions->config.env, request->worker_id, request->session)) {
         grpc_fail(call, GRPC_FAILED_PRECONDITION, "the tables do not show this session");
         return;
     }
     listener = worker_listener_of(sessions, request->worker_id);
     if (listener->listen)
-        grpc_fail(listener->listen, GRPC_CANCELLED, "a newer call has come");
+        grpc_fail(listener->listen, GRPC_CANCELLED, "a newer call has replaced this one");
     listener->listen = call;
     listener->session = request->session;
-    listener->heard_ms = now_ms;
+    listener->listened_ms = now_ms;
     worker_listener_serve(listener, now_ms);
 }
 
-static uint32_t measure_again_ms(const struct remote_sessions *sessions, uint64_t now_ms)
+static uint32_t next_report_ms(const struct remote_sessions *sessions, uint64_t now_ms)
 {
     size_t each_ms = sessions->listeners.count; /* At most 1,000 workers a second. */
     uint32_t wanted_ms = usages_wanted_ms(sessions->config.usages);
@@ -202,77 +204,78 @@ static uint32_t measure_again_ms(const struct remote_sessions *sessions, uint64_
     return each_ms > wanted_ms ? (uint32_t)each_ms : wanted_ms;
 }
 
-/* The worker's Listen has come before, and has checked its registration. */
-static void take_measure(struct remote_sessions *sessions, struct grpc_call *call,
-                         const Worker__MeasureRequest *request, uint64_t now_ms)
+/* The worker's earlier Listen has already verified its registration. */
+static void handle_measure(struct remote_sessions *sessions, struct grpc_call *call,
+                           const Worker__MeasureRequest *request, uint64_t now_ms)
 {
     const struct worker_listener *listener = textmap_get(&sessions->listeners, request->worker_id);
     Worker__MeasureResponse response = WORKER__MEASURE_RESPONSE__INIT;
 
     if (!listener || listener->session != request->session || !is_from(call, listener->worker)) {
-        grpc_fail(call, GRPC_FAILED_PRECONDITION, "this session does not listen");
+        grpc_fail(call, GRPC_FAILED_PRECONDITION, "this session is not listening");
         return;
     }
     usages_put(sessions->config.usages, listener->worker,
                (struct bytes){request->usage.data, request->usage.len}, now_ms);
-    response.again_ms = measure_again_ms(sessions, now_ms);
+    response.again_ms = next_report_ms(sessions, now_ms);
     response.wall_ms = core_loop_wall_ms();
     reply(call, &response.base);
 }
 
-static void take_hear(struct remote_sessions *sessions, struct grpc_call *call,
-                      const Worker__HearRequest *request, uint64_t now_ms)
+static void handle_hear(struct remote_sessions *sessions, struct grpc_call *call,
+                        const Worker__HearRequest *request, uint64_t now_ms)
 {
     struct remote_session *remote = find(sessions, call, request->talk);
 
-    if (!remote || !remote->wire) {
-        reply_heard(call, (struct bytes){0}, true);
+    if (!remote || !remote->stream) {
+        reply_hear(call, (struct bytes){0}, true);
         if (remote)
             remote_session_free(remote);
         return;
     }
     if (remote->read_input)
-        reply_heard(steal(remote->read_input), (struct bytes){0}, false);
+        reply_hear(steal(remote->read_input), (struct bytes){0}, false);
     remote->read_input = call;
     remote->since_ms = now_ms;
     remote_session_serve(remote);
 }
 
-static void take_say(struct remote_sessions *sessions, struct grpc_call *call,
-                     const Worker__SayRequest *request, uint64_t now_ms)
+static void handle_say(struct remote_sessions *sessions, struct grpc_call *call,
+                       const Worker__SayRequest *request, uint64_t now_ms)
 {
     struct remote_session *remote = find(sessions, call, request->talk);
 
-    if (!remote || !remote->wire || remote->problem) {
-        reply_said(call, true);
-        if (remote && !remote->wire)
+    if (!remote || !remote->stream || remote->problem) {
+        reply_say(call, true);
+        if (remote && !remote->stream)
             remote_session_free(remote);
         return;
     }
     if (remote->write_output || remote->is_sending) {
-        grpc_fail(call, GRPC_FAILED_PRECONDITION, "the piece before has not been taken yet");
+        grpc_fail(call, GRPC_FAILED_PRECONDITION,
+                  "the previous piece has not been acknowledged yet");
         return;
     }
     remote->write_output = call;
     remote->since_ms = now_ms;
-    remote_session_tell(remote, (struct bytes){request->said.data, request->said.len},
-                        request->over);
+    remote_session_notify(remote, (struct bytes){request->said.data, request->said.len},
+                          request->over);
 }
 
 static void dispatch(struct remote_sessions *sessions, struct grpc_call *call,
                      const ProtobufCMessage *request, uint64_t now_ms)
 {
     if (request->descriptor == &worker__listen_request__descriptor)
-        take_listen(sessions, call, (const Worker__ListenRequest *)request, now_ms);
+        handle_listen(sessions, call, (const Worker__ListenRequest *)request, now_ms);
     else if (request->descriptor == &worker__hear_request__descriptor)
-        take_hear(sessions, call, (const Worker__HearRequest *)request, now_ms);
+        handle_hear(sessions, call, (const Worker__HearRequest *)request, now_ms);
     else if (request->descriptor == &worker__measure_request__descriptor)
-        take_measure(sessions, call, (const Worker__MeasureRequest *)request, now_ms);
+        handle_measure(sessions, call, (const Worker__MeasureRequest *)request, now_ms);
     else
-        take_say(sessions, call, (const Worker__SayRequest *)request, now_ms);
+        handle_say(sessions, call, (const Worker__SayRequest *)request, now_ms);
 }
 
-bool remote_sessions_called(struct remote_sessions *sessions, struct grpc_call *call,
+bool remote_sessions_handle(struct remote_sessions *sessions, struct grpc_call *call,
                             const char *path, struct bytes message, uint64_t now_ms)
 {
     static const struct {
@@ -293,7 +296,7 @@ bool remote_sessions_called(struct remote_sessions *sessions, struct grpc_call *
         request =
             protobuf_c_message_unpack(calls[i].request, &unpacking, message.len, message.base);
         if (!request) {
-            grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
+            grpc_fail(call, GRPC_INVALID_ARGUMENT, "the request message is invalid");
             return true;
         }
         dispatch(sessions, call, request, now_ms);

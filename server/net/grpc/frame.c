@@ -53,8 +53,8 @@ uint8_t *frame_open(struct buffer *buffer, size_t len)
 
 void frame_append(struct buffer *buffer, struct bytes message)
 {
-    uint8_t *room = frame_open(buffer, message.len);
+    uint8_t *payload = frame_open(buffer, message.len);
 
     if (message.len > 0)
-        memcpy(room, message.base, message.len);
+        memcpy(payload, message.base, message.len);
 }

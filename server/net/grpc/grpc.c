@@ -8,7 +8,7 @@
 #include "proto/base/must.h"
 #include "proto/limits/rpc.h"
 
-enum { TIMEOUT_DIGITS = 8 }; /* Most digits of a grpc-timeout. */
+enum { TIMEOUT_DIGITS = 8 }; /* Max digits of a grpc-timeout. */
 
 const char *grpc_status_name(int status)
 {
@@ -76,7 +76,8 @@ enum grpc_status grpc_status_from_reset(uint32_t error_code)
     }
 }
 
-/* Parse all bytes as a decimal number of at most digits_max digits. False: invalid. */
+/* Parse all bytes as a decimal number of at most digits_max digits. Return false if it is
+ * invalid. */
 static bool parse_number(const uint8_t *at, size_t len, size_t digits_max, uint64_t *out)
 {
     uint64_t value = 0;
@@ -101,7 +102,7 @@ enum grpc_status grpc_status_parse(struct bytes value)
     return (enum grpc_status)number;
 }
 
-bool grpc_content_type_is_ours(struct bytes value)
+bool grpc_content_type_is_supported(struct bytes value)
 {
     static const char grpc[] = "application/grpc", proto[] = "+proto";
     const char *at = value.base;
@@ -205,8 +206,9 @@ int grpc_message_feed(struct grpc_message *message, struct bytes bytes)
     struct buffer *pending = &message->pending;
     uint32_t len;
 
+    /* Enough to detect the excess. */
     if (pending->len + bytes.len > GRPC_HEAD + LIMIT_RPC_BYTES)
-        bytes.len = GRPC_HEAD + LIMIT_RPC_BYTES + 1 - pending->len; /* Enough to tell. */
+        bytes.len = GRPC_HEAD + LIMIT_RPC_BYTES + 1 - pending->len;
     buffer_append(pending, bytes.base, bytes.len);
     if (pending->len > 0 && pending->base[0] != 0)
         return GRPC_MESSAGE_COMPRESSED;
@@ -218,7 +220,7 @@ int grpc_message_feed(struct grpc_message *message, struct bytes bytes)
     return pending->len > GRPC_HEAD + len ? GRPC_MESSAGE_SECOND : 0;
 }
 
-bool grpc_message_is_whole(const struct grpc_message *message, struct bytes *out)
+bool grpc_message_is_complete(const struct grpc_message *message, struct bytes *out)
 {
     const struct buffer *pending = &message->pending;
 

@@ -14,29 +14,29 @@
 #include "server/net/grpc/http2_link.h"
 
 /*
- * A call is finished when its result is known, told when done() was called, and gone when its
- * exchange is over. It is freed when it is told and gone. HTTP/2 callbacks only finish calls;
- * client_tell() calls done(), in which the owner may do anything.
+ * A call is finished when its result is known, notified when done() has been called, and gone when
+ * its exchange has ended. It is freed once it is notified and gone. HTTP/2 callbacks only finish
+ * calls; client_notify() calls done(), in which the owner may do anything.
  */
 
 struct call {
-    struct http2_exchange exchange; /* First: http2 has a pointer to it. */
+    struct http2_exchange exchange; /* Must be first: http2 has a pointer to it. */
     struct list link;               /* In client.calls. */
     struct list finished_link;
     struct grpc_client *client;
     grpc_called_fn *done;
     void *context;
-    uint64_t deadline_ms; /* UINT64_MAX: none. */
+    uint64_t deadline_ms; /* UINT64_MAX if there is none. */
 
     int http_status;
     bool is_grpc;
     bool has_status;
-    enum grpc_status said; /* grpc-status, if has_status. */
-    struct buffer said_text;
+    enum grpc_status received_status; /* grpc-status, if has_status. */
+    struct buffer received_text;
     struct grpc_message message;
 
     bool is_finished;
-    bool is_told;
+    bool is_notified;
     enum grpc_status status;
     struct buffer text;
 };
@@ -49,9 +49,9 @@ struct grpc_client {
     char authority[ADDRESS_TEXT];
     const char *scheme;
     struct list calls;
-    struct list finished; /* Finished, not told yet. */
-    uint64_t next_ms;     /* The earliest deadline, or before it. */
-    bool is_ended;        /* The connection is over. */
+    struct list finished; /* Calls that are finished but not yet notified. */
+    uint64_t next_ms;     /* No later than the earliest deadline. */
+    bool is_ended;        /* The connection has ended. */
     bool is_closing;
 };
 
@@ -62,11 +62,11 @@ static struct call *call_of(struct http2_exchange *exchange)
 
 static void call_release(struct call *call)
 {
-    if (!call->is_told || call->exchange.session)
+    if (!call->is_notified || call->exchange.session)
         return;
     list_remove(&call->link);
     must(list_is_empty(&call->finished_link));
-    buffer_fini(&call->said_text);
+    buffer_fini(&call->received_text);
     buffer_fini(&call->text);
     grpc_message_fini(&call->message);
     free(call);
@@ -90,7 +90,7 @@ static void call_abandon(struct call *call, enum grpc_status status, const char 
     http2_cancel(&call->exchange);
 }
 
-static bool bytes_are(struct bytes bytes, const char *text)
+static bool bytes_equal_text(struct bytes bytes, const char *text)
 {
     return bytes.len == strlen(text) && memcmp(bytes.base, text, bytes.len) == 0;
 }
@@ -110,16 +110,16 @@ static void response_field(struct http2_exchange *exchange, struct bytes name, s
 {
     struct call *call = call_of(exchange);
 
-    if (bytes_are(name, ":status")) {
+    if (bytes_equal_text(name, ":status")) {
         call->http_status = three_digits(value);
-    } else if (bytes_are(name, "content-type")) {
-        call->is_grpc = grpc_content_type_is_ours(value);
-    } else if (bytes_are(name, "grpc-status")) {
+    } else if (bytes_equal_text(name, "content-type")) {
+        call->is_grpc = grpc_content_type_is_supported(value);
+    } else if (bytes_equal_text(name, "grpc-status")) {
         call->has_status = true;
-        call->said = grpc_status_parse(value);
-    } else if (bytes_are(name, "grpc-message")) {
-        buffer_clear(&call->said_text);
-        grpc_text_decode(&call->said_text, value);
+        call->received_status = grpc_status_parse(value);
+    } else if (bytes_equal_text(name, "grpc-message")) {
+        buffer_clear(&call->received_text);
+        grpc_text_decode(&call->received_text, value);
     }
 }
 
@@ -145,31 +145,31 @@ static void response_body(struct http2_exchange *exchange, struct bytes bytes)
         return;
     switch (grpc_message_feed(&call->message, bytes)) {
     case GRPC_MESSAGE_COMPRESSED:
-        call_abandon(call, GRPC_INTERNAL, "the answer is compressed, unasked");
+        call_abandon(call, GRPC_INTERNAL, "the response is compressed, which was not requested");
         break;
     case GRPC_MESSAGE_TOO_LARGE:
-        call_abandon(call, GRPC_RESOURCE_EXHAUSTED, "the answer is too large");
+        call_abandon(call, GRPC_RESOURCE_EXHAUSTED, "the response is too large");
         break;
     case GRPC_MESSAGE_SECOND:
-        call_abandon(call, GRPC_INTERNAL, "the answer is more than one message");
+        call_abandon(call, GRPC_INTERNAL, "the response has more than one message");
         break;
     default:
         break;
     }
 }
 
-/* The response is complete: find its result. */
+/* Determine the result of a complete response. */
 static void response_ended(struct http2_exchange *exchange)
 {
     struct call *call = call_of(exchange);
     struct bytes message;
 
     if (!call->has_status)
-        call_finish(call, GRPC_INTERNAL, "the answer has no status");
-    else if (call->said != GRPC_OK)
-        call_finish(call, call->said, buffer_text(&call->said_text));
-    else if (!grpc_message_is_whole(&call->message, &message))
-        call_finish(call, GRPC_INTERNAL, "the answer has no whole message");
+        call_finish(call, GRPC_INTERNAL, "the response has no status");
+    else if (call->received_status != GRPC_OK)
+        call_finish(call, call->received_status, buffer_text(&call->received_text));
+    else if (!grpc_message_is_complete(&call->message, &message))
+        call_finish(call, GRPC_INTERNAL, "the response has no complete message");
     else
         call_finish(call, GRPC_OK, "");
 }
@@ -181,37 +181,38 @@ static void response_gone(struct http2_exchange *exchange, uint32_t error_code)
     if (http2_is_goaway(call->client->http2))
         call_finish(call, GRPC_UNAVAILABLE, "the server is going away");
     else
-        call_finish(call, grpc_status_from_reset(error_code), "the server cut the call off");
+        call_finish(call, grpc_status_from_reset(error_code), "the server reset the call");
     call_release(call);
 }
 
-static void call_tell(struct call *call)
+static void call_notify(struct call *call)
 {
     struct bytes reply = {NULL, 0};
 
     list_remove(&call->finished_link);
     if (call->status == GRPC_OK)
-        must(grpc_message_is_whole(&call->message, &reply));
+        must(grpc_message_is_complete(&call->message, &reply));
     call->done(call->context, call->status, buffer_text(&call->text), reply);
-    call->is_told = true; /* Not before: done() may close the client, which frees told calls. */
+    /* Set this only now: done() may close the client, which frees notified calls. */
+    call->is_notified = true;
     call_release(call);
 }
 
 /* Call done() for all finished calls. Calls that finish meanwhile wait for the next time, as do all
- * others if the owner closes the client. */
-static void client_tell(struct grpc_client *client)
+ * remaining ones if the owner closes the client. */
+static void client_notify(struct grpc_client *client)
 {
-    struct list telling;
+    struct list batch;
 
-    list_init(&telling);
-    list_splice(&telling, &client->finished);
-    list_each (link, &telling) {
+    list_init(&batch);
+    list_splice(&batch, &client->finished);
+    list_each (link, &batch) {
         if (client->is_closing)
             break;
-        call_tell(list_entry(link, struct call, finished_link));
+        call_notify(list_entry(link, struct call, finished_link));
     }
-    list_splice(&telling, &client->finished);
-    list_splice(&client->finished, &telling);
+    list_splice(&batch, &client->finished);
+    list_splice(&client->finished, &batch);
 }
 
 static void expire_calls(struct grpc_client *client)
@@ -224,19 +225,19 @@ static void expire_calls(struct grpc_client *client)
         struct call *call = list_entry(link, struct call, link);
 
         if (call->deadline_ms <= now_ms)
-            call_abandon(call, GRPC_DEADLINE_EXCEEDED, "the time for this call is over");
+            call_abandon(call, GRPC_DEADLINE_EXCEEDED, "the call timed out");
         if (call->deadline_ms < next_ms)
             next_ms = call->deadline_ms;
     }
     client->next_ms = next_ms;
 }
 
-static void client_moved(void *context)
+static void on_progress(void *context)
 {
     struct grpc_client *client = context;
 
     expire_calls(client);
-    client_tell(client);
+    client_notify(client);
     if (client->is_closing)
         return;
     if (http2_has_next(client->http2))
@@ -262,15 +263,15 @@ static void client_ended(void *context, int reason)
 {
     struct grpc_client *client = context;
     scope(buffer_fini) struct buffer text = {0};
-    char why[TLS_REASON];
+    char error[TLS_REASON];
 
     client->is_ended = true;
-    snprintf(why, sizeof why, "%s", http2_link_error(client->io, reason));
-    buffer_append_format(&text, "connection to %s: %s", client->authority, why);
+    snprintf(error, sizeof error, "%s", http2_link_error(client->io, reason));
+    buffer_append_format(&text, "connection to %s: %s", client->authority, error);
     finish_all(client, status_of(reason), buffer_text(&text));
-    client_tell(client);
+    client_notify(client);
     if (!client->is_closing && client->config.closed)
-        client->config.closed(client->config.context, reason, why);
+        client->config.closed(client->config.context, reason, error);
 }
 
 static void client_closed(void *context)
@@ -278,7 +279,7 @@ static void client_closed(void *context)
     struct grpc_client *client = context;
 
     list_each (link, &client->finished)
-        call_tell(list_entry(link, struct call, finished_link));
+        call_notify(list_entry(link, struct call, finished_link));
     http2_free(client->http2);
     must(list_is_empty(&client->calls));
     free(client);
@@ -296,7 +297,7 @@ int grpc_client_open(uv_loop_t *loop, const struct grpc_client_config *config,
                                             .context = client};
     struct http2_link_config link = {
         .keepalive_ms = config->keepalive_ms > 0 ? config->keepalive_ms : GRPC_CLIENT_KEEPALIVE_MS,
-        .owner = {.moved = client_moved, .ended = client_ended, .context = client}};
+        .owner = {.on_progress = on_progress, .ended = client_ended, .context = client}};
     const struct stream_connect_config stream = {.to = &config->to,
                                                  .source = config->source,
                                                  .timeout_ms = config->connect_timeout_ms,
@@ -305,7 +306,7 @@ int grpc_client_open(uv_loop_t *loop, const struct grpc_client_config *config,
     int r;
 
     client->config = *config;
-    client->config.source = NULL; /* Borrowed for this call only, like the next. */
+    client->config.source = NULL; /* This and the next field are borrowed during this call only. */
     client->config.tls = NULL;
     client->scheme = config->tls ? "https" : "http";
     client->loop = loop;
@@ -367,9 +368,9 @@ void grpc_client_call(struct grpc_client *client, const char *path, struct bytes
     struct call *call = call_new(client, done, context);
 
     must(!client->is_closing);
-    uv_update_time(client->loop); /* This iteration may have taken long already. */
+    uv_update_time(client->loop); /* This iteration may already have taken a long time. */
     if (client->is_ended)
-        call_finish(call, GRPC_UNAVAILABLE, "the connection is over");
+        call_finish(call, GRPC_UNAVAILABLE, "the connection has ended");
     else if (message.len > LIMIT_RPC_BYTES)
         call_finish(call, GRPC_RESOURCE_EXHAUSTED, "message is too large");
     else if (call_send(call, path, message, timeout_ms) < 0)

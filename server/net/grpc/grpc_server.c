@@ -92,21 +92,21 @@ static void connection_answered(void *context)
         http2_link_send(connection->io);
 }
 
-/* When to close the connection; UINT64_MAX: never. */
-static uint64_t end_of(const struct connection *connection)
+/* Return when to close the connection, or UINT64_MAX for never. */
+static uint64_t close_deadline(const struct connection *connection)
 {
     const struct grpc_server_config *config = &connection->server->config;
 
     if (!config->tls || http2_link_identity(connection->io))
         return UINT64_MAX;
-    return connection->accepted_ms + config->stranger_ms;
+    return connection->accepted_ms + config->anonymous_ms;
 }
 
-static void connection_moved(void *context)
+static void on_progress(void *context)
 {
     struct connection *connection = context;
-    uint64_t now_ms = uv_now(connection->server->loop), end_ms = end_of(connection);
-    uint64_t next_ms = grpc_session_move(connection->session, now_ms);
+    uint64_t now_ms = uv_now(connection->server->loop), end_ms = close_deadline(connection);
+    uint64_t next_ms = grpc_session_process(connection->session, now_ms);
 
     if (now_ms >= end_ms)
         connection_close(connection);
@@ -124,20 +124,20 @@ static void connection_ended(void *context, int reason)
 {
     struct connection *connection = context;
     struct grpc_server *server = connection->server;
-    const char *why = http2_link_error(connection->io, reason);
+    const char *error = http2_link_error(connection->io, reason);
     char peer[ADDRESS_TEXT];
-    uint64_t unsaid;
+    uint64_t suppressed;
 
     address_format(&connection->peer, peer);
     if (reason != -EPROTO && reason != -EACCES)
-        log_debug("rpc.ended peer=%s error=\"%s\"", peer, why);
-    else if (log_quota_admits(&server->refused, uv_now(server->loop), &unsaid))
-        log_warning("rpc.refused peer=%s reason=\"%s\" unsaid=%llu", peer, why,
-                    (unsigned long long)unsaid);
+        log_debug("rpc.ended peer=%s error=\"%s\"", peer, error);
+    else if (log_quota_admits(&server->refused, uv_now(server->loop), &suppressed))
+        log_warning("rpc.refused peer=%s reason=\"%s\" unsaid=%llu", peer, error,
+                    (unsigned long long)suppressed);
     connection_close(connection);
 }
 
-static void connection_other(void *context, struct stream *stream)
+static void on_other_protocol(void *context, struct stream *stream)
 {
     struct connection *connection = context;
     const struct grpc_server_config *config = &connection->server->config;
@@ -158,9 +158,9 @@ static void server_accepted(void *context, struct stream *stream)
                                                      .peer = connection_peer,
                                                      .context = connection};
     struct http2_link_config config = {.keepalive_ms = server->config.keepalive_ms,
-                                       .owner = {.moved = connection_moved,
+                                       .owner = {.on_progress = on_progress,
                                                  .ended = connection_ended,
-                                                 .other = connection_other,
+                                                 .on_other_protocol = on_other_protocol,
                                                  .context = connection}};
 
     connection->server = server;
@@ -191,8 +191,8 @@ int grpc_server_open(uv_loop_t *loop, const struct grpc_server_config *config,
     server->config.listen = NULL; /* Borrowed during this call only. */
     if (config->keepalive_ms == 0)
         server->config.keepalive_ms = GRPC_SERVER_KEEPALIVE_MS;
-    if (config->stranger_ms == 0)
-        server->config.stranger_ms = GRPC_STRANGER_MS;
+    if (config->anonymous_ms == 0)
+        server->config.anonymous_ms = GRPC_ANONYMOUS_MS;
     if (config->connections_max == 0)
         listen.connections_max = LIMIT_RPC_CONNECTIONS;
     server->loop = loop;
@@ -207,7 +207,7 @@ int grpc_server_open(uv_loop_t *loop, const struct grpc_server_config *config,
     return 0;
 }
 
-static void server_deaf(void *context)
+static void on_listener_closed(void *context)
 {
     part_closed(context);
 }
@@ -218,12 +218,12 @@ void grpc_server_close(struct grpc_server *server, void (*closed)(void *context)
     server->is_closing = true;
     server->closed = closed;
     server->closed_context = context;
-    listener_close(server->listener, server_deaf, server);
+    listener_close(server->listener, on_listener_closed, server);
     list_each (link, &server->connections) {
         struct connection *connection = list_entry(link, struct connection, link);
 
         if (!connection->is_closing)
-            http2_goodbye(grpc_session_http2(connection->session));
+            http2_send_goaway(grpc_session_http2(connection->session));
         connection_close(connection);
     }
 }

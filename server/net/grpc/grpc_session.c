@@ -20,26 +20,27 @@
 enum call_state { CALL_RECEIVING, CALL_READY, CALL_HELD, CALL_ANSWERED };
 
 enum {
-    /* Most calls that the owner has of one connection: a client may reset calls and make new ones
-     * while the owner still works on the old. */
+    /* Max calls that the owner holds per connection. A client may reset calls and make new ones
+     * while the owner still works on the old ones. */
     CALLS_MAX = 4 * LIMIT_RPC_STREAMS,
 };
 
 struct grpc_call {
-    struct http2_exchange exchange; /* First: http2 has a pointer to it. */
+    struct http2_exchange exchange; /* Must be first: http2 has a pointer to it. */
     struct list link;               /* In session.calls. */
     struct list ready_link;
-    struct grpc_session *session; /* NULL: the connection is closed. */
+    struct grpc_session *session; /* NULL once the connection is closed. */
     enum call_state state;
-    bool is_held; /* The owner has to end it, whatever the state. */
+    bool is_held; /* The owner must end it, whatever the state. */
     bool is_post;
     bool is_grpc;
     bool is_bad; /* A header field is invalid. */
     char *path;
     struct grpc_message message;
-    uint64_t timeout_ms;  /* From grpc-timeout; 0: none. */
-    uint64_t wait_ms;     /* Not 0: the next move sets deadline_ms to this much later. */
-    uint64_t deadline_ms; /* UINT64_MAX: none. */
+    uint64_t timeout_ms; /* From grpc-timeout; 0 if there is none. */
+    /* If nonzero, the next grpc_session_process() sets deadline_ms this far ahead. */
+    uint64_t wait_ms;
+    uint64_t deadline_ms; /* UINT64_MAX if there is none. */
 };
 
 struct grpc_session {
@@ -48,7 +49,7 @@ struct grpc_session {
     struct list calls;
     struct list ready;
     size_t held;      /* Calls with is_held. */
-    uint64_t next_ms; /* The earliest deadline, or before it; 0: a call has a wait_ms. */
+    uint64_t next_ms; /* No later than the earliest deadline; 0 if a call has a wait_ms. */
     bool is_stopped;
 };
 
@@ -77,7 +78,7 @@ static bool is_exchange_gone(const struct grpc_call *call)
     return !call->exchange.session;
 }
 
-/* Set a deadline that begins with the next grpc_session_move(), which knows the time. */
+/* Set a deadline relative to the next grpc_session_process(), which knows the time. */
 static void set_deadline(struct grpc_call *call, uint64_t wait_ms)
 {
     call->wait_ms = wait_ms;
@@ -91,16 +92,16 @@ static void clear_deadline(struct grpc_call *call)
     call->deadline_ms = UINT64_MAX;
 }
 
-/* The call has an answer, which the client still has to read. */
+/* Mark the call as answered. The client still has to read the response. */
 static void set_answered(struct grpc_call *call)
 {
     list_remove(&call->ready_link);
     call->state = CALL_ANSWERED;
     grpc_message_fini(&call->message);
-    set_deadline(call, GRPC_PATIENCE_MS);
+    set_deadline(call, GRPC_IO_TIMEOUT_MS);
 }
 
-/* Answer a request that is not gRPC by an HTTP status. */
+/* Answer a non-gRPC request with an HTTP status. */
 static void answer_http(struct grpc_call *call, const char *status)
 {
     const struct http2_field fields[] = {{":status", status}};
@@ -109,7 +110,7 @@ static void answer_http(struct grpc_call *call, const char *status)
     set_answered(call);
 }
 
-/* Answer by a status without a message ("Trailers-Only"). */
+/* Answer with a status and no message ("Trailers-Only"). */
 static void answer_status(struct grpc_call *call, enum grpc_status status, const char *text)
 {
     scope(buffer_fini) struct buffer message = {0};
@@ -132,11 +133,11 @@ static struct http2_exchange *call_begun(void *context)
     call->session = session;
     list_init(&call->ready_link);
     list_append(&session->calls, &call->link);
-    set_deadline(call, GRPC_PATIENCE_MS);
+    set_deadline(call, GRPC_IO_TIMEOUT_MS);
     return &call->exchange;
 }
 
-static bool bytes_are(struct bytes bytes, const char *text)
+static bool bytes_equal_text(struct bytes bytes, const char *text)
 {
     return bytes.len == strlen(text) && memcmp(bytes.base, text, bytes.len) == 0;
 }
@@ -147,13 +148,13 @@ static void call_field(struct http2_exchange *exchange, struct bytes name, struc
 
     if (call->state != CALL_RECEIVING)
         return;
-    if (bytes_are(name, ":method"))
-        call->is_post = bytes_are(value, "POST");
-    else if (bytes_are(name, "content-type"))
-        call->is_grpc = grpc_content_type_is_ours(value);
-    else if (bytes_are(name, "grpc-timeout"))
+    if (bytes_equal_text(name, ":method"))
+        call->is_post = bytes_equal_text(value, "POST");
+    else if (bytes_equal_text(name, "content-type"))
+        call->is_grpc = grpc_content_type_is_supported(value);
+    else if (bytes_equal_text(name, "grpc-timeout"))
         call->is_bad |= !grpc_timeout_parse(value, &call->timeout_ms) || call->timeout_ms == 0;
-    else if (bytes_are(name, ":path") && !call->path)
+    else if (bytes_equal_text(name, ":path") && !call->path)
         call->path = mem_format("%.*s", (int)value.len, (const char *)value.base);
 }
 
@@ -170,7 +171,7 @@ static void call_fields_ended(struct http2_exchange *exchange)
     else if (!call->is_grpc)
         answer_http(call, "415");
     else if (call->is_bad)
-        answer_status(call, GRPC_INTERNAL, "grpc-timeout is not a positive time");
+        answer_status(call, GRPC_INTERNAL, "grpc-timeout must be a positive duration");
 }
 
 static void call_body(struct http2_exchange *exchange, struct bytes bytes)
@@ -201,12 +202,12 @@ static void call_ended(struct http2_exchange *exchange)
 
     if (call->state != CALL_RECEIVING)
         return;
-    if (!grpc_message_is_whole(&call->message, &message)) {
+    if (!grpc_message_is_complete(&call->message, &message)) {
         answer_status(call, GRPC_INTERNAL, "the request ended before its message");
         return;
     }
     call->state = CALL_READY;
-    clear_deadline(call); /* The next grpc_session_move() passes it on. */
+    clear_deadline(call); /* The next grpc_session_process() delivers it. */
     list_append(&call->session->ready, &call->ready_link);
 }
 
@@ -268,15 +269,15 @@ void grpc_session_stop(struct grpc_session *session)
 static void call_overdue(struct grpc_call *call)
 {
     if (call->state == CALL_READY || call->state == CALL_HELD) {
-        answer_status(call, GRPC_DEADLINE_EXCEEDED, "the time for this call is over");
+        answer_status(call, GRPC_DEADLINE_EXCEEDED, "the call timed out");
         return;
     }
     clear_deadline(call); /* The client was too slow to send or to read. */
     http2_cancel(&call->exchange);
 }
 
-/* The only comparison with the clock. */
-static void keep_deadlines(struct grpc_session *session, uint64_t now_ms)
+/* This is the only place that compares with the clock. */
+static void enforce_deadlines(struct grpc_session *session, uint64_t now_ms)
 {
     uint64_t next_ms = UINT64_MAX;
 
@@ -297,12 +298,12 @@ static void keep_deadlines(struct grpc_session *session, uint64_t now_ms)
     session->next_ms = next_ms;
 }
 
-static void hand_over(struct grpc_session *session, struct grpc_call *call)
+static void deliver_call(struct grpc_session *session, struct grpc_call *call)
 {
     struct grpc_message message = call->message;
     struct bytes bytes;
 
-    must(grpc_message_is_whole(&message, &bytes));
+    must(grpc_message_is_complete(&message, &bytes));
     call->message = (struct grpc_message){0};
     call->state = CALL_HELD;
     call->is_held = true;
@@ -313,18 +314,18 @@ static void hand_over(struct grpc_session *session, struct grpc_call *call)
     grpc_message_fini(&message);
 }
 
-uint64_t grpc_session_move(struct grpc_session *session, uint64_t now_ms)
+uint64_t grpc_session_process(struct grpc_session *session, uint64_t now_ms)
 {
     while (!session->is_stopped && !list_is_empty(&session->ready)) {
         struct grpc_call *call = list_entry(session->ready.next, struct grpc_call, ready_link);
 
         list_remove(&call->ready_link);
         if (session->held >= CALLS_MAX)
-            answer_status(call, GRPC_RESOURCE_EXHAUSTED, "too many calls are being worked at");
+            answer_status(call, GRPC_RESOURCE_EXHAUSTED, "too many calls are in progress");
         else
-            hand_over(session, call);
+            deliver_call(session, call);
     }
-    keep_deadlines(session, now_ms);
+    enforce_deadlines(session, now_ms);
     return session->next_ms;
 }
 
@@ -335,9 +336,9 @@ const struct identity *grpc_call_peer(const struct grpc_call *call)
     return owner->peer ? owner->peer(owner->context) : NULL;
 }
 
-/* The owner ends a call. Returns whether the client still waits; otherwise the call may be
- * freed. */
-static bool take_back(struct grpc_call *call)
+/* Take a call back from the owner. Return whether the client is still waiting; otherwise the call
+ * may have been freed. */
+static bool release_call(struct grpc_call *call)
 {
     must(call->is_held);
     call->is_held = false;
@@ -354,10 +355,10 @@ void grpc_reply(struct grpc_call *call, struct bytes message)
     struct buffer body = {0};
 
     if (message.len > LIMIT_RPC_BYTES) {
-        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "the answer is too large");
+        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "the response is too large");
         return;
     }
-    if (!take_back(call))
+    if (!release_call(call))
         return;
     grpc_message_append(&body, message);
     http2_respond_body(&call->exchange, answer_fields, 2, &body, answer_trailers, 1);
@@ -368,7 +369,7 @@ void grpc_reply(struct grpc_call *call, struct bytes message)
 void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text)
 {
     must(status != GRPC_OK);
-    if (!take_back(call))
+    if (!release_call(call))
         return;
     answer_status(call, status, text);
     call->session->owner.answered(call->session->owner.context);

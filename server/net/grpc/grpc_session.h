@@ -1,6 +1,6 @@
 /*
- * The server's side of gRPC on one connection, without I/O: turns the exchanges of an HTTP/2
- * session into calls. grpc_server.c connects it to a socket, tests feed it bytes.
+ * The server side of gRPC on one connection, without I/O: turns the exchanges of an HTTP/2 session
+ * into calls. grpc_server.c connects it to a socket; tests feed it bytes.
  */
 #pragma once
 
@@ -13,35 +13,37 @@
 struct grpc_session;
 
 enum {
-    GRPC_PATIENCE_MS = 30000, /* For receiving a request, and for the client to read the answer. */
+    /* For receiving a request, and for the client to read the response. */
+    GRPC_IO_TIMEOUT_MS = 30000,
 };
 
 struct grpc_session_owner {
-    /* As in grpc_server_config; called only by grpc_session_move(). */
+    /* As in grpc_server_config; called only by grpc_session_process(). */
     void (*called)(void *context, struct grpc_call *call, const char *path, struct bytes message);
 
-    /* The HTTP/2 session has something to send. Called from within grpc_reply() and grpc_fail():
+    /* The HTTP/2 session has something to send. Called from within grpc_reply() and grpc_fail(), so
      * send it later. */
     void (*answered)(void *context);
 
-    /* The client's identity, for grpc_call_peer(). May be NULL. */
+    /* Return the client's identity, for grpc_call_peer(). May be NULL. */
     const struct identity *(*peer)(void *context);
     void *context;
 };
 
-/* Copies owner. Gives. */
+/* Copies `owner`. The caller frees the result. */
 struct grpc_session *grpc_session_new(const struct grpc_session_owner *owner);
 
-/* Calls that the owner has not ended yet live on without a connection. NULL is fine. */
+/* Calls that the owner has not ended yet live on without a connection. Accepts NULL. */
 void grpc_session_free(struct grpc_session *session);
 
-/* The HTTP/2 session, to be fed and sent from; call grpc_session_move() afterwards. Borrowed. */
+/* Return the HTTP/2 session (borrowed), to feed and send from. Call grpc_session_process()
+ * afterwards. */
 struct http2 *grpc_session_http2(struct grpc_session *session);
 
-/* Pass received calls to the owner, and end those that are overdue. Returns when to call this
- * again, on the clock of now_ms; UINT64_MAX: when bytes arrive. The session must not be freed from
- * within called(). */
-uint64_t grpc_session_move(struct grpc_session *session, uint64_t now_ms);
+/* Pass received calls to the owner, and end overdue ones. Return when to call this again, on the
+ * clock of `now_ms`, or UINT64_MAX for when bytes arrive. The session must not be freed from within
+ * called(). */
+uint64_t grpc_session_process(struct grpc_session *session, uint64_t now_ms);
 
-/* For use within called(): pass no more calls, since the connection will be closed. */
+/* Deliver no more calls, because the connection will be closed. For use within called(). */
 void grpc_session_stop(struct grpc_session *session);

@@ -15,9 +15,9 @@ enum {
     FIELD_COUNT_MAX = 16,
     WINDOW_STREAM = 256 << 10,
     WINDOW_SESSION = 1 << 20,
-    RESETS_BURST = 128, /* Streams that a peer may reset at once, */
-    RESETS_PER_S = 16,  /* and each second after that. */
-    ACKS_WAITING = 128, /* Answers to pings and settings that a peer may leave unread. */
+    RESETS_BURST = 128, /* Streams that a peer may reset at once. */
+    RESETS_PER_S = 16,  /* Resets per second after the burst. */
+    ACKS_WAITING = 128, /* Ping and settings acknowledgements that a peer may leave unread. */
 };
 
 struct http2 {
@@ -114,14 +114,14 @@ static int on_frame_received(nghttp2_session *inner, const nghttp2_frame *frame,
     return 0;
 }
 
-/* After an answer to an incomplete request, send a reset, so that the peer does not send the rest
- * (RFC 9113 8.1). A reset that is submitted with the answer would overtake it. */
+/* After responding to an incomplete request, send a reset so that the peer does not send the rest
+ * (RFC 9113 8.1). A reset submitted together with the response would overtake it. */
 static int on_frame_sent(nghttp2_session *inner, const nghttp2_frame *frame, void *context)
 {
     struct http2_exchange *exchange = exchange_of(context, frame->hd.stream_id);
 
     if (frame->hd.type == NGHTTP2_HEADERS && frame->hd.flags & NGHTTP2_FLAG_END_STREAM &&
-        exchange && exchange->is_left && !exchange->is_ended)
+        exchange && exchange->should_reset && !exchange->is_ended)
         must_do(nghttp2_submit_rst_stream(inner, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
                                           NGHTTP2_NO_ERROR) == 0);
     return 0;
@@ -262,8 +262,8 @@ static void fields_convert(nghttp2_nv *out, const struct http2_field *fields, si
                               .flags = NGHTTP2_NV_FLAG_NONE};
 }
 
-/* nghttp2 reads the next part of a body. */
-static ssize_t read_body(nghttp2_session *inner, int32_t id, uint8_t *room, size_t len,
+/* Called by nghttp2 to read the next part of a body. */
+static ssize_t read_body(nghttp2_session *inner, int32_t id, uint8_t *buf, size_t len,
                          uint32_t *flags, nghttp2_data_source *source, void *context)
 {
     struct http2_exchange *exchange = source->ptr;
@@ -274,7 +274,7 @@ static ssize_t read_body(nghttp2_session *inner, int32_t id, uint8_t *room, size
     if (len > left)
         len = left;
     if (len > 0)
-        memcpy(room, exchange->body.base + exchange->body_at, len);
+        memcpy(buf, exchange->body.base + exchange->body_at, len);
     exchange->body_at += len;
     if (exchange->body_at < exchange->body.len)
         return (ssize_t)len;
@@ -322,7 +322,7 @@ void http2_respond(struct http2_exchange *exchange, const struct http2_field *fi
     if (!exchange->session)
         return;
     fields_convert(converted, fields, field_count);
-    exchange->is_left = true;
+    exchange->should_reset = true;
     must_do(nghttp2_submit_response(exchange->session->session, exchange->id, converted,
                                     field_count, NULL) == 0);
 }
@@ -356,7 +356,7 @@ void http2_ping(struct http2 *session)
     must_do(nghttp2_submit_ping(session->session, NGHTTP2_FLAG_NONE, NULL) == 0);
 }
 
-void http2_goodbye(struct http2 *session)
+void http2_send_goaway(struct http2 *session)
 {
     int32_t last = nghttp2_session_get_last_proc_stream_id(session->session);
 

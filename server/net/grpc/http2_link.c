@@ -8,15 +8,15 @@
 #include "proto/base/must.h"
 
 /*
- * Silence is counted in timer ticks of half the keepalive time, instead of being measured: a
- * process that was stopped or busy for long finds one tick due, not many, and reads what has
- * arrived before the next one. So it never takes its own absence for the peer's.
+ * Silence is counted in timer ticks of half the keepalive time, instead of being measured. A
+ * process that was stopped or busy for a long time finds one tick due, not many, and reads what has
+ * arrived before the next. So it never mistakes its own stall for the peer's.
  */
 
 enum {
-    PUMP_BYTES = 256 << 10, /* Produced in advance of what the kernel accepts. */
+    PUMP_BYTES = 256 << 10, /* Max output produced ahead of what the kernel accepts. */
     TICKS_TO_PING = 2,
-    TICKS_TO_DEATH = 4,
+    TICKS_TO_TIMEOUT = 4,
     HANDLES = 2,
 };
 
@@ -27,7 +27,7 @@ struct http2_link {
     uint64_t keepalive_ms;
     uv_timer_t tick;
     uv_timer_t wake;
-    uint64_t wake_at; /* 0: no timer. */
+    uint64_t wake_at; /* 0 if the timer is not set. */
     uint64_t read_ms; /* When the timer last fired and input was read. */
     unsigned silent_ticks;
     bool is_ended;
@@ -48,7 +48,7 @@ static void link_end(struct http2_link *link, int reason)
     link->owner.ended(link->owner.context, reason);
 }
 
-/* Queue the session's output until enough waits or there is no more. */
+/* Queue the session's output until enough is waiting or there is no more. */
 static int pump(struct http2_link *link)
 {
     struct bytes bytes;
@@ -60,14 +60,15 @@ static int pump(struct http2_link *link)
         r = stream_write(link->stream, bytes);
     }
     if (r == 0)
-        stream_ask(link->stream); /* Continue when these were sent. */
+        stream_request_writable(link->stream); /* Continue once these bytes are sent. */
     return err_up(r);
 }
 
-/* Tell the owner, and end the connection if the session is over. r: the session's error, or 0. */
-static void settle(struct http2_link *link, int r)
+/* Notify the owner, and end the connection if the session has ended. `r` is the session's error, or
+ * 0. */
+static void report_progress(struct http2_link *link, int r)
 {
-    link->owner.moved(link->owner.context);
+    link->owner.on_progress(link->owner.context);
     if (link->is_closing || link->is_ended)
         return;
     if (r == 0 && http2_is_over(link->session))
@@ -83,9 +84,9 @@ static void link_received(void *context, struct bytes bytes)
     if (link->is_ended)
         return;
     link->silent_ticks = 0;
-    settle(link, http2_receive(link->session, bytes));
+    report_progress(link, http2_receive(link->session, bytes));
     if (!link->is_closing && !link->is_ended && http2_has_next(link->session))
-        stream_ask(link->stream);
+        stream_request_writable(link->stream);
 }
 
 static void link_writable(void *context)
@@ -93,7 +94,7 @@ static void link_writable(void *context)
     struct http2_link *link = context;
 
     if (!link->is_ended)
-        settle(link, pump(link));
+        report_progress(link, pump(link));
 }
 
 static void link_stream_ended(void *context, int reason)
@@ -106,11 +107,11 @@ static void link_ticked(uv_timer_t *timer)
     struct http2_link *link = timer->data;
 
     link->silent_ticks++;
-    if (link->silent_ticks >= TICKS_TO_DEATH) {
+    if (link->silent_ticks >= TICKS_TO_TIMEOUT) {
         link_end(link, -ETIMEDOUT);
     } else if (link->silent_ticks == TICKS_TO_PING) {
         http2_ping(link->session);
-        stream_ask(link->stream);
+        stream_request_writable(link->stream);
     }
 }
 
@@ -122,11 +123,11 @@ static void link_opened(void *context)
     if (stream_protocol(link->stream) == TLS_API) {
         link->open--;
         link->is_ended = true;
-        link->owner.other(link->owner.context, steal(link->stream));
+        link->owner.on_other_protocol(link->owner.context, steal(link->stream));
         return;
     }
     uv_timer_start(&link->tick, link_ticked, tick_ms, tick_ms > 0 ? tick_ms : 1);
-    stream_ask(link->stream); /* The session's settings. */
+    stream_request_writable(link->stream); /* Send the session's settings. */
 }
 
 static void link_is_due(uv_timer_t *timer)
@@ -135,11 +136,11 @@ static void link_is_due(uv_timer_t *timer)
 
     link->wake_at = 0;
     link->read_ms = uv_now(timer->loop);
-    link->owner.moved(link->owner.context);
+    link->owner.on_progress(link->owner.context);
 }
 
-/* The loop runs timers before it reads. So input that arrived while the process was busy is read
- * before the deadline counts. */
+/* The loop runs timers before it reads, so wait one more iteration: input that arrived while the
+ * process was busy is then read before the deadline counts. */
 static void link_woken(uv_timer_t *timer)
 {
     uv_timer_start(timer, link_is_due, 1, 0);
@@ -210,7 +211,7 @@ void http2_link_send(struct http2_link *link)
 {
     must(!link->is_closing);
     if (!link->is_ended)
-        stream_ask(link->stream);
+        stream_request_writable(link->stream);
 }
 
 void http2_link_wake(struct http2_link *link, uint64_t at_ms)

@@ -16,11 +16,11 @@
 #include "server/net/tls/pem.h"
 
 /*
- * Calls of OpenSSL with our own values can only fail if memory or random numbers run out, which
- * stops the process. Input from outside is checked before.
+ * OpenSSL calls with trusted values can only fail if memory or randomness runs out, which aborts
+ * the process. External input is validated first.
  */
 
-enum { SIGNATURE_BYTES = 80 }; /* At most, of P-256. */
+enum { SIGNATURE_BYTES = 80 }; /* Max size for P-256. */
 
 struct authority {
     X509 *certificate;
@@ -36,7 +36,7 @@ static EVP_PKEY *new_key(void)
 }
 
 /* Only P-256 keys are accepted: others may be slow or weak. */
-static bool is_our_kind(EVP_PKEY *key)
+static bool is_p256(EVP_PKEY *key)
 {
     char group[32];
     size_t len;
@@ -120,7 +120,7 @@ int authority_open(struct bytes certificate, struct bytes key, struct authority 
     scope(x509_free) X509 *read_certificate = pem_certificate(certificate);
     scope(pkey_free) EVP_PKEY *read_key = pem_private_key(key);
 
-    if (!read_certificate || !is_our_kind(read_key) || X509_check_ca(read_certificate) != 1 ||
+    if (!read_certificate || !is_p256(read_key) || X509_check_ca(read_certificate) != 1 ||
         X509_check_private_key(read_certificate, read_key) != 1) {
         ERR_clear_error();
         return AUTHORITY_MALFORMED;
@@ -162,19 +162,19 @@ int authority_request_again(struct bytes key, struct buffer *out_request)
 {
     scope(pkey_free) EVP_PKEY *read_key = pem_private_key(key);
 
-    if (!is_our_kind(read_key))
+    if (!is_p256(read_key))
         return AUTHORITY_MALFORMED;
     put_request(read_key, out_request);
     return 0;
 }
 
-/* The public key of a request that is signed with its private key. Borrows from the request; NULL:
- * invalid. */
+/* Return the public key of a request that is signed with its private key, or NULL if it is invalid.
+ * Borrowed from the request. */
 static EVP_PKEY *proven_key(X509_REQ *request)
 {
     EVP_PKEY *key = request ? X509_REQ_get0_pubkey(request) : NULL;
 
-    if (!is_our_kind(key) || X509_REQ_verify(request, key) != 1)
+    if (!is_p256(key) || X509_REQ_verify(request, key) != 1)
         key = NULL;
     ERR_clear_error();
     return key;
@@ -209,7 +209,7 @@ int64_t authority_span(int64_t life_s)
     return life_s + (life_s / 10 < AUTHORITY_BACKDATE_S ? life_s / 10 : AUTHORITY_BACKDATE_S);
 }
 
-static void set_life(X509 *certificate, const struct authority_grant *grant)
+static void set_validity(X509 *certificate, const struct authority_grant *grant)
 {
     int64_t life = grant->life_s ? grant->life_s : AUTHORITY_LIFE_S;
     int64_t to = grant->now_s + life;
@@ -220,7 +220,8 @@ static void set_life(X509 *certificate, const struct authority_grant *grant)
               grant->until_s > to ? grant->until_s : to);
 }
 
-/* Set extensions for other TLS clients: a manager is a server with a DNS name, a worker is none. */
+/* Set extensions for other TLS clients: a manager is a server with a DNS name; a worker is not a
+ * server. */
 static void set_role(X509 *certificate, X509 *issuer, enum identity_role role)
 {
     bool serves = role == IDENTITY_MANAGER;
@@ -253,7 +254,7 @@ int authority_issue(const struct authority *authority, const struct authority_gr
     certificate = new_certificate(key);
     set_subject(certificate, grant);
     must_do(X509_set_issuer_name(certificate, X509_get_subject_name(authority->certificate)) == 1);
-    set_life(certificate, grant);
+    set_validity(certificate, grant);
     set_extensions(certificate, authority->certificate);
     set_role(certificate, authority->certificate, grant->role);
     must_do(X509_sign(certificate, authority->key, EVP_sha256()) > 0);
@@ -310,7 +311,8 @@ static bool add_name(void *context, const char *name)
 }
 
 /* Set a subject that cannot be a node's: it has no OU. */
-static void set_site(X509 *certificate, const struct authority *authority, const char *names)
+static void set_https_subject(X509 *certificate, const struct authority *authority,
+                              const char *names)
 {
     X509_NAME *issuer = X509_get_subject_name(authority->certificate);
     scope(buffer_fini) struct buffer all = {0};
@@ -322,16 +324,16 @@ static void set_site(X509 *certificate, const struct authority *authority, const
     add_extension(certificate, authority->certificate, NID_subject_alt_name, buffer_text(&all));
 }
 
-void authority_issue_site(const struct authority *authority, const char *names, int64_t now_s,
-                          int64_t life_s, struct buffer *out_certificate, struct buffer *out_key)
+void authority_issue_https(const struct authority *authority, const char *names, int64_t now_s,
+                           int64_t life_s, struct buffer *out_certificate, struct buffer *out_key)
 {
     scope(pkey_free) EVP_PKEY *key = new_key();
     scope(x509_free) X509 *certificate = new_certificate(key);
 
     must(authority_names_are_valid(names));
-    set_life(certificate, &(struct authority_grant){.now_s = now_s, .life_s = life_s});
+    set_validity(certificate, &(struct authority_grant){.now_s = now_s, .life_s = life_s});
     set_extensions(certificate, authority->certificate);
-    set_site(certificate, authority, names);
+    set_https_subject(certificate, authority, names);
     must_do(X509_sign(certificate, authority->key, EVP_sha256()) > 0);
     pem_put_certificate(out_certificate, certificate);
     pem_put_private_key(out_key, key);

@@ -1,10 +1,10 @@
 /*
- * The cluster's certificate authority (CA): nodes with a certificate of it belong to the cluster.
+ * The cluster's certificate authority (CA). Nodes with a certificate from it belong to the cluster.
  *
  * It has one self-signed EC P-256 certificate, valid for 20 years, and signs nodes' certificates
- * directly. All input and output is PEM text, for tables, files and messages. A node makes its own
- * key and sends a certificate request (PKCS #10), of which only the public key and the proof of the
- * private key count; the authority decides about the certificate's content.
+ * directly. All input and output is PEM, for tables, files and messages. A node generates its own
+ * key and sends a certificate request (PKCS #10). Only the request's public key and proof of
+ * possession are used; the authority decides the certificate's content.
  *
  * Random numbers come from OpenSSL's generator, which the kernel seeds. Times are seconds since the
  * epoch.
@@ -21,10 +21,11 @@ struct authority;
 
 enum {
     AUTHORITY_YEARS = 20,
-    AUTHORITY_LIFE_S = 90 * 24 * 3600, /* Of nodes' certificates, renewed in time. */
-    AUTHORITY_LIFE_LEAST_S = 5,        /* For tests of renewal. */
-    AUTHORITY_LIFE_MOST_S = 3650 * 24 * 3600,
-    AUTHORITY_BACKDATE_S = 3600, /* Since clocks differ; at most a tenth of the life. */
+    /* Lifetime of nodes' certificates, which are renewed before they expire. */
+    AUTHORITY_LIFE_S = 90 * 24 * 3600,
+    AUTHORITY_LIFE_MIN_S = 5, /* For tests of renewal. */
+    AUTHORITY_LIFE_MAX_S = 3650 * 24 * 3600,
+    AUTHORITY_BACKDATE_S = 3600, /* Allows for clock skew; at most a tenth of the lifetime. */
 };
 
 /* A DNS name (subjectAltName) in every manager's certificate, for gRPC clients that check server
@@ -32,54 +33,59 @@ enum {
 #define AUTHORITY_MANAGER_NAME "cais-manager"
 
 enum authority_outcome {
-    AUTHORITY_MALFORMED = 1, /* Invalid, another kind of key, or not signed with it. */
+    AUTHORITY_MALFORMED = 1, /* Invalid, an unsupported key type, or not signed with that key. */
 };
 
-/* Make an authority for a new cluster. Appends its certificate and private key as PEM. */
+/* Create an authority for a new cluster. Append its certificate and private key as PEM. */
 void authority_create(const char *cluster, int64_t now_s, struct buffer *out_certificate,
                       struct buffer *out_key);
 
-/* Load an authority. Gives *out. AUTHORITY_MALFORMED: invalid, or the key does not match. */
+/* Load an authority. The caller frees *out. Return AUTHORITY_MALFORMED if the input is invalid or
+ * the key does not match. */
 int authority_open(struct bytes certificate, struct bytes key, struct authority **out);
-void authority_free(struct authority *authority); /* NULL is fine. */
+void authority_free(struct authority *authority); /* Accepts NULL. */
 
-/* Make a node's key and certificate request. Appends both as PEM. */
+/* Generate a node's key and certificate request, and append both as PEM. */
 void authority_request(struct buffer *out_key, struct buffer *out_request);
 
-/* Make another request for an existing key. AUTHORITY_MALFORMED: the key is invalid. */
+/* Create another request for an existing key. Return AUTHORITY_MALFORMED if the key is invalid. */
 int authority_request_again(struct bytes key, struct buffer *out_request);
 
-/* The digest of the request's public key, as in struct identity. AUTHORITY_MALFORMED. */
+/* Compute the digest of the request's public key, as in struct identity. May return
+ * AUTHORITY_MALFORMED. */
 int authority_request_key(struct bytes request, char out[IDENTITY_KEY_CHARS + 1]);
 
 struct authority_grant {
     const char *cluster; /* The caller has validated all fields. */
     enum identity_role role;
-    uint64_t id;           /* A manager's. */
-    const char *worker_id; /* A worker's: 32 hex digits. */
+    uint64_t id;           /* For a manager. */
+    const char *worker_id; /* For a worker: 32 hex digits. */
     int64_t now_s;
-    int64_t life_s;  /* Until it expires; 0: AUTHORITY_LIFE_S. */
-    int64_t from_s;  /* An earlier beginning than by its life; 0: none. */
-    int64_t until_s; /* A later end; 0: none. */
+    int64_t life_s;  /* Time until it expires; 0 means AUTHORITY_LIFE_S. */
+    int64_t from_s;  /* An earlier start than its lifetime implies, or 0. */
+    int64_t until_s; /* A later end, or 0. */
 };
 
-/* From the beginning to the end of a certificate with this life: it begins in the past. */
+/* Return the total validity period of a certificate with this lifetime, including the
+ * backdating. */
 int64_t authority_span(int64_t life_s);
 
-/* Sign a request. Appends the certificate as PEM. AUTHORITY_MALFORMED: the request is invalid. */
+/* Sign a request and append the certificate as PEM. Return AUTHORITY_MALFORMED if the request is
+ * invalid. */
 int authority_issue(const struct authority *authority, const struct authority_grant *grant,
                     struct bytes request, struct buffer *out);
 
-/* Append a signature of this text: ECDSA over its SHA-256, in DER. The text must not be a
- * certificate's: let it begin with a letter. */
+/* Append a signature of `text`: ECDSA over its SHA-256, in DER. The text must not look like a
+ * certificate, so make it start with a letter. */
 void authority_sign(const struct authority *authority, struct bytes text, struct buffer *out);
 
-/* Whether these are host names and IP addresses for an HTTPS server, separated by commas. */
+/* Return whether this is a comma-separated list of host names and IP addresses for an HTTPS
+ * server. */
 bool authority_names_are_valid(const char *names);
 
-/* Make a key and certificate for an HTTPS server with these valid names. It gives no rights in the
- * cluster. Appends both as PEM. */
-void authority_issue_site(const struct authority *authority, const char *names, int64_t now_s,
-                          int64_t life_s, struct buffer *out_certificate, struct buffer *out_key);
+/* Create a key and certificate for an HTTPS server with these valid names, and append both as PEM.
+ * The certificate grants no rights in the cluster. */
+void authority_issue_https(const struct authority *authority, const char *names, int64_t now_s,
+                           int64_t life_s, struct buffer *out_certificate, struct buffer *out_key);
 
 SCOPED(struct authority *, authority_free);

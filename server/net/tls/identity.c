@@ -17,7 +17,7 @@ static const char *const role_names[] = {
 };
 
 static const int role_count = sizeof role_names / sizeof role_names[0];
-enum { ID_CHARS = 16 }; /* A manager's. */
+enum { ID_CHARS = 16 }; /* Length of a manager's id. */
 
 const char *identity_role_name(enum identity_role role)
 {
@@ -42,8 +42,8 @@ bool identity_cluster_is_valid(const char *cluster)
     return len > 0 && len <= IDENTITY_CLUSTER_CHARS && cluster[len] == '\0';
 }
 
-/* Read the only attribute of this kind. False: there is none or several, or its text is invalid or
- * too long. */
+/* Read the only attribute of this type. Return false if there is none or several, or its value is
+ * invalid or too long. */
 static bool subject_text(const X509_NAME *subject, int nid, char *out, size_t size)
 {
     int at = X509_NAME_get_index_by_NID(subject, nid, -1);
@@ -148,10 +148,10 @@ int identity_pem_digest(struct bytes pem, uint8_t out[IDENTITY_DIGEST_BYTES])
     return 0;
 }
 
-int64_t identity_renewal(const struct identity *identity, uint64_t chance)
+int64_t identity_renewal(const struct identity *identity, uint64_t randomness)
 {
     int64_t life = identity->not_after - identity->not_before;
-    int64_t permille = 500 + (int64_t)(chance % 301);
+    int64_t permille = 500 + (int64_t)(randomness % 301);
 
     must(life >= 0);
     return identity->not_before + life / 1000 * permille + life % 1000 * permille / 1000;

@@ -21,7 +21,7 @@ static int digit_of(char c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-static bool take_hex(const char **at, uint8_t *out, size_t len)
+static bool parse_hex(const char **at, uint8_t *out, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
         int high = digit_of(**at), low = high < 0 ? -1 : digit_of((*at)[1]);
@@ -34,7 +34,7 @@ static bool take_hex(const char **at, uint8_t *out, size_t len)
     return true;
 }
 
-static bool take_text(const char **at, const char *text)
+static bool skip_prefix(const char **at, const char *text)
 {
     size_t len = strlen(text);
 
@@ -44,11 +44,11 @@ static bool take_text(const char **at, const char *text)
     return true;
 }
 
-static bool take_role(const char **at, enum token_role *out)
+static bool parse_role(const char **at, enum token_role *out)
 {
     for (enum token_role role = TOKEN_MANAGER; role <= TOKEN_WORKER; role++) {
         *out = role;
-        if (take_text(at, roles[role]))
+        if (skip_prefix(at, roles[role]))
             return true;
     }
     return false;
@@ -59,10 +59,10 @@ int token_parse(const char *text, struct token *out)
     struct token token;
     uint8_t id[4];
 
-    if (!take_text(&text, "CAIS1-") || !take_role(&text, &token.role) || !take_text(&text, "-") ||
-        !take_hex(&text, token.authority, sizeof token.authority) || !take_text(&text, "-") ||
-        !take_hex(&text, id, sizeof id) || !take_text(&text, "-") ||
-        !take_hex(&text, token.secret, sizeof token.secret) || *text)
+    if (!skip_prefix(&text, "CAIS1-") || !parse_role(&text, &token.role) ||
+        !skip_prefix(&text, "-") || !parse_hex(&text, token.authority, sizeof token.authority) ||
+        !skip_prefix(&text, "-") || !parse_hex(&text, id, sizeof id) || !skip_prefix(&text, "-") ||
+        !parse_hex(&text, token.secret, sizeof token.secret) || *text)
         return TOKEN_MALFORMED;
     token.id = (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
     *out = token;
@@ -75,7 +75,7 @@ char *token_trim(char *text)
     const char *word = text;
     size_t len;
 
-    take_text(&word, "\xef\xbb\xbf"); /* A byte order mark, which Windows editors write. */
+    skip_prefix(&word, "\xef\xbb\xbf"); /* A byte order mark, which Windows editors write. */
     word += strspn(word, blanks);
     len = strcspn(word, blanks);
     memmove(text, word, len);

@@ -12,7 +12,7 @@
 enum {
     TOKEN_CA_BYTES = 32,
     TOKEN_PROOF_BYTES = 16,
-    TOKEN_TEXT = 128, /* Room for any token and its NUL. */
+    TOKEN_TEXT = 128, /* Space for any token and its NUL. */
 };
 
 enum token_role {
@@ -34,9 +34,9 @@ struct token {
 /* Parse a token. Accepts exactly what token_format() writes, without spaces around it. */
 int token_parse(const char *text, struct token *out);
 
-/* Reduce, in place, what somebody has pasted or saved to its first word: without a byte order mark,
- * white space, and further lines. Returns text. */
+/* Reduce pasted or saved text to its first word, in place, removing a byte order mark, white space
+ * and further lines. Return `text`. */
 char *token_trim(char *text);
 
-/* Returns out. */
+/* Return `out`. */
 const char *token_format(const struct token *token, char out[TOKEN_TEXT]);

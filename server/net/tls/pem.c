@@ -7,7 +7,7 @@
 #include "proto/base/must.h"
 #include "server/net/tls/identity.h"
 
-static BIO *reading(struct bytes pem)
+static BIO *new_read_bio(struct bytes pem)
 {
     BIO *bio;
 
@@ -18,7 +18,7 @@ static BIO *reading(struct bytes pem)
     return bio;
 }
 
-/* OpenSSL would otherwise ask at the terminal. */
+/* OpenSSL would otherwise prompt on the terminal. */
 static int no_passphrase(char *out, int size, int is_writing, void *context)
 {
     (void)out;
@@ -30,7 +30,7 @@ static int no_passphrase(char *out, int size, int is_writing, void *context)
 
 X509 *pem_certificate(struct bytes pem)
 {
-    scope(bio_free) BIO *bio = reading(pem);
+    scope(bio_free) BIO *bio = new_read_bio(pem);
     X509 *certificate = bio ? PEM_read_bio_X509(bio, NULL, no_passphrase, NULL) : NULL;
 
     ERR_clear_error();
@@ -39,7 +39,7 @@ X509 *pem_certificate(struct bytes pem)
 
 X509_REQ *pem_request(struct bytes pem)
 {
-    scope(bio_free) BIO *bio = reading(pem);
+    scope(bio_free) BIO *bio = new_read_bio(pem);
     X509_REQ *request = bio ? PEM_read_bio_X509_REQ(bio, NULL, no_passphrase, NULL) : NULL;
 
     ERR_clear_error();
@@ -48,14 +48,14 @@ X509_REQ *pem_request(struct bytes pem)
 
 EVP_PKEY *pem_private_key(struct bytes pem)
 {
-    scope(bio_free) BIO *bio = reading(pem);
+    scope(bio_free) BIO *bio = new_read_bio(pem);
     EVP_PKEY *key = bio ? PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL) : NULL;
 
     ERR_clear_error();
     return key;
 }
 
-static BIO *writing(void)
+static BIO *new_write_bio(void)
 {
     BIO *bio = BIO_new(BIO_s_secmem());
 
@@ -74,7 +74,7 @@ static void put(struct buffer *out, BIO *bio)
 
 void pem_put_certificate(struct buffer *out, X509 *certificate)
 {
-    scope(bio_free) BIO *bio = writing();
+    scope(bio_free) BIO *bio = new_write_bio();
 
     must_do(PEM_write_bio_X509(bio, certificate) == 1);
     put(out, bio);
@@ -82,7 +82,7 @@ void pem_put_certificate(struct buffer *out, X509 *certificate)
 
 void pem_put_request(struct buffer *out, X509_REQ *request)
 {
-    scope(bio_free) BIO *bio = writing();
+    scope(bio_free) BIO *bio = new_write_bio();
 
     must_do(PEM_write_bio_X509_REQ(bio, request) == 1);
     put(out, bio);
@@ -90,7 +90,7 @@ void pem_put_request(struct buffer *out, X509_REQ *request)
 
 void pem_put_private_key(struct buffer *out, EVP_PKEY *key)
 {
-    scope(bio_free) BIO *bio = writing();
+    scope(bio_free) BIO *bio = new_write_bio();
 
     must_do(PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) == 1);
     put(out, bio);

@@ -1,7 +1,7 @@
 /*
- * Converts OpenSSL's objects from and to PEM, and frees them with scope(). For the files of
- * server/net that use OpenSSL. Invalid text gives NULL and leaves OpenSSL's error queue empty.
- * Texts above IDENTITY_PEM_BYTES, and keys with a passphrase, are invalid.
+ * Converts OpenSSL objects to and from PEM, and frees them with scope(). For the files in
+ * server/net that use OpenSSL. Invalid input returns NULL and leaves OpenSSL's error queue empty.
+ * Input above IDENTITY_PEM_BYTES, and keys with a passphrase, are invalid.
  */
 #pragma once
 
@@ -11,17 +11,17 @@
 
 #include "proto/base/bytes.h"
 
-/* Each gives the text's first object of its kind, or NULL. */
+/* Return the first object of that type in `pem`, or NULL. The caller frees the result. */
 X509 *pem_certificate(struct bytes pem);
 X509_REQ *pem_request(struct bytes pem);
 EVP_PKEY *pem_private_key(struct bytes pem);
 
-/* Append as PEM. They fail only if memory runs out, which stops the process. */
+/* Append as PEM. These fail only if memory runs out, which aborts the process. */
 void pem_put_certificate(struct buffer *out, X509 *certificate);
 void pem_put_request(struct buffer *out, X509_REQ *request);
 void pem_put_private_key(struct buffer *out, EVP_PKEY *key);
 
-/* Overwrite and free a buffer with a private key. */
+/* Overwrite and free a buffer that holds a private key. */
 void pem_wipe(struct buffer *secret);
 
 #define PEM_SCOPED(type, name, release)                                                            \

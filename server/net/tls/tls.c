@@ -17,26 +17,26 @@
 
 /*
  * OpenSSL reads from `in` and writes to `out`, both in memory. Input is read before more is added,
- * so `in` has at most one incomplete record beside the newest bytes.
+ * so `in` holds at most one incomplete record besides the newest bytes.
  *
  * A listener requires a certificate unless the protocol chosen by ALPN needs none. A client that
- * offers no protocol gets this stricter rule, and is refused in the end.
+ * offers no protocol gets this stricter rule, and is ultimately refused.
  */
 
 struct tls {
     SSL *ssl;
     BIO *in, *out;        /* Owned by ssl. */
-    struct identity self; /* id 0: none. */
+    struct identity self; /* `id` is 0 if there is none. */
     enum tls_protocol protocol;
-    bool is_dialled;      /* We are the server. */
-    bool is_rpc;          /* As in tls_answer(). */
-    uint64_t expected_id; /* 0: any. */
+    bool is_server;
+    bool is_rpc;          /* As in tls_accept(). */
+    uint64_t expected_id; /* 0 for any. */
     bool has_pin;
     uint8_t pin[IDENTITY_DIGEST_BYTES];
     bool is_open;
     bool has_peer;
     struct identity peer;
-    struct tls_identity *listener; /* NULL: we are the client. */
+    struct tls_identity *listener; /* NULL on a client. */
     struct identity bearer;        /* Identity in the pass that the client offers. */
     struct tls_pass pass;          /* For a client. */
     char reason[TLS_REASON];
@@ -45,7 +45,7 @@ struct tls {
 static const struct {
     const char *name; /* In ALPN's format: length, then text. */
     enum tls_protocol protocol;
-    int asks; /* Whether clients must show a certificate. */
+    int verify_mode; /* The verify mode: whether clients must present a certificate. */
 } protocols[] = {
     {"\x0b"
      "cais-peer/1",
@@ -64,7 +64,7 @@ static const struct {
 enum { PROTOCOLS = sizeof protocols / sizeof protocols[0] };
 
 static void __attribute__((format(printf, 2, 3)))
-give_reason(struct tls *tls, const char *format, ...)
+set_reason(struct tls *tls, const char *format, ...)
 {
     va_list arguments;
 
@@ -82,46 +82,48 @@ static bool is_for_workers(enum tls_protocol protocol)
     return protocol == TLS_RPC || protocol == TLS_API;
 }
 
-/* Whether the peer, whose certificate is valid, has the right role, cluster and id. */
-static bool may_take_part(struct tls *tls, const struct identity *peer)
+/* Return whether the peer, whose certificate is valid, has the right role, cluster and id. */
+static bool is_peer_acceptable(struct tls *tls, const struct identity *peer)
 {
-    bool is_client = tls->is_dialled && is_for_workers(tls->protocol);
+    bool is_client = tls->is_server && is_for_workers(tls->protocol);
     enum identity_role needed = is_client ? IDENTITY_WORKER : IDENTITY_MANAGER;
     bool any_role = is_client && tls->protocol == TLS_RPC;
 
     if (!any_role && peer->role != needed)
-        give_reason(tls, "the certificate is of role %s, not %s", identity_role_name(peer->role),
-                    identity_role_name(needed));
+        set_reason(tls, "the certificate has role %s, not %s", identity_role_name(peer->role),
+                   identity_role_name(needed));
     else if (tls->self.id != 0 && strcmp(peer->cluster, tls->self.cluster) != 0)
-        give_reason(tls, "the certificate is of cluster %s, not %s", peer->cluster,
-                    tls->self.cluster);
+        set_reason(tls, "the certificate is for cluster %s, not %s", peer->cluster,
+                   tls->self.cluster);
     else if (tls->expected_id != 0 && peer->id != tls->expected_id)
-        give_reason(tls, "the certificate is of node %016llx, not %016llx",
-                    (unsigned long long)peer->id, (unsigned long long)tls->expected_id);
+        set_reason(tls, "the certificate is for node %016llx, not %016llx",
+                   (unsigned long long)peer->id, (unsigned long long)tls->expected_id);
     else if (tls->protocol == TLS_NONE)
-        give_reason(tls, "no protocol was agreed on");
+        set_reason(tls, "no protocol was agreed on");
     return tls->reason[0] == '\0';
 }
 
-/* Whether the server chose no protocol of ours: it is of another kind. */
-static bool speaks_another(const struct tls *tls)
+/* Return whether the server chose none of the offered protocols, which means that it is another
+ * kind of server. */
+static bool is_other_protocol(const struct tls *tls)
 {
     const unsigned char *chosen;
     unsigned len;
 
     SSL_get0_alpn_selected(tls->ssl, &chosen, &len);
-    return !tls->is_dialled && len == 0;
+    return !tls->is_server && len == 0;
 }
 
-/* Trust the authority with the pinned digest, which the server shows with its own certificate. */
+/* Trust the authority with the pinned digest, which the server presents with its own
+ * certificate. */
 static bool trust_pinned(struct tls *tls, X509_STORE_CTX *store, STACK_OF(X509) * trusted)
 {
-    STACK_OF(X509) *shown = X509_STORE_CTX_get0_untrusted(store);
+    STACK_OF(X509) *presented = X509_STORE_CTX_get0_untrusted(store);
     uint8_t digest[IDENTITY_DIGEST_BYTES];
     unsigned len = sizeof digest;
 
-    for (int i = 0; i < sk_X509_num(shown); i++) {
-        X509 *certificate = sk_X509_value(shown, i);
+    for (int i = 0; i < sk_X509_num(presented); i++) {
+        X509 *certificate = sk_X509_value(presented, i);
 
         if (X509_digest(certificate, EVP_sha256(), digest, &len) != 1 ||
             memcmp(digest, tls->pin, sizeof digest) != 0)
@@ -130,7 +132,7 @@ static bool trust_pinned(struct tls *tls, X509_STORE_CTX *store, STACK_OF(X509) 
         X509_STORE_CTX_set0_trusted_stack(store, trusted);
         return true;
     }
-    give_reason(tls, "the cluster's authority is not the one that the token names");
+    set_reason(tls, "the cluster's authority is not the one that the token names");
     return false;
 }
 
@@ -142,22 +144,22 @@ static const char *hint_of(int error)
                : "";
 }
 
-static bool chain_holds(struct tls *tls, X509_STORE_CTX *store)
+static bool verify_chain(struct tls *tls, X509_STORE_CTX *store)
 {
     STACK_OF(X509) *trusted = sk_X509_new_null();
     int error;
-    bool holds;
+    bool is_valid;
 
     must(trusted);
-    if (speaks_another(tls))
-        give_reason(tls, TLS_OTHER_PORT);
-    holds = (!tls->has_pin || trust_pinned(tls, store, trusted)) && X509_verify_cert(store) == 1;
+    if (is_other_protocol(tls))
+        set_reason(tls, TLS_OTHER_PORT);
+    is_valid = (!tls->has_pin || trust_pinned(tls, store, trusted)) && X509_verify_cert(store) == 1;
     error = X509_STORE_CTX_get_error(store);
-    if (!holds)
-        give_reason(tls, "the certificate does not hold: %s%s",
-                    X509_verify_cert_error_string(error), hint_of(error));
+    if (!is_valid)
+        set_reason(tls, "the certificate is not valid: %s%s", X509_verify_cert_error_string(error),
+                   hint_of(error));
     sk_X509_free(trusted);
-    return holds;
+    return is_valid;
 }
 
 static int verify(X509_STORE_CTX *store, void *context)
@@ -167,14 +169,14 @@ static int verify(X509_STORE_CTX *store, void *context)
     struct identity peer;
 
     (void)context;
-    if (!chain_holds(tls, store)) {
+    if (!verify_chain(tls, store)) {
         if (X509_STORE_CTX_get_error(store) == X509_V_OK)
             X509_STORE_CTX_set_error(store, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT);
         return 0;
     }
     if (identity_of(X509_STORE_CTX_get0_cert(store), &peer) != 0)
-        give_reason(tls, "the certificate is not a node's");
-    else if (may_take_part(tls, &peer)) {
+        set_reason(tls, "the certificate is not a node's");
+    else if (is_peer_acceptable(tls, &peer)) {
         tls->peer = peer;
         tls->has_peer = true;
         return 1;
@@ -199,10 +201,10 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
                                   offered_len) != OPENSSL_NPN_NEGOTIATED)
             continue;
         tls->protocol = protocols[i].protocol;
-        SSL_set_verify(ssl, protocols[i].asks, NULL);
+        SSL_set_verify(ssl, protocols[i].verify_mode, NULL);
         return SSL_TLSEXT_ERR_OK;
     }
-    give_reason(tls, "none of the protocols offered is spoken here");
+    set_reason(tls, "none of the offered protocols is supported here");
     return SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
@@ -237,7 +239,7 @@ static int find_pass(SSL *ssl, const unsigned char *name, size_t len, SSL_SESSIO
     return 1;
 }
 
-/* For the client: offer our pass. md: the hash that the server requires, if known. */
+/* For the client: offer the pass. `md` is the hash that the server requires, if known. */
 static int use_pass(SSL *ssl, const EVP_MD *md, const unsigned char **name, size_t *len,
                     SSL_SESSION **out)
 {
@@ -296,7 +298,7 @@ static int failure(struct tls *tls)
 
     if (ERR_GET_LIB(error) == ERR_LIB_SSL && reason == SSL_R_TLSV1_ALERT_INTERNAL_ERROR &&
         !tls->is_open) {
-        give_reason(tls, "the other end has too much to do");
+        set_reason(tls, "the other end is overloaded");
         ERR_clear_error();
         return -EBUSY;
     }
@@ -310,20 +312,20 @@ static int failure(struct tls *tls)
                      (reason >= SSL_R_SSLV3_ALERT_BAD_CERTIFICATE &&
                       reason <= SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN);
         if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
-            give_reason(tls, "no certificate was shown");
+            set_reason(tls, "no certificate was presented");
         else if (reason == SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL)
-            give_reason(tls, TLS_OTHER_PORT);
+            set_reason(tls, TLS_OTHER_PORT);
         else
-            give_reason(tls, is_refusal ? "the other end refuses us: %s" : "%s",
-                        text ? text : "TLS failed");
+            set_reason(tls, is_refusal ? "the other end refused the connection: %s" : "%s",
+                       text ? text : "TLS failed");
     }
-    give_reason(tls, "%s", text ? text : "TLS failed");
+    set_reason(tls, "%s", text ? text : "TLS failed");
     ERR_clear_error();
     return is_refusal ? -EACCES : -EPROTO;
 }
 
-/* Translate the result of an OpenSSL call. 0: it needs more input. */
-static int settle(struct tls *tls, int result)
+/* Translate the result of an OpenSSL call. 0 means that it needs more input. */
+static int translate_result(struct tls *tls, int result)
 {
     switch (SSL_get_error(tls->ssl, result)) {
     case SSL_ERROR_WANT_READ:
@@ -345,13 +347,13 @@ static int handshake(struct tls *tls)
     int r = SSL_do_handshake(tls->ssl);
 
     if (r != 1)
-        return settle(tls, r);
+        return translate_result(tls, r);
     SSL_get0_alpn_selected(tls->ssl, &chosen, &len);
     if (tls->protocol == TLS_NONE || len == 0) {
-        give_reason(tls, "no protocol was agreed on");
+        set_reason(tls, "no protocol was agreed on");
         return -EPROTO;
     }
-    if (tls->is_dialled && SSL_session_reused(tls->ssl)) {
+    if (tls->is_server && SSL_session_reused(tls->ssl)) {
         snprintf(tls->bearer.cluster, sizeof tls->bearer.cluster, "%s", tls->self.cluster);
         tls->peer = tls->bearer; /* The client has proved the pass's key. */
         tls->has_peer = true;
@@ -360,7 +362,8 @@ static int handshake(struct tls *tls)
     return 0;
 }
 
-/* A client with a certificate. Does not send the authority's, which the server has. */
+/* Create a client with a certificate. It does not send the authority's certificate, which the
+ * server has. */
 static struct tls *dial_as(const struct tls_identity *identity)
 {
     struct tls *tls = tls_new(identity->context);
@@ -371,7 +374,7 @@ static struct tls *dial_as(const struct tls_identity *identity)
     return tls;
 }
 
-/* A client without a certificate, for a server of the authority with this digest. */
+/* Create a client without a certificate, for a server of the authority with this digest. */
 static struct tls *dial_pinned(const uint8_t *authority)
 {
     SSL_CTX *context = tls_context_new();
@@ -399,16 +402,16 @@ struct tls *tls_dial(const struct tls_dial *dial)
         SSL_set_psk_use_session_callback(tls->ssl, use_pass);
     }
     SSL_set_connect_state(tls->ssl);
-    must_succeed(handshake(tls)); /* Only makes the first message. */
+    must_succeed(handshake(tls)); /* This only produces the first message. */
     return tls;
 }
 
-struct tls *tls_answer(struct tls_identity *identity, bool is_rpc)
+struct tls *tls_accept(struct tls_identity *identity, bool is_rpc)
 {
     struct tls *tls = tls_new(identity->context);
 
     tls->self = identity->self;
-    tls->is_dialled = true;
+    tls->is_server = true;
     tls->is_rpc = is_rpc;
     tls->listener = identity;
     if (is_rpc && identity->pass_secret.len > 0)
@@ -429,14 +432,14 @@ bool tls_is_open(const struct tls *tls)
     return tls->is_open;
 }
 
-int tls_read(struct tls *tls, uint8_t *room, size_t size)
+int tls_read(struct tls *tls, uint8_t *buf, size_t size)
 {
     int r;
 
     if (!tls->is_open)
         return 0;
-    r = SSL_read(tls->ssl, room, (int)size);
-    return r > 0 ? r : settle(tls, r);
+    r = SSL_read(tls->ssl, buf, (int)size);
+    return r > 0 ? r : translate_result(tls, r);
 }
 
 int tls_write(struct tls *tls, struct bytes bytes)
@@ -448,8 +451,8 @@ int tls_write(struct tls *tls, struct bytes bytes)
         return 0;
     r = SSL_write(tls->ssl, bytes.base, (int)bytes.len);
     if (r > 0)
-        return 0; /* A BIO in memory takes everything. */
-    r = settle(tls, r);
+        return 0; /* A memory BIO accepts everything. */
+    r = translate_result(tls, r);
     return r < 0 ? r : -EPROTO;
 }
 
@@ -485,14 +488,14 @@ const struct identity *tls_peer(const struct tls *tls)
     return tls->has_peer ? &tls->peer : NULL;
 }
 
-unsigned tls_begin(struct tls *tls, uint64_t now_ms)
+unsigned tls_count_handshake(struct tls *tls, uint64_t now_ms)
 {
     struct tls_identity *listener = tls->listener;
 
-    if (listener->begun_ms != now_ms)
-        listener->begun = 0;
-    listener->begun_ms = now_ms;
-    return ++listener->begun;
+    if (listener->handshakes_ms != now_ms)
+        listener->handshakes = 0;
+    listener->handshakes_ms = now_ms;
+    return ++listener->handshakes;
 }
 
 struct bytes tls_busy(void)

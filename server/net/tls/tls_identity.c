@@ -10,11 +10,11 @@
 #include "server/net/tls/tls_internal.h"
 
 /*
- * A new context is completed before it replaces the old one. Connections keep the context that they
- * began with (OpenSSL counts references).
+ * A new context is fully built before it replaces the old one. Connections keep the context that
+ * they started with (OpenSSL counts references).
  */
 
-enum { CERTIFICATES_BYTES = 16 << 10 }; /* Most bytes of certificates that a peer may send. */
+enum { CERTIFICATES_BYTES = 16 << 10 }; /* Max bytes of certificates that a peer may send. */
 
 SSL_CTX *tls_context_new(void)
 {
@@ -38,7 +38,7 @@ SSL_CTX *tls_context_new(void)
     return context;
 }
 
-/* Whether the authority signed this certificate; ignores the times. */
+/* Return whether the authority signed this certificate, ignoring validity times. */
 static bool is_signed_by(X509 *certificate, X509 *authority)
 {
     EVP_PKEY *key = X509_get0_pubkey(authority);
@@ -106,7 +106,7 @@ void tls_identity_replace(struct tls_identity *identity, struct tls_identity *fr
     tls_identity_free(fresh);
 }
 
-void tls_identity_take_passes(struct tls_identity *identity, struct bytes secret)
+void tls_identity_accept_passes(struct tls_identity *identity, struct bytes secret)
 {
     must(identity->pass_secret.len == 0);
     buffer_append(&identity->pass_secret, secret.base, secret.len);

@@ -10,16 +10,17 @@
 struct tls_identity {
     SSL_CTX *context;
     struct identity self;
-    struct buffer pass_secret; /* Empty: passes are not accepted. */
-    uint64_t begun_ms;         /* For tls_begin(): time of the loop, and clients. */
-    unsigned begun;
+    struct buffer pass_secret; /* Empty if passes are not accepted. */
+    /* For tls_count_handshake(): the loop's time, and the handshakes started at that time. */
+    uint64_t handshakes_ms;
+    unsigned handshakes;
 };
 
 /* Sessions are valid for contexts with this id. */
 static const uint8_t tls_context_id[] = {'c', 'a', 'i', 's'};
 
-/* A context with our settings, without a certificate. Gives. */
+/* Create a context with Cais's settings and no certificate. The caller frees the result. */
 SSL_CTX *tls_context_new(void);
 
-/* Have tls.c verify certificates. */
+/* Install the certificate verification of tls.c. */
 void tls_set_verification(SSL_CTX *context);

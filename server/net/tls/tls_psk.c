@@ -8,10 +8,10 @@
 #include "proto/base/hex.h"
 #include "proto/base/must.h"
 
-/* The parts of a name. */
-enum { ID = 16, KEY = 16, END = 8, MARK = 8, MARKED = ID + KEY + END };
+/* Sizes of the parts of a name. */
+enum { ID = 16, KEY = 16, EXPIRY = 8, CHECKSUM = 8, CHECKSUM_OFFSET = ID + KEY + EXPIRY };
 
-/* Derive a value for this use from the first len bytes of the name (HMAC). */
+/* Derive a value for purpose `use` from the first `len` bytes of the name (HMAC). */
 static void derive(struct bytes secret, char use, const struct tls_pass *pass, size_t len,
                    uint8_t out[TLS_PASS_KEY])
 {
@@ -32,8 +32,8 @@ void tls_pass_make(struct bytes secret, const struct identity *worker, struct tl
     must(hex_get(worker->worker_id, ID, out->name));
     must(hex_get(worker->key, KEY, out->name + ID));
     be64_put(out->name + ID + KEY, (uint64_t)worker->not_after);
-    derive(secret, 'n', out, MARKED, out->key);
-    memcpy(out->name + MARKED, out->key, MARK);
+    derive(secret, 'n', out, CHECKSUM_OFFSET, out->key);
+    memcpy(out->name + CHECKSUM_OFFSET, out->key, CHECKSUM);
     derive(secret, 'k', out, TLS_PASS_NAME, out->key);
 }
 
@@ -48,8 +48,8 @@ bool tls_pass_read(struct bytes secret, struct bytes name, int64_t now_s, struct
     hex_put(out->name, ID, worker.worker_id);
     hex_put(out->name + ID, KEY, worker.key);
     worker.not_after = (int64_t)be64_get(out->name + ID + KEY);
-    derive(secret, 'n', out, MARKED, out->key);
-    if (now_s >= worker.not_after || memcmp(out->name + MARKED, out->key, MARK) != 0)
+    derive(secret, 'n', out, CHECKSUM_OFFSET, out->key);
+    if (now_s >= worker.not_after || memcmp(out->name + CHECKSUM_OFFSET, out->key, CHECKSUM) != 0)
         return false;
     derive(secret, 'k', out, TLS_PASS_NAME, out->key);
     *out_worker = worker;

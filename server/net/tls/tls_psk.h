@@ -1,11 +1,11 @@
 /*
  * Passes, which replace certificates in most handshakes between a worker and a manager.
  *
- * A pass names its worker in clear text, and has a key that is derived from that name and the
- * managers' secret. A worker gets one with its certificate, valid as long as that. Every manager
- * can check it by the secret alone, and such a handshake costs a fifth of the work. Technically it
- * is an external pre-shared key of TLS 1.3 (RFC 8446 2.2) with a new Diffie-Hellman exchange, so a
- * stolen pass does not decrypt earlier connections.
+ * A pass names its worker in clear text, and has a key derived from that name and the managers'
+ * secret. A worker gets one with its certificate, with the same expiry. Every manager can verify it
+ * with the secret alone, and such a handshake costs a fifth of the work. Technically it is a TLS
+ * 1.3 external pre-shared key (RFC 8446 2.2) with a fresh Diffie-Hellman exchange, so a stolen pass
+ * does not decrypt earlier connections.
  *
  * If a pass is not accepted, for whatever reason, certificates are used.
  */
@@ -27,10 +27,10 @@ struct tls_pass {
     uint8_t key[TLS_PASS_KEY];
 };
 
-/* Make a pass from the id, key and expiry of a worker's certificate. */
+/* Create a pass from the id, key and expiry of a worker's certificate. */
 void tls_pass_make(struct bytes secret, const struct identity *worker, struct tls_pass *out);
 
-/* Check a pass's name and derive its key. Fills out, and out_worker except cluster and beginning.
- * False: the name is invalid, or has expired. */
+/* Verify a pass's name and derive its key. Fills in `out`, and `out_worker` except for cluster and
+ * not_before. Return false if the name is invalid or has expired. */
 bool tls_pass_read(struct bytes secret, struct bytes name, int64_t now_s, struct tls_pass *out,
                    struct identity *out_worker);

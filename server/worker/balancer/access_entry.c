@@ -17,9 +17,10 @@ struct entry {
     struct buffer text; /* The last field that was decoded. */
 };
 
-/* ---- what a client has sent */
+/* ---- data sent by the client */
 
-/* Empty if the field has no value. Borrowed until the next call. */
+/* Decode a base64 field; the result is empty if the field has no value. It is valid until the next
+ * call. */
 static struct bytes decode(struct entry *entry, enum request_field field)
 {
     buffer_clear(&entry->text);
@@ -27,7 +28,7 @@ static struct bytes decode(struct entry *entry, enum request_field field)
     return (struct bytes){buffer_text(&entry->text), entry->text.len};
 }
 
-/* lowest: the first byte that stands for itself. */
+/* `lowest` is the lowest byte value that is written unescaped. */
 static void append_escaped(struct buffer *out, struct bytes text, uint8_t lowest)
 {
     const uint8_t *at = text.base, *end = at + text.len;
@@ -59,7 +60,7 @@ static void append_quoted(struct entry *entry, enum request_field field)
     buffer_append_text(entry->out, "\"");
 }
 
-/* The port is the listener's, whichever the client has named. */
+/* Always log the listener's port, whichever port the client named. */
 static void append_host(struct entry *entry)
 {
     struct bytes host = decode(entry, FIELD_HOST);
@@ -96,11 +97,11 @@ static void append_time(struct buffer *out, int64_t us)
     us = us < 0 ? 0 : us;
     buffer_append_text(out, " ");
     timestamp_print(us / 1000, out);
-    out->len--; /* "Z" */
+    out->len--; /* Drop the "Z". */
     buffer_append_format(out, "%03dZ", (int)(us % 1000));
 }
 
-/* A timer of HAProxy; 0 for one that has not run. */
+/* Return an HAProxy timer's value, or 0 if the timer did not run. */
 static int64_t timer_ms(const struct request_line *line, enum request_field field)
 {
     int64_t ms = request_line_number(line, field);
@@ -108,7 +109,8 @@ static int64_t timer_ms(const struct request_line *line, enum request_field fiel
     return ms < 0 || ms > UINT32_MAX ? 0 : ms;
 }
 
-/* HAProxy passes an answer on in the moment that it has its headers. */
+/* The third duration is always 0, because HAProxy forwards a response as soon as it has the
+ * headers. */
 static void append_durations(struct buffer *out, const struct request_line *line)
 {
     int64_t before_ms = timer_ms(line, FIELD_HEAD_MS) + timer_ms(line, FIELD_QUEUE_MS) +
@@ -122,7 +124,7 @@ static void append_durations(struct buffer *out, const struct request_line *line
                              (int)(before_ms % 1000), target_ms / 1000, (int)(target_ms % 1000));
 }
 
-/* ---- the rest */
+/* ---- other fields */
 
 static const char *type_of(struct entry *entry)
 {
@@ -135,7 +137,7 @@ static const char *type_of(struct entry *entry)
     return strcmp(decode(entry, FIELD_VERSION).base, "2.0") == 0 ? "h2" : "https";
 }
 
-/* HAProxy does not say which of several certificates it has shown. */
+/* HAProxy does not report which of several certificates it presented. */
 static const char *certificate_of(const struct entry *entry)
 {
     if (request_line_number(entry->line, FIELD_RESUMED) == 1)
@@ -167,7 +169,7 @@ void access_entry_append(struct buffer *out, const struct request_line *line,
     append_quoted(&entry, FIELD_TRACE);
     append_quoted(&entry, FIELD_SERVER_NAME);
     buffer_append_format(out, " \"%s\" %s", certificate_of(&entry), fields[FIELD_PRIORITY]);
-    append_time(out, end_us - 1000 * timer_ms(line, FIELD_WHOLE_MS));
+    append_time(out, end_us - 1000 * timer_ms(line, FIELD_TOTAL_MS));
     buffer_append_format(out, " \"%s\"", fields[FIELD_ACTION]);
     if (strcmp(fields[FIELD_ACTION], "redirect") == 0)
         append_quoted(&entry, FIELD_LOCATION);

@@ -1,14 +1,15 @@
 /*
- * An entry of an access log, with the fields of AWS's Application Load Balancers from `type` to
- * `classification_reason`. Pure.
+ * Formats an access log entry with the fields of AWS's Application Load Balancers, from `type` to
+ * `classification_reason`. Does no I/O.
  *
- * Of what a client has sent, quotes, backslashes and all but printable ASCII are written as \xHH.
- * So are spaces in the parts of the request line.
+ * In data sent by the client, quotes, backslashes and bytes other than printable ASCII are escaped
+ * as \xHH. So are spaces within the parts of the request line.
  */
 #pragma once
 
 #include "server/worker/balancer/haproxy/proxy_log.h"
 
-/* Append the entry for a long line, and a newline. group: that of the line, or NULL. */
+/* Append the entry for a long-format request line, and a newline. `group` is the line's target
+ * group, or NULL. */
 void access_entry_append(struct buffer *out, const struct request_line *line,
                          const Balancer__Listener *listener, const Balancer__TargetGroup *group);

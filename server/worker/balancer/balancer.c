@@ -20,10 +20,12 @@
 #include "server/worker/network/network_namespace.h"
 
 enum {
-    CARRY_OUT_MS = 500, /* For what has come, before the leader is asked again. */
-    NEWS_MS = 10,       /* Between calls, however much there is to tell. */
-    AGAIN_FIRST_MS = 100,
-    AGAIN_MOST_MS = 10000,
+    /* Time allowed to apply a new configuration before the leader is called again. */
+    APPLY_MS = 500,
+    MIN_CALL_INTERVAL_MS =
+        10, /* Minimum interval between calls, however much there is to report. */
+    FIRST_RETRY_MS = 100,
+    MAX_RETRY_MS = 10000,
 };
 
 struct balancer {
@@ -31,74 +33,77 @@ struct balancer {
     struct node *node;
     uv_timer_t timer;   /* Wakes the loop for the next turn. */
     uint64_t called_ms; /* When the last call began. */
-    uint64_t next_ms;   /* When the next is due; UINT64_MAX: when the last has ended. */
-    uint64_t pause_ms;  /* After the next failure. */
-    uint64_t number;    /* Of the last call. */
-    struct buffer told; /* What it said. */
+    /* When the next call is due; UINT64_MAX while waiting for the last one to finish. */
+    uint64_t next_ms;
+    uint64_t retry_ms;          /* Backoff after the next failure. */
+    uint64_t number;            /* Sequence number of the last call. */
+    struct buffer last_request; /* The packed request of the last call. */
     char *dir;
-    char *listeners; /* As last noted for tasks. NULL: that is still to be done. */
-    bool has_news;
+    char *listeners; /* The listener list last saved for tasks; NULL if it still has to be saved. */
+    bool has_changes;
     bool is_registered;
     bool is_closed, is_timer_open;
     unsigned calls;
 };
 
-struct calling {
+struct pending_call {
     struct balancer *balancer;
     uint64_t number;
 };
 
-static void release(struct balancer *balancer)
+static void free_if_done(struct balancer *balancer)
 {
     if (!balancer->is_closed || balancer->is_timer_open || balancer->calls > 0)
         return;
-    buffer_fini(&balancer->told);
+    buffer_fini(&balancer->last_request);
     free(balancer->listeners);
     free(balancer->dir);
     free(balancer);
 }
 
-/* ---- answers */
+/* ---- responses */
 
-/* What comes to a call that was about to be replaced is as good. */
-static void take(struct balancer *balancer, Balancer__BalanceResponse *response, bool is_last)
+/* A response to a call that was about to be replaced is just as valid. */
+static void handle_response(struct balancer *balancer, Balancer__BalanceResponse *response,
+                            bool is_last)
 {
-    balancer->pause_ms = AGAIN_FIRST_MS;
+    balancer->retry_ms = FIRST_RETRY_MS;
     if (is_last)
-        balancer->next_ms = clock_steady_ms() + (response->configuration ? CARRY_OUT_MS : 0);
+        balancer->next_ms = clock_steady_ms() + (response->configuration ? APPLY_MS : 0);
     if (response->configuration)
         node_use(balancer->node, response->version, steal(response->configuration));
 }
 
-/* The leader changes, or is older than load balancers. */
-static void wait_a_while(struct balancer *balancer)
+/* Back off, because the leader is changing or is too old to support load balancers. */
+static void back_off(struct balancer *balancer)
 {
-    balancer->next_ms = clock_steady_ms() + balancer->pause_ms;
-    balancer->pause_ms *= 2;
-    if (balancer->pause_ms > AGAIN_MOST_MS)
-        balancer->pause_ms = AGAIN_MOST_MS;
+    balancer->next_ms = clock_steady_ms() + balancer->retry_ms;
+    balancer->retry_ms *= 2;
+    if (balancer->retry_ms > MAX_RETRY_MS)
+        balancer->retry_ms = MAX_RETRY_MS;
 }
 
-static void answered(void *context, enum grpc_status status, const char *text, struct bytes reply)
+static void on_response(void *context, enum grpc_status status, const char *text,
+                        struct bytes reply)
 {
-    struct calling *calling = context;
-    struct balancer *balancer = calling->balancer;
-    bool is_last = calling->number == balancer->number && !balancer->is_closed;
+    struct pending_call *pending_call = context;
+    struct balancer *balancer = pending_call->balancer;
+    bool is_last = pending_call->number == balancer->number && !balancer->is_closed;
     Balancer__BalanceResponse *response =
         !balancer->is_closed && status == GRPC_OK
             ? balancer__balance_response__unpack(&unpacking, reply.len, reply.base)
             : NULL;
 
     (void)text; /* The session reports failures. */
-    free(calling);
+    free(pending_call);
     balancer->calls--;
     if (response)
-        take(balancer, response, is_last);
+        handle_response(balancer, response, is_last);
     else if (is_last)
-        wait_a_while(balancer);
+        back_off(balancer);
     if (response)
         balancer__balance_response__free_unpacked(response, NULL);
-    release(balancer);
+    free_if_done(balancer);
 }
 
 /* ---- calls */
@@ -110,38 +115,38 @@ static void pack(const Balancer__BalanceRequest *request, struct buffer *out)
         request, buffer_extend(out, balancer__balance_request__get_packed_size(request)));
 }
 
-/* Call if it is time, or if there is something to say that the last call did not. */
-static void call(struct balancer *balancer, uint64_t now_ms)
+/* Call the leader if a call is due, or if the report differs from the last one sent. */
+static void call_leader(struct balancer *balancer, uint64_t now_ms)
 {
     Balancer__BalanceRequest *request = mem_new(Balancer__BalanceRequest);
     scope(buffer_fini) struct buffer packed = {0};
-    struct calling *calling;
+    struct pending_call *pending_call;
 
     balancer__balance_request__init(request);
     request->worker_id = mem_string(balancer->config.identity->worker_id);
     request->session = balancer->config.identity->session;
     node_report(balancer->node, request);
     pack(request, &packed);
-    if (now_ms >= balancer->next_ms || packed.len != balancer->told.len ||
-        memcmp(packed.base, balancer->told.base, packed.len) != 0) {
-        calling = mem_new(struct calling);
-        *calling = (struct calling){balancer, ++balancer->number};
+    if (now_ms >= balancer->next_ms || packed.len != balancer->last_request.len ||
+        memcmp(packed.base, balancer->last_request.base, packed.len) != 0) {
+        pending_call = mem_new(struct pending_call);
+        *pending_call = (struct pending_call){balancer, ++balancer->number};
         balancer->calls++;
         balancer->called_ms = now_ms;
         balancer->next_ms = UINT64_MAX;
-        pack(request, &balancer->told);
-        node_report_traffic(balancer->node, request); /* It is no news by itself. */
+        pack(request, &balancer->last_request);
+        node_report_traffic(balancer->node, request); /* Traffic alone does not trigger a call. */
         if (!manager_link_grpc_call(balancer->config.link, "/worker.Dispatcher/Balance",
-                                    &request->base, 0, answered, calling)) {
-            free(calling);
+                                    &request->base, 0, on_response, pending_call)) {
+            free(pending_call);
             balancer->calls--;
-            wait_a_while(balancer);
+            back_off(balancer);
         }
     }
     balancer__balance_request__free_unpacked(request, NULL);
 }
 
-static void note_listeners(struct balancer *balancer)
+static void save_listeners(struct balancer *balancer)
 {
     scope(buffer_fini) struct buffer list = {0};
 
@@ -149,7 +154,7 @@ static void note_listeners(struct balancer *balancer)
         (balancer->listeners && !strcmp(balancer->listeners, buffer_text(&list))))
         return;
     free(steal(balancer->listeners));
-    if (network_listeners_note(balancer->dir, &list) == 0)
+    if (network_listeners_write(balancer->dir, &list) == 0)
         balancer->listeners = mem_string(buffer_text(&list));
 }
 
@@ -162,40 +167,40 @@ void balancer_turn(struct balancer *balancer, bool is_registered)
 {
     uint64_t now_ms = clock_steady_ms(), due_ms;
 
-    if (balancer->has_news || !balancer->listeners)
-        note_listeners(balancer);
+    if (balancer->has_changes || !balancer->listeners)
+        save_listeners(balancer);
     if (is_registered && !balancer->is_registered) {
-        balancer->pause_ms = AGAIN_FIRST_MS;
+        balancer->retry_ms = FIRST_RETRY_MS;
         balancer->next_ms = now_ms;
     }
     balancer->is_registered = is_registered;
     if (!is_registered)
         return;
-    due_ms = balancer->has_news ? balancer->called_ms + NEWS_MS : balancer->next_ms;
+    due_ms = balancer->has_changes ? balancer->called_ms + MIN_CALL_INTERVAL_MS : balancer->next_ms;
     if (now_ms >= due_ms) {
-        balancer->has_news = false;
-        call(balancer, now_ms);
+        balancer->has_changes = false;
+        call_leader(balancer, now_ms);
         due_ms = balancer->next_ms;
     }
     if (due_ms != UINT64_MAX)
         uv_timer_start(&balancer->timer, wake, due_ms > now_ms ? due_ms - now_ms : 0, 0);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-static void node_changed(void *context)
+static void on_node_changed(void *context)
 {
     struct balancer *balancer = context;
 
-    balancer->has_news = true;
+    balancer->has_changes = true;
 }
 
-/* As in source.h. Borrowed from the identity; NULL: none. */
+/* Return the source address (source.h), borrowed from the identity, or NULL. */
 static const char *source_of(const struct balancer_config *config)
 {
     const char *address = config->identity->address;
 
-    return config->has_containers && space_is_beyond_loopback(address) ? address : NULL;
+    return config->has_containers && netns_is_beyond_loopback(address) ? address : NULL;
 }
 
 int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct balancer **out)
@@ -204,9 +209,9 @@ int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct 
     scope(text_free) char *dir = mem_format("%s/balancer", config->dir);
     const struct node_config node = {.dir = dir,
                                      .worker_dir = config->dir,
-                                     .hides = config->hides,
+                                     .keys_in_memory = config->keys_in_memory,
                                      .source = source_of(config),
-                                     .changed = node_changed,
+                                     .changed = on_node_changed,
                                      .context = balancer};
     int r = node_open(loop, &node, &balancer->node);
 
@@ -216,7 +221,7 @@ int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct 
     }
     balancer->config = *config;
     balancer->dir = mem_string(config->dir);
-    balancer->pause_ms = AGAIN_FIRST_MS;
+    balancer->retry_ms = FIRST_RETRY_MS;
     must_succeed(uv_timer_init(loop, &balancer->timer));
     balancer->timer.data = balancer;
     balancer->is_timer_open = true;
@@ -224,12 +229,12 @@ int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct 
     return 0;
 }
 
-static void timer_closed(uv_handle_t *handle)
+static void on_timer_closed(uv_handle_t *handle)
 {
     struct balancer *balancer = handle->data;
 
     balancer->is_timer_open = false;
-    release(balancer);
+    free_if_done(balancer);
 }
 
 void balancer_close(struct balancer *balancer)
@@ -238,19 +243,19 @@ void balancer_close(struct balancer *balancer)
         return;
     balancer->is_closed = true;
     node_close(balancer->node);
-    uv_close((uv_handle_t *)&balancer->timer, timer_closed);
+    uv_close((uv_handle_t *)&balancer->timer, on_timer_closed);
 }
 
-static void left(void *context, int r, const char *text)
+static void on_leave_processes(void *context, int r, const char *text)
 {
-    struct processes left;
+    struct processes running;
 
     (void)context;
-    if (r == 0 && processes_read(text, &left))
-        kill(left.master, SIGTERM);
+    if (r == 0 && processes_read(text, &running))
+        kill(running.master, SIGTERM);
 }
 
-static void relay_left(void *context, int r, const char *text)
+static void on_relay_stopped(void *context, int r, const char *text)
 {
     (void)context, (void)r, (void)text;
 }
@@ -261,10 +266,11 @@ void balancer_leave(uv_loop_t *loop, const char *dir)
 
     if (access(node, F_OK) < 0)
         return;
-    if (network_listeners_note(dir, &(struct buffer){0}) < 0)
+    if (network_listeners_write(dir, &(struct buffer){0}) < 0)
         log_error("balancer.ports_left_open error=\"%s\"", err_trace());
-    master_ask(loop, node, "show proc", left, NULL);
-    master_ask_at(loop, node, RELAY_SOCKET, "" /* A plan without ports. */, relay_left, NULL);
+    master_request(loop, node, "show proc", on_leave_processes, NULL);
+    master_request_at(loop, node, RELAY_SOCKET, "" /* A plan without ports. */, on_relay_stopped,
+                      NULL);
 }
 
 char *balancer_impaired(void)

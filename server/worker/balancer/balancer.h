@@ -1,7 +1,7 @@
 /*
- * A worker as a node of load balancers: keeps a Balance call waiting at the leader, has the node
- * (node.h) serve what comes, and tells how its targets are. News go at once: a newer call takes the
- * place of the one that waits.
+ * Runs a worker as a load balancer node. Keeps a long-polling Balance call open to the leader,
+ * passes the configuration it returns to the node (node.h), and reports the health of the targets.
+ * Changes are reported at once, by a new call that replaces the pending one.
  */
 #pragma once
 
@@ -14,25 +14,28 @@
 struct balancer;
 
 struct balancer_config {
-    struct manager_link *link; /* Borrowed until balancer_close(), as the next. */
+    struct manager_link *link; /* Borrowed until balancer_close(), as is `identity`. */
     const Worker__RegisterRequest *identity;
-    const char *dir;     /* The worker's; the node has DIR/balancer. */
-    bool hides;          /* Keys of certificates are not to be on the disk. */
-    bool has_containers; /* The worker runs some, which matters in a lab (source.h). */
+    const char *dir;     /* The worker's directory; the node uses DIR/balancer. */
+    bool keys_in_memory; /* Keep certificates' private keys off the disk. */
+    bool has_containers; /* The worker runs containers, which matters in a lab (source.h). */
 };
 
-/* Open. Gives *out. HAProxy of a former agent is taken over. */
+/* Open the balancer, adopting any HAProxy that a previous agent left running. Close *out with
+ * balancer_close(). */
 int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct balancer **out);
 
-/* Call each turn. */
+/* Call on each turn. */
 void balancer_turn(struct balancer *balancer, bool is_registered);
 
-/* Takes balancer; HAProxy goes on. Freed by a later iteration of the loop. NULL is fine. */
+/* Close `balancer`, which may be NULL; HAProxy keeps running. It is freed in a later iteration of
+ * the loop. */
 void balancer_close(struct balancer *balancer);
 
-/* The worker is no node any more: end the HAProxy and the UDP relay that one on this directory may
- * have left. Returns at once. */
+/* Stop any HAProxy and UDP relay left running in `dir`, for a worker that is no longer a balancer
+ * node. Does not wait for them. */
 void balancer_leave(uv_loop_t *loop, const char *dir);
 
-/* Why this machine cannot be a node, and what to do about it; NULL: it can. Gives. */
+/* Return NULL if this machine can be a balancer node, or else the reason and a remedy, which the
+ * caller frees. */
 char *balancer_impaired(void);

@@ -30,7 +30,8 @@ static int try_to_bind(const char *address, uint32_t port, bool shared)
     return r;
 }
 
-/* HAProxy sets both options, so without the second this finds its other processes, too. */
+/* HAProxy sets both SO_REUSEADDR and SO_REUSEPORT, so binding without the latter also detects other
+ * HAProxy processes. */
 int bind_trial(const char *address, uint32_t port)
 {
     return try_to_bind(address, port, false);
@@ -53,9 +54,10 @@ char *bind_problem(const char *address, uint32_t port, int r)
     switch (r) {
     case -EADDRINUSE:
         return mem_format(
-            "another program listens at %s: end it, or give the listener another port", where);
+            "another program is listening at %s: stop it, or give the listener another port",
+            where);
     case -EACCES:
-        return mem_format("port %u is for root alone: run the worker as root, or set sysctl "
+        return mem_format("port %u requires root: run the worker as root, or set sysctl "
                           "net.ipv4.ip_unprivileged_port_start=%u",
                           port, port);
     case -EADDRNOTAVAIL:

@@ -18,29 +18,29 @@
 
 /* ---- targets */
 
-static void health_changed(void *context)
+static void on_health_changed(void *context)
 {
     struct node *node = context;
 
-    node->has_news = true;
+    node->health_changed = true;
     node->changed(node->context);
     node_wake(node);
 }
 
 void node_decide(struct node *node)
 {
-    for (size_t i = 0; i < node->configuration->n_groups && node->has_news; i++)
+    for (size_t i = 0; i < node->configuration->n_groups && node->health_changed; i++)
         node_group_decide(&node->groups[i], node->configuration->groups[i]);
-    node->udp.is_stale |= node->has_news;
-    node->has_news = false;
+    node->udp.is_stale |= node->health_changed;
+    node->health_changed = false;
 }
 
-void node_settle_targets(struct node *node)
+void node_assign_targets(struct node *node)
 {
     const struct node_group_config config = {.loop = node->loop,
                                              .dir = node->dir,
                                              .source = node->source,
-                                             .changed = health_changed,
+                                             .changed = on_health_changed,
                                              .context = node};
 
     for (size_t i = 0; i < node->configuration->n_groups; i++) {
@@ -49,12 +49,12 @@ void node_settle_targets(struct node *node)
     }
     node->udp.is_stale = true;
     node_try_listeners(node);
-    node_plan_again(node);
+    node_invalidate_plan(node);
 }
 
 /* ---- the configuration */
 
-static void drop(struct node *node, struct node_group *groups)
+static void free_configuration(struct node *node, struct node_group *groups)
 {
     for (size_t i = 0; node->configuration && i < node->configuration->n_groups; i++)
         node_group_fini(&groups[i]);
@@ -68,7 +68,7 @@ static void drop(struct node *node, struct node_group *groups)
         balancer__configuration__free_unpacked(node->configuration, NULL);
 }
 
-static size_t listener_before(const struct node *node, uint64_t seq)
+static size_t find_current_listener(const struct node *node, uint64_t seq)
 {
     size_t i = 0;
 
@@ -78,7 +78,7 @@ static size_t listener_before(const struct node *node, uint64_t seq)
     return node->configuration && i < node->configuration->n_listeners ? i : SIZE_MAX;
 }
 
-/* What is known of listeners that were there before: it is logged once. */
+/* Carry over the known problems of existing listeners, so that each is logged only once. */
 static struct listener_problems *problems_for(struct node *node,
                                               const Balancer__Configuration *next)
 {
@@ -86,7 +86,7 @@ static struct listener_problems *problems_for(struct node *node,
         mem_new_array(struct listener_problems, next->n_listeners + 1);
 
     for (size_t i = 0; i < next->n_listeners; i++) {
-        size_t before = listener_before(node, next->listeners[i]->seq);
+        size_t before = find_current_listener(node, next->listeners[i]->seq);
 
         if (before == SIZE_MAX)
             continue;
@@ -96,7 +96,7 @@ static struct listener_problems *problems_for(struct node *node,
     return problems;
 }
 
-/* The groups that were there before, in their new order. */
+/* Return the groups for `next`, in its order, carrying over the state of existing groups. */
 static struct node_group *groups_for(struct node *node, const Balancer__Configuration *next)
 {
     struct node_group *groups = mem_new_array(struct node_group, next->n_groups + 1);
@@ -113,43 +113,45 @@ static struct node_group *groups_for(struct node *node, const Balancer__Configur
     return groups;
 }
 
-/* So that the next agent can go on without any manager. */
-static void keep(struct node *node)
+/* Save the configuration, so that the next agent can continue without any manager. */
+static void save_configuration(struct node *node)
 {
-    Balancer__BalanceResponse kept = BALANCER__BALANCE_RESPONSE__INIT;
+    Balancer__BalanceResponse saved = BALANCER__BALANCE_RESPONSE__INIT;
     scope(buffer_fini) struct buffer packed = {0};
     size_t len;
     int r;
 
-    kept.version = node->version;
-    kept.configuration = node->configuration;
-    len = balancer__balance_response__get_packed_size(&kept);
-    balancer__balance_response__pack(&kept, buffer_extend(&packed, len));
+    saved.version = node->version;
+    saved.configuration = node->configuration;
+    len = balancer__balance_response__get_packed_size(&saved);
+    balancer__balance_response__pack(&saved, buffer_extend(&packed, len));
     r = node_file_write(node->dir, CONFIGURATION_FILE, (struct bytes){packed.base, packed.len});
     if (r < 0)
         log_error("balancer.unwritten dir=\"%s\" error=\"%s\"", node->dir, strerror(-r));
 }
 
-static void use(struct node *node, uint64_t version, Balancer__Configuration *configuration)
+static void switch_configuration(struct node *node, uint64_t version,
+                                 Balancer__Configuration *configuration)
 {
     struct node_group *groups = groups_for(node, configuration);
     struct listener_problems *problems = problems_for(node, configuration);
 
     requests_use(node->requests, configuration);
-    node_note_deleted(node, configuration);
-    drop(node, node->groups);
+    node_record_deleted(node, configuration);
+    free_configuration(node, node->groups);
     node->configuration = configuration;
     node->version = version;
     node->groups = groups;
     node->problems = problems;
-    if (node->is_seen)
-        node_settle_targets(node);
+    if (node->was_polled)
+        node_assign_targets(node);
     node_turn(node);
 }
 
-/* Leave out shared addresses where another program has the port: the load balancer's own address is
+/* Drop shared addresses whose port is held by another program; the load balancer's own address is
  * enough. */
-static void share(const struct node *node, const Balancer__Configuration *configuration)
+static void drop_busy_shared_addresses(const struct node *node,
+                                       const Balancer__Configuration *configuration)
 {
     for (size_t i = 0; i < configuration->n_listeners; i++) {
         Balancer__Listener *listener = configuration->listeners[i];
@@ -159,7 +161,7 @@ static void share(const struct node *node, const Balancer__Configuration *config
         scope(text_free) char *why =
             r < 0 ? bind_problem(listener->shared_address, listener->port, r) : NULL;
 
-        size_t before = listener_before(node, listener->seq);
+        size_t before = find_current_listener(node, listener->seq);
 
         if (!why)
             continue;
@@ -172,38 +174,39 @@ static void share(const struct node *node, const Balancer__Configuration *config
 
 void node_use(struct node *node, uint64_t version, Balancer__Configuration *configuration)
 {
-    if (node->doubt_ms)
+    if (node->hold_start_ms)
         node_wake(node);
-    node->doubt_ms = 0;
-    if (node->configuration && version == node->version) { /* It comes until it is carried out. */
+    node->hold_start_ms = 0;
+    /* The leader resends it until it has been applied. */
+    if (node->configuration && version == node->version) {
         balancer__configuration__free_unpacked(configuration, NULL);
         return;
     }
-    share(node, configuration);
-    use(node, version, configuration);
-    keep(node);
+    drop_busy_shared_addresses(node, configuration);
+    switch_configuration(node, version, configuration);
+    save_configuration(node);
 }
 
-static void use_kept(struct node *node)
+static void load_saved_configuration(struct node *node)
 {
     scope(buffer_fini) struct buffer packed = {0};
-    Balancer__BalanceResponse *kept;
+    Balancer__BalanceResponse *saved;
 
     node_file_read(node->dir, CONFIGURATION_FILE, &packed);
-    kept =
+    saved =
         packed.len ? balancer__balance_response__unpack(&unpacking, packed.len, packed.base) : NULL;
-    node->doubt_ms = clock_steady_ms() + NODE_DOUBT_MS;
-    if (kept && kept->configuration)
-        use(node, kept->version, steal(kept->configuration));
-    if (kept)
-        balancer__balance_response__free_unpacked(kept, NULL);
+    node->hold_start_ms = clock_steady_ms() + NODE_START_DELAY_MS;
+    if (saved && saved->configuration)
+        switch_configuration(node, saved->version, steal(saved->configuration));
+    if (saved)
+        balancer__balance_response__free_unpacked(saved, NULL);
 }
 
 /* ---- reports */
 
 uint64_t node_version(const struct node *node)
 {
-    return node->done_version;
+    return node->applied_version;
 }
 
 void node_report_problem(Balancer__BalanceRequest *request, uint64_t listener_seq, const char *text)
@@ -224,12 +227,12 @@ void node_report_problem(Balancer__BalanceRequest *request, uint64_t listener_se
 void node_report(struct node *node, Balancer__BalanceRequest *request)
 {
     const Balancer__Configuration *all = node->configuration;
-    enum node_service service = !proxy_lives(node->proxy) ? NODE_IS_GONE
-                                : node->serves            ? NODE_SERVES
-                                                          : NODE_IS_LATE;
+    enum node_proxy_state service = !proxy_is_running(node->proxy) ? NODE_PROXY_DOWN
+                                    : node->serves                 ? NODE_PROXY_SERVING
+                                                                   : NODE_PROXY_STARTING;
 
-    request->version = node->done_version;
-    if (!all || !node->is_seen)
+    request->version = node->applied_version;
+    if (!all || !node->was_polled)
         return;
     node_decide(node);
     for (size_t i = 0; i < all->n_groups; i++)
@@ -245,8 +248,8 @@ void node_report_traffic(struct node *node, Balancer__BalanceRequest *request)
 {
     const Balancer__Configuration *all = node->configuration;
 
-    request->counted_ms = node->seen_ms;
-    if (!all || node->seen_ms == 0)
+    request->counted_ms = node->polled_ms;
+    if (!all || node->polled_ms == 0)
         return;
     request->measurements = requests_take(node->requests);
     node_udp_measure(node, request->measurements);
@@ -258,16 +261,16 @@ void node_report_traffic(struct node *node, Balancer__BalanceRequest *request)
     }
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-static void proxy_gone(void *context)
+static void on_proxy_exit(void *context)
 {
     struct node *node = context;
 
     log_warning("balancer.haproxy_ended dir=\"%s\"", node->dir);
     node->processes = (struct processes){0};
     node->serves = false;
-    node->look_ms = 0;
+    node->next_poll_ms = 0;
     if (node->configuration)
         node_start_failed(node);
     node_turn(node);
@@ -278,7 +281,7 @@ int node_open(uv_loop_t *loop, const struct node_config *config, struct node **o
     struct node *node;
     struct requests *requests = NULL;
     struct proxy_config proxy;
-    int r = node_files_init(config->dir, config->hides);
+    int r = node_files_init(config->dir, config->keys_in_memory);
 
     if (r == 0)
         r = requests_open(loop, config->dir, config->worker_dir, &requests);
@@ -289,26 +292,26 @@ int node_open(uv_loop_t *loop, const struct node_config *config, struct node **o
     node->dir = mem_string(config->dir);
     node->source = mem_string(config->source);
     node->requests = requests;
-    node->old.most = OLD_PROCESSES_MOST;
+    node->old.max_count = MAX_OLD_PROCESSES;
     node->changed = config->changed;
     node->context = config->context;
-    proxy = (struct proxy_config){.dir = config->dir, .gone = proxy_gone, .context = node};
+    proxy = (struct proxy_config){.dir = config->dir, .on_exited = on_proxy_exit, .context = node};
     node->proxy = proxy_new(loop, &proxy);
     must_succeed(uv_timer_init(loop, &node->timer));
     node->timer.data = node;
     node_file_read(node->dir, PROXY_FILE, &node->file);
     node_file_read(node->dir, WEIGHTS_FILE, &node->weights);
-    use_kept(node);
+    load_saved_configuration(node);
     *out = node;
     return 0;
 }
 
-void node_end(struct node *node)
+void node_stop_proxy(struct node *node)
 {
-    proxy_end(node->proxy);
+    proxy_stop(node->proxy);
 }
 
-static void closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
     struct node *node = handle->data;
 
@@ -321,23 +324,23 @@ void node_close(struct node *node)
 {
     if (!node)
         return;
-    if (node->looking)
-        look_cancel(node->looking);
-    if (node->asking)
-        master_ask_cancel(node->asking);
+    if (node->polling)
+        proxy_poll_cancel(node->polling);
+    if (node->request)
+        master_request_cancel(node->request);
     requests_close(node->requests);
-    drop(node, node->groups);
+    free_configuration(node, node->groups);
     proxy_close(node->proxy);
     free(node->refused);
     node_refusals_fini(node);
     node_old_fini(node);
     node_udp_fini(node);
-    node_forget_asked(node);
+    node_clear_pending(node);
     free(node->certificates);
     free(node->wanted_shape);
     buffer_fini(&node->wanted_weights);
     buffer_fini(&node->file);
     buffer_fini(&node->weights);
     buffer_fini(&node->loading.before);
-    uv_close((uv_handle_t *)&node->timer, closed);
+    uv_close((uv_handle_t *)&node->timer, on_closed);
 }

@@ -1,15 +1,15 @@
 /*
- * A node of load balancers: makes HAProxy serve a configuration, and knows how its targets are.
+ * A load balancer node: makes HAProxy serve a configuration, and tracks the health of its targets.
  *
- *   configuration ──> targets ──> slots ──┬─> commands ──> HAProxy ──> what it has ─┐
- *                        ▲                └─> a reload, if the file has another shape │
- *                  health checks                                ▲                     │
- *                                                               └── compared ─────────┘
+ *   configuration ──> targets ──> slots ──┬─> commands ──> HAProxy ──> polled state ─┐
+ *                        ▲                └─> a reload, if the file's shape changed  │
+ *                  health checks                                ▲                    │
+ *                                                               └── compared ────────┘
  *
- * Commands are sent to HAProxy some at a time, and their answers read. What it has is looked at
- * every few seconds, and often while sessions are to end. HAProxy outlives the agent: the next node
- * on the same directory goes on from what it finds. So it is with the relay, which serves UDP
- * listeners (udp/relay.h).
+ * Commands are sent to HAProxy in batches, and their responses are checked. HAProxy's state is
+ * polled every few seconds, and more often while sessions are expected to end. HAProxy outlives the
+ * agent: the next node on the same directory continues from the state that it finds. The same holds
+ * for the relay, which serves UDP listeners (udp/relay.h).
  */
 #pragma once
 
@@ -22,39 +22,39 @@
 struct node;
 
 struct node_config {
-    const char *dir;                /* Of its own; made if absent. Copied. */
-    const char *worker_dir;         /* Where access logs wait to be sent. Copied. */
-    const char *source;             /* As in source.h; NULL: none. Copied. */
-    bool hides;                     /* Keys of certificates are not to be on the disk. */
-    void (*changed)(void *context); /* A report would say something else than before. */
+    const char *dir;                /* The node's own directory; created if missing. Copied. */
+    const char *worker_dir;         /* Where access logs are queued for upload. Copied. */
+    const char *source;             /* As in source.h; may be NULL. Copied. */
+    bool keys_in_memory;            /* Keep certificates' private keys off the disk. */
+    void (*changed)(void *context); /* Called when the node's report may have changed. */
     void *context;
 };
 
-enum { NODE_DOUBT_MS = 2000 };
+enum { NODE_START_DELAY_MS = 2000 };
 
-/* Open: goes on with the configuration that the last node on this directory had. If no HAProxy
- * runs, the targets of that may be long gone, so it waits NODE_DOUBT_MS for node_use() before it
- * starts one. Gives *out. */
+/* Open a node, continuing with the configuration saved by the last node on this directory. If
+ * HAProxy is not running, the saved targets may be long gone, so the node waits up to
+ * NODE_START_DELAY_MS for node_use() before starting it. Close *out with node_close(). */
 int node_open(uv_loop_t *loop, const struct node_config *config, struct node **out);
 
-/* Serve this. Takes configuration. Equal versions are equal configurations. */
+/* Serve `configuration`, and take ownership of it. Equal versions imply equal configurations. */
 void node_use(struct node *node, uint64_t version, Balancer__Configuration *configuration);
 
-/* The version of what has been carried out. */
+/* Return the version of the last configuration that was fully applied. */
 uint64_t node_version(const struct node *node);
 
-/* Fill in the version, and what is known of targets and listeners. */
+/* Fill in the applied version and the state of targets and listeners. */
 void node_report(struct node *node, Balancer__BalanceRequest *request);
 
-/* Append a line for each place where it listens (network_listeners.h). A port that another program
- * has is none. False: it has no configuration yet. */
+/* Append a line for each address and port that the node listens on (network_listeners.h), omitting
+ * ports held by another program. Return false if the node has no configuration yet. */
 bool node_list_listeners(const struct node *node, struct buffer *out);
 
-/* Fill in what was counted for each target group, and what was measured since the last time. */
+/* Fill in each target group's counters, and the measurements since the last call. */
 void node_report_traffic(struct node *node, Balancer__BalanceRequest *request);
 
-/* End HAProxy, too: cuts all connections. */
-void node_end(struct node *node);
+/* Stop HAProxy, which cuts all connections. */
+void node_stop_proxy(struct node *node);
 
-/* Takes node; HAProxy goes on. NULL is fine. */
+/* Close `node`, which may be NULL. HAProxy keeps running. */
 void node_close(struct node *node);

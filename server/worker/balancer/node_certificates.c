@@ -7,21 +7,21 @@
 #include "server/worker/balancer/node_files.h"
 #include "server/worker/balancer/node_internal.h"
 
-static char *name_of(const Balancer__Certificate *certificate)
+static char *certificate_path(const Balancer__Certificate *certificate)
 {
     scope(text_free) char *file = certificate_file(certificate->arn);
 
-    return mem_format(CERTIFICATES_FOLDER "/%s", file);
+    return mem_format(CERTIFICATES_DIR "/%s", file);
 }
 
 static bool is_on_disk(const struct node *node, const Balancer__Certificate *certificate)
 {
-    scope(buffer_fini) struct buffer there = {0};
-    scope(text_free) char *name = name_of(certificate);
+    scope(buffer_fini) struct buffer content = {0};
+    scope(text_free) char *name = certificate_path(certificate);
 
-    node_file_read(node->dir, name, &there);
-    return there.len == certificate->pem.len &&
-           memcmp(there.base, certificate->pem.data, there.len) == 0;
+    node_file_read(node->dir, name, &content);
+    return content.len == certificate->pem.len &&
+           memcmp(content.base, certificate->pem.data, content.len) == 0;
 }
 
 void node_compare_certificates(struct node *node)
@@ -35,7 +35,7 @@ void node_compare_certificates(struct node *node)
             node->certificates[i] = CERTIFICATE_STALE;
 }
 
-/* An empty line ends what is sent, so there is none in it. */
+/* Append the PEM text without empty lines, because an empty line ends the command's payload. */
 static void append_lines(struct buffer *out, ProtobufCBinaryData pem)
 {
     for (size_t i = 0; i < pem.len; i++) {
@@ -55,31 +55,32 @@ char *node_next_certificate(struct node *node, const char **out_arn, const char 
     scope(text_free) char *name = NULL;
     size_t i = 0;
 
-    while (i < all->n_certificates && node->certificates[i] == CERTIFICATE_FITS)
+    while (i < all->n_certificates && node->certificates[i] == CERTIFICATE_CURRENT)
         i++;
     if (i == all->n_certificates)
         return NULL;
-    name = name_of(all->certificates[i]);
+    name = certificate_path(all->certificates[i]);
     *out_arn = all->certificates[i]->arn;
     if (node->certificates[i] == CERTIFICATE_SENT) {
         *out_expected = "Success";
         return mem_format("commit ssl cert %s", name);
     }
-    *out_expected = "ransaction"; /* "Transaction created", "updated". */
+    *out_expected = "ransaction"; /* Matches "Transaction created" and "Transaction updated". */
     append_lines(&lines, all->certificates[i]->pem);
     return mem_format("set ssl cert %s <<\n%s", name, buffer_text(&lines));
 }
 
-/* HAProxy has taken it: the file follows, for its next start. */
-static void finish(struct node *node, const Balancer__Certificate *certificate)
+/* HAProxy has accepted the certificate; update the file for its next start. */
+static void save_certificate(struct node *node, const Balancer__Certificate *certificate)
 {
-    scope(text_free) char *name = name_of(certificate);
+    scope(text_free) char *name = certificate_path(certificate);
 
     node_file_write(node->dir, name, (struct bytes){certificate->pem.data, certificate->pem.len});
     log_info("balancer.certificate_renewed certificate=%s", certificate->arn);
 }
 
-/* NULL: another configuration has come, and all is compared again. */
+/* Return NULL if a new configuration has arrived, in which case all certificates are compared
+ * again. */
 static enum certificate_state *state_of(struct node *node, const char *arn, size_t *out_index)
 {
     const Balancer__Configuration *all = node->configuration;
@@ -98,8 +99,8 @@ void node_certificate_done(struct node *node, const char *arn)
     if (!state)
         return;
     if (*state == CERTIFICATE_SENT)
-        finish(node, node->configuration->certificates[index]);
-    *state = *state == CERTIFICATE_STALE ? CERTIFICATE_SENT : CERTIFICATE_FITS;
+        save_certificate(node, node->configuration->certificates[index]);
+    *state = *state == CERTIFICATE_STALE ? CERTIFICATE_SENT : CERTIFICATE_CURRENT;
 }
 
 void node_certificate_given_up(struct node *node, const char *arn)
@@ -108,5 +109,5 @@ void node_certificate_given_up(struct node *node, const char *arn)
     enum certificate_state *state = state_of(node, arn, &index);
 
     if (state)
-        *state = CERTIFICATE_FITS;
+        *state = CERTIFICATE_CURRENT;
 }

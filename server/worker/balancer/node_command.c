@@ -9,42 +9,45 @@
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/node_internal.h"
 
-enum { WARY_MS = 250 };
+enum { DRIFT_PAUSE_MS = 250 };
 
-/* ---- questions */
+/* ---- sending commands */
 
-void node_forget_asked(struct node *node)
+void node_clear_pending(struct node *node)
 {
-    for (size_t i = 0; i < node->asked_count; i++) {
-        free(node->asked[i].weight);
-        free(node->asked[i].certificate);
+    for (size_t i = 0; i < node->pending_count; i++) {
+        free(node->pending[i].weight);
+        free(node->pending[i].certificate);
     }
-    node->asked_count = 0;
+    node->pending_count = 0;
 }
 
-/* HAProxy had something else than we thought: the next look shows what. */
-static void drifted(struct node *node, const struct node_asked *asked, const char *answer)
+/* Handle an unexpected response, which means that HAProxy's state differs from ours. The next poll
+ * resynchronizes it. */
+static void handle_drift(struct node *node, const struct pending_command *pending,
+                         const char *answer)
 {
     int len;
 
     answer += strspn(answer, "\r\n ");
     len = (int)strcspn(answer, "\r\n\"");
 
-    if (asked->certificate) {
-        log_error("balancer.certificate_refused certificate=%s answer=\"%.*s\"", asked->certificate,
-                  len, answer);
-        node_certificate_given_up(node, asked->certificate);
+    if (pending->certificate) {
+        log_error("balancer.certificate_refused certificate=%s answer=\"%.*s\"",
+                  pending->certificate, len, answer);
+        node_certificate_given_up(node, pending->certificate);
         return;
     }
-    node->look_ms = 0;
-    if (node->loading.is_on) /* The process was replaced just now. */
+    node->next_poll_ms = 0;
+    if (node->loading.in_progress) /* The process has just been replaced. */
         return;
     log_warning("balancer.drifted answer=\"%.*s\"", len, answer);
-    node->wary_ms = clock_steady_ms() + WARY_MS;
+    node->paused_until_ms = clock_steady_ms() + DRIFT_PAUSE_MS;
 }
 
-/* An answer ends with an empty line. One that says nothing is that line alone. */
-static size_t answer_len(const char *text)
+/* Return the length of the first response in `text`. A response ends with an empty line; an empty
+ * response is just that line. */
+static size_t response_len(const char *text)
 {
     const char *end = strstr(text, "\n\n");
 
@@ -53,36 +56,39 @@ static size_t answer_len(const char *text)
     return end ? (size_t)(end - text) + 2 : strlen(text);
 }
 
-static bool is_obeyed(const struct node_asked *asked, const char *text, size_t len)
+static bool has_succeeded(const struct pending_command *pending, const char *text, size_t len)
 {
-    return asked->expected ? memmem(text, len, asked->expected, strlen(asked->expected)) != NULL
-                           : *text == '\n';
+    return pending->expected
+               ? memmem(text, len, pending->expected, strlen(pending->expected)) != NULL
+               : *text == '\n';
 }
 
-static void answered(void *context, int r, const char *text)
+static void on_response(void *context, int r, const char *text)
 {
     struct node *node = context;
 
-    node->asking = NULL;
+    node->request = NULL;
     if (r < 0 && node->is_direct)
         node->indirect = node->processes.worker;
-    for (size_t i = 0; i < node->asked_count; i++) {
-        const struct node_asked *asked = &node->asked[i];
-        size_t len = answer_len(text);
+    for (size_t i = 0; i < node->pending_count; i++) {
+        const struct pending_command *pending = &node->pending[i];
+        size_t len = response_len(text);
 
-        if (r < 0 || !is_obeyed(asked, text, len)) {
-            drifted(node, asked, text);
+        if (r < 0 || !has_succeeded(pending, text, len)) {
+            handle_drift(node, pending, text);
             break;
         }
-        asked->done(node, asked);
+        pending->done(node, pending);
         text += len;
     }
-    node_forget_asked(node);
+    node_clear_pending(node);
     node_turn(node);
 }
 
-/* Add a command to the lines that will be sent together. Takes what `asked` has, and text. */
-static void add(struct node *node, struct buffer *lines, char *text, struct node_asked asked)
+/* Add a command to the batch in `lines`. Takes ownership of `text` and of the strings in
+ * `pending`. */
+static void add_command(struct node *node, struct buffer *lines, char *text,
+                        struct pending_command pending)
 {
     if (node->is_direct)
         buffer_append_format(lines, "%s%s", lines->len ? ";" : "", text);
@@ -90,23 +96,23 @@ static void add(struct node *node, struct buffer *lines, char *text, struct node
         buffer_append_format(lines, "%s@!%d %s", lines->len ? "\n" : "", node->processes.worker,
                              text);
     free(text);
-    node->asked[node->asked_count++] = asked;
+    node->pending[node->pending_count++] = pending;
 }
 
-static void tell(struct node *node, struct buffer *lines)
+static void send_batch(struct node *node, struct buffer *lines)
 {
-    node->asking = (node->is_direct ? master_ask_worker : master_ask)(
-        node->loop, node->dir, buffer_text(lines), answered, node);
+    node->request = (node->is_direct ? master_request_worker : master_request)(
+        node->loop, node->dir, buffer_text(lines), on_response, node);
 }
 
-/* Takes what `asked` has, and text. */
-static void ask(struct node *node, char *text, struct node_asked asked)
+/* Send a single command. Takes ownership of `text` and of the strings in `pending`. */
+static void send_command(struct node *node, char *text, struct pending_command pending)
 {
     scope(buffer_fini) struct buffer line = {0};
 
     node->is_direct = false;
-    add(node, &line, text, asked);
-    tell(node, &line);
+    add_command(node, &line, text, pending);
+    send_batch(node, &line);
 }
 
 /* ---- slots */
@@ -117,7 +123,7 @@ static char *slot_text(enum slot_command command, uint64_t group, size_t index,
     scope(text_free) char *server = mem_format("g%" PRIu64 "/s%zu", group, index);
 
     switch (command) {
-    case SLOT_FITS:
+    case SLOT_IN_SYNC:
         return NULL;
     case SLOT_CLOSE:
         return mem_format("set server %s state maint", server);
@@ -132,32 +138,33 @@ static char *slot_text(enum slot_command command, uint64_t group, size_t index,
     return NULL;
 }
 
-/* Another configuration may have come meanwhile. That moves slots in memory, but each keeps its
- * index, and its address until a look has found it unused. NULL: the group has gone. */
-static struct slot *slot_of(const struct node *node, const struct node_asked *asked)
+/* Return the slot that a command was for, or NULL if its group is gone. A new configuration may
+ * have arrived meanwhile and moved the slots in memory, but each slot keeps its index, and keeps
+ * its address until a poll finds it unused. */
+static struct slot *slot_of(const struct node *node, const struct pending_command *pending)
 {
     for (size_t i = 0; i < node->configuration->n_groups; i++) {
         const struct slots *slots = &node->groups[i].slots;
 
-        if (slots->group == asked->group && asked->slot < slots->count)
-            return &slots->items[asked->slot];
+        if (slots->group == pending->group && pending->slot < slots->count)
+            return &slots->items[pending->slot];
     }
     return NULL;
 }
 
-/* What is left at a slot that was closed is known after another look. */
-static void slot_obeyed(struct node *node, const struct node_asked *asked)
+/* After closing a slot, another poll is needed to learn how many sessions remain. */
+static void on_slot_done(struct node *node, const struct pending_command *pending)
 {
-    struct slot *slot = slot_of(node, asked);
+    struct slot *slot = slot_of(node, pending);
 
-    if (slot && slot->found.port) /* A group that has gone and come back is looked at first. */
-        slot_done(slot, asked->command);
-    node->looks_next |= asked->command == SLOT_CLOSE;
-    if (asked->command == SLOT_OPEN) /* From now on the target counts as healthy here. */
+    if (slot && slot->found.port) /* A group that was removed and re-added must be polled first. */
+        slot_done(slot, pending->command);
+    node->needs_poll |= pending->command == SLOT_CLOSE;
+    if (pending->command == SLOT_OPEN) /* From now on this node reports the target as healthy. */
         node->changed(node->context);
 }
 
-/* What may be ended in a group now: slots that are open, or what is left at closed ones. */
+/* Which of a group's slots may now be closed, or have their remaining sessions cut. */
 enum may_end { END_NOTHING, END_ALL_BUT_ONE, END_ANY };
 
 static size_t count_open(const struct slots *slots)
@@ -169,7 +176,8 @@ static size_t count_open(const struct slots *slots)
     return count;
 }
 
-/* open_count: how many slots of the group will be open after the commands before this one. */
+/* `open_count` is the number of the group's slots that will be open after the preceding
+ * commands. */
 static bool is_too_early(const struct slot *slot, enum slot_command command, enum may_end may_end,
                          size_t open_count)
 {
@@ -179,42 +187,44 @@ static bool is_too_early(const struct slot *slot, enum slot_command command, enu
            (may_end == END_ALL_BUT_ONE && command == SLOT_CLOSE && open_count == 1);
 }
 
-/* Add what comes next for each slot of a group. A slot that is closed only to get another address
- * is open again before the next is: so all of them are never closed at once. */
+/* Add the next command for each slot of a group. A slot that is closed only to change its address
+ * is reopened before the next one is closed, so that they are never all closed at once. */
 static void add_slots(struct node *node, struct buffer *lines, struct slots *slots,
                       enum may_end may_end)
 {
-    size_t open_count = count_open(slots), before = node->asked_count;
+    size_t open_count = count_open(slots), before = node->pending_count;
     bool is_moving = false;
 
-    for (size_t i = 0; i < slots->count && node->asked_count < ASKED_MOST && !is_moving; i++) {
+    for (size_t i = 0; i < slots->count && node->pending_count < MAX_PENDING_COMMANDS && !is_moving;
+         i++) {
         struct slot *slot = &slots->items[i];
         enum slot_command command = slot_next(slot);
 
         is_moving = command == SLOT_CLOSE && slot->wanted.is_open;
-        if (is_moving && node->asked_count > before)
+        if (is_moving && node->pending_count > before)
             return;
-        if (command == SLOT_FITS || is_too_early(slot, command, may_end, open_count))
+        if (command == SLOT_IN_SYNC || is_too_early(slot, command, may_end, open_count))
             continue;
         open_count -= command == SLOT_CLOSE;
-        if (command == SLOT_OPEN) /* It may get requests before the answer is here. */
-            slot->is_looked_at = false;
-        add(node, lines, slot_text(command, slots->group, i, slot),
-            (struct node_asked){
-                .expected = command == SLOT_ADDRESS ? "chang" : NULL, /* "changed", "no need to". */
-                .done = slot_obeyed,
-                .command = command,
-                .group = slots->group,
-                .slot = i,
-            });
+        if (command == SLOT_OPEN) /* The slot may get requests before the response arrives. */
+            slot->is_polled = false;
+        add_command(node, lines, slot_text(command, slots->group, i, slot),
+                    (struct pending_command){
+                        /* Matches "changed" and "no need to change". */
+                        .expected = command == SLOT_ADDRESS ? "chang" : NULL,
+                        .done = on_slot_done,
+                        .command = command,
+                        .group = slots->group,
+                        .slot = i,
+                    });
     }
 }
 
 /* ---- weights and certificates */
 
-static void weight_obeyed(struct node *node, const struct node_asked *asked)
+static void on_weight_done(struct node *node, const struct pending_command *pending)
 {
-    node_weight_done(node, asked->weight);
+    node_weight_done(node, pending->weight);
 }
 
 static bool change_weight(struct node *node)
@@ -223,14 +233,14 @@ static bool change_weight(struct node *node)
 
     if (!line)
         return false;
-    ask(node, mem_format("set map " WEIGHTS_FILE " %s", line),
-        (struct node_asked){.done = weight_obeyed, .weight = line});
+    send_command(node, mem_format("set map " WEIGHTS_FILE " %s", line),
+                 (struct pending_command){.done = on_weight_done, .weight = line});
     return true;
 }
 
-static void certificate_obeyed(struct node *node, const struct node_asked *asked)
+static void on_certificate_done(struct node *node, const struct pending_command *pending)
 {
-    node_certificate_done(node, asked->certificate);
+    node_certificate_done(node, pending->certificate);
 }
 
 static bool change_certificate(struct node *node)
@@ -240,17 +250,18 @@ static bool change_certificate(struct node *node)
 
     if (!text)
         return false;
-    ask(node, text,
-        (struct node_asked){
-            .expected = expected, .done = certificate_obeyed, .certificate = mem_string(arn)});
+    send_command(node, text,
+                 (struct pending_command){.expected = expected,
+                                          .done = on_certificate_done,
+                                          .certificate = mem_string(arn)});
     return true;
 }
 
-/* During a reload, and for a moment after it, either process may take a connection to the worker's
- * socket. */
+/* Return whether commands may use the HAProxy worker's own socket. During a reload, and briefly
+ * after it, either process may accept a connection to that socket. */
 static bool may_be_direct(const struct node *node)
 {
-    return !node->loading.is_on && node->processes.worker != node->indirect &&
+    return !node->loading.in_progress && node->processes.worker != node->indirect &&
            (node->processes.old_count == 0 ||
             clock_steady_ms() >= node->loading.done_ms + PROXY_CLOSE_S * 1000);
 }
@@ -262,21 +273,21 @@ static bool change_slots(struct node *node, enum may_end may_end)
     node->is_direct = may_be_direct(node);
     for (size_t i = 0; i < node->configuration->n_groups; i++)
         add_slots(node, &lines, &node->groups[i].slots, may_end);
-    if (node->asked_count > 0)
-        tell(node, &lines);
-    return node->asked_count > 0;
+    if (node->pending_count > 0)
+        send_batch(node, &lines);
+    return node->pending_count > 0;
 }
 
-/* Targets come first, then requests go over to their group, and then others may leave the group
- * where they were: at no time does a group get requests that has no target. If a file is to be
- * loaded the new weights are in that, and the last target stays until then. */
+/* The order ensures that a group without targets never gets requests: first open new targets, then
+ * shift requests to their group, and only then close targets in the old group. If a reload is
+ * pending, the new weights come with it, so the last target stays open until then. */
 bool node_command(struct node *node)
 {
-    bool has_to_load = node_needs_load(node);
+    bool needs_load = node_needs_load(node);
 
     if (change_slots(node, END_NOTHING))
         return true;
-    if (!has_to_load && !node->refused && (change_weight(node) || change_certificate(node)))
+    if (!needs_load && !node->refused && (change_weight(node) || change_certificate(node)))
         return true;
-    return change_slots(node, has_to_load ? END_ALL_BUT_ONE : END_ANY);
+    return change_slots(node, needs_load ? END_ALL_BUT_ONE : END_ANY);
 }

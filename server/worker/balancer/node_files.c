@@ -12,12 +12,12 @@
 #include "server/worker/runtime/private_files.h"
 #include "storage/files/file.h"
 
-enum { OWNER_ALONE = 0600, FOLDER_MODE = 0700, READ_MOST = 64 << 20 };
+enum { PRIVATE_FILE_MODE = 0600, PRIVATE_DIR_MODE = 0700, MAX_READ_BYTES = 64 << 20 };
 
-/* Earlier versions had the configuration beside the folder. */
+/* Earlier versions stored the configuration outside the certificates directory. */
 static int move_configuration(const char *dir)
 {
-    scope(text_free) char *former = mem_format("%s/configuration", dir);
+    scope(text_free) char *old_path = mem_format("%s/configuration", dir);
     scope(buffer_fini) struct buffer content = {0};
     int r;
 
@@ -25,16 +25,16 @@ static int move_configuration(const char *dir)
     if (content.len == 0)
         return 0;
     r = node_file_write(dir, CONFIGURATION_FILE, (struct bytes){content.base, content.len});
-    return r < 0 ? err_up(r) : unlink(former) < 0 ? err_new(-errno) : 0;
+    return r < 0 ? err_up(r) : unlink(old_path) < 0 ? err_new(-errno) : 0;
 }
 
-int node_files_init(const char *dir, bool hides)
+int node_files_init(const char *dir, bool keys_in_memory)
 {
-    scope(text_free) char *certificates = mem_format("%s/" CERTIFICATES_FOLDER, dir);
-    int r = mkdir(dir, FOLDER_MODE) < 0 && errno != EEXIST ? err_new(-errno) : 0;
+    scope(text_free) char *certificates = mem_format("%s/" CERTIFICATES_DIR, dir);
+    int r = mkdir(dir, PRIVATE_DIR_MODE) < 0 && errno != EEXIST ? err_new(-errno) : 0;
 
     if (r == 0)
-        r = private_files_folder(certificates, hides);
+        r = private_files_move_dir(certificates, keys_in_memory);
     return r < 0 ? err_up(r) : err_up(move_configuration(dir));
 }
 
@@ -42,7 +42,7 @@ int node_file_write(const char *dir, const char *name, struct bytes content)
 {
     scope(text_free) char *path = mem_format("%s/%s", dir, name);
 
-    return err_up(file_replace(path, content, OWNER_ALONE, FILE_NO_SYNC));
+    return err_up(file_replace(path, content, PRIVATE_FILE_MODE, FILE_NO_SYNC));
 }
 
 void node_file_read(const char *dir, const char *name, struct buffer *out)
@@ -50,7 +50,7 @@ void node_file_read(const char *dir, const char *name, struct buffer *out)
     scope(text_free) char *path = mem_format("%s/%s", dir, name);
     size_t before = out->len;
 
-    if (file_read(path, READ_MOST, out) < 0)
+    if (file_read(path, MAX_READ_BYTES, out) < 0)
         out->len = before;
 }
 
@@ -59,13 +59,12 @@ void node_file_read(const char *dir, const char *name, struct buffer *out)
 static int write_list(const char *dir, const Balancer__Listener *listener)
 {
     scope(buffer_fini) struct buffer lines = {0};
-    scope(text_free) char *name =
-        mem_format(CERTIFICATES_FOLDER "/l%" PRIu64 ".list", listener->seq);
+    scope(text_free) char *name = mem_format(CERTIFICATES_DIR "/l%" PRIu64 ".list", listener->seq);
 
     for (size_t i = 0; i < listener->n_certificates; i++) {
         scope(text_free) char *file = certificate_file(listener->certificates[i]);
 
-        buffer_append_format(&lines, CERTIFICATES_FOLDER "/%s\n", file);
+        buffer_append_format(&lines, CERTIFICATES_DIR "/%s\n", file);
     }
     return err_up(node_file_write(dir, name, (struct bytes){lines.base, lines.len}));
 }
@@ -77,7 +76,7 @@ int node_files_write_certificates(const char *dir, const Balancer__Configuration
     for (size_t i = 0; i < configuration->n_certificates && r == 0; i++) {
         const Balancer__Certificate *certificate = configuration->certificates[i];
         scope(text_free) char *file = certificate_file(certificate->arn);
-        scope(text_free) char *name = mem_format(CERTIFICATES_FOLDER "/%s", file);
+        scope(text_free) char *name = mem_format(CERTIFICATES_DIR "/%s", file);
 
         r = node_file_write(dir, name, (struct bytes){certificate->pem.data, certificate->pem.len});
     }

@@ -1,6 +1,6 @@
 /*
- * The files that HAProxy reads, in the node's directory. They hold keys of certificates: they are
- * for their owner alone.
+ * The files that HAProxy reads, in the node's directory. They contain private keys, so only their
+ * owner can access them.
  */
 #pragma once
 
@@ -9,19 +9,20 @@
 #include "proto/balancer.pb-c.h"
 #include "proto/base/bytes.h"
 
-#define CERTIFICATES_FOLDER "certificates"
+#define CERTIFICATES_DIR "certificates"
 
-/* The configuration of load balancers, as a manager sent it: it has keys, too. */
-#define CONFIGURATION_FILE CERTIFICATES_FOLDER "/configuration"
+/* The load balancer configuration as a manager sent it, which also contains private keys. */
+#define CONFIGURATION_FILE CERTIFICATES_DIR "/configuration"
 
-/* Make the directory and its folders. hides: those with keys are in memory (private_files.h). */
-int node_files_init(const char *dir, bool hides);
+/* Create the directory and its subdirectories. With `keys_in_memory`, the directory that holds keys
+ * is kept in memory (private_files.h). */
+int node_files_init(const char *dir, bool keys_in_memory);
 
-/* Replace a file as a whole. */
+/* Replace a file atomically. */
 int node_file_write(const char *dir, const char *name, struct bytes content);
 
 /* Append a file's content. Nothing is appended if it cannot be read. */
 void node_file_read(const char *dir, const char *name, struct buffer *out);
 
-/* Write all certificates, and the list of them for each listener. */
+/* Write all certificates, and each listener's certificate list. */
 int node_files_write_certificates(const char *dir, const Balancer__Configuration *configuration);

@@ -12,7 +12,7 @@ enum {
     UNHEALTHY = STATE__HEALTH_STATE__HEALTH_UNHEALTHY
 };
 
-/* ---- which targets there are */
+/* ---- assigning targets to slots */
 
 static void grow(struct node_group *group, size_t count)
 {
@@ -22,8 +22,8 @@ static void grow(struct node_group *group, size_t count)
         group->checks[group->checks_count] = NULL;
 }
 
-/* The slot in which HAProxy has this target already: a former agent has put it there. */
-static struct slot *slot_found(struct node_group *group, const Balancer__Target *target)
+/* Claim the slot in which HAProxy already has this target, where a previous agent put it. */
+static struct slot *claim_existing_slot(struct node_group *group, const Balancer__Target *target)
 {
     for (size_t i = 0; i < group->slots.count; i++) {
         struct slot *slot = &group->slots.items[i];
@@ -41,15 +41,15 @@ static struct slot *slot_found(struct node_group *group, const Balancer__Target 
 static struct slot *slot_for(struct node_group *group, const Balancer__TargetGroup *wanted,
                              const Balancer__Target *target)
 {
-    struct slot *slot = slot_found(group, target);
-    size_t most = wanted->n_targets > group->slots.count ? wanted->n_targets : group->slots.count;
+    struct slot *slot = claim_existing_slot(group, target);
+    size_t needed = wanted->n_targets > group->slots.count ? wanted->n_targets : group->slots.count;
 
     if (!slot)
-        slot = slots_take(&group->slots, target->number, target->address, target->port);
+        slot = slots_assign(&group->slots, target->number, target->address, target->port);
     if (slot)
         return slot;
-    grow(group, slots_for(most));
-    return slots_take(&group->slots, target->number, target->address, target->port);
+    grow(group, slots_for(needed));
+    return slots_assign(&group->slots, target->number, target->address, target->port);
 }
 
 static struct target_checks *checks_for(const struct node_group_config *config,
@@ -70,27 +70,28 @@ static struct target_checks *checks_for(const struct node_group_config *config,
     return target_checks_new(config->loop, &checks);
 }
 
-/* Find the slots of targets that were there before. They mostly stand in the order of targets, so
- * the next is looked for behind the last. */
-static void find_places(struct node_group *group, const Balancer__TargetGroup *wanted)
+/* Find the slots of existing targets. Slots are mostly in target order, so each search starts after
+ * the previous match. */
+static void find_slots(struct node_group *group, const Balancer__TargetGroup *wanted)
 {
     size_t at = 0;
 
-    group->places = mem_resize(group->places, wanted->n_targets + 1, sizeof *group->places);
+    group->slot_indexes =
+        mem_resize(group->slot_indexes, wanted->n_targets + 1, sizeof *group->slot_indexes);
     for (size_t i = 0; i < wanted->n_targets; i++) {
-        group->places[i] = slots_find(&group->slots, wanted->targets[i]->number, at);
-        if (group->places[i] != NO_SLOT)
-            at = group->places[i] + 1;
+        group->slot_indexes[i] = slots_find(&group->slots, wanted->targets[i]->number, at);
+        if (group->slot_indexes[i] != NO_SLOT)
+            at = group->slot_indexes[i] + 1;
     }
 }
 
-static void leave_others(struct node_group *group, const Balancer__TargetGroup *wanted)
+static void release_removed_targets(struct node_group *group, const Balancer__TargetGroup *wanted)
 {
     bool *stays = mem_new_array(bool, group->slots.count + 1);
 
     for (size_t i = 0; i < wanted->n_targets; i++)
-        if (group->places[i] != NO_SLOT)
-            stays[group->places[i]] = true;
+        if (group->slot_indexes[i] != NO_SLOT)
+            stays[group->slot_indexes[i]] = true;
     for (size_t i = 0; i < group->slots.count; i++) {
         if (!group->slots.items[i].target || stays[i])
             continue;
@@ -106,63 +107,63 @@ void node_group_use(struct node_group *group, const struct node_group_config *co
     group->slots.group = wanted->seq;
     if (group->slots.count == 0)
         grow(group, slots_for(wanted->n_targets));
-    find_places(group, wanted);
-    leave_others(group, wanted);
+    find_slots(group, wanted);
+    release_removed_targets(group, wanted);
     for (size_t i = 0; i < wanted->n_targets; i++) {
         const Balancer__Target *target = wanted->targets[i];
         struct slot *slot;
 
-        if (group->places[i] == NO_SLOT)
-            group->places[i] = (size_t)(slot_for(group, wanted, target) - group->slots.items);
-        slot = &group->slots.items[group->places[i]];
-        slot->is_leaving = false; /* It may have come back. */
-        if (group->checks[group->places[i]])
-            target_checks_use(group->checks[group->places[i]], wanted);
+        if (group->slot_indexes[i] == NO_SLOT)
+            group->slot_indexes[i] = (size_t)(slot_for(group, wanted, target) - group->slots.items);
+        slot = &group->slots.items[group->slot_indexes[i]];
+        slot->is_leaving = false; /* The target may have been registered again. */
+        if (group->checks[group->slot_indexes[i]])
+            target_checks_use(group->checks[group->slot_indexes[i]], wanted);
         else
-            group->checks[group->places[i]] = checks_for(config, wanted, target, slot);
+            group->checks[group->slot_indexes[i]] = checks_for(config, wanted, target, slot);
     }
 }
 
-/* ---- who gets requests */
+/* ---- choosing the targets that get requests */
 
-/* How well a target suits; the best ones get requests. */
-enum suits { SUITS_NOT, SUITS_IF_ALL_ARE_SICK, SUITS_OTHER_NODES, SUITS_HERE };
+/* How suitable a target is; only the best ones get requests. */
+enum suitability { UNSUITABLE, LAST_RESORT, HEALTHY_ELSEWHERE, HEALTHY_HERE };
 
-/* All of a group's requests may come to new targets from one moment to the next, when a deployment
- * shifts them: by then another node has found them healthy, and maybe this one not yet. */
-static enum suits suits(const struct node_group *group, const Balancer__TargetGroup *wanted,
-                        size_t i)
+/* A deployment can shift all of a group's requests to new targets at once. By then another node has
+ * found them healthy, but this node may not have yet. */
+static enum suitability suitability(const struct node_group *group,
+                                    const Balancer__TargetGroup *wanted, size_t i)
 {
     const Balancer__Target *target = wanted->targets[i];
 
     if (target->draining)
-        return SUITS_NOT;
-    switch ((int)target_health(group->checks[group->places[i]])) {
+        return UNSUITABLE;
+    switch ((int)target_health(group->checks[group->slot_indexes[i]])) {
     case HEALTHY:
-        return SUITS_HERE;
+        return HEALTHY_HERE;
     case UNHEALTHY:
-        return SUITS_IF_ALL_ARE_SICK;
+        return LAST_RESORT;
     default:
-        return (int)target->health == HEALTHY ? SUITS_OTHER_NODES : SUITS_NOT;
+        return (int)target->health == HEALTHY ? HEALTHY_ELSEWHERE : UNSUITABLE;
     }
 }
 
-/* Of two that suit equally well, the one in the node's own zone is the better. */
+/* Between equally suitable targets, the one in the node's own zone ranks higher. */
 static int rank(const struct node_group *group, const Balancer__TargetGroup *wanted, size_t i)
 {
-    enum suits how = suits(group, wanted, i);
+    enum suitability how = suitability(group, wanted, i);
 
-    return how == SUITS_NOT ? 0 : 2 * (int)how - wanted->targets[i]->is_in_other_zone;
+    return how == UNSUITABLE ? 0 : 2 * (int)how - wanted->targets[i]->is_in_other_zone;
 }
 
-/* Application load balancers have neither attribute: they cut what is left at a target that has
- * gone, and nothing at an unhealthy one. */
-static bool cuts_at_gone(const Balancer__TargetGroup *wanted)
+/* Application load balancers have neither attribute: they cut the remaining sessions of a
+ * deregistered target, and none of an unhealthy one. */
+static bool cuts_deregistered(const Balancer__TargetGroup *wanted)
 {
     return !SETTING_IS(wanted, "deregistration_delay.connection_termination.enabled", "false");
 }
 
-static bool cuts_at_unhealthy(const Balancer__TargetGroup *wanted)
+static bool cuts_unhealthy(const Balancer__TargetGroup *wanted)
 {
     return SETTING_IS(wanted, "target_health_state.unhealthy.connection_termination.enabled",
                       "true");
@@ -176,16 +177,16 @@ void node_group_decide(struct node_group *group, const Balancer__TargetGroup *wa
     for (size_t i = 0; i < wanted->n_targets; i++)
         if (rank(group, wanted, i) > best)
             best = rank(group, wanted, i);
-    cuts = best > 2 * SUITS_IF_ALL_ARE_SICK && cuts_at_unhealthy(wanted);
+    cuts = best > 2 * LAST_RESORT && cuts_unhealthy(wanted);
     for (size_t i = 0; i < wanted->n_targets; i++) {
-        struct slot *slot = &group->slots.items[group->places[i]];
+        struct slot *slot = &group->slots.items[group->slot_indexes[i]];
 
         slot->wanted.is_open = rank(group, wanted, i) == best;
-        slot->is_to_cut = cuts && suits(group, wanted, i) == SUITS_IF_ALL_ARE_SICK;
+        slot->must_cut = cuts && suitability(group, wanted, i) == LAST_RESORT;
     }
-    cuts = cuts_at_gone(wanted);
+    cuts = cuts_deregistered(wanted);
     for (size_t i = 0; i < group->slots.count; i++)
-        group->slots.items[i].is_to_cut |= cuts && group->slots.items[i].is_leaving;
+        group->slots.items[i].must_cut |= cuts && group->slots.items[i].is_leaving;
 }
 
 Balancer__UdpGroup *node_group_for_relay(const struct node_group *group,
@@ -197,10 +198,10 @@ Balancer__UdpGroup *node_group_for_relay(const struct node_group *group,
     out->seq = wanted->seq;
     out->is_sticky = SETTING_IS(wanted, "stickiness.enabled", "true");
     out->sends_proxy = SETTING_IS(wanted, "proxy_protocol_v2.enabled", "true");
-    out->ends_flows_at_gone = cuts_at_gone(wanted);
+    out->ends_flows_at_gone = cuts_deregistered(wanted);
     out->targets = mem_new_array(Balancer__UdpTarget *, wanted->n_targets + 1);
     for (size_t i = 0; i < wanted->n_targets; i++) {
-        const struct slot *slot = &group->slots.items[group->places[i]];
+        const struct slot *slot = &group->slots.items[group->slot_indexes[i]];
         Balancer__UdpTarget *target = mem_new(Balancer__UdpTarget);
 
         balancer__udp_target__init(target);
@@ -208,37 +209,38 @@ Balancer__UdpGroup *node_group_for_relay(const struct node_group *group,
         target->address = mem_string(slot->wanted.address);
         target->port = slot->wanted.port;
         target->is_open = slot->wanted.is_open;
-        target->ends_flows = slot->is_to_cut;
+        target->ends_flows = slot->must_cut;
         out->targets[out->n_targets++] = target;
     }
     return out;
 }
 
-static bool is_at(const struct slot *slot, const struct server_row *row)
+static bool matches_row(const struct slot *slot, const struct server_row *row)
 {
     return slot->target && slot->wanted.port == row->port &&
            strcmp(slot->wanted.address, row->address) == 0;
 }
 
-/* An address has no slot if its target went while no agent ran, and two if it came back. */
+/* An address has no slot if its target was removed while no agent was running, and two slots if the
+ * target came back. */
 bool node_group_cuts(const struct node_group *group, const Balancer__TargetGroup *wanted,
                      const struct server_row *row)
 {
     bool has_slot = false;
 
     for (size_t i = 0; i < group->slots.count; i++) {
-        if (!is_at(&group->slots.items[i], row))
+        if (!matches_row(&group->slots.items[i], row))
             continue;
-        if (group->slots.items[i].is_to_cut)
+        if (group->slots.items[i].must_cut)
             return true;
         has_slot = true;
     }
-    return !has_slot && cuts_at_gone(wanted);
+    return !has_slot && cuts_deregistered(wanted);
 }
 
-/* ---- what HAProxy has */
+/* ---- HAProxy's state */
 
-static void see_slot(struct node_group *group, const struct server_row *row)
+static void observe_slot(struct node_group *group, const struct server_row *row)
 {
     struct slot *slot;
 
@@ -249,37 +251,38 @@ static void see_slot(struct node_group *group, const struct server_row *row)
     slot->found.port = row->port;
     slot->found.is_open = row->is_open;
     slot->sessions = row->sessions;
-    slot->is_looked_at = true;
+    slot->is_polled = true;
 }
 
-/* A process that was replaced has the same targets, maybe elsewhere, and cannot be told to close
- * one. While its clients may ask it again, what is open there counts as a session. */
-static void see_old(struct node_group *group, const struct server_row *row, bool is_asked)
+/* A replaced process has the same targets, possibly in other slots, and cannot be told to close
+ * one. While its clients may still send it requests, an open server there counts as one session. */
+static void observe_old_server(struct node_group *group, const struct server_row *row,
+                               bool may_get_requests)
 {
-    uint32_t sessions = row->sessions + (is_asked && row->is_open);
+    uint32_t sessions = row->sessions + (may_get_requests && row->is_open);
 
     for (size_t i = 0; i < group->slots.count && sessions > 0; i++) {
         struct slot *slot = &group->slots.items[i];
 
-        if (is_at(slot, row))
+        if (matches_row(slot, row))
             slot->sessions += sessions;
     }
 }
 
-void node_group_see(struct node_group *group, const struct seen *seen)
+void node_group_observe(struct node_group *group, const struct poll_result *polled)
 {
-    traffic_see(&group->traffic, TRAFFIC_OF_GROUP, group->slots.group, seen);
-    for (size_t i = 0; i < seen->count; i++)
-        if (seen->rows[i].server.group == group->slots.group &&
-            seen->rows[i].pid == seen->processes.worker)
-            see_slot(group, &seen->rows[i].server);
-    for (size_t i = 0; i < seen->count; i++)
-        if (seen->rows[i].server.group == group->slots.group &&
-            seen->rows[i].pid != seen->processes.worker)
-            see_old(group, &seen->rows[i].server, seen->is_old_asked);
+    traffic_observe(&group->traffic, TRAFFIC_OF_GROUP, group->slots.group, polled);
+    for (size_t i = 0; i < polled->count; i++)
+        if (polled->rows[i].server.group == group->slots.group &&
+            polled->rows[i].pid == polled->processes.worker)
+            observe_slot(group, &polled->rows[i].server);
+    for (size_t i = 0; i < polled->count; i++)
+        if (polled->rows[i].server.group == group->slots.group &&
+            polled->rows[i].pid != polled->processes.worker)
+            observe_old_server(group, &polled->rows[i].server, polled->old_may_get_requests);
     for (size_t i = 0; i < group->slots.count; i++) {
-        group->slots.items[i].is_looked_at &= !seen->is_partial;
-        slot_settle(&group->slots.items[i]);
+        group->slots.items[i].is_polled &= !polled->is_partial;
+        slot_free_if_idle(&group->slots.items[i]);
     }
 }
 
@@ -287,24 +290,24 @@ void node_group_see(struct node_group *group, const struct seen *seen)
 
 static bool is_idle(const struct slot *slot)
 {
-    return !slot->found.is_open && slot->is_looked_at && slot->sessions == 0;
+    return !slot->found.is_open && slot->is_polled && slot->sessions == 0;
 }
 
-bool node_group_waits(const struct node_group *group, const Balancer__TargetGroup *wanted)
+bool node_group_is_draining(const struct node_group *group, const Balancer__TargetGroup *wanted)
 {
     for (size_t i = 0; i < group->slots.count; i++)
-        if (group->slots.items[i].is_leaving && group->slots.items[i].is_to_cut)
+        if (group->slots.items[i].is_leaving && group->slots.items[i].must_cut)
             return true;
     for (size_t i = 0; i < wanted->n_targets; i++)
-        if (wanted->targets[i]->draining && !is_idle(&group->slots.items[group->places[i]]))
+        if (wanted->targets[i]->draining && !is_idle(&group->slots.items[group->slot_indexes[i]]))
             return true;
     return false;
 }
 
-/* A target that is to get requests is healthy once it does: until then the leader must not rely on
- * it. */
-static State__HealthState health_told(const struct target_checks *checks, const struct slot *slot,
-                                      const Balancer__Target *target)
+/* Return the health to report. A target that should get requests is reported healthy only once it
+ * does get them; until then the leader must not rely on it. */
+static State__HealthState reported_health(const struct target_checks *checks,
+                                          const struct slot *slot, const Balancer__Target *target)
 {
     State__HealthState health = target_health(checks);
     bool is_spare = target->draining || (target->is_in_other_zone && !slot->wanted.is_open);
@@ -315,34 +318,34 @@ static State__HealthState health_told(const struct target_checks *checks, const 
 }
 
 static Balancer__TargetReport *report_new(const struct node_group *group,
-                                          const Balancer__Target *target, size_t place,
-                                          enum node_service service)
+                                          const Balancer__Target *target, size_t slot_index,
+                                          enum node_proxy_state service)
 {
     Balancer__TargetReport *report = mem_new(Balancer__TargetReport);
-    const struct target_checks *checks = group->checks[place];
+    const struct target_checks *checks = group->checks[slot_index];
 
     balancer__target_report__init(report);
     report->group_seq = group->slots.group;
     report->number = target->number;
-    report->health = service == NODE_SERVES
-                         ? health_told(checks, &group->slots.items[place], target)
+    report->health = service == NODE_PROXY_SERVING
+                         ? reported_health(checks, &group->slots.items[slot_index], target)
                          : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     report->reason = mem_string(target_reason(checks));
-    report->description = mem_string(target_text(checks));
-    report->idle =
-        target->draining && (service == NODE_IS_GONE || is_idle(&group->slots.items[place]));
+    report->description = mem_string(target_health_description(checks));
+    report->idle = target->draining &&
+                   (service == NODE_PROXY_DOWN || is_idle(&group->slots.items[slot_index]));
     return report;
 }
 
 void node_group_report(const struct node_group *group, const Balancer__TargetGroup *wanted,
-                       enum node_service service, Balancer__BalanceRequest *request)
+                       enum node_proxy_state service, Balancer__BalanceRequest *request)
 {
     size_t count = request->n_targets + wanted->n_targets;
 
     request->targets = mem_resize(request->targets, count + 1, sizeof *request->targets);
     for (size_t i = 0; i < wanted->n_targets; i++)
         request->targets[request->n_targets++] =
-            report_new(group, wanted->targets[i], group->places[i], service);
+            report_new(group, wanted->targets[i], group->slot_indexes[i], service);
 }
 
 void node_group_fini(struct node_group *group)
@@ -350,7 +353,7 @@ void node_group_fini(struct node_group *group)
     for (size_t i = 0; i < group->checks_count; i++)
         target_checks_close(group->checks[i]);
     free(group->checks);
-    free(group->places);
+    free(group->slot_indexes);
     traffic_fini(&group->traffic);
     slots_fini(&group->slots);
 }

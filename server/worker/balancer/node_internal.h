@@ -1,7 +1,8 @@
 /*
- * A node's state, for the files that make it up: node.c (life, configuration, reports), node_turn.c
- * (what is done next), node_command.c (what is changed while HAProxy runs), node_load.c (files,
- * starts and reloads), node_old.c (processes that were replaced), node_udp.c (the UDP relay).
+ * A node's state, shared by the files that implement it: node.c (lifecycle, configuration,
+ * reports), node_turn.c (choosing the next step), node_command.c (runtime changes to HAProxy),
+ * node_load.c (files, starts and reloads), node_old.c (replaced processes) and node_udp.c (the UDP
+ * relay).
  */
 #pragma once
 
@@ -16,77 +17,78 @@
 #include "server/worker/balancer/node_group.h"
 #include "server/worker/balancer/requests.h"
 
-/* A file of another shape that HAProxy is to take over. */
+/* A start or reload of HAProxy with a configuration file of a new shape. */
 struct loading {
-    bool is_on;
+    bool in_progress;
     uint64_t since_ms;
-    uint64_t done_ms; /* When the last one served. */
+    uint64_t done_ms; /* When the last load succeeded. */
     char shape[SHAPE_CHARS + 1];
-    pid_t from; /* The worker that served before; 0: none. */
+    pid_t previous_worker; /* The HAProxy worker that served before; 0 if none. */
     uint32_t failures;
-    struct buffer before; /* The file that was there. */
-    off_t log_len;        /* Of HAProxy's log, at the beginning. */
+    struct buffer before; /* The previous configuration file. */
+    off_t log_len;        /* Length of HAProxy's log when the load started. */
 };
 
-/* A listener for which HAProxy has refused its whole configuration. */
+/* A listener that made HAProxy refuse its whole configuration. */
 struct refusal {
     uint64_t listener;
-    uint64_t digest; /* Of what it was. */
-    char *text;      /* HAProxy's words. */
+    uint64_t digest; /* Digest of the listener as it was refused. */
+    char *text;      /* HAProxy's error message. */
 };
 
-/* Why a listener is not served. NULL: it is. */
+/* Why a listener is not served; NULL if it is. */
 struct listener_problems {
     char *whole;
-    char *ipv6; /* At its IPv6 address alone. */
+    char *ipv6; /* A problem that affects only its IPv6 address. */
 };
 
-enum { OLD_PROCESSES_MOST = 32 };
+enum { MAX_OLD_PROCESSES = 32 };
 
 struct deleted_listener {
     uint64_t seq;
-    uint64_t until_ms; /* Its connections may go on until then. */
+    uint64_t until_ms; /* Its connections may continue until this time. */
 };
 
-/* Processes that were replaced, and what is to be cut in them as of the last look. */
+/* Replaced processes, and the sessions to cut in them as of the last poll. */
 struct old_processes {
-    size_t most;                  /* Beyond so many, one is ended with its connections. */
-    pid_t pids[OLD_WORKERS_MOST]; /* Those that have such sessions, and are yet to be asked. */
+    size_t max_count; /* Beyond this many processes, one is terminated with its connections. */
+    /* Processes with sessions to cut that have not been queried yet. */
+    pid_t pids[MAX_OLD_WORKERS];
     size_t pid_count;
-    struct seen_row *servers;
+    struct polled_server *servers;
     size_t server_count;
     struct deleted_listener *deleted;
     size_t deleted_count;
 };
 
-enum { ASKED_MOST = 128 };
+enum { MAX_PENDING_COMMANDS = 128 };
 
-/* A command that HAProxy is carrying out. */
-struct node_asked {
-    const char *expected; /* In its answer, if it has done so; NULL: an empty line. */
-    void (*done)(struct node *node, const struct node_asked *asked);
+/* A command that was sent to HAProxy and awaits its response. */
+struct pending_command {
+    const char *expected; /* Substring of a successful response; NULL if that is an empty line. */
+    void (*done)(struct node *node, const struct pending_command *pending);
     enum slot_command command;
-    uint64_t group; /* With the next: the slot, if the command is for one. */
+    uint64_t group; /* `group` and `slot` identify the slot, for slot commands. */
     size_t slot;
-    char *weight;      /* The line of the map, or NULL. */
+    char *weight;      /* The line of the weights map, or NULL. */
     char *certificate; /* The ARN, or NULL. */
 };
 
-/* Whether HAProxy has a certificate as it should be. */
-enum certificate_state { CERTIFICATE_FITS, CERTIFICATE_STALE, CERTIFICATE_SENT };
+/* Whether HAProxy has the current version of a certificate. */
+enum certificate_state { CERTIFICATE_CURRENT, CERTIFICATE_STALE, CERTIFICATE_SENT };
 
-/* What is known of the UDP relay. */
+/* The known state of the UDP relay. */
 struct node_udp {
-    uv_process_t *child;         /* If this agent has started it. */
-    bool is_gone;                /* Its socket has refused a call, and it was not started since. */
-    uint64_t start_ms;           /* It is not started again before this time. */
-    bool is_stale;               /* It needs another plan now, */
-    uint64_t poll_ms;            /* or else at this time. */
-    Balancer__UdpPlan *sent;     /* Not answered yet, or NULL. */
-    Balancer__UdpPlan *plan;     /* The last one that it has answered. NULL: none. */
-    Balancer__UdpStatus *status; /* That answer. NULL: nothing is known yet. */
-    Balancer__Measurements *counts; /* Not reported yet, or NULL. */
-    uint64_t evicted_flows;         /* Not logged yet. */
+    uv_process_t *child; /* Set if this agent started the relay. */
+    bool is_gone;        /* Its socket refused a connection, and it has not been started since. */
+    uint64_t start_ms;   /* Earliest time for the next start. */
+    bool is_stale;       /* The relay needs a new plan now. */
+    uint64_t poll_ms;    /* When to send a plan even if nothing has changed. */
+    Balancer__UdpPlan *sent;     /* The plan that awaits a response, or NULL. */
+    Balancer__UdpPlan *plan;     /* The last plan that the relay acknowledged, or NULL. */
+    Balancer__UdpStatus *status; /* The relay's response to `plan`; NULL if nothing is known yet. */
+    Balancer__Measurements *counts; /* Counters not reported yet, or NULL. */
+    uint64_t evicted_flows;         /* Evictions not logged yet. */
     struct log_quota evicted_quota, failed_quota;
 };
 
@@ -96,154 +98,167 @@ struct node {
     char *source; /* As in node_config. */
     void (*changed)(void *context);
     void *context;
-    uv_timer_t timer; /* For the next turn. */
+    uv_timer_t timer; /* Schedules the next turn. */
 
-    Balancer__Configuration *configuration; /* NULL: none yet. */
+    Balancer__Configuration *configuration; /* NULL until the first one arrives. */
     uint64_t version;
-    uint64_t done_version;
-    uint64_t doubt_ms; /* Until then HAProxy is not started: the configuration is the kept one. */
-    struct node_group *groups;          /* For each of the configuration's, in its order. */
-    struct listener_problems *problems; /* For each listener. */
-    uint64_t trial_ms;                  /* When those with problems are tried again. */
+    uint64_t applied_version;
+    /* HAProxy is not started before this time, because the configuration is only the saved one. */
+    uint64_t hold_start_ms;
+    struct node_group *groups;          /* One per group in the configuration, in the same order. */
+    struct listener_problems *problems; /* One per listener. */
+    uint64_t trial_ms;                  /* When listeners with problems are retried. */
 
     struct requests *requests;
     struct proxy *proxy;
-    struct look *looking; /* What HAProxy is being asked, or NULL, like the next. */
-    struct master_ask *asking;
-    struct node_asked asked[ASKED_MOST]; /* In the order of its answers. */
-    size_t asked_count;
-    bool is_direct; /* They go to the worker's own socket, and not by way of the master. */
-    pid_t indirect; /* A worker that has not answered there. */
-    struct processes processes; /* As last seen. */
-    bool has_news;              /* The health of a target has changed. */
-    bool serves;                /* HAProxy does, so what is known of targets is worth saying. */
-    bool is_seen;               /* HAProxy was looked at once, so slots may get targets. */
-    bool looks_next;            /* When nothing is left to be changed: sessions may have ended. */
-    bool is_fresh;              /* It was looked at just now, before this turn. */
-    uint64_t look_ms;           /* When to look again. */
-    uint64_t seen_ms;           /* When HAProxy last answered a look. */
-    uint64_t wary_ms; /* Until then nothing is changed: an answer did not fit what we know. */
+    /* The poll in progress, or NULL. Likewise `request` is the request in progress. */
+    struct proxy_poll *polling;
+    struct master_request *request;
+    struct pending_command pending[MAX_PENDING_COMMANDS]; /* In the order of HAProxy's responses. */
+    size_t pending_count;
+    /* The pending commands use the HAProxy worker's own socket instead of the master's. */
+    bool is_direct;
+    pid_t indirect;             /* An HAProxy worker that did not respond on its own socket. */
+    struct processes processes; /* As of the last poll. */
+    bool health_changed;        /* The health of a target has changed. */
+    bool serves;                /* HAProxy is serving, so target health is worth reporting. */
+    bool was_polled; /* HAProxy has been polled at least once, so targets may be assigned to slots.
+                      */
+    bool needs_poll; /* Poll as soon as no changes are left, because sessions may have ended. */
+    bool is_fresh;   /* HAProxy was polled immediately before this turn. */
+    uint64_t next_poll_ms; /* When to poll next. */
+    uint64_t polled_ms;    /* When HAProxy last responded to a poll. */
+    uint64_t
+        paused_until_ms; /* No commands are sent before this time, after an unexpected response. */
 
-    char shape[SHAPE_CHARS + 1]; /* Of the file that HAProxy runs with, as it says itself. */
-    struct buffer file;          /* That HAProxy runs with. */
-    struct buffer weights;       /* Those that it has. */
-    char *wanted_shape; /* Of the file that it should have. NULL: to be worked out again, */
-    struct buffer wanted_weights;         /* and these with it, */
-    enum certificate_state *certificates; /* and this, for each of the configuration's. */
+    /* Shape of the file that HAProxy is running with, as HAProxy reports it. */
+    char shape[SHAPE_CHARS + 1];
+    struct buffer file;           /* The configuration file that HAProxy is running with. */
+    struct buffer weights;        /* HAProxy's current weights map. */
+    char *wanted_shape;           /* Shape of the desired file; NULL if it must be recomputed. */
+    struct buffer wanted_weights; /* The desired weights map, recomputed with `wanted_shape`. */
+    /* One per certificate in the configuration, recomputed with `wanted_shape`. */
+    enum certificate_state *certificates;
     struct loading loading;
     struct old_processes old;
     struct node_udp udp;
     struct refusal *refusals;
     size_t refusal_count;
     char *refused;        /* The shape that HAProxy has refused, or NULL. */
-    uint64_t load_ms;     /* Not before this is the next file loaded. */
+    uint64_t load_ms;     /* Earliest time for the next load. */
     uint64_t started_ms;  /* When HAProxy was last started. */
-    uint32_t start_count; /* Starts in a row after which it did not serve. */
+    uint32_t start_count; /* Consecutive starts after which HAProxy did not serve. */
 };
 
-/* Go on now, or after what else happens in this iteration of the loop. */
+/* Run a turn now (node_turn), or later in this iteration of the loop (node_wake). */
 void node_turn(struct node *node);
 void node_wake(struct node *node);
 
-/* Decide which targets get requests, if the health of one has changed. */
+/* Decide which targets get requests, if any target's health has changed. */
 void node_decide(struct node *node);
 
-/* Give slots to the targets of the configuration, and decide which get requests. */
-void node_settle_targets(struct node *node);
+/* Assign slots to the configuration's targets, and decide which get requests. */
+void node_assign_targets(struct node *node);
 
-/* Add a listener's problem to a report. Copies text, which is NULL if there is none. */
+/* Add a listener's problem to a report. Copies `text`; does nothing if it is NULL. */
 void node_report_problem(Balancer__BalanceRequest *request, uint64_t listener_seq,
                          const char *text);
 
 /* ---- node_udp.c */
 
-/* Send the relay its plan, if that is due, and start it if it does not run. False: not due. */
+/* Send the relay its plan if that is due, and start the relay if it is not running. Return false if
+ * nothing was due. */
 bool node_udp_send(struct node *node, uint64_t now_ms);
 
-/* Add to a report what the relay knows: targets with flows are not idle, and ports may be closed.
- */
+/* Add the relay's state to a report: targets with flows are not idle, and ports may have failed to
+ * open. */
 void node_udp_report(const struct node *node, Balancer__BalanceRequest *request);
 
-/* Add the open flows, and what was counted since the last time. */
+/* Add the open flows, and the counters since the last call. */
 void node_udp_measure(struct node *node, Balancer__Measurements *all);
 
-/* Its part of node_list_listeners(). */
+/* Append the UDP part of node_list_listeners(). */
 void node_udp_list(const struct node *node, struct buffer *out);
 
-/* The relay goes on. */
+/* The relay keeps running. */
 void node_udp_fini(struct node *node);
 
 /* ---- node_command.c */
 
-/* Tell HAProxy the next things that it does not have as it should. False: it has all. */
+/* Send HAProxy the next commands that bring it to the desired state. Return false if it is already
+ * there. */
 bool node_command(struct node *node);
 
-/* Free what is kept of the commands under way. */
-void node_forget_asked(struct node *node);
+/* Free the records of the pending commands. */
+void node_clear_pending(struct node *node);
 
 /* ---- node_load.c */
 
 /* Find out which listeners cannot be opened. */
 void node_try_listeners(struct node *node);
 
-/* What HAProxy should have may have changed. */
-void node_plan_again(struct node *node);
+/* Invalidate the desired file and weights, so that they are recomputed. */
+void node_invalidate_plan(struct node *node);
 
-/* Whether HAProxy needs a file of another shape than it has. */
+/* Return whether HAProxy needs a file of a different shape than it has. */
 bool node_needs_load(struct node *node);
 
-/* Write the files, and have HAProxy read them. Starts it if it does not run. */
+/* Write the files and reload HAProxy, or start it if it is not running. */
 void node_load(struct node *node);
 
-/* HAProxy was looked at: has it taken over the file? */
-void node_load_seen(struct node *node, const struct processes *processes);
+/* After a poll, check whether HAProxy has loaded the new file. */
+void node_check_load(struct node *node, const struct processes *processes);
 
-/* HAProxy has ended. If it did not take its file, the next may do without what it refused. */
+/* Handle HAProxy's exit. If it refused its file, the next file may omit the offending listener. */
 void node_start_failed(struct node *node);
 
-/* The next line of the map of weights that HAProxy has not: gives "KEY VALUE", or NULL. */
+/* Return the next line of the weights map that HAProxy lacks, as "KEY VALUE", or NULL. The caller
+ * frees the result. */
 char *node_next_weight(struct node *node);
 
-/* HAProxy has this line now. */
+/* Record that HAProxy now has this line. */
 void node_weight_done(struct node *node, const char *line);
 
 /* ---- node_old.c */
 
-/* Note the listeners that the next configuration no longer has. */
-void node_note_deleted(struct node *node, const Balancer__Configuration *next);
+/* Record the listeners that `next` no longer has. */
+void node_record_deleted(struct node *node, const Balancer__Configuration *next);
 
-/* HAProxy was looked at: find the sessions to cut, and end a process if there are too many. */
-void node_see_old(struct node *node, const struct seen *seen);
+/* After a poll, find the sessions to cut, and terminate a replaced process if there are too
+ * many. */
+void node_observe_old(struct node *node, const struct poll_result *polled);
 
-/* Cut them in the next process. False: none is left. */
+/* Cut those sessions in the next replaced process. Return false if no process is left. */
 bool node_cut_old(struct node *node);
 
 void node_old_fini(struct node *node);
 
 /* ---- node_refusals.c */
 
-/* HAProxy has refused its file: find out by its log which listener is to blame. False: none is. */
-bool node_learn_refusal(struct node *node);
+/* After HAProxy has refused its file, find the offending listener from its log. Return false if
+ * there is none. */
+bool node_find_refusal(struct node *node);
 
-/* Why HAProxy refuses this listener; NULL: it has not, or the listener was another. Borrowed. */
+/* Return why HAProxy refused this listener, or NULL if it did not or the listener has changed
+ * since. The string is borrowed. */
 const char *node_refusal(const struct node *node, const Balancer__Listener *listener);
 
-/* The present length of HAProxy's log, which begins anew when it has grown long. */
+/* Return the current length of HAProxy's log, truncating the log first if it has grown too long. */
 off_t node_log_len(const struct node *node);
 
 void node_refusals_fini(struct node *node);
 
 /* ---- node_certificates.c */
 
-/* Find out which certificates were renewed since HAProxy has read them. */
+/* Find out which certificates were renewed since HAProxy read them. */
 void node_compare_certificates(struct node *node);
 
-/* The command that comes next, without the process that it is for. Gives, and borrows *out_arn;
- * NULL: all fit. */
+/* Return the next certificate command, without a process prefix, or NULL if all certificates are
+ * current. The caller frees the result; *out_arn is borrowed. */
 char *node_next_certificate(struct node *node, const char **out_arn, const char **out_expected);
 
-/* HAProxy has done so. */
+/* Record that HAProxy has executed the command. */
 void node_certificate_done(struct node *node, const char *arn);
 
-/* HAProxy does not take it: the old one is shown until another comes. */
+/* Record that HAProxy rejected the certificate. It presents the old one until another arrives. */
 void node_certificate_given_up(struct node *node, const char *arn);

@@ -17,17 +17,17 @@
 #include "server/worker/balancer/node_internal.h"
 
 enum {
-    TRY_AGAIN_MS = 2000, /* A listener's port may be free by then. */
+    LISTENER_RETRY_MS = 2000, /* A listener's port may be free by then. */
     LOAD_PAUSE_MS = 1000,
-    OLD_PAUSES_MOST = 2,
-    LOAD_PATIENCE_MS = 15000,
+    MAX_EXTRA_PAUSES = 2,
+    LOAD_TIMEOUT_MS = 15000,
     START_PAUSE_MS = 500,
-    START_PAUSE_MOST_MS = 10000,
+    MAX_START_PAUSE_MS = 10000,
 };
 
 /* ---- listeners */
 
-/* Whether HAProxy has this address open already. */
+/* Return whether HAProxy is already listening on this address. */
 static bool is_open(const struct node *node, const char *address, uint32_t port)
 {
     scope(text_free) char *line = mem_format("\n    bind %s:%u", address, port);
@@ -36,7 +36,7 @@ static bool is_open(const struct node *node, const char *address, uint32_t port)
 
     while ((at = strstr(at, line))) {
         if (strchr(" ,\n", at[len]))
-            return proxy_lives(node->proxy);
+            return proxy_is_running(node->proxy);
         at += len;
     }
     return false;
@@ -49,7 +49,7 @@ static char *certificate_problem(const struct node *node, const Balancer__Listen
         strcmp(listener->protocol, "HTTPS") == 0 || strcmp(listener->protocol, "TLS") == 0;
 
     if (is_tls && listener->n_certificates == 0)
-        return mem_string("the listener has no certificate: give it one");
+        return mem_string("the listener has no certificate: add one");
     for (size_t i = 0; i < listener->n_certificates; i++) {
         size_t j = 0;
 
@@ -57,8 +57,9 @@ static char *certificate_problem(const struct node *node, const Balancer__Listen
                strcmp(all->certificates[j]->arn, listener->certificates[i]) != 0)
             j++;
         if (j == all->n_certificates)
-            return mem_format("there is no certificate %s: import it, or give the listener another",
-                              listener->certificates[i]);
+            return mem_format(
+                "certificate %s does not exist: import it, or give the listener another one",
+                listener->certificates[i]);
     }
     return NULL;
 }
@@ -78,12 +79,12 @@ static char *problem_of(const struct node *node, const Balancer__Listener *liste
     return problem ? problem : address_problem(node, listener->address, listener->port);
 }
 
-/* Replace *known by problem, which is taken and may be NULL. */
+/* Replace *known with `problem`, which may be NULL. Takes ownership of `problem`. */
 static void set_problem(struct node *node, const Balancer__Listener *listener, char **known,
                         char *problem)
 {
     if (!problem != !*known)
-        node_plan_again(node);
+        node_invalidate_plan(node);
     if (problem && !*known)
         log_warning("balancer.unheard load_balancer=%s port=%u reason=\"%s\"",
                     listener->load_balancer, listener->port, problem);
@@ -102,7 +103,7 @@ void node_try_listeners(struct node *node)
                     known->whole ? NULL
                                  : address_problem(node, listener->ipv6_address, listener->port));
     }
-    node->trial_ms = clock_steady_ms() + TRY_AGAIN_MS;
+    node->trial_ms = clock_steady_ms() + LISTENER_RETRY_MS;
 }
 
 bool node_list_listeners(const struct node *node, struct buffer *out)
@@ -124,14 +125,15 @@ bool node_list_listeners(const struct node *node, struct buffer *out)
 
 /* ---- files */
 
-struct filling {
+struct file_input {
     struct proxy_file file;
     enum listener_use *uses;
     struct slots *slots;
 };
 
-/* Whom HAProxy's workers become. Within a user namespace there may be no such user. */
-static const char *user(void)
+/* Return the user that HAProxy's workers switch to, or NULL. Inside a user namespace there may be
+ * no such user. */
+static const char *proxy_user(void)
 {
     char map[64] = "";
     unsigned long inside, outside, count = 0;
@@ -146,7 +148,7 @@ static const char *user(void)
     return count == UINT32_MAX && getpwnam("haproxy") ? "haproxy" : NULL;
 }
 
-static void fill(const struct node *node, struct filling *out)
+static void file_input_init(const struct node *node, struct file_input *out)
 {
     const Balancer__Configuration *all = node->configuration;
 
@@ -158,37 +160,37 @@ static void fill(const struct node *node, struct filling *out)
                                                 : LISTENER_WHOLE;
     for (size_t i = 0; i < all->n_groups; i++)
         out->slots[i] = node->groups[i].slots;
-    out->file = (struct proxy_file){all, out->uses, out->slots, user(), node->source};
+    out->file = (struct proxy_file){all, out->uses, out->slots, proxy_user(), node->source};
 }
 
-static void filling_fini(struct filling *filling)
+static void file_input_fini(struct file_input *file_input)
 {
-    free(filling->uses);
-    free(filling->slots);
+    free(file_input->uses);
+    free(file_input->slots);
 }
 
-void node_plan_again(struct node *node)
+void node_invalidate_plan(struct node *node)
 {
     free(steal(node->wanted_shape));
 }
 
-static void plan(struct node *node)
+static void compute_desired(struct node *node)
 {
-    struct filling filling;
+    struct file_input file_input;
 
     if (node->wanted_shape)
         return;
-    fill(node, &filling);
-    node->wanted_shape = proxy_file_shape(&filling.file);
+    file_input_init(node, &file_input);
+    node->wanted_shape = proxy_file_shape(&file_input.file);
     buffer_clear(&node->wanted_weights);
-    proxy_file_append_weights(&node->wanted_weights, &filling.file);
-    filling_fini(&filling);
+    proxy_file_append_weights(&node->wanted_weights, &file_input.file);
+    file_input_fini(&file_input);
     node_compare_certificates(node);
 }
 
 bool node_needs_load(struct node *node)
 {
-    plan(node);
+    compute_desired(node);
     return strcmp(node->shape, node->wanted_shape) != 0 &&
            !(node->refused && strcmp(node->refused, node->wanted_shape) == 0);
 }
@@ -206,13 +208,13 @@ static int write_files(struct node *node, const struct buffer *file, const struc
 
 /* ---- loading */
 
-static void reload_asked(void *context, int r, const char *text)
+static void on_reload_response(void *context, int r, const char *text)
 {
     struct node *node = context;
 
     (void)r, (void)text;
-    node->asking = NULL;
-    node->look_ms = 0; /* That shows what has come of it. */
+    node->request = NULL;
+    node->next_poll_ms = 0; /* The poll shows the outcome. */
     node_turn(node);
 }
 
@@ -221,7 +223,7 @@ static void start_or_reload(struct node *node, uint64_t now_ms)
     int r = 0;
 
     if (node->processes.worker) {
-        node->asking = master_ask(node->loop, node->dir, "reload", reload_asked, node);
+        node->request = master_request(node->loop, node->dir, "reload", on_reload_response, node);
     } else {
         r = proxy_start(node->proxy);
         node->started_ms = now_ms;
@@ -233,7 +235,7 @@ static void start_or_reload(struct node *node, uint64_t now_ms)
         log_error("balancer.start_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
 }
 
-static void replace(struct buffer *to, struct buffer *from)
+static void move_buffer(struct buffer *to, struct buffer *from)
 {
     buffer_fini(to);
     *to = *from;
@@ -245,89 +247,91 @@ static uint64_t pause_ms(const struct node *node)
     uint64_t pause = (uint64_t)START_PAUSE_MS * node->start_count;
     size_t old_count = node->processes.old_count;
 
-    if (node->processes.worker) /* Changes are bundled the more, the more processes are left. */
-        return LOAD_PAUSE_MS * (1 + (old_count < OLD_PAUSES_MOST ? old_count : OLD_PAUSES_MOST));
-    return pause < START_PAUSE_MOST_MS ? pause : START_PAUSE_MOST_MS;
+    if (node->processes.worker) /* The more old processes remain, the longer changes are batched. */
+        return LOAD_PAUSE_MS * (1 + (old_count < MAX_EXTRA_PAUSES ? old_count : MAX_EXTRA_PAUSES));
+    return pause < MAX_START_PAUSE_MS ? pause : MAX_START_PAUSE_MS;
 }
 
 void node_load(struct node *node)
 {
     uint64_t now_ms = clock_steady_ms();
     scope(buffer_fini) struct buffer file = {0};
-    struct filling filling;
+    struct file_input file_input;
     int r;
 
-    plan(node);
-    fill(node, &filling);
-    proxy_file_append(&file, &filling.file);
-    filling_fini(&filling);
+    compute_desired(node);
+    file_input_init(node, &file_input);
+    proxy_file_append(&file, &file_input.file);
+    file_input_fini(&file_input);
     node->load_ms = now_ms + pause_ms(node);
     snprintf(node->loading.shape, sizeof node->loading.shape, "%s", node->wanted_shape);
-    node_plan_again(node); /* What was read from the files is compared with them. */
+    node_invalidate_plan(
+        node); /* Compare the certificates with the files again after writing them. */
     r = write_files(node, &file, &node->wanted_weights);
     if (r < 0) {
         log_error("balancer.unwritten dir=\"%s\" error=\"%s\"", node->dir, strerror(-r));
         return;
     }
-    node->loading.is_on = true;
+    node->loading.in_progress = true;
     node->loading.since_ms = now_ms;
-    node->loading.from = node->processes.worker;
+    node->loading.previous_worker = node->processes.worker;
     node->loading.failures = node->processes.failures;
     node->loading.log_len = node->processes.worker ? node_log_len(node) : 0;
-    replace(&node->loading.before, &node->file);
-    replace(&node->file, &file);
+    move_buffer(&node->loading.before, &node->file);
+    move_buffer(&node->file, &file);
     buffer_clear(&node->weights);
     buffer_append(&node->weights, node->wanted_weights.base, node->wanted_weights.len);
     start_or_reload(node, now_ms);
 }
 
-/* HAProxy goes on with what it had; the file has to say the same when it is started again. If one
- * listener is to blame, the others are tried without it. */
-static void refuse(struct node *node)
+/* Handle a refused reload. HAProxy keeps its old configuration, so restore the old file for its
+ * next start. If one listener is at fault, retry without it. */
+static void handle_refused_reload(struct node *node)
 {
-    bool has_learnt = node_learn_refusal(node);
+    bool found_listener = node_find_refusal(node);
 
     free(steal(node->refused));
-    if (!has_learnt) {
+    if (!found_listener) {
         node->refused = mem_string(node->loading.shape);
-        log_error(
-            "balancer.refused help=\"HAProxy does not take its configuration, and says why in "
-            "%s/" PROXY_LOG "\"",
-            node->dir);
+        log_error("balancer.refused help=\"HAProxy rejected its configuration; the reason is in "
+                  "%s/" PROXY_LOG "\"",
+                  node->dir);
     }
-    replace(&node->file, &node->loading.before);
+    move_buffer(&node->file, &node->loading.before);
     node_file_write(node->dir, PROXY_FILE, (struct bytes){node->file.base, node->file.len});
     node_try_listeners(node);
 }
 
 void node_start_failed(struct node *node)
 {
-    bool is_refused = node->loading.is_on && node->loading.from == 0 && node_learn_refusal(node);
+    bool is_refused =
+        node->loading.in_progress && node->loading.previous_worker == 0 && node_find_refusal(node);
 
-    node->loading.is_on = false;
+    node->loading.in_progress = false;
     if (!is_refused)
         return;
     node_try_listeners(node);
     node->load_ms = 0;
 }
 
-void node_load_seen(struct node *node, const struct processes *processes)
+void node_check_load(struct node *node, const struct processes *processes)
 {
     struct loading *loading = &node->loading;
 
-    if (!loading->is_on)
+    if (!loading->in_progress)
         return;
-    if (processes->worker && processes->worker != loading->from) {
-        loading->is_on = false;
+    if (processes->worker && processes->worker != loading->previous_worker) {
+        loading->in_progress = false;
         loading->done_ms = clock_steady_ms();
         node->start_count = 0;
         log_info("balancer.loaded listeners=%zu groups=%zu old_processes=%zu",
                  node->configuration->n_listeners, node->configuration->n_groups,
                  processes->old_count);
-    } else if (loading->from && (processes->failures > loading->failures ||
-                                 clock_steady_ms() > loading->since_ms + LOAD_PATIENCE_MS)) {
-        loading->is_on = false;
-        refuse(node);
+    } else if (loading->previous_worker &&
+               (processes->failures > loading->failures ||
+                clock_steady_ms() > loading->since_ms + LOAD_TIMEOUT_MS)) {
+        loading->in_progress = false;
+        handle_refused_reload(node);
     }
 }
 
@@ -337,7 +341,7 @@ char *node_next_weight(struct node *node)
 {
     const char *want, *have = buffer_text(&node->weights);
 
-    plan(node);
+    compute_desired(node);
     want = buffer_text(&node->wanted_weights);
     while (*want) {
         size_t len = strcspn(want, "\n") + 1;
@@ -350,7 +354,7 @@ char *node_next_weight(struct node *node)
     return NULL;
 }
 
-/* The keys stand in the same order as in the map that is wanted, since the shape is the same. */
+/* The keys are in the same order as in the desired map, because the shape is the same. */
 void node_weight_done(struct node *node, const char *line)
 {
     size_t key_len = strcspn(line, " ") + 1;
@@ -361,6 +365,6 @@ void node_weight_done(struct node *node, const char *line)
 
         buffer_append_format(&fresh, "%.*s\n", (int)strcspn(kept, "\n"), kept);
     }
-    replace(&node->weights, &fresh);
+    move_buffer(&node->weights, &fresh);
     node_file_write(node->dir, WEIGHTS_FILE, (struct bytes){node->weights.base, node->weights.len});
 }

@@ -1,7 +1,7 @@
 /*
- * Processes of HAProxy that were replaced. Each lives until its last connection ends, so a reload
- * cuts none. Their backends take no commands: sessions that have to end are listed, and shut down
- * one by one.
+ * Manages replaced HAProxy processes. Each lives until its last connection ends, so a reload cuts
+ * no connections. Their backends accept no commands, so sessions that must end are listed and shut
+ * down one by one.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -14,8 +14,8 @@
 #include "server/worker/balancer/node_internal.h"
 
 enum {
-    DELAY_S = 300,    /* ELBv2's default. */
-    CUTS_MOST = 1024, /* After one look, in one process: changes of targets wait meanwhile. */
+    DELAY_S = 300,   /* ELBv2's default. */
+    MAX_CUTS = 1024, /* Per poll and process; target changes have to wait meanwhile. */
 };
 
 /* ---- listeners that were deleted */
@@ -41,7 +41,7 @@ static uint64_t longest_delay_ms(const Balancer__Configuration *all)
     return longest_s * 1000;
 }
 
-void node_note_deleted(struct node *node, const Balancer__Configuration *next)
+void node_record_deleted(struct node *node, const Balancer__Configuration *next)
 {
     const Balancer__Configuration *all = node->configuration;
     struct old_processes *old = &node->old;
@@ -69,9 +69,9 @@ static bool cuts_listener(const struct node *node, uint64_t seq)
     return !has_listener(node->configuration, seq);
 }
 
-/* ---- what a look has found */
+/* ---- poll results */
 
-/* Of a group that no rule names any more nothing is known, and its connections stay. */
+/* Nothing is known about a group that no rule refers to any more, so its connections are kept. */
 static bool cuts_server(const struct node *node, const struct server_row *row)
 {
     for (size_t i = 0; i < node->configuration->n_groups; i++)
@@ -80,14 +80,14 @@ static bool cuts_server(const struct node *node, const struct server_row *row)
     return false;
 }
 
-/* Returns whether there is one. */
-static bool note_servers(struct node *node, const struct seen *seen, pid_t pid)
+/* Record the servers of process `pid` whose sessions must be cut. Return whether there are any. */
+static bool record_servers(struct node *node, const struct poll_result *polled, pid_t pid)
 {
     struct old_processes *old = &node->old;
     size_t before = old->server_count;
 
-    for (size_t i = 0; i < seen->count; i++) {
-        const struct seen_row *row = &seen->rows[i];
+    for (size_t i = 0; i < polled->count; i++) {
+        const struct polled_server *row = &polled->rows[i];
 
         if (row->pid != pid || row->server.sessions == 0 || !cuts_server(node, &row->server))
             continue;
@@ -97,54 +97,58 @@ static bool note_servers(struct node *node, const struct seen *seen, pid_t pid)
     return old->server_count > before;
 }
 
-/* Of its clients; with a node, only those at listeners whose connections are to be cut. */
-static uint64_t count_connections(const struct seen *seen, pid_t pid, const struct node *node)
+/* Count the client connections of process `pid`. If `node` is given, count only those at listeners
+ * whose connections must be cut. */
+static uint64_t count_connections(const struct poll_result *polled, pid_t pid,
+                                  const struct node *node)
 {
     uint64_t count = 0;
 
-    for (size_t i = 0; i < seen->traffic_count; i++) {
-        const struct traffic_row *row = &seen->traffic[i].traffic;
+    for (size_t i = 0; i < polled->traffic_count; i++) {
+        const struct traffic_row *row = &polled->traffic[i].traffic;
 
-        if (seen->traffic[i].pid == pid && row->of == TRAFFIC_OF_LISTENER &&
+        if (polled->traffic[i].pid == pid && row->of == TRAFFIC_OF_LISTENER &&
             row->open_connections > 0 && (!node || cuts_listener(node, row->seq)))
             count += row->open_connections;
     }
     return count;
 }
 
-/* The one with the fewest connections; of equal ones the last in HAProxy's list, the oldest. */
-static void end_one(const struct seen *seen)
+/* Terminate the process with the fewest connections. On a tie, choose the oldest, which is last in
+ * HAProxy's list. */
+static void terminate_one(const struct poll_result *polled)
 {
     uint64_t fewest = UINT64_MAX;
     pid_t pid = 0;
 
-    for (size_t i = 0; i < seen->processes.old_count; i++) {
-        uint64_t count = count_connections(seen, seen->processes.old[i], NULL);
+    for (size_t i = 0; i < polled->processes.old_count; i++) {
+        uint64_t count = count_connections(polled, polled->processes.old[i], NULL);
 
         if (count <= fewest) {
             fewest = count;
-            pid = seen->processes.old[i];
+            pid = polled->processes.old[i];
         }
     }
     if (pid > 0 && kill(pid, SIGTERM) == 0)
         log_warning("balancer.old_process_ended connections=%" PRIu64, fewest);
 }
 
-void node_see_old(struct node *node, const struct seen *seen)
+void node_observe_old(struct node *node, const struct poll_result *polled)
 {
     struct old_processes *old = &node->old;
-    size_t count = seen->processes.old_count;
+    size_t count = polled->processes.old_count;
 
     old->server_count = old->pid_count = 0;
     for (size_t i = 0; i < count; i++) {
-        pid_t pid = seen->processes.old[i];
+        pid_t pid = polled->processes.old[i];
 
-        if (note_servers(node, seen, pid) || count_connections(seen, pid, node) > 0)
+        if (record_servers(node, polled, pid) || count_connections(polled, pid, node) > 0)
             old->pids[old->pid_count++] = pid;
     }
-    /* One that does not answer may have any number, so it is waited for while there is room. */
-    if (count > old->most && (!seen->is_partial || count == OLD_WORKERS_MOST))
-        end_one(seen);
+    /* A process that does not respond may have any number of connections, so wait for it until the
+     * hard limit is reached. */
+    if (count > old->max_count && (!polled->is_partial || count == MAX_OLD_WORKERS))
+        terminate_one(polled);
 }
 
 /* ---- cutting */
@@ -152,7 +156,7 @@ void node_see_old(struct node *node, const struct seen *seen)
 static bool cuts_session(const struct node *node, pid_t pid, const struct session_row *session)
 {
     for (size_t i = 0; i < node->old.server_count; i++) {
-        const struct seen_row *row = &node->old.servers[i];
+        const struct polled_server *row = &node->old.servers[i];
 
         if (row->pid == pid && row->server.group == session->group &&
             row->server.slot == session->slot)
@@ -161,17 +165,17 @@ static bool cuts_session(const struct node *node, pid_t pid, const struct sessio
     return cuts_listener(node, session->listener);
 }
 
-/* The next look shows what is left. */
-static void sessions_cut(void *context, int r, const char *text)
+/* The next poll shows which sessions remain. */
+static void on_sessions_cut(void *context, int r, const char *text)
 {
     struct node *node = context;
 
     (void)r, (void)text;
-    node->asking = NULL;
+    node->request = NULL;
     node_turn(node);
 }
 
-static void sessions_listed(void *context, int r, const char *text)
+static void on_sessions_listed(void *context, int r, const char *text)
 {
     struct node *node = context;
     pid_t pid = node->old.pids[--node->old.pid_count];
@@ -179,14 +183,15 @@ static void sessions_listed(void *context, int r, const char *text)
     struct session_row session;
     size_t count = 0;
 
-    while (r == 0 && count < CUTS_MOST && session_read(&text, &session))
+    while (r == 0 && count < MAX_CUTS && session_read(&text, &session))
         if (cuts_session(node, pid, &session))
             buffer_append_format(&lines, "%s@!%d shutdown session 0x%" PRIx64, count++ ? "\n" : "",
                                  pid, session.id);
     if (count > 0)
-        node->asking = master_ask(node->loop, node->dir, buffer_text(&lines), sessions_cut, node);
+        node->request =
+            master_request(node->loop, node->dir, buffer_text(&lines), on_sessions_cut, node);
     else
-        sessions_cut(node, r, text);
+        on_sessions_cut(node, r, text);
 }
 
 bool node_cut_old(struct node *node)
@@ -196,7 +201,7 @@ bool node_cut_old(struct node *node)
     if (node->old.pid_count == 0)
         return false;
     command = mem_format("@!%d show sess", node->old.pids[node->old.pid_count - 1]);
-    node->asking = master_ask(node->loop, node->dir, command, sessions_listed, node);
+    node->request = master_request(node->loop, node->dir, command, on_sessions_listed, node);
     return true;
 }
 

@@ -13,7 +13,7 @@
 #include "server/worker/balancer/node_files.h"
 #include "server/worker/balancer/node_internal.h"
 
-enum { LOG_MOST = 1 << 20 };
+enum { MAX_LOG_BYTES = 1 << 20 };
 
 off_t node_log_len(const struct node *node)
 {
@@ -22,10 +22,10 @@ off_t node_log_len(const struct node *node)
 
     if (stat(path, &st) < 0)
         return 0;
-    return st.st_size > LOG_MOST && truncate(path, 0) == 0 ? 0 : st.st_size;
+    return st.st_size > MAX_LOG_BYTES && truncate(path, 0) == 0 ? 0 : st.st_size;
 }
 
-/* ---- what a listener is */
+/* ---- listener digests */
 
 static void append_certificates(struct buffer *out, const struct node *node,
                                 const Balancer__Listener *listener)
@@ -59,9 +59,9 @@ const char *node_refusal(const struct node *node, const Balancer__Listener *list
     return NULL;
 }
 
-/* ---- who is to blame */
+/* ---- finding the offending listener */
 
-/* The listener in whose part of the file this line is; 0: in none. */
+/* Return the listener whose section of the file contains this line, or 0. */
 static uint64_t listener_at(const char *file, unsigned long line)
 {
     uint64_t listener = 0;
@@ -76,7 +76,7 @@ static uint64_t listener_at(const char *file, unsigned long line)
     return listener;
 }
 
-static void add_refusal(struct node *node, const Balancer__Listener *listener, const char *words)
+static void add_refusal(struct node *node, const Balancer__Listener *listener, const char *message)
 {
     struct refusal *refusal;
     size_t i = 0;
@@ -91,7 +91,7 @@ static void add_refusal(struct node *node, const Balancer__Listener *listener, c
     free(refusal->text);
     refusal->digest = digest_of(node, listener);
     refusal->text =
-        mem_format("HAProxy refuses the listener: %.*s", (int)strcspn(words, "\n"), words);
+        mem_format("HAProxy rejected the listener: %.*s", (int)strcspn(message, "\n"), message);
 }
 
 static bool is_in_alert(const char *log, const char *at)
@@ -101,13 +101,13 @@ static bool is_in_alert(const char *log, const char *at)
     return strncmp(newline ? newline + 1 : log, "[ALERT]", strlen("[ALERT]")) == 0;
 }
 
-/* HAProxy says "[ALERT] ... parsing [FILE:LINE] : words", maybe for several lines. A warning has
- * the same form and refuses nothing: HAProxy may have been killed, or be slow. */
-bool node_learn_refusal(struct node *node)
+/* HAProxy logs "[ALERT] ... parsing [FILE:LINE] : message", possibly for several lines. A warning
+ * has the same form but is not a refusal: HAProxy may have been killed, or may be slow. */
+bool node_find_refusal(struct node *node)
 {
     static const char before[] = "/" PROXY_FILE ":";
     scope(buffer_fini) struct buffer log = {0};
-    bool has_learnt = false;
+    bool found_listener = false;
     const char *at;
 
     node_file_read(node->dir, PROXY_LOG, &log);
@@ -126,10 +126,10 @@ bool node_learn_refusal(struct node *node)
             if (node->configuration->listeners[i]->seq != listener)
                 continue;
             add_refusal(node, node->configuration->listeners[i], end + strspn(end, "] :"));
-            has_learnt = true;
+            found_listener = true;
         }
     }
-    return has_learnt;
+    return found_listener;
 }
 
 void node_refusals_fini(struct node *node)

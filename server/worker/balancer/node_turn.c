@@ -7,72 +7,73 @@
 
 enum {
     SLACK_MS = 500,
-    LOOK_MS = 2000,    /* Between looks when nothing is expected, */
-    LOOK_SOON_MS = 20, /* and when HAProxy is starting, or sessions are to end; */
-    LOOK_SHARE = 50,   /* at least so many times as long as the last one took, */
-    SOON_SHARE = 10,   /* and so many. */
+    POLL_MS = 2000, /* Poll interval when no change is expected. */
+    /* Poll interval while HAProxy is starting or sessions are expected to end. */
+    FAST_POLL_MS = 20,
+    POLL_FACTOR = 50,      /* POLL_MS is extended by this multiple of the last poll's duration. */
+    FAST_POLL_FACTOR = 10, /* The same for FAST_POLL_MS. */
 };
 
-/* ---- looks */
+/* ---- polling */
 
-static bool waits(const struct node *node)
+static bool expects_change(const struct node *node)
 {
     for (size_t i = 0; i < node->configuration->n_groups; i++)
-        if (node_group_waits(&node->groups[i], node->configuration->groups[i]))
+        if (node_group_is_draining(&node->groups[i], node->configuration->groups[i]))
             return true;
-    return node->loading.is_on;
+    return node->loading.in_progress;
 }
 
-static void see(struct node *node, const struct seen *looked)
+static void observe(struct node *node, const struct poll_result *result)
 {
-    struct seen fresh = *looked, *seen = &fresh;
+    struct poll_result fresh = *result, *polled = &fresh;
 
-    node_load_seen(node, &seen->processes);
-    seen->is_old_asked =
+    node_check_load(node, &polled->processes);
+    polled->old_may_get_requests =
         clock_steady_ms() < node->loading.done_ms + PROXY_CLOSE_S * 1000 + SLACK_MS;
-    proxy_adopt(node->proxy, seen->processes.master);
-    node->processes = seen->processes;
-    memcpy(node->shape, seen->shape, sizeof node->shape);
-    node->serves |= seen->processes.worker != 0;
+    proxy_adopt(node->proxy, polled->processes.master);
+    node->processes = polled->processes;
+    memcpy(node->shape, polled->shape, sizeof node->shape);
+    node->serves |= polled->processes.worker != 0;
     for (size_t i = 0; i < node->configuration->n_groups; i++)
-        node_group_see(&node->groups[i], seen);
-    requests_see(node->requests, seen);
+        node_group_observe(&node->groups[i], polled);
+    requests_observe(node->requests, polled);
 }
 
-static void looked(void *context, const struct seen *seen)
+static void on_polled(void *context, const struct poll_result *polled)
 {
     struct node *node = context;
-    uint64_t now_ms = clock_steady_ms(), took_ms = now_ms - node->look_ms;
+    uint64_t now_ms = clock_steady_ms(), took_ms = now_ms - node->next_poll_ms;
     bool is_urgent;
 
-    node->looking = NULL;
+    node->polling = NULL;
     node_log_len(node);
-    if (seen) {
-        see(node, seen);
-        node->seen_ms = now_ms;
+    if (polled) {
+        observe(node, polled);
+        node->polled_ms = now_ms;
     } else {
         node->processes = (struct processes){0};
     }
-    if (!node->is_seen) {
-        node->is_seen = true;
-        node_settle_targets(node);
+    if (!node->was_polled) {
+        node->was_polled = true;
+        node_assign_targets(node);
     }
-    if (seen)
-        node_see_old(node, seen);
-    is_urgent = waits(node) || !node->processes.worker;
-    node->look_ms =
-        now_ms + (is_urgent ? LOOK_SOON_MS + took_ms * SOON_SHARE : LOOK_MS + took_ms * LOOK_SHARE);
+    if (polled)
+        node_observe_old(node, polled);
+    is_urgent = expects_change(node) || !node->processes.worker;
+    node->next_poll_ms = now_ms + (is_urgent ? FAST_POLL_MS + took_ms * FAST_POLL_FACTOR
+                                             : POLL_MS + took_ms * POLL_FACTOR);
     node->changed(node->context);
     node->is_fresh = true;
     node_turn(node);
     node->is_fresh = false;
 }
 
-static void look(struct node *node, uint64_t now_ms)
+static void start_poll(struct node *node, uint64_t now_ms)
 {
-    node->looks_next = false;
-    node->look_ms = now_ms;
-    node->looking = look_start(node->loop, node->dir, looked, node);
+    node->needs_poll = false;
+    node->next_poll_ms = now_ms;
+    node->polling = proxy_poll_start(node->loop, node->dir, on_polled, node);
 }
 
 /* ---- turns */
@@ -100,52 +101,54 @@ static bool has_problem(const struct node *node)
     return false;
 }
 
-/* The configuration has been carried out. */
-static void finish(struct node *node)
+/* Record that the configuration has been applied. */
+static void mark_applied(struct node *node)
 {
-    if (node->done_version == node->version)
+    if (node->applied_version == node->version)
         return;
-    node->done_version = node->version;
+    node->applied_version = node->version;
     node->changed(node->context);
 }
 
-/* Nothing can be done now. */
-static void settle(struct node *node, uint64_t now_ms)
+/* Sleep until the next poll or load, because there is nothing to do now. */
+static void go_idle(struct node *node, uint64_t now_ms)
 {
-    bool has_to_load = node_needs_load(node);
+    bool needs_load = node_needs_load(node);
 
-    if (!has_to_load)
-        finish(node);
+    if (!needs_load)
+        mark_applied(node);
     sleep_until(node, now_ms,
-                has_to_load && node->load_ms < node->look_ms ? node->load_ms : node->look_ms);
+                needs_load && node->load_ms < node->next_poll_ms ? node->load_ms
+                                                                 : node->next_poll_ms);
 }
 
 static void load(struct node *node, uint64_t now_ms)
 {
     node_load(node);
-    if (!node->asking)
-        sleep_until(node, now_ms, now_ms + LOOK_SOON_MS);
+    if (!node->request)
+        sleep_until(node, now_ms, now_ms + FAST_POLL_MS);
 }
 
-/* With a process goes what it has counted, so it is looked at once more before it is replaced. */
+/* A process's counters are lost with it, so poll it once more before replacing it. */
 static void reload(struct node *node, uint64_t now_ms)
 {
     if (node->is_fresh)
         load(node, now_ms);
     else
-        look(node, now_ms);
+        start_poll(node, now_ms);
 }
 
-/* HAProxy does not answer: it was never started, has ended, or is about to serve. */
-static void revive(struct node *node, uint64_t now_ms)
+/* Handle an HAProxy that does not respond: it was never started, has exited, or is still
+ * starting. */
+static void ensure_running(struct node *node, uint64_t now_ms)
 {
     bool is_wanted = node->configuration->n_listeners + node->configuration->n_udp_listeners > 0;
-    uint64_t start_ms = node->doubt_ms > node->load_ms ? node->doubt_ms : node->load_ms;
+    uint64_t start_ms = node->hold_start_ms > node->load_ms ? node->hold_start_ms : node->load_ms;
 
     if (!is_wanted)
-        finish(node);
-    if (proxy_lives(node->proxy) || !is_wanted)
-        sleep_until(node, now_ms, is_wanted ? node->look_ms : now_ms + LOOK_MS);
+        mark_applied(node);
+    if (proxy_is_running(node->proxy) || !is_wanted)
+        sleep_until(node, now_ms, is_wanted ? node->next_poll_ms : now_ms + POLL_MS);
     else if (now_ms < start_ms)
         sleep_until(node, now_ms, start_ms);
     else
@@ -156,27 +159,29 @@ void node_turn(struct node *node)
 {
     uint64_t now_ms = clock_steady_ms();
 
-    if (node->looking || node->asking || !node->configuration)
+    if (node->polling || node->request || !node->configuration)
         return;
     node_decide(node);
-    if (node->is_seen && now_ms >= node->trial_ms && has_problem(node))
+    if (node->was_polled && now_ms >= node->trial_ms && has_problem(node))
         node_try_listeners(node);
-    if (node->is_seen && node_udp_send(node, now_ms))
+    if (node->was_polled && node_udp_send(node, now_ms))
         return;
-    if (!node->is_seen || now_ms >= node->look_ms)
-        look(node, now_ms); /* NOLINT(bugprone-branch-clone): the order of cases is what counts. */
+    if (!node->was_polled || now_ms >= node->next_poll_ms)
+        start_poll(node,
+                   now_ms); /* NOLINT(bugprone-branch-clone): the order of cases is what counts. */
     else if (!node->processes.worker)
-        revive(node, now_ms);
-    else if (!node->loading.is_on && now_ms >= node->load_ms && node_needs_load(node))
+        ensure_running(node, now_ms);
+    else if (!node->loading.in_progress && now_ms >= node->load_ms && node_needs_load(node))
         reload(node, now_ms);
-    else if (now_ms < node->wary_ms)
-        sleep_until(node, now_ms, node->wary_ms);
-    else if (node_command(node) || node_cut_old(node)) /* Also while a file is loaded. */
+    else if (now_ms < node->paused_until_ms)
+        sleep_until(node, now_ms, node->paused_until_ms);
+    /* Commands are sent even while a load is in progress. */
+    else if (node_command(node) || node_cut_old(node))
         return;
-    else if (node->loading.is_on)
-        sleep_until(node, now_ms, node->look_ms);
-    else if (node->looks_next)
-        look(node, now_ms);
+    else if (node->loading.in_progress)
+        sleep_until(node, now_ms, node->next_poll_ms);
+    else if (node->needs_poll)
+        start_poll(node, now_ms);
     else
-        settle(node, now_ms);
+        go_idle(node, now_ms);
 }

@@ -1,8 +1,9 @@
 /*
  * A node's UDP listeners, which its relay serves (udp/relay_server.h).
  *
- * Their target groups have slots in HAProxy like all others. The relay gets each decision before
- * HAProxy does, so a slot that is found open or closed there is so at the relay too.
+ * Their target groups have slots in HAProxy like all others. The relay receives each decision
+ * before HAProxy does, so a slot that is found open or closed in HAProxy has the same state in the
+ * relay.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -22,8 +23,8 @@
 #include "storage/files/file.h"
 
 enum {
-    POLL_MS = 1000,     /* Between plans that have no news, and between starts. */
-    PATIENCE_MS = 1000, /* For an answer: changes of HAProxy wait meanwhile. */
+    POLL_MS = 1000,    /* Interval between unchanged plans, and between starts. */
+    TIMEOUT_MS = 1000, /* Response timeout; changes to HAProxy have to wait meanwhile. */
     BACKLOG = 16,
 };
 
@@ -48,7 +49,7 @@ static void plan_add_port(Balancer__UdpPlan *plan, const struct node *node,
     const struct actions actions = {node->configuration, listener, listener->default_actions,
                                     listener->n_default_actions, 0};
     Balancer__UdpPort *port = (Balancer__UdpPort *)message_new(&balancer__udp_port__descriptor);
-    struct share shares[SHARES_MOST];
+    struct share shares[MAX_SHARES];
 
     port->listener_seq = listener->seq;
     port->address = mem_string(is_shared ? listener->shared_address : listener->address);
@@ -81,25 +82,25 @@ static Balancer__UdpPlan *plan_new(const struct node *node)
     return plan;
 }
 
-/* ---- the process */
+/* ---- the relay process */
 
-static void child_closed(uv_handle_t *child)
+static void on_child_closed(uv_handle_t *child)
 {
     free(child);
 }
 
-static void forget_child(struct node *node)
+static void close_child(struct node *node)
 {
     if (node->udp.child)
-        uv_close((uv_handle_t *)steal(node->udp.child), child_closed);
+        uv_close((uv_handle_t *)steal(node->udp.child), on_child_closed);
 }
 
-static void child_ended(uv_process_t *child, int64_t status, int signal)
+static void on_child_exit(uv_process_t *child, int64_t status, int signal)
 {
     struct node *node = child->data;
 
     (void)status, (void)signal;
-    forget_child(node);
+    close_child(node);
     node->udp.is_stale = true;
     node_wake(node);
 }
@@ -111,7 +112,7 @@ static int spawn(struct node *node, int listener)
     uv_stdio_container_t streams[] = {
         [RELAY_LISTENER] = {.flags = UV_INHERIT_FD, .data.fd = listener}};
     const uv_process_options_t options = {
-        .exit_cb = child_ended,
+        .exit_cb = on_child_exit,
         .file = "/proc/self/exe",
         .args = arguments,
         .env = environment,
@@ -122,16 +123,17 @@ static int spawn(struct node *node, int listener)
     };
     int r;
 
-    forget_child(node);
+    close_child(node);
     node->udp.child = mem_new(uv_process_t);
     r = uv_spawn(node->loop, node->udp.child, &options);
     node->udp.child->data = node;
     if (r < 0)
-        forget_child(node);
+        close_child(node);
     return r < 0 ? err_new(r) : 0;
 }
 
-/* The socket listens before the relay runs, so the plan can be sent at once. */
+/* Start the relay. The socket is listening before the relay runs, so the plan can be sent at
+ * once. */
 static int start(struct node *node)
 {
     scope(file_close) int listener = -1;
@@ -148,7 +150,7 @@ static int start(struct node *node)
     return 0;
 }
 
-/* ---- answers */
+/* ---- responses */
 
 static bool had_error(const struct node_udp *udp, const Balancer__UdpPort *port)
 {
@@ -179,17 +181,18 @@ static void log_port(const struct node *node, const Balancer__UdpPort *port, uin
 
 static void log_evictions(struct node_udp *udp, uint64_t count)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
     udp->evicted_flows += count;
     if (udp->evicted_flows == 0 ||
-        !log_quota_admits(&udp->evicted_quota, clock_steady_ms(), &unsaid))
+        !log_quota_admits(&udp->evicted_quota, clock_steady_ms(), &suppressed))
         return;
     log_warning("balancer.flows_evicted flows=%" PRIu64, udp->evicted_flows);
     udp->evicted_flows = 0;
 }
 
-/* Takes both. plan is NULL if no relay runs, and status is empty then. */
+/* Takes ownership of `plan` and `status`. If no relay is running, `plan` is NULL and `status` is
+ * empty. */
 static void set_status(struct node_udp *udp, Balancer__UdpPlan *plan, Balancer__UdpStatus *status)
 {
     message_free((ProtobufCMessage *)udp->plan);
@@ -198,7 +201,7 @@ static void set_status(struct node_udp *udp, Balancer__UdpPlan *plan, Balancer__
     udp->status = status;
 }
 
-/* Takes status. */
+/* Takes ownership of `status`. */
 static void handle_status(struct node *node, Balancer__UdpStatus *status)
 {
     struct node_udp *udp = &node->udp;
@@ -214,11 +217,11 @@ static void handle_status(struct node *node, Balancer__UdpStatus *status)
     set_status(udp, steal(udp->sent), status);
 }
 
-/* A relay that only does not answer keeps its flows, and with them its last status. */
+/* A relay that merely fails to respond still has its flows, so its last status is kept. */
 static void handle_failure(struct node *node, int r)
 {
     struct node_udp *udp = &node->udp;
-    uint64_t unsaid;
+    uint64_t suppressed;
 
     if (r == -ENOENT || r == -ECONNREFUSED) {
         udp->is_gone = true;
@@ -228,17 +231,17 @@ static void handle_failure(struct node *node, int r)
             return;
         r = clock_steady_ms() >= udp->start_ms ? start(node) : r;
     }
-    if (r < 0 && log_quota_admits(&udp->failed_quota, clock_steady_ms(), &unsaid))
+    if (r < 0 && log_quota_admits(&udp->failed_quota, clock_steady_ms(), &suppressed))
         log_error("balancer.relay_failed error=\"%s\"", strerror(-r));
 }
 
-static void answered(void *context, int r, const char *text)
+static void on_response(void *context, int r, const char *text)
 {
     struct node *node = context;
     Balancer__UdpStatus *status =
         (Balancer__UdpStatus *)udp_relay_line_read(&balancer__udp_status__descriptor, text);
 
-    node->asking = NULL;
+    node->request = NULL;
     if (status && status->measurements && status->n_errors == node->udp.sent->n_ports)
         handle_status(node, steal(status));
     else
@@ -250,29 +253,30 @@ static void answered(void *context, int r, const char *text)
     node_turn(node);
 }
 
-/* ---- what the node asks */
+/* ---- interface to the node */
 
-/* After a loss of power no relay is started with the stored configuration, as no HAProxy is. A mere
- * poll leaves the turn after a look to a reload, which has no other. */
+/* After a power loss, the saved configuration does not start a relay, just as it does not start
+ * HAProxy. A routine poll of the relay skips the turn right after an HAProxy poll, because a reload
+ * can only happen in that turn. */
 bool node_udp_send(struct node *node, uint64_t now_ms)
 {
     struct node_udp *udp = &node->udp;
     bool is_unused = udp->is_gone && node->configuration->n_udp_listeners == 0;
-    bool is_in_doubt = now_ms < node->doubt_ms && !node->processes.worker;
+    bool is_start_held = now_ms < node->hold_start_ms && !node->processes.worker;
     bool is_due = udp->is_stale || (now_ms >= udp->poll_ms && !node->is_fresh);
     scope(text_free) char *line = NULL;
 
-    if (is_unused || is_in_doubt || !is_due)
+    if (is_unused || is_start_held || !is_due)
         return false;
     udp->is_stale = false;
     udp->sent = plan_new(node);
     line = udp_relay_line_new(&udp->sent->base);
-    node->asking = master_ask_at(node->loop, node->dir, RELAY_SOCKET, line, answered, node);
-    master_ask_hurry(node->asking, PATIENCE_MS);
+    node->request = master_request_at(node->loop, node->dir, RELAY_SOCKET, line, on_response, node);
+    master_request_set_timeout(node->request, TIMEOUT_MS);
     return true;
 }
 
-/* Before the first answer, a former agent's relay may have flows at any target. */
+/* Until the first response, a previous agent's relay may have flows to any target. */
 static bool may_have_flows(const struct node *node, const Balancer__TargetReport *target)
 {
     if (!node->udp.status)
@@ -316,7 +320,7 @@ void node_udp_list(const struct node *node, struct buffer *out)
 
 void node_udp_fini(struct node *node)
 {
-    forget_child(node);
+    close_child(node);
     set_status(&node->udp, NULL, NULL);
     message_free((ProtobufCMessage *)node->udp.sent);
     measurements_free(node->udp.counts);

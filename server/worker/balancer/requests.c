@@ -17,18 +17,18 @@
 /* The access log of a load balancer. */
 struct log {
     char *load_balancer;
-    struct access_log *files; /* NULL: not open yet. */
-    struct buffer entries;    /* Of the lines that are being read. */
+    struct access_log *files; /* NULL until opened. */
+    struct buffer entries;    /* Entries for the batch of lines being read. */
     uint64_t entry_count;
 };
 
 struct listener {
     const Balancer__Listener *wanted;
     struct traffic traffic;
-    struct log *log; /* NULL: its load balancer has none. */
+    struct log *log; /* NULL if its load balancer has no access log. */
 };
 
-/* What belongs to one configuration. */
+/* The state that belongs to one configuration. */
 struct served {
     const Balancer__Configuration *configuration;
     struct listener *listeners;
@@ -43,8 +43,8 @@ struct requests {
     struct served served;
     Balancer__Measurements *measurements;
     struct traffic process;
-    uint64_t dropped; /* Lines, as last logged. */
-    uint64_t lost;    /* Entries, since that was last logged. */
+    uint64_t dropped; /* Total of dropped lines when that was last logged. */
+    uint64_t lost;    /* Entries lost since that was last logged. */
     struct log_quota dropped_quota, lost_quota;
 };
 
@@ -74,17 +74,17 @@ static struct log *find_log(const struct served *served, const char *load_balanc
     return NULL;
 }
 
-/* Files that were open before stay open. */
+/* Find or add a load balancer's log in `next`. Files that are open in `before` stay open. */
 static struct log *log_for(struct served *next, const struct served *before,
                            const char *load_balancer)
 {
-    struct log *log = find_log(next, load_balancer), *former = find_log(before, load_balancer);
+    struct log *log = find_log(next, load_balancer), *previous = find_log(before, load_balancer);
 
     if (log)
         return log;
     log = &next->logs[next->log_count++];
     log->load_balancer = mem_string(load_balancer);
-    log->files = former ? steal(former->files) : NULL;
+    log->files = previous ? steal(previous->files) : NULL;
     return log;
 }
 
@@ -112,14 +112,14 @@ void requests_use(struct requests *requests, const Balancer__Configuration *conf
 
     for (size_t i = 0; i < next.listener_count; i++) {
         const Balancer__Listener *wanted = configuration->listeners[i];
-        struct listener *former = find_listener(&requests->served, wanted->seq);
+        struct listener *previous = find_listener(&requests->served, wanted->seq);
 
         next.listeners[i].wanted = wanted;
         if (listener_has_access_log(wanted))
             next.listeners[i].log = log_for(&next, &requests->served, wanted->load_balancer);
-        if (former) {
-            next.listeners[i].traffic = former->traffic;
-            former->traffic = (struct traffic){0};
+        if (previous) {
+            next.listeners[i].traffic = previous->traffic;
+            previous->traffic = (struct traffic){0};
         }
     }
     served_fini(&requests->served);
@@ -131,18 +131,19 @@ void requests_use(struct requests *requests, const Balancer__Configuration *conf
 static void measure(Balancer__Measurements *all, const struct request_line *line)
 {
     if (line->weight == 0)
-        measurement_add_answer(measurements_listener(all, line->listener), line->status);
+        measurement_add_local_response(measurements_listener(all, line->listener), line->status);
     else if (line->group && line->target_ms >= 0 && line->target_ms <= UINT32_MAX)
         measurement_add_time(measurements_group(all, line->group), (uint32_t)line->target_ms,
                              line->weight);
 }
 
-static void take_line(struct requests *requests, char *text)
+static void handle_line(struct requests *requests, char *text)
 {
     const struct listener *listener;
     struct request_line line;
 
-    if (!request_line_read(text, &line)) /* HAProxy also says when a frontend stops. */
+    /* HAProxy also logs other lines, such as when a frontend stops. */
+    if (!request_line_read(text, &line))
         return;
     measure(requests->measurements, &line);
     listener = line.is_long ? find_listener(&requests->served, line.listener) : NULL;
@@ -153,12 +154,12 @@ static void take_line(struct requests *requests, char *text)
     listener->log->entry_count++;
 }
 
-static void lose_entries(struct requests *requests, const struct log *log, int r)
+static void report_lost_entries(struct requests *requests, const struct log *log, int r)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
     requests->lost += log->entry_count;
-    if (!log_quota_admits(&requests->lost_quota, clock_steady_ms(), &unsaid))
+    if (!log_quota_admits(&requests->lost_quota, clock_steady_ms(), &suppressed))
         return;
     log_error("balancer.access_log_failed load_balancer=%s lost=%" PRIu64 " error=\"%s\"",
               log->load_balancer, requests->lost, strerror(-r));
@@ -170,21 +171,21 @@ static void write_entries(struct requests *requests, struct log *log)
     int r = log->files ? 0 : access_log_open(requests->worker_dir, log->load_balancer, &log->files);
 
     if (r < 0)
-        lose_entries(requests, log, r);
+        report_lost_entries(requests, log, r);
     else
         access_log_write(log->files, (struct bytes){log->entries.base, log->entries.len});
     buffer_clear(&log->entries);
     log->entry_count = 0;
 }
 
-static void take_lines(void *context, char *lines, size_t len)
+static void on_lines(void *context, char *lines, size_t len)
 {
     struct requests *requests = context;
 
     for (char *at = lines, *end; (end = memchr(at, '\n', len - (size_t)(at - lines)));
          at = end + 1) {
         *end = '\0';
-        take_line(requests, at);
+        handle_line(requests, at);
     }
     for (size_t i = 0; i < requests->served.log_count; i++)
         if (requests->served.logs[i].entry_count > 0)
@@ -193,28 +194,29 @@ static void take_lines(void *context, char *lines, size_t len)
 
 /* ---- counters */
 
-static void say_dropped(struct requests *requests)
+static void log_dropped(struct requests *requests)
 {
-    uint64_t dropped = requests->process.sum.dropped_lines, unsaid;
+    uint64_t dropped = requests->process.sum.dropped_lines, suppressed;
 
     if (dropped == requests->dropped ||
-        !log_quota_admits(&requests->dropped_quota, clock_steady_ms(), &unsaid))
+        !log_quota_admits(&requests->dropped_quota, clock_steady_ms(), &suppressed))
         return;
-    log_warning("balancer.lines_dropped lines=%" PRIu64 " help=\"HAProxy does not wait to write of "
-                "a request: these are missing in access logs and metrics\"",
+    log_warning("balancer.lines_dropped lines=%" PRIu64
+                " help=\"HAProxy drops request log lines instead of waiting: these are missing "
+                "from access logs and metrics\"",
                 dropped - requests->dropped);
     requests->dropped = dropped;
 }
 
-void requests_see(struct requests *requests, const struct seen *seen)
+void requests_observe(struct requests *requests, const struct poll_result *polled)
 {
     for (size_t i = 0; i < requests->served.listener_count; i++) {
         struct listener *listener = &requests->served.listeners[i];
 
-        traffic_see(&listener->traffic, TRAFFIC_OF_LISTENER, listener->wanted->seq, seen);
+        traffic_observe(&listener->traffic, TRAFFIC_OF_LISTENER, listener->wanted->seq, polled);
     }
-    traffic_see(&requests->process, TRAFFIC_OF_PROCESS, 0, seen);
-    say_dropped(requests);
+    traffic_observe(&requests->process, TRAFFIC_OF_PROCESS, 0, polled);
+    log_dropped(requests);
 }
 
 Balancer__Measurements *requests_take(struct requests *requests)
@@ -230,12 +232,12 @@ Balancer__Measurements *requests_take(struct requests *requests)
     return taken;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 int requests_open(uv_loop_t *loop, const char *dir, const char *worker_dir, struct requests **out)
 {
     struct requests *requests = mem_new(struct requests);
-    int r = log_pipe_open(loop, dir, take_lines, requests, &requests->pipe);
+    int r = log_pipe_open(loop, dir, on_lines, requests, &requests->pipe);
 
     if (r < 0) {
         free(requests);
@@ -243,7 +245,8 @@ int requests_open(uv_loop_t *loop, const char *dir, const char *worker_dir, stru
     }
     requests->worker_dir = mem_string(worker_dir);
     requests->measurements = measurements_new();
-    requests->process.is_begun = true; /* Most lines are dropped while there is no agent. */
+    /* Count earlier drops too: most happen while no agent is running. */
+    requests->process.has_baseline = true;
     *out = requests;
     return 0;
 }

@@ -1,7 +1,7 @@
 /*
- * What a node makes of the requests that HAProxy has served: measurements for CloudWatch, and the
- * access logs of load balancers. It reads HAProxy's lines (proxy_log.h) as they come, and is shown
- * its counters at each look.
+ * Turns the requests that HAProxy has served into CloudWatch measurements and load balancer access
+ * logs. Reads HAProxy's log lines (proxy_log.h) as they arrive, and receives its counters after
+ * each poll.
  */
 #pragma once
 
@@ -12,15 +12,17 @@
 
 struct requests;
 
-/* dir: the node's. worker_dir: where access logs wait to be sent. Copies both. Gives *out. */
+/* `dir` is the node's directory, and `worker_dir` is where access logs are queued for upload.
+ * Copies both. Close *out with requests_close(). */
 int requests_open(uv_loop_t *loop, const char *dir, const char *worker_dir, struct requests **out);
 void requests_close(struct requests *requests);
 
-/* Borrows configuration until the next call has returned, or until requests_close(). */
+/* Borrows `configuration` until the next call has returned, or until requests_close(). */
 void requests_use(struct requests *requests, const Balancer__Configuration *configuration);
 
-/* Take what a look has found of listeners, and log how many lines HAProxy has dropped. */
-void requests_see(struct requests *requests, const struct seen *seen);
+/* Update the listeners' counters from a poll, and log how many lines HAProxy has dropped. */
+void requests_observe(struct requests *requests, const struct poll_result *polled);
 
-/* Give what was measured since the last time. It lacks the connections of target groups. */
+/* Return the measurements since the last call, without the connections of target groups. The caller
+ * frees the result. */
 Balancer__Measurements *requests_take(struct requests *requests);

@@ -6,9 +6,9 @@
 
 #include "proto/base/mem.h"
 
-/* Most services grow within these. HAProxy answers 408 to a client that has connected and not asked
- * yet while it reloads, so a reload is not quite free. */
-enum { SLOTS_LEAST = 32 };
+/* Enough for most services to grow without a reload. A reload is not quite free: HAProxy answers
+ * 408 to clients that have connected but not yet sent a request. */
+enum { MIN_SLOTS = 32 };
 
 void slots_fini(struct slots *slots)
 {
@@ -25,10 +25,10 @@ void slots_grow(struct slots *slots, size_t count)
     slots->count = count;
 }
 
-/* A deployment has up to twice the tasks for a while. */
+/* A deployment temporarily runs up to twice as many tasks. */
 size_t slots_for(size_t targets)
 {
-    size_t count = SLOTS_LEAST;
+    size_t count = MIN_SLOTS;
 
     while (count < 2 * targets)
         count *= 2;
@@ -46,7 +46,7 @@ size_t slots_find(const struct slots *slots, uint64_t target, size_t at)
     return NO_SLOT;
 }
 
-struct slot *slots_take(struct slots *slots, uint64_t target, const char *address, uint32_t port)
+struct slot *slots_assign(struct slots *slots, uint64_t target, const char *address, uint32_t port)
 {
     for (size_t i = 0; i < slots->count; i++) {
         struct slot *slot = &slots->items[i];
@@ -66,13 +66,13 @@ void slot_leave(struct slot *slot)
     slot->wanted.is_open = false;
 }
 
-void slot_settle(struct slot *slot)
+void slot_free_if_idle(struct slot *slot)
 {
-    if (slot->is_leaving && !slot->found.is_open && slot->is_looked_at && slot->sessions == 0)
+    if (slot->is_leaving && !slot->found.is_open && slot->is_polled && slot->sessions == 0)
         *slot = (struct slot){.found = slot->found};
 }
 
-static bool is_elsewhere(const struct slot *slot)
+static bool has_wrong_address(const struct slot *slot)
 {
     return slot->target && (strcmp(slot->found.address, slot->wanted.address) != 0 ||
                             slot->found.port != slot->wanted.port);
@@ -80,29 +80,29 @@ static bool is_elsewhere(const struct slot *slot)
 
 enum slot_command slot_next(const struct slot *slot)
 {
-    bool is_wrong = is_elsewhere(slot);
+    bool is_wrong = has_wrong_address(slot);
 
     if (!slot->found.port) /* HAProxy has no such slot yet. */
-        return SLOT_FITS;
+        return SLOT_IN_SYNC;
     if (slot->found.is_open && (!slot->wanted.is_open || is_wrong))
         return SLOT_CLOSE;
-    if (slot->is_to_cut && slot->is_looked_at && slot->sessions > 0)
+    if (slot->must_cut && slot->is_polled && slot->sessions > 0)
         return SLOT_CUT;
     if (slot->is_leaving)
-        return SLOT_FITS;
+        return SLOT_IN_SYNC;
     if (is_wrong)
         return SLOT_ADDRESS;
-    return slot->wanted.is_open && !slot->found.is_open ? SLOT_OPEN : SLOT_FITS;
+    return slot->wanted.is_open && !slot->found.is_open ? SLOT_OPEN : SLOT_IN_SYNC;
 }
 
 void slot_done(struct slot *slot, enum slot_command command)
 {
     switch (command) {
-    case SLOT_FITS:
+    case SLOT_IN_SYNC:
         return;
     case SLOT_CLOSE:
         slot->found.is_open = false;
-        slot->is_looked_at = false;
+        slot->is_polled = false;
         return;
     case SLOT_ADDRESS:
         memcpy(slot->found.address, slot->wanted.address, sizeof slot->found.address);
@@ -110,10 +110,10 @@ void slot_done(struct slot *slot, enum slot_command command)
         return;
     case SLOT_OPEN:
         slot->found.is_open = true;
-        slot->is_looked_at = false;
+        slot->is_polled = false;
         return;
     case SLOT_CUT:
-        slot->is_looked_at = false; /* Until the next look says whether it is over. */
+        slot->is_polled = false; /* The next poll shows whether the sessions have ended. */
         return;
     }
 }

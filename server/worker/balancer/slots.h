@@ -1,9 +1,10 @@
 /*
- * The places for targets in a HAProxy backend. Each is a `server` line that any target may have
- * later, so targets come and go without a reload: only when there are more of them than slots.
+ * The slots for targets in an HAProxy backend. Each slot is a `server` line that can be reassigned
+ * to any target, so targets come and go without a reload. A reload is needed only when there are
+ * more targets than slots.
  *
- * A slot's target changes only while HAProxy sends nothing there: first the slot is closed, then
- * its sessions end, and then it gets another address.
+ * A slot's target changes only while HAProxy sends nothing to it: first the slot is closed, then
+ * its sessions end, and then it gets a new address.
  */
 #pragma once
 
@@ -15,22 +16,23 @@
 #include "proto/base/scope.h"
 
 struct slot_state {
-    char address[INET6_ADDRSTRLEN]; /* "": any will do. */
+    char address[INET6_ADDRSTRLEN]; /* "" if any address will do. */
     uint32_t port;
-    bool is_open; /* It gets new requests. */
+    bool is_open; /* The slot gets new requests. */
 };
 
 struct slot {
-    uint64_t target; /* Its number; 0: the slot is free. */
-    bool is_leaving; /* The target is no longer there. */
-    bool is_to_cut;  /* Once the slot is closed, what is left at it is cut off. */
+    uint64_t target; /* The target's number; 0 if the slot is free. */
+    bool is_leaving; /* The target has been removed. */
+    bool must_cut;   /* Cut the remaining sessions once the slot is closed. */
     struct slot_state wanted;
-    struct slot_state found; /* What HAProxy has, as far as we know. Port 0: no such slot. */
-    uint32_t sessions;       /* Of all of HAProxy's processes at this target, at the last look. */
-    bool is_looked_at;       /* `sessions` is of a time after the slot was closed. */
+    /* HAProxy's last known state. Port 0 means that it has no such slot. */
+    struct slot_state found;
+    uint32_t sessions; /* Sessions at this target in all HAProxy processes, as of the last poll. */
+    bool is_polled;    /* `sessions` was polled after the slot was closed. */
 };
 
-/* Of one target group. All zeroes: none yet. */
+/* The slots of one target group. A zeroed struct is empty. */
 struct slots {
     uint64_t group;
     struct slot *items;
@@ -39,34 +41,35 @@ struct slots {
 
 void slots_fini(struct slots *slots);
 
-/* Have this many at least; new ones are free and closed. */
+/* Grow to at least `count` slots. New slots are free and closed. */
 void slots_grow(struct slots *slots, size_t count);
 
-/* How many slots a backend should have that has to grow for this many targets. */
+/* Return the number of slots for a backend that must grow to fit this many targets. */
 size_t slots_for(size_t targets);
 
-/* The index of the target's slot, looked for from `at` on, then before that. */
+/* slots_find() returns the index of the target's slot, searching from `at` and wrapping around, or
+ * else NO_SLOT. */
 #define NO_SLOT SIZE_MAX
 size_t slots_find(const struct slots *slots, uint64_t target, size_t at);
 
-/* Give the target a free slot, closed at first. NULL: there is none. */
-struct slot *slots_take(struct slots *slots, uint64_t target, const char *address, uint32_t port);
+/* Assign a free slot to the target; the slot starts closed. Return NULL if none is free. */
+struct slot *slots_assign(struct slots *slots, uint64_t target, const char *address, uint32_t port);
 
-/* The target has gone. Its slot is free when nothing is left at it. */
+/* Mark the slot's target as removed. The slot becomes free once it has no sessions. */
 void slot_leave(struct slot *slot);
 
-/* Free the slot if it can be. Call after each look. */
-void slot_settle(struct slot *slot);
+/* Free the slot if its target was removed and it has no sessions. Call after each poll. */
+void slot_free_if_idle(struct slot *slot);
 
-/* What to tell HAProxy next, so that the slot becomes what it should be. */
+/* The next command that HAProxy needs to bring a slot to its desired state. */
 enum slot_command {
-    SLOT_FITS,    /* Nothing. */
-    SLOT_CLOSE,   /* No new requests. */
-    SLOT_ADDRESS, /* Another address or port. */
+    SLOT_IN_SYNC, /* No command is needed. */
+    SLOT_CLOSE,   /* Stop sending new requests. */
+    SLOT_ADDRESS, /* Change the address or port. */
     SLOT_OPEN,
-    SLOT_CUT, /* End what is left. */
+    SLOT_CUT, /* Shut down the remaining sessions. */
 };
 enum slot_command slot_next(const struct slot *slot);
 
-/* HAProxy has carried it out. */
+/* Record that HAProxy has executed `command`. */
 void slot_done(struct slot *slot, enum slot_command command);

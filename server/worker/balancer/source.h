@@ -1,9 +1,9 @@
 /*
- * The address from which a node calls targets and checks them. Pure.
+ * The source address from which a node connects to targets and checks their health. Does no I/O.
  *
- * The nodes of a lab share a machine. Where it has containers each calls from its worker's loopback
- * address, so that faults of traffic can tell them apart. That works only for targets on this
- * machine. All other calls get the address that the kernel chooses.
+ * The nodes of a lab share a machine. If the lab has containers, each node connects from its
+ * worker's loopback address, so that traffic faults can tell the nodes apart. That works only for
+ * targets on this machine. All other connections use the address that the kernel chooses.
  */
 #pragma once
 
@@ -13,7 +13,7 @@
 #include "proto/network/cidr.h"
 #include "proto/task/task_network.h"
 
-/* The targets that a loopback address can call, as a condition of HAProxy lists them. */
+/* The targets reachable from a loopback address, as a list for an HAProxy condition. */
 #define SOURCE_REACHES "127.0.0.0/8 " VPC_ADDRESSES
 
 static inline bool source_reaches(const char *target)

@@ -4,13 +4,13 @@
 
 #include "proto/base/mem.h"
 
-static const struct traffic_row *find_seen(const struct seen *seen, pid_t pid,
-                                           const struct traffic_row *like)
+static const struct traffic_row *find_polled(const struct poll_result *polled, pid_t pid,
+                                             const struct traffic_row *like)
 {
-    for (size_t i = 0; i < seen->traffic_count; i++)
-        if (seen->traffic[i].pid == pid && seen->traffic[i].traffic.of == like->of &&
-            seen->traffic[i].traffic.seq == like->seq)
-            return &seen->traffic[i].traffic;
+    for (size_t i = 0; i < polled->traffic_count; i++)
+        if (polled->traffic[i].pid == pid && polled->traffic[i].traffic.of == like->of &&
+            polled->traffic[i].traffic.seq == like->seq)
+            return &polled->traffic[i].traffic;
     return NULL;
 }
 
@@ -22,54 +22,55 @@ static const struct traffic_row *find_last(const struct traffic *traffic, pid_t 
     return NULL;
 }
 
-static uint64_t more(uint64_t now, uint64_t before)
+static uint64_t increase(uint64_t now, uint64_t before)
 {
     return now > before ? now - before : 0;
 }
 
-static void add(struct traffic_row *sum, const struct traffic_row *now,
-                const struct traffic_row *before)
+static void add_increase(struct traffic_row *sum, const struct traffic_row *now,
+                         const struct traffic_row *before)
 {
-    sum->requests += more(now->requests, before->requests);
-    sum->connection_errors += more(now->connection_errors, before->connection_errors);
-    sum->connections += more(now->connections, before->connections);
-    sum->bytes += more(now->bytes, before->bytes);
-    sum->dropped_lines += more(now->dropped_lines, before->dropped_lines);
-    for (size_t i = 0; i < ANSWER_CLASSES; i++)
-        sum->answers[i] += more(now->answers[i], before->answers[i]);
+    sum->requests += increase(now->requests, before->requests);
+    sum->connection_errors += increase(now->connection_errors, before->connection_errors);
+    sum->connections += increase(now->connections, before->connections);
+    sum->bytes += increase(now->bytes, before->bytes);
+    sum->dropped_lines += increase(now->dropped_lines, before->dropped_lines);
+    for (size_t i = 0; i < STATUS_CLASSES; i++)
+        sum->responses[i] += increase(now->responses[i], before->responses[i]);
 }
 
-/* A process that was not read this time is remembered as it was, while it lives. */
-static void see_process(struct traffic *traffic, const struct seen *seen, pid_t pid,
-                        struct traffic_process *next, size_t *count)
+/* A live process that was not read in this poll keeps its previous counters. */
+static void observe_process(struct traffic *traffic, const struct poll_result *polled, pid_t pid,
+                            struct traffic_process *next, size_t *count)
 {
-    const struct traffic_row none = {0}, *now = find_seen(seen, pid, &traffic->sum),
+    const struct traffic_row none = {0}, *now = find_polled(polled, pid, &traffic->sum),
                              *before = find_last(traffic, pid);
 
-    if (now && (before || traffic->is_begun))
-        add(&traffic->sum, now, before ? before : &none);
+    if (now && (before || traffic->has_baseline))
+        add_increase(&traffic->sum, now, before ? before : &none);
     if (now)
         traffic->sum.open_connections += now->open_connections;
     if (now || before)
         next[(*count)++] = (struct traffic_process){pid, now ? *now : *before};
 }
 
-void traffic_see(struct traffic *traffic, enum traffic_of of, uint64_t seq, const struct seen *seen)
+void traffic_observe(struct traffic *traffic, enum traffic_of of, uint64_t seq,
+                     const struct poll_result *polled)
 {
-    const struct processes *all = &seen->processes;
+    const struct processes *all = &polled->processes;
     struct traffic_process *next = mem_new_array(struct traffic_process, all->old_count + 1);
     size_t count = 0;
 
     traffic->sum.of = of;
     traffic->sum.seq = seq;
     traffic->sum.open_connections = 0;
-    see_process(traffic, seen, all->worker, next, &count);
+    observe_process(traffic, polled, all->worker, next, &count);
     for (size_t i = 0; i < all->old_count; i++)
-        see_process(traffic, seen, all->old[i], next, &count);
+        observe_process(traffic, polled, all->old[i], next, &count);
     free(traffic->processes);
     traffic->processes = next;
     traffic->count = count;
-    traffic->is_begun = true;
+    traffic->has_baseline = true;
 }
 
 void traffic_measure(struct traffic *traffic, Balancer__Measurement *out)
@@ -84,18 +85,18 @@ void traffic_measure(struct traffic *traffic, Balancer__Measurement *out)
 void traffic_report(const struct traffic *traffic, uint64_t group,
                     Balancer__BalanceRequest *request)
 {
-    Balancer__Traffic *told = mem_new(Balancer__Traffic);
+    Balancer__Traffic *report = mem_new(Balancer__Traffic);
 
-    balancer__traffic__init(told);
-    told->group_seq = group;
-    told->requests = traffic->sum.requests;
-    told->connection_errors = traffic->sum.connection_errors;
-    told->answers = mem_new_array(uint64_t, ANSWER_CLASSES);
-    for (size_t i = 0; i < ANSWER_CLASSES; i++)
-        told->answers[told->n_answers++] = traffic->sum.answers[i];
+    balancer__traffic__init(report);
+    report->group_seq = group;
+    report->requests = traffic->sum.requests;
+    report->connection_errors = traffic->sum.connection_errors;
+    report->answers = mem_new_array(uint64_t, STATUS_CLASSES);
+    for (size_t i = 0; i < STATUS_CLASSES; i++)
+        report->answers[report->n_answers++] = traffic->sum.responses[i];
     request->traffic =
         mem_resize(request->traffic, request->n_traffic + 1, sizeof *request->traffic);
-    request->traffic[request->n_traffic++] = told;
+    request->traffic[request->n_traffic++] = report;
 }
 
 void traffic_fini(struct traffic *traffic)

@@ -1,10 +1,9 @@
 /*
- * What a node has counted for one target group or listener, or of HAProxy as a whole: HAProxy's
- * counters, summed up.
+ * A node's totals of HAProxy's counters, for one target group, one listener, or HAProxy as a whole.
  *
- * They begin at 0 with each of HAProxy's processes, and every reload starts one, so what is added
- * is what each process has more than at the last look. What a process that was replaced counts
- * between the last look at it and its end is missing.
+ * The counters start at 0 in each HAProxy process, and every reload starts a new process, so the
+ * totals add up each process's increase since the last poll. Whatever a replaced process counts
+ * between its last poll and its exit is lost.
  */
 #pragma once
 
@@ -16,23 +15,23 @@ struct traffic_process {
     struct traffic_row last;
 };
 
-/* All zeroes at first. */
+/* Must be zero-initialised. */
 struct traffic {
     struct traffic_row sum;
-    uint64_t measured_connections, measured_bytes; /* Those of the sum that were told. */
-    bool is_begun; /* What processes counted before the first look is not ours. */
+    uint64_t measured_connections, measured_bytes; /* The part of `sum` that has been reported. */
+    bool has_baseline; /* False until the first poll, whose counts are only a baseline. */
     struct traffic_process *processes;
     size_t count;
 };
 
-/* Add what a look has found for this group or listener. The process has the number 0. */
-void traffic_see(struct traffic *traffic, enum traffic_of of, uint64_t seq,
-                 const struct seen *seen);
+/* Add a poll's counters for this group or listener. For TRAFFIC_OF_PROCESS, `seq` is 0. */
+void traffic_observe(struct traffic *traffic, enum traffic_of of, uint64_t seq,
+                     const struct poll_result *polled);
 
-/* Fill in the connections that are open, and the connections and bytes since the last time. */
+/* Fill in the open connections, and the new connections and bytes since the last call. */
 void traffic_measure(struct traffic *traffic, Balancer__Measurement *out);
 
-/* Append a group's sums to the request. */
+/* Append a group's totals to the request. */
 void traffic_report(const struct traffic *traffic, uint64_t group,
                     Balancer__BalanceRequest *request);
 

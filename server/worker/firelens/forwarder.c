@@ -8,13 +8,13 @@
 #include "proto/base/mem.h"
 #include "proto/base/utf8.h"
 
-/* First bytes of MessagePack's types. The first three have a count in their low bits. */
+/* MessagePack type bytes. The first three carry a count in their low bits. */
 enum {
     PACK_MAP = 0x80,
     PACK_ARRAY = 0x90,
     PACK_SHORT_TEXT = 0xa0,
-    PACK_TEXT = 0xda,      /* A length of 16 bits follows. */
-    PACK_EXTENSION = 0xd7, /* Its type and 8 bytes follow. */
+    PACK_TEXT = 0xda,      /* Followed by a 16-bit length. */
+    PACK_EXTENSION = 0xd7, /* Followed by the extension type and 8 bytes. */
     SHORT_TEXT_BYTES = 31,
     EVENT_TIME = 0, /* The forward protocol's extension: seconds and nanoseconds. */
 };
@@ -24,12 +24,12 @@ enum { FIELDS = 4, PARTIAL_FIELDS = 4 };
 struct forwarder {
     struct log_sink sink; /* Must be first. */
     struct send_queue *queue;
-    struct buffer tag, fields; /* Packed: they are the same in all messages. */
+    struct buffer tag, fields; /* Packed in advance, because they are the same in all messages. */
     char *partial_prefix;
-    struct buffer line; /* What has not been sent of the present line. */
+    struct buffer line; /* The unsent part of the current line. */
     struct buffer message;
-    struct timespec time; /* Of the line's first message. */
-    uint64_t piece_count; /* Messages of the present line so far. */
+    struct timespec time; /* Time of the line's first message. */
+    uint64_t piece_count; /* Messages sent for the current line so far. */
     uint64_t long_line_count;
 };
 
@@ -40,7 +40,7 @@ static void pack_byte(struct buffer *out, size_t byte)
     *buffer_extend(out, 1) = (uint8_t)byte;
 }
 
-/* len is below 65536. */
+/* `len` must be below 65536. */
 static void pack_bytes(struct buffer *out, const void *base, size_t len)
 {
     if (len <= SHORT_TEXT_BYTES) {
@@ -86,7 +86,7 @@ static void pack_partial(struct forwarder *self, bool is_last)
     pack_field(&self->message, "partial_last", is_last ? "true" : "false");
 }
 
-/* Make a message of what there is of the line. is_last: the line ends with it. */
+/* Queue a message with the buffered part of the line. `is_last` means that the line ends here. */
 static void add_piece(struct forwarder *self, bool is_last)
 {
     struct buffer *out = &self->message;
@@ -120,8 +120,8 @@ static void forwarder_write(struct log_sink *sink, const char *text, size_t len)
     while (len > 0) {
         const char *newline = memchr(text, '\n', len);
         size_t rest = newline ? (size_t)(newline - text) : len;
-        size_t room = FORWARDER_LINE_BYTES - self->line.len;
-        size_t taken = rest < room ? rest : room;
+        size_t space_left = FORWARDER_LINE_BYTES - self->line.len;
+        size_t taken = rest < space_left ? rest : space_left;
         bool ends = newline && taken == rest;
 
         buffer_append(&self->line, text, taken);

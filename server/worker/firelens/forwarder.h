@@ -1,11 +1,12 @@
 /*
- * Turns one output stream of a container into messages of Fluentd's forward protocol, with the
- * fields that Docker's fluentd driver has. Each line is one message, in MessagePack:
+ * Converts one output stream of a container into messages of Fluentd's forward protocol, with the
+ * same fields as Docker's fluentd driver. Each line becomes one MessagePack message:
  *
  *   [TAG, TIME, {"container_id": ..., "container_name": ..., "source": "stdout", "log": LINE}]
  *
- * A line of more than 16 KiB is several messages with one time. These also have partial_message,
- * partial_id, partial_ordinal (from 1) and partial_last, by which the router can join them.
+ * A line longer than 16 KiB becomes several messages with the same time. These also have
+ * partial_message, partial_id, partial_ordinal (from 1) and partial_last, so that the router can
+ * reassemble them.
  */
 #pragma once
 
@@ -21,9 +22,10 @@ struct forwarder_source {
     const char *stream; /* "stdout" or "stderr". */
 };
 
-/* Open a sink that adds the messages to queue. Copies source; borrows queue until the sink is
- * closed. Gives. */
+/* Open a sink that adds the messages to `queue`. Copies `source`, and borrows `queue` until the
+ * caller closes the sink. */
 struct log_sink *forwarder_open(struct send_queue *queue, const struct forwarder_source *source);
 
-/* The container has ended: add its last line, if that has no newline. sink: a forwarder's. */
+/* Add the last line of a container that has exited, if it has no newline. `sink` must come from
+ * forwarder_open(). */
 void forwarder_flush(struct log_sink *sink);

@@ -19,7 +19,7 @@ char *router_socket_path(const Supervise__Container *router)
     return bundle_path(router, ROUTER_RUN_DIR "/" ROUTER_SOCKET_NAME);
 }
 
-/* Borrowed from network; NULL: the router has no address. */
+/* Return the router's address, borrowed from `network`, or NULL if it has none. */
 static const char *address_of(const Supervise__Container *router, const Supervise__Network *network)
 {
     const Supervise__ContainerNetwork *own = network_of(network, router->name);
@@ -31,8 +31,8 @@ static const char *address_of(const Supervise__Container *router, const Supervis
                : NULL;
 }
 
-void router_announce(const Supervise__Spec *spec, const Supervise__Network *network,
-                     Supervise__Container *container)
+void router_add_environment(const Supervise__Spec *spec, const Supervise__Network *network,
+                            Supervise__Container *container)
 {
     const Supervise__Container *router = router_of(spec);
     const char *address = router ? address_of(router, network) : NULL;

@@ -12,7 +12,7 @@ enum { BUFFER_MB = 25 }; /* The ECS agent's Mem_Buf_Limit for a router without a
 
 #define SOCKET_PATH ROUTER_SOCKET_DIR "/" ROUTER_SOCKET_NAME
 
-/* Fluentd's way to read an environment variable has its name between these. */
+/* In Fluentd, an environment variable is read by putting its name between these. */
 #define VARIABLE_BEGIN "\"#{ENV['"
 #define VARIABLE_END   "']}\""
 
@@ -52,8 +52,9 @@ static bool is_variable(const char *value)
     return strcmp(value + strspn(value, letters), VARIABLE_END) == 0;
 }
 
-/* A user's value as the router has to get it. Gives. Fluentd would go on to the following lines
- * after an open quote or bracket, so it gets single quotes, within which nothing is evaluated. */
+/* Return a user's value, quoted as the router needs it. The caller frees the result. Fluentd would
+ * continue on the following lines after an open quote or bracket, so its values get single quotes,
+ * within which nothing is evaluated. */
 static char *literal(const struct writer *writer, const char *value)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -68,7 +69,8 @@ static char *literal(const struct writer *writer, const char *value)
     return mem_format("'%s'", buffer_text(&text));
 }
 
-/* The value of a container's log option; a secret wins. Gives; NULL: there is none. */
+/* Return the value of a container's log option, or NULL if it is not set. A secret takes
+ * precedence. The caller frees the result. */
 static char *option_of(const struct writer *writer, size_t index, const char *key)
 {
     const Ecs__LogConfiguration *logging =
@@ -94,8 +96,9 @@ enum section { INPUT, FILTER, OUTPUT };
 static const char *const fluentbit_sections[] = {"INPUT", "FILTER", "OUTPUT"};
 static const char *const fluentd_sections[] = {"source", "filter", "match"};
 
-/* tags: the records that it is for; NULL for an input. */
-static void begin(struct writer *writer, enum section section, const char *plugin, const char *tags)
+/* `tags` selects the records that the section applies to; NULL for an input. */
+static void begin_section(struct writer *writer, enum section section, const char *plugin,
+                          const char *tags)
 {
     if (writer->fluentd)
         buffer_append_format(&writer->text, "<%s%s%s>\n", fluentd_sections[section],
@@ -107,7 +110,7 @@ static void begin(struct writer *writer, enum section section, const char *plugi
         put(writer, "Match", tags);
 }
 
-static void end(struct writer *writer, enum section section)
+static void end_section(struct writer *writer, enum section section)
 {
     if (writer->fluentd)
         buffer_append_format(&writer->text, "</%s>\n", fluentd_sections[section]);
@@ -119,7 +122,7 @@ static const char *wildcard(const struct writer *writer)
     return writer->fluentd ? "**" : "*";
 }
 
-/* The pattern for the tags of a container's records. Gives. */
+/* Return the pattern for the tags of a container's records. The caller frees the result. */
 static char *tags_of(const struct writer *writer, size_t index)
 {
     return mem_format("%s-firelens%s", writer->definition->container_definitions[index]->name,
@@ -134,14 +137,15 @@ static void put_socket(struct writer *writer)
     int32_t memory = router->memory_reservation > 0 ? router->memory_reservation : router->memory;
     scope(text_free) char *limit = mem_format("%dMB", memory / 2 > 0 ? memory / 2 : BUFFER_MB);
 
-    begin(writer, INPUT, writer->fluentd ? "unix" : "forward", NULL);
+    begin_section(writer, INPUT, writer->fluentd ? "unix" : "forward", NULL);
     put(writer, writer->fluentd ? "path" : "unix_path", SOCKET_PATH);
     if (!writer->fluentd)
         put(writer, "Mem_Buf_Limit", limit);
-    end(writer, INPUT);
+    end_section(writer, INPUT);
 }
 
-/* Where the router listens for TCP; NULL: the task has no network of its own. */
+/* Return the address at which the router listens for TCP, or NULL if the task has no network of its
+ * own. */
 static const char *address_of(const Ecs__RegisterTaskDefinitionRequest *definition)
 {
     if (!definition->has_network_mode ||
@@ -152,24 +156,24 @@ static const char *address_of(const Ecs__RegisterTaskDefinitionRequest *definiti
 
 static void put_port(struct writer *writer, const char *address)
 {
-    begin(writer, INPUT, "forward", NULL);
+    begin_section(writer, INPUT, "forward", NULL);
     put(writer, writer->fluentd ? "bind" : "Listen", address);
     put(writer, writer->fluentd ? "port" : "Port", ROUTER_PORT);
-    end(writer, INPUT);
+    end_section(writer, INPUT);
 }
 
-/* Health checks of Fluent Bit write to this port, and what they write is thrown away. */
+/* Fluent Bit's health checks write to this port, and their data is discarded. */
 static void put_health_port(struct writer *writer)
 {
     static const char tag[] = "firelens-healthcheck";
 
-    begin(writer, INPUT, "tcp", NULL);
+    begin_section(writer, INPUT, "tcp", NULL);
     put(writer, "Tag", tag);
     put(writer, "Listen", "127.0.0.1");
     put(writer, "Port", "8877");
-    end(writer, INPUT);
-    begin(writer, OUTPUT, "null", tag);
-    end(writer, OUTPUT);
+    end_section(writer, INPUT);
+    begin_section(writer, OUTPUT, "null", tag);
+    end_section(writer, OUTPUT);
 }
 
 /* ---- filters */
@@ -183,14 +187,14 @@ static void put_pattern(struct writer *writer, size_t index, bool includes)
 
     if (!pattern)
         return;
-    begin(writer, FILTER, "grep", tags);
+    begin_section(writer, FILTER, "grep", tags);
     if (writer->fluentd)
         buffer_append_format(&writer->text,
                              "    <%s>\n        key log\n        pattern %s\n    </%s>\n", rule,
                              pattern, rule);
     else
         put(writer, includes ? "Regex log" : "Exclude log", pattern);
-    end(writer, FILTER);
+    end_section(writer, FILTER);
 }
 
 static void put_metadata(struct writer *writer, const Worker__Assignment *assignment)
@@ -203,8 +207,8 @@ static void put_metadata(struct writer *writer, const Worker__Assignment *assign
 
     if (enabled && strcmp(enabled, "false") == 0)
         return;
-    begin(writer, FILTER, writer->fluentd ? "record_transformer" : "record_modifier",
-          wildcard(writer));
+    begin_section(writer, FILTER, writer->fluentd ? "record_transformer" : "record_modifier",
+                  wildcard(writer));
     if (writer->fluentd)
         buffer_append_text(&writer->text, "    <record>\n");
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
@@ -212,7 +216,7 @@ static void put_metadata(struct writer *writer, const Worker__Assignment *assign
                              fields[i][0], fields[i][1]);
     if (writer->fluentd)
         buffer_append_text(&writer->text, "    </record>\n");
-    end(writer, FILTER);
+    end_section(writer, FILTER);
 }
 
 static void put_include(struct writer *writer)
@@ -246,13 +250,13 @@ static void put_output(struct writer *writer, size_t index)
 
     if (!plugin)
         return;
-    begin(writer, OUTPUT, plugin, tags);
+    begin_section(writer, OUTPUT, plugin, tags);
     for (size_t i = 0; i < logging->n_options; i++)
         if (!firelens_has_secret(logging, logging->options[i]->key))
             put_option(writer, index, logging->options[i]->key);
     for (size_t i = 0; i < logging->n_secret_options; i++)
         put_option(writer, index, logging->secret_options[i]->name);
-    end(writer, OUTPUT);
+    end_section(writer, OUTPUT);
 }
 
 char *router_config_new(const Ecs__RegisterTaskDefinitionRequest *definition,

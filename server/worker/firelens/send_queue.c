@@ -18,10 +18,11 @@
 #include "storage/files/file.h"
 
 enum {
-    PAUSE_LEAST_MS = 10, /* Between attempts. It doubles while the listener reads nothing. */
-    PAUSE_MOST_MS = 1000,
-    MESSAGES_A_CALL = 128,
-    CALLS_A_RUN = 64, /* The containers' pipes have to be read, too. */
+    /* Initial delay between attempts. It doubles while the listener reads nothing. */
+    MIN_PAUSE_MS = 10,
+    MAX_PAUSE_MS = 1000,
+    MESSAGES_PER_CALL = 128,
+    CALLS_PER_RUN = 64, /* Bounded, because the containers' pipes must be read too. */
 };
 
 struct message {
@@ -33,12 +34,13 @@ struct message {
 struct send_queue {
     char *path;
     struct send_queue_limits limits;
-    int socket; /* -1: not connected. */
+    int socket; /* -1 if not connected. */
 
-    /* The messages from `first` to before `unsent` are sent, but perhaps not read yet. */
+    /* The messages from `first` up to but excluding `unsent` have been sent, but may not have been
+     * read yet. */
     struct message *first, *unsent, *last;
-    size_t unsent_at;  /* How much of `unsent` is sent. */
-    size_t sent_bytes; /* From the beginning of `first` up to there. */
+    size_t unsent_at;  /* Bytes of `unsent` that have already been sent. */
+    size_t sent_bytes; /* Bytes sent, counted from the start of `first`. */
     size_t count, unsent_count, bytes;
     uint64_t dropped;
 
@@ -53,7 +55,7 @@ struct send_queue *send_queue_open(const char *path, struct send_queue_limits li
     queue->path = mem_string(path);
     queue->limits = limits;
     queue->socket = -1;
-    queue->pause_ms = PAUSE_LEAST_MS;
+    queue->pause_ms = MIN_PAUSE_MS;
     return queue;
 }
 
@@ -80,8 +82,8 @@ void send_queue_close(struct send_queue *queue)
 
 /* ---- the connection */
 
-/* Returns a connected socket, or -1. It connects by way of a descriptor, so that what it reaches is
- * the very file that it has looked at. */
+/* Return a connected socket, or -1. Connects through a descriptor, so that it reaches the same file
+ * that it has checked. */
 static int connect_to(const char *path)
 {
     scope(file_close) int file = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
@@ -99,7 +101,7 @@ static int connect_to(const char *path)
     return -1;
 }
 
-/* The next connection begins with the first message that is not known to be read. */
+/* The next connection starts with the first message that is not known to have been read. */
 static void disconnect(struct send_queue *queue)
 {
     close(queue->socket);
@@ -109,19 +111,20 @@ static void disconnect(struct send_queue *queue)
     queue->unsent_at = queue->sent_bytes = 0;
 }
 
-/* Remove the sent messages, except those that reach into the last unread_bytes. */
+/* Remove the sent messages, except those that overlap the last `unread_bytes`. */
 static void remove_read(struct send_queue *queue, size_t unread_bytes)
 {
     while (queue->first != queue->unsent && queue->sent_bytes - queue->first->len >= unread_bytes) {
         queue->sent_bytes -= queue->first->len;
         remove_first(queue);
-        queue->pause_ms = PAUSE_LEAST_MS;
+        queue->pause_ms = MIN_PAUSE_MS;
     }
 }
 
-/* Find out what the listener has read, and whether it is still there. SIOCOUTQ is never less than
- * what is unread, until the listener closes: then it is 0, and recv() fails if anything was. */
-static void look_at_listener(struct send_queue *queue)
+/* Find out what the listener has read, and whether it is still connected. SIOCOUTQ is never less
+ * than the unread bytes until the listener closes. Then it is 0, and recv() fails if anything was
+ * left unread. */
+static void check_listener(struct send_queue *queue)
 {
     char ignored[256];
     int unread = 0;
@@ -137,7 +140,7 @@ static void look_at_listener(struct send_queue *queue)
 
 /* ---- sending */
 
-static void note_sent(struct send_queue *queue, size_t len)
+static void mark_sent(struct send_queue *queue, size_t len)
 {
     queue->sent_bytes += len;
     queue->unsent_at += len;
@@ -148,29 +151,29 @@ static void note_sent(struct send_queue *queue, size_t len)
     }
 }
 
-/* False: the socket takes no more. */
+/* Return false if the socket accepts no more. */
 static bool send_some(struct send_queue *queue)
 {
-    struct iovec parts[MESSAGES_A_CALL];
+    struct iovec parts[MESSAGES_PER_CALL];
     struct msghdr call = {.msg_iov = parts};
     size_t from = queue->unsent_at;
     ssize_t n;
 
-    for (struct message *at = queue->unsent; at && call.msg_iovlen < MESSAGES_A_CALL;
+    for (struct message *at = queue->unsent; at && call.msg_iovlen < MESSAGES_PER_CALL;
          at = at->next, from = 0)
         parts[call.msg_iovlen++] = (struct iovec){at->bytes + from, at->len - from};
     n = sendmsg(queue->socket, &call, MSG_NOSIGNAL);
     if (n > 0)
-        note_sent(queue, (size_t)n);
+        mark_sent(queue, (size_t)n);
     else if (errno != EAGAIN)
         disconnect(queue);
     return n > 0;
 }
 
-static void pause_from(struct send_queue *queue, uint64_t now_ms)
+static void back_off(struct send_queue *queue, uint64_t now_ms)
 {
     queue->due_ms = now_ms + queue->pause_ms;
-    queue->pause_ms = 2 * queue->pause_ms < PAUSE_MOST_MS ? 2 * queue->pause_ms : PAUSE_MOST_MS;
+    queue->pause_ms = 2 * queue->pause_ms < MAX_PAUSE_MS ? 2 * queue->pause_ms : MAX_PAUSE_MS;
 }
 
 void send_queue_run(struct send_queue *queue)
@@ -179,18 +182,18 @@ void send_queue_run(struct send_queue *queue)
     bool is_due = now_ms >= queue->due_ms;
 
     if (queue->socket >= 0)
-        look_at_listener(queue);
+        check_listener(queue);
     if (queue->socket < 0 && queue->first && is_due)
         queue->socket = connect_to(queue->path);
-    for (int i = 0; i < CALLS_A_RUN && queue->socket >= 0 && queue->unsent; i++)
+    for (int i = 0; i < CALLS_PER_RUN && queue->socket >= 0 && queue->unsent; i++)
         if (!send_some(queue))
             break;
     queue->is_stalled = queue->unsent != NULL;
     if (queue->first && is_due)
-        pause_from(queue, now_ms);
+        back_off(queue, now_ms);
 }
 
-static bool has_room(const struct send_queue *queue, size_t len)
+static bool has_capacity(const struct send_queue *queue, size_t len)
 {
     return queue->unsent_count < queue->limits.unsent_count &&
            queue->bytes + len <= queue->limits.bytes;
@@ -200,9 +203,9 @@ void send_queue_add(struct send_queue *queue, struct bytes bytes)
 {
     struct message *message;
 
-    if (!has_room(queue, bytes.len) && !queue->is_stalled)
+    if (!has_capacity(queue, bytes.len) && !queue->is_stalled)
         send_queue_run(queue);
-    if (!has_room(queue, bytes.len)) {
+    if (!has_capacity(queue, bytes.len)) {
         queue->dropped++;
         return;
     }

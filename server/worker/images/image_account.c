@@ -9,20 +9,21 @@
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/file.h"
 
-enum { ACCOUNT_MS = 1000 };
+enum { WRITE_INTERVAL_MS = 1000 };
 
-/* ---- for the process that pulls */
+/* ---- for the pulling process */
 
-/* Errors are ignored: the pull goes on without a report. */
-static void write_account(struct image_account *account)
+/* Errors are ignored: the pull continues without a status file. */
+static void write_status(struct image_pull_tracker *tracker)
 {
-    account->again_ms = clock_steady_ms() + ACCOUNT_MS;
-    (void)message_file_write(account->folder, "pull", &account->pull.base);
+    tracker->next_write_ms = clock_steady_ms() + WRITE_INTERVAL_MS;
+    (void)message_file_write(tracker->directory, "pull", &tracker->pull.base);
 }
 
-void image_pull_note(Oci__Pull *pull, const struct image_progress *progress)
+void image_pull_update(Oci__Pull *pull, const struct image_progress *progress)
 {
-    if (progress->phase != IMAGE_WAITING) { /* It may wait for another pull of a layer. */
+    /* A wait for another pull of a layer keeps the previous numbers. */
+    if (progress->phase != IMAGE_WAITING) {
         pull->unpacking = progress->phase == IMAGE_UNPACKING;
         pull->bytes = progress->bytes;
         pull->total = progress->total;
@@ -30,29 +31,29 @@ void image_pull_note(Oci__Pull *pull, const struct image_progress *progress)
     pull->moved_ms = clock_wall_ms() - progress->silent_ms;
 }
 
-static void take(void *context, const struct image_progress *progress)
+static void on_progress(void *context, const struct image_progress *progress)
 {
-    struct image_account *account = context;
+    struct image_pull_tracker *tracker = context;
 
-    if (account->request->progress)
-        account->request->progress(account->request->context, progress);
-    if (clock_steady_ms() < account->again_ms)
+    if (tracker->request->progress)
+        tracker->request->progress(tracker->request->context, progress);
+    if (clock_steady_ms() < tracker->next_write_ms)
         return;
-    image_pull_note(&account->pull, progress);
-    write_account(account);
+    image_pull_update(&tracker->pull, progress);
+    write_status(tracker);
 }
 
-struct image_request image_account_begin(struct image_account *account, const char *reference,
-                                         const char *folder, const struct image_request *request)
+struct image_request image_pull_track(struct image_pull_tracker *tracker, const char *reference,
+                                      const char *directory, const struct image_request *request)
 {
     struct image_request wrapped = *request;
 
-    *account = (struct image_account){request, folder, OCI__PULL__INIT, 0};
-    account->pull.reference = (char *)reference;
-    account->pull.began_ms = account->pull.moved_ms = clock_wall_ms();
-    write_account(account);
-    wrapped.progress = take;
-    wrapped.context = account;
+    *tracker = (struct image_pull_tracker){request, directory, OCI__PULL__INIT, 0};
+    tracker->pull.reference = (char *)reference;
+    tracker->pull.began_ms = tracker->pull.moved_ms = clock_wall_ms();
+    write_status(tracker);
+    wrapped.progress = on_progress;
+    wrapped.context = tracker;
     return wrapped;
 }
 
@@ -77,24 +78,24 @@ char *image_pull_text(const Oci__Pull *pull)
     else if (megabytes(pull->bytes) >= 1)
         buffer_append_format(&text, ": %.0f MB", megabytes(pull->bytes));
     if (now_ms > pull->moved_ms + IMAGE_PULL_SILENT_MS)
-        buffer_append_format(&text, ", and nothing came for %llu s",
+        buffer_append_format(&text, ", no data received for %llu s",
                              (unsigned long long)(now_ms - pull->moved_ms) / 1000);
     return mem_string(buffer_text(&text));
 }
 
 int image_pull_read(const struct image_store *store, const char *hex, Oci__Pull **out)
 {
-    scope(text_free) char *folder = mem_format("%s/making/%s", store->path, hex);
+    scope(text_free) char *directory = mem_format("%s/making/%s", store->path, hex);
     scope(file_close) int lock = -1;
     int r = image_lock_try(store, IMAGE_LOCK_DIGEST, hex, &lock);
 
     if (r != IMAGE_HELD)
         return r < 0 ? err_up(r) : IMAGE_ABSENT;
-    r = message_file_read(folder, "pull", &oci__pull__descriptor, (ProtobufCMessage **)out);
+    r = message_file_read(directory, "pull", &oci__pull__descriptor, (ProtobufCMessage **)out);
     return r < 0 ? err_up(r) : r ? IMAGE_ABSENT : 0;
 }
 
-/* The status text of the image's pull. Gives, or NULL. */
+/* Return the status text of the image's pull, or NULL. The caller frees the result. */
 static char *status_of(const struct image_store *store, const char *hex, const char *reference)
 {
     Oci__Pull *pull;
@@ -118,7 +119,7 @@ char *image_pull_status(const char *dir, const char *reference, const char *dige
 
     if (!image_reference_parse(reference, &wanted) || image_store_open(dir, &store) < 0)
         return NULL;
-    image_reference_fix(&wanted, digest);
+    image_reference_pin(&wanted, digest);
     making = mem_format("%s/making", store.path);
     if (names_read(making, &pulls) < 0)
         return NULL;

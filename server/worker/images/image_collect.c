@@ -18,7 +18,7 @@
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/file.h"
 
-enum { KEEP_LEAST_S = 3600 }; /* As ECS's agent does. */
+enum { MIN_KEEP_S = 3600 }; /* The same as in the ECS agent. */
 
 static bool is_hex(const char *name)
 {
@@ -29,7 +29,7 @@ static bool is_hex(const char *name)
 
 /* ---- uses */
 
-int image_end_uses(const struct image_store *store, const char *task_id)
+int image_release_uses(const struct image_store *store, const char *task_id)
 {
     scope(text_free) char *path = mem_format("%s/by-digest", store->path);
     scope(names_free) struct names images = {0};
@@ -44,7 +44,7 @@ int image_end_uses(const struct image_store *store, const char *task_id)
     return err_up(r);
 }
 
-/* Remove uses of tasks whose directory is gone: a killed process did not end them. */
+/* Remove the uses of tasks whose directory is gone, which a killed process left behind. */
 static int drop_stale_uses(const struct image_store *store, const char *uses)
 {
     scope(names_free) struct names tasks = {0};
@@ -60,18 +60,18 @@ static int drop_stale_uses(const struct image_store *store, const char *uses)
     return err_up(r);
 }
 
-/* ---- removing one */
+/* ---- removing one image */
 
-int image_end_unused(const char *folder)
+int image_close_uses(const char *directory)
 {
-    scope(text_free) char *uses = mem_format("%s/uses", folder);
+    scope(text_free) char *uses = mem_format("%s/uses", directory);
 
     if (rmdir(uses) == 0 || errno == ENOENT)
         return 0;
     return errno == ENOTEMPTY ? IMAGE_IN_USE : err_new(-errno);
 }
 
-int image_remove_folder(const struct image_store *store, const char *kind, const char *hex)
+int image_remove_directory(const struct image_store *store, const char *kind, const char *hex)
 {
     scope(text_free) char *from = mem_format("%s/%s/%s", store->path, kind, hex);
     scope(text_free) char *to = mem_format("%s/making/%s", store->path, hex);
@@ -86,16 +86,16 @@ int image_remove_folder(const struct image_store *store, const char *kind, const
 
 int image_discard(const struct image_store *store, const char *hex)
 {
-    scope(text_free) char *folder = mem_format("%s/by-digest/%s", store->path, hex);
-    scope(text_free) char *uses = mem_format("%s/uses", folder);
+    scope(text_free) char *directory = mem_format("%s/by-digest/%s", store->path, hex);
+    scope(text_free) char *uses = mem_format("%s/uses", directory);
     int r = drop_stale_uses(store, uses);
 
     if (r == 0)
-        r = image_end_unused(folder);
-    if (r == 0) /* While by-digest/HEX still tells that there is work. */
+        r = image_close_uses(directory);
+    if (r == 0) /* Do this while by-digest/HEX still shows that cleanup is needed. */
         r = image_layers_release(store, hex);
     if (r == 0)
-        r = image_remove_folder(store, "by-digest", hex);
+        r = image_remove_directory(store, "by-digest", hex);
     return r < 0 ? err_up(r) : r;
 }
 
@@ -114,25 +114,25 @@ int image_remove(const struct image_store *store, const char *hex)
 int image_sweep(const struct image_store *store)
 {
     scope(text_free) char *making = mem_format("%s/making", store->path);
-    scope(names_free) struct names left = {0};
-    int r = names_read(making, &left);
+    scope(names_free) struct names leftovers = {0};
+    int r = names_read(making, &leftovers);
 
-    for (size_t i = 0; i < left.count && r == 0; i++) {
-        scope(text_free) char *path = mem_format("%s/%s", making, left.list[i]);
+    for (size_t i = 0; i < leftovers.count && r == 0; i++) {
+        scope(text_free) char *path = mem_format("%s/%s", making, leftovers.list[i]);
         scope(file_close) int lock = -1;
 
-        r = image_lock_try(store, IMAGE_LOCK_DIGEST, left.list[i], &lock);
+        r = image_lock_try(store, IMAGE_LOCK_DIGEST, leftovers.list[i], &lock);
         if (r == 0)
-            r = image_layers_release(store, left.list[i]);
+            r = image_layers_release(store, leftovers.list[i]);
         if (r == 0)
             r = tree_remove(path);
         else if (r == IMAGE_HELD)
-            r = 0; /* Another process is at work there. */
+            r = 0; /* Another process is working on it. */
     }
     return err_up(r);
 }
 
-/* ---- collecting */
+/* ---- garbage collection */
 
 struct candidate {
     const char *hex;
@@ -148,7 +148,8 @@ static int compare_candidates(const void *a, const void *b)
     return (one->used.tv_nsec > other->used.tv_nsec) - (one->used.tv_nsec < other->used.tv_nsec);
 }
 
-/* List the images, longest unused first. Gives *out, which borrows the digests from `names`. */
+/* List the images, least recently used first. The caller frees *out, which borrows the digests from
+ * `names`. */
 static size_t sort_images(const struct image_store *store, const struct names *names,
                           struct candidate **out)
 {
@@ -158,7 +159,7 @@ static size_t sort_images(const struct image_store *store, const struct names *n
     for (size_t i = 0; i < names->count; i++) {
         scope(text_free) char *uses =
             mem_format("%s/by-digest/%s/uses", store->path, names->list[i]);
-        struct stat st = {0}; /* It is half removed: finish that first. */
+        struct stat st = {0}; /* A half-removed image keeps time 0, so that it is removed first. */
 
         if (is_hex(names->list[i]) && (stat(uses, &st) == 0 || errno == ENOENT))
             candidates[count++] = (struct candidate){names->list[i], st.st_mtim};
@@ -169,7 +170,7 @@ static size_t sort_images(const struct image_store *store, const struct names *n
     return count;
 }
 
-static bool is_short_of_space(const struct image_store *store)
+static bool is_low_on_space(const struct image_store *store)
 {
     struct statvfs space;
 
@@ -185,14 +186,14 @@ static uint64_t unused_s(const struct candidate *candidate)
     return now_s > used_s ? now_s - used_s : 0;
 }
 
-/* Images of the last hour stay even on a full disk: otherwise each start of a task would pull
- * again. */
+/* Images used within the last hour are kept even on a full disk; otherwise every task start would
+ * pull again. */
 static bool is_due(const struct image_store *store, const struct candidate *candidate)
 {
     uint64_t seconds = unused_s(candidate);
 
     return seconds > store->settings->keep_unused_s ||
-           (seconds > KEEP_LEAST_S && is_short_of_space(store));
+           (seconds > MIN_KEEP_S && is_low_on_space(store));
 }
 
 static int collect_images(const struct image_store *store, bool all, size_t *out_count)
@@ -224,7 +225,7 @@ static void add_names(struct names *to, char **list, size_t count)
         to->list[to->count++] = mem_string(list[i]);
 }
 
-/* Digests of all blobs that images need, sorted. */
+/* List the digests of all blobs that images need, sorted. */
 static int needed_blobs(const struct image_store *store, struct names *out)
 {
     scope(text_free) char *path = mem_format("%s/by-digest", store->path);
@@ -232,10 +233,10 @@ static int needed_blobs(const struct image_store *store, struct names *out)
     int r = names_read(path, &images);
 
     for (size_t i = 0; i < images.count && r >= 0; i++) {
-        scope(text_free) char *folder = mem_format("%s/%s", path, images.list[i]);
+        scope(text_free) char *directory = mem_format("%s/%s", path, images.list[i]);
         scope(image_free) Oci__Image *image = NULL;
 
-        r = message_file_read(folder, "image", &oci__image__descriptor,
+        r = message_file_read(directory, "image", &oci__image__descriptor,
                               (ProtobufCMessage **)&image);
         if (r == 0) {
             add_names(out, image->layers, image->n_layers);
@@ -247,8 +248,8 @@ static int needed_blobs(const struct image_store *store, struct names *out)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Remove blobs that no image needs. If space is short, remove all: they only save fetching a layer
- * again. */
+/* Remove blobs that no image needs. If space is low, remove all blobs: they only save fetching a
+ * layer again. */
 static int collect_blobs(const struct image_store *store)
 {
     scope(text_free) char *path = mem_format("%s/blobs/sha256", store->path);
@@ -260,7 +261,7 @@ static int collect_blobs(const struct image_store *store)
         return 0;
     if (r == 0)
         r = names_read(path, &blobs);
-    if (r == 0 && !is_short_of_space(store))
+    if (r == 0 && !is_low_on_space(store))
         r = needed_blobs(store, &needed);
     for (size_t i = 0; i < blobs.count && r == 0; i++) {
         scope(text_free) char *file = mem_format("%s/%s", path, blobs.list[i]);
@@ -272,7 +273,7 @@ static int collect_blobs(const struct image_store *store)
     return err_up(r);
 }
 
-/* Remove what references meant if that image is gone. */
+/* Remove the by-name records whose image is gone. */
 static int collect_names(const struct image_store *store)
 {
     scope(text_free) char *path = mem_format("%s/by-name", store->path);
@@ -295,7 +296,7 @@ static int collect_names(const struct image_store *store)
     return r < 0 ? err_up(r) : 0;
 }
 
-int image_collect_left(const struct image_store *store)
+int image_collect_orphans(const struct image_store *store)
 {
     int r = collect_blobs(store);
 
@@ -306,14 +307,14 @@ int image_collect_left(const struct image_store *store)
 
 int image_collect(const struct image_store *store, bool all, size_t *out_count)
 {
-    bool was_short = is_short_of_space(store);
+    bool was_low = is_low_on_space(store);
     size_t count = 0;
-    int r = was_short ? collect_blobs(store) : 0;
+    int r = was_low ? collect_blobs(store) : 0;
 
     if (r == 0)
         r = collect_images(store, all, &count);
     if (r == 0 && (count || all))
-        r = image_collect_left(store);
+        r = image_collect_orphans(store);
     *out_count = count;
     return err_up(r);
 }

@@ -1,16 +1,16 @@
 /*
- * Internals of the image store, for its own files (image_store.h). HEX is the 64 digits of a
+ * Internals of the image store (image_store.h), shared by its own files. HEX is the 64 digits of a
  * digest.
  *
- * An image is made in making/HEX and renamed to by-digest/HEX when it is complete; removal goes the
- * other way. Both need the image's lock. That a task uses an image is a file
- * by-digest/HEX/uses/TASK, made without a lock: this can only succeed while the directory `uses`
- * exists, and that can only be removed while it is empty.
+ * An image is built in making/HEX and renamed to by-digest/HEX when it is complete; removal goes
+ * the other way. Both need the image's lock. A task's use of an image is recorded by the file
+ * by-digest/HEX/uses/TASK, which is created without a lock: creating it only succeeds while the
+ * directory `uses` exists, and that directory can only be removed while it is empty.
  *
- * Layers are kept in the same way in layers/HEX, where `uses` names images. An image has these
- * files from before it is moved to by-digest until after it has left. So a file that names no
- * image, and a layer that no image uses, are left from a process that was killed, and what it left
- * in making/ tells which layers to clean up.
+ * Layers are stored the same way in layers/HEX, where `uses` names images. An image holds these use
+ * files from before it is moved to by-digest until after it has been moved out. So a use file that
+ * names no image, or a layer that no image uses, was left by a killed process, and that process's
+ * leftovers in making/ show which layers to clean up.
  */
 #pragma once
 
@@ -23,16 +23,16 @@
 #include "server/worker/images/image_store.h"
 
 enum image_inner_outcome {
-    IMAGE_ABSENT = 2,  /* Not in the store. */
-    IMAGE_HELD = 3,    /* Another process has the lock. */
-    IMAGE_IN_USE = 4,  /* A task uses it, or an image uses the layer. */
-    IMAGE_DAMAGED = 5, /* A blob did not match its digest; it was removed. */
-    IMAGE_LEANS = 6,   /* A layer can only be unpacked over those below it. */
+    IMAGE_ABSENT = 2,      /* Not in the store. */
+    IMAGE_HELD = 3,        /* Another process holds the lock. */
+    IMAGE_IN_USE = 4,      /* A task uses the image, or an image uses the layer. */
+    IMAGE_DAMAGED = 5,     /* A blob did not match its digest, and was removed. */
+    IMAGE_NEEDS_LOWER = 6, /* A layer can only be unpacked on top of the layers below it. */
 };
 
 enum image_limit {
     IMAGE_HEX_CHARS = 64,
-    IMAGE_LAYERS_MAX = 128, /* Docker has 127. */
+    IMAGE_LAYERS_MAX = 128, /* Docker's limit is 127. */
 };
 
 struct image_store {
@@ -44,38 +44,39 @@ struct image_store {
 int image_store_open(const char *dir, struct image_store *out);
 void image_store_fini(struct image_store *store);
 
-/* Record that the task uses the image, and read the image. Without a task, record the time of use.
- * Gives *out. IMAGE_ABSENT. */
+/* Record that the task uses the image, and read the image. Without a task, only record the time of
+ * use. The caller frees *out. May return IMAGE_ABSENT. */
 int image_use(const struct image_store *store, const char *hex, const char *task_id,
               Oci__Image **out);
 
-/* The task uses no image any more. */
-int image_end_uses(const struct image_store *store, const char *task_id);
+/* Remove all of the task's image uses. */
+int image_release_uses(const struct image_store *store, const char *task_id);
 
-/* ---- locks: bytes of the file images/lock (open file description locks). A lock lasts until the
- * last process with the descriptor has ended, so a child that inherits it extends it. */
+/* ---- locks: open file description locks on bytes of the file images/lock. A lock lasts until the
+ * last process with the descriptor has exited, so a child that inherits it extends it. */
 
 enum image_lock {
-    IMAGE_LOCK_NAME,       /* To find out which image a reference means; key: the reference. */
-    IMAGE_LOCK_DIGEST,     /* To change an image; key: its digest. */
-    IMAGE_LOCK_PULL,       /* To fetch; as many as --image-pulls may hold one. */
-    IMAGE_LOCK_BLOBS,      /* To remove blobs; exclusive. */
-    IMAGE_LOCK_BLOBS_STAY, /* To rely on blobs; shared, excludes IMAGE_LOCK_BLOBS. */
-    IMAGE_LOCK_LAYER,      /* To change a layer; key: its digest. */
+    IMAGE_LOCK_NAME,         /* For resolving a reference to an image. The key is the reference. */
+    IMAGE_LOCK_DIGEST,       /* For changing an image. The key is its digest. */
+    IMAGE_LOCK_PULL,         /* For fetching; has up to --image-pulls holders. */
+    IMAGE_LOCK_BLOBS,        /* For removing blobs; exclusive. */
+    IMAGE_LOCK_BLOBS_SHARED, /* For using blobs; shared, and excludes IMAGE_LOCK_BLOBS. */
+    IMAGE_LOCK_LAYER,        /* For changing a layer. The key is its digest. */
 };
 
-/* Take a lock without waiting. key may be NULL. Gives *out_fd, close-on-exec. IMAGE_HELD. */
+/* Acquire a lock without waiting. `key` may be NULL. The caller closes *out_fd, which is
+ * close-on-exec. May return IMAGE_HELD. */
 int image_lock_try(const struct image_store *store, enum image_lock kind, const char *key,
                    int *out_fd);
 
-/* Sleep for a moment before the next try, and report IMAGE_WAITING to the request's progress(). */
+/* Report IMAGE_WAITING to the request's progress(), and sleep briefly before the next attempt. */
 void image_lock_pause(const struct image_request *request);
 
 /* Wait for a lock. */
 int image_lock_wait(const struct image_store *store, enum image_lock kind, const char *key,
                     const struct image_request *request, int *out_fd);
 
-/* ---- fetching: skopeo */
+/* ---- fetching with skopeo */
 
 struct image_source {
     const struct image_store *store;
@@ -83,67 +84,71 @@ struct image_source {
     const struct image_request *request;
 };
 
-/* Ask the source which digest the reference has now. timeout_ms: 0 is no limit. IMAGE_REFUSED gives
- * *out_problem. */
+/* Query the source for the reference's current digest. A `timeout_ms` of 0 means no limit. On
+ * IMAGE_REFUSED the caller frees *out_problem. */
 int image_source_digest(const struct image_source *source, uint32_t timeout_ms,
                         char out_hex[IMAGE_HEX_CHARS + 1], char **out_problem);
 
-/* Fetch the image: its blobs to blobs/, its index to the new directory `layout`. Every process that
- * works on it inherits held_fd. IMAGE_REFUSED gives *out_problem. */
+/* Fetch the image: its blobs into blobs/, and its index into the new directory `layout`. Every
+ * process involved inherits `held_fd`. On IMAGE_REFUSED the caller frees *out_problem. */
 int image_source_copy(const struct image_source *source, const char *hex, const char *layout,
                       int held_fd, char **out_problem);
 
-/* The time limit for asking a source again. All zeroes: it was not asked yet. */
-struct image_patience {
+/* The deadline and backoff for retrying a source. Zeroed before the first attempt. */
+struct image_retry {
     uint64_t until_ms;
-    uint32_t pause_ms; /* Before the next attempt. */
+    uint32_t pause_ms; /* Delay before the next attempt. */
 };
 
-/* Whether to ask again after IMAGE_REFUSED: the problem may be a passing one, and time is left. If
- * so, frees the problem and sleeps before it returns. */
-bool image_source_again(const struct image_source *source, struct image_patience *patience,
-                        char **problem);
+/* Return whether to retry after IMAGE_REFUSED, which is when the error may be transient and time is
+ * left. If so, frees *problem and sleeps before returning. */
+bool image_source_should_retry(const struct image_source *source, struct image_retry *retry,
+                               char **problem);
 
-/* Make a new OCI layout `folder` that calls the image with this digest "image"; its blobs are those
- * of the layout `path`. Returns NULL, or gives a text that says what failed. */
-char *image_layout_name(const char *path, const char *hex, const char *folder);
+/* Create a new OCI layout in `directory` that gives the image with this digest the name "image",
+ * and shares the blobs of the layout at `path`. Return NULL, or an error message that the caller
+ * frees. */
+char *image_layout_create(const char *path, const char *hex, const char *directory);
 
 /* ---- progress of a pull */
 
 enum image_pull_time {
     IMAGE_PULL_QUIET_MS = 5000,   /* Shorter pulls are not reported. */
-    IMAGE_PULL_SILENT_MS = 30000, /* A pause of this length is reported. */
+    IMAGE_PULL_SILENT_MS = 30000, /* A stall of this length is reported. */
 };
 
-/* Writes the progress of a pull to making/HEX/pull, at most once a second. */
-struct image_account {
-    const struct image_request *request; /* Its progress() is called, too. */
-    const char *folder;
+/* Writes the progress of a pull to making/HEX/pull, at most once per second. */
+struct image_pull_tracker {
+    /* The original request, whose progress() is also called. */
+    const struct image_request *request;
+    const char *directory;
     Oci__Pull pull;
-    uint64_t again_ms;
+    uint64_t next_write_ms;
 };
 
-/* Begin the account. Borrows reference and folder (making/HEX). Returns the request to go on with,
- * whose progress() updates the account while that exists. */
-struct image_request image_account_begin(struct image_account *account, const char *reference,
-                                         const char *folder, const struct image_request *request);
+/* Start tracking a pull. Borrows `reference` and `directory` (making/HEX). Return the request to
+ * use from now on, whose progress() updates `tracker` and is valid as long as that is. */
+struct image_request image_pull_track(struct image_pull_tracker *tracker, const char *reference,
+                                      const char *directory, const struct image_request *request);
 
-/* Read the progress of the pull of image HEX. Gives *out. IMAGE_ABSENT: nobody pulls it. */
+/* Read the progress of the pull of image HEX. The caller frees *out. Return IMAGE_ABSENT if it is
+ * not being pulled. */
 int image_pull_read(const struct image_store *store, const char *hex, Oci__Pull **out);
 
-/* Copy progress to a pull's record. */
-void image_pull_note(Oci__Pull *pull, const struct image_progress *progress);
+/* Copy `progress` into a pull's record. */
+void image_pull_update(Oci__Pull *pull, const struct image_progress *progress);
 
-/* The text of image_pull_status() for it. Gives. */
+/* Format a pull's record as image_pull_status() does. The caller frees the result. */
 char *image_pull_text(const Oci__Pull *pull);
 
-/* ---- what was fetched */
+/* ---- reading and unpacking fetched images */
 
-/* The 64 digits of an OCI descriptor's digest, borrowed; NULL: it has none. */
+/* Return the 64 digits of an OCI descriptor's digest (borrowed), or NULL if it has none. */
 const char *image_digest_of(json_t *descriptor);
 
-/* Read the manifest and configuration of the image in `layout`. Gives *out, without digest and
- * size. IMAGE_REFUSED gives *out_problem; IMAGE_DAMAGED. */
+/* Read the manifest and configuration of the image in `layout`. The caller frees *out, whose digest
+ * and size are not set. On IMAGE_REFUSED the caller frees *out_problem. May return
+ * IMAGE_DAMAGED. */
 int image_manifest_read(const struct image_store *store, const char *layout, Oci__Image **out,
                         char **out_problem);
 
@@ -153,11 +158,11 @@ struct image_files {
     char *const *layers; /* Digests, lowest layer first. */
     size_t layer_count;
     const char *root; /* A new directory for the files. */
-    FILE *marks;      /* For a single layer (image_xattrs.h); NULL: several. */
+    FILE *marks; /* Marks file (image_xattrs.h) for unpacking a single layer; NULL for several. */
 };
 
-/* Unpack layers. *sum holds what the image has so far, and grows. IMAGE_REFUSED gives *out_problem;
- * IMAGE_DAMAGED; IMAGE_LEANS. */
+/* Unpack layers, and add their size and owners to the image's totals in *sum. On IMAGE_REFUSED the
+ * caller frees *out_problem. May return IMAGE_DAMAGED or IMAGE_NEEDS_LOWER. */
 int image_unpack(const struct image_files *wanted, struct image_sum *sum, char **out_problem);
 
 /* ---- layers that images share
@@ -168,61 +173,62 @@ int image_unpack(const struct image_files *wanted, struct image_sum *sum, char *
  *     root/                  its files, and overlayfs's whiteouts
  *     uses/HEX               empty: the image HEX uses it */
 
-/* Find or unpack all layers of the image HEX, which is being made in making/HEX, and mark them as
- * used by it, maybe some even on failure. Fills in *sum. IMAGE_REFUSED gives *out_problem;
- * IMAGE_DAMAGED; IMAGE_LEANS. */
+/* Find or unpack all layers of the image HEX, which is being built in making/HEX, and mark them as
+ * used by it. Some may be marked even on failure. Fills in *sum. On IMAGE_REFUSED the caller frees
+ * *out_problem. May return IMAGE_DAMAGED or IMAGE_NEEDS_LOWER. */
 int image_layers_acquire(const struct image_store *store, const char *hex, Oci__Image *image,
                          const struct image_request *request, struct image_sum *sum,
                          char **out_problem);
 
-/* The image uses no layers any more: removes those that no other image uses. Fine if it had
- * none. */
+/* Release the image's layers, if it has any, and remove those that no other image uses. */
 int image_layers_release(const struct image_store *store, const char *hex);
 
-/* Remove layers that no image uses, left by processes that were killed. */
+/* Remove layers that no image uses, which killed processes left behind. */
 int image_layers_collect(const struct image_store *store);
 
-/* While skopeo fetches an image, put an empty file in the place of each unpacked layer's blob that
- * was removed to save space: skopeo skips blobs that exist, without checking them. stand_down()
- * removes these files. */
-void image_layers_stand_in(const struct image_store *store);
-void image_layers_stand_down(const struct image_store *store);
+/* While skopeo fetches an image, create an empty placeholder for each unpacked layer whose blob was
+ * removed to save space: skopeo skips existing blobs without checking them.
+ * image_layers_remove_placeholders() removes these files. */
+void image_layers_add_placeholders(const struct image_store *store);
+void image_layers_remove_placeholders(const struct image_store *store);
 
-/* Fill in the directories of an image that shares layers. IMAGE_ABSENT: a layer is missing. */
+/* Fill in the directories of an image that shares layers. Return IMAGE_ABSENT if a layer is
+ * missing. */
 int image_layers_list(const struct image_store *store, Oci__Image *image);
 
-/* Size of the image's files that it shares with no other image. */
-uint64_t image_layers_own(const struct image_store *store, const Oci__Image *image);
+/* Return the size of the files that the image shares with no other image. */
+uint64_t image_layers_unshared_size(const struct image_store *store, const Oci__Image *image);
 
-/* ---- making an image */
+/* ---- building an image */
 
-/* Fetch and unpack the image HEX. The caller holds its lock. IMAGE_REFUSED gives *out_problem. */
-int image_make(const struct image_source *wanted, const char *hex, int lock, char **out_problem);
+/* Fetch and unpack the image HEX. The caller holds its lock. On IMAGE_REFUSED the caller frees
+ * *out_problem. */
+int image_build(const struct image_source *wanted, const char *hex, int lock, char **out_problem);
 
 /* ---- removing */
 
-/* Remove the directory `uses`, so that no use can be added any more. IMAGE_IN_USE. */
-int image_end_unused(const char *folder);
+/* Remove the directory `uses`, so that no more uses can be added. May return IMAGE_IN_USE. */
+int image_close_uses(const char *directory);
 
-/* Remove the directory KIND/HEX by way of making/. The caller holds its lock. */
-int image_remove_folder(const struct image_store *store, const char *kind, const char *hex);
+/* Remove the directory KIND/HEX by first moving it to making/. The caller holds its lock. */
+int image_remove_directory(const struct image_store *store, const char *kind, const char *hex);
 
-/* Remove an image that no task uses. The caller holds its lock. IMAGE_IN_USE. */
+/* Remove an image that no task uses. The caller holds its lock. May return IMAGE_IN_USE. */
 int image_discard(const struct image_store *store, const char *hex);
 
-/* image_discard() that takes the lock itself. IMAGE_IN_USE; IMAGE_HELD. */
+/* Like image_discard(), but acquires the lock itself. May return IMAGE_IN_USE or IMAGE_HELD. */
 int image_remove(const struct image_store *store, const char *hex);
 
 /* Remove what killed processes left in making/. */
 int image_sweep(const struct image_store *store);
 
-/* Remove unused images: those unused for too long, and, while the disk is short of space, others in
- * order of their last use, but none used within the last hour. `all`: every unused image. Gives how
- * many. */
+/* Remove unused images: those unused for too long and, while disk space is low, others in least
+ * recently used order, except any used within the last hour. With `all`, remove every unused image.
+ * Sets *out_count to the number removed. */
 int image_collect(const struct image_store *store, bool all, size_t *out_count);
 
 /* Remove blobs and by-name files that belong to no image. */
-int image_collect_left(const struct image_store *store);
+int image_collect_orphans(const struct image_store *store);
 
 static inline void image_store_fini_scoped(struct image_store *store)
 {

@@ -21,8 +21,8 @@
 
 enum {
     BLOCK_BYTES = 128 << 10,
-    FOLDER_MODE = 0755, /* If the layer has no entry for it. */
-    ENTRY_BYTES = 1024, /* Counted for each file, to limit their number. */
+    DIRECTORY_MODE = 0755, /* For directories that have no entry in the layer. */
+    ENTRY_BYTES = 1024,    /* Charged for each file, to limit the number of files. */
 };
 
 struct layer {
@@ -33,19 +33,19 @@ struct layer {
     struct archive *out;
     bool drained; /* All bytes were read. */
     bool ended;   /* The archive lacks its final zeros. */
-    struct image_paths own;
+    struct image_paths own_paths;
     struct image_layer_report *report;
 };
 
-/* Set the problem. Takes why. */
-static int refuse(struct layer *layer, char *why)
+/* Set the report's error message. Takes ownership of `message`. */
+static int refuse(struct layer *layer, char *message)
 {
-    snprintf(layer->report->problem, sizeof layer->report->problem, "%s", why);
-    free(why);
+    snprintf(layer->report->problem, sizeof layer->report->problem, "%s", message);
+    free(message);
     return IMAGE_LAYER_REFUSED;
 }
 
-/* The error's text; libarchive does not always say that the disk is full. */
+/* Return the archive's error message. libarchive's own does not always mention a full disk. */
 static const char *error_of(struct archive *archive)
 {
     int error = archive_errno(archive);
@@ -81,8 +81,8 @@ static la_ssize_t read_block(struct archive *in, void *context, const void **out
     return n;
 }
 
-/* Read what follows the archive's end, and compare the hash. */
-static bool is_whole(struct layer *layer, const char *hex)
+/* Read whatever follows the end of the archive, and verify the hash. */
+static bool matches_digest(struct layer *layer, const char *hex)
 {
     char found[2 * EVP_MAX_MD_SIZE + 1];
     uint8_t digest[EVP_MAX_MD_SIZE];
@@ -95,39 +95,39 @@ static bool is_whole(struct layer *layer, const char *hex)
     return strcmp(hex_put(digest, len, found), hex) == 0;
 }
 
-/* ---- directories on the way to a file */
+/* ---- parent directories */
 
-static int make_folder(const char *path)
+static int create_directory(const char *path)
 {
     struct stat st;
     int r;
 
-    if (mkdir(path, FOLDER_MODE) == 0)
+    if (mkdir(path, DIRECTORY_MODE) == 0)
         return 0;
     if (errno != EEXIST || lstat(path, &st) < 0)
         return -errno;
     if (S_ISDIR(st.st_mode))
         return 0;
     r = tree_remove(path);
-    return r < 0 ? r : mkdir(path, FOLDER_MODE) < 0 ? -errno : 0;
+    return r < 0 ? r : mkdir(path, DIRECTORY_MODE) < 0 ? -errno : 0;
 }
 
-/* Make the parent directories of a path. Files and links of lower layers in their place are
+/* Create the parent directories of a path. Files and links of lower layers in their place are
  * removed. */
-static int make_folders(const struct layer *layer, const char *path)
+static int create_parents(const struct layer *layer, const char *path)
 {
     char part[PATH_MAX];
     int r = 0;
 
     for (const char *at = strchr(path, '/'); at && r == 0; at = strchr(at + 1, '/')) {
         snprintf(part, sizeof part, "%.*s", (int)(at - path), path);
-        if (!image_paths_have(&layer->own, part))
-            r = make_folder(part);
+        if (!image_paths_contain(&layer->own_paths, part))
+            r = create_directory(part);
     }
     return r;
 }
 
-/* ---- what hides others */
+/* ---- whiteouts */
 
 static int apply_whiteout(struct layer *layer, const char *path)
 {
@@ -135,9 +135,9 @@ static int apply_whiteout(struct layer *layer, const char *path)
     int r = 0;
 
     if (kind == IMAGE_WHITEOUT_INVALID)
-        return refuse(layer, mem_format("%s hides nothing", path));
+        return refuse(layer, mem_format("%s is an invalid whiteout", path));
     if (!layer->from->marks && kind != IMAGE_WHITEOUT_OTHER)
-        r = image_whiteout_remove(path, &layer->own);
+        r = image_whiteout_remove(path, &layer->own_paths);
     return r < 0 ? refuse(layer, mem_format("%s: %s", path, strerror(-r))) : 0;
 }
 
@@ -158,22 +158,22 @@ static void finish_path(void *context, const char *path, bool implied)
         finish->r = image_whiteout_convert(path, marks);
 }
 
-/* After a single layer was unpacked: write its marks and convert its whiteouts. */
+/* After a single layer has been unpacked, write its marks and convert its whiteouts. */
 static int finish_marks(const struct layer *layer)
 {
     struct finish finish = {.layer = layer};
 
     if (!layer->from->marks)
         return 0;
-    image_paths_each(&layer->own, finish_path, &finish);
+    image_paths_each(&layer->own_paths, finish_path, &finish);
     if (finish.r < 0 || fflush(layer->from->marks) != 0 || ferror(layer->from->marks))
-        return IMAGE_LAYER_LEANS;
+        return IMAGE_LAYER_NEEDS_LOWER;
     return 0;
 }
 
 /* ---- files */
 
-/* Keep a program's capabilities alone: other extended attributes could be overlayfs's. */
+/* Keep only file capabilities: other extended attributes could be interpreted by overlayfs. */
 static void filter_attributes(struct archive_entry *entry)
 {
     static const char wanted[] = "security.capability";
@@ -194,7 +194,7 @@ static void filter_attributes(struct archive_entry *entry)
 }
 
 /* Remove what is at the path, unless both that and the entry are directories. */
-static int make_way(const struct archive_entry *entry, const char *path)
+static int remove_existing(const struct archive_entry *entry, const char *path)
 {
     struct stat st;
 
@@ -207,11 +207,11 @@ static int make_way(const struct archive_entry *entry, const char *path)
 
 char *image_layer_too_large(uint64_t limit)
 {
-    return mem_format("unpacked it takes more than the %llu MiB that this worker allows",
+    return mem_format("its unpacked size exceeds the %llu MiB that this worker allows",
                       (unsigned long long)limit >> 20);
 }
 
-static int count(struct layer *layer, uint64_t bytes)
+static int add_bytes(struct layer *layer, uint64_t bytes)
 {
     layer->report->sum.bytes += bytes;
     if (layer->report->sum.bytes <= layer->from->limit)
@@ -219,8 +219,8 @@ static int count(struct layer *layer, uint64_t bytes)
     return refuse(layer, image_layer_too_large(layer->from->limit));
 }
 
-/* Whether the archive ends with its last file's content. Some programs leave out the zeros that
- * should follow; Docker accepts that, but libarchive reports an error. */
+/* Return whether the archive ends with its last file's content. Some programs omit the trailing
+ * zeros; Docker accepts that, but libarchive reports an error. */
 static bool lacks_padding(struct layer *layer, const struct archive_entry *entry, int64_t written)
 {
     layer->ended = layer->drained && written == archive_entry_size((struct archive_entry *)entry);
@@ -241,7 +241,7 @@ static int write_content(struct layer *layer, const struct archive_entry *entry,
             return 0;
         if (r < ARCHIVE_WARN)
             return refuse(layer, mem_format("%s: %s", path, error_of(layer->in)));
-        if (count(layer, size) != 0)
+        if (add_bytes(layer, size) != 0)
             return IMAGE_LAYER_REFUSED;
         if (archive_write_data_block(layer->out, block, size, offset) < ARCHIVE_OK)
             return refuse(layer, mem_format("%s: %s", path, error_of(layer->out)));
@@ -251,7 +251,7 @@ static int write_content(struct layer *layer, const struct archive_entry *entry,
 
 static int write_file(struct layer *layer, struct archive_entry *entry, const char *path)
 {
-    int r = make_way(entry, path);
+    int r = remove_existing(entry, path);
 
     if (r < 0)
         return refuse(layer, mem_format("%s: %s", path, strerror(-r)));
@@ -259,7 +259,7 @@ static int write_file(struct layer *layer, struct archive_entry *entry, const ch
     image_sum_add_id(&layer->report->sum, (uint32_t)archive_entry_uid(entry));
     image_sum_add_id(&layer->report->sum, (uint32_t)archive_entry_gid(entry));
     if (archive_write_header(layer->out, entry) < ARCHIVE_OK)
-        return layer->from->marks ? IMAGE_LAYER_LEANS
+        return layer->from->marks ? IMAGE_LAYER_NEEDS_LOWER
                                   : refuse(layer, mem_format("%s: %s", path, error_of(layer->out)));
     r = archive_entry_size_is_set(entry) && archive_entry_size(entry) > 0
             ? write_content(layer, entry, path)
@@ -269,7 +269,7 @@ static int write_file(struct layer *layer, struct archive_entry *entry, const ch
     return r;
 }
 
-/* Devices are left out: a container has a /dev of its own, and this worker needs no others. */
+/* Devices are skipped: a container has its own /dev, and this worker needs no others. */
 static bool is_device(struct archive_entry *entry)
 {
     return archive_entry_filetype(entry) == AE_IFCHR || archive_entry_filetype(entry) == AE_IFBLK;
@@ -282,17 +282,17 @@ static int apply_entry(struct layer *layer, struct archive_entry *entry)
     int r;
 
     if (!given || !image_path_clean(given, path) || (link && !image_path_clean(link, target)))
-        return refuse(layer, mem_format("the path \"%.300s\" leads out of it or is too long",
+        return refuse(layer, mem_format("the path \"%.300s\" escapes the layer or is too long",
                                         given ? given : ""));
-    if (count(layer, ENTRY_BYTES) != 0)
+    if (add_bytes(layer, ENTRY_BYTES) != 0)
         return IMAGE_LAYER_REFUSED;
     if (is_device(entry))
         return 0;
-    r = make_folders(layer, path);
+    r = create_parents(layer, path);
     if (r < 0)
         return refuse(layer, mem_format("%s: %s", path, strerror(-r)));
-    if (!image_paths_add(&layer->own, path, false))
-        return refuse(layer, mem_format("a layer has more files than this worker can remember"));
+    if (!image_paths_add(&layer->own_paths, path, false))
+        return refuse(layer, mem_format("a layer has more files than this worker can track"));
     if (image_whiteout_of(path) != IMAGE_WHITEOUT_NONE)
         return apply_whiteout(layer, path);
     archive_entry_copy_pathname(entry, *path ? path : ".");
@@ -312,7 +312,7 @@ static int apply_entries(struct layer *layer)
         if (found == ARCHIVE_EOF)
             break;
         if (found < ARCHIVE_WARN)
-            return refuse(layer, mem_format("no archive: %s", error_of(layer->in)));
+            return refuse(layer, mem_format("invalid archive: %s", error_of(layer->in)));
         r = apply_entry(layer, entry);
     }
     if (r == 0)
@@ -322,7 +322,7 @@ static int apply_entries(struct layer *layer)
     return r;
 }
 
-/* ---- */
+/* ---- the whole layer */
 
 static void open_archives(struct layer *layer)
 {
@@ -350,13 +350,13 @@ int image_layer_apply(const struct image_layer *from, struct image_layer_report 
     must_do(EVP_DigestInit_ex(layer.hash, EVP_sha256(), NULL) == 1);
     open_archives(&layer);
     r = archive_read_open(layer.in, &layer, NULL, read_block, NULL) < ARCHIVE_WARN
-            ? refuse(&layer, mem_format("no archive: %s", error_of(layer.in)))
+            ? refuse(&layer, mem_format("invalid archive: %s", error_of(layer.in)))
             : apply_entries(&layer);
-    if (!is_whole(&layer, from->hex)) /* This explains any other error. */
+    if (!matches_digest(&layer, from->hex)) /* Corruption explains any other error. */
         r = IMAGE_LAYER_DAMAGED;
     archive_read_free(layer.in);
     archive_write_free(layer.out);
-    image_paths_fini(&layer.own);
+    image_paths_fini(&layer.own_paths);
     EVP_MD_CTX_free(layer.hash);
     free(layer.block);
     return r;

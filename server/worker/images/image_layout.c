@@ -1,6 +1,6 @@
 /*
- * When a tag moves on, an OCI layout keeps the old image's blobs but no longer names the image. So
- * skopeo copies it from a new layout that names it and has the same blobs.
+ * When a tag moves, an OCI layout keeps the old image's blobs but no longer names the image. So
+ * skopeo copies it from a new layout that names it and shares the same blobs.
  */
 #include <errno.h>
 #include <jansson.h>
@@ -17,16 +17,16 @@ static void json_drop(json_t *json)
 }
 SCOPED(json_t *, json_drop);
 
-static bool write_json(const char *folder, const char *name, json_t *json)
+static bool write_json(const char *directory, const char *name, json_t *json)
 {
     scope(json_drop) json_t *text = json;
-    scope(text_free) char *path = mem_format("%s/%s", folder, name);
+    scope(text_free) char *path = mem_format("%s/%s", directory, name);
 
     mem_must_have(text);
     return json_dump_file(text, path, JSON_COMPACT) == 0;
 }
 
-/* The type is optional in a manifest. */
+/* The media type is optional in a manifest. */
 static const char *media_type(const json_t *manifest)
 {
     const char *type = json_string_value(json_object_get(manifest, "mediaType"));
@@ -46,7 +46,7 @@ static json_t *index_of(const char *hex, const json_t *manifest, off_t size)
                      "annotations", "org.opencontainers.image.ref.name", "image");
 }
 
-char *image_layout_name(const char *path, const char *hex, const char *folder)
+char *image_layout_create(const char *path, const char *hex, const char *directory)
 {
     scope(text_free) char *blobs = mem_format("%s/blobs", path), *link = NULL;
     scope(text_free) char *file = mem_format("%s/sha256/%s", blobs, hex);
@@ -55,10 +55,10 @@ char *image_layout_name(const char *path, const char *hex, const char *folder)
 
     if (!manifest || stat(file, &st) < 0)
         return mem_format("no such file: %s", file);
-    link = mem_format("%s/blobs", folder);
-    if (mkdir(folder, 0700) < 0 || symlink(blobs, link) < 0 ||
-        !write_json(folder, "index.json", index_of(hex, manifest, st.st_size)) ||
-        !write_json(folder, "oci-layout", json_pack("{s:s}", "imageLayoutVersion", "1.0.0")))
-        return mem_format("%s: %s", folder, strerror(errno));
+    link = mem_format("%s/blobs", directory);
+    if (mkdir(directory, 0700) < 0 || symlink(blobs, link) < 0 ||
+        !write_json(directory, "index.json", index_of(hex, manifest, st.st_size)) ||
+        !write_json(directory, "oci-layout", json_pack("{s:s}", "imageLayoutVersion", "1.0.0")))
+        return mem_format("%s: %s", directory, strerror(errno));
     return NULL;
 }

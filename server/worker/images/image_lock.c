@@ -10,13 +10,13 @@
 #include "server/worker/images/image_internal.h"
 #include "storage/files/file.h"
 
-enum { AGAIN_MS = 20 };
+enum { RETRY_MS = 20 };
 
-/* The byte for a key. Two keys may share one: then one process waits without need, which is
- * harmless, since none holds two locks of a kind. */
+/* Return the lock byte for a key. Two keys may share a byte. One process then waits needlessly,
+ * which is harmless because no process holds two locks of the same kind. */
 static off_t offset_of(enum image_lock kind, const char *key)
 {
-    if (kind == IMAGE_LOCK_BLOBS_STAY)
+    if (kind == IMAGE_LOCK_BLOBS_SHARED)
         kind = IMAGE_LOCK_BLOBS;
     return (off_t)kind << 32 | (key ? crc32c(0, key, strlen(key)) : 0);
 }
@@ -26,13 +26,13 @@ int image_lock_try(const struct image_store *store, enum image_lock kind, const 
 {
     scope(text_free) char *file = mem_format("%s/lock", store->path);
     scope(file_close) int fd = open(file, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    uint32_t places = kind == IMAGE_LOCK_PULL ? store->settings->parallel_pulls : 1;
+    uint32_t slot_count = kind == IMAGE_LOCK_PULL ? store->settings->parallel_pulls : 1;
 
     if (fd < 0)
         return err_new(-errno);
-    for (uint32_t i = 0; i < places; i++) {
+    for (uint32_t i = 0; i < slot_count; i++) {
         struct flock lock = {
-            .l_type = kind == IMAGE_LOCK_BLOBS_STAY ? F_RDLCK : F_WRLCK,
+            .l_type = kind == IMAGE_LOCK_BLOBS_SHARED ? F_RDLCK : F_WRLCK,
             .l_whence = SEEK_SET,
             .l_start = offset_of(kind, key) + i,
             .l_len = 1,
@@ -55,7 +55,7 @@ void image_lock_pause(const struct image_request *request)
 
     if (request->progress)
         request->progress(request->context, &waiting);
-    poll(NULL, 0, AGAIN_MS);
+    poll(NULL, 0, RETRY_MS);
 }
 
 int image_lock_wait(const struct image_store *store, enum image_lock kind, const char *key,

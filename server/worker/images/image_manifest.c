@@ -34,8 +34,8 @@ const char *image_digest_of(json_t *descriptor)
                                                                                      : NULL;
 }
 
-/* Load the file that a descriptor names, and record it as a blob of the image. NULL: the descriptor
- * is invalid, or the blob was damaged and removed. */
+/* Load the file that a descriptor names, and record it as a blob of the image. Return NULL if the
+ * descriptor is invalid, or if the blob was damaged and has been removed. */
 static json_t *load(const struct image_store *store, json_t *descriptor, Oci__Image *image)
 {
     const char *hex = image_digest_of(descriptor);
@@ -59,27 +59,27 @@ static char *text_of(json_t *json, const char *name)
 }
 
 /* Copy the strings of an array, or the keys of an object. */
-static char **texts_of(json_t *json, const char *name, size_t *out_count)
+static char **strings_of(json_t *json, const char *name, size_t *out_count)
 {
     json_t *from = json_object_get(json, name), *value;
-    size_t most = json_is_object(from) ? json_object_size(from) : json_array_size(from), i;
-    char **texts = mem_new_array(char *, most);
+    size_t capacity = json_is_object(from) ? json_object_size(from) : json_array_size(from), i;
+    char **strings = mem_new_array(char *, capacity);
     const char *key;
 
     *out_count = 0;
-    json_object_foreach(from, key, value) texts[(*out_count)++] = mem_string(key);
-    json_array_foreach(from, i, value) if (json_is_string(value)) texts[(*out_count)++] =
+    json_object_foreach(from, key, value) strings[(*out_count)++] = mem_string(key);
+    json_array_foreach(from, i, value) if (json_is_string(value)) strings[(*out_count)++] =
         mem_string(json_string_value(value));
-    return texts;
+    return strings;
 }
 
 static void read_configuration(json_t *config, Oci__Image *out)
 {
-    out->entry_point = texts_of(config, "Entrypoint", &out->n_entry_point);
-    out->command = texts_of(config, "Cmd", &out->n_command);
-    out->environment = texts_of(config, "Env", &out->n_environment);
-    out->volumes = texts_of(config, "Volumes", &out->n_volumes);
-    out->exposed_ports = texts_of(config, "ExposedPorts", &out->n_exposed_ports);
+    out->entry_point = strings_of(config, "Entrypoint", &out->n_entry_point);
+    out->command = strings_of(config, "Cmd", &out->n_command);
+    out->environment = strings_of(config, "Env", &out->n_environment);
+    out->volumes = strings_of(config, "Volumes", &out->n_volumes);
+    out->exposed_ports = strings_of(config, "ExposedPorts", &out->n_exposed_ports);
     out->working_directory = text_of(config, "WorkingDir");
     out->user = text_of(config, "User");
     out->stop_signal = text_of(config, "StopSignal");
@@ -91,7 +91,7 @@ static char *read_layers(json_t *manifest, Oci__Image *out)
     size_t i;
 
     if (!json_is_array(layers) || json_array_size(layers) > IMAGE_LAYERS_MAX)
-        return mem_format("its manifest does not list up to %d layers", IMAGE_LAYERS_MAX);
+        return mem_format("its manifest must have a list of at most %d layers", IMAGE_LAYERS_MAX);
     out->layers = mem_new_array(char *, json_array_size(layers));
     json_array_foreach(layers, i, layer)
     {

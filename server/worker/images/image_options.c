@@ -33,7 +33,8 @@ void image_options_add_insecure(const struct argp_state *state, struct image_opt
     if (!*host || strpbrk(host, "/@ "))
         settings_error(state, "--insecure-registry: \"%s\" is not HOST or HOST:PORT", host);
     if (options->insecure_count == INSECURE_REGISTRIES_MAX)
-        settings_error(state, "--insecure-registry: more than %d", INSECURE_REGISTRIES_MAX);
+        settings_error(state, "--insecure-registry: at most %d are allowed",
+                       INSECURE_REGISTRIES_MAX);
     options->insecure[options->insecure_count++] = host;
 }
 
@@ -46,7 +47,8 @@ void image_options_set_behavior(const struct argp_state *state, struct image_opt
     options->behavior = behavior;
 }
 
-/* Gives an absolute path, since other processes with other working directories use it. */
+/* Return an absolute path, because processes with other working directories use it. The caller
+ * frees the result. */
 static char *full_path(const char *file)
 {
     char *path = file ? realpath(file, NULL) : NULL;
@@ -54,7 +56,7 @@ static char *full_path(const char *file)
     return path ? path : mem_string(file ? file : "");
 }
 
-int image_options_keep(const struct image_options *options, const char *dir)
+int image_options_save(const struct image_options *options, const char *dir)
 {
     scope(text_free) char *auth_file = full_path(options->auth_file);
     Oci__Settings settings = OCI__SETTINGS__INIT;

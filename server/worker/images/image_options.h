@@ -1,5 +1,5 @@
 /*
- * The flags of `cais worker` about container images.
+ * The `cais worker` flags for container images.
  */
 #pragma once
 
@@ -9,21 +9,22 @@
 
 enum { INSECURE_REGISTRIES_MAX = 32 };
 
-/* Values of the flags; zero: not given. */
+/* The flags' values; zero if not given. */
 struct image_options {
     const char *behavior;
-    const char *auth_file; /* NULL: none. */
+    const char *auth_file; /* May be NULL. */
     const char *insecure[INSECURE_REGISTRIES_MAX];
     size_t insecure_count;
     unsigned pulls, limit_gb, free_percent;
     int64_t keep_s;
 };
 
-/* --image-pull and --insecure-registry. Both borrow the value; an invalid one ends the program. */
+/* Handle --image-pull and --insecure-registry. Both borrow the value, and exit the program if it is
+ * invalid. */
 void image_options_set_behavior(const struct argp_state *state, struct image_options *options,
                                 const char *behavior);
 void image_options_add_insecure(const struct argp_state *state, struct image_options *options,
                                 const char *host);
 
 /* Save the values in the worker's directory. */
-int image_options_keep(const struct image_options *options, const char *dir);
+int image_options_save(const struct image_options *options, const char *dir);

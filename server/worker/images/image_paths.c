@@ -9,7 +9,7 @@
 
 enum {
     PATHS_MAX_BYTES = 256 << 20,
-    NODE_BYTES = 100, /* Memory for a path beside its text. */
+    NODE_BYTES = 100, /* Memory overhead per path. */
 };
 
 struct path {
@@ -61,7 +61,7 @@ static struct path *find(const struct image_paths *paths, const struct path *wan
     return node ? *node : NULL;
 }
 
-bool image_paths_have(const struct image_paths *paths, const char *path)
+bool image_paths_contain(const struct image_paths *paths, const char *path)
 {
     struct path *wanted = new_path(path, strlen(path), false);
     bool found = find(paths, wanted) != NULL;
@@ -70,7 +70,7 @@ bool image_paths_have(const struct image_paths *paths, const char *path)
     return found;
 }
 
-/* True: the path is new. */
+/* Return true if the path is new. */
 static bool add(struct image_paths *paths, const char *text, size_t len, bool implied)
 {
     struct path *path = new_path(text, len, implied), *found = find(paths, path);
@@ -92,7 +92,7 @@ bool image_paths_add(struct image_paths *paths, const char *path, bool implied)
     while (len && add(paths, path, len, implied)) {
         while (len && path[len - 1] != '/')
             len--;
-        len -= len > 0; /* Without the slash. */
+        len -= len > 0; /* Drop the slash. */
         implied = true;
     }
     return paths->bytes <= PATHS_MAX_BYTES;

@@ -12,7 +12,7 @@
 #include "proto/base/text.h"
 #include "storage/files/directory.h"
 
-#define UNDER_WAY "oci-put-blob" /* skopeo's unfinished blobs. */
+#define PARTIAL_BLOB_PREFIX "oci-put-blob" /* Name prefix of skopeo's partial blobs. */
 
 static void json_drop(json_t *json)
 {
@@ -20,7 +20,7 @@ static void json_drop(json_t *json)
 }
 SCOPED(json_t *, json_drop);
 
-/* This machine's architecture by Go's name, which images use. */
+/* Return this machine's architecture under its Go name, which images use. */
 static const char *architecture(void)
 {
     static struct utsname machine;
@@ -34,7 +34,7 @@ static const char *architecture(void)
     return machine.machine;
 }
 
-static bool is_for(json_t *manifest, const char *wanted)
+static bool matches_platform(json_t *manifest, const char *wanted)
 {
     json_t *platform = json_object_get(manifest, "platform");
     const char *system = json_string_value(json_object_get(platform, "os"));
@@ -43,7 +43,7 @@ static bool is_for(json_t *manifest, const char *wanted)
     return system && machine && !strcmp(system, "linux") && !strcmp(machine, wanted);
 }
 
-static int choose(json_t *manifests, char out_hex[IMAGE_HEX_CHARS + 1])
+static int choose_manifest(json_t *manifests, char out_hex[IMAGE_HEX_CHARS + 1])
 {
     const char *wanted = architecture();
     json_t *manifest;
@@ -53,15 +53,15 @@ static int choose(json_t *manifests, char out_hex[IMAGE_HEX_CHARS + 1])
     {
         const char *hex = image_digest_of(manifest);
 
-        if (hex && is_for(manifest, wanted)) {
+        if (hex && matches_platform(manifest, wanted)) {
             snprintf(out_hex, IMAGE_HEX_CHARS + 1, "%s", hex);
-            return IMAGE_ARRIVAL_LIST;
+            return IMAGE_DOWNLOAD_INDEX;
         }
     }
-    return IMAGE_ARRIVAL_UNKNOWN;
+    return IMAGE_DOWNLOAD_UNKNOWN;
 }
 
-/* Size of a blob; 0: it does not exist. */
+/* Return the size of a blob, or 0 if it does not exist. */
 static uint64_t size_of(const struct image_store *store, const char *hex, uint64_t *out_changed_ms)
 {
     scope(text_free) char *file = mem_format("%s/blobs/sha256/%s", store->path, hex);
@@ -73,61 +73,60 @@ static uint64_t size_of(const struct image_store *store, const char *hex, uint64
     return (uint64_t)st.st_size;
 }
 
-/* Whether the layer is unpacked, so that it is not fetched. */
-static bool is_laid_out(const struct image_store *store, const char *hex)
+/* Return whether the layer is already unpacked, in which case it is not fetched. */
+static bool is_unpacked(const struct image_store *store, const char *hex)
 {
-    scope(text_free) char *folder = mem_format("%s/layers/%s", store->path, hex);
+    scope(text_free) char *directory = mem_format("%s/layers/%s", store->path, hex);
 
-    return access(folder, F_OK) == 0;
+    return access(directory, F_OK) == 0;
 }
 
-int image_arrival_expect(struct image_arrival *arrival, const struct image_store *store,
-                         struct bytes manifest, uint64_t began_ms,
-                         char out_hex[IMAGE_HEX_CHARS + 1])
+int image_download_plan(struct image_download *download, const struct image_store *store,
+                        struct bytes manifest, uint64_t began_ms, char out_hex[IMAGE_HEX_CHARS + 1])
 {
     scope(json_drop) json_t *json = json_loadb(manifest.base, manifest.len, 0, NULL);
     json_t *layers = json_object_get(json, "layers"), *layer;
     size_t i;
 
     if (!layers)
-        return choose(json_object_get(json, "manifests"), out_hex);
-    *arrival = (struct image_arrival){0};
+        return choose_manifest(json_object_get(json, "manifests"), out_hex);
+    *download = (struct image_download){0};
     json_array_foreach(layers, i, layer)
     {
         json_int_t size = json_integer_value(json_object_get(layer, "size"));
         const char *hex = image_digest_of(layer);
         uint64_t changed_ms = UINT64_MAX;
 
-        if (!hex || size <= 0 || arrival->count == IMAGE_LAYERS_MAX)
-            return IMAGE_ARRIVAL_UNKNOWN;
-        if (is_laid_out(store, hex) || (size_of(store, hex, &changed_ms) && changed_ms < began_ms))
+        if (!hex || size <= 0 || download->count == IMAGE_LAYERS_MAX)
+            return IMAGE_DOWNLOAD_UNKNOWN;
+        if (is_unpacked(store, hex) || (size_of(store, hex, &changed_ms) && changed_ms < began_ms))
             continue;
-        snprintf(arrival->blobs[arrival->count].hex, sizeof arrival->blobs->hex, "%s", hex);
-        arrival->blobs[arrival->count++].size = (uint64_t)size;
-        arrival->total += (uint64_t)size;
+        snprintf(download->blobs[download->count].hex, sizeof download->blobs->hex, "%s", hex);
+        download->blobs[download->count++].size = (uint64_t)size;
+        download->total += (uint64_t)size;
     }
     return 0;
 }
 
-static uint64_t under_way(const char *layout)
+static uint64_t partial_bytes(const char *layout)
 {
-    scope(directory_close) DIR *folder = opendir(layout);
+    scope(directory_close) DIR *directory = opendir(layout);
     uint64_t bytes = 0;
     struct stat st;
 
-    for (const char *entry; (entry = directory_read(folder));)
-        if (text_starts_with(entry, UNDER_WAY) &&
-            fstatat(dirfd(folder), entry, &st, AT_SYMLINK_NOFOLLOW) == 0)
+    for (const char *entry; (entry = directory_read(directory));)
+        if (text_starts_with(entry, PARTIAL_BLOB_PREFIX) &&
+            fstatat(dirfd(directory), entry, &st, AT_SYMLINK_NOFOLLOW) == 0)
             bytes += (uint64_t)st.st_size;
     return bytes;
 }
 
-uint64_t image_arrival_look(const struct image_arrival *arrival, const struct image_store *store,
-                            const char *layout)
+uint64_t image_download_measure(const struct image_download *download,
+                                const struct image_store *store, const char *layout)
 {
-    uint64_t bytes = under_way(layout), changed_ms;
+    uint64_t bytes = partial_bytes(layout), changed_ms;
 
-    for (size_t i = 0; i < arrival->count; i++)
-        bytes += size_of(store, arrival->blobs[i].hex, &changed_ms);
-    return bytes < arrival->total ? bytes : arrival->total;
+    for (size_t i = 0; i < download->count; i++)
+        bytes += size_of(store, download->blobs[i].hex, &changed_ms);
+    return bytes < download->total ? bytes : download->total;
 }

@@ -9,14 +9,15 @@
 #include "proto/base/bytes.h"
 #include "server/worker/images/image_internal.h"
 
-enum image_arrival_outcome {
-    IMAGE_ARRIVAL_LIST = 1, /* The manifest is an index: *out_hex is the image for this machine. */
-    IMAGE_ARRIVAL_UNKNOWN = 2, /* It has no sizes. */
+enum image_download_outcome {
+    IMAGE_DOWNLOAD_INDEX =
+        1, /* The manifest is an index; `out_hex` is the image for this machine. */
+    IMAGE_DOWNLOAD_UNKNOWN = 2, /* The manifest has no sizes. */
 };
 
-/* What a fetch has to bring. All zeroes: unknown. */
-struct image_arrival {
-    uint64_t total; /* Total size of the blobs below, without those that were there before. */
+/* The blobs that a fetch must download. Zeroed if unknown. */
+struct image_download {
+    uint64_t total; /* Total size of `blobs`, which excludes those that were already present. */
     size_t count;
     struct {
         char hex[IMAGE_HEX_CHARS + 1];
@@ -24,11 +25,12 @@ struct image_arrival {
     } blobs[IMAGE_LAYERS_MAX];
 };
 
-/* Read the manifest of an image whose fetch began at began_ms, wall clock. */
-int image_arrival_expect(struct image_arrival *arrival, const struct image_store *store,
-                         struct bytes manifest, uint64_t began_ms,
-                         char out_hex[IMAGE_HEX_CHARS + 1]);
+/* Fill in `download` from the manifest of an image whose fetch started at `began_ms` (wall
+ * clock). */
+int image_download_plan(struct image_download *download, const struct image_store *store,
+                        struct bytes manifest, uint64_t began_ms,
+                        char out_hex[IMAGE_HEX_CHARS + 1]);
 
-/* Bytes fetched so far, including unfinished blobs in `layout`. */
-uint64_t image_arrival_look(const struct image_arrival *arrival, const struct image_store *store,
-                            const char *layout);
+/* Return the bytes fetched so far, including partial blobs in `layout`. */
+uint64_t image_download_measure(const struct image_download *download,
+                                const struct image_store *store, const char *layout);

@@ -1,10 +1,10 @@
 /*
- * Finds out which image a reference means, and fetches that image if it is missing.
+ * Resolves a reference to an image, and fetches that image if it is missing.
  *
- *   by-name: the last answer ── is good enough ─────────────────────────────────> use it
+ *   by-name: cached result ── good enough ──────────────────────────────────────> use it
  *        │                                                                          ▲
- *        └─ lock the reference ── answered meanwhile? ── ask the source ── lock the image
- *                                                          there already ───────────┤
+ *        └─ lock the reference ── resolved meanwhile? ── query the source ── lock the image
+ *                                                          already stored ──────────┤
  *                                                          fetch, unpack, move ─────┘
  */
 #include <errno.h>
@@ -23,14 +23,14 @@
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/file.h"
 
-#define ERROR_NAME "CannotPullContainerError: " /* ECS's. */
+#define ERROR_NAME "CannotPullContainerError: " /* The same error name as in ECS. */
 
 struct pull {
     struct image_store store;
     struct image_reference reference;
     const struct image_request *request;
-    char key[IMAGE_HEX_CHARS + 1]; /* File of the reference in by-name/. */
-    uint64_t wanted_ms;            /* Wall clock: answers since then will do. */
+    char key[IMAGE_HEX_CHARS + 1]; /* The reference's file name in by-name/. */
+    uint64_t requested_ms; /* Results obtained after this time (wall clock) are fresh enough. */
 };
 
 static void pull_fini(struct pull *pull)
@@ -51,9 +51,9 @@ static void name_free(Oci__Name *name)
 }
 SCOPED(Oci__Name *, name_free);
 
-/* ---- the last answer for a reference */
+/* ---- the cached result for a reference */
 
-/* The key includes the user, since others may have no access to the image. */
+/* The key includes the user name, because other users may have no access to the image. */
 static void set_key(struct pull *pull)
 {
     const char *user = pull->request->username ? pull->request->username : "";
@@ -64,12 +64,12 @@ static void set_key(struct pull *pull)
     hex_put(digest, sizeof digest, pull->key);
 }
 
-/* Read the last answer. Gives *out, NULL if there is none. */
+/* Read the cached result. The caller frees *out, which is NULL if there is none. */
 static int read_name(const struct pull *pull, Oci__Name **out)
 {
-    scope(text_free) char *folder = mem_format("%s/by-name", pull->store.path);
+    scope(text_free) char *directory = mem_format("%s/by-name", pull->store.path);
     ProtobufCMessage *name = NULL;
-    int r = message_file_read(folder, pull->key, &oci__name__descriptor, &name);
+    int r = message_file_read(directory, pull->key, &oci__name__descriptor, &name);
 
     if (r < 0)
         return err_up(r);
@@ -79,18 +79,18 @@ static int read_name(const struct pull *pull, Oci__Name **out)
 
 static int write_name(const struct pull *pull, const char *hex, const char *problem)
 {
-    scope(text_free) char *folder = mem_format("%s/by-name", pull->store.path);
+    scope(text_free) char *directory = mem_format("%s/by-name", pull->store.path);
     Oci__Name name = OCI__NAME__INIT;
 
     name.reference = pull->reference.name;
     name.digest = (char *)hex;
     name.problem = (char *)problem;
     name.asked_ms = clock_wall_ms();
-    return err_up(message_file_write(folder, pull->key, &name.base));
+    return err_up(message_file_write(directory, pull->key, &name.base));
 }
 
-/* Use the image of the last answer without asking the source. IMAGE_ABSENT. */
-static int use_known(const struct pull *pull, Oci__Image **out)
+/* Use the image of the cached result without querying the source. May return IMAGE_ABSENT. */
+static int use_cached(const struct pull *pull, Oci__Image **out)
 {
     scope(name_free) Oci__Name *name = NULL;
     const char *hex = pull->reference.digest;
@@ -106,18 +106,18 @@ static int use_known(const struct pull *pull, Oci__Image **out)
     return r < 0 ? err_up(r) : r;
 }
 
-/* ---- asking the source */
+/* ---- querying the source */
 
-/* Whether a stored image may be used if the source does not answer in time. */
-static bool can_do_without(const struct pull *pull)
+/* Return whether a stored image may be used if the source does not respond in time. */
+static bool has_fallback(const struct pull *pull)
 {
-    scope(name_free) Oci__Name *known = NULL;
+    scope(name_free) Oci__Name *cached = NULL;
     scope(text_free) char *image = NULL;
 
     if (pull->store.settings->pull_behavior != OCI__PULL_BEHAVIOR__DEFAULT ||
-        read_name(pull, &known) < 0 || !known || !*known->digest)
+        read_name(pull, &cached) < 0 || !cached || !*cached->digest)
         return false;
-    image = mem_format("%s/by-digest/%s/image", pull->store.path, known->digest);
+    image = mem_format("%s/by-digest/%s/image", pull->store.path, cached->digest);
     return access(image, F_OK) == 0;
 }
 
@@ -125,35 +125,35 @@ static int find_digest(const struct pull *pull, char out_hex[IMAGE_HEX_CHARS + 1
                        char **out_problem)
 {
     struct image_source source = {&pull->store, &pull->reference, pull->request};
-    uint32_t patience_ms = can_do_without(pull) ? pull->store.settings->patience_ms : 0;
+    uint32_t timeout_ms = has_fallback(pull) ? pull->store.settings->patience_ms : 0;
     int r;
 
     if (pull->reference.digest) {
         snprintf(out_hex, IMAGE_HEX_CHARS + 1, "%s", pull->reference.digest);
         return 0;
     }
-    r = image_source_digest(&source, patience_ms, out_hex, out_problem);
+    r = image_source_digest(&source, timeout_ms, out_hex, out_problem);
     return r < 0 ? err_up(r) : r;
 }
 
 /* Wait for a free slot, and fetch the image. The caller holds the image's lock. */
-static int fetch_in_turn(const struct pull *pull, const char *hex, int lock, char **out_problem)
+static int fetch_in_slot(const struct pull *pull, const char *hex, int lock, char **out_problem)
 {
     const struct image_source source = {&pull->store, &pull->reference, pull->request};
-    scope(file_close) int turn = -1;
-    int r = image_lock_wait(&pull->store, IMAGE_LOCK_PULL, NULL, pull->request, &turn);
+    scope(file_close) int slot = -1;
+    int r = image_lock_wait(&pull->store, IMAGE_LOCK_PULL, NULL, pull->request, &slot);
 
     if (r == 0)
         r = image_sweep(&pull->store);
     if (r == 0)
-        r = image_make(&source, hex, lock, out_problem);
+        r = image_build(&source, hex, lock, out_problem);
     return r < 0 ? err_up(r) : r;
 }
 
-/* Ask the source, and fetch the image if it is missing. Holds no fetch slot while it asks, so that
- * a silent source delays no others. */
-static int ask(const struct pull *pull, char hex[IMAGE_HEX_CHARS + 1], Oci__Image **out,
-               char **out_problem)
+/* Query the source, and fetch the image if it is missing. Holds no fetch slot during the query, so
+ * that an unresponsive source delays no other pulls. */
+static int resolve_and_fetch(const struct pull *pull, char hex[IMAGE_HEX_CHARS + 1],
+                             Oci__Image **out, char **out_problem)
 {
     const struct image_store *store = &pull->store;
     scope(file_close) int lock = -1;
@@ -165,49 +165,50 @@ static int ask(const struct pull *pull, char hex[IMAGE_HEX_CHARS + 1], Oci__Imag
         r = image_use(store, hex, pull->request->task_id, out);
     if (r != IMAGE_ABSENT)
         return r < 0 ? err_up(r) : r;
-    r = fetch_in_turn(pull, hex, lock, out_problem);
+    r = fetch_in_slot(pull, hex, lock, out_problem);
     if (r == 0)
         r = image_use(store, hex, pull->request->task_id, out);
-    if (r == IMAGE_ABSENT) /* It was just made, but cannot be read. */
+    if (r == IMAGE_ABSENT) /* The image was just built, but cannot be read. */
         r = err_new(-EIO);
     return r < 0 ? err_up(r) : r;
 }
 
-/* Use an answer that any process got since the image was wanted. IMAGE_ABSENT: there is none. */
-static int use_answer(const struct pull *pull, Oci__Image **out, char **out_problem)
+/* Use a result that any process has obtained since the image was requested. Return IMAGE_ABSENT if
+ * there is none. */
+static int use_fresh_result(const struct pull *pull, Oci__Image **out, char **out_problem)
 {
-    scope(name_free) Oci__Name *known = NULL;
-    int r = read_name(pull, &known);
+    scope(name_free) Oci__Name *cached = NULL;
+    int r = read_name(pull, &cached);
 
     if (r < 0)
         return err_up(r);
-    if (!known || known->asked_ms <= pull->wanted_ms || known->asked_ms > clock_wall_ms())
-        return IMAGE_ABSENT; /* Or is from the future: the clock was set back. */
-    if (*known->problem) {
-        *out_problem = mem_string(known->problem);
+    if (!cached || cached->asked_ms <= pull->requested_ms || cached->asked_ms > clock_wall_ms())
+        return IMAGE_ABSENT; /* A result from the future means that the clock was set back. */
+    if (*cached->problem) {
+        *out_problem = mem_string(cached->problem);
         return IMAGE_REFUSED;
     }
-    r = image_use(&pull->store, known->digest, pull->request->task_id, out);
+    r = image_use(&pull->store, cached->digest, pull->request->task_id, out);
     return r < 0 ? err_up(r) : r;
 }
 
 /* Record a failure. The last known image stays recorded, for pull behaviors that can use it. */
-static void note_problem(const struct pull *pull, const char *problem)
+static void save_problem(const struct pull *pull, const char *problem)
 {
-    scope(name_free) Oci__Name *known = NULL;
+    scope(name_free) Oci__Name *cached = NULL;
 
-    if (read_name(pull, &known) == 0)
-        write_name(pull, known ? known->digest : "", problem);
+    if (read_name(pull, &cached) == 0)
+        write_name(pull, cached ? cached->digest : "", problem);
 }
 
-/* Wait for another process's answer, or for the reference's lock. With the lock, IMAGE_ABSENT: the
- * caller has to ask. */
-static int await_answer(const struct pull *pull, int *out_lock, Oci__Image **out,
-                        char **out_problem)
+/* Wait for another process's result, or for the reference's lock. IMAGE_ABSENT means that the
+ * caller now holds the lock and must query the source. */
+static int wait_for_result(const struct pull *pull, int *out_lock, Oci__Image **out,
+                           char **out_problem)
 {
     for (;;) {
         int held = image_lock_try(&pull->store, IMAGE_LOCK_NAME, pull->key, out_lock);
-        int r = held < 0 ? held : use_answer(pull, out, out_problem);
+        int r = held < 0 ? held : use_fresh_result(pull, out, out_problem);
 
         if (r != IMAGE_ABSENT || held == 0)
             return r < 0 ? err_up(r) : r;
@@ -215,42 +216,43 @@ static int await_answer(const struct pull *pull, int *out_lock, Oci__Image **out
     }
 }
 
-/* Of all processes that want the same reference at the same time one asks the source, and all use
- * its answer. */
-static int ask_together(const struct pull *pull, Oci__Image **out, char **out_problem)
+/* When several processes want the same reference at once, one queries the source and all use its
+ * result. */
+static int resolve_shared(const struct pull *pull, Oci__Image **out, char **out_problem)
 {
     scope(file_close) int lock = -1;
     char hex[IMAGE_HEX_CHARS + 1] = "";
-    int r = await_answer(pull, &lock, out, out_problem);
+    int r = wait_for_result(pull, &lock, out, out_problem);
 
     if (r != IMAGE_ABSENT)
         return r < 0 ? err_up(r) : r;
-    r = ask(pull, hex, out, out_problem);
-    if (r == 0) /* If this fails, as on a full disk, the next task asks again. */
+    r = resolve_and_fetch(pull, hex, out, out_problem);
+    if (r == 0) /* If this fails, for example on a full disk, the next task queries again. */
         write_name(pull, hex, "");
     if (r == IMAGE_REFUSED)
-        note_problem(pull, *out_problem);
+        save_problem(pull, *out_problem);
     return r < 0 ? err_up(r) : r;
 }
 
 static int find(const struct pull *pull, Oci__Image **out, char **out_problem)
 {
     Oci__PullBehavior behavior = pull->store.settings->pull_behavior;
-    bool known_will_do = pull->reference.digest || behavior == OCI__PULL_BEHAVIOR__ONCE ||
-                         behavior == OCI__PULL_BEHAVIOR__PREFER_CACHED;
-    int r = known_will_do ? use_known(pull, out) : IMAGE_ABSENT;
+    bool accepts_cached = pull->reference.digest || behavior == OCI__PULL_BEHAVIOR__ONCE ||
+                          behavior == OCI__PULL_BEHAVIOR__PREFER_CACHED;
+    int r = accepts_cached ? use_cached(pull, out) : IMAGE_ABSENT;
 
     if (r == IMAGE_ABSENT)
-        r = ask_together(pull, out, out_problem);
-    if (r != 0 && behavior == OCI__PULL_BEHAVIOR__DEFAULT && use_known(pull, out) == 0) {
+        r = resolve_shared(pull, out, out_problem);
+    if (r != 0 && behavior == OCI__PULL_BEHAVIOR__DEFAULT && use_cached(pull, out) == 0) {
         text_free(steal(*out_problem));
         r = 0;
     }
     return r < 0 ? err_up(r) : r;
 }
 
-/* When the worker got the task: of a hundred tasks that came together, only one then has to ask. */
-static uint64_t wanted_since(const char *dir, const char *task_id)
+/* Return when the worker received the task. Of a hundred tasks that arrived together, only one then
+ * has to query the source. */
+static uint64_t request_time(const char *dir, const char *task_id)
 {
     scope(text_free) char *spec = mem_format("%s/tasks/%s/spec", dir, task_id ? task_id : "");
     struct stat st;
@@ -264,7 +266,7 @@ int image_acquire(const char *dir, const struct image_request *request, Oci__Ima
                   char **out_problem)
 {
     scope(pull_fini) struct pull pull = {.request = request,
-                                         .wanted_ms = wanted_since(dir, request->task_id)};
+                                         .requested_ms = request_time(dir, request->task_id)};
     scope(text_free) char *problem = NULL;
     int r = image_store_open(dir, &pull.store);
 
@@ -273,14 +275,14 @@ int image_acquire(const char *dir, const struct image_request *request, Oci__Ima
         r = IMAGE_REFUSED;
     }
     if (r == 0) {
-        image_reference_fix(&pull.reference, request->digest);
+        image_reference_pin(&pull.reference, request->digest);
         set_key(&pull);
         if (request->through && *request->through)
-            image_reference_go_through(&pull.reference, request->through);
+            image_reference_redirect(&pull.reference, request->through);
         r = find(&pull, out, &problem);
     }
     if (r < 0)
-        problem = mem_format("the images of this worker in %s: %s", dir, strerror(-r));
+        problem = mem_format("cannot use this worker's image store in %s: %s", dir, strerror(-r));
     if (r == 0)
         return 0;
     *out_problem = mem_format(ERROR_NAME "%s", problem);

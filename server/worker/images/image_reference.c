@@ -15,7 +15,7 @@
 
 enum { NAME_MAX_CHARS = 255, TAG_MAX_CHARS = 128, DIGEST_BYTES = 32 };
 
-static bool is_of(const char *text, size_t len, const char *characters)
+static bool consists_of(const char *text, size_t len, const char *characters)
 {
     return strspn(text, characters) >= len;
 }
@@ -44,9 +44,10 @@ static bool is_host(const char *text, size_t len)
     const char *colon = memchr(text, ':', len);
     size_t name = colon ? (size_t)(colon - text) : len;
 
-    if (len == 0 || name == 0 || !is_of(text, name, LOWER UPPER DIGITS ".-") || strchr(".-", *text))
+    if (len == 0 || name == 0 || !consists_of(text, name, LOWER UPPER DIGITS ".-") ||
+        strchr(".-", *text))
         return false;
-    return !colon || (len > name + 1 && is_of(colon + 1, len - name - 1, DIGITS));
+    return !colon || (len > name + 1 && consists_of(colon + 1, len - name - 1, DIGITS));
 }
 
 static bool is_tag(const char *text)
@@ -54,10 +55,10 @@ static bool is_tag(const char *text)
     size_t len = strlen(text);
 
     return len > 0 && len <= TAG_MAX_CHARS && !strchr(".-", *text) &&
-           is_of(text, len, LOWER UPPER DIGITS "_.-");
+           consists_of(text, len, LOWER UPPER DIGITS "_.-");
 }
 
-/* The 64 digits, or NULL. */
+/* Return the 64 digits of "sha256:...", or NULL. */
 static const char *digest_of(const char *text)
 {
     uint8_t bytes[DIGEST_BYTES];
@@ -69,14 +70,14 @@ static const char *digest_of(const char *text)
     return digits;
 }
 
-/* Length of the registry's host, or 0: the part before the first slash counts as a host if it has a
- * sign that repositories cannot have. */
+/* Return the length of the registry host, or 0. The part before the first slash is a host if it
+ * contains a character that repository names cannot. */
 static size_t host_length(const char *text)
 {
     size_t len = strcspn(text, "/");
-    bool has_sign = strcspn(text, ".:" UPPER) < len;
+    bool has_host_char = strcspn(text, ".:" UPPER) < len;
 
-    return text[len] && (has_sign || !strncmp(text, "localhost/", len + 1)) ? len : 0;
+    return text[len] && (has_host_char || !strncmp(text, "localhost/", len + 1)) ? len : 0;
 }
 
 static char *full_host(const char *text, size_t len)
@@ -119,7 +120,7 @@ static bool parse_registry(const char *text, struct image_reference *out)
     return true;
 }
 
-/* Parse "PATH[:tag]" behind the transport. The path must be absolute. */
+/* Parse the "PATH[:tag]" that follows the transport. The path must be absolute. */
 static bool parse_file(const char *text, const char *path, struct image_reference *out)
 {
     if (*path != '/')
@@ -142,7 +143,7 @@ bool image_reference_parse(const char *text, struct image_reference *out)
     return parse_registry(text, out);
 }
 
-void image_reference_fix(struct image_reference *reference, const char *digest)
+void image_reference_pin(struct image_reference *reference, const char *digest)
 {
     const char *digits = digest ? digest_of(digest) : NULL;
     bool is_layout = reference->path && !strncmp(reference->name, IN("oci:"));
@@ -163,7 +164,7 @@ void image_reference_fix(struct image_reference *reference, const char *digest)
     }
 }
 
-void image_reference_go_through(struct image_reference *reference, const char *address)
+void image_reference_redirect(struct image_reference *reference, const char *address)
 {
     if (!reference->host)
         return;

@@ -1,8 +1,8 @@
 /*
- * Parses the `image` of a container definition. Pure.
+ * Parses the `image` of a container definition. Does no I/O.
  *
- * Images in registries are named as in Docker: the host defaults to Docker Hub, the tag to
- * `latest`, and a digest wins over a tag.
+ * Images in registries are named as in Docker: the host defaults to Docker Hub, the tag defaults to
+ * `latest`, and a digest takes precedence over a tag.
  */
 #pragma once
 
@@ -11,22 +11,22 @@
 #include "proto/base/scope.h"
 
 struct image_reference {
-    char *name;   /* In full: "docker.io/library/busybox:latest", "oci:/srv/busybox:latest". */
+    char *name; /* The full name: "docker.io/library/busybox:latest", "oci:/srv/busybox:latest". */
     char *source; /* The name in skopeo's form. */
-    char *host;   /* The registry, "docker.io" or "host:port"; NULL: a local file. */
-    char *path;   /* The local file or directory; NULL: in a registry. */
+    char *host;   /* The registry, "docker.io" or "host:port"; NULL for a local file. */
+    char *path;   /* The local file or directory; NULL for an image in a registry. */
     char *digest; /* 64 hex digits if the reference has a digest; else NULL. */
 };
 
-/* Parse a reference. Fills *out, for image_reference_fini(). False: invalid, and *out is
- * untouched. */
+/* Parse a reference into *out, which must be released with image_reference_fini(). Return false and
+ * leave *out untouched if it is invalid. */
 bool image_reference_parse(const char *text, struct image_reference *out);
-/* Replace the tag by this digest ("sha256:..."). Does nothing if the reference has a digest already
- * or is an archive, which holds one image, or if `digest` is empty. */
-void image_reference_fix(struct image_reference *reference, const char *digest);
-/* Fetch from this HOST:PORT in the place of its registry. The name stays. Does nothing without a
- * registry. */
-void image_reference_go_through(struct image_reference *reference, const char *address);
+/* Replace the tag with this digest ("sha256:..."). Does nothing if `digest` is empty, or if the
+ * reference already has a digest or is an archive, which holds only one image. */
+void image_reference_pin(struct image_reference *reference, const char *digest);
+/* Fetch from this HOST:PORT instead of the reference's registry. The name is unchanged. Does
+ * nothing for a local file. */
+void image_reference_redirect(struct image_reference *reference, const char *address);
 void image_reference_fini(struct image_reference *reference);
 
 static inline void image_reference_fini_scoped(struct image_reference *reference)

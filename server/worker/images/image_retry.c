@@ -1,5 +1,5 @@
 /*
- * Retries failed requests to registries, which may restart or be out of reach for a moment.
+ * Retries failed requests to registries, which may be restarting or briefly unreachable.
  */
 #include <string.h>
 
@@ -7,10 +7,10 @@
 #include "server/base/clock.h"
 #include "server/worker/images/image_internal.h"
 
-enum { PAUSE_MS = 500, PAUSE_MOST_MS = 4000 };
+enum { PAUSE_MS = 500, MAX_PAUSE_MS = 4000 };
 
-/* Texts in skopeo's messages that mean a passing problem. */
-static const char *const passing[] = {
+/* Substrings of skopeo's messages that indicate a transient error. */
+static const char *const transient_errors[] = {
     "connection refused",
     "connection reset",
     "broken pipe",
@@ -28,10 +28,10 @@ static const char *const passing[] = {
     "toomanyrequests",
 };
 
-static bool may_pass(const char *problem)
+static bool is_transient(const char *problem)
 {
-    for (size_t i = 0; i < sizeof passing / sizeof *passing; i++)
-        if (strstr(problem, passing[i]))
+    for (size_t i = 0; i < sizeof transient_errors / sizeof *transient_errors; i++)
+        if (strstr(problem, transient_errors[i]))
             return true;
     return false;
 }
@@ -44,20 +44,20 @@ static void pause_for(const struct image_request *request, uint32_t pause_ms)
         image_lock_pause(request);
 }
 
-bool image_source_again(const struct image_source *source, struct image_patience *patience,
-                        char **problem)
+bool image_source_should_retry(const struct image_source *source, struct image_retry *retry,
+                               char **problem)
 {
     uint64_t now_ms = clock_steady_ms();
 
-    if (!patience->until_ms)
-        *patience = (struct image_patience){
-            .until_ms = now_ms + source->store->settings->persistence_ms, .pause_ms = PAUSE_MS};
-    if (!source->reference->host || !may_pass(*problem) ||
-        now_ms + patience->pause_ms > patience->until_ms)
+    if (!retry->until_ms)
+        *retry = (struct image_retry){.until_ms = now_ms + source->store->settings->persistence_ms,
+                                      .pause_ms = PAUSE_MS};
+    if (!source->reference->host || !is_transient(*problem) ||
+        now_ms + retry->pause_ms > retry->until_ms)
         return false;
     free(steal(*problem));
-    pause_for(source->request, patience->pause_ms);
-    if (patience->pause_ms < PAUSE_MOST_MS)
-        patience->pause_ms *= 2;
+    pause_for(source->request, retry->pause_ms);
+    if (retry->pause_ms < MAX_PAUSE_MS)
+        retry->pause_ms *= 2;
     return true;
 }

@@ -1,6 +1,6 @@
 /*
- * Runs skopeo, which talks to registries and reads layouts and archives. skopeo is killed when we
- * die, by setpriv; the lock that it inherits covers the moment until then.
+ * Runs skopeo, which talks to registries and reads layouts and archives. setpriv makes skopeo die
+ * with this process; the lock that skopeo inherits covers the moment in between.
  */
 #include <errno.h>
 #include <openssl/evp.h>
@@ -24,9 +24,9 @@
 
 enum {
     ARGUMENTS_MAX = 24,
-    SILENCE_MS = 120 * 1000, /* After such a pause the fetch has failed. */
+    STALL_MS = 120 * 1000, /* A fetch fails after stalling for this long. */
     FETCH_MAX_MS = 6 * 3600 * 1000,
-    EXPECT_MAX_MS = 10 * 1000,
+    SIZE_QUERY_MAX_MS = 10 * 1000,
 };
 
 /* ---- skopeo's arguments */
@@ -47,16 +47,17 @@ static bool is_insecure(const struct image_source *source)
     const Oci__Settings *settings = source->store->settings;
 
     if (source->request->through && *source->request->through)
-        return true; /* It is this machine, from where it goes on by TLS. */
+        return true; /* The proxy is on this machine, and uses TLS from there on. */
     for (size_t i = 0; source->reference->host && i < settings->n_insecure_registries; i++)
         if (!strcmp(settings->insecure_registries[i], source->reference->host))
             return true;
     return false;
 }
 
-/* Add options for the login. `skopeo copy` has them for source and destination; ours is the
- * source. */
-static void add_access(struct arguments *arguments, const struct image_source *source, bool copying)
+/* Add the credential options. `skopeo copy` has separate ones for source and destination, and only
+ * the source needs them. */
+static void add_credentials(struct arguments *arguments, const struct image_source *source,
+                            bool copying)
 {
     if (!source->reference->host)
         return;
@@ -72,9 +73,9 @@ static void add_access(struct arguments *arguments, const struct image_source *s
         add(arguments, copying ? "--src-tls-verify=false" : "--tls-verify=false");
 }
 
-/* Write an auth file (containers-auth.json(5)). It is passed by a descriptor, so that neither a
- * disk nor `ps` shows it. */
-static void print_access(const struct image_source *source, struct buffer *out)
+/* Render an auth file (containers-auth.json(5)). It is passed through a descriptor, so that it
+ * appears neither on disk nor in `ps`. */
+static void render_auth_file(const struct image_source *source, struct buffer *out)
 {
     const struct image_request *request = source->request;
     scope(text_free) char *pair = mem_format("%s:%s", request->username ? request->username : "",
@@ -95,19 +96,19 @@ static void print_access(const struct image_source *source, struct buffer *out)
 struct fetch {
     const char *hex, *layout;
     int held_fd;
-    uint64_t began_ms; /* Wall clock. */
-    bool expected;     /* Its sizes were asked for. */
-    struct image_arrival arrival;
+    uint64_t began_ms;    /* Wall clock. */
+    bool sizes_requested; /* Its sizes have been requested. */
+    struct image_download download;
 };
 
 struct watch {
     const struct image_source *source;
     uint64_t bytes_read;
-    uint64_t since_ms; /* When it last read something. */
-    bool silent;       /* For SILENCE_MS. */
+    uint64_t since_ms; /* When skopeo last read something. */
+    bool is_stalled;   /* It has read nothing for STALL_MS. */
     bool has_network;
-    bool is_cut_off;     /* It had one, and the worker has gone offline. */
-    struct fetch *fetch; /* NULL: skopeo only answers a question. */
+    bool is_cut_off;     /* skopeo started with a network, and the worker has since gone offline. */
+    struct fetch *fetch; /* NULL if skopeo is only running a query. */
 };
 
 static bool is_offline(const struct image_source *source)
@@ -115,7 +116,7 @@ static bool is_offline(const struct image_source *source)
     return source->reference->host && offline_is_set(source->store->dir);
 }
 
-/* Bytes that skopeo has read, mostly from the network. */
+/* Return the bytes that skopeo has read, mostly from the network. */
 static uint64_t bytes_read(pid_t pid)
 {
     char text[64];
@@ -127,7 +128,7 @@ static uint64_t bytes_read(pid_t pid)
 static void count_fetched(struct fetch *fetch, const struct image_source *source,
                           struct image_progress *progress);
 
-static bool goes_on(void *context, pid_t pid)
+static bool should_continue(void *context, pid_t pid)
 {
     struct watch *watch = context;
     const struct image_request *request = watch->source->request;
@@ -143,22 +144,23 @@ static bool goes_on(void *context, pid_t pid)
         count_fetched(watch->fetch, watch->source, &progress);
     if (request->progress)
         request->progress(request->context, &progress);
-    watch->silent = progress.silent_ms >= SILENCE_MS;
+    watch->is_stalled = progress.silent_ms >= STALL_MS;
     watch->is_cut_off = watch->has_network && is_offline(watch->source);
-    return !watch->silent && !watch->is_cut_off;
+    return !watch->is_stalled && !watch->is_cut_off;
 }
 
-/* ---- skopeo's errors, in ECS's words */
+/* ---- translating skopeo's errors to ECS's wording */
 
-/* Extract MESSAGE from `... level=fatal msg="Error parsing image name \"...\": MESSAGE"`. Gives. */
-static char *message_of(const char *said)
+/* Extract MESSAGE from `... level=fatal msg="Error parsing image name \"...\": MESSAGE"`. The
+ * caller frees the result. */
+static char *message_of(const char *errors)
 {
     static const char named[] = "Error parsing image name \"", before[] = " msg=\"";
-    const char *from = said;
+    const char *from = errors;
     scope(buffer_fini) struct buffer text = {0};
     const char *message, *after;
 
-    for (const char *at = strstr(said, before); at; at = strstr(from, before))
+    for (const char *at = strstr(errors, before); at; at = strstr(from, before))
         from = at + strlen(before);
     for (const char *at = from; *at && *at != '"' && *at != '\n'; at++) {
         if (*at == '\\' && at[1])
@@ -171,14 +173,15 @@ static char *message_of(const char *said)
 }
 
 static const char no_login[] = ", repository does not exist or may require a login, which the "
-                               "worker takes from --registry-auth FILE";
+                               "worker reads from --registry-auth FILE";
 
-/* Texts in skopeo's message, and what to say instead: `before`, the reference, `after`. */
+/* Substrings of skopeo's messages, and what to report for each: `before`, the reference,
+ * `after`. */
 static const struct {
-    const char *sign;
+    const char *substring;
     const char *before;
     const char *after;
-} meanings[] = {
+} translations[] = {
 #define NOT_FOUND "manifest for ", " not found"
 #define DENIED    "pull access denied for ", no_login
     {"no space left", "no space left for ", ""},
@@ -188,33 +191,34 @@ static const struct {
     {"no such file", NOT_FOUND},
     {"unauthorized", DENIED},
     {"denied", DENIED},
-    {"toomanyrequests", "the registry takes no more requests for ", " now"},
+    {"toomanyrequests", "the registry is rate-limiting requests for ", " now"},
     {"HTTP response to HTTPS", "the registry of ",
-     " speaks plain HTTP, which the worker allows with --insecure-registry HOST:PORT"},
+     " uses plain HTTP; allow that on the worker with --insecure-registry HOST:PORT"},
     {"x509:", "the registry of ",
-     " shows a certificate that this worker does not trust; --insecure-registry HOST:PORT allows "
-     "it"},
-    {"no image found", "there is no ", " for this worker's processor"},
+     " presents a certificate that this worker does not trust; --insecure-registry HOST:PORT "
+     "allows it"},
+    {"no image found", "there is no ", " for this worker's CPU architecture"},
     {"unsupported docker v2s2 media type", "the Docker manifest of ",
      " has layers that only an OCI manifest may have: build it with oci-mediatypes=true"},
     {"Digest did not match", "a layer of ", " is damaged at its source"},
     {"", "failed to resolve ref ", ""},
 };
 
-static char *explain(const struct image_source *source, const char *said)
+static char *explain(const struct image_source *source, const char *errors)
 {
-    scope(text_free) char *message = message_of(said);
+    scope(text_free) char *message = message_of(errors);
     bool comes_with_login = source->request->through && *source->request->through;
     const char *after;
     size_t i = 0;
 
-    while (!strstr(message, meanings[i].sign))
+    while (!strstr(message, translations[i].substring))
         i++;
-    after = meanings[i].after == no_login && comes_with_login ? "" : meanings[i].after;
-    return mem_format("%s%s%s: %s", meanings[i].before, source->reference->name, after, message);
+    after = translations[i].after == no_login && comes_with_login ? "" : translations[i].after;
+    return mem_format("%s%s%s: %s", translations[i].before, source->reference->name, after,
+                      message);
 }
 
-/* ---- running it */
+/* ---- running skopeo */
 
 static struct arguments without_network(const struct arguments *arguments)
 {
@@ -225,22 +229,22 @@ static struct arguments without_network(const struct arguments *arguments)
     return all;
 }
 
-static char *explain_end(const struct watch *watch, const char *said)
+static char *explain_failure(const struct watch *watch, const char *errors)
 {
     const char *name = watch->source->reference->name;
 
     if (watch->is_cut_off)
         return mem_format("failed to resolve ref %s: network is unreachable", name);
-    if (watch->silent)
-        return mem_format("failed to resolve ref %s: nothing came for %d s", name,
-                          SILENCE_MS / 1000);
-    return explain(watch->source, said);
+    if (watch->is_stalled)
+        return mem_format("failed to resolve ref %s: no data received for %d s", name,
+                          STALL_MS / 1000);
+    return explain(watch->source, errors);
 }
 
 static int run(const struct image_source *source, const struct arguments *arguments,
                uint64_t timeout_ms, struct fetch *fetch, struct buffer *output, char **out_problem)
 {
-    scope(buffer_fini) struct buffer access = {0};
+    scope(buffer_fini) struct buffer auth_file = {0};
     scope(text_free) char *problem = NULL;
     struct watch watch = {.source = source,
                           .since_ms = clock_steady_ms(),
@@ -251,21 +255,21 @@ static int run(const struct image_source *source, const struct arguments *argume
         .argv = all.list,
         .timeout_ms = timeout_ms,
         .held_fd = fetch ? fetch->held_fd : -1,
-        .goes_on = goes_on,
+        .should_continue = should_continue,
         .context = &watch,
     };
     int r;
 
-    print_access(source, &access);
-    program.input = (struct bytes){access.base, access.len};
+    render_auth_file(source, &auth_file);
+    program.input = (struct bytes){auth_file.base, auth_file.len};
     r = program_run(&program, output, &problem);
     if (r != PROGRAM_FAILED)
         return err_up(r);
-    *out_problem = explain_end(&watch, problem);
+    *out_problem = explain_failure(&watch, problem);
     return IMAGE_REFUSED;
 }
 
-static void begin(struct arguments *out, const char *verb)
+static void start_arguments(struct arguments *out, const char *verb)
 {
     const char *const first[] = {"setpriv", "--pdeathsig", "KILL", "skopeo", verb};
 
@@ -279,9 +283,9 @@ static int inspect(const struct image_source *source, const char *name, uint64_t
 {
     struct arguments arguments = {0};
 
-    begin(&arguments, "inspect");
+    start_arguments(&arguments, "inspect");
     add(&arguments, "--raw");
-    add_access(&arguments, source, false);
+    add_credentials(&arguments, source, false);
     add(&arguments, name);
     return run(source, &arguments, timeout_ms, NULL, out, out_problem);
 }
@@ -290,7 +294,7 @@ int image_source_digest(const struct image_source *source, uint32_t timeout_ms,
                         char out_hex[IMAGE_HEX_CHARS + 1], char **out_problem)
 {
     scope(buffer_fini) struct buffer manifest = {0};
-    struct image_patience patience = {0};
+    struct image_retry retry = {0};
     uint8_t digest[SHA256_DIGEST_LENGTH];
     int r;
 
@@ -299,7 +303,7 @@ int image_source_digest(const struct image_source *source, uint32_t timeout_ms,
         r = inspect(source, source->reference->source, timeout_ms ? timeout_ms : FETCH_MAX_MS,
                     &manifest, out_problem);
     } while (r == IMAGE_REFUSED && !timeout_ms &&
-             image_source_again(source, &patience, out_problem));
+             image_source_should_retry(source, &retry, out_problem));
     if (r != 0)
         return r < 0 ? err_up(r) : r;
     SHA256(manifest.base, manifest.len, digest);
@@ -307,7 +311,8 @@ int image_source_digest(const struct image_source *source, uint32_t timeout_ms,
     return 0;
 }
 
-/* The image's name by digest if it is in a registry, since its tag may have moved on. Gives. */
+/* Return the image's source name, by digest if it is in a registry, because its tag may have moved.
+ * The caller frees the result. */
 static char *exact_source(const struct image_source *source, const char *hex)
 {
     const char *name = source->reference->source;
@@ -317,28 +322,28 @@ static char *exact_source(const struct image_source *source, const char *hex)
                                    : mem_string(name);
 }
 
-/* ---- how much was fetched */
+/* ---- measuring the download */
 
-/* Ask for the sizes in the manifest. Only for long pulls, since this takes up to two more
- * requests. */
-static void expect(struct fetch *fetch, const struct image_source *source)
+/* Query the sizes in the manifest. This is done only for long pulls, because it takes up to two
+ * more requests. */
+static void query_sizes(struct fetch *fetch, const struct image_source *source)
 {
     struct image_request quiet = *source->request;
-    const struct image_source asked = {source->store, source->reference, &quiet};
+    const struct image_source quiet_source = {source->store, source->reference, &quiet};
     char hex[IMAGE_HEX_CHARS + 1];
-    int r = IMAGE_ARRIVAL_LIST;
+    int r = IMAGE_DOWNLOAD_INDEX;
 
     quiet.progress = NULL;
     snprintf(hex, sizeof hex, "%s", fetch->hex);
-    for (int i = 0; i < 2 && r == IMAGE_ARRIVAL_LIST; i++) {
+    for (int i = 0; i < 2 && r == IMAGE_DOWNLOAD_INDEX; i++) {
         scope(text_free) char *name = exact_source(source, hex), *problem = NULL;
         scope(buffer_fini) struct buffer manifest = {0};
 
-        r = inspect(&asked, name, EXPECT_MAX_MS, &manifest, &problem);
+        r = inspect(&quiet_source, name, SIZE_QUERY_MAX_MS, &manifest, &problem);
         if (r == 0)
-            r = image_arrival_expect(&fetch->arrival, source->store,
-                                     (struct bytes){manifest.base, manifest.len}, fetch->began_ms,
-                                     hex);
+            r = image_download_plan(&fetch->download, source->store,
+                                    (struct bytes){manifest.base, manifest.len}, fetch->began_ms,
+                                    hex);
     }
 }
 
@@ -347,13 +352,13 @@ static void count_fetched(struct fetch *fetch, const struct image_source *source
 {
     uint64_t now_ms = clock_wall_ms();
 
-    if (!fetch->expected && now_ms >= fetch->began_ms + IMAGE_PULL_QUIET_MS) {
-        fetch->expected = true;
-        expect(fetch, source);
+    if (!fetch->sizes_requested && now_ms >= fetch->began_ms + IMAGE_PULL_QUIET_MS) {
+        fetch->sizes_requested = true;
+        query_sizes(fetch, source);
     }
-    progress->total = fetch->arrival.total;
+    progress->total = fetch->download.total;
     if (progress->total)
-        progress->bytes = image_arrival_look(&fetch->arrival, source->store, fetch->layout);
+        progress->bytes = image_download_measure(&fetch->download, source->store, fetch->layout);
 }
 
 static int copy(const struct image_source *source, const char *from, const char *hex,
@@ -364,21 +369,21 @@ static int copy(const struct image_source *source, const char *from, const char 
     scope(buffer_fini) struct buffer output = {0};
     struct fetch fetch = {
         .hex = hex, .layout = layout, .held_fd = held_fd, .began_ms = clock_wall_ms()};
-    struct image_patience patience = {0};
+    struct image_retry retry = {0};
     struct arguments arguments = {0};
     int r;
 
-    begin(&arguments, "copy");
+    start_arguments(&arguments, "copy");
     add(&arguments, "--retry-times=2");
     add(&arguments, "--dest-oci-accept-uncompressed-layers");
     add(&arguments, "--dest-shared-blob-dir");
     add(&arguments, blobs);
-    add_access(&arguments, source, true);
+    add_credentials(&arguments, source, true);
     add(&arguments, from);
     add(&arguments, to);
     do
         r = run(source, &arguments, FETCH_MAX_MS, &fetch, &output, out_problem);
-    while (r == IMAGE_REFUSED && image_source_again(source, &patience, out_problem));
+    while (r == IMAGE_REFUSED && image_source_should_retry(source, &retry, out_problem));
     return r < 0 ? err_up(r) : r;
 }
 
@@ -390,7 +395,7 @@ int image_source_copy(const struct image_source *source, const char *hex, const 
     scope(text_free) char *from =
         is_named ? exact_source(source, hex) : mem_format("oci:%s:image", named);
     scope(text_free) char *problem =
-        is_named ? NULL : image_layout_name(source->reference->path, hex, named);
+        is_named ? NULL : image_layout_create(source->reference->path, hex, named);
     int r = IMAGE_REFUSED, removed;
 
     if (problem)

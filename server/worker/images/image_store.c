@@ -19,8 +19,8 @@
 enum {
     PARALLEL_PULLS = 3,
     KEEP_FREE_PERCENT = 10,
-    PATIENCE_MS = 5000,
-    PERSISTENCE_MS = 30000,
+    QUERY_TIMEOUT_MS = 5000,
+    RETRY_PERIOD_MS = 30000,
     KEEP_UNUSED_S = 7 * 24 * 3600,
 };
 #define UNPACKED_LIMIT (32ULL << 30)
@@ -46,24 +46,24 @@ static int read_settings(const char *path, Oci__Settings **out)
     if (!settings->keep_free_percent)
         settings->keep_free_percent = KEEP_FREE_PERCENT;
     if (!settings->persistence_ms)
-        settings->persistence_ms = PERSISTENCE_MS;
+        settings->persistence_ms = RETRY_PERIOD_MS;
     if (!settings->patience_ms)
-        settings->patience_ms = PATIENCE_MS;
+        settings->patience_ms = QUERY_TIMEOUT_MS;
     if (!settings->keep_unused_s)
         settings->keep_unused_s = KEEP_UNUSED_S;
     *out = settings;
     return 0;
 }
 
-static int make_folders(const char *path)
+static int create_directories(const char *path)
 {
     static const char *const names[] = {"",        "/by-digest", "/by-name",
                                         "/making", "/blobs",     "/layers"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        scope(text_free) char *folder = mem_format("%s%s", path, names[i]);
+        scope(text_free) char *directory = mem_format("%s%s", path, names[i]);
 
-        if (mkdir(folder, 0700) < 0 && errno != EEXIST)
+        if (mkdir(directory, 0700) < 0 && errno != EEXIST)
             return err_new(-errno);
     }
     return 0;
@@ -78,8 +78,8 @@ int image_store_open(const char *dir, struct image_store *out)
     if (!store.dir)
         return err_new(-errno);
     store.path = mem_format("%s/images", store.dir);
-    last = mem_format("%s/layers", store.path); /* The last directory to be made. */
-    r = access(last, F_OK) < 0 ? make_folders(store.path) : 0;
+    last = mem_format("%s/layers", store.path); /* The directory that is created last. */
+    r = access(last, F_OK) < 0 ? create_directories(store.path) : 0;
     if (r == 0)
         r = read_settings(store.path, &store.settings);
     if (r < 0)
@@ -102,7 +102,7 @@ void image_store_fini(struct image_store *store)
 int image_configure(const char *dir, const Oci__Settings *settings)
 {
     scope(text_free) char *path = mem_format("%s/images", dir);
-    int r = make_folders(path);
+    int r = create_directories(path);
 
     if (r < 0)
         return err_up(r);
@@ -112,25 +112,25 @@ int image_configure(const char *dir, const Oci__Settings *settings)
 int image_check(const char *dir)
 {
     scope(image_store_fini) struct image_store store = {0};
-    scope(directory_close) DIR *folder = NULL;
+    scope(directory_close) DIR *directory = NULL;
     scope(text_free) char *images = NULL;
     int r = image_store_open(dir, &store);
 
     if (r < 0)
         return err_up(r);
     images = mem_format("%s/by-digest", store.path);
-    folder = opendir(images);
-    if (!folder)
+    directory = opendir(images);
+    if (!directory)
         return err_new(-errno);
     errno = 0;
-    return readdir(folder) || errno == 0 ? 0 : err_new(-errno);
+    return readdir(directory) || errno == 0 ? 0 : err_new(-errno);
 }
 
 /* ---- using an image */
 
-static int note_use(const char *folder, const char *task_id)
+static int record_use(const char *directory, const char *task_id)
 {
-    scope(text_free) char *mark = mem_format("%s/uses/%s", folder, task_id ? task_id : "");
+    scope(text_free) char *mark = mem_format("%s/uses/%s", directory, task_id ? task_id : "");
     scope(file_close) int fd = -1;
 
     if (!task_id && utimensat(AT_FDCWD, mark, NULL, 0) == 0)
@@ -140,12 +140,12 @@ static int note_use(const char *folder, const char *task_id)
     return errno == ENOENT ? IMAGE_ABSENT : err_new(-errno);
 }
 
-/* Read the image's record and find its directories. IMAGE_ABSENT: it is incomplete. */
-static int read_image(const struct image_store *store, const char *folder, Oci__Image **out)
+/* Read the image's record and find its directories. Return IMAGE_ABSENT if it is incomplete. */
+static int read_image(const struct image_store *store, const char *directory, Oci__Image **out)
 {
     scope(image_free) Oci__Image *image = NULL;
     int r =
-        message_file_read(folder, "image", &oci__image__descriptor, (ProtobufCMessage **)&image);
+        message_file_read(directory, "image", &oci__image__descriptor, (ProtobufCMessage **)&image);
 
     if (r != 0)
         return r < 0 ? err_up(r) : IMAGE_ABSENT;
@@ -153,7 +153,7 @@ static int read_image(const struct image_store *store, const char *folder, Oci__
         r = image_layers_list(store, image);
     } else {
         image->directories = mem_new(char *);
-        image->directories[image->n_directories++] = mem_format("%s/root", folder);
+        image->directories[image->n_directories++] = mem_format("%s/root", directory);
     }
     if (r == 0)
         *out = steal(image);
@@ -163,28 +163,28 @@ static int read_image(const struct image_store *store, const char *folder, Oci__
 int image_use(const struct image_store *store, const char *hex, const char *task_id,
               Oci__Image **out)
 {
-    scope(text_free) char *folder = mem_format("%s/by-digest/%s", store->path, hex);
-    int r = note_use(folder, task_id);
+    scope(text_free) char *directory = mem_format("%s/by-digest/%s", store->path, hex);
+    int r = record_use(directory, task_id);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;
-    r = read_image(store, folder, out);
+    r = read_image(store, directory, out);
     if (r != 0 && task_id) { /* Otherwise the damaged image could not be replaced. */
-        scope(text_free) char *mark = mem_format("%s/uses/%s", folder, task_id);
+        scope(text_free) char *mark = mem_format("%s/uses/%s", directory, task_id);
 
         unlink(mark);
     }
     return r < 0 ? err_up(r) : r;
 }
 
-/* ---- */
+/* ---- releasing and cleaning up */
 
 int image_release(const char *dir, const char *task_id)
 {
     scope(image_store_fini) struct image_store store = {0};
     int r = image_store_open(dir, &store);
 
-    return err_up(r < 0 ? r : image_end_uses(&store, task_id));
+    return err_up(r < 0 ? r : image_release_uses(&store, task_id));
 }
 
 int image_tidy(const char *dir, size_t *out_count)

@@ -1,20 +1,20 @@
 /*
- * The container images of a worker: fetched once, unpacked once, shared by all tasks that use them.
+ * A worker's container images: fetched once, unpacked once, and shared by all tasks that use them.
  *
- * Calls block, and any number of processes may make them at the same time. Each process may be
- * killed at any moment: an image is complete or absent, and the next call that fetches or collects
- * cleans up. Unpacking needs root.
+ * Calls block, and any number of processes may call at the same time. Each process may be killed at
+ * any moment: an image is either complete or absent, and the next call that fetches or collects
+ * cleans up. Unpacking requires root.
  *
  *   DIR/images/            for root only, since images hold set-user-ID programs
  *     settings               oci.Settings (proto/oci.proto)
- *     by-digest/HEX/         an image, HEX its digest
+ *     by-digest/HEX/         an image; HEX is its digest
  *       image                  oci.Image
  *       root/                  its files, if it cannot share its layers
- *       uses/TASK              empty: the task uses it, so it will not be removed
- *     by-name/HASH           oci.Name: the image that a reference meant when it was last asked for
+ *       uses/TASK              empty: the task uses the image, so it will not be removed
+ *     by-name/HASH           oci.Name: the image that a reference last resolved to
  *     layers/HEX/            a layer's files, for all images that have it
  *     blobs/                 fetched blobs; a layer that several images have is fetched once
- *     making/, lock          images that are being made or removed, and the locks for that
+ *     making/, lock          images that are being built or removed, and the locks for that
  */
 #pragma once
 
@@ -25,19 +25,19 @@
 #include "proto/oci.pb-c.h"
 
 enum image_outcome {
-    IMAGE_REFUSED = 1, /* *out_problem says why, to whoever runs the task. */
+    IMAGE_REFUSED = 1, /* *out_problem is the reason, for the user who runs the task. */
 };
 
 enum image_phase {
-    IMAGE_WAITING,  /* For another pull of the same image, or for a free slot. */
-    IMAGE_FETCHING, /* `bytes` were fetched. */
-    IMAGE_UNPACKING /* `bytes` were unpacked. */
+    IMAGE_WAITING,  /* Waiting for another pull of the same image, or for a free slot. */
+    IMAGE_FETCHING, /* `bytes` have been fetched. */
+    IMAGE_UNPACKING /* `bytes` have been unpacked. */
 };
 
 struct image_progress {
     enum image_phase phase;
     uint64_t bytes;
-    uint64_t total;     /* Expected in all; 0: not known yet. */
+    uint64_t total;     /* Expected total; 0 if not known yet. */
     uint64_t silent_ms; /* Time since the last change. */
 };
 
@@ -45,39 +45,44 @@ struct image_request {
     /* As in a container definition: "busybox", "repository/image:tag",
      * "host:port/repository/image@sha256:..."; or "oci:PATH[:tag]", "docker-archive:PATH". */
     const char *reference;
-    const char *digest;   /* "sha256:...": wins over the reference's tag. NULL or "": none. */
-    const char *task_id;  /* The task that uses the image until image_release(). NULL: none yet. */
-    const char *username; /* From repositoryCredentials; NULL: those of the auth file. */
+    const char *digest; /* "sha256:...", which overrides the reference's tag. May be NULL or "". */
+    /* The task that uses the image until image_release(); NULL if there is none yet. */
+    const char *task_id;
+    const char *username; /* From repositoryCredentials; NULL to use the auth file. */
     const char *password;
-    const char *through; /* HOST:PORT of this machine, to ask in the registry's place, by plain
-                            HTTP. NULL or "": none. */
-    /* Called a few times a second from this thread during the call. May be NULL. */
+    /* HOST:PORT of a proxy on this machine, to query over plain HTTP instead of the registry. May
+     * be NULL or "". */
+    const char *through;
+    /* Called on the caller's thread a few times per second during the call. May be NULL. */
     void (*progress)(void *context, const struct image_progress *progress);
     void *context;
 };
 
-/* Save the settings for all later calls; without them defaults hold. */
+/* Save the settings for all later calls. Without saved settings, defaults apply. */
 int image_configure(const char *dir, const Oci__Settings *settings);
 
-/* Check that the store can be read; makes it if it is missing. 0 or -errno. */
+/* Check that the store is readable, creating it if it is missing. Return 0 or -errno. */
 int image_check(const char *dir);
 
-/* Find the image in the store or fetch it, as the pull behavior of the settings says, and record
- * that the task uses it. Gives *out, to be freed with oci__image__free_unpacked(). DIR/tasks/TASK
- * must exist, since uses of tasks without a directory are dropped.
+/* Find the image in the store or fetch it, according to the configured pull behavior, and record
+ * that the task uses it. Free *out with oci__image__free_unpacked(). DIR/tasks/TASK must exist,
+ * because uses by tasks without a directory are dropped.
  *
- * IMAGE_REFUSED gives *out_problem ("CannotPullContainerError: ...") for all that can go wrong: an
- * invalid reference, no such image, no access, no registry, a full disk, a damaged layer. */
+ * Every failure returns IMAGE_REFUSED and sets *out_problem ("CannotPullContainerError: ..."),
+ * which the caller frees: an invalid reference, no such image, no access, an unreachable registry,
+ * a full disk or a damaged layer. */
 int image_acquire(const char *dir, const struct image_request *request, Oci__Image **out,
                   char **out_problem);
 
-/* The progress of a pull by any process, such as "Pulling image: 120 of 480 MB". reference and
- * digest are as in image_request. NULL: there is no such pull yet. Gives. */
+/* Return the progress of a pull by any process, such as "Pulling image: 120 of 480 MB", or NULL if
+ * there is no such pull yet. `reference` and `digest` are as in image_request. The caller frees the
+ * result. */
 char *image_pull_status(const char *dir, const char *reference, const char *digest);
 
-/* The task uses no image any more. Fine if it used none. */
+/* Release all images that the task uses, if any. */
 int image_release(const char *dir, const char *task_id);
 
-/* Remove what killed processes left behind, and unused images that are too old or for which a full
- * disk has no room. May take long. Gives the number of removed images. Fine without a store. */
+/* Remove the leftovers of killed processes, and unused images that are too old or must make space
+ * on a full disk. May take a long time. Sets *out_count to the number of images removed. Succeeds
+ * if there is no store. */
 int image_tidy(const char *dir, size_t *out_count);

@@ -1,6 +1,6 @@
 /*
- * Unpacks layers in a child process whose root is the new directory, without the rights to leave
- * it: the paths and links in an image cannot lead out.
+ * Unpacks layers in a child process that is chrooted to the new directory and lacks the privileges
+ * to leave it, so that paths and links in an image cannot escape.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -45,8 +45,8 @@ static int keep_capabilities(uint64_t kept)
     return syscall(SYS_capset, &header, data) < 0 ? -errno : 0;
 }
 
-/* Lock this process into the directory. First loads the locale, for names in UTF-8, and the digest
- * from OpenSSL, which need the machine's files. */
+/* Confine this process to the directory. First loads the locale (for UTF-8 names) and OpenSSL's
+ * digest, both of which need the host's files. */
 static int confine(const char *root)
 {
     static const uint64_t kept = 1ULL << CAP_CHOWN | 1ULL << CAP_DAC_OVERRIDE | 1ULL << CAP_FOWNER |
@@ -71,7 +71,8 @@ static _Noreturn void child(const struct unpacking *unpacking, pid_t parent)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     r = getppid() == parent ? confine(wanted->root) : -ESRCH;
     if (r < 0) {
-        snprintf(report->problem, sizeof report->problem, "unpacking takes root: %s", strerror(-r));
+        snprintf(report->problem, sizeof report->problem, "unpacking requires root: %s",
+                 strerror(-r));
         _exit(IMAGE_LAYER_REFUSED);
     }
     for (size_t i = 0; i < unpacking->file_count && r == 0; i++) {
@@ -88,7 +89,7 @@ static _Noreturn void child(const struct unpacking *unpacking, pid_t parent)
 
 /* ---- the parent */
 
-static bool goes_on(void *context, pid_t pid)
+static bool report_progress(void *context, pid_t pid)
 {
     const struct unpacking *unpacking = context;
     const struct image_request *request = unpacking->wanted->request;
@@ -101,11 +102,11 @@ static bool goes_on(void *context, pid_t pid)
     return true;
 }
 
-/* Run the child. Returns its exit status as an outcome; -ECHILD: it was killed. */
+/* Run the child. Return its exit status as an outcome, or -ECHILD if it was killed. */
 static int run(struct unpacking *unpacking)
 {
-    struct program patience = {
-        .timeout_ms = UNPACK_MAX_MS, .goes_on = goes_on, .context = unpacking};
+    struct program limits = {
+        .timeout_ms = UNPACK_MAX_MS, .should_continue = report_progress, .context = unpacking};
     pid_t parent = getpid(), pid = fork();
     int status;
 
@@ -113,8 +114,8 @@ static int run(struct unpacking *unpacking)
         return err_new(-errno);
     if (pid == 0)
         child(unpacking, parent);
-    setpgid(pid, pid); /* In both processes, whichever runs first. */
-    if (!program_await(&patience, pid, &status) || !WIFEXITED(status))
+    setpgid(pid, pid); /* Both processes do this, because either may run first. */
+    if (!program_await(&limits, pid, &status) || !WIFEXITED(status))
         return err_new(-ECHILD);
     return WEXITSTATUS(status);
 }
@@ -124,7 +125,7 @@ static char *blob_path(const struct image_store *store, const char *hex)
     return mem_format("%s/blobs/sha256/%s", store->path, hex);
 }
 
-/* Open the layers' blobs, which the child cannot reach. IMAGE_DAMAGED: one is missing. */
+/* Open the layers' blobs, which the child cannot reach. Return IMAGE_DAMAGED if one is missing. */
 static int open_layers(struct unpacking *unpacking)
 {
     const struct image_files *wanted = unpacking->wanted;
@@ -159,8 +160,8 @@ static int unpack(struct unpacking *unpacking, char **out_problem)
         unlink(file);
         return IMAGE_DAMAGED;
     }
-    case IMAGE_LAYER_LEANS:
-        return IMAGE_LEANS;
+    case IMAGE_LAYER_NEEDS_LOWER:
+        return IMAGE_NEEDS_LOWER;
     default:
         return r < 0 ? err_up(r) : r;
     }

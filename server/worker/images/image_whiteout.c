@@ -36,15 +36,15 @@ enum image_whiteout image_whiteout_of(const char *path)
                                                                       : IMAGE_WHITEOUT_INVALID;
 }
 
-/* The directory that holds the path; "" is the root. Gives. */
-static char *folder_of(const char *path)
+/* Return the directory that contains the path; the root is "". The caller frees the result. */
+static char *parent_of(const char *path)
 {
     const char *name = last_part(path);
 
     return mem_format("%.*s", name > path ? (int)(name - path) - 1 : 0, path);
 }
 
-/* The path that the whiteout hides. Gives. */
+/* Return the path that the whiteout hides. The caller frees the result. */
 static char *hidden_by(const char *path)
 {
     const char *name = last_part(path);
@@ -52,18 +52,18 @@ static char *hidden_by(const char *path)
     return mem_format("%.*s%s", (int)(name - path), path, name + strlen(PREFIX));
 }
 
-/* ---- a layer over others */
+/* ---- flattened layers */
 
 static int hide(const char *path, const struct image_paths *own);
 
 static int hide_within(const char *path, const struct image_paths *own)
 {
-    scope(directory_close) DIR *folder = opendir(*path ? path : ".");
+    scope(directory_close) DIR *stream = opendir(*path ? path : ".");
     int r = 0;
 
-    if (!folder)
+    if (!stream)
         return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
-    for (const char *entry; r == 0 && (entry = directory_read(folder));) {
+    for (const char *entry; r == 0 && (entry = directory_read(stream));) {
         scope(text_free) char *inner = mem_format("%s%s%s", path, *path ? "/" : "", entry);
 
         r = hide(inner, own);
@@ -75,7 +75,7 @@ static int hide(const char *path, const struct image_paths *own)
 {
     struct stat st;
 
-    if (!image_paths_have(own, path))
+    if (!image_paths_contain(own, path))
         return tree_remove(path);
     if (lstat(path, &st) < 0 || !S_ISDIR(st.st_mode))
         return 0;
@@ -85,16 +85,16 @@ static int hide(const char *path, const struct image_paths *own)
 int image_whiteout_remove(const char *path, const struct image_paths *own)
 {
     bool all = image_whiteout_of(path) == IMAGE_WHITEOUT_ALL;
-    scope(text_free) char *hidden = all ? folder_of(path) : hidden_by(path);
+    scope(text_free) char *hidden = all ? parent_of(path) : hidden_by(path);
 
     return all ? hide_within(hidden, own) : hide(hidden, own);
 }
 
 /* ---- a layer on its own */
 
-/* Hide `path` in lower layers. A file of this layer does that already; a directory needs a mark, or
- * their contents would be merged. */
-static int hide_below(const char *path, const char *folder, FILE *marks)
+/* Hide `path` in lower layers. A file of this layer already does that; a directory needs a mark, or
+ * the contents would be merged. */
+static int hide_below(const char *path, const char *parent, FILE *marks)
 {
     struct stat st;
 
@@ -107,19 +107,19 @@ static int hide_below(const char *path, const char *folder, FILE *marks)
         return errno == ENOTDIR ? 0 : -errno;
     if (mknod(path, S_IFCHR, 0) < 0)
         return -errno;
-    if (*folder)
-        image_marks_add(marks, IMAGE_MARK_WHITEOUTS, folder);
+    if (*parent)
+        image_marks_add(marks, IMAGE_MARK_WHITEOUTS, parent);
     return 0;
 }
 
 int image_whiteout_convert(const char *path, FILE *marks)
 {
-    scope(text_free) char *folder = folder_of(path), *hidden = hidden_by(path);
+    scope(text_free) char *parent = parent_of(path), *hidden = hidden_by(path);
 
     if (image_whiteout_of(path) != IMAGE_WHITEOUT_ALL)
-        return hide_below(hidden, folder, marks);
-    if (!*folder) /* overlayfs has no such mark for a root. */
+        return hide_below(hidden, parent, marks);
+    if (!*parent) /* overlayfs cannot mark a root directory as opaque. */
         return -EOPNOTSUPP;
-    image_marks_add(marks, IMAGE_MARK_OPAQUE, folder);
+    image_marks_add(marks, IMAGE_MARK_OPAQUE, parent);
     return 0;
 }

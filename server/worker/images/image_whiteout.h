@@ -1,10 +1,10 @@
 /*
- * Whiteouts: names in a layer that hide files of lower layers. ".wh.NAME" hides NAME, and
- * ".wh..wh..opq" everything in its directory. They never hide files of their own layer, in whatever
- * order these come.
+ * Whiteouts are names in a layer that hide files of lower layers. ".wh.NAME" hides NAME, and
+ * ".wh..wh..opq" hides everything in its directory. They never hide files of their own layer,
+ * regardless of order.
  *
- * Paths are relative to the working directory, as from image_path_clean(). Call in a process that
- * can reach nothing but the image.
+ * Paths are relative to the working directory, as returned by image_path_clean(). Call these
+ * functions only in a process that can reach nothing but the image.
  */
 #pragma once
 
@@ -16,7 +16,7 @@ enum image_whiteout {
     IMAGE_WHITEOUT_NONE, /* An ordinary name. */
     IMAGE_WHITEOUT_NAME,
     IMAGE_WHITEOUT_ALL,
-    IMAGE_WHITEOUT_OTHER,   /* For aufs alone; ignored. */
+    IMAGE_WHITEOUT_OTHER,   /* Specific to aufs; ignored. */
     IMAGE_WHITEOUT_INVALID, /* It has no name to hide. */
 };
 
@@ -25,6 +25,6 @@ enum image_whiteout image_whiteout_of(const char *path);
 /* Remove the files that the whiteout hides, except those in `own`. Returns 0 or -errno. */
 int image_whiteout_remove(const char *path, const struct image_paths *own);
 
-/* Replace the whiteout by that of overlayfs, for a layer on its own. Call when the whole layer is
- * unpacked. Returns 0 or -errno. */
+/* Convert the whiteout to overlayfs's format, for a layer that is unpacked on its own. Call after
+ * the whole layer is unpacked. Return 0 or -errno. */
 int image_whiteout_convert(const char *path, FILE *marks);

@@ -21,7 +21,7 @@ void image_marks_add(FILE *marks, enum image_mark mark, const char *path)
 }
 
 /* Read the next mark into *line: its type, then the path. */
-static bool next(FILE *marks, char **line, size_t *size)
+static bool read_mark(FILE *marks, char **line, size_t *size)
 {
     return getdelim(line, size, '\0', marks) > 1;
 }
@@ -30,7 +30,7 @@ static int apply(const char *root, char mark, const char *path)
 {
     scope(file_close) int fd = root_open(root, path, O_RDONLY | O_DIRECTORY);
 
-    if (fd < 0) /* The layer has something else there. */
+    if (fd < 0) /* The path may not be a directory in this layer. */
         return fd == -ENOENT || fd == -ENOTDIR ? 0 : err_new(fd);
     return err_up(mark == IMAGE_MARK_OPAQUE ? overlay_mark_opaque(fd) : overlay_mark_copied(fd));
 }
@@ -42,14 +42,14 @@ int image_marks_apply(FILE *marks, const char *root)
     int r = 0;
 
     rewind(marks);
-    while (r == 0 && next(marks, &line, &size))
+    while (r == 0 && read_mark(marks, &line, &size))
         if (*line != IMAGE_MARK_IMPLIED)
             r = apply(root, *line, line + 1);
     return err_up(r);
 }
 
-/* Whether the directory has another mode or owner in the highest layer that contains it. If it is
- * implied there, too, lower layers were checked with that one. */
+/* Return whether the directory has a non-default mode or owner in the highest layer that contains
+ * it. If it is implied there too, the lower layers were already checked for that layer. */
 static bool differs(const char *path, char *const *below, size_t count)
 {
     for (size_t i = count; i-- > 0;) {
@@ -62,14 +62,14 @@ static bool differs(const char *path, char *const *below, size_t count)
     return false;
 }
 
-bool image_marks_lean(FILE *marks, char *const *below, size_t count)
+bool image_marks_need_lower(FILE *marks, char *const *below, size_t count)
 {
     scope(text_free) char *line = NULL;
-    bool lean = false;
+    bool needs_lower = false;
     size_t size = 0;
 
     rewind(marks);
-    while (!lean && next(marks, &line, &size))
-        lean = *line == IMAGE_MARK_IMPLIED && differs(line + 1, below, count);
-    return lean;
+    while (!needs_lower && read_mark(marks, &line, &size))
+        needs_lower = *line == IMAGE_MARK_IMPLIED && differs(line + 1, below, count);
+    return needs_lower;
 }

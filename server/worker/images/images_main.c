@@ -24,52 +24,52 @@
 
 #define CLEAR_LINE "\r\033[K"
 
-enum { DISPLAY_MS = 500, WORDS_MAX = 64, SHORT_HEX = 12, TIME_BYTES = 20, PREFIX_LEAST = 6 };
+enum { DISPLAY_MS = 500, OPERANDS_MAX = 64, SHORT_HEX = 12, TIME_BYTES = 20, MIN_PREFIX = 6 };
 
 /* ---- arguments */
 
-struct wish {
-    char **arguments; /* Owns the texts. */
+struct request {
+    char **arguments; /* Owns the strings that the other fields point to. */
     const char *dir;
-    const char *words[WORDS_MAX];
+    const char *operands[OPERANDS_MAX];
     size_t count;
     bool unused;
     bool json;
-    bool wants_words;
+    bool needs_operands;
 };
 
 static const struct argp_option options[] = {
     {"dir", 'd', "DIR", 0,
-     "the worker's directory [that of " SETTINGS_WORKER_FILE ", or /var/lib/cais]", 0},
+     "the worker's directory [from " SETTINGS_WORKER_FILE ", or /var/lib/cais]", 0},
     SETTINGS_OPTION,
-    {"unused", 'u', NULL, 0, "remove: all that no task uses", 0},
+    {"unused", 'u', NULL, 0, "remove: remove all images that no task uses", 0},
     {"json", 'j', NULL, 0, "print JSON", 0},
     {0},
 };
 
 static int parse(int key, char *arg, struct argp_state *state)
 {
-    struct wish *wish = state->input;
+    struct request *request = state->input;
 
     switch (key) {
     case 'd':
-        wish->dir = arg;
+        request->dir = arg;
         return 0;
     case SETTINGS_KEY:
         return 0;
     case 'j':
-        wish->json = true;
+        request->json = true;
         return 0;
     case 'u':
-        wish->unused = true;
+        request->unused = true;
         return 0;
     case ARGP_KEY_ARG:
-        if (wish->count == WORDS_MAX)
-            argp_error(state, "more than %d at once", WORDS_MAX);
-        wish->words[wish->count++] = arg;
+        if (request->count == OPERANDS_MAX)
+            argp_error(state, "at most %d images can be given at once", OPERANDS_MAX);
+        request->operands[request->count++] = arg;
         return 0;
     case ARGP_KEY_END:
-        if (wish->wants_words && !wish->count && !wish->unused)
+        if (request->needs_operands && !request->count && !request->unused)
             argp_error(state, "which image?");
         return 0;
     default:
@@ -77,39 +77,39 @@ static int parse(int key, char *arg, struct argp_state *state)
     }
 }
 
-static void wish_fini(struct wish wish)
+static void request_fini(struct request request)
 {
-    settings_free(wish.arguments);
+    settings_free(request.arguments);
 }
-SCOPED(struct wish, wish_fini);
+SCOPED(struct request, request_fini);
 
-static struct wish ask(int argc, char **argv, const char *form, const char *doc)
+static struct request parse_request(int argc, char **argv, const char *form, const char *doc)
 {
     static const struct argp_option settings[] = {{.name = "dir", .arg = "DIR"}, {0}};
-    /* If we may not read the file, it is not for our worker. */
+    /* If the file is not readable, it belongs to another user's worker. */
     const char *file = access(SETTINGS_WORKER_FILE, R_OK) == 0 ? SETTINGS_WORKER_FILE : "/dev/null";
     const struct argp argp = {.options = options, .parser = parse, .args_doc = form, .doc = doc};
-    struct wish wish = {.dir = "/var/lib/cais", .wants_words = form != NULL};
+    struct request request = {.dir = "/var/lib/cais", .needs_operands = form != NULL};
 
-    if (settings_arguments(settings, file, argc, argv, &argc, &wish.arguments) < 0)
+    if (settings_arguments(settings, file, argc, argv, &argc, &request.arguments) < 0)
         exit(2);
-    argp_parse(&argp, argc, wish.arguments, 0, NULL, &wish);
-    return wish;
+    argp_parse(&argp, argc, request.arguments, 0, NULL, &request);
+    return request;
 }
 
 static const char *reason_of(int r)
 {
-    return r == -ENOTDIR ? "this is no worker's directory" : strerror(-r);
+    return r == -ENOTDIR ? "not a worker's directory" : strerror(-r);
 }
 
-static int fail(const char *verb, const char *what, const char *why)
+static int fail(const char *command, const char *what, const char *why)
 {
     fflush(stdout);
-    fprintf(stderr, "%s: %s: %s\n", verb, what, why);
+    fprintf(stderr, "%s: %s: %s\n", command, what, why);
     return EXIT_FAILURE;
 }
 
-/* Takes result. */
+/* Takes ownership of `result`. */
 static void print_json(json_t *result)
 {
     json_dumpf(result, stdout, JSON_INDENT(2));
@@ -119,29 +119,29 @@ static void print_json(json_t *result)
 
 /* ---- names of images */
 
-struct meanings {
+struct references {
     Oci__Name **list;
     size_t count;
 };
 
-static void meanings_free(struct meanings meanings)
+static void references_free(struct references references)
 {
-    for (size_t i = 0; i < meanings.count; i++)
-        oci__name__free_unpacked(meanings.list[i], NULL);
-    free(meanings.list);
+    for (size_t i = 0; i < references.count; i++)
+        oci__name__free_unpacked(references.list[i], NULL);
+    free(references.list);
 }
 
-static int meanings_read(const struct image_store *store, struct meanings *out)
+static int references_read(const struct image_store *store, struct references *out)
 {
-    scope(text_free) char *folder = mem_format("%s/by-name", store->path);
+    scope(text_free) char *directory = mem_format("%s/by-name", store->path);
     scope(names_free) struct names names = {0};
-    int r = names_read(folder, &names);
+    int r = names_read(directory, &names);
 
     out->list = mem_new_array(Oci__Name *, names.count);
     for (size_t i = 0; i < names.count && r >= 0; i++) {
         ProtobufCMessage *name;
 
-        r = message_file_read(folder, names.list[i], &oci__name__descriptor, &name);
+        r = message_file_read(directory, names.list[i], &oci__name__descriptor, &name);
         if (r == 0)
             out->list[out->count++] = (Oci__Name *)name;
     }
@@ -152,19 +152,19 @@ static int meanings_read(const struct image_store *store, struct meanings *out)
 
 struct view {
     struct image_store store;
-    struct meanings meanings;
-    struct names images; /* HEX */
+    struct references references;
+    struct names images; /* The images' digests (HEX). */
 };
 
 static void view_free(struct view view)
 {
     image_store_fini(&view.store);
-    meanings_free(view.meanings);
+    references_free(view.references);
     names_free(view.images);
 }
 SCOPED(struct view, view_free);
 
-/* -ENOTDIR: no worker has a store there; none is made. */
+/* Return -ENOTDIR if `dir` has no worker store, without creating one. */
 static int view_read(const char *dir, struct view *out)
 {
     scope(text_free) char *path = NULL;
@@ -175,7 +175,7 @@ static int view_read(const char *dir, struct view *out)
     r = image_store_open(dir, &out->store);
 
     if (r == 0)
-        r = meanings_read(&out->store, &out->meanings);
+        r = references_read(&out->store, &out->references);
     if (r < 0)
         return err_up(r);
     path = mem_format("%s/by-digest", out->store.path);
@@ -184,40 +184,40 @@ static int view_read(const char *dir, struct view *out)
 
 /* ---- list */
 
-/* Gives. */
-static json_t *names_of(const struct meanings *meanings, const char *hex)
+/* The caller frees the result. */
+static json_t *names_of(const struct references *references, const char *hex)
 {
     json_t *names = json_array();
 
-    for (size_t i = 0; i < meanings->count; i++)
-        if (!strcmp(meanings->list[i]->digest, hex))
-            json_array_append_new(names, json_string(meanings->list[i]->reference));
+    for (size_t i = 0; i < references->count; i++)
+        if (!strcmp(references->list[i]->digest, hex))
+            json_array_append_new(names, json_string(references->list[i]->reference));
     return names;
 }
 
-/* Gives; NULL: it is being removed. */
+/* Return NULL if the image is being removed. The caller frees the result. */
 static json_t *describe_image(const struct view *view, const char *hex)
 {
-    scope(text_free) char *folder = mem_format("%s/by-digest/%s", view->store.path, hex);
-    scope(text_free) char *uses = mem_format("%s/uses", folder);
+    scope(text_free) char *directory = mem_format("%s/by-digest/%s", view->store.path, hex);
+    scope(text_free) char *uses = mem_format("%s/uses", directory);
     scope(names_free) struct names tasks = {0};
     scope(image_free) Oci__Image *image = NULL;
     ProtobufCMessage *message;
     struct stat st;
 
-    if (message_file_read(folder, "image", &oci__image__descriptor, &message) != 0)
+    if (message_file_read(directory, "image", &oci__image__descriptor, &message) != 0)
         return NULL;
     image = (Oci__Image *)message;
     if (stat(uses, &st) < 0 || names_read(uses, &tasks) < 0)
         return NULL;
     return json_pack("{s:s, s:I, s:I, s:I, s:I, s:o}", "digest", hex, "bytes",
                      (json_int_t)image->size, "ownBytes",
-                     (json_int_t)image_layers_own(&view->store, image), "tasks",
+                     (json_int_t)image_layers_unshared_size(&view->store, image), "tasks",
                      (json_int_t)tasks.count, "changedAt", (json_int_t)st.st_mtime, "names",
-                     names_of(&view->meanings, hex));
+                     names_of(&view->references, hex));
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static json_t *describe_pulls(const struct view *view)
 {
     scope(text_free) char *making = mem_format("%s/making", view->store.path);
@@ -266,37 +266,37 @@ static void print_image(const json_t *image)
     puts(json_array_size(names) > 0 ? "" : "-");
 }
 
-/* Takes both. */
+/* Takes ownership of `images` and `pulls`. */
 static void print_list(json_t *images, json_t *pulls)
 {
-    const json_t *one;
+    const json_t *entry;
     size_t i;
 
     printf("%-*s  %8s  %8s  %5s  %-19s  %s\n", SHORT_HEX, "DIGEST", "MB", "OWN MB", "TASKS",
            "LAST CHANGE (UTC)", "NAMES");
-    json_array_foreach(images, i, one) print_image(one);
+    json_array_foreach(images, i, entry) print_image(entry);
     if (json_array_size(pulls) > 0)
         printf("\nBEING PULLED\n");
-    json_array_foreach(pulls, i, one)
-        printf("%s  %s\n", text_in(one, "image"), text_in(one, "progress"));
+    json_array_foreach(pulls, i, entry)
+        printf("%s  %s\n", text_in(entry, "image"), text_in(entry, "progress"));
     json_decref(images);
     json_decref(pulls);
 }
 
 int images_list_main(int argc, char **argv)
 {
-    scope(wish_fini) struct wish wish =
-        ask(argc, argv, NULL, "List the container images of a worker.");
+    scope(request_fini) struct request request =
+        parse_request(argc, argv, NULL, "List the container images of a worker.");
     scope(view_free) struct view view = {0};
-    int r = view_read(wish.dir, &view);
+    int r = view_read(request.dir, &view);
     json_t *images;
 
     if (r < 0)
-        return fail(argv[0], wish.dir, reason_of(r));
+        return fail(argv[0], request.dir, reason_of(r));
     images = json_array();
     for (size_t i = 0; i < view.images.count; i++)
         json_array_append_new(images, describe_image(&view, view.images.list[i]));
-    if (wish.json)
+    if (request.json)
         print_json(json_pack("{s:o, s:o}", "images", images, "pulls", describe_pulls(&view)));
     else
         print_list(images, describe_pulls(&view));
@@ -308,7 +308,7 @@ int images_list_main(int argc, char **argv)
 /* Progress on a terminal: one line that is overwritten. */
 struct display {
     Oci__Pull pull;
-    uint64_t again_ms;
+    uint64_t next_draw_ms;
 };
 
 static void show(void *context, const struct image_progress *progress)
@@ -317,31 +317,31 @@ static void show(void *context, const struct image_progress *progress)
     uint64_t now_ms = clock_steady_ms();
     char *text;
 
-    if (now_ms < display->again_ms)
+    if (now_ms < display->next_draw_ms)
         return;
-    display->again_ms = now_ms + DISPLAY_MS;
-    image_pull_note(&display->pull, progress);
+    display->next_draw_ms = now_ms + DISPLAY_MS;
+    image_pull_update(&display->pull, progress);
     text = image_pull_text(&display->pull);
     output_raw_text(STDERR_FILENO, CLEAR_LINE);
     fputs(text, stderr);
     free(text);
 }
 
-/* pulled: gets the image, for --json; NULL: its digest is printed. */
-static int pull(const char *verb, const char *dir, const char *reference, json_t *pulled)
+/* For --json, the image is appended to `pulled`. If that is NULL, the digest is printed. */
+static int pull(const char *command, const char *dir, const char *reference, json_t *pulled)
 {
     struct display display = {.pull = OCI__PULL__INIT};
-    bool shows = isatty(STDERR_FILENO);
+    bool is_terminal = isatty(STDERR_FILENO);
     const struct image_request request = {
-        .reference = reference, .progress = shows ? show : NULL, .context = &display};
+        .reference = reference, .progress = is_terminal ? show : NULL, .context = &display};
     scope(text_free) char *problem = NULL;
     scope(image_free) Oci__Image *image = NULL;
     int r = image_acquire(dir, &request, &image, &problem);
 
-    if (shows)
+    if (is_terminal)
         output_raw_text(STDERR_FILENO, CLEAR_LINE);
     if (r != 0)
-        return fail(verb, reference, problem);
+        return fail(command, reference, problem);
     if (pulled)
         json_array_append_new(pulled,
                               json_pack("{s:s, s:s}", "image", reference, "digest", image->digest));
@@ -352,13 +352,13 @@ static int pull(const char *verb, const char *dir, const char *reference, json_t
 
 int images_pull_main(int argc, char **argv)
 {
-    scope(wish_fini) struct wish wish =
-        ask(argc, argv, "IMAGE...", "Fetch container images for a worker.");
-    json_t *pulled = wish.json ? json_array() : NULL;
+    scope(request_fini) struct request request =
+        parse_request(argc, argv, "IMAGE...", "Fetch container images for a worker.");
+    json_t *pulled = request.json ? json_array() : NULL;
     int code = EXIT_SUCCESS;
 
-    for (size_t i = 0; i < wish.count && code == EXIT_SUCCESS; i++)
-        code = pull(argv[0], wish.dir, wish.words[i], pulled);
+    for (size_t i = 0; i < request.count && code == EXIT_SUCCESS; i++)
+        code = pull(argv[0], request.dir, request.operands[i], pulled);
     if (pulled)
         print_json(json_pack("{s:o}", "pulled", pulled));
     return code;
@@ -366,50 +366,50 @@ int images_pull_main(int argc, char **argv)
 
 /* ---- remove */
 
-/* Whether the word is a reference to this image or begins its digest. */
-static bool is_meant(const struct meanings *meanings, const char *hex, const char *word)
+/* Return whether `word` is a reference to this image or a prefix of its digest. */
+static bool matches_image(const struct references *references, const char *hex, const char *word)
 {
     const char *digits = strncmp(word, "sha256:", 7) ? word : word + 7;
     struct image_reference reference;
-    bool meant = strlen(digits) >= PREFIX_LEAST && text_starts_with(hex, digits);
+    bool matches = strlen(digits) >= MIN_PREFIX && text_starts_with(hex, digits);
 
-    if (meant || !image_reference_parse(word, &reference))
-        return meant;
-    for (size_t i = 0; i < meanings->count && !meant; i++)
-        meant = !strcmp(meanings->list[i]->digest, hex) &&
-                !strcmp(meanings->list[i]->reference, reference.name);
+    if (matches || !image_reference_parse(word, &reference))
+        return matches;
+    for (size_t i = 0; i < references->count && !matches; i++)
+        matches = !strcmp(references->list[i]->digest, hex) &&
+                  !strcmp(references->list[i]->reference, reference.name);
     image_reference_fini(&reference);
-    return meant;
+    return matches;
 }
 
-/* Remove all images that the word means. Returns an exit status. */
-static int remove_meant(const struct view *view, const char *verb, const char *word)
+/* Remove all images that match `word`. Return an exit status. */
+static int remove_matching(const struct view *view, const char *command, const char *word)
 {
     bool found = false;
 
     for (size_t i = 0; i < view->images.count; i++) {
-        int r = is_meant(&view->meanings, view->images.list[i], word)
+        int r = matches_image(&view->references, view->images.list[i], word)
                     ? image_remove(&view->store, view->images.list[i])
                     : IMAGE_ABSENT;
 
         if (r == IMAGE_IN_USE || r == IMAGE_HELD)
-            return fail(verb, word, r == IMAGE_HELD ? "it is being fetched" : "a task uses it");
+            return fail(command, word, r == IMAGE_HELD ? "it is being fetched" : "a task uses it");
         if (r < 0)
-            return fail(verb, word, strerror(-r));
+            return fail(command, word, strerror(-r));
         found |= r == 0;
     }
-    return found ? EXIT_SUCCESS : fail(verb, word, "there is no such image");
+    return found ? EXIT_SUCCESS : fail(command, word, "there is no such image");
 }
 
-/* Print the images of the view that are not there any more. */
+/* Print the images in `view` that no longer exist. */
 static void print_removed(const struct view *view)
 {
     json_t *removed = json_array();
 
     for (size_t i = 0; i < view->images.count; i++) {
-        scope(text_free) char *folder = mem_format("by-digest/%s", view->images.list[i]);
+        scope(text_free) char *directory = mem_format("by-digest/%s", view->images.list[i]);
 
-        if (!directory_has(view->store.path, folder))
+        if (!directory_has(view->store.path, directory))
             json_array_append_new(removed, json_string(view->images.list[i]));
     }
     print_json(json_pack("{s:o}", "removed", removed));
@@ -417,18 +417,18 @@ static void print_removed(const struct view *view)
 
 int images_remove_main(int argc, char **argv)
 {
-    scope(wish_fini) struct wish wish =
-        ask(argc, argv, "IMAGE|DIGEST...", "Remove container images of a worker.");
+    scope(request_fini) struct request request =
+        parse_request(argc, argv, "IMAGE|DIGEST...", "Remove container images of a worker.");
     scope(view_free) struct view view = {0};
-    int code = EXIT_SUCCESS, r = view_read(wish.dir, &view);
+    int code = EXIT_SUCCESS, r = view_read(request.dir, &view);
     size_t count;
 
-    for (size_t i = 0; i < wish.count && r == 0; i++)
-        code |= remove_meant(&view, argv[0], wish.words[i]);
+    for (size_t i = 0; i < request.count && r == 0; i++)
+        code |= remove_matching(&view, argv[0], request.operands[i]);
     if (r == 0)
-        r = wish.unused ? image_collect(&view.store, true, &count)
-                        : image_collect_left(&view.store);
-    if (r >= 0 && wish.json)
+        r = request.unused ? image_collect(&view.store, true, &count)
+                           : image_collect_orphans(&view.store);
+    if (r >= 0 && request.json)
         print_removed(&view);
-    return r < 0 ? fail(argv[0], wish.dir, reason_of(r)) : code;
+    return r < 0 ? fail(argv[0], request.dir, reason_of(r)) : code;
 }

@@ -1,7 +1,7 @@
 /*
- * `cais images VERB --dir DIR`: shows and changes the container images of the worker in DIR, also
- * while that runs. Each function returns the exit status: 0, 1 if it failed, 2 for invalid
- * arguments.
+ * `cais images COMMAND --dir DIR`: lists and changes the container images of the worker in DIR,
+ * even while it is running. Each function returns the exit status: 0, 1 on failure, or 2 for
+ * invalid arguments.
  */
 #pragma once
 
@@ -9,8 +9,8 @@
  * them. */
 int images_list_main(int argc, char **argv);
 
-/* Fetch images ahead of the tasks that will need them. */
+/* Fetch images before tasks need them. */
 int images_pull_main(int argc, char **argv);
 
-/* Remove the named images, or all, but none that a task uses. */
+/* Remove the named images, or all images, except those that a task uses. */
 int images_remove_main(int argc, char **argv);

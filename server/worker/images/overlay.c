@@ -10,15 +10,15 @@
 
 int overlay_mount(const char *target, unsigned long flags, struct buffer *options)
 {
-    if (!user_space_is_initial())
+    if (!user_ns_is_initial())
         buffer_append_text(options, ",userxattr");
     return mount("overlay", target, "overlay", flags, buffer_text(options)) < 0 ? err_new(-errno)
                                                                                 : 0;
 }
 
-static int mark(int fd, const char *trusted, const char *of_user, const char *value)
+static int mark(int fd, const char *trusted, const char *user_name, const char *value)
 {
-    const char *name = user_space_is_initial() ? trusted : of_user;
+    const char *name = user_ns_is_initial() ? trusted : user_name;
 
     return fsetxattr(fd, name, value, strlen(value), 0) < 0 ? err_new(-errno) : 0;
 }

@@ -1,14 +1,14 @@
 /*
- * Overlayfs, in the machine's initial user namespace and in others.
+ * Uses overlayfs, both in the machine's initial user namespace and in others.
  *
- * It marks directories by extended attributes. Those named trusted.* can be set in the initial user
- * namespace only; in any other it has to be told to use user.* (Linux 5.11).
+ * Overlayfs marks directories with extended attributes. The trusted.* attributes can only be set in
+ * the initial user namespace; in any other, overlayfs must be told to use user.* (Linux 5.11).
  */
 #pragma once
 
 #include "proto/base/bytes.h"
 
-/* Mount overlayfs on the directory target. Appends to options. */
+/* Mount overlayfs on the directory `target`. May append to `options`. */
 int overlay_mount(const char *target, unsigned long flags, struct buffer *options);
 
 /* Mark an open directory of a layer as opaque: it hides its content in lower layers. */

@@ -17,20 +17,21 @@
 #include "storage/files/file.h"
 
 enum {
-    BEGIN_MS = 10000, /* For a saboteur's answer. */
-    AGAIN_MS = 1000,  /* Before one is replaced: it is killed when its container restarts. */
+    START_TIMEOUT_MS = 10000, /* Timeout for a fault process's response. */
+    /* Delay before replacing a fault process, which is killed when its container restarts. */
+    RESTART_MS = 1000,
 };
 
-enum phase { WAITING, BEGINNING, IN_FORCE, OVER };
+enum phase { WAITING, STARTING, ACTIVE, ENDED };
 
 struct effect {
     struct list link;
     Impair__Order *order;
     enum phase phase;
-    bool has_begun;
-    char *problem;   /* NULL: none. */
-    int socket;      /* To its saboteur; -1: none. */
-    uint64_t due_ms; /* WAITING: when it begins. BEGINNING: when it has to have begun. */
+    bool has_started;
+    char *problem;   /* NULL if there is none. */
+    int socket;      /* Connected to its fault process, or -1. */
+    uint64_t due_ms; /* In WAITING, when to start. In STARTING, the deadline for starting. */
     uint64_t until_ms;
 };
 
@@ -47,21 +48,21 @@ static bool is_of_kind(const struct effect *effect, Impair__Fault__KindCase kind
 
 /* ---- one effect */
 
-static void hang_up(struct effect *effect)
+static void close_socket(struct effect *effect)
 {
     file_close(effect->socket);
     effect->socket = -1;
 }
 
-/* problem: NULL if it has done what was asked. */
-static void end(struct effect *effect, const char *problem)
+/* `problem` is NULL if the effect did what was requested. */
+static void end_effect(struct effect *effect, const char *problem)
 {
     const Impair__Order *order = effect->order;
 
-    if (effect->phase == OVER)
+    if (effect->phase == ENDED)
         return;
-    hang_up(effect);
-    effect->phase = OVER;
+    close_socket(effect);
+    effect->phase = ENDED;
     effect->problem = mem_string(problem);
     if (problem)
         log_warning("fault.failed experiment=%s task=%s error=\"%s\"", order->experiment_id,
@@ -70,27 +71,27 @@ static void end(struct effect *effect, const char *problem)
         log_info("fault.ended experiment=%s task=%s", order->experiment_id, order->task_id);
 }
 
-static void begun(struct effect *effect)
+static void mark_started(struct effect *effect)
 {
     const Impair__Order *order = effect->order;
 
-    effect->phase = IN_FORCE;
-    effect->has_begun = true;
+    effect->phase = ACTIVE;
+    effect->has_started = true;
     log_warning("fault.begun experiment=%s task=%s for_ms=%" PRIu64, order->experiment_id,
                 order->task_id, order->remaining_ms);
     if (is_of_kind(effect, IMPAIR__FAULT__KIND_KILL_PROCESS))
-        end(effect, NULL);
+        end_effect(effect, NULL);
 }
 
-static void child_closed(uv_handle_t *child)
+static void on_child_closed(uv_handle_t *child)
 {
     free(child);
 }
 
-static void child_ended(uv_process_t *child, int64_t status, int signal)
+static void on_child_exit(uv_process_t *child, int64_t status, int signal)
 {
     (void)status, (void)signal;
-    uv_close((uv_handle_t *)child, child_closed);
+    uv_close((uv_handle_t *)child, on_child_closed);
 }
 
 static int spawn(const struct effects *effects, const char *task_id, int socket)
@@ -99,7 +100,7 @@ static int spawn(const struct effects *effects, const char *task_id, int socket)
     char *arguments[] = {"cais", "sabotage", dir, NULL}, *environment[] = {NULL};
     uv_stdio_container_t input = {.flags = UV_INHERIT_FD, .data.fd = socket};
     const uv_process_options_t options = {
-        .exit_cb = child_ended,
+        .exit_cb = on_child_exit,
         .file = "/proc/self/exe",
         .args = arguments,
         .env = environment,
@@ -111,14 +112,14 @@ static int spawn(const struct effects *effects, const char *task_id, int socket)
     int r = uv_spawn(effects->loop, child, &options);
 
     if (r < 0)
-        uv_close((uv_handle_t *)child, child_closed);
+        uv_close((uv_handle_t *)child, on_child_closed);
     return r < 0 ? err_new(r) : 0;
 }
 
-static int start_saboteur(const struct effects *effects, struct effect *effect)
+static int start_fault_process(const struct effects *effects, struct effect *effect)
 {
-    uint8_t message[SABOTEUR_MESSAGE_BYTES];
-    scope(file_close) int theirs = -1;
+    uint8_t message[FAULT_PROCESS_MESSAGE_BYTES];
+    scope(file_close) int child_socket = -1;
     int pair[2];
 
     if (!id_is_valid(effect->order->task_id) ||
@@ -127,49 +128,50 @@ static int start_saboteur(const struct effects *effects, struct effect *effect)
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
         return err_new(-errno);
     effect->socket = pair[0];
-    theirs = pair[1];
+    child_socket = pair[1];
     if (send(effect->socket, message, impair__order__pack(effect->order, message), MSG_DONTWAIT) <
         0)
         return err_new(-errno);
-    return err_up(spawn(effects, effect->order->task_id, theirs));
+    return err_up(spawn(effects, effect->order->task_id, child_socket));
 }
 
-static void begin(const struct effects *effects, struct effect *effect, uint64_t now_ms)
+static void start_effect(const struct effects *effects, struct effect *effect, uint64_t now_ms)
 {
     scope(text_free) char *problem = NULL;
     int r;
 
     effect->order->remaining_ms = effect->until_ms > now_ms ? effect->until_ms - now_ms : 0;
     if (is_of_kind(effect, IMPAIR__FAULT__KIND_POWER_LOSS)) {
-        begun(effect);
+        mark_started(effect);
         return;
     }
-    effect->phase = BEGINNING;
-    effect->due_ms = now_ms + BEGIN_MS;
-    r = start_saboteur(effects, effect);
+    effect->phase = STARTING;
+    effect->due_ms = now_ms + START_TIMEOUT_MS;
+    r = start_fault_process(effects, effect);
     if (r == 0)
         return;
-    problem = mem_format("no process can be started for it: %s", strerror(-r));
-    end(effect, problem);
+    problem = mem_format("cannot start its fault process: %s", strerror(-r));
+    end_effect(effect, problem);
 }
 
-/* A task may well die of a fault, so it is no failure if it has gone later on. */
-static void hear(struct effect *effect, uint64_t now_ms)
+/* Receive the fault process's response. A fault may well kill its task, so it is not a failure if
+ * the task is gone later. */
+static void receive_response(struct effect *effect, uint64_t now_ms)
 {
-    char message[SABOTEUR_MESSAGE_BYTES + 1] = "";
-    ssize_t len = recv(effect->socket, message, SABOTEUR_MESSAGE_BYTES, MSG_DONTWAIT);
+    char message[FAULT_PROCESS_MESSAGE_BYTES + 1] = "";
+    ssize_t len = recv(effect->socket, message, FAULT_PROCESS_MESSAGE_BYTES, MSG_DONTWAIT);
 
     if (len < 0 && errno == EAGAIN) {
-        if (effect->phase == BEGINNING && now_ms >= effect->due_ms)
-            end(effect, "its process has not answered in time");
-    } else if (*message == SABOTEUR_BEGUN) {
-        begun(effect);
-    } else if (effect->has_begun && *message != SABOTEUR_FAILED) {
-        hang_up(effect);
+        if (effect->phase == STARTING && now_ms >= effect->due_ms)
+            end_effect(effect, "its fault process did not respond in time");
+    } else if (*message == FAULT_PROCESS_STARTED) {
+        mark_started(effect);
+    } else if (effect->has_started && *message != FAULT_PROCESS_FAILED) {
+        close_socket(effect);
         effect->phase = WAITING;
-        effect->due_ms = now_ms + AGAIN_MS;
+        effect->due_ms = now_ms + RESTART_MS;
     } else {
-        end(effect, len > 0 ? message + 1 : "its process has ended without a word");
+        end_effect(effect, len > 0 ? message + 1 : "its fault process exited without a response");
     }
 }
 
@@ -177,28 +179,29 @@ static bool has_lost_task(const struct effects *effects, const struct effect *ef
 {
     scope(text_free) char *dir = task_dir_path(effects->dir, effect->order->task_id);
 
-    return *effect->order->task_id && task_dir_holder(dir) == 0;
+    return *effect->order->task_id && task_dir_lock_holder(dir) == 0;
 }
 
-static void look(const struct effects *effects, struct effect *effect, uint64_t now_ms)
+static void poll_effect(const struct effects *effects, struct effect *effect, uint64_t now_ms)
 {
     bool lasts = !is_of_kind(effect, IMPAIR__FAULT__KIND_KILL_PROCESS);
 
     if (effect->socket >= 0)
-        hear(effect, now_ms);
+        receive_response(effect, now_ms);
     if (lasts && now_ms >= effect->until_ms)
-        end(effect, effect->has_begun ? NULL : "its time was up before it could begin");
+        end_effect(effect,
+                   effect->has_started ? NULL : "its duration elapsed before it could start");
     if (effect->phase != WAITING || now_ms < effect->due_ms)
         return;
-    if (effect->has_begun && has_lost_task(effects, effect))
-        end(effect, NULL);
+    if (effect->has_started && has_lost_task(effects, effect))
+        end_effect(effect, NULL);
     else
-        begin(effects, effect, now_ms);
+        start_effect(effects, effect, now_ms);
 }
 
 static void effect_free(struct effect *effect)
 {
-    end(effect, NULL);
+    end_effect(effect, NULL);
     list_remove(&effect->link);
     message_free(&effect->order->base);
     free(effect->problem);
@@ -220,7 +223,8 @@ static struct effect *find(const struct effects *effects, const Impair__Order *o
     return NULL;
 }
 
-/* An earlier agent may have begun it: what lasts is taken up again, and nothing is killed twice. */
+/* A previous agent may have started the fault: lasting faults are resumed, and nothing is killed
+ * twice. */
 static void add(struct effects *effects, const Impair__Order *order, uint64_t now_ms)
 {
     struct effect *effect = mem_new(struct effect);
@@ -228,15 +232,15 @@ static void add(struct effects *effects, const Impair__Order *order, uint64_t no
     effect->order = (Impair__Order *)message_copy(&order->base);
     effect->socket = -1;
     effect->until_ms = now_ms + order->remaining_ms;
-    effect->has_begun = order->progress == IMPAIR__PROGRESS__BEGUN;
+    effect->has_started = order->progress == IMPAIR__PROGRESS__BEGUN;
     if (order->progress == IMPAIR__PROGRESS__FAILED ||
-        (effect->has_begun && is_of_kind(effect, IMPAIR__FAULT__KIND_KILL_PROCESS)))
-        effect->phase = OVER;
+        (effect->has_started && is_of_kind(effect, IMPAIR__FAULT__KIND_KILL_PROCESS)))
+        effect->phase = ENDED;
     list_append(&effects->all, &effect->link);
 }
 
-void effects_obey(struct effects *effects, Impair__Order *const *orders, size_t count,
-                  uint64_t now_ms)
+void effects_apply_orders(struct effects *effects, Impair__Order *const *orders, size_t count,
+                          uint64_t now_ms)
 {
     list_each (link, &effects->all) {
         struct effect *effect = list_entry(link, struct effect, link);
@@ -252,47 +256,47 @@ void effects_obey(struct effects *effects, Impair__Order *const *orders, size_t 
     for (size_t i = 0; i < count; i++)
         if (!find(effects, orders[i]))
             add(effects, orders[i], now_ms);
-    effects_look(effects, now_ms);
+    effects_poll(effects, now_ms);
 }
 
-void effects_look(struct effects *effects, uint64_t now_ms)
+void effects_poll(struct effects *effects, uint64_t now_ms)
 {
     list_each (link, &effects->all)
-        look(effects, list_entry(link, struct effect, link), now_ms);
+        poll_effect(effects, list_entry(link, struct effect, link), now_ms);
 }
 
-void effects_give_up(struct effects *effects, const char *why)
+void effects_fail_all(struct effects *effects, const char *reason)
 {
     list_each (link, &effects->all)
-        end(list_entry(link, struct effect, link), why);
+        end_effect(list_entry(link, struct effect, link), reason);
 }
 
-/* ---- asking */
+/* ---- queries */
 
-static bool has_any(const struct effects *effects, bool (*is)(const struct effect *effect))
+static bool has_any(const struct effects *effects, bool (*predicate)(const struct effect *effect))
 {
     list_each (link, &effects->all)
-        if (is(list_entry(link, struct effect, link)))
+        if (predicate(list_entry(link, struct effect, link)))
             return true;
     return false;
 }
 
 static bool is_running(const struct effect *effect)
 {
-    return effect->phase != OVER;
+    return effect->phase != ENDED;
 }
 
-static bool is_beginning(const struct effect *effect)
+static bool is_starting(const struct effect *effect)
 {
-    return effect->phase == BEGINNING && !effect->has_begun;
+    return effect->phase == STARTING && !effect->has_started;
 }
 
 static bool cuts_power(const struct effect *effect)
 {
-    return effect->phase == IN_FORCE && is_of_kind(effect, IMPAIR__FAULT__KIND_POWER_LOSS);
+    return effect->phase == ACTIVE && is_of_kind(effect, IMPAIR__FAULT__KIND_POWER_LOSS);
 }
 
-bool effects_are_ordered(const struct effects *effects)
+bool effects_have_orders(const struct effects *effects)
 {
     return !list_is_empty(&effects->all);
 }
@@ -302,9 +306,9 @@ bool effects_are_running(const struct effects *effects)
     return has_any(effects, is_running);
 }
 
-bool effects_are_beginning(const struct effects *effects)
+bool effects_are_starting(const struct effects *effects)
 {
-    return has_any(effects, is_beginning);
+    return has_any(effects, is_starting);
 }
 
 bool effects_cut_power(const struct effects *effects)
@@ -320,7 +324,7 @@ void effects_report(const struct effects *effects, Impair__ImpairRequest *reques
         Impair__Outcome *outcome;
 
         if (effect->problem ? shown == IMPAIR__PROGRESS__FAILED
-                            : !effect->has_begun || shown != IMPAIR__PROGRESS__ORDERED)
+                            : !effect->has_started || shown != IMPAIR__PROGRESS__ORDERED)
             continue;
         outcome = (Impair__Outcome *)message_new(&impair__outcome__descriptor);
         outcome->injection_seq = effect->order->injection_seq;
@@ -328,12 +332,12 @@ void effects_report(const struct effects *effects, Impair__ImpairRequest *reques
         if (effect->problem)
             outcome->problem = mem_string(effect->problem);
         request->outcomes =
-            message_room(request->outcomes, request->n_outcomes, sizeof(Impair__Outcome *));
+            message_array_grow(request->outcomes, request->n_outcomes, sizeof(Impair__Outcome *));
         request->outcomes[request->n_outcomes++] = outcome;
     }
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct effects *effects_new(uv_loop_t *loop, const char *dir)
 {

@@ -1,8 +1,9 @@
 /*
- * The faults that are in force on a worker: begins what its orders ask for, and ends each when its
- * order is gone or its time is up. Faults inside tasks are processes of their own (saboteur.h).
+ * The faults that are active on a worker. Starts the faults that its orders request, and ends each
+ * one when its order is withdrawn or its time is up. Faults inside tasks run as separate processes
+ * (fault_process.h).
  *
- * Times are milliseconds of the monotonic clock.
+ * Times are in milliseconds of the monotonic clock.
  */
 #pragma once
 
@@ -14,26 +15,27 @@
 
 struct effects;
 
-/* dir: the worker's. Borrows it until effects_free(). Gives. */
+/* `dir` is the worker's directory, borrowed until effects_free(). The caller frees the result. */
 struct effects *effects_new(uv_loop_t *loop, const char *dir);
 
-/* Ends all. Takes effects. */
+/* End all faults and free `effects`. */
 void effects_free(struct effects *effects);
 
-/* Follow the complete list of orders. Copies. */
-void effects_obey(struct effects *effects, Impair__Order *const *orders, size_t count,
-                  uint64_t now_ms);
+/* Apply the complete list of orders, which are copied. */
+void effects_apply_orders(struct effects *effects, Impair__Order *const *orders, size_t count,
+                          uint64_t now_ms);
 
-/* Call often while there are any. */
-void effects_look(struct effects *effects, uint64_t now_ms);
+/* Call frequently while there are any faults. */
+void effects_poll(struct effects *effects, uint64_t now_ms);
 
-/* End all as failed. They do not begin again. */
-void effects_give_up(struct effects *effects, const char *why);
+/* End all faults as failed. They are not restarted. */
+void effects_fail_all(struct effects *effects, const char *reason);
 
-bool effects_are_ordered(const struct effects *effects); /* There are orders, even past ones. */
-bool effects_are_running(const struct effects *effects); /* Some are not over. */
-bool effects_are_beginning(const struct effects *effects);
+/* There are orders, including finished ones. */
+bool effects_have_orders(const struct effects *effects);
+bool effects_are_running(const struct effects *effects); /* Some faults have not ended. */
+bool effects_are_starting(const struct effects *effects);
 bool effects_cut_power(const struct effects *effects);
 
-/* Add the outcomes that the orders do not show yet to a request on the heap. */
+/* Add the outcomes that the orders do not reflect yet to `request`, which must be on the heap. */
 void effects_report(const struct effects *effects, Impair__ImpairRequest *request);

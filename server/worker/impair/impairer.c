@@ -15,11 +15,12 @@
 #include "server/worker/runtime/task_dir.h"
 
 enum {
-    LOOK_MS = 50,
-    MARGIN_MS = 1500, /* Beyond the time for which a manager keeps a call. */
-    AGAIN_MS = 250,
-    UNSERVED_AGAIN_MS = 10000, /* The managers are of 0.1.0. */
-    LOOKS_A_SWEEP = 10,
+    POLL_MS = 50,
+    MARGIN_MS = 1500, /* Added to the time for which a manager holds a call open. */
+    RETRY_MS = 250,
+    UNIMPLEMENTED_RETRY_MS =
+        10000, /* For managers of version 0.1.0, which do not implement the call. */
+    POLLS_PER_SWEEP = 10,
 };
 
 #define PATH "/worker.Dispatcher/Impair"
@@ -27,18 +28,18 @@ enum {
 struct impairer {
     struct impairer_config config;
     uv_timer_t timer;
-    struct effects *effects; /* NULL: closed. */
-    unsigned references;     /* The timer, and a call. */
+    struct effects *effects; /* NULL once closed. */
+    unsigned references;     /* Held by the timer, and by a call in progress. */
     bool is_calling;
     bool is_registered;
-    bool is_off;
-    struct grpc_client *client; /* While the power is off; NULL: none is open. */
-    size_t manager_turn;
-    uint64_t index; /* These two as in the last answer. */
+    bool is_powered_off;
+    struct grpc_client *client; /* The separate connection used while the power is off, or NULL. */
+    size_t next_manager;
+    uint64_t index; /* `index` and `digest` are from the last response. */
     uint32_t digest;
-    uint64_t heard_ms;
-    uint64_t again_ms;
-    unsigned looks;
+    uint64_t last_response_ms;
+    uint64_t retry_ms;
+    unsigned poll_count;
 };
 
 static void release(struct impairer *impairer)
@@ -51,16 +52,16 @@ static void release(struct impairer *impairer)
 
 struct sweep {
     const char *dir;
-    struct process_table table; /* Read when the first task is found. */
+    struct process_table table; /* Loaded when the first task is found. */
 };
 
-/* The supervisor dies too, or it would restart containers. The runtime clears up what is left, as
- * after any death of a supervisor. */
+/* Kill the supervisor too, or it would restart the containers. The runtime cleans up what is left,
+ * as after any supervisor's death. */
 static void kill_task(void *context, const char *task_id)
 {
     struct sweep *sweep = context;
     scope(text_free) char *path = task_dir_path(sweep->dir, task_id);
-    pid_t pid = task_dir_holder(path);
+    pid_t pid = task_dir_lock_holder(path);
     const struct procfs_stat *supervisor;
 
     if (pid > 0 && !sweep->table.rows)
@@ -69,7 +70,7 @@ static void kill_task(void *context, const char *task_id)
     if (!supervisor || !process_row_signal(supervisor, SIGKILL))
         return;
     for (size_t i = 0; i < sweep->table.count; i++)
-        if (process_table_is_below(&sweep->table, &sweep->table.rows[i], pid))
+        if (process_table_is_descendant(&sweep->table, &sweep->table.rows[i], pid))
             process_row_signal(&sweep->table.rows[i], SIGKILL);
 }
 
@@ -77,28 +78,28 @@ static void kill_tasks(const struct impairer *impairer)
 {
     struct sweep sweep = {.dir = impairer->config.dir};
 
-    (void)task_dir_each(sweep.dir, kill_task, &sweep); /* It is done again soon. */
+    (void)task_dir_each(sweep.dir, kill_task, &sweep); /* The sweep is repeated soon. */
     process_table_fini(&sweep.table);
 }
 
-static void hang_up(struct impairer *impairer)
+static void close_client(struct impairer *impairer)
 {
     if (impairer->client)
         grpc_client_close(steal(impairer->client));
 }
 
-/* Tasks that were starting when the power went are found by later sweeps. */
-static void follow_power(struct impairer *impairer)
+/* Tasks that were starting when the power went off are caught by later sweeps. */
+static void update_power(struct impairer *impairer)
 {
-    bool is_off = effects_cut_power(impairer->effects);
+    bool is_powered_off = effects_cut_power(impairer->effects);
 
-    if (is_off != impairer->is_off) {
-        impairer->is_off = is_off;
-        impairer->looks = 0;
-        hang_up(impairer);
-        impairer->config.switched(impairer->config.context, !is_off);
+    if (is_powered_off != impairer->is_powered_off) {
+        impairer->is_powered_off = is_powered_off;
+        impairer->poll_count = 0;
+        close_client(impairer);
+        impairer->config.on_power_changed(impairer->config.context, !is_powered_off);
     }
-    if (is_off && impairer->looks++ % LOOKS_A_SWEEP == 0)
+    if (is_powered_off && impairer->poll_count++ % POLLS_PER_SWEEP == 0)
         kill_tasks(impairer);
 }
 
@@ -106,15 +107,17 @@ static void follow_power(struct impairer *impairer)
 
 static void tick(uv_timer_t *timer);
 
-static void obey(struct impairer *impairer, const Impair__ImpairResponse *response)
+static void apply_response(struct impairer *impairer, const Impair__ImpairResponse *response)
 {
-    impairer->heard_ms = clock_steady_ms();
+    impairer->last_response_ms = clock_steady_ms();
     impairer->digest = response->digest;
-    effects_obey(impairer->effects, response->orders, response->n_orders, impairer->heard_ms);
+    effects_apply_orders(impairer->effects, response->orders, response->n_orders,
+                         impairer->last_response_ms);
     impairer->index = response->index;
 }
 
-static void answered(void *context, enum grpc_status status, const char *text, struct bytes reply)
+static void on_response(void *context, enum grpc_status status, const char *text,
+                        struct bytes reply)
 {
     struct impairer *impairer = context;
     scope(message_free) ProtobufCMessage *response = NULL;
@@ -125,83 +128,85 @@ static void answered(void *context, enum grpc_status status, const char *text, s
         response = protobuf_c_message_unpack(&impair__impair_response__descriptor, &unpacking,
                                              reply.len, reply.base);
     if (response) {
-        obey(impairer, (const Impair__ImpairResponse *)response);
+        apply_response(impairer, (const Impair__ImpairResponse *)response);
     } else {
-        hang_up(impairer);
-        impairer->again_ms =
-            clock_steady_ms() + (status == GRPC_UNIMPLEMENTED ? UNSERVED_AGAIN_MS : AGAIN_MS);
+        close_client(impairer);
+        impairer->retry_ms =
+            clock_steady_ms() + (status == GRPC_UNIMPLEMENTED ? UNIMPLEMENTED_RETRY_MS : RETRY_MS);
     }
     if (impairer->effects)
         uv_timer_start(&impairer->timer, tick, 0, 0);
     release(impairer);
 }
 
-/* A manager that plays dead takes connections too, so a new one has to answer at once. */
-static bool call_aside(struct impairer *impairer, Impair__ImpairRequest *request)
+/* Call a manager over a separate connection. A manager that simulates being dead still accepts
+ * connections, so the first call on a new one must be answered at once. */
+static bool call_directly(struct impairer *impairer, Impair__ImpairRequest *request)
 {
-    const struct directory *managers = impairer->config.managers;
+    const struct manager_list *managers = impairer->config.managers;
     scope(buffer_fini) struct buffer packed = {0};
 
     request->is_urgent = !impairer->client;
     if (!impairer->client &&
         manager_link_grpc_open(impairer->config.link,
-                               managers->entries[impairer->manager_turn++ % managers->count].text,
+                               managers->entries[impairer->next_manager++ % managers->count].text,
                                NULL, NULL, &impairer->client) < 0)
         return false;
     impair__impair_request__pack(
         request, buffer_extend(&packed, impair__impair_request__get_packed_size(request)));
     grpc_client_call(impairer->client, PATH, (struct bytes){packed.base, packed.len},
-                     MARGIN_MS + (request->is_urgent ? 0 : IMPAIR_BUSY_WAIT_MS), answered,
+                     MARGIN_MS + (request->is_urgent ? 0 : IMPAIR_BUSY_WAIT_MS), on_response,
                      impairer);
     return true;
 }
 
-/* Without orders the index protects nothing, and a cluster that was restored has a lower one. */
-static void call(struct impairer *impairer, uint64_t now_ms)
+/* Without running faults the index protects nothing, so 0 is sent: a restored cluster has a lower
+ * index. */
+static void call_manager(struct impairer *impairer, uint64_t now_ms)
 {
     scope(message_free) ProtobufCMessage *message =
         message_new(&impair__impair_request__descriptor);
     Impair__ImpairRequest *request = (Impair__ImpairRequest *)message;
     bool runs = effects_are_running(impairer->effects);
     uint64_t wait_ms =
-        effects_are_ordered(impairer->effects) ? IMPAIR_BUSY_WAIT_MS : IMPAIR_WAIT_MS;
+        effects_have_orders(impairer->effects) ? IMPAIR_BUSY_WAIT_MS : IMPAIR_WAIT_MS;
 
     request->worker_id = mem_string(impairer->config.worker_id);
     request->index = runs ? impairer->index : 0;
     request->digest = impairer->digest;
     effects_report(impairer->effects, request);
-    impairer->is_calling = impairer->is_off
-                               ? call_aside(impairer, request)
+    impairer->is_calling = impairer->is_powered_off
+                               ? call_directly(impairer, request)
                                : manager_link_grpc_call(impairer->config.link, PATH, message,
-                                                        wait_ms + MARGIN_MS, answered, impairer);
+                                                        wait_ms + MARGIN_MS, on_response, impairer);
     if (impairer->is_calling)
         impairer->references++;
     else
-        impairer->again_ms = now_ms + AGAIN_MS;
+        impairer->retry_ms = now_ms + RETRY_MS;
 }
 
 static bool wants_call(const struct impairer *impairer)
 {
-    return !impairer->is_calling && (impairer->is_registered || impairer->is_off);
+    return !impairer->is_calling && (impairer->is_registered || impairer->is_powered_off);
 }
 
-/* A call waits for the faults that are beginning, so that it brings their outcomes. */
+/* The next call waits for faults that are starting, so that it can report their outcomes. */
 static void tick(uv_timer_t *timer)
 {
     struct impairer *impairer = timer->data;
     uint64_t now_ms = clock_steady_ms();
 
-    if (now_ms >= impairer->heard_ms + IMPAIRER_LEASE_MS)
-        effects_give_up(impairer->effects, "its worker has ended it, since no manager answered");
-    effects_look(impairer->effects, now_ms);
-    follow_power(impairer);
-    if (wants_call(impairer) && now_ms >= impairer->again_ms &&
-        !effects_are_beginning(impairer->effects))
-        call(impairer, now_ms);
+    if (now_ms >= impairer->last_response_ms + IMPAIRER_LEASE_MS)
+        effects_fail_all(impairer->effects, "its worker ended it because no manager responded");
+    effects_poll(impairer->effects, now_ms);
+    update_power(impairer);
+    if (wants_call(impairer) && now_ms >= impairer->retry_ms &&
+        !effects_are_starting(impairer->effects))
+        call_manager(impairer, now_ms);
     if (effects_are_running(impairer->effects))
-        uv_timer_start(timer, tick, LOOK_MS, 0);
+        uv_timer_start(timer, tick, POLL_MS, 0);
     else if (wants_call(impairer))
-        uv_timer_start(timer, tick, impairer->again_ms - now_ms, 0);
+        uv_timer_start(timer, tick, impairer->retry_ms - now_ms, 0);
 }
 
 void impairer_turn(struct impairer *impairer, bool is_registered)
@@ -211,7 +216,7 @@ void impairer_turn(struct impairer *impairer, bool is_registered)
     impairer->is_registered = is_registered;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct impairer *impairer_open(uv_loop_t *loop, const struct impairer_config *config)
 {
@@ -225,7 +230,7 @@ struct impairer *impairer_open(uv_loop_t *loop, const struct impairer_config *co
     return impairer;
 }
 
-static void closed(uv_handle_t *timer)
+static void on_closed(uv_handle_t *timer)
 {
     release(timer->data);
 }
@@ -235,6 +240,6 @@ void impairer_close(struct impairer *impairer)
     if (!impairer)
         return;
     effects_free(steal(impairer->effects));
-    hang_up(impairer);
-    uv_close((uv_handle_t *)&impairer->timer, closed);
+    close_client(impairer);
+    uv_close((uv_handle_t *)&impairer->timer, on_closed);
 }

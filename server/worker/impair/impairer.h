@@ -1,11 +1,11 @@
 /*
- * A worker's part in experiments (proto/impair.proto): keeps an Impair call waiting, does what its
- * answers order (effects.h), and tells how that went.
+ * The worker's side of fault injection experiments (proto/impair.proto). Keeps a long-polling
+ * Impair call open, applies the orders in its responses (effects.h), and reports the outcomes.
  *
- * The call goes to the leader, on the session's connection. While the power is off there is none,
- * and the impairer asks one manager after the other on a connection of its own: that is no sign of
- * life, and an experiment that is stopped still ends at once. If no manager answers for
- * IMPAIRER_LEASE_MS, all faults end, since no stop condition could reach them.
+ * The call goes to the leader over the session's connection. During a simulated power cut there is
+ * no session, so the impairer tries the managers in turn over a separate connection. That does not
+ * count as a sign of life, and a stopped experiment still ends at once. If no manager responds for
+ * IMPAIRER_LEASE_MS, all faults end, because no stop condition could reach them.
  */
 #pragma once
 
@@ -20,20 +20,22 @@ enum { IMPAIRER_LEASE_MS = 30000 };
 struct impairer;
 
 struct impairer_config {
-    struct manager_link *link; /* Borrowed until impairer_close(), as the next three. */
-    const struct directory *managers;
+    struct manager_link *link; /* Borrowed until impairer_close(), as are the next three fields. */
+    const struct manager_list *managers;
     const char *worker_id;
     const char *dir;
 
-    /* The power goes, or comes back. The impairer kills the tasks; the owner falls silent. */
-    void (*switched)(void *context, bool is_on);
+    /* Called when the simulated power goes off or comes back. The impairer kills the tasks; the
+     * owner must stop communicating. */
+    void (*on_power_changed)(void *context, bool is_on);
     void *context;
 };
 
 struct impairer *impairer_open(uv_loop_t *loop, const struct impairer_config *config);
 
-/* Call each turn. */
+/* Call on each turn. */
 void impairer_turn(struct impairer *impairer, bool is_registered);
 
-/* Ends all faults. Takes impairer; freed by a later iteration of the loop. NULL is fine. */
+/* End all faults and close `impairer`, which may be NULL. It is freed in a later iteration of the
+ * loop. */
 void impairer_close(struct impairer *impairer);

@@ -9,14 +9,14 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-static char *mark_of(const char *dir)
+static char *marker_path(const char *dir)
 {
     return mem_format("%s/offline", dir);
 }
 
 int offline_set(const char *dir, bool is_offline)
 {
-    scope(text_free) char *mark = mark_of(dir);
+    scope(text_free) char *mark = marker_path(dir);
     scope(file_close) int fd = -1;
 
     if (!is_offline)
@@ -27,16 +27,16 @@ int offline_set(const char *dir, bool is_offline)
 
 bool offline_is_set(const char *dir)
 {
-    scope(text_free) char *mark = mark_of(dir);
+    scope(text_free) char *mark = marker_path(dir);
 
     return access(mark, F_OK) == 0;
 }
 
 void offline_clear_below(const char *dir)
 {
-    scope(directory_close) DIR *folder = opendir(dir);
+    scope(directory_close) DIR *stream = opendir(dir);
 
-    for (const char *entry; (entry = directory_read(folder));) {
+    for (const char *entry; (entry = directory_read(stream));) {
         scope(text_free) char *worker = mem_format("%s/%s", dir, entry);
 
         if (entry[0] != '.')

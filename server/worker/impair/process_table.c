@@ -43,9 +43,9 @@ const struct procfs_stat *process_table_find(const struct process_table *table, 
     return bsearch(&key, table->rows, table->count, sizeof key, by_pid);
 }
 
-/* The steps are counted, since pids that were reused during the reading could form a circle. */
-bool process_table_is_below(const struct process_table *table, const struct procfs_stat *row,
-                            pid_t ancestor)
+/* The steps are bounded, because pids reused while /proc was read could form a cycle. */
+bool process_table_is_descendant(const struct process_table *table, const struct procfs_stat *row,
+                                 pid_t ancestor)
 {
     for (size_t steps = 0; row && ancestor > 0 && steps < table->count; steps++) {
         if (row->parent == ancestor)

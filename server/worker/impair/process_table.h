@@ -1,5 +1,5 @@
 /*
- * The processes of the machine at one moment, for faults that act on all below a supervisor.
+ * A snapshot of the machine's processes, for faults that act on all descendants of a supervisor.
  */
 #pragma once
 
@@ -10,19 +10,19 @@
 #include "server/base/procfs.h"
 
 struct process_table {
-    struct procfs_stat *rows; /* By pid. Zombies are left out. */
+    struct procfs_stat *rows; /* Sorted by pid, without zombies. */
     size_t count;
 };
 
 void process_table_init(struct process_table *table); /* Reads /proc. */
 void process_table_fini(struct process_table *table);
 
-/* NULL: there is none. */
+/* Return NULL if there is no such process. */
 const struct procfs_stat *process_table_find(const struct process_table *table, pid_t pid);
 
-/* Whether a process descends from another. */
-bool process_table_is_below(const struct process_table *table, const struct procfs_stat *row,
-                            pid_t ancestor);
+/* Return whether `row` is a descendant of `ancestor`. */
+bool process_table_is_descendant(const struct process_table *table, const struct procfs_stat *row,
+                                 pid_t ancestor);
 
-/* False: the process has gone, or is not ours to signal. */
+/* Return false if the process is gone or may not be signalled. */
 bool process_row_signal(const struct procfs_stat *row, int signal);

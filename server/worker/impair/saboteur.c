@@ -24,7 +24,7 @@
 #include "server/worker/supervisor/process.h"
 #include "storage/files/file.h"
 
-enum { AGENT = STDIN_FILENO, US_A_MS = 1000, PPM_A_PERCENT = 10000 };
+enum { AGENT = STDIN_FILENO, US_PER_MS = 1000, PPM_PER_PERCENT = 10000 };
 
 /* The rules in the task's network namespaces. */
 struct networks {
@@ -45,7 +45,7 @@ static char *kill_process(const struct victim *victim, const Impair__KillProcess
         const struct procfs_stat *row = &table.rows[i];
 
         if (strncmp(row->name, fault->name, PROCFS_NAME_SIZE - 1) == 0 &&
-            process_table_is_below(&table, row, victim->supervisor))
+            process_table_is_descendant(&table, row, victim->supervisor))
             count += process_row_signal(row, fault->is_forced ? SIGKILL : SIGTERM);
     }
     process_table_fini(&table);
@@ -54,16 +54,16 @@ static char *kill_process(const struct victim *victim, const Impair__KillProcess
 
 /* ---- packets */
 
-/* Gives. */
+/* The caller frees the result. */
 static struct packets_rule *rules_of(const Impair__Packets *fault, size_t *out_count)
 {
     const struct packets_ports ports = {(uint16_t)fault->port, (uint16_t)fault->port};
     struct packets_rule rule = {
         .direction = fault->is_ingress ? PACKETS_IN : PACKETS_OUT,
         .match.protocol = (uint8_t)fault->protocol,
-        .effect = {.delay_us = fault->delay_ms * US_A_MS,
-                   .jitter_us = fault->jitter_ms * US_A_MS,
-                   .loss_ppm = fault->loss_percent * PPM_A_PERCENT},
+        .effect = {.delay_us = fault->delay_ms * US_PER_MS,
+                   .jitter_us = fault->jitter_ms * US_PER_MS,
+                   .loss_ppm = fault->loss_percent * PPM_PER_PERCENT},
     };
     struct packets_rule *rules = mem_new_array(struct packets_rule, fault->n_peers + 1);
 
@@ -81,9 +81,10 @@ static struct packets_rule *rules_of(const Impair__Packets *fault, size_t *out_c
     return rules;
 }
 
-static int impair_network(const char *space, const Impair__Packets *fault, struct packets **out)
+static int impair_network(const char *namespace_path, const Impair__Packets *fault,
+                          struct packets **out)
 {
-    const struct packets_config config = {space, clock_wall_ms() ^ (uint64_t)getpid()};
+    const struct packets_config config = {namespace_path, clock_wall_ms() ^ (uint64_t)getpid()};
     scope(packets_close) struct packets *packets = NULL;
     size_t count;
     struct packets_rule *rules = rules_of(fault, &count);
@@ -109,31 +110,32 @@ static char *impair_networks(const struct victim *victim, const Impair__Packets 
                              struct networks *networks)
 {
     for (size_t i = 0; i < victim->container_count; i++) {
-        scope(text_free) char *space = mem_format("/proc/%d/ns/net", (int)victim_pid(victim, i));
+        scope(text_free) char *namespace_path =
+            mem_format("/proc/%d/ns/net", (int)victim_pid(victim, i));
         struct packets **packets = &networks->packets[networks->count];
-        struct stat ours, its;
+        struct stat ours, theirs;
         int r;
 
-        if (stat("/proc/self/ns/net", &ours) < 0 || stat(space, &its) < 0)
+        if (stat("/proc/self/ns/net", &ours) < 0 || stat(namespace_path, &theirs) < 0)
             return mem_format("its network cannot be opened: %s", strerror(errno));
-        if (its.st_ino == ours.st_ino)
-            return mem_string("it uses the machine's network, which is left alone: run it as a "
+        if (theirs.st_ino == ours.st_ino)
+            return mem_string("it uses the host network, which is never impaired: run it as a "
                               "container with network mode awsvpc or bridge");
-        if (has_network(networks, its.st_ino))
+        if (has_network(networks, theirs.st_ino))
             continue;
-        r = impair_network(space, fault, packets);
+        r = impair_network(namespace_path, fault, packets);
         if (r < 0)
             return packets_explain(r);
-        networks->ids[networks->count++] = its.st_ino;
+        networks->ids[networks->count++] = theirs.st_ino;
     }
     return NULL;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* Returns NULL, or gives why not. */
-static char *begin(const struct victim *victim, const Impair__Fault *fault,
-                   struct networks *networks)
+/* Return NULL, or an error message that the caller frees. */
+static char *start_fault(const struct victim *victim, const Impair__Fault *fault,
+                         struct networks *networks)
 {
     switch (fault->kind_case) {
     case IMPAIR__FAULT__KIND_CPU_STRESS:
@@ -145,19 +147,19 @@ static char *begin(const struct victim *victim, const Impair__Fault *fault,
     case IMPAIR__FAULT__KIND_PACKETS:
         return impair_networks(victim, fault->packets, networks);
     default:
-        return mem_string("this version of the worker does not know the fault");
+        return mem_string("this version of the worker does not support the fault");
     }
 }
 
-static void answer(enum saboteur_verdict verdict, const char *sentence)
+static void send_result(enum fault_process_result result, const char *problem)
 {
-    char message[SABOTEUR_MESSAGE_BYTES];
+    char message[FAULT_PROCESS_MESSAGE_BYTES];
 
-    snprintf(message, sizeof message, "%c%s", verdict, sentence);
+    snprintf(message, sizeof message, "%c%s", result, problem);
     (void)send(AGENT, message, strlen(message), MSG_NOSIGNAL);
 }
 
-static void await_end(int supervisor_fd, uint64_t until_ms)
+static void wait_for_end(int supervisor_fd, uint64_t until_ms)
 {
     struct pollfd ends[] = {{AGENT, POLLIN, 0}, {supervisor_fd, POLLIN, 0}};
 
@@ -170,21 +172,21 @@ static void await_end(int supervisor_fd, uint64_t until_ms)
     }
 }
 
-static void sabotage(const struct victim *victim, int supervisor_fd, const Impair__Order *order)
+static void inject(const struct victim *victim, int supervisor_fd, const Impair__Order *order)
 {
     uint64_t until_ms = clock_steady_ms() + order->remaining_ms;
     struct networks networks = {0};
-    scope(text_free) char *problem = begin(victim, order->fault, &networks);
+    scope(text_free) char *problem = start_fault(victim, order->fault, &networks);
 
-    answer(problem ? SABOTEUR_FAILED : SABOTEUR_BEGUN, problem ? problem : "");
+    send_result(problem ? FAULT_PROCESS_FAILED : FAULT_PROCESS_STARTED, problem ? problem : "");
     if (!problem)
-        await_end(supervisor_fd, until_ms);
+        wait_for_end(supervisor_fd, until_ms);
     for (size_t i = 0; i < networks.count; i++)
         packets_close(networks.packets[i]);
 }
 
-static void find_and_sabotage(const char *dir, const Supervise__Spec *spec,
-                              const Supervise__State *state, const Impair__Order *order)
+static void find_and_inject(const char *dir, const Supervise__Spec *spec,
+                            const Supervise__State *state, const Impair__Order *order)
 {
     const State__Container *running[LIMIT_CONTAINERS];
     struct victim victim = {dir, spec, (pid_t)state->pid, running, 0};
@@ -198,26 +200,26 @@ static void find_and_sabotage(const char *dir, const Supervise__Spec *spec,
     }
     if (victim.container_count == 0 ||
         process_open(victim.supervisor, state->start_time, &supervisor_fd) < 0)
-        answer(SABOTEUR_NO_TASK, "none of its containers runs");
+        send_result(FAULT_PROCESS_NO_TASK, "none of its containers is running");
     else
-        sabotage(&victim, supervisor_fd, order);
+        inject(&victim, supervisor_fd, order);
 }
 
-int saboteur_main(int argc, char **argv)
+int fault_process_main(int argc, char **argv)
 {
-    uint8_t message[SABOTEUR_MESSAGE_BYTES];
+    uint8_t message[FAULT_PROCESS_MESSAGE_BYTES];
     ssize_t len = argc == 2 ? recv(AGENT, message, sizeof message, MSG_DONTWAIT) : -1;
     Impair__Order *order = len > 0 ? impair__order__unpack(NULL, (size_t)len, message) : NULL;
     Supervise__State *state;
     Supervise__Spec *spec;
 
     if (!order || !order->fault) {
-        fputs("cais sabotage: this is for a worker's own use\n", stderr);
+        fputs("cais sabotage: this command is for a worker's internal use\n", stderr);
         _exit(EXIT_FAILURE);
     }
     if (task_dir_read_spec(argv[1], &spec) == 0 && task_dir_read_state(argv[1], &state) == 0)
-        find_and_sabotage(argv[1], spec, state, order);
+        find_and_inject(argv[1], spec, state, order);
     else
-        answer(SABOTEUR_NO_TASK, "it does not run on this worker");
-    _exit(EXIT_SUCCESS); /* Threads of stress may still be at work. */
+        send_result(FAULT_PROCESS_NO_TASK, "it is not running on this worker");
+    _exit(EXIT_SUCCESS); /* Stress threads may still be running. */
 }

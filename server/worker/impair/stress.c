@@ -21,16 +21,16 @@
 #include "storage/files/file.h"
 
 enum {
-    PERIOD_US = 100000, /* That of control groups' quotas. */
-    US_A_S = 1000000,
-    NS_A_US = 1000,
+    PERIOD_US = 100000, /* The same as the period of cgroup CPU quotas. */
+    US_PER_S = 1000000,
+    NS_PER_US = 1000,
     BLOCK_BYTES = 128 << 10,
-    BLOCKS_A_SYNC = 8,
+    BLOCKS_PER_SYNC = 8,
 };
 
-/* These two return NULL, or give why not. */
+/* This function and the next return NULL, or an error message that the caller frees. */
 
-static char *enter(const struct victim *victim)
+static char *join_cgroups(const struct victim *victim)
 {
     const Supervise__Spec *spec = victim->spec;
     char name[PROCFS_NAME_SIZE];
@@ -61,7 +61,7 @@ static char *start_threads(unsigned count, void *(*work)(void *), void *context)
     return NULL;
 }
 
-/* ---- processors */
+/* ---- CPU */
 
 static void *burn(void *context)
 {
@@ -70,8 +70,8 @@ static void *burn(void *context)
     for (;;) {
         uint64_t next_us = clock_read_us(CLOCK_MONOTONIC) + PERIOD_US;
         uint64_t enough_us = clock_read_us(CLOCK_THREAD_CPUTIME_ID) + *busy_us;
-        const struct timespec next = {(time_t)(next_us / US_A_S),
-                                      (long)(next_us % US_A_S * NS_A_US)};
+        const struct timespec next = {(time_t)(next_us / US_PER_S),
+                                      (long)(next_us % US_PER_S * NS_PER_US)};
 
         while (clock_read_us(CLOCK_THREAD_CPUTIME_ID) < enough_us)
             continue;
@@ -80,8 +80,8 @@ static void *burn(void *context)
     return NULL;
 }
 
-/* The processor time that the task may have in a period. Without a control group nothing would
- * protect its neighbours, so it counts as having one core. */
+/* Return the CPU time that the task may use per period. Without a control group nothing would
+ * protect other tasks, so it counts as having one core. */
 static uint64_t budget_us(const Supervise__Spec *spec)
 {
     scope(text_free) char *path = NULL;
@@ -102,11 +102,11 @@ char *stress_cpu(const struct victim *victim, const Impair__CpuStress *fault)
 {
     uint64_t budget = budget_us(victim->spec), *busy_us;
     unsigned threads = fault->workers ?: (unsigned)((budget + PERIOD_US - 1) / PERIOD_US);
-    char *problem = enter(victim);
+    char *problem = join_cgroups(victim);
 
     if (problem)
         return problem;
-    busy_us = mem_new(uint64_t); /* The threads keep it. */
+    busy_us = mem_new(uint64_t); /* The threads use this until the process exits. */
     *busy_us = (budget / threads < PERIOD_US ? budget / threads : PERIOD_US) * fault->percent / 100;
     return start_threads(threads, burn, busy_us);
 }
@@ -118,7 +118,7 @@ struct scratch {
     uint64_t blocks;
 };
 
-/* A disk that has become full is no reason to stop, but one to wait. */
+/* If the disk fills up, wait and retry instead of stopping. */
 static void *churn(void *context)
 {
     const struct scratch *scratch = context;
@@ -132,7 +132,7 @@ static void *churn(void *context)
         off_t at = 0;
         bool works = true;
 
-        for (int i = 0; i < BLOCKS_A_SYNC && works; i++) {
+        for (int i = 0; i < BLOCKS_PER_SYNC && works; i++) {
             at = (off_t)(rng_next(&rng) % scratch->blocks) * BLOCK_BYTES;
             works = pwrite(scratch->fd, block, BLOCK_BYTES, at) == BLOCK_BYTES;
         }
@@ -147,7 +147,7 @@ static void *churn(void *context)
 
 char *stress_io(const struct victim *victim, const Impair__IoStress *fault)
 {
-    char *problem = enter(victim);
+    char *problem = join_cgroups(victim);
     struct statvfs disk;
     uint64_t bytes;
     int fd;
@@ -158,12 +158,12 @@ char *stress_io(const struct victim *victim, const Impair__IoStress *fault)
         return mem_format("its disk cannot be measured: %s", strerror(errno));
     bytes = (uint64_t)disk.f_bavail * disk.f_frsize / 100 * fault->percent;
     if (bytes < BLOCK_BYTES)
-        return mem_string("its disk has no room for a file");
+        return mem_string("its disk has no space for a file");
     if (bytes > STRESS_FILE_BYTES_MAX)
         bytes = STRESS_FILE_BYTES_MAX;
     fd = open(victim->dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     if (fd < 0)
-        return mem_format("no file can be made on its disk: %s", strerror(errno));
+        return mem_format("cannot create a file on its disk: %s", strerror(errno));
     return start_threads(
         fault->workers, churn,
         mem_copy(&(struct scratch){fd, bytes / BLOCK_BYTES}, sizeof(struct scratch)));

@@ -1,19 +1,20 @@
 /*
- * Load on a task's processors or its disk, by threads of a saboteur (saboteur.h).
+ * Puts load on a task's CPU or disk, with threads of a fault process (fault_process.h).
  *
- * The process joins the control groups of the task's first container, so it takes from the task and
- * no more than the task may have. It must have one thread until then. The load lasts until the
- * process ends.
+ * The process joins the control groups of the task's first container, so it competes with the task
+ * and stays within the task's limits. It must be single-threaded until then. The load lasts until
+ * the process exits.
  */
 #pragma once
 
 #include "server/worker/impair/saboteur.h"
 
-/* The process takes this name, with the pid of the container for which its usage counts. */
+/* The process renames itself to this, with the pid of the container that its usage is charged
+ * to. */
 #define STRESS_NAME "stress:%d"
 
 enum { STRESS_FILE_BYTES_MAX = 256 << 20 };
 
-/* Both return NULL, or give a sentence that says why not. */
+/* Both return NULL, or an error message that the caller frees. */
 char *stress_cpu(const struct victim *victim, const Impair__CpuStress *fault);
 char *stress_io(const struct victim *victim, const Impair__IoStress *fault);

@@ -1,9 +1,9 @@
 /*
- * DIR/access-logs/ID/: the access log of one load balancer, in files like those of a container, so
- * that it is sent as a task's lines are (shipping.h).
+ * DIR/access-logs/ID/: the access log of one load balancer. It uses the same file format as a
+ * container's log, so that it is shipped like a task's lines (shipping.h).
  *
- * Each opening makes a new folder, and holds a lock on it. A folder without the lock is complete,
- * however its writer has ended, and is removed when the managers have all of it.
+ * Each open creates a new directory and holds a lock on it. An unlocked directory is complete,
+ * however its writer ended, and is removed once the managers have all of it.
  */
 #pragma once
 
@@ -13,15 +13,16 @@
 
 struct access_log;
 
-/* dir: the worker's. load_balancer: "app/web/50dc6c495c0c9188". Gives *out. */
+/* `dir` is the worker's directory, and `load_balancer` looks like "app/web/50dc6c495c0c9188". Close
+ * *out with access_log_close(). */
 int access_log_open(const char *dir, const char *load_balancer, struct access_log **out);
-void access_log_close(struct access_log *log); /* NULL is fine. */
+void access_log_close(struct access_log *log); /* Accepts NULL. */
 
 /* Append whole lines. */
 void access_log_write(struct access_log *log, struct bytes lines);
 
-/* The folder. Gives. */
+/* Return the log's directory. The caller frees the result. */
 char *access_log_path(const char *dir, const char *id);
 
-/* Whether more may be written to the folder. */
+/* Return whether more may still be written to the directory. */
 bool access_log_is_open(const char *path);

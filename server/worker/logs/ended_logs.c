@@ -14,7 +14,7 @@
 #include "server/worker/runtime/tree.h"
 #include "storage/files/directory.h"
 
-enum { BLOCK_BYTES = 512 }; /* Of st_blocks. */
+enum { BLOCK_BYTES = 512 }; /* The unit of st_blocks. */
 
 /* The logs of one task. */
 struct entry {
@@ -25,7 +25,7 @@ struct entry {
 
 struct ended {
     struct entry *entries;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 static void ended_fini(struct ended ended)
@@ -38,12 +38,12 @@ SCOPED(struct ended, ended_fini);
 
 static uint64_t size_of(const char *path)
 {
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(directory_close) DIR *stream = opendir(path);
     uint64_t bytes = 0;
     struct stat st;
 
-    for (const char *entry; (entry = directory_read(folder));)
-        if (fstatat(dirfd(folder), entry, &st, AT_SYMLINK_NOFOLLOW) == 0)
+    for (const char *entry; (entry = directory_read(stream));)
+        if (fstatat(dirfd(stream), entry, &st, AT_SYMLINK_NOFOLLOW) == 0)
             bytes += S_ISREG(st.st_mode) ? (uint64_t)st.st_blocks * BLOCK_BYTES : 0;
     return bytes;
 }
@@ -56,9 +56,9 @@ static void add(struct ended *ended, const char *dir, const char *task_id)
     if (stat(entry.path, &st) == 0)
         entry.since = st.st_mtim;
     entry.bytes = size_of(entry.path);
-    if (ended->count == ended->room) {
-        ended->room = ended->room ? 2 * ended->room : ENDED_KEPT + 1;
-        ended->entries = mem_resize(ended->entries, ended->room, sizeof entry);
+    if (ended->count == ended->capacity) {
+        ended->capacity = ended->capacity ? 2 * ended->capacity : ENDED_KEPT + 1;
+        ended->entries = mem_resize(ended->entries, ended->capacity, sizeof entry);
     }
     ended->entries[ended->count++] = entry;
 }
@@ -73,15 +73,15 @@ static int by_age(const void *one, const void *other)
     return (a->tv_nsec < b->tv_nsec) - (a->tv_nsec > b->tv_nsec);
 }
 
-/* List all logs, newest first. *out is to be freed on failure, too. */
-static int survey(const char *dir, struct ended *out)
+/* List all logs, newest first. The caller frees *out, even on failure. */
+static int list_logs(const char *dir, struct ended *out)
 {
     scope(text_free) char *path = mem_format("%s/ended", dir);
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(directory_close) DIR *stream = opendir(path);
 
-    if (!folder)
+    if (!stream)
         return err_new(-errno);
-    for (const char *entry; (entry = directory_read(folder));)
+    for (const char *entry; (entry = directory_read(stream));)
         if (id_is_valid(entry))
             add(out, dir, entry);
     if (out->count)
@@ -93,9 +93,9 @@ static int remove_logs(const char *dir, const struct entry *entry)
 {
     const char *task_id = strrchr(entry->path, '/') + 1;
 
-    if (shipping_is_under_way(dir, task_id))
-        log_warning("logs.removed task=%s help=\"the logs of this task had to go before the "
-                    "managers had all of them: --ended-logs gives them more room\"",
+    if (shipping_is_pending(dir, task_id))
+        log_warning("logs.removed task=%s help=\"this task's logs were removed before the managers "
+                    "had all of them: raise --ended-logs to keep more\"",
                     task_id);
     return err_up(tree_remove(entry->path));
 }
@@ -103,7 +103,7 @@ static int remove_logs(const char *dir, const struct entry *entry)
 int ended_prune(const char *dir, uint64_t max_bytes)
 {
     scope(ended_fini) struct ended ended = {0};
-    int r = survey(dir, &ended);
+    int r = list_logs(dir, &ended);
     uint64_t bytes = 0;
 
     for (size_t i = 0; i < ended.count && r == 0; i++) {

@@ -7,6 +7,6 @@
 
 enum { ENDED_KEPT = 100 }; /* Tasks. */
 
-/* Remove logs of all but the last ENDED_KEPT tasks, and those beyond max_bytes of disk space (0: no
- * limit). The last task's logs always stay. 0 or -errno. */
+/* Remove the logs of all but the last ENDED_KEPT tasks, and those beyond `max_bytes` of disk space
+ * (0 for no limit). The last task's logs are always kept. Return 0 or -errno. */
 int ended_prune(const char *dir, uint64_t max_bytes);

@@ -7,9 +7,9 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 
-/* ---- one line */
+/* ---- cleaning a line */
 
-/* Length of the UTF-8 character; 0: invalid. */
+/* Return the length of the UTF-8 character, or 0 if it is invalid. */
 static size_t character_at(const uint8_t *at, size_t len)
 {
     size_t count = *at < 0x80 ? 1 : *at < 0xc2 ? 0 : *at < 0xe0 ? 2 : *at < 0xf0 ? 3 : 4;
@@ -25,7 +25,7 @@ static size_t character_at(const uint8_t *at, size_t len)
     return count;
 }
 
-/* Length of an escape sequence for colours and the like: ESC [ parameters letter. */
+/* Return the length of an escape sequence, as used for colours: ESC [ parameters letter. */
 static size_t escape_at(const uint8_t *at, size_t len)
 {
     size_t count = 2;
@@ -37,7 +37,7 @@ static size_t escape_at(const uint8_t *at, size_t len)
     return count < len ? count + 1 : count;
 }
 
-/* Copy without control characters. Gives. */
+/* Return a copy without control characters. The caller frees the result. */
 static char *clean(const uint8_t *at, size_t len)
 {
     scope(buffer_fini) struct buffer out = {0};
@@ -59,9 +59,9 @@ static char *clean(const uint8_t *at, size_t len)
     return mem_string(buffer_text(&out));
 }
 
-/* ---- which line */
+/* ---- choosing the line */
 
-static bool holds_word(const char *line, size_t len)
+static bool mentions_error(const char *line, size_t len)
 {
     static const char *const words[] = {"error", "exception", "panic", "fatal"};
 
@@ -91,7 +91,7 @@ char *error_line_in(const char *text, size_t len)
 
         if (!is_blank(text, count))
             last = line;
-        if (count > 0 && *text != ' ' && *text != '\t' && holds_word(text, count))
+        if (count > 0 && *text != ' ' && *text != '\t' && mentions_error(text, count))
             best = line;
         count += end != NULL;
         text += count;

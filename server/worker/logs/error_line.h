@@ -1,14 +1,14 @@
 /*
- * Picks one line for people from the end of a failed program's log: the last line that is not
- * indented and mentions an error, exception, panic or something fatal; or else the last line. Of a
- * stack trace that is the headline: "ModuleNotFoundError: No module named 'flask'".
+ * Picks one line to show to users from the end of a failed program's log: the last unindented line
+ * that mentions an error, exception, panic or something fatal, or else the last line. For a stack
+ * trace that is the headline: "ModuleNotFoundError: No module named 'flask'".
  */
 #pragma once
 
 #include <stddef.h>
 
-enum { ERROR_LINE_BYTES = 200 }; /* Longer ones are cut. */
+enum { ERROR_LINE_BYTES = 200 }; /* Longer lines are truncated. */
 
-/* Find the line. The result is valid UTF-8 without control characters. Gives; NULL: the text has no
- * line. */
+/* Return that line as valid UTF-8 without control characters, or NULL if the text has no line. The
+ * caller frees the result. */
 char *error_line_in(const char *text, size_t len);

@@ -9,21 +9,21 @@
 
 enum { COPIES = 2 };
 
-static void keeper_free(struct keeper *keeper)
+static void destination_free(struct log_destination *destination)
 {
-    message_free((ProtobufCMessage *)keeper->answer);
-    free(keeper->address);
-    free(keeper->zone);
-    free(keeper);
+    message_free((ProtobufCMessage *)destination->response);
+    free(destination->address);
+    free(destination->zone);
+    free(destination);
 }
 
-void keepers_fini(struct keepers *keepers)
+void log_destinations_fini(struct log_destinations *destinations)
 {
-    for (size_t i = 0; i < keepers->count; i++)
-        keeper_free(keepers->items[i]);
+    for (size_t i = 0; i < destinations->count; i++)
+        destination_free(destinations->items[i]);
 }
 
-static bool is_manager(const struct directory *managers, const char *address)
+static bool is_manager(const struct manager_list *managers, const char *address)
 {
     for (size_t i = 0; i < managers->count; i++)
         if (strcmp(managers->entries[i].text, address) == 0)
@@ -31,48 +31,50 @@ static bool is_manager(const struct directory *managers, const char *address)
     return false;
 }
 
-void keepers_forget_gone(struct keepers *keepers)
+void log_destinations_prune(struct log_destinations *destinations)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < keepers->count; i++) {
-        struct keeper *keeper = keepers->items[i];
+    for (size_t i = 0; i < destinations->count; i++) {
+        struct log_destination *destination = destinations->items[i];
 
-        if (keeper->calls > 0 || is_manager(keepers->managers, keeper->address)) {
-            keepers->items[count++] = keeper;
+        if (destination->calls > 0 || is_manager(destinations->managers, destination->address)) {
+            destinations->items[count++] = destination;
             continue;
         }
-        if (keeper->client)
-            grpc_client_close(keeper->client);
-        keeper_free(keeper);
+        if (destination->client)
+            grpc_client_close(destination->client);
+        destination_free(destination);
     }
-    keepers->count = count;
+    destinations->count = count;
 }
 
 /* ---- choosing */
 
-/* NULL: the managers have changed since the last look, and there is no room for this one yet. */
-static struct keeper *keeper_of(struct keepers *keepers, const char *address)
+/* Find or add a destination. Return NULL if the managers have changed since the last pruning and
+ * there is no space for this one yet. */
+static struct log_destination *destination_of(struct log_destinations *destinations,
+                                              const char *address)
 {
-    struct keeper *keeper;
+    struct log_destination *destination;
 
-    for (size_t i = 0; i < keepers->count; i++)
-        if (strcmp(keepers->items[i]->address, address) == 0)
-            return keepers->items[i];
-    if (keepers->count == DIRECTORY_MAX)
+    for (size_t i = 0; i < destinations->count; i++)
+        if (strcmp(destinations->items[i]->address, address) == 0)
+            return destinations->items[i];
+    if (destinations->count == MANAGER_LIST_MAX)
         return NULL;
-    keeper = mem_new(struct keeper);
-    keeper->address = mem_string(address);
-    keepers->items[keepers->count++] = keeper;
-    return keeper;
+    destination = mem_new(struct log_destination);
+    destination->address = mem_string(address);
+    destinations->items[destinations->count++] = destination;
+    return destination;
 }
 
-/* Managers share the workers: each of these has an order of its own. */
-static uint32_t rank_of(const struct keepers *keepers, const char *address)
+/* Spread workers across managers: each worker ranks them in a different order. */
+static uint32_t rank_of(const struct log_destinations *destinations, const char *address)
 {
-    uint32_t hash = 2166136261u; /* FNV-1a, mixed. */
+    uint32_t hash = 2166136261u; /* FNV-1a, with a final mix. */
 
-    for (const char *at = keepers->identity->worker_id; *at; at++)
+    for (const char *at = destinations->identity->worker_id; *at; at++)
         hash = (hash ^ (uint8_t)*at) * 16777619u;
     for (; *address; address++)
         hash = (hash ^ (uint8_t)*address) * 16777619u;
@@ -81,42 +83,46 @@ static uint32_t rank_of(const struct keepers *keepers, const char *address)
     return hash ^ hash >> 16;
 }
 
-/* The fewest containers that an answer has refused. */
-static size_t fewest_refused(const struct keepers *keepers)
+/* Return the smallest number of containers that any response has refused. */
+static size_t fewest_refused(const struct log_destinations *destinations)
 {
     size_t fewest = SIZE_MAX;
 
-    for (size_t i = 0; i < keepers->count; i++)
-        if (keepers->items[i]->answer && keepers->items[i]->answer->n_refused < fewest)
-            fewest = keepers->items[i]->answer->n_refused;
+    for (size_t i = 0; i < destinations->count; i++)
+        if (destinations->items[i]->response &&
+            destinations->items[i]->response->n_refused < fewest)
+            fewest = destinations->items[i]->response->n_refused;
     return fewest;
 }
 
-bool keepers_count_on(const struct keepers *keepers, const struct keeper *keeper)
+bool log_destinations_is_copy(const struct log_destinations *destinations,
+                              const struct log_destination *destination)
 {
-    return keeper->answer && keeper->answer->n_refused == fewest_refused(keepers);
+    return destination->response &&
+           destination->response->n_refused == fewest_refused(destinations);
 }
 
-/* The managers that have the lines, or will probably soon. */
+/* The managers that have the lines, or probably will soon. */
 struct copies {
-    const char *zones[DIRECTORY_MAX]; /* NULL: not known yet. */
+    const char *zones[MANAGER_LIST_MAX]; /* NULL if not known yet. */
     size_t count;
 };
 
-static struct copies find_copies(const struct keepers *keepers, bool with_expected)
+static struct copies find_copies(const struct log_destinations *destinations, bool with_expected)
 {
     struct copies copies = {.count = 0};
 
-    for (size_t i = 0; i < keepers->count; i++) {
-        const struct keeper *keeper = keepers->items[i];
+    for (size_t i = 0; i < destinations->count; i++) {
+        const struct log_destination *destination = destinations->items[i];
 
-        if (keepers_count_on(keepers, keeper) || (with_expected && keeper->state == KEEPER_ASKED))
-            copies.zones[copies.count++] = keeper->zone;
+        if (log_destinations_is_copy(destinations, destination) ||
+            (with_expected && destination->state == DESTINATION_PENDING))
+            copies.zones[copies.count++] = destination->zone;
     }
     return copies;
 }
 
-/* Are they all known to be in this zone? */
+/* Return whether all copies are known to be in this zone. */
 static bool are_all_in(const struct copies *copies, const char *zone)
 {
     for (size_t i = 0; i < copies->count; i++)
@@ -125,67 +131,71 @@ static bool are_all_in(const struct copies *copies, const char *zone)
     return copies->count > 0;
 }
 
-static bool is_shunned(const struct keeper *keeper)
+static bool is_avoided(const struct log_destination *destination)
 {
-    return keeper->calls > 0 || keeper->shunned_until_ms > clock_steady_ms();
+    return destination->calls > 0 || destination->avoid_until_ms > clock_steady_ms();
 }
 
 /* Lower is better. */
-static uint64_t cost_of(const struct keepers *keepers, const struct copies *copies,
-                        const struct keeper *keeper)
+static uint64_t cost_of(const struct log_destinations *destinations, const struct copies *copies,
+                        const struct log_destination *destination)
 {
-    return (uint64_t)is_shunned(keeper) << 33 | (uint64_t)are_all_in(copies, keeper->zone) << 32 |
-           rank_of(keepers, keeper->address);
+    return (uint64_t)is_avoided(destination) << 33 |
+           (uint64_t)are_all_in(copies, destination->zone) << 32 |
+           rank_of(destinations, destination->address);
 }
 
-struct keeper *keepers_choose(struct keepers *keepers)
+struct log_destination *log_destinations_choose(struct log_destinations *destinations)
 {
-    const struct directory *managers = keepers->managers;
-    const struct copies copies = find_copies(keepers, true);
-    struct keeper *best = NULL;
+    const struct manager_list *managers = destinations->managers;
+    const struct copies copies = find_copies(destinations, true);
+    struct log_destination *best = NULL;
 
     for (size_t i = 0; i < managers->count; i++) {
-        struct keeper *keeper = keeper_of(keepers, managers->entries[i].text);
+        struct log_destination *destination =
+            destination_of(destinations, managers->entries[i].text);
 
-        if (keeper && keeper->state == KEEPER_NOT_ASKED &&
-            (!best || cost_of(keepers, &copies, keeper) < cost_of(keepers, &copies, best)))
-            best = keeper;
+        if (destination && destination->state == DESTINATION_NOT_TRIED &&
+            (!best ||
+             cost_of(destinations, &copies, destination) < cost_of(destinations, &copies, best)))
+            best = destination;
     }
     if (!best || copies.count < COPIES)
         return best;
     return are_all_in(&copies, copies.zones[0]) && !are_all_in(&copies, best->zone) &&
-                   !is_shunned(best)
+                   !is_avoided(best)
                ? best
                : NULL;
 }
 
-/* ---- judging */
+/* ---- evaluating */
 
-static size_t count_in_state(const struct keepers *keepers, enum keeper_state state)
+static size_t count_in_state(const struct log_destinations *destinations,
+                             enum destination_state state)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < keepers->count; i++)
-        count += keepers->items[i]->state == state;
+    for (size_t i = 0; i < destinations->count; i++)
+        count += destinations->items[i]->state == state;
     return count;
 }
 
-enum keepers_verdict keepers_judge(const struct keepers *keepers)
+enum log_destinations_verdict log_destinations_evaluate(const struct log_destinations *destinations)
 {
-    const struct copies kept = find_copies(keepers, false);
-    size_t asked = count_in_state(keepers, KEEPER_ASKED);
+    const struct copies stored = find_copies(destinations, false);
+    size_t pending = count_in_state(destinations, DESTINATION_PENDING);
 
-    if (kept.count >= COPIES && (!are_all_in(&kept, kept.zones[0]) || asked == 0))
-        return KEPT_ENOUGH;
-    if (asked + count_in_state(keepers, KEEPER_SLOW) > 0)
-        return KEPT_NOT_YET;
-    return kept.count > 0 ? KEPT_BY_FEW : KEPT_BY_NONE;
+    if (stored.count >= COPIES && (!are_all_in(&stored, stored.zones[0]) || pending == 0))
+        return COPIES_ENOUGH;
+    if (pending + count_in_state(destinations, DESTINATION_SLOW) > 0)
+        return COPIES_PENDING;
+    return stored.count > 0 ? COPIES_TOO_FEW : COPIES_NONE;
 }
 
-void keepers_reset(struct keepers *keepers)
+void log_destinations_reset(struct log_destinations *destinations)
 {
-    for (size_t i = 0; i < keepers->count; i++) {
-        message_free((ProtobufCMessage *)steal(keepers->items[i]->answer));
-        keepers->items[i]->state = KEEPER_NOT_ASKED;
+    for (size_t i = 0; i < destinations->count; i++) {
+        message_free((ProtobufCMessage *)steal(destinations->items[i]->response));
+        destinations->items[i]->state = DESTINATION_NOT_TRIED;
     }
 }

@@ -1,6 +1,6 @@
 /*
- * The managers that a worker sends log lines to (log_shipper.h): which one to ask next, and when
- * the lines that are under way are kept well enough.
+ * The managers that a worker sends log lines to (log_shipper.h). Decides which one to send to next,
+ * and when the lines in flight have enough copies.
  */
 #pragma once
 
@@ -8,49 +8,60 @@
 #include "server/net/grpc/grpc_client.h"
 #include "server/worker/session/manager_list.h"
 
-/* What a manager has done with the lines that are under way. */
-enum keeper_state { KEEPER_NOT_ASKED, KEEPER_ASKED, KEEPER_SLOW, KEEPER_FAILED, KEEPER_ANSWERED };
-
-struct keeper {
-    char *address;
-    char *zone;                 /* As it has said; NULL: not yet. */
-    struct grpc_client *client; /* NULL: not connected. */
-    uint64_t shunned_until_ms;  /* It is asked last until then, by the steady clock. */
-    unsigned calls;             /* A slow one may have some about earlier lines. */
-    bool expects;               /* It has had lines, and lets readers wait for the next ones. */
-    enum keeper_state state;
-    Worker__KeepLinesResponse *answer; /* NULL: it has given none. */
+/* A manager's progress with the lines in flight. */
+enum destination_state {
+    DESTINATION_NOT_TRIED,
+    DESTINATION_PENDING,
+    DESTINATION_SLOW,
+    DESTINATION_FAILED,
+    DESTINATION_RESPONDED
 };
 
-struct keepers {
-    const struct directory *managers; /* Borrowed, as the next. */
+struct log_destination {
+    char *address;
+    char *zone;                 /* As reported by the manager; NULL until then. */
+    struct grpc_client *client; /* NULL if not connected. */
+    uint64_t avoid_until_ms;    /* The manager is tried last until this time (steady clock). */
+    unsigned calls; /* Calls in progress. A slow manager may still have calls for earlier lines. */
+    bool expects_more; /* The manager has received lines, and makes readers wait for the next ones.
+                        */
+    enum destination_state state;
+    Worker__KeepLinesResponse *response; /* NULL if the manager has not responded. */
+};
+
+struct log_destinations {
+    const struct manager_list *managers; /* Borrowed, as is `identity`. */
     const Worker__RegisterRequest *identity;
-    struct keeper *items[DIRECTORY_MAX];
+    struct log_destination *items[MANAGER_LIST_MAX];
     size_t count;
 };
 
-/* Their clients are closed by then. */
-void keepers_fini(struct keepers *keepers);
+/* The destinations' clients must already be closed. */
+void log_destinations_fini(struct log_destinations *destinations);
 
-/* Managers come and go: there is room for as many as the directory has. */
-void keepers_forget_gone(struct keepers *keepers);
+/* Remove destinations that are no longer managers. There is only space for as many as the directory
+ * can hold. */
+void log_destinations_prune(struct log_destinations *destinations);
 
-/* The next manager to ask; NULL: there is no need, or nobody is left. */
-struct keeper *keepers_choose(struct keepers *keepers);
+/* Return the next manager to send to, or NULL if none is needed or none is left. */
+struct log_destination *log_destinations_choose(struct log_destinations *destinations);
 
-/* Does its answer count as a copy? One that refuses more than another has missed changes, as of new
- * tasks, and does not. */
-bool keepers_count_on(const struct keepers *keepers, const struct keeper *keeper);
+/* Return whether the manager's response counts as a copy. It does not if the manager refuses more
+ * than another one, because it has then missed changes such as new tasks. */
+bool log_destinations_is_copy(const struct log_destinations *destinations,
+                              const struct log_destination *destination);
 
-enum keepers_verdict {
-    KEPT_NOT_YET, /* An answer is worth waiting for. */
-    KEPT_ENOUGH,
-    KEPT_BY_FEW,
-    KEPT_BY_NONE,
+enum log_destinations_verdict {
+    COPIES_PENDING, /* A pending response is worth waiting for. */
+    COPIES_ENOUGH,
+    COPIES_TOO_FEW,
+    COPIES_NONE,
 };
 
-/* When nobody is left to choose. Slow managers are waited for only while copies are missing. */
-enum keepers_verdict keepers_judge(const struct keepers *keepers);
+/* Evaluate the copies once no manager is left to choose. Slow managers are waited for only while
+ * copies are missing. */
+enum log_destinations_verdict
+log_destinations_evaluate(const struct log_destinations *destinations);
 
-/* Nobody has been asked. */
-void keepers_reset(struct keepers *keepers);
+/* Reset all destinations to DESTINATION_NOT_TRIED. */
+void log_destinations_reset(struct log_destinations *destinations);

@@ -14,7 +14,9 @@
 
 enum {
     NAME_BYTES = PATH_MAX,
-    SET_BACK_MS = 60000, /* Marks wait for a clock that was set back by less: lines keep order. */
+    /* If the clock is set back by less than this, marks wait for it to catch up, so that lines stay
+     * in order. */
+    SET_BACK_MS = 60000,
 };
 
 static void name_of(const struct log_file *file, uint32_t age, char out[NAME_BYTES])
@@ -45,14 +47,14 @@ static void open_marks(struct log_file *file)
     file->marks = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0640);
 }
 
-void log_file_keep_marks(struct log_file *file, uint64_t (*now_ms)(void))
+void log_file_enable_marks(struct log_file *file, uint64_t (*now_ms)(void))
 {
     file->now_ms = now_ms;
     open_marks(file);
 }
 
-/* Remove the oldest file before its marks: readers take a file that is there without marks for one
- * that never had any. */
+/* Remove the oldest file before its marks: readers assume that an existing file without marks never
+ * had any. */
 static void remove_oldest(const struct log_file *file)
 {
     scope(text_free) char *marks = NULL;
@@ -66,7 +68,8 @@ static void remove_oldest(const struct log_file *file)
     unlink(marks);
 }
 
-/* Let what is written next have the present time. False: that cannot be noted. */
+/* Give the next bytes the current time, writing a mark if necessary. Return false if the mark
+ * cannot be written. */
 static bool mark(struct log_file *file)
 {
     struct log_mark next = {file->size, file->position, file->lines, file->now_ms()};
@@ -88,7 +91,7 @@ static bool mark(struct log_file *file)
 
 /* ---- files */
 
-static void begin(struct log_file *file)
+static void open_newest(struct log_file *file)
 {
     char name[NAME_BYTES];
     struct stat st;
@@ -107,7 +110,7 @@ void log_file_open(struct log_file *file, const char *name, uint64_t max_bytes, 
                               .max_files = max_files,
                               .fd = -1,
                               .marks = -1};
-    begin(file);
+    open_newest(file);
 }
 
 void log_file_close(struct log_file *file)
@@ -119,8 +122,8 @@ void log_file_close(struct log_file *file)
     *file = (struct log_file){.fd = -1, .marks = -1};
 }
 
-/* Rename the files and begin a new one. Readers have the old ones open, and go on with the next
- * newer. */
+/* Rename the files and start a new one. Readers have the old ones open, and continue with the next
+ * newer one. */
 static void rotate(struct log_file *file)
 {
     char older[NAME_BYTES], newer[NAME_BYTES];
@@ -133,12 +136,12 @@ static void rotate(struct log_file *file)
         rename(newer, older);
     }
     file_close(file->fd);
-    begin(file);
+    open_newest(file);
     if (file->size >= file->max_bytes && ftruncate(file->fd, 0) < 0) {
         file_close(file->fd);
         file->fd = -1;
     }
-    file->size = 0; /* Even if it could not be renamed: it was emptied then. */
+    file->size = 0; /* Even if it could not be renamed, because it was then truncated. */
 }
 
 /* ---- writing */
@@ -172,13 +175,13 @@ static void put(struct log_file *file, const char *text, size_t len)
     }
 }
 
-static void tell_lost(struct log_file *file)
+static void write_loss_notice(struct log_file *file)
 {
     char text[96];
     uint64_t lost = file->lost;
 
     if (file->fd < 0)
-        begin(file);
+        open_newest(file);
     file->lost = 0;
     put(file, text,
         (size_t)snprintf(text, sizeof text,
@@ -193,51 +196,51 @@ static uint64_t used(const struct log_file *file)
     return file->size > file->marks_size ? file->size : file->marks_size;
 }
 
-/* How many bytes of the text belong in the present file; 0: begin a new one. */
-static size_t fitting(const struct log_file *file, const char *text, size_t len)
+/* Return how many bytes of `text` belong in the current file, or 0 to start a new file. */
+static size_t bytes_that_fit(const struct log_file *file, const char *text, size_t len)
 {
     uint64_t size = used(file);
-    uint64_t room = size < file->max_bytes ? file->max_bytes - size : 0;
-    uint64_t most = size < 2 * file->max_bytes ? 2 * file->max_bytes - size : 0;
+    uint64_t space = size < file->max_bytes ? file->max_bytes - size : 0;
+    uint64_t hard_limit = size < 2 * file->max_bytes ? 2 * file->max_bytes - size : 0;
     const char *end;
 
-    if (file->max_bytes == 0 || len <= room)
+    if (file->max_bytes == 0 || len <= space)
         return len;
-    end = room ? memrchr(text, '\n', room) : NULL;
+    end = space ? memrchr(text, '\n', space) : NULL;
     if (end)
         return (size_t)(end - text) + 1;
     if (!file->is_in_line && file->size > 0)
         return 0;
-    end = memchr(text, '\n', len); /* The rest of a line that this file began. */
+    end = memchr(text, '\n', len); /* Finish the line that this file started. */
     len = end ? (size_t)(end - text) + 1 : len;
-    return len < most ? len : most;
+    return len < hard_limit ? len : hard_limit;
 }
 
 void log_file_write(struct log_file *file, const char *text, size_t len)
 {
     if (file->lost)
-        tell_lost(file);
+        write_loss_notice(file);
     while (len > 0) {
-        size_t now = file->lost ? len : fitting(file, text, len);
+        size_t count = file->lost ? len : bytes_that_fit(file, text, len);
 
-        if (now == 0)
+        if (count == 0)
             rotate(file);
         else if (file->lost)
-            lose(file, now);
+            lose(file, count);
         else
-            put(file, text, now);
-        text += now;
-        len -= now;
+            put(file, text, count);
+        text += count;
+        len -= count;
     }
 }
 
-uint64_t log_file_next_removal(const struct log_file *file, uint64_t room)
+uint64_t log_file_next_removal(const struct log_file *file, uint64_t space)
 {
     uint64_t kept = 0;
     char name[NAME_BYTES];
     struct stat st;
 
-    if (file->max_bytes == 0 || used(file) + room <= file->max_bytes)
+    if (file->max_bytes == 0 || used(file) + space <= file->max_bytes)
         return 0;
     for (uint32_t age = 0; age + 1 < file->max_files; age++) {
         name_of(file, age, name);

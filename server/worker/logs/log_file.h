@@ -4,9 +4,9 @@
  *   NAME.log       the newest
  *   NAME.1.log     the one before, and so on, up to max_files in all
  *
- * A file ends with a whole line, so it may exceed max_bytes by the rest of a line, but never reach
- * twice that. What cannot be written, as on a full disk, is counted, and the log says so where it
- * goes on.
+ * A file ends with a whole line, so it may exceed max_bytes by the rest of a line, but never
+ * reaches twice that. Bytes that cannot be written, for example on a full disk, are counted, and a
+ * notice is written when the log resumes.
  */
 #pragma once
 
@@ -16,39 +16,40 @@
 
 #include "server/worker/logs/log_marks.h"
 
-/* Most characters of a container's name in NAME: file names have at most 255. */
+/* Maximum characters of a container's name in NAME, because file names are limited to 255. */
 enum { LOG_CONTAINER_CHARS = 230 };
 
 struct log_file {
     char *name;
-    uint64_t max_bytes; /* Of each file; 0: no limit. */
+    uint64_t max_bytes; /* Per file; 0 for no limit. */
     uint32_t max_files; /* At least 1. */
-    int fd;             /* -1: it could not be opened. */
+    int fd;             /* -1 if the file could not be opened. */
     uint64_t size;
     uint64_t lost;   /* Bytes that could not be written since the last success. */
-    bool is_in_line; /* The last byte written was no newline. */
+    bool is_in_line; /* The last byte written was not a newline. */
 
-    uint64_t (*now_ms)(void); /* NULL: it has no marks, and the rest means nothing. */
-    int marks;                /* Of the newest file; -1: not open. */
+    uint64_t (*now_ms)(void); /* NULL if the file has no marks; the fields below are then unused. */
+    int marks;                /* The newest file's marks; -1 if not open. */
     uint64_t marks_size;
-    uint64_t position, lines; /* Bytes and ends of lines that were written, to all files. */
+    uint64_t position, lines; /* Bytes and newlines written to all files so far. */
     uint64_t marked_ms;       /* The time of the last mark. */
 };
 
-/* Open the newest file, or make it. Copies name, which may be a path. */
+/* Open the newest file, creating it if necessary. Copies `name`, which may be a path. */
 void log_file_open(struct log_file *file, const char *name, uint64_t max_bytes, uint32_t max_files);
 void log_file_close(struct log_file *file);
 
-/* Before the first write: keep marks (log_marks.h) by this clock. A file is also full when its
- * marks have max_bytes, and text whose mark cannot be written is lost. */
-void log_file_keep_marks(struct log_file *file, uint64_t (*now_ms)(void));
+/* Enable marks (log_marks.h) with this clock; call before the first write. A file is then also full
+ * when its marks reach max_bytes, and text whose mark cannot be written is lost. */
+void log_file_enable_marks(struct log_file *file, uint64_t (*now_ms)(void));
 
 void log_file_write(struct log_file *file, const char *text, size_t len);
 
-/* If the newest file has less room than this: how many bytes the output had up to the end of the
- * file that the next rotation removes. 0: it has the room, or no file would be removed. */
-uint64_t log_file_next_removal(const struct log_file *file, uint64_t room);
+/* If the newest file has less than `space` bytes left, return the output's position at the end of
+ * the file that the next rotation removes. Return 0 if there is enough space or no file would be
+ * removed. */
+uint64_t log_file_next_removal(const struct log_file *file, uint64_t space);
 
-/* Read the end of what was written behind the first `from` bytes of the newest file. Fills out,
- * returns the count of bytes. */
+/* Read the tail of what follows the first `from` bytes of the newest file into `out`. Return the
+ * number of bytes read. */
 size_t log_file_tail(const struct log_file *file, uint64_t from, char *out, size_t size);

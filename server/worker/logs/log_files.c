@@ -13,16 +13,16 @@
 #include "storage/files/file.h"
 
 enum {
-    AGES_MAX = 100, /* Most rotated files of a stream. */
+    AGES_MAX = 100, /* Maximum rotated files per stream. */
     SCAN_BYTES = 16 << 10,
 };
 
 /* One container's stream. */
 struct source {
     char *container;
-    int fd;                /* -1: not open yet. */
-    bool is_late;          /* Its log appeared after the first read: ignore `tail`. */
-    struct log_place from; /* Where to resume; file 0: nowhere. */
+    int fd;                 /* -1 if not open yet. */
+    bool is_late;           /* The log appeared after the first read, so `tail` does not apply. */
+    struct log_offset from; /* Where to resume; unset if its file is 0. */
 };
 
 struct log_files {
@@ -30,10 +30,10 @@ struct log_files {
     char *container;
     const char *stream;
     int64_t tail;
-    bool is_begun;
+    bool was_scanned;
     struct source sources[LIMIT_CONTAINERS];
     size_t count;
-    size_t turn; /* Which source to read next. */
+    size_t next_source; /* Which source to read next. */
 };
 
 /* ---- files */
@@ -56,8 +56,9 @@ static bool is_same(int one, int other)
            a.st_dev == b.st_dev;
 }
 
-/* Open the next newer file than the one being read; -1: that is the newest. If it was removed, the
- * next is the oldest one left. While files are renamed, one name after the other is absent. */
+/* Open the next newer file after the one being read, or return -1 if that is the newest. If it was
+ * removed, the next is the oldest remaining file. During a rotation, the names go missing one at a
+ * time. */
 static int open_next(const struct log_files *files, const struct source *source)
 {
     int newer = -1;
@@ -78,25 +79,25 @@ static int open_next(const struct log_files *files, const struct source *source)
     return newer;
 }
 
-/* ---- where to begin */
+/* ---- finding the starting point */
 
-/* Seek to the last `*lines` lines. False: the file has fewer; it is at its beginning, and *lines is
- * reduced by its count. */
+/* Seek to the last `*lines` lines. If the file has fewer, seek to its start, subtract its line
+ * count from *lines, and return false. */
 static bool seek_lines(int fd, bool is_newest, int64_t *lines)
 {
-    char room[SCAN_BYTES];
+    char buffer[SCAN_BYTES];
     off_t end = lseek(fd, 0, SEEK_END), at = end;
 
     while (at > 0) {
         size_t len = at < SCAN_BYTES ? (size_t)at : SCAN_BYTES;
 
         at -= (off_t)len;
-        if (pread(fd, room, len, at) != (ssize_t)len)
+        if (pread(fd, buffer, len, at) != (ssize_t)len)
             break;
         for (size_t i = len; i-- > 0;) {
             bool ends_file = is_newest && at + (off_t)i + 1 == end;
 
-            if (room[i] != '\n' || ends_file)
+            if (buffer[i] != '\n' || ends_file)
                 continue;
             if (--*lines > 0)
                 continue;
@@ -108,14 +109,14 @@ static bool seek_lines(int fd, bool is_newest, int64_t *lines)
     return false;
 }
 
-static uint64_t number_of(int fd)
+static uint64_t inode_of(int fd)
 {
     struct stat st;
 
     return fstat(fd, &st) == 0 ? st.st_ino : 0;
 }
 
-static bool go_on(const struct log_files *files, struct source *source)
+static bool resume_source(const struct log_files *files, struct source *source)
 {
     for (unsigned age = 0, absent = 0; age <= AGES_MAX && absent < 2; age++) {
         int fd = open_age(files, source, age);
@@ -123,7 +124,7 @@ static bool go_on(const struct log_files *files, struct source *source)
         absent = fd < 0 ? absent + 1 : 0;
         if (fd < 0)
             continue;
-        if (number_of(fd) == source->from.file) {
+        if (inode_of(fd) == source->from.file) {
             lseek(fd, (off_t)source->from.at, SEEK_SET);
             source->fd = fd;
             return true;
@@ -133,11 +134,11 @@ static bool go_on(const struct log_files *files, struct source *source)
     return false;
 }
 
-static void begin(const struct log_files *files, struct source *source)
+static void open_source(const struct log_files *files, struct source *source)
 {
     int64_t lines = source->is_late || source->from.file ? -1 : files->tail;
 
-    if (source->from.file && go_on(files, source))
+    if (source->from.file && resume_source(files, source))
         return;
     source->fd = open_age(files, source, 0);
     if (source->fd >= 0 && lines == 0) {
@@ -169,8 +170,8 @@ static bool is_known(const struct log_files *files, const char *name, size_t len
     return false;
 }
 
-/* CONTAINER.STREAM.log; names of containers have no dots. */
-static void consider(struct log_files *files, const char *name)
+/* Add a source if `name` is CONTAINER.STREAM.log. Container names have no dots. */
+static void add_if_log(struct log_files *files, const char *name)
 {
     scope(text_free) char *ending = mem_format(".%s.log", files->stream);
     size_t len = strcspn(name, ".");
@@ -182,42 +183,42 @@ static void consider(struct log_files *files, const char *name)
         (strlen(files->container) != len || memcmp(files->container, name, len) != 0))
         return;
     files->sources[files->count++] = (struct source){
-        .container = mem_format("%.*s", (int)len, name), .fd = -1, .is_late = files->is_begun};
+        .container = mem_format("%.*s", (int)len, name), .fd = -1, .is_late = files->was_scanned};
 }
 
-static void look(struct log_files *files)
+static void scan_directory(struct log_files *files)
 {
-    scope(directory_close) DIR *folder = opendir(files->path);
+    scope(directory_close) DIR *stream = opendir(files->path);
 
-    for (const char *entry; (entry = directory_read(folder));)
-        consider(files, entry);
-    files->is_begun = true;
+    for (const char *entry; (entry = directory_read(stream));)
+        add_if_log(files, entry);
+    files->was_scanned = true;
 }
 
 /* ---- reading */
 
-static bool read_some(struct source *source, size_t most, struct buffer *out)
+static bool read_some(struct source *source, size_t max_bytes, struct buffer *out)
 {
-    ssize_t n = read(source->fd, buffer_extend(out, most), most);
+    ssize_t n = read(source->fd, buffer_extend(out, max_bytes), max_bytes);
 
-    out->len -= most - (n > 0 ? (size_t)n : 0);
+    out->len -= max_bytes - (n > 0 ? (size_t)n : 0);
     return n > 0;
 }
 
-static bool read_source(struct log_files *files, struct source *source, size_t most,
+static bool read_source(struct log_files *files, struct source *source, size_t max_bytes,
                         struct buffer *out)
 {
     if (source->fd < 0)
-        begin(files, source);
+        open_source(files, source);
     while (source->fd >= 0) {
         int next;
 
-        if (read_some(source, most, out))
+        if (read_some(source, max_bytes, out))
             return true;
         next = open_next(files, source);
         if (next < 0)
             return false;
-        if (read_some(source, most, out)) { /* Written between the read and the rotation. */
+        if (read_some(source, max_bytes, out)) { /* Written between the read and the rotation. */
             close(next);
             return true;
         }
@@ -227,32 +228,32 @@ static bool read_source(struct log_files *files, struct source *source, size_t m
     return false;
 }
 
-bool log_files_read(struct log_files *files, size_t most, struct buffer *out,
+bool log_files_read(struct log_files *files, size_t max_bytes, struct buffer *out,
                     const char **out_container)
 {
     for (size_t i = 0; i < files->count; i++) {
-        struct source *source = &files->sources[(files->turn + i) % files->count];
+        struct source *source = &files->sources[(files->next_source + i) % files->count];
 
-        if (!read_source(files, source, most, out))
+        if (!read_source(files, source, max_bytes, out))
             continue;
-        files->turn = (files->turn + i) % files->count;
+        files->next_source = (files->next_source + i) % files->count;
         *out_container = source->container;
         return true;
     }
-    look(files); /* More containers may have started. */
+    scan_directory(files); /* More containers may have started. */
     return false;
 }
 
-struct log_place log_files_place(const struct log_files *files)
+struct log_offset log_files_offset(const struct log_files *files)
 {
-    int fd = files->sources[files->turn].fd;
+    int fd = files->sources[files->next_source].fd;
 
-    return (struct log_place){number_of(fd), (uint64_t)lseek(fd, 0, SEEK_CUR)};
+    return (struct log_offset){inode_of(fd), (uint64_t)lseek(fd, 0, SEEK_CUR)};
 }
 
 bool log_files_skip_if_gone(struct log_files *files)
 {
-    int fd = files->sources[files->turn].fd;
+    int fd = files->sources[files->next_source].fd;
     struct stat st;
 
     if (fstat(fd, &st) < 0 || (st.st_nlink > 0 && access(files->path, F_OK) == 0))
@@ -261,7 +262,7 @@ bool log_files_skip_if_gone(struct log_files *files)
     return true;
 }
 
-void log_files_resume(struct log_files *files, const char *container, struct log_place from)
+void log_files_resume(struct log_files *files, const char *container, struct log_offset from)
 {
     for (size_t i = 0; i < files->count; i++)
         if (strcmp(files->sources[i].container, container) == 0 && from.at <= INT64_MAX)
@@ -281,7 +282,7 @@ struct log_files *log_files_new(const struct log_files_config *config)
     files->container = mem_format("%.*s", LOG_CONTAINER_CHARS, config->container);
     files->stream = config->errors ? "stderr" : "stdout";
     files->tail = config->tail;
-    look(files);
+    scan_directory(files);
     return files;
 }
 

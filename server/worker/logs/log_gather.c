@@ -14,17 +14,17 @@
 #include "server/worker/runtime/tree.h"
 
 enum {
-    CALL_BYTES = 1 << 20,     /* Of texts in a call, about. */
-    OUTPUT_BYTES = 128 << 10, /* Of one output among them. */
-    HOLD_MS = 500,            /* After lines were refused. */
+    CALL_BYTES = 1 << 20,     /* Approximate text bytes per call. */
+    OUTPUT_BYTES = 128 << 10, /* Bytes per output in a call. */
+    HOLD_MS = 500,            /* Delay after lines were refused. */
 };
 
 struct shipped_task {
-    char *path; /* Its directory. */
+    char *path; /* The task's directory. */
     Supervise__Shipping *shipping;
     struct log_output *outputs;
-    size_t turn;  /* The output that is read next. */
-    bool is_over; /* No more is written. */
+    size_t turn;    /* The output that is read next. */
+    bool has_ended; /* Nothing more will be written. */
 };
 
 struct log_gather {
@@ -34,8 +34,8 @@ struct log_gather {
     size_t turn;
     uint64_t dropped;
     bool is_behind;
-    bool is_awaited;      /* The last call has promised another. */
-    Worker__Lines *lines; /* Those of the call that is gathered or under way. */
+    bool is_awaited;      /* The last call promised that another would follow. */
+    Worker__Lines *lines; /* The lines of the call that is being gathered or sent. */
 };
 
 /* ---- tasks */
@@ -75,20 +75,22 @@ static bool is_access_log(const struct shipped_task *task)
     return *task->shipping->load_balancer;
 }
 
-/* False: it is nowhere. */
+/* Return false if the log no longer exists. */
 static bool find_access_log(const struct log_gather *gather, struct shipped_task *task)
 {
     if (!task->path)
         task->path = access_log_path(gather->dir, task->shipping->task_id);
-    if (!task->is_over && !access_log_is_open(task->path)) {
-        task->is_over = true;
+    if (!task->has_ended && !access_log_is_open(task->path)) {
+        task->has_ended = true;
+        /* Its last lines may have been written since the last read. */
         for (size_t i = 0; i < task->shipping->n_outputs; i++)
-            task->outputs[i].is_read = false; /* Its last lines may have come since. */
+            task->outputs[i].is_at_end = false;
     }
     return access(task->path, F_OK) == 0;
 }
 
-/* Its directory moves when the task is over. False: it is nowhere. */
+/* Locate the task's directory, which moves when the task ends. Return false if it no longer
+ * exists. */
 static bool find_task(const struct log_gather *gather, struct shipped_task *task)
 {
     scope(text_free) char *running = task_dir_path(gather->dir, task->shipping->task_id);
@@ -102,7 +104,7 @@ static bool find_task(const struct log_gather *gather, struct shipped_task *task
         log_output_rewind(&task->outputs[i]);
     if (task_dir_find(gather->dir, task->shipping->task_id, &task->path) != 0)
         return false;
-    task->is_over = strcmp(task->path, running) != 0;
+    task->has_ended = strcmp(task->path, running) != 0;
     return true;
 }
 
@@ -125,13 +127,13 @@ static void gather_output(struct log_gather *gather, const struct shipped_task *
                           struct log_output *output, uint64_t now_ms)
 {
     const struct log_output_files files = {.path = task->path,
-                                           .is_over = task->is_over,
+                                           .has_ended = task->has_ended,
                                            .share =
                                                is_access_log(task) ? CALL_BYTES : OUTPUT_BYTES};
     Worker__ContainerLines *container = container_new(task, output);
     bool is_wanted = log_output_gather(output, &files, now_ms, container);
 
-    gather->is_behind |= !output->is_read;
+    gather->is_behind |= !output->is_at_end;
     if (!is_wanted) {
         worker__container_lines__free_unpacked(container, NULL);
         return;
@@ -142,14 +144,14 @@ static void gather_output(struct log_gather *gather, const struct shipped_task *
     gather->lines->containers[gather->lines->n_containers++] = container;
 }
 
-/* Add to the call until this room is filled, and return how many bytes that were. Managers refuse a
- * call that is far larger, as all outputs of one task together can be. */
-static size_t gather_task(struct log_gather *gather, struct shipped_task *task, size_t room,
+/* Add to the call until `space` is filled, and return the bytes added. Managers refuse a much
+ * larger call, which all outputs of one task together could produce. */
+static size_t gather_task(struct log_gather *gather, struct shipped_task *task, size_t space,
                           uint64_t now_ms)
 {
-    size_t count = task->shipping->n_outputs, bytes = 0, seen = 0;
+    size_t count = task->shipping->n_outputs, bytes = 0, visited = 0;
 
-    for (; seen < count && bytes < room; seen++) {
+    for (; visited < count && bytes < space; visited++) {
         struct log_output *output = &task->outputs[task->turn];
 
         task->turn = (task->turn + 1) % count;
@@ -157,14 +159,15 @@ static size_t gather_task(struct log_gather *gather, struct shipped_task *task, 
             gather_output(gather, task, output, now_ms);
         bytes += output->bytes;
     }
-    gather->is_behind |= seen < count;
+    gather->is_behind |= visited < count;
+    /* If this fails, lines may be sent twice. */
     if (bytes > 0)
-        (void)shipping_write(gather->dir, task->shipping); /* If not, lines may come twice. */
+        (void)shipping_write(gather->dir, task->shipping);
     return bytes;
 }
 
-/* All lines before this time are in this call or an earlier one. Nobody should wait for those that
- * are refused. */
+/* Return the time before which all lines are in this call or an earlier one. Refused outputs are
+ * ignored, so that readers do not wait for them. */
 static uint64_t all_complete_ms(const struct log_gather *gather, uint64_t now_ms)
 {
     uint64_t ms = now_ms;
@@ -179,13 +182,13 @@ static uint64_t all_complete_ms(const struct log_gather *gather, uint64_t now_ms
     return ms > 0 ? ms : 1;
 }
 
-/* Has all been sent that there will ever be? */
+/* Return whether the task has ended and all its lines have been sent. */
 static bool is_done(const struct shipped_task *task)
 {
     for (size_t i = 0; i < task->shipping->n_outputs; i++)
         if (!log_output_is_sent(&task->outputs[i]))
             return false;
-    return task->is_over;
+    return task->has_ended;
 }
 
 static void drop_task(struct log_gather *gather, size_t index)
@@ -200,15 +203,15 @@ static void drop_task(struct log_gather *gather, size_t index)
 static void compress(const Worker__Lines *lines, struct buffer *out)
 {
     scope(buffer_fini) struct buffer plain = {0};
-    size_t len = worker__lines__get_packed_size(lines), room = ZSTD_compressBound(len), packed;
+    size_t len = worker__lines__get_packed_size(lines), capacity = ZSTD_compressBound(len), packed;
 
     worker__lines__pack(lines, buffer_extend(&plain, len));
-    packed = ZSTD_compress(buffer_extend(out, room), room, plain.base, len, 1);
+    packed = ZSTD_compress(buffer_extend(out, capacity), capacity, plain.base, len, 1);
     must(!ZSTD_isError(packed));
-    out->len -= room - packed;
+    out->len -= capacity - packed;
 }
 
-static void forget_lines(struct log_gather *gather)
+static void free_lines(struct log_gather *gather)
 {
     if (gather->lines)
         worker__lines__free_unpacked(steal(gather->lines), NULL);
@@ -217,21 +220,21 @@ static void forget_lines(struct log_gather *gather)
 bool log_gather_next(struct log_gather *gather, uint64_t now_ms, struct buffer *out)
 {
     bool was_awaited = gather->is_awaited;
-    size_t bytes = 0, seen = 0;
+    size_t bytes = 0, visited = 0;
 
     shipping_each(gather->dir, add_task, gather);
-    forget_lines(gather);
+    free_lines(gather);
     gather->lines = mem_new(Worker__Lines);
     worker__lines__init(gather->lines);
     gather->is_behind = false;
     for (size_t i = gather->count; i-- > 0;)
         if (!find_task(gather, gather->tasks[i]) || is_done(gather->tasks[i]))
             drop_task(gather, i);
-    for (; seen < gather->count && bytes < CALL_BYTES; seen++) {
+    for (; visited < gather->count && bytes < CALL_BYTES; visited++) {
         gather->turn = (gather->turn + 1) % gather->count;
         bytes += gather_task(gather, gather->tasks[gather->turn], CALL_BYTES - bytes, now_ms);
     }
-    gather->is_behind |= seen < gather->count;
+    gather->is_behind |= visited < gather->count;
     gather->is_awaited = gather->lines->n_containers > 0;
     if (gather->is_awaited)
         gather->lines->complete_ms = all_complete_ms(gather, now_ms);
@@ -240,7 +243,7 @@ bool log_gather_next(struct log_gather *gather, uint64_t now_ms, struct buffer *
     return gather->is_awaited || was_awaited;
 }
 
-static void note_task(void *has_task, const char *task_id)
+static void set_has_task(void *has_task, const char *task_id)
 {
     (void)task_id;
     *(bool *)has_task = true;
@@ -251,11 +254,11 @@ bool log_gather_is_idle(const struct log_gather *gather)
     bool has_task = gather->count > 0 || gather->is_awaited;
 
     if (!has_task)
-        shipping_each(gather->dir, note_task, &has_task);
+        shipping_each(gather->dir, set_has_task, &has_task);
     return !has_task;
 }
 
-void log_gather_none(struct buffer *out)
+void log_gather_empty(struct buffer *out)
 {
     const Worker__Lines none = WORKER__LINES__INIT;
 
@@ -267,20 +270,20 @@ bool log_gather_is_behind(const struct log_gather *gather)
     return gather->is_behind;
 }
 
-/* ---- afterwards */
+/* ---- after the call */
 
 static const Worker__RefusedLines *refusal_of(const struct log_output *output,
                                               Worker__RefusedLines *const *refused, size_t count)
 {
     const Worker__RefusedLines *found = NULL;
 
-    for (size_t i = 0; i < count; i++) /* What one manager takes later is not lost. */
+    for (size_t i = 0; i < count; i++) /* Lines that one manager will accept later are not lost. */
         if (refused[i]->container == output->index && (!found || refused[i]->later))
             found = refused[i];
     return found;
 }
 
-static void settle_output(struct log_gather *gather, struct log_output *output, uint64_t now_ms,
+static void commit_output(struct log_gather *gather, struct log_output *output, uint64_t now_ms,
                           const Worker__RefusedLines *refusal, uint64_t *out_lost)
 {
     if (refusal && refusal->later) {
@@ -291,10 +294,10 @@ static void settle_output(struct log_gather *gather, struct log_output *output, 
     *out_lost += refusal ? output->events : 0;
     gather->dropped += output->dropped;
     output->held_until_ms = 0;
-    log_output_settle(output);
+    log_output_commit(output);
 }
 
-void log_gather_settle(struct log_gather *gather, uint64_t now_ms,
+void log_gather_commit(struct log_gather *gather, uint64_t now_ms,
                        Worker__RefusedLines *const *refused, size_t refused_count,
                        uint64_t *out_lost)
 {
@@ -304,7 +307,7 @@ void log_gather_settle(struct log_gather *gather, uint64_t now_ms,
             struct log_output *output = &gather->tasks[i]->outputs[j];
 
             if (log_output_is_in_call(output))
-                settle_output(gather, output, now_ms, refusal_of(output, refused, refused_count),
+                commit_output(gather, output, now_ms, refusal_of(output, refused, refused_count),
                               out_lost);
         }
 }
@@ -338,7 +341,7 @@ void log_gather_free(struct log_gather *gather)
     for (size_t i = 0; i < gather->count; i++)
         task_free(gather->tasks[i]);
     free(gather->tasks);
-    forget_lines(gather);
+    free_lines(gather);
     free(gather->dir);
     free(gather);
 }

@@ -16,9 +16,10 @@
 
 enum {
     LINE_BYTES = 16 << 10, /* Longer lines are split, as in Docker. */
-    PATIENCE_MS = 100,     /* For a journal that does not read; the container waits meanwhile. */
-    PAUSE_MS = 1000,       /* Without another attempt after that. */
-    PRIORITY_ERROR = 3,    /* syslog's. */
+    /* Send timeout for a journal that does not read. The container waits meanwhile. */
+    SEND_TIMEOUT_MS = 100,
+    PAUSE_MS = 1000,    /* No further attempts for this long after a failure. */
+    PRIORITY_ERROR = 3, /* The syslog priority. */
     PRIORITY_INFO = 6,
 };
 
@@ -26,18 +27,18 @@ struct log_journal {
     struct log_sink sink; /* Must be first. */
     struct sockaddr_un journal;
     int socket;
-    char *fields;       /* Those before the message, equal for all entries. */
+    char *fields;       /* The fields before the message, which are the same for all entries. */
     struct buffer line; /* An unfinished line. */
-    uint64_t again_ms;  /* When to try the journal again. */
+    uint64_t retry_ms;  /* When to try the journal again. */
 };
 
-bool log_journal_is_there(void)
+bool log_journal_is_available(void)
 {
     return access(LOG_JOURNAL, W_OK) == 0;
 }
 
-/* Send an entry: a datagram with lines of "FIELD=text", as sd_journal_send() writes texts without
- * newlines. */
+/* Send an entry as a datagram of "FIELD=text" lines, the format that sd_journal_send() uses for
+ * strings without newlines. */
 static void send_entry(struct log_journal *self, const char *text, size_t len)
 {
     struct iovec parts[] = {{self->fields, strlen(self->fields)}, {(char *)text, len}, {"\n", 1}};
@@ -46,13 +47,13 @@ static void send_entry(struct log_journal *self, const char *text, size_t len)
                                    .msg_iov = parts,
                                    .msg_iovlen = 3};
 
-    if (clock_steady_ms() < self->again_ms)
+    if (clock_steady_ms() < self->retry_ms)
         return;
     if (sendmsg(self->socket, &message, MSG_NOSIGNAL) < 0)
-        self->again_ms = clock_steady_ms() + PAUSE_MS;
+        self->retry_ms = clock_steady_ms() + PAUSE_MS;
 }
 
-/* Send so many bytes of the unfinished line. */
+/* Send the first `len` bytes of the buffered line. */
 static void send_line(struct log_journal *self, size_t len)
 {
     if (len == 0)
@@ -97,14 +98,14 @@ static void journal_close(struct log_sink *sink)
 
 struct log_sink *log_journal_open(const char *path, const struct log_source *source)
 {
-    const struct timeval patience = {.tv_usec = PATIENCE_MS * 1000};
+    const struct timeval timeout = {.tv_usec = SEND_TIMEOUT_MS * 1000};
     struct log_journal *self = mem_new(struct log_journal);
 
     self->sink = (struct log_sink){journal_write, journal_close};
     self->journal.sun_family = AF_UNIX;
     snprintf(self->journal.sun_path, sizeof self->journal.sun_path, "%s", path);
     self->socket = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    setsockopt(self->socket, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    setsockopt(self->socket, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
     self->fields = mem_format("PRIORITY=%d\nSYSLOG_IDENTIFIER=%s\nCONTAINER_NAME=%s\n"
                               "CONTAINER_ID=%.12s\nCONTAINER_ID_FULL=%s\nCAIS_TASK_ID=%s\nMESSAGE=",
                               !strcmp(source->name, "stderr") ? PRIORITY_ERROR : PRIORITY_INFO,

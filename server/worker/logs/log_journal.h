@@ -13,9 +13,9 @@
 
 #define LOG_JOURNAL "/run/systemd/journal/socket"
 
-/* Whether this machine has a journal. */
-bool log_journal_is_there(void);
+/* Return whether this machine has a journal. */
+bool log_journal_is_available(void);
 
-/* path: the journal's socket. Gives. Lines that the journal does not take in time are dropped
- * there; the log files have them. */
+/* `path` is the journal's socket. The caller closes the result. Lines that the journal does not
+ * accept in time are not sent to it, but are still in the log files. */
 struct log_sink *log_journal_open(const char *path, const struct log_source *source);

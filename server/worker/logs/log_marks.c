@@ -10,9 +10,9 @@
 
 char *log_marks_path(const char *name, uint64_t inode)
 {
-    const size_t most = NAME_MAX - strlen(".18446744073709551615.marks");
+    const size_t max_chars = NAME_MAX - strlen(".18446744073709551615.marks");
     const char *slash = strrchr(name, '/'), *base = slash ? slash + 1 : name;
-    int len = (int)(base - name) + (int)strnlen(base, most);
+    int len = (int)(base - name) + (int)strnlen(base, max_chars);
 
     return mem_format("%.*s.%" PRIu64 ".marks", len, name, inode);
 }

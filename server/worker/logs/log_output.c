@@ -9,8 +9,8 @@
 #include "server/worker/logs/log_marks.h"
 
 enum {
-    LINE_BYTES = 256 << 10, /* Longer ones are split. */
-    QUIET_MS = 500,         /* After this no more lines of an event are waited for. */
+    LINE_BYTES = 256 << 10, /* Longer lines are split. */
+    QUIET_MS = 500, /* An event is considered complete after this long without more lines. */
 };
 
 void log_output_init(struct log_output *output, Supervise__ShippedOutput *sent)
@@ -18,7 +18,7 @@ void log_output_init(struct log_output *output, Supervise__ShippedOutput *sent)
     scope(text_free) char *problem = NULL;
 
     *output = (struct log_output){.sent = sent};
-    if (*sent->begins) /* One that is malformed was refused, but by older managers. */
+    if (*sent->begins) /* Only older managers accept a malformed pattern. */
         (void)log_events_parse(sent->begins, &output->begins, &problem);
 }
 
@@ -40,13 +40,14 @@ static void add_line(Worker__ContainerLines *container, uint64_t ms, uint64_t po
     line->position = position;
     line->text.len = len;
     line->text.data = mem_copy(text, len);
-    if ((container->n_lines & (container->n_lines + 1)) == 0) /* Room for twice as many. */
+    if ((container->n_lines & (container->n_lines + 1)) == 0) /* Double the capacity. */
         container->lines =
             mem_resize(container->lines, 2 * (container->n_lines + 1), sizeof *container->lines);
     container->lines[container->n_lines++] = line;
 }
 
-/* How long the first event of a text is, with the end of its last line; 0: more may come. */
+/* Return the length of the first event in `text`, including its last newline, or 0 if more of it
+ * may follow. */
 static size_t event_len(const struct pattern *begins, struct bytes text, bool is_last)
 {
     const char *base = text.base;
@@ -67,7 +68,8 @@ static size_t event_len(const struct pattern *begins, struct bytes text, bool is
     return !is_last && end < LINE_BYTES ? 0 : end;
 }
 
-/* When this byte of what the reader holds was written. Without marks it is the time of the call. */
+/* Return when the byte at `offset` in the reader was written. Without marks, use the time of the
+ * call. */
 static uint64_t time_of(const struct log_output *output, size_t offset, uint64_t call_ms)
 {
     uint64_t ms = log_reader_time_ms(output->reader, offset);
@@ -75,8 +77,9 @@ static uint64_t time_of(const struct log_output *output, size_t offset, uint64_t
     return ms > 0 ? ms : call_ms;
 }
 
-/* Where files are gone an event says so. Its id is that of the last byte that went with them. */
-static void tell_gap(struct log_output *output, uint64_t call_ms, Worker__ContainerLines *container)
+/* If files were lost here, add an event that reports it. Its id is that of the last lost byte. */
+static void report_gap(struct log_output *output, uint64_t call_ms,
+                       Worker__ContainerLines *container)
 {
     uint64_t lines = log_reader_skip_gap(output->reader);
     scope(text_free) char *text = NULL;
@@ -84,15 +87,15 @@ static void tell_gap(struct log_output *output, uint64_t call_ms, Worker__Contai
     if (lines == 0)
         return;
     text = mem_format("[cais: %" PRIu64 " lines were dropped before they could be sent]", lines);
-    add_line(container, time_of(output, 0, call_ms), log_reader_spot(output->reader).position - 1,
+    add_line(container, time_of(output, 0, call_ms), log_reader_cursor(output->reader).position - 1,
              text, strlen(text));
     output->dropped += lines;
 }
 
-/* Move whole events from the reader to the call. Empty ones are passed over, as in AWS. An event
- * has the time of its end, so that none comes long after its time. */
-static void cut_events(struct log_output *output, bool is_last, uint64_t call_ms,
-                       Worker__ContainerLines *container)
+/* Move whole events from the reader to the call. Empty ones are skipped, as in AWS. An event gets
+ * the time of its end, so that it never arrives long after its timestamp. */
+static void split_events(struct log_output *output, bool is_last, uint64_t call_ms,
+                         Worker__ContainerLines *container)
 {
     struct log_reader *reader = output->reader;
 
@@ -100,7 +103,7 @@ static void cut_events(struct log_output *output, bool is_last, uint64_t call_ms
         struct bytes text;
         size_t step, len;
 
-        tell_gap(output, call_ms, container);
+        report_gap(output, call_ms, container);
         text = log_reader_text(reader);
         step = event_len(output->begins, text, is_last || text.len < log_reader_len(reader));
         if (step == 0)
@@ -109,7 +112,7 @@ static void cut_events(struct log_output *output, bool is_last, uint64_t call_ms
         len = ((const char *)text.base)[step - 1] == '\n' ? step - 1 : step;
         if (len > 0)
             add_line(container, time_of(output, step - 1, call_ms),
-                     log_reader_spot(reader).position, text.base, len);
+                     log_reader_cursor(reader).position, text.base, len);
         log_reader_consume(reader, step);
         output->bytes += step;
     }
@@ -117,30 +120,31 @@ static void cut_events(struct log_output *output, bool is_last, uint64_t call_ms
 
 /* ---- calls */
 
-/* Read until there is enough, or no more. What may have been sent before is read alone, so that it
- * is cut into the same events. Returns whether it is that. */
+/* Read until there is enough or nothing more. Text that may have been sent before is read on its
+ * own, so that it is split into the same events. Return whether this is such a resend. */
 static bool read_output(struct log_output *output, const struct log_output_files *files,
                         uint64_t now_ms)
 {
     const Supervise__ShippedOutput *sent = output->sent;
-    const struct log_spot from = {{sent->file, sent->at}, sent->position, sent->lines};
-    bool is_again = sent->sending_bytes > 0;
+    const struct log_cursor from = {{sent->file, sent->at}, sent->position, sent->lines};
+    bool is_resend = sent->sending_bytes > 0;
     size_t before;
 
     if (!output->reader)
         output->reader = log_reader_new(files->path, sent->container, sent->errors, from);
     before = log_reader_len(output->reader);
-    if (is_again) {
+    if (is_resend) {
         log_reader_fill(output->reader, (size_t)sent->sending_bytes);
-        is_again = log_reader_text(output->reader).len == sent->sending_bytes; /* Or files went. */
+        /* Not if files were lost meanwhile. */
+        is_resend = log_reader_text(output->reader).len == sent->sending_bytes;
     }
-    output->is_read = !is_again && !log_reader_fill(output->reader, before + files->share);
+    output->is_at_end = !is_resend && !log_reader_fill(output->reader, before + files->share);
     if (log_reader_len(output->reader) > before)
         output->grown_ms = now_ms;
-    return is_again;
+    return is_resend;
 }
 
-/* Does the reader hold an event of whole lines, to which more may belong? */
+/* Return whether the reader holds an event of whole lines to which more lines may belong. */
 static bool has_open_event(const struct log_output *output)
 {
     struct bytes text = log_reader_text(output->reader);
@@ -148,10 +152,11 @@ static bool has_open_event(const struct log_output *output)
     return output->begins && text.len > 0 && ((const char *)text.base)[text.len - 1] == '\n';
 }
 
-/* The oldest time that a later event may have. newest_ms: of the last byte that was read. */
+/* Return the earliest time that a later event can have. `newest_ms` is the time of the last byte
+ * read. */
 static uint64_t complete_ms(const struct log_output *output, uint64_t newest_ms, uint64_t now_ms)
 {
-    if (!output->is_read || has_open_event(output))
+    if (!output->is_at_end || has_open_event(output))
         return newest_ms;
     return now_ms > LOG_MARK_MS ? now_ms - LOG_MARK_MS : now_ms;
 }
@@ -159,14 +164,14 @@ static uint64_t complete_ms(const struct log_output *output, uint64_t newest_ms,
 bool log_output_gather(struct log_output *output, const struct log_output_files *files,
                        uint64_t now_ms, Worker__ContainerLines *container)
 {
-    bool is_again = read_output(output, files, now_ms);
+    bool is_resend = read_output(output, files, now_ms);
     bool is_quiet = has_open_event(output) && output->grown_ms + QUIET_MS <= now_ms;
-    uint64_t call_ms = is_again ? output->sent->sending_ms : now_ms;
+    uint64_t call_ms = is_resend ? output->sent->sending_ms : now_ms;
     size_t len = log_reader_len(output->reader);
     uint64_t newest_ms = len > 0 ? time_of(output, len - 1, call_ms) : call_ms;
 
-    cut_events(output, is_again || is_quiet || (files->is_over && output->is_read), call_ms,
-               container);
+    split_events(output, is_resend || is_quiet || (files->has_ended && output->is_at_end), call_ms,
+                 container);
     output->complete_ms = complete_ms(output, newest_ms, now_ms);
     output->events = container->n_lines;
     output->sent->sending_ms = container->sent_ms = call_ms;
@@ -179,13 +184,13 @@ bool log_output_is_in_call(const struct log_output *output)
     return output->bytes > 0 || output->events > 0;
 }
 
-void log_output_settle(struct log_output *output)
+void log_output_commit(struct log_output *output)
 {
     Supervise__ShippedOutput *sent = output->sent;
-    const struct log_spot spot = log_reader_spot(output->reader);
+    const struct log_cursor spot = log_reader_cursor(output->reader);
 
-    sent->file = spot.place.file;
-    sent->at = spot.place.at;
+    sent->file = spot.offset.file;
+    sent->at = spot.offset.at;
     sent->position = spot.position;
     sent->lines = spot.lines;
     sent->sending_ms = sent->sending_bytes = 0;
@@ -196,10 +201,11 @@ void log_output_rewind(struct log_output *output)
 {
     log_reader_free(steal(output->reader));
     output->bytes = output->events = output->dropped = 0;
-    output->is_read = false;
+    output->is_at_end = false;
 }
 
 bool log_output_is_sent(const struct log_output *output)
 {
-    return output->is_read && !log_output_is_in_call(output) && log_reader_len(output->reader) == 0;
+    return output->is_at_end && !log_output_is_in_call(output) &&
+           log_reader_len(output->reader) == 0;
 }

@@ -9,29 +9,29 @@
 #include "server/worker/logs/log_marks.h"
 #include "storage/files/file.h"
 
-/* Text of one file that has one time. */
+/* A run of text from one file with one timestamp. */
 struct piece {
     size_t offset, len; /* In the reader's text. */
-    struct log_spot spot;
+    struct log_cursor cursor;
     uint64_t time_ms;
-    bool is_behind_gap;
+    bool follows_gap;
 };
 
 struct log_reader {
     struct log_files *files;
     char *name; /* For log_marks_path(). */
-    int marks;  /* Of the file that was read last; -1: it has none. */
+    int marks;  /* The marks of the file that was read last; -1 if it has none. */
     uint64_t marked_file;
     struct buffer text;
-    size_t consumed; /* Of the text. */
+    size_t consumed; /* Bytes of `text` that have been consumed. */
     struct piece *pieces;
-    size_t first, count, cap; /* Those before `first` are consumed. */
-    struct log_spot spot;     /* Behind what is consumed. */
-    struct log_spot end;      /* Behind what is read. */
-    size_t gap;               /* The offset of the next one; SIZE_MAX: none is known. */
+    size_t first, count, cap; /* Pieces before `first` have been consumed. */
+    struct log_cursor cursor; /* Position after the consumed text. */
+    struct log_cursor end;    /* Position after the text read so far. */
+    size_t gap;               /* Offset of the next gap; SIZE_MAX if none is known. */
 };
 
-/* The marks stay open, as the log file does, also when both are removed. */
+/* Like the log file, the marks stay open even after both are removed. */
 static void open_marks(struct log_reader *reader, uint64_t file)
 {
     scope(text_free) char *path = NULL;
@@ -44,19 +44,19 @@ static void open_marks(struct log_reader *reader, uint64_t file)
     reader->marked_file = file;
 }
 
-/* File systems give the number of a removed file to the next new one. */
-static bool is_other_file(struct log_reader *reader, const struct log_spot *spot)
+/* File systems reuse the inode number of a removed file for the next new one. */
+static bool is_other_file(struct log_reader *reader, const struct log_cursor *cursor)
 {
     struct log_mark mark;
     uint64_t until;
 
-    open_marks(reader, spot->place.file);
-    return log_marks_find(reader->marks, spot->place.at, &mark, &until) &&
-           mark.position + (spot->place.at - mark.at) != spot->position;
+    open_marks(reader, cursor->offset.file);
+    return log_marks_find(reader->marks, cursor->offset.at, &mark, &until) &&
+           mark.position + (cursor->offset.at - mark.at) != cursor->position;
 }
 
 struct log_reader *log_reader_new(const char *path, const char *container, bool errors,
-                                  struct log_spot from)
+                                  struct log_cursor from)
 {
     const struct log_files_config config = {
         .path = path, .container = container, .errors = errors, .tail = -1};
@@ -66,11 +66,11 @@ struct log_reader *log_reader_new(const char *path, const char *container, bool 
     reader->files = log_files_new(&config);
     reader->name = mem_format("%s/%s.%s", path, name, errors ? "stderr" : "stdout");
     reader->marks = -1;
-    reader->spot = reader->end = from;
+    reader->cursor = reader->end = from;
     reader->gap = SIZE_MAX;
-    if (from.place.file && !is_other_file(reader, &from))
-        log_files_resume(reader->files, name, from.place);
-    reader->marked_file = 0; /* The number is not safe from reuse until its log file is open. */
+    if (from.offset.file && !is_other_file(reader, &from))
+        log_files_resume(reader->files, name, from.offset);
+    reader->marked_file = 0; /* The inode number can be reused until its log file is open. */
     return reader;
 }
 
@@ -88,25 +88,28 @@ void log_reader_free(struct log_reader *reader)
 
 /* ---- reading */
 
-/* Note the piece that begins at this offset of the text and this place. Returns its length. */
-static size_t add_piece(struct log_reader *reader, size_t offset, struct log_place place)
+/* Record the piece that starts at `offset` in the text and at `file_offset` in its file. Return its
+ * length. */
+static size_t add_piece(struct log_reader *reader, size_t offset, struct log_offset file_offset)
 {
-    struct piece piece = {.offset = offset, .len = reader->text.len - offset, .spot = reader->end};
+    struct piece piece = {
+        .offset = offset, .len = reader->text.len - offset, .cursor = reader->end};
     struct log_mark mark;
     uint64_t until;
 
-    piece.spot.place = place;
-    if (log_marks_find(reader->marks, place.at, &mark, &until)) {
-        piece.len = until - place.at < piece.len ? (size_t)(until - place.at) : piece.len;
+    piece.cursor.offset = file_offset;
+    if (log_marks_find(reader->marks, file_offset.at, &mark, &until)) {
+        piece.len =
+            until - file_offset.at < piece.len ? (size_t)(until - file_offset.at) : piece.len;
         piece.time_ms = mark.time_ms;
-        piece.is_behind_gap = mark.at == place.at && mark.position > reader->end.position;
+        piece.follows_gap = mark.at == file_offset.at && mark.position > reader->end.position;
     }
-    if (piece.is_behind_gap)
-        piece.spot = (struct log_spot){place, mark.position, mark.lines};
-    if (piece.is_behind_gap && reader->gap == SIZE_MAX)
+    if (piece.follows_gap)
+        piece.cursor = (struct log_cursor){file_offset, mark.position, mark.lines};
+    if (piece.follows_gap && reader->gap == SIZE_MAX)
         reader->gap = offset;
-    reader->end.position = piece.spot.position + piece.len;
-    reader->end.lines = piece.spot.lines + log_count_lines(reader->text.base + offset, piece.len);
+    reader->end.position = piece.cursor.position + piece.len;
+    reader->end.lines = piece.cursor.lines + log_count_lines(reader->text.base + offset, piece.len);
     if (reader->count == reader->cap) {
         reader->cap = reader->cap ? 2 * reader->cap : 16;
         reader->pieces = mem_resize(reader->pieces, reader->cap, sizeof piece);
@@ -115,7 +118,7 @@ static size_t add_piece(struct log_reader *reader, size_t offset, struct log_pla
     return piece.len;
 }
 
-/* Give back the room of what is consumed. */
+/* Reclaim the space of consumed text. */
 static void compact(struct log_reader *reader)
 {
     size_t len =
@@ -141,28 +144,30 @@ bool log_reader_fill(struct log_reader *reader, size_t len)
         const char *container;
         bool has_more =
             log_files_read(reader->files, len - log_reader_len(reader), &reader->text, &container);
-        struct log_place place;
+        struct log_offset file_offset;
         bool is_new;
 
         if (log_files_count(reader->files) == 0)
             return false;
-        place = log_files_place(reader->files);
-        is_new = place.file != reader->marked_file;
-        open_marks(reader, place.file); /* Of an empty file too: it may be gone by the next time. */
-        /* Without its marks nobody knows how much was lost before a file: it becomes a gap too. */
+        file_offset = log_files_offset(reader->files);
+        is_new = file_offset.file != reader->marked_file;
+        /* Even for an empty file, because the marks may be gone by the next read. */
+        open_marks(reader, file_offset.file);
+        /* Without its marks, the amount lost before a file is unknown, so the file becomes part of
+         * the gap. */
         if (is_new && reader->marks < 0 && log_files_skip_if_gone(reader->files))
             reader->text.len = offset;
         if (!has_more)
             return false;
         while (offset < reader->text.len)
-            offset +=
-                add_piece(reader, offset,
-                          (struct log_place){place.file, place.at - (reader->text.len - offset)});
+            offset += add_piece(reader, offset,
+                                (struct log_offset){file_offset.file,
+                                                    file_offset.at - (reader->text.len - offset)});
     }
     return true;
 }
 
-/* ---- what is held */
+/* ---- buffered text */
 
 size_t log_reader_len(const struct log_reader *reader)
 {
@@ -190,16 +195,16 @@ void log_reader_consume(struct log_reader *reader, size_t len)
 {
     if (len == 0)
         return;
-    reader->spot.position += len;
-    reader->spot.lines += log_count_lines(reader->text.base + reader->consumed, len);
+    reader->cursor.position += len;
+    reader->cursor.lines += log_count_lines(reader->text.base + reader->consumed, len);
     reader->consumed += len;
     for (; reader->first < reader->count; reader->first++) {
         const struct piece *piece = &reader->pieces[reader->first];
 
         if (piece->offset >= reader->consumed)
             return;
-        reader->spot.place = piece->spot.place;
-        reader->spot.place.at += reader->consumed - piece->offset;
+        reader->cursor.offset = piece->cursor.offset;
+        reader->cursor.offset.at += reader->consumed - piece->offset;
         if (piece->offset + piece->len > reader->consumed)
             return;
     }
@@ -207,19 +212,19 @@ void log_reader_consume(struct log_reader *reader, size_t len)
 
 uint64_t log_reader_skip_gap(struct log_reader *reader)
 {
-    uint64_t before = reader->spot.lines;
+    uint64_t before = reader->cursor.lines;
 
     if (reader->gap != reader->consumed)
         return 0;
-    reader->spot = reader->pieces[reader->first].spot;
+    reader->cursor = reader->pieces[reader->first].cursor;
     reader->gap = SIZE_MAX;
     for (size_t i = reader->count; i-- > reader->first + 1;)
-        if (reader->pieces[i].is_behind_gap)
+        if (reader->pieces[i].follows_gap)
             reader->gap = reader->pieces[i].offset;
-    return reader->spot.lines > before ? reader->spot.lines - before : 0;
+    return reader->cursor.lines > before ? reader->cursor.lines - before : 0;
 }
 
-struct log_spot log_reader_spot(const struct log_reader *reader)
+struct log_cursor log_reader_cursor(const struct log_reader *reader)
 {
-    return reader->spot;
+    return reader->cursor;
 }

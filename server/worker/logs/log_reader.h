@@ -1,6 +1,6 @@
 /*
- * Reads one output of a container from its log files, and knows of each byte where it was and when
- * it was written (log_marks.h). Text is held until it is consumed.
+ * Reads one output of a container from its log files, and tracks the position and write time of
+ * each byte (log_marks.h). Text is buffered until it is consumed.
  */
 #pragma once
 
@@ -10,38 +10,39 @@
 #include "proto/base/bytes.h"
 #include "server/worker/logs/log_files.h"
 
-/* Where a byte of the output is. */
-struct log_spot {
-    struct log_place place; /* File 0: before the first. */
-    uint64_t position;      /* Bytes before it in all files that the output has had. */
-    uint64_t lines;         /* Ends of lines among those. */
+/* The position of a byte in the output. */
+struct log_cursor {
+    struct log_offset offset; /* File 0 means before the first file. */
+    uint64_t position;        /* Offset in the whole output, across all its files. */
+    uint64_t lines;           /* Newlines before `position`. */
 };
 
 struct log_reader;
 
-/* Begin at a spot, or with the oldest file if that one is gone. path: the task's directory. Gives.
- */
+/* Start at `from`, or with the oldest file if that one is gone. `path` is the task's directory. The
+ * caller frees the result. */
 struct log_reader *log_reader_new(const char *path, const char *container, bool errors,
-                                  struct log_spot from);
-void log_reader_free(struct log_reader *reader); /* NULL is fine. */
+                                  struct log_cursor from);
+void log_reader_free(struct log_reader *reader); /* Accepts NULL. */
 
-/* Read until it holds so many bytes. False: there are not as many at present. */
+/* Read until `len` bytes are buffered. Return false if there are currently fewer. */
 bool log_reader_fill(struct log_reader *reader, size_t len);
 
-/* What it holds, up to the first gap that lost files have left. Borrowed until the next change. */
+/* Return the buffered text up to the first gap left by lost files. It is valid until the reader
+ * changes. */
 struct bytes log_reader_text(const struct log_reader *reader);
 
-/* All that it holds, also behind gaps. */
+/* Return the length of all buffered text, including text after gaps. */
 size_t log_reader_len(const struct log_reader *reader);
 
-/* When this byte of what it holds was written; 0: its file has no marks. */
+/* Return when the buffered byte at `offset` was written, or 0 if its file has no marks. */
 uint64_t log_reader_time_ms(const struct log_reader *reader, size_t offset);
 
-/* Pass over bytes of log_reader_text(). */
+/* Consume bytes of log_reader_text(). */
 void log_reader_consume(struct log_reader *reader, size_t len);
 
-/* If a gap comes next, pass over it. Returns how many lines were in it. */
+/* If a gap comes next, skip it. Return the number of lines lost in it. */
 uint64_t log_reader_skip_gap(struct log_reader *reader);
 
-/* Behind what was consumed. */
-struct log_spot log_reader_spot(const struct log_reader *reader);
+/* Return the position after the consumed text. */
+struct log_cursor log_reader_cursor(const struct log_reader *reader);

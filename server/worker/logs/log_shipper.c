@@ -13,17 +13,17 @@
 #include "server/worker/logs/log_gather.h"
 
 enum {
-    LOOK_MS = 250,     /* From one look at the files to the next. */
-    AGAIN_MS = 500,    /* After no manager has taken lines. */
-    SLOW_MS = 400,     /* Without an answer for so long, another manager is asked too. */
-    TIMEOUT_MS = 5000, /* Of a call. */
-    SHUN_MS = 2000,    /* A manager that did not answer is asked last. */
-    CALLS_MOST = 4,    /* To one manager at a time. */
+    POLL_MS = 250,     /* Interval between polls of the files. */
+    RETRY_MS = 500,    /* Delay after no manager has accepted the lines. */
+    SLOW_MS = 400,     /* After this long without a response, another manager is tried as well. */
+    TIMEOUT_MS = 5000, /* Per call. */
+    AVOID_MS = 2000,   /* How long a manager that did not respond is tried last. */
+    MAX_CALLS = 4,     /* Concurrent calls to one manager. */
 };
 
 struct call {
     struct log_shipper *shipper;
-    struct keeper *keeper;
+    struct log_destination *destination;
     uint64_t round;
 };
 
@@ -33,26 +33,26 @@ struct log_shipper {
     uv_timer_t timer;
     uv_work_t work;
     struct log_gather *gather;
-    struct buffer lines; /* Under way; empty: none. */
-    uint64_t round;      /* Counts the times that sending has ended. */
-    uint64_t looked_ms;  /* By the loop's clock. */
-    struct keepers keepers;
+    struct buffer lines; /* The lines in flight; empty if there are none. */
+    uint64_t round;      /* Incremented whenever a round of sending ends. */
+    uint64_t polled_ms;  /* In the loop's time. */
+    struct log_destinations destinations;
     unsigned calls;
     struct log_quota refused, unsent, behind;
-    uint64_t dropped; /* As last logged. */
+    uint64_t dropped; /* The total when it was last logged. */
     bool is_gathering, is_closed, is_timer_open;
 };
 
-static void send_on(struct log_shipper *shipper);
+static void continue_sending(struct log_shipper *shipper);
 
-/* ---- life */
+/* ---- lifecycle */
 
-static void release(struct log_shipper *shipper)
+static void free_if_done(struct log_shipper *shipper)
 {
     if (!shipper->is_closed || shipper->is_gathering || shipper->calls > 0 ||
         shipper->is_timer_open)
         return;
-    keepers_fini(&shipper->keepers);
+    log_destinations_fini(&shipper->destinations);
     log_gather_free(shipper->gather);
     buffer_fini(&shipper->lines);
     free(shipper);
@@ -67,79 +67,80 @@ static void gather(uv_work_t *work)
     log_gather_next(shipper->gather, clock_wall_ms(), &shipper->lines);
 }
 
-static void look(uv_timer_t *timer);
+static void on_poll_timer(uv_timer_t *timer);
 
-static void look_after(struct log_shipper *shipper, uint64_t ms)
+static void poll_after(struct log_shipper *shipper, uint64_t ms)
 {
     if (!shipper->is_closed)
-        uv_timer_start(&shipper->timer, look, ms, 0);
+        uv_timer_start(&shipper->timer, on_poll_timer, ms, 0);
 }
 
-/* The next look is due by the time of the last, or at once if lines are waiting. */
-static void look_again(struct log_shipper *shipper)
+/* Schedule the next poll relative to the last one, or at once if lines are waiting. */
+static void schedule_poll(struct log_shipper *shipper)
 {
-    uint64_t since_ms = uv_now(shipper->loop) - shipper->looked_ms;
-    bool is_due = since_ms >= LOOK_MS || log_gather_is_behind(shipper->gather);
+    uint64_t since_ms = uv_now(shipper->loop) - shipper->polled_ms;
+    bool is_due = since_ms >= POLL_MS || log_gather_is_behind(shipper->gather);
 
-    look_after(shipper, is_due ? 0 : LOOK_MS - since_ms);
+    poll_after(shipper, is_due ? 0 : POLL_MS - since_ms);
 }
 
-static void say_behind(struct log_shipper *shipper)
+static void warn_behind(struct log_shipper *shipper)
 {
-    uint64_t dropped = log_gather_dropped(shipper->gather), unsaid;
+    uint64_t dropped = log_gather_dropped(shipper->gather), suppressed;
 
     if (dropped == shipper->dropped ||
-        !log_quota_admits(&shipper->behind, clock_steady_ms(), &unsaid))
+        !log_quota_admits(&shipper->behind, clock_steady_ms(), &suppressed))
         return;
-    log_warning("logs.behind lines=%" PRIu64 " help=\"full log files went before a manager had "
-                "them: the log option max-buffer-size gives lines more room to wait\"",
+    log_warning("logs.behind lines=%" PRIu64
+                " help=\"log files were rotated away before a manager had them: raise the log "
+                "option max-buffer-size to buffer more lines\"",
                 dropped - shipper->dropped);
     shipper->dropped = dropped;
 }
 
-static void gathered(uv_work_t *work, int status)
+static void on_gathered(uv_work_t *work, int status)
 {
     struct log_shipper *shipper = work->data;
 
     (void)status;
     shipper->is_gathering = false;
-    say_behind(shipper);
+    warn_behind(shipper);
     if (shipper->is_closed)
-        release(shipper);
+        free_if_done(shipper);
     else if (shipper->lines.len > 0)
-        send_on(shipper);
+        continue_sending(shipper);
     else
-        look_again(shipper);
+        schedule_poll(shipper);
 }
 
-static void look(uv_timer_t *timer)
+static void on_poll_timer(uv_timer_t *timer)
 {
     struct log_shipper *shipper = timer->data;
 
-    keepers_forget_gone(&shipper->keepers);
-    if (shipper->lines.len > 0) { /* No manager has taken them so far. */
-        send_on(shipper);
+    log_destinations_prune(&shipper->destinations);
+    if (shipper->lines.len > 0) { /* No manager has accepted them yet. */
+        continue_sending(shipper);
         return;
     }
-    if (log_gather_is_idle(shipper->gather)) { /* Waking a thread would cost more than this. */
-        look_after(shipper, LOOK_MS);
+    if (log_gather_is_idle(shipper->gather)) { /* This check is cheaper than waking a thread. */
+        poll_after(shipper, POLL_MS);
         return;
     }
     shipper->is_gathering = true;
-    shipper->looked_ms = uv_now(shipper->loop);
-    must_succeed(uv_queue_work(shipper->loop, &shipper->work, gather, gathered));
+    shipper->polled_ms = uv_now(shipper->loop);
+    must_succeed(uv_queue_work(shipper->loop, &shipper->work, gather, on_gathered));
 }
 
 /* ---- sending */
 
-static grpc_called_fn answered;
+static grpc_called_fn on_response;
 
-static void call_keeper(struct log_shipper *shipper, struct keeper *keeper,
-                        const struct buffer *lines)
+static void call_destination(struct log_shipper *shipper, struct log_destination *destination,
+                             const struct buffer *lines)
 {
     Worker__KeepLinesRequest request = WORKER__KEEP_LINES_REQUEST__INIT;
     scope(buffer_fini) struct buffer packed = {0};
-    const struct call call = {shipper, keeper, shipper->round};
+    const struct call call = {shipper, destination, shipper->round};
     size_t len;
 
     request.worker_id = shipper->config.identity->worker_id;
@@ -147,161 +148,168 @@ static void call_keeper(struct log_shipper *shipper, struct keeper *keeper,
     request.lines = (ProtobufCBinaryData){lines->len, lines->base};
     len = worker__keep_lines_request__get_packed_size(&request);
     worker__keep_lines_request__pack(&request, buffer_extend(&packed, len));
-    keeper->calls++;
+    destination->calls++;
     shipper->calls++;
-    grpc_client_call(keeper->client, "/worker.Dispatcher/KeepLines",
-                     (struct bytes){packed.base, len}, TIMEOUT_MS, answered,
+    grpc_client_call(destination->client, "/worker.Dispatcher/KeepLines",
+                     (struct bytes){packed.base, len}, TIMEOUT_MS, on_response,
                      mem_copy(&call, sizeof call));
 }
 
-/* Tell a manager that has stood in for another that no more lines come to it. */
-static void dismiss(struct log_shipper *shipper, struct keeper *keeper)
+/* Tell a manager that substituted for another that it will get no more lines. */
+static void dismiss(struct log_shipper *shipper, struct log_destination *destination)
 {
     scope(buffer_fini) struct buffer none = {0};
 
-    if (!keeper->expects || keeper->state != KEEPER_NOT_ASKED || !keeper->client ||
-        keeper->calls > 0)
+    if (!destination->expects_more || destination->state != DESTINATION_NOT_TRIED ||
+        !destination->client || destination->calls > 0)
         return;
-    keeper->expects = false;
-    log_gather_none(&none);
-    call_keeper(shipper, keeper, &none);
+    destination->expects_more = false;
+    log_gather_empty(&none);
+    call_destination(shipper, destination, &none);
 }
 
-/* Answers that come after this are about earlier lines. */
+/* Responses that arrive after this are for earlier lines. */
 static void end_round(struct log_shipper *shipper)
 {
     shipper->round++;
-    keepers_reset(&shipper->keepers);
+    log_destinations_reset(&shipper->destinations);
 }
 
-static void say_refused(struct log_shipper *shipper, const Worker__RefusedLines *refused,
-                        uint64_t lines_lost)
+static void warn_refused(struct log_shipper *shipper, const Worker__RefusedLines *refused,
+                         uint64_t lines_lost)
 {
     const char *task, *container;
-    uint64_t unsaid;
+    uint64_t suppressed;
 
     log_gather_name(shipper->gather, refused, &task, &container);
-    if (log_quota_admits(&shipper->refused, clock_steady_ms(), &unsaid))
+    if (log_quota_admits(&shipper->refused, clock_steady_ms(), &suppressed))
         log_warning("logs.refused task=%s container=%s reason=\"%s\" lost=%" PRIu64
                     " unsaid=%" PRIu64,
-                    task, container, refused->reason, lines_lost, unsaid);
+                    task, container, refused->reason, lines_lost, suppressed);
 }
 
-/* All lines under way are kept, or refused. With enough copies, others' refusals do not count. */
-static void settle(struct log_shipper *shipper, bool has_enough)
+/* Finish the round: all lines in flight were stored or refused. With enough copies, refusals by
+ * other managers are ignored. */
+static void commit_round(struct log_shipper *shipper, bool has_enough)
 {
     Worker__RefusedLines **refused = NULL;
     size_t count = 0;
     uint64_t lines_lost;
 
-    for (size_t i = 0; i < shipper->keepers.count; i++) {
-        const struct keeper *keeper = shipper->keepers.items[i];
+    for (size_t i = 0; i < shipper->destinations.count; i++) {
+        const struct log_destination *destination = shipper->destinations.items[i];
 
-        if (!keeper->answer || (has_enough && !keepers_count_on(&shipper->keepers, keeper)))
+        if (!destination->response ||
+            (has_enough && !log_destinations_is_copy(&shipper->destinations, destination)))
             continue;
-        refused = mem_resize(refused, count + keeper->answer->n_refused + 1, sizeof *refused);
-        for (size_t j = 0; j < keeper->answer->n_refused; j++)
-            refused[count++] = keeper->answer->refused[j];
+        refused =
+            mem_resize(refused, count + destination->response->n_refused + 1, sizeof *refused);
+        for (size_t j = 0; j < destination->response->n_refused; j++)
+            refused[count++] = destination->response->refused[j];
     }
-    log_gather_settle(shipper->gather, clock_wall_ms(), refused, count, &lines_lost);
+    log_gather_commit(shipper->gather, clock_wall_ms(), refused, count, &lines_lost);
     for (size_t i = 0; i < count; i++)
-        say_refused(shipper, refused[i], lines_lost);
+        warn_refused(shipper, refused[i], lines_lost);
     free(refused);
-    for (size_t i = 0; i < shipper->keepers.count; i++)
-        dismiss(shipper, shipper->keepers.items[i]);
+    for (size_t i = 0; i < shipper->destinations.count; i++)
+        dismiss(shipper, shipper->destinations.items[i]);
     buffer_clear(&shipper->lines);
     end_round(shipper);
-    look_again(shipper);
+    schedule_poll(shipper);
 }
 
-static void say_unsent(struct log_shipper *shipper)
+static void retry_later(struct log_shipper *shipper)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    if (log_quota_admits(&shipper->unsent, clock_steady_ms(), &unsaid))
-        log_warning("logs.unsent unsaid=%" PRIu64 " help=\"no manager takes what tasks write: it "
-                    "waits in their log files, of which the oldest go when they are full\"",
-                    unsaid);
+    if (log_quota_admits(&shipper->unsent, clock_steady_ms(), &suppressed))
+        log_warning("logs.unsent unsaid=%" PRIu64
+                    " help=\"no manager accepts the tasks' output: it waits in their log files, "
+                    "and the oldest files are deleted when these are full\"",
+                    suppressed);
     end_round(shipper);
-    look_after(shipper, AGAIN_MS);
+    poll_after(shipper, RETRY_MS);
 }
 
-static void answered(void *context, enum grpc_status status, const char *text, struct bytes reply)
+static void on_response(void *context, enum grpc_status status, const char *text,
+                        struct bytes reply)
 {
     struct call *call = context;
-    struct keeper *keeper = call->keeper;
+    struct log_destination *destination = call->destination;
     struct log_shipper *shipper = call->shipper;
     bool is_current = call->round == shipper->round && !shipper->is_closed;
-    Worker__KeepLinesResponse *answer =
+    Worker__KeepLinesResponse *response =
         status == GRPC_OK ? worker__keep_lines_response__unpack(&unpacking, reply.len, reply.base)
                           : NULL;
 
     (void)text;
     free(call);
     shipper->calls--;
-    keeper->calls--;
-    keeper->shunned_until_ms = answer ? 0 : clock_steady_ms() + SHUN_MS;
-    if (answer) {
-        free(keeper->zone);
-        keeper->zone = mem_string(answer->zone);
+    destination->calls--;
+    destination->avoid_until_ms = response ? 0 : clock_steady_ms() + AVOID_MS;
+    if (response) {
+        free(destination->zone);
+        destination->zone = mem_string(response->zone);
     }
     if (!is_current) {
-        message_free((ProtobufCMessage *)answer);
-        release(shipper);
+        message_free((ProtobufCMessage *)response);
+        free_if_done(shipper);
         return;
     }
-    keeper->state = answer ? KEEPER_ANSWERED : KEEPER_FAILED;
-    keeper->answer = answer;
-    send_on(shipper);
+    destination->state = response ? DESTINATION_RESPONDED : DESTINATION_FAILED;
+    destination->response = response;
+    continue_sending(shipper);
 }
 
-static void grew_slow(uv_timer_t *timer)
+static void on_slow_timer(uv_timer_t *timer)
 {
     struct log_shipper *shipper = timer->data;
 
-    for (size_t i = 0; i < shipper->keepers.count; i++)
-        if (shipper->keepers.items[i]->state == KEEPER_ASKED)
-            shipper->keepers.items[i]->state = KEEPER_SLOW;
-    send_on(shipper);
+    for (size_t i = 0; i < shipper->destinations.count; i++)
+        if (shipper->destinations.items[i]->state == DESTINATION_PENDING)
+            shipper->destinations.items[i]->state = DESTINATION_SLOW;
+    continue_sending(shipper);
 }
 
-static void lost(void *context, int reason, const char *text)
+static void on_connection_lost(void *context, int reason, const char *text)
 {
-    struct keeper *keeper = context;
+    struct log_destination *destination = context;
 
     (void)reason;
     (void)text;
-    grpc_client_close(steal(keeper->client));
+    grpc_client_close(steal(destination->client));
 }
 
-static void send_to(struct log_shipper *shipper, struct keeper *keeper)
+static void send_to(struct log_shipper *shipper, struct log_destination *destination)
 {
-    if (keeper->calls == CALLS_MOST ||
-        (!keeper->client && manager_link_grpc_open(shipper->config.link, keeper->address, lost,
-                                                   keeper, &keeper->client) < 0)) {
-        keeper->state = KEEPER_FAILED;
-        keeper->shunned_until_ms = clock_steady_ms() + SHUN_MS;
+    if (destination->calls == MAX_CALLS ||
+        (!destination->client &&
+         manager_link_grpc_open(shipper->config.link, destination->address, on_connection_lost,
+                                destination, &destination->client) < 0)) {
+        destination->state = DESTINATION_FAILED;
+        destination->avoid_until_ms = clock_steady_ms() + AVOID_MS;
         return;
     }
-    keeper->state = KEEPER_ASKED;
-    keeper->expects = true;
-    call_keeper(shipper, keeper, &shipper->lines);
-    uv_timer_start(&shipper->timer, grew_slow, SLOW_MS, 0);
+    destination->state = DESTINATION_PENDING;
+    destination->expects_more = true;
+    call_destination(shipper, destination, &shipper->lines);
+    uv_timer_start(&shipper->timer, on_slow_timer, SLOW_MS, 0);
 }
 
-/* Ask as many managers as are missing; or end, if it is enough or there are no more. */
-static void send_on(struct log_shipper *shipper)
+/* Send to as many more managers as are needed. Finish the round if there are enough copies or no
+ * managers are left. */
+static void continue_sending(struct log_shipper *shipper)
 {
-    struct keeper *keeper;
-    enum keepers_verdict verdict;
+    struct log_destination *destination;
+    enum log_destinations_verdict verdict;
 
-    while ((keeper = keepers_choose(&shipper->keepers)))
-        send_to(shipper, keeper);
-    verdict = keepers_judge(&shipper->keepers);
-    if (verdict == KEPT_BY_NONE)
-        say_unsent(shipper);
-    else if (verdict != KEPT_NOT_YET)
-        settle(shipper, verdict == KEPT_ENOUGH);
+    while ((destination = log_destinations_choose(&shipper->destinations)))
+        send_to(shipper, destination);
+    verdict = log_destinations_evaluate(&shipper->destinations);
+    if (verdict == COPIES_NONE)
+        retry_later(shipper);
+    else if (verdict != COPIES_PENDING)
+        commit_round(shipper, verdict == COPIES_ENOUGH);
 }
 
 struct log_shipper *log_shipper_new(uv_loop_t *loop, const struct log_shipper_config *config)
@@ -310,21 +318,22 @@ struct log_shipper *log_shipper_new(uv_loop_t *loop, const struct log_shipper_co
 
     shipper->config = *config;
     shipper->loop = loop;
-    shipper->keepers = (struct keepers){.managers = config->managers, .identity = config->identity};
+    shipper->destinations =
+        (struct log_destinations){.managers = config->managers, .identity = config->identity};
     shipper->gather = log_gather_new(config->dir);
     uv_timer_init(loop, &shipper->timer);
     shipper->timer.data = shipper->work.data = shipper;
     shipper->is_timer_open = true;
-    look_after(shipper, LOOK_MS);
+    poll_after(shipper, POLL_MS);
     return shipper;
 }
 
-static void timer_closed(uv_handle_t *handle)
+static void on_timer_closed(uv_handle_t *handle)
 {
     struct log_shipper *shipper = handle->data;
 
     shipper->is_timer_open = false;
-    release(shipper);
+    free_if_done(shipper);
 }
 
 void log_shipper_close(struct log_shipper *shipper)
@@ -332,8 +341,8 @@ void log_shipper_close(struct log_shipper *shipper)
     if (!shipper)
         return;
     shipper->is_closed = true;
-    for (size_t i = 0; i < shipper->keepers.count; i++)
-        if (shipper->keepers.items[i]->client)
-            grpc_client_close(steal(shipper->keepers.items[i]->client));
-    uv_close((uv_handle_t *)&shipper->timer, timer_closed);
+    for (size_t i = 0; i < shipper->destinations.count; i++)
+        if (shipper->destinations.items[i]->client)
+            grpc_client_close(steal(shipper->destinations.items[i]->client));
+    uv_close((uv_handle_t *)&shipper->timer, on_timer_closed);
 }

@@ -1,10 +1,12 @@
 /*
- * Sends what containers with the log driver awslogs write to the managers, a few times a second.
+ * Sends the output of containers with the awslogs log driver to the managers, a few times per
+ * second.
  *
- * Lines go to two managers of different zones, which need not lead. Each worker has an order of the
- * managers, by a hash of its id and their addresses, and takes the first two that fit. If one fails
- * or is slow the next is asked. Where no second zone answers, two of one zone will do, or one
- * alone. Until then the lines do not count as sent, and the worker's log files keep them.
+ * Lines go to two managers in different zones, neither of which needs to be the leader. Each worker
+ * ranks the managers by a hash of its id and their addresses, and uses the first two that are
+ * suitable. If one fails or is slow, the next is tried. If no second zone responds, two managers in
+ * one zone are enough, or even one. Until then the lines do not count as sent, and stay in the
+ * worker's log files.
  */
 #pragma once
 
@@ -17,14 +19,15 @@
 struct log_shipper;
 
 struct log_shipper_config {
-    struct manager_link *link; /* Borrowed until log_shipper_close(), as all this. */
-    const struct directory *managers;
-    const char *dir; /* The worker's. */
+    /* Borrowed until log_shipper_close(), like all fields of this struct. */
+    struct manager_link *link;
+    const struct manager_list *managers;
+    const char *dir; /* The worker's directory. */
     const Worker__RegisterRequest *identity;
 };
 
-/* Gives. */
+/* Free the result with log_shipper_close(). */
 struct log_shipper *log_shipper_new(uv_loop_t *loop, const struct log_shipper_config *config);
 
-/* Takes shipper; freed by a later iteration of the loop. NULL is fine. */
+/* Close `shipper`, which may be NULL. It is freed in a later iteration of the loop. */
 void log_shipper_close(struct log_shipper *shipper);

@@ -17,13 +17,14 @@
 
 enum {
     READ_BYTES = 16 << 10,
-    PIPE_BYTES = 64 << 10,           /* The kernel's default. */
-    RESERVE_BYTES = 16 * PIPE_BYTES, /* For what is in a blocked pipe when its container exits. */
+    PIPE_BYTES = 64 << 10, /* The kernel's default. */
+    /* Reserved for the content of a blocked pipe when its container exits. */
+    RESERVE_BYTES = 16 * PIPE_BYTES,
 };
 
 static struct log_sink *open_sink(const Supervise__Log *log, const struct log_source *source)
 {
-    return log && log->driver == SUPERVISE__LOG_DRIVER__JOURNAL && log_journal_is_there()
+    return log && log->driver == SUPERVISE__LOG_DRIVER__JOURNAL && log_journal_is_available()
                ? log_journal_open(LOG_JOURNAL, source)
                : NULL;
 }
@@ -52,7 +53,7 @@ int log_stream_open(struct log_stream *stream, const Supervise__Log *log,
         return err_new(-errno);
     log_file_open(&stream->file, name, log ? log->max_bytes : 0, log ? log->max_files : 1);
     if (log && log->driver == SUPERVISE__LOG_DRIVER__SHIPPED)
-        log_file_keep_marks(&stream->file, clock_wall_ms);
+        log_file_enable_marks(&stream->file, clock_wall_ms);
     stream->sink = open_sink(log, source);
     stream->source = *source;
     stream->may_block = log && log->blocking;
@@ -70,7 +71,7 @@ void log_stream_close(struct log_stream *stream)
     stream->sink = NULL;
 }
 
-void log_stream_take(struct log_stream *stream)
+void log_stream_drain(struct log_stream *stream)
 {
     char text[READ_BYTES];
 

@@ -1,14 +1,15 @@
 /*
- * One output stream of a container: a pipe or terminal that lasts through all restarts, and where
- * the supervisor puts what it reads from it.
+ * One output stream of a container: a pipe or terminal that lasts across all restarts, and the
+ * destinations to which the supervisor copies what it reads.
  *
- * That is always log files (log_file.h), which `cais logs` reads. Depending on the log driver,
- * also:
+ * The output always goes to log files (log_file.h), which `cais logs` reads. Depending on the log
+ * driver, it also goes to:
  *
  *   json-file    nothing else
  *   journald     systemd's journal, if the machine has one
- *   awslogs      marks beside the files (log_marks.h), from which the agent sends lines
- *   awsfirelens  the task's log router, by a sink that the supervisor sets (firelens/forwarder.h)
+ *   awslogs      marks next to the files (log_marks.h), from which the agent sends lines
+ *   awsfirelens  the task's log router, through a sink that the supervisor sets
+ *                (firelens/forwarder.h)
  */
 #pragma once
 
@@ -18,13 +19,13 @@
 #include "proto/supervise.pb-c.h"
 #include "server/worker/logs/log_file.h"
 
-/* Receives lines beside the log files. */
+/* Receives the output in addition to the log files. */
 struct log_sink {
     void (*write)(struct log_sink *sink, const char *text, size_t len);
     void (*close)(struct log_sink *sink);
 };
 
-/* Names the stream for its sink. The texts must outlive the stream. */
+/* Identifies the stream to its sink. The strings must outlive the stream. */
 struct log_source {
     const char *task_id;
     const char *container;
@@ -33,15 +34,16 @@ struct log_source {
 };
 
 struct log_stream {
-    int ends[2]; /* Our end and the container's; -1: not open. */
+    int ends[2]; /* The supervisor's end and the container's; -1 if not open. */
     struct log_file file;
-    struct log_sink *sink; /* NULL: none. */
+    struct log_sink *sink; /* May be NULL. */
     struct log_source source;
     bool may_block;
-    bool is_blocked; /* Do not poll or read it: the container waits when the pipe is full. */
+    /* Do not poll or read the stream; the container blocks once the pipe is full. */
+    bool is_blocked;
 };
 
-/* log: limits and driver; NULL: files without limits. */
+/* `log` gives the limits and the driver; NULL means files without limits. */
 int log_stream_open(struct log_stream *stream, const Supervise__Log *log,
                     const struct log_source *source);
 void log_stream_close(struct log_stream *stream);
@@ -51,11 +53,12 @@ static inline struct pollfd log_stream_poll(const struct log_stream *stream)
     return (struct pollfd){.fd = stream->is_blocked ? -1 : stream->ends[0], .events = POLLIN};
 }
 
-/* Copy what was written so far to the files and the sink: at most a full pipe, so that a busy
- * container cannot keep us. */
-void log_stream_take(struct log_stream *stream);
+/* Copy pending output to the files and the sink. Reads at most one pipe's capacity, so that a busy
+ * container cannot monopolize the supervisor. */
+void log_stream_drain(struct log_stream *stream);
 
-/* Set is_blocked: whether more text could remove lines that the managers do not have yet. Call it
- * before each poll, and every LOG_BLOCKED_MS while it returns true. */
+/* log_stream_check_blocked() sets and returns `is_blocked`: whether more output could remove lines
+ * that the managers do not have yet. Call it before each poll, and every LOG_BLOCKED_MS while it
+ * returns true. */
 enum { LOG_BLOCKED_MS = 50 };
 bool log_stream_check_blocked(struct log_stream *stream);

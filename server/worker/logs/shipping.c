@@ -14,7 +14,7 @@
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/directory.h"
 
-static char *folder_of(const char *dir)
+static char *records_dir(const char *dir)
 {
     return mem_format("%s/shipping", dir);
 }
@@ -34,13 +34,13 @@ static void add_output(Supervise__Shipping *shipping, const char *container, con
     shipping->outputs[shipping->n_outputs++] = output;
 }
 
-/* Takes shipping. */
-static int begin(const char *dir, Supervise__Shipping *shipping)
+/* Takes ownership of `shipping`. */
+static int create_record(const char *dir, Supervise__Shipping *shipping)
 {
-    scope(text_free) char *folder = folder_of(dir);
+    scope(text_free) char *records = records_dir(dir);
     int r = 0;
 
-    if (shipping->n_outputs > 0 && mkdir(folder, 0755) < 0 && errno != EEXIST)
+    if (shipping->n_outputs > 0 && mkdir(records, 0755) < 0 && errno != EEXIST)
         r = err_new(-errno);
     if (shipping->n_outputs > 0 && r == 0)
         r = shipping_write(dir, shipping);
@@ -64,7 +64,7 @@ int shipping_begin(const char *task_path, const Supervise__Spec *spec)
         }
     if (spec->proxy_log && spec->proxy_log->driver == SUPERVISE__LOG_DRIVER__SHIPPED)
         add_output(shipping, CONNECT_PROXY, spec->proxy_log->begins, true);
-    return err_up(begin(dir, shipping));
+    return err_up(create_record(dir, shipping));
 }
 
 int shipping_begin_access_log(const char *dir, const char *id, const char *load_balancer,
@@ -76,22 +76,22 @@ int shipping_begin_access_log(const char *dir, const char *id, const char *load_
     shipping->task_id = mem_string(id);
     shipping->load_balancer = mem_string(load_balancer);
     add_output(shipping, output, "", false);
-    return err_up(begin(dir, shipping));
+    return err_up(create_record(dir, shipping));
 }
 
 int shipping_read(const char *dir, const char *task_id, Supervise__Shipping **out)
 {
-    scope(text_free) char *folder = folder_of(dir);
+    scope(text_free) char *records = records_dir(dir);
 
-    return message_file_read(folder, task_id, &supervise__shipping__descriptor,
+    return message_file_read(records, task_id, &supervise__shipping__descriptor,
                              (ProtobufCMessage **)out);
 }
 
 int shipping_write(const char *dir, const Supervise__Shipping *shipping)
 {
-    scope(text_free) char *folder = folder_of(dir);
+    scope(text_free) char *records = records_dir(dir);
 
-    return err_up(message_file_write(folder, shipping->task_id, &shipping->base));
+    return err_up(message_file_write(records, shipping->task_id, &shipping->base));
 }
 
 void shipping_end(const char *dir, const char *task_id)
@@ -116,7 +116,7 @@ uint64_t shipping_position(const char *dir, const char *task_id, const char *con
     return position;
 }
 
-bool shipping_is_under_way(const char *dir, const char *task_id)
+bool shipping_is_pending(const char *dir, const char *task_id)
 {
     scope(text_free) char *path = mem_format("%s/shipping/%s", dir, task_id);
 
@@ -125,10 +125,10 @@ bool shipping_is_under_way(const char *dir, const char *task_id)
 
 void shipping_each(const char *dir, void (*each)(void *context, const char *task_id), void *context)
 {
-    scope(text_free) char *path = folder_of(dir);
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(text_free) char *path = records_dir(dir);
+    scope(directory_close) DIR *stream = opendir(path);
 
-    for (const char *entry; (entry = directory_read(folder));)
+    for (const char *entry; (entry = directory_read(stream));)
         if (id_is_valid(entry))
             each(context, entry);
 }

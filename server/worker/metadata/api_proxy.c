@@ -1,10 +1,11 @@
 /*
- * A connection's life:
+ * The states of a connection:
  *
- *   SILENT ──its first byte has come──> DIALLING ──a manager has said TUNNEL_TAKEN──> a tunnel
- *                                          └──none has──> REFUSED ──the task has closed──> gone
+ *   IDLE ──first byte arrives──> CONNECTING ──a manager sends TUNNEL_ACCEPTED──> tunnel
+ *                                    └──no manager does──> REFUSED ──the task closes──> freed
  *
- * Until a manager has taken it nothing was read of it, so any number of managers can be tried.
+ * Nothing is read from the connection until a manager has accepted it, so any number of managers
+ * can be tried.
  */
 #include "server/worker/metadata/api_proxy.h"
 
@@ -24,15 +25,16 @@
 
 enum {
     HEAD_BYTES = 4096,
-    GREETING_MS = 2000, /* From the handshake until the manager has taken it. */
-    LINGER_MS = 2000,   /* A task that was refused has this long to read why. */
-    CROWD = 2,          /* Times as many connections as have a place are at least told so. */
+    GREETING_MS = 2000, /* Time from the handshake until the manager must have accepted. */
+    LINGER_MS = 2000,   /* Time for a refused task to read the error. */
+    /* Up to this multiple of the limits, excess connections at least get an error response. */
+    OVERFLOW_FACTOR = 2,
 };
 
 struct api_proxy {
     uv_loop_t *loop;
     struct manager_link *link;
-    const struct directory *managers;
+    const struct manager_list *managers;
     size_t first; /* The manager to try first. */
     struct list clients;
     size_t count;
@@ -43,17 +45,17 @@ struct api_proxy {
 struct client {
     struct list link;
     struct api_proxy *proxy;
-    unsigned door;
-    int fd;           /* -1: the tunnel has it. */
-    uv_poll_t *watch; /* NULL: fd is not watched. */
+    unsigned listener_id;
+    int fd;           /* -1 once the tunnel owns it. */
+    uv_poll_t *watch; /* NULL while `fd` is not being polled. */
     uv_timer_t timer;
-    size_t first; /* The manager that was tried first, */
-    size_t tried; /* and how many were. */
+    size_t first; /* The manager that was tried first. */
+    size_t tried; /* How many managers have been tried. */
     struct stream *stream;
     struct tunnel *tunnel;
 };
 
-/* ---- the end */
+/* ---- closing */
 
 static void free_if_done(struct api_proxy *proxy)
 {
@@ -61,7 +63,7 @@ static void free_if_done(struct api_proxy *proxy)
         free(proxy);
 }
 
-static void timer_gone(uv_handle_t *timer)
+static void on_timer_closed(uv_handle_t *timer)
 {
     struct client *client = timer->data;
     struct api_proxy *proxy = client->proxy;
@@ -71,7 +73,7 @@ static void timer_gone(uv_handle_t *timer)
     free_if_done(proxy);
 }
 
-static void watch_gone(uv_handle_t *watch)
+static void on_watch_closed(uv_handle_t *watch)
 {
     free(watch);
 }
@@ -79,10 +81,10 @@ static void watch_gone(uv_handle_t *watch)
 static void unwatch(struct client *client)
 {
     if (client->watch)
-        uv_close((uv_handle_t *)steal(client->watch), watch_gone);
+        uv_close((uv_handle_t *)steal(client->watch), on_watch_closed);
 }
 
-static void hang_up(struct client *client)
+static void close_stream(struct client *client)
 {
     if (client->stream)
         stream_close(steal(client->stream), NULL, NULL);
@@ -92,38 +94,39 @@ static void client_close(struct client *client)
 {
     list_remove(&client->link);
     unwatch(client);
-    hang_up(client);
+    close_stream(client);
     if (client->tunnel)
         tunnel_close(client->tunnel, NULL, NULL);
     file_close(client->fd);
-    uv_close((uv_handle_t *)&client->timer, timer_gone);
+    uv_close((uv_handle_t *)&client->timer, on_timer_closed);
 }
 
-static void client_expired(uv_timer_t *timer)
+static void on_client_timeout(uv_timer_t *timer)
 {
     client_close(timer->data);
 }
 
-static void client_ended(void *context)
+static void on_tunnel_ended(void *context)
 {
     client_close(context);
 }
 
-/* Call came() when the task has sent something, or has closed. */
-static void watch(struct client *client, uv_poll_cb came)
+/* Call on_readable() when the task has sent something or closed the connection. */
+static void watch(struct client *client, uv_poll_cb on_readable)
 {
     uv_poll_t *poll = mem_new(uv_poll_t);
 
     must_succeed(uv_poll_init(client->proxy->loop, poll, client->fd));
     poll->data = client;
     client->watch = poll;
-    must_succeed(uv_poll_start(poll, UV_READABLE, came));
+    must_succeed(uv_poll_start(poll, UV_READABLE, on_readable));
 }
 
 /* ---- refusals */
 
-/* The body by which clients of the API's protocols learn why. Without one they know 503 alone. */
-static void write_refusal(const char *head, const char *why, struct buffer *out)
+/* Write a 503 whose body tells clients of the API's protocols the reason. Without a body they only
+ * see the status. */
+static void write_refusal(const char *head, const char *message, struct buffer *out)
 {
     scope(buffer_fini) struct buffer body = {0};
     const char *type = "text/xml";
@@ -131,12 +134,12 @@ static void write_refusal(const char *head, const char *why, struct buffer *out)
     if (strcasestr(head, "\nX-Amz-Target:")) {
         type = "application/x-amz-json-1.1";
         buffer_append_format(
-            &body, "{\"__type\":\"ServiceUnavailableException\",\"message\":\"%s\"}", why);
+            &body, "{\"__type\":\"ServiceUnavailableException\",\"message\":\"%s\"}", message);
     } else if (!strcasestr(head, "\nSmithy-Protocol:")) {
         buffer_append_format(&body,
                              "<ErrorResponse><Error><Type>Receiver</Type><Code>ServiceUnavailable"
                              "</Code><Message>%s</Message></Error></ErrorResponse>",
-                             why);
+                             message);
     }
     buffer_append_format(out,
                          "HTTP/1.1 503 Service Unavailable\r\nContent-Type: %s\r\n"
@@ -144,47 +147,47 @@ static void write_refusal(const char *head, const char *why, struct buffer *out)
                          type, body.len, buffer_text(&body));
 }
 
-/* A connection that closes with bytes unread would take the answer with it. */
+/* Discard input: closing a connection with unread bytes could destroy the response. */
 static void drain(uv_poll_t *poll, int status, int events)
 {
     struct client *client = poll->data;
-    char room[HEAD_BYTES];
-    ssize_t n = recv(client->fd, room, sizeof room, MSG_DONTWAIT);
+    char discarded[HEAD_BYTES];
+    ssize_t n = recv(client->fd, discarded, sizeof discarded, MSG_DONTWAIT);
 
     (void)status, (void)events;
     if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
         client_close(client);
 }
 
-static void refuse(struct client *client, const char *why)
+static void refuse(struct client *client, const char *message)
 {
-    scope(buffer_fini) struct buffer answer = {0};
+    scope(buffer_fini) struct buffer response = {0};
     char head[HEAD_BYTES + 1];
     ssize_t n = recv(client->fd, head, HEAD_BYTES, MSG_DONTWAIT);
 
     head[n > 0 ? n : 0] = '\0';
-    write_refusal(head, why, &answer);
-    (void)send(client->fd, answer.base, answer.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    write_refusal(head, message, &response);
+    (void)send(client->fd, response.base, response.len, MSG_DONTWAIT | MSG_NOSIGNAL);
     shutdown(client->fd, SHUT_WR);
     unwatch(client);
     watch(client, drain);
-    uv_timer_start(&client->timer, client_expired, LINGER_MS, 0);
+    uv_timer_start(&client->timer, on_client_timeout, LINGER_MS, 0);
 }
 
 /* ---- managers */
 
-static void dial(struct client *client);
+static void connect_next(struct client *client);
 
-static void manager_greeted(void *context, struct bytes bytes)
+static void on_manager_greeting(void *context, struct bytes bytes)
 {
     struct client *client = context;
     struct api_proxy *proxy = client->proxy;
     struct tunnel_config config = {
-        .idle_ms = LIMIT_TUNNEL_IDLE_S * 1000, .ended = client_ended, .context = client};
+        .idle_ms = LIMIT_TUNNEL_IDLE_S * 1000, .ended = on_tunnel_ended, .context = client};
 
-    if (bytes.len != 1 || *(const uint8_t *)bytes.base != TUNNEL_TAKEN) {
-        hang_up(client);
-        dial(client);
+    if (bytes.len != 1 || *(const uint8_t *)bytes.base != TUNNEL_ACCEPTED) {
+        close_stream(client);
+        connect_next(client);
         return;
     }
     proxy->first = client->first + client->tried - 1;
@@ -196,102 +199,105 @@ static void manager_greeted(void *context, struct bytes bytes)
         client_close(client);
 }
 
-static void manager_left(void *context, int reason)
+static void on_manager_closed(void *context, int reason)
 {
     struct client *client = context;
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    if (log_quota_admits(&client->proxy->refused, uv_now(client->proxy->loop), &unsaid))
+    if (log_quota_admits(&client->proxy->refused, uv_now(client->proxy->loop), &suppressed))
         log_warning("api.untaken error=\"%s\" unsaid=%llu", stream_error(client->stream, reason),
-                    (unsigned long long)unsaid);
-    hang_up(client);
-    dial(client);
+                    (unsigned long long)suppressed);
+    close_stream(client);
+    connect_next(client);
 }
 
-static void manager_silent(uv_timer_t *timer)
+static void on_manager_timeout(uv_timer_t *timer)
 {
-    manager_left(timer->data, -ETIMEDOUT);
+    on_manager_closed(timer->data, -ETIMEDOUT);
 }
 
-static void manager_opened(void *context)
+static void on_manager_opened(void *context)
 {
     struct client *client = context;
 
-    uv_timer_start(&client->timer, manager_silent, GREETING_MS, 0);
+    uv_timer_start(&client->timer, on_manager_timeout, GREETING_MS, 0);
 }
 
-/* Connect to the next manager, if there is one that was not tried. */
-static void dial(struct client *client)
+/* Connect to the next manager that has not been tried, if any. */
+static void connect_next(struct client *client)
 {
-    const struct stream_owner owner = {.opened = manager_opened,
-                                       .received = manager_greeted,
-                                       .ended = manager_left,
+    const struct stream_owner owner = {.opened = on_manager_opened,
+                                       .received = on_manager_greeting,
+                                       .ended = on_manager_closed,
                                        .context = client};
     const struct api_proxy *proxy = client->proxy;
     size_t count = proxy->managers ? proxy->managers->count : 0;
 
     uv_timer_stop(&client->timer);
     while (client->tried < count) {
-        const struct directory_entry *manager =
+        const struct manager_list_entry *manager =
             &proxy->managers->entries[(client->first + client->tried++) % count];
 
         if (manager_link_grpc_stream(proxy->link, manager->text, TLS_API, &owner,
                                      &client->stream) == 0)
             return;
     }
-    refuse(client, "No manager takes this call from a task now. Those of Cais 0.1 take none.");
+    refuse(client,
+           "No manager currently accepts this call from a task. Managers of Cais 0.1 accept none.");
 }
 
-static void client_spoke(uv_poll_t *poll, int status, int events)
+static void on_first_byte(uv_poll_t *poll, int status, int events)
 {
     struct client *client = poll->data;
 
     (void)status, (void)events;
     unwatch(client);
     client->first = client->proxy->first;
-    dial(client);
+    connect_next(client);
 }
 
 /* ---- clients */
 
-static size_t count_at(const struct api_proxy *proxy, unsigned door)
+static size_t count_for_listener(const struct api_proxy *proxy, unsigned listener_id)
 {
     size_t count = 0;
 
     list_each (link, &proxy->clients)
-        count += list_entry(link, struct client, link)->door == door;
+        count += list_entry(link, struct client, link)->listener_id == listener_id;
     return count;
 }
 
-static void client_crowds(uv_poll_t *poll, int status, int events)
+static void on_excess_client(uv_poll_t *poll, int status, int events)
 {
     (void)status, (void)events;
-    refuse(poll->data, "This task has too many connections to the API: use one for many calls.");
+    refuse(poll->data,
+           "This task has too many connections to the API: reuse one connection for many calls.");
 }
 
-void api_proxy_take(struct api_proxy *proxy, unsigned door, int fd)
+void api_proxy_accept(struct api_proxy *proxy, unsigned listener_id, int fd)
 {
-    size_t count = count_at(proxy, door);
-    bool has_room = proxy->count < LIMIT_WORKER_TUNNELS && count < LIMIT_TASK_TUNNELS;
+    size_t count = count_for_listener(proxy, listener_id);
+    bool is_within_limits = proxy->count < LIMIT_WORKER_TUNNELS && count < LIMIT_TASK_TUNNELS;
     struct client *client;
 
-    if (proxy->count >= CROWD * LIMIT_WORKER_TUNNELS || count >= CROWD * LIMIT_TASK_TUNNELS) {
+    if (proxy->count >= OVERFLOW_FACTOR * LIMIT_WORKER_TUNNELS ||
+        count >= OVERFLOW_FACTOR * LIMIT_TASK_TUNNELS) {
         file_close(fd);
         return;
     }
     client = mem_new(struct client);
     client->proxy = proxy;
-    client->door = door;
+    client->listener_id = listener_id;
     client->fd = fd;
     must_succeed(uv_timer_init(proxy->loop, &client->timer));
     client->timer.data = client;
     list_append(&proxy->clients, &client->link);
     proxy->count++;
-    watch(client, has_room ? client_spoke : client_crowds);
-    uv_timer_start(&client->timer, client_expired, LIMIT_TUNNEL_IDLE_S * 1000, 0);
+    watch(client, is_within_limits ? on_first_byte : on_excess_client);
+    uv_timer_start(&client->timer, on_client_timeout, LIMIT_TUNNEL_IDLE_S * 1000, 0);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct api_proxy *api_proxy_new(uv_loop_t *loop)
 {
@@ -303,7 +309,7 @@ struct api_proxy *api_proxy_new(uv_loop_t *loop)
 }
 
 void api_proxy_use(struct api_proxy *proxy, struct manager_link *link,
-                   const struct directory *managers)
+                   const struct manager_list *managers)
 {
     proxy->link = link;
     proxy->managers = managers;

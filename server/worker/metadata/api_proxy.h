@@ -1,9 +1,9 @@
 /*
- * The tasks' way to the API: carries a connection of a task's to a manager (net/tunnel.h), with the
- * worker's certificate. Any manager will do, so this works while there is no leader, too; the one
- * that took the last connection is tried first.
+ * Gives tasks access to the API by tunnelling their connections to a manager (net/tunnel.h), with
+ * the worker's certificate. Any manager can serve them, so this works without a leader. The manager
+ * that accepted the last connection is tried first.
  *
- * Whoever no manager takes is answered 503, in the form in which he asked.
+ * If no manager accepts a connection, the client gets a 503 in the protocol of its request.
  */
 #pragma once
 
@@ -14,16 +14,18 @@
 
 struct api_proxy;
 
-/* Gives. */
+/* Free the result with api_proxy_close(). */
 struct api_proxy *api_proxy_new(uv_loop_t *loop);
 
-/* Set the managers, and the link that can reach them. Borrows both until api_proxy_close(). Without
- * them nobody takes a connection. */
+/* Set the managers, and the link that can reach them. Borrows both until api_proxy_close(). Until
+ * they are set, all connections are refused. */
 void api_proxy_use(struct api_proxy *proxy, struct manager_link *link,
-                   const struct directory *managers);
+                   const struct manager_list *managers);
 
-/* Carry a connection. Takes fd. door: connections of one task have the same. */
-void api_proxy_take(struct api_proxy *proxy, unsigned door, int fd);
+/* Tunnel a connection, and take ownership of `fd`. All connections of one task have the same
+ * `listener_id`. */
+void api_proxy_accept(struct api_proxy *proxy, unsigned listener_id, int fd);
 
-/* Closes all connections. Takes proxy; freed by a later iteration of the loop. NULL is fine. */
+/* Close all connections and `proxy`, which may be NULL. It is freed in a later iteration of the
+ * loop. */
 void api_proxy_close(struct api_proxy *proxy);

@@ -23,13 +23,14 @@
 
 enum {
     CONNECTIONS_MAX = 1024,
-    DOOR_CONNECTIONS_MAX = 64, /* For each task with its own network. */
+    LISTENER_CONNECTIONS_MAX = 64, /* Per task that has its own network. */
     IDLE_S = 10,
     HEAD_BYTES = 8192,
     BODY_BYTES = 4096,
 };
 
-/* A socket of the machine. Without a socket of its own, all is NULL. */
+/* A listening socket in the host network. Both fields are NULL if the service has no socket of its
+ * own. */
 struct host {
     char *text; /* "127.0.0.1:61234" */
     char *url;
@@ -40,7 +41,7 @@ struct metadata {
     struct host metadata, credentials, api;
     struct metadata_urls urls;
     struct api_proxy *proxy;
-    struct metadata_credentials *kept;
+    struct metadata_credentials *credential_cache;
     struct manager_link *link;
     const Worker__RegisterRequest *identity;
     bool fargate; /* Tasks have launch type FARGATE. */
@@ -48,82 +49,82 @@ struct metadata {
     struct MHD_Daemon *daemon;
     uv_poll_t poll;   /* The daemon's epoll descriptor. */
     uv_timer_t timer; /* The daemon's timeout. */
-    struct metadata_doors *doors;
+    struct metadata_listeners *listeners;
     struct usage_look *usages;
-    struct list requests; /* Suspended until they are answered. */
-    double tokens;        /* Token bucket of the request limit. */
+    struct list requests; /* Suspended until their responses are ready. */
+    double tokens;        /* Token bucket for the rate limit. */
     uint64_t tokens_ms;   /* When `tokens` was computed. */
-    unsigned open;        /* Handles, and answers that are being made. */
+    unsigned references;  /* Count of open handles and of responses being built. */
     bool is_closed;
 };
 
-/* One request, owned by the daemon. It is suspended while its answer is made. */
+/* One request, owned by the daemon. It is suspended while its response is built. */
 struct request {
     struct list link;
     struct metadata *metadata;
     struct MHD_Connection *connection;
     struct buffer body;
-    struct answering *answering;
-    unsigned status; /* 0: not answered yet. */
-    struct buffer answer;
+    struct job *job;
+    unsigned status; /* 0 until the response is ready. */
+    struct buffer response_body;
 };
 
-/* An answer that is being made; it may outlive its request. */
-struct answering {
+/* The job that builds a response. It may outlive its request. */
+struct job {
     uv_work_t work;
     struct metadata *metadata;
-    struct request *request; /* NULL: the request is gone. */
+    struct request *request; /* NULL once the request is gone. */
     char *dir, *path;
-    bool change; /* PUT. */
+    bool change; /* The request is a PUT. */
     struct buffer body;
-    struct metadata_protect protect; /* A question for the leader; */
-    char *credentials_of;            /* or the id of a task that wants its role's credentials. */
+    struct metadata_protect protect; /* A protection request for the leader, if any. */
+    char *credentials_of; /* The id of a task that requests its role's credentials, or NULL. */
     unsigned status;
-    struct buffer answer;
+    struct buffer response_body;
 };
 
 /* ---- the daemon in the loop */
 
-static void run(struct metadata *metadata);
+static void run_daemon(struct metadata *metadata);
 
-static void time_came(uv_timer_t *timer)
+static void on_timer(uv_timer_t *timer)
 {
-    run(timer->data);
+    run_daemon(timer->data);
 }
 
-static void run(struct metadata *metadata)
+static void run_daemon(struct metadata *metadata)
 {
     MHD_UNSIGNED_LONG_LONG wait_ms;
 
     MHD_run(metadata->daemon);
     if (MHD_get_timeout(metadata->daemon, &wait_ms) == MHD_YES)
-        uv_timer_start(&metadata->timer, time_came, wait_ms, 0);
+        uv_timer_start(&metadata->timer, on_timer, wait_ms, 0);
     else
         uv_timer_stop(&metadata->timer);
 }
 
-static void ready(uv_poll_t *poll, int status, int events)
+static void on_daemon_ready(uv_poll_t *poll, int status, int events)
 {
     (void)status, (void)events;
-    run(poll->data);
+    run_daemon(poll->data);
 }
 
-/* A task has connected to one of our sockets. Takes fd. The daemon limits connections by client
- * address, so it is told the socket's number as the address. */
-static void came(void *context, enum network_service service, unsigned door, int fd)
+/* Handle a task's connection to one of the listeners. Takes ownership of `fd`. The daemon limits
+ * connections per client address, so it is given the listener's id as the address. */
+static void on_connection(void *context, enum network_service service, unsigned listener_id, int fd)
 {
     struct metadata *metadata = context;
-    struct sockaddr_in from = {.sin_family = AF_INET, .sin_addr.s_addr = door};
+    struct sockaddr_in from = {.sin_family = AF_INET, .sin_addr.s_addr = listener_id};
 
     if (service == NETWORK_API) {
-        api_proxy_take(metadata->proxy, door, fd);
+        api_proxy_accept(metadata->proxy, listener_id, fd);
         return;
     }
     MHD_add_connection(metadata->daemon, fd, (const struct sockaddr *)&from, sizeof from);
-    run(metadata);
+    run_daemon(metadata);
 }
 
-/* ---- answers */
+/* ---- responses */
 
 static void host_fini(struct host *host)
 {
@@ -133,10 +134,10 @@ static void host_fini(struct host *host)
 
 static void release(struct metadata *metadata)
 {
-    if (--metadata->open > 0)
+    if (--metadata->references > 0)
         return;
-    usage_look_free(metadata->usages);
-    metadata_credentials_free(metadata->kept);
+    usage_cache_free(metadata->usages);
+    metadata_credentials_free(metadata->credential_cache);
     host_fini(&metadata->metadata);
     host_fini(&metadata->credentials);
     host_fini(&metadata->api);
@@ -144,42 +145,42 @@ static void release(struct metadata *metadata)
     free(metadata);
 }
 
-static void answering_free(struct answering *answering)
+static void free_job(struct job *job)
 {
-    struct metadata *metadata = answering->metadata;
+    struct metadata *metadata = job->metadata;
 
-    metadata_protect_fini(&answering->protect);
-    buffer_fini(&answering->body);
-    buffer_fini(&answering->answer);
-    free(answering->dir);
-    free(answering->path);
-    free(answering->credentials_of);
-    free(answering);
+    metadata_protect_fini(&job->protect);
+    buffer_fini(&job->body);
+    buffer_fini(&job->response_body);
+    free(job->dir);
+    free(job->path);
+    free(job->credentials_of);
+    free(job);
     release(metadata);
 }
 
-static void answered(struct answering *answering)
+static void finish_job(struct job *job)
 {
-    struct request *request = answering->request;
+    struct request *request = job->request;
 
     if (request) {
-        request->answering = NULL;
-        request->status = answering->status;
-        request->answer = answering->answer;
-        answering->answer = (struct buffer){0};
+        request->job = NULL;
+        request->status = job->status;
+        request->response_body = job->response_body;
+        job->response_body = (struct buffer){0};
         list_remove(&request->link);
         MHD_resume_connection(request->connection);
-        run(request->metadata);
+        run_daemon(request->metadata);
     }
-    answering_free(answering);
+    free_job(job);
 }
 
-static void leader_told(void *context, unsigned status)
+static void on_leader_response(void *context, unsigned status)
 {
-    struct answering *answering = context;
+    struct job *job = context;
 
-    answering->status = status;
-    answered(answering);
+    job->status = status;
+    finish_job(job);
 }
 
 static unsigned refuse(struct buffer *out, unsigned status, const char *text)
@@ -188,93 +189,93 @@ static unsigned refuse(struct buffer *out, unsigned status, const char *text)
     return status;
 }
 
-/* In the pool: answer /v2/credentials/ASKER. */
-static void make_credentials(struct answering *answering)
+/* Handle /v2/credentials/CALLER. Runs in the thread pool. */
+static void prepare_credentials(struct job *job)
 {
-    const char *asker = answering->path + strlen(CREDENTIALS_PATH);
-    struct metadata_asker found;
+    const char *caller = job->path + strlen(CREDENTIALS_PATH);
+    struct metadata_caller found;
 
-    if (!metadata_asker_find(answering->dir, asker, strlen(asker), &found)) {
-        answering->status = metadata_credentials_refuse(&answering->answer, 400,
-                                                        "InvalidIdInRequest", "ID not found");
+    if (!metadata_caller_find(job->dir, caller, strlen(caller), &found)) {
+        job->status = metadata_credentials_refuse(&job->response_body, 400, "InvalidIdInRequest",
+                                                  "ID not found");
         return;
     }
     if (*found.spec->assignment->role)
-        answering->credentials_of = mem_string(found.spec->task_id);
+        job->credentials_of = mem_string(found.spec->task_id);
     else
-        answering->status = metadata_credentials_refuse(
-            &answering->answer, 400, "NoCredentialsAssociated",
-            "this task has no role, or its taskRoleArn was not there when it started");
-    metadata_asker_fini(&found);
+        job->status = metadata_credentials_refuse(
+            &job->response_body, 400, "NoCredentialsAssociated",
+            "this task has no role, or its taskRoleArn did not exist when it started");
+    metadata_caller_fini(&found);
 }
 
-/* In the pool: answer /v4/ASKER..., /v3/ASKER..., which gets the same, or
- * /api/ASKER/task-protection/v1/state. */
-static void make_answer(uv_work_t *work)
+/* Handle /v4/CALLER..., /v3/CALLER... (which gets the same response) or
+ * /api/CALLER/task-protection/v1/state. Runs in the thread pool. */
+static void build_response(uv_work_t *work)
 {
-    struct answering *answering = work->data;
-    bool api = text_starts_with(answering->path, "/api/");
-    const char *asker = strchr(answering->path + 1, '/') + 1;
-    size_t len = strcspn(asker, "/");
-    struct metadata_asker found;
+    struct job *job = work->data;
+    bool api = text_starts_with(job->path, "/api/");
+    const char *caller = strchr(job->path + 1, '/') + 1;
+    size_t len = strcspn(caller, "/");
+    struct metadata_caller found;
 
-    if (text_starts_with(answering->path, CREDENTIALS_PATH)) {
-        make_credentials(answering);
+    if (text_starts_with(job->path, CREDENTIALS_PATH)) {
+        prepare_credentials(job);
         return;
     }
-    if (!metadata_asker_find(answering->dir, asker, len, &found)) {
-        answering->status = refuse(&answering->answer, 404, "there is no such task here");
+    if (!metadata_caller_find(job->dir, caller, len, &found)) {
+        job->status = refuse(&job->response_body, 404, "no such task on this worker");
         return;
     }
-    found.fargate = answering->metadata->fargate;
-    if (api && strcmp(asker + len, "/task-protection/v1/state") == 0)
-        answering->status = metadata_protect_read(&found, answering->change, &answering->body,
-                                                  &answering->protect, &answering->answer);
-    else if (api || answering->change)
-        answering->status = refuse(&answering->answer, api ? 404 : 405,
-                                   api ? "there is nothing here but /task-protection/v1/state"
-                                       : "only GET is answered here");
+    found.fargate = job->metadata->fargate;
+    if (api && strcmp(caller + len, "/task-protection/v1/state") == 0)
+        job->status = metadata_protect_read(&found, job->change, &job->body, &job->protect,
+                                            &job->response_body);
+    else if (api || job->change)
+        job->status = refuse(&job->response_body, api ? 404 : 405,
+                             api ? "not found: the only path here is /task-protection/v1/state"
+                                 : "only GET is allowed here");
     else
-        answering->status =
-            metadata_answer(&found, asker + len, answering->metadata->usages, &answering->answer);
-    metadata_asker_fini(&found);
+        job->status =
+            metadata_respond(&found, caller + len, job->metadata->usages, &job->response_body);
+    metadata_caller_fini(&found);
 }
 
-/* Status 0: the leader must be asked. */
-static void made_answer(uv_work_t *work, int status)
+/* A status of 0 means that the request must be forwarded to the leader. */
+static void on_response_built(uv_work_t *work, int status)
 {
-    struct answering *answering = work->data;
-    const struct metadata *metadata = answering->metadata;
+    struct job *job = work->data;
+    const struct metadata *metadata = job->metadata;
 
     (void)status;
-    if (answering->status > 0 || metadata->is_closed)
-        answered(answering);
-    else if (answering->credentials_of)
-        metadata_credentials_ask(metadata->kept, answering->credentials_of, metadata->link,
-                                 metadata->identity, &answering->answer, leader_told, answering);
+    if (job->status > 0 || metadata->is_closed)
+        finish_job(job);
+    else if (job->credentials_of)
+        metadata_credentials_get(metadata->credential_cache, job->credentials_of, metadata->link,
+                                 metadata->identity, &job->response_body, on_leader_response, job);
     else
-        metadata_protect_ask(&answering->protect, metadata->link, metadata->identity,
-                             &answering->answer, leader_told, answering);
+        metadata_protect_send(&job->protect, metadata->link, metadata->identity,
+                              &job->response_body, on_leader_response, job);
 }
 
-static enum MHD_Result begin_answer(struct request *request, const char *path, bool change)
+static enum MHD_Result start_job(struct request *request, const char *path, bool change)
 {
     struct metadata *metadata = request->metadata;
-    struct answering *answering = mem_new(struct answering);
+    struct job *job = mem_new(struct job);
 
-    answering->work.data = answering;
-    answering->metadata = metadata;
-    answering->request = request;
-    answering->dir = mem_string(metadata->dir);
-    answering->path = mem_string(path);
-    answering->change = change;
-    answering->body = request->body;
+    job->work.data = job;
+    job->metadata = metadata;
+    job->request = request;
+    job->dir = mem_string(metadata->dir);
+    job->path = mem_string(path);
+    job->change = change;
+    job->body = request->body;
     request->body = (struct buffer){0};
-    request->answering = answering;
+    request->job = job;
     list_append(&metadata->requests, &request->link);
-    metadata->open++;
+    metadata->references++;
     MHD_suspend_connection(request->connection);
-    must_succeed(uv_queue_work(metadata->loop, &answering->work, make_answer, made_answer));
+    must_succeed(uv_queue_work(metadata->loop, &job->work, build_response, on_response_built));
     return MHD_YES;
 }
 
@@ -316,28 +317,28 @@ static bool is_within_limit(struct metadata *metadata)
     return true;
 }
 
-static enum MHD_Result note_forwarded(void *context, enum MHD_ValueKind kind, const char *name,
-                                      const char *value)
+static enum MHD_Result detect_forwarded(void *context, enum MHD_ValueKind kind, const char *name,
+                                        const char *value)
 {
     (void)kind, (void)value;
     *(bool *)context |= strncasecmp(name, "X-Forwarded-", strlen("X-Forwarded-")) == 0;
     return MHD_YES;
 }
 
-static bool is_host(const struct host *host, const char *asked)
+static bool is_host(const struct host *host, const char *requested)
 {
-    return host->text && strcmp(host->text, asked) == 0;
+    return host->text && strcmp(host->text, requested) == 0;
 }
 
-/* Refuses pages in a browser of this machine that reach this address by another name (DNS
- * rebinding), and proxies. */
+/* Return false for proxies, and for pages in a local browser that reach this address under another
+ * name (DNS rebinding). */
 static bool is_direct(const struct request *request)
 {
     const char *host =
         MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST);
     bool forwarded = false;
 
-    MHD_get_connection_values(request->connection, MHD_HEADER_KIND, note_forwarded, &forwarded);
+    MHD_get_connection_values(request->connection, MHD_HEADER_KIND, detect_forwarded, &forwarded);
     return !forwarded && host &&
            (is_host(&request->metadata->metadata, host) ||
             is_host(&request->metadata->credentials, host) || strcmp(host, METADATA_HOST) == 0 ||
@@ -351,25 +352,26 @@ static enum MHD_Result route(struct request *request, const char *path, const ch
     if (!is_within_limit(request->metadata))
         return reply_text(request, 429, "too many requests");
     if (!is_direct(request))
-        return reply_text(request, 403,
-                          "only a task itself is answered, by the address it was told");
+        return reply_text(
+            request, 403,
+            "only direct requests from a task, to the address that it was given, are allowed");
     if (!put && strcmp(method, MHD_HTTP_METHOD_GET) != 0)
-        return reply_text(request, 405, "only GET is answered here");
+        return reply_text(request, 405, "only GET is allowed here");
     if (text_starts_with(path, "/v4/") || text_starts_with(path, "/v3/") ||
         text_starts_with(path, "/api/") || (!put && text_starts_with(path, CREDENTIALS_PATH)))
-        return begin_answer(request, path, put);
-    return reply_text(request, 404, "there is nothing here: see ECS_CONTAINER_METADATA_URI_V4");
+        return start_job(request, path, put);
+    return reply_text(request, 404, "not found: see ECS_CONTAINER_METADATA_URI_V4");
 }
 
 static enum MHD_Result on_request(void *context, struct MHD_Connection *connection,
                                   const char *path, const char *method, const char *version,
-                                  const char *data, size_t *data_len, void **held)
+                                  const char *data, size_t *data_len, void **state)
 {
-    struct request *request = *held;
+    struct request *request = *state;
 
     (void)version;
     if (!request) {
-        *held = request = mem_new(struct request);
+        *state = request = mem_new(struct request);
         request->metadata = context;
         request->connection = connection;
         list_init(&request->link);
@@ -382,39 +384,39 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
         *data_len = 0;
         return MHD_YES;
     }
-    if (request->answering)
+    if (request->job)
         return MHD_YES;
-    return request->status ? reply(request, request->status, &request->answer)
+    return request->status ? reply(request, request->status, &request->response_body)
                            : route(request, path, method);
 }
 
-static void request_ended(void *context, struct MHD_Connection *connection, void **held,
-                          enum MHD_RequestTerminationCode how)
+static void on_request_ended(void *context, struct MHD_Connection *connection, void **state,
+                             enum MHD_RequestTerminationCode how)
 {
-    struct request *request = *held;
+    struct request *request = *state;
 
     (void)context, (void)connection, (void)how;
     if (!request)
         return;
-    if (request->answering)
-        request->answering->request = NULL;
+    if (request->job)
+        request->job->request = NULL;
     list_remove(&request->link);
     buffer_fini(&request->body);
-    buffer_fini(&request->answer);
+    buffer_fini(&request->response_body);
     free(request);
-    *held = NULL;
+    *state = NULL;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static struct MHD_Daemon *start_daemon(struct metadata *metadata)
 {
     return MHD_start_daemon(
         MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL,
         on_request, metadata, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MAX,
-        MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned)DOOR_CONNECTIONS_MAX,
+        MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned)LISTENER_CONNECTIONS_MAX,
         MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-        (size_t)HEAD_BYTES, MHD_OPTION_NOTIFY_COMPLETED, request_ended, NULL, MHD_OPTION_END);
+        (size_t)HEAD_BYTES, MHD_OPTION_NOTIFY_COMPLETED, on_request_ended, NULL, MHD_OPTION_END);
 }
 
 static void open_handles(struct metadata *metadata)
@@ -426,11 +428,11 @@ static void open_handles(struct metadata *metadata)
     must_succeed(uv_poll_init(metadata->loop, &metadata->poll, info->epoll_fd));
     must_succeed(uv_timer_init(metadata->loop, &metadata->timer));
     metadata->poll.data = metadata->timer.data = metadata;
-    must_succeed(uv_poll_start(&metadata->poll, UV_READABLE, ready));
-    metadata->open = 3; /* The two handles, and the listeners. */
+    must_succeed(uv_poll_start(&metadata->poll, UV_READABLE, on_daemon_ready));
+    metadata->references = 3; /* The two handles, and the listeners. */
 }
 
-/* Listen on the machine. name: the file that keeps the port. */
+/* Listen in the host network. `name` is the file that stores the port. */
 static int host_open(struct metadata *metadata, const struct metadata_config *config,
                      enum network_service service, const char *name, const char *address,
                      struct host *out)
@@ -441,7 +443,7 @@ static int host_open(struct metadata *metadata, const struct metadata_config *co
     if (r < 0)
         return err_up(r);
     out->url = mem_format("http://%s", out->text);
-    metadata_doors_add(metadata->doors, service, fd);
+    metadata_listeners_add(metadata->listeners, service, fd);
     return 0;
 }
 
@@ -467,13 +469,13 @@ static int open_hosts(struct metadata *metadata, const struct metadata_config *c
 int metadata_open(uv_loop_t *loop, const struct metadata_config *config, struct metadata **out)
 {
     struct metadata *metadata = mem_new(struct metadata);
-    const struct metadata_doors_owner owner = {came, metadata};
+    const struct metadata_listeners_owner owner = {on_connection, metadata};
     int r;
 
     metadata->loop = loop;
     metadata->dir = mem_string(config->dir);
-    metadata->usages = usage_look_new(config->dir);
-    metadata->kept = metadata_credentials_new();
+    metadata->usages = usage_cache_new(config->dir);
+    metadata->credential_cache = metadata_credentials_new();
     metadata->proxy = api_proxy_new(loop);
     metadata->tokens = METADATA_BURST;
     metadata->tokens_ms = uv_now(loop);
@@ -481,7 +483,8 @@ int metadata_open(uv_loop_t *loop, const struct metadata_config *config, struct 
     metadata->daemon = start_daemon(metadata);
     mem_must_have(metadata->daemon);
     open_handles(metadata);
-    metadata->doors = metadata_doors_open(loop, config->networks ? metadata->dir : NULL, &owner);
+    metadata->listeners =
+        metadata_listeners_open(loop, config->networks ? metadata->dir : NULL, &owner);
     r = open_hosts(metadata, config);
     if (r < 0) {
         metadata_close(metadata);
@@ -497,7 +500,7 @@ const struct metadata_urls *metadata_urls(const struct metadata *metadata)
 }
 
 void metadata_use(struct metadata *metadata, struct manager_link *link,
-                  const struct directory *managers, const Worker__RegisterRequest *identity)
+                  const struct manager_list *managers, const Worker__RegisterRequest *identity)
 {
     metadata->link = link;
     metadata->identity = identity;
@@ -505,12 +508,12 @@ void metadata_use(struct metadata *metadata, struct manager_link *link,
     api_proxy_use(metadata->proxy, link, managers);
 }
 
-static void handle_closed(uv_handle_t *handle)
+static void on_handle_closed(uv_handle_t *handle)
 {
     release(handle->data);
 }
 
-static void doors_closed(void *context)
+static void on_listeners_closed(void *context)
 {
     release(context);
 }
@@ -522,9 +525,9 @@ void metadata_close(struct metadata *metadata)
     metadata->is_closed = true;
     list_each (link, &metadata->requests)
         MHD_resume_connection(list_entry(link, struct request, link)->connection);
-    uv_close((uv_handle_t *)&metadata->poll, handle_closed);
-    uv_close((uv_handle_t *)&metadata->timer, handle_closed);
-    metadata_doors_close(metadata->doors, doors_closed, metadata);
+    uv_close((uv_handle_t *)&metadata->poll, on_handle_closed);
+    uv_close((uv_handle_t *)&metadata->timer, on_handle_closed);
+    metadata_listeners_close(metadata->listeners, on_listeners_closed, metadata);
     api_proxy_close(metadata->proxy);
     MHD_stop_daemon(metadata->daemon);
 }

@@ -1,18 +1,18 @@
 /*
- * The task metadata endpoint, as the ECS agent serves it to tasks over HTTP:
+ * The task metadata endpoint, served to tasks over HTTP as the ECS agent does:
  *
- *   $ECS_CONTAINER_METADATA_URI_V4, .../task, .../stats, .../task/stats     (metadata_answer.h)
+ *   $ECS_CONTAINER_METADATA_URI_V4, .../task, .../stats, .../task/stats     (metadata_response.h)
  *   $ECS_AGENT_URI/task-protection/v1/state                                 GET and PUT
  *   $AWS_CONTAINER_CREDENTIALS_RELATIVE_URI, or FULL        (metadata_credentials.h)
  *
- * and, for tasks with a role, a way to the API (api_proxy.h).
+ * Tasks with a role also get a proxy to the API (api_proxy.h).
  *
- * The URIs hold the task's id and a secret that only its containers are given: the task's directory
- * says who asks. Tasks in awsvpc or bridge mode use 169.254.170.2, all others loopback addresses of
- * the machine, whose ports stay the same.
+ * The URIs contain the task's id and a secret that only its containers are given; the caller is
+ * identified by checking them against the task's directory. Tasks in awsvpc or bridge mode use
+ * 169.254.170.2. All others use loopback addresses of the machine, with ports that do not change.
  *
- * Answers are made in the loop's thread pool. Requests that were forwarded or name another host are
- * refused: a browser or a proxy on this machine is not a task.
+ * Responses are built in the loop's thread pool. Requests that were forwarded or name another host
+ * are refused, because a browser or proxy on this machine is not a task.
  */
 #pragma once
 
@@ -26,32 +26,33 @@
 struct metadata;
 
 enum {
-    METADATA_PER_S = 40, /* Requests a second of all tasks together, as in ECS. */
-    METADATA_BURST = 60, /* Requests at once. */
+    METADATA_PER_S = 40, /* Requests per second from all tasks together, as in ECS. */
+    METADATA_BURST = 60, /* Maximum burst of requests. */
 };
 
 struct metadata_config {
-    const char *dir;     /* The worker's. Copies. */
-    const char *address; /* The worker's, numeric; used if it is a loopback address. */
+    const char *dir;     /* The worker's directory. Copied. */
+    const char *address; /* The worker's numeric address; used if it is a loopback address. */
     bool networks;       /* Tasks may have networks of their own. */
     uint64_t seed;       /* For choosing the port at the first start. */
 };
 
-/* Start to listen. Gives *out. */
+/* Start listening. Close *out with metadata_close(). */
 int metadata_open(uv_loop_t *loop, const struct metadata_config *config, struct metadata **out);
 
-/* For tasks in the machine's network, as in "http://127.0.0.1:61234". Java's SDK takes credentials
- * from 127.0.0.1 alone; the others may be at another loopback address, in a laboratory. */
+/* URLs for tasks in the host network, such as "http://127.0.0.1:61234". Java's SDK accepts
+ * credentials only from 127.0.0.1; in a lab the other URLs may use another loopback address. */
 struct metadata_urls {
     const char *metadata, *credentials, *api;
 };
 
-/* Borrowed until metadata_close(). */
+/* The result is valid until metadata_close(). */
 const struct metadata_urls *metadata_urls(const struct metadata *metadata);
 
-/* Set the link to the managers, for what only they know. Borrows all until metadata_close(). */
+/* Set the link to the managers, for requests that only they can answer. Borrows all arguments until
+ * metadata_close(). */
 void metadata_use(struct metadata *metadata, struct manager_link *link,
-                  const struct directory *managers, const Worker__RegisterRequest *identity);
+                  const struct manager_list *managers, const Worker__RegisterRequest *identity);
 
-/* Takes metadata; freed by a later iteration of the loop. NULL is fine. */
+/* Close `metadata`, which may be NULL. It is freed in a later iteration of the loop. */
 void metadata_close(struct metadata *metadata);

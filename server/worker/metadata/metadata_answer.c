@@ -21,7 +21,7 @@
 
 enum { SECRET_AT = ARN_ID_CHARS + 1, CONTAINER_AT = SECRET_AT + ARN_ID_CHARS + 1, TIME_BYTES = 40 };
 
-/* ---- who asks */
+/* ---- identifying the caller */
 
 static const Supervise__Container *find_container(const Supervise__Spec *spec, const char *name,
                                                   size_t len)
@@ -34,47 +34,48 @@ static const Supervise__Container *find_container(const Supervise__Spec *spec, c
 }
 
 /* Compare in constant time. */
-static bool is_secret(const char *secret, const char *told)
+static bool is_secret(const char *secret, const char *given)
 {
     unsigned difference = 0;
 
     if (strlen(secret) != ARN_ID_CHARS)
         return false;
     for (size_t i = 0; i < ARN_ID_CHARS; i++)
-        difference |= (unsigned char)secret[i] ^ (unsigned char)told[i];
+        difference |= (unsigned char)secret[i] ^ (unsigned char)given[i];
     return difference == 0;
 }
 
-bool metadata_asker_find(const char *dir, const char *text, size_t len, struct metadata_asker *out)
+bool metadata_caller_find(const char *dir, const char *text, size_t len,
+                          struct metadata_caller *out)
 {
     scope(text_free) char *id =
         mem_format("%.*s", (int)(len < ARN_ID_CHARS ? len : ARN_ID_CHARS), text);
-    struct metadata_asker asker = {0};
+    struct metadata_caller caller = {0};
 
     if (len <= CONTAINER_AT || !id_is_valid(id) || text[SECRET_AT - 1] != '-' ||
         text[CONTAINER_AT - 1] != '-')
         return false;
-    asker.path = task_dir_path(dir, id);
-    if (task_dir_read_spec(asker.path, &asker.spec) == 0 &&
-        is_secret(asker.spec->secret, text + SECRET_AT))
-        asker.container = find_container(asker.spec, text + CONTAINER_AT, len - CONTAINER_AT);
-    if (!asker.container) {
-        metadata_asker_fini(&asker);
+    caller.path = task_dir_path(dir, id);
+    if (task_dir_read_spec(caller.path, &caller.spec) == 0 &&
+        is_secret(caller.spec->secret, text + SECRET_AT))
+        caller.container = find_container(caller.spec, text + CONTAINER_AT, len - CONTAINER_AT);
+    if (!caller.container) {
+        metadata_caller_fini(&caller);
         return false;
     }
-    task_dir_read_prepared(asker.path, &asker.prepared);
-    *out = asker;
+    task_dir_read_prepared(caller.path, &caller.prepared);
+    *out = caller;
     return true;
 }
 
-void metadata_asker_fini(struct metadata_asker *asker)
+void metadata_caller_fini(struct metadata_caller *caller)
 {
-    if (asker->spec)
-        supervise__spec__free_unpacked(asker->spec, NULL);
-    if (asker->prepared)
-        supervise__prepared__free_unpacked(asker->prepared, NULL);
-    free(asker->path);
-    *asker = (struct metadata_asker){0};
+    if (caller->spec)
+        supervise__spec__free_unpacked(caller->spec, NULL);
+    if (caller->prepared)
+        supervise__prepared__free_unpacked(caller->prepared, NULL);
+    free(caller->path);
+    *caller = (struct metadata_caller){0};
 }
 
 /* ---- parts */
@@ -105,7 +106,7 @@ static void set_time(json_t *object, const char *key, uint64_t ms)
     json_object_set_new(object, key, json_string(text));
 }
 
-static uint64_t made_ms(const char *path)
+static uint64_t created_ms(const char *path)
 {
     scope(text_free) char *spec = mem_format("%s/spec", path);
     struct stat st;
@@ -130,7 +131,8 @@ static const char *status_name(State__TaskState state)
     return name ? name : "PENDING";
 }
 
-/* The agent stops a task as soon as that is desired, so its state tells. */
+/* The agent stops a task as soon as that is desired, so the desired status follows from the
+ * state. */
 static const char *desired_name(const Command__TaskReport *report)
 {
     return report && report->state >= STATE__TASK_STATE__TASK_STOPPING ? "STOPPED" : "RUNNING";
@@ -154,11 +156,12 @@ static json_t *labels_of(const Supervise__Spec *spec, const Supervise__Container
     return out;
 }
 
-/* A real container's network, which is known before the task's state is. NULL: a plain process. */
-static const Supervise__ContainerNetwork *network_for(const struct metadata_asker *asker,
+/* Return a real container's network, which is known before the task's state is, or NULL for a plain
+ * process. */
+static const Supervise__ContainerNetwork *network_for(const struct metadata_caller *caller,
                                                       const Supervise__Container *container)
 {
-    const Supervise__Network *network = asker->prepared ? asker->prepared->network : NULL;
+    const Supervise__Network *network = caller->prepared ? caller->prepared->network : NULL;
 
     return network ? network_of(network, container->name) : NULL;
 }
@@ -178,9 +181,9 @@ static json_t *ports_of(State__Binding *const *bindings, size_t count)
     return out;
 }
 
-static const char *network_mode(const struct metadata_asker *asker)
+static const char *network_mode(const struct metadata_caller *caller)
 {
-    const Supervise__Network *network = asker->prepared ? asker->prepared->network : NULL;
+    const Supervise__Network *network = caller->prepared ? caller->prepared->network : NULL;
     const ProtobufCEnumValue *mode =
         network ? protobuf_c_enum_descriptor_get_value(&ecs__network_mode__value__descriptor,
                                                        (int)network->mode)
@@ -189,16 +192,17 @@ static const char *network_mode(const struct metadata_asker *asker)
     return mode ? mode->name : "host";
 }
 
-/* In host mode, which plain processes have, too, the address is that of the container's ports. */
-static json_t *networks_of(const struct metadata_asker *asker,
+/* In host mode, which includes plain processes, the address is the one that the container's ports
+ * are bound to. */
+static json_t *networks_of(const struct metadata_caller *caller,
                            const Supervise__ContainerNetwork *own, const State__Container *state)
 {
-    const char *mode = network_mode(asker);
+    const char *mode = network_mode(caller);
     json_t *out = json_object();
     const char *address = own && own->interface        ? own->interface->address
                           : strcmp(mode, "host") != 0  ? NULL
                           : state && state->n_bindings ? state->bindings[0]->address
-                                                       : asker->spec->address;
+                                                       : caller->spec->address;
 
     set_text(out, "NetworkMode", mode);
     json_object_set_new(out, "IPv4Addresses", address ? json_pack("[s]", address) : json_array());
@@ -258,19 +262,19 @@ static char *container_arn(const Supervise__Spec *spec, const char *name)
     return mem_format("%s:container/%s/%s/%s", arn, spec->assignment->cluster, spec->task_id, id);
 }
 
-/* ---- a container, a task */
+/* ---- containers and tasks */
 
-static json_t *describe_container(const struct metadata_asker *asker,
+static json_t *describe_container(const struct metadata_caller *caller,
                                   const Supervise__Container *container,
                                   const Command__TaskReport *report)
 {
-    const Supervise__Spec *spec = asker->spec;
+    const Supervise__Spec *spec = caller->spec;
     const State__Container *state = reported(report, container->name);
     scope(text_free) char *id = metadata_container_id(spec, container->name);
     scope(text_free) char *arn = container_arn(spec, container->name);
     scope(text_free) char *name = mem_format("ecs-%s-%u-%s", spec->assignment->family,
                                              spec->assignment->revision, container->name);
-    const Supervise__ContainerNetwork *network = network_for(asker, container);
+    const Supervise__ContainerNetwork *network = network_for(caller, container);
     json_t *out = json_object();
     json_t *ports = network ? ports_of(network->bindings, network->n_bindings)
                     : state ? ports_of(state->bindings, state->n_bindings)
@@ -292,17 +296,17 @@ static json_t *describe_container(const struct metadata_asker *asker,
     if (state && state->restart_count > 0)
         json_object_set_new(out, "RestartCount", json_integer(state->restart_count));
     set_limits(out, container->definition);
-    set_time(out, "CreatedAt", made_ms(asker->path));
+    set_time(out, "CreatedAt", created_ms(caller->path));
     set_time(out, "StartedAt", state ? metadata_started_ms(state->runtime_id) : 0);
     set_text(out, "Type", "NORMAL");
     set_log(out, container->definition ? container->definition->log_configuration : NULL);
     set_health(out, state);
     set_text(out, "ContainerARN", arn);
-    json_object_set_new(out, "Networks", networks_of(asker, network, state));
+    json_object_set_new(out, "Networks", networks_of(caller, network, state));
     return out;
 }
 
-/* The task's vCPUs and MiB, from the definition or the override. */
+/* Set the task's vCPUs and MiB, from the override or else the definition. */
 static void set_task_limits(json_t *out, const Supervise__Spec *spec)
 {
     const Ecs__RegisterTaskDefinitionRequest *definition = spec->definition;
@@ -332,9 +336,10 @@ static json_t *tags_of(const Worker__Assignment *task)
     return out;
 }
 
-static json_t *describe_task(const struct metadata_asker *asker, const Command__TaskReport *report)
+static json_t *describe_task(const struct metadata_caller *caller,
+                             const Command__TaskReport *report)
 {
-    const Supervise__Spec *spec = asker->spec;
+    const Supervise__Spec *spec = caller->spec;
     json_t *out = json_object(), *containers = json_array();
     char revision[16];
 
@@ -348,20 +353,20 @@ static json_t *describe_task(const struct metadata_asker *asker, const Command__
     if (spec->definition)
         set_task_limits(out, spec);
     set_text(out, "AvailabilityZone", spec->zone);
-    if (asker->prepared) {
-        set_time(out, "PullStartedAt", asker->prepared->pull_started_ms);
-        set_time(out, "PullStoppedAt", asker->prepared->pull_stopped_ms);
+    if (caller->prepared) {
+        set_time(out, "PullStartedAt", caller->prepared->pull_started_ms);
+        set_time(out, "PullStoppedAt", caller->prepared->pull_stopped_ms);
     }
-    set_text(out, "LaunchType", asker->fargate ? "FARGATE" : "EC2");
+    set_text(out, "LaunchType", caller->fargate ? "FARGATE" : "EC2");
     set_text(out, "ServiceName", spec->assignment->service);
     for (size_t i = 0; i < spec->n_containers; i++)
-        json_array_append_new(containers, describe_container(asker, spec->containers[i], report));
+        json_array_append_new(containers, describe_container(caller, spec->containers[i], report));
     json_object_set_new(out, "Containers", containers);
     json_object_set_new(out, "FaultInjectionEnabled", json_false());
     return out;
 }
 
-/* ---- which of them */
+/* ---- routing */
 
 static unsigned put(json_t *body, unsigned status, struct buffer *out)
 {
@@ -373,28 +378,28 @@ static unsigned put(json_t *body, unsigned status, struct buffer *out)
     return status;
 }
 
-unsigned metadata_answer(const struct metadata_asker *asker, const char *what,
-                         struct usage_look *usages, struct buffer *out)
+unsigned metadata_respond(const struct metadata_caller *caller, const char *subpath,
+                          struct usage_look *usages, struct buffer *out)
 {
     Supervise__State *state = NULL;
     const Command__TaskReport *report =
-        task_dir_read_state(asker->path, &state) == 0 ? state->report : NULL;
+        task_dir_read_state(caller->path, &state) == 0 ? state->report : NULL;
     json_t *body = NULL;
     unsigned status = 200;
 
-    if (strcmp(what, "") == 0 || strcmp(what, "/") == 0)
-        body = describe_container(asker, asker->container, report);
-    else if (strcmp(what, "/task") == 0 || strcmp(what, "/taskWithTags") == 0)
-        body = describe_task(asker, report);
-    else if (strcmp(what, "/stats") == 0)
-        body = metadata_stats(asker, usages, asker->container);
-    else if (strcmp(what, "/task/stats") == 0)
-        body = metadata_stats(asker, usages, NULL);
-    if (strcmp(what, "/taskWithTags") == 0)
-        json_object_set_new(body, "TaskTags", tags_of(asker->spec->assignment));
+    if (strcmp(subpath, "") == 0 || strcmp(subpath, "/") == 0)
+        body = describe_container(caller, caller->container, report);
+    else if (strcmp(subpath, "/task") == 0 || strcmp(subpath, "/taskWithTags") == 0)
+        body = describe_task(caller, report);
+    else if (strcmp(subpath, "/stats") == 0)
+        body = metadata_stats(caller, usages, caller->container);
+    else if (strcmp(subpath, "/task/stats") == 0)
+        body = metadata_stats(caller, usages, NULL);
+    if (strcmp(subpath, "/taskWithTags") == 0)
+        json_object_set_new(body, "TaskTags", tags_of(caller->spec->assignment));
     if (!body) {
         body = json_string(
-            "there is nothing here but /, /task, /taskWithTags, /stats and /task/stats");
+            "not found: the paths here are /, /task, /taskWithTags, /stats and /task/stats");
         status = 404;
     }
     if (state)

@@ -1,6 +1,6 @@
 /*
- * Builds the bodies of AWS's "task metadata endpoint version 4", from the task's directory and
- * /proc. For any thread.
+ * Builds the response bodies of AWS's "task metadata endpoint version 4", from the task's directory
+ * and /proc. Thread-safe.
  */
 #pragma once
 
@@ -10,24 +10,26 @@
 #include "proto/supervise.pb-c.h"
 #include "server/worker/usage.h"
 
-/* The container that asks, parsed from "ID-SECRET-CONTAINER" in the path. */
-struct metadata_asker {
+/* The calling container, parsed from "ID-SECRET-CONTAINER" in the path. */
+struct metadata_caller {
     char *path;
     Supervise__Spec *spec;
-    const Supervise__Container *container; /* Within spec. */
-    Supervise__Prepared *prepared;         /* NULL: the container is a plain process. */
+    const Supervise__Container *container; /* Points into `spec`. */
+    Supervise__Prepared *prepared;         /* NULL if the container is a plain process. */
     bool fargate;                          /* Launch type FARGATE. Set by the caller. */
 };
 
-/* Parse the asker and read its task's directory. False: no such task, or a wrong secret; *out is
- * then empty. */
-bool metadata_asker_find(const char *dir, const char *text, size_t len, struct metadata_asker *out);
-void metadata_asker_fini(struct metadata_asker *asker);
+/* Parse the caller and read its task's directory. Return false if there is no such task or the
+ * secret is wrong; *out is then empty. */
+bool metadata_caller_find(const char *dir, const char *text, size_t len,
+                          struct metadata_caller *out);
+void metadata_caller_fini(struct metadata_caller *caller);
 
-/* Answer a path behind the asker: "", "/task", "/taskWithTags", "/stats" or "/task/stats". Appends
- * a JSON body, returns the HTTP status. */
-unsigned metadata_answer(const struct metadata_asker *asker, const char *what,
-                         struct usage_look *usages, struct buffer *out);
+/* Respond to the part of the path after the caller: "", "/task", "/taskWithTags", "/stats" or
+ * "/task/stats". Append a JSON body and return the HTTP status. */
+unsigned metadata_respond(const struct metadata_caller *caller, const char *subpath,
+                          struct usage_look *usages, struct buffer *out);
 
-/* A container's id as Fargate forms it: the task's id and ten digits. Gives. */
+/* Return a container's id in Fargate's format: the task's id and ten digits. The caller frees the
+ * result. */
 char *metadata_container_id(const Supervise__Spec *spec, const char *container);

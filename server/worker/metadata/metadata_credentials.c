@@ -16,22 +16,22 @@ enum {
 };
 
 struct metadata_credentials {
-    struct list kept;
+    struct list cache;
 };
 
 /* The credentials of one task. */
-struct kept {
+struct cached {
     struct list link;
     char *task_id;
     char *body; /* As JSON. */
     uint64_t renew_ms, expires_ms;
 };
 
-struct asking {
+struct pending {
     struct metadata_credentials *credentials;
     char *task_id;
-    struct buffer *answer;
-    void (*told)(void *context, unsigned status);
+    struct buffer *out;
+    void (*on_done)(void *context, unsigned status);
     void *context;
 };
 
@@ -41,57 +41,57 @@ static void wipe(char *text)
     free(text);
 }
 
-/* ---- what is kept */
+/* ---- the cache */
 
-static void kept_free(struct kept *kept)
+static void cached_free(struct cached *cached)
 {
-    list_remove(&kept->link);
-    wipe(kept->body);
-    free(kept->task_id);
-    free(kept);
+    list_remove(&cached->link);
+    wipe(cached->body);
+    free(cached->task_id);
+    free(cached);
 }
 
-/* The task's credentials, if they are valid; others that are not are forgotten. */
-static struct kept *find(struct metadata_credentials *credentials, const char *task_id)
+/* Return the task's credentials if they are valid. Also drops all expired entries. */
+static struct cached *find(struct metadata_credentials *credentials, const char *task_id)
 {
     uint64_t now_ms = clock_wall_ms();
-    struct kept *found = NULL;
+    struct cached *found = NULL;
 
-    list_each (link, &credentials->kept) {
-        struct kept *kept = list_entry(link, struct kept, link);
+    list_each (link, &credentials->cache) {
+        struct cached *cached = list_entry(link, struct cached, link);
 
-        if (kept->expires_ms <= now_ms)
-            kept_free(kept);
-        else if (strcmp(kept->task_id, task_id) == 0)
-            found = kept;
+        if (cached->expires_ms <= now_ms)
+            cached_free(cached);
+        else if (strcmp(cached->task_id, task_id) == 0)
+            found = cached;
     }
     return found;
 }
 
-static void forget(struct metadata_credentials *credentials, const char *task_id)
+static void evict(struct metadata_credentials *credentials, const char *task_id)
 {
-    struct kept *kept = find(credentials, task_id);
+    struct cached *cached = find(credentials, task_id);
 
-    if (kept)
-        kept_free(kept);
+    if (cached)
+        cached_free(cached);
 }
 
-/* Takes body. */
-static void keep(struct metadata_credentials *credentials, const char *task_id, char *body,
-                 uint64_t expires_ms)
+/* Takes ownership of `body`. */
+static void store(struct metadata_credentials *credentials, const char *task_id, char *body,
+                  uint64_t expires_ms)
 {
     uint64_t now_ms = clock_wall_ms();
-    struct kept *kept = mem_new(struct kept);
+    struct cached *cached = mem_new(struct cached);
 
-    forget(credentials, task_id);
-    kept->task_id = mem_string(task_id);
-    kept->body = body;
-    kept->expires_ms = expires_ms;
-    kept->renew_ms = expires_ms > now_ms ? now_ms + (expires_ms - now_ms) / 2 : now_ms;
-    list_append(&credentials->kept, &kept->link);
+    evict(credentials, task_id);
+    cached->task_id = mem_string(task_id);
+    cached->body = body;
+    cached->expires_ms = expires_ms;
+    cached->renew_ms = expires_ms > now_ms ? now_ms + (expires_ms - now_ms) / 2 : now_ms;
+    list_append(&credentials->cache, &cached->link);
 }
 
-/* ---- answers */
+/* ---- responses */
 
 unsigned metadata_credentials_refuse(struct buffer *out, unsigned status, const char *code,
                                      const char *message)
@@ -106,7 +106,7 @@ unsigned metadata_credentials_refuse(struct buffer *out, unsigned status, const 
     return status;
 }
 
-/* The account in "arn:aws:iam::ACCOUNT:role/NAME". */
+/* Return the account in "arn:aws:iam::ACCOUNT:role/NAME". */
 static json_t *account_of(const char *arn)
 {
     const char *account = arn;
@@ -116,7 +116,7 @@ static json_t *account_of(const char *arn)
     return account ? json_stringn(account + 1, strcspn(account + 1, ":")) : json_string("");
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static char *body_of(const Worker__CredentialsResponse *response)
 {
     time_t expires_s = (time_t)(response->expires_ms / 1000);
@@ -137,87 +137,87 @@ static char *body_of(const Worker__CredentialsResponse *response)
     return text;
 }
 
-static void finish(struct asking *asking, unsigned status)
+static void finish(struct pending *pending, unsigned status)
 {
-    asking->told(asking->context, status);
-    free(asking->task_id);
-    free(asking);
+    pending->on_done(pending->context, status);
+    free(pending->task_id);
+    free(pending);
 }
 
-/* No leader has answered. */
-static void make_do(struct asking *asking, const char *why)
+/* No leader has responded: serve cached credentials, or else an error. */
+static void fall_back(struct pending *pending, const char *reason)
 {
-    const struct kept *kept = find(asking->credentials, asking->task_id);
+    const struct cached *cached = find(pending->credentials, pending->task_id);
     scope(text_free) char *text =
-        mem_format("no manager gives credentials now, ask again soon: %s", why);
+        mem_format("no manager can issue credentials now, retry soon: %s", reason);
 
-    if (kept)
-        buffer_append_text(asking->answer, kept->body);
-    finish(asking, kept ? 200
-                        : metadata_credentials_refuse(asking->answer, 503,
-                                                      "CredentialsUninitialized", text));
+    if (cached)
+        buffer_append_text(pending->out, cached->body);
+    finish(pending, cached ? 200
+                           : metadata_credentials_refuse(pending->out, 503,
+                                                         "CredentialsUninitialized", text));
 }
 
-static void leader_said(void *context, enum grpc_status status, const char *text,
-                        struct bytes reply)
+static void on_leader_response(void *context, enum grpc_status status, const char *text,
+                               struct bytes reply)
 {
-    struct asking *asking = context;
+    struct pending *pending = context;
     Worker__CredentialsResponse *response =
         status == GRPC_OK ? worker__credentials_response__unpack(&unpacking, reply.len, reply.base)
                           : NULL;
     char *body;
 
     if (!response) {
-        make_do(asking, *text ? text : grpc_status_name((int)status));
+        fall_back(pending, *text ? text : grpc_status_name((int)status));
         return;
     }
     if (*response->failure) {
-        forget(asking->credentials, asking->task_id);
-        finish(asking, metadata_credentials_refuse(asking->answer, 400, "NoCredentialsAssociated",
-                                                   response->failure));
+        evict(pending->credentials, pending->task_id);
+        finish(pending, metadata_credentials_refuse(pending->out, 400, "NoCredentialsAssociated",
+                                                    response->failure));
     } else {
         body = body_of(response);
-        buffer_append_text(asking->answer, body);
-        keep(asking->credentials, asking->task_id, body, response->expires_ms);
-        finish(asking, 200);
+        buffer_append_text(pending->out, body);
+        store(pending->credentials, pending->task_id, body, response->expires_ms);
+        finish(pending, 200);
     }
     explicit_bzero(response->secret_access_key, strlen(response->secret_access_key));
     worker__credentials_response__free_unpacked(response, NULL);
 }
 
-void metadata_credentials_ask(struct metadata_credentials *credentials, const char *task_id,
+void metadata_credentials_get(struct metadata_credentials *credentials, const char *task_id,
                               struct manager_link *link, const Worker__RegisterRequest *identity,
-                              struct buffer *answer, void (*told)(void *context, unsigned status),
+                              struct buffer *out, void (*on_done)(void *context, unsigned status),
                               void *context)
 {
-    const struct kept *kept = find(credentials, task_id);
+    const struct cached *cached = find(credentials, task_id);
     Worker__CredentialsRequest request = WORKER__CREDENTIALS_REQUEST__INIT;
-    struct asking *asking;
+    struct pending *pending;
 
-    if (kept && clock_wall_ms() < kept->renew_ms) {
-        buffer_append_text(answer, kept->body);
-        told(context, 200);
+    if (cached && clock_wall_ms() < cached->renew_ms) {
+        buffer_append_text(out, cached->body);
+        on_done(context, 200);
         return;
     }
-    asking = mem_new(struct asking);
-    *asking = (struct asking){credentials, mem_string(task_id), answer, told, context};
+    pending = mem_new(struct pending);
+    *pending = (struct pending){credentials, mem_string(task_id), out, on_done, context};
     if (identity) {
         request.worker_id = identity->worker_id;
         request.session = identity->session;
     }
-    request.task_id = asking->task_id;
+    request.task_id = pending->task_id;
     if (!link || !manager_link_grpc_call(link, "/worker.Dispatcher/Credentials", &request.base,
-                                         TIMEOUT_MS, leader_said, asking))
-        make_do(asking, "this worker has no connection to one");
+                                         TIMEOUT_MS, on_leader_response, pending))
+        fall_back(pending, "this worker has no connection to a manager");
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct metadata_credentials *metadata_credentials_new(void)
 {
     struct metadata_credentials *credentials = mem_new(struct metadata_credentials);
 
-    list_init(&credentials->kept);
+    list_init(&credentials->cache);
     return credentials;
 }
 
@@ -225,7 +225,7 @@ void metadata_credentials_free(struct metadata_credentials *credentials)
 {
     if (!credentials)
         return;
-    while (!list_is_empty(&credentials->kept))
-        kept_free(list_entry(credentials->kept.next, struct kept, link));
+    while (!list_is_empty(&credentials->cache))
+        cached_free(list_entry(credentials->cache.next, struct cached, link));
     free(credentials);
 }

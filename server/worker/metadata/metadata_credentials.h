@@ -1,8 +1,9 @@
 /*
- * Credentials of tasks' roles, as the ECS agent's /v2/credentials gives them.
+ * Serves the credentials of task roles, like the ECS agent's /v2/credentials.
  *
- * The leader makes them for tasks that this worker was given. They are kept in memory until half of
- * their life is over, and given on for as long as they are valid while no leader answers.
+ * The leader issues them for tasks that are assigned to this worker. They are cached in memory for
+ * half of their lifetime. While no leader responds, cached credentials are served for as long as
+ * they are valid.
  */
 #pragma once
 
@@ -12,17 +13,18 @@
 
 struct metadata_credentials;
 
-/* Gives. */
+/* The caller frees the result. */
 struct metadata_credentials *metadata_credentials_new(void);
-void metadata_credentials_free(struct metadata_credentials *credentials); /* NULL is fine. */
+void metadata_credentials_free(struct metadata_credentials *credentials); /* Accepts NULL. */
 
-/* Get those of a task that has a role. Appends the answer's body, then calls told() once: at once,
- * or from the loop. link: NULL: there is none. Copies task_id; borrows the others until told(). */
-void metadata_credentials_ask(struct metadata_credentials *credentials, const char *task_id,
+/* Get the credentials of a task that has a role. Appends the response body to `out`, then calls
+ * on_done() once, either immediately or from the loop. `link` may be NULL. Copies `task_id`, and
+ * borrows the other arguments until on_done(). */
+void metadata_credentials_get(struct metadata_credentials *credentials, const char *task_id,
                               struct manager_link *link, const Worker__RegisterRequest *identity,
-                              struct buffer *answer, void (*told)(void *context, unsigned status),
+                              struct buffer *out, void (*on_done)(void *context, unsigned status),
                               void *context);
 
-/* Append the body of an error, as the agent has it. Returns status. */
+/* Append an error body in the ECS agent's format. Return `status`. */
 unsigned metadata_credentials_refuse(struct buffer *out, unsigned status, const char *code,
                                      const char *message);

@@ -1,11 +1,11 @@
 /*
- * The listener of a task with a network of its own, or one for each of its containers:
+ * The listener of a task with its own network, or one listener for each of its containers:
  *
- *   AWAITED ──its containers/ exists──> NEAR ──its network exists──> OPEN
- *      (pulls images: minutes)            └──it runs without one──> NONE
+ *   WAITING ──its containers/ exists──> POLLING ──its network exists──> OPEN
+ *      (pulls images: minutes)             └──it runs without one──> NONE
  *
- * In AWAITED, inotify tells of changes in the task's directory. In NEAR the containers start within
- * moments, and the network is polled for.
+ * In WAITING, inotify reports changes in the task's directory. In POLLING the containers are about
+ * to start, and the network is polled for.
  */
 #include "server/worker/metadata/metadata_listeners.h"
 
@@ -23,19 +23,19 @@
 #include "storage/files/file.h"
 
 enum {
-    LOOK_MS = 10,
-    LOOK_MOST_MS = 250, /* The pause doubles. */
+    POLL_MS = 10,
+    MAX_POLL_MS = 250, /* The poll interval doubles up to this. */
 };
 
-enum door_state { AWAITED, NEAR, NONE, OPEN };
+enum listener_state { WAITING, POLLING, NONE, OPEN };
 
-struct door {
+struct listener {
     struct list link;
-    struct metadata_doors *doors;
-    enum door_state state;
+    struct metadata_listeners *listeners;
+    enum listener_state state;
     enum network_service service;
     unsigned number;
-    char *task_id; /* NULL: the machine's listener. */
+    char *task_id; /* NULL for a listener in the host network. */
     char *path;    /* The task's directory. */
     uv_fs_event_t changes;
     uv_poll_t poll;
@@ -43,101 +43,101 @@ struct door {
     unsigned handles;
 };
 
-struct metadata_doors {
+struct metadata_listeners {
     uv_loop_t *loop;
     char *dir, *tasks;
-    struct metadata_doors_owner owner;
+    struct metadata_listeners_owner owner;
     struct list all;
     unsigned last_number;
-    uv_fs_event_t changes; /* In DIR/tasks. */
+    uv_fs_event_t changes; /* Watches DIR/tasks. */
     uv_timer_t timer;
     uint64_t pause_ms;
-    unsigned open; /* Handles, and listeners that have open handles. */
+    unsigned references; /* Count of open handles, and of listeners that have open handles. */
     void (*closed)(void *context);
     void *closed_context;
 };
 
-static void part_gone(struct metadata_doors *doors)
+static void release(struct metadata_listeners *listeners)
 {
-    if (--doors->open > 0)
+    if (--listeners->references > 0)
         return;
-    doors->closed(doors->closed_context);
-    free(doors->dir);
-    free(doors->tasks);
-    free(doors);
+    listeners->closed(listeners->closed_context);
+    free(listeners->dir);
+    free(listeners->tasks);
+    free(listeners);
 }
 
-/* ---- a door */
+/* ---- one listener */
 
-static void knocked(uv_poll_t *poll, int status, int events)
+static void on_acceptable(uv_poll_t *poll, int status, int events)
 {
-    struct door *door = poll->data;
-    const struct metadata_doors_owner *owner = &door->doors->owner;
-    int fd = accept4(door->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    struct listener *listener = poll->data;
+    const struct metadata_listeners_owner *owner = &listener->listeners->owner;
+    int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
     (void)status, (void)events;
     if (fd >= 0)
-        owner->came(owner->context, door->service, door->number, fd);
+        owner->on_connection(owner->context, listener->service, listener->number, fd);
 }
 
-static void door_open(struct door *door, int fd)
+static void open_listener(struct listener *listener, int fd)
 {
-    door->state = OPEN;
-    door->fd = fd;
-    must_succeed(uv_poll_init(door->doors->loop, &door->poll, fd));
-    door->poll.data = door;
-    door->handles++;
-    must_succeed(uv_poll_start(&door->poll, UV_READABLE, knocked));
+    listener->state = OPEN;
+    listener->fd = fd;
+    must_succeed(uv_poll_init(listener->listeners->loop, &listener->poll, fd));
+    listener->poll.data = listener;
+    listener->handles++;
+    must_succeed(uv_poll_start(&listener->poll, UV_READABLE, on_acceptable));
 }
 
-static void door_gone(uv_handle_t *handle)
+static void on_listener_closed(uv_handle_t *handle)
 {
-    struct door *door = handle->data;
-    struct metadata_doors *doors = door->doors;
+    struct listener *listener = handle->data;
+    struct metadata_listeners *listeners = listener->listeners;
 
-    if (--door->handles > 0)
+    if (--listener->handles > 0)
         return;
-    file_close(door->fd);
-    free(door->task_id);
-    free(door->path);
-    free(door);
-    part_gone(doors);
+    file_close(listener->fd);
+    free(listener->task_id);
+    free(listener->path);
+    free(listener);
+    release(listeners);
 }
 
-static void door_close(struct door *door)
+static void close_listener(struct listener *listener)
 {
-    list_remove(&door->link);
-    uv_close((uv_handle_t *)&door->changes, door_gone);
-    if (door->state == OPEN)
-        uv_close((uv_handle_t *)&door->poll, door_gone);
+    list_remove(&listener->link);
+    uv_close((uv_handle_t *)&listener->changes, on_listener_closed);
+    if (listener->state == OPEN)
+        uv_close((uv_handle_t *)&listener->poll, on_listener_closed);
 }
 
-static struct door *door_new(struct metadata_doors *doors, const char *task_id,
-                             enum network_service service)
+static struct listener *new_listener(struct metadata_listeners *listeners, const char *task_id,
+                                     enum network_service service)
 {
-    struct door *door = mem_new(struct door);
+    struct listener *listener = mem_new(struct listener);
 
-    door->doors = doors;
-    door->service = service;
-    door->fd = -1;
-    door->number = ++doors->last_number;
-    door->task_id = mem_string(task_id);
-    door->path = task_id ? task_dir_path(doors->dir, task_id) : NULL;
-    must_succeed(uv_fs_event_init(doors->loop, &door->changes));
-    door->changes.data = door;
-    door->handles = 1;
-    doors->open++;
-    list_append(&doors->all, &door->link);
-    return door;
+    listener->listeners = listeners;
+    listener->service = service;
+    listener->fd = -1;
+    listener->number = ++listeners->last_number;
+    listener->task_id = mem_string(task_id);
+    listener->path = task_id ? task_dir_path(listeners->dir, task_id) : NULL;
+    must_succeed(uv_fs_event_init(listeners->loop, &listener->changes));
+    listener->changes.data = listener;
+    listener->handles = 1;
+    listeners->references++;
+    list_append(&listeners->all, &listener->link);
+    return listener;
 }
 
-/* ---- tasks that come and go */
+/* ---- tracking tasks */
 
 /* A task that is RUNNING without a network will not get one. */
-static bool may_have_network(const struct door *door)
+static bool may_have_network(const struct listener *listener)
 {
     Supervise__State *state = NULL;
-    bool may = task_dir_read_state(door->path, &state) != 0 ||
+    bool may = task_dir_read_state(listener->path, &state) != 0 ||
                state->report->state < STATE__TASK_STATE__TASK_RUNNING;
 
     if (state)
@@ -145,169 +145,172 @@ static bool may_have_network(const struct door *door)
     return may;
 }
 
-static bool has_role(const struct door *door)
+static bool has_role(const struct listener *listener)
 {
     Supervise__Spec *spec = NULL;
-    bool has = task_dir_read_spec(door->path, &spec) == 0 && *spec->assignment->role;
+    bool has = task_dir_read_spec(listener->path, &spec) == 0 && *spec->assignment->role;
 
     if (spec)
         supervise__spec__free_unpacked(spec, NULL);
     return has;
 }
 
-static void tell_failure(const char *task_id, int r)
+static void log_failure(const char *task_id, int r)
 {
     log_warning("metadata.unheard task=%s error=\"%s\"", task_id, strerror(-r));
 }
 
-/* The task's other doors, beside the one that has waited for its network. */
-static void open_others(const struct door *door, enum network_service service, const int *fds,
-                        size_t count)
+/* Open the task's other listeners, in addition to the one that waited for its network. */
+static void open_others(const struct listener *listener, enum network_service service,
+                        const int *fds, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        door_open(door_new(door->doors, door->task_id, service), fds[i]);
+        open_listener(new_listener(listener->listeners, listener->task_id, service), fds[i]);
 }
 
-static void open_to_api(const struct door *door)
+static void open_api_listeners(const struct listener *listener)
 {
     int fds[LIMIT_CONTAINERS], r;
     size_t count;
 
-    if (!has_role(door))
+    if (!has_role(listener))
         return;
-    r = network_listen(door->doors->dir, door->task_id, NETWORK_API, fds, &count);
+    r = network_listen(listener->listeners->dir, listener->task_id, NETWORK_API, fds, &count);
     if (r == 0)
-        open_others(door, NETWORK_API, fds, count);
+        open_others(listener, NETWORK_API, fds, count);
     else if (r < 0)
-        tell_failure(door->task_id, r);
+        log_failure(listener->task_id, r);
 }
 
-static void try_door(struct door *door)
+static void try_listen(struct listener *listener)
 {
     int fds[LIMIT_CONTAINERS], r;
     size_t count;
 
-    r = network_listen(door->doors->dir, door->task_id, NETWORK_METADATA, fds, &count);
+    r = network_listen(listener->listeners->dir, listener->task_id, NETWORK_METADATA, fds, &count);
     if (r == 0) {
-        door_open(door, fds[0]);
-        open_others(door, NETWORK_METADATA, fds + 1, count - 1);
-        open_to_api(door);
+        open_listener(listener, fds[0]);
+        open_others(listener, NETWORK_METADATA, fds + 1, count - 1);
+        open_api_listeners(listener);
     } else if (r < 0) {
-        tell_failure(door->task_id, r);
+        log_failure(listener->task_id, r);
     }
-    if (r < 0 || (r == NETWORK_ABSENT && !may_have_network(door)))
-        door->state = NONE;
+    if (r < 0 || (r == NETWORK_ABSENT && !may_have_network(listener)))
+        listener->state = NONE;
 }
 
-static void look(uv_timer_t *timer)
+static void poll_networks(uv_timer_t *timer)
 {
-    struct metadata_doors *doors = timer->data;
+    struct metadata_listeners *listeners = timer->data;
     bool again = false;
 
-    list_each (link, &doors->all) {
-        struct door *door = list_entry(link, struct door, link);
+    list_each (link, &listeners->all) {
+        struct listener *listener = list_entry(link, struct listener, link);
 
-        if (door->state == NEAR)
-            try_door(door);
-        again |= door->state == NEAR;
+        if (listener->state == POLLING)
+            try_listen(listener);
+        again |= listener->state == POLLING;
     }
     if (!again)
         return;
-    uv_timer_start(timer, look, doors->pause_ms, 0);
-    doors->pause_ms = doors->pause_ms * 2 < LOOK_MOST_MS ? doors->pause_ms * 2 : LOOK_MOST_MS;
+    uv_timer_start(timer, poll_networks, listeners->pause_ms, 0);
+    listeners->pause_ms =
+        listeners->pause_ms * 2 < MAX_POLL_MS ? listeners->pause_ms * 2 : MAX_POLL_MS;
 }
 
-static void look_soon(struct metadata_doors *doors)
+static void start_polling(struct metadata_listeners *listeners)
 {
-    doors->pause_ms = LOOK_MS;
-    uv_timer_start(&doors->timer, look, 0, 0);
+    listeners->pause_ms = POLL_MS;
+    uv_timer_start(&listeners->timer, poll_networks, 0, 0);
 }
 
-static void task_changed(uv_fs_event_t *changes, const char *name, int events, int status)
+static void on_task_changed(uv_fs_event_t *changes, const char *name, int events, int status)
 {
-    struct door *door = changes->data;
-    scope(text_free) char *made = mem_format("%s/containers", door->path);
+    struct listener *listener = changes->data;
+    scope(text_free) char *containers = mem_format("%s/containers", listener->path);
 
     (void)name, (void)events, (void)status;
-    if (door->state != AWAITED || access(made, F_OK) < 0)
+    if (listener->state != WAITING || access(containers, F_OK) < 0)
         return;
     uv_fs_event_stop(changes);
-    door->state = NEAR;
-    look_soon(door->doors);
+    listener->state = POLLING;
+    start_polling(listener->listeners);
 }
 
-static void note_task(void *context, const char *task_id)
+static void add_task(void *context, const char *task_id)
 {
-    struct metadata_doors *doors = context;
-    struct door *door;
+    struct metadata_listeners *listeners = context;
+    struct listener *listener;
 
-    list_each (link, &doors->all) {
-        const struct door *known = list_entry(link, struct door, link);
+    list_each (link, &listeners->all) {
+        const struct listener *known = list_entry(link, struct listener, link);
 
         if (known->task_id && strcmp(known->task_id, task_id) == 0)
             return;
     }
-    door = door_new(doors, task_id, NETWORK_METADATA);
-    if (uv_fs_event_start(&door->changes, task_changed, door->path, 0) < 0)
+    listener = new_listener(listeners, task_id, NETWORK_METADATA);
+    if (uv_fs_event_start(&listener->changes, on_task_changed, listener->path, 0) < 0)
         log_warning("metadata.unheard task=%s error=\"its directory cannot be watched\"", task_id);
-    task_changed(&door->changes, NULL, 0, 0); /* It may have been made before the watch. */
+    /* The directory may have been created before the watch started. */
+    on_task_changed(&listener->changes, NULL, 0, 0);
 }
 
-static void tasks_changed(uv_fs_event_t *changes, const char *name, int events, int status)
+static void on_tasks_changed(uv_fs_event_t *changes, const char *name, int events, int status)
 {
-    struct metadata_doors *doors = changes->data;
+    struct metadata_listeners *listeners = changes->data;
 
     (void)name, (void)events, (void)status;
-    list_each (link, &doors->all) {
-        struct door *door = list_entry(link, struct door, link);
+    list_each (link, &listeners->all) {
+        struct listener *listener = list_entry(link, struct listener, link);
 
-        if (door->task_id && access(door->path, F_OK) < 0)
-            door_close(door);
+        if (listener->task_id && access(listener->path, F_OK) < 0)
+            close_listener(listener);
     }
-    task_dir_each(doors->dir, note_task, doors);
+    task_dir_each(listeners->dir, add_task, listeners);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-struct metadata_doors *metadata_doors_open(uv_loop_t *loop, const char *dir,
-                                           const struct metadata_doors_owner *owner)
+struct metadata_listeners *metadata_listeners_open(uv_loop_t *loop, const char *dir,
+                                                   const struct metadata_listeners_owner *owner)
 {
-    struct metadata_doors *doors = mem_new(struct metadata_doors);
+    struct metadata_listeners *listeners = mem_new(struct metadata_listeners);
 
-    doors->loop = loop;
-    doors->owner = *owner;
-    list_init(&doors->all);
-    must_succeed(uv_timer_init(loop, &doors->timer));
-    must_succeed(uv_fs_event_init(loop, &doors->changes));
-    doors->timer.data = doors->changes.data = doors;
-    doors->open = 2;
+    listeners->loop = loop;
+    listeners->owner = *owner;
+    list_init(&listeners->all);
+    must_succeed(uv_timer_init(loop, &listeners->timer));
+    must_succeed(uv_fs_event_init(loop, &listeners->changes));
+    listeners->timer.data = listeners->changes.data = listeners;
+    listeners->references = 2;
     if (!dir)
-        return doors;
-    doors->dir = mem_string(dir);
-    doors->tasks = mem_format("%s/tasks", dir);
-    if (uv_fs_event_start(&doors->changes, tasks_changed, doors->tasks, 0) < 0)
-        log_warning("metadata.unheard task=all error=\"their directory cannot be watched\"");
-    tasks_changed(&doors->changes, NULL, 0, 0);
-    return doors;
+        return listeners;
+    listeners->dir = mem_string(dir);
+    listeners->tasks = mem_format("%s/tasks", dir);
+    if (uv_fs_event_start(&listeners->changes, on_tasks_changed, listeners->tasks, 0) < 0)
+        log_warning("metadata.unheard task=all error=\"the tasks directory cannot be watched\"");
+    on_tasks_changed(&listeners->changes, NULL, 0, 0);
+    return listeners;
 }
 
-void metadata_doors_add(struct metadata_doors *doors, enum network_service service, int fd)
+void metadata_listeners_add(struct metadata_listeners *listeners, enum network_service service,
+                            int fd)
 {
-    door_open(door_new(doors, NULL, service), fd);
+    open_listener(new_listener(listeners, NULL, service), fd);
 }
 
-static void handle_closed(uv_handle_t *handle)
+static void on_handle_closed(uv_handle_t *handle)
 {
-    part_gone(handle->data);
+    release(handle->data);
 }
 
-void metadata_doors_close(struct metadata_doors *doors, void (*closed)(void *context),
-                          void *context)
+void metadata_listeners_close(struct metadata_listeners *listeners, void (*closed)(void *context),
+                              void *context)
 {
-    doors->closed = closed;
-    doors->closed_context = context;
-    while (!list_is_empty(&doors->all))
-        door_close(list_entry(doors->all.next, struct door, link));
-    uv_close((uv_handle_t *)&doors->timer, handle_closed);
-    uv_close((uv_handle_t *)&doors->changes, handle_closed);
+    listeners->closed = closed;
+    listeners->closed_context = context;
+    while (!list_is_empty(&listeners->all))
+        close_listener(list_entry(listeners->all.next, struct listener, link));
+    uv_close((uv_handle_t *)&listeners->timer, on_handle_closed);
+    uv_close((uv_handle_t *)&listeners->changes, on_handle_closed);
 }

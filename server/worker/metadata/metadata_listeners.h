@@ -1,6 +1,6 @@
 /*
- * The listening sockets for tasks, of the metadata endpoint and of the way to the API: those of the
- * machine, and some in the network of each task that has its own, as long as that network exists.
+ * The listening sockets of the metadata endpoint and the API proxy: those in the host network, and
+ * those inside each task's own network for as long as that exists.
  */
 #pragma once
 
@@ -10,22 +10,26 @@
 
 #define METADATA_HOST "169.254.170.2" /* The endpoint's address in a task's own network. */
 
-struct metadata_doors;
+struct metadata_listeners;
 
-struct metadata_doors_owner {
-    /* Gives each connection, with the number of the socket that it came in by. */
-    void (*came)(void *context, enum network_service service, unsigned door, int fd);
+struct metadata_listeners_owner {
+    /* Receives each connection, and the id of the listener that accepted it. Takes ownership of
+     * `fd`. */
+    void (*on_connection)(void *context, enum network_service service, unsigned listener_id,
+                          int fd);
     void *context;
 };
 
-/* Listen in the networks of the tasks in the worker's directory `dir`, present and future ones; dir
- * may be NULL. For the API only where a task has a role. Gives. */
-struct metadata_doors *metadata_doors_open(uv_loop_t *loop, const char *dir,
-                                           const struct metadata_doors_owner *owner);
+/* Listen in the networks of all current and future tasks in the worker's directory `dir`, which may
+ * be NULL. The API is served only to tasks with a role. Free the result with
+ * metadata_listeners_close(). */
+struct metadata_listeners *metadata_listeners_open(uv_loop_t *loop, const char *dir,
+                                                   const struct metadata_listeners_owner *owner);
 
-/* Accept connections at the machine's own socket, too. Takes fd. */
-void metadata_doors_add(struct metadata_doors *doors, enum network_service service, int fd);
+/* Also accept connections on a socket in the host network. Takes ownership of `fd`. */
+void metadata_listeners_add(struct metadata_listeners *listeners, enum network_service service,
+                            int fd);
 
-/* Takes doors; calls closed() from the loop when it is done. */
-void metadata_doors_close(struct metadata_doors *doors, void (*closed)(void *context),
-                          void *context);
+/* Close and free `listeners`. Calls closed() from the loop when that is done. */
+void metadata_listeners_close(struct metadata_listeners *listeners, void (*closed)(void *context),
+                              void *context);

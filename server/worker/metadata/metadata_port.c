@@ -29,7 +29,7 @@ static int listen_at(const struct sockaddr_storage *at, int *out)
     return 0;
 }
 
-static uint32_t kept_port(const char *path)
+static uint32_t load_port(const char *path)
 {
     char text[PORT_TEXT];
     uint64_t port;
@@ -38,7 +38,7 @@ static uint32_t kept_port(const char *path)
     return number_scan(text, 1, UINT16_MAX, &port) ? (uint32_t)port : 0;
 }
 
-static int keep_port(const char *path, uint32_t port)
+static int save_port(const char *path, uint32_t port)
 {
     scope(text_free) char *line = mem_format("%u\n", port);
 
@@ -54,7 +54,7 @@ static bool is_never_taken(const void *context, uint32_t port)
 static int find_port(struct sockaddr_storage *at, const char *address, const char *path,
                      uint64_t seed, int *out)
 {
-    uint32_t port = kept_port(path);
+    uint32_t port = load_port(path);
     struct rng rng;
     int r;
 
@@ -68,7 +68,7 @@ static int find_port(struct sockaddr_storage *at, const char *address, const cha
         address_set_port(at, (uint16_t)port);
         r = listen_at(at, out);
         if (r != -EADDRINUSE)
-            return r < 0 ? err_up(r) : err_up(keep_port(path, port));
+            return r < 0 ? err_up(r) : err_up(save_port(path, port));
     }
     return err_new(-EADDRINUSE);
 }

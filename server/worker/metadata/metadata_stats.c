@@ -25,7 +25,7 @@ uint64_t metadata_started_ms(const char *runtime_id)
     return boot_ms + ticks * 1000 / (uint64_t)sysconf(_SC_CLK_TCK);
 }
 
-/* The time that all processors have counted, idle or not, in ns. */
+/* Return the total time of all CPUs, including idle time, in ns. */
 static uint64_t system_ns(void)
 {
     unsigned long ticks[8] = {0};
@@ -114,11 +114,11 @@ static json_t *describe(const Supervise__Spec *spec, const Worker__TaskUsage *ta
     return usage ? stats_of(spec, container, usage) : json_null();
 }
 
-json_t *metadata_stats(const struct metadata_asker *asker, struct usage_look *usages,
+json_t *metadata_stats(const struct metadata_caller *caller, struct usage_look *usages,
                        const Supervise__Container *container)
 {
-    const Supervise__Spec *spec = asker->spec;
-    const Worker__TaskUsage *task = find_task(usage_look(usages), spec->task_id);
+    const Supervise__Spec *spec = caller->spec;
+    const Worker__TaskUsage *task = find_task(usage_cache(usages), spec->task_id);
     json_t *out = container ? describe(spec, task, container) : json_object();
 
     for (size_t i = 0; !container && i < spec->n_containers; i++) {
@@ -126,6 +126,6 @@ json_t *metadata_stats(const struct metadata_asker *asker, struct usage_look *us
 
         json_object_set_new(out, id, describe(spec, task, spec->containers[i]));
     }
-    usage_look_done(usages);
+    usage_cache_unlock(usages);
     return out;
 }

@@ -1,5 +1,6 @@
 /*
- * What containers use, in the form of Docker's statistics, as ECS's endpoint has it.
+ * Reports containers' resource usage in the format of Docker's statistics, as the ECS endpoint
+ * does.
  */
 #pragma once
 
@@ -8,10 +9,11 @@
 
 #include "server/worker/metadata/metadata_answer.h"
 
-/* The statistics of one container; or, if that is NULL, of all the task's containers by id. Leaves
- * out what Cais does not measure. Gives. */
-json_t *metadata_stats(const struct metadata_asker *asker, struct usage_look *usages,
+/* Return the statistics of `container` or, if that is NULL, of all the task's containers by id.
+ * Omits what Cais does not measure. The caller frees the result. */
+json_t *metadata_stats(const struct metadata_caller *caller, struct usage_look *usages,
                        const Supervise__Container *container);
 
-/* When the process with this runtimeId (a pid) started, since the epoch; 0: it does not run. */
+/* Return the start time since the epoch of the process with this runtimeId (a pid), or 0 if it is
+ * not running. */
 uint64_t metadata_started_ms(const char *runtime_id);

@@ -10,7 +10,7 @@ enum { TRIES = 16 };
 
 static const uint32_t first = 127u << 24 | 128u << 16;
 
-bool loopback_is(const char *address)
+bool loopback_contains(const char *address)
 {
     struct in_addr numeric;
 
@@ -32,7 +32,8 @@ static bool are_free(const char *address, const Ecs__ContainerDefinition *contai
     return true;
 }
 
-static bool takes(const char *address, const Ecs__RegisterTaskDefinitionRequest *definition)
+static bool all_ports_free(const char *address,
+                           const Ecs__RegisterTaskDefinitionRequest *definition)
 {
     for (size_t i = 0; i < definition->n_container_definitions; i++)
         if (!are_free(address, definition->container_definitions[i], definition))
@@ -46,11 +47,11 @@ void loopback_choose(struct rng *rng, const Ecs__RegisterTaskDefinitionRequest *
     int tries = 0;
 
     do {
-        /* Without the first address and the last, the broadcast address. */
+        /* Exclude the first address, and the last, which is the broadcast address. */
         uint32_t number = first + 1 + (uint32_t)rng_below(rng, (1u << 23) - 2);
 
         inet_ntop(AF_INET, &(struct in_addr){.s_addr = htonl(number)}, out, INET_ADDRSTRLEN);
-    } while (!takes(out, definition) && ++tries < TRIES);
+    } while (!all_ports_free(out, definition) && ++tries < TRIES);
 }
 
 State__NetworkInterface *loopback_interface(const char *address)

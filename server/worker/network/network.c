@@ -1,8 +1,9 @@
 /*
- * A task has a directory in its worker's place, made first and removed last. Whoever makes or
- * removes its network holds a lock on it, and so do the programs that they run: whoever gets the
- * lock knows that nothing which a killed process had started is still at work. The place itself is
- * locked only for what tasks share: ports, rules, and the removal of the bridge.
+ * A task has a directory in its worker network's directory (network_subnet.h), which is created
+ * first and removed last. The process that creates or removes the task's network holds a lock on
+ * it, and so do the programs that it runs. So a process that gets the lock knows that nothing
+ * started by a killed process is still running. The worker network itself is locked only for what
+ * tasks share: ports, rules, and the removal of the bridge.
  */
 #include "server/worker/network/network.h"
 
@@ -41,16 +42,16 @@
 #include "storage/files/file.h"
 
 enum {
-    AGREEMENT_MOST_MS = 30000,
+    AGREEMENT_TIMEOUT_MS = 30000,
     AGREEMENT_STEP_MS = 5,
 };
 
-/* A task's network that is being made or removed. */
+/* A task's network that is being created or removed. */
 struct work {
-    struct place *place;
+    struct worker_net *net;
     char *task_id;
-    char *folder;
-    int lock_fd; /* Lock on the folder. */
+    char *directory;
+    int lock_fd; /* Holds the lock on `directory`. */
     int user_space;
     bool short_loopback;
     bool resolves;
@@ -58,10 +59,10 @@ struct work {
 
 static void work_fini(struct work *work)
 {
-    place_free(work->place);
+    worker_net_free(work->net);
     file_close(work->lock_fd);
     free(work->task_id);
-    free(work->folder);
+    free(work->directory);
 }
 
 static inline void work_fini_scoped(struct work *work)
@@ -69,13 +70,13 @@ static inline void work_fini_scoped(struct work *work)
     work_fini(work);
 }
 
-/* Takes place. */
-static void work_init(struct work *out, struct place *place, const char *task_id)
+/* Takes ownership of `net`. */
+static void work_init(struct work *out, struct worker_net *net, const char *task_id)
 {
     *out = (struct work){
-        .place = place,
+        .net = net,
         .task_id = mem_string(task_id),
-        .folder = mem_format("%s/%s", place->path, task_id),
+        .directory = mem_format("%s/%s", net->path, task_id),
         .lock_fd = -1,
     };
 }
@@ -83,7 +84,7 @@ static void work_init(struct work *out, struct place *place, const char *task_id
 static struct endpoint_owner owner_of(const struct work *work)
 {
     return (struct endpoint_owner){
-        .place = work->place,
+        .net = work->net,
         .task_id = work->task_id,
         .lock_fd = work->lock_fd,
         .user_space = work->user_space,
@@ -94,125 +95,125 @@ static struct endpoint_owner owner_of(const struct work *work)
 
 /* ---- removing */
 
-/* If the worker has no task left, remove its rules and bridge, and its routes and the place unless
- * that is held. The place is locked. */
-static int leave_if_empty(struct place *place, char **out_problem)
+/* If the worker has no task left, remove its rules and bridge. Unless its subnet is reserved, also
+ * remove its routes and `net` itself. `net` must be locked. */
+static int remove_if_empty(struct worker_net *net, char **out_problem)
 {
     scope(records_free) struct records all = {0};
-    int r = records_read(place, &all);
+    int r = records_read(net, &all);
 
     if (r < 0 || all.count + all.bare_count > 0)
         return err_up(r);
-    r = records_retract(place, out_problem);
+    r = records_remove_rules(net, out_problem);
     if (r == 0)
-        r = bridge_remove(place);
-    if (r != 0 || range_is_held(place))
+        r = bridge_remove(net);
+    if (r != 0 || range_is_held(net))
         return r < 0 ? err_up(r) : r;
-    r = paving_remove(place);
+    r = route_apply_remove(net);
     if (r == 0)
-        r = range_release(place);
+        r = range_release(net);
     if (r == 0)
-        r = place_remove(place);
+        r = worker_net_remove(net);
     return r < 0 ? err_up(r) : r;
 }
 
-/* Remove the rules that lead to the task. */
+/* Remove the rules that forward to the task. */
 static int unpublish(struct work *work, char **out_problem)
 {
-    int r = record_remove(work->place, work->task_id);
+    int r = record_remove(work->net, work->task_id);
 
     if (r == 0)
-        r = place_lock(work->place);
+        r = worker_net_lock(work->net);
     if (r < 0)
         return err_up(r);
-    r = record_apply(work->place, work->task_id, out_problem);
-    place_unlock(work->place);
+    r = record_apply(work->net, work->task_id, out_problem);
+    worker_net_unlock(work->net);
     return r < 0 ? err_up(r) : r;
 }
 
-/* Delete UDP flows to the task, which ignore changed rules. */
-static int end_flows(struct work *work, char **out_problem)
+/* Delete the conntrack entries of UDP flows to the task, which would ignore the changed rules. */
+static int delete_flows(struct work *work, char **out_problem)
 {
     Supervise__Network *network;
-    int r = record_read_removed(work->place, work->task_id, &network);
+    int r = record_read_removed(work->net, work->task_id, &network);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    r = flows_lead_away(network, out_problem);
+    r = flows_delete_on_unpublish(network, out_problem);
     supervise__network__free_unpacked(network, NULL);
     return r < 0 ? err_up(r) : r;
 }
 
-static int remove_folder(struct work *work, char **out_problem)
+static int remove_directory(struct work *work, char **out_problem)
 {
-    int r = place_lock(work->place);
+    int r = worker_net_lock(work->net);
 
     if (r < 0)
         return err_new(r);
-    r = tree_remove(work->folder);
+    r = tree_remove(work->directory);
     if (r == 0)
-        r = leave_if_empty(work->place, out_problem);
-    place_unlock(work->place);
+        r = remove_if_empty(work->net, out_problem);
+    worker_net_unlock(work->net);
     return r < 0 ? err_up(r) : r;
 }
 
-/* Remove the network. The folder goes last, so that a failure can be retried. Returns 0, -errno, or
- * NETWORK_REFUSED and gives *out_problem. */
+/* Remove the network. The directory goes last, so that a failure can be retried. Return 0, -errno,
+ * or NETWORK_REFUSED with *out_problem, which the caller frees. */
 static int take_down(struct work *work, char **out_problem)
 {
     const struct endpoint_owner owner = owner_of(work);
     int r = unpublish(work, out_problem);
 
     if (r == 0)
-        r = end_flows(work, out_problem);
+        r = delete_flows(work, out_problem);
     if (r == 0)
-        r = public_close(work->place, work->task_id);
+        r = public_close(work->net, work->task_id);
     if (r == 0)
         r = endpoints_remove(&owner, out_problem);
     if (r == 0)
-        r = remove_folder(work, out_problem);
+        r = remove_directory(work, out_problem);
     return r < 0 ? err_up(r) : r == 0 ? 0 : NETWORK_REFUSED;
 }
 
-/* Restore rules that somebody may have flushed, and remove a place without tasks, as a killed
- * process may have left it. */
-static int sweep_place(struct place *place)
+/* Restore rules that may have been flushed, and remove a worker network without tasks, which a
+ * killed process may have left behind. */
+static int sweep_net(struct worker_net *net)
 {
     scope(text_free) char *problem = NULL;
-    int r = place_lock(place);
+    int r = worker_net_lock(net);
 
     if (r < 0)
         return r == -ENOENT ? 0 : err_new(r);
-    r = records_apply(place, &problem);
+    r = records_apply(net, &problem);
     if (r == 0)
-        r = leave_if_empty(place, &problem);
+        r = remove_if_empty(net, &problem);
     return r < 0 ? err_up(r) : r;
 }
 
-/* A task in the machine's network has no folder, but may have been the last user of the place. */
-static int leave_machine(struct place *place, const char *task_id)
+/* A task in the host network has no directory, but may have been the last user of `net`. */
+static int leave_host_network(struct worker_net *net, const char *task_id)
 {
-    if (!range_keep_no_more(place, task_id) || range_is_held(place))
+    if (!range_unpin(net, task_id) || range_is_held(net))
         return 0;
-    return sweep_place(place) == 0 ? 0 : err_new(-EIO);
+    return sweep_net(net) == 0 ? 0 : err_new(-EIO);
 }
 
-/* Returns as take_down() does. */
+/* Returns the same as take_down(). */
 static int remove_own(const char *dir, const char *task_id, char **out_problem)
 {
     scope(work_fini) struct work work = {.lock_fd = -1};
-    struct place *place;
+    struct worker_net *net;
     int r;
 
-    if (place_find(dir, &place) == PLACE_ABSENT)
+    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
         return 0;
-    work_init(&work, place, task_id);
-    r = folder_lock(work.folder, &work.lock_fd);
+    work_init(&work, net, task_id);
+    r = network_lock_directory(work.directory, &work.lock_fd);
     if (r == -ENOENT)
-        return err_up(leave_machine(place, task_id));
+        return err_up(leave_host_network(net, task_id));
     if (r == 0)
         r = take_down(&work, out_problem);
-    name_line_tell(dir, task_id, false);
+    name_control_notify(dir, task_id, false);
     return r < 0 ? err_up(r) : r;
 }
 
@@ -231,16 +232,16 @@ int network_down(const char *dir, const char *task_id)
 
 int network_refresh(const char *dir)
 {
-    scope(place_free) struct place *place = NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
     scope(text_free) char *problem = NULL;
     int r;
 
-    if (place_find(dir, &place) == PLACE_ABSENT)
+    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
         return 0;
-    r = place_lock(place);
+    r = worker_net_lock(net);
     if (r < 0)
         return r == -ENOENT ? 0 : err_new(r);
-    r = records_apply(place, &problem);
+    r = records_apply(net, &problem);
     if (r != RECORDS_REFUSED)
         return err_up(r);
     log_error("network.refresh_failed error=\"%s\"", problem);
@@ -253,7 +254,7 @@ struct sweep {
     int result; /* The first error. */
 };
 
-static void note(struct sweep *sweep, int r)
+static void record_result(struct sweep *sweep, int r)
 {
     if (sweep->result == 0 && r != 0)
         sweep->result = r < 0 ? r : -EIO;
@@ -269,16 +270,16 @@ static bool is_known(const char *dir, const char *task_id)
 static void sweep_worker(void *context, const char *dir)
 {
     struct sweep *sweep = context;
-    scope(place_free) struct place *place = NULL;
-    scope(directory_close) DIR *folder = NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
+    scope(directory_close) DIR *stream = NULL;
 
-    if (place_find(dir, &place) == PLACE_ABSENT)
+    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
         return;
-    folder = opendir(place->path);
-    for (const char *entry; (entry = directory_read(folder));)
+    stream = opendir(net->path);
+    for (const char *entry; (entry = directory_read(stream));)
         if (id_is_valid(entry) && !is_known(dir, entry))
-            note(sweep, network_down(dir, entry));
-    note(sweep, sweep_place(place));
+            record_result(sweep, network_down(dir, entry));
+    record_result(sweep, sweep_net(net));
 }
 
 static void sweep_orphan(void *context, const char *dir)
@@ -292,24 +293,24 @@ int network_sweep(const char *dir)
     struct sweep sweep = {0};
 
     sweep_worker(&sweep, dir);
-    place_each_orphan(sweep_orphan, &sweep);
+    worker_net_each_orphan(sweep_orphan, &sweep);
     return err_up(sweep.result);
 }
 
 int network_leave(const char *dir)
 {
-    scope(place_free) struct place *place = NULL;
-    scope(directory_close) DIR *folder = NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
+    scope(directory_close) DIR *stream = NULL;
     struct sweep sweep = {0};
 
-    if (place_find(dir, &place) == PLACE_ABSENT)
+    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
         return 0;
-    range_keep_for_nobody(place);
-    folder = opendir(place->path);
-    for (const char *entry; (entry = directory_read(folder));)
+    range_unpin_all(net);
+    stream = opendir(net->path);
+    for (const char *entry; (entry = directory_read(stream));)
         if (id_is_valid(entry))
-            note(&sweep, network_down(dir, entry));
-    note(&sweep, sweep_place(place));
+            record_result(&sweep, network_down(dir, entry));
+    record_result(&sweep, sweep_net(net));
     return err_up(sweep.result);
 }
 
@@ -317,23 +318,23 @@ int network_leave(const char *dir)
 
 int network_hold(const char *dir, const char *zone, const char *address, int *out_fd)
 {
-    scope(place_free) struct place *place = NULL;
-    int r = place_make(dir, zone, address, &place);
+    scope(worker_net_free) struct worker_net *net = NULL;
+    int r = worker_net_create(dir, zone, address, &net);
 
-    if (r == PLACE_NONE_FREE)
+    if (r == WORKER_NET_NONE_FREE)
         return err_new(-EADDRNOTAVAIL);
-    return err_up(r < 0 ? r : range_hold(place, out_fd));
+    return err_up(r < 0 ? r : range_hold(net, out_fd));
 }
 
-int network_let_go(const char *dir, int fd)
+int network_release(const char *dir, int fd)
 {
-    scope(place_free) struct place *place = NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
 
     file_close(fd);
-    return place_find(dir, &place) == PLACE_ABSENT ? 0 : err_up(sweep_place(place));
+    return worker_net_find(dir, &net) == WORKER_NET_ABSENT ? 0 : err_up(sweep_net(net));
 }
 
-/* ---- making */
+/* ---- creating */
 
 static Supervise__Network *network_new(const struct network_request *request)
 {
@@ -358,42 +359,43 @@ static void set_paths(const struct work *work, const struct network_request *req
 
         if (!request->containers[i]->disable_networking)
             message_set_text(&container->namespace_path,
-                             endpoint_path(work->place, work->task_id,
+                             endpoint_path(work->net, work->task_id,
                                            shared ? ENDPOINT_OF_TASK : container->name));
     }
 }
 
-/* Make the task's folder, choose its ports and write its record. The place is locked. */
+/* Create the task's directory, choose its ports and write its record. work->net must be locked. */
 static int begin_locked(struct work *work, const struct network_request *request,
                         Supervise__Network *network, char **out_problem)
 {
     scope(records_free) struct records others = {0};
-    scope(publics_free) struct publics lent = {0};
-    int r = records_read(work->place, &others);
+    scope(public_records_free) struct public_records lent = {0};
+    int r = records_read(work->net, &others);
 
     if (r == 0 && request->mode == ECS__NETWORK_MODE__VALUE__bridge)
-        r = publics_read(work->place, &lent);
+        r = public_records_read(work->net, &lent);
     if (r == 0)
-        r = last_address_recall(work->place);
-    if (r == 0 && mkdir(work->folder, 0700) < 0)
+        r = last_address_restore(work->net);
+    if (r == 0 && mkdir(work->directory, 0700) < 0)
         r = err_new(-errno);
+    /* Cannot block, because the directory is new. */
     if (r == 0)
-        r = folder_lock(work->folder, &work->lock_fd); /* Cannot block: the folder is new. */
+        r = network_lock_directory(work->directory, &work->lock_fd);
     if (r < 0)
         return err_up(r);
     if (network_ports_bind(request, others.list, others.count, &lent, network, out_problem) != 0)
         return NETWORK_REFUSED;
     set_paths(work, request, network);
     if (request->mode == ECS__NETWORK_MODE__VALUE__awsvpc)
-        r = public_choose(work->place, request, &others, network);
+        r = public_choose(work->net, request, &others, network);
     else if (request->mode == ECS__NETWORK_MODE__VALUE__bridge)
-        r = public_make_way(work->place, request, network, out_problem);
+        r = public_reclaim_ports(work->net, request, network, out_problem);
     if (r == 0)
-        r = record_write(work->place, network);
+        r = record_write(work->net, network);
     return r < 0 ? err_up(r) : r;
 }
 
-/* In awsvpc mode: give all containers with a network the task's address, and bind their ports to
+/* In awsvpc mode, give the task's address to all containers with a network, and bind their ports to
  * it. */
 static void share_address(Supervise__Network *network)
 {
@@ -409,13 +411,13 @@ static void share_address(Supervise__Network *network)
     }
 }
 
-static int forget_earlier_calls(const struct place *place, const Supervise__Network *network)
+static int flush_stale_neighbours(const struct worker_net *net, const Supervise__Network *network)
 {
-    int r = network->interface ? bridge_forget(place, network->interface) : 0;
+    int r = network->interface ? bridge_flush_neighbours(net, network->interface) : 0;
 
     for (size_t i = 0; i < network->n_containers && !network->interface && r == 0; i++)
         if (network->containers[i]->interface)
-            r = bridge_forget(place, network->containers[i]->interface);
+            r = bridge_flush_neighbours(net, network->containers[i]->interface);
     return err_up(r);
 }
 
@@ -423,41 +425,41 @@ static int publish(struct work *work, Supervise__Network *network, char **out_pr
 {
     int r = filter_find_ports(network);
 
-    last_address_keep(work->place, network);
+    last_address_save(work->net, network);
     if (r == 0)
-        r = record_write(work->place, network);
+        r = record_write(work->net, network);
     if (r == 0)
-        r = place_lock(work->place);
+        r = worker_net_lock(work->net);
     if (r < 0)
         return err_up(r);
-    r = record_apply(work->place, work->task_id, out_problem);
-    place_unlock(work->place);
+    r = record_apply(work->net, work->task_id, out_problem);
+    worker_net_unlock(work->net);
     if (r == 0)
-        r = forget_earlier_calls(work->place, network);
+        r = flush_stale_neighbours(work->net, network);
     if (r == 0)
-        r = flows_lead_here(network, out_problem);
+        r = flows_delete_on_publish(network, out_problem);
     if (r == 0)
-        r = public_open(work->place, work->task_id);
+        r = public_open(work->net, work->task_id);
     return r < 0 ? err_up(r) : r;
 }
 
-static int make_shared(const struct endpoint_owner *owner, Supervise__Network *network,
-                       char **out_problem)
+static int create_shared_endpoint(const struct endpoint_owner *owner, Supervise__Network *network,
+                                  char **out_problem)
 {
-    scope(text_free) char *space = endpoint_path(owner->place, owner->task_id, ENDPOINT_OF_TASK);
-    int r = endpoint_make(owner, ENDPOINT_OF_TASK, &network->interface, out_problem);
+    scope(text_free) char *space = endpoint_path(owner->net, owner->task_id, ENDPOINT_OF_TASK);
+    int r = endpoint_create(owner, ENDPOINT_OF_TASK, &network->interface, out_problem);
 
-    if (r == 0 && network->attachment && network->attachment->ipv6 && ipv6_is_offered())
-        r = ipv6_join(space, network->interface);
+    if (r == 0 && network->attachment && network->attachment->ipv6 && ipv6_is_enabled())
+        r = ipv6_configure_task(space, network->interface);
     if (r == 0)
-        r = public_show(owner->place, owner->task_id, network->interface);
+        r = public_fill_interface(owner->net, owner->task_id, network->interface);
     if (r == 0)
         share_address(network);
     return r < 0 ? err_up(r) : r;
 }
 
-static int make_each(const struct endpoint_owner *owner, Supervise__Network *network,
-                     char **out_problem)
+static int create_container_endpoints(const struct endpoint_owner *owner,
+                                      Supervise__Network *network, char **out_problem)
 {
     bool bridged = network->mode == ECS__NETWORK_MODE__VALUE__bridge;
     int r = 0;
@@ -466,57 +468,59 @@ static int make_each(const struct endpoint_owner *owner, Supervise__Network *net
         Supervise__ContainerNetwork *container = network->containers[i];
 
         if (*container->namespace_path)
-            r = endpoint_make(owner, container->name, bridged ? &container->interface : NULL,
-                              out_problem);
+            r = endpoint_create(owner, container->name, bridged ? &container->interface : NULL,
+                                out_problem);
     }
     return r < 0 ? err_up(r) : r;
 }
 
-static int make(struct work *work, Supervise__Network *network, char **out_problem)
+static int create_endpoints(struct work *work, Supervise__Network *network, char **out_problem)
 {
     const struct endpoint_owner owner = owner_of(work);
     int r = network->mode == ECS__NETWORK_MODE__VALUE__awsvpc
-                ? make_shared(&owner, network, out_problem)
-                : make_each(&owner, network, out_problem);
+                ? create_shared_endpoint(&owner, network, out_problem)
+                : create_container_endpoints(&owner, network, out_problem);
 
     if (r == 0 && network->mode != ECS__NETWORK_MODE__VALUE__none)
         r = publish(work, network, out_problem);
     return r < 0 ? err_up(r) : r;
 }
 
-static int begin_and_make(struct work *work, const struct network_request *request,
-                          Supervise__Network *network, char **out_problem)
+static int begin_and_create(struct work *work, const struct network_request *request,
+                            Supervise__Network *network, char **out_problem)
 {
     int r = begin_locked(work, request, network, out_problem);
 
-    place_unlock(work->place);
+    worker_net_unlock(work->net);
     if (r == 0)
-        r = make(work, network, out_problem);
+        r = create_endpoints(work, network, out_problem);
     return r < 0 ? err_up(r) : r;
 }
 
-/* As place_make(), but waits until the subnet is agreed. PLACE_TAKEN: it is not. */
-static int make_agreed(const struct network_request *request, struct place **out)
+/* Like worker_net_create(), but waits until the managers have granted the subnet. Return
+ * WORKER_NET_TAKEN if they do not. */
+static int create_granted_net(const struct network_request *request, struct worker_net **out)
 {
-    uint64_t until_ms = clock_steady_ms() + AGREEMENT_MOST_MS;
+    uint64_t until_ms = clock_steady_ms() + AGREEMENT_TIMEOUT_MS;
 
     for (;;) {
-        scope(place_free) struct place *place = NULL;
-        int r = place_make(request->dir, request->zone, request->address, &place);
+        scope(worker_net_free) struct worker_net *net = NULL;
+        int r = worker_net_create(request->dir, request->zone, request->address, &net);
 
         if (r != 0)
             return r < 0 ? err_up(r) : r;
-        r = agreement_admits(place);
+        r = agreement_admits(net);
         if (r == 0)
-            *out = steal(place);
-        if (r != AGREEMENT_AWAITED || clock_steady_ms() >= until_ms)
-            return r == 0 ? 0 : PLACE_TAKEN;
-        place_unlock(place);
+            *out = steal(net);
+        if (r != AGREEMENT_PENDING || clock_steady_ms() >= until_ms)
+            return r == 0 ? 0 : WORKER_NET_TAKEN;
+        worker_net_unlock(net);
         usleep(AGREEMENT_STEP_MS * 1000);
     }
 }
 
-static int find_place(const struct network_request *request, struct place **out, char **out_problem)
+static int acquire_net(const struct network_request *request, struct worker_net **out,
+                       char **out_problem)
 {
     struct in_addr address;
     int r;
@@ -527,67 +531,67 @@ static int find_place(const struct network_request *request, struct place **out,
                                   request->address);
         return NETWORK_REFUSED;
     }
-    r = make_agreed(request, out);
-    if (r == PLACE_TAKEN) {
+    r = create_granted_net(request, out);
+    if (r == WORKER_NET_TAKEN) {
         *out_problem = agreement_refusal(request->dir);
         if (!*out_problem)
             *out_problem = mem_string("the managers have not granted the worker its subnet yet");
         return NETWORK_REFUSED;
     }
-    if (r != PLACE_NONE_FREE)
+    if (r != WORKER_NET_NONE_FREE)
         return err_up(r);
-    *out_problem = mem_string("no subnet of 10.64.0.0/10 is free on this machine: routes (`ip "
-                              "route`) or other workers (/run/cais) have them all");
+    *out_problem = mem_string("no subnet of 10.64.0.0/10 is free on this machine: all are used by "
+                              "routes (`ip route`) or other workers (/run/cais)");
     return NETWORK_REFUSED;
 }
 
-/* Make a network other than the machine's. First removes what a killed process may have left of the
- * task's network. */
-static int make_own(const struct network_request *request, Supervise__Network *network,
-                    char **out_problem)
+/* Create a network other than the host's. First removes whatever a killed process may have left of
+ * the task's network. */
+static int create_own(const struct network_request *request, Supervise__Network *network,
+                      char **out_problem)
 {
     scope(work_fini) struct work work = {.lock_fd = -1};
     scope(text_free) char *ignored = NULL;
-    scope(file_close) int name_server = name_line_hold(request->dir);
-    struct place *place;
+    scope(file_close) int name_server = name_control_hold(request->dir);
+    struct worker_net *net;
     int r = network_down(request->dir, request->task_id);
 
     if (r == 0)
-        r = find_place(request, &place, out_problem);
+        r = acquire_net(request, &net, out_problem);
     if (r != 0)
         return r < 0 ? err_up(r) : r;
-    work_init(&work, place, request->task_id);
+    work_init(&work, net, request->task_id);
     work.user_space = request->user_space;
-    work.short_loopback = space_is_beyond_loopback(request->address);
+    work.short_loopback = netns_is_beyond_loopback(request->address);
     work.resolves = name_server >= 0 && network->mode != ECS__NETWORK_MODE__VALUE__none;
     network->resolves = work.resolves;
-    r = begin_and_make(&work, request, network, out_problem);
+    r = begin_and_create(&work, request, network, out_problem);
     if (r == 0 && work.resolves)
-        name_line_tell(request->dir, request->task_id, true);
-    if (r != 0 && work.lock_fd >= 0) /* Else the folder belongs to another caller. */
+        name_control_notify(request->dir, request->task_id, true);
+    if (r != 0 && work.lock_fd >= 0) /* Otherwise the directory belongs to another caller. */
         take_down(&work, &ignored);
     return r < 0 ? err_up(r) : r == 0 ? 0 : NETWORK_REFUSED;
 }
 
-/* Nothing is made for a task in the machine's network, but its ports may be lent to others, and it
- * needs the worker's routes. */
-static int use_machine(const struct network_request *request, Supervise__Network *network,
-                       char **out_problem)
+/* Nothing is created for a task in the host network, but its ports may be on loan to other tasks'
+ * public addresses, and it needs the worker's routes. */
+static int use_host_network(const struct network_request *request, Supervise__Network *network,
+                            char **out_problem)
 {
-    scope(text_free) char *folder = task_dir_path(".", request->task_id);
-    scope(place_free) struct place *place = NULL;
+    scope(text_free) char *task_path = task_dir_path(".", request->task_id);
+    scope(worker_net_free) struct worker_net *net = NULL;
     int r;
 
     if (network_ports_bind(request, NULL, 0, NULL, network, out_problem) != 0)
         return NETWORK_REFUSED;
-    if (place_find(request->dir, &place) == PLACE_ABSENT)
+    if (worker_net_find(request->dir, &net) == WORKER_NET_ABSENT)
         return 0;
-    r = place_lock(place);
+    r = worker_net_lock(net);
     if (r < 0)
         return r == -ENOENT ? 0 : err_new(r);
-    r = public_make_way(place, request, network, out_problem);
+    r = public_reclaim_ports(net, request, network, out_problem);
     if (r == 0)
-        r = range_keep(place, request->task_id, folder);
+        r = range_pin(net, request->task_id, task_path);
     return r < 0 ? err_up(r) : r == 0 ? 0 : NETWORK_REFUSED;
 }
 
@@ -600,9 +604,9 @@ int network_up(const struct network_request *request, Supervise__Network **out, 
                 : filter_await(request->dir, request->attachment, FILTER_WAIT_MS, out_problem);
 
     if (r == 0 && is_host)
-        r = use_machine(request, network, out_problem);
+        r = use_host_network(request, network, out_problem);
     else if (r == 0)
-        r = make_own(request, network, out_problem);
+        r = create_own(request, network, out_problem);
     if (r == 0 && is_host)
         r = filter_add_host(request->dir, network, out_problem);
     if (r == 0)

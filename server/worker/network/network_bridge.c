@@ -30,13 +30,14 @@ static const char one_thread[] = "GOMAXPROCS=1"; /* More threads would only wait
 
 /* ---- CNI plugins */
 
-/* Write the network configuration of the CNI specification. hairpinMode: where bridged packets pass
- * the packet filter (br_netfilter), a container that calls its own published port gets its packets
- * back through the same port of the bridge. host-local keeps addresses as files in the place:
- * leases/10.95.44.7 has the lease's name. */
-static void write_configuration(const struct place *place, struct buffer *out)
+/* Write the network configuration, in the format of the CNI specification. hairpinMode is needed
+ * where bridged packets pass through the packet filter (br_netfilter): a container that connects to
+ * its own published port gets its packets back through the same bridge port. host-local stores
+ * addresses as files in the worker network's directory: leases/10.95.44.7 contains the lease's
+ * name. */
+static void write_configuration(const struct worker_net *net, struct buffer *out)
 {
-    struct in_addr first = {htonl(place->subnet)};
+    struct in_addr first = {htonl(net->subnet)};
     char subnet[INET_ADDRSTRLEN];
 
     inet_ntop(AF_INET, &first, subnet, sizeof subnet);
@@ -46,7 +47,7 @@ static void write_configuration(const struct place *place, struct buffer *out)
         "\"isGateway\":true,\"hairpinMode\":true,\"ipam\":{\"type\":\"host-local\",\"dataDir\":\"%"
         "s\","
         "\"ranges\":[[{\"subnet\":\"%s/%d\"}]],\"routes\":[{\"dst\":\"0.0.0.0/0\"}]}}",
-        place->name, place->path, subnet, place->prefix);
+        net->name, net->path, subnet, net->prefix);
 }
 
 /* Read a plugin's error, which it prints as JSON on standard output. */
@@ -71,33 +72,34 @@ static char *plugin_problem(struct buffer *output, char *problem)
     return text;
 }
 
-/* A call of a plugin. */
-struct order {
-    const struct place *place;
+/* One invocation of a plugin. */
+struct invocation {
+    const struct worker_net *net;
     const char *plugin, *command;
     const char *lease;
-    const char *space; /* Path of the namespace; "" if the plugin needs none. */
+    const char *netns_path; /* Path of the namespace; "" if the plugin needs none. */
     int held_fd;
 };
 
-/* Returns 0, -errno, or BRIDGE_REFUSED and gives *out_problem. */
-static int run_plugin(const struct order *order, struct buffer *output, char **out_problem)
+/* Return 0, -errno, or BRIDGE_REFUSED with *out_problem, which the caller frees. */
+static int run_plugin(const struct invocation *invocation, struct buffer *output,
+                      char **out_problem)
 {
-    scope(text_free) char *verb = mem_format("CNI_COMMAND=%s", order->command);
-    scope(text_free) char *id = mem_format("CNI_CONTAINERID=%s", order->lease);
-    scope(text_free) char *namespace = mem_format("CNI_NETNS=%s", order->space);
+    scope(text_free) char *command = mem_format("CNI_COMMAND=%s", invocation->command);
+    scope(text_free) char *id = mem_format("CNI_CONTAINERID=%s", invocation->lease);
+    scope(text_free) char *namespace = mem_format("CNI_NETNS=%s", invocation->netns_path);
     scope(buffer_fini) struct buffer configuration = {0};
-    const char *argv[] = {order->plugin, NULL};
-    const char *environment[] = {verb,        id,         namespace, "CNI_IFNAME=eth0",
+    const char *argv[] = {invocation->plugin, NULL};
+    const char *environment[] = {command,     id,         namespace, "CNI_IFNAME=eth0",
                                  plugin_path, one_thread, NULL};
     struct program program = {.argv = argv,
                               .environment = environment,
                               .timeout_ms = PLUGIN_TIMEOUT_MS,
-                              .held_fd = order->held_fd};
+                              .held_fd = invocation->held_fd};
     char *problem;
     int r;
 
-    write_configuration(order->place, &configuration);
+    write_configuration(invocation->net, &configuration);
     program.input = (struct bytes){configuration.base, configuration.len};
     r = program_run(&program, output, &problem);
     if (r != PROGRAM_FAILED)
@@ -122,7 +124,7 @@ static State__NetworkInterface *interface_of(const Supervise__CniResult *result)
     return interface;
 }
 
-/* NULL: the text does not follow the specification. */
+/* Return NULL if the output does not follow the specification. */
 static State__NetworkInterface *read_result(const struct buffer *output)
 {
     Command__Problem *problem = NULL;
@@ -142,23 +144,23 @@ static State__NetworkInterface *read_result(const struct buffer *output)
     return NULL;
 }
 
-int bridge_join(const struct place *place, const char *lease, const char *space, int held_fd,
-                State__NetworkInterface **out, char **out_problem)
+int bridge_join(const struct worker_net *net, const char *lease, const char *netns_path,
+                int held_fd, State__NetworkInterface **out, char **out_problem)
 {
-    const struct order order = {place, BRIDGE_PLUGIN, "ADD", lease, space, held_fd};
+    const struct invocation invocation = {net, BRIDGE_PLUGIN, "ADD", lease, netns_path, held_fd};
     scope(buffer_fini) struct buffer output = {0};
     State__NetworkInterface *interface;
-    int r = run_plugin(&order, &output, out_problem);
+    int r = run_plugin(&invocation, &output, out_problem);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;
     interface = read_result(&output);
     if (!interface) {
-        *out_problem = mem_format("%s gave no address", BRIDGE_PLUGIN);
+        *out_problem = mem_format("%s returned no address", BRIDGE_PLUGIN);
         return BRIDGE_REFUSED;
     }
     /* Ports may be published on loopback addresses. */
-    r = sysctl_set("ipv4/conf", place->name, "route_localnet", 1);
+    r = sysctl_set("ipv4/conf", net->name, "route_localnet", 1);
     if (r < 0)
         state__network_interface__free_unpacked(interface, NULL);
     else
@@ -166,43 +168,43 @@ int bridge_join(const struct place *place, const char *lease, const char *space,
     return err_up(r);
 }
 
-static int forget_neighbour(struct netlink *netlink, unsigned device, int family, const char *text)
+static int delete_neighbour(struct netlink *netlink, unsigned device, int family, const char *text)
 {
     struct ndmsg header = {.ndm_family = (uint8_t)family, .ndm_ifindex = (int)device};
     struct in6_addr address;
     int r;
 
     if (inet_pton(family, text, &address) != 1)
-        return 0; /* The interface has none of this family. */
+        return 0; /* The interface has no address of this family. */
     mnl_attr_put(netlink_begin(netlink, RTM_DELNEIGH, 0, &header, sizeof header), NDA_DST,
                  family == AF_INET ? sizeof(struct in_addr) : sizeof address, &address);
-    r = netlink_ask(netlink, NULL, NULL);
+    r = netlink_request(netlink, NULL, NULL);
     return r == -ENOENT ? 0 : err_up(r);
 }
 
-int bridge_forget(const struct place *place, const State__NetworkInterface *interface)
+int bridge_flush_neighbours(const struct worker_net *net, const State__NetworkInterface *interface)
 {
     scope(netlink_close) struct netlink *netlink = NULL;
-    unsigned device = if_nametoindex(place->name);
+    unsigned device = if_nametoindex(net->name);
     int r = device ? netlink_open(NETLINK_ROUTE, &netlink) : err_new(-errno);
 
     if (r == 0)
-        r = forget_neighbour(netlink, device, AF_INET, interface->address);
+        r = delete_neighbour(netlink, device, AF_INET, interface->address);
     if (r == 0)
-        r = forget_neighbour(netlink, device, AF_INET6, interface->ipv6_address);
+        r = delete_neighbour(netlink, device, AF_INET6, interface->ipv6_address);
     return err_up(r);
 }
 
-int bridge_leave(const struct place *place, const char *lease, int held_fd, char **out_problem)
+int bridge_leave(const struct worker_net *net, const char *lease, int held_fd, char **out_problem)
 {
-    const struct order order = {place, PLUGINS "/host-local", "DEL", lease, "", held_fd};
+    const struct invocation invocation = {net, PLUGINS "/host-local", "DEL", lease, "", held_fd};
     scope(buffer_fini) struct buffer output = {0};
-    int r = run_plugin(&order, &output, out_problem);
+    int r = run_plugin(&invocation, &output, out_problem);
 
     return r < 0 ? err_up(r) : r;
 }
 
-int bridge_remove(const struct place *place)
+int bridge_remove(const struct worker_net *net)
 {
     scope(file_close) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     struct ifreq down = {0};
@@ -210,7 +212,7 @@ int bridge_remove(const struct place *place)
 
     if (fd < 0)
         return err_new(-errno);
-    strncpy(name, place->name, sizeof name - 1);
+    strncpy(name, net->name, sizeof name - 1);
     memcpy(down.ifr_name, name, sizeof name);
     if (ioctl(fd, SIOCSIFFLAGS, &down) < 0 || ioctl(fd, SIOCBRDELBR, name) < 0)
         return errno == ENODEV || errno == ENXIO ? 0 : err_new(-errno);

@@ -1,10 +1,10 @@
 /*
- * The bridge of a worker, and the interfaces at it, made by the CNI plugins `bridge` and
- * `host-local` (Debian's package containernetworking-plugins).
+ * A worker's bridge and the interfaces on it, created by the CNI plugins `bridge` and `host-local`
+ * (Debian package containernetworking-plugins).
  *
- * Namespaces may join and leave at the same time. Their task must have a directory in the worker's
- * place; the plugins inherit held_fd, the lock on that directory (program.h). A lease is the name
- * that an address is assigned to; each must be unique.
+ * Namespaces may join and leave concurrently. Their task must have a directory in the worker
+ * network's directory; the plugins inherit `held_fd`, the lock on the task's directory (program.h).
+ * A lease is the name that an address is assigned to, and must be unique.
  */
 #pragma once
 
@@ -18,19 +18,20 @@ enum network_bridge_outcome {
 #define PLUGINS       "/usr/lib/cni"
 #define BRIDGE_PLUGIN PLUGINS "/bridge"
 
-/* Give the namespace an interface at the bridge, with an address and a default route; makes the
- * bridge if needed. Gives *out. BRIDGE_REFUSED gives *out_problem. */
-int bridge_join(const struct place *place, const char *lease, const char *space, int held_fd,
-                State__NetworkInterface **out, char **out_problem);
+/* Give the namespace an interface on the bridge, with an address and a default route. Creates the
+ * bridge if necessary. The caller frees *out, or *out_problem on BRIDGE_REFUSED. */
+int bridge_join(const struct worker_net *net, const char *lease, const char *netns_path,
+                int held_fd, State__NetworkInterface **out, char **out_problem);
 
-/* Make the machine forget that nobody had the interface's addresses. Packets that wait for a
- * neighbour there have not met the task's rules, and are dropped. The next one asks anew, instead
- * of failing with the old question. Call when the task's rules hold. */
-int bridge_forget(const struct place *place, const State__NetworkInterface *interface);
+/* Delete the host's neighbour entries for the interface's addresses, left from when nothing had
+ * them. Packets queued for such a neighbour have not passed the task's rules, and are dropped. The
+ * next packet starts a new resolution, instead of failing with the old one. Call once the task's
+ * rules are in force. */
+int bridge_flush_neighbours(const struct worker_net *net, const State__NetworkInterface *interface);
 
-/* Free the lease's address. Call when nothing uses it any more; the interface goes with the
- * namespace. Fine if there is none. */
-int bridge_leave(const struct place *place, const char *lease, int held_fd, char **out_problem);
+/* Release the lease's address, if any. Call when nothing uses it any more; the interface disappears
+ * with the namespace. */
+int bridge_leave(const struct worker_net *net, const char *lease, int held_fd, char **out_problem);
 
-/* Remove the bridge of a place that is locked and has no tasks. Fine if there is none. */
-int bridge_remove(const struct place *place);
+/* Remove the bridge, if it exists. `net` must be locked and have no tasks. */
+int bridge_remove(const struct worker_net *net);

@@ -13,8 +13,8 @@ enum {
     TIMEOUT_MS = 20000,
 };
 
-/* Run `conntrack VERB OPTION VALUE ...`. The program fails if there was nothing to delete;
- * that is fine. */
+/* Run `conntrack COMMAND OPTION VALUE ...`. The program fails if there was nothing to delete, which
+ * counts as success here. */
 static int run(const char *const *argv, struct buffer *output, char **out_problem)
 {
     struct program program = {.argv = argv, .timeout_ms = TIMEOUT_MS};
@@ -29,7 +29,7 @@ static int run(const char *const *argv, struct buffer *output, char **out_proble
     return FLOWS_REFUSED;
 }
 
-static int forget_port(const char *address, uint32_t port, char **out_problem)
+static int delete_port_flows(const char *address, uint32_t port, char **out_problem)
 {
     scope(text_free) char *text = mem_format("%u", port);
     const char *argv[] = {FLOWS_PROGRAM,     "-D", "-p", "udp", "--orig-dst", address,
@@ -39,10 +39,10 @@ static int forget_port(const char *address, uint32_t port, char **out_problem)
     return run(argv, &ignored, out_problem);
 }
 
-/* Delete the flows to a range of ports: lists them first, and deletes those of ports in use. A
- * line: "udp 17 29 src=... dst=... sport=38264 dport=99 ...", and then the same for the reverse
- * direction. */
-static int forget_range(const State__Binding *binding, char **out_problem)
+/* Delete the flows to a range of ports: list them first, then delete those of the ports in use. A
+ * line looks like "udp 17 29 src=... dst=... sport=38264 dport=99 ...", followed by the same for
+ * the reverse direction. */
+static int delete_range_flows(const State__Binding *binding, char **out_problem)
 {
     const char *argv[] = {FLOWS_PROGRAM, "-L", "-p", "udp", "--orig-dst", binding->address, NULL};
     scope(buffer_fini) struct buffer flows = {0};
@@ -54,21 +54,22 @@ static int forget_range(const State__Binding *binding, char **out_problem)
 
         if (port && sscanf(port, "dport=%u", &number) == 1 && number >= binding->host_port &&
             number - binding->host_port < binding->count)
-            r = forget_port(binding->address, number, out_problem);
+            r = delete_port_flows(binding->address, number, out_problem);
         line = end ? end + 1 : NULL;
     }
     return r < 0 ? err_up(r) : r;
 }
 
-int flows_forget_binding(const State__Binding *binding, char **out_problem)
+int flows_delete_binding(const State__Binding *binding, char **out_problem)
 {
     if (!binding->udp)
         return 0;
-    return binding->count > 1 ? forget_range(binding, out_problem)
-                              : forget_port(binding->address, binding->host_port, out_problem);
+    return binding->count > 1
+               ? delete_range_flows(binding, out_problem)
+               : delete_port_flows(binding->address, binding->host_port, out_problem);
 }
 
-int flows_forget_to(const char *address, const char *task_address, char **out_problem)
+int flows_delete_to(const char *address, const char *task_address, char **out_problem)
 {
     const char *argv[] = {
         FLOWS_PROGRAM, "-D", "--orig-dst", address, task_address ? "--reply-src" : NULL,
@@ -77,14 +78,14 @@ int flows_forget_to(const char *address, const char *task_address, char **out_pr
     return run(argv, NULL, out_problem);
 }
 
-int flows_forget_from(const char *address, char **out_problem)
+int flows_delete_from(const char *address, char **out_problem)
 {
     const char *argv[] = {FLOWS_PROGRAM, "-D", "--reply-dst", address, NULL};
 
     return run(argv, NULL, out_problem);
 }
 
-int flows_lead_here(const Supervise__Network *network, char **out_problem)
+int flows_delete_on_publish(const Supervise__Network *network, char **out_problem)
 {
     int r = 0;
 
@@ -93,7 +94,7 @@ int flows_lead_here(const Supervise__Network *network, char **out_problem)
 
         for (size_t j = 0; j < container->n_bindings && r == 0; j++)
             if (network->mode == ECS__NETWORK_MODE__VALUE__bridge)
-                r = flows_forget_binding(container->bindings[j], out_problem);
+                r = flows_delete_binding(container->bindings[j], out_problem);
     }
     return r < 0 ? err_up(r) : r;
 }
@@ -106,7 +107,7 @@ static bool has_udp(const Supervise__ContainerNetwork *container)
     return false;
 }
 
-int flows_lead_away(const Supervise__Network *network, char **out_problem)
+int flows_delete_on_unpublish(const Supervise__Network *network, char **out_problem)
 {
     int r = 0;
 

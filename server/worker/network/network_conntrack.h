@@ -1,7 +1,7 @@
 /*
- * Redirects UDP flows. The kernel applies port mappings (NAT) only to the first packet of a flow,
- * and a UDP flow lasts as long as somebody keeps sending. So when a mapping changes, its flows are
- * deleted.
+ * Deletes conntrack entries, so that flows follow changed port mappings. The kernel applies port
+ * mappings (NAT) only to the first packet of a flow, and a UDP flow lasts as long as packets keep
+ * coming. So when a mapping changes, its flows must be deleted.
  */
 #pragma once
 
@@ -13,17 +13,18 @@ enum network_flows_outcome {
 
 #define FLOWS_PROGRAM "/usr/sbin/conntrack"
 
-/* The network's ports now lead to its task: delete older UDP flows to them. Does nothing without
- * UDP ports. FLOWS_REFUSED gives *out_problem. */
-int flows_lead_here(const Supervise__Network *network, char **out_problem);
+/* Delete older UDP flows to the network's ports, which now belong to its task. Does nothing without
+ * UDP ports. On FLOWS_REFUSED the caller frees *out_problem. */
+int flows_delete_on_publish(const Supervise__Network *network, char **out_problem);
 
-/* The same for one binding. */
-int flows_forget_binding(const State__Binding *binding, char **out_problem);
+/* Like flows_delete_on_publish(), for one binding. */
+int flows_delete_binding(const State__Binding *binding, char **out_problem);
 
-/* Delete the flows of all protocols to a public address: those that lead to this address of a task,
- * or all if that is NULL. And those that tasks have begun with it. */
-int flows_forget_to(const char *address, const char *task_address, char **out_problem);
-int flows_forget_from(const char *address, char **out_problem);
+/* flows_delete_to() deletes the flows of all protocols to a public address that are forwarded to
+ * `task_address`, or all of them if that is NULL. flows_delete_from() deletes the flows that tasks
+ * have opened from that address. */
+int flows_delete_to(const char *address, const char *task_address, char **out_problem);
+int flows_delete_from(const char *address, char **out_problem);
 
-/* Delete UDP flows to ports that no longer lead to this task. */
-int flows_lead_away(const Supervise__Network *network, char **out_problem);
+/* Delete UDP flows to ports that are no longer forwarded to this task. */
+int flows_delete_on_unpublish(const Supervise__Network *network, char **out_problem);

@@ -12,77 +12,78 @@
 #include "server/worker/network/network_record.h"
 #include "storage/files/directory.h"
 
-static const char folder_name[] = "namespaces";
+static const char dir_name[] = "namespaces";
 
-char *endpoint_path(const struct place *place, const char *task_id, const char *name)
+char *endpoint_path(const struct worker_net *net, const char *task_id, const char *name)
 {
-    return mem_format("%s/%s/%s/%s", place->path, task_id, folder_name, name);
+    return mem_format("%s/%s/%s/%s", net->path, task_id, dir_name, name);
 }
 
-/* The lease's name, with the endpoint's, since a task may have several addresses. Gives. */
+/* Return the lease's name. It includes the endpoint's name, because a task may have several
+ * addresses. The caller frees the result. */
 static char *lease_id(const struct endpoint_owner *owner, const char *name)
 {
     return mem_format("%s.%s", owner->task_id, name);
 }
 
-static int make_folder(const struct endpoint_owner *owner)
+static int create_directory(const struct endpoint_owner *owner)
 {
     scope(text_free) char *path =
-        mem_format("%s/%s/%s", owner->place->path, owner->task_id, folder_name);
+        mem_format("%s/%s/%s", owner->net->path, owner->task_id, dir_name);
 
     return mkdir(path, 0700) < 0 && errno != EEXIST ? err_new(-errno) : 0;
 }
 
-struct settling {
+struct netns_setup {
     bool short_loopback;
-    uint32_t name_server;
+    uint32_t dns_server;
     char **out_problem;
 };
 
-static int settle(void *context)
+static int set_up_netns(void *context)
 {
-    const struct settling *settling = context;
-    int r = settling->short_loopback ? space_shorten_loopback() : 0;
+    const struct netns_setup *netns_setup = context;
+    int r = netns_setup->short_loopback ? netns_shorten_loopback() : 0;
 
     if (r == 0)
-        r = record_apply_space(settling->short_loopback, settling->name_server,
-                               settling->out_problem);
+        r = record_apply_netns(netns_setup->short_loopback, netns_setup->dns_server,
+                               netns_setup->out_problem);
     return r < 0 ? err_up(r) : r;
 }
 
-int endpoint_make(const struct endpoint_owner *owner, const char *name,
-                  State__NetworkInterface **out_interface, char **out_problem)
+int endpoint_create(const struct endpoint_owner *owner, const char *name,
+                    State__NetworkInterface **out_interface, char **out_problem)
 {
-    scope(text_free) char *space = endpoint_path(owner->place, owner->task_id, name);
+    scope(text_free) char *netns_path = endpoint_path(owner->net, owner->task_id, name);
     scope(text_free) char *lease = lease_id(owner, name);
-    uint32_t name_server = owner->resolves ? place_bridge_address(owner->place->subnet) : 0;
-    struct settling settling = {owner->short_loopback, name_server, out_problem};
-    int r = make_folder(owner);
+    uint32_t dns_server = owner->resolves ? worker_net_bridge_address(owner->net->subnet) : 0;
+    struct netns_setup netns_setup = {owner->short_loopback, dns_server, out_problem};
+    int r = create_directory(owner);
 
     if (r == 0)
-        r = space_make(space, owner->user_space);
+        r = netns_create(netns_path, owner->user_space);
     if (r == 0)
-        r = space_run(space, settle, &settling);
+        r = netns_run(netns_path, set_up_netns, &netns_setup);
     if (r == 0 && out_interface)
-        r = bridge_join(owner->place, lease, space, owner->lock_fd, out_interface, out_problem);
+        r = bridge_join(owner->net, lease, netns_path, owner->lock_fd, out_interface, out_problem);
     return r < 0 ? err_up(r) : r == 0 ? 0 : ENDPOINT_REFUSED;
 }
 
-static int leave(const struct endpoint_owner *owner, const char *space, const char *lease,
+static int leave(const struct endpoint_owner *owner, const char *netns_path, const char *lease,
                  char **out_problem)
 {
-    int r = space_end(space);
+    int r = netns_remove(netns_path);
 
     if (r == 0)
-        r = bridge_leave(owner->place, lease, owner->lock_fd, out_problem);
+        r = bridge_leave(owner->net, lease, owner->lock_fd, out_problem);
     return r < 0 ? err_up(r) : r == 0 ? 0 : ENDPOINT_REFUSED;
 }
 
 static int remove_one(const struct endpoint_owner *owner, const char *name, char **out_problem)
 {
-    scope(text_free) char *space = endpoint_path(owner->place, owner->task_id, name);
+    scope(text_free) char *netns_path = endpoint_path(owner->net, owner->task_id, name);
     scope(text_free) char *lease = lease_id(owner, name);
-    int r = leave(owner, space, lease, out_problem);
+    int r = leave(owner, netns_path, lease, out_problem);
 
     return r < 0 ? err_up(r) : r;
 }
@@ -90,11 +91,11 @@ static int remove_one(const struct endpoint_owner *owner, const char *name, char
 int endpoints_remove(const struct endpoint_owner *owner, char **out_problem)
 {
     scope(text_free) char *path =
-        mem_format("%s/%s/%s", owner->place->path, owner->task_id, folder_name);
-    scope(directory_close) DIR *folder = opendir(path);
-    int r = folder || errno == ENOENT ? 0 : err_new(-errno);
+        mem_format("%s/%s/%s", owner->net->path, owner->task_id, dir_name);
+    scope(directory_close) DIR *stream = opendir(path);
+    int r = stream || errno == ENOENT ? 0 : err_new(-errno);
 
-    for (const char *entry; r == 0 && (entry = directory_read(folder));)
+    for (const char *entry; r == 0 && (entry = directory_read(stream));)
         if (*entry != '.')
             r = remove_one(owner, entry, out_problem);
     return r < 0 ? err_up(r) : r;

@@ -1,10 +1,11 @@
 /*
- * An endpoint is the network namespace of a container and, unless the mode is `none`, its interface
- * at the worker's bridge. The containers of an awsvpc task share one endpoint; all others have
- * their own.
+ * An endpoint is a container's network namespace and, unless the mode is `none`, its interface on
+ * the worker's bridge. The containers of an awsvpc task share one endpoint; all others have their
+ * own.
  *
- * Each endpoint has a file namespaces/NAME in the task's directory of the worker's place. It is
- * made before the endpoint and removed last, so that all endpoints of a task can be found.
+ * Each endpoint has a file namespaces/NAME in the task's network directory (network_subnet.h). The
+ * file is created before the endpoint and removed last, so that all of a task's endpoints can be
+ * found.
  */
 #pragma once
 
@@ -19,25 +20,24 @@ enum network_endpoint_outcome {
 
 #define ENDPOINT_OF_TASK "task" /* NAME of the endpoint that all containers share. */
 
-/* The task that endpoints belong to. It has a directory in the place. */
+/* The task that endpoints belong to. It has a directory in `net`. */
 struct endpoint_owner {
-    const struct place *place;
+    const struct worker_net *net;
     const char *task_id;
-    int lock_fd;         /* Lock on that directory; programs that we run inherit it (program.h). */
-    int user_space;      /* As in struct network_request. */
-    bool short_loopback; /* Call space_shorten_loopback() in new namespaces. */
-    bool resolves;       /* The worker's name server answers at the gateway's address. */
+    int lock_fd;    /* Holds the lock on that directory. Child programs inherit it (program.h). */
+    int user_space; /* As in struct network_request. */
+    bool short_loopback; /* Call netns_shorten_loopback() in new namespaces. */
+    bool resolves;       /* The worker's DNS server answers at the gateway's address. */
 };
 
-/* Path of the endpoint's namespace. Gives. */
-char *endpoint_path(const struct place *place, const char *task_id, const char *name);
+/* Return the path of the endpoint's namespace. The caller frees the result. */
+char *endpoint_path(const struct worker_net *net, const char *task_id, const char *name);
 
-/* Make the namespace and its rules, and, if out_interface is not NULL, connect it to the bridge and
- * give *out_interface. ENDPOINT_REFUSED gives *out_problem. After a failure call
- * endpoints_remove(). */
-int endpoint_make(const struct endpoint_owner *owner, const char *name,
-                  State__NetworkInterface **out_interface, char **out_problem);
+/* Create the namespace and its rules. If `out_interface` is not NULL, also connect it to the
+ * bridge; the caller frees *out_interface. On ENDPOINT_REFUSED the caller frees *out_problem. After
+ * any failure, call endpoints_remove(). */
+int endpoint_create(const struct endpoint_owner *owner, const char *name,
+                    State__NetworkInterface **out_interface, char **out_problem);
 
-/* Remove all endpoints of the task, except their files, in whatever state they are. Fine if there
- * are none. */
+/* Remove all of the task's endpoints, if any, whatever state they are in. Their files stay. */
 int endpoints_remove(const struct endpoint_owner *owner, char **out_problem);

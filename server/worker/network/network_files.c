@@ -17,7 +17,7 @@
 #include "storage/files/file.h"
 
 enum {
-    SHORT_ID_BYTES = 12, /* Docker's hostnames are that long. */
+    SHORT_ID_BYTES = 12, /* The length of Docker's hostnames. */
 };
 
 const Supervise__ContainerNetwork *network_of(const Supervise__Network *network, const char *name)
@@ -28,12 +28,12 @@ const Supervise__ContainerNetwork *network_of(const Supervise__Network *network,
     return NULL;
 }
 
-static bool is_hosts(const Supervise__Network *network)
+static bool is_host_mode(const Supervise__Network *network)
 {
     return network->mode == ECS__NETWORK_MODE__VALUE__host;
 }
 
-/* The container's address, or NULL. */
+/* Return the container's address, or NULL. */
 static const char *address_of(const Supervise__Network *network,
                               const Ecs__ContainerDefinition *container)
 {
@@ -55,7 +55,7 @@ char *network_hostname(const Supervise__Network *network, const Ecs__ContainerDe
     const char *address = address_of(network, container);
     char *name;
 
-    if (is_hosts(network))
+    if (is_host_mode(network))
         return machine_name();
     if (container->hostname && *container->hostname)
         return mem_string(container->hostname);
@@ -87,7 +87,7 @@ char *network_hosts(const Supervise__Network *network, const Ecs__ContainerDefin
     const char *address = address_of(network, container);
     scope(buffer_fini) struct buffer out = {0};
 
-    if (is_hosts(network))
+    if (is_host_mode(network))
         (void)file_read("/etc/hosts", SIZE_MAX, &out);
     else
         buffer_append_format(&out,
@@ -107,7 +107,7 @@ char *network_hosts(const Supervise__Network *network, const Ecs__ContainerDefin
     return mem_string(buffer_text(&out));
 }
 
-/* ---- name servers */
+/* ---- DNS servers */
 
 static bool is_loopback_server(const char *line)
 {
@@ -128,8 +128,8 @@ char *names_local_server(void)
     return found;
 }
 
-/* Copy a resolv.conf, without servers that only the machine can reach. Returns whether a name
- * server is left. */
+/* Copy a resolv.conf. With `own_loopback`, omit servers on loopback addresses, which only the host
+ * can reach. Return whether any DNS server is left. */
 static bool append_servers(const char *path, bool own_loopback, struct buffer *out)
 {
     scope(file_fclose) FILE *file = fopen(path, "re");
@@ -151,11 +151,11 @@ static void append_gateway(const char *address, struct buffer *out)
 
     if (!address || inet_pton(AF_INET, address, &bridge) != 1)
         return;
-    bridge.s_addr = htonl(place_bridge_address(ntohl(bridge.s_addr)));
+    bridge.s_addr = htonl(worker_net_bridge_address(ntohl(bridge.s_addr)));
     buffer_append_format(out, "nameserver %s\n", inet_ntoa(bridge));
 }
 
-/* Add the bridge's address, which is redirected to the machine's name server (network_rules.c). */
+/* Add the bridge's address, which is redirected to the host's DNS server (network_rules.c). */
 static void append_bridge(const char *address, struct buffer *out)
 {
     scope(text_free) char *server = names_local_server();
@@ -164,10 +164,10 @@ static void append_bridge(const char *address, struct buffer *out)
         append_gateway(address, out);
 }
 
-/* Use the worker's name server, with the machine's search domains and options. It is the only one:
- * musl asks all at once, and would take another's word that a name of the cluster does not exist.
- */
-static void append_workers(const char *address, struct buffer *out)
+/* Use the worker's DNS server, with the host's search domains and options. It must be the only
+ * server: musl queries all at once, and would believe another server's answer that a cluster name
+ * does not exist. */
+static void append_worker_dns(const char *address, struct buffer *out)
 {
     scope(file_fclose) FILE *file = fopen("/etc/resolv.conf", "re");
     char line[1024];
@@ -178,9 +178,9 @@ static void append_workers(const char *address, struct buffer *out)
             buffer_append_format(out, "%.*s\n", (int)strcspn(line, "\n"), line);
 }
 
-/* Use the machine's name servers. systemd-resolved listens on a loopback address, but answers only
- * local callers there; its own file names the servers behind it. */
-static void append_machines(bool own_loopback, const char *address, struct buffer *out)
+/* Use the host's DNS servers. systemd-resolved listens on a loopback address and answers only local
+ * clients there, but its own file lists its upstream servers. */
+static void append_host_dns(bool own_loopback, const char *address, struct buffer *out)
 {
     scope(buffer_fini) struct buffer resolved = {0};
 
@@ -201,9 +201,9 @@ char *network_resolv_conf(const Supervise__Network *network,
     const char *address = address_of(network, container);
 
     if (!container->n_dns_servers && network->resolves && address)
-        append_workers(address, &out);
+        append_worker_dns(address, &out);
     else if (!container->n_dns_servers)
-        append_machines(!is_hosts(network), address, &out);
+        append_host_dns(!is_host_mode(network), address, &out);
     for (size_t i = 0; i < container->n_dns_servers; i++)
         buffer_append_format(&out, "nameserver %s\n", container->dns_servers[i]);
     if (container->n_dns_search_domains)

@@ -14,15 +14,15 @@ enum {
     TIMEOUT_MS = 20000,
 };
 
-/* A table in nft's output, where it ends with a brace at the start of a line. */
+/* A table in nft's output, which ends with a brace at the start of a line. */
 struct table {
     const char *name; /* "ip filter", up to the next space. */
-    bool in_forward;  /* The present chain has the hook forward. */
+    bool in_forward;  /* The current chain is attached to the forward hook. */
     bool drops;
-    bool knows_us;
+    bool mentions_cais;
 };
 
-/* Whether a rule refuses all packets, as the last one of firewalld's chains does. */
+/* Return whether a rule refuses all packets, as the last rule of firewalld's chains does. */
 static bool refuses_all(const char *line)
 {
     int counter_len = 0;
@@ -44,18 +44,19 @@ static void read_line(struct table *table, const char *line)
     if (table->in_forward && (strstr(line, "policy drop") || refuses_all(line)))
         table->drops = true;
     if (strstr(line, "cais") || strstr(line, "10.64.0.0/10"))
-        table->knows_us = true;
+        table->mentions_cais = true;
 }
 
-/* Overwrites text. Gives, or NULL. */
-static char *find_obstacle(char *text)
+/* Return the name of the first blocking table, or NULL. Modifies `text`. The caller frees the
+ * result. */
+static char *find_blocking_table(char *text)
 {
     struct table table = {0};
     char *line;
 
     while ((line = strsep(&text, "\n"))) {
         read_line(&table, line);
-        if (*line == '}' && table.name && table.drops && !table.knows_us)
+        if (*line == '}' && table.name && table.drops && !table.mentions_cais)
             return mem_format("%.*s", (int)strcspn(table.name, "{") - 1, table.name);
     }
     return NULL;
@@ -71,5 +72,5 @@ char *network_firewall(void)
     if (program_run(&program, &output, &problem) != 0)
         return NULL;
     buffer_text(&output); /* Adds a final NUL. */
-    return find_obstacle((char *)output.base);
+    return find_blocking_table((char *)output.base);
 }

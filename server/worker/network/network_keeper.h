@@ -1,10 +1,10 @@
 /*
- * Writes the worker's own table of rules (network_rules.h) again when the machine's listeners have
- * changed, or when somebody has removed it, as a firewall does that is loaded anew.
+ * Rewrites the worker's own nftables table (network_rules.h) when the machine's listeners have
+ * changed, or when the table has been removed, as happens when a firewall is reloaded.
  */
 #pragma once
 
 #include "server/worker/network/map/map_watch.h"
 
-/* Copies dir, the worker's. */
-struct map_keeper network_keeper(const char *dir);
+/* Copies `dir`, the worker's directory. */
+struct map_reconciler network_reconciler(const char *dir);

@@ -1,4 +1,4 @@
-/* The agent's sockets in a task's namespaces. */
+/* Opens the agent's sockets in a task's namespaces. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <string.h>
@@ -28,7 +28,7 @@ static int open_listener(void *context)
     int yes = 1;
     scope(file_close) int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-    if (fd < 0 || inet_pton(AF_INET, SPACE_METADATA_ADDRESS, &at.sin_addr) != 1 ||
+    if (fd < 0 || inet_pton(AF_INET, NETNS_METADATA_ADDRESS, &at.sin_addr) != 1 ||
         setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) < 0 ||
         bind(fd, (struct sockaddr *)&at, sizeof at) < 0 || listen(fd, BACKLOG) < 0)
         return err_new(-errno);
@@ -37,9 +37,9 @@ static int open_listener(void *context)
     return 0;
 }
 
-/* List the task's namespaces without duplicates. Fills out, which borrows from network; returns the
- * count. */
-static size_t list_spaces(const Supervise__Network *network, const char *out[LIMIT_CONTAINERS])
+/* List the task's namespaces in `out`, without duplicates, and return their count. The paths are
+ * borrowed from `network`. */
+static size_t list_namespaces(const Supervise__Network *network, const char *out[LIMIT_CONTAINERS])
 {
     size_t count = 0;
 
@@ -52,21 +52,21 @@ static size_t list_spaces(const Supervise__Network *network, const char *out[LIM
     return count;
 }
 
-static bool are_there(const char *const *spaces, size_t count)
+static bool all_exist(const char *const *namespaces, size_t count)
 {
-    bool there = count > 0;
+    bool exist = count > 0;
 
     for (size_t i = 0; i < count; i++)
-        there = there && space_is_there(spaces[i]);
-    return there;
+        exist = exist && netns_exists(namespaces[i]);
+    return exist;
 }
 
-static int listen_in(const char *const *spaces, size_t count, uint16_t port,
+static int listen_in(const char *const *namespaces, size_t count, uint16_t port,
                      int out_fds[LIMIT_CONTAINERS])
 {
     for (size_t i = 0; i < count; i++) {
         struct listening listening = {.port = port};
-        int r = space_run(spaces[i], open_listener, &listening);
+        int r = netns_run(namespaces[i], open_listener, &listening);
 
         out_fds[i] = listening.fd;
         if (r < 0) {
@@ -81,20 +81,20 @@ static int listen_in(const char *const *spaces, size_t count, uint16_t port,
 int network_listen(const char *dir, const char *task_id, enum network_service service,
                    int out_fds[LIMIT_CONTAINERS], size_t *out_count)
 {
-    uint16_t port = service == NETWORK_API ? SPACE_API_PORT : SPACE_METADATA_PORT;
-    scope(place_free) struct place *place = NULL;
-    const char *spaces[LIMIT_CONTAINERS];
+    uint16_t port = service == NETWORK_API ? NETNS_API_PORT : NETNS_METADATA_PORT;
+    scope(worker_net_free) struct worker_net *net = NULL;
+    const char *namespaces[LIMIT_CONTAINERS];
     Supervise__Network *network;
     size_t count;
     int r;
 
-    if (place_find(dir, &place) == PLACE_ABSENT)
+    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
         return NETWORK_ABSENT;
-    r = record_read(place, task_id, &network);
+    r = record_read(net, task_id, &network);
     if (r != 0)
         return r < 0 ? err_up(r) : NETWORK_ABSENT;
-    count = list_spaces(network, spaces);
-    r = are_there(spaces, count) ? listen_in(spaces, count, port, out_fds) : NETWORK_ABSENT;
+    count = list_namespaces(network, namespaces);
+    r = all_exist(namespaces, count) ? listen_in(namespaces, count, port, out_fds) : NETWORK_ABSENT;
     if (r == 0)
         *out_count = count;
     supervise__network__free_unpacked(network, NULL);

@@ -9,20 +9,20 @@
 
 #define FILE_NAME "listeners"
 
-int network_listeners_note(const char *dir, const struct buffer *list)
+int network_listeners_write(const char *dir, const struct buffer *list)
 {
-    scope(place_free) struct place *place = NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
 
-    if (place_find(dir, &place) == PLACE_ABSENT)
+    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
         return 0;
-    return err_up(place_write(place, FILE_NAME, (struct bytes){list->base, list->len}));
+    return err_up(worker_net_write(net, FILE_NAME, (struct bytes){list->base, list->len}));
 }
 
 void network_listeners_read(struct buffer *out)
 {
     glob_t found = {0};
 
-    if (glob(PLACES_PATH "/*/" FILE_NAME, 0, NULL, &found) == 0)
+    if (glob(WORKER_NETS_PATH "/*/" FILE_NAME, 0, NULL, &found) == 0)
         for (size_t i = 0; i < found.gl_pathc; i++)
             (void)file_read(found.gl_pathv[i], SIZE_MAX, out);
     globfree(&found);

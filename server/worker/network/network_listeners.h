@@ -1,16 +1,17 @@
 /*
- * The listeners of the load balancers on this machine. They are the ports of it that tasks may call
- * (network_rules.h), so each node notes in its worker's place where it listens. Nothing here
- * blocks.
+ * The listeners of the load balancers on this machine. These are the host ports that tasks may
+ * connect to (network_rules.h), so each node records its listeners in its worker network's
+ * directory. None of these functions block.
  *
- * A list has a line "ADDRESS:PORT" for each, or "udp ADDRESS:PORT". An IPv6 address is in brackets.
+ * A list has one line per listener: "ADDRESS:PORT" or "udp ADDRESS:PORT". An IPv6 address is in
+ * brackets.
  */
 #pragma once
 
 #include "proto/base/bytes.h"
 
-/* Replace the list of the worker with this directory. Fine if it has no place. */
-int network_listeners_note(const char *dir, const struct buffer *list);
+/* Replace the list of the worker in `dir`. Does nothing if the worker has no network. */
+int network_listeners_write(const char *dir, const struct buffer *list);
 
-/* Append the lists of all workers of this machine. */
+/* Append the lists of all workers on this machine. */
 void network_listeners_read(struct buffer *out);

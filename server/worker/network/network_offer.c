@@ -1,4 +1,4 @@
-/* Tests whether this machine can make task networks. */
+/* Tests whether this machine can create task networks. */
 #include <linux/capability.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 #include "server/worker/network/network_conntrack.h"
 #include "server/worker/network/network_rules.h"
 
-static bool has_rights(void)
+static bool has_privileges(void)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
     struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {0};
@@ -18,7 +18,7 @@ static bool has_rights(void)
     return syscall(SYS_capget, &header, data) == 0 && (data[0].effective & needed) == needed;
 }
 
-bool network_offers(Ecs__NetworkMode__Value mode, char **out_why_not)
+bool network_offers(Ecs__NetworkMode__Value mode, char **out_reason)
 {
     static const struct {
         const char *program, *package;
@@ -30,25 +30,25 @@ bool network_offers(Ecs__NetworkMode__Value mode, char **out_why_not)
 
     if (mode == ECS__NETWORK_MODE__VALUE__host)
         return true;
-    if (!has_rights()) {
-        *out_why_not = mem_string("networks of tasks need root");
+    if (!has_privileges()) {
+        *out_reason = mem_string("task networks need root");
         return false;
     }
     for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
         if (access(needed[i].program, X_OK) == 0)
             continue;
-        *out_why_not = mem_format("networks of tasks need %s: install %s", needed[i].program,
-                                  needed[i].package);
+        *out_reason =
+            mem_format("task networks need %s: install %s", needed[i].program, needed[i].package);
         return false;
     }
     return true;
 }
 
-bool network_offers_routes(char **out_why_not)
+bool network_offers_routes(char **out_reason)
 {
-    if (has_rights() && access(NFT_PROGRAM, X_OK) == 0)
+    if (has_privileges() && access(NFT_PROGRAM, X_OK) == 0)
         return true;
-    *out_why_not = mem_format("routes to the tasks of other machines need %s",
-                              has_rights() ? NFT_PROGRAM ": install nftables" : "root");
+    *out_reason = mem_format("routes to the tasks of other machines need %s",
+                             has_privileges() ? NFT_PROGRAM ": install nftables" : "root");
     return false;
 }

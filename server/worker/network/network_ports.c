@@ -12,10 +12,10 @@ struct binder {
     const struct network_request *request;
     Supervise__Network *const *others;
     size_t other_count;
-    const struct publics *lent;
+    const struct public_records *lent;
     const Supervise__Network *own; /* Bindings chosen so far. */
     bool udp;
-    uint32_t count; /* Ports in a row that are needed. */
+    uint32_t count; /* Number of consecutive ports needed. */
 };
 
 static bool overlaps(const State__Binding *binding, uint32_t first, uint32_t count, bool udp)
@@ -26,8 +26,8 @@ static bool overlaps(const State__Binding *binding, uint32_t first, uint32_t cou
            first < binding->host_port + bound;
 }
 
-static bool have(Supervise__ContainerNetwork *const *containers, size_t container_count,
-                 uint32_t first, uint32_t count, bool udp)
+static bool have_ports(Supervise__ContainerNetwork *const *containers, size_t container_count,
+                       uint32_t first, uint32_t count, bool udp)
 {
     for (size_t i = 0; i < container_count; i++)
         for (size_t j = 0; j < containers[i]->n_bindings; j++)
@@ -39,15 +39,15 @@ static bool have(Supervise__ContainerNetwork *const *containers, size_t containe
 bool network_has_ports(const Supervise__Network *network, uint32_t first, uint32_t count, bool udp)
 {
     return network->mode != ECS__NETWORK_MODE__VALUE__awsvpc && /* Its ports are not host ports. */
-           have(network->containers, network->n_containers, first, count, udp);
+           have_ports(network->containers, network->n_containers, first, count, udp);
 }
 
 bool public_has_ports(const Supervise__Public *public, uint32_t first, uint32_t count, bool udp)
 {
-    return have(public->containers, public->n_containers, first, count, udp);
+    return have_ports(public->containers, public->n_containers, first, count, udp);
 }
 
-/* The network that has one of these ports, or NULL. */
+/* Return the network that has any of these ports, or NULL. */
 static const Supervise__Network *holder_of(const struct binder *binder, uint32_t first)
 {
     if (network_has_ports(binder->own, first, binder->count, binder->udp))
@@ -58,7 +58,7 @@ static const Supervise__Network *holder_of(const struct binder *binder, uint32_t
     return NULL;
 }
 
-/* For port_choose(), which itself tests whether the first port can be bound. */
+/* Callback for port_choose(), which itself tests whether the first port can be bound. */
 static bool is_taken(const void *context, uint32_t first)
 {
     const struct binder *binder = context;
@@ -79,17 +79,17 @@ static char *choose(const struct binder *binder, State__Binding *binding)
     const char *id = binder->request->task_id;
     struct rng rng;
 
-    rng_seed(&rng, crc32c(0, id, strlen(id))); /* Ids are random. */
+    rng_seed(&rng, crc32c(0, id, strlen(id))); /* Task ids are random. */
     if (port_choose(&rng, binder->request->address, binder->udp, is_taken, binder,
                     &binding->host_port) == 0)
         return NULL;
     return binder->count == 1
                ? mem_string("no dynamic host port is free")
-               : mem_format("no %u dynamic host ports in a row are free", binder->count);
+               : mem_format("no %u consecutive dynamic host ports are free", binder->count);
 }
 
-/* Check a port that a mapping names. Rules take precedence over listening programs: one on the same
- * port would be cut off. */
+/* Check a port that a mapping specifies. Rules take precedence over listening programs, so a
+ * program on the same port would be cut off. */
 static char *check_fixed(const struct binder *binder, const State__Binding *binding)
 {
     const Supervise__Network *holder = holder_of(binder, binding->host_port);
@@ -136,8 +136,8 @@ static Supervise__ContainerNetwork *add_container(Supervise__Network *network,
 }
 
 int network_ports_bind(const struct network_request *request, Supervise__Network *const *others,
-                       size_t other_count, const struct publics *lent, Supervise__Network *out,
-                       char **out_problem)
+                       size_t other_count, const struct public_records *lent,
+                       Supervise__Network *out, char **out_problem)
 {
     struct binder binder = {
         .request = request, .others = others, .other_count = other_count, .lent = lent, .own = out};

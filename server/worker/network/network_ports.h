@@ -10,13 +10,14 @@ enum network_ports_outcome {
     PORTS_REFUSED = 1,
 };
 
-/* Add bindings to the network's containers, with the host ports that the mappings name, or free
- * ones. others: the networks of the worker's other tasks. The ports that these have in `lent`,
- * which may be NULL, are not chosen, but may be named. PORTS_REFUSED gives *out_problem. */
+/* Add bindings to the network's containers, with the host ports that the mappings specify, or else
+ * free ones. `others` are the networks of the worker's other tasks. Ports that those tasks have
+ * borrowed in `lent` (which may be NULL) are never chosen, but may be specified. On PORTS_REFUSED
+ * the caller frees *out_problem. */
 int network_ports_bind(const struct network_request *request, Supervise__Network *const *others,
-                       size_t other_count, const struct publics *lent, Supervise__Network *out,
-                       char **out_problem);
+                       size_t other_count, const struct public_records *lent,
+                       Supervise__Network *out, char **out_problem);
 
-/* Whether the task has one of `count` ports of the worker's address, from `first` on. */
+/* Return whether the task has any of the `count` ports from `first` on at the worker's address. */
 bool network_has_ports(const Supervise__Network *network, uint32_t first, uint32_t count, bool udp);
 bool public_has_ports(const Supervise__Public *public, uint32_t first, uint32_t count, bool udp);

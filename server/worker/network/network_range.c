@@ -18,7 +18,7 @@
 
 enum { METRIC = 9999 }; /* So that any other route to the subnet wins. */
 
-static const char kept_for[] = "kept-for-";
+static const char pin_prefix[] = "kept-for-";
 
 static void set_address(struct sockaddr *out, uint32_t address)
 {
@@ -27,41 +27,41 @@ static void set_address(struct sockaddr *out, uint32_t address)
     memcpy(out, &in, sizeof in);
 }
 
-static int change_route(const struct place *place, unsigned long how)
+static int change_route(const struct worker_net *net, unsigned long how)
 {
     scope(file_close) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     struct rtentry route = {.rt_flags = RTF_UP | RTF_REJECT, .rt_metric = METRIC + 1};
 
-    set_address(&route.rt_dst, place->subnet);
-    set_address(&route.rt_genmask, ~0U << (32 - place->prefix));
+    set_address(&route.rt_dst, net->subnet);
+    set_address(&route.rt_genmask, ~0U << (32 - net->prefix));
     if (fd < 0 || ioctl(fd, how, &route) < 0)
         return -errno;
     return 0;
 }
 
-/* The file whose lock means that the worker runs. */
-static int open_sign(const struct place *place, int flags)
+/* Open the file whose lock means that the worker is running. */
+static int open_running_file(const struct worker_net *net, int flags)
 {
-    scope(text_free) char *path = mem_format("%s/running", place->path);
+    scope(text_free) char *path = mem_format("%s/running", net->path);
 
     return open(path, flags | O_RDWR | O_CLOEXEC, 0600);
 }
 
-int range_reject(const struct place *place)
+int range_reject(const struct worker_net *net)
 {
-    int r = change_route(place, SIOCADDRT);
+    int r = change_route(net, SIOCADDRT);
 
     return r < 0 && r != -EEXIST ? err_new(r) : 0;
 }
 
-int range_hold(const struct place *place, int *out_fd)
+int range_hold(const struct worker_net *net, int *out_fd)
 {
-    scope(file_close) int fd = open_sign(place, O_CREAT);
+    scope(file_close) int fd = open_running_file(net, O_CREAT);
     int r;
 
     if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
         return err_new(-errno);
-    r = range_reject(place);
+    r = range_reject(net);
     if (r < 0)
         return err_up(r);
     *out_fd = fd;
@@ -69,51 +69,51 @@ int range_hold(const struct place *place, int *out_fd)
     return 0;
 }
 
-/* A user has a link to its path, which counts unless it dangles. */
-int range_keep(const struct place *place, const char *user, const char *path)
+/* A pin is a symlink to the user's path, and counts unless it dangles. */
+int range_pin(const struct worker_net *net, const char *user, const char *path)
 {
-    scope(text_free) char *link = mem_format("%s/%s%s", place->path, kept_for, user);
+    scope(text_free) char *link = mem_format("%s/%s%s", net->path, pin_prefix, user);
     scope(text_free) char *target = mem_format("worker/%s", path);
 
     return symlink(target, link) < 0 && errno != EEXIST ? err_new(-errno) : 0;
 }
 
-bool range_keep_no_more(const struct place *place, const char *user)
+bool range_unpin(const struct worker_net *net, const char *user)
 {
-    scope(text_free) char *link = mem_format("%s/%s%s", place->path, kept_for, user);
+    scope(text_free) char *link = mem_format("%s/%s%s", net->path, pin_prefix, user);
 
     return unlink(link) == 0;
 }
 
-void range_keep_for_nobody(const struct place *place)
+void range_unpin_all(const struct worker_net *net)
 {
-    scope(directory_close) DIR *folder = opendir(place->path);
+    scope(directory_close) DIR *stream = opendir(net->path);
 
-    for (const char *entry; (entry = directory_read(folder));)
-        if (text_starts_with(entry, kept_for))
-            unlinkat(dirfd(folder), entry, 0);
+    for (const char *entry; (entry = directory_read(stream));)
+        if (text_starts_with(entry, pin_prefix))
+            unlinkat(dirfd(stream), entry, 0);
 }
 
-static bool is_kept(const struct place *place)
+static bool is_pinned(const struct worker_net *net)
 {
-    scope(directory_close) DIR *folder = opendir(place->path);
+    scope(directory_close) DIR *stream = opendir(net->path);
 
-    for (const char *entry; (entry = directory_read(folder));)
-        if (text_starts_with(entry, kept_for) && place_has_mark(place, entry))
+    for (const char *entry; (entry = directory_read(stream));)
+        if (text_starts_with(entry, pin_prefix) && worker_net_has_mark(net, entry))
             return true;
     return false;
 }
 
-bool range_is_held(const struct place *place)
+bool range_is_held(const struct worker_net *net)
 {
-    scope(file_close) int fd = open_sign(place, 0);
+    scope(file_close) int fd = open_running_file(net, 0);
 
-    return (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0) || is_kept(place);
+    return (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0) || is_pinned(net);
 }
 
-int range_release(const struct place *place)
+int range_release(const struct worker_net *net)
 {
-    int r = change_route(place, SIOCDELRT);
+    int r = change_route(net, SIOCDELRT);
 
     return r < 0 && r != -ESRCH ? err_new(r) : 0;
 }

@@ -1,11 +1,11 @@
 /*
- * Rejects packets to addresses in a worker's subnet that no task has, with "no route to host";
- * otherwise they would leave the machine by its default route. This route has a lower priority than
- * the bridge's.
+ * Rejects packets to unused addresses in a worker's subnet with "no route to host"; otherwise they
+ * would leave the machine by its default route. The reject route has a lower priority than the
+ * bridge's.
  *
- * A running worker holds a lock, which ends with it however it ends. While the lock is held, the
- * place stays, even without tasks. So it does for what uses the worker's routes from the machine's
- * own network: tasks in mode host, and load balancers.
+ * A running worker holds a lock, which is released however the worker exits. While the lock is
+ * held, the worker network stays, even without tasks. It also stays for users of the worker's
+ * routes in the host network: tasks in host mode, and load balancers.
  */
 #pragma once
 
@@ -13,19 +13,19 @@
 
 #include "server/worker/network/network_subnet.h"
 
-/* Add the route and take the lock of a running worker; the place is locked. Gives *out_fd: close it
- * to release the lock. */
-int range_hold(const struct place *place, int *out_fd);
+/* Add the route and acquire the running worker's lock. `net` must be locked. Close *out_fd to
+ * release the lock. */
+int range_hold(const struct worker_net *net, int *out_fd);
 
-/* Keep the place for `user` while a path in the worker's directory exists, or no more. The second
- * returns whether it was kept. */
-int range_keep(const struct place *place, const char *user, const char *path);
-bool range_keep_no_more(const struct place *place, const char *user);
-void range_keep_for_nobody(const struct place *place);
+/* range_pin() keeps `net` for `user` as long as `path` exists in the worker's directory.
+ * range_unpin() ends that, and returns whether it was pinned. */
+int range_pin(const struct worker_net *net, const char *user, const char *path);
+bool range_unpin(const struct worker_net *net, const char *user);
+void range_unpin_all(const struct worker_net *net);
 
-/* By a running worker, or for a user. */
-bool range_is_held(const struct place *place);
+/* Return whether `net` is held by a running worker or pinned by a user. */
+bool range_is_held(const struct worker_net *net);
 
-/* Add the route, and remove it. Fine if that is so already. */
-int range_reject(const struct place *place);
-int range_release(const struct place *place);
+/* Add and remove the reject route. Both are idempotent. */
+int range_reject(const struct worker_net *net);
+int range_release(const struct worker_net *net);

@@ -1,8 +1,8 @@
 /*
- * Finds the machine's name server if that is at a loopback address, which tasks cannot reach.
+ * Finds the host's DNS server if it has a loopback address, which tasks cannot reach.
  */
 #pragma once
 
-/* The first name server in /etc/resolv.conf at a loopback address, as "127.0.0.1". Port 53 of the
- * bridge's address is redirected to it. Gives; NULL: there is none. */
+/* Return the first DNS server in /etc/resolv.conf that has a loopback address, such as "127.0.0.1",
+ * or NULL. Port 53 of the bridge's address is redirected to it. The caller frees the result. */
 char *names_local_server(void);

@@ -45,8 +45,8 @@ static const char table[] =
     "    jump lent_if_unheard\n"
     "    iifname \"%1$s\" meta l4proto { tcp, udp } th dport 53 dnat to ip daddr map @name_server\n"
     "  }\n"
-    /* A name server at a loopback address may answer local callers alone, so it sees these requests
-     * as such. A listener of a lab sees the task. */
+    /* A DNS server on a loopback address may answer only local clients, so these requests are made
+     * to look local. A lab's listener sees the task's address. */
     "  chain nat_to_machine {\n"
     "    type nat hook input priority 100\n"
     "    iifname \"%1$s\" ip daddr 127.0.0.0/8 ct status dnat snat to 127.0.0.1\n"
@@ -56,13 +56,14 @@ static const char table[] =
     "    jump published\n"
     "    jump lent\n"
     "  }\n"
-    /* Other workers' machines see awsvpc tasks as they are, and all else as this machine. */
+    /* Other workers' machines see awsvpc tasks with their own addresses, and everything else with
+     * this machine's. */
     "  chain nat_to_peer {\n"
     "    ip saddr @own_addresses accept\n"
     "    snat to %3$s\n"
     "  }\n"
-    /* Where the answer would not pass this machine again, the sender's address is replaced: from a
-     * loopback address to a task, and between neighbours at the bridge. */
+    /* The source address is replaced where the reply would not pass through this machine again:
+     * from a loopback address to a task, and between neighbours on the bridge. */
     "  chain nat_leaving {\n"
     "    type nat hook postrouting priority 100\n"
     "    oifname \"%1$s\" ip saddr 127.0.0.0/8 masquerade\n"
@@ -74,9 +75,9 @@ static const char table[] =
     "    oifname != \"cais*\" snat to ip saddr map @task_to_pool\n"
     "    oifname != \"cais*\" ip saddr %2$s masquerade\n"
     "  }\n"
-    /* Loopback addresses are routed at the bridge (network_bridge.c). 127.0.0.0/16 is a task's own
-     * loopback and never valid here. A lab's workers publish ports on the others: packets for a
-     * published port pass, and to_machine rejects the rest. */
+    /* Loopback addresses are routed on the bridge (network_bridge.c). 127.0.0.0/16 is a task's own
+     * loopback network and never valid here. A lab's workers publish ports on the other addresses:
+     * packets for a published port pass, and to_machine rejects the rest. */
     "  chain arriving {\n"
     "    type filter hook prerouting priority -300\n"
     "    iifname \"%1$s\" ip saddr != %2$s drop\n"
@@ -99,8 +100,8 @@ static const char table[] =
     "    type filter hook forward priority 0\n"
     "    iifname \"%1$s\" ip daddr 169.254.0.0/16 meta l4proto { tcp, udp } th dport != 53 reject\n"
     "    iifname \"%1$s\" ip daddr . tcp dport @kept_from reject\n"
-    /* A call that began before its peer was known was masqueraded, and would pass as the machine.
-     */
+    /* A connection opened before its peer was known was masqueraded, and would appear to come from
+     * the machine. */
     "    ip saddr @own_addresses ip daddr & 255.255.252.0 @peer_subnets"
     " ct status & (snat | seen-reply) == snat reject\n"
     "    oifname != \"%1$s\" accept\n"
@@ -124,7 +125,7 @@ static void write_binding(const char *bridge, const State__Binding *binding, con
 static void write_container(const char *bridge, const Supervise__ContainerNetwork *container,
                             struct buffer *out)
 {
-    if (!container->interface) /* The mode is `none`, or it has no address yet. */
+    if (!container->interface) /* The mode is `none`, or the container has no address yet. */
         return;
     for (size_t i = 0; i < container->n_bindings; i++)
         write_binding(bridge, container->bindings[i], container->interface->address, out);
@@ -140,18 +141,18 @@ static void write_network(const char *bridge, const Supervise__Network *network,
             write_container(bridge, network->containers[i], out);
 }
 
-void rules_write_table(const struct place *place, struct buffer *out)
+void rules_write_table(const struct worker_net *net, struct buffer *out)
 {
-    struct in_addr first = {htonl(place->subnet)};
+    struct in_addr first = {htonl(net->subnet)};
     char address[INET_ADDRSTRLEN], subnet[INET_ADDRSTRLEN + sizeof "/22"];
     char gateway[CIDR_TEXT_BYTES];
 
     inet_ntop(AF_INET, &first, address, sizeof address);
-    snprintf(subnet, sizeof subnet, "%s/%d", address, place->prefix);
-    buffer_append_format(out, table, place->name, subnet, ipv4_print(place->subnet + 1, gateway));
+    snprintf(subnet, sizeof subnet, "%s/%d", address, net->prefix);
+    buffer_append_format(out, table, net->name, subnet, ipv4_print(net->subnet + 1, gateway));
 }
 
-void rules_write_flush(const struct place *place, struct buffer *out)
+void rules_write_flush(const struct worker_net *net, struct buffer *out)
 {
     buffer_append_format(out,
                          "flush map ip %1$s tcp_ports\n"
@@ -166,24 +167,24 @@ void rules_write_flush(const struct place *place, struct buffer *out)
                          "flush set ip %1$s udp_listeners\n"
                          "flush set ip %1$s udp_listeners_anywhere\n"
                          "flush set ip %1$s kept_from\n",
-                         place->name);
+                         net->name);
 }
 
 /* The first command changes nothing, but fails if there is no table. */
-void rules_write_sets(const struct place *place, Supervise__Network *const *networks, size_t count,
-                      struct buffer *out)
+void rules_write_sets(const struct worker_net *net, Supervise__Network *const *networks,
+                      size_t count, struct buffer *out)
 {
-    buffer_append_format(out, "add set ip %s own_addresses { type ipv4_addr; }\n", place->name);
+    buffer_append_format(out, "add set ip %s own_addresses { type ipv4_addr; }\n", net->name);
     for (size_t i = 0; i < count; i++)
-        write_network(place->name, networks[i], out);
+        write_network(net->name, networks[i], out);
 }
 
-/* `socket` matches nothing unless a socket of the machine would take the packet. It cannot look
- * ahead for packets that the machine itself sends. */
-void rules_write_precedence(const struct place *place, struct buffer *out)
+/* `socket` matches only if a host socket would receive the packet. It does not work for packets
+ * that the machine itself sends. */
+void rules_write_precedence(const struct worker_net *net, struct buffer *out)
 {
     buffer_append_format(
-        out, "insert rule ip %s lent_if_unheard socket transparent { 0, 1 } return\n", place->name);
+        out, "insert rule ip %s lent_if_unheard socket transparent { 0, 1 } return\n", net->name);
 }
 
 static void write_lent(const char *bridge, const State__Binding *binding, const char *to,
@@ -195,30 +196,31 @@ static void write_lent(const char *bridge, const State__Binding *binding, const 
                              binding->host_port + i, to, binding->container_port + i);
 }
 
-void rules_write_public(const struct place *place, const Supervise__Public *public,
+void rules_write_public(const struct worker_net *net, const Supervise__Public *public,
                         const char *task_address, struct buffer *out)
 {
     if (public->pooled)
         buffer_append_format(out,
                              "add element ip %1$s pool_to_task { %2$s : %3$s }\n"
                              "add element ip %1$s task_to_pool { %3$s : %2$s }\n",
-                             place->name, public->address, task_address);
+                             net->name, public->address, task_address);
     for (size_t i = 0; i < public->n_containers; i++)
         for (size_t j = 0; j < public->containers[i]->n_bindings; j++)
-            write_lent(place->name, public->containers[i]->bindings[j], task_address, out);
+            write_lent(net->name, public->containers[i]->bindings[j], task_address, out);
 }
 
-void rules_write_name_server(const struct place *place, const char *server, struct buffer *out)
+void rules_write_dns_server(const struct worker_net *net, const char *server, struct buffer *out)
 {
-    struct in_addr bridge = {htonl(place->subnet + 1)};
+    struct in_addr bridge = {htonl(net->subnet + 1)};
     char address[INET_ADDRSTRLEN];
 
-    buffer_append_format(out, "add element ip %s name_server { %s : %s }\n", place->name,
+    buffer_append_format(out, "add element ip %s name_server { %s : %s }\n", net->name,
                          inet_ntop(AF_INET, &bridge, address, sizeof address), server);
 }
 
-/* Host names are left out: resolving them may take long, while others wait for the rules. */
-static void write_kept(const char *bridge, const char *text, struct buffer *out)
+/* Host names are skipped: resolving them could take long while other processes wait for the
+ * rules. */
+static void write_blocked(const char *bridge, const char *text, struct buffer *out)
 {
     const char *colon = strrchr(text, ':');
     char host[INET_ADDRSTRLEN];
@@ -232,10 +234,11 @@ static void write_kept(const char *bridge, const char *text, struct buffer *out)
                              number_prefix(colon + 1));
 }
 
-void rules_write_kept(const struct place *place, const Supervise__Apis *apis, struct buffer *out)
+void rules_write_blocked(const struct worker_net *net, const Supervise__Apis *apis,
+                         struct buffer *out)
 {
     for (size_t i = 0; i < apis->n_addresses; i++)
-        write_kept(place->name, apis->addresses[i], out);
+        write_blocked(net->name, apis->addresses[i], out);
 }
 
 static void write_listener(const char *bridge, const char *line, struct buffer *out)
@@ -254,24 +257,24 @@ static void write_listener(const char *bridge, const char *line, struct buffer *
         buffer_append_format(out, "add element ip %s %s { %s . %s }\n", bridge, set, host, port);
 }
 
-void rules_write_listeners(const struct place *place, const char *list, struct buffer *out)
+void rules_write_listeners(const struct worker_net *net, const char *list, struct buffer *out)
 {
     for (const char *end; (end = strchr(list, '\n')); list = end + 1)
-        write_listener(place->name, list, out);
+        write_listener(net->name, list, out);
 }
 
-/* These are needed inside the namespace: neighbours at the bridge reach the container without
- * passing the machine's rules. */
+/* These rules must be inside the namespace: neighbours on the bridge reach the container without
+ * passing through the host's rules. */
 static const char loopback_rules[] =
     "table ip cais {\n"
     "  chain loopback {\n"
-    "    type filter hook prerouting priority -150\n" /* Connections are known since -200. */
+    "    type filter hook prerouting priority -150\n" /* Connection tracking runs at -200. */
     "    iifname != \"lo\" ip daddr 127.0.0.0/8 drop\n"
     "    iifname != \"lo\" ip saddr 127.0.0.0/8 ct state != { established, related } drop\n"
     "  }\n"
     "}\n";
 
-void rules_write_space(bool short_loopback, struct buffer *out)
+void rules_write_netns(bool short_loopback, struct buffer *out)
 {
     if (short_loopback)
         buffer_append_text(out, loopback_rules);
@@ -283,11 +286,11 @@ void rules_write_space(bool short_loopback, struct buffer *out)
                          "    ip daddr %1$s tcp dport %3$d dnat to %1$s:%4$d\n"
                          "  }\n"
                          "}\n",
-                         SPACE_METADATA_ADDRESS, SPACE_METADATA_PORT, SPACE_API_SEEN_PORT,
-                         SPACE_API_PORT);
+                         NETNS_METADATA_ADDRESS, NETNS_METADATA_PORT, NETNS_API_VISIBLE_PORT,
+                         NETNS_API_PORT);
 }
 
-void rules_write_space_names(uint32_t gateway, struct buffer *out)
+void rules_write_netns_dns(uint32_t gateway, struct buffer *out)
 {
     char address[INET_ADDRSTRLEN];
 
@@ -295,10 +298,10 @@ void rules_write_space_names(uint32_t gateway, struct buffer *out)
     buffer_append_format(out,
                          "add rule ip cais metadata ip daddr %1$s udp dport 53 dnat to %2$s:%3$d\n"
                          "add rule ip cais metadata ip daddr %1$s tcp dport 53 dnat to %2$s:%3$d\n",
-                         address, SPACE_METADATA_ADDRESS, SPACE_NAMES_PORT);
+                         address, NETNS_METADATA_ADDRESS, NETNS_DNS_PORT);
 }
 
-void rules_write_removal(const struct place *place, struct buffer *out)
+void rules_write_removal(const struct worker_net *net, struct buffer *out)
 {
-    buffer_append_format(out, "table ip %1$s\ndelete table ip %1$s\n", place->name);
+    buffer_append_format(out, "table ip %1$s\ndelete table ip %1$s\n", net->name);
 }

@@ -1,19 +1,21 @@
 /*
- * Writes the packet filter's rules for a worker's bridge, as one nftables table.
+ * Renders the packet filter rules for a worker's bridge, as one nftables table.
  *
- * The rules are computed from the networks of all tasks and replaced in one transaction, so there
- * is never half of them:
+ * The rules are computed from the networks of all tasks and replaced in one transaction, so they
+ * are never half applied:
  *
- *   * A published port leads to its task, from this machine and from outside, and only at the
- * worker's address, even if that is a loopback address.
- *   * Tasks reach each other, and all that the machine can reach. They appear with the machine's
- * address, but to tasks of other workers on this machine with their own. So do awsvpc tasks to
- * the workers of other machines, and to their tasks (routes/route_rules.h).
- *   * A public address leads to its task, and the task calls out with it (public/public.h).
+ *   * A published port is forwarded to its task, from this machine and from outside, and only at
+ *     the worker's address, even if that is a loopback address.
+ *   * Tasks reach each other, and everything that the machine can reach. They appear with the
+ *     machine's address, but with their own to tasks of other workers on this machine. awsvpc
+ *     tasks also keep their address towards other machines' workers and tasks
+ *     (routes/route_rules.h).
+ *   * A public address is forwarded to its task, and is the task's source address
+ *     (public/public.h).
  *   * Other connections to tasks are rejected, unless the task has its own address (awsvpc).
- *   * Tasks do not reach the machine itself, except its name server and its load balancers:
- * managers, workers and the API trust local callers more than a task deserves. Neither do they
- * reach the managers' API elsewhere, nor the metadata of cloud machines at 169.254.169.254.
+ *   * Tasks cannot reach the machine itself, except its DNS server and its load balancers:
+ *     managers, workers and the API trust local callers more than a task should be trusted. Nor
+ *     can they reach the managers' API elsewhere, or cloud instance metadata at 169.254.169.254.
  */
 #pragma once
 
@@ -25,37 +27,40 @@
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/network/nft.h"
 
-/* Append nft's commands that make the worker's table, replacing an old one; those that empty its
- * sets; and those that add to them what follows from the networks. */
-void rules_write_table(const struct place *place, struct buffer *out);
-void rules_write_flush(const struct place *place, struct buffer *out);
-void rules_write_sets(const struct place *place, Supervise__Network *const *networks, size_t count,
-                      struct buffer *out);
+/* Append the nft commands that create the worker's table (replacing an old one), that empty its
+ * sets, and that fill the sets from the networks. */
+void rules_write_table(const struct worker_net *net, struct buffer *out);
+void rules_write_flush(const struct worker_net *net, struct buffer *out);
+void rules_write_sets(const struct worker_net *net, Supervise__Network *const *networks,
+                      size_t count, struct buffer *out);
 
-/* Append after the sets: the addresses that tasks must not reach. */
-void rules_write_kept(const struct place *place, const Supervise__Apis *apis, struct buffer *out);
+/* Append the addresses that tasks must not reach. Goes after the sets. */
+void rules_write_blocked(const struct worker_net *net, const Supervise__Apis *apis,
+                         struct buffer *out);
 
-/* Append after the sets: the ports of the machine that they may reach (network_listeners.h). */
-void rules_write_listeners(const struct place *place, const char *list, struct buffer *out);
+/* Append the host ports that tasks may reach (network_listeners.h). Goes after the sets. */
+void rules_write_listeners(const struct worker_net *net, const char *list, struct buffer *out);
 
-/* Append after the sets: where a task's public address, or its ports of the worker's, lead. */
-void rules_write_public(const struct place *place, const Supervise__Public *public,
+/* Append the forwarding of a task's public address, or of the worker's ports that it has borrowed.
+ * Goes after the sets. */
+void rules_write_public(const struct worker_net *net, const Supervise__Public *public,
                         const char *task_address, struct buffer *out);
 
-/* Append after the table: a program of the machine that listens at a port gets what comes from
- * elsewhere, although the port is lent to a task. A kernel without nft_socket refuses this. */
-void rules_write_precedence(const struct place *place, struct buffer *out);
+/* Append the rule by which a host program that listens on a port gets external traffic, even if the
+ * port is lent to a task. Goes after the table. A kernel without nft_socket refuses it. */
+void rules_write_precedence(const struct worker_net *net, struct buffer *out);
 
-/* Append after the sets: where port 53 of the bridge's address leads. */
-void rules_write_name_server(const struct place *place, const char *server, struct buffer *out);
+/* Append the destination for port 53 of the bridge's address. Goes after the sets. */
+void rules_write_dns_server(const struct worker_net *net, const char *server, struct buffer *out);
 
-/* Append the rules inside a container's namespace: port 80 leads to the metadata endpoint, port
- * 4510 to the API and, with a short loopback (network_namespace.h), nothing outside can send to its
- * loopback addresses. */
-void rules_write_space(bool short_loopback, struct buffer *out);
+/* Append the rules inside a container's namespace: port 80 is redirected to the metadata endpoint
+ * and port 4510 to the API. With a short loopback (network_namespace.h), nothing outside can send
+ * to its loopback addresses. */
+void rules_write_netns(bool short_loopback, struct buffer *out);
 
-/* Append after those: port 53 of this address leads to the worker's name server (name_port.h). */
-void rules_write_space_names(uint32_t gateway, struct buffer *out);
+/* Append the redirection of the gateway's port 53 to the worker's DNS server (name_port.h). Goes
+ * after rules_write_netns(). */
+void rules_write_netns_dns(uint32_t gateway, struct buffer *out);
 
-/* Append the command that removes the worker's table. Fine if there is none. */
-void rules_write_removal(const struct place *place, struct buffer *out);
+/* Append the command that removes the worker's table, if it exists. */
+void rules_write_removal(const struct worker_net *net, struct buffer *out);

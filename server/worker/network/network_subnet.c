@@ -1,8 +1,9 @@
 /*
- * There are two locks, both on directories. To find or make a place, a caller holds the machine's
- * lock for a moment, and waits for no other lock meanwhile; to work in a place, it holds that
- * place's. A directory may be removed while others wait for its lock: so whoever gets a lock checks
- * that the path still leads to the same directory, and otherwise starts again.
+ * There are two locks, both on directories. To find or create a worker network, a caller briefly
+ * holds the machine's lock, and waits for no other lock meanwhile. To work in a worker network, it
+ * holds that network's lock. A directory may be removed while others wait for its lock, so a
+ * process that gets a lock checks that the path still refers to the same directory, and otherwise
+ * starts again.
  */
 #include "server/worker/network/network_subnet.h"
 
@@ -28,24 +29,24 @@
 
 enum {
     ZONES = SUBNET_PARTS,
-    ZONE_PLACES = 256,
+    NETS_PER_ZONE = 256,
 };
 
-static const uint32_t ours = 0x0a400000, our_mask = 0xffc00000; /* 10.64.0.0/10. */
+static const uint32_t range_start = 0x0a400000, range_mask = 0xffc00000; /* 10.64.0.0/10. */
 
-static const char machine[] = PLACES_PATH;
+static const char root_path[] = WORKER_NETS_PATH;
 
 /* ---- locks */
 
-static bool still_leads_to(const char *path, int fd)
+static bool is_same_directory(const char *path, int fd)
 {
-    struct stat there, here;
+    struct stat at_path, opened;
 
-    return stat(path, &there) == 0 && fstat(fd, &here) == 0 && there.st_dev == here.st_dev &&
-           there.st_ino == here.st_ino;
+    return stat(path, &at_path) == 0 && fstat(fd, &opened) == 0 &&
+           at_path.st_dev == opened.st_dev && at_path.st_ino == opened.st_ino;
 }
 
-int folder_lock(const char *path, int *out_fd)
+int network_lock_directory(const char *path, int *out_fd)
 {
     scope(file_close) int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int r;
@@ -57,7 +58,7 @@ int folder_lock(const char *path, int *out_fd)
     while (r < 0 && errno == EINTR);
     if (r < 0)
         return -errno;
-    if (!still_leads_to(path, fd))
+    if (!is_same_directory(path, fd))
         return -ENOENT;
     *out_fd = fd;
     fd = -1;
@@ -69,20 +70,20 @@ static int lock_machine(int *out_fd)
     int r;
 
     do {
-        if (mkdir(machine, 0700) < 0 && errno != EEXIST)
+        if (mkdir(root_path, 0700) < 0 && errno != EEXIST)
             return err_new(-errno);
-        r = folder_lock(machine, out_fd);
+        r = network_lock_directory(root_path, out_fd);
     } while (r == -ENOENT);
     return r < 0 ? err_new(r) : 0;
 }
 
-/* ---- owners of places */
+/* ---- owners of worker networks */
 
-/* The directory of the worker that owns a place. Gives; NULL: there is no such place, or it has no
- * owner. */
+/* Return the directory of the worker that owns a network, or NULL if there is no such network or it
+ * has no owner. The caller frees the result. */
 static char *owner_of(const char *name)
 {
-    scope(text_free) char *link = mem_format("%s/%s/worker", machine, name);
+    scope(text_free) char *link = mem_format("%s/%s/worker", root_path, name);
     char dir[PATH_MAX];
     ssize_t len = readlink(link, dir, sizeof dir - 1);
 
@@ -92,14 +93,15 @@ static char *owner_of(const char *name)
     return mem_string(dir);
 }
 
-/* Call each(context, name, owner) for all places until it returns true. Borrows both. */
-static void each_place(bool (*each)(void *context, const char *name, const char *owner),
-                       void *context)
+/* Call each(context, name, owner) for every worker network until it returns true. Both strings are
+ * borrowed. */
+static void each_net(bool (*each)(void *context, const char *name, const char *owner),
+                     void *context)
 {
-    scope(directory_close) DIR *folder = opendir(machine);
+    scope(directory_close) DIR *stream = opendir(root_path);
     bool done = false;
 
-    for (const char *entry; !done && (entry = directory_read(folder));) {
+    for (const char *entry; !done && (entry = directory_read(stream));) {
         scope(text_free) char *owner = owner_of(entry);
 
         done = owner && each(context, entry, owner);
@@ -111,7 +113,7 @@ struct search {
     char *name;
 };
 
-static bool is_it(void *context, const char *name, const char *owner)
+static bool match_owner(void *context, const char *name, const char *owner)
 {
     struct search *search = context;
 
@@ -121,7 +123,7 @@ static bool is_it(void *context, const char *name, const char *owner)
     return true;
 }
 
-/* Normalize the path, so that owners can be compared. A directory that is gone is compared as it is
+/* Normalize the path, so that owners can be compared. A directory that is gone is compared as
  * written. */
 static char *resolve(const char *dir)
 {
@@ -135,7 +137,7 @@ static char *name_of(const char *dir)
     scope(text_free) char *path = resolve(dir);
     struct search search = {.dir = path};
 
-    each_place(is_it, &search);
+    each_net(match_owner, &search);
     return search.name;
 }
 
@@ -144,7 +146,7 @@ struct orphans {
     size_t count;
 };
 
-static bool note_orphan(void *context, const char *name, const char *owner)
+static bool collect_orphan(void *context, const char *name, const char *owner)
 {
     struct orphans *orphans = context;
 
@@ -156,11 +158,11 @@ static bool note_orphan(void *context, const char *name, const char *owner)
     return false;
 }
 
-void place_each_orphan(void (*each)(void *context, const char *dir), void *context)
+void worker_net_each_orphan(void (*each)(void *context, const char *dir), void *context)
 {
     struct orphans orphans = {0};
 
-    each_place(note_orphan, &orphans);
+    each_net(collect_orphan, &orphans);
     for (size_t i = 0; i < orphans.count; i++) {
         each(context, orphans.dirs[i]);
         free(orphans.dirs[i]);
@@ -168,11 +170,11 @@ void place_each_orphan(void (*each)(void *context, const char *dir), void *conte
     free(orphans.dirs);
 }
 
-/* ---- choosing a place */
+/* ---- choosing a subnet */
 
 static uint32_t subnet_of(unsigned zone, unsigned worker)
 {
-    return ours + ((zone * ZONE_PLACES + worker) << (32 - PLACE_PREFIX));
+    return range_start + ((zone * NETS_PER_ZONE + worker) << (32 - WORKER_NET_PREFIX));
 }
 
 struct routes {
@@ -192,8 +194,8 @@ struct route {
     uint32_t to, mask;
 };
 
-/* Read the next line of /proc/net/route; false: none is left. Lines are "eth0 0000A8C0 00000000
- * 0001 0 0 0 00FFFFFF ...", in this machine's byte order. */
+/* Read the next route from /proc/net/route, or return false at the end. Lines look like "eth0
+ * 0000A8C0 00000000 0001 0 0 0 00FFFFFF ...", in host byte order. */
 static bool route_next(FILE *file, struct route *out)
 {
     char line[256];
@@ -217,7 +219,7 @@ static void routes_read(struct routes *out)
     struct route route;
 
     while (route_next(file, &route)) {
-        if (route.mask < our_mask || !strcmp(route.device, "*")) /* "*" rejects. */
+        if (route.mask < range_mask || !strcmp(route.device, "*")) /* "*" marks a reject route. */
             continue;
         out->to = mem_resize(out->to, out->count + 1, sizeof *out->to);
         out->mask = mem_resize(out->mask, out->count + 1, sizeof *out->mask);
@@ -229,15 +231,16 @@ static void routes_read(struct routes *out)
 static bool is_routed(const struct routes *routes, uint32_t subnet)
 {
     for (size_t i = 0; i < routes->count; i++)
-        if (((routes->to[i] ^ subnet) & routes->mask[i] & (~0U << (32 - PLACE_PREFIX))) == 0)
+        if (((routes->to[i] ^ subnet) & routes->mask[i] & (~0U << (32 - WORKER_NET_PREFIX))) == 0)
             return true;
     return false;
 }
 
-/* Make the place's directory. An existing one has no owner: it is left from a killed process. */
+/* Create the network's directory. An existing one has no owner, and was left by a killed
+ * process. */
 static int claim(const char *name, const char *dir)
 {
-    scope(text_free) char *path = mem_format("%s/%s", machine, name);
+    scope(text_free) char *path = mem_format("%s/%s", root_path, name);
     scope(text_free) char *link = mem_format("%s/worker", path);
     scope(text_free) char *owner = resolve(dir);
     int r = tree_remove(path);
@@ -247,18 +250,18 @@ static int claim(const char *name, const char *dir)
     return mkdir(path, 0700) < 0 || symlink(owner, link) < 0 ? err_new(-errno) : 0;
 }
 
-/* The name of a free place, first in the zone's own part. avoided may be NULL. Gives; NULL: there
- * is none. */
+/* Return the name of a free worker network, preferring the zone's own range, or NULL if there is
+ * none. `avoided` may be NULL. The caller frees the result. */
 static char *find_free(const char *zone, const char *address, const struct subnet_set *avoided)
 {
     unsigned first_zone = subnet_part_of_zone(zone);
-    unsigned first_place = crc32c(0, address, strlen(address)) % ZONE_PLACES;
+    unsigned first_worker = crc32c(0, address, strlen(address)) % NETS_PER_ZONE;
     scope(routes_free) struct routes routes = {0};
 
     routes_read(&routes);
-    for (unsigned i = 0; i < ZONES * ZONE_PLACES; i++) {
-        unsigned part = (first_zone + i / ZONE_PLACES) % ZONES;
-        unsigned worker = (first_place + i) % ZONE_PLACES;
+    for (unsigned i = 0; i < ZONES * NETS_PER_ZONE; i++) {
+        unsigned part = (first_zone + i / NETS_PER_ZONE) % ZONES;
+        unsigned worker = (first_worker + i) % NETS_PER_ZONE;
         scope(text_free) char *name = NULL, *owner = NULL;
 
         if (avoided && subnet_set_has(avoided, subnet_of(part, worker)))
@@ -277,70 +280,70 @@ static int choose(const char *dir, const char *zone, const char *address, char *
     int r;
 
     if (!name)
-        return PLACE_NONE_FREE;
+        return WORKER_NET_NONE_FREE;
     r = claim(name, dir);
     if (r == 0)
         *out_name = steal(name);
     return err_up(r);
 }
 
-/* ---- using a place */
+/* ---- using a worker network */
 
-/* An existing bridge keeps its subnet, which is read from its route: asking the device itself would
- * wait for a lock that is held whenever an interface is made or removed. */
-static void read_bridge(struct place *place)
+/* An existing bridge keeps its subnet, which is read from its route. Querying the device itself
+ * would wait for a kernel lock that is held whenever an interface is created or removed. */
+static void read_bridge(struct worker_net *net)
 {
     scope(file_fclose) FILE *file = fopen("/proc/net/route", "re");
     struct route route;
 
     while (route_next(file, &route)) {
-        if (strcmp(route.device, place->name) != 0 || !vpc_has_address(route.to))
+        if (strcmp(route.device, net->name) != 0 || !vpc_has_address(route.to))
             continue; /* Public addresses are routed to the bridge, too. */
-        place->subnet = route.to;
-        place->prefix = __builtin_popcount(route.mask);
+        net->subnet = route.to;
+        net->prefix = __builtin_popcount(route.mask);
         break;
     }
 }
 
-static struct place *place_new(const char *name)
+static struct worker_net *net_new(const char *name)
 {
-    struct place *place = mem_new(struct place);
+    struct worker_net *net = mem_new(struct worker_net);
     unsigned zone = 0, worker = 0;
 
-    place->path = mem_format("%s/%s", machine, name);
-    place->name = strrchr(place->path, '/') + 1;
-    place->lock_fd = -1;
+    net->path = mem_format("%s/%s", root_path, name);
+    net->name = strrchr(net->path, '/') + 1;
+    net->lock_fd = -1;
     if (sscanf(name, "cais%u-%u", &zone, &worker) == 2)
-        place->subnet = subnet_of(zone, worker);
-    place->prefix = PLACE_PREFIX;
-    return place;
+        net->subnet = subnet_of(zone, worker);
+    net->prefix = WORKER_NET_PREFIX;
+    return net;
 }
 
-int place_find(const char *dir, struct place **out)
+int worker_net_find(const char *dir, struct worker_net **out)
 {
     scope(text_free) char *name = name_of(dir);
 
     if (!name)
-        return PLACE_ABSENT;
-    *out = place_new(name);
+        return WORKER_NET_ABSENT;
+    *out = net_new(name);
     return 0;
 }
 
-int place_lock(struct place *place)
+int worker_net_lock(struct worker_net *net)
 {
     int r;
 
-    must(place->lock_fd < 0);
-    r = folder_lock(place->path, &place->lock_fd);
+    must(net->lock_fd < 0);
+    r = network_lock_directory(net->path, &net->lock_fd);
     if (r == 0)
-        read_bridge(place);
+        read_bridge(net);
     return r;
 }
 
-void place_unlock(struct place *place)
+void worker_net_unlock(struct worker_net *net)
 {
-    file_close(place->lock_fd);
-    place->lock_fd = -1;
+    file_close(net->lock_fd);
+    net->lock_fd = -1;
 }
 
 static int find_or_choose(const char *dir, const char *zone, const char *address, char **out_name)
@@ -357,59 +360,60 @@ static int find_or_choose(const char *dir, const char *zone, const char *address
     return r < 0 ? err_up(r) : r;
 }
 
-int place_make(const char *dir, const char *zone, const char *address, struct place **out)
+int worker_net_create(const char *dir, const char *zone, const char *address,
+                      struct worker_net **out)
 {
     for (;;) {
-        scope(place_free) struct place *place = NULL;
+        scope(worker_net_free) struct worker_net *net = NULL;
         scope(text_free) char *name = NULL;
         int r = find_or_choose(dir, zone, address, &name);
 
         if (r != 0)
             return r < 0 ? err_up(r) : r;
-        place = place_new(name);
-        r = place_lock(place);
+        net = net_new(name);
+        r = worker_net_lock(net);
         if (r == 0)
-            *out = steal(place);
+            *out = steal(net);
         if (r != -ENOENT)
             return r < 0 ? err_new(r) : 0;
     }
 }
 
-void place_free(struct place *place)
+void worker_net_free(struct worker_net *net)
 {
-    if (!place)
+    if (!net)
         return;
-    file_close(place->lock_fd);
-    free(place->path);
-    free(place);
+    file_close(net->lock_fd);
+    free(net->path);
+    free(net);
 }
 
-/* ---- moving a place */
+/* ---- moving a worker network */
 
 /* A directory without an owner may be in the way, as in claim(). */
-int place_move(struct place *place, const char *zone, const char *address,
-               const struct subnet_set *avoided)
+int worker_net_move(struct worker_net *net, const char *zone, const char *address,
+                    const struct subnet_set *avoided)
 {
-    scope(place_free) struct place *other = NULL;
+    scope(worker_net_free) struct worker_net *other = NULL;
     scope(text_free) char *name = NULL;
     scope(file_close) int lock = -1;
-    struct place before = *place;
+    struct worker_net before = *net;
     int r = lock_machine(&lock);
 
     if (r < 0)
         return err_up(r);
     name = find_free(zone, address, avoided);
     if (!name)
-        return PLACE_NONE_FREE;
-    other = place_new(name);
+        return WORKER_NET_NONE_FREE;
+    other = net_new(name);
     r = tree_remove(other->path);
     if (r < 0)
         return err_up(r);
-    if (rename(place->path, other->path) < 0)
+    if (rename(net->path, other->path) < 0)
         return err_new(-errno);
-    *place = *other;
+    *net = *other;
     *other = before;
-    place->lock_fd = before.lock_fd;
+    net->lock_fd = before.lock_fd;
     other->lock_fd = -1;
     return 0;
 }
@@ -418,26 +422,26 @@ int place_move(struct place *place, const char *zone, const char *address,
 
 static bool has_mark(const char *name, const char *mark)
 {
-    scope(text_free) char *path = mem_format("%s/%s/%s", machine, name, mark);
+    scope(text_free) char *path = mem_format("%s/%s/%s", root_path, name, mark);
 
     return access(path, F_OK) == 0;
 }
 
-bool place_has_mark(const struct place *place, const char *mark)
+bool worker_net_has_mark(const struct worker_net *net, const char *mark)
 {
-    return has_mark(place->name, mark);
+    return has_mark(net->name, mark);
 }
 
-int place_write(const struct place *place, const char *name, struct bytes content)
+int worker_net_write(const struct worker_net *net, const char *name, struct bytes content)
 {
-    scope(text_free) char *path = mem_format("%s/%s", place->path, name);
+    scope(text_free) char *path = mem_format("%s/%s", net->path, name);
 
     return err_up(file_replace(path, content, 0600, FILE_NO_SYNC));
 }
 
-int place_set_mark(const struct place *place, const char *mark, bool is_set)
+int worker_net_set_mark(const struct worker_net *net, const char *mark, bool is_set)
 {
-    scope(text_free) char *path = mem_format("%s/%s", place->path, mark);
+    scope(text_free) char *path = mem_format("%s/%s", net->path, mark);
     scope(file_close) int fd = -1;
 
     if (!is_set)
@@ -461,29 +465,29 @@ static bool has_reserved(void *context, const char *name, const char *owner)
     return reservation->is_taken;
 }
 
-int place_reserve(const struct place *place, const char *mark)
+int worker_net_reserve(const struct worker_net *net, const char *mark)
 {
-    struct reservation reservation = {place->name, mark, false};
+    struct reservation reservation = {net->name, mark, false};
     scope(file_close) int lock = -1;
     int r = lock_machine(&lock);
 
     if (r < 0)
         return err_up(r);
-    each_place(has_reserved, &reservation);
-    return reservation.is_taken ? PLACE_TAKEN : err_up(place_set_mark(place, mark, true));
+    each_net(has_reserved, &reservation);
+    return reservation.is_taken ? WORKER_NET_TAKEN : err_up(worker_net_set_mark(net, mark, true));
 }
 
-/* ---- removing a place */
+/* ---- removing a worker network */
 
-int place_remove(struct place *place)
+int worker_net_remove(struct worker_net *net)
 {
     scope(file_close) int lock = -1;
     int r = lock_machine(&lock);
 
     if (r == 0)
-        r = tree_remove(place->path);
+        r = tree_remove(net->path);
     if (r < 0)
         return err_up(r);
-    rmdir(machine); /* Succeeds if it was the last. */
+    rmdir(root_path); /* Succeeds only if this was the last one. */
     return 0;
 }

@@ -18,17 +18,18 @@
 
 enum {
     FEW_TABLES = 16,
-    TURN_WAIT_MS = 15000,
-    TURN_AGAIN_US = 20000,
+    LOCK_WAIT_MS = 15000,
+    LOCK_RETRY_US = 20000,
 };
 
 /* ---- reading */
 
-static struct nlmsghdr *begin(struct netlink *netlink, uint8_t what, uint16_t flags, uint8_t family)
+static struct nlmsghdr *begin_request(struct netlink *netlink, uint8_t type, uint16_t flags,
+                                      uint8_t family)
 {
     const struct nfgenmsg header = {.nfgen_family = family, .version = NFNETLINK_V0};
 
-    return netlink_begin(netlink, NFNL_SUBSYS_NFTABLES << 8 | what, flags, &header, sizeof header);
+    return netlink_begin(netlink, NFNL_SUBSYS_NFTABLES << 8 | type, flags, &header, sizeof header);
 }
 
 static void count_message(void *count, const struct nlmsghdr *message)
@@ -37,10 +38,10 @@ static void count_message(void *count, const struct nlmsghdr *message)
     ++*(size_t *)count;
 }
 
-static int ask_for_table(struct netlink *netlink, uint8_t family, const char *table)
+static int query_table(struct netlink *netlink, uint8_t family, const char *table)
 {
-    mnl_attr_put_strz(begin(netlink, NFT_MSG_GETTABLE, 0, family), NFTA_TABLE_NAME, table);
-    return err_up(netlink_ask(netlink, NULL, NULL));
+    mnl_attr_put_strz(begin_request(netlink, NFT_MSG_GETTABLE, 0, family), NFTA_TABLE_NAME, table);
+    return err_up(netlink_request(netlink, NULL, NULL));
 }
 
 bool nft_has_table(uint8_t family, const char *table)
@@ -48,11 +49,12 @@ bool nft_has_table(uint8_t family, const char *table)
     scope(netlink_close) struct netlink *netlink = NULL;
 
     return netlink_open(NETLINK_NETFILTER, &netlink) == 0 &&
-           ask_for_table(netlink, family, table) == 0;
+           query_table(netlink, family, table) == 0;
 }
 
-/* Append the set's name with its final zero. A set without a name of its own is part of a rule. */
-static void note_set(void *names, const struct nlmsghdr *message)
+/* Append the set's name with its terminating NUL. Anonymous sets are part of a rule, and are
+ * skipped. */
+static void collect_set_name(void *names, const struct nlmsghdr *message)
 {
     const struct nlattr *name = netlink_find(message, sizeof(struct nfgenmsg), NFTA_SET_NAME);
     uint32_t flags = 0;
@@ -83,15 +85,16 @@ static int count_in_sets(struct netlink *netlink, uint8_t family, const char *ta
     scope(buffer_fini) struct buffer names = {0};
     int r;
 
-    mnl_attr_put_strz(begin(netlink, NFT_MSG_GETSET, NLM_F_DUMP, family), NFTA_SET_TABLE, table);
-    r = netlink_ask(netlink, note_set, &names);
+    mnl_attr_put_strz(begin_request(netlink, NFT_MSG_GETSET, NLM_F_DUMP, family), NFTA_SET_TABLE,
+                      table);
+    r = netlink_request(netlink, collect_set_name, &names);
     for (size_t at = 0; r == 0 && at < names.len;) {
         const char *name = (const char *)names.base + at;
-        struct nlmsghdr *request = begin(netlink, NFT_MSG_GETSETELEM, NLM_F_DUMP, family);
+        struct nlmsghdr *request = begin_request(netlink, NFT_MSG_GETSETELEM, NLM_F_DUMP, family);
 
         mnl_attr_put_strz(request, NFTA_SET_ELEM_LIST_TABLE, table);
         mnl_attr_put_strz(request, NFTA_SET_ELEM_LIST_SET, name);
-        r = netlink_ask(netlink, count_elements, count);
+        r = netlink_request(netlink, count_elements, count);
         at += strlen(name) + 1;
     }
     return err_up(r);
@@ -106,9 +109,9 @@ int nft_table_size(uint8_t family, const char *table, size_t *out)
     if (r == 0)
         r = count_in_sets(netlink, family, table, &size);
     if (r == 0) {
-        mnl_attr_put_strz(begin(netlink, NFT_MSG_GETRULE, NLM_F_DUMP, family), NFTA_RULE_TABLE,
-                          table);
-        r = netlink_ask(netlink, count_message, &size);
+        mnl_attr_put_strz(begin_request(netlink, NFT_MSG_GETRULE, NLM_F_DUMP, family),
+                          NFTA_RULE_TABLE, table);
+        r = netlink_request(netlink, count_message, &size);
     }
     if (r < 0 && r != -ENOENT)
         return err_up(r);
@@ -119,8 +122,8 @@ int nft_table_size(uint8_t family, const char *table, size_t *out)
 /* ---- changing
  *
  * nft 1.0.6 first reads all tables of the machine, at half a MiB each, and starts over whenever
- * another nft has changed one. Where many workers share a machine, as in a lab, calls that run side
- * by side would keep each other from ever finishing. */
+ * another nft has changed one. Where many workers share a machine, as in a lab, concurrent calls
+ * would keep each other from ever finishing. */
 
 static bool has_many_tables(void)
 {
@@ -129,8 +132,8 @@ static bool has_many_tables(void)
 
     if (netlink_open(NETLINK_NETFILTER, &netlink) < 0)
         return false;
-    begin(netlink, NFT_MSG_GETTABLE, NLM_F_DUMP, NFPROTO_UNSPEC);
-    return netlink_ask(netlink, count_message, &count) == 0 && count > FEW_TABLES;
+    begin_request(netlink, NFT_MSG_GETTABLE, NLM_F_DUMP, NFPROTO_UNSPEC);
+    return netlink_request(netlink, count_message, &count) == 0 && count > FEW_TABLES;
 }
 
 static int run(const struct buffer *commands, int held_fd, char **out_problem)
@@ -145,30 +148,31 @@ static int run(const struct buffer *commands, int held_fd, char **out_problem)
     return r == PROGRAM_FAILED ? NFT_REFUSED : err_up(r);
 }
 
-/* The lock is on the network namespace, which has the tables. It only saves work, so the caller
- * goes on without it if its holder is stuck. Gives the descriptor, or -1. */
-static int take_turn(void)
+/* Serialize nft calls by locking the network namespace, which holds the tables. The lock only saves
+ * work, so the caller continues without it if its holder is stuck. Return a descriptor that the
+ * caller closes, or -1. */
+static int lock_netns(void)
 {
-    const uint64_t deadline_ms = clock_steady_ms() + TURN_WAIT_MS;
+    const uint64_t deadline_ms = clock_steady_ms() + LOCK_WAIT_MS;
     int fd = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
 
     while (flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK &&
            clock_steady_ms() < deadline_ms)
-        usleep(TURN_AGAIN_US);
+        usleep(LOCK_RETRY_US);
     return fd;
 }
 
 int nft_apply(const struct buffer *commands, int held_fd, char **out_problem)
 {
-    int turn_fd = has_many_tables() ? take_turn() : -1;
+    int lock_fd = has_many_tables() ? lock_netns() : -1;
     int r = run(commands, held_fd, out_problem);
 
-    file_close(turn_fd);
+    file_close(lock_fd);
     return r < 0 ? err_up(r) : r;
 }
 
-/* If the last command lists a chain, nft reads that chain's table alone. It then reads the elements
- * of the table's sets too, which is not worth it among few tables. */
+/* If the last command lists a chain, nft reads only that chain's table. It then also reads the
+ * elements of the table's sets, which is not worthwhile when there are few tables. */
 int nft_apply_within(const char *chain, const struct buffer *commands, int held_fd,
                      char **out_problem)
 {

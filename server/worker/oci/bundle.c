@@ -34,14 +34,14 @@
 #include "storage/files/file.h"
 
 static const char seccomp_profile[] = "/usr/share/containers/seccomp.json";
-static const char init[] = "/usr/bin/tini-static"; /* On the machine. */
+static const char init[] = "/usr/bin/tini-static"; /* Path on the host. */
 
 char *bundle_path(const Supervise__Container *container, const char *name)
 {
     return mem_format("containers/%s%s%s", container->name, *name ? "/" : "", name);
 }
 
-/* ---- up */
+/* ---- creating the bundle */
 
 static char *make_dirs(const Supervise__Container *container)
 {
@@ -74,43 +74,44 @@ static char *write_config(const Supervise__Container *container, const struct oc
     return r < 0 ? mem_format("write %s: %s", path, strerror(-r)) : NULL;
 }
 
-/* What depends on this machine and the image. */
-struct found {
+/* Settings that depend on this host and the image. */
+struct resolved {
     struct oci_user user;
     struct volumes volumes;
     json_t *seccomp;
     json_t *gpus;
 };
 
-static void found_fini(struct found *found)
+static void resolved_fini(struct resolved *resolved)
 {
-    oci_user_fini(&found->user);
-    volumes_fini(&found->volumes);
-    json_decref(found->seccomp);
-    json_decref(found->gpus);
+    oci_user_fini(&resolved->user);
+    volumes_fini(&resolved->volumes);
+    json_decref(resolved->seccomp);
+    json_decref(resolved->gpus);
 }
 
-static char *find(const Supervise__Spec *spec, const Supervise__Container *container,
-                  struct found *out)
+static char *resolve(const Supervise__Spec *spec, const Supervise__Container *container,
+                     struct resolved *out)
 {
     char *problem = oci_user_of(container, &out->user);
 
     if (!problem)
         problem = volumes_find(spec, container, &out->volumes);
     if (!problem)
-        problem = gpus_find(container, gpus_places, &out->gpus);
+        problem = gpus_find(container, gpus_cdi_dirs, &out->gpus);
     out->seccomp = json_load_file(seccomp_profile, 0, NULL);
     if (!problem && !out->seccomp)
-        problem = mem_format("%s is not there, or damaged (Debian package "
-                             "golang-github-containers-common)",
-                             seccomp_profile);
+        problem =
+            mem_format("%s is missing or damaged (Debian package golang-github-containers-common)",
+                       seccomp_profile);
     if (!problem && container->definition->linux_parameters &&
         container->definition->linux_parameters->init_process_enabled && access(init, X_OK) < 0)
-        problem = mem_format("initProcessEnabled: there is no %s (Debian package tini)", init);
+        problem = mem_format("initProcessEnabled: %s is missing (Debian package tini)", init);
     return problem;
 }
 
-/* Write a file of the bundle, and mount it unless a volume is in its place. Takes text. */
+/* Write a bundle file, and mount it unless a volume is already at the destination. Takes ownership
+ * of `text`. */
 static char *mount_text(const Supervise__Container *container, const char *name,
                         const char *destination, char *text, struct volumes *volumes)
 {
@@ -124,8 +125,8 @@ static char *mount_text(const Supervise__Container *container, const char *name,
     return NULL;
 }
 
-/* Gives the text of /etc/hosts. Its first line for a name counts, so extraHosts go before the
- * endpoints of Service Connect. */
+/* Return the contents of /etc/hosts, which the caller frees. The first line for a name wins, so
+ * extraHosts come before the Service Connect endpoints. */
 static char *hosts_of(const Supervise__Spec *spec, const Ecs__ContainerDefinition *definition,
                       const Supervise__Network *network)
 {
@@ -138,9 +139,9 @@ static char *hosts_of(const Supervise__Spec *spec, const Ecs__ContainerDefinitio
     return mem_string(buffer_text(&text));
 }
 
-static char *name_hosts(const Supervise__Spec *spec, const Supervise__Container *container,
-                        const Supervise__Network *network, const char *hostname,
-                        struct volumes *volumes)
+static char *mount_name_files(const Supervise__Spec *spec, const Supervise__Container *container,
+                              const Supervise__Network *network, const char *hostname,
+                              struct volumes *volumes)
 {
     const Ecs__ContainerDefinition *definition = container->definition;
     char *problem =
@@ -155,22 +156,22 @@ static char *name_hosts(const Supervise__Spec *spec, const Supervise__Container 
     return problem;
 }
 
-/* The files of a log router (firelens/router.h). */
-static char *mount_router(const Supervise__Container *container, struct found *found)
+/* Mount the files of a log router (firelens/router.h). */
+static char *mount_router(const Supervise__Container *container, struct resolved *resolved)
 {
     const Ecs__ContainerDefinition *definition = container->definition;
     const char *config = router_config_path(definition);
     scope(text_free) char *run = bundle_path(container, ROUTER_RUN_DIR);
-    struct volumes *volumes = &found->volumes;
+    struct volumes *volumes = &resolved->volumes;
     char *problem;
 
     if (volumes_has(volumes, ROUTER_SOCKET_DIR) || volumes_has(volumes, config))
-        return mem_format("FireLens needs " ROUTER_SOCKET_DIR " and %s of the log router: mount no "
-                          "volume there",
+        return mem_format("FireLens needs " ROUTER_SOCKET_DIR
+                          " and %s in the log router: do not mount a volume there",
                           config);
     if ((mkdir(run, 0755) < 0 && errno != EEXIST) ||
-        chown(run, found->user.uid, found->user.gid) < 0)
-        return mem_format("make %s: %s", run, strerror(errno));
+        chown(run, resolved->user.uid, resolved->user.gid) < 0)
+        return mem_format("create %s: %s", run, strerror(errno));
     volumes_add(volumes, run, ROUTER_SOCKET_DIR);
     problem = mount_text(container, "router.conf", config,
                          mem_string(container->router->configuration), volumes);
@@ -180,21 +181,22 @@ static char *mount_router(const Supervise__Container *container, struct found *f
     return problem;
 }
 
-/* The ids of a container with its own users. Moves the volumes' paths there: in the configuration
- * these become the places where only the runtime sees them (bundle_files.h). */
-static Supervise__Users *own_users(const struct task_users *users, const char *network,
-                                   struct found *found)
+/* Build the id mapping of a container with a user namespace. Moves the volumes' source paths into
+ * the result, and replaces them with the mount points that only the runtime sees
+ * (bundle_files.h). */
+static Supervise__Users *map_users(const struct task_users *users, const char *network,
+                                   struct resolved *resolved)
 {
     Supervise__Users *own = mem_new(Supervise__Users);
 
     supervise__users__init(own);
     own->first = users->first;
-    own->uid = users->first + found->user.uid;
-    own->gid = users->first + found->user.gid;
+    own->uid = users->first + resolved->user.uid;
+    own->gid = users->first + resolved->user.gid;
     own->network = mem_string(network);
-    own->volumes = mem_new_array(char *, found->volumes.mount_count);
-    for (; own->n_volumes < found->volumes.mount_count; own->n_volumes++) {
-        char **source = &found->volumes.mounts[own->n_volumes].source;
+    own->volumes = mem_new_array(char *, resolved->volumes.mount_count);
+    for (; own->n_volumes < resolved->volumes.mount_count; own->n_volumes++) {
+        char **source = &resolved->volumes.mounts[own->n_volumes].source;
 
         own->volumes[own->n_volumes] = *source;
         *source = mem_format(FILES_VOLUME, own->n_volumes);
@@ -203,36 +205,39 @@ static Supervise__Users *own_users(const struct task_users *users, const char *n
 }
 
 /* Paths of the namespaces that the containers of the task share. */
-struct joined {
-    const char *network, *processes, *memory;
+struct shared_namespaces {
+    const char *network, *pid, *ipc;
 };
 
 static void set_namespaces(const Supervise__Spec *spec, const Supervise__Container *container,
-                           const struct joined *joined, struct oci_config *out)
+                           const struct shared_namespaces *shared_namespaces,
+                           struct oci_config *out)
 {
     const Ecs__RegisterTaskDefinitionRequest *definition = spec->definition;
     const Supervise__Users *own = container->users;
 
-    out->network_namespace = own && *joined->network ? FILES_NETWORK : joined->network;
+    out->network_namespace =
+        own && *shared_namespaces->network ? FILES_NETWORK : shared_namespaces->network;
     if (definition->has_pid_mode)
         out->pid_namespace =
-            definition->pid_mode == ECS__PID_MODE__VALUE__task ? joined->processes : "";
+            definition->pid_mode == ECS__PID_MODE__VALUE__task ? shared_namespaces->pid : "";
     if (definition->has_ipc_mode && definition->ipc_mode != ECS__IPC_MODE__VALUE__none)
         out->ipc_namespace =
-            definition->ipc_mode == ECS__IPC_MODE__VALUE__task ? joined->memory : "";
+            definition->ipc_mode == ECS__IPC_MODE__VALUE__task ? shared_namespaces->ipc : "";
     if (own) {
         out->user_namespace = FILES_USERS;
         out->first_id = own->first;
     }
 }
 
-static char *describe(const Supervise__Spec *spec, const Supervise__Container *container,
-                      const struct found *found, const char *hostname, const char *network)
+static char *build_config(const Supervise__Spec *spec, const Supervise__Container *container,
+                          const struct resolved *resolved, const char *hostname,
+                          const char *network)
 {
     scope(text_free) char *cgroup = mem_format("%s/%s", spec->cgroup_path, container->name);
-    scope(text_free) char *processes = pause_process_path(container->holder, "pid");
-    scope(text_free) char *memory = pause_process_path(container->holder, "ipc");
-    const struct joined joined = {network, processes, memory};
+    scope(text_free) char *pid_namespace = pause_process_path(container->holder, "pid");
+    scope(text_free) char *ipc_namespace = pause_process_path(container->holder, "ipc");
+    const struct shared_namespaces shared_namespaces = {network, pid_namespace, ipc_namespace};
     struct oci_config config = {
         .container = container,
         .hostname = hostname,
@@ -243,63 +248,63 @@ static char *describe(const Supervise__Spec *spec, const Supervise__Container *c
         .counts_swap = spec->n_cgroups && cgroup_counts_swap(spec->cgroups[spec->n_cgroups - 1]),
         .has_swappiness = access("/sys/fs/cgroup/cgroup.controllers", F_OK) < 0,
         .init = init,
-        .home = found->user.home,
-        .uid = found->user.uid,
-        .gid = found->user.gid,
-        .groups = found->user.groups,
-        .group_count = found->user.group_count,
-        .mounts = found->volumes.mounts,
-        .mount_count = found->volumes.mount_count,
-        .devices = found->volumes.devices,
-        .device_count = found->volumes.device_count,
-        .seccomp = found->seccomp,
+        .home = resolved->user.home,
+        .uid = resolved->user.uid,
+        .gid = resolved->user.gid,
+        .groups = resolved->user.groups,
+        .group_count = resolved->user.group_count,
+        .mounts = resolved->volumes.mounts,
+        .mount_count = resolved->volumes.mount_count,
+        .devices = resolved->volumes.devices,
+        .device_count = resolved->volumes.device_count,
+        .seccomp = resolved->seccomp,
     };
 
-    set_namespaces(spec, container, &joined, &config);
-    return write_config(container, &config, found->gpus);
+    set_namespaces(spec, container, &shared_namespaces, &config);
+    return write_config(container, &config, resolved->gpus);
 }
 
-char *bundle_up(const Supervise__Spec *spec, Supervise__Container *container,
-                const Supervise__Network *network, const struct task_users *users)
+char *bundle_create(const Supervise__Spec *spec, Supervise__Container *container,
+                    const Supervise__Network *network, const struct task_users *users)
 {
     scope(text_free) char *hostname = network_hostname(network, container->definition);
-    const char *space = network_of(network, container->name)->namespace_path;
-    struct found found = {0};
+    const char *network_namespace = network_of(network, container->name)->namespace_path;
+    struct resolved resolved = {0};
     char *problem = make_dirs(container);
 
-    router_announce(spec, network, container);
+    router_add_environment(spec, network, container);
     if (!problem)
-        problem = find(spec, container, &found);
+        problem = resolve(spec, container, &resolved);
     if (!problem)
-        problem = file_systems_assign(spec, &found.volumes, found.user.uid, found.user.gid,
+        problem = file_systems_assign(spec, &resolved.volumes, resolved.user.uid, resolved.user.gid,
                                       users->first, container);
     if (!problem)
-        problem = name_hosts(spec, container, network, hostname, &found.volumes);
+        problem = mount_name_files(spec, container, network, hostname, &resolved.volumes);
     if (!problem && container->router)
-        problem = mount_router(container, &found);
-    if (!problem && users->space)
-        container->users = own_users(users, space, &found);
+        problem = mount_router(container, &resolved);
+    if (!problem && users->namespace_fd)
+        container->users = map_users(users, network_namespace, &resolved);
     if (!problem)
-        problem = describe(spec, container, &found, hostname, space);
-    found_fini(&found);
+        problem = build_config(spec, container, &resolved, hostname, network_namespace);
+    resolved_fini(&resolved);
     return problem;
 }
 
-/* ---- entering */
+/* ---- entering the bundle */
 
-/* crun does not start where cgroup v2 is mounted beside v1. With a tmpfs in its place it takes that
- * for another v1 controller; what it makes there ends with the mount namespace. */
-static void hide_hybrid(void)
+/* crun does not start if cgroup v2 is mounted alongside v1. It treats a tmpfs mounted there as
+ * another v1 controller, and what it creates in it disappears with the mount namespace. */
+static void hide_hybrid_cgroup(void)
 {
-    static const char place[] = "/sys/fs/cgroup/unified";
+    static const char path[] = "/sys/fs/cgroup/unified";
 
-    if (umount2(place, MNT_DETACH) == 0)
-        mount("none", place, "tmpfs", 0, "size=64k,mode=755");
+    if (umount2(path, MNT_DETACH) == 0)
+        mount("none", path, "tmpfs", 0, "size=64k,mode=755");
 }
 
-/* Mount the runtime's program read-only. Otherwise the runtime copies itself first (1.5 ms), to
- * protect the program from the container. */
-static void protect(const char *runtime)
+/* Mount the runtime's binary read-only. Otherwise the runtime first copies itself (1.5 ms) to
+ * protect the binary from the container. */
+static void protect_runtime(const char *runtime)
 {
     if (mount(runtime, runtime, NULL, MS_BIND, NULL) == 0)
         mount(NULL, runtime, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL);
@@ -323,12 +328,12 @@ const char *bundle_enter(const Supervise__Spec *spec, const Supervise__Container
     problem = first ? host_volumes_mount(spec, "../../volumes") : NULL;
     if (problem)
         return errno = 0, problem;
-    hide_hybrid();
-    protect(runtime);
+    hide_hybrid_cgroup();
+    protect_runtime(runtime);
     return first ? bundle_files_mount(container) : bundle_files_enter(container);
 }
 
-int bundle_down(void)
+int bundle_remove_all(void)
 {
     static const char *const names[] = {"containers", "runtime", "volumes"};
     int r = 0;

@@ -17,12 +17,13 @@
 #include "server/worker/volumes/file_systems.h"
 #include "storage/files/file.h"
 
-static const char place[] = "/run/cais";
-static const char images[] = "../../../../images"; /* The worker's, relative to the bundle. */
+static const char staging_dir[] = "/run/cais";
+/* The worker's image store, relative to the bundle. */
+static const char images[] = "../../../../images";
 
-/* List the layers by descriptors, since a path may contain a colon or a comma, and so that 128 of
- * them fit in the one page that mount(2) takes. They are opened in the new mount namespace, and
- * closed by the exec. */
+/* List the layers by file descriptor, because a path may contain a colon or a comma, and so that
+ * 128 layers fit in the one page that mount(2) accepts. They are opened in the new mount namespace
+ * and closed by exec. */
 static bool list_layers(const Oci__Image *image, struct buffer *out)
 {
     buffer_append_text(out, "lowerdir=");
@@ -48,16 +49,17 @@ static const char *mount_overlay(const Oci__Image *image, const char *root)
     return r < 0 ? (errno = -r, "mount overlay") : NULL;
 }
 
-/* ---- containers with their own users */
+/* ---- containers with a user namespace */
 
-static int make_place(void)
+static int mount_staging_dir(void)
 {
-    return mount("none", place, "tmpfs", 0, "mode=755") < 0 || mkdir(FILES_ROOT, 0755) < 0 ? -errno
-                                                                                           : 0;
+    return mount("none", staging_dir, "tmpfs", 0, "mode=755") < 0 || mkdir(FILES_ROOT, 0755) < 0
+               ? -errno
+               : 0;
 }
 
-/* Make a mount point: a directory for a directory, a file for anything else. */
-static int make_target(const char *source, const char *target)
+/* Create a mount point: a directory for a directory, a file for anything else. */
+static int create_mount_point(const char *source, const char *target)
 {
     struct stat st;
 
@@ -68,19 +70,19 @@ static int make_target(const char *source, const char *target)
                : 0;
 }
 
-static int map(const Supervise__Container *container, int space, const char *source,
-               const char *target)
+static int mount_volume(const Supervise__Container *container, int user_namespace,
+                        const char *source, const char *target)
 {
-    int r = make_target(source, target);
+    int r = create_mount_point(source, target);
 
     if (r < 0)
         return r;
     if (file_systems_are_mapped(container, source))
         return mount(source, target, NULL, MS_BIND | MS_REC, NULL) < 0 ? -errno : 0;
-    return user_space_map(space, source, target);
+    return user_ns_mount_mapped(user_namespace, source, target);
 }
 
-/* Mount a namespace by its descriptor: the tmpfs hides the path that it had. */
+/* Bind-mount a namespace through its descriptor, because the tmpfs hides its path. */
 static int bind_descriptor(int fd, const char *target)
 {
     char source[32];
@@ -92,74 +94,76 @@ static int bind_descriptor(int fd, const char *target)
 }
 
 /* Mount the image store on itself with mapped ids, so that its paths stay valid. Owners above 65535
- * have no id in the container: they are mapped to unused ones, so that the container's root can use
+ * have no id in the container, so they are mapped to unused ids to let the container's root use
  * their files. */
-static int map_images(const Supervise__Container *container, int space)
+static int map_images(const Supervise__Container *container, int user_namespace)
 {
     const Oci__Image *image = container->image;
     scope(file_close) int files = -1;
     int r;
 
     if (!image->n_high_ids)
-        return user_space_map(space, images, images);
-    r = user_space_make_for_files(container->users->first, image->high_ids, image->n_high_ids,
-                                  &files);
-    return r < 0 ? r : user_space_map(files, images, images);
+        return user_ns_mount_mapped(user_namespace, images, images);
+    r = user_ns_create_for_files(container->users->first, image->high_ids, image->n_high_ids,
+                                 &files);
+    return r < 0 ? r : user_ns_mount_mapped(files, images, images);
 }
 
-static int gather(const Supervise__Container *container, int network, int space)
+static int mount_into_staging(const Supervise__Container *container, int network,
+                              int user_namespace)
 {
     const Supervise__Users *users = container->users;
-    int r = bind_descriptor(space, FILES_USERS);
+    int r = bind_descriptor(user_namespace, FILES_USERS);
 
     if (r == 0 && network >= 0)
         r = bind_descriptor(network, FILES_NETWORK);
     if (r == 0)
-        r = map_images(container, space);
+        r = map_images(container, user_namespace);
     for (size_t i = 0; i < users->n_volumes && r == 0; i++) {
         char target[sizeof FILES_VOLUME + 20];
 
         snprintf(target, sizeof target, FILES_VOLUME, i);
-        r = map(container, space, users->volumes[i], target);
+        r = mount_volume(container, user_namespace, users->volumes[i], target);
     }
     return r;
 }
 
-/* Open the user namespace to which the container's other namespaces belong. If there are none yet,
- * any new one with the same ids will do. */
-static int open_spaces(const Supervise__Container *container, int *out_network, int *out_space)
+/* Open the user namespace that owns the container's other namespaces. If there are none yet, any
+ * new one with the same ids will do. */
+static int open_namespaces(const Supervise__Container *container, int *out_network,
+                           int *out_user_namespace)
 {
     const Supervise__Users *users = container->users;
     scope(text_free) char *shared = pause_process_path(container->holder, "pid");
 
     if (*users->network) {
         *out_network = open(users->network, O_RDONLY | O_CLOEXEC);
-        return *out_network < 0 ? -errno : user_space_of(users->network, out_space);
+        return *out_network < 0 ? -errno : user_ns_open_owner(users->network, out_user_namespace);
     }
-    return container->holder ? user_space_of(shared, out_space)
-                             : user_space_make(users->first, out_space);
+    return container->holder ? user_ns_open_owner(shared, out_user_namespace)
+                             : user_ns_create(users->first, out_user_namespace);
 }
 
 static const char *mount_mapped(const Supervise__Container *container)
 {
     scope(file_close) int network = -1;
-    scope(file_close) int space = -1;
-    int r = open_spaces(container, &network, &space);
+    scope(file_close) int user_namespace = -1;
+    int r = open_namespaces(container, &network, &user_namespace);
 
     if (r == 0)
-        r = make_place();
+        r = mount_staging_dir();
     if (r == 0)
-        r = gather(container, network, space);
-    /* `upper` holds only the task's own files, so it changes its owner instead of being mapped. */
+        r = mount_into_staging(container, network, user_namespace);
+    /* `upper` holds only the task's own files, so it is chowned instead of id-mapped. */
     if (r == 0 && chown("upper", container->users->first, container->users->first) < 0)
         r = -errno;
-    return r < 0 ? (errno = -r, "mount files for users of its own")
+    return r < 0 ? (errno = -r, "mount files for the user namespace")
                  : mount_overlay(container->image, FILES_ROOT);
 }
 
 const char *bundle_files_mount(const Supervise__Container *container)
 {
-    int r = container->holder ? pause_process_lend_memory(container->holder) : 0;
+    int r = container->holder ? pause_process_mount_shm(container->holder) : 0;
 
     if (r < 0)
         return errno = -r, "shared memory";
@@ -168,7 +172,7 @@ const char *bundle_files_mount(const Supervise__Container *container)
 
 const char *bundle_files_enter(const Supervise__Container *container)
 {
-    int r = container->users ? make_place() : 0;
+    int r = container->users ? mount_staging_dir() : 0;
 
     return r < 0 ? (errno = -r, "mount files") : NULL;
 }

@@ -1,13 +1,13 @@
 /*
- * Mounts the files of a container in the mount namespace of its OCI runtime. A part of bundle.c.
+ * Mounts a container's files in the mount namespace of its OCI runtime. Part of bundle.c.
  *
- * A container with the machine's users has its files in the bundle. The users of a user namespace
- * cannot enter the worker's directories, so for them all files are mounted in one place:
+ * A container without a user namespace has its files in the bundle. Users in a user namespace
+ * cannot enter the worker's directories, so for them all files are mounted in one directory:
  *
- *   /run/cais/root      its root file system
- *             network   its network namespace
- *             users     its user namespace
- *             0, 1 ...  its volumes
+ *   /run/cais/root      root file system
+ *             network   network namespace
+ *             users     user namespace
+ *             0, 1 ...  volumes
  */
 #pragma once
 
@@ -18,10 +18,10 @@
 #define FILES_USERS   "/run/cais/users"
 #define FILES_VOLUME  "/run/cais/%zu"
 
-/* Mount the files. Call in the bundle and in a new mount namespace. Returns NULL, or the word for
- * what failed, with errno set. */
+/* Mount the files. Call in the bundle, in a new mount namespace. Returns NULL, or the name of the
+ * failed step with errno set. */
 const char *bundle_files_mount(const Supervise__Container *container);
 
-/* As bundle_files_mount(), for a runtime that only enters the container: makes the directories
- * alone, since the runtime checks for them. */
+/* Like bundle_files_mount(), for a runtime that only enters the container. Creates just the
+ * directories, which the runtime checks for. */
 const char *bundle_files_enter(const Supervise__Container *container);

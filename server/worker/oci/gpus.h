@@ -1,10 +1,10 @@
 /*
- * Finds what a container needs of this machine to use its GPUs: device files, the driver's
- * libraries, mounts and hooks.
+ * Finds what a container needs from this host to use its GPUs: device files, driver libraries,
+ * mounts and hooks.
  *
- * Machines describe this by the Container Device Interface (CDI): JSON or YAML files in /etc/cdi
- * and /var/run/cdi, as `nvidia-ctk cdi generate` writes them. Without such files, the container
- * gets the device files of NVIDIA's driver.
+ * Hosts describe these with the Container Device Interface (CDI): JSON or YAML files in /etc/cdi
+ * and /var/run/cdi, as written by `nvidia-ctk cdi generate`. Without such files, the container gets
+ * the device files of NVIDIA's driver.
  */
 #pragma once
 
@@ -12,10 +12,10 @@
 
 #include "proto/supervise.pb-c.h"
 
-/* Directories of CDI files; a later one wins. Ends with NULL. */
-extern const char *const gpus_places[];
+/* NULL-terminated list of directories with CDI files. Later ones win. */
+extern const char *const gpus_cdi_dirs[];
 
-/* Build the CDI "containerEdits" for the container's GPUs, with type, major and minor of each
- * device. Gives *out, NULL if it has no GPUs. Returns NULL, or gives a text that says what
- * failed. */
-char *gpus_find(const Supervise__Container *container, const char *const *places, json_t **out);
+/* Build the CDI "containerEdits" for the container's GPUs, with the type, major and minor of each
+ * device. *out is NULL if it has no GPUs. Return NULL or an error message. The caller frees
+ * both. */
+char *gpus_find(const Supervise__Container *container, const char *const *cdi_dirs, json_t **out);

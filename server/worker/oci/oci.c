@@ -20,7 +20,7 @@
 enum { LINE_BYTES = 4096 };
 
 /* The runtime's command; also the name of the file in the bundle for the new pid. */
-static char *verb_to(bool enter)
+static char *runtime_command(bool enter)
 {
     return enter ? "exec" : "run";
 }
@@ -40,12 +40,13 @@ size_t oci_find(const char *out[OCI_PROGRAMS])
 
 /* ---- results */
 
-/* The last message in the runtime's log, which has a JSON object a line. Gives, or NULL. */
-static char *last_words(const Supervise__Container *container)
+/* Return the last message in the runtime's log of one JSON object per line, or NULL. The caller
+ * frees the result. */
+static char *last_log_message(const Supervise__Container *container)
 {
     scope(text_free) char *path = bundle_path(container, "log");
     scope(file_fclose) FILE *file = fopen(path, "re");
-    char *said = NULL;
+    char *runtime_message = NULL;
     char line[LINE_BYTES];
 
     while (file && fgets(line, sizeof line, file)) {
@@ -53,47 +54,47 @@ static char *last_words(const Supervise__Container *container)
         const char *text = json_string_value(json_object_get(entry, "msg"));
 
         if (text) {
-            free(said);
-            said = mem_string(text);
+            free(runtime_message);
+            runtime_message = mem_string(text);
         }
         json_decref(entry);
     }
-    return said;
+    return runtime_message;
 }
 
-/* The mount point that a message of the runtime is about; NULL: none. crun drops the first slash.
- */
+/* Return the mount point that a runtime message refers to, or NULL. crun omits the leading
+ * slash. */
 static const Ecs__MountPoint *find_mount_point(const Ecs__ContainerDefinition *definition,
-                                               const char *said)
+                                               const char *runtime_message)
 {
     const Ecs__MountPoint *found = NULL;
 
-    for (size_t i = 0; i < definition->n_mount_points && strstr(said, "mount"); i++) {
+    for (size_t i = 0; i < definition->n_mount_points && strstr(runtime_message, "mount"); i++) {
         const Ecs__MountPoint *point = definition->mount_points[i];
 
-        if (strstr(said, point->container_path + 1) &&
+        if (strstr(runtime_message, point->container_path + 1) &&
             (!found || strlen(point->container_path) > strlen(found->container_path)))
             found = point;
     }
     return found;
 }
 
-/* The runtime knows a volume of the machine by another path, or at least not by its name. Takes
- * said, and gives. */
+/* Add the volume's name to a runtime message, which refers to a host volume by another path or at
+ * least not by name. Takes ownership of `runtime_message`. The caller frees the result. */
 static char *name_volume(const Supervise__Spec *spec, const Supervise__Container *container,
-                         char *said)
+                         char *runtime_message)
 {
-    scope(text_free) char *message = said;
+    scope(text_free) char *message = runtime_message;
     const Ecs__MountPoint *point = find_mount_point(container->definition, message);
 
     for (size_t i = 0; point && i < spec->definition->n_volumes; i++) {
         const Ecs__Volume *volume = spec->definition->volumes[i];
 
         if (volume_directory(volume) && strcmp(volume->name, point->source_volume) == 0)
-            return mem_format("volume %s (%s of the machine%s): %s", volume->name,
+            return mem_format("volume %s (%s on the host%s): %s", volume->name,
                               volume_directory(volume),
                               strcasestr(message, "not a directory")
-                                  ? ", which is made as a directory if it is missing"
+                                  ? ", which is created as a directory if it is missing"
                                   : "",
                               message);
     }
@@ -106,7 +107,7 @@ static char *read_pid(const char *path, pid_t *out_pid)
     long pid = file_read_text(path, line, sizeof line) > 0 ? strtol(line, NULL, 10) : 0;
 
     if (pid <= 0)
-        return mem_format("%s holds no pid", path);
+        return mem_format("%s does not contain a pid", path);
     *out_pid = (pid_t)pid;
     return NULL;
 }
@@ -114,7 +115,7 @@ static char *read_pid(const char *path, pid_t *out_pid)
 char *oci_started(const Supervise__Spec *spec, const Supervise__Container *container, bool entered,
                   struct shim_child *runtime, int code, pid_t *out_pid)
 {
-    scope(text_free) char *path = bundle_path(container, verb_to(entered));
+    scope(text_free) char *path = bundle_path(container, runtime_command(entered));
     char *failed = shim_child_end(runtime);
 
     if (failed)
@@ -122,15 +123,15 @@ char *oci_started(const Supervise__Spec *spec, const Supervise__Container *conta
     if (code == 0)
         return read_pid(path, out_pid);
     if (code == 128 + SIGKILL)
-        return mem_format("%s took too long, and was killed", spec->runtime);
-    failed = last_words(container);
+        return mem_format("%s timed out and was killed", spec->runtime);
+    failed = last_log_message(container);
     return failed ? name_volume(spec, container, failed)
-                  : mem_format("%s failed without a word", spec->runtime);
+                  : mem_format("%s failed without an error message", spec->runtime);
 }
 
-/* ---- another process */
+/* ---- additional processes */
 
-static json_t *texts(char **list, size_t count)
+static json_t *string_array(char **list, size_t count)
 {
     json_t *array = json_array();
 
@@ -139,39 +140,40 @@ static json_t *texts(char **list, size_t count)
     return array;
 }
 
-/* Describe another process: the container's own, with other arguments and terminal. In a file,
- * since everybody can read command lines, and crun would take variables there, too. Gives a
- * descriptor that a program inherits. */
+/* Write the description of an additional process: the container's own, with different arguments and
+ * terminal. It goes in a file because command lines are world-readable, and crun would take
+ * environment variables there too. Returns an inheritable descriptor that the caller closes. */
 static int write_process(const Supervise__Container *container, char **argv, size_t argc,
                          const char *term)
 {
     scope(text_free) char *path = bundle_path(container, "config.json");
-    scope(text_free) char *own = mem_format("TERM=%s", term ? term : "");
+    scope(text_free) char *term_variable = mem_format("TERM=%s", term ? term : "");
     int file = memfd_create("process", 0);
     json_t *config = oci_json_read(path);
     json_t *process = json_object_get(config, "process");
 
-    json_object_set_new(process, "args", texts(argv, argc));
+    json_object_set_new(process, "args", string_array(argv, argc));
     json_object_set_new(process, "terminal", json_boolean(term != NULL));
     if (term)
-        oci_environment_set(json_object_get(process, "env"), own);
-    (void)oci_json_write(process, file); /* On an error the runtime will complain. */
+        oci_environment_set(json_object_get(process, "env"), term_variable);
+    (void)oci_json_write(process, file); /* After an error the runtime reports the bad file. */
     json_decref(config);
     return file;
 }
 
 /* ---- the runtime's arguments */
 
-enum { WORDS_MAX = 16 };
+enum { RUNTIME_ARGS_MAX = 16 };
 
-/* Build the arguments to start a process, write its pid and exit. process: path of its description;
- * NULL: the container's main process. Returns the count. */
-static size_t name_start(const Supervise__Spec *spec, const Supervise__Container *container,
-                         char *process, bool grouped, char *out[WORDS_MAX])
+/* Build the arguments that make the runtime start a process, write its pid and exit. `process` is
+ * the path of its description, or NULL for the container's main process. Returns the count. */
+static size_t build_start_args(const Supervise__Spec *spec, const Supervise__Container *container,
+                               char *process, bool grouped, char *out[RUNTIME_ARGS_MAX])
 {
-    char *verb = verb_to(process != NULL);
-    char *always[] = {spec->runtime, "--root", "../../runtime", "--log",      "log", "--log-format",
-                      "json",        verb,     "--detach",      "--pid-file", verb};
+    char *command = runtime_command(process != NULL);
+    char *always[] = {spec->runtime, "--root",       "../../runtime", "--log",
+                      "log",         "--log-format", "json",          command,
+                      "--detach",    "--pid-file",   command};
     size_t count = sizeof always / sizeof *always;
 
     memcpy(out, always, sizeof always);
@@ -187,9 +189,9 @@ static size_t name_start(const Supervise__Spec *spec, const Supervise__Container
     return count;
 }
 
-/* Remove the log before each start, so that it does not grow with failing health checks, or show
+/* Remove the log before each start, so that it neither grows with failing health checks nor shows
  * old errors. */
-static void begin_log(const Supervise__Container *container)
+static void reset_log(const Supervise__Container *container)
 {
     scope(text_free) char *log = bundle_path(container, "log");
 
@@ -200,15 +202,15 @@ char *oci_start(const Supervise__Spec *spec, const Supervise__Container *contain
                 const int files[3], struct shim_child *out)
 {
     scope(text_free) char *earlier = mem_format("runtime/%s", container->name);
-    char *words[WORDS_MAX];
+    char *args[RUNTIME_ARGS_MAX];
     size_t count;
-    int r = tree_remove(earlier); /* Left from the container's last run, which is over. */
+    int r = tree_remove(earlier); /* Left over from the container's previous run. */
 
     if (r < 0)
         return mem_format("%s: %s", earlier, strerror(-r));
-    begin_log(container);
-    count = name_start(spec, container, NULL, false, words);
-    return shim_exec_runtime(spec, container, words, count, files, out);
+    reset_log(container);
+    count = build_start_args(spec, container, NULL, false, args);
+    return shim_exec_runtime(spec, container, args, count, files, out);
 }
 
 char *oci_enter(const Supervise__Spec *spec, const Supervise__Container *container, char **argv,
@@ -217,22 +219,22 @@ char *oci_enter(const Supervise__Spec *spec, const Supervise__Container *contain
     scope(file_close) int process = write_process(container, argv, argc, NULL);
     scope(text_free) char *path = mem_format("/proc/self/fd/%d", process);
     bool grouped = group >= 0 && check_group_is_inner();
-    char *words[WORDS_MAX];
-    size_t count = name_start(spec, container, path, grouped, words);
+    char *args[RUNTIME_ARGS_MAX];
+    size_t count = build_start_args(spec, container, path, grouped, args);
 
-    begin_log(container);
-    return shim_enter_runtime(spec, container, words, count,
-                              (const int[]){-1, output[0], output[1]}, group, out);
+    reset_log(container);
+    return shim_enter_runtime(spec, container, args, count, (const int[]){-1, output[0], output[1]},
+                              group, out);
 }
 
-/* ---- a process with the caller's standard files */
+/* ---- a process with the caller's standard streams */
 
 char **oci_attach(const Supervise__Spec *spec, const Supervise__Container *container, char **argv,
                   size_t argc, const char *term)
 {
-    char *words[] = {spec->runtime, "--root", "../../runtime", "exec",
-                     "--process",   NULL,     container->name, NULL};
+    char *args[] = {spec->runtime, "--root", "../../runtime", "exec",
+                    "--process",   NULL,     container->name, NULL};
 
-    words[5] = mem_format("/proc/self/fd/%d", write_process(container, argv, argc, term));
-    return mem_copy(words, sizeof words);
+    args[5] = mem_format("/proc/self/fd/%d", write_process(container, argv, argc, term));
+    return mem_copy(args, sizeof args);
 }

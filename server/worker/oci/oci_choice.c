@@ -11,7 +11,7 @@
 #include "server/worker/oci/oci_trial.h"
 #include "storage/files/file.h"
 
-enum { AGAIN_MS = 30000 };
+enum { RETRY_MS = 30000 };
 
 struct oci_choice {
     struct oci_choice_config config;
@@ -21,13 +21,13 @@ struct oci_choice {
     uv_work_t work;
     const char *programs[1 + OCI_PROGRAMS]; /* Constant while the pool's thread runs. */
     size_t count;
-    size_t works;       /* Index of the one that works; count: none. */
-    char *first_failed; /* Why the first one does not work. */
-    int stop;           /* Eventfd that ends a test. */
+    size_t working_index; /* Index of the runtime that works, or `count` if none does. */
+    char *first_error;    /* Why the first runtime does not work. */
+    int stop;             /* An eventfd that aborts a probe. */
     bool is_busy, is_closed, is_timer_open;
 };
 
-static void release(struct oci_choice *choice)
+static void free_if_idle(struct oci_choice *choice)
 {
     if (!choice->is_closed || choice->is_busy || choice->is_timer_open)
         return;
@@ -38,52 +38,52 @@ static void release(struct oci_choice *choice)
     free(choice);
 }
 
-static void try(uv_work_t *work)
+static void probe_runtimes(uv_work_t *work)
 {
     struct oci_choice *choice = work->data;
 
-    choice->works = oci_trial_first(choice->dir, choice->programs, choice->count, choice->stop,
-                                    &choice->first_failed);
+    choice->working_index = oci_probe_first(choice->dir, choice->programs, choice->count,
+                                            choice->stop, &choice->first_error);
 }
 
-static void take(struct oci_choice *choice, const char *program)
+static void switch_runtime(struct oci_choice *choice, const char *program)
 {
     log_warning("worker.runtime_replaced from=%s to=%s reason=\"%s\"", choice->program, program,
-                choice->first_failed);
+                choice->first_error);
     free(choice->program);
     choice->program = mem_string(program);
     choice->config.changed(choice->config.context, choice->program);
 }
 
-static void begin(uv_timer_t *timer);
+static void start_probe(uv_timer_t *timer);
 
-static void conclude(struct oci_choice *choice)
+static void handle_result(struct oci_choice *choice)
 {
     free(steal(choice->problem));
-    if (choice->works == choice->count) {
-        choice->problem =
-            mem_format("%s starts no containers here: %s", choice->program, choice->first_failed);
-        uv_timer_start(&choice->timer, begin, AGAIN_MS, 0);
+    if (choice->working_index == choice->count) {
+        choice->problem = mem_format("%s cannot start containers on this machine: %s",
+                                     choice->program, choice->first_error);
+        uv_timer_start(&choice->timer, start_probe, RETRY_MS, 0);
         return;
     }
-    if (choice->works > 0)
-        take(choice, choice->programs[choice->works]);
+    if (choice->working_index > 0)
+        switch_runtime(choice, choice->programs[choice->working_index]);
     log_info("worker.runtime_works program=%s", choice->program);
 }
 
-static void tried(uv_work_t *work, int status)
+static void on_probe_done(uv_work_t *work, int status)
 {
     struct oci_choice *choice = work->data;
 
-    (void)status; /* It is never cancelled. */
+    (void)status; /* The work is never cancelled. */
     choice->is_busy = false;
     if (!choice->is_closed)
-        conclude(choice);
-    free(steal(choice->first_failed));
-    release(choice);
+        handle_result(choice);
+    free(steal(choice->first_error));
+    free_if_idle(choice);
 }
 
-static void begin(uv_timer_t *timer)
+static void start_probe(uv_timer_t *timer)
 {
     struct oci_choice *choice = timer->data;
     const char *installed[OCI_PROGRAMS];
@@ -95,7 +95,7 @@ static void begin(uv_timer_t *timer)
         if (strcmp(installed[i], choice->program) != 0)
             choice->programs[choice->count++] = installed[i];
     choice->is_busy = true;
-    must_succeed(uv_queue_work(timer->loop, &choice->work, try, tried));
+    must_succeed(uv_queue_work(timer->loop, &choice->work, probe_runtimes, on_probe_done));
 }
 
 struct oci_choice *oci_choice_new(uv_loop_t *loop, const struct oci_choice_config *config)
@@ -109,7 +109,7 @@ struct oci_choice *oci_choice_new(uv_loop_t *loop, const struct oci_choice_confi
     uv_timer_init(loop, &choice->timer);
     choice->is_timer_open = true;
     choice->timer.data = choice->work.data = choice;
-    begin(&choice->timer);
+    start_probe(&choice->timer);
     return choice;
 }
 
@@ -128,12 +128,12 @@ const char *oci_choice_problem(const struct oci_choice *choice)
     return choice->problem;
 }
 
-static void timer_closed(uv_handle_t *handle)
+static void on_timer_closed(uv_handle_t *handle)
 {
     struct oci_choice *choice = handle->data;
 
     choice->is_timer_open = false;
-    release(choice);
+    free_if_idle(choice);
 }
 
 void oci_choice_close(struct oci_choice *choice)
@@ -142,5 +142,5 @@ void oci_choice_close(struct oci_choice *choice)
         return;
     choice->is_closed = true;
     eventfd_write(choice->stop, 1);
-    uv_close((uv_handle_t *)&choice->timer, timer_closed);
+    uv_close((uv_handle_t *)&choice->timer, on_timer_closed);
 }

@@ -13,14 +13,13 @@
 
 enum {
     SHARED_MEMORY_MIB = 64, /* Docker's default. */
-    SHARES_LEAST = 2,
-    SHARES_MOST = 262144,
+    SHARES_MIN = 2,
+    SHARES_MAX = 262144,
 };
 
 static const json_int_t mib = 1024 * 1024;
 static const char docker_init[] = "/sbin/docker-init";
 
-/* NULL as "". */
 static const char *or_empty(const char *text)
 {
     return text ? text : "";
@@ -32,14 +31,14 @@ static void add(json_t *list, json_t *item)
     json_array_append_new(list, item);
 }
 
-static void add_texts(json_t *list, char *const *more, size_t count)
+static void add_strings(json_t *list, char *const *more, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         add(list, json_string_nocheck(more[i]));
 }
 
-/* A JSON array from a list that ends with NULL. */
-static json_t *all_of(const char *const *list)
+/* Convert a NULL-terminated list to a JSON array. */
+static json_t *string_array(const char *const *list)
 {
     json_t *array = json_array();
 
@@ -55,12 +54,12 @@ static json_t *capabilities_of(const Ecs__ContainerDefinition *definition)
     json_t *list = json_array();
 
     for (const char *const *at = capability_all(); *at; at++)
-        if (capability_is_given(definition, *at))
+        if (capability_is_granted(definition, *at))
             add(list, json_string(*at));
     return list;
 }
 
-/* As execve(2) would set them: a user other than root only has the bounding set. */
+/* Build the sets as execve(2) would: a non-root user only has the bounding set. */
 static json_t *capability_sets(json_t *capabilities, bool root)
 {
     return json_pack("{s:O, s:o, s:o, s:[], s:[]}", "bounding", capabilities, "effective",
@@ -98,13 +97,13 @@ static json_t *arguments(const struct oci_config *config)
         add(list, json_string("--"));
     }
     if (definition->n_entry_point)
-        add_texts(list, definition->entry_point, definition->n_entry_point);
+        add_strings(list, definition->entry_point, definition->n_entry_point);
     else
-        add_texts(list, image->entry_point, image->n_entry_point);
+        add_strings(list, image->entry_point, image->n_entry_point);
     if (definition->n_command)
-        add_texts(list, definition->command, definition->n_command);
+        add_strings(list, definition->command, definition->n_command);
     else if (!definition->n_entry_point)
-        add_texts(list, image->command, image->n_command);
+        add_strings(list, image->command, image->n_command);
     return list;
 }
 
@@ -120,14 +119,14 @@ static json_t *user(const struct oci_config *config)
 
 static const char *directory(const Supervise__Container *container)
 {
-    const char *asked = or_empty(container->definition->working_directory);
+    const char *requested = or_empty(container->definition->working_directory);
 
-    if (*asked)
-        return asked;
+    if (*requested)
+        return requested;
     return *container->image->working_directory ? container->image->working_directory : "/";
 }
 
-/* Negative: no limit. */
+/* A negative value means unlimited. */
 static json_t *limit(int32_t value)
 {
     return json_integer(value < 0 ? OCI_UNLIMITED : value);
@@ -191,21 +190,21 @@ static void mount_kernel(json_t *mounts, const Ecs__ContainerDefinition *definit
           json_pack("[sss]", "nosuid", "noexec", "nodev"));
 }
 
-/* In a shared IPC namespace, /dev/shm is the one that the runtime has in its own mount
- * namespace. */
-static void mount_memory(json_t *mounts, const struct oci_config *config)
+/* In a shared IPC namespace, /dev/shm comes from the runtime's own mount namespace. */
+static void mount_shm(json_t *mounts, const struct oci_config *config)
 {
-    static const char place[] = "/dev/shm";
+    static const char path[] = "/dev/shm";
     const Ecs__LinuxParameters *parameters = config->container->definition->linux_parameters;
-    int32_t own = parameters && parameters->has_shared_memory_size ? parameters->shared_memory_size
-                                                                   : SHARED_MEMORY_MIB;
-    scope(text_free) char *size = mem_format("size=%dm", own);
+    int32_t size_mib = parameters && parameters->has_shared_memory_size
+                           ? parameters->shared_memory_size
+                           : SHARED_MEMORY_MIB;
+    scope(text_free) char *size = mem_format("size=%dm", size_mib);
 
     if (config->ipc_namespace)
-        mount(mounts, place, "bind", place,
+        mount(mounts, path, "bind", path,
               json_pack("[sssss]", "bind", "rprivate", "nosuid", "noexec", "nodev"));
     else
-        mount(mounts, place, "tmpfs", "shm",
+        mount(mounts, path, "tmpfs", "shm",
               json_pack("[sssss]", "nosuid", "noexec", "nodev", "mode=1777", size));
 }
 
@@ -218,7 +217,7 @@ static void mount_tmpfs(json_t *mounts, const Ecs__LinuxParameters *parameters)
     }
 }
 
-/* The runtime may clear the flags of the source that these do not repeat. */
+/* The runtime may clear any flags of the source mount that are not repeated here. */
 static json_t *volume_options(const struct oci_mount *volume)
 {
     const char *access = volume->read_only ? "ro" : "rw";
@@ -233,7 +232,7 @@ static json_t *mounts_of(const struct oci_config *config)
     json_t *mounts = json_array();
 
     mount_kernel(mounts, definition);
-    mount_memory(mounts, config);
+    mount_shm(mounts, config);
     mount_tmpfs(mounts, definition->linux_parameters);
     if (wants_init(definition))
         mount(mounts, docker_init, "bind", config->init, json_pack("[ss]", "bind", "ro"));
@@ -243,10 +242,10 @@ static json_t *mounts_of(const struct oci_config *config)
     return mounts;
 }
 
-/* ---- what it may use */
+/* ---- resource limits */
 
-/* A container without a limit repeats its task's, since programs size their heaps by what their own
- * control group says. "swap" is memory and swap together; Docker's default is twice the memory. */
+/* A container without a limit repeats its task's limit, because programs size their heaps from
+ * their own cgroup. "swap" is memory plus swap; Docker's default is twice the memory. */
 static json_t *memory(const struct oci_config *config)
 {
     const Ecs__ContainerDefinition *definition = config->container->definition;
@@ -270,10 +269,10 @@ static json_t *memory(const struct oci_config *config)
 
 static json_int_t cpu_shares(int32_t cpu)
 {
-    return cpu < SHARES_LEAST ? SHARES_LEAST : cpu > SHARES_MOST ? SHARES_MOST : cpu;
+    return cpu < SHARES_MIN ? SHARES_MIN : cpu > SHARES_MAX ? SHARES_MAX : cpu;
 }
 
-/* The task's quota is repeated, too: programs size their thread pools by it. */
+/* The task's quota is repeated too, because programs size their thread pools from it. */
 static json_t *cpu(const struct oci_config *config)
 {
     json_t *cpu = json_pack("{s:I}", "shares", cpu_shares(config->container->definition->cpu));
@@ -330,7 +329,7 @@ static json_t *devices(const struct oci_config *config)
 
 /* ---- isolation */
 
-/* path: as in struct oci_config. */
+/* For `path`, see struct oci_config. */
 static void add_namespace(json_t *list, const char *type, const char *path)
 {
     if (!path)
@@ -346,7 +345,8 @@ static json_t *namespaces(const struct oci_config *config)
 
     add_namespace(list, "pid", config->pid_namespace);
     add_namespace(list, "ipc", config->ipc_namespace);
-    if (config->container->definition->disable_networking) /* A new one, with a loopback alone. */
+    /* A new namespace with only a loopback. */
+    if (config->container->definition->disable_networking)
         add(list, json_pack("{s:s}", "type", "network"));
     else if (*config->network_namespace)
         add(list, json_pack("{s:s, s:s}", "type", "network", "path", config->network_namespace));
@@ -355,7 +355,7 @@ static json_t *namespaces(const struct oci_config *config)
     return list;
 }
 
-/* The user namespace has these mappings already, but runtimes insist on them. */
+/* The user namespace already has these mappings, but runtimes require them. */
 static json_t *id_mappings(const struct oci_config *config)
 {
     return json_pack("[{s:i, s:I, s:i}]", "containerID", 0, "hostID", (json_int_t)config->first_id,
@@ -372,8 +372,8 @@ static json_t *system_controls(const Ecs__ContainerDefinition *definition)
     return controls;
 }
 
-/* Hide the parts of /proc and /sys that tell about the machine, or change it. */
-static void hide_machine(json_t *linux_part)
+/* Mask the parts of /proc and /sys that reveal or change the host. */
+static void mask_host_paths(json_t *linux_part)
 {
     static const char *const masked[] = {"/proc/acpi",
                                          "/proc/asound",
@@ -391,8 +391,8 @@ static void hide_machine(json_t *linux_part)
     static const char *const read_only[] = {
         "/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger", NULL};
 
-    json_object_set_new(linux_part, "maskedPaths", all_of(masked));
-    json_object_set_new(linux_part, "readonlyPaths", all_of(read_only));
+    json_object_set_new(linux_part, "maskedPaths", string_array(masked));
+    json_object_set_new(linux_part, "readonlyPaths", string_array(read_only));
 }
 
 static json_t *linux_of(const struct oci_config *config, const json_t *capabilities)
@@ -410,11 +410,11 @@ static json_t *linux_of(const struct oci_config *config, const json_t *capabilit
     if (definition->privileged)
         return linux_part;
     json_object_set_new(linux_part, "seccomp", oci_seccomp_new(config->seccomp, capabilities));
-    hide_machine(linux_part);
+    mask_host_paths(linux_part);
     return linux_part;
 }
 
-/* ---- all of it */
+/* ---- entry point */
 
 json_t *oci_config_new(const struct oci_config *config)
 {

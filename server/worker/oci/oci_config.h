@@ -1,10 +1,10 @@
 /*
- * Builds an OCI runtime's config.json from a container definition. Pure.
+ * Builds an OCI runtime's config.json from a container definition. Has no side effects.
  *
  * The defaults are those of ECS and Docker: 14 capabilities, a seccomp allow list, masked and
- * read-only parts of /proc and /sys, namespaces of its own. One thing is stricter: the number of
- * processes is limited. dockerLabels are not passed on, since crun takes some annotations
- * for orders.
+ * read-only parts of /proc and /sys, and private namespaces. One thing is stricter: the number of
+ * processes is limited. dockerLabels are not passed on, because crun treats some annotations as
+ * instructions.
  */
 #pragma once
 
@@ -17,7 +17,7 @@
 #include "proto/supervise.pb-c.h"
 
 enum {
-    OCI_PROCESSES_MAX = 2048, /* With threads; privileged containers have no limit. */
+    OCI_PROCESSES_MAX = 2048, /* Includes threads. Privileged containers have no limit. */
 };
 
 /* A bind mount of a file or directory. */
@@ -32,52 +32,52 @@ struct oci_device {
     const char *path; /* In the container. */
     char type;        /* 'c' or 'b'. */
     uint32_t major, minor;
-    const char *access; /* Some of "rwm". */
+    const char *access; /* A subset of "rwm". */
 };
 
-/* Borrows all. */
+/* All pointers are borrowed. */
 struct oci_config {
     const Supervise__Container *container; /* Its definition and image are known. */
     const char *hostname;
     const char *cgroup_path;
     const char *root; /* Mount point of its root file system. */
-    /* Path of its user namespace, and the machine's id of the namespace's first user; NULL: it has
-     * the machine's users. */
+    /* Path of the user namespace, or NULL for the host's; and the host id of the namespace's first
+     * user. */
     const char *user_namespace;
     uint32_t first_id;
-    const char *network_namespace; /* A path; "": the machine's own network. */
-    /* Paths of namespaces; "": the machine's; NULL: a new one. With a path or "", the IPC
-     * namespace's /dev/shm is used, too. */
+    const char *network_namespace; /* A path, or "" for the host's network. */
+    /* Namespace paths; "": the host's; NULL: a new one. With a path or "", the IPC namespace's
+     * /dev/shm is shared too. */
     const char *pid_namespace;
     const char *ipc_namespace;
     uint64_t task_memory_bytes; /* The task's limits; 0: none. */
     uint32_t task_cpu;
     bool counts_swap;    /* The kernel can limit the swap of a control group. */
     bool has_swappiness; /* cgroup v2 has no swappiness. */
-    const char *init;    /* Program for initProcessEnabled, on this machine. */
-    const char *home;    /* Home directory of its user. */
+    const char *init;    /* Host path of the program for initProcessEnabled. */
+    const char *home;    /* Home directory of the container's user. */
     uint32_t uid, gid;
-    const uint32_t *groups; /* Supplementary. */
+    const uint32_t *groups; /* Supplementary groups. */
     size_t group_count;
-    const struct oci_mount *mounts; /* In the order in which to mount them. */
+    const struct oci_mount *mounts; /* In mount order. */
     size_t mount_count;
     const struct oci_device *devices;
     size_t device_count;
     const json_t *seccomp; /* From oci_seccomp_new(). */
 };
 
-/* Build the configuration. Gives; NULL: a text is not valid UTF-8. */
+/* Build the configuration, which the caller frees. Returns NULL if a string is not valid UTF-8. */
 json_t *oci_config_new(const struct oci_config *config);
 
-/* The mount options of a tmpfs. Of contradicting options the last wins, as in Docker; noexec,
- * nosuid and nodev are the default. Gives. */
+/* Return the mount options of a tmpfs, which the caller frees. As in Docker, the last of
+ * conflicting options wins, and noexec, nosuid and nodev are the default. */
 json_t *oci_tmpfs_options(const Ecs__Tmpfs *tmpfs);
 
-/* Reduce a seccomp profile in Docker's format (Debian's is at SECCOMP_PROFILE) to the rules for
- * this processor and these capabilities ("CAP_..."). Gives.
+/* Reduce a seccomp profile in Docker's format (see seccomp_profile in bundle.c) to the rules for
+ * this architecture and these capabilities ("CAP_..."). The caller frees the result.
  *
- * Covers the processor's own architecture alone: with filters for its 32-bit ones, each start would
- * take 15 ms longer. */
+ * Covers only the native architecture: filters for its 32-bit variants would add 15 ms to each
+ * start. */
 json_t *oci_seccomp_new(const json_t *profile, const json_t *capabilities);
 
 static inline void json_free(json_t *json)

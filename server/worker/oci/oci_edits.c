@@ -13,8 +13,8 @@ static json_t *text_or(const json_t *from, const char *name, const char *otherwi
     return json_string(text && *text ? text : otherwise);
 }
 
-/* The array `name` of the object, which is made if it is missing. Borrowed. */
-static json_t *list_in(json_t *object, const char *name)
+/* Return the object's array `name`, creating it if it is missing. The result is borrowed. */
+static json_t *ensure_array(json_t *object, const char *name)
 {
     json_t *list = json_object_get(object, name);
 
@@ -23,7 +23,7 @@ static json_t *list_in(json_t *object, const char *name)
     return list;
 }
 
-static bool is_own(const Supervise__Container *container, const char *variable)
+static bool is_set_by_container(const Supervise__Container *container, const char *variable)
 {
     size_t name_len = strcspn(variable, "=") + 1;
 
@@ -48,11 +48,11 @@ static void add_device(json_t *linux_part, const json_t *node)
         if (json_object_get(node, optional[i]))
             json_object_set(device, optional[i], json_object_get(node, optional[i]));
     json_array_append_new(
-        list_in(resources, "devices"),
+        ensure_array(resources, "devices"),
         json_pack("{s:b, s:O, s:O, s:O, s:o}", "allow", 1, "type", json_object_get(node, "type"),
                   "major", json_object_get(node, "major"), "minor", json_object_get(node, "minor"),
                   "access", text_or(node, "permissions", "rwm")));
-    json_array_append_new(list_in(linux_part, "devices"), device);
+    json_array_append_new(ensure_array(linux_part, "devices"), device);
 }
 
 static void add_mount(json_t *config, const json_t *mount)
@@ -60,7 +60,7 @@ static void add_mount(json_t *config, const json_t *mount)
     json_t *options = json_object_get(mount, "options");
 
     json_array_append_new(
-        list_in(config, "mounts"),
+        ensure_array(config, "mounts"),
         json_pack(
             "{s:o, s:o, s:o, s:o}", "destination", text_or(mount, "containerPath", "/"), "source",
             text_or(mount, "hostPath", "/"), "type", text_or(mount, "type", "bind"), "options",
@@ -70,13 +70,13 @@ static void add_mount(json_t *config, const json_t *mount)
 static void add_hook(json_t *config, const json_t *hook)
 {
     const char *when = json_string_value(json_object_get(hook, "hookName"));
-    json_t *own = json_copy((json_t *)hook);
+    json_t *copy = json_copy((json_t *)hook);
 
-    json_object_del(own, "hookName");
+    json_object_del(copy, "hookName");
     if (!json_object_get(config, "hooks"))
         json_object_set_new(config, "hooks", json_object());
-    json_array_append_new(list_in(json_object_get(config, "hooks"), when ? when : "createRuntime"),
-                          own);
+    json_array_append_new(
+        ensure_array(json_object_get(config, "hooks"), when ? when : "createRuntime"), copy);
 }
 
 void oci_edits_apply(const json_t *edits, const Supervise__Container *container, json_t *config)
@@ -89,13 +89,13 @@ void oci_edits_apply(const json_t *edits, const Supervise__Container *container,
     {
         const char *variable = json_string_value(item);
 
-        if (variable && !is_own(container, variable))
+        if (variable && !is_set_by_container(container, variable))
             oci_environment_set(json_object_get(process, "env"), variable);
     }
     json_array_foreach(json_object_get(edits, "deviceNodes"), i, item)
         add_device(json_object_get(config, "linux"), item);
     json_array_foreach(json_object_get(edits, "mounts"), i, item) add_mount(config, item);
     json_array_foreach(json_object_get(edits, "hooks"), i, item) add_hook(config, item);
-    json_array_extend(list_in(json_object_get(process, "user"), "additionalGids"),
+    json_array_extend(ensure_array(json_object_get(process, "user"), "additionalGids"),
                       json_object_get(edits, "additionalGids"));
 }

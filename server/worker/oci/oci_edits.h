@@ -1,5 +1,5 @@
 /*
- * Applies a device's CDI edits (gpus.h) to a container's config.json. Pure.
+ * Applies a device's CDI edits (gpus.h) to a container's config.json. Does no I/O.
  */
 #pragma once
 
@@ -7,5 +7,5 @@
 
 #include "proto/supervise.pb-c.h"
 
-/* Apply edits of gpus_find(). Variables that the container sets itself stay. */
+/* Apply the edits from gpus_find(). Variables that the container sets itself are not overridden. */
 void oci_edits_apply(const json_t *edits, const Supervise__Container *container, json_t *config);

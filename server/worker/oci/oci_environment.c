@@ -25,7 +25,7 @@ static void set_all(json_t *list, char *const *variables, size_t count)
         oci_environment_set(list, variables[i]);
 }
 
-static void set_as_docker(json_t *list, const struct oci_config *config)
+static void set_docker_defaults(json_t *list, const struct oci_config *config)
 {
     scope(text_free) char *hostname = mem_format("HOSTNAME=%s", config->hostname);
     scope(text_free) char *home = mem_format("HOME=%s", config->home);
@@ -42,7 +42,7 @@ json_t *oci_environment_new(const struct oci_config *config)
     const Supervise__Container *container = config->container;
     json_t *list = json_array();
 
-    set_as_docker(list, config);
+    set_docker_defaults(list, config);
     set_all(list, container->offered, container->n_offered);
     set_all(list, container->image->environment, container->image->n_environment);
     set_all(list, container->environment, container->n_environment);

@@ -9,11 +9,12 @@
 #include "proto/base/mem.h"
 #include "storage/files/file.h"
 
-/* The ends of the members "soft" and "hard". Within a string the quote would be escaped. */
+/* These match the "soft" and "hard" members. They cannot match inside a string, where the quote
+ * would be escaped. */
 static const char *const in_memory[] = {"soft\":9223372036854775807", "hard\":9223372036854775807"};
 static const char *const in_file[] = {"soft\":18446744073709551615", "hard\":18446744073709551615"};
 
-/* Gives the text with each `from` replaced. */
+/* Return `text` with each `from` replaced by `to`. The caller frees the result. */
 static char *replace(const char *text, const char *from, const char *to)
 {
     scope(buffer_fini) struct buffer out = {0};

@@ -1,6 +1,6 @@
 /*
- * The text of an OCI runtime's configuration. An unlimited rlimit is 2^64-1 there, which jansson's
- * signed integers cannot hold: in memory OCI_UNLIMITED stands for it.
+ * Reads and writes an OCI runtime's configuration file. An unlimited rlimit is 2^64-1 in the file,
+ * which jansson's signed integers cannot hold, so OCI_UNLIMITED represents it in memory.
  */
 #pragma once
 
@@ -9,9 +9,9 @@
 
 #define OCI_UNLIMITED INT64_MAX
 
-/* Write a configuration, or a part of one. 0 or -errno. */
+/* Write a configuration or a part of one. Returns 0 or -errno. */
 int oci_json_write(const json_t *json, int fd);
 int oci_json_save(const json_t *json, const char *path);
 
-/* Read a file. Gives; NULL: it is missing or damaged. */
+/* Read a file, or return NULL if it is missing or damaged. The caller frees the result. */
 json_t *oci_json_read(const char *path);

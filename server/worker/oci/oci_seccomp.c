@@ -12,7 +12,7 @@ static const char architecture[] = "riscv64", kernel_name[] = "SCMP_ARCH_RISCV64
 #error "name this processor as seccomp profiles and libseccomp do"
 #endif
 
-static bool lists(const json_t *list, const char *text)
+static bool list_contains(const json_t *list, const char *text)
 {
     size_t at;
     json_t *item;
@@ -28,23 +28,23 @@ static size_t count_shared(const json_t *a, const json_t *b)
     json_t *item;
 
     json_array_foreach(a, at, item) count +=
-        json_is_string(item) && lists(b, json_string_value(item));
+        json_is_string(item) && list_contains(b, json_string_value(item));
     return count;
 }
 
-/* Whether a rule applies. It may require architectures and capabilities, all of which must be
- * there, and exclude others. */
-static bool holds(const json_t *rule, const json_t *capabilities)
+/* Return whether a rule applies. A rule may require an architecture and a set of capabilities, and
+ * exclude others. */
+static bool rule_applies(const json_t *rule, const json_t *capabilities)
 {
-    const json_t *with = json_object_get(rule, "includes");
-    const json_t *without = json_object_get(rule, "excludes");
-    const json_t *needed = json_object_get(with, "caps");
-    const json_t *processors = json_object_get(with, "arches");
+    const json_t *includes = json_object_get(rule, "includes");
+    const json_t *excludes = json_object_get(rule, "excludes");
+    const json_t *needed = json_object_get(includes, "caps");
+    const json_t *architectures = json_object_get(includes, "arches");
 
     return count_shared(needed, capabilities) == json_array_size(needed) &&
-           (json_array_size(processors) == 0 || lists(processors, architecture)) &&
-           count_shared(json_object_get(without, "caps"), capabilities) == 0 &&
-           !lists(json_object_get(without, "arches"), architecture);
+           (json_array_size(architectures) == 0 || list_contains(architectures, architecture)) &&
+           count_shared(json_object_get(excludes, "caps"), capabilities) == 0 &&
+           !list_contains(json_object_get(excludes, "arches"), architecture);
 }
 
 static void copy_member(json_t *to, const json_t *from, const char *name)
@@ -75,7 +75,7 @@ json_t *oci_seccomp_new(const json_t *profile, const json_t *capabilities)
     copy_member(seccomp, profile, "defaultAction");
     copy_member(seccomp, profile, "defaultErrnoRet");
     json_array_foreach(json_object_get(profile, "syscalls"), at,
-                       rule) if (holds(rule, capabilities))
+                       rule) if (rule_applies(rule, capabilities))
         json_array_append_new(rules, new_rule(rule));
     json_object_set_new(seccomp, "syscalls", rules);
     return seccomp;

@@ -5,7 +5,7 @@
 #include "proto/base/text.h"
 #include "server/worker/oci/oci_config.h"
 
-/* Groups of options that exclude each other. Besides, "noX" excludes "X". */
+/* Groups of mutually exclusive options. In addition, "noX" excludes "X". */
 static const char *const exclusive[][9] = {
     {"ro", "rw"},
     {"sync", "async"},

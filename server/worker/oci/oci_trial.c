@@ -32,14 +32,14 @@
 #define PROGRAM "/trial"
 
 enum {
-    PATIENCE_MS = 10000,
-    STALE_S = 60, /* An older directory is left from a killed process. */
+    TIMEOUT_MS = 10000,
+    STALE_S = 60, /* An older directory was left by a killed process. */
     MEMORY_MIB = 16,
 };
 
 static const char prefix[] = ".trial-";
 
-struct trial {
+struct probe {
     const char *dir; /* DIR/.trial-XXXXXX */
     char id[ARN_ID_CHARS + 1];
     const char *task; /* The task's directory. */
@@ -47,18 +47,18 @@ struct trial {
 
 /* ---- the task */
 
-static Oci__Image *make_image(const struct trial *trial)
+static Oci__Image *make_image(const struct probe *probe)
 {
     Oci__Image *image = mem_new(Oci__Image);
 
     oci__image__init(image);
     image->directories = mem_new(char *);
-    image->directories[image->n_directories++] = mem_format("%s/files", trial->dir);
+    image->directories[image->n_directories++] = mem_format("%s/files", probe->dir);
     return image;
 }
 
-static int compose_trial(const struct trial *trial, const char *oci, const char *cgroup_path,
-                         Supervise__Spec **out, char **out_problem)
+static int build_spec(const struct probe *probe, const char *oci, const char *cgroup_path,
+                      Supervise__Spec **out, char **out_problem)
 {
     Worker__Assignment assignment = WORKER__ASSIGNMENT__INIT;
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
@@ -68,14 +68,14 @@ static int compose_trial(const struct trial *trial, const char *oci, const char 
     const struct spec_source spec_source = {
         .assignment = &assignment,
         .definition = &definition,
-        .task_path = trial->task,
+        .task_path = probe->task,
         .address = "127.0.0.1",
         .zone = "",
         .runtime = oci,
         .cgroup_path = cgroup_path,
     };
 
-    assignment.task_id = (char *)trial->id;
+    assignment.task_id = (char *)probe->id;
     container.name = container.image = "trial";
     container.has_memory = true;
     container.memory = MEMORY_MIB;
@@ -85,11 +85,11 @@ static int compose_trial(const struct trial *trial, const char *oci, const char 
     definition.n_container_definitions = 1;
     definition.has_network_mode = true;
     definition.network_mode = ECS__NETWORK_MODE__VALUE__host;
-    return spec_make(&spec_source, out, out_problem);
+    return spec_build(&spec_source, out, out_problem);
 }
 
-/* Returns NULL, or gives what failed. */
-static char *write_spec(const struct trial *trial, const char *oci)
+/* Return NULL, or an error message that the caller frees. */
+static char *write_spec(const struct probe *probe, const char *oci)
 {
     struct cgroup_base base;
     int r = cgroup_base_find(&base, true);
@@ -97,13 +97,13 @@ static char *write_spec(const struct trial *trial, const char *oci)
     char *problem = NULL;
 
     if (r < 0)
-        problem = mem_format("it needs control groups: %s", strerror(-r));
-    if (!problem && compose_trial(trial, oci, base.path, &spec, &problem) == 0) {
-        spec->containers[0]->image = make_image(trial);
-        r = task_dir_write_spec(trial->task, spec);
+        problem = mem_format("control groups are not available: %s", strerror(-r));
+    if (!problem && build_spec(probe, oci, base.path, &spec, &problem) == 0) {
+        spec->containers[0]->image = make_image(probe);
+        r = task_dir_write_spec(probe->task, spec);
         supervise__spec__free_unpacked(spec, NULL);
         if (r < 0)
-            problem = mem_format("%s: %s", trial->task, strerror(-r));
+            problem = mem_format("%s: %s", probe->task, strerror(-r));
     }
     cgroup_base_fini(&base);
     return problem;
@@ -111,33 +111,33 @@ static char *write_spec(const struct trial *trial, const char *oci)
 
 /* ---- the result */
 
-/* Extract the runtime's message from ECS's reason, where it follows the name of an error. */
-static char *words_of(const char *reason)
+/* Extract the runtime's message from an ECS reason, where it follows the error name. */
+static char *runtime_message(const char *reason)
 {
     const char *name = strstr(reason, "Error: ");
 
     return mem_string(name ? name + strlen("Error: ") : reason);
 }
 
-static char *judge(const struct trial *trial)
+static char *evaluate_result(const struct probe *probe)
 {
     Supervise__State *state;
     const State__Container *container;
     char *problem = NULL;
 
-    if (task_dir_read_state(trial->task, &state) != 0)
-        return mem_string("its supervisor came to nothing");
+    if (task_dir_read_state(probe->task, &state) != 0)
+        return mem_string("the test task's supervisor wrote no result");
     container = state->report->containers[0];
     if (!container->has_exit_code)
-        problem = words_of(*container->reason ? container->reason : state->report->reason);
+        problem = runtime_message(*container->reason ? container->reason : state->report->reason);
     else if (container->exit_code != 0)
-        problem = mem_format("a program that does nothing ended with %d", container->exit_code);
+        problem = mem_format("the empty test program exited with status %d", container->exit_code);
     supervise__state__free_unpacked(state, NULL);
     return problem;
 }
 
 /* Clean up after a supervisor that was killed. */
-static void clear(const char *task_path)
+static void clean_up(const char *task_path)
 {
     pid_t pid;
 
@@ -145,76 +145,77 @@ static void clear(const char *task_path)
         waitpid(pid, NULL, 0);
 }
 
-static char *await(const struct trial *trial, int supervisor, int stop)
+static char *wait_for_result(const struct probe *probe, int supervisor, int stop)
 {
-    struct pollfd ends[] = {{.fd = supervisor, .events = POLLIN}, {.fd = stop, .events = POLLIN}};
+    struct pollfd fds[] = {{.fd = supervisor, .events = POLLIN}, {.fd = stop, .events = POLLIN}};
 
-    if (poll(ends, 2, PATIENCE_MS) > 0 && ends[0].revents)
-        return judge(trial);
+    if (poll(fds, 2, TIMEOUT_MS) > 0 && fds[0].revents)
+        return evaluate_result(probe);
     pidfd_send_signal(supervisor, SIGKILL, NULL, 0);
-    poll(ends, 1, PATIENCE_MS);
-    clear(trial->task);
-    return mem_format("it did not start a container within %d s", PATIENCE_MS / 1000);
+    poll(fds, 1, TIMEOUT_MS);
+    clean_up(probe->task);
+    return mem_format("it did not start a container within %d s", TIMEOUT_MS / 1000);
 }
 
-static char *run(const struct trial *trial, const char *oci, int stop)
+static char *run(const struct probe *probe, const char *oci, int stop)
 {
     scope(fork_server_free) struct fork_server *server =
-        fork_server_new(trial->dir, PATIENCE_MS / 1000);
+        fork_server_new(probe->dir, TIMEOUT_MS / 1000);
     scope(file_close) int supervisor = -1;
-    char *problem = write_spec(trial, oci);
-    int r = problem ? 0 : fork_server_start(server, trial->id, &supervisor);
+    char *problem = write_spec(probe, oci);
+    int r = problem ? 0 : fork_server_start(server, probe->id, &supervisor);
 
     if (r < 0)
-        return mem_format("it could not be tried: %s (%s)", strerror(-r), err_trace());
-    return problem ? problem : await(trial, supervisor, stop);
+        return mem_format("cannot test it: %s (%s)", strerror(-r), err_trace());
+    return problem ? problem : wait_for_result(probe, supervisor, stop);
 }
 
 /* ---- directories */
 
-static void clear_task(void *dir, const char *task_id)
+static void clean_up_task(void *dir, const char *task_id)
 {
     scope(text_free) char *path = task_dir_path(dir, task_id);
 
-    clear(path);
+    clean_up(path);
 }
 
-/* Whether this is the directory of a test that was killed. It must be ours: in a place such as
- * /tmp, a stranger could make one with a spec that has us remove other files. */
-static bool is_left(const char *above, const char *name)
+/* Return whether this directory was left by a killed probe. It must belong to this user: in a
+ * directory such as /tmp, an attacker could plant one with a spec that causes other files to be
+ * removed. */
+static bool is_stale_probe_dir(const char *parent, const char *name)
 {
-    scope(text_free) char *dir = mem_format("%s/%s", above, name);
+    scope(text_free) char *dir = mem_format("%s/%s", parent, name);
     struct stat st;
 
     return text_starts_with(name, prefix) && lstat(dir, &st) == 0 && S_ISDIR(st.st_mode) &&
            st.st_uid == geteuid() && st.st_mtim.tv_sec + STALE_S <= time(NULL);
 }
 
-static void sweep(const char *above)
+static void sweep(const char *parent)
 {
-    scope(directory_close) DIR *folder = opendir(above);
+    scope(directory_close) DIR *entries = opendir(parent);
 
-    for (const char *entry; (entry = directory_read(folder));) {
-        scope(text_free) char *dir = mem_format("%s/%s", above, entry);
+    for (const char *entry; (entry = directory_read(entries));) {
+        scope(text_free) char *dir = mem_format("%s/%s", parent, entry);
 
-        if (!is_left(above, entry))
+        if (!is_stale_probe_dir(parent, entry))
             continue;
-        task_dir_each(dir, clear_task, dir);
+        task_dir_each(dir, clean_up_task, dir);
         tree_remove(dir);
     }
 }
 
-static int make_files(const struct trial *trial)
+static int make_files(const struct probe *probe)
 {
-    scope(text_free) char *files = mem_format("%s/files", trial->dir);
+    scope(text_free) char *files = mem_format("%s/files", probe->dir);
     scope(text_free) char *file = mem_format("%s" PROGRAM, files);
-    int r = task_dir_init(trial->dir);
+    int r = task_dir_init(probe->dir);
 
     if (r == 0)
-        r = task_dir_make(trial->dir, trial->id);
+        r = task_dir_create(probe->dir, probe->id);
     if (r == 0 && mkdir(files, 0755) < 0)
         r = err_new(-errno);
-    return err_up(r < 0 ? r : trial_program_write(file));
+    return err_up(r < 0 ? r : probe_program_write(file));
 }
 
 static int make_id(char out[ARN_ID_CHARS + 1])
@@ -227,32 +228,32 @@ static int make_id(char out[ARN_ID_CHARS + 1])
     return 0;
 }
 
-char *oci_trial_run(const char *dir, const char *oci, int stop)
+char *oci_probe_run(const char *dir, const char *oci, int stop)
 {
-    scope(text_free) char *above = task_dir_nearest(dir);
-    scope(text_free) char *place = mem_format("%s/%sXXXXXX", above, prefix);
+    scope(text_free) char *parent = task_dir_nearest(dir);
+    scope(text_free) char *probe_dir = mem_format("%s/%sXXXXXX", parent, prefix);
     scope(text_free) char *task = NULL;
-    struct trial trial = {.dir = place};
+    struct probe probe = {.dir = probe_dir};
     char *problem;
-    int r = make_id(trial.id);
+    int r = make_id(probe.id);
 
-    sweep(above);
-    if (r == 0 && !mkdtemp(place))
-        return mem_format("it could not be tried: %s: %s", above, strerror(errno));
-    trial.task = task = task_dir_path(place, trial.id);
-    r = r < 0 ? r : make_files(&trial);
-    problem = r < 0 ? mem_format("it could not be tried: %s: %s", place, strerror(-r))
-                    : run(&trial, oci, stop);
-    tree_remove(place);
+    sweep(parent);
+    if (r == 0 && !mkdtemp(probe_dir))
+        return mem_format("cannot test it: %s: %s", parent, strerror(errno));
+    probe.task = task = task_dir_path(probe_dir, probe.id);
+    r = r < 0 ? r : make_files(&probe);
+    problem = r < 0 ? mem_format("cannot test it: %s: %s", probe_dir, strerror(-r))
+                    : run(&probe, oci, stop);
+    tree_remove(probe_dir);
     return problem;
 }
 
-size_t oci_trial_first(const char *dir, const char *const *programs, size_t count, int stop,
+size_t oci_probe_first(const char *dir, const char *const *programs, size_t count, int stop,
                        char **out_problem)
 {
     *out_problem = NULL;
     for (size_t i = 0; i < count; i++) {
-        char *problem = oci_trial_run(dir, programs[i], stop);
+        char *problem = oci_probe_run(dir, programs[i], stop);
 
         if (!problem)
             return i;

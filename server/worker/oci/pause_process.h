@@ -1,8 +1,8 @@
 /*
  * The pause process of a task whose containers share processes or memory (pidMode or ipcMode
- * `task`). It is the first process of their PID namespace, where it reaps orphans, and owns their
- * IPC namespace. Its root directory is a tmpfs that is their /dev/shm. It lives until the task
- * ends, whichever container ends before.
+ * `task`). It is PID 1 of their PID namespace, where it reaps orphans, and owns their IPC
+ * namespace. Its root directory is the tmpfs that they use as /dev/shm. It lives until the task
+ * stops, even if containers exit earlier.
  *
  *   cais hold FIRST_ID MIB USERS     starts it, prints its pid and exits
  */
@@ -15,20 +15,20 @@
 #include "server/worker/users/task_users.h"
 
 /* Whether the task needs a pause process. */
-bool pause_process_is_wanted(const Supervise__Spec *spec);
+bool pause_process_is_needed(const Supervise__Spec *spec);
 
-/* Start the pause process, with the task's users. It becomes a child of the nearest subreaper, and
- * bears the task's marker (process_kill_marked). Returns NULL and its pid, or gives a text that
- * says what failed. */
+/* Start the pause process in the task's user namespace. It becomes a child of the nearest
+ * subreaper, and carries the task's marker (process_kill_marked). Returns NULL and its pid, or an
+ * error message that the caller frees. */
 char *pause_process_start(const Supervise__Spec *spec, const struct task_users *users,
                           uint32_t *out_pid);
 
-/* The path of one of its namespaces: "pid" or "ipc". Gives. */
-char *pause_process_path(uint32_t holder, const char *name);
+/* Return the path of its namespace `name`, such as "pid" or "ipc". The caller frees the result. */
+char *pause_process_path(uint32_t pause_pid, const char *name);
 
-/* Mount the pause process's root directory on /dev/shm in the caller's mount namespace. Call in a
- * process of one thread. */
-int pause_process_lend_memory(uint32_t holder);
+/* Mount the pause process's root directory on /dev/shm in the caller's mount namespace. The caller
+ * must be single-threaded. */
+int pause_process_mount_shm(uint32_t pause_pid);
 
-/* The program `cais hold`. */
+/* Entry point of `cais hold`. */
 int pause_process_main(int argc, char **argv);

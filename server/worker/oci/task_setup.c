@@ -27,15 +27,15 @@
 #include "server/worker/volumes/volumes.h"
 
 enum {
-    KILL_AGAIN_US = 5000,
-    KILL_PATIENCE = 2000, /* Attempts. */
+    KILL_RETRY_US = 5000,
+    KILL_MAX_ATTEMPTS = 2000,
 };
 
 /* ---- up */
 
-/* Fetch all images. Returns NULL, or gives ECS's reason why the task cannot start, and sets
- * problem_container. */
-static char *find_images(const Supervise__Spec *spec, const char *dir,
+/* Pull all images. Returns NULL, or sets problem_container and returns the ECS reason why the task
+ * cannot start, which the caller frees. */
+static char *pull_images(const Supervise__Spec *spec, const char *dir,
                          Supervise__Prepared *prepared)
 {
     char *problem = NULL;
@@ -52,7 +52,7 @@ static char *find_images(const Supervise__Spec *spec, const char *dir,
         };
         int r;
 
-        prepared->problem_container = container->name; /* In case there is a problem. */
+        prepared->problem_container = container->name; /* Only used if the pull fails. */
         r = container->image ? 0 : image_acquire(dir, &request, &container->image, &problem);
 
         if (r < 0)
@@ -76,7 +76,7 @@ static char *make_network(const Supervise__Spec *spec, const char *dir,
         .attachment = spec->assignment ? spec->assignment->attachment : NULL,
         .container_count = spec->n_containers,
         .containers = containers,
-        .user_space = users->space,
+        .user_space = users->namespace_fd,
     };
     char *problem = NULL;
     int r;
@@ -95,37 +95,37 @@ static char *make_bundles(const Supervise__Spec *spec, const struct task_users *
     char *problem = NULL;
 
     for (size_t i = 0; i < spec->n_containers && !problem; i++) {
-        problem = bundle_up(spec, spec->containers[i], prepared->network, users);
+        problem = bundle_create(spec, spec->containers[i], prepared->network, users);
         if (problem)
             prepared->problem_container = spec->containers[i]->name;
     }
     return problem;
 }
 
-static char *start_holder(const Supervise__Spec *spec, const struct task_users *users)
+static char *start_pause_process(const Supervise__Spec *spec, const struct task_users *users)
 {
     uint32_t pid = 0;
-    char *problem = pause_process_is_wanted(spec) ? pause_process_start(spec, users, &pid) : NULL;
+    char *problem = pause_process_is_needed(spec) ? pause_process_start(spec, users, &pid) : NULL;
 
     for (size_t i = 0; i < spec->n_containers; i++)
         spec->containers[i]->holder = pid;
     return problem;
 }
 
-/* Make network and bundles, with user ids of the task's own or the machine's. */
-static char *make_surroundings(const Supervise__Spec *spec, const char *dir,
-                               Supervise__Prepared *prepared)
+/* Create the network and bundles, with either the task's own user ids or the host's. */
+static char *create_sandbox(const Supervise__Spec *spec, const char *dir,
+                            Supervise__Prepared *prepared)
 {
     struct task_users users;
     int r = task_users_open(spec, &users);
     char *problem;
 
     if (r == -EUSERS)
-        return mem_format("no user ids are free: %d tasks of this machine have their own",
+        return mem_format("no user ids are free: %d tasks on this machine already have their own",
                           ID_RANGE_COUNT);
     if (r < 0)
         return mem_format("user namespace: %s (%s)", strerror(-r), err_trace());
-    problem = start_holder(spec, &users);
+    problem = start_pause_process(spec, &users);
     if (!problem)
         problem = make_network(spec, dir, &users, &prepared->network);
     if (!problem)
@@ -136,24 +136,25 @@ static char *make_surroundings(const Supervise__Spec *spec, const char *dir,
     return problem;
 }
 
-/* Returns as find_images() does. Fills in the times of the pull, and the network. */
+/* Return the same as pull_images(). Fills in the pull times and the network. */
 static char *prepare(const Supervise__Spec *spec, Supervise__Prepared *prepared)
 {
     scope(text_free) char *dir = realpath("../..", NULL);
-    char *problem, *why;
+    char *problem, *error;
 
     prepared->pull_started_ms = clock_wall_ms();
-    problem = find_images(spec, dir, prepared);
+    problem = pull_images(spec, dir, prepared);
     prepared->pull_stopped_ms = clock_wall_ms();
     if (problem)
         return problem;
     prepared->problem_container = "";
-    if (mkdir("containers", 0700) < 0 && errno != EEXIST) /* Marks that all images are there. */
+    /* Its existence shows that all images were pulled. */
+    if (mkdir("containers", 0700) < 0 && errno != EEXIST)
         return mem_format("CannotCreateContainerError: mkdir containers: %s", strerror(errno));
-    why = make_surroundings(spec, dir, prepared);
-    if (why)
-        problem = mem_format("CannotCreateContainerError: %s", why);
-    free(why);
+    error = create_sandbox(spec, dir, prepared);
+    if (error)
+        problem = mem_format("CannotCreateContainerError: %s", error);
+    free(error);
     return problem;
 }
 
@@ -182,21 +183,20 @@ static size_t kill_all(const Supervise__Spec *spec, const char *marker)
     return cgroup_tree_kill(spec->cgroup_path) + process_kill_marked(marker);
 }
 
-/* Repeats, since killed processes take a moment to end, and may have started others. */
+/* Retries, because killed processes take a moment to exit and may have started others. */
 int task_kill(const Supervise__Spec *spec)
 {
     scope(text_free) char *marker = mem_format("CAIS_TASK_ID=%s", spec->task_id);
 
-    for (int i = 0; i < KILL_PATIENCE; i++) {
+    for (int i = 0; i < KILL_MAX_ATTEMPTS; i++) {
         if (kill_all(spec, marker) == 0)
             return 0;
-        usleep(KILL_AGAIN_US);
+        usleep(KILL_RETRY_US);
     }
     return err_new(-EBUSY);
 }
 
-/* The first of two errors. */
-static int first(int r, int next)
+static int first_error(int r, int next)
 {
     return r < 0 ? r : next;
 }
@@ -208,16 +208,16 @@ int task_end(const Supervise__Spec *spec, const char *dir)
     if (r < 0)
         return err_up(r);
     r = network_down(dir, spec->task_id);
-    r = first(r, cgroup_tree_remove(spec->cgroup_path));
-    r = first(r, task_users_end(spec, dir));
-    return err_up(first(r, volumes_down(spec)));
+    r = first_error(r, cgroup_tree_remove(spec->cgroup_path));
+    r = first_error(r, task_users_release(spec, dir));
+    return err_up(first_error(r, volumes_clean_up(spec)));
 }
 
 int task_remove(const Supervise__Spec *spec, const char *dir)
 {
-    int r = bundle_down();
+    int r = bundle_remove_all();
 
-    return err_up(first(r, image_release(dir, spec->task_id)));
+    return err_up(first_error(r, image_release(dir, spec->task_id)));
 }
 
 static int task_down(const Supervise__Spec *spec)
@@ -225,7 +225,7 @@ static int task_down(const Supervise__Spec *spec)
     scope(text_free) char *dir = realpath("../..", NULL);
     int r = task_end(spec, dir);
 
-    return r == -EBUSY ? err_up(r) : err_up(first(r, task_remove(spec, dir)));
+    return r == -EBUSY ? err_up(r) : err_up(first_error(r, task_remove(spec, dir)));
 }
 
 int task_down_spawn(const char *task_path, pid_t *out_pid)
@@ -235,9 +235,9 @@ int task_down_spawn(const char *task_path, pid_t *out_pid)
     return err_up(spawn_start(&(struct spawn){.path = SPAWN_SELF, .argv = argv}, out_pid));
 }
 
-/* ---- the verb */
+/* ---- the command */
 
-static int run_in(const char *path, int (*act)(const Supervise__Spec *spec))
+static int run_in(const char *path, int (*action)(const Supervise__Spec *spec))
 {
     Supervise__Spec *spec;
     int r;
@@ -245,14 +245,15 @@ static int run_in(const char *path, int (*act)(const Supervise__Spec *spec))
     if (chdir(path) < 0)
         return err_new(-errno);
     r = task_dir_read_spec(".", &spec);
-    if (r != 0) /* Without a spec nothing was prepared. */
+    if (r != 0) /* Without a spec, nothing was prepared. */
         return r < 0 ? err_up(r) : 0;
-    r = act(spec);
+    r = action(spec);
     supervise__spec__free_unpacked(spec, NULL);
     return err_up(r);
 }
 
-/* For whoever has ended a node's HAProxy while it had no agent, as the lab does. */
+/* Remove the listeners' filter rules. For callers, such as the lab, that stop a node's HAProxy
+ * while it has no agent. */
 static int unguard(const char *dir)
 {
     scope(text_free) char *problem = NULL;

@@ -1,13 +1,13 @@
 /*
- * Prepares a task of real containers before they start, and cleans up after them: images, networks,
- * file systems, control groups.
+ * Prepares a task with OCI containers before they start, and cleans up afterwards: images,
+ * networks, file systems and control groups.
  *
- *   cais task up DIR       from DIR/spec to DIR/prepared
- *   cais task down DIR     kill and remove all that belongs to the task, except its directory
+ *   cais task up DIR       read DIR/spec and write DIR/prepared
+ *   cais task down DIR     kill and remove everything of the task except its directory
  *
- * The supervisor does both (shim.h); the agent runs `down` for a supervisor that was killed. Either
- * may be killed at any moment: what `up` makes is found by the task's id alone, and `down` can be
- * repeated.
+ * The supervisor does both (shim.h); the agent runs `down` if a supervisor was killed. Either may
+ * be killed at any time: everything that `up` creates can be found from the task id alone, and
+ * `down` is idempotent.
  */
 #pragma once
 
@@ -15,23 +15,23 @@
 
 #include "proto/supervise.pb-c.h"
 
-/* Prepare the task in the working directory. Reasons why it cannot start are written to `prepared`.
- * -errno: that could not be written. */
+/* Prepare the task in the working directory. If it cannot start, the reason is written to
+ * `prepared`. Returns -errno if that file cannot be written. */
 int task_up(const Supervise__Spec *spec);
 
-/* Kill all processes of the task. -EBUSY: after ten seconds some are still there, such as one that
- * waits for a dead disk. */
+/* Kill all processes of the task. Returns -EBUSY if some remain after ten seconds, such as one
+ * blocked on a failed disk. */
 int task_kill(const Supervise__Spec *spec);
 
-/* `down` in two steps; dir is the worker's directory. task_end() kills the processes and removes
- * what other tasks may wait for: network, control groups, ids; -EBUSY if a process cannot be
- * killed. task_remove() removes files, which may take long. Each does all that it can, and returns
- * its first error. Fine if there is nothing. */
+/* The two steps of `down`; `dir` is the worker's directory. task_end() kills the processes and
+ * releases what other tasks may be waiting for: network, control groups and ids. It returns -EBUSY
+ * if a process cannot be killed. task_remove() removes files, which may be slow. Each continues
+ * after an error and returns the first one. Both are idempotent. */
 int task_end(const Supervise__Spec *spec, const char *dir);
 int task_remove(const Supervise__Spec *spec, const char *dir);
 
-/* Start `cais task down`. Gives *out_pid, a child of ours to be reaped. */
+/* Start `cais task down` as a child process. The caller reaps *out_pid. */
 int task_down_spawn(const char *task_path, pid_t *out_pid);
 
-/* The program `cais task`. */
+/* Entry point of `cais task`. */
 int task_main(int argc, char **argv);

@@ -8,14 +8,17 @@
 #include "proto/base/err.h"
 #include "storage/files/file.h"
 
-enum { PLACE = 0x400000, PAGE_BYTES = 0x10000 }; /* The largest pages of either machine. */
+enum {
+    LOAD_ADDRESS = 0x400000,
+    PAGE_BYTES = 0x10000
+}; /* The largest page size of either architecture. */
 
 #if defined __x86_64__
 enum { MACHINE = EM_X86_64 };
-static const uint32_t code[] = {0x3cb8ff31, 0x0f000000, 0x00000005}; /* exit is call 60. */
+static const uint32_t code[] = {0x3cb8ff31, 0x0f000000, 0x00000005}; /* exit is syscall 60. */
 #elif defined __aarch64__
 enum { MACHINE = EM_AARCH64 };
-static const uint32_t code[] = {0xd2800000, 0xd2800ba8, 0xd4000001}; /* exit is call 93. */
+static const uint32_t code[] = {0xd2800000, 0xd2800ba8, 0xd4000001}; /* exit is syscall 93. */
 #else
 #error "ECS has tasks for x86_64 and arm64; add how a program ends on this machine"
 #endif
@@ -26,7 +29,7 @@ struct program {
     uint32_t code[3];
 };
 
-int trial_program_write(const char *path)
+int probe_program_write(const char *path)
 {
     const struct program program = {
         .header = {.e_ident = {ELFMAG0, ELFMAG1, ELFMAG2, ELFMAG3, ELFCLASS64, ELFDATA2LSB,
@@ -34,14 +37,14 @@ int trial_program_write(const char *path)
                    .e_type = ET_EXEC,
                    .e_machine = MACHINE,
                    .e_version = EV_CURRENT,
-                   .e_entry = PLACE + offsetof(struct program, code),
+                   .e_entry = LOAD_ADDRESS + offsetof(struct program, code),
                    .e_phoff = offsetof(struct program, segment),
                    .e_ehsize = sizeof(Elf64_Ehdr),
                    .e_phentsize = sizeof(Elf64_Phdr),
                    .e_phnum = 1},
         .segment = {.p_type = PT_LOAD,
                     .p_flags = PF_R | PF_X,
-                    .p_vaddr = PLACE,
+                    .p_vaddr = LOAD_ADDRESS,
                     .p_filesz = sizeof program,
                     .p_memsz = sizeof program,
                     .p_align = PAGE_BYTES},

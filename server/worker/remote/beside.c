@@ -15,110 +15,112 @@
 
 enum { BACKLOG = 4 };
 
-struct beside {
+struct exec_process {
     uv_loop_t loop;
     struct exec *exec;
-    struct line *coming; /* A connection that has not sent its question yet. */
-    char *name;          /* Of the socket; NULL: the session cannot be resumed. */
+    struct exec_pipe *pending; /* A connection that has not sent its request yet. */
+    char *name;                /* Socket name. NULL: the session cannot be resumed. */
     int socket;
-    uv_poll_t door; /* Open while `name` is set. */
+    uv_poll_t listener; /* Open while `name` is set. */
 };
 
-char *beside_socket(const char *session)
+char *exec_process_socket_name(const char *session)
 {
     size_t len = strlen(session);
 
-    if (len == 0 || len > BESIDE_SESSION_CHARS || strspn(session, "0123456789abcdef") != len)
+    if (len == 0 || len > EXEC_SESSION_MAX_CHARS || strspn(session, "0123456789abcdef") != len)
         return NULL;
     return mem_format("exec-%s.sock", session);
 }
 
 /* ---- connections */
 
-static void close_door(void *context)
+static void close_listener(void *context)
 {
-    struct beside *beside = context;
+    struct exec_process *exec_process = context;
 
-    if (beside->coming)
-        line_lose(beside->coming);
-    if (!beside->name)
+    if (exec_process->pending)
+        exec_pipe_abort(exec_process->pending);
+    if (!exec_process->name)
         return;
-    local_remove(".", beside->name);
-    uv_close((uv_handle_t *)&beside->door, NULL);
-    close(beside->socket);
-    free(steal(beside->name));
+    local_remove(".", exec_process->name);
+    uv_close((uv_handle_t *)&exec_process->listener, NULL);
+    close(exec_process->socket);
+    free(steal(exec_process->name));
 }
 
-static void hear_question(void *context, const Ask__Frame *frame);
+static void on_request(void *context, const Ask__Frame *frame);
 
 static void ignore(void *context)
 {
     (void)context;
 }
 
-static void forget(void *context)
+static void on_pending_closed(void *context)
 {
-    struct beside *beside = context;
+    struct exec_process *exec_process = context;
 
-    beside->coming = NULL;
+    exec_process->pending = NULL;
 }
 
-static void let_in(struct beside *beside, int fd)
+static void add_connection(struct exec_process *exec_process, int fd)
 {
-    const struct line_user user = {hear_question, ignore, forget, beside};
+    const struct exec_pipe_callbacks callbacks = {on_request, ignore, on_pending_closed,
+                                                  exec_process};
 
-    if (beside->coming)
-        line_lose(beside->coming);
-    beside->coming = line_new(&beside->loop, fd, &user);
+    if (exec_process->pending)
+        exec_pipe_abort(exec_process->pending);
+    exec_process->pending = exec_pipe_new(&exec_process->loop, fd, &callbacks);
 }
 
-static void knocked(uv_poll_t *door, int status, int events)
+static void on_connection(uv_poll_t *listener, int status, int events)
 {
-    struct beside *beside = door->data;
-    int fd = accept4(beside->socket, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    struct exec_process *exec_process = listener->data;
+    int fd = accept4(exec_process->socket, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
     (void)status;
     (void)events;
     if (fd >= 0)
-        let_in(beside, fd);
+        add_connection(exec_process, fd);
 }
 
 /* ---- the command */
 
-static void open_door(struct beside *beside, const char *session)
+static void open_listener(struct exec_process *exec_process, const char *session)
 {
-    scope(text_free) char *name = beside_socket(session);
+    scope(text_free) char *name = exec_process_socket_name(session);
 
-    if (!name || local_listen(".", name, BACKLOG, &beside->socket) < 0)
+    if (!name || local_listen(".", name, BACKLOG, &exec_process->socket) < 0)
         return;
-    beside->name = steal(name);
-    beside->door.data = beside;
-    must_succeed(uv_poll_init(&beside->loop, &beside->door, beside->socket));
-    must_succeed(uv_poll_start(&beside->door, UV_READABLE, knocked));
+    exec_process->name = steal(name);
+    exec_process->listener.data = exec_process;
+    must_succeed(uv_poll_init(&exec_process->loop, &exec_process->listener, exec_process->socket));
+    must_succeed(uv_poll_start(&exec_process->listener, UV_READABLE, on_connection));
 }
 
-static void hear_question(void *context, const Ask__Frame *frame)
+static void on_request(void *context, const Ask__Frame *frame)
 {
-    struct beside *beside = context;
-    struct line *line = steal(beside->coming);
-    const Ask__Question *question =
+    struct exec_process *exec_process = context;
+    struct exec_pipe *conn = steal(exec_process->pending);
+    const Ask__Question *request =
         frame->body_case == ASK__FRAME__BODY_QUESTION ? frame->question : NULL;
 
-    if (!question || question->what_case != ASK__QUESTION__WHAT_EXEC) {
-        line_lose(line);
-    } else if (beside->exec) {
-        exec_resume(beside->exec, question->exec->heard, line);
+    if (!request || request->what_case != ASK__QUESTION__WHAT_EXEC) {
+        exec_pipe_abort(conn);
+    } else if (exec_process->exec) {
+        exec_resume(exec_process->exec, request->exec->heard, conn);
     } else {
-        open_door(beside, question->exec->session);
-        beside->exec =
-            exec_new(&(struct exec_config){&beside->loop, beside->name != NULL, close_door, beside},
-                     question, line);
+        open_listener(exec_process, request->exec->session);
+        exec_process->exec =
+            exec_new(&(struct exec_config){&exec_process->loop, exec_process->name != NULL,
+                                           close_listener, exec_process},
+                     request, conn);
     }
 }
 
-int beside_main(int argc, char **argv)
+int exec_process_main(int argc, char **argv)
 {
-    struct beside beside = {0};
+    struct exec_process exec_process = {0};
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     int first = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 
@@ -128,13 +130,13 @@ int beside_main(int argc, char **argv)
         return 2;
     }
     if (fork() != 0)
-        return 0; /* The agent must not be its parent. */
+        return 0; /* Detach, so that the agent is not the parent. */
     setsid();
     signal(SIGPIPE, SIG_IGN);
     dup2(null, STDIN_FILENO);
     close(null);
-    must_succeed(uv_loop_init(&beside.loop));
-    let_in(&beside, first);
-    uv_run(&beside.loop, UV_RUN_DEFAULT);
+    must_succeed(uv_loop_init(&exec_process.loop));
+    add_connection(&exec_process, first);
+    uv_run(&exec_process.loop, UV_RUN_DEFAULT);
     return 0;
 }

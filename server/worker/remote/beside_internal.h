@@ -1,6 +1,6 @@
 /*
- * Internals of `cais beside`, for its own files: beside_exec.c carries input and output,
- * beside_begin.c starts the command.
+ * Internals shared by the files of the exec process: exec_process_io.c relays input and output, and
+ * exec_process_start.c starts the command.
  */
 #pragma once
 
@@ -11,12 +11,12 @@
 #include "proto/ask.pb-c.h"
 #include "server/worker/remote/beside_line.h"
 
-enum { EXEC_PIECE_BYTES = 32 << 10 };
+enum { EXEC_CHUNK_BYTES = 32 << 10 };
 
 struct exec;
 
-/* An output of the command. A terminal has one, for both directions. */
-struct flow {
+/* An output stream of the command. A terminal has only one, which also carries input. */
+struct output_stream {
     struct exec *exec;
     uv_pipe_t pipe;
     bool is_open;
@@ -25,60 +25,62 @@ struct flow {
 
 struct exec_config {
     uv_loop_t *loop;
-    bool may_return;               /* The session can be resumed. */
-    void (*ending)(void *context); /* Called when the session cannot be resumed any more. */
+    bool is_resumable;                 /* The session can be resumed. */
+    void (*on_closing)(void *context); /* Called when the session can no longer be resumed. */
     void *context;
 };
 
 struct exec {
     struct exec_config config;
-    struct line *line; /* NULL: the operator is not connected. */
+    struct exec_pipe *conn; /* NULL: the operator is not connected. */
     uv_process_t process;
     uv_timer_t timer;
-    uv_pipe_t input; /* Without a terminal. */
+    uv_pipe_t input; /* Used only without a terminal. */
     uv_shutdown_t input_end;
-    struct flow flows[2];
-    int master;    /* Our end of the terminal; -1: none. */
-    unsigned open; /* Handles that are not closed yet. */
-    unsigned looks;
-    bool may_say;
+    struct output_stream outputs[2];
+    int master;            /* Master end of the terminal; -1: none. */
+    unsigned open_handles; /* Number of handles that are not closed yet. */
+    unsigned ticks;
+    bool may_send;
     bool is_running;
     bool is_input_open;
-    bool is_told; /* The end was sent to this operator. */
+    bool is_end_sent; /* The end frame was sent on this connection. */
     bool is_closing;
-    bool is_lost;          /* The operator's connection broke; he may come back. */
-    bool greets;           /* Send `reached` to the operator first. */
-    bool is_acknowledging; /* A `taken` is on its way to the operator. */
-    uint64_t acknowledged; /* Bytes of `taken` that he was told of. */
-    uint64_t came;         /* Bytes of input that arrived, */
-    uint64_t taken;        /* that the command has read, */
-    uint64_t told;         /* and bytes of output that were sent. */
-    size_t piece;          /* Bytes in `room` that were sent last, and may not have arrived, */
-    bool is_error;         /* and whether they are from standard error. */
+    bool is_lost;            /* The connection broke, and the operator may reconnect. */
+    bool must_send_position; /* Send `reached` to the operator first. */
+    bool is_acknowledging;   /* A `input_consumed` frame is in flight to the operator. */
+    uint64_t acknowledged;   /* Consumed input bytes that were reported to the operator. */
+    uint64_t input_received; /* Bytes of input received. */
+    uint64_t input_consumed; /* Bytes of input that the command has read. */
+    uint64_t output_sent;    /* Bytes of output sent. */
+    /* Length of the last chunk sent from `read_buffer`, which may not have arrived. */
+    size_t chunk_len;
+    bool is_error; /* The last chunk is from standard error. */
     int code;
     char *problem;
     char *task;
     char *container;
-    char room[EXEC_PIECE_BYTES];
+    char read_buffer[EXEC_CHUNK_BYTES];
 };
 
-/* ---- beside_exec.c */
+/* ---- exec_process_io.c */
 
-/* Start the command of a question, in the task's directory. Gives; freed by a later iteration of
- * the loop after ending(). */
-struct exec *exec_new(const struct exec_config *config, const Ask__Question *question,
-                      struct line *line);
+/* Start the requested command in the task's directory. The result frees itself in a loop iteration
+ * after on_closing(). */
+struct exec *exec_new(const struct exec_config *config, const Ask__Question *request,
+                      struct exec_pipe *conn);
 
-/* The operator is connected again, by `line`; he has received `heard` bytes of output. */
-void exec_resume(struct exec *exec, uint64_t heard, struct line *line);
+/* Resume on the new connection `conn`. The operator has received `received_bytes` bytes of
+ * output. */
+void exec_resume(struct exec *exec, uint64_t received_bytes, struct exec_pipe *conn);
 
-void exec_exited(uv_process_t *process, int64_t status, int number);
+void exec_on_exit(uv_process_t *process, int64_t status, int number);
 void exec_close_handle(void *handle);
 
-/* ---- beside_begin.c */
+/* ---- exec_process_start.c */
 
-/* Choose the container. If there is none, sets exec->problem. */
-void exec_choose(struct exec *exec, const Ask__Question *question);
+/* Choose the container. On failure, sets exec->problem. */
+void exec_choose_container(struct exec *exec, const Ask__Question *request);
 
-/* Start the command. -errno: it does not run. */
-int exec_start(struct exec *exec, const Ask__Exec *asked);
+/* Start the command. Returns 0 or -errno. */
+int exec_start(struct exec *exec, const Ask__Exec *requested);

@@ -1,5 +1,6 @@
 /*
- * The connection of `cais beside` to the agent (beside.h): frames in both directions.
+ * The connection between the exec process and the agent (exec_process.h), which carries frames in
+ * both directions.
  */
 #pragma once
 
@@ -8,29 +9,34 @@
 
 #include "proto/ask.pb-c.h"
 
-struct line;
+struct exec_pipe;
 
-struct line_user {
-    void (*heard)(void *context, const Ask__Frame *frame); /* Borrows frame. */
-    void (*may_say)(void *context);                        /* All that was sent has arrived. */
-    void (*over)(void *context); /* The connection is closed. The last call. */
+struct exec_pipe_callbacks {
+    void (*on_frame)(void *context, const Ask__Frame *frame); /* Borrows `frame`. */
+    void (*on_ready)(void *context);  /* Everything sent so far has arrived. */
+    void (*on_closed)(void *context); /* The connection is closed. This is the last callback. */
     void *context;
 };
 
-/* Takes fd. Frees itself after over(). NULL: fd is not a socket. */
-struct line *line_new(uv_loop_t *loop, int fd, const struct line_user *user);
+/* Takes ownership of `fd`. The pipe frees itself after on_closed(). Returns NULL if `fd` is not a
+ * socket. */
+struct exec_pipe *exec_pipe_new(uv_loop_t *loop, int fd,
+                                const struct exec_pipe_callbacks *callbacks);
 
-/* Call another user from now on. */
-void line_use(struct line *line, const struct line_user *user);
+/* Replace the callbacks. */
+void exec_pipe_set_callbacks(struct exec_pipe *exec_pipe,
+                             const struct exec_pipe_callbacks *callbacks);
 
-void line_say(struct line *line, const Ask__Frame *frame); /* Borrows. */
+void exec_pipe_send(struct exec_pipe *exec_pipe, const Ask__Frame *frame); /* Borrows `frame`. */
 
-/* Send the last frame. problem: why the output is incomplete, or ""; code: the command's exit
- * status. */
-void line_end(struct line *line, const char *problem, int code);
+/* Send the last frame. `problem` says why the output is incomplete, or is "". `code` is the
+ * command's exit status. */
+void exec_pipe_send_end(struct exec_pipe *exec_pipe, const char *problem, int code);
 
-/* For over(): the operator did not leave, but lost his connection, and may come back. */
-bool line_is_lost(const struct line *line);
+/* In on_closed(), return whether the operator lost the connection, and may reconnect, instead of
+ * leaving. */
+bool exec_pipe_is_lost(const struct exec_pipe *exec_pipe);
 
-/* Close the connection and call over() now, as when the operator has come back by another one. */
-void line_lose(struct line *line);
+/* Close the connection and call on_closed() now, for example when the operator has reconnected on
+ * another one. */
+void exec_pipe_abort(struct exec_pipe *exec_pipe);

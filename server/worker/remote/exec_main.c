@@ -13,7 +13,7 @@
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/supervisor/shim_exec.h"
 
-enum { EXIT_NOTHING = 126, EXIT_NOT_STARTED = 127 };
+enum { EXIT_NO_CONTAINER = 126, EXIT_NOT_STARTED = 127 };
 
 static const Supervise__Container *find(Supervise__Container *const *containers, size_t count,
                                         const char *name)
@@ -24,7 +24,7 @@ static const Supervise__Container *find(Supervise__Container *const *containers,
     return NULL;
 }
 
-/* `prepared` has real containers with their images. */
+/* OCI containers are looked up in `prepared`, which includes their images. */
 static const Supervise__Container *find_in_task(const Supervise__Spec *spec, const char *name)
 {
     Supervise__Prepared *prepared;
@@ -36,25 +36,25 @@ static const Supervise__Container *find_in_task(const Supervise__Spec *spec, con
     return find(prepared->containers, prepared->n_containers, name);
 }
 
-static int complain(const char *what, int code)
+static int fail(const char *message, int code)
 {
-    fprintf(stderr, "%s\n", what);
+    fprintf(stderr, "%s\n", message);
     return code;
 }
 
-static int enter(const char *term, char **words, size_t count)
+static int enter(const char *term, char **args, size_t count)
 {
     const Supervise__Container *container;
     Supervise__Spec *spec;
     char *failed;
 
     if (task_dir_read_spec(".", &spec) != 0)
-        return complain("the task is over", EXIT_NOTHING);
-    container = find_in_task(spec, words[0]);
+        return fail("the task has stopped", EXIT_NO_CONTAINER);
+    container = find_in_task(spec, args[0]);
     if (!container)
-        return complain("the container is not there yet", EXIT_NOTHING);
-    failed = shim_become(spec, container, words + 1, count - 1, term);
-    return complain(failed, EXIT_NOT_STARTED);
+        return fail("the container does not exist yet", EXIT_NO_CONTAINER);
+    failed = shim_exec_in_place(spec, container, args + 1, count - 1, term);
+    return fail(failed, EXIT_NOT_STARTED);
 }
 
 int enter_main(int argc, char **argv)
@@ -68,7 +68,7 @@ int enter_main(int argc, char **argv)
         return 2;
     }
     if (term && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
-        return complain(strerror(errno), EXIT_NOT_STARTED);
+        return fail(strerror(errno), EXIT_NOT_STARTED);
     prctl(PR_SET_PDEATHSIG, SIGHUP);
     return enter(term, argv + first, (size_t)(argc - first));
 }

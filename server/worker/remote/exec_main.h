@@ -1,9 +1,9 @@
 /*
- * `cais enter [--tty TERM] CONTAINER COMMAND …`: executes a command in the surroundings of a
- * container of the task in the working directory.
+ * `cais enter [--tty TERM] CONTAINER COMMAND …` executes a command in the context of a container of
+ * the task in the working directory.
  *
- * `cais beside` starts it for an operator (beside.h), and also has to end it: it is no child of the
- * task's supervisor.
+ * The exec process starts it for an operator (exec_process.h) and must also stop it, because it is
+ * not a child of the task's supervisor.
  */
 #pragma once
 

@@ -1,8 +1,8 @@
 /*
- * Answers what operators ask about this worker's tasks: `cais logs`, `cais exec` and `cais workers
- * check` (proto/ask.proto). A call to the leader waits for questions, apart from the worker's
- * session; each question opens a remote session with an answerer of its own. Failures here do not
- * affect tasks.
+ * Serves operators' requests about this worker's tasks: `cais logs`, `cais exec` and `cais workers
+ * check` (proto/ask.proto). A long-poll call to the leader, separate from the worker's session,
+ * waits for requests. Each request opens a remote session with its own handler. Failures here do
+ * not affect tasks.
  */
 #pragma once
 
@@ -17,32 +17,33 @@ struct remote_listener;
 struct oci_choice;
 
 struct remote_listener_config {
-    struct manager_link *link; /* Borrowed until remote_listener_close(), like the next ones. */
-    const char *dir;           /* The worker's, absolute. */
+    struct manager_link *link; /* All fields are borrowed until remote_listener_close(). */
+    const char *dir;           /* Absolute path of the worker's directory. */
     const Worker__RegisterRequest *identity;
     const struct oci_choice *choice; /* NULL: tasks are plain processes. */
 };
 
-/* Gives. */
+/* The caller closes the result. */
 struct remote_listener *remote_listener_new(uv_loop_t *loop,
                                             const struct remote_listener_config *config);
 
 /* Call each turn; starts listening once the worker is registered with a leader. */
-void remote_listener_turn(struct remote_listener *asked, bool is_registered);
+void remote_listener_turn(struct remote_listener *listener, bool is_registered);
 
-/* Takes asked; freed by a later iteration of the loop. Breaks all sessions; operators may resume
- * them. NULL is fine. */
-void remote_listener_close(struct remote_listener *asked);
+/* Close `listener`, which a later loop iteration frees. Breaks all sessions; operators may resume
+ * them. Accepts NULL. */
+void remote_listener_close(struct remote_listener *listener);
 
-/* ---- answerers: each takes the session */
+/* ---- request handlers: each takes ownership of the session */
 
 /* Send the logs of tasks (remote_logs.c). */
-void answer_logs(uv_loop_t *loop, const char *dir, const Ask__Question *question,
-                 struct remote_session *remote);
+void remote_handle_logs(uv_loop_t *loop, const char *dir, const Ask__Question *request,
+                        struct remote_session *remote);
 
-/* Connect the operator to a command beside a container (remote_exec.c). */
-void answer_exec(uv_loop_t *loop, const char *dir, const Ask__Question *question,
-                 struct remote_session *remote);
+/* Connect the operator to a command that runs alongside a container (remote_exec.c). */
+void remote_handle_exec(uv_loop_t *loop, const char *dir, const Ask__Question *request,
+                        struct remote_session *remote);
 
-/* Send the result of check_machine() (remote_check.c). oci: as in there. */
-void answer_check(uv_loop_t *loop, const char *dir, const char *oci, struct remote_session *remote);
+/* Send the result of check_machine(), which receives `oci` (remote_check.c). */
+void remote_handle_check(uv_loop_t *loop, const char *dir, const char *oci,
+                         struct remote_session *remote);

@@ -1,4 +1,4 @@
-/* Answers `check`: tests the machine in a thread of the loop's pool. */
+/* Handles `check` requests by testing the host in the loop's thread pool. */
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
@@ -6,78 +6,80 @@
 #include "server/worker/check.h"
 #include "server/worker/remote/remote.h"
 
-struct checking {
+struct check_job {
     uv_work_t work;
-    struct remote_session *remote; /* NULL: the operator has gone. */
+    struct remote_session *remote; /* NULL: the operator has disconnected. */
     char *dir, *oci;
     struct buffer lines;
     bool works;
-    bool is_done; /* The test has ended. */
-    bool is_told;
+    bool is_done; /* The test has finished. */
+    bool is_sent;
 };
 
-static void release(struct checking *checking)
+static void free_if_idle(struct check_job *check_job)
 {
-    if (checking->remote || !checking->is_done)
+    if (check_job->remote || !check_job->is_done)
         return;
-    buffer_fini(&checking->lines);
-    free(checking->dir);
-    free(checking->oci);
-    free(checking);
+    buffer_fini(&check_job->lines);
+    free(check_job->dir);
+    free(check_job->oci);
+    free(check_job);
 }
 
-static void look(uv_work_t *work)
+static void run_check(uv_work_t *work)
 {
-    struct checking *checking = work->data;
+    struct check_job *check_job = work->data;
 
-    checking->works = check_machine(
-        &(struct check_config){.dir = checking->dir, .oci = checking->oci}, &checking->lines);
+    check_job->works = check_machine(
+        &(struct check_config){.dir = check_job->dir, .oci = check_job->oci}, &check_job->lines);
 }
 
-static void tell(void *context)
+static void send_result(void *context)
 {
-    struct checking *checking = context;
+    struct check_job *check_job = context;
     Ask__Frame frame = ASK__FRAME__INIT;
     Ask__Output output = ASK__OUTPUT__INIT;
 
-    if (!checking->is_done || checking->is_told)
+    if (!check_job->is_done || check_job->is_sent)
         return;
-    checking->is_told = true;
-    output.data = (ProtobufCBinaryData){checking->lines.len, checking->lines.base};
+    check_job->is_sent = true;
+    output.data = (ProtobufCBinaryData){check_job->lines.len, check_job->lines.base};
     frame.body_case = ASK__FRAME__BODY_OUTPUT;
     frame.output = &output;
-    remote_session_say(checking->remote, &frame);
-    remote_session_end(checking->remote, "", checking->works ? 0 : 1);
+    remote_session_send(check_job->remote, &frame);
+    remote_session_end(check_job->remote, "", check_job->works ? 0 : 1);
 }
 
-static void looked(uv_work_t *work, int status)
+static void on_check_done(uv_work_t *work, int status)
 {
-    struct checking *checking = work->data;
+    struct check_job *check_job = work->data;
 
     (void)status;
-    checking->is_done = true;
-    if (checking->remote)
-        tell(checking);
-    release(checking);
+    check_job->is_done = true;
+    if (check_job->remote)
+        send_result(check_job);
+    free_if_idle(check_job);
 }
 
-static void over(void *context)
+static void on_closed(void *context)
 {
-    struct checking *checking = context;
+    struct check_job *check_job = context;
 
-    checking->remote = NULL;
-    release(checking);
+    check_job->remote = NULL;
+    free_if_idle(check_job);
 }
 
-void answer_check(uv_loop_t *loop, const char *dir, const char *oci, struct remote_session *remote)
+void remote_handle_check(uv_loop_t *loop, const char *dir, const char *oci,
+                         struct remote_session *remote)
 {
-    struct checking *checking = mem_new(struct checking);
-    const struct remote_session_user user = {.may_say = tell, .over = over, .context = checking};
+    struct check_job *check_job = mem_new(struct check_job);
+    const struct remote_session_callbacks callbacks = {
+        .on_ready = send_result, .on_closed = on_closed, .context = check_job};
 
-    checking->work.data = checking;
-    checking->remote = remote;
-    checking->dir = mem_string(dir);
-    checking->oci = oci ? mem_string(oci) : NULL;
-    must_succeed(uv_queue_work(loop, &checking->work, look, looked));
-    remote_session_use(remote, &user);
+    check_job->work.data = check_job;
+    check_job->remote = remote;
+    check_job->dir = mem_string(dir);
+    check_job->oci = oci ? mem_string(oci) : NULL;
+    must_succeed(uv_queue_work(loop, &check_job->work, run_check, on_check_done));
+    remote_session_start(remote, &callbacks);
 }

@@ -1,6 +1,7 @@
 /*
- * Answers `exec`: passes frames between the operator and `cais beside` (beside.h). If the
- * connection to either breaks, `cais beside` waits for the operator.
+ * Handles `exec` requests by relaying frames between the operator and the exec process
+ * (exec_process.h). If either connection breaks, the exec process waits for the operator to
+ * reconnect.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -14,57 +15,58 @@
 #include "server/worker/remote/remote.h"
 #include "server/worker/runtime/task_dir.h"
 
-enum { ROOM_BYTES = 64 << 10 };
+enum { READ_BUFFER_BYTES = 64 << 10 };
 
-struct passing {
-    struct remote_session *remote; /* NULL: the session is over. */
+struct relay {
+    struct remote_session *remote; /* NULL: the session is closed. */
     uv_pipe_t pipe;
     uv_shutdown_t end;
     struct frame_reader reader;
-    uint32_t said; /* Frames passed to the operator. */
-    bool is_told;  /* The last frame was passed. */
-    char *problem; /* Why there is no command. */
-    char room[ROOM_BYTES];
+    uint32_t sent_count; /* Frames relayed to the operator. */
+    bool is_end_sent;    /* The last frame was relayed. */
+    char *problem;       /* Why the command could not be started or reached. */
+    char read_buffer[READ_BUFFER_BYTES];
 };
 
-static void gone(uv_handle_t *handle)
+static void on_pipe_closed(uv_handle_t *handle)
 {
-    struct passing *passing = handle->data;
+    struct relay *relay = handle->data;
 
-    frame_reader_fini(&passing->reader);
-    free(passing->problem);
-    free(passing);
+    frame_reader_fini(&relay->reader);
+    free(relay->problem);
+    free(relay);
 }
 
 /* ---- to the command */
 
-struct sending {
+struct write_request {
     uv_write_t write;
     struct buffer packed;
 };
 
-static void sent(uv_write_t *write, int status)
+static void on_write_done(uv_write_t *write, int status)
 {
-    struct sending *sending = (struct sending *)write;
+    struct write_request *write_request = (struct write_request *)write;
 
     (void)status;
-    buffer_fini(&sending->packed);
-    free(sending);
+    buffer_fini(&write_request->packed);
+    free(write_request);
 }
 
-static void send_frame(struct passing *passing, const Ask__Frame *frame)
+static void send_frame(struct relay *relay, const Ask__Frame *frame)
 {
-    struct sending *sending = mem_new(struct sending);
+    struct write_request *write_request = mem_new(struct write_request);
     uv_buf_t buf;
 
-    ask__frame__pack(frame, frame_open(&sending->packed, ask__frame__get_packed_size(frame)));
-    buf = uv_buf_init((char *)sending->packed.base, (unsigned)sending->packed.len);
-    if (uv_write(&sending->write, (uv_stream_t *)&passing->pipe, &buf, 1, sent) < 0)
-        sent(&sending->write, 0);
+    ask__frame__pack(frame, frame_open(&write_request->packed, ask__frame__get_packed_size(frame)));
+    buf = uv_buf_init((char *)write_request->packed.base, (unsigned)write_request->packed.len);
+    if (uv_write(&write_request->write, (uv_stream_t *)&relay->pipe, &buf, 1, on_write_done) < 0)
+        on_write_done(&write_request->write, 0);
 }
 
-/* Frames of the other kinds would pass for ours, and may grow beyond the limit when packed anew. */
-static void heard(void *context, const Ask__Frame *frame)
+/* Relay only these kinds of frames. Others would be mistaken for the agent's own, and may exceed
+ * the size limit when repacked. */
+static void on_frame(void *context, const Ask__Frame *frame)
 {
     if (frame->body_case == ASK__FRAME__BODY_INPUT || frame->body_case == ASK__FRAME__BODY_SIZE ||
         frame->body_case == ASK__FRAME__BODY_SIGNAL)
@@ -73,166 +75,166 @@ static void heard(void *context, const Ask__Frame *frame)
 
 /* ---- to the operator */
 
-static void tell_end(struct passing *passing, const char *problem, int code)
+static void send_end(struct relay *relay, const char *problem, int code)
 {
-    if (passing->remote && !passing->is_told)
-        remote_session_end(passing->remote, problem, code);
-    passing->is_told = true;
+    if (relay->remote && !relay->is_end_sent)
+        remote_session_end(relay->remote, problem, code);
+    relay->is_end_sent = true;
 }
 
-static void may_say(void *context)
+static void on_ready(void *context)
 {
-    struct passing *passing = context;
+    struct relay *relay = context;
     Ask__Frame frame = ASK__FRAME__INIT;
 
-    if (passing->problem) {
-        tell_end(passing, passing->problem, 1);
+    if (relay->problem) {
+        send_end(relay, relay->problem, 1);
         return;
     }
     frame.body_case = ASK__FRAME__BODY_TAKEN;
-    frame.taken = passing->said;
-    send_frame(passing, &frame);
+    frame.taken = relay->sent_count;
+    send_frame(relay, &frame);
 }
 
-static void write_output(struct passing *passing, const Ask__Frame *frame)
+static void write_output(struct relay *relay, const Ask__Frame *frame)
 {
-    passing->said++;
+    relay->sent_count++;
     if (frame->body_case == ASK__FRAME__BODY_END)
-        tell_end(passing, frame->end->problem, (int)frame->end->code);
-    else if (passing->remote && !passing->is_told)
-        remote_session_say(passing->remote, frame);
+        send_end(relay, frame->end->problem, (int)frame->end->code);
+    else if (relay->remote && !relay->is_end_sent)
+        remote_session_send(relay->remote, frame);
 }
 
-static void received(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
-    struct passing *passing = stream->data;
+    struct relay *relay = stream->data;
     struct bytes message;
 
     if (n < 0)
-        tell_end(passing, "the command is over, and nobody knows what it came to", 1);
+        send_end(relay, "the command has ended, and its exit status is unknown", 1);
     if (n <= 0)
         return;
-    frame_feed(&passing->reader, (struct bytes){buf->base, (size_t)n});
-    while (frame_next(&passing->reader, &message) == 0) {
+    frame_feed(&relay->reader, (struct bytes){buf->base, (size_t)n});
+    while (frame_next(&relay->reader, &message) == 0) {
         Ask__Frame *frame = ask__frame__unpack(&unpacking, message.len, message.base);
 
         if (!frame)
             continue;
-        write_output(passing, frame);
+        write_output(relay, frame);
         ask__frame__free_unpacked(frame, NULL);
     }
 }
 
-static void give_room(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
 {
-    struct passing *passing = handle->data;
+    struct relay *relay = handle->data;
 
     (void)suggested;
-    *out = uv_buf_init(passing->room, sizeof passing->room);
+    *out = uv_buf_init(relay->read_buffer, sizeof relay->read_buffer);
 }
 
-/* ---- the end */
+/* ---- shutdown */
 
-static void has_left(uv_shutdown_t *end, int status)
+static void on_shutdown_done(uv_shutdown_t *end, int status)
 {
     (void)status;
-    uv_close((uv_handle_t *)&((struct passing *)end->data)->pipe, gone);
+    uv_close((uv_handle_t *)&((struct relay *)end->data)->pipe, on_pipe_closed);
 }
 
-/* If the operator left, tell `cais beside` so, behind all his input. */
-static void over(void *context)
+/* If the operator left, notify the exec process after all remaining input. */
+static void on_closed(void *context)
 {
-    struct passing *passing = context;
+    struct relay *relay = context;
     Ask__Frame frame = ASK__FRAME__INIT;
     Ask__End end = ASK__END__INIT;
-    bool is_lost = remote_session_is_lost(steal(passing->remote));
+    bool is_lost = remote_session_is_lost(steal(relay->remote));
 
     frame.body_case = ASK__FRAME__BODY_END;
     frame.end = &end;
-    passing->end.data = passing;
-    if (!is_lost && !passing->problem)
-        send_frame(passing, &frame);
-    if (is_lost || uv_shutdown(&passing->end, (uv_stream_t *)&passing->pipe, has_left) < 0)
-        uv_close((uv_handle_t *)&passing->pipe, gone);
+    relay->end.data = relay;
+    if (!is_lost && !relay->problem)
+        send_frame(relay, &frame);
+    if (is_lost || uv_shutdown(&relay->end, (uv_stream_t *)&relay->pipe, on_shutdown_done) < 0)
+        uv_close((uv_handle_t *)&relay->pipe, on_pipe_closed);
 }
 
-/* ---- starting or finding `cais beside` */
+/* ---- starting or finding the exec process */
 
-static void has_begun(uv_process_t *process, int64_t status, int number)
+static void on_launcher_exit(uv_process_t *process, int64_t status, int number)
 {
     (void)status;
     (void)number;
     uv_close((uv_handle_t *)process, (uv_close_cb)free);
 }
 
-static int begin(struct passing *passing, const char *path, const char *task)
+static int spawn_exec_process(struct relay *relay, const char *path, const char *task)
 {
     uv_process_t *process = mem_new(uv_process_t);
     uv_stdio_container_t stdin_pipe = {
         .flags = UV_CREATE_PIPE | UV_READABLE_PIPE | UV_WRITABLE_PIPE,
-        .data.stream = (uv_stream_t *)&passing->pipe,
+        .data.stream = (uv_stream_t *)&relay->pipe,
     };
-    char *words[] = {"cais", "beside", (char *)(uintptr_t)task, NULL};
+    char *args[] = {"cais", "beside", (char *)(uintptr_t)task, NULL};
     const uv_process_options_t options = {
         .file = "/proc/self/exe",
-        .args = words,
-        .exit_cb = has_begun,
+        .args = args,
+        .exit_cb = on_launcher_exit,
         .cwd = path,
         .stdio = &stdin_pipe,
         .stdio_count = 1,
     };
-    int r = uv_spawn(passing->pipe.loop, process, &options);
+    int r = uv_spawn(relay->pipe.loop, process, &options);
 
     if (r < 0)
         uv_close((uv_handle_t *)process, (uv_close_cb)free);
     return r;
 }
 
-static int reach(struct passing *passing, const char *path, const char *session)
+static int connect_exec_process(struct relay *relay, const char *path, const char *session)
 {
-    scope(text_free) char *name = beside_socket(session);
+    scope(text_free) char *name = exec_process_socket_name(session);
     int fd;
     int r = name ? local_dial(path, name, &fd) : -ENOENT;
 
     if (r == 0)
-        must_succeed(uv_pipe_open(&passing->pipe, fd));
+        must_succeed(uv_pipe_open(&relay->pipe, fd));
     return r;
 }
 
-/* Start the command, or connect to the one of a resumed session. Returns NULL, or gives what
- * failed. */
-static char *find_command(struct passing *passing, const char *dir, const Ask__Question *question)
+/* Start the command, or connect to that of a resumed session. Return NULL, or an error message that
+ * the caller frees. */
+static char *find_command(struct relay *relay, const char *dir, const Ask__Question *request)
 {
-    scope(text_free) char *path = task_dir_path(dir, question->task);
+    scope(text_free) char *path = task_dir_path(dir, request->task);
     int r;
 
-    if (question->exec->resume)
-        return reach(passing, path, question->exec->session) == 0
+    if (request->exec->resume)
+        return connect_exec_process(relay, path, request->exec->session) == 0
                    ? NULL
-                   : mem_string("the command is over: its task has ended, or nobody came back to "
-                                "it in time");
-    if (task_dir_holder(path) == 0)
-        return mem_format("task %s does not run", question->task);
-    r = begin(passing, path, question->task);
+                   : mem_string("the command has ended: its task stopped, or the session was not "
+                                "resumed in time");
+    if (task_dir_lock_holder(path) == 0)
+        return mem_format("task %s is not running", request->task);
+    r = spawn_exec_process(relay, path, request->task);
     return r < 0 ? mem_format("the command could not be started: %s", strerror(-r)) : NULL;
 }
 
-void answer_exec(uv_loop_t *loop, const char *dir, const Ask__Question *question,
-                 struct remote_session *remote)
+void remote_handle_exec(uv_loop_t *loop, const char *dir, const Ask__Question *request,
+                        struct remote_session *remote)
 {
-    struct passing *passing = mem_new(struct passing);
-    const struct remote_session_user user = {heard, may_say, over, passing};
+    struct relay *relay = mem_new(struct relay);
+    const struct remote_session_callbacks callbacks = {on_frame, on_ready, on_closed, relay};
     Ask__Frame frame = ASK__FRAME__INIT;
 
-    passing->remote = remote;
-    must_succeed(uv_pipe_init(loop, &passing->pipe, 0));
-    passing->pipe.data = passing;
-    passing->problem = find_command(passing, dir, question);
-    if (!passing->problem) {
+    relay->remote = remote;
+    must_succeed(uv_pipe_init(loop, &relay->pipe, 0));
+    relay->pipe.data = relay;
+    relay->problem = find_command(relay, dir, request);
+    if (!relay->problem) {
         frame.body_case = ASK__FRAME__BODY_QUESTION;
-        frame.question = (Ask__Question *)(uintptr_t)question;
-        send_frame(passing, &frame);
-        must_succeed(uv_read_start((uv_stream_t *)&passing->pipe, give_room, received));
+        frame.question = (Ask__Question *)(uintptr_t)request;
+        send_frame(relay, &frame);
+        must_succeed(uv_read_start((uv_stream_t *)&relay->pipe, on_alloc, on_read));
     }
-    remote_session_use(remote, &user);
+    remote_session_start(remote, &callbacks);
 }

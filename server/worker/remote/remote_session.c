@@ -9,33 +9,34 @@
 
 struct remote_session {
     struct remote_session_config config;
-    struct remote_session_user user;
+    struct remote_session_callbacks callbacks;
     struct frame_reader reader;
-    struct buffer up;
-    unsigned calls; /* Calls under way. */
-    bool is_saying;
-    bool is_ending; /* `up` holds the last frame. */
-    bool is_over;   /* over() was called. */
+    struct buffer outgoing;
+    unsigned calls; /* Number of calls in flight. */
+    bool is_sending;
+    bool is_ending; /* `outgoing` holds the last frame. */
+    bool is_closed; /* on_closed() was called. */
     bool is_lost;
 };
 
-static void release(struct remote_session *remote)
+static void free_if_idle(struct remote_session *remote)
 {
-    if (!remote->is_over || remote->calls > 0)
+    if (!remote->is_closed || remote->calls > 0)
         return;
-    remote->config.gone(remote->config.context);
+    remote->config.on_free(remote->config.context);
     frame_reader_fini(&remote->reader);
-    buffer_fini(&remote->up);
+    buffer_fini(&remote->outgoing);
     free(remote);
 }
 
-/* The session is freed later by release(): calls may be under way, and the caller still uses it. */
-static void end_now(struct remote_session *remote)
+/* free_if_idle() frees the session later, because calls may be in flight and the caller still uses
+ * it. */
+static void close_now(struct remote_session *remote)
 {
-    if (remote->is_over)
+    if (remote->is_closed)
         return;
-    remote->is_over = true;
-    remote->user.over(remote->user.context);
+    remote->is_closed = true;
+    remote->callbacks.on_closed(remote->callbacks.context);
 }
 
 static bool call(struct remote_session *remote, const char *path, const ProtobufCMessage *request,
@@ -49,48 +50,50 @@ static bool call(struct remote_session *remote, const char *path, const Protobuf
 
 /* ---- sending */
 
-static grpc_called_fn said;
+static grpc_called_fn on_say_done;
 
-static void say_now(struct remote_session *remote)
+static void flush_outgoing(struct remote_session *remote)
 {
     Worker__SayRequest request = WORKER__SAY_REQUEST__INIT;
 
-    if (remote->is_over || remote->is_saying || (remote->up.len == 0 && !remote->is_ending))
+    if (remote->is_closed || remote->is_sending ||
+        (remote->outgoing.len == 0 && !remote->is_ending))
         return;
     request.talk = remote->config.number;
-    request.said = (ProtobufCBinaryData){remote->up.len, remote->up.base};
+    request.said = (ProtobufCBinaryData){remote->outgoing.len, remote->outgoing.base};
     request.over = remote->is_ending;
-    /* Without a connection, the waiting Hear fails and ends the session. */
-    remote->is_saying = call(remote, "/worker.Dispatcher/Say", &request.base, said);
-    buffer_clear(&remote->up);
+    /* Without a connection, the pending Hear call fails and closes the session. */
+    remote->is_sending = call(remote, "/worker.Dispatcher/Say", &request.base, on_say_done);
+    buffer_clear(&remote->outgoing);
 }
 
-static void said(void *context, enum grpc_status status, const char *text, struct bytes reply)
+static void on_say_done(void *context, enum grpc_status status, const char *text,
+                        struct bytes reply)
 {
     struct remote_session *remote = context;
     Worker__SayResponse *response =
         status == GRPC_OK ? worker__say_response__unpack(&unpacking, reply.len, reply.base) : NULL;
     bool is_lost = !response;
-    bool over = !response || response->over || (remote->is_ending && remote->up.len == 0);
+    bool is_done = !response || response->over || (remote->is_ending && remote->outgoing.len == 0);
 
     (void)text;
     if (response)
         worker__say_response__free_unpacked(response, NULL);
-    remote->is_saying = false;
-    if (over) {
+    remote->is_sending = false;
+    if (is_done) {
         remote->is_lost = is_lost;
-        end_now(remote);
-    } else if (remote->up.len == 0)
-        remote->user.may_say(remote->user.context);
-    say_now(remote);
+        close_now(remote);
+    } else if (remote->outgoing.len == 0)
+        remote->callbacks.on_ready(remote->callbacks.context);
+    flush_outgoing(remote);
     remote->calls--;
-    release(remote);
+    free_if_idle(remote);
 }
 
-void remote_session_say(struct remote_session *remote, const Ask__Frame *frame)
+void remote_session_send(struct remote_session *remote, const Ask__Frame *frame)
 {
-    ask__frame__pack(frame, frame_open(&remote->up, ask__frame__get_packed_size(frame)));
-    say_now(remote);
+    ask__frame__pack(frame, frame_open(&remote->outgoing, ask__frame__get_packed_size(frame)));
+    flush_outgoing(remote);
 }
 
 void remote_session_end(struct remote_session *remote, const char *problem, int code)
@@ -103,45 +106,46 @@ void remote_session_end(struct remote_session *remote, const char *problem, int 
     frame.body_case = ASK__FRAME__BODY_END;
     frame.end = &end;
     remote->is_ending = true;
-    remote_session_say(remote, &frame);
+    remote_session_send(remote, &frame);
 }
 
 /* ---- receiving */
 
-static grpc_called_fn heard;
+static grpc_called_fn on_hear_done;
 
-static bool hear_now(struct remote_session *remote)
+static bool start_hear_call(struct remote_session *remote)
 {
     Worker__HearRequest request = WORKER__HEAR_REQUEST__INIT;
 
     request.talk = remote->config.number;
-    return call(remote, "/worker.Dispatcher/Hear", &request.base, heard);
+    return call(remote, "/worker.Dispatcher/Hear", &request.base, on_hear_done);
 }
 
-static void take(struct remote_session *remote, struct bytes piece)
+static void handle_input(struct remote_session *remote, struct bytes chunk)
 {
     struct bytes message;
     int r;
 
     if (remote->is_ending)
         return;
-    frame_feed(&remote->reader, piece);
+    frame_feed(&remote->reader, chunk);
     while ((r = frame_next(&remote->reader, &message)) == 0) {
         Ask__Frame *frame = ask__frame__unpack(&unpacking, message.len, message.base);
 
-        if (frame && remote->user.heard && !remote->is_over)
-            remote->user.heard(remote->user.context, frame);
+        if (frame && remote->callbacks.on_frame && !remote->is_closed)
+            remote->callbacks.on_frame(remote->callbacks.context, frame);
         if (frame)
             ask__frame__free_unpacked(frame, NULL);
     }
     if (r < 0)
-        remote_session_end(remote, "a frame of the client is too long", 1);
+        remote_session_end(remote, "a frame from the client is too long", 1);
 }
 
-/* One Hear call is always waiting: if it ends, the worker learns that the operator has gone, and by
- * its presence the manager knows that the worker lives. A Hear that a newer one has replaced
- * returns empty, and is not repeated. */
-static void heard(void *context, enum grpc_status status, const char *text, struct bytes reply)
+/* One Hear call is always pending. When it ends, the worker learns that the operator has
+ * disconnected, and while it is pending the manager knows that the worker is alive. A Hear call
+ * that a newer one replaced returns empty and is not repeated. */
+static void on_hear_done(void *context, enum grpc_status status, const char *text,
+                         struct bytes reply)
 {
     struct remote_session *remote = context;
     Worker__HearResponse *response =
@@ -150,21 +154,21 @@ static void heard(void *context, enum grpc_status status, const char *text, stru
     (void)text;
     if (!response || response->over) {
         remote->is_lost = !response;
-        end_now(remote);
+        close_now(remote);
     } else if (response->said.len > 0) {
-        take(remote, (struct bytes){response->said.data, response->said.len});
-        if (!remote->is_over && !hear_now(remote)) {
+        handle_input(remote, (struct bytes){response->said.data, response->said.len});
+        if (!remote->is_closed && !start_hear_call(remote)) {
             remote->is_lost = true;
-            end_now(remote);
+            close_now(remote);
         }
     }
     if (response)
         worker__hear_response__free_unpacked(response, NULL);
     remote->calls--;
-    release(remote);
+    free_if_idle(remote);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct remote_session *remote_session_new(const struct remote_session_config *config)
 {
@@ -174,21 +178,22 @@ struct remote_session *remote_session_new(const struct remote_session_config *co
     return remote;
 }
 
-void remote_session_use(struct remote_session *remote, const struct remote_session_user *user)
+void remote_session_start(struct remote_session *remote,
+                          const struct remote_session_callbacks *callbacks)
 {
-    remote->user = *user;
-    if (hear_now(remote)) {
-        user->may_say(user->context);
+    remote->callbacks = *callbacks;
+    if (start_hear_call(remote)) {
+        callbacks->on_ready(callbacks->context);
         return;
     }
-    remote_session_lose(remote);
+    remote_session_abort(remote);
 }
 
-void remote_session_lose(struct remote_session *remote)
+void remote_session_abort(struct remote_session *remote)
 {
     remote->is_lost = true;
-    end_now(remote);
-    release(remote);
+    close_now(remote);
+    free_if_idle(remote);
 }
 
 bool remote_session_is_lost(const struct remote_session *remote)

@@ -1,9 +1,9 @@
 /*
  * The worker's end of a session with an operator (proto/ask.proto): frames in both directions,
- * carried by two kinds of calls to the leader.
+ * carried by the Say and Hear calls to the leader.
  *
- * Output is sent piece by piece: the user sends some frames when may_say() is called, as many as it
- * wants to keep in memory, and is called again when the operator has received them.
+ * Output is flow-controlled: in on_ready() the handler sends as many frames as it is willing to
+ * buffer, and it is called again when the operator has received them.
  */
 #pragma once
 
@@ -15,37 +15,42 @@
 
 struct remote_session;
 
-struct remote_session_user {
-    void (*heard)(void *context, const Ask__Frame *frame); /* Borrows frame. NULL: ignore input. */
-    void (*may_say)(void *context);                        /* All output was received; send more. */
-    void (*over)(
-        void *context); /* The operator has gone, or remote_session_end() is done. The last call. */
+struct remote_session_callbacks {
+    /* Borrows `frame`. NULL: ignore input. */
+    void (*on_frame)(void *context, const Ask__Frame *frame);
+    void (*on_ready)(void *context); /* All output was received; send more. */
+    /* The operator has disconnected, or remote_session_end() has completed. This is the last
+     * callback. */
+    void (*on_closed)(void *context);
     void *context;
 };
 
-/* The link is borrowed until gone(), which is called before the session is freed. */
+/* `link` is borrowed until on_free(), which is called before the session is freed. */
 struct remote_session_config {
     struct manager_link *link;
     uint64_t number;
-    void (*gone)(void *context);
+    void (*on_free)(void *context);
     void *context;
 };
 
-/* Gives. */
+/* Create a session, which frees itself after on_closed(). */
 struct remote_session *remote_session_new(const struct remote_session_config *config);
 
-/* Begin: calls may_say(), or over() if the link is broken. After over() the session frees itself,
- * and must not be used any more. */
-void remote_session_use(struct remote_session *remote, const struct remote_session_user *user);
+/* Start the session: calls on_ready(), or on_closed() if the link is broken. After on_closed() the
+ * session frees itself and must not be used. */
+void remote_session_start(struct remote_session *remote,
+                          const struct remote_session_callbacks *callbacks);
 
-void remote_session_say(struct remote_session *remote, const Ask__Frame *frame); /* Borrows. */
+/* Borrows `frame`. */
+void remote_session_send(struct remote_session *remote, const Ask__Frame *frame);
 
-/* Send the last frame. problem: why the output is incomplete, or ""; code: a command's exit status.
- * over() follows from the loop. */
+/* Send the last frame. `problem` says why the output is incomplete, or is "". `code` is a command's
+ * exit status. The loop calls on_closed() later. */
 void remote_session_end(struct remote_session *remote, const char *problem, int code);
 
-/* For over(): the connection to the operator broke, and he may resume the session. */
+/* In on_closed(), return whether the connection to the operator broke, so that the session may be
+ * resumed. */
 bool remote_session_is_lost(const struct remote_session *remote);
 
-/* The connection to the operator is broken, or will be: calls over() now. */
-void remote_session_lose(struct remote_session *remote);
+/* Treat the connection to the operator as broken, and call on_closed() now. */
+void remote_session_abort(struct remote_session *remote);

@@ -25,10 +25,10 @@ void terminal_resize(int master, uint32_t columns, uint32_t rows)
 }
 
 /* Whether this open file is the master end of a pseudoterminal, whatever path it was opened by. */
-static bool is_master(int folder, const char *name)
+static bool is_master(int dir_fd, const char *name)
 {
     char target[NAME_BYTES];
-    ssize_t len = readlinkat(folder, name, target, sizeof target);
+    ssize_t len = readlinkat(dir_fd, name, target, sizeof target);
 
     return len >= 5 && len < NAME_BYTES && memcmp(target + len - 5, "/ptmx", 5) == 0;
 }
@@ -36,14 +36,14 @@ static bool is_master(int folder, const char *name)
 void terminal_resize_inner(pid_t program, uint32_t columns, uint32_t rows)
 {
     scope(text_free) char *path = mem_format("/proc/%d/fd", (int)program);
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(directory_close) DIR *dir = opendir(path);
     scope(file_close) int process = (int)syscall(SYS_pidfd_open, program, 0);
 
-    for (const char *entry; process >= 0 && (entry = directory_read(folder));) {
+    for (const char *entry; process >= 0 && (entry = directory_read(dir));) {
         scope(file_close) int master = -1;
         long number = strtol(entry, NULL, 10); /* Names in /proc/PID/fd are numbers. */
 
-        if (number > INT_MAX || !is_master(dirfd(folder), entry))
+        if (number > INT_MAX || !is_master(dirfd(dir), entry))
             continue;
         master = (int)syscall(SYS_pidfd_getfd, process, (int)number, 0);
         if (master >= 0)

@@ -1,6 +1,7 @@
 /*
- * One GET of the managers' API, the way that tasks' requests go (metadata/api_proxy.h). After a
- * failure that may pass, such as a manager's or the store's restart, it is tried again.
+ * A single GET request to the managers' API, over the same path as tasks' requests
+ * (metadata/api_proxy.h). It is retried after transient failures, such as a restart of a manager or
+ * the object store.
  */
 #pragma once
 
@@ -14,30 +15,32 @@
 struct api_get;
 
 struct api_get_config {
-    const char *api; /* http://ADDRESS:PORT of this machine, as in struct spec_source. */
+    const char *api; /* http://ADDRESS:PORT on this host, as in struct spec_source. */
     const char *uri; /* Path and query. */
     size_t max_bytes;
-    uint64_t timeout_ms; /* For all attempts. */
+    uint64_t timeout_ms; /* Total for all attempts. */
 
-    /* It is over; called once, from the loop. problem: what went wrong, for users, or NULL. Borrows
-     * both. The request ends by itself then. */
+    /* Called once from the loop when the request finishes. `problem` is an error message for users,
+     * or NULL. Borrows `body` and `problem`. The request then frees itself. */
     void (*done)(void *context, struct bytes body, const char *problem);
     void *context;
 };
 
-/* Begin. Copies. */
+/* Start the request. Copies `config`. */
 struct api_get *api_get_start(uv_loop_t *loop, const struct api_get_config *config);
 
-/* done() is not called any more. Takes get; not from within done(), nor after it. */
+/* Cancel and free the request; done() will not be called. Must not be called from within done() or
+ * after it. */
 void api_get_cancel(struct api_get *get);
 
-enum api_get_verdict {
-    API_GET_OVER,
-    API_GET_INCOMPLETE, /* There has to be more. */
-    API_GET_AGAIN,      /* A failure that may pass. */
-    API_GET_DENIED,     /* The same, but only from a manager that is behind. */
+enum api_get_result {
+    API_GET_DONE,
+    API_GET_INCOMPLETE, /* More data is expected. */
+    API_GET_RETRY,      /* A transient failure. */
+    API_GET_DENIED,     /* Transient only if the manager is lagging. */
 };
 
-/* An answer with status and body; is_over: no more comes. Gives *out_problem if it is a failure. */
-enum api_get_verdict api_get_judge(struct buffer *answer, bool is_over, struct bytes *out_body,
-                                   char **out_problem);
+/* Evaluate the HTTP response received so far. `is_eof` means that no more will arrive. On failure
+ * the caller frees *out_problem. */
+enum api_get_result api_get_evaluate(struct buffer *response, bool is_eof, struct bytes *out_body,
+                                     char **out_problem);

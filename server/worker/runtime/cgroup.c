@@ -26,10 +26,10 @@
 #include "storage/files/file.h"
 
 enum {
-    CPU_UNITS = 1024,      /* A core. */
-    QUOTA_LEAST_US = 1000, /* The kernel takes no less. */
-    SHARES_LEAST = 2,      /* Version 1: 2..262144, 1024 the default. */
-    WEIGHT_MOST = 10000,   /* Version 2: 1..10000, 100 the default. */
+    CPU_UNITS = 1024,    /* Per core. */
+    QUOTA_MIN_US = 1000, /* The kernel's minimum. */
+    SHARES_MIN = 2,      /* Version 1: 2..262144, 1024 the default. */
+    WEIGHT_MAX = 10000,  /* Version 2: 1..10000, 100 the default. */
     LINE_BYTES = 4096,
 };
 
@@ -62,7 +62,7 @@ static FILE *open_text(const char *dir, const char *name)
     return fopen(path, "re");
 }
 
-/* The number after a word at the start of a line; 0 if there is none. */
+/* Return the number after `word` at the start of a line, or 0. */
 static uint64_t read_number(const char *dir, const char *name, const char *word)
 {
     scope(file_fclose) FILE *file = open_text(dir, name);
@@ -76,10 +76,10 @@ static uint64_t read_number(const char *dir, const char *name, const char *word)
     return value;
 }
 
-/* ---- where groups can be made */
+/* ---- finding the base group */
 
 /* Whether a comma-separated list holds a word. */
-static bool lists(const char *list, const char *word)
+static bool list_contains(const char *list, const char *word)
 {
     size_t len = strlen(word);
 
@@ -91,8 +91,8 @@ static bool lists(const char *list, const char *word)
     return false;
 }
 
-/* The group of this process: PATH of the line "N:CONTROLLERS:PATH" in /proc/self/cgroup.
- * controller: "" for v2. Gives, or NULL. */
+/* Return this process's group: PATH from the line "N:CONTROLLERS:PATH" in /proc/self/cgroup, or
+ * NULL. `controller` is "" for v2. The caller frees the result. */
 static char *own_group(const char *controller)
 {
     scope(file_fclose) FILE *file = fopen("/proc/self/cgroup", "re");
@@ -106,7 +106,7 @@ static char *own_group(const char *controller)
             continue;
         *path++ = '\0';
         path[strcspn(path, "\n")] = '\0';
-        if (*controller ? lists(list + 1, controller) : list[1] == '\0')
+        if (*controller ? list_contains(list + 1, controller) : list[1] == '\0')
             return mem_string(path);
     }
     return NULL;
@@ -137,7 +137,8 @@ static bool mount_parse(char *line, struct mount *out)
     return out->root && out->point && out->type && out->super;
 }
 
-/* Where the controller's tree is mounted, and this process's group in it. Gives both. -ENOENT. */
+/* Find the controller's mount point and this process's group in it. The caller frees both. Returns
+ * -ENOENT if it is not mounted. */
 static int find_controller(const char *controller, char **out_point, char **out_own)
 {
     scope(file_fclose) FILE *file = fopen("/proc/self/mountinfo", "re");
@@ -150,7 +151,7 @@ static int find_controller(const char *controller, char **out_point, char **out_
 
         if (!mount_parse(line, &mount))
             continue;
-        if (*controller ? strcmp(mount.type, "cgroup") || !lists(mount.super, controller)
+        if (*controller ? strcmp(mount.type, "cgroup") || !list_contains(mount.super, controller)
                         : strcmp(mount.type, "cgroup2"))
             continue;
         if (strcmp(mount.root, "/") && text_starts_with(group, mount.root))
@@ -162,8 +163,8 @@ static int find_controller(const char *controller, char **out_point, char **out_
     return err_new(-ENOENT);
 }
 
-/* Make and remove a group, since no flag tells whether that is allowed. Other threads may do the
- * same; a group that exists is left from a process that was killed. */
+/* Create and remove a group, because no flag shows whether that is allowed. Other threads may do
+ * the same; an existing group was left by a killed process. */
 static int try_base(const char *dir)
 {
     scope(text_free) char *path = mem_format("%s/cais-try-%d", dir, (int)gettid());
@@ -175,8 +176,8 @@ static int try_base(const char *dir)
     return 0;
 }
 
-/* Make the group `cais` and give it as many cpu shares as the machine has cores: within it, tasks
- * share by what they reserve. Replaces *dir by the group's path. */
+/* Create the group `cais` with CPU shares for all of the host's cores; within it, tasks share in
+ * proportion to their reservations. Replaces *dir with the group's path. */
 static int make_top(char **dir)
 {
     char *top = mem_format("%s" TOP, *dir);
@@ -225,34 +226,34 @@ static bool is_alone_in(const char *dir)
 }
 
 /* Enable the cpu and memory controllers for this group's children. */
-static int divide(const char *dir)
+static int enable_controllers(const char *dir)
 {
-    scope(text_free) char *aside = mem_format("%s/cais-agent", dir);
+    scope(text_free) char *agent_group = mem_format("%s/cais-agent", dir);
     int r = write_text(dir, "cgroup.subtree_control", "+cpu +memory");
 
     if (r != -EBUSY || !is_alone_in(dir))
         return r < 0 ? err_up(r) : 0;
-    if (mkdir(aside, 0755) < 0 && errno != EEXIST)
+    if (mkdir(agent_group, 0755) < 0 && errno != EEXIST)
         return err_new(-errno);
-    r = cgroup_join(aside);
+    r = cgroup_join(agent_group);
     if (r < 0)
         return err_up(r);
     return err_up(write_text(dir, "cgroup.subtree_control", "+cpu +memory"));
 }
 
-/* Make the group `cais` at the tree's root. As it passes controllers on to its children, the root
- * has to keep them: otherwise systemd, at each daemon-reload, disables those that it does not
- * use. */
+/* Create the group `cais` at the root of the tree. Because it enables controllers for its children,
+ * the root must keep them; otherwise each systemd daemon-reload disables those that systemd does
+ * not use. */
 static int find_top(const char *point, char **out)
 {
     scope(text_free) char *dir = mem_format("%s" TOP, point);
-    int r = divide(point);
+    int r = enable_controllers(point);
 
     if (r < 0)
         return err_up(r);
     if (mkdir(dir, 0755) < 0 && errno != EEXIST)
         return err_new(-errno);
-    r = divide(dir);
+    r = enable_controllers(dir);
     if (r == 0)
         *out = steal(dir);
     return err_up(r);
@@ -270,7 +271,7 @@ static int find_version_2(struct cgroup_base *out)
     r = find_top(point, &chosen);
     if (r < 0) {
         chosen = steal(own);
-        r = divide(chosen);
+        r = enable_controllers(chosen);
     }
     if (r == 0)
         r = try_base(chosen);
@@ -312,21 +313,21 @@ int64_t cgroup_quota_us(uint32_t cpu)
 {
     int64_t quota = (int64_t)cpu * CGROUP_PERIOD_US / CPU_UNITS;
 
-    return quota < QUOTA_LEAST_US ? QUOTA_LEAST_US : quota;
+    return quota < QUOTA_MIN_US ? QUOTA_MIN_US : quota;
 }
 
 static int limit_version_2(const char *dir, const struct cgroup_limits *limits)
 {
-    uint32_t weight = limits->cpu_weight * 100 / CPU_UNITS; /* 1,024 cpu units are weight 100. */
+    uint32_t weight = limits->cpu_weight * 100 / CPU_UNITS; /* 1,024 CPU units are weight 100. */
     int r = 0;
 
     if (limits->cpu)
         r = write_text(dir, "cpu.max", "%ld %d", cgroup_quota_us(limits->cpu), CGROUP_PERIOD_US);
     if (r == 0 && limits->cpu_weight)
         r = write_text(dir, "cpu.weight", "%u",
-                       weight < 1             ? 1
-                       : weight > WEIGHT_MOST ? WEIGHT_MOST
-                                              : weight);
+                       weight < 1            ? 1
+                       : weight > WEIGHT_MAX ? WEIGHT_MAX
+                                             : weight);
     if (r == 0 && limits->memory_bytes)
         r = write_text(dir, "memory.max", "%lu", limits->memory_bytes);
     return err_up(r);
@@ -340,7 +341,7 @@ static int limit_version_1(const char *cpu, const char *memory, const struct cgr
         r = write_text(cpu, "cpu.cfs_quota_us", "%ld", cgroup_quota_us(limits->cpu));
     if (r == 0 && limits->cpu_weight)
         r = write_text(cpu, "cpu.shares", "%u",
-                       limits->cpu_weight < SHARES_LEAST ? SHARES_LEAST : limits->cpu_weight);
+                       limits->cpu_weight < SHARES_MIN ? SHARES_MIN : limits->cpu_weight);
     if (r == 0 && limits->memory_bytes)
         r = write_text(memory, "memory.limit_in_bytes", "%lu", limits->memory_bytes);
     return err_up(r);
@@ -360,9 +361,9 @@ static int make_dirs(const struct cgroup_base *base, const char *task_id, char *
     return 0;
 }
 
-int cgroup_make(const struct cgroup_base *base, const char *task_id,
-                const struct cgroup_limits *limits, char *out_dirs[CGROUP_DIRS_MAX],
-                size_t *out_count)
+int cgroup_create(const struct cgroup_base *base, const char *task_id,
+                  const struct cgroup_limits *limits, char *out_dirs[CGROUP_DIRS_MAX],
+                  size_t *out_count)
 {
     char *dirs[CGROUP_DIRS_MAX] = {0};
     int r;
@@ -385,8 +386,8 @@ int cgroup_make(const struct cgroup_base *base, const char *task_id,
     return 0;
 }
 
-/* To move another process, the kernel waits some ten milliseconds until no process forks or ends; a
- * single thread that moves itself need not wait. v1 has the file `tasks` for that. */
+/* To move another process, the kernel waits about ten milliseconds until no process forks or exits.
+ * A single thread that moves itself need not wait; v1 has the file `tasks` for that. */
 int cgroup_join(const char *dir)
 {
     int r = write_text(dir, "tasks", "0");
@@ -394,8 +395,8 @@ int cgroup_join(const char *dir)
     return err_up(r == -ENOENT ? write_text(dir, "cgroup.procs", "0") : r);
 }
 
-/* A bare system call, since the C library's fork() cannot choose the group. What fork() does
- * besides matters to threads alone. */
+/* Uses a raw system call because libc's fork() cannot choose the group. The extra work of fork()
+ * only matters with threads. */
 pid_t cgroup_fork_into(int dir_fd)
 {
     struct clone_args args = {
@@ -428,8 +429,8 @@ uint64_t cgroup_oom_kills(const char *dir)
            read_number(dir, "memory.oom_control", "oom_kill");
 }
 
-/* No process joins a task's group from outside, so its members belong to the task. Between reading
- * the list and opening the pidfd a pid may have been reused: so the list is read again. */
+/* No outside process joins a task's group, so all members belong to the task. The pid may have been
+ * reused between reading the list and opening the pidfd, so read the list again. */
 static bool is_member(const char *dir, long pid)
 {
     scope(file_fclose) FILE *file = open_text(dir, "cgroup.procs");
@@ -443,17 +444,17 @@ static bool is_member(const char *dir, long pid)
 
 size_t cgroup_kill(const char *dir)
 {
-    return cgroup_kill_but(dir, 0);
+    return cgroup_kill_except(dir, 0);
 }
 
-size_t cgroup_kill_but(const char *dir, pid_t but)
+size_t cgroup_kill_except(const char *dir, pid_t spared_pid)
 {
     scope(file_fclose) FILE *file = open_text(dir, "cgroup.procs");
     size_t count = 0;
     long pid;
 
     while (file && fscanf(file, "%ld", &pid) == 1) {
-        scope(file_close) int fd = pid == but ? -1 : pidfd_open((pid_t)pid, 0);
+        scope(file_close) int fd = pid == spared_pid ? -1 : pidfd_open((pid_t)pid, 0);
 
         if (fd >= 0 && is_member(dir, pid) && pidfd_send_signal(fd, SIGKILL, NULL, 0) == 0)
             count++;
@@ -469,7 +470,7 @@ static bool is_old(int base_fd, const char *name, uint64_t older_than_s)
            time(NULL) >= st.st_ctim.tv_sec + (time_t)older_than_s;
 }
 
-/* Groups of real containers have children, and exist below other controllers, too. */
+/* Groups of OCI containers have children, and also exist under other controllers. */
 static int remove_stale(const struct cgroup_base *base, const char *dir, const char *name)
 {
     scope(text_free) char *group = mem_format("%s/%s", base->path ? base->path : dir, name);
@@ -482,11 +483,11 @@ size_t cgroup_sweep(const struct cgroup_base *base, uint64_t older_than_s)
     size_t count = 0;
 
     for (size_t i = 0; i < base->dir_count; i++) {
-        scope(directory_close) DIR *folder = opendir(base->dirs[i]);
+        scope(directory_close) DIR *entries = opendir(base->dirs[i]);
 
-        for (const char *entry; (entry = directory_read(folder));)
+        for (const char *entry; (entry = directory_read(entries));)
             if (text_starts_with(entry, "cais-") && id_is_valid(entry + 5) &&
-                is_old(dirfd(folder), entry, older_than_s) &&
+                is_old(dirfd(entries), entry, older_than_s) &&
                 remove_stale(base, base->dirs[i], entry) == 0)
                 count++;
     }

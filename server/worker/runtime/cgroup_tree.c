@@ -12,7 +12,7 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-enum { DEPTH_MAX = 32 }; /* Containers may make groups within their own. */
+enum { DEPTH_MAX = 32 }; /* Containers may create groups within their own. */
 
 struct walk {
     /* Called for each group after its children. */
@@ -24,10 +24,10 @@ struct walk {
 
 static void visit_below(struct walk *walk, const char *dir, int depth)
 {
-    scope(directory_close) DIR *folder = opendir(dir);
+    scope(directory_close) DIR *entries = opendir(dir);
     struct dirent *entry;
 
-    while (folder && depth > 0 && (entry = readdir(folder))) {
+    while (entries && depth > 0 && (entry = readdir(entries))) {
         scope(text_free) char *inner = NULL;
 
         if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
@@ -35,12 +35,12 @@ static void visit_below(struct walk *walk, const char *dir, int depth)
         inner = mem_format("%s/%s", dir, entry->d_name);
         visit_below(walk, inner, depth - 1);
     }
-    if (folder)
+    if (entries)
         walk->visit(walk, dir);
 }
 
-/* Refuse "" and "/": they are the root of all groups, with every process of the machine. */
-static bool is_of_a_task(const char *path)
+/* Reject "" and "/", which name the root group with every process on the host. */
+static bool is_task_path(const char *path)
 {
     return path[0] == '/' && path[strspn(path, "/")] != '\0';
 }
@@ -50,7 +50,7 @@ static void visit_all(struct walk *walk, const char *path)
     scope(file_fclose) FILE *mounts = NULL;
     struct mntent *mount;
 
-    if (!is_of_a_task(path))
+    if (!is_task_path(path))
         return;
     mounts = setmntent("/proc/self/mounts", "re");
     while (mounts && (mount = getmntent(mounts))) {

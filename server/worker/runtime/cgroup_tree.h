@@ -1,18 +1,17 @@
 /*
- * The control groups of a task with real containers: the same path below the mount point of every
- * controller, with child groups that the OCI runtime and the containers have made.
+ * The control groups of a task with OCI containers: the same path below every controller's mount
+ * point, with child groups created by the OCI runtime and the containers.
  */
 #pragma once
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* SIGKILL to all processes in these groups. Returns how many there were: call it until that is
- * 0. */
+/* Send SIGKILL to all processes in these groups. Returns their number; repeat until it is 0. */
 size_t cgroup_tree_kill(const char *path);
 
-/* At least how many processes of these groups the kernel killed at a memory limit. */
+/* Return a lower bound on the number of OOM kills in these groups. */
 uint64_t cgroup_tree_oom_kills(const char *path);
 
-/* Remove the groups, children first. -EBUSY: one has processes. Fine if there are none. */
+/* Remove the groups, if any, children first. Returns -EBUSY if one has processes. */
 int cgroup_tree_remove(const char *path);

@@ -17,7 +17,7 @@ enum { RETRY_FIRST_MS = 1000, RETRY_MAX_MS = 10 * 60 * 1000 };
 
 struct ids {
     char **list;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 struct task_cleanup {
@@ -25,8 +25,9 @@ struct task_cleanup {
     char *dir;
     uint64_t ended_bytes;
     struct ids waiting;
-    struct ids under_way; /* For the thread, while it runs. It leaves those that have failed. */
-    struct ids failed;    /* They wait for the timer. */
+    /* Owned by the thread while it runs. Afterwards holds the ids that failed. */
+    struct ids in_progress;
+    struct ids failed; /* Waiting for the retry timer. */
     uv_work_t work;
     uv_timer_t timer;
     uint64_t retry_ms;
@@ -41,12 +42,12 @@ static void ids_fini(struct ids *ids)
     *ids = (struct ids){0};
 }
 
-/* Takes id. */
+/* Takes ownership of `id`. */
 static void ids_add(struct ids *ids, char *id)
 {
-    if (ids->count == ids->room) {
-        ids->room = ids->room ? 2 * ids->room : 16;
-        ids->list = mem_resize(ids->list, ids->room, sizeof *ids->list);
+    if (ids->count == ids->capacity) {
+        ids->capacity = ids->capacity ? 2 * ids->capacity : 16;
+        ids->list = mem_resize(ids->list, ids->capacity, sizeof *ids->list);
     }
     ids->list[ids->count++] = id;
 }
@@ -58,30 +59,30 @@ static void ids_move(struct ids *from, struct ids *to)
     ids_fini(from);
 }
 
-static void retire_free(struct task_cleanup *retire)
+static void cleanup_free(struct task_cleanup *cleanup)
 {
-    ids_fini(&retire->waiting);
-    ids_fini(&retire->failed);
-    free(retire->dir);
-    free(retire);
+    ids_fini(&cleanup->waiting);
+    ids_fini(&cleanup->failed);
+    free(cleanup->dir);
+    free(cleanup);
 }
 
 struct task_cleanup *task_cleanup_open(uv_loop_t *loop, const char *dir, uint64_t ended_bytes)
 {
-    struct task_cleanup *retire = mem_new(struct task_cleanup);
+    struct task_cleanup *cleanup = mem_new(struct task_cleanup);
 
-    retire->loop = loop;
-    retire->dir = mem_string(dir);
-    retire->ended_bytes = ended_bytes;
-    retire->work.data = retire;
-    retire->retry_ms = RETRY_FIRST_MS;
-    uv_timer_init(loop, &retire->timer);
-    retire->timer.data = retire;
-    return retire;
+    cleanup->loop = loop;
+    cleanup->dir = mem_string(dir);
+    cleanup->ended_bytes = ended_bytes;
+    cleanup->work.data = cleanup;
+    cleanup->retry_ms = RETRY_FIRST_MS;
+    uv_timer_init(loop, &cleanup->timer);
+    cleanup->timer.data = cleanup;
+    return cleanup;
 }
 
 /* The tasks' images may be unused now. */
-static void clear_images(const char *dir)
+static void remove_unused_images(const char *dir)
 {
     size_t count;
     int r = image_tidy(dir, &count);
@@ -92,88 +93,88 @@ static void clear_images(const char *dir)
         log_info("images.removed count=%zu", count);
 }
 
-static void clear_away(uv_work_t *work)
+static void run_batch(uv_work_t *work)
 {
-    struct task_cleanup *retire = work->data;
+    struct task_cleanup *cleanup = work->data;
     struct ids failed = {0};
     int r;
 
-    for (size_t i = 0; i < retire->under_way.count; i++) {
-        const char *id = retire->under_way.list[i];
+    for (size_t i = 0; i < cleanup->in_progress.count; i++) {
+        const char *id = cleanup->in_progress.list[i];
 
-        r = task_dir_retire(retire->dir, id);
+        r = task_dir_retire(cleanup->dir, id);
         if (r == 0)
             continue;
         log_error("task.retire_failed task=%s error=\"%s\" trace=\"%s\"", id, strerror(-r),
                   err_trace());
         ids_add(&failed, mem_string(id));
     }
-    ids_fini(&retire->under_way);
-    retire->under_way = failed;
-    r = ended_prune(retire->dir, retire->ended_bytes);
+    ids_fini(&cleanup->in_progress);
+    cleanup->in_progress = failed;
+    r = ended_prune(cleanup->dir, cleanup->ended_bytes);
     if (r < 0)
         log_error("task.prune_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
-    clear_images(retire->dir);
+    remove_unused_images(cleanup->dir);
 }
 
-static void cleared_away(uv_work_t *work, int status);
+static void on_batch_done(uv_work_t *work, int status);
 
-static void begin(struct task_cleanup *retire)
+static void start_batch(struct task_cleanup *cleanup)
 {
-    if (retire->is_busy || retire->waiting.count == 0)
+    if (cleanup->is_busy || cleanup->waiting.count == 0)
         return;
-    retire->is_busy = true;
-    retire->under_way = retire->waiting;
-    retire->waiting = (struct ids){0};
-    uv_queue_work(retire->loop, &retire->work, clear_away, cleared_away);
+    cleanup->is_busy = true;
+    cleanup->in_progress = cleanup->waiting;
+    cleanup->waiting = (struct ids){0};
+    uv_queue_work(cleanup->loop, &cleanup->work, run_batch, on_batch_done);
 }
 
 static void retry(uv_timer_t *timer)
 {
-    struct task_cleanup *retire = timer->data;
+    struct task_cleanup *cleanup = timer->data;
 
-    retire->retry_ms = retire->retry_ms < RETRY_MAX_MS / 2 ? 2 * retire->retry_ms : RETRY_MAX_MS;
-    ids_move(&retire->failed, &retire->waiting);
-    begin(retire);
+    cleanup->retry_ms = cleanup->retry_ms < RETRY_MAX_MS / 2 ? 2 * cleanup->retry_ms : RETRY_MAX_MS;
+    ids_move(&cleanup->failed, &cleanup->waiting);
+    start_batch(cleanup);
 }
 
-static void plan_retry(struct task_cleanup *retire)
+static void schedule_retry(struct task_cleanup *cleanup)
 {
-    if (retire->failed.count == 0)
-        retire->retry_ms = RETRY_FIRST_MS;
-    else if (!uv_is_active((uv_handle_t *)&retire->timer))
-        uv_timer_start(&retire->timer, retry, retire->retry_ms, 0);
+    if (cleanup->failed.count == 0)
+        cleanup->retry_ms = RETRY_FIRST_MS;
+    else if (!uv_is_active((uv_handle_t *)&cleanup->timer))
+        uv_timer_start(&cleanup->timer, retry, cleanup->retry_ms, 0);
 }
 
-static void timer_closed(uv_handle_t *timer)
+static void on_timer_closed(uv_handle_t *timer)
 {
-    retire_free(timer->data);
+    cleanup_free(timer->data);
 }
 
-static void cleared_away(uv_work_t *work, int status)
+static void on_batch_done(uv_work_t *work, int status)
 {
-    struct task_cleanup *retire = work->data;
+    struct task_cleanup *cleanup = work->data;
 
-    (void)status; /* It is never cancelled. */
-    retire->is_busy = false;
-    ids_move(&retire->under_way, &retire->failed);
-    if (retire->is_closed) {
-        uv_close((uv_handle_t *)&retire->timer, timer_closed);
+    (void)status; /* The work is never cancelled. */
+    cleanup->is_busy = false;
+    ids_move(&cleanup->in_progress, &cleanup->failed);
+    if (cleanup->is_closed) {
+        uv_close((uv_handle_t *)&cleanup->timer, on_timer_closed);
         return;
     }
-    plan_retry(retire);
-    begin(retire);
+    schedule_retry(cleanup);
+    start_batch(cleanup);
 }
 
-void task_cleanup_add(struct task_cleanup *retire, const char *task_id)
+void task_cleanup_add(struct task_cleanup *cleanup, const char *task_id)
 {
-    ids_add(&retire->waiting, mem_string(task_id));
-    begin(retire);
+    ids_add(&cleanup->waiting, mem_string(task_id));
+    start_batch(cleanup);
 }
 
-void task_cleanup_close(struct task_cleanup *retire)
+void task_cleanup_close(struct task_cleanup *cleanup)
 {
-    retire->is_closed = true;
-    if (!retire->is_busy)
-        uv_close((uv_handle_t *)&retire->timer, timer_closed);
+    cleanup->is_closed = true;
+    if (!cleanup->is_busy)
+        uv_close((uv_handle_t *)&cleanup->timer, on_timer_closed);
 }

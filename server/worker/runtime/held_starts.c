@@ -12,9 +12,9 @@
 #include "server/worker/runtime/api_get.h"
 
 enum {
-    FILE_MOST_BYTES = 256 << 10,
-    FETCH_MOST_MS = 30000, /* For all files of a task. */
-    FETCHES_MOST = 8,      /* At once: tasks need the way to the API as well. */
+    FILE_MAX_BYTES = 256 << 10,
+    FETCH_TIMEOUT_MS = 30000, /* For all files of a task. */
+    FETCHES_MAX = 8,          /* Concurrent fetches. Tasks share the same path to the API. */
 };
 
 struct held_starts {
@@ -29,15 +29,15 @@ struct held_task {
     struct held_starts *owner;
     Worker__Assignment *assignment;
     Ecs__RegisterTaskDefinitionRequest *definition;
-    Worker__Secret **secrets; /* Those of the task. */
+    Worker__Secret **secrets; /* Only this task's secrets. */
     size_t count;
-    size_t next; /* The first that was not looked at yet. */
-    uint64_t until_ms;
-    struct api_get *get; /* For the file before `next`. */
-    bool waits;          /* Others fetch theirs. */
+    size_t next; /* Index of the first secret that has not been processed. */
+    uint64_t deadline_ms;
+    struct api_get *get; /* Fetch of the file at `next` - 1. */
+    bool is_waiting;     /* Waiting for a free fetch slot. */
 };
 
-/* ---- which files */
+/* ---- selecting files */
 
 static bool names_file(const Ecs__RegisterTaskDefinitionRequest *definition, const char *arn)
 {
@@ -55,9 +55,10 @@ static bool names_file(const Ecs__RegisterTaskDefinitionRequest *definition, con
     return false;
 }
 
-/* Was it given to this task? An answer has what all its tasks need. */
-static bool is_for(const Worker__Secret *given, const Worker__Assignment *assignment,
-                   const Ecs__RegisterTaskDefinitionRequest *definition)
+/* Return whether a secret belongs to this task. A response contains the secrets of all its
+ * tasks. */
+static bool is_for_task(const Worker__Secret *given, const Worker__Assignment *assignment,
+                        const Ecs__RegisterTaskDefinitionRequest *definition)
 {
     const char *role = task_execution_role(definition, assignment->overrides);
 
@@ -65,12 +66,12 @@ static bool is_for(const Worker__Secret *given, const Worker__Assignment *assign
            (!*given->link || names_file(definition, given->value_from));
 }
 
-static bool is_to_fetch(const struct held_starts *held, const Worker__Secret *given)
+static bool needs_fetch(const struct held_starts *held, const Worker__Secret *given)
 {
-    return *given->link && !environment_file_is_kept(held->config.files, given->value_from);
+    return *given->link && !environment_file_is_local(held->config.files, given->value_from);
 }
 
-/* ---- the end */
+/* ---- finishing */
 
 static void free_task(struct held_task *task)
 {
@@ -98,22 +99,22 @@ static void start(struct held_task *task)
     free_task(task);
 }
 
-/* ---- one after the other */
+/* ---- fetching files in sequence */
 
-static void go_on(struct held_task *task);
+static void fetch_next(struct held_task *task);
 
-/* Let those that wait fetch theirs, as far as there is room. */
-static void wake(struct held_starts *held)
+/* Resume waiting tasks while fetch slots are free. */
+static void resume_waiting(struct held_starts *held)
 {
     list_each (link, &held->tasks) {
         struct held_task *task = list_entry(link, struct held_task, link);
 
-        if (task->waits && held->fetches < FETCHES_MOST)
-            go_on(task);
+        if (task->is_waiting && held->fetches < FETCHES_MAX)
+            fetch_next(task);
     }
 }
 
-static void fetched(void *context, struct bytes body, const char *problem)
+static void on_fetched(void *context, struct bytes body, const char *problem)
 {
     struct held_task *task = context;
     struct held_starts *held = task->owner;
@@ -121,46 +122,46 @@ static void fetched(void *context, struct bytes body, const char *problem)
 
     task->get = NULL;
     held->fetches--;
-    if (!problem && body.len > FILE_MOST_BYTES)
-        problem = "it is too large: it may have 256 KiB";
+    if (!problem && body.len > FILE_MAX_BYTES)
+        problem = "it is too large: the limit is 256 KiB";
     else if (!problem && body.len && memchr(body.base, '\0', body.len))
-        problem = "it is no text";
+        problem = "it is not a text file";
     if (problem)
         message_set_text(&file->problem, mem_string(problem));
     message_set_text(&file->link, mem_string(""));
     message_set_text(&file->value, problem ? mem_string("")
                                            : mem_format("%.*s", (int)body.len,
                                                         body.len ? (const char *)body.base : ""));
-    go_on(task);
-    wake(held);
+    fetch_next(task);
+    resume_waiting(held);
 }
 
-static void go_on(struct held_task *task)
+static void fetch_next(struct held_task *task)
 {
     struct held_starts *held = task->owner;
     uint64_t now_ms = clock_steady_ms();
 
-    while (task->next < task->count && !is_to_fetch(held, task->secrets[task->next]))
+    while (task->next < task->count && !needs_fetch(held, task->secrets[task->next]))
         task->next++;
     if (task->next == task->count) {
         start(task);
         return;
     }
-    task->waits = held->fetches == FETCHES_MOST;
-    if (task->waits)
+    task->is_waiting = held->fetches == FETCHES_MAX;
+    if (task->is_waiting)
         return;
     held->fetches++;
     task->get = api_get_start(
         held->loop, &(struct api_get_config){
                         .api = held->config.api,
                         .uri = task->secrets[task->next++]->link,
-                        .max_bytes = FILE_MOST_BYTES,
-                        .timeout_ms = task->until_ms > now_ms ? task->until_ms - now_ms : 0,
-                        .done = fetched,
+                        .max_bytes = FILE_MAX_BYTES,
+                        .timeout_ms = task->deadline_ms > now_ms ? task->deadline_ms - now_ms : 0,
+                        .done = on_fetched,
                         .context = task});
 }
 
-/* ---- the owner's */
+/* ---- public functions */
 
 struct held_starts *held_starts_open(uv_loop_t *loop, const struct held_starts_config *config)
 {
@@ -172,16 +173,16 @@ struct held_starts *held_starts_open(uv_loop_t *loop, const struct held_starts_c
     return held;
 }
 
-bool held_starts_take(struct held_starts *held, const Worker__Assignment *assignment,
-                      const Ecs__RegisterTaskDefinitionRequest *definition,
-                      const struct given_secrets *secrets)
+bool held_starts_add(struct held_starts *held, const Worker__Assignment *assignment,
+                     const Ecs__RegisterTaskDefinitionRequest *definition,
+                     const struct given_secrets *secrets)
 {
     struct held_task *task;
     bool any = false;
 
     for (size_t i = 0; i < secrets->count && !any; i++)
-        any = is_for(secrets->items[i], assignment, definition) &&
-              is_to_fetch(held, secrets->items[i]);
+        any = is_for_task(secrets->items[i], assignment, definition) &&
+              needs_fetch(held, secrets->items[i]);
     if (!any)
         return false;
     task = mem_new(struct held_task);
@@ -190,11 +191,11 @@ bool held_starts_take(struct held_starts *held, const Worker__Assignment *assign
     task->definition = (Ecs__RegisterTaskDefinitionRequest *)message_copy(&definition->base);
     task->secrets = mem_new_array(Worker__Secret *, secrets->count);
     for (size_t i = 0; i < secrets->count; i++)
-        if (is_for(secrets->items[i], assignment, definition))
+        if (is_for_task(secrets->items[i], assignment, definition))
             task->secrets[task->count++] = (Worker__Secret *)message_copy(&secrets->items[i]->base);
-    task->until_ms = clock_steady_ms() + FETCH_MOST_MS;
+    task->deadline_ms = clock_steady_ms() + FETCH_TIMEOUT_MS;
     list_append(&held->tasks, &task->link);
-    go_on(task);
+    fetch_next(task);
     return true;
 }
 
@@ -206,7 +207,7 @@ bool held_starts_drop(struct held_starts *held, const char *task_id)
         if (strcmp(task->assignment->task_id, task_id) != 0)
             continue;
         free_task(task);
-        wake(held);
+        resume_waiting(held);
         return true;
     }
     return false;

@@ -1,8 +1,9 @@
 /*
- * Tasks that are to start once their environment files are there, which are in a store behind the
- * managers. The files are kept in memory until the task has started, and fetched anew for each.
+ * Delays the start of tasks until their environment files have been fetched from the object store
+ * behind the managers. The files stay in memory until the task has started, and are fetched again
+ * for each task.
  *
- * A file that cannot be had is a problem of the task, which spec_make() tells.
+ * A file that cannot be fetched fails the task; spec_build() reports the error.
  */
 #pragma once
 
@@ -14,26 +15,28 @@
 struct held_starts;
 
 struct held_starts_config {
-    const char *api;   /* As in struct spec_source. Borrowed until held_starts_close(), */
-    const char *files; /* as is the operator's directory, whose files are not fetched; or NULL. */
+    const char *api; /* As in struct spec_source. Borrowed until held_starts_close(). */
+    /* The operator's directory, whose files are not fetched, or NULL. Also borrowed. */
+    const char *files;
 
-    /* All is there: as runtime_ops.start. */
+    /* Called like runtime_ops.start once all files are fetched. */
     void (*start)(struct runtime *runtime, const Worker__Assignment *assignment,
                   const Ecs__RegisterTaskDefinitionRequest *definition,
                   const struct given_secrets *secrets);
     struct runtime *runtime;
 };
 
-/* Gives. */
+/* The caller closes the result. */
 struct held_starts *held_starts_open(uv_loop_t *loop, const struct held_starts_config *config);
 
-/* Hold a task's start if it has files to fetch. False: it has none, and may start. Copies. */
-bool held_starts_take(struct held_starts *held, const Worker__Assignment *assignment,
-                      const Ecs__RegisterTaskDefinitionRequest *definition,
-                      const struct given_secrets *secrets);
+/* Delay a task's start if it has files to fetch. Returns false if it has none and may start now.
+ * Copies the arguments. */
+bool held_starts_add(struct held_starts *held, const Worker__Assignment *assignment,
+                     const Ecs__RegisterTaskDefinitionRequest *definition,
+                     const struct given_secrets *secrets);
 
-/* Forget a task. False: it is not held. */
+/* Drop a task. Returns false if it is not held. */
 bool held_starts_drop(struct held_starts *held, const char *task_id);
 
-/* Forget all tasks. Takes held; NULL is fine. */
+/* Drop all tasks and free `held`. Accepts NULL. */
 void held_starts_close(struct held_starts *held);

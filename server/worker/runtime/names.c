@@ -9,11 +9,11 @@
 
 int names_read(const char *path, struct names *out)
 {
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(directory_close) DIR *dir = opendir(path);
 
-    if (!folder)
+    if (!dir)
         return errno == ENOENT ? 0 : err_new(-errno);
-    for (const char *entry; (entry = directory_read(folder));) {
+    for (const char *entry; (entry = directory_read(dir));) {
         out->list = mem_resize(out->list, out->count + 1, sizeof *out->list);
         out->list[out->count++] = mem_string(entry);
     }

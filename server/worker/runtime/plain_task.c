@@ -4,7 +4,8 @@
 
 #include "proto/task/task_requires.h"
 
-/* Official images whose name may also be a program on the machine, which would then run there. */
+/* Official images. Their names may also be programs on the host, which would otherwise be run
+ * there. */
 static const char *const official[] = {
     "alpine",         "amazonlinux", "archlinux", "bash",
     "buildpack-deps", "caddy",       "cassandra", "centos",
@@ -48,7 +49,7 @@ static bool needs_containers(const Ecs__RegisterTaskDefinitionRequest *definitio
     size_t count = task_definition_requires(definition, needs);
 
     for (size_t i = 0; i < count; i++)
-        if (needs[i]->of_containers &&
+        if (needs[i]->containers_only &&
             !(has_addresses && strcmp(needs[i]->name, "ecs.capability.task-eni") == 0))
             return true;
     return false;

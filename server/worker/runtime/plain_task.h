@@ -1,12 +1,11 @@
 /*
- * Decides which tasks run as plain processes on a worker that runs both (`cais worker --runtime
- * mixed`). Pure.
+ * Decides which tasks run as plain processes on a worker that runs both kinds (`cais worker
+ * --runtime mixed`). Has no side effects.
  *
- * Those are tasks whose definition names no image: a bare word such as `none` or `web`, without
- * registry, tag or digest, that is not one of Docker's official images. `busybox` counts as a bare
- * word, since the machine has that program. Each container needs a command, and the task may use
- * nothing that only containers have. So definitions written for workers of plain processes go on
- * working.
+ * A plain task's definition names no real image, only a bare word such as `none` or `web` that has
+ * no registry, tag or digest and is not one of Docker's official images. `busybox` counts as a bare
+ * word, because the host has that program. Each container needs a command, and the task must not
+ * use container-only features. This keeps definitions for plain-process workers working.
  */
 #pragma once
 
@@ -14,8 +13,8 @@
 
 #include "proto/ecs.pb-c.h"
 
-/* Whether the `image` of a container is more than a bare word. */
+/* Return whether a container's `image` is more than a bare word. */
 bool task_names_image(const char *image);
 
-/* has_addresses: a process can have an address of its own here (loopback.h). */
+/* `has_addresses` means that a process can have its own address on this host (loopback.h). */
 bool task_is_plain(const Ecs__RegisterTaskDefinitionRequest *definition, bool has_addresses);

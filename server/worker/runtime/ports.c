@@ -48,7 +48,7 @@ bool port_is_free(const char *address, uint32_t port, bool udp)
     fd = socket(at.ss_family, (udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
-    if (!udp) /* Bind although closed connections remain (TIME_WAIT), as servers do. */
+    if (!udp) /* Bind despite connections in TIME_WAIT, as servers do. */
         setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     return bind(fd, (struct sockaddr *)&at, len) == 0 && (udp || listen(fd, 1) == 0);
 }
@@ -71,9 +71,9 @@ int port_choose(struct rng *rng, const char *address, bool udp,
     return PORT_NONE_FREE;
 }
 
-/* ---- who listens */
+/* ---- listeners */
 
-/* Addresses are kept as IPv6, with IPv4 mapped to ::ffff:a.b.c.d. */
+/* Addresses are stored as IPv6, with IPv4 mapped to ::ffff:a.b.c.d. */
 struct listener {
     uint8_t address[ADDRESS_BYTES];
     uint16_t port;
@@ -81,7 +81,7 @@ struct listener {
 
 struct listeners {
     struct listener *list;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
@@ -93,7 +93,7 @@ static bool parse_address(const char *text, uint8_t out[ADDRESS_BYTES])
            inet_pton(AF_INET6, text, out) == 1;
 }
 
-/* Parse an address of /proc/net/tcp: words of eight hex digits, in the machine's byte order. */
+/* Parse an address from /proc/net/tcp: words of eight hex digits, in host byte order. */
 static bool parse_words(const char *hex, size_t words, uint8_t *out)
 {
     for (size_t i = 0; i < words; i++) {
@@ -108,15 +108,15 @@ static bool parse_words(const char *hex, size_t words, uint8_t *out)
 
 static void add(struct listeners *listeners, const struct listener *listener)
 {
-    if (listeners->count == listeners->room) {
-        listeners->room = listeners->room ? 2 * listeners->room : 64;
-        listeners->list = mem_resize(listeners->list, listeners->room, sizeof *listener);
+    if (listeners->count == listeners->capacity) {
+        listeners->capacity = listeners->capacity ? 2 * listeners->capacity : 64;
+        listeners->list = mem_resize(listeners->list, listeners->capacity, sizeof *listener);
     }
     listeners->list[listeners->count++] = *listener;
 }
 
-/* Read the listeners of /proc/net/tcp or tcp6, with lines as "  0: 0100007F:1F90 00000000:0000 0A
- * ...". They come first, so the rest, which may be long, is not read. */
+/* Read the listeners from /proc/net/tcp or tcp6, whose lines look like "  0: 0100007F:1F90
+ * 00000000:0000 0A ...". Listeners come first, so the rest, which may be long, is not read. */
 static void read_table(struct listeners *listeners, const char *path, size_t words)
 {
     scope(file_fclose) FILE *file = fopen(path, "re");
@@ -124,7 +124,7 @@ static void read_table(struct listeners *listeners, const char *path, size_t wor
 
     if (!file)
         return;
-    if (!fgets(line, sizeof line, file)) /* The table's heading. */
+    if (!fgets(line, sizeof line, file)) /* Skip the header line. */
         line[0] = '\0';
     while (listeners->count < LISTENERS_MAX && fgets(line, sizeof line, file)) {
         struct listener listener = {0};
@@ -163,7 +163,7 @@ void listeners_free(struct listeners *listeners)
     free(listeners);
 }
 
-/* Whether it is 0.0.0.0 or "::", which accepts IPv4, too, by default. */
+/* Return whether the address is 0.0.0.0 or "::", which by default accepts IPv4 too. */
 static bool is_any(const uint8_t address[ADDRESS_BYTES])
 {
     static const uint8_t none[ADDRESS_BYTES];

@@ -1,5 +1,5 @@
 /*
- * Host ports: finds free ones for tasks, and reads which ports are listened on.
+ * Host ports: finds free ones for tasks, and reads which ports have listeners.
  */
 #pragma once
 
@@ -12,8 +12,8 @@
 #include "proto/base/scope.h"
 
 enum {
-    /* Range of dynamic ports: above the kernel's default range for outgoing connections (32768 to
-     * 60999), so that none can take a port first. */
+    /* The dynamic range is above the kernel's default ephemeral range (32768 to 60999), so that
+     * outgoing connections cannot take a port first. */
     PORT_DYNAMIC_FIRST = 61000,
     PORT_DYNAMIC_LAST = 65535,
 };
@@ -26,20 +26,20 @@ enum port_outcome {
 bool port_is_free(const char *address, uint32_t port, bool udp);
 
 /* Choose a free dynamic port for which is_taken(context, port) is false. The search starts at a
- * random port, so that a port is not reused soon. PORT_NONE_FREE. */
+ * random port, so that ports are not reused soon. Returns PORT_NONE_FREE if there is none. */
 int port_choose(struct rng *rng, const char *address, bool udp,
                 bool (*is_taken)(const void *context, uint32_t port), const void *context,
                 uint32_t *out);
 
-/* A snapshot of the TCP ports that are listened on in a process's network namespace; empty if the
- * process is gone. */
+/* A snapshot of the listening TCP ports in a process's network namespace. Empty if the process has
+ * exited. */
 struct listeners;
 
 struct listeners *listeners_read(pid_t pid);
 void listeners_free(struct listeners *listeners);
 
-/* Whether a connection to this numeric address and port would find a listener, bound to the address
- * or to all addresses. NULL: at any address. */
+/* Return whether a connection to this numeric address and port would reach a listener that is bound
+ * to the address or to all addresses. A NULL `address` matches any. */
 bool listeners_reach(const struct listeners *listeners, const char *address, uint32_t port);
 
 SCOPED(struct listeners *, listeners_free);

@@ -21,25 +21,26 @@
 
 enum { COPY_STEP = 1 << 20 };
 
-/* ---- the place */
+/* ---- the tmpfs directory */
 
 static bool is_in_memory(const char *path)
 {
-    struct statfs there;
+    struct statfs fs;
 
-    return statfs(path, &there) == 0 && there.f_type == TMPFS_MAGIC;
+    return statfs(path, &fs) == 0 && fs.f_type == TMPFS_MAGIC;
 }
 
-/* Whether this is a directory of ours alone: anybody may write in /dev/shm. */
+/* Return whether this is a tmpfs directory that only this user can access. Anyone may write in
+ * /dev/shm. */
 static bool is_ours(const char *path)
 {
-    struct stat about;
+    struct stat st;
 
-    return lstat(path, &about) == 0 && S_ISDIR(about.st_mode) && about.st_uid == geteuid() &&
-           (about.st_mode & 077) == 0 && is_in_memory(path);
+    return lstat(path, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
+           (st.st_mode & 077) == 0 && is_in_memory(path);
 }
 
-static bool make_place(const char *parent, const char *worker_id, char **out)
+static bool create_memory_dir(const char *parent, const char *worker_id, char **out)
 {
     scope(text_free) char *path = NULL;
 
@@ -52,44 +53,44 @@ static bool make_place(const char *parent, const char *worker_id, char **out)
     return true;
 }
 
-/* Put a symbolic link in the place of whatever file is there. */
+/* Atomically replace the file at `path` with a symlink. */
 static int put_link(const char *target, const char *path)
 {
-    scope(text_free) char *draft = mem_format("%s.new", path);
+    scope(text_free) char *temp_path = mem_format("%s.new", path);
 
-    if (unlink(draft) < 0 && errno != ENOENT)
+    if (unlink(temp_path) < 0 && errno != ENOENT)
         return err_new(-errno);
-    return symlink(target, draft) < 0 || rename(draft, path) < 0 ? err_new(-errno) : 0;
+    return symlink(target, temp_path) < 0 || rename(temp_path, path) < 0 ? err_new(-errno) : 0;
 }
 
-/* The place that DIR/memory leads to; NULL: none, or it was not ours. Gives. */
-static char *former_place(const char *dir)
+/* Return the target of DIR/memory, or NULL if it is missing or not private to this user. The caller
+ * frees the result. */
+static char *existing_memory_dir(const char *dir)
 {
     scope(text_free) char *link = mem_format("%s/memory", dir);
-    scope(text_free) char *place = realpath(link, NULL);
+    scope(text_free) char *memory_dir = realpath(link, NULL);
 
-    return place && is_ours(place) ? steal(place) : NULL;
+    return memory_dir && is_ours(memory_dir) ? steal(memory_dir) : NULL;
 }
 
-static char *find_place(const char *dir, const char *worker_id)
+static char *ensure_memory_dir(const char *dir, const char *worker_id)
 {
     scope(text_free) char *link = mem_format("%s/memory", dir);
-    scope(text_free) char *place = former_place(dir);
+    scope(text_free) char *memory_dir = existing_memory_dir(dir);
     int r;
 
-    if (place)
+    if (memory_dir)
         return NULL;
-    if (!make_place("/run", worker_id, &place) &&
-        !make_place(getenv("XDG_RUNTIME_DIR"), worker_id, &place) &&
-        !make_place("/dev/shm", worker_id, &place))
-        return mem_string("a worker that is enciphered keeps its tasks' secrets in memory, and "
-                          "neither /run, nor XDG_RUNTIME_DIR, nor /dev/shm is a tmpfs in which it "
-                          "may write");
-    r = put_link(place, link);
+    if (!create_memory_dir("/run", worker_id, &memory_dir) &&
+        !create_memory_dir(getenv("XDG_RUNTIME_DIR"), worker_id, &memory_dir) &&
+        !create_memory_dir("/dev/shm", worker_id, &memory_dir))
+        return mem_string("an encrypted worker keeps its tasks' secrets in memory: /run, "
+                          "XDG_RUNTIME_DIR or /dev/shm must be a writable tmpfs");
+    r = put_link(memory_dir, link);
     return r < 0 ? mem_format("%s: %s", link, strerror(-r)) : NULL;
 }
 
-/* ---- moving what a task has */
+/* ---- moving a task's files */
 
 static int copy_file(const char *from, const char *to)
 {
@@ -107,14 +108,14 @@ static int copy_file(const char *from, const char *to)
     return n < 0 ? err_new(-errno) : 0;
 }
 
-/* Call `each` for all that is in a directory; fine if it is not there. */
+/* Call `each` for every entry of a directory, if it exists. */
 static int each_in(const char *path, int (*each)(const char *task, const char *name),
                    const char *task)
 {
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(directory_close) DIR *dir = opendir(path);
     int r = 0;
 
-    for (const char *entry; r == 0 && (entry = directory_read(folder));)
+    for (const char *entry; r == 0 && (entry = directory_read(dir));)
         r = each(task, entry);
     return err_up(r);
 }
@@ -135,16 +136,16 @@ static int link_config(const char *task, const char *container)
     return access(file, F_OK) < 0 ? 0 : err_up(put_link(target, file));
 }
 
-/* Copy the files of a directory; fine if it is not there. */
+/* Copy the regular files of a directory, if it exists. */
 static int copy_files(const char *from, const char *to)
 {
-    scope(directory_close) DIR *folder = opendir(from);
+    scope(directory_close) DIR *dir = opendir(from);
     struct dirent *entry;
     int r = 0;
 
     if (mkdir(to, 0700) < 0 && errno != EEXIST)
         return err_new(-errno);
-    while (folder && r == 0 && (entry = readdir(folder))) {
+    while (dir && r == 0 && (entry = readdir(dir))) {
         scope(text_free) char *file = mem_format("%s/%s", from, entry->d_name);
         scope(text_free) char *copy = mem_format("%s/%s", to, entry->d_name);
 
@@ -162,23 +163,24 @@ static int copy_runtime(const char *task, const char *container)
     return err_up(copy_files(from, to));
 }
 
-/* Put `draft` in the place of `path`, in one step, since programs use it; and remove that one. */
-static int exchange(const char *draft, const char *path)
+/* Replace `path` with `temp_path` atomically, because programs are using it, and remove the old
+ * one. */
+static int exchange(const char *temp_path, const char *path)
 {
-    if (renameat2(AT_FDCWD, draft, AT_FDCWD, path, RENAME_EXCHANGE) < 0)
-        return rename(draft, path) < 0 ? err_new(-errno) : 0;
-    return err_up(tree_remove(draft));
+    if (renameat2(AT_FDCWD, temp_path, AT_FDCWD, path, RENAME_EXCHANGE) < 0)
+        return rename(temp_path, path) < 0 ? err_new(-errno) : 0;
+    return err_up(tree_remove(temp_path));
 }
 
-/* Have a symbolic link in the place of a directory. */
-static int link_folder(const char *target, const char *path)
+/* Replace a directory with a symlink. */
+static int link_dir(const char *target, const char *path)
 {
-    scope(text_free) char *draft = mem_format("%s.new", path);
-    int r = tree_remove(draft);
+    scope(text_free) char *temp_path = mem_format("%s.new", path);
+    int r = tree_remove(temp_path);
 
-    if (r == 0 && symlink(target, draft) < 0)
+    if (r == 0 && symlink(target, temp_path) < 0)
         r = err_new(-errno);
-    return r < 0 ? err_up(r) : err_up(exchange(draft, path));
+    return r < 0 ? err_up(r) : err_up(exchange(temp_path, path));
 }
 
 static int make_private(const char *task_path)
@@ -186,16 +188,16 @@ static int make_private(const char *task_path)
     const char *id = strrchr(task_path, '/') + 1;
     scope(text_free) char *target = mem_format("../../memory/%s", id);
     scope(text_free) char *link = mem_format("%s/private", task_path);
-    scope(text_free) char *place = mem_format("%s/../../memory/%s", task_path, id);
-    scope(text_free) char *runtime = mem_format("%s/runtime", place);
+    scope(text_free) char *memory_dir = mem_format("%s/../../memory/%s", task_path, id);
+    scope(text_free) char *runtime = mem_format("%s/runtime", memory_dir);
 
-    if ((mkdir(place, 0700) < 0 && errno != EEXIST) ||
+    if ((mkdir(memory_dir, 0700) < 0 && errno != EEXIST) ||
         (mkdir(runtime, 0700) < 0 && errno != EEXIST))
         return err_new(-errno);
     return err_up(put_link(target, link));
 }
 
-/* Those of a task that runs: the copies first, so that there is always one of each. */
+/* Move the files of a running task. Copy first, so that each file always exists. */
 static int move_files(const char *task_path)
 {
     scope(text_free) char *containers = mem_format("%s/containers", task_path);
@@ -215,13 +217,13 @@ static int move_files(const char *task_path)
     return err_up(r);
 }
 
-int private_files_hide(const char *task_path)
+int private_files_create(const char *task_path)
 {
     scope(text_free) char *runtime = mem_format("%s/runtime", task_path);
     Supervise__Spec *spec = NULL;
     int r;
 
-    if (private_files_has(task_path))
+    if (private_files_exist(task_path))
         return 0;
     r = task_dir_read_spec(task_path, &spec);
     if (r < 0)
@@ -232,50 +234,50 @@ int private_files_hide(const char *task_path)
     if (r == 0)
         r = move_files(task_path);
     if (r == 0)
-        r = link_folder("private/runtime", runtime);
+        r = link_dir("private/runtime", runtime);
     if (spec)
         supervise__spec__free_unpacked(spec, NULL);
     return err_up(r);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-struct hiding {
+struct move_state {
     const char *dir;
     int r;
 };
 
-/* Without a spec a task has begun nothing. */
-static void hide_task(void *context, const char *task_id)
+/* A task without a spec has not created any files. */
+static void move_task(void *context, const char *task_id)
 {
-    struct hiding *hiding = context;
-    scope(text_free) char *path = task_dir_path(hiding->dir, task_id);
+    struct move_state *move_state = context;
+    scope(text_free) char *path = task_dir_path(move_state->dir, task_id);
     scope(text_free) char *spec = mem_format("%s/spec", path);
 
-    if (hiding->r == 0 && access(spec, F_OK) == 0)
-        hiding->r = private_files_hide(path);
+    if (move_state->r == 0 && access(spec, F_OK) == 0)
+        move_state->r = private_files_create(path);
 }
 
 char *private_files_open(const char *dir, const char *worker_id)
 {
-    struct hiding hiding = {.dir = dir};
-    char *problem = find_place(dir, worker_id);
-    int r = problem ? 0 : task_dir_each(dir, hide_task, &hiding);
+    struct move_state move_state = {.dir = dir};
+    char *problem = ensure_memory_dir(dir, worker_id);
+    int r = problem ? 0 : task_dir_each(dir, move_task, &move_state);
 
-    r = r < 0 ? r : hiding.r;
+    r = r < 0 ? r : move_state.r;
     return problem || r == 0 ? problem : mem_format("%s/memory: %s", dir, strerror(-r));
 }
 
-void private_files_leave(const char *dir)
+void private_files_close(const char *dir)
 {
     scope(text_free) char *link = mem_format("%s/memory", dir);
-    scope(text_free) char *place = former_place(dir);
+    scope(text_free) char *memory_dir = existing_memory_dir(dir);
 
-    if (!place || rmdir(place) == 0)
+    if (!memory_dir || rmdir(memory_dir) == 0)
         unlink(link);
 }
 
-bool private_files_has(const char *task_path)
+bool private_files_exist(const char *task_path)
 {
     scope(text_free) char *path = mem_format("%s/private", task_path);
 
@@ -294,41 +296,41 @@ int private_files_link(const char *container, const char *file)
 {
     scope(text_free) char *target = mem_format("../../private/%s.json", container);
 
-    return private_files_has(".") ? err_up(put_link(target, file)) : 0;
+    return private_files_exist(".") ? err_up(put_link(target, file)) : 0;
 }
 
-/* ---- a node's certificates */
+/* ---- a load balancer node's certificates */
 
-static int show_folder(const char *path)
+static int move_dir_to_disk(const char *path)
 {
-    scope(text_free) char *draft = mem_format("%s.new", path);
-    scope(text_free) char *place = NULL;
-    struct stat about;
+    scope(text_free) char *temp_path = mem_format("%s.new", path);
+    scope(text_free) char *memory_dir = NULL;
+    struct stat st;
     int r;
 
-    if (lstat(path, &about) == 0 && S_ISDIR(about.st_mode))
+    if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode))
         return 0;
-    place = realpath(path, NULL);
-    r = tree_remove(draft); /* Left from one that was cut short. */
+    memory_dir = realpath(path, NULL);
+    r = tree_remove(temp_path); /* Left over from an interrupted attempt. */
     if (r == 0)
-        r = copy_files(path, draft);
+        r = copy_files(path, temp_path);
     if (r == 0)
-        r = exchange(draft, path);
-    return r < 0 || !place ? err_up(r) : err_up(tree_remove(place));
+        r = exchange(temp_path, path);
+    return r < 0 || !memory_dir ? err_up(r) : err_up(tree_remove(memory_dir));
 }
 
-int private_files_folder(const char *path, bool hides)
+int private_files_move_dir(const char *path, bool in_memory)
 {
     const char *name = strrchr(path, '/') + 1;
     scope(text_free) char *target = mem_format("../memory/%s", name);
-    scope(text_free) char *place = mem_format("%.*s%s", (int)(name - path), path, target);
-    struct stat about;
+    scope(text_free) char *memory_dir = mem_format("%.*s%s", (int)(name - path), path, target);
+    struct stat st;
     int r;
 
-    if (!hides)
-        return err_up(show_folder(path));
-    if (lstat(path, &about) == 0 && S_ISLNK(about.st_mode) && access(path, F_OK) == 0)
+    if (!in_memory)
+        return err_up(move_dir_to_disk(path));
+    if (lstat(path, &st) == 0 && S_ISLNK(st.st_mode) && access(path, F_OK) == 0)
         return 0;
-    r = copy_files(path, place);
-    return r < 0 ? err_up(r) : err_up(link_folder(target, path));
+    r = copy_files(path, memory_dir);
+    return r < 0 ? err_up(r) : err_up(link_dir(target, path));
 }

@@ -1,42 +1,43 @@
 /*
- * Files of tasks that hold values of secrets and variables, of a worker whose directory is
- * enciphered. Programs such as the OCI runtime have to read them, so they are kept in memory
- * instead: on a tmpfs, which ends with the machine, as the tasks do.
+ * Task files that contain secrets and variable values, on a worker whose directory is encrypted.
+ * Programs such as the OCI runtime must read them in plaintext, so they are kept on a tmpfs, which
+ * is lost on reboot along with the tasks.
  *
- *   DIR/memory                  leads to PLACE/cais-worker-ID, where PLACE is /run, the user's
+ *   DIR/memory                  points to BASE/cais-worker-ID, where BASE is /run, the user's
  *                               runtime directory or /dev/shm
- *   DIR/tasks/ID/private        leads to DIR/memory/ID, which has
- *     spec, prepared              as in task_dir.h; the spec in DIR/tasks/ID has no values then
- *     CONTAINER.json              containers/CONTAINER/config.json leads there
- *     runtime/                    of the OCI runtime, likewise
- *   DIR/balancer/certificates   leads to DIR/memory/certificates
+ *   DIR/tasks/ID/private        points to DIR/memory/ID, which contains
+ *     spec, prepared              see task_dir.h; the spec in DIR/tasks/ID then has no values
+ *     CONTAINER.json              the target of containers/CONTAINER/config.json
+ *     runtime/                    the OCI runtime's state, linked in the same way
+ *   DIR/balancer/certificates   points to DIR/memory/certificates
  *
- * Tasks that have no such files keep them in their own directory.
+ * Tasks without a `private` link keep these files in their own directory.
  */
 #pragma once
 
 #include <stdbool.h>
 
-/* Have DIR/memory, and move there what tasks have now. worker_id: names the
- * place. Gives a sentence if there is no such place, or NULL. */
+/* Create DIR/memory on a tmpfs and move existing tasks' secret files into it. The tmpfs directory
+ * is named after `worker_id`. Return NULL, or an error message that the caller frees. */
 char *private_files_open(const char *dir, const char *worker_id);
 
-/* Remove the place if nothing is in it: the agent ends, or is not enciphered any more. */
-void private_files_leave(const char *dir);
+/* Remove the tmpfs directory if it is empty. Call when the agent exits or is no longer
+ * encrypted. */
+void private_files_close(const char *dir);
 
-/* Have private/ in this task's directory. */
-int private_files_hide(const char *task_path);
+/* Create the task's `private` link, and move its secret files there. */
+int private_files_create(const char *task_path);
 
-/* Whether there is one. It is gone after a restart of the machine. */
-bool private_files_has(const char *task_path);
+/* Return whether the task's private directory exists. It is lost on reboot. */
+bool private_files_exist(const char *task_path);
 
-/* Remove what it leads to. Fine if there is none. */
+/* Remove the target of the task's `private` symlink, if there is one. */
 int private_files_remove(const char *task_path);
 
-/* Where a container's config.json is written: have `file`, the path in the bundle, lead to a
- * private one, if the task in the working directory has these. */
+/* If the task in the working directory has private files, make `file`, the path of a container's
+ * config.json in its bundle, a symlink to a private file. */
 int private_files_link(const char *container, const char *file);
 
-/* Have a folder of DIR/balancer, with the files that are in it: in DIR/memory, under the folder's
- * name, if hides; otherwise on the disk. */
-int private_files_folder(const char *path, bool hides);
+/* Ensure that a subdirectory of DIR/balancer and its files are in DIR/memory, under the same name,
+ * if `in_memory` is set, and on disk otherwise. */
+int private_files_move_dir(const char *path, bool in_memory);

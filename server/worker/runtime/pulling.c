@@ -11,19 +11,19 @@
 #include "server/worker/runtime/task_dir.h"
 
 enum {
-    LOOK_MS = 1000,
+    POLL_MS = 1000,
     QUIET_MS = 5000,
-    PAUSE_MS = 10000, /* Between reports; doubles. */
-    PAUSE_MOST_MS = 60000,
+    PAUSE_MS = 10000, /* Interval between reports; doubles each time. */
+    PAUSE_MAX_MS = 60000,
 };
 
-struct pulling {
+struct pull_status {
     uv_timer_t timer; /* Runs while a task waits for images. */
     const char *dir;
     struct list *tasks;
 };
 
-/* `cais task up` makes this directory when all images are there. */
+/* `cais task up` creates this directory once all images are pulled. */
 static bool has_images(const struct supervised *task)
 {
     scope(text_free) char *path = mem_format("%s/containers", task->path);
@@ -31,23 +31,23 @@ static bool has_images(const struct supervised *task)
     return access(path, F_OK) == 0;
 }
 
-static bool may_wait(const struct supervised *task)
+static bool may_be_pulling(const struct supervised *task)
 {
-    return task->spec && *task->spec->runtime && task->watch && !task->over && !task->settle_by &&
-           (task->pulling.told || !has_images(task));
+    return task->spec && *task->spec->runtime && task->watch && !task->is_stopped &&
+           !task->ready_deadline_ms && (task->pull_status.reported || !has_images(task));
 }
 
-/* Set the containers' reasons by the state of their pulls. False: no pull is known. */
-static bool set_reasons(const struct pulling *pulling, const Supervise__Spec *spec,
+/* Set the containers' reasons from the state of their pulls. Returns false if no pull is known. */
+static bool set_reasons(const struct pull_status *pull_status, const Supervise__Spec *spec,
                         Command__TaskReport *report)
 {
     bool any = false;
 
     for (size_t i = 0; i < spec->n_containers && i < report->n_containers; i++) {
         const char *image = spec->containers[i]->definition->image;
-        char *text = image
-                         ? image_pull_status(pulling->dir, image, spec->containers[i]->image_digest)
-                         : NULL;
+        char *text =
+            image ? image_pull_status(pull_status->dir, image, spec->containers[i]->image_digest)
+                  : NULL;
 
         if (text)
             message_set_text(&report->containers[i]->reason, text);
@@ -64,17 +64,17 @@ static void set_waiting(Command__TaskReport *report)
 }
 
 /* Report the supervisor's last state again, with these reasons added. */
-static void tell(const struct pulling *pulling, struct supervised *task)
+static void report_status(const struct pull_status *pull_status, struct supervised *task)
 {
-    bool waits = !has_images(task);
+    bool is_waiting = !has_images(task);
     Supervise__State *state;
 
     if (task_dir_read_state(task->path, &state) != 0)
         return;
     if (state->report->state == STATE__TASK_STATE__TASK_PENDING) {
-        if (waits && !set_reasons(pulling, task->spec, state->report))
+        if (is_waiting && !set_reasons(pull_status, task->spec, state->report))
             set_waiting(state->report);
-        task->pulling.told = waits;
+        task->pull_status.reported = is_waiting;
         task->owner->changed(task->owner->context, task, state->report);
         state->report = NULL;
     }
@@ -83,60 +83,60 @@ static void tell(const struct pulling *pulling, struct supervised *task)
 
 static bool is_due(struct supervised *task, uint64_t now_ms)
 {
-    uint32_t pause_ms = task->pulling.pause_ms;
+    uint32_t pause_ms = task->pull_status.pause_ms;
 
-    if (task->pulling.next_ms && now_ms < task->pulling.next_ms)
+    if (task->pull_status.next_ms && now_ms < task->pull_status.next_ms)
         return false;
-    task->pulling.next_ms = now_ms + (pause_ms ? pause_ms : QUIET_MS);
-    task->pulling.pause_ms = !pause_ms                      ? PAUSE_MS
-                             : 2 * pause_ms < PAUSE_MOST_MS ? 2 * pause_ms
-                                                            : PAUSE_MOST_MS;
+    task->pull_status.next_ms = now_ms + (pause_ms ? pause_ms : QUIET_MS);
+    task->pull_status.pause_ms = !pause_ms                     ? PAUSE_MS
+                                 : 2 * pause_ms < PAUSE_MAX_MS ? 2 * pause_ms
+                                                               : PAUSE_MAX_MS;
     return pause_ms != 0;
 }
 
-static void looked(uv_timer_t *timer)
+static void on_poll_timer(uv_timer_t *timer)
 {
-    struct pulling *pulling = timer->data;
+    struct pull_status *pull_status = timer->data;
     uint64_t now_ms = clock_steady_ms();
     bool more = false;
 
-    list_each (link, pulling->tasks) {
+    list_each (link, pull_status->tasks) {
         struct supervised *task = list_entry(link, struct supervised, link);
 
-        if (!may_wait(task))
+        if (!may_be_pulling(task))
             continue;
         more = true;
         if (is_due(task, now_ms))
-            tell(pulling, task);
+            report_status(pull_status, task);
     }
     if (!more)
         uv_timer_stop(timer);
 }
 
-struct pulling *pulling_open(uv_loop_t *loop, const char *dir, struct list *tasks)
+struct pull_status *pull_status_open(uv_loop_t *loop, const char *dir, struct list *tasks)
 {
-    struct pulling *pulling = mem_new(struct pulling);
+    struct pull_status *pull_status = mem_new(struct pull_status);
 
-    pulling->dir = dir;
-    pulling->tasks = tasks;
-    uv_timer_init(loop, &pulling->timer);
-    pulling->timer.data = pulling;
-    return pulling;
+    pull_status->dir = dir;
+    pull_status->tasks = tasks;
+    uv_timer_init(loop, &pull_status->timer);
+    pull_status->timer.data = pull_status;
+    return pull_status;
 }
 
-void pulling_look(struct pulling *pulling)
+void pull_status_start_polling(struct pull_status *pull_status)
 {
-    if (!uv_is_active((uv_handle_t *)&pulling->timer))
-        uv_timer_start(&pulling->timer, looked, LOOK_MS, LOOK_MS);
+    if (!uv_is_active((uv_handle_t *)&pull_status->timer))
+        uv_timer_start(&pull_status->timer, on_poll_timer, POLL_MS, POLL_MS);
 }
 
-static void closed(uv_handle_t *handle)
+static void on_timer_closed(uv_handle_t *handle)
 {
     free(handle->data);
 }
 
-void pulling_close(struct pulling *pulling)
+void pull_status_close(struct pull_status *pull_status)
 {
-    if (pulling)
-        uv_close((uv_handle_t *)&pulling->timer, closed);
+    if (pull_status)
+        uv_close((uv_handle_t *)&pull_status->timer, on_timer_closed);
 }

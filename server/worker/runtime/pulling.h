@@ -1,7 +1,7 @@
 /*
- * Reports tasks that wait for their images to be pulled, in the reason of their PENDING containers.
- * Pulls of a few seconds are not reported, and longer ones ever more seldom, so that a thousand
- * waiting tasks are no burden to the managers.
+ * Reports image pull progress in the reason of a task's PENDING containers. Pulls of a few seconds
+ * are not reported, and longer ones at growing intervals, so that a thousand waiting tasks do not
+ * burden the managers.
  */
 #pragma once
 
@@ -9,14 +9,14 @@
 
 #include "proto/base/list.h"
 
-struct pulling;
+struct pull_status;
 
-/* dir: the worker's directory. tasks: a list of struct supervised. Borrows both until
- * pulling_close(). Gives. */
-struct pulling *pulling_open(uv_loop_t *loop, const char *dir, struct list *tasks);
+/* `dir` is the worker's directory and `tasks` a list of struct supervised. Borrows both until
+ * pull_status_close(). The caller closes the result. */
+struct pull_status *pull_status_open(uv_loop_t *loop, const char *dir, struct list *tasks);
 
 /* Call when a task was added. */
-void pulling_look(struct pulling *pulling);
+void pull_status_start_polling(struct pull_status *pull_status);
 
-/* Takes pulling; freed by a later iteration of the loop. NULL is fine. */
-void pulling_close(struct pulling *pulling);
+/* Close `pull_status`, which a later loop iteration frees. Accepts NULL. */
+void pull_status_close(struct pull_status *pull_status);

@@ -1,11 +1,11 @@
 /*
- * The interface to what runs tasks, as a vtable, so that the agent does not depend on how:
+ * The interface through which the agent runs tasks. It is a vtable with two implementations:
  *
- *   process   real processes, or containers, under a supervisor for each task (shim.h)
- *   hollow    reports tasks as running, but runs nothing: for tests of scale
+ *   process   real processes or containers, under one supervisor per task (shim.h)
+ *   hollow    reports tasks as running but runs nothing; for scale tests
  *
- * Orders return at once; their results are events, taken with next(). An order that fails is an
- * event, too: the task is STOPPED, with a reason.
+ * Calls return immediately, and their results arrive as events from next(). A failure is an event
+ * too: the task becomes STOPPED, with a reason.
  */
 #pragma once
 
@@ -24,45 +24,48 @@ enum runtime_outcome {
     RUNTIME_UNKNOWN = 1, /* No trace of this task: it was never started. */
 };
 
-/* Borrows both. */
-typedef void runtime_found(void *context, const char *task_id,
-                           const Ecs__RegisterTaskDefinitionRequest *definition);
+/* Borrows `task_id` and `definition`. */
+typedef void runtime_found_fn(void *context, const char *task_id,
+                              const Ecs__RegisterTaskDefinitionRequest *definition);
 
 struct runtime_ops {
     const char *name;
 
-    /* Start a task. Borrows all. secrets: those of the definition that the managers keep. */
+    /* Start a task. Borrows all arguments. `secrets` are the definition's secrets that the managers
+     * store. */
     void (*start)(struct runtime *runtime, const Worker__Assignment *assignment,
                   const Ecs__RegisterTaskDefinitionRequest *definition,
                   const struct given_secrets *secrets);
 
-    /* Stop a task. Fine if it is unknown or STOPPED. */
+    /* Stop a task. Does nothing if it is unknown or STOPPED. */
     void (*stop)(struct runtime *runtime, const char *task_id);
 
-    /* Take over a task that an earlier agent started. last: its last report, or NULL. Events follow
-     * from its present state. RUNTIME_UNKNOWN. */
+    /* Take over a task that an earlier agent started. `last` is its last report, or NULL. Events
+     * start from its current state. May return RUNTIME_UNKNOWN. */
     int (*adopt)(struct runtime *runtime, const char *task_id, const Command__TaskReport *last);
 
-    /* Call after all adoptions: stops and removes all other tasks. Calls found() for each; their
-     * events follow like those of any task. */
-    void (*sweep)(struct runtime *runtime, runtime_found *found, void *context);
+    /* Stop and remove all tasks that were not adopted; call after all adoptions. Calls found() for
+     * each. They produce events like any other task. */
+    void (*sweep)(struct runtime *runtime, runtime_found_fn *found, void *context);
 
-    /* Remove what is left of a STOPPED task that the managers do not ask for any more. */
+    /* Remove the remains of a STOPPED task that the managers no longer list. */
     void (*forget)(struct runtime *runtime, const char *task_id);
 
-    /* Add to *out the places of this machine, beside its own directory, that such a task could
-     * write to by its volumes. Never blocks. NULL: there are none. */
-    void (*places)(struct runtime *runtime, const Ecs__RegisterTaskDefinitionRequest *definition,
-                   struct places *out);
+    /* Add to *out the host locations, other than the task's own directory, that such a task could
+     * write to through its volumes. Never blocks. May be NULL if there are none. */
+    void (*writable_locations)(struct runtime *runtime,
+                               const Ecs__RegisterTaskDefinitionRequest *definition,
+                               struct locations *out);
 
-    /* The next event: a task's present state. Gives it, or NULL. */
+    /* Return the next event, which is a task's current state, or NULL. The caller frees the
+     * result. */
     Command__TaskReport *(*next)(struct runtime *runtime);
 
-    /* Detach from the loop; tasks run on. Takes runtime; freed by a later iteration of the loop. */
+    /* Detach from the loop; tasks keep running. A later loop iteration frees `runtime`. */
     void (*close)(struct runtime *runtime);
 };
 
-/* Each implementation's struct begins with this one. */
+/* Each implementation's struct starts with this one. */
 struct runtime {
     const struct runtime_ops *ops;
 };
@@ -71,33 +74,33 @@ struct file_system_settings;
 struct host_policy;
 
 struct runtime_config {
-    const char *dir;     /* Absolute; task_dir_init() was called on it. */
-    const char *address; /* Numeric. */
+    const char *dir;     /* Absolute path on which task_dir_init() was called. */
+    const char *address; /* A numeric IP address. */
     const char *zone;
     bool fargate;         /* Tasks have launch type FARGATE. */
-    const char *metadata; /* As in struct spec_source, like the next three. */
+    const char *metadata; /* For this and the next three fields, see struct spec_source. */
     const char *credentials;
     const char *api;
     const char *secrets;
-    uint32_t gpus; /* Count of GPUs that tasks may use. */
+    uint32_t gpus; /* Number of GPUs that tasks may use. */
     const char *environment_files;
     const struct file_system_settings *file_systems; /* Borrowed until close; NULL: none. */
-    const struct host_policy *host_policy; /* Borrowed until close; NULL: all is allowed. */
+    const struct host_policy *host_policy; /* Borrowed until close; NULL: everything is allowed. */
     const char *oci; /* The OCI runtime, an absolute path. NULL: tasks are plain processes. */
     bool mixed;      /* Tasks that name no image are plain processes (plain_task.h). */
     bool privileged; /* Allow privileged containers. */
-    bool own_users;  /* Give containers user IDs of their own (task_users.h). */
+    bool own_users;  /* Give containers their own user ids (task_users.h). */
     bool cgroups;    /* Use control groups if possible. */
-    bool hides;      /* Tasks have private files (private_files.h). */
-    uint64_t ended_log_bytes; /* Size of ended tasks' logs that is kept; 0: no limit. */
+    bool uses_private_files;  /* Keep tasks' secret files on a tmpfs (private_files.h). */
+    uint64_t ended_log_bytes; /* Limit for the retained logs of stopped tasks; 0: no limit. */
     uint64_t seed;            /* For choosing ports. */
 };
 
-/* Gives *out, to be ended with its ops->close(). Copies config. */
+/* Open the process runtime. Close *out with its ops->close(). Copies `config`. */
 int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config,
                          struct runtime **out);
 
-/* Start new containers by this OCI runtime. Copies oci. */
-void runtime_process_use(struct runtime *runtime, const char *oci);
+/* Start new containers with this OCI runtime. Copies `oci`. */
+void runtime_process_set_oci(struct runtime *runtime, const char *oci);
 
 int runtime_hollow_open(uv_loop_t *loop, const struct runtime_config *config, struct runtime **out);

@@ -67,11 +67,11 @@ static int hollow_adopt(struct runtime *runtime, const char *task_id,
     if (last->state == STATE__TASK_STATE__TASK_RUNNING)
         report_push(&self(runtime)->events, report_copy(last));
     else
-        hollow_stop(runtime, task_id); /* The agent ended between stop and report. */
+        hollow_stop(runtime, task_id); /* The agent exited between the stop and its report. */
     return 0;
 }
 
-static void hollow_sweep(struct runtime *runtime, runtime_found *found, void *context)
+static void hollow_sweep(struct runtime *runtime, runtime_found_fn *found, void *context)
 {
     (void)runtime, (void)found, (void)context;
 }

@@ -1,6 +1,6 @@
 /*
  * The process runtime: gives each task a directory, a supervisor and, if possible, a control group.
- * Memory holds nothing that cannot be read again: a new runtime on the same directory finds every
+ * All state in memory can be rebuilt from disk, so a new runtime on the same directory finds every
  * task.
  */
 #include <errno.h>
@@ -31,9 +31,10 @@
 #include "storage/files/file.h"
 
 enum {
-    POKE_BYTES = 64,
-    CGROUP_STALE_S = 60, /* Starting a task takes far less. */
-    FORK_PATIENCE_S = 1, /* The loop waits for it, and managers give up who is silent for three. */
+    NOTIFY_BYTES = 64,
+    CGROUP_STALE_S = 60, /* Starting a task takes far less time. */
+    /* The loop blocks on this, and managers drop a worker that is silent for 3 s. */
+    FORK_TIMEOUT_S = 1,
 };
 
 static struct process_runtime *self(struct runtime *runtime)
@@ -59,8 +60,8 @@ static void task_changed(void *context, struct supervised *task, Command__TaskRe
     struct process_runtime *process = context;
 
     report_push(&process->events, report);
-    if (task->orphan && task->over)
-        task_cleanup_add(process->retire, task->id);
+    if (task->orphan && task->is_stopped)
+        task_cleanup_add(process->cleanup, task->id);
 }
 
 static Command__TaskReport *process_next(struct runtime *runtime)
@@ -68,7 +69,7 @@ static Command__TaskReport *process_next(struct runtime *runtime)
     return report_pop(&self(runtime)->events);
 }
 
-static void timer_ticked(uv_timer_t *timer)
+static void on_tick(uv_timer_t *timer)
 {
     struct process_runtime *process = timer->data;
     scope(listeners_free) struct listeners *listeners = listeners_read(getpid());
@@ -85,7 +86,7 @@ static void timer_ticked(uv_timer_t *timer)
             next_ms = ms;
     }
     if (next_ms)
-        uv_timer_start(timer, timer_ticked, next_ms, 0);
+        uv_timer_start(timer, on_tick, next_ms, 0);
 }
 
 static void task_wants_tick(void *context)
@@ -94,17 +95,17 @@ static void task_wants_tick(void *context)
     uv_timer_t *timer = &process->timer;
 
     if (!uv_is_active((uv_handle_t *)timer))
-        uv_timer_start(timer, timer_ticked, 0, 0);
+        uv_timer_start(timer, on_tick, 0, 0);
     else if (uv_timer_get_due_in(timer) > SUPERVISED_FIRST_TICKS_MS)
-        uv_timer_start(timer, timer_ticked, SUPERVISED_FIRST_TICKS_MS, 0);
+        uv_timer_start(timer, on_tick, SUPERVISED_FIRST_TICKS_MS, 0);
 }
 
-/* A supervisor says that its task changed. Anybody who can write to the socket can only make us
- * read a state file. */
-static void poked(uv_poll_t *handle, int status, int events)
+/* A supervisor reports that its task changed. Anyone who can write to the socket can only cause a
+ * state file to be read. */
+static void on_notify(uv_poll_t *handle, int status, int events)
 {
     struct process_runtime *process = handle->data;
-    char id[POKE_BYTES];
+    char id[NOTIFY_BYTES];
     ssize_t n;
 
     (void)status, (void)events;
@@ -114,11 +115,11 @@ static void poked(uv_poll_t *handle, int status, int events)
         id[n] = '\0';
         task = process_find(process, id);
         if (task)
-            supervised_look(task);
+            supervised_refresh(task);
     }
 }
 
-/* ---- the other orders */
+/* ---- other operations */
 
 static void process_stop(struct runtime *runtime, const char *task_id)
 {
@@ -132,8 +133,8 @@ static void process_stop(struct runtime *runtime, const char *task_id)
                     report_stopped(task_id, STATE__STOP_CODE__STOP_NONE, "", clock_wall_ms()));
 }
 
-static struct supervised *take_up(struct process_runtime *process, const char *task_id,
-                                  uint64_t started_ms, bool orphan)
+static struct supervised *adopt_task(struct process_runtime *process, const char *task_id,
+                                     uint64_t started_ms, bool orphan)
 {
     char *path = task_dir_path(process->dir, task_id);
     Supervise__Spec *spec = NULL;
@@ -145,7 +146,7 @@ static struct supervised *take_up(struct process_runtime *process, const char *t
     task->orphan = orphan;
     list_append(&process->tasks, &task->link);
     supervised_adopt(task, started_ms);
-    pulling_look(process->pulling);
+    pull_status_start_polling(process->pull_status);
     return task;
 }
 
@@ -156,25 +157,25 @@ static int process_adopt(struct runtime *runtime, const char *task_id,
     scope(text_free) char *path = task_dir_path(process->dir, task_id);
     scope(text_free) char *spec = mem_format("%s/spec", path);
 
-    if (access(spec, F_OK) < 0 && errno == ENOENT && !task_dir_holder(path)) {
+    if (access(spec, F_OK) < 0 && errno == ENOENT && !task_dir_lock_holder(path)) {
         (void)private_files_remove(path);
         (void)tree_remove(path); /* The task's start failed before its spec was written. */
         return RUNTIME_UNKNOWN;
     }
-    take_up(process, task_id, last ? last->started_ms : 0, false);
+    adopt_task(process, task_id, last ? last->started_ms : 0, false);
     return 0;
 }
 
 struct sweep {
     struct process_runtime *process;
-    runtime_found *found;
+    runtime_found_fn *found;
     void *context;
 };
 
-/* The spec holds the containers apart from the definition: put them together again. */
-static void tell_found(const struct sweep *sweep, const Supervise__Spec *spec)
+/* The spec stores the containers separately from the definition, so recombine them. */
+static void report_found(const struct sweep *sweep, const Supervise__Spec *spec)
 {
-    Ecs__RegisterTaskDefinitionRequest definition = *spec->definition; /* Borrows all. */
+    Ecs__RegisterTaskDefinitionRequest definition = *spec->definition; /* Shallow copy. */
     Ecs__ContainerDefinition *containers[LIMIT_CONTAINERS];
 
     definition.container_definitions = containers;
@@ -195,13 +196,13 @@ static void sweep_task(void *context, const char *task_id)
     if (process_find(sweep->process, task_id))
         return;
     log_warning("task.orphan task=%s", task_id);
-    task = take_up(sweep->process, task_id, 0, true);
-    if (task->spec && task->spec->definition && !task->over)
-        tell_found(sweep, task->spec);
+    task = adopt_task(sweep->process, task_id, 0, true);
+    if (task->spec && task->spec->definition && !task->is_stopped)
+        report_found(sweep, task->spec);
     supervised_stop(task);
 }
 
-static void process_sweep(struct runtime *runtime, runtime_found *found, void *context)
+static void process_sweep(struct runtime *runtime, runtime_found_fn *found, void *context)
 {
     struct sweep sweep = {self(runtime), found, context};
     int r = task_dir_each(self(runtime)->dir, sweep_task, &sweep);
@@ -217,18 +218,19 @@ static void process_forget(struct runtime *runtime, const char *task_id)
 
     if (task)
         supervised_close(task);
-    task_cleanup_add(process->retire, task_id);
+    task_cleanup_add(process->cleanup, task_id);
 }
 
-static void process_places(struct runtime *runtime,
-                           const Ecs__RegisterTaskDefinitionRequest *definition, struct places *out)
+static void process_writable_locations(struct runtime *runtime,
+                                       const Ecs__RegisterTaskDefinitionRequest *definition,
+                                       struct locations *out)
 {
     const struct process_runtime *process = self(runtime);
 
-    volume_places(definition, process->dir, process_oci(process, definition) == NULL, out);
+    volume_locations(definition, process->dir, process_oci(process, definition) == NULL, out);
 }
 
-void runtime_process_use(struct runtime *runtime, const char *oci)
+void runtime_process_set_oci(struct runtime *runtime, const char *oci)
 {
     struct process_runtime *process = self(runtime);
 
@@ -248,7 +250,7 @@ static void process_free(struct process_runtime *process)
     file_close(process->socket);
     free(process->dir);
     fork_server_free(process->owner.fork_server);
-    task_cleanup_close(process->retire);
+    task_cleanup_close(process->cleanup);
     free(process->address);
     free(process->zone);
     free(process->metadata);
@@ -260,7 +262,7 @@ static void process_free(struct process_runtime *process)
     free(process);
 }
 
-static void handle_closed(uv_handle_t *handle)
+static void on_handle_closed(uv_handle_t *handle)
 {
     struct process_runtime *process = handle->data;
 
@@ -274,10 +276,10 @@ static void process_close(struct runtime *runtime)
 
     list_each (link, &process->tasks)
         supervised_close(list_entry(link, struct supervised, link));
-    pulling_close(process->pulling);
+    pull_status_close(process->pull_status);
     held_starts_close(process->held);
-    uv_close((uv_handle_t *)&process->timer, handle_closed);
-    uv_close((uv_handle_t *)&process->pokes, handle_closed);
+    uv_close((uv_handle_t *)&process->timer, on_handle_closed);
+    uv_close((uv_handle_t *)&process->notify_poll, on_handle_closed);
 }
 
 static const struct runtime_ops process_ops = {
@@ -287,12 +289,12 @@ static const struct runtime_ops process_ops = {
     .adopt = process_adopt,
     .sweep = process_sweep,
     .forget = process_forget,
-    .places = process_places,
+    .writable_locations = process_writable_locations,
     .next = process_next,
     .close = process_close,
 };
 
-/* Bind through /proc/self/fd, since a socket's path has at most 107 bytes. */
+/* Bind through /proc/self/fd, because a socket path is limited to 107 bytes. */
 static int open_socket(struct process_runtime *process)
 {
     scope(file_close) int dir = open(process->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -313,15 +315,15 @@ static int open_socket(struct process_runtime *process)
 
 static int open_handles(struct process_runtime *process, uv_loop_t *loop)
 {
-    int r = uv_poll_init(loop, &process->pokes, process->socket);
+    int r = uv_poll_init(loop, &process->notify_poll, process->socket);
 
     if (r < 0)
         return err_new(r);
     uv_timer_init(loop, &process->timer);
     process->open_handles = 2;
-    process->pokes.data = process;
+    process->notify_poll.data = process;
     process->timer.data = process;
-    return err_new(uv_poll_start(&process->pokes, UV_READABLE, poked));
+    return err_new(uv_poll_start(&process->notify_poll, UV_READABLE, on_notify));
 }
 
 static void find_cgroups(struct process_runtime *process, bool wanted)
@@ -337,8 +339,8 @@ static void find_cgroups(struct process_runtime *process, bool wanted)
                  cgroup_sweep(&process->cgroups, CGROUP_STALE_S));
 }
 
-/* Remove networks and ids of tasks that are gone, and log what would disturb task networks. May
- * block: call before the loop runs. */
+/* Remove the networks and id ranges of tasks that no longer exist, and log firewall rules that
+ * would break task networks. May block, so call it before the loop runs. */
 static void sweep_machine(const char *dir)
 {
     scope(text_free) char *firewall = network_firewall();
@@ -347,8 +349,8 @@ static void sweep_machine(const char *dir)
     if (r == 0)
         r = id_range_sweep();
     if (firewall)
-        log_warning("network.firewall table=\"%s\" help=\"it drops what containers send: let cais* "
-                    "through (docs/reference/networks.md)\"",
+        log_warning("network.firewall table=\"%s\" help=\"it drops traffic from containers: allow "
+                    "the cais* interfaces (docs/reference/networks.md)\"",
                     firewall);
     if (r < 0)
         log_error("network.sweep_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
@@ -362,14 +364,14 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
     process->runtime.ops = &process_ops;
     process->owner = (struct supervised_owner){
         .loop = loop,
-        .fork_server = fork_server_new(config->dir, FORK_PATIENCE_S),
+        .fork_server = fork_server_new(config->dir, FORK_TIMEOUT_S),
         .changed = task_changed,
         .wants_tick = task_wants_tick,
         .context = process,
     };
-    fork_server_load(process->owner.fork_server);
+    fork_server_preload(process->owner.fork_server);
     process->dir = mem_string(config->dir);
-    process->retire = task_cleanup_open(loop, config->dir, config->ended_log_bytes);
+    process->cleanup = task_cleanup_open(loop, config->dir, config->ended_log_bytes);
     process->address = mem_string(config->address);
     process->zone = mem_string(config->zone);
     process->metadata = mem_string(config->metadata);
@@ -385,7 +387,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
     process->fargate = config->fargate;
     process->privileged = config->privileged;
     process->own_users = config->own_users;
-    process->hides = config->hides;
+    process->uses_private_files = config->uses_private_files;
     rng_seed(&process->rng, config->seed);
     list_init(&process->tasks);
     list_init(&process->events);
@@ -397,7 +399,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
         process_free(process);
         return err_up(r);
     }
-    process->pulling = pulling_open(loop, process->dir, &process->tasks);
+    process->pull_status = pull_status_open(loop, process->dir, &process->tasks);
     process->held =
         held_starts_open(loop, &(struct held_starts_config){.api = process->api,
                                                             .files = process->environment_files,

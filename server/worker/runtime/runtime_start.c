@@ -26,13 +26,13 @@ enum { SECRET_BYTES = 16 };
 
 /* ---- ports */
 
-/* Chooses ports and GPUs for a new task. Its choices are kept here, since the task is not in the
- * list of tasks yet. */
+/* Chooses ports and GPUs for a new task. The choices are recorded here because the task is not in
+ * the task list yet. */
 struct chooser {
     struct process_runtime *process;
     uint32_t *chosen;
     size_t count;
-    uint32_t gpus[LIMIT_PIECES];
+    uint32_t gpus[LIMIT_RESOURCE_UNITS];
     size_t gpu_count;
 };
 
@@ -55,7 +55,7 @@ static bool is_taken(const void *context, uint32_t port)
     list_each (link, &chooser->process->tasks) {
         const struct supervised *task = list_entry(link, struct supervised, link);
 
-        if (!task->over && task->spec && spec_has_port(task->spec, port))
+        if (!task->is_stopped && task->spec && spec_has_port(task->spec, port))
             return true;
     }
     return false;
@@ -92,30 +92,30 @@ static size_t holders_of(const struct chooser *chooser, uint32_t gpu)
     list_each (link, &chooser->process->tasks) {
         const struct supervised *task = list_entry(link, struct supervised, link);
 
-        for (size_t i = 0; !task->over && task->spec && i < task->spec->n_containers; i++)
+        for (size_t i = 0; !task->is_stopped && task->spec && i < task->spec->n_containers; i++)
             holders +=
                 count_gpu(task->spec->containers[i]->gpus, task->spec->containers[i]->n_gpus, gpu);
     }
     return holders;
 }
 
-/* Choose a GPU that no task has; or else the one with the fewest, since an ended task may not be
+/* Choose an unused GPU, or else the one with the fewest tasks, because a stopped task may not be
  * cleaned up yet. */
 static bool choose_gpu(void *context, uint32_t *out)
 {
     struct chooser *chooser = context;
-    size_t least = SIZE_MAX;
+    size_t fewest = SIZE_MAX;
 
-    if (chooser->gpu_count == LIMIT_PIECES)
+    if (chooser->gpu_count == LIMIT_RESOURCE_UNITS)
         return false;
-    for (uint32_t gpu = 0; gpu < chooser->process->gpus && least > 0; gpu++) {
+    for (uint32_t gpu = 0; gpu < chooser->process->gpus && fewest > 0; gpu++) {
         size_t holders = holders_of(chooser, gpu);
 
-        if (holders < least)
+        if (holders < fewest)
             *out = gpu;
-        least = holders < least ? holders : least;
+        fewest = holders < fewest ? holders : fewest;
     }
-    if (least == SIZE_MAX)
+    if (fewest == SIZE_MAX)
         return false;
     chooser->gpus[chooser->gpu_count++] = *out;
     return true;
@@ -134,7 +134,7 @@ static int make_cgroups(struct process_runtime *process, const struct spec_sourc
     if (!process->cgroups.dir_count)
         return 0;
     spec_limits(spec_source, &limits);
-    r = cgroup_make(&process->cgroups, spec->task_id, &limits, dirs, &count);
+    r = cgroup_create(&process->cgroups, spec->task_id, &limits, dirs, &count);
     if (r < 0)
         return err_up(r);
     spec->cgroups = mem_copy(dirs, count * sizeof *dirs);
@@ -142,8 +142,8 @@ static int make_cgroups(struct process_runtime *process, const struct spec_sourc
     return 0;
 }
 
-/* Let the first container's user write in work/. */
-static int give_work(const char *path, const Supervise__Spec *spec)
+/* Make work/ writable for the first container's user. */
+static int chown_work_dir(const char *path, const Supervise__Spec *spec)
 {
     scope(text_free) char *work = mem_format("%s/work", path);
     const Supervise__User *user = spec->containers[0]->user;
@@ -156,14 +156,14 @@ static int give_work(const char *path, const Supervise__Spec *spec)
 static int start_task(struct process_runtime *process, const struct spec_source *spec_source,
                       struct supervised *task)
 {
-    int r = task_dir_make(process->dir, task->id);
+    int r = task_dir_create(process->dir, task->id);
 
     if (r < 0)
         return err_up(r);
-    r = process->hides ? private_files_hide(task->path) : 0;
+    r = process->uses_private_files ? private_files_create(task->path) : 0;
     if (r < 0)
         return err_up(r);
-    r = give_work(task->path, task->spec);
+    r = chown_work_dir(task->path, task->spec);
     if (r < 0)
         return err_up(r);
     r = make_cgroups(process, spec_source, task->spec);
@@ -177,20 +177,21 @@ static int start_task(struct process_runtime *process, const struct spec_source 
 }
 
 static void refuse(struct process_runtime *process, const char *task_id, const char *error,
-                   const char *why)
+                   const char *message)
 {
-    scope(text_free) char *reason = mem_format("%s: %s", error, why);
+    scope(text_free) char *reason = mem_format("%s: %s", error, message);
 
     report_push(&process->events,
                 report_stopped(task_id, STATE__STOP_CODE__STOP_TASK_FAILED_TO_START, reason,
                                clock_wall_ms()));
 }
 
-/* As in ECS, the reason is also the container's if the task has only one. */
+/* As in ECS, a task with only one container also gets the reason on that container. */
 static void refuse_container(struct process_runtime *process, const char *task_id,
-                             const Ecs__RegisterTaskDefinitionRequest *definition, const char *why)
+                             const Ecs__RegisterTaskDefinitionRequest *definition,
+                             const char *message)
 {
-    scope(text_free) char *reason = mem_format("CannotStartContainerError: %s", why);
+    scope(text_free) char *reason = mem_format("CannotStartContainerError: %s", message);
     Command__TaskReport *report = report_stopped(
         task_id, STATE__STOP_CODE__STOP_TASK_FAILED_TO_START, reason, clock_wall_ms());
 
@@ -199,7 +200,7 @@ static void refuse_container(struct process_runtime *process, const char *task_i
     report_push(&process->events, report);
 }
 
-/* Takes spec. */
+/* Takes ownership of `spec`. */
 static void start_spec(struct process_runtime *process, const struct spec_source *spec_source,
                        Supervise__Spec *spec)
 {
@@ -216,10 +217,10 @@ static void start_spec(struct process_runtime *process, const struct spec_source
         return;
     }
     list_append(&process->tasks, &task->link);
-    pulling_look(process->pulling);
+    pull_status_start_polling(process->pull_status);
 }
 
-/* False: the kernel gives no random bytes. The task then has no metadata endpoint. */
+/* Returns false if getrandom() fails. The task then has no metadata endpoint. */
 static bool make_secret(char out[2 * SECRET_BYTES + 1])
 {
     uint8_t bytes[SECRET_BYTES];
@@ -233,7 +234,7 @@ static bool make_secret(char out[2 * SECRET_BYTES + 1])
 const char *process_oci(const struct process_runtime *process,
                         const Ecs__RegisterTaskDefinitionRequest *definition)
 {
-    return process->mixed && task_is_plain(definition, loopback_is(process->address))
+    return process->mixed && task_is_plain(definition, loopback_contains(process->address))
                ? NULL
                : process->oci;
 }
@@ -244,7 +245,7 @@ void process_start(struct runtime *runtime, const Worker__Assignment *assignment
 {
     const struct process_runtime *process = (struct process_runtime *)runtime;
 
-    if (!held_starts_take(process->held, assignment, definition, secrets))
+    if (!held_starts_add(process->held, assignment, definition, secrets))
         process_start_now(runtime, assignment, definition, secrets);
 }
 
@@ -287,16 +288,17 @@ void process_start_now(struct runtime *runtime, const Worker__Assignment *assign
     char own_address[INET_ADDRSTRLEN];
     Supervise__Spec *spec;
 
-    if (!spec_source.runtime && task_has_address(definition) && loopback_is(process->address)) {
+    if (!spec_source.runtime && task_has_address(definition) &&
+        loopback_contains(process->address)) {
         loopback_choose(&process->rng, definition, own_address);
         spec_source.address = own_address;
         spec_source.own_address = true;
     }
-    switch (spec_make(&spec_source, &spec, &problem)) {
+    switch (spec_build(&spec_source, &spec, &problem)) {
     case SPEC_REFUSED:
         refuse_container(process, assignment->task_id, definition, problem);
         break;
-    case SPEC_LACKS:
+    case SPEC_UNAVAILABLE:
         refuse(process, assignment->task_id, "ResourceInitializationError", problem);
         break;
     default:

@@ -23,21 +23,22 @@
 #include "storage/files/file.h"
 
 enum {
-    EAGER_MS = 200,       /* After the start: ticks are more frequent. */
-    CLEAR_PAUSE_MS = 100, /* Before cleaning up is tried again; doubles. */
-    CLEAR_PAUSE_MOST_MS = 30000,
+    FAST_TICKS_MS = 200,          /* Ticks are more frequent for this long after the start. */
+    CLEANUP_RETRY_FIRST_MS = 100, /* Delay before a cleanup is retried; doubles each time. */
+    CLEANUP_RETRY_MAX_MS = 30000,
 };
 
 static const char killed_reason[] = "The task's supervisor was killed";
 
-/* A pidfd that the loop polls. Separate from its task, since libuv frees the handle later. */
+/* A pidfd that the loop polls. Allocated separately from its task, because libuv releases the
+ * handle later. */
 struct watch {
     uv_poll_t handle;
     int pidfd;
     struct supervised *task;
 };
 
-static void watch_ended(uv_poll_t *handle, int status, int events);
+static void on_supervisor_exit(uv_poll_t *handle, int status, int events);
 
 static int watch_pidfd(struct supervised *task, int pidfd)
 {
@@ -52,11 +53,11 @@ static int watch_pidfd(struct supervised *task, int pidfd)
     watch->task = task;
     watch->handle.data = watch;
     task->watch = watch;
-    uv_poll_start(&watch->handle, UV_READABLE, watch_ended);
+    uv_poll_start(&watch->handle, UV_READABLE, on_supervisor_exit);
     return 0;
 }
 
-static void watch_closed(uv_handle_t *handle)
+static void on_watch_closed(uv_handle_t *handle)
 {
     struct watch *watch = handle->data;
 
@@ -67,7 +68,7 @@ static void watch_closed(uv_handle_t *handle)
 static void unwatch(struct supervised *task)
 {
     if (task->watch)
-        uv_close((uv_handle_t *)&task->watch->handle, watch_closed);
+        uv_close((uv_handle_t *)&task->watch->handle, on_watch_closed);
     task->watch = NULL;
 }
 
@@ -96,7 +97,7 @@ void supervised_close(struct supervised *task)
     free(task);
 }
 
-/* ---- what the state file says */
+/* ---- reading the state file */
 
 static bool has_tcp_port(const Supervise__Container *container)
 {
@@ -119,14 +120,15 @@ static bool is_listened_on(const Supervise__Container *container, const struct l
     return true;
 }
 
-/* Containers with networks of their own are checked from inside, by a process of theirs. */
+/* Containers with their own network are checked in the namespace of one of their processes. */
 static bool is_listening(const struct supervised *task, const struct listeners *listeners)
 {
     for (size_t i = 0; task->spec && i < task->spec->n_containers; i++) {
         const Supervise__Container *container = task->spec->containers[i];
         scope(listeners_free) struct listeners *inside =
-            *task->spec->runtime && has_tcp_port(container) ? listeners_read(task->members[i])
-                                                            : NULL;
+            *task->spec->runtime && has_tcp_port(container)
+                ? listeners_read(task->container_pids[i])
+                : NULL;
 
         if (!is_listened_on(container, inside ? inside : listeners, inside != NULL))
             return false;
@@ -143,44 +145,44 @@ static bool waits_for_port(const struct supervised *task)
 }
 
 /* The report lists the containers in the order of the spec. */
-static void note_members(struct supervised *task, const Command__TaskReport *report)
+static void record_container_pids(struct supervised *task, const Command__TaskReport *report)
 {
     for (size_t i = 0; i < report->n_containers && i < LIMIT_CONTAINERS; i++)
-        task->members[i] = (pid_t)strtol(report->containers[i]->runtime_id, NULL, 10);
+        task->container_pids[i] = (pid_t)strtol(report->containers[i]->runtime_id, NULL, 10);
 }
 
-static void settle(struct supervised *task)
+static void mark_ready(struct supervised *task)
 {
-    task->settled = true;
+    task->is_ready = true;
     if (!task->started_ms)
         task->started_ms = clock_wall_ms();
 }
 
-/* Takes report. */
-static void pass_on(struct supervised *task, Command__TaskReport *report)
+/* Takes ownership of `report`. */
+static void forward_report(struct supervised *task, Command__TaskReport *report)
 {
-    if (report->state == STATE__TASK_STATE__TASK_RUNNING && !task->settled) {
-        if (!task->settle_by)
-            task->settle_by = clock_steady_ms() + PORTS_PATIENCE_MS;
+    if (report->state == STATE__TASK_STATE__TASK_RUNNING && !task->is_ready) {
+        if (!task->ready_deadline_ms)
+            task->ready_deadline_ms = clock_steady_ms() + PORTS_TIMEOUT_MS;
         if (waits_for_port(task)) {
-            note_members(task, report);
+            record_container_pids(task, report);
             report_free(report);
             task->owner->wants_tick(task->owner->context);
             return;
         }
-        settle(task);
+        mark_ready(task);
     }
     if (task->started_ms)
         report->started_ms = task->started_ms;
     if (report->state == STATE__TASK_STATE__TASK_STOPPED) {
-        task->over = true;
+        task->is_stopped = true;
         unwatch(task);
     }
     task->owner->changed(task->owner->context, task, report);
 }
 
-/* A PENDING report matters only if a container has a reason for it. */
-static bool says_what_it_waits_for(const Command__TaskReport *report)
+/* A PENDING report matters only if a container has a reason for waiting. */
+static bool has_waiting_reason(const Command__TaskReport *report)
 {
     for (size_t i = 0; i < report->n_containers; i++)
         if (*report->containers[i]->reason)
@@ -188,7 +190,7 @@ static bool says_what_it_waits_for(const Command__TaskReport *report)
     return false;
 }
 
-static void tell_notice(struct supervised *task, const char *notice)
+static void log_notice(struct supervised *task, const char *notice)
 {
     if (!*notice || (task->public_notice && !strcmp(task->public_notice, notice)))
         return;
@@ -197,19 +199,19 @@ static void tell_notice(struct supervised *task, const char *notice)
     task->public_notice = mem_string(notice);
 }
 
-void supervised_look(struct supervised *task)
+void supervised_refresh(struct supervised *task)
 {
     Supervise__State *state;
     Command__TaskReport *report;
 
-    if (task->over || task_dir_read_state(task->path, &state) != 0)
+    if (task->is_stopped || task_dir_read_state(task->path, &state) != 0)
         return;
-    tell_notice(task, state->public_notice);
+    log_notice(task, state->public_notice);
     report = state->report;
     state->report = NULL;
     supervise__state__free_unpacked(state, NULL);
-    if (report->state > STATE__TASK_STATE__TASK_PENDING || says_what_it_waits_for(report))
-        pass_on(task, report);
+    if (report->state > STATE__TASK_STATE__TASK_PENDING || has_waiting_reason(report))
+        forward_report(task, report);
     else
         report_free(report);
 }
@@ -227,41 +229,41 @@ static bool watch_holder(struct supervised *task)
 {
     pid_t holder;
 
-    while ((holder = task_dir_holder(task->path)) > 0) {
+    while ((holder = task_dir_lock_holder(task->path)) > 0) {
         int pidfd = pidfd_open(holder, 0);
 
-        if (pidfd >= 0 && task_dir_holder(task->path) == holder) {
+        if (pidfd >= 0 && task_dir_lock_holder(task->path) == holder) {
             if (watch_pidfd(task, pidfd) < 0) {
                 close(pidfd);
                 return false;
             }
-            if (task->stop_asked)
+            if (task->stop_requested)
                 signal_stop(task);
             return true;
         }
-        file_close(pidfd); /* That process has ended: look again. */
+        file_close(pidfd); /* That process has exited, so check again. */
     }
     return false;
 }
 
-/* No supervisor runs. Unless it left the state STOPPED, it was killed: clean up. */
-static void without_supervisor(struct supervised *task)
+/* No supervisor is running. Unless it left the state STOPPED, it was killed, so clean up. */
+static void handle_no_supervisor(struct supervised *task)
 {
-    supervised_look(task);
-    if (task->over)
+    supervised_refresh(task);
+    if (task->is_stopped)
         return;
-    task->clearing = true;
+    task->is_cleaning_up = true;
     task->owner->wants_tick(task->owner->context);
 }
 
-static void watch_ended(uv_poll_t *handle, int status, int events)
+static void on_supervisor_exit(uv_poll_t *handle, int status, int events)
 {
     struct supervised *task = ((struct watch *)handle->data)->task;
 
     (void)status, (void)events;
     unwatch(task);
-    if (!watch_holder(task)) /* Ours may have left the task to another supervisor. */
-        without_supervisor(task);
+    if (!watch_holder(task)) /* The watched supervisor may have yielded the task to another one. */
+        handle_no_supervisor(task);
 }
 
 static int start_supervisor(struct supervised *task)
@@ -277,7 +279,7 @@ static int start_supervisor(struct supervised *task)
     return err_up(r);
 }
 
-/* If starting failed halfway, a supervisor may run all the same, now or in a moment: clean up the
+/* If the start failed halfway, a supervisor may still be running, now or shortly, so clean up the
  * task before reporting it. */
 int supervised_start(struct supervised *task)
 {
@@ -291,7 +293,7 @@ int supervised_start(struct supervised *task)
     if (r < 0) {
         log_error("task.start_failed task=%s error=\"%s\" trace=\"%s\"", task->id, strerror(-r),
                   err_trace());
-        task->clearing = true;
+        task->is_cleaning_up = true;
         task->owner->wants_tick(task->owner->context);
     }
     return 0;
@@ -300,16 +302,16 @@ int supervised_start(struct supervised *task)
 void supervised_adopt(struct supervised *task, uint64_t started_ms)
 {
     task->started_ms = started_ms;
-    task->settled = started_ms != 0;
+    task->is_ready = started_ms != 0;
     if (watch_holder(task))
-        supervised_look(task);
+        supervised_refresh(task);
     else
-        without_supervisor(task);
+        handle_no_supervisor(task);
 }
 
 void supervised_stop(struct supervised *task)
 {
-    task->stop_asked = true;
+    task->stop_requested = true;
     signal_stop(task);
 }
 
@@ -322,7 +324,7 @@ static void mark_killed(const struct supervised *task, Supervise__State *state)
 
     report->state = STATE__TASK_STATE__TASK_STOPPED;
     report->stopped_ms = clock_wall_ms();
-    if (!task->stop_asked && report->stop_code == STATE__STOP_CODE__STOP_NONE) {
+    if (!task->stop_requested && report->stop_code == STATE__STOP_CODE__STOP_NONE) {
         report->stop_code = ran ? STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED
                                 : STATE__STOP_CODE__STOP_TASK_FAILED_TO_START;
         report_set_reason(report, killed_reason);
@@ -344,8 +346,8 @@ static Supervise__State *last_state(const struct supervised *task)
 }
 
 /* Report the task STOPPED. Holds the lock meanwhile, so that a supervisor that starts late finds
- * the task over. */
-static void conclude(struct supervised *task)
+ * the task stopped. */
+static void finish_cleanup(struct supervised *task)
 {
     scope(file_close) int lock = -1;
     Supervise__State *state;
@@ -353,7 +355,7 @@ static void conclude(struct supervised *task)
     int r = task_dir_lock(task->path, &lock);
 
     if (r == TASK_DIR_HELD) {
-        task->clearing = !watch_holder(task);
+        task->is_cleaning_up = !watch_holder(task);
         return;
     }
     state = last_state(task);
@@ -367,45 +369,48 @@ static void conclude(struct supervised *task)
     report = state->report;
     state->report = NULL;
     supervise__state__free_unpacked(state, NULL);
-    task->clearing = false;
-    pass_on(task, report);
+    task->is_cleaning_up = false;
+    forward_report(task, report);
 }
 
-static void clear_later(struct supervised *task)
+static void schedule_cleanup_retry(struct supervised *task)
 {
-    if (!task->clear_pause_ms)
-        log_error("task.clear_failed task=%s", task->id); /* Once; `task down` logs why. */
-    task->clear_pause_ms = task->clear_pause_ms ? 2 * task->clear_pause_ms : CLEAR_PAUSE_MS;
-    if (task->clear_pause_ms > CLEAR_PAUSE_MOST_MS)
-        task->clear_pause_ms = CLEAR_PAUSE_MOST_MS;
-    task->clear_again_ms = clock_steady_ms() + task->clear_pause_ms;
+    /* Logged once; `task down` logs the cause. */
+    if (!task->cleanup_backoff_ms)
+        log_error("task.clear_failed task=%s", task->id);
+    task->cleanup_backoff_ms =
+        task->cleanup_backoff_ms ? 2 * task->cleanup_backoff_ms : CLEANUP_RETRY_FIRST_MS;
+    if (task->cleanup_backoff_ms > CLEANUP_RETRY_MAX_MS)
+        task->cleanup_backoff_ms = CLEANUP_RETRY_MAX_MS;
+    task->cleanup_retry_at_ms = clock_steady_ms() + task->cleanup_backoff_ms;
 }
 
-/* For real containers: `cais task down` kills and removes them. True when it has succeeded. */
-static bool clear_containers(struct supervised *task)
+/* Run `cais task down`, which kills and removes OCI containers. Returns true once it has
+ * succeeded. */
+static bool clean_up_containers(struct supervised *task)
 {
     int status = -1;
 
-    if (clock_steady_ms() < task->clear_again_ms)
+    if (clock_steady_ms() < task->cleanup_retry_at_ms)
         return false;
-    if (!task->clearer && task_down_spawn(task->path, &task->clearer) < 0)
-        task->clearer = 0;
-    if (task->clearer && waitpid(task->clearer, &status, WNOHANG) == 0)
+    if (!task->cleanup_pid && task_down_spawn(task->path, &task->cleanup_pid) < 0)
+        task->cleanup_pid = 0;
+    if (task->cleanup_pid && waitpid(task->cleanup_pid, &status, WNOHANG) == 0)
         return false;
-    task->clearer = 0;
+    task->cleanup_pid = 0;
     if (status != 0)
-        clear_later(task);
+        schedule_cleanup_retry(task);
     return status == 0;
 }
 
-/* Kill the task's processes and remove its groups. True when nothing is left. */
-static bool clear(struct supervised *task)
+/* Kill the task's processes and remove its cgroups. Returns true when nothing is left. */
+static bool clean_up(struct supervised *task)
 {
     scope(text_free) char *marker = mem_format("CAIS_TASK_ID=%s", task->id);
     size_t left;
 
     if (task->spec && *task->spec->runtime)
-        return clear_containers(task);
+        return clean_up_containers(task);
     left = process_kill_marked(marker);
     for (size_t i = 0; task->spec && i < task->spec->n_cgroups; i++)
         left += cgroup_kill(task->spec->cgroups[i]);
@@ -414,27 +419,27 @@ static bool clear(struct supervised *task)
     return left == 0;
 }
 
-/* ---- time */
+/* ---- timer ticks */
 
 uint64_t supervised_next_tick_ms(const struct supervised *task)
 {
-    uint64_t patient_from = task->settle_by - PORTS_PATIENCE_MS + EAGER_MS;
+    uint64_t slow_ticks_from = task->ready_deadline_ms - PORTS_TIMEOUT_MS + FAST_TICKS_MS;
 
-    if (task->over || (!task->clearing && (!task->settle_by || task->settled)))
+    if (task->is_stopped || (!task->is_cleaning_up && (!task->ready_deadline_ms || task->is_ready)))
         return 0;
-    return task->clearing || clock_steady_ms() >= patient_from ? SUPERVISED_TICK_MS
-                                                               : SUPERVISED_FIRST_TICKS_MS;
+    return task->is_cleaning_up || clock_steady_ms() >= slow_ticks_from ? SUPERVISED_TICK_MS
+                                                                        : SUPERVISED_FIRST_TICKS_MS;
 }
 
 void supervised_tick(struct supervised *task, const struct listeners *listeners)
 {
-    if (task->clearing) {
-        if (clear(task))
-            conclude(task);
+    if (task->is_cleaning_up) {
+        if (clean_up(task))
+            finish_cleanup(task);
         return;
     }
-    if (!is_listening(task, listeners) && clock_steady_ms() < task->settle_by)
+    if (!is_listening(task, listeners) && clock_steady_ms() < task->ready_deadline_ms)
         return;
-    settle(task);
-    supervised_look(task);
+    mark_ready(task);
+    supervised_refresh(task);
 }

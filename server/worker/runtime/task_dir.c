@@ -19,7 +19,7 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-static int make(const char *path)
+static int ensure_dir(const char *path)
 {
     if (mkdir(path, 0755) < 0 && errno != EEXIST)
         return err_new(-errno);
@@ -30,24 +30,24 @@ int task_dir_init(const char *dir)
 {
     scope(text_free) char *tasks = mem_format("%s/tasks", dir);
     scope(text_free) char *ended = mem_format("%s/ended", dir);
-    int r = make(dir);
+    int r = ensure_dir(dir);
 
     if (r < 0)
         return err_up(r);
-    r = make(tasks);
+    r = ensure_dir(tasks);
     if (r < 0)
         return err_up(r);
-    return err_up(make(ended));
+    return err_up(ensure_dir(ended));
 }
 
 char *task_dir_nearest(const char *dir)
 {
     scope(text_free) char *path = mem_format("%s%s", *dir == '/' ? "" : "./", dir);
-    char *there;
+    char *resolved;
 
-    while (!(there = realpath(*path ? path : "/", NULL)) && strchr(path, '/'))
+    while (!(resolved = realpath(*path ? path : "/", NULL)) && strchr(path, '/'))
         *strrchr(path, '/') = '\0';
-    return there ? there : mem_string("/"); /* The working directory was removed. */
+    return resolved ? resolved : mem_string("/"); /* The working directory was removed. */
 }
 
 char *task_dir_path(const char *dir, const char *task_id)
@@ -55,34 +55,34 @@ char *task_dir_path(const char *dir, const char *task_id)
     return mem_format("%s/tasks/%s", dir, task_id);
 }
 
-int task_dir_make(const char *dir, const char *task_id)
+int task_dir_create(const char *dir, const char *task_id)
 {
     scope(text_free) char *path = task_dir_path(dir, task_id);
     scope(text_free) char *work = mem_format("%s/work", path);
-    int r = make(path);
+    int r = ensure_dir(path);
 
     if (r < 0)
         return err_up(r);
-    return err_up(make(work));
+    return err_up(ensure_dir(work));
 }
 
 /* ---- removing */
 
 static bool is_log(const char *name)
 {
-    const char *ending = strrchr(name, '.');
+    const char *extension = strrchr(name, '.');
 
-    return ending && (!strcmp(ending, ".log") || !strcmp(ending, ".marks")) &&
+    return extension && (!strcmp(extension, ".log") || !strcmp(extension, ".marks")) &&
            strcmp(name, "shim.log");
 }
 
 static int remove_all_but_logs(const char *path)
 {
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(directory_close) DIR *entries = opendir(path);
 
-    if (!folder)
+    if (!entries)
         return errno == ENOENT ? 0 : err_new(-errno);
-    for (const char *entry; (entry = directory_read(folder));) {
+    for (const char *entry; (entry = directory_read(entries));) {
         scope(text_free) char *inner = mem_format("%s/%s", path, entry);
         int r;
 
@@ -110,62 +110,62 @@ int task_dir_retire(const char *dir, const char *task_id)
     return rename(path, to) < 0 ? err_new(-errno) : 0;
 }
 
-struct finding {
-    const char *beginning;
+struct search {
+    const char *prefix;
     char *id;
     char *path;
-    bool several;
+    bool is_ambiguous;
 };
 
-/* A task that moves from tasks/ to ended/ meanwhile is found twice. */
-static void find_in(struct finding *finding, const char *dir, const char *inner)
+/* A task that moves from tasks/ to ended/ during the search is found twice. */
+static void find_in(struct search *search, const char *dir, const char *inner)
 {
     scope(text_free) char *path = mem_format("%s/%s", dir, inner);
-    scope(directory_close) DIR *folder = opendir(path);
+    scope(directory_close) DIR *entries = opendir(path);
 
-    for (const char *entry; (entry = directory_read(folder));) {
-        if (!id_is_valid(entry) || !text_starts_with(entry, finding->beginning))
+    for (const char *entry; (entry = directory_read(entries));) {
+        if (!id_is_valid(entry) || !text_starts_with(entry, search->prefix))
             continue;
-        finding->several |= finding->id && strcmp(finding->id, entry) != 0;
-        free(finding->id);
-        free(finding->path);
-        finding->id = mem_string(entry);
-        finding->path = mem_format("%s/%s", path, entry);
+        search->is_ambiguous |= search->id && strcmp(search->id, entry) != 0;
+        free(search->id);
+        free(search->path);
+        search->id = mem_string(entry);
+        search->path = mem_format("%s/%s", path, entry);
     }
 }
 
-int task_dir_find(const char *dir, const char *beginning, char **out_path)
+int task_dir_find(const char *dir, const char *prefix, char **out_path)
 {
-    struct finding finding = {.beginning = beginning};
+    struct search search = {.prefix = prefix};
 
-    find_in(&finding, dir, "tasks");
-    find_in(&finding, dir, "ended");
-    free(finding.id);
-    if (finding.path && !finding.several) {
-        *out_path = finding.path;
+    find_in(&search, dir, "tasks");
+    find_in(&search, dir, "ended");
+    free(search.id);
+    if (search.path && !search.is_ambiguous) {
+        *out_path = search.path;
         return 0;
     }
-    free(finding.path);
-    return finding.several ? TASK_DIR_SEVERAL : TASK_DIR_ABSENT;
+    free(search.path);
+    return search.is_ambiguous ? TASK_DIR_AMBIGUOUS : TASK_DIR_ABSENT;
 }
 
 int task_dir_each(const char *dir, void (*each)(void *context, const char *task_id), void *context)
 {
     scope(text_free) char *tasks = mem_format("%s/tasks", dir);
-    scope(directory_close) DIR *folder = opendir(tasks);
+    scope(directory_close) DIR *entries = opendir(tasks);
 
-    if (!folder)
+    if (!entries)
         return err_new(-errno);
-    for (const char *entry; (entry = directory_read(folder));)
+    for (const char *entry; (entry = directory_read(entries));)
         if (id_is_valid(entry))
             each(context, entry);
     return 0;
 }
 
-/* ---- spec and state: not synced, since they describe processes. After a power cut the boot id
- * tells that these are gone. */
+/* ---- spec and state: not synced, because they describe processes. After a power failure, the boot
+ * id shows that those are gone. */
 
-static bool is_sound(const Supervise__Spec *spec)
+static bool is_valid_spec(const Supervise__Spec *spec)
 {
     for (size_t i = 0; i < spec->n_containers; i++)
         for (size_t w = 0; w < spec->containers[i]->n_waits; w++)
@@ -175,7 +175,7 @@ static bool is_sound(const Supervise__Spec *spec)
     return true;
 }
 
-/* Read a file that may be a private one. */
+/* Read a file from private/ if it is there, or else from the task's directory. */
 static int read_private(const char *path, const char *name, const ProtobufCMessageDescriptor *type,
                         ProtobufCMessage **out)
 {
@@ -199,7 +199,7 @@ int task_dir_read_spec(const char *path, Supervise__Spec **out)
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;
-    if (!is_sound((Supervise__Spec *)message)) {
+    if (!is_valid_spec((Supervise__Spec *)message)) {
         message_free(message);
         return TASK_DIR_DAMAGED;
     }
@@ -207,12 +207,12 @@ int task_dir_read_spec(const char *path, Supervise__Spec **out)
     return 0;
 }
 
-/* Write what it takes to clear up after the task when its private files are gone. */
-static int write_outline(const char *path, const Supervise__Spec *spec)
+/* Write the minimal spec that is needed to clean up the task after its private files are lost. */
+static int write_minimal_spec(const char *path, const Supervise__Spec *spec)
 {
     Ecs__RegisterTaskDefinitionRequest definition = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
     Worker__Assignment assignment = WORKER__ASSIGNMENT__INIT;
-    Supervise__Spec outline = SUPERVISE__SPEC__INIT;
+    Supervise__Spec minimal = SUPERVISE__SPEC__INIT;
     size_t count = spec->definition ? spec->definition->n_volumes : 0;
     Ecs__Volume *volumes = mem_new_array(Ecs__Volume, count + 1);
     Ecs__Volume **list = mem_new_array(Ecs__Volume *, count + 1);
@@ -226,15 +226,15 @@ static int write_outline(const char *path, const Supervise__Spec *spec)
     definition.volumes = list;
     definition.n_volumes = count;
     assignment.task_id = spec->task_id;
-    outline.task_id = spec->task_id;
-    outline.runtime = spec->runtime;
-    outline.cgroups = spec->cgroups;
-    outline.n_cgroups = spec->n_cgroups;
-    outline.cgroup_path = spec->cgroup_path;
-    outline.own_users = spec->own_users;
-    outline.definition = &definition;
-    outline.assignment = &assignment;
-    r = message_file_write(path, "spec", &outline.base);
+    minimal.task_id = spec->task_id;
+    minimal.runtime = spec->runtime;
+    minimal.cgroups = spec->cgroups;
+    minimal.n_cgroups = spec->n_cgroups;
+    minimal.cgroup_path = spec->cgroup_path;
+    minimal.own_users = spec->own_users;
+    minimal.definition = &definition;
+    minimal.assignment = &assignment;
+    r = message_file_write(path, "spec", &minimal.base);
     free(list);
     free(volumes);
     return err_up(r);
@@ -244,10 +244,10 @@ int task_dir_write_spec(const char *path, const Supervise__Spec *spec)
 {
     int r;
 
-    if (!private_files_has(path))
+    if (!private_files_exist(path))
         return err_up(message_file_write(path, "spec", &spec->base));
     r = write_private(path, "spec", &spec->base);
-    return r < 0 ? err_up(r) : err_up(write_outline(path, spec));
+    return r < 0 ? err_up(r) : err_up(write_minimal_spec(path, spec));
 }
 
 int task_dir_read_state(const char *path, Supervise__State **out)
@@ -284,11 +284,12 @@ int task_dir_read_prepared(const char *path, Supervise__Prepared **out)
 
 int task_dir_write_prepared(const char *path, const Supervise__Prepared *prepared)
 {
-    return private_files_has(path) ? err_up(write_private(path, "prepared", &prepared->base))
-                                   : err_up(message_file_write(path, "prepared", &prepared->base));
+    return private_files_exist(path)
+               ? err_up(write_private(path, "prepared", &prepared->base))
+               : err_up(message_file_write(path, "prepared", &prepared->base));
 }
 
-/* ---- the lock: a POSIX record lock, since the kernel tells which process has it */
+/* ---- the lock: a POSIX record lock, because the kernel reports which process holds it */
 
 int task_dir_lock(const char *path, int *out_fd)
 {
@@ -305,7 +306,7 @@ int task_dir_lock(const char *path, int *out_fd)
     return 0;
 }
 
-pid_t task_dir_holder(const char *path)
+pid_t task_dir_lock_holder(const char *path)
 {
     scope(text_free) char *file = mem_format("%s/lock", path);
     scope(file_close) int fd = open(file, O_RDWR | O_CLOEXEC);

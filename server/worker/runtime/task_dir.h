@@ -3,20 +3,21 @@
  *
  *   DIR/db/               the agent's database (worker_store.h)
  *   DIR/agent.sock        datagrams from the supervisors: the id of a task that changed
- *   DIR/names.sock        of the name server of containers (name_line.h), which reads DIR/domains
- *   DIR/tasks/ID/         a task this worker knows
+ *   DIR/names.sock        socket of the containers' DNS server (name_line.h), which reads
+ *                         DIR/domains
+ *   DIR/tasks/ID/         a task that this worker knows
  *     lock                  held by its supervisor for as long as it lives
  *     spec, state           proto/supervise.proto
- *     private/              of a worker that is enciphered (private_files.h)
- *     prepared, containers/   of real containers (task_setup.h)
- *     work/                 where its containers start, unless they say otherwise
+ *     private/              only on an encrypted worker (private_files.h)
+ *     prepared, containers/   only with OCI containers (task_setup.h)
+ *     work/                 default working directory of its containers
  *     CONTAINER.stdout.log, CONTAINER.stderr.log (log_files.h)
- *     CONTAINER.*.marks     when those were written, with awslogs (log_marks.h)
- *     CONTAINER.health.log  what its health checks said
- *     connect.cfg, connect.sock   of its proxy of Service Connect (connect_proxy.h)
- *     exec-SESSION.sock     of a command beside a container (beside.h)
- *     shim.log              what the supervisor itself had to say, empty as a rule
- *   DIR/ended/ID/         only the logs, of a task that is over (ended_logs.h)
+ *     CONTAINER.*.marks     timestamps for those logs, with awslogs (log_marks.h)
+ *     CONTAINER.health.log  output of its health checks
+ *     connect.cfg, connect.sock   files of its Service Connect proxy (connect_proxy.h)
+ *     exec-SESSION.sock     socket of a `cais exec` command (exec_process.h)
+ *     shim.log              the supervisor's own messages, normally empty
+ *   DIR/ended/ID/         only the logs of a stopped task (ended_logs.h)
  *
  * So a log is DIR/tasks/ID/CONTAINER.stdout.log, or the same under DIR/ended.
  */
@@ -30,37 +31,37 @@
 
 enum task_dir_outcome {
     TASK_DIR_ABSENT = MESSAGE_FILE_ABSENT,   /* No such file. */
-    TASK_DIR_DAMAGED = MESSAGE_FILE_DAMAGED, /* There, but not what we wrote. */
+    TASK_DIR_DAMAGED = MESSAGE_FILE_DAMAGED, /* The file exists but is corrupt. */
     TASK_DIR_HELD = 3,                       /* Another process has the lock. */
-    TASK_DIR_SEVERAL = 4,                    /* More than one task's id begins so. */
+    TASK_DIR_AMBIGUOUS = 4,                  /* More than one task id has this prefix. */
 };
 
-/* Make DIR and the directories in it that are not there yet. */
+/* Create DIR and its subdirectories, if they are missing. */
 int task_dir_init(const char *dir);
 
-/* DIR, or its nearest ancestor that exists, which is on the file system where DIR will be. Gives an
- * absolute path. */
+/* Return the absolute path of DIR or its nearest existing ancestor, which is on the file system
+ * where DIR will be. The caller frees the result. */
 char *task_dir_nearest(const char *dir);
 
-/* DIR/tasks/ID. Gives. */
+/* Return DIR/tasks/ID. The caller frees the result. */
 char *task_dir_path(const char *dir, const char *task_id);
 
-/* Make a task's directory and its work/ in it; fine if they are there. */
-int task_dir_make(const char *dir, const char *task_id);
+/* Create a task's directory and its work/ subdirectory, if they are missing. */
+int task_dir_create(const char *dir, const char *task_id);
 
-/* Move the task's logs to ended/, and remove the rest of its directory. Fine if there is none. */
+/* Move the task's logs to ended/ and remove the rest of its directory, if it exists. */
 int task_dir_retire(const char *dir, const char *task_id);
 
-/* Find the one task whose id begins with this text, in tasks/ or ended/. Gives *out_path.
- * TASK_DIR_ABSENT, TASK_DIR_SEVERAL. */
-int task_dir_find(const char *dir, const char *beginning, char **out_path);
+/* Find the one task in tasks/ or ended/ whose id starts with `prefix`. The caller frees *out_path.
+ * May return TASK_DIR_ABSENT or TASK_DIR_AMBIGUOUS. */
+int task_dir_find(const char *dir, const char *prefix, char **out_path);
 
 /* Call each(context, id) for every task that has a directory in tasks/. */
 int task_dir_each(const char *dir, void (*each)(void *context, const char *task_id), void *context);
 
-/* The files of the task directory `path`. Reading gives *out, to be freed with the message's
- * free_unpacked, and may come to TASK_DIR_ABSENT or TASK_DIR_DAMAGED. Writing replaces the file as
- * a whole: a reader sees the old or the new one. A state that was read has a report. */
+/* Read and write the files in the task directory `path`. Free *out with the message's free_unpacked
+ * function. Reads may return TASK_DIR_ABSENT or TASK_DIR_DAMAGED. Writes replace the file
+ * atomically. A state that was read always has a report. */
 int task_dir_read_spec(const char *path, Supervise__Spec **out);
 int task_dir_write_spec(const char *path, const Supervise__Spec *spec);
 int task_dir_read_state(const char *path, Supervise__State **out);
@@ -68,9 +69,9 @@ int task_dir_write_state(const char *path, const Supervise__State *state);
 int task_dir_read_prepared(const char *path, Supervise__Prepared **out);
 int task_dir_write_prepared(const char *path, const Supervise__Prepared *prepared);
 
-/* Take the supervisor's lock for this process. Children do not inherit it. It is released when the
- * process ends or closes *out_fd, or any other descriptor of that file. TASK_DIR_HELD. */
+/* Take the supervisor's lock for this process, or return TASK_DIR_HELD. Children do not inherit it.
+ * It is released when the process exits, or closes *out_fd or any other descriptor of that file. */
 int task_dir_lock(const char *path, int *out_fd);
 
-/* The other process that holds the lock, or 0. */
-pid_t task_dir_holder(const char *path);
+/* Return the pid of another process that holds the lock, or 0. */
+pid_t task_dir_lock_holder(const char *path);

@@ -1,6 +1,6 @@
 /*
- * Paths may be longer than PATH_MAX, and trees deeper than the limit of open files. So directories
- * below DEPTH_MAX are moved to the top, and removed from there.
+ * Paths may be longer than PATH_MAX, and trees deeper than the open file limit. So directories
+ * below DEPTH_MAX are moved to the top and removed from there.
  */
 #include "server/worker/runtime/tree.h"
 
@@ -20,7 +20,7 @@ enum { DEPTH_MAX = 50, NAME_BYTES = 40 };
 
 struct removal {
     int top;
-    uint64_t moved; /* Directories that were moved to the top. */
+    uint64_t moved; /* Number of directories moved to the top. */
 };
 
 static int remove_entry(struct removal *removal, int parent, const char *name, int depth);
@@ -37,15 +37,15 @@ static int move_up(struct removal *removal, int parent, const char *name)
     return r;
 }
 
-/* Gives *out. */
-static int open_folder(int parent, const char *name, DIR **out)
+/* The caller closes *out. */
+static int open_dir(int parent, const char *name, DIR **out)
 {
-    struct statx about;
+    struct statx st;
     scope(file_close) int fd = -1;
 
-    if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_TYPE, &about) < 0)
+    if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0)
         return err_new(-errno);
-    if (about.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+    if (st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
         return err_new(-EBUSY);
     fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     *out = fd < 0 ? NULL : fdopendir(fd);
@@ -55,27 +55,27 @@ static int open_folder(int parent, const char *name, DIR **out)
     return 0;
 }
 
-static int empty(struct removal *removal, DIR *folder, int depth)
+static int remove_entries(struct removal *removal, DIR *dir, int depth)
 {
     int r = 0;
 
-    for (const char *entry; r == 0 && (entry = directory_read(folder));)
-        r = remove_entry(removal, dirfd(folder), entry, depth);
+    for (const char *entry; r == 0 && (entry = directory_read(dir));)
+        r = remove_entry(removal, dirfd(dir), entry, depth);
     return r;
 }
 
-static int remove_folder(struct removal *removal, int parent, const char *name, int depth)
+static int remove_dir(struct removal *removal, int parent, const char *name, int depth)
 {
-    scope(directory_close) DIR *folder = NULL;
-    int r = open_folder(parent, name, &folder);
+    scope(directory_close) DIR *dir = NULL;
+    int r = open_dir(parent, name, &dir);
 
     if (r < 0)
         return r;
     if (depth == 0)
-        removal->top = dirfd(folder);
+        removal->top = dirfd(dir);
     do { /* Repeat: readdir() may have missed directories that were moved up. */
-        rewinddir(folder);
-        r = empty(removal, folder, depth + 1);
+        rewinddir(dir);
+        r = remove_entries(removal, dir, depth + 1);
         if (r == 0 && unlinkat(parent, name, AT_REMOVEDIR) < 0)
             r = -errno;
     } while (r == -ENOTEMPTY);
@@ -87,7 +87,7 @@ static int remove_entry(struct removal *removal, int parent, const char *name, i
     int r = unlinkat(parent, name, 0) < 0 ? -errno : 0;
 
     if (r == -EISDIR)
-        r = depth < DEPTH_MAX ? remove_folder(removal, parent, name, depth)
+        r = depth < DEPTH_MAX ? remove_dir(removal, parent, name, depth)
                               : move_up(removal, parent, name);
     return r == -ENOENT ? 0 : r;
 }

@@ -1,10 +1,9 @@
 /*
- * Removes directory trees that others have filled: images and containers may leave anything in
+ * Removes directory trees with untrusted contents: images and containers may leave anything in
  * them.
  */
 #pragma once
 
-/* Remove a file, or a directory with all its contents at any depth. Does not follow symbolic links.
- * Mounts below the path are left alone, and return -EBUSY: they may be volumes of the host. Fine if
- * there is nothing. */
+/* Remove a file, or a directory recursively at any depth, if it exists. Does not follow symlinks.
+ * Mounts below the path may be host volumes, so they are left alone and cause -EBUSY. */
 int tree_remove(const char *path);

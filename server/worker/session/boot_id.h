@@ -1,5 +1,6 @@
 /*
- * Identifies a start of the machine, to tell whether processes of an earlier record can still run.
+ * Identifies a boot of the host, to tell whether processes from an earlier record can still be
+ * running.
  */
 #pragma once
 

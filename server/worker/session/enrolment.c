@@ -17,8 +17,8 @@
 #include "storage/files/file.h"
 
 enum {
-    PAUSE_FIRST_MS = 1000, /* After the first failure; doubles. */
-    PAUSE_MOST_MS = 300000,
+    RETRY_FIRST_MS = 1000, /* Delay after the first failure; doubles each time. */
+    RETRY_MAX_MS = 300000,
     REASON_BYTES = 256,
 };
 
@@ -26,13 +26,13 @@ struct enrolment {
     struct enrolment_config config;
     struct rng rng;
     struct buffer key;             /* PEM. */
-    struct buffer request;         /* PKCS #10, for the key. */
+    struct buffer request;         /* PKCS #10 request for the key. */
     struct tls_identity *identity; /* NULL: the worker has no certificate. */
     bool has_pass;                 /* The certificate came with a pass. */
     struct tls_pass pass;
-    uint64_t chance;             /* Random, for the renewal time. */
-    uint64_t next_ms, pause_ms;  /* Do not ask before. */
-    char token_text[TOKEN_TEXT]; /* Join token; "": none. */
+    uint64_t renewal_jitter;      /* Random value that picks the renewal time. */
+    uint64_t next_ms, backoff_ms; /* Earliest time of the next request, and the current backoff. */
+    char token_text[TOKEN_TEXT];  /* Join token; "": none. */
     struct token token;
     uint8_t trusted[IDENTITY_DIGEST_BYTES]; /* Digest of the certificate's authority. */
     char reason[REASON_BYTES];              /* The last logged reason for having no token. */
@@ -53,7 +53,7 @@ void enrolment_secret(const struct enrolment *enrolment, const char *purpose,
 
 /* ---- the token */
 
-/* Read the token from the file. Returns NULL, or what failed. */
+/* Read the token from the file. Returns NULL, or an error message. */
 static const char *read_file(const char *path, char out[TOKEN_TEXT])
 {
     ssize_t len = file_read_text(path, out, TOKEN_TEXT);
@@ -79,13 +79,13 @@ static const char *read_token(struct enrolment *enrolment)
         problem = "neither --token nor --token-file was given";
     if (!problem && (token_parse(enrolment->token_text, &enrolment->token) != 0 ||
                      enrolment->token.role != TOKEN_WORKER))
-        problem = "it is not a worker's token: CAIS1-worker-... is needed";
+        problem = "it is not a worker token: expected CAIS1-worker-...";
     if (problem)
         enrolment->token_text[0] = '\0';
     return problem;
 }
 
-static void say_missing(struct enrolment *enrolment, const char *problem)
+static void log_missing_token(struct enrolment *enrolment, const char *problem)
 {
     const char *file = enrolment->config.token_file;
 
@@ -97,22 +97,24 @@ static void say_missing(struct enrolment *enrolment, const char *problem)
 
 /* ---- dialling */
 
-static bool has_run_out(const struct enrolment *enrolment, int64_t wall_s)
+static bool has_expired(const struct enrolment *enrolment, int64_t wall_s)
 {
     return wall_s >= tls_identity_self(enrolment->identity)->not_after;
 }
 
-/* Whether the token names another authority than the certificate's: the cluster has a new one. */
-static bool is_replaced(const struct enrolment *enrolment)
+/* Return whether the token names a different authority than the certificate, meaning that the
+ * cluster has a new one. */
+static bool authority_changed(const struct enrolment *enrolment)
 {
     return enrolment->token_text[0] &&
            memcmp(enrolment->trusted, enrolment->token.authority, sizeof enrolment->trusted) != 0;
 }
 
-static int dial_first(struct enrolment *enrolment, const char *token_problem, struct tls_dial *out)
+static int dial_for_certify(struct enrolment *enrolment, const char *token_problem,
+                            struct tls_dial *out)
 {
     if (token_problem && !enrolment->identity) {
-        say_missing(enrolment, token_problem);
+        log_missing_token(enrolment, token_problem);
         return err_new(-ENOKEY);
     }
     *out = (struct tls_dial){.protocol = TLS_RPC,
@@ -122,20 +124,21 @@ static int dial_first(struct enrolment *enrolment, const char *token_problem, st
 }
 
 int enrolment_dial(struct enrolment *enrolment, int64_t wall_s, struct tls_dial *out,
-                   bool *out_first)
+                   bool *out_certify_only)
 {
     const char *token_problem = read_token(enrolment);
 
-    *out_first = !enrolment->identity || has_run_out(enrolment, wall_s) || is_replaced(enrolment);
-    if (*out_first)
-        return err_up(dial_first(enrolment, token_problem, out));
+    *out_certify_only =
+        !enrolment->identity || has_expired(enrolment, wall_s) || authority_changed(enrolment);
+    if (*out_certify_only)
+        return err_up(dial_for_certify(enrolment, token_problem, out));
     *out = (struct tls_dial){.protocol = TLS_RPC,
                              .identity = enrolment->identity,
                              .pass = enrolment->has_pass ? &enrolment->pass : NULL};
     return 0;
 }
 
-/* ---- asking */
+/* ---- the request */
 
 bool enrolment_is_due(const struct enrolment *enrolment, uint64_t now_ms, int64_t wall_s)
 {
@@ -144,7 +147,8 @@ bool enrolment_is_due(const struct enrolment *enrolment, uint64_t now_ms, int64_
     if (now_ms < enrolment->next_ms || !enrolment->identity)
         return false;
     identity = tls_identity_self(enrolment->identity);
-    return wall_s < identity->not_before || wall_s >= identity_renewal(identity, enrolment->chance);
+    return wall_s < identity->not_before ||
+           wall_s >= identity_renewal(identity, enrolment->renewal_jitter);
 }
 
 static ProtobufCBinaryData data_of(const struct buffer *buffer)
@@ -152,28 +156,29 @@ static ProtobufCBinaryData data_of(const struct buffer *buffer)
     return (ProtobufCBinaryData){buffer->len, buffer->base};
 }
 
-void enrolment_ask(struct enrolment *enrolment, uint64_t now_ms, Worker__CertifyRequest *out)
+void enrolment_build_request(struct enrolment *enrolment, uint64_t now_ms,
+                             Worker__CertifyRequest *out)
 {
-    uint64_t pause_ms = enrolment->pause_ms;
+    uint64_t backoff_ms = enrolment->backoff_ms;
 
-    enrolment->next_ms = now_ms + pause_ms / 2 + rng_below(&enrolment->rng, pause_ms);
-    enrolment->pause_ms = pause_ms * 2 < PAUSE_MOST_MS ? pause_ms * 2 : PAUSE_MOST_MS;
+    enrolment->next_ms = now_ms + backoff_ms / 2 + rng_below(&enrolment->rng, backoff_ms);
+    enrolment->backoff_ms = backoff_ms * 2 < RETRY_MAX_MS ? backoff_ms * 2 : RETRY_MAX_MS;
     worker__certify_request__init(out);
     out->worker_id = (char *)enrolment->config.worker_id;
     out->token = enrolment->token_text;
     out->request = data_of(&enrolment->request);
 }
 
-/* ---- the answer */
+/* ---- the response */
 
-static void settle(struct enrolment *enrolment)
+static void reset_schedule(struct enrolment *enrolment)
 {
-    enrolment->chance = rng_next(&enrolment->rng);
+    enrolment->renewal_jitter = rng_next(&enrolment->rng);
     enrolment->next_ms = 0;
-    enrolment->pause_ms = PAUSE_FIRST_MS;
+    enrolment->backoff_ms = RETRY_FIRST_MS;
 }
 
-/* An authority is trusted if the token or the present certificate names it. */
+/* An authority is trusted if the token or the current certificate names it. */
 static bool trusts(const struct enrolment *enrolment,
                    const uint8_t authority[IDENTITY_DIGEST_BYTES])
 {
@@ -184,29 +189,30 @@ static bool trusts(const struct enrolment *enrolment,
 }
 
 /* Returns NULL if the new certificate is acceptable, or a reason. */
-static const char *objection(const struct enrolment *enrolment, const struct identity *got,
-                             const uint8_t authority[IDENTITY_DIGEST_BYTES], int64_t wall_s)
+static const char *check_certificate(const struct enrolment *enrolment,
+                                     const struct identity *issued,
+                                     const uint8_t authority[IDENTITY_DIGEST_BYTES], int64_t wall_s)
 {
-    if (got->role != IDENTITY_WORKER || strcmp(got->worker_id, enrolment->config.worker_id) != 0)
-        return "the certificate is somebody else's";
+    if (issued->role != IDENTITY_WORKER ||
+        strcmp(issued->worker_id, enrolment->config.worker_id) != 0)
+        return "the certificate was not issued for this worker";
     if (!trusts(enrolment, authority))
-        return "the certificate is another authority's";
-    if (wall_s < got->not_before || wall_s >= got->not_after)
-        return "the certificate is not valid now: the clocks of this worker and of the manager "
-               "differ";
+        return "the certificate was issued by an untrusted authority";
+    if (wall_s < issued->not_before || wall_s >= issued->not_after)
+        return "the certificate is not valid now: the clocks of this worker and the manager differ";
     return NULL;
 }
 
-/* A manager may give no pass, or one of another format. */
-static void take_pass(struct enrolment *enrolment, const ProtobufCBinaryData *pass)
+/* A manager may send no pass, or one in a different format. */
+static void store_pass(struct enrolment *enrolment, const ProtobufCBinaryData *pass)
 {
     enrolment->has_pass = pass->len == sizeof enrolment->pass;
     if (enrolment->has_pass)
         memcpy(&enrolment->pass, pass->data, pass->len);
 }
 
-static const char *keep(struct enrolment *enrolment, const struct tls_files *files,
-                        const ProtobufCBinaryData *pass)
+static const char *save_credentials(struct enrolment *enrolment, const struct tls_files *files,
+                                    const ProtobufCBinaryData *pass)
 {
     const struct enrolment_config *config = &enrolment->config;
     Supervise__Credentials credentials = SUPERVISE__CREDENTIALS__INIT;
@@ -217,13 +223,13 @@ static const char *keep(struct enrolment *enrolment, const struct tls_files *fil
     credentials.authority.data = (uint8_t *)files->authority.base;
     credentials.authority.len = files->authority.len;
     credentials.pass = *pass;
-    return config->keep(config->context, &credentials) < 0
+    return config->save(config->context, &credentials) < 0
                ? "the certificate could not be stored in the worker's directory"
                : NULL;
 }
 
-const char *enrolment_take(struct enrolment *enrolment, const Worker__CertifyResponse *response,
-                           int64_t wall_s)
+const char *enrolment_handle_response(struct enrolment *enrolment,
+                                      const Worker__CertifyResponse *response, int64_t wall_s)
 {
     const struct tls_files files = {{response->ca.data, response->ca.len},
                                     {response->certificate.data, response->certificate.len},
@@ -234,32 +240,32 @@ const char *enrolment_take(struct enrolment *enrolment, const Worker__CertifyRes
 
     if (tls_identity_new(&files, &fresh) != 0 ||
         identity_pem_digest(files.authority, authority) != 0)
-        return "the answer holds no certificate for this worker's key";
-    problem = objection(enrolment, tls_identity_self(fresh), authority, wall_s);
+        return "the response has no certificate for this worker's key";
+    problem = check_certificate(enrolment, tls_identity_self(fresh), authority, wall_s);
     if (!problem)
-        problem = keep(enrolment, &files, &response->pass);
+        problem = save_credentials(enrolment, &files, &response->pass);
     if (problem)
         return problem;
     memcpy(enrolment->trusted, authority, sizeof authority);
-    take_pass(enrolment, &response->pass);
+    store_pass(enrolment, &response->pass);
     if (enrolment->identity)
         tls_identity_replace(enrolment->identity, steal(fresh));
     else
         enrolment->identity = steal(fresh);
-    settle(enrolment);
+    reset_schedule(enrolment);
     return NULL;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-static int take_up(struct enrolment *enrolment, const Supervise__Credentials *kept)
+static int load_credentials(struct enrolment *enrolment, const Supervise__Credentials *saved)
 {
-    const struct tls_files files = {{kept->authority.data, kept->authority.len},
-                                    {kept->certificate.data, kept->certificate.len},
-                                    {kept->key.data, kept->key.len}};
+    const struct tls_files files = {{saved->authority.data, saved->authority.len},
+                                    {saved->certificate.data, saved->certificate.len},
+                                    {saved->key.data, saved->key.len}};
 
-    buffer_append(&enrolment->key, kept->key.data, kept->key.len);
-    take_pass(enrolment, &kept->pass);
+    buffer_append(&enrolment->key, saved->key.data, saved->key.len);
+    store_pass(enrolment, &saved->pass);
     if (tls_identity_new(&files, &enrolment->identity) != 0 ||
         identity_pem_digest(files.authority, enrolment->trusted) != 0 ||
         authority_request_again(files.key, &enrolment->request) != 0)
@@ -272,13 +278,13 @@ int enrolment_new(const struct enrolment_config *config, struct enrolment **out)
     struct enrolment *enrolment = mem_new(struct enrolment);
     int r = 0;
 
-    must(config->keep);
+    must(config->save);
     enrolment->config = *config;
-    enrolment->config.kept = NULL; /* Borrowed during this call only. */
+    enrolment->config.saved = NULL; /* Borrowed during this call only. */
     rng_seed(&enrolment->rng, config->seed);
-    settle(enrolment);
-    if (config->kept)
-        r = take_up(enrolment, config->kept);
+    reset_schedule(enrolment);
+    if (config->saved)
+        r = load_credentials(enrolment, config->saved);
     else
         authority_request(&enrolment->key, &enrolment->request);
     if (r < 0) {

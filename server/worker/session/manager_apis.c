@@ -9,62 +9,62 @@
 #include "server/base/log.h"
 #include "server/worker/network/network.h"
 
-static void tell_failure(int r)
+static void log_failure(int r)
 {
     log_error("network.open_to_apis error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
 }
 
-/* ---- in a thread of the pool */
+/* ---- in the thread pool */
 
-struct refreshing {
+struct refresh_job {
     uv_work_t work;
     char *dir;
 };
 
 static void refresh(uv_work_t *work)
 {
-    struct refreshing *refreshing = work->data;
-    int r = network_refresh(refreshing->dir);
+    struct refresh_job *refresh_job = work->data;
+    int r = network_refresh(refresh_job->dir);
 
-    if (r < 0) /* Here, since the error trace belongs to this thread. */
-        tell_failure(r);
+    if (r < 0) /* Log here, because the error trace belongs to this thread. */
+        log_failure(r);
 }
 
-static void refreshed(uv_work_t *work, int status)
+static void on_refresh_done(uv_work_t *work, int status)
 {
-    struct refreshing *refreshing = work->data;
+    struct refresh_job *refresh_job = work->data;
 
     (void)status;
-    free(refreshing->dir);
-    free(refreshing);
+    free(refresh_job->dir);
+    free(refresh_job);
 }
 
-/* ---- */
+/* ---- in the loop thread */
 
-static size_t apis_of(const struct manager_answer *answer, char ***out)
+static size_t apis_of(const struct manager_reply *reply, char ***out)
 {
-    const Worker__RegisterResponse *registered = (const Worker__RegisterResponse *)answer->response;
-    const Worker__PullResponse *pulled = (const Worker__PullResponse *)answer->response;
+    const Worker__RegisterResponse *registered = (const Worker__RegisterResponse *)reply->response;
+    const Worker__PullResponse *pulled = (const Worker__PullResponse *)reply->response;
 
-    if (!answer->response || (answer->call != LINK_REGISTER && answer->call != LINK_PULL))
+    if (!reply->response || (reply->call != LINK_REGISTER && reply->call != LINK_PULL))
         return 0;
-    *out = answer->call == LINK_REGISTER ? registered->apis : pulled->apis;
-    return answer->call == LINK_REGISTER ? registered->n_apis : pulled->n_apis;
+    *out = reply->call == LINK_REGISTER ? registered->apis : pulled->apis;
+    return reply->call == LINK_REGISTER ? registered->n_apis : pulled->n_apis;
 }
 
-void apis_note(uv_loop_t *loop, const char *dir, const struct manager_answer *answer)
+void manager_apis_update(uv_loop_t *loop, const char *dir, const struct manager_reply *reply)
 {
-    struct refreshing *refreshing;
+    struct refresh_job *refresh_job;
     char **apis = NULL;
-    size_t count = apis_of(answer, &apis);
-    int r = count ? network_keep_from(dir, apis, count) : NETWORK_SAME;
+    size_t count = apis_of(reply, &apis);
+    int r = count ? network_block_addresses(dir, apis, count) : NETWORK_SAME;
 
     if (r < 0)
-        tell_failure(r);
+        log_failure(r);
     if (r != 0)
         return;
-    refreshing = mem_new(struct refreshing);
-    refreshing->dir = mem_string(dir);
-    refreshing->work.data = refreshing;
-    uv_queue_work(loop, &refreshing->work, refresh, refreshed);
+    refresh_job = mem_new(struct refresh_job);
+    refresh_job->dir = mem_string(dir);
+    refresh_job->work.data = refresh_job;
+    uv_queue_work(loop, &refresh_job->work, refresh, on_refresh_done);
 }

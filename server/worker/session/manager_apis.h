@@ -1,6 +1,6 @@
 /*
- * Keeps tasks away from the managers' APIs: their addresses come with the managers' answers
- * (network_keep_from() in network.h).
+ * Blocks tasks from reaching the managers' APIs, whose addresses arrive in the managers' responses
+ * (network_block_addresses() in network.h).
  */
 #pragma once
 
@@ -8,6 +8,6 @@
 
 #include "server/worker/session/manager_link.h"
 
-/* Check an answer for new addresses. If there are any, sets the packet filter's rules in a thread
- * of the loop's pool; errors are logged. Copies. */
-void apis_note(uv_loop_t *loop, const char *dir, const struct manager_answer *answer);
+/* Check a response for new addresses. If there are any, update the packet filter in the loop's
+ * thread pool; errors are logged. Copies the arguments. */
+void manager_apis_update(uv_loop_t *loop, const char *dir, const struct manager_reply *reply);

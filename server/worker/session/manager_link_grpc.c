@@ -1,10 +1,10 @@
 /*
- * The gRPC link. A closed connection stays in memory until its last call has ended, maybe longer
- * than the link.
+ * The gRPC link. A closed connection stays in memory until its last call has ended, which may be
+ * after the link is freed.
  *
- * Without a valid certificate, a connection can only be used for a Certify. A Register then waits
- * until the certificate is there, and is sent on a second connection to the same manager. If the
- * Certify fails, that is the answer to the Register.
+ * Without a valid certificate, a connection can only be used for Certify. A Register then waits for
+ * the certificate, and is sent on a second connection to the same manager. If the Certify fails,
+ * its error becomes the reply to the Register.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -31,11 +31,11 @@ struct known {
 };
 
 struct connection {
-    struct grpc *link; /* NULL: closed, and its calls' answers are ignored. */
+    struct grpc *link; /* NULL: closed, so replies to its calls are ignored. */
     struct grpc_client *client;
     unsigned calls;
-    bool is_first;  /* Only for a Certify. */
-    bool certifies; /* A Certify is under way. */
+    bool is_certify_only; /* The worker has no valid certificate yet. */
+    bool is_certifying;   /* A Certify is in flight. */
 };
 
 struct grpc {
@@ -46,9 +46,9 @@ struct grpc {
     uint64_t connect_timeout_ms;
     struct enrolment *enrolment;
     struct log_quota refused, unanswered;
-    struct sockaddr_storage to;  /* Present or last manager. */
-    struct buffer waiting;       /* A Register that waits for a certificate, */
-    uint64_t waiting_timeout_ms; /* and its timeout. */
+    struct sockaddr_storage to;  /* Current or last manager. */
+    struct buffer waiting;       /* A packed Register request that is waiting for a certificate. */
+    uint64_t waiting_timeout_ms; /* Timeout of that request. */
     struct known *known;
     size_t known_count;
     struct connection *connection;
@@ -61,7 +61,7 @@ static struct grpc *self(struct manager_link *link)
 
 /* ---- addresses */
 
-/* Whether the host is an IP address, as in "1.2.3.4:5" or "[::1]:5": resolving a name could
+/* Return whether the host is an IP address, as in "1.2.3.4:5" or "[::1]:5". Resolving a name could
  * block. */
 static bool is_numeric(const char *text)
 {
@@ -87,7 +87,7 @@ static bool find_address(const struct grpc *grpc, const char *manager, struct so
     return is_numeric(manager) && address_parse(manager, out, NULL) == 0;
 }
 
-static bool grpc_knows(struct manager_link *link, const char *manager)
+static bool grpc_can_dial(struct manager_link *link, const char *manager)
 {
     struct sockaddr_storage address;
 
@@ -110,22 +110,22 @@ static void grpc_hang_up(struct manager_link *link)
     if (!connection)
         return;
     connection->link = NULL;
-    connection->calls++; /* Keeps the connection while calls end within the close. */
+    connection->calls++; /* Keeps the connection alive while the close ends its calls. */
     grpc_client_close(connection->client);
     connection->calls--;
     connection_free_if_done(connection);
 }
 
-/* A worker that has never joined may have a wrong address: the session only logs that none leads.
- */
-static void say_unanswered(struct grpc *grpc, const char *text)
+/* A worker that has never joined may have a wrong manager address, and the session only logs that
+ * there is no leader. */
+static void log_unanswered(struct grpc *grpc, const char *text)
 {
     char manager[ADDRESS_TEXT];
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    if (log_quota_admits(&grpc->unanswered, clock_steady_ms(), &unsaid))
+    if (log_quota_admits(&grpc->unanswered, clock_steady_ms(), &suppressed))
         log_warning("worker.unanswered manager=%s reason=\"%s\" unsaid=%llu",
-                    address_format(&grpc->to, manager), text, (unsigned long long)unsaid);
+                    address_format(&grpc->to, manager), text, (unsigned long long)suppressed);
 }
 
 static void connection_closed(void *context, int reason, const char *text)
@@ -133,10 +133,10 @@ static void connection_closed(void *context, int reason, const char *text)
     struct connection *connection = context;
     struct grpc *grpc = connection->link;
 
-    if (grpc && connection->is_first)
-        say_unanswered(grpc, text);
+    if (grpc && connection->is_certify_only)
+        log_unanswered(grpc, text);
     if (grpc)
-        grpc->owner.lost(grpc->owner.context, text, reason == -ETIMEDOUT);
+        grpc->owner.on_lost(grpc->owner.context, text, reason == -ETIMEDOUT);
 }
 
 static int64_t wall_s(void)
@@ -158,7 +158,7 @@ static int open_client(struct grpc *grpc, struct connection *connection)
     int r = 0;
 
     if (grpc->enrolment) {
-        r = enrolment_dial(grpc->enrolment, wall_s(), &tls, &connection->is_first);
+        r = enrolment_dial(grpc->enrolment, wall_s(), &tls, &connection->is_certify_only);
         config.tls = &tls;
     }
     return r < 0 ? err_up(r) : err_up(grpc_client_open(grpc->loop, &config, &connection->client));
@@ -205,7 +205,8 @@ static const struct {
     [LINK_PULL] = {"/worker.Dispatcher/Pull", &worker__pull_response__descriptor, pull_ended},
 };
 
-/* Count a call as ended. NULL: the link has closed the connection, which may be freed now. */
+/* Count a call as ended. Returns NULL if the link has closed the connection, which may now be
+ * freed. */
 static struct grpc *end_call(struct connection *connection)
 {
     struct grpc *grpc = connection->link;
@@ -218,23 +219,23 @@ static struct grpc *end_call(struct connection *connection)
 static const char *help_for(const char *text)
 {
     return strstr(text, TLS_OTHER_PORT)
-               ? "--managers wants the managers' port for workers (--rpc-port there): 4511, unless "
-                 "you chose another"
-               : "if the cluster has a new authority, start this worker with a --token of it";
+               ? "--managers must use the managers' port for workers (their --rpc-port), 4511 by "
+                 "default"
+               : "if the cluster has a new authority, start this worker with a new --token";
 }
 
-/* Log a refusal by TLS, since no other event tells about it. */
-static void say_refused(struct grpc *grpc, enum grpc_status status, const char *text)
+/* Log a TLS refusal, because no other event reports it. */
+static void log_refused(struct grpc *grpc, enum grpc_status status, const char *text)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
     if ((status == GRPC_UNAUTHENTICATED || status == GRPC_PERMISSION_DENIED) &&
-        log_quota_admits(&grpc->refused, clock_steady_ms(), &unsaid))
+        log_quota_admits(&grpc->refused, clock_steady_ms(), &suppressed))
         log_warning("worker.untrusted reason=\"%s\" unsaid=%llu help=\"%s\"", text,
-                    (unsigned long long)unsaid, help_for(text));
+                    (unsigned long long)suppressed, help_for(text));
 }
 
-static void call_ended(struct connection *connection, struct manager_answer *answer,
+static void call_ended(struct connection *connection, struct manager_reply *answer,
                        struct bytes reply)
 {
     struct grpc *grpc = end_call(connection);
@@ -242,14 +243,14 @@ static void call_ended(struct connection *connection, struct manager_answer *ans
 
     if (!grpc)
         return;
-    say_refused(grpc, answer->status, answer->text);
+    log_refused(grpc, answer->status, answer->text);
     if (answer->status == GRPC_OK && answer->call == LINK_PULL)
         renew(connection);
     if (answer->status == GRPC_OK)
         response = protobuf_c_message_unpack(methods[answer->call].response, &unpacking, reply.len,
                                              reply.base);
     answer->response = response;
-    grpc->owner.answered(grpc->owner.context, answer);
+    grpc->owner.on_reply(grpc->owner.context, answer);
     if (response)
         protobuf_c_message_free_unpacked(response, NULL);
 }
@@ -257,7 +258,7 @@ static void call_ended(struct connection *connection, struct manager_answer *ans
 static void register_ended(void *context, enum grpc_status status, const char *text,
                            struct bytes reply)
 {
-    struct manager_answer answer = {.call = LINK_REGISTER, .status = status, .text = text};
+    struct manager_reply answer = {.call = LINK_REGISTER, .status = status, .text = text};
 
     call_ended(context, &answer, reply);
 }
@@ -265,14 +266,14 @@ static void register_ended(void *context, enum grpc_status status, const char *t
 static void report_ended(void *context, enum grpc_status status, const char *text,
                          struct bytes reply)
 {
-    struct manager_answer answer = {.call = LINK_REPORT, .status = status, .text = text};
+    struct manager_reply answer = {.call = LINK_REPORT, .status = status, .text = text};
 
     call_ended(context, &answer, reply);
 }
 
 static void pull_ended(void *context, enum grpc_status status, const char *text, struct bytes reply)
 {
-    struct manager_answer answer = {.call = LINK_PULL, .status = status, .text = text};
+    struct manager_reply answer = {.call = LINK_PULL, .status = status, .text = text};
 
     call_ended(context, &answer, reply);
 }
@@ -299,14 +300,14 @@ static void certify(struct connection *connection, uint64_t timeout_ms, grpc_cal
     scope(buffer_fini) struct buffer packed = {0};
     Worker__CertifyRequest request;
 
-    enrolment_ask(connection->link->enrolment, clock_steady_ms(), &request);
+    enrolment_build_request(connection->link->enrolment, clock_steady_ms(), &request);
     pack(&request.base, &packed);
-    connection->certifies = true;
+    connection->is_certifying = true;
     send_call(connection, "/worker.Dispatcher/Certify", &packed, timeout_ms, ended);
 }
 
-/* Gives the response, or NULL if there is no valid one. */
-static Worker__CertifyResponse *read_certified(enum grpc_status status, struct bytes reply)
+/* Return the response, or NULL if it is missing or invalid. The caller frees the result. */
+static Worker__CertifyResponse *unpack_certify_response(enum grpc_status status, struct bytes reply)
 {
     return status == GRPC_OK ? worker__certify_response__unpack(&unpacking, reply.len, reply.base)
                              : NULL;
@@ -317,12 +318,12 @@ static void answer_waiting(struct grpc *grpc, Worker__Outcome outcome, const cha
                            const char *message)
 {
     Worker__RegisterResponse response = WORKER__REGISTER_RESPONSE__INIT;
-    struct manager_answer answer = {.call = LINK_REGISTER, .text = "", .response = &response.base};
+    struct manager_reply answer = {.call = LINK_REGISTER, .text = "", .response = &response.base};
 
     response.outcome = outcome;
     response.leader = (char *)leader;
     response.message = (char *)message;
-    grpc->owner.answered(grpc->owner.context, &answer);
+    grpc->owner.on_reply(grpc->owner.context, &answer);
 }
 
 static void register_certified(struct grpc *grpc)
@@ -332,33 +333,33 @@ static void register_certified(struct grpc *grpc)
     grpc_hang_up(&grpc->link);
     r = open_connection(grpc);
     if (r < 0)
-        grpc->owner.lost(grpc->owner.context, strerror(-r), false);
+        grpc->owner.on_lost(grpc->owner.context, strerror(-r), false);
     else
         send_call(grpc->connection, methods[LINK_REGISTER].path, &grpc->waiting,
                   grpc->waiting_timeout_ms, register_ended);
 }
 
-static void first_ended(void *context, enum grpc_status status, const char *text,
-                        struct bytes reply)
+static void first_certify_ended(void *context, enum grpc_status status, const char *text,
+                                struct bytes reply)
 {
     struct grpc *grpc = end_call(context);
-    struct manager_answer answer = {.call = LINK_REGISTER, .status = status, .text = text};
+    struct manager_reply answer = {.call = LINK_REGISTER, .status = status, .text = text};
     Worker__CertifyResponse *response;
     const char *problem;
 
     if (!grpc)
         return;
-    say_refused(grpc, status, text);
+    log_refused(grpc, status, text);
     if (status == GRPC_UNAVAILABLE || status == GRPC_DEADLINE_EXCEEDED)
-        say_unanswered(grpc, text);
-    response = read_certified(status, reply);
+        log_unanswered(grpc, text);
+    response = unpack_certify_response(status, reply);
     if (!response) {
-        grpc->owner.answered(grpc->owner.context, &answer);
+        grpc->owner.on_reply(grpc->owner.context, &answer);
         return;
     }
     problem = response->message;
     if (response->outcome == WORKER__OUTCOME__OK)
-        problem = enrolment_take(grpc->enrolment, response, wall_s());
+        problem = enrolment_handle_response(grpc->enrolment, response, wall_s());
     if (!problem)
         register_certified(grpc);
     else
@@ -378,13 +379,13 @@ static void renewal_ended(void *context, enum grpc_status status, const char *te
     Worker__CertifyResponse *response;
     const char *problem = text;
 
-    connection->certifies = false;
+    connection->is_certifying = false;
     if (!end_call(connection))
         return;
-    response = read_certified(status, reply);
+    response = unpack_certify_response(status, reply);
     if (response)
         problem = response->outcome == WORKER__OUTCOME__OK
-                      ? enrolment_take(grpc->enrolment, response, wall_s())
+                      ? enrolment_handle_response(grpc->enrolment, response, wall_s())
                       : response->message;
     if (problem)
         log_warning("certificate.unrenewed reason=\"%s\"", problem);
@@ -394,12 +395,13 @@ static void renewal_ended(void *context, enum grpc_status status, const char *te
         worker__certify_response__free_unpacked(response, NULL);
 }
 
-/* If the certificate is due for renewal, ask the leader, which has just answered. */
+/* If the certificate is due for renewal, request a new one from the leader, which has just
+ * replied. */
 static void renew(struct connection *connection)
 {
     struct enrolment *enrolment = connection->link->enrolment;
 
-    if (enrolment && !connection->certifies &&
+    if (enrolment && !connection->is_certifying &&
         enrolment_is_due(enrolment, clock_steady_ms(), wall_s()))
         certify(connection, RENEW_MS, renewal_ended);
 }
@@ -413,7 +415,7 @@ static void grpc_call(struct manager_link *link, enum manager_call call,
 
     must(connection);
     pack(request, &packed);
-    if (!connection->is_first) {
+    if (!connection->is_certify_only) {
         send_call(connection, methods[call].path, &packed, timeout_ms, methods[call].ended);
         return;
     }
@@ -421,7 +423,7 @@ static void grpc_call(struct manager_link *link, enum manager_call call,
     buffer_clear(&grpc->waiting);
     buffer_append(&grpc->waiting, packed.base, packed.len);
     grpc->waiting_timeout_ms = timeout_ms;
-    certify(connection, timeout_ms, first_ended);
+    certify(connection, timeout_ms, first_certify_ended);
 }
 
 bool manager_link_grpc_call(struct manager_link *link, const char *path,
@@ -431,7 +433,7 @@ bool manager_link_grpc_call(struct manager_link *link, const char *path,
     struct connection *connection = self(link)->connection;
     scope(buffer_fini) struct buffer packed = {0};
 
-    if (!connection || connection->is_first)
+    if (!connection || connection->is_certify_only)
         return false;
     pack(request, &packed);
     grpc_client_call(connection->client, path, (struct bytes){packed.base, packed.len}, timeout_ms,
@@ -452,15 +454,15 @@ int manager_link_grpc_stream(struct manager_link *link, const char *manager,
                                            .handshake_ms = TLS_HANDSHAKE_MS,
                                            .tls = &tls,
                                            .owner = *owner};
-    bool is_first;
+    bool is_certify_only;
     int r;
 
     if (!find_address(grpc, manager, &to))
         return err_new(-EHOSTUNREACH);
     if (!grpc->enrolment)
         return err_new(-ENOKEY);
-    r = enrolment_dial(grpc->enrolment, wall_s(), &tls, &is_first);
-    if (r < 0 || is_first)
+    r = enrolment_dial(grpc->enrolment, wall_s(), &tls, &is_certify_only);
+    if (r < 0 || is_certify_only)
         return err_new(r < 0 ? r : -ENOKEY);
     tls.protocol = protocol;
     return err_up(stream_connect(grpc->loop, &config, out));
@@ -477,21 +479,21 @@ int manager_link_grpc_open(struct manager_link *link, const char *manager,
                                         .handshake_ms = TLS_HANDSHAKE_MS,
                                         .closed = closed,
                                         .context = context};
-    bool is_first = false;
+    bool is_certify_only = false;
     int r = 0;
 
     if (!find_address(grpc, manager, &config.to))
         return err_new(-EHOSTUNREACH);
     if (grpc->enrolment) {
-        r = enrolment_dial(grpc->enrolment, wall_s(), &tls, &is_first);
+        r = enrolment_dial(grpc->enrolment, wall_s(), &tls, &is_certify_only);
         config.tls = &tls;
     }
-    if (r < 0 || is_first)
+    if (r < 0 || is_certify_only)
         return err_new(r < 0 ? r : -ENOKEY);
     return err_up(grpc_client_open(grpc->loop, &config, out));
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void grpc_close(struct manager_link *link)
 {
@@ -506,7 +508,7 @@ static void grpc_close(struct manager_link *link)
 }
 
 static const struct manager_link_ops grpc_ops = {
-    .knows = grpc_knows,
+    .can_dial = grpc_can_dial,
     .dial = grpc_dial,
     .call = grpc_call,
     .hang_up = grpc_hang_up,

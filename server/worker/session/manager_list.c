@@ -7,120 +7,121 @@
 #include "proto/base/must.h"
 #include "proto/base/text.h"
 
-void directory_init(struct directory *directory)
+void manager_list_init(struct manager_list *manager_list)
 {
-    *directory = (struct directory){0};
+    *manager_list = (struct manager_list){0};
 }
 
-void directory_fini(struct directory *directory)
+void manager_list_fini(struct manager_list *manager_list)
 {
-    for (size_t i = 0; i < directory->count; i++)
-        free(directory->entries[i].text);
-    *directory = (struct directory){0};
+    for (size_t i = 0; i < manager_list->count; i++)
+        free(manager_list->entries[i].text);
+    *manager_list = (struct manager_list){0};
 }
 
-static bool find(const struct directory *directory, const char *text, size_t *out)
+static bool find(const struct manager_list *manager_list, const char *text, size_t *out)
 {
-    for (size_t i = 0; i < directory->count; i++)
-        if (!strcmp(directory->entries[i].text, text))
+    for (size_t i = 0; i < manager_list->count; i++)
+        if (!strcmp(manager_list->entries[i].text, text))
             return *out = i, true;
     return false;
 }
 
-void directory_add(struct directory *directory, const char *text)
+void manager_list_add(struct manager_list *manager_list, const char *text)
 {
     size_t at;
 
-    if (directory->count == DIRECTORY_MAX || find(directory, text, &at))
+    if (manager_list->count == MANAGER_LIST_MAX || find(manager_list, text, &at))
         return;
-    directory->entries[directory->count++] = (struct directory_entry){.text = mem_string(text)};
+    manager_list->entries[manager_list->count++] =
+        (struct manager_list_entry){.text = mem_string(text)};
 }
 
-static void forget(struct directory *directory, size_t at)
+static void remove_entry(struct manager_list *manager_list, size_t at)
 {
-    free(directory->entries[at].text);
-    directory->count--;
-    memmove(&directory->entries[at], &directory->entries[at + 1],
-            (directory->count - at) * sizeof directory->entries[0]);
-    directory->at -= directory->at > at;
-    directory->turn -= directory->turn > 0 && directory->turn >= at;
+    free(manager_list->entries[at].text);
+    manager_list->count--;
+    memmove(&manager_list->entries[at], &manager_list->entries[at + 1],
+            (manager_list->count - at) * sizeof manager_list->entries[0]);
+    manager_list->current -= manager_list->current > at;
+    manager_list->round_index -= manager_list->round_index > 0 && manager_list->round_index >= at;
 }
 
-void directory_learn(struct directory *directory, char *const *texts, size_t count)
+void manager_list_learn(struct manager_list *manager_list, char *const *texts, size_t count)
 {
-    for (size_t i = directory->count; i-- > 0;)
-        if (directory->entries[i].learnt && i != directory->at &&
-            !text_in_array(directory->entries[i].text, texts, count))
-            forget(directory, i);
+    for (size_t i = manager_list->count; i-- > 0;)
+        if (manager_list->entries[i].learnt && i != manager_list->current &&
+            !text_in_array(manager_list->entries[i].text, texts, count))
+            remove_entry(manager_list, i);
     for (size_t i = 0; i < count; i++) {
-        size_t known = directory->count;
+        size_t known = manager_list->count;
 
-        directory_add(directory, texts[i]);
-        if (directory->count > known)
-            directory->entries[known].learnt = true;
+        manager_list_add(manager_list, texts[i]);
+        if (manager_list->count > known)
+            manager_list->entries[known].learnt = true;
     }
 }
 
-void directory_shuffle(struct directory *directory, struct rng *rng)
+void manager_list_shuffle(struct manager_list *manager_list, struct rng *rng)
 {
-    must(directory->count > 0);
-    directory->at = (size_t)rng_below(rng, directory->count);
-    directory->turn = directory->at;
-    directory->tried = 1;
+    must(manager_list->count > 0);
+    manager_list->current = (size_t)rng_below(rng, manager_list->count);
+    manager_list->round_index = manager_list->current;
+    manager_list->tried = 1;
 }
 
-static bool is_shunned(const struct directory_entry *entry, uint64_t now_ms)
+static bool is_skipped(const struct manager_list_entry *entry, uint64_t now_ms)
 {
-    return entry->shunned_until_ms > now_ms;
+    return entry->skip_until_ms > now_ms;
 }
 
-static bool all_shunned(const struct directory *directory, uint64_t now_ms)
+static bool all_skipped(const struct manager_list *manager_list, uint64_t now_ms)
 {
-    for (size_t i = 0; i < directory->count; i++)
-        if (!is_shunned(&directory->entries[i], now_ms))
+    for (size_t i = 0; i < manager_list->count; i++)
+        if (!is_skipped(&manager_list->entries[i], now_ms))
             return false;
     return true;
 }
 
-bool directory_next(struct directory *directory, uint64_t now_ms)
+bool manager_list_next(struct manager_list *manager_list, uint64_t now_ms)
 {
-    bool any = all_shunned(directory, now_ms);
+    bool accept_any = all_skipped(manager_list, now_ms);
 
-    while (directory->tried < directory->count) {
-        directory->tried++;
-        directory->turn = (directory->turn + 1) % directory->count;
-        directory->at = directory->turn;
-        if (any || !is_shunned(directory_current(directory), now_ms))
+    while (manager_list->tried < manager_list->count) {
+        manager_list->tried++;
+        manager_list->round_index = (manager_list->round_index + 1) % manager_list->count;
+        manager_list->current = manager_list->round_index;
+        if (accept_any || !is_skipped(manager_list_current(manager_list), now_ms))
             return true;
     }
-    directory->tried = 0;
+    manager_list->tried = 0;
     return false;
 }
 
-bool directory_follow(struct directory *directory, const char *text, uint64_t now_ms)
+bool manager_list_follow(struct manager_list *manager_list, const char *text, uint64_t now_ms)
 {
-    size_t known = directory->count;
+    size_t known = manager_list->count;
     size_t at;
 
-    directory_add(directory, text);
-    if (directory->count > known)
-        directory->entries[known].learnt = true;
-    if (!find(directory, text, &at))
+    manager_list_add(manager_list, text);
+    if (manager_list->count > known)
+        manager_list->entries[known].learnt = true;
+    if (!find(manager_list, text, &at))
         return false;
-    if (at == directory->at || is_shunned(&directory->entries[at], now_ms))
+    if (at == manager_list->current || is_skipped(&manager_list->entries[at], now_ms))
         return false;
-    directory->at = at;
+    manager_list->current = at;
     return true;
 }
 
-void directory_settle(struct directory *directory)
+void manager_list_confirm_leader(struct manager_list *manager_list)
 {
-    directory->tried = 0;
-    directory->turn = directory->at;
-    directory->entries[directory->at].shunned_until_ms = 0;
+    manager_list->tried = 0;
+    manager_list->round_index = manager_list->current;
+    manager_list->entries[manager_list->current].skip_until_ms = 0;
 }
 
-void directory_shun(struct directory *directory, uint64_t until_ms)
+void manager_list_skip(struct manager_list *manager_list, uint64_t until_ms)
 {
-    directory->entries[directory->at].shunned_until_ms = until_ms;
+    manager_list->entries[manager_list->current].skip_until_ms = until_ms;
 }

@@ -1,5 +1,5 @@
 /*
- * The managers' addresses, and the order in which a worker tries them. Pure.
+ * The managers' addresses, and the order in which a worker tries them. Does no I/O.
  */
 #pragma once
 
@@ -9,49 +9,51 @@
 
 #include "proto/base/rng.h"
 
-enum { DIRECTORY_MAX = 16 };
+enum { MANAGER_LIST_MAX = 16 };
 
-struct directory_entry {
-    char *text;                /* As given: "host:port". */
-    uint64_t shunned_until_ms; /* It did not answer: skip it until then. */
-    bool learnt;               /* Named by a manager, not by the operator. */
+struct manager_list_entry {
+    char *text;             /* As given: "host:port". */
+    uint64_t skip_until_ms; /* Skip this manager until then, because it did not respond. */
+    bool learnt;            /* Learnt from a manager rather than the operator. */
 };
 
-struct directory {
-    struct directory_entry entries[DIRECTORY_MAX];
+struct manager_list {
+    struct manager_list_entry entries[MANAGER_LIST_MAX];
     size_t count;
-    size_t at;    /* The one in use. */
-    size_t turn;  /* Last one that was tried in order. */
-    size_t tried; /* How many of this round were tried. */
+    size_t current;     /* Index of the manager in use. */
+    size_t round_index; /* Index of the last manager tried in round-robin order. */
+    size_t tried;       /* Number of managers tried in this round. */
 };
 
-void directory_init(struct directory *directory);
-void directory_fini(struct directory *directory);
+void manager_list_init(struct manager_list *manager_list);
+void manager_list_fini(struct manager_list *manager_list);
 
-/* Add a manager. Does nothing if it is known or the list is full. Copies. */
-void directory_add(struct directory *directory, const char *text);
+/* Add a manager, unless it is known or the list is full. Copies `text`. */
+void manager_list_add(struct manager_list *manager_list, const char *text);
 
-/* Replace the managers that were learnt by this complete list; keeps the one in use. Copies. */
-void directory_learn(struct directory *directory, char *const *texts, size_t count);
+/* Replace the learnt managers with this complete list, but keep the one in use. Copies the
+ * strings. */
+void manager_list_learn(struct manager_list *manager_list, char *const *texts, size_t count);
 
-/* Begin a round at a random manager. */
-void directory_shuffle(struct directory *directory, struct rng *rng);
+/* Start a round at a random manager. */
+void manager_list_shuffle(struct manager_list *manager_list, struct rng *rng);
 
-/* Move to the next manager that is not shunned; if all are, to the next one. False: the round is
- * over, and the next call begins another. */
-bool directory_next(struct directory *directory, uint64_t now_ms);
+/* Move to the next manager that is not skipped, or simply to the next one if all are. Returns false
+ * when the round is over; the next call starts a new one. */
+bool manager_list_next(struct manager_list *manager_list, uint64_t now_ms);
 
-/* Move to the manager that another one named as leader; adds it. False: it is shunned, already in
- * use, or the list is full. */
-bool directory_follow(struct directory *directory, const char *text, uint64_t now_ms);
+/* Move to the manager that another one named as leader, adding it if necessary. Returns false if it
+ * is skipped or already in use, or the list is full. */
+bool manager_list_follow(struct manager_list *manager_list, const char *text, uint64_t now_ms);
 
-/* The manager in use is the leader: the next round begins after it. */
-void directory_settle(struct directory *directory);
+/* Record that the current manager is the leader, so that the next round starts after it. */
+void manager_list_confirm_leader(struct manager_list *manager_list);
 
-/* The manager in use did not answer. */
-void directory_shun(struct directory *directory, uint64_t until_ms);
+/* Skip the current manager until `until_ms`, because it did not respond. */
+void manager_list_skip(struct manager_list *manager_list, uint64_t until_ms);
 
-static inline const struct directory_entry *directory_current(const struct directory *directory)
+static inline const struct manager_list_entry *
+manager_list_current(const struct manager_list *manager_list)
 {
-    return &directory->entries[directory->at];
+    return &manager_list->entries[manager_list->current];
 }

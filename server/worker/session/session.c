@@ -14,31 +14,32 @@
 #include "server/worker/session/report.h"
 
 enum {
-    REDIRECTS_MAX = 3, /* In a row; then the next manager is tried. */
-    CROWDS_MAX = 3,    /* Attempts at an overloaded manager; then the next one is tried. */
+    REDIRECTS_MAX = 3,        /* Consecutive redirects before the next manager is tried. */
+    OVERLOAD_RETRIES_MAX = 3, /* Attempts at an overloaded manager before the next one is tried. */
 };
 
-enum phase { APART, REGISTERING, REPORTING, PULLING };
+enum phase { DISCONNECTED, REGISTERING, REPORTING, PULLING };
 
 struct session {
     struct session_config config;
-    struct directory managers;
+    struct manager_list managers;
     struct rng rng;
     uint64_t now_ms;
-    uint64_t deadline_ms; /* Of the next round, or of a repeated Pull. */
+    uint64_t deadline_ms; /* Time of the next round, or of a repeated Pull. */
     uint64_t dialled_ms;
     enum phase phase;
-    bool reporting;  /* A Report is under way. */
-    bool told;       /* The missing leader was logged. */
-    unsigned rounds; /* Since the last leader. */
-    unsigned redirects, crowds;
+    bool reporting;        /* A Report is in flight. */
+    bool logged_no_leader; /* The lack of a leader has been logged. */
+    unsigned rounds;       /* Rounds since the last leader. */
+    unsigned redirects, overload_retries;
     uint64_t pull;    /* Number of the last Pull. */
-    uint64_t version; /* Of the last answer that was obeyed. */
+    uint64_t version; /* Version of the last response that was applied. */
     char *refusal;    /* Last logged reason of a refusal; NULL: none. */
     char *impairment; /* NULL: not known yet. */
     uint32_t heartbeat_ms;
-    uint32_t spread_ms; /* Over how long to come back if this leader is lost; 0: at once. */
-    char *successor;    /* Manager to try first then; NULL: none. */
+    /* Window over which workers reconnect if this leader is lost; 0: immediately. */
+    uint32_t spread_ms;
+    char *successor; /* Manager to try first if this leader is lost, or NULL. */
 };
 
 static void try_current(struct session *session);
@@ -47,7 +48,7 @@ static void send_pull(struct session *session);
 
 static const char *manager_name(const struct session *session)
 {
-    return directory_current(&session->managers)->text;
+    return manager_list_current(&session->managers)->text;
 }
 
 /* ---- connections */
@@ -57,15 +58,15 @@ static void hang_up(struct session *session)
     struct manager_link *link = session->config.link;
 
     link->ops->hang_up(link);
-    session->phase = APART;
+    session->phase = DISCONNECTED;
     if (session->reporting)
         agent_reported(session->config.agent, false);
     session->reporting = false;
     session->deadline_ms = UINT64_MAX;
 }
 
-static void ask(struct session *session, enum manager_call call, const ProtobufCMessage *request,
-                uint64_t timeout_ms)
+static void send_call(struct session *session, enum manager_call call,
+                      const ProtobufCMessage *request, uint64_t timeout_ms)
 {
     struct manager_link *link = session->config.link;
 
@@ -79,26 +80,26 @@ static uint64_t round_delay_ms(struct session *session)
     unsigned late = session->rounds > ROUNDS_EARLY ? session->rounds - ROUNDS_EARLY : 0;
     uint64_t ms = session->rounds <= 1 ? ROUND_FIRST_MS : ROUND_EARLY_MS;
 
-    for (unsigned i = 0; i < late && ms < ROUND_MOST_MS; i++)
+    for (unsigned i = 0; i < late && ms < ROUND_MAX_MS; i++)
         ms *= 2;
     ms = ms / 2 + rng_below(&session->rng, ms);
-    return ms < ROUND_MOST_MS ? ms : ROUND_MOST_MS;
+    return ms < ROUND_MAX_MS ? ms : ROUND_MAX_MS;
 }
 
 static void next_round(struct session *session)
 {
     session->rounds++;
     session->redirects = 0;
-    if (!session->told)
+    if (!session->logged_no_leader)
         log_warning("worker.apart managers=%zu", session->managers.count);
-    session->told = true;
-    directory_next(&session->managers, session->now_ms);
+    session->logged_no_leader = true;
+    manager_list_next(&session->managers, session->now_ms);
     session->deadline_ms = session->now_ms + round_delay_ms(session);
 }
 
-/* Connect at a random time if the leader asked for that: when it is lost, all its workers look for
- * the next one at the same moment. */
-static void come_back(struct session *session)
+/* Reconnect at a random time if the leader requested that, because all its workers search for the
+ * next leader at the same moment. */
+static void reconnect(struct session *session)
 {
     uint32_t spread_ms = session->spread_ms;
 
@@ -114,10 +115,11 @@ static bool follow(struct session *session, const char *manager, uint64_t by_ms)
 {
     struct manager_link *link = session->config.link;
 
-    return link->ops->knows(link, manager) && directory_follow(&session->managers, manager, by_ms);
+    return link->ops->can_dial(link, manager) &&
+           manager_list_follow(&session->managers, manager, by_ms);
 }
 
-/* Try the successor that the last leader named: if thousands of workers tried random managers, half
+/* Try the successor that the last leader named. If thousands of workers tried random managers, half
  * of their handshakes would be wasted. */
 static bool try_successor(struct session *session)
 {
@@ -129,26 +131,26 @@ static bool try_successor(struct session *session)
 static void try_next(struct session *session)
 {
     hang_up(session);
-    if (try_successor(session) || directory_next(&session->managers, session->now_ms))
-        come_back(session);
+    if (try_successor(session) || manager_list_next(&session->managers, session->now_ms))
+        reconnect(session);
     else
         next_round(session);
 }
 
-/* Give up the manager in use. silent: it did not answer. */
-static void failed(struct session *session, const char *why, bool silent)
+/* Give up on the current manager. `timed_out` means that it did not respond. */
+static void abandon_manager(struct session *session, const char *reason, bool timed_out)
 {
     if (session->phase >= REPORTING)
-        log_info("worker.lost manager=%s reason=\"%s\"", manager_name(session), why);
-    if (silent)
-        directory_shun(&session->managers, session->now_ms + SHUN_MS);
+        log_info("worker.lost manager=%s reason=\"%s\"", manager_name(session), reason);
+    if (timed_out)
+        manager_list_skip(&session->managers, session->now_ms + SKIP_MANAGER_MS);
     try_next(session);
 }
 
 static void redirect(struct session *session, const char *leader)
 {
     if (session->phase >= REPORTING)
-        log_info("worker.lost manager=%s reason=\"it does not lead any more\"",
+        log_info("worker.lost manager=%s reason=\"it is no longer the leader\"",
                  manager_name(session));
     if (++session->redirects > REDIRECTS_MAX || !*leader ||
         !follow(session, leader, session->now_ms)) {
@@ -156,13 +158,13 @@ static void redirect(struct session *session, const char *leader)
         return;
     }
     hang_up(session);
-    come_back(session);
+    reconnect(session);
 }
 
 /* Logged once until there is a leader. The enrolment has logged -ENOKEY itself. */
-static void say_undialled(const struct session *session, int r)
+static void log_dial_error(const struct session *session, int r)
 {
-    if (session->told || r == -ENOKEY)
+    if (session->logged_no_leader || r == -ENOKEY)
         return;
     log_warning("worker.connect_failed manager=%s error=\"%s\"", manager_name(session),
                 r == -EADDRNOTAVAIL ? "--address: this machine has no such address" : strerror(-r));
@@ -174,7 +176,7 @@ static void try_current(struct session *session)
     int r = link->ops->dial(link, manager_name(session));
 
     if (r < 0) { /* A local problem, so no other manager would do. */
-        say_undialled(session, r);
+        log_dial_error(session, r);
         next_round(session);
         return;
     }
@@ -182,71 +184,73 @@ static void try_current(struct session *session)
     send_register(session);
 }
 
-/* ---- answers */
+/* ---- replies */
 
-/* Whether the manager did not answer, or could not be connected to. */
-static bool is_silence(const struct session *session, enum grpc_status status)
+/* Return whether the manager did not respond, or the connection attempt timed out. */
+static bool is_timeout(const struct session *session, enum grpc_status status)
 {
     return status == GRPC_DEADLINE_EXCEEDED ||
            (status == GRPC_UNAVAILABLE && session->phase == REGISTERING &&
             session->now_ms >= session->dialled_ms + CONNECT_TIMEOUT_MS);
 }
 
-/* The manager is overloaded, so it probably leads. Wait, since others would only redirect us to it
- * after another handshake. */
-static void wait_for_turn(struct session *session)
+/* The manager is overloaded, so it is probably the leader. Wait, because others would only redirect
+ * to it after another handshake. */
+static void back_off_overloaded(struct session *session)
 {
     hang_up(session);
-    if (++session->crowds % CROWDS_MAX == 0)
-        directory_next(&session->managers, session->now_ms);
-    session->deadline_ms = session->now_ms + CROWD_MS / 2 + rng_below(&session->rng, CROWD_MS);
+    if (++session->overload_retries % OVERLOAD_RETRIES_MAX == 0)
+        manager_list_next(&session->managers, session->now_ms);
+    session->deadline_ms =
+        session->now_ms + OVERLOAD_RETRY_MS / 2 + rng_below(&session->rng, OVERLOAD_RETRY_MS);
 }
 
-static void call_failed(struct session *session, const struct manager_answer *answer)
+static void call_failed(struct session *session, const struct manager_reply *reply)
 {
-    if (session->phase == REGISTERING && answer->status == GRPC_RESOURCE_EXHAUSTED) {
-        wait_for_turn(session);
+    if (session->phase == REGISTERING && reply->status == GRPC_RESOURCE_EXHAUSTED) {
+        back_off_overloaded(session);
         return;
     }
-    failed(session, *answer->text ? answer->text : grpc_status_name((int)answer->status),
-           is_silence(session, answer->status));
+    abandon_manager(session, *reply->text ? reply->text : grpc_status_name((int)reply->status),
+                    is_timeout(session, reply->status));
 }
 
-/* Check the term of an answer. False: it is from a former leader. */
-static bool hear(struct session *session, uint64_t term)
+/* Check the term of a response. Returns false if it is from a former leader. */
+static bool check_term(struct session *session, uint64_t term)
 {
-    int outcome = agent_hear(session->config.agent, term);
+    int outcome = agent_check_term(session->config.agent, term);
 
     if (outcome == AGENT_OLD_TERM) {
         log_warning("worker.fenced manager=%s term=%lu", manager_name(session), term);
-        failed(session, "its term is over", false);
+        abandon_manager(session, "its term is out of date", false);
         return false;
     }
     if (outcome == AGENT_NEW_TERM)
-        session->config.heard_term(session->config.context, term);
+        session->config.on_term(session->config.context, term);
     return true;
 }
 
-/* The manager does not know this session. Register as after a lost connection: reports that were
- * under way are sent again. */
+/* The manager does not know this session. Register as after a lost connection, which resends the
+ * reports that were in flight. */
 static void register_again(struct session *session)
 {
     log_info("worker.register_again manager=%s", manager_name(session));
     if (++session->redirects > REDIRECTS_MAX) {
-        failed(session, "it asks to register again and again", false);
+        abandon_manager(session, "it keeps asking the worker to register", false);
         return;
     }
     hang_up(session);
     try_current(session);
 }
 
-/* Check what all answers have in common. False: the answer cannot be used, and was handled here. */
+/* Check the fields common to all responses. Returns false if the response is unusable and has been
+ * handled. */
 static bool is_ok(struct session *session, Worker__Outcome outcome, const char *leader,
                   uint64_t term)
 {
     switch (outcome) {
     case WORKER__OUTCOME__OK:
-        return hear(session, term);
+        return check_term(session, term);
     case WORKER__OUTCOME__NOT_LEADER:
         redirect(session, leader);
         return false;
@@ -254,22 +258,22 @@ static bool is_ok(struct session *session, Worker__Outcome outcome, const char *
         register_again(session);
         return false;
     default:
-        failed(session, "refused", false);
+        abandon_manager(session, "refused", false);
         return false;
     }
 }
 
 /* ---- Register */
 
-/* Copies pointers to the managers that can be dialled. Returns the count. */
-static size_t find_known(const struct session *session, char *const *managers, size_t count,
-                         char *out[LIMIT_MANAGERS])
+/* Copy pointers to the managers that can be dialled, and return their count. */
+static size_t filter_dialable(const struct session *session, char *const *managers, size_t count,
+                              char *out[LIMIT_MANAGERS])
 {
     struct manager_link *link = session->config.link;
     size_t known = 0;
 
     for (size_t i = 0; i < count && known < LIMIT_MANAGERS; i++)
-        if (link->ops->knows(link, managers[i]))
+        if (link->ops->can_dial(link, managers[i]))
             out[known++] = managers[i];
     return known;
 }
@@ -277,16 +281,16 @@ static size_t find_known(const struct session *session, char *const *managers, s
 static void learn_managers(struct session *session, char *const *managers, size_t count)
 {
     char *known[LIMIT_MANAGERS];
-    size_t known_count = find_known(session, managers, count, known);
+    size_t known_count = filter_dialable(session, managers, count, known);
 
     if (known_count == 0)
         return;
-    directory_learn(&session->managers, known, known_count);
-    session->config.heard_managers(session->config.context, known, known_count);
+    manager_list_learn(&session->managers, known, known_count);
+    session->config.on_managers(session->config.context, known, known_count);
 }
 
 /* Remember what to do if this leader is lost. */
-static void note_return(struct session *session, uint32_t spread_ms, const char *successor)
+static void save_failover_hints(struct session *session, uint32_t spread_ms, const char *successor)
 {
     session->spread_ms = spread_ms;
     if (session->successor && strcmp(session->successor, successor) == 0)
@@ -295,18 +299,18 @@ static void note_return(struct session *session, uint32_t spread_ms, const char 
     session->successor = *successor ? mem_string(successor) : NULL;
 }
 
-static void registered(struct session *session, const Worker__RegisterResponse *response)
+static void on_registered(struct session *session, const Worker__RegisterResponse *response)
 {
     log_info("worker.registered manager=%s term=%lu instance=%s", manager_name(session),
              response->term, response->container_instance_arn);
     if (*response->message)
         log_warning("worker.warned message=\"%s\"", response->message);
-    directory_settle(&session->managers);
+    manager_list_confirm_leader(&session->managers);
     learn_managers(session, response->managers, response->n_managers);
-    note_return(session, response->spread_ms, response->successor);
+    save_failover_hints(session, response->spread_ms, response->successor);
     session->rounds = 0;
-    session->crowds = 0;
-    session->told = false;
+    session->overload_retries = 0;
+    session->logged_no_leader = false;
     free(steal(session->refusal));
     session->version = 0;
     session->heartbeat_ms = response->heartbeat_ms ? response->heartbeat_ms : HEARTBEAT_DEFAULT_MS;
@@ -315,7 +319,7 @@ static void registered(struct session *session, const Worker__RegisterResponse *
     session_report(session);
 }
 
-static void refused(struct session *session, const Worker__RegisterResponse *response)
+static void on_refused(struct session *session, const Worker__RegisterResponse *response)
 {
     if (!session->refusal || strcmp(session->refusal, response->message) != 0)
         log_error("worker.refused manager=%s message=\"%s\"", manager_name(session),
@@ -323,21 +327,21 @@ static void refused(struct session *session, const Worker__RegisterResponse *res
     free(session->refusal);
     session->refusal = mem_string(response->message);
     hang_up(session);
-    session->deadline_ms = session->now_ms + ROUND_MOST_MS;
+    session->deadline_ms = session->now_ms + ROUND_MAX_MS;
 }
 
 static void register_done(struct session *session, const Worker__RegisterResponse *response)
 {
     if (response->outcome == WORKER__OUTCOME__REFUSED)
-        refused(session, response);
+        on_refused(session, response);
     else if (is_ok(session, response->outcome, response->leader, response->term))
-        registered(session, response);
+        on_registered(session, response);
 }
 
 static void send_register(struct session *session)
 {
     session->phase = REGISTERING;
-    ask(session, LINK_REGISTER, &session->config.identity->base, REGISTER_TIMEOUT_MS);
+    send_call(session, LINK_REGISTER, &session->config.identity->base, REGISTER_TIMEOUT_MS);
 }
 
 /* ---- Pull */
@@ -347,9 +351,9 @@ static void pull_done(struct session *session, const Worker__PullResponse *respo
     if (!is_ok(session, response->outcome, response->leader, response->term))
         return;
     session->redirects = 0;
-    note_return(session, response->spread_ms, response->successor);
+    save_failover_hints(session, response->spread_ms, response->successor);
     learn_managers(session, response->managers, response->n_managers);
-    if (session->config.pulled(session->config.context, session->pull, response) < 0) {
+    if (session->config.on_pull_response(session->config.context, session->pull, response) < 0) {
         session->deadline_ms = session->now_ms + session->heartbeat_ms / 2;
     } else {
         session->version = response->version;
@@ -369,7 +373,7 @@ static void send_pull(struct session *session)
     request.examined = session->impairment != NULL;
     if (session->impairment)
         request.impairment = session->impairment;
-    ask(session, LINK_PULL, &request.base, session->heartbeat_ms + PULL_MARGIN_MS);
+    send_call(session, LINK_PULL, &request.base, session->heartbeat_ms + PULL_MARGIN_MS);
 }
 
 /* ---- Report */
@@ -393,7 +397,7 @@ static void send_report(struct session *session)
     request.reports = reports;
     request.n_reports = agent_take_reports(session->config.agent, reports, LIMIT_REPORTS);
     session->reporting = true;
-    ask(session, LINK_REPORT, &request.base, REPORT_TIMEOUT_MS);
+    send_call(session, LINK_REPORT, &request.base, REPORT_TIMEOUT_MS);
     for (size_t i = 0; i < request.n_reports; i++)
         report_free(reports[i]);
 }
@@ -408,32 +412,32 @@ void session_report(struct session *session)
         send_pull(session);
 }
 
-/* ---- what comes in */
+/* ---- incoming events */
 
-void session_answered(struct session *session, uint64_t now_ms, const struct manager_answer *answer)
+void session_on_reply(struct session *session, uint64_t now_ms, const struct manager_reply *reply)
 {
     session->now_ms = now_ms;
-    if (!answer->response) {
-        call_failed(session, answer);
+    if (!reply->response) {
+        call_failed(session, reply);
         return;
     }
-    switch (answer->call) {
+    switch (reply->call) {
     case LINK_REGISTER:
-        register_done(session, (const Worker__RegisterResponse *)answer->response);
+        register_done(session, (const Worker__RegisterResponse *)reply->response);
         return;
     case LINK_REPORT:
-        report_done(session, (const Worker__ReportResponse *)answer->response);
+        report_done(session, (const Worker__ReportResponse *)reply->response);
         return;
     case LINK_PULL:
-        pull_done(session, (const Worker__PullResponse *)answer->response);
+        pull_done(session, (const Worker__PullResponse *)reply->response);
         return;
     }
 }
 
-void session_lost(struct session *session, uint64_t now_ms, const char *why, bool silent)
+void session_on_lost(struct session *session, uint64_t now_ms, const char *reason, bool timed_out)
 {
     session->now_ms = now_ms;
-    failed(session, why, silent);
+    abandon_manager(session, reason, timed_out);
 }
 
 uint64_t session_deadline_ms(const struct session *session)
@@ -453,13 +457,13 @@ void session_due(struct session *session, uint64_t now_ms)
         try_current(session);
 }
 
-void session_impaired(struct session *session, const char *impairment)
+void session_set_impairment(struct session *session, const char *impairment)
 {
     free(session->impairment);
     session->impairment = mem_string(impairment);
 }
 
-const struct directory *session_managers(const struct session *session)
+const struct manager_list *session_managers(const struct session *session)
 {
     return &session->managers;
 }
@@ -469,7 +473,7 @@ bool session_is_registered(const struct session *session)
     return session->phase >= REPORTING;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct session *session_new(const struct session_config *config)
 {
@@ -479,14 +483,14 @@ struct session *session_new(const struct session_config *config)
     must(config->manager_count > 0);
     session->config = *config;
     session->config.managers = NULL;
-    session->config.heard = NULL;
+    session->config.learnt = NULL;
     rng_seed(&session->rng, config->seed);
-    directory_init(&session->managers);
+    manager_list_init(&session->managers);
     for (size_t i = 0; i < config->manager_count; i++)
-        directory_add(&session->managers, config->managers[i]);
-    directory_learn(&session->managers, known,
-                    find_known(session, config->heard, config->heard_count, known));
-    directory_shuffle(&session->managers, &session->rng);
+        manager_list_add(&session->managers, config->managers[i]);
+    manager_list_learn(&session->managers, known,
+                       filter_dialable(session, config->learnt, config->learnt_count, known));
+    manager_list_shuffle(&session->managers, &session->rng);
     return session;
 }
 
@@ -495,7 +499,7 @@ void session_free(struct session *session)
     if (!session)
         return;
     hang_up(session);
-    directory_fini(&session->managers);
+    manager_list_fini(&session->managers);
     free(session->refusal);
     free(session->impairment);
     free(session->successor);

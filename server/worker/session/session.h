@@ -1,20 +1,20 @@
 /*
- * The worker's session with the leading manager: registers, reports, pulls orders, and looks for
- * another leader when needed. Pure: time and answers come in, calls go out through a link
- * (manager_link.h).
+ * The worker's session with the leader: registers, reports, pulls orders, and searches for another
+ * leader when needed. Does no I/O itself: time and replies are passed in, and calls go out through
+ * a link (manager_link.h).
  *
- *   apart ──> registering ──> reporting ──> pulling ──┐
- *     ▲            │              │            │      │ obey the answer, send the next Pull
- *     └────────────┴──────────────┴────────────┘ <────┘
- *      connection lost, timeout, NOT_LEADER, an older term
+ *   disconnected ──> registering ──> reporting ──> pulling ──┐
+ *        ▲                │              │            │      │ apply orders, send the next Pull
+ *        └────────────────┴──────────────┴────────────┘ <────┘
+ *         connection lost, timeout, NOT_LEADER, an older term
  *
- * Managers are tried in rounds, from a random one on; if one names the leader, that is tried next.
- * Rounds follow quickly (ROUND_EARLY_MS) while an election may be going on, then ever more slowly,
- * with jitter. A manager that did not answer is skipped for a while, since a process that was
- * stopped (SIGSTOP) still accepts connections.
+ * Managers are tried in rounds, starting at a random one; if one names the leader, that is tried
+ * next. Rounds follow quickly (ROUND_EARLY_MS) while an election may be in progress, then back off
+ * with jitter. A manager that did not respond is skipped for a while, because a stopped process
+ * (SIGSTOP) still accepts connections.
  *
- * After a Register, the worker reports all its tasks, and only then sends a Pull, which asks for
- * all orders. From then on one Pull always waits at the manager.
+ * After a Register, the worker reports all its tasks, and only then sends a Pull that requests all
+ * orders. From then on, one Pull is always pending at the manager.
  *
  * Times are milliseconds of the monotonic clock.
  */
@@ -31,15 +31,15 @@ enum session_time {
     CONNECT_TIMEOUT_MS = 500,
     REGISTER_TIMEOUT_MS = 1500,
     REPORT_TIMEOUT_MS = 5000,
-    PULL_MARGIN_MS = 1000, /* Beyond the manager's heartbeat_ms. */
+    PULL_MARGIN_MS = 1000, /* Added to the manager's heartbeat_ms. */
     HEARTBEAT_DEFAULT_MS = 1000,
     ROUND_FIRST_MS = 50,
     ROUND_EARLY_MS = 100,
-    ROUND_MOST_MS = 2000,
+    ROUND_MAX_MS = 2000,
     ROUNDS_EARLY = 20,
-    SHUN_MS = 500,
-    ELECTION_MS = 500, /* Wait for an election before workers come back one by one. */
-    CROWD_MS = 1000,   /* Mean pause before an overloaded manager is tried again. */
+    SKIP_MANAGER_MS = 500,
+    ELECTION_MS = 500, /* Time allowed for an election before workers reconnect one by one. */
+    OVERLOAD_RETRY_MS = 1000, /* Mean delay before retrying an overloaded manager. */
 };
 
 struct session;
@@ -48,49 +48,51 @@ struct session_config {
     struct manager_link *link;   /* Borrowed until session_free(). */
     const char *const *managers; /* "host:port", from the operator; the link can dial them. */
     size_t manager_count;
-    char *const *heard; /* Managers that heard_managers() was given last. */
-    size_t heard_count;
-    const Worker__RegisterRequest *identity; /* Borrowed until session_free(), like the next. */
-    struct agent *agent;                     /* Borrowed, too. */
+    char *const *learnt; /* The managers last passed to on_managers(). */
+    size_t learnt_count;
+    const Worker__RegisterRequest *identity; /* Borrowed until session_free(). */
+    struct agent *agent;                     /* Borrowed until session_free(). */
     uint64_t seed;                           /* For jitter and the choice of the first manager. */
 
-    /* A leader answered with a new term: store it durably before anything else is done. */
-    void (*heard_term)(void *context, uint64_t term);
+    /* A leader replied with a new term. Store it durably before doing anything else. */
+    void (*on_term)(void *context, uint64_t term);
 
-    /* The complete list of managers that can be dialled: store it for the next start. Borrowed. */
-    void (*heard_managers)(void *context, char *const *managers, size_t count);
+    /* Receives the complete list of managers that can be dialled, to store for the next start.
+     * Borrows `managers`. */
+    void (*on_managers)(void *context, char *const *managers, size_t count);
 
-    /* Obey an answer to a Pull. If this returns < 0, the same Pull is sent again, soon enough for
+    /* Apply the response to a Pull. If this returns < 0, the same Pull is resent, soon enough for
      * the manager to keep the session. */
-    int (*pulled)(void *context, uint64_t pull, const Worker__PullResponse *response);
+    int (*on_pull_response)(void *context, uint64_t pull, const Worker__PullResponse *response);
     void *context;
 };
 
-/* Begin; session_due() can be called at once. Copies config and the managers' addresses. */
+/* Create a session; session_due() can be called immediately. Copies `config` and the managers'
+ * addresses. */
 struct session *session_new(const struct session_config *config);
 
-/* Closes the connection. NULL is fine. */
+/* Close the connection and free the session. Accepts NULL. */
 void session_free(struct session *session);
 
-/* When to call session_due() next; UINT64_MAX: no need. */
+/* Return when to call session_due() next, or UINT64_MAX for never. */
 uint64_t session_deadline_ms(const struct session *session);
 
-/* Do what is due. Calls before the deadline are fine. */
+/* Do whatever is due. May be called before the deadline. */
 void session_due(struct session *session, uint64_t now_ms);
 
-/* For the callbacks of the link's owner. */
-void session_answered(struct session *session, uint64_t now_ms,
-                      const struct manager_answer *answer);
-void session_lost(struct session *session, uint64_t now_ms, const char *why, bool silent);
+/* Call these from the callbacks of the link's owner. */
+void session_on_reply(struct session *session, uint64_t now_ms, const struct manager_reply *reply);
+void session_on_lost(struct session *session, uint64_t now_ms, const char *reason, bool timed_out);
 
 /* Send the agent's reports. Call at the end of each turn. */
 void session_report(struct session *session);
 
-/* Set the reason why this machine cannot start tasks; "": it can. Sent with each Pull. Copies. */
-void session_impaired(struct session *session, const char *impairment);
+/* Set the reason why this host cannot start tasks, or "" if it can. It is sent with each Pull.
+ * Copies `impairment`. */
+void session_set_impairment(struct session *session, const char *impairment);
 
-/* The managers, as they are known at any time. Borrowed until session_free(). */
-const struct directory *session_managers(const struct session *session);
+/* Return the live list of known managers. Borrowed until session_free(). */
+const struct manager_list *session_managers(const struct session *session);
 
 /* Whether the worker is registered with a leader, as far as it knows. */
 bool session_is_registered(const struct session *session);

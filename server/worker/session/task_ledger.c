@@ -15,27 +15,27 @@
 
 enum { NO_PULL = 0 };
 
-/* The last report is kept packed, to save memory and to be compared quickly. */
+/* The last report is stored packed, to save memory and to compare it quickly. */
 struct agent_task {
-    char id[ARN_ID_CHARS + 1]; /* First, so that tasks are compared by it. */
+    char id[ARN_ID_CHARS + 1]; /* Must be first, because tasks are compared as strings. */
     State__TaskState state;
     struct buffer report; /* Empty: none yet. */
     bool stop_ordered;
     uint64_t acknowledged_at; /* Number of the first Pull after STOPPED was acknowledged. */
-    struct list link;         /* Of agent.tasks. */
-    struct list owed;         /* In agent.dirty or agent.sent, or in none. */
-    struct list leaving;      /* In agent.leaving, or in none. */
+    struct list link;         /* In agent.tasks. */
+    struct list report_link;  /* In agent.dirty, agent.sent, or neither. */
+    struct list forgettable;  /* In agent.forgettable, or unlinked. */
 };
 
 struct agent {
     uint64_t term;
     uint64_t pulls;
-    void *by_id; /* A tree of tasks. */
+    void *by_id; /* A tsearch() tree of tasks. */
     size_t count;
     struct list tasks;
-    struct list dirty;   /* To be reported, oldest first. */
-    struct list sent;    /* Being sent. */
-    struct list leaving; /* STOPPED and acknowledged: may be forgotten. */
+    struct list dirty;       /* To be reported, oldest first. */
+    struct list sent;        /* In flight. */
+    struct list forgettable; /* STOPPED and acknowledged. */
 };
 
 static int compare(const void *a, const void *b)
@@ -58,8 +58,8 @@ static struct agent_task *add(struct agent *agent, const char *task_id)
     memcpy(task->id, task_id, sizeof task->id);
     task->state = STATE__TASK_STATE__TASK_PENDING;
     list_append(&agent->tasks, &task->link);
-    list_init(&task->owed);
-    list_init(&task->leaving);
+    list_init(&task->report_link);
+    list_init(&task->forgettable);
     must(tsearch(task, &agent->by_id, compare));
     agent->count++;
     return task;
@@ -69,8 +69,8 @@ static void drop(struct agent *agent, struct agent_task *task)
 {
     tdelete(task, &agent->by_id, compare);
     list_remove(&task->link);
-    list_remove(&task->owed);
-    list_remove(&task->leaving);
+    list_remove(&task->report_link);
+    list_remove(&task->forgettable);
     buffer_fini(&task->report);
     free(task);
     agent->count--;
@@ -84,7 +84,7 @@ struct agent *agent_new(uint64_t term)
     list_init(&agent->tasks);
     list_init(&agent->dirty);
     list_init(&agent->sent);
-    list_init(&agent->leaving);
+    list_init(&agent->forgettable);
     return agent;
 }
 
@@ -97,7 +97,7 @@ void agent_free(struct agent *agent)
     free(agent);
 }
 
-int agent_hear(struct agent *agent, uint64_t term)
+int agent_check_term(struct agent *agent, uint64_t term)
 {
     if (term < agent->term)
         return AGENT_OLD_TERM;
@@ -119,13 +119,13 @@ static bool is_stopped(const struct agent_task *task)
     return task->state == STATE__TASK_STATE__TASK_STOPPED;
 }
 
-/* Queue the task's report; until it is acknowledged, the task is not forgotten. */
-static void owe(struct agent *agent, struct agent_task *task)
+/* Queue the task's report. The task is not forgotten until it is acknowledged. */
+static void queue_report(struct agent *agent, struct agent_task *task)
 {
-    list_remove(&task->leaving);
+    list_remove(&task->forgettable);
     task->acknowledged_at = NO_PULL;
-    list_remove(&task->owed);
-    list_append(&agent->dirty, &task->owed);
+    list_remove(&task->report_link);
+    list_append(&agent->dirty, &task->report_link);
 }
 
 static bool set_report(struct agent_task *task, const Command__TaskReport *report)
@@ -150,7 +150,7 @@ bool agent_observe(struct agent *agent, const Command__TaskReport *report)
 
     if (!task || is_stopped(task) || report->state < task->state || !set_report(task, report))
         return false;
-    owe(agent, task);
+    queue_report(agent, task);
     return true;
 }
 
@@ -177,7 +177,7 @@ void agent_report_all(struct agent *agent)
         struct agent_task *task = list_entry(link, struct agent_task, link);
 
         if (task->report.len)
-            owe(agent, task);
+            queue_report(agent, task);
     }
 }
 
@@ -186,7 +186,7 @@ bool agent_has_reports(const struct agent *agent)
     return list_is_empty(&agent->sent) && !list_is_empty(&agent->dirty);
 }
 
-bool agent_owes_reports(const struct agent *agent)
+bool agent_has_unacked_reports(const struct agent *agent)
 {
     return !list_is_empty(&agent->sent) || !list_is_empty(&agent->dirty);
 }
@@ -197,10 +197,10 @@ size_t agent_take_reports(struct agent *agent, Command__TaskReport **out, size_t
 
     must(list_is_empty(&agent->sent));
     while (count < max && !list_is_empty(&agent->dirty)) {
-        struct agent_task *task = list_entry(agent->dirty.next, struct agent_task, owed);
+        struct agent_task *task = list_entry(agent->dirty.next, struct agent_task, report_link);
 
-        list_remove(&task->owed);
-        list_append(&agent->sent, &task->owed);
+        list_remove(&task->report_link);
+        list_append(&agent->sent, &task->report_link);
         out[count] = command__task_report__unpack(&unpacking, task->report.len, task->report.base);
         must(out[count]);
         count++;
@@ -208,35 +208,35 @@ size_t agent_take_reports(struct agent *agent, Command__TaskReport **out, size_t
     return count;
 }
 
-/* A task that changed while its report was under way is in `dirty` again, and stays there. */
+/* A task that changed while its report was in flight is back in `dirty`, and stays there. */
 void agent_reported(struct agent *agent, bool acknowledged)
 {
     list_each (link, &agent->sent) {
-        struct agent_task *task = list_entry(link, struct agent_task, owed);
+        struct agent_task *task = list_entry(link, struct agent_task, report_link);
 
-        list_remove(&task->owed);
+        list_remove(&task->report_link);
         if (!acknowledged) {
-            list_append(&agent->dirty, &task->owed);
+            list_append(&agent->dirty, &task->report_link);
         } else if (is_stopped(task)) {
             task->acknowledged_at = agent->pulls + 1;
-            list_append(&agent->leaving, &task->leaving);
+            list_append(&agent->forgettable, &task->forgettable);
         }
     }
 }
 
 /* ---- orders */
 
-static struct agent_action *plan_add(struct agent_plan *plan, enum agent_verb verb,
+static struct agent_action *plan_add(struct agent_plan *plan, enum agent_action_kind kind,
                                      const char *task_id)
 {
     struct agent_action *action;
 
-    if (plan->count == plan->room) {
-        plan->room = plan->room ? 2 * plan->room : 16;
-        plan->actions = mem_resize(plan->actions, plan->room, sizeof *plan->actions);
+    if (plan->count == plan->capacity) {
+        plan->capacity = plan->capacity ? 2 * plan->capacity : 16;
+        plan->actions = mem_resize(plan->actions, plan->capacity, sizeof *plan->actions);
     }
     action = &plan->actions[plan->count++];
-    *action = (struct agent_action){.verb = verb, .task_id = task_id};
+    *action = (struct agent_action){.kind = kind, .task_id = task_id};
     return action;
 }
 
@@ -270,7 +270,7 @@ static void decide_new(const Worker__PullResponse *response, const Worker__Assig
     const Worker__Definition *definition =
         assignment->stop ? NULL : find_definition(response, assignment);
     struct agent_action *action =
-        plan_add(plan, definition ? AGENT_START : AGENT_DENY, assignment->task_id);
+        plan_add(plan, definition ? AGENT_START : AGENT_REJECT, assignment->task_id);
 
     action->assignment = assignment;
     action->definition = definition;
@@ -280,8 +280,8 @@ static void decide_known(const struct agent_task *task, const Worker__Assignment
                          struct agent_plan *plan)
 {
     if (is_stopped(task)) {
-        if (list_is_empty(&task->owed)) /* Otherwise its report is on its way anyway. */
-            plan_add(plan, AGENT_REMIND, task->id);
+        if (list_is_empty(&task->report_link)) /* Otherwise its report is pending anyway. */
+            plan_add(plan, AGENT_REPORT_AGAIN, task->id);
     } else if (assignment->stop && !task->stop_ordered) {
         plan_add(plan, AGENT_STOP, task->id)->after_ms = assignment->stop_after_ms;
     } else if (assignment->drains && !task->stop_ordered) {
@@ -333,11 +333,11 @@ static void decide_missing(const struct agent *agent, const struct listed *liste
     }
 }
 
-static void decide_leaving(const struct agent *agent, uint64_t pull, const struct listed *listed,
-                           struct agent_plan *plan)
+static void decide_forgettable(const struct agent *agent, uint64_t pull,
+                               const struct listed *listed, struct agent_plan *plan)
 {
-    list_each (link, &agent->leaving) {
-        const struct agent_task *task = list_entry(link, struct agent_task, leaving);
+    list_each (link, &agent->forgettable) {
+        const struct agent_task *task = list_entry(link, struct agent_task, forgettable);
 
         if (pull >= task->acknowledged_at && !is_listed(listed, task->id))
             plan_add(plan, AGENT_FORGET, task->id);
@@ -365,17 +365,18 @@ void agent_decide(const struct agent *agent, uint64_t pull, const Worker__PullRe
     }
     if (response->complete)
         decide_missing(agent, &listed, out);
-    decide_leaving(agent, pull, &listed, out);
+    decide_forgettable(agent, pull, &listed, out);
     free(listed.ids);
 }
 
-static void deny(struct agent *agent, const struct agent_action *action, uint64_t now_ms)
+static void reject(struct agent *agent, const struct agent_action *action, uint64_t now_ms)
 {
     bool stopped = action->assignment->stop;
     Command__TaskReport *report = report_stopped(
         action->task_id,
         stopped ? STATE__STOP_CODE__STOP_NONE : STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
-        stopped ? "" : "CannotStartContainerError: its task definition did not come with it",
+        stopped ? ""
+                : "CannotStartContainerError: the task definition was missing from the assignment",
         now_ms);
 
     add(agent, action->task_id);
@@ -383,12 +384,12 @@ static void deny(struct agent *agent, const struct agent_action *action, uint64_
     report_free(report);
 }
 
-void agent_carry_out(struct agent *agent, const struct agent_plan *plan, uint64_t now_ms)
+void agent_apply_plan(struct agent *agent, const struct agent_plan *plan, uint64_t now_ms)
 {
     for (size_t i = 0; i < plan->count; i++) {
         const struct agent_action *action = &plan->actions[i];
 
-        switch (action->verb) {
+        switch (action->kind) {
         case AGENT_START:
             add(agent, action->task_id);
             break;
@@ -397,11 +398,11 @@ void agent_carry_out(struct agent *agent, const struct agent_plan *plan, uint64_
             break;
         case AGENT_DRAIN:
             break;
-        case AGENT_DENY:
-            deny(agent, action, now_ms);
+        case AGENT_REJECT:
+            reject(agent, action, now_ms);
             break;
-        case AGENT_REMIND:
-            owe(agent, find(agent, action->task_id));
+        case AGENT_REPORT_AGAIN:
+            queue_report(agent, find(agent, action->task_id));
             break;
         case AGENT_FORGET:
             drop(agent, find(agent, action->task_id));

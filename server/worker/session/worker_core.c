@@ -18,25 +18,25 @@
 #include "server/worker/session/task_ledger.h"
 #include "server/worker/volumes/succession.h"
 
-enum { STORE_AGAIN_MS = 1000 }; /* After a commit that failed. */
+enum { STORE_RETRY_MS = 1000 }; /* Delay after a failed commit. */
 
 struct worker_core {
     Worker__RegisterRequest identity;
     struct store *store;
     struct agent *agent;
     struct runtime *runtime;
-    struct succession *succession; /* Between agent and runtime. */
+    struct sequencer *succession; /* Sits between the agent and the runtime. */
     struct session *session;
     char *boot_id;
     Supervise__Managers *managers; /* As stored, or to be stored. */
     uint64_t wall_ms;
-    uint64_t again_ms; /* When to retry a failed commit; UINT64_MAX: none failed. */
-    bool store_fails;  /* That was logged. */
+    uint64_t retry_at_ms;  /* When to retry a failed commit; UINT64_MAX: none failed. */
+    bool store_is_failing; /* Commits are failing, which has been logged. */
 };
 
-/* ---- memory */
+/* ---- persistence */
 
-/* Write the changes. False: that failed, and nothing may be done that depends on them. */
+/* Commit the changes. Returns false on failure; then nothing that depends on them may be done. */
 static bool commit(struct worker_core *core)
 {
     int r;
@@ -44,9 +44,9 @@ static bool commit(struct worker_core *core)
     if (!store_has_changes(core->store))
         return true;
     r = store_commit(core->store);
-    if (r < 0 && !core->store_fails)
+    if (r < 0 && !core->store_is_failing)
         log_error("worker.store_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
-    core->store_fails = r < 0;
+    core->store_is_failing = r < 0;
     return r == 0;
 }
 
@@ -59,7 +59,7 @@ static void log_waiting(const Command__TaskReport *report)
                      report->containers[i]->name, report->containers[i]->reason);
 }
 
-static void note(struct worker_core *core, const Command__TaskReport *report)
+static void record_report(struct worker_core *core, const Command__TaskReport *report)
 {
     if (!agent_observe(core->agent, report))
         return;
@@ -80,46 +80,47 @@ void worker_core_turn(struct worker_core *core, uint64_t steady_ms, uint64_t wal
 
     core->wall_ms = wall_ms;
     session_due(core->session, steady_ms);
-    succession_turn(core->succession, steady_ms, wall_ms);
-    while ((report = succession_next(core->succession))) {
-        note(core, report);
+    sequencer_turn(core->succession, steady_ms, wall_ms);
+    while ((report = sequencer_next(core->succession))) {
+        record_report(core, report);
         report_free(report);
     }
     if (commit(core)) {
-        core->again_ms = UINT64_MAX;
+        core->retry_at_ms = UINT64_MAX;
         session_report(core->session);
-    } else if (core->again_ms <= steady_ms || core->again_ms == UINT64_MAX) {
-        core->again_ms = steady_ms + STORE_AGAIN_MS;
+    } else if (core->retry_at_ms <= steady_ms || core->retry_at_ms == UINT64_MAX) {
+        core->retry_at_ms = steady_ms + STORE_RETRY_MS;
     }
 }
 
 uint64_t worker_core_deadline_ms(const struct worker_core *core)
 {
     uint64_t session_ms = session_deadline_ms(core->session);
-    uint64_t next_ms = succession_deadline_ms(core->succession);
+    uint64_t next_ms = sequencer_deadline_ms(core->succession);
 
     next_ms = next_ms < session_ms ? next_ms : session_ms;
-    return core->again_ms < next_ms ? core->again_ms : next_ms;
+    return core->retry_at_ms < next_ms ? core->retry_at_ms : next_ms;
 }
 
-void worker_core_answered(struct worker_core *core, uint64_t steady_ms, uint64_t wall_ms,
-                          const struct manager_answer *answer)
+void worker_core_on_reply(struct worker_core *core, uint64_t steady_ms, uint64_t wall_ms,
+                          const struct manager_reply *reply)
 {
     core->wall_ms = wall_ms;
-    session_answered(core->session, steady_ms, answer);
+    session_on_reply(core->session, steady_ms, reply);
 }
 
-void worker_core_lost(struct worker_core *core, uint64_t steady_ms, const char *why, bool silent)
+void worker_core_on_lost(struct worker_core *core, uint64_t steady_ms, const char *reason,
+                         bool timed_out)
 {
-    session_lost(core->session, steady_ms, why, silent);
+    session_on_lost(core->session, steady_ms, reason, timed_out);
 }
 
-void worker_core_impaired(struct worker_core *core, const char *impairment)
+void worker_core_set_impairment(struct worker_core *core, const char *impairment)
 {
-    session_impaired(core->session, impairment);
+    session_set_impairment(core->session, impairment);
 }
 
-const struct directory *worker_core_managers(const struct worker_core *core)
+const struct manager_list *worker_core_managers(const struct worker_core *core)
 {
     return session_managers(core->session);
 }
@@ -136,7 +137,7 @@ bool worker_core_is_registered(const struct worker_core *core)
 
 /* ---- orders */
 
-static void heard_term(void *context, uint64_t term)
+static void on_term(void *context, uint64_t term)
 {
     struct worker_core *core = context;
 
@@ -152,7 +153,7 @@ static bool are_same(char *const *a, size_t a_count, const char *const *b, size_
     return same;
 }
 
-static char **copy_texts(const char *const *texts, size_t count)
+static char **copy_strings(const char *const *texts, size_t count)
 {
     char **copy = mem_new_array(char *, count);
 
@@ -161,22 +162,22 @@ static char **copy_texts(const char *const *texts, size_t count)
     return copy;
 }
 
-static void heard_managers(void *context, char *const *heard, size_t count)
+static void on_managers(void *context, char *const *learnt, size_t count)
 {
     struct worker_core *core = context;
     Supervise__Managers *managers = core->managers;
 
-    if (are_same(managers->heard, managers->n_heard, (const char *const *)heard, count))
+    if (are_same(managers->heard, managers->n_heard, (const char *const *)learnt, count))
         return;
     for (size_t i = 0; i < managers->n_heard; i++)
         free(managers->heard[i]);
     free(managers->heard);
-    managers->heard = copy_texts((const char *const *)heard, count);
+    managers->heard = copy_strings((const char *const *)learnt, count);
     managers->n_heard = count;
     store_put_managers(core->store, managers);
 }
 
-static void remember_task(struct worker_core *core, const struct agent_action *action)
+static void save_task(struct worker_core *core, const struct agent_action *action)
 {
     Supervise__Task task = SUPERVISE__TASK__INIT;
 
@@ -186,14 +187,14 @@ static void remember_task(struct worker_core *core, const struct agent_action *a
     store_put_definition(core->store, action->definition);
 }
 
-static void remember(struct worker_core *core, const struct agent_plan *plan)
+static void save_plan(struct worker_core *core, const struct agent_plan *plan)
 {
     for (size_t i = 0; i < plan->count; i++) {
         const struct agent_action *action = &plan->actions[i];
 
-        if (action->verb == AGENT_START)
-            remember_task(core, action);
-        else if (action->verb == AGENT_FORGET)
+        if (action->kind == AGENT_START)
+            save_task(core, action);
+        else if (action->kind == AGENT_FORGET)
             store_drop_task(core->store, action->task_id);
     }
 }
@@ -201,30 +202,30 @@ static void remember(struct worker_core *core, const struct agent_plan *plan)
 static void stop_tasks(struct worker_core *core, const struct agent_plan *plan)
 {
     for (size_t i = 0; i < plan->count; i++)
-        if (plan->actions[i].verb == AGENT_STOP) {
+        if (plan->actions[i].kind == AGENT_STOP) {
             log_info("task.stop task=%s", plan->actions[i].task_id);
-            succession_stop(core->succession, plan->actions[i].task_id, plan->actions[i].after_ms);
-        } else if (plan->actions[i].verb == AGENT_DRAIN) {
-            succession_drain(core->succession, plan->actions[i].task_id);
+            sequencer_stop(core->succession, plan->actions[i].task_id, plan->actions[i].after_ms);
+        } else if (plan->actions[i].kind == AGENT_DRAIN) {
+            sequencer_drain(core->succession, plan->actions[i].task_id);
         }
 }
 
-static void act(struct worker_core *core, const struct agent_plan *plan,
-                const struct given_secrets *secrets)
+static void execute_plan(struct worker_core *core, const struct agent_plan *plan,
+                         const struct given_secrets *secrets)
 {
     stop_tasks(core, plan);
     for (size_t i = 0; i < plan->count; i++) {
         const struct agent_action *action = &plan->actions[i];
 
-        if (action->verb == AGENT_START)
-            succession_start(core->succession, action->assignment, action->definition->spec,
-                             secrets);
-        else if (action->verb == AGENT_FORGET)
+        if (action->kind == AGENT_START)
+            sequencer_start(core->succession, action->assignment, action->definition->spec,
+                            secrets);
+        else if (action->kind == AGENT_FORGET)
             core->runtime->ops->forget(core->runtime, action->task_id);
     }
 }
 
-static int pulled(void *context, uint64_t pull, const Worker__PullResponse *response)
+static int on_pull_response(void *context, uint64_t pull, const Worker__PullResponse *response)
 {
     struct worker_core *core = context;
     struct given_secrets secrets = {response->secrets, response->n_secrets};
@@ -235,14 +236,14 @@ static int pulled(void *context, uint64_t pull, const Worker__PullResponse *resp
     agent_decide(core->agent, pull, response, &plan);
     if (plan.malformed)
         log_error("worker.orders_malformed count=%zu", plan.malformed);
-    remember(core, &plan);
+    save_plan(core, &plan);
     if (commit(core)) {
-        act(core, &plan, &secrets);
+        execute_plan(core, &plan, &secrets);
         if (response->complete)
-            succession_settle(core->succession);
-        agent_carry_out(core->agent, &plan, core->wall_ms);
-    } else { /* The same Pull is sent again; the answer may then differ. */
-        store_take_back(core->store, mark);
+            sequencer_confirm_adopted(core->succession);
+        agent_apply_plan(core->agent, &plan, core->wall_ms);
+    } else { /* The same Pull is resent, and the response may then differ. */
+        store_roll_back(core->store, mark);
         r = -EIO;
     }
     agent_plan_fini(&plan);
@@ -251,8 +252,8 @@ static int pulled(void *context, uint64_t pull, const Worker__PullResponse *resp
 
 /* ---- after a restart */
 
-/* A task that the last agent had to run. */
-struct known {
+/* A task that was assigned to the previous agent. */
+struct stored_task {
     struct list link;
     Worker__Assignment *assignment;
 };
@@ -275,12 +276,12 @@ static Worker__Assignment *copy_assignment(const Worker__Assignment *from)
     return copy;
 }
 
-static void keep(struct list *tasks, const Worker__Assignment *assignment)
+static void add_stored_task(struct list *tasks, const Worker__Assignment *assignment)
 {
-    struct known *known = mem_new(struct known);
+    struct stored_task *stored_task = mem_new(struct stored_task);
 
-    known->assignment = copy_assignment(assignment);
-    list_append(tasks, &known->link);
+    stored_task->assignment = copy_assignment(assignment);
+    list_append(tasks, &stored_task->link);
 }
 
 static void adopt_unstarted(struct adoption *adoption, const Supervise__Task *task)
@@ -293,11 +294,11 @@ static void adopt_unstarted(struct adoption *adoption, const Supervise__Task *ta
             report_stopped(id, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED,
                            "The worker's machine was restarted", core->wall_ms);
 
-        note(core, report);
+        record_report(core, report);
         report_free(report);
         return;
     }
-    keep(&adoption->unstarted, task->assignment);
+    add_stored_task(&adoption->unstarted, task->assignment);
 }
 
 static void adopt_task(void *context, const Supervise__Task *task,
@@ -315,19 +316,20 @@ static void adopt_task(void *context, const Supervise__Task *task,
         return;
     }
     log_info("task.adopted task=%s", id);
-    if (runtime->ops->places)
-        keep(&adoption->started, task->assignment);
+    if (runtime->ops->writable_locations)
+        add_stored_task(&adoption->started, task->assignment);
 }
 
-/* Secrets are not in the store, nor are links to environment files and logins to the managers'
+/* The store does not hold secrets, links to environment files, or logins for the managers'
  * registry. */
 static bool needs_managers(const Ecs__RegisterTaskDefinitionRequest *definition)
 {
-    return task_definition_names_secrets(definition) || task_definition_names_files(definition) ||
-           task_definition_names_registries(definition);
+    return task_definition_uses_secrets(definition) || task_definition_uses_files(definition) ||
+           task_definition_uses_registries(definition);
 }
 
-/* Forget a task that needs what only managers have: they will assign it again, with that. */
+/* Forget a task that needs data that only managers have. They will assign it again with that
+ * data. */
 static void leave_to_managers(struct worker_core *core, const char *task_id)
 {
     agent_disown(core->agent, task_id);
@@ -344,27 +346,27 @@ static void start_unstarted(struct worker_core *core, const Worker__Assignment *
     if (r == 0 && definition->spec && needs_managers(definition->spec)) {
         leave_to_managers(core, assignment->task_id);
     } else if (r == 0 && definition->spec) {
-        succession_start(core->succession, assignment, definition->spec, &none);
+        sequencer_start(core->succession, assignment, definition->spec, &none);
     } else {
         Command__TaskReport *report = report_stopped(
             assignment->task_id, STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
             "CannotStartContainerError: the worker has lost its task definition", core->wall_ms);
 
-        note(core, report);
+        record_report(core, report);
         report_free(report);
     }
     if (r == 0)
         worker__definition__free_unpacked(definition, NULL);
 }
 
-static void go_on(struct worker_core *core, const Worker__Assignment *assignment)
+static void adopt_running(struct worker_core *core, const Worker__Assignment *assignment)
 {
     Worker__Definition *definition;
 
     if (store_get_definition(core->store, assignment->family, assignment->revision, &definition))
         return;
     if (definition->spec)
-        succession_adopt(core->succession, assignment->task_id, definition->spec, false);
+        sequencer_adopt(core->succession, assignment->task_id, definition->spec, false);
     worker__definition__free_unpacked(definition, NULL);
 }
 
@@ -373,20 +375,21 @@ static void found_orphan(void *context, const char *task_id,
 {
     struct worker_core *core = context;
 
-    succession_adopt(core->succession, task_id, definition, true);
+    sequencer_adopt(core->succession, task_id, definition, true);
 }
 
-static void each_known(struct worker_core *core, struct list *tasks,
-                       void (*each)(struct worker_core *core, const Worker__Assignment *assignment))
+static void drain_stored_tasks(struct worker_core *core, struct list *tasks,
+                               void (*each)(struct worker_core *core,
+                                            const Worker__Assignment *assignment))
 {
     list_each (link, tasks) {
-        struct known *known = list_entry(link, struct known, link);
+        struct stored_task *stored_task = list_entry(link, struct stored_task, link);
 
         if (each)
-            each(core, known->assignment);
-        worker__assignment__free_unpacked(known->assignment, NULL);
+            each(core, stored_task->assignment);
+        worker__assignment__free_unpacked(stored_task->assignment, NULL);
         list_remove(link);
-        free(known);
+        free(stored_task);
     }
 }
 
@@ -399,10 +402,10 @@ static int adopt_all(struct worker_core *core)
     list_init(&adoption.started);
     list_init(&adoption.unstarted);
     r = store_each_task(core->store, adopt_task, &adoption);
-    each_known(core, &adoption.started, r < 0 ? NULL : go_on);
+    drain_stored_tasks(core, &adoption.started, r < 0 ? NULL : adopt_running);
     if (r == 0)
         core->runtime->ops->sweep(core->runtime, found_orphan, core);
-    each_known(core, &adoption.unstarted, r < 0 ? NULL : start_unstarted);
+    drain_stored_tasks(core, &adoption.unstarted, r < 0 ? NULL : start_unstarted);
     return err_up(r);
 }
 
@@ -458,8 +461,8 @@ static void free_identity(Worker__RegisterRequest *identity)
     free(identity->version);
 }
 
-/* Managers that were learnt count as long as the operator names the same ones. */
-static int recall_managers(struct worker_core *core, const struct worker_core_config *config)
+/* Learnt managers stay valid as long as the operator specifies the same initial ones. */
+static int load_managers(struct worker_core *core, const struct worker_core_config *config)
 {
     int r = store_get_managers(core->store, &core->managers);
 
@@ -472,7 +475,7 @@ static int recall_managers(struct worker_core *core, const struct worker_core_co
         supervise__managers__free_unpacked(core->managers, NULL);
     core->managers = mem_new(Supervise__Managers);
     supervise__managers__init(core->managers);
-    core->managers->given = copy_texts(config->managers, config->manager_count);
+    core->managers->given = copy_strings(config->managers, config->manager_count);
     core->managers->n_given = config->manager_count;
     return 0;
 }
@@ -483,14 +486,14 @@ static void start_session(struct worker_core *core, const struct worker_core_con
         .link = config->link,
         .managers = config->managers,
         .manager_count = config->manager_count,
-        .heard = core->managers->heard,
-        .heard_count = core->managers->n_heard,
+        .learnt = core->managers->heard,
+        .learnt_count = core->managers->n_heard,
         .identity = &core->identity,
         .agent = core->agent,
         .seed = config->seed,
-        .heard_term = heard_term,
-        .heard_managers = heard_managers,
-        .pulled = pulled,
+        .on_term = on_term,
+        .on_managers = on_managers,
+        .on_pull_response = on_pull_response,
         .context = core,
     };
 
@@ -507,11 +510,11 @@ int worker_core_open(const struct worker_core_config *config, uint64_t wall_ms,
     core->runtime = config->runtime;
     core->boot_id = mem_string(config->boot_id);
     core->wall_ms = wall_ms;
-    core->again_ms = UINT64_MAX;
+    core->retry_at_ms = UINT64_MAX;
     core->agent = agent_new(store_term(core->store));
-    core->succession = succession_new(core->runtime);
+    core->succession = sequencer_new(core->runtime);
     fill_identity(core, config);
-    r = recall_managers(core, config);
+    r = load_managers(core, config);
     if (r == 0)
         r = adopt_all(core);
     if (r < 0) {
@@ -528,7 +531,7 @@ void worker_core_free(struct worker_core *core)
     if (!core)
         return;
     session_free(core->session);
-    succession_free(core->succession);
+    sequencer_free(core->succession);
     agent_free(core->agent);
     free_identity(&core->identity);
     free(core->boot_id);

@@ -1,11 +1,11 @@
 /*
- * The logic of a worker without loop, sockets or clock: connects the agent's task ledger, its
- * store, the runtime and the session. worker.c provides the time, a runtime and a link.
+ * A worker's logic without loop, sockets or clock: connects the agent's task table, its store, the
+ * runtime and the session. worker.c provides the time, a runtime and a link.
  *
- * Events are handled at the end of each turn, in one order: task states are recorded and stored
- * durably, then reported. Orders are stored durably before they are obeyed.
+ * Events are handled at the end of each turn in a fixed order: task states are recorded and stored
+ * durably, then reported. Orders are stored durably before they are executed.
  *
- * steady_ms is of the monotonic clock; wall_ms is the time of day, for reports.
+ * steady_ms is monotonic time; wall_ms is wall-clock time, for reports.
  */
 #pragma once
 
@@ -21,15 +21,16 @@
 struct worker_core;
 
 struct worker_core_config {
-    struct store *store;       /* Borrowed until worker_core_free(), as the next two. */
-    struct runtime *runtime;   /* Its events are read each turn. */
-    struct manager_link *link; /* Its owner calls worker_core_answered() and worker_core_lost(). */
-    const char *boot_id;       /* If it has changed, no earlier task can still run. */
+    struct store *store; /* This and the next two fields are borrowed until worker_core_free(). */
+    struct runtime *runtime; /* Its events are read each turn. */
+    /* Its owner calls worker_core_on_reply() and worker_core_on_lost(). */
+    struct manager_link *link;
+    const char *boot_id; /* If it has changed, no earlier task can still be running. */
     const char *cluster;
     const char *name;
     const char *zone;
     const char *address;           /* Address at which tasks are reached. */
-    uint32_t cpu;                  /* Units. */
+    uint32_t cpu;                  /* CPU units. */
     uint32_t memory;               /* MiB. */
     const char *capacity_provider; /* The worker's capacity provider; NULL: none. */
     Ecs__Attribute *const *attributes;
@@ -39,37 +40,39 @@ struct worker_core_config {
     bool fetches_files;          /* The runtime can fetch environment files from the managers. */
     const char *const *managers; /* "host:port"; the link can dial them. */
     size_t manager_count;
-    uint64_t seed; /* For the session's number, among others: a new one for each start. */
+    uint64_t seed; /* Seeds the session number, among other things. Must be new for each start. */
 };
 
-/* Open: adopts running tasks and stops unknown ones; the first turn looks for the leader. Copies
- * what it does not borrow. Gives *out. */
+/* Open the core: adopt running tasks and stop unknown ones. The first turn searches for the leader.
+ * Copies the config fields that it does not borrow. The caller frees *out. */
 int worker_core_open(const struct worker_core_config *config, uint64_t wall_ms,
                      struct worker_core **out);
 
-/* Tasks run on, and the next core on the same store adopts them. NULL is fine. */
+/* Free the core. Tasks keep running, and the next core on the same store adopts them. Accepts
+ * NULL. */
 void worker_core_free(struct worker_core *core);
 
 /* Call at the end of each turn in which something happened, and at the deadline. */
 void worker_core_turn(struct worker_core *core, uint64_t steady_ms, uint64_t wall_ms);
 
-/* When the next turn is due even if nothing happens; UINT64_MAX: never. */
+/* Return when the next turn is due even if nothing happens, or UINT64_MAX for never. */
 uint64_t worker_core_deadline_ms(const struct worker_core *core);
 
 /* Callbacks for the link's owner. A turn must follow. */
-void worker_core_answered(struct worker_core *core, uint64_t steady_ms, uint64_t wall_ms,
-                          const struct manager_answer *answer);
-void worker_core_lost(struct worker_core *core, uint64_t steady_ms, const char *why, bool silent);
+void worker_core_on_reply(struct worker_core *core, uint64_t steady_ms, uint64_t wall_ms,
+                          const struct manager_reply *reply);
+void worker_core_on_lost(struct worker_core *core, uint64_t steady_ms, const char *reason,
+                         bool timed_out);
 
-/* Set the reason why this machine cannot start tasks; "": it can. Sent with the next Pull.
- * Copies. */
-void worker_core_impaired(struct worker_core *core, const char *impairment);
+/* Set the reason why this host cannot start tasks, or "" if it can. It is sent with the next Pull.
+ * Copies `impairment`. */
+void worker_core_set_impairment(struct worker_core *core, const char *impairment);
 
-/* What the worker registers with. Borrowed until worker_core_free(). */
+/* Return the worker's Register request. Borrowed until worker_core_free(). */
 const Worker__RegisterRequest *worker_core_identity(const struct worker_core *core);
 
-/* The managers, as they are known at any time. Borrowed until worker_core_free(). */
-const struct directory *worker_core_managers(const struct worker_core *core);
+/* Return the live list of known managers. Borrowed until worker_core_free(). */
+const struct manager_list *worker_core_managers(const struct worker_core *core);
 
 /* Whether the worker is registered with a leader, as far as it knows. */
 bool worker_core_is_registered(const struct worker_core *core);

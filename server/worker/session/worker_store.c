@@ -33,10 +33,10 @@ enum { FORMAT = 1 };
 
 static const char *const names[DATABASES] = {"meta", "tasks", "reports", "definitions"};
 static const size_t map_first = 16u << 20;
-static const size_t map_most = (size_t)4 << 30;
-static const size_t kept_first = 2u << 20; /* Half of it holds a thousand tasks. */
+static const size_t map_max = (size_t)4 << 30;
+static const size_t initial_reserve = 2u << 20; /* Half of it holds a thousand tasks. */
 
-/* A collected change: a value to put, or, if that is NULL, a key to delete. */
+/* A buffered change: a value to put or, if `value` is NULL, a key to delete. */
 struct change {
     struct list link;
     size_t db;
@@ -50,8 +50,8 @@ struct store {
     char worker_id[ARN_ID_CHARS + 1];
     uint64_t term;
     struct list changes;
-    bool keeps_space;
-    size_t kept; /* Disk space reserved for the database. */
+    bool reserves_space;
+    size_t reserved; /* Disk space reserved for the database. */
 };
 
 /* ---- changes */
@@ -64,7 +64,7 @@ static void change_free(struct change *change)
     free(change);
 }
 
-/* Copies key, takes value. */
+/* Copies `key` and takes ownership of `value`. */
 static void collect(struct store *store, size_t db, const char *key, uint8_t *value, size_t len)
 {
     struct change *change = mem_new(struct change);
@@ -138,7 +138,7 @@ struct list *store_mark(struct store *store)
     return store->changes.prev;
 }
 
-void store_take_back(struct store *store, struct list *mark)
+void store_roll_back(struct store *store, struct list *mark)
 {
     while (store->changes.prev != mark)
         change_free(list_entry(store->changes.prev, struct change, link));
@@ -153,7 +153,7 @@ static int write_change(struct txn *txn, const struct change *change)
     return r < 0 ? err_up(r) : 0; /* A missing key is fine. */
 }
 
-/* *out_map_full: LMDB's map is full, which can grow, and not the disk. */
+/* Sets *out_map_full if LMDB's map, which can grow, is full rather than the disk. */
 static int write_changes(struct store *store, bool *out_map_full)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -177,27 +177,27 @@ static int grow(struct store *store)
     size_t used, map;
 
     env_size(store->env, &used, &map);
-    if (map >= map_most)
+    if (map >= map_max)
         return err_new(-ENOSPC);
     return err_up(env_grow(store->env, 2 * map));
 }
 
 /* Reserve twice the used space: LMDB writes new pages before it frees old ones. */
-static void keep_space(struct store *store)
+static void reserve_space(struct store *store)
 {
-    size_t used, map, wanted = store->kept ? store->kept : kept_first;
+    size_t used, map, wanted = store->reserved ? store->reserved : initial_reserve;
 
     env_size(store->env, &used, &map);
     while (wanted < 2 * used)
         wanted *= 2;
-    if (wanted > store->kept && env_allocate(store->env, wanted) == 0)
-        store->kept = wanted;
+    if (wanted > store->reserved && env_allocate(store->env, wanted) == 0)
+        store->reserved = wanted;
 }
 
-void store_keep_space(struct store *store)
+void store_reserve_space(struct store *store)
 {
-    store->keeps_space = true;
-    keep_space(store);
+    store->reserves_space = true;
+    reserve_space(store);
 }
 
 bool store_has_changes(const struct store *store)
@@ -224,8 +224,8 @@ int store_commit(struct store *store)
         return err_up(r);
     list_each (link, &store->changes)
         change_free(list_entry(link, struct change, link));
-    if (store->keeps_space)
-        keep_space(store);
+    if (store->reserves_space)
+        reserve_space(store);
     return 0;
 }
 
@@ -248,11 +248,11 @@ static int get_report(struct txn *txn, struct bytes task_id, Command__TaskReport
     return *out ? 0 : err_new(-EUCLEAN);
 }
 
-struct reading {
+struct task_reader {
     struct txn *txn;
     void (*each)(void *context, const Supervise__Task *task, const Command__TaskReport *report);
     void *context;
-    struct buffer used; /* Keys of used definitions, each after a NUL. */
+    struct buffer used; /* NUL-terminated keys of the definitions in use. */
 };
 
 static bool is_task(const Supervise__Task *task, struct bytes key)
@@ -261,18 +261,18 @@ static bool is_task(const Supervise__Task *task, struct bytes key)
            key.len == ARN_ID_CHARS && !memcmp(key.base, task->assignment->task_id, key.len);
 }
 
-static int read_task(struct reading *reading, struct bytes key, struct bytes value)
+static int read_task(struct task_reader *task_reader, struct bytes key, struct bytes value)
 {
     Supervise__Task *task = unpack(&supervise__task__descriptor, value);
     Command__TaskReport *report = NULL;
-    int r = is_task(task, key) ? get_report(reading->txn, key, &report) : err_new(-EUCLEAN);
+    int r = is_task(task, key) ? get_report(task_reader->txn, key, &report) : err_new(-EUCLEAN);
 
     if (r == 0) {
         scope(text_free) char *used =
             definition_key(task->assignment->family, task->assignment->revision);
 
-        buffer_append(&reading->used, used, strlen(used) + 1);
-        reading->each(reading->context, task, report);
+        buffer_append(&task_reader->used, used, strlen(used) + 1);
+        task_reader->each(task_reader->context, task, report);
     }
     if (task)
         supervise__task__free_unpacked(task, NULL);
@@ -281,17 +281,17 @@ static int read_task(struct reading *reading, struct bytes key, struct bytes val
     return err_up(r);
 }
 
-static int read_tasks(struct reading *reading)
+static int read_tasks(struct task_reader *task_reader)
 {
     scope(cursor_close) struct cursor *cursor = NULL;
     struct bytes key, value;
-    int r = cursor_open(reading->txn, TASKS, &cursor);
+    int r = cursor_open(task_reader->txn, TASKS, &cursor);
 
     if (r < 0)
         return err_up(r);
     for (r = cursor_seek(cursor, (struct bytes){0}, &key, &value); r == 0;
          r = cursor_next(cursor, &key, &value)) {
-        r = read_task(reading, key, value);
+        r = read_task(task_reader, key, value);
         if (r < 0)
             return err_up(r);
     }
@@ -335,20 +335,20 @@ int store_each_task(struct store *store,
                     void *context)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    struct reading reading = {.each = each, .context = context};
+    struct task_reader task_reader = {.each = each, .context = context};
     int r = env_write(store->env, &txn);
 
     if (r < 0)
         return err_up(r);
-    reading.txn = txn;
-    r = read_tasks(&reading);
+    task_reader.txn = txn;
+    r = read_tasks(&task_reader);
     if (r == 0)
-        r = drop_definitions(txn, &reading.used);
-    buffer_fini(&reading.used);
+        r = drop_definitions(txn, &task_reader.used);
+    buffer_fini(&task_reader.used);
     return r < 0 ? err_up(r) : err_up(txn_commit(steal(txn)));
 }
 
-/* Read a message. Gives *out. STORE_ABSENT. */
+/* Read a message, or return STORE_ABSENT. The caller frees *out. */
 static int get(struct store *store, size_t db, const char *key,
                const ProtobufCMessageDescriptor *type, void **out)
 {
@@ -439,7 +439,7 @@ static int make_meta(struct store *store, uint64_t seed)
     return err_up(store_commit(store));
 }
 
-/* Beside it, where it is written anew. */
+/* Return the sibling directory in which the database is rewritten. */
 static char *incoming_of(const struct env *env)
 {
     return mem_format("%s.incoming", env_dir(env));
@@ -449,20 +449,20 @@ static int write_state(void *context, struct keyring *keys)
 {
     struct env *env = context;
     scope(text_free) char *incoming = incoming_of(env);
-    const struct env_rewrite about = {incoming, names, DATABASES, NULL};
+    const struct env_rewrite rewrite = {incoming, names, DATABASES, NULL};
 
-    return err_up(env_rewrite(env, &about, keys));
+    return err_up(env_rewrite(env, &rewrite, keys));
 }
 
-/* Only after env_open has made sure that no other agent works here. */
-static int settle(struct env *env, struct encryption *encryption)
+/* Call only after env_open has ensured that no other agent uses the directory. */
+static int apply_encryption(struct env *env, struct encryption *encryption)
 {
     scope(text_free) char *incoming = incoming_of(env);
-    int r = env_remove(incoming); /* Left from one that was cut short. */
+    int r = env_remove(incoming); /* Left over from an interrupted rewrite. */
 
     return r < 0 ? err_up(r)
-                 : err_up(encryption_settle(encryption, env,
-                                            &(struct encryption_parts){write_state, NULL, env}));
+                 : err_up(encryption_apply(encryption, env,
+                                           &(struct encryption_parts){write_state, NULL, env}));
 }
 
 int store_open(const char *dir, uint64_t seed, struct store **out)
@@ -484,7 +484,7 @@ int store_open_sealed(const char *dir, uint64_t seed, struct encryption *encrypt
     r = env_open_sealed(path, map_first, names, DATABASES,
                         encryption ? encryption_keys(encryption) : NULL, &store->env);
     if (r == 0 && encryption)
-        r = settle(store->env, encryption);
+        r = apply_encryption(store->env, encryption);
     if (r < 0)
         return err_up(r);
     r = read_meta(store, &is_new);

@@ -1,8 +1,9 @@
 /*
- * What an agent must remember across restarts: its id, the highest term, its tasks and their last
- * reports. LMDB, in DIR/db.
+ * The state that an agent keeps across restarts: its id, the highest term, its tasks and their last
+ * reports. Stored in LMDB, in DIR/db.
  *
- * Changes are collected, and written by one synced commit. Do not act on a change before that.
+ * Changes are buffered and written by one synced commit. Do not act on a change before it is
+ * committed.
  */
 #pragma once
 
@@ -19,21 +20,22 @@ enum store_outcome {
     STORE_ABSENT = 1,
 };
 
-/* Open the database, or make it, with a worker's id from seed. Gives *out. -EUSERS: another agent
- * uses this directory. -EUCLEAN: this is no worker's database, or a newer version's. */
+/* Open the database, or create it with a worker id derived from `seed`. The caller frees *out.
+ * -EUSERS: another agent uses this directory. -EUCLEAN: the database is not a worker's, or is from
+ * a newer version. */
 int store_open(const char *dir, uint64_t seed, struct store **out);
 void store_free(struct store *store);
 
-/* The same for a worker whose directory may be enciphered, and is to be as `encryption` says, which
- * is unlocked, and borrowed until store_free(). NULL: it is plain. -ENOKEY: it is enciphered, and
- * the key is missing. */
+/* Like store_open(), for a worker whose directory may be encrypted. Converts it to the state that
+ * `encryption` specifies. `encryption` must be unlocked and is borrowed until store_free(); NULL
+ * means plaintext. -ENOKEY: the directory is encrypted and the key is missing. */
 struct encryption;
 int store_open_sealed(const char *dir, uint64_t seed, struct encryption *encryption,
                       struct store **out);
 
-/* Reserve disk space, so that the agent can go on when the disk is full. If there is too little
+/* Reserve disk space, so that the agent can continue when the disk is full. If there is too little
  * now, each commit tries again. */
-void store_keep_space(struct store *store);
+void store_reserve_space(struct store *store);
 
 /* 32 hex digits. Borrowed until store_free(). */
 const char *store_worker_id(const struct store *store);
@@ -41,7 +43,7 @@ const char *store_worker_id(const struct store *store);
 /* The highest term seen, 0 at first. */
 uint64_t store_term(const struct store *store);
 
-/* Collect changes. Each copies. */
+/* Buffer changes. Each function copies its arguments. */
 void store_put_term(struct store *store, uint64_t term);
 void store_put_managers(struct store *store, const Supervise__Managers *managers);
 void store_put_credentials(struct store *store, const Supervise__Credentials *credentials);
@@ -50,15 +52,15 @@ void store_put_definition(struct store *store, const Worker__Definition *definit
 void store_put_report(struct store *store, const Command__TaskReport *report);
 void store_drop_task(struct store *store, const char *task_id); /* Also drops its report. */
 
-/* Take back changes that were collected since the mark. The mark is invalid after a commit. */
+/* Roll back the changes buffered since the mark. A commit invalidates the mark. */
 struct list *store_mark(struct store *store);
-void store_take_back(struct store *store, struct list *mark);
+void store_roll_back(struct store *store, struct list *mark);
 
 /* Whether there are changes that were not committed. */
 bool store_has_changes(const struct store *store);
 
-/* Commit the collected changes; fine if there are none. On failure they stay collected for the next
- * call. -ENOSPC: the disk is full. */
+/* Commit the buffered changes, if any. On failure they stay buffered for the next call. -ENOSPC:
+ * the disk is full. */
 int store_commit(struct store *store);
 
 /* Call each(context, task, report) for every task; report is NULL if there is none. Both are
@@ -68,11 +70,11 @@ int store_each_task(struct store *store,
                                  const Command__TaskReport *report),
                     void *context);
 
-/* Read a definition. Gives *out. STORE_ABSENT. */
+/* Read a definition, or return STORE_ABSENT. The caller frees *out. */
 int store_get_definition(struct store *store, const char *family, uint32_t revision,
                          Worker__Definition **out);
 
-/* Read what was put last. Give *out. STORE_ABSENT. */
+/* Read the last stored value, or return STORE_ABSENT. The caller frees *out. */
 int store_get_managers(struct store *store, Supervise__Managers **out);
 int store_get_credentials(struct store *store, Supervise__Credentials **out);
 

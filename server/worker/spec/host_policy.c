@@ -9,18 +9,19 @@
 
 static const struct {
     const char *noun;
-    const char *form; /* Of an item in the setting. */
+    const char *form; /* Description of a valid item in the setting. */
 } kinds[HOST_KINDS] = {
     [HOST_PATH] = {"host path", "an absolute path of at most 100 letters, digits and - _ . /, "
-                                "without \"..\", which :ro may follow"},
+                                "without \"..\", optionally followed by :ro"},
     [HOST_NAMESPACE] = {"host namespace", "network, pid or ipc"},
     [HOST_DEVICE] = {"device", "a path in /dev of at most 100 letters, digits and - _ . /, without "
                                "\"..\""},
     [HOST_CAPABILITY] = {"capability", "a capability such as NET_ADMIN"},
 };
 
-/* The rest of a name that equals `allowed` or is a path below it: "" or "a/b". Otherwise NULL. */
-static const char *below(const char *allowed, const char *name)
+/* If `name` equals `allowed` or is a path below it, return the remainder, such as "" or "a/b".
+ * Otherwise return NULL. */
+static const char *relative_to(const char *allowed, const char *name)
 {
     size_t len = strcmp(allowed, "/") == 0 ? 0 : strlen(allowed);
 
@@ -44,7 +45,7 @@ static bool is_valid(const struct host_item *item)
     case HOST_NAMESPACE:
         return !strcmp(name, "network") || !strcmp(name, "pid") || !strcmp(name, "ipc");
     case HOST_DEVICE:
-        return below("/dev", name) != NULL;
+        return relative_to("/dev", name) != NULL;
     default:
         return capability_short_name(name) != NULL;
     }
@@ -73,7 +74,7 @@ char *host_policy_set(struct host_policy *policy, enum host_kind kind, const cha
         return NULL;
     while ((word = strsep(&rest, ",")))
         if (!allow(policy, kind, word + strspn(word, " ")))
-            return mem_format("\"%s\" is not %s; give a list of such, or all, or none", word,
+            return mem_format("\"%s\" is not %s; specify a list of these, all, or none", word,
                               kinds[kind].form);
     return NULL;
 }
@@ -85,8 +86,8 @@ void host_policy_fini(struct host_policy *policy)
 
 /* ---- tasks */
 
-/* The outermost item that allows the request: tasks that write there may have replaced an inner one
- * by a symbolic link. NULL: there is none. */
+/* Return the outermost item that allows the request, or NULL. Tasks that can write there may have
+ * replaced an inner item with a symlink. */
 static const struct host_item *find_allowed(const struct host_policy *policy,
                                             const struct host_item *request)
 {
@@ -95,7 +96,7 @@ static const struct host_item *find_allowed(const struct host_policy *policy,
     for (size_t i = 0; i < policy->allowed.count && !request->is_malformed; i++) {
         const struct host_item *item = &policy->allowed.items[i];
 
-        if (item->kind == request->kind && below(item->name, request->name) &&
+        if (item->kind == request->kind && relative_to(item->name, request->name) &&
             (request->read_only || !item->read_only) &&
             (!found || strlen(item->name) < strlen(found->name)))
             found = item;
@@ -111,7 +112,7 @@ static void add_volume(const struct host_item *request, const struct host_item *
     supervise__host_volume__init(volume);
     volume->volume = mem_string(request->volume);
     volume->allowed = mem_string(allowed->name);
-    volume->below = mem_string(below(allowed->name, request->name));
+    volume->below = mem_string(relative_to(allowed->name, request->name));
     volume->read_only = request->read_only;
     spec->host_volumes =
         mem_resize(spec->host_volumes, spec->n_host_volumes + 1, sizeof *spec->host_volumes);

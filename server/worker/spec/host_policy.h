@@ -1,7 +1,8 @@
 /*
- * What tasks may have of this machine, as the settings --allow-host-paths, --allow-host-namespaces,
- * --allow-devices and --allow-capabilities say (proto/task/host_access.h). Pure: it judges paths by
- * their text, and volumes/host_volumes.h sees to it that no symbolic link leads further.
+ * Decides which host resources tasks may use, according to --allow-host-paths,
+ * --allow-host-namespaces, --allow-devices and --allow-capabilities (proto/task/host_access.h).
+ * Does no I/O: paths are compared as strings, and volumes/host_volumes.h ensures that no symlink
+ * escapes them.
  */
 #pragma once
 
@@ -16,13 +17,13 @@ struct host_policy {
     struct host_items allowed;
 };
 
-/* Read a setting, once for each kind: "all", "none", or items separated by commas. Returns NULL, or
- * gives what is wrong with it. */
+/* Parse the setting for one kind: "all", "none", or a comma-separated list. Call once per kind.
+ * Return NULL, or an error message that the caller frees. */
 char *host_policy_set(struct host_policy *policy, enum host_kind kind, const char *text);
 void host_policy_fini(struct host_policy *policy);
 
-/* Check a definition, and note in the spec which volumes must stay within which paths. Returns
- * NULL, or gives the reason for the refusal, which names the setting. */
+/* Check a definition against the policy, and record in the spec which volumes must stay within
+ * which paths. Return NULL, or a refusal that names the setting, which the caller frees. */
 char *host_policy_apply(const struct host_policy *policy,
                         const Ecs__RegisterTaskDefinitionRequest *definition,
                         Supervise__Spec *spec);

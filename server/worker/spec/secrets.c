@@ -18,9 +18,9 @@
 
 /* ---- files */
 
-/* Whether no segment is empty, "." or "..". Policies judge a name as it is written, so it must not
- * lead to the file of another name. */
-static bool is_direct(const char *name)
+/* Return whether no segment is empty, "." or "..". Policies evaluate a name as written, so it must
+ * not resolve to another name's file. */
+static bool is_canonical(const char *name)
 {
     for (;;) {
         size_t len = strcspn(name, "/");
@@ -33,11 +33,11 @@ static bool is_direct(const char *name)
     }
 }
 
-/* Open a regular file. Returns a descriptor or -errno. O_NONBLOCK, since opening a FIFO would
- * block. */
+/* Open a regular file, and return a descriptor or -errno. Uses O_NONBLOCK because opening a FIFO
+ * would block. */
 static int open_file(const char *dir, const char *name)
 {
-    int fd = is_direct(name) ? root_open(dir, name, O_RDONLY | O_NONBLOCK) : -ENOENT;
+    int fd = is_canonical(name) ? root_open(dir, name, O_RDONLY | O_NONBLOCK) : -ENOENT;
     struct stat status;
 
     if (fd < 0)
@@ -57,7 +57,7 @@ static void drop_byte_order_mark(struct buffer *text)
         buffer_consume(text, sizeof mark);
 }
 
-/* Appends the file's text to *out. 0 or -errno. */
+/* Append the file's text to *out. Returns 0 or -errno. */
 static int read_text(const char *dir, const char *name, size_t max_bytes, struct buffer *out)
 {
     scope(file_close) int fd = open_file(dir, name);
@@ -72,7 +72,7 @@ static int read_text(const char *dir, const char *name, size_t max_bytes, struct
 
 /* ---- secrets */
 
-static char *explain(const char *what, const char *name, const char *flag, int error)
+static char *describe_error(const char *what, const char *name, const char *flag, int error)
 {
     switch (error) {
     case -ENOENT:
@@ -81,30 +81,31 @@ static char *explain(const char *what, const char *name, const char *flag, int e
     case -EFBIG:
         return mem_format("%s %s: its file is too large", what, name);
     case -EILSEQ:
-        return mem_format("%s %s: its file is no text", what, name);
+        return mem_format("%s %s: its file is not a text file", what, name);
     case -EINVAL:
-        return mem_format("%s %s: that is no file in the worker's %s directory", what, name, flag);
+        return mem_format("%s %s: not a regular file in the worker's %s directory", what, name,
+                          flag);
     default:
         return mem_format("%s %s: %s", what, name, strerror(-error));
     }
 }
 
-static bool is_named(const Worker__Secret *given, const char *value_from)
+static bool matches_name(const Worker__Secret *given, const char *value_from)
 {
     return !*given->registry && !*given->link && strcmp(given->value_from, value_from) == 0;
 }
 
-static bool is_of_registry(const Worker__Secret *given, const char *image)
+static bool matches_registry(const Worker__Secret *given, const char *image)
 {
     size_t len = strlen(given->registry);
 
     return len > 0 && strncmp(image, given->registry, len) == 0 && image[len] == '/';
 }
 
-/* What was given for the task's own role goes before what any task may have. */
+/* A secret given for the task's own role takes precedence over one available to all tasks. */
 static const Worker__Secret *find_given(const struct secret_sources *sources, const char *name,
-                                        bool (*is_it)(const Worker__Secret *given,
-                                                      const char *name))
+                                        bool (*matches)(const Worker__Secret *given,
+                                                        const char *name))
 {
     const char *role = sources->execution_role ? sources->execution_role : "";
     const Worker__Secret *found = NULL;
@@ -112,7 +113,7 @@ static const Worker__Secret *find_given(const struct secret_sources *sources, co
     for (size_t i = 0; i < sources->given.count; i++) {
         const Worker__Secret *given = sources->given.items[i];
 
-        if (!is_it(given, name))
+        if (!matches(given, name))
             continue;
         if (strcmp(given->execution_role, role) == 0)
             return given;
@@ -124,28 +125,29 @@ static const Worker__Secret *find_given(const struct secret_sources *sources, co
 
 const Worker__Secret *secret_login(const struct secret_sources *sources, const char *image)
 {
-    return find_given(sources, image, is_of_registry);
+    return find_given(sources, image, matches_registry);
 }
 
-static void drop_end(struct buffer *text, char end)
+static void strip_last_char(struct buffer *text, char end)
 {
     if (text->len && ((char *)text->base)[text->len - 1] == end)
         text->len--;
 }
 
-static char *take_file(struct buffer *text, const struct secret_reference *reference, char **out)
+static char *value_from_file(struct buffer *text, const struct secret_reference *reference,
+                             char **out)
 {
-    drop_end(text, '\n');
-    drop_end(text, '\r');
+    strip_last_char(text, '\n');
+    strip_last_char(text, '\r');
     *out = *reference->key ? secret_member(buffer_text(text), reference->key)
                            : mem_string(buffer_text(text));
     explicit_bzero(text->base, text->len);
     return *out ? NULL
-                : mem_format("secret %s: it is no JSON object with a member \"%s\"",
+                : mem_format("secret %s: it is not a JSON object with a member \"%s\"",
                              reference->name, reference->key);
 }
 
-static char *take_given(const Worker__Secret *given, const char *name, char **out)
+static char *value_from_given(const Worker__Secret *given, const char *name, char **out)
 {
     if (*given->problem)
         return mem_format("secret %s: %s", name, given->problem);
@@ -153,8 +155,8 @@ static char *take_given(const Worker__Secret *given, const char *name, char **ou
     return NULL;
 }
 
-/* Whether the error means that the operator has no file for this secret: then the managers' is
- * used. */
+/* Return whether the error means that the operator has no file for this secret, so that the
+ * managers' value is used. */
 static bool is_no_file(int r)
 {
     return r == -ENOENT || r == -ENOTDIR || r == -ENAMETOOLONG || r == -EINVAL;
@@ -164,20 +166,20 @@ char *secret_read(const struct secret_sources *sources, const char *value_from, 
 {
     scope(secret_reference_fini) struct secret_reference reference = {0};
     scope(buffer_fini) struct buffer text = {0};
-    const Worker__Secret *given = find_given(sources, value_from, is_named);
+    const Worker__Secret *given = find_given(sources, value_from, matches_name);
     int r = -ENOENT;
 
     secret_reference_read(value_from, &reference);
-    if (sources->dir) /* Names of parameters may begin with a slash. */
+    if (sources->dir) /* Parameter names may start with a slash. */
         r = read_text(sources->dir, reference.name + (*reference.name == '/'), SECRET_MAX_BYTES,
                       &text);
     if (r == 0)
-        return take_file(&text, &reference, out);
+        return value_from_file(&text, &reference, out);
     if (given && is_no_file(r))
-        return take_given(given, reference.name, out);
-    return sources->dir
-               ? explain("secret", reference.name, "--secrets", r)
-               : mem_format("secret %s: this worker keeps none (--secrets)", reference.name);
+        return value_from_given(given, reference.name, out);
+    return sources->dir ? describe_error("secret", reference.name, "--secrets", r)
+                        : mem_format("secret %s: this worker has no secrets directory (--secrets)",
+                                     reference.name);
 }
 
 char *secret_read_login(const struct secret_sources *sources, const char *value_from,
@@ -196,14 +198,14 @@ char *secret_read_login(const struct secret_sources *sources, const char *value_
         return NULL;
     free(steal(*out_username));
     free(steal(*out_password));
-    return mem_format("secret %s: it is no JSON object with \"username\" and \"password\"",
+    return mem_format("secret %s: it is not a JSON object with \"username\" and \"password\"",
                       value_from);
 }
 
-/* ---- files of variables */
+/* ---- environment files */
 
 /* Windows ends lines with "\r\n". */
-static void drop_return(char *line)
+static void strip_cr(char *line)
 {
     size_t len = strlen(line);
 
@@ -211,8 +213,9 @@ static void drop_return(char *line)
         line[len - 1] = '\0';
 }
 
-/* Gives NAME=VALUE, or NULL for a comment or a line that sets nothing. Blanks and `export` before
- * the name are dropped. So are blanks after it, and then those before the value. */
+/* Return NAME=VALUE, which the caller frees, or NULL for a comment or a line that sets nothing.
+ * Blanks and `export` before the name are dropped. So are blanks after the name, and in that case
+ * also those before the value. */
 static char *read_variable(const char *line)
 {
     static const char blanks[] = " \t", export[] = "export";
@@ -230,7 +233,7 @@ static char *read_variable(const char *line)
     return mem_format("%.*s=%s", (int)(end - name), name, value);
 }
 
-/* In a text without any LF, lines end with CR. */
+/* In a file without any LF, lines end with CR. */
 static void read_lines(char *text, void (*each)(void *context, char *text), void *context)
 {
     const char *line_end = strchr(text, '\n') ? "\n" : "\r";
@@ -238,7 +241,7 @@ static void read_lines(char *text, void (*each)(void *context, char *text), void
     char *rest = text, *line, *variable;
 
     while ((line = strsep(&rest, line_end))) {
-        drop_return(line);
+        strip_cr(line);
         variable = read_variable(line);
         if (variable)
             each(context, variable);
@@ -246,9 +249,9 @@ static void read_lines(char *text, void (*each)(void *context, char *text), void
     explicit_bzero(text, len);
 }
 
-bool environment_file_is_kept(const char *dir, const char *arn)
+bool environment_file_is_local(const char *dir, const char *arn)
 {
-    const char *name = arn_behind(arn, "s3");
+    const char *name = arn_resource_part(arn, "s3");
     scope(file_close) int fd = dir && name ? open_file(dir, name) : -1;
 
     return fd >= 0;
@@ -257,8 +260,8 @@ bool environment_file_is_kept(const char *dir, const char *arn)
 char *object_read(const struct secret_sources *sources, const char *dir, const char *what,
                   const char *arn, char **out)
 {
-    const char *name = arn_behind(arn, "s3");
-    const Worker__Secret *given = find_given(sources, arn, is_named);
+    const char *name = arn_resource_part(arn, "s3");
+    const Worker__Secret *given = find_given(sources, arn, matches_name);
     scope(buffer_fini) struct buffer text = {0};
     int r = -ENOENT;
 
@@ -272,11 +275,11 @@ char *object_read(const struct secret_sources *sources, const char *dir, const c
         buffer_append_text(&text, given->value);
         drop_byte_order_mark(&text);
     } else if (!dir) {
-        return mem_format("%s %s: this worker keeps none (--environment-files), and the managers "
-                          "have no store (cais manager --s3)",
+        return mem_format("%s %s: this worker has no --environment-files directory, and the "
+                          "managers have no object store (cais manager --s3)",
                           what, name);
     } else if (r < 0) {
-        return explain(what, name, "--environment-files", r);
+        return describe_error(what, name, "--environment-files", r);
     }
     *out = mem_string(buffer_text(&text));
     explicit_bzero(text.base, text.len);

@@ -1,19 +1,19 @@
 /*
- * Reads what task definitions refer to by name: secrets, and files of environment variables.
- * Secrets are kept by the managers; the operator of this machine can keep secrets, which win, and
+ * Reads the secrets and environment files that task definitions refer to by name. The managers
+ * store secrets. The operator of this host can also provide secrets, which take precedence, and
  * files in these directories:
  *
  *   --secrets DIR             `secrets` and `repositoryCredentials`:
  *     DIR/NAME                  from valueFrom, parsed by proto/task/secret.h; its STAGE and
- * VERSION are ignored
+ *                               VERSION are ignored
  *   --environment-files DIR   `environmentFiles`, and FireLens's configuration files:
  *     DIR/BUCKET/KEY            arn:aws:s3:::BUCKET/KEY
  *
- * Environment files may also be in a store behind the managers: runtime/held_starts.h has fetched
- * those before they are read here.
+ * Environment files may also be in an object store behind the managers; runtime/held_starts.h
+ * fetches those before they are read here.
  *
- * Names cannot lead out of these directories. Each function returns NULL, or gives a text for
- * whoever runs the task that says what is wrong, without any secret value.
+ * Names cannot escape these directories. Each function returns NULL, or an error message for the
+ * task's owner that contains no secret value and that the caller frees.
  */
 #pragma once
 
@@ -36,31 +36,32 @@ struct given_secrets {
 struct secret_sources {
     const char *dir; /* The directory of --secrets; NULL: none. */
     struct given_secrets given;
-    const char *execution_role; /* The task's, for which some were given; NULL: it has none. */
+    /* The task's execution role, which some given secrets are tied to; or NULL. */
+    const char *execution_role;
 };
 
-/* Read a secret: its text without a final newline or, if valueFrom has a KEY, that member of the
- * JSON object in it. A file must bear the whole name, with the six characters that Secrets Manager
- * adds in an ARN: "db-tokens" is not "db". Gives *out. */
+/* Read a secret: its text without a trailing newline or, if valueFrom has a KEY, that member of its
+ * JSON object. A file must have the full name, including the six-character suffix that Secrets
+ * Manager adds in an ARN: "db-tokens" does not match "db". The caller frees *out. */
 char *secret_read(const struct secret_sources *sources, const char *value_from, char **out);
 
-/* The login that the managers gave for images of the registry in which this one is; NULL: it is
- * none of theirs. Borrowed from sources. */
+/* Return the login that the managers sent for this image's registry, or NULL if it is not one of
+ * theirs. Borrowed from `sources`. */
 const Worker__Secret *secret_login(const struct secret_sources *sources, const char *image);
 
-/* Read a secret of the form {"username": ..., "password": ...}. Gives both. */
+/* Read a secret of the form {"username": ..., "password": ...}. The caller frees both strings. */
 char *secret_read_login(const struct secret_sources *sources, const char *value_from,
                         char **out_username, char **out_password);
 
-/* Is this environment file in the operator's directory? dir NULL: there is none. */
-bool environment_file_is_kept(const char *dir, const char *arn);
+/* Return whether this environment file is in the operator's directory `dir`, which may be NULL. */
+bool environment_file_is_local(const char *dir, const char *arn);
 
-/* Read a text file that is named by an ARN of S3. what: its kind, for the problem's text. Gives
- * *out. */
+/* Read the text file named by an S3 ARN. `what` names the kind of file in error messages. The
+ * caller frees *out. */
 char *object_read(const struct secret_sources *sources, const char *dir, const char *what,
                   const char *arn, char **out);
 
-/* Call each(context, text) for each NAME=VALUE line of the file; each() takes text. Empty lines and
- * lines that begin with # are skipped. There is no quoting or escaping. */
+/* Call each(context, text) for each NAME=VALUE line of the file; each() takes ownership of `text`.
+ * Empty lines and lines that start with # are skipped. There is no quoting or escaping. */
 char *environment_file_read(const struct secret_sources *sources, const char *dir, const char *arn,
                             void (*each)(void *context, char *text), void *context);

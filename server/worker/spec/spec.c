@@ -22,8 +22,8 @@
 
 enum {
     STOP_TIMEOUT_S = 30, /* ECS's default. */
-    STOP_TIMEOUT_MOST_S = 24 * 60 * 60,
-    WEIGHT_LEAST = 2, /* As the ECS agent does; the kernel's default is a whole core's. */
+    STOP_TIMEOUT_MAX_S = 24 * 60 * 60,
+    WEIGHT_MIN = 2, /* As in the ECS agent. The kernel's default is a whole core's weight. */
 };
 
 static const uint64_t mib = 1024 * 1024;
@@ -32,12 +32,12 @@ uint32_t spec_stop_timeout_ms(const Ecs__ContainerDefinition *definition)
 {
     int32_t timeout_s = definition->has_stop_timeout ? definition->stop_timeout : STOP_TIMEOUT_S;
 
-    return timeout_s < 0                     ? STOP_TIMEOUT_S * 1000
-           : timeout_s > STOP_TIMEOUT_MOST_S ? STOP_TIMEOUT_MOST_S * 1000
-                                             : (uint32_t)timeout_s * 1000;
+    return timeout_s < 0                    ? STOP_TIMEOUT_S * 1000
+           : timeout_s > STOP_TIMEOUT_MAX_S ? STOP_TIMEOUT_MAX_S * 1000
+                                            : (uint32_t)timeout_s * 1000;
 }
 
-/* ---- what the definition and the overrides say of a container together */
+/* ---- container settings with overrides applied */
 
 static const Ecs__ContainerOverride *find_override(const struct spec_source *spec_source,
                                                    const char *name)
@@ -99,8 +99,8 @@ void spec_limits(const struct spec_source *spec_source, struct cgroup_limits *ou
     }
     if (cpu && task_cpu_parse(cpu, &out->cpu) == 0)
         out->cpu_weight = out->cpu;
-    if (out->cpu_weight < WEIGHT_LEAST)
-        out->cpu_weight = WEIGHT_LEAST;
+    if (out->cpu_weight < WEIGHT_MIN)
+        out->cpu_weight = WEIGHT_MIN;
     out->memory_bytes = task_memory_bytes(spec_source);
     if (!out->memory_bytes && all_limited)
         out->memory_bytes = sum;
@@ -129,7 +129,8 @@ static void set_argv(Supervise__Container *out, const Ecs__ContainerDefinition *
 
 /* ---- ports */
 
-/* Of plain processes alone: a real container's host ports are chosen when its network is made. */
+/* Only for plain processes. An OCI container's host ports are chosen when its network is
+ * created. */
 static char *set_bindings(const struct spec_source *spec_source, Supervise__Container *out,
                           const Ecs__ContainerDefinition *definition)
 {
@@ -171,12 +172,12 @@ static void set_limits(const struct spec_source *spec_source, Supervise__Contain
     spec_ulimits(out);
 }
 
-/* ---- real containers: what their runtime is to know */
+/* ---- OCI containers: settings for the runtime */
 
 static Ecs__ContainerDefinition *merge(const Ecs__ContainerDefinition *definition,
                                        const Ecs__ContainerOverride *override)
 {
-    Ecs__ContainerDefinition merged = *definition; /* Borrows all that it points to. */
+    Ecs__ContainerDefinition merged = *definition; /* Shallow copy. */
 
     if (override && override->n_command) {
         merged.command = override->command;
@@ -221,7 +222,7 @@ static void set_runtime(const struct spec_source *spec_source, Supervise__Spec *
     spec->own_users = spec_source->own_users;
 }
 
-/* The image's digest that the deployment has settled on; "": the worker resolves the name
+/* Return the image digest that the deployment has pinned, or "" if the worker resolves the name
  * itself. */
 static const char *image_digest(const struct spec_source *spec_source,
                                 const Ecs__ContainerDefinition *definition)
@@ -245,7 +246,7 @@ static char *set_gpus(const struct spec_source *spec_source, Supervise__Containe
     for (; out->n_gpus < count; out->n_gpus++)
         if (!spec_source->choose_gpu ||
             !spec_source->choose_gpu(spec_source->context, &out->gpus[out->n_gpus]))
-            return mem_format("container %s asks for a GPU, and this worker has none (cais worker "
+            return mem_format("container %s requires a GPU, and this worker has none (cais worker "
                               "--resource GPU=COUNT)",
                               out->name);
     return NULL;
@@ -260,7 +261,7 @@ static char *set_container(const struct spec_source *spec_source, Supervise__Con
     char *problem;
 
     if (!definition->name || !name_is_valid(definition->name))
-        return mem_string("a container without a valid name");
+        return mem_string("a container has no valid name");
     out->name = mem_string(definition->name);
     out->essential = !definition->has_essential || definition->essential;
     out->directory = definition->working_directory && *definition->working_directory
@@ -282,7 +283,7 @@ static char *set_container(const struct spec_source *spec_source, Supervise__Con
     if (spec_source->runtime) {
         message_set_text(&out->image_digest, mem_string(image_digest(spec_source, definition)));
         return definition->privileged && !spec_source->privileged
-                   ? mem_format("container %s is privileged, and this worker takes none that are "
+                   ? mem_format("container %s is privileged, which this worker does not allow "
                                 "(cais worker --privileged)",
                                 out->name)
                    : NULL;
@@ -300,29 +301,29 @@ static char *set_containers(const struct spec_source *spec_source, Supervise__Sp
     char *problem;
 
     if (count == 0 || count > LIMIT_CONTAINERS)
-        return mem_format("a task definition of %zu containers", count);
+        return mem_format("the task definition has %zu containers, which is not a valid number",
+                          count);
     problem = spec_check_order(definition);
     spec->containers = mem_new_array(Supervise__Container *, count);
     while (!problem && spec->n_containers < count) {
-        const Ecs__ContainerDefinition *next = compose_next(spec, definition);
+        const Ecs__ContainerDefinition *next = spec_next_container(spec, definition);
         Supervise__Container *container;
 
         if (!next)
             return mem_string(
-                "dependsOn or links: containers wait for each other, or two have one name");
+                "dependsOn or links: containers wait for each other, or two have the same name");
         container = mem_new(Supervise__Container);
         supervise__container__init(container);
-        spec_waits(spec, definition, next, container);
+        spec_set_waits(spec, definition, next, container);
         spec->containers[spec->n_containers++] = container;
         problem = set_container(spec_source, container, next);
     }
     return problem;
 }
 
-/* ---- what is kept elsewhere: variables, and how to log in to a registry */
+/* ---- externally stored values: variables and registry logins */
 
-/* An image that is in the managers' registry comes by way of any of them, as tasks' requests to the
- * API go. */
+/* An image in the managers' registry is pulled through any manager, like tasks' API requests. */
 static char *set_login(const struct spec_source *spec_source, Supervise__Container *out,
                        const char *image)
 {
@@ -350,7 +351,7 @@ static char *set_router(const struct spec_source *spec_source, Supervise__Contai
                : NULL;
 }
 
-static char *set_kept(const struct spec_source *spec_source, Supervise__Container *out)
+static char *set_external_values(const struct spec_source *spec_source, Supervise__Container *out)
 {
     const Ecs__ContainerDefinition *definition = spec_find(spec_source->definition, out->name);
     const Ecs__RepositoryCredentials *registry = definition->repository_credentials;
@@ -367,26 +368,27 @@ static char *set_kept(const struct spec_source *spec_source, Supervise__Containe
                              &out->registry_username, &out->registry_password);
 }
 
-/* Whether plain processes cannot have this. An address of their own is possible with loopback.h. */
-static bool is_out_of_reach(const struct spec_source *spec_source,
-                            const struct task_requirement *need)
+/* Return whether plain processes cannot meet this requirement. They can have their own address
+ * through loopback.h. */
+static bool is_unsupported(const struct spec_source *spec_source,
+                           const struct task_requirement *need)
 {
-    return need->of_containers &&
+    return need->containers_only &&
            !(spec_source->own_address && strcmp(need->name, "ecs.capability.task-eni") == 0);
 }
 
-/* A task that StartTask puts on this worker was not checked by the scheduler. */
+/* The scheduler has not checked a task that StartTask puts on this worker. */
 static char *check_requirements(const struct spec_source *spec_source)
 {
     const struct task_requirement *needs[TASK_REQUIREMENTS_MAX];
     size_t count = task_definition_requires(spec_source->definition, needs), i = 0;
 
-    while (i < count && !is_out_of_reach(spec_source, needs[i]))
+    while (i < count && !is_unsupported(spec_source, needs[i]))
         i++;
     if (spec_source->runtime || i == count)
         return NULL;
-    return mem_format("this worker runs tasks as plain processes, and the task definition needs "
-                      "one with %s%s%s",
+    return mem_format("this worker runs tasks as plain processes, and the task definition needs a "
+                      "worker with %s%s%s",
                       needs[i]->name, needs[i]->value ? "=" : "",
                       needs[i]->value ? needs[i]->value : "");
 }
@@ -399,7 +401,7 @@ static char *set_proxy(Supervise__Spec *spec)
         return mem_string(
             "the task would be a plain process, and Service Connect needs containers");
     if (!connect_is_valid(spec->assignment->connect))
-        return mem_string("the endpoints of Service Connect are not valid");
+        return mem_string("the Service Connect endpoints are not valid");
     spec->proxy_log = spec_log(spec->assignment->connect->log_configuration, NULL);
     return NULL;
 }
@@ -426,7 +428,7 @@ static char *set_file_systems(const struct spec_source *spec_source, Supervise__
     return NULL;
 }
 
-int spec_make(const struct spec_source *spec_source, Supervise__Spec **out, char **out_problem)
+int spec_build(const struct spec_source *spec_source, Supervise__Spec **out, char **out_problem)
 {
     Supervise__Spec *spec = mem_new(Supervise__Spec);
     int outcome = SPEC_REFUSED;
@@ -444,11 +446,11 @@ int spec_make(const struct spec_source *spec_source, Supervise__Spec **out, char
     if (!problem)
         problem = set_containers(spec_source, spec);
     if (!problem) {
-        outcome = SPEC_LACKS;
+        outcome = SPEC_UNAVAILABLE;
         problem = set_file_systems(spec_source, spec);
     }
     for (size_t i = 0; i < spec->n_containers && !problem; i++)
-        problem = set_kept(spec_source, spec->containers[i]);
+        problem = set_external_values(spec_source, spec->containers[i]);
     if (problem) {
         supervise__spec__free_unpacked(spec, NULL);
         *out_problem = problem;

@@ -17,7 +17,7 @@ static const char default_path[] =
     "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 static const char task_id[] = "CAIS_TASK_ID="; /* Marks the processes of a task. */
 
-/* Set NAME=VALUE, in the place of an earlier value if there is one. Takes text. */
+/* Set NAME=VALUE, replacing any earlier value. Takes ownership of `text`. */
 static void set_in(char ***list, size_t *count, char *text)
 {
     size_t name_len = strcspn(text, "=") + 1;
@@ -38,8 +38,9 @@ static void set_variable(Supervise__Container *out, char *text)
     set_in(&out->environment, &out->n_environment, text);
 }
 
-/* Set a variable, which an image may override. */
-static void offer(const struct spec_source *spec_source, Supervise__Container *out, char *text)
+/* Set a default that an image may override. */
+static void set_default(const struct spec_source *spec_source, Supervise__Container *out,
+                        char *text)
 {
     if (spec_source->runtime)
         set_in(&out->offered, &out->n_offered, text);
@@ -47,7 +48,7 @@ static void offer(const struct spec_source *spec_source, Supervise__Container *o
         set_variable(out, text);
 }
 
-/* ---- what the definition says: it wins over us but for CAIS_TASK_ID */
+/* ---- the definition's variables, which override Cais's except for CAIS_TASK_ID */
 
 static bool may_set(const char *name)
 {
@@ -70,27 +71,28 @@ static bool has_own_network(const struct spec_source *spec_source)
                                      definition->network_mode == ECS__NETWORK_MODE__VALUE__host);
 }
 
-/* PORT and HOST: where the container should listen. A cluster does not switch them off for plain
- * processes, which have no other way to learn their ports. */
-static void offer_ports(const struct spec_source *spec_source, Supervise__Container *out)
+/* Set PORT and HOST, which say where the container should listen. The cluster setting does not
+ * disable them for plain processes, which have no other way to learn their ports. */
+static void set_listen_defaults(const struct spec_source *spec_source, Supervise__Container *out)
 {
     bool off_in_cluster = spec_source->runtime && spec_source->assignment->no_listen_variables;
 
     if (listen_variables_are_off(listen_variables_label(out->definition), off_in_cluster))
         return;
-    offer(spec_source, out,
-          mem_format("HOST=%s", has_own_network(spec_source) ? "0.0.0.0" : spec_source->address));
+    set_default(
+        spec_source, out,
+        mem_format("HOST=%s", has_own_network(spec_source) ? "0.0.0.0" : spec_source->address));
     for (size_t i = 0; i < out->n_bindings; i++) {
         const State__Binding *binding = out->bindings[i];
 
         if (i == 0)
-            offer(spec_source, out, mem_format("PORT=%u", binding->host_port));
-        offer(spec_source, out,
-              mem_format("PORT_%u=%u", binding->container_port, binding->host_port));
+            set_default(spec_source, out, mem_format("PORT=%u", binding->host_port));
+        set_default(spec_source, out,
+                    mem_format("PORT_%u=%u", binding->container_port, binding->host_port));
     }
 }
 
-/* The URIs of the task metadata endpoint (metadata.h). */
+/* Set the URIs of the task metadata endpoint (metadata.h). */
 static void set_metadata(const struct spec_source *spec_source, Supervise__Container *out)
 {
     const char *url = has_own_network(spec_source) ? "http://169.254.170.2" : spec_source->metadata;
@@ -108,7 +110,7 @@ static void set_metadata(const struct spec_source *spec_source, Supervise__Conta
 
 /* ---- the task's role */
 
-/* Within out; NULL: it is not set. */
+/* Return a pointer into `out`, or NULL if the variable is not set. */
 static const char *value_of(const Supervise__Container *out, const char *name)
 {
     size_t len = strlen(name);
@@ -119,7 +121,7 @@ static const char *value_of(const Supervise__Container *out, const char *name)
     return NULL;
 }
 
-/* A container that has other credentials means another cloud, and is left alone. */
+/* A container with its own credentials is meant for another cloud, and is left alone. */
 static bool has_own_credentials(const Supervise__Container *out)
 {
     static const char *const names[] = {
@@ -143,8 +145,8 @@ static void set_unless_given(Supervise__Container *out, const char *name, const 
         set_variable(out, mem_format("%s=%s", name, value));
 }
 
-/* The region in the task's ARN, unless the definition has one. SDKs differ in which variable they
- * read. */
+/* Set the region from the task's ARN, unless the definition has one. SDKs differ in which variable
+ * they read. */
 static void set_region(const Worker__Assignment *assignment, Supervise__Container *out)
 {
     static const char *const names[] = {"AWS_REGION", "AWS_DEFAULT_REGION"};
@@ -157,8 +159,8 @@ static void set_region(const Worker__Assignment *assignment, Supervise__Containe
         set_unless_given(out, names[i], region);
 }
 
-/* Where a program finds credentials of the task's role, and the API that takes them. Call it last:
- * the definition's own variables win. */
+/* Set where a program finds the credentials of the task's role, and the API that accepts them. Call
+ * this last, because the definition's own variables win. */
 static void set_role(const struct spec_source *spec_source, Supervise__Container *out)
 {
     const Worker__Assignment *assignment = spec_source->assignment;
@@ -174,9 +176,9 @@ static void set_role(const struct spec_source *spec_source, Supervise__Container
     set_region(assignment, out);
 }
 
-/* ---- what the operator of this machine keeps */
+/* ---- environment files and secrets */
 
-static void set_kept(void *context, char *text)
+static void set_file_variable(void *context, char *text)
 {
     if (text_starts_with(text, task_id))
         free(text);
@@ -184,16 +186,17 @@ static void set_kept(void *context, char *text)
         set_variable(context, text);
 }
 
-/* Of several files that set a variable the first one wins. The definition's own variables win over
- * all files. */
+/* If several files set a variable, the first one wins. The definition's own variables win over all
+ * files. */
 static char *set_files(const struct spec_source *spec_source, Supervise__Container *out,
                        Ecs__EnvironmentFile *const *files, size_t count)
 {
     char *problem = NULL;
 
     for (size_t i = count; i-- > 0 && !problem;)
-        problem = environment_file_read(&spec_source->secrets, spec_source->environment_files,
-                                        files[i]->value ? files[i]->value : "", set_kept, out);
+        problem =
+            environment_file_read(&spec_source->secrets, spec_source->environment_files,
+                                  files[i]->value ? files[i]->value : "", set_file_variable, out);
     return problem;
 }
 
@@ -242,7 +245,7 @@ static char *set_log_secrets(const struct spec_source *spec_source, Supervise__C
     return problem;
 }
 
-/* NVIDIA_VISIBLE_DEVICES, as the ECS agent sets it. */
+/* Set NVIDIA_VISIBLE_DEVICES as the ECS agent does. */
 static void set_gpus(Supervise__Container *out)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -261,7 +264,7 @@ static bool is_shared(const Ecs__Volume *volume)
            volume->docker_volume_configuration->scope == ECS__SCOPE__VALUE__shared;
 }
 
-/* VOLUME_NAME, by which a plain process finds the volume (directories.h). */
+/* Set VOLUME_NAME, through which a plain process finds the volume (directories.h). */
 static void set_volume(const struct spec_source *spec_source, Supervise__Container *out,
                        const Ecs__Volume *volume)
 {
@@ -280,15 +283,15 @@ static void set_volume(const struct spec_source *spec_source, Supervise__Contain
     free(path);
 }
 
-/* ---- all of it */
+/* ---- entry point */
 
-static void set_own(const struct spec_source *spec_source, Supervise__Container *out)
+static void set_cais_variables(const struct spec_source *spec_source, Supervise__Container *out)
 {
     const Worker__Assignment *assignment = spec_source->assignment;
 
     if (!spec_source->runtime) /* An image may set its own. */
         set_variable(out, mem_string(default_path));
-    offer_ports(spec_source, out);
+    set_listen_defaults(spec_source, out);
     set_variable(out, mem_format("%s%s", task_id, assignment->task_id));
     set_variable(out, mem_format("CAIS_TASK_ARN=%s", assignment->task_arn));
     set_variable(out, mem_format("CAIS_CLUSTER=%s", assignment->cluster));
@@ -300,7 +303,7 @@ static void set_own(const struct spec_source *spec_source, Supervise__Container 
     set_metadata(spec_source, out);
     set_gpus(out);
     if (out->definition->firelens_configuration && firelens_is_fluentd(out->definition))
-        set_variable(out, mem_string("FLUENT_UID=0")); /* Its images would give up root. */
+        set_variable(out, mem_string("FLUENT_UID=0")); /* Otherwise Fluentd's images drop root. */
     for (size_t i = 0; !spec_source->runtime && i < spec_source->definition->n_volumes; i++)
         set_volume(spec_source, out, spec_source->definition->volumes[i]);
 }
@@ -312,7 +315,7 @@ char *spec_environment(const struct spec_source *spec_source, Supervise__Contain
     bool other_files = override && override->n_environment_files > 0;
     char *problem;
 
-    set_own(spec_source, out);
+    set_cais_variables(spec_source, out);
     problem = other_files ? set_files(spec_source, out, override->environment_files,
                                       override->n_environment_files)
                           : set_files(spec_source, out, definition->environment_files,

@@ -6,8 +6,8 @@
 
 #include "server/worker/spec/spec.h"
 
-/* override: the task's override of this container, or NULL. Returns NULL, or gives the reason why
- * the container cannot run here. */
+/* `override` is the task's override for this container, or NULL. Return NULL, or the reason why the
+ * container cannot run here, which the caller frees. */
 char *spec_environment(const struct spec_source *spec_source, Supervise__Container *out,
                        const Ecs__ContainerDefinition *definition,
                        const Ecs__ContainerOverride *override);

@@ -17,7 +17,7 @@ static void set_health_check(Supervise__Container *out, const Ecs__ContainerDefi
 {
     static const char *const shell[] = {"/bin/sh", "-c"};
     Supervise__HealthCheck *check;
-    Ecs__HealthCheck asked;
+    Ecs__HealthCheck requested;
     const char **argv;
     size_t argc;
     bool in_shell;
@@ -25,8 +25,8 @@ static void set_health_check(Supervise__Container *out, const Ecs__ContainerDefi
     if (!definition->health_check ||
         health_command_read(definition->health_check, &in_shell, &argv, &argc) != 0)
         return;
-    asked = *definition->health_check;
-    health_check_defaults(&asked);
+    requested = *definition->health_check;
+    health_check_defaults(&requested);
     check = mem_new(Supervise__HealthCheck);
     supervise__health_check__init(check);
     check->argv = mem_new_array(char *, argc + 2);
@@ -35,55 +35,59 @@ static void set_health_check(Supervise__Container *out, const Ecs__ContainerDefi
     for (size_t i = 0; i < argc; i++)
         check->argv[check->n_argv++] = mem_string(argv[i]);
     free(argv);
-    check->interval_ms = (uint32_t)asked.interval * 1000;
-    check->timeout_ms = (uint32_t)asked.timeout * 1000;
-    check->retries = (uint32_t)asked.retries;
-    check->start_period_ms = (uint32_t)asked.start_period * 1000;
+    check->interval_ms = (uint32_t)requested.interval * 1000;
+    check->timeout_ms = (uint32_t)requested.timeout * 1000;
+    check->retries = (uint32_t)requested.retries;
+    check->start_period_ms = (uint32_t)requested.start_period * 1000;
     out->health_check = check;
 }
 
 static void set_restart_policy(Supervise__Container *out,
                                const Ecs__ContainerDefinition *definition)
 {
-    const Ecs__ContainerRestartPolicy *asked = definition->restart_policy;
+    const Ecs__ContainerRestartPolicy *requested = definition->restart_policy;
     Supervise__RestartPolicy *policy;
 
-    if (!asked || !asked->enabled)
+    if (!requested || !requested->enabled)
         return;
     policy = mem_new(Supervise__RestartPolicy);
     supervise__restart_policy__init(policy);
     policy->attempt_period_ms =
-        1000 *
-        (asked->has_restart_attempt_period ? (uint32_t)asked->restart_attempt_period : RESTART_S);
+        1000 * (requested->has_restart_attempt_period ? (uint32_t)requested->restart_attempt_period
+                                                      : RESTART_S);
     policy->ignored_exit_codes =
-        mem_copy(asked->ignored_exit_codes, asked->n_ignored_exit_codes * sizeof(int32_t));
+        mem_copy(requested->ignored_exit_codes, requested->n_ignored_exit_codes * sizeof(int32_t));
     policy->n_ignored_exit_codes =
-        exit_codes_read(policy->ignored_exit_codes, asked->n_ignored_exit_codes);
+        exit_codes_read(policy->ignored_exit_codes, requested->n_ignored_exit_codes);
     out->restart_policy = policy;
 }
 
-static void ship(const Ecs__LogConfiguration *asked, Supervise__Log *log)
+static void set_shipped_driver(const Ecs__LogConfiguration *requested, Supervise__Log *log)
 {
-    scope(text_free) char *begins = log_events_begin(asked);
+    scope(text_free) char *event_start = log_events_start_pattern(requested);
 
     log->driver = SUPERVISE__LOG_DRIVER__SHIPPED;
-    log->begins = mem_string(begins ? begins : "");
+    log->begins = mem_string(event_start ? event_start : "");
 }
 
-Supervise__Log *spec_log(const Ecs__LogConfiguration *asked, const Ecs__LogConfiguration *routed)
+Supervise__Log *spec_log(const Ecs__LogConfiguration *requested,
+                         const Ecs__LogConfiguration *routed)
 {
     Supervise__Log *log = mem_new(Supervise__Log);
     struct log_bounds bounds;
 
     supervise__log__init(log);
-    log_options_bounds(routed ? NULL : asked, &bounds); /* FireLens's options are the router's. */
+    log_options_bounds(routed ? NULL : requested,
+                       &bounds); /* FireLens options are for the router. */
     log->max_bytes = bounds.max_bytes;
     log->max_files = bounds.max_files;
     log->blocking = bounds.blocking;
-    if (asked && asked->has_log_driver && asked->log_driver == ECS__LOG_DRIVER__VALUE__journald)
+    if (requested && requested->has_log_driver &&
+        requested->log_driver == ECS__LOG_DRIVER__VALUE__journald)
         log->driver = SUPERVISE__LOG_DRIVER__JOURNAL;
-    if (asked && asked->has_log_driver && asked->log_driver == ECS__LOG_DRIVER__VALUE__awslogs)
-        ship(asked, log);
+    if (requested && requested->has_log_driver &&
+        requested->log_driver == ECS__LOG_DRIVER__VALUE__awslogs)
+        set_shipped_driver(requested, log);
     if (routed) {
         log->driver = SUPERVISE__LOG_DRIVER__ROUTED;
         log->buffer_limit = firelens_buffer_limit(routed);

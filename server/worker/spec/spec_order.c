@@ -7,7 +7,7 @@
 #include "proto/logs/firelens.h"
 #include "proto/task/task_network.h"
 
-static int place_of(const Supervise__Spec *spec, const char *name)
+static int index_of(const Supervise__Spec *spec, const char *name)
 {
     for (size_t i = 0; name && i < spec->n_containers; i++)
         if (!strcmp(spec->containers[i]->name, name))
@@ -15,11 +15,11 @@ static int place_of(const Supervise__Spec *spec, const char *name)
     return -1;
 }
 
-static int place_of_link(const Supervise__Spec *spec, const char *link)
+static int index_of_link(const Supervise__Spec *spec, const char *link)
 {
     scope(text_free) char *name = link_container(link);
 
-    return place_of(spec, name);
+    return index_of(spec, name);
 }
 
 const Ecs__ContainerDefinition *spec_find(const Ecs__RegisterTaskDefinitionRequest *definition,
@@ -32,17 +32,18 @@ const Ecs__ContainerDefinition *spec_find(const Ecs__RegisterTaskDefinitionReque
     return NULL;
 }
 
-/* ---- what is asked for */
+/* ---- validation */
 
 static char *check_dependency(const Ecs__RegisterTaskDefinitionRequest *definition,
-                              const Ecs__ContainerDependency *on)
+                              const Ecs__ContainerDependency *dependency)
 {
-    const Ecs__ContainerDefinition *other = spec_find(definition, on->container_name);
+    const Ecs__ContainerDefinition *other = spec_find(definition, dependency->container_name);
 
     if (!other)
-        return mem_format("dependsOn: there is no container %s",
-                          on->container_name ? on->container_name : "without a name");
-    if (on->condition == ECS__CONTAINER_CONDITION__VALUE__HEALTHY && !other->health_check)
+        return mem_format("dependsOn: there is no container %s", dependency->container_name
+                                                                     ? dependency->container_name
+                                                                     : "without a name");
+    if (dependency->condition == ECS__CONTAINER_CONDITION__VALUE__HEALTHY && !other->health_check)
         return mem_format("dependsOn: container %s has no health check", other->name);
     return NULL;
 }
@@ -85,7 +86,7 @@ static bool depends_on(const Ecs__ContainerDefinition *container, const char *na
     return depends;
 }
 
-/* Whether `first` is `last`, or has to start before it, also by way of other containers. */
+/* Return whether `first` is `last` or must start before it, directly or transitively. */
 static bool comes_before(const Ecs__RegisterTaskDefinitionRequest *definition,
                          const Ecs__ContainerDefinition *first,
                          const Ecs__ContainerDefinition *last)
@@ -108,7 +109,7 @@ static bool comes_before(const Ecs__RegisterTaskDefinitionRequest *definition,
     return false;
 }
 
-/* The log router, if this container sends to it and can wait for it; otherwise NULL. */
+/* Return the log router if this container sends to it and can wait for it, or else NULL. */
 static const Ecs__ContainerDefinition *
 awaited_router(const Ecs__RegisterTaskDefinitionRequest *definition,
                const Ecs__ContainerDefinition *container)
@@ -128,17 +129,18 @@ static bool is_next(const Supervise__Spec *spec,
 {
     const Ecs__ContainerDefinition *router = awaited_router(definition, container);
     bool next =
-        place_of(spec, container->name) < 0 && (!router || place_of(spec, router->name) >= 0);
+        index_of(spec, container->name) < 0 && (!router || index_of(spec, router->name) >= 0);
 
     for (size_t i = 0; i < container->n_depends_on; i++)
-        next = next && place_of(spec, container->depends_on[i]->container_name) >= 0;
+        next = next && index_of(spec, container->depends_on[i]->container_name) >= 0;
     for (size_t i = 0; i < container->n_links; i++)
-        next = next && place_of_link(spec, container->links[i]) >= 0;
+        next = next && index_of_link(spec, container->links[i]) >= 0;
     return next;
 }
 
-const Ecs__ContainerDefinition *compose_next(const Supervise__Spec *spec,
-                                             const Ecs__RegisterTaskDefinitionRequest *definition)
+const Ecs__ContainerDefinition *
+spec_next_container(const Supervise__Spec *spec,
+                    const Ecs__RegisterTaskDefinitionRequest *definition)
 {
     for (size_t i = 0; i < definition->n_container_definitions; i++)
         if (is_next(spec, definition, definition->container_definitions[i]))
@@ -160,30 +162,31 @@ static Supervise__Until until(Ecs__ContainerCondition__Value condition)
     }
 }
 
-static void add_wait(Supervise__Container *out, int place, Supervise__Until until)
+static void add_wait(Supervise__Container *out, int position, Supervise__Until until)
 {
     Supervise__Wait *wait = mem_new(Supervise__Wait);
 
     supervise__wait__init(wait);
-    wait->container = (uint32_t)place;
+    wait->container = (uint32_t)position;
     wait->until = until;
     out->waits[out->n_waits++] = wait;
 }
 
-void spec_waits(const Supervise__Spec *spec, const Ecs__RegisterTaskDefinitionRequest *definition,
-                const Ecs__ContainerDefinition *container, Supervise__Container *out)
+void spec_set_waits(const Supervise__Spec *spec,
+                    const Ecs__RegisterTaskDefinitionRequest *definition,
+                    const Ecs__ContainerDefinition *container, Supervise__Container *out)
 {
     const Ecs__ContainerDefinition *router = awaited_router(definition, container);
 
     out->waits = mem_new_array(Supervise__Wait *,
                                container->n_depends_on + container->n_links + (router != NULL));
     for (size_t i = 0; i < container->n_depends_on; i++) {
-        const Ecs__ContainerDependency *on = container->depends_on[i];
+        const Ecs__ContainerDependency *dependency = container->depends_on[i];
 
-        add_wait(out, place_of(spec, on->container_name), until(on->condition));
+        add_wait(out, index_of(spec, dependency->container_name), until(dependency->condition));
     }
     for (size_t i = 0; i < container->n_links; i++)
-        add_wait(out, place_of_link(spec, container->links[i]), SUPERVISE__UNTIL__STARTED);
+        add_wait(out, index_of_link(spec, container->links[i]), SUPERVISE__UNTIL__STARTED);
     if (router)
-        add_wait(out, place_of(spec, router->name), SUPERVISE__UNTIL__STARTED);
+        add_wait(out, index_of(spec, router->name), SUPERVISE__UNTIL__STARTED);
 }

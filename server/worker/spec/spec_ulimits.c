@@ -34,7 +34,7 @@ void spec_add_limit(Supervise__Container *out, int resource, uint64_t soft, uint
     out->limits[out->n_limits++] = limit;
 }
 
-static int32_t most_open_files(void)
+static int32_t max_open_files(void)
 {
     struct rlimit own = {0};
 
@@ -44,10 +44,10 @@ static int32_t most_open_files(void)
 
 static void bound_open_files(Ecs__Ulimit *limit)
 {
-    int32_t most = most_open_files();
+    int32_t max_files = max_open_files();
 
     if (limit->hard_limit < 0)
-        limit->hard_limit = limit->soft_limit > most ? limit->soft_limit : most;
+        limit->hard_limit = limit->soft_limit > max_files ? limit->soft_limit : max_files;
     if (limit->soft_limit < 0)
         limit->soft_limit = limit->hard_limit;
 }

@@ -1,5 +1,5 @@
 /*
- * The `ulimits` of a container definition, as limits of setrlimit(2).
+ * Converts the `ulimits` of a container definition to setrlimit(2) limits.
  */
 #pragma once
 
@@ -9,9 +9,9 @@
 
 void spec_add_limit(Supervise__Container *out, int resource, uint64_t soft, uint64_t hard);
 
-/* Add those of out->definition. Linux has no unlimited `nofile`, so -1 becomes the worker's own
- * hard limit, in that definition too. */
+/* Add the limits from out->definition. Linux has no unlimited `nofile`, so -1 becomes the worker's
+ * own hard limit, in that definition too. */
 void spec_ulimits(Supervise__Container *out);
 
-/* ECS's name of a resource: "nofile" for RLIMIT_NOFILE. */
+/* Return ECS's name for a resource, such as "nofile" for RLIMIT_NOFILE. */
 const char *spec_ulimit_name(int resource);

@@ -21,12 +21,12 @@
 #include "storage/files/file.h"
 
 enum {
-    START_PATIENCE_MS = 60000, /* For an OCI runtime: volumes may be slow. */
-    WAIT_QUIET_MS = 3000,      /* Most waits last milliseconds: report longer ones alone. */
-    WAIT_MOST_MS = 3 * 3600 * 1000,
+    START_TIMEOUT_MS = 60000, /* For an OCI runtime; volumes may be slow. */
+    WAIT_QUIET_MS = 3000,     /* Most waits last milliseconds, so only report longer ones. */
+    WAIT_MAX_MS = 3 * 3600 * 1000,
     HEALTH_LOG_BYTES = 16 << 10,
     TAIL_BYTES = 8192,
-    OOM_LOOK_MS = 100, /* From an OOM event until the kernel has counted the kill. */
+    OOM_CHECK_DELAY_MS = 100, /* From an OOM event until the kernel has counted the kill. */
 };
 
 static State__Container *new_report(const Supervise__Container *spec)
@@ -75,19 +75,19 @@ static int open_logs(struct container *container)
     health.max_bytes = HEALTH_LOG_BYTES;
     health.max_files = 2;
     for (int i = 0; i < CONTAINER_LOGS && r == 0; i++) {
-        bool said = i == CONTAINER_HEALTH;
+        bool is_health = i == CONTAINER_HEALTH;
         const struct log_source source = {container->task->task_id, spec->name, names[i],
-                                          spec->terminal && !said};
+                                          spec->terminal && !is_health};
 
-        if (said ? spec->health_check != NULL : i == CONTAINER_OUTPUT || !spec->terminal)
-            r = log_stream_open(&container->logs[i], said ? &health : spec->log, &source);
+        if (is_health ? spec->health_check != NULL : i == CONTAINER_OUTPUT || !spec->terminal)
+            r = log_stream_open(&container->logs[i], is_health ? &health : spec->log, &source);
     }
     if (r == 0)
         container_driver_open(container);
     return err_up(r);
 }
 
-/* Open logs and standard input at the first start; restarts use them again. */
+/* Open the logs and standard input at the first start. Restarts reuse them. */
 static int open_files(struct container *container)
 {
     int r = container->logs[0].ends[0] < 0 ? open_logs(container) : 0;
@@ -98,26 +98,27 @@ static int open_files(struct container *container)
         pipe2(container->input, O_CLOEXEC) < 0)
         return err_new(-errno);
     for (int i = 0; i < CONTAINER_LOGS; i++)
-        container->said[i] = container->logs[i].file.size;
+        container->log_start_sizes[i] = container->logs[i].file.size;
     return 0;
 }
 
-void container_take_logs(struct container *container)
+void container_read_logs(struct container *container)
 {
     for (int i = 0; i < CONTAINER_LOGS; i++)
         if (container->logs[i].ends[0] >= 0 && !container->logs[i].is_blocked)
-            log_stream_take(&container->logs[i]);
+            log_stream_drain(&container->logs[i]);
     container_driver_run(container);
 }
 
-char *container_last_words(const struct container *container, enum container_log log)
+char *container_last_error(const struct container *container, enum container_log log)
 {
     const struct log_file *file = &container->logs[log].file;
     scope(text_free) char *tail = mem_zeroed(1, TAIL_BYTES);
 
     if (!file->name)
         return NULL;
-    return error_line_in(tail, log_file_tail(file, container->said[log], tail, TAIL_BYTES));
+    return error_line_in(tail,
+                         log_file_tail(file, container->log_start_sizes[log], tail, TAIL_BYTES));
 }
 
 void container_publish(struct container *container, Supervise__ContainerNetwork *published)
@@ -132,8 +133,8 @@ void container_publish(struct container *container, Supervise__ContainerNetwork 
     published->n_bindings = count;
 }
 
-/* Clear what the report says of the previous run. */
-static void begin_again(State__Container *report)
+/* Clear the previous run's result from the report. */
+static void record_restart(State__Container *report)
 {
     report->restart_count++;
     report->has_exit_code = false;
@@ -147,7 +148,7 @@ static char *launch(struct container *container)
     int r = open_files(container);
 
     if (r < 0)
-        return mem_format("standard files: %s", strerror(-r));
+        return mem_format("standard streams: %s", strerror(-r));
     if (!container->spec->n_argv && !*container->task->runtime)
         return mem_string("no command: the task definition has neither entryPoint nor command");
     return launch_main(container->task, container->spec,
@@ -156,25 +157,25 @@ static char *launch(struct container *container)
                        &container->main);
 }
 
-/* With pidMode the main process is not the first of a PID namespace: signals that it does not
- * handle do end it, and the other processes outlive it. */
+/* With pidMode, the main process is not PID 1 of its namespace. So unhandled signals do terminate
+ * it, and the other processes outlive it. */
 static bool shares_processes(const struct container *container)
 {
     return container->spec->image && container->task->definition->has_pid_mode;
 }
 
-/* Send the stop signal. As in ECS the main process alone gets it, so that it can let its children
- * finish; if it does not handle the signal, its whole process group gets it. Returns how long to
+/* Send the stop signal. As in ECS, only the main process gets it, so that it can let its children
+ * finish. If it does not handle the signal, its whole process group gets it. Returns how long to
  * wait before SIGKILL. */
-static uint64_t ask_to_end(const struct container *container)
+static uint64_t send_stop_signal(const struct container *container)
 {
     const Oci__Image *image = container->spec->image; /* NULL: a plain process. */
     int number = image ? stop_signal_parse(image->stop_signal) : SIGTERM;
     pid_t pid = container->main.pid;
-    bool heard = !image || shares_processes(container) || stop_signal_is_heard(pid, number);
+    bool has_effect = !image || shares_processes(container) || stop_signal_has_effect(pid, number);
 
     kill(stop_signal_is_handled(pid, number) ? pid : -pid, number);
-    return heard ? container->spec->stop_timeout_ms : 0;
+    return has_effect ? container->spec->stop_timeout_ms : 0;
 }
 
 /* ---- memory */
@@ -188,18 +189,18 @@ static void watch_memory(struct container *container)
     oom_watch_open(&container->oom, path);
 }
 
-void container_hear_oom(struct container *container)
+void container_on_oom_event(struct container *container)
 {
-    if (oom_watch_rings(&container->oom))
-        container->oom_look_ms = clock_steady_ms() + OOM_LOOK_MS;
+    if (oom_watch_has_event(&container->oom))
+        container->oom_check_at_ms = clock_steady_ms() + OOM_CHECK_DELAY_MS;
 }
 
 /* Report an OOM kill that the container has survived. */
-static bool look_at_memory(struct container *container, uint64_t now_ms)
+static bool check_oom_kill(struct container *container, uint64_t now_ms)
 {
-    if (!container->oom_look_ms || container->oom_look_ms > now_ms)
+    if (!container->oom_check_at_ms || container->oom_check_at_ms > now_ms)
         return false;
-    container->oom_look_ms = 0;
+    container->oom_check_at_ms = 0;
     if (!oom_watch_has_killed(&container->oom))
         return false;
     message_set_text(&container->report->reason,
@@ -208,21 +209,21 @@ static bool look_at_memory(struct container *container, uint64_t now_ms)
     return true;
 }
 
-static void tell_gpus(const Supervise__Container *spec, State__Container *report)
+static void report_gpus(const Supervise__Container *spec, State__Container *report)
 {
     report->gpu_ids = mem_new_array(char *, spec->n_gpus);
     for (; report->n_gpu_ids < spec->n_gpus; report->n_gpu_ids++)
         report->gpu_ids[report->n_gpu_ids] = mem_format("%u", spec->gpus[report->n_gpu_ids]);
 }
 
-static void started(struct container *container)
+static void on_started(struct container *container)
 {
     const Supervise__Container *spec = container->spec;
     State__Container *report = container->report;
 
     if (container->started_ms)
-        begin_again(report);
-    message_set_text(&report->reason, mem_string("")); /* Clear the reason for which it waited. */
+        record_restart(report);
+    message_set_text(&report->reason, mem_string("")); /* Clear the reason for waiting. */
     container->started_ms = clock_steady_ms();
     message_set_text(&report->runtime_id, mem_format("%d", (int)container->main.pid));
     if (spec->image) {
@@ -230,9 +231,9 @@ static void started(struct container *container)
         watch_memory(container);
     }
     if (spec->n_gpus && !report->n_gpu_ids)
-        tell_gpus(spec, report);
-    if (container->kill_at_ms) { /* It was stopped while it started. */
-        container->kill_at_ms = container->started_ms + ask_to_end(container);
+        report_gpus(spec, report);
+    if (container->kill_at_ms) { /* A stop was requested while it was starting. */
+        container->kill_at_ms = container->started_ms + send_stop_signal(container);
         return;
     }
     report->state = STATE__TASK_STATE__TASK_RUNNING;
@@ -240,24 +241,25 @@ static void started(struct container *container)
     report->health = container->health.state;
 }
 
-void container_fail(struct container *container, char *why)
+void container_fail(struct container *container, char *reason)
 {
     container->report->state = STATE__TASK_STATE__TASK_STOPPED;
-    message_set_text(&container->report->reason, mem_format("CannotStartContainerError: %s", why));
-    free(why);
+    message_set_text(&container->report->reason,
+                     mem_format("CannotStartContainerError: %s", reason));
+    free(reason);
 }
 
-bool container_wait(struct container *container, char *why, uint64_t now_ms)
+bool container_wait(struct container *container, char *reason, uint64_t now_ms)
 {
-    bool is_new = strcmp(container->report->reason, why) != 0;
+    bool is_new = strcmp(container->report->reason, reason) != 0;
 
-    if (!container->tell_wait_ms)
-        container->tell_wait_ms = now_ms + WAIT_QUIET_MS;
-    if (now_ms < container->tell_wait_ms || !is_new) {
-        free(why);
+    if (!container->report_wait_at_ms)
+        container->report_wait_at_ms = now_ms + WAIT_QUIET_MS;
+    if (now_ms < container->report_wait_at_ms || !is_new) {
+        free(reason);
         return false;
     }
-    message_set_text(&container->report->reason, why);
+    message_set_text(&container->report->reason, reason);
     return true;
 }
 
@@ -275,9 +277,9 @@ bool container_start(struct container *container)
         return false;
     }
     container->report->state = STATE__TASK_STATE__TASK_PENDING;
-    container->give_up_ms = clock_steady_ms() + START_PATIENCE_MS;
-    if (!launch_is_under_way(&container->main))
-        started(container);
+    container->start_deadline_ms = clock_steady_ms() + START_TIMEOUT_MS;
+    if (!launch_is_in_progress(&container->main))
+        on_started(container);
     return true;
 }
 
@@ -293,18 +295,18 @@ bool container_may_restart(const struct container *container, uint64_t now_ms)
     return true;
 }
 
-static uint64_t times_out_ms(const struct container *container)
+static uint64_t timeout_at_ms(const struct container *container)
 {
     uint32_t timeout_ms = container->spec->start_timeout_ms;
 
     if (!container->started_ms)
         return 0;
-    return container->started_ms + (timeout_ms ? timeout_ms : WAIT_MOST_MS);
+    return container->started_ms + (timeout_ms ? timeout_ms : WAIT_MAX_MS);
 }
 
 bool container_has_timed_out(const struct container *container, uint64_t now_ms)
 {
-    uint64_t at_ms = times_out_ms(container);
+    uint64_t at_ms = timeout_at_ms(container);
 
     return at_ms && at_ms <= now_ms;
 }
@@ -313,7 +315,7 @@ bool container_has_timed_out(const struct container *container, uint64_t now_ms)
 
 bool container_stop(struct container *container)
 {
-    bool runs = !launch_is_under_way(&container->main);
+    bool is_running = !launch_is_in_progress(&container->main);
 
     if (container_is_waiting(container)) {
         container->report->state = STATE__TASK_STATE__TASK_STOPPED;
@@ -321,23 +323,23 @@ bool container_stop(struct container *container)
     }
     if (!container->main.pid || container->kill_at_ms)
         return false;
-    container->kill_at_ms =
-        clock_steady_ms() + (runs ? ask_to_end(container) : container->spec->stop_timeout_ms);
+    container->kill_at_ms = clock_steady_ms() + (is_running ? send_stop_signal(container)
+                                                            : container->spec->stop_timeout_ms);
     health_end(&container->health);
     container->report->state = STATE__TASK_STATE__TASK_STOPPING;
     return true;
 }
 
-/* ---- time */
+/* ---- timers */
 
 /* Lower *next_ms to ms; 0 means never. */
-static void sooner(uint64_t *next_ms, uint64_t ms)
+static void lower_deadline(uint64_t *next_ms, uint64_t ms)
 {
     if (ms && ms < *next_ms)
         *next_ms = ms;
 }
 
-/* Kill once the time has come; UINT64_MAX marks that as done. */
+/* Kill once *at_ms is reached, and set it to UINT64_MAX to mark that as done. */
 static void kill_when_due(const struct launch *launch, uint64_t *at_ms, uint64_t now_ms)
 {
     if (*at_ms == 0 || *at_ms > now_ms)
@@ -348,45 +350,45 @@ static void kill_when_due(const struct launch *launch, uint64_t *at_ms, uint64_t
 
 bool container_tick(struct container *container, uint64_t now_ms, uint64_t *next_ms)
 {
-    bool news;
+    bool changed;
 
     for (int i = 0; i < CONTAINER_LOGS; i++)
         if (log_stream_check_blocked(&container->logs[i]))
-            sooner(next_ms, now_ms + LOG_BLOCKED_MS);
-    sooner(next_ms, container_driver_due_ms(container, now_ms));
+            lower_deadline(next_ms, now_ms + LOG_BLOCKED_MS);
+    lower_deadline(next_ms, container_driver_due_ms(container, now_ms));
     if (!container->main.pid) {
-        if (container_is_waiting(container) && container->tell_wait_ms > now_ms)
-            sooner(next_ms, container->tell_wait_ms);
+        if (container_is_waiting(container) && container->report_wait_at_ms > now_ms)
+            lower_deadline(next_ms, container->report_wait_at_ms);
         return false;
     }
     kill_when_due(&container->main, &container->kill_at_ms, now_ms);
-    if (launch_is_under_way(&container->main)) {
-        kill_when_due(&container->main, &container->give_up_ms, now_ms);
-        sooner(next_ms, container->give_up_ms);
+    if (launch_is_in_progress(&container->main)) {
+        kill_when_due(&container->main, &container->start_deadline_ms, now_ms);
+        lower_deadline(next_ms, container->start_deadline_ms);
     }
-    news = container_check_tick(container, now_ms);
-    news |= look_at_memory(container, now_ms);
-    sooner(next_ms, container->oom_look_ms);
-    sooner(next_ms, container->kill_at_ms);
-    sooner(next_ms, container->kill_check_ms);
-    sooner(next_ms, container->health.due_ms);
+    changed = container_check_tick(container, now_ms);
+    changed |= check_oom_kill(container, now_ms);
+    lower_deadline(next_ms, container->oom_check_at_ms);
+    lower_deadline(next_ms, container->kill_at_ms);
+    lower_deadline(next_ms, container->kill_check_ms);
+    lower_deadline(next_ms, container->health.due_ms);
     if (!container_has_timed_out(container, now_ms))
-        sooner(next_ms, times_out_ms(container));
-    return news;
+        lower_deadline(next_ms, timeout_at_ms(container));
+    return changed;
 }
 
-/* ---- what children come to */
+/* ---- child exits */
 
 static enum container_event main_launched(struct container *container, int code)
 {
-    char *failed = launch_conclude(&container->main, container->task, container->spec, code);
+    char *failed = launch_finish(&container->main, container->task, container->spec, code);
 
     if (failed) {
         container_fail(container, failed);
         return CONTAINER_FAILED;
     }
-    started(container);
-    return CONTAINER_NEWS;
+    on_started(container);
+    return CONTAINER_CHANGED;
 }
 
 static void kill_rest(const struct container *container)
@@ -399,14 +401,15 @@ static void kill_rest(const struct container *container)
 
 static enum container_event main_exited(struct container *container, int code)
 {
-    launch_kill(&container->main); /* The zombie keeps its process group's id ours. */
+    launch_kill(&container->main); /* The zombie keeps the process group id from being reused. */
     if (shares_processes(container))
         kill_rest(container);
     launch_kill(&container->check);
     health_end(&container->health);
+    /* Its last lines fit in the files' reserved space. */
     for (int i = 0; i < CONTAINER_LOGS; i++)
-        container->logs[i].is_blocked = false; /* Its last lines fit into the files' reserve. */
-    container_take_logs(container);
+        container->logs[i].is_blocked = false;
+    container_read_logs(container);
     container_driver_flush(container);
     container->main.pid = 0;
     container->report->state = STATE__TASK_STATE__TASK_STOPPED;
@@ -418,9 +421,9 @@ static enum container_event main_exited(struct container *container, int code)
 enum container_event container_exited(struct container *container, pid_t pid, int code)
 {
     if (pid == container->main.pid)
-        return launch_is_under_way(&container->main) ? main_launched(container, code)
-                                                     : main_exited(container, code);
+        return launch_is_in_progress(&container->main) ? main_launched(container, code)
+                                                       : main_exited(container, code);
     if (pid != container->check.pid)
         return CONTAINER_OTHER;
-    return container_check_exited(container, code) ? CONTAINER_NEWS : CONTAINER_SAME;
+    return container_check_exited(container, code) ? CONTAINER_CHANGED : CONTAINER_UNCHANGED;
 }

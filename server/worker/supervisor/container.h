@@ -2,8 +2,8 @@
  * One container of a task: starts, checks and stops it, and reports its state. shim_task.c decides
  * what that means for the task's other containers.
  *
- * All processes that it signals are children of the supervisor: a pid is not reused before the
- * child is reaped, so a signal cannot hit another process.
+ * It only signals children of the supervisor. A pid is not reused before the child is reaped, so a
+ * signal cannot hit another process.
  */
 #pragma once
 
@@ -19,7 +19,7 @@
 #include "server/worker/supervisor/oom_watch.h"
 
 enum container_log {
-    CONTAINER_OUTPUT, /* A terminal has this log alone, for both. */
+    CONTAINER_OUTPUT, /* With a terminal, this log holds both streams. */
     CONTAINER_ERRORS,
     CONTAINER_HEALTH, /* Output of its health checks. */
     CONTAINER_LOGS,
@@ -27,85 +27,87 @@ enum container_log {
 
 struct container {
     const Supervise__Spec *task;      /* Borrowed. */
-    const Supervise__Container *spec; /* Borrowed, of task. */
-    State__Container *report;         /* Its state is the container's. The caller frees it. */
+    const Supervise__Container *spec; /* Borrowed from `task`. */
+    State__Container *report;         /* Also holds the container's state. The caller frees it. */
     struct launch main;
-    struct launch check;    /* The health check under way, if any. */
-    uint64_t started_ms;    /* Last start, clock_steady_ms() like all times here. */
-    uint64_t tell_wait_ms;  /* From then on the report says what it waits for. */
-    uint64_t give_up_ms;    /* When to kill an OCI runtime that has not started it. */
-    uint64_t kill_at_ms;    /* When to send SIGKILL; 0: it was not asked to stop. */
+    struct launch check;        /* The running health check, if any. */
+    uint64_t started_ms;        /* Last start. All times here are clock_steady_ms(). */
+    uint64_t report_wait_at_ms; /* When to start reporting what it is waiting for. */
+    uint64_t
+        start_deadline_ms;  /* When to kill an OCI runtime that has not started the container. */
+    uint64_t kill_at_ms;    /* When to send SIGKILL; 0: no stop was requested. */
     uint64_t kill_check_ms; /* When to kill a check that timed out; 0: none has. */
     struct health health;
-    struct oom_watch oom; /* Not of plain processes. */
-    uint64_t oom_look_ms; /* When to read the kernel's count of OOM kills; 0: no need. */
+    struct oom_watch oom;     /* Unused for plain processes. */
+    uint64_t oom_check_at_ms; /* When to read the kernel's OOM kill count; 0: not needed. */
     struct log_stream logs[CONTAINER_LOGS];
-    uint64_t said[CONTAINER_LOGS]; /* Size of the newest log files at its last start. */
-    int input[2];                  /* Standard input, if the definition keeps it open: a pipe. */
-    struct send_queue *to_router;  /* Its lines for the task's log router; NULL: it sends none. */
-    uint64_t told_lost_count;      /* Lines that its log says did not get there. */
-    uint64_t tell_lost_ms;         /* When its log may say so again. */
+    uint64_t log_start_sizes[CONTAINER_LOGS]; /* Sizes of the newest log files at the last start. */
+    int input[2];                 /* Pipe for standard input, if the definition keeps it open. */
+    struct send_queue *to_router; /* Lines queued for the task's log router; NULL: it sends none. */
+    uint64_t noted_lost_count;    /* Lost lines that have been noted in its log. */
+    uint64_t note_lost_at_ms;     /* Earliest time for the next such note. */
 };
 
-/* Prepare a container that is PENDING. Borrows both. */
+/* Initialize a PENDING container. Borrows `task` and `spec`. */
 void container_init(struct container *container, const Supervise__Spec *task,
                     const Supervise__Container *spec);
 
 /* Report the ports in `published` instead of those in the spec. Swaps the two lists. */
 void container_publish(struct container *container, Supervise__ContainerNetwork *published);
 
-/* Close its files. The report stays. */
+/* Close the container's files. The report stays valid. */
 void container_fini(struct container *container);
 
-/* Start the container. False: that failed, and container_fail() was called. An OCI runtime may take
- * a while, in which the container stays PENDING. */
+/* Start the container. On failure, calls container_fail() and returns false. An OCI runtime may
+ * take a while, during which the container stays PENDING. */
 bool container_start(struct container *container);
 
-/* Whether the container is PENDING and no start is under way. */
+/* Return whether the container is PENDING and no start is in progress. */
 bool container_is_waiting(const struct container *container);
 
-/* The container has to wait for another one. Puts `why` into the report once it has waited for some
- * seconds. Takes why. True if the report changed. */
-bool container_wait(struct container *container, char *why, uint64_t now_ms);
+/* Record that the container is waiting for another one. `reason` goes into the report after a few
+ * seconds of waiting. Takes ownership of `reason`. Returns true if the report changed. */
+bool container_wait(struct container *container, char *reason, uint64_t now_ms);
 
-/* The container will not run: makes it STOPPED with this reason. Takes why. */
-void container_fail(struct container *container, char *why);
+/* Mark a container that will not run as STOPPED. Takes ownership of `reason`. */
+void container_fail(struct container *container, char *reason);
 
-/* After the container ended by itself: whether its restartPolicy wants another container_start().
- * As in ECS it must have run for restartAttemptPeriod, and its exit code must not be in
- * ignoredExitCodes. */
+/* After the container exited by itself, return whether its restartPolicy calls for another
+ * container_start(). As in ECS, it must have run for restartAttemptPeriod, and its exit code must
+ * not be in ignoredExitCodes. */
 bool container_may_restart(const struct container *container, uint64_t now_ms);
 
-/* Whether others should stop waiting for this container to become healthy or to end: its
- * startTimeout is over, or the 3 hours that ECS leaves a task PENDING. */
+/* Return whether others should stop waiting for this container to become healthy or to exit: its
+ * startTimeout has passed, or the 3 hours that ECS leaves a task PENDING. */
 bool container_has_timed_out(const struct container *container, uint64_t now_ms);
 
-/* Stop the container: its stop signal now, or as soon as it has started, and SIGKILL after its stop
- * timeout. A container that was not started never will be. False: it was stopping already. */
+/* Stop the container: send its stop signal now, or as soon as it has started, and SIGKILL after its
+ * stop timeout. A container that was not started never will be. Returns false if it was already
+ * stopping. */
 bool container_stop(struct container *container);
 
-/* Do what is due: health checks, SIGKILL. Lowers *next_ms to the time of the next call that is
- * needed. True if the report changed. */
+/* Run health checks and send SIGKILL when due. Lowers *next_ms to the time of the next call needed.
+ * Returns true if the report changed. */
 bool container_tick(struct container *container, uint64_t now_ms, uint64_t *next_ms);
 
-/* Copy its output from the pipes to the logs, and on to the log router. */
-void container_take_logs(struct container *container);
+/* Copy the container's output from the pipes to the logs, and on to the log router. */
+void container_read_logs(struct container *container);
 
 /* Call when the OOM watch is readable; container_tick() then updates the report. */
-void container_hear_oom(struct container *container);
+void container_on_oom_event(struct container *container);
 
-/* The last error in this log since the container started, as one line (error_line.h). Gives, or
- * NULL. */
-char *container_last_words(const struct container *container, enum container_log log);
+/* Return the last error in this log since the container started, as one line (error_line.h), or
+ * NULL. The caller frees the result. */
+char *container_last_error(const struct container *container, enum container_log log);
 
 enum container_event {
     CONTAINER_OTHER, /* Not a process that this container started. */
-    CONTAINER_SAME,
-    CONTAINER_NEWS,   /* The container runs, or its health changed. */
-    CONTAINER_FAILED, /* The container could not be started. */
-    CONTAINER_ENDED,  /* Its main process ended; its process group was killed. */
+    CONTAINER_UNCHANGED,
+    CONTAINER_CHANGED, /* The container started running, or its health changed. */
+    CONTAINER_FAILED,  /* The container could not be started. */
+    CONTAINER_ENDED,   /* Its main process exited, and its process group was killed. */
 };
 
-/* Call for each child that has ended, before it is reaped. code: exit status, 128 + n for signal
+/* Call for each exited child before it is reaped. `code` is the exit status, or 128 + n for signal
  * n. */
 enum container_event container_exited(struct container *container, pid_t pid, int code);

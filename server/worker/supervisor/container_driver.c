@@ -11,7 +11,7 @@
 
 enum {
     QUEUE_BYTES = 32 << 20, /* The supervisor's memory does not count towards the task's. */
-    TELL_EVERY_MS = 10000,
+    NOTE_INTERVAL_MS = 10000,
 };
 
 /* ---- notes */
@@ -21,7 +21,7 @@ static struct log_file *file_for_notes(struct container *container)
     return &container->logs[container->spec->terminal ? CONTAINER_OUTPUT : CONTAINER_ERRORS].file;
 }
 
-static void note(struct container *container, const char *text)
+static void write_note(struct container *container, const char *text)
 {
     struct log_file *file = file_for_notes(container);
     scope(text_free) char *line = mem_format("%s[cais: %s]\n", file->is_in_line ? "\n" : "", text);
@@ -29,21 +29,21 @@ static void note(struct container *container, const char *text)
     log_file_write(file, line, strlen(line));
 }
 
-/* lost_count: since the container's first start. */
-static void tell_lost(struct container *container, uint64_t lost_count)
+/* `lost_count` is the total since the container's first start. */
+static void note_lost_lines(struct container *container, uint64_t lost_count)
 {
     scope(text_free) char *text =
         mem_format("%llu lines of this container did not reach the log router",
-                   (unsigned long long)(lost_count - container->told_lost_count));
+                   (unsigned long long)(lost_count - container->noted_lost_count));
 
-    note(container, text);
-    container->told_lost_count = lost_count;
-    container->tell_lost_ms = clock_steady_ms() + TELL_EVERY_MS;
+    write_note(container, text);
+    container->noted_lost_count = lost_count;
+    container->note_lost_at_ms = clock_steady_ms() + NOTE_INTERVAL_MS;
 }
 
 /* ---- the router */
 
-static void open_route(struct container *container, const Supervise__Container *router)
+static void connect_router(struct container *container, const Supervise__Container *router)
 {
     static const char *const streams[] = {"stdout", "stderr"};
     const Supervise__Spec *task = container->task;
@@ -67,15 +67,16 @@ void container_driver_open(struct container *container)
     const Supervise__Container *router = router_of(container->task);
 
     if (log && log->driver == SUPERVISE__LOG_DRIVER__ROUTED && router)
-        open_route(container, router);
-    if (log && log->driver == SUPERVISE__LOG_DRIVER__JOURNAL && !log_journal_is_there())
-        note(container, "the log driver is journald, but this machine has no journal: the lines "
-                        "are only here");
+        connect_router(container, router);
+    if (log && log->driver == SUPERVISE__LOG_DRIVER__JOURNAL && !log_journal_is_available())
+        write_note(container,
+                   "the log driver is journald, but this machine has no journal: the lines "
+                   "are only here");
 }
 
-static bool has_untold(const struct container *container)
+static bool has_unnoted_losses(const struct container *container)
 {
-    return send_queue_dropped(container->to_router) > container->told_lost_count;
+    return send_queue_dropped(container->to_router) > container->noted_lost_count;
 }
 
 void container_driver_run(struct container *container)
@@ -83,9 +84,9 @@ void container_driver_run(struct container *container)
     if (!container->to_router)
         return;
     send_queue_run(container->to_router);
-    if (has_untold(container) && clock_steady_ms() >= container->tell_lost_ms &&
+    if (has_unnoted_losses(container) && clock_steady_ms() >= container->note_lost_at_ms &&
         !file_for_notes(container)->is_in_line)
-        tell_lost(container, send_queue_dropped(container->to_router));
+        note_lost_lines(container, send_queue_dropped(container->to_router));
 }
 
 struct pollfd container_driver_poll(const struct container *container)
@@ -99,7 +100,9 @@ uint64_t container_driver_due_ms(const struct container *container, uint64_t now
         return 0;
     if (container_driver_is_behind(container))
         return send_queue_due_ms(container->to_router);
-    return has_untold(container) && container->tell_lost_ms > now_ms ? container->tell_lost_ms : 0;
+    return has_unnoted_losses(container) && container->note_lost_at_ms > now_ms
+               ? container->note_lost_at_ms
+               : 0;
 }
 
 void container_driver_flush(struct container *container)
@@ -119,6 +122,6 @@ void container_driver_end(struct container *container)
     const struct send_queue *queue = container->to_router;
     uint64_t lost_count = queue ? send_queue_dropped(queue) + send_queue_count(queue) : 0;
 
-    if (lost_count > container->told_lost_count)
-        tell_lost(container, lost_count);
+    if (lost_count > container->noted_lost_count)
+        note_lost_lines(container, lost_count);
 }

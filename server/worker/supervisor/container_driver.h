@@ -1,7 +1,7 @@
 /*
- * What a container's log driver needs of the supervisor besides the log files: the way to the
- * task's log router, and notes in the container's log about lines that go nowhere else. A part of
- * container.h.
+ * The supervisor's support for a container's log driver, beyond the log files: the connection to
+ * the task's log router, and notes in the container's log about lines that were not delivered. Part
+ * of container.h.
  */
 #pragma once
 
@@ -12,18 +12,18 @@
 /* Call once, when the container's logs are open. */
 void container_driver_open(struct container *container);
 
-/* Send the lines that wait, and tell of those that were dropped. Call after its logs were read. */
+/* Send queued lines, and note how many were dropped. Call after the container's logs were read. */
 void container_driver_run(struct container *container);
 
-/* What the next run waits for: a descriptor, and a time (0: none). */
+/* Return the descriptor and the time (0: none) that the next run waits for. */
 struct pollfd container_driver_poll(const struct container *container);
 uint64_t container_driver_due_ms(const struct container *container, uint64_t now_ms);
 
-/* Its main process has ended: a line without a newline is over, too. */
+/* Flush any unterminated line. Call when the main process has exited. */
 void container_driver_flush(struct container *container);
 
-/* Whether the router has yet to read some of its lines. */
+/* Return whether the router has not yet read all of the container's lines. */
 bool container_driver_is_behind(const struct container *container);
 
-/* The task is over: tell of the lines that the router never got. */
+/* Note how many lines the router never got. Call when the task has stopped. */
 void container_driver_end(struct container *container);

@@ -23,24 +23,24 @@
 
 struct fork_server {
     char *path; /* DIR/tasks/000... */
-    unsigned patience_s;
-    int socket; /* -1: it is not running. */
+    unsigned timeout_s;
+    int socket; /* -1: the server is not running. */
 };
 
-/* An answer is 0 with a pidfd attached, or -errno alone. */
+/* A response is 0 with a pidfd attached, or just -errno. */
 union control {
     struct cmsghdr align;
-    char room[CMSG_SPACE(sizeof(int))];
+    char space[CMSG_SPACE(sizeof(int))];
 };
 
 /* ---- the agent's side */
 
-struct fork_server *fork_server_new(const char *dir, unsigned patience_s)
+struct fork_server *fork_server_new(const char *dir, unsigned timeout_s)
 {
     struct fork_server *server = mem_new(struct fork_server);
 
     server->path = mem_format("%s/tasks/%0*d", dir, ARN_ID_CHARS, 0);
-    server->patience_s = patience_s;
+    server->timeout_s = timeout_s;
     server->socket = -1;
     return server;
 }
@@ -54,17 +54,17 @@ void fork_server_free(struct fork_server *server)
     free(server);
 }
 
-/* Reset signals as for a new program. SIGTERM stays blocked until the supervisor listens for it: a
- * stop may come at once. */
+/* Reset signals as for a new program. SIGTERM stays blocked until the supervisor handles it,
+ * because a stop may arrive immediately. */
 static void set_signals(void)
 {
-    sigset_t held;
+    sigset_t blocked;
 
     for (int number = 1; number < SIGRTMIN; number++)
         signal(number, SIG_DFL);
-    sigemptyset(&held);
-    sigaddset(&held, SIGTERM);
-    sigprocmask(SIG_SETMASK, &held, NULL);
+    sigemptyset(&blocked);
+    sigaddset(&blocked, SIGTERM);
+    sigprocmask(SIG_SETMASK, &blocked, NULL);
 }
 
 static _Noreturn void become_server(int socket, char *path)
@@ -88,40 +88,40 @@ static _Noreturn void become_server(int socket, char *path)
     _exit(1);
 }
 
-static int begin(struct fork_server *server)
+static int start_server(struct fork_server *server)
 {
-    const struct timeval patience = {.tv_sec = server->patience_s};
+    const struct timeval timeout = {.tv_sec = server->timeout_s};
     int ends[2];
-    pid_t between;
+    pid_t intermediate;
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return err_new(-errno);
-    between = fork();
-    if (between == 0)
+    intermediate = fork();
+    if (intermediate == 0)
         become_server(ends[1], server->path);
     close(ends[1]);
-    if (between < 0) {
+    if (intermediate < 0) {
         close(ends[0]);
         return err_new(-errno);
     }
-    waitpid(between, NULL, 0);
-    setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    waitpid(intermediate, NULL, 0);
+    setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     server->socket = ends[0];
     return 0;
 }
 
-void fork_server_load(struct fork_server *server)
+void fork_server_preload(struct fork_server *server)
 {
     if (server->socket < 0)
-        (void)begin(server);
+        (void)start_server(server);
 }
 
-static int hear(int socket, int *out_pidfd)
+static int receive_response(int socket, int *out_pidfd)
 {
     int r = -ECONNRESET;
     union control control;
-    struct iovec said = {&r, sizeof r};
-    struct msghdr message = {.msg_iov = &said,
+    struct iovec payload = {&r, sizeof r};
+    struct msghdr message = {.msg_iov = &payload,
                              .msg_iovlen = 1,
                              .msg_control = &control,
                              .msg_controllen = sizeof control};
@@ -140,16 +140,16 @@ static int hear(int socket, int *out_pidfd)
     return 0;
 }
 
-static int ask(struct fork_server *server, const char *task_id, int *out_pidfd)
+static int request_supervisor(struct fork_server *server, const char *task_id, int *out_pidfd)
 {
-    int r = server->socket < 0 ? begin(server) : 0;
+    int r = server->socket < 0 ? start_server(server) : 0;
 
     if (r < 0)
         return err_up(r);
     if (send(server->socket, task_id, ARN_ID_CHARS, MSG_NOSIGNAL) < 0)
         r = err_new(-errno);
     else
-        r = hear(server->socket, out_pidfd);
+        r = receive_response(server->socket, out_pidfd);
     if (r < 0) {
         close(server->socket);
         server->socket = -1;
@@ -159,22 +159,23 @@ static int ask(struct fork_server *server, const char *task_id, int *out_pidfd)
 
 int fork_server_start(struct fork_server *server, const char *task_id, int *out_pidfd)
 {
-    bool ran = server->socket >= 0;
-    int r = ask(server, task_id, out_pidfd);
+    bool was_running = server->socket >= 0;
+    int r = request_supervisor(server, task_id, out_pidfd);
 
-    if (r < 0 && ran) /* The server may have been killed. A task runs once (shim.h). */
-        r = ask(server, task_id, out_pidfd);
+    /* The server may have been killed. Retrying is safe, since a task only runs once (shim.h). */
+    if (r < 0 && was_running)
+        r = request_supervisor(server, task_id, out_pidfd);
     return err_up(r);
 }
 
 /* ---- the server */
 
-static void heard_of_child(int number)
+static void on_sigchld(int number)
 {
     (void)number;
 }
 
-/* Wait for a request, reaping supervisors meanwhile. False: the agent is gone. */
+/* Wait for a request, reaping supervisors meanwhile. Returns false if the agent has exited. */
 static bool await_request(const sigset_t *while_waiting, char *id)
 {
     struct pollfd agent = {.fd = 0, .events = POLLIN};
@@ -189,11 +190,11 @@ static bool await_request(const sigset_t *while_waiting, char *id)
     }
 }
 
-static void answer(int r, int pidfd)
+static void send_response(int r, int pidfd)
 {
     union control control = {0};
-    struct iovec said = {&r, sizeof r};
-    struct msghdr message = {.msg_iov = &said, .msg_iovlen = 1};
+    struct iovec payload = {&r, sizeof r};
+    struct msghdr message = {.msg_iov = &payload, .msg_iovlen = 1};
 
     if (r == 0) {
         message.msg_control = &control;
@@ -208,17 +209,17 @@ static void answer(int r, int pidfd)
     sendmsg(0, &message, MSG_NOSIGNAL);
 }
 
-static void answer_for(pid_t pid)
+static void respond_with_pidfd(pid_t pid)
 {
     int pidfd = pid < 0 ? -1 : pidfd_open(pid, 0); /* Race-free: the child is not reaped yet. */
 
-    answer(pidfd < 0 ? -errno : 0, pidfd);
+    send_response(pidfd < 0 ? -errno : 0, pidfd);
     file_close(pidfd);
 }
 
 int fork_server_serve(char *task_path)
 {
-    struct sigaction child = {.sa_handler = heard_of_child};
+    struct sigaction child = {.sa_handler = on_sigchld};
     sigset_t while_waiting, otherwise;
     char id[ARN_ID_CHARS];
 
@@ -235,7 +236,7 @@ int fork_server_serve(char *task_path)
             setsid();
             return 1;
         }
-        answer_for(pid);
+        respond_with_pidfd(pid);
     }
     return 0;
 }

@@ -27,7 +27,7 @@ char *launch_check(const Supervise__Spec *spec, const Supervise__Container *cont
     size_t argc = container->health_check->n_argv;
     char *failed;
 
-    *out = (struct launch){.is_check = true, .is_kept = !*spec->runtime, .group = -1};
+    *out = (struct launch){.is_check = true, .has_subreaper = !*spec->runtime, .group = -1};
     if (!*spec->runtime)
         return shim_enter(spec, container, argv, argc, output, &out->pid);
     out->group = check_group_open(spec, container);
@@ -38,8 +38,8 @@ char *launch_check(const Supervise__Spec *spec, const Supervise__Container *cont
     return failed;
 }
 
-char *launch_conclude(struct launch *launch, const Supervise__Spec *spec,
-                      const Supervise__Container *container, int code)
+char *launch_finish(struct launch *launch, const Supervise__Spec *spec,
+                    const Supervise__Container *container, int code)
 {
     char *failed;
 
@@ -65,7 +65,7 @@ void launch_kill(const struct launch *launch)
         return;
     if (!launch->is_check) {
         kill(-launch->pid, SIGKILL);
-    } else if (launch->is_kept) {
+    } else if (launch->has_subreaper) {
         kill(launch->pid, SIGTERM);
     } else {
         check_group_kill(launch->group, 0);
@@ -73,9 +73,9 @@ void launch_kill(const struct launch *launch)
     }
 }
 
-void launch_break_off(const struct launch *launch)
+void launch_abort_check(const struct launch *launch)
 {
-    if (launch->group < 0 || launch_is_under_way(launch))
+    if (launch->group < 0 || launch_is_in_progress(launch))
         launch_kill(launch);
     else
         check_group_kill(launch->group, launch->pid);

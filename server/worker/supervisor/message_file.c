@@ -30,12 +30,12 @@ static int read_file(const char *path, const char *name, struct buffer *out)
     return r == -EFBIG ? MESSAGE_FILE_DAMAGED : err_up(r);
 }
 
-int message_file_read(const char *folder, const char *name, const ProtobufCMessageDescriptor *type,
+int message_file_read(const char *dir, const char *name, const ProtobufCMessageDescriptor *type,
                       ProtobufCMessage **out)
 {
     scope(buffer_fini) struct buffer bytes = {0};
     ProtobufCMessage *message;
-    int r = read_file(folder, name, &bytes);
+    int r = read_file(dir, name, &bytes);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;
@@ -59,30 +59,29 @@ static int write_message(int fd, const ProtobufCMessage *message)
     return ftruncate(fd, (off_t)bytes.len) < 0 ? err_new(-errno) : 0;
 }
 
-/* Swap the two files. A rename onto an existing file makes ext4 write the new one to disk at once,
- * and the caller waits for that on a busy disk; an exchange does not. False: `file` does not exist
- * yet. */
-static bool change_places(const char *draft, const char *file)
+/* Swap the two files. A rename onto an existing file makes ext4 flush the new one immediately,
+ * which blocks on a busy disk; an exchange does not. Returns false if `file` does not exist yet. */
+static bool exchange_files(const char *temp_path, const char *file)
 {
-    return renameat2(AT_FDCWD, draft, AT_FDCWD, file, RENAME_EXCHANGE) == 0;
+    return renameat2(AT_FDCWD, temp_path, AT_FDCWD, file, RENAME_EXCHANGE) == 0;
 }
 
-int message_file_write(const char *folder, const char *name, const ProtobufCMessage *message)
+int message_file_write(const char *dir, const char *name, const ProtobufCMessage *message)
 {
-    scope(text_free) char *file = mem_format("%s/%s", folder, name);
-    scope(text_free) char *draft = mem_format("%s/.%s.%d", folder, name, (int)getpid());
-    scope(file_close) int fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    scope(text_free) char *file = mem_format("%s/%s", dir, name);
+    scope(text_free) char *temp_path = mem_format("%s/.%s.%d", dir, name, (int)getpid());
+    scope(file_close) int fd = open(temp_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     int r = fd < 0 ? err_new(-errno) : write_message(fd, message);
 
-    if (r == 0 && !change_places(draft, file))
-        return rename(draft, file) < 0 ? err_new(-errno) : 0;
-    unlink(draft);
+    if (r == 0 && !exchange_files(temp_path, file))
+        return rename(temp_path, file) < 0 ? err_new(-errno) : 0;
+    unlink(temp_path);
     return err_up(r);
 }
 
-/* ---- with space in reserve */
+/* ---- writing to reserved space */
 
-static void keep_reserve(const char *reserve)
+static void ensure_reserve(const char *reserve)
 {
     scope(file_close) int fd = -1;
 
@@ -93,7 +92,8 @@ static void keep_reserve(const char *reserve)
         unlink(reserve);
 }
 
-/* The reserve holds the message before last. A reader that still has it open holds a lock on it. */
+/* The reserve file may hold an earlier message. A reader that still has it open holds a lock on
+ * it. */
 static int write_reserve(const char *reserve, const char *file, const ProtobufCMessage *message)
 {
     scope(file_close) int fd = open(reserve, O_WRONLY | O_CLOEXEC);
@@ -104,16 +104,16 @@ static int write_reserve(const char *reserve, const char *file, const ProtobufCM
     r = write_message(fd, message);
     if (r < 0)
         return err_up(r);
-    return change_places(reserve, file) ? 0 : err_new(-errno);
+    return exchange_files(reserve, file) ? 0 : err_new(-errno);
 }
 
-int message_file_update(const char *folder, const char *name, const ProtobufCMessage *message)
+int message_file_update(const char *dir, const char *name, const ProtobufCMessage *message)
 {
-    scope(text_free) char *file = mem_format("%s/%s", folder, name);
-    scope(text_free) char *reserve = mem_format("%s/.%s.reserve", folder, name);
-    int r = message_file_write(folder, name, message);
+    scope(text_free) char *file = mem_format("%s/%s", dir, name);
+    scope(text_free) char *reserve = mem_format("%s/.%s.reserve", dir, name);
+    int r = message_file_write(dir, name, message);
 
     if (r == 0)
-        keep_reserve(reserve);
+        ensure_reserve(reserve);
     return r == -ENOSPC || r == -EDQUOT ? err_up(write_reserve(reserve, file, message)) : err_up(r);
 }

@@ -12,19 +12,19 @@
 
 enum { FILE_BYTES = 512 };
 
-/* cgroup v1: have the kernel signal an eventfd at each event of this file. */
+/* cgroup v1: make the kernel signal an eventfd on each event of this file. */
 static int register_event(const char *path, int events)
 {
     scope(text_free) char *control =
         mem_format("/sys/fs/cgroup/memory%s/cgroup.event_control", path);
     scope(file_close) int fd = open(control, O_WRONLY | O_CLOEXEC);
-    int rings = fd < 0 ? -1 : eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int event_fd = fd < 0 ? -1 : eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 
-    if (rings >= 0 && dprintf(fd, "%d %d", rings, events) < 0) {
-        close(rings);
+    if (event_fd >= 0 && dprintf(fd, "%d %d", event_fd, events) < 0) {
+        close(event_fd);
         return -1;
     }
-    return rings;
+    return event_fd;
 }
 
 static uint64_t read_kills(const struct oom_watch *watch)
@@ -40,12 +40,12 @@ static uint64_t read_kills(const struct oom_watch *watch)
 
 void oom_watch_open(struct oom_watch *watch, const char *path)
 {
-    scope(text_free) char *alone = mem_format("/sys/fs/cgroup%s/memory.events", path);
-    scope(text_free) char *beside = mem_format("/sys/fs/cgroup/memory%s/memory.oom_control", path);
+    scope(text_free) char *v2_path = mem_format("/sys/fs/cgroup%s/memory.events", path);
+    scope(text_free) char *v1_path = mem_format("/sys/fs/cgroup/memory%s/memory.oom_control", path);
 
-    watch->fd = watch->events = open(alone, O_RDONLY | O_CLOEXEC);
+    watch->fd = watch->events = open(v2_path, O_RDONLY | O_CLOEXEC);
     if (watch->events < 0) {
-        watch->events = open(beside, O_RDONLY | O_CLOEXEC);
+        watch->events = open(v1_path, O_RDONLY | O_CLOEXEC);
         watch->fd = watch->events < 0 ? -1 : register_event(path, watch->events);
     }
     watch->kills = watch->fd < 0 ? 0 : read_kills(watch);
@@ -59,19 +59,19 @@ void oom_watch_close(struct oom_watch *watch)
     watch->fd = watch->events = -1;
 }
 
-/* A v2 file is always readable: POLLPRI tells of a change. */
+/* A v2 file is always readable, and POLLPRI signals a change. */
 struct pollfd oom_watch_poll(const struct oom_watch *watch)
 {
     return (struct pollfd){.fd = watch->fd,
                            .events = watch->fd == watch->events ? POLLPRI : POLLIN};
 }
 
-bool oom_watch_rings(struct oom_watch *watch)
+bool oom_watch_has_event(struct oom_watch *watch)
 {
-    struct pollfd waiting = oom_watch_poll(watch);
+    struct pollfd poll_fd = oom_watch_poll(watch);
     uint64_t count;
 
-    if (watch->fd < 0 || poll(&waiting, 1, 0) != 1 || !(waiting.revents & waiting.events))
+    if (watch->fd < 0 || poll(&poll_fd, 1, 0) != 1 || !(poll_fd.revents & poll_fd.events))
         return false;
     if (watch->fd != watch->events)
         return read(watch->fd, &count, sizeof count) == sizeof count;

@@ -1,6 +1,6 @@
 /*
- * Watches a container's control group for OOM kills. A container may live on when the kernel has
- * killed one of its processes, and nothing else would tell.
+ * Watches a container's control group for OOM kills. A container may survive when the kernel kills
+ * one of its processes, and nothing else would report that.
  */
 #pragma once
 
@@ -9,20 +9,20 @@
 #include <stdint.h>
 
 struct oom_watch {
-    int fd;         /* To poll; -1: the machine offers none. */
+    int fd;         /* Descriptor to poll; -1: the host provides none. */
     int events;     /* The file that holds the count. */
-    uint64_t kills; /* The count when it was read last. */
+    uint64_t kills; /* The count at the last read. */
 };
 
-/* path: the control group, below the mount points. */
+/* `path` is the control group's path below the mount points. */
 void oom_watch_open(struct oom_watch *watch, const char *path);
 void oom_watch_close(struct oom_watch *watch);
 
-/* The event to poll for. */
+/* Return the event to poll for. */
 struct pollfd oom_watch_poll(const struct oom_watch *watch);
 
-/* Whether there was an event since the last call. The kernel's count may follow a moment later. */
-bool oom_watch_rings(struct oom_watch *watch);
+/* Return whether there was an event since the last call. The kernel's count may lag slightly. */
+bool oom_watch_has_event(struct oom_watch *watch);
 
 /* Whether the kernel's count has grown since the last call. */
 bool oom_watch_has_killed(struct oom_watch *watch);

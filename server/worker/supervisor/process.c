@@ -29,22 +29,22 @@ int process_start_time(pid_t pid, uint64_t *out)
 int process_open(pid_t pid, uint64_t start_time, int *out_fd)
 {
     scope(file_close) int fd = pidfd_open(pid, 0);
-    uint64_t now;
+    uint64_t actual_start_time;
     int r;
 
     if (fd < 0)
         return err_new(-errno);
-    r = process_start_time(pid, &now);
+    r = process_start_time(pid, &actual_start_time);
     if (r < 0)
         return err_up(r);
-    if (now != start_time)
+    if (actual_start_time != start_time)
         return err_new(-ESRCH);
     *out_fd = fd;
     fd = -1;
     return 0;
 }
 
-/* ---- by environment */
+/* ---- killing by environment marker */
 
 static bool is_marked(pid_t pid, const char *marker)
 {
@@ -57,31 +57,31 @@ static bool is_marked(pid_t pid, const char *marker)
     return false;
 }
 
-struct hunt {
+struct kill_scan {
     const char *marker;
     size_t killed;
 };
 
 static void kill_if_marked(void *context, pid_t pid)
 {
-    struct hunt *hunt = context;
+    struct kill_scan *kill_scan = context;
     scope(file_close) int fd = -1;
 
-    if (pid == getpid() || !is_marked(pid, hunt->marker))
+    if (pid == getpid() || !is_marked(pid, kill_scan->marker))
         return;
     fd = pidfd_open(pid, 0);
-    if (fd < 0 || !is_marked(pid, hunt->marker)) /* Again, as the pid may have been reused. */
+    if (fd < 0 || !is_marked(pid, kill_scan->marker)) /* Check again, in case the pid was reused. */
         return;
     if (pidfd_send_signal(fd, SIGKILL, NULL, 0) == 0)
-        hunt->killed++;
+        kill_scan->killed++;
 }
 
 size_t process_kill_marked(const char *marker)
 {
-    struct hunt hunt = {.marker = marker};
+    struct kill_scan kill_scan = {.marker = marker};
 
-    procfs_each(kill_if_marked, &hunt);
-    return hunt.killed;
+    procfs_each(kill_if_marked, &kill_scan);
+    return kill_scan.killed;
 }
 
 /* ---- descendants */
@@ -92,11 +92,11 @@ static void kill_if_ours(void *context, pid_t pid)
 
     (void)context;
     if (procfs_read_stat(pid, &stat) == 0 && stat.parent == getpid())
-        kill(pid, SIGKILL); /* Safe by pid: our child stays a zombie until we reap it. */
+        kill(pid, SIGKILL); /* The pid is safe to use: a child stays a zombie until it is reaped. */
 }
 
-/* Read our children from the kernel's list instead of searching all of /proc. The list may miss a
- * child while another one ends; that one is then there to be reaped, and the caller repeats. */
+/* Read the children from the kernel's list instead of searching all of /proc. The list may miss a
+ * child while another one exits; that one can then be reaped, and the caller repeats. */
 static void kill_children(void)
 {
     scope(file_fclose) FILE *file = fopen("/proc/thread-self/children", "re");

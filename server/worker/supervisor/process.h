@@ -1,9 +1,9 @@
 /*
- * Identifies and signals processes that are not our children.
+ * Identifies and signals processes that are not children of this one.
  *
- * A pid may be reused once its process is gone. So a process is known by its pid and its start
- * time, and signalled through a pidfd alone. The pidfd is opened before the start time is checked:
- * what the check saw is then what the signal reaches.
+ * A pid may be reused once its process has exited. So a process is identified by its pid and start
+ * time, and is only signalled through a pidfd. The pidfd is opened before the start time is
+ * checked, so the signal reaches the process that the check saw.
  */
 #pragma once
 
@@ -11,17 +11,16 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* When the process started, in clock ticks since boot. -ESRCH: there is none. */
+/* Get the process's start time, in clock ticks since boot. Returns -ESRCH if it does not exist. */
 int process_start_time(pid_t pid, uint64_t *out);
 
-/* Open a pidfd of the process that has this pid and start time. Gives *out_fd, close-on-exec.
- * -ESRCH: it is gone. */
+/* Open a close-on-exec pidfd for the process with this pid and start time. The caller closes
+ * *out_fd. Returns -ESRCH if the process has exited. */
 int process_open(pid_t pid, uint64_t start_time, int *out_fd);
 
-/* SIGKILL to all processes but our own that were started with this NAME=VALUE in their environment.
- * Returns how many there were; call it until that is 0. */
+/* Send SIGKILL to all other processes that were started with this NAME=VALUE in their environment.
+ * Returns their number; repeat until it is 0. */
 size_t process_kill_marked(const char *marker);
 
-/* SIGKILL to all descendants until none is left. Call in a subreaper: descendants whose parent ends
- * become its children. */
+/* Kill descendants until none is left. Call in a subreaper, which inherits orphaned descendants. */
 void process_kill_descendants(void);

@@ -3,6 +3,6 @@
  */
 #pragma once
 
-/* Open a path as a program sees it that has `root` for its root directory: symbolic links, absolute
- * ones too, stay within it. Returns a descriptor, close-on-exec, or -errno. */
+/* Open a path as if `root` were the root directory: symlinks, even absolute ones, stay within it.
+ * Returns a close-on-exec descriptor or -errno. */
 int root_open(const char *root, const char *path, int flags);

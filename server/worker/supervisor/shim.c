@@ -31,13 +31,13 @@
 #include "storage/files/file.h"
 
 enum {
-    POKE_AGAIN_MS = 100, /* Retry: the agent's socket was full. */
-    FULL_AGAIN_MS = 500, /* Retry: the disk was full. */
-    FULL_PATIENCE = 20,  /* Retries on a full disk when the task is over. */
-    REST_MS = 2000,      /* Idle time before memory is dropped. */
-    SETTLE_MS = 200,     /* Idle time after a start or a check, which use much. */
-    BUSY_MS = 60000,     /* Drop memory this often even if never idle. */
-    EXIT_UNREACHED = 3,  /* Of the child that prepares: a file system was not reached. */
+    NOTIFY_RETRY_MS = 100,    /* Retry delay when the agent's socket is full. */
+    DISK_FULL_RETRY_MS = 500, /* Retry delay when the disk is full. */
+    DISK_FULL_RETRIES = 20,   /* Attempts to write the final state on a full disk. */
+    IDLE_MS = 2000,           /* Idle time before memory is dropped. */
+    IDLE_AFTER_WORK_MS = 200, /* The same after a start or a check, which use much memory. */
+    BUSY_MS = 60000,          /* Drop memory this often even if never idle. */
+    EXIT_UNREACHABLE = 3, /* Exit status of the preparing child: a file system was unreachable. */
 };
 
 struct shim {
@@ -45,71 +45,72 @@ struct shim {
     const struct footprint *footprint; /* Borrowed. */
     int signals;
     int socket;
-    pid_t preparing;   /* Pid that runs task_up(); 0: none. */
-    bool is_known;     /* The task's state is on disk. */
-    bool is_unreached; /* A file system is, so nothing else was prepared or started. */
-    bool news_wait;
-    bool poke_waits;
+    pid_t preparing;        /* Pid that runs task_up(); 0: none. */
+    bool is_state_written;  /* The task's state is on disk. */
+    bool is_fs_unreachable; /* A file system is unreachable, so nothing else was prepared or
+                               started. */
+    bool write_pending;
+    bool notify_pending;
     bool has_grown;        /* More memory was used than logs need. */
     uint64_t shrink_by_ms; /* When to drop memory if never idle, clock_steady_ms(). */
 };
 
-/* ---- telling */
+/* ---- notifying the agent */
 
-/* Tell the agent that the task's state changed. The path is relative to DIR/tasks/ID, since a
- * socket's path has at most 107 bytes. */
-static void poke(struct shim *shim)
+/* Notify the agent that the task's state changed. The path is relative to DIR/tasks/ID, because a
+ * socket path is limited to 107 bytes. */
+static void notify_agent(struct shim *shim)
 {
     static const struct sockaddr_un agent = {.sun_family = AF_UNIX, .sun_path = "../../agent.sock"};
     const char *id = shim_task_state(shim->task)->report->task_id;
     ssize_t n = sendto(shim->socket, id, strlen(id), MSG_DONTWAIT | MSG_NOSIGNAL,
                        (const struct sockaddr *)&agent, sizeof agent);
 
-    shim->poke_waits =
-        n < 0 && (errno == EAGAIN || errno == ENOBUFS); /* Other errors: no agent runs. */
+    /* Other errors mean that no agent is running. */
+    shim->notify_pending = n < 0 && (errno == EAGAIN || errno == ENOBUFS);
 }
 
-static bool is_full(int r)
+static bool is_disk_full(int r)
 {
     return r == -ENOSPC || r == -EDQUOT;
 }
 
-/* Write the state if it changed, and poke the agent. An agent that starts reads the state files
- * first, so a poke may be lost but a state may not. On a full disk a task that the agent knows runs
- * on, and the state is written later. */
-static int tell(struct shim *shim)
+/* Write the state if it changed, and notify the agent. A starting agent reads the state files
+ * first, so a notification may be lost but a state may not. On a full disk, a task that the agent
+ * knows keeps running, and the state is written later. */
+static int publish_state(struct shim *shim)
 {
-    shim->news_wait |= shim_task_has_news(shim->task);
-    if (shim->news_wait) {
+    shim->write_pending |= shim_task_has_changed(shim->task);
+    if (shim->write_pending) {
         int r = task_dir_write_state(".", shim_task_state(shim->task));
 
         if (r < 0)
-            return shim->is_known && is_full(r) ? 0 : err_up(r);
-        shim->news_wait = false;
-        shim->poke_waits = shim->is_known = true;
+            return shim->is_state_written && is_disk_full(r) ? 0 : err_up(r);
+        shim->write_pending = false;
+        shim->notify_pending = shim->is_state_written = true;
     }
-    if (shim->poke_waits)
-        poke(shim);
+    if (shim->notify_pending)
+        notify_agent(shim);
     return 0;
 }
 
-/* Write the final state. Gives up after a while: the agent reports the task STOPPED when we are
- * gone. */
-static int tell_end(struct shim *shim)
+/* Write the final state. Gives up after a while, because the agent reports the task STOPPED anyway
+ * once the supervisor has exited. */
+static int publish_final_state(struct shim *shim)
 {
-    int r = tell(shim);
+    int r = publish_state(shim);
 
-    for (int i = 0; i < FULL_PATIENCE && r == 0 && shim->news_wait; i++) {
-        poll(NULL, 0, FULL_AGAIN_MS);
-        r = tell(shim);
+    for (int i = 0; i < DISK_FULL_RETRIES && r == 0 && shim->write_pending; i++) {
+        poll(NULL, 0, DISK_FULL_RETRY_MS);
+        r = publish_state(shim);
     }
     return err_up(r);
 }
 
-/* Milliseconds until tell() has to try again; -1: it need not. */
-static int again_ms(const struct shim *shim)
+/* Return the milliseconds until publish_state() must retry, or -1 for never. */
+static int retry_delay_ms(const struct shim *shim)
 {
-    return shim->news_wait ? FULL_AGAIN_MS : shim->poke_waits ? POKE_AGAIN_MS : -1;
+    return shim->write_pending ? DISK_FULL_RETRY_MS : shim->notify_pending ? NOTIFY_RETRY_MS : -1;
 }
 
 /* ---- children */
@@ -120,7 +121,8 @@ static bool has_ended(idtype_t type, pid_t pid, siginfo_t *out)
     return waitid(type, (id_t)pid, out, WEXITED | WNOHANG | WNOWAIT) == 0 && out->si_pid != 0;
 }
 
-/* A child that has ended and may be reaped; it stays a zombie. False: there is none. */
+/* Find an exited child that may be reaped, and leave it a zombie. Returns false if there is
+ * none. */
 static bool next_ended(const struct shim *shim, siginfo_t *out)
 {
     pid_t children[SHIM_TASK_CHILDREN];
@@ -141,7 +143,8 @@ static void reap(struct shim *shim)
 
         if (pid == shim->preparing) {
             shim->preparing = 0;
-            shim->is_unreached = info.si_code == CLD_EXITED && info.si_status == EXIT_UNREACHED;
+            shim->is_fs_unreachable =
+                info.si_code == CLD_EXITED && info.si_status == EXIT_UNREACHABLE;
             shim_task_prepared(shim->task);
         }
         shim_task_exited(shim->task, pid,
@@ -161,9 +164,9 @@ static void remove_cgroups(const char *id, size_t count, char **dirs)
     }
 }
 
-/* ---- the life of a task */
+/* ---- task lifecycle */
 
-static void hear_signals(struct shim *shim)
+static void handle_signals(struct shim *shim)
 {
     struct signalfd_siginfo info;
 
@@ -171,52 +174,52 @@ static void hear_signals(struct shim *shim)
         if (info.ssi_signo == SIGTERM)
             shim_task_stop(shim->task);
         else if (info.ssi_signo == NETWORK_PUBLIC_SIGNAL)
-            shim_task_look_at_public(shim->task);
+            shim_task_refresh_public(shim->task);
     reap(shim);
 }
 
-static int shorter(int a_ms, int b_ms)
+static int min_timeout(int a_ms, int b_ms)
 {
     return a_ms < 0 ? b_ms : b_ms < 0 || a_ms < b_ms ? a_ms : b_ms;
 }
 
-/* Poll, and drop memory that is not needed any more once nothing has happened for a while. */
-static void await(struct shim *shim, struct pollfd *waiting, size_t count, int timeout_ms)
+/* Poll, and drop unneeded memory once nothing has happened for a while. */
+static void wait_for_events(struct shim *shim, struct pollfd *fds, size_t count, int timeout_ms)
 {
-    int rest_ms = clock_steady_ms() >= shim->shrink_by_ms ? 0
-                  : shim->has_grown                       ? SETTLE_MS
-                                                          : REST_MS;
+    int idle_ms = clock_steady_ms() >= shim->shrink_by_ms ? 0
+                  : shim->has_grown                       ? IDLE_AFTER_WORK_MS
+                                                          : IDLE_MS;
 
-    if (timeout_ms >= 0 && timeout_ms <= rest_ms) {
-        poll(waiting, count, timeout_ms);
+    if (timeout_ms >= 0 && timeout_ms <= idle_ms) {
+        poll(fds, count, timeout_ms);
         return;
     }
-    if (rest_ms && poll(waiting, count, rest_ms) != 0)
+    if (idle_ms && poll(fds, count, idle_ms) != 0)
         return;
     shim->shrink_by_ms = clock_steady_ms() + BUSY_MS;
     shim->has_grown = false;
-    footprint_poll(shim->footprint, waiting, count, timeout_ms < 0 ? -1 : timeout_ms - rest_ms);
+    footprint_poll(shim->footprint, fds, count, timeout_ms < 0 ? -1 : timeout_ms - idle_ms);
 }
 
 static int supervise(struct shim *shim)
 {
-    int r = tell(shim); /* From here on the agent knows that the task is supervised. */
+    int r = publish_state(shim); /* From here on the agent knows that the task is supervised. */
 
-    while (r == 0 && !shim_task_is_over(shim->task)) {
-        struct pollfd waiting[1 + SHIM_TASK_POLLS] = {{.fd = shim->signals, .events = POLLIN}};
+    while (r == 0 && !shim_task_is_finished(shim->task)) {
+        struct pollfd fds[1 + SHIM_TASK_POLLS] = {{.fd = shim->signals, .events = POLLIN}};
         size_t count = 1;
         int timeout_ms;
 
         if (!shim->preparing)
-            shim_task_move(shim->task);
+            shim_task_advance(shim->task);
         timeout_ms = shim_task_tick(shim->task);
-        r = tell(shim);
-        if (r < 0 || shim_task_is_over(shim->task))
+        r = publish_state(shim);
+        if (r < 0 || shim_task_is_finished(shim->task))
             break;
-        count += shim_task_poll(shim->task, waiting + 1);
-        await(shim, waiting, count, shorter(timeout_ms, again_ms(shim)));
-        shim_task_take_logs(shim->task);
-        hear_signals(shim);
+        count += shim_task_poll(shim->task, fds + 1);
+        wait_for_events(shim, fds, count, min_timeout(timeout_ms, retry_delay_ms(shim)));
+        shim_task_read_logs(shim->task);
+        handle_signals(shim);
     }
     return err_up(r);
 }
@@ -234,30 +237,31 @@ static int open_signals(void)
 }
 
 /* Write an error to shim.log. Returns r. */
-static int tell_failure(const char *what, int r)
+static int log_failure(const char *what, int r)
 {
     if (r < 0)
         fprintf(stderr, "%s: %s (%s)\n", what, strerror(-r), err_trace());
     return r;
 }
 
-/* In the child that prepares. Returns its exit code. */
-static int prepare_here(const Supervise__Spec *spec)
+/* Runs in the preparing child. Returns its exit code. */
+static int prepare_in_child(const Supervise__Spec *spec)
 {
     Supervise__Prepared prepared = SUPERVISE__PREPARED__INIT;
-    scope(text_free) char *why = file_systems_reach(spec);
+    scope(text_free) char *error = file_systems_probe(spec);
     scope(text_free) char *problem = NULL;
 
-    if (!why)
-        return tell_failure("task up", *spec->runtime ? task_up(spec) : directories_up(spec)) < 0;
-    prepared.problem = problem = mem_format("ResourceInitializationError: %s", why);
-    tell_failure("task up", task_dir_write_prepared(".", &prepared));
-    return EXIT_UNREACHED;
+    if (!error)
+        return log_failure("task up", *spec->runtime ? task_up(spec) : directories_prepare(spec)) <
+               0;
+    prepared.problem = problem = mem_format("ResourceInitializationError: %s", error);
+    log_failure("task up", task_dir_write_prepared(".", &prepared));
+    return EXIT_UNREACHABLE;
 }
 
-/* Prepare images, networks and volumes in a child, since that may take long and a stop must be
- * heard meanwhile. The child does not exec: that would cost half of what starting a container
- * takes. */
+/* Prepare images, networks and volumes in a child, because that may take long and a stop must be
+ * handled meanwhile. The child does not exec, which would cost half as much as starting a
+ * container. */
 static int prepare(struct shim *shim, const Supervise__Spec *spec)
 {
     pid_t shim_pid = getpid();
@@ -269,32 +273,33 @@ static int prepare(struct shim *shim, const Supervise__Spec *spec)
         return err_new(-errno);
     if (shim->preparing == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        _exit(getppid() != shim_pid ? 1 : prepare_here(spec));
+        _exit(getppid() != shim_pid ? 1 : prepare_in_child(spec));
     }
     return 0;
 }
 
-/* Kill what is left of the task before it counts as ended: it might still write. */
+/* Kill what is left of the task before it counts as stopped, because it might still write. */
 static void clean_up(const Supervise__Spec *spec, const char *dir)
 {
     while (*spec->runtime && task_kill(spec) == -EBUSY)
         continue;
     if (*spec->runtime)
-        tell_failure("end", task_end(spec, dir));
+        log_failure("end", task_end(spec, dir));
     else
         remove_cgroups(spec->task_id, spec->n_cgroups, spec->cgroups);
 }
 
-/* Run the task to its end. Takes spec. The task does not run if its first state cannot be
- * written. */
+/* Run the task to completion. Takes ownership of `spec`. The task does not run if its first state
+ * cannot be written. */
 static int run(Supervise__Spec *spec, const struct footprint *footprint)
 {
     scope(shim_task_free) struct shim_task *task = shim_task_new(spec);
-    scope(text_free) char *dir = realpath("../..", NULL); /* While the directory exists. */
+    /* Resolve it while the directory exists. */
+    scope(text_free) char *dir = realpath("../..", NULL);
     struct shim shim = {.task = task,
                         .footprint = footprint,
                         .has_grown = true,
-                        .shrink_by_ms = clock_steady_ms() + REST_MS};
+                        .shrink_by_ms = clock_steady_ms() + IDLE_MS};
     int r;
 
     shim.socket = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -304,16 +309,17 @@ static int run(Supervise__Spec *spec, const struct footprint *footprint)
     r = prepare(&shim, spec);
     if (r == 0)
         r = supervise(&shim);
-    if (!shim.is_unreached) /* What waits for the file system was killed, and may not end. */
-        process_kill_descendants(); /* All that the containers left running. */
-    shim_task_take_logs(task);
+    /* The process blocked on the file system was killed, and may never exit. */
+    if (!shim.is_fs_unreachable)
+        process_kill_descendants(); /* Kill everything that the containers left running. */
+    shim_task_read_logs(task);
     clean_up(spec, dir);
     if (r == 0) {
         shim_task_end(task);
-        r = tell_end(&shim);
+        r = publish_final_state(&shim);
     }
     if (*spec->runtime)
-        tell_failure("remove", task_remove(spec, dir));
+        log_failure("remove", task_remove(spec, dir));
     return err_up(r);
 }
 
@@ -326,7 +332,7 @@ static int supervise_here(const struct footprint *footprint)
 
     r = task_dir_lock(".", &lock);
     if (r != 0)
-        return r < 0 ? err_up(r) : 0; /* Locked: another supervisor is at work. */
+        return r < 0 ? err_up(r) : 0; /* Another supervisor holds the lock. */
     r = task_dir_read_state(".", &state);
     if (r == 0) { /* A task runs only once. */
         supervise__state__free_unpacked(state, NULL);
@@ -342,20 +348,20 @@ static int supervise_here(const struct footprint *footprint)
     return err_up(run(spec, footprint));
 }
 
-/* Write errors to shim.log, and drop the fork server's standard files. */
+/* Redirect errors to shim.log, and drop the fork server's standard streams. */
 static void set_files(void)
 {
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    int said = open("shim.log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
+    int log_fd = open("shim.log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
 
     dup2(null, STDIN_FILENO);
-    dup2(said < 0 ? null : said, STDERR_FILENO);
+    dup2(log_fd < 0 ? null : log_fd, STDERR_FILENO);
     file_close(null);
-    file_close(said);
+    file_close(log_fd);
 }
 
-/* OpenSSL needs a millisecond and some memory for its first digest. The fork server does that once,
- * for all supervisors: they find images by their digests. */
+/* OpenSSL needs a millisecond and some memory for its first digest. The fork server pays that once
+ * for all supervisors, which look up images by digest. */
 static void warm_up(void)
 {
     unsigned char digest[SHA256_DIGEST_LENGTH];

@@ -27,7 +27,7 @@ enum {
     CONTAINER_OPEN_FILES = 65535, /* ECS's default. */
 };
 
-/* A process to start. Borrows all. */
+/* A process to start. All pointers are borrowed. */
 struct start {
     const Supervise__Spec *spec;
     const Supervise__Container *container;
@@ -38,11 +38,11 @@ struct start {
     pid_t shim;
     bool is_grouped; /* Already in the container's control group. */
     bool runtime;    /* It is the OCI runtime, not the container's program. */
-    bool is_first;   /* It is the container's main process, or creates that. */
-    int group;       /* For an OCI runtime: descriptor of its control group; -1: ours. */
+    bool is_first;   /* It is the container's main process, or creates it. */
+    int group;       /* For an OCI runtime, a descriptor of its cgroup; -1: the supervisor's. */
 };
 
-/* Steps of the child between fork and exec. Each returns NULL, or the word for what failed, with
+/* Steps in the child between fork and exec. Each returns NULL, or the name of the failed step with
  * errno set. */
 
 static const char *set_signals(void)
@@ -55,8 +55,8 @@ static const char *set_signals(void)
     return sigprocmask(SIG_SETMASK, &none, NULL) < 0 ? "signals" : NULL;
 }
 
-/* Give the file to the container's user, who may then open /dev/stdout. */
-static int give_file(int fd, const Supervise__Container *container)
+/* Chown the file to the container's user, so that it can open /dev/stdout. */
+static int chown_stream(int fd, const Supervise__Container *container)
 {
     const Supervise__User *user = container->user;
     const Supervise__Users *own = container->users;
@@ -74,13 +74,13 @@ static const char *set_files(const struct start *start)
         return "input";
     for (int i = 0; i < 2; i++) {
         if (dup2(start->output[i], STDOUT_FILENO + i) < 0 ||
-            give_file(STDOUT_FILENO + i, start->container) < 0)
+            chown_stream(STDOUT_FILENO + i, start->container) < 0)
             return "output";
     }
     return NULL;
 }
 
-/* Returns a whole reason with errno 0 if the hard limit is above what this process may set. */
+/* Returns a complete message with errno 0 if the hard limit is above what this process may set. */
 static const char *set_limit(int resource, rlim_t soft, rlim_t hard)
 {
     struct rlimit own, value = {.rlim_cur = soft, .rlim_max = hard};
@@ -90,10 +90,9 @@ static const char *set_limit(int resource, rlim_t soft, rlim_t hard)
         return NULL;
     if (errno != EPERM || getrlimit((__rlimit_resource_t)resource, &own) < 0)
         return "ulimits";
-    reason =
-        mem_format("ulimits: the hardLimit of %s is above %llu, which is the worker's own, and "
-                   "the kernel does not grant that",
-                   spec_ulimit_name(resource), (unsigned long long)own.rlim_max);
+    reason = mem_format("ulimits: the hardLimit of %s is above the worker's own limit of %llu, "
+                        "which the kernel does not allow",
+                        spec_ulimit_name(resource), (unsigned long long)own.rlim_max);
     return errno = 0, reason;
 }
 
@@ -118,12 +117,12 @@ static const char *raise_limits(const Supervise__Container *container)
     descriptors_set(CONTAINER_OPEN_FILES);
     for (size_t i = 0; i < container->n_limits && !failed; i++) {
         const Supervise__Limit *limit = container->limits[i];
-        struct rlimit now;
+        struct rlimit current;
 
-        if (getrlimit((__rlimit_resource_t)limit->resource, &now) < 0)
+        if (getrlimit((__rlimit_resource_t)limit->resource, &current) < 0)
             return "ulimits";
-        if (now.rlim_max < limit->hard)
-            failed = set_limit((int)limit->resource, now.rlim_cur, limit->hard);
+        if (current.rlim_max < limit->hard)
+            failed = set_limit((int)limit->resource, current.rlim_cur, limit->hard);
     }
     return failed;
 }
@@ -151,8 +150,9 @@ static const char *set_user(const Supervise__User *user)
     return NULL;
 }
 
-/* Call after set_user(), which would clear it: the process dies with the supervisor. */
-static const char *set_death(pid_t shim)
+/* Make the process die with the supervisor. Call after set_user(), which would clear the
+ * setting. */
+static const char *set_death_signal(pid_t shim)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
         return "death signal";
@@ -161,8 +161,8 @@ static const char *set_death(pid_t shim)
     return NULL;
 }
 
-static const char *set_surroundings(const Supervise__Spec *spec,
-                                    const Supervise__Container *container, bool is_grouped)
+static const char *set_process_context(const Supervise__Spec *spec,
+                                       const Supervise__Container *container, bool is_grouped)
 {
     const char *failed = is_grouped ? NULL : set_cgroups(spec);
 
@@ -173,21 +173,22 @@ static const char *set_surroundings(const Supervise__Spec *spec,
 
 static const char *prepare(const struct start *start)
 {
-    bool leads = start->container->terminal && start->is_first && !start->runtime;
-    const char *failed = (leads ? setsid() : setpgid(0, 0)) < 0 ? "process group" : set_signals();
+    bool is_session_leader = start->container->terminal && start->is_first && !start->runtime;
+    const char *failed =
+        (is_session_leader ? setsid() : setpgid(0, 0)) < 0 ? "process group" : set_signals();
 
     if (!failed)
         failed = set_files(start);
-    if (!failed && leads && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
+    if (!failed && is_session_leader && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
         failed = "terminal";
     if (!failed && !start->runtime)
-        failed = set_surroundings(start->spec, start->container, start->is_grouped);
+        failed = set_process_context(start->spec, start->container, start->is_grouped);
     if (!failed)
-        failed = set_death(start->shim);
+        failed = set_death_signal(start->shim);
     return failed;
 }
 
-static _Noreturn void give_up(int error_fd, const char *what, const char *subject)
+static _Noreturn void exit_with_error(int error_fd, const char *what, const char *subject)
 {
     if (errno)
         dprintf(error_fd, "%s%s%s: %s", what, *subject ? " " : "", subject, strerror(errno));
@@ -196,8 +197,8 @@ static _Noreturn void give_up(int error_fd, const char *what, const char *subjec
     _exit(EXIT_NOT_STARTED);
 }
 
-/* A NULL-terminated copy with room for one more string. */
-static char **terminated(char **strings, size_t count)
+/* Return a NULL-terminated copy with space for one more string. */
+static char **null_terminated(char **strings, size_t count)
 {
     char **list = mem_new_array(char *, count + 2);
 
@@ -206,15 +207,15 @@ static char **terminated(char **strings, size_t count)
     return list;
 }
 
-/* Why a child could not execute its program; errno is set, too. */
-struct obstacle {
+/* Why a child could not execute its program. errno is set too. */
+struct exec_error {
     const char *what, *subject;
 };
 
-/* Execute the OCI runtime. The marker in its environment finds its processes if the supervisor is
- * killed. runc runs from a bind mount of its own program, whose file stays if runc is killed:
- * _LIBCONTAINER_STATEDIR has it made here instead of in /tmp. */
-static struct obstacle become_runtime(const Supervise__Spec *spec,
+/* Execute the OCI runtime. The marker in its environment identifies its processes if the supervisor
+ * is killed. runc runs from a bind mount of its own binary, whose file is left behind if runc is
+ * killed; _LIBCONTAINER_STATEDIR puts that file here instead of in /tmp. */
+static struct exec_error exec_runtime(const Supervise__Spec *spec,
                                       const Supervise__Container *container, char **argv,
                                       bool first)
 {
@@ -225,60 +226,62 @@ static struct obstacle become_runtime(const Supervise__Spec *spec,
     if (!failed)
         failed = bundle_enter(spec, container, argv[0], first);
     if (failed)
-        return (struct obstacle){failed, ""};
+        return (struct exec_error){failed, ""};
     environment[2] = mem_format("_LIBCONTAINER_STATEDIR=%s", get_current_dir_name());
     execve(argv[0], argv, environment);
-    return (struct obstacle){"exec", argv[0]};
+    return (struct exec_error){"exec", argv[0]};
 }
 
-static struct obstacle become_program(const Supervise__Container *container, char **argv,
+static struct exec_error exec_program(const Supervise__Container *container, char **argv,
                                       const char *term)
 {
     size_t count = container->n_environment;
 
     if (chdir(container->directory) < 0)
-        return (struct obstacle){"workingDirectory", container->directory};
-    environ = terminated(container->environment, count); /* execvp() needs PATH, too. */
+        return (struct exec_error){"workingDirectory", container->directory};
+    environ = null_terminated(container->environment, count); /* execvp() needs PATH, too. */
     environ[count] = term ? mem_format("TERM=%s", term) : NULL;
     execvp(argv[0], argv);
-    return (struct obstacle){"exec", argv[0]};
+    return (struct exec_error){"exec", argv[0]};
 }
 
-/* Put a keeper between the supervisor and a plain process's health check (check_keeper.h). */
-static const char *keep_check(struct start *start)
+/* Insert a subreaper between the supervisor and a plain process's health check
+ * (check_subreaper.h). */
+static const char *start_check_subreaper(struct start *start)
 {
     if (start->runtime || start->is_first)
         return NULL;
-    start->shim = check_keeper_begin();
+    start->shim = check_subreaper_start();
     return start->shim < 0 ? "fork" : NULL;
 }
 
 static _Noreturn void child(struct start *start, int error_fd)
 {
-    char **argv = terminated(start->argv, start->argc);
-    const char *failed = keep_check(start);
-    struct obstacle obstacle;
+    char **argv = null_terminated(start->argv, start->argc);
+    const char *failed = start_check_subreaper(start);
+    struct exec_error exec_error;
 
     if (!failed)
         failed = prepare(start);
     if (failed)
-        give_up(error_fd, failed, "");
-    obstacle = start->runtime ? become_runtime(start->spec, start->container, argv, start->is_first)
-                              : become_program(start->container, argv, NULL);
-    give_up(error_fd, obstacle.what, obstacle.subject);
+        exit_with_error(error_fd, failed, "");
+    exec_error = start->runtime ? exec_runtime(start->spec, start->container, argv, start->is_first)
+                                : exec_program(start->container, argv, NULL);
+    exit_with_error(error_fd, exec_error.what, exec_error.subject);
 }
 
-/* Wait for the exec. NULL: it succeeded; otherwise gives the child's text. */
-static char *hear(int error_fd)
+/* Wait for the exec. Returns NULL on success, or the child's error message, which the caller
+ * frees. */
+static char *read_exec_error(int error_fd)
 {
-    scope(buffer_fini) struct buffer said = {0};
+    scope(buffer_fini) struct buffer message = {0};
     ssize_t n;
 
     do {
-        n = read(error_fd, buffer_extend(&said, ERROR_BYTES), ERROR_BYTES);
-        said.len -= ERROR_BYTES - (n > 0 ? (size_t)n : 0);
+        n = read(error_fd, buffer_extend(&message, ERROR_BYTES), ERROR_BYTES);
+        message.len -= ERROR_BYTES - (n > 0 ? (size_t)n : 0);
     } while (n > 0 || (n < 0 && errno == EINTR));
-    return said.len ? mem_string(buffer_text(&said)) : NULL;
+    return message.len ? mem_string(buffer_text(&message)) : NULL;
 }
 
 static pid_t fork_child(struct start *start)
@@ -298,14 +301,14 @@ static pid_t fork_child(struct start *start)
 }
 
 /* Fork the process, without waiting for the exec. */
-static char *begin(struct start *start, struct shim_child *out)
+static char *start_child(struct start *start, struct shim_child *out)
 {
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) < 0)
         return mem_format("pipe: %s", strerror(errno));
     start->shim = getpid();
-    out->said = ends[0];
+    out->error_fd = ends[0];
     out->pid = fork_child(start);
     if (out->pid == 0)
         child(start, ends[1]);
@@ -313,24 +316,24 @@ static char *begin(struct start *start, struct shim_child *out)
     if (out->pid > 0)
         return NULL;
     close(ends[0]);
-    *out = (struct shim_child){.said = -1};
+    *out = (struct shim_child){.error_fd = -1};
     return mem_format("fork: %s", strerror(errno));
 }
 
 char *shim_child_end(struct shim_child *child)
 {
-    char *failed = hear(child->said);
+    char *failed = read_exec_error(child->error_fd);
 
-    close(child->said);
-    *child = (struct shim_child){.said = -1};
+    close(child->error_fd);
+    *child = (struct shim_child){.error_fd = -1};
     return failed;
 }
 
 /* Start a program and wait for the exec, which is quick. */
 static char *run(struct start *start, pid_t *out_pid)
 {
-    struct shim_child child = {.said = -1};
-    char *failed = begin(start, &child);
+    struct shim_child child = {.error_fd = -1};
+    char *failed = start_child(start, &child);
     pid_t pid;
 
     if (failed)
@@ -359,7 +362,7 @@ char *shim_exec_runtime(const Supervise__Spec *spec, const Supervise__Container 
         .group = -1,
     };
 
-    return begin(&start, out);
+    return start_child(&start, out);
 }
 
 char *shim_enter_runtime(const Supervise__Spec *spec, const Supervise__Container *container,
@@ -375,7 +378,7 @@ char *shim_enter_runtime(const Supervise__Spec *spec, const Supervise__Container
                           .runtime = true,
                           .group = group};
 
-    return begin(&start, out);
+    return start_child(&start, out);
 }
 
 char *shim_exec(const Supervise__Spec *spec, const Supervise__Container *container,
@@ -409,35 +412,35 @@ char *shim_enter(const Supervise__Spec *spec, const Supervise__Container *contai
     return run(&start, out_pid);
 }
 
-static char *told(struct obstacle obstacle)
+static char *format_exec_error(struct exec_error exec_error)
 {
-    const char *subject = obstacle.subject;
+    const char *subject = exec_error.subject;
 
     if (!errno)
-        return mem_string(obstacle.what);
-    return mem_format("%s%s%s: %s", obstacle.what, *subject ? " " : "", subject, strerror(errno));
+        return mem_string(exec_error.what);
+    return mem_format("%s%s%s: %s", exec_error.what, *subject ? " " : "", subject, strerror(errno));
 }
 
-/* Give the standard files to the container's user, as far as we may. A failure matters only to
+/* Chown the standard streams to the container's user where permitted. A failure only matters to
  * commands that open /dev/stdout. */
-static void give_files(const Supervise__Container *container)
+static void chown_streams(const Supervise__Container *container)
 {
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-        give_file(fd, container);
+        chown_stream(fd, container);
 }
 
-char *shim_become(const Supervise__Spec *spec, const Supervise__Container *container, char **argv,
-                  size_t argc, const char *term)
+char *shim_exec_in_place(const Supervise__Spec *spec, const Supervise__Container *container,
+                         char **argv, size_t argc, const char *term)
 {
     const char *failed = set_signals();
 
-    give_files(container);
+    chown_streams(container);
     if (!failed && *spec->runtime)
-        return told(
-            become_runtime(spec, container, oci_attach(spec, container, argv, argc, term), false));
+        return format_exec_error(
+            exec_runtime(spec, container, oci_attach(spec, container, argv, argc, term), false));
     if (!failed)
-        failed = set_surroundings(spec, container, false);
+        failed = set_process_context(spec, container, false);
     if (failed)
-        return told((struct obstacle){failed, ""});
-    return told(become_program(container, terminated(argv, argc), term));
+        return format_exec_error((struct exec_error){failed, ""});
+    return format_exec_error(exec_program(container, null_terminated(argv, argc), term));
 }

@@ -25,18 +25,18 @@
 #include "server/worker/supervisor/process.h"
 #include "server/worker/supervisor/stopped_reason.h"
 
-static const char worker_dir[] = "../.."; /* A supervisor works in DIR/tasks/ID. */
+static const char worker_dir[] = "../.."; /* A supervisor runs in DIR/tasks/ID. */
 
 struct shim_task {
     Supervise__Spec *spec;
     Supervise__State *state;
     struct container *containers;
     size_t count;
-    struct connect_proxy *proxy; /* NULL: it has none. */
+    struct connect_proxy *proxy; /* NULL: the task has no proxy. */
     uint64_t oom_kills;
-    uint64_t drained_by_ms; /* When to stop the log router in any case; 0: not known yet. */
+    uint64_t drained_by_ms; /* Deadline for stopping the log router; 0: not set yet. */
     bool stopping;
-    bool news;
+    bool changed;
 };
 
 static Supervise__State *new_state(const Supervise__Spec *spec)
@@ -47,7 +47,7 @@ static Supervise__State *new_state(const Supervise__Spec *spec)
     supervise__state__init(state);
     command__task_report__init(report);
     state->pid = (uint32_t)getpid();
-    process_start_time(getpid(), &state->start_time); /* For our own pid this cannot fail. */
+    process_start_time(getpid(), &state->start_time); /* Cannot fail for this process. */
     state->report = report;
     report->task_id = mem_string(spec->task_id);
     report->state = STATE__TASK_STATE__TASK_PENDING;
@@ -56,39 +56,41 @@ static Supervise__State *new_state(const Supervise__Spec *spec)
     return state;
 }
 
-static void note_health(struct shim_task *task, State__HealthState health)
+static void record_health_cause(struct shim_task *task, State__HealthState health)
 {
     Command__TaskReport *report = task->state->report;
 
     message_set_text(&report->cause, mem_string(""));
     for (size_t i = 0; i < task->count && health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY; i++)
         if (task->containers[i].spec->essential && task->containers[i].report->health == health)
-            message_set_text(&report->cause, cause_of_illness(&task->containers[i]));
+            message_set_text(&report->cause, stopped_reason_unhealthy(&task->containers[i]));
 }
 
 /* The task's health is the worst of its essential containers that have a health check. */
-static void look_at_health(struct shim_task *task)
+static void update_health(struct shim_task *task)
 {
     State__HealthState health = STATE__HEALTH_STATE__HEALTH_NONE;
 
     for (size_t i = 0; i < task->count; i++)
         if (task->containers[i].spec->essential)
             health = health_worse(health, task->containers[i].report->health);
+    /* Other containers are still waiting for it to become healthy. */
     if (health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY &&
         task->state->report->state == STATE__TASK_STATE__TASK_PENDING)
-        health = STATE__HEALTH_STATE__HEALTH_UNKNOWN; /* Others still wait for it to be healthy. */
+        health = STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     if (!task->stopping && health != task->state->report->health)
-        note_health(task, health);
+        record_health_cause(task, health);
     task->state->report->health = health;
-    task->news = true;
+    task->changed = true;
 }
 
-/* The loopback address of a plain process is reached from all of its machine, and from no other. */
+/* A plain process's loopback address is reachable from anywhere on its host, and from no other
+ * host. */
 static State__NetworkInterface *plain_interface(const Supervise__Spec *spec)
 {
     State__NetworkInterface *interface = loopback_interface(spec->address);
 
-    if (spec->assignment && public_is_due(worker_dir, spec->assignment->attachment))
+    if (spec->assignment && public_is_needed(worker_dir, spec->assignment->attachment))
         interface->public_address = mem_string(spec->address);
     return interface;
 }
@@ -107,7 +109,7 @@ struct shim_task *shim_task_new(Supervise__Spec *spec)
     }
     if (!*spec->runtime && spec->definition && task_has_address(spec->definition))
         task->state->report->interface = plain_interface(spec);
-    look_at_health(task);
+    update_health(task);
     return task;
 }
 
@@ -126,7 +128,7 @@ void shim_task_free(struct shim_task *task)
 
 /* ---- stopping */
 
-/* Whether a container that runs depends on this one. */
+/* Return whether a running container depends on this one. */
 static bool is_needed(const struct shim_task *task, size_t container)
 {
     for (size_t i = 0; i < task->count; i++)
@@ -137,8 +139,8 @@ static bool is_needed(const struct shim_task *task, size_t container)
     return false;
 }
 
-/* Whether this is the log router, and has to read more before it is stopped. While lines wait,
- * their queue wakes the supervisor every second, so the limit needs no timer. */
+/* Return whether this is the log router and it has more to read before it is stopped. While lines
+ * are queued, the queue wakes the supervisor every second, so the deadline needs no timer. */
 static bool is_draining(struct shim_task *task, const struct container *container)
 {
     uint64_t now_ms = clock_steady_ms();
@@ -155,15 +157,16 @@ static bool is_draining(struct shim_task *task, const struct container *containe
 }
 
 /* Stop containers that no other depends on, in reverse order of their start, as in ECS. */
-static void stop_what_can(struct shim_task *task)
+static void stop_unneeded(struct shim_task *task)
 {
     for (size_t i = task->count; i-- > 0;)
         if (!is_needed(task, i) && !is_draining(task, &task->containers[i]))
-            task->news |= container_stop(&task->containers[i]);
+            task->changed |= container_stop(&task->containers[i]);
 }
 
-/* Once all containers have started, the task counts as RUNNING, even if one has ended already. */
-static void note_start(struct shim_task *task)
+/* Once all containers have started, the task counts as having run, even if one has already
+ * exited. */
+static void record_start(struct shim_task *task)
 {
     Command__TaskReport *report = task->state->report;
 
@@ -180,12 +183,12 @@ static void stop_all(struct shim_task *task)
 
     if (task->stopping)
         return;
-    note_start(task);
+    record_start(task);
     task->stopping = true;
-    task->news = true;
+    task->changed = true;
     report->state = STATE__TASK_STATE__TASK_STOPPING;
     report->stopping_ms = clock_wall_ms();
-    stop_what_can(task);
+    stop_unneeded(task);
 }
 
 void shim_task_stop(struct shim_task *task)
@@ -193,7 +196,8 @@ void shim_task_stop(struct shim_task *task)
     stop_all(task);
 }
 
-/* Stop the task for this reason. An earlier reason stands, and a stop by the agent needs none. */
+/* Stop the task for this reason, unless it is already stopping. A stop by the agent needs no
+ * reason. Takes ownership of `reason`. */
 static void stop_because(struct shim_task *task, State__StopCode code, char *reason)
 {
     Command__TaskReport *report = task->state->report;
@@ -209,8 +213,8 @@ static void stop_because(struct shim_task *task, State__StopCode code, char *rea
 
 /* ---- starting */
 
-/* As in ECS, the container that caused the problem has the reason, too. */
-static void note_problem(struct shim_task *task, const Supervise__Prepared *prepared)
+/* As in ECS, the container that caused the problem also gets the reason. */
+static void record_problem(struct shim_task *task, const Supervise__Prepared *prepared)
 {
     for (size_t i = 0; i < task->count; i++)
         if (!strcmp(task->containers[i].spec->name, prepared->problem_container))
@@ -218,7 +222,7 @@ static void note_problem(struct shim_task *task, const Supervise__Prepared *prep
     stop_because(task, STATE__STOP_CODE__STOP_TASK_FAILED_TO_START, mem_string(prepared->problem));
 }
 
-void shim_task_look_at_public(struct shim_task *task)
+void shim_task_refresh_public(struct shim_task *task)
 {
     const Network__Attachment *attachment =
         task->spec->assignment ? task->spec->assignment->attachment : NULL;
@@ -231,7 +235,7 @@ void shim_task_look_at_public(struct shim_task *task)
     for (size_t i = 0; i < public->n_containers && i < task->count; i++)
         container_publish(&task->containers[i], public->containers[i]);
     message_set_text(&task->state->public_notice, mem_string(public->notice));
-    task->news = true;
+    task->changed = true;
 }
 
 static void start_proxy(struct shim_task *task, const Supervise__Network *network)
@@ -250,18 +254,18 @@ void shim_task_prepared(struct shim_task *task)
 
     if (r != 0) {
         stop_because(task, STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
-                     mem_string("CannotCreateContainerError: preparing the task was broken off; "
-                                "shim.log in its directory may say why"));
+                     mem_string("CannotCreateContainerError: task preparation was interrupted; see "
+                                "shim.log in the task's directory"));
         return;
     }
     task->state->report->pull_started_ms = prepared->pull_started_ms;
     task->state->report->pull_stopped_ms = prepared->pull_stopped_ms;
     if (*prepared->problem)
-        note_problem(task, prepared);
+        record_problem(task, prepared);
     if (task->spec->proxy_log && !task->stopping)
         start_proxy(task, prepared->network);
     for (size_t i = 0; i < prepared->n_containers && i < task->count; i++) {
-        if (task->spec->containers[i]->image) /* The trial of the OCI runtime brings one. */
+        if (task->spec->containers[i]->image) /* The OCI runtime probe supplies its own image. */
             oci__image__free_unpacked(task->spec->containers[i]->image, NULL);
         task->spec->containers[i]->image = steal(prepared->containers[i]->image);
         task->spec->containers[i]->users = steal(prepared->containers[i]->users);
@@ -273,14 +277,14 @@ void shim_task_prepared(struct shim_task *task)
     }
     if (prepared->network)
         task->state->report->interface = steal(prepared->network->interface);
-    shim_task_look_at_public(task);
-    task->news = true;
+    shim_task_refresh_public(task);
+    task->changed = true;
     supervise__prepared__free_unpacked(prepared, NULL);
 }
 
 static void start_failed(struct shim_task *task, const struct container *container, bool ends_task)
 {
-    task->news = true;
+    task->changed = true;
     if (ends_task)
         stop_because(task, STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
                      mem_string(container->report->reason));
@@ -288,41 +292,42 @@ static void start_failed(struct shim_task *task, const struct container *contain
 
 static void start_container(struct shim_task *task, struct container *container)
 {
-    task->news = true;
+    task->changed = true;
     if (!container_start(container))
         start_failed(task, container, container->spec->essential);
 }
 
-enum wait_state { WAIT_OVER, WAIT_MORE, WAIT_IN_VAIN };
+enum wait_state { WAIT_SATISFIED, WAIT_PENDING, WAIT_FAILED };
 
-static enum wait_state look_at_end(const State__Container *other, bool success)
+static enum wait_state check_exit(const State__Container *other, bool success)
 {
     if (other->state != STATE__TASK_STATE__TASK_STOPPED)
-        return WAIT_MORE;
-    return other->has_exit_code && (!success || other->exit_code == 0) ? WAIT_OVER : WAIT_IN_VAIN;
+        return WAIT_PENDING;
+    return other->has_exit_code && (!success || other->exit_code == 0) ? WAIT_SATISFIED
+                                                                       : WAIT_FAILED;
 }
 
-static enum wait_state look_at_wait(const State__Container *other, Supervise__Until until)
+static enum wait_state check_dependency(const State__Container *other, Supervise__Until until)
 {
     bool ended = other->state == STATE__TASK_STATE__TASK_STOPPED;
 
     switch (until) {
     case SUPERVISE__UNTIL__STARTED:
-        return ended && !other->has_exit_code                    ? WAIT_IN_VAIN
-               : other->state == STATE__TASK_STATE__TASK_PENDING ? WAIT_MORE
-                                                                 : WAIT_OVER;
+        return ended && !other->has_exit_code                    ? WAIT_FAILED
+               : other->state == STATE__TASK_STATE__TASK_PENDING ? WAIT_PENDING
+                                                                 : WAIT_SATISFIED;
     case SUPERVISE__UNTIL__HEALTHY:
-        return ended                                                  ? WAIT_IN_VAIN
-               : other->health == STATE__HEALTH_STATE__HEALTH_HEALTHY ? WAIT_OVER
-                                                                      : WAIT_MORE;
+        return ended                                                  ? WAIT_FAILED
+               : other->health == STATE__HEALTH_STATE__HEALTH_HEALTHY ? WAIT_SATISFIED
+                                                                      : WAIT_PENDING;
     default:
-        return look_at_end(other, until == SUPERVISE__UNTIL__SUCCESS);
+        return check_exit(other, until == SUPERVISE__UNTIL__SUCCESS);
     }
 }
 
 static const char *const conditions[] = {"START", "COMPLETE", "SUCCESS", "HEALTHY"};
 
-/* Gives the reason why a dependency can no longer be met. */
+/* Return the reason why a dependency can no longer be met. The caller frees it. */
 static char *wait_problem(const struct container *other, Supervise__Until until)
 {
     const char *ended = other->report->state == STATE__TASK_STATE__TASK_STOPPED ? ""
@@ -333,8 +338,8 @@ static char *wait_problem(const struct container *other, Supervise__Until until)
                       conditions[until], ended);
 }
 
-/* Start the container if its dependencies are met, or fail it if they cannot be. False: it waits
- * on. */
+/* Start the container if its dependencies are met, or fail it if they cannot be. Returns false if
+ * it is still waiting. */
 static bool try_container(struct shim_task *task, struct container *container)
 {
     uint64_t now_ms = clock_steady_ms();
@@ -342,17 +347,17 @@ static bool try_container(struct shim_task *task, struct container *container)
     for (size_t i = 0; i < container->spec->n_waits; i++) {
         const Supervise__Wait *wait = container->spec->waits[i];
         const struct container *other = &task->containers[wait->container];
-        enum wait_state state = look_at_wait(other->report, wait->until);
+        enum wait_state state = check_dependency(other->report, wait->until);
 
-        if (state == WAIT_MORE && !container_has_timed_out(other, now_ms)) {
-            task->news |=
+        if (state == WAIT_PENDING && !container_has_timed_out(other, now_ms)) {
+            task->changed |=
                 container_wait(container,
                                mem_format("dependsOn: container %s has not reached %s yet",
                                           other->spec->name, conditions[wait->until]),
                                now_ms);
             return false;
         }
-        if (state != WAIT_OVER) {
+        if (state != WAIT_SATISFIED) {
             container_fail(container, wait_problem(other, wait->until));
             start_failed(task, container, true);
             return true;
@@ -371,7 +376,7 @@ static size_t count_in(const struct shim_task *task, State__TaskState state)
     return count;
 }
 
-void shim_task_move(struct shim_task *task)
+void shim_task_advance(struct shim_task *task)
 {
     Command__TaskReport *report = task->state->report;
     bool moved = true;
@@ -383,18 +388,18 @@ void shim_task_move(struct shim_task *task)
                 moved |= try_container(task, &task->containers[i]);
     }
     if (task->stopping)
-        stop_what_can(task);
+        stop_unneeded(task);
     if (task->stopping || report->state != STATE__TASK_STATE__TASK_PENDING ||
         count_in(task, STATE__TASK_STATE__TASK_PENDING) > 0)
         return;
     report->state = STATE__TASK_STATE__TASK_RUNNING;
     report->started_ms = clock_wall_ms();
-    look_at_health(task);
+    update_health(task);
 }
 
-/* ---- ending */
+/* ---- container exits */
 
-/* Whether the kernel killed a process of the task for its memory since the last call. */
+/* Return whether the kernel has OOM-killed a process of the task since the last call. */
 static bool ran_out_of_memory(struct shim_task *task)
 {
     uint64_t kills = 0;
@@ -415,17 +420,17 @@ static void container_ended(struct shim_task *task, struct container *container)
     bool out_of_memory =
         ran_out_of_memory(task) && !killed_by_us && container->report->exit_code == 128 + SIGKILL;
 
-    task->news = true;
+    task->changed = true;
     if (!task->stopping && container_may_restart(container, clock_steady_ms())) {
         start_container(task, container);
-        look_at_health(task);
+        update_health(task);
         return;
     }
     if (out_of_memory)
         message_set_text(&container->report->reason,
                          mem_string("OutOfMemoryError: Container killed due to memory usage"));
     if (container->spec->essential && !task->stopping)
-        message_set_text(&task->state->report->cause, cause_of_end(container));
+        message_set_text(&task->state->report->cause, stopped_reason_exited(container));
     if (container->spec->essential)
         stop_because(task, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED,
                      mem_string("Essential container in task exited"));
@@ -433,19 +438,19 @@ static void container_ended(struct shim_task *task, struct container *container)
 
 void shim_task_exited(struct shim_task *task, pid_t pid, int code)
 {
-    char *given_up = connect_proxy_exited(task->proxy, pid, code);
+    char *proxy_failure = connect_proxy_exited(task->proxy, pid, code);
     enum container_event event = CONTAINER_OTHER;
 
-    if (given_up)
-        stop_because(task, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED, given_up);
+    if (proxy_failure)
+        stop_because(task, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED, proxy_failure);
     for (size_t i = 0; i < task->count && event == CONTAINER_OTHER; i++) {
         event = container_exited(&task->containers[i], pid, code);
         if (event == CONTAINER_ENDED)
             container_ended(task, &task->containers[i]);
         else if (event == CONTAINER_FAILED)
             start_failed(task, &task->containers[i], task->containers[i].spec->essential);
-        else if (event == CONTAINER_NEWS)
-            look_at_health(task);
+        else if (event == CONTAINER_CHANGED)
+            update_health(task);
     }
 }
 
@@ -458,7 +463,7 @@ size_t shim_task_children(const struct shim_task *task, pid_t out[SHIM_TASK_CHIL
         const struct launch *launches[] = {&task->containers[i].main, &task->containers[i].check};
 
         for (int j = 0; j < 2; j++) {
-            launching |= launch_is_under_way(launches[j]);
+            launching |= launch_is_in_progress(launches[j]);
             if (launches[j]->pid)
                 out[count++] = launches[j]->pid;
         }
@@ -472,7 +477,7 @@ int shim_task_tick(struct shim_task *task)
 
     for (size_t i = 0; i < task->count; i++)
         if (container_tick(&task->containers[i], now_ms, &next_ms))
-            look_at_health(task);
+            update_health(task);
     connect_proxy_tick(task->proxy, now_ms, &next_ms);
     if (next_ms == UINT64_MAX)
         return -1;
@@ -493,16 +498,16 @@ size_t shim_task_poll(const struct shim_task *task, struct pollfd out[SHIM_TASK_
     return count;
 }
 
-void shim_task_take_logs(struct shim_task *task)
+void shim_task_read_logs(struct shim_task *task)
 {
     for (size_t i = 0; i < task->count; i++) {
-        container_take_logs(&task->containers[i]);
-        container_hear_oom(&task->containers[i]);
+        container_read_logs(&task->containers[i]);
+        container_on_oom_event(&task->containers[i]);
     }
-    connect_proxy_take_log(task->proxy);
+    connect_proxy_drain_log(task->proxy);
 }
 
-bool shim_task_is_over(const struct shim_task *task)
+bool shim_task_is_finished(const struct shim_task *task)
 {
     return count_in(task, STATE__TASK_STATE__TASK_STOPPED) == task->count;
 }
@@ -511,15 +516,15 @@ void shim_task_end(struct shim_task *task)
 {
     Command__TaskReport *report = task->state->report;
 
-    must(shim_task_is_over(task));
+    must(shim_task_is_finished(task));
     for (size_t i = 0; i < task->count; i++)
         container_driver_end(&task->containers[i]);
-    if (!task->stopping) /* No container was essential, and the last one has ended. */
+    if (!task->stopping) /* No container was essential, and the last one has exited. */
         stop_because(task, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED,
                      mem_string("All containers in task exited"));
     report->state = STATE__TASK_STATE__TASK_STOPPED;
     report->stopped_ms = clock_wall_ms();
-    task->news = true;
+    task->changed = true;
 }
 
 const Supervise__State *shim_task_state(struct shim_task *task)
@@ -527,10 +532,10 @@ const Supervise__State *shim_task_state(struct shim_task *task)
     return task->state;
 }
 
-bool shim_task_has_news(struct shim_task *task)
+bool shim_task_has_changed(struct shim_task *task)
 {
-    bool news = task->news;
+    bool changed = task->changed;
 
-    task->news = false;
-    return news;
+    task->changed = false;
+    return changed;
 }

@@ -1,9 +1,9 @@
 /*
  * The state of a task and its supervisor's decisions: which container to start, when to stop the
- * others, when to give up waiting, what to report.
+ * others, when to give up waiting, and what to report.
  *
- * The supervisor's loop calls in with events (a child ended, a stop, the time); the task acts
- * through its containers (container.h).
+ * The supervisor's loop passes in events (a child's exit, a stop request, the time), and the task
+ * acts through its containers (container.h).
  */
 #pragma once
 
@@ -18,55 +18,56 @@
 
 struct shim_task;
 
-/* Takes spec. Gives. */
+/* Takes ownership of `spec`. The caller frees the result. */
 struct shim_task *shim_task_new(Supervise__Spec *spec);
 void shim_task_free(struct shim_task *task);
 
-/* `cais task up` has ended: use what it prepared, or stop the task for the reason that it left. */
+/* Call when `cais task up` has exited. Uses what it prepared, or stops the task with the reason
+ * that it recorded. */
 void shim_task_prepared(struct shim_task *task);
 
-/* Report at which ports of the worker's address the task is reached now, if it has such. */
-void shim_task_look_at_public(struct shim_task *task);
+/* Update the report with the task's current ports on the worker's address, if it has any. */
+void shim_task_refresh_public(struct shim_task *task);
 
-/* Start each container whose dependencies are met. If the task stops: stop each that no running
- * container depends on, and the log router once it has read their lines. */
-void shim_task_move(struct shim_task *task);
+/* Start each container whose dependencies are met. If the task is stopping, stop each container
+ * that no running one depends on, and the log router once it has read their lines. */
+void shim_task_advance(struct shim_task *task);
 
-/* The agent wants the task stopped. Further calls change nothing. */
+/* Stop the task at the agent's request. Idempotent. */
 void shim_task_stop(struct shim_task *task);
 
-/* Call for each child that has ended, before it is reaped. code: exit status, 128 + n for signal
+/* Call for each exited child before it is reaped. `code` is the exit status, or 128 + n for signal
  * n. */
 void shim_task_exited(struct shim_task *task, pid_t pid, int code);
 
-/* The children that may be reaped while an OCI runtime is at work. Others may be processes that it
- * is starting: they must stay zombies until the runtime has told their pids. Fills out, returns the
- * count; 0: all may be reaped. */
+/* List the children that may be reaped while an OCI runtime is running. Others may be processes
+ * that it is starting, which must stay zombies until it has reported their pids. Fills `out` and
+ * returns the count, or 0 if all may be reaped. */
 enum { SHIM_TASK_CHILDREN = 2 * LIMIT_CONTAINERS };
 size_t shim_task_children(const struct shim_task *task, pid_t out[SHIM_TASK_CHILDREN]);
 
-/* Do what is due: health checks, SIGKILL after a stop timeout. Returns the milliseconds until the
- * next call is needed, or -1. */
+/* Run health checks and send SIGKILL when due. Returns the milliseconds until the next call is
+ * needed, or -1. */
 int shim_task_tick(struct shim_task *task);
 
-/* The descriptors to poll: the containers' output, their OOM events, their connections to the
- * log router, and the output of the proxy of Service Connect. Fills out, returns the count. */
+/* List the descriptors to poll: the containers' output, OOM events and log router connections, and
+ * the Service Connect proxy's output. Fills `out` and returns the count. */
 enum { SHIM_TASK_POLLS = 5 * LIMIT_CONTAINERS + 1 };
 size_t shim_task_poll(const struct shim_task *task, struct pollfd out[SHIM_TASK_POLLS]);
 
 /* Copy containers' output to their logs, and read OOM events. */
-void shim_task_take_logs(struct shim_task *task);
+void shim_task_read_logs(struct shim_task *task);
 
-/* Whether no container runs and none will be started. */
-bool shim_task_is_over(const struct shim_task *task);
+/* Return whether no container is running and none will be started. */
+bool shim_task_is_finished(const struct shim_task *task);
 
-/* Make the task STOPPED. Call when it is over and no descendant is left. */
+/* Mark the task STOPPED. Call when it is finished and no descendant is left. */
 void shim_task_end(struct shim_task *task);
 
-/* The state to write to disk. Borrowed until the next call. */
+/* Return the state to write to disk. Valid until the next call. */
 const Supervise__State *shim_task_state(struct shim_task *task);
 
 /* Whether the state changed since the last call. */
-bool shim_task_has_news(struct shim_task *task);
+bool shim_task_has_changed(struct shim_task *task);
 
 SCOPED(struct shim_task *, shim_task_free);

@@ -35,8 +35,8 @@ int stop_signal_parse(const char *text)
     return number > 0 && number <= SIGRTMAX ? number : SIGTERM;
 }
 
-/* Lines of /proc/PID/status about signals that the process blocks (and may wait for), ignores or
- * catches. */
+/* Match the lines of /proc/PID/status for signals that the process blocks (and may wait for),
+ * ignores or catches. */
 static bool is_mask(const char *line)
 {
     return text_starts_with(line, "SigBlk:") || text_starts_with(line, "SigIgn:") ||
@@ -57,7 +57,7 @@ static uint64_t handled_signals(pid_t pid)
     return handled;
 }
 
-/* Whether the process has a living child; a health check may have left a zombie. */
+/* Return whether the process has a live child. A health check may have left a zombie. */
 static bool has_children(pid_t pid)
 {
     scope(text_free) char *name = mem_format("task/%d/children", (int)pid);
@@ -76,7 +76,7 @@ bool stop_signal_is_handled(pid_t pid, int number)
     return handled_signals(pid) >> (number - 1) & 1;
 }
 
-bool stop_signal_is_heard(pid_t pid, int number)
+bool stop_signal_has_effect(pid_t pid, int number)
 {
     return stop_signal_is_handled(pid, number) || has_children(pid);
 }

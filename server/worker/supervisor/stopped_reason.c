@@ -4,38 +4,39 @@
 
 #include "proto/base/mem.h"
 
-/* Builds the line. Takes words, which may be NULL. Gives. */
-static char *spec_source(const struct container *container, const char *code, char *words)
+/* Build the line, which the caller frees. Takes ownership of `detail`, which may be NULL. */
+static char *format_reason(const struct container *container, const char *code, char *detail)
 {
-    char *text = mem_format("container %s%s%s%s", container->spec->name, code, words ? ": " : "",
-                            words ? words : "");
+    char *text = mem_format("container %s%s%s%s", container->spec->name, code, detail ? ": " : "",
+                            detail ? detail : "");
 
-    free(words);
+    free(detail);
     return text;
 }
 
-/* The last error in standard error, or else in standard output. Gives, or NULL. */
-static char *said_last(const struct container *container)
+/* Return the last error in standard error, or else in standard output, or NULL. The caller frees
+ * the result. */
+static char *last_error(const struct container *container)
 {
-    char *words = container_last_words(container, CONTAINER_ERRORS);
+    char *detail = container_last_error(container, CONTAINER_ERRORS);
 
-    return words ? words : container_last_words(container, CONTAINER_OUTPUT);
+    return detail ? detail : container_last_error(container, CONTAINER_OUTPUT);
 }
 
-char *cause_of_end(const struct container *container)
+char *stopped_reason_exited(const struct container *container)
 {
     const State__Container *report = container->report;
     scope(text_free) char *code = mem_format(", exit code %d", report->exit_code);
-    char *words = NULL;
+    char *detail = NULL;
 
     if (*report->reason)
-        words = mem_string(report->reason);
+        detail = mem_string(report->reason);
     else if (report->exit_code != 0)
-        words = said_last(container);
-    return spec_source(container, code, words);
+        detail = last_error(container);
+    return format_reason(container, code, detail);
 }
 
-char *cause_of_illness(const struct container *container)
+char *stopped_reason_unhealthy(const struct container *container)
 {
-    return spec_source(container, "", container_last_words(container, CONTAINER_HEALTH));
+    return format_reason(container, "", container_last_error(container, CONTAINER_HEALTH));
 }

@@ -1,6 +1,6 @@
 /*
  * A task's search starts at a hash of its path, so that its range is found again without being
- * stored. All changes are made under a lock of the directory.
+ * stored. All changes are made under a lock on the directory.
  */
 #include "server/worker/users/id_range.h"
 
@@ -20,19 +20,19 @@
 
 enum { NAME_BYTES = 16 };
 
-static const char machine[] = "/run/cais";
-static const char ranges[] = "/run/cais/users";
+static const char run_dir[] = "/run/cais";
+static const char ranges_dir[] = "/run/cais/users";
 
-/* Retry: the process that frees the last range removes the directories. */
+/* Retries, because the process that frees the last range removes the directories. */
 static int lock(int *out_fd)
 {
     int r;
 
     do {
-        if ((mkdir(machine, 0700) < 0 && errno != EEXIST) ||
-            (mkdir(ranges, 0700) < 0 && errno != EEXIST && errno != ENOENT))
+        if ((mkdir(run_dir, 0700) < 0 && errno != EEXIST) ||
+            (mkdir(ranges_dir, 0700) < 0 && errno != EEXIST && errno != ENOENT))
             return err_new(-errno);
-        r = folder_lock(ranges, out_fd);
+        r = network_lock_directory(ranges_dir, out_fd);
     } while (r == -ENOENT);
     return err_new(r);
 }
@@ -42,21 +42,21 @@ static unsigned nth_choice(const char *task_path, unsigned i)
     return (crc32c(0, task_path, strlen(task_path)) + i) % ID_RANGE_COUNT;
 }
 
-/* False: another task has it. */
-static bool take(int folder, const char *name, const char *task_path)
+/* Returns false if another task has the range. */
+static bool claim_range(int dir_fd, const char *name, const char *task_path)
 {
-    if (symlinkat(task_path, folder, name) == 0)
+    if (symlinkat(task_path, dir_fd, name) == 0)
         return true;
-    if (faccessat(folder, name, F_OK, 0) == 0 || errno != ENOENT)
+    if (faccessat(dir_fd, name, F_OK, 0) == 0 || errno != ENOENT)
         return false;
-    unlinkat(folder, name, 0); /* That task is gone. */
-    return symlinkat(task_path, folder, name) == 0;
+    unlinkat(dir_fd, name, 0); /* That task no longer exists. */
+    return symlinkat(task_path, dir_fd, name) == 0;
 }
 
-int id_range_take(const char *task_path, uint32_t *out_first)
+int id_range_acquire(const char *task_path, uint32_t *out_first)
 {
-    scope(file_close) int folder = -1;
-    int r = lock(&folder);
+    scope(file_close) int dir_fd = -1;
+    int r = lock(&dir_fd);
 
     if (r < 0)
         return err_up(r);
@@ -65,7 +65,7 @@ int id_range_take(const char *task_path, uint32_t *out_first)
         char name[NAME_BYTES];
 
         snprintf(name, sizeof name, "%u", number);
-        if (take(folder, name, task_path)) {
+        if (claim_range(dir_fd, name, task_path)) {
             *out_first = ID_RANGE_FIRST + number * ID_RANGE_SIZE;
             return 0;
         }
@@ -73,24 +73,24 @@ int id_range_take(const char *task_path, uint32_t *out_first)
     return ID_RANGE_NONE_FREE;
 }
 
-static bool is_of(int folder, const char *name, const char *task_path)
+static bool is_owned_by(int dir_fd, const char *name, const char *task_path)
 {
     char owner[PATH_MAX];
-    ssize_t len = readlinkat(folder, name, owner, sizeof owner);
+    ssize_t len = readlinkat(dir_fd, name, owner, sizeof owner);
 
     return len == (ssize_t)strlen(task_path) && !memcmp(owner, task_path, (size_t)len);
 }
 
-static void leave_if_empty(void)
+static void remove_dirs_if_empty(void)
 {
-    rmdir(ranges);
-    rmdir(machine);
+    rmdir(ranges_dir);
+    rmdir(run_dir);
 }
 
-int id_range_return(const char *task_path)
+int id_range_release(const char *task_path)
 {
-    scope(file_close) int folder = -1;
-    int r = folder_lock(ranges, &folder);
+    scope(file_close) int dir_fd = -1;
+    int r = network_lock_directory(ranges_dir, &dir_fd);
 
     if (r < 0)
         return r == -ENOENT ? 0 : err_new(r);
@@ -98,28 +98,28 @@ int id_range_return(const char *task_path)
         char name[NAME_BYTES];
 
         snprintf(name, sizeof name, "%u", nth_choice(task_path, i));
-        if (!is_of(folder, name, task_path))
+        if (!is_owned_by(dir_fd, name, task_path))
             continue;
-        if (unlinkat(folder, name, 0) < 0)
+        if (unlinkat(dir_fd, name, 0) < 0)
             return err_new(-errno);
         break;
     }
-    leave_if_empty();
+    remove_dirs_if_empty();
     return 0;
 }
 
 int id_range_sweep(void)
 {
     scope(file_close) int lock = -1;
-    scope(directory_close) DIR *folder = NULL;
-    int r = folder_lock(ranges, &lock);
+    scope(directory_close) DIR *entries = NULL;
+    int r = network_lock_directory(ranges_dir, &lock);
 
     if (r < 0)
         return r == -ENOENT ? 0 : err_new(r);
-    folder = opendir(ranges);
-    for (const char *entry; (entry = directory_read(folder));)
+    entries = opendir(ranges_dir);
+    for (const char *entry; (entry = directory_read(entries));)
         if (faccessat(lock, entry, F_OK, 0) < 0 && errno == ENOENT)
             unlinkat(lock, entry, 0);
-    leave_if_empty();
+    remove_dirs_if_empty();
     return 0;
 }

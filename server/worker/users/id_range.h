@@ -1,12 +1,12 @@
 /*
- * Ranges of 65,536 user and group ids of this machine, one for each task. The range of a task
- * starts at FIRST and is used for the users and groups 0 to 65535 of its containers. No other live
- * task on the machine has it, whichever worker runs that.
+ * Ranges of 65,536 host user and group ids, one per task. A task's range backs the users and groups
+ * 0 to 65535 of its containers. No other live task on the host has it, whichever worker runs that
+ * task.
  *
- *   /run/cais/users/N      symbolic link to the directory of the task that has range N
+ *   /run/cais/users/N      symlink to the directory of the task that has range N
  *
- * A range is taken as long as that directory exists, so it is freed even if its owner was killed or
- * the machine restarted.
+ * A range is in use as long as that directory exists, so it is freed even if its owner was killed
+ * or the host rebooted.
  */
 #pragma once
 
@@ -26,12 +26,12 @@ enum id_range_limit {
     ID_RANGE_SPARE = 14,
 };
 
-/* Take a range for the task with this directory, an absolute path. Gives its first id.
- * ID_RANGE_NONE_FREE. */
-int id_range_take(const char *task_path, uint32_t *out_first);
+/* Acquire a range for the task with this absolute directory path, and return its first id. May
+ * return ID_RANGE_NONE_FREE. */
+int id_range_acquire(const char *task_path, uint32_t *out_first);
 
-/* Free the task's range. Fine if it has none. */
-int id_range_return(const char *task_path);
+/* Release the task's range, if it has one. */
+int id_range_release(const char *task_path);
 
-/* Free the ranges of tasks whose directories are gone. */
+/* Release the ranges of tasks whose directories no longer exist. */
 int id_range_sweep(void);

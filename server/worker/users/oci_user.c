@@ -15,7 +15,7 @@
 #include "server/worker/supervisor/root.h"
 #include "storage/files/file.h"
 
-/* Open a regular file of the image. O_NONBLOCK, since opening a FIFO would block. */
+/* Open a regular file in the image. Uses O_NONBLOCK because opening a FIFO would block. */
 static FILE *open_in(const char *root, const char *name)
 {
     scope(file_close) int fd = root_open(root, name, O_RDONLY | O_NONBLOCK);
@@ -41,7 +41,7 @@ static void add_group(struct oci_user *user, uint32_t gid)
     user->groups[user->group_count++] = gid;
 }
 
-/* The groups that list the user as a member. */
+/* Add the groups that list the user as a member. */
 static void add_memberships(const char *root, const char *name, struct oci_user *user)
 {
     scope(file_fclose) FILE *file = open_in(root, "etc/group");
@@ -53,7 +53,7 @@ static void add_memberships(const char *root, const char *name, struct oci_user 
                 add_group(user, group->gr_gid);
 }
 
-/* Look up a name or a number. An unknown number is fine; its group is root's, as in Docker. */
+/* Look up a name or a number. An unknown number is accepted and gets root's group, as in Docker. */
 static bool find_user(const char *root, const char *text, struct oci_user *out)
 {
     scope(file_fclose) FILE *file = open_in(root, "etc/passwd");
@@ -99,7 +99,7 @@ char *oci_user_find(const char *root, const char *text, struct oci_user *out)
         oci_user_fini(&user);
         return mem_format("user %s: the image has no such user or group", text);
     }
-    if (group) /* As in Docker, a given group replaces all others. */
+    if (group) /* As in Docker, an explicit group replaces all others. */
         user.group_count = 0;
     *out = user;
     return NULL;
@@ -107,13 +107,13 @@ char *oci_user_find(const char *root, const char *text, struct oci_user *out)
 
 char *oci_user_of(const Supervise__Container *container, struct oci_user *out)
 {
-    const char *asked = container->definition->user;
+    const char *requested = container->definition->user;
     scope(file_close) int files = image_view_open(container->image);
     scope(text_free) char *root = mem_format("/proc/self/fd/%d", files);
 
     if (files < 0)
-        return mem_format("the files of its image: %s", strerror(-files));
-    return oci_user_find(root, asked && *asked ? asked : container->image->user, out);
+        return mem_format("cannot open the image's files: %s", strerror(-files));
+    return oci_user_find(root, requested && *requested ? requested : container->image->user, out);
 }
 
 void oci_user_fini(struct oci_user *user)

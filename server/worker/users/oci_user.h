@@ -1,5 +1,5 @@
 /*
- * Finds the user that a container runs as, by the passwd and group files of its image.
+ * Finds the user that a container runs as, using its image's passwd and group files.
  */
 #pragma once
 
@@ -10,17 +10,17 @@
 
 struct oci_user {
     uint32_t uid, gid;
-    uint32_t *groups; /* Supplementary. */
+    uint32_t *groups; /* Supplementary groups. */
     size_t group_count;
-    char *home; /* "/" if the image does not know the user. */
+    char *home; /* "/" if the image does not list the user. */
 };
 
-/* Look up "user", "uid", "user:group" and so on, as Docker does; "" is root. root: the directory of
- * the image's files. Returns NULL and gives *out, for oci_user_fini(); or gives a text that says
- * what is wrong. */
+/* Look up "user", "uid", "user:group" and so on, as Docker does; "" means root. `root` is the
+ * image's root directory. Returns NULL and fills *out, to be released with oci_user_fini(); or an
+ * error message that the caller frees. */
 char *oci_user_find(const char *root, const char *text, struct oci_user *out);
 
-/* The user of a container whose image is known: its definition's, or else its image's. Returns as
- * oci_user_find() does. Call in a process of one thread. */
+/* Find the user of a container whose image is known: the definition's, or else the image's. Returns
+ * the same as oci_user_find(). Call in a single-threaded process. */
 char *oci_user_of(const Supervise__Container *container, struct oci_user *out);
 void oci_user_fini(struct oci_user *user);

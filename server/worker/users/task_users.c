@@ -16,17 +16,17 @@
 #include "server/worker/users/oci_user.h"
 #include "server/worker/users/user_namespace.h"
 
-/* ---- what the definition asks for */
+/* ---- what the definition requires */
 
-static bool container_needs_machine(const Ecs__ContainerDefinition *definition)
+static bool container_needs_host_ids(const Ecs__ContainerDefinition *definition)
 {
     return definition->privileged || definition->n_system_controls > 0 ||
            container_gpus(definition) > 0 ||
            (definition->linux_parameters && definition->linux_parameters->n_devices > 0) ||
-           capability_is_of_machine(definition);
+           capability_needs_host(definition);
 }
 
-static bool needs_machine(const Supervise__Spec *spec)
+static bool needs_host_ids(const Supervise__Spec *spec)
 {
     const Ecs__RegisterTaskDefinitionRequest *definition = spec->definition;
 
@@ -36,7 +36,7 @@ static bool needs_machine(const Supervise__Spec *spec)
         (definition->has_ipc_mode && definition->ipc_mode == ECS__IPC_MODE__VALUE__host))
         return true;
     for (size_t i = 0; i < spec->n_containers; i++)
-        if (container_needs_machine(spec->containers[i]->definition))
+        if (container_needs_host_ids(spec->containers[i]->definition))
             return true;
     return false;
 }
@@ -44,8 +44,8 @@ static bool needs_machine(const Supervise__Spec *spec)
 /* A user that cannot be found is reported later. */
 static bool has_high_ids(const Supervise__Container *container)
 {
-    const char *asked = container->definition->user;
-    const char *text = asked && *asked ? asked : container->image->user;
+    const char *requested = container->definition->user;
+    const char *text = requested && *requested ? requested : container->image->user;
     struct oci_user user = {0};
     bool high;
 
@@ -67,39 +67,42 @@ static bool have_high_ids(const Supervise__Spec *spec)
     return false;
 }
 
-/* ---- what the machine can do */
+/* ---- what the host supports */
 
 /* Network namespaces are mounted below /run/cais, and cannot be id-mapped. */
-static bool holds_networks(const char *path)
+static bool contains_network_mounts(const char *path)
 {
     static const char networks[] = "/run/cais";
-    scope(text_free) char *whole = realpath(path, NULL);
-    size_t len = whole ? strlen(whole) : 0;
+    scope(text_free) char *resolved = realpath(path, NULL);
+    size_t len = resolved ? strlen(resolved) : 0;
 
-    return whole && !strncmp(whole, networks, len) && (len == 1 || strchr("/", networks[len]));
+    return resolved && !strncmp(resolved, networks, len) &&
+           (len == 1 || strchr("/", networks[len]));
 }
 
-/* Whether the path can be id-mapped; a missing one will be made on its parent's file system. */
-static bool can_map(int space, const char *path)
+/* Return whether the path can be id-mapped. A missing path will be created on its parent's file
+ * system. */
+static bool can_map(int user_ns, const char *path)
 {
-    scope(text_free) char *there = mem_string(path);
+    scope(text_free) char *existing = mem_string(path);
     int r;
 
-    if (holds_networks(path))
+    if (contains_network_mounts(path))
         return false;
-    while ((r = user_space_map(space, *there ? there : "/", NULL)) == -ENOENT && *there)
-        *strrchr(there, '/') = '\0';
+    while ((r = user_ns_mount_mapped(user_ns, *existing ? existing : "/", NULL)) == -ENOENT &&
+           *existing)
+        *strrchr(existing, '/') = '\0';
     return r == 0;
 }
 
-static bool can_map_volumes(int space, const Ecs__RegisterTaskDefinitionRequest *definition)
+static bool can_map_volumes(int user_ns, const Ecs__RegisterTaskDefinitionRequest *definition)
 {
     for (size_t i = 0; i < definition->n_volumes; i++) {
         const Ecs__Volume *volume = definition->volumes[i];
         const char *path = volume_directory(volume);
 
-        /* Kernels before 6.3 map no users of a tmpfs. */
-        if ((path && !can_map(space, path)) || volume_memory_options(volume))
+        /* Kernels before 6.3 cannot id-map a tmpfs. */
+        if ((path && !can_map(user_ns, path)) || volume_memory_options(volume))
             return false;
     }
     return true;
@@ -115,17 +118,17 @@ static bool can_map_file_systems(const Supervise__Spec *spec)
 
 /* ---- opening */
 
-static int open_space(const Supervise__Spec *spec, uint32_t first, struct task_users *out)
+static int open_user_ns(const Supervise__Spec *spec, uint32_t first, struct task_users *out)
 {
-    int space, r;
+    int user_ns, r;
 
-    r = user_space_make(first, &space);
+    r = user_ns_create(first, &user_ns);
     if (r < 0)
         return err_up(r);
-    if (can_map_volumes(space, spec->definition))
-        *out = (struct task_users){space, first};
+    if (can_map_volumes(user_ns, spec->definition))
+        *out = (struct task_users){user_ns, first};
     else
-        close(space);
+        close(user_ns);
     return 0;
 }
 
@@ -136,12 +139,12 @@ int task_users_open(const Supervise__Spec *spec, struct task_users *out)
     uint32_t first;
     int r;
 
-    if (spec->own_users && !needs_machine(spec) && !have_high_ids(spec) &&
+    if (spec->own_users && !needs_host_ids(spec) && !have_high_ids(spec) &&
         can_map_file_systems(spec)) {
         path = realpath(".", NULL);
-        r = id_range_take(path, &first);
+        r = id_range_acquire(path, &first);
         if (r == 0)
-            r = open_space(spec, first, &users);
+            r = open_user_ns(spec, first, &users);
         if (r != 0)
             return r < 0 ? err_up(r) : err_new(-EUSERS);
     }
@@ -151,13 +154,13 @@ int task_users_open(const Supervise__Spec *spec, struct task_users *out)
 
 void task_users_close(struct task_users *users)
 {
-    if (users->space)
-        close(users->space);
+    if (users->namespace_fd)
+        close(users->namespace_fd);
 }
 
-int task_users_end(const Supervise__Spec *spec, const char *dir)
+int task_users_release(const Supervise__Spec *spec, const char *dir)
 {
     scope(text_free) char *path = task_dir_path(dir, spec->task_id);
 
-    return spec->own_users && !needs_machine(spec) ? err_up(id_range_return(path)) : 0;
+    return spec->own_users && !needs_host_ids(spec) ? err_up(id_range_release(path)) : 0;
 }

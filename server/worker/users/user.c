@@ -16,17 +16,18 @@ static bool parse_id(const char *text, uint32_t *out)
     return number_parse_u32(text, 0, UINT32_MAX - 1, out);
 }
 
-/* Look up a name or a number. An unknown number is fine; its group is the same number. */
+/* Look up a name or a number. An unknown number is accepted and gets the group with the same
+ * number. */
 static bool find_user(const char *text, Supervise__User *out)
 {
-    char space[LOOKUP_BYTES];
+    char buffer[LOOKUP_BYTES];
     struct passwd record, *found = NULL;
     bool number = parse_id(text, &out->uid);
 
     if (number)
-        getpwuid_r(out->uid, &record, space, sizeof space, &found);
+        getpwuid_r(out->uid, &record, buffer, sizeof buffer, &found);
     else
-        getpwnam_r(text, &record, space, sizeof space, &found);
+        getpwnam_r(text, &record, buffer, sizeof buffer, &found);
     if (!found)
         return number ? (out->gid = out->uid, true) : false;
     out->uid = record.pw_uid;
@@ -36,12 +37,12 @@ static bool find_user(const char *text, Supervise__User *out)
 
 static bool find_group(const char *text, uint32_t *out)
 {
-    char space[LOOKUP_BYTES];
+    char buffer[LOOKUP_BYTES];
     struct group record, *found = NULL;
 
     if (parse_id(text, out))
         return true;
-    getgrnam_r(text, &record, space, sizeof space, &found);
+    getgrnam_r(text, &record, buffer, sizeof buffer, &found);
     if (found)
         *out = record.gr_gid;
     return found != NULL;

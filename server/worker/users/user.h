@@ -5,6 +5,6 @@
 
 #include "proto/supervise.pb-c.h"
 
-/* Look up "user" or "uid", optionally with ":group" or ":gid", on this machine. Returns NULL and
- * gives *out; or gives a text that says what is wrong. */
+/* Look up "user" or "uid", optionally with ":group" or ":gid", on this host. Returns NULL with *out
+ * set, or an error message. The caller frees either. */
 char *user_find(const char *text, Supervise__User **out);

@@ -26,14 +26,14 @@ enum {
 
 static const ino_t initial_inode = 0xEFFFFFFD; /* The kernel's PROC_USER_INIT_INO. */
 
-bool user_space_is_initial(void)
+bool user_ns_is_initial(void)
 {
     struct stat st;
 
     return stat("/proc/self/ns/user", &st) == 0 && st.st_ino == initial_inode;
 }
 
-/* ---- making one */
+/* ---- creating a namespace */
 
 /* Keep the namespace alive until the parent has opened it. */
 static _Noreturn void hold(pid_t parent)
@@ -44,7 +44,7 @@ static _Noreturn void hold(pid_t parent)
     _exit(0);
 }
 
-static int open_of(pid_t pid, const char *name, int flags)
+static int open_proc_file(pid_t pid, const char *name, int flags)
 {
     char path[LINE_BYTES];
     int fd;
@@ -56,7 +56,7 @@ static int open_of(pid_t pid, const char *name, int flags)
 
 static int write_map(pid_t pid, const char *name, const struct buffer *map)
 {
-    scope(file_close) int fd = open_of(pid, name, O_WRONLY);
+    scope(file_close) int fd = open_proc_file(pid, name, O_WRONLY);
 
     if (fd < 0)
         return err_up(fd);
@@ -70,15 +70,15 @@ static int set_up(pid_t pid, const struct buffer *users, const struct buffer *gr
     if (r == 0)
         r = write_map(pid, "gid_map", groups);
     if (r == 0)
-        r = open_of(pid, "ns/user", O_RDONLY);
+        r = open_proc_file(pid, "ns/user", O_RDONLY);
     if (r < 0)
         return err_up(r);
     *out_fd = r;
     return 0;
 }
 
-/* Make a namespace with these maps. */
-static int make(const struct buffer *users, const struct buffer *groups, int *out_fd)
+/* Create a namespace with these id maps. */
+static int create_namespace(const struct buffer *users, const struct buffer *groups, int *out_fd)
 {
     pid_t parent = getpid();
     pid_t pid = (pid_t)syscall(SYS_clone, CLONE_NEWUSER | SIGCHLD, 0, 0, 0, 0);
@@ -94,90 +94,90 @@ static int make(const struct buffer *users, const struct buffer *groups, int *ou
     return err_up(r);
 }
 
-int user_space_make(uint32_t first, int *out_fd)
+int user_ns_create(uint32_t first, int *out_fd)
 {
     scope(buffer_fini) struct buffer map = {0};
 
     buffer_append_format(&map, "0 %u %d", first, ID_RANGE_SIZE);
-    return err_up(make(&map, &map, out_fd));
+    return err_up(create_namespace(&map, &map, out_fd));
 }
 
-int user_space_make_for_files(uint32_t first, const uint32_t *high_ids, size_t count, int *out_fd)
+int user_ns_create_for_files(uint32_t first, const uint32_t *high_ids, size_t count, int *out_fd)
 {
-    enum { BEHIND = ID_RANGE_SPARE_FIRST + ID_RANGE_SPARE };
+    enum { AFTER_SPARE = ID_RANGE_SPARE_FIRST + ID_RANGE_SPARE };
     scope(buffer_fini) struct buffer map = {0};
 
-    buffer_append_format(&map, "0 %u %d\n%d %u %d\n", first, ID_RANGE_SPARE_FIRST, BEHIND,
-                         first + BEHIND, ID_RANGE_SIZE - BEHIND);
+    buffer_append_format(&map, "0 %u %d\n%d %u %d\n", first, ID_RANGE_SPARE_FIRST, AFTER_SPARE,
+                         first + AFTER_SPARE, ID_RANGE_SIZE - AFTER_SPARE);
     for (size_t i = 0; i < count && i < ID_RANGE_SPARE; i++)
         buffer_append_format(&map, "%u %u 1\n", high_ids[i],
                              first + ID_RANGE_SPARE_FIRST + (uint32_t)i);
-    return err_up(make(&map, &map, out_fd));
+    return err_up(create_namespace(&map, &map, out_fd));
 }
 
-int user_space_make_for_one(uint32_t uid, uint32_t gid, uint32_t machine_uid, uint32_t machine_gid,
-                            int *out_fd)
+int user_ns_create_single(uint32_t uid, uint32_t gid, uint32_t machine_uid, uint32_t machine_gid,
+                          int *out_fd)
 {
     scope(buffer_fini) struct buffer users = {0};
     scope(buffer_fini) struct buffer groups = {0};
 
     buffer_append_format(&users, "%u %u 1", uid, machine_uid);
     buffer_append_format(&groups, "%u %u 1", gid, machine_gid);
-    return err_up(make(&users, &groups, out_fd));
+    return err_up(create_namespace(&users, &groups, out_fd));
 }
 
-/* ---- what belongs to it */
+/* ---- namespaces that it owns */
 
-struct errand {
-    int space;
-    int network; /* Or -errno. */
+struct network_job {
+    int user_ns;
+    int network; /* A descriptor or -errno. */
 };
 
-/* Runs in a process of its own, since no process can leave a user namespace; shares our memory and
- * descriptors. */
-static int run_errand(void *context)
+/* Runs in a separate process, because a process cannot leave a user namespace. Shares the parent's
+ * memory and descriptors. */
+static int run_network_job(void *context)
 {
-    struct errand *errand = context;
+    struct network_job *network_job = context;
 
-    if (setns(errand->space, CLONE_NEWUSER) < 0 || unshare(CLONE_NEWNET) < 0)
-        errand->network = -errno;
+    if (setns(network_job->user_ns, CLONE_NEWUSER) < 0 || unshare(CLONE_NEWNET) < 0)
+        network_job->network = -errno;
     else
-        errand->network = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+        network_job->network = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
     return 0;
 }
 
-int user_space_make_network(int space, int *out_fd)
+int user_ns_create_network(int user_ns, int *out_fd)
 {
     _Alignas(16) char stack[STACK_BYTES];
-    struct errand errand = {.space = space, .network = -ECHILD};
-    pid_t pid = clone(run_errand, stack + sizeof stack,
-                      CLONE_VM | CLONE_VFORK | CLONE_FILES | SIGCHLD, &errand);
+    struct network_job network_job = {.user_ns = user_ns, .network = -ECHILD};
+    pid_t pid = clone(run_network_job, stack + sizeof stack,
+                      CLONE_VM | CLONE_VFORK | CLONE_FILES | SIGCHLD, &network_job);
 
     if (pid < 0)
         return err_new(-errno);
     waitpid(pid, NULL, 0);
-    if (errand.network < 0)
-        return err_new(errand.network);
-    *out_fd = errand.network;
+    if (network_job.network < 0)
+        return err_new(network_job.network);
+    *out_fd = network_job.network;
     return 0;
 }
 
-int user_space_of(const char *path, int *out_fd)
+int user_ns_open_owner(const char *path, int *out_fd)
 {
     scope(file_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    int space = fd < 0 ? -1 : ioctl(fd, NS_GET_USERNS);
+    int user_ns = fd < 0 ? -1 : ioctl(fd, NS_GET_USERNS);
 
-    if (space < 0)
+    if (user_ns < 0)
         return err_new(-errno);
-    *out_fd = space;
+    *out_fd = user_ns;
     return 0;
 }
 
 /* ---- files */
 
-int user_space_map(int space, const char *source, const char *target)
+int user_ns_mount_mapped(int user_ns, const char *source, const char *target)
 {
-    struct mount_attr map = {.attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (unsigned)space};
+    struct mount_attr map = {.attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (unsigned)user_ns};
     scope(file_close) int tree =
         open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
 

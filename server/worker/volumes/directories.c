@@ -16,9 +16,9 @@
 #include "server/worker/volumes/volumes.h"
 #include "storage/files/file.h"
 
-/* Open a directory below dir, making it if it is missing. Refuses symbolic links, which lead into
+/* Open a subdirectory of `dir`, creating it if it is missing. Rejects symlinks, which point into
  * volumes. */
-static int step(int dir, const char *name)
+static int open_subdir(int dir, const char *name)
 {
     int next;
 
@@ -30,9 +30,9 @@ static int step(int dir, const char *name)
     return next < 0 ? -errno : next;
 }
 
-/* Open the directory below work/ in which the path's last part belongs. *out_last points to that
- * part, within path; it stays NULL if there is none. Returns a descriptor or -errno. */
-static int walk(char *path, char **out_last)
+/* Open the parent directory of `path` below work/. *out_last points to the last component within
+ * `path`, and stays NULL if there is none. Returns a descriptor or -errno. */
+static int open_parent(char *path, char **out_last)
 {
     int dir = open("work", O_PATH | O_DIRECTORY | O_CLOEXEC);
     char *part;
@@ -45,7 +45,7 @@ static int walk(char *path, char **out_last)
         if (!*part || strcmp(part, ".") == 0)
             continue;
         if (*out_last) {
-            dir = step(before, *out_last);
+            dir = open_subdir(before, *out_last);
             close(before);
         }
         *out_last = part;
@@ -54,12 +54,12 @@ static int walk(char *path, char **out_last)
 }
 
 /* Two containers may have the same volume at the same path. */
-static bool leads_to(int dir, const char *name, const char *source)
+static bool points_to(int dir, const char *name, const char *source)
 {
-    char there[PATH_MAX];
-    ssize_t length = readlinkat(dir, name, there, sizeof there);
+    char target[PATH_MAX];
+    ssize_t length = readlinkat(dir, name, target, sizeof target);
 
-    return length == (ssize_t)strlen(source) && memcmp(there, source, (size_t)length) == 0;
+    return length == (ssize_t)strlen(source) && memcmp(target, source, (size_t)length) == 0;
 }
 
 /* Call before any process of the task runs. */
@@ -67,19 +67,19 @@ static int put_link(const char *path, const char *source)
 {
     scope(text_free) char *parts = mem_string(path);
     char *last = NULL;
-    scope(file_close) int dir = walk(parts, &last);
+    scope(file_close) int dir = open_parent(parts, &last);
 
     if (dir < 0)
         return dir;
     if (!last || strcmp(last, "..") == 0)
         return -EINVAL;
-    if (symlinkat(source, dir, last) == 0 || (errno == EEXIST && leads_to(dir, last, source)))
+    if (symlinkat(source, dir, last) == 0 || (errno == EEXIST && points_to(dir, last, source)))
         return 0;
     return -errno;
 }
 
-/* Let the container's user reach the task's volumes. Shared volumes stay closed to all but root,
- * since containers may leave set-user-ID programs there; this task's own hold none. */
+/* Let the container's user reach the task's volumes. Shared volumes stay root-only, because
+ * containers may leave setuid programs there; this task's own volumes contain none. */
 static char *open_to_user(const Supervise__Container *container, const struct volumes *volumes)
 {
     scope(text_free) char *dir = realpath("../..", NULL);
@@ -89,7 +89,7 @@ static char *open_to_user(const Supervise__Container *container, const struct vo
         return NULL;
     for (size_t i = 0; i < volumes->mount_count; i++)
         if (text_starts_with(volumes->mounts[i].source, shared))
-            return mem_format("%s is a shared volume, which plain processes have as root alone: "
+            return mem_format("%s is a shared volume, which plain processes can only use as root: "
                               "give it a host.sourcePath",
                               volumes->mounts[i].destination);
     if (chmod("volumes", 0711) < 0 && errno != ENOENT)
@@ -97,10 +97,10 @@ static char *open_to_user(const Supervise__Container *container, const struct vo
     return NULL;
 }
 
-static char *give_directories(const Supervise__Spec *spec, Supervise__Container *container)
+static char *link_volumes(const Supervise__Spec *spec, Supervise__Container *container)
 {
     const Supervise__User *user = container->user;
-    const char *elsewhere = container->definition->working_directory;
+    const char *working_dir = container->definition->working_directory;
     struct volumes volumes;
     char *problem = volumes_find(spec, container, &volumes);
 
@@ -109,7 +109,7 @@ static char *give_directories(const Supervise__Spec *spec, Supervise__Container 
                                       user ? user->gid : getegid(), 0, container);
     if (!problem)
         problem = open_to_user(container, &volumes);
-    for (size_t i = 0; i < volumes.mount_count && !problem && !(elsewhere && *elsewhere); i++) {
+    for (size_t i = 0; i < volumes.mount_count && !problem && !(working_dir && *working_dir); i++) {
         const struct oci_mount *mount = &volumes.mounts[i];
         int r = put_link(mount->destination, mount->source);
 
@@ -121,17 +121,17 @@ static char *give_directories(const Supervise__Spec *spec, Supervise__Container 
     return problem;
 }
 
-int directories_up(const Supervise__Spec *spec)
+int directories_prepare(const Supervise__Spec *spec)
 {
     Supervise__Prepared prepared = SUPERVISE__PREPARED__INIT;
     scope(text_free) char *problem = NULL;
-    scope(text_free) char *said = NULL;
+    scope(text_free) char *reason = NULL;
 
     for (size_t i = 0; i < spec->n_containers && !problem; i++) {
-        problem = give_directories(spec, spec->containers[i]);
+        problem = link_volumes(spec, spec->containers[i]);
         prepared.problem_container = spec->containers[i]->name;
     }
     if (problem)
-        prepared.problem = said = mem_format("CannotCreateContainerError: %s", problem);
+        prepared.problem = reason = mem_format("CannotCreateContainerError: %s", problem);
     return err_up(task_dir_write_prepared(".", &prepared));
 }

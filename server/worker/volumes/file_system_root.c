@@ -23,15 +23,15 @@ static char *open_directory(int dir, const char *path, const char *name, int *ou
     return *out_fd < 0 ? mem_format("%s: %s", name, strerror(errno)) : NULL;
 }
 
-/* An automounter that has failed leaves a mount of its own there. */
+/* A failed automounter leaves its own mount there. */
 static bool is_mounted(int dir)
 {
-    struct statx about;
-    struct statfs kind;
+    struct statx st;
+    struct statfs fs;
 
-    return statx(dir, "", AT_EMPTY_PATH, STATX_TYPE, &about) == 0 &&
-           (about.stx_attributes & STATX_ATTR_MOUNT_ROOT) &&
-           (fstatfs(dir, &kind) < 0 || kind.f_type != AUTOFS_SUPER_MAGIC);
+    return statx(dir, "", AT_EMPTY_PATH, STATX_TYPE, &st) == 0 &&
+           (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) &&
+           (fstatfs(dir, &fs) < 0 || fs.f_type != AUTOFS_SUPER_MAGIC);
 }
 
 static char *open_mounted(const Supervise__FileSystem *file_system, int *out_fd)
@@ -44,30 +44,31 @@ static char *open_mounted(const Supervise__FileSystem *file_system, int *out_fd)
     if (problem)
         return problem;
     if (!is_mounted(dir))
-        return mem_format("nothing is mounted at %s: mount it, or name the mount point that it is "
-                          "in (--file-system %s=%s,mount=/...)",
+        return mem_format("nothing is mounted at %s: mount it, or specify the mount point that "
+                          "contains it (--file-system %s=%s,mount=/...)",
                           point, file_system->id, file_system->source);
     return open_directory(dir, below, file_system->source, out_fd);
 }
 
-/* Only the lab's user may enter its file systems: containers may leave set-user-ID programs. */
+/* Only the lab's user may enter its file systems, because containers may leave setuid programs. */
 static char *open_in_lab(const char *path, int *out_fd)
 {
-    scope(text_free) char *all = mem_format("%.*s", (int)(strrchr(path, '/') - path), path);
+    scope(text_free) char *parent = mem_format("%.*s", (int)(strrchr(path, '/') - path), path);
 
-    if ((mkdir(all, 0700) < 0 && errno != EEXIST) || (mkdir(path, 0755) < 0 && errno != EEXIST))
+    if ((mkdir(parent, 0700) < 0 && errno != EEXIST) || (mkdir(path, 0755) < 0 && errno != EEXIST))
         return mem_format("mkdir %s: %s", path, strerror(errno));
     return open_directory(AT_FDCWD, path, path, out_fd);
 }
 
-/* The task's id in the environment finds `mount` if the supervisor is killed. */
+/* The task id in the environment identifies `mount` if the supervisor is killed. */
 static char *open_export(const Supervise__FileSystem *file_system, const char *task_id,
-                         const char *place, int *out_fd)
+                         const char *mount_path, int *out_fd)
 {
     scope(text_free) char *marker = mem_format("CAIS_TASK_ID=%s", task_id);
     const char *const environment[] = {marker, "PATH=/usr/sbin:/usr/bin:/sbin:/bin", NULL};
-    const char *const argv[] = {"/bin/mount",        "-n",  "-t", "nfs", "-o", file_system->options,
-                                file_system->source, place, NULL};
+    const char *const argv[] = {
+        "/bin/mount",        "-n",       "-t", "nfs", "-o", file_system->options,
+        file_system->source, mount_path, NULL};
     const struct program program = {.argv = argv,
                                     .environment = environment,
                                     .timeout_ms = file_system->timeout_s * UINT64_C(1000),
@@ -77,15 +78,17 @@ static char *open_export(const Supervise__FileSystem *file_system, const char *t
 
     if (r != 0)
         return r < 0 ? mem_format("mount: %s", strerror(-r)) : problem;
-    problem = open_directory(AT_FDCWD, place, file_system->source, out_fd);
-    return problem || is_mounted(*out_fd) ? problem : mem_string("mount has mounted nothing");
+    problem = open_directory(AT_FDCWD, mount_path, file_system->source, out_fd);
+    return problem || is_mounted(*out_fd) ? problem
+                                          : mem_string("mount succeeded but nothing is mounted");
 }
 
-/* ---- the way down */
+/* ---- walking down to the root directory */
 
-/* A directory is made without permissions, and gets them last. So whoever finds it in that state
- * finishes it, be its maker slower or killed. NFS has no rename that would do this. */
-static int finish(int dir, const Supervise__User *owner, uint32_t mode)
+/* A directory is created without permissions and gets them last. So any process that finds it in
+ * that state completes it, whether its creator is slow or was killed. NFS has no rename that would
+ * do this. */
+static int set_permissions(int dir, const Supervise__User *owner, uint32_t mode)
 {
     scope(text_free) char *path = mem_format("/proc/self/fd/%d", dir);
     struct stat st;
@@ -99,8 +102,9 @@ static int finish(int dir, const Supervise__User *owner, uint32_t mode)
     return 0;
 }
 
-/* Open a directory in dir, and make it first if that is wanted. Returns a descriptor or -errno. */
-static int step(const Supervise__FileSystem *file_system, int dir, const char *name, bool is_last)
+/* Open a subdirectory of `dir`, creating it first if configured. Returns a descriptor or -errno. */
+static int open_subdir(const Supervise__FileSystem *file_system, int dir, const char *name,
+                       bool is_last)
 {
     int next = openat(dir, name, DIRECTORY | O_NOFOLLOW), r = 0;
 
@@ -110,35 +114,36 @@ static int step(const Supervise__FileSystem *file_system, int dir, const char *n
     if (next < 0)
         return -errno;
     if (file_system->creates)
-        r = is_last ? finish(next, file_system->owner, file_system->mode)
-                    : finish(next, NULL, 0755);
+        r = is_last ? set_permissions(next, file_system->owner, file_system->mode)
+                    : set_permissions(next, NULL, 0755);
     if (r < 0)
         close(next);
     return r < 0 ? r : next;
 }
 
-static const char *explain(const Supervise__FileSystem *file_system, int error)
+static const char *describe_error(const Supervise__FileSystem *file_system, int error)
 {
     if (error == ENOENT && *file_system->access_point)
-        return "it does not exist: make it, or give --access-point the option create=750";
+        return "it does not exist: create it, or give --access-point the option create=750";
     if (error == ENOENT)
-        return "it does not exist: make it, or use an access point that does";
+        return "it does not exist: create it, or use an access point that creates it";
     if (error == ENOTDIR)
         return "a part of that path is a symbolic link or a file";
     if (error == EACCES || error == EPERM)
-        return "the worker may not reach or make it: an NFS export needs no_root_squash for that";
+        return "the worker may not access or create it: an NFS export needs no_root_squash for "
+               "that";
     return strerror(error);
 }
 
 char *file_system_root_open(const Supervise__FileSystem *file_system, const char *task_id,
-                            const char *place, int *out_fd)
+                            const char *mount_path, int *out_fd)
 {
     scope(text_free) char *path = mem_string(file_system->root);
     char *rest = *path ? path + 1 : NULL, *problem;
     int dir = -1;
 
     if (file_system_is_export(file_system))
-        problem = open_export(file_system, task_id, place, &dir);
+        problem = open_export(file_system, task_id, mount_path, &dir);
     else if (*file_system->mount_point)
         problem = open_mounted(file_system, &dir);
     else
@@ -151,10 +156,11 @@ char *file_system_root_open(const Supervise__FileSystem *file_system, const char
         scope(file_close) int before = dir;
         const char *name = strsep(&rest, "/");
 
-        dir = step(file_system, before, name, !rest);
+        dir = open_subdir(file_system, before, name, !rest);
     }
     if (dir < 0)
-        return mem_format("root directory %s: %s", file_system->root, explain(file_system, -dir));
+        return mem_format("root directory %s: %s", file_system->root,
+                          describe_error(file_system, -dir));
     *out_fd = dir;
     return NULL;
 }

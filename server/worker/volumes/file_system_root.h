@@ -1,15 +1,16 @@
 /*
- * Opens the directory of a shared file system that a task gets.
+ * Opens the directory of a shared file system that a task gets as its volume.
  *
- * Other tasks write there, on other machines too. So the path is walked by descriptors, and a
- * symbolic link on it is refused.
+ * Other tasks write there, also from other hosts. So the path is walked with descriptors, and
+ * symlinks in it are rejected.
  */
 #pragma once
 
 #include "proto/supervise.pb-c.h"
 
-/* Open the root directory, and make it if the settings say so. An export is mounted at `place`
- * first: call in a mount namespace of your own. This blocks for as long as the server does. Returns
- * NULL and gives *out_fd (O_PATH), or gives a text that says what failed. */
+/* Open the root directory, creating it if the settings say so. An export is first mounted at
+ * `mount_path`, so call this in a private mount namespace. Blocks for as long as the server does.
+ * Returns NULL and *out_fd (O_PATH), which the caller closes, or an error message that the caller
+ * frees. */
 char *file_system_root_open(const Supervise__FileSystem *file_system, const char *task_id,
-                            const char *place, int *out_fd);
+                            const char *mount_path, int *out_fd);

@@ -10,8 +10,8 @@
 
 enum {
     TIMEOUT_S = 30,
-    TIMEOUT_MOST_S = 50, /* A container has 60 to start, and mounts the file system in that time. */
-    ID_MOST = INT32_MAX,
+    TIMEOUT_MAX_S = 50, /* A container has 60 s to start, including mounting the file system. */
+    ID_MAX = INT32_MAX,
 };
 
 static Supervise__FileSystem *file_system_new(void)
@@ -35,9 +35,9 @@ static Supervise__User *user_copy(const Supervise__User *user)
     return user ? (Supervise__User *)message_copy(&user->base) : NULL;
 }
 
-/* ---- words */
+/* ---- parsing */
 
-/* Cut the next word off *rest, without the spaces around it. "" if there is none. */
+/* Cut the next word off *rest and trim its spaces. Returns "" if there is none. */
 static const char *next_word(char **rest, const char *separator)
 {
     char *word = strsep(rest, separator), *end;
@@ -50,7 +50,7 @@ static const char *next_word(char **rest, const char *separator)
     return word;
 }
 
-/* What follows "NAME=" in an option; NULL if it is another one. */
+/* Return what follows "NAME=" in an option, or NULL if it is another option. */
 static const char *value_of(const char *option, const char *name)
 {
     size_t len = strlen(name);
@@ -58,13 +58,13 @@ static const char *value_of(const char *option, const char *name)
     return strncmp(option, name, len) == 0 && option[len] == '=' ? option + len + 1 : NULL;
 }
 
-/* Whether the text is a number up to `most`, and then `end`. */
-static bool parse_number(const char *text, int base, char end, uint32_t most, uint32_t *out)
+/* Parse a number up to `max_value` that is followed by `end`. */
+static bool parse_number(const char *text, int base, char end, uint32_t max_value, uint32_t *out)
 {
-    char *behind;
-    unsigned long long number = strtoull(text, &behind, base);
+    char *after;
+    unsigned long long number = strtoull(text, &after, base);
 
-    if (!isdigit((unsigned char)*text) || *behind != end || number > most)
+    if (!isdigit((unsigned char)*text) || *after != end || number > max_value)
         return false;
     *out = (uint32_t)number;
     return true;
@@ -74,15 +74,16 @@ static char *set_user(const char *option, const char *text, Supervise__User **ou
 {
     Supervise__User user = SUPERVISE__USER__INIT;
 
-    if (!parse_number(text, 10, ':', ID_MOST, &user.uid) ||
-        !parse_number(strchr(text, ':') + 1, 10, '\0', ID_MOST, &user.gid))
+    if (!parse_number(text, 10, ':', ID_MAX, &user.uid) ||
+        !parse_number(strchr(text, ':') + 1, 10, '\0', ID_MAX, &user.gid))
         return mem_format("\"%s\" needs two numbers, such as 1000:1000", option);
     free(*out);
     *out = user_copy(&user);
     return NULL;
 }
 
-/* Gives an absolute path without a final slash, but for "/". NULL: it is none, or has a "..". */
+/* Return the normalized path, without a trailing slash except for "/". Returns NULL if it is not
+ * absolute or contains "..". The caller frees the result. */
 static char *absolute_path(const char *text)
 {
     scope(text_free) char *path = *text == '/' ? efs_path_normalize(text) : NULL;
@@ -95,8 +96,8 @@ static char *check_id(const char *id, const char *prefix)
     if (efs_id_is_valid(id, prefix))
         return NULL;
     return mem_format(
-        "\"%s\" is not %s and then letters, digits, - and _, of at most %d characters", id, prefix,
-        EFS_ID_CHARS);
+        "\"%s\" must be %s followed by letters, digits, - and _, with at most %d characters", id,
+        prefix, EFS_ID_CHARS);
 }
 
 /* ---- file systems */
@@ -111,7 +112,7 @@ static char *set_source(Supervise__FileSystem *file_system, const char *text)
         file_system->mount_point = mem_string(directory);
     } else if (export && export[2] != '/' && (isalnum((unsigned char)*text) || *text == '[')) {
         file_system->source = mem_string(text);
-        file_system->options = mem_string("retry=0"); /* The service tries again. */
+        file_system->options = mem_string("retry=0"); /* The service does the retrying. */
     } else {
         return mem_format(
             "\"%s\" is neither HOST:/EXPORT nor an absolute path: write %s=HOST:/EXPORT "
@@ -128,7 +129,8 @@ static char *set_mount_point(Supervise__FileSystem *file_system, const char *tex
 
     if (!path || strncmp(file_system->source, path, len) != 0 ||
         (len > 1 && !strchr("/", file_system->source[len])))
-        return mem_format("mount=%s is not a directory that %s is in", text, file_system->source);
+        return mem_format("mount=%s must be a directory that contains %s", text,
+                          file_system->source);
     message_set_text(&file_system->mount_point, steal(path));
     return NULL;
 }
@@ -136,7 +138,7 @@ static char *set_mount_point(Supervise__FileSystem *file_system, const char *tex
 static char *add_nfs_option(Supervise__FileSystem *file_system, const char *option)
 {
     if (strcmp(option, "bg") == 0)
-        return mem_string("with \"bg\" a task would start without its file system: leave it out");
+        return mem_string("with \"bg\" a task would start without its file system: remove it");
     message_set_text(&file_system->options, mem_format("%s,%s", file_system->options, option));
     return NULL;
 }
@@ -151,24 +153,24 @@ static char *add_option(struct file_system_setting *setting, const char *option)
     } else if (strcmp(option, EFS_ANY_ROLE) == 0) {
         setting->admits_any_role = true;
     } else if (timeout) {
-        if (!parse_number(timeout, 10, '\0', TIMEOUT_MOST_S, &file_system->timeout_s) ||
+        if (!parse_number(timeout, 10, '\0', TIMEOUT_MAX_S, &file_system->timeout_s) ||
             file_system->timeout_s == 0)
             return mem_format("\"%s\" needs a number of seconds from 1 to %d", option,
-                              TIMEOUT_MOST_S);
+                              TIMEOUT_MAX_S);
     } else if (mount) {
         return set_mount_point(file_system, mount);
     } else if (*option && file_system_is_export(file_system)) {
         return add_nfs_option(file_system, option);
     } else if (*option) {
-        return mem_format("\"%s\" is not an option of a directory: these are mount=, "
-                          "start-timeout=, " EFS_ENCRYPTED " and " EFS_ANY_ROLE,
+        return mem_format("\"%s\" is not a valid option for a directory: use mount=, "
+                          "start-timeout=, " EFS_ENCRYPTED " or " EFS_ANY_ROLE,
                           option);
     }
     return NULL;
 }
 
-/* Whether the options of mount.nfs allow encrypted connections only. Of two values the last one
- * counts. */
+/* Return whether the mount.nfs options only allow encrypted connections. The last value of a
+ * repeated option wins. */
 static bool options_encrypt(const char *options)
 {
     scope(text_free) char *text = mem_string(options);
@@ -197,9 +199,9 @@ static size_t index_of(const struct file_system_settings *settings, const char *
 char *file_system_settings_add(struct file_system_settings *settings, const char *text)
 {
     scope(file_system_free) Supervise__FileSystem *file_system = file_system_new();
-    scope(text_free) char *words = mem_string(text);
+    scope(text_free) char *copy = mem_string(text);
     struct file_system_setting setting = {.file_system = file_system};
-    char *rest = words, *problem;
+    char *rest = copy, *problem;
     size_t at;
 
     file_system->id = mem_string(next_word(&rest, "="));
@@ -267,7 +269,7 @@ static char *parse_access_point(char *rest, Supervise__FileSystem *out)
     while (!problem && rest)
         problem = add_access_option(out, next_word(&rest, ","));
     if (!problem && out->owner && !out->creates)
-        problem = mem_string("owner= is that of a directory that is made: add create=750");
+        problem = mem_string("owner= only applies to a directory that is created: add create=750");
     if (!out->owner)
         out->owner = user_copy(out->user);
     return problem;
@@ -285,8 +287,8 @@ static size_t index_of_point(const struct file_system_settings *settings, const 
 char *file_system_settings_add_access_point(struct file_system_settings *settings, const char *text)
 {
     scope(file_system_free) Supervise__FileSystem *point = file_system_new();
-    scope(text_free) char *words = mem_string(text);
-    char *problem = parse_access_point(words, point);
+    scope(text_free) char *copy = mem_string(text);
+    char *problem = parse_access_point(copy, point);
     size_t at;
 
     if (problem)
@@ -335,8 +337,8 @@ static char *resolve_file_system(const struct file_system_settings *settings,
                           "options xprtsec=tls, sec=krb5p and " EFS_ENCRYPTED,
                           id);
     if (efs_wants_iam(efs) && !setting->admits_any_role)
-        return mem_format("iam: no policy is checked, and this worker's --file-system %s lacks the "
-                          "option " EFS_ANY_ROLE,
+        return mem_format("iam: no policy is checked, and this worker's --file-system %s does not "
+                          "have the option " EFS_ANY_ROLE,
                           id);
     *out = (Supervise__FileSystem *)message_copy(&setting->file_system->base);
     return NULL;
@@ -352,11 +354,12 @@ static char *resolve_access_point(const struct file_system_settings *settings, c
     if (!point && file_system_settings_find(settings, out->id))
         return mem_format("this worker has no %s (cais worker --access-point)", id);
     if (point && strcmp(point->id, out->id) != 0)
-        return mem_format("%s is an access point of %s, and not of %s", id, point->id, out->id);
+        return mem_format("%s is an access point of %s, not of %s", id, point->id, out->id);
     message_set_text(&out->access_point, mem_string(id));
     message_set_text(&out->root, point ? mem_string(point->root) : mem_format("/%s", id));
     out->creates = !point || point->creates;
-    out->mode = point ? point->mode : 0777; /* A lab's serves containers of any user. */
+    /* A lab's access point serves containers with any user. */
+    out->mode = point ? point->mode : 0777;
     out->user = point ? user_copy(point->user) : NULL;
     out->owner = point ? user_copy(point->owner) : NULL;
     return NULL;

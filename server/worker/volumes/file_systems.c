@@ -22,17 +22,17 @@
 
 enum {
     CLONE_TREE = OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | AT_RECURSIVE,
-    GRACE_MS = 1000, /* The process that reaches a file system ends its `mount` itself. */
+    GRACE_MS = 1000, /* Time for the probing process to stop its own `mount`. */
 };
 
-/* Takes problem. */
-static char *blame(const Supervise__FileSystem *file_system, char *problem)
+/* Prefix an error with the volume's name. Takes ownership of `problem`. */
+static char *describe_volume_error(const Supervise__FileSystem *file_system, char *problem)
 {
-    scope(text_free) char *why = problem;
+    scope(text_free) char *error = problem;
 
-    return why ? mem_format("volume %s (%s, %s): %s", file_system->volume, file_system->id,
-                            file_system->source, why)
-               : NULL;
+    return error ? mem_format("volume %s (%s, %s): %s", file_system->volume, file_system->id,
+                              file_system->source, error)
+                 : NULL;
 }
 
 static char *failure(const char *what)
@@ -40,31 +40,32 @@ static char *failure(const char *what)
     return mem_format("%s: %s", what, strerror(errno));
 }
 
-/* Mounts of the machine still arrive here, as an automounter's must. Ours do not leave. */
-static char *keep_mounts_here(void)
+/* Host mounts still propagate in, as an automounter requires, but mounts made here do not propagate
+ * out. */
+static char *stop_mount_propagation(void)
 {
     return mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ? failure("mount namespace") : NULL;
 }
 
-/* Let `user` of the machine be `owner` on a tree that is not attached yet. */
+/* Make the host's `user` appear as `owner` on a tree that is not attached yet. */
 static int map_user(int tree, const Supervise__User *owner, const Supervise__User *user)
 {
-    scope(file_close) int space = -1;
+    scope(file_close) int user_ns = -1;
     struct mount_attr map = {.attr_set = MOUNT_ATTR_IDMAP};
-    int r = user_space_make_for_one(owner->uid, owner->gid, user->uid, user->gid, &space);
+    int r = user_ns_create_single(owner->uid, owner->gid, user->uid, user->gid, &user_ns);
 
     if (r < 0)
         return r;
-    map.userns_fd = (unsigned)space;
+    map.userns_fd = (unsigned)user_ns;
     return mount_setattr(tree, "", AT_EMPTY_PATH | AT_RECURSIVE, &map, sizeof map) < 0 ? -errno : 0;
 }
 
-/* ---- reaching */
+/* ---- probing */
 
-/* What the process that reaches a file system tells its parent, in one write. */
-struct finding {
+/* The result that the probing process sends to its parent in one write. */
+struct probe_result {
     bool maps_ids;
-    char problem[PIPE_BUF / 4]; /* "": none. */
+    char problem[PIPE_BUF / 4]; /* "": no error. */
 };
 
 static bool maps_ids(int root)
@@ -75,99 +76,102 @@ static bool maps_ids(int root)
     return tree >= 0 && map_user(tree, &same, &same) == 0;
 }
 
-static char *look(const Supervise__Spec *spec, const Supervise__FileSystem *file_system,
-                  const char *place, bool *out_maps_ids)
+static char *probe(const Supervise__Spec *spec, const Supervise__FileSystem *file_system,
+                   const char *mount_path, bool *out_maps_ids)
 {
     scope(file_close) int root = -1;
-    struct statx about;
+    struct statx st;
     char *problem = NULL;
 
     if (file_system_is_export(file_system))
-        problem = unshare(CLONE_NEWNS) < 0 ? failure("mount namespace") : keep_mounts_here();
+        problem = unshare(CLONE_NEWNS) < 0 ? failure("mount namespace") : stop_mount_propagation();
     if (!problem)
-        problem = file_system_root_open(file_system, spec->task_id, place, &root);
+        problem = file_system_root_open(file_system, spec->task_id, mount_path, &root);
     if (problem)
         return problem;
-    /* So far the kernel may have answered from its cache. */
-    if (statx(root, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &about) < 0)
+    /* Until now the kernel may have answered from its cache. */
+    if (statx(root, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &st) < 0)
         return failure("root directory");
     *out_maps_ids = *spec->runtime && maps_ids(root);
     return NULL;
 }
 
-static _Noreturn void look_and_tell(const Supervise__Spec *spec,
-                                    const Supervise__FileSystem *file_system, const char *place,
-                                    int answer)
+static _Noreturn void probe_and_exit(const Supervise__Spec *spec,
+                                     const Supervise__FileSystem *file_system,
+                                     const char *mount_path, int result_fd)
 {
-    struct finding finding = {0};
-    const char *problem = look(spec, file_system, place, &finding.maps_ids);
+    struct probe_result probe_result = {0};
+    const char *problem = probe(spec, file_system, mount_path, &probe_result.maps_ids);
 
-    strncpy(finding.problem, problem ? problem : "", sizeof finding.problem - 1);
-    _exit(write(answer, &finding, sizeof finding) != sizeof finding);
+    strncpy(probe_result.problem, problem ? problem : "", sizeof probe_result.problem - 1);
+    _exit(write(result_fd, &probe_result, sizeof probe_result) != sizeof probe_result);
 }
 
-/* A child that does not answer is not waited for: FUSE, for one, lets no signal end a request. */
-static char *hear(pid_t child, int answer, Supervise__FileSystem *file_system)
+/* A child that does not respond is not waited for: FUSE, for example, lets no signal interrupt a
+ * request. */
+static char *read_probe_result(pid_t child, int result_fd, Supervise__FileSystem *file_system)
 {
-    struct pollfd ready = {.fd = answer, .events = POLLIN};
-    struct finding finding;
+    struct pollfd ready = {.fd = result_fd, .events = POLLIN};
+    struct probe_result probe_result;
 
     if (poll(&ready, 1, (int)file_system->timeout_s * 1000 + GRACE_MS) <= 0) {
         kill(child, SIGKILL);
-        return mem_format("it did not answer within %u s", file_system->timeout_s);
+        return mem_format("it did not respond within %u s", file_system->timeout_s);
     }
-    if (read(answer, &finding, sizeof finding) != sizeof finding)
-        return mem_string("the process that was to reach it has been killed");
-    file_system->maps_ids = finding.maps_ids;
-    return *finding.problem ? mem_string(finding.problem) : NULL;
+    if (read(result_fd, &probe_result, sizeof probe_result) != sizeof probe_result)
+        return mem_string("the process that was checking it was killed");
+    file_system->maps_ids = probe_result.maps_ids;
+    return *probe_result.problem ? mem_string(probe_result.problem) : NULL;
 }
 
-static char *look_apart(const Supervise__Spec *spec, Supervise__FileSystem *file_system,
-                        const char *place)
+static char *probe_in_child(const Supervise__Spec *spec, Supervise__FileSystem *file_system,
+                            const char *mount_path)
 {
-    scope(file_close) int answer = -1;
+    scope(file_close) int result_fd = -1;
     pid_t parent = getpid(), child;
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) < 0)
         return failure("pipe");
-    answer = ends[0];
+    result_fd = ends[0];
     child = fork();
     if (child == 0) {
         if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)
             _exit(1);
-        look_and_tell(spec, file_system, place, ends[1]);
+        probe_and_exit(spec, file_system, mount_path, ends[1]);
     }
     close(ends[1]);
-    return child < 0 ? failure("fork") : hear(child, answer, file_system);
+    return child < 0 ? failure("fork") : read_probe_result(child, result_fd, file_system);
 }
 
-static char *reach(const Supervise__Spec *spec, Supervise__FileSystem *file_system)
+static char *prepare_and_probe(const Supervise__Spec *spec, Supervise__FileSystem *file_system)
 {
-    scope(text_free) char *place = mem_format("volumes/%s", file_system->volume);
+    scope(text_free) char *mount_path = mem_format("volumes/%s", file_system->volume);
     scope(text_free) char *root = mem_format("%s%s", file_system->source, file_system->root);
 
     if (!*spec->runtime && file_system_is_export(file_system))
-        return mem_string("only containers mount an export: name an image, or mount it on the "
-                          "machine and give --file-system that directory");
+        return mem_string("only containers can mount an export: specify an image, or mount it on "
+                          "the machine and give --file-system that directory");
     if ((mkdir("volumes", 0700) < 0 && errno != EEXIST) ||
-        (*spec->runtime ? mkdir(place, 0700) : symlink(root, place)) < 0)
-        return failure(place);
-    return look_apart(spec, file_system, place);
+        (*spec->runtime ? mkdir(mount_path, 0700) : symlink(root, mount_path)) < 0)
+        return failure(mount_path);
+    return probe_in_child(spec, file_system, mount_path);
 }
 
-char *file_systems_reach(const Supervise__Spec *spec)
+char *file_systems_probe(const Supervise__Spec *spec)
 {
     char *problem = NULL;
 
     for (size_t i = 0; i < spec->n_file_systems && !problem; i++)
-        problem = blame(spec->file_systems[i], reach(spec, spec->file_systems[i]));
+        problem = describe_volume_error(spec->file_systems[i],
+                                        prepare_and_probe(spec, spec->file_systems[i]));
     return problem;
 }
 
-/* ---- a container's */
+/* ---- a container's mounts */
 
-/* Whether the container has this path among its volumes, and whether only to read. */
+/* Return whether this path is one of the container's volumes, and whether all uses are
+ * read-only. */
 static bool is_used(const struct volumes *volumes, const char *path, bool *out_read_only)
 {
     bool used = false;
@@ -181,8 +185,8 @@ static bool is_used(const struct volumes *volumes, const char *path, bool *out_r
     return used;
 }
 
-static char *other_user(const Supervise__FileSystem *file_system, const char *container,
-                        uint32_t uid, uint32_t gid)
+static char *wrong_user_error(const Supervise__FileSystem *file_system, const char *container,
+                              uint32_t uid, uint32_t gid)
 {
     const Supervise__User *user = file_system->user;
 
@@ -217,15 +221,16 @@ char *file_systems_assign(const Supervise__Spec *spec, const struct volumes *vol
         use.read_only = read_only;
         use.mapped = user && (user->uid != uid || user->gid != gid) ? &acting : NULL;
         if (use.mapped && !file_system->maps_ids)
-            return blame(file_system, other_user(file_system, container->name, uid, gid));
+            return describe_volume_error(file_system,
+                                         wrong_user_error(file_system, container->name, uid, gid));
         container->file_systems[container->n_file_systems++] =
             (Supervise__FileSystemMount *)message_copy(&use.base);
     }
     return NULL;
 }
 
-/* The root directory is mounted by its descriptor: its path may lead elsewhere by now. The OCI
- * runtime would restrict the top mount, but not those below it. */
+/* The root directory is mounted by descriptor, because its path may point elsewhere by now. The OCI
+ * runtime would restrict the top mount, but not its submounts. */
 static char *mount_one(const Supervise__FileSystemMount *use, const char *task_id)
 {
     struct mount_attr limits = {.attr_set = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
@@ -254,12 +259,12 @@ static char *mount_one(const Supervise__FileSystemMount *use, const char *task_i
 
 char *file_systems_mount(const Supervise__Container *container, const char *task_id)
 {
-    char *problem = container->n_file_systems ? keep_mounts_here() : NULL;
+    char *problem = container->n_file_systems ? stop_mount_propagation() : NULL;
 
     for (size_t i = 0; i < container->n_file_systems && !problem; i++) {
         const Supervise__FileSystemMount *use = container->file_systems[i];
 
-        problem = blame(use->file_system, mount_one(use, task_id));
+        problem = describe_volume_error(use->file_system, mount_one(use, task_id));
     }
     return problem;
 }

@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "storage/files/file.h"
 
-bool host_volumes_have(const Supervise__Spec *spec, const char *name)
+bool host_volumes_contain(const Supervise__Spec *spec, const char *name)
 {
     for (size_t i = 0; i < spec->n_host_volumes; i++)
         if (strcmp(spec->host_volumes[i]->volume, name) == 0)
@@ -31,17 +31,17 @@ static int open_path(int top, const char *path, uint64_t resolve)
     return fd < 0 ? -errno : (int)fd;
 }
 
-/* Open a normalized path relative to top, after making the directories that are missing. */
-static int open_or_make(int top, const char *path, uint64_t resolve)
+/* Open a normalized path relative to `top`, creating missing directories first. */
+static int open_or_create(int top, const char *path, uint64_t resolve)
 {
     const char *slash = strrchr(path, '/');
-    scope(text_free) char *above = mem_format("%.*s", slash ? (int)(slash - path) : 0, path);
+    scope(text_free) char *parent_path = mem_format("%.*s", slash ? (int)(slash - path) : 0, path);
     scope(file_close) int parent = -1;
     int fd = open_path(top, path, resolve);
 
     if (fd != -ENOENT || !*path)
         return fd;
-    parent = open_or_make(top, above, resolve);
+    parent = open_or_create(top, parent_path, resolve);
     if (parent < 0)
         return parent;
     if (mkdirat(parent, slash ? slash + 1 : path, 0755) < 0 && errno != EEXIST)
@@ -53,15 +53,15 @@ int host_volume_open(const Supervise__HostVolume *volume)
 {
     scope(file_close) int root = open_path(AT_FDCWD, "/", 0);
     scope(file_close) int allowed = -1;
-    int fd = root < 0 ? root : open_or_make(root, volume->allowed + 1, 0);
+    int fd = root < 0 ? root : open_or_create(root, volume->allowed + 1, 0);
 
     if (fd < 0 || !*volume->below)
         return fd;
     allowed = fd;
-    return open_or_make(allowed, volume->below, RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS);
+    return open_or_create(allowed, volume->below, RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS);
 }
 
-/* The OCI runtime would make the top mount read-only, but not those below it. */
+/* The OCI runtime would make the top mount read-only, but not its submounts. */
 static int mount_volume(const Supervise__HostVolume *volume, const char *target)
 {
     struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
@@ -92,7 +92,7 @@ char *host_volumes_mount(const Supervise__Spec *spec, const char *dir)
         int r = mkdir(dir, 0700) < 0 && errno != EEXIST ? -errno : mount_volume(volume, target);
 
         if (r == -EXDEV)
-            return mem_format("volume %s: a symbolic link is absolute or leads out of %s (cais "
+            return mem_format("volume %s: a symbolic link is absolute or points outside %s (cais "
                               "worker --allow-host-paths)",
                               volume->volume, volume->allowed);
         if (r < 0)

@@ -1,10 +1,10 @@
 /*
- * Volumes of the machine on a worker that restricts them (--allow-host-paths).
+ * Host volumes on a worker that restricts them (--allow-host-paths).
  *
- * Tasks that write to an allowed directory can put symbolic links there at any moment, so a path
- * that was checked may lead elsewhere when the OCI runtime follows it. Each such volume is
- * therefore opened once, without leaving the allowed directory, and mounted by its descriptor at
- * tasks/ID/volumes/NAME in the container's mount namespace. The runtime knows only that place.
+ * Tasks that write to an allowed directory can plant symlinks there at any time, so a checked path
+ * may point elsewhere by the time the OCI runtime follows it. Each such volume is therefore opened
+ * once, without leaving the allowed directory, and mounted by descriptor at tasks/ID/volumes/NAME
+ * in the container's mount namespace. The runtime only sees that path.
  */
 #pragma once
 
@@ -12,13 +12,13 @@
 
 #include "proto/supervise.pb-c.h"
 
-/* Whether the volume of this name is one of them. */
-bool host_volumes_have(const Supervise__Spec *spec, const char *name);
+/* Return whether the named volume is a restricted host volume. */
+bool host_volumes_contain(const Supervise__Spec *spec, const char *name);
 
-/* Open a volume with O_PATH; missing directories are made. Returns a descriptor or -errno, which is
- * -EXDEV if a symbolic link is absolute or leads out of the allowed directory. */
+/* Open a volume with O_PATH, creating missing directories. Returns a descriptor or -errno; -EXDEV
+ * means that a symlink is absolute or escapes the allowed directory. */
 int host_volume_open(const Supervise__HostVolume *volume);
 
-/* Mount them all in this directory. Call in a private mount namespace. Returns NULL, or gives the
- * reason why the container cannot start. */
+/* Mount all such volumes in `dir`. Call in a private mount namespace. Return NULL, or the reason
+ * why the container cannot start, which the caller frees. */
 char *host_volumes_mount(const Supervise__Spec *spec, const char *dir);

@@ -12,15 +12,15 @@
 #include "storage/files/file.h"
 
 enum {
-    LINKS_MOST = 40, /* As the kernel's MAXSYMLINKS. */
-    FIELDS = 5,      /* "36 35 98:0 ROOT POINT"; options follow, then "- TYPE SOURCE SUPER". */
+    LINKS_MAX = 40, /* The kernel's MAXSYMLINKS. */
+    FIELDS = 5,     /* "36 35 98:0 ROOT POINT"; options follow, then "- TYPE SOURCE SUPER". */
 };
 
 struct mount {
-    char *device; /* "98:0" */
-    char *root;   /* The mounted directory within its file system; "" is its root. */
-    char *point;  /* Mount point; "" is /. */
-    bool is_ours; /* No network or program serves it: reading cannot block for ever. */
+    char *device;  /* "98:0" */
+    char *root;    /* The mounted directory within its file system; "" is its root. */
+    char *point;   /* Mount point; "" is /. */
+    bool is_local; /* Not served by a network or a program, so reads cannot block forever. */
 };
 
 struct mounts {
@@ -36,7 +36,7 @@ static bool is_octal(const char *text)
            text[2] <= '7';
 }
 
-/* Copy a path, with "\040" decoded to a space, and without a final slash. */
+/* Copy a path, decoding escapes such as "\040" and dropping a trailing slash. */
 static char *copy_path(const char *from)
 {
     char *path = mem_string(from), *to = path;
@@ -54,15 +54,15 @@ static char *copy_path(const char *from)
     return path;
 }
 
-static bool is_ours(const char *device, const char *type)
+static bool is_local(const char *device, const char *type)
 {
     static const char *const types[] = {"tmpfs", "ramfs", "rootfs",  "overlay",
                                         "btrfs", "zfs",   "bcachefs"};
-    bool ours = !text_starts_with(device, "0:"); /* 0:N has no disk. */
+    bool local = !text_starts_with(device, "0:"); /* 0:N is not a block device. */
 
-    for (size_t i = 0; i < sizeof types / sizeof *types && !ours; i++)
-        ours = !strcmp(type, types[i]);
-    return ours;
+    for (size_t i = 0; i < sizeof types / sizeof *types && !local; i++)
+        local = !strcmp(type, types[i]);
+    return local;
 }
 
 static void read_line(struct mounts *mounts, char *line)
@@ -84,7 +84,7 @@ static void read_line(struct mounts *mounts, char *line)
         .device = mem_string(fields[2]),
         .root = copy_path(fields[3]),
         .point = copy_path(fields[4]),
-        .is_ours = is_ours(fields[2], type),
+        .is_local = is_local(fields[2], type),
     };
 }
 
@@ -93,9 +93,9 @@ struct mounts *mounts_read(const char *file)
     struct mounts *mounts = mem_new(struct mounts);
     scope(file_fclose) FILE *stream = fopen(file, "re");
     char *line = NULL;
-    size_t room = 0;
+    size_t capacity = 0;
 
-    while (stream && getline(&line, &room, stream) > 0)
+    while (stream && getline(&line, &capacity, stream) > 0)
         read_line(mounts, line);
     free(line);
     return mounts;
@@ -114,7 +114,7 @@ void mounts_free(struct mounts *mounts)
     free(mounts);
 }
 
-/* ---- where a path leads */
+/* ---- resolving a path */
 
 static bool is_below(const char *path, const char *point)
 {
@@ -123,7 +123,7 @@ static bool is_below(const char *path, const char *point)
     return !strncmp(path, point, len) && (path[len] == '/' || path[len] == '\0');
 }
 
-/* The mount that a path is on. Of several at one point the last one is visible. */
+/* Return the mount that a path is on. Of several at one mount point, the last is visible. */
 static const struct mount *mount_of(const struct mounts *mounts, const char *path)
 {
     const struct mount *found = NULL;
@@ -145,11 +145,11 @@ struct walk {
     unsigned links;
 };
 
-static bool may_ask(const struct walk *walk, const char *path)
+static bool may_access(const struct walk *walk, const char *path)
 {
     const struct mount *mount = mount_of(walk->mounts, path);
 
-    return mount && mount->is_ours;
+    return mount && mount->is_local;
 }
 
 static void walk_along(struct walk *walk, const char *path);
@@ -167,7 +167,7 @@ static void walk_to(struct walk *walk, const char *name, size_t len)
         return;
     }
     next = mem_format("%s/%.*s", walk->at, (int)len, name);
-    if (walk->links < LINKS_MOST && may_ask(walk, next))
+    if (walk->links < LINKS_MAX && may_access(walk, next))
         n = readlink(next, target, sizeof target - 1);
     if (n < 0) {
         free(walk->at);
@@ -192,35 +192,35 @@ static void walk_along(struct walk *walk, const char *path)
     }
 }
 
-/* ---- places */
+/* ---- locations */
 
-static bool keeps_files(const struct walk *walk)
+static bool can_hold_data(const struct walk *walk)
 {
     struct stat st;
 
-    return !may_ask(walk, walk->at) || lstat(*walk->at ? walk->at : "/", &st) < 0 ||
+    return !may_access(walk, walk->at) || lstat(*walk->at ? walk->at : "/", &st) < 0 ||
            S_ISDIR(st.st_mode) || S_ISREG(st.st_mode);
 }
 
-static void add_mounted(const struct mounts *mounts, const char *path, struct places *out)
+static void add_mounted(const struct mounts *mounts, const char *path, struct locations *out)
 {
     const struct mount *mount = mount_of(mounts, path);
 
     if (mount)
-        places_add(out,
-                   mem_format("%s%s%s/", mount->device, mount->root, path + strlen(mount->point)));
-    for (size_t i = 0; *path && i < mounts->count; i++) /* All are below /. */
+        locations_add(
+            out, mem_format("%s%s%s/", mount->device, mount->root, path + strlen(mount->point)));
+    for (size_t i = 0; *path && i < mounts->count; i++) /* Skip /, which all mounts are below. */
         if (is_below(mounts->items[i].point, path) && strcmp(mounts->items[i].point, path) != 0)
-            places_add(out, mem_format("%s%s/", mounts->items[i].device, mounts->items[i].root));
+            locations_add(out, mem_format("%s%s/", mounts->items[i].device, mounts->items[i].root));
 }
 
-void mounts_places(const struct mounts *mounts, const char *path, struct places *out)
+void mounts_locations(const struct mounts *mounts, const char *path, struct locations *out)
 {
     struct walk walk = {.mounts = mounts, .at = mem_string("")};
 
     walk_along(&walk, path);
-    if (keeps_files(&walk)) {
-        places_add(out, mem_format("%s/", walk.at));
+    if (can_hold_data(&walk)) {
+        locations_add(out, mem_format("%s/", walk.at));
         add_mounted(mounts, walk.at, out);
     }
     free(walk.at);

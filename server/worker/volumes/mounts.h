@@ -1,9 +1,9 @@
 /*
- * The mounts of this machine, from /proc/self/mountinfo: tells which files a path leads to,
- * whatever symbolic links and bind mounts are on the way.
+ * The host's mounts, from /proc/self/mountinfo. Used to find which files a path really refers to,
+ * through any symlinks and bind mounts.
  *
- * File systems that a network or another program serves, such as NFS, are not read, since that may
- * block for ever: symbolic links on them are taken for files.
+ * File systems served over a network or by another program, such as NFS, are not read, because that
+ * may block forever. Symlinks on them are treated as files.
  */
 #pragma once
 
@@ -12,14 +12,14 @@
 
 struct mounts;
 
-/* Read a file in the form of /proc/self/mountinfo. Gives. If it cannot be read, there are no
- * mounts. */
+/* Read a file in the format of /proc/self/mountinfo; an unreadable file yields no mounts. The
+ * caller frees the result. */
 struct mounts *mounts_read(const char *file);
 void mounts_free(struct mounts *mounts);
 
-/* Add the places that an absolute path gives access to; it need not exist. These are the path
- * without symbolic links ("/srv/db/"), its place on its file system ("8:1/db/"), and that of each
- * mount below it. Nothing if it leads to a socket, a pipe or a device. */
-void mounts_places(const struct mounts *mounts, const char *path, struct places *out);
+/* Add the locations that an absolute path, which need not exist, gives access to: the path with
+ * symlinks resolved ("/srv/db/"), its location on its file system ("8:1/db/"), and that of each
+ * mount below it. Adds nothing for a socket, pipe or device. */
+void mounts_locations(const struct mounts *mounts, const char *path, struct locations *out);
 
 SCOPED(struct mounts *, mounts_free);

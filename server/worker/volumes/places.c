@@ -5,13 +5,13 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 
-void places_add(struct places *places, char *place)
+void locations_add(struct locations *locations, char *location)
 {
-    places->items = mem_resize(places->items, places->count + 1, sizeof *places->items);
-    places->items[places->count++] = place;
+    locations->items = mem_resize(locations->items, locations->count + 1, sizeof *locations->items);
+    locations->items[locations->count++] = location;
 }
 
-bool places_meet(const struct places *a, const struct places *b)
+bool locations_overlap(const struct locations *a, const struct locations *b)
 {
     for (size_t i = 0; i < a->count; i++)
         for (size_t j = 0; j < b->count; j++)
@@ -21,10 +21,10 @@ bool places_meet(const struct places *a, const struct places *b)
     return false;
 }
 
-void places_fini(struct places *places)
+void locations_fini(struct locations *locations)
 {
-    for (size_t i = 0; i < places->count; i++)
-        free(places->items[i]);
-    free(places->items);
-    *places = (struct places){0};
+    for (size_t i = 0; i < locations->count; i++)
+        free(locations->items[i]);
+    free(locations->items);
+    *locations = (struct locations){0};
 }

@@ -1,21 +1,21 @@
 /*
- * The places where a task can write outside its own directory, as texts that end in a slash. One
- * place is within another if its text begins with the other's.
+ * The locations where a task can write outside its own directory, as strings that end in a slash.
+ * One location is inside another if the other is its prefix.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 
-struct places {
+struct locations {
     char **items;
     size_t count;
 };
 
-/* Takes place. */
-void places_add(struct places *places, char *place);
+/* Takes ownership of `location`. */
+void locations_add(struct locations *locations, char *location);
 
-/* Whether a place of one is equal to, within or around a place of the other. */
-bool places_meet(const struct places *a, const struct places *b);
+/* Return whether any location in `a` equals, contains or is inside one in `b`. */
+bool locations_overlap(const struct locations *a, const struct locations *b);
 
-void places_fini(struct places *places);
+void locations_fini(struct locations *locations);

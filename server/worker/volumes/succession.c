@@ -16,108 +16,109 @@
 #include "server/worker/volumes/places.h"
 
 enum {
-    CLEAR_MS = 120000,     /* From SIGKILL until a task is gone. */
-    SERVES_MOST_MS = 10000 /* The longest that a task serves on after it was told to stop. */
+    KILL_TIMEOUT_MS = 120000, /* Time allowed from SIGKILL until a task is gone. */
+    STOP_DELAY_MAX_MS =
+        10000 /* Longest time that a task keeps serving after it was told to stop. */
 };
 
-/* A started task that can write to places that others may reach. */
+/* A started task that can write to locations that other tasks may use. */
 struct writer {
-    struct list link; /* Of succession.writers. */
+    struct list link; /* In sequencer.writers. */
     char id[ARN_ID_CHARS + 1];
-    struct places places;
-    uint64_t patience_ms; /* From the order to stop; then it counts as unkillable. */
-    uint64_t over_by_ms;  /* When that is over, steady clock; 0: not known yet. */
-    bool ends;
-    bool drains;  /* It will be told to stop. */
-    bool may_end; /* Adopted after a restart: it may have been told to stop before that. */
+    struct locations locations;
+    uint64_t stop_timeout_ms;  /* Time from the stop order until it counts as unkillable. */
+    uint64_t stop_deadline_ms; /* When that time is up, on the steady clock; 0: not set yet. */
+    bool is_stopping;
+    bool is_draining;     /* It will be told to stop after draining. */
+    bool may_be_stopping; /* Adopted after a restart, so it may have been told to stop earlier. */
 };
 
-/* A task that waits for writers to end before it starts. */
-struct heir {
-    struct list link; /* Of succession.heirs, in order of arrival. */
+/* A task that waits for writers to stop before it starts. */
+struct waiter {
+    struct list link; /* In sequencer.waiters, in order of arrival. */
     Worker__Assignment *assignment;
     Ecs__RegisterTaskDefinitionRequest *definition;
     Worker__Secret **secrets;
     size_t secret_count;
-    struct places places;
-    char before[ARN_ID_CHARS + 1]; /* The writer that its last report named; "": none. */
+    struct locations locations;
+    char blocker[ARN_ID_CHARS + 1]; /* The writer named in its last report; "": none. */
 };
 
-/* A task that was told to stop, and serves on for a moment. */
-struct leaver {
-    struct list link; /* Of succession.leavers. */
+/* A task that was told to stop, and keeps serving briefly. */
+struct delayed_stop {
+    struct list link; /* In sequencer.delayed_stops. */
     char id[ARN_ID_CHARS + 1];
     uint32_t after_ms;
-    uint64_t stop_ms; /* When to stop it, steady clock; 0: the next turn sets this. */
+    uint64_t stop_ms; /* When to stop it, on the steady clock; 0: the next turn sets this. */
 };
 
-struct succession {
+struct sequencer {
     struct runtime *runtime;
-    struct list leavers;
-    struct list writers, heirs;
+    struct list delayed_stops;
+    struct list writers, waiters;
     struct list events; /* Reports about waiting tasks. */
     uint64_t steady_ms, wall_ms;
 };
 
-/* ---- memory */
+/* ---- allocation and lookup */
 
 static void drop_writer(struct writer *writer)
 {
     list_remove(&writer->link);
-    places_fini(&writer->places);
+    locations_fini(&writer->locations);
     free(writer);
 }
 
-static void drop_leaver(struct leaver *leaver)
+static void drop_delayed_stop(struct delayed_stop *delayed_stop)
 {
-    list_remove(&leaver->link);
-    free(leaver);
+    list_remove(&delayed_stop->link);
+    free(delayed_stop);
 }
 
-static void drop_heir(struct heir *heir)
+static void drop_waiter(struct waiter *waiter)
 {
-    list_remove(&heir->link);
-    message_free(&heir->assignment->base);
-    message_free(&heir->definition->base);
-    for (size_t i = 0; i < heir->secret_count; i++)
-        message_free(&heir->secrets[i]->base);
-    free(heir->secrets);
-    places_fini(&heir->places);
-    free(heir);
+    list_remove(&waiter->link);
+    message_free(&waiter->assignment->base);
+    message_free(&waiter->definition->base);
+    for (size_t i = 0; i < waiter->secret_count; i++)
+        message_free(&waiter->secrets[i]->base);
+    free(waiter->secrets);
+    locations_fini(&waiter->locations);
+    free(waiter);
 }
 
-struct succession *succession_new(struct runtime *runtime)
+struct sequencer *sequencer_new(struct runtime *runtime)
 {
-    struct succession *succession = mem_new(struct succession);
+    struct sequencer *sequencer = mem_new(struct sequencer);
 
-    succession->runtime = runtime;
-    list_init(&succession->leavers);
-    list_init(&succession->writers);
-    list_init(&succession->heirs);
-    list_init(&succession->events);
-    return succession;
+    sequencer->runtime = runtime;
+    list_init(&sequencer->delayed_stops);
+    list_init(&sequencer->writers);
+    list_init(&sequencer->waiters);
+    list_init(&sequencer->events);
+    return sequencer;
 }
 
-void succession_free(struct succession *succession)
+void sequencer_free(struct sequencer *sequencer)
 {
     Command__TaskReport *report;
 
-    if (!succession)
+    if (!sequencer)
         return;
-    list_each (link, &succession->leavers)
-        drop_leaver(list_entry(link, struct leaver, link));
-    list_each (link, &succession->writers)
+    list_each (link, &sequencer->delayed_stops)
+        drop_delayed_stop(list_entry(link, struct delayed_stop, link));
+    list_each (link, &sequencer->writers)
         drop_writer(list_entry(link, struct writer, link));
-    list_each (link, &succession->heirs)
-        drop_heir(list_entry(link, struct heir, link));
-    while ((report = report_pop(&succession->events)))
+    list_each (link, &sequencer->waiters)
+        drop_waiter(list_entry(link, struct waiter, link));
+    while ((report = report_pop(&sequencer->events)))
         report_free(report);
-    free(succession);
+    free(sequencer);
 }
 
-static struct writer *find_writer(const struct succession *succession, const char *task_id)
+static struct writer *find_writer(const struct sequencer *sequencer, const char *task_id)
 {
-    list_each (link, &succession->writers) {
+    list_each (link, &sequencer->writers) {
         struct writer *writer = list_entry(link, struct writer, link);
 
         if (!strcmp(writer->id, task_id))
@@ -126,95 +127,96 @@ static struct writer *find_writer(const struct succession *succession, const cha
     return NULL;
 }
 
-static struct heir *find_heir(const struct succession *succession, const char *task_id)
+static struct waiter *find_waiter(const struct sequencer *sequencer, const char *task_id)
 {
-    list_each (link, &succession->heirs) {
-        struct heir *heir = list_entry(link, struct heir, link);
+    list_each (link, &sequencer->waiters) {
+        struct waiter *waiter = list_entry(link, struct waiter, link);
 
-        if (!strcmp(heir->assignment->task_id, task_id))
-            return heir;
+        if (!strcmp(waiter->assignment->task_id, task_id))
+            return waiter;
     }
     return NULL;
 }
 
 /* ---- writers */
 
-static struct places find_places(const struct succession *succession,
-                                 const Ecs__RegisterTaskDefinitionRequest *definition)
+static struct locations find_locations(const struct sequencer *sequencer,
+                                       const Ecs__RegisterTaskDefinitionRequest *definition)
 {
-    struct places places = {0};
+    struct locations locations = {0};
 
-    if (succession->runtime->ops->places)
-        succession->runtime->ops->places(succession->runtime, definition, &places);
-    return places;
+    if (sequencer->runtime->ops->writable_locations)
+        sequencer->runtime->ops->writable_locations(sequencer->runtime, definition, &locations);
+    return locations;
 }
 
-/* The sum of all stop timeouts: containers may stop one after the other. */
-static uint64_t patience_ms(const Ecs__RegisterTaskDefinitionRequest *definition)
+/* Sums all stop timeouts, because containers may stop one after the other. */
+static uint64_t stop_timeout_ms(const Ecs__RegisterTaskDefinitionRequest *definition)
 {
-    uint64_t ms = CLEAR_MS + (firelens_router(definition) ? ROUTER_DRAIN_MS : 0);
+    uint64_t ms = KILL_TIMEOUT_MS + (firelens_router(definition) ? ROUTER_DRAIN_MS : 0);
 
     for (size_t i = 0; i < definition->n_container_definitions; i++)
         ms += spec_stop_timeout_ms(definition->container_definitions[i]);
     return ms;
 }
 
-/* Moves the content of places. NULL: the task writes nowhere. */
-static struct writer *add_writer(struct succession *succession, const char *task_id,
+/* Moves the contents of `locations`. Returns NULL if the task writes nowhere. */
+static struct writer *add_writer(struct sequencer *sequencer, const char *task_id,
                                  const Ecs__RegisterTaskDefinitionRequest *definition,
-                                 struct places *places)
+                                 struct locations *locations)
 {
     struct writer *writer;
 
-    if (places->count == 0)
+    if (locations->count == 0)
         return NULL;
     writer = mem_new(struct writer);
     snprintf(writer->id, sizeof writer->id, "%s", task_id);
-    writer->places = *places;
-    *places = (struct places){0};
-    writer->patience_ms = patience_ms(definition);
-    list_append(&succession->writers, &writer->link);
+    writer->locations = *locations;
+    *locations = (struct locations){0};
+    writer->stop_timeout_ms = stop_timeout_ms(definition);
+    list_append(&sequencer->writers, &writer->link);
     return writer;
 }
 
-static bool goes(const struct writer *writer)
+static bool is_leaving(const struct writer *writer)
 {
-    return writer->ends || writer->drains || writer->may_end;
+    return writer->is_stopping || writer->is_draining || writer->may_be_stopping;
 }
 
-/* The first stopping writer to any of these places; NULL: the task may start. */
-static const struct writer *writer_before(const struct succession *succession,
-                                          const struct places *places)
+/* Return the first stopping writer to any of these locations, or NULL if the task may start. */
+static const struct writer *find_blocker(const struct sequencer *sequencer,
+                                         const struct locations *locations)
 {
-    list_each (link, &succession->writers) {
+    list_each (link, &sequencer->writers) {
         const struct writer *writer = list_entry(link, struct writer, link);
 
-        if (goes(writer) && places_meet(&writer->places, places))
+        if (is_leaving(writer) && locations_overlap(&writer->locations, locations))
             return writer;
     }
     return NULL;
 }
 
-void succession_adopt(struct succession *succession, const char *task_id,
-                      const Ecs__RegisterTaskDefinitionRequest *definition, bool ends)
+void sequencer_adopt(struct sequencer *sequencer, const char *task_id,
+                     const Ecs__RegisterTaskDefinitionRequest *definition, bool is_stopping)
 {
-    struct places places = find_places(succession, definition);
-    struct writer *writer = add_writer(succession, task_id, definition, &places);
+    struct locations locations = find_locations(sequencer, definition);
+    struct writer *writer = add_writer(sequencer, task_id, definition, &locations);
 
     if (writer) {
-        writer->may_end = true;
-        writer->ends = ends;
+        writer->may_be_stopping = true;
+        writer->is_stopping = is_stopping;
     }
 }
 
-/* ---- heirs */
+/* ---- waiting tasks */
 
-/* Report that the task is PENDING; before: the writer it waits for, or NULL. */
-static void tell(struct succession *succession, struct heir *heir, const struct writer *before)
+/* Report that the task is PENDING. `blocker` is the writer that it waits for, or NULL. */
+static void report_pending(struct sequencer *sequencer, struct waiter *waiter,
+                           const struct writer *blocker)
 {
-    const Ecs__RegisterTaskDefinitionRequest *definition = heir->definition;
+    const Ecs__RegisterTaskDefinitionRequest *definition = waiter->definition;
     Command__TaskReport *report =
-        report_new(heir->assignment->task_id, STATE__TASK_STATE__TASK_PENDING);
+        report_new(waiter->assignment->task_id, STATE__TASK_STATE__TASK_PENDING);
 
     report->containers = mem_new_array(State__Container *, definition->n_container_definitions);
     for (size_t i = 0; i < definition->n_container_definitions; i++) {
@@ -224,219 +226,221 @@ static void tell(struct succession *succession, struct heir *heir, const struct 
         if (definition->container_definitions[i]->name)
             container->name = mem_string(definition->container_definitions[i]->name);
         container->state = STATE__TASK_STATE__TASK_PENDING;
-        if (before)
+        if (blocker)
             container->reason = mem_format(
-                "Waiting for task %s to end, which can write to the same volume", before->id);
+                "Waiting for task %s to end, which can write to the same volume", blocker->id);
         report->containers[report->n_containers++] = container;
     }
-    report_push(&succession->events, report);
-    memcpy(heir->before, before ? before->id : "", before ? sizeof heir->before : 1);
+    report_push(&sequencer->events, report);
+    memcpy(waiter->blocker, blocker ? blocker->id : "", blocker ? sizeof waiter->blocker : 1);
 }
 
-/* Moves the content of places. */
-static void add_heir(struct succession *succession, const Worker__Assignment *assignment,
-                     const Ecs__RegisterTaskDefinitionRequest *definition,
-                     const struct given_secrets *secrets, const struct places *places)
+/* Moves the contents of `locations`. */
+static void add_waiter(struct sequencer *sequencer, const Worker__Assignment *assignment,
+                       const Ecs__RegisterTaskDefinitionRequest *definition,
+                       const struct given_secrets *secrets, const struct locations *locations)
 {
-    struct heir *heir = mem_new(struct heir);
+    struct waiter *waiter = mem_new(struct waiter);
 
-    heir->assignment = (Worker__Assignment *)message_copy(&assignment->base);
-    heir->definition = (Ecs__RegisterTaskDefinitionRequest *)message_copy(&definition->base);
-    heir->secrets = mem_new_array(Worker__Secret *, secrets->count);
-    while (heir->secret_count < secrets->count) {
-        const Worker__Secret *secret = secrets->items[heir->secret_count];
+    waiter->assignment = (Worker__Assignment *)message_copy(&assignment->base);
+    waiter->definition = (Ecs__RegisterTaskDefinitionRequest *)message_copy(&definition->base);
+    waiter->secrets = mem_new_array(Worker__Secret *, secrets->count);
+    while (waiter->secret_count < secrets->count) {
+        const Worker__Secret *secret = secrets->items[waiter->secret_count];
 
-        heir->secrets[heir->secret_count++] = (Worker__Secret *)message_copy(&secret->base);
+        waiter->secrets[waiter->secret_count++] = (Worker__Secret *)message_copy(&secret->base);
     }
-    heir->places = *places;
-    list_append(&succession->heirs, &heir->link);
+    waiter->locations = *locations;
+    list_append(&sequencer->waiters, &waiter->link);
 }
 
-static void start(struct succession *succession, const Worker__Assignment *assignment,
+static void start(struct sequencer *sequencer, const Worker__Assignment *assignment,
                   const Ecs__RegisterTaskDefinitionRequest *definition,
-                  const struct given_secrets *secrets, struct places *places)
+                  const struct given_secrets *secrets, struct locations *locations)
 {
-    add_writer(succession, assignment->task_id, definition, places);
+    add_writer(sequencer, assignment->task_id, definition, locations);
     log_info("task.start task=%s definition=%s:%u", assignment->task_id, assignment->family,
              assignment->revision);
-    succession->runtime->ops->start(succession->runtime, assignment, definition, secrets);
+    sequencer->runtime->ops->start(sequencer->runtime, assignment, definition, secrets);
 }
 
-void succession_start(struct succession *succession, const Worker__Assignment *assignment,
-                      const Ecs__RegisterTaskDefinitionRequest *definition,
-                      const struct given_secrets *secrets)
+void sequencer_start(struct sequencer *sequencer, const Worker__Assignment *assignment,
+                     const Ecs__RegisterTaskDefinitionRequest *definition,
+                     const struct given_secrets *secrets)
 {
-    struct places places = find_places(succession, definition);
+    struct locations locations = find_locations(sequencer, definition);
 
-    if (writer_before(succession, &places))
-        add_heir(succession, assignment, definition, secrets, &places);
+    if (find_blocker(sequencer, &locations))
+        add_waiter(sequencer, assignment, definition, secrets, &locations);
     else
-        start(succession, assignment, definition, secrets, &places);
+        start(sequencer, assignment, definition, secrets, &locations);
 }
 
-static void inherit(struct succession *succession, struct heir *heir)
+static void start_waiter(struct sequencer *sequencer, struct waiter *waiter)
 {
-    const struct given_secrets secrets = {heir->secrets, heir->secret_count};
+    const struct given_secrets secrets = {waiter->secrets, waiter->secret_count};
 
-    if (*heir->before)
-        tell(succession, heir, NULL);
-    start(succession, heir->assignment, heir->definition, &secrets, &heir->places);
-    drop_heir(heir);
+    if (*waiter->blocker)
+        report_pending(sequencer, waiter, NULL);
+    start(sequencer, waiter->assignment, waiter->definition, &secrets, &waiter->locations);
+    drop_waiter(waiter);
 }
 
-static void give_up(struct succession *succession, struct heir *heir, const struct writer *before)
+static void fail_waiter(struct sequencer *sequencer, struct waiter *waiter,
+                        const struct writer *blocker)
 {
     scope(text_free) char *reason =
         mem_format("CannotStartContainerError: task %s can write to the same volume, was told to "
                    "stop, and cannot be killed",
-                   before->id);
+                   blocker->id);
 
-    report_push(&succession->events, report_stopped(heir->assignment->task_id,
-                                                    STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
-                                                    reason, succession->wall_ms));
-    drop_heir(heir);
+    report_push(&sequencer->events, report_stopped(waiter->assignment->task_id,
+                                                   STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
+                                                   reason, sequencer->wall_ms));
+    drop_waiter(waiter);
 }
 
-static bool is_overdue(const struct succession *succession, const struct writer *writer)
+static bool is_overdue(const struct sequencer *sequencer, const struct writer *writer)
 {
-    return writer->over_by_ms && writer->over_by_ms <= succession->steady_ms;
+    return writer->stop_deadline_ms && writer->stop_deadline_ms <= sequencer->steady_ms;
 }
 
-/* Start the tasks that need not wait any more. True: there may be new events. */
-static bool move_on(struct succession *succession)
+/* Start the tasks that no longer need to wait. Returns true if there may be new events. */
+static bool advance_waiters(struct sequencer *sequencer)
 {
     bool moved = false;
 
-    list_each (link, &succession->heirs) {
-        struct heir *heir = list_entry(link, struct heir, link);
-        const struct writer *before = writer_before(succession, &heir->places);
+    list_each (link, &sequencer->waiters) {
+        struct waiter *waiter = list_entry(link, struct waiter, link);
+        const struct writer *blocker = find_blocker(sequencer, &waiter->locations);
 
-        moved |= !before || strcmp(before->id, heir->before) != 0 || is_overdue(succession, before);
-        if (!before)
-            inherit(succession, heir);
-        else if (is_overdue(succession, before))
-            give_up(succession, heir, before);
-        else if (strcmp(before->id, heir->before) != 0)
-            tell(succession, heir, before);
+        moved |=
+            !blocker || strcmp(blocker->id, waiter->blocker) != 0 || is_overdue(sequencer, blocker);
+        if (!blocker)
+            start_waiter(sequencer, waiter);
+        else if (is_overdue(sequencer, blocker))
+            fail_waiter(sequencer, waiter, blocker);
+        else if (strcmp(blocker->id, waiter->blocker) != 0)
+            report_pending(sequencer, waiter, blocker);
     }
     return moved;
 }
 
-/* ---- what happens */
+/* ---- orders and events */
 
-static void stop_later(struct succession *succession, const char *task_id, uint32_t after_ms)
+static void stop_later(struct sequencer *sequencer, const char *task_id, uint32_t after_ms)
 {
-    struct leaver *leaver = mem_new(struct leaver);
+    struct delayed_stop *delayed_stop = mem_new(struct delayed_stop);
 
-    snprintf(leaver->id, sizeof leaver->id, "%s", task_id);
-    leaver->after_ms = after_ms < SERVES_MOST_MS ? after_ms : SERVES_MOST_MS;
-    list_append(&succession->leavers, &leaver->link);
+    snprintf(delayed_stop->id, sizeof delayed_stop->id, "%s", task_id);
+    delayed_stop->after_ms = after_ms < STOP_DELAY_MAX_MS ? after_ms : STOP_DELAY_MAX_MS;
+    list_append(&sequencer->delayed_stops, &delayed_stop->link);
 }
 
-void succession_stop(struct succession *succession, const char *task_id, uint32_t after_ms)
+void sequencer_stop(struct sequencer *sequencer, const char *task_id, uint32_t after_ms)
 {
-    struct writer *writer = find_writer(succession, task_id);
-    struct heir *heir = find_heir(succession, task_id);
+    struct writer *writer = find_writer(sequencer, task_id);
+    struct waiter *waiter = find_waiter(sequencer, task_id);
 
-    if (heir) {
-        report_push(&succession->events,
-                    report_stopped(task_id, STATE__STOP_CODE__STOP_NONE, "", succession->wall_ms));
-        drop_heir(heir);
+    if (waiter) {
+        report_push(&sequencer->events,
+                    report_stopped(task_id, STATE__STOP_CODE__STOP_NONE, "", sequencer->wall_ms));
+        drop_waiter(waiter);
         return;
     }
     if (writer)
-        writer->ends = true;
+        writer->is_stopping = true;
     if (after_ms)
-        stop_later(succession, task_id, after_ms);
+        stop_later(sequencer, task_id, after_ms);
     else
-        succession->runtime->ops->stop(succession->runtime, task_id);
+        sequencer->runtime->ops->stop(sequencer->runtime, task_id);
 }
 
-void succession_drain(struct succession *succession, const char *task_id)
+void sequencer_drain(struct sequencer *sequencer, const char *task_id)
 {
-    struct writer *writer = find_writer(succession, task_id);
+    struct writer *writer = find_writer(sequencer, task_id);
 
     if (writer)
-        writer->drains = true;
+        writer->is_draining = true;
 }
 
-static void stop_those_due(struct succession *succession)
+static void run_due_stops(struct sequencer *sequencer)
 {
-    list_each (link, &succession->leavers) {
-        struct leaver *leaver = list_entry(link, struct leaver, link);
+    list_each (link, &sequencer->delayed_stops) {
+        struct delayed_stop *delayed_stop = list_entry(link, struct delayed_stop, link);
 
-        if (!leaver->stop_ms)
-            leaver->stop_ms = succession->steady_ms + leaver->after_ms;
-        if (leaver->stop_ms > succession->steady_ms)
+        if (!delayed_stop->stop_ms)
+            delayed_stop->stop_ms = sequencer->steady_ms + delayed_stop->after_ms;
+        if (delayed_stop->stop_ms > sequencer->steady_ms)
             continue;
-        succession->runtime->ops->stop(succession->runtime, leaver->id);
-        drop_leaver(leaver);
+        sequencer->runtime->ops->stop(sequencer->runtime, delayed_stop->id);
+        drop_delayed_stop(delayed_stop);
     }
 }
 
-static void hear(struct succession *succession, const Command__TaskReport *report)
+static void observe_report(struct sequencer *sequencer, const Command__TaskReport *report)
 {
-    struct writer *writer = find_writer(succession, report->task_id);
+    struct writer *writer = find_writer(sequencer, report->task_id);
 
     if (!writer)
         return;
     if (report->state == STATE__TASK_STATE__TASK_STOPPED)
         drop_writer(writer);
-    else if (report->state > STATE__TASK_STATE__TASK_RUNNING) /* It also may end by itself. */
-        writer->ends = true;
+    else if (report->state > STATE__TASK_STATE__TASK_RUNNING) /* It may also stop by itself. */
+        writer->is_stopping = true;
 }
 
-Command__TaskReport *succession_next(struct succession *succession)
+Command__TaskReport *sequencer_next(struct sequencer *sequencer)
 {
     Command__TaskReport *report;
 
-    while (list_is_empty(&succession->events)) {
-        report = succession->runtime->ops->next(succession->runtime);
+    while (list_is_empty(&sequencer->events)) {
+        report = sequencer->runtime->ops->next(sequencer->runtime);
         if (report) {
-            hear(succession, report);
+            observe_report(sequencer, report);
             return report;
         }
-        if (!move_on(succession))
+        if (!advance_waiters(sequencer))
             return NULL;
     }
-    return report_pop(&succession->events);
+    return report_pop(&sequencer->events);
 }
 
-void succession_settle(struct succession *succession)
+void sequencer_confirm_adopted(struct sequencer *sequencer)
 {
-    list_each (link, &succession->writers)
-        list_entry(link, struct writer, link)->may_end = false;
+    list_each (link, &sequencer->writers)
+        list_entry(link, struct writer, link)->may_be_stopping = false;
 }
 
-void succession_turn(struct succession *succession, uint64_t steady_ms, uint64_t wall_ms)
+void sequencer_turn(struct sequencer *sequencer, uint64_t steady_ms, uint64_t wall_ms)
 {
-    succession->steady_ms = steady_ms;
-    succession->wall_ms = wall_ms;
-    stop_those_due(succession);
-    list_each (link, &succession->writers) {
+    sequencer->steady_ms = steady_ms;
+    sequencer->wall_ms = wall_ms;
+    run_due_stops(sequencer);
+    list_each (link, &sequencer->writers) {
         struct writer *writer = list_entry(link, struct writer, link);
 
-        if (writer->ends && !writer->over_by_ms)
-            writer->over_by_ms = steady_ms + writer->patience_ms;
+        if (writer->is_stopping && !writer->stop_deadline_ms)
+            writer->stop_deadline_ms = steady_ms + writer->stop_timeout_ms;
     }
 }
 
-uint64_t succession_deadline_ms(const struct succession *succession)
+uint64_t sequencer_deadline_ms(const struct sequencer *sequencer)
 {
     uint64_t deadline_ms = UINT64_MAX;
 
-    list_each (link, &succession->leavers) {
-        const struct leaver *leaver = list_entry(link, struct leaver, link);
+    list_each (link, &sequencer->delayed_stops) {
+        const struct delayed_stop *delayed_stop = list_entry(link, struct delayed_stop, link);
 
-        if (leaver->stop_ms < deadline_ms)
-            deadline_ms = leaver->stop_ms;
+        if (delayed_stop->stop_ms < deadline_ms)
+            deadline_ms = delayed_stop->stop_ms;
     }
-    list_each (link, &succession->heirs) {
-        const struct heir *heir = list_entry(link, struct heir, link);
-        const struct writer *before = writer_before(succession, &heir->places);
+    list_each (link, &sequencer->waiters) {
+        const struct waiter *waiter = list_entry(link, struct waiter, link);
+        const struct writer *blocker = find_blocker(sequencer, &waiter->locations);
 
-        if (before && before->over_by_ms && before->over_by_ms < deadline_ms)
-            deadline_ms = before->over_by_ms;
+        if (blocker && blocker->stop_deadline_ms && blocker->stop_deadline_ms < deadline_ms)
+            deadline_ms = blocker->stop_deadline_ms;
     }
     return deadline_ms;
 }

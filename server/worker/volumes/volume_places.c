@@ -10,15 +10,15 @@
 struct search {
     const Ecs__RegisterTaskDefinitionRequest *definition;
     const char *dir;
-    struct mounts *mounts; /* Read on first use: most tasks have no volumes. */
-    struct places *out;
+    struct mounts *mounts; /* Read on first use, because most tasks have no volumes. */
+    struct locations *out;
 };
 
 static void add(struct search *search, const char *path)
 {
     if (!search->mounts)
         search->mounts = mounts_read("/proc/self/mountinfo");
-    mounts_places(search->mounts, path, search->out);
+    mounts_locations(search->mounts, path, search->out);
 }
 
 static void add_volume(struct search *search, const Ecs__Volume *volume)
@@ -39,13 +39,13 @@ static void add_directories(struct search *search)
     for (size_t i = 0; i < search->definition->n_container_definitions; i++) {
         const char *path = search->definition->container_definitions[i]->working_directory;
 
-        if (path && path[0] == '/' && path[strspn(path, "/")]) /* "/" tells nothing. */
+        if (path && path[0] == '/' && path[strspn(path, "/")]) /* "/" gives no information. */
             add(search, path);
     }
 }
 
-void volume_places(const Ecs__RegisterTaskDefinitionRequest *definition, const char *dir,
-                   bool as_processes, struct places *out)
+void volume_locations(const Ecs__RegisterTaskDefinitionRequest *definition, const char *dir,
+                      bool as_processes, struct locations *out)
 {
     struct search search = {.definition = definition, .dir = dir, .out = out};
 

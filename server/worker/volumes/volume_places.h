@@ -1,13 +1,13 @@
 /*
- * Finds the places of this machine that a task can write to by its volumes. Makes nothing.
+ * Finds the host locations that a task can write to through its volumes. Creates nothing.
  *
- *   host.sourcePath     where it leads (mounts.h)
+ *   host.sourcePath     what it resolves to (mounts.h)
  *   scope shared        DIR/volumes/NAME
- *   all others          none: they are the task's own, or all workers'
+ *   all others          none: they are private to the task, or shared by all workers
  *
- * readOnly mount points count for nothing. volumesFrom adds nothing, since the container that it
- * names counts already. A plain process can write wherever its user may; what counts for it is the
- * workingDirectory of its definition.
+ * readOnly mount points are ignored. volumesFrom adds nothing, because the container that it names
+ * is already counted. A plain process can write wherever its user may, so its definition's
+ * workingDirectory is counted instead.
  */
 #pragma once
 
@@ -16,6 +16,6 @@
 #include "proto/ecs.pb-c.h"
 #include "server/worker/volumes/places.h"
 
-/* dir: the worker's directory. */
-void volume_places(const Ecs__RegisterTaskDefinitionRequest *definition, const char *dir,
-                   bool as_processes, struct places *out);
+/* `dir` is the worker's directory. */
+void volume_locations(const Ecs__RegisterTaskDefinitionRequest *definition, const char *dir,
+                      bool as_processes, struct locations *out);

@@ -23,13 +23,13 @@
 #include "storage/files/file.h"
 
 enum {
-    COPY_PATIENCE_MS = 600000, /* An image may hold a database. */
-    MOUNT_PATIENCE_MS = 10000,
+    COPY_TIMEOUT_MS = 600000, /* An image may contain a whole database. */
+    MOUNT_TIMEOUT_MS = 10000,
 };
 
-/* ---- a volume that is ours */
+/* ---- volumes that Cais creates */
 
-/* Make a directory and its parents. */
+/* Create a directory and its parents. */
 static void make_path(const char *path)
 {
     scope(text_free) char *part = mem_string(path);
@@ -47,33 +47,35 @@ static char *copy(const char *from, const char *to)
 {
     scope(text_free) char *all = mem_format("%s/.", from);
     const char *const argv[] = {"cp", "-a", "--reflink=auto", all, to, NULL};
-    const struct program program = {.argv = argv, .timeout_ms = COPY_PATIENCE_MS};
+    const struct program program = {.argv = argv, .timeout_ms = COPY_TIMEOUT_MS};
     char *problem = NULL;
 
     program_run(&program, NULL, &problem);
     return problem;
 }
 
-/* Copy what the image has at this path into the volume: files, owner and mode. */
-static char *fill(const Supervise__Container *container, const char *path, const char *volume)
+/* Copy the image's files, owner and mode at this path into the volume. */
+static char *copy_from_image(const Supervise__Container *container, const char *path,
+                             const char *volume)
 {
     scope(file_close) int files = image_view_open(container->image);
     scope(text_free) char *root = mem_format("/proc/self/fd/%d", files);
-    scope(file_close) int there = files < 0 ? files : root_open(root, path, O_PATH | O_DIRECTORY);
-    scope(text_free) char *from = mem_format("/proc/%d/fd/%d", (int)getpid(), there);
+    scope(file_close) int image_dir =
+        files < 0 ? files : root_open(root, path, O_PATH | O_DIRECTORY);
+    scope(text_free) char *from = mem_format("/proc/%d/fd/%d", (int)getpid(), image_dir);
     struct stat st;
 
-    if (there == -ENOENT || there == -ENOTDIR)
+    if (image_dir == -ENOENT || image_dir == -ENOTDIR)
         return NULL;
-    if (there < 0)
-        return mem_format("%s of the image: %s", path, strerror(-there));
-    if (fstat(there, &st) < 0 || chown(volume, st.st_uid, st.st_gid) < 0 ||
+    if (image_dir < 0)
+        return mem_format("%s in the image: %s", path, strerror(-image_dir));
+    if (fstat(image_dir, &st) < 0 || chown(volume, st.st_uid, st.st_gid) < 0 ||
         chmod(volume, st.st_mode & 07777) < 0)
         return mem_format("volume %s: %s", volume, strerror(errno));
     return copy(from, volume);
 }
 
-/* For a plain process: there is no image, and the process's user owns the directory. */
+/* A plain process has no image, and its user owns the directory. */
 static char *make_empty(const Supervise__Container *container, const char *volume)
 {
     const Supervise__User *user = container->user;
@@ -85,31 +87,31 @@ static char *make_empty(const Supervise__Container *container, const char *volum
     return NULL;
 }
 
-/* Make a volume under a temporary name and rename it, so that it exists whole or not at all. If
- * another task was faster, its volume stays. */
+/* Create a volume under a temporary name and rename it, so that it appears atomically. If another
+ * task was faster, its volume is kept. */
 static char *make_volume(const Supervise__Spec *spec, const Supervise__Container *container,
                          const char *path, const char *volume)
 {
-    scope(text_free) char *draft = mem_format("%s.%s", volume, spec->task_id);
+    scope(text_free) char *temp_path = mem_format("%s.%s", volume, spec->task_id);
     char *problem;
 
     if (!container->image)
         return make_empty(container, volume);
-    make_path(draft);
-    problem = fill(container, path, draft);
-    if (!problem && renameat2(AT_FDCWD, draft, AT_FDCWD, volume, RENAME_NOREPLACE) < 0 &&
+    make_path(temp_path);
+    problem = copy_from_image(container, path, temp_path);
+    if (!problem && renameat2(AT_FDCWD, temp_path, AT_FDCWD, volume, RENAME_NOREPLACE) < 0 &&
         errno != EEXIST)
         problem = mem_format("volume %s: %s", volume, strerror(errno));
     return problem;
 }
 
-/* A tmpfs is only there half filled if its task has failed. */
+/* A tmpfs is only left partly filled if its task has failed. */
 static char *make_in_memory(const Supervise__Container *container, const char *path,
                             const char *options, const char *volume)
 {
     const char *const argv[] = {"mount", "-t",   "tmpfs", "-o", *options ? options : "rw",
                                 "cais",  volume, NULL};
-    const struct program program = {.argv = argv, .timeout_ms = MOUNT_PATIENCE_MS};
+    const struct program program = {.argv = argv, .timeout_ms = MOUNT_TIMEOUT_MS};
     char *problem = NULL;
 
     if (!container->image)
@@ -117,7 +119,7 @@ static char *make_in_memory(const Supervise__Container *container, const char *p
     make_path(volume);
     if (program_run(&program, NULL, &problem) != 0)
         return problem;
-    return fill(container, path, volume);
+    return copy_from_image(container, path, volume);
 }
 
 static bool is_shared(const Ecs__Volume *volume)
@@ -126,8 +128,9 @@ static bool is_shared(const Ecs__Volume *volume)
            volume->docker_volume_configuration->scope == ECS__SCOPE__VALUE__shared;
 }
 
-/* Gives an absolute path below dir/volumes, as the OCI runtime needs it for a mount's source. Only
- * root may enter that directory, since containers may leave set-user-ID programs there. */
+/* Return an absolute path below dir/volumes, as the OCI runtime requires for a mount source. The
+ * caller frees it. Only root may enter that directory, because containers may leave setuid programs
+ * there. */
 static char *path_in(const char *dir, const char *name)
 {
     scope(text_free) char *base = realpath(dir, NULL);
@@ -142,7 +145,7 @@ static char *own_path(const Ecs__Volume *volume)
     return path_in(is_shared(volume) ? "../.." : ".", volume->name);
 }
 
-/* Path for an image's VOLUME. Names of volumes cannot hold '@', so it is free. */
+/* Return the path for an image's VOLUME. Volume names cannot contain '@', so it cannot collide. */
 static char *anonymous_path(const Supervise__Container *container, size_t index)
 {
     scope(text_free) char *name = mem_format("%s@%zu", container->name, index);
@@ -156,7 +159,7 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
     const char *directory = volume_directory(volume);
     const char *options = volume_memory_options(volume);
 
-    if (host_volumes_have(spec, volume->name)) {
+    if (host_volumes_contain(spec, volume->name)) {
         *out = path_in(".", volume->name);
         return NULL;
     }
@@ -175,7 +178,7 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
     return make_volume(spec, container, point->container_path, *out);
 }
 
-/* Call when no container uses it any more. */
+/* Call when no container uses the volume any more. */
 static int unmount(const Ecs__Volume *volume)
 {
     scope(text_free) char *path = volume_memory_options(volume) ? own_path(volume) : NULL;
@@ -185,7 +188,7 @@ static int unmount(const Ecs__Volume *volume)
     return err_new(-errno);
 }
 
-int volumes_down(const Supervise__Spec *spec)
+int volumes_clean_up(const Supervise__Spec *spec)
 {
     int r = 0;
 
@@ -193,10 +196,10 @@ int volumes_down(const Supervise__Spec *spec)
         r = unmount(spec->definition->volumes[i]);
 
     for (size_t i = 0; i < spec->definition->n_volumes && r == 0; i++) {
-        scope(text_free) char *draft =
+        scope(text_free) char *temp_path =
             mem_format("../../volumes/%s.%s", spec->definition->volumes[i]->name, spec->task_id);
 
-        r = tree_remove(draft);
+        r = tree_remove(temp_path);
     }
     return err_up(r);
 }
@@ -219,7 +222,7 @@ static const Supervise__Container *find_container(const Supervise__Spec *spec, c
     return NULL;
 }
 
-static bool is_same_place(const char *path, const char *other)
+static bool is_same_path(const char *path, const char *other)
 {
     size_t len = strlen(path), other_len = strlen(other);
 
@@ -233,12 +236,12 @@ static bool is_same_place(const char *path, const char *other)
 bool volumes_has(const struct volumes *volumes, const char *destination)
 {
     for (size_t i = 0; i < volumes->mount_count; i++)
-        if (is_same_place(volumes->mounts[i].destination, destination))
+        if (is_same_path(volumes->mounts[i].destination, destination))
             return true;
     return false;
 }
 
-/* Takes source. */
+/* Takes ownership of `source`. */
 static void append(struct volumes *volumes, char *source, const char *destination, bool read_only)
 {
     volumes->mounts =
@@ -247,38 +250,38 @@ static void append(struct volumes *volumes, char *source, const char *destinatio
         (struct oci_mount){.source = source, .destination = destination, .read_only = read_only};
 }
 
-/* The mounts of a container while they are collected, from itself and by volumesFrom. */
-struct gathering {
+/* State for collecting a container's mounts, its own and those from volumesFrom. */
+struct collector {
     const Supervise__Spec *spec;
     const Supervise__Container *seen[LIMIT_CONTAINERS];
     size_t seen_count;
     struct volumes *out;
 };
 
-static bool see(struct gathering *gathering, const Supervise__Container *container)
+static bool mark_seen(struct collector *collector, const Supervise__Container *container)
 {
-    for (size_t i = 0; i < gathering->seen_count; i++)
-        if (gathering->seen[i] == container)
+    for (size_t i = 0; i < collector->seen_count; i++)
+        if (collector->seen[i] == container)
             return false;
-    if (gathering->seen_count == LIMIT_CONTAINERS)
+    if (collector->seen_count == LIMIT_CONTAINERS)
         return false;
-    gathering->seen[gathering->seen_count++] = container;
+    collector->seen[collector->seen_count++] = container;
     return true;
 }
 
-static char *add_mount(struct gathering *gathering, const Supervise__Container *container,
+static char *add_mount(struct collector *collector, const Supervise__Container *container,
                        const Ecs__MountPoint *point, bool read_only)
 {
-    const Ecs__Volume *volume = find_volume(gathering->spec, point->source_volume);
+    const Ecs__Volume *volume = find_volume(collector->spec, point->source_volume);
     char *source = NULL, *problem;
 
     if (!volume || !point->container_path)
-        return mem_string("a mount point without a volume or a path");
-    if (volumes_has(gathering->out, point->container_path))
+        return mem_string("a mount point has no volume or no path");
+    if (volumes_has(collector->out, point->container_path))
         return NULL;
-    problem = find_source(gathering->spec, container, point, volume, &source);
-    append(gathering->out, source, point->container_path, read_only || point->read_only);
-    gathering->out->mounts[gathering->out->mount_count - 1].is_shared =
+    problem = find_source(collector->spec, container, point, volume, &source);
+    append(collector->out, source, point->container_path, read_only || point->read_only);
+    collector->out->mounts[collector->out->mount_count - 1].is_shared =
         volume->efs_volume_configuration != NULL;
     return problem;
 }
@@ -289,50 +292,51 @@ static bool has_tmpfs(const Supervise__Container *container, const char *path)
 
     for (size_t i = 0; parameters && i < parameters->n_tmpfs; i++)
         if (parameters->tmpfs[i]->container_path &&
-            is_same_place(parameters->tmpfs[i]->container_path, path))
+            is_same_path(parameters->tmpfs[i]->container_path, path))
             return true;
     return false;
 }
 
-/* Add a VOLUME of the image; it is removed with the task, as the definition has no name for it. */
-static char *add_anonymous(struct gathering *gathering, const Supervise__Container *container,
+/* Add a VOLUME of the image. It is removed with the task, because the definition has no name for
+ * it. */
+static char *add_anonymous(struct collector *collector, const Supervise__Container *container,
                            size_t index, bool read_only)
 {
     const char *path = container->image->volumes[index];
     char *source, *problem = NULL;
 
-    if (*path != '/' || volumes_has(gathering->out, path) || has_tmpfs(container, path))
+    if (*path != '/' || volumes_has(collector->out, path) || has_tmpfs(container, path))
         return NULL;
     source = anonymous_path(container, index);
     if (access(source, F_OK) < 0)
-        problem = make_volume(gathering->spec, container, path, source);
-    append(gathering->out, source, path, read_only);
+        problem = make_volume(collector->spec, container, path, source);
+    append(collector->out, source, path, read_only);
     return problem;
 }
 
 /* Add the container's mount points, then those of volumesFrom (recursively), then its image's. If
- * two have the same path the first wins; among volumesFrom the last one, as in Docker. */
-static char *add_mounts(struct gathering *gathering, const Supervise__Container *container,
+ * two have the same path the first wins, but among volumesFrom the last, as in Docker. */
+static char *add_mounts(struct collector *collector, const Supervise__Container *container,
                         bool read_only)
 {
     const Ecs__ContainerDefinition *definition = container->definition;
     char *problem = NULL;
 
-    if (!see(gathering, container))
+    if (!mark_seen(collector, container))
         return NULL;
     for (size_t i = 0; i < definition->n_mount_points && !problem; i++)
-        problem = add_mount(gathering, container, definition->mount_points[i], read_only);
+        problem = add_mount(collector, container, definition->mount_points[i], read_only);
     for (size_t i = definition->n_volumes_from; i-- > 0 && !problem;) {
         const Ecs__VolumeFrom *from = definition->volumes_from[i];
         const Supervise__Container *source =
-            find_container(gathering->spec, from->source_container);
+            find_container(collector->spec, from->source_container);
 
         if (!source)
             return mem_string("volumesFrom: no such container");
-        problem = add_mounts(gathering, source, read_only || from->read_only);
+        problem = add_mounts(collector, source, read_only || from->read_only);
     }
     for (size_t i = 0; container->image && i < container->image->n_volumes && !problem; i++)
-        problem = add_anonymous(gathering, container, i, read_only);
+        problem = add_anonymous(collector, container, i, read_only);
     return problem;
 }
 
@@ -345,7 +349,7 @@ static size_t depth_of(const struct oci_mount *mount)
     return depth;
 }
 
-/* Sort by path, so that a mount below another one's path comes after it. */
+/* Sort by path depth, so that a nested mount comes after its parent. */
 static void sort(struct volumes *volumes)
 {
     for (size_t i = 1; i < volumes->mount_count; i++) {
@@ -369,12 +373,12 @@ void volumes_add(struct volumes *volumes, const char *path, const char *destinat
 
 static const char *access_of(const Ecs__Device *device)
 {
-    static const char *const words[] = {"rwm", "r", "w", "rw", "m", "rm", "wm", "rwm"};
-    unsigned asked = 0;
+    static const char *const modes[] = {"rwm", "r", "w", "rw", "m", "rm", "wm", "rwm"};
+    unsigned mask = 0;
 
     for (size_t i = 0; i < device->n_permissions; i++)
-        asked |= 1U << device->permissions[i];
-    return words[asked & 7];
+        mask |= 1U << device->permissions[i];
+    return modes[mask & 7];
 }
 
 static char *add_device(const Ecs__Device *device, struct volumes *out)
@@ -384,7 +388,7 @@ static char *add_device(const Ecs__Device *device, struct volumes *out)
     if (stat(device->host_path, &st) < 0)
         return mem_format("device %s: %s", device->host_path, strerror(errno));
     if (!S_ISCHR(st.st_mode) && !S_ISBLK(st.st_mode))
-        return mem_format("device %s: it is none", device->host_path);
+        return mem_format("%s is not a character or block device", device->host_path);
     out->devices = mem_resize(out->devices, out->device_count + 1, sizeof *out->devices);
     out->devices[out->device_count++] = (struct oci_device){
         .path = device->container_path && *device->container_path ? device->container_path
@@ -397,17 +401,17 @@ static char *add_device(const Ecs__Device *device, struct volumes *out)
     return NULL;
 }
 
-/* ---- all of it */
+/* ---- entry point */
 
 char *volumes_find(const Supervise__Spec *spec, const Supervise__Container *container,
                    struct volumes *out)
 {
     const Ecs__LinuxParameters *parameters = container->definition->linux_parameters;
-    struct gathering gathering = {.spec = spec, .out = out};
+    struct collector collector = {.spec = spec, .out = out};
     char *problem;
 
     *out = (struct volumes){0};
-    problem = add_mounts(&gathering, container, false);
+    problem = add_mounts(&collector, container, false);
     sort(out);
     for (size_t i = 0; parameters && i < parameters->n_devices && !problem; i++)
         problem = add_device(parameters->devices[i], out);

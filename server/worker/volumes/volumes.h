@@ -1,16 +1,16 @@
 /*
- * Finds and makes what a container has of this machine: the volumes of its task, and devices.
+ * Finds and creates the host resources of a container: its task's volumes, and devices.
  *
- *   host.sourcePath, o bind     that path; a missing directory is made
- *     with --allow-host-paths   tasks/ID/volumes/NAME, where host_volumes.h puts it
+ *   host.sourcePath, o bind     that path; a missing directory is created
+ *     with --allow-host-paths   tasks/ID/volumes/NAME, where host_volumes.h mounts it
  *   neither, or scope task      tasks/ID/volumes/NAME, removed with the task; or a tmpfs there
- *   scope shared                DIR/volumes/NAME, which stays
- *   efsVolumeConfiguration      tasks/ID/volumes/NAME, where file_systems.h puts it
+ *   scope shared                DIR/volumes/NAME, which persists
+ *   efsVolumeConfiguration      tasks/ID/volumes/NAME, where file_systems.h mounts it
  *
  *   VOLUME of an image          tasks/ID/volumes/CONTAINER@N, removed with the task
  *
- * A volume that is made for a container starts with the files and the owner that the image has at
- * that path, as in Docker.
+ * As in Docker, a volume that is created for a container starts with the files and owner that the
+ * image has at that path.
  */
 #pragma once
 
@@ -18,23 +18,24 @@
 #include "server/worker/oci/oci_config.h"
 
 struct volumes {
-    struct oci_mount *mounts; /* `struct volumes` owns their sources. */
+    struct oci_mount *mounts; /* The struct owns each mount's `source`. */
     size_t mount_count;
     struct oci_device *devices;
     size_t device_count;
 };
 
-/* Find the container's mounts and devices, and make the volumes that are missing. Call in the
- * task's directory. Returns NULL, or gives a text that says what failed. *out needs volumes_fini()
- * in both cases. */
+/* Find the container's mounts and devices, and create missing volumes. Call in the task's
+ * directory. Return NULL, or an error message that the caller frees. Call volumes_fini() on *out in
+ * both cases. */
 char *volumes_find(const Supervise__Spec *spec, const Supervise__Container *container,
                    struct volumes *out);
-/* Whether something is mounted at this path of the container. */
+/* Return whether something is mounted at this path in the container. */
 bool volumes_has(const struct volumes *volumes, const char *destination);
-/* Add a file of the task's directory to the mounts, unless that place is taken. Copies path. */
+/* Add a mount for a file in the task's directory, unless the destination is taken. Copies
+ * `path`. */
 void volumes_add(struct volumes *volumes, const char *path, const char *destination);
 void volumes_fini(struct volumes *volumes);
 
-/* Unmount the task's tmpfs volumes, and remove half-made shared ones. Call when no process of the
- * task is left. 0 or -errno. */
-int volumes_down(const Supervise__Spec *spec);
+/* Unmount the task's tmpfs volumes, and remove partly created shared ones. Call when no process of
+ * the task is left. Returns 0 or -errno. */
+int volumes_clean_up(const Supervise__Spec *spec);

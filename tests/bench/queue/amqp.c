@@ -1,6 +1,6 @@
 /*
- * broker.h by AMQP 0-9-1, on a quorum queue of RabbitMQ: persistent messages, publisher confirms,
- * a consumer whose prefetch count is the window, and one acknowledgement for each batch.
+ * Implements broker.h with AMQP 0-9-1 on a RabbitMQ quorum queue: persistent messages, publisher
+ * confirms, a consumer whose prefetch count is the window, and one acknowledgement per batch.
  */
 #include <amqp.h>
 #include <amqp_tcp_socket.h>
@@ -16,7 +16,8 @@ struct broker {
     amqp_bytes_t queue;
     uint64_t published; /* Both sides number messages from 1. */
     uint64_t batch_first;
-    unsigned unconfirmed;     /* A bit for each message of the batch: confirms have no order. */
+    /* One bit per message of the batch, because confirms can arrive in any order. */
+    unsigned unconfirmed;
     uint64_t delivered_bytes; /* The server delivers also while the client waits for confirms. */
     uint64_t received;
 };
@@ -77,15 +78,15 @@ void broker_send(struct broker *broker, const char *body, size_t count)
         read_frame(broker);
 }
 
-size_t broker_receive(struct broker *broker, size_t most)
+size_t broker_receive(struct broker *broker, size_t max_count)
 {
-    broker->received += most;
+    broker->received += max_count;
     while (broker->delivered_bytes < broker->received * BROKER_MESSAGE_BYTES)
         read_frame(broker);
-    return most;
+    return max_count;
 }
 
-/* AMQP has no answer to this, so the client goes on before the deletion is durable. */
+/* AMQP does not reply to an ack, so the client continues before the deletion is durable. */
 void broker_delete(struct broker *broker)
 {
     check("basic.ack", amqp_basic_ack(broker->connection, CHANNEL, broker->received, true));

@@ -1,14 +1,14 @@
 /*
- * A load on a queue, with a thread for each client.
+ * Load generator for a queue, with one thread per client.
  *
  *     bench_sqs|bench_amqp cycle HOST:PORT QUEUE SECONDS CLIENTS BATCH
  *     bench_sqs|bench_amqp wait  HOST:PORT QUEUE SECONDS RECEIVER_HOST:PORT
  *
- * cycle: each client sends a batch, receives as many messages, deletes them, and begins again.
- * Deleted messages are counted. wait: one client sends a message whenever another has been waiting
- * for a moment; a latency lasts from before the send until the receiver has the message.
+ * cycle: each client repeatedly sends a batch, receives as many messages and deletes them. Deleted
+ * messages are counted. wait: one client sends a message whenever another has been waiting briefly;
+ * latency runs from before the send until the receiver has the message.
  *
- * Both count for SECONDS, after a warm-up of a fifth of that, and print lines of `name: value`.
+ * Both measure for SECONDS, after a warm-up of a fifth of that, and print `name: value` lines.
  */
 #include <pthread.h>
 #include <semaphore.h>
@@ -29,7 +29,7 @@ enum {
     CLIENTS_MAX = 1024,
     SECONDS_MAX = 600,
     WARM_UP_SHARE = 5,
-    SETTLE_MS = 2, /* In this time the receiver's next request reaches its server. */
+    SETTLE_MS = 2, /* Time for the receiver's next request to reach its server. */
     USAGE = 2,
 };
 
@@ -40,7 +40,7 @@ struct load {
     size_t batch;
     char body[BROKER_MESSAGE_BYTES + 1];
     atomic_size_t deleted;
-    uint64_t received_ns; /* Of wait: the receiver sets it before it posts `done`. */
+    uint64_t received_ns; /* In wait mode, the receiver sets this before it posts `done`. */
     sem_t done;
 };
 
@@ -49,9 +49,9 @@ struct client {
     struct broker *broker;
 };
 
-void broker_fail(const char *what, const char *why)
+void broker_fail(const char *what, const char *message)
 {
-    fprintf(stderr, "load: %s: %.400s\n", what, why);
+    fprintf(stderr, "load: %s: %.400s\n", what, message);
     _exit(EXIT_FAILURE);
 }
 
@@ -135,8 +135,8 @@ static void run_waits(struct load *load, const struct sockaddr_storage *receiver
 {
     struct broker *sender = broker_open(&load->server, load->queue, 0);
     struct client *receiver = mem_new(struct client);
-    const size_t most = load->ms / SETTLE_MS;
-    uint64_t *took_us = mem_new_array(uint64_t, most), until_ns;
+    const size_t max_count = load->ms / SETTLE_MS;
+    uint64_t *took_us = mem_new_array(uint64_t, max_count), until_ns;
     size_t count = 0;
 
     *receiver = (struct client){load, broker_open(receiver_server, load->queue, 1)};
@@ -148,7 +148,7 @@ static void run_waits(struct load *load, const struct sockaddr_storage *receiver
     until_ns = uv_hrtime() + load->ms * UINT64_C(1000000);
     do
         took_us[count++] = time_one_us(load, sender);
-    while (count < most && uv_hrtime() < until_ns);
+    while (count < max_count && uv_hrtime() < until_ns);
     qsort(took_us, count, sizeof *took_us, by_value);
     printf("p50_us: %llu\np99_us: %llu\n", (unsigned long long)took_us[count / 2],
            (unsigned long long)took_us[count * 99 / 100]);
@@ -177,7 +177,7 @@ static unsigned number_within(const char *text, unsigned max)
     return (unsigned)value;
 }
 
-static void take_address(const char *text, struct sockaddr_storage *out)
+static void parse_address(const char *text, struct sockaddr_storage *out)
 {
     char problem[ADDRESS_PROBLEM];
 
@@ -193,7 +193,7 @@ int main(int argc, char **argv)
 
     if (!cycles && (argc != 6 || strcmp(argv[1], "wait") != 0))
         usage("these arguments are of neither kind");
-    take_address(argv[2], &load.server);
+    parse_address(argv[2], &load.server);
     load.queue = argv[3];
     load.ms = bench_parse_ms(argv[4], SECONDS_MAX);
     if (load.ms == 0)
@@ -203,8 +203,9 @@ int main(int argc, char **argv)
         load.batch = number_within(argv[6], BROKER_BATCH_MAX);
         run_cycles(&load, number_within(argv[5], CLIENTS_MAX));
     } else {
-        take_address(argv[5], &receiver_server);
+        parse_address(argv[5], &receiver_server);
         run_waits(&load, &receiver_server);
     }
-    _exit(fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE); /* The clients are still at work. */
+    /* The client threads are still running. */
+    _exit(fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
 }

@@ -1,6 +1,7 @@
 /*
- * broker.h by SQS's JSON protocol over keep-alive HTTP/1.1. The signature has the right form and is
- * nobody's, as in tests/bench/load_http.c. A client with a window of one uses no batch operation.
+ * Implements broker.h with SQS's JSON protocol over keep-alive HTTP/1.1. The signature is a
+ * well-formed dummy, as in tests/bench/load_http.c. A client with a window of one uses no batch
+ * operations.
  */
 #include <errno.h>
 #include <netinet/in.h>
@@ -14,7 +15,7 @@
 #include "server/net/address.h"
 #include "tests/bench/queue/broker.h"
 
-enum { ANSWER_MAX = 64 << 10, WAIT_S = 20 };
+enum { RESPONSE_MAX = 64 << 10, WAIT_S = 20 };
 
 struct broker {
     int fd;
@@ -22,8 +23,9 @@ struct broker {
     size_t window;
     char host[ADDRESS_TEXT], date[17];
     struct buffer body, request;
-    char answer[ANSWER_MAX + 1];
-    struct bytes handles[BROKER_BATCH_MAX]; /* Of the last receive, within `answer`. */
+    char response[RESPONSE_MAX + 1];
+    /* Receipt handles of the last receive; they point into `response`. */
+    struct bytes handles[BROKER_BATCH_MAX];
     size_t handle_count;
 };
 
@@ -48,33 +50,34 @@ static void write_request(struct broker *broker, const char *action)
         broker_fail(action, strerror(errno));
 }
 
-/* The body of an answer; NULL while it is not whole. */
-static const char *whole_body(const char *answer, size_t len)
+/* Return the response body, or NULL while it is incomplete. */
+static const char *whole_body(const char *response, size_t len)
 {
     static const char name[] = "\r\ncontent-length:";
-    const char *end = strstr(answer, "\r\n\r\n"), *field = strcasestr(answer, name);
+    const char *end = strstr(response, "\r\n\r\n"), *field = strcasestr(response, name);
 
     if (!end || !field)
         return NULL;
     end += 4;
-    return (size_t)(answer + len - end) >= strtoul(field + sizeof name - 1, NULL, 10) ? end : NULL;
+    return (size_t)(response + len - end) >= strtoul(field + sizeof name - 1, NULL, 10) ? end
+                                                                                        : NULL;
 }
 
-/* Send broker->body. Returns the answer's body, which lasts until the next call. */
+/* Send broker->body. Return the response body, which is valid until the next call. */
 static const char *call(struct broker *broker, const char *action)
 {
     const char *body = NULL;
 
     write_request(broker, action);
-    for (size_t len = 0; !body; body = whole_body(broker->answer, len)) {
-        ssize_t got = recv(broker->fd, broker->answer + len, ANSWER_MAX - len, 0);
+    for (size_t len = 0; !body; body = whole_body(broker->response, len)) {
+        ssize_t got = recv(broker->fd, broker->response + len, RESPONSE_MAX - len, 0);
 
         if (got <= 0)
             broker_fail(action, got < 0 ? strerror(errno) : "the answer is not whole");
         len += (size_t)got;
-        broker->answer[len] = '\0';
+        broker->response[len] = '\0';
     }
-    if (strncmp(broker->answer, "HTTP/1.1 200", 12) != 0 || strstr(body, "\"Failed\":[{"))
+    if (strncmp(broker->response, "HTTP/1.1 200", 12) != 0 || strstr(body, "\"Failed\":[{"))
         broker_fail(action, body);
     return body;
 }
@@ -95,7 +98,7 @@ static void append_member(struct buffer *body, const char *name, struct bytes va
     buffer_append_text(body, "\"}");
 }
 
-/* Call an operation, or its batch, with a value of one member for each message. */
+/* Call an operation, or its batch variant, with one value of `member` per message. */
 static void call_each(struct broker *broker, const char *action, const char *batch_action,
                       const char *member, const struct bytes *values, size_t count)
 {
@@ -122,17 +125,17 @@ void broker_send(struct broker *broker, const char *body, size_t count)
     call_each(broker, "SendMessage", "SendMessageBatch", "MessageBody", bodies, count);
 }
 
-size_t broker_receive(struct broker *broker, size_t most)
+size_t broker_receive(struct broker *broker, size_t max_count)
 {
     static const char name[] = "\"ReceiptHandle\":\"";
     const char *at;
     size_t count = 0;
 
     begin_body(broker);
-    buffer_append_format(&broker->body, "\"MaxNumberOfMessages\":%zu,\"WaitTimeSeconds\":%d}", most,
-                         WAIT_S);
+    buffer_append_format(&broker->body, "\"MaxNumberOfMessages\":%zu,\"WaitTimeSeconds\":%d}",
+                         max_count, WAIT_S);
     at = call(broker, "ReceiveMessage");
-    while (count < most && (at = strstr(at, name))) {
+    while (count < max_count && (at = strstr(at, name))) {
         at += sizeof name - 1;
         broker->handles[count++] = (struct bytes){at, strcspn(at, "\"")};
     }

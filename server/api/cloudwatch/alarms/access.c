@@ -1,4 +1,4 @@
-/* What operations on alarms need of policies: the alarms that a request names, or all of them. */
+/* IAM requirements of alarm operations: the alarms that the request names, or all alarms. */
 #include "proto/base/err.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
@@ -27,7 +27,7 @@ int access_alarms(struct access *access)
     int r = 0;
 
     if (arn)
-        name = alarm_of_arn(arn);
+        name = alarm_name_from_arn(arn);
     if (name)
         r = need_alarm(access, name);
     for (size_t i = 0; i < count && r == 0; i++)

@@ -1,5 +1,5 @@
-/* ChangeAlarm: applies the changes that operations on alarms ask for, and answers them; and the
- * changes of states that the leader has found. */
+/* ChangeAlarm: applies alarm write operations and builds their responses. Also applies the state
+ * changes that the leader's evaluation has found. */
 #include <string.h>
 
 #include "proto/limits/cloudwatch.h"
@@ -12,8 +12,8 @@
 #include "server/api/kit/tags.h"
 #include "storage/key.h"
 
-/* The empty answer of an operation. */
-#define ANSWER(a, NAME, Type)                                                                      \
+/* Respond with an operation's empty response. */
+#define RESPOND_EMPTY(a, NAME, Type)                                                               \
     do {                                                                                           \
         Type response = NAME##__INIT;                                                              \
         apply_answer((a), &response.base);                                                         \
@@ -30,7 +30,7 @@ static int find(struct apply *a, const char *name, State__Alarm **out)
                  : err_up(r);
 }
 
-int alarm_room(struct apply *a, size_t more)
+int alarm_check_limit(struct apply *a, size_t more)
 {
     size_t count;
     int r = table_alarm_count(a->txn, &count);
@@ -40,13 +40,14 @@ int alarm_room(struct apply *a, size_t more)
     return count + more <= LIMIT_ALARMS
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                              "There are %zu alarms already, and at most %u.", count, LIMIT_ALARMS);
+                              "There are already %zu alarms, and the limit is %u.", count,
+                              LIMIT_ALARMS);
 }
 
-static int make(struct apply *a, const char *name, State__Alarm **out)
+static int create_alarm(struct apply *a, const char *name, State__Alarm **out)
 {
     State__Alarm *alarm;
-    int r = alarm_room(a, 1);
+    int r = alarm_check_limit(a, 1);
 
     if (r != 0)
         return out_up(r);
@@ -59,29 +60,30 @@ static int make(struct apply *a, const char *name, State__Alarm **out)
     return 0;
 }
 
-/* The alarm of this name, or a new one. */
-static int find_or_make(struct apply *a, const char *name, bool composite, State__Alarm **out,
-                        bool *out_new)
+/* Load the alarm with this name, or create it. */
+static int find_or_create(struct apply *a, const char *name, bool composite, State__Alarm **out,
+                          bool *out_new)
 {
     scope(alarm_record_free) State__Alarm *alarm = NULL;
     int r;
 
     if (!key_name_fits(name))
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION, "An alarm has a name.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                            "AlarmName is missing or invalid.");
     r = table_alarm(a->txn, name, &alarm);
     *out_new = r > 0;
     if (r > 0)
-        r = make(a, name, &alarm);
+        r = create_alarm(a, name, &alarm);
     else if (r == 0 && composite != (alarm->composite != NULL))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                            "The alarm %.255s is of another type.", name);
+                            "The alarm %.255s already exists with a different type.", name);
     if (r == 0)
         *out = steal(alarm);
     return out_up(r);
 }
 
-/* Tags of a request count for a new alarm only. They are kept beside the form that was asked for.
- */
+/* A request's tags apply only to a new alarm. They are stored on the record and removed from the
+ * stored request. */
 static int set_tags(struct apply *a, State__Alarm *alarm, bool is_new, Secrets__Tag ***tags,
                     size_t *count)
 {
@@ -106,10 +108,10 @@ static int store(struct apply *a, State__Alarm *alarm, bool is_new)
     alarm->version++;
     r = table_put_alarm(a->txn, alarm);
     return r < 0 ? err_up(r)
-                 : err_up(alarm_tell(a, alarm, STATE__ALARM_EVENT_KIND__ALARM_EVENT_CONFIGURATION,
-                                     summary,
-                                     is_new ? "{\"version\":\"1.0\",\"type\":\"Create\"}"
-                                            : "{\"version\":\"1.0\",\"type\":\"Update\"}"));
+                 : err_up(alarm_add_history(
+                       a, alarm, STATE__ALARM_EVENT_KIND__ALARM_EVENT_CONFIGURATION, summary,
+                       is_new ? "{\"version\":\"1.0\",\"type\":\"Create\"}"
+                              : "{\"version\":\"1.0\",\"type\":\"Update\"}"));
 }
 
 int alarm_put(struct apply *a, const Cloudwatch__PutMetricAlarmRequest *request)
@@ -117,7 +119,7 @@ int alarm_put(struct apply *a, const Cloudwatch__PutMetricAlarmRequest *request)
     scope(alarm_record_free) State__Alarm *alarm = NULL;
     Cloudwatch__PutMetricAlarmRequest *metric;
     bool is_new;
-    int r = find_or_make(a, request->alarm_name, false, &alarm, &is_new);
+    int r = find_or_create(a, request->alarm_name, false, &alarm, &is_new);
 
     if (r != 0)
         return out_up(r);
@@ -134,7 +136,7 @@ int alarm_put_composite(struct apply *a, const Cloudwatch__PutCompositeAlarmRequ
     scope(alarm_record_free) State__Alarm *alarm = NULL;
     Cloudwatch__PutCompositeAlarmRequest *composite;
     bool is_new;
-    int r = find_or_make(a, request->alarm_name, true, &alarm, &is_new);
+    int r = find_or_create(a, request->alarm_name, true, &alarm, &is_new);
 
     if (r == 0)
         r = alarm_check_rule(a, request);
@@ -151,9 +153,9 @@ int alarm_put_composite(struct apply *a, const Cloudwatch__PutCompositeAlarmRequ
         r = store(a, alarm, is_new);
     if (r == 0)
         r = alarm_parents_index(a, alarm, true);
-    return r != 0
-               ? out_up(r)
-               : err_up(alarm_look_at_rule(a, alarm->name, is_new ? ALARM_CREATED : ALARM_UPDATED));
+    return r != 0 ? out_up(r)
+                  : err_up(alarm_evaluate_rule(a, alarm->name,
+                                               is_new ? ALARM_CREATED : ALARM_UPDATED));
 }
 
 /* ---- DeleteAlarms */
@@ -168,9 +170,9 @@ int alarm_drop(struct apply *a, const char *name)
     if (r == 0)
         r = alarm_parents_index(a, alarm, false);
     if (r == 0)
-        r = alarm_tell(a, alarm, STATE__ALARM_EVENT_KIND__ALARM_EVENT_CONFIGURATION,
-                       apply_text(a, "Alarm \"%s\" deleted", name),
-                       "{\"version\":\"1.0\",\"type\":\"Delete\"}");
+        r = alarm_add_history(a, alarm, STATE__ALARM_EVENT_KIND__ALARM_EVENT_CONFIGURATION,
+                              apply_text(a, "Alarm \"%s\" deleted", name),
+                              "{\"version\":\"1.0\",\"type\":\"Delete\"}");
     return r > 0 ? 0 : err_up(r);
 }
 
@@ -181,11 +183,11 @@ static int delete_alarms(struct apply *a, const Cloudwatch__DeleteAlarmsRequest 
     for (size_t i = 0; i < request->n_alarm_names && r == 0; i++)
         r = alarm_drop(a, request->alarm_names[i]);
     if (r == 0)
-        ANSWER(a, CLOUDWATCH__DELETE_ALARMS_RESPONSE, Cloudwatch__DeleteAlarmsResponse);
+        RESPOND_EMPTY(a, CLOUDWATCH__DELETE_ALARMS_RESPONSE, Cloudwatch__DeleteAlarmsResponse);
     return out_up(r);
 }
 
-/* ---- SetAlarmState, and what the leader has found */
+/* ---- SetAlarmState, and state changes from the leader */
 
 static int set_state(struct apply *a, const Cloudwatch__SetAlarmStateRequest *request)
 {
@@ -196,13 +198,15 @@ static int set_state(struct apply *a, const Cloudwatch__SetAlarmStateRequest *re
     if (r != 0)
         return out_up(r);
     if (!alarm_state_read(request->state_value, &state))
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION, "There is no such state.");
-    ANSWER(a, CLOUDWATCH__SET_ALARM_STATE_RESPONSE, Cloudwatch__SetAlarmStateResponse);
-    return err_up(alarm_move(a, alarm, state, request->state_reason ? request->state_reason : "",
-                             request->state_reason_data ? request->state_reason_data : ""));
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                            "StateValue is not a valid alarm state.");
+    RESPOND_EMPTY(a, CLOUDWATCH__SET_ALARM_STATE_RESPONSE, Cloudwatch__SetAlarmStateResponse);
+    return err_up(alarm_set_state(a, alarm, state,
+                                  request->state_reason ? request->state_reason : "",
+                                  request->state_reason_data ? request->state_reason_data : ""));
 }
 
-static int move(struct apply *a, const Command__MoveAlarm *body)
+static int apply_transition(struct apply *a, const Command__MoveAlarm *body)
 {
     scope(alarm_record_free) State__Alarm *alarm = NULL;
     int r = find(a, body->name, &alarm);
@@ -211,16 +215,16 @@ static int move(struct apply *a, const Command__MoveAlarm *body)
         return out_up(r);
     if (alarm->version != body->version || !alarm->metric)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                            "The alarm has changed meanwhile.");
-    return err_up(alarm_move(a, alarm, body->state, body->reason, body->reason_data));
+                            "The alarm was changed concurrently.");
+    return err_up(alarm_set_state(a, alarm, body->state, body->reason, body->reason_data));
 }
 
 /* ---- EnableAlarmActions, DisableAlarmActions */
 
 #define ENABLE(of, value) ((of)->has_actions_enabled = 1, (of)->actions_enabled = (value))
 
-/* Names that are not there are passed over, as in AWS. */
-static int enable(struct apply *a, char *const *names, size_t count, bool enabled)
+/* Unknown names are ignored, as in AWS. */
+static int set_actions_enabled(struct apply *a, char *const *names, size_t count, bool enabled)
 {
     int r = 0;
 
@@ -245,7 +249,7 @@ static int enable(struct apply *a, char *const *names, size_t count, bool enable
 
 static int find_tagged(struct apply *a, const char *arn, State__Alarm **out)
 {
-    return out_up(find(a, alarm_of_arn(arn), out));
+    return out_up(find(a, alarm_name_from_arn(arn), out));
 }
 
 static int tag(struct apply *a, const Cloudwatch__TagResourceRequest *request)
@@ -258,7 +262,7 @@ static int tag(struct apply *a, const Cloudwatch__TagResourceRequest *request)
                      request->n_tags);
     if (r != 0)
         return out_up(r);
-    ANSWER(a, CLOUDWATCH__TAG_RESOURCE_RESPONSE, Cloudwatch__TagResourceResponse);
+    RESPOND_EMPTY(a, CLOUDWATCH__TAG_RESOURCE_RESPONSE, Cloudwatch__TagResourceResponse);
     return err_up(table_put_alarm(a->txn, alarm));
 }
 
@@ -271,7 +275,7 @@ static int untag(struct apply *a, const Cloudwatch__UntagResourceRequest *reques
         return out_up(r);
     for (size_t i = 0; i < request->n_tag_keys; i++)
         tags_drop(&(struct tag_list){&alarm->tags, &alarm->n_tags}, request->tag_keys[i]);
-    ANSWER(a, CLOUDWATCH__UNTAG_RESOURCE_RESPONSE, Cloudwatch__UntagResourceResponse);
+    RESPOND_EMPTY(a, CLOUDWATCH__UNTAG_RESOURCE_RESPONSE, Cloudwatch__UntagResourceResponse);
     return err_up(table_put_alarm(a->txn, alarm));
 }
 
@@ -284,37 +288,39 @@ int apply_change_alarm(struct apply *a, const void *message)
     case COMMAND__CHANGE_ALARM__REQUEST_PUT_METRIC_ALARM:
         r = alarm_put(a, body->put_metric_alarm);
         if (r == 0)
-            ANSWER(a, CLOUDWATCH__PUT_METRIC_ALARM_RESPONSE, Cloudwatch__PutMetricAlarmResponse);
+            RESPOND_EMPTY(a, CLOUDWATCH__PUT_METRIC_ALARM_RESPONSE,
+                          Cloudwatch__PutMetricAlarmResponse);
         return out_up(r);
     case COMMAND__CHANGE_ALARM__REQUEST_PUT_COMPOSITE_ALARM:
         r = alarm_put_composite(a, body->put_composite_alarm);
         if (r == 0)
-            ANSWER(a, CLOUDWATCH__PUT_COMPOSITE_ALARM_RESPONSE,
-                   Cloudwatch__PutCompositeAlarmResponse);
+            RESPOND_EMPTY(a, CLOUDWATCH__PUT_COMPOSITE_ALARM_RESPONSE,
+                          Cloudwatch__PutCompositeAlarmResponse);
         return out_up(r);
     case COMMAND__CHANGE_ALARM__REQUEST_DELETE_ALARMS:
         return out_up(delete_alarms(a, body->delete_alarms));
     case COMMAND__CHANGE_ALARM__REQUEST_SET_ALARM_STATE:
         return out_up(set_state(a, body->set_alarm_state));
     case COMMAND__CHANGE_ALARM__REQUEST_ENABLE_ALARM_ACTIONS:
-        ANSWER(a, CLOUDWATCH__ENABLE_ALARM_ACTIONS_RESPONSE,
-               Cloudwatch__EnableAlarmActionsResponse);
-        return err_up(enable(a, body->enable_alarm_actions->alarm_names,
-                             body->enable_alarm_actions->n_alarm_names, true));
+        RESPOND_EMPTY(a, CLOUDWATCH__ENABLE_ALARM_ACTIONS_RESPONSE,
+                      Cloudwatch__EnableAlarmActionsResponse);
+        return err_up(set_actions_enabled(a, body->enable_alarm_actions->alarm_names,
+                                          body->enable_alarm_actions->n_alarm_names, true));
     case COMMAND__CHANGE_ALARM__REQUEST_DISABLE_ALARM_ACTIONS:
-        ANSWER(a, CLOUDWATCH__DISABLE_ALARM_ACTIONS_RESPONSE,
-               Cloudwatch__DisableAlarmActionsResponse);
-        return err_up(enable(a, body->disable_alarm_actions->alarm_names,
-                             body->disable_alarm_actions->n_alarm_names, false));
+        RESPOND_EMPTY(a, CLOUDWATCH__DISABLE_ALARM_ACTIONS_RESPONSE,
+                      Cloudwatch__DisableAlarmActionsResponse);
+        return err_up(set_actions_enabled(a, body->disable_alarm_actions->alarm_names,
+                                          body->disable_alarm_actions->n_alarm_names, false));
     case COMMAND__CHANGE_ALARM__REQUEST_TAG_RESOURCE:
         return out_up(tag(a, body->tag_resource));
     case COMMAND__CHANGE_ALARM__REQUEST_UNTAG_RESOURCE:
         return out_up(untag(a, body->untag_resource));
     case COMMAND__CHANGE_ALARM__REQUEST_MOVE_ALARM:
-        return out_up(move(a, body->move_alarm));
+        return out_up(apply_transition(a, body->move_alarm));
     case COMMAND__CHANGE_ALARM__REQUEST_FAIL_DEPLOYMENT:
         return out_up(apply_fail_deployment(a, body->fail_deployment));
     default:
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
+                            "The command has an unknown request type.");
     }
 }

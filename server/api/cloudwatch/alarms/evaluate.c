@@ -14,31 +14,31 @@ bool alarm_breaches(const struct alarm_terms *terms, double value)
     }
 }
 
-/* What was found among the points, the newest first. */
-struct found {
-    unsigned there, breaching;
-    unsigned oldest_breach; /* Its place within the evaluated periods, from 1 on; 0: none. */
+/* Counts over the points, taken newest first. */
+struct point_counts {
+    unsigned present, breaching;
+    unsigned oldest_breach; /* Position within the evaluated periods, from 1; 0 if there is none. */
     const struct alarm_point *newest;
 };
 
-static struct found look_at(const struct alarm_terms *terms, const struct alarm_point *points,
-                            size_t count)
+static struct point_counts count_points(const struct alarm_terms *terms,
+                                        const struct alarm_point *points, size_t count)
 {
-    struct found found = {0};
+    struct point_counts counts = {0};
 
-    for (size_t i = 0; i < count && found.there < terms->periods; i++) {
-        if (!points[i].is_there)
+    for (size_t i = 0; i < count && counts.present < terms->periods; i++) {
+        if (!points[i].is_present)
             continue;
-        if (!found.newest)
-            found.newest = &points[i];
-        found.there++;
+        if (!counts.newest)
+            counts.newest = &points[i];
+        counts.present++;
         if (!alarm_breaches(terms, points[i].value))
             continue;
-        found.breaching++;
+        counts.breaching++;
         if (i < terms->periods)
-            found.oldest_breach = (unsigned)i + 1;
+            counts.oldest_breach = (unsigned)i + 1;
     }
-    return found;
+    return counts;
 }
 
 static State__AlarmState alarm_if(bool breached)
@@ -46,40 +46,42 @@ static State__AlarmState alarm_if(bool breached)
     return breached ? STATE__ALARM_STATE__ALARM_ALARM : STATE__ALARM_STATE__ALARM_OK;
 }
 
-/* Fewer points than periods, and missing ones count as nothing: what is there decides. Points that
- * all breach, but are too few, raise an alarm once they are as old as it takes. */
-static void decide_by_few(const struct alarm_terms *terms, const struct found *found,
-                          struct alarm_verdict *out)
+/* Decide from the existing points when there are fewer than the periods and missing ones are not
+ * filled in. If all points breach but are too few, the alarm fires once the oldest is M periods
+ * old. */
+static void decide_with_missing_points(const struct alarm_terms *terms,
+                                       const struct point_counts *counts, struct alarm_verdict *out)
 {
-    if (found->there == 0) {
+    if (counts->present == 0) {
         out->state = STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA;
-        out->stays = terms->missing == MISSING_IS_IGNORED;
+        out->keeps_state = terms->missing == MISSING_IS_IGNORED;
         out->filled = terms->periods;
-    } else if (found->breaching >= terms->needed || found->breaching < found->there) {
-        out->state = alarm_if(found->breaching >= terms->needed);
+    } else if (counts->breaching >= terms->needed || counts->breaching < counts->present) {
+        out->state = alarm_if(counts->breaching >= terms->needed);
     } else {
         out->state = STATE__ALARM_STATE__ALARM_ALARM;
-        out->stays = terms->missing == MISSING_IS_IGNORED || found->oldest_breach < terms->needed;
+        out->keeps_state =
+            terms->missing == MISSING_IS_IGNORED || counts->oldest_breach < terms->needed;
     }
 }
 
 void alarm_evaluate(const struct alarm_terms *terms, const struct alarm_point *points, size_t count,
                     struct alarm_verdict *out)
 {
-    struct found found = look_at(terms, points, count);
-    unsigned missing = terms->periods - found.there;
+    struct point_counts counts = count_points(terms, points, count);
+    unsigned missing = terms->periods - counts.present;
 
-    *out = (struct alarm_verdict){.evaluated = found.there, .breaching = found.breaching};
-    if (found.newest && found.newest->samples < terms->least_samples) {
-        out->stays = true;
+    *out = (struct alarm_verdict){.evaluated = counts.present, .breaching = counts.breaching};
+    if (counts.newest && counts.newest->samples < terms->min_samples) {
+        out->keeps_state = true;
         return;
     }
     if (missing > 0 && terms->missing <= MISSING_IS_IGNORED) {
-        decide_by_few(terms, &found, out);
+        decide_with_missing_points(terms, &counts, out);
         return;
     }
     out->filled = missing;
-    out->state = alarm_if(found.breaching + (terms->missing == MISSING_BREACHES ? missing : 0) >=
+    out->state = alarm_if(counts.breaching + (terms->missing == MISSING_BREACHES ? missing : 0) >=
                           terms->needed);
 }
 

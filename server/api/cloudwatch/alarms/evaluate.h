@@ -1,9 +1,8 @@
 /*
- * Evaluates an alarm: which state follows from the points of its metric, as CloudWatch decides it.
- * Pure.
+ * Computes an alarm's state from its metric's points, the way CloudWatch does. Pure functions.
  *
- * Somewhat more periods are looked at than the alarm evaluates (ALARM_EXTRA_PERIODS). If enough of
- * them have a point the newest ones count, and how missing ones are treated plays no part.
+ * The range examined is ALARM_EXTRA_PERIODS longer than the alarm's evaluation periods. If enough
+ * periods have a point, the newest ones are used and the missing data treatment is irrelevant.
  */
 #pragma once
 
@@ -15,42 +14,48 @@
 
 enum { ALARM_EXTRA_PERIODS = 2 };
 
-/* What a period without a point counts as. */
-enum alarm_missing { MISSING_IS_MISSING, MISSING_IS_IGNORED, MISSING_BREACHES, MISSING_IS_GOOD };
+/* How a period without a point is treated (TreatMissingData). */
+enum alarm_missing {
+    MISSING_IS_MISSING,
+    MISSING_IS_IGNORED,
+    MISSING_BREACHES,
+    MISSING_NOT_BREACHING
+};
 
 enum alarm_comparison { ALARM_ABOVE, ALARM_AT_LEAST, ALARM_BELOW, ALARM_AT_MOST };
 
 struct alarm_terms {
-    unsigned periods; /* Evaluated, at least 1: the N of "M out of N". */
-    unsigned needed;  /* Breaching, from 1 to N: the M. */
+    unsigned periods; /* Evaluation periods, at least 1: the N of "M out of N". */
+    unsigned needed;  /* Breaching points needed, from 1 to N: the M. */
     enum alarm_comparison comparison;
     double threshold;
     enum alarm_missing missing;
-    double least_samples; /* While the newest point has fewer, the state stays. 0: never. */
+    /* The state is unchanged while the newest point has fewer samples. 0 disables this. */
+    double min_samples;
 };
 
-/* A period. */
+/* The data of one period. */
 struct alarm_point {
-    uint64_t at_ms; /* Its beginning. */
-    bool is_there;
+    uint64_t at_ms; /* Start of the period. */
+    bool is_present;
     double value;
     double samples;
 };
 
 struct alarm_verdict {
     State__AlarmState state;
-    bool stays;         /* Nothing follows: `state` means nothing, and the alarm keeps its own. */
-    unsigned evaluated; /* Points that were there and counted: the newest ones. */
-    unsigned breaching; /* Of these. */
-    unsigned filled;    /* Periods that counted as missing points are treated. */
+    bool keeps_state;   /* The alarm keeps its current state, and `state` is meaningless. */
+    unsigned evaluated; /* Number of existing points that were used, starting with the newest. */
+    unsigned breaching; /* Number of those that breach the threshold. */
+    unsigned filled;    /* Periods filled in by the missing data treatment. */
 };
 
 bool alarm_breaches(const struct alarm_terms *terms, double value);
 
-/* points: the newest first. */
+/* `points` is ordered newest first. */
 void alarm_evaluate(const struct alarm_terms *terms, const struct alarm_point *points, size_t count,
                     struct alarm_verdict *out);
 
-/* The samples below which a percentile (0 to 100) says little: what least_samples is with
- * EvaluateLowSampleCountPercentile "ignore". */
+/* Return the sample count below which a percentile (0 to 100) is not significant. This is
+ * min_samples when EvaluateLowSampleCountPercentile is "ignore". */
 double alarm_low_samples(double percentile);

@@ -34,10 +34,10 @@ char *alarm_arn(const State__Settings *settings, const char *name)
                       name);
 }
 
-const char *alarm_of_arn(const char *arn)
+const char *alarm_name_from_arn(const char *arn)
 {
     static const char kind[] = "alarm:";
-    const char *resource = arn ? arn_behind(arn, "cloudwatch") : NULL;
+    const char *resource = arn ? arn_resource_part(arn, "cloudwatch") : NULL;
 
     return resource && strncmp(resource, kind, sizeof kind - 1) == 0 ? resource + sizeof kind - 1
                                                                      : NULL;
@@ -45,20 +45,20 @@ const char *alarm_of_arn(const char *arn)
 
 bool alarm_action_is_topic(const char *arn)
 {
-    const char *topic = arn_behind(arn, "sns");
+    const char *topic = arn_resource_part(arn, "sns");
 
     return topic && *topic && !strchr(topic, ':');
 }
 
 bool alarm_action_is_policy(const char *arn)
 {
-    const char *policy = arn_behind(arn, "autoscaling");
+    const char *policy = arn_resource_part(arn, "autoscaling");
 
     return policy && strncmp(policy, "scalingPolicy:", 14) == 0 &&
            strstr(policy, ":resource/ecs/service/") && strstr(policy, ":policyName/");
 }
 
-/* The lists of both kinds have the same names. */
+/* Works for both kinds of alarm, whose action lists have the same names. */
 #define ACTIONS(of, state)                                                                         \
     ((state) == STATE__ALARM_STATE__ALARM_ALARM                                                    \
          ? (struct alarm_actions){(of)->alarm_actions, (of)->n_alarm_actions}                      \
@@ -74,7 +74,7 @@ struct alarm_actions alarm_actions_of(const State__Alarm *alarm, State__AlarmSta
     return alarm->composite ? ACTIONS(alarm->composite, state) : (struct alarm_actions){0};
 }
 
-bool alarm_acts(const State__Alarm *alarm)
+bool alarm_actions_enabled(const State__Alarm *alarm)
 {
     if (alarm->metric)
         return !alarm->metric->has_actions_enabled || alarm->metric->actions_enabled;

@@ -9,7 +9,7 @@
 #include "server/api/render.h"
 #include "server/api/state/tables_check_internal.h"
 
-enum { DIGEST_BYTES = 16 }; /* Two names do not fit into a key. */
+enum { DIGEST_BYTES = 16 }; /* Two names do not fit into a key, so the child's name is hashed. */
 
 static void entry_key(struct key *key, const char *child, const char *parent)
 {
@@ -21,14 +21,14 @@ static void entry_key(struct key *key, const char *child, const char *parent)
     key_add_text(key, parent);
 }
 
-/* NULL: it is an alarm on metrics. The caller frees the result. */
+/* Return NULL for a metric alarm. The caller frees the result. */
 static struct alarm_rule *rule_of(const State__Alarm *alarm)
 {
     struct alarm_rule *rule = NULL;
-    const char *why;
+    const char *error;
 
     if (alarm->composite)
-        alarm_rule_parse(alarm->composite->alarm_rule, &rule, &why);
+        alarm_rule_parse(alarm->composite->alarm_rule, &rule, &error);
     return rule;
 }
 
@@ -73,25 +73,25 @@ static int count_parent(void *context, const char *parent)
 
     parents->count++;
     parents->found = strcmp(parent, parents->wanted) == 0;
-    return parents->found ? WALK_STOP : WALK_ON;
+    return parents->found ? WALK_STOP : WALK_CONTINUE;
 }
 
-int alarm_parents_check_room(struct apply *a, const char *child, const char *parent)
+int alarm_parents_check_limit(struct apply *a, const char *child, const char *parent)
 {
     struct parent_count parents = {.wanted = parent};
     int r = alarm_parents(a->txn, child, count_parent, &parents);
 
-    if (r < 0 || parents.found || parents.count < ALARM_PARENTS_MOST)
+    if (r < 0 || parents.found || parents.count < ALARM_PARENTS_MAX)
         return err_up(r);
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                         "The alarm %.255s is in the rules of %zu composite alarms, and the limit "
                         "is %d. Remove it from one of them first.",
-                        child, parents.count, ALARM_PARENTS_MOST);
+                        child, parents.count, ALARM_PARENTS_MAX);
 }
 
 /* ---- writing */
 
-static int set_entries(struct txn *txn, const State__Alarm *alarm, bool is_there)
+static int set_entries(struct txn *txn, const State__Alarm *alarm, bool is_present)
 {
     scope(alarm_rule_free) struct alarm_rule *rule = rule_of(alarm);
     int r = 0;
@@ -100,20 +100,21 @@ static int set_entries(struct txn *txn, const State__Alarm *alarm, bool is_there
         struct key key;
 
         entry_key(&key, alarm_rule_name(rule, i), alarm->name);
-        r = is_there ? record_mark(txn, TABLE_ALARM_PARENT, &key)
-                     : txn_del(txn, TABLE_ALARM_PARENT, key_bytes(&key)); /* It may be repeated. */
+        /* A name may occur twice in a rule. */
+        r = is_present ? record_mark(txn, TABLE_ALARM_PARENT, &key)
+                       : txn_del(txn, TABLE_ALARM_PARENT, key_bytes(&key));
     }
     return r < 0 ? err_up(r) : 0;
 }
 
-int alarm_parents_index(struct apply *a, const State__Alarm *alarm, bool is_there)
+int alarm_parents_index(struct apply *a, const State__Alarm *alarm, bool is_present)
 {
     uint32_t level;
     int r = apply_level(a, &level);
 
     if (r < 0 || level < LEVEL_ALARM_PARENTS)
         return err_up(r);
-    return err_up(set_entries(a->txn, alarm, is_there));
+    return err_up(set_entries(a->txn, alarm, is_present));
 }
 
 static int add_entries(void *txn, const State__Alarm *alarm)
@@ -121,12 +122,12 @@ static int add_entries(void *txn, const State__Alarm *alarm)
     return err_up(set_entries(txn, alarm, true));
 }
 
-int alarm_parents_begin(struct apply *a)
+int alarm_parents_build_index(struct apply *a)
 {
     return err_up(table_alarms(a->txn, true, "", add_entries, a->txn));
 }
 
-/* ---- the check of the tables */
+/* ---- consistency check */
 
 static bool is_repeated(const struct alarm_rule *rule, size_t index)
 {

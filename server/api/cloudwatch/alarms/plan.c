@@ -18,7 +18,7 @@ static const char *const treatments[] = {
     [MISSING_IS_MISSING] = "missing",
     [MISSING_IS_IGNORED] = "ignore",
     [MISSING_BREACHES] = "breaching",
-    [MISSING_IS_GOOD] = "notBreaching",
+    [MISSING_NOT_BREACHING] = "notBreaching",
 };
 
 const char *alarm_comparison_words(enum alarm_comparison comparison)
@@ -59,7 +59,7 @@ double alarm_percentile(const char *statistic)
     return *end || value > 100 ? -1 : value;
 }
 
-/* All metrics of an expression have one period. */
+/* All metrics of an expression have the same period. */
 static int32_t period_of(const Cloudwatch__PutMetricAlarmRequest *alarm)
 {
     for (size_t i = 0; i < alarm->n_metrics; i++) {
@@ -84,7 +84,7 @@ bool alarm_plan_read(const Cloudwatch__PutMetricAlarmRequest *alarm, struct alar
         alarm->datapoints_to_alarm > 0 ? (unsigned)alarm->datapoints_to_alarm : terms->periods;
     terms->threshold = alarm->threshold;
     if (low && strcmp(low, "ignore") == 0)
-        terms->least_samples = alarm_low_samples(alarm_percentile(alarm->extended_statistic));
+        terms->min_samples = alarm_low_samples(alarm_percentile(alarm->extended_statistic));
     plan.range = terms->periods + ALARM_EXTRA_PERIODS;
     if (!read_comparison(alarm->comparison_operator, &terms->comparison) ||
         !read_treatment(alarm->treat_missing_data, &terms->missing))
@@ -93,31 +93,31 @@ bool alarm_plan_read(const Cloudwatch__PutMetricAlarmRequest *alarm, struct alar
     return true;
 }
 
-void alarm_question_init(struct alarm_question *question,
-                         const Cloudwatch__PutMetricAlarmRequest *alarm, const char *statistic)
+void alarm_queries_init(struct alarm_queries *out, const Cloudwatch__PutMetricAlarmRequest *alarm,
+                        const char *statistic)
 {
     if (alarm->n_metrics > 0) {
-        question->queries = alarm->metrics;
-        question->count = alarm->n_metrics;
+        out->queries = alarm->metrics;
+        out->count = alarm->n_metrics;
         return;
     }
-    cloudwatch__metric__init(&question->metric);
-    cloudwatch__metric_stat__init(&question->stat);
-    cloudwatch__metric_data_query__init(&question->query);
-    question->metric.namespace_ = alarm->namespace_;
-    question->metric.metric_name = alarm->metric_name;
-    question->metric.dimensions = alarm->dimensions;
-    question->metric.n_dimensions = alarm->n_dimensions;
-    question->stat.metric = &question->metric;
-    question->stat.has_period = true;
-    question->stat.period = alarm->period;
-    question->stat.stat = (char *)(statistic          ? statistic
-                                   : alarm->statistic ? alarm->statistic
-                                                      : alarm->extended_statistic);
-    question->stat.unit = alarm->unit;
-    question->query.id = (char *)"m";
-    question->query.metric_stat = &question->stat;
-    question->only = &question->query;
-    question->queries = &question->only;
-    question->count = 1;
+    cloudwatch__metric__init(&out->metric);
+    cloudwatch__metric_stat__init(&out->stat);
+    cloudwatch__metric_data_query__init(&out->query);
+    out->metric.namespace_ = alarm->namespace_;
+    out->metric.metric_name = alarm->metric_name;
+    out->metric.dimensions = alarm->dimensions;
+    out->metric.n_dimensions = alarm->n_dimensions;
+    out->stat.metric = &out->metric;
+    out->stat.has_period = true;
+    out->stat.period = alarm->period;
+    out->stat.stat = (char *)(statistic          ? statistic
+                              : alarm->statistic ? alarm->statistic
+                                                 : alarm->extended_statistic);
+    out->stat.unit = alarm->unit;
+    out->query.id = (char *)"m";
+    out->query.metric_stat = &out->stat;
+    out->only = &out->query;
+    out->queries = &out->only;
+    out->count = 1;
 }

@@ -1,6 +1,6 @@
 /*
- * What an alarm on metrics asks for, read from the texts of its request: how it is evaluated, and
- * what is to be measured for it.
+ * Derives from a metric alarm's PutMetricAlarm request how the alarm is evaluated and which metrics
+ * to query.
  */
 #pragma once
 
@@ -10,30 +10,31 @@
 struct alarm_plan {
     struct alarm_terms terms;
     uint64_t period_ms;
-    size_t range; /* Periods to be looked at. */
+    size_t range; /* Number of periods to examine. */
 };
 
-/* False: there is no such comparison, or no such treatment of missing data. Other members have
- * their defaults if they are absent. */
+/* Return false if the comparison operator or missing data treatment is invalid. Other members get
+ * their defaults if absent. */
 bool alarm_plan_read(const Cloudwatch__PutMetricAlarmRequest *alarm, struct alarm_plan *out);
 
-/* "greater than", as reasons say it. Static. */
+/* Return the static wording used in state reasons, such as "greater than". */
 const char *alarm_comparison_words(enum alarm_comparison comparison);
 
-/* The percentile of "p99.9"; below 0: the text, which may be NULL, is none. */
+/* Parse a percentile such as "p99.9". Return a negative number if `statistic` is NULL or not a
+ * percentile. */
 double alarm_percentile(const char *statistic);
 
-/* The queries for an alarm's points (metric_reader.h), which borrow from the alarm. */
-struct alarm_question {
+/* The queries for an alarm's points (metric_reader.h). They borrow from the alarm. */
+struct alarm_queries {
     Cloudwatch__MetricDataQuery *const *queries;
     size_t count;
-    /* Of an alarm on a single metric: */
+    /* Storage for an alarm on a single metric. */
     Cloudwatch__MetricDataQuery query, *only;
     Cloudwatch__MetricStat stat;
     Cloudwatch__Metric metric;
 };
 
-/* statistic: another than the alarm's own; NULL: that one. An alarm on an expression has but one.
- */
-void alarm_question_init(struct alarm_question *question,
-                         const Cloudwatch__PutMetricAlarmRequest *alarm, const char *statistic);
+/* `statistic` overrides the alarm's own unless it is NULL. It is ignored for an alarm on an
+ * expression. */
+void alarm_queries_init(struct alarm_queries *out, const Cloudwatch__PutMetricAlarmRequest *alarm,
+                        const char *statistic);

@@ -1,4 +1,4 @@
-/* Answers the reading operations on alarms. */
+/* Handles the read operations on alarms. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,13 +11,13 @@
 #include "server/api/page.h"
 #include "server/api/render.h"
 
-enum { PAGE = 50, EVENTS_PAGE = 50 }; /* Unless the request asks for less. */
+enum { PAGE = 50, EVENTS_PAGE = 50 }; /* Default page sizes. */
 
 RECORD(Alarm, alarm);
 
-/* ---- an alarm */
+/* ---- rendering an alarm */
 
-static char *text_of(const char *text)
+static char *copy_or_null(const char *text)
 {
     return text ? mem_string(text) : NULL;
 }
@@ -33,13 +33,13 @@ static void show_actions(const State__Alarm *record, State__AlarmState state, ch
         (*out)[i] = mem_string(actions.arns[i]);
 }
 
-/* What both kinds of alarms show. */
+/* Fill the members common to both kinds of alarm. */
 #define SHOW(render, out, record)                                                                  \
     do {                                                                                           \
         (out)->alarm_name = mem_string((record)->name);                                            \
         (out)->alarm_arn = alarm_arn((render)->settings, (record)->name);                          \
-        (out)->alarm_description = text_of(alarm_description(record));                             \
-        SET((out), actions_enabled, alarm_acts(record));                                           \
+        (out)->alarm_description = copy_or_null(alarm_description(record));                        \
+        SET((out), actions_enabled, alarm_actions_enabled(record));                                \
         SET_TIME((out), alarm_configuration_updated_timestamp, (record)->put_ms);                  \
         show_actions((record), STATE__ALARM_STATE__ALARM_OK, &(out)->ok_actions,                   \
                      &(out)->n_ok_actions);                                                        \
@@ -55,33 +55,33 @@ static void show_actions(const State__Alarm *record, State__AlarmState state, ch
         SET_TIME((out), state_transitioned_timestamp, (record)->state_ms);                         \
     } while (0)
 
-/* Members that were not given stay away: Terraform would see a difference. */
+/* Members that were not specified are omitted; otherwise Terraform would report a difference. */
 static Cloudwatch__MetricAlarm *metric_alarm(const struct render *render,
                                              const State__Alarm *record)
 {
     scope(message_free) ProtobufCMessage *copy = message_copy(&record->metric->base);
-    Cloudwatch__PutMetricAlarmRequest *asked = (Cloudwatch__PutMetricAlarmRequest *)copy;
+    Cloudwatch__PutMetricAlarmRequest *stored = (Cloudwatch__PutMetricAlarmRequest *)copy;
     Cloudwatch__MetricAlarm *alarm = mem_new(Cloudwatch__MetricAlarm);
 
     cloudwatch__metric_alarm__init(alarm);
     SHOW(render, alarm, record);
-    alarm->metric_name = text_of(asked->metric_name);
-    alarm->namespace_ = text_of(asked->namespace_);
-    alarm->statistic = text_of(asked->statistic);
-    alarm->extended_statistic = text_of(asked->extended_statistic);
-    alarm->unit = text_of(asked->unit);
-    alarm->comparison_operator = text_of(asked->comparison_operator);
-    alarm->treat_missing_data = text_of(asked->treat_missing_data);
+    alarm->metric_name = copy_or_null(stored->metric_name);
+    alarm->namespace_ = copy_or_null(stored->namespace_);
+    alarm->statistic = copy_or_null(stored->statistic);
+    alarm->extended_statistic = copy_or_null(stored->extended_statistic);
+    alarm->unit = copy_or_null(stored->unit);
+    alarm->comparison_operator = copy_or_null(stored->comparison_operator);
+    alarm->treat_missing_data = copy_or_null(stored->treat_missing_data);
     alarm->evaluate_low_sample_count_percentile =
-        text_of(asked->evaluate_low_sample_count_percentile);
-    alarm->has_period = asked->has_period;
-    alarm->period = asked->period;
-    SET(alarm, evaluation_periods, asked->evaluation_periods);
-    alarm->has_datapoints_to_alarm = asked->has_datapoints_to_alarm;
-    alarm->datapoints_to_alarm = asked->datapoints_to_alarm;
-    SET(alarm, threshold, asked->threshold);
-    MOVE_LIST(alarm, dimensions, asked, dimensions);
-    MOVE_LIST(alarm, metrics, asked, metrics);
+        copy_or_null(stored->evaluate_low_sample_count_percentile);
+    alarm->has_period = stored->has_period;
+    alarm->period = stored->period;
+    SET(alarm, evaluation_periods, stored->evaluation_periods);
+    alarm->has_datapoints_to_alarm = stored->has_datapoints_to_alarm;
+    alarm->datapoints_to_alarm = stored->datapoints_to_alarm;
+    SET(alarm, threshold, stored->threshold);
+    MOVE_LIST(alarm, dimensions, stored, dimensions);
+    MOVE_LIST(alarm, metrics, stored, metrics);
     return alarm;
 }
 
@@ -92,41 +92,42 @@ static Cloudwatch__CompositeAlarm *composite_alarm(const struct render *render,
 
     cloudwatch__composite_alarm__init(alarm);
     SHOW(render, alarm, record);
-    alarm->alarm_rule = text_of(record->composite->alarm_rule);
+    alarm->alarm_rule = copy_or_null(record->composite->alarm_rule);
     return alarm;
 }
 
 /* ---- DescribeAlarms */
 
-/* A page of alarms: those on metrics first, then composite ones. */
+/* A page of alarms: metric alarms first, then composite alarms. */
 struct page {
     struct render *render;
     const Cloudwatch__DescribeAlarmsRequest *request;
     Cloudwatch__DescribeAlarmsResponse *response;
     size_t max, count;
-    char last[LIMIT_NAME_CHARS + 2]; /* Position: the kind's letter, and the last alarm's name. */
+    /* Position: 'm' or 'c' for the kind, then the last alarm's name. */
+    char last[LIMIT_NAME_CHARS + 2];
     bool is_full;
 };
 
-static bool begins_with(const char *text, const char *beginning)
+static bool begins_with(const char *text, const char *prefix)
 {
-    return !beginning || strncmp(text, beginning, strlen(beginning)) == 0;
+    return !prefix || strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-static bool has_action(const State__Alarm *alarm, const char *beginning)
+static bool has_action(const State__Alarm *alarm, const char *prefix)
 {
     for (int state = STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA;
          state <= STATE__ALARM_STATE__ALARM_ALARM; state++) {
         struct alarm_actions actions = alarm_actions_of(alarm, (State__AlarmState)state);
 
         for (size_t i = 0; i < actions.count; i++)
-            if (begins_with(actions.arns[i], beginning))
+            if (begins_with(actions.arns[i], prefix))
                 return true;
     }
     return false;
 }
 
-static bool is_named(const char *name, char *const *names, size_t count)
+static bool matches_name_filter(const char *name, char *const *names, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         if (strcmp(names[i], name) == 0)
@@ -134,9 +135,10 @@ static bool is_named(const char *name, char *const *names, size_t count)
     return count == 0;
 }
 
-static bool is_asked(const Cloudwatch__DescribeAlarmsRequest *request, const State__Alarm *alarm)
+static bool matches_request(const Cloudwatch__DescribeAlarmsRequest *request,
+                            const State__Alarm *alarm)
 {
-    return is_named(alarm->name, request->alarm_names, request->n_alarm_names) &&
+    return matches_name_filter(alarm->name, request->alarm_names, request->n_alarm_names) &&
            begins_with(alarm->name, request->alarm_name_prefix) &&
            (!request->state_value ||
             strcmp(request->state_value, alarm_state_name(alarm->state)) == 0) &&
@@ -147,8 +149,8 @@ static int add_alarm(void *context, const State__Alarm *alarm)
 {
     struct page *page = context;
 
-    if (!is_asked(page->request, alarm))
-        return WALK_ON;
+    if (!matches_request(page->request, alarm))
+        return WALK_CONTINUE;
     if (page->count == page->max) {
         page->response->next_token =
             page_token("DescribeAlarms", (struct bytes){page->last, strlen(page->last)});
@@ -161,16 +163,16 @@ static int add_alarm(void *context, const State__Alarm *alarm)
     else if (alarm->metric)
         ADD(page->response, metric_alarms, metric_alarm(page->render, alarm));
     snprintf(page->last, sizeof page->last, "%c%s", alarm->composite ? 'c' : 'm', alarm->name);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-/* Without a type only alarms on metrics are meant. */
-static bool wants(const Cloudwatch__DescribeAlarmsRequest *request, bool composite)
+/* Without AlarmTypes, only metric alarms are listed. */
+static bool wants_type(const Cloudwatch__DescribeAlarmsRequest *request, bool composite)
 {
     if (request->n_alarm_types == 0)
         return !composite;
-    return is_named(composite ? ALARM_COMPOSITE_TYPE : ALARM_METRIC_TYPE, request->alarm_types,
-                    request->n_alarm_types);
+    return matches_name_filter(composite ? ALARM_COMPOSITE_TYPE : ALARM_METRIC_TYPE,
+                               request->alarm_types, request->n_alarm_types);
 }
 
 int render_describe_alarms(struct render *render)
@@ -193,9 +195,9 @@ int render_describe_alarms(struct render *render)
          len < 1 || len > LIMIT_NAME_CHARS + 1))
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "Invalid token.");
     after[len] = '\0';
-    if (wants(request, false) && *after == 'm')
+    if (wants_type(request, false) && *after == 'm')
         r = table_alarms(render->txn, false, (const char *)after + 1, add_alarm, &page);
-    if (r == 0 && wants(request, true) && !page.is_full)
+    if (r == 0 && wants_type(request, true) && !page.is_full)
         r = table_alarms(render->txn, true, *after == 'c' ? (const char *)after + 1 : "", add_alarm,
                          &page);
     return err_up(r);
@@ -203,12 +205,12 @@ int render_describe_alarms(struct render *render)
 
 /* ---- DescribeAlarmsForMetric */
 
-static bool is_same(const char *asked, const char *text)
+static bool is_same(const char *filter, const char *text)
 {
-    return !asked || (text && strcmp(asked, text) == 0);
+    return !filter || (text && strcmp(filter, text) == 0);
 }
 
-/* The dimensions in any order. */
+/* The dimensions may be in any order. */
 static bool has_dimensions(const Cloudwatch__PutMetricAlarmRequest *alarm,
                            const Cloudwatch__DescribeAlarmsForMetricRequest *request)
 {
@@ -236,7 +238,7 @@ static int add_of_metric(void *context, const State__Alarm *record)
         (!request->has_period || request->period == alarm->period) &&
         has_dimensions(alarm, request))
         ADD(response, metric_alarms, metric_alarm(render, record));
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int render_describe_alarms_for_metric(struct render *render)
@@ -255,10 +257,10 @@ static const char *const kinds[] = {
 struct events {
     struct render *render;
     size_t max;
-    uint64_t last; /* The number of the last one shown. */
+    uint64_t last; /* Number of the last event listed. */
 };
 
-static bool is_event_asked(const struct render *render, const State__AlarmEvent *event)
+static bool event_matches(const struct render *render, const State__AlarmEvent *event)
 {
     const Cloudwatch__DescribeAlarmHistoryRequest *request = render->request;
     const char *type = event->composite ? ALARM_COMPOSITE_TYPE : ALARM_METRIC_TYPE;
@@ -266,8 +268,9 @@ static bool is_event_asked(const struct render *render, const State__AlarmEvent 
     if (event->at_ms + LIMIT_ALARM_EVENT_KEPT_MS < render->now_ms ||
         event->kind >= sizeof kinds / sizeof *kinds)
         return false;
-    if (request->n_alarm_types > 0 ? !is_named(type, request->alarm_types, request->n_alarm_types)
-                                   : event->composite && !request->alarm_name)
+    if (request->n_alarm_types > 0
+            ? !matches_name_filter(type, request->alarm_types, request->n_alarm_types)
+            : event->composite && !request->alarm_name)
         return false;
     return is_same(request->alarm_name, event->alarm) &&
            is_same(request->history_item_type, kinds[event->kind]) &&
@@ -281,8 +284,8 @@ static int add_event(void *context, uint64_t number, const State__AlarmEvent *ev
     Cloudwatch__DescribeAlarmHistoryResponse *response = events->render->response;
     Cloudwatch__AlarmHistoryItem *item;
 
-    if (!is_event_asked(events->render, event))
-        return WALK_ON;
+    if (!event_matches(events->render, event))
+        return WALK_CONTINUE;
     if (response->n_alarm_history_items == events->max) {
         response->next_token = page_token_seq("DescribeAlarmHistory", events->last);
         return WALK_STOP;
@@ -297,7 +300,7 @@ static int add_event(void *context, uint64_t number, const State__AlarmEvent *ev
     item->history_data = mem_string(event->data);
     ADD(response, alarm_history_items, item);
     events->last = number;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int render_describe_alarm_history(struct render *render)
@@ -321,7 +324,7 @@ int render_list_tags_of_alarm(struct render *render)
     const Cloudwatch__ListTagsForResourceRequest *request = render->request;
     Cloudwatch__ListTagsForResourceResponse *response = render->response;
     scope(alarm_record_free) State__Alarm *alarm = NULL;
-    const char *name = alarm_of_arn(request->resource_arn);
+    const char *name = alarm_name_from_arn(request->resource_arn);
     int r = name ? table_alarm(render->txn, name, &alarm) : TABLE_ABSENT;
 
     if (r != 0)

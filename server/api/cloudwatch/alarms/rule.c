@@ -8,12 +8,12 @@
 #include "proto/limits/cloudwatch.h"
 #include "proto/limits/ecs.h"
 
-/* A rule is kept as steps of a calculation on a stack: what an operator joins stands before it. */
+/* A rule is stored in postfix order, as steps for a stack machine. */
 enum op { OP_TRUE, OP_FALSE, OP_STATE, OP_NOT, OP_AND, OP_OR };
 
 struct step {
     enum op op;
-    State__AlarmState state; /* OP_STATE: holds while the alarm is in it. */
+    State__AlarmState state; /* For OP_STATE: true while the alarm is in this state. */
 };
 
 struct alarm_rule {
@@ -27,17 +27,17 @@ struct parser {
     const char *at;
     struct alarm_rule *rule;
     unsigned depth;
-    const char *why; /* What is wrong; NULL: nothing so far. */
+    const char *error; /* First error message, or NULL. */
 };
 
-static bool fail(struct parser *parser, const char *why)
+static bool fail(struct parser *parser, const char *error)
 {
-    if (!parser->why)
-        parser->why = why;
+    if (!parser->error)
+        parser->error = error;
     return false;
 }
 
-static bool add(struct parser *parser, enum op op, State__AlarmState state)
+static bool add_step(struct parser *parser, enum op op, State__AlarmState state)
 {
     struct alarm_rule *rule = parser->rule;
 
@@ -53,8 +53,8 @@ static void skip_blanks(struct parser *parser)
         parser->at++;
 }
 
-/* Take this word, if it comes next and ends there. */
-static bool take_word(struct parser *parser, const char *word)
+/* Consume `word` if it comes next as a whole word. */
+static bool consume_word(struct parser *parser, const char *word)
 {
     size_t len = strlen(word);
 
@@ -66,18 +66,18 @@ static bool take_word(struct parser *parser, const char *word)
     return true;
 }
 
-static bool take_sign(struct parser *parser, char sign)
+static bool consume_char(struct parser *parser, char expected)
 {
     skip_blanks(parser);
-    if (*parser->at != sign)
+    if (*parser->at != expected)
         return false;
     parser->at++;
     return true;
 }
 
-/* ---- the alarm's name */
+/* ---- alarm names */
 
-/* Gives; NULL: the quotes do not end. */
+/* Return NULL if the closing quote is missing. The caller frees the result. */
 static char *quoted_name(struct parser *parser)
 {
     char name[LIMIT_ALARM_RULE_CHARS];
@@ -106,8 +106,8 @@ static char *plain_name(struct parser *parser)
     return mem_format("%.*s", (int)len, from);
 }
 
-/* An ARN becomes the name in it. */
-static void shorten(char *name)
+/* Replace an ARN with the alarm name in it, in place. */
+static void strip_arn(char *name)
 {
     const char *part = strncmp(name, "arn:", 4) == 0 ? strstr(name, ":alarm:") : NULL;
 
@@ -115,44 +115,45 @@ static void shorten(char *name)
         memmove(name, part + strlen(":alarm:"), strlen(part + strlen(":alarm:")) + 1);
 }
 
-static bool take_alarm(struct parser *parser, State__AlarmState state)
+static bool parse_alarm(struct parser *parser, State__AlarmState state)
 {
     struct alarm_rule *rule = parser->rule;
     char *name;
 
-    if (!take_sign(parser, '('))
-        return fail(parser, "the name of an alarm in brackets is missing");
-    name = take_sign(parser, '"') ? quoted_name(parser) : plain_name(parser);
-    if (!name || !take_sign(parser, ')')) {
+    if (!consume_char(parser, '('))
+        return fail(parser, "an alarm name in parentheses is missing");
+    name = consume_char(parser, '"') ? quoted_name(parser) : plain_name(parser);
+    if (!name || !consume_char(parser, ')')) {
         free(name);
-        return fail(parser, "quotes or brackets around the name of an alarm do not end");
+        return fail(parser, "the quotes or parentheses around an alarm name are not closed");
     }
-    shorten(name);
+    strip_arn(name);
     if (!*name || rule->name_count == LIMIT_ALARM_RULE_ALARMS) {
         fail(parser, *name ? "it has too many alarms" : "an alarm's name is empty");
         free(name);
         return false;
     }
     rule->names[rule->name_count++] = name;
-    return add(parser, OP_STATE, state);
+    return add_step(parser, OP_STATE, state);
 }
 
 /* ---- the expression */
 
-static bool take_or(struct parser *parser);
+static bool parse_or(struct parser *parser);
 
-static bool take_brackets(struct parser *parser)
+static bool parse_parentheses(struct parser *parser)
 {
-    bool is_good;
+    bool is_valid;
 
     if (++parser->depth > LIMIT_QUERY_DEPTH)
-        return fail(parser, "its brackets are nested too deeply");
-    is_good = take_or(parser);
+        return fail(parser, "its parentheses are nested too deeply");
+    is_valid = parse_or(parser);
     parser->depth--;
-    return is_good && (take_sign(parser, ')') || fail(parser, "a closing bracket is missing"));
+    return is_valid &&
+           (consume_char(parser, ')') || fail(parser, "a closing parenthesis is missing"));
 }
 
-static bool take_operand(struct parser *parser)
+static bool parse_operand(struct parser *parser)
 {
     static const struct {
         const char *word;
@@ -163,61 +164,61 @@ static bool take_operand(struct parser *parser)
         {"INSUFFICIENT_DATA", STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA},
     };
 
-    if (take_sign(parser, '('))
-        return take_brackets(parser);
-    if (take_word(parser, "TRUE"))
-        return add(parser, OP_TRUE, 0);
-    if (take_word(parser, "FALSE"))
-        return add(parser, OP_FALSE, 0);
+    if (consume_char(parser, '('))
+        return parse_parentheses(parser);
+    if (consume_word(parser, "TRUE"))
+        return add_step(parser, OP_TRUE, 0);
+    if (consume_word(parser, "FALSE"))
+        return add_step(parser, OP_FALSE, 0);
     for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
-        if (take_word(parser, functions[i].word))
-            return take_alarm(parser, functions[i].state);
+        if (consume_word(parser, functions[i].word))
+            return parse_alarm(parser, functions[i].state);
     return fail(parser, "ALARM(...), OK(...), INSUFFICIENT_DATA(...), TRUE or FALSE is missing");
 }
 
-static bool take_not(struct parser *parser)
+static bool parse_not(struct parser *parser)
 {
     bool is_not = false;
 
-    while (take_word(parser, "NOT"))
+    while (consume_word(parser, "NOT"))
         is_not = !is_not;
-    return take_operand(parser) && (!is_not || add(parser, OP_NOT, 0));
+    return parse_operand(parser) && (!is_not || add_step(parser, OP_NOT, 0));
 }
 
-static bool take_and(struct parser *parser)
+static bool parse_and(struct parser *parser)
 {
-    if (!take_not(parser))
+    if (!parse_not(parser))
         return false;
-    while (take_word(parser, "AND"))
-        if (!take_not(parser) || !add(parser, OP_AND, 0))
+    while (consume_word(parser, "AND"))
+        if (!parse_not(parser) || !add_step(parser, OP_AND, 0))
             return false;
     return true;
 }
 
-static bool take_or(struct parser *parser)
+static bool parse_or(struct parser *parser)
 {
-    if (!take_and(parser))
+    if (!parse_and(parser))
         return false;
-    while (take_word(parser, "OR"))
-        if (!take_and(parser) || !add(parser, OP_OR, 0))
+    while (consume_word(parser, "OR"))
+        if (!parse_and(parser) || !add_step(parser, OP_OR, 0))
             return false;
     return true;
 }
 
-int alarm_rule_parse(const char *text, struct alarm_rule **out, const char **out_why)
+int alarm_rule_parse(const char *text, struct alarm_rule **out, const char **out_error)
 {
     struct parser parser = {.at = text, .rule = mem_new(struct alarm_rule)};
 
     if (strlen(text) > LIMIT_ALARM_RULE_CHARS)
         fail(&parser, "it is too long");
-    else if (take_or(&parser)) {
+    else if (parse_or(&parser)) {
         skip_blanks(&parser);
         if (*parser.at)
-            fail(&parser, "something stands behind its end");
+            fail(&parser, "it has unexpected text at the end");
     }
-    if (parser.why) {
+    if (parser.error) {
         alarm_rule_free(parser.rule);
-        *out_why = parser.why;
+        *out_error = parser.error;
         return ALARM_RULE_BAD;
     }
     *out = parser.rule;

@@ -1,10 +1,11 @@
 /*
- * The rule of a composite alarm: states of other alarms, joined by AND, OR, NOT and brackets.
+ * Parses and evaluates a composite alarm's rule: states of other alarms, combined with AND, OR, NOT
+ * and parentheses.
  *
  *     (ALARM("web cpu") OR ALARM(web-memory)) AND NOT INSUFFICIENT_DATA(db)
  *
- * An alarm is named by its name or its ARN, with quotes or without; within quotes \ stands before a
- * quote or another \. NOT binds more than AND, and that more than OR. Pure.
+ * An alarm is given by name or ARN, quoted or not. Within quotes, \ escapes a quote or another \.
+ * NOT binds tighter than AND, and AND tighter than OR. Pure functions.
  */
 #pragma once
 
@@ -18,15 +19,15 @@ struct alarm_rule;
 
 enum alarm_rule_outcome { ALARM_RULE_BAD = 1 };
 
-/* Gives *out. ALARM_RULE_BAD: *out_why says what is wrong, a static text. */
-int alarm_rule_parse(const char *text, struct alarm_rule **out, const char **out_why);
+/* The caller frees *out. On ALARM_RULE_BAD, *out_error is a static error message. */
+int alarm_rule_parse(const char *text, struct alarm_rule **out, const char **out_error);
 void alarm_rule_free(struct alarm_rule *rule);
 
-/* The names of the alarms in it, each as often as it is there. Borrowed from the rule. */
+/* The alarm names in the rule, one per occurrence. They are borrowed from the rule. */
 size_t alarm_rule_count(const struct alarm_rule *rule);
 const char *alarm_rule_name(const struct alarm_rule *rule, size_t at);
 
-/* Whether it holds; states: one for each name. */
+/* Evaluate the rule. `states` has one entry per name. */
 bool alarm_rule_holds(const struct alarm_rule *rule, const State__AlarmState *states);
 
 SCOPED(struct alarm_rule *, alarm_rule_free);

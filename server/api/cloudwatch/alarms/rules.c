@@ -1,6 +1,5 @@
-/* Composite alarms follow from others: their rules are looked at when one of those has changed,
- * within the same command. No rule leads back to its own alarm, so there is an order in which each
- * is looked at once. */
+/* Updates composite alarms. A rule is re-evaluated within the same command that changes an alarm it
+ * refers to. Rules have no cycles, so there is an order in which each is evaluated only once. */
 #include <string.h>
 
 #include "proto/base/list.h"
@@ -11,24 +10,24 @@
 #include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/render.h"
 
-/* A composite alarm, with what came of looking at it. */
+/* A composite alarm and the result of evaluating it. */
 struct composite {
     State__Alarm *alarm;
     struct alarm_rule *rule;
-    bool is_settled, has_changed;
-    struct list link; /* In composites.read. */
+    bool is_visited, has_changed;
+    struct list link; /* In composites.read_order. */
 };
 
-/* The composite alarms that a command may concern. */
+/* The composite alarms that a command may affect. */
 struct composites {
     struct apply *a;
-    struct composite **items; /* In the order of their names. */
-    size_t count, most;
-    struct list read;            /* The same, in the order in which they were read. */
-    const State__Alarm *changed; /* The alarm that has changed first. */
+    struct composite **items; /* Sorted by name. */
+    size_t count, max;
+    struct list read_order;      /* The same items, in the order in which they were read. */
+    const State__Alarm *changed; /* The alarm whose change started the evaluation. */
 };
 
-/* The position of a name among the items, or where it belongs. */
+/* Return the index at which `name` is, or would be inserted. */
 static size_t position_of(const struct composites *all, const char *name)
 {
     size_t low = 0, high = all->count;
@@ -58,18 +57,18 @@ static int add_composite(void *context, const State__Alarm *alarm)
     size_t at = position_of(all, alarm->name);
     struct composite *item;
     struct alarm_rule *rule;
-    const char *why;
+    const char *error;
 
-    if (!alarm->composite || alarm_rule_parse(alarm->composite->alarm_rule, &rule, &why) != 0)
-        return WALK_ON; /* It was parsed when it was put. */
+    if (!alarm->composite || alarm_rule_parse(alarm->composite->alarm_rule, &rule, &error) != 0)
+        return WALK_CONTINUE; /* Cannot happen: the rule was validated when it was stored. */
     item = mem_new(struct composite);
     item->alarm = (State__Alarm *)message_copy(&alarm->base);
     item->rule = rule;
-    all->items = message_room(all->items, all->count, sizeof(struct composite *));
+    all->items = message_array_grow(all->items, all->count, sizeof(struct composite *));
     memmove(all->items + at + 1, all->items + at, (all->count++ - at) * sizeof(struct composite *));
     all->items[at] = item;
-    list_append(&all->read, &item->link);
-    return WALK_ON;
+    list_append(&all->read_order, &item->link);
+    return WALK_CONTINUE;
 }
 
 static int add_named(void *context, const char *name)
@@ -78,39 +77,40 @@ static int add_named(void *context, const char *name)
     struct composites *all = context;
     int r;
 
-    if (all->count >= all->most)
+    if (all->count >= all->max)
         return WALK_STOP;
     if (composite_named(all, name))
-        return WALK_ON;
+        return WALK_CONTINUE;
     r = table_alarm(all->a->txn, name, &alarm);
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
     return add_composite(all, alarm);
 }
 
-/* Read the composite alarms among these names, then the parents of all of them, and theirs in turn,
- * until there are `most`. Without the index of parents, read all composite alarms instead. */
-static int composites_read(struct apply *a, const char *const *names, size_t count, size_t most,
+/* Read the composite alarms among `names`, then all their ancestors, until `max` have been read. If
+ * there is no parent index, read all composite alarms instead. */
+static int composites_read(struct apply *a, const char *const *names, size_t count, size_t max,
                            struct composites *out)
 {
     uint32_t level;
     int r = apply_level(a, &level);
 
-    *out = (struct composites){.a = a, .most = most};
-    list_init(&out->read);
+    *out = (struct composites){.a = a, .max = max};
+    list_init(&out->read_order);
     if (r < 0 || level < LEVEL_ALARM_PARENTS)
         return err_up(r < 0 ? r : table_alarms(a->txn, true, "", add_composite, out));
     for (size_t i = 0; i < count && r >= 0; i++)
         r = add_named(out, names[i]);
     for (size_t i = 0; i < count && r >= 0; i++)
         r = alarm_parents(a->txn, names[i], add_named, out);
-    for (struct list *link = out->read.next; link != &out->read && r >= 0; link = link->next)
+    for (struct list *link = out->read_order.next; link != &out->read_order && r >= 0;
+         link = link->next)
         r = alarm_parents(a->txn, list_entry(link, struct composite, link)->alarm->name, add_named,
                           out);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int composites_above(struct apply *a, const char *name, struct composites *out)
+static int composites_read_ancestors(struct apply *a, const char *name, struct composites *out)
 {
     return err_up(composites_read(a, &name, 1, SIZE_MAX, out));
 }
@@ -127,7 +127,7 @@ static void composites_fini_scoped(struct composites *all)
 
 /* ---- states */
 
-/* The last alarm in a rule that has changed, or NULL. */
+/* Return the last alarm in the rule that has changed, or NULL. */
 static const State__Alarm *changed_child(const struct composites *all,
                                          const struct alarm_rule *rule)
 {
@@ -143,7 +143,7 @@ static const State__Alarm *changed_child(const struct composites *all,
     return NULL;
 }
 
-/* The states of a rule's alarms; one that has gone has none. */
+/* Read the states of a rule's alarms. A deleted alarm counts as INSUFFICIENT_DATA. */
 static int read_states(const struct composites *all, const struct alarm_rule *rule,
                        State__AlarmState states[LIMIT_ALARM_RULE_ALARMS])
 {
@@ -156,7 +156,7 @@ static int read_states(const struct composites *all, const struct alarm_rule *ru
     return r < 0 ? err_up(r) : 0;
 }
 
-static int follow(struct composites *all, struct composite *item, enum alarm_cause cause)
+static int evaluate_rule(struct composites *all, struct composite *item, enum alarm_cause cause)
 {
     State__AlarmState states[LIMIT_ALARM_RULE_ALARMS] = {0}, state;
     scope(buffer_fini) struct buffer reason = {0}, data = {0};
@@ -178,81 +178,82 @@ static int follow(struct composites *all, struct composite *item, enum alarm_cau
         alarm_rule_reason_data(settings, child, &data);
     item->has_changed = true;
     return err_up(
-        alarm_move_one(all->a, item->alarm, state, buffer_text(&reason), buffer_text(&data)));
+        alarm_set_state_only(all->a, item->alarm, state, buffer_text(&reason), buffer_text(&data)));
 }
 
-/* Look at the composite alarms in its rule first. */
-static int settle(struct composites *all, struct composite *item)
+/* Evaluate a composite alarm, after the composite alarms in its rule. */
+static int evaluate_recursively(struct composites *all, struct composite *item)
 {
     int r = 0;
 
-    if (item->is_settled)
+    if (item->is_visited)
         return 0;
-    item->is_settled = true;
+    item->is_visited = true;
     for (size_t i = 0; i < alarm_rule_count(item->rule) && r == 0; i++) {
         struct composite *child = composite_named(all, alarm_rule_name(item->rule, i));
 
         if (child)
-            r = settle(all, child);
+            r = evaluate_recursively(all, child);
     }
-    return r < 0 ? err_up(r) : err_up(follow(all, item, ALARM_CHILD_CHANGED));
+    return r < 0 ? err_up(r) : err_up(evaluate_rule(all, item, ALARM_CHILD_CHANGED));
 }
 
-static int settle_all(struct composites *all)
+static int evaluate_all(struct composites *all)
 {
     int r = 0;
 
     for (size_t i = 0; i < all->count && r == 0; i++)
-        r = settle(all, all->items[i]);
+        r = evaluate_recursively(all, all->items[i]);
     return err_up(r);
 }
 
-int alarm_look_at_parents(struct apply *a, const State__Alarm *child)
+int alarm_evaluate_parents(struct apply *a, const State__Alarm *child)
 {
     scope(composites_fini) struct composites all;
     struct composite *own;
-    int r = composites_above(a, child->name, &all);
+    int r = composites_read_ancestors(a, child->name, &all);
 
     all.changed = child;
     own = composite_named(&all, child->name);
     if (own)
-        own->is_settled = true; /* It was put into its state. */
-    return r < 0 ? err_up(r) : err_up(settle_all(&all));
+        own->is_visited = true; /* Its state was set explicitly. */
+    return r < 0 ? err_up(r) : err_up(evaluate_all(&all));
 }
 
-int alarm_look_at_rule(struct apply *a, const char *name, enum alarm_cause cause)
+int alarm_evaluate_rule(struct apply *a, const char *name, enum alarm_cause cause)
 {
     scope(composites_fini) struct composites all;
-    int r = composites_above(a, name, &all);
+    int r = composites_read_ancestors(a, name, &all);
     struct composite *item = composite_named(&all, name);
 
     if (r < 0 || !item)
         return err_up(r);
-    r = follow(&all, item, cause);
-    item->is_settled = true;
-    return r < 0 || !item->has_changed ? err_up(r) : err_up(settle_all(&all));
+    r = evaluate_rule(&all, item, cause);
+    item->is_visited = true;
+    return r < 0 || !item->has_changed ? err_up(r) : err_up(evaluate_all(&all));
 }
 
 /* ---- checks */
 
-/* Does the rule of one lead to this name? Each is looked at once. */
-static bool leads_to(struct composites *all, const struct alarm_rule *rule, const char *name)
+/* Return whether the rule refers to `name`, directly or indirectly. Each composite alarm is visited
+ * once. */
+static bool refers_to(struct composites *all, const struct alarm_rule *rule, const char *name)
 {
     for (size_t i = 0; i < alarm_rule_count(rule); i++) {
         struct composite *child = composite_named(all, alarm_rule_name(rule, i));
 
         if (strcmp(alarm_rule_name(rule, i), name) == 0)
             return true;
-        if (!child || child->is_settled)
+        if (!child || child->is_visited)
             continue;
-        child->is_settled = true;
-        if (leads_to(all, child->rule, name))
+        child->is_visited = true;
+        if (refers_to(all, child->rule, name))
             return true;
     }
     return false;
 }
 
-static int check_there(struct apply *a, const struct alarm_rule *rule)
+static int check_alarms_exist(struct apply *a, const struct alarm_rule *rule)
 {
     for (size_t i = 0; i < alarm_rule_count(rule); i++) {
         scope(alarm_record_free) State__Alarm *alarm = NULL;
@@ -279,22 +280,22 @@ int alarm_check_rule(struct apply *a, const Cloudwatch__PutCompositeAlarmRequest
 {
     scope(composites_fini) struct composites all = {0};
     scope(alarm_rule_free) struct alarm_rule *rule = NULL;
-    const char *why = "it is missing";
+    const char *error = "it is missing";
     int r;
 
-    if (!request->alarm_rule || alarm_rule_parse(request->alarm_rule, &rule, &why) != 0)
+    if (!request->alarm_rule || alarm_rule_parse(request->alarm_rule, &rule, &error) != 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION, "AlarmRule is not valid: %s.",
-                            why);
-    r = check_there(a, rule);
+                            error);
+    r = check_alarms_exist(a, rule);
     for (size_t i = 0; i < alarm_rule_count(rule) && r == 0; i++)
-        r = alarm_parents_check_room(a, alarm_rule_name(rule, i), request->alarm_name);
+        r = alarm_parents_check_limit(a, alarm_rule_name(rule, i), request->alarm_name);
     if (r == 0)
-        r = composites_above(a, request->alarm_name, &all);
+        r = composites_read_ancestors(a, request->alarm_name, &all);
     if (r != 0)
         return out_up(r);
-    if (leads_to(&all, rule, request->alarm_name))
+    if (refers_to(&all, rule, request->alarm_name))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                            "The alarm rule leads back to the alarm %.255s itself.",
+                            "The alarm rule creates a cycle through the alarm %.255s.",
                             request->alarm_name);
     return 0;
 }
@@ -311,7 +312,7 @@ int alarm_check_deletion(struct apply *a, char *const *names, size_t count)
 {
     scope(composites_fini) struct composites all;
     size_t composites = 0;
-    /* If there is one more than the names, it depends on them. */
+    /* Reading one more than `count` is enough: any extra alarm depends on the named ones. */
     int r = composites_read(a, (const char *const *)names, count, count + 1, &all);
 
     for (size_t i = 0; i < all.count && r == 0; i++) {

@@ -1,4 +1,5 @@
-/* An alarm gets into a state: its record, its history, and the messages of its actions. */
+/* Alarm state transitions: updates the record, adds history, and publishes the actions'
+ * messages. */
 #include <string.h>
 
 #include "proto/limits/cloudwatch.h"
@@ -9,16 +10,16 @@
 #include "server/api/sns/publish_write.h"
 
 enum {
-    SUMMARY_BYTES = 255, /* As in CloudWatch, like the next. */
+    SUMMARY_BYTES = 255, /* Both limits are CloudWatch's. */
     REASON_BYTES = 1023,
 };
 
-int alarm_tell(struct apply *a, const State__Alarm *alarm, State__AlarmEventKind kind,
-               const char *summary, const char *data)
+int alarm_add_history(struct apply *a, const State__Alarm *alarm, State__AlarmEventKind kind,
+                      const char *summary, const char *data)
 {
     State__AlarmEvent event = STATE__ALARM_EVENT__INIT;
     scope(text_free) char *cut = mem_string(summary);
-    uint64_t kept_ms = LIMIT_ALARM_EVENT_KEPT_MS;
+    uint64_t retention_ms = LIMIT_ALARM_EVENT_KEPT_MS;
 
     text_cut(cut, SUMMARY_BYTES);
     event.alarm = alarm->name;
@@ -27,27 +28,28 @@ int alarm_tell(struct apply *a, const State__Alarm *alarm, State__AlarmEventKind
     event.at_ms = a->now_ms;
     event.summary = cut;
     event.data = (char *)data;
-    return err_up(
-        table_add_alarm_event(a->txn, &event, a->now_ms > kept_ms ? a->now_ms - kept_ms : 0));
+    return err_up(table_add_alarm_event(a->txn, &event,
+                                        a->now_ms > retention_ms ? a->now_ms - retention_ms : 0));
 }
 
 /* ---- actions */
 
-/* What a change sends to topics. All have one text. */
-struct notice {
+/* The notification for a state change. Every topic gets the same text. */
+struct notification {
     const State__Alarm *alarm;
     struct buffer subject, message;
 };
 
-static int publish(struct apply *a, const struct notice *notice, const char *topic_arn, size_t at)
+static int publish(struct apply *a, const struct notification *notification, const char *topic_arn,
+                   size_t at)
 {
-    scope(text_free) char *id = service_uuid(a, notice->alarm->version, at);
+    scope(text_free) char *id = service_uuid(a, notification->alarm->version, at);
     scope(text_free) char *data = NULL, *summary = NULL;
     const struct publication publication = {
         .topic_arn = topic_arn,
         .id = id,
-        .subject = (const char *)notice->subject.base,
-        .message = (const char *)notice->message.base,
+        .subject = (const char *)notification->subject.base,
+        .message = (const char *)notification->message.base,
     };
     int r = sns_publish(a, &publication);
 
@@ -60,37 +62,38 @@ static int publish(struct apply *a, const struct notice *notice, const char *top
                       r == 0                  ? "null"
                       : r == PUBLISH_NO_TOPIC ? "\"Resource not found\""
                                               : "\"Too many messages wait\"");
-    return err_up(
-        alarm_tell(a, notice->alarm, STATE__ALARM_EVENT_KIND__ALARM_EVENT_ACTION, summary, data));
+    return err_up(alarm_add_history(a, notification->alarm,
+                                    STATE__ALARM_EVENT_KIND__ALARM_EVENT_ACTION, summary, data));
 }
 
-/* Scaling policies look at the alarm's state by themselves (server/manager/controllers). */
-static int act(struct apply *a, const struct alarm_change *change)
+/* Publish to the alarm's topics. Scaling policies poll the alarm's state themselves
+ * (server/manager/controllers). */
+static int run_actions(struct apply *a, const struct alarm_change *change)
 {
     const State__Alarm *alarm = change->alarm;
     struct alarm_actions actions = alarm_actions_of(alarm, alarm->state);
     scope(buffer_fini) struct buffer subject = {0}, message = {0};
-    struct notice notice = {.alarm = alarm};
+    struct notification notification = {.alarm = alarm};
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || !alarm_acts(alarm))
+    if (r < 0 || !alarm_actions_enabled(alarm))
         return err_up(r);
     alarm_subject(settings, alarm, &subject);
     alarm_message(settings, change, &message);
     buffer_text(&subject);
     buffer_text(&message);
-    notice.subject = subject;
-    notice.message = message;
+    notification.subject = subject;
+    notification.message = message;
     for (size_t i = 0; i < actions.count && r == 0; i++)
         if (alarm_action_is_topic(actions.arns[i]))
-            r = publish(a, &notice, actions.arns[i], i);
+            r = publish(a, &notification, actions.arns[i], i);
     return err_up(r);
 }
 
-/* ---- a change */
+/* ---- state changes */
 
-static int note_change(struct apply *a, const struct alarm_change *change)
+static int record_change(struct apply *a, const struct alarm_change *change)
 {
     scope(buffer_fini) struct buffer data = {0};
     scope(text_free) char *summary =
@@ -98,12 +101,12 @@ static int note_change(struct apply *a, const struct alarm_change *change)
                    alarm_state_name(change->alarm->state));
 
     alarm_history_data(change, &data);
-    return err_up(alarm_tell(a, change->alarm, STATE__ALARM_EVENT_KIND__ALARM_EVENT_STATE, summary,
-                             buffer_text(&data)));
+    return err_up(alarm_add_history(a, change->alarm, STATE__ALARM_EVENT_KIND__ALARM_EVENT_STATE,
+                                    summary, buffer_text(&data)));
 }
 
-int alarm_move_one(struct apply *a, State__Alarm *alarm, State__AlarmState state,
-                   const char *reason, const char *reason_data)
+int alarm_set_state_only(struct apply *a, State__Alarm *alarm, State__AlarmState state,
+                         const char *reason, const char *reason_data)
 {
     scope(text_free) char *old_reason = mem_string(alarm->reason);
     scope(text_free) char *old_data = mem_string(alarm->reason_data);
@@ -121,17 +124,17 @@ int alarm_move_one(struct apply *a, State__Alarm *alarm, State__AlarmState state
     r = table_put_alarm(a->txn, alarm);
     if (r < 0 || state == change.old_state)
         return err_up(r);
-    r = note_change(a, &change);
+    r = record_change(a, &change);
     if (r == 0)
-        r = experiments_hear_alarm(a, alarm);
-    return r < 0 ? err_up(r) : err_up(act(a, &change));
+        r = experiments_on_alarm(a, alarm);
+    return r < 0 ? err_up(r) : err_up(run_actions(a, &change));
 }
 
-int alarm_move(struct apply *a, State__Alarm *alarm, State__AlarmState state, const char *reason,
-               const char *reason_data)
+int alarm_set_state(struct apply *a, State__Alarm *alarm, State__AlarmState state,
+                    const char *reason, const char *reason_data)
 {
     bool changes = alarm->state != state;
-    int r = alarm_move_one(a, alarm, state, reason, reason_data);
+    int r = alarm_set_state_only(a, alarm, state, reason, reason_data);
 
-    return r < 0 || !changes ? err_up(r) : err_up(alarm_look_at_parents(a, alarm));
+    return r < 0 || !changes ? err_up(r) : err_up(alarm_evaluate_parents(a, alarm));
 }

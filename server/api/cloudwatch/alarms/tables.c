@@ -1,4 +1,4 @@
-/* Alarms under their kinds and names, and events under numbers that grow by one. */
+/* Alarms are keyed by kind and name, and history events by consecutive numbers. */
 #include "server/api/cloudwatch/alarms/tables.h"
 
 #include "proto/base/err.h"
@@ -9,8 +9,8 @@
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
 
-enum { EVENTS_FORGOTTEN = 4 }; /* With each new one. */
-enum { FIELD_STATE = 6 };      /* In state.Alarm. */
+enum { EVENTS_PRUNED_MAX = 4 }; /* Maximum number of old events deleted for each new one. */
+enum { FIELD_STATE = 6 };       /* Field number in state.Alarm. */
 
 static void alarm_key(struct key *key, bool composite, const char *name)
 {
@@ -19,7 +19,7 @@ static void alarm_key(struct key *key, bool composite, const char *name)
     key_add_text(key, name);
 }
 
-/* The packed record, borrowed as by txn_peek(). */
+/* Get the packed record, borrowed as from txn_peek(). */
 static int peek_alarm(struct txn *txn, const char *name, struct bytes *out)
 {
     struct key key;
@@ -48,7 +48,8 @@ int table_alarm_state(struct txn *txn, const char *name, State__AlarmState *out)
 
     if (r != 0)
         return r > 0 ? r : err_up(r);
-    *out = STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA; /* 0 is not packed. */
+    /* Protobuf omits a field whose value is 0. */
+    *out = STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA;
     while (outline_next(&packed, &member))
         if (member.number == FIELD_STATE)
             *out = (State__AlarmState)member.value;
@@ -87,7 +88,7 @@ int table_alarms(struct txn *txn, bool composite, const char *after_name,
 
     alarm_key(&from, composite, after_name);
     if (*after_name)
-        key_add_byte(&from, 0); /* The key right behind that name. */
+        key_add_byte(&from, 0); /* The first key after that name. */
     return err_up(record_walk(txn, TABLE_ALARM, &from, 1, each_alarm, &walk));
 }
 
@@ -142,50 +143,50 @@ int table_alarm_events(struct txn *txn, bool ascending, uint64_t from,
                      : err_up(record_walk_down(txn, TABLE_ALARM_EVENT, &key, each_event, &walk));
 }
 
-static int note_number(void *context, uint64_t number, const State__AlarmEvent *event)
+static int store_number(void *context, uint64_t number, const State__AlarmEvent *event)
 {
     (void)event;
     *(uint64_t *)context = number;
     return 1;
 }
 
-/* The oldest events that are to go. */
-struct forgetting {
+/* Collects the oldest events that are due for deletion. */
+struct pruning {
     uint64_t before_ms, before;
-    uint64_t numbers[EVENTS_FORGOTTEN];
+    uint64_t numbers[EVENTS_PRUNED_MAX];
     size_t count;
 };
 
 static int each_oldest(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
-    struct forgetting *forgetting = context;
+    struct pruning *pruning = context;
     uint64_t number = be64_get(key.base);
     State__AlarmEvent *event;
     int r = record_unpack(value, &state__alarm_event__descriptor, &event);
-    bool goes;
+    bool is_expired;
 
     (void)txn;
     if (r < 0)
         return err_up(r);
-    goes = number < forgetting->before || event->at_ms < forgetting->before_ms;
+    is_expired = number < pruning->before || event->at_ms < pruning->before_ms;
     state__alarm_event__free_unpacked(event, NULL);
-    if (goes)
-        forgetting->numbers[forgetting->count++] = number;
-    return !goes || forgetting->count == EVENTS_FORGOTTEN;
+    if (is_expired)
+        pruning->numbers[pruning->count++] = number;
+    return !is_expired || pruning->count == EVENTS_PRUNED_MAX;
 }
 
-static int forget_oldest(struct txn *txn, uint64_t newest, uint64_t before_ms)
+static int prune_oldest(struct txn *txn, uint64_t newest, uint64_t before_ms)
 {
-    struct forgetting forgetting = {.before_ms = before_ms};
+    struct pruning pruning = {.before_ms = before_ms};
     struct key key;
     int r;
 
     if (newest > LIMIT_ALARM_EVENTS)
-        forgetting.before = newest - LIMIT_ALARM_EVENTS + 1;
+        pruning.before = newest - LIMIT_ALARM_EVENTS + 1;
     key_seq(&key, 0);
-    r = record_walk(txn, TABLE_ALARM_EVENT, &key, 0, each_oldest, &forgetting);
-    for (size_t i = 0; i < forgetting.count && r == 0; i++) {
-        key_seq(&key, forgetting.numbers[i]);
+    r = record_walk(txn, TABLE_ALARM_EVENT, &key, 0, each_oldest, &pruning);
+    for (size_t i = 0; i < pruning.count && r == 0; i++) {
+        key_seq(&key, pruning.numbers[i]);
         r = record_drop(txn, TABLE_ALARM_EVENT, &key);
     }
     return err_up(r);
@@ -195,11 +196,11 @@ int table_add_alarm_event(struct txn *txn, const State__AlarmEvent *event, uint6
 {
     uint64_t last = 0;
     struct key key;
-    int r = table_alarm_events(txn, false, 0, note_number, &last);
+    int r = table_alarm_events(txn, false, 0, store_number, &last);
 
     if (r == 0) {
         key_seq(&key, last + 1);
         r = record_put(txn, TABLE_ALARM_EVENT, &key, &event->base);
     }
-    return r < 0 ? err_up(r) : err_up(forget_oldest(txn, last + 1, before_ms));
+    return r < 0 ? err_up(r) : err_up(prune_oldest(txn, last + 1, before_ms));
 }

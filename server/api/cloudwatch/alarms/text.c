@@ -14,14 +14,17 @@
 enum {
     SECOND_MS = 1000,
     DAY_S = 24 * 60 * 60,
-    POINTS_TOLD = 10, /* In a text; StateReason has 1,023 characters, its data 4,000. */
+    /* Points listed in StateReason (at most 1,023 characters) and, below, in StateReasonData (at
+     * most 4,000). */
+    POINTS_IN_REASON = 10,
     POINTS_IN_DATA = 20,
-    SUBJECT_NAME_CHARS = 63, /* The rest of a subject's 100 is the state's and the region's. */
+    /* The rest of a subject's 100 characters is for the state and the region. */
+    SUBJECT_NAME_CHARS = 63,
 };
 
 /* ---- numbers and times */
 
-/* As Java prints them: with a fraction, and no more digits than it takes. */
+/* Format a number as Java does: always with a fraction, and with no more digits than needed. */
 static void append_number(struct buffer *out, double value)
 {
     char text[40];
@@ -58,7 +61,7 @@ static void append_time(struct buffer *out, uint64_t at_ms)
                          at.date.month, at.date.day, at.hour, at.minute, at.second, at.ms);
 }
 
-/* A value and the beginning of its period: "83.5 (24/12/26 08:00:00)". */
+/* Append a value and the start of its period: "83.5 (24/12/26 08:00:00)". */
 static void append_point(struct buffer *out, const struct alarm_point *point)
 {
     struct clock at = clock_of(point->at_ms);
@@ -80,28 +83,29 @@ static const char *were(unsigned count)
     return count == 1 ? "was" : "were";
 }
 
-/* The newest points that speak for the state: those that breach, or those that do not. */
+/* List the newest points that justify the state: those that breach, or those that do not. */
 static void append_points(struct buffer *out, const struct alarm_plan *plan,
                           const struct alarm_point *points, const struct alarm_verdict *verdict,
                           bool breaching)
 {
-    unsigned seen = 0, told = 0;
+    unsigned seen = 0, listed = 0;
 
     buffer_append_text(out, " [");
-    for (size_t i = 0; i < plan->range && seen < verdict->evaluated && told < POINTS_TOLD; i++) {
-        if (!points[i].is_there)
+    for (size_t i = 0; i < plan->range && seen < verdict->evaluated && listed < POINTS_IN_REASON;
+         i++) {
+        if (!points[i].is_present)
             continue;
         seen++;
         if (alarm_breaches(&plan->terms, points[i].value) != breaching)
             continue;
-        buffer_append_text(out, told++ ? ", " : "");
+        buffer_append_text(out, listed++ ? ", " : "");
         append_point(out, &points[i]);
     }
     buffer_append_text(out, "]");
 }
 
-/* "2 out of the last 3 datapoints [...] were greater than the threshold (80.0) (minimum ...)". Only
- * alarms that say DatapointsToAlarm speak of a minimum. */
+/* Append "2 out of the last 3 datapoints [...] were greater than the threshold (80.0) (minimum
+ * ...)". The minimum is mentioned only for alarms that set DatapointsToAlarm. */
 static void append_crossing(struct buffer *out, const Cloudwatch__PutMetricAlarmRequest *alarm,
                             const struct alarm_plan *plan, const struct alarm_point *points,
                             const struct alarm_verdict *verdict)
@@ -111,9 +115,9 @@ static void append_crossing(struct buffer *out, const Cloudwatch__PutMetricAlarm
                          ? verdict->breaching > 0
                          : verdict->breaching == verdict->evaluated;
     unsigned count = breaching ? verdict->breaching : verdict->evaluated - verdict->breaching;
-    bool of_several = alarm->has_datapoints_to_alarm && verdict->filled == 0;
+    bool is_m_of_n = alarm->has_datapoints_to_alarm && verdict->filled == 0;
 
-    if (of_several)
+    if (is_m_of_n)
         buffer_append_format(out, "%u out of the last %u datapoints", count, verdict->evaluated);
     else
         buffer_append_format(out, "%u datapoint%s", count, plural(count));
@@ -122,11 +126,11 @@ static void append_crossing(struct buffer *out, const Cloudwatch__PutMetricAlarm
                          alarm_comparison_words(terms->comparison));
     append_number(out, terms->threshold);
     buffer_append_text(out, ")");
-    if (of_several) {
-        unsigned least = breaching ? terms->needed : terms->periods - terms->needed + 1;
+    if (is_m_of_n) {
+        unsigned minimum = breaching ? terms->needed : terms->periods - terms->needed + 1;
 
-        buffer_append_format(out, " (minimum %u datapoint%s for %s transition)", least,
-                             plural(least), breaching ? "OK -> ALARM" : "ALARM -> OK");
+        buffer_append_format(out, " (minimum %u datapoint%s for %s transition)", minimum,
+                             plural(minimum), breaching ? "OK -> ALARM" : "ALARM -> OK");
     }
 }
 
@@ -154,16 +158,16 @@ void alarm_reason(const Cloudwatch__PutMetricAlarmRequest *alarm, const struct a
     buffer_append_text(out, ".");
 }
 
-/* The oldest of the points that are told, 0: there is none. */
-static size_t told_points(const struct alarm_plan *plan, const struct alarm_point *points,
-                          size_t places[POINTS_IN_DATA])
+/* Collect the indexes of the points to report, newest first, and return their count. */
+static size_t reported_points(const struct alarm_plan *plan, const struct alarm_point *points,
+                              size_t indexes[POINTS_IN_DATA])
 {
     size_t count = 0;
 
     for (size_t i = 0; i < plan->range && count < plan->terms.periods && count < POINTS_IN_DATA;
          i++)
-        if (points[i].is_there)
-            places[count++] = i;
+        if (points[i].is_present)
+            indexes[count++] = i;
     return count;
 }
 
@@ -176,7 +180,7 @@ static void append_evaluated(struct buffer *out, const struct alarm_plan *plan,
     for (size_t i = 0; i < count; i++) {
         buffer_append_text(out, i ? ",{\"timestamp\":" : "{\"timestamp\":");
         append_time(out, points[i].at_ms);
-        if (points[i].is_there) {
+        if (points[i].is_present) {
             buffer_append_text(out, ",\"sampleCount\":");
             append_number(out, points[i].samples);
             buffer_append_text(out, ",\"value\":");
@@ -192,13 +196,13 @@ void alarm_reason_data(const Cloudwatch__PutMetricAlarmRequest *alarm,
                        uint64_t now_ms, struct buffer *out)
 {
     const char *statistic = alarm->statistic ? alarm->statistic : alarm->extended_statistic;
-    size_t places[POINTS_IN_DATA], count = told_points(plan, points, places);
+    size_t indexes[POINTS_IN_DATA], count = reported_points(plan, points, indexes);
 
     buffer_append_text(out, "{\"version\":\"1.0\",\"queryDate\":");
     append_time(out, now_ms);
     if (count > 0) {
         buffer_append_text(out, ",\"startDate\":");
-        append_time(out, points[places[count - 1]].at_ms);
+        append_time(out, points[indexes[count - 1]].at_ms);
     }
     if (alarm->unit) {
         buffer_append_text(out, ",\"unit\":");
@@ -211,7 +215,7 @@ void alarm_reason_data(const Cloudwatch__PutMetricAlarmRequest *alarm,
     buffer_append_format(out, ",\"period\":%llu,\"recentDatapoints\":[",
                          (unsigned long long)(plan->period_ms / SECOND_MS));
     for (size_t i = count; i > 0; i--) {
-        append_number(out, points[places[i - 1]].value);
+        append_number(out, points[indexes[i - 1]].value);
         buffer_append_text(out, i > 1 ? "," : "");
     }
     buffer_append_text(out, "],\"threshold\":");
@@ -220,7 +224,7 @@ void alarm_reason_data(const Cloudwatch__PutMetricAlarmRequest *alarm,
     buffer_append_text(out, "}");
 }
 
-/* "Friday 24 July, 2020 14:31:38 UTC" */
+/* Append a time in the form "Friday 24 July, 2020 14:31:38 UTC". */
 static void append_long_time(struct buffer *out, uint64_t at_ms)
 {
     static const char *const days[] = {"Sunday",   "Monday", "Tuesday", "Wednesday",
@@ -268,7 +272,8 @@ void alarm_rule_reason_data(const State__Settings *settings, const State__Alarm 
 
 /* ---- messages to topics */
 
-/* AWS names regions so in notifications. Others are called by their codes. */
+/* Return the name that AWS uses for a region in notifications, or the region's code if it is
+ * unknown. */
 static const char *region_name(const char *region)
 {
     static const char *const names[][2] = {
@@ -295,8 +300,8 @@ static const char *region_name(const char *region)
     return region;
 }
 
-/* Of a longer name the beginning, and not a part of a letter. */
-static size_t name_part(const char *name)
+/* Return how many bytes of the name fit into a subject, without splitting a UTF-8 character. */
+static size_t subject_name_len(const char *name)
 {
     size_t len = strlen(name);
 
@@ -310,13 +315,13 @@ static size_t name_part(const char *name)
 
 void alarm_subject(const State__Settings *settings, const State__Alarm *alarm, struct buffer *out)
 {
-    size_t len = name_part(alarm->name);
+    size_t len = subject_name_len(alarm->name);
 
     buffer_append_format(out, "%s: \"%.*s%s\" in %s", alarm_state_name(alarm->state), (int)len,
                          alarm->name, alarm->name[len] ? "..." : "", region_name(settings->region));
 }
 
-/* A member whose value is a text; NULL is null. */
+/* Append a string member and a comma. NULL becomes null. */
 static void append_member(struct buffer *out, const char *name, const char *value)
 {
     buffer_append_format(out, "\"%s\":", name);
@@ -337,7 +342,7 @@ static void append_list(struct buffer *out, const char *name, struct alarm_actio
     buffer_append_text(out, "],");
 }
 
-/* "SampleCount" is SAMPLE_COUNT here. */
+/* Here "SampleCount" is written as SAMPLE_COUNT. */
 static void append_statistic(struct buffer *out, const char *statistic)
 {
     buffer_append_text(out, "\"StatisticType\":\"Statistic\",\"Statistic\":\"");
@@ -369,7 +374,7 @@ static void append_metric(struct buffer *out, const Cloudwatch__PutMetricAlarmRe
     buffer_append_text(out, "],");
 }
 
-/* The queries of an alarm on an expression, as they were given. */
+/* Append the queries of an expression alarm, as the request specified them. */
 static void append_queries(struct buffer *out, const Cloudwatch__PutMetricAlarmRequest *metric)
 {
     buffer_append_text(out, "\"Metrics\":[");
@@ -401,7 +406,7 @@ static void append_trigger(struct buffer *out, const Cloudwatch__PutMetricAlarmR
     buffer_append_text(out, ",");
     append_member(out, "TreatMissingData", missing ? missing : "");
     append_member(out, "EvaluateLowSampleCountPercentile", low ? low : "");
-    out->len--; /* The last comma. */
+    out->len--; /* Remove the trailing comma. */
     buffer_append_text(out, "}");
 }
 
@@ -435,13 +440,13 @@ void alarm_message(const State__Settings *settings, const struct alarm_change *c
     if (alarm->metric)
         append_trigger(out, alarm->metric);
     else
-        out->len--; /* The last comma. */
+        out->len--; /* Remove the trailing comma. */
     buffer_append_text(out, "}");
 }
 
 /* ---- history */
 
-/* data is JSON, which is put in as it is. */
+/* `data` is JSON and is inserted verbatim. */
 static void append_state(struct buffer *out, const char *name, State__AlarmState state,
                          const char *reason, const char *data)
 {

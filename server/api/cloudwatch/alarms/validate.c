@@ -1,4 +1,4 @@
-/* Requests about alarms (cloudwatch.proto). */
+/* Validates alarm requests (cloudwatch.proto). */
 #include <ctype.h>
 #include <jansson.h>
 #include <math.h>
@@ -14,10 +14,10 @@
 
 enum { /* As in CloudWatch. */
        DESCRIPTION_CHARS = 1024,
-       ACTIONS_MOST = 5,
-       METRICS_MOST = 10,
-       NAMES_MOST = 100,
-       RECORDS_MOST = 100,
+       ACTIONS_MAX = 5,
+       METRICS_MAX = 10,
+       NAMES_MAX = 100,
+       RECORDS_MAX = 100,
        REASON_CHARS = 1023,
        REASON_DATA_CHARS = 4000,
        MINUTE_S = 60,
@@ -28,15 +28,16 @@ enum { /* As in CloudWatch. */
 #define check_valid(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
 
-/* ---- members that several requests have */
+/* ---- members shared by several requests */
 
 static void check_alarm_name(struct check *check, const char *member, const char *name)
 {
     if (!name || !*name || strlen(name) > LIMIT_NAME_CHARS)
-        check_valid(check, "%s has 1 to %u bytes.", member, LIMIT_NAME_CHARS);
+        check_valid(check, "%s must have 1 to %u bytes.", member, LIMIT_NAME_CHARS);
 }
 
-/* Only when an alarm is put, so that older ones with such names can be deleted. */
+/* Control characters are refused only when an alarm is put, so that older alarms with such names
+ * can still be deleted. */
 static void check_new_name(struct check *check, const char *name)
 {
     check_alarm_name(check, "AlarmName", name);
@@ -47,31 +48,31 @@ static void check_new_name(struct check *check, const char *name)
 
 static void check_names(struct check *check, size_t count, char *const *names)
 {
-    if (count > NAMES_MOST)
-        check_valid(check, "AlarmNames has at most %d members.", NAMES_MOST);
+    if (count > NAMES_MAX)
+        check_valid(check, "AlarmNames must have at most %d members.", NAMES_MAX);
     for (size_t i = 0; i < count && !check->problem; i++)
-        check_alarm_name(check, "An alarm's name", names[i]);
+        check_alarm_name(check, "An alarm name", names[i]);
 }
 
 static void check_description(struct check *check, const char *description)
 {
     if (description && strlen(description) > DESCRIPTION_CHARS)
-        check_valid(check, "AlarmDescription has at most %d bytes.", DESCRIPTION_CHARS);
+        check_valid(check, "AlarmDescription must have at most %d bytes.", DESCRIPTION_CHARS);
 }
 
-/* What Cais cannot carry out, such as a function or a machine's restart, is no action of it. */
+/* Refuse actions that Cais cannot perform, such as invoking a function or rebooting a machine. */
 static void check_actions(struct check *check, const char *member, bool may_scale, size_t count,
                           char *const *arns)
 {
-    if (count > ACTIONS_MOST)
-        check_valid(check, "%s has at most %d members.", member, ACTIONS_MOST);
+    if (count > ACTIONS_MAX)
+        check_valid(check, "%s must have at most %d members.", member, ACTIONS_MAX);
     for (size_t i = 0; i < count && !check->problem; i++)
         if (!alarm_action_is_topic(arns[i]) && !(may_scale && alarm_action_is_policy(arns[i])))
-            check_valid(check,
-                        "The action " QUOTED " in %s is not supported by Cais: an action is the "
-                        "ARN of an SNS topic%s.",
-                        arns[i], member,
-                        may_scale ? ", or of a scaling policy of an ECS service" : "");
+            check_valid(
+                check,
+                "The action " QUOTED
+                " in %s is not supported by Cais: an action must be the ARN of an SNS topic%s.",
+                arns[i], member, may_scale ? ", or of a scaling policy of an ECS service" : "");
 }
 
 #define CHECK_ACTIONS(check, request, may_scale)                                                   \
@@ -97,7 +98,7 @@ static bool is_among(const char *text, const char *const *known)
 static void check_alarm_period(struct check *check, int32_t period)
 {
     if (period != 10 && period != 20 && period != 30 && (period < 1 || period % MINUTE_S != 0))
-        check_valid(check, "Period is 10, 20, 30 or a multiple of 60 seconds.");
+        check_valid(check, "Period must be 10, 20, 30 or a multiple of 60 seconds.");
 }
 
 static void check_single(struct check *check, const Cloudwatch__PutMetricAlarmRequest *request)
@@ -106,18 +107,18 @@ static void check_single(struct check *check, const Cloudwatch__PutMetricAlarmRe
                                              "Minimum",     "Maximum", NULL};
 
     if (!request->metric_name || !request->namespace_)
-        check_valid(check, "An alarm has a MetricName and a Namespace, or Metrics.");
+        check_valid(check, "An alarm must have a MetricName and a Namespace, or Metrics.");
     if (!request->statistic == !request->extended_statistic)
-        check_valid(check, "An alarm has either a Statistic or an ExtendedStatistic.");
+        check_valid(check, "An alarm must have exactly one of Statistic and ExtendedStatistic.");
     if (request->statistic && !is_among(request->statistic, statistics))
         check_valid(check,
-                    "Statistic " QUOTED " is none of SampleCount, Average, Sum, Minimum and "
-                    "Maximum.",
+                    "Statistic " QUOTED
+                    " must be one of SampleCount, Average, Sum, Minimum and Maximum.",
                     request->statistic);
     if (request->extended_statistic && alarm_percentile(request->extended_statistic) < 0)
         check_valid(check,
-                    "ExtendedStatistic " QUOTED " is not supported: it is a percentile from p0 to "
-                    "p100.",
+                    "ExtendedStatistic " QUOTED
+                    " is not supported: it must be a percentile from p0 to p100.",
                     request->extended_statistic);
     if (!request->has_period)
         check_valid(check, "Period is required.");
@@ -128,7 +129,7 @@ static void check_single(struct check *check, const Cloudwatch__PutMetricAlarmRe
     check_unit(check, "", request->unit);
 }
 
-/* One query has the data, and all metrics have one period. */
+/* Exactly one query must return data, and all metrics must have the same period. */
 static void check_queries(struct check *check, const Cloudwatch__PutMetricAlarmRequest *request)
 {
     const struct metric_queries queries = {request->metrics, request->n_metrics};
@@ -145,13 +146,14 @@ static void check_queries(struct check *check, const Cloudwatch__PutMetricAlarmR
             continue;
         check_alarm_period(check, stat->period);
         if (period && stat->period != period)
-            check_valid(check, "All metrics of an alarm have the same Period.");
+            check_valid(check, "All metrics of an alarm must have the same Period.");
         period = stat->period;
     }
     if (returned != 1)
         check_valid(check, "Exactly one element of the metrics list should return data.");
-    if (metrics == 0 || metrics > METRICS_MOST)
-        check_valid(check, "Metrics has 1 to %d metrics, and expressions over them.", METRICS_MOST);
+    if (metrics == 0 || metrics > METRICS_MAX)
+        check_valid(check, "Metrics must contain 1 to %d metrics, not counting expressions.",
+                    METRICS_MAX);
 }
 
 static void check_expression_alarm(struct check *check,
@@ -160,40 +162,41 @@ static void check_expression_alarm(struct check *check,
     if (request->metric_name || request->namespace_ || request->statistic ||
         request->extended_statistic || request->has_period || request->n_dimensions > 0 ||
         request->unit)
-        check_valid(check, "With Metrics an alarm has no MetricName, Namespace, Dimensions, "
-                           "Period, Unit, Statistic or ExtendedStatistic of its own.");
+        check_valid(check, "An alarm with Metrics must not also have MetricName, Namespace, "
+                           "Dimensions, Period, Unit, Statistic or ExtendedStatistic.");
     check_queries(check, request);
 }
 
-/* Together with what they mean for the points that have to be looked at. */
+/* Check the evaluation settings, including the total time range that they cover. */
 static void check_evaluation(struct check *check, const Cloudwatch__PutMetricAlarmRequest *request)
 {
     struct alarm_plan plan;
-    uint64_t all_s;
+    uint64_t total_s;
 
     if (!request->has_evaluation_periods || request->evaluation_periods < 1)
-        check_valid(check, "EvaluationPeriods is required, and at least 1.");
+        check_valid(check, "EvaluationPeriods is required and must be at least 1.");
     if (request->has_datapoints_to_alarm &&
         (request->datapoints_to_alarm < 1 ||
          request->datapoints_to_alarm > request->evaluation_periods))
-        check_valid(check, "DatapointsToAlarm is at least 1, and at most EvaluationPeriods.");
+        check_valid(check, "DatapointsToAlarm must be from 1 to EvaluationPeriods.");
     if (!request->has_threshold || !isfinite(request->threshold))
-        check_valid(check, "Threshold is required, and a number.");
+        check_valid(check, "Threshold is required and must be a finite number.");
     if (request->evaluate_low_sample_count_percentile &&
         !is_among(request->evaluate_low_sample_count_percentile,
                   (const char *const[]){"evaluate", "ignore", NULL}))
-        check_valid(check, "EvaluateLowSampleCountPercentile is evaluate or ignore.");
+        check_valid(check, "EvaluateLowSampleCountPercentile must be evaluate or ignore.");
     if (check->problem)
         return;
     if (!alarm_plan_read(request, &plan)) {
-        check_valid(check, "ComparisonOperator is GreaterThanThreshold, "
-                           "GreaterThanOrEqualToThreshold, LessThanThreshold or "
-                           "LessThanOrEqualToThreshold, and TreatMissingData missing, ignore, "
-                           "breaching or notBreaching.");
+        check_valid(
+            check,
+            "ComparisonOperator must be GreaterThanThreshold, GreaterThanOrEqualToThreshold, "
+            "LessThanThreshold or LessThanOrEqualToThreshold; TreatMissingData must be missing, "
+            "ignore, breaching or notBreaching.");
         return;
     }
-    all_s = plan.period_ms / 1000 * plan.terms.periods;
-    if (all_s > DAY_S && (plan.period_ms / 1000 < HOUR_S || all_s > 7 * DAY_S))
+    total_s = plan.period_ms / 1000 * plan.terms.periods;
+    if (total_s > DAY_S && (plan.period_ms / 1000 < HOUR_S || total_s > 7 * DAY_S))
         check_valid(check, "Metrics cannot be checked across more than a day (EvaluationPeriods * "
                            "Period must be <= 86400), or a week with a Period of an hour or more.");
 }
@@ -219,22 +222,22 @@ void validate_put_composite_alarm(struct check *check, const void *message)
 {
     const Cloudwatch__PutCompositeAlarmRequest *request = message;
     struct alarm_rule *rule = NULL;
-    const char *why = "it is missing";
+    const char *error = "it is missing";
 
     check_new_name(check, request->alarm_name);
     check_description(check, request->alarm_description);
     CHECK_ACTIONS(check, request, false);
-    if (!request->alarm_rule || alarm_rule_parse(request->alarm_rule, &rule, &why) != 0)
-        check_valid(check, "AlarmRule is not valid: %s.", why);
+    if (!request->alarm_rule || alarm_rule_parse(request->alarm_rule, &rule, &error) != 0)
+        check_valid(check, "AlarmRule is not valid: %s.", error);
     alarm_rule_free(rule);
     check_plain_tags(check, request->n_tags, request->tags);
 }
 
-/* ---- other changes */
+/* ---- other write operations */
 
 void validate_alarm_names(struct check *check, const void *message)
 {
-    /* The requests that have names and nothing else are alike. */
+    /* All requests that contain only alarm names have the same layout. */
     const Cloudwatch__DeleteAlarmsRequest *request = message;
 
     if (request->n_alarm_names == 0)
@@ -251,11 +254,11 @@ void validate_set_alarm_state(struct check *check, const void *message)
 
     check_alarm_name(check, "AlarmName", request->alarm_name);
     if (!alarm_state_read(request->state_value, &state))
-        check_valid(check, "StateValue is OK, ALARM or INSUFFICIENT_DATA.");
+        check_valid(check, "StateValue must be OK, ALARM or INSUFFICIENT_DATA.");
     if (!request->state_reason || strlen(request->state_reason) > REASON_CHARS)
-        check_valid(check, "StateReason is required, and has at most %d bytes.", REASON_CHARS);
+        check_valid(check, "StateReason is required and must have at most %d bytes.", REASON_CHARS);
     if (data && strlen(data) > REASON_DATA_CHARS)
-        check_valid(check, "StateReasonData has at most %d bytes.", REASON_DATA_CHARS);
+        check_valid(check, "StateReasonData must have at most %d bytes.", REASON_DATA_CHARS);
     if (data && *data && !json)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_SERIALIZATION,
                      "StateReasonData was not syntactically valid JSON.");
@@ -280,12 +283,12 @@ void validate_untag_alarm(struct check *check, const void *message)
     check_count(check, "TagKeys", request->n_tag_keys, LIMIT_TAGS);
 }
 
-/* ---- questions */
+/* ---- read operations */
 
-static void check_records(struct check *check, bool has, int32_t most)
+static void check_records(struct check *check, bool has, int32_t max_records)
 {
-    if (has && (most < 1 || most > RECORDS_MOST))
-        check_valid(check, "MaxRecords is a number from 1 to %d.", RECORDS_MOST);
+    if (has && (max_records < 1 || max_records > RECORDS_MAX))
+        check_valid(check, "MaxRecords must be from 1 to %d.", RECORDS_MAX);
 }
 
 static void check_types(struct check *check, size_t count, char *const *types)
@@ -294,7 +297,7 @@ static void check_types(struct check *check, size_t count, char *const *types)
 
     for (size_t i = 0; i < count; i++)
         if (!is_among(types[i], known))
-            check_valid(check, "AlarmTypes has MetricAlarm, CompositeAlarm, or both.");
+            check_valid(check, "AlarmTypes must contain only MetricAlarm and CompositeAlarm.");
 }
 
 void validate_describe_alarms(struct check *check, const void *message)
@@ -308,7 +311,7 @@ void validate_describe_alarms(struct check *check, const void *message)
     if (request->n_alarm_names > 0 && request->alarm_name_prefix)
         check_valid(check, "AlarmNamePrefix and AlarmNames cannot be used in the same request.");
     if (request->state_value && !alarm_state_read(request->state_value, &state))
-        check_valid(check, "StateValue is OK, ALARM or INSUFFICIENT_DATA.");
+        check_valid(check, "StateValue must be OK, ALARM or INSUFFICIENT_DATA.");
 }
 
 void validate_describe_alarms_for_metric(struct check *check, const void *message)
@@ -329,11 +332,11 @@ void validate_describe_alarm_history(struct check *check, const void *message)
     if (request->history_item_type &&
         !is_among(request->history_item_type,
                   (const char *const[]){"ConfigurationUpdate", "StateUpdate", "Action", NULL}))
-        check_valid(check, "HistoryItemType is ConfigurationUpdate, StateUpdate or Action.");
+        check_valid(check, "HistoryItemType must be ConfigurationUpdate, StateUpdate or Action.");
     if (request->scan_by &&
         !is_among(request->scan_by,
                   (const char *const[]){"TimestampDescending", "TimestampAscending", NULL}))
-        check_valid(check, "ScanBy is TimestampDescending or TimestampAscending.");
+        check_valid(check, "ScanBy must be TimestampDescending or TimestampAscending.");
 }
 
 void validate_list_tags_of_alarm(struct check *check, const void *message)

@@ -1,6 +1,6 @@
 /*
- * Changes alarms, from apply: for CloudWatch's own operations, and for scaling policies, whose
- * alarms are made with them.
+ * Functions that apply uses to change alarms, both for CloudWatch's own operations and for scaling
+ * policies, which create their own alarms.
  */
 #pragma once
 
@@ -15,38 +15,40 @@ static inline void alarm_record_free(State__Alarm *alarm)
 
 SCOPED(State__Alarm *, alarm_record_free);
 
-/* Refuse if there is no room for so many more. */
-int alarm_room(struct apply *a, size_t more);
+/* Refuse if `more` additional alarms would exceed the limit. */
+int alarm_check_limit(struct apply *a, size_t more);
 
-/* Make or replace an alarm on metrics, whose state and tags stay. Copies the request, which is a
- * valid one. Refuses too many alarms, and a name that a composite alarm has. */
+/* Create or replace a metric alarm; an existing one keeps its state and tags. Copies `request`,
+ * which must have been validated. Refuses if there are too many alarms or a composite alarm has the
+ * name. */
 int alarm_put(struct apply *a, const Cloudwatch__PutMetricAlarmRequest *request);
 
-/* The same of a composite one, whose rule is looked at. */
+/* The same for a composite alarm. Also evaluates its rule. */
 int alarm_put_composite(struct apply *a, const Cloudwatch__PutCompositeAlarmRequest *request);
 
-/* Put an alarm into a state: writes its record and its history, and sends the messages of its
- * actions; then the same for composite alarms whose rules follow from that. reason_data is JSON or
- * "". If it is in that state, only its reason changes. */
-int alarm_move(struct apply *a, State__Alarm *alarm, State__AlarmState state, const char *reason,
-               const char *reason_data);
+/* Move an alarm to a state: write its record and history, publish its actions' messages, and then
+ * do the same for the composite alarms that change as a result. `reason_data` is JSON or "". If the
+ * alarm is already in that state, only its reason changes. */
+int alarm_set_state(struct apply *a, State__Alarm *alarm, State__AlarmState state,
+                    const char *reason, const char *reason_data);
 
-/* Remove one; none of this name is fine. Nobody is asked whether rules name it. */
+/* Delete an alarm if it exists. Does not check whether composite rules refer to it. */
 int alarm_drop(struct apply *a, const char *name);
 
-/* Add to the history. data is JSON. */
-int alarm_tell(struct apply *a, const State__Alarm *alarm, State__AlarmEventKind kind,
-               const char *summary, const char *data);
+/* Add an item to the alarm history. `data` is JSON. */
+int alarm_add_history(struct apply *a, const State__Alarm *alarm, State__AlarmEventKind kind,
+                      const char *summary, const char *data);
 
-/* Look at the rule of a composite alarm that was made or updated (rules.c). */
-int alarm_look_at_rule(struct apply *a, const char *name, enum alarm_cause cause);
-/* Look at the rules of those that name this alarm, and then of those that name them. */
-int alarm_look_at_parents(struct apply *a, const State__Alarm *child);
-/* Refuse a rule that names alarms which are not there, or that would lead back to the alarm. */
+/* Evaluate the rule of a composite alarm that was created or updated (rules.c). */
+int alarm_evaluate_rule(struct apply *a, const char *name, enum alarm_cause cause);
+/* Re-evaluate the composite alarms that refer to this alarm, directly or indirectly. */
+int alarm_evaluate_parents(struct apply *a, const State__Alarm *child);
+/* Refuse a rule that refers to nonexistent alarms or would create a cycle. */
 int alarm_check_rule(struct apply *a, const Cloudwatch__PutCompositeAlarmRequest *request);
-/* Refuse to delete several composite alarms at once, and those that the rules of others name. */
+/* Refuse to delete several composite alarms at once, or an alarm that another alarm's rule refers
+ * to. */
 int alarm_check_deletion(struct apply *a, char *const *names, size_t count);
 
-/* Change the state of one alarm, and nothing else: for rules.c. */
-int alarm_move_one(struct apply *a, State__Alarm *alarm, State__AlarmState state,
-                   const char *reason, const char *reason_data);
+/* Like alarm_set_state(), but without updating composite alarms. For rules.c. */
+int alarm_set_state_only(struct apply *a, State__Alarm *alarm, State__AlarmState state,
+                         const char *reason, const char *reason_data);

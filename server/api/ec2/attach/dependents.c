@@ -11,7 +11,7 @@
 struct search {
     struct txn *txn;
     const char *id;
-    const State__Service *service; /* Whose deployments are being looked at. */
+    const State__Service *service; /* The service whose deployments are being scanned. */
     char *found;
 };
 
@@ -41,10 +41,10 @@ static int each_balancer(void *context, const State__LoadBalancer *record)
 
     return is_named(search->id, balancer_vpc_names(record))
                ? found(search, "load balancer", record->spec->name)
-               : WALK_ON;
+               : WALK_CONTINUE;
 }
 
-/* A deployment stays for as long as it has tasks, so this covers the tasks of services too. */
+/* A deployment exists as long as it has tasks, so this also covers the tasks of services. */
 static int each_deployment(void *context, const State__Deployment *deployment)
 {
     struct search *search = context;
@@ -53,10 +53,10 @@ static int each_deployment(void *context, const State__Deployment *deployment)
         table_service_revision(search->txn, deployment->service_seq, deployment->seq, &revision);
 
     if (r != 0)
-        return r > 0 ? WALK_ON : err_up(r);
+        return r > 0 ? WALK_CONTINUE : err_up(r);
     return is_named(search->id, vpc_names_of(revision_network(revision)))
                ? found(search, "service", search->service->name)
-               : WALK_ON;
+               : WALK_CONTINUE;
 }
 
 static int each_service(void *context, const State__Service *service)
@@ -65,12 +65,12 @@ static int each_service(void *context, const State__Service *service)
     int r;
 
     if (service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
-        return WALK_ON;
+        return WALK_CONTINUE;
     search->service = service;
     r = table_deployments(search->txn, service->seq, each_deployment, search);
     if (r < 0)
         return err_up(r);
-    return search->found ? WALK_STOP : WALK_ON;
+    return search->found ? WALK_STOP : WALK_CONTINUE;
 }
 
 static int each_task(void *context, struct txn *txn, uint64_t seq)
@@ -82,7 +82,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     int r = table_task_status(txn, seq, &status);
 
     if (r == 0 && status->state == STATE__TASK_STATE__TASK_STOPPED)
-        return WALK_ON;
+        return WALK_CONTINUE;
     if (r == 0)
         r = table_task(txn, seq, &task);
     if (r != 0 || !task->attachment)
@@ -91,7 +91,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     return strcmp(attachment->subnet_id, search->id) == 0 ||
                    is_among(search->id, attachment->n_group_ids, attachment->group_ids)
                ? found(search, "task", task->id)
-               : WALK_ON;
+               : WALK_CONTINUE;
 }
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
@@ -104,12 +104,12 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
-        return WALK_ON;
+        return WALK_CONTINUE;
     worker_groups_of(worker, &groups);
     for (size_t i = 0; i < groups.count; i++)
         if (strcmp(groups.ids[i], search->id) == 0)
             return found(search, "worker", worker->name);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int dependent_find(struct txn *txn, const char *id, char **out)
@@ -121,7 +121,7 @@ int dependent_find(struct txn *txn, const char *id, char **out)
         r = table_services(txn, 0, 0, each_service, &search);
     if (r == 0 && !search.found)
         r = table_attached_tasks(txn, each_task, &search);
-    if (r == 0 && !search.found && security_group_is_of_aws(id))
+    if (r == 0 && !search.found && security_group_is_aws_id(id))
         r = table_workers_containing(txn, id, each_worker, &search);
     if (r == 0)
         *out = search.found;

@@ -1,10 +1,12 @@
 /*
- * Who outside of EC2's API uses a subnet or a security group, so that it cannot be deleted.
+ * Finds resources outside the EC2 API that use a subnet or security group and so prevent its
+ * deletion.
  */
 #pragma once
 
 #include "storage/env/env.h"
 
-/* The first user of the subnet or group with this id, for people: "the service web". A service uses
- * what its present deployments name, even with no task. Gives *out; NULL: nobody uses it. */
+/* Describe the first user of the subnet or group with this id, such as "the service web". A service
+ * uses whatever its current deployments name, even without tasks. *out is NULL if there is no user;
+ * the caller frees it. */
 int dependent_find(struct txn *txn, const char *id, char **out);

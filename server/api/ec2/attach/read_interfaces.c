@@ -1,9 +1,9 @@
 /*
- * DescribeNetworkInterfaces. A task of mode awsvpc has an interface from when it has an address
- * until it is STOPPED. Load balancers have none: Terraform waits for theirs to go when it deletes
- * one.
+ * DescribeNetworkInterfaces. An awsvpc task has an interface from the time it gets an address until
+ * it is STOPPED. Load balancers have none, because Terraform waits for their interfaces to
+ * disappear when it deletes one.
  *
- * Tasks are walked, and not the members of the map, since plain processes are no members.
+ * This scans tasks instead of the network map's members, since plain processes are not members.
  */
 #include <errno.h>
 
@@ -15,11 +15,11 @@
 #include "server/api/page.h"
 
 enum {
-    PAGE_LEAST = 5,
-    PAGE_MOST = 1000,
-    IDS_MOST = 1000,
-    LOOKED_AT_MOST = 10000, /* Tasks for one page, which may then be short. */
-    ID_DIGITS = 17,         /* The first of the task's id. */
+    PAGE_MIN = 5,
+    PAGE_MAX = 1000,
+    IDS_MAX = 1000,
+    SCANNED_MAX = 10000, /* Maximum tasks scanned per page; the page may be short as a result. */
+    ID_DIGITS = 17,      /* An interface id uses this many leading digits of the task's id. */
 };
 
 static const char listing_name[] = "ec2.DescribeNetworkInterfaces", id_prefix[] = "eni-";
@@ -57,9 +57,9 @@ void validate_describe_network_interfaces(struct check *check, const void *messa
 {
     const Ec2__DescribeNetworkInterfacesRequest *request = message;
 
-    check_range(check, "MaxResults", request->has_max_results, request->max_results, PAGE_LEAST,
-                PAGE_MOST);
-    check_count(check, "NetworkInterfaceIds", request->n_network_interface_id, IDS_MOST);
+    check_range(check, "MaxResults", request->has_max_results, request->max_results, PAGE_MIN,
+                PAGE_MAX);
+    check_count(check, "NetworkInterfaceIds", request->n_network_interface_id, IDS_MAX);
     check_listing_filters(check, &row, request->n_filter, request->filter);
     if (request->n_network_interface_id > 0 && (request->has_max_results || request->next_token))
         check_named(
@@ -81,7 +81,7 @@ static void show_addresses(struct inventory *inventory, const State__NetworkInte
     if (*interface->public_address) {
         view->association = address->association = VIEW(inventory, interface_association);
         view->association->public_ip = interface->public_address;
-        view->association->ip_owner_id = WORD("amazon");
+        view->association->ip_owner_id = UNCONST("amazon");
     }
     if (*interface->ipv6_address) {
         Ec2__InterfaceIpv6Address *ipv6 = VIEW(inventory, interface_ipv6_address);
@@ -101,23 +101,24 @@ static void show_group(struct inventory *inventory, char *id, Ec2__NetworkInterf
     APPEND(inventory, view, group_set, group);
 }
 
-/* A task that was placed before level 2 has no attachment, and is where the defaults say. */
-static void show_place(struct inventory *inventory, const Network__Attachment *attachment,
-                       char *zone, Ec2__NetworkInterface *view)
+/* A task that was placed before level 2 has no attachment; it is in the default subnet and
+ * group. */
+static void show_location(struct inventory *inventory, const Network__Attachment *attachment,
+                          char *zone, Ec2__NetworkInterface *view)
 {
-    scope(text_free) char *usual_subnet = attachment ? NULL : subnet_id_of_zone(zone);
+    scope(text_free) char *default_subnet_id = attachment ? NULL : subnet_id_of_zone(zone);
 
     view->availability_zone = zone;
-    view->vpc_id = attachment ? attachment->vpc_id : WORD(VPC_ID);
+    view->vpc_id = attachment ? attachment->vpc_id : UNCONST(VPC_ID);
     view->subnet_id =
-        attachment ? attachment->subnet_id : inventory_text(inventory, "%s", usual_subnet);
+        attachment ? attachment->subnet_id : inventory_text(inventory, "%s", default_subnet_id);
     for (size_t i = 0; attachment && i < attachment->n_group_ids; i++)
         show_group(inventory, attachment->group_ids[i], view);
     if (!attachment)
-        show_group(inventory, WORD(DEFAULT_GROUP_ID), view);
+        show_group(inventory, UNCONST(DEFAULT_GROUP_ID), view);
 }
 
-/* It shares texts with the records. */
+/* The view borrows strings from the records. */
 static Ec2__NetworkInterface *interface_view(struct inventory *inventory, const State__Task *task,
                                              const State__TaskStatus *status,
                                              const State__Worker *worker)
@@ -132,15 +133,15 @@ static Ec2__NetworkInterface *interface_view(struct inventory *inventory, const 
                                        settings->region, settings->account, attachment_id);
     view->owner_id = settings->account;
     SET(view, requester_managed, true);
-    view->status = WORD("in-use");
-    view->interface_type = WORD("interface");
+    view->status = UNCONST("in-use");
+    view->interface_type = UNCONST("interface");
     view->attachment = VIEW(inventory, interface_attachment);
     view->attachment->attachment_id =
         inventory_text(inventory, "eni-attach-%.*s", ID_DIGITS, task->id);
-    view->attachment->status = WORD("attached");
+    view->attachment->status = UNCONST("attached");
     view->attachment->instance_owner_id = settings->account;
     SET(view->attachment, device_index, 1);
-    show_place(inventory, task->attachment, worker->zone, view);
+    show_location(inventory, task->attachment, worker->zone, view);
     show_addresses(inventory, status->interface, view);
     return view;
 }
@@ -150,11 +151,11 @@ static Ec2__NetworkInterface *interface_view(struct inventory *inventory, const 
 struct page {
     struct render *render;
     struct inventory inventory;
-    size_t looked_at;
+    size_t scanned_count;
     uint64_t last_seq;
 };
 
-/* Add the task's interface if it passes the filters. TABLE_ABSENT: the task has none. */
+/* Add the task's interface if it passes the filters. Return TABLE_ABSENT if the task has none. */
 static int add_interface(struct page *page, uint64_t seq)
 {
     const Ec2__DescribeNetworkInterfacesRequest *request = page->render->request;
@@ -182,11 +183,12 @@ static int add_interface(struct page *page, uint64_t seq)
 
 static int add_named(struct page *page, const char *id, struct check *check)
 {
-    bool has_form = strncmp(id, id_prefix, strlen(id_prefix)) == 0 &&
-                    strlen(id) == strlen(id_prefix) + ID_DIGITS;
+    bool is_well_formed = strncmp(id, id_prefix, strlen(id_prefix)) == 0 &&
+                          strlen(id) == strlen(id_prefix) + ID_DIGITS;
     uint64_t seq;
-    int r = has_form ? table_task_seq_like(page->render->txn, id + strlen(id_prefix), &seq)
-                     : TABLE_ABSENT;
+    int r = is_well_formed
+                ? table_task_seq_by_prefix(page->render->txn, id + strlen(id_prefix), &seq)
+                : TABLE_ABSENT;
 
     if (r == 0)
         r = add_interface(page, seq);
@@ -201,17 +203,17 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     struct page *page = context;
     const Ec2__DescribeNetworkInterfacesRequest *request = page->render->request;
     Ec2__DescribeNetworkInterfacesResponse *response = page->render->response;
-    size_t most = request->has_max_results ? (size_t)request->max_results : PAGE_MOST;
+    size_t max_results = request->has_max_results ? (size_t)request->max_results : PAGE_MAX;
     int r;
 
     (void)txn;
-    if (response->n_network_interface_set == most || page->looked_at++ == LOOKED_AT_MOST) {
+    if (response->n_network_interface_set == max_results || page->scanned_count++ == SCANNED_MAX) {
         response->next_token = page_token_seq(listing_name, page->last_seq);
         return WALK_STOP;
     }
     page->last_seq = seq;
     r = add_interface(page, seq);
-    return r < 0 ? err_up(r) : WALK_ON;
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
 int render_describe_network_interfaces(struct render *render)

@@ -27,10 +27,10 @@ int attachment_check(struct apply *a, const Ecs__NetworkConfiguration *network)
 {
     scope(attaching_fini) struct attaching attaching = {0};
     int r = attaching_init(a, network, &attaching);
-    scope(text_free) char *objection = r == 0 ? vpc_choice_objection(&attaching.choice) : NULL;
+    scope(text_free) char *error = r == 0 ? vpc_choice_error_message(&attaching.choice) : NULL;
 
-    if (objection)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", objection);
+    if (error)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", error);
     return err_up(r);
 }
 
@@ -45,15 +45,15 @@ const char *attaching_refusal(const struct attaching *attaching, const State__Wo
 {
     const struct vpc_choice *choice = &attaching->choice;
 
-    if (choice->has_made_subnet && !vpc_choice_subnet(choice, worker->zone))
+    if (choice->has_custom_subnet && !vpc_choice_subnet(choice, worker->zone))
         return "LOCATION";
-    if (vpc_choice_is_made(choice) && !attribute_find(worker, SECURITY_GROUPS_ATTRIBUTE) &&
+    if (vpc_choice_is_custom(choice) && !attribute_find(worker, SECURITY_GROUPS_ATTRIBUTE) &&
         !attribute_find(worker, LOOPBACK_TASKS_ATTRIBUTE))
         return "ATTRIBUTE";
     return NULL;
 }
 
-void attaching_settle(const struct attaching *attaching, const State__Worker *worker,
+void attaching_assign(const struct attaching *attaching, const State__Worker *worker,
                       State__Task *task)
 {
     const struct chosen_subnet *subnet;

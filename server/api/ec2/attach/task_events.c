@@ -1,4 +1,4 @@
-/* What a service's events say of its subnets and security groups (task_attachment.h). */
+/* Service events about subnets and security groups (task_attachment.h). */
 #include <errno.h>
 #include <string.h>
 
@@ -10,14 +10,14 @@
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/nodes.h"
 
-/* ---- when a deployment begins */
+/* ---- when a deployment starts */
 
-static int tell_foreign_group(struct apply *a, struct loaded *service,
-                              const struct vpc_choice *choice)
+static int report_foreign_group(struct apply *a, struct loaded *service,
+                                const struct vpc_choice *choice)
 {
     if (!choice->foreign_group)
         return 0;
-    return err_up(service_tell(
+    return err_up(service_add_event(
         a, service, "",
         apply_text(a,
                    "(service %s) the security group %s is not of this cluster, so the default "
@@ -26,8 +26,8 @@ static int tell_foreign_group(struct apply *a, struct loaded *service,
                    service->service->name, choice->foreign_group, choice->vpc_id)));
 }
 
-static int tell_private_subnet(struct apply *a, struct loaded *service,
-                               const struct vpc_choice *choice)
+static int report_private_subnet(struct apply *a, struct loaded *service,
+                                 const struct vpc_choice *choice)
 {
     size_t i = 0;
 
@@ -35,7 +35,7 @@ static int tell_private_subnet(struct apply *a, struct loaded *service,
         i++;
     if (i == choice->subnet_count)
         return 0;
-    return err_up(service_tell(
+    return err_up(service_add_event(
         a, service, "",
         apply_text(a,
                    "(service %s) tasks in %s are not reached at their public addresses: the subnet "
@@ -43,15 +43,15 @@ static int tell_private_subnet(struct apply *a, struct loaded *service,
                    service->service->name, choice->subnets[i].name)));
 }
 
-static int tell_other_vpc(struct apply *a, struct loaded *service, const char *group_arn,
-                          const struct vpc_choice *choice)
+static int report_other_vpc(struct apply *a, struct loaded *service, const char *group_arn,
+                            const struct vpc_choice *choice)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     int r = table_target_group_by_arn(a->txn, group_arn, &group);
 
     if (r != 0 || strcmp(target_group_vpc(group), choice->vpc_id) == 0)
         return r < 0 ? err_up(r) : 0;
-    return err_up(service_tell(
+    return err_up(service_add_event(
         a, service, "",
         apply_text(a,
                    "(service %s) the load balancer does not reach the tasks: they are in %s, and "
@@ -60,7 +60,7 @@ static int tell_other_vpc(struct apply *a, struct loaded *service, const char *g
                    target_group_vpc(group))));
 }
 
-int attachment_tell_revision(struct apply *a, struct loaded *service, uint64_t deployment_seq)
+int attachment_report_revision(struct apply *a, struct loaded *service, uint64_t deployment_seq)
 {
     scope(revision_free) State__ServiceRevision *revision = NULL;
     scope(attaching_fini) struct attaching attaching = {0};
@@ -70,18 +70,19 @@ int attachment_tell_revision(struct apply *a, struct loaded *service, uint64_t d
         r = attaching_init(a, revision_network(revision), &attaching);
     if (r != 0 || !attaching.applies)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    r = tell_foreign_group(a, service, &attaching.choice);
+    r = report_foreign_group(a, service, &attaching.choice);
     if (r == 0 && attaching.wants_public_address)
-        r = tell_private_subnet(a, service, &attaching.choice);
+        r = report_private_subnet(a, service, &attaching.choice);
     for (size_t i = 0; i < load_balancers_of_revision(revision).count && r == 0; i++)
-        r = tell_other_vpc(a, service, load_balancers_group(revision, i), &attaching.choice);
+        r = report_other_vpc(a, service, load_balancers_group(revision, i), &attaching.choice);
     return err_up(r);
 }
 
-/* ---- when a task has its address */
+/* ---- when a task gets its address */
 
-/* What would hold back traffic of the task; NULL: nothing would. */
-static int find_guard(struct apply *a, const Network__Attachment *attachment, const char **out)
+/* Name what should restrict the task's traffic. *out is NULL if nothing would. */
+static int find_traffic_filter(struct apply *a, const Network__Attachment *attachment,
+                               const char **out)
 {
     const State__Settings *settings;
     struct vpc_openness groups = {0};
@@ -99,19 +100,20 @@ static int find_guard(struct apply *a, const Network__Attachment *attachment, co
     return err_up(r);
 }
 
-/* A plain process has an address of its machine's loopback instead. */
-static bool is_of_container(const char *address)
+/* A plain process has a loopback address of its machine instead. */
+static bool is_container_address(const char *address)
 {
     uint32_t parsed;
 
     return ipv4_parse(address, &parsed) && vpc_has_address(parsed);
 }
 
-/* Why nothing filters there, and the mend; NULL: the worker filters. */
-static const char *why_unfiltered(struct apply *a, const State__Worker *worker,
-                                  const State__NetworkInterface *interface)
+/* Return why the task's traffic is not filtered and how to fix that, or NULL if the worker filters
+ * it. */
+static const char *unfiltered_reason(struct apply *a, const State__Worker *worker,
+                                     const State__NetworkInterface *interface)
 {
-    if (!is_of_container(interface->address))
+    if (!is_container_address(interface->address))
         return "it is a plain process. Run it from an image, on a worker that runs containers.";
     if (attribute_find(worker, SECURITY_GROUPS_ATTRIBUTE))
         return NULL;
@@ -121,8 +123,8 @@ static const char *why_unfiltered(struct apply *a, const State__Worker *worker,
                       worker->name);
 }
 
-static int tell_unfiltered(struct apply *a, const State__Task *task, struct loaded *deployment,
-                           const char *guard, const char *why)
+static int report_unfiltered(struct apply *a, const State__Task *task, struct loaded *deployment,
+                             const char *filter_name, const char *reason)
 {
     struct loaded *service;
     int r = load_service(a, task->service_seq, &service);
@@ -131,18 +133,18 @@ static int tell_unfiltered(struct apply *a, const State__Task *task, struct load
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     deployment->deployment->unfiltered_told = true;
     deployment->counted = true;
-    return err_up(
-        service_tell(a, service, "",
-                     apply_text(a, "(service %s) %s do not filter the traffic of (task %s): %s",
-                                service->service->name, guard, task->id, why)));
+    return err_up(service_add_event(
+        a, service, "",
+        apply_text(a, "(service %s) %s do not filter the traffic of (task %s): %s",
+                   service->service->name, filter_name, task->id, reason)));
 }
 
-int attachment_tell_unfiltered(struct apply *a, const State__Task *task,
-                               const State__NetworkInterface *interface)
+int attachment_report_unfiltered(struct apply *a, const State__Task *task,
+                                 const State__NetworkInterface *interface)
 {
     const State__Worker *worker;
     struct loaded *deployment;
-    const char *guard, *why;
+    const char *filter_name, *reason;
     int r;
 
     if (!task->attachment || task->service_seq == 0)
@@ -154,14 +156,15 @@ int attachment_tell_unfiltered(struct apply *a, const State__Task *task,
         r = read_worker(a, task->worker_seq, &worker);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    why = why_unfiltered(a, worker, interface);
-    if (!why)
+    reason = unfiltered_reason(a, worker, interface);
+    if (!reason)
         return 0;
-    r = find_guard(a, task->attachment, &guard);
-    return err_up(r < 0 || !guard ? r : tell_unfiltered(a, task, deployment, guard, why));
+    r = find_traffic_filter(a, task->attachment, &filter_name);
+    return err_up(
+        r < 0 || !filter_name ? r : report_unfiltered(a, task, deployment, filter_name, reason));
 }
 
-/* ---- when a task does not answer its load balancer */
+/* ---- when a task does not respond to its load balancer */
 
 static void append_ids(struct buffer *out, char *const *ids, size_t count)
 {
@@ -169,8 +172,8 @@ static void append_ids(struct buffer *out, char *const *ids, size_t count)
         buffer_append_format(out, "%s%s", i > 0 ? ", " : "", ids[i]);
 }
 
-static int append_admission(struct txn *txn, const Network__Attachment *attachment,
-                            const State__TargetGroup *group, uint32_t port, struct buffer *out)
+static int append_required_rule(struct txn *txn, const Network__Attachment *attachment,
+                                const State__TargetGroup *group, uint32_t port, struct buffer *out)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(vpc_choice_fini) struct vpc_choice network = {0};
@@ -200,7 +203,8 @@ int attachment_explain_unhealthy(struct apply *a, const State__Task *task,
     struct vpc_openness groups;
     int r;
 
-    if (!task->attachment || group->load_balancer_seq == 0 || !is_of_container(target->address) ||
+    if (!task->attachment || group->load_balancer_seq == 0 ||
+        !is_container_address(target->address) ||
         strcmp(target->health->reason, "Target.Timeout") != 0)
         return 0;
     r = apply_settings(a, &settings);
@@ -208,5 +212,5 @@ int attachment_explain_unhealthy(struct apply *a, const State__Task *task,
         r = vpc_groups_are_open(a->txn, settings, task->attachment, &groups);
     if (r != 0 || groups.inbound)
         return err_up(r);
-    return err_up(append_admission(a->txn, task->attachment, group, target->port, event));
+    return err_up(append_required_rule(a->txn, task->attachment, group, target->port, event));
 }

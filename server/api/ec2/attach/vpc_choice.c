@@ -20,58 +20,59 @@ struct vpc_names vpc_names_of(const Ecs__NetworkConfiguration *network)
                               vpc->security_groups};
 }
 
-/* ---- looking up */
+/* ---- lookup */
 
-static void note_flaw(struct vpc_choice *choice, enum choice_flaw flaw, const char *name)
+static void record_error(struct vpc_choice *choice, enum choice_error error, const char *name)
 {
-    if (choice->flaw != CHOICE_IS_SOUND)
+    if (choice->error != CHOICE_OK)
         return;
-    choice->flaw = flaw;
-    choice->culprit = name;
+    choice->error = error;
+    choice->error_name = name;
 }
 
-/* The first subnet decides which VPC it is. */
-static void meet_vpc(struct vpc_choice *choice, const char *vpc_id, enum choice_flaw flaw,
-                     const char *name)
+/* The first subnet determines the VPC. */
+static void check_same_vpc(struct vpc_choice *choice, const char *vpc_id, enum choice_error error,
+                           const char *name)
 {
     if (!choice->vpc_id)
         choice->vpc_id = mem_string(vpc_id);
     else if (strcmp(choice->vpc_id, vpc_id) != 0)
-        note_flaw(choice, flaw, name);
+        record_error(choice, error, name);
 }
 
-/* It begins like the id of a made subnet and is no id, so it would pass for the name of a zone. */
+/* Detect a name that starts like a user-created subnet's id but is not a valid id. It would
+ * otherwise be mistaken for a zone name. */
 static bool is_mistyped(const char *name)
 {
-    static const char begin[] = "subnet-" VPC_MADE_PREFIX;
+    static const char prefix[] = "subnet-" VPC_USER_PREFIX;
 
-    return strncmp(name, begin, strlen(begin)) == 0 && !subnet_is_of_cais(name) &&
-           !subnet_is_of_aws(name);
+    return strncmp(name, prefix, strlen(prefix)) == 0 && !subnet_is_cais_id(name) &&
+           !subnet_is_aws_id(name);
 }
 
 static int add_subnet(struct txn *txn, struct vpc_choice *choice, const char *name)
 {
     struct chosen_subnet *subnet = &choice->subnets[choice->subnet_count++];
-    const char *zone = subnet_is_of_cais(name) ? NULL : subnet_zone(name);
+    const char *zone = subnet_is_cais_id(name) ? NULL : subnet_zone(name);
     scope(text_free) char *id = zone ? subnet_id_of_zone(zone) : NULL;
-    bool is_made = !zone && vpc_id_is_made(name);
+    bool is_custom = !zone && vpc_id_is_user_created(name);
     struct vpc_subnet found;
     int r = vpc_subnet_read(txn, id ? id : name, &found);
 
     subnet->name = name;
-    choice->has_made_subnet |= is_made;
+    choice->has_custom_subnet |= is_custom;
     if (r == TABLE_ABSENT || is_mistyped(name))
-        note_flaw(choice, CHOICE_LACKS_SUBNET, name);
+        record_error(choice, CHOICE_MISSING_SUBNET, name);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    meet_vpc(choice, found.vpc_id, CHOICE_MIXES_SUBNETS, name);
-    subnet->zone = is_made ? mem_string(found.zone) : NULL;
+    check_same_vpc(choice, found.vpc_id, CHOICE_MIXES_SUBNETS, name);
+    subnet->zone = is_custom ? mem_string(found.zone) : NULL;
     subnet->has_ipv6 = found.has_ipv6;
     subnet->is_private = !found.is_public;
     return 0;
 }
 
-static void keep_group(struct vpc_choice *choice, const char *id)
+static void insert_group(struct vpc_choice *choice, const char *id)
 {
     size_t at = 0;
 
@@ -90,19 +91,19 @@ static int add_group(struct txn *txn, struct vpc_choice *choice, const char *nam
     struct vpc_group found;
     int r;
 
-    if (!vpc_id_is_made(name) && strcmp(name, DEFAULT_GROUP_ID) != 0) {
+    if (!vpc_id_is_user_created(name) && strcmp(name, DEFAULT_GROUP_ID) != 0) {
         if (!choice->foreign_group)
             choice->foreign_group = name;
-        keep_group(choice, default_id);
+        insert_group(choice, default_id);
         return 0;
     }
-    keep_group(choice, name);
-    choice->has_made_group |= strcmp(name, default_id) != 0;
+    insert_group(choice, name);
+    choice->has_custom_group |= strcmp(name, default_id) != 0;
     r = vpc_group_read(txn, name, &found);
     if (r == 0)
-        meet_vpc(choice, found.vpc_id, CHOICE_MIXES_GROUPS, name);
+        check_same_vpc(choice, found.vpc_id, CHOICE_MIXES_GROUPS, name);
     else if (r == TABLE_ABSENT)
-        note_flaw(choice, CHOICE_LACKS_GROUP, name);
+        record_error(choice, CHOICE_MISSING_GROUP, name);
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -116,7 +117,7 @@ static int add_groups(struct txn *txn, struct vpc_choice *choice, struct vpc_nam
     for (size_t i = 0; i < names.group_count && r == 0; i++)
         r = add_group(txn, choice, names.groups[i], default_id);
     if (names.group_count == 0)
-        keep_group(choice, default_id);
+        insert_group(choice, default_id);
     return err_up(r);
 }
 
@@ -135,16 +136,16 @@ int vpc_choice_read(struct txn *txn, struct vpc_names names, struct vpc_choice *
     return err_up(r < 0 ? r : add_groups(txn, out, names));
 }
 
-char *vpc_choice_objection(const struct vpc_choice *choice)
+char *vpc_choice_error_message(const struct vpc_choice *choice)
 {
-    const char *id = choice->culprit;
+    const char *id = choice->error_name;
 
-    switch (choice->flaw) {
-    case CHOICE_LACKS_SUBNET:
+    switch (choice->error) {
+    case CHOICE_MISSING_SUBNET:
         return mem_format("Error retrieving subnet information for [%s]: The subnet ID '%s' does "
                           "not exist (ErrorCode: InvalidSubnetID.NotFound)",
                           id, id);
-    case CHOICE_LACKS_GROUP:
+    case CHOICE_MISSING_GROUP:
         return mem_format("Error retrieving security group information for [%s]: The security "
                           "group '%s' does not exist (ErrorCode: InvalidGroup.NotFound)",
                           id, id);
@@ -177,7 +178,8 @@ bool chosen_subnet_is_in(const struct chosen_subnet *subnet, const char *zone)
     return subnet->zone ? strcmp(subnet->zone, zone) == 0 : subnet_is_of_zone(subnet->name, zone);
 }
 
-/* A subnet that names the zone goes before one of AWS, which is in all zones. */
+/* A subnet in this particular zone takes precedence over an AWS subnet id, which matches all
+ * zones. */
 const struct chosen_subnet *vpc_choice_subnet(const struct vpc_choice *choice, const char *zone)
 {
     const struct chosen_subnet *anywhere = NULL;
@@ -187,7 +189,7 @@ const struct chosen_subnet *vpc_choice_subnet(const struct vpc_choice *choice, c
 
         if (chosen_subnet_is_in(subnet, zone))
             return subnet;
-        if (subnet_is_of_aws(subnet->name))
+        if (subnet_is_aws_id(subnet->name))
             anywhere = subnet;
     }
     return anywhere;
@@ -208,16 +210,17 @@ Network__Attachment *vpc_choice_attachment(const struct vpc_choice *choice, cons
     return attachment;
 }
 
-/* The zone that a subnet stands for. NULL: it is known by an id, which workers of that zone have as
- * an attribute; none has that of a subnet which is gone. */
+/* Return the zone that a subnet stands for, or NULL if it must be matched by its id, which that
+ * zone's workers have as an attribute. No worker has the id of a deleted subnet. */
 static const char *zone_of(const struct chosen_subnet *subnet)
 {
     if (subnet->zone)
         return subnet->zone;
-    return subnet_is_of_cais(subnet->name) ? NULL : subnet_zone(subnet->name);
+    return subnet_is_cais_id(subnet->name) ? NULL : subnet_zone(subnet->name);
 }
 
-/* "ATTRIBUTE in [A, B]" of the subnets that it is about, or nothing. */
+/* Append "ATTRIBUTE in [A, B]" for the subnets that are matched by id, or by zone. Append nothing
+ * if there are none. */
 static void append_members(const struct vpc_choice *choice, bool by_id, struct buffer *out)
 {
     const char *before =
@@ -228,7 +231,7 @@ static void append_members(const struct vpc_choice *choice, bool by_id, struct b
         const struct chosen_subnet *subnet = &choice->subnets[i];
         const char *zone = zone_of(subnet);
 
-        if (by_id ? zone || !subnet_is_of_cais(subnet->name) : !zone)
+        if (by_id ? zone || !subnet_is_cais_id(subnet->name) : !zone)
             continue;
         if (!any && out->len > 0)
             buffer_append_text(out, " or ");
@@ -244,7 +247,7 @@ char *vpc_choice_expression(const struct vpc_choice *choice)
     scope(buffer_fini) struct buffer text = {0};
 
     for (size_t i = 0; i < choice->subnet_count; i++)
-        if (subnet_is_of_aws(choice->subnets[i].name))
+        if (subnet_is_aws_id(choice->subnets[i].name))
             return NULL;
     append_members(choice, false, &text);
     append_members(choice, true, &text);

@@ -3,7 +3,7 @@
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/inventory/rules.h"
 
-enum { ENTRIES_MOST = 40, NUMBER_MOST = 32766 }; /* In each direction. */
+enum { ENTRIES_MAX = 40, RULE_NUMBER_MAX = 32766 }; /* Limits for each direction. */
 
 int change_create_network_acl(struct ec2_change *c, const void *message)
 {
@@ -12,10 +12,10 @@ int change_create_network_acl(struct ec2_change *c, const void *message)
     const Vpc__Resource *vpc = change_find(c, KIND_VPC, request->vpc_id);
     Vpc__Resource *acl;
 
-    if (!vpc || change_find_earlier(c, KIND_ACL, &acl) != 0)
+    if (!vpc || change_find_by_client_token(c, KIND_ACL, &acl) != 0)
         return APPLY_REFUSED;
     if (!acl)
-        acl = change_make(c, KIND_ACL, vpc->id);
+        acl = change_create_resource(c, KIND_ACL, vpc->id);
     response->network_acl = view_of(c->inventory, acl);
     response->client_token = request->client_token;
     return 0;
@@ -29,12 +29,13 @@ int change_delete_network_acl(struct ec2_change *c, const void *message)
     if (!acl)
         return APPLY_REFUSED;
     if (INVENTORY_WITH(c->inventory, KIND_VPC, acl_id, acl->id))
-        return change_refuse(c, "InvalidParameterValue",
-                             "%s is the default network ACL of %s, and goes with it.", acl->id,
-                             acl->vpc_id);
+        return change_refuse(
+            c, "InvalidParameterValue",
+            "%s is the default network ACL of %s and is deleted only with the VPC.", acl->id,
+            acl->vpc_id);
     subnet = INVENTORY_WITH(c->inventory, KIND_SUBNET, acl_id, acl->id);
     if (subnet)
-        return change_refuse_needed(c, acl, subnet->id);
+        return change_refuse_dependency(c, acl, subnet->id);
     inventory_remove(c->inventory, acl);
     return 0;
 }
@@ -46,7 +47,7 @@ int change_replace_network_acl_association(struct ec2_change *c, const void *mes
     Vpc__Resource *subnet = change_find_holder(c, request->association_id, "aclassoc-",
                                                "InvalidAssociationID.NotFound");
     const Vpc__Resource *acl =
-        subnet ? change_find_beside(c, KIND_ACL, request->network_acl_id, subnet) : NULL;
+        subnet ? change_find_in_same_vpc(c, KIND_ACL, request->network_acl_id, subnet) : NULL;
 
     if (!acl)
         return APPLY_REFUSED;
@@ -58,8 +59,8 @@ int change_replace_network_acl_association(struct ec2_change *c, const void *mes
 
 /* ---- entries */
 
-/* What CreateNetworkAclEntry and ReplaceNetworkAclEntry both say. */
-struct asked_entry {
+/* The members common to CreateNetworkAclEntry and ReplaceNetworkAclEntry. */
+struct entry_params {
     const char *acl_id;
     const int32_t *number;
     const protobuf_c_boolean *egress;
@@ -68,93 +69,96 @@ struct asked_entry {
     const Ec2__IcmpTypeCode *icmp;
 };
 
-#define ASKED_ENTRY(request)                                                                       \
-    ((struct asked_entry){(request)->network_acl_id, OPTIONAL(request, rule_number),               \
-                          OPTIONAL(request, egress), (request)->protocol, (request)->rule_action,  \
-                          (request)->cidr_block, (request)->ipv6_cidr_block,                       \
-                          (request)->port_range, (request)->icmp})
+#define ENTRY_PARAMS(request)                                                                      \
+    ((struct entry_params){(request)->network_acl_id, OPTIONAL(request, rule_number),              \
+                           OPTIONAL(request, egress), (request)->protocol, (request)->rule_action, \
+                           (request)->cidr_block, (request)->ipv6_cidr_block,                      \
+                           (request)->port_range, (request)->icmp})
 
-static struct asked_entry asked_by(const void *message)
+static struct entry_params entry_params_of(const void *message)
 {
     const Ec2__CreateNetworkAclEntryRequest *create = message;
     const Ec2__ReplaceNetworkAclEntryRequest *replace = message;
     const ProtobufCMessage *request = message;
 
     return request->descriptor == &ec2__create_network_acl_entry_request__descriptor
-               ? ASKED_ENTRY(create)
-               : ASKED_ENTRY(replace);
+               ? ENTRY_PARAMS(create)
+               : ENTRY_PARAMS(replace);
 }
 
-/* The ports, or the ICMP type and code: whichever the protocol has. NULL: absent. */
-static void ports_of(const struct asked_entry *asked, const int32_t **out_from,
+/* Get the port range, or the ICMP type and code, depending on the protocol. Absent values are
+ * NULL. */
+static void ports_of(const struct entry_params *params, const int32_t **out_from,
                      const int32_t **out_to)
 {
     int32_t protocol;
 
     *out_from = *out_to = NULL;
-    if (!asked->protocol || !protocol_parse(asked->protocol, &protocol))
+    if (!params->protocol || !protocol_parse(params->protocol, &protocol))
         return;
-    if (protocol_has_types(protocol) && asked->icmp) {
-        *out_from = OPTIONAL(asked->icmp, type);
-        *out_to = OPTIONAL(asked->icmp, code);
-    } else if (protocol_has_ports(protocol) && asked->ports) {
-        *out_from = OPTIONAL(asked->ports, from);
-        *out_to = OPTIONAL(asked->ports, to);
+    if (protocol_has_types(protocol) && params->icmp) {
+        *out_from = OPTIONAL(params->icmp, type);
+        *out_to = OPTIONAL(params->icmp, code);
+    } else if (protocol_has_ports(protocol) && params->ports) {
+        *out_from = OPTIONAL(params->ports, from);
+        *out_to = OPTIONAL(params->ports, to);
     }
 }
 
-static void check_place(struct check *check, const int32_t *number,
-                        const protobuf_c_boolean *egress)
+static void check_entry_key(struct check *check, const int32_t *number,
+                            const protobuf_c_boolean *egress)
 {
     check_present(check, number != NULL, "RuleNumber");
     check_present(check, egress != NULL, "Egress");
     if (number)
-        check_range(check, "RuleNumber", true, *number, 1, NUMBER_MOST);
+        check_range(check, "RuleNumber", true, *number, 1, RULE_NUMBER_MAX);
 }
 
 void check_entry(struct check *check, const void *message)
 {
-    struct asked_entry asked = asked_by(message);
+    struct entry_params params = entry_params_of(message);
     const int32_t *from, *to;
 
-    check_place(check, asked.number, asked.egress);
-    ports_of(&asked, &from, &to);
-    check_protocol(check, asked.protocol, from, to);
-    if (!asked.action || (!same(asked.action, "allow") && !same(asked.action, "deny")))
+    check_entry_key(check, params.number, params.egress);
+    ports_of(&params, &from, &to);
+    check_protocol(check, params.protocol, from, to);
+    if (!params.action || (!same(params.action, "allow") && !same(params.action, "deny")))
         check_parameter(check, "RuleAction must be allow or deny.");
-    if (asked.cidr_ipv4 && asked.cidr_ipv6)
-        check_named(check, "InvalidParameterCombination", "An entry has one block.");
-    else if (asked.cidr_ipv6)
-        check_block(check, "Ipv6CidrBlock", asked.cidr_ipv6, true);
+    if (params.cidr_ipv4 && params.cidr_ipv6)
+        check_named(check, "InvalidParameterCombination",
+                    "Specify CidrBlock or Ipv6CidrBlock, but not both.");
+    else if (params.cidr_ipv6)
+        check_block(check, "Ipv6CidrBlock", params.cidr_ipv6, true);
     else
-        check_block(check, "CidrBlock", asked.cidr_ipv4, false);
+        check_block(check, "CidrBlock", params.cidr_ipv4, false);
 }
 
 void check_delete_network_acl_entry(struct check *check, const void *message)
 {
     const Ec2__DeleteNetworkAclEntryRequest *request = message;
 
-    check_place(check, OPTIONAL(request, rule_number), OPTIONAL(request, egress));
+    check_entry_key(check, OPTIONAL(request, rule_number), OPTIONAL(request, egress));
 }
 
-static Vpc__Entry *entry_new(struct inventory *inventory, const struct asked_entry *asked)
+static Vpc__Entry *entry_new(struct inventory *inventory, const struct entry_params *params)
 {
     Vpc__Entry *entry = inventory_message(inventory, &vpc__entry__descriptor);
     const int32_t *from, *to;
 
-    must(asked->number);
-    must(asked->egress);
-    ports_of(asked, &from, &to);
-    entry->number = (uint32_t)*asked->number;
-    entry->egress = *asked->egress;
-    entry->rule = rule_new(inventory, asked->protocol, from, to);
+    must(params->number);
+    must(params->egress);
+    ports_of(params, &from, &to);
+    entry->number = (uint32_t)*params->number;
+    entry->egress = *params->egress;
+    entry->rule = rule_new(inventory, params->protocol, from, to);
     entry->rule->cidr =
-        block_text(inventory, asked->cidr_ipv6 ? asked->cidr_ipv6 : asked->cidr_ipv4);
-    entry->rule->deny = same(asked->action, "deny");
+        block_text(inventory, params->cidr_ipv6 ? params->cidr_ipv6 : params->cidr_ipv4);
+    entry->rule->deny = same(params->action, "deny");
     return entry;
 }
 
-/* Whether the ACL has this entry. *out_at is its position, or that which it would get. */
+/* Return whether the ACL has this entry. *out_at receives its index, or the index at which it would
+ * be inserted. */
 static bool has_entry(const Vpc__Resource *acl, uint32_t number, bool egress, size_t *out_at)
 {
     for (*out_at = 0; *out_at < acl->n_entries; ++*out_at) {
@@ -187,26 +191,27 @@ static int add_entry(struct ec2_change *c, Vpc__Resource *acl, Vpc__Entry *entry
                              entry->number);
     for (size_t i = 0; i < acl->n_entries; i++)
         count += acl->entries[i]->egress == entry->egress;
-    if (count >= ENTRIES_MOST)
+    if (count >= ENTRIES_MAX)
         return change_refuse(c, "NetworkAclEntryLimitExceeded",
-                             "A network ACL may have %d entries each way.", ENTRIES_MOST);
+                             "A network ACL can have at most %d entries in each direction.",
+                             ENTRIES_MAX);
     INSERT(c->inventory, acl, entries, at, entry);
     return 0;
 }
 
 int change_create_network_acl_entry(struct ec2_change *c, const void *message)
 {
-    struct asked_entry asked = asked_by(message);
-    Vpc__Resource *acl = change_find(c, KIND_ACL, asked.acl_id);
+    struct entry_params params = entry_params_of(message);
+    Vpc__Resource *acl = change_find(c, KIND_ACL, params.acl_id);
 
-    return acl ? add_entry(c, acl, entry_new(c->inventory, &asked)) : APPLY_REFUSED;
+    return acl ? add_entry(c, acl, entry_new(c->inventory, &params)) : APPLY_REFUSED;
 }
 
 int change_replace_network_acl_entry(struct ec2_change *c, const void *message)
 {
-    struct asked_entry asked = asked_by(message);
-    Vpc__Resource *acl = change_find(c, KIND_ACL, asked.acl_id);
-    Vpc__Entry *entry = entry_new(c->inventory, &asked);
+    struct entry_params params = entry_params_of(message);
+    Vpc__Resource *acl = change_find(c, KIND_ACL, params.acl_id);
+    Vpc__Entry *entry = entry_new(c->inventory, &params);
 
     if (!acl || remove_entry(c, acl, entry->number, entry->egress) != 0)
         return APPLY_REFUSED;

@@ -1,5 +1,5 @@
-/* Applies a change of the network: lets its operation work on the inventory, looks at the quotas,
- * and writes the difference. */
+/* Applies a network change: runs its operation on the inventory, checks the quotas, and writes the
+ * difference. */
 #include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
@@ -9,9 +9,10 @@
 #include "server/api/ec2/tables_write.h"
 
 enum {
-    LAYOUT_BYTES_MOST = 1 << 20,    /* Workers get it in one message, with the rest of the map. */
-    INVENTORY_BYTES_MOST = 4 << 20, /* Each request reads it. */
-    TOKEN_CHARS_MOST = 64,
+    /* Workers receive the layout in one message with the rest of the map. */
+    LAYOUT_BYTES_MAX = 1 << 20,
+    INVENTORY_BYTES_MAX = 4 << 20, /* Every request reads the whole inventory. */
+    TOKEN_CHARS_MAX = 64,
 };
 
 #define ROW(Name, name, check, makes, grows)                                                       \
@@ -32,21 +33,21 @@ void validate_change(struct check *check, const void *request)
 {
     const struct change_row *row = change_row_of(request);
 
-    check_client_token(check, access_text_in(request, "client_token"), TOKEN_CHARS_MOST);
-    check_tag_specifications(check, request, row->makes);
+    check_client_token(check, access_text_in(request, "client_token"), TOKEN_CHARS_MAX);
+    check_tag_specifications(check, request, row->created_kind);
     if (row->check)
         row->check(check, request);
 }
 
 void build_change_network(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
 {
-    command_hold(out, request, rng);
+    command_wrap_request(out, request, rng);
     out->change_network->first_id = rng_next(rng);
     if (access_text_in(request, "client_token"))
         command_digest(request, &out->change_network->digest);
 }
 
-/* ---- quotas. What does not grow passes, whatever its size is. */
+/* ---- quotas. A value that does not grow is accepted, whatever its size. */
 
 static size_t packed_size(const struct inventory *inventory)
 {
@@ -57,51 +58,53 @@ static size_t packed_size(const struct inventory *inventory)
     return size;
 }
 
-static bool outgrows(size_t before, size_t after, size_t most)
+static bool grows_past_limit(size_t before, size_t after, size_t max)
 {
-    return after > most && after > before;
+    return after > max && after > before;
 }
 
 static void check_quotas(struct check *check, const struct inventory *before,
                          const struct inventory *after)
 {
-    size_t counts[KIND_COUNT] = {0}, size = 0; /* Of what neither has among its items. */
+    /* For packed rules, which are not among the items of either inventory. */
+    size_t counts[KIND_COUNT] = {0}, size = 0;
 
     packed_rules_each (rule, after) {
         counts[KIND_RULE]++;
         size += rule->bytes.len;
     }
     for (enum kind kind = KIND_VPC; kind < KIND_COUNT; kind++)
-        if (outgrows(counts[kind] + inventory_count(before, kind),
-                     counts[kind] + inventory_count(after, kind), kinds[kind].quota))
+        if (grows_past_limit(counts[kind] + inventory_count(before, kind),
+                             counts[kind] + inventory_count(after, kind), kinds[kind].quota))
             check_named(check, kinds[kind].too_many,
-                        "There may be %u resources of the type %s. Delete one first.",
+                        "At most %u resources of the type %s are allowed. Delete one first.",
                         kinds[kind].quota, kinds[kind].type);
-    if (outgrows(size + packed_size(before), size + packed_size(after), INVENTORY_BYTES_MOST))
+    if (grows_past_limit(size + packed_size(before), size + packed_size(after),
+                         INVENTORY_BYTES_MAX))
         check_named(check, "ResourceLimitExceeded",
-                    "The network's resources may take %u MiB with their tags and descriptions. "
+                    "Network resources, with their tags and descriptions, can take at most %u MiB. "
                     "Delete some of these first.",
-                    INVENTORY_BYTES_MOST >> 20);
+                    INVENTORY_BYTES_MAX >> 20);
 }
 
-/* A group's rules are all packed or all unpacked, so the packed ones add as much to both layouts.
- */
+/* A group's rules are either all packed or all unpacked, so the packed rules add the same size to
+ * both layouts. */
 static void check_layout(struct check *check, const struct inventory *inventory,
                          const Network__Layout *before, const Network__Layout *after)
 {
     size_t size = layout_size_of_packed(inventory, after);
 
-    if (outgrows(size + network__layout__get_packed_size(before),
-                 size + network__layout__get_packed_size(after), LAYOUT_BYTES_MOST))
+    if (grows_past_limit(size + network__layout__get_packed_size(before),
+                         size + network__layout__get_packed_size(after), LAYOUT_BYTES_MAX))
         check_named(check, "ResourceLimitExceeded",
-                    "The routes and rules of all subnets and groups may take %u MiB. Those of a "
-                    "route table or ACL count once for each of its subnets: delete some first.",
-                    LAYOUT_BYTES_MOST >> 20);
+                    "The routes and rules of all subnets and groups can take at most %u MiB. A "
+                    "route table or ACL counts once for each of its subnets. Delete some first.",
+                    LAYOUT_BYTES_MAX >> 20);
 }
 
 /* ---- default subnets */
 
-static bool reaches_out(const Network__Subnet *subnet)
+static bool has_outbound_access(const Network__Subnet *subnet)
 {
     bool has_default_route = false;
 
@@ -113,17 +116,19 @@ static bool reaches_out(const Network__Subnet *subnet)
     return has_default_route;
 }
 
-/* Workers let their tasks out whatever the routes say, so the routes must not say otherwise. */
+/* Workers allow outbound traffic from default subnets regardless of the routes, so the routes must
+ * not contradict that. */
 static void check_default_subnets(struct check *check, const Network__Layout *layout)
 {
-    bool all_reach_out = reaches_out(layout->default_subnet);
+    bool all_have_access = has_outbound_access(layout->default_subnet);
 
-    for (size_t i = 0; i < layout->n_subnets && all_reach_out; i++)
-        all_reach_out = vpc_id_is_made(layout->subnets[i]->id) || reaches_out(layout->subnets[i]);
-    if (!all_reach_out)
+    for (size_t i = 0; i < layout->n_subnets && all_have_access; i++)
+        all_have_access = vpc_id_is_user_created(layout->subnets[i]->id) ||
+                          has_outbound_access(layout->subnets[i]);
+    if (!all_have_access)
         check_named(check, "OperationNotPermitted",
-                    "This would take the way out from a default subnet, which always has one in "
-                    "Cais. Create a subnet of your own for tasks that should have none.");
+                    "This would remove outbound access from a default subnet, which always has it "
+                    "in Cais. Create your own subnet for tasks that should have none.");
 }
 
 /* ---- the command */
@@ -157,7 +162,7 @@ static int commit(struct ec2_change *c)
         return err_up(r);
     is_first = inventory_add_default_vpc(&before);
     old_layout = layout_of(&before);
-    groups_note_openness(&before, c->inventory);
+    groups_update_openness(&before, c->inventory);
     check_quotas(&c->check, &before, c->inventory);
     check_layout(&c->check, c->inventory, old_layout, layout);
     check_default_subnets(&c->check, layout);
@@ -166,18 +171,19 @@ static int commit(struct ec2_change *c)
         return APPLY_REFUSED;
     r = write_difference(c->a->txn, is_first ? &(struct inventory){0} : &before, c->inventory);
     if (r == 0 && !message_equals(&old_layout->base, &layout->base))
-        r = map_note_layout(c->a);
+        r = map_record_layout_change(c->a);
     if (r == 0)
         apply_answer(c->a, c->response);
     return err_up(r);
 }
 
-static int carry_out(struct ec2_change *c)
+static int run_change(struct ec2_change *c)
 {
     const State__Settings *settings;
     int r;
 
-    /* The operations rely on the form, and the log's bytes must not reach an assertion. */
+    /* Validate again: the operations assume a well-formed request, and data from the Raft log must
+     * never trigger an assertion. */
     validate_change(&c->check, c->request);
     if (c->check.problem)
         return APPLY_REFUSED;
@@ -203,15 +209,15 @@ int apply_change_network(struct apply *a, const void *message)
     struct ec2_change c = {
         .a = a,
         .inventory = &inventory,
-        .ids = {VPC_MADE_PREFIX, body->first_id},
+        .ids = {VPC_USER_PREFIX, body->first_id},
         .digest = body->digest,
     };
     int r;
 
     if (body->request_case == COMMAND__CHANGE_NETWORK__REQUEST__NOT_SET)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command has no request.");
-    c.request = (const ProtobufCMessage *)body->create_vpc; /* All are in one union. */
-    r = carry_out(&c);
+    c.request = (const ProtobufCMessage *)body->create_vpc; /* All request types share one union. */
+    r = run_change(&c);
     if (c.check.problem)
         a->result->problem = c.check.problem;
     return out_up(r);

@@ -1,6 +1,6 @@
 /*
- * The operations that change the network. Each works on the inventory in memory, and may refuse at
- * any point: the difference is written only when it has succeeded (apply.c).
+ * The operations that change the network. Each works on the in-memory inventory and may refuse at
+ * any point: the difference is written only after it has succeeded (apply.c).
  */
 #pragma once
 
@@ -10,8 +10,8 @@
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/state/apply_internal.h"
 
-/* A row for each: its names, what checks its request beside tags and token, the kind that
- * it makes, and whether it may add to the state. */
+/* One row per operation: its names, its validator (tags and client token are checked separately),
+ * the kind of resource that it creates, and whether it may grow the state. */
 #define NETWORK_CHANGES(X)                                                                         \
     X(CreateVpc, create_vpc, check_create_vpc, KIND_VPC, true)                                     \
     X(DeleteVpc, delete_vpc, NULL, KIND_NONE, false)                                               \
@@ -76,98 +76,98 @@ struct ec2_change {
     struct apply *a;
     struct inventory *inventory;
     struct id_source ids;
-    struct check check; /* Its problem is the refusal. */
+    struct check check; /* Holds the refusal, if any. */
     const ProtobufCMessage *request;
     ProtobufCBinaryData digest;
-    void *response; /* Of the operation's own type, in the inventory's arena. */
+    void *response; /* The operation's response message, in the inventory's arena. */
 };
 
-/* Carries out a valid request. Returns 0, APPLY_REFUSED with a problem in c->check, or -errno. */
-typedef int changer(struct ec2_change *c, const void *request);
+/* Perform a validated request. Return 0, APPLY_REFUSED with a problem in c->check, or -errno. */
+typedef int change_handler(struct ec2_change *c, const void *request);
 
-#define DECLARE_CHANGER(Name, name, check, makes, grows) changer change_##name;
+#define DECLARE_CHANGER(Name, name, check, makes, grows) change_handler change_##name;
 NETWORK_CHANGES(DECLARE_CHANGER)
 #undef DECLARE_CHANGER
 
 struct change_row {
     const ProtobufCMessageDescriptor *request;
-    changer *change;
+    change_handler *change;
     validate_operation *check; /* May be NULL. */
-    enum kind makes;
+    enum kind created_kind;
 };
 
-/* The row of a request that is one of these. */
+/* Return the row for a request, which must be one of NETWORK_CHANGES. */
 const struct change_row *change_row_of(const ProtobufCMessage *request);
 
-/* ---- steps that operations share (steps.c). Those that return NULL have refused. */
+/* ---- helpers shared by the operations (steps.c). A NULL result means the request was refused. */
 
 #define change_refuse(c, name, ...) (check_named(&(c)->check, (name), __VA_ARGS__), APPLY_REFUSED)
 
-/* The resource with this id, which may be NULL. */
+/* Find the resource with this id. `id` may be NULL. */
 Vpc__Resource *change_find(struct ec2_change *c, enum kind kind, const char *id);
-/* The same, and it has to be in the VPC of another. */
-Vpc__Resource *change_find_beside(struct ec2_change *c, enum kind kind, const char *id,
-                                  const Vpc__Resource *other);
-/* The VPC or subnet with an association of this id, which has to begin with the prefix. not_found:
- * the error's name. */
+/* The same, but the resource must be in the same VPC as `other`. */
+Vpc__Resource *change_find_in_same_vpc(struct ec2_change *c, enum kind kind, const char *id,
+                                       const Vpc__Resource *other);
+/* Find the VPC or subnet that has an association with this id, which must start with `prefix`.
+ * `not_found` is the name of the error. */
 Vpc__Resource *change_find_holder(struct ec2_change *c, const char *id, const char *prefix,
                                   const char *not_found);
 
-/* Adds a resource with the tags and the client token of the request. */
-Vpc__Resource *change_make(struct ec2_change *c, enum kind kind, char *vpc_id);
+/* Add a resource with the request's tags and client token. */
+Vpc__Resource *change_create_resource(struct ec2_change *c, enum kind kind, char *vpc_id);
 
-/* What an earlier request with this one's client token has made: *out is NULL if there is none.
- * Refuses if that was another request. */
-int change_find_earlier(struct ec2_change *c, enum kind kind, Vpc__Resource **out);
+/* Find the resource that an earlier request with the same client token created; *out is NULL if
+ * there is none. Refuse if that request had different parameters. */
+int change_find_by_client_token(struct ec2_change *c, enum kind kind, Vpc__Resource **out);
 
-/* Refuses to delete a resource, since another needs it. */
-int change_refuse_needed(struct ec2_change *c, const Vpc__Resource *resource, const char *by);
-/* The same for an internet gateway that is attached, and for its VPC. */
+/* Refuse to delete a resource because `by` depends on it. */
+int change_refuse_dependency(struct ec2_change *c, const Vpc__Resource *resource, const char *by);
+/* The same for an attached internet gateway, or for its VPC. */
 int change_refuse_attached(struct ec2_change *c, const Vpc__Resource *resource,
                            const Vpc__Resource *gateway);
 
-/* The same if a task, service, load balancer or worker uses this subnet or group. */
+/* Refuse in the same way if a task, service, load balancer or worker uses this subnet or group. */
 int change_check_unused(struct ec2_change *c, const Vpc__Resource *resource);
 
-/* The VPC or subnet that has an association of this id; NULL: none has. */
+/* Return the VPC or subnet that has an association with this id, or NULL. */
 Vpc__Resource *association_holder(const struct inventory *inventory, const char *id);
 
-/* The length of a request's list of this name; 0 if its type has none. `out` is the address of a
- * pointer to the items. */
+/* Return the length of the request's list member `name`, or 0 if its type has no such member. `out`
+ * is the address of a pointer that receives the items. */
 size_t request_list(const ProtobufCMessage *request, const char *name, void *out);
 
 /* ---- security groups (groups.c) */
 
-/* The group of a VPC with this name, in any case; NULL: there is none. */
+/* Return the VPC's group with this name, ignoring case, or NULL. */
 Vpc__Resource *group_named(const struct inventory *inventory, const char *vpc_id, const char *name);
-/* As change_find(), or without an id by its name in a VPC. */
+/* Like change_find(), but without an id, look the group up by its name in a VPC. */
 Vpc__Resource *change_find_group(struct ec2_change *c, const char *id, const char *vpc_id,
                                  const char *name);
-/* Removes a group and its rules. */
+/* Remove a group and its rules. */
 void group_remove(struct inventory *inventory, const Vpc__Resource *group);
 
 /* ---- tags (tags.c) */
 
 void check_tag_specifications(struct check *check, const ProtobufCMessage *request, enum kind kind);
-/* Gives the tags of the request's TagSpecifications to a new resource. */
+/* Put the tags from the request's TagSpecifications on a new resource. */
 void change_tag_new(struct ec2_change *c, Vpc__Resource *resource);
 
-/* ---- the forms of requests (forms.c, and the file of each kind) */
+/* ---- request validation (forms.c, and the file of each kind) */
 
-void check_present(struct check *check, bool is_there, const char *member);
-/* A block of this family, which has to be there. */
+void check_present(struct check *check, bool is_present, const char *member);
+/* Require a CIDR block of this address family. */
 void check_block(struct check *check, const char *member, const char *text, bool ipv6);
-/* A protocol with its ports, or its ICMP type and code. NULL: the request has none. */
+/* Check a protocol with its ports, or with its ICMP type and code. Absent members are NULL. */
 void check_protocol(struct check *check, const char *protocol, const int32_t *from,
                     const int32_t *to);
-/* Text that describes a group or rule, or names a group. */
+/* Check the description of a group or rule, or the name of a group. */
 void check_description(struct check *check, const char *member, const char *text);
-/* As check_unsupported(), with the error that EC2 has for it. */
-void check_unserved(struct check *check, bool asked, const char *what);
-/* Refuses a member by name unless it is absent or has this value. */
+/* Like check_unsupported(), but with EC2's error code. */
+void check_ec2_unsupported(struct check *check, bool is_requested, const char *what);
+/* Refuse a member, by name, unless it is absent or equals `value`. */
 void check_only(struct check *check, const char *member, const char *text, const char *value);
 
-/* The address of an optional number, or NULL. */
+/* Return the address of an optional number, or NULL if it is absent. */
 #define OPTIONAL(message, member) ((message)->has_##member ? &(message)->member : NULL)
 
 validate_operation check_create_vpc, check_modify_vpc_attribute, check_associate_vpc_cidr_block,

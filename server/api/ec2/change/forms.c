@@ -1,18 +1,18 @@
-/* Checks of members that several requests have. */
+/* Checks of members shared by several requests. */
 #include "server/api/ec2/change/change.h"
 #include "server/api/ec2/inventory/rules.h"
 
-enum { DESCRIPTION_CHARS_MOST = 255 };
+enum { DESCRIPTION_CHARS_MAX = 255 };
 
-void check_present(struct check *check, bool is_there, const char *member)
+void check_present(struct check *check, bool is_present, const char *member)
 {
-    if (!is_there)
+    if (!is_present)
         check_named(check, "MissingParameter", "The request must contain the parameter %s", member);
 }
 
-void check_unserved(struct check *check, bool asked, const char *what)
+void check_ec2_unsupported(struct check *check, bool is_requested, const char *what)
 {
-    if (asked)
+    if (is_requested)
         check_parameter(check, "%s is not supported by Cais.", what);
 }
 
@@ -46,7 +46,7 @@ static void check_types(struct check *check, int32_t type, int32_t code)
     check_range(check, "The ICMP type", true, type, PORT_ANY, UINT8_MAX);
     check_range(check, "The ICMP code", true, code, PORT_ANY, UINT8_MAX);
     if (type == PORT_ANY && code != PORT_ANY)
-        check_parameter(check, "The ICMP code must be -1 if the ICMP type is.");
+        check_parameter(check, "The ICMP code must be -1 if the ICMP type is -1.");
 }
 
 void check_protocol(struct check *check, const char *protocol, const int32_t *from,
@@ -72,8 +72,9 @@ void check_description(struct check *check, const char *member, const char *text
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
                                   " ._-:/()#,@[]+=&;{}!$*";
 
-    check_length(check, member, text, DESCRIPTION_CHARS_MOST);
+    check_length(check, member, text, DESCRIPTION_CHARS_MAX);
     if (text && text[strspn(text, allowed)])
-        check_parameter(check, "%s may have letters, digits, spaces and ._-:/()#,@[]+=&;{}!$*",
+        check_parameter(check,
+                        "%s must contain only letters, digits, spaces and ._-:/()#,@[]+=&;{}!$*",
                         member);
 }

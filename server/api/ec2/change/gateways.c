@@ -1,4 +1,4 @@
-/* Internet gateways, NAT gateways, and the elastic addresses that these ask for. */
+/* Internet gateways, NAT gateways, and the Elastic IP addresses that NAT gateways require. */
 #include "server/api/ec2/change/change.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/render.h"
@@ -11,7 +11,7 @@ int change_create_internet_gateway(struct ec2_change *c, const void *message)
 
     (void)message;
     response->internet_gateway =
-        view_of(c->inventory, change_make(c, KIND_INTERNET_GATEWAY, WORD("")));
+        view_of(c->inventory, change_create_resource(c, KIND_INTERNET_GATEWAY, UNCONST("")));
     return 0;
 }
 
@@ -48,8 +48,8 @@ int change_detach_internet_gateway(struct ec2_change *c, const void *message)
     nat = INVENTORY_WITH(c->inventory, KIND_NAT_GATEWAY, vpc_id, vpc->id);
     if (nat)
         return change_refuse(c, "DependencyViolation",
-                             "%s leads out through this gateway. Delete it first.", nat->id);
-    gateway->vpc_id = WORD("");
+                             "%s routes traffic through this gateway. Delete it first.", nat->id);
+    gateway->vpc_id = UNCONST("");
     return 0;
 }
 
@@ -74,10 +74,10 @@ int change_create_egress_only_internet_gateway(struct ec2_change *c, const void 
     const Vpc__Resource *vpc = change_find(c, KIND_VPC, request->vpc_id);
     Vpc__Resource *gateway;
 
-    if (!vpc || change_find_earlier(c, KIND_EGRESS_GATEWAY, &gateway) != 0)
+    if (!vpc || change_find_by_client_token(c, KIND_EGRESS_GATEWAY, &gateway) != 0)
         return APPLY_REFUSED;
     if (!gateway)
-        gateway = change_make(c, KIND_EGRESS_GATEWAY, vpc->id);
+        gateway = change_create_resource(c, KIND_EGRESS_GATEWAY, vpc->id);
     response->egress_only_internet_gateway = view_of(c->inventory, gateway);
     response->client_token = request->client_token;
     return 0;
@@ -97,11 +97,12 @@ int change_delete_egress_only_internet_gateway(struct ec2_change *c, const void 
     return 0;
 }
 
-/* ---- elastic addresses */
+/* ---- Elastic IP addresses */
 
-/* No packet has one: workers masquerade with their own addresses. They are of the block that RFC
- * 5737 keeps for examples, so that nobody takes them for real. It is larger than the quota. */
-static char *free_address(struct inventory *inventory)
+/* Return an unused address. It never appears in a packet, because workers masquerade with their own
+ * addresses. It comes from the documentation block of RFC 5737, so that nobody mistakes it for a
+ * real one. The block is larger than the quota. */
+static char *unused_address(struct inventory *inventory)
 {
     for (unsigned host = 1;; host++) {
         char *address = inventory_text(inventory, "203.0.113.%u", host);
@@ -121,11 +122,11 @@ void check_allocate_address(struct check *check, const void *message)
 int change_allocate_address(struct ec2_change *c, const void *message)
 {
     Ec2__AllocateAddressResponse *response = c->response;
-    Vpc__Resource *address = change_make(c, KIND_ADDRESS, WORD(""));
+    Vpc__Resource *address = change_create_resource(c, KIND_ADDRESS, UNCONST(""));
     const Ec2__Address *view;
 
     (void)message;
-    address->public_ip = free_address(c->inventory);
+    address->public_ip = unused_address(c->inventory);
     view = view_of(c->inventory, address);
     response->allocation_id = view->allocation_id;
     response->public_ip = view->public_ip;
@@ -154,8 +155,8 @@ int change_release_address(struct ec2_change *c, const void *message)
     return 0;
 }
 
-/* Only NAT gateways have addresses, and keep them. Terraform asks for this after it has deleted
- * one, and has to hear that the association is gone. */
+/* Only NAT gateways have addresses, and they cannot be disassociated. Terraform calls this after
+ * deleting a gateway, and expects to be told that the association does not exist. */
 int change_disassociate_address(struct ec2_change *c, const void *message)
 {
     const Ec2__DisassociateAddressRequest *request = message;
@@ -180,8 +181,8 @@ void check_create_nat_gateway(struct check *check, const void *message)
     check_only(check, "AvailabilityMode", request->availability_mode, "zonal");
 }
 
-static Vpc__Resource *make_nat_gateway(struct ec2_change *c,
-                                       const Ec2__CreateNatGatewayRequest *request)
+static Vpc__Resource *add_nat_gateway(struct ec2_change *c,
+                                      const Ec2__CreateNatGatewayRequest *request)
 {
     const Vpc__Resource *subnet = change_find(c, KIND_SUBNET, request->subnet_id);
     const Vpc__Resource *address = change_find(c, KIND_ADDRESS, request->allocation_id);
@@ -195,7 +196,7 @@ static Vpc__Resource *make_nat_gateway(struct ec2_change *c,
                     address->id, gateway->id);
         return NULL;
     }
-    gateway = change_make(c, KIND_NAT_GATEWAY, subnet->vpc_id);
+    gateway = change_create_resource(c, KIND_NAT_GATEWAY, subnet->vpc_id);
     gateway->subnet_id = subnet->id;
     gateway->allocation_id = address->id;
     gateway->address_association_id = id_next(c->inventory, &c->ids, "eipassoc-");
@@ -209,10 +210,10 @@ int change_create_nat_gateway(struct ec2_change *c, const void *message)
     Ec2__CreateNatGatewayResponse *response = c->response;
     Vpc__Resource *gateway;
 
-    if (change_find_earlier(c, KIND_NAT_GATEWAY, &gateway) != 0)
+    if (change_find_by_client_token(c, KIND_NAT_GATEWAY, &gateway) != 0)
         return APPLY_REFUSED;
     if (!gateway)
-        gateway = make_nat_gateway(c, request);
+        gateway = add_nat_gateway(c, request);
     if (!gateway)
         return APPLY_REFUSED;
     response->nat_gateway = view_of(c->inventory, gateway);

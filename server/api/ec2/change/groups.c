@@ -46,7 +46,7 @@ void check_create_security_group(struct check *check, const void *message)
     check_description(check, "GroupName", name);
     check_description(check, "GroupDescription", request->group_description);
     if (kind_of(name) == KIND_GROUP)
-        check_parameter(check, "GroupName may not begin with sg-.");
+        check_parameter(check, "GroupName must not begin with sg-.");
     if (strcasecmp(name, "default") == 0)
         check_named(check, "InvalidGroup.Reserved", "The security group 'default' is reserved.");
 }
@@ -65,7 +65,7 @@ int change_create_security_group(struct ec2_change *c, const void *message)
         return change_refuse(c, "InvalidGroup.Duplicate",
                              "The security group '" QUOTED "' already exists for VPC '%s'",
                              request->group_name, vpc->id);
-    group = change_make(c, KIND_GROUP, vpc->id);
+    group = change_create_resource(c, KIND_GROUP, vpc->id);
     group->name = request->group_name;
     group->description = request->group_description;
     group_add_rule(c->inventory, &c->ids, group, true, rule_for_all(c->inventory, ALL_IPV4));
@@ -88,7 +88,8 @@ int change_delete_security_group(struct ec2_change *c, const void *message)
     if (!group)
         return APPLY_REFUSED;
     if (INVENTORY_WITH(c->inventory, KIND_VPC, group_id, group->id))
-        return change_refuse(c, "CannotDelete", "%s is the default group of %s, and goes with it.",
+        return change_refuse(c, "CannotDelete",
+                             "%s is the default group of %s and is deleted only with the VPC.",
                              group->id, group->vpc_id);
     group_remove(c->inventory, group);
     packed_rules_each (record, c->inventory)
@@ -96,7 +97,7 @@ int change_delete_security_group(struct ec2_change *c, const void *message)
             inventory_unpack_group(c->inventory, record->group_id);
     inventory_each (rule, c->inventory, KIND_RULE)
         if (same(rule->rule->group_id, group->id))
-            return change_refuse_needed(c, group, rule->group_id);
+            return change_refuse_dependency(c, group, rule->group_id);
     SET(response, return_, true);
     response->group_id = group->id;
     return out_up(change_check_unused(c, group));

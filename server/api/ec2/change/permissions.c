@@ -2,7 +2,7 @@
 
 #include "server/api/access.h"
 
-typedef int rule_taker(void *context, const struct named_rule *named);
+typedef int rule_callback(void *context, const struct named_rule *named);
 
 static const int32_t *number_in(const ProtobufCMessage *request, const char *name)
 {
@@ -14,8 +14,8 @@ static const int32_t *number_in(const ProtobufCMessage *request, const char *nam
                : NULL;
 }
 
-/* One without a block or group is passed on as a rule that has none. */
-static int permission_each(const Ec2__IpPermission *permission, rule_taker *each, void *context)
+/* A permission without a block or group is passed on as a single rule that has neither. */
+static int permission_each(const Ec2__IpPermission *permission, rule_callback *each, void *context)
 {
     const struct named_rule ports = {.protocol = permission->ip_protocol,
                                      .from_port = OPTIONAL(permission, from_port),
@@ -47,7 +47,7 @@ static int permission_each(const Ec2__IpPermission *permission, rule_taker *each
     return r;
 }
 
-int permissions_each(const ProtobufCMessage *request, rule_taker *each, void *context)
+int permissions_each(const ProtobufCMessage *request, rule_callback *each, void *context)
 {
     Ec2__IpPermission *const *permissions = NULL;
     size_t count = request_list(request, "ip_permissions", &permissions);
@@ -82,29 +82,29 @@ struct named_rule named_rule_of(const Ec2__RuleTerms *terms)
     };
 }
 
-/* ---- their forms */
+/* ---- validation */
 
-struct checking {
+struct validation {
     struct check *check;
     size_t count;
 };
 
 static int check_rule(void *context, const struct named_rule *named)
 {
-    struct checking *checking = context;
-    struct check *check = checking->check;
-    int sides = is_given(named->cidr_ipv4) + is_given(named->cidr_ipv6) +
-                (is_given(named->group_id) || is_given(named->group_name));
+    struct validation *validation = context;
+    struct check *check = validation->check;
+    int peer_count = is_given(named->cidr_ipv4) + is_given(named->cidr_ipv6) +
+                     (is_given(named->group_id) || is_given(named->group_name));
 
-    checking->count++;
+    validation->count++;
     check_protocol(check, named->protocol, named->from_port, named->to_port);
     check_description(check, "Description", named->description);
     if (is_given(named->cidr_ipv4))
         check_block(check, "CidrIp", named->cidr_ipv4, false);
     if (is_given(named->cidr_ipv6))
         check_block(check, "CidrIpv6", named->cidr_ipv6, true);
-    if (sides != 1)
-        check_named(check, sides ? "InvalidParameterCombination" : "MissingParameter",
+    if (peer_count != 1)
+        check_named(check, peer_count ? "InvalidParameterCombination" : "MissingParameter",
                     "A rule must have exactly one of an IPv4 block, an IPv6 block and a group.");
     return 0;
 }
@@ -113,35 +113,36 @@ static void check_rule_count(struct check *check, size_t count)
 {
     if (count == 0)
         check_named(check, "MissingParameter", "The request must name a rule.");
-    if (count > 2 * RULES_MOST)
-        check_named(check, kinds[KIND_RULE].too_many, "A group may have %d rules each way.",
-                    RULES_MOST);
+    if (count > 2 * GROUP_RULES_MAX)
+        check_named(check, kinds[KIND_RULE].too_many,
+                    "A security group can have at most %d rules in each direction.",
+                    GROUP_RULES_MAX);
 }
 
 void check_permissions(struct check *check, const void *request)
 {
-    struct checking checking = {check, 0};
+    struct validation validation = {check, 0};
     Ec2__RuleDescription *const *descriptions = NULL;
     size_t count = request_list(request, "security_group_rule_description", &descriptions);
     char *const *ids;
 
-    permissions_each(request, check_rule, &checking);
+    permissions_each(request, check_rule, &validation);
     for (size_t i = 0; i < count; i++)
         check_description(check, "Description", descriptions[i]->description);
-    check_rule_count(check, checking.count + count +
+    check_rule_count(check, validation.count + count +
                                 request_list(request, "security_group_rule_id", &ids));
 }
 
 void check_modify_security_group_rules(struct check *check, const void *message)
 {
     const Ec2__ModifySecurityGroupRulesRequest *request = message;
-    struct checking checking = {check, 0};
+    struct validation validation = {check, 0};
 
     for (size_t i = 0; i < request->n_security_group_rule; i++) {
         const Ec2__RuleTerms *terms = request->security_group_rule[i]->security_group_rule;
         struct named_rule named = terms ? named_rule_of(terms) : (struct named_rule){0};
 
-        check_rule(&checking, &named);
+        check_rule(&validation, &named);
     }
-    check_rule_count(check, checking.count);
+    check_rule_count(check, validation.count);
 }

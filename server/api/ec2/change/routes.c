@@ -5,7 +5,7 @@
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/render.h"
 
-enum { ROUTES_MOST = 50 };
+enum { ROUTES_MAX = 50 };
 
 /* ---- tables */
 
@@ -16,10 +16,10 @@ int change_create_route_table(struct ec2_change *c, const void *message)
     const Vpc__Resource *vpc = change_find(c, KIND_VPC, request->vpc_id);
     Vpc__Resource *table;
 
-    if (!vpc || change_find_earlier(c, KIND_ROUTE_TABLE, &table) != 0)
+    if (!vpc || change_find_by_client_token(c, KIND_ROUTE_TABLE, &table) != 0)
         return APPLY_REFUSED;
     if (!table)
-        table = change_make(c, KIND_ROUTE_TABLE, vpc->id);
+        table = change_create_resource(c, KIND_ROUTE_TABLE, vpc->id);
     response->route_table = view_of(c->inventory, table);
     response->client_token = request->client_token;
     return 0;
@@ -36,7 +36,7 @@ int change_delete_route_table(struct ec2_change *c, const void *message)
     if (!holder)
         holder = INVENTORY_WITH(c->inventory, KIND_SUBNET, table_id, table->id);
     if (holder)
-        return change_refuse_needed(c, table, holder->id);
+        return change_refuse_dependency(c, table, holder->id);
     inventory_remove(c->inventory, table);
     return 0;
 }
@@ -53,7 +53,8 @@ void check_delete_route(struct check *check, const void *request)
     const char *ipv4 = destination_of(request, false), *ipv6 = destination_of(request, true);
 
     if (ipv4 && ipv6)
-        check_named(check, "InvalidParameterCombination", "A route has one destination.");
+        check_named(check, "InvalidParameterCombination",
+                    "A route must have only one destination.");
     else if (ipv6)
         check_block(check, "DestinationIpv6CidrBlock", ipv6, true);
     else
@@ -67,12 +68,12 @@ void check_route(struct check *check, const void *request)
     const char *nat = access_text_in(request, "nat_gateway_id");
     int count = !!gateway + !!nat + !!access_text_in(request, "egress_only_internet_gateway_id");
 
-    /* The id of an egress-only gateway may be there too, as in AWS. */
-    check_unserved(check,
-                   gateway && kind_of(gateway) != KIND_INTERNET_GATEWAY &&
-                       kind_of(gateway) != KIND_EGRESS_GATEWAY,
-                   "A GatewayId that is no internet gateway's");
-    check_unserved(check, ipv6 && nat, "An IPv6 route to a NAT gateway (NAT64)");
+    /* As in AWS, GatewayId may also name an egress-only gateway. */
+    check_ec2_unsupported(check,
+                          gateway && kind_of(gateway) != KIND_INTERNET_GATEWAY &&
+                              kind_of(gateway) != KIND_EGRESS_GATEWAY,
+                          "A GatewayId other than an internet gateway");
+    check_ec2_unsupported(check, ipv6 && nat, "An IPv6 route to a NAT gateway (NAT64)");
     check_delete_route(check, request);
     if (count != 1)
         check_named(check, count ? "InvalidParameterCombination" : "MissingParameter",
@@ -80,14 +81,14 @@ void check_route(struct check *check, const void *request)
                     "EgressOnlyInternetGatewayId");
 }
 
-/* The route that a request names. */
-struct place {
+/* The position of the route that a request names. */
+struct route_slot {
     Vpc__Resource *table;
     char *cidr;
-    size_t at; /* table->n_routes: there is none yet. */
+    size_t at; /* table->n_routes if the route does not exist yet. */
 };
 
-static int find_place(struct ec2_change *c, struct place *out)
+static int find_route_slot(struct ec2_change *c, struct route_slot *out)
 {
     const char *ipv6 = destination_of(c->request, true);
     const Vpc__Resource *vpc;
@@ -101,13 +102,14 @@ static int find_place(struct ec2_change *c, struct place *out)
             return 0;
     vpc = inventory_find(c->inventory, out->table->vpc_id);
     if (block_covers(vpc->cidr, out->cidr) || block_covers(vpc->ipv6_cidr, out->cidr))
-        return change_refuse(c, "InvalidParameterValue",
-                             "The destination %s is within %s, whose local route stays as it is.",
-                             out->cidr, vpc->id);
+        return change_refuse(
+            c, "InvalidParameterValue",
+            "The destination %s is within %s, whose local route cannot be changed.", out->cidr,
+            vpc->id);
     return 0;
 }
 
-/* The gateway that a valid request names, and the kind that it should be. */
+/* Return the gateway id in a validated request, and the kind of gateway that it must name. */
 static const char *target_of(const ProtobufCMessage *request, enum kind *out_kind)
 {
     const char *gateway = access_text_in(request, "gateway_id");
@@ -119,7 +121,7 @@ static const char *target_of(const ProtobufCMessage *request, enum kind *out_kin
                    : access_text_in(request, "egress_only_internet_gateway_id");
 }
 
-static int give_target(struct ec2_change *c, const Vpc__Resource *table, Vpc__Route *route)
+static int set_target(struct ec2_change *c, const Vpc__Resource *table, Vpc__Route *route)
 {
     enum kind kind;
     const char *id = target_of(c->request, &kind);
@@ -130,72 +132,73 @@ static int give_target(struct ec2_change *c, const Vpc__Resource *table, Vpc__Ro
                              kind == KIND_NAT_GATEWAY ? "InvalidNatGatewayID.NotFound"
                                                       : "InvalidGatewayID.NotFound",
                              "The gateway ID '" QUOTED "' does not exist", id);
-    gateway = change_find_beside(c, kind, id, table);
+    gateway = change_find_in_same_vpc(c, kind, id, table);
     if (!gateway)
         return APPLY_REFUSED;
     if (kind == KIND_EGRESS_GATEWAY && !block_is_ipv6(route->cidr))
-        return change_refuse(c, "InvalidParameterValue", "%s is for IPv6 destinations alone.", id);
+        return change_refuse(c, "InvalidParameterValue", "%s is only for IPv6 destinations.", id);
     route->target_id = gateway->id;
     return 0;
 }
 
-static int refuse_no_route(struct ec2_change *c, const char *error, const struct place *place)
+static int refuse_no_route(struct ec2_change *c, const char *error,
+                           const struct route_slot *route_slot)
 {
-    return change_refuse(c, error, "There is no route to %s in the route table %s", place->cidr,
-                         place->table->id);
+    return change_refuse(c, error, "There is no route to %s in the route table %s",
+                         route_slot->cidr, route_slot->table->id);
 }
 
 int change_create_route(struct ec2_change *c, const void *message)
 {
     Ec2__CreateRouteResponse *response = c->response;
     Vpc__Route *route = inventory_message(c->inventory, &vpc__route__descriptor);
-    struct place place;
+    struct route_slot route_slot;
 
     (void)message;
-    if (find_place(c, &place) != 0)
+    if (find_route_slot(c, &route_slot) != 0)
         return APPLY_REFUSED;
-    route->cidr = place.cidr;
-    if (give_target(c, place.table, route) != 0)
+    route->cidr = route_slot.cidr;
+    if (set_target(c, route_slot.table, route) != 0)
         return APPLY_REFUSED;
     SET(response, return_, true);
-    if (place.at < place.table->n_routes)
-        return same(place.table->routes[place.at]->target_id, route->target_id)
+    if (route_slot.at < route_slot.table->n_routes)
+        return same(route_slot.table->routes[route_slot.at]->target_id, route->target_id)
                    ? 0
                    : change_refuse(c, "RouteAlreadyExists",
-                                   "The route identified by %s already exists.", place.cidr);
-    if (place.table->n_routes >= ROUTES_MOST)
-        return change_refuse(c, "RouteLimitExceeded", "A route table may have %d routes.",
-                             ROUTES_MOST);
-    APPEND(c->inventory, place.table, routes, route);
+                                   "The route identified by %s already exists.", route_slot.cidr);
+    if (route_slot.table->n_routes >= ROUTES_MAX)
+        return change_refuse(c, "RouteLimitExceeded", "A route table can have at most %d routes.",
+                             ROUTES_MAX);
+    APPEND(c->inventory, route_slot.table, routes, route);
     return 0;
 }
 
 int change_replace_route(struct ec2_change *c, const void *message)
 {
-    struct place place;
+    struct route_slot route_slot;
 
     (void)message;
-    if (find_place(c, &place) != 0)
+    if (find_route_slot(c, &route_slot) != 0)
         return APPLY_REFUSED;
-    if (place.at == place.table->n_routes)
-        return refuse_no_route(c, "InvalidParameterValue", &place);
-    return give_target(c, place.table, place.table->routes[place.at]);
+    if (route_slot.at == route_slot.table->n_routes)
+        return refuse_no_route(c, "InvalidParameterValue", &route_slot);
+    return set_target(c, route_slot.table, route_slot.table->routes[route_slot.at]);
 }
 
 int change_delete_route(struct ec2_change *c, const void *message)
 {
-    struct place place;
+    struct route_slot route_slot;
 
     (void)message;
-    if (find_place(c, &place) != 0)
+    if (find_route_slot(c, &route_slot) != 0)
         return APPLY_REFUSED;
-    if (place.at == place.table->n_routes)
-        return refuse_no_route(c, "InvalidRoute.NotFound", &place);
-    REMOVE(place.table, routes, place.at);
+    if (route_slot.at == route_slot.table->n_routes)
+        return refuse_no_route(c, "InvalidRoute.NotFound", &route_slot);
+    REMOVE(route_slot.table, routes, route_slot.at);
     return 0;
 }
 
-/* ---- associations. A subnet holds its own, and a VPC that of its main table. */
+/* ---- associations. A subnet stores its own; a VPC stores that of its main table. */
 
 static void associate(struct ec2_change *c, Vpc__Resource *holder, const Vpc__Resource *table)
 {
@@ -214,7 +217,7 @@ int change_associate_route_table(struct ec2_change *c, const void *message)
     Ec2__AssociateRouteTableResponse *response = c->response;
     const Vpc__Resource *table = change_find(c, KIND_ROUTE_TABLE, request->route_table_id);
     Vpc__Resource *subnet =
-        table ? change_find_beside(c, KIND_SUBNET, request->subnet_id, table) : NULL;
+        table ? change_find_in_same_vpc(c, KIND_SUBNET, request->subnet_id, table) : NULL;
 
     if (!subnet)
         return APPLY_REFUSED;
@@ -237,9 +240,10 @@ int change_disassociate_route_table(struct ec2_change *c, const void *message)
     if (!holder)
         return APPLY_REFUSED;
     if (kind_of(holder->id) == KIND_VPC)
-        return change_refuse(c, "InvalidParameterValue",
-                             "A VPC has to have a main route table. Replace the association.");
-    holder->table_id = holder->table_association_id = WORD("");
+        return change_refuse(
+            c, "InvalidParameterValue",
+            "A VPC must have a main route table. Replace the association instead.");
+    holder->table_id = holder->table_association_id = UNCONST("");
     return 0;
 }
 
@@ -249,7 +253,8 @@ int change_replace_route_table_association(struct ec2_change *c, const void *mes
     Ec2__ReplaceRouteTableAssociationResponse *response = c->response;
     Vpc__Resource *holder = find_holder(c, request->association_id);
     const Vpc__Resource *table =
-        holder ? change_find_beside(c, KIND_ROUTE_TABLE, request->route_table_id, holder) : NULL;
+        holder ? change_find_in_same_vpc(c, KIND_ROUTE_TABLE, request->route_table_id, holder)
+               : NULL;
 
     if (!table)
         return APPLY_REFUSED;

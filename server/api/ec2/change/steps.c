@@ -1,4 +1,4 @@
-/* Finding and making resources, as all operations do it. */
+/* Helpers that all operations use to find and create resources. */
 #include "server/api/access.h"
 #include "server/api/ec2/attach/dependents.h"
 #include "server/api/ec2/change/change.h"
@@ -18,8 +18,8 @@ Vpc__Resource *change_find(struct ec2_change *c, enum kind kind, const char *id)
     return resource;
 }
 
-Vpc__Resource *change_find_beside(struct ec2_change *c, enum kind kind, const char *id,
-                                  const Vpc__Resource *other)
+Vpc__Resource *change_find_in_same_vpc(struct ec2_change *c, enum kind kind, const char *id,
+                                       const Vpc__Resource *other)
 {
     Vpc__Resource *resource = change_find(c, kind, id);
 
@@ -55,32 +55,34 @@ Vpc__Resource *change_find_holder(struct ec2_change *c, const char *id, const ch
     return NULL;
 }
 
-Vpc__Resource *change_make(struct ec2_change *c, enum kind kind, char *vpc_id)
+Vpc__Resource *change_create_resource(struct ec2_change *c, enum kind kind, char *vpc_id)
 {
     const char *token = access_text_in(c->request, "client_token");
     Vpc__Resource *resource =
         inventory_add(c->inventory, id_next(c->inventory, &c->ids, kinds[kind].prefix), vpc_id);
 
     if (token) {
-        resource->client_token = WORD(token);
+        resource->client_token = UNCONST(token);
         resource->digest = c->digest;
     }
     change_tag_new(c, resource);
     return resource;
 }
 
-int change_find_earlier(struct ec2_change *c, enum kind kind, Vpc__Resource **out)
+int change_find_by_client_token(struct ec2_change *c, enum kind kind, Vpc__Resource **out)
 {
     const char *token = access_text_in(c->request, "client_token");
 
     *out = token ? INVENTORY_WITH(c->inventory, kind, client_token, token) : NULL;
     if (*out && !digest_equal((*out)->digest, c->digest))
-        return change_refuse(c, "IdempotentParameterMismatch",
-                             "The client token has made %s, with other parameters.", (*out)->id);
+        return change_refuse(
+            c, "IdempotentParameterMismatch",
+            "The client token was already used to create %s with different parameters.",
+            (*out)->id);
     return 0;
 }
 
-int change_refuse_needed(struct ec2_change *c, const Vpc__Resource *resource, const char *by)
+int change_refuse_dependency(struct ec2_change *c, const Vpc__Resource *resource, const char *by)
 {
     return change_refuse(c, "DependencyViolation",
                          "The %s '%s' has dependencies and cannot be deleted: %s needs it.",
@@ -102,7 +104,7 @@ int change_check_unused(struct ec2_change *c, const Vpc__Resource *resource)
     scope(text_free) char *user = NULL;
     int r = dependent_find(c->a->txn, resource->id, &user);
 
-    return user ? change_refuse_needed(c, resource, user) : err_up(r);
+    return user ? change_refuse_dependency(c, resource, user) : err_up(r);
 }
 
 size_t request_list(const ProtobufCMessage *request, const char *name, void *out)

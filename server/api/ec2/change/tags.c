@@ -1,12 +1,12 @@
-/* The tags of all resources. EC2 lets them have any characters, which ECS does not. */
+/* Tags of network resources. Unlike ECS, EC2 allows any characters in them. */
 #include "proto/limits/ecs.h"
 #include "server/api/ec2/change/change.h"
 
-enum { RESOURCES_MOST = 1000 };
+enum { RESOURCES_MAX = 1000 };
 
-/* ---- forms */
+/* ---- validation */
 
-static size_t characters(const char *text)
+static size_t utf8_char_count(const char *text)
 {
     size_t count = 0;
 
@@ -18,12 +18,12 @@ static size_t characters(const char *text)
 static void check_tag_list(struct check *check, size_t count, Ec2__Tag *const *tags)
 {
     if (count > LIMIT_TAGS)
-        check_named(check, "TagLimitExceeded", "A resource may have %u tags.", LIMIT_TAGS);
+        check_named(check, "TagLimitExceeded", "A resource can have at most %u tags.", LIMIT_TAGS);
     for (size_t i = 0; i < count && !check->problem; i++) {
-        if (!is_given(tags[i]->key) || characters(tags[i]->key) > LIMIT_TAG_KEY_CHARS ||
-            characters(tags[i]->value) > LIMIT_TAG_VALUE_CHARS)
+        if (!is_given(tags[i]->key) || utf8_char_count(tags[i]->key) > LIMIT_TAG_KEY_CHARS ||
+            utf8_char_count(tags[i]->value) > LIMIT_TAG_VALUE_CHARS)
             check_parameter(check,
-                            "A tag has a key of 1 to %u characters, and a value of up to %u.",
+                            "A tag key must have 1 to %u characters, and a tag value at most %u.",
                             LIMIT_TAG_KEY_CHARS, LIMIT_TAG_VALUE_CHARS);
         else
             check_tag_key(check, tags[i]->key);
@@ -52,7 +52,7 @@ void check_delete_tags(struct check *check, const void *request)
     size_t id_count = request_list(request, "resource_id", &ids);
 
     check_present(check, id_count > 0, "ResourceId");
-    check_count(check, "ResourceId", id_count, RESOURCES_MOST);
+    check_count(check, "ResourceId", id_count, RESOURCES_MAX);
     check_tag_list(check, tag_count, tags);
 }
 
@@ -66,7 +66,8 @@ void check_create_tags(struct check *check, const void *message)
 
 /* ---- changes */
 
-/* Whether the resource has this key. *out_at is its position, or that which it would get. */
+/* Return whether the resource has this key. *out_at receives its index, or the index at which it
+ * would be inserted. */
 static bool has_tag(const Vpc__Resource *resource, const char *key, size_t *out_at)
 {
     size_t at = 0;
@@ -78,14 +79,14 @@ static bool has_tag(const Vpc__Resource *resource, const char *key, size_t *out_
 }
 
 static void put_tags(struct inventory *inventory, Vpc__Resource *resource, size_t count,
-                     Ec2__Tag *const *asked)
+                     Ec2__Tag *const *requested)
 {
     for (size_t i = 0; i < count; i++) {
         Ec2__Tag *tag = inventory_message(inventory, &ec2__tag__descriptor);
         size_t at;
 
-        tag->key = asked[i]->key;
-        tag->value = asked[i]->value ? asked[i]->value : WORD("");
+        tag->key = requested[i]->key;
+        tag->value = requested[i]->value ? requested[i]->value : UNCONST("");
         if (has_tag(resource, tag->key, &at))
             resource->tags[at] = tag;
         else
@@ -117,13 +118,14 @@ int change_create_tags(struct ec2_change *c, const void *message)
             return APPLY_REFUSED;
         put_tags(c->inventory, resource, request->n_tag, request->tag);
         if (resource->n_tags > LIMIT_TAGS)
-            return change_refuse(c, "TagLimitExceeded", "%s may have %u tags.", resource->id,
-                                 LIMIT_TAGS);
+            return change_refuse(c, "TagLimitExceeded", "%s can have at most %u tags.",
+                                 resource->id, LIMIT_TAGS);
     }
     return 0;
 }
 
-/* A tag that is named with a value goes only if it has that. If none is named, all go. */
+/* A tag specified with a value is deleted only if it has that value. If no tags are specified, all
+ * are deleted. */
 int change_delete_tags(struct ec2_change *c, const void *message)
 {
     const Ec2__DeleteTagsRequest *request = message;

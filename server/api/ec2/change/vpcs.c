@@ -1,12 +1,12 @@
-/* VPCs and subnets, with their blocks and attributes. */
+/* VPCs and subnets, with their CIDR blocks and attributes. */
 #include "server/api/ec2/change/change.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/inventory/rules.h"
 
-/* The lengths of prefixes, as AWS allows them. */
+/* The prefix lengths that AWS allows. */
 enum { IPV4_WIDEST = 16, IPV4_NARROWEST = 28, IPV6_WIDEST = 56, IPV6_NARROWEST = 64 };
 
-static void check_sized(struct check *check, const char *error, const char *text, bool ipv6)
+static void check_block_size(struct check *check, const char *error, const char *text, bool ipv6)
 {
     unsigned widest = ipv6 ? IPV6_WIDEST : IPV4_WIDEST;
     unsigned narrowest = ipv6 ? IPV6_NARROWEST : IPV4_NARROWEST;
@@ -14,7 +14,8 @@ static void check_sized(struct check *check, const char *error, const char *text
 
     check_block(check, ipv6 ? "Ipv6CidrBlock" : "CidrBlock", text, ipv6);
     if (cidr_parse(text, &cidr) && (cidr.prefix < widest || cidr.prefix > narrowest))
-        check_named(check, error, "The CIDR '" QUOTED "' is invalid: it has to be from /%u to /%u.",
+        check_named(check, error,
+                    "The CIDR '" QUOTED "' is invalid: its prefix length must be from /%u to /%u.",
                     text, widest, narrowest);
 }
 
@@ -22,14 +23,14 @@ static int refuse_default(struct ec2_change *c, const Vpc__Resource *resource)
 {
     return change_refuse(
         c, "OperationNotPermitted",
-        "%s is a default %s, which Cais keeps: tasks that name no other are in it.", resource->id,
-        kinds[kind_of(resource->id)].noun);
+        "%s is a default %s and cannot be deleted in Cais: tasks that name no other run in it.",
+        resource->id, kinds[kind_of(resource->id)].noun);
 }
 
 /* ---- IPv6 blocks */
 
-/* A group that lets all IPv4 out, and has no other rule for that, does so with IPv6 too. */
-static void open_group(struct ec2_change *c, const Vpc__Resource *group)
+/* If a group's only egress rule allows all IPv4 traffic, add the same rule for IPv6. */
+static void allow_ipv6_in_group(struct ec2_change *c, const Vpc__Resource *group)
 {
     const Network__Rule *all = rule_for_all(c->inventory, ALL_IPV4);
     bool is_open = false;
@@ -46,8 +47,8 @@ static void open_group(struct ec2_change *c, const Vpc__Resource *group)
         group_add_rule(c->inventory, &c->ids, group, true, rule_for_all(c->inventory, ALL_IPV6));
 }
 
-/* So does an ACL that has just the entries of a default one. */
-static void open_acl(struct ec2_change *c, Vpc__Resource *acl)
+/* Likewise allow IPv6 in an ACL that has only the default entries. */
+static void allow_ipv6_in_acl(struct ec2_change *c, Vpc__Resource *acl)
 {
     const Network__Rule *all = rule_for_all(c->inventory, ALL_IPV4);
     bool is_open = acl->n_entries == 2;
@@ -59,9 +60,9 @@ static void open_acl(struct ec2_change *c, Vpc__Resource *acl)
         acl_allow_all(c->inventory, acl, ENTRY_ALL_IPV6, ALL_IPV6);
 }
 
-/* The block is a name, as all blocks are: a unique local one with the last digits of the VPC's id.
- */
-static void give_ipv6(struct ec2_change *c, Vpc__Resource *vpc)
+/* Assign an IPv6 block. Like all blocks it is only a label: a unique local prefix built from the
+ * last digits of the VPC's id. */
+static void assign_ipv6_block(struct ec2_change *c, Vpc__Resource *vpc)
 {
     const char *digits = vpc->id + strlen(vpc->id) - 6;
 
@@ -70,21 +71,21 @@ static void give_ipv6(struct ec2_change *c, Vpc__Resource *vpc)
     vpc->ipv6_association_id = id_next(c->inventory, &c->ids, "vpc-cidr-assoc-");
     inventory_each (group, c->inventory, KIND_GROUP)
         if (same(group->vpc_id, vpc->id))
-            open_group(c, group);
-    open_acl(c, inventory_find(c->inventory, vpc->acl_id));
+            allow_ipv6_in_group(c, group);
+    allow_ipv6_in_acl(c, inventory_find(c->inventory, vpc->acl_id));
 }
 
 static int refuse_second_block(struct ec2_change *c, const Vpc__Resource *holder)
 {
-    return change_refuse(c, "CidrLimitExceeded", "%s has an IPv6 block already, and may have one.",
-                         holder->id);
+    return change_refuse(c, "CidrLimitExceeded",
+                         "%s already has an IPv6 block and cannot have more than one.", holder->id);
 }
 
-static Ec2__Ipv6Association *take_ipv6(struct ec2_change *c, Vpc__Resource *holder)
+static Ec2__Ipv6Association *remove_ipv6_block(struct ec2_change *c, Vpc__Resource *holder)
 {
     Ec2__Ipv6Association *view = ipv6_view(c->inventory, holder, "disassociated");
 
-    holder->ipv6_cidr = holder->ipv6_association_id = WORD("");
+    holder->ipv6_cidr = holder->ipv6_association_id = UNCONST("");
     holder->assign_ipv6 = false;
     return view;
 }
@@ -106,7 +107,7 @@ int change_associate_vpc_cidr_block(struct ec2_change *c, const void *message)
         return APPLY_REFUSED;
     if (*vpc->ipv6_cidr)
         return refuse_second_block(c, vpc);
-    give_ipv6(c, vpc);
+    assign_ipv6_block(c, vpc);
     response->vpc_id = vpc->id;
     response->ipv6_cidr_block_association = ipv6_view(c->inventory, vpc, "associated");
     return 0;
@@ -123,10 +124,10 @@ int change_disassociate_vpc_cidr_block(struct ec2_change *c, const void *message
         return APPLY_REFUSED;
     inventory_each (subnet, c->inventory, KIND_SUBNET)
         if (same(subnet->vpc_id, vpc->id) && *subnet->ipv6_cidr)
-            return change_refuse(c, "InvalidCidrBlock.InUse", "%s has a part of the block %s.",
+            return change_refuse(c, "InvalidCidrBlock.InUse", "%s uses part of the block %s.",
                                  subnet->id, vpc->ipv6_cidr);
     response->vpc_id = vpc->id;
-    response->ipv6_cidr_block_association = take_ipv6(c, vpc);
+    response->ipv6_cidr_block_association = remove_ipv6_block(c, vpc);
     return 0;
 }
 
@@ -137,19 +138,19 @@ void check_create_vpc(struct check *check, const void *message)
     const Ec2__CreateVpcRequest *request = message;
 
     check_only(check, "InstanceTenancy", request->instance_tenancy, "default");
-    check_sized(check, "InvalidVpc.Range", request->cidr_block, false);
+    check_block_size(check, "InvalidVpc.Range", request->cidr_block, false);
 }
 
 int change_create_vpc(struct ec2_change *c, const void *message)
 {
     const Ec2__CreateVpcRequest *request = message;
     Ec2__CreateVpcResponse *response = c->response;
-    Vpc__Resource *vpc = change_make(c, KIND_VPC, WORD(""));
+    Vpc__Resource *vpc = change_create_resource(c, KIND_VPC, UNCONST(""));
 
     vpc->cidr = block_text(c->inventory, request->cidr_block);
-    vpc_furnish(c->inventory, &c->ids, vpc);
+    vpc_add_defaults(c->inventory, &c->ids, vpc);
     if (request->amazon_provided_ipv6_cidr_block)
-        give_ipv6(c, vpc);
+        assign_ipv6_block(c, vpc);
     response->vpc = view_of(c->inventory, vpc);
     return 0;
 }
@@ -176,7 +177,7 @@ int change_delete_vpc(struct ec2_change *c, const void *message)
         if (same(part->vpc_id, vpc->id))
             return kind_of(part->id) == KIND_INTERNET_GATEWAY
                        ? change_refuse_attached(c, vpc, part)
-                       : change_refuse_needed(c, vpc, part->id);
+                       : change_refuse_dependency(c, vpc, part->id);
     }
     return out_up(change_check_unused(c, group));
 }
@@ -185,8 +186,8 @@ void check_modify_vpc_attribute(struct check *check, const void *message)
 {
     const Ec2__ModifyVpcAttributeRequest *request = message;
 
-    check_unserved(check, request->enable_dns_support && !request->enable_dns_support->value,
-                   "EnableDnsSupport false");
+    check_ec2_unsupported(check, request->enable_dns_support && !request->enable_dns_support->value,
+                          "EnableDnsSupport false");
 }
 
 int change_modify_vpc_attribute(struct ec2_change *c, const void *message)
@@ -203,15 +204,16 @@ int change_modify_vpc_attribute(struct ec2_change *c, const void *message)
 
 /* ---- subnets */
 
-/* Gives a subnet a block of either family, which has to be a free part of its VPC's. */
-static int give_block(struct ec2_change *c, Vpc__Resource *subnet, const char *text)
+/* Assign a subnet a block of either family, which must be an unused part of its VPC's block. */
+static int assign_block(struct ec2_change *c, Vpc__Resource *subnet, const char *text)
 {
     const Vpc__Resource *vpc = inventory_find(c->inventory, subnet->vpc_id);
     char *cidr = block_text(c->inventory, text);
 
     if (!block_covers(vpc->cidr, cidr) && !block_covers(vpc->ipv6_cidr, cidr))
         return change_refuse(c, "InvalidSubnet.Range",
-                             "The CIDR '%s' is invalid: it is in no block of %s.", cidr, vpc->id);
+                             "The CIDR '%s' is invalid: it is not within a block of %s.", cidr,
+                             vpc->id);
     inventory_each (other, c->inventory, KIND_SUBNET)
         if (same(other->vpc_id, vpc->id) &&
             (blocks_overlap(other->cidr, cidr) || blocks_overlap(other->ipv6_cidr, cidr)))
@@ -227,17 +229,18 @@ static int give_block(struct ec2_change *c, Vpc__Resource *subnet, const char *t
     return 0;
 }
 
-/* A zone's id is its name. Who names none gets the first. */
-static int give_zone(struct ec2_change *c, Vpc__Resource *subnet,
-                     const Ec2__CreateSubnetRequest *request)
+/* A zone's id equals its name. If the request names no zone, the first one is used. */
+static int assign_zone(struct ec2_change *c, Vpc__Resource *subnet,
+                       const Ec2__CreateSubnetRequest *request)
 {
     const struct zones *zones = &c->inventory->zones;
     char *zone = is_given(request->availability_zone) ? request->availability_zone
                                                       : request->availability_zone_id;
 
     if (zones->count == 0)
-        return change_refuse(c, "InvalidParameterValue",
-                             "There is no availability zone yet: one comes with its first worker.");
+        return change_refuse(
+            c, "InvalidParameterValue",
+            "There is no availability zone yet: a zone is created when its first worker joins.");
     if (is_given(zone) && !zones_have(zones, zone))
         return change_refuse(c, "InvalidParameterValue",
                              "Value (" QUOTED ") for parameter availabilityZone is invalid: no "
@@ -251,9 +254,9 @@ void check_create_subnet(struct check *check, const void *message)
 {
     const Ec2__CreateSubnetRequest *request = message;
 
-    check_sized(check, "InvalidSubnet.Range", request->cidr_block, false);
+    check_block_size(check, "InvalidSubnet.Range", request->cidr_block, false);
     if (request->ipv6_cidr_block)
-        check_sized(check, "InvalidSubnet.Range", request->ipv6_cidr_block, true);
+        check_block_size(check, "InvalidSubnet.Range", request->ipv6_cidr_block, true);
     if (is_given(request->availability_zone) && is_given(request->availability_zone_id))
         check_named(check, "InvalidParameterCombination",
                     "Specify AvailabilityZone or AvailabilityZoneId, but not both.");
@@ -269,14 +272,14 @@ int change_create_subnet(struct ec2_change *c, const void *message)
 
     if (!vpc)
         return APPLY_REFUSED;
-    subnet = change_make(c, KIND_SUBNET, vpc->id);
+    subnet = change_create_resource(c, KIND_SUBNET, vpc->id);
     subnet->acl_id = vpc->acl_id;
     subnet->acl_association_id = id_next(c->inventory, &c->ids, "aclassoc-");
-    r = give_zone(c, subnet, request);
+    r = assign_zone(c, subnet, request);
     if (r == 0)
-        r = give_block(c, subnet, request->cidr_block);
+        r = assign_block(c, subnet, request->cidr_block);
     if (r == 0 && request->ipv6_cidr_block)
-        r = give_block(c, subnet, request->ipv6_cidr_block);
+        r = assign_block(c, subnet, request->ipv6_cidr_block);
     if (r == 0)
         response->subnet = view_of(c->inventory, subnet);
     return r;
@@ -293,7 +296,7 @@ int change_delete_subnet(struct ec2_change *c, const void *message)
         return refuse_default(c, subnet);
     gateway = INVENTORY_WITH(c->inventory, KIND_NAT_GATEWAY, subnet_id, subnet->id);
     if (gateway)
-        return change_refuse_needed(c, subnet, gateway->id);
+        return change_refuse_dependency(c, subnet, gateway->id);
     inventory_remove(c->inventory, subnet);
     return out_up(change_check_unused(c, subnet));
 }
@@ -324,7 +327,7 @@ void check_associate_subnet_cidr_block(struct check *check, const void *message)
 {
     const Ec2__AssociateSubnetCidrBlockRequest *request = message;
 
-    check_sized(check, "InvalidSubnet.Range", request->ipv6_cidr_block, true);
+    check_block_size(check, "InvalidSubnet.Range", request->ipv6_cidr_block, true);
 }
 
 int change_associate_subnet_cidr_block(struct ec2_change *c, const void *message)
@@ -337,7 +340,7 @@ int change_associate_subnet_cidr_block(struct ec2_change *c, const void *message
         return APPLY_REFUSED;
     if (*subnet->ipv6_cidr)
         return refuse_second_block(c, subnet);
-    if (give_block(c, subnet, request->ipv6_cidr_block) != 0)
+    if (assign_block(c, subnet, request->ipv6_cidr_block) != 0)
         return APPLY_REFUSED;
     response->subnet_id = subnet->id;
     response->ipv6_cidr_block_association = ipv6_view(c->inventory, subnet, "associated");
@@ -354,6 +357,6 @@ int change_disassociate_subnet_cidr_block(struct ec2_change *c, const void *mess
     if (!subnet)
         return APPLY_REFUSED;
     response->subnet_id = subnet->id;
-    response->ipv6_cidr_block_association = take_ipv6(c, subnet);
+    response->ipv6_cidr_block_association = remove_ipv6_block(c, subnet);
     return 0;
 }

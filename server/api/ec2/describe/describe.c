@@ -11,9 +11,9 @@
 #include "server/api/ec2/map/map.h"
 #include "server/api/page.h"
 
-enum { PAGE_LEAST = 5, PAGE_MOST = 1000, IDS_MOST = 1000, MEMBER_NAME_BYTES = 64 };
+enum { PAGE_MIN = 5, PAGE_MAX = 1000, IDS_MAX = 1000, MEMBER_NAME_BYTES = 64 };
 
-/* ---- members of messages, by name */
+/* ---- accessing message members by name */
 
 static const ProtobufCFieldDescriptor *field_named(const ProtobufCMessage *message,
                                                    const char *name)
@@ -21,7 +21,7 @@ static const ProtobufCFieldDescriptor *field_named(const ProtobufCMessage *messa
     return protobuf_c_message_descriptor_get_field_by_name(message->descriptor, name);
 }
 
-/* The values of a member, whether it is a list or not. None if the type has no such member. */
+/* The values of a repeated or singular member. Empty if the type has no such member. */
 struct values {
     const void *items;
     size_t count;
@@ -45,45 +45,45 @@ static const char *text_at(struct values values, size_t index)
     return ((const char *const *)values.items)[index];
 }
 
-/* Is this one of the texts that were asked for? None: all are. */
-static bool is_asked(struct values asked, const char *text)
+/* Return whether `text` is among the requested values. An empty list matches all. */
+static bool is_requested(struct values requested, const char *text)
 {
-    for (size_t i = 0; i < asked.count; i++)
-        if (same(text_at(asked, i), text))
+    for (size_t i = 0; i < requested.count; i++)
+        if (same(text_at(requested, i), text))
             return true;
-    return asked.count == 0;
+    return requested.count == 0;
 }
 
 /* ---- requests */
 
-struct asked {
+struct list_params {
     const struct listing_row *row;
     struct values ids, names, addresses;
-    const int32_t *max_results; /* NULL: all at once. */
+    const int32_t *max_results; /* NULL means no paging. */
     Ec2__Filter *const *filters;
     size_t filter_count;
 };
 
-static struct asked asked_by(const ProtobufCMessage *request)
+static struct list_params list_params_of(const ProtobufCMessage *request)
 {
     const struct listing_row *row = listings;
-    struct values filters = values_of(request, "filter"), most = values_of(request, "max_results");
+    struct values filters = values_of(request, "filter"), limit = values_of(request, "max_results");
 
     while (row->request && row->request != request->descriptor)
         row++;
     must(row->request);
-    return (struct asked){
+    return (struct list_params){
         .row = row,
         .ids = values_of(request, kinds[row->kind].id_member),
         .names = values_of(request, "group_name"),
         .addresses = values_of(request, "public_ip"),
-        .max_results = most.count > 0 ? most.items : NULL,
+        .max_results = limit.count > 0 ? limit.items : NULL,
         .filters = filters.items,
         .filter_count = filters.count,
     };
 }
 
-/* NULL: these resources have no filter of this name. */
+/* Return NULL if these resources have no filter with this name. */
 static const char *path_of(const struct listing_row *row, const char *name)
 {
     const struct filter_path *filter = row->filters;
@@ -106,14 +106,14 @@ void check_listing_filters(struct check *check, const struct listing_row *row, s
 
 void validate_listing(struct check *check, const void *message)
 {
-    struct asked asked = asked_by(message);
+    struct list_params list_params = list_params_of(message);
 
-    if (asked.max_results)
-        check_range(check, "MaxResults", true, *asked.max_results, PAGE_LEAST, PAGE_MOST);
-    check_count(check, "The list of ids", asked.ids.count, IDS_MOST);
-    check_count(check, "GroupNames", asked.names.count, IDS_MOST);
-    check_count(check, "PublicIps", asked.addresses.count, IDS_MOST);
-    check_listing_filters(check, asked.row, asked.filter_count, asked.filters);
+    if (list_params.max_results)
+        check_range(check, "MaxResults", true, *list_params.max_results, PAGE_MIN, PAGE_MAX);
+    check_count(check, "The list of ids", list_params.ids.count, IDS_MAX);
+    check_count(check, "GroupNames", list_params.names.count, IDS_MAX);
+    check_count(check, "PublicIps", list_params.addresses.count, IDS_MAX);
+    check_listing_filters(check, list_params.row, list_params.filter_count, list_params.filters);
 }
 
 void validate_describe_addresses_attribute(struct check *check, const void *message)
@@ -140,7 +140,7 @@ static bool scalar_passes(const Ec2__Filter *filter, ProtobufCType type, const v
     return filter_passes(filter, number);
 }
 
-/* Whether one of the values at the end of a path passes. */
+/* Return whether any value at the end of the path passes the filter. */
 static bool path_passes(const Ec2__Filter *filter, const ProtobufCMessage *view, const char *path)
 {
     int len = (int)strcspn(path, ".");
@@ -173,12 +173,12 @@ static bool tags_pass(const Ec2__Filter *filter, size_t count, Ec2__Tag *const *
     return false;
 }
 
-static bool all_pass(const struct asked *asked, const ProtobufCMessage *view, size_t tag_count,
-                     Ec2__Tag *const *tags)
+static bool all_pass(const struct list_params *list_params, const ProtobufCMessage *view,
+                     size_t tag_count, Ec2__Tag *const *tags)
 {
-    for (size_t i = 0; i < asked->filter_count; i++) {
-        const Ec2__Filter *filter = asked->filters[i];
-        const char *path = path_of(asked->row, filter->name);
+    for (size_t i = 0; i < list_params->filter_count; i++) {
+        const Ec2__Filter *filter = list_params->filters[i];
+        const char *path = path_of(list_params->row, filter->name);
 
         if (!(path ? path_passes(filter, view, path) : tags_pass(filter, tag_count, tags)))
             return false;
@@ -189,21 +189,22 @@ static bool all_pass(const struct asked *asked, const ProtobufCMessage *view, si
 bool listing_passes(const struct listing_row *row, size_t count, Ec2__Filter *const *filters,
                     const ProtobufCMessage *view)
 {
-    return all_pass(&(struct asked){.row = row, .filters = filters, .filter_count = count}, view, 0,
-                    NULL);
+    return all_pass(&(struct list_params){.row = row, .filters = filters, .filter_count = count},
+                    view, 0, NULL);
 }
 
 /* ---- pages */
 
-/* Items have positions, which are texts: a page begins behind the last one of the page before. */
+/* Each item has a position, which is a string. A page starts after the last position of the
+ * previous page. */
 struct page {
     struct inventory inventory;
-    struct asked asked;
-    Network__Map *members;      /* Read where subnets are listed. */
+    struct list_params list_params;
+    Network__Map *members;      /* Loaded only when listing subnets. */
     ProtobufCMessage *response; /* Its first member is the list. */
     char after[PAGE_POSITION_MAX + 1];
     const char *last;
-    bool more; /* An item has found no room. */
+    bool more; /* An item did not fit on the page. */
 };
 
 static void page_fini_scoped(struct page *page)
@@ -218,15 +219,16 @@ static void page_add(struct page *page, const char *position, const ProtobufCMes
     size_t *count = &message_member(page->response, size_t, list->quantifier_offset);
     ProtobufCMessage ***items = &message_member(page->response, ProtobufCMessage **, list->offset);
 
-    page->more = page->asked.max_results && *count == (size_t)*page->asked.max_results;
+    page->more = page->list_params.max_results && *count == (size_t)*page->list_params.max_results;
     if (page->more)
         return;
-    *items = message_room(*items, *count, sizeof(void *));
+    *items = message_array_grow(*items, *count, sizeof(void *));
     (*items)[(*count)++] = message_copy(view);
     page->last = position;
 }
 
-/* Tasks have addresses of their workers, so a subnet may hold more of them than its block would. */
+/* Tasks get their addresses from their workers, so a subnet may hold more tasks than its block has
+ * addresses. */
 static ProtobufCMessage *subnet_in_use(struct page *page, const Vpc__Resource *subnet)
 {
     Ec2__Subnet *view = view_of(&page->inventory, subnet);
@@ -255,17 +257,18 @@ static ProtobufCMessage *item_view(struct page *page, const Vpc__Resource *resou
 
 static void list_resources(struct page *page)
 {
-    const struct asked *asked = &page->asked;
+    const struct list_params *list_params = &page->list_params;
 
-    inventory_each (resource, &page->inventory, asked->row->kind) {
+    inventory_each (resource, &page->inventory, list_params->row->kind) {
         ProtobufCMessage *view;
 
         if (page->more || strcmp(resource->id, page->after) <= 0 ||
-            !is_asked(asked->ids, resource->id) || !is_asked(asked->names, resource->name) ||
-            !is_asked(asked->addresses, resource->public_ip))
+            !is_requested(list_params->ids, resource->id) ||
+            !is_requested(list_params->names, resource->name) ||
+            !is_requested(list_params->addresses, resource->public_ip))
             continue;
         view = item_view(page, resource);
-        if (all_pass(asked, view, resource->n_tags, resource->tags))
+        if (all_pass(list_params, view, resource->n_tags, resource->tags))
             page_add(page, resource->id, view);
     }
 }
@@ -277,45 +280,46 @@ static void list_tags(struct page *page, const Vpc__Resource *resource)
         Ec2__TagDescription view = EC2__TAG_DESCRIPTION__INIT;
 
         view.resource_id = resource->id;
-        view.resource_type = WORD(kinds[kind_of(resource->id)].type);
+        view.resource_type = UNCONST(kinds[kind_of(resource->id)].type);
         view.key = resource->tags[i]->key;
         view.value = resource->tags[i]->value;
         if (strcmp(position, page->after) > 0 &&
-            all_pass(&page->asked, &view.base, 1, &resource->tags[i]))
+            all_pass(&page->list_params, &view.base, 1, &resource->tags[i]))
             page_add(page, position, &view.base);
     }
 }
 
-static void check_asked(struct check *check, const struct page *page)
+static void check_requested_exist(struct check *check, const struct page *page)
 {
-    const struct asked *asked = &page->asked;
+    const struct list_params *list_params = &page->list_params;
 
-    for (size_t i = 0; i < asked->ids.count; i++) {
-        const char *id = text_at(asked->ids, i);
+    for (size_t i = 0; i < list_params->ids.count; i++) {
+        const char *id = text_at(list_params->ids, i);
 
-        if (kind_of(id) != asked->row->kind || !inventory_find(&page->inventory, id))
-            check_not_found(check, asked->row->kind, id);
+        if (kind_of(id) != list_params->row->kind || !inventory_find(&page->inventory, id))
+            check_not_found(check, list_params->row->kind, id);
     }
-    for (size_t i = 0; i < asked->addresses.count; i++)
+    for (size_t i = 0; i < list_params->addresses.count; i++)
         if (!INVENTORY_WITH(&page->inventory, KIND_ADDRESS, public_ip,
-                            text_at(asked->addresses, i)))
+                            text_at(list_params->addresses, i)))
             check_named(check, "InvalidAddress.NotFound", "Address '" QUOTED "' not found.",
-                        text_at(asked->addresses, i));
+                        text_at(list_params->addresses, i));
 }
 
-/* Whether default subnets may be in the answer, by themselves or as associations. */
+/* Return whether the response may include default subnets, directly or as associations. */
 static bool needs_zones(enum kind kind)
 {
     return kind == KIND_SUBNET || kind == KIND_ACL;
 }
 
-/* Whether a rule may be in the answer, as far as that is known without unpacking it. */
-static bool may_pass(const struct asked *asked, const struct resource_record *rule)
+/* Return whether a rule may be in the response, as far as that is known without unpacking it. */
+static bool may_pass(const struct list_params *list_params, const struct resource_record *rule)
 {
-    if (asked->ids.count > 0) /* One that is named has to be found, whatever the filters say. */
-        return is_asked(asked->ids, rule->id);
-    for (size_t i = 0; i < asked->filter_count; i++) {
-        const Ec2__Filter *filter = asked->filters[i];
+    if (list_params->ids.count >
+        0) /* A rule requested by id must be found, regardless of the filters. */
+        return is_requested(list_params->ids, rule->id);
+    for (size_t i = 0; i < list_params->filter_count; i++) {
+        const Ec2__Filter *filter = list_params->filters[i];
 
         if ((same(filter->name, "group-id") && !filter_passes(filter, rule->group_id)) ||
             (same(filter->name, "resource-id") && !filter_passes(filter, rule->id)))
@@ -328,8 +332,9 @@ int render_listing(struct render *render)
 {
     const ProtobufCMessage *request = render->request;
     const char *name = request->descriptor->name, *token = access_text_in(request, "next_token");
-    scope(page_fini) struct page page = {.asked = asked_by(request), .response = render->response};
-    enum kind kind = page.asked.row->kind;
+    scope(page_fini) struct page page = {.list_params = list_params_of(request),
+                                         .response = render->response};
+    enum kind kind = page.list_params.row->kind;
     struct check check = {0};
     size_t len;
     int r = inventory_read(&page.inventory, render->txn, render->settings);
@@ -341,11 +346,11 @@ int render_listing(struct render *render)
     if (r < 0)
         return err_up(r);
     packed_rules_each (rule, &page.inventory)
-        if ((kind == KIND_RULE || kind == KIND_NONE) && may_pass(&page.asked, rule))
+        if ((kind == KIND_RULE || kind == KIND_NONE) && may_pass(&page.list_params, rule))
             inventory_unpack(&page.inventory, rule);
     if (token && page_position(name, token, (uint8_t *)page.after, &len) != 0)
         check_parameter(&check, "The token is invalid.");
-    check_asked(&check, &page);
+    check_requested_exist(&check, &page);
     check_dry_run(&check, request);
     render->problem = check.problem;
     if (render->problem)

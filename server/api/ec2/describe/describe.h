@@ -1,6 +1,6 @@
 /*
- * The operations that list resources. Their requests have the same members, and their answers a
- * list and a token, so one validator and one renderer serve them all.
+ * The Describe operations that list resources. Their requests have the same members and their
+ * responses are a list and a token, so one validator and one renderer serve them all.
  */
 #pragma once
 
@@ -8,21 +8,22 @@
 #include "server/api/ec2/inventory/kinds.h"
 
 struct filter_path {
-    const char *name; /* "attachment.vpc-id" */
-    const char *path; /* Through the members of a view: "attachment_set.vpc_id". */
+    const char *name; /* For example "attachment.vpc-id". */
+    const char *path; /* A path through the members of a view, such as "attachment_set.vpc_id". */
 };
 
 struct listing_row {
     const ProtobufCMessageDescriptor *request;
-    enum kind kind;                    /* KIND_NONE: the tags of all. */
-    const struct filter_path *filters; /* Beside those of tags. The last has no name. */
+    enum kind kind; /* KIND_NONE lists the tags of all resources. */
+    /* In addition to tag filters. Ends with an entry without a name. */
+    const struct filter_path *filters;
 };
 
-/* The last has no request (listings.c). */
+/* Ends with a row without a request (listings.c). */
 extern const struct listing_row listings[];
 
-/* For what is listed apart and has no tags: refuse filters that the row does not have, and tell
- * whether a view passes all of them. */
+/* For untagged items that are listed separately: refuse filters that the row does not have, and
+ * check whether a view passes all filters. */
 void check_listing_filters(struct check *check, const struct listing_row *row, size_t count,
                            Ec2__Filter *const *filters);
 bool listing_passes(const struct listing_row *row, size_t count, Ec2__Filter *const *filters,

@@ -1,7 +1,7 @@
-/* The names by which resources are filtered, and the members of their views that these mean. */
+/* The filter names of each kind of resource, and the view members that they match. */
 #include "server/api/ec2/describe/describe.h"
 
-static const struct filter_path of_vpc[] = {
+static const struct filter_path vpc_filters[] = {
     {"vpc-id", "vpc_id"},
     {"state", "state"},
     {"owner-id", "owner_id"},
@@ -23,7 +23,7 @@ static const struct filter_path of_vpc[] = {
     {NULL, NULL},
 };
 
-static const struct filter_path of_subnet[] = {
+static const struct filter_path subnet_filters[] = {
     {"subnet-id", "subnet_id"},
     {"subnet-arn", "subnet_arn"},
     {"vpc-id", "vpc_id"},
@@ -48,7 +48,7 @@ static const struct filter_path of_subnet[] = {
     {NULL, NULL},
 };
 
-static const struct filter_path of_internet_gateway[] = {
+static const struct filter_path internet_gateway_filters[] = {
     {"internet-gateway-id", "internet_gateway_id"},
     {"owner-id", "owner_id"},
     {"attachment.vpc-id", "attachment_set.vpc_id"},
@@ -56,13 +56,13 @@ static const struct filter_path of_internet_gateway[] = {
     {NULL, NULL},
 };
 
-static const struct filter_path of_egress_gateway[] = {
+static const struct filter_path egress_gateway_filters[] = {
     {"attachment.vpc-id", "attachment_set.vpc_id"},
     {"attachment.state", "attachment_set.state"},
     {NULL, NULL},
 };
 
-static const struct filter_path of_address[] = {
+static const struct filter_path address_filters[] = {
     {"allocation-id", "allocation_id"},
     {"association-id", "association_id"},
     {"public-ip", "public_ip"},
@@ -71,7 +71,7 @@ static const struct filter_path of_address[] = {
     {NULL, NULL},
 };
 
-static const struct filter_path of_nat_gateway[] = {
+static const struct filter_path nat_gateway_filters[] = {
     {"nat-gateway-id", "nat_gateway_id"},
     {"vpc-id", "vpc_id"},
     {"subnet-id", "subnet_id"},
@@ -79,7 +79,7 @@ static const struct filter_path of_nat_gateway[] = {
     {NULL, NULL},
 };
 
-static const struct filter_path of_route_table[] = {
+static const struct filter_path route_table_filters[] = {
     {"route-table-id", "route_table_id"},
     {"vpc-id", "vpc_id"},
     {"owner-id", "owner_id"},
@@ -97,7 +97,7 @@ static const struct filter_path of_route_table[] = {
     {NULL, NULL},
 };
 
-static const struct filter_path of_group[] = {
+static const struct filter_path group_filters[] = {
     {"group-id", "group_id"},
     {"group-name", "group_name"},
     {"vpc-id", "vpc_id"},
@@ -118,13 +118,13 @@ static const struct filter_path of_group[] = {
     {NULL, NULL},
 };
 
-static const struct filter_path of_rule[] = {
+static const struct filter_path rule_filters[] = {
     {"security-group-rule-id", "security_group_rule_id"},
     {"group-id", "group_id"},
     {NULL, NULL},
 };
 
-static const struct filter_path of_acl[] = {
+static const struct filter_path acl_filters[] = {
     {"network-acl-id", "network_acl_id"},
     {"vpc-id", "vpc_id"},
     {"owner-id", "owner_id"},
@@ -145,7 +145,7 @@ static const struct filter_path of_acl[] = {
     {NULL, NULL},
 };
 
-static const struct filter_path of_tag[] = {
+static const struct filter_path tag_filters[] = {
     {"resource-id", "resource_id"},
     {"resource-type", "resource_type"},
     {"key", "key"},
@@ -154,19 +154,19 @@ static const struct filter_path of_tag[] = {
 };
 
 const struct listing_row listings[] = {
-    {&ec2__describe_vpcs_request__descriptor, KIND_VPC, of_vpc},
-    {&ec2__describe_subnets_request__descriptor, KIND_SUBNET, of_subnet},
+    {&ec2__describe_vpcs_request__descriptor, KIND_VPC, vpc_filters},
+    {&ec2__describe_subnets_request__descriptor, KIND_SUBNET, subnet_filters},
     {&ec2__describe_internet_gateways_request__descriptor, KIND_INTERNET_GATEWAY,
-     of_internet_gateway},
+     internet_gateway_filters},
     {&ec2__describe_egress_only_internet_gateways_request__descriptor, KIND_EGRESS_GATEWAY,
-     of_egress_gateway},
-    {&ec2__describe_addresses_request__descriptor, KIND_ADDRESS, of_address},
-    {&ec2__describe_addresses_attribute_request__descriptor, KIND_ADDRESS, of_address},
-    {&ec2__describe_nat_gateways_request__descriptor, KIND_NAT_GATEWAY, of_nat_gateway},
-    {&ec2__describe_route_tables_request__descriptor, KIND_ROUTE_TABLE, of_route_table},
-    {&ec2__describe_security_groups_request__descriptor, KIND_GROUP, of_group},
-    {&ec2__describe_security_group_rules_request__descriptor, KIND_RULE, of_rule},
-    {&ec2__describe_network_acls_request__descriptor, KIND_ACL, of_acl},
-    {&ec2__describe_tags_request__descriptor, KIND_NONE, of_tag},
+     egress_gateway_filters},
+    {&ec2__describe_addresses_request__descriptor, KIND_ADDRESS, address_filters},
+    {&ec2__describe_addresses_attribute_request__descriptor, KIND_ADDRESS, address_filters},
+    {&ec2__describe_nat_gateways_request__descriptor, KIND_NAT_GATEWAY, nat_gateway_filters},
+    {&ec2__describe_route_tables_request__descriptor, KIND_ROUTE_TABLE, route_table_filters},
+    {&ec2__describe_security_groups_request__descriptor, KIND_GROUP, group_filters},
+    {&ec2__describe_security_group_rules_request__descriptor, KIND_RULE, rule_filters},
+    {&ec2__describe_network_acls_request__descriptor, KIND_ACL, acl_filters},
+    {&ec2__describe_tags_request__descriptor, KIND_NONE, tag_filters},
     {NULL, KIND_NONE, NULL},
 };

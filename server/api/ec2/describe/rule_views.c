@@ -1,12 +1,12 @@
-/* The views of security groups, their rules, and network ACLs. */
+/* Views of security groups, their rules, and network ACLs. */
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/render.h"
 
-/* The numbers of the entries that deny what no other has decided. */
-enum { ENTRY_REST_IPV4 = 32767, ENTRY_REST_IPV6 = 32768 };
+/* Rule numbers of the catch-all entries that deny whatever no other entry matches. */
+enum { ENTRY_CATCH_ALL_IPV4 = 32767, ENTRY_CATCH_ALL_IPV6 = 32768 };
 
 static char *description_of(const Vpc__Resource *rule)
 {
@@ -38,8 +38,8 @@ static Ec2__IpPermission *permission_for(struct inventory *inventory, const Netw
     return view;
 }
 
-static void show_other_side(struct inventory *inventory, const Vpc__Resource *rule,
-                            Ec2__IpPermission *view)
+static void show_peer(struct inventory *inventory, const Vpc__Resource *rule,
+                      Ec2__IpPermission *view)
 {
     if (*rule->rule->group_id) {
         Ec2__GroupPair *pair = VIEW(inventory, group_pair);
@@ -77,12 +77,12 @@ void *group_view(struct inventory *inventory, const Vpc__Resource *group)
     inventory_each (rule, inventory, KIND_RULE) {
         if (!same(rule->group_id, group->id))
             continue;
-        show_other_side(inventory, rule,
-                        rule->egress
-                            ? permission_for(inventory, rule->rule, &view->n_ip_permissions_egress,
-                                             &view->ip_permissions_egress)
-                            : permission_for(inventory, rule->rule, &view->n_ip_permissions,
-                                             &view->ip_permissions));
+        show_peer(inventory, rule,
+                  rule->egress
+                      ? permission_for(inventory, rule->rule, &view->n_ip_permissions_egress,
+                                       &view->ip_permissions_egress)
+                      : permission_for(inventory, rule->rule, &view->n_ip_permissions,
+                                       &view->ip_permissions));
     }
     SHOW_TAGS(view, group);
     return view;
@@ -123,7 +123,7 @@ static Ec2__NetworkAclEntry *entry_view(struct inventory *inventory, uint32_t nu
     SET(view, rule_number, (int32_t)number);
     SET(view, egress, egress);
     view->protocol = inventory_text(inventory, "%d", rule->protocol);
-    view->rule_action = WORD(rule->deny ? "deny" : "allow");
+    view->rule_action = UNCONST(rule->deny ? "deny" : "allow");
     *(block_is_ipv6(rule->cidr) ? &view->ipv6_cidr_block : &view->cidr_block) = rule->cidr;
     if (protocol_has_ports(rule->protocol)) {
         view->port_range = VIEW(inventory, port_range);
@@ -137,8 +137,8 @@ static Ec2__NetworkAclEntry *entry_view(struct inventory *inventory, uint32_t nu
     return view;
 }
 
-static Ec2__NetworkAclEntry *rest_view(struct inventory *inventory, uint32_t number, bool egress,
-                                       const char *all)
+static Ec2__NetworkAclEntry *catch_all_view(struct inventory *inventory, uint32_t number,
+                                            bool egress, const char *all)
 {
     Network__Rule *rule = rule_for_all(inventory, all);
 
@@ -156,9 +156,11 @@ static void show_entries(struct inventory *inventory, const Vpc__Resource *acl, 
             APPEND(inventory, view, entry_set,
                    entry_view(inventory, entry->number, egress, entry->rule));
     }
-    APPEND(inventory, view, entry_set, rest_view(inventory, ENTRY_REST_IPV4, egress, ALL_IPV4));
+    APPEND(inventory, view, entry_set,
+           catch_all_view(inventory, ENTRY_CATCH_ALL_IPV4, egress, ALL_IPV4));
     if (*inventory_find(inventory, acl->vpc_id)->ipv6_cidr)
-        APPEND(inventory, view, entry_set, rest_view(inventory, ENTRY_REST_IPV6, egress, ALL_IPV6));
+        APPEND(inventory, view, entry_set,
+               catch_all_view(inventory, ENTRY_CATCH_ALL_IPV6, egress, ALL_IPV6));
 }
 
 void *acl_view(struct inventory *inventory, const Vpc__Resource *acl)

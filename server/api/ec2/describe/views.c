@@ -6,13 +6,13 @@
 #include "server/api/ec2/map/layout.h"
 #include "server/api/render.h"
 
-enum { RESERVED_ADDRESSES = 5 }; /* Of each subnet, in AWS. */
+enum { RESERVED_ADDRESSES = 5 }; /* Addresses that AWS reserves in each subnet. */
 
 Ec2__State *state_view(struct inventory *inventory, const char *state)
 {
     Ec2__State *view = VIEW(inventory, state);
 
-    view->state = WORD(state);
+    view->state = UNCONST(state);
     return view;
 }
 
@@ -27,7 +27,7 @@ Ec2__Ipv6Association *ipv6_view(struct inventory *inventory, const Vpc__Resource
     view->ipv6_cidr_block = resource->ipv6_cidr;
     view->ipv6_cidr_block_state = state_view(inventory, state);
     if (kind_of(resource->id) == KIND_VPC) {
-        view->ipv6_pool = WORD("Amazon");
+        view->ipv6_pool = UNCONST("Amazon");
         view->network_border_group = inventory->settings->region;
     }
     return view;
@@ -40,9 +40,9 @@ static void *vpc_view(struct inventory *inventory, const Vpc__Resource *vpc)
 
     view->vpc_id = vpc->id;
     view->owner_id = inventory->settings->account;
-    view->state = WORD("available");
+    view->state = UNCONST("available");
     view->cidr_block = vpc->cidr;
-    view->dhcp_options_id = view->instance_tenancy = WORD("default");
+    view->dhcp_options_id = view->instance_tenancy = UNCONST("default");
     SET(view, is_default, resource_is_default(vpc));
     block->association_id = inventory_text(inventory, "vpc-cidr-assoc%s", strchr(vpc->id, '-'));
     block->cidr_block = vpc->cidr;
@@ -55,7 +55,7 @@ static void *vpc_view(struct inventory *inventory, const Vpc__Resource *vpc)
     return view;
 }
 
-/* Tasks have their workers' addresses, so those of a subnet are never used up. */
+/* Tasks get their addresses from their workers, so a subnet's own addresses are never used up. */
 static int32_t free_addresses(const Vpc__Resource *subnet)
 {
     struct cidr cidr;
@@ -74,7 +74,7 @@ static void *subnet_view(struct inventory *inventory, const Vpc__Resource *subne
     view->subnet_arn = inventory_arn(inventory, subnet->id);
     view->vpc_id = subnet->vpc_id;
     view->owner_id = inventory->settings->account;
-    view->state = WORD("available");
+    view->state = UNCONST("available");
     view->cidr_block = subnet->cidr;
     view->availability_zone = view->availability_zone_id = subnet->zone;
     SET(view, available_ip_address_count, free_addresses(subnet));
@@ -82,7 +82,7 @@ static void *subnet_view(struct inventory *inventory, const Vpc__Resource *subne
     SET(view, map_public_ip_on_launch, subnet->map_public_ip);
     SET(view, assign_ipv6_address_on_creation, subnet->assign_ipv6);
     view->private_dns_name_options_on_launch = names;
-    names->hostname_type = WORD("ip-name");
+    names->hostname_type = UNCONST("ip-name");
     SET(names, enable_resource_name_dns_a_record, false);
     SET(names, enable_resource_name_dns_aaaa_record, false);
     if (*subnet->ipv6_cidr)
@@ -100,7 +100,7 @@ static Ec2__GatewayAttachment *attachment_view(struct inventory *inventory,
     Ec2__GatewayAttachment *view = VIEW(inventory, gateway_attachment);
 
     view->vpc_id = gateway->vpc_id;
-    view->state = WORD(state);
+    view->state = UNCONST(state);
     return view;
 }
 
@@ -134,8 +134,8 @@ static void *address_view(struct inventory *inventory, const Vpc__Resource *addr
 
     view->allocation_id = address->id;
     view->public_ip = address->public_ip;
-    view->domain = WORD("vpc");
-    view->public_ipv4_pool = WORD("amazon");
+    view->domain = UNCONST("vpc");
+    view->public_ipv4_pool = UNCONST("amazon");
     view->network_border_group = inventory->settings->region;
     view->association_id = gateway ? gateway->address_association_id : NULL;
     SHOW_TAGS(view, address);
@@ -150,14 +150,14 @@ static void *nat_gateway_view(struct inventory *inventory, const Vpc__Resource *
     view->nat_gateway_id = gateway->id;
     view->vpc_id = gateway->vpc_id;
     view->subnet_id = gateway->subnet_id;
-    view->state = WORD("available");
-    view->connectivity_type = WORD("public");
-    view->availability_mode = WORD("zonal");
+    view->state = UNCONST("available");
+    view->connectivity_type = UNCONST("public");
+    view->availability_mode = UNCONST("zonal");
     SET_TIME(view, create_time, gateway->created_ms);
     address->allocation_id = gateway->allocation_id;
     address->public_ip = inventory_find(inventory, gateway->allocation_id)->public_ip;
     address->association_id = gateway->address_association_id;
-    address->status = WORD("succeeded");
+    address->status = UNCONST("succeeded");
     SET(address, is_primary, true);
     APPEND(inventory, view, nat_gateway_address_set, address);
     SHOW_TAGS(view, gateway);
@@ -172,9 +172,9 @@ static Ec2__Route *local_route_view(struct inventory *inventory, char *cidr)
 
     *(block_is_ipv6(cidr) ? &view->destination_ipv6_cidr_block : &view->destination_cidr_block) =
         cidr;
-    view->gateway_id = WORD("local");
-    view->state = WORD("active");
-    view->origin = WORD("CreateRouteTable");
+    view->gateway_id = UNCONST("local");
+    view->state = UNCONST("active");
+    view->origin = UNCONST("CreateRouteTable");
     return view;
 }
 
@@ -187,13 +187,13 @@ static Ec2__Route *route_view(struct inventory *inventory, const Vpc__Resource *
     view->gateway_id = kind == KIND_INTERNET_GATEWAY ? route->target_id : NULL;
     view->nat_gateway_id = kind == KIND_NAT_GATEWAY ? route->target_id : NULL;
     view->egress_only_internet_gateway_id = kind == KIND_EGRESS_GATEWAY ? route->target_id : NULL;
-    view->origin = WORD("CreateRoute");
+    view->origin = UNCONST("CreateRoute");
     if (!route_is_active(inventory, table->vpc_id, route))
-        view->state = WORD("blackhole");
+        view->state = UNCONST("blackhole");
     return view;
 }
 
-/* holder: a subnet, or the VPC whose main table it is. */
+/* `holder` is a subnet or, for a main table, the VPC. */
 static Ec2__RouteTableAssociation *association_view(struct inventory *inventory,
                                                     const Vpc__Resource *holder)
 {

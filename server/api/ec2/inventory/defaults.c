@@ -23,7 +23,7 @@ char *id_next(struct inventory *inventory, struct id_source *ids, const char *pr
 
 bool resource_is_default(const Vpc__Resource *resource)
 {
-    return !vpc_id_is_made(resource->id);
+    return !vpc_id_is_user_created(resource->id);
 }
 
 Network__Rule *rule_for_all(struct inventory *inventory, const char *cidr)
@@ -31,7 +31,7 @@ Network__Rule *rule_for_all(struct inventory *inventory, const char *cidr)
     Network__Rule *rule = inventory_message(inventory, &network__rule__descriptor);
 
     rule->protocol = rule->from_port = rule->to_port = -1;
-    rule->cidr = WORD(cidr);
+    rule->cidr = UNCONST(cidr);
     return rule;
 }
 
@@ -74,8 +74,8 @@ static char *add_default_group(struct inventory *inventory, struct id_source *id
     bool is_open = resource_is_default(vpc) && !inventory->settings->guarded_default;
     Network__Rule *ingress = rule_for_all(inventory, is_open ? ALL_IPV4 : "");
 
-    group->name = WORD("default");
-    group->description = WORD("default VPC security group");
+    group->name = UNCONST("default");
+    group->description = UNCONST("default VPC security group");
     if (!is_open)
         ingress->group_id = group->id;
     group_add_rule(inventory, ids, group, false, ingress);
@@ -83,8 +83,8 @@ static char *add_default_group(struct inventory *inventory, struct id_source *id
     return group->id;
 }
 
-/* The group comes first, so that the default VPC's is DEFAULT_GROUP_ID. */
-void vpc_furnish(struct inventory *inventory, struct id_source *ids, Vpc__Resource *vpc)
+/* The group is created first, so that the default VPC's group gets DEFAULT_GROUP_ID. */
+void vpc_add_defaults(struct inventory *inventory, struct id_source *ids, Vpc__Resource *vpc)
 {
     Vpc__Resource *acl;
 
@@ -100,12 +100,12 @@ void vpc_furnish(struct inventory *inventory, struct id_source *ids, Vpc__Resour
 static void add_default_vpc(struct inventory *inventory)
 {
     struct id_source ids = {.digits = VPC_PREFIX};
-    Vpc__Resource *vpc = inventory_add(inventory, WORD(VPC_ID), WORD(VPC_ID)), *table;
+    Vpc__Resource *vpc = inventory_add(inventory, UNCONST(VPC_ID), UNCONST(VPC_ID)), *table;
     Vpc__Route *route = inventory_message(inventory, &vpc__route__descriptor);
 
-    vpc->cidr = WORD(VPC_ADDRESSES);
-    vpc_furnish(inventory, &ids, vpc);
-    route->cidr = WORD(ALL_IPV4);
+    vpc->cidr = UNCONST(VPC_ADDRESSES);
+    vpc_add_defaults(inventory, &ids, vpc);
+    route->cidr = UNCONST(ALL_IPV4);
     route->target_id = add(inventory, &ids, KIND_INTERNET_GATEWAY, vpc->id)->id;
     table = inventory_find(inventory, vpc->table_id);
     APPEND(inventory, table, routes, route);
@@ -129,9 +129,9 @@ int inventory_read(struct inventory *inventory, struct txn *txn, const State__Se
     return err_up(r);
 }
 
-/* ---- the zones' subnets */
+/* ---- default subnets */
 
-/* The default subnet of a zone, as it is at first. */
+/* Return a zone's default subnet in its initial state. */
 static Vpc__Resource default_subnet(struct inventory *inventory, const char *zone)
 {
     scope(text_free) char *id = subnet_id_of_zone(zone);
@@ -139,9 +139,9 @@ static Vpc__Resource default_subnet(struct inventory *inventory, const char *zon
     Vpc__Resource subnet = VPC__RESOURCE__INIT;
 
     subnet.id = inventory_text(inventory, "%s", id);
-    subnet.vpc_id = WORD(VPC_ID);
+    subnet.vpc_id = UNCONST(VPC_ID);
     subnet.cidr = inventory_text(inventory, "%s", cidr);
-    subnet.zone = WORD(zone);
+    subnet.zone = UNCONST(zone);
     subnet.acl_id = inventory_find(inventory, VPC_ID)->acl_id;
     subnet.acl_association_id = inventory_text(inventory, "aclassoc%s", strchr(id, '-'));
     return subnet;
@@ -154,13 +154,13 @@ int inventory_add_zones(struct inventory *inventory, struct txn *txn)
     if (r < 0)
         return err_up(r);
     inventory_each (subnet, inventory, KIND_SUBNET) {
-        Vpc__Resource at_first;
+        Vpc__Resource initial;
 
         if (!resource_is_default(subnet) || zones_have(&inventory->zones, subnet->zone) ||
             INVENTORY_WITH(inventory, KIND_NAT_GATEWAY, subnet_id, subnet->id))
             continue;
-        at_first = default_subnet(inventory, subnet->zone);
-        if (message_equals(&subnet->base, &at_first.base))
+        initial = default_subnet(inventory, subnet->zone);
+        if (message_equals(&subnet->base, &initial.base))
             inventory_remove(inventory, subnet);
     }
     for (size_t i = 0; i < inventory->zones.count; i++) {

@@ -17,7 +17,7 @@ void inventory_fini(struct inventory *inventory)
 
 /* ---- resources */
 
-/* The number of resources whose ids are not above this one. */
+/* Return the number of resources whose id is less than or equal to `id`. */
 static size_t count_up_to(const struct inventory *inventory, const char *id)
 {
     size_t low = 0, high = inventory->count;
@@ -76,7 +76,7 @@ size_t inventory_count(const struct inventory *inventory, enum kind kind)
 void inventory_put(struct inventory *inventory, Vpc__Resource *resource)
 {
     size_t at = count_up_to(inventory, resource->id);
-    Vpc__Resource **items = message_room(inventory->items, inventory->count, sizeof(void *));
+    Vpc__Resource **items = message_array_grow(inventory->items, inventory->count, sizeof(void *));
 
     memmove(items + at + 1, items + at, (inventory->count++ - at) * sizeof(void *));
     items[at] = resource;
@@ -96,16 +96,16 @@ Vpc__Resource *inventory_add(struct inventory *inventory, char *id, char *vpc_id
 
 void inventory_remove(struct inventory *inventory, const Vpc__Resource *resource)
 {
-    size_t behind = count_up_to(inventory, resource->id);
+    size_t after = count_up_to(inventory, resource->id);
 
-    must(behind > 0 && inventory->items[behind - 1] == resource);
-    memmove(inventory->items + behind - 1, inventory->items + behind,
-            (inventory->count-- - behind) * sizeof(void *));
+    must(after > 0 && inventory->items[after - 1] == resource);
+    memmove(inventory->items + after - 1, inventory->items + after,
+            (inventory->count-- - after) * sizeof(void *));
 }
 
 /* ---- memory */
 
-static void *take(struct inventory *inventory, size_t size)
+static void *allocate(struct inventory *inventory, size_t size)
 {
     ProtobufCAllocator memory = arena_allocator(&inventory->arena);
 
@@ -114,7 +114,7 @@ static void *take(struct inventory *inventory, size_t size)
 
 void *inventory_message(struct inventory *inventory, const ProtobufCMessageDescriptor *type)
 {
-    void *message = take(inventory, type->sizeof_message);
+    void *message = allocate(inventory, type->sizeof_message);
 
     protobuf_c_message_init(type, message);
     return message;
@@ -128,7 +128,7 @@ char *inventory_text(struct inventory *inventory, const char *format, ...)
 
     va_start(args, format);
     size = format_into(none, sizeof none, format, args) + 1;
-    text = take(inventory, size);
+    text = allocate(inventory, size);
     format_into(text, size, format, args);
     va_end(args);
     return text;
@@ -140,11 +140,11 @@ char *inventory_arn(struct inventory *inventory, const char *id)
                           inventory->settings->account, kinds[kind_of(id)].type, id);
 }
 
-/* The lists are short, and those of records have no room to spare: each is copied. */
+/* Always copies the list: lists are short, and unpacked ones have no spare capacity. */
 void *inventory_insert(struct inventory *inventory, const void *items, size_t *count, size_t at,
                        void *item)
 {
-    void **longer = take(inventory, (*count + 1) * sizeof(void *));
+    void **longer = allocate(inventory, (*count + 1) * sizeof(void *));
 
     if (*count > 0)
         memcpy(longer, items, *count * sizeof(void *));

@@ -66,7 +66,7 @@ void check_not_found(struct check *check, enum kind kind, const char *id)
 void check_dry_run(struct check *check, const ProtobufCMessage *request)
 {
     if (protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "dry_run") &&
-        message_says(request, "dry_run"))
+        message_has_value(request, "dry_run"))
         check_named(check, "DryRunOperation",
                     "Request would have succeeded, but DryRun flag is set.");
 }

@@ -1,5 +1,6 @@
 /*
- * The kinds of resources: their ids, their names in tags and ARNs, their errors and their quotas.
+ * The kinds of network resources: their id prefixes, type names in tags and ARNs, error names and
+ * quotas.
  */
 #pragma once
 
@@ -23,26 +24,27 @@ enum kind {
 };
 
 struct kind_row {
-    const char *prefix;    /* Of its ids: "sg-". */
-    const char *type;      /* "security-group" */
-    const char *noun;      /* "security group" */
-    const char *id_member; /* Of requests: "group_id". */
-    const char *not_found; /* The names of errors. */
+    const char *prefix;    /* Id prefix, such as "sg-". */
+    const char *type;      /* Type name, such as "security-group". */
+    const char *noun;      /* Name in messages, such as "security group". */
+    const char *id_member; /* Request member that holds the id, such as "group_id". */
+    const char *not_found; /* Error names. */
     const char *too_many;
     unsigned quota;
 };
 
 extern const struct kind_row kinds[KIND_COUNT];
 
-/* KIND_NONE: no id of a resource begins so. */
+/* Return KIND_NONE if `id` has no known prefix. */
 enum kind kind_of(const char *id);
 
-/* Refuses with the name that EC2 has for the error: "DependencyViolation". */
+/* Refuse with an EC2 error name, such as "DependencyViolation". */
 void check_named(struct check *check, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Refuses an id that names nothing of this kind. */
+/* Refuse an id that names no resource of this kind. */
 void check_not_found(struct check *check, enum kind kind, const char *id);
 
-/* Refuses a request that asks for a dry run, as EC2 answers one that would have succeeded. */
+/* If DryRun is set, refuse with the error that EC2 returns for a request that would have
+ * succeeded. */
 void check_dry_run(struct check *check, const ProtobufCMessage *request);

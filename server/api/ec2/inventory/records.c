@@ -29,7 +29,7 @@ int inventory_check(const struct inventory *inventory)
 
 /* ---- reading */
 
-/* With a NUL at the end. */
+/* Copy bytes into the arena, adding a terminating NUL. */
 static const char *copy(struct inventory *inventory, struct bytes bytes)
 {
     ProtobufCAllocator memory = arena_allocator(&inventory->arena);
@@ -44,10 +44,10 @@ static const char *copy(struct inventory *inventory, struct bytes bytes)
 static struct resource_record record_of(struct inventory *inventory, struct bytes value)
 {
     struct resource_record record = {{copy(inventory, value), value.len}, .id = "", .group_id = ""};
-    struct bytes left = record.bytes;
+    struct bytes remaining = record.bytes;
     struct outline_member member;
 
-    while (outline_next(&left, &member)) {
+    while (outline_next(&remaining, &member)) {
         if (member.number == FIELD_ID)
             record.id = copy(inventory, member.content);
         else if (member.number == FIELD_GROUP_ID)
@@ -57,7 +57,7 @@ static struct resource_record record_of(struct inventory *inventory, struct byte
         else if (member.number == FIELD_EGRESS)
             record.egress = member.value != 0;
     }
-    inventory->is_damaged |= left.len > 0;
+    inventory->is_damaged |= remaining.len > 0;
     record.is_packed = record.terms.base != NULL; /* Only rules have terms. */
     return record;
 }
@@ -68,7 +68,8 @@ static int add_record(void *context, struct txn *txn, struct bytes key, struct b
     struct resource_record record = record_of(inventory, value);
 
     (void)txn, (void)key;
-    inventory->records = message_room(inventory->records, inventory->record_count, sizeof record);
+    inventory->records =
+        message_array_grow(inventory->records, inventory->record_count, sizeof record);
     inventory->records[inventory->record_count++] = record;
     if (!record.is_packed)
         add_item(inventory, record.bytes);

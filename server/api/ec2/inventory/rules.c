@@ -35,7 +35,7 @@ char *protocol_name(struct inventory *inventory, int32_t protocol)
 {
     for (size_t i = 0; i < sizeof protocols / sizeof *protocols; i++)
         if (protocols[i].number == protocol)
-            return WORD(protocols[i].name);
+            return UNCONST(protocols[i].name);
     return inventory_text(inventory, "%d", protocol);
 }
 
@@ -83,8 +83,8 @@ static bool passes_all(const Network__Rule *rule, const char *all)
     return !rule->deny && rule->protocol == PROTOCOL_ALL && same(rule->cidr, all);
 }
 
-/* The first entry for the family decides. */
-static bool acl_way_is_open(const Vpc__Resource *acl, bool egress, const char *all)
+/* The first entry for the address family decides. */
+static bool acl_direction_is_open(const Vpc__Resource *acl, bool egress, const char *all)
 {
     for (size_t i = 0; i < acl->n_entries; i++)
         if (acl->entries[i]->egress == egress && block_covers(all, acl->entries[i]->rule->cidr))
@@ -94,10 +94,10 @@ static bool acl_way_is_open(const Vpc__Resource *acl, bool egress, const char *a
 
 bool acl_is_open(const Vpc__Resource *acl, const char *all)
 {
-    return acl_way_is_open(acl, false, all) && acl_way_is_open(acl, true, all);
+    return acl_direction_is_open(acl, false, all) && acl_direction_is_open(acl, true, all);
 }
 
-void groups_note_openness(const struct inventory *before, struct inventory *inventory)
+void groups_update_openness(const struct inventory *before, struct inventory *inventory)
 {
     inventory_each (rule, before, KIND_RULE) {
         Vpc__Resource *group = inventory_find(inventory, rule->group_id);

@@ -1,5 +1,6 @@
 /*
- * The blocks, protocols and ports that requests name, as the rules of groups and ACLs keep them.
+ * CIDR blocks, protocols and ports: parsing them from requests into the form that group and ACL
+ * rules store.
  */
 #pragma once
 
@@ -9,29 +10,30 @@
 
 enum { PROTOCOL_ALL = -1, PORT_ANY = -1 };
 
-/* Reads a protocol's name or number. False: it is none. */
+/* Parse a protocol name or number. Return false if it is invalid. */
 bool protocol_parse(const char *text, int32_t *out);
-/* As security groups spell it: "tcp", "-1", "47". */
+/* Format a protocol as security groups do: "tcp", "-1", "47". */
 char *protocol_name(struct inventory *inventory, int32_t protocol);
-bool protocol_has_ports(int32_t protocol); /* TCP and UDP */
-bool protocol_has_types(int32_t protocol); /* ICMP and ICMPv6 */
+bool protocol_has_ports(int32_t protocol); /* True for TCP and UDP. */
+bool protocol_has_types(int32_t protocol); /* True for ICMP and ICMPv6. */
 
-/* A block as it is kept: without host bits. The text has to be one. */
+/* Return a block in its stored form, without host bits. `text` must be a valid block. */
 char *block_text(struct inventory *inventory, const char *text);
 
-/* Whether the first block is an IPv6 block, covers the second, or shares addresses with it. False
- * if a text is no block. */
+/* Return whether the first block is IPv6, covers the second, or overlaps it. All return false for
+ * an invalid block. */
 bool block_is_ipv6(const char *text);
 bool block_covers(const char *outer, const char *inner);
 bool blocks_overlap(const char *one, const char *other);
 
-/* Whether an ACL lets everything pass, both ways, in the family of the block `all`. */
+/* Return whether an ACL allows all traffic in both directions, in the address family of the block
+ * `all`. */
 bool acl_is_open(const Vpc__Resource *acl, const char *all);
 
-/* Brings open_in and open_out in line with the rules, in the groups whose rules are unpacked. */
-void groups_note_openness(const struct inventory *before, struct inventory *inventory);
+/* Recompute open_in and open_out for the groups whose rules are unpacked. */
+void groups_update_openness(const struct inventory *before, struct inventory *inventory);
 
-/* A rule without its other side, from members of a request that was validated. Ports are kept only
- * for protocols that have them, or types; NULL is any. */
+/* Create a rule without its source or destination, from a validated request. Ports are stored only
+ * for protocols that have ports or ICMP types; NULL means any. */
 Network__Rule *rule_new(struct inventory *inventory, const char *protocol, const int32_t *from_port,
                         const int32_t *to_port);

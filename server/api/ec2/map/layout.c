@@ -1,4 +1,4 @@
-/* Works out the layout of the network from what users have made. */
+/* Computes the network layout from the resources that users have created. */
 #include "server/api/ec2/map/layout.h"
 
 #include <errno.h>
@@ -32,8 +32,8 @@ static const Vpc__Resource *table_of(const struct inventory *inventory, const Vp
     return inventory_find(inventory, holder->table_id);
 }
 
-/* As in AWS, a NAT gateway leads out only if its own subnet has a route to an internet gateway. */
-static bool nat_leads_out(const struct inventory *inventory, const char *id)
+/* As in AWS, a NAT gateway works only if its own subnet has a route to an internet gateway. */
+static bool nat_has_internet_route(const struct inventory *inventory, const char *id)
 {
     const Vpc__Resource *gateway = inventory_find(inventory, id);
     const Vpc__Resource *table = table_of(inventory, inventory_find(inventory, gateway->subnet_id));
@@ -48,8 +48,9 @@ static bool nat_leads_out(const struct inventory *inventory, const char *id)
     return false;
 }
 
-/* Tasks of a default subnet call out without a public address, as they did in 0.1.0. So do all by
- * IPv6, where AWS's addresses are all public. A black hole stays, since it hides wider routes. */
+/* Tasks in a default subnet can connect out without a public address, as in 0.1.0. So can all tasks
+ * over IPv6, since all of AWS's IPv6 addresses are public. A black hole route is kept, because it
+ * shadows wider routes. */
 static Network__Route *route_of(struct inventory *inventory, const Vpc__Resource *subnet,
                                 const Vpc__Route *route)
 {
@@ -60,14 +61,14 @@ static Network__Route *route_of(struct inventory *inventory, const Vpc__Resource
     if (!route_is_active(inventory, subnet->vpc_id, route))
         return out;
     out->internet = kind == KIND_INTERNET_GATEWAY;
-    out->nat = kind == KIND_NAT_GATEWAY ? nat_leads_out(inventory, route->target_id)
+    out->nat = kind == KIND_NAT_GATEWAY ? nat_has_internet_route(inventory, route->target_id)
                                         : resource_is_default(subnet) || block_is_ipv6(route->cidr);
     return out;
 }
 
 /* ---- ACLs */
 
-/* NULL: everything passes. */
+/* Return NULL if the ACL allows all traffic. */
 static Network__Acl *acl_of(struct inventory *inventory, const Vpc__Resource *subnet)
 {
     const Vpc__Resource *record = inventory_find(inventory, subnet->acl_id);
@@ -106,7 +107,7 @@ static Network__Subnet *unlisted_subnet(struct inventory *inventory)
 {
     Vpc__Resource record = VPC__RESOURCE__INIT;
 
-    record.vpc_id = WORD(VPC_ID);
+    record.vpc_id = UNCONST(VPC_ID);
     record.acl_id = inventory_find(inventory, VPC_ID)->acl_id;
     return subnet_of(inventory, &record);
 }
@@ -153,7 +154,7 @@ Network__Layout *layout_of(struct inventory *inventory)
 
 /* ---- packed rules */
 
-/* The size of a member with a length, and a tag of one byte. */
+/* Return the encoded size of a length-delimited field with a one-byte tag. */
 static size_t member_size(size_t len)
 {
     size_t size = 2 + len;
@@ -182,7 +183,7 @@ size_t layout_size_of_packed(const struct inventory *inventory, const Network__L
     return size;
 }
 
-/* The layout is on the heap. */
+/* `layout` must be heap-allocated. */
 static int add_packed(const struct inventory *inventory, Network__Layout *layout)
 {
     packed_rules_each (record, inventory) {

@@ -1,16 +1,17 @@
 /*
- * The subnets and groups of the layout (proto/network.proto), as they follow from an inventory.
+ * Derives the layout's subnets and groups (proto/network.proto) from an inventory.
  */
 #pragma once
 
 #include "server/api/ec2/inventory/inventory.h"
 
-/* It is in the inventory's arena, and shares texts and rules with its resources. It lacks the rules
- * that are packed. */
+/* The layout is allocated in the inventory's arena and shares strings and rules with its resources.
+ * It omits the rules that are still packed. */
 Network__Layout *layout_of(struct inventory *inventory);
-/* How many bytes these would add to it. */
+/* Return how many bytes the packed rules would add to the layout. */
 size_t layout_size_of_packed(const struct inventory *inventory, const Network__Layout *layout);
 
-/* Whether the gateway of a route is there, in the route's VPC. Otherwise it is a black hole. */
+/* Return whether a route's gateway exists and is in the route's VPC. Otherwise the route is a black
+ * hole. */
 bool route_is_active(const struct inventory *inventory, const char *vpc_id,
                      const Vpc__Route *route);

@@ -18,7 +18,7 @@ static Network__VpcDomain *vpc_domain_new(const State__Namespace *record)
     return domain;
 }
 
-/* An HTTP namespace has no zone, and hides no name of the outside. */
+/* An HTTP namespace has no DNS zone, so it does not shadow any outside name. */
 static int add_namespace(void *context, const State__Namespace *record)
 {
     Network__Layout *layout = context;
@@ -27,7 +27,7 @@ static int add_namespace(void *context, const State__Namespace *record)
         ADD(layout, vpc_domains, vpc_domain_new(record));
     else if (record->dns)
         ADD(layout, domains, mem_string(record->name));
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int layout_add_domains(struct txn *txn, Network__Layout *layout)
@@ -35,7 +35,8 @@ int layout_add_domains(struct txn *txn, Network__Layout *layout)
     scope(settings_record_free) State__Settings *settings = NULL;
     int r = table_settings(txn, &settings);
 
-    if (r != 0 || settings->level < 2) /* Before that no change of them would be told. */
+    /* Below level 2, workers would not be notified of changes. */
+    if (r != 0 || settings->level < 2)
         return r < 0 ? err_up(r) : 0;
     ADD(layout, domains, mem_string(BALANCER_DOMAIN));
     ADD(layout, domains, mem_string(CONNECT_DOMAIN));

@@ -1,5 +1,6 @@
 /*
- * The domains for which managers answer by DNS: workers ask them, and no server outside.
+ * Adds the domains that the managers' DNS serves to the layout. Workers query the managers for
+ * them, never an outside server.
  */
 #pragma once
 

@@ -29,9 +29,9 @@ static int each_member(void *context, struct txn *txn, uint64_t seq)
     member = (const Network__Member *)record;
     if (!member->attachment || !vpc_has_address(member->address) ||
         (task->attachment && !message_equals(&task->attachment->base, &member->attachment->base)))
-        return check_differs(context, "task %s: it is elsewhere in the map of the network",
+        return check_differs(context, "task %s: its entry in the network map does not match",
                              task->id);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int each_task(void *context, struct txn *txn, uint64_t seq)
@@ -42,10 +42,10 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     int r = table_task_status(txn, seq, &status);
 
     if (r == 0 && !map_task_address(status, &address))
-        return WALK_ON;
+        return WALK_CONTINUE;
     if (r == 0)
         r = table_member(txn, seq, (Network__Member **)&member);
-    return r > 0 ? check_differs(context, "task %llu: it is not in the map of the network",
+    return r > 0 ? check_differs(context, "task %llu: it is not in the network map",
                                  (unsigned long long)seq)
                  : err_up(r);
 }
@@ -78,16 +78,16 @@ static int each_peer(void *context, struct txn *txn, uint64_t seq)
         return err_up(r);
     if (r > 0 || worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE ||
         !peer_is_of((const Network__Peer *)peer, worker))
-        return check_differs(context, "network_peer %llu: no worker is like it",
+        return check_differs(context, "network_peer %llu: no worker matches it",
                              (unsigned long long)seq);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 /* ---- the journal */
 
 struct journal {
     struct tables_check *check;
-    uint64_t next; /* The number that has to follow. */
+    uint64_t next; /* The next expected number. */
 };
 
 static int each_change(void *context, struct txn *txn, uint64_t number)
@@ -96,8 +96,8 @@ static int each_change(void *context, struct txn *txn, uint64_t number)
 
     (void)txn;
     if (number == journal->next++)
-        return WALK_ON;
-    return check_differs(journal->check, "network_change: %llu is where %llu should be",
+        return WALK_CONTINUE;
+    return check_differs(journal->check, "network_change: found %llu, expected %llu",
                          (unsigned long long)number, (unsigned long long)journal->next - 1);
 }
 

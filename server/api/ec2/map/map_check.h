@@ -1,5 +1,5 @@
 /*
- * Checks the tables of the map (map.h) against those that they follow from.
+ * Checks the network map's tables (map.h) against the tables that they are derived from.
  */
 #pragma once
 

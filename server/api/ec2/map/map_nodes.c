@@ -1,4 +1,4 @@
-/* The nodes of load balancers in the map of the network (map.h). */
+/* Load balancer nodes in the network map (map.h). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 struct balancer {
     State__LoadBalancer *record;
     struct vpc_choice network; /* Borrows from the record. */
-    char *path;                /* By which its listeners name it. */
+    char *path;                /* The name by which its listeners refer to it. */
 };
 
 struct nodes {
@@ -61,13 +61,13 @@ static void add_listener(Network__Node *node, const char *address, uint32_t port
     ADD(node, listeners, listener);
 }
 
-/* Only groups that a user has made guard listeners (listener_is_guarded()). */
+/* Only user-created groups restrict listeners (listener_is_guarded()). */
 static void add_listeners(Network__Node *node, const struct balancer *balancer,
                           Balancer__Listener *const *served, size_t count, bool udp)
 {
     for (size_t i = 0; i < count; i++) {
         const Balancer__Listener *listener = served[i];
-        uint32_t port = balancer->network.has_made_group ? listener->port : 0;
+        uint32_t port = balancer->network.has_custom_group ? listener->port : 0;
 
         if (strcmp(listener->load_balancer, balancer->path) != 0)
             continue;
@@ -79,8 +79,8 @@ static void add_listeners(Network__Node *node, const struct balancer *balancer,
     }
 }
 
-/* A network load balancer may have no groups, and is a member of the default group then: its
- * targets need some way to admit it. */
+/* A network load balancer without groups is a member of the default group, so that its targets have
+ * a way to allow its traffic. */
 static Network__Node *node_new(const struct balancer *balancer, const State__Worker *worker)
 {
     Network__Node *node = (Network__Node *)message_new(&network__node__descriptor);
@@ -91,8 +91,8 @@ static Network__Node *node_new(const struct balancer *balancer, const State__Wor
     return node;
 }
 
-/* The addresses at which the worker serves; NULL: it is no node, or no more. */
-static const char *serves_at(const State__Worker *worker)
+/* Return the addresses at which the worker serves load balancers, or NULL if it is not a node. */
+static const char *node_addresses_if_active(const State__Worker *worker)
 {
     return worker && worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE
                ? node_addresses_of(worker)
@@ -106,8 +106,8 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     Balancer__Configuration *served = NULL;
     int r = table_worker(txn, seq, &worker);
 
-    if (r == 0 && !serves_at(worker))
-        return WALK_ON;
+    if (r == 0 && !node_addresses_if_active(worker))
+        return WALK_CONTINUE;
     if (r == 0)
         r = configuration_read_listeners(txn, worker, &served);
     if (r != 0)
@@ -126,7 +126,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
         ADD(nodes->layout, nodes, node);
     }
     message_free((ProtobufCMessage *)served);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int map_add_nodes(struct txn *txn, Network__Layout *layout)
@@ -142,17 +142,18 @@ int map_add_nodes(struct txn *txn, Network__Layout *layout)
 
 static bool have_same_ipv6(const State__Worker *before, const State__Worker *after)
 {
-    const char *was = node_ipv6_of(before), *is = node_ipv6_of(after);
+    const char *previous = node_ipv6_of(before), *current = node_ipv6_of(after);
 
-    return was && is ? strcmp(was, is) == 0 : was == is;
+    return previous && current ? strcmp(previous, current) == 0 : previous == current;
 }
 
 bool map_nodes_differ(const State__Worker *before, const State__Worker *after, uint32_t level)
 {
-    const char *was = serves_at(before), *is = serves_at(after);
+    const char *previous = node_addresses_if_active(before),
+               *current = node_addresses_if_active(after);
 
-    if (!was || !is)
-        return was != is;
-    return strcmp(was, is) != 0 || strcmp(before->zone, after->zone) != 0 ||
+    if (!previous || !current)
+        return previous != current;
+    return strcmp(previous, current) != 0 || strcmp(before->zone, after->zone) != 0 ||
            (level >= LEVEL_DUALSTACK && !have_same_ipv6(before, after));
 }

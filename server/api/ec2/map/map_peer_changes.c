@@ -23,7 +23,7 @@ static int add_change(void *context, struct txn *txn, struct bytes key, struct b
         return err_up(r);
     walk->has_other = change->kind != NETWORK__CHANGE_KIND__CHANGE_PEER ||
                       be64_get(key.base) != walk->next_number;
-    changes->items = message_room(changes->items, changes->count, sizeof *changes->items);
+    changes->items = message_array_grow(changes->items, changes->count, sizeof *changes->items);
     changes->items[changes->count++] = (struct map_peer_change){change->seq, walk->next_number++};
     message_free(&change->base);
     return walk->has_other;

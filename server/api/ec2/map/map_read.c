@@ -12,8 +12,8 @@
 
 #define APPEND(message, member, item)                                                              \
     do {                                                                                           \
-        (message)->member =                                                                        \
-            message_room((message)->member, (message)->n_##member, sizeof *(message)->member);     \
+        (message)->member = message_array_grow((message)->member, (message)->n_##member,           \
+                                               sizeof *(message)->member);                         \
         (message)->member[(message)->n_##member++] = (item);                                       \
     } while (0)
 
@@ -46,7 +46,7 @@ int map_change_unpack(struct bytes key, struct bytes value, Network__Change **ou
     return err_up(record_unpack(value, &network__change__descriptor, out));
 }
 
-static int take_version(void *context, struct txn *txn, struct bytes key, struct bytes value)
+static int read_version(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
     Network__Version *version = context;
     Network__Change *change;
@@ -67,7 +67,7 @@ int map_version(struct txn *txn, Network__Version *out)
 
     network__version__init(out);
     key_seq(&end, UINT64_MAX);
-    return err_up(record_walk_down(txn, TABLE_NETWORK_CHANGE, &end, take_version, out));
+    return err_up(record_walk_down(txn, TABLE_NETWORK_CHANGE, &end, read_version, out));
 }
 
 /* ---- members and peers */
@@ -140,7 +140,7 @@ int map_read_members(struct txn *txn, Network__Map **out)
 
 /* ---- the journal */
 
-struct noted {
+struct journal_entry {
     Network__ChangeKind kind;
     uint64_t seq;
 };
@@ -148,7 +148,7 @@ struct noted {
 struct journal {
     const Network__Version *since;
     bool has_since;
-    struct noted *changes; /* Those after it. */
+    struct journal_entry *changes; /* The changes after `since`. */
     size_t n_changes;
 };
 
@@ -162,7 +162,7 @@ static int each_change(void *context, struct txn *txn, struct bytes key, struct 
     if (r < 0)
         return err_up(r);
     if (journal->has_since)
-        APPEND(journal, changes, ((struct noted){change->kind, change->seq}));
+        APPEND(journal, changes, ((struct journal_entry){change->kind, change->seq}));
     else
         journal->has_since = be64_get(key.base) == journal->since->number &&
                              change->time_ms == journal->since->time_ms;
@@ -170,9 +170,9 @@ static int each_change(void *context, struct txn *txn, struct bytes key, struct 
     return journal->has_since ? 0 : 1;
 }
 
-static int compare_noted(const void *a, const void *b)
+static int compare_entries(const void *a, const void *b)
 {
-    const struct noted *one = a, *other = b;
+    const struct journal_entry *one = a, *other = b;
 
     if (one->kind != other->kind)
         return one->kind < other->kind ? -1 : 1;
@@ -184,11 +184,11 @@ static int read_changed(struct txn *txn, struct journal *journal, Network__Map *
     int r = 0;
 
     if (journal->n_changes > 1)
-        qsort(journal->changes, journal->n_changes, sizeof *journal->changes, compare_noted);
+        qsort(journal->changes, journal->n_changes, sizeof *journal->changes, compare_entries);
     for (size_t i = 0; i < journal->n_changes && r == 0; i++) {
-        const struct noted *change = &journal->changes[i];
+        const struct journal_entry *change = &journal->changes[i];
 
-        if (i > 0 && compare_noted(change - 1, change) == 0)
+        if (i > 0 && compare_entries(change - 1, change) == 0)
             continue;
         if (change->kind == NETWORK__CHANGE_KIND__CHANGE_MEMBER)
             r = add_member(map, txn, change->seq);

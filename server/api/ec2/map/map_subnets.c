@@ -12,22 +12,22 @@ static struct key key_of(uint32_t subnet)
     return key;
 }
 
-int map_host_granted(struct txn *txn, uint64_t worker_seq, const Network__Host *said,
+int map_host_granted(struct txn *txn, uint64_t worker_seq, const Network__Host *reported,
                      Network__Host *out)
 {
-    const struct key key = key_of(said->subnet);
+    const struct key key = key_of(reported->subnet);
     uint64_t owner_seq = worker_seq;
     int r = record_get_seq(txn, TABLE_NETWORK_SUBNET, &key, &owner_seq);
 
     if (r < 0)
         return err_up(r);
-    *out = *said;
-    if (owner_seq != worker_seq || !worker_subnet_is_valid(said->subnet))
+    *out = *reported;
+    if (owner_seq != worker_seq || !worker_subnet_is_valid(reported->subnet))
         out->subnet = 0;
     return 0;
 }
 
-int map_follow_subnet(struct txn *txn, uint64_t worker_seq, uint32_t before, uint32_t after)
+int map_update_subnet(struct txn *txn, uint64_t worker_seq, uint32_t before, uint32_t after)
 {
     const struct key old = key_of(before), new = key_of(after);
     int r = 0;

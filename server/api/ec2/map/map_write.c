@@ -12,7 +12,7 @@
 #include "server/api/ec2/map/map_subnets.h"
 #include "storage/record.h"
 
-static int note(struct apply *a, Network__ChangeKind kind, uint64_t seq)
+static int append_to_journal(struct apply *a, Network__ChangeKind kind, uint64_t seq)
 {
     Network__Change change = NETWORK__CHANGE__INIT;
     Network__Version last;
@@ -32,7 +32,7 @@ static int note(struct apply *a, Network__ChangeKind kind, uint64_t seq)
     return err_up(record_drop(a->txn, TABLE_NETWORK_CHANGE, &key));
 }
 
-/* Store a member or a peer, or remove it if record is NULL, and note that. */
+/* Store a member or peer, or remove it if `record` is NULL, and add the change to the journal. */
 static int change(struct apply *a, Network__ChangeKind kind, uint64_t seq,
                   const ProtobufCMessage *record)
 {
@@ -43,25 +43,26 @@ static int change(struct apply *a, Network__ChangeKind kind, uint64_t seq,
 
     key_seq(&key, seq);
     r = record ? record_put(a->txn, table, &key, record) : record_drop(a->txn, table, &key);
-    return err_up(r < 0 ? r : note(a, kind, seq));
+    return err_up(r < 0 ? r : append_to_journal(a, kind, seq));
 }
 
-int map_note_layout(struct apply *a)
+int map_record_layout_change(struct apply *a)
 {
     uint32_t level;
     int r = apply_level(a, &level);
 
     if (r < 0 || level < MAP_FIRST_LEVEL)
         return err_up(r);
-    return err_up(note(a, NETWORK__CHANGE_KIND__CHANGE_LAYOUT, 0));
+    return err_up(append_to_journal(a, NETWORK__CHANGE_KIND__CHANGE_LAYOUT, 0));
 }
 
 /* ---- members */
 
-/* A task that was placed before level 2 has no attachment, and is where the defaults say. */
+/* A task that was placed before level 2 has no attachment; it is in the default subnet and
+ * group. */
 static int add_member(struct apply *a, const State__Task *task, uint32_t address)
 {
-    Network__Attachment usual = NETWORK__ATTACHMENT__INIT;
+    Network__Attachment defaults = NETWORK__ATTACHMENT__INIT;
     Network__Member member = NETWORK__MEMBER__INIT;
     scope(text_free) char *subnet_id = NULL;
     char *group_ids[] = {(char *)DEFAULT_GROUP_ID};
@@ -74,17 +75,17 @@ static int add_member(struct apply *a, const State__Task *task, uint32_t address
 
         if (r != 0)
             return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-        usual.vpc_id = (char *)VPC_ID;
-        usual.subnet_id = subnet_id = subnet_id_of_zone(worker->zone);
-        usual.group_ids = group_ids;
-        usual.n_group_ids = 1;
-        member.attachment = &usual;
+        defaults.vpc_id = (char *)VPC_ID;
+        defaults.subnet_id = subnet_id = subnet_id_of_zone(worker->zone);
+        defaults.group_ids = group_ids;
+        defaults.n_group_ids = 1;
+        member.attachment = &defaults;
     }
     return err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_MEMBER, task->seq, &member.base));
 }
 
 /* A member keeps the first address that was reported: map_merge() relies on that. */
-int map_follow_task(struct apply *a, const State__Task *task, const State__TaskStatus *before,
+int map_update_task(struct apply *a, const State__Task *task, const State__TaskStatus *before,
                     const State__TaskStatus *after)
 {
     bool ends = after->state == STATE__TASK_STATE__TASK_STOPPED;
@@ -106,7 +107,7 @@ int map_follow_task(struct apply *a, const State__Task *task, const State__TaskS
     return member ? err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_MEMBER, task->seq, NULL)) : 0;
 }
 
-static int begin_task(void *context, struct txn *txn, uint64_t seq)
+static int add_running_task(void *context, struct txn *txn, uint64_t seq)
 {
     scope(message_free) ProtobufCMessage *status = NULL;
     scope(message_free) ProtobufCMessage *task = NULL;
@@ -122,35 +123,37 @@ static int begin_task(void *context, struct txn *txn, uint64_t seq)
     return err_up(add_member(context, (State__Task *)task, address));
 }
 
-static int begin_worker(void *context, struct txn *txn, uint64_t seq)
+static int add_tasks_of_worker(void *context, struct txn *txn, uint64_t seq)
 {
-    return err_up(table_tasks_of_worker(txn, seq, 0, begin_task, context));
+    return err_up(table_tasks_of_worker(txn, seq, 0, add_running_task, context));
 }
 
 int map_begin(struct apply *a)
 {
-    int r = note(a, NETWORK__CHANGE_KIND__CHANGE_LAYOUT, 0);
+    int r = append_to_journal(a, NETWORK__CHANGE_KIND__CHANGE_LAYOUT, 0);
 
-    return err_up(r < 0 ? r : table_all_workers(a->txn, 0, begin_worker, a));
+    return err_up(r < 0 ? r : table_all_workers(a->txn, 0, add_tasks_of_worker, a));
 }
 
 /* ---- peers */
 
-/* known: the worker's peer so far, or NULL. */
+/* `current` is the worker's existing peer, or NULL. */
 static int put_peer(struct apply *a, const State__Worker *worker, Network__Host *host,
-                    const Network__Peer *known)
+                    const Network__Peer *current)
 {
     bool is_gone = worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE;
     Network__Peer peer = NETWORK__PEER__INIT;
     char *group_ids[LIMIT_SECURITY_GROUPS];
     struct worker_groups groups;
-    int r = map_follow_subnet(a->txn, worker->seq, known && known->host ? known->host->subnet : 0,
-                              is_gone || !host ? 0 : host->subnet);
+    int r =
+        map_update_subnet(a->txn, worker->seq, current && current->host ? current->host->subnet : 0,
+                          is_gone || !host ? 0 : host->subnet);
 
     if (r < 0)
         return err_up(r);
     if (is_gone)
-        return known ? err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_PEER, worker->seq, NULL)) : 0;
+        return current ? err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_PEER, worker->seq, NULL))
+                       : 0;
     peer.seq = worker->seq;
     peer.worker_id = worker->id;
     peer.address = worker->address;
@@ -160,24 +163,24 @@ static int put_peer(struct apply *a, const State__Worker *worker, Network__Host 
     for (size_t i = 0; i < groups.count; i++)
         group_ids[peer.n_group_ids++] = groups.ids[i];
     peer.group_ids = group_ids;
-    if (known && message_equals(&known->base, &peer.base))
+    if (current && message_equals(&current->base, &peer.base))
         return 0;
     return err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_PEER, worker->seq, &peer.base));
 }
 
-static int follow_peer(struct apply *a, const State__Worker *worker)
+static int update_peer(struct apply *a, const State__Worker *worker)
 {
-    Network__Peer *known;
-    int r = table_peer(a->txn, worker->seq, &known);
+    Network__Peer *current;
+    int r = table_peer(a->txn, worker->seq, &current);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    r = put_peer(a, worker, known->host, known);
-    message_free(&known->base);
+    r = put_peer(a, worker, current->host, current);
+    message_free(&current->base);
     return err_up(r);
 }
 
-int map_follow_worker(struct apply *a, const State__Worker *worker)
+int map_update_worker(struct apply *a, const State__Worker *worker)
 {
     const State__Worker *before = NULL;
     uint32_t level;
@@ -186,14 +189,14 @@ int map_follow_worker(struct apply *a, const State__Worker *worker)
     if (r == 0)
         r = read_worker(a, worker->seq, &before);
     if (r >= 0)
-        r = map_nodes_differ(before, worker, level) ? map_note_layout(a) : 0;
-    return err_up(r < 0 ? r : follow_peer(a, worker));
+        r = map_nodes_differ(before, worker, level) ? map_record_layout_change(a) : 0;
+    return err_up(r < 0 ? r : update_peer(a, worker));
 }
 
 int apply_report_host(struct apply *a, const void *message)
 {
     const Command__ReportHost *body = message;
-    Network__Peer *known = NULL;
+    Network__Peer *current = NULL;
     const State__Worker *worker;
     Network__Host granted;
     int r = read_worker(a, body->worker_seq, &worker);
@@ -202,13 +205,13 @@ int apply_report_host(struct apply *a, const void *message)
         return err_up(r);
     if (r > 0 || worker->session != body->session || !body->host)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "The report is of no worker's present session, or empty.");
+                            "The report is empty, or is not from a worker's current session.");
     r = map_host_granted(a->txn, worker->seq, body->host, &granted);
     if (r == 0)
-        r = table_peer(a->txn, worker->seq, &known);
+        r = table_peer(a->txn, worker->seq, &current);
     if (r >= 0)
-        r = put_peer(a, worker, &granted, known);
-    if (known)
-        message_free(&known->base);
+        r = put_peer(a, worker, &granted, current);
+    if (current)
+        message_free(&current->base);
     return err_up(r);
 }

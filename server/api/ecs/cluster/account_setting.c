@@ -11,12 +11,12 @@ const struct account_setting account_settings[ACCOUNT_SETTINGS] = {
     {"defaultLogDriverMode",
      "non-blocking",
      {"non-blocking"},
-     "a definition has to set the log option mode itself"},
+     "set the log option mode in each task definition"},
     {"fargateFIPSMode", "disabled", {"disabled"}, "no FIPS module is in use"},
     {"fargateTaskRetirementWaitPeriod", "7", {"0", "7", "14"}, NULL},
     {"guardDutyActivate", "off", {"off"}, "there is no GuardDuty"},
     {"serviceLongArnFormat", "enabled", {"enabled"}, LONG_ARNS},
-    {"tagResourceAuthorization", "on", {"on", "off"}, NULL}, /* It is always on, as in ECS. */
+    {"tagResourceAuthorization", "on", {"on", "off"}, NULL}, /* Always enforced, as in ECS. */
     {"taskLongArnFormat", "enabled", {"enabled"}, LONG_ARNS},
 };
 
@@ -28,7 +28,7 @@ const struct account_setting *account_setting_named(const char *name)
     return NULL;
 }
 
-bool account_setting_takes(const struct account_setting *setting, const char *value)
+bool account_setting_accepts(const struct account_setting *setting, const char *value)
 {
     for (const char *const *known = setting->values; *known; known++)
         if (strcmp(*known, value) == 0)

@@ -1,6 +1,6 @@
 /*
- * ECS's account settings: their names, the values that each may have here, and their defaults.
- * There is one account and no user below it, so a setting holds for everybody.
+ * ECS account settings: their names, the values that Cais allows, and their defaults. There is one
+ * account and no per-user settings, so a setting applies to everyone.
  */
 #pragma once
 
@@ -10,22 +10,23 @@
 
 struct account_setting {
     const char *name;
-    const char *initial;
-    const char *values[4]; /* Ended by a NULL. */
-    const char *why;       /* Why ECS's other values are refused; NULL: it has no others. */
+    const char *default_value;
+    const char *values[4];   /* NULL-terminated. */
+    const char *restriction; /* Why ECS's other values are refused; NULL if there are no others. */
 };
 
 enum { ACCOUNT_SETTINGS = 10 };
 
 extern const struct account_setting account_settings[ACCOUNT_SETTINGS]; /* Sorted by name. */
 
-/* By ECS's name; NULL: there is none such. */
+/* Look up a setting by its ECS name. Return NULL if it is unknown. */
 const struct account_setting *account_setting_named(const char *name);
 
-bool account_setting_takes(const struct account_setting *setting, const char *value);
+bool account_setting_accepts(const struct account_setting *setting, const char *value);
 
-/* Is this the account itself, arn:aws:iam::ACCOUNT:root? NULL is. */
+/* Return whether the principal is the account itself, arn:aws:iam::ACCOUNT:root. NULL counts as the
+ * account. */
 bool account_setting_is_root(const char *principal_arn);
 
-/* The value that was set, or NULL. Borrowed. */
+/* Return the value that was set, borrowed from `settings`, or NULL. */
 const char *account_setting_of(const State__Settings *settings, const char *name);

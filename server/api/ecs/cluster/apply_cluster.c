@@ -13,13 +13,13 @@
 int apply_bootstrap(struct apply *a, const void *message)
 {
     const Command__Bootstrap *body = message;
-    const State__Settings *known;
+    const State__Settings *current;
     int r;
 
     if (!body->settings)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "Settings are missing.");
-    r = apply_settings(a, &known);
+    r = apply_settings(a, &current);
     if (r < 0)
         return err_up(r);
     if (a->settings)
@@ -32,45 +32,46 @@ int apply_bootstrap(struct apply *a, const void *message)
 int apply_raise_level(struct apply *a, const void *message)
 {
     const Command__RaiseLevel *body = message;
-    const State__Settings *known;
+    const State__Settings *current;
     State__Settings settings;
-    int r = apply_settings(a, &known);
+    int r = apply_settings(a, &current);
 
     if (r < 0)
         return err_up(r);
     if (!a->settings)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "There is no cluster yet whose level could rise.");
-    if (body->level <= known->level)
+                            "The level cannot be raised before the cluster is bootstrapped.");
+    if (body->level <= current->level)
         return 0;
-    settings = *known;
+    settings = *current;
     settings.level = body->level;
     apply_changed(a, CHANGE_LEVEL, settings.level);
-    r = known->level < 2 && settings.level >= 2 ? map_begin(a) : 0;
-    if (r == 0 && known->level < LEVEL_ALARM_PARENTS && settings.level >= LEVEL_ALARM_PARENTS)
-        r = alarm_parents_begin(a);
+    r = current->level < 2 && settings.level >= 2 ? map_begin(a) : 0;
+    if (r == 0 && current->level < LEVEL_ALARM_PARENTS && settings.level >= LEVEL_ALARM_PARENTS)
+        r = alarm_parents_build_index(a);
     return err_up(r < 0 ? r : table_put_settings(a->txn, &settings));
 }
 
 int apply_replace_authority(struct apply *a, const void *message)
 {
     const Command__ReplaceAuthority *body = message;
-    const State__Settings *known;
+    const State__Settings *current;
     State__Settings settings;
-    int r = apply_settings(a, &known);
+    int r = apply_settings(a, &current);
 
     if (r < 0)
         return err_up(r);
     if (!a->settings || body->ca_certificate.len == 0 || body->ca_key.len == 0)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "An authority takes the place of another, and has a key.");
-    settings = *known;
+        return apply_refuse(
+            a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+            "Replacing the authority requires an existing one, a certificate and a key.");
+    settings = *current;
     settings.ca_certificate = body->ca_certificate;
     settings.ca_key = body->ca_key;
     r = table_put_settings(a->txn, &settings);
     if (r == 0)
         r = join_tokens_revoke(a);
-    return r < 0 ? err_up(r) : err_up(access_keys_forget(a));
+    return r < 0 ? err_up(r) : err_up(access_keys_delete_all(a));
 }
 
 static int result_cluster(struct apply *a, uint64_t seq, const char *name)
@@ -81,7 +82,7 @@ static int result_cluster(struct apply *a, uint64_t seq, const char *name)
     return 0;
 }
 
-/* Borrows. */
+/* `cluster` borrows from `spec`. */
 static void set_providers(State__Cluster *cluster, const Ecs__CreateClusterRequest *spec)
 {
     cluster->capacity_providers = spec->capacity_providers;
@@ -122,9 +123,9 @@ static int add_cluster(struct apply *a, const char *name, Ecs__CreateClusterRequ
     return 0;
 }
 
-/* A cluster without settings of its own gets the account's. */
-int cluster_make(struct apply *a, const char *name, const Ecs__CreateClusterRequest *asked,
-                 uint64_t *out_seq)
+/* A cluster without its own settings inherits the account's. */
+int cluster_create(struct apply *a, const char *name, const Ecs__CreateClusterRequest *request,
+                   uint64_t *out_seq)
 {
     Ecs__CreateClusterRequest spec = ECS__CREATE_CLUSTER_REQUEST__INIT;
     Ecs__ClusterSetting insights = ECS__CLUSTER_SETTING__INIT;
@@ -134,21 +135,21 @@ int cluster_make(struct apply *a, const char *name, const Ecs__CreateClusterRequ
 
     if (r < 0)
         return err_up(r);
-    if (asked)
-        spec = *asked;
-    insights.has_name = 1; /* There is no other. */
+    if (request)
+        spec = *request;
+    insights.has_name = 1; /* containerInsights is the only setting name. */
     insights.value = (char *)account_setting_of(settings, "containerInsights");
     if (insights.value && spec.n_settings == 0) {
         spec.settings = &all;
         spec.n_settings = 1;
     }
-    return err_up(add_cluster(a, name, asked || insights.value ? &spec : NULL, out_seq));
+    return err_up(add_cluster(a, name, request || insights.value ? &spec : NULL, out_seq));
 }
 
 int apply_create_cluster(struct apply *a, const void *message)
 {
     const Command__CreateCluster *body = message;
-    scope(cluster_free) State__Cluster *known = NULL;
+    scope(cluster_free) State__Cluster *existing = NULL;
     const char *name = body->request ? body->request->cluster_name : NULL;
     uint64_t seq;
     int r;
@@ -158,17 +159,17 @@ int apply_create_cluster(struct apply *a, const void *message)
     if (!name_is_valid(name))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "Invalid cluster name: %.255s", name);
-    r = table_cluster_by_name(a->txn, name, &known);
+    r = table_cluster_by_name(a->txn, name, &existing);
     if (r < 0)
         return err_up(r);
-    if (known && known->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE)
-        return result_cluster(a, known->seq, known->name);
+    if (existing && existing->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE)
+        return result_cluster(a, existing->seq, existing->name);
     r = check_cluster_providers(a, body->request);
     if (r == 0 && body->request)
-        r = connect_settle_default(a, body->request->service_connect_defaults);
+        r = connect_resolve_default(a, body->request->service_connect_defaults);
     if (r != 0)
         return out_up(r);
-    r = cluster_make(a, name, body->request, &seq);
+    r = cluster_create(a, name, body->request, &seq);
     return r < 0 ? err_up(r) : result_cluster(a, seq, name);
 }
 
@@ -205,7 +206,7 @@ static int check_empty(struct apply *a, uint64_t cluster_seq)
     return 0;
 }
 
-/* Find a cluster to delete. One that is INACTIVE already gets the same answer again. */
+/* Find a cluster to delete. Deleting an INACTIVE cluster returns the same response again. */
 static int find_deletable(struct apply *a, const char *text, State__Cluster **out)
 {
     char *name = NULL;
@@ -240,7 +241,7 @@ int apply_delete_cluster(struct apply *a, const void *message)
     return result_cluster(a, cluster->seq, cluster->name);
 }
 
-/* Put the members that the update has into the spec. Borrows. */
+/* Overlay the members that the update has onto the spec. `to` borrows from `from`. */
 static void overlay(Ecs__CreateClusterRequest *to, const Ecs__UpdateClusterRequest *from)
 {
     const Ecs__ClusterServiceConnectDefaultsRequest *connect = from->service_connect_defaults;
@@ -251,7 +252,7 @@ static void overlay(Ecs__CreateClusterRequest *to, const Ecs__UpdateClusterReque
     }
     if (from->configuration)
         to->configuration = from->configuration;
-    if (connect) /* An empty name takes the defaults away. */
+    if (connect) /* An empty namespace removes the defaults. */
         to->service_connect_defaults =
             connect->namespace_ && *connect->namespace_ ? from->service_connect_defaults : NULL;
 }
@@ -269,10 +270,10 @@ int apply_update_cluster(struct apply *a, const void *message)
                             "The request is missing.");
     r = find_cluster(a, body->request->cluster, &cluster);
     if (r == 0)
-        r = connect_settle_default(a, body->request->service_connect_defaults);
+        r = connect_resolve_default(a, body->request->service_connect_defaults);
     if (r != 0)
         return out_up(r);
-    if (cluster->spec) /* A cluster that its first worker made may have none. */
+    if (cluster->spec) /* A cluster that was created by its first worker may have no spec. */
         spec = *cluster->spec;
     overlay(&spec, body->request);
     after = *cluster;

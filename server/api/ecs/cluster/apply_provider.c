@@ -1,4 +1,5 @@
-/* Create-, Update-, DeleteCapacityProvider, PutClusterCapacityProviders. */
+/* CreateCapacityProvider, UpdateCapacityProvider, DeleteCapacityProvider,
+ * PutClusterCapacityProviders. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +26,7 @@ static int in_use(struct apply *a)
 
 /* ---- finding a provider */
 
-/* The ACTIVE one of this name or ARN. Gives. */
+/* Load the ACTIVE provider with this name or ARN. The caller frees *out. */
 static int find_provider(struct apply *a, const char *text, State__CapacityProvider **out)
 {
     scope(provider_free) State__CapacityProvider *provider = NULL;
@@ -57,44 +58,45 @@ static int put_provider(struct apply *a, const State__CapacityProvider *provider
 
 /* ---- CreateCapacityProvider */
 
-struct rivals {
+struct conflicts {
     const char *pool;
     bool taken;
     size_t count;
 };
 
-static int each_rival(void *context, const State__CapacityProvider *provider)
+static int each_other_provider(void *context, const State__CapacityProvider *provider)
 {
-    struct rivals *rivals = context;
+    struct conflicts *conflicts = context;
 
-    rivals->count++;
-    rivals->taken |= provider->active && strcmp(provider_pool(provider->spec), rivals->pool) == 0;
+    conflicts->count++;
+    conflicts->taken |=
+        provider->active && strcmp(provider_pool(provider->spec), conflicts->pool) == 0;
     return 0;
 }
 
-/* Refuse a name or a pool that another provider has, and too many providers. */
-static int check_rivals(struct apply *a, const Ecs__CreateCapacityProviderRequest *request)
+/* Refuse a name or pool that another provider uses, or exceeding the provider limit. */
+static int check_conflicts(struct apply *a, const Ecs__CreateCapacityProviderRequest *request)
 {
-    scope(provider_free) State__CapacityProvider *known = NULL;
-    struct rivals rivals = {.pool = provider_pool(request)};
-    int r = table_capacity_provider(a->txn, request->name, &known);
+    scope(provider_free) State__CapacityProvider *existing = NULL;
+    struct conflicts conflicts = {.pool = provider_pool(request)};
+    int r = table_capacity_provider(a->txn, request->name, &existing);
 
     if (r < 0)
         return err_up(r);
-    if (known && known->active)
+    if (existing && existing->active)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CLIENT,
                             "The specified capacity provider already exists. To change the "
                             "configuration of an existing capacity provider, update the capacity "
                             "provider.");
-    r = table_capacity_providers(a->txn, "", each_rival, &rivals);
+    r = table_capacity_providers(a->txn, "", each_other_provider, &conflicts);
     if (r < 0)
         return err_up(r);
-    if (rivals.taken)
+    if (conflicts.taken)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CLIENT,
                             "The specified Auto Scaling group ARN is already being used by another "
                             "capacity provider. Specify a unique Auto Scaling group ARN and try "
                             "again.");
-    if (!known && rivals.count >= LIMIT_PROVIDERS_ALL)
+    if (!existing && conflicts.count >= LIMIT_PROVIDERS_ALL)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "There are too many capacity providers, deleted ones included.");
     return 0;
@@ -109,8 +111,8 @@ int apply_create_capacity_provider(struct apply *a, const void *message)
 
     if (!request || !request->name || !*provider_pool(request) ||
         strnlen(request->name, LIMIT_NAME_CHARS + 1) > LIMIT_NAME_CHARS || !*request->name)
-        return invalid(a, "A capacity provider has a name and an Auto Scaling group.");
-    r = check_rivals(a, request);
+        return invalid(a, "A capacity provider must have a name and an Auto Scaling group.");
+    r = check_conflicts(a, request);
     if (r != 0)
         return out_up(r);
     provider.name = request->name;
@@ -174,34 +176,34 @@ int apply_update_capacity_provider(struct apply *a, const void *message)
 
 /* ---- DeleteCapacityProvider */
 
-struct user_of {
+struct usage_search {
     const char *name;
     bool found;
 };
 
 static int each_cluster(void *context, const State__Cluster *cluster)
 {
-    struct user_of *user = context;
+    struct usage_search *search = context;
 
-    user->found = cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE &&
-                  cluster_has_provider(cluster, user->name);
-    return user->found;
+    search->found = cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE &&
+                    cluster_has_provider(cluster, search->name);
+    return search->found;
 }
 
 int apply_delete_capacity_provider(struct apply *a, const void *message)
 {
     const Command__DeleteCapacityProvider *body = message;
     scope(provider_free) State__CapacityProvider *provider = NULL;
-    struct user_of user = {0};
+    struct usage_search search = {0};
     int r = find_provider(a, body->request ? body->request->capacity_provider : NULL, &provider);
 
     if (r != 0)
         return out_up(r);
-    user.name = provider->name;
-    r = table_clusters(a->txn, 0, each_cluster, &user);
+    search.name = provider->name;
+    r = table_clusters(a->txn, 0, each_cluster, &search);
     if (r < 0)
         return err_up(r);
-    if (user.found)
+    if (search.found)
         return in_use(a);
     provider->active = false;
     return err_up(put_provider(a, provider));
@@ -209,7 +211,8 @@ int apply_delete_capacity_provider(struct apply *a, const void *message)
 
 /* ---- PutClusterCapacityProviders */
 
-static bool names(Ecs__CapacityProviderStrategyItem *const *items, size_t count, const char *name)
+static bool strategy_has_provider(Ecs__CapacityProviderStrategyItem *const *items, size_t count,
+                                  const char *name)
 {
     for (size_t i = 0; i < count; i++)
         if (items[i]->capacity_provider && strcmp(items[i]->capacity_provider, name) == 0)
@@ -219,31 +222,31 @@ static bool names(Ecs__CapacityProviderStrategyItem *const *items, size_t count,
 
 static int each_service(void *context, const State__Service *service)
 {
-    struct user_of *user = context;
+    struct usage_search *search = context;
     const Ecs__CreateServiceRequest *spec = service->spec;
 
-    user->found =
-        service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE && spec &&
-        names(spec->capacity_provider_strategy, spec->n_capacity_provider_strategy, user->name);
-    return user->found;
+    search->found = service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE && spec &&
+                    strategy_has_provider(spec->capacity_provider_strategy,
+                                          spec->n_capacity_provider_strategy, search->name);
+    return search->found;
 }
 
 static int each_task(void *context, struct txn *txn, uint64_t seq)
 {
-    struct user_of *user = context;
+    struct usage_search *search = context;
     State__Task *task;
     int r = table_task(txn, seq, &task);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    user->found = strcmp(task->capacity_provider, user->name) == 0;
+    search->found = strcmp(task->capacity_provider, search->name) == 0;
     state__task__free_unpacked(task, NULL);
-    return user->found;
+    return search->found;
 }
 
-/* Looks for the cluster's tasks on workers of this pool. */
+/* Searches for the cluster's tasks on the workers of this pool. */
 struct pool_walk {
-    struct user_of *user;
+    struct usage_search *search;
     const char *pool;
 };
 
@@ -251,30 +254,32 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
     struct pool_walk *walk = context;
     State__Worker *worker;
-    bool is_of_pool;
+    bool is_in_pool;
     int r = table_worker(txn, seq, &worker);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    is_of_pool = strcmp(worker->capacity_provider, walk->pool) == 0;
+    is_in_pool = strcmp(worker->capacity_provider, walk->pool) == 0;
     state__worker__free_unpacked(worker, NULL);
-    if (is_of_pool)
-        r = table_tasks_of_worker(txn, seq, 0, each_task, walk->user);
-    return r < 0 ? err_up(r) : walk->user->found;
+    if (is_in_pool)
+        r = table_tasks_of_worker(txn, seq, 0, each_task, walk->search);
+    return r < 0 ? err_up(r) : walk->search->found;
 }
 
-/* Fargate's workers run tasks of every cluster: only its own tasks tell whether this one uses it.
- */
-static int find_fargate_task(struct apply *a, const State__Cluster *cluster, struct user_of *user)
+/* Fargate workers run tasks of every cluster, so only the cluster's own tasks show whether it uses
+ * Fargate. */
+static int find_fargate_task(struct apply *a, const State__Cluster *cluster,
+                             struct usage_search *search)
 {
-    return err_up(table_tasks_of_cluster(a->txn, cluster->seq, false, 0, each_task, user));
+    return err_up(table_tasks_of_cluster(a->txn, cluster->seq, false, 0, each_task, search));
 }
 
-static int find_task_of_pool(struct apply *a, const State__Cluster *cluster, struct user_of *user)
+static int find_task_of_pool(struct apply *a, const State__Cluster *cluster,
+                             struct usage_search *search)
 {
-    struct pool_walk walk = {.user = user};
+    struct pool_walk walk = {.search = search};
     char *pool = NULL;
-    int r = table_provider_pool(a->txn, user->name, &pool);
+    int r = table_provider_pool(a->txn, search->name, &pool);
 
     if (r == 0 && pool) {
         walk.pool = pool;
@@ -284,22 +289,22 @@ static int find_task_of_pool(struct apply *a, const State__Cluster *cluster, str
     return err_up(r);
 }
 
-/* Refuse to take a provider away from the cluster while it is in use there. */
+/* Refuse to remove a provider from the cluster while it is in use there. */
 static int check_unused(struct apply *a, const State__Cluster *cluster, const char *name)
 {
-    struct user_of user = {.name = name};
+    struct usage_search search = {.name = name};
     uint32_t level;
     int r = apply_level(a, &level);
 
     if (r == 0)
-        r = table_services(a->txn, cluster->seq, 0, each_service, &user);
-    if (r == 0 && !user.found)
+        r = table_services(a->txn, cluster->seq, 0, each_service, &search);
+    if (r == 0 && !search.found)
         r = level >= LEVEL_SHARED_FARGATE && provider_is_fargate(name)
-                ? find_fargate_task(a, cluster, &user)
-                : find_task_of_pool(a, cluster, &user);
+                ? find_fargate_task(a, cluster, &search)
+                : find_task_of_pool(a, cluster, &search);
     if (r < 0)
         return err_up(r);
-    return user.found ? in_use(a) : 0;
+    return search.found ? in_use(a) : 0;
 }
 
 static int check_removed(struct apply *a, const State__Cluster *before, const State__Cluster *after)

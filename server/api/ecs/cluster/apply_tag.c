@@ -37,7 +37,7 @@ static int find(struct apply *a, const char *arn, struct tagged *out)
     return err_up(r);
 }
 
-/* ---- the tags of a record, which owns them */
+/* ---- editing a record's tags, which the record owns */
 
 /* An unvalidated request may have tags without a key. */
 static bool has_key(const Ecs__Tag *tag, const char *key)
@@ -57,18 +57,18 @@ static size_t position(const struct tagged *tagged, const char *key)
 static void put_tag(struct tagged *tagged, const Ecs__Tag *tag)
 {
     size_t at = position(tagged, tag->key);
-    Ecs__Tag *fresh = mem_new(Ecs__Tag);
+    Ecs__Tag *copy = mem_new(Ecs__Tag);
 
-    ecs__tag__init(fresh);
-    fresh->key = mem_string(tag->key);
-    fresh->value = tag->value ? mem_string(tag->value) : NULL;
+    ecs__tag__init(copy);
+    copy->key = mem_string(tag->key);
+    copy->value = tag->value ? mem_string(tag->value) : NULL;
     if (at < *tagged->tag_count) {
         ecs__tag__free_unpacked((*tagged->tags)[at], NULL);
     } else {
         *tagged->tags = mem_resize(*tagged->tags, at + 1, sizeof **tagged->tags);
         ++*tagged->tag_count;
     }
-    (*tagged->tags)[at] = fresh;
+    (*tagged->tags)[at] = copy;
 }
 
 static void drop_tag(struct tagged *tagged, const char *key)
@@ -83,7 +83,7 @@ static void drop_tag(struct tagged *tagged, const char *key)
             (*tagged->tag_count - at) * sizeof **tagged->tags);
 }
 
-/* ---- */
+/* ---- storing the record */
 
 static int put_record(struct txn *txn, const struct tagged *tagged)
 {

@@ -61,14 +61,14 @@ int strategy_provider_of(struct txn *txn, struct strategy strategy, const char *
                          const char **out)
 {
     for (size_t i = 0; i < strategy.count; i++) {
-        char *known = NULL;
-        int r = table_provider_pool(txn, strategy.items[i]->capacity_provider, &known);
-        bool is_it = known && strcmp(known, pool) == 0;
+        char *provider_pool_name = NULL;
+        int r = table_provider_pool(txn, strategy.items[i]->capacity_provider, &provider_pool_name);
+        bool matches = provider_pool_name && strcmp(provider_pool_name, pool) == 0;
 
-        free(known);
+        free(provider_pool_name);
         if (r < 0)
             return err_up(r);
-        if (is_it) {
+        if (matches) {
             *out = strategy.items[i]->capacity_provider;
             return 0;
         }
@@ -79,17 +79,17 @@ int strategy_provider_of(struct txn *txn, struct strategy strategy, const char *
 int service_choose_capacity(struct apply *a, const State__Cluster *cluster,
                             Ecs__CreateServiceRequest *request)
 {
-    const struct strategy asked = {request->n_capacity_provider_strategy,
-                                   request->capacity_provider_strategy};
+    const struct strategy requested = {request->n_capacity_provider_strategy,
+                                       request->capacity_provider_strategy};
 
-    if (daemon_asked(request) && asked.count > 0)
+    if (daemon_requested(request) && requested.count > 0)
         return invalid(a, "Specifying a capacity provider strategy is not supported when you "
                           "create a service using the DAEMON scheduling strategy.");
-    if (asked.count == 0 && !request->has_launch_type && !daemon_asked(request)) {
+    if (requested.count == 0 && !request->has_launch_type && !daemon_requested(request)) {
         request->n_capacity_provider_strategy = cluster->n_default_strategy;
         request->capacity_provider_strategy = cluster->default_strategy;
     }
-    return out_up(strategy_check(a, cluster, asked));
+    return out_up(strategy_check(a, cluster, requested));
 }
 
 int capacity_check_definition(struct apply *a, struct strategy strategy, bool has_launch_type,
@@ -99,9 +99,10 @@ int capacity_check_definition(struct apply *a, struct strategy strategy, bool ha
     const Ecs__RegisterTaskDefinitionRequest *spec = definition->spec;
     bool is_fargate = has_launch_type && launch_type == ECS__LAUNCH_TYPE__VALUE__FARGATE;
 
-    if (strategy.count > 0) /* A strategy's providers are all Fargate's, or none is. */
+    /* Either all of a strategy's providers are Fargate providers, or none is. */
+    if (strategy.count > 0)
         is_fargate = provider_is_fargate(strategy.items[0]->capacity_provider);
-    if (is_fargate && !(spec && fargate_runs(spec->cpu, spec->memory)))
+    if (is_fargate && !(spec && fargate_accepts(spec->cpu, spec->memory)))
         return invalid(a, "Task definition does not support launch_type FARGATE.");
     return 0;
 }
@@ -109,7 +110,7 @@ int capacity_check_definition(struct apply *a, struct strategy strategy, bool ha
 int network_check_definition(struct apply *a, const Ecs__NetworkConfiguration *network,
                              const State__TaskDefinition *definition)
 {
-    const char *obstacle = definition->spec ? network_obstacle(definition->spec, network) : NULL;
+    const char *error = definition->spec ? network_config_error(definition->spec, network) : NULL;
 
-    return obstacle ? invalid(a, obstacle) : out_up(attachment_check(a, network));
+    return error ? invalid(a, error) : out_up(attachment_check(a, network));
 }

@@ -1,41 +1,44 @@
 /*
- * Checks of capacity providers and strategies, for commands about clusters, services and tasks.
+ * Checks of capacity providers and strategies, for commands on clusters, services and tasks.
  */
 #pragma once
 
 #include "proto/task/provider.h"
 #include "server/api/state/apply_internal.h"
 
-/* Is it associated with the cluster? */
+/* Return whether the provider is associated with the cluster. */
 bool cluster_has_provider(const State__Cluster *cluster, const char *name);
 
-/* The count of workers that those of this pool belong to. */
-static inline uint32_t *worker_slot(State__ClusterCount *count, const char *pool)
+/* Return the cluster's worker counter that applies to workers of this pool. */
+static inline uint32_t *worker_counter(State__ClusterCount *count, const char *pool)
 {
     return provider_is_fargate(pool) ? &count->fargate_workers : &count->workers;
 }
 
-/* Refuse if the cluster's providers are not there, or its default strategy names others. */
+/* Refuse if any of the cluster's providers does not exist, or its default strategy names other
+ * providers. */
 int providers_check(struct apply *a, const State__Cluster *cluster);
 
-/* Refuse if a strategy names providers that are not the cluster's. */
+/* Refuse if a strategy names providers that are not associated with the cluster. */
 int strategy_check(struct apply *a, const State__Cluster *cluster, struct strategy strategy);
 
-/* The provider of the strategy whose pool this is; *out stays NULL if there is none. Borrowed from
- * the strategy. */
+/* Find the provider in the strategy that uses this pool. *out is borrowed from the strategy, and
+ * stays NULL if there is none. */
 int strategy_provider_of(struct txn *txn, struct strategy strategy, const char *pool,
                          const char **out);
 
-/* Refuse a task definition that Fargate cannot run, if it is to. */
+/* Refuse a task definition that should run on Fargate but cannot. */
 int capacity_check_definition(struct apply *a, struct strategy strategy, bool has_launch_type,
                               Ecs__LaunchType__Value launch_type,
                               const State__TaskDefinition *definition);
 
-/* Refuse a task definition that has no use for this network configuration, or that needs one. */
+/* Refuse a network configuration that the task definition cannot use, or a missing one that it
+ * needs. */
 int network_check_definition(struct apply *a, const Ecs__NetworkConfiguration *network,
                              const State__TaskDefinition *definition);
 
-/* Complete CreateService's request by the cluster's default strategy, which it borrows. */
+/* Fill in a CreateService request with the cluster's default strategy where it applies. The request
+ * borrows the strategy. */
 int service_choose_capacity(struct apply *a, const State__Cluster *cluster,
                             Ecs__CreateServiceRequest *request);
 

@@ -39,32 +39,32 @@ int render_put_account_setting_default(struct render *render)
     return 0;
 }
 
-/* Answers with the default, which holds from now on. */
+/* Respond with the default value, which now applies. */
 int render_delete_account_setting(struct render *render)
 {
     const Ecs__DeleteAccountSettingRequest *request = render->request;
     Ecs__DeleteAccountSettingResponse *response = render->response;
 
     response->setting =
-        setting_new(render, request->name, account_setting_named(request->name)->initial);
+        setting_new(render, request->name, account_setting_named(request->name)->default_value);
     return 0;
 }
 
-/* The value to show, or NULL: it is not asked for. */
-static const char *wanted(const struct render *render, const struct account_setting *setting)
+/* Return the value to list, or NULL if the setting does not match the request. */
+static const char *listed_value(const struct render *render, const struct account_setting *setting)
 {
     const Ecs__ListAccountSettingsRequest *request = render->request;
     const char *value = account_setting_of(render->settings, setting->name);
 
     if (!value && request->effective_settings)
-        value = setting->initial;
+        value = setting->default_value;
     if (request->name && strcmp(request->name, setting->name) != 0)
         return NULL;
     return value && request->value && strcmp(request->value, value) != 0 ? NULL : value;
 }
 
-/* Tokens hold the number of the next setting. */
-static int first_of(struct render *render, const char *token, size_t *out)
+/* A token holds the index of the next setting. */
+static int first_index(struct render *render, const char *token, size_t *out)
 {
     uint8_t position[PAGE_POSITION_MAX];
     size_t len = 0;
@@ -83,11 +83,11 @@ int render_list_account_settings(struct render *render)
 {
     const Ecs__ListAccountSettingsRequest *request = render->request;
     Ecs__ListAccountSettingsResponse *response = render->response;
-    size_t most = request->has_max_results ? (size_t)request->max_results : PAGE, i;
-    int r = first_of(render, request->next_token, &i);
+    size_t max_results = request->has_max_results ? (size_t)request->max_results : PAGE, i;
+    int r = first_index(render, request->next_token, &i);
 
-    for (; r == 0 && i < ACCOUNT_SETTINGS && response->n_settings < most; i++) {
-        const char *value = wanted(render, &account_settings[i]);
+    for (; r == 0 && i < ACCOUNT_SETTINGS && response->n_settings < max_results; i++) {
+        const char *value = listed_value(render, &account_settings[i]);
 
         if (value)
             ADD(response, settings, setting_new(render, account_settings[i].name, value));

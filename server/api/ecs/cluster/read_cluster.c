@@ -9,8 +9,8 @@
 #include "server/api/listing.h"
 #include "server/api/render.h"
 
-/* Members that DescribeClusters shows only if they are included. */
-struct shown {
+/* Members that DescribeClusters returns only if they are in `include`. */
+struct included {
     bool tags;
     bool settings;
     bool configuration;
@@ -27,8 +27,8 @@ static void add_statistic(Ecs__Cluster *cluster, const char *name, uint32_t valu
     ADD(cluster, statistics, pair);
 }
 
-/* What a cluster has on Fargate. */
-struct on_fargate {
+/* A cluster's task and service counts on Fargate. */
+struct fargate_counts {
     uint32_t running;
     uint32_t pending;
     uint32_t services;
@@ -36,7 +36,7 @@ struct on_fargate {
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
-    struct on_fargate *sum = context;
+    struct fargate_counts *sum = context;
     scope(worker_record_free) State__Worker *worker = NULL;
     scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
     int r = table_worker(txn, seq, &worker);
@@ -47,36 +47,36 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
         sum->running += usage->running_tasks;
         sum->pending += usage->pending_tasks;
     }
-    return r < 0 ? err_up(r) : WALK_ON;
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
 static int each_service(void *context, const State__Service *service)
 {
-    struct on_fargate *sum = context;
+    struct fargate_counts *sum = context;
 
     sum->services += service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
                      service_is_fargate(service->spec);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int add_statistics(struct render *render, uint64_t cluster_seq, Ecs__Cluster *cluster,
                           const State__ClusterCount *count)
 {
-    struct on_fargate on = {0};
+    struct fargate_counts fargate = {0};
     int r = 0;
 
     if (count->fargate_workers > 0)
-        r = table_workers(render->txn, cluster_seq, 0, each_worker, &on);
+        r = table_workers(render->txn, cluster_seq, 0, each_worker, &fargate);
     if (r == 0 && count->active_services > 0)
-        r = table_services(render->txn, cluster_seq, 0, each_service, &on);
+        r = table_services(render->txn, cluster_seq, 0, each_service, &fargate);
     if (r < 0)
         return err_up(r);
-    add_statistic(cluster, "runningEC2TasksCount", count->running_tasks - on.running);
-    add_statistic(cluster, "runningFargateTasksCount", on.running);
-    add_statistic(cluster, "pendingEC2TasksCount", count->pending_tasks - on.pending);
-    add_statistic(cluster, "pendingFargateTasksCount", on.pending);
-    add_statistic(cluster, "activeEC2ServiceCount", count->active_services - on.services);
-    add_statistic(cluster, "activeFargateServiceCount", on.services);
+    add_statistic(cluster, "runningEC2TasksCount", count->running_tasks - fargate.running);
+    add_statistic(cluster, "runningFargateTasksCount", fargate.running);
+    add_statistic(cluster, "pendingEC2TasksCount", count->pending_tasks - fargate.pending);
+    add_statistic(cluster, "pendingFargateTasksCount", fargate.pending);
+    add_statistic(cluster, "activeEC2ServiceCount", count->active_services - fargate.services);
+    add_statistic(cluster, "activeFargateServiceCount", fargate.services);
     return 0;
 }
 
@@ -88,8 +88,9 @@ static void add_counts(Ecs__Cluster *cluster, const State__ClusterCount *count)
     SET(cluster, active_services_count, as_count(count->active_services));
 }
 
-/* Move members of the user's request into the answer. */
-static void add_spec(Ecs__Cluster *cluster, Ecs__CreateClusterRequest *spec, struct shown shown)
+/* Move members of the stored request into the response. */
+static void add_spec(Ecs__Cluster *cluster, Ecs__CreateClusterRequest *spec,
+                     struct included included)
 {
     if (spec->service_connect_defaults) {
         cluster->service_connect_defaults = mem_new(Ecs__ClusterServiceConnectDefaults);
@@ -97,16 +98,16 @@ static void add_spec(Ecs__Cluster *cluster, Ecs__CreateClusterRequest *spec, str
         cluster->service_connect_defaults->namespace_ =
             mem_string(spec->service_connect_defaults->namespace_);
     }
-    if (shown.tags)
+    if (included.tags)
         MOVE_LIST(cluster, tags, spec, tags);
-    if (shown.settings)
+    if (included.settings)
         MOVE_LIST(cluster, settings, spec, settings);
-    if (shown.configuration)
+    if (included.configuration)
         cluster->configuration = steal(spec->configuration);
 }
 
-/* Takes the record apart. */
-static int cluster_message(struct render *render, State__Cluster *record, struct shown shown,
+/* Moves members out of `record`. */
+static int cluster_message(struct render *render, State__Cluster *record, struct included included,
                            Ecs__Cluster **out)
 {
     State__ClusterCount none = STATE__CLUSTER_COUNT__INIT;
@@ -123,20 +124,20 @@ static int cluster_message(struct render *render, State__Cluster *record, struct
     cluster->status =
         mem_string(record->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE ? "ACTIVE" : "INACTIVE");
     add_counts(cluster, count ? count : &none);
-    if (shown.statistics)
+    if (included.statistics)
         r = add_statistics(render, record->seq, cluster, count ? count : &none);
     MOVE_LIST(cluster, capacity_providers, record, capacity_providers);
     MOVE_LIST(cluster, default_capacity_provider_strategy, record, default_strategy);
     if (record->spec)
-        add_spec(cluster, record->spec, shown);
+        add_spec(cluster, record->spec, included);
     *out = cluster;
     return r < 0 ? err_up(r) : 0;
 }
 
-/* The cluster that a write was about. */
+/* Render the cluster that a write operation changed. */
 static int cluster_of_result(struct render *render, Ecs__Cluster **out)
 {
-    const struct shown shown = {.tags = true, .settings = true, .configuration = true};
+    const struct included included = {.tags = true, .settings = true, .configuration = true};
     scope(cluster_record_free) State__Cluster *record = NULL;
     int r = table_cluster(render->txn, render->result->seq, &record);
 
@@ -144,7 +145,7 @@ static int cluster_of_result(struct render *render, Ecs__Cluster **out)
         return render_gone(render);
     if (r < 0)
         return err_up(r);
-    r = cluster_message(render, record, shown, out);
+    r = cluster_message(render, record, included, out);
     return err_up(r);
 }
 
@@ -185,20 +186,21 @@ int render_update_cluster_settings(struct render *render)
 
 /* ---- ECS DescribeClusters */
 
-static struct shown shown_by(const Ecs__DescribeClustersRequest *request)
+static struct included included_by(const Ecs__DescribeClustersRequest *request)
 {
-    struct shown shown = {0};
+    struct included included = {0};
 
     for (size_t i = 0; i < request->n_include; i++) {
-        shown.tags |= request->include[i] == ECS__CLUSTER_FIELD__VALUE__TAGS;
-        shown.settings |= request->include[i] == ECS__CLUSTER_FIELD__VALUE__SETTINGS;
-        shown.configuration |= request->include[i] == ECS__CLUSTER_FIELD__VALUE__CONFIGURATIONS;
-        shown.statistics |= request->include[i] == ECS__CLUSTER_FIELD__VALUE__STATISTICS;
+        included.tags |= request->include[i] == ECS__CLUSTER_FIELD__VALUE__TAGS;
+        included.settings |= request->include[i] == ECS__CLUSTER_FIELD__VALUE__SETTINGS;
+        included.configuration |= request->include[i] == ECS__CLUSTER_FIELD__VALUE__CONFIGURATIONS;
+        included.statistics |= request->include[i] == ECS__CLUSTER_FIELD__VALUE__STATISTICS;
     }
-    return shown;
+    return included;
 }
 
-static int describe_cluster(struct render *render, const char *asked, struct shown shown)
+static int describe_cluster(struct render *render, const char *name_or_arn,
+                            struct included included)
 {
     Ecs__DescribeClustersResponse *response = render->response;
     scope(cluster_record_free) State__Cluster *record = NULL;
@@ -206,12 +208,12 @@ static int describe_cluster(struct render *render, const char *asked, struct sho
     char *name = NULL;
     int r;
 
-    if (arn_parse_cluster(asked, &name) == ARN_MALFORMED)
+    if (arn_parse_cluster(name_or_arn, &name) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid cluster: '%s'.", asked);
+                             "Invalid cluster: '%s'.", name_or_arn);
     r = table_cluster_by_name(render->txn, name, &record);
     if (r == 0)
-        r = cluster_message(render, record, shown, &cluster);
+        r = cluster_message(render, record, included, &cluster);
     else if (r == TABLE_ABSENT) {
         ADD(response, failures, render_failure(arn_cluster(render->settings, name), "MISSING"));
         r = 0;
@@ -225,13 +227,13 @@ static int describe_cluster(struct render *render, const char *asked, struct sho
 int render_describe_clusters(struct render *render)
 {
     const Ecs__DescribeClustersRequest *request = render->request;
-    struct shown shown = shown_by(request);
+    struct included included = included_by(request);
     int r = 0;
 
     if (request->n_clusters == 0)
-        r = describe_cluster(render, NULL, shown);
+        r = describe_cluster(render, NULL, included);
     for (size_t i = 0; i < request->n_clusters && r == 0; i++)
-        r = describe_cluster(render, request->clusters[i], shown);
+        r = describe_cluster(render, request->clusters[i], included);
     return render_up(r);
 }
 
@@ -242,11 +244,11 @@ static int list_cluster(void *context, const State__Cluster *cluster)
     struct listing *listing = context;
     bool active = cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE;
 
-    if (!listing_goes_on(listing))
+    if (!listing_can_continue(listing))
         return WALK_STOP;
     listing_add(listing, cluster->seq,
                 active ? arn_cluster(listing->render->settings, cluster->name) : NULL);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int render_list_clusters(struct render *render)

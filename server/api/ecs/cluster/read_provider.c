@@ -36,7 +36,7 @@ static Ecs__CapacityProvider *fargate_new(const struct render *render, const cha
     return provider;
 }
 
-/* ECS's defaults where nothing was asked for. */
+/* Fill in ECS's defaults for unspecified members. */
 static void add_defaults(Ecs__AutoScalingGroupProvider *group)
 {
     Ecs__ManagedScaling *scaling = group->managed_scaling;
@@ -62,7 +62,7 @@ static void add_defaults(Ecs__AutoScalingGroupProvider *group)
         SET(scaling, instance_warmup_period, PROVIDER_WARMUP_S);
 }
 
-/* Takes the record apart. */
+/* Moves members out of `record`. */
 static Ecs__CapacityProvider *provider_message(const struct render *render,
                                                State__CapacityProvider *record, bool tags)
 {
@@ -81,9 +81,9 @@ static Ecs__CapacityProvider *provider_message(const struct render *render,
     return provider;
 }
 
-/* The provider of this name; *out stays NULL if there is none. */
-static int named(const struct render *render, const char *name, bool tags,
-                 Ecs__CapacityProvider **out)
+/* Render the provider with this name. *out stays NULL if there is none. */
+static int render_by_name(const struct render *render, const char *name, bool tags,
+                          Ecs__CapacityProvider **out)
 {
     scope(capacity_provider_record_free) State__CapacityProvider *record = NULL;
     int r;
@@ -98,11 +98,11 @@ static int named(const struct render *render, const char *name, bool tags,
     return r < 0 ? err_up(r) : 0;
 }
 
-/* ---- ECS Create-, Update-, DeleteCapacityProvider: as it is now */
+/* ---- ECS Create-, Update-, DeleteCapacityProvider: respond with the current state */
 
 static int provider_of_result(struct render *render, Ecs__CapacityProvider **out)
 {
-    int r = named(render, render->result->name, true, out);
+    int r = render_by_name(render, render->result->name, true, out);
 
     if (r == 0 && !*out)
         return render_gone(render);
@@ -136,18 +136,18 @@ int render_delete_capacity_provider(struct render *render)
 
 /* ---- ECS DescribeCapacityProviders */
 
-/* A page of a listing: first Fargate's two providers, then the others by name. */
+/* A page of providers: the two Fargate providers first, then the others by name. */
 struct providers {
     struct render *render;
     Ecs__DescribeCapacityProvidersResponse *response;
-    const State__Cluster *cluster; /* NULL: of any cluster. */
+    const State__Cluster *cluster; /* NULL matches any cluster. */
     bool tags;
-    size_t most;
+    size_t max_results;
     char last[LIMIT_NAME_CHARS + 1];
     bool more;
 };
 
-static bool is_of(const State__Cluster *cluster, const char *name)
+static bool is_in_cluster(const State__Cluster *cluster, const char *name)
 {
     for (size_t i = 0; cluster && i < cluster->n_capacity_providers; i++)
         if (strcmp(cluster->capacity_providers[i], name) == 0)
@@ -160,12 +160,12 @@ static int add_named(struct providers *page, const char *name)
     Ecs__CapacityProvider *provider = NULL;
     int r;
 
-    if (!is_of(page->cluster, name))
-        return WALK_ON;
-    page->more = page->response->n_capacity_providers == page->most;
+    if (!is_in_cluster(page->cluster, name))
+        return WALK_CONTINUE;
+    page->more = page->response->n_capacity_providers == page->max_results;
     if (page->more)
         return WALK_STOP;
-    r = named(page->render, name, page->tags, &provider);
+    r = render_by_name(page->render, name, page->tags, &provider);
     if (provider)
         ADD(page->response, capacity_providers, provider);
     snprintf(page->last, sizeof page->last, "%s", name);
@@ -174,33 +174,35 @@ static int add_named(struct providers *page, const char *name)
 
 static int each_provider(void *context, const State__CapacityProvider *record)
 {
-    return record->active ? add_named(context, record->name) : WALK_ON;
+    return record->active ? add_named(context, record->name) : WALK_CONTINUE;
 }
 
 static int list_all(struct providers *page, const char *after)
 {
     static const char *const always[] = {PROVIDER_FARGATE, PROVIDER_SPOT};
     size_t from = strcmp(after, PROVIDER_FARGATE) == 0 ? 1 : *after ? 2 : 0;
-    int r = WALK_ON;
+    int r = WALK_CONTINUE;
 
-    for (size_t i = from; i < 2 && r == WALK_ON; i++)
+    for (size_t i = from; i < 2 && r == WALK_CONTINUE; i++)
         r = add_named(page, always[i]);
-    if (r == WALK_ON)
+    if (r == WALK_CONTINUE)
         r = table_capacity_providers(page->render->txn, provider_is_fargate(after) ? "" : after,
                                      each_provider, page);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int describe_asked(struct providers *page, const char *asked)
+static int describe_requested(struct providers *page, const char *name_or_arn)
 {
     Ecs__CapacityProvider *provider = NULL;
     char *name = NULL;
     int r;
 
-    if (provider_parse(asked, &name) == PROVIDER_MALFORMED)
+    if (provider_parse(name_or_arn, &name) == PROVIDER_MALFORMED)
         return render_refuse(page->render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid capacity provider: '%s'.", asked);
-    r = is_of(page->cluster, name) ? named(page->render, name, page->tags, &provider) : 0;
+                             "Invalid capacity provider: '%s'.", name_or_arn);
+    r = is_in_cluster(page->cluster, name)
+            ? render_by_name(page->render, name, page->tags, &provider)
+            : 0;
     if (provider)
         ADD(page->response, capacity_providers, provider);
     else if (r == 0)
@@ -237,8 +239,9 @@ int render_describe_capacity_providers(struct render *render)
     struct providers page = {
         .render = render,
         .response = render->response,
-        .tags = request->n_include > 0, /* There is nothing else to include. */
-        .most = request->has_max_results ? (size_t)request->max_results : LIMIT_PROVIDERS_PAGE,
+        .tags = request->n_include > 0, /* TAGS is the only possible value. */
+        .max_results =
+            request->has_max_results ? (size_t)request->max_results : LIMIT_PROVIDERS_PAGE,
     };
     int r = request->cluster ? render_cluster(render, request->cluster, &cluster) : 0;
 
@@ -246,6 +249,6 @@ int render_describe_capacity_providers(struct render *render)
     if (r == 0 && request->n_capacity_providers == 0)
         r = describe_page(&page, request->next_token);
     for (size_t i = 0; r == 0 && i < request->n_capacity_providers; i++)
-        r = describe_asked(&page, request->capacity_providers[i]);
+        r = describe_requested(&page, request->capacity_providers[i]);
     return render_up(r);
 }

@@ -3,7 +3,7 @@
 #include "server/api/ecs/cluster/tagged.h"
 #include "server/api/render.h"
 
-/* ECS answers nothing. */
+/* ECS's response is empty. */
 int render_tag_resource(struct render *render)
 {
     (void)render;

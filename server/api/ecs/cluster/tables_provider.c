@@ -1,4 +1,4 @@
-/* Capacity providers, by their names. */
+/* Capacity providers, keyed by name. */
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/task/provider.h"
@@ -70,7 +70,7 @@ int table_capacity_providers(struct txn *txn, const char *after_name,
 
     name_key(&from, after_name);
     if (from.len > 0)
-        key_add_byte(&from, 0); /* The key right behind that name. */
+        key_add_byte(&from, 0); /* The first key after that name. */
     return err_up(record_walk(txn, TABLE_CAPACITY_PROVIDER, &from, 0, each_provider, &walk));
 }
 

@@ -6,8 +6,8 @@
 #include "proto/base/mem.h"
 #include "server/api/state/tables.h"
 
-/* Where the tags are in a record. It comes from unpacking: a sub-message that is NULL was never
- * asked for. */
+/* Point `out` at the tags in a message. In an unpacked record, a submessage that was never
+ * specified is NULL. */
 #define TAGS_OF(message, out)                                                                      \
     ((out)->tags = &(message)->tags, (out)->tag_count = &(message)->n_tags)
 

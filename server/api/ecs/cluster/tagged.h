@@ -1,5 +1,5 @@
 /*
- * Finds a resource with tags by its ARN: its record, and where the tags are in it.
+ * Finds a taggable resource by its ARN: its record, and the tags within it.
  */
 #pragma once
 
@@ -11,12 +11,12 @@ struct tagged {
     enum arn_kind kind;
     uint64_t seq;             /* Not set for a task definition. */
     ProtobufCMessage *record; /* state.Cluster, TaskDefinition, Service, Task or Worker. */
-    Ecs__Tag ***tags;         /* In the record, as is their count. */
+    Ecs__Tag ***tags;         /* Points into the record, as does tag_count. */
     size_t *tag_count;
 };
 
-/* TABLE_ABSENT: there is no such resource, or it was deleted and its record is only kept for a
- * while. */
+/* Return TABLE_ABSENT if the resource does not exist, or was deleted and only its record is still
+ * retained. */
 int tagged_find(struct txn *txn, const struct arn_resource *resource, struct tagged *out);
 void tagged_fini(struct tagged *tagged);
 

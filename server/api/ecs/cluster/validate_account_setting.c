@@ -3,7 +3,7 @@
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/validate_check.h"
 
-enum { PAGE_MOST = 10 };
+enum { PAGE_MAX = 10 };
 
 static const struct account_setting *find(struct check *check, const char *name)
 {
@@ -19,11 +19,10 @@ static const struct account_setting *find(struct check *check, const char *name)
 static void check_principal(struct check *check, const char *principal_arn)
 {
     if (!account_setting_is_root(principal_arn))
-        check_parameter(
-            check,
-            "principalArn: '" QUOTED
-            "' has no settings of its own: settings are the account's, so leave principalArn out.",
-            principal_arn);
+        check_parameter(check,
+                        "principalArn: '" QUOTED "' cannot have its own settings: they apply to "
+                                                 "the whole account, so omit principalArn.",
+                        principal_arn);
 }
 
 static void check_value(struct check *check, const char *name, const char *value)
@@ -32,9 +31,10 @@ static void check_value(struct check *check, const char *name, const char *value
 
     if (!value)
         check_parameter(check, "value cannot be blank.");
-    else if (setting && !account_setting_takes(setting, value))
+    else if (setting && !account_setting_accepts(setting, value))
         check_parameter(check, "%s cannot be '" QUOTED "'%s%s.", name, value,
-                        setting->why ? " here: " : "", setting->why ? setting->why : "");
+                        setting->restriction ? " here: " : "",
+                        setting->restriction ? setting->restriction : "");
 }
 
 void validate_put_account_setting(struct check *check, const void *message)
@@ -67,7 +67,7 @@ void validate_list_account_settings(struct check *check, const void *message)
     if (request->name)
         find(check, request->name);
     if (request->value && !request->name)
-        check_parameter(check, "value needs a name beside it.");
+        check_parameter(check, "value can only be specified together with name.");
     check_principal(check, request->principal_arn);
-    check_range(check, "maxResults", request->has_max_results, request->max_results, 1, PAGE_MOST);
+    check_range(check, "maxResults", request->has_max_results, request->max_results, 1, PAGE_MAX);
 }

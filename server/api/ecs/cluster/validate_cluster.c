@@ -7,10 +7,10 @@
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/validate_check.h"
 
-/* A cluster's containerInsights takes the values of the account setting of this name. */
-static bool is_value(const char *value)
+/* A cluster's containerInsights accepts the same values as the account setting of that name. */
+static bool is_insights_value(const char *value)
 {
-    return value && account_setting_takes(account_setting_named("containerInsights"), value);
+    return value && account_setting_accepts(account_setting_named("containerInsights"), value);
 }
 
 /* There is only one setting, so a second one contradicts the first. */
@@ -19,43 +19,43 @@ static void check_settings(struct check *check, size_t count, Ecs__ClusterSettin
     for (size_t i = 0; i < count; i++) {
         if (!settings[i]->has_name)
             check_parameter(check, "Invalid setting 'name'");
-        if (!is_value(settings[i]->value))
+        if (!is_insights_value(settings[i]->value))
             check_parameter(check, "Invalid setting 'value'");
     }
     if (count > 1)
         check_parameter(check, "Duplicate setting 'containerInsights'");
 }
 
-static void check_execute(struct check *check, const Ecs__ExecuteCommandConfiguration *asked)
+static void check_execute(struct check *check, const Ecs__ExecuteCommandConfiguration *config)
 {
     bool overrides =
-        asked->has_logging && asked->logging == ECS__EXECUTE_COMMAND_LOGGING__VALUE__OVERRIDE;
+        config->has_logging && config->logging == ECS__EXECUTE_COMMAND_LOGGING__VALUE__OVERRIDE;
 
-    if (overrides && !asked->log_configuration)
+    if (overrides && !config->log_configuration)
         check_parameter(check,
                         "You must supply a log configuration when you set logging to 'OVERRIDE'.");
-    if (!overrides && asked->log_configuration)
+    if (!overrides && config->log_configuration)
         check_parameter(check,
                         "You must set logging to 'OVERRIDE' when you supply a log configuration.");
 }
 
-static void check_configuration(struct check *check, const Ecs__ClusterConfiguration *asked)
+static void check_configuration(struct check *check, const Ecs__ClusterConfiguration *config)
 {
     static const char *const unsupported[] = {"managed_storage_configuration"};
 
-    if (asked && asked->execute_command_configuration)
-        check_execute(check, asked->execute_command_configuration);
-    if (asked)
-        check_unsupported_fields(check, &asked->base, "configuration.", unsupported, 1);
+    if (config && config->execute_command_configuration)
+        check_execute(check, config->execute_command_configuration);
+    if (config)
+        check_unsupported_fields(check, &config->base, "configuration.", unsupported, 1);
 }
 
 static void check_connect_defaults(struct check *check,
-                                   const Ecs__ClusterServiceConnectDefaultsRequest *asked)
+                                   const Ecs__ClusterServiceConnectDefaultsRequest *config)
 {
-    if (asked && !asked->namespace_)
+    if (config && !config->namespace_)
         check_parameter(check, "serviceConnectDefaults.namespace can not be null.");
-    if (asked)
-        check_length(check, "serviceConnectDefaults.namespace", asked->namespace_,
+    if (config)
+        check_length(check, "serviceConnectDefaults.namespace", config->namespace_,
                      LIMIT_NAMESPACE_CHARS);
 }
 
@@ -73,8 +73,8 @@ void validate_create_cluster(struct check *check, const void *message)
                             request->default_capacity_provider_strategy);
 }
 
-/* ECS answers a malformed ARN here with its ARN library's own exception. */
-static void check_asked(struct check *check, const char *cluster)
+/* For a malformed ARN here, ECS returns its ARN library's exception. */
+static void check_described_cluster(struct check *check, const char *cluster)
 {
     char *name = NULL;
 
@@ -91,7 +91,7 @@ void validate_describe_clusters(struct check *check, const void *message)
 
     check_count(check, "clusters", request->n_clusters, LIMIT_DESCRIBE_CLUSTERS);
     for (size_t i = 0; i < request->n_clusters && !check->problem; i++)
-        check_asked(check, request->clusters[i]);
+        check_described_cluster(check, request->clusters[i]);
 }
 
 void validate_list_clusters(struct check *check, const void *message)
@@ -101,8 +101,8 @@ void validate_list_clusters(struct check *check, const void *message)
     check_page(check, request->has_max_results, request->max_results);
 }
 
-/* A cluster that has to be named: leaving it out does not mean "default" here. */
-static void check_named(struct check *check, const char *cluster)
+/* Require a cluster name. Here, omitting it does not mean "default". */
+static void check_required_cluster(struct check *check, const char *cluster)
 {
     if (!cluster || !*cluster)
         check_parameter(check, "Cluster can not be blank.");
@@ -113,14 +113,14 @@ void validate_delete_cluster(struct check *check, const void *message)
 {
     const Ecs__DeleteClusterRequest *request = message;
 
-    check_named(check, request->cluster);
+    check_required_cluster(check, request->cluster);
 }
 
 void validate_update_cluster(struct check *check, const void *message)
 {
     const Ecs__UpdateClusterRequest *request = message;
 
-    check_named(check, request->cluster);
+    check_required_cluster(check, request->cluster);
     check_settings(check, request->n_settings, request->settings);
     check_configuration(check, request->configuration);
     check_connect_defaults(check, request->service_connect_defaults);
@@ -130,7 +130,7 @@ void validate_update_cluster_settings(struct check *check, const void *message)
 {
     const Ecs__UpdateClusterSettingsRequest *request = message;
 
-    check_named(check, request->cluster);
+    check_required_cluster(check, request->cluster);
     if (request->n_settings == 0)
         check_parameter(check, "Settings cannot be empty.");
     check_settings(check, request->n_settings, request->settings);

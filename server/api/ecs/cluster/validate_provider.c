@@ -1,4 +1,4 @@
-/* Capacity providers, and the strategies that name them. */
+/* Validates capacity providers and the strategies that use them. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -124,14 +124,14 @@ static void check_new_name(struct check *check, const char *name)
              strncasecmp(name, "ecs", 3) == 0 || strncasecmp(name, "fargate", 7) == 0)
         check_parameter(check,
                         "Invalid capacity provider name: " QUOTED
-                        ". It has up to 255 letters, numbers, hyphens and underscores, and does "
-                        "not begin with \"aws\", \"ecs\" or \"fargate\".",
+                        ". It must have up to 255 letters, numbers, hyphens and underscores, and "
+                        "must not begin with \"aws\", \"ecs\" or \"fargate\".",
                         name);
 }
 
 static void check_no_cluster(struct check *check, const char *cluster)
 {
-    check_unsupported(check, cluster && *cluster, "cluster, which managed instances have,");
+    check_unsupported(check, cluster && *cluster, "cluster, which is for managed instances,");
 }
 
 void validate_create_capacity_provider(struct check *check, const void *message)
@@ -143,8 +143,8 @@ void validate_create_capacity_provider(struct check *check, const void *message)
     if (!request->auto_scaling_group_provider)
         check_parameter(check, "autoScalingGroupProvider can not be null.");
     else if (!name_is_valid(provider_pool(request)))
-        check_parameter(check, "The Auto Scaling group ARN is invalid: it ends in the name of a "
-                               "pool of workers, of letters, numbers, hyphens and underscores.");
+        check_parameter(check, "The Auto Scaling group ARN is invalid: it must end in the name of "
+                               "a worker pool, made of letters, numbers, hyphens and underscores.");
     else {
         check_length(check, "autoScalingGroupArn",
                      request->auto_scaling_group_provider->auto_scaling_group_arn,
@@ -155,7 +155,7 @@ void validate_create_capacity_provider(struct check *check, const void *message)
     check_tags(check, request->n_tags, request->tags);
 }
 
-/* The name or ARN of an existing provider. */
+/* Check the name or ARN of an existing provider. */
 static void check_provider(struct check *check, const char *text)
 {
     char *name = NULL;

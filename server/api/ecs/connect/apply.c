@@ -1,4 +1,5 @@
-/* Service Connect in the commands of clusters and services: namespaces, and what is refused. */
+/* Service Connect in cluster and service commands: resolves namespaces and refuses invalid
+ * configurations. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +14,7 @@
 
 /* ---- namespaces */
 
-/* Copy a text for a member of the command, which lives as long as that does. */
+/* Copy a string into the command's memory, for use as one of its members. */
 static char *command_text(struct apply *a, const char *text)
 {
     size_t size = strlen(text) + 1;
@@ -21,83 +22,84 @@ static char *command_text(struct apply *a, const char *text)
     return memcpy(a->memory.alloc(a->memory.allocator_data, size), text, size);
 }
 
-/* An ARN that leads nowhere, and a name that no namespace can have, stay as they are: 0.1.0 took
- * them. Services that rely on them are refused. */
-int connect_settle_default(struct apply *a, Ecs__ClusterServiceConnectDefaultsRequest *asked)
+/* An ARN that matches no namespace, and a name that no namespace could have, are left unchanged
+ * because 0.1.0 accepted them. Services that rely on them are refused. */
+int connect_resolve_default(struct apply *a, Ecs__ClusterServiceConnectDefaultsRequest *defaults)
 {
-    scope(namespace_record_free) State__Namespace *within = NULL;
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
     scope(text_free) char *arn = NULL;
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || settings->level < 2 || !asked || !asked->namespace_ || !*asked->namespace_ ||
-        strchr(asked->namespace_, '/') || strlen(asked->namespace_) > LIMIT_FOUND_NAME_CHARS)
+    if (r < 0 || settings->level < 2 || !defaults || !defaults->namespace_ ||
+        !*defaults->namespace_ || strchr(defaults->namespace_, '/') ||
+        strlen(defaults->namespace_) > LIMIT_DISCOVERY_NAME_CHARS)
         return err_up(r);
-    r = table_namespace_by_name(a->txn, asked->namespace_, &within);
+    r = table_namespace_by_name(a->txn, defaults->namespace_, &namespace_record);
     if (r > 0)
-        r = namespace_make(a, asked->namespace_, &within);
+        r = namespace_create(a, defaults->namespace_, &namespace_record);
     if (r != 0)
         return out_up(r);
-    arn = discovery_arn(settings, DISCOVERY_NAMESPACE, within->seq);
-    asked->namespace_ = command_text(a, arn);
+    arn = discovery_arn(settings, DISCOVERY_NAMESPACE, namespace_record->seq);
+    defaults->namespace_ = command_text(a, arn);
     return 0;
 }
 
-static int find_namespace(struct apply *a, const char *asked, State__Namespace **out)
+static int find_namespace(struct apply *a, const char *name_or_arn, State__Namespace **out)
 {
-    int r = table_namespace_asked(a->txn, asked, out);
+    int r = table_namespace_by_name_or_arn(a->txn, name_or_arn, out);
 
     return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_NAMESPACE_NOT_FOUND,
-                                "There is no namespace %.300s: aws servicediscovery "
-                                "create-http-namespace makes one.",
-                                asked ? asked : "")
+                                "There is no namespace %.300s: create one with aws "
+                                "servicediscovery create-http-namespace.",
+                                name_or_arn ? name_or_arn : "")
                  : err_up(r);
 }
 
 int connect_choose_namespace(struct apply *a, const State__Cluster *cluster,
-                             Ecs__ServiceConnectConfiguration *asked)
+                             Ecs__ServiceConnectConfiguration *config)
 {
     const Ecs__ClusterServiceConnectDefaultsRequest *defaults =
         cluster->spec ? cluster->spec->service_connect_defaults : NULL;
-    scope(namespace_record_free) State__Namespace *within = NULL;
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
     int r;
 
-    if (!asked || !asked->enabled || (asked->namespace_ && *asked->namespace_))
+    if (!config || !config->enabled || (config->namespace_ && *config->namespace_))
         return 0;
     if (!defaults || !defaults->namespace_ || !*defaults->namespace_)
-        return invalid(a, "Service Connect needs a namespace: name one, or give the cluster "
+        return invalid(a, "Service Connect needs a namespace: specify one, or set the cluster's "
                           "serviceConnectDefaults.");
-    r = find_namespace(a, defaults->namespace_, &within);
+    r = find_namespace(a, defaults->namespace_, &namespace_record);
     if (r == 0)
-        asked->namespace_ = command_text(a, within->name);
+        config->namespace_ = command_text(a, namespace_record->name);
     return out_up(r);
 }
 
 /* ---- removal */
 
-static bool is_only_off(const Ecs__ServiceConnectConfiguration *asked)
+static bool is_bare_disable(const Ecs__ServiceConnectConfiguration *config)
 {
-    return asked->has_enabled && !asked->enabled && !asked->namespace_ && asked->n_services == 0 &&
-           !asked->log_configuration;
+    return config->has_enabled && !config->enabled && !config->namespace_ &&
+           config->n_services == 0 && !config->log_configuration;
 }
 
-int connect_note_removal(struct apply *a, const Ecs__CreateServiceRequest *spec,
-                         Ecs__ServiceConnectConfiguration *asked)
+int connect_normalize_removal(struct apply *a, const Ecs__CreateServiceRequest *spec,
+                              Ecs__ServiceConnectConfiguration *config)
 {
     const Ecs__ServiceConnectConfiguration *before =
         spec ? spec->service_connect_configuration : NULL;
     uint32_t level;
     int r;
 
-    if (!asked || !before || !is_only_off(asked) || is_only_off(before))
+    if (!config || !before || !is_bare_disable(config) || is_bare_disable(before))
         return 0;
     r = apply_level(a, &level);
     if (r == 0 && level >= 2)
-        asked->has_enabled = false;
+        config->has_enabled = false;
     return err_up(r);
 }
 
-/* ---- what is refused */
+/* ---- checks */
 
 int connect_check_rollouts(struct apply *a, const Ecs__CreateServiceRequest *spec)
 {
@@ -116,63 +118,64 @@ int connect_check_rollouts(struct apply *a, const Ecs__CreateServiceRequest *spe
     return 0;
 }
 
-/* A look through the registries of a namespace, for what a service wants to have there. */
-struct claim {
+/* A scan of a namespace's registries for conflicts with a service's endpoints. */
+struct conflict_scan {
     struct apply *a;
     const State__Connect *wanted;
     uint64_t service_seq;
-    size_t others; /* Endpoints of other services. */
+    size_t others; /* Number of other services' endpoints. */
     int outcome;
 };
 
-static int meet_registry(void *context, const State__Registry *registry)
+static int check_registry_conflict(void *context, const State__Registry *registry)
 {
-    struct claim *claim = context;
+    struct conflict_scan *conflict_scan = context;
 
-    if (claim->service_seq != 0 && registry->owner_seq == claim->service_seq)
-        return WALK_ON;
-    claim->others += registry->endpoint != NULL;
-    for (size_t i = 0; i < claim->wanted->n_endpoints && claim->outcome == 0; i++) {
-        const State__Endpoint *endpoint = claim->wanted->endpoints[i];
+    if (conflict_scan->service_seq != 0 && registry->owner_seq == conflict_scan->service_seq)
+        return WALK_CONTINUE;
+    conflict_scan->others += registry->endpoint != NULL;
+    for (size_t i = 0; i < conflict_scan->wanted->n_endpoints && conflict_scan->outcome == 0; i++) {
+        const State__Endpoint *endpoint = conflict_scan->wanted->endpoints[i];
 
         if (strcasecmp(endpoint->discovery_name, registry->name) == 0)
-            claim->outcome = invalid(claim->a,
-                                     "The discoveryName %s is already used by another service in "
-                                     "the namespace.",
-                                     endpoint->discovery_name);
+            conflict_scan->outcome =
+                invalid(conflict_scan->a,
+                        "The discoveryName %s is already used by another service in "
+                        "the namespace.",
+                        endpoint->discovery_name);
         else if (registry->endpoint && connect_same_alias(endpoint, registry->endpoint))
-            claim->outcome =
-                invalid(claim->a, "The clientAlias %s:%u is already used by %s in the namespace.",
-                        endpoint->dns_name, endpoint->port, registry->name);
+            conflict_scan->outcome = invalid(
+                conflict_scan->a, "The clientAlias %s:%u is already used by %s in the namespace.",
+                endpoint->dns_name, endpoint->port, registry->name);
     }
-    return claim->outcome == 0 ? WALK_ON : WALK_STOP;
+    return conflict_scan->outcome == 0 ? WALK_CONTINUE : WALK_STOP;
 }
 
 int connect_check(struct apply *a, uint64_t service_seq, const Ecs__CreateServiceRequest *spec,
                   const State__TaskDefinition *definition)
 {
-    scope(namespace_record_free) State__Namespace *within = NULL;
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
     scope(connect_free) State__Connect *connect = NULL;
     scope(text_free) char *problem = NULL;
-    struct claim claim = {.a = a, .service_seq = service_seq};
+    struct conflict_scan conflict_scan = {.a = a, .service_seq = service_seq};
     int r;
 
     if (!connect_is_on(spec) || !definition->spec)
         return 0;
-    r = find_namespace(a, spec->service_connect_configuration->namespace_, &within);
+    r = find_namespace(a, spec->service_connect_configuration->namespace_, &namespace_record);
     if (r != 0)
         return out_up(r);
-    problem =
-        connect_resolve(spec->service_connect_configuration, within, definition->spec, &connect);
+    problem = connect_resolve(spec->service_connect_configuration, namespace_record,
+                              definition->spec, &connect);
     if (problem)
         return invalid(a, "%s", problem);
-    claim.wanted = connect;
-    r = table_registries_in(a->txn, within->seq, meet_registry, &claim);
-    if (r < 0 || claim.outcome != 0)
-        return r < 0 ? err_up(r) : claim.outcome;
-    if (claim.others + connect->n_endpoints > CONNECT_ENDPOINTS_MOST)
-        return invalid(a, "A namespace has at most %d endpoints of Service Connect.",
-                       CONNECT_ENDPOINTS_MOST);
+    conflict_scan.wanted = connect;
+    r = table_registries_in(a->txn, namespace_record->seq, check_registry_conflict, &conflict_scan);
+    if (r < 0 || conflict_scan.outcome != 0)
+        return r < 0 ? err_up(r) : conflict_scan.outcome;
+    if (conflict_scan.others + connect->n_endpoints > CONNECT_ENDPOINTS_MAX)
+        return invalid(a, "A namespace can have at most %d Service Connect endpoints.",
+                       CONNECT_ENDPOINTS_MAX);
     return 0;
 }
 
@@ -181,18 +184,19 @@ int connect_check(struct apply *a, uint64_t service_seq, const Ecs__CreateServic
 int connect_of_revision(struct apply *a, const State__ServiceRevision *revision,
                         State__Connect **out)
 {
-    scope(namespace_record_free) State__Namespace *within = NULL;
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
     scope(definition_free) State__TaskDefinition *definition = NULL;
-    const Ecs__ServiceConnectConfiguration *asked;
+    const Ecs__ServiceConnectConfiguration *config;
     int r;
 
     if (!connect_is_on(revision->spec))
         return 0;
-    asked = revision->spec->service_connect_configuration;
-    r = table_namespace_asked(a->txn, asked->namespace_, &within);
+    config = revision->spec->service_connect_configuration;
+    r = table_namespace_by_name_or_arn(a->txn, config->namespace_, &namespace_record);
     if (r == 0)
         r = table_task_definition(a->txn, revision->family, revision->revision, &definition);
+    /* The configuration was validated earlier. */
     if (r == 0 && definition->spec)
-        free(connect_resolve(asked, within, definition->spec, out)); /* It was checked. */
+        free(connect_resolve(config, namespace_record, definition->spec, out));
     return r < 0 ? err_up(r) : 0;
 }

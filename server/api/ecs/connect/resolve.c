@@ -9,8 +9,8 @@
 
 enum { HTTP_IDLE_S = 300, TCP_IDLE_S = 3600, REQUEST_S = 15 }; /* ECS's defaults. */
 
-/* FNV-1a. An endpoint that is removed and made again has the same number, so clients that were told
- * of the first find the second. */
+/* FNV-1a hash. An endpoint that is removed and recreated gets the same number, so clients that knew
+ * the old one find the new one. */
 static uint64_t registry_seq_of(uint64_t namespace_seq, const char *discovery_name)
 {
     uint64_t seq = namespace_seq;
@@ -38,7 +38,7 @@ struct named_port {
     const Ecs__PortMapping *mapping;
 };
 
-/* Returns how many port mappings have this name. */
+/* Return how many port mappings have this name. *out receives the first. */
 static size_t find_port(const Ecs__RegisterTaskDefinitionRequest *definition, const char *name,
                         struct named_port *out)
 {
@@ -66,41 +66,42 @@ static State__EndpointProtocol protocol_of(const Ecs__PortMapping *mapping)
                : STATE__ENDPOINT_PROTOCOL__ENDPOINT_HTTP2;
 }
 
-static void set_timeouts(State__Endpoint *endpoint, const Ecs__TimeoutConfiguration *asked)
+static void set_timeouts(State__Endpoint *endpoint, const Ecs__TimeoutConfiguration *config)
 {
     bool is_tcp = endpoint->protocol == STATE__ENDPOINT_PROTOCOL__ENDPOINT_TCP;
 
     endpoint->idle_timeout_s = is_tcp ? TCP_IDLE_S : HTTP_IDLE_S;
     endpoint->request_timeout_s = is_tcp ? 0 : REQUEST_S;
-    if (asked && asked->has_idle_timeout_seconds)
-        endpoint->idle_timeout_s = (uint32_t)asked->idle_timeout_seconds;
-    if (asked && asked->has_per_request_timeout_seconds)
-        endpoint->request_timeout_s = (uint32_t)asked->per_request_timeout_seconds;
+    if (config && config->has_idle_timeout_seconds)
+        endpoint->idle_timeout_s = (uint32_t)config->idle_timeout_seconds;
+    if (config && config->has_per_request_timeout_seconds)
+        endpoint->request_timeout_s = (uint32_t)config->per_request_timeout_seconds;
 }
 
-static State__Endpoint *endpoint_new(const Ecs__ServiceConnectService *asked,
-                                     const State__Namespace *within, struct named_port port)
+static State__Endpoint *endpoint_new(const Ecs__ServiceConnectService *config,
+                                     const State__Namespace *namespace_record,
+                                     struct named_port port)
 {
     const Ecs__ServiceConnectClientAlias *alias =
-        asked->n_client_aliases > 0 ? asked->client_aliases[0] : NULL;
+        config->n_client_aliases > 0 ? config->client_aliases[0] : NULL;
     State__Endpoint *endpoint = mem_new(State__Endpoint);
 
     state__endpoint__init(endpoint);
-    endpoint->discovery_name = mem_string(connect_discovery_name(asked));
-    endpoint->registry_seq = registry_seq_of(within->seq, endpoint->discovery_name);
+    endpoint->discovery_name = mem_string(connect_discovery_name(config));
+    endpoint->registry_seq = registry_seq_of(namespace_record->seq, endpoint->discovery_name);
     endpoint->is_default_name = !alias || !alias->dns_name || !*alias->dns_name;
     endpoint->dns_name = endpoint->is_default_name
-                             ? mem_format("%s.%s", endpoint->discovery_name, within->name)
+                             ? mem_format("%s.%s", endpoint->discovery_name, namespace_record->name)
                              : mem_string(alias->dns_name);
     endpoint->port = (uint32_t)(alias ? alias->port : port.mapping->container_port);
     endpoint->protocol = protocol_of(port.mapping);
     endpoint->container = mem_string(port.container->name);
     endpoint->container_port = (uint32_t)port.mapping->container_port;
-    set_timeouts(endpoint, asked->timeout);
+    set_timeouts(endpoint, config->timeout);
     return endpoint;
 }
 
-/* ---- Each of these returns NULL, or gives the problem. */
+/* ---- checks. Each returns NULL, or an error message that the caller frees. */
 
 static char *check_endpoint(const State__Connect *earlier, const State__Endpoint *endpoint)
 {
@@ -123,13 +124,13 @@ static char *check_endpoint(const State__Connect *earlier, const State__Endpoint
     return NULL;
 }
 
-static char *add_endpoint(State__Connect *connect, const Ecs__ServiceConnectService *asked,
-                          const State__Namespace *within,
+static char *add_endpoint(State__Connect *connect, const Ecs__ServiceConnectService *config,
+                          const State__Namespace *namespace_record,
                           const Ecs__RegisterTaskDefinitionRequest *definition)
 {
-    const char *name = asked->port_name ? asked->port_name : "";
+    const char *name = config->port_name ? config->port_name : "";
     struct named_port port = {0};
-    size_t count = find_port(definition, asked->port_name, &port);
+    size_t count = find_port(definition, config->port_name, &port);
     State__Endpoint *endpoint;
     char *problem;
 
@@ -145,7 +146,7 @@ static char *add_endpoint(State__Connect *connect, const Ecs__ServiceConnectServ
         return mem_format("portName(%.64s) must refer to a single TCP port of a container with a "
                           "network.",
                           name);
-    endpoint = endpoint_new(asked, within, port);
+    endpoint = endpoint_new(config, namespace_record, port);
     problem = check_endpoint(connect, endpoint);
     ADD(connect, endpoints, endpoint);
     return problem;
@@ -161,22 +162,23 @@ static char *check_definition(const Ecs__RegisterTaskDefinitionRequest *definiti
         const char *name = definition->container_definitions[i]->name;
 
         if (name && strcmp(name, CONNECT_PROXY) == 0)
-            return mem_string("The container name " CONNECT_PROXY " is that of Service Connect's "
-                              "proxy.");
+            return mem_string("The container name " CONNECT_PROXY
+                              " is reserved for Service Connect's proxy.");
     }
     return NULL;
 }
 
-char *connect_resolve(const Ecs__ServiceConnectConfiguration *asked, const State__Namespace *within,
+char *connect_resolve(const Ecs__ServiceConnectConfiguration *config,
+                      const State__Namespace *namespace_record,
                       const Ecs__RegisterTaskDefinitionRequest *definition, State__Connect **out)
 {
     scope(connect_free) State__Connect *connect = mem_new(State__Connect);
     char *problem = check_definition(definition);
 
     state__connect__init(connect);
-    connect->namespace_seq = within->seq;
-    for (size_t i = 0; i < asked->n_services && !problem; i++)
-        problem = add_endpoint(connect, asked->services[i], within, definition);
+    connect->namespace_seq = namespace_record->seq;
+    for (size_t i = 0; i < config->n_services && !problem; i++)
+        problem = add_endpoint(connect, config->services[i], namespace_record, definition);
     if (!problem)
         *out = steal(connect);
     return problem;

@@ -1,4 +1,4 @@
-/* Validates the form of a serviceConnectConfiguration. */
+/* Validates the syntax of a serviceConnectConfiguration. */
 #include <string.h>
 
 #include "proto/limits/ecs.h"
@@ -7,9 +7,9 @@
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/validate_check.h"
 
-#define OF_SERVICES "serviceConnectConfiguration.services."
+#define SERVICES_PREFIX "serviceConnectConfiguration.services."
 
-enum { DISCOVERY_NAME_CHARS = 63 /* A label of DNS. */, DNS_NAME_CHARS = 127 };
+enum { DISCOVERY_NAME_CHARS = 63 /* The length of a DNS label. */, DNS_NAME_CHARS = 127 };
 
 bool connect_is_discovery_name(const char *name)
 {
@@ -24,13 +24,14 @@ bool connect_is_dns_name(const char *name)
 static void check_alias(struct check *check, const Ecs__ServiceConnectClientAlias *alias)
 {
     if (!alias->has_port)
-        check_parameter(check, OF_SERVICES "clientAliases.port can not be null.");
-    check_range(check, OF_SERVICES "clientAliases.port", alias->has_port, alias->port, 1,
+        check_parameter(check, SERVICES_PREFIX "clientAliases.port can not be null.");
+    check_range(check, SERVICES_PREFIX "clientAliases.port", alias->has_port, alias->port, 1,
                 UINT16_MAX);
     if (alias->dns_name && *alias->dns_name && !connect_is_dns_name(alias->dns_name))
         check_parameter(check,
-                        "The dnsName " QUOTED " is not a DNS name of up to %d letters, numbers, "
-                        "underscores, hyphens and periods that begins with no hyphen.",
+                        "The dnsName " QUOTED
+                        " must be a DNS name of up to %d letters, numbers, underscores, hyphens "
+                        "and periods, and must not begin with a hyphen.",
                         alias->dns_name, DNS_NAME_CHARS);
 }
 
@@ -38,9 +39,9 @@ static void check_timeout(struct check *check, const Ecs__TimeoutConfiguration *
 {
     if (!timeout)
         return;
-    check_range(check, OF_SERVICES "timeout.idleTimeoutSeconds", timeout->has_idle_timeout_seconds,
-                timeout->idle_timeout_seconds, 0, INT32_MAX);
-    check_range(check, OF_SERVICES "timeout.perRequestTimeoutSeconds",
+    check_range(check, SERVICES_PREFIX "timeout.idleTimeoutSeconds",
+                timeout->has_idle_timeout_seconds, timeout->idle_timeout_seconds, 0, INT32_MAX);
+    check_range(check, SERVICES_PREFIX "timeout.perRequestTimeoutSeconds",
                 timeout->has_per_request_timeout_seconds, timeout->per_request_timeout_seconds, 0,
                 INT32_MAX);
 }
@@ -48,18 +49,19 @@ static void check_timeout(struct check *check, const Ecs__TimeoutConfiguration *
 static void check_endpoint(struct check *check, const Ecs__ServiceConnectService *service)
 {
     if (!service->port_name || !*service->port_name)
-        check_parameter(check, OF_SERVICES "portName can not be blank.");
+        check_parameter(check, SERVICES_PREFIX "portName can not be blank.");
     else if (!connect_is_discovery_name(connect_discovery_name(service)))
         check_parameter(check,
-                        "The discoveryName " QUOTED " is not a name of up to %d letters, numbers, "
-                        "underscores and hyphens that begins with no hyphen.",
+                        "The discoveryName " QUOTED
+                        " must have up to %d letters, numbers, underscores and hyphens, and must "
+                        "not begin with a hyphen.",
                         connect_discovery_name(service), DISCOVERY_NAME_CHARS);
-    check_count(check, OF_SERVICES "clientAliases", service->n_client_aliases, 1);
+    check_count(check, SERVICES_PREFIX "clientAliases", service->n_client_aliases, 1);
     for (size_t i = 0; i < service->n_client_aliases; i++)
         check_alias(check, service->client_aliases[i]);
     check_timeout(check, service->timeout);
     check_unsupported(check, service->ingress_port_override != 0,
-                      OF_SERVICES "ingressPortOverride");
+                      SERVICES_PREFIX "ingressPortOverride");
 }
 
 static void check_proxy_log(struct check *check, const Ecs__LogConfiguration *logging)
@@ -78,15 +80,15 @@ static void check_proxy_log(struct check *check, const Ecs__LogConfiguration *lo
     check_log_configuration(check, logging);
 }
 
-void check_service_connect(struct check *check, const Ecs__ServiceConnectConfiguration *asked)
+void check_service_connect(struct check *check, const Ecs__ServiceConnectConfiguration *config)
 {
-    if (!asked || !asked->enabled)
+    if (!config || !config->enabled)
         return;
-    check_length(check, "serviceConnectConfiguration.namespace", asked->namespace_,
+    check_length(check, "serviceConnectConfiguration.namespace", config->namespace_,
                  LIMIT_NAMESPACE_CHARS);
-    check_count(check, "serviceConnectConfiguration.services", asked->n_services,
-                CONNECT_ENDPOINTS_MOST);
-    for (size_t i = 0; i < asked->n_services; i++)
-        check_endpoint(check, asked->services[i]);
-    check_proxy_log(check, asked->log_configuration);
+    check_count(check, "serviceConnectConfiguration.services", config->n_services,
+                CONNECT_ENDPOINTS_MAX);
+    for (size_t i = 0; i < config->n_services; i++)
+        check_endpoint(check, config->services[i]);
+    check_proxy_log(check, config->log_configuration);
 }

@@ -11,7 +11,8 @@
 #include "server/api/state/tables_write.h"
 
 enum {
-    HOST_PORTS_MAX = 1000, /* Each is looked for among a worker's ports in use. */
+    /* Limited because each is checked against the ports in use on a worker. */
+    HOST_PORTS_MAX = 1000,
 };
 
 static int refuse_client(struct apply *a, const char *text)
@@ -26,17 +27,17 @@ static int result_definition(struct apply *a, const State__TaskDefinition *defin
     return 0;
 }
 
-/* Revisions count up for ever, as ECS's do: deregistered ones are not used again. */
+/* As in ECS, revision numbers only increase: those of deregistered revisions are not reused. */
 static int next_revision(struct apply *a, const char *family, uint32_t *out)
 {
-    struct family known = {0};
-    int r = table_family(a->txn, family, &known);
+    struct family revisions = {0};
+    int r = table_family(a->txn, family, &revisions);
 
     if (r < 0)
         return err_up(r);
-    if (known.newest >= INT32_MAX)
-        return refuse_client(a, "The family has no revision left.");
-    *out = known.newest + 1;
+    if (revisions.newest >= INT32_MAX)
+        return refuse_client(a, "The family has reached the maximum revision number.");
+    *out = revisions.newest + 1;
     return 0;
 }
 
@@ -138,8 +139,8 @@ int apply_deregister_task_definition(struct apply *a, const void *message)
     return result_definition(a, definition);
 }
 
-/* Mark a revision as deleted. One that cannot be deleted stays as it is, and the answer shows that.
- */
+/* Mark a revision as deleted. One that cannot be deleted is left unchanged, and the response
+ * reports it as a failure. */
 static int delete_definition(struct apply *a, const char *text)
 {
     scope(definition_free) State__TaskDefinition *definition = NULL;

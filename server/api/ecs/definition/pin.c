@@ -8,7 +8,8 @@
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
 
-/* The member that names a family without a revision, or NULL. Gives *out_family, on NULL too. */
+/* Return the member that names a family without a revision, or NULL. The caller frees *out_family
+ * in either case. */
 static const ProtobufCFieldDescriptor *find_unpinned(const ProtobufCMessage *request,
                                                      char **out_family)
 {

@@ -1,7 +1,7 @@
 /*
- * A call is authorized before it is applied, and a family without a revision means its newest one,
- * which may change in between. So the revision is written into the request before the last check:
- * what starts is then the definition whose roles were checked.
+ * A call is authorized before it is applied, and a family without a revision means its newest
+ * revision, which may change in between. So the revision is written into the request before the
+ * final check. The definition that runs is then the one whose roles were checked.
  */
 #pragma once
 
@@ -10,8 +10,9 @@
 
 #include "storage/env/env.h"
 
-/* Does a member of this request name a task definition's family without a revision? */
+/* Return whether the request names a task definition family without a revision. */
 bool definition_is_unpinned(const ProtobufCMessage *request);
 
-/* If so, and the family has an active revision, append the newest one to that member. */
+/* If so, and the family has an active revision, append the newest active revision to that
+ * member. */
 int definition_pin(struct txn *txn, ProtobufCMessage *request);

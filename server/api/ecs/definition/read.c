@@ -16,12 +16,12 @@
 #include "server/api/page.h"
 #include "server/api/render.h"
 
-/* Any machine can run the definition; Fargate only some sizes. */
+/* Any machine can run the definition, but Fargate supports only some sizes. */
 static void add_compatibilities(Ecs__TaskDefinition *definition)
 {
     ADD(definition, compatibilities, ECS__COMPATIBILITY__VALUE__EXTERNAL);
     ADD(definition, compatibilities, ECS__COMPATIBILITY__VALUE__EC2);
-    if (fargate_runs(definition->cpu, definition->memory))
+    if (fargate_accepts(definition->cpu, definition->memory))
         ADD(definition, compatibilities, ECS__COMPATIBILITY__VALUE__FARGATE);
 }
 
@@ -60,7 +60,7 @@ static void read_exit_codes(Ecs__RegisterTaskDefinitionRequest *spec)
     }
 }
 
-/* Move what the user registered into the answer. */
+/* Move the registered members into the response. */
 static void add_spec(Ecs__TaskDefinition *definition, Ecs__RegisterTaskDefinitionRequest *spec)
 {
     read_exit_codes(spec);
@@ -94,7 +94,7 @@ static Ecs__TaskDefinitionStatus__Value status_of(const State__TaskDefinition *r
                                        : ECS__TASK_DEFINITION_STATUS__VALUE__INACTIVE;
 }
 
-/* Takes the record apart, all but its tags. */
+/* Moves everything except the tags out of `record`. */
 static Ecs__TaskDefinition *definition_message(const State__Settings *settings,
                                                State__TaskDefinition *record)
 {
@@ -118,7 +118,8 @@ static Ecs__TaskDefinition *definition_message(const State__Settings *settings,
     return definition;
 }
 
-/* The revision that a write has made or changed; gives *out_record too. */
+/* Render the revision that a write operation created or changed. The caller also frees
+ * *out_record. */
 static int definition_of_result(struct render *render, State__TaskDefinition **out_record,
                                 Ecs__TaskDefinition **out)
 {
@@ -155,7 +156,7 @@ int render_deregister_task_definition(struct render *render)
 
 /* ---- ECS DeleteTaskDefinitions */
 
-static int deleted_definition(struct render *render, const char *asked,
+static int deleted_definition(struct render *render, const char *identifier,
                               Ecs__DeleteTaskDefinitionsResponse *response)
 {
     scope(task_definition_record_free) State__TaskDefinition *record = NULL;
@@ -166,7 +167,7 @@ static int deleted_definition(struct render *render, const char *asked,
     uint32_t revision = 0;
     int r = 0;
 
-    if (arn_parse_task_definition(asked, &family, &revision) == 0 && revision > 0) {
+    if (arn_parse_task_definition(identifier, &family, &revision) == 0 && revision > 0) {
         r = table_task_definition(render->txn, family, revision, &record);
         reason = r == TABLE_ABSENT
                      ? "The specified task definition does not exist. Specify a valid "
@@ -179,7 +180,7 @@ static int deleted_definition(struct render *render, const char *asked,
     if (record && record->delete_requested_ms)
         ADD(response, task_definitions, definition_message(render->settings, record));
     else
-        ADD(response, failures, render_failure(mem_string(asked), reason));
+        ADD(response, failures, render_failure(mem_string(identifier), reason));
     return 0;
 }
 
@@ -196,13 +197,14 @@ int render_delete_task_definitions(struct render *render)
 /* ---- ECS DescribeTaskDefinition */
 
 /* Find FAMILY:REVISION, or the newest ACTIVE revision of FAMILY. */
-static int definition_asked(struct render *render, const char *asked, State__TaskDefinition **out)
+static int find_requested_definition(struct render *render, const char *identifier,
+                                     State__TaskDefinition **out)
 {
     char *family = NULL;
     uint32_t revision = 0;
     int r = TABLE_ABSENT;
 
-    if (arn_parse_task_definition(asked, &family, &revision) == 0)
+    if (arn_parse_task_definition(identifier, &family, &revision) == 0)
         r = revision ? table_task_definition(render->txn, family, revision, out)
                      : table_task_definition_newest(render->txn, family, out);
     free(family);
@@ -212,7 +214,7 @@ static int definition_asked(struct render *render, const char *asked, State__Tas
     return err_up(r);
 }
 
-static bool tags_asked(const Ecs__DescribeTaskDefinitionRequest *request)
+static bool includes_tags(const Ecs__DescribeTaskDefinitionRequest *request)
 {
     for (size_t i = 0; i < request->n_include; i++) {
         if (request->include[i] == ECS__TASK_DEFINITION_FIELD__VALUE__TAGS)
@@ -226,35 +228,35 @@ int render_describe_task_definition(struct render *render)
     const Ecs__DescribeTaskDefinitionRequest *request = render->request;
     Ecs__DescribeTaskDefinitionResponse *response = render->response;
     scope(task_definition_record_free) State__TaskDefinition *record = NULL;
-    int r = definition_asked(render, request->task_definition, &record);
+    int r = find_requested_definition(render, request->task_definition, &record);
 
     if (r != 0)
         return render_up(r);
     response->task_definition = definition_message(render->settings, record);
-    if (record->spec && tags_asked(request))
+    if (record->spec && includes_tags(request))
         MOVE_LIST(response, tags, record->spec, tags);
     return 0;
 }
 
 /* ---- ECS ListTaskDefinitions */
 
-enum { LOOKED_AT_MAX = 10000 };
+enum { SCANNED_MAX = 10000 };
 
 struct entry {
-    char *family; /* NULL: none. */
+    char *family; /* NULL if the entry is unset. */
     uint32_t revision;
 };
 
-/* A page, which begins after the token's revision, or before it if the order is descending. */
+/* A page starts after the token's revision, or before it in descending order. */
 struct definitions {
     struct render *render;
     Ecs__ListTaskDefinitionsResponse *response;
-    const char *family;                      /* NULL: all. */
-    Ecs__TaskDefinitionStatus__Value status; /* Listed. */
+    const char *family;                      /* NULL lists all families. */
+    Ecs__TaskDefinitionStatus__Value status; /* The status to list. */
     struct entry token;
-    struct entry last; /* Looked at. */
+    struct entry last; /* The last revision scanned. */
     size_t max;
-    size_t looked_at;
+    size_t scanned_count;
     bool more;
 };
 
@@ -272,15 +274,15 @@ static int list_definition(void *context, const State__TaskDefinition *definitio
     if (list->family && strcmp(definition->family, list->family) != 0)
         return WALK_STOP;
     list->more =
-        list->response->n_task_definition_arns == list->max || list->looked_at == LOOKED_AT_MAX;
+        list->response->n_task_definition_arns == list->max || list->scanned_count == SCANNED_MAX;
     if (list->more)
         return WALK_STOP;
-    list->looked_at++;
+    list->scanned_count++;
     entry_set(&list->last, definition);
     if (status_of(definition) == list->status)
         ADD(list->response, task_definition_arns,
             arn_task_definition(list->render->settings, definition->family, definition->revision));
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static char *token_of(const struct entry *entry)
@@ -309,16 +311,16 @@ static int token_read(const char *token, struct entry *out)
     return 0;
 }
 
-/* Walk on from the token; without one from before the family's first revision, or if descending
- * from behind its last. */
+/* Continue from the token. Without one, start at the family's first revision, or at its last if
+ * descending. */
 static int walk(struct definitions *list, bool descending)
 {
     const char *family = list->token.family ? list->token.family : list->family ? list->family : "";
     uint32_t revision = list->token.family ? list->token.revision : descending ? UINT32_MAX : 0;
 
     if (descending)
-        return table_task_definitions_back(list->render->txn, family, revision, list_definition,
-                                           list);
+        return table_task_definitions_reverse(list->render->txn, family, revision, list_definition,
+                                              list);
     return table_task_definitions(list->render->txn, family, revision, list_definition, list);
 }
 
@@ -328,7 +330,7 @@ int render_list_task_definitions(struct render *render)
     struct definitions list = {
         .render = render,
         .response = render->response,
-        .family = request->family_prefix, /* The whole family, in spite of its name. */
+        .family = request->family_prefix, /* Despite its name, this is a complete family name. */
         .status =
             request->has_status ? request->status : ECS__TASK_DEFINITION_STATUS__VALUE__ACTIVE,
         .max = request->max_results > 0 && request->max_results <= LIMIT_PAGE

@@ -10,17 +10,17 @@
 
 #define LISTING "ListTaskDefinitionFamilies"
 
-enum { LOOKED_AT_MAX = 10000 };
+enum { SCANNED_MAX = 10000 };
 
 struct families {
     Ecs__ListTaskDefinitionFamiliesResponse *response;
     Ecs__TaskDefinitionFamilyStatus__Value status;
     size_t max;
-    size_t looked_at;
-    char last[LIMIT_NAME_CHARS + 1]; /* The last that was looked at; at first the token's. */
+    size_t scanned_count;
+    char last[LIMIT_NAME_CHARS + 1]; /* The last family scanned; initially the token's. */
 };
 
-static bool fits(const struct families *list, bool active)
+static bool matches_status(const struct families *list, bool active)
 {
     return list->status == ECS__TASK_DEFINITION_FAMILY_STATUS__VALUE__ALL ||
            active == (list->status == ECS__TASK_DEFINITION_FAMILY_STATUS__VALUE__ACTIVE);
@@ -30,19 +30,19 @@ static int list_family(void *context, const char *family, bool active)
 {
     struct families *list = context;
 
-    if (list->response->n_families == list->max || list->looked_at == LOOKED_AT_MAX) {
+    if (list->response->n_families == list->max || list->scanned_count == SCANNED_MAX) {
         list->response->next_token =
             page_token(LISTING, (struct bytes){list->last, strlen(list->last)});
         return WALK_STOP;
     }
-    list->looked_at++;
+    list->scanned_count++;
     memcpy(list->last, family, strlen(family) + 1);
-    if (fits(list, active))
+    if (matches_status(list, active))
         ADD(list->response, families, mem_string(family));
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-/* Refuses the token of a listing with another prefix. */
+/* Refuses a token that was issued for a different prefix. */
 static int begin_after(struct families *list, const char *token, const char *prefix)
 {
     uint8_t position[PAGE_POSITION_MAX];

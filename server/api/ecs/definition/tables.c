@@ -5,8 +5,8 @@
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
 
-/* The byte 0 ends the family: it sorts before every byte of a name, so that the revisions of
- * "web" come before "web-2", and none of them begins like another family's. */
+/* A NUL terminates the family. It sorts before every byte of a name, so the revisions of "web" come
+ * before those of "web-2", and no family's keys share a prefix with another's. */
 static void definition_key(struct key *key, const char *family, uint32_t revision)
 {
     key->len = 0;
@@ -55,19 +55,19 @@ int table_family(struct txn *txn, const char *family, struct family *out)
 
 int table_task_definition_newest(struct txn *txn, const char *family, State__TaskDefinition **out)
 {
-    struct family known;
-    int r = table_family(txn, family, &known);
+    struct family revisions;
+    int r = table_family(txn, family, &revisions);
 
     if (r != 0)
         return r > 0 ? TABLE_ABSENT : err_up(r);
-    if (known.newest_active == 0)
+    if (revisions.newest_active == 0)
         return TABLE_ABSENT;
-    r = table_task_definition(txn, family, known.newest_active, out);
+    r = table_task_definition(txn, family, revisions.newest_active, out);
     return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
 struct definition_walk {
-    struct key after; /* Skipped when met. */
+    struct key after; /* This key itself is skipped. */
     int (*each)(void *context, const State__TaskDefinition *definition);
     void *context;
 };
@@ -103,16 +103,15 @@ int table_task_definitions(struct txn *txn, const char *after_family, uint32_t a
     return err_up(record_walk(txn, TABLE_TASK_DEFINITION, &walk.after, 0, each_definition, &walk));
 }
 
-int table_task_definitions_back(struct txn *txn, const char *before_family,
-                                uint32_t before_revision,
-                                int (*each)(void *context, const State__TaskDefinition *definition),
-                                void *context)
+int table_task_definitions_reverse(
+    struct txn *txn, const char *before_family, uint32_t before_revision,
+    int (*each)(void *context, const State__TaskDefinition *definition), void *context)
 {
     struct definition_walk walk = {.each = each, .context = context};
     struct key before = {0};
 
     if (!*before_family)
-        key_add_byte(&before, UINT8_MAX); /* Above every name. */
+        key_add_byte(&before, UINT8_MAX); /* Sorts after every name. */
     else if (key_name_fits(before_family))
         definition_key(&before, before_family, before_revision);
     else
@@ -147,18 +146,18 @@ int table_families(struct txn *txn, const char *prefix, const char *after,
         return 0;
     key_add_text(&from, *after ? after : prefix);
     if (*after)
-        key_add_byte(&from, 0); /* No name lies between. */
+        key_add_byte(&from, 0); /* The first key after that name. */
     return err_up(record_walk(txn, TABLE_FAMILY, &from, strlen(prefix), each_family, &walk));
 }
 
-static int put_family(struct txn *txn, const char *family, const struct family *known)
+static int put_family(struct txn *txn, const char *family, const struct family *revisions)
 {
     struct key key;
     uint8_t value[8];
 
     family_key(&key, family);
-    be32_put(value, known->newest);
-    be32_put(value + 4, known->newest_active);
+    be32_put(value, revisions->newest);
+    be32_put(value + 4, revisions->newest_active);
     return err_up(
         txn_put_plain(txn, TABLE_FAMILY, key_bytes(&key), (struct bytes){value, sizeof value}));
 }
@@ -174,15 +173,15 @@ static int put_definition(struct txn *txn, const State__TaskDefinition *definiti
 
 int table_add_task_definition(struct txn *txn, const State__TaskDefinition *definition)
 {
-    struct family known = {definition->revision, definition->revision};
+    struct family revisions = {definition->revision, definition->revision};
     int r = put_definition(txn, definition);
 
     if (r < 0)
         return err_up(r);
-    return err_up(put_family(txn, definition->family, &known));
+    return err_up(put_family(txn, definition->family, &revisions));
 }
 
-/* The newest active revision below this one; 0: none. */
+/* Find the newest active revision below `revision`; 0 if there is none. */
 static int find_active_below(struct txn *txn, const char *family, uint32_t revision, uint32_t *out)
 {
     uint32_t at = revision;
@@ -207,18 +206,18 @@ static int find_active_below(struct txn *txn, const char *family, uint32_t revis
 
 int table_put_task_definition(struct txn *txn, const State__TaskDefinition *definition)
 {
-    struct family known;
-    int r = table_family(txn, definition->family, &known);
+    struct family revisions;
+    int r = table_family(txn, definition->family, &revisions);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     r = put_definition(txn, definition);
     if (r < 0)
         return err_up(r);
-    if (definition->active || known.newest_active != definition->revision)
+    if (definition->active || revisions.newest_active != definition->revision)
         return 0;
-    r = find_active_below(txn, definition->family, definition->revision, &known.newest_active);
+    r = find_active_below(txn, definition->family, definition->revision, &revisions.newest_active);
     if (r < 0)
         return err_up(r);
-    return err_up(put_family(txn, definition->family, &known));
+    return err_up(put_family(txn, definition->family, &revisions));
 }

@@ -12,7 +12,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/validate_check.h"
 
-static const char *const unsupported_of_definition[] = {
+static const char *const unsupported_fields[] = {
     "proxy_configuration",
     "ephemeral_storage",
 };
@@ -74,11 +74,12 @@ static void check_secret(struct check *check, const Ecs__ContainerDefinition *co
 
 static void check_environment_file(struct check *check, const Ecs__EnvironmentFile *file)
 {
-    static const char begins[] = "arn:", ends[] = ".env";
+    static const char prefix[] = "arn:", suffix[] = ".env";
     size_t len = file->value ? strlen(file->value) : 0;
 
-    if (len < strlen(begins) + strlen(ends) || strncmp(file->value, begins, strlen(begins)) != 0 ||
-        strcmp(file->value + len - strlen(ends), ends) != 0)
+    if (len < strlen(prefix) + strlen(suffix) ||
+        strncmp(file->value, prefix, strlen(prefix)) != 0 ||
+        strcmp(file->value + len - strlen(suffix), suffix) != 0)
         check_client(check,
                      "Invalid environmentFiles value '%s'. It should be the ARN of an "
                      "object in Amazon S3 whose name ends in .env.",
@@ -90,7 +91,7 @@ static void check_environment(struct check *check, const Ecs__ContainerDefinitio
     const Ecs__RepositoryCredentials *credentials = container->repository_credentials;
 
     if (!listen_variables_is_valid(listen_variables_label(container)))
-        check_client(check, "The docker label " LISTEN_VARIABLES_LABEL " is on or off.");
+        check_client(check, "The docker label " LISTEN_VARIABLES_LABEL " must be on or off.");
     check_count(check, "environmentFiles", container->n_environment_files, LIMIT_ENVIRONMENT_FILES);
     for (size_t i = 0; i < container->n_environment_files && !check->problem; i++)
         check_environment_file(check, container->environment_files[i]);
@@ -164,7 +165,7 @@ static void check_resources(struct check *check, const Ecs__RegisterTaskDefiniti
         check_client(check,
                      "Invalid resourceRequirements. The value should be a number of GPUs from 1 to "
                      "%u, or the deviceName of one of the inferenceAccelerators.",
-                     LIMIT_PIECES);
+                     LIMIT_RESOURCE_UNITS);
     quantities_free(resources, count);
 }
 
@@ -182,7 +183,7 @@ static void check_size(struct check *check, const Ecs__RegisterTaskDefinitionReq
                      LIMIT_TASK_DEFINITION_BYTES);
 }
 
-/* The containers' shares of the task's cpu and memory, refused in ECS's words where these are
+/* Check the containers' shares of the task's CPU and memory, using ECS's messages where they are
  * known. */
 static void check_share(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
 {
@@ -206,26 +207,27 @@ static void check_share(struct check *check, const Ecs__RegisterTaskDefinitionRe
         reserved += container->has_memory_reservation ? container->memory_reservation : 0;
     }
     if (task_cpu > 0 && cpu > task_cpu)
-        check_client(check,
-                     "The 'cpu' settings for the containers come to %lld, and the task has %u.",
-                     (long long)cpu, task_cpu);
+        check_client(
+            check,
+            "The 'cpu' settings for the containers add up to %lld, but the task has only %u.",
+            (long long)cpu, task_cpu);
     if (task_memory > 0 && reserved > task_memory)
         check_client(check,
-                     "The 'memoryReservation' settings for the containers come to %lld, and the "
-                     "task has %u.",
+                     "The 'memoryReservation' settings for the containers add up to %lld, but the "
+                     "task has only %u.",
                      (long long)reserved, task_memory);
 }
 
 static void check_compatibility(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                                Ecs__Compatibility__Value asked)
+                                Ecs__Compatibility__Value compatibility)
 {
-    if (asked != ECS__COMPATIBILITY__VALUE__FARGATE)
+    if (compatibility != ECS__COMPATIBILITY__VALUE__FARGATE)
         return;
     if (!spec->cpu)
         check_client(check, "Fargate requires that 'cpu' be defined at the task level.");
     if (!spec->memory)
         check_client(check, "Fargate requires that 'memory' be defined at the task level.");
-    if (!fargate_runs(spec->cpu, spec->memory))
+    if (!fargate_accepts(spec->cpu, spec->memory))
         check_client(check, "No Fargate configuration exists for given values.");
     if (spec->has_network_mode && spec->network_mode != ECS__NETWORK_MODE__VALUE__awsvpc)
         check_client(check, "Fargate only supports network mode 'awsvpc'.");
@@ -233,7 +235,7 @@ static void check_compatibility(struct check *check, const Ecs__RegisterTaskDefi
         check_client(check, "Fargate only supports pid mode 'task'.");
 }
 
-/* Checked first, since a definition for Windows has paths that are wrong for Linux too. */
+/* Checked first, because a Windows definition also has paths that are invalid on Linux. */
 static void check_platform(struct check *check, const Ecs__RuntimePlatform *platform)
 {
     check_unsupported(
@@ -260,9 +262,8 @@ void validate_register_task_definition(struct check *check, const void *message)
     check_share(check, request);
     for (size_t i = 0; i < request->n_requires_compatibilities; i++)
         check_compatibility(check, request, request->requires_compatibilities[i]);
-    check_unsupported_fields(check, &request->base, "", unsupported_of_definition,
-                             sizeof unsupported_of_definition /
-                                 sizeof unsupported_of_definition[0]);
+    check_unsupported_fields(check, &request->base, "", unsupported_fields,
+                             sizeof unsupported_fields / sizeof unsupported_fields[0]);
     check_dependencies(check, request);
     check_firelens(check, request);
     check_host_ports(check, request);

@@ -1,8 +1,8 @@
 /*
- * Validates a task's log router, and the options of the containers that send to it.
+ * Validates a task's log router, and the options of the containers that send logs to it.
  *
- * Workers write these options into the router's configuration, one on each line. Fluent Bit has no
- * way to quote, so what could end a line or begin a section is refused here.
+ * Workers write these options into the router's configuration, one per line. Fluent Bit has no
+ * quoting, so anything that could end a line or start a section is refused here.
  */
 #include <ctype.h>
 #include <string.h>
@@ -13,7 +13,8 @@
 
 enum {
     KEY_BYTES = 255,
-    VALUE_BYTES = 3800, /* With its key, it has to fit into Fluent Bit's lines of 4096 bytes. */
+    /* Together with its key, a value must fit into Fluent Bit's 4096-byte lines. */
+    VALUE_BYTES = 3800,
 };
 
 static const char *or_empty(const char *text)
@@ -29,9 +30,9 @@ static bool is_one_line(const char *text)
     return true;
 }
 
-/* Whether the router reads the text as the name of a setting. Published files have names with a
- * blank, after which Fluent Bit's value begins. */
-static bool is_key(const char *key, bool fluentd, bool may_have_blanks)
+/* Return whether the router would read `key` as a setting name. Published task definitions have
+ * names with a space, after which Fluent Bit's value begins. */
+static bool is_key(const char *key, bool fluentd, bool may_have_spaces)
 {
     const char *at = key + (fluentd && *key == '@');
 
@@ -40,16 +41,17 @@ static bool is_key(const char *key, bool fluentd, bool may_have_blanks)
         return false;
     while (isalnum((unsigned char)*at) || (*at && strchr("_.-", *at)))
         at++;
-    return !*at || (may_have_blanks && *at == ' ' && is_one_line(at));
+    return !*at || (may_have_spaces && *at == ' ' && is_one_line(at));
 }
 
 static void check_value(struct check *check, const char *key, const char *value, bool may_be_empty)
 {
     if (!is_one_line(value) || strlen(value) > VALUE_BYTES)
-        check_client(check,
-                     "Invalid FireLens option " QUOTED ". Its value is one line of at most %d "
-                     "bytes, without control characters.",
-                     key, VALUE_BYTES);
+        check_client(
+            check,
+            "Invalid FireLens option " QUOTED
+            ". Its value must be one line of at most %d bytes, without control characters.",
+            key, VALUE_BYTES);
     if (!may_be_empty && !value[strspn(value, " \t")])
         check_client(check, "Invalid FireLens option " QUOTED ". Its value is empty.", key);
 }
@@ -64,36 +66,38 @@ static void check_file(struct check *check, const Ecs__ContainerDefinition *rout
 
     if (!type != !value)
         check_client(check, "FireLens options " FIRELENS_FILE_TYPE " and " FIRELENS_FILE_VALUE
-                            " are used together.");
+                            " must be used together.");
     if (type && strcmp(type, "file") != 0 && strcmp(type, "s3") != 0)
-        check_client(check, "Invalid FireLens option " FIRELENS_FILE_TYPE ". It is file or s3.");
+        check_client(check,
+                     "Invalid FireLens option " FIRELENS_FILE_TYPE ". It must be file or s3.");
     if (value)
         check_value(check, FIRELENS_FILE_VALUE, value, false);
-    if (arn && !strchr(or_empty(arn_behind(arn, "s3")), '/'))
+    if (arn && !strchr(or_empty(arn_resource_part(arn, "s3")), '/'))
         check_client(check, "Invalid FireLens option " FIRELENS_FILE_VALUE
-                            ". With s3 it is arn:aws:s3:::BUCKET/KEY.");
+                            ". With s3 it must be arn:aws:s3:::BUCKET/KEY.");
 }
 
 static void check_router(struct check *check, const Ecs__ContainerDefinition *router)
 {
-    const Ecs__FirelensConfiguration *asked = router->firelens_configuration;
+    const Ecs__FirelensConfiguration *config = router->firelens_configuration;
     const char *metadata = firelens_router_option(router, FIRELENS_METADATA);
 
-    if (!asked->has_type)
-        check_client(check, "firelensConfiguration has no type. It is fluentbit or fluentd.");
-    for (size_t i = 0; i < asked->n_options; i++) {
-        const char *key = or_empty(asked->options[i]->key);
+    if (!config->has_type)
+        check_client(check, "firelensConfiguration has no type. It must be fluentbit or fluentd.");
+    for (size_t i = 0; i < config->n_options; i++) {
+        const char *key = or_empty(config->options[i]->key);
 
         if (strcmp(key, FIRELENS_METADATA) != 0 && strcmp(key, FIRELENS_FILE_TYPE) != 0 &&
             strcmp(key, FIRELENS_FILE_VALUE) != 0)
             check_client(check, "firelensConfiguration disallows option: " QUOTED, key);
     }
     if (metadata && strcmp(metadata, "true") != 0 && strcmp(metadata, "false") != 0)
-        check_client(check, "Invalid FireLens option " FIRELENS_METADATA ". It is true or false.");
+        check_client(check,
+                     "Invalid FireLens option " FIRELENS_METADATA ". It must be true or false.");
     check_file(check, router);
 }
 
-/* ---- containers that send to it */
+/* ---- containers that send logs to the router */
 
 static void check_key(struct check *check, const Ecs__ContainerDefinition *router,
                       const Ecs__LogConfiguration *logging, const char *key, bool is_secret)
@@ -103,8 +107,9 @@ static void check_key(struct check *check, const Ecs__ContainerDefinition *route
 
     if (!is_key(key, fluentd, !fluentd && !is_secret))
         check_client(check,
-                     "Invalid name of a FireLens option: '" QUOTED "'. It has letters, digits, "
-                     "'_', '.' and '-'. Sections belong in a file (" FIRELENS_FILE_TYPE ").",
+                     "Invalid name of a FireLens option: '" QUOTED
+                     "'. It must contain only letters, digits, '_', '.' and '-'. Sections belong "
+                     "in a file (" FIRELENS_FILE_TYPE ").",
                      key);
     else if (firelens_is_for_plugin(router, key) && !firelens_option(logging, plugin) &&
              !firelens_has_secret(logging, plugin))
@@ -141,7 +146,8 @@ static void check_logging(struct check *check, const Ecs__ContainerDefinition *r
     check_secrets(check, router, logging);
     if (!firelens_buffer_limit(logging) || firelens_has_secret(logging, FIRELENS_BUFFER_LIMIT))
         check_client(check,
-                     "Invalid log option " FIRELENS_BUFFER_LIMIT ". It is a number from 0 to %d.",
+                     "Invalid log option " FIRELENS_BUFFER_LIMIT
+                     ". It must be a number from 0 to %d.",
                      FIRELENS_BUFFER_LINES_MAX);
 }
 

@@ -1,6 +1,6 @@
 /*
- * Validates the isolation of containers in a task definition: volumes, devices, limits,
- * capabilities. Workers with --runtime runc honour it (proto/task/task_requires.h).
+ * Validates a task definition's container isolation settings: volumes, devices, limits and
+ * capabilities. Workers with --runtime runc enforce them (proto/task/task_requires.h).
  */
 #include <arpa/inet.h>
 #include <string.h>
@@ -30,13 +30,14 @@ static void check_efs_id(struct check *check, const char *member, const char *id
 {
     if (!efs_id_is_valid(id, prefix))
         check_client(check,
-                     "Invalid '%s' setting: '" QUOTED "'. It should be '%s' and then letters, "
-                     "digits, hyphens or underscores, at most %d characters in all.",
+                     "Invalid '%s' setting: '" QUOTED
+                     "'. It should be '%s' followed by letters, digits, hyphens or underscores, at "
+                     "most %d characters in total.",
                      member, id ? id : "", prefix, EFS_ID_CHARS);
 }
 
-/* ECS wants transitEncryption with an access point or iam. Here both work without it, so that
- * nobody has to call a connection encrypted that is not. */
+/* ECS requires transitEncryption with an access point or iam. Cais does not, so that nobody has to
+ * declare an unencrypted connection as encrypted. */
 static void check_efs(struct check *check, const Ecs__EFSVolumeConfiguration *efs)
 {
     scope(text_free) char *root = efs_path_normalize(efs->root_directory);
@@ -78,8 +79,8 @@ static void check_volume(struct check *check, const Ecs__Volume *volume)
         check, docker && docker->driver && *docker->driver && strcmp(docker->driver, "local") != 0,
         "volumes.dockerVolumeConfiguration.driver other than local");
     check_unsupported(check, docker && !volume_options_are_known(docker),
-                      "volumes.dockerVolumeConfiguration.driverOpts other than a directory of the "
-                      "machine (type none, o bind) or a task's own tmpfs");
+                      "volumes.dockerVolumeConfiguration.driverOpts other than a host directory "
+                      "(type none, o bind) or a task's own tmpfs");
 }
 
 void check_volumes(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
@@ -118,7 +119,7 @@ static void check_mounts(struct check *check, const Ecs__RegisterTaskDefinitionR
     }
 }
 
-/* The index of this container; their count if there is none. */
+/* Return the container's index, or the number of containers if it is not found. */
 static size_t find_container(const Ecs__RegisterTaskDefinitionRequest *spec, const char *name)
 {
     size_t i = 0;
@@ -130,8 +131,8 @@ static size_t find_container(const Ecs__RegisterTaskDefinitionRequest *spec, con
     return i;
 }
 
-/* Note in `seen` all containers whose volumes this one gets by volumesFrom, directly or by way of
- * others. */
+/* Mark in `seen` all containers whose volumes this one inherits through volumesFrom, directly or
+ * indirectly. */
 static void follow_volumes(const Ecs__RegisterTaskDefinitionRequest *spec,
                            const Ecs__ContainerDefinition *container, bool seen[LIMIT_CONTAINERS])
 {
@@ -163,12 +164,12 @@ static void check_volumes_from(struct check *check, const Ecs__RegisterTaskDefin
     follow_volumes(spec, container, seen);
     if (own < LIMIT_CONTAINERS && seen[own])
         check_client(check,
-                     "Invalid 'volumesFrom' setting for container '%s'. It would have its volumes "
+                     "Invalid 'volumesFrom' setting for container '%s'. It would inherit volumes "
                      "from itself.",
                      container->name);
 }
 
-/* ---- rights */
+/* ---- privileges */
 
 static void check_capabilities(struct check *check, char *const *names, size_t count)
 {
@@ -216,7 +217,7 @@ static void check_security_options(struct check *check, const Ecs__ContainerDefi
                           "no-new-privileges");
 }
 
-/* Does this sysctl belong to a namespace? Others are the whole machine's. */
+/* Return whether a sysctl is namespaced. Others affect the whole machine. */
 static bool has_namespace(const char *control)
 {
     static const char *const known[] = {"net.", "fs.mqueue.", "kernel.msg", "kernel.sem",
@@ -236,7 +237,7 @@ static void check_system_controls(struct check *check, const Ecs__ContainerDefin
         if (!control->namespace_ || !control->value || !has_namespace(control->namespace_))
             check_client(check,
                          "Invalid systemControls setting for container '%s': '" QUOTED
-                         "' is not a parameter of a container's own.",
+                         "' is not a namespaced kernel parameter.",
                          container->name, control->namespace_ ? control->namespace_ : "");
     }
 }
@@ -249,7 +250,8 @@ static void check_ulimits(struct check *check, const Ecs__ContainerDefinition *c
         if (!limit->has_name || !limit->has_soft_limit || !limit->has_hard_limit)
             check_client(check, "A ulimit needs name, softLimit and hardLimit.");
         if (limit->soft_limit < -1 || limit->hard_limit < -1)
-            check_client(check, "The limits of a ulimit are numbers from 0 on, or -1: unlimited.");
+            check_client(check,
+                         "The limits of a ulimit must be 0 or greater, or -1 for unlimited.");
         if (limit->hard_limit >= 0 &&
             (limit->soft_limit < 0 || limit->soft_limit > limit->hard_limit))
             check_client(check, "The softLimit of a ulimit should not be above its hardLimit.");
@@ -273,7 +275,7 @@ static void check_host_name(struct check *check, const char *member, const char 
         check_client(check, "Invalid %s setting. It should be a name.", member);
 }
 
-static void check_name_files(struct check *check, const Ecs__ContainerDefinition *container)
+static void check_hosts_and_dns(struct check *check, const Ecs__ContainerDefinition *container)
 {
     for (size_t i = 0; i < container->n_extra_hosts; i++) {
         const Ecs__HostEntry *entry = container->extra_hosts[i];
@@ -290,7 +292,7 @@ static void check_name_files(struct check *check, const Ecs__ContainerDefinition
 void check_isolated(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
                     const Ecs__ContainerDefinition *container)
 {
-    if (check->problem) /* What follows relies on containers having names. */
+    if (check->problem) /* The following checks rely on containers having names. */
         return;
     check_mounts(check, spec, container);
     check_volumes_from(check, spec, container);
@@ -298,5 +300,5 @@ void check_isolated(struct check *check, const Ecs__RegisterTaskDefinitionReques
     check_security_options(check, container);
     check_system_controls(check, container);
     check_ulimits(check, container);
-    check_name_files(check, container);
+    check_hosts_and_dns(check, container);
 }

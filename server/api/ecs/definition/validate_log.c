@@ -1,5 +1,5 @@
 /*
- * Validates where a container's logs go: the log driver and its options.
+ * Validates a container's log driver and its options.
  */
 #include <string.h>
 
@@ -9,15 +9,15 @@
 #include "proto/logs/log_options.h"
 #include "server/api/validate_check.h"
 
-enum { OPTIONS_MOST = 12 };
+enum { OPTIONS_MAX = 12 };
 
-/* ECS's and Docker's log drivers. Labels, tags and the like are for drivers that add something to
- * each line, and change nothing here. */
+/* ECS's and Docker's log drivers. Options such as labels and tag are for drivers that annotate each
+ * line, and have no effect here. */
 static const struct driver {
     Ecs__LogDriver__Value value;
     const char *name;
-    const char *needed[OPTIONS_MOST];
-    const char *allowed[OPTIONS_MOST];
+    const char *required[OPTIONS_MAX];
+    const char *allowed[OPTIONS_MAX];
 } drivers[] = {
     {ECS__LOG_DRIVER__VALUE__json_file,
      "json-file",
@@ -34,7 +34,7 @@ static const struct driver {
       "awslogs-multiline-pattern"}},
 };
 
-static const char *const of_all_drivers[OPTIONS_MOST] = {"mode", "max-buffer-size"};
+static const char *const common_options[OPTIONS_MAX] = {"mode", "max-buffer-size"};
 
 static const struct driver *find_driver(const Ecs__LogConfiguration *logging)
 {
@@ -44,9 +44,9 @@ static const struct driver *find_driver(const Ecs__LogConfiguration *logging)
     return NULL;
 }
 
-static bool lists(const char *const options[OPTIONS_MOST], const char *option)
+static bool list_has_option(const char *const options[OPTIONS_MAX], const char *option)
 {
-    for (size_t i = 0; i < OPTIONS_MOST && options[i]; i++)
+    for (size_t i = 0; i < OPTIONS_MAX && options[i]; i++)
         if (strcmp(options[i], option) == 0)
             return true;
     return false;
@@ -70,14 +70,14 @@ static void check_options(struct check *check, const struct driver *driver,
 {
     scope(buffer_fini) struct buffer missing = {0}, unknown = {0};
 
-    for (size_t i = 0; i < OPTIONS_MOST && driver->needed[i]; i++)
-        if (!is_given(logging, driver->needed[i]))
-            append(&missing, driver->needed[i]);
+    for (size_t i = 0; i < OPTIONS_MAX && driver->required[i]; i++)
+        if (!is_given(logging, driver->required[i]))
+            append(&missing, driver->required[i]);
     for (size_t i = 0; i < logging->n_options; i++) {
         const char *key = logging->options[i]->key ? logging->options[i]->key : "";
 
-        if (!lists(driver->needed, key) && !lists(driver->allowed, key) &&
-            !lists(of_all_drivers, key))
+        if (!list_has_option(driver->required, key) && !list_has_option(driver->allowed, key) &&
+            !list_has_option(common_options, key))
             append(&unknown, key);
     }
     if (missing.len)
@@ -88,17 +88,17 @@ static void check_options(struct check *check, const struct driver *driver,
                      buffer_text(&unknown));
 }
 
-/* Which lines begin an event. */
+/* Check the options that define which lines start a log event. */
 static void check_events(struct check *check, const Ecs__LogConfiguration *logging)
 {
-    scope(text_free) char *begins = log_events_begin(logging), *problem = NULL;
+    scope(text_free) char *start_pattern = log_events_start_pattern(logging), *problem = NULL;
     scope(pattern_free) struct pattern *pattern = NULL;
 
     if (is_given(logging, "awslogs-multiline-pattern") &&
         is_given(logging, "awslogs-datetime-format"))
         check_client(check, "Log options awslogs-multiline-pattern and awslogs-datetime-format "
-                            "are not used together.");
-    if (begins && log_events_parse(begins, &pattern, &problem) != 0)
+                            "cannot be used together.");
+    if (start_pattern && log_events_parse(start_pattern, &pattern, &problem) != 0)
         check_client(check, "Invalid log option awslogs-multiline-pattern: %s", problem);
 }
 
@@ -107,10 +107,11 @@ static void refuse_driver(struct check *check, const Ecs__LogConfiguration *logg
     const ProtobufCEnumValue *value = protobuf_c_enum_descriptor_get_value(
         &ecs__log_driver__value__descriptor, (int)logging->log_driver);
 
-    check_refuse(check, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
-                 "containerDefinitions.logConfiguration.logDriver %s is not supported by Cais. Use "
-                 "json-file, journald, awslogs, or awsfirelens with a router that sends lines on.",
-                 value ? value->name : "");
+    check_refuse(
+        check, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
+        "containerDefinitions.logConfiguration.logDriver %s is not supported by Cais. Use "
+        "json-file, journald, awslogs, or awsfirelens with a router that forwards the logs.",
+        value ? value->name : "");
 }
 
 void check_log_configuration(struct check *check, const Ecs__LogConfiguration *logging)
@@ -120,7 +121,7 @@ void check_log_configuration(struct check *check, const Ecs__LogConfiguration *l
     struct log_bounds bounds;
 
     if (!logging || logging->log_driver == ECS__LOG_DRIVER__VALUE__awsfirelens)
-        return; /* check_firelens() looks at that one, together with its router. */
+        return; /* check_firelens() validates that driver together with its router. */
     driver = find_driver(logging);
     if (!logging->has_log_driver)
         check_client(check, "Log configuration has no logDriver.");
@@ -131,10 +132,10 @@ void check_log_configuration(struct check *check, const Ecs__LogConfiguration *l
     check_events(check, logging);
     switch (log_options_bounds(logging, &bounds)) {
     case LOG_OPTIONS_SIZE:
-        check_client(check, "Invalid log option max-size. It is a size like 10m.");
+        check_client(check, "Invalid log option max-size. It must be a size like 10m.");
         break;
     case LOG_OPTIONS_COUNT:
-        check_client(check, "Invalid log option max-file. It is a number from 1 to 100.");
+        check_client(check, "Invalid log option max-file. It must be a number from 1 to 100.");
         break;
     default:
         break;

@@ -13,32 +13,32 @@
 #include "proto/task/task_network.h"
 #include "server/api/validate_check.h"
 
-enum { IGNORED_EXIT_CODES_MOST = 50 };
+enum { IGNORED_EXIT_CODES_MAX = 50 };
 
-/* In ECS's words. */
+/* Check a range, using ECS's messages. */
 static void check_number(struct check *check, const char *container, const char *member, bool has,
-                         int32_t value, int32_t least, int32_t most)
+                         int32_t value, int32_t min, int32_t max)
 {
-    if (has && value > most)
+    if (has && value > max)
         check_client(check,
                      "%s must be less than or equal to the maximum allowed value %d "
                      "for container '%s'",
-                     member, most, container);
-    if (has && value < least)
+                     member, max, container);
+    if (has && value < min)
         check_client(check,
                      "%s must be greater than or equal to the minimum allowed value "
                      "%d for container '%s'",
-                     member, least, container);
+                     member, min, container);
 }
 
 /* ---- health checks */
 
-static bool is_command(const Ecs__HealthCheck *asked)
+static bool is_command(const Ecs__HealthCheck *config)
 {
     const char **argv = NULL;
     bool shell;
     size_t argc;
-    int r = health_command_read(asked, &shell, &argv, &argc);
+    int r = health_command_read(config, &shell, &argv, &argc);
 
     free(argv);
     return r != HEALTH_COMMAND_MALFORMED;
@@ -46,49 +46,49 @@ static bool is_command(const Ecs__HealthCheck *asked)
 
 void check_health_check(struct check *check, const Ecs__ContainerDefinition *container)
 {
-    const Ecs__HealthCheck *asked = container->health_check;
+    const Ecs__HealthCheck *config = container->health_check;
     const char *name = container->name ? container->name : "";
 
-    if (!asked)
+    if (!config)
         return;
-    if (!is_command(asked))
+    if (!is_command(config))
         check_client(check,
-                     "Health check command must be CMD or CMD-SHELL and what to run, for container "
-                     "'%s'",
+                     "Health check command must be CMD or CMD-SHELL followed by a command, for "
+                     "container '%s'",
                      name);
-    check_number(check, name, "Health check interval", asked->has_interval, asked->interval, 5,
+    check_number(check, name, "Health check interval", config->has_interval, config->interval, 5,
                  300);
-    check_number(check, name, "Health check timeout", asked->has_timeout, asked->timeout, 2, 60);
-    check_number(check, name, "Health check retries", asked->has_retries, asked->retries, 1, 10);
-    check_number(check, name, "Health check startPeriod", asked->has_start_period,
-                 asked->start_period, 0, 300);
+    check_number(check, name, "Health check timeout", config->has_timeout, config->timeout, 2, 60);
+    check_number(check, name, "Health check retries", config->has_retries, config->retries, 1, 10);
+    check_number(check, name, "Health check startPeriod", config->has_start_period,
+                 config->start_period, 0, 300);
 }
 
 /* ---- restart policies */
 
 void check_restart_policy(struct check *check, const Ecs__ContainerDefinition *container)
 {
-    const Ecs__ContainerRestartPolicy *asked = container->restart_policy;
+    const Ecs__ContainerRestartPolicy *config = container->restart_policy;
     const char *name = container->name ? container->name : "";
 
-    if (!asked)
+    if (!config)
         return;
-    if (!asked->has_enabled)
-        check_client(check, "Restart policy must say whether it is enabled for container '%s'",
+    if (!config->has_enabled)
+        check_client(check, "Restart policy must specify whether it is enabled for container '%s'",
                      name);
-    if (asked->n_ignored_exit_codes > IGNORED_EXIT_CODES_MOST)
+    if (config->n_ignored_exit_codes > IGNORED_EXIT_CODES_MAX)
         check_client(check,
                      "Restart policy ignoredExitCodes cannot have more than %d elements for "
                      "container '%s'",
-                     IGNORED_EXIT_CODES_MOST, name);
+                     IGNORED_EXIT_CODES_MAX, name);
     check_number(check, name, "Restart policy restartAttemptPeriod",
-                 asked->has_restart_attempt_period, asked->restart_attempt_period, 60, 1800);
+                 config->has_restart_attempt_period, config->restart_attempt_period, 60, 1800);
 }
 
 /* ---- dependencies */
 
-/* The index of this container; their count if there is none. */
-static size_t place_of(const Ecs__RegisterTaskDefinitionRequest *spec, const char *name)
+/* Return the container's index, or the number of containers if it is not found. */
+static size_t container_index(const Ecs__RegisterTaskDefinitionRequest *spec, const char *name)
 {
     size_t i = 0;
 
@@ -100,29 +100,29 @@ static size_t place_of(const Ecs__RegisterTaskDefinitionRequest *spec, const cha
 }
 
 static void check_dependency(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                             const char *container, const Ecs__ContainerDependency *on)
+                             const char *container, const Ecs__ContainerDependency *dependency)
 {
-    size_t place = place_of(spec, on->container_name);
+    size_t position = container_index(spec, dependency->container_name);
     const Ecs__ContainerDefinition *other;
 
-    if (place == spec->n_container_definitions) {
+    if (position == spec->n_container_definitions) {
         check_client(check,
                      "Invalid 'dependsOn' setting for container '%s'. There is no container "
                      "'" QUOTED "'.",
-                     container, on->container_name ? on->container_name : "");
+                     container, dependency->container_name ? dependency->container_name : "");
         return;
     }
-    other = spec->container_definitions[place];
-    if (!on->has_condition)
+    other = spec->container_definitions[position];
+    if (!dependency->has_condition)
         check_client(check,
                      "Invalid 'dependsOn' setting for container '%s'. The condition is "
                      "missing.",
                      container);
-    if (on->condition == ECS__CONTAINER_CONDITION__VALUE__HEALTHY && !other->health_check)
+    if (dependency->condition == ECS__CONTAINER_CONDITION__VALUE__HEALTHY && !other->health_check)
         check_client(check, "A dependency container with HEALTHY condition must have health check "
                             "configured");
-    if ((on->condition == ECS__CONTAINER_CONDITION__VALUE__COMPLETE ||
-         on->condition == ECS__CONTAINER_CONDITION__VALUE__SUCCESS) &&
+    if ((dependency->condition == ECS__CONTAINER_CONDITION__VALUE__COMPLETE ||
+         dependency->condition == ECS__CONTAINER_CONDITION__VALUE__SUCCESS) &&
         (!other->has_essential || other->essential))
         check_client(check,
                      "Invalid 'dependsOn' setting for container '%s'. The conditions "
@@ -134,23 +134,24 @@ static void check_link(struct check *check, const Ecs__RegisterTaskDefinitionReq
                        const char *container, const char *link)
 {
     scope(text_free) char *name = link_container(link);
-    size_t place = place_of(spec, name);
+    size_t position = container_index(spec, name);
 
     if (spec->has_network_mode && spec->network_mode != ECS__NETWORK_MODE__VALUE__bridge)
         check_client(check, "Links are valid only with networkMode=bridge.");
-    else if (place == spec->n_container_definitions)
+    else if (position == spec->n_container_definitions)
         check_client(check,
                      "Invalid 'links' setting for container '%s'. There is no container '" QUOTED
                      "'.",
                      container, name);
-    else if (spec->container_definitions[place]->disable_networking)
+    else if (spec->container_definitions[position]->disable_networking)
         check_client(check,
                      "Invalid 'links' setting for container '%s'. The container '%s' has "
                      "disableNetworking.",
                      container, name);
     else if (strlen(link_alias(link)) > LIMIT_NAME_CHARS || !name_is_valid(link_alias(link)))
-        check_client(check, "Invalid 'links' setting for container '%s'. '" QUOTED "' is no name.",
-                     container, link_alias(link));
+        check_client(
+            check, "Invalid 'links' setting for container '%s'. '" QUOTED "' is not a valid alias.",
+            container, link_alias(link));
 }
 
 static bool waits_for_link(const Ecs__RegisterTaskDefinitionRequest *spec, const char *link,
@@ -158,33 +159,33 @@ static bool waits_for_link(const Ecs__RegisterTaskDefinitionRequest *spec, const
 {
     scope(text_free) char *name = link_container(link);
 
-    return !reached[place_of(spec, name)];
+    return !reached[container_index(spec, name)];
 }
 
-/* Do containers wait for each other in a circle? Marks again and again those that wait only for
- * marked ones: the rest is a circle. */
+/* Return whether the dependencies have a cycle. Repeatedly marks the containers that wait only for
+ * marked ones; any that remain are on or behind a cycle. */
 static bool has_cycle(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     bool reached[LIMIT_CONTAINERS] = {false};
-    size_t left = spec->n_container_definitions;
+    size_t remaining = spec->n_container_definitions;
 
-    for (bool moved = true; moved;) {
-        moved = false;
+    for (bool progressed = true; progressed;) {
+        progressed = false;
         for (size_t i = 0; i < spec->n_container_definitions; i++) {
             const Ecs__ContainerDefinition *container = spec->container_definitions[i];
             bool waits = reached[i];
 
             for (size_t d = 0; d < container->n_depends_on; d++)
-                waits |= !reached[place_of(spec, container->depends_on[d]->container_name)];
+                waits |= !reached[container_index(spec, container->depends_on[d]->container_name)];
             for (size_t l = 0; l < container->n_links; l++)
                 waits |= waits_for_link(spec, container->links[l], reached);
             if (!waits) {
-                reached[i] = moved = true;
-                left--;
+                reached[i] = progressed = true;
+                remaining--;
             }
         }
     }
-    return left > 0;
+    return remaining > 0;
 }
 
 void check_dependencies(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)

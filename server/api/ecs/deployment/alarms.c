@@ -47,11 +47,11 @@ static int poll_service(void *context, const State__Service *service)
     int r;
 
     if (!service->spec || !deployment_alarms_of(service->spec->deployment_configuration))
-        return WALK_ON;
+        return WALK_CONTINUE;
     r = table_service_deployment(poll->txn, service->seq, service->primary_deployment_seq, &record);
     if (r == 0 && record->watches_alarms && record->course == STATE__COURSE__COURSE_IN_PROGRESS)
         r = poll_deployment(poll, record);
-    return r < 0 ? err_up(r) : WALK_ON;
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
 int deployment_alarms_poll(struct txn *txn, Command__FailDeployment ***out, size_t *out_count)

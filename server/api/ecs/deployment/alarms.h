@@ -1,10 +1,10 @@
 /*
- * deploymentConfiguration.alarms: a deployment fails if one of these CloudWatch alarms goes off
- * before it is complete.
+ * deploymentConfiguration.alarms: a deployment fails if one of these CloudWatch alarms fires before
+ * it completes.
  *
- * As in ECS the alarms are polled: the leader looks for such deployments, off the core's thread,
- * and proposes a FailDeployment for each. So the change of an alarm costs apply nothing, however
- * many services name it.
+ * As in ECS, the alarms are polled: the leader scans for such deployments outside the core thread,
+ * and proposes a FailDeployment for each. So an alarm's state change costs apply nothing, however
+ * many services name the alarm.
  */
 #pragma once
 
@@ -17,7 +17,8 @@
 struct apply;
 struct loaded;
 
-/* The alarms of a configuration, which may be NULL. NULL: they are not enabled. */
+/* Return the configuration's alarms, or NULL if they are not enabled. `configuration` may be
+ * NULL. */
 static inline const Ecs__DeploymentAlarms *
 deployment_alarms_of(const Ecs__DeploymentConfiguration *configuration)
 {
@@ -26,16 +27,17 @@ deployment_alarms_of(const Ecs__DeploymentConfiguration *configuration)
                : NULL;
 }
 
-/* Find the deployments that watch an alarm in the state ALARM. Gives *out, each command and the
- * array; on failure too. */
+/* Find the deployments that watch an alarm that is in the ALARM state. The caller frees the array
+ * *out and each command in it, even on failure. */
 int deployment_alarms_poll(struct txn *txn, Command__FailDeployment ***out, size_t *out_count);
 
-/* A deployment begins, and its service deployment is stored: decide whether it watches the
- * service's alarms, and set its bake time. Alarms that do not exist are no error, since a stack may
- * create them after the service, but an event names them. */
+/* Call when a deployment starts, after its service deployment is stored. Decides whether it watches
+ * the service's alarms, and sets its bake time. Nonexistent alarms are not an error, since a stack
+ * may create them after the service, but a service event lists them. */
 int deployment_alarms_begin(struct apply *a, struct loaded *service, State__Deployment *deployment);
 
-/* It is complete: name the alarms that do not exist now in an event, and in its statusReason. */
+/* Call when a deployment completes. Lists the alarms that still do not exist in a service event and
+ * in the deployment's statusReason. */
 int deployment_alarms_complete(struct apply *a, struct loaded *service,
                                const State__Deployment *deployment);
 

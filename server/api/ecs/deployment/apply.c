@@ -1,4 +1,4 @@
-/* Commands of the scheduler: PlaceTasks, StopTasks, NoteService. */
+/* Applies the scheduler's commands: PlaceTasks, StopTasks, NoteService. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 #include "server/api/state/tables_write.h"
 
 enum {
-    EVENT_TASKS_MAX = 50, /* Tasks named in one event; it says how many more there are. */
+    EVENT_TASKS_MAX = 50, /* Maximum tasks listed in one event; the rest are only counted. */
 };
 
 /* Load a service, or refuse the command. */
@@ -27,21 +27,21 @@ static int need_service(struct apply *a, uint64_t seq, struct loaded **out)
     return err_up(r);
 }
 
-/* ECS: "(service web) has started 2 tasks: (task 1f..) (task 20..)." */
-static int tell_of_tasks(struct apply *a, struct loaded *service, const char *event_id,
-                         const char *did, char *const *task_ids, size_t count)
+/* Add an event in ECS's format: "(service web) has started 2 tasks: (task 1f..) (task 20..)." */
+static int add_tasks_event(struct apply *a, struct loaded *service, const char *event_id,
+                           const char *action, char *const *task_ids, size_t count)
 {
     scope(buffer_fini) struct buffer text = {0};
 
     if (count == 0)
         return 0;
-    buffer_append_format(&text, "(service %s) has %s:", service->service->name, did);
+    buffer_append_format(&text, "(service %s) has %s:", service->service->name, action);
     for (size_t i = 0; i < count && i < EVENT_TASKS_MAX; i++)
         buffer_append_format(&text, " (task %s)", task_ids[i]);
     if (count > EVENT_TASKS_MAX)
         buffer_append_format(&text, " and %zu more", count - EVENT_TASKS_MAX);
     buffer_append_text(&text, ".");
-    return err_up(service_tell(a, service, event_id, buffer_text(&text)));
+    return err_up(service_add_event(a, service, event_id, buffer_text(&text)));
 }
 
 /* ---- PlaceTasks */
@@ -59,16 +59,17 @@ static int place_all(struct apply *a, const struct placing *placing,
     return 0;
 }
 
-static int tell_of_started(struct apply *a, struct loaded *service, const char *event_id)
+static int add_started_event(struct apply *a, struct loaded *service, const char *event_id)
 {
-    char did[64];
+    char action[64];
 
-    snprintf(did, sizeof did, "started %zu tasks", a->result->n_task_ids);
+    snprintf(action, sizeof action, "started %zu tasks", a->result->n_task_ids);
     return err_up(
-        tell_of_tasks(a, service, event_id, did, a->result->task_ids, a->result->n_task_ids));
+        add_tasks_event(a, service, event_id, action, a->result->task_ids, a->result->n_task_ids));
 }
 
-/* The tags of a service's tasks. Borrows cluster, which is read if it is needed. */
+/* Collect the tags for a service's tasks. *cluster is loaded if needed, and `out` borrows from
+ * it. */
 static int choose_tags(struct apply *a, const State__Service *service,
                        const State__TaskDefinition *definition, State__Cluster **cluster,
                        struct task_tags *out)
@@ -86,11 +87,12 @@ static int choose_tags(struct apply *a, const State__Service *service,
     r = table_cluster(a->txn, service->cluster_seq, cluster);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    task_tags_manage(out, (*cluster)->name, service->name);
+    task_tags_add_managed(out, (*cluster)->name, service->name);
     return 0;
 }
 
-/* Tasks are in the network of their own revision, which an update may have left behind. */
+/* Tasks use the network configuration of their own revision, which may be older than the
+ * service's. */
 static int choose_network(struct apply *a, const State__Deployment *deployment,
                           const State__TaskDefinition *definition,
                           State__ServiceRevision **revision, struct attaching *out)
@@ -165,10 +167,10 @@ int apply_place_tasks(struct apply *a, const void *message)
     if (r == 0)
         r = place_for(a, service, deployment->deployment, body);
     if (r == 0 && a->result->n_task_ids > 0)
-        r = service_unsettle(a, service->seq);
+        r = service_leave_steady_state(a, service->seq);
     if (r < 0)
         return err_up(r);
-    return err_up(tell_of_started(a, service, body->event_id));
+    return err_up(add_started_event(a, service, body->event_id));
 }
 
 /* ---- StopTasks */
@@ -184,14 +186,14 @@ struct cause {
     const char *reason;
 };
 
-/* The cause is that the machine is reclaimed, if it is; or else that the task is unhealthy, or what
- * the command says. */
+/* The cause is a Spot interruption if the machine is being reclaimed, else the task's failed health
+ * check, else the command's reason. */
 static int find_cause(struct apply *a, const struct task_pair *pair, const Command__StopTasks *body,
                       struct cause *out)
 {
     const char *reason = NULL;
     struct loaded *worker;
-    int r = task_sick_reason(a, pair->status, &reason);
+    int r = task_unhealthy_reason(a, pair->status, &reason);
 
     if (r == 0)
         r = load_worker(a, pair->task->worker_seq, &worker);
@@ -212,7 +214,7 @@ static int stop_one(struct apply *a, uint64_t task_seq, const Command__StopTasks
 {
     struct task_pair pair = {0};
     struct cause cause;
-    bool asked = false;
+    bool stop_requested = false;
     int r = task_load(a, task_seq, &pair);
 
     if (r != 0)
@@ -221,10 +223,10 @@ static int stop_one(struct apply *a, uint64_t task_seq, const Command__StopTasks
         return 0;
     r = find_cause(a, &pair, body, &cause);
     if (r == 0)
-        r = task_ask_to_stop(a, &pair, cause.code, cause.reason, &asked);
+        r = task_ask_to_stop(a, &pair, cause.code, cause.reason, &stop_requested);
     if (r < 0)
         return err_up(r);
-    if (asked)
+    if (stop_requested)
         stopped->ids[stopped->count++] = mem_string(pair.task->id);
     return 0;
 }
@@ -232,7 +234,7 @@ static int stop_one(struct apply *a, uint64_t task_seq, const Command__StopTasks
 static int stop_all(struct apply *a, struct loaded *service, const Command__StopTasks *body,
                     struct stopped *stopped)
 {
-    char did[64];
+    char action[64];
     int r = 0;
 
     for (size_t i = 0; i < body->n_task_seqs && r == 0; i++)
@@ -241,8 +243,9 @@ static int stop_all(struct apply *a, struct loaded *service, const Command__Stop
         return err_up(r);
     if (!service)
         return 0;
-    snprintf(did, sizeof did, "stopped %zu running tasks", stopped->count);
-    return err_up(tell_of_tasks(a, service, body->event_id, did, stopped->ids, stopped->count));
+    snprintf(action, sizeof action, "stopped %zu running tasks", stopped->count);
+    return err_up(
+        add_tasks_event(a, service, body->event_id, action, stopped->ids, stopped->count));
 }
 
 int apply_stop_tasks(struct apply *a, const void *message)
@@ -267,7 +270,7 @@ int apply_stop_tasks(struct apply *a, const void *message)
 
 /* ---- NoteService */
 
-static int end(struct apply *a, struct loaded *service)
+static int finish_draining(struct apply *a, struct loaded *service)
 {
     uint64_t live;
     int r;
@@ -282,18 +285,19 @@ static int end(struct apply *a, struct loaded *service)
     return err_up(service_set_status(a, service, STATE__SERVICE_STATUS__SERVICE_INACTIVE));
 }
 
-/* The command has the scheduler's events as texts only (scheduler/service/event_text.c). */
-static int tell_event(struct apply *a, struct loaded *service, const char *id, const char *message)
+/* The command carries the scheduler's events only as text (scheduler/service/event_text.c). */
+static int add_scheduler_event(struct apply *a, struct loaded *service, const char *id,
+                               const char *message)
 {
     const char *unplaced =
         apply_text(a, "(service %s) was unable to place a task", service->service->name);
 
     if (strncmp(message, unplaced, strlen(unplaced)) == 0)
         state_changes_add_unplaced(a, service->service, message);
-    return err_up(service_tell(a, service, id, message));
+    return err_up(service_add_event(a, service, id, message));
 }
 
-static void take_daemon_count(struct apply *a, struct loaded *service, uint32_t desired_count)
+static void set_daemon_count(struct apply *a, struct loaded *service, uint32_t desired_count)
 {
     if (service->service->desired_count == desired_count)
         return;
@@ -311,23 +315,23 @@ int apply_note_service(struct apply *a, const void *message)
     if (r != 0)
         return out_up(r);
     for (size_t i = 0; i < body->n_events && r == 0; i++)
-        r = tell_event(a, service, body->events[i]->id, body->events[i]->message);
+        r = add_scheduler_event(a, service, body->events[i]->id, body->events[i]->message);
     if (r == 0 && body->completed_deployment_seq != 0 &&
         body->completed_deployment_seq == service->service->primary_deployment_seq)
         r = rollout_complete(a, service);
     if (r == 0 && body->healthy_deployment_seq != 0)
         r = deployment_healthy(a, service, body->healthy_deployment_seq);
     for (size_t i = 0; i < body->n_drained_task_set_seqs && r == 0; i++)
-        r = task_set_forget(a, service->service, body->drained_task_set_seqs[i]);
+        r = task_set_remove_if_drained(a, service->service, body->drained_task_set_seqs[i]);
     if (r == 0 && body->shift)
-        r = shift_go_on(a, service, body->shift);
+        r = shift_advance(a, service, body->shift);
     if (r == 0 && body->gone)
-        r = end(a, service);
+        r = finish_draining(a, service);
     if (r < 0)
         return err_up(r);
-    if (daemon_asked(service->service->spec) &&
+    if (daemon_requested(service->service->spec) &&
         service->service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE)
-        take_daemon_count(a, service, body->desired_count);
+        set_daemon_count(a, service, body->desired_count);
     if (body->steady && !service->service->steady)
         state_changes_add_service(a, service->service, STATE_CHANGE_STEADY_STATE, NULL);
     service->changed |= !service->service->steady != !body->steady;

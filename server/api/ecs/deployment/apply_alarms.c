@@ -1,4 +1,4 @@
-/* Deployments that watch alarms: their beginning and completion, and FailDeployment. */
+/* Deployments that watch alarms: their start and completion, and FailDeployment. */
 #include <errno.h>
 
 #include "proto/codec/message.h"
@@ -10,10 +10,11 @@
 
 enum {
     BAKE_MAX_MS = 5 * 60 * 1000,
-    NOTICE_MS = 30 * 1000, /* For the leader to evaluate an alarm, and then to poll it. */
+    DETECTION_MS = 30 * 1000, /* Time for the leader to evaluate an alarm and then poll it. */
 };
 
-/* How long the alarm takes to go off if all is bad from now on, within a period. */
+/* Return how long the alarm takes to fire if every point breaches from now on, to within one
+ * period. */
 static uint64_t bake_ms_of(const State__Alarm *alarm)
 {
     struct alarm_plan plan;
@@ -21,54 +22,56 @@ static uint64_t bake_ms_of(const State__Alarm *alarm)
 
     if (!alarm->metric || !alarm_plan_read(alarm->metric, &plan))
         return BAKE_MAX_MS;
-    ms = ((uint64_t)alarm->metric->evaluation_periods + 1) * plan.period_ms + NOTICE_MS;
+    ms = ((uint64_t)alarm->metric->evaluation_periods + 1) * plan.period_ms + DETECTION_MS;
     return ms < BAKE_MAX_MS ? ms : BAKE_MAX_MS;
 }
 
 /* The state of a deployment's alarms. */
-struct survey {
-    const char *triggered; /* The name of one in the state ALARM, or NULL. */
-    struct buffer missing; /* The names of those that do not exist, with commas. */
+struct alarm_summary {
+    const char *triggered; /* The name of an alarm in the ALARM state, or NULL. */
+    struct buffer missing; /* Comma-separated names of the alarms that do not exist. */
     uint64_t bake_ms;
 };
 
-static void survey_fini_scoped(struct survey *survey)
+static void survey_fini_scoped(struct alarm_summary *alarm_summary)
 {
-    buffer_fini(&survey->missing);
+    buffer_fini(&alarm_summary->missing);
 }
 
-static int survey_add(struct txn *txn, const char *name, struct survey *survey)
+static int summarize_alarm(struct txn *txn, const char *name, struct alarm_summary *alarm_summary)
 {
     State__Alarm *alarm;
     int r = table_alarm(txn, name, &alarm);
 
     if (r == TABLE_ABSENT)
-        buffer_append_format(&survey->missing, "%s%s", survey->missing.len ? ", " : "", name);
+        buffer_append_format(&alarm_summary->missing, "%s%s",
+                             alarm_summary->missing.len ? ", " : "", name);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     if (alarm->state == STATE__ALARM_STATE__ALARM_ALARM)
-        survey->triggered = name;
-    if (bake_ms_of(alarm) > survey->bake_ms)
-        survey->bake_ms = bake_ms_of(alarm);
+        alarm_summary->triggered = name;
+    if (bake_ms_of(alarm) > alarm_summary->bake_ms)
+        alarm_summary->bake_ms = bake_ms_of(alarm);
     message_free(&alarm->base);
     return 0;
 }
 
-static int survey_take(struct txn *txn, const Ecs__DeploymentAlarms *alarms, struct survey *out)
+static int summarize_alarms(struct txn *txn, const Ecs__DeploymentAlarms *alarms,
+                            struct alarm_summary *out)
 {
     int r = 0;
 
     for (size_t i = 0; i < alarms->n_alarm_names && r == 0; i++)
-        r = survey_add(txn, alarms->alarm_names[i], out);
+        r = summarize_alarm(txn, alarms->alarm_names[i], out);
     return err_up(r);
 }
 
 static int add_event(struct apply *a, struct loaded *service, const State__Deployment *deployment,
                      const char *text)
 {
-    return err_up(service_tell(a, service, "",
-                               apply_text(a, "(service %s) (deployment %s) %s",
-                                          service->service->name, deployment->id, text)));
+    return err_up(service_add_event(a, service, "",
+                                    apply_text(a, "(service %s) (deployment %s) %s",
+                                               service->service->name, deployment->id, text)));
 }
 
 int deployment_alarms_begin(struct apply *a, struct loaded *service, State__Deployment *deployment)
@@ -76,37 +79,37 @@ int deployment_alarms_begin(struct apply *a, struct loaded *service, State__Depl
     const Ecs__CreateServiceRequest *spec = service->service->spec;
     const Ecs__DeploymentAlarms *alarms =
         deployment_alarms_of(spec ? spec->deployment_configuration : NULL);
-    scope(survey_fini) struct survey survey = {0};
+    scope(survey_fini) struct alarm_summary alarm_summary = {0};
     struct loaded *record;
-    int r = alarms ? survey_take(a->txn, alarms, &survey) : 0;
+    int r = alarms ? summarize_alarms(a->txn, alarms, &alarm_summary) : 0;
 
     if (r < 0 || !alarms)
         return err_up(r);
-    if (survey.triggered) /* As in ECS: this deployment may be the fix. */
+    if (alarm_summary.triggered) /* As in ECS: this deployment may be the fix. */
         return err_up(
             add_event(a, service, deployment,
                       apply_text(a, "watches no alarms: %s is already in the state ALARM.",
-                                 survey.triggered)));
+                                 alarm_summary.triggered)));
     r = load_service_deployment(a, service->seq, deployment->seq, &record);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     record->service_deployment->watches_alarms = true;
     record->changed = true;
-    deployment->bake_ms = survey.bake_ms;
-    if (survey.missing.len == 0)
+    deployment->bake_ms = alarm_summary.bake_ms;
+    if (alarm_summary.missing.len == 0)
         return 0;
     return err_up(
         add_event(a, service, deployment,
                   apply_text(a,
                              "is not guarded by alarms that do not exist: %s. Create them, or "
                              "correct deploymentConfiguration.alarms.alarmNames.",
-                             buffer_text(&survey.missing))));
+                             buffer_text(&alarm_summary.missing))));
 }
 
 int deployment_alarms_complete(struct apply *a, struct loaded *service,
                                const State__Deployment *deployment)
 {
-    scope(survey_fini) struct survey survey = {0};
+    scope(survey_fini) struct alarm_summary alarm_summary = {0};
     const Ecs__DeploymentAlarms *alarms;
     State__ServiceDeployment *record;
     struct loaded *loaded;
@@ -118,11 +121,11 @@ int deployment_alarms_complete(struct apply *a, struct loaded *service,
         return r < 0 ? err_up(r) : 0;
     record = loaded->service_deployment;
     alarms = record->watches_alarms ? deployment_alarms_of(record->configuration) : NULL;
-    r = alarms ? survey_take(a->txn, alarms, &survey) : 0;
-    if (r < 0 || survey.missing.len == 0)
+    r = alarms ? summarize_alarms(a->txn, alarms, &alarm_summary) : 0;
+    if (r < 0 || alarm_summary.missing.len == 0)
         return err_up(r);
     text_set(&record->reason, apply_text(a, "Completed without alarms that do not exist: %s.",
-                                         buffer_text(&survey.missing)));
+                                         buffer_text(&alarm_summary.missing)));
     loaded->changed = true;
     return err_up(add_event(a, service, deployment, record->reason));
 }
@@ -148,11 +151,11 @@ int apply_fail_deployment(struct apply *a, const Command__FailDeployment *body)
         return err_up(r);
     if (r > 0 || !is_watching(service->service, loaded->service_deployment))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                            "The service deployment is over.");
+                            "The service deployment has already ended.");
     record = loaded->service_deployment;
     for (size_t i = 0; i < body->n_alarm_names; i++)
         ADD(record, triggered_alarms, mem_string(body->alarm_names[i]));
     loaded->changed = true;
-    failure.back = record->configuration->alarms->rollback;
+    failure.roll_back = record->configuration->alarms->rollback;
     return err_up(rollout_fail(a, service, &failure));
 }

@@ -1,7 +1,7 @@
 /*
- * Image digests of deployments (ECS's version consistency). A deployment runs the same images even
- * if a tag is moved meanwhile: the digests of its first task hold for all that start later, and for
- * a rollback to it.
+ * Image digests of deployments (ECS's version consistency). A deployment keeps running the same
+ * images even if a tag is moved: the digests of its first task apply to all later tasks, and to a
+ * rollback to that deployment.
  */
 #include <string.h>
 
@@ -32,27 +32,27 @@ static void add_image(State__ServiceRevision *revision, const State__Container *
     revision->images[revision->n_images++] = image;
 }
 
-/* Is the container bound to the deployment's digest? Its definition may want the tag to be looked
- * up at each start. */
-static int is_bound(struct apply *a, const State__Task *task, const char *container, bool *out)
+/* Check whether the container is pinned to the deployment's digest. Its definition may instead ask
+ * for the tag to be resolved at each start. */
+static int is_pinned(struct apply *a, const State__Task *task, const char *container, bool *out)
 {
     scope(definition_free) State__TaskDefinition *definition = NULL;
     int r = table_task_definition(a->txn, task->family, task->revision, &definition);
 
     *out = false;
     for (size_t i = 0; r == 0 && i < definition->spec->n_container_definitions; i++) {
-        const Ecs__ContainerDefinition *one = definition->spec->container_definitions[i];
+        const Ecs__ContainerDefinition *candidate = definition->spec->container_definitions[i];
 
-        if (one->name && strcmp(one->name, container) == 0)
-            *out = one->version_consistency != ECS__VERSION_CONSISTENCY__VALUE__disabled;
+        if (candidate->name && strcmp(candidate->name, container) == 0)
+            *out = candidate->version_consistency != ECS__VERSION_CONSISTENCY__VALUE__disabled;
     }
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Mark the task to be replaced: it started before the digests were known, and its worker found
- * another image. If a task was given the digest and runs another image all the same, its worker is
- * of an older version. */
-static int replace(struct apply *a, const State__Task *task, State__TaskStatus *after)
+/* Mark the task for replacement: it started before the digests were known, and its worker resolved
+ * a different image. A task that was given the digest and still runs a different image is on a
+ * worker of an older version. */
+static int mark_for_replacement(struct apply *a, const State__Task *task, State__TaskStatus *after)
 {
     scope(text_free) char *text = NULL;
     struct loaded *service;
@@ -65,14 +65,14 @@ static int replace(struct apply *a, const State__Task *task, State__TaskStatus *
                    "its deployment run what it meant before.",
                    service->service->name, task->id);
     after->leaving = true;
-    r = service_tell(a, service, "", text);
-    return r < 0 ? err_up(r) : err_up(service_unsettle(a, service->seq));
+    r = service_add_event(a, service, "", text);
+    return r < 0 ? err_up(r) : err_up(service_leave_steady_state(a, service->seq));
 }
 
-static int settle(struct apply *a, const State__Task *task, State__TaskStatus *after,
-                  State__ServiceRevision *revision)
+static int record_digests(struct apply *a, const State__Task *task, State__TaskStatus *after,
+                          State__ServiceRevision *revision)
 {
-    size_t known = revision->n_images;
+    size_t count_before = revision->n_images;
     bool differs = false;
     int r = 0;
 
@@ -83,14 +83,14 @@ static int settle(struct apply *a, const State__Task *task, State__TaskStatus *a
         if (*container->image_digest && !image)
             add_image(revision, container);
         else if (*container->image_digest && strcmp(image->digest, container->image_digest) != 0)
-            r = is_bound(a, task, container->name, &differs);
+            r = is_pinned(a, task, container->name, &differs);
     }
-    if (r == 0 && revision->n_images > known) {
+    if (r == 0 && revision->n_images > count_before) {
         revision->images_ms = a->now_ms;
         r = table_put_service_revision(a->txn, revision);
     }
     if (r == 0 && differs && !after->desired_stopped && task->created_ms <= revision->images_ms)
-        r = replace(a, task, after);
+        r = mark_for_replacement(a, task, after);
     return err_up(r);
 }
 
@@ -102,7 +102,7 @@ static bool has_images(const State__TaskStatus *status)
     return false;
 }
 
-int images_settle(struct apply *a, const struct task_pair *pair, State__TaskStatus *after)
+int images_pin(struct apply *a, const struct task_pair *pair, State__TaskStatus *after)
 {
     scope(revision_free) State__ServiceRevision *revision = NULL;
     const State__Task *task = pair->task;
@@ -117,5 +117,5 @@ int images_settle(struct apply *a, const struct task_pair *pair, State__TaskStat
         r = table_service_revision(a->txn, task->service_seq, task->deployment_seq, &revision);
     if (r < 0 || !revision)
         return r < 0 ? err_up(r) : 0;
-    return err_up(settle(a, task, after, revision));
+    return err_up(record_digests(a, task, after, revision));
 }

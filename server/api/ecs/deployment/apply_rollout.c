@@ -1,9 +1,9 @@
 /*
- * Rollouts: how a service's deployments begin, are completed, fail, and are taken back.
+ * Rollouts: how a service's deployments start, complete, fail, and are rolled back.
  *
- * To go back is to make the last completed deployment the primary again: its tasks, which the
- * failed one had not replaced yet, count at once. Only if it has no task left, and is forgotten, it
- * is made anew from its revision, under its own number and id.
+ * A rollback makes the last completed deployment the primary again, so those of its tasks that were
+ * not yet replaced count immediately. Only if it has no tasks left and was removed is it recreated
+ * from its revision, with its original sequence number and id.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -25,7 +25,7 @@ static int load_primary(struct apply *a, const State__Service *service, struct l
 
 struct drained {
     uint64_t primary_seq;
-    uint64_t before_seq; /* The deployment that it replaces, which stays too. */
+    uint64_t before_seq; /* The deployment that the primary replaces, which is kept too. */
     uint64_t *seqs;
     size_t count;
 };
@@ -43,7 +43,7 @@ static int each_deployment(void *context, const State__Deployment *deployment)
     return 0;
 }
 
-/* Remove deployments that have no task left, but for the primary. */
+/* Remove deployments that have no tasks left, except the primary and `before_seq`. */
 static int remove_drained(struct apply *a, const State__Service *service, uint64_t before_seq)
 {
     struct drained drained = {.primary_seq = service->primary_deployment_seq,
@@ -58,7 +58,7 @@ static int remove_drained(struct apply *a, const State__Service *service, uint64
     return err_up(r);
 }
 
-/* ---- the beginning */
+/* ---- starting a rollout */
 
 int rollout_leave(struct apply *a, struct loaded *service)
 {
@@ -78,22 +78,22 @@ int rollout_leave(struct apply *a, struct loaded *service)
     record->completed_deployment_seq = record->primary_deployment_seq;
     service->changed = true;
     r = table_service_revision(a->txn, record->seq, record->primary_deployment_seq, &revision);
-    if (r > 0) /* The deployment is older than these records. */
+    if (r > 0) /* The deployment predates revision records. */
         r = record_revision(a, record, primary->deployment, NULL);
     return err_up(r);
 }
 
 static const char *role_of(const State__TaskDefinition *definition)
 {
-    return task_role_asked(NULL, definition->spec);
+    return task_role_requested(NULL, definition->spec);
 }
 
-/* Add an event when a service first has a task role that nobody has made, or another such one:
- * programs that rely on it fail for lack of credentials. */
-static int tell_role(struct apply *a, struct loaded *service, uint64_t before_seq,
-                     const State__TaskDefinition *definition)
+/* Add an event when a service starts using a task role that does not exist, because programs that
+ * rely on it will fail without credentials. */
+static int report_missing_role(struct apply *a, struct loaded *service, uint64_t before_seq,
+                               const State__TaskDefinition *definition)
 {
-    scope(definition_free) State__TaskDefinition *known = NULL;
+    scope(definition_free) State__TaskDefinition *previous_definition = NULL;
     scope(identity_record_free) State__Identity *role = NULL;
     scope(text_free) char *text = NULL;
     struct loaded *before;
@@ -108,15 +108,15 @@ static int tell_role(struct apply *a, struct loaded *service, uint64_t before_se
     r = before_seq ? load_deployment(a, service->seq, before_seq, &before) : TABLE_ABSENT;
     if (r == 0)
         r = table_task_definition(a->txn, before->deployment->family, before->deployment->revision,
-                                  &known);
+                                  &previous_definition);
     if (r < 0)
         return err_up(r);
-    if (known && strcmp(role_of(known), role_of(definition)) == 0)
+    if (previous_definition && strcmp(role_of(previous_definition), role_of(definition)) == 0)
         return 0;
     text = mem_format("(service %s) tasks have no credentials of the taskRoleArn %s: there is no "
                       "such role. Make it, and then new tasks.",
                       service->service->name, role_of(definition));
-    return err_up(service_tell(a, service, "", text));
+    return err_up(service_add_event(a, service, "", text));
 }
 
 int rollout_begin(struct apply *a, struct loaded *service, const char *id,
@@ -147,17 +147,17 @@ int rollout_begin(struct apply *a, struct loaded *service, const char *id,
     if (r == 0)
         r = shift_begin(a, service, &deployment);
     if (r == 0)
-        r = tell_role(a, service, before_seq, definition);
+        r = report_missing_role(a, service, before_seq, definition);
     if (r == 0)
-        r = attachment_tell_revision(a, service, deployment.seq);
+        r = attachment_report_revision(a, service, deployment.seq);
     record->primary_deployment_seq = deployment.seq;
     service->changed = true;
     if (r == 0)
         r = remove_drained(a, record, before_seq);
-    return r < 0 ? err_up(r) : err_up(record_forget_old(a, record));
+    return r < 0 ? err_up(r) : err_up(record_prune_old(a, record));
 }
 
-/* ---- a rollout is complete */
+/* ---- completing a rollout */
 
 int rollout_complete(struct apply *a, struct loaded *service)
 {
@@ -177,11 +177,12 @@ int rollout_complete(struct apply *a, struct loaded *service)
         if (r == 0)
             r = deployment_alarms_complete(a, service, loaded->deployment);
     }
-    service->changed |= service->service->n_endpoint_seqs > 0; /* Some may go with a deployment. */
+    /* Endpoints may be removed along with a deployment. */
+    service->changed |= service->service->n_endpoint_seqs > 0;
     return r < 0 ? err_up(r) : err_up(remove_drained(a, service->service, 0));
 }
 
-/* ---- a rollout is stopped or fails */
+/* ---- stopping or failing a rollout */
 
 int rollout_stop(struct apply *a, struct loaded *service, const char *reason)
 {
@@ -194,25 +195,26 @@ int rollout_stop(struct apply *a, struct loaded *service, const char *reason)
     return r < 0 ? err_up(r) : err_up(record_stop(a, primary->deployment, reason));
 }
 
-static int tell_failed(struct apply *a, struct loaded *service, const State__Deployment *failed,
-                       const struct rollout_failure *failure)
+static int report_failure(struct apply *a, struct loaded *service, const State__Deployment *failed,
+                          const struct rollout_failure *failure)
 {
     scope(text_free) char *text = mem_format("(service %s) (deployment %s) deployment failed: %s.",
                                              service->service->name, failed->id, failure->what);
 
-    return err_up(service_tell(a, service, "", text));
+    return err_up(service_add_event(a, service, "", text));
 }
 
-static int tell_back(struct apply *a, struct loaded *service, const State__Deployment *back)
+static int report_rollback(struct apply *a, struct loaded *service, const State__Deployment *back)
 {
     scope(text_free) char *text =
         mem_format("(service %s) rolling back to deployment %s.", service->service->name, back->id);
 
-    return err_up(service_tell(a, service, "", text));
+    return err_up(service_add_event(a, service, "", text));
 }
 
-/* Load a revision's deployment, or make it again if it was removed since. */
-static int revive(struct apply *a, const State__ServiceRevision *revision, struct loaded **out)
+/* Load a revision's deployment, recreating it if it has been removed. */
+static int load_or_recreate(struct apply *a, const State__ServiceRevision *revision,
+                            struct loaded **out)
 {
     State__Deployment deployment = STATE__DEPLOYMENT__INIT;
     int r = load_deployment(a, revision->service_seq, revision->deployment_seq, out);
@@ -231,8 +233,9 @@ static int revive(struct apply *a, const State__ServiceRevision *revision, struc
     return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
-static void begin_again(struct apply *a, struct loaded *back, const State__Deployment *failed,
-                        const struct rollout_failure *failure)
+static void restart_deployment(struct apply *a, struct loaded *back,
+                               const State__Deployment *failed,
+                               const struct rollout_failure *failure)
 {
     State__Deployment *deployment = back->deployment;
     scope(text_free) char *reason =
@@ -250,28 +253,29 @@ static void begin_again(struct apply *a, struct loaded *back, const State__Deplo
     back->changed = true;
 }
 
-static int go_back(struct apply *a, struct loaded *service, const State__Deployment *failed,
-                   const State__ServiceRevision *revision, const struct rollout_failure *failure)
+static int start_rollback(struct apply *a, struct loaded *service, const State__Deployment *failed,
+                          const State__ServiceRevision *revision,
+                          const struct rollout_failure *failure)
 {
     struct loaded *back;
-    int r = revive(a, revision, &back);
+    int r = load_or_recreate(a, revision, &back);
 
     if (r == 0)
-        r = record_back(a, failed, back->deployment);
+        r = record_rollback(a, failed, back->deployment);
     if (r < 0)
         return err_up(r);
-    begin_again(a, back, failed, failure);
+    restart_deployment(a, back, failed, failure);
     state_changes_add_service(a, service->service, STATE_CHANGE_DEPLOYMENT_IN_PROGRESS,
                               back->deployment);
-    spec_take_back(service->service, revision);
+    spec_restore(service->service, revision);
     service->service->primary_deployment_seq = back->seq;
-    return err_up(tell_back(a, service, back->deployment));
+    return err_up(report_rollback(a, service, back->deployment));
 }
 
-/* The revision to roll back to. *out stays NULL if there is none, or if the failed deployment was a
- * rollback itself. */
-static int find_back(struct apply *a, const State__Service *service,
-                     const State__Deployment *failed, State__ServiceRevision **out)
+/* Find the revision to roll back to. *out stays NULL if there is none, or if the failed deployment
+ * was itself a rollback. */
+static int find_rollback_revision(struct apply *a, const State__Service *service,
+                                  const State__Deployment *failed, State__ServiceRevision **out)
 {
     int r = 0;
 
@@ -293,7 +297,7 @@ static int set_failed(struct apply *a, struct loaded *service, struct loaded *pr
     service->service->steady = false;
     service->changed = true;
     state_changes_add_service(a, service->service, STATE_CHANGE_DEPLOYMENT_FAILED, deployment);
-    return err_up(tell_failed(a, service, deployment, failure));
+    return err_up(report_failure(a, service, deployment, failure));
 }
 
 int rollout_fail_now(struct apply *a, struct loaded *service, const struct rollout_failure *failure)
@@ -308,21 +312,21 @@ int rollout_fail_now(struct apply *a, struct loaded *service, const struct rollo
     if (r < 0)
         return err_up(r);
     failed = primary->deployment;
-    if (failure->back)
-        r = find_back(a, service->service, failed, &revision);
+    if (failure->roll_back)
+        r = find_rollback_revision(a, service->service, failed, &revision);
     if (r < 0)
         return err_up(r);
     if (!revision)
         return err_up(record_stop(a, failed, failed->rollout_reason));
-    return err_up(go_back(a, service, failed, revision, failure));
+    return err_up(start_rollback(a, service, failed, revision, failure));
 }
 
 int rollout_fail(struct apply *a, struct loaded *service, const struct rollout_failure *failure)
 {
-    bool goes_back = false;
-    int r = shift_give_up(a, service, failure, &goes_back);
+    bool rolls_back = false;
+    int r = shift_request_rollback(a, service, failure, &rolls_back);
 
     if (r < 0)
         return err_up(r);
-    return goes_back ? 0 : err_up(rollout_fail_now(a, service, failure));
+    return rolls_back ? 0 : err_up(rollout_fail_now(a, service, failure));
 }

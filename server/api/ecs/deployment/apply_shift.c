@@ -1,10 +1,10 @@
 /*
- * Deployments that shift traffic: writes the scheduler's decisions
- * (scheduler/service/traffic_shift.h), and what users say by ContinueServiceDeployment, into the
- * service deployment's record.
+ * Traffic-shifting deployments: writes the scheduler's decisions
+ * (scheduler/service/traffic_shift.h) and users' ContinueServiceDeployment actions into the service
+ * deployment's record.
  *
- * To go back is a rollback like any other (apply_rollout.c): the source becomes the primary
- * deployment again. But until that is over the stages decide which tasks run and which get traffic.
+ * A rollback works like any other (apply_rollout.c): the source becomes the primary deployment
+ * again. But until it is finished, the stages decide which tasks run and which get traffic.
  */
 #include <errno.h>
 #include <string.h>
@@ -17,15 +17,13 @@
 #include "server/api/state/apply_internal.h"
 
 #define MINUTE_MS           UINT64_C(60000)
-#define HELD_MS             UINT64_C(10000) /* Until a step is tried again that could not be taken. */
+#define BLOCKED_RETRY_MS    UINT64_C(10000) /* Delay before a blocked step is retried. */
 #define PAUSE_MINUTES       1440            /* ECS's defaults. */
 #define PAUSE_DEFAULT_AFTER ECS__DEPLOYMENT_LIFECYCLE_HOOK_ACTION__VALUE__ROLLBACK
 
-#define OTHER_THAN_EVENTS                                                                          \
-    (UINT64_C(1) << 32) /* Added to a number from which an id is made: events use the small ones.  \
-                         */
+#define HOOK_ID_BASE (UINT64_C(1) << 32) /* Id numbers start here; events use smaller ones. */
 
-enum shift_outcome { SHIFT_NONE = 1 }; /* Nothing of the service is being shifted. */
+enum shift_outcome { SHIFT_NONE = 1 }; /* The service has no traffic shift in progress. */
 
 static int load_shift(struct apply *a, const State__Service *service, struct loaded **out)
 {
@@ -39,8 +37,8 @@ static int load_shift(struct apply *a, const State__Service *service, struct loa
     return r < 0 ? err_up(r) : err_new(-EUCLEAN);
 }
 
-/* Let the scheduler look at the service again. */
-static void touch(struct loaded *service)
+/* Make the scheduler evaluate the service again. */
+static void reschedule(struct loaded *service)
 {
     service->service->steady = false;
     service->changed = true;
@@ -49,10 +47,10 @@ static void touch(struct loaded *service)
 static void end_shift(struct loaded *service)
 {
     service->service->shifting_deployment_seq = 0;
-    touch(service);
+    reschedule(service);
 }
 
-/* ---- the beginning */
+/* ---- starting a shift */
 
 struct others {
     uint64_t source_seq;
@@ -86,7 +84,7 @@ static Ecs__DeploymentLifecycleHookDetail *pause_new(struct apply *a, const Stat
         timeout && timeout->has_timeout_in_minutes ? timeout->timeout_in_minutes : PAUSE_MINUTES;
 
     ecs__deployment_lifecycle_hook_detail__init(pause);
-    pause->hook_id = service_uuid(a, service->seq, OTHER_THAN_EVENTS + number);
+    pause->hook_id = service_uuid(a, service->seq, HOOK_ID_BASE + number);
     pause->has_target_type = pause->has_status = true;
     pause->target_type = ECS__DEPLOYMENT_LIFECYCLE_HOOK_TARGET_TYPE__VALUE__PAUSE;
     pause->status = ECS__DEPLOYMENT_LIFECYCLE_HOOK_STATUS__VALUE__AWAITING_ACTION;
@@ -96,9 +94,9 @@ static Ecs__DeploymentLifecycleHookDetail *pause_new(struct apply *a, const Stat
     return pause;
 }
 
-/* Is the hook for this stage? ECS numbers hooks' stages otherwise: TEST_TRAFFIC_SHIFT has no
- * SCALE_UP before it. */
-static bool is_of_stage(const Ecs__DeploymentLifecycleHook *hook, State__ShiftStage stage)
+/* Return whether the hook applies to this stage. ECS numbers hook stages differently: there is no
+ * SCALE_UP before TEST_TRAFFIC_SHIFT. */
+static bool hook_has_stage(const Ecs__DeploymentLifecycleHook *hook, State__ShiftStage stage)
 {
     static const State__ShiftStage stages[] = {
         [ECS__DEPLOYMENT_LIFECYCLE_HOOK_STAGE__VALUE__RECONCILE_SERVICE] =
@@ -137,9 +135,9 @@ static void hooks_free(State__Shift *shift)
     shift->n_hooks = 0;
 }
 
-/* Enter a stage now, with the pauses that were asked for there. */
-static void enter(struct apply *a, const State__Service *service,
-                  const State__ServiceDeployment *record, State__ShiftStage stage)
+/* Enter a stage now, and create the pause hooks configured for it. */
+static void enter_stage(struct apply *a, const State__Service *service,
+                        const State__ServiceDeployment *record, State__ShiftStage stage)
 {
     const Ecs__DeploymentConfiguration *configuration = record->configuration;
     State__Shift *shift = record->shift;
@@ -149,7 +147,7 @@ static void enter(struct apply *a, const State__Service *service,
     shift->step++;
     hooks_free(shift);
     for (size_t i = 0; configuration && i < configuration->n_lifecycle_hooks; i++) {
-        if (!is_of_stage(configuration->lifecycle_hooks[i], stage))
+        if (!hook_has_stage(configuration->lifecycle_hooks[i], stage))
             continue;
         shift->hooks = mem_resize(shift->hooks, shift->n_hooks + 1, sizeof *shift->hooks);
         shift->hooks[shift->n_hooks++] =
@@ -157,8 +155,9 @@ static void enter(struct apply *a, const State__Service *service,
     }
 }
 
-/* An unfinished deployment that serves takes the place of the last completed one: it is blue, and
- * a rollback leads to it. A rolling deployment needs that only to be where the rules forward to. */
+/* An unfinished deployment that serves traffic replaces the last completed one as the blue
+ * deployment and rollback target. A rolling deployment needs this only to stay in the groups that
+ * the rules forward to. */
 static int choose_source(struct apply *a, State__Service *service, bool shifts)
 {
     struct shift_source source;
@@ -191,22 +190,23 @@ int shift_begin(struct apply *a, struct loaded *service, const State__Deployment
     loaded->service_deployment->shift = mem_new(State__Shift);
     state__shift__init(loaded->service_deployment->shift);
     loaded->service_deployment->shift->source_seq = record->completed_deployment_seq;
-    enter(a, record, loaded->service_deployment,
-          others.found ? STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE
-                       : STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
+    enter_stage(a, record, loaded->service_deployment,
+                others.found ? STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE
+                             : STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
     loaded->changed = true;
     record->shifting_deployment_seq = target->seq;
     return err_up(shift_rules_begin(a, record, target->seq, loaded->service_deployment->shift));
 }
 
-/* ---- a shift is ended from outside */
+/* ---- ending a shift from outside the scheduler */
 
-/* The source has all traffic again, unless somebody else has changed that: then it stays so. */
-static int give_back(struct apply *a, struct loaded *loaded)
+/* Route all traffic back to the source, unless someone else has changed the rules; then they are
+ * left alone. */
+static int restore_source_traffic(struct apply *a, struct loaded *loaded)
 {
     State__Shift *shift = loaded->service_deployment->shift;
     scope(text_free) char *changed = NULL;
-    int r = shift_rules_follow(a, shift, 0, 0, &changed);
+    int r = shift_rules_update(a, shift, 0, 0, &changed);
 
     if (r < 0 || changed || shift->n_rules == 0)
         return err_up(r);
@@ -215,8 +215,8 @@ static int give_back(struct apply *a, struct loaded *loaded)
     return 0;
 }
 
-/* Is the target what the service goes on with, whoever ends the shift now? */
-static bool is_through(const State__Shift *shift)
+/* Return whether the service keeps the target, no matter what ends the shift now. */
+static bool is_target_final(const State__Shift *shift)
 {
     return !shift->back && (shift->stage == STATE__SHIFT_STAGE__SHIFT_CLEAN_UP ||
                             (shift->halted && shift->production == SHARE_ALL));
@@ -231,12 +231,12 @@ int shift_leave(struct apply *a, struct loaded *service)
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     end_shift(service);
-    if (is_through(loaded->service_deployment->shift))
+    if (is_target_final(loaded->service_deployment->shift))
         return err_up(rollout_complete(a, service));
     r = shift_source_find(a, service->service, &source);
-    if (r < 0 || source.seq == loaded->seq) /* Only the target has tasks to take the traffic. */
+    if (r < 0 || source.seq == loaded->seq) /* Only the target has tasks to receive the traffic. */
         return err_up(r);
-    return err_up(give_back(a, loaded));
+    return err_up(restore_source_traffic(a, loaded));
 }
 
 int shift_halt(struct apply *a, struct loaded *service, const char *reason)
@@ -250,7 +250,7 @@ int shift_halt(struct apply *a, struct loaded *service, const char *reason)
         return r > 0 ? 0 : err_up(r);
     loaded->service_deployment->shift->halted = true;
     loaded->changed = true;
-    touch(service);
+    reschedule(service);
     return err_up(record_stop(a, target->deployment, reason));
 }
 
@@ -265,7 +265,7 @@ int shift_skip_bake(struct apply *a, struct loaded *service, bool *out_done)
     loaded->service_deployment->shift->baked = true;
     *out_done = true;
     loaded->changed = true;
-    touch(service);
+    reschedule(service);
     return 0;
 }
 
@@ -287,26 +287,26 @@ int shift_resume(struct apply *a, struct loaded *service, bool *out_done)
         *out_done = true;
     }
     loaded->changed |= *out_done;
-    touch(service);
+    reschedule(service);
     return 0;
 }
 
-int shift_give_up(struct apply *a, struct loaded *service, const struct rollout_failure *failure,
-                  bool *out_asked)
+int shift_request_rollback(struct apply *a, struct loaded *service,
+                           const struct rollout_failure *failure, bool *out_rollback_requested)
 {
     State__ServiceDeployment *record;
     struct loaded *loaded;
     int r = load_shift(a, service->service, &loaded);
 
-    *out_asked = false;
+    *out_rollback_requested = false;
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     record = loaded->service_deployment;
-    if (record->shift->back) { /* The way back has failed as well. */
+    if (record->shift->back) { /* The rollback has failed too. */
         end_shift(service);
         return 0;
     }
-    *out_asked = true;
+    *out_rollback_requested = true;
     if (record->shift->given_up || record->shift->halted)
         return 0;
     record->shift->given_up = true;
@@ -316,11 +316,11 @@ int shift_give_up(struct apply *a, struct loaded *service, const struct rollout_
     record->course = STATE__COURSE__COURSE_ROLLBACK_REQUESTED;
     record->updated_ms = a->now_ms;
     loaded->changed = true;
-    touch(service);
+    reschedule(service);
     return 0;
 }
 
-/* ---- what the scheduler decided */
+/* ---- the scheduler's decisions */
 
 static void mark_expired(const struct apply *a, const State__Shift *shift)
 {
@@ -333,7 +333,7 @@ static void mark_expired(const struct apply *a, const State__Shift *shift)
 
 static struct rollout_failure failure_of(const State__Shift *shift)
 {
-    struct rollout_failure failure = {.cause = "ECS deployment", .back = true};
+    struct rollout_failure failure = {.cause = "ECS deployment", .roll_back = true};
 
     failure.what = "the new revision did not become healthy, or stay so";
     for (size_t i = 0; i < shift->n_hooks; i++)
@@ -356,37 +356,38 @@ static int finish(struct apply *a, struct loaded *service, const State__Shift *s
     if (how == COMMAND__SHIFT_END__SHIFT_END_SUCCEEDED ||
         how == COMMAND__SHIFT_END__SHIFT_END_WENT_BACK)
         return err_up(rollout_complete(a, service));
-    failure.back = false;
+    failure.roll_back = false;
     return err_up(rollout_fail_now(a, service, &failure));
 }
 
-static int turn(struct apply *a, struct loaded *service, const State__Shift *shift)
+static int start_rollback(struct apply *a, struct loaded *service, const State__Shift *shift)
 {
     struct rollout_failure failure = failure_of(shift);
 
     return err_up(rollout_fail_now(a, service, &failure));
 }
 
-/* The step cannot be taken: say why, once, and try again later. */
-static int hold(struct apply *a, struct loaded *service, State__Shift *shift, const char *changed)
+/* The step is blocked: add an event with the reason, once, and retry later. */
+static int postpone_step(struct apply *a, struct loaded *service, State__Shift *shift,
+                         const char *changed)
 {
     scope(text_free) char *text =
         mem_format("(service %s) waits with its deployment, since somebody else has changed how "
                    "requests are forwarded. To go on, %s.",
                    service->service->name, changed);
-    bool is_told = shift->held_until_ms != 0;
+    bool is_reported = shift->held_until_ms != 0;
 
-    shift->held_until_ms = a->now_ms + HELD_MS;
-    touch(service);
-    return is_told ? 0 : err_up(service_tell(a, service, "", text));
+    shift->held_until_ms = a->now_ms + BLOCKED_RETRY_MS;
+    reschedule(service);
+    return is_reported ? 0 : err_up(service_add_event(a, service, "", text));
 }
 
-int shift_go_on(struct apply *a, struct loaded *service, const Command__ShiftStep *step)
+int shift_advance(struct apply *a, struct loaded *service, const Command__ShiftStep *step)
 {
     scope(text_free) char *changed = NULL;
     State__Shift *shift;
     struct loaded *loaded;
-    bool turns;
+    bool starts_rollback;
     int r = load_shift(a, service->service, &loaded);
 
     if (r != 0)
@@ -398,11 +399,11 @@ int shift_go_on(struct apply *a, struct loaded *service, const Command__ShiftSte
     mark_expired(a, shift);
     if (step->end != COMMAND__SHIFT_END__SHIFT_END_NONE)
         return err_up(finish(a, service, shift, step->end));
-    r = shift_rules_follow(a, shift, step->production, step->test, &changed);
+    r = shift_rules_update(a, shift, step->production, step->test, &changed);
     if (r < 0 || changed)
-        return r < 0 ? err_up(r) : err_up(hold(a, service, shift, changed));
+        return r < 0 ? err_up(r) : err_up(postpone_step(a, service, shift, changed));
     shift->held_until_ms = 0;
-    turns = step->back && !shift->back;
+    starts_rollback = step->back && !shift->back;
     shift->production = step->production;
     shift->test = step->test;
     shift->back = step->back;
@@ -411,11 +412,11 @@ int shift_go_on(struct apply *a, struct loaded *service, const Command__ShiftSte
         shift->since_ms = a->now_ms;
         shift->step++;
     } else {
-        enter(a, service->service, loaded->service_deployment, step->stage);
+        enter_stage(a, service->service, loaded->service_deployment, step->stage);
     }
     loaded->service_deployment->updated_ms = a->now_ms;
-    touch(service);
-    return turns ? err_up(turn(a, service, shift)) : 0;
+    reschedule(service);
+    return starts_rollback ? err_up(start_rollback(a, service, shift)) : 0;
 }
 
 /* ---- ContinueServiceDeployment */
@@ -425,7 +426,7 @@ static int invalid(struct apply *a, const char *text)
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
 }
 
-/* shift is NULL if the deployment is over, or has none. */
+/* `shift` is NULL if the deployment has ended or does not shift traffic. */
 static int find_pause(struct apply *a, const State__Shift *shift, const char *id,
                       Ecs__DeploymentLifecycleHookDetail **out)
 {
@@ -434,7 +435,7 @@ static int find_pause(struct apply *a, const State__Shift *shift, const char *id
             continue;
         *out = shift->hooks[i];
         if ((*out)->status != ECS__DEPLOYMENT_LIFECYCLE_HOOK_STATUS__VALUE__AWAITING_ACTION)
-            return invalid(a, "The lifecycle hook does not await an action.");
+            return invalid(a, "The lifecycle hook is not awaiting an action.");
         return 0;
     }
     return invalid(a, "The service deployment is not paused at this lifecycle hook.");
@@ -465,6 +466,6 @@ int apply_continue_service_deployment(struct apply *a, const void *message)
             ? ECS__DEPLOYMENT_LIFECYCLE_HOOK_STATUS__VALUE__FAILED
             : ECS__DEPLOYMENT_LIFECYCLE_HOOK_STATUS__VALUE__SUCCEEDED;
     record->changed = true;
-    touch(service);
+    reschedule(service);
     return 0;
 }

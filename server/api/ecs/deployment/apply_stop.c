@@ -6,7 +6,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/state/apply_internal.h"
 
-static int unknown(struct apply *a)
+static int refuse_not_found(struct apply *a)
 {
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVICE_DEPLOYMENT_NOT_FOUND,
                         "Service deployment not found.");
@@ -19,7 +19,7 @@ static int conflict(struct apply *a, const char *text)
 
 struct search {
     const char *id;
-    uint64_t found_seq; /* 0: none. */
+    uint64_t found_seq; /* 0 if not found. */
 };
 
 static int each_record(void *context, const State__ServiceDeployment *record)
@@ -47,22 +47,22 @@ int find_service_deployment(struct apply *a, const char *arn, struct loaded **ou
     if (r == 0)
         r = find_service(a, cluster->seq, parts.service, out_service);
     if (r != 0)
-        return r < 0 ? err_up(r) : unknown(a);
+        return r < 0 ? err_up(r) : refuse_not_found(a);
     search.id = parts.deployment_id;
     r = table_service_deployments(a->txn, (*out_service)->seq, UINT64_MAX, each_record, &search);
     if (r == 0)
         r = load_service_deployment(a, (*out_service)->seq, search.found_seq, out);
-    return r > 0 ? unknown(a) : err_up(r);
+    return r > 0 ? refuse_not_found(a) : err_up(r);
 }
 
-static int check(struct apply *a, const State__Service *service,
-                 const State__ServiceDeployment *record, bool back)
+static int check_stoppable(struct apply *a, const State__Service *service,
+                           const State__ServiceDeployment *record, bool roll_back)
 {
     if (record->finished_ms != 0 || record->stopped_ms != 0)
-        return conflict(a, "The service deployment is over.");
-    if (back && record->rollback)
-        return conflict(a, "The service deployment is being rolled back already.");
-    if (back && service->completed_deployment_seq == 0)
+        return conflict(a, "The service deployment has already ended.");
+    if (roll_back && record->rollback)
+        return conflict(a, "The service deployment is already being rolled back.");
+    if (roll_back && service->completed_deployment_seq == 0)
         return conflict(a, "There is no completed service revision to roll back to.");
     return 0;
 }
@@ -71,7 +71,7 @@ int apply_stop_service_deployment(struct apply *a, const void *message)
 {
     const Command__StopServiceDeployment *body = message;
     struct rollout_failure failure = {
-        .cause = "StopServiceDeployment", .what = "stopped by a user", .back = true};
+        .cause = "StopServiceDeployment", .what = "stopped by a user", .roll_back = true};
     const Ecs__StopServiceDeploymentRequest *request = body->request;
     struct loaded *service, *record;
     int r;
@@ -80,10 +80,10 @@ int apply_stop_service_deployment(struct apply *a, const void *message)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "The request is missing.");
     if (request->has_stop_type)
-        failure.back =
+        failure.roll_back =
             request->stop_type == ECS__STOP_SERVICE_DEPLOYMENT_STOP_TYPE__VALUE__ROLLBACK;
     r = find_service_deployment(a, request->service_deployment_arn, &service, &record);
     if (r == 0)
-        r = check(a, service->service, record->service_deployment, failure.back);
+        r = check_stoppable(a, service->service, record->service_deployment, failure.roll_back);
     return r != 0 ? out_up(r) : err_up(rollout_fail(a, service, &failure));
 }

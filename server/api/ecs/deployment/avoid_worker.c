@@ -1,10 +1,10 @@
 /*
- * Workers on which the tasks of a deployment keep failing.
+ * Tracks workers on which a deployment's tasks keep failing.
  *
- * One machine with a full disk or a broken runtime fails every task it gets, and for that has the
- * fewest: without a memory of it, it would get the next one too. So a deployment remembers the
- * newest failures by worker, and the scheduler keeps away from a worker with many of them for a
- * while. Each deployment remembers for itself: another revision may do well there.
+ * A machine with a full disk or a broken runtime fails every task it gets. It therefore has the
+ * fewest tasks, and would get the next one too. So a deployment records its recent failures by
+ * worker, and the scheduler avoids a worker with many of them for a while. This is per deployment,
+ * because another revision may work fine there.
  */
 #include <errno.h>
 #include <string.h>
@@ -13,9 +13,9 @@
 #include "server/api/state/apply_internal.h"
 
 enum {
-    FAILURES = 3, /* Failures after which a worker is avoided, */
+    FAILURES_TO_AVOID = 3, /* Number of failures after which a worker is avoided. */
     FAILURES_WITHIN_MS = 5 * 60 * 1000,
-    AVOIDED_MS = 5 * 60 * 1000, /* for this long after the last one. */
+    AVOIDED_MS = 5 * 60 * 1000, /* How long a worker is avoided after its last failure. */
     WORKERS_MAX = 16,
 };
 
@@ -24,7 +24,7 @@ static void free_worker(State__FailingWorker *worker)
     state__failing_worker__free_unpacked(worker, NULL);
 }
 
-static State__FailingWorker *take_out(State__Deployment *deployment, size_t at)
+static State__FailingWorker *remove_entry(State__Deployment *deployment, size_t at)
 {
     State__FailingWorker **all = deployment->failing_workers;
     State__FailingWorker *taken = all[at];
@@ -42,19 +42,19 @@ static State__FailingWorker *new_worker(uint64_t seq)
     return worker;
 }
 
-/* Get the worker's entry, or make it, and move it to the end: there is the newest. */
-static State__FailingWorker *bring_up(State__Deployment *deployment, uint64_t worker_seq)
+/* Find or create the worker's entry and move it to the end of the list, where the newest is. */
+static State__FailingWorker *move_to_newest(State__Deployment *deployment, uint64_t worker_seq)
 {
     State__FailingWorker *worker = NULL;
     size_t count;
 
     for (size_t i = 0; i < deployment->n_failing_workers && !worker; i++)
         if (deployment->failing_workers[i]->worker_seq == worker_seq)
-            worker = take_out(deployment, i);
+            worker = remove_entry(deployment, i);
     if (!worker)
         worker = new_worker(worker_seq);
     while (deployment->n_failing_workers >= WORKERS_MAX)
-        free_worker(take_out(deployment, 0));
+        free_worker(remove_entry(deployment, 0));
     count = ++deployment->n_failing_workers;
     deployment->failing_workers =
         mem_resize(deployment->failing_workers, count, sizeof *deployment->failing_workers);
@@ -64,7 +64,7 @@ static State__FailingWorker *bring_up(State__Deployment *deployment, uint64_t wo
 
 static void add_failure(State__FailingWorker *worker, uint64_t now_ms)
 {
-    if (worker->n_failed_ms >= FAILURES)
+    if (worker->n_failed_ms >= FAILURES_TO_AVOID)
         memmove(worker->failed_ms, worker->failed_ms + 1,
                 --worker->n_failed_ms * sizeof *worker->failed_ms);
     worker->failed_ms =
@@ -74,10 +74,11 @@ static void add_failure(State__FailingWorker *worker, uint64_t now_ms)
 
 static bool keeps_failing(const State__FailingWorker *worker, uint64_t now_ms)
 {
-    return worker->n_failed_ms >= FAILURES && worker->failed_ms[0] + FAILURES_WITHIN_MS >= now_ms;
+    return worker->n_failed_ms >= FAILURES_TO_AVOID &&
+           worker->failed_ms[0] + FAILURES_WITHIN_MS >= now_ms;
 }
 
-static int tell(struct apply *a, struct loaded *service, uint64_t worker_seq)
+static int report_avoided(struct apply *a, struct loaded *service, uint64_t worker_seq)
 {
     scope(text_free) char *text = NULL;
     const State__Worker *worker;
@@ -87,8 +88,8 @@ static int tell(struct apply *a, struct loaded *service, uint64_t worker_seq)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     text = mem_format("(service %s) avoids (container-instance %s) for %d minutes: %d tasks failed "
                       "there.",
-                      service->service->name, worker->id, AVOIDED_MS / 60000, FAILURES);
-    return err_up(service_tell(a, service, "", text));
+                      service->service->name, worker->id, AVOIDED_MS / 60000, FAILURES_TO_AVOID);
+    return err_up(service_add_event(a, service, "", text));
 }
 
 int deployment_avoid(struct apply *a, const State__Task *task)
@@ -102,9 +103,9 @@ int deployment_avoid(struct apply *a, const State__Task *task)
         r = load_service(a, task->service_seq, &service);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (daemon_asked(service->service->spec)) /* Its tasks have no other place. */
+    if (daemon_requested(service->service->spec)) /* A daemon's tasks cannot run elsewhere. */
         return 0;
-    worker = bring_up(deployment->deployment, task->worker_seq);
+    worker = move_to_newest(deployment->deployment, task->worker_seq);
     add_failure(worker, a->now_ms);
     deployment->changed = true;
     if (!keeps_failing(worker, a->now_ms))
@@ -113,11 +114,11 @@ int deployment_avoid(struct apply *a, const State__Task *task)
     worker->avoided_until_ms = a->now_ms + AVOIDED_MS;
     if (was_avoided ||
         deployment->deployment->rollout_state == STATE__ROLLOUT_STATE__ROLLOUT_FAILED)
-        return 0; /* A deployment that has failed starts nothing more. */
-    return err_up(tell(a, service, task->worker_seq));
+        return 0; /* A failed deployment starts no more tasks. */
+    return err_up(report_avoided(a, service, task->worker_seq));
 }
 
-void deployment_avoid_none(State__Deployment *deployment)
+void deployment_clear_avoided(State__Deployment *deployment)
 {
     for (size_t i = 0; i < deployment->n_failing_workers; i++)
         free_worker(deployment->failing_workers[i]);

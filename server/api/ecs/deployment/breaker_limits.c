@@ -29,7 +29,7 @@ bool breaker_watches(const State__Service *service, const State__Deployment *dep
            deployment->rolls_back_seq == 0;
 }
 
-static uint64_t bounded(uint64_t tasks)
+static uint64_t clamp_threshold(uint64_t tasks)
 {
     if (tasks < THRESHOLD_MIN)
         return THRESHOLD_MIN;
@@ -38,17 +38,17 @@ static uint64_t bounded(uint64_t tasks)
 
 uint32_t breaker_threshold(const State__Service *service)
 {
-    const Ecs__ThresholdConfiguration *asked = breaker_of(service)->threshold_configuration;
+    const Ecs__ThresholdConfiguration *config = breaker_of(service)->threshold_configuration;
     Ecs__ThresholdType__Value type =
-        asked && asked->has_type ? asked->type : ECS__THRESHOLD_TYPE__VALUE__BOUNDED_PERCENT;
+        config && config->has_type ? config->type : ECS__THRESHOLD_TYPE__VALUE__BOUNDED_PERCENT;
     uint64_t value =
-        asked && asked->has_value && asked->value > 0 ? (uint64_t)asked->value : PERCENT;
+        config && config->has_value && config->value > 0 ? (uint64_t)config->value : PERCENT;
     uint64_t tasks = (value * service->desired_count + 99) / 100;
 
     if (type == ECS__THRESHOLD_TYPE__VALUE__COUNT)
         tasks = value;
     if (type == ECS__THRESHOLD_TYPE__VALUE__BOUNDED_PERCENT)
-        tasks = bounded(tasks);
+        tasks = clamp_threshold(tasks);
     return tasks > 0 ? (uint32_t)tasks : 1;
 }
 
@@ -63,7 +63,8 @@ bool breaker_resets(const State__Service *service)
            breaker_of(service)->reset_on_healthy_task;
 }
 
-bool deployment_is_doubted(const State__Service *service, const State__Deployment *deployment)
+bool deployment_needs_healthy_task(const State__Service *service,
+                                   const State__Deployment *deployment)
 {
     if (deployment->consecutive_failures > 0)
         return true;

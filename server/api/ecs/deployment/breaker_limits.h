@@ -1,5 +1,5 @@
 /*
- * A service's settings of the deployment circuit breaker: when a rollout has failed, and what
+ * A service's deployment circuit breaker settings: when a rollout counts as failed, and what
  * happens then.
  */
 #pragma once
@@ -9,17 +9,18 @@
 
 #include "proto/state.pb-c.h"
 
-/* Do failures of this deployment's tasks count? Only in the rollout that is under way, and not in a
- * rollback. */
+/* Return whether this deployment's task failures count. They do only in the rollout in progress,
+ * and not in a rollback. */
 bool breaker_watches(const State__Service *service, const State__Deployment *deployment);
 
-/* How many failures end a rollout, at the service's desired count. */
+/* Return the number of failures that fail a rollout, given the service's desired count. */
 uint32_t breaker_threshold(const State__Service *service);
 
 bool breaker_rolls_back(const State__Service *service);
 
-/* Does a healthy task make up for all failures before it? */
+/* Return whether a healthy task resets the failure count. */
 bool breaker_resets(const State__Service *service);
 
-/* Would a healthy task change anything that is kept of the deployment? */
-bool deployment_is_doubted(const State__Service *service, const State__Deployment *deployment);
+/* Return whether a healthy task would change any of the deployment's stored failure state. */
+bool deployment_needs_healthy_task(const State__Service *service,
+                                   const State__Deployment *deployment);

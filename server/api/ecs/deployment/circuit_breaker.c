@@ -1,11 +1,11 @@
 /*
- * Consequences of failed tasks for their deployment: a pause before new ones start, and the
- * deployment circuit breaker.
+ * How failed tasks affect their deployment: a back-off before new ones start, and the deployment
+ * circuit breaker.
  *
- * Starts are put off when tasks stop without having been RUNNING, for twice as long each time. The
- * breaker counts, until a task of the deployment was healthy, all that stop by themselves too soon;
- * after that, those whose health checks fail. During a rollback it counts nothing: there is nothing
- * better to go to.
+ * Starts are delayed when tasks stop without having been RUNNING, and the delay doubles each time.
+ * Until a task of the deployment has been healthy, the breaker counts every task that exits too
+ * soon; after that, only those whose health checks fail. During a rollback it counts nothing,
+ * because there is nothing better to return to.
  */
 #include <errno.h>
 
@@ -28,15 +28,17 @@ static uint64_t back_off_ms(uint32_t failures)
     return ms < BACK_OFF_MAX_MS ? ms : BACK_OFF_MAX_MS;
 }
 
-static void put_off(const struct apply *a, State__Deployment *deployment, enum task_failure failure)
+static void apply_back_off(const struct apply *a, State__Deployment *deployment,
+                           enum task_failure failure)
 {
     switch (failure) {
     case FAILURE_START:
         deployment->consecutive_failures++;
         deployment->start_after_ms = a->now_ms + back_off_ms(deployment->consecutive_failures);
         break;
-    case FAILURE_SOON: /* It has run, so the pause does not grow; but tasks are not restarted as
-                          fast as a machine can. */
+    /* The task did run, so the delay does not grow; it only keeps tasks from restarting in a tight
+     * loop. */
+    case FAILURE_SOON:
         deployment->start_after_ms = a->now_ms + BACK_OFF_FIRST_MS;
         break;
     case FAILURE_HEALTH:
@@ -48,20 +50,20 @@ static void put_off(const struct apply *a, State__Deployment *deployment, enum t
     }
 }
 
-static bool counts(const State__Deployment *deployment, enum task_failure failure)
+static bool counts_for_breaker(const State__Deployment *deployment, enum task_failure failure)
 {
     if (failure == FAILURE_HEALTH)
         return true;
     return !deployment->proven && failure != FAILURE_LATE;
 }
 
-static int count(struct apply *a, struct loaded *service, State__Deployment *deployment)
+static int count_failure(struct apply *a, struct loaded *service, State__Deployment *deployment)
 {
     uint32_t threshold = breaker_threshold(service->service);
     const struct rollout_failure failure = {
         .cause = "ECS deployment circuit breaker",
         .what = "tasks failed to start",
-        .back = breaker_rolls_back(service->service),
+        .roll_back = breaker_rolls_back(service->service),
     };
     bool triggered = ++deployment->breaker_failures >= threshold;
     int r = record_breaker(a, deployment, threshold, triggered);
@@ -80,11 +82,11 @@ int deployment_failure(struct apply *a, const State__Task *task, enum task_failu
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     deployment->changed = true;
     deployment->deployment->failed_tasks++;
-    put_off(a, deployment->deployment, failure);
-    if (!counts(deployment->deployment, failure) ||
+    apply_back_off(a, deployment->deployment, failure);
+    if (!counts_for_breaker(deployment->deployment, failure) ||
         !breaker_watches(service->service, deployment->deployment))
         return 0;
-    return err_up(count(a, service, deployment->deployment));
+    return err_up(count_failure(a, service, deployment->deployment));
 }
 
 int deployment_failing(struct apply *a, const State__Task *task)
@@ -102,9 +104,9 @@ int deployment_failing(struct apply *a, const State__Task *task)
     return 0;
 }
 
-/* ---- and their end */
+/* ---- recovery */
 
-void deployment_forgive(State__Deployment *deployment)
+void deployment_reset_backoff(State__Deployment *deployment)
 {
     deployment->consecutive_failures = 0;
     deployment->start_after_ms = 0;
@@ -120,7 +122,7 @@ int deployment_healthy(struct apply *a, const struct loaded *service, uint64_t d
         return r > 0 ? 0 : err_up(r);
     record = deployment->deployment;
     deployment->changed = true;
-    deployment_forgive(record);
+    deployment_reset_backoff(record);
     record->failed_tasks = 0;
     record->proven = true;
     if (!breaker_watches(service->service, record) || !breaker_resets(service->service))

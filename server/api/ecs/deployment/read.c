@@ -1,5 +1,5 @@
 /*
- * Answers about service deployments and revisions: ECS ListServiceDeployments,
+ * Renders service deployments and revisions: ECS ListServiceDeployments,
  * DescribeServiceDeployments, DescribeServiceRevisions, StopServiceDeployment.
  */
 #include <errno.h>
@@ -16,9 +16,9 @@
 #include "server/api/page.h"
 #include "server/api/render.h"
 
-enum { DEPLOYMENTS_A_PAGE = 20 }; /* Unless asked for up to 100. */
+enum { DEPLOYMENTS_PER_PAGE = 20 }; /* Default page size; the maximum is 100. */
 
-/* The service that an answer is about. */
+/* The service that a response is about. */
 struct subject {
     struct render *render;
     const char *cluster;
@@ -37,7 +37,7 @@ static char *deployment_arn(const struct subject *subject, const char *deploymen
                                   deployment_id);
 }
 
-/* The numbers are ECS's own. */
+/* State__Course uses the same numeric values as ECS. */
 static Ecs__ServiceDeploymentStatus__Value status_of(State__Course course)
 {
     return (Ecs__ServiceDeploymentStatus__Value)course;
@@ -50,11 +50,11 @@ struct deployments {
     const Ecs__ListServiceDeploymentsRequest *request;
     Ecs__ListServiceDeploymentsResponse *response;
     size_t max;
-    uint64_t last; /* The last one shown. */
+    uint64_t last; /* The last deployment listed. */
     bool more;
 };
 
-static bool status_fits(const Ecs__ListServiceDeploymentsRequest *request, State__Course course)
+static bool status_matches(const Ecs__ListServiceDeploymentsRequest *request, State__Course course)
 {
     for (size_t i = 0; i < request->n_status; i++)
         if (request->status[i] == status_of(course))
@@ -62,13 +62,13 @@ static bool status_fits(const Ecs__ListServiceDeploymentsRequest *request, State
     return request->n_status == 0;
 }
 
-static bool deployment_fits(const Ecs__ListServiceDeploymentsRequest *request,
-                            const State__ServiceDeployment *record)
+static bool deployment_matches(const Ecs__ListServiceDeploymentsRequest *request,
+                               const State__ServiceDeployment *record)
 {
     const Ecs__CreatedAt *created = request->created_at;
     int64_t ms = (int64_t)record->created_ms;
 
-    return status_fits(request, record->course) &&
+    return status_matches(request, record->course) &&
            (!created || ((!created->has_after || ms >= created->after) &&
                          (!created->has_before || ms <= created->before)));
 }
@@ -97,14 +97,14 @@ static int list_deployment(void *context, const State__ServiceDeployment *record
 {
     struct deployments *list = context;
 
-    if (!deployment_fits(list->request, record))
-        return WALK_ON;
+    if (!deployment_matches(list->request, record))
+        return WALK_CONTINUE;
     list->more = list->response->n_service_deployments == list->max;
     if (list->more)
         return WALK_STOP;
     ADD(list->response, service_deployments, brief_of(&list->subject, record));
     list->last = record->deployment_seq;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int list_deployments(struct deployments *list, uint64_t service_seq)
@@ -125,11 +125,11 @@ static int list_deployments(struct deployments *list, uint64_t service_seq)
     return render_up(r);
 }
 
-static int service_named(struct render *render, const State__Cluster *cluster, const char *asked,
-                         State__Service **out)
+static int service_named(struct render *render, const State__Cluster *cluster,
+                         const char *name_or_arn, State__Service **out)
 {
     char *name = NULL;
-    int r = arn_parse_member(asked, "service", &name);
+    int r = arn_parse_member(name_or_arn, "service", &name);
 
     if (r == 0)
         r = table_service_by_name(render->txn, cluster->seq, name, out);
@@ -147,7 +147,7 @@ int render_list_service_deployments(struct render *render)
     struct deployments list = {
         .request = request,
         .response = render->response,
-        .max = request->has_max_results ? (size_t)request->max_results : DEPLOYMENTS_A_PAGE,
+        .max = request->has_max_results ? (size_t)request->max_results : DEPLOYMENTS_PER_PAGE,
     };
     int r = render_cluster(render, request->cluster, &cluster);
 
@@ -160,7 +160,7 @@ int render_list_service_deployments(struct render *render)
     return render_up(r);
 }
 
-/* ---- look up what an ARN names; *out stays NULL if there is none */
+/* ---- looking up ARNs; *out stays NULL if nothing is found */
 
 static int service_of_parts(struct render *render, const struct arn_rollout *parts,
                             State__Service **out)
@@ -175,7 +175,7 @@ static int service_of_parts(struct render *render, const struct arn_rollout *par
 
 struct search {
     const char *id;
-    uint64_t seq; /* 0: not found. */
+    uint64_t seq; /* 0 if not found. */
 };
 
 static int match_deployment(void *context, const State__ServiceDeployment *record)
@@ -183,7 +183,7 @@ static int match_deployment(void *context, const State__ServiceDeployment *recor
     struct search *search = context;
 
     if (strcmp(record->deployment_id, search->id) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     search->seq = record->deployment_seq;
     return WALK_STOP;
 }
@@ -193,7 +193,7 @@ static int match_revision(void *context, const State__ServiceRevision *revision)
     struct search *search = context;
 
     if (strcmp(revision->deployment_id, search->id) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     search->seq = revision->deployment_seq;
     return WALK_STOP;
 }
@@ -279,20 +279,20 @@ static Ecs__ServiceDeploymentCircuitBreaker *breaker_of(const State__ServiceDepl
     return breaker;
 }
 
-/* NULL: none were asked for. Takes the names of the triggered ones. */
+/* Return NULL if no alarms are configured. Moves the triggered alarms' names out of `record`. */
 static Ecs__ServiceDeploymentAlarms *alarms_of(State__ServiceDeployment *record)
 {
-    const Ecs__DeploymentAlarms *asked = deployment_alarms_of(record->configuration);
+    const Ecs__DeploymentAlarms *config = deployment_alarms_of(record->configuration);
     Ecs__ServiceDeploymentAlarms *alarms;
 
-    if (!asked)
+    if (!config)
         return NULL;
     alarms = mem_new(Ecs__ServiceDeploymentAlarms);
     ecs__service_deployment_alarms__init(alarms);
     SET(alarms, status,
         monitor_status(record, record->watches_alarms, record->n_triggered_alarms > 0));
-    for (size_t i = 0; i < asked->n_alarm_names; i++)
-        ADD(alarms, alarm_names, mem_string(asked->alarm_names[i]));
+    for (size_t i = 0; i < config->n_alarm_names; i++)
+        ADD(alarms, alarm_names, mem_string(config->alarm_names[i]));
     MOVE_LIST(alarms, triggered_alarm_names, record, triggered_alarms);
     return alarms;
 }
@@ -301,14 +301,14 @@ static Ecs__ServiceDeploymentLifecycleStage__Value stage_of(State__ShiftStage st
 {
     if (stage == STATE__SHIFT_STAGE__SHIFT_PRE_PRODUCTION_TRAFFIC_SHIFT)
         return ECS__SERVICE_DEPLOYMENT_LIFECYCLE_STAGE__VALUE__PRE_PRODUCTION_TRAFFIC_SHIFT;
-    /* ECS has no such stage; the others are in its order. */
+    /* ECS's enum does not have that stage in this position; the others are in the same order. */
     return (
         Ecs__ServiceDeploymentLifecycleStage__Value)(stage < STATE__SHIFT_STAGE__SHIFT_PRE_PRODUCTION_TRAFFIC_SHIFT
                                                          ? stage
                                                          : stage - 1);
 }
 
-/* Takes the hooks. */
+/* Moves the hooks out of `shift`. */
 static void add_shift(Ecs__ServiceDeployment *deployment, State__Shift *shift)
 {
     if (!shift)
@@ -317,7 +317,7 @@ static void add_shift(Ecs__ServiceDeployment *deployment, State__Shift *shift)
     MOVE_LIST(deployment, lifecycle_hook_details, shift, hooks);
 }
 
-/* Takes the record's configuration, and its hooks. */
+/* Moves the configuration and hooks out of `record`. */
 static Ecs__ServiceDeployment *deployment_of(const struct subject *subject,
                                              State__ServiceDeployment *record)
 {
@@ -376,7 +376,7 @@ static int describe_record(const struct subject *subject, const State__Service *
     return err_up(add_summaries(subject, service, record, deployment));
 }
 
-static int describe_deployment(struct render *render, const char *asked)
+static int describe_deployment(struct render *render, const char *arn)
 {
     Ecs__DescribeServiceDeploymentsResponse *response = render->response;
     scope(arn_rollout_fini) struct arn_rollout parts = {0};
@@ -384,16 +384,16 @@ static int describe_deployment(struct render *render, const char *asked)
     struct search search = {0};
     int r = 0;
 
-    if (arn_parse_rollout(asked, "service-deployment", &parts) == ARN_MALFORMED)
+    if (arn_parse_rollout(arn, "service-deployment", &parts) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid service deployment: '%s'.", asked);
+                             "Invalid service deployment: '%s'.", arn);
     search.id = parts.deployment_id;
     r = service_of_parts(render, &parts, &service);
     if (r == 0 && service)
         r = table_service_deployments(render->txn, service->seq, UINT64_MAX, match_deployment,
                                       &search);
     if (r == 0 && search.seq == 0)
-        ADD(response, failures, render_failure(mem_string(asked), "MISSING"));
+        ADD(response, failures, render_failure(mem_string(arn), "MISSING"));
     else if (r == 0)
         r = describe_record(&(struct subject){render, parts.cluster, parts.service}, service,
                             search.seq);
@@ -412,8 +412,8 @@ int render_describe_service_deployments(struct render *render)
 
 /* ---- ECS DescribeServiceRevisions */
 
-/* The container's image digest; NULL: no task has started yet, or the tag is looked up at each
- * start. */
+/* Return the container's image digest, or NULL if no task has started yet or the tag is resolved at
+ * each start. */
 static const char *digest_of(const State__ServiceRevision *record,
                              const Ecs__ContainerDefinition *container)
 {
@@ -462,7 +462,7 @@ static void resolve_groups(Ecs__ResolvedConfiguration *resolved,
     }
 }
 
-/* Takes the record's spec apart. */
+/* Moves members out of `spec`. */
 static void add_workload(Ecs__ServiceRevision *revision, Ecs__CreateServiceRequest *spec)
 {
     if (!spec)
@@ -504,7 +504,7 @@ static int describe_revision_of(const struct subject *subject, uint64_t service_
     return err_up(add_images(subject->render, record, revision));
 }
 
-static int describe_revision(struct render *render, const char *asked)
+static int describe_revision(struct render *render, const char *arn)
 {
     Ecs__DescribeServiceRevisionsResponse *response = render->response;
     scope(arn_rollout_fini) struct arn_rollout parts = {0};
@@ -512,15 +512,15 @@ static int describe_revision(struct render *render, const char *asked)
     struct search search = {0};
     int r = 0;
 
-    if (arn_parse_rollout(asked, "service-revision", &parts) == ARN_MALFORMED)
+    if (arn_parse_rollout(arn, "service-revision", &parts) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid service revision: '%s'.", asked);
+                             "Invalid service revision: '%s'.", arn);
     search.id = parts.deployment_id;
     r = service_of_parts(render, &parts, &service);
     if (r == 0 && service)
         r = table_service_revisions(render->txn, service->seq, UINT64_MAX, match_revision, &search);
     if (r == 0 && search.seq == 0)
-        ADD(response, failures, render_failure(mem_string(asked), "MISSING"));
+        ADD(response, failures, render_failure(mem_string(arn), "MISSING"));
     else if (r == 0)
         r = describe_revision_of(&(struct subject){render, parts.cluster, parts.service},
                                  service->seq, search.seq);

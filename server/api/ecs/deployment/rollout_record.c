@@ -1,5 +1,5 @@
-/* Records of rollouts: the service revision that each rolls out, and the service deployment, which
- * says how it goes. */
+/* The records of a rollout: the service revision that it deploys, and the service deployment that
+ * tracks its progress. */
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
@@ -10,8 +10,8 @@
 
 /* ---- service deployments */
 
-/* The service deployment of the primary; in a rollback that of the deployment which failed.
- * TABLE_ABSENT: there is none, since the service is older than these records. */
+/* Load the primary's service deployment or, during a rollback, that of the failed deployment.
+ * Return TABLE_ABSENT if the service predates these records. */
 static int load_record(struct apply *a, const State__Deployment *primary, struct loaded **out)
 {
     uint64_t seq = primary->rolls_back_seq ? primary->rolls_back_seq : primary->seq;
@@ -20,7 +20,7 @@ static int load_record(struct apply *a, const State__Deployment *primary, struct
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-/* load_record, or TABLE_ABSENT if the service deployment has ended. */
+/* Like load_record(), but also return TABLE_ABSENT if the service deployment has ended. */
 static int load_unfinished(struct apply *a, const State__Deployment *primary, struct loaded **out)
 {
     int r = load_record(a, primary, out);
@@ -33,9 +33,9 @@ static int load_unfinished(struct apply *a, const State__Deployment *primary, st
                : 0;
 }
 
-/* reason NULL: the old one stays. */
-static void record_course(struct apply *a, struct loaded *loaded, State__Course course,
-                          const char *reason)
+/* A NULL `reason` keeps the existing one. */
+static void set_course(struct apply *a, struct loaded *loaded, State__Course course,
+                       const char *reason)
 {
     State__ServiceDeployment *record = loaded->service_deployment;
 
@@ -53,10 +53,10 @@ int record_stop(struct apply *a, const State__Deployment *primary, const char *r
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    record_course(a, loaded,
-                  primary->rolls_back_seq ? STATE__COURSE__COURSE_ROLLBACK_FAILED
-                                          : STATE__COURSE__COURSE_STOPPED,
-                  reason);
+    set_course(a, loaded,
+               primary->rolls_back_seq ? STATE__COURSE__COURSE_ROLLBACK_FAILED
+                                       : STATE__COURSE__COURSE_STOPPED,
+               reason);
     loaded->service_deployment->stopped_ms = a->now_ms;
     return 0;
 }
@@ -68,15 +68,15 @@ int record_complete(struct apply *a, const State__Deployment *primary)
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    record_course(a, loaded,
-                  primary->rolls_back_seq ? STATE__COURSE__COURSE_ROLLBACK_SUCCESSFUL
-                                          : STATE__COURSE__COURSE_SUCCESSFUL,
-                  NULL);
+    set_course(a, loaded,
+               primary->rolls_back_seq ? STATE__COURSE__COURSE_ROLLBACK_SUCCESSFUL
+                                       : STATE__COURSE__COURSE_SUCCESSFUL,
+               NULL);
     loaded->service_deployment->finished_ms = a->now_ms;
     return 0;
 }
 
-int record_back(struct apply *a, const State__Deployment *failed, const State__Deployment *back)
+int record_rollback(struct apply *a, const State__Deployment *failed, const State__Deployment *back)
 {
     State__ServiceDeployment *record;
     struct loaded *loaded;
@@ -85,7 +85,7 @@ int record_back(struct apply *a, const State__Deployment *failed, const State__D
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     record = loaded->service_deployment;
-    record_course(a, loaded, STATE__COURSE__COURSE_ROLLBACK_IN_PROGRESS, failed->rollout_reason);
+    set_course(a, loaded, STATE__COURSE__COURSE_ROLLBACK_IN_PROGRESS, failed->rollout_reason);
     state__revision_rollback__free_unpacked(record->rollback, NULL);
     record->rollback = mem_new(State__RevisionRollback);
     state__revision_rollback__init(record->rollback);
@@ -93,7 +93,7 @@ int record_back(struct apply *a, const State__Deployment *failed, const State__D
     record->rollback->started_ms = a->now_ms;
     record->rollback->deployment_seq = back->seq;
     record->rollback->deployment_id = mem_string(back->id);
-    return err_up(code_deployment_back(a, record));
+    return err_up(code_deployment_roll_back(a, record));
 }
 
 int record_breaker(struct apply *a, const State__Deployment *primary, uint32_t threshold,
@@ -190,7 +190,7 @@ int record_revision(struct apply *a, const State__Service *service,
     return err_up(r < 0 ? r : table_put_service_revision(a->txn, &revision));
 }
 
-struct old {
+struct stale {
     struct apply *a;
     const State__Service *service;
     size_t seen;
@@ -198,58 +198,59 @@ struct old {
     size_t count;
 };
 
-static void old_add(struct old *old, uint64_t seq)
+static void stale_add(struct stale *stale, uint64_t seq)
 {
-    old->seqs = mem_resize(old->seqs, old->count + 1, sizeof *old->seqs);
-    old->seqs[old->count++] = seq;
+    stale->seqs = mem_resize(stale->seqs, stale->count + 1, sizeof *stale->seqs);
+    stale->seqs[stale->count++] = seq;
 }
 
 static int each_old_revision(void *context, const State__ServiceRevision *revision)
 {
-    struct old *old = context;
+    struct stale *stale = context;
     struct loaded *deployment;
     int r;
 
-    if (++old->seen <= LIMIT_SERVICE_REVISIONS ||
-        revision->deployment_seq == old->service->completed_deployment_seq)
+    if (++stale->seen <= LIMIT_SERVICE_REVISIONS ||
+        revision->deployment_seq == stale->service->completed_deployment_seq)
         return 0;
-    r = load_deployment(old->a, revision->service_seq, revision->deployment_seq, &deployment);
+    r = load_deployment(stale->a, revision->service_seq, revision->deployment_seq, &deployment);
     if (r > 0)
-        old_add(old, revision->deployment_seq);
+        stale_add(stale, revision->deployment_seq);
     return r < 0 ? err_up(r) : 0;
 }
 
 static int each_old_record(void *context, const State__ServiceDeployment *record)
 {
-    struct old *old = context;
+    struct stale *stale = context;
 
-    if (++old->seen <= LIMIT_SERVICE_REVISIONS)
+    if (++stale->seen <= LIMIT_SERVICE_REVISIONS)
         return 0;
-    old_add(old, record->deployment_seq);
-    return err_up(code_deployment_forget(old->a, record));
+    stale_add(stale, record->deployment_seq);
+    return err_up(code_deployment_delete(stale->a, record));
 }
 
-static int forget(struct old *old, int (*del)(struct txn *txn, uint64_t service_seq, uint64_t seq))
+static int delete_stale(struct stale *stale,
+                        int (*del)(struct txn *txn, uint64_t service_seq, uint64_t seq))
 {
     int r = 0;
 
-    for (size_t i = 0; i < old->count && r == 0; i++)
-        r = del(old->a->txn, old->service->seq, old->seqs[i]);
-    free(old->seqs);
+    for (size_t i = 0; i < stale->count && r == 0; i++)
+        r = del(stale->a->txn, stale->service->seq, stale->seqs[i]);
+    free(stale->seqs);
     return err_up(r);
 }
 
-int record_forget_old(struct apply *a, const State__Service *service)
+int record_prune_old(struct apply *a, const State__Service *service)
 {
-    struct old revisions = {.a = a, .service = service}, records = revisions;
+    struct stale revisions = {.a = a, .service = service}, records = revisions;
     int r =
         table_service_revisions(a->txn, service->seq, UINT64_MAX, each_old_revision, &revisions);
 
     if (r == 0)
         r = table_service_deployments(a->txn, service->seq, UINT64_MAX, each_old_record, &records);
     if (r == 0)
-        r = forget(&revisions, table_del_service_revision);
+        r = delete_stale(&revisions, table_del_service_revision);
     if (r == 0)
-        r = forget(&records, table_del_service_deployment);
+        r = delete_stale(&records, table_del_service_deployment);
     return err_up(r);
 }

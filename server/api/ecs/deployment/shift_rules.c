@@ -6,17 +6,18 @@
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/elbv2/listener/forward_share.h"
 
-/* ---- the beginning */
+/* ---- choosing target groups */
 
-struct beginning {
+struct group_choice {
     struct apply *a;
-    State__Shift *shift;                  /* NULL: a rolling deployment. */
-    const State__ServiceRevision *source; /* What is replaced. NULL: nothing. */
+    State__Shift *shift;                  /* NULL for a rolling deployment. */
+    const State__ServiceRevision *source; /* The revision being replaced, or NULL. */
     State__ServiceRevision *target;
 };
 
-/* The ARN as rules have it: region and account may be others in a request. Gives. */
-static int settle_arn(struct apply *a, const char *arn, char **out)
+/* Return the ARN in the form that rules use; a request may have a different region and account. The
+ * caller frees *out. */
+static int canonical_arn(struct apply *a, const char *arn, char **out)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     const State__Settings *settings;
@@ -30,19 +31,19 @@ static int settle_arn(struct apply *a, const char *arn, char **out)
     return 0;
 }
 
-/* Are tasks of what is replaced in this group? */
-static int is_source(const struct beginning *b, const char *arn, bool *out)
+/* Check whether the revision being replaced has its tasks in this group. */
+static int is_source(const struct group_choice *b, const char *arn, bool *out)
 {
     size_t count = b->source ? load_balancers_of_revision(b->source).count : 0;
 
     *out = false;
     for (size_t i = 0; i < count && !*out; i++) {
-        scope(text_free) char *of_source = NULL;
-        int r = settle_arn(b->a, load_balancers_group(b->source, i), &of_source);
+        scope(text_free) char *source_arn = NULL;
+        int r = canonical_arn(b->a, load_balancers_group(b->source, i), &source_arn);
 
         if (r < 0)
             return err_up(r);
-        *out = of_source && strcmp(of_source, arn) == 0;
+        *out = source_arn && strcmp(source_arn, arn) == 0;
     }
     return 0;
 }
@@ -60,8 +61,8 @@ static void add_rule(State__Shift *shift, const char *arn, bool test, const char
     ADD(shift, rules, rule);
 }
 
-/* All rules that the ARN stands for. NULL or "": none. */
-static int add_rules(const struct beginning *b, const char *arn, bool test, const char *source,
+/* Add all rules that the ARN stands for. A NULL or empty ARN adds none. */
+static int add_rules(const struct group_choice *b, const char *arn, bool test, const char *source,
                      const char *target)
 {
     scope(forward_rules_fini) struct forward_rules rules = {0};
@@ -74,9 +75,9 @@ static int add_rules(const struct beginning *b, const char *arn, bool test, cons
     return err_up(r);
 }
 
-/* Where the service is now: in one of the load balancer's groups, or else where requests go. Gives.
- */
-static int find_source(const struct beginning *b, const char *rule, const char *const groups[2],
+/* Find the service's current group: whichever of the two it is in, or else the one that requests go
+ * to. The caller frees *out. */
+static int find_source(const struct group_choice *b, const char *rule, const char *const groups[2],
                        char **out)
 {
     scope(forward_fini) struct forward forward = {0};
@@ -97,15 +98,15 @@ static int find_source(const struct beginning *b, const char *rule, const char *
     return 0;
 }
 
-static int choose(const struct beginning *b, const Ecs__LoadBalancer *asked)
+static int choose_group(const struct group_choice *b, const Ecs__LoadBalancer *balancer)
 {
-    const Ecs__AdvancedConfiguration *advanced = asked->advanced_configuration;
+    const Ecs__AdvancedConfiguration *advanced = balancer->advanced_configuration;
     scope(text_free) char *first = NULL, *other = NULL, *source = NULL;
     const char *target;
-    int r = settle_arn(b->a, asked->target_group_arn, &first);
+    int r = canonical_arn(b->a, balancer->target_group_arn, &first);
 
     if (r == 0 && advanced)
-        r = settle_arn(b->a, advanced->alternate_target_group_arn, &other);
+        r = canonical_arn(b->a, advanced->alternate_target_group_arn, &other);
     if (r == 0 && advanced)
         r = find_source(b, advanced->production_listener_rule, (const char *const[]){first, other},
                         &source);
@@ -125,8 +126,8 @@ static int choose(const struct beginning *b, const Ecs__LoadBalancer *asked)
 
 /* ---- the rules */
 
-/* Share the rule's requests, whoever has changed it. */
-static int set(struct apply *a, const State__ShiftedRule *rule, uint32_t share)
+/* Set the rule's traffic split, even if someone else has changed it. */
+static int set_share(struct apply *a, const State__ShiftedRule *rule, uint32_t share)
 {
     scope(forward_fini) struct forward forward = {0};
     int r = forward_find(a->txn, rule->arn, &forward);
@@ -136,15 +137,15 @@ static int set(struct apply *a, const State__ShiftedRule *rule, uint32_t share)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Test traffic belongs to nobody before a deployment, nor does production traffic before the first
- * one: how the rules were is no sign of somebody else. */
-static int set_first(struct apply *a, const State__Shift *shift)
+/* No revision owns test traffic before a deployment, nor production traffic before the first one.
+ * So those rules are reset without checking for outside changes. */
+static int reset_unowned_rules(struct apply *a, const State__Shift *shift)
 {
     int r = 0;
 
     for (size_t i = 0; i < shift->n_rules && r == 0; i++)
         if (shift->rules[i]->test || shift->source_seq == 0)
-            r = set(a, shift->rules[i], 0);
+            r = set_share(a, shift->rules[i], 0);
     return err_up(r);
 }
 
@@ -160,7 +161,7 @@ int shift_rules_begin(struct apply *a, const State__Service *service, uint64_t d
                       State__Shift *shift)
 {
     scope(revision_free) State__ServiceRevision *source = NULL, *target = NULL;
-    struct beginning b = {.a = a, .shift = shift};
+    struct group_choice b = {.a = a, .shift = shift};
     int r;
 
     if (!is_advanced(service->spec))
@@ -172,23 +173,23 @@ int shift_rules_begin(struct apply *a, const State__Service *service, uint64_t d
     b.source = source;
     b.target = target;
     for (size_t i = 0; r >= 0 && i < service->spec->n_load_balancers; i++)
-        r = choose(&b, service->spec->load_balancers[i]);
+        r = choose_group(&b, service->spec->load_balancers[i]);
     if (r >= 0)
         r = table_put_service_revision(a->txn, target);
     if (r == 0 && shift)
-        r = set_first(a, shift);
+        r = reset_unowned_rules(a, shift);
     return err_up(r);
 }
 
-static char *describe(const State__ShiftedRule *rule, uint32_t share)
+static char *describe_expected(const State__ShiftedRule *rule, uint32_t share)
 {
     return mem_format("the rule %s has to forward %u.%u %% to %s, and all else to %s", rule->arn,
                       share / 10, share % 10, rule->target_group_arn, rule->source_group_arn);
 }
 
-/* Is the rule as the last step left it, or as the next one will? */
-static int compare(struct apply *a, const State__ShiftedRule *rule, uint32_t before, uint32_t after,
-                   char **out_changed)
+/* Check that the rule matches either the last step or the next one. */
+static int check_unchanged(struct apply *a, const State__ShiftedRule *rule, uint32_t before,
+                           uint32_t after, char **out_changed)
 {
     scope(forward_fini) struct forward forward = {0};
     int r = forward_find(a->txn, rule->arn, &forward);
@@ -196,13 +197,13 @@ static int compare(struct apply *a, const State__ShiftedRule *rule, uint32_t bef
     if (r < 0)
         return err_up(r);
     if (r > 0 ||
-        (!forward_is_shared(&forward, rule->source_group_arn, rule->target_group_arn, before) &&
-         !forward_is_shared(&forward, rule->source_group_arn, rule->target_group_arn, after)))
-        *out_changed = describe(rule, before);
+        (!forward_has_share(&forward, rule->source_group_arn, rule->target_group_arn, before) &&
+         !forward_has_share(&forward, rule->source_group_arn, rule->target_group_arn, after)))
+        *out_changed = describe_expected(rule, before);
     return 0;
 }
 
-int shift_rules_follow(struct apply *a, const State__Shift *shift, uint32_t production,
+int shift_rules_update(struct apply *a, const State__Shift *shift, uint32_t production,
                        uint32_t test, char **out_changed)
 {
     int r = 0;
@@ -210,9 +211,9 @@ int shift_rules_follow(struct apply *a, const State__Shift *shift, uint32_t prod
     *out_changed = NULL;
     for (size_t i = 0; i < shift->n_rules && r == 0 && !*out_changed; i++)
         r = shift->rules[i]->test
-                ? compare(a, shift->rules[i], shift->test, test, out_changed)
-                : compare(a, shift->rules[i], shift->production, production, out_changed);
+                ? check_unchanged(a, shift->rules[i], shift->test, test, out_changed)
+                : check_unchanged(a, shift->rules[i], shift->production, production, out_changed);
     for (size_t i = 0; i < shift->n_rules && r == 0 && !*out_changed; i++)
-        r = set(a, shift->rules[i], shift->rules[i]->test ? test : production);
+        r = set_share(a, shift->rules[i], shift->rules[i]->test ? test : production);
     return err_up(r);
 }

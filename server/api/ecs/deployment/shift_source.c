@@ -12,7 +12,7 @@ struct search {
     uint32_t best_running;
 };
 
-/* Deployments come oldest first. Of two equal ones the older stays, since it has served longer. */
+/* Deployments are visited oldest first. In a tie the older one wins, since it has served longer. */
 static int each_deployment(void *context, const State__Deployment *deployment)
 {
     struct search *search = context;
@@ -28,7 +28,7 @@ static int each_deployment(void *context, const State__Deployment *deployment)
         deployment->running_count <= search->best_running)
         return 0;
     r = table_service_revision(search->a->txn, deployment->service_seq, deployment->seq, &revision);
-    if (r != 0) /* Nothing can go back to a deployment that is older than these records. */
+    if (r != 0) /* A deployment that predates revision records cannot be rolled back to. */
         return r > 0 ? 0 : err_up(r);
     r = load_service_deployment(search->a, deployment->service_seq, deployment->seq, &record);
     if (r < 0)

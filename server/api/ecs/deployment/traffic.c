@@ -1,6 +1,6 @@
 #include "server/api/ecs/deployment/traffic.h"
 
-enum { ALL = 1000 };
+enum { ALL_TRAFFIC = 1000 };
 
 bool traffic_of(const State__ServiceDeployment *record, uint64_t deployment_seq,
                 struct traffic *out)
@@ -13,7 +13,7 @@ bool traffic_of(const State__ServiceDeployment *record, uint64_t deployment_seq,
     if (deployment_seq == record->deployment_seq)
         *out = (struct traffic){shift->production, shift->test};
     else if (deployment_seq == shift->source_seq)
-        *out = (struct traffic){ALL - shift->production, ALL - shift->test};
+        *out = (struct traffic){ALL_TRAFFIC - shift->production, ALL_TRAFFIC - shift->test};
     return true;
 }
 
@@ -24,5 +24,5 @@ uint64_t traffic_main_deployment(const State__Service *service,
 
     if (!shift || shift->source_seq == 0)
         return service->primary_deployment_seq;
-    return shift->production == ALL ? shifting->deployment_seq : shift->source_seq;
+    return shift->production == ALL_TRAFFIC ? shifting->deployment_seq : shift->source_seq;
 }

@@ -8,7 +8,7 @@ static void check_rollout(struct check *check, const char *kind, const char *arn
     scope(arn_rollout_fini) struct arn_rollout parts = {0};
 
     if (arn_parse_rollout(arn, kind, &parts) == ARN_MALFORMED)
-        check_parameter(check, "Invalid identifier: '" QUOTED "' is no ARN of a %s.", arn, kind);
+        check_parameter(check, "Invalid identifier: '" QUOTED "' is not a %s ARN.", arn, kind);
 }
 
 static void check_rollouts(struct check *check, const char *member, const char *kind, size_t count,

@@ -1,4 +1,4 @@
-/* Deployment strategies that shift traffic: BLUE_GREEN, LINEAR, CANARY. */
+/* Validates the deployment strategies that shift traffic: BLUE_GREEN, LINEAR, CANARY. */
 #include "proto/limits/ecs.h"
 #include "server/api/validate_check.h"
 
@@ -7,16 +7,16 @@ enum {
     PAUSE_MINUTES_MAX = 20160,
 };
 
-/* A multiple of a tenth, as near as a double comes to it. */
-static void check_percent(struct check *check, const char *member, double percent, double least)
+/* Require a multiple of 0.1, within floating-point tolerance. */
+static void check_percent(struct check *check, const char *member, double percent, double min)
 {
     double tenths = percent * 10;
-    bool whole = tenths - (double)(int64_t)(tenths + 0.5) < 1e-6 &&
-                 (double)(int64_t)(tenths + 0.5) - tenths < 1e-6;
+    bool is_multiple = tenths - (double)(int64_t)(tenths + 0.5) < 1e-6 &&
+                       (double)(int64_t)(tenths + 0.5) - tenths < 1e-6;
 
-    if (!(percent >= least && percent <= 100) || !whole)
+    if (!(percent >= min && percent <= 100) || !is_multiple)
         check_parameter(check, "Invalid %s. Valid values are multiples of 0.1 from %.1f to 100.0.",
-                        member, least);
+                        member, min);
 }
 
 static void check_linear(struct check *check, const Ecs__LinearConfiguration *linear)
@@ -65,33 +65,35 @@ static void check_hook(struct check *check, const Ecs__DeploymentLifecycleHook *
                     timeout->timeout_in_minutes, 1, PAUSE_MINUTES_MAX);
 }
 
-static void check_belonging(struct check *check, const Ecs__DeploymentConfiguration *asked)
+static void check_strategy_members(struct check *check, const Ecs__DeploymentConfiguration *config)
 {
     Ecs__DeploymentStrategy__Value strategy =
-        asked->has_strategy ? asked->strategy : ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING;
+        config->has_strategy ? config->strategy : ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING;
 
-    if (asked->linear_configuration && strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR)
+    if (config->linear_configuration && strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR)
         check_parameter(check, "linearConfiguration is only valid with the LINEAR strategy.");
-    if (asked->canary_configuration && strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY)
+    if (config->canary_configuration && strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY)
         check_parameter(check, "canaryConfiguration is only valid with the CANARY strategy.");
-    check_unsupported(
-        check, asked->n_lifecycle_hooks > 0 && strategy == ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING,
-        "lifecycleHooks with the ROLLING strategy");
-    if (strategy == ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN && !asked->has_bake_time_in_minutes)
+    check_unsupported(check,
+                      config->n_lifecycle_hooks > 0 &&
+                          strategy == ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING,
+                      "lifecycleHooks with the ROLLING strategy");
+    if (strategy == ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN &&
+        !config->has_bake_time_in_minutes)
         check_parameter(check, "bakeTimeInMinutes is required with the BLUE_GREEN strategy.");
 }
 
-void check_shift(struct check *check, const Ecs__DeploymentConfiguration *asked, bool whole)
+void check_shift(struct check *check, const Ecs__DeploymentConfiguration *config, bool is_complete)
 {
-    if (!asked)
+    if (!config)
         return;
-    if (whole || asked->has_strategy)
-        check_belonging(check, asked);
-    check_range(check, "bakeTimeInMinutes", asked->has_bake_time_in_minutes,
-                asked->bake_time_in_minutes, 0, BAKE_MINUTES_MAX);
-    check_linear(check, asked->linear_configuration);
-    check_canary(check, asked->canary_configuration);
-    check_count(check, "lifecycleHooks", asked->n_lifecycle_hooks, LIMIT_LIFECYCLE_HOOKS);
-    for (size_t i = 0; i < asked->n_lifecycle_hooks && !check->problem; i++)
-        check_hook(check, asked->lifecycle_hooks[i]);
+    if (is_complete || config->has_strategy)
+        check_strategy_members(check, config);
+    check_range(check, "bakeTimeInMinutes", config->has_bake_time_in_minutes,
+                config->bake_time_in_minutes, 0, BAKE_MINUTES_MAX);
+    check_linear(check, config->linear_configuration);
+    check_canary(check, config->canary_configuration);
+    check_count(check, "lifecycleHooks", config->n_lifecycle_hooks, LIMIT_LIFECYCLE_HOOKS);
+    for (size_t i = 0; i < config->n_lifecycle_hooks && !check->problem; i++)
+        check_hook(check, config->lifecycle_hooks[i]);
 }

@@ -8,17 +8,18 @@
 
 enum {
     HTTP_PORT = 80,
-    FIRST_PORT = 8080, /* Of those that nobody needs to be root for. */
-    PORT_MOST = 65535,
-    ENDPOINTS_MOST = 10,
+    FIRST_PORT = 8080, /* An unprivileged port. */
+    PORT_MAX = 65535,
+    ENDPOINTS_MAX = 10,
 };
 
-/* ---- nodes that live */
+/* ---- live nodes */
 
 struct nodes {
-    char **addresses; /* As the workers' attribute has them. */
+    char **addresses; /* In the format of the workers' attribute. */
     size_t n_addresses;
-    const State__LoadBalancer *balancer; /* Only nodes that serve it. */
+    /* Only nodes that serve this load balancer are collected. */
+    const State__LoadBalancer *balancer;
 };
 
 static void nodes_fini_scoped(struct nodes *nodes)
@@ -42,10 +43,10 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     if (usage->connected && node_addresses_of(worker) &&
         balancer_has_zone(nodes->balancer, worker->zone))
         ADD(nodes, addresses, mem_string(node_addresses_of(worker)));
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-/* ---- a port */
+/* ---- choosing a port */
 
 struct choice {
     const struct nodes *nodes;
@@ -55,8 +56,9 @@ struct choice {
     bool is_taken;
 };
 
-/* Whether a node has one address for both. While there is no node, each may. */
-static bool meet(const struct nodes *nodes, uint32_t place, uint32_t other)
+/* Return whether some node uses one address for both load balancers. Without any nodes, assume that
+ * one will. */
+static bool share_address(const struct nodes *nodes, uint32_t place, uint32_t other)
 {
     for (size_t i = 0; i < nodes->n_addresses; i++) {
         char shared[NODE_ADDRESS_CHARS + 1], one[NODE_ADDRESS_CHARS + 1],
@@ -75,7 +77,7 @@ static int each_listener(void *context, const State__Listener *record)
     struct choice *choice = context;
 
     choice->is_taken = choice->is_taken || record->spec->port == choice->port;
-    return choice->is_taken ? WALK_STOP : WALK_ON;
+    return choice->is_taken ? WALK_STOP : WALK_CONTINUE;
 }
 
 static int each_balancer(void *context, const State__LoadBalancer *record)
@@ -83,13 +85,13 @@ static int each_balancer(void *context, const State__LoadBalancer *record)
     struct choice *choice = context;
 
     if (record->seq == choice->balancer->seq ||
-        !meet(choice->nodes, choice->balancer->place, record->place))
-        return WALK_ON;
+        !share_address(choice->nodes, choice->balancer->place, record->place))
+        return WALK_CONTINUE;
     return err_up(table_listeners(choice->txn, record->seq, each_listener, choice));
 }
 
-/* Those of a lab are on loopback, and run by users who may not listen at 80. */
-static bool are_of_lab(const struct nodes *nodes)
+/* A lab's nodes are on loopback and run as users who may not bind port 80. */
+static bool are_lab_nodes(const struct nodes *nodes)
 {
     return nodes->n_addresses > 0 && strncmp(nodes->addresses[0], "127.", 4) == 0;
 }
@@ -104,11 +106,11 @@ int address_choose_port(struct txn *txn, const State__LoadBalancer *balancer, in
 {
     scope(nodes_fini) struct nodes nodes = {0};
     int r = nodes_read(txn, balancer, &nodes);
-    struct choice choice = {&nodes, balancer, txn, HTTP_PORT, are_of_lab(&nodes)};
+    struct choice choice = {&nodes, balancer, txn, HTTP_PORT, are_lab_nodes(&nodes)};
 
     if (r == 0 && !choice.is_taken)
         r = table_load_balancers(txn, 0, each_balancer, &choice);
-    for (int32_t port = FIRST_PORT; r == 0 && choice.is_taken && port <= PORT_MOST; port++) {
+    for (int32_t port = FIRST_PORT; r == 0 && choice.is_taken && port <= PORT_MAX; port++) {
         choice.port = port;
         choice.is_taken = false;
         r = table_load_balancers(txn, 0, each_balancer, &choice);
@@ -155,7 +157,7 @@ int address_append(struct render *render, const struct express *express,
     }
     name = balancer_dns_name(render->settings, express->balancer);
     add_endpoint(express->listener, name, out);
-    for (size_t i = 0; i < nodes.n_addresses && i < ENDPOINTS_MOST; i++)
+    for (size_t i = 0; i < nodes.n_addresses && i < ENDPOINTS_MAX; i++)
         if (node_address_at(nodes.addresses[i], express->balancer->place, host))
             add_endpoint(express->listener, host, out);
     return 0;

@@ -1,19 +1,19 @@
 /*
- * Where an Express service is reached.
+ * The addresses at which an Express service is reachable.
  *
- * AWS has one load balancer for all of them, and tells them apart by host names. That needs name
- * servers which know these names, and people without any could reach nothing. So each service has a
- * load balancer of its own here, and a port that leads to it alone where nodes have one address for
- * several load balancers (proto/balancing/node_addresses.h).
+ * AWS shares one load balancer between all Express services and routes by host name. That needs DNS
+ * servers that know these names, and users without one could reach nothing. So in Cais each service
+ * has its own load balancer, and also its own port where nodes use one address for several load
+ * balancers (proto/balancing/node_addresses.h).
  */
 #pragma once
 
 #include "server/api/ecs/express/express.h"
 
-/* A port for the new listener of this load balancer: 80, or the first from 8080 on that is free. */
+/* Choose a port for this load balancer's new listener: 80, or else the first free one from 8080. */
 int address_choose_port(struct txn *txn, const State__LoadBalancer *balancer, int32_t *out);
 
-/* Appends to the list: the address that all nodes share, or else the load balancer's name, and the
- * address of each node for whom has no name server that knows it. */
+/* Append the ingress paths: the address that all nodes share, or else the load balancer's DNS name
+ * followed by each node's address, for clients that cannot resolve the name. */
 int address_append(struct render *render, const struct express *express,
                    Ecs__ExpressGatewayServiceConfiguration *out);

@@ -1,4 +1,4 @@
-/* Finds the next request that removes something of an Express service. */
+/* Finds the next request needed to delete an Express service's resources. */
 #include <string.h>
 
 #include "proto/arn/arn.h"
@@ -6,117 +6,118 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
 
-/* Revisions of the service's family that are to go. */
+/* Revisions of the service's family that remain to be removed. */
 struct leftovers {
     const struct render *render;
     const char *family;
-    char *active; /* The first that is ACTIVE. */
-    char **arns;  /* Those that are not, as many as one request takes. */
+    char *active; /* The first ACTIVE revision. */
+    char **arns;  /* Inactive revisions, up to the limit of one request. */
     size_t n_arns;
 };
 
 static int each_revision(void *context, const State__TaskDefinition *record)
 {
-    struct leftovers *left = context;
+    struct leftovers *remaining = context;
     char *arn;
 
-    if (strcmp(record->family, left->family) != 0)
+    if (strcmp(record->family, remaining->family) != 0)
         return WALK_STOP;
     if (record->delete_requested_ms)
-        return WALK_ON;
-    arn = arn_task_definition(left->render->settings, record->family, record->revision);
+        return WALK_CONTINUE;
+    arn = arn_task_definition(remaining->render->settings, record->family, record->revision);
     if (record->active) {
-        left->active = arn;
+        remaining->active = arn;
         return WALK_STOP;
     }
-    ADD(left, arns, arn);
-    return left->n_arns < LIMIT_DELETE_TASK_DEFINITIONS ? WALK_ON : WALK_STOP;
+    ADD(remaining, arns, arn);
+    return remaining->n_arns < LIMIT_DELETE_TASK_DEFINITIONS ? WALK_CONTINUE : WALK_STOP;
 }
 
 static int next_definition(const struct render *render, const char *family, ProtobufCMessage **out)
 {
-    struct leftovers left = {.render = render, .family = family};
-    int r = table_task_definitions(render->txn, family, 0, each_revision, &left);
+    struct leftovers remaining = {.render = render, .family = family};
+    int r = table_task_definitions(render->txn, family, 0, each_revision, &remaining);
 
-    if (left.active) {
+    if (remaining.active) {
         Ecs__DeregisterTaskDefinitionRequest *request =
             mem_new(Ecs__DeregisterTaskDefinitionRequest);
 
         ecs__deregister_task_definition_request__init(request);
-        request->task_definition = steal(left.active);
+        request->task_definition = steal(remaining.active);
         *out = &request->base;
-    } else if (left.n_arns > 0) {
+    } else if (remaining.n_arns > 0) {
         Ecs__DeleteTaskDefinitionsRequest *request = mem_new(Ecs__DeleteTaskDefinitionsRequest);
 
         ecs__delete_task_definitions_request__init(request);
-        MOVE_LIST(request, task_definitions, &left, arns);
+        MOVE_LIST(request, task_definitions, &remaining, arns);
         *out = &request->base;
     }
-    for (size_t i = 0; i < left.n_arns; i++)
-        free(left.arns[i]);
-    free(left.arns);
+    for (size_t i = 0; i < remaining.n_arns; i++)
+        free(remaining.arns[i]);
+    free(remaining.arns);
     return err_up(r);
 }
 
-static ProtobufCMessage *delete_service(const struct express *there)
+static ProtobufCMessage *delete_service(const struct express *current)
 {
     Ecs__DeleteServiceRequest *request = mem_new(Ecs__DeleteServiceRequest);
 
     ecs__delete_service_request__init(request);
-    request->cluster = mem_string(there->cluster->name);
-    request->service = mem_string(there->service->name);
+    request->cluster = mem_string(current->cluster->name);
+    request->service = mem_string(current->service->name);
     SET(request, force, true);
     return &request->base;
 }
 
-static ProtobufCMessage *delete_balancer(const struct render *render, const struct express *there)
+static ProtobufCMessage *delete_balancer(const struct render *render, const struct express *current)
 {
     Elbv2__DeleteLoadBalancerRequest *request = mem_new(Elbv2__DeleteLoadBalancerRequest);
 
     elbv2__delete_load_balancer_request__init(request);
-    request->load_balancer_arn = balancer_arn(render->settings, there->balancer);
+    request->load_balancer_arn = balancer_arn(render->settings, current->balancer);
     return &request->base;
 }
 
-static ProtobufCMessage *delete_group(const struct render *render, const struct express *there)
+static ProtobufCMessage *delete_group(const struct render *render, const struct express *current)
 {
     Elbv2__DeleteTargetGroupRequest *request = mem_new(Elbv2__DeleteTargetGroupRequest);
 
     elbv2__delete_target_group_request__init(request);
-    request->target_group_arn = target_group_arn(render->settings, there->group);
+    request->target_group_arn = target_group_arn(render->settings, current->group);
     return &request->base;
 }
 
-/* The target group of a service that still has tasks goes with the last of them
+/* The target group of a service that still has tasks is deleted with the last of them
  * (service_join_groups()). */
-static int compose(const struct render *render, const struct express *there, ProtobufCMessage **out)
+static int compose(const struct render *render, const struct express *current,
+                   ProtobufCMessage **out)
 {
-    if (express_is_active(there))
-        *out = delete_service(there);
-    else if (there->balancer)
-        *out = delete_balancer(render, there);
-    else if (there->group && there->group->n_service_seqs == 0)
-        *out = delete_group(render, there);
+    if (express_is_active(current))
+        *out = delete_service(current);
+    else if (current->balancer)
+        *out = delete_balancer(render, current);
+    else if (current->group && current->group->n_service_seqs == 0)
+        *out = delete_group(render, current);
     else
-        return err_up(next_definition(render, there->name, out));
+        return err_up(next_definition(render, current->name, out));
     return 0;
 }
 
-/* Also what a creation that failed half way has left, without a service. */
+/* Also removes what a failed creation left behind without a service. */
 int compose_delete_express(struct render *render, unsigned step, ProtobufCMessage **out)
 {
-    const Ecs__DeleteExpressGatewayServiceRequest *asked = render->request;
-    scope(express_fini) struct express there = {.cluster = NULL};
-    int r = express_read_arn(render, asked->service_arn, &there);
+    const Ecs__DeleteExpressGatewayServiceRequest *params = render->request;
+    scope(express_fini) struct express current = {.cluster = NULL};
+    int r = express_read_arn(render, params->service_arn, &current);
 
     if (r == 0)
-        r = compose(render, &there, out);
+        r = compose(render, &current, out);
     if (r != 0 || *out || step > 0)
         return render_up(r);
-    if (!there.service)
+    if (!current.service)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_FOUND,
-                             "There is no Express service %.300s.", asked->service_arn);
-    if (there.service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
+                             "There is no Express service %.300s.", params->service_arn);
+    if (current.service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_ACTIVE,
                              "Service was not ACTIVE.");
     return 0;

@@ -1,10 +1,10 @@
 /*
- * Express services: an ECS service with all that it needs to be reached, made by one call.
+ * Express services: an ECS service and everything needed to reach it, created by one call.
  *
- * Its target group, load balancer, family of task definitions and scaling policy have one name,
- * which follows from the names of cluster and service, and by which everything is found again. So
- * there is no record of an Express service: it is a service like any other, whose tasks are in the
- * target group of that name. A hash in the name keeps others from having it by chance.
+ * Its target group, load balancer, task definition family and scaling policy share one name, which
+ * is derived from the cluster and service names and is used to find them again. So an Express
+ * service has no record of its own: it is an ordinary service whose tasks are in the target group
+ * of that name. A hash in the name prevents accidental collisions.
  */
 #pragma once
 
@@ -12,24 +12,24 @@
 
 RECORD(Scaling, scaling);
 
-#define EXPRESS_CONTAINER "Main" /* The one that is asked. */
+#define EXPRESS_CONTAINER "Main" /* The container that receives the requests. */
 
-/* "hello-4f1c2a90b7d3e856". */
+/* Derive the shared name, such as "hello-4f1c2a90b7d3e856". */
 void express_name(const char *cluster, const char *service, char out[BALANCING_NAME_CHARS + 1]);
 
-/* Whether the service, of the cluster of this name, was made as an Express service. */
+/* Return whether the service, in the named cluster, was created as an Express service. */
 bool express_is(const char *cluster, const State__Service *service);
 
-/* What there is of one. Each is NULL if it is not there. */
+/* The existing resources of an Express service. Missing ones are NULL. */
 struct express {
     char name[BALANCING_NAME_CHARS + 1];
     State__Cluster *cluster;
     State__Service *service;
-    State__Deployment *deployment;     /* The primary one of the service, */
-    State__TaskDefinition *definition; /* and what it rolls out. */
+    State__Deployment *deployment;     /* The service's primary deployment. */
+    State__TaskDefinition *definition; /* The primary deployment's task definition. */
     State__TargetGroup *group;
     State__LoadBalancer *balancer;
-    State__Listener *listener; /* The first one, or the first with a certificate. */
+    State__Listener *listener; /* The first HTTPS listener, or else the first listener. */
     State__Scaling *scaling;
 };
 
@@ -41,9 +41,9 @@ static inline void express_fini_scoped(struct express *express)
     express_fini(express);
 }
 
-/* What there is of the Express service of this ARN, even if it is nothing. */
+/* Load whichever resources exist of the Express service with this ARN, possibly none. */
 int express_read_arn(struct render *render, const char *service_arn, struct express *out);
-/* The same, but refuses with `missing` if there is no such service. */
+/* The same, but refuse with the error `missing` if there is no such service. */
 int express_find(struct render *render, const char *service_arn, Command__ErrorCode missing,
                  struct express *out);
 
@@ -52,11 +52,11 @@ static inline bool express_is_active(const struct express *express)
     return express->service && express->service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE;
 }
 
-/* What its policy follows, or NULL. Borrowed. */
+/* Return the configuration of the service's scaling policy (borrowed), or NULL. */
 const Scaling__TargetTrackingScalingPolicyConfiguration *
 express_policy(const State__Scaling *scaling);
 
-/* The container that gets the requests, or NULL. Borrowed. */
+/* Return the container that receives the requests (borrowed), or NULL. */
 Ecs__ContainerDefinition *express_container(const Ecs__RegisterTaskDefinitionRequest *spec);
-/* Its port; 0: it has none. */
+/* Return that container's port, or 0. */
 int32_t express_port(const Ecs__RegisterTaskDefinitionRequest *spec);

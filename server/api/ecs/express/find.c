@@ -7,11 +7,12 @@
 #include "server/api/autoscaling/tables.h"
 #include "server/api/ecs/express/express.h"
 
-enum { READABLE_CHARS = 15 }; /* With a hyphen and 16 digits this is BALANCING_NAME_CHARS. */
+/* With a hyphen and 16 digits, this adds up to BALANCING_NAME_CHARS. */
+enum { READABLE_CHARS = 15 };
 
 /* ---- the name */
 
-/* FNV-1a. The names are no secrets: it only has to tell them apart. */
+/* FNV-1a. The names are not secret, so the hash only has to tell them apart. */
 static uint64_t hash_text(uint64_t hash, const char *text)
 {
     for (; *text; text++)
@@ -19,7 +20,7 @@ static uint64_t hash_text(uint64_t hash, const char *text)
     return hash;
 }
 
-/* The beginning of the service's name, as a load balancer's may begin. */
+/* Take the start of the service's name, adjusted to be valid in a load balancer name. */
 static void readable_part(const char *service, char out[READABLE_CHARS + 1])
 {
     service += strspn(service, "-_");
@@ -52,7 +53,7 @@ bool express_is(const char *cluster, const State__Service *service)
     return strcmp(balancing_arn_parse(spec->load_balancers[0]->target_group_arn).name, name) == 0;
 }
 
-/* ---- what there is */
+/* ---- loading the existing resources */
 
 static int each_listener(void *context, const State__Listener *record)
 {
@@ -60,10 +61,10 @@ static int each_listener(void *context, const State__Listener *record)
     bool is_secure = strcmp(record->spec->protocol, "HTTPS") == 0;
 
     if (express->listener && !is_secure)
-        return WALK_ON;
+        return WALK_CONTINUE;
     listener_record_free(express->listener);
     express->listener = (State__Listener *)message_copy(&record->base);
-    return is_secure ? WALK_STOP : WALK_ON;
+    return is_secure ? WALK_STOP : WALK_CONTINUE;
 }
 
 static int read_balancing(struct txn *txn, struct express *out)
@@ -129,9 +130,9 @@ int express_read_arn(struct render *render, const char *service_arn, struct expr
     struct scaling_resource names;
     int r;
 
-    if (!scaling_resource_parse(arn_behind(service_arn, "ecs"), &names))
+    if (!scaling_resource_parse(arn_resource_part(service_arn, "ecs"), &names))
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "serviceArn ends in service/CLUSTER/NAME: '%.300s'.", service_arn);
+                             "serviceArn must end in service/CLUSTER/NAME: '%.300s'.", service_arn);
     r = express_read(render->txn, names.cluster, names.service, out);
     if (r < 0)
         return err_up(r);
@@ -155,7 +156,7 @@ int express_find(struct render *render, const char *service_arn, Command__ErrorC
     return render_up(r);
 }
 
-/* ---- its parts */
+/* ---- accessors */
 
 const Scaling__TargetTrackingScalingPolicyConfiguration *
 express_policy(const State__Scaling *scaling)

@@ -1,4 +1,4 @@
-/* Answers about Express services. */
+/* Renders Express services. */
 #include <string.h>
 
 #include "proto/arn/arn.h"
@@ -17,7 +17,7 @@ static char *option_of(const Ecs__LogConfiguration *logs, const char *key)
     return NULL;
 }
 
-/* Takes the definition's container apart. */
+/* Moves members out of `from`. */
 static Ecs__ExpressGatewayContainer *container_of(Ecs__ContainerDefinition *from)
 {
     Ecs__ExpressGatewayContainer *container = mem_new(Ecs__ExpressGatewayContainer);
@@ -143,7 +143,7 @@ struct revisions {
     Ecs__ECSExpressGatewayService *out;
 };
 
-/* Older ones that still have tasks. */
+/* Add the older deployments that still have tasks. */
 static int each_deployment(void *context, const State__Deployment *record)
 {
     struct revisions *revisions = context;
@@ -151,7 +151,7 @@ static int each_deployment(void *context, const State__Deployment *record)
     int r;
 
     if (record->seq == revisions->express->service->primary_deployment_seq)
-        return WALK_ON;
+        return WALK_CONTINUE;
     r = configuration_of(revisions->render, revisions->express, record, &shown);
     ADD(revisions->out, active_configurations, shown);
     return err_up(r);
@@ -167,7 +167,7 @@ static int each_rollout(void *context, const State__ServiceDeployment *record)
     return WALK_STOP;
 }
 
-/* The primary's revision first. */
+/* The primary deployment's revision comes first. */
 static int add_revisions(struct render *render, const struct express *express,
                          Ecs__ECSExpressGatewayService *out)
 {

@@ -1,4 +1,5 @@
-/* Requests about Express services. What they become is validated as well, request by request. */
+/* Validates Express service requests. Each request that they are composed into is validated as
+ * well. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -17,8 +18,8 @@ static bool is_blank(const char *text)
     return !text || !*text;
 }
 
-static void check_container_asked(struct check *check,
-                                  const Ecs__ExpressGatewayContainer *container)
+static void check_primary_container(struct check *check,
+                                    const Ecs__ExpressGatewayContainer *container)
 {
     const Ecs__ExpressGatewayServiceAwsLogsConfiguration *logs;
 
@@ -30,64 +31,65 @@ static void check_container_asked(struct check *check,
     check_range(check, "primaryContainer.containerPort", container->has_container_port,
                 container->container_port, 1, UINT16_MAX);
     if (logs && (is_blank(logs->log_group) || is_blank(logs->log_stream_prefix)))
-        check_parameter(check, "awsLogsConfiguration has a logGroup and a logStreamPrefix.");
+        check_parameter(check, "awsLogsConfiguration must have a logGroup and a logStreamPrefix.");
 }
 
-static void check_network_asked(struct check *check,
-                                const Ecs__ExpressGatewayServiceNetworkConfiguration *asked)
+static void check_express_network(struct check *check,
+                                  const Ecs__ExpressGatewayServiceNetworkConfiguration *params)
 {
     Ecs__AwsVpcConfiguration vpc = ECS__AWS_VPC_CONFIGURATION__INIT;
     Ecs__NetworkConfiguration network = ECS__NETWORK_CONFIGURATION__INIT;
-    static char any[] = "subnet-00000000";
-    char *usual[] = {any};
+    static char placeholder[] = "subnet-00000000";
+    char *placeholder_subnets[] = {placeholder};
 
-    if (!asked)
+    if (!params)
         return;
-    vpc.n_subnets = asked->n_subnets > 0 ? asked->n_subnets : 1;
-    vpc.subnets = asked->n_subnets > 0 ? asked->subnets : usual;
-    vpc.n_security_groups = asked->n_security_groups;
-    vpc.security_groups = asked->security_groups;
+    vpc.n_subnets = params->n_subnets > 0 ? params->n_subnets : 1;
+    vpc.subnets = params->n_subnets > 0 ? params->subnets : placeholder_subnets;
+    vpc.n_security_groups = params->n_security_groups;
+    vpc.security_groups = params->security_groups;
     network.awsvpc_configuration = &vpc;
     check_network(check, &network, true);
 }
 
-static void check_scaling(struct check *check, const Ecs__ExpressGatewayScalingTarget *asked)
+static void check_scaling(struct check *check, const Ecs__ExpressGatewayScalingTarget *params)
 {
-    if (!asked)
+    if (!params)
         return;
-    check_range(check, "scalingTarget.minTaskCount", asked->has_min_task_count,
-                asked->min_task_count, 1, LIMIT_DESIRED_COUNT);
-    check_range(check, "scalingTarget.maxTaskCount", asked->has_max_task_count,
-                asked->max_task_count, 1, LIMIT_DESIRED_COUNT);
-    check_range(check, "scalingTarget.autoScalingTargetValue", asked->has_auto_scaling_target_value,
-                asked->auto_scaling_target_value, 1, LIMIT_SCALING_REQUESTS);
+    check_range(check, "scalingTarget.minTaskCount", params->has_min_task_count,
+                params->min_task_count, 1, LIMIT_DESIRED_COUNT);
+    check_range(check, "scalingTarget.maxTaskCount", params->has_max_task_count,
+                params->max_task_count, 1, LIMIT_DESIRED_COUNT);
+    check_range(check, "scalingTarget.autoScalingTargetValue",
+                params->has_auto_scaling_target_value, params->auto_scaling_target_value, 1,
+                LIMIT_SCALING_REQUESTS);
 }
 
-/* A definition of the user's own says all that these members would. */
-static void check_definition_asked(struct check *check,
-                                   const Ecs__UpdateExpressGatewayServiceRequest *asked)
+/* A user's own task definition already specifies everything that these members would. */
+static void check_own_definition(struct check *check,
+                                 const Ecs__UpdateExpressGatewayServiceRequest *params)
 {
-    if (!asked->task_definition_arn)
+    if (!params->task_definition_arn)
         return;
-    check_task_definition(check, asked->task_definition_arn);
-    if (asked->primary_container || asked->execution_role_arn || asked->task_role_arn ||
-        asked->cpu || asked->memory || asked->has_cpu_architecture)
+    check_task_definition(check, params->task_definition_arn);
+    if (params->primary_container || params->execution_role_arn || params->task_role_arn ||
+        params->cpu || params->memory || params->has_cpu_architecture)
         check_parameter(check, "taskDefinitionArn can not be specified together with "
                                "primaryContainer, executionRoleArn, taskRoleArn, cpu, memory or "
                                "cpuArchitecture.");
 }
 
 static void check_settings(struct check *check,
-                           const Ecs__UpdateExpressGatewayServiceRequest *asked)
+                           const Ecs__UpdateExpressGatewayServiceRequest *params)
 {
-    check_length(check, "executionRoleArn", asked->execution_role_arn, ROLE_CHARS);
-    check_length(check, "taskRoleArn", asked->task_role_arn, ROLE_CHARS);
-    if (asked->health_check_path && asked->health_check_path[0] != '/')
-        check_parameter(check, "healthCheckPath has to begin with /.");
-    check_container_asked(check, asked->primary_container);
-    check_network_asked(check, asked->network_configuration);
-    check_scaling(check, asked->scaling_target);
-    check_definition_asked(check, asked);
+    check_length(check, "executionRoleArn", params->execution_role_arn, ROLE_CHARS);
+    check_length(check, "taskRoleArn", params->task_role_arn, ROLE_CHARS);
+    if (params->health_check_path && params->health_check_path[0] != '/')
+        check_parameter(check, "healthCheckPath must begin with /.");
+    check_primary_container(check, params->primary_container);
+    check_express_network(check, params->network_configuration);
+    check_scaling(check, params->scaling_target);
+    check_own_definition(check, params);
 }
 
 static void check_service_arn(struct check *check, const char *arn)
@@ -97,7 +99,7 @@ static void check_service_arn(struct check *check, const char *arn)
     check_service(check, arn);
 }
 
-/* The name is decided once: each step of the creation looks for it. */
+/* The name is chosen once, because each step of the creation looks it up. */
 int prepare_create_express(ProtobufCMessage *message, random_source *random_fill, char *secret)
 {
     Ecs__CreateExpressGatewayServiceRequest *request =
@@ -117,7 +119,7 @@ int prepare_create_express(ProtobufCMessage *message, random_source *random_fill
 void validate_create_express(struct check *check, const void *message)
 {
     const Ecs__CreateExpressGatewayServiceRequest *request = message;
-    const Ecs__UpdateExpressGatewayServiceRequest asked = express_settings(request);
+    const Ecs__UpdateExpressGatewayServiceRequest params = express_settings(request);
 
     if (is_blank(request->infrastructure_role_arn))
         check_parameter(check, "infrastructureRoleArn can not be blank.");
@@ -126,7 +128,7 @@ void validate_create_express(struct check *check, const void *message)
     check_name(check, "Service name", request->service_name);
     if (!request->primary_container && !request->task_definition_arn)
         check_parameter(check, "primaryContainer or taskDefinitionArn must be specified.");
-    check_settings(check, &asked);
+    check_settings(check, &params);
     check_tags(check, request->n_tags, request->tags);
 }
 
@@ -138,8 +140,8 @@ void validate_update_express(struct check *check, const void *message)
     check_settings(check, request);
 }
 
-/* For requests that begin with the ARN of a service, and have nothing else to check here. */
-void validate_express_alone(struct check *check, const void *message)
+/* For requests whose first member is a service ARN and that need no other checks. */
+void validate_express_arn_only(struct check *check, const void *message)
 {
     const Ecs__DeleteExpressGatewayServiceRequest *request = message;
 

@@ -1,43 +1,46 @@
 /*
- * What an Express service is to be: the request, with what the service has where it says nothing,
- * or else the defaults.
+ * The desired state of an Express service: the request's values, falling back to the service's
+ * current ones and then to the defaults.
  */
 #pragma once
 
 #include "server/api/ec2/attach/vpc_choice.h"
 #include "server/api/ecs/express/express.h"
 
-/* What a request to create a service has in common with one to update it. Borrows. */
+/* Return the members that a create request shares with an update request. The result borrows from
+ * the request. */
 Ecs__UpdateExpressGatewayServiceRequest
-express_settings(const Ecs__CreateExpressGatewayServiceRequest *asked);
+express_settings(const Ecs__CreateExpressGatewayServiceRequest *params);
 
-struct wanted {
-    State__TaskDefinition *chosen; /* The one that the request names; or NULL, and: */
-    Ecs__RegisterTaskDefinitionRequest *definition; /* one with this content. */
-    Ecs__NetworkConfiguration *network;             /* NULL: tasks publish ports. */
-    struct vpc_choice vpc;                          /* What that names. */
-    const char *health_check_path;                  /* Borrowed from the request. NULL: as it is. */
+struct desired {
+    State__TaskDefinition *chosen; /* The task definition that the request names, or NULL. */
+    /* If `chosen` is NULL: the task definition to register. */
+    Ecs__RegisterTaskDefinitionRequest *definition;
+    Ecs__NetworkConfiguration *network; /* NULL if tasks publish host ports. */
+    struct vpc_choice vpc;              /* `network`, resolved. */
+    const char *health_check_path;      /* Borrowed from the request. NULL means unchanged. */
     int32_t port;
-    int32_t least, most; /* Tasks. */
+    int32_t min_tasks, max_tasks; /* Task counts. */
     Ecs__ExpressGatewayServiceScalingMetric__Value metric;
-    int32_t target; /* Percent, or requests a minute. */
+    int32_t target; /* A percentage, or requests per minute. */
 };
 
-/* present: what is updated. For a new service it is what there is of its name, and `is_new`.
- * Refuses what does not go together. On failure too, wanted_fini() it. */
-int wanted_read(struct render *render, const struct express *present, bool is_new,
-                const Ecs__UpdateExpressGatewayServiceRequest *asked, struct wanted *out);
-void wanted_fini(struct wanted *wanted);
+/* `current` is the service being updated or, with `is_new`, whatever already exists under its name.
+ * Refuses inconsistent settings. Release `out` with express_desired_fini(), even on failure. */
+int express_desired_read(struct render *render, const struct express *current, bool is_new,
+                         const Ecs__UpdateExpressGatewayServiceRequest *params,
+                         struct desired *out);
+void express_desired_fini(struct desired *desired);
 
-static inline void wanted_fini_scoped(struct wanted *wanted)
+static inline void express_desired_fini_scoped(struct desired *desired)
 {
-    wanted_fini(wanted);
+    express_desired_fini(desired);
 }
 
-/* What the service's tasks are asked for to see whether they live. */
-const char *wanted_path(const struct wanted *wanted);
+/* Return the health check path of the service's tasks. */
+const char *express_desired_path(const struct desired *desired);
 
-/* The metric in Application Auto Scaling's words, and in ECS's. */
+/* Convert a metric to Application Auto Scaling's name, and back to ECS's enum. */
 const char *metric_type(Ecs__ExpressGatewayServiceScalingMetric__Value metric);
 Ecs__ExpressGatewayServiceScalingMetric__Value
 express_metric(const Scaling__TargetTrackingScalingPolicyConfiguration *policy);

@@ -22,8 +22,8 @@ static int not_found(struct apply *a, const char *what)
 
 /* ---- ACTIVE and DRAINING */
 
-/* Put the worker's new status into the log of state changes. */
-static int note_status(struct apply *a, const State__Worker *worker)
+/* Add the worker's new status to the log of state changes. */
+static int record_status_change(struct apply *a, const State__Worker *worker)
 {
     struct loaded *usage;
     int r = load_usage(a, worker->seq, &usage);
@@ -46,7 +46,7 @@ int worker_set_status(struct apply *a, struct loaded *loaded, State__WorkerStatu
     worker->reclaimed = false;
     worker->scaled_in = false;
     loaded->changed = true;
-    return err_up(note_status(a, worker));
+    return err_up(record_status_change(a, worker));
 }
 
 int worker_reclaim(struct apply *a, struct loaded *loaded, uint64_t deadline_ms)
@@ -58,19 +58,19 @@ int worker_reclaim(struct apply *a, struct loaded *loaded, uint64_t deadline_ms)
     loaded->worker->drain_deadline_ms = deadline_ms;
     loaded->worker->reclaimed = true;
     loaded->changed = true;
-    return err_up(task_targets_hurry(a, loaded->seq, deadline_ms));
+    return err_up(task_targets_shorten_drain(a, loaded->seq, deadline_ms));
 }
 
-static int obey(struct apply *a, struct loaded *loaded, bool drain)
+static int set_requested_status(struct apply *a, struct loaded *loaded, bool drain)
 {
     int r = worker_set_status(a, loaded, drain ? DRAINING : STATE__WORKER_STATUS__WORKER_ACTIVE);
 
-    return err_up(r < 0 ? r : experiments_hear_status(a, loaded->seq));
+    return err_up(r < 0 ? r : experiments_on_worker_status(a, loaded->seq));
 }
 
-/* Missing instances are not refused: the renderer sees that they are not there, and puts them into
- * failures[]. */
-static int set_asked(struct apply *a, const Ecs__UpdateContainerInstancesStateRequest *request)
+/* Missing instances are not refused here: the renderer reports them in failures[]. */
+static int update_instances(struct apply *a,
+                            const Ecs__UpdateContainerInstancesStateRequest *request)
 {
     scope(cluster_free) State__Cluster *cluster = NULL;
     bool drain = request->status == ECS__CONTAINER_INSTANCE_STATUS__VALUE__DRAINING;
@@ -83,34 +83,34 @@ static int set_asked(struct apply *a, const Ecs__UpdateContainerInstancesStateRe
 
         r = find_instance(a, cluster->seq, request->container_instances[i], &loaded);
         if (r == 0)
-            r = obey(a, loaded, drain);
+            r = set_requested_status(a, loaded, drain);
         if (r < 0)
             return err_up(r);
     }
     return 0;
 }
 
-/* ---- one worker, by the name that the operator uses */
+/* ---- a single worker, by the name that the operator uses */
 
-struct called {
+struct name_search {
     const char *name;
-    bool inactive_too; /* Find INACTIVE workers as well, by their ids. */
+    bool inactive_too; /* Also match INACTIVE workers, but only by id. */
     uint64_t seq, connected_seq;
     size_t count, connected_count;
 };
 
-static int note_called(struct called *called, struct txn *txn, uint64_t seq)
+static int add_match(struct name_search *name_search, struct txn *txn, uint64_t seq)
 {
     State__WorkerUsage *usage;
     int r = table_worker_usage(txn, seq, &usage);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    called->seq = seq;
-    called->count++;
+    name_search->seq = seq;
+    name_search->count++;
     if (usage->connected) {
-        called->connected_seq = seq;
-        called->connected_count++;
+        name_search->connected_seq = seq;
+        name_search->connected_count++;
     }
     state__worker_usage__free_unpacked(usage, NULL);
     return 0;
@@ -118,46 +118,46 @@ static int note_called(struct called *called, struct txn *txn, uint64_t seq)
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
-    struct called *called = context;
+    struct name_search *name_search = context;
     State__Worker *worker;
     int r = table_worker(txn, seq, &worker);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if ((worker->status != INACTIVE && strcmp(worker->name, called->name) == 0) ||
-        ((worker->status != INACTIVE || called->inactive_too) &&
-         strcmp(worker->id, called->name) == 0))
-        r = note_called(called, txn, seq);
+    if ((worker->status != INACTIVE && strcmp(worker->name, name_search->name) == 0) ||
+        ((worker->status != INACTIVE || name_search->inactive_too) &&
+         strcmp(worker->id, name_search->name) == 0))
+        r = add_match(name_search, txn, seq);
     state__worker__free_unpacked(worker, NULL);
     return err_up(r);
 }
 
-/* A machine that was installed again has two records. From level 3 on its name means the connected
- * one, except for a removal: there the operator more likely means the other. */
-static int load_called(struct apply *a, const char *name, bool is_removal, struct loaded **out)
+/* Load a worker by name or id. A reinstalled machine has two records. From level 3, its name means
+ * the connected one, except for a removal, where the operator more likely means the other. */
+static int load_by_name(struct apply *a, const char *name, bool is_removal, struct loaded **out)
 {
-    struct called called = {.name = name, .inactive_too = is_removal};
+    struct name_search name_search = {.name = name, .inactive_too = is_removal};
     uint32_t level = 0;
-    int r = table_workers_containing(a->txn, name, each_worker, &called);
+    int r = table_workers_containing(a->txn, name, each_worker, &name_search);
 
-    if (r == 0 && called.count > 1 && called.connected_count == 1 && !is_removal)
+    if (r == 0 && name_search.count > 1 && name_search.connected_count == 1 && !is_removal)
         r = apply_level(a, &level);
     if (r < 0)
         return err_up(r);
     if (level >= 3)
-        return err_up(load_worker(a, called.connected_seq, out));
-    if (called.count == 0)
+        return err_up(load_worker(a, name_search.connected_seq, out));
+    if (name_search.count == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                             "there is no worker \"%.64s\"", name);
-    if (called.count > 1)
+    if (name_search.count > 1)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "%zu workers are called \"%.64s\": say which by its id", called.count,
-                            name);
-    return err_up(load_worker(a, called.seq, out));
+                            "%zu workers are named \"%.64s\": specify one by its id",
+                            name_search.count, name);
+    return err_up(load_worker(a, name_search.seq, out));
 }
 
-/* Managed scaling has decided on what it saw a moment ago: the worker may have got a task since, or
- * the operator may have drained it. */
+/* Managed scaling decided on slightly stale data: since then the worker may have received a task,
+ * or the operator may have drained it. */
 static int scale_in(struct apply *a, struct loaded *loaded)
 {
     bool is_idle;
@@ -173,18 +173,18 @@ static int scale_in(struct apply *a, struct loaded *loaded)
     return err_up(r);
 }
 
-static int set_called(struct apply *a, const Command__UpdateContainerInstancesState *body)
+static int update_by_name(struct apply *a, const Command__UpdateContainerInstancesState *body)
 {
     bool drain = body->request->status == ECS__CONTAINER_INSTANCE_STATUS__VALUE__DRAINING;
     uint64_t deadline_ms = drain && body->drain_ms ? a->now_ms + body->drain_ms : 0;
     struct loaded *loaded;
-    int r = load_called(a, body->worker, false, &loaded);
+    int r = load_by_name(a, body->worker, false, &loaded);
 
     if (r != 0)
         return out_up(r);
     if (body->scale_in)
         return out_up(scale_in(a, loaded));
-    r = obey(a, loaded, drain);
+    r = set_requested_status(a, loaded, drain);
     if (r < 0)
         return err_up(r);
     loaded->changed |= loaded->worker->drain_deadline_ms != deadline_ms;
@@ -192,7 +192,7 @@ static int set_called(struct apply *a, const Command__UpdateContainerInstancesSt
     loaded->changed |= !loaded->worker->reclaimed != !body->reclaim;
     loaded->worker->reclaimed = drain && body->reclaim;
     a->result->seq = loaded->seq;
-    return deadline_ms ? err_up(task_targets_hurry(a, loaded->seq, deadline_ms)) : 0;
+    return deadline_ms ? err_up(task_targets_shorten_drain(a, loaded->seq, deadline_ms)) : 0;
 }
 
 int apply_update_container_instances_state(struct apply *a, const void *message)
@@ -201,7 +201,7 @@ int apply_update_container_instances_state(struct apply *a, const void *message)
 
     if (!body->request)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command has no request.");
-    return out_up(*body->worker ? set_called(a, body) : set_asked(a, body->request));
+    return out_up(*body->worker ? update_by_name(a, body) : update_instances(a, body->request));
 }
 
 /* ---- DeregisterContainerInstance */
@@ -220,14 +220,14 @@ static int has_tasks(struct apply *a, uint64_t worker_seq, bool *out)
 static int deregister(struct apply *a, struct loaded *loaded)
 {
     struct loaded *count;
-    uint32_t *slot;
+    uint32_t *counter;
     int r = load_cluster_count(a, loaded->worker->cluster_seq, &count);
 
     if (r == 0)
-        slot = worker_slot(count->count, loaded->worker->capacity_provider);
-    if (r != 0 || *slot == 0)
+        counter = worker_counter(count->count, loaded->worker->capacity_provider);
+    if (r != 0 || *counter == 0)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-    --*slot;
+    --*counter;
     count->changed = true;
     loaded->worker->status = INACTIVE;
     loaded->worker->draining_ms = 0;
@@ -236,14 +236,14 @@ static int deregister(struct apply *a, struct loaded *loaded)
     loaded->worker->deregistered_ms = a->now_ms;
     loaded->changed = true;
     a->result->seq = loaded->seq;
-    return err_up(note_status(a, loaded->worker));
+    return err_up(record_status_change(a, loaded->worker));
 }
 
-/* Remove a worker for good: its record stays, so that its key is refused. */
-static int remove_called(struct apply *a, const char *name)
+/* Remove a worker permanently. Its record is kept so that its key is refused. */
+static int remove_by_name(struct apply *a, const char *name)
 {
     struct loaded *loaded;
-    int r = load_called(a, name, true, &loaded);
+    int r = load_by_name(a, name, true, &loaded);
 
     if (r == 0 && loaded->worker->status != INACTIVE)
         r = deregister(a, loaded);
@@ -265,7 +265,7 @@ int apply_deregister_container_instance(struct apply *a, const void *message)
     int r;
 
     if (*body->worker)
-        return out_up(remove_called(a, body->worker));
+        return out_up(remove_by_name(a, body->worker));
     if (!request)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command has no request.");
     r = find_cluster(a, request->cluster, &cluster);

@@ -1,4 +1,4 @@
-/* PutAttributes, DeleteAttributes: the attributes that users give to container instances. */
+/* PutAttributes and DeleteAttributes: custom attributes that users set on container instances. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,9 +24,9 @@ static int find_target(struct apply *a, uint64_t cluster_seq, const char *target
     return 0;
 }
 
-/* The answer names each target by its ARN. */
-static int tell(struct apply *a, const State__Cluster *cluster, const State__Worker *worker,
-                const Ecs__Attribute *done)
+/* Add an attribute to the result, which identifies each target by its ARN. */
+static int add_to_result(struct apply *a, const State__Cluster *cluster,
+                         const State__Worker *worker, const Ecs__Attribute *changed)
 {
     Command__CommandResult *result = a->result;
     Ecs__Attribute *attribute;
@@ -37,8 +37,8 @@ static int tell(struct apply *a, const State__Cluster *cluster, const State__Wor
         return err_up(r);
     attribute = mem_new(Ecs__Attribute);
     ecs__attribute__init(attribute);
-    attribute->name = mem_string(done->name);
-    attribute->value = mem_string(done->value);
+    attribute->name = mem_string(changed->name);
+    attribute->value = mem_string(changed->value);
     attribute->target_id = arn_container_instance(settings, cluster->name, worker->id);
     result->attributes =
         mem_resize(result->attributes, result->n_attributes + 1, sizeof *result->attributes);
@@ -46,7 +46,7 @@ static int tell(struct apply *a, const State__Cluster *cluster, const State__Wor
     return 0;
 }
 
-/* The index of the user's attribute of this name, or where to add it. */
+/* Return the index of the custom attribute with this name, or the index at which to append it. */
 static size_t position_of(const State__Worker *worker, const char *name)
 {
     size_t at = 0;
@@ -56,21 +56,21 @@ static size_t position_of(const State__Worker *worker, const char *name)
     return at;
 }
 
-static void put(State__Worker *worker, const Ecs__Attribute *asked)
+static void put(State__Worker *worker, const Ecs__Attribute *requested)
 {
-    size_t at = position_of(worker, asked->name);
+    size_t at = position_of(worker, requested->name);
     Ecs__Attribute *attribute;
 
     if (at == worker->n_put_attributes) {
         attribute = mem_new(Ecs__Attribute);
         ecs__attribute__init(attribute);
-        attribute->name = mem_string(asked->name);
+        attribute->name = mem_string(requested->name);
         worker->put_attributes = mem_resize(worker->put_attributes, ++worker->n_put_attributes,
                                             sizeof *worker->put_attributes);
         worker->put_attributes[at] = attribute;
     }
     free(worker->put_attributes[at]->value);
-    worker->put_attributes[at]->value = mem_string(asked->value);
+    worker->put_attributes[at]->value = mem_string(requested->value);
 }
 
 static int check_group(struct apply *a, const char *id)
@@ -83,8 +83,8 @@ static int check_group(struct apply *a, const char *id)
                  : err_up(r);
 }
 
-/* From level 2 on this attribute names the worker's security groups. Nobody must be left to believe
- * in groups that would not filter. */
+/* From level 2, this attribute names the worker's security groups. Refuse groups that would not
+ * actually filter, so that nobody relies on them. */
 static int check_groups(struct apply *a, const State__Worker *worker, const char *value)
 {
     struct worker_groups groups;
@@ -96,54 +96,56 @@ static int check_groups(struct apply *a, const State__Worker *worker, const char
     if (!value || !worker_groups_parse(value, &groups))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "The attribute " WORKER_GROUPS_ATTRIBUTE
-                            " has 1 to %u ids of this cluster's "
-                            "security groups, with spaces or colons between them.",
+                            " must have 1 to %u ids of this cluster's security groups, separated "
+                            "by spaces or colons.",
                             LIMIT_SECURITY_GROUPS);
     if (!attribute_find(worker, SECURITY_GROUPS_ATTRIBUTE))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "The worker %s cannot filter, so security groups would guard nothing "
-                            "there: `cais worker --check` says what it lacks.",
+                            "The worker %s cannot filter traffic, so security groups would have no "
+                            "effect there: run `cais worker --check` to see what is missing.",
                             worker->name);
     for (size_t i = 0; i < groups.count && r == 0; i++)
         r = check_group(a, groups.ids[i]);
     return out_up(r);
 }
 
-static int put_one(struct apply *a, const State__Cluster *cluster, const Ecs__Attribute *asked)
+static int put_one(struct apply *a, const State__Cluster *cluster, const Ecs__Attribute *requested)
 {
     struct loaded *worker;
     int r;
 
-    if (!asked->name || !attribute_name_is_valid(asked->name) || attribute_is_built_in(asked->name))
+    if (!requested->name || !attribute_name_is_valid(requested->name) ||
+        attribute_is_built_in(requested->name))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "Invalid attribute name.");
-    r = find_target(a, cluster->seq, asked->target_id, &worker);
-    if (r == 0 && strcmp(asked->name, WORKER_GROUPS_ATTRIBUTE) == 0)
-        r = check_groups(a, worker->worker, asked->value);
+    r = find_target(a, cluster->seq, requested->target_id, &worker);
+    if (r == 0 && strcmp(requested->name, WORKER_GROUPS_ATTRIBUTE) == 0)
+        r = check_groups(a, worker->worker, requested->value);
     if (r != 0)
         return out_up(r);
-    put(worker->worker, asked);
+    put(worker->worker, requested);
     worker->changed = true;
     if (worker->worker->n_put_attributes > LIMIT_PUT_ATTRIBUTES)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_ATTRIBUTE_LIMIT_EXCEEDED,
-                            "A container instance can have %u custom attributes.",
+                            "A container instance can have at most %u custom attributes.",
                             LIMIT_PUT_ATTRIBUTES);
-    return err_up(tell(a, cluster, worker->worker, asked));
+    return err_up(add_to_result(a, cluster, worker->worker, requested));
 }
 
-/* Delete a user's attribute. Those that the worker's agent reports stay. */
-static int delete_one(struct apply *a, const State__Cluster *cluster, const Ecs__Attribute *asked)
+/* Delete a custom attribute. Attributes that the worker's agent reports are kept. */
+static int delete_one(struct apply *a, const State__Cluster *cluster,
+                      const Ecs__Attribute *requested)
 {
     Ecs__Attribute *attribute;
     State__Worker *worker;
     struct loaded *loaded;
     size_t at;
-    int r = find_target(a, cluster->seq, asked->target_id, &loaded);
+    int r = find_target(a, cluster->seq, requested->target_id, &loaded);
 
     if (r != 0)
         return out_up(r);
     worker = loaded->worker;
-    at = position_of(worker, asked->name ? asked->name : "");
+    at = position_of(worker, requested->name ? requested->name : "");
     if (at == worker->n_put_attributes)
         return 0;
     attribute = worker->put_attributes[at];
@@ -151,7 +153,7 @@ static int delete_one(struct apply *a, const State__Cluster *cluster, const Ecs_
     memmove(&worker->put_attributes[at], &worker->put_attributes[at + 1],
             (worker->n_put_attributes - at) * sizeof *worker->put_attributes);
     loaded->changed = true;
-    r = tell(a, cluster, worker, attribute);
+    r = add_to_result(a, cluster, worker, attribute);
     ecs__attribute__free_unpacked(attribute, NULL);
     return err_up(r);
 }

@@ -1,4 +1,4 @@
-/* ReportHealth: a worker can start no more tasks, or can again. */
+/* ReportHealth: a worker reports that it cannot start tasks, or that it can again. */
 #include "server/api/ecs/api.h"
 #include "server/api/state/apply_internal.h"
 

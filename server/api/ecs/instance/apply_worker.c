@@ -46,8 +46,9 @@ static const char *cluster_name(const Command__RegisterWorker *body)
     return *body->cluster ? body->cluster : "default";
 }
 
-/* The cluster to join. *out_seq is 0 if it is "default" and has yet to be made. */
-static int find_joined(struct apply *a, const Command__RegisterWorker *body, uint64_t *out_seq)
+/* Find the cluster to join. *out_seq is 0 if it is "default" and has not been created yet. */
+static int find_cluster_to_join(struct apply *a, const Command__RegisterWorker *body,
+                                uint64_t *out_seq)
 {
     scope(cluster_free) State__Cluster *cluster = NULL;
     const char *name = cluster_name(body);
@@ -72,13 +73,13 @@ static int count_worker(struct apply *a, uint64_t cluster_seq, const char *pool)
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    ++*worker_slot(count->count, pool);
+    ++*worker_counter(count->count, pool);
     count->changed = true;
     return 0;
 }
 
-/* The worker's attributes, with its zone as ecs.availability-zone. Fills the caller's space;
- * borrows. */
+/* The worker's attributes plus its zone as ecs.availability-zone. The items are borrowed from the
+ * command, except `zone`. */
 struct attributes {
     Ecs__Attribute zone;
     Ecs__Attribute *items[LIMIT_ATTRIBUTES + 1];
@@ -102,7 +103,7 @@ static void attributes_with_zone(struct attributes *out, const Command__Register
     out->items[out->count++] = &out->zone;
 }
 
-/* Put the registration into the worker's record. Borrows, also from `attributes`. */
+/* Copy the registration into the worker's record, which borrows from `body` and `attributes`. */
 static void fill_worker(State__Worker *worker, const Command__RegisterWorker *body,
                         struct attributes *attributes)
 {
@@ -129,7 +130,7 @@ static int register_new(struct apply *a, uint64_t cluster_seq, const Command__Re
     State__WorkerUsage usage = STATE__WORKER_USAGE__INIT;
     State__Worker worker = STATE__WORKER__INIT;
     struct attributes attributes;
-    int r = cluster_seq ? 0 : cluster_make(a, "default", NULL, &cluster_seq);
+    int r = cluster_seq ? 0 : cluster_create(a, "default", NULL, &cluster_seq);
 
     if (r == 0)
         r = apply_next_seq(a, COUNTER_WORKER, &worker.seq);
@@ -145,11 +146,11 @@ static int register_new(struct apply *a, uint64_t cluster_seq, const Command__Re
     state_changes_add_instance(a, &worker, true);
     a->result->seq = worker.seq;
     a->result->cluster_seq = cluster_seq;
-    r = map_follow_worker(a, &worker);
+    r = map_update_worker(a, &worker);
     return err_up(r < 0 ? r : table_add_worker(a->txn, &worker, &usage));
 }
 
-/* status_before: the worker's, before it registered. */
+/* `status_before` is the worker's status before this registration. */
 static int reconnect(struct apply *a, const State__Worker *worker,
                      State__WorkerStatus status_before)
 {
@@ -165,8 +166,8 @@ static int reconnect(struct apply *a, const State__Worker *worker,
     return 0;
 }
 
-/* A deregistered worker becomes a member again when its agent starts anew. An agent that has run on
- * may call, so that it stops its tasks, and gets no others. */
+/* A deregistered worker rejoins when its agent restarts. An agent that kept running may reconnect,
+ * so that it stops its tasks, but gets no new ones. */
 static int readmit(struct apply *a, State__Worker *worker, uint64_t former_session)
 {
     if (worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE ||
@@ -178,35 +179,34 @@ static int readmit(struct apply *a, State__Worker *worker, uint64_t former_sessi
     return err_up(count_worker(a, worker->cluster_seq, worker->capacity_provider));
 }
 
-/* A known worker registers again: its record stays, with a new session number. DRAINING stays as it
- * was. */
-static int register_again(struct apply *a, const State__Worker *known, uint64_t cluster_seq,
+/* Register a known worker again: its record is kept, with a new session number. A DRAINING worker
+ * stays DRAINING. */
+static int register_again(struct apply *a, const State__Worker *existing, uint64_t cluster_seq,
                           const Command__RegisterWorker *body)
 {
-    State__Worker worker = *known;
+    State__Worker worker = *existing;
     struct attributes attributes;
     int r;
 
-    if (known->removed_ms != 0)
-        return invalid(a, "This worker was removed: give it a new directory and let it join.");
-    if (*known->key && strcmp(known->key, body->key) != 0)
+    if (existing->removed_ms != 0)
+        return invalid(a, "This worker was removed: give it a new directory and join it again.");
+    if (*existing->key && strcmp(existing->key, body->key) != 0)
         return invalid(a, "This worker is known by another key: give the new one a new directory.");
-    if (known->cluster_seq != cluster_seq)
+    if (existing->cluster_seq != cluster_seq)
         return invalid(a, "A worker must stay in its cluster.");
-    if (provider_is_fargate(known->capacity_provider) !=
+    if (provider_is_fargate(existing->capacity_provider) !=
         provider_is_fargate(body->capacity_provider))
-        return invalid(a, "A worker cannot become one of Fargate's, nor cease to be: give it a new "
-                          "directory.");
+        return invalid(a, "A worker cannot move into or out of Fargate: give it a new directory.");
     fill_worker(&worker, body, &attributes);
-    r = readmit(a, &worker, known->session);
+    r = readmit(a, &worker, existing->session);
     if (r == 0)
-        r = reconnect(a, &worker, known->status);
+        r = reconnect(a, &worker, existing->status);
     if (r == 0)
-        r = map_follow_worker(a, &worker);
+        r = map_update_worker(a, &worker);
     if (r < 0)
         return err_up(r);
-    apply_changed(a, CHANGE_WORKER, known->seq);
-    a->result->seq = known->seq;
+    apply_changed(a, CHANGE_WORKER, existing->seq);
+    a->result->seq = existing->seq;
     a->result->cluster_seq = cluster_seq;
     return err_up(table_put_worker(a->txn, &worker));
 }
@@ -214,13 +214,13 @@ static int register_again(struct apply *a, const State__Worker *known, uint64_t 
 static int register_found(struct apply *a, uint64_t seq, uint64_t cluster_seq,
                           const Command__RegisterWorker *body)
 {
-    State__Worker *known;
-    int r = table_worker(a->txn, seq, &known);
+    State__Worker *existing;
+    int r = table_worker(a->txn, seq, &existing);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    r = register_again(a, known, cluster_seq, body);
-    state__worker__free_unpacked(known, NULL);
+    r = register_again(a, existing, cluster_seq, body);
+    state__worker__free_unpacked(existing, NULL);
     return out_up(r);
 }
 
@@ -231,7 +231,7 @@ int apply_register_worker(struct apply *a, const void *message)
     int r = check_registration(a, body);
 
     if (r == 0)
-        r = find_joined(a, body, &cluster_seq);
+        r = find_cluster_to_join(a, body, &cluster_seq);
     if (r != 0)
         return out_up(r);
     r = table_worker_seq(a->txn, body->id, &seq);
@@ -266,8 +266,8 @@ static int collect(void *context, struct txn *txn, uint64_t seq)
     return 0;
 }
 
-/* Set a lost worker's task to STOPPED at once, so that it is replaced at once. Should the worker
- * return, it is told to stop it. */
+/* Set a lost worker's task to STOPPED immediately, so that it is replaced without delay. If the
+ * worker returns, it is ordered to stop the task. */
 static int lose_task(struct apply *a, uint64_t seq, const char *reason)
 {
     struct task_pair pair = {0};
@@ -288,13 +288,13 @@ static int lose_task(struct apply *a, uint64_t seq, const char *reason)
         after.stopped_reason = (char *)reason;
     r = task_change(a, &pair, &after, true);
     if (r == 0)
-        r = service_unsettle(a, pair.task->service_seq);
+        r = service_leave_steady_state(a, pair.task->service_seq);
     return err_up(r);
 }
 
-/* Does the task's service wait longer for a silent worker (proto/task/service_tags.h)? Not for a
- * task that is to stop. */
-static int waits(struct apply *a, uint64_t task_seq, uint64_t silent_ms, bool *out)
+/* Check whether the task's service is configured to wait longer for a silent worker
+ * (proto/task/service_tags.h). It never waits for a task that is being stopped. */
+static int service_waits(struct apply *a, uint64_t task_seq, uint64_t silent_ms, bool *out)
 {
     struct task_pair pair = {0};
     struct service_tags tags = {0};
@@ -323,7 +323,7 @@ static int lose_tasks(struct apply *a, const State__Worker *worker, bool all, co
         bool stays = false;
 
         if (!all)
-            r = waits(a, tasks.items[i], worker->silent_ms, &stays);
+            r = service_waits(a, tasks.items[i], worker->silent_ms, &stays);
         if (r == 0 && !stays)
             r = lose_task(a, tasks.items[i], reason);
     }
@@ -355,12 +355,12 @@ int worker_lose_all(struct apply *a, struct loaded *worker, const char *reason)
     return err_up(lose_tasks(a, worker->worker, true, reason));
 }
 
-/* Declare a worker lost, unless it has registered anew since (number 0: in any case). If it was
- * lost before, it loses the tasks for which their services have waited until now. */
+/* Declare a worker lost, unless it has registered again since (session 0 skips that check). If it
+ * was already lost, it now loses the tasks whose services have finished waiting. */
 static int lose_worker(struct apply *a, const Command__LoseWorkers *body, size_t at,
                        const char *reason)
 {
-    uint64_t number = body->n_sessions ? body->sessions[at] : 0;
+    uint64_t session = body->n_sessions ? body->sessions[at] : 0;
     struct loaded *worker, *usage;
     int r = load_worker(a, body->worker_seqs[at], &worker);
 
@@ -369,7 +369,7 @@ static int lose_worker(struct apply *a, const Command__LoseWorkers *body, size_t
     r = load_usage(a, worker->seq, &usage);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (number != 0 && number != worker->worker->session)
+    if (session != 0 && session != worker->worker->session)
         return 0;
     disconnect(a, worker, usage,
                a->now_ms > body->silent_ms ? a->now_ms - body->silent_ms : a->now_ms);

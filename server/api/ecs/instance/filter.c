@@ -19,10 +19,10 @@ static int add_group(void *context, struct txn *txn, uint64_t task_seq)
     int r = table_task(txn, task_seq, &task);
 
     if (r != 0)
-        return r > 0 ? WALK_ON : err_up(r);
+        return r > 0 ? WALK_CONTINUE : err_up(r);
     groups->names = mem_resize(groups->names, groups->count + 1, sizeof *groups->names);
     groups->names[groups->count++] = mem_string(task->group);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static void groups_fini(struct groups *groups)
@@ -32,8 +32,8 @@ static void groups_fini(struct groups *groups)
     free(groups->names);
 }
 
-static bool fits(const struct query *query, const State__Worker *worker,
-                 const State__WorkerUsage *usage, const struct groups *groups)
+static bool worker_matches(const struct query *query, const State__Worker *worker,
+                           const State__WorkerUsage *usage, const struct groups *groups)
 {
     struct query_subject subject = {
         .instance_id = worker->name,
@@ -45,16 +45,16 @@ static bool fits(const struct query *query, const State__Worker *worker,
         .task_group_count = groups->count,
     };
     struct query_attribute *attributes = attributes_of(worker, &subject.attribute_count);
-    bool answer;
+    bool matches;
 
     subject.attributes = attributes;
-    answer = query_matches(query, &subject);
+    matches = query_matches(query, &subject);
     free(attributes);
-    return answer;
+    return matches;
 }
 
 int render_filter(struct txn *txn, const struct query *query, const State__Worker *worker,
-                  bool *out_fits)
+                  bool *out_matches)
 {
     scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
     struct groups groups = {0};
@@ -63,7 +63,7 @@ int render_filter(struct txn *txn, const struct query *query, const State__Worke
     if (r >= 0 && query_needs_task_groups(query))
         r = table_tasks_of_worker(txn, worker->seq, 0, add_group, &groups);
     if (r >= 0)
-        *out_fits = fits(query, worker, usage, &groups);
+        *out_matches = worker_matches(query, worker, usage, &groups);
     groups_fini(&groups);
     return r < 0 ? err_up(r) : 0;
 }

@@ -12,7 +12,7 @@ static int is_daemon(struct txn *txn, uint64_t service_seq, bool *out)
     *out = false;
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    *out = daemon_asked(service->spec);
+    *out = daemon_requested(service->spec);
     state__service__free_unpacked(service, NULL);
     return 0;
 }

@@ -1,5 +1,5 @@
 /*
- * Tells whether managed scaling may take a worker away.
+ * Decides whether managed scaling may remove a worker.
  */
 #pragma once
 
@@ -8,5 +8,5 @@
 
 #include "storage/env/env.h"
 
-/* Whether all of the worker's tasks that are not STOPPED belong to daemons. */
+/* Check whether all of the worker's tasks that are not STOPPED belong to daemon services. */
 int worker_is_idle(struct txn *txn, uint64_t worker_seq, bool *out);

@@ -23,7 +23,7 @@ const char *render_worker_status(State__WorkerStatus status)
     }
 }
 
-/* ---- resources: ECS fills in all the numbers, whatever the type */
+/* ---- resources. ECS sets all numeric members, whatever the type. */
 
 static Ecs__Resource *resource_new(const char *name, const char *type, int32_t value)
 {
@@ -38,7 +38,7 @@ static Ecs__Resource *resource_new(const char *name, const char *type, int32_t v
     return resource;
 }
 
-/* The host ports in use. */
+/* Create the resource that lists the host ports in use. */
 static Ecs__Resource *ports_new(const char *name, const State__WorkerUsage *usage, bool udp)
 {
     Ecs__Resource *resource = resource_new(name, "STRINGSET", 0);
@@ -50,26 +50,26 @@ static Ecs__Resource *ports_new(const char *name, const State__WorkerUsage *usag
     return resource;
 }
 
-static uint32_t left(uint32_t has, uint32_t taken)
+static uint32_t remaining_count(uint32_t total, uint32_t taken)
 {
-    return taken < has ? has - taken : 0;
+    return taken < total ? total - taken : 0;
 }
 
-/* Countable resources, as GPUs: how many there are, and how many are left. ECS does not show
+/* Add the registered and remaining counts of countable resources such as GPUs. ECS does not show
  * network interfaces. */
 static void add_quantities(Ecs__ContainerInstance *instance, const State__Worker *worker,
                            const State__WorkerUsage *usage)
 {
     for (size_t i = 0; i < worker->n_resources; i++) {
-        const State__Quantity *has = worker->resources[i];
-        uint32_t used = quantity_of(usage->resources, usage->n_resources, has->name);
+        const State__Quantity *total = worker->resources[i];
+        uint32_t used = quantity_of(usage->resources, usage->n_resources, total->name);
 
-        if (strcmp(has->name, QUANTITY_ENI) == 0)
+        if (strcmp(total->name, QUANTITY_ENI) == 0)
             continue;
         ADD(instance, registered_resources,
-            resource_new(has->name, "INTEGER", as_count(has->count)));
+            resource_new(total->name, "INTEGER", as_count(total->count)));
         ADD(instance, remaining_resources,
-            resource_new(has->name, "INTEGER", as_count(left(has->count, used))));
+            resource_new(total->name, "INTEGER", as_count(remaining_count(total->count, used))));
     }
 }
 
@@ -83,15 +83,16 @@ static void add_resources(Ecs__ContainerInstance *instance, const State__Worker 
     ADD(instance, registered_resources, ports_new("PORTS_UDP", NULL, true));
 
     ADD(instance, remaining_resources,
-        resource_new("CPU", "INTEGER", as_count(left(worker->cpu, usage->cpu))));
+        resource_new("CPU", "INTEGER", as_count(remaining_count(worker->cpu, usage->cpu))));
     ADD(instance, remaining_resources,
-        resource_new("MEMORY", "INTEGER", as_count(left(worker->memory, usage->memory))));
+        resource_new("MEMORY", "INTEGER",
+                     as_count(remaining_count(worker->memory, usage->memory))));
     ADD(instance, remaining_resources, ports_new("PORTS", usage, false));
     ADD(instance, remaining_resources, ports_new("PORTS_UDP", usage, true));
     add_quantities(instance, worker, usage);
 }
 
-/* ---- the rest */
+/* ---- other members */
 
 static void add_attributes(Ecs__ContainerInstance *instance, const State__Worker *worker)
 {
@@ -143,7 +144,7 @@ static Ecs__ContainerInstance *instance_message(struct render *render, const cha
 
 /* ---- ECS DescribeContainerInstances */
 
-/* Sets the capacity provider: the cluster's one with this worker's pool, if any. */
+/* Set the capacity provider: the cluster's provider that uses this worker's pool, if any. */
 static int set_provider(struct render *render, const State__Cluster *cluster,
                         const State__Worker *worker, Ecs__ContainerInstance *instance)
 {
@@ -174,8 +175,8 @@ int render_instance_as(struct render *render, const State__Cluster *cluster, Sta
     return err_up(r);
 }
 
-/* The instance of this id, if it is of this cluster; otherwise *out stays NULL. Fargate's machines
- * are no container instances, unless `all` is asked for. */
+/* Render the instance with this id if it is in this cluster; otherwise *out stays NULL. Fargate
+ * machines are not container instances, and are included only with `all`. */
 static int instance_by_id(struct render *render, const State__Cluster *cluster, const char *id,
                           bool all, Ecs__ContainerInstance **out)
 {
@@ -199,15 +200,16 @@ static int instance_by_id(struct render *render, const State__Cluster *cluster, 
 }
 
 static int describe_instance(struct render *render, const State__Cluster *cluster,
-                             const char *asked, Ecs__DescribeContainerInstancesResponse *response)
+                             const char *id_or_arn,
+                             Ecs__DescribeContainerInstancesResponse *response)
 {
     Ecs__ContainerInstance *instance = NULL;
     char *id = NULL;
     int r;
 
-    if (arn_parse_member(asked, "container-instance", &id) == ARN_MALFORMED)
+    if (arn_parse_member(id_or_arn, "container-instance", &id) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid container instance: '%s'.", asked);
+                             "Invalid container instance: '%s'.", id_or_arn);
     r = instance_by_id(render, cluster, id, false, &instance);
     if (instance)
         ADD(response, container_instances, instance);
@@ -313,8 +315,8 @@ static bool is_inactive(const Ecs__ContainerInstance *instance)
            0;
 }
 
-/* Answers with the instances as they are now, or failures. A deregistered one could not be changed.
- */
+/* Respond with the instances' current state, or with failures. A deregistered instance cannot be
+ * changed and is a failure. */
 int render_update_container_instances_state(struct render *render)
 {
     const Ecs__UpdateContainerInstancesStateRequest *request = render->request;
@@ -364,12 +366,12 @@ struct instances {
     struct listing listing;
     const Ecs__ListContainerInstancesRequest *request;
     const State__Cluster *cluster;
-    const struct query *filter; /* NULL: none. */
+    const struct query *filter; /* NULL if there is no filter. */
 };
 
-/* Without a status asked for: those that are registered, ACTIVE and DRAINING. */
-static bool status_fits(const Ecs__ListContainerInstancesRequest *request,
-                        State__WorkerStatus status)
+/* Without a status filter, list the registered instances: ACTIVE and DRAINING. */
+static bool status_matches(const Ecs__ListContainerInstancesRequest *request,
+                           State__WorkerStatus status)
 {
     if (status == STATE__WORKER_STATUS__WORKER_INACTIVE)
         return false;
@@ -385,24 +387,24 @@ static int list_instance(void *context, struct txn *txn, uint64_t seq)
     struct instances *list = context;
     scope(worker_record_free) State__Worker *worker = NULL;
     char *arn = NULL;
-    bool fits = false;
+    bool matches = false;
     int r;
 
-    if (!listing_goes_on(&list->listing))
+    if (!listing_can_continue(&list->listing))
         return WALK_STOP;
     r = table_worker(txn, seq, &worker);
     if (r == 0)
-        fits = status_fits(list->request, worker->status) &&
-               !provider_is_fargate(worker->capacity_provider);
-    if (fits && list->filter)
-        r = render_filter(txn, list->filter, worker, &fits);
+        matches = status_matches(list->request, worker->status) &&
+                  !provider_is_fargate(worker->capacity_provider);
+    if (matches && list->filter)
+        r = render_filter(txn, list->filter, worker, &matches);
     if (r < 0)
         return err_up(r);
-    if (fits)
+    if (matches)
         arn =
             arn_container_instance(list->listing.render->settings, list->cluster->name, worker->id);
     listing_add(&list->listing, seq, arn);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int list_instances(struct render *render, const State__Cluster *cluster,
@@ -425,13 +427,13 @@ static int list_instances(struct render *render, const State__Cluster *cluster,
     return err_up(r);
 }
 
-/* Parse a filter. *out stays NULL if there is no text, or an empty one. */
+/* Parse a filter. *out stays NULL if `text` is NULL or empty. */
 static int parse_filter(struct render *render, const char *text, struct query **out)
 {
     char *problem = NULL;
     int r = text && *text ? query_parse(text, out, &problem) : 0;
 
-    if (r == QUERY_WRONG)
+    if (r == QUERY_INVALID)
         r = render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                           "Invalid filter: %s.", problem);
     free(problem);

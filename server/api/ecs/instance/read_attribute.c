@@ -12,7 +12,7 @@
 #include "server/api/page.h"
 #include "server/api/render.h"
 
-/* Takes target, an ARN. */
+/* Takes ownership of `target`, an ARN. */
 static Ecs__Attribute *attribute_new(const char *name, const char *value, char *target)
 {
     Ecs__Attribute *attribute = mem_new(Ecs__Attribute);
@@ -24,7 +24,7 @@ static Ecs__Attribute *attribute_new(const char *name, const char *value, char *
     return attribute;
 }
 
-/* ---- ECS PutAttributes, DeleteAttributes: apply lists what it has done */
+/* ---- ECS PutAttributes, DeleteAttributes: the result lists what apply changed */
 
 static Ecs__Attribute *attribute_done(const Command__CommandResult *result, size_t i)
 {
@@ -51,15 +51,15 @@ int render_delete_attributes(struct render *render)
     return 0;
 }
 
-/* ---- ECS ListAttributes: by container instance, then by name; a page may end between two of one.
- */
+/* ---- ECS ListAttributes: by container instance, then by name. A page may end within an
+ * instance. */
 
-enum { NAME_KEPT = PAGE_POSITION_MAX - 8 };
+enum { TOKEN_NAME_CHARS = PAGE_POSITION_MAX - 8 };
 
-/* The attribute after which a page begins or ends. */
+/* The attribute after which a page starts or ends. */
 struct position {
     uint64_t worker_seq;
-    char name[NAME_KEPT + 1]; /* Cut: agents may have longer ones. */
+    char name[TOKEN_NAME_CHARS + 1]; /* Truncated, because agents may report longer names. */
 };
 
 struct attributes {
@@ -97,7 +97,7 @@ static char *position_token(const struct attributes *list)
     return page_token(list->listing, (struct bytes){bytes, 8 + len});
 }
 
-static bool is_asked_for(const struct attributes *list, const struct query_attribute *attribute)
+static bool matches_request(const struct attributes *list, const struct query_attribute *attribute)
 {
     const Ecs__ListAttributesRequest *request = list->render->request;
 
@@ -107,16 +107,16 @@ static bool is_asked_for(const struct attributes *list, const struct query_attri
            (attribute->value && strcmp(request->attribute_value, attribute->value) == 0);
 }
 
-/* Add an attribute if it was asked for. False: the page is full. */
+/* Add an attribute if it matches the request. Return false if the page is full. */
 static bool list_one(struct attributes *list, const State__Worker *worker,
                      const struct query_attribute *attribute)
 {
     Ecs__ListAttributesResponse *response = list->render->response;
 
     if (worker->seq == list->after.worker_seq &&
-        strncmp(attribute->name, list->after.name, NAME_KEPT) <= 0)
+        strncmp(attribute->name, list->after.name, TOKEN_NAME_CHARS) <= 0)
         return true;
-    if (!is_asked_for(list, attribute))
+    if (!matches_request(list, attribute))
         return true;
     if (response->n_attributes == list->max)
         return false;
@@ -140,12 +140,12 @@ static int list_worker(void *context, struct txn *txn, uint64_t seq)
     if (r < 0)
         return err_up(r);
     if (!worker || worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
-        return WALK_ON;
+        return WALK_CONTINUE;
     all = attributes_of(worker, &count);
     for (size_t i = 0; i < count && !list->more; i++)
         list->more = !list_one(list, worker, &all[i]);
     free(all);
-    return list->more ? WALK_STOP : WALK_ON;
+    return list->more ? WALK_STOP : WALK_CONTINUE;
 }
 
 static int list_attributes(struct attributes *list)

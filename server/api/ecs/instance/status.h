@@ -1,12 +1,12 @@
 /*
- * Changes a worker's status, within apply. An INACTIVE worker stays so.
+ * Changes a worker's status during apply. An INACTIVE worker stays INACTIVE.
  */
 #pragma once
 
 #include "server/api/state/apply_internal.h"
 
-/* One that has this status already stays as it is, with its deadline. */
+/* A worker that already has this status is left unchanged, including its drain deadline. */
 int worker_set_status(struct apply *a, struct loaded *loaded, State__WorkerStatus status);
 
-/* Drain it as a Spot machine that is taken back at this time. */
+/* Drain the worker like a Spot machine that will be reclaimed at `deadline_ms`. */
 int worker_reclaim(struct apply *a, struct loaded *loaded, uint64_t deadline_ms);

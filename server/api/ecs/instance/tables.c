@@ -1,4 +1,4 @@
-/* Workers, and what is in use of them. */
+/* Workers and their resource usage. */
 #include "proto/base/err.h"
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"

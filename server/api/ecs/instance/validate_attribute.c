@@ -5,7 +5,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/validate_check.h"
 
-/* A target. Its type may be left out if it is an ARN, which tells it. */
+/* Check a target. Its type may be omitted if it is an ARN, which implies the type. */
 static void check_target(struct check *check, const Ecs__Attribute *attribute)
 {
     if (!attribute->target_id || !*attribute->target_id)
@@ -29,8 +29,9 @@ static void check_attribute_value(struct check *check, const char *value)
 {
     if (value && !attribute_value_is_valid(value))
         check_parameter(check,
-                        "Invalid attribute value: '" QUOTED "'. It should have 1 to %u letters, "
-                        "numbers, - _ . @ / \\ : and blanks, which it can not begin or end with.",
+                        "Invalid attribute value: '" QUOTED
+                        "'. It should have 1 to %u letters, numbers, - _ . @ / \\ : and spaces, "
+                        "with no leading or trailing space.",
                         value, LIMIT_ATTRIBUTE_CHARS);
 }
 

@@ -69,26 +69,27 @@ static int result_service(struct apply *a, const State__Service *service)
 
 /* ---- CreateService */
 
-/* Is the name free? If this very request has made the service that has it, that is the answer. */
+/* Check that the name is unused. If an identical request created the existing service, respond with
+ * that service. */
 static int check_free_name(struct apply *a, uint64_t cluster_seq,
                            const Command__CreateService *body)
 {
-    State__Service *known;
-    int r = table_service_by_name(a->txn, cluster_seq, body->request->service_name, &known);
+    State__Service *existing;
+    int r = table_service_by_name(a->txn, cluster_seq, body->request->service_name, &existing);
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    if (known->status == STATE__SERVICE_STATUS__SERVICE_DRAINING)
+    if (existing->status == STATE__SERVICE_STATUS__SERVICE_DRAINING)
         r = invalid(a, "Unable to Start a service that is still Draining.");
-    else if (known->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE)
+    else if (existing->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE)
         r = 0;
-    else if (!digest_equal(known->digest, body->digest))
+    else if (!digest_equal(existing->digest, body->digest))
         r = invalid(a, "Creation of service was not idempotent.");
     else {
-        result_service(a, known);
+        result_service(a, existing);
         r = APPLY_ANSWERED;
     }
-    state__service__free_unpacked(known, NULL);
+    state__service__free_unpacked(existing, NULL);
     return out_up(r);
 }
 
@@ -102,7 +103,7 @@ static int check_create(struct apply *a, const Command__CreateService *body)
     if (!request->service_name || !name_is_valid(request->service_name))
         return invalid(a, "Invalid service name.");
     r = check_desired(a, request->has_desired_count ? request->desired_count : 0);
-    if (r == 0 && daemon_asked(request))
+    if (r == 0 && daemon_requested(request))
         r = daemon_check(a, request->has_desired_count, request->n_placement_strategy,
                          request->deployment_configuration);
     if (r == 0)
@@ -140,7 +141,7 @@ static int add_service(struct apply *a, uint64_t cluster_seq, const Command__Cre
     service.created_ms = a->now_ms;
     service.minimum_healthy_percent = MINIMUM_HEALTHY_PERCENT;
     service.maximum_percent = MAXIMUM_PERCENT;
-    if (daemon_asked(request))
+    if (daemon_requested(request))
         r = daemon_defaults(a, &service);
     if (r < 0)
         return err_up(r);
@@ -153,9 +154,9 @@ static int add_service(struct apply *a, uint64_t cluster_seq, const Command__Cre
     return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
-/* definition is NULL for an EXTERNAL service, which begins without a task set. */
-static int make_service(struct apply *a, uint64_t cluster_seq, const Command__CreateService *body,
-                        const State__TaskDefinition *definition)
+/* `definition` is NULL for an EXTERNAL service, which starts without a task set. */
+static int create_service(struct apply *a, uint64_t cluster_seq, const Command__CreateService *body,
+                          const State__TaskDefinition *definition)
 {
     struct loaded *service;
     int r = add_service(a, cluster_seq, body, &service);
@@ -167,9 +168,9 @@ static int make_service(struct apply *a, uint64_t cluster_seq, const Command__Cr
     return r < 0 ? err_up(r) : result_service(a, service->service);
 }
 
-/* Refuse a definition that cannot run where the service is to. */
-static int check_runs(struct apply *a, const Ecs__CreateServiceRequest *spec,
-                      const State__TaskDefinition *definition)
+/* Refuse a definition that cannot run with the service's capacity, network and load balancers. */
+static int check_can_run(struct apply *a, const Ecs__CreateServiceRequest *spec,
+                         const State__TaskDefinition *definition)
 {
     const struct strategy strategy = {spec->n_capacity_provider_strategy,
                                       spec->capacity_provider_strategy};
@@ -185,8 +186,8 @@ static int check_runs(struct apply *a, const Ecs__CreateServiceRequest *spec,
     return out_up(r);
 }
 
-/* The strategy that the update asks for; none if it has none, or an empty one. */
-static struct strategy strategy_asked(const Ecs__UpdateServiceRequest *request)
+/* Return the strategy that the update specifies; empty if it omits or clears it. */
+static struct strategy requested_strategy(const Ecs__UpdateServiceRequest *request)
 {
     size_t count = request->n_capacity_provider_strategy;
 
@@ -195,25 +196,25 @@ static struct strategy strategy_asked(const Ecs__UpdateServiceRequest *request)
     return (struct strategy){count, request->capacity_provider_strategy};
 }
 
-static int check_still_runs(struct apply *a, const Ecs__CreateServiceRequest *spec,
-                            const Ecs__UpdateServiceRequest *request,
-                            const State__TaskDefinition *definition)
+static int check_can_run_after_update(struct apply *a, const Ecs__CreateServiceRequest *spec,
+                                      const Ecs__UpdateServiceRequest *request,
+                                      const State__TaskDefinition *definition)
 {
     Ecs__CreateServiceRequest after = ECS__CREATE_SERVICE_REQUEST__INIT;
 
     if (spec)
         after = *spec;
     if (request->n_capacity_provider_strategy > 0) {
-        const struct strategy asked = strategy_asked(request);
+        const struct strategy strategy = requested_strategy(request);
 
-        after.n_capacity_provider_strategy = asked.count;
+        after.n_capacity_provider_strategy = strategy.count;
         after.capacity_provider_strategy = request->capacity_provider_strategy;
     }
     if (request->network_configuration)
         after.network_configuration = request->network_configuration;
     after.n_load_balancers = load_balancers_after(spec, request).count;
     after.load_balancers = (Ecs__LoadBalancer **)load_balancers_after(spec, request).items;
-    return out_up(check_runs(a, &after, definition));
+    return out_up(check_can_run(a, &after, definition));
 }
 
 int apply_create_service(struct apply *a, const void *message)
@@ -241,20 +242,20 @@ int apply_create_service(struct apply *a, const void *message)
     if (r == 0 && definition)
         r = connect_check(a, 0, body->request, definition);
     if (r == 0 && definition)
-        r = check_runs(a, body->request, definition);
+        r = check_can_run(a, body->request, definition);
     if (r == 0)
         r = load_balancers_check_strategy(
             a,
             (struct load_balancers){body->request->n_load_balancers, body->request->load_balancers},
             body->request->deployment_configuration);
     if (r == 0)
-        r = make_service(a, cluster->seq, body, definition);
+        r = create_service(a, cluster->seq, body, definition);
     return out_up(r);
 }
 
 /* ---- UpdateService */
 
-/* Refuse what only task sets decide in an EXTERNAL service. */
+/* Refuse changes to settings that only task sets control in an EXTERNAL service. */
 static int check_external(struct apply *a, const State__Service *service,
                           const Ecs__UpdateServiceRequest *request)
 {
@@ -273,7 +274,7 @@ static int check_external(struct apply *a, const State__Service *service,
                         what);
 }
 
-/* Refuse what only CodeDeploy may roll out. In ECS's words. */
+/* Refuse changes that only CodeDeploy may roll out, using ECS's messages. */
 static int check_code_deploy(struct apply *a, const State__Service *service,
                              const Ecs__UpdateServiceRequest *request)
 {
@@ -299,8 +300,8 @@ static int check_code_deploy(struct apply *a, const State__Service *service,
                         what);
 }
 
-/* The definition to roll out: the one asked for, the primary's own when that is forced or something
- * else of the revision changes, or none (absent). */
+/* Find the definition to roll out: the requested one, or the primary's if a deployment is forced or
+ * another part of the revision changes. *out stays NULL if no rollout is needed. */
 static int find_rollout(struct apply *a, const State__Service *service,
                         const Ecs__UpdateServiceRequest *request, State__TaskDefinition **out)
 {
@@ -334,28 +335,30 @@ static int find_rollout(struct apply *a, const State__Service *service,
     return 0;
 }
 
-/* An update may have removed what kept tasks from starting: forget the failures. */
-static int forgive(struct apply *a, const State__Service *service)
+/* An update may have fixed whatever kept tasks from starting, so reset the failure state. */
+static int reset_failures(struct apply *a, const State__Service *service)
 {
     struct loaded *primary;
     int r;
 
-    if (service->primary_deployment_seq == 0) /* It is EXTERNAL. */
+    if (service->primary_deployment_seq == 0) /* An EXTERNAL service. */
         return 0;
     r = load_deployment(a, service->seq, service->primary_deployment_seq, &primary);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (primary->deployment->start_after_ms == 0 && primary->deployment->n_failing_workers == 0)
         return 0;
-    deployment_forgive(primary->deployment);
-    deployment_avoid_none(primary->deployment);
+    deployment_reset_backoff(primary->deployment);
+    deployment_clear_avoided(primary->deployment);
     primary->changed = true;
     return 0;
 }
 
-static Ecs__DeploymentControllerType__Value controller_of(const Ecs__DeploymentController *asked)
+static Ecs__DeploymentControllerType__Value
+controller_of(const Ecs__DeploymentController *controller)
 {
-    return asked && asked->has_type ? asked->type : ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__ECS;
+    return controller && controller->has_type ? controller->type
+                                              : ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__ECS;
 }
 
 /* Check the service as it would be after the update. */
@@ -376,8 +379,8 @@ static int check_merged(struct apply *a, const State__Service *service,
         controller_of(request->deployment_controller) !=
             controller_of(service->spec->deployment_controller))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
-                            "A change of deploymentController is not supported by Cais: delete the "
-                            "service, and create it with the other one.");
+                            "Changing deploymentController is not supported by Cais: delete the "
+                            "service and create it with the other controller.");
     if (deployment_alarms_of(request->deployment_configuration) &&
         (service_is_external(service->spec) || service_is_code_deploy(service->spec)))
         return invalid(a, DEPLOYMENT_ALARMS_NEED_ECS);
@@ -389,7 +392,7 @@ static int check_merged(struct apply *a, const State__Service *service,
     return out_up(load_balancers_check_update(a, service, request));
 }
 
-/* Check Service Connect as it would be after the update. rollout may be NULL. */
+/* Check Service Connect as it would be after the update. `rollout` may be NULL. */
 static int check_connect(struct apply *a, const State__Service *service,
                          const Ecs__UpdateServiceRequest *request,
                          const State__TaskDefinition *rollout)
@@ -413,7 +416,7 @@ static int update(struct apply *a, struct loaded *service, const Command__Update
                   const State__TaskDefinition *rollout)
 {
     State__Service *record = service->service;
-    int r = rollout ? rollout_leave(a, service) : forgive(a, record);
+    int r = rollout ? rollout_leave(a, service) : reset_failures(a, record);
 
     if (r < 0)
         return err_up(r);
@@ -461,22 +464,22 @@ int apply_update_service(struct apply *a, const void *message)
     if (r == 0)
         r = connect_choose_namespace(a, cluster, body->request->service_connect_configuration);
     if (r == 0)
-        r = connect_note_removal(a, service->service->spec,
-                                 body->request->service_connect_configuration);
+        r = connect_normalize_removal(a, service->service->spec,
+                                      body->request->service_connect_configuration);
     if (r == 0)
         r = check_merged(a, service->service, body->request);
     if (r == 0)
         r = find_rollout(a, service->service, body->request, &rollout);
     if (r == 0)
-        r = strategy_check(a, cluster, strategy_asked(body->request));
-    if (r == 0 && daemon_asked(service->service->spec))
+        r = strategy_check(a, cluster, requested_strategy(body->request));
+    if (r == 0 && daemon_requested(service->service->spec))
         r = daemon_check(a, body->request->has_desired_count, body->request->n_placement_strategy,
                          body->request->deployment_configuration);
     if (r == 0)
         r = registry_check(a, body->request->n_service_registries,
                            body->request->service_registries);
     if (r == 0 && rollout)
-        r = check_still_runs(a, service->service->spec, body->request, rollout);
+        r = check_can_run_after_update(a, service->service->spec, body->request, rollout);
     if (r == 0)
         r = check_connect(a, service->service, body->request, rollout);
     if (r == 0)
@@ -497,9 +500,9 @@ int service_deploy(struct apply *a, struct loaded *service, const char *deployme
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     r = find_definition(a, request->task_definition, &definition);
     if (r == 0)
-        r = strategy_check(a, cluster, strategy_asked(request));
+        r = strategy_check(a, cluster, requested_strategy(request));
     if (r == 0)
-        r = check_still_runs(a, service->service->spec, request, definition);
+        r = check_can_run_after_update(a, service->service->spec, request, definition);
     if (r != 0)
         return out_up(r);
     r = rollout_leave(a, service);
@@ -521,7 +524,7 @@ static int drain(struct apply *a, struct loaded *service)
     if (r == 0 && !service_is_external(service->service->spec))
         r = rollout_stop(a, service, "The service was deleted.");
     if (r == 0)
-        r = service_unscale(a, service->seq);
+        r = service_remove_scalable_target(a, service->seq);
     if (r < 0)
         return err_up(r);
     service->service->desired_count = 0;
@@ -531,7 +534,7 @@ static int drain(struct apply *a, struct loaded *service)
                                               : STATE__SERVICE_STATUS__SERVICE_INACTIVE));
 }
 
-/* Delete the service. A DRAINING one is being deleted already, and gets the same answer. */
+/* Delete the service. A DRAINING service is already being deleted and gets the same response. */
 static int delete_found(struct apply *a, struct loaded *service, bool force)
 {
     const State__Service *record = service->service;
@@ -540,7 +543,7 @@ static int delete_found(struct apply *a, struct loaded *service, bool force)
     if (record->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_ACTIVE,
                             "Service was not ACTIVE.");
-    if (record->desired_count > 0 && !force && !daemon_asked(record->spec))
+    if (record->desired_count > 0 && !force && !daemon_requested(record->spec))
         return invalid(a, "The service cannot be stopped while it is scaled above 0.");
     r = record->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE ? drain(a, service) : 0;
     return r < 0 ? err_up(r) : result_service(a, record);

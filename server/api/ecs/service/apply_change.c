@@ -1,4 +1,4 @@
-/* Changes of services that several commands make: events, steady state, status. */
+/* Service changes shared by several commands: events, steady state and status. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -12,8 +12,9 @@ enum {
     UUID_BYTES = 37,
 };
 
-/* A UUID (version 8: custom) that every manager derives alike: apply has no random numbers. */
-static void make_id(char out[UUID_BYTES], uint64_t index, uint64_t service_seq, uint64_t number)
+/* Generate a UUID (version 8, custom) that is the same on every manager, because apply cannot use
+ * randomness. */
+static void derive_uuid(char out[UUID_BYTES], uint64_t index, uint64_t service_seq, uint64_t number)
 {
     uint64_t high = (index + 1) * UINT64_C(0x9e3779b97f4a7c15) ^ service_seq;
     uint64_t low = (number + 1) * UINT64_C(0xbf58476d1ce4e5b9) ^ (high >> 31);
@@ -28,33 +29,33 @@ static void make_id(char out[UUID_BYTES], uint64_t index, uint64_t service_seq, 
 
 char *service_uuid(const struct apply *a, uint64_t service_seq, uint64_t number)
 {
-    char made[UUID_BYTES];
+    char generated[UUID_BYTES];
 
-    make_id(made, a->index, service_seq, number);
-    return mem_string(made);
+    derive_uuid(generated, a->index, service_seq, number);
+    return mem_string(generated);
 }
 
-int service_tell(struct apply *a, struct loaded *service, const char *id, const char *message)
+int service_add_event(struct apply *a, struct loaded *service, const char *id, const char *message)
 {
     State__ServiceEvent event = STATE__SERVICE_EVENT__INIT;
     State__Service *record = service->service;
-    char made[UUID_BYTES];
-    char cut[EVENT_BYTES_MAX + 1];
-    char own[EVENT_ID_BYTES_MAX + 1];
+    char generated[UUID_BYTES];
+    char truncated[EVENT_BYTES_MAX + 1];
+    char event_id[EVENT_ID_BYTES_MAX + 1];
 
     record->event_count++;
     service->changed = true;
-    make_id(made, a->index, record->seq, record->event_count);
-    snprintf(own, sizeof own, "%s", id && *id ? id : made);
-    snprintf(cut, sizeof cut, "%s", message);
-    text_cut(cut, EVENT_BYTES_MAX - 1); /* text_cut leaves no half of a character. */
-    event.id = own;
-    event.message = cut;
+    derive_uuid(generated, a->index, record->seq, record->event_count);
+    snprintf(event_id, sizeof event_id, "%s", id && *id ? id : generated);
+    snprintf(truncated, sizeof truncated, "%s", message);
+    text_cut(truncated, EVENT_BYTES_MAX - 1); /* text_cut() does not split a character. */
+    event.id = event_id;
+    event.message = truncated;
     event.created_ms = a->now_ms;
     return err_up(table_add_service_event(a->txn, record->seq, record->event_count, &event));
 }
 
-int service_unsettle(struct apply *a, uint64_t service_seq)
+int service_leave_steady_state(struct apply *a, uint64_t service_seq)
 {
     struct loaded *loaded;
     int r;
@@ -81,7 +82,7 @@ static int each_deployment(void *context, const State__Deployment *deployment)
     return 0;
 }
 
-/* Reads the tables, not the record cache: call it before the command has changed a task. */
+/* Reads the tables, not the record cache, so call it before the command changes any task. */
 int service_live_tasks(struct apply *a, uint64_t service_seq, uint64_t *out)
 {
     uint64_t live = 0;

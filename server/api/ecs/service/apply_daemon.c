@@ -8,7 +8,7 @@ static int invalid(struct apply *a, const char *text)
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
 }
 
-bool daemon_asked(const Ecs__CreateServiceRequest *spec)
+bool daemon_requested(const Ecs__CreateServiceRequest *spec)
 {
     return spec && spec->has_scheduling_strategy &&
            spec->scheduling_strategy == ECS__SCHEDULING_STRATEGY__VALUE__DAEMON;

@@ -1,4 +1,4 @@
-/* A service's spec: changed by updates, and put back by rollbacks. */
+/* Changes a service's spec on updates, and restores it on rollbacks. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,12 +33,12 @@
         if (to->n_##member > 0 && cleared_fields_is(to->n_##member, &to->member[0]->base))         \
             to->n_##member = 0;                                                                    \
     } while (0)
-#define TAKE_VALUE(member)                                                                         \
+#define COPY_VALUE(member)                                                                         \
     do {                                                                                           \
         to->has_##member = from->has_##member;                                                     \
         to->member = from->member;                                                                 \
     } while (0)
-#define TAKE_LIST(member)                                                                          \
+#define COPY_LIST(member)                                                                          \
     do {                                                                                           \
         to->n_##member = from->n_##member;                                                         \
         to->member = from->member;                                                                 \
@@ -58,7 +58,7 @@ static struct packed pack(const ProtobufCMessage *message)
     return packed;
 }
 
-/* A deep copy of a message that borrows. Gives. */
+/* Return a deep copy of a spec whose members are borrowed. The caller frees the result. */
 static Ecs__CreateServiceRequest *copy_of(const Ecs__CreateServiceRequest *spec)
 {
     struct packed packed = pack(&spec->base);
@@ -66,16 +66,16 @@ static Ecs__CreateServiceRequest *copy_of(const Ecs__CreateServiceRequest *spec)
         ecs__create_service_request__unpack(&unpacking, packed.len, packed.base);
 
     free(packed.base);
-    must(copy); /* The bytes were packed just now. */
+    must(copy); /* Cannot fail: the bytes were just packed. */
     return copy;
 }
 
-static void replace(State__Service *service, const Ecs__CreateServiceRequest *with)
+static void replace_spec(State__Service *service, const Ecs__CreateServiceRequest *spec)
 {
-    Ecs__CreateServiceRequest *fresh = copy_of(with);
+    Ecs__CreateServiceRequest *copy = copy_of(spec);
 
     ecs__create_service_request__free_unpacked(service->spec, NULL);
-    service->spec = fresh;
+    service->spec = copy;
 }
 
 static Ecs__CreateServiceRequest spec_of(const State__Service *service)
@@ -119,16 +119,16 @@ static void overlay(Ecs__CreateServiceRequest *to, const Ecs__UpdateServiceReque
     OVERLAY_VALUE(availability_zone_rebalancing);
 }
 
-/* Copy the members that belong to a revision, besides its task definition: changing them starts a
- * rollout. */
-static void take_workload(Ecs__CreateServiceRequest *to, const Ecs__CreateServiceRequest *from)
+/* Copy the members that belong to a revision, other than its task definition. Changing any of them
+ * starts a rollout. */
+static void copy_workload(Ecs__CreateServiceRequest *to, const Ecs__CreateServiceRequest *from)
 {
-    TAKE_VALUE(launch_type);
-    TAKE_LIST(capacity_provider_strategy);
+    COPY_VALUE(launch_type);
+    COPY_LIST(capacity_provider_strategy);
     to->platform_version = from->platform_version;
     to->network_configuration = from->network_configuration;
-    TAKE_LIST(load_balancers);
-    TAKE_LIST(service_registries);
+    COPY_LIST(load_balancers);
+    COPY_LIST(service_registries);
     to->service_connect_configuration = from->service_connect_configuration;
 }
 
@@ -138,8 +138,8 @@ static bool workload_differs(const Ecs__CreateServiceRequest *a, const Ecs__Crea
     struct packed left, right;
     bool differs;
 
-    take_workload(&of_a, a);
-    take_workload(&of_b, b);
+    copy_workload(&of_a, a);
+    copy_workload(&of_b, b);
     left = pack(&of_a.base);
     right = pack(&of_b.base);
     differs = left.len != right.len || memcmp(left.base, right.base, left.len) != 0;
@@ -168,7 +168,7 @@ void spec_update(State__Service *service, const Ecs__UpdateServiceRequest *reque
         overlay_configuration(&configuration, request->deployment_configuration);
         merged.deployment_configuration = &configuration;
     }
-    replace(service, &merged);
+    replace_spec(service, &merged);
 }
 
 void spec_deploy(State__Service *service, const Ecs__UpdateServiceRequest *request)
@@ -187,16 +187,16 @@ void spec_deploy(State__Service *service, const Ecs__UpdateServiceRequest *reque
         configuration.minimum_healthy_percent = before->minimum_healthy_percent;
     }
     merged.deployment_configuration = &configuration;
-    replace(service, &merged);
+    replace_spec(service, &merged);
 }
 
-void spec_take_back(State__Service *service, const State__ServiceRevision *revision)
+void spec_restore(State__Service *service, const State__ServiceRevision *revision)
 {
     Ecs__CreateServiceRequest merged = spec_of(service);
 
     if (!revision->spec)
         return;
-    take_workload(&merged, revision->spec);
+    copy_workload(&merged, revision->spec);
     merged.task_definition = revision->spec->task_definition;
-    replace(service, &merged);
+    replace_spec(service, &merged);
 }

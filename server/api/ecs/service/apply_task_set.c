@@ -1,9 +1,9 @@
 /*
  * CreateTaskSet, UpdateTaskSet, DeleteTaskSet, UpdateServicePrimaryTaskSet.
  *
- * A task set is a deployment that has a share of its service's tasks for itself. Somebody outside
- * makes, scales and deletes them; which of them is the primary one has no bearing on its tasks. A
- * deleted one stays, draining, until the scheduler notes that it has no task left.
+ * A task set is a deployment with its own share of the service's tasks. An external controller
+ * creates, scales and deletes task sets; which one is primary has no effect on their tasks. A
+ * deleted task set remains, draining, until the scheduler reports that it has no tasks left.
  */
 #include <errno.h>
 #include <string.h>
@@ -25,7 +25,7 @@ static int invalid(struct apply *a, const char *text)
 
 /* ---- finding the service and its task set */
 
-/* An ACTIVE service that has task sets. */
+/* Load an ACTIVE service that uses task sets. */
 static int find_owner(struct apply *a, const char *cluster_text, const char *service_text,
                       struct loaded **out)
 {
@@ -47,7 +47,7 @@ static int find_owner(struct apply *a, const char *cluster_text, const char *ser
 
 struct search {
     const char *id;
-    uint64_t found_seq; /* 0: none. */
+    uint64_t found_seq; /* 0 if not found. */
 };
 
 static int each_set(void *context, const State__Deployment *set)
@@ -79,7 +79,7 @@ static int find_set(struct apply *a, const State__Service *service, const char *
     return err_up(r);
 }
 
-/* ---- the answer, and a task set's share */
+/* ---- the result, and a task set's scale */
 
 static int result_set(struct apply *a, const State__Service *service, const char *id)
 {
@@ -89,8 +89,8 @@ static int result_set(struct apply *a, const State__Service *service, const char
     return 0;
 }
 
-/* The scheduler is to look at the service. */
-static void touch(struct loaded *service)
+/* Make the scheduler evaluate the service again. */
+static void reschedule(struct loaded *service)
 {
     service->service->steady = false;
     service->changed = true;
@@ -103,7 +103,7 @@ static int check_scale(struct apply *a, const Ecs__Scale *scale)
     return 0;
 }
 
-/* Set a task set's share. scale NULL, or without a value: 0. */
+/* Set a task set's share. A NULL `scale`, or one without a value, means 0. */
 static int scale_to(struct apply *a, State__Deployment *set, const Ecs__Scale *scale)
 {
     double percent = scale && scale->has_value ? scale->value : 0;
@@ -123,11 +123,11 @@ struct sets {
     struct apply *a;
     const Ecs__CreateTaskSetRequest *request;
     size_t count;
-    char *same_id; /* Of a task set made by the same request, by its client token. */
-    bool differs;  /* The client token was used with another request. */
+    char *same_id; /* Id of a task set that an identical request with this client token created. */
+    bool differs;  /* The client token was used with a different request. */
 };
 
-static int compare(struct sets *sets, const State__Deployment *set)
+static int check_client_token_reuse(struct sets *sets, const State__Deployment *set)
 {
     scope(revision_free) State__ServiceRevision *revision = NULL;
     int r = table_service_revision(sets->a->txn, set->service_seq, set->seq, &revision);
@@ -149,11 +149,11 @@ static int count_set(void *context, const State__Deployment *set)
     struct sets *sets = context;
 
     sets->count++;
-    return sets->request->client_token ? err_up(compare(sets, set)) : 0;
+    return sets->request->client_token ? err_up(check_client_token_reuse(sets, set)) : 0;
 }
 
-/* Is there room for another task set? If this very request has made one already, that is the
- * answer. */
+/* Check that another task set is allowed. If an identical request already created one, respond with
+ * that one. */
 static int check_others(struct apply *a, const State__Service *service,
                         const Ecs__CreateTaskSetRequest *request)
 {
@@ -196,10 +196,10 @@ static int add_set(struct apply *a, struct loaded *service, const Command__Creat
     if (r == 0)
         r = record_revision(a, service->service, &set, body->request);
     if (r == 0)
-        r = attachment_tell_revision(a, service, set.seq);
+        r = attachment_report_revision(a, service, set.seq);
     if (r < 0)
         return err_up(r);
-    touch(service);
+    reschedule(service);
     return result_set(a, service->service, set.id);
 }
 
@@ -263,7 +263,7 @@ int apply_update_task_set(struct apply *a, const void *message)
         r = set_scale(a, set, request->scale);
     if (r != 0)
         return out_up(r);
-    touch(service);
+    reschedule(service);
     return result_set(a, service->service, set->deployment->id);
 }
 
@@ -279,7 +279,7 @@ static int check_delete(struct apply *a, const State__Service *service,
     return 0;
 }
 
-/* A DRAINING task set is being deleted already, and gets the same answer. */
+/* A DRAINING task set is already being deleted and gets the same response. */
 int apply_delete_task_set(struct apply *a, const void *message)
 {
     const Command__DeleteTaskSet *body = message;
@@ -301,7 +301,7 @@ int apply_delete_task_set(struct apply *a, const void *message)
         set_scale(a, set, 0);
         if (service->service->primary_deployment_seq == set->seq)
             service->service->primary_deployment_seq = 0;
-        touch(service);
+        reschedule(service);
     }
     return result_set(a, service->service, set->deployment->id);
 }
@@ -331,9 +331,9 @@ int apply_update_service_primary_task_set(struct apply *a, const void *message)
     return result_set(a, service->service, set->deployment->id);
 }
 
-/* ---- its end */
+/* ---- removing a drained task set */
 
-int task_set_forget(struct apply *a, const State__Service *service, uint64_t seq)
+int task_set_remove_if_drained(struct apply *a, const State__Service *service, uint64_t seq)
 {
     const State__Deployment *set;
     struct loaded *loaded;

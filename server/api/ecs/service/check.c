@@ -1,5 +1,5 @@
-/* Checks that services and target groups name each other, and that nodes of load balancers find
- * each target: they look for it by the service. */
+/* Checks that services and target groups refer to each other, and that load balancer nodes can find
+ * each target, which they look up through its service. */
 #include "proto/base/err.h"
 #include "server/api/ecs/api.h"
 #include "server/api/elbv2/tables.h"
@@ -7,7 +7,8 @@
 
 struct groups_check {
     struct tables_check *c;
-    uint64_t named; /* Services in groups, less groups in services: ends as 0. */
+    /* References from groups to services, minus references the other way. Must end as 0. */
+    uint64_t balance;
     const State__Service *service;
 };
 
@@ -29,10 +30,10 @@ static int each_group(void *context, const State__TargetGroup *group)
 
         r = table_service(g->c->txn, group->service_seqs[i], &service);
         if (r >= 0 && (r > 0 || !has_group(service, group->seq)))
-            r = check_differs(g->c, "target group %llu: service %llu does not know it",
+            r = check_differs(g->c, "target group %llu: service %llu does not refer back to it",
                               (unsigned long long)group->seq,
                               (unsigned long long)group->service_seqs[i]);
-        g->named++;
+        g->balance++;
     }
     return r < 0 ? err_up(r) : r;
 }
@@ -56,7 +57,7 @@ static int each_service(void *context, const State__Service *service)
 
     if (service->n_target_group_seqs == 0)
         return 0;
-    g->named -= service->n_target_group_seqs;
+    g->balance -= service->n_target_group_seqs;
     g->service = service;
     return err_up(table_tasks_of_service(g->c->txn, service->seq, 0, each_task, g));
 }
@@ -68,7 +69,7 @@ int check_target_groups(struct tables_check *c)
 
     if (r == 0 && !c->text)
         r = table_services(c->txn, 0, 0, each_service, &g);
-    if (r == 0 && !c->text && g.named != 0)
-        (void)check_differs(c, "services and target groups do not know each other");
+    if (r == 0 && !c->text && g.balance != 0)
+        (void)check_differs(c, "references between services and target groups do not match");
     return err_up(r);
 }

@@ -1,5 +1,5 @@
 /*
- * Marks lists that an update of a service empties.
+ * Marks the lists that a service update clears.
  */
 #pragma once
 
@@ -8,8 +8,8 @@
 
 #include "proto/ecs.pb-c.h"
 
-/* Mark the empty lists of a valid request, fresh from json_parse(). */
+/* Mark the empty lists of a validated request, directly after json_parse(). */
 void cleared_fields_mark(Ecs__UpdateServiceRequest *request);
 
-/* Does a list with this many elements, and this first one, stand for an empty one? */
+/* Return whether a list with this length and first element is the marker for an empty list. */
 bool cleared_fields_is(size_t count, const ProtobufCMessage *first);

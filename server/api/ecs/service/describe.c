@@ -1,6 +1,6 @@
 /*
- * One service as ECS shows it: what was asked for with ECS's defaults filled in, its deployments
- * with their counts, and its events.
+ * Renders one service as ECS does: the requested settings with ECS's defaults filled in, its
+ * deployments with their counts, and its events.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -16,21 +16,21 @@
 #include "server/api/ecs/service/zone_balance.h"
 #include "server/api/render.h"
 
-/* A service's answer, as it is put together: deployments come oldest first, and are put in order at
+/* State while building a service's response. Deployments are visited oldest first and reordered at
  * the end. */
-struct making {
+struct builder {
     struct render *render;
     const State__Service *record;
     const char *cluster_name;
     Ecs__Service *service;
     bool tags;
-    Ecs__Deployment **others; /* Not primary. */
+    Ecs__Deployment **others; /* Deployments other than the primary. */
     size_t n_others;
     Ecs__ServiceCurrentRevisionSummary **other_revisions;
     size_t n_other_revisions;
     uint32_t running;
     uint32_t pending;
-    uint64_t main_seq; /* Of its task sets, the primary one. */
+    uint64_t main_seq; /* The primary task set. */
 };
 
 /* ---- deployments */
@@ -81,24 +81,24 @@ static void add_capacity(Ecs__Deployment *deployment, const Ecs__CreateServiceRe
             spec && spec->has_launch_type ? spec->launch_type : ECS__LAUNCH_TYPE__VALUE__EC2);
 }
 
-/* desiredCount is the service's for the primary deployment, and for an older one what it still has.
- */
-static Ecs__Deployment *deployment_message(const struct making *making,
+/* desiredCount is the service's for the primary deployment; for an older one it is the number of
+ * tasks that remain. */
+static Ecs__Deployment *deployment_message(const struct builder *builder,
                                            const State__Deployment *record, bool primary)
 {
-    const State__Settings *settings = making->render->settings;
-    uint32_t has = record->running_count + record->pending_count;
+    const State__Settings *settings = builder->render->settings;
+    uint32_t task_count = record->running_count + record->pending_count;
     Ecs__Deployment *deployment = mem_new(Ecs__Deployment);
 
     ecs__deployment__init(deployment);
     deployment->id = mem_string(record->id);
     deployment->status = mem_string(primary ? "PRIMARY" : "ACTIVE");
     deployment->task_definition = arn_task_definition(settings, record->family, record->revision);
-    SET(deployment, desired_count, as_count(primary ? making->record->desired_count : has));
+    SET(deployment, desired_count, as_count(primary ? builder->record->desired_count : task_count));
     SET(deployment, running_count, as_count(record->running_count));
     SET(deployment, pending_count, as_count(record->pending_count));
     SET(deployment, failed_tasks, as_count(record->failed_tasks));
-    add_capacity(deployment, making->record->spec);
+    add_capacity(deployment, builder->record->spec);
     SET(deployment, rollout_state, rollout_state(record->rollout_state));
     deployment->rollout_state_reason =
         record->rollout_reason[0]
@@ -110,29 +110,29 @@ static Ecs__Deployment *deployment_message(const struct making *making,
 }
 
 static Ecs__ServiceCurrentRevisionSummary *
-revision_of(const struct making *making, const State__Deployment *record, int32_t requested)
+revision_of(const struct builder *builder, const State__Deployment *record, int32_t requested)
 {
     Ecs__ServiceCurrentRevisionSummary *summary = mem_new(Ecs__ServiceCurrentRevisionSummary);
 
     ecs__service_current_revision_summary__init(summary);
-    summary->arn = arn_service_revision(making->render->settings, making->cluster_name,
-                                        making->record->name, record->id);
+    summary->arn = arn_service_revision(builder->render->settings, builder->cluster_name,
+                                        builder->record->name, record->id);
     SET(summary, requested_task_count, requested);
     SET(summary, running_task_count, as_count(record->running_count));
     SET(summary, pending_task_count, as_count(record->pending_count));
     return summary;
 }
 
-static int add_connect(const struct making *making, const State__Deployment *record,
+static int add_connect(const struct builder *builder, const State__Deployment *record,
                        Ecs__Deployment *deployment)
 {
     scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
-    const Ecs__CreateServiceRequest *spec = making->record->spec;
+    const Ecs__CreateServiceRequest *spec = builder->record->spec;
     int r;
 
-    if (!spec || (!spec->service_connect_configuration && making->record->n_endpoint_seqs == 0))
+    if (!spec || (!spec->service_connect_configuration && builder->record->n_endpoint_seqs == 0))
         return 0;
-    r = table_service_revision(making->render->txn, record->service_seq, record->seq, &revision);
+    r = table_service_revision(builder->render->txn, record->service_seq, record->seq, &revision);
     if (r != 0 || !connect_is_shown(revision->spec))
         return r < 0 ? err_up(r) : 0;
     deployment->service_connect_configuration =
@@ -144,7 +144,7 @@ static int add_connect(const struct making *making, const State__Deployment *rec
         ecs__service_connect_service_resource__init(resource);
         resource->discovery_name = mem_string(endpoint->discovery_name);
         resource->discovery_arn =
-            discovery_arn(making->render->settings, DISCOVERY_SERVICE, endpoint->registry_seq);
+            discovery_arn(builder->render->settings, DISCOVERY_SERVICE, endpoint->registry_seq);
         ADD(deployment, service_connect_resources, resource);
     }
     return 0;
@@ -152,33 +152,33 @@ static int add_connect(const struct making *making, const State__Deployment *rec
 
 static int add_deployment(void *context, const State__Deployment *record)
 {
-    struct making *making = context;
-    bool primary = record->seq == making->record->primary_deployment_seq;
-    Ecs__Deployment *deployment = deployment_message(making, record, primary);
+    struct builder *builder = context;
+    bool primary = record->seq == builder->record->primary_deployment_seq;
+    Ecs__Deployment *deployment = deployment_message(builder, record, primary);
     Ecs__ServiceCurrentRevisionSummary *revision =
-        revision_of(making, record, deployment->desired_count);
+        revision_of(builder, record, deployment->desired_count);
 
-    making->running += record->running_count;
-    making->pending += record->pending_count;
+    builder->running += record->running_count;
+    builder->pending += record->pending_count;
     if (primary) {
-        making->service->task_definition = mem_string(deployment->task_definition);
-        ADD(making->service, deployments, deployment);
-        ADD(making->service, current_service_revisions, revision);
+        builder->service->task_definition = mem_string(deployment->task_definition);
+        ADD(builder->service, deployments, deployment);
+        ADD(builder->service, current_service_revisions, revision);
     } else {
-        ADD(making, others, deployment);
-        ADD(making, other_revisions, revision);
+        ADD(builder, others, deployment);
+        ADD(builder, other_revisions, revision);
     }
-    return err_up(add_connect(making, record, deployment));
+    return err_up(add_connect(builder, record, deployment));
 }
 
-/* The primary task set has the service's task definition, and its target group if CodeDeploy
- * deploys the service. */
-static void take_main(struct making *making, const Ecs__TaskSet *set)
+/* The service's task definition comes from its primary task set, and so does its target group if
+ * CodeDeploy deploys it. */
+static void copy_from_primary_set(struct builder *builder, const Ecs__TaskSet *set)
 {
-    Ecs__Service *service = making->service;
+    Ecs__Service *service = builder->service;
 
     service->task_definition = mem_string(set->task_definition);
-    if (!service_is_code_deploy(making->record->spec))
+    if (!service_is_code_deploy(builder->record->spec))
         return;
     for (size_t i = 0; i < set->n_load_balancers; i++)
         ADD(service, load_balancers,
@@ -188,52 +188,52 @@ static void take_main(struct making *making, const Ecs__TaskSet *set)
 /* EXTERNAL services, and those that CodeDeploy deploys, show task sets instead of deployments. */
 static int add_task_set(void *context, const State__Deployment *record)
 {
-    struct making *making = context;
+    struct builder *builder = context;
     Ecs__TaskSet *set;
-    int r = render_task_set(making->render, making->cluster_name, making->record, record,
-                            making->tags, &set);
+    int r = render_task_set(builder->render, builder->cluster_name, builder->record, record,
+                            builder->tags, &set);
 
     if (r < 0)
         return err_up(r);
-    making->running += record->running_count;
-    making->pending += record->pending_count;
-    if (record->seq == making->main_seq)
-        take_main(making, set);
-    ADD(making->service, task_sets, set);
-    return WALK_ON;
+    builder->running += record->running_count;
+    builder->pending += record->pending_count;
+    if (record->seq == builder->main_seq)
+        copy_from_primary_set(builder, set);
+    ADD(builder->service, task_sets, set);
+    return WALK_CONTINUE;
 }
 
-/* The primary first, then the others, newest first. An INACTIVE service has none left. */
-static int add_deployments(struct making *making)
+/* List the primary first, then the others, newest first. An INACTIVE service has none. */
+static int add_deployments(struct builder *builder)
 {
-    Ecs__Service *service = making->service;
+    Ecs__Service *service = builder->service;
     bool sets =
-        service_is_external(making->record->spec) || service_is_code_deploy(making->record->spec);
-    int r = render_main_deployment(making->render, making->record, &making->main_seq);
+        service_is_external(builder->record->spec) || service_is_code_deploy(builder->record->spec);
+    int r = render_main_deployment(builder->render, builder->record, &builder->main_seq);
 
-    if (r == 0 && making->record->status != STATE__SERVICE_STATUS__SERVICE_INACTIVE)
-        r = table_deployments(making->render->txn, making->record->seq,
-                              sets ? add_task_set : add_deployment, making);
-    for (size_t i = making->n_others; i > 0; i--) {
-        ADD(service, deployments, making->others[i - 1]);
-        ADD(service, current_service_revisions, making->other_revisions[i - 1]);
+    if (r == 0 && builder->record->status != STATE__SERVICE_STATUS__SERVICE_INACTIVE)
+        r = table_deployments(builder->render->txn, builder->record->seq,
+                              sets ? add_task_set : add_deployment, builder);
+    for (size_t i = builder->n_others; i > 0; i--) {
+        ADD(service, deployments, builder->others[i - 1]);
+        ADD(service, current_service_revisions, builder->other_revisions[i - 1]);
     }
-    free(making->others);
-    free(making->other_revisions);
-    SET(service, running_count, as_count(making->running));
-    SET(service, pending_count, as_count(making->pending));
+    free(builder->others);
+    free(builder->other_revisions);
+    SET(service, running_count, as_count(builder->running));
+    SET(service, pending_count, as_count(builder->pending));
     return err_up(r);
 }
 
-/* The current service deployment is the newest: a rollback belongs to the one that it takes back.
- */
+/* The current service deployment is the newest one; a rollback is part of the deployment that it
+ * reverts. */
 static int set_current(void *context, const State__ServiceDeployment *record)
 {
-    struct making *making = context;
+    struct builder *builder = context;
 
-    making->service->current_service_deployment =
-        arn_service_deployment(making->render->settings, making->cluster_name, making->record->name,
-                               record->deployment_id);
+    builder->service->current_service_deployment =
+        arn_service_deployment(builder->render->settings, builder->cluster_name,
+                               builder->record->name, record->deployment_id);
     return WALK_STOP;
 }
 
@@ -241,15 +241,15 @@ static int set_current(void *context, const State__ServiceDeployment *record)
 
 static int add_event(void *context, const State__ServiceEvent *record)
 {
-    struct making *making = context;
+    struct builder *builder = context;
     Ecs__ServiceEvent *event = mem_new(Ecs__ServiceEvent);
 
     ecs__service_event__init(event);
     event->id = mem_string(record->id);
     event->message = mem_string(record->message);
     SET_TIME(event, created_at, record->created_ms);
-    ADD(making->service, events, event);
-    return WALK_ON;
+    ADD(builder->service, events, event);
+    return WALK_CONTINUE;
 }
 
 /* ---- members of the service's spec */
@@ -285,7 +285,7 @@ static void add_controller(Ecs__Service *service, Ecs__CreateServiceRequest *spe
         SET(service->deployment_controller, type, ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__ECS);
 }
 
-/* Add scalars of the spec, or ECS's defaults. */
+/* Add the spec's scalar members, or ECS's defaults. */
 static void add_defaults(Ecs__Service *service, const Ecs__CreateServiceRequest *spec)
 {
     if (spec->n_capacity_provider_strategy == 0)
@@ -301,13 +301,14 @@ static void add_defaults(Ecs__Service *service, const Ecs__CreateServiceRequest 
     SET(service, propagate_tags,
         spec->has_propagate_tags ? spec->propagate_tags : ECS__PROPAGATE_TAGS__VALUE__NONE);
     SET(service, availability_zone_rebalancing,
-        balance_wanted(spec) ? ECS__AVAILABILITY_ZONE_REBALANCING__VALUE__ENABLED
-                             : ECS__AVAILABILITY_ZONE_REBALANCING__VALUE__DISABLED);
+        balance_is_enabled(spec) ? ECS__AVAILABILITY_ZONE_REBALANCING__VALUE__ENABLED
+                                 : ECS__AVAILABILITY_ZONE_REBALANCING__VALUE__DISABLED);
     if (spec->has_health_check_grace_period_seconds || spec->n_load_balancers > 0)
         SET(service, health_check_grace_period_seconds, spec->health_check_grace_period_seconds);
 }
 
-/* What CodeDeploy has brought is not the service's to its clients. */
+/* Hide the deployment strategy that CodeDeploy set, which clients do not regard as part of the
+ * service. */
 static void hide_strategy(Ecs__CreateServiceRequest *spec)
 {
     Ecs__DeploymentConfiguration *configuration = mem_new(Ecs__DeploymentConfiguration);
@@ -379,17 +380,17 @@ int render_service(struct render *render, const char *cluster_name, State__Servi
                    bool tags, Ecs__Service **out)
 {
     Ecs__Service *service = service_new(render, cluster_name, record);
-    struct making making = {.render = render,
-                            .record = record,
-                            .cluster_name = cluster_name,
-                            .service = service,
-                            .tags = tags};
-    int r = add_deployments(&making);
+    struct builder builder = {.render = render,
+                              .record = record,
+                              .cluster_name = cluster_name,
+                              .service = service,
+                              .tags = tags};
+    int r = add_deployments(&builder);
 
     if (r == 0)
-        r = table_service_deployments(render->txn, record->seq, UINT64_MAX, set_current, &making);
+        r = table_service_deployments(render->txn, record->seq, UINT64_MAX, set_current, &builder);
     if (r == 0)
-        r = table_service_events(render->txn, record->seq, add_event, &making);
+        r = table_service_events(render->txn, record->seq, add_event, &builder);
     if (r < 0) {
         ecs__service__free_unpacked(service, NULL);
         return err_up(r);

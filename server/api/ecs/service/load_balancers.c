@@ -46,7 +46,7 @@ struct load_balancers load_balancers_after(const Ecs__CreateServiceRequest *spec
     return (struct load_balancers){count, request->load_balancers};
 }
 
-/* ---- refusals, in ECS's words */
+/* ---- checks, with ECS's error messages */
 
 static const char *network_mode(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
@@ -57,7 +57,7 @@ static const char *network_mode(const Ecs__RegisterTaskDefinitionRequest *spec)
                : "bridge";
 }
 
-/* Gives the group if it fits. */
+/* Load the target group and check its target type. The caller frees *out. */
 static int check_group(struct apply *a, const char *arn,
                        const Ecs__RegisterTaskDefinitionRequest *spec, State__TargetGroup **out)
 {
@@ -81,13 +81,14 @@ static int check_group(struct apply *a, const char *arn,
     return 0;
 }
 
-/* The group is the load balancer's, or still nobody's: the deployment puts it into the rules. */
-static bool may_have(const State__LoadBalancer *balancer, const State__TargetGroup *group)
+/* The group must belong to this load balancer or to none yet; the deployment adds it to the
+ * rules. */
+static bool can_use_group(const State__LoadBalancer *balancer, const State__TargetGroup *group)
 {
     return group->load_balancer_seq == 0 || group->load_balancer_seq == balancer->seq;
 }
 
-/* A rule that can share requests between these two target groups. */
+/* Check that the rule can split requests between these two target groups. */
 static int check_rule(struct apply *a, const char *arn, const State__TargetGroup *first,
                       const State__TargetGroup *other)
 {
@@ -111,7 +112,7 @@ static int check_rule(struct apply *a, const char *arn, const State__TargetGroup
                             "The listener rule %.300s does not exist, or does not forward to "
                             "target groups.",
                             arn);
-    if (!may_have(forward.balancer, first) || !may_have(forward.balancer, other))
+    if (!can_use_group(forward.balancer, first) || !can_use_group(forward.balancer, other))
         return apply_refuse(a, INVALID,
                             "The target groups and the listener rule %.300s belong to different "
                             "load balancers.",
@@ -119,42 +120,42 @@ static int check_rule(struct apply *a, const char *arn, const State__TargetGroup
     return 0;
 }
 
-static int check_advanced(struct apply *a, const Ecs__AdvancedConfiguration *asked,
+static int check_advanced(struct apply *a, const Ecs__AdvancedConfiguration *advanced,
                           const Ecs__RegisterTaskDefinitionRequest *spec,
                           const State__TargetGroup *first)
 {
     scope(target_group_record_free) State__TargetGroup *other = NULL;
-    int r = check_group(a, asked->alternate_target_group_arn, spec, &other);
+    int r = check_group(a, advanced->alternate_target_group_arn, spec, &other);
 
     if (r == 0 && !text_is(other->spec->protocol, first->spec->protocol))
         return apply_refuse(a, INVALID,
-                            "The target group %.300s has another protocol than the one that it "
-                            "alternates with.",
-                            asked->alternate_target_group_arn);
+                            "The target group %.300s has a different protocol than the group that "
+                            "it alternates with.",
+                            advanced->alternate_target_group_arn);
     if (r == 0)
-        r = check_rule(a, asked->production_listener_rule, first, other);
-    if (r == 0 && asked->test_listener_rule && *asked->test_listener_rule)
-        r = check_rule(a, asked->test_listener_rule, first, other);
+        r = check_rule(a, advanced->production_listener_rule, first, other);
+    if (r == 0 && advanced->test_listener_rule && *advanced->test_listener_rule)
+        r = check_rule(a, advanced->test_listener_rule, first, other);
     return out_up(r);
 }
 
-static int check_groups(struct apply *a, const Ecs__LoadBalancer *asked,
+static int check_groups(struct apply *a, const Ecs__LoadBalancer *balancer,
                         const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
-    int r = check_group(a, asked->target_group_arn, spec, &group);
+    int r = check_group(a, balancer->target_group_arn, spec, &group);
 
-    if (r == 0 && asked->advanced_configuration)
-        return out_up(check_advanced(a, asked->advanced_configuration, spec, group));
+    if (r == 0 && balancer->advanced_configuration)
+        return out_up(check_advanced(a, balancer->advanced_configuration, spec, group));
     if (r == 0 && group->load_balancer_seq == 0)
         return apply_refuse(a, INVALID,
                             "The target group with targetGroupArn %.300s does not have an "
                             "associated load balancer.",
-                            asked->target_group_arn);
+                            balancer->target_group_arn);
     return out_up(r);
 }
 
-/* The container's mapping of this port and protocol, or NULL. */
+/* Return the container's mapping for this port and protocol, or NULL. */
 static const Ecs__PortMapping *mapping_of(const Ecs__ContainerDefinition *container, uint32_t port,
                                           bool udp)
 {
@@ -170,54 +171,54 @@ static const Ecs__PortMapping *mapping_of(const Ecs__ContainerDefinition *contai
     return NULL;
 }
 
-/* In bridge mode only what is mapped reaches the container, and a target has one host port. */
-static int check_udp_mappings(struct apply *a, const Ecs__LoadBalancer *asked,
+/* In bridge mode only mapped ports reach the container, and a target has a single host port. */
+static int check_udp_mappings(struct apply *a, const Ecs__LoadBalancer *balancer,
                               const Ecs__PortMapping *tcp, const Ecs__PortMapping *udp)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
-    int r = table_target_group_by_arn(a->txn, asked->target_group_arn, &group);
+    int r = table_target_group_by_arn(a->txn, balancer->target_group_arn, &group);
 
     if (r != 0 || !protocol_has_udp(group->spec->protocol))
         return r < 0 ? err_up(r) : 0;
     if (!udp)
         return apply_refuse(
             a, INVALID,
-            "The container %.255s must map port %d with the protocol udp for a target group of %s.",
-            asked->container_name, asked->container_port, group->spec->protocol);
+            "The container %.255s must map port %d with the protocol udp for a %s target group.",
+            balancer->container_name, balancer->container_port, group->spec->protocol);
     if (protocol_has_tcp(group->spec->protocol) &&
         (!tcp || tcp->host_port == 0 || tcp->host_port != udp->host_port))
         return apply_refuse(
             a, INVALID,
             "The container %.255s must map port %d to the same fixed hostPort for tcp and udp for "
-            "a target group of TCP_UDP, or use the awsvpc network mode.",
-            asked->container_name, asked->container_port);
+            "a TCP_UDP target group, or use the awsvpc network mode.",
+            balancer->container_name, balancer->container_port);
     return 0;
 }
 
-static int check_container(struct apply *a, const Ecs__LoadBalancer *asked,
+static int check_container(struct apply *a, const Ecs__LoadBalancer *balancer,
                            const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
         const Ecs__PortMapping *tcp, *udp;
 
-        if (!container->name || strcmp(container->name, asked->container_name) != 0)
+        if (!container->name || strcmp(container->name, balancer->container_name) != 0)
             continue;
-        tcp = mapping_of(container, (uint32_t)asked->container_port, false);
-        udp = mapping_of(container, (uint32_t)asked->container_port, true);
+        tcp = mapping_of(container, (uint32_t)balancer->container_port, false);
+        udp = mapping_of(container, (uint32_t)balancer->container_port, true);
         if (tcp || udp)
             return text_is(network_mode(spec), "bridge")
-                       ? out_up(check_udp_mappings(a, asked, tcp, udp))
+                       ? out_up(check_udp_mappings(a, balancer, tcp, udp))
                        : 0;
         return apply_refuse(a, INVALID,
                             "The container %.255s did not have a container port %d defined.",
-                            asked->container_name, asked->container_port);
+                            balancer->container_name, balancer->container_port);
     }
     return apply_refuse(a, INVALID, "The container %.255s does not exist in the task definition.",
-                        asked->container_name);
+                        balancer->container_name);
 }
 
-int load_balancers_check(struct apply *a, struct load_balancers asked,
+int load_balancers_check(struct apply *a, struct load_balancers balancers,
                          const State__TaskDefinition *definition)
 {
     uint32_t level;
@@ -225,18 +226,18 @@ int load_balancers_check(struct apply *a, struct load_balancers asked,
 
     if (level < LEVEL_LOAD_BALANCERS || !definition->spec)
         return err_up(r);
-    for (size_t i = 0; i < asked.count && r == 0; i++) {
-        if (!asked.items[i]->target_group_arn || !asked.items[i]->container_name)
+    for (size_t i = 0; i < balancers.count && r == 0; i++) {
+        if (!balancers.items[i]->target_group_arn || !balancers.items[i]->container_name)
             return apply_refuse(a, INVALID,
                                 "A load balancer needs a target group and a container.");
-        r = check_groups(a, asked.items[i], definition->spec);
+        r = check_groups(a, balancers.items[i], definition->spec);
         if (r == 0)
-            r = check_container(a, asked.items[i], definition->spec);
+            r = check_container(a, balancers.items[i], definition->spec);
     }
     return out_up(r);
 }
 
-/* In ECS's words; NULL: a rolling deployment. */
+/* Return ECS's name for the strategy, or NULL for a rolling deployment. */
 static const char *shifting_strategy(const Ecs__DeploymentConfiguration *configuration)
 {
     if (!configuration || !configuration->has_strategy)
@@ -253,13 +254,13 @@ static const char *shifting_strategy(const Ecs__DeploymentConfiguration *configu
     }
 }
 
-int load_balancers_check_strategy(struct apply *a, struct load_balancers asked,
+int load_balancers_check_strategy(struct apply *a, struct load_balancers balancers,
                                   const Ecs__DeploymentConfiguration *configuration)
 {
     const char *strategy = shifting_strategy(configuration);
 
-    for (size_t i = 0; strategy && i < asked.count; i++)
-        if (!asked.items[i]->advanced_configuration)
+    for (size_t i = 0; strategy && i < balancers.count; i++)
+        if (!balancers.items[i]->advanced_configuration)
             return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CLIENT,
                                 "advancedConfiguration field is required for all loadBalancers "
                                 "when using the %s deployment strategy",
@@ -277,27 +278,30 @@ bool load_balancers_same_group(const char *one, const char *other)
            strcmp(left.name, right.name) == 0 && strcmp(left.id, right.id) == 0;
 }
 
-/* The group of this load balancer where the service's tasks are and stay, if another one of its
- * groups is asked for alone. Borrowed; NULL: none. */
-static const char *left_behind(const State__ServiceRevision *revision, size_t at,
-                               struct load_balancers asked)
+/* If the update drops advancedConfiguration and names only this load balancer's other group, return
+ * the group that has the service's tasks (borrowed). Otherwise return NULL. */
+static const char *abandoned_group(const State__ServiceRevision *revision, size_t at,
+                                   struct load_balancers balancers)
 {
-    const Ecs__LoadBalancer *now = load_balancers_of_revision(revision).items[at];
+    const Ecs__LoadBalancer *current = load_balancers_of_revision(revision).items[at];
     const char *group = load_balancers_group(revision, at);
 
-    for (size_t i = 0; now->advanced_configuration && i < asked.count; i++)
-        if (!asked.items[i]->advanced_configuration &&
-            !load_balancers_same_group(asked.items[i]->target_group_arn, group) &&
-            (load_balancers_same_group(asked.items[i]->target_group_arn, now->target_group_arn) ||
-             load_balancers_same_group(asked.items[i]->target_group_arn,
-                                       now->advanced_configuration->alternate_target_group_arn)))
+    for (size_t i = 0; current->advanced_configuration && i < balancers.count; i++)
+        if (!balancers.items[i]->advanced_configuration &&
+            !load_balancers_same_group(balancers.items[i]->target_group_arn, group) &&
+            (load_balancers_same_group(balancers.items[i]->target_group_arn,
+                                       current->target_group_arn) ||
+             load_balancers_same_group(
+                 balancers.items[i]->target_group_arn,
+                 current->advanced_configuration->alternate_target_group_arn)))
             return group;
     return NULL;
 }
 
-/* Without advancedConfiguration nobody changes the rules any more, so that new tasks belong where
- * requests go. */
-static int check_stays(struct apply *a, const State__Service *service, struct load_balancers asked)
+/* Without advancedConfiguration the rules no longer change, so new tasks must join the group that
+ * requests go to. */
+static int check_keeps_group(struct apply *a, const State__Service *service,
+                             struct load_balancers balancers)
 {
     scope(revision_free) State__ServiceRevision *revision = NULL;
     struct loaded *primary;
@@ -313,12 +317,12 @@ static int check_stays(struct apply *a, const State__Service *service, struct lo
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     for (size_t i = 0; i < load_balancers_of_revision(revision).count; i++) {
-        const char *group = left_behind(revision, i, asked);
+        const char *group = abandoned_group(revision, i, balancers);
 
         if (group)
             return apply_refuse(a, INVALID,
                                 "Without advancedConfiguration the service stays in the target "
-                                "group that has its traffic now: name %.300s.",
+                                "group that has its traffic now: specify %.300s.",
                                 group);
     }
     return 0;
@@ -330,7 +334,7 @@ int load_balancers_check_update(struct apply *a, const State__Service *service,
     const Ecs__CreateServiceRequest *spec = service->spec;
     struct load_balancers after = load_balancers_after(spec, request);
     const Ecs__DeploymentConfiguration *before = spec ? spec->deployment_configuration : NULL;
-    const Ecs__DeploymentConfiguration *asked = request->deployment_configuration;
+    const Ecs__DeploymentConfiguration *requested = request->deployment_configuration;
     int r;
 
     if (request->has_health_check_grace_period_seconds && after.count == 0 &&
@@ -339,15 +343,16 @@ int load_balancers_check_update(struct apply *a, const State__Service *service,
             a, INVALID,
             "Health check grace period is only valid for services configured to use "
             "load balancers");
-    r = load_balancers_check_strategy(a, after, asked && asked->has_strategy ? asked : before);
+    r = load_balancers_check_strategy(a, after,
+                                      requested && requested->has_strategy ? requested : before);
     if (r == 0 && request->n_load_balancers > 0)
-        r = check_stays(a, service, after);
+        r = check_keeps_group(a, service, after);
     return out_up(r);
 }
 
-/* ---- which services a target group has */
+/* ---- tracking a target group's services */
 
-/* Sequence numbers, sorted, each once. */
+/* Sorted sequence numbers, without duplicates. */
 struct seqs {
     uint64_t *items;
     size_t count;
@@ -385,38 +390,38 @@ static bool seqs_have(const struct seqs *seqs, uint64_t seq)
     return false;
 }
 
-struct collecting {
+struct group_scan {
     struct apply *a;
     struct seqs groups;
 };
 
 static int each_deployment(void *context, const State__Deployment *deployment)
 {
-    struct collecting *collecting = context;
+    struct group_scan *group_scan = context;
     scope(revision_free) State__ServiceRevision *revision = NULL;
-    struct load_balancers asked;
-    int r = table_service_revision(collecting->a->txn, deployment->service_seq, deployment->seq,
+    struct load_balancers balancers;
+    int r = table_service_revision(group_scan->a->txn, deployment->service_seq, deployment->seq,
                                    &revision);
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    asked = load_balancers_of_revision(revision);
-    for (size_t i = 0; i < asked.count; i++) {
+    balancers = load_balancers_of_revision(revision);
+    for (size_t i = 0; i < balancers.count; i++) {
         scope(target_group_record_free) State__TargetGroup *group = NULL;
 
-        r = table_target_group_by_arn(collecting->a->txn, load_balancers_group(revision, i),
+        r = table_target_group_by_arn(group_scan->a->txn, load_balancers_group(revision, i),
                                       &group);
         if (r < 0)
             return err_up(r);
         if (r == 0)
-            seqs_add(&collecting->groups, group->seq);
+            seqs_add(&group_scan->groups, group->seq);
     }
     return 0;
 }
 
-/* Change a target group's list by `how`. */
-static int change(struct apply *a, uint64_t group_seq, uint64_t service_seq,
-                  void (*how)(struct seqs *seqs, uint64_t seq))
+/* Update a target group's list of services with `update`. */
+static int update_group_services(struct apply *a, uint64_t group_seq, uint64_t service_seq,
+                                 void (*update)(struct seqs *seqs, uint64_t seq))
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     int r = table_target_group(a->txn, group_seq, &group);
@@ -425,25 +430,26 @@ static int change(struct apply *a, uint64_t group_seq, uint64_t service_seq,
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     seqs = (struct seqs){group->service_seqs, group->n_service_seqs};
-    how(&seqs, service_seq);
+    update(&seqs, service_seq);
     group->service_seqs = seqs.items;
     group->n_service_seqs = seqs.count;
     return err_up(table_put_target_group(a->txn, group));
 }
 
-/* While a deployment has tasks they stay targets, whatever the service has instead by now. */
+/* A deployment's tasks stay targets as long as they exist, whatever load balancers the service has
+ * now. */
 static int find_groups(struct apply *a, const State__Service *service, struct seqs *out)
 {
-    struct collecting collecting = {.a = a};
+    struct group_scan group_scan = {.a = a};
     int r = 0;
 
     if (service->status != STATE__SERVICE_STATUS__SERVICE_INACTIVE)
-        r = table_deployments(a->txn, service->seq, each_deployment, &collecting);
-    *out = collecting.groups;
+        r = table_deployments(a->txn, service->seq, each_deployment, &group_scan);
+    *out = group_scan.groups;
     return err_up(r);
 }
 
-/* An Express service takes its target group with it, unless that is still reached. */
+/* An Express service's target group is deleted with it, unless the group is still in use. */
 static int remove_own_group(struct apply *a, const State__Service *service, uint64_t group_seq)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
@@ -464,7 +470,7 @@ static int remove_own_group(struct apply *a, const State__Service *service, uint
 
 static int leave_group(struct apply *a, const State__Service *service, uint64_t group_seq)
 {
-    int r = change(a, group_seq, service->seq, seqs_drop);
+    int r = update_group_services(a, group_seq, service->seq, seqs_drop);
 
     if (r < 0 || service->status != STATE__SERVICE_STATUS__SERVICE_INACTIVE)
         return err_up(r);
@@ -486,7 +492,7 @@ int service_join_groups(struct apply *a, struct loaded *service)
             r = leave_group(a, record, before.items[i]);
     for (size_t i = 0; i < after.count && r == 0; i++)
         if (!seqs_have(&before, after.items[i]))
-            r = change(a, after.items[i], record->seq, seqs_add);
+            r = update_group_services(a, after.items[i], record->seq, seqs_add);
     free(before.items);
     record->target_group_seqs = after.items;
     record->n_target_group_seqs = after.count;

@@ -1,6 +1,6 @@
 /*
- * The load balancers of services: requests' `loadBalancers` against the target groups, and which
- * services a target group has.
+ * Services' load balancers: checks a request's `loadBalancers` against the target groups, and
+ * tracks which services each target group has.
  */
 #pragma once
 
@@ -11,29 +11,31 @@ struct load_balancers {
     Ecs__LoadBalancer *const *items;
 };
 
-/* Those of the tasks that this revision has. Borrowed. */
+/* Return the load balancers of this revision's tasks, borrowed from the revision. */
 struct load_balancers load_balancers_of_revision(const State__ServiceRevision *revision);
 
-/* The ARN of the target group in which the revision's tasks are, by the load balancer's place in
- * that list. Deployments that shift traffic change it (deployment/shift_rules.h). Borrowed. */
+/* Return the ARN (borrowed) of the target group that has the revision's tasks, for the load
+ * balancer at index `at` in that list. Traffic-shifting deployments change it
+ * (deployment/shift_rules.h). */
 const char *load_balancers_group(const State__ServiceRevision *revision, size_t at);
 
-/* Do these ARNs name one target group? Region and account are not looked at. */
+/* Return whether two ARNs name the same target group, ignoring region and account. */
 bool load_balancers_same_group(const char *one, const char *other);
 
-/* Those that a service has after this update. spec may be NULL. Borrowed. */
+/* Return the load balancers that a service has after this update (borrowed). `spec` may be NULL. */
 struct load_balancers load_balancers_after(const Ecs__CreateServiceRequest *spec,
                                            const Ecs__UpdateServiceRequest *request);
 
-/* Refuse an update after which the service has what needs load balancers, or excludes them. */
+/* Refuse an update that would leave the service with settings that conflict with its load
+ * balancers, or need ones that it does not have. */
 int load_balancers_check_update(struct apply *a, const State__Service *service,
                                 const Ecs__UpdateServiceRequest *request);
 
-/* Refuse load balancers whose requests this strategy cannot shift. configuration may be NULL. */
-int load_balancers_check_strategy(struct apply *a, struct load_balancers asked,
+/* Refuse load balancers whose traffic this strategy cannot shift. `configuration` may be NULL. */
+int load_balancers_check_strategy(struct apply *a, struct load_balancers balancers,
                                   const Ecs__DeploymentConfiguration *configuration);
 
-/* Refuse load balancers whose target groups or rules are not there, or are used by no listener, and
- * those that do not fit the task definition. */
-int load_balancers_check(struct apply *a, struct load_balancers asked,
+/* Refuse load balancers whose target groups or rules do not exist or are not used by a listener, or
+ * that do not match the task definition. */
+int load_balancers_check(struct apply *a, struct load_balancers balancers,
                          const State__TaskDefinition *definition);

@@ -9,9 +9,9 @@
 #include "server/api/listing.h"
 #include "server/api/render.h"
 
-enum { SERVICES_A_PAGE = 10 }; /* ECS ListServices, unless asked for up to 100. */
+enum { SERVICES_PER_PAGE = 10 }; /* Default page size of ECS ListServices; the maximum is 100. */
 
-/* ---- ECS CreateService, UpdateService, DeleteService: the service as it is now */
+/* ---- ECS CreateService, UpdateService, DeleteService: respond with the current state */
 
 static int service_of_result(struct render *render, Ecs__Service **out)
 {
@@ -49,7 +49,7 @@ int render_delete_service(struct render *render)
 
 /* ---- ECS DescribeServices */
 
-static bool tags_asked(const Ecs__DescribeServicesRequest *request)
+static bool includes_tags(const Ecs__DescribeServicesRequest *request)
 {
     for (size_t i = 0; i < request->n_include; i++) {
         if (request->include[i] == ECS__SERVICE_FIELD__VALUE__TAGS)
@@ -58,8 +58,8 @@ static bool tags_asked(const Ecs__DescribeServicesRequest *request)
     return false;
 }
 
-/* ECS's failures[] still have a service's short ARN, without the cluster. */
-static Ecs__Failure *missing(const State__Settings *settings, const char *name)
+/* ECS's failures[] still use a service's short ARN, without the cluster. */
+static Ecs__Failure *missing_failure(const State__Settings *settings, const char *name)
 {
     return render_failure(
         mem_format("arn:aws:ecs:%s:%s:service/%s", settings->region, settings->account, name),
@@ -81,19 +81,19 @@ static int describe_named(struct render *render, const State__Cluster *cluster, 
     if (service)
         ADD(response, services, service);
     else
-        ADD(response, failures, missing(render->settings, name));
+        ADD(response, failures, missing_failure(render->settings, name));
     return 0;
 }
 
-static int describe_service(struct render *render, const State__Cluster *cluster, const char *asked,
-                            bool tags)
+static int describe_service(struct render *render, const State__Cluster *cluster,
+                            const char *name_or_arn, bool tags)
 {
     char *name = NULL;
     int r;
 
-    if (arn_parse_member(asked, "service", &name) == ARN_MALFORMED)
+    if (arn_parse_member(name_or_arn, "service", &name) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid service: '%s'.", asked);
+                             "Invalid service: '%s'.", name_or_arn);
     r = describe_named(render, cluster, name, tags);
     free(name);
     return err_up(r);
@@ -103,7 +103,7 @@ int render_describe_services(struct render *render)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     const Ecs__DescribeServicesRequest *request = render->request;
-    bool tags = tags_asked(request);
+    bool tags = includes_tags(request);
     int r = render_cluster(render, request->cluster, &cluster);
 
     for (size_t i = 0; r == 0 && i < request->n_services; i++)
@@ -126,16 +126,17 @@ static Ecs__LaunchType__Value launch_type_of(const Ecs__CreateServiceRequest *sp
     return spec && spec->has_launch_type ? spec->launch_type : ECS__LAUNCH_TYPE__VALUE__EC2;
 }
 
-static bool is_managed_so(Ecs__ResourceManagementType__Value type, const State__Cluster *cluster,
-                          const State__Service *service)
+static bool has_management_type(Ecs__ResourceManagementType__Value type,
+                                const State__Cluster *cluster, const State__Service *service)
 {
     return express_is(cluster->name, service) ==
            (type == ECS__RESOURCE_MANAGEMENT_TYPE__VALUE__ECS);
 }
 
-/* Does the service belong to the list? A deleted one does not, not even while it drains. */
-static bool service_fits(const Ecs__ListServicesRequest *request, const State__Cluster *cluster,
-                         const State__Service *service)
+/* Return whether the service matches the request. A deleted service never does, even while it
+ * drains. */
+static bool service_matches(const Ecs__ListServicesRequest *request, const State__Cluster *cluster,
+                            const State__Service *service)
 {
     const Ecs__CreateServiceRequest *spec = service->spec;
     Ecs__LaunchType__Value type = launch_type_of(spec);
@@ -146,22 +147,22 @@ static bool service_fits(const Ecs__ListServicesRequest *request, const State__C
     return service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
            (!request->has_launch_type || request->launch_type == type) &&
            (!request->has_resource_management_type ||
-            is_managed_so(request->resource_management_type, cluster, service)) &&
+            has_management_type(request->resource_management_type, cluster, service)) &&
            (!request->has_scheduling_strategy || request->scheduling_strategy == strategy);
 }
 
 static int list_service(void *context, const State__Service *service)
 {
     struct services *list = context;
-    bool fits = service_fits(list->request, list->cluster, service);
+    bool matches = service_matches(list->request, list->cluster, service);
 
-    if (!listing_goes_on(&list->listing))
+    if (!listing_can_continue(&list->listing))
         return WALK_STOP;
     listing_add(
         &list->listing, service->seq,
-        fits ? arn_service(list->listing.render->settings, list->cluster->name, service->name)
-             : NULL);
-    return WALK_ON;
+        matches ? arn_service(list->listing.render->settings, list->cluster->name, service->name)
+                : NULL);
+    return WALK_CONTINUE;
 }
 
 int render_list_services(struct render *render)
@@ -174,7 +175,7 @@ int render_list_services(struct render *render)
 
     if (r == 0)
         r = listing_begin(&list.listing, render, "ListServices", cluster->seq, request->next_token,
-                          request->has_max_results ? request->max_results : SERVICES_A_PAGE);
+                          request->has_max_results ? request->max_results : SERVICES_PER_PAGE);
     if (r != 0)
         return render_up(r);
     list.cluster = cluster;

@@ -1,5 +1,5 @@
-/* ECS ListServicesByNamespace: the services of all clusters that use a namespace of Cloud Map, by
- * Service Connect or by a registry. */
+/* ECS ListServicesByNamespace: the services in all clusters that use a Cloud Map namespace, through
+ * Service Connect or a service registry. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,25 +9,26 @@
 #include "server/api/listing.h"
 #include "server/api/render.h"
 
-enum { SERVICES_A_PAGE = 10 }; /* Unless asked for up to 100. */
+enum { SERVICES_PER_PAGE = 10 }; /* Default page size; the maximum is 100. */
 
 struct services {
     struct listing listing;
     uint64_t namespace_seq;
-    int failure; /* -errno of looking up a service. */
+    int failure; /* -errno from looking up a service. */
 };
 
-static int find_namespace(struct render *render, const char *asked, State__Namespace **out)
+static int find_namespace(struct render *render, const char *name_or_arn, State__Namespace **out)
 {
-    int r = table_namespace_asked(render->txn, asked, out);
+    int r = table_namespace_by_name_or_arn(render->txn, name_or_arn, out);
 
     return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_NAMESPACE_NOT_FOUND,
                                  "The specified namespace wasn't found.")
                  : err_up(r);
 }
 
-/* Give the service's ARN if it uses the namespace; else *out stays NULL. */
-static int name_service(struct services *list, const State__Service *service, char **out)
+/* Set *out to the service's ARN if it uses the namespace; otherwise it stays NULL. The caller frees
+ * it. */
+static int arn_if_in_namespace(struct services *list, const State__Service *service, char **out)
 {
     const struct render *render = list->listing.render;
     scope(registry_record_free) State__Registry *registry = NULL;
@@ -51,28 +52,28 @@ static int list_service(void *context, const State__Service *service)
     struct services *list = context;
     char *arn = NULL;
 
-    if (!listing_goes_on(&list->listing))
+    if (!listing_can_continue(&list->listing))
         return WALK_STOP;
-    list->failure = name_service(list, service, &arn);
+    list->failure = arn_if_in_namespace(list, service, &arn);
     listing_add(&list->listing, service->seq, arn);
-    return list->failure < 0 ? WALK_STOP : WALK_ON;
+    return list->failure < 0 ? WALK_STOP : WALK_CONTINUE;
 }
 
 int render_list_services_by_namespace(struct render *render)
 {
     const Ecs__ListServicesByNamespaceRequest *request = render->request;
     Ecs__ListServicesByNamespaceResponse *response = render->response;
-    scope(namespace_record_free) State__Namespace *within = NULL;
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
     struct services list = {.listing = {.n_arns = &response->n_service_arns}};
-    int r = find_namespace(render, request->namespace_, &within);
+    int r = find_namespace(render, request->namespace_, &namespace_record);
 
     if (r == 0)
-        r = listing_begin(&list.listing, render, "ListServicesByNamespace", within->seq,
+        r = listing_begin(&list.listing, render, "ListServicesByNamespace", namespace_record->seq,
                           request->next_token,
-                          request->has_max_results ? request->max_results : SERVICES_A_PAGE);
+                          request->has_max_results ? request->max_results : SERVICES_PER_PAGE);
     if (r != 0)
         return render_up(r);
-    list.namespace_seq = within->seq;
+    list.namespace_seq = namespace_record->seq;
     response->service_arns = list.listing.arns;
     r = table_services(render->txn, 0, list.listing.after, list_service, &list);
     if (r == 0)

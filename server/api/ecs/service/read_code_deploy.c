@@ -1,4 +1,5 @@
-/* Services that CodeDeploy deploys: their deployments, as the task sets that ECS shows instead. */
+/* Renders the deployments of services that CodeDeploy deploys as task sets, the way ECS shows
+ * them. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,7 +21,7 @@ int render_main_deployment(struct render *render, const State__Service *service,
     return r < 0 ? err_up(r) : 0;
 }
 
-/* All of the service's tasks, or none any more. */
+/* A task set's scale is either 100% of the service's tasks or 0. */
 static void set_scale(Ecs__TaskSet *set, const State__Service *service,
                       const State__Deployment *record, bool is_main)
 {
@@ -39,7 +40,7 @@ static void set_scale(Ecs__TaskSet *set, const State__Service *service,
     message_set_text(&set->status, mem_string(is_main ? "PRIMARY" : runs ? "ACTIVE" : "DRAINING"));
 }
 
-/* In the group where its tasks are. */
+/* Each load balancer shows the target group that has the task set's tasks. */
 static void add_balancers(Ecs__TaskSet *set, const State__ServiceRevision *revision)
 {
     struct load_balancers balancers = load_balancers_of_revision(revision);

@@ -39,7 +39,7 @@ static void add_counts(Ecs__TaskSet *set, const State__Service *service,
     SET(set->scale, unit, ECS__SCALE_UNIT__VALUE__PERCENT);
 }
 
-/* Add members of the request, which is taken apart. */
+/* Move members out of `request` into the task set. */
 static void add_request(Ecs__TaskSet *set, Ecs__CreateTaskSetRequest *request, bool tags)
 {
     set->external_id = steal(request->external_id);
@@ -92,7 +92,7 @@ struct sets {
     struct render *render;
     const char *cluster_name;
     const State__Service *service;
-    const char *id; /* The only task set to add; NULL: all. */
+    const char *id; /* The only task set to add, or NULL for all. */
     bool tags;
     Ecs__TaskSet **task_sets;
     size_t n_task_sets;
@@ -105,15 +105,15 @@ static int add_set(void *context, const State__Deployment *record)
     int r;
 
     if (sets->id && strcmp(sets->id, record->id) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     r = render_task_set(sets->render, sets->cluster_name, sets->service, record, sets->tags, &set);
     if (r < 0)
         return err_up(r);
     ADD(sets, task_sets, set);
-    return sets->id ? WALK_STOP : WALK_ON;
+    return sets->id ? WALK_STOP : WALK_CONTINUE;
 }
 
-/* ---- the writes: the task set as it is now */
+/* ---- write operations: respond with the task set's current state */
 
 static int set_of_result(struct render *render, Ecs__TaskSet **out)
 {
@@ -168,15 +168,15 @@ int render_update_service_primary_task_set(struct render *render)
 
 /* ---- ECS DescribeTaskSets */
 
-static int find_service(struct render *render, uint64_t cluster_seq, const char *asked,
+static int find_service(struct render *render, uint64_t cluster_seq, const char *name_or_arn,
                         State__Service **out)
 {
     char *name = NULL;
     int r;
 
-    if (arn_parse_member(asked, "service", &name) == ARN_MALFORMED)
+    if (arn_parse_member(name_or_arn, "service", &name) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid service: '%s'.", asked);
+                             "Invalid service: '%s'.", name_or_arn);
     r = table_service_by_name(render->txn, cluster_seq, name, out);
     free(name);
     if (r == TABLE_ABSENT)
@@ -190,16 +190,16 @@ static int find_service(struct render *render, uint64_t cluster_seq, const char 
     return 0;
 }
 
-static int describe_named(struct sets *sets, const char *asked)
+static int describe_named(struct sets *sets, const char *name_or_arn)
 {
     Ecs__DescribeTaskSetsResponse *response = sets->render->response;
     size_t before = sets->n_task_sets;
     char *id = NULL;
     int r;
 
-    if (arn_parse_task_set(asked, &id) == ARN_MALFORMED)
+    if (arn_parse_task_set(name_or_arn, &id) == ARN_MALFORMED)
         return render_refuse(sets->render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid task set: '%s'.", asked);
+                             "Invalid task set: '%s'.", name_or_arn);
     sets->id = id;
     r = table_deployments(sets->render->txn, sets->service->seq, add_set, sets);
     if (r == 0 && sets->n_task_sets == before)
@@ -211,7 +211,7 @@ static int describe_named(struct sets *sets, const char *asked)
     return err_up(r);
 }
 
-static bool tags_asked(const Ecs__DescribeTaskSetsRequest *request)
+static bool includes_tags(const Ecs__DescribeTaskSetsRequest *request)
 {
     for (size_t i = 0; i < request->n_include; i++)
         if (request->include[i] == ECS__TASK_SET_FIELD__VALUE__TAGS)
@@ -225,7 +225,7 @@ int render_describe_task_sets(struct render *render)
     scope(service_record_free) State__Service *service = NULL;
     const Ecs__DescribeTaskSetsRequest *request = render->request;
     Ecs__DescribeTaskSetsResponse *response = render->response;
-    struct sets sets = {.render = render, .tags = tags_asked(request)};
+    struct sets sets = {.render = render, .tags = includes_tags(request)};
     int r = render_cluster(render, request->cluster, &cluster);
 
     if (r == 0)

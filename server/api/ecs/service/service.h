@@ -1,5 +1,5 @@
 /*
- * Facts that follow from a service's spec.
+ * Properties derived from a service's spec.
  */
 #pragma once
 
@@ -9,8 +9,8 @@
 #include "proto/ecs.pb-c.h"
 #include "proto/state.pb-c.h"
 
-/* Are the service's tasks in task sets, which somebody outside makes, scales and deletes? spec may
- * be NULL. */
+/* Return whether the service's tasks are in task sets that an external controller creates, scales
+ * and deletes. `spec` may be NULL. */
 static inline bool service_is_external(const Ecs__CreateServiceRequest *spec)
 {
     const Ecs__DeploymentController *controller = spec ? spec->deployment_controller : NULL;
@@ -19,7 +19,7 @@ static inline bool service_is_external(const Ecs__CreateServiceRequest *spec)
            controller->type == ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__EXTERNAL;
 }
 
-/* Does the service get its revisions from CodeDeploy alone? spec may be NULL. */
+/* Return whether the service gets new revisions only from CodeDeploy. `spec` may be NULL. */
 static inline bool service_is_code_deploy(const Ecs__CreateServiceRequest *spec)
 {
     const Ecs__DeploymentController *controller = spec ? spec->deployment_controller : NULL;
@@ -28,7 +28,7 @@ static inline bool service_is_code_deploy(const Ecs__CreateServiceRequest *spec)
            controller->type == ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__CODE_DEPLOY;
 }
 
-/* The network of a revision's tasks, or NULL. */
+/* Return the network configuration of a revision's tasks, or NULL. */
 static inline const Ecs__NetworkConfiguration *
 revision_network(const State__ServiceRevision *revision)
 {
@@ -37,8 +37,8 @@ revision_network(const State__ServiceRevision *revision)
     return revision->spec ? revision->spec->network_configuration : NULL;
 }
 
-/* A task set's desired count: its share of the service's, in hundredths of a percent, rounded up.
- */
+/* Return a task set's desired count: its share of the service's count, rounded up. The share is in
+ * hundredths of a percent. */
 static inline uint32_t task_set_desired(uint32_t service_desired, uint32_t scale_permyriad)
 {
     return (uint32_t)(((uint64_t)service_desired * scale_permyriad + 9999) / 10000);

@@ -55,7 +55,7 @@ struct service_walk {
     void *context;
 };
 
-static int give_service(const struct service_walk *walk, State__Service *service)
+static int visit_and_free(const struct service_walk *walk, State__Service *service)
 {
     int r = walk->each(walk->context, service);
 
@@ -70,7 +70,7 @@ static int each_service(void *context, struct txn *txn, struct bytes key, struct
 
     (void)txn;
     (void)key;
-    return r < 0 ? err_up(r) : give_service(context, service);
+    return r < 0 ? err_up(r) : visit_and_free(context, service);
 }
 
 static int each_service_seq(void *context, struct txn *txn, uint64_t seq)
@@ -80,7 +80,7 @@ static int each_service_seq(void *context, struct txn *txn, uint64_t seq)
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    return give_service(context, service);
+    return visit_and_free(context, service);
 }
 
 int table_services(struct txn *txn, uint64_t cluster_seq, uint64_t after_seq,

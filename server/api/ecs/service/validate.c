@@ -10,50 +10,52 @@
 enum { MAXIMUM_PERCENT = 200, MINIMUM_HEALTHY_PERCENT = 100 }; /* ECS's defaults. */
 enum { ALARMS_MAX = 100, ALARM_NAME_CHARS = 255 };
 
-static void check_breaker(struct check *check, const Ecs__DeploymentCircuitBreaker *asked)
+static void check_breaker(struct check *check, const Ecs__DeploymentCircuitBreaker *config)
 {
-    const Ecs__ThresholdConfiguration *threshold = asked ? asked->threshold_configuration : NULL;
+    const Ecs__ThresholdConfiguration *threshold = config ? config->threshold_configuration : NULL;
 
     if (threshold)
         check_range(check, "thresholdConfiguration.value", threshold->has_value, threshold->value,
                     1, INT32_MAX);
 }
 
-static void check_alarms(struct check *check, const Ecs__DeploymentAlarms *asked)
+static void check_alarms(struct check *check, const Ecs__DeploymentAlarms *config)
 {
     static const char member[] = "deploymentConfiguration.alarms.alarmNames";
 
-    if (!asked)
+    if (!config)
         return;
-    if (asked->n_alarm_names == 0)
+    if (config->n_alarm_names == 0)
         check_parameter(check, "%s cannot be empty if alarms are enabled.", member);
-    check_count(check, member, asked->n_alarm_names, ALARMS_MAX);
-    for (size_t i = 0; i < asked->n_alarm_names; i++) {
-        if (!*asked->alarm_names[i])
+    check_count(check, member, config->n_alarm_names, ALARMS_MAX);
+    for (size_t i = 0; i < config->n_alarm_names; i++) {
+        if (!*config->alarm_names[i])
             check_parameter(check, "%s cannot have an empty name.", member);
-        check_length(check, member, asked->alarm_names[i], ALARM_NAME_CHARS);
+        check_length(check, member, config->alarm_names[i], ALARM_NAME_CHARS);
     }
 }
 
-/* Members that an update leaves out are checked by ECS's defaults here; apply checks them as the
- * service has them. */
-static void check_deployment(struct check *check, const Ecs__DeploymentConfiguration *asked,
-                             int32_t default_most, int32_t default_least)
+/* Members that an update omits are checked with ECS's defaults here; apply checks them against the
+ * service's actual values. */
+static void check_deployment(struct check *check, const Ecs__DeploymentConfiguration *config,
+                             int32_t default_maximum, int32_t default_minimum)
 {
-    int32_t most, least;
+    int32_t maximum, minimum;
 
-    if (!asked)
+    if (!config)
         return;
-    most = asked->has_maximum_percent ? asked->maximum_percent : default_most;
-    least = asked->has_minimum_healthy_percent ? asked->minimum_healthy_percent : default_least;
-    check_range(check, "maximumPercent", true, most, 100, LIMIT_MAXIMUM_PERCENT);
-    check_range(check, "minimumHealthyPercent", true, least, 0, 100);
-    if (most == 100 && least == 100)
+    maximum = config->has_maximum_percent ? config->maximum_percent : default_maximum;
+    minimum =
+        config->has_minimum_healthy_percent ? config->minimum_healthy_percent : default_minimum;
+    check_range(check, "maximumPercent", true, maximum, 100, LIMIT_MAXIMUM_PERCENT);
+    check_range(check, "minimumHealthyPercent", true, minimum, 0, 100);
+    if (maximum == 100 && minimum == 100)
         check_parameter(check, "Both maximumPercent and minimumHealthyPercent cannot be 100 as "
                                "this will block deployments.");
-    check_breaker(check, asked->deployment_circuit_breaker);
-    check_alarms(check, deployment_alarms_of(asked));
-    check_unsupported(check, asked->early_success_criteria && asked->early_success_criteria->enable,
+    check_breaker(check, config->deployment_circuit_breaker);
+    check_alarms(check, deployment_alarms_of(config));
+    check_unsupported(check,
+                      config->early_success_criteria && config->early_success_criteria->enable,
                       "deploymentConfiguration.earlySuccessCriteria");
 }
 
@@ -62,33 +64,33 @@ static void check_desired_count(struct check *check, bool has, int32_t count)
     check_range(check, "desiredCount", has, count, 0, LIMIT_DESIRED_COUNT);
 }
 
-/* On by default where allowed; only an explicit ENABLED can be refused. */
+/* Rebalancing is on by default where it is possible, so only an explicit ENABLED can be refused. */
 static void check_rebalancing(struct check *check, const Ecs__CreateServiceRequest *request)
 {
-    const char *obstacle = balance_obstacle(request);
+    const char *reason = balance_unsupported_reason(request);
 
-    if (obstacle && request->has_availability_zone_rebalancing &&
+    if (reason && request->has_availability_zone_rebalancing &&
         request->availability_zone_rebalancing ==
             ECS__AVAILABILITY_ZONE_REBALANCING__VALUE__ENABLED)
-        check_parameter(check, "Availability Zone rebalancing does not support %s", obstacle);
+        check_parameter(check, "Availability Zone rebalancing does not support %s", reason);
 }
 
-/* Check an update's own members; apply checks them together with the service's. */
+/* Check only the update's own members; apply checks them together with the service's. */
 static void check_updated_rebalancing(struct check *check, const Ecs__UpdateServiceRequest *request)
 {
-    Ecs__CreateServiceRequest asked = ECS__CREATE_SERVICE_REQUEST__INIT;
+    Ecs__CreateServiceRequest spec = ECS__CREATE_SERVICE_REQUEST__INIT;
 
-    asked.has_availability_zone_rebalancing = request->has_availability_zone_rebalancing;
-    asked.availability_zone_rebalancing = request->availability_zone_rebalancing;
-    asked.deployment_configuration = request->deployment_configuration;
-    asked.placement_strategy = request->placement_strategy;
-    asked.n_placement_strategy = request->n_placement_strategy;
-    asked.placement_constraints = request->placement_constraints;
-    asked.n_placement_constraints = request->n_placement_constraints;
-    check_rebalancing(check, &asked);
+    spec.has_availability_zone_rebalancing = request->has_availability_zone_rebalancing;
+    spec.availability_zone_rebalancing = request->availability_zone_rebalancing;
+    spec.deployment_configuration = request->deployment_configuration;
+    spec.placement_strategy = request->placement_strategy;
+    spec.n_placement_strategy = request->n_placement_strategy;
+    spec.placement_constraints = request->placement_constraints;
+    spec.n_placement_constraints = request->n_placement_constraints;
+    check_rebalancing(check, &spec);
 }
 
-/* with_balancers: the service has load balancers, or may have them. */
+/* `with_balancers` means that the service has load balancers, or may have them. */
 static void check_grace_period(struct check *check, bool has, int32_t seconds, bool with_balancers)
 {
     check_range(check, "healthCheckGracePeriodSeconds", has, seconds, 0, INT32_MAX);
@@ -97,7 +99,7 @@ static void check_grace_period(struct check *check, bool has, int32_t seconds, b
                                "to use load balancers");
 }
 
-/* The scheduling strategy and the deployment controller. */
+/* Check the scheduling strategy, deployment controller, capacity and placement. */
 static void check_scheduling(struct check *check, const Ecs__CreateServiceRequest *request)
 {
     const Ecs__DeploymentController *controller = request->deployment_controller;
@@ -119,13 +121,13 @@ static void check_scheduling(struct check *check, const Ecs__CreateServiceReques
     check_strategies(check, request->n_placement_strategy, request->placement_strategy);
 }
 
-/* Refuse members that an EXTERNAL service's task sets have instead. */
+/* Refuse members that belong to the task sets of an EXTERNAL service. */
 static void check_external(struct check *check, const Ecs__CreateServiceRequest *request)
 {
     static const struct {
         const char *member;
         size_t offset;
-    } of_sets[] = {
+    } task_set_members[] = {
         {"taskDefinition", offsetof(Ecs__CreateServiceRequest, task_definition)},
         {"networkConfiguration", offsetof(Ecs__CreateServiceRequest, network_configuration)},
         {"platformVersion", offsetof(Ecs__CreateServiceRequest, platform_version)},
@@ -135,19 +137,19 @@ static void check_external(struct check *check, const Ecs__CreateServiceRequest 
         check, request->has_launch_type && request->launch_type != ECS__LAUNCH_TYPE__VALUE__EC2,
         "launchType of an EXTERNAL service other than EC2");
     check_unsupported(check, request->n_capacity_provider_strategy > 0,
-                      "capacityProviderStrategy of an EXTERNAL service");
+                      "capacityProviderStrategy for an EXTERNAL service");
     if (request->n_load_balancers > 0)
         check_parameter(check, "loadBalancers can not be specified for services with an EXTERNAL "
                                "deployment controller.");
-    for (size_t i = 0; i < sizeof of_sets / sizeof of_sets[0]; i++)
-        if (message_const_member(request, void *, of_sets[i].offset))
+    for (size_t i = 0; i < sizeof task_set_members / sizeof task_set_members[0]; i++)
+        if (message_const_member(request, void *, task_set_members[i].offset))
             check_parameter(check,
                             "%s can not be specified for services with an EXTERNAL "
                             "deployment controller.",
-                            of_sets[i].member);
+                            task_set_members[i].member);
 }
 
-/* CodeDeploy brings the strategy, and the second target group. */
+/* CodeDeploy supplies the strategy and the second target group. */
 static void check_code_deploy(struct check *check, const Ecs__CreateServiceRequest *request)
 {
     const Ecs__DeploymentConfiguration *configuration = request->deployment_configuration;

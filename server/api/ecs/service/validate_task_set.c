@@ -38,9 +38,10 @@ void validate_create_task_set(struct check *check, const void *message)
         "launchType of a task set other than EC2");
     check_load_balancers(check, request->n_load_balancers, request->load_balancers);
     for (size_t i = 0; i < request->n_load_balancers; i++)
-        check_unsupported(check,
-                          message_asks(&request->load_balancers[i]->base, "advanced_configuration"),
-                          "loadBalancers.advancedConfiguration of a task set");
+        check_unsupported(
+            check,
+            message_has_non_default(&request->load_balancers[i]->base, "advanced_configuration"),
+            "loadBalancers.advancedConfiguration of a task set");
     check_platform_version(check, request->platform_version, false);
     check_network(check, request->network_configuration, false);
     check_scale(check, request->scale);

@@ -4,7 +4,7 @@
 
 #define ZONE_ATTRIBUTE "ecs.availability-zone"
 
-/* "attribute:ecs.availability-zone", or without the prefix. */
+/* Match "attribute:ecs.availability-zone", with or without the prefix. */
 static bool names_zone(const char *field)
 {
     static const char prefix[] = "attribute:";
@@ -33,7 +33,7 @@ static bool is_bound_to_zones(const Ecs__CreateServiceRequest *spec)
     return false;
 }
 
-const char *balance_obstacle(const Ecs__CreateServiceRequest *spec)
+const char *balance_unsupported_reason(const Ecs__CreateServiceRequest *spec)
 {
     const Ecs__DeploymentConfiguration *configuration = spec->deployment_configuration;
     const Ecs__DeploymentController *controller = spec->deployment_controller;
@@ -54,10 +54,10 @@ const char *balance_obstacle(const Ecs__CreateServiceRequest *spec)
     return NULL;
 }
 
-bool balance_wanted(const Ecs__CreateServiceRequest *spec)
+bool balance_is_enabled(const Ecs__CreateServiceRequest *spec)
 {
     if (spec->has_availability_zone_rebalancing &&
         spec->availability_zone_rebalancing != ECS__AVAILABILITY_ZONE_REBALANCING__VALUE__ENABLED)
         return false;
-    return !balance_obstacle(spec);
+    return !balance_unsupported_reason(spec);
 }

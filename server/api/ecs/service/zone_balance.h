@@ -1,7 +1,7 @@
 /*
- * Availability Zone rebalancing: which services take part in it.
+ * Availability Zone rebalancing: decides which services take part in it.
  *
- * As ECS has it, all do that can, unless they say DISABLED.
+ * As in ECS, every service that can does, unless it specifies DISABLED.
  */
 #pragma once
 
@@ -9,8 +9,8 @@
 
 #include "proto/ecs.pb-c.h"
 
-/* Why a service like that cannot; NULL: it can. Static, and goes on from "Availability Zone
- * rebalancing does not support ". */
-const char *balance_obstacle(const Ecs__CreateServiceRequest *spec);
+/* Return why the service cannot be rebalanced, or NULL if it can. The static string completes the
+ * sentence "Availability Zone rebalancing does not support ". */
+const char *balance_unsupported_reason(const Ecs__CreateServiceRequest *spec);
 
-bool balance_wanted(const Ecs__CreateServiceRequest *spec);
+bool balance_is_enabled(const Ecs__CreateServiceRequest *spec);

@@ -1,4 +1,4 @@
-/* RunTask, StopTask. */
+/* Applies RunTask and StopTask. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +17,7 @@ static int invalid(struct apply *a, const char *text)
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
 }
 
-/* ---- client tokens: a retry gets the first answer */
+/* ---- client tokens: a retry gets the original response */
 
 static const char *token_of(const Command__RunTask *body)
 {
@@ -27,7 +27,7 @@ static const char *token_of(const Command__RunTask *body)
 }
 
 static int refuse_conflict(struct apply *a, const State__Cluster *cluster,
-                           const State__ClientToken *known)
+                           const State__ClientToken *stored)
 {
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
@@ -36,8 +36,8 @@ static int refuse_conflict(struct apply *a, const State__Cluster *cluster,
         return err_up(r);
     apply_problem(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
                   "The client token was used before with other parameters.");
-    for (size_t i = 0; i < known->n_task_ids; i++) {
-        char *arn = arn_task(settings, cluster->name, known->task_ids[i]);
+    for (size_t i = 0; i < stored->n_task_ids; i++) {
+        char *arn = arn_task(settings, cluster->name, stored->task_ids[i]);
 
         problem_add_resource(a->result->problem, arn);
         free(arn);
@@ -51,34 +51,34 @@ static void copy_failures(struct apply *a, Ecs__Failure *const *failures, size_t
         apply_result_failure(a, failures[i]->arn, failures[i]->reason, failures[i]->detail);
 }
 
-static int answer_again(struct apply *a, const State__ClientToken *known)
+static int replay_result(struct apply *a, const State__ClientToken *stored)
 {
-    for (size_t i = 0; i < known->n_task_ids; i++)
-        apply_result_task(a, known->task_ids[i]);
-    copy_failures(a, known->failures, known->n_failures);
+    for (size_t i = 0; i < stored->n_task_ids; i++)
+        apply_result_task(a, stored->task_ids[i]);
+    copy_failures(a, stored->failures, stored->n_failures);
     return APPLY_ANSWERED;
 }
 
 static int check_token(struct apply *a, const State__Cluster *cluster, const Command__RunTask *body)
 {
     const char *token = token_of(body);
-    State__ClientToken *known;
+    State__ClientToken *stored;
     int r;
 
     if (!token)
         return 0;
-    r = table_token(a->txn, cluster->seq, TOKEN_RUN_TASK, token, &known);
+    r = table_token(a->txn, cluster->seq, TOKEN_RUN_TASK, token, &stored);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    if (digest_equal(known->digest, body->digest))
-        r = answer_again(a, known);
+    if (digest_equal(stored->digest, body->digest))
+        r = replay_result(a, stored);
     else
-        r = refuse_conflict(a, cluster, known);
-    state__client_token__free_unpacked(known, NULL);
+        r = refuse_conflict(a, cluster, stored);
+    state__client_token__free_unpacked(stored, NULL);
     return out_up(r);
 }
 
-static int remember(struct apply *a, const State__Cluster *cluster, const Command__RunTask *body)
+static int store_token(struct apply *a, const State__Cluster *cluster, const Command__RunTask *body)
 {
     State__ClientToken token = STATE__CLIENT_TOKEN__INIT;
 
@@ -96,9 +96,9 @@ static int remember(struct apply *a, const State__Cluster *cluster, const Comman
 
 /* ---- RunTask */
 
-/* Report in failures[] that a worker no longer has the room that the leader saw. */
-static int tell_refusal(struct apply *a, const State__Cluster *cluster, uint64_t worker_seq,
-                        const char *reason)
+/* Report in failures[] that a worker no longer has the capacity that the leader saw. */
+static int add_placement_failure(struct apply *a, const State__Cluster *cluster,
+                                 uint64_t worker_seq, const char *reason)
 {
     const State__Settings *settings;
     struct loaded *worker;
@@ -124,7 +124,7 @@ static int place_all(struct apply *a, const State__Cluster *cluster, const struc
         int r = place_task(a, placing, body->placements[i], &refusal);
 
         if (r == 0 && refusal)
-            r = tell_refusal(a, cluster, body->placements[i]->worker_seq, refusal);
+            r = add_placement_failure(a, cluster, body->placements[i]->worker_seq, refusal);
         if (r < 0)
             return err_up(r);
     }
@@ -134,19 +134,19 @@ static int place_all(struct apply *a, const State__Cluster *cluster, const struc
 static struct strategy strategy_of(const State__Cluster *cluster,
                                    const Ecs__RunTaskRequest *request)
 {
-    const struct strategy asked = {request->n_capacity_provider_strategy,
-                                   request->capacity_provider_strategy};
+    const struct strategy requested = {request->n_capacity_provider_strategy,
+                                       request->capacity_provider_strategy};
 
-    return strategy_choose(asked, request->has_launch_type, cluster);
+    return strategy_choose(requested, request->has_launch_type, cluster);
 }
 
 static int run(struct apply *a, const State__Cluster *cluster,
                const State__TaskDefinition *definition, const Command__RunTask *body)
 {
     const Ecs__RunTaskRequest *request = body->request;
-    bool grouped = request->group && *request->group;
+    bool has_group = request->group && *request->group;
     scope(text_free) char *group =
-        grouped ? mem_string(request->group) : mem_format("family:%s", definition->family);
+        has_group ? mem_string(request->group) : mem_format("family:%s", definition->family);
     scope(attaching_fini) struct attaching attaching = {0};
     struct placing placing = {
         .cluster_seq = cluster->seq,
@@ -161,7 +161,7 @@ static int run(struct apply *a, const State__Cluster *cluster,
         .attaching = &attaching,
     };
     scope(task_tags_fini) struct task_tags tags = {0};
-    int r = placing_choose_tags(a, cluster, definition, TAGS_ASKED(request), &tags);
+    int r = placing_choose_tags(a, cluster, definition, REQUESTED_TAGS(request), &tags);
 
     if (r == 0)
         r = attaching_init(a, request->network_configuration, &attaching);
@@ -172,7 +172,7 @@ static int run(struct apply *a, const State__Cluster *cluster,
     copy_failures(a, body->failures, body->n_failures);
     r = place_all(a, cluster, &placing, body);
     if (r == 0)
-        r = remember(a, cluster, body);
+        r = store_token(a, cluster, body);
     return err_up(r);
 }
 
@@ -185,14 +185,16 @@ static int check_run(struct apply *a, const Command__RunTask *body)
     token = token_of(body);
     if (token && strnlen(token, LIMIT_CLIENT_TOKEN_CHARS + 1) > LIMIT_CLIENT_TOKEN_CHARS)
         return invalid(a, "The client token is longer than 64 characters.");
-    /* Each task gets a copy of the overrides: their number bounds what one command can store. */
+    /* Each task gets a copy of the overrides, so the task count bounds what one command can
+     * store. */
     if (body->n_placements > LIMIT_RUN_TASK_COUNT)
         return invalid(a, "count should be less than or equal to 10.");
     return 0;
 }
 
-static int check_runs(struct apply *a, const State__Cluster *cluster,
-                      const Ecs__RunTaskRequest *request, const State__TaskDefinition *definition)
+static int check_compatibility(struct apply *a, const State__Cluster *cluster,
+                               const Ecs__RunTaskRequest *request,
+                               const State__TaskDefinition *definition)
 {
     int r = capacity_check_definition(a, strategy_of(cluster, request), request->has_launch_type,
                                       request->launch_type, definition);
@@ -222,7 +224,7 @@ int apply_run_task(struct apply *a, const void *message)
     if (r == 0)
         r = placing_override(a, body->request->overrides, definition);
     if (r == 0)
-        r = check_runs(a, cluster, body->request, definition);
+        r = check_compatibility(a, cluster, body->request, definition);
     if (r == 0)
         r = run(a, cluster, definition, body);
     return out_up(r);

@@ -1,10 +1,10 @@
 /*
- * The one place where tasks are made and changed, together with all counts of tasks.
+ * The only place where tasks are created and changed, and where all task counts are updated.
  *
- * Clusters and workers count pending tasks (before RUNNING) and running ones (RUNNING until
- * STOPPED), by the last report; a worker's cpu, memory and ports are in use until STOPPED.
- * Deployments count pending and running tasks that are meant to run, and stopping ones. A task that
- * goes beyond RUNNING by itself is meant to stop from then on.
+ * Clusters and workers count pending tasks (before RUNNING) and running tasks (RUNNING until
+ * STOPPED), according to the last report. A worker's CPU, memory and ports stay in use until
+ * STOPPED. Deployments count pending and running tasks whose desired status is RUNNING, and
+ * stopping tasks. When a task moves past RUNNING on its own, its desired status becomes STOPPED.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -31,21 +31,21 @@ int task_load(struct apply *a, uint64_t seq, struct task_pair *out)
     return 0;
 }
 
-/* ---- counting; a status of NULL is a task that is not there */
+/* ---- counting; a NULL status means that the task does not exist */
 
-static bool counts(const State__TaskStatus *status)
+static bool is_counted(const State__TaskStatus *status)
 {
     return status && status->state != STATE__TASK_STATE__TASK_STOPPED;
 }
 
-static bool ran(const State__TaskStatus *status)
+static bool reached_running(const State__TaskStatus *status)
 {
     return status->state >= STATE__TASK_STATE__TASK_RUNNING;
 }
 
-/* Move a task from one count to another; NULL: none. -EUCLEAN: the first is 0 already, so the
- * tables are damaged. */
-static int move(uint32_t *from, uint32_t *to)
+/* Move a task from one counter to another; either may be NULL. Return -EUCLEAN if `from` is already
+ * 0, which means that the tables are corrupt. */
+static int move_count(uint32_t *from, uint32_t *to)
 {
     if (from == to)
         return 0;
@@ -58,27 +58,27 @@ static int move(uint32_t *from, uint32_t *to)
     return 0;
 }
 
-static uint32_t *cluster_slot(State__ClusterCount *count, const State__TaskStatus *status)
+static uint32_t *cluster_counter(State__ClusterCount *count, const State__TaskStatus *status)
 {
-    if (!counts(status))
+    if (!is_counted(status))
         return NULL;
-    return ran(status) ? &count->running_tasks : &count->pending_tasks;
+    return reached_running(status) ? &count->running_tasks : &count->pending_tasks;
 }
 
-static uint32_t *worker_slot(State__WorkerUsage *usage, const State__TaskStatus *status)
+static uint32_t *worker_counter(State__WorkerUsage *usage, const State__TaskStatus *status)
 {
-    if (!counts(status))
+    if (!is_counted(status))
         return NULL;
-    return ran(status) ? &usage->running_tasks : &usage->pending_tasks;
+    return reached_running(status) ? &usage->running_tasks : &usage->pending_tasks;
 }
 
-static uint32_t *deployment_slot(State__Deployment *deployment, const State__TaskStatus *status)
+static uint32_t *deployment_counter(State__Deployment *deployment, const State__TaskStatus *status)
 {
-    if (!counts(status))
+    if (!is_counted(status))
         return NULL;
     if (status->desired_stopped)
         return &deployment->stopping_count;
-    return ran(status) ? &deployment->running_count : &deployment->pending_count;
+    return reached_running(status) ? &deployment->running_count : &deployment->pending_count;
 }
 
 static int count_in_cluster(struct apply *a, const State__Task *task,
@@ -90,10 +90,10 @@ static int count_in_cluster(struct apply *a, const State__Task *task,
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    from = cluster_slot(loaded->count, before);
-    to = cluster_slot(loaded->count, after);
+    from = cluster_counter(loaded->count, before);
+    to = cluster_counter(loaded->count, after);
     loaded->changed |= from != to;
-    return err_up(move(from, to));
+    return err_up(move_count(from, to));
 }
 
 static int count_in_deployment(struct apply *a, const State__Task *task,
@@ -108,16 +108,16 @@ static int count_in_deployment(struct apply *a, const State__Task *task,
     r = load_deployment(a, task->service_seq, task->deployment_seq, &loaded);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    from = deployment_slot(loaded->deployment, before);
-    to = deployment_slot(loaded->deployment, after);
+    from = deployment_counter(loaded->deployment, before);
+    to = deployment_counter(loaded->deployment, after);
     if (from == to)
         return 0;
     loaded->counted = true;
     loaded->deployment->updated_ms = a->now_ms;
-    return err_up(move(from, to));
+    return err_up(move_count(from, to));
 }
 
-/* ---- ports in use, kept in order, so that equal usage is equal bytes */
+/* ---- ports in use, sorted so that equal usage encodes to equal bytes */
 
 static int compare_ports(const State__Port *a, const State__Port *b)
 {
@@ -126,7 +126,7 @@ static int compare_ports(const State__Port *a, const State__Port *b)
     return !!a->udp - !!b->udp;
 }
 
-/* Position of the first port that is not below this one. */
+/* Return the index of the first port that is not less than `port`. */
 static size_t port_position(const State__WorkerUsage *usage, const State__Port *port)
 {
     size_t low = 0, high = usage->n_ports;
@@ -142,18 +142,18 @@ static size_t port_position(const State__WorkerUsage *usage, const State__Port *
     return low;
 }
 
-static void take_port(State__WorkerUsage *usage, const State__Port *port)
+static void reserve_port(State__WorkerUsage *usage, const State__Port *port)
 {
     size_t at = port_position(usage, port);
-    State__Port *taken = mem_new(State__Port);
+    State__Port *reserved = mem_new(State__Port);
 
-    state__port__init(taken);
-    taken->number = port->number;
-    taken->udp = port->udp;
+    state__port__init(reserved);
+    reserved->number = port->number;
+    reserved->udp = port->udp;
     usage->ports = mem_resize(usage->ports, usage->n_ports + 1, sizeof(State__Port *));
     memmove(usage->ports + at + 1, usage->ports + at,
             (usage->n_ports - at) * sizeof(State__Port *));
-    usage->ports[at] = taken;
+    usage->ports[at] = reserved;
     usage->n_ports++;
 }
 
@@ -170,18 +170,18 @@ static int release_port(State__WorkerUsage *usage, const State__Port *port)
     return 0;
 }
 
-static void take(State__WorkerUsage *usage, const State__Task *task)
+static void reserve_resources(State__WorkerUsage *usage, const State__Task *task)
 {
     usage->cpu += task->cpu;
     usage->memory += task->memory;
     for (size_t i = 0; i < task->n_host_ports; i++)
-        take_port(usage, task->host_ports[i]);
+        reserve_port(usage, task->host_ports[i]);
     for (size_t i = 0; i < task->n_resources; i++)
         (void)quantity_change(&usage->resources, &usage->n_resources, task->resources[i]->name,
                               task->resources[i]->count);
 }
 
-static int release(State__WorkerUsage *usage, const State__Task *task)
+static int release_resources(State__WorkerUsage *usage, const State__Task *task)
 {
     int r = 0;
 
@@ -208,19 +208,20 @@ static int count_on_worker(struct apply *a, const State__Task *task,
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     must(loaded->usage);
-    from = worker_slot(loaded->usage, before);
-    to = worker_slot(loaded->usage, after);
+    from = worker_counter(loaded->usage, before);
+    to = worker_counter(loaded->usage, after);
     loaded->counted |= from != to;
     if (after->changed_index == a->index) {
         loaded->usage->changed_index = a->index;
         loaded->counted = true;
     }
-    r = move(from, to);
+    r = move_count(from, to);
     if (r < 0)
         return err_up(r);
-    if (!counts(before) && counts(after))
-        take(loaded->usage, task);
-    return counts(before) && !counts(after) ? err_up(release(loaded->usage, task)) : 0;
+    if (!is_counted(before) && is_counted(after))
+        reserve_resources(loaded->usage, task);
+    return is_counted(before) && !is_counted(after) ? err_up(release_resources(loaded->usage, task))
+                                                    : 0;
 }
 
 static int count(struct apply *a, const State__Task *task, const State__TaskStatus *before,
@@ -235,7 +236,7 @@ static int count(struct apply *a, const State__Task *task, const State__TaskStat
     return err_up(r);
 }
 
-/* ---- the changes */
+/* ---- adding and changing tasks */
 
 int task_add(struct apply *a, const State__Task *task, State__TaskStatus *status)
 {
@@ -253,17 +254,17 @@ int task_add(struct apply *a, const State__Task *task, State__TaskStatus *status
 }
 
 int task_change(struct apply *a, const struct task_pair *pair, State__TaskStatus *after,
-                bool tell_worker)
+                bool notify_worker)
 {
-    int r = task_targets_follow(a, pair, after);
+    int r = task_targets_update(a, pair, after);
 
     after->version = pair->status->version + 1;
-    if (tell_worker)
+    if (notify_worker)
         after->changed_index = a->index;
     if (r == 0)
         r = count(a, pair->task, pair->status, after);
     if (r == 0)
-        r = map_follow_task(a, pair->task, pair->status, after);
+        r = map_update_task(a, pair->task, pair->status, after);
     if (r == 0)
         r = table_put_task_status(a->txn, pair->task, pair->status, after);
     if (r < 0)
@@ -276,23 +277,23 @@ int task_ask_to_stop(struct apply *a, const struct task_pair *pair, State__StopC
                      const char *reason, bool *out_asked)
 {
     State__TaskStatus after = *pair->status;
-    bool ask = counts(pair->status) && !pair->status->desired_stopped, tell;
+    bool needs_stop = is_counted(pair->status) && !pair->status->desired_stopped, notify_worker;
     int r = 0;
 
-    if (ask) {
+    if (needs_stop) {
         after.desired_stopped = true;
         after.stop_code = code;
         after.stopped_reason = (char *)reason;
         after.stopping_ms = a->now_ms;
-        r = task_targets_drain(a, pair, &after, &tell);
+        r = task_targets_drain(a, pair, &after, &notify_worker);
         if (r == 0)
-            r = task_change(a, pair, &after, tell);
+            r = task_change(a, pair, &after, notify_worker);
     }
-    if (r == 0 && ask)
-        r = service_unsettle(a, pair->task->service_seq);
+    if (r == 0 && needs_stop)
+        r = service_leave_steady_state(a, pair->task->service_seq);
     if (r < 0)
         return err_up(r);
     if (out_asked)
-        *out_asked = ask;
+        *out_asked = needs_stop;
     return 0;
 }

@@ -1,8 +1,8 @@
-/* MoveTasks: marks tasks that are to be replaced by others elsewhere. */
+/* MoveTasks: marks tasks for replacement on other workers. */
 #include "server/api/ecs/api.h"
 #include "server/api/elbv2/task_targets.h"
 
-/* A task that is stopping, or of another service, stays as it is. */
+/* Mark one task, unless it is stopping or belongs to another service. */
 static int move_one(struct apply *a, uint64_t service_seq, uint64_t task_seq)
 {
     struct task_pair pair = {0};
@@ -16,7 +16,7 @@ static int move_one(struct apply *a, uint64_t service_seq, uint64_t task_seq)
         return 0;
     after.leaving = true;
     apply_result_task(a, pair.task->id);
-    r = task_judge_health(a, &pair, &after); /* Its grace period may have ended since. */
+    r = task_evaluate_health(a, &pair, &after); /* Its grace period may have ended by now. */
     return r < 0 ? err_up(r) : err_up(task_change(a, &pair, &after, false));
 }
 
@@ -32,8 +32,8 @@ int apply_move_tasks(struct apply *a, const void *message)
         r = move_one(a, body->service_seq, body->task_seqs[i]);
     text_cut(body->reason, TEXT_REASON_BYTES);
     if (r == 0 && a->result->n_task_ids > 0 && *body->reason)
-        r = service_tell(a, service, body->event_id, body->reason);
+        r = service_add_event(a, service, body->event_id, body->reason);
     if (r == 0 && a->result->n_task_ids > 0)
-        r = service_unsettle(a, body->service_seq);
+        r = service_leave_steady_state(a, body->service_seq);
     return err_up(r);
 }

@@ -1,4 +1,4 @@
-/* Places a task on a worker, after a last check that there is room. */
+/* Places a task on a worker, after a final capacity check. */
 #include <errno.h>
 #include <string.h>
 
@@ -19,16 +19,17 @@ static bool port_is_taken(const State__WorkerUsage *usage, const State__Port *po
     return false;
 }
 
-static const char *reason_of(const char *piece)
+static const char *shortage_reason(const char *resource_name)
 {
-    if (strcmp(piece, QUANTITY_ENI) == 0)
+    if (strcmp(resource_name, QUANTITY_ENI) == 0)
         return "RESOURCE:ENI";
-    return strcmp(piece, "GPU") == 0 ? "RESOURCE:GPU" : "RESOURCE:ACCELERATOR";
+    return strcmp(resource_name, "GPU") == 0 ? "RESOURCE:GPU" : "RESOURCE:ACCELERATOR";
 }
 
-/* ECS's reason if the worker has too few of a countable resource, as GPUs; or NULL. */
-static const char *lacks_piece(const State__Worker *worker, const State__WorkerUsage *usage,
-                               const State__TaskDefinition *definition)
+/* Return ECS's failure reason if the worker is short of a countable resource such as GPUs, or
+ * NULL. */
+static const char *resource_shortage(const State__Worker *worker, const State__WorkerUsage *usage,
+                                     const State__TaskDefinition *definition)
 {
     for (size_t i = 0; i < definition->n_resources; i++) {
         const State__Quantity *need = definition->resources[i];
@@ -36,14 +37,14 @@ static const char *lacks_piece(const State__Worker *worker, const State__WorkerU
 
         if (used + need->count >
             quantity_offered(worker->resources, worker->n_resources, need->name))
-            return reason_of(need->name);
+            return shortage_reason(need->name);
     }
     return NULL;
 }
 
-/* ECS's reason why there is no room, or NULL. */
-static const char *lacks(const State__Worker *worker, const State__WorkerUsage *usage,
-                         const State__TaskDefinition *definition)
+/* Return ECS's failure reason if the task does not fit on the worker, or NULL. */
+static const char *capacity_refusal(const State__Worker *worker, const State__WorkerUsage *usage,
+                                    const State__TaskDefinition *definition)
 {
     if (worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE || !usage->connected)
         return "AGENT";
@@ -54,7 +55,7 @@ static const char *lacks(const State__Worker *worker, const State__WorkerUsage *
     for (size_t i = 0; i < definition->n_host_ports; i++)
         if (port_is_taken(usage, definition->host_ports[i]))
             return "RESOURCE:PORTS";
-    return lacks_piece(worker, usage, definition);
+    return resource_shortage(worker, usage, definition);
 }
 
 /* Refuse tasks in a closed zone. */
@@ -70,7 +71,7 @@ static int check_zone(struct apply *a, const char *zone, const char **out_refusa
     return 0;
 }
 
-/* Does the worker take tasks of this cluster? */
+/* Set *out to whether the worker accepts tasks of this cluster. */
 static int check_cluster(struct apply *a, const State__Worker *worker, uint64_t cluster_seq,
                          bool *out)
 {
@@ -84,7 +85,8 @@ static int check_cluster(struct apply *a, const State__Worker *worker, uint64_t 
     return 0;
 }
 
-/* Check the worker. If nothing is refused *out is its record, valid until the command ends. */
+/* Check the worker. If the placement is accepted, *out is the worker's record, valid until the
+ * command ends. */
 static int check_worker(struct apply *a, const struct placing *placing, uint64_t worker_seq,
                         const State__Worker **out, const char **out_refusal)
 {
@@ -105,13 +107,13 @@ static int check_worker(struct apply *a, const struct placing *placing, uint64_t
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     *out = worker;
-    *out_refusal = lacks(worker, usage->usage, placing->definition);
+    *out_refusal = capacity_refusal(worker, usage->usage, placing->definition);
     if (!*out_refusal)
         *out_refusal = attaching_refusal(placing->attaching, worker);
     return *out_refusal ? 0 : err_up(check_zone(a, worker->zone, out_refusal));
 }
 
-/* Refuse an id that a task has already: the placement has come twice. */
+/* Refuse a task id that is already in use, which means that the placement is a duplicate. */
 static int check_id(struct apply *a, const char *task_id, const char **out_refusal)
 {
     uint64_t seq;
@@ -130,7 +132,7 @@ static int check_id(struct apply *a, const char *task_id, const char **out_refus
     return 0;
 }
 
-/* The capacity provider whose pool the worker is of. */
+/* Find the capacity provider of the worker's pool. */
 static int find_provider(struct apply *a, const struct placing *placing, uint64_t worker_seq,
                          const char **out)
 {
@@ -143,9 +145,10 @@ static int find_provider(struct apply *a, const struct placing *placing, uint64_
         strategy_provider_of(a->txn, placing->strategy, worker->worker->capacity_provider, out));
 }
 
-/* The countable resources of the definition that the worker counts. Fills out. */
-static size_t take_pieces(const State__Worker *worker, const State__TaskDefinition *definition,
-                          State__Quantity **out)
+/* Fill `out` with the definition's countable resources that the worker tracks, and return their
+ * number. */
+static size_t select_resources(const State__Worker *worker, const State__TaskDefinition *definition,
+                               State__Quantity **out)
 {
     size_t count = 0;
 
@@ -155,8 +158,8 @@ static size_t take_pieces(const State__Worker *worker, const State__TaskDefiniti
     return count;
 }
 
-static int make_task(struct apply *a, const struct placing *placing,
-                     const Command__Placement *placement, const State__Worker *worker)
+static int create_task(struct apply *a, const struct placing *placing,
+                       const Command__Placement *placement, const State__Worker *worker)
 {
     const State__TaskDefinition *definition = placing->definition;
     State__TaskStatus status = STATE__TASK_STATUS__INIT;
@@ -182,7 +185,7 @@ static int make_task(struct apply *a, const struct placing *placing,
     task.host_ports = definition->host_ports;
     task.n_host_ports = definition->n_host_ports;
     task.resources = mem_new_array(State__Quantity *, definition->n_resources);
-    task.n_resources = take_pieces(worker, definition, task.resources);
+    task.n_resources = select_resources(worker, definition, task.resources);
     task.created_ms = a->now_ms;
     task.enable_execute_command = placing->enable_execute_command;
     task.external = placing->external;
@@ -191,7 +194,7 @@ static int make_task(struct apply *a, const struct placing *placing,
     task.overrides = placing->overrides;
     task.tags = placing->tags;
     task.n_tags = placing->tag_count;
-    attaching_settle(placing->attaching, worker, &task);
+    attaching_assign(placing->attaching, worker, &task);
     status.state = STATE__TASK_STATE__TASK_PENDING;
     r = task_add(a, &task, &status);
     message_free((ProtobufCMessage *)task.attachment);
@@ -229,7 +232,7 @@ int placing_override(struct apply *a, const Ecs__TaskOverride *overrides,
 }
 
 int placing_choose_tags(struct apply *a, const State__Cluster *cluster,
-                        const State__TaskDefinition *definition, struct tags_asked asked,
+                        const State__TaskDefinition *definition, struct requested_tags asked,
                         struct task_tags *out)
 {
     task_tags_add(out, asked.count, asked.tags);
@@ -240,7 +243,7 @@ int placing_choose_tags(struct apply *a, const State__Cluster *cluster,
                             "Tags can have at most %u items, with those of the task definition.",
                             LIMIT_TAGS);
     if (asked.manage)
-        task_tags_manage(out, cluster->name, NULL);
+        task_tags_add_managed(out, cluster->name, NULL);
     return 0;
 }
 
@@ -256,7 +259,7 @@ int place_task(struct apply *a, const struct placing *placing, const Command__Pl
         return err_up(r);
     if (*out_refusal)
         return 0;
-    r = make_task(a, placing, placement, worker);
+    r = create_task(a, placing, placement, worker);
     if (r < 0)
         return err_up(r);
     apply_result_task(a, placement->task_id);

@@ -1,4 +1,4 @@
-/* UpdateTaskProtection: tasks that scaling in and deployments let run. */
+/* UpdateTaskProtection: protects tasks from scale-in and from deployments. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -6,8 +6,8 @@
 #include "server/api/ecs/api.h"
 #include "server/api/state/apply_internal.h"
 
-#define MINUTE_MS         60000u
-#define PROTECTED_MINUTES 120 /* ECS's default. */
+#define MINUTE_MS                  60000u
+#define DEFAULT_PROTECTION_MINUTES 120 /* ECS's default. */
 
 static bool is_live(const State__TaskStatus *status)
 {
@@ -19,8 +19,8 @@ static bool is_live(const State__TaskStatus *status)
 struct older {
     struct apply *a;
     uint64_t primary_seq;
-    bool protected; /* An older revision has a protected task; */
-    bool free;      /* or one that may be stopped. */
+    bool has_protected;   /* An older revision has a protected task. */
+    bool has_unprotected; /* An older revision has a task that may be stopped. */
 };
 
 static int each_task(void *context, struct txn *txn, uint64_t seq)
@@ -35,13 +35,14 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     if (pair.task->deployment_seq == older->primary_seq || !is_live(pair.status))
         return 0;
     if (pair.status->protected_until_ms > older->a->now_ms)
-        older->protected = true;
+        older->has_protected = true;
     else
-        older->free = true;
+        older->has_unprotected = true;
     return 0;
 }
 
-/* Is a rollout blocked, since all remaining tasks of older revisions are protected? */
+/* Set *out to whether the rollout is blocked because all remaining tasks of older revisions are
+ * protected. */
 static int is_blocked(struct apply *a, uint64_t service_seq, bool *out)
 {
     struct older older = {.a = a};
@@ -57,13 +58,13 @@ static int is_blocked(struct apply *a, uint64_t service_seq, bool *out)
         return 0;
     older.primary_seq = primary->seq;
     r = table_tasks_of_service(a->txn, service_seq, 0, each_task, &older);
-    *out = older.protected && !older.free;
+    *out = older.has_protected && !older.has_unprotected;
     return err_up(r);
 }
 
 /* ---- the request */
 
-/* Find a task of the cluster by id or ARN. TABLE_ABSENT: there is none. Gives *out_id. */
+/* Find a task in the cluster by id or ARN, or return TABLE_ABSENT. The caller frees *out_id. */
 static int find(struct apply *a, uint64_t cluster_seq, const char *text, char **out_id,
                 struct task_pair *out)
 {
@@ -103,8 +104,8 @@ static int protect(struct apply *a, const struct task_pair *pair, uint64_t until
     return err_up(task_change(a, pair, &after, false));
 }
 
-static int fail(struct apply *a, const State__Cluster *cluster, const char *text, const char *id,
-                const char *reason)
+static int add_failure(struct apply *a, const State__Cluster *cluster, const char *text,
+                       const char *id, const char *reason)
 {
     const State__Settings *settings;
     char *arn;
@@ -118,8 +119,8 @@ static int fail(struct apply *a, const State__Cluster *cluster, const char *text
     return 0;
 }
 
-static int protect_asked(struct apply *a, const State__Cluster *cluster, const char *text,
-                         uint64_t until_ms)
+static int protect_requested(struct apply *a, const State__Cluster *cluster, const char *text,
+                             uint64_t until_ms)
 {
     struct task_pair pair = {0};
     const char *reason = NULL;
@@ -133,7 +134,7 @@ static int protect_asked(struct apply *a, const State__Cluster *cluster, const c
         r = protect(a, &pair, until_ms, &reason);
     }
     if (r == 0 && reason)
-        r = fail(a, cluster, text, id, reason);
+        r = add_failure(a, cluster, text, id, reason);
     free(id);
     return err_up(r);
 }
@@ -151,10 +152,10 @@ int apply_update_task_protection(struct apply *a, const void *message)
     r = find_cluster(a, request->cluster, &cluster);
     if (r != 0)
         return out_up(r);
-    minutes =
-        request->has_expires_in_minutes ? (uint32_t)request->expires_in_minutes : PROTECTED_MINUTES;
+    minutes = request->has_expires_in_minutes ? (uint32_t)request->expires_in_minutes
+                                              : DEFAULT_PROTECTION_MINUTES;
     until_ms = request->protection_enabled ? a->now_ms + minutes * MINUTE_MS : 0;
     for (size_t i = 0; i < request->n_tasks && r == 0; i++)
-        r = protect_asked(a, cluster, request->tasks[i], until_ms);
+        r = protect_requested(a, cluster, request->tasks[i], until_ms);
     return err_up(r);
 }

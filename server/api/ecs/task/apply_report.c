@@ -1,8 +1,9 @@
 /*
  * ReportTasks: a worker reports the states of its tasks.
  *
- * A report only moves a task forward in its life cycle. Times are by the worker's clock, bounded by
- * the task's creation and the command's time; how long a task ran is measured on one clock only.
+ * A report only moves a task forward in its life cycle. Timestamps come from the worker's clock and
+ * are clamped between the task's creation time and the command's time. A task's run time is always
+ * measured on a single clock.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -17,24 +18,26 @@
 #include "server/api/elbv2/task_targets.h"
 
 enum {
-    START_PROVEN_MS = 10 * 1000, /* RUNNING this long, a start has not failed. */
-    FAILURES_TOLD = 3, /* Failed starts in a row after which the service is said to be unable. */
+    /* A start counts as successful once the task has been RUNNING this long. */
+    START_SUCCESS_MS = 10 * 1000,
+    /* Consecutive failed starts that trigger the service's "unable to start" event. */
+    FAILURES_BEFORE_EVENT = 3,
     CAUSE_BYTES_MAX = 512,
-    BINDINGS_MAX = 100, /* Of one container. */
-    GPUS_MAX = 100,     /* Of one container, too. */
+    BINDINGS_MAX = 100, /* Per container. */
+    GPUS_MAX = 100,     /* Per container. */
     ADDRESS_BYTES_MAX = 64,
 };
 
 /* ---- from report to status; nothing is copied until the status is stored */
 
-static uint64_t loaded_to(uint64_t ms, uint64_t created_ms, uint64_t now_ms)
+static uint64_t clamp_time(uint64_t ms, uint64_t created_ms, uint64_t now_ms)
 {
     if (ms == 0 || ms > now_ms)
         return now_ms;
     return ms < created_ms ? created_ms : ms;
 }
 
-static void cut_container(Command__TaskReport *report, State__Container *container)
+static void truncate_container(Command__TaskReport *report, State__Container *container)
 {
     text_cut(container->name, LIMIT_NAME_CHARS);
     text_cut(container->reason, TEXT_REASON_BYTES);
@@ -48,15 +51,15 @@ static void cut_container(Command__TaskReport *report, State__Container *contain
         text_cut(container->gpu_ids[i], LIMIT_NAME_CHARS);
 }
 
-/* Space for the first LIMIT_CONTAINERS containers of a report, as they are stored. They borrow from
- * the report. */
-struct kept_containers {
+/* Storage for the first LIMIT_CONTAINERS containers of a report, in their stored form. They borrow
+ * from the report. */
+struct stored_containers {
     State__Container items[LIMIT_CONTAINERS];
     State__Container *pointers[LIMIT_CONTAINERS];
 };
 
-static void keep_containers(struct kept_containers *kept, Command__TaskReport *report,
-                            State__TaskStatus *after)
+static void set_containers(struct stored_containers *stored, Command__TaskReport *report,
+                           State__TaskStatus *after)
 {
     size_t count = report->n_containers;
 
@@ -65,19 +68,19 @@ static void keep_containers(struct kept_containers *kept, Command__TaskReport *r
     if (count > LIMIT_CONTAINERS)
         count = LIMIT_CONTAINERS;
     for (size_t i = 0; i < count; i++) {
-        cut_container(report, report->containers[i]);
-        kept->items[i] = *report->containers[i];
-        if (kept->items[i].n_bindings > BINDINGS_MAX)
-            kept->items[i].n_bindings = BINDINGS_MAX;
-        if (kept->items[i].n_gpu_ids > GPUS_MAX)
-            kept->items[i].n_gpu_ids = GPUS_MAX;
-        kept->pointers[i] = &kept->items[i];
+        truncate_container(report, report->containers[i]);
+        stored->items[i] = *report->containers[i];
+        if (stored->items[i].n_bindings > BINDINGS_MAX)
+            stored->items[i].n_bindings = BINDINGS_MAX;
+        if (stored->items[i].n_gpu_ids > GPUS_MAX)
+            stored->items[i].n_gpu_ids = GPUS_MAX;
+        stored->pointers[i] = &stored->items[i];
     }
-    after->containers = kept->pointers;
+    after->containers = stored->pointers;
     after->n_containers = count;
 }
 
-static void keep_interface(const Command__TaskReport *report, State__TaskStatus *after)
+static void set_interface(const Command__TaskReport *report, State__TaskStatus *after)
 {
     if (!report->interface)
         return;
@@ -88,7 +91,7 @@ static void keep_interface(const Command__TaskReport *report, State__TaskStatus 
     after->interface = report->interface;
 }
 
-static bool asked_by_manager(const State__TaskStatus *status)
+static bool stopped_by_manager(const State__TaskStatus *status)
 {
     return status->stop_code != STATE__STOP_CODE__STOP_NONE;
 }
@@ -96,10 +99,10 @@ static bool asked_by_manager(const State__TaskStatus *status)
 static void set_stopped(const struct apply *a, const State__Task *task, Command__TaskReport *report,
                         State__TaskStatus *after)
 {
-    after->stopped_ms = loaded_to(report->stopped_ms, task->created_ms, a->now_ms);
+    after->stopped_ms = clamp_time(report->stopped_ms, task->created_ms, a->now_ms);
     if (after->started_ms != 0)
         after->execution_stopped_ms = after->stopped_ms;
-    if (asked_by_manager(after))
+    if (stopped_by_manager(after))
         return;
     text_cut(report->reason, TEXT_REASON_BYTES);
     after->stopped_reason = report->reason;
@@ -114,21 +117,21 @@ static void set_status(const struct apply *a, const State__Task *task, Command__
 
     after->state = report->state;
     if (report->pull_started_ms != 0 && after->pull_started_ms == 0) {
-        after->pull_started_ms = loaded_to(report->pull_started_ms, task->created_ms, a->now_ms);
-        after->pull_stopped_ms = loaded_to(report->pull_stopped_ms, task->created_ms, a->now_ms);
+        after->pull_started_ms = clamp_time(report->pull_started_ms, task->created_ms, a->now_ms);
+        after->pull_stopped_ms = clamp_time(report->pull_stopped_ms, task->created_ms, a->now_ms);
     }
     if (started && after->started_ms == 0)
-        after->started_ms = loaded_to(report->started_ms, task->created_ms, a->now_ms);
+        after->started_ms = clamp_time(report->started_ms, task->created_ms, a->now_ms);
     if (report->state > STATE__TASK_STATE__TASK_RUNNING) {
         after->desired_stopped = true;
         if (after->stopping_ms == 0)
-            after->stopping_ms = loaded_to(report->stopping_ms, task->created_ms, a->now_ms);
+            after->stopping_ms = clamp_time(report->stopping_ms, task->created_ms, a->now_ms);
     }
     if (report->state == STATE__TASK_STATE__TASK_STOPPED)
         set_stopped(a, task, report, after);
 }
 
-/* ---- a service's task that stopped by itself */
+/* ---- a service's task that stopped on its own */
 
 static uint64_t ran_ms(const struct apply *a, const Command__TaskReport *report,
                        const State__TaskStatus *after)
@@ -145,11 +148,11 @@ static enum task_failure failure_of(const struct apply *a, const Command__TaskRe
 {
     if (after->started_ms == 0)
         return FAILURE_START;
-    return ran_ms(a, report, after) < START_PROVEN_MS ? FAILURE_SOON : FAILURE_LATE;
+    return ran_ms(a, report, after) < START_SUCCESS_MS ? FAILURE_SOON : FAILURE_LATE;
 }
 
-/* End a sentence with the cause that the worker reports. */
-static void end_with_cause(struct buffer *text, const Command__TaskReport *report)
+/* Finish an event message with the cause that the worker reported. */
+static void append_cause(struct buffer *text, const Command__TaskReport *report)
 {
     text_cut(report->cause, CAUSE_BYTES_MAX);
     if (*report->cause) {
@@ -160,8 +163,8 @@ static void end_with_cause(struct buffer *text, const Command__TaskReport *repor
         buffer_append_text(text, ".");
 }
 
-static int tell_failure(struct apply *a, const State__Task *task, const Command__TaskReport *report,
-                        const State__TaskStatus *after)
+static int add_failure_event(struct apply *a, const State__Task *task,
+                             const Command__TaskReport *report, const State__TaskStatus *after)
 {
     scope(buffer_fini) struct buffer text = {0};
     const char *reason = *after->stopped_reason ? after->stopped_reason : "no reason was given";
@@ -172,12 +175,12 @@ static int tell_failure(struct apply *a, const State__Task *task, const Command_
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     buffer_append_format(&text, "(service %s) (task %s) %s: %s", service->service->name, task->id,
                          after->started_ms ? "stopped" : "failed to start", reason);
-    end_with_cause(&text, report);
-    return err_up(service_tell(a, service, "", buffer_text(&text)));
+    append_cause(&text, report);
+    return err_up(service_add_event(a, service, "", buffer_text(&text)));
 }
 
-/* Add an event, in ECS's words, once for each row of failures. */
-static int tell_back_off(struct apply *a, const State__Task *task)
+/* Add ECS's back-off event, once per run of consecutive failures. */
+static int add_back_off_event(struct apply *a, const State__Task *task)
 {
     scope(buffer_fini) struct buffer text = {0};
     struct loaded *deployment, *service;
@@ -187,53 +190,54 @@ static int tell_back_off(struct apply *a, const State__Task *task)
         r = load_service(a, task->service_seq, &service);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (deployment->deployment->consecutive_failures != FAILURES_TOLD ||
+    if (deployment->deployment->consecutive_failures != FAILURES_BEFORE_EVENT ||
         deployment->deployment->rollout_state == STATE__ROLLOUT_STATE__ROLLOUT_FAILED)
-        return 0; /* An event has said already that the deployment failed. */
+        return 0; /* An event has already reported the failed deployment. */
     state_changes_add_service(a, service->service, STATE_CHANGE_START_IMPAIRED, NULL);
     buffer_append_format(&text,
                          "(service %s) is unable to consistently start tasks successfully. For "
                          "more information, see the Troubleshooting section of the Amazon ECS "
                          "Developer Guide.",
                          service->service->name);
-    return err_up(service_tell(a, service, "", buffer_text(&text)));
+    return err_up(service_add_event(a, service, "", buffer_text(&text)));
 }
 
-static int note_stopped(struct apply *a, const State__Task *task, const Command__TaskReport *report,
-                        const State__TaskStatus *after)
+static int handle_stopped(struct apply *a, const State__Task *task,
+                          const Command__TaskReport *report, const State__TaskStatus *after)
 {
     enum task_failure failure = failure_of(a, report, after);
-    int r = tell_failure(a, task, report, after);
+    int r = add_failure_event(a, task, report, after);
 
     if (r == 0)
         r = deployment_failure(a, task, failure);
     if (r == 0 && failure != FAILURE_LATE)
         r = deployment_avoid(a, task);
     if (r == 0 && failure == FAILURE_START)
-        r = tell_back_off(a, task);
+        r = add_back_off_event(a, task);
     return err_up(r);
 }
 
-static int note_service(struct apply *a, const struct task_pair *pair,
-                        const Command__TaskReport *report, const State__TaskStatus *after)
+static int update_service(struct apply *a, const struct task_pair *pair,
+                          const Command__TaskReport *report, const State__TaskStatus *after)
 {
-    bool leaves = !pair->status->desired_stopped && after->desired_stopped;
+    bool starts_stopping = !pair->status->desired_stopped && after->desired_stopped;
     int r = 0;
 
-    if (pair->task->service_seq == 0 || asked_by_manager(pair->status))
+    if (pair->task->service_seq == 0 || stopped_by_manager(pair->status))
         return 0;
-    if (leaves)
-        r = service_unsettle(a, pair->task->service_seq);
+    if (starts_stopping)
+        r = service_leave_steady_state(a, pair->task->service_seq);
     if (r == 0 && after->state == STATE__TASK_STATE__TASK_STOPPED)
-        r = note_stopped(a, pair->task, report, after);
-    else if (r == 0 && leaves && failure_of(a, report, after) != FAILURE_LATE)
+        r = handle_stopped(a, pair->task, report, after);
+    else if (r == 0 && starts_stopping && failure_of(a, report, after) != FAILURE_LATE)
         r = deployment_failing(a, pair->task);
     return err_up(r);
 }
 
 /* ---- health */
 
-int task_tell_checks(struct apply *a, const State__Task *task, const Command__TaskReport *report)
+int task_report_failed_checks(struct apply *a, const State__Task *task,
+                              const Command__TaskReport *report)
 {
     static const Command__TaskReport none = COMMAND__TASK_REPORT__INIT;
     scope(buffer_fini) struct buffer text = {0};
@@ -244,22 +248,22 @@ int task_tell_checks(struct apply *a, const State__Task *task, const Command__Ta
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     buffer_append_format(&text, "(service %s) (task %s) failed container health checks",
                          service->service->name, task->id);
-    end_with_cause(&text, report ? report : &none);
-    return err_up(service_tell(a, service, "", buffer_text(&text)));
+    append_cause(&text, report ? report : &none);
+    return err_up(service_add_event(a, service, "", buffer_text(&text)));
 }
 
-/* An unhealthy task: tell the service. The scheduler replaces the task, and stops it once the other
- * runs. */
-static int note_unhealthy(struct apply *a, const State__Task *task,
-                          const Command__TaskReport *report)
+/* Add a service event for an unhealthy task. The scheduler replaces the task, and stops it once the
+ * replacement is running. */
+static int handle_unhealthy(struct apply *a, const State__Task *task,
+                            const Command__TaskReport *report)
 {
     int r;
 
     if (task->service_seq == 0)
         return 0;
-    r = task_tell_checks(a, task, report);
+    r = task_report_failed_checks(a, task, report);
     if (r == 0)
-        r = service_unsettle(a, task->service_seq);
+        r = service_leave_steady_state(a, task->service_seq);
     if (r == 0)
         r = deployment_failure(a, task, FAILURE_HEALTH);
     return err_up(r);
@@ -279,14 +283,14 @@ static bool containers_differ(const State__TaskStatus *status, Command__TaskRepo
     if (report->n_containers != status->n_containers)
         return true;
     for (size_t i = 0; i < report->n_containers; i++) {
-        cut_container(report, report->containers[i]);
+        truncate_container(report, report->containers[i]);
         if (!message_equals(&report->containers[i]->base, &status->containers[i]->base))
             return true;
     }
     return false;
 }
 
-static bool have_reason(State__Container *const *containers, size_t count)
+static bool any_has_reason(State__Container *const *containers, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         if (*containers[i]->reason)
@@ -294,29 +298,30 @@ static bool have_reason(State__Container *const *containers, size_t count)
     return false;
 }
 
-/* Does a waiting task's report change what it waits for? Nothing else of it is worth a command. */
-static bool waits_for_another(const State__TaskStatus *status, Command__TaskReport *report)
+/* Return whether a report changes what a pending task is waiting for. No other change to a pending
+ * task is worth a command. */
+static bool wait_reason_changed(const State__TaskStatus *status, Command__TaskReport *report)
 {
-    return (have_reason(report->containers, report->n_containers) ||
-            have_reason(status->containers, status->n_containers)) &&
+    return (any_has_reason(report->containers, report->n_containers) ||
+            any_has_reason(status->containers, status->n_containers)) &&
            containers_differ(status, report);
 }
 
-bool report_is_news(const State__TaskStatus *status, Command__TaskReport *report)
+bool report_changes_task(const State__TaskStatus *status, Command__TaskReport *report)
 {
     if (task_state_may_move(status->state, report->state))
         return true;
     if (report->state != status->state)
         return false;
     if (status->state == STATE__TASK_STATE__TASK_PENDING)
-        return waits_for_another(status, report);
+        return wait_reason_changed(status, report);
     return status->state == STATE__TASK_STATE__TASK_RUNNING &&
            (health_of(report) != status->health || containers_differ(status, report));
 }
 
-/* The health checks of a task with load balancers do not count in its grace period. */
-static int put_off(struct apply *a, const struct task_pair *pair, State__TaskStatus *after,
-                   bool *fails)
+/* Ignore failed health checks during the grace period of a task with load balancers. */
+static int apply_grace_period(struct apply *a, const struct task_pair *pair,
+                              State__TaskStatus *after, bool *fails)
 {
     bool in_grace;
     int r = task_in_grace(a, pair, &in_grace);
@@ -324,40 +329,41 @@ static int put_off(struct apply *a, const struct task_pair *pair, State__TaskSta
     if (r < 0)
         return err_up(r);
     *fails = *fails && !in_grace && !after->health_told;
-    after->health_told = (after->health_told || *fails) && task_is_ill(after);
+    after->health_told = (after->health_told || *fails) && task_is_unhealthy_target(after);
     return 0;
 }
 
-/* Change a task whose state stays: its health, or a container that ended, was started again, or
- * waits. */
-static int change_within(struct apply *a, const struct task_pair *pair, Command__TaskReport *report)
+/* Apply a report that leaves the task's state unchanged: its health changed, or a container exited,
+ * restarted or is waiting. */
+static int update_in_same_state(struct apply *a, const struct task_pair *pair,
+                                Command__TaskReport *report)
 {
     State__TaskStatus after = *pair->status;
-    struct kept_containers kept;
+    struct stored_containers stored;
     bool fails;
     int r = 0;
 
-    if (!report_is_news(pair->status, report))
+    if (!report_changes_task(pair->status, report))
         return 0;
     after.health = health_of(report);
-    keep_containers(&kept, report, &after);
+    set_containers(&stored, report, &after);
     fails = after.health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY &&
             pair->status->health != after.health && !after.desired_stopped;
     if (after.n_targets > 0)
-        r = put_off(a, pair, &after, &fails);
+        r = apply_grace_period(a, pair, &after, &fails);
     if (r == 0)
         r = task_change(a, pair, &after, false);
     if (r == 0 && fails)
-        r = note_unhealthy(a, pair->task, report);
+        r = handle_unhealthy(a, pair->task, report);
     return err_up(r);
 }
 
-/* ---- */
+/* ---- applying reports */
 
 static int apply_one(struct apply *a, uint64_t worker_seq, Command__TaskReport *report)
 {
     struct task_pair pair = {0};
-    struct kept_containers kept;
+    struct stored_containers stored;
     State__TaskStatus after;
     uint64_t seq;
     int r = table_task_seq(a->txn, report->task_id, &seq);
@@ -369,20 +375,20 @@ static int apply_one(struct apply *a, uint64_t worker_seq, Command__TaskReport *
     if (pair.task->worker_seq != worker_seq)
         return 0;
     if (!task_state_may_move(pair.status->state, report->state))
-        return err_up(change_within(a, &pair, report));
+        return err_up(update_in_same_state(a, &pair, report));
     after = *pair.status;
     after.health = health_of(report);
     set_status(a, pair.task, report, &after);
-    keep_containers(&kept, report, &after);
-    keep_interface(report, &after);
-    r = images_settle(a, &pair, &after);
+    set_containers(&stored, report, &after);
+    set_interface(report, &after);
+    r = images_pin(a, &pair, &after);
     if (r == 0 && after.interface && !pair.status->interface)
-        r = attachment_tell_unfiltered(a, pair.task, after.interface);
+        r = attachment_report_unfiltered(a, pair.task, after.interface);
     if (r < 0)
         return err_up(r);
     r = task_change(a, &pair, &after, false);
     if (r == 0)
-        r = note_service(a, &pair, report, &after);
+        r = update_service(a, &pair, report, &after);
     return err_up(r);
 }
 

@@ -18,7 +18,7 @@ static int invalid(struct apply *a, const char *text)
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
 }
 
-/* A worker of 0.1.0 would run a task without its log router's configuration, and say nothing. */
+/* A 0.1.0 worker would silently run the task without its log router's configuration. */
 static bool lacks_firelens(const State__Worker *worker, const State__TaskDefinition *definition)
 {
     const Ecs__ContainerDefinition *router =
@@ -31,7 +31,7 @@ static bool lacks_firelens(const State__Worker *worker, const State__TaskDefinit
     return router != NULL;
 }
 
-/* A worker of 0.1.0 would give the task an empty directory for a file system. */
+/* A 0.1.0 worker would give the task an empty directory instead of the file system. */
 static bool lacks_file_systems(const State__Worker *worker, const State__TaskDefinition *definition)
 {
     struct efs_attributes needs;
@@ -45,9 +45,10 @@ static bool lacks_file_systems(const State__Worker *worker, const State__TaskDef
     return false;
 }
 
-/* *out_refusal is ECS's reason if nothing may be started there, else NULL. */
-static int find_place(struct apply *a, const struct placing *placing, const char *instance,
-                      uint64_t *out_worker_seq, const char **out_refusal)
+/* Find the worker for `instance`. Set *out_refusal to ECS's failure reason if the task cannot start
+ * there, or to NULL. */
+static int resolve_instance(struct apply *a, const struct placing *placing, const char *instance,
+                            uint64_t *out_worker_seq, const char **out_refusal)
 {
     struct loaded *worker;
     int r = find_instance(a, placing->cluster_seq, instance, &worker);
@@ -69,8 +70,8 @@ static int find_place(struct apply *a, const struct placing *placing, const char
     return 0;
 }
 
-static int tell_refusal(struct apply *a, const State__Cluster *cluster, const char *instance,
-                        const char *reason)
+static int add_placement_failure(struct apply *a, const State__Cluster *cluster,
+                                 const char *instance, const char *reason)
 {
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
@@ -94,11 +95,11 @@ static int start_on(struct apply *a, const State__Cluster *cluster, const struct
 
     (void)arn_parse_member(instance, "container-instance", &id);
     placement.task_id = task_id;
-    r = find_place(a, placing, instance, &placement.worker_seq, &refusal);
+    r = resolve_instance(a, placing, instance, &placement.worker_seq, &refusal);
     if (r == 0 && !refusal)
         r = place_task(a, placing, &placement, &refusal);
     if (r == 0 && refusal)
-        r = tell_refusal(a, cluster, id ? id : instance, refusal);
+        r = add_placement_failure(a, cluster, id ? id : instance, refusal);
     return err_up(r);
 }
 
@@ -106,9 +107,9 @@ static int start(struct apply *a, const State__Cluster *cluster,
                  const State__TaskDefinition *definition, const Command__StartTask *body)
 {
     const Ecs__StartTaskRequest *request = body->request;
-    bool grouped = request->group && *request->group;
+    bool has_group = request->group && *request->group;
     scope(text_free) char *group =
-        grouped ? mem_string(request->group) : mem_format("family:%s", definition->family);
+        has_group ? mem_string(request->group) : mem_format("family:%s", definition->family);
     scope(attaching_fini) struct attaching attaching = {0};
     struct placing placing = {
         .cluster_seq = cluster->seq,
@@ -120,7 +121,7 @@ static int start(struct apply *a, const State__Cluster *cluster,
         .attaching = &attaching,
     };
     scope(task_tags_fini) struct task_tags tags = {0};
-    int r = placing_choose_tags(a, cluster, definition, TAGS_ASKED(request), &tags);
+    int r = placing_choose_tags(a, cluster, definition, REQUESTED_TAGS(request), &tags);
 
     if (r == 0)
         r = attaching_init(a, request->network_configuration, &attaching);

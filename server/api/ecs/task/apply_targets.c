@@ -1,11 +1,11 @@
 /*
- * ReportTargets: what the nodes of load balancers say of targets, and its consequences for the
- * services whose tasks they are.
+ * ReportTargets: applies the target health that load balancer nodes report, and its effects on the
+ * services that own the tasks.
  *
- * A task that is unhealthy for its load balancers counts as a failure of its deployment, once, and
- * its service's events say so; but not within the service's healthCheckGracePeriodSeconds. If it is
- * unhealthy still when that is over, the scheduler moves it (apply_move.c), which has the same
- * consequences.
+ * A task that is unhealthy for its load balancers counts once as a failure of its deployment and
+ * adds a service event, except during the service's healthCheckGracePeriodSeconds. If the task is
+ * still unhealthy after that period, the scheduler moves it (apply_move.c), which has the same
+ * effects.
  */
 #include <errno.h>
 #include <string.h>
@@ -26,9 +26,9 @@ static bool is_unhealthy(const State__TaskTarget *target)
     return target->health && target->health->state == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
 }
 
-/* ---- tasks that are unhealthy */
+/* ---- unhealthy tasks */
 
-bool task_is_ill(const State__TaskStatus *status)
+bool task_is_unhealthy_target(const State__TaskStatus *status)
 {
     return status->n_targets > 0 &&
            (status->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY ||
@@ -54,9 +54,10 @@ int task_in_grace(struct apply *a, const struct task_pair *pair, bool *out)
     return 0;
 }
 
-/* "(service web) (task 1f..) (instance w1) (port 80) is unhealthy in (target-group ARN) due to
- * (reason Health checks failed)" */
-static int tell_unhealthy(struct apply *a, const State__Task *task, const State__TaskTarget *target)
+/* Add an event such as "(service web) (task 1f..) (instance w1) (port 80) is unhealthy in
+ * (target-group ARN) due to (reason Health checks failed)". */
+static int add_unhealthy_event(struct apply *a, const State__Task *task,
+                               const State__TaskTarget *target)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(buffer_fini) struct buffer text = {0};
@@ -81,40 +82,42 @@ static int tell_unhealthy(struct apply *a, const State__Task *task, const State_
         &text, "(port %u) is unhealthy in (target-group %s) due to (reason %s)", target->port, arn,
         *target->health->description ? target->health->description : target->health->reason);
     r = attachment_explain_unhealthy(a, task, target, group, &text);
-    return err_up(r < 0 ? r : service_tell(a, service, "", buffer_text(&text)));
+    return err_up(r < 0 ? r : service_add_event(a, service, "", buffer_text(&text)));
 }
 
-static int tell_all(struct apply *a, const State__Task *task, const State__TaskStatus *status)
+static int add_health_events(struct apply *a, const State__Task *task,
+                             const State__TaskStatus *status)
 {
     int r = 0;
 
     if (status->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
-        r = task_tell_checks(a, task, NULL);
+        r = task_report_failed_checks(a, task, NULL);
     for (size_t i = 0; i < status->n_targets && r == 0; i++)
         if (is_unhealthy(status->targets[i]))
-            r = tell_unhealthy(a, task, status->targets[i]);
+            r = add_unhealthy_event(a, task, status->targets[i]);
     return err_up(r);
 }
 
-int task_judge_health(struct apply *a, const struct task_pair *pair, State__TaskStatus *after)
+int task_evaluate_health(struct apply *a, const struct task_pair *pair, State__TaskStatus *after)
 {
     bool in_grace;
     int r = task_in_grace(a, pair, &in_grace);
 
     if (r < 0)
         return err_up(r);
-    if (!task_is_ill(after))
+    if (!task_is_unhealthy_target(after))
         after->health_told = false;
-    if (!task_is_ill(after) || after->health_told || in_grace)
+    if (!task_is_unhealthy_target(after) || after->health_told || in_grace)
         return 0;
     after->health_told = true;
-    r = tell_all(a, pair->task, after);
+    r = add_health_events(a, pair->task, after);
     if (r == 0)
-        r = service_unsettle(a, pair->task->service_seq);
+        r = service_leave_steady_state(a, pair->task->service_seq);
     return r < 0 ? err_up(r) : err_up(deployment_failure(a, pair->task, FAILURE_HEALTH));
 }
 
-static int name_sick_group(struct apply *a, const State__TaskTarget *target, const char **out)
+static int format_unhealthy_reason(struct apply *a, const State__TaskTarget *target,
+                                   const char **out)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     const State__Settings *settings;
@@ -130,7 +133,7 @@ static int name_sick_group(struct apply *a, const State__TaskTarget *target, con
     return 0;
 }
 
-int task_sick_reason(struct apply *a, const State__TaskStatus *status, const char **out)
+int task_unhealthy_reason(struct apply *a, const State__TaskStatus *status, const char **out)
 {
     if (status->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY) {
         *out = "Task failed container health checks";
@@ -138,11 +141,11 @@ int task_sick_reason(struct apply *a, const State__TaskStatus *status, const cha
     }
     for (size_t i = 0; i < status->n_targets; i++)
         if (is_unhealthy(status->targets[i]))
-            return err_up(name_sick_group(a, status->targets[i], out));
+            return err_up(format_unhealthy_reason(a, status->targets[i], out));
     return 0;
 }
 
-/* ---- verdicts on tasks */
+/* ---- health results for tasks */
 
 static State__TargetHealth *health_of(const Command__TargetVerdict *verdict)
 {
@@ -163,7 +166,8 @@ static State__TaskTarget *target_of(const State__TaskStatus *status, uint64_t gr
     return NULL;
 }
 
-/* Take over the target's health. What is kept of the status before are counts alone. */
+/* Store the target's new health. This changes the old status in place, which is safe because it is
+ * only used for counts. */
 static int set_health(struct apply *a, const struct task_pair *pair, State__TaskTarget *target,
                       State__TargetHealth *health)
 {
@@ -173,28 +177,28 @@ static int set_health(struct apply *a, const struct task_pair *pair, State__Task
     if (target->health && message_equals(&target->health->base, &health->base))
         return 0;
     target->health = health;
-    r = task_judge_health(a, pair, &after);
+    r = task_evaluate_health(a, pair, &after);
     return r < 0 ? err_up(r) : err_up(task_change(a, pair, &after, false));
 }
 
-/* One of the task's targets has drained, and is none any more. After the last its worker may stop
- * the task. */
+/* Remove a target that has finished draining. Once the last target is gone, the worker may stop the
+ * task. */
 static int end_drain(struct apply *a, const struct task_pair *pair, uint64_t group_seq)
 {
     State__TaskStatus after = *pair->status;
-    State__TaskTarget *left[LIMIT_LOAD_BALANCERS];
+    State__TaskTarget *remaining[LIMIT_LOAD_BALANCERS];
 
-    after.targets = left;
+    after.targets = remaining;
     after.n_targets = 0;
     for (size_t i = 0; i < pair->status->n_targets && after.n_targets < LIMIT_LOAD_BALANCERS; i++)
         if (pair->status->targets[i]->group_seq != group_seq)
-            left[after.n_targets++] = pair->status->targets[i];
+            remaining[after.n_targets++] = pair->status->targets[i];
     if (after.n_targets == 0)
         after.drain_until_ms = 0;
     return err_up(task_change(a, pair, &after, after.drain_until_ms == 0));
 }
 
-static int judge_task(struct apply *a, const Command__TargetVerdict *verdict)
+static int update_task_target(struct apply *a, const Command__TargetVerdict *verdict)
 {
     State__TargetHealth *health = health_of(verdict);
     struct task_pair pair = {0};
@@ -211,7 +215,7 @@ static int judge_task(struct apply *a, const Command__TargetVerdict *verdict)
     return health && task_serves(pair.status) ? err_up(set_health(a, &pair, target, health)) : 0;
 }
 
-/* ---- verdicts on targets that were registered by hand */
+/* ---- health results for manually registered targets */
 
 static void remove_target(State__TargetGroup *group, size_t at)
 {
@@ -221,7 +225,7 @@ static void remove_target(State__TargetGroup *group, size_t at)
             (group->n_targets - at) * sizeof *group->targets);
 }
 
-static int judge_registered(struct apply *a, const Command__TargetVerdict *verdict)
+static int update_registered_target(struct apply *a, const Command__TargetVerdict *verdict)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     const State__TargetHealth *health = health_of(verdict);
@@ -249,7 +253,7 @@ int apply_report_targets(struct apply *a, const void *message)
     int r = 0;
 
     for (size_t i = 0; i < body->n_verdicts && r == 0; i++)
-        r = body->verdicts[i]->task_seq ? judge_task(a, body->verdicts[i])
-                                        : judge_registered(a, body->verdicts[i]);
+        r = body->verdicts[i]->task_seq ? update_task_target(a, body->verdicts[i])
+                                        : update_registered_target(a, body->verdicts[i]);
     return err_up(r);
 }

@@ -1,4 +1,4 @@
-/* The part of tables_check() for tasks: their indexes, and the counts that follow from them. */
+/* The part of tables_check() for tasks: their indexes and the counts derived from them. */
 #include "proto/base/err.h"
 #include "server/api/state/tables_check_internal.h"
 
@@ -14,7 +14,7 @@ static void add_to(struct sum *sum, const State__Task *task, const State__TaskSt
     for (size_t i = 0; i < task->n_host_ports; i++)
         sum->ports_hash += check_port_hash(task->host_ports[i]);
     for (size_t i = 0; i < task->n_resources; i++)
-        sum->pieces_hash += check_quantity_hash(task->resources[i]);
+        sum->resources_hash += check_quantity_hash(task->resources[i]);
 }
 
 static int add_to_deployment(struct tables_check *c, const State__Task *task,
@@ -68,11 +68,11 @@ static int check_task(struct tables_check *c, const State__Task *task,
     bool stopped = status->state == STATE__TASK_STATE__TASK_STOPPED;
 
     if (!cluster || (worker ? worker->owner && worker->owner != task->cluster_seq : !stopped))
-        return check_differs(c, "task %s: no cluster or no worker in it", task->id);
+        return check_differs(c, "task %s: its cluster or worker is missing", task->id);
     if (status->version == 0)
         return check_differs(c, "task %s: no version", task->id);
     if (status->state >= STATE__TASK_STATE__TASK_DEACTIVATING && !status->desired_stopped)
-        return check_differs(c, "task %s: stops, but is meant to run", task->id);
+        return check_differs(c, "task %s: stopping, but its desired status is RUNNING", task->id);
     if (worker && worker->changed_index < status->changed_index)
         worker->changed_index = status->changed_index;
     if (!stopped) {

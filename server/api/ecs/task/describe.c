@@ -1,6 +1,6 @@
 /*
- * Builds ECS's description of a task: its spec, state and worker, and the containers that its
- * definition names, with what the worker reported of each.
+ * Builds ECS's description of a task: its spec, state and worker, and each container of its
+ * definition with what the worker reported about it.
  */
 #include <string.h>
 
@@ -12,15 +12,15 @@
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/render.h"
 
-/* The records one task is made of. */
+/* The records that one task description is built from. */
 struct sources {
     const char *cluster_name;
-    State__Task *task; /* This and the next are borrowed. */
+    State__Task *task; /* `task` and `status` are borrowed. */
     const State__TaskStatus *status;
-    State__Worker *worker;                   /* NULL: forgotten. */
-    State__WorkerUsage *usage;               /* NULL: forgotten. */
-    const State__TaskDefinition *definition; /* NULL: there is none. Borrowed. */
-    bool lacks_role;                         /* It names one that nobody has made. */
+    State__Worker *worker;                   /* NULL if the worker was removed. */
+    State__WorkerUsage *usage;               /* NULL if the worker was removed. */
+    const State__TaskDefinition *definition; /* Borrowed. NULL if it does not exist. */
+    bool role_missing;                       /* The task names a role that does not exist. */
 };
 
 static void sources_fini(struct sources *from)
@@ -36,19 +36,19 @@ static char *state_text(State__TaskState state)
     return mem_string(name ? name : "UNKNOWN"); /* Written by a newer release. */
 }
 
-static char *unless_empty(const char *text)
+static char *copy_unless_empty(const char *text)
 {
     return text && *text ? mem_string(text) : NULL;
 }
 
-/* ---- a network of its own: what ECS calls an elastic network interface */
+/* ---- the task's own network interface (an ENI in ECS) */
 
 static bool has_address(const struct sources *from)
 {
     return from->definition && from->definition->spec && task_has_address(from->definition->spec);
 }
 
-/* Takes value. */
+/* Takes ownership of `value`. */
 static void add_detail(Ecs__Attachment *attachment, const char *name, char *value)
 {
     Ecs__KeyValuePair *detail = mem_new(Ecs__KeyValuePair);
@@ -90,7 +90,7 @@ static void add_interface(Ecs__Container *container, const struct sources *from)
     ecs__network_interface__init(interface);
     interface->attachment_id = task_attachment_id(from->task->id);
     interface->private_ipv4_address = mem_string(from->status->interface->address);
-    interface->ipv6_address = unless_empty(from->status->interface->ipv6_address);
+    interface->ipv6_address = copy_unless_empty(from->status->interface->ipv6_address);
     ADD(container, network_interfaces, interface);
 }
 
@@ -108,7 +108,7 @@ static Ecs__HealthStatus__Value health_status(State__HealthState health)
     }
 }
 
-static const State__Container *reported_of(const State__TaskStatus *status, const char *name)
+static const State__Container *find_reported(const State__TaskStatus *status, const char *name)
 {
     for (size_t i = 0; i < status->n_containers; i++) {
         if (strcmp(status->containers[i]->name, name) == 0)
@@ -127,7 +127,7 @@ static Ecs__NetworkBinding *binding_message(const State__Binding *binding)
     Ecs__NetworkBinding *message = mem_new(Ecs__NetworkBinding);
 
     ecs__network_binding__init(message);
-    message->bind_ip = unless_empty(binding->address);
+    message->bind_ip = copy_unless_empty(binding->address);
     if (binding->count > 1) {
         message->container_port_range = range_text(binding->container_port, binding->count);
         message->host_port_range = range_text(binding->host_port, binding->count);
@@ -140,8 +140,7 @@ static Ecs__NetworkBinding *binding_message(const State__Binding *binding)
     return message;
 }
 
-/* A task with an address of its own binds no ports of the machine, unless its public address is its
- * worker's. */
+/* A task with its own address binds no host ports, unless its public address is the worker's. */
 static bool binds_ports(const struct sources *from)
 {
     const State__NetworkInterface *interface = from->status->interface;
@@ -155,9 +154,9 @@ static void add_reported(Ecs__Container *container, const State__Container *repo
                          bool with_bindings)
 {
     container->last_status = state_text(reported->state);
-    container->reason = unless_empty(reported->reason);
-    container->runtime_id = unless_empty(reported->runtime_id);
-    container->image_digest = unless_empty(reported->image_digest);
+    container->reason = copy_unless_empty(reported->reason);
+    container->runtime_id = copy_unless_empty(reported->runtime_id);
+    container->image_digest = copy_unless_empty(reported->image_digest);
     for (size_t i = 0; i < reported->n_gpu_ids; i++)
         ADD(container, gpu_ids, mem_string(reported->gpu_ids[i]));
     if (reported->has_exit_code)
@@ -169,7 +168,7 @@ static void add_reported(Ecs__Container *container, const State__Container *repo
 static Ecs__Container *container_message(struct render *render, const struct sources *from,
                                          const char *name)
 {
-    const State__Container *reported = reported_of(from->status, name);
+    const State__Container *reported = find_reported(from->status, name);
     bool stopped = from->status->state == STATE__TASK_STATE__TASK_STOPPED;
     Ecs__Container *container = mem_new(Ecs__Container);
 
@@ -216,9 +215,9 @@ static void add_containers(struct render *render, Ecs__Task *task, const struct 
     }
 }
 
-/* ---- overrides: what RunTask was given, and an entry for each container */
+/* ---- overrides: those passed to RunTask, plus an entry for each container */
 
-static bool overrides_name(const Ecs__TaskOverride *overrides, const char *name)
+static bool has_override(const Ecs__TaskOverride *overrides, const char *name)
 {
     for (size_t i = 0; i < overrides->n_container_overrides; i++) {
         const char *other = overrides->container_overrides[i]->name;
@@ -240,7 +239,7 @@ static void add_overrides(Ecs__Task *task, struct sources *from)
     for (size_t i = 0; i < task->n_containers; i++) {
         const char *name = task->containers[i]->name;
 
-        if (!overrides_name(overrides, name)) {
+        if (!has_override(overrides, name)) {
             Ecs__ContainerOverride *override = mem_new(Ecs__ContainerOverride);
 
             ecs__container_override__init(override);
@@ -270,7 +269,7 @@ static void add_attribute(Ecs__Task *task, const char *name, const char *value)
     ADD(task, attributes, attribute);
 }
 
-static void add_place(struct render *render, Ecs__Task *task, const struct sources *from)
+static void add_placement(struct render *render, Ecs__Task *task, const struct sources *from)
 {
     const char *architecture;
     bool connected = from->usage && from->usage->connected;
@@ -287,14 +286,14 @@ static void add_place(struct render *render, Ecs__Task *task, const struct sourc
         task->container_instance_arn =
             arn_container_instance(render->settings, from->cluster_name, from->worker->id);
     }
-    task->availability_zone = unless_empty(from->worker->zone);
+    task->availability_zone = copy_unless_empty(from->worker->zone);
     architecture = render_attribute(from->worker, "ecs.cpu-architecture");
     if (architecture)
         add_attribute(task, "ecs.cpu-architecture", architecture);
 }
 
-static void add_what_it_is(struct render *render, Ecs__Task *task, const State__Task *record,
-                           const char *cluster_name)
+static void add_identity(struct render *render, Ecs__Task *task, const State__Task *record,
+                         const char *cluster_name)
 {
     task->task_arn = arn_task(render->settings, cluster_name, record->id);
     task->cluster_arn = arn_cluster(render->settings, cluster_name);
@@ -302,18 +301,18 @@ static void add_what_it_is(struct render *render, Ecs__Task *task, const State__
         arn_task_definition(render->settings, record->family, record->revision);
     task->cpu = mem_format("%u", record->cpu);
     task->memory = mem_format("%u", record->memory);
-    task->group = unless_empty(record->group);
-    task->started_by = unless_empty(record->started_by);
-    task->capacity_provider_name = unless_empty(record->capacity_provider);
+    task->group = copy_unless_empty(record->group);
+    task->started_by = copy_unless_empty(record->started_by);
+    task->capacity_provider_name = copy_unless_empty(record->capacity_provider);
     SET(task, enable_execute_command, record->enable_execute_command);
     SET_TIME(task, created_at, record->created_ms);
 }
 
-static void add_how_it_is(Ecs__Task *task, const State__TaskStatus *status)
+static void add_status(Ecs__Task *task, const State__TaskStatus *status)
 {
     task->last_status = state_text(status->state);
     task->desired_status = mem_string(status->desired_stopped ? "STOPPED" : "RUNNING");
-    task->stopped_reason = unless_empty(status->stopped_reason);
+    task->stopped_reason = copy_unless_empty(status->stopped_reason);
     SET(task, health_status, health_status(status->health));
     SET(task, version, (int64_t)status->version);
     task->has_stop_code = stop_code_to_ecs(status->stop_code, &task->stop_code);
@@ -330,10 +329,10 @@ static Ecs__Task *task_message(struct render *render, struct sources *from)
     Ecs__Task *task = mem_new(Ecs__Task);
 
     ecs__task__init(task);
-    add_what_it_is(render, task, from->task, from->cluster_name);
-    add_how_it_is(task, from->status);
-    add_place(render, task, from);
-    if (from->lacks_role) /* For those who wonder why a program finds no credentials. */
+    add_identity(render, task, from->task, from->cluster_name);
+    add_status(task, from->status);
+    add_placement(render, task, from);
+    if (from->role_missing) /* This explains to users why a program finds no credentials. */
         add_attribute(task, "cais.task-role", "is not there");
     add_containers(render, task, from);
     if (has_address(from))
@@ -342,18 +341,18 @@ static Ecs__Task *task_message(struct render *render, struct sources *from)
     return task;
 }
 
-static int look_for_role(struct render *render, struct sources *out)
+static int check_role_exists(struct render *render, struct sources *out)
 {
     scope(identity_record_free) State__Identity *role = NULL;
-    const char *asked =
-        task_role_asked(out->task->overrides, out->definition ? out->definition->spec : NULL);
-    int r = *asked ? task_role(render->txn, asked, &role) : 0;
+    const char *requested =
+        task_role_requested(out->task->overrides, out->definition ? out->definition->spec : NULL);
+    int r = *requested ? task_role(render->txn, requested, &role) : 0;
 
-    out->lacks_role = r == TABLE_ABSENT;
+    out->role_missing = r == TABLE_ABSENT;
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Read the other records about a task. They may be missing. */
+/* Read the records related to a task. Any of them may be missing. */
 static int sources_read(struct render *render, struct sources *out)
 {
     int r = table_worker(render->txn, out->task->worker_seq, &out->worker);
@@ -362,7 +361,7 @@ static int sources_read(struct render *render, struct sources *out)
         r = table_worker_usage(render->txn, out->task->worker_seq, &out->usage);
     if (r >= 0)
         r = render_definition(render, out->task->family, out->task->revision, &out->definition);
-    return r < 0 ? err_up(r) : err_up(look_for_role(render, out));
+    return r < 0 ? err_up(r) : err_up(check_role_exists(render, out));
 }
 
 int render_task_as(struct render *render, const char *cluster_name, State__Task *task,

@@ -1,13 +1,13 @@
-/* ECS ExecuteCommand: it opens a session of AWS Systems Manager, for which `aws` starts a plugin.
- */
+/* ECS ExecuteCommand. On AWS it opens a Systems Manager session, for which the `aws` CLI starts a
+ * plugin. */
 #include <stdlib.h>
 
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/render.h"
 
-/* Refuses, and names the `cais exec` that does the same. The command is quoted as it was typed: a
- * shell takes both apart alike. */
+/* Refuse the request and suggest the equivalent `cais exec`. The command is repeated as typed,
+ * because a shell splits both the same way. */
 int render_execute_command(struct render *render)
 {
     const Ecs__ExecuteCommandRequest *request = render->request;
@@ -19,8 +19,8 @@ int render_execute_command(struct render *render)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "Invalid cluster or task.");
     return render_refuse(render, COMMAND__ERROR_CODE__ERROR_CLIENT,
-                         "Cais does not serve ecs:ExecuteCommand, which needs AWS Systems Manager. "
-                         "This does the same: cais exec -C %s%s%s %s %.500s",
+                         "Cais does not support ecs:ExecuteCommand, which needs AWS Systems "
+                         "Manager. Use this instead: cais exec -C %s%s%s %s %.500s",
                          cluster, request->container ? " -c " : "",
                          request->container ? request->container : "", task, request->command);
 }

@@ -7,7 +7,7 @@
 #include "server/api/listing.h"
 #include "server/api/render.h"
 
-/* The task of this id, if it is of this cluster; otherwise *out stays NULL. */
+/* Render the task with this id if it is in the cluster; otherwise *out stays NULL. */
 static int task_by_id(struct render *render, const State__Cluster *cluster, const char *id,
                       bool tags, Ecs__Task **out)
 {
@@ -24,7 +24,7 @@ static int task_by_id(struct render *render, const State__Cluster *cluster, cons
     return r < 0 ? err_up(r) : 0;
 }
 
-/* ---- ECS RunTask, StartTask: the tasks that came of it, and why others did not */
+/* ---- ECS RunTask, StartTask: the started tasks and the failures */
 
 static int add_started(struct render *render, const State__Cluster *cluster,
                        Ecs__RunTaskResponse *response)
@@ -54,11 +54,11 @@ static void add_failures(const Command__CommandResult *result, Ecs__RunTaskRespo
     }
 }
 
-static int render_started(struct render *render, const char *cluster_asked,
+static int render_started(struct render *render, const char *requested_cluster,
                           Ecs__RunTaskResponse *response)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
-    int r = render_cluster(render, cluster_asked, &cluster);
+    int r = render_cluster(render, requested_cluster, &cluster);
 
     if (r == 0)
         r = add_started(render, cluster, response);
@@ -108,7 +108,7 @@ int render_stop_task(struct render *render)
 
 /* ---- ECS DescribeTasks */
 
-static bool tags_asked(const Ecs__DescribeTasksRequest *request)
+static bool tags_requested(const Ecs__DescribeTasksRequest *request)
 {
     for (size_t i = 0; i < request->n_include; i++) {
         if (request->include[i] == ECS__TASK_FIELD__VALUE__TAGS)
@@ -117,17 +117,17 @@ static bool tags_asked(const Ecs__DescribeTasksRequest *request)
     return false;
 }
 
-static int describe_task(struct render *render, const State__Cluster *cluster, const char *asked,
-                         bool tags)
+static int describe_task(struct render *render, const State__Cluster *cluster,
+                         const char *requested, bool tags)
 {
     Ecs__DescribeTasksResponse *response = render->response;
     Ecs__Task *task = NULL;
     char *id = NULL;
     int r;
 
-    if (arn_parse_member(asked, "task", &id) == ARN_MALFORMED)
+    if (arn_parse_member(requested, "task", &id) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid task: '%s'.", asked);
+                             "Invalid task: '%s'.", requested);
     r = task_by_id(render, cluster, id, tags, &task);
     if (task)
         ADD(response, tasks, task);
@@ -141,7 +141,7 @@ static int describe_task(struct render *render, const State__Cluster *cluster, c
 int render_describe_tasks(struct render *render)
 {
     const Ecs__DescribeTasksRequest *request = render->request;
-    bool tags = tags_asked(request);
+    bool tags = tags_requested(request);
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r = render_cluster(render, request->cluster, &cluster);
 
@@ -152,26 +152,26 @@ int render_describe_tasks(struct render *render)
 
 /* ---- ECS ListTasks */
 
-/* A page of tasks, and what was asked for. */
+/* A page of tasks and the request's filters. */
 struct tasks {
     struct listing listing;
     const Ecs__ListTasksRequest *request;
     const State__Cluster *cluster;
-    bool stopped; /* The desired status listed. */
+    bool stopped; /* The desired status to list. */
     uint64_t service_seq;
     uint64_t worker_seq;
 };
 
-static bool text_fits(const char *asked, const char *is)
+static bool filter_matches(const char *requested, const char *actual)
 {
-    return !asked || strcmp(asked, is) == 0;
+    return !requested || strcmp(requested, actual) == 0;
 }
 
-static bool task_fits(const struct tasks *list, const State__Task *task)
+static bool task_matches(const struct tasks *list, const State__Task *task)
 {
     return task->cluster_seq == list->cluster->seq &&
-           text_fits(list->request->family, task->family) &&
-           text_fits(list->request->started_by, task->started_by) &&
+           filter_matches(list->request->family, task->family) &&
+           filter_matches(list->request->started_by, task->started_by) &&
            (!list->service_seq || task->service_seq == list->service_seq) &&
            (!list->worker_seq || task->worker_seq == list->worker_seq);
 }
@@ -191,17 +191,18 @@ static int check_launch_type(const struct tasks *list, struct txn *txn, const St
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Give the task's ARN if it fits the request; else *out stays NULL. */
-static int arn_if_fits(struct tasks *list, struct txn *txn, uint64_t seq, char **out)
+/* Set *out to the task's ARN if the task matches the request; otherwise *out stays NULL. The caller
+ * frees it. */
+static int arn_if_matching(struct tasks *list, struct txn *txn, uint64_t seq, char **out)
 {
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     scope(task_record_free) State__Task *task = NULL;
-    bool fits = false;
+    bool matches = false;
     int r = table_task(txn, seq, &task);
 
-    if (r == 0 && task_fits(list, task))
-        r = check_launch_type(list, txn, task, &fits);
-    if (r == 0 && fits)
+    if (r == 0 && task_matches(list, task))
+        r = check_launch_type(list, txn, task, &matches);
+    if (r == 0 && matches)
         r = table_task_status(txn, seq, &status);
     if (r == 0 && status && status->desired_stopped == list->stopped)
         *out = arn_task(list->listing.render->settings, list->cluster->name, task->id);
@@ -214,13 +215,13 @@ static int list_task(void *context, struct txn *txn, uint64_t seq)
     char *arn = NULL;
     int r;
 
-    if (!listing_goes_on(&list->listing))
+    if (!listing_can_continue(&list->listing))
         return WALK_STOP;
-    r = arn_if_fits(list, txn, seq, &arn);
+    r = arn_if_matching(list, txn, seq, &arn);
     if (r < 0)
         return err_up(r);
     listing_add(&list->listing, seq, arn);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int find_service(struct render *render, struct tasks *list)
@@ -245,23 +246,23 @@ static int find_service(struct render *render, struct tasks *list)
 
 static int find_worker(struct render *render, struct tasks *list)
 {
-    const char *asked = list->request->container_instance;
+    const char *requested = list->request->container_instance;
     char *id = NULL;
     int r = TABLE_ABSENT;
 
-    if (!asked)
+    if (!requested)
         return 0;
-    if (arn_parse_member(asked, "container-instance", &id) == 0 && id_is_valid(id))
+    if (arn_parse_member(requested, "container-instance", &id) == 0 && id_is_valid(id))
         r = table_worker_seq(render->txn, id, &list->worker_seq);
     free(id);
     if (r == TABLE_ABSENT)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Referenced container instance '%s' not found.", asked);
+                             "Referenced container instance '%s' not found.", requested);
     return err_up(r);
 }
 
-/* Walk the narrowest index. All are in the order of sequence numbers, so a token of one holds for
- * all. A worker's index has no STOPPED tasks. */
+/* Walk the narrowest index. All indexes are ordered by sequence number, so a page token is valid
+ * for any of them. The worker index omits STOPPED tasks. */
 static int walk_tasks(struct render *render, struct tasks *list)
 {
     uint64_t after = list->listing.after;
@@ -274,8 +275,8 @@ static int walk_tasks(struct render *render, struct tasks *list)
                                   list);
 }
 
-/* Can any task fit? None has desired status PENDING in ECS. */
-static bool could_fit(const Ecs__ListTasksRequest *request)
+/* Return whether any task can match. In ECS no task has the desired status PENDING. */
+static bool can_match(const Ecs__ListTasksRequest *request)
 {
     return !(request->has_desired_status &&
              request->desired_status == ECS__DESIRED_STATUS__VALUE__PENDING);
@@ -300,7 +301,7 @@ static int list_tasks(struct render *render, const State__Cluster *cluster)
     if (r != 0)
         return render_up(r);
     response->task_arns = list.listing.arns;
-    if (could_fit(request))
+    if (can_match(request))
         r = walk_tasks(render, &list);
     response->next_token = listing_token(&list.listing);
     return err_up(r);

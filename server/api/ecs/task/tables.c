@@ -63,37 +63,38 @@ int table_task_seq(struct txn *txn, const char *task_id, uint64_t *out)
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-struct like {
-    int odd; /* The last hex digit, if their number is odd; -1: it is even. */
-    size_t whole;
+struct prefix_search {
+    int odd_digit; /* The prefix's last hex digit if its length is odd, else -1. */
+    size_t whole_bytes;
     size_t count;
     uint64_t seq;
 };
 
-static int each_like(void *context, struct txn *txn, struct bytes key, struct bytes value)
+static int each_prefix_match(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
-    struct like *like = context;
+    struct prefix_search *prefix_search = context;
 
     (void)txn;
     if (key.len != KEY_ID_BYTES || value.len != sizeof(uint64_t))
         return err_new(-EUCLEAN);
-    if (like->odd >= 0 && ((const uint8_t *)key.base)[like->whole] >> 4 != like->odd)
+    if (prefix_search->odd_digit >= 0 &&
+        ((const uint8_t *)key.base)[prefix_search->whole_bytes] >> 4 != prefix_search->odd_digit)
         return 0;
-    like->seq = be64_get(value.base);
-    return ++like->count > 1;
+    prefix_search->seq = be64_get(value.base);
+    return ++prefix_search->count > 1;
 }
 
-int table_task_seq_like(struct txn *txn, const char *beginning, uint64_t *out)
+int table_task_seq_by_prefix(struct txn *txn, const char *prefix, uint64_t *out)
 {
-    size_t len = strlen(beginning);
-    struct like like = {.odd = -1, .whole = len / 2};
+    size_t len = strlen(prefix);
+    struct prefix_search prefix_search = {.odd_digit = -1, .whole_bytes = len / 2};
     struct key key = {0};
     int r;
 
     if (len == 0 || len > (size_t)2 * KEY_ID_BYTES)
         return TABLE_ABSENT;
     for (size_t i = 0; i < len; i++) {
-        int digit = key_hex_digit(beginning[i]);
+        int digit = key_hex_digit(prefix[i]);
 
         if (digit < 0)
             return TABLE_ABSENT;
@@ -101,14 +102,15 @@ int table_task_seq_like(struct txn *txn, const char *beginning, uint64_t *out)
             key.at[key.len - 1] |= (uint8_t)digit;
         else
             key_add_byte(&key, (uint8_t)(digit << 4));
-        like.odd = i % 2 ? -1 : digit;
+        prefix_search.odd_digit = i % 2 ? -1 : digit;
     }
-    r = record_walk(txn, TABLE_TASK_ID, &key, like.whole, each_like, &like);
+    r = record_walk(txn, TABLE_TASK_ID, &key, prefix_search.whole_bytes, each_prefix_match,
+                    &prefix_search);
     if (r < 0)
         return err_up(r);
-    if (like.count != 1)
-        return like.count ? TABLE_SEVERAL : TABLE_ABSENT;
-    *out = like.seq;
+    if (prefix_search.count != 1)
+        return prefix_search.count ? TABLE_SEVERAL : TABLE_ABSENT;
+    *out = prefix_search.seq;
     return 0;
 }
 
@@ -231,7 +233,7 @@ int table_put_task(struct txn *txn, const State__Task *task)
     return err_up(record_put(txn, TABLE_TASK, &key, &task->base));
 }
 
-static int move_desire(struct txn *txn, const State__Task *task, bool before, bool after)
+static int reindex_desired_status(struct txn *txn, const State__Task *task, bool before, bool after)
 {
     struct key key;
     int r;
@@ -246,7 +248,7 @@ static int move_desire(struct txn *txn, const State__Task *task, bool before, bo
     return err_up(record_mark(txn, TABLE_TASK_OF_CLUSTER, &key));
 }
 
-static int move_stopped(struct txn *txn, const State__Task *task, uint64_t stopped_ms)
+static int reindex_stopped(struct txn *txn, const State__Task *task, uint64_t stopped_ms)
 {
     struct key key;
     int r;
@@ -265,11 +267,11 @@ int table_put_task_status(struct txn *txn, const State__Task *task, const State_
     bool was_stopped = before->state == STATE__TASK_STATE__TASK_STOPPED;
     int r = put_status(txn, task->seq, status);
 
-    must(!was_stopped); /* A STOPPED task does not change any more. */
+    must(!was_stopped); /* A STOPPED task never changes. */
     if (r == 0 && before->desired_stopped != status->desired_stopped)
-        r = move_desire(txn, task, before->desired_stopped, status->desired_stopped);
+        r = reindex_desired_status(txn, task, before->desired_stopped, status->desired_stopped);
     if (r == 0 && status->state == STATE__TASK_STATE__TASK_STOPPED)
-        r = move_stopped(txn, task, status->stopped_ms);
+        r = reindex_stopped(txn, task, status->stopped_ms);
     return err_up(r);
 }
 

@@ -7,22 +7,22 @@
 #include "server/api/iam/names.h"
 #include "server/policy/policy.h"
 
-#define TASKS "ecs-tasks.amazonaws.com"
+#define TASKS_PRINCIPAL "ecs-tasks.amazonaws.com"
 
-const char *task_role_asked(const Ecs__TaskOverride *overrides,
-                            const Ecs__RegisterTaskDefinitionRequest *definition)
+const char *task_role_requested(const Ecs__TaskOverride *overrides,
+                                const Ecs__RegisterTaskDefinitionRequest *definition)
 {
     if (overrides && overrides->task_role_arn && *overrides->task_role_arn)
         return overrides->task_role_arn;
     return definition && definition->task_role_arn ? definition->task_role_arn : "";
 }
 
-int task_role(struct txn *txn, const char *asked, State__Identity **out)
+int task_role(struct txn *txn, const char *requested, State__Identity **out)
 {
     scope(identity_record_free) State__Identity *record = NULL;
-    int r = strchr(asked, ':')
-                ? table_identity_by_arn(txn, asked, &record)
-                : table_identity(txn, STATE__IDENTITY_KIND__IDENTITY_ROLE, asked, &record);
+    int r = strchr(requested, ':')
+                ? table_identity_by_arn(txn, requested, &record)
+                : table_identity(txn, STATE__IDENTITY_KIND__IDENTITY_ROLE, requested, &record);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;
@@ -39,15 +39,15 @@ static bool trusts_tasks(const State__Settings *settings, const struct policy *t
         {"aws:SourceArn", (const char *const[]){task_arn}, 1},
         {"aws:SourceAccount", (const char *const[]){settings->account}, 1},
     };
-    const struct policy_question question = {.principal = {.service = TASKS},
-                                             .action = "sts:AssumeRole",
-                                             .resource = role_arn,
-                                             .keys = keys,
-                                             .key_count = sizeof keys / sizeof *keys};
+    const struct policy_request query = {.principal = {.service = TASKS_PRINCIPAL},
+                                         .action = "sts:AssumeRole",
+                                         .resource = role_arn,
+                                         .keys = keys,
+                                         .key_count = sizeof keys / sizeof *keys};
     const struct policy_named named = {trust, role_arn};
     struct policy_decision decision;
 
-    policy_decide(&(struct policy_set){.resource = &named}, &question, &decision);
+    policy_decide(&(struct policy_set){.resource = &named}, &query, &decision);
     return decision.verdict == POLICY_ALLOWED;
 }
 
@@ -55,14 +55,14 @@ char *task_role_refusal(const State__Settings *settings, const State__Identity *
                         const char *task_arn)
 {
     const struct bytes text = {role->trust_policy, strlen(role->trust_policy)};
-    scope(text_free) char *arn = identity_arn(settings, role), *why = NULL;
+    scope(text_free) char *arn = identity_arn(settings, role), *error = NULL;
     scope(policy_free) struct policy *trust = NULL;
 
-    if (policy_parse(text, POLICY_TRUST, &trust, &why) == 0 &&
+    if (policy_parse(text, POLICY_TRUST, &trust, &error) == 0 &&
         trusts_tasks(settings, trust, arn, task_arn))
         return NULL;
-    return mem_format("The trust policy of the role %s does not let tasks assume it: "
-                      "`aws iam update-assume-role-policy` has to allow sts:AssumeRole to the "
-                      "Service " TASKS ".",
-                      role->name);
+    return mem_format(
+        "The trust policy of the role %s does not let tasks assume it. Use `aws iam "
+        "update-assume-role-policy` to allow sts:AssumeRole for the Service " TASKS_PRINCIPAL ".",
+        role->name);
 }

@@ -1,19 +1,19 @@
 /*
- * The IAM role of a task, by which its programs may call APIs: taskRoleArn.
+ * A task's IAM role (taskRoleArn), which its programs use to call APIs.
  */
 #pragma once
 
 #include "server/api/iam/tables.h"
 
-/* What the task's overrides or else its definition say: an ARN, a name, or "" for none. Both may be
- * NULL. Borrowed from them. */
-const char *task_role_asked(const Ecs__TaskOverride *overrides,
-                            const Ecs__RegisterTaskDefinitionRequest *definition);
+/* Return the role that the overrides name, or else the definition: an ARN, a name, or "" for none.
+ * Both arguments may be NULL. The result is borrowed from them. */
+const char *task_role_requested(const Ecs__TaskOverride *overrides,
+                                const Ecs__RegisterTaskDefinitionRequest *definition);
 
-/* Look up the role that was asked for. TABLE_ABSENT: nobody has made it. */
-int task_role(struct txn *txn, const char *asked, State__Identity **out);
+/* Look up a role by ARN or name. Return TABLE_ABSENT if it does not exist. */
+int task_role(struct txn *txn, const char *requested, State__Identity **out);
 
-/* May tasks have this role? Its trust policy has to allow ecs-tasks.amazonaws.com. NULL, or gives a
- * sentence that says what to do. */
+/* Check that the role's trust policy allows ecs-tasks.amazonaws.com. Return NULL, or an error
+ * message that the caller frees. */
 char *task_role_refusal(const State__Settings *settings, const State__Identity *role,
                         const char *task_arn);

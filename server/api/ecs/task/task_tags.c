@@ -6,7 +6,7 @@
 
 #include "proto/base/mem.h"
 
-static bool has(const struct task_tags *tags, const char *key)
+static bool has_key(const struct task_tags *tags, const char *key)
 {
     for (size_t i = 0; i < tags->count; i++)
         if (strcmp(tags->items[i]->key, key) == 0)
@@ -18,11 +18,11 @@ void task_tags_add(struct task_tags *tags, size_t count, Ecs__Tag *const *more)
 {
     tags->items = mem_resize(tags->items, tags->count + count, sizeof(Ecs__Tag *));
     for (size_t i = 0; i < count; i++)
-        if (more[i]->key && !has(tags, more[i]->key))
+        if (more[i]->key && !has_key(tags, more[i]->key))
             tags->items[tags->count++] = more[i];
 }
 
-void task_tags_manage(struct task_tags *tags, const char *cluster, const char *service)
+void task_tags_add_managed(struct task_tags *tags, const char *cluster, const char *service)
 {
     static char cluster_key[] = "aws:ecs:clusterName", service_key[] = "aws:ecs:serviceName";
     Ecs__Tag *const managed[] = {&tags->managed[0], &tags->managed[1]};

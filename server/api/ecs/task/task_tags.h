@@ -1,9 +1,9 @@
 /*
- * The tags of a new task: those that it was asked for with, those of its task definition or service
- * if they are propagated, and ECS's own, which say of which cluster and service it is.
+ * The tags of a new task: those in the request, those propagated from its task definition or
+ * service, and the ECS-managed tags that name its cluster and service.
  *
- * Keys that begin with "aws:" are ECS's own: users may not write them, and they are not counted
- * among the 50 that a resource may have.
+ * Keys that start with "aws:" are reserved for ECS. Users cannot write them, and they do not count
+ * towards the limit of 50 tags per resource.
  */
 #pragma once
 
@@ -12,26 +12,26 @@
 
 #include "proto/ecs.pb-c.h"
 
-/* All zeroes: no tags. Borrows the tags; the list is freed by task_tags_fini(). Must stay where it
- * is once it has ECS's own. */
+/* A tag list; zero-initialized means empty. The tags are borrowed, and task_tags_fini() frees the
+ * list. The struct must not move once it holds managed tags. */
 struct task_tags {
     Ecs__Tag **items;
     size_t count;
     Ecs__Tag managed[2];
 };
 
-/* Add these tags, except those whose key is there already. */
+/* Add the tags whose keys are not in the list yet. */
 void task_tags_add(struct task_tags *tags, size_t count, Ecs__Tag *const *more);
 
-/* aws:ecs:clusterName and aws:ecs:serviceName. service: NULL for a standalone task. */
-void task_tags_manage(struct task_tags *tags, const char *cluster, const char *service);
+/* Add aws:ecs:clusterName and aws:ecs:serviceName. `service` is NULL for a standalone task. */
+void task_tags_add_managed(struct task_tags *tags, const char *cluster, const char *service);
 
 void task_tags_fini(struct task_tags *tags);
 
-/* Is the key one of ECS's own? In letters of any case. */
+/* Return whether the key is reserved for ECS, ignoring case. */
 bool tag_is_managed(const char *key);
 
-/* How many of these tags count towards the 50. */
+/* Return how many of the tags count towards the limit of 50. */
 size_t tags_counted(size_t count, Ecs__Tag *const *tags);
 
 static inline void task_tags_fini_scoped(struct task_tags *tags)

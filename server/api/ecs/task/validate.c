@@ -47,7 +47,7 @@ static void check_overrides(struct check *check, const Ecs__TaskOverride *overri
         check_parameter(check, "Overrides longer than %u characters.", LIMIT_OVERRIDES_BYTES);
 }
 
-/* Groups that begin with "service:" are for tasks of services. */
+/* Groups that start with "service:" are reserved for the tasks of services. */
 static void check_group(struct check *check, const char *group)
 {
     check_length(check, "group", group, LIMIT_NAME_CHARS);

@@ -13,8 +13,8 @@ static bool is_mode(const Ecs__RegisterTaskDefinitionRequest *spec, Ecs__Network
     return spec->has_network_mode && spec->network_mode == mode;
 }
 
-static void check_range_of(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                           const Ecs__PortMapping *port)
+static void check_port_range(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
+                             const Ecs__PortMapping *port)
 {
     uint32_t first, count;
 
@@ -23,8 +23,8 @@ static void check_range_of(struct check *check, const Ecs__RegisterTaskDefinitio
                             "'hostPort'.");
     if (task_definition_ports(port, &first, &count) != 0 || count > LIMIT_PORT_RANGE)
         check_client(check,
-                     "Invalid 'containerPortRange' setting. It should be two ports from 1 to "
-                     "65535, as 8000-8010, and have %u at most.",
+                     "Invalid 'containerPortRange' setting. It must be two ports from 1 to 65535, "
+                     "such as 8000-8010, and span at most %u ports.",
                      LIMIT_PORT_RANGE);
     if (is_mode(spec, ECS__NETWORK_MODE__VALUE__host))
         check_client(check, "'containerPortRange' is valid only with networkMode=bridge or "
@@ -38,8 +38,9 @@ static void check_port_name(struct check *check, const char *name)
     if (len > PORT_NAME_CHARS || (len > 0 && *name == '-') ||
         (len > 0 && strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-") != len))
         check_client(check,
-                     "Invalid portMappings name '" QUOTED "'. It has up to %d lowercase letters, "
-                     "numbers, underscores and hyphens, and no hyphen first.",
+                     "Invalid portMappings name '" QUOTED
+                     "'. It must have up to %d lowercase letters, numbers, underscores and "
+                     "hyphens, and not start with a hyphen.",
                      name, PORT_NAME_CHARS);
 }
 
@@ -50,7 +51,7 @@ void check_port(struct check *check, const Ecs__RegisterTaskDefinitionRequest *s
         check_client(check, "Port mappings are not valid with networkMode=none.");
     check_port_name(check, port->name);
     if (port->container_port_range) {
-        check_range_of(check, spec, port);
+        check_port_range(check, spec, port);
         return;
     }
     if (!port->has_container_port || port->container_port < 0 || port->container_port > UINT16_MAX)
@@ -71,7 +72,7 @@ static bool is_udp(const Ecs__PortMapping *port)
     return port->has_protocol && port->protocol == ECS__TRANSPORT_PROTOCOL__VALUE__udp;
 }
 
-/* How many mappings of the task have this host port. */
+/* Count the task's port mappings that use this host port. */
 static size_t count_mappings(const Ecs__RegisterTaskDefinitionRequest *spec, uint32_t number,
                              bool udp)
 {
@@ -87,8 +88,8 @@ static size_t count_mappings(const Ecs__RegisterTaskDefinitionRequest *spec, uin
     return count;
 }
 
-/* A task with the same host port twice could never start. With awsvpc, as with host, that is the
- * container's port. */
+/* Refuse duplicate host ports, because such a task could never start. In awsvpc and host mode the
+ * host port is the container port. */
 void check_host_ports(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++) {

@@ -14,7 +14,7 @@ void check_expression(struct check *check, const char *member, const char *expre
 
     if (!expression || !*expression)
         check_parameter(check, "%s should be specified.", member);
-    else if (query_parse(expression, &query, &problem) == QUERY_WRONG)
+    else if (query_parse(expression, &query, &problem) == QUERY_INVALID)
         check_parameter(check, "Invalid %s: %s.", member, problem);
     free(problem);
     query_free(query);
@@ -49,7 +49,7 @@ void check_definition_constraints(struct check *check, size_t count,
     }
 }
 
-/* "instanceId" and "host" pass as names of attributes, too. */
+/* "instanceId" and "host" are valid attribute names, so they need no special case. */
 static bool is_spread_field(const char *field)
 {
     return attribute_name_is_valid(strncmp(field, "attribute:", 10) == 0 ? field + 10 : field);

@@ -3,12 +3,12 @@
 #include "server/api/validate_check.h"
 
 static void check_tasks(struct check *check, const char *cluster, size_t count, char *const *tasks,
-                        size_t most)
+                        size_t max_count)
 {
     check_cluster(check, cluster);
     if (count == 0)
         check_parameter(check, "Tasks cannot be empty.");
-    check_count(check, "tasks", count, most);
+    check_count(check, "tasks", count, max_count);
     for (size_t i = 0; i < count && !check->problem; i++)
         check_task(check, tasks[i]);
 }

@@ -1,4 +1,4 @@
-/* Applies changes of load balancers themselves. */
+/* Applies changes to load balancers. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,39 +8,40 @@
 
 /* ---- settings */
 
-static int by_text(const void *one, const void *other)
+static int compare_strings(const void *one, const void *other)
 {
     return strcmp(*(char *const *)one, *(char *const *)other);
 }
 
-static void texts_free(char **texts, size_t count)
+static void strings_free(char **texts, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         free(texts[i]);
     free(texts);
 }
 
-/* Copies a list of texts, in their order, each once. */
-static void set_texts(char ***list, size_t *count, char *const *texts, size_t text_count)
+/* Replace a list with a sorted copy of `texts`, without duplicates. */
+static void set_strings(char ***list, size_t *count, char *const *texts, size_t text_count)
 {
     char **sorted = mem_new_array(char *, text_count + 1);
     size_t kept = 0;
 
     for (size_t i = 0; i < text_count; i++)
         sorted[i] = mem_string(texts[i] ? texts[i] : "");
-    qsort(sorted, text_count, sizeof *sorted, by_text);
+    qsort(sorted, text_count, sizeof *sorted, compare_strings);
     for (size_t i = 0; i < text_count; i++) {
         if (kept > 0 && strcmp(sorted[kept - 1], sorted[i]) == 0)
             free(sorted[i]);
         else
             sorted[kept++] = sorted[i];
     }
-    texts_free(*list, *count);
+    strings_free(*list, *count);
     *list = sorted;
     *count = kept;
 }
 
-/* Subnets come as such, or in mappings, which say nothing more here. */
+/* Set the subnets, given either directly or as mappings. Only the subnet id of a mapping is
+ * used. */
 static void set_subnets(Elbv2__CreateLoadBalancerRequest *spec, char *const *subnets, size_t count,
                         Elbv2__SubnetMapping *const *mappings, size_t mapping_count)
 {
@@ -49,9 +50,9 @@ static void set_subnets(Elbv2__CreateLoadBalancerRequest *spec, char *const *sub
     for (size_t i = 0; i < mapping_count; i++)
         named[i] = mappings[i]->subnet_id;
     if (mapping_count > 0)
-        set_texts(&spec->subnets, &spec->n_subnets, named, mapping_count);
+        set_strings(&spec->subnets, &spec->n_subnets, named, mapping_count);
     else
-        set_texts(&spec->subnets, &spec->n_subnets, subnets, count);
+        set_strings(&spec->subnets, &spec->n_subnets, subnets, count);
     free(named);
 }
 
@@ -61,8 +62,9 @@ static void set_default(char **text, const char *value)
         *text = mem_string(value);
 }
 
-/* A copy of the request with all defaults, but for its security group. */
-static Elbv2__CreateLoadBalancerRequest *settle(const Elbv2__CreateLoadBalancerRequest *request)
+/* Return a copy of the request with all defaults filled in, except the security group. */
+static Elbv2__CreateLoadBalancerRequest *
+spec_with_defaults(const Elbv2__CreateLoadBalancerRequest *request)
 {
     Elbv2__CreateLoadBalancerRequest *spec =
         (Elbv2__CreateLoadBalancerRequest *)message_copy(&request->base);
@@ -75,16 +77,16 @@ static Elbv2__CreateLoadBalancerRequest *settle(const Elbv2__CreateLoadBalancerR
     for (size_t i = 0; i < spec->n_subnet_mappings; i++)
         elbv2__subnet_mapping__free_unpacked(spec->subnet_mappings[i], NULL);
     spec->n_subnet_mappings = 0;
-    set_texts(&spec->security_groups, &spec->n_security_groups, request->security_groups,
-              request->n_security_groups);
+    set_strings(&spec->security_groups, &spec->n_security_groups, request->security_groups,
+                request->n_security_groups);
     return spec;
 }
 
 /* ---- CreateLoadBalancer */
 
-/* Places are numbers below LOAD_BALANCERS_MOST. */
+/* A load balancer's place (its address slot on the nodes) is a number below LOAD_BALANCERS_MAX. */
 struct places {
-    bool taken[LOAD_BALANCERS_MOST];
+    bool taken[LOAD_BALANCERS_MAX];
     size_t count;
 };
 
@@ -92,7 +94,7 @@ static int each_place(void *context, const State__LoadBalancer *record)
 {
     struct places *places = context;
 
-    if (record->place < LOAD_BALANCERS_MOST)
+    if (record->place < LOAD_BALANCERS_MAX)
         places->taken[record->place] = true;
     places->count++;
     return 0;
@@ -105,19 +107,20 @@ static int choose_place(struct apply *a, uint32_t *out)
 
     if (r < 0)
         return err_up(r);
-    if (places.count >= LOAD_BALANCERS_MOST)
+    if (places.count >= LOAD_BALANCERS_MAX)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "There are %d load balancers already.", LOAD_BALANCERS_MOST);
+                            "The limit of %d load balancers has been reached.", LOAD_BALANCERS_MAX);
     for (*out = 0; places.taken[*out];)
         ++*out;
     return 0;
 }
 
-/* There is one of this name: maybe made by this very request, whose answer was lost. */
-static int meet(struct apply *a, const State__LoadBalancer *known,
-                const Elbv2__CreateLoadBalancerRequest *spec)
+/* Handle an existing load balancer with this name. Identical settings succeed, because the request
+ * may be a retry after a lost response. */
+static int check_duplicate(struct apply *a, const State__LoadBalancer *existing,
+                           const Elbv2__CreateLoadBalancerRequest *spec)
 {
-    return known->spec && message_equals(&known->spec->base, &spec->base)
+    return existing->spec && message_equals(&existing->spec->base, &spec->base)
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_DUPLICATE_LOAD_BALANCER,
                               "A load balancer with the same name '%s' exists, but with different "
@@ -136,7 +139,7 @@ int change_create_load_balancer(struct apply *a, const char *id,
                                 const Elbv2__CreateLoadBalancerRequest *request)
 {
     scope(load_balancer_record_free) State__LoadBalancer *record = mem_new(State__LoadBalancer);
-    scope(load_balancer_record_free) State__LoadBalancer *known = NULL;
+    scope(load_balancer_record_free) State__LoadBalancer *existing = NULL;
     int r = check_new_id(a, id);
 
     state__load_balancer__init(record);
@@ -144,13 +147,13 @@ int change_create_load_balancer(struct apply *a, const char *id,
         r = apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION, "Name is missing.");
     if (r != 0)
         return out_up(r);
-    record->spec = settle(request);
-    r = balancer_settle_network(a, record);
+    record->spec = spec_with_defaults(request);
+    r = balancer_resolve_network(a, record);
     if (r != 0)
         return out_up(r);
-    r = table_load_balancer_by_name(a->txn, request->name, &known);
+    r = table_load_balancer_by_name(a->txn, request->name, &existing);
     if (r <= 0)
-        return r < 0 ? err_up(r) : out_up(meet(a, known, record->spec));
+        return r < 0 ? err_up(r) : out_up(check_duplicate(a, existing, record->spec));
     r = choose_place(a, &record->place);
     if (r != 0)
         return out_up(r);
@@ -163,7 +166,7 @@ int change_create_load_balancer(struct apply *a, const char *id,
 /* ---- DeleteLoadBalancer */
 
 struct listener_seqs {
-    uint64_t items[LISTENERS_MOST];
+    uint64_t items[BALANCER_LISTENERS_MAX];
     size_t count;
 };
 
@@ -171,7 +174,7 @@ static int each_listener(void *context, const State__Listener *record)
 {
     struct listener_seqs *seqs = context;
 
-    if (seqs->count == LISTENERS_MOST)
+    if (seqs->count == BALANCER_LISTENERS_MAX)
         return 1;
     seqs->items[seqs->count++] = record->seq;
     return 0;
@@ -194,7 +197,7 @@ static int delete_listeners(struct apply *a, const State__LoadBalancer *balancer
     return err_up(r);
 }
 
-/* Of one that is not there it succeeds, as in AWS. */
+/* Deleting a load balancer that does not exist succeeds, as in AWS. */
 int change_delete_load_balancer(struct apply *a, const char *id,
                                 const Elbv2__DeleteLoadBalancerRequest *request)
 {
@@ -216,14 +219,14 @@ int change_delete_load_balancer(struct apply *a, const char *id,
     return r < 0 ? err_up(r) : err_up(table_del_load_balancer(a->txn, record));
 }
 
-/* ---- the others */
+/* ---- other operations */
 
-static bool lacks_bucket(const State__LoadBalancer *record)
+static bool bucket_is_missing(const State__LoadBalancer *record)
 {
-    enum attribute_of of = attributes_of_balancer(record->spec->type);
+    enum attribute_owner owner = attributes_of_balancer(record->spec->type);
 
-    return attribute_is_on(of, record->attributes, record->n_attributes, ACCESS_LOGS_ENABLED) &&
-           !*attribute_value(of, record->attributes, record->n_attributes, ACCESS_LOGS_BUCKET);
+    return attribute_is_on(owner, record->attributes, record->n_attributes, ACCESS_LOGS_ENABLED) &&
+           !*attribute_value(owner, record->attributes, record->n_attributes, ACCESS_LOGS_BUCKET);
 }
 
 int change_modify_load_balancer_attributes(
@@ -239,7 +242,7 @@ int change_modify_load_balancer_attributes(
                               &record->n_attributes);
     if (r != 0)
         return out_up(r);
-    if (lacks_bucket(record))
+    if (bucket_is_missing(record))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "The value of '" ACCESS_LOGS_BUCKET "' cannot be empty while access "
                             "logs are enabled: it names their log group");
@@ -248,12 +251,12 @@ int change_modify_load_balancer_attributes(
 
 static int put_network(struct apply *a, State__LoadBalancer *record)
 {
-    int r = balancer_settle_network(a, record);
+    int r = balancer_resolve_network(a, record);
 
     return out_up(r != 0 ? r : table_put_load_balancer(a->txn, record));
 }
 
-/* type may be NULL: it stays. */
+/* Set the IP address type. A NULL `type` leaves it unchanged. */
 static int set_address_type(struct apply *a, State__LoadBalancer *record, const char *type)
 {
     bool has_udp = false;
@@ -292,8 +295,8 @@ int change_set_security_groups(struct apply *a, const char *id,
     (void)id;
     if (r != 0)
         return out_up(r);
-    set_texts(&record->spec->security_groups, &record->spec->n_security_groups,
-              request->security_groups, request->n_security_groups);
+    set_strings(&record->spec->security_groups, &record->spec->n_security_groups,
+                request->security_groups, request->n_security_groups);
     return out_up(put_network(a, record));
 }
 

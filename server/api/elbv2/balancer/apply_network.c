@@ -1,5 +1,5 @@
-/* The VPCs of load balancers and target groups. A load balancer's follows from its first subnets,
- * and never changes. */
+/* The VPCs of load balancers and target groups. A load balancer's VPC is derived from its initial
+ * subnets and never changes. */
 #include <string.h>
 
 #include "server/api/ec2/lookup.h"
@@ -11,25 +11,25 @@
 
 static int check_names(struct apply *a, const struct vpc_choice *choice)
 {
-    switch (choice->flaw) {
-    case CHOICE_LACKS_SUBNET:
+    switch (choice->error) {
+    case CHOICE_MISSING_SUBNET:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SUBNET_NOT_FOUND,
-                            "The subnet ID '%s' is not valid", choice->culprit);
-    case CHOICE_LACKS_GROUP:
+                            "The subnet ID '%s' is not valid", choice->error_name);
+    case CHOICE_MISSING_GROUP:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_SECURITY_GROUP,
-                            "The security group '%s' does not exist", choice->culprit);
+                            "The security group '%s' does not exist", choice->error_name);
     case CHOICE_MIXES_SUBNETS:
         return refuse_configuration(a, "The subnets '%.64s' and '%.64s' belong to different VPCs",
-                                    choice->subnets[0].name, choice->culprit);
+                                    choice->subnets[0].name, choice->error_name);
     case CHOICE_MIXES_GROUPS:
         return refuse_configuration(a, "Security group '%.64s' does not belong to VPC '%s'",
-                                    choice->culprit, choice->vpc_id);
+                                    choice->error_name, choice->vpc_id);
     default:
         return 0;
     }
 }
 
-static bool doubles_a_zone(const struct vpc_choice *choice)
+static bool has_duplicate_zone(const struct vpc_choice *choice)
 {
     for (size_t i = 0; i < choice->subnet_count; i++) {
         const char *zone = choice->subnets[i].zone;
@@ -46,17 +46,17 @@ static int check_choice(struct apply *a, const State__LoadBalancer *record,
 {
     bool is_new = record->seq == 0;
 
-    if (!is_new && choice->flaw != CHOICE_LACKS_SUBNET &&
+    if (!is_new && choice->error != CHOICE_MISSING_SUBNET &&
         strcmp(choice->vpc_id, balancer_vpc(record)) != 0)
         return refuse_configuration(a, "The subnets do not belong to the load balancer's VPC '%s'",
                                     balancer_vpc(record));
-    if (doubles_a_zone(choice))
+    if (has_duplicate_zone(choice))
         return refuse_configuration(a, "A load balancer cannot be attached to multiple subnets in "
                                        "the same Availability Zone");
     return out_up(check_names(a, choice));
 }
 
-int balancer_settle_network(struct apply *a, State__LoadBalancer *record)
+int balancer_resolve_network(struct apply *a, State__LoadBalancer *record)
 {
     scope(vpc_choice_fini) struct vpc_choice choice = {0};
     Elbv2__CreateLoadBalancerRequest *spec = record->spec;

@@ -7,9 +7,9 @@
 #include "proto/task/task_network.h"
 #include "server/api/elbv2/nodes.h"
 
-enum { ZONES_NAMED = 5 };
+enum { ZONES_LISTED_MAX = 5 };
 
-/* Takes both texts. */
+/* Takes ownership of `zone` and `subnet`. */
 static void add(Elbv2__AvailabilityZone ***list, size_t *count, char *zone, char *subnet)
 {
     Elbv2__AvailabilityZone *item = mem_new(Elbv2__AvailabilityZone);
@@ -21,7 +21,7 @@ static void add(Elbv2__AvailabilityZone ***list, size_t *count, char *zone, char
     (*list)[(*count)++] = item;
 }
 
-/* The zone whose subnet has this id; NULL: none that has workers. */
+/* Return the zone whose subnet has this id, or NULL if no zone with workers matches. */
 static const char *zone_by_id(const struct zones *zones, const char *subnet)
 {
     for (size_t i = 0; i < zones->count; i++) {
@@ -33,18 +33,18 @@ static const char *zone_by_id(const struct zones *zones, const char *subnet)
     return NULL;
 }
 
-/* Clients want a zone for each subnet. Subnets of AWS stand for the zones in turn. */
+/* Clients expect a zone for each subnet. AWS subnet ids are mapped to the zones round-robin. */
 static const char *zone_of(const State__LoadBalancer *balancer, const struct zones *zones,
                            size_t index)
 {
     const char *subnet = balancer->spec->subnets[index];
     const char *by_id = zone_by_id(zones, subnet);
 
-    if (balancer_made_zone(balancer, index))
-        return balancer_made_zone(balancer, index);
+    if (balancer_custom_subnet_zone(balancer, index))
+        return balancer_custom_subnet_zone(balancer, index);
     if (by_id)
         return by_id;
-    if (subnet_is_of_aws(subnet))
+    if (subnet_is_aws_id(subnet))
         return zones->count > 0 ? zones->names[index % zones->count] : "";
     return subnet_zone(subnet) ? subnet_zone(subnet) : "";
 }
@@ -69,14 +69,15 @@ static bool is_in_any(const State__LoadBalancer *balancer, const struct zones *z
     return false;
 }
 
-/* What no node in its zones does, and how to change that; NULL: nothing is missing. */
-static const char *missing_of(const State__LoadBalancer *balancer, bool has_udp,
-                              const struct node_zones *nodes)
+/* Describe the capability that no node in the load balancer's zones has, and the fix. Return NULL
+ * if nothing is missing. */
+static const char *missing_capability(const State__LoadBalancer *balancer, bool has_udp,
+                                      const struct node_zones *nodes)
 {
     if (!is_in_any(balancer, &nodes->any))
         return "runs HAProxy: start one with --balancer";
     if (has_udp && !is_in_any(balancer, &nodes->udp))
-        return "serves UDP listeners: upgrade those that have --balancer";
+        return "serves UDP listeners: upgrade the workers that have --balancer";
     if (balancer_is_dualstack(balancer) && !is_in_any(balancer, &nodes->ipv6))
         return "has an IPv6 address for load balancers, so only IPv4 is served: start one with "
                "--balancer-ipv6";
@@ -86,13 +87,13 @@ static const char *missing_of(const State__LoadBalancer *balancer, bool has_udp,
 char *balancer_advice(const State__LoadBalancer *balancer, bool has_udp, const struct zones *zones,
                       const struct node_zones *nodes)
 {
-    const char *missing = missing_of(balancer, has_udp, nodes);
+    const char *missing = missing_capability(balancer, has_udp, nodes);
     scope(buffer_fini) struct buffer names = {0};
     size_t count = 0;
 
     if (!missing)
         return NULL;
-    for (size_t i = 0; i < zones->count && count < ZONES_NAMED; i++)
+    for (size_t i = 0; i < zones->count && count < ZONES_LISTED_MAX; i++)
         if (balancer_has_zone(balancer, zones->names[i]))
             buffer_append_format(&names, "%s%s", count++ ? ", " : " in ", zones->names[i]);
     return mem_format("No worker%s %s", buffer_text(&names), missing);

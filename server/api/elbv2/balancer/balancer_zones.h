@@ -1,6 +1,6 @@
 /*
- * A load balancer's zones as clients see them, and whether somebody serves it there. nodes.h says
- * in which zones it is.
+ * A load balancer's zones as clients see them, and whether nodes serve it there. nodes.h defines
+ * which zones it is in.
  */
 #pragma once
 
@@ -8,11 +8,11 @@
 #include "proto/state.pb-c.h"
 #include "server/api/state/zones.h"
 
-/* One for each subnet that was asked for, or else for each zone. Appends to a list. */
+/* Append one entry per requested subnet to a list, or one per zone if there are no subnets. */
 void balancer_zones_append(const State__LoadBalancer *balancer, const struct zones *zones,
                            Elbv2__AvailabilityZone ***list, size_t *count);
 
-/* What its zones lack to serve it in full, and what to do about it; NULL: nothing. The caller frees
- * the result. */
+/* Return a message that explains what the zones need in order to serve the load balancer fully, or
+ * NULL if nothing is missing. The caller frees the result. */
 char *balancer_advice(const State__LoadBalancer *balancer, bool has_udp, const struct zones *zones,
                       const struct node_zones *nodes);

@@ -1,4 +1,4 @@
-/* Answers about load balancers. */
+/* Renders responses about load balancers. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -9,75 +9,76 @@
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/paging.h"
 
-/* Of AWS's hosted zones in us-east-1, which some clients compare. There is no Route 53. */
+/* The ids of AWS's hosted zones in us-east-1, which some clients compare against. Cais has no Route
+ * 53. */
 #define HOSTED_ZONE         "Z35SXDOTRQ7X7K"
 #define HOSTED_ZONE_NETWORK "Z26RNL4JYFTOTI"
 
-/* Zones are read once for an answer. */
-struct showing {
+/* State for one response, so that the zones are read only once. */
+struct view_state {
     struct render *render;
     struct zones zones;
     struct node_zones balancing;
-    struct paging paging; /* Of DescribeLoadBalancers. */
+    struct paging paging; /* Used by DescribeLoadBalancers. */
 };
 
-static int showing_begin(struct showing *showing, struct render *render)
+static int view_state_init(struct view_state *view_state, struct render *render)
 {
-    *showing = (struct showing){.render = render};
-    return err_up(zones_read(render->txn, &showing->zones, &showing->balancing));
+    *view_state = (struct view_state){.render = render};
+    return err_up(zones_read(render->txn, &view_state->zones, &view_state->balancing));
 }
 
-static void showing_end(struct showing *showing)
+static void view_state_fini(struct view_state *view_state)
 {
-    zones_fini(&showing->zones);
-    node_zones_fini(&showing->balancing);
+    zones_fini(&view_state->zones);
+    node_zones_fini(&view_state->balancing);
 }
 
-static void showing_end_scoped(struct showing *showing)
+static void view_state_fini_scoped(struct view_state *view_state)
 {
-    showing_end(showing);
+    view_state_fini(view_state);
 }
 
 /*
- * A load balancer is active at once, even if no worker of its zones runs HAProxy yet. Terraform and
- * `aws elbv2 wait` go on only then, and files that make load balancers are often applied before
- * there are workers: they would wait for minutes, and fail without a word. The reason is shown
- * beside the state, and says what to do.
+ * A load balancer is active immediately, even if no worker in its zones runs HAProxy yet. Terraform
+ * and `aws elbv2 wait` block until it is active, and load balancers are often created before any
+ * workers exist, so they would wait for minutes and then fail with no explanation. The state's
+ * reason says what to do.
  */
-static Elbv2__LoadBalancerState *state_of(const struct showing *showing,
+static Elbv2__LoadBalancerState *state_of(const struct view_state *view_state,
                                           const State__LoadBalancer *record, bool has_udp)
 {
     Elbv2__LoadBalancerState *state = mem_new(Elbv2__LoadBalancerState);
 
     elbv2__load_balancer_state__init(state);
     state->code = mem_string("active");
-    state->reason = balancer_advice(record, has_udp, &showing->zones, &showing->balancing);
+    state->reason = balancer_advice(record, has_udp, &view_state->zones, &view_state->balancing);
     return state;
 }
 
-static Elbv2__LoadBalancer *balancer_of(const struct showing *showing,
+static Elbv2__LoadBalancer *balancer_of(const struct view_state *view_state,
                                         const State__LoadBalancer *record, bool has_udp)
 {
     const Elbv2__CreateLoadBalancerRequest *spec = record->spec;
-    Elbv2__LoadBalancer *shown = mem_new(Elbv2__LoadBalancer);
+    Elbv2__LoadBalancer *item = mem_new(Elbv2__LoadBalancer);
 
-    elbv2__load_balancer__init(shown);
-    shown->load_balancer_arn = balancer_arn(showing->render->settings, record);
-    shown->dns_name = balancer_dns_name(showing->render->settings, record);
-    shown->canonical_hosted_zone_id =
+    elbv2__load_balancer__init(item);
+    item->load_balancer_arn = balancer_arn(view_state->render->settings, record);
+    item->dns_name = balancer_dns_name(view_state->render->settings, record);
+    item->canonical_hosted_zone_id =
         mem_string(strcmp(spec->type, BALANCER_NETWORK) == 0 ? HOSTED_ZONE_NETWORK : HOSTED_ZONE);
-    SET_TIME(shown, created_time, record->created_ms);
-    shown->load_balancer_name = mem_string(spec->name);
-    shown->scheme = mem_string(spec->scheme);
-    shown->vpc_id = mem_string(balancer_vpc(record));
-    shown->state = state_of(showing, record, has_udp);
-    shown->type = mem_string(spec->type);
-    balancer_zones_append(record, &showing->zones, &shown->availability_zones,
-                          &shown->n_availability_zones);
+    SET_TIME(item, created_time, record->created_ms);
+    item->load_balancer_name = mem_string(spec->name);
+    item->scheme = mem_string(spec->scheme);
+    item->vpc_id = mem_string(balancer_vpc(record));
+    item->state = state_of(view_state, record, has_udp);
+    item->type = mem_string(spec->type);
+    balancer_zones_append(record, &view_state->zones, &item->availability_zones,
+                          &item->n_availability_zones);
     for (size_t i = 0; i < spec->n_security_groups; i++)
-        ADD(shown, security_groups, mem_string(spec->security_groups[i]));
-    shown->ip_address_type = mem_string(spec->ip_address_type);
-    return shown;
+        ADD(item, security_groups, mem_string(spec->security_groups[i]));
+    item->ip_address_type = mem_string(spec->ip_address_type);
+    return item;
 }
 
 int render_create_load_balancer(struct render *render)
@@ -85,14 +86,14 @@ int render_create_load_balancer(struct render *render)
     const Elbv2__CreateLoadBalancerRequest *request = render->request;
     Elbv2__CreateLoadBalancerResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *record = NULL;
-    scope(showing_end) struct showing showing = {0};
+    scope(view_state_fini) struct view_state view_state = {0};
     int r = table_load_balancer_by_name(render->txn, request->name, &record);
 
     if (r == 0)
-        r = showing_begin(&showing, render);
+        r = view_state_init(&view_state, render);
     if (r != 0)
         return r > 0 ? render_gone(render) : err_up(r);
-    ADD(response, load_balancers, balancer_of(&showing, record, false));
+    ADD(response, load_balancers, balancer_of(&view_state, record, false));
     return 0;
 }
 
@@ -100,25 +101,26 @@ int render_create_load_balancer(struct render *render)
 
 static int each_balancer(void *context, const State__LoadBalancer *record)
 {
-    struct showing *showing = context;
-    Elbv2__DescribeLoadBalancersResponse *response = showing->render->response;
+    struct view_state *view_state = context;
+    Elbv2__DescribeLoadBalancersResponse *response = view_state->render->response;
     bool has_udp = false;
     int r = 0;
 
-    if (!paging_take(&showing->paging, record->seq))
+    if (!paging_accept(&view_state->paging, record->seq))
         return WALK_STOP;
-    if (showing->balancing.udp.count < showing->balancing.any.count) /* Else it does not matter. */
-        r = balancer_has_udp(showing->render->txn, record, &has_udp);
+    /* Otherwise UDP makes no difference. */
+    if (view_state->balancing.udp.count < view_state->balancing.any.count)
+        r = balancer_has_udp(view_state->render->txn, record, &has_udp);
     if (r < 0)
         return err_up(r);
-    ADD(response, load_balancers, balancer_of(showing, record, has_udp));
-    return WALK_ON;
+    ADD(response, load_balancers, balancer_of(view_state, record, has_udp));
+    return WALK_CONTINUE;
 }
 
-/* Those that were named, by ARN or by name: all of them, or none. */
-static int show_named(struct showing *showing)
+/* Add the load balancers named by ARN or by name. Refuse if any is missing. */
+static int add_named(struct view_state *view_state)
 {
-    struct render *render = showing->render;
+    struct render *render = view_state->render;
     const Elbv2__DescribeLoadBalancersRequest *request = render->request;
     int r = 0;
 
@@ -137,7 +139,7 @@ static int show_named(struct showing *showing)
         }
         if (r != 0)
             return render_up(r);
-        r = each_balancer(showing, record);
+        r = each_balancer(view_state, record);
     }
     return r < 0 ? err_up(r) : 0;
 }
@@ -146,24 +148,25 @@ int render_describe_load_balancers(struct render *render)
 {
     const Elbv2__DescribeLoadBalancersRequest *request = render->request;
     Elbv2__DescribeLoadBalancersResponse *response = render->response;
-    scope(showing_end) struct showing showing = {0};
-    int r = showing_begin(&showing, render);
+    scope(view_state_fini) struct view_state view_state = {0};
+    int r = view_state_init(&view_state, render);
 
     if (r == 0)
-        r = paging_begin(&showing.paging, render, "DescribeLoadBalancers", request->marker,
+        r = paging_begin(&view_state.paging, render, "DescribeLoadBalancers", request->marker,
                          request->has_page_size, request->page_size);
     if (r == 0)
         r = request->n_load_balancer_arns + request->n_names > 0
-                ? show_named(&showing)
-                : table_load_balancers(render->txn, showing.paging.last, each_balancer, &showing);
+                ? add_named(&view_state)
+                : table_load_balancers(render->txn, view_state.paging.last, each_balancer,
+                                       &view_state);
     if (r == 0)
-        response->next_marker = paging_marker(&showing.paging);
+        response->next_marker = paging_marker(&view_state.paging);
     return render_up(r);
 }
 
-/* ---- what changes have set */
+/* ---- responses to changes */
 
-/* All of them, also after a change. */
+/* List all attributes, even in the response to a change. */
 int render_load_balancer_attributes(struct render *render)
 {
     const Elbv2__DescribeLoadBalancerAttributesRequest *request = render->request;
@@ -183,14 +186,14 @@ int render_set_subnets(struct render *render)
     const Elbv2__SetSubnetsRequest *request = render->request;
     Elbv2__SetSubnetsResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *record = NULL;
-    scope(showing_end) struct showing showing = {0};
+    scope(view_state_fini) struct view_state view_state = {0};
     int r = render_find_balancer(render, request->load_balancer_arn, &record);
 
     if (r == 0)
-        r = showing_begin(&showing, render);
+        r = view_state_init(&view_state, render);
     if (r != 0)
         return render_up(r);
-    balancer_zones_append(record, &showing.zones, &response->availability_zones,
+    balancer_zones_append(record, &view_state.zones, &response->availability_zones,
                           &response->n_availability_zones);
     response->ip_address_type = mem_string(record->spec->ip_address_type);
     return 0;

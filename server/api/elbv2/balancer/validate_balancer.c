@@ -1,4 +1,4 @@
-/* Requests about load balancers themselves, and those that are about everything: tags, policies,
+/* Validates requests about load balancers, and those that span resource types: tags, policies and
  * limits. */
 #include <string.h>
 
@@ -7,13 +7,14 @@
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/checks.h"
 
-enum { SUBNETS_MOST = 64, GROUPS_MOST = 5, NAMED_MOST = 20 };
+enum { SUBNETS_MAX = 64, GROUPS_MAX = 5, NAMED_MAX = 20 };
 
 static void check_subnet(struct check *check, const char *subnet)
 {
     if (!subnet || !subnet_zone(subnet))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_SUBNET_NOT_FOUND,
-                     "The subnet ID '" QUOTED "' is not valid: that of a zone is subnet-ZONE",
+                     "The subnet ID '" QUOTED
+                     "' is not valid: a zone's subnet is named subnet-ZONE",
                      subnet ? subnet : "");
 }
 
@@ -21,26 +22,27 @@ static void check_subnets(struct check *check, size_t count, char *const *subnet
                           size_t mapping_count, Elbv2__SubnetMapping *const *mappings)
 {
     if (count > 0 && mapping_count > 0)
-        check_invalid(check, "Only one of Subnets and SubnetMappings may be there.");
-    if (count > SUBNETS_MOST || mapping_count > SUBNETS_MOST)
-        check_invalid(check, "A load balancer has at most %d subnets.", SUBNETS_MOST);
+        check_invalid(check, "Only one of Subnets and SubnetMappings can be specified.");
+    if (count > SUBNETS_MAX || mapping_count > SUBNETS_MAX)
+        check_invalid(check, "A load balancer can have at most %d subnets.", SUBNETS_MAX);
     for (size_t i = 0; i < count && !check->problem; i++)
         check_subnet(check, subnets[i]);
     for (size_t i = 0; i < mapping_count && !check->problem; i++) {
-        static const char *const none[] = {"allocation_id", "private_ipv4_address", "ipv6_address"};
+        static const char *const unsupported[] = {"allocation_id", "private_ipv4_address",
+                                                  "ipv6_address"};
 
-        check_unsupported_fields(check, &mappings[i]->base, "SubnetMappings.", none,
-                                 sizeof none / sizeof *none);
+        check_unsupported_fields(check, &mappings[i]->base, "SubnetMappings.", unsupported,
+                                 sizeof unsupported / sizeof *unsupported);
         check_subnet(check, mappings[i]->subnet_id);
     }
 }
 
 static void check_security_groups(struct check *check, size_t count, char *const *groups)
 {
-    if (count > GROUPS_MOST)
-        check_invalid(check, "A load balancer has at most %d security groups.", GROUPS_MOST);
+    if (count > GROUPS_MAX)
+        check_invalid(check, "A load balancer can have at most %d security groups.", GROUPS_MAX);
     for (size_t i = 0; i < count; i++)
-        if (!security_group_is_of_aws(groups[i]))
+        if (!security_group_is_aws_id(groups[i]))
             check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_SECURITY_GROUP,
                          "The security group '" QUOTED "' does not exist", groups[i]);
 }
@@ -67,10 +69,11 @@ void validate_create_load_balancer(struct check *check, const void *message)
     check_plain_tags(check, request->n_tags, request->tags);
 }
 
-/* For requests with the ARN of a load balancer, and maybe more that is checked by apply. */
-void validate_load_balancer_alone(struct check *check, const void *message)
+/* Validate the load balancer ARN of a request. Apply checks any other members. */
+void validate_load_balancer_arn(struct check *check, const void *message)
 {
-    const Elbv2__DeleteLoadBalancerRequest *request = message; /* The others begin alike. */
+    /* The other requests start with the same field. */
+    const Elbv2__DeleteLoadBalancerRequest *request = message;
 
     check_arn(check, "LoadBalancerArn", request->load_balancer_arn, BALANCING_BALANCER);
 }
@@ -84,8 +87,8 @@ void validate_describe_load_balancers(struct check *check, const void *message)
                              "the same time");
     check_arns(check, "LoadBalancerArns", request->n_load_balancer_arns,
                request->load_balancer_arns, BALANCING_BALANCER);
-    if (request->n_load_balancer_arns > NAMED_MOST || request->n_names > NAMED_MOST)
-        check_invalid(check, "At most %d load balancers are described by name.", NAMED_MOST);
+    if (request->n_load_balancer_arns > NAMED_MAX || request->n_names > NAMED_MAX)
+        check_invalid(check, "At most %d load balancer names or ARNs can be specified.", NAMED_MAX);
     check_paged(check, request->has_page_size, request->page_size);
 }
 
@@ -93,7 +96,7 @@ void validate_modify_load_balancer_attributes(struct check *check, const void *m
 {
     const Elbv2__ModifyLoadBalancerAttributesRequest *request = message;
 
-    validate_load_balancer_alone(check, message);
+    validate_load_balancer_arn(check, message);
     check_attributes(check, request->n_attributes);
 }
 
@@ -101,7 +104,7 @@ void validate_set_subnets(struct check *check, const void *message)
 {
     const Elbv2__SetSubnetsRequest *request = message;
 
-    validate_load_balancer_alone(check, message);
+    validate_load_balancer_arn(check, message);
     check_given(check, "Subnets", request->n_subnets > 0 || request->n_subnet_mappings > 0);
     check_subnets(check, request->n_subnets, request->subnets, request->n_subnet_mappings,
                   request->subnet_mappings);
@@ -112,7 +115,7 @@ void validate_set_security_groups(struct check *check, const void *message)
 {
     const Elbv2__SetSecurityGroupsRequest *request = message;
 
-    validate_load_balancer_alone(check, message);
+    validate_load_balancer_arn(check, message);
     check_security_groups(check, request->n_security_groups, request->security_groups);
 }
 
@@ -120,7 +123,7 @@ void validate_set_ip_address_type(struct check *check, const void *message)
 {
     const Elbv2__SetIpAddressTypeRequest *request = message;
 
-    validate_load_balancer_alone(check, message);
+    validate_load_balancer_arn(check, message);
     check_given(check, "IpAddressType", request->ip_address_type != NULL);
     check_address_type(check, request->ip_address_type);
 }
@@ -130,8 +133,8 @@ void validate_set_ip_address_type(struct check *check, const void *message)
 static void check_resources(struct check *check, size_t count, char *const *arns)
 {
     check_given(check, "ResourceArns", count > 0);
-    if (count > NAMED_MOST)
-        check_invalid(check, "ResourceArns has at most %d members.", NAMED_MOST);
+    if (count > NAMED_MAX)
+        check_invalid(check, "ResourceArns must have at most %d members.", NAMED_MAX);
     check_arns(check, "ResourceArns", count, arns, BALANCING_NONE);
 }
 
@@ -159,7 +162,7 @@ void validate_describe_tags(struct check *check, const void *message)
     check_resources(check, request->n_resource_arns, request->resource_arns);
 }
 
-/* ---- what there is */
+/* ---- policies and limits */
 
 void validate_describe_ssl_policies(struct check *check, const void *message)
 {

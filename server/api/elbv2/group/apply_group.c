@@ -1,37 +1,39 @@
-/* Applies changes of target groups, but for their targets. */
+/* Applies changes to target groups, except to their targets. */
 #include <string.h>
 
 #include "proto/codec/message.h"
 #include "server/api/elbv2/apply.h"
 #include "server/api/elbv2/group/health_check.h"
 
-static int refuse(struct apply *a, const char *obstacle)
+static int refuse(struct apply *a, const char *error)
 {
-    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION, "%s", obstacle);
+    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION, "%s", error);
 }
 
-static int check_room(struct apply *a)
+static int check_quota(struct apply *a)
 {
     size_t count = 0;
     int r = txn_count(a->txn, TABLE_TARGET_GROUP, &count);
 
     if (r < 0)
         return err_up(r);
-    return count < TARGET_GROUPS_MOST
+    return count < TARGET_GROUPS_MAX
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                              "There are %d target groups already.", TARGET_GROUPS_MOST);
+                              "The limit of %d target groups has been reached.", TARGET_GROUPS_MAX);
 }
 
-/* There is one of this name: maybe made by this very request, whose answer was lost. */
-static int meet(struct apply *a, const State__TargetGroup *known, const ProtobufCMessage *spec)
+/* Handle an existing target group with this name. Identical settings succeed, because the request
+ * may be a retry after a lost response. */
+static int check_duplicate(struct apply *a, const State__TargetGroup *existing,
+                           const ProtobufCMessage *spec)
 {
-    return message_equals(&known->spec->base, spec)
+    return message_equals(&existing->spec->base, spec)
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_DUPLICATE_TARGET_GROUP,
                               "A target group with the same name '%s' exists, but with different "
                               "settings",
-                              known->spec->name);
+                              existing->spec->name);
 }
 
 static int check_request(struct apply *a, const char *id,
@@ -48,9 +50,9 @@ int change_create_target_group(struct apply *a, const char *id,
                                const Elbv2__CreateTargetGroupRequest *request)
 {
     scope(target_group_record_free) State__TargetGroup *record = mem_new(State__TargetGroup);
-    scope(target_group_record_free) State__TargetGroup *known = NULL;
-    const Elbv2__ModifyTargetGroupRequest asked = health_check_of(request);
-    const char *obstacle;
+    scope(target_group_record_free) State__TargetGroup *existing = NULL;
+    const Elbv2__ModifyTargetGroupRequest requested = health_check_of(request);
+    const char *error;
     int r;
 
     state__target_group__init(record);
@@ -58,16 +60,16 @@ int change_create_target_group(struct apply *a, const char *id,
     if (r != 0)
         return out_up(r);
     record->spec = (Elbv2__CreateTargetGroupRequest *)message_copy(&request->base);
-    group_settle(record->spec);
-    obstacle = group_obstacle(record->spec, &asked);
-    if (obstacle)
-        return refuse(a, obstacle);
-    r = table_target_group_by_name(a->txn, request->name, &known);
+    target_group_set_defaults(record->spec);
+    error = target_group_conflict(record->spec, &requested);
+    if (error)
+        return refuse(a, error);
+    r = table_target_group_by_name(a->txn, request->name, &existing);
     if (r <= 0)
-        return r < 0 ? err_up(r) : out_up(meet(a, known, &record->spec->base));
+        return r < 0 ? err_up(r) : out_up(check_duplicate(a, existing, &record->spec->base));
     r = target_group_check_vpc(a, record);
     if (r == 0)
-        r = check_room(a);
+        r = check_quota(a);
     if (r != 0)
         return out_up(r);
     record->seq = new_balancing_seq(a);
@@ -80,20 +82,20 @@ int change_modify_target_group(struct apply *a, const char *id,
                                const Elbv2__ModifyTargetGroupRequest *request)
 {
     scope(target_group_record_free) State__TargetGroup *record = NULL;
-    const char *obstacle;
+    const char *error;
     int r = find_target_group(a, request->target_group_arn, &record);
 
     (void)id;
     if (r != 0)
         return out_up(r);
     health_check_change(record->spec, request);
-    group_settle(record->spec);
-    obstacle = group_obstacle(record->spec, request);
-    return obstacle ? refuse(a, obstacle) : err_up(table_put_target_group(a->txn, record));
+    target_group_set_defaults(record->spec);
+    error = target_group_conflict(record->spec, request);
+    return error ? refuse(a, error) : err_up(table_put_target_group(a->txn, record));
 }
 
-/* Of one that is not there it succeeds. Terraform asks again while a group is in use, if the answer
- * has these words. */
+/* Deleting a group that does not exist succeeds. Terraform matches the wording of the "in use"
+ * refusal and retries. */
 int change_delete_target_group(struct apply *a, const char *id,
                                const Elbv2__DeleteTargetGroupRequest *request)
 {

@@ -1,4 +1,5 @@
-/* Registers and deregisters targets by hand. Those of ECS's tasks are in the tasks' own records. */
+/* Registers and deregisters targets manually. The targets of ECS tasks are stored in the tasks' own
+ * records. */
 #include <arpa/inet.h>
 #include <string.h>
 
@@ -7,27 +8,27 @@
 #include "server/api/elbv2/nodes.h"
 #include "server/api/state/zones.h"
 
-static uint32_t port_of(const State__TargetGroup *group, const Elbv2__TargetDescription *asked)
+static uint32_t port_of(const State__TargetGroup *group, const Elbv2__TargetDescription *requested)
 {
-    return (uint32_t)(asked->has_port ? asked->port : group->spec->port);
+    return (uint32_t)(requested->has_port ? requested->port : group->spec->port);
 }
 
-/* The target of this id and port that does not drain. */
-static size_t place_of(const State__TargetGroup *group, const Elbv2__TargetDescription *asked)
+/* Return the index of the non-draining target with this id and port, or n_targets. */
+static size_t index_of(const State__TargetGroup *group, const Elbv2__TargetDescription *requested)
 {
-    uint32_t port = port_of(group, asked);
+    uint32_t port = port_of(group, requested);
     size_t at = 0;
 
     while (at < group->n_targets &&
            (group->targets[at]->drain_until_ms != 0 || group->targets[at]->port != port ||
-            !text_is(asked->id, group->targets[at]->id)))
+            !text_is(requested->id, group->targets[at]->id)))
         at++;
     return at;
 }
 
 /* ---- RegisterTargets */
 
-/* *out_worker_seq: 0 for an address. */
+/* Check a target's id. *out_worker_seq is 0 for an IP target. */
 static int check_target(struct apply *a, const State__TargetGroup *group, const char *id,
                         uint64_t *out_worker_seq)
 {
@@ -47,13 +48,13 @@ static int check_target(struct apply *a, const State__TargetGroup *group, const 
         *out_worker_seq = worker->seq;
     return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_TARGET,
                                 "The following targets are not in a running state and cannot be "
-                                "registered: '%.64s'. A target is a worker's name or id.",
+                                "registered: '%.64s'. A target must be a worker's name or id.",
                                 id ? id : "")
                  : err_up(r);
 }
 
-/* A target's zone is "all", one of the region's, or one with a worker. *zones: those with workers,
- * read when they are first needed. */
+/* Check that a target's zone is "all", a zone of the region, or a zone with a worker. *zones caches
+ * the zones with workers, and is read on first use. */
 static int check_zone(struct apply *a, const char *zone, struct zones *zones)
 {
     enum { LEVEL_TARGET_ZONES = 3 };
@@ -68,23 +69,24 @@ static int check_zone(struct apply *a, const char *zone, struct zones *zones)
     if (r < 0 || zones_have(zones, zone))
         return err_up(r);
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                        "The Availability Zone '%.64s' is not valid: give a zone's name, or all.",
+                        "The Availability Zone '%.64s' is not valid: specify a zone name, or all.",
                         zone);
 }
 
-/* One that comes back has a new number, so that nodes do not take it for the one that drains. */
-static void add_target(State__TargetGroup *group, const Elbv2__TargetDescription *asked,
+/* A re-registered target gets a new number, so that nodes do not confuse it with the draining
+ * one. */
+static void add_target(State__TargetGroup *group, const Elbv2__TargetDescription *requested,
                        uint64_t worker_seq)
 {
     State__Target *target = mem_new(State__Target);
 
     state__target__init(target);
     target->number = ++group->last_number;
-    target->id = mem_string(asked->id);
-    target->port = port_of(group, asked);
+    target->id = mem_string(requested->id);
+    target->port = port_of(group, requested);
     target->worker_seq = worker_seq;
-    if (asked->availability_zone)
-        target->availability_zone = mem_string(asked->availability_zone);
+    if (requested->availability_zone)
+        target->availability_zone = mem_string(requested->availability_zone);
     ADD(group, targets, target);
 }
 
@@ -102,14 +104,15 @@ int change_register_targets(struct apply *a, const char *id,
         r = check_target(a, group, request->targets[i]->id, &worker_seq);
         if (r == 0)
             r = check_zone(a, request->targets[i]->availability_zone, &zones);
-        if (r == 0 && place_of(group, request->targets[i]) == group->n_targets)
+        if (r == 0 && index_of(group, request->targets[i]) == group->n_targets)
             add_target(group, request->targets[i], worker_seq);
     }
     if (r != 0)
         return out_up(r);
-    if (group->n_targets > TARGETS_MOST)
+    if (group->n_targets > GROUP_TARGETS_MAX)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "A target group has at most %d registered targets.", TARGETS_MOST);
+                            "A target group can have at most %d registered targets.",
+                            GROUP_TARGETS_MAX);
     return err_up(table_put_target_group(a->txn, group));
 }
 
@@ -123,8 +126,8 @@ static void remove_target(State__TargetGroup *group, size_t at)
             (group->n_targets - at) * sizeof *group->targets);
 }
 
-/* What is not registered is gone already. A target that may have requests drains first, and is
- * removed when its nodes say so, or the delay is over. */
+/* Ignore targets that are not registered. A target that may have requests in flight drains first,
+ * and is removed when its nodes report it drained or the delay expires. */
 int change_deregister_targets(struct apply *a, const char *id,
                               const Elbv2__DeregisterTargetsRequest *request)
 {
@@ -138,7 +141,7 @@ int change_deregister_targets(struct apply *a, const char *id,
     delay_s = attribute_number(attributes_of_group(group->spec->protocol), group->attributes,
                                group->n_attributes, DEREGISTRATION_DELAY);
     for (size_t i = 0; i < request->n_targets; i++) {
-        size_t at = place_of(group, request->targets[i]);
+        size_t at = index_of(group, request->targets[i]);
 
         if (at == group->n_targets)
             continue;

@@ -4,8 +4,8 @@
 
 enum { CODES_CHARS = 128, CODE_DIGITS = 3 };
 
-/* Reads one; UINT32_MAX: there is none. */
-static uint32_t take_code(const char **text)
+/* Parse one code and advance *text. Return UINT32_MAX if there is no valid code. */
+static uint32_t parse_code(const char **text)
 {
     uint32_t code = 0;
     size_t len = strspn(*text, "0123456789");
@@ -18,16 +18,16 @@ static uint32_t take_code(const char **text)
     return code;
 }
 
-bool codes_fit(const char *text, uint32_t low, uint32_t high)
+bool codes_are_valid(const char *text, uint32_t low, uint32_t high)
 {
     if (strlen(text) > CODES_CHARS)
         return false;
     for (;; text++) {
-        uint32_t from = take_code(&text), to = from;
+        uint32_t from = parse_code(&text), to = from;
 
         if (*text == '-') {
             text++;
-            to = take_code(&text);
+            to = parse_code(&text);
         }
         if (from < low || to < from || to > high)
             return false;

@@ -1,11 +1,11 @@
 /*
- * Codes by which a health check is good: "200", "200,202", "200-299", or any of these with commas
- * between them.
+ * The status codes that pass a health check: "200", "200,202", "200-299", or a comma-separated mix
+ * of these.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Are they in this form, and all from low to high? */
-bool codes_fit(const char *text, uint32_t low, uint32_t high);
+/* Return whether `text` has this format and all its codes are between `low` and `high`. */
+bool codes_are_valid(const char *text, uint32_t low, uint32_t high);

@@ -10,19 +10,19 @@
 
 enum {
     PATH_CHARS = 1024,
-    INTERVAL_LEAST = 5,
-    INTERVAL_MOST = 300,
-    TIMEOUT_LEAST = 2,
-    TIMEOUT_MOST = 120,
-    COUNT_LEAST = 2,
-    COUNT_MOST = 10,
-    INTERVAL_USUAL = 30,
-    HEALTHY_USUAL = 5,
-    UNHEALTHY_USUAL = 2,
-    TIMEOUT_OF_APPLICATION = 5,
-    TIMEOUT_OF_NETWORK = 6,
-    TIMEOUT_OF_TCP = 10,
-    GRPC_MOST = 99,
+    INTERVAL_MIN = 5,
+    INTERVAL_MAX = 300,
+    TIMEOUT_MIN = 2,
+    TIMEOUT_MAX = 120,
+    COUNT_MIN = 2,
+    COUNT_MAX = 10,
+    INTERVAL_DEFAULT = 30,
+    HEALTHY_DEFAULT = 5,
+    UNHEALTHY_DEFAULT = 2,
+    APPLICATION_TIMEOUT = 5,
+    NETWORK_TIMEOUT = 6,
+    TCP_CHECK_TIMEOUT = 10,
+    GRPC_CODE_MAX = 99,
 };
 
 #define TRAFFIC_PORT "traffic-port"
@@ -32,45 +32,45 @@ static bool is_http(const char *protocol)
     return word_is_among(protocol, "HTTP HTTPS");
 }
 
-/* ---- form */
+/* ---- syntax */
 
 static bool is_port(const char *text)
 {
     size_t len = strspn(text, "0123456789");
 
     return text_is(text, TRAFFIC_PORT) || (len > 0 && len <= 5 && !text[len] && text[0] != '0' &&
-                                           strtol(text, NULL, 10) <= PORT_MOST);
+                                           strtol(text, NULL, 10) <= BALANCING_PORT_MAX);
 }
 
-void check_group_health(struct check *check, const Elbv2__ModifyTargetGroupRequest *asked)
+void check_group_health(struct check *check, const Elbv2__ModifyTargetGroupRequest *requested)
 {
-    const char *path = asked->health_check_path;
+    const char *path = requested->health_check_path;
 
-    check_word(check, "HealthCheckProtocol", asked->health_check_protocol, "HTTP HTTPS TCP",
+    check_word(check, "HealthCheckProtocol", requested->health_check_protocol, "HTTP HTTPS TCP",
                "TLS UDP TCP_UDP");
-    if (asked->health_check_port && !is_port(asked->health_check_port))
-        check_invalid(check, "HealthCheckPort is " TRAFFIC_PORT ", or a number from 1 to %d.",
-                      PORT_MOST);
+    if (requested->health_check_port && !is_port(requested->health_check_port))
+        check_invalid(check, "HealthCheckPort must be " TRAFFIC_PORT ", or a number from 1 to %d.",
+                      BALANCING_PORT_MAX);
     if (path && (path[0] != '/' || !text_is_plain(path, PATH_CHARS) || strchr(path, ' ')))
         check_invalid(check,
-                      "HealthCheckPath begins with a slash, and has at most %d printable "
-                      "characters without spaces.",
+                      "HealthCheckPath must start with a slash and have at most %d printable "
+                      "characters, without spaces.",
                       PATH_CHARS);
-    if (asked->has_health_check_enabled && !asked->health_check_enabled)
+    if (requested->has_health_check_enabled && !requested->health_check_enabled)
         check_invalid(check, "HealthCheckEnabled: health checks must be enabled for target groups "
                              "with target type 'instance' or 'ip'");
 #define RANGE(Member, member, low, high)                                                           \
-    if (asked->has_##member && (asked->member < (low) || asked->member > (high)))                  \
+    if (requested->has_##member && (requested->member < (low) || requested->member > (high)))      \
     check_invalid(check, Member " must be between %d and %d", low, high)
-    RANGE("HealthCheckIntervalSeconds", health_check_interval_seconds, INTERVAL_LEAST,
-          INTERVAL_MOST);
-    RANGE("HealthCheckTimeoutSeconds", health_check_timeout_seconds, TIMEOUT_LEAST, TIMEOUT_MOST);
-    RANGE("HealthyThresholdCount", healthy_threshold_count, COUNT_LEAST, COUNT_MOST);
-    RANGE("UnhealthyThresholdCount", unhealthy_threshold_count, COUNT_LEAST, COUNT_MOST);
+    RANGE("HealthCheckIntervalSeconds", health_check_interval_seconds, INTERVAL_MIN, INTERVAL_MAX);
+    RANGE("HealthCheckTimeoutSeconds", health_check_timeout_seconds, TIMEOUT_MIN, TIMEOUT_MAX);
+    RANGE("HealthyThresholdCount", healthy_threshold_count, COUNT_MIN, COUNT_MAX);
+    RANGE("UnhealthyThresholdCount", unhealthy_threshold_count, COUNT_MIN, COUNT_MAX);
 #undef RANGE
-    if (asked->matcher && asked->matcher->grpc_code &&
-        !codes_fit(asked->matcher->grpc_code, 0, GRPC_MOST))
-        check_invalid(check, "GrpcCode has codes from 0 to %d, such as 0,12 or 0-5.", GRPC_MOST);
+    if (requested->matcher && requested->matcher->grpc_code &&
+        !codes_are_valid(requested->matcher->grpc_code, 0, GRPC_CODE_MAX))
+        check_invalid(check, "GrpcCode must list codes from 0 to %d, such as 0,12 or 0-5.",
+                      GRPC_CODE_MAX);
 }
 
 /* ---- settings */
@@ -102,7 +102,7 @@ static void set(char **text, const char *value)
         message_set_text(text, mem_string(value));
 }
 
-/* Replaces the codes that are given. */
+/* Replace the codes that are not NULL. */
 static void set_codes(Elbv2__CreateTargetGroupRequest *spec, const char *http, const char *grpc)
 {
     if (!spec->matcher) {
@@ -122,18 +122,18 @@ static void drop_http(Elbv2__CreateTargetGroupRequest *spec)
 }
 
 void health_check_change(Elbv2__CreateTargetGroupRequest *spec,
-                         const Elbv2__ModifyTargetGroupRequest *asked)
+                         const Elbv2__ModifyTargetGroupRequest *requested)
 {
-    set(&spec->health_check_protocol, asked->health_check_protocol);
-    set(&spec->health_check_port, asked->health_check_port);
-    set(&spec->health_check_path, asked->health_check_path);
+    set(&spec->health_check_protocol, requested->health_check_protocol);
+    set(&spec->health_check_port, requested->health_check_port);
+    set(&spec->health_check_path, requested->health_check_path);
 #define TAKE(member)                                                                               \
-    if (asked->has_##member)                                                                       \
-        spec->has_##member = true, spec->member = asked->member;
+    if (requested->has_##member)                                                                   \
+        spec->has_##member = true, spec->member = requested->member;
     EACH_NUMBER(TAKE)
 #undef TAKE
-    if (asked->matcher)
-        set_codes(spec, asked->matcher->http_code, asked->matcher->grpc_code);
+    if (requested->matcher)
+        set_codes(spec, requested->matcher->http_code, requested->matcher->grpc_code);
 }
 
 static void set_default(char **text, const char *value)
@@ -148,19 +148,19 @@ static void set_default(char **text, const char *value)
             (spec)->has_##member = true, (spec)->member = (value);                                 \
     } while (0)
 
-/* A check is over before the next begins; one of TCP may take as long as the interval. */
+/* A check must finish before the next one starts. A TCP check may take the whole interval. */
 static int32_t longest_timeout(const Elbv2__CreateTargetGroupRequest *spec)
 {
     return spec->health_check_interval_seconds - is_http(spec->health_check_protocol);
 }
 
-static int32_t usual_timeout(const Elbv2__CreateTargetGroupRequest *spec)
+static int32_t default_timeout(const Elbv2__CreateTargetGroupRequest *spec)
 {
-    int32_t usual = is_http(spec->protocol)                ? TIMEOUT_OF_APPLICATION
-                    : is_http(spec->health_check_protocol) ? TIMEOUT_OF_NETWORK
-                                                           : TIMEOUT_OF_TCP;
+    int32_t timeout = is_http(spec->protocol)                ? APPLICATION_TIMEOUT
+                      : is_http(spec->health_check_protocol) ? NETWORK_TIMEOUT
+                                                             : TCP_CHECK_TIMEOUT;
 
-    return usual < longest_timeout(spec) ? usual : longest_timeout(spec);
+    return timeout < longest_timeout(spec) ? timeout : longest_timeout(spec);
 }
 
 static bool is_grpc(const Elbv2__CreateTargetGroupRequest *spec)
@@ -168,8 +168,8 @@ static bool is_grpc(const Elbv2__CreateTargetGroupRequest *spec)
     return text_is(spec->protocol_version, "GRPC");
 }
 
-/* Of a group that is checked by HTTP. */
-static void settle_http(Elbv2__CreateTargetGroupRequest *spec)
+/* Fill in the defaults of an HTTP health check. */
+static void set_http_defaults(Elbv2__CreateTargetGroupRequest *spec)
 {
     const Elbv2__Matcher *matcher = spec->matcher;
 
@@ -180,7 +180,7 @@ static void settle_http(Elbv2__CreateTargetGroupRequest *spec)
         set_codes(spec, is_http(spec->protocol) ? "200" : "200-399", NULL);
 }
 
-void group_settle(Elbv2__CreateTargetGroupRequest *spec)
+void target_group_set_defaults(Elbv2__CreateTargetGroupRequest *spec)
 {
     bool application = is_http(spec->protocol);
 
@@ -192,45 +192,46 @@ void group_settle(Elbv2__CreateTargetGroupRequest *spec)
     set_default(&spec->health_check_protocol, application ? "HTTP" : "TCP");
     set_default(&spec->health_check_port, TRAFFIC_PORT);
     SET_DEFAULT(spec, health_check_enabled, true);
-    SET_DEFAULT(spec, health_check_interval_seconds, INTERVAL_USUAL);
-    SET_DEFAULT(spec, health_check_timeout_seconds, usual_timeout(spec));
-    SET_DEFAULT(spec, healthy_threshold_count, HEALTHY_USUAL);
-    SET_DEFAULT(spec, unhealthy_threshold_count, UNHEALTHY_USUAL);
+    SET_DEFAULT(spec, health_check_interval_seconds, INTERVAL_DEFAULT);
+    SET_DEFAULT(spec, health_check_timeout_seconds, default_timeout(spec));
+    SET_DEFAULT(spec, healthy_threshold_count, HEALTHY_DEFAULT);
+    SET_DEFAULT(spec, unhealthy_threshold_count, UNHEALTHY_DEFAULT);
     if (is_http(spec->health_check_protocol))
-        settle_http(spec);
+        set_http_defaults(spec);
     else
         drop_http(spec);
 }
 
-/* Each group has codes of one kind. */
-static const char *codes_obstacle(const Elbv2__CreateTargetGroupRequest *spec)
+/* A group uses either HTTP codes or gRPC codes. */
+static const char *codes_conflict(const Elbv2__CreateTargetGroupRequest *spec)
 {
     const Elbv2__Matcher *matcher = spec->matcher;
 
     if (!matcher)
         return NULL;
     if (is_grpc(spec) ? matcher->http_code != NULL : matcher->grpc_code != NULL)
-        return "Matcher: GrpcCode is of target groups of ProtocolVersion GRPC, and HttpCode of the "
-               "others.";
-    if (is_grpc(spec) || codes_fit(matcher->http_code, 200, is_http(spec->protocol) ? 499 : 599))
+        return "Matcher: target groups with ProtocolVersion GRPC must use GrpcCode, and all others "
+               "HttpCode.";
+    if (is_grpc(spec) ||
+        codes_are_valid(matcher->http_code, 200, is_http(spec->protocol) ? 499 : 599))
         return NULL;
     return is_http(spec->protocol)
-               ? "HttpCode has codes from 200 to 499, such as 200, 200,202 or 200-299."
-               : "HttpCode has codes from 200 to 599, such as 200, 200,202 or 200-399.";
+               ? "HttpCode must list codes from 200 to 499, such as 200, 200,202 or 200-299."
+               : "HttpCode must list codes from 200 to 599, such as 200, 200,202 or 200-399.";
 }
 
-const char *group_obstacle(const Elbv2__CreateTargetGroupRequest *spec,
-                           const Elbv2__ModifyTargetGroupRequest *asked)
+const char *target_group_conflict(const Elbv2__CreateTargetGroupRequest *spec,
+                                  const Elbv2__ModifyTargetGroupRequest *requested)
 {
-    const Elbv2__Matcher *matcher = asked->matcher;
-    bool of_http =
-        asked->health_check_path || (matcher && (matcher->http_code || matcher->grpc_code));
+    const Elbv2__Matcher *matcher = requested->matcher;
+    bool has_http_settings =
+        requested->health_check_path || (matcher && (matcher->http_code || matcher->grpc_code));
 
-    if (of_http && !is_http(spec->health_check_protocol))
-        return "HealthCheckPath and Matcher are of health checks by HTTP or HTTPS.";
+    if (has_http_settings && !is_http(spec->health_check_protocol))
+        return "HealthCheckPath and Matcher are only valid for HTTP or HTTPS health checks.";
     if (is_http(spec->protocol) && !is_http(spec->health_check_protocol))
-        return "HealthCheckProtocol: groups of HTTP and HTTPS are checked by HTTP or HTTPS.";
+        return "HealthCheckProtocol must be HTTP or HTTPS for HTTP and HTTPS target groups.";
     if (spec->health_check_timeout_seconds > longest_timeout(spec))
         return "Health check timeout must be smaller than the interval";
-    return codes_obstacle(spec);
+    return codes_conflict(spec);
 }

@@ -1,25 +1,26 @@
 /*
- * A target group's settings: what holds where its request says nothing, and what does not go
- * together. Both depend on each other, so creating a group and changing it come here.
+ * A target group's settings: their defaults, and which combinations are invalid. The two depend on
+ * each other, so both creating and modifying a group use this module.
  */
 #pragma once
 
 #include "server/api/elbv2/checks.h"
 
-/* Checks each setting by itself, of a request to create or to change a group. */
-void check_group_health(struct check *check, const Elbv2__ModifyTargetGroupRequest *asked);
+/* Validate each health check setting of a create or modify request on its own. */
+void check_group_health(struct check *check, const Elbv2__ModifyTargetGroupRequest *requested);
 
-/* The health check in a request to create a group, in the form of one to change it. Borrows. */
+/* Return the health check of a create request in the form of a modify request. The result borrows
+ * from `spec`. */
 Elbv2__ModifyTargetGroupRequest health_check_of(const Elbv2__CreateTargetGroupRequest *spec);
 
-/* Puts the settings that were asked for into a group. */
+/* Copy the requested settings into a group's spec. */
 void health_check_change(Elbv2__CreateTargetGroupRequest *spec,
-                         const Elbv2__ModifyTargetGroupRequest *asked);
+                         const Elbv2__ModifyTargetGroupRequest *requested);
 
-/* Fills in the defaults of a group, and removes what its protocol has no use for. */
-void group_settle(Elbv2__CreateTargetGroupRequest *spec);
+/* Fill in a group's defaults, and remove the settings that its protocol does not use. */
+void target_group_set_defaults(Elbv2__CreateTargetGroupRequest *spec);
 
-/* Why a settled group's settings do not fit together, with those that were asked for now, in a
- * sentence; NULL: they do. */
-const char *group_obstacle(const Elbv2__CreateTargetGroupRequest *spec,
-                           const Elbv2__ModifyTargetGroupRequest *asked);
+/* Check that a group's settings, with defaults filled in, are consistent with each other and with
+ * the request. Return NULL or a static error message. */
+const char *target_group_conflict(const Elbv2__CreateTargetGroupRequest *spec,
+                                  const Elbv2__ModifyTargetGroupRequest *requested);

@@ -1,4 +1,4 @@
-/* Answers about target groups. */
+/* Renders responses about target groups. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -12,43 +12,43 @@ static char *copy(const char *text)
     return text ? mem_string(text) : NULL;
 }
 
-static int add_balancer(struct render *render, uint64_t balancer_seq, Elbv2__TargetGroup *shown)
+static int add_balancer(struct render *render, uint64_t balancer_seq, Elbv2__TargetGroup *item)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     int r = balancer_seq ? table_load_balancer(render->txn, balancer_seq, &balancer) : TABLE_ABSENT;
 
     if (r == 0)
-        ADD(shown, load_balancer_arns, balancer_arn(render->settings, balancer));
+        ADD(item, load_balancer_arns, balancer_arn(render->settings, balancer));
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Gives *out, on failure too. */
+/* The caller frees *out, even on failure. */
 static int group_of(struct render *render, const State__TargetGroup *record,
                     Elbv2__TargetGroup **out)
 {
     const Elbv2__CreateTargetGroupRequest *spec = record->spec;
-    Elbv2__TargetGroup *shown = *out = mem_new(Elbv2__TargetGroup);
+    Elbv2__TargetGroup *item = *out = mem_new(Elbv2__TargetGroup);
 
-    elbv2__target_group__init(shown);
-    shown->target_group_arn = target_group_arn(render->settings, record);
-    shown->target_group_name = mem_string(spec->name);
-    shown->protocol = mem_string(spec->protocol);
-    shown->protocol_version = copy(spec->protocol_version);
-    SET(shown, port, spec->port);
-    shown->vpc_id = copy(spec->vpc_id);
-    shown->target_type = copy(spec->target_type);
-    shown->ip_address_type = copy(spec->ip_address_type);
-    shown->health_check_protocol = copy(spec->health_check_protocol);
-    shown->health_check_port = copy(spec->health_check_port);
-    shown->health_check_path = copy(spec->health_check_path);
-    SET(shown, health_check_enabled, spec->health_check_enabled);
-    SET(shown, health_check_interval_seconds, spec->health_check_interval_seconds);
-    SET(shown, health_check_timeout_seconds, spec->health_check_timeout_seconds);
-    SET(shown, healthy_threshold_count, spec->healthy_threshold_count);
-    SET(shown, unhealthy_threshold_count, spec->unhealthy_threshold_count);
+    elbv2__target_group__init(item);
+    item->target_group_arn = target_group_arn(render->settings, record);
+    item->target_group_name = mem_string(spec->name);
+    item->protocol = mem_string(spec->protocol);
+    item->protocol_version = copy(spec->protocol_version);
+    SET(item, port, spec->port);
+    item->vpc_id = copy(spec->vpc_id);
+    item->target_type = copy(spec->target_type);
+    item->ip_address_type = copy(spec->ip_address_type);
+    item->health_check_protocol = copy(spec->health_check_protocol);
+    item->health_check_port = copy(spec->health_check_port);
+    item->health_check_path = copy(spec->health_check_path);
+    SET(item, health_check_enabled, spec->health_check_enabled);
+    SET(item, health_check_interval_seconds, spec->health_check_interval_seconds);
+    SET(item, health_check_timeout_seconds, spec->health_check_timeout_seconds);
+    SET(item, healthy_threshold_count, spec->healthy_threshold_count);
+    SET(item, unhealthy_threshold_count, spec->unhealthy_threshold_count);
     if (spec->matcher)
-        shown->matcher = (Elbv2__Matcher *)message_copy(&spec->matcher->base);
-    return err_up(add_balancer(render, record->load_balancer_seq, shown));
+        item->matcher = (Elbv2__Matcher *)message_copy(&spec->matcher->base);
+    return err_up(add_balancer(render, record->load_balancer_seq, item));
 }
 
 int render_create_target_group(struct render *render)
@@ -56,13 +56,13 @@ int render_create_target_group(struct render *render)
     const Elbv2__CreateTargetGroupRequest *request = render->request;
     Elbv2__CreateTargetGroupResponse *response = render->response;
     scope(target_group_record_free) State__TargetGroup *record = NULL;
-    Elbv2__TargetGroup *shown;
+    Elbv2__TargetGroup *item;
     int r = table_target_group_by_name(render->txn, request->name, &record);
 
     if (r != 0)
         return r > 0 ? render_gone(render) : err_up(r);
-    r = group_of(render, record, &shown);
-    ADD(response, target_groups, shown);
+    r = group_of(render, record, &item);
+    ADD(response, target_groups, item);
     return err_up(r);
 }
 
@@ -71,17 +71,17 @@ int render_modify_target_group(struct render *render)
     const Elbv2__ModifyTargetGroupRequest *request = render->request;
     Elbv2__ModifyTargetGroupResponse *response = render->response;
     scope(target_group_record_free) State__TargetGroup *record = NULL;
-    Elbv2__TargetGroup *shown;
+    Elbv2__TargetGroup *item;
     int r = render_find_group(render, request->target_group_arn, &record);
 
     if (r != 0)
         return render_up(r);
-    r = group_of(render, record, &shown);
-    ADD(response, target_groups, shown);
+    r = group_of(render, record, &item);
+    ADD(response, target_groups, item);
     return err_up(r);
 }
 
-/* All of them, also after a change. */
+/* List all attributes, even in the response to a change. */
 int render_target_group_attributes(struct render *render)
 {
     const Elbv2__DescribeTargetGroupAttributesRequest *request = render->request;
@@ -98,32 +98,32 @@ int render_target_group_attributes(struct render *render)
 
 /* ---- DescribeTargetGroups */
 
-struct showing {
+struct group_listing {
     struct paging paging;
-    uint64_t balancer_seq; /* Only its groups; 0: all. */
+    uint64_t balancer_seq; /* List only this load balancer's groups; 0 for all. */
 };
 
 static int each_group(void *context, const State__TargetGroup *record)
 {
-    struct showing *showing = context;
-    struct render *render = showing->paging.render;
+    struct group_listing *group_listing = context;
+    struct render *render = group_listing->paging.render;
     Elbv2__DescribeTargetGroupsResponse *response = render->response;
-    Elbv2__TargetGroup *shown;
+    Elbv2__TargetGroup *item;
     int r;
 
-    if (showing->balancer_seq && record->load_balancer_seq != showing->balancer_seq)
-        return WALK_ON;
-    if (!paging_take(&showing->paging, record->seq))
+    if (group_listing->balancer_seq && record->load_balancer_seq != group_listing->balancer_seq)
+        return WALK_CONTINUE;
+    if (!paging_accept(&group_listing->paging, record->seq))
         return WALK_STOP;
-    r = group_of(render, record, &shown);
-    ADD(response, target_groups, shown);
-    return r < 0 ? err_up(r) : WALK_ON;
+    r = group_of(render, record, &item);
+    ADD(response, target_groups, item);
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
-/* Those that were named, by ARN or by name: all of them, or none. */
-static int show_named(struct showing *showing)
+/* Add the target groups named by ARN or by name. Refuse if any is missing. */
+static int add_named(struct group_listing *group_listing)
 {
-    struct render *render = showing->paging.render;
+    struct render *render = group_listing->paging.render;
     const Elbv2__DescribeTargetGroupsRequest *request = render->request;
     int r = 0;
 
@@ -141,7 +141,7 @@ static int show_named(struct showing *showing)
                                   "One or more target groups not found: %.100s", name);
         }
         if (r == 0)
-            r = each_group(showing, record);
+            r = each_group(group_listing, record);
     }
     return render_up(r);
 }
@@ -151,19 +151,20 @@ int render_describe_target_groups(struct render *render)
     const Elbv2__DescribeTargetGroupsRequest *request = render->request;
     Elbv2__DescribeTargetGroupsResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    struct showing showing = {.balancer_seq = 0};
-    int r = paging_begin(&showing.paging, render, "DescribeTargetGroups", request->marker,
+    struct group_listing group_listing = {.balancer_seq = 0};
+    int r = paging_begin(&group_listing.paging, render, "DescribeTargetGroups", request->marker,
                          request->has_page_size, request->page_size);
 
     if (r == 0 && request->load_balancer_arn)
         r = render_find_balancer(render, request->load_balancer_arn, &balancer);
     if (r != 0)
         return render_up(r);
-    showing.balancer_seq = balancer ? balancer->seq : 0;
+    group_listing.balancer_seq = balancer ? balancer->seq : 0;
     r = request->n_target_group_arns + request->n_names > 0
-            ? show_named(&showing)
-            : table_target_groups(render->txn, showing.paging.last, each_group, &showing);
+            ? add_named(&group_listing)
+            : table_target_groups(render->txn, group_listing.paging.last, each_group,
+                                  &group_listing);
     if (r == 0)
-        response->next_marker = paging_marker(&showing.paging);
+        response->next_marker = paging_marker(&group_listing.paging);
     return render_up(r);
 }

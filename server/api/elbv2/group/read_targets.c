@@ -1,5 +1,5 @@
-/* DescribeTargetHealth: the targets of a target group, those that were registered by hand and the
- * tasks of its ECS services. */
+/* DescribeTargetHealth: lists a target group's manually registered targets and the tasks of its ECS
+ * services. */
 #include <string.h>
 
 #include "server/api/elbv2/api.h"
@@ -8,102 +8,104 @@
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/targets.h"
 
-struct showing {
+struct report {
     struct render *render;
     const State__TargetGroup *group;
 };
 
 /* ---- one target */
 
-struct said {
+struct health_status {
     const char *state, *reason, *description;
 };
 
-static struct said said_of(const struct showing *showing, uint64_t drain_until_ms,
-                           const State__TargetHealth *health)
+static struct health_status health_status_of(const struct report *report, uint64_t drain_until_ms,
+                                             const State__TargetHealth *health)
 {
     State__HealthState state = health ? health->state : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
 
     if (drain_until_ms != 0)
-        return (struct said){"draining", "Target.DeregistrationInProgress",
-                             "Target deregistration is in progress"};
-    if (showing->group->load_balancer_seq == 0)
-        return (struct said){"unused", "Target.NotInUse",
-                             "Target group is not configured to receive traffic from the load "
-                             "balancer"};
+        return (struct health_status){"draining", "Target.DeregistrationInProgress",
+                                      "Target deregistration is in progress"};
+    if (report->group->load_balancer_seq == 0)
+        return (struct health_status){
+            "unused", "Target.NotInUse",
+            "Target group is not configured to receive traffic from the load "
+            "balancer"};
     if (state == STATE__HEALTH_STATE__HEALTH_HEALTHY)
-        return (struct said){"healthy", NULL, NULL};
+        return (struct health_status){"healthy", NULL, NULL};
     if (state != STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
-        return (struct said){"initial", "Elb.InitialHealthChecking",
-                             "Initial health checks in progress"};
-    return (struct said){"unhealthy",
-                         *health->reason ? health->reason : "Target.FailedHealthChecks",
-                         *health->description ? health->description : "Health checks failed"};
+        return (struct health_status){"initial", "Elb.InitialHealthChecking",
+                                      "Initial health checks in progress"};
+    return (struct health_status){
+        "unhealthy", *health->reason ? health->reason : "Target.FailedHealthChecks",
+        *health->description ? health->description : "Health checks failed"};
 }
 
-/* Takes id. */
-static Elbv2__TargetHealthDescription *target_of(const struct showing *showing, char *id,
-                                                 uint32_t port, struct said said)
+/* Takes ownership of `id`. */
+static Elbv2__TargetHealthDescription *target_of(const struct report *report, char *id,
+                                                 uint32_t port, struct health_status health_status)
 {
-    const char *check_port = showing->group->spec->health_check_port;
-    Elbv2__TargetHealthDescription *shown = mem_new(Elbv2__TargetHealthDescription);
+    const char *check_port = report->group->spec->health_check_port;
+    Elbv2__TargetHealthDescription *item = mem_new(Elbv2__TargetHealthDescription);
 
-    elbv2__target_health_description__init(shown);
-    shown->target = mem_new(Elbv2__TargetDescription);
-    elbv2__target_description__init(shown->target);
-    shown->target->id = id;
-    SET(shown->target, port, (int32_t)port);
-    shown->health_check_port =
+    elbv2__target_health_description__init(item);
+    item->target = mem_new(Elbv2__TargetDescription);
+    elbv2__target_description__init(item->target);
+    item->target->id = id;
+    SET(item->target, port, (int32_t)port);
+    item->health_check_port =
         text_is(check_port, "traffic-port") ? mem_format("%u", port) : mem_string(check_port);
-    shown->target_health = mem_new(Elbv2__TargetHealth);
-    elbv2__target_health__init(shown->target_health);
-    shown->target_health->state = mem_string(said.state);
-    shown->target_health->reason = said.reason ? mem_string(said.reason) : NULL;
-    shown->target_health->description = said.description ? mem_string(said.description) : NULL;
-    return shown;
+    item->target_health = mem_new(Elbv2__TargetHealth);
+    elbv2__target_health__init(item->target_health);
+    item->target_health->state = mem_string(health_status.state);
+    item->target_health->reason = health_status.reason ? mem_string(health_status.reason) : NULL;
+    item->target_health->description =
+        health_status.description ? mem_string(health_status.description) : NULL;
+    return item;
 }
 
-/* ---- what was asked for */
+/* ---- filtering by the request */
 
-static bool is_same(const struct showing *showing, const Elbv2__TargetDescription *asked,
+static bool is_same(const struct report *report, const Elbv2__TargetDescription *requested,
                     const char *id, uint32_t port)
 {
-    uint32_t wanted = (uint32_t)(asked->has_port ? asked->port : showing->group->spec->port);
+    uint32_t wanted = (uint32_t)(requested->has_port ? requested->port : report->group->spec->port);
 
-    return text_is(asked->id, id) && wanted == port;
+    return text_is(requested->id, id) && wanted == port;
 }
 
-/* No targets in the request: all are asked for. */
-static bool is_asked(const struct showing *showing, const char *id, uint32_t port)
+/* A request without targets selects all of them. */
+static bool is_requested(const struct report *report, const char *id, uint32_t port)
 {
-    const Elbv2__DescribeTargetHealthRequest *request = showing->render->request;
+    const Elbv2__DescribeTargetHealthRequest *request = report->render->request;
 
     for (size_t i = 0; i < request->n_targets; i++)
-        if (is_same(showing, request->targets[i], id, port))
+        if (is_same(report, request->targets[i], id, port))
             return true;
     return request->n_targets == 0;
 }
 
-/* Takes id. */
-static void show(const struct showing *showing, char *id, uint32_t port, const char *zone,
-                 struct said said)
+/* Add a target to the response if it was requested. Takes ownership of `id`. */
+static void add_target(const struct report *report, char *id, uint32_t port, const char *zone,
+                       struct health_status health_status)
 {
-    Elbv2__DescribeTargetHealthResponse *response = showing->render->response;
-    Elbv2__TargetHealthDescription *shown;
+    Elbv2__DescribeTargetHealthResponse *response = report->render->response;
+    Elbv2__TargetHealthDescription *item;
 
-    if (!is_asked(showing, id, port)) {
+    if (!is_requested(report, id, port)) {
         free(id);
         return;
     }
-    shown = target_of(showing, id, port, said);
+    item = target_of(report, id, port, health_status);
     if (*zone)
-        shown->target->availability_zone = mem_string(zone);
-    ADD(response, target_health_descriptions, shown);
+        item->target->availability_zone = mem_string(zone);
+    ADD(response, target_health_descriptions, item);
 }
 
-/* ---- registered by hand */
+/* ---- manually registered targets */
 
-/* One that was registered again hides the one that drains. */
+/* A re-registered target hides its draining predecessor. */
 static bool is_hidden(const State__TargetGroup *group, const State__Target *target)
 {
     for (size_t i = 0; i < group->n_targets && target->drain_until_ms != 0; i++) {
@@ -116,34 +118,37 @@ static bool is_hidden(const State__TargetGroup *group, const State__Target *targ
     return false;
 }
 
-/* Is the target a machine that is gone? */
-static int is_gone(const struct showing *showing, const State__Target *target, bool *out)
+/* Set *out to whether the target is a machine that no longer exists. */
+static int is_gone(const struct report *report, const State__Target *target, bool *out)
 {
     scope(worker_record_free) State__Worker *worker = NULL;
-    int r = text_is(showing->group->spec->target_type, "instance")
-                ? table_target_worker(showing->render->txn, target, &worker)
+    int r = text_is(report->group->spec->target_type, "instance")
+                ? table_target_worker(report->render->txn, target, &worker)
                 : 0;
 
     *out = r > 0;
     return r < 0 ? err_up(r) : 0;
 }
 
-static int show_registered(const struct showing *showing)
+static int add_registered(const struct report *report)
 {
-    const struct said gone = {"unused", "Target.InvalidState", "Target is in the stopped state"};
-    const State__TargetGroup *group = showing->group;
+    const struct health_status gone = {"unused", "Target.InvalidState",
+                                       "Target is in the stopped state"};
+    const State__TargetGroup *group = report->group;
     int r = 0;
 
     for (size_t i = 0; i < group->n_targets && r == 0; i++) {
         const State__Target *target = group->targets[i];
-        bool is_of_nobody = false;
+        bool worker_is_gone = false;
 
         if (is_hidden(group, target))
             continue;
-        r = is_gone(showing, target, &is_of_nobody);
+        r = is_gone(report, target, &worker_is_gone);
         if (r == 0)
-            show(showing, mem_string(target->id), target->port, target->availability_zone,
-                 is_of_nobody ? gone : said_of(showing, target->drain_until_ms, target->health));
+            add_target(report, mem_string(target->id), target->port, target->availability_zone,
+                       worker_is_gone
+                           ? gone
+                           : health_status_of(report, target->drain_until_ms, target->health));
     }
     return err_up(r);
 }
@@ -152,50 +157,53 @@ static int show_registered(const struct showing *showing)
 
 static int each_target(void *context, const struct target *target)
 {
-    const struct showing *showing = context;
+    const struct report *report = context;
     scope(worker_record_free) State__Worker *worker = NULL;
     int r;
 
     if (target->task_seq == 0)
-        return WALK_ON;
-    r = table_worker(showing->render->txn, target->worker_seq, &worker);
+        return WALK_CONTINUE;
+    r = table_worker(report->render->txn, target->worker_seq, &worker);
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
-    show(showing,
-         mem_string(text_is(showing->group->spec->target_type, "instance") ? worker->name
-                                                                           : target->address),
-         target->port, worker->zone, said_of(showing, target->drain_until_ms, target->health));
-    return WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
+    add_target(report,
+               mem_string(text_is(report->group->spec->target_type, "instance") ? worker->name
+                                                                                : target->address),
+               target->port, worker->zone,
+               health_status_of(report, target->drain_until_ms, target->health));
+    return WALK_CONTINUE;
 }
 
 /* ---- DescribeTargetHealth */
 
-static bool is_shown(const struct showing *showing, const Elbv2__TargetDescription *asked)
+static bool is_in_response(const struct report *report, const Elbv2__TargetDescription *requested)
 {
-    const Elbv2__DescribeTargetHealthResponse *response = showing->render->response;
+    const Elbv2__DescribeTargetHealthResponse *response = report->render->response;
 
     for (size_t i = 0; i < response->n_target_health_descriptions; i++) {
         const Elbv2__TargetDescription *target = response->target_health_descriptions[i]->target;
 
-        if (is_same(showing, asked, target->id, (uint32_t)target->port))
+        if (is_same(report, requested, target->id, (uint32_t)target->port))
             return true;
     }
     return false;
 }
 
-/* Who asks for a target that is not there is told so. */
-static void show_missing(const struct showing *showing)
+/* Report each requested target that is not in the group as not registered. */
+static void add_missing(const struct report *report)
 {
-    const Elbv2__DescribeTargetHealthRequest *request = showing->render->request;
-    const struct said said = {"unused", "Target.NotRegistered",
-                              "Target is not registered to the target group"};
+    const Elbv2__DescribeTargetHealthRequest *request = report->render->request;
+    const struct health_status health_status = {"unused", "Target.NotRegistered",
+                                                "Target is not registered to the target group"};
 
     for (size_t i = 0; i < request->n_targets; i++) {
-        const Elbv2__TargetDescription *asked = request->targets[i];
+        const Elbv2__TargetDescription *requested = request->targets[i];
 
-        if (!is_shown(showing, asked))
-            show(showing, mem_string(asked->id),
-                 (uint32_t)(asked->has_port ? asked->port : showing->group->spec->port), "", said);
+        if (!is_in_response(report, requested))
+            add_target(
+                report, mem_string(requested->id),
+                (uint32_t)(requested->has_port ? requested->port : report->group->spec->port), "",
+                health_status);
     }
 }
 
@@ -203,16 +211,16 @@ int render_describe_target_health(struct render *render)
 {
     const Elbv2__DescribeTargetHealthRequest *request = render->request;
     scope(target_group_record_free) State__TargetGroup *group = NULL;
-    struct showing showing = {.render = render};
+    struct report report = {.render = render};
     int r = render_find_group(render, request->target_group_arn, &group);
 
     if (r != 0)
         return render_up(r);
-    showing.group = group;
-    r = show_registered(&showing);
+    report.group = group;
+    r = add_registered(&report);
     if (r == 0)
-        r = targets_read(render->txn, group, each_target, &showing);
+        r = targets_read(render->txn, group, each_target, &report);
     if (r == 0)
-        show_missing(&showing);
+        add_missing(&report);
     return err_up(r);
 }

@@ -1,4 +1,4 @@
-/* Requests about target groups and their targets. */
+/* Validates requests about target groups and their targets. */
 #include <arpa/inet.h>
 #include <string.h>
 
@@ -17,8 +17,8 @@ static void check_vpc(struct check *check, const char *vpc)
 
 static void check_group_port(struct check *check, bool has, int32_t port)
 {
-    if (has && (port < 1 || port > PORT_MOST))
-        check_invalid(check, "Port must be between 1 and %d", PORT_MOST);
+    if (has && (port < 1 || port > BALANCING_PORT_MAX))
+        check_invalid(check, "Port must be between 1 and %d", BALANCING_PORT_MAX);
 }
 
 void validate_create_target_group(struct check *check, const void *message)
@@ -33,7 +33,7 @@ void validate_create_target_group(struct check *check, const void *message)
                "GENEVE QUIC TCP_QUIC");
     check_word(check, "ProtocolVersion", request->protocol_version, "HTTP1 HTTP2 GRPC", "");
     if (request->protocol_version && !word_is_among(request->protocol, "HTTP HTTPS"))
-        check_invalid(check, "ProtocolVersion is of target groups of HTTP and HTTPS.");
+        check_invalid(check, "ProtocolVersion is only valid for HTTP and HTTPS target groups.");
     check_given(check, "Port", request->has_port);
     check_group_port(check, request->has_port, request->port);
     check_vpc(check, request->vpc_id);
@@ -42,17 +42,18 @@ void validate_create_target_group(struct check *check, const void *message)
     check_plain_tags(check, request->n_tags, request->tags);
 }
 
-/* For requests with the ARN of a target group, and nothing else to check here. */
-void validate_target_group_alone(struct check *check, const void *message)
+/* Validate the target group ARN of a request. */
+void validate_target_group_arn(struct check *check, const void *message)
 {
-    const Elbv2__DeleteTargetGroupRequest *request = message; /* The others begin alike. */
+    /* The other requests start with the same field. */
+    const Elbv2__DeleteTargetGroupRequest *request = message;
 
     check_arn(check, "TargetGroupArn", request->target_group_arn, BALANCING_GROUP);
 }
 
 void validate_modify_target_group(struct check *check, const void *message)
 {
-    validate_target_group_alone(check, message);
+    validate_target_group_arn(check, message);
     check_group_health(check, message);
 }
 
@@ -60,7 +61,7 @@ void validate_modify_target_group_attributes(struct check *check, const void *me
 {
     const Elbv2__ModifyTargetGroupAttributesRequest *request = message;
 
-    validate_target_group_alone(check, message);
+    validate_target_group_arn(check, message);
     check_attributes(check, request->n_attributes);
 }
 
@@ -71,7 +72,8 @@ void validate_describe_target_groups(struct check *check, const void *message)
     if ((request->load_balancer_arn != NULL) + (request->n_target_group_arns > 0) +
             (request->n_names > 0) >
         1)
-        check_invalid(check, "Target groups are described by load balancer, by ARNs, or by names");
+        check_invalid(check,
+                      "Only one of LoadBalancerArn, TargetGroupArns and Names can be specified");
     if (request->load_balancer_arn)
         check_arn(check, "LoadBalancerArn", request->load_balancer_arn, BALANCING_BALANCER);
     check_arns(check, "TargetGroupArns", request->n_target_group_arns, request->target_group_arns,
@@ -86,17 +88,18 @@ static void check_target(struct check *check, const Elbv2__TargetDescription *ta
     const char *id = target->id ? target->id : "";
 
     if (!*id || !text_is_plain(id, TARGET_CHARS))
-        check_invalid(check, "A target has an Id of 1 to %d printable characters.", TARGET_CHARS);
+        check_invalid(check, "A target's Id must have 1 to %d printable characters.", TARGET_CHARS);
     check_group_port(check, target->has_port, target->port);
     if (target->availability_zone && !text_is_plain(target->availability_zone, ZONE_CHARS))
-        check_invalid(check, "AvailabilityZone is all, or a zone's name.");
+        check_invalid(check, "AvailabilityZone must be all, or a zone name.");
 }
 
 void validate_targets(struct check *check, const void *message)
 {
-    const Elbv2__RegisterTargetsRequest *request = message; /* DeregisterTargets is the same. */
+    /* DeregisterTargets has the same layout. */
+    const Elbv2__RegisterTargetsRequest *request = message;
 
-    validate_target_group_alone(check, message);
+    validate_target_group_arn(check, message);
     check_given(check, "Targets", request->n_targets > 0);
     for (size_t i = 0; i < request->n_targets && !check->problem; i++)
         check_target(check, request->targets[i]);
@@ -106,7 +109,7 @@ void validate_describe_target_health(struct check *check, const void *message)
 {
     const Elbv2__DescribeTargetHealthRequest *request = message;
 
-    validate_target_group_alone(check, message);
+    validate_target_group_arn(check, message);
     for (size_t i = 0; i < request->n_targets && !check->problem; i++)
         check_target(check, request->targets[i]);
 }

@@ -5,9 +5,9 @@
 #include "proto/base/mem.h"
 
 enum {
-    ORDER_MOST = 50000,
-    WEIGHT_MOST = 999,
-    STICKY_MOST_S = 604800,
+    ORDER_MAX = 50000,
+    WEIGHT_MAX = 999,
+    STICKY_MAX_S = 604800,
     BODY_CHARS = 1024,
     PART_CHARS = 128,
 };
@@ -24,8 +24,8 @@ static void check_sticky(struct check *check, const Elbv2__TargetGroupStickiness
     if (sticky->enabled && !sticky->has_duration_seconds)
         check_invalid(check, "TargetGroupStickinessConfig: DurationSeconds is missing.");
     if (sticky->has_duration_seconds &&
-        (sticky->duration_seconds < 1 || sticky->duration_seconds > STICKY_MOST_S))
-        check_invalid(check, "DurationSeconds is a number from 1 to %d.", STICKY_MOST_S);
+        (sticky->duration_seconds < 1 || sticky->duration_seconds > STICKY_MAX_S))
+        check_invalid(check, "DurationSeconds must be a number from 1 to %d.", STICKY_MAX_S);
 }
 
 static void check_forward(struct check *check, const Elbv2__Action *action)
@@ -34,22 +34,23 @@ static void check_forward(struct check *check, const Elbv2__Action *action)
     size_t count = config ? config->n_target_groups : 0;
 
     if (!action->target_group_arn && count == 0)
-        check_invalid(check, "A forward action has a TargetGroupArn, or a ForwardConfig with "
-                             "TargetGroups.");
+        check_invalid(
+            check,
+            "A forward action must have a TargetGroupArn, or a ForwardConfig with TargetGroups.");
     if (action->target_group_arn)
         check_arn(check, "TargetGroupArn", action->target_group_arn, BALANCING_GROUP);
-    if (count > TARGET_GROUPS_IN_ACTION)
-        check_invalid(check, "A forward action has at most %d target groups.",
-                      TARGET_GROUPS_IN_ACTION);
+    if (count > ACTION_TARGET_GROUPS_MAX)
+        check_invalid(check, "A forward action can have at most %d target groups.",
+                      ACTION_TARGET_GROUPS_MAX);
     for (size_t i = 0; i < count && !check->problem; i++) {
         const Elbv2__TargetGroupTuple *tuple = config->target_groups[i];
 
         check_arn(check, "TargetGroupArn", tuple->target_group_arn, BALANCING_GROUP);
-        if (tuple->has_weight && (tuple->weight < 0 || tuple->weight > WEIGHT_MOST))
-            check_invalid(check, "Weight is a number from 0 to %d.", WEIGHT_MOST);
+        if (tuple->has_weight && (tuple->weight < 0 || tuple->weight > WEIGHT_MAX))
+            check_invalid(check, "Weight must be a number from 0 to %d.", WEIGHT_MAX);
         for (size_t j = 0; j < i; j++)
             if (text_is(tuple->target_group_arn, config->target_groups[j]->target_group_arn))
-                check_invalid(check, "A target group is in an action once.");
+                check_invalid(check, "A target group can appear only once in an action.");
     }
     if (!check->problem && count > 0 && action->target_group_arn &&
         (count > 1 ||
@@ -58,7 +59,7 @@ static void check_forward(struct check *check, const Elbv2__Action *action)
     check_sticky(check, config ? config->target_group_stickiness_config : NULL);
 }
 
-static void settle_forward(Elbv2__Action *action)
+static void set_forward_defaults(Elbv2__Action *action)
 {
     Elbv2__ForwardActionConfig *config = action->forward_config;
     Elbv2__TargetGroupStickinessConfig *sticky;
@@ -101,14 +102,15 @@ int action_groups(const Elbv2__Action *action,
 
 /* ---- redirect */
 
-/* A part of the new address: printable, and the parts in #{} are those that ELB knows. */
+/* Check one part of the redirect URL: it must be printable, and use only the #{} keywords that ELB
+ * supports. */
 static void check_part(struct check *check, const char *member, const char *text)
 {
     if (!text)
         return;
     if (!text_is_plain(text, PART_CHARS))
-        check_invalid(check, "RedirectConfig: %s has at most %d printable characters.", member,
-                      PART_CHARS);
+        check_invalid(check, "RedirectConfig: %s must have at most %d printable characters.",
+                      member, PART_CHARS);
     for (const char *at = text; (at = strstr(at, "#{")); at++) {
         static const char *const known[] = {"#{protocol}", "#{host}", "#{port}", "#{path}",
                                             "#{query}"};
@@ -126,12 +128,12 @@ static bool is_port(const char *text)
     size_t len = strspn(text, "0123456789");
     unsigned port = 0;
 
-    for (size_t i = 0; i < len && port <= PORT_MOST; i++)
+    for (size_t i = 0; i < len && port <= BALANCING_PORT_MAX; i++)
         port = port * 10 + (unsigned)(text[i] - '0');
-    return len > 0 && text[len] == '\0' && port >= 1 && port <= PORT_MOST;
+    return len > 0 && text[len] == '\0' && port >= 1 && port <= BALANCING_PORT_MAX;
 }
 
-static bool is_another(const char *text, const char *same)
+static bool differs_from(const char *text, const char *same)
 {
     return text && strcmp(text, same) != 0;
 }
@@ -139,24 +141,24 @@ static bool is_another(const char *text, const char *same)
 static void check_redirect(struct check *check, const Elbv2__RedirectActionConfig *config)
 {
     if (!config) {
-        check_invalid(check, "A redirect action has a RedirectConfig.");
+        check_invalid(check, "A redirect action must have a RedirectConfig.");
         return;
     }
     check_given(check, "RedirectConfig.StatusCode", config->status_code != NULL);
     check_word(check, "StatusCode", config->status_code, "HTTP_301 HTTP_302", "");
     check_word(check, "Protocol", config->protocol, "HTTP HTTPS #{protocol}", "");
     if (config->port && !text_is(config->port, "#{port}") && !is_port(config->port))
-        check_invalid(check, "RedirectConfig: Port is #{port}, or a number from 1 to %d.",
-                      PORT_MOST);
+        check_invalid(check, "RedirectConfig: Port must be #{port}, or a number from 1 to %d.",
+                      BALANCING_PORT_MAX);
     check_part(check, "Host", config->host);
     check_part(check, "Path", config->path);
     check_part(check, "Query", config->query);
     if (config->path && config->path[0] != '/')
-        check_invalid(check, "RedirectConfig: Path begins with a slash.");
-    if (!is_another(config->protocol, "#{protocol}") && !is_another(config->port, "#{port}") &&
-        !is_another(config->host, "#{host}") && !is_another(config->path, "/#{path}"))
-        check_action(check, "The redirect leads to where it came from: Protocol, Port, Host or "
-                            "Path has to be another.");
+        check_invalid(check, "RedirectConfig: Path must start with a slash.");
+    if (!differs_from(config->protocol, "#{protocol}") && !differs_from(config->port, "#{port}") &&
+        !differs_from(config->host, "#{host}") && !differs_from(config->path, "/#{path}"))
+        check_action(check,
+                     "The redirect would loop: it must change Protocol, Port, Host or Path.");
 }
 
 static void set_default(char **text, const char *value)
@@ -165,7 +167,7 @@ static void set_default(char **text, const char *value)
         *text = mem_string(value);
 }
 
-static void settle_redirect(Elbv2__RedirectActionConfig *config)
+static void set_redirect_defaults(Elbv2__RedirectActionConfig *config)
 {
     set_default(&config->protocol, "#{protocol}");
     set_default(&config->port, "#{port}");
@@ -185,33 +187,37 @@ static bool is_status(const char *text)
 static void check_fixed(struct check *check, const Elbv2__FixedResponseActionConfig *config)
 {
     if (!config) {
-        check_invalid(check, "A fixed-response action has a FixedResponseConfig.");
+        check_invalid(check, "A fixed-response action must have a FixedResponseConfig.");
         return;
     }
     if (!is_status(config->status_code))
-        check_action(check, "FixedResponseConfig: StatusCode is 2XX, 4XX or 5XX.");
+        check_action(check, "FixedResponseConfig: StatusCode must be 2XX, 4XX or 5XX.");
     if (config->message_body && strlen(config->message_body) > BODY_CHARS)
-        check_action(check, "FixedResponseConfig: MessageBody has at most %d bytes.", BODY_CHARS);
+        check_action(check, "FixedResponseConfig: MessageBody must have at most %d bytes.",
+                     BODY_CHARS);
     if (config->content_type &&
         !word_is_among(config->content_type, "text/plain text/css text/html application/javascript "
                                              "application/json"))
         check_action(check,
-                     "FixedResponseConfig: ContentType '" QUOTED "' is none of text/plain, "
-                     "text/css, text/html, application/javascript and application/json.",
+                     "FixedResponseConfig: ContentType '" QUOTED
+                     "' must be text/plain, text/css, text/html, application/javascript or "
+                     "application/json.",
                      config->content_type);
 }
 
-/* ---- all */
+/* ---- all action types */
 
-/* What one type of action has, another has not. */
-static void check_strangers(struct check *check, const Elbv2__Action *action, const char *type)
+/* Refuse members that belong to a different action type. */
+static void check_foreign_members(struct check *check, const Elbv2__Action *action,
+                                  const char *type)
 {
     if (strcmp(type, "forward") != 0 && (action->target_group_arn || action->forward_config))
-        check_invalid(check, "TargetGroupArn and ForwardConfig are of forward actions.");
+        check_invalid(check,
+                      "TargetGroupArn and ForwardConfig are only valid for forward actions.");
     if (strcmp(type, "redirect") != 0 && action->redirect_config)
-        check_invalid(check, "RedirectConfig is of redirect actions.");
+        check_invalid(check, "RedirectConfig is only valid for redirect actions.");
     if (strcmp(type, "fixed-response") != 0 && action->fixed_response_config)
-        check_invalid(check, "FixedResponseConfig is of fixed-response actions.");
+        check_invalid(check, "FixedResponseConfig is only valid for fixed-response actions.");
 }
 
 void check_actions(struct check *check, const char *member, size_t count,
@@ -224,9 +230,9 @@ void check_actions(struct check *check, const char *member, size_t count,
         check_given(check, "Type", action->type != NULL);
         check_word(check, "Type", type, is_network ? "forward" : "forward redirect fixed-response",
                    "authenticate-oidc authenticate-cognito jwt-validation");
-        if (action->has_order && (action->order < 1 || action->order > ORDER_MOST))
-            check_invalid(check, "Order is a number from 1 to %d.", ORDER_MOST);
-        check_strangers(check, action, type);
+        if (action->has_order && (action->order < 1 || action->order > ORDER_MAX))
+            check_invalid(check, "Order must be a number from 1 to %d.", ORDER_MAX);
+        check_foreign_members(check, action, type);
         if (check->problem)
             return;
         if (strcmp(type, "forward") == 0)
@@ -237,14 +243,14 @@ void check_actions(struct check *check, const char *member, size_t count,
             check_fixed(check, action->fixed_response_config);
     }
     if (count != 1)
-        check_invalid(check, "%s has exactly one action: forward, redirect or fixed-response.",
-                      member);
+        check_invalid(
+            check, "%s must have exactly one action: forward, redirect or fixed-response.", member);
 }
 
-void action_settle(Elbv2__Action *action)
+void action_set_defaults(Elbv2__Action *action)
 {
     if (text_is(action->type, "forward"))
-        settle_forward(action);
+        set_forward_defaults(action);
     else if (action->redirect_config)
-        settle_redirect(action->redirect_config);
+        set_redirect_defaults(action->redirect_config);
 }

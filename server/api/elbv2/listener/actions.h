@@ -1,21 +1,22 @@
 /*
- * What a listener or a rule does with a request: forwards it to target groups, redirects its
- * client, or answers it. Actions are stored as clients see them: with all defaults, and a forward
- * always with its ForwardConfig.
+ * The actions of a listener or rule: forward a request to target groups, redirect the client, or
+ * send a fixed response. Actions are stored as clients see them: with all defaults, and with a
+ * ForwardConfig for every forward.
  */
 #pragma once
 
 #include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/quotas.h"
 
-/* Checks the form of a listener's or rule's actions: exactly one, as Cais cannot identify users. */
+/* Validate the actions of a listener or rule. There must be exactly one, because Cais has no
+ * authentication actions. */
 void check_actions(struct check *check, const char *member, size_t count,
                    Elbv2__Action *const *actions, bool is_network);
 
-/* Puts in the defaults of an action that was checked. Target groups keep the ARNs they have. */
-void action_settle(Elbv2__Action *action);
+/* Fill in the defaults of a validated action. Target group ARNs are unchanged. */
+void action_set_defaults(Elbv2__Action *action);
 
-/* Walks the target groups of an action that was settled. `each` returns 0 to go on; anything else
- * ends the walk, and is returned. */
+/* Walk the target groups of an action whose defaults are filled in. `each` returns 0 to continue;
+ * any other value stops the walk and is returned. */
 int action_groups(const Elbv2__Action *action,
                   int (*each)(void *context, Elbv2__TargetGroupTuple *tuple), void *context);

@@ -1,4 +1,4 @@
-/* Applies changes of a listener's certificates, which are those of AWS Certificate Manager. */
+/* Applies changes to a listener's certificates, which come from AWS Certificate Manager. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -20,7 +20,7 @@ int certificates_check(struct apply *a, Elbv2__Certificate *const *certificates,
     return 0;
 }
 
-static size_t place_of(const Elbv2__CreateListenerRequest *spec, const char *arn)
+static size_t index_of(const Elbv2__CreateListenerRequest *spec, const char *arn)
 {
     size_t at = 0;
 
@@ -34,7 +34,7 @@ static int check_secure(struct apply *a, const State__Listener *listener)
     return word_is_among(listener->spec->protocol, "HTTPS TLS")
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                              "A listener of %s has no certificates", listener->spec->protocol);
+                              "%s listeners cannot have certificates", listener->spec->protocol);
 }
 
 int change_add_listener_certificates(struct apply *a, const char *id,
@@ -54,17 +54,17 @@ int change_add_listener_certificates(struct apply *a, const char *id,
         return out_up(r);
     spec = record->spec;
     for (size_t i = 0; i < request->n_certificates; i++)
-        if (place_of(spec, request->certificates[i]->certificate_arn) == spec->n_certificates)
+        if (index_of(spec, request->certificates[i]->certificate_arn) == spec->n_certificates)
             ADD(spec, certificates,
                 (Elbv2__Certificate *)message_copy(&request->certificates[i]->base));
-    if (spec->n_certificates > CERTIFICATES_MOST + 1)
+    if (spec->n_certificates > LISTENER_CERTIFICATES_MAX + 1)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                            "A listener has at most %d certificates besides the default one.",
-                            CERTIFICATES_MOST);
+                            "A listener can have at most %d certificates besides the default one.",
+                            LISTENER_CERTIFICATES_MAX);
     return err_up(table_put_listener(a->txn, record));
 }
 
-/* One that the listener does not have is no mistake. */
+/* Removing a certificate that the listener does not have is not an error. */
 int change_remove_listener_certificates(struct apply *a, const char *id,
                                         const Elbv2__RemoveListenerCertificatesRequest *request)
 {
@@ -78,14 +78,14 @@ int change_remove_listener_certificates(struct apply *a, const char *id,
         return out_up(r);
     spec = record->spec;
     for (size_t i = 0; i < request->n_certificates; i++) {
-        size_t at = place_of(spec, request->certificates[i]->certificate_arn);
+        size_t at = index_of(spec, request->certificates[i]->certificate_arn);
 
         if (at == spec->n_certificates)
             continue;
         if (at == 0)
             return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_OPERATION_NOT_PERMITTED,
-                                "The default certificate of a listener cannot be removed: change "
-                                "the listener.");
+                                "The default certificate of a listener cannot be removed. Modify "
+                                "the listener instead.");
         elbv2__certificate__free_unpacked(spec->certificates[at], NULL);
         spec->n_certificates--;
         memmove(spec->certificates + at, spec->certificates + at + 1,

@@ -1,5 +1,5 @@
-/* Keeps target groups and the load balancers that forward to them in step: a group belongs to one
- * load balancer, as long as an action there names it. */
+/* Keeps target groups in sync with the load balancers that forward to them. A group belongs to one
+ * load balancer for as long as one of that load balancer's actions references it. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,14 +10,14 @@
 
 /* ---- actions */
 
-struct settling {
+struct resolver {
     struct apply *a;
     const State__LoadBalancer *balancer;
-    const char *protocol; /* The listener's. */
+    const char *protocol; /* The listener's protocol. */
 };
 
-/* What a listener of this protocol can forward to. */
-static const char *protocols_behind(const char *protocol)
+/* Return the target group protocols that a listener with this protocol can forward to. */
+static const char *target_protocols(const char *protocol)
 {
     if (word_is_among(protocol, "HTTP HTTPS"))
         return "HTTP HTTPS";
@@ -28,27 +28,27 @@ static const char *protocols_behind(const char *protocol)
     return text_is(protocol, "UDP") ? "UDP TCP_UDP" : "TCP TCP_UDP";
 }
 
-/* Checks the target group, and names it as its own answers do. */
-static int settle_group(void *context, Elbv2__TargetGroupTuple *tuple)
+/* Check the target group, and replace its ARN with the canonical one. */
+static int resolve_group(void *context, Elbv2__TargetGroupTuple *tuple)
 {
-    const struct settling *settling = context;
-    struct apply *a = settling->a;
+    const struct resolver *resolver = context;
+    struct apply *a = resolver->a;
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     const State__Settings *settings;
     int r = find_target_group(a, tuple->target_group_arn, &group);
 
     if (r != 0)
         return out_up(r);
-    if (group->load_balancer_seq && group->load_balancer_seq != settling->balancer->seq)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_ASSOCIATION_LIMIT,
-                            "The target group '%s' is used by another load balancer: it can have "
-                            "one only",
-                            group->spec->name);
-    if (!word_is_among(group->spec->protocol, protocols_behind(settling->protocol)))
+    if (group->load_balancer_seq && group->load_balancer_seq != resolver->balancer->seq)
+        return apply_refuse(
+            a, COMMAND__ERROR_CODE__ERROR_ASSOCIATION_LIMIT,
+            "The target group '%s' is used by another load balancer and cannot be shared",
+            group->spec->name);
+    if (!word_is_among(group->spec->protocol, target_protocols(resolver->protocol)))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INCOMPATIBLE_PROTOCOLS,
-                            "A listener of %.16s does not forward to target groups of %s",
-                            settling->protocol, group->spec->protocol);
-    r = balancer_check_vpc(a, settling->balancer, group);
+                            "%.16s listeners cannot forward to %s target groups",
+                            resolver->protocol, group->spec->protocol);
+    r = balancer_check_vpc(a, resolver->balancer, group);
     if (r == 0)
         r = apply_settings(a, &settings);
     if (r == 0)
@@ -56,24 +56,24 @@ static int settle_group(void *context, Elbv2__TargetGroupTuple *tuple)
     return out_up(r);
 }
 
-int actions_settle(struct apply *a, const State__LoadBalancer *balancer, const char *protocol,
-                   Elbv2__Action *const *actions, size_t count)
+int actions_resolve(struct apply *a, const State__LoadBalancer *balancer, const char *protocol,
+                    Elbv2__Action *const *actions, size_t count)
 {
-    struct settling settling = {a, balancer, protocol ? protocol : ""};
+    struct resolver resolver = {a, balancer, protocol ? protocol : ""};
     int r = 0;
 
     for (size_t i = 0; i < count && r == 0; i++) {
         Elbv2__Action *action = actions[i];
         const Elbv2__ForwardActionConfig *config;
 
-        action_settle(action);
+        action_set_defaults(action);
         config = action->forward_config;
         if (config && config->target_group_stickiness_config->enabled && protocol_has_udp(protocol))
             return apply_refuse(
                 a, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
-                "TargetGroupStickinessConfig is not supported by Cais for listeners of %.16s.",
+                "TargetGroupStickinessConfig is not supported by Cais for %.16s listeners.",
                 protocol);
-        r = action_groups(action, settle_group, &settling);
+        r = action_groups(action, resolve_group, &resolver);
         if (r == 0 && config)
             message_set_text(&action->target_group_arn,
                              config->n_target_groups == 1
@@ -83,66 +83,66 @@ int actions_settle(struct apply *a, const State__LoadBalancer *balancer, const c
     return out_up(r);
 }
 
-/* ---- which target groups a listener names */
+/* ---- the target groups that a listener references */
 
-/* ARNs of target groups. */
-struct named {
+/* A set of target group ARNs. */
+struct arn_set {
     char **arns;
     size_t count;
 };
 
-static void named_free(struct named *named)
+static void arn_set_free(struct arn_set *arn_set)
 {
-    for (size_t i = 0; i < named->count; i++)
-        free(named->arns[i]);
-    free(named->arns);
+    for (size_t i = 0; i < arn_set->count; i++)
+        free(arn_set->arns[i]);
+    free(arn_set->arns);
 }
 
-static void named_free_scoped(struct named *named)
+static void arn_set_free_scoped(struct arn_set *arn_set)
 {
-    named_free(named);
+    arn_set_free(arn_set);
 }
 
-static size_t place_of(const struct named *named, const char *arn)
+static size_t index_of(const struct arn_set *arn_set, const char *arn)
 {
     size_t at = 0;
 
-    while (at < named->count && strcmp(named->arns[at], arn) != 0)
+    while (at < arn_set->count && strcmp(arn_set->arns[at], arn) != 0)
         at++;
     return at;
 }
 
 static int add(void *context, Elbv2__TargetGroupTuple *tuple)
 {
-    struct named *named = context;
+    struct arn_set *arn_set = context;
 
-    if (place_of(named, tuple->target_group_arn) < named->count)
+    if (index_of(arn_set, tuple->target_group_arn) < arn_set->count)
         return 0;
-    named->arns = mem_resize(named->arns, named->count + 1, sizeof *named->arns);
-    named->arns[named->count++] = mem_string(tuple->target_group_arn);
+    arn_set->arns = mem_resize(arn_set->arns, arn_set->count + 1, sizeof *arn_set->arns);
+    arn_set->arns[arn_set->count++] = mem_string(tuple->target_group_arn);
     return 0;
 }
 
 static int drop(void *context, Elbv2__TargetGroupTuple *tuple)
 {
-    struct named *named = context;
-    size_t at = place_of(named, tuple->target_group_arn);
+    struct arn_set *arn_set = context;
+    size_t at = index_of(arn_set, tuple->target_group_arn);
 
-    if (at < named->count) {
-        free(named->arns[at]);
-        named->arns[at] = named->arns[--named->count];
+    if (at < arn_set->count) {
+        free(arn_set->arns[at]);
+        arn_set->arns[at] = arn_set->arns[--arn_set->count];
     }
     return 0;
 }
 
-static void each_group(const State__Listener *listener, struct named *named,
+static void each_group(const State__Listener *listener, struct arn_set *arn_set,
                        int (*each)(void *context, Elbv2__TargetGroupTuple *tuple))
 {
     for (size_t i = 0; listener && i < listener->spec->n_default_actions; i++)
-        (void)action_groups(listener->spec->default_actions[i], each, named);
+        (void)action_groups(listener->spec->default_actions[i], each, arn_set);
     for (size_t i = 0; listener && i < listener->n_rules; i++)
         for (size_t j = 0; j < listener->rules[i]->spec->n_actions; j++)
-            (void)action_groups(listener->rules[i]->spec->actions[j], each, named);
+            (void)action_groups(listener->rules[i]->spec->actions[j], each, arn_set);
 }
 
 static int drop_all(void *context, const State__Listener *record)
@@ -151,7 +151,7 @@ static int drop_all(void *context, const State__Listener *record)
     return 0;
 }
 
-static int belong(struct apply *a, const char *arn, uint64_t balancer_seq)
+static int set_group_balancer(struct apply *a, const char *arn, uint64_t balancer_seq)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     int r = table_target_group_by_arn(a->txn, arn, &group);
@@ -167,17 +167,17 @@ static int belong(struct apply *a, const char *arn, uint64_t balancer_seq)
 int forwards_changed(struct apply *a, const State__LoadBalancer *balancer,
                      const State__Listener *before, const State__Listener *after)
 {
-    scope(named_free) struct named now = {0}, gone = {0};
+    scope(arn_set_free) struct arn_set current = {0}, removed = {0};
     int r = 0;
 
-    each_group(after, &now, add);
-    each_group(before, &gone, add);
-    each_group(after, &gone, drop);
-    for (size_t i = 0; i < now.count && r == 0; i++)
-        r = belong(a, now.arns[i], balancer->seq);
-    if (r == 0 && gone.count > 0)
-        r = table_listeners(a->txn, balancer->seq, drop_all, &gone);
-    for (size_t i = 0; i < gone.count && r == 0; i++)
-        r = belong(a, gone.arns[i], 0);
+    each_group(after, &current, add);
+    each_group(before, &removed, add);
+    each_group(after, &removed, drop);
+    for (size_t i = 0; i < current.count && r == 0; i++)
+        r = set_group_balancer(a, current.arns[i], balancer->seq);
+    if (r == 0 && removed.count > 0)
+        r = table_listeners(a->txn, balancer->seq, drop_all, &removed);
+    for (size_t i = 0; i < removed.count && r == 0; i++)
+        r = set_group_balancer(a, removed.arns[i], 0);
     return err_up(r);
 }

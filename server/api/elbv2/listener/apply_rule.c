@@ -1,4 +1,5 @@
-/* Applies changes of listeners' rules, which are part of the listener's record, by priority. */
+/* Applies changes to listener rules, which are stored in the listener's record, sorted by
+ * priority. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,14 +7,14 @@
 #include "server/api/elbv2/apply.h"
 #include "server/api/elbv2/listener/conditions.h"
 
-static void conditions_settle(Elbv2__CreateRuleRequest *spec)
+static void normalize_conditions(Elbv2__CreateRuleRequest *spec)
 {
     for (size_t i = 0; i < spec->n_conditions; i++)
-        condition_settle(spec->conditions[i]);
+        condition_normalize(spec->conditions[i]);
 }
 
-/* Where a rule of this priority belongs. */
-static size_t place_of(const State__Listener *listener, int32_t priority)
+/* Return the index at which a rule with this priority belongs. */
+static size_t index_of(const State__Listener *listener, int32_t priority)
 {
     size_t at = 0;
 
@@ -22,7 +23,7 @@ static size_t place_of(const State__Listener *listener, int32_t priority)
     return at;
 }
 
-static int in_use(struct apply *a, int32_t priority)
+static int refuse_priority_in_use(struct apply *a, int32_t priority)
 {
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_PRIORITY_IN_USE,
                         "Priority '%d' is currently in use", priority);
@@ -34,19 +35,20 @@ static int count_rules(void *context, const State__Listener *record)
     return 0;
 }
 
-static int check_room(struct apply *a, const State__LoadBalancer *balancer)
+static int check_quota(struct apply *a, const State__LoadBalancer *balancer)
 {
     size_t count = 0;
     int r = table_listeners(a->txn, balancer->seq, count_rules, &count);
 
     if (r < 0)
         return err_up(r);
-    return count < RULES_MOST ? 0
-                              : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                                             "A load balancer has at most %d rules.", RULES_MOST);
+    return count < BALANCER_RULES_MAX
+               ? 0
+               : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
+                              "A load balancer can have at most %d rules.", BALANCER_RULES_MAX);
 }
 
-/* Takes spec. */
+/* Takes ownership of `spec`. */
 static void insert(State__Listener *listener, size_t at, const char *id,
                    Elbv2__CreateRuleRequest *spec)
 {
@@ -73,17 +75,17 @@ int change_create_rule(struct apply *a, const char *id, const Elbv2__CreateRuleR
     if (r == 0)
         r = find_listener(a, request->listener_arn, &balancer, &record);
     if (r == 0)
-        r = check_room(a, balancer);
+        r = check_quota(a, balancer);
     if (r == 0)
-        r = actions_settle(a, balancer, record->spec->protocol, spec->actions, spec->n_actions);
+        r = actions_resolve(a, balancer, record->spec->protocol, spec->actions, spec->n_actions);
     if (r != 0)
         return out_up(r);
-    at = place_of(record, spec->priority);
+    at = index_of(record, spec->priority);
     if (at < record->n_rules && record->rules[at]->spec->priority == spec->priority)
-        return in_use(a, spec->priority);
+        return refuse_priority_in_use(a, spec->priority);
     before = (State__Listener *)message_copy(&record->base);
-    conditions_settle(spec);
-    message_set_text(&spec->listener_arn, NULL); /* It is the record's own. */
+    normalize_conditions(spec);
+    message_set_text(&spec->listener_arn, NULL); /* It is implied by the record. */
     (void)steal(copy);
     insert(record, at, id, spec);
     r = table_put_listener(a->txn, record);
@@ -95,30 +97,31 @@ int change_modify_rule(struct apply *a, const char *id, const Elbv2__ModifyRuleR
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(listener_record_free) State__Listener *record = NULL, *before = NULL;
     scope(message_free) ProtobufCMessage *copy = message_copy(&request->base);
-    Elbv2__ModifyRuleRequest *asked = (Elbv2__ModifyRuleRequest *)copy;
+    Elbv2__ModifyRuleRequest *requested = (Elbv2__ModifyRuleRequest *)copy;
     Elbv2__CreateRuleRequest *spec;
     size_t at;
     int r = find_rule(a, request->rule_arn, &balancer, &record, &at);
 
     (void)id;
     if (r == 0)
-        r = actions_settle(a, balancer, record->spec->protocol, asked->actions, asked->n_actions);
+        r = actions_resolve(a, balancer, record->spec->protocol, requested->actions,
+                            requested->n_actions);
     if (r != 0)
         return out_up(r);
     before = (State__Listener *)message_copy(&record->base);
     spec = record->rules[at]->spec;
-    if (asked->n_conditions > 0) {
+    if (requested->n_conditions > 0) {
         for (size_t i = 0; i < spec->n_conditions; i++)
             elbv2__rule_condition__free_unpacked(spec->conditions[i], NULL);
         free(spec->conditions);
-        MOVE_LIST(spec, conditions, asked, conditions);
-        conditions_settle(spec);
+        MOVE_LIST(spec, conditions, requested, conditions);
+        normalize_conditions(spec);
     }
-    if (asked->n_actions > 0) {
+    if (requested->n_actions > 0) {
         for (size_t i = 0; i < spec->n_actions; i++)
             elbv2__action__free_unpacked(spec->actions[i], NULL);
         free(spec->actions);
-        MOVE_LIST(spec, actions, asked, actions);
+        MOVE_LIST(spec, actions, requested, actions);
     }
     r = table_put_listener(a->txn, record);
     return r < 0 ? err_up(r) : err_up(forwards_changed(a, balancer, before, record));
@@ -153,7 +156,7 @@ static int by_priority(const void *one, const void *other)
     return (left > right) - (left < right);
 }
 
-/* The rules of one listener, which the first of them names. */
+/* All rules must belong to the same listener as the first. */
 int change_set_rule_priorities(struct apply *a, const char *id,
                                const Elbv2__SetRulePrioritiesRequest *request)
 {
@@ -161,18 +164,18 @@ int change_set_rule_priorities(struct apply *a, const char *id,
 
     (void)id;
     for (size_t i = 0; i < request->n_rule_priorities; i++) {
-        scope(load_balancer_record_free) State__LoadBalancer *of = NULL;
-        scope(listener_record_free) State__Listener *within = NULL;
+        scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+        scope(listener_record_free) State__Listener *listener = NULL;
         size_t at;
-        int r = find_rule(a, request->rule_priorities[i]->rule_arn, &of, &within, &at);
+        int r = find_rule(a, request->rule_priorities[i]->rule_arn, &balancer, &listener, &at);
 
         if (r != 0)
             return out_up(r);
-        if (record && record->seq != within->seq)
+        if (record && record->seq != listener->seq)
             return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                                "RulePriorities: the rules are of one listener.");
+                                "RulePriorities: all rules must belong to the same listener.");
         if (!record)
-            record = steal(within);
+            record = steal(listener);
         record->rules[at]->spec->has_priority = true;
         record->rules[at]->spec->priority = request->rule_priorities[i]->priority;
     }
@@ -181,6 +184,6 @@ int change_set_rule_priorities(struct apply *a, const char *id,
     qsort(record->rules, record->n_rules, sizeof *record->rules, by_priority);
     for (size_t i = 1; i < record->n_rules; i++)
         if (record->rules[i - 1]->spec->priority == record->rules[i]->spec->priority)
-            return in_use(a, record->rules[i]->spec->priority);
+            return refuse_priority_in_use(a, record->rules[i]->spec->priority);
     return err_up(table_put_listener(a->txn, record));
 }

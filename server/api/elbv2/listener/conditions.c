@@ -12,15 +12,15 @@
 enum {
     VALUE_CHARS = 128,
     NAME_CHARS = 40,
-    MASK_MOST = 32,
-    MASK_MOST_6 = 128,
+    MASK_MAX = 32,
+    MASK_MAX_IPV6 = 128,
 };
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define DIGITS  "0123456789"
 
-/* What a rule's conditions come to. */
-struct met {
+/* Totals over a rule's conditions. */
+struct seen {
     size_t values;
     size_t wildcards;
     bool host, path, method, source;
@@ -34,18 +34,19 @@ static void check_host(struct check *check, const char *value)
 {
     if (strspn(value, LETTERS DIGITS "-.*?") < strlen(value) || !strchr(value, '.'))
         check_invalid(check,
-                      "'" QUOTED "' is no host name: it has letters, digits, hyphens, dots, "
-                      "* and ?, and a dot at least.",
+                      "'" QUOTED "' is not a valid host name: use only letters, digits, hyphens, "
+                                 "dots, * and ?, with at least one dot.",
                       value);
 }
 
 static void check_path(struct check *check, const char *value)
 {
     if (strspn(value, LETTERS DIGITS "_-.$/~\"'@:+&*?") < strlen(value))
-        check_invalid(check,
-                      "'" QUOTED "' is no path pattern: it has letters, digits, "
-                      "_-.$/~\"'@:+&, and * and ?.",
-                      value);
+        check_invalid(
+            check,
+            "'" QUOTED
+            "' is not a valid path pattern: use only letters, digits, _-.$/~\"'@:+&, * and ?.",
+            value);
 }
 
 static void check_any(struct check *check, const char *value)
@@ -56,7 +57,9 @@ static void check_any(struct check *check, const char *value)
 static void check_method(struct check *check, const char *value)
 {
     if (strlen(value) > NAME_CHARS || strspn(value, "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_") < strlen(value))
-        check_invalid(check, "'" QUOTED "' is no request method: it has capital letters, - and _.",
+        check_invalid(check,
+                      "'" QUOTED
+                      "' is not a valid request method: use only uppercase letters, - and _.",
                       value);
 }
 
@@ -66,12 +69,12 @@ static void check_source(struct check *check, const char *value)
     char address[INET6_ADDRSTRLEN];
     uint8_t bytes[16];
     size_t digits = slash ? strspn(slash + 1, DIGITS) : 0;
-    long most = strchr(value, ':') ? MASK_MOST_6 : MASK_MOST;
+    long max_mask = strchr(value, ':') ? MASK_MAX_IPV6 : MASK_MAX;
 
     snprintf(address, sizeof address, "%.*s", slash ? (int)(slash - value) : 0, value);
-    if (digits == 0 || digits > 3 || slash[1 + digits] || strtol(slash + 1, NULL, 10) > most ||
+    if (digits == 0 || digits > 3 || slash[1 + digits] || strtol(slash + 1, NULL, 10) > max_mask ||
         inet_pton(strchr(value, ':') ? AF_INET6 : AF_INET, address, bytes) != 1)
-        check_invalid(check, "'" QUOTED "' is no range of addresses, such as 10.0.0.0/8.", value);
+        check_invalid(check, "'" QUOTED "' is not a valid CIDR block, such as 10.0.0.0/8.", value);
 }
 
 static void check_header(struct check *check, const char *name)
@@ -79,127 +82,133 @@ static void check_header(struct check *check, const char *name)
     size_t len = name ? strlen(name) : 0;
 
     if (len == 0 || len > NAME_CHARS || strspn(name, LETTERS DIGITS "!#$%&'*+-.^_`|~") < len)
-        check_invalid(check, "HttpHeaderName has 1 to %d characters of a header's name.",
+        check_invalid(check, "HttpHeaderName must be a valid header name of 1 to %d characters.",
                       NAME_CHARS);
     else if (strcasecmp(name, "Host") == 0)
-        check_invalid(check, "HttpHeaderName: there is host-header for the header Host.");
+        check_invalid(check, "HttpHeaderName cannot be Host: use a host-header condition.");
 }
 
 /* ---- lists */
 
-static void check_plain(struct check *check, struct met *met, const char *value)
+static void check_plain(struct check *check, struct seen *seen, const char *value)
 {
     if (!value || !*value || !text_is_plain(value, VALUE_CHARS)) {
-        check_invalid(check, "A condition's value has 1 to %d printable characters.", VALUE_CHARS);
+        check_invalid(check, "A condition value must have 1 to %d printable characters.",
+                      VALUE_CHARS);
         return;
     }
     for (const char *at = value; *at; at++)
-        met->wildcards += *at == '*' || *at == '?';
+        seen->wildcards += *at == '*' || *at == '?';
 }
 
-static void check_values(struct check *check, struct met *met, size_t count, char *const *values,
-                         check_value *look)
+static void check_values(struct check *check, struct seen *seen, size_t count, char *const *values,
+                         check_value *check_one)
 {
     if (count == 0)
-        check_invalid(check, "A condition has Values.");
+        check_invalid(check, "A condition must have Values.");
     for (size_t i = 0; i < count && !check->problem; i++) {
-        check_plain(check, met, values[i]);
+        check_plain(check, seen, values[i]);
         if (!check->problem)
-            look(check, values[i]);
+            check_one(check, values[i]);
     }
-    met->values += count;
+    seen->values += count;
 }
 
-static void check_query(struct check *check, struct met *met,
+static void check_query(struct check *check, struct seen *seen,
                         const Elbv2__QueryStringConditionConfig *config)
 {
     size_t count = config ? config->n_values : 0;
 
     if (count == 0)
-        check_invalid(check, "QueryStringConfig has Values.");
+        check_invalid(check, "QueryStringConfig must have Values.");
     for (size_t i = 0; i < count && !check->problem; i++) {
         if (config->values[i]->key)
-            check_plain(check, met, config->values[i]->key);
-        check_plain(check, met, config->values[i]->value);
+            check_plain(check, seen, config->values[i]->key);
+        check_plain(check, seen, config->values[i]->value);
     }
-    met->values += count;
+    seen->values += count;
 }
 
-/* A condition that a rule has once at most. */
-static void check_once(struct check *check, const char *field, bool *met)
+/* Check a condition type that a rule may have only once. */
+static void check_once(struct check *check, const char *field, bool *seen)
 {
-    if (*met)
-        check_invalid(check, "A rule has one %s condition at most.", field);
-    *met = true;
+    if (*seen)
+        check_invalid(check, "A rule can have only one %s condition.", field);
+    *seen = true;
 }
 
-/* In the newer form, or in the older. */
-static void check_either(struct check *check, struct met *met,
+/* Check values that may be in either the newer or the older form. */
+static void check_either(struct check *check, struct seen *seen,
                          const Elbv2__RuleCondition *condition, bool has_config, size_t count,
-                         char *const *values, check_value *look)
+                         char *const *values, check_value *check_one)
 {
     if (has_config && condition->n_values > 0)
-        check_invalid(check, "%s: Values are in the condition, or in its structure.",
+        check_invalid(check,
+                      "%s: specify Values in the condition or in its config structure, not both.",
                       condition->field);
     if (has_config)
-        check_values(check, met, count, values, look);
+        check_values(check, seen, count, values, check_one);
     else
-        check_values(check, met, condition->n_values, condition->values, look);
+        check_values(check, seen, condition->n_values, condition->values, check_one);
 }
 
-/* In the newer form alone. */
-static void check_new(struct check *check, struct met *met, const Elbv2__RuleCondition *condition,
-                      bool has_config, size_t count, char *const *values, check_value *look)
+/* Check values that must be in the newer form. */
+static void check_config_form(struct check *check, struct seen *seen,
+                              const Elbv2__RuleCondition *condition, bool has_config, size_t count,
+                              char *const *values, check_value *check_one)
 {
     if (!has_config || condition->n_values > 0)
-        check_invalid(check, "%s: Values are in the condition's structure.", condition->field);
+        check_invalid(check, "%s: Values must be in the condition's config structure.",
+                      condition->field);
     else
-        check_values(check, met, count, values, look);
+        check_values(check, seen, count, values, check_one);
 }
 
 #define VALUES_OF(config)                                                                          \
     (config) != NULL, (config) ? (config)->n_values : 0, (config) ? (config)->values : NULL
 
-static void check_condition(struct check *check, struct met *met,
+static void check_condition(struct check *check, struct seen *seen,
                             const Elbv2__RuleCondition *condition)
 {
     const char *field = condition->field ? condition->field : "";
 
     if (strcmp(field, "host-header") == 0) {
-        check_once(check, field, &met->host);
-        check_either(check, met, condition, VALUES_OF(condition->host_header_config), check_host);
+        check_once(check, field, &seen->host);
+        check_either(check, seen, condition, VALUES_OF(condition->host_header_config), check_host);
     } else if (strcmp(field, "path-pattern") == 0) {
-        check_once(check, field, &met->path);
-        check_either(check, met, condition, VALUES_OF(condition->path_pattern_config), check_path);
+        check_once(check, field, &seen->path);
+        check_either(check, seen, condition, VALUES_OF(condition->path_pattern_config), check_path);
     } else if (strcmp(field, "http-header") == 0) {
         const Elbv2__HttpHeaderConditionConfig *config = condition->http_header_config;
 
         check_header(check, config ? config->http_header_name : NULL);
-        check_new(check, met, condition, VALUES_OF(config), check_any);
+        check_config_form(check, seen, condition, VALUES_OF(config), check_any);
     } else if (strcmp(field, "query-string") == 0) {
-        check_query(check, met, condition->query_string_config);
+        check_query(check, seen, condition->query_string_config);
     } else if (strcmp(field, "http-request-method") == 0) {
-        check_once(check, field, &met->method);
-        check_new(check, met, condition, VALUES_OF(condition->http_request_method_config),
-                  check_method);
+        check_once(check, field, &seen->method);
+        check_config_form(check, seen, condition, VALUES_OF(condition->http_request_method_config),
+                          check_method);
     } else if (strcmp(field, "source-ip") == 0) {
-        check_once(check, field, &met->source);
-        check_new(check, met, condition, VALUES_OF(condition->source_ip_config), check_source);
+        check_once(check, field, &seen->source);
+        check_config_form(check, seen, condition, VALUES_OF(condition->source_ip_config),
+                          check_source);
     } else {
         check_invalid(check,
-                      "Condition field '" QUOTED "' is none of host-header, path-pattern, "
-                      "http-header, query-string, http-request-method and source-ip",
+                      "Condition field '" QUOTED
+                      "' must be host-header, path-pattern, http-header, query-string, "
+                      "http-request-method or source-ip",
                       field);
     }
 }
 
-/* Each structure belongs to one field. */
+/* Each config structure is valid for only one field. */
 static void check_structures(struct check *check, const Elbv2__RuleCondition *condition)
 {
     const struct {
         const void *config;
         const char *field;
-    } of[] = {
+    } configs[] = {
         {condition->host_header_config, "host-header"},
         {condition->path_pattern_config, "path-pattern"},
         {condition->http_header_config, "http-header"},
@@ -208,25 +217,25 @@ static void check_structures(struct check *check, const Elbv2__RuleCondition *co
         {condition->source_ip_config, "source-ip"},
     };
 
-    for (size_t i = 0; i < sizeof of / sizeof *of; i++)
-        if (of[i].config && !text_is(condition->field, of[i].field))
-            check_invalid(check, "A condition on " QUOTED " has no values for %s.",
-                          condition->field ? condition->field : "nothing", of[i].field);
+    for (size_t i = 0; i < sizeof configs / sizeof *configs; i++)
+        if (configs[i].config && !text_is(condition->field, configs[i].field))
+            check_invalid(check, "A condition on " QUOTED " cannot have values for %s.",
+                          condition->field ? condition->field : "nothing", configs[i].field);
 }
 
 void check_conditions(struct check *check, size_t count, Elbv2__RuleCondition *const *conditions)
 {
-    struct met met = {0};
+    struct seen seen = {0};
 
     for (size_t i = 0; i < count && !check->problem; i++) {
         check_structures(check, conditions[i]);
         if (!check->problem)
-            check_condition(check, &met, conditions[i]);
+            check_condition(check, &seen, conditions[i]);
     }
-    if (met.values > CONDITION_VALUES_MOST)
-        check_invalid(check, "A rule has at most %d condition values.", CONDITION_VALUES_MOST);
-    if (met.wildcards > CONDITION_WILDCARDS_MOST)
-        check_invalid(check, "A rule has at most %d wildcards.", CONDITION_WILDCARDS_MOST);
+    if (seen.values > CONDITION_VALUES_MAX)
+        check_invalid(check, "A rule can have at most %d condition values.", CONDITION_VALUES_MAX);
+    if (seen.wildcards > CONDITION_WILDCARDS_MAX)
+        check_invalid(check, "A rule can have at most %d wildcards.", CONDITION_WILDCARDS_MAX);
 }
 
 /* ---- both forms */
@@ -254,7 +263,7 @@ static char **copy_of(char *const *values, size_t count)
         }                                                                                          \
     } while (0)
 
-void condition_settle(Elbv2__RuleCondition *condition)
+void condition_normalize(Elbv2__RuleCondition *condition)
 {
     if (text_is(condition->field, "host-header"))
         BOTH_FORMS(condition, host_header_config, Elbv2__HostHeaderConditionConfig,

@@ -1,6 +1,6 @@
 /*
- * The conditions of a listener's rule. They are stored as clients see them: host-header and
- * path-pattern have their values both in the older member Values and in the newer structure.
+ * The conditions of a listener rule. They are stored as clients see them: host-header and
+ * path-pattern have their values both in the older Values member and in the newer config structure.
  */
 #pragma once
 
@@ -8,5 +8,5 @@
 
 void check_conditions(struct check *check, size_t count, Elbv2__RuleCondition *const *conditions);
 
-/* Makes both forms of a condition that was checked. */
-void condition_settle(Elbv2__RuleCondition *condition);
+/* Fill in both forms of a validated condition. */
+void condition_normalize(Elbv2__RuleCondition *condition);

@@ -5,9 +5,9 @@
 
 #include "proto/codec/message.h"
 
-enum { WEIGHT_OF_ALL = 100 };
+enum { FULL_WEIGHT = 100 };
 
-/* ---- which one */
+/* ---- finding the forward action */
 
 static Elbv2__Action *only_forward(size_t count, Elbv2__Action *const *actions)
 {
@@ -18,13 +18,13 @@ static Elbv2__Action *only_forward(size_t count, Elbv2__Action *const *actions)
 
 static Elbv2__Action *action_of(const State__Listener *listener, const struct balancing_arn *arn)
 {
-    scope(text_free) char *of_default = default_rule_id(listener);
+    scope(text_free) char *default_id = default_rule_id(listener);
 
     for (size_t i = 0; arn->kind == BALANCING_RULE && i < listener->n_rules; i++)
         if (strcmp(listener->rules[i]->id, arn->rule_id) == 0)
             return only_forward(listener->rules[i]->spec->n_actions,
                                 listener->rules[i]->spec->actions);
-    if (arn->kind == BALANCING_RULE && strcmp(arn->rule_id, of_default) != 0)
+    if (arn->kind == BALANCING_RULE && strcmp(arn->rule_id, default_id) != 0)
         return NULL;
     return only_forward(listener->spec->n_default_actions, listener->spec->default_actions);
 }
@@ -46,7 +46,7 @@ int forward_find(struct txn *txn, const char *arn, struct forward *out)
     return 0;
 }
 
-static bool names(const Elbv2__ForwardActionConfig *config, const char *arn)
+static bool has_group(const Elbv2__ForwardActionConfig *config, const char *arn)
 {
     for (size_t i = 0; i < config->n_target_groups; i++)
         if (text_is(config->target_groups[i]->target_group_arn, arn))
@@ -54,13 +54,13 @@ static bool names(const Elbv2__ForwardActionConfig *config, const char *arn)
     return false;
 }
 
-/* ---- all of a listener */
+/* ---- all rules of a listener */
 
 static void add_rule(struct forward_rules *rules, const Elbv2__Action *action,
                      const char *const groups[2], char *arn)
 {
-    if (!action ||
-        (!names(action->forward_config, groups[0]) && !names(action->forward_config, groups[1]))) {
+    if (!action || (!has_group(action->forward_config, groups[0]) &&
+                    !has_group(action->forward_config, groups[1]))) {
         free(arn);
         return;
     }
@@ -81,7 +81,7 @@ static int find_all(struct apply *a, const struct balancing_arn *arn, const char
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(listener_record_free) State__Listener *listener = NULL;
-    scope(text_free) char *of_default = NULL;
+    scope(text_free) char *default_id = NULL;
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
@@ -89,9 +89,9 @@ static int find_all(struct apply *a, const struct balancing_arn *arn, const char
         r = table_listener_by_arn(a->txn, arn, &balancer, &listener);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    of_default = default_rule_id(listener);
+    default_id = default_rule_id(listener);
     add_rule(out, only_forward(listener->spec->n_default_actions, listener->spec->default_actions),
-             groups, rule_arn(settings, balancer, listener, of_default));
+             groups, rule_arn(settings, balancer, listener, default_id));
     for (size_t i = 0; i < listener->n_rules; i++)
         add_rule(
             out,
@@ -112,7 +112,7 @@ int forward_rules_find(struct apply *a, const char *arn, const char *const group
     return 0;
 }
 
-/* ---- how it is */
+/* ---- reading the weights */
 
 static uint64_t weight_of(const Elbv2__TargetGroupTuple *tuple)
 {
@@ -125,35 +125,35 @@ const char *forward_main_group(const struct forward *forward)
 {
     const Elbv2__ForwardActionConfig *config = forward->action->forward_config;
     const char *best = "";
-    uint64_t most = 0;
+    uint64_t max_weight = 0;
 
     for (size_t i = 0; i < config->n_target_groups; i++)
-        if (weight_of(config->target_groups[i]) > most || !*best) {
-            most = weight_of(config->target_groups[i]);
+        if (weight_of(config->target_groups[i]) > max_weight || !*best) {
+            max_weight = weight_of(config->target_groups[i]);
             best = config->target_groups[i]->target_group_arn;
         }
     return best;
 }
 
-bool forward_is_shared(const struct forward *forward, const char *from, const char *to,
+bool forward_has_share(const struct forward *forward, const char *from, const char *to,
                        uint32_t share)
 {
     const Elbv2__ForwardActionConfig *config = forward->action->forward_config;
-    uint64_t whole = 0, of_to = 0, of_from = 0;
+    uint64_t total = 0, to_weight = 0, from_weight = 0;
 
     for (size_t i = 0; i < config->n_target_groups; i++) {
         uint64_t weight = weight_of(config->target_groups[i]);
 
-        whole += weight;
+        total += weight;
         if (text_is(config->target_groups[i]->target_group_arn, to))
-            of_to += weight;
+            to_weight += weight;
         else if (text_is(config->target_groups[i]->target_group_arn, from))
-            of_from += weight;
+            from_weight += weight;
     }
-    return whole > 0 && of_to + of_from == whole && of_to * SHARE_ALL == share * whole;
+    return total > 0 && to_weight + from_weight == total && to_weight * SHARE_ALL == share * total;
 }
 
-/* ---- to change it */
+/* ---- changing the weights */
 
 static Elbv2__TargetGroupTuple *tuple_new(const char *arn)
 {
@@ -164,14 +164,14 @@ static Elbv2__TargetGroupTuple *tuple_new(const char *arn)
     return tuple;
 }
 
-/* Name these two groups alone. If it does so already they keep their order, since nodes change
- * weights without a reload, but not groups. */
-static void name_both(Elbv2__Action *action, const char *from, const char *to)
+/* Make these two the action's only groups. If they already are, keep their order, because nodes can
+ * change weights without a reload but cannot change groups. */
+static void set_groups(Elbv2__Action *action, const char *from, const char *to)
 {
     Elbv2__ForwardActionConfig *config = action->forward_config;
 
     message_set_text(&action->target_group_arn, NULL);
-    if (config->n_target_groups == 2 && names(config, from) && names(config, to))
+    if (config->n_target_groups == 2 && has_group(config, from) && has_group(config, to))
         return;
     for (size_t i = 0; i < config->n_target_groups; i++)
         elbv2__target_group_tuple__free_unpacked(config->target_groups[i], NULL);
@@ -182,7 +182,7 @@ static void name_both(Elbv2__Action *action, const char *from, const char *to)
 
 static int32_t weight_for(uint32_t share)
 {
-    return share == SHARE_ALL ? WEIGHT_OF_ALL : (int32_t)share;
+    return share == SHARE_ALL ? FULL_WEIGHT : (int32_t)share;
 }
 
 int forward_set_share(struct apply *a, const struct forward *forward, const char *from,
@@ -192,10 +192,11 @@ int forward_set_share(struct apply *a, const struct forward *forward, const char
     scope(message_free) ProtobufCMessage *before = NULL;
     int r;
 
-    if (names(config, from) && names(config, to) && forward_is_shared(forward, from, to, share))
+    if (has_group(config, from) && has_group(config, to) &&
+        forward_has_share(forward, from, to, share))
         return 0;
     before = message_copy(&forward->listener->base);
-    name_both(forward->action, from, to);
+    set_groups(forward->action, from, to);
     for (size_t i = 0; i < config->n_target_groups; i++)
         SET(config->target_groups[i], weight,
             weight_for(text_is(config->target_groups[i]->target_group_arn, to)

@@ -1,10 +1,10 @@
 /*
- * How a listener's rule shares its requests between two target groups. Deployments of ECS services
- * move them from one to the other (ecs/deployment/shift_rules.h).
+ * Splits a listener rule's requests between two target groups. ECS service deployments use this to
+ * shift traffic from one group to the other (ecs/deployment/shift_rules.h).
  *
- * Shares are in tenths of a percent, and ELB's weights go up to 999: all is 100 to 0, and 5 percent
- * are 50 to 950. A group without any weight is in use all the same: nodes check its targets, and
- * know how they are before the first request goes there.
+ * Shares are in tenths of a percent, and ELB weights go up to 999: all traffic is 100 to 0, and 5
+ * percent is 50 to 950. A group with weight 0 still counts as in use, so nodes check its targets
+ * and know their health before it gets the first request.
  */
 #pragma once
 
@@ -15,7 +15,7 @@ enum { SHARE_ALL = 1000 };
 struct forward {
     State__LoadBalancer *balancer;
     State__Listener *listener;
-    Elbv2__Action *action; /* Part of the listener's record. */
+    Elbv2__Action *action; /* Points into the listener's record. */
 };
 
 static inline void forward_fini(struct forward *forward)
@@ -29,12 +29,13 @@ static inline void forward_fini_scoped(struct forward *forward)
     forward_fini(forward);
 }
 
-/* The forward of a rule, or of a listener's default rule. Names either by the ARN: the listener's
- * own means its default rule. TABLE_ABSENT: there is none, or it does something else. */
+/* Find the forward action of the rule with this ARN. A listener's ARN means its default rule.
+ * Return TABLE_ABSENT if the rule does not exist or does not forward. */
 int forward_find(struct txn *txn, const char *arn, struct forward *out);
 
-/* The rules that an ARN stands for: itself; or, if it is the listener of an application load
- * balancer, those that forward to one of two target groups. All zeroes is an empty list. */
+/* The rules that an ARN stands for. An application load balancer's listener stands for all its
+ * rules that forward to either of two target groups, and any other ARN for itself. Zero-initialized
+ * means empty. */
 struct forward_rules {
     char **arns;
     size_t count;
@@ -48,13 +49,14 @@ static inline void forward_rules_fini_scoped(struct forward_rules *rules)
     forward_rules_fini(rules);
 }
 
-/* The group with the greatest weight, by its ARN. Borrowed. */
+/* Return the ARN of the group with the highest weight. The result is borrowed. */
 const char *forward_main_group(const struct forward *forward);
 
-/* Do exactly these two groups get requests: `to` so many, and `from` all others? */
-bool forward_is_shared(const struct forward *forward, const char *from, const char *to,
+/* Return whether `to` gets exactly `share` of the requests and `from` gets all the rest. */
+bool forward_has_share(const struct forward *forward, const char *from, const char *to,
                        uint32_t share);
 
-/* Share them so, with both groups in use, and store it. */
+/* Send `share` of the requests to `to` and the rest to `from`, keep both groups in use, and store
+ * the listener. */
 int forward_set_share(struct apply *a, const struct forward *forward, const char *from,
                       const char *to, uint32_t share);

@@ -1,4 +1,4 @@
-/* Answers about listeners and their certificates. */
+/* Renders responses about listeners and their certificates. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -8,36 +8,36 @@
 #include "server/api/elbv2/find.h"
 #include "server/api/elbv2/paging.h"
 
-/* Takes the record's actions apart. */
+/* Build a listener's description. Moves the actions out of `record`. */
 static Elbv2__Listener *listener_of(const struct render *render,
                                     const State__LoadBalancer *balancer, State__Listener *record)
 {
     Elbv2__CreateListenerRequest *spec = record->spec;
-    Elbv2__Listener *shown = mem_new(Elbv2__Listener);
+    Elbv2__Listener *item = mem_new(Elbv2__Listener);
 
-    elbv2__listener__init(shown);
-    shown->listener_arn = listener_arn(render->settings, balancer, record);
-    shown->load_balancer_arn = balancer_arn(render->settings, balancer);
-    SET(shown, port, spec->port);
-    shown->protocol = mem_string(spec->protocol);
-    shown->ssl_policy = spec->ssl_policy ? mem_string(spec->ssl_policy) : NULL;
-    if (spec->n_certificates > 0) /* The default one alone. */
-        ADD(shown, certificates, (void *)message_copy(&spec->certificates[0]->base));
-    MOVE_LIST(shown, default_actions, spec, default_actions);
-    MOVE_LIST(shown, alpn_policy, spec, alpn_policy);
+    elbv2__listener__init(item);
+    item->listener_arn = listener_arn(render->settings, balancer, record);
+    item->load_balancer_arn = balancer_arn(render->settings, balancer);
+    SET(item, port, spec->port);
+    item->protocol = mem_string(spec->protocol);
+    item->ssl_policy = spec->ssl_policy ? mem_string(spec->ssl_policy) : NULL;
+    if (spec->n_certificates > 0) /* Only the default certificate. */
+        ADD(item, certificates, (void *)message_copy(&spec->certificates[0]->base));
+    MOVE_LIST(item, default_actions, spec, default_actions);
+    MOVE_LIST(item, alpn_policy, spec, alpn_policy);
     if (text_is(spec->protocol, "HTTPS")) {
-        shown->mutual_authentication = mem_new(Elbv2__MutualAuthentication);
-        elbv2__mutual_authentication__init(shown->mutual_authentication);
-        shown->mutual_authentication->mode = mem_string("off");
+        item->mutual_authentication = mem_new(Elbv2__MutualAuthentication);
+        elbv2__mutual_authentication__init(item->mutual_authentication);
+        item->mutual_authentication->mode = mem_string("off");
     }
-    return shown;
+    return item;
 }
 
-/* ---- after a change */
+/* ---- responses to changes */
 
 struct by_port {
     int32_t port;
-    uint64_t seq; /* 0: none. */
+    uint64_t seq; /* 0 if not found. */
 };
 
 static int find_port(void *context, const State__Listener *record)
@@ -45,7 +45,7 @@ static int find_port(void *context, const State__Listener *record)
     struct by_port *by_port = context;
 
     if (record->spec->port != by_port->port)
-        return WALK_ON;
+        return WALK_CONTINUE;
     by_port->seq = record->seq;
     return WALK_STOP;
 }
@@ -82,7 +82,7 @@ int render_modify_listener(struct render *render)
     return render_up(r);
 }
 
-/* All of them, also after a change. */
+/* List all attributes, even in the response to a change. */
 int render_listener_attributes(struct render *render)
 {
     const Elbv2__DescribeListenerAttributesRequest *request = render->request;
@@ -100,27 +100,28 @@ int render_listener_attributes(struct render *render)
 
 /* ---- DescribeListeners */
 
-struct showing {
+struct listener_listing {
     struct paging paging;
     const State__LoadBalancer *balancer;
 };
 
 static int each_listener(void *context, const State__Listener *record)
 {
-    struct showing *showing = context;
-    Elbv2__DescribeListenersResponse *response = showing->paging.render->response;
+    struct listener_listing *listener_listing = context;
+    Elbv2__DescribeListenersResponse *response = listener_listing->paging.render->response;
     scope(listener_record_free) State__Listener *copy = NULL;
 
-    if (record->seq <= showing->paging.last)
-        return WALK_ON;
-    if (!paging_take(&showing->paging, record->seq))
+    if (record->seq <= listener_listing->paging.last)
+        return WALK_CONTINUE;
+    if (!paging_accept(&listener_listing->paging, record->seq))
         return WALK_STOP;
     copy = (State__Listener *)message_copy(&record->base);
-    ADD(response, listeners, listener_of(showing->paging.render, showing->balancer, copy));
-    return WALK_ON;
+    ADD(response, listeners,
+        listener_of(listener_listing->paging.render, listener_listing->balancer, copy));
+    return WALK_CONTINUE;
 }
 
-static int show_named(struct render *render)
+static int add_named(struct render *render)
 {
     const Elbv2__DescribeListenersRequest *request = render->request;
     Elbv2__DescribeListenersResponse *response = render->response;
@@ -142,18 +143,18 @@ int render_describe_listeners(struct render *render)
     const Elbv2__DescribeListenersRequest *request = render->request;
     Elbv2__DescribeListenersResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    struct showing showing;
-    int r = paging_begin(&showing.paging, render, "DescribeListeners", request->marker,
+    struct listener_listing listener_listing;
+    int r = paging_begin(&listener_listing.paging, render, "DescribeListeners", request->marker,
                          request->has_page_size, request->page_size);
 
     if (r != 0 || request->n_listener_arns > 0)
-        return r != 0 ? render_up(r) : render_up(show_named(render));
+        return r != 0 ? render_up(r) : render_up(add_named(render));
     r = render_find_balancer(render, request->load_balancer_arn, &balancer);
-    showing.balancer = balancer;
+    listener_listing.balancer = balancer;
     if (r == 0)
-        r = table_listeners(render->txn, balancer->seq, each_listener, &showing);
+        r = table_listeners(render->txn, balancer->seq, each_listener, &listener_listing);
     if (r == 0)
-        response->next_marker = paging_marker(&showing.paging);
+        response->next_marker = paging_marker(&listener_listing.paging);
     return render_up(r);
 }
 
@@ -161,13 +162,13 @@ int render_describe_listeners(struct render *render)
 
 static Elbv2__Certificate *certificate_of(const Elbv2__Certificate *record, bool is_default)
 {
-    Elbv2__Certificate *shown = (Elbv2__Certificate *)message_copy(&record->base);
+    Elbv2__Certificate *item = (Elbv2__Certificate *)message_copy(&record->base);
 
-    SET(shown, is_default, is_default);
-    return shown;
+    SET(item, is_default, is_default);
+    return item;
 }
 
-/* Those that were added now. */
+/* List only the certificates that this request added. */
 int render_add_listener_certificates(struct render *render)
 {
     const Elbv2__AddListenerCertificatesRequest *request = render->request;
@@ -192,7 +193,7 @@ int render_describe_listener_certificates(struct render *render)
         r = render_find_listener(render, request->listener_arn, &balancer, &record);
     if (r != 0)
         return render_up(r);
-    for (size_t i = paging.last; i < record->spec->n_certificates && paging_take(&paging, i + 1);
+    for (size_t i = paging.last; i < record->spec->n_certificates && paging_accept(&paging, i + 1);
          i++)
         ADD(response, certificates, certificate_of(record->spec->certificates[i], i == 0));
     response->next_marker = paging_marker(&paging);

@@ -1,4 +1,5 @@
-/* Answers about listeners' rules. The default rule is the last, and made of the listener. */
+/* Renders responses about listener rules. The default rule comes last and is derived from the
+ * listener. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -7,90 +8,91 @@
 #include "server/api/elbv2/find.h"
 #include "server/api/elbv2/paging.h"
 
-/* A listener with its load balancer, and whose answer it is for. */
-struct within {
+/* A listener, its load balancer, and the response being rendered. */
+struct parent {
     const struct render *render;
     State__LoadBalancer *balancer;
     State__Listener *listener;
 };
 
-static void within_fini(struct within *within)
+static void parent_fini(struct parent *parent)
 {
-    load_balancer_record_free(within->balancer);
-    listener_record_free(within->listener);
+    load_balancer_record_free(parent->balancer);
+    listener_record_free(parent->listener);
 }
 
-static void within_fini_scoped(struct within *within)
+static void parent_fini_scoped(struct parent *parent)
 {
-    within_fini(within);
+    parent_fini(parent);
 }
 
-static int within_find(struct within *within, struct render *render, const char *arn)
+static int parent_find(struct parent *parent, struct render *render, const char *arn)
 {
-    within->render = render;
-    return render_up(render_find_listener(render, arn, &within->balancer, &within->listener));
+    parent->render = render;
+    return render_up(render_find_listener(render, arn, &parent->balancer, &parent->listener));
 }
 
-/* Takes the listener's record apart. index: n_rules is the default rule. */
-static Elbv2__Rule *rule_of(const struct within *within, size_t index)
+/* Build a rule's description, moving its contents out of the listener's record. Index n_rules means
+ * the default rule. */
+static Elbv2__Rule *rule_of(const struct parent *parent, size_t index)
 {
-    State__Listener *listener = within->listener;
+    State__Listener *listener = parent->listener;
     bool is_default = index == listener->n_rules;
     scope(text_free) char *id =
         is_default ? default_rule_id(listener) : mem_string(listener->rules[index]->id);
-    Elbv2__Rule *shown = mem_new(Elbv2__Rule);
+    Elbv2__Rule *item = mem_new(Elbv2__Rule);
 
-    elbv2__rule__init(shown);
-    shown->rule_arn = rule_arn(within->render->settings, within->balancer, listener, id);
-    SET(shown, is_default, is_default);
+    elbv2__rule__init(item);
+    item->rule_arn = rule_arn(parent->render->settings, parent->balancer, listener, id);
+    SET(item, is_default, is_default);
     if (is_default) {
-        shown->priority = mem_string("default");
-        MOVE_LIST(shown, actions, listener->spec, default_actions);
+        item->priority = mem_string("default");
+        MOVE_LIST(item, actions, listener->spec, default_actions);
     } else {
         Elbv2__CreateRuleRequest *spec = listener->rules[index]->spec;
 
-        shown->priority = mem_format("%d", spec->priority);
-        MOVE_LIST(shown, conditions, spec, conditions);
-        MOVE_LIST(shown, actions, spec, actions);
+        item->priority = mem_format("%d", spec->priority);
+        MOVE_LIST(item, conditions, spec, conditions);
+        MOVE_LIST(item, actions, spec, actions);
     }
-    return shown;
+    return item;
 }
 
-/* The rule of this ARN; index n_rules: the default one. */
-static int rule_find(struct within *within, struct render *render, const char *arn,
+/* Find the rule with this ARN. Index n_rules means the default rule. */
+static int rule_find(struct parent *parent, struct render *render, const char *arn,
                      size_t *out_index)
 {
     struct balancing_arn parsed = balancing_arn_parse(arn);
-    scope(text_free) char *of_default = NULL;
+    scope(text_free) char *default_id = NULL;
     size_t at = 0;
-    int r = within_find(within, render, arn);
+    int r = parent_find(parent, render, arn);
 
     if (r != 0)
         return render_up(r);
-    of_default = default_rule_id(within->listener);
-    while (at < within->listener->n_rules &&
-           strcmp(within->listener->rules[at]->id, parsed.rule_id) != 0)
+    default_id = default_rule_id(parent->listener);
+    while (at < parent->listener->n_rules &&
+           strcmp(parent->listener->rules[at]->id, parsed.rule_id) != 0)
         at++;
-    if (at == within->listener->n_rules && strcmp(parsed.rule_id, of_default) != 0)
-        return render_no_rule(render, arn);
+    if (at == parent->listener->n_rules && strcmp(parsed.rule_id, default_id) != 0)
+        return render_refuse_rule_not_found(render, arn);
     *out_index = at;
     return 0;
 }
 
-/* ---- after a change */
+/* ---- responses to changes */
 
 int render_create_rule(struct render *render)
 {
     const Elbv2__CreateRuleRequest *request = render->request;
     Elbv2__CreateRuleResponse *response = render->response;
-    scope(within_fini) struct within within = {0};
-    int r = within_find(&within, render, request->listener_arn);
+    scope(parent_fini) struct parent parent = {0};
+    int r = parent_find(&parent, render, request->listener_arn);
 
     if (r != 0)
         return render_up(r);
-    for (size_t i = 0; i < within.listener->n_rules; i++)
-        if (within.listener->rules[i]->spec->priority == request->priority) {
-            ADD(response, rules, rule_of(&within, i));
+    for (size_t i = 0; i < parent.listener->n_rules; i++)
+        if (parent.listener->rules[i]->spec->priority == request->priority) {
+            ADD(response, rules, rule_of(&parent, i));
             return 0;
         }
     return render_gone(render);
@@ -100,12 +102,12 @@ int render_modify_rule(struct render *render)
 {
     const Elbv2__ModifyRuleRequest *request = render->request;
     Elbv2__ModifyRuleResponse *response = render->response;
-    scope(within_fini) struct within within = {0};
+    scope(parent_fini) struct parent parent = {0};
     size_t at;
-    int r = rule_find(&within, render, request->rule_arn, &at);
+    int r = rule_find(&parent, render, request->rule_arn, &at);
 
     if (r == 0)
-        ADD(response, rules, rule_of(&within, at));
+        ADD(response, rules, rule_of(&parent, at));
     return render_up(r);
 }
 
@@ -116,31 +118,31 @@ int render_set_rule_priorities(struct render *render)
     int r = 0;
 
     for (size_t i = 0; i < request->n_rule_priorities && r == 0; i++) {
-        scope(within_fini) struct within within = {0};
+        scope(parent_fini) struct parent parent = {0};
         size_t at = 0;
 
-        r = rule_find(&within, render, request->rule_priorities[i]->rule_arn, &at);
+        r = rule_find(&parent, render, request->rule_priorities[i]->rule_arn, &at);
         if (r == 0)
-            ADD(response, rules, rule_of(&within, at));
+            ADD(response, rules, rule_of(&parent, at));
     }
     return render_up(r);
 }
 
 /* ---- DescribeRules */
 
-static int show_named(struct render *render)
+static int add_named(struct render *render)
 {
     const Elbv2__DescribeRulesRequest *request = render->request;
     Elbv2__DescribeRulesResponse *response = render->response;
     int r = 0;
 
     for (size_t i = 0; i < request->n_rule_arns && r == 0; i++) {
-        scope(within_fini) struct within within = {0};
+        scope(parent_fini) struct parent parent = {0};
         size_t at = 0;
 
-        r = rule_find(&within, render, request->rule_arns[i], &at);
+        r = rule_find(&parent, render, request->rule_arns[i], &at);
         if (r == 0)
-            ADD(response, rules, rule_of(&within, at));
+            ADD(response, rules, rule_of(&parent, at));
     }
     return render_up(r);
 }
@@ -149,18 +151,19 @@ int render_describe_rules(struct render *render)
 {
     const Elbv2__DescribeRulesRequest *request = render->request;
     Elbv2__DescribeRulesResponse *response = render->response;
-    scope(within_fini) struct within within = {0};
+    scope(parent_fini) struct parent parent = {0};
     struct paging paging;
     int r = paging_begin(&paging, render, "DescribeRules", request->marker, request->has_page_size,
                          request->page_size);
 
     if (r != 0 || request->n_rule_arns > 0)
-        return r != 0 ? render_up(r) : render_up(show_named(render));
-    r = within_find(&within, render, request->listener_arn);
+        return r != 0 ? render_up(r) : render_up(add_named(render));
+    r = parent_find(&parent, render, request->listener_arn);
     if (r != 0)
         return render_up(r);
-    for (size_t i = paging.last; i <= within.listener->n_rules && paging_take(&paging, i + 1); i++)
-        ADD(response, rules, rule_of(&within, i));
+    for (size_t i = paging.last; i <= parent.listener->n_rules && paging_accept(&paging, i + 1);
+         i++)
+        ADD(response, rules, rule_of(&parent, i));
     response->next_marker = paging_marker(&paging);
     return 0;
 }

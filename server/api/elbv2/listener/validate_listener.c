@@ -1,4 +1,4 @@
-/* Requests about listeners, their certificates and their rules. */
+/* Validates requests about listeners, their certificates and their rules. */
 #include <string.h>
 
 #include "proto/arn/arn.h"
@@ -8,7 +8,7 @@
 #include "server/api/elbv2/listener/conditions.h"
 #include "server/api/elbv2/quotas.h"
 
-enum { PRIORITY_MOST = 50000, ARN_CHARS = 2048 };
+enum { PRIORITY_MAX = 50000, ARN_CHARS = 2048 };
 
 /* ---- listeners */
 
@@ -30,23 +30,24 @@ static void check_certificates(struct check *check, size_t count,
 {
     for (size_t i = 0; i < count && !check->problem; i++) {
         const char *arn = certificates[i]->certificate_arn;
-        const char *resource = arn ? arn_behind(arn, "acm") : NULL;
+        const char *resource = arn ? arn_resource_part(arn, "acm") : NULL;
 
         check_given(check, "CertificateArn", arn != NULL);
         if (!resource || strncmp(resource, "certificate/", strlen("certificate/")) != 0)
-            check_refuse(check, COMMAND__ERROR_CODE__ERROR_CERTIFICATE_NOT_FOUND,
-                         "Certificate '%.200s' not found: it is one of AWS Certificate Manager",
-                         arn ? arn : "");
+            check_refuse(
+                check, COMMAND__ERROR_CODE__ERROR_CERTIFICATE_NOT_FOUND,
+                "Certificate '%.200s' not found: it must be an AWS Certificate Manager ARN",
+                arn ? arn : "");
         if (certificates[i]->has_is_default)
-            check_invalid(check, "IsDefault is in answers only.");
+            check_invalid(check, "IsDefault cannot be specified in a request.");
     }
 }
 
-/* "None" is one of the words, and the default. */
+/* "None" is a valid policy, and the default. */
 static void check_alpn(struct check *check, size_t count, char *const *policies)
 {
     if (count > 1)
-        check_invalid(check, "AlpnPolicy has at most one policy.");
+        check_invalid(check, "AlpnPolicy must have at most one policy.");
     for (size_t i = 0; i < count && !check->problem; i++)
         check_word(check, "AlpnPolicy", policies[i],
                    "HTTP1Only HTTP2Only HTTP2Optional HTTP2Preferred None", "");
@@ -54,22 +55,22 @@ static void check_alpn(struct check *check, size_t count, char *const *policies)
 
 static void check_mutual(struct check *check, const Elbv2__MutualAuthentication *mutual)
 {
-    static const char *const none[] = {"trust_store_arn", "ignore_client_certificate_expiry",
-                                       "trust_store_association_status",
-                                       "advertise_trust_store_ca_names"};
+    static const char *const unsupported[] = {"trust_store_arn", "ignore_client_certificate_expiry",
+                                              "trust_store_association_status",
+                                              "advertise_trust_store_ca_names"};
 
     if (!mutual)
         return;
-    check_unsupported_fields(check, &mutual->base, "MutualAuthentication.", none,
-                             sizeof none / sizeof *none);
+    check_unsupported_fields(check, &mutual->base, "MutualAuthentication.", unsupported,
+                             sizeof unsupported / sizeof *unsupported);
     check_unsupported(check, mutual->mode && *mutual->mode && !text_is(mutual->mode, "off"),
                       "MutualAuthentication.Mode");
 }
 
 static void check_listener_port(struct check *check, bool has_port, int32_t port)
 {
-    if (has_port && (port < 1 || port > PORT_MOST))
-        check_invalid(check, "Port must be between 1 and %d", PORT_MOST);
+    if (has_port && (port < 1 || port > BALANCING_PORT_MAX))
+        check_invalid(check, "Port must be between 1 and %d", BALANCING_PORT_MAX);
 }
 
 void validate_create_listener(struct check *check, const void *message)
@@ -108,10 +109,11 @@ void validate_modify_listener(struct check *check, const void *message)
                       is_network);
 }
 
-/* For requests with the ARN of a listener, and nothing else to check here. */
-void validate_listener_alone(struct check *check, const void *message)
+/* Validate the listener ARN of a request. */
+void validate_listener_arn(struct check *check, const void *message)
 {
-    const Elbv2__DeleteListenerRequest *request = message; /* The others begin alike. */
+    /* The other requests start with the same field. */
+    const Elbv2__DeleteListenerRequest *request = message;
 
     check_arn(check, "ListenerArn", request->listener_arn, BALANCING_LISTENER);
 }
@@ -120,7 +122,7 @@ void validate_modify_listener_attributes(struct check *check, const void *messag
 {
     const Elbv2__ModifyListenerAttributesRequest *request = message;
 
-    validate_listener_alone(check, message);
+    validate_listener_arn(check, message);
     check_attributes(check, request->n_attributes);
 }
 
@@ -141,17 +143,17 @@ void validate_listener_certificates(struct check *check, const void *message)
 {
     const Elbv2__AddListenerCertificatesRequest *request = message;
 
-    validate_listener_alone(check, message);
+    validate_listener_arn(check, message);
     check_given(check, "Certificates", request->n_certificates > 0);
     check_certificates(check, request->n_certificates, request->certificates);
 }
 
-/* Whatever the listener does not have is removed already. */
+/* Any ARN is accepted, because a certificate that the listener does not have counts as removed. */
 void validate_remove_listener_certificates(struct check *check, const void *message)
 {
     const Elbv2__RemoveListenerCertificatesRequest *request = message;
 
-    validate_listener_alone(check, message);
+    validate_listener_arn(check, message);
     check_given(check, "Certificates", request->n_certificates > 0);
     for (size_t i = 0; i < request->n_certificates; i++)
         check_given(check, "CertificateArn", request->certificates[i]->certificate_arn != NULL);
@@ -161,7 +163,7 @@ void validate_describe_listener_certificates(struct check *check, const void *me
 {
     const Elbv2__DescribeListenerCertificatesRequest *request = message;
 
-    validate_listener_alone(check, message);
+    validate_listener_arn(check, message);
     check_paged(check, request->has_page_size, request->page_size);
 }
 
@@ -170,8 +172,8 @@ void validate_describe_listener_certificates(struct check *check, const void *me
 static void check_priority(struct check *check, bool has_priority, int32_t priority)
 {
     check_given(check, "Priority", has_priority);
-    if (priority < 1 || priority > PRIORITY_MOST)
-        check_invalid(check, "Priority must be between 1 and %d", PRIORITY_MOST);
+    if (priority < 1 || priority > PRIORITY_MAX)
+        check_invalid(check, "Priority must be between 1 and %d", PRIORITY_MAX);
 }
 
 void validate_create_rule(struct check *check, const void *message)
@@ -180,7 +182,7 @@ void validate_create_rule(struct check *check, const void *message)
 
     check_arn(check, "ListenerArn", request->listener_arn, BALANCING_LISTENER);
     if (balancing_arn_parse(request->listener_arn).is_network)
-        check_invalid(check, "Rules are of listeners of application load balancers.");
+        check_invalid(check, "Only listeners of application load balancers can have rules.");
     check_given(check, "Conditions", request->n_conditions > 0);
     check_conditions(check, request->n_conditions, request->conditions);
     check_priority(check, request->has_priority, request->priority);
@@ -222,7 +224,7 @@ void validate_set_rule_priorities(struct check *check, const void *message)
     const Elbv2__SetRulePrioritiesRequest *request = message;
 
     check_given(check, "RulePriorities", request->n_rule_priorities > 0);
-    check_count(check, "RulePriorities", request->n_rule_priorities, RULES_MOST);
+    check_count(check, "RulePriorities", request->n_rule_priorities, BALANCER_RULES_MAX);
     for (size_t i = 0; i < request->n_rule_priorities && !check->problem; i++) {
         const Elbv2__RulePriorityPair *pair = request->rule_priorities[i];
 

@@ -23,20 +23,20 @@ json_t *document_parse(const char *text)
     return document;
 }
 
-static size_t deeper(size_t one, size_t other)
+static size_t max_depth(size_t one, size_t other)
 {
     return one > other ? one : other;
 }
 
-/* As the parser counts: a text or a number is a level, too. */
+/* Return the depth as the parser counts it: a string or number is a level too. */
 static size_t depth_of(const json_t *value)
 {
     json_t *node = (json_t *)(uintptr_t)value, *inner;
     size_t deepest = 0, i;
     const char *name;
 
-    json_array_foreach(node, i, inner) deepest = deeper(deepest, depth_of(inner));
-    json_object_foreach(node, name, inner) deepest = deeper(deepest, depth_of(inner));
+    json_array_foreach(node, i, inner) deepest = max_depth(deepest, depth_of(inner));
+    json_object_foreach(node, name, inner) deepest = max_depth(deepest, depth_of(inner));
     return deepest + 1;
 }
 
@@ -53,7 +53,7 @@ static int append(const char *text, size_t len, void *out)
     return 0;
 }
 
-/* The fewest that give the number back. With all 17, 0.1 would be 0.10000000000000001. */
+/* Return the fewest digits that round-trip. With all 17, 0.1 would print as 0.10000000000000001. */
 static size_t digits_of(double real)
 {
     int digits = DBL_DIG;
@@ -98,7 +98,7 @@ static void print_object(const json_t *object, struct buffer *out)
     buffer_append_text(out, "}");
 }
 
-/* jansson would print all numbers of a document with one precision. */
+/* jansson alone would print all numbers in a document with the same precision. */
 void document_print(const json_t *value, struct buffer *out)
 {
     size_t digits = json_is_real(value) ? digits_of(json_real_value(value)) : 0;
@@ -131,12 +131,12 @@ void document_minify(char *text)
 /* ---- paths */
 
 struct step {
-    struct bytes name; /* Empty: it is an index, or a wildcard. */
+    struct bytes name; /* Empty for an index or a wildcard. */
     size_t index;
     bool is_wildcard;
 };
 
-/* Read one step, and move *path behind it. False: there is none. */
+/* Parse one step and advance *path past it. Return false if there is no valid step. */
 static bool read_step(const char **path, struct step *out)
 {
     const char *at = *path + 1;
@@ -173,7 +173,7 @@ bool json_path_is_valid(const char *path)
     return true;
 }
 
-/* Append all that the rest of a valid path leads to. */
+/* Append all values that match the rest of a valid path. */
 static void collect(const json_t *value, const char *path, json_t *found)
 {
     json_t *node = (json_t *)(uintptr_t)value, *inner;

@@ -1,8 +1,8 @@
 /*
- * Users' JSON as jansson's trees, and the paths by which targets name parts of it:
+ * User-supplied JSON as jansson trees, and the JSON paths that targets use to select parts of it:
  *
  *     $.detail.containers[0].name     one value
- *     $.detail.containers[*].name     a list of all that fit; .* does the same for an object
+ *     $.detail.containers[*].name     an array of all matches; .* does the same for an object
  */
 #pragma once
 
@@ -18,20 +18,22 @@ static inline void document_free(json_t *document)
 
 SCOPED(json_t *, document_free);
 
-/* Parse an object or a list. Gives; NULL: the text, which may be NULL, is neither. */
+/* Parse a JSON object or array. Return NULL if `text` is NULL or is neither. The caller frees the
+ * result. */
 json_t *document_parse(const char *text);
 
-/* Whether it is an object that can still be parsed when an event is around it. */
+/* Return whether `document` is an object shallow enough to still parse when wrapped in an event. */
 bool document_is_detail(const json_t *document);
 
 /* Append any value as compact JSON. */
 void document_print(const json_t *value, struct buffer *out);
 
-/* Remove the white space between the tokens of valid JSON. Unlike parsing and printing, this leaves
- * numbers as they were written. */
+/* Remove the whitespace between the tokens of valid JSON. Unlike parsing and printing, this
+ * preserves how numbers were written. */
 void document_minify(char *text);
 
 bool json_path_is_valid(const char *path);
 
-/* What a path names. Gives; NULL: there is nothing, or the path is not valid. */
+/* Return the value at `path`, or NULL if there is none or the path is invalid. The caller frees the
+ * result. */
 json_t *json_path_find(const json_t *document, const char *path);

@@ -27,7 +27,7 @@ char *event_envelope_print(const State__Settings *settings, const struct envelop
     print_member(",\"account\":", settings->account, &out);
     buffer_append_text(&out, ",\"time\":\"");
     timestamp_print((int64_t)(envelope->time_ms & INT64_MAX), &out);
-    out.len -= strlen(".000Z"); /* It has whole seconds. */
+    out.len -= strlen(".000Z"); /* Event times have whole seconds. */
     print_member("Z\",\"region\":", settings->region, &out);
     buffer_append_text(&out, ",\"resources\":[");
     for (size_t i = 0; i < envelope->resource_count; i++)

@@ -1,5 +1,5 @@
 /*
- * An event as EventBridge prints it: the members that all have, around its detail.
+ * The EventBridge event envelope: the members that every event has, around its detail.
  */
 #pragma once
 
@@ -19,15 +19,15 @@ struct envelope {
     const char *detail; /* JSON. */
 };
 
-/* Gives compact JSON. */
+/* Return the event as compact JSON. The caller frees it. */
 char *event_envelope_print(const State__Settings *settings, const struct envelope *envelope);
 
-/* The event of a rule or schedule that is due at this time. Gives. */
+/* Return the event of a rule or schedule that is due at `at_ms`. The caller frees it. */
 char *envelope_scheduled(const State__Settings *settings, const char *source_arn, uint64_t at_ms);
 
-/* An event's id, made from a text that tells it from all others: whichever manager makes the event,
- * and however often, it has the same id. */
+/* Derive an event's id from a string that is unique to the event, so that every manager computes
+ * the same id every time. */
 void event_id_of(const char *unique, char out[EVENT_ID_BYTES]);
 
-/* state.Invocation.order of the events about this resource. NULL: there is none. */
+/* Return state.Invocation.order for events about this resource, or 0 if `resource` is NULL. */
 uint64_t event_order_of(const char *resource);

@@ -53,20 +53,20 @@ uint32_t event_kinds_of_pattern(const char *text)
     if (!pattern)
         return 0;
     for (unsigned kind = EVENT_TASK; kind < EVENT_KINDS; kind++)
-        if (event_pattern_admits(pattern, "source", ECS_SOURCE) &&
-            event_pattern_admits(pattern, "detail-type", detail_types[kind]))
+        if (event_pattern_may_match(pattern, "source", ECS_SOURCE) &&
+            event_pattern_may_match(pattern, "detail-type", detail_types[kind]))
             kinds |= 1u << kind;
     return kinds;
 }
 
 /* ---- details */
 
-/* An event of ECS while it is made. */
-struct making {
+/* An ECS event under construction. */
+struct builder {
     struct render *render;
     const State__BusEvent *event;
     const State__Cluster *cluster;
-    json_t *detail; /* NULL: there is no event. */
+    json_t *detail; /* NULL if there is no event. */
     char *resource;
 };
 
@@ -83,7 +83,8 @@ static void put_time(json_t *object, const char *name, int64_t ms)
     put_text(object, name, buffer_text(&text));
 }
 
-/* An event has what the Describe operation answers, but for tags, and with times as texts. */
+/* Build an event's detail: the Describe operation's output without tags, and with times as
+ * strings. */
 static json_t *detail_of(const ProtobufCMessage *message, uint64_t time_ms)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -102,9 +103,9 @@ static json_t *detail_of(const ProtobufCMessage *message, uint64_t time_ms)
     return detail;
 }
 
-static int make_task(struct making *making)
+static int build_task(struct builder *builder)
 {
-    const State__BusEvent *event = making->event;
+    const State__BusEvent *event = builder->event;
     scope(task_record_free) State__Task *record = NULL;
     Ecs__Task *task;
     int r;
@@ -112,18 +113,18 @@ static int make_task(struct making *making)
     if (!event->task || !event->status)
         return 0;
     record = (State__Task *)message_copy(&event->task->base);
-    r = render_task_as(making->render, making->cluster->name, record, event->status, &task);
+    r = render_task_as(builder->render, builder->cluster->name, record, event->status, &task);
     if (r < 0)
         return err_up(r);
     task->connectivity = event->connected ? ECS__CONNECTIVITY__VALUE__CONNECTED
                                           : ECS__CONNECTIVITY__VALUE__DISCONNECTED;
-    making->detail = detail_of(&task->base, event->time_ms);
-    making->resource = steal(task->task_arn);
+    builder->detail = detail_of(&task->base, event->time_ms);
+    builder->resource = steal(task->task_arn);
     message_free(&task->base);
     return 0;
 }
 
-/* In an event a resource has the one value of its type. */
+/* In an event, a resource has only the value member for its type. */
 static void trim_resources(const json_t *resources)
 {
     json_t *resource;
@@ -139,9 +140,9 @@ static void trim_resources(const json_t *resources)
     }
 }
 
-static int make_instance(struct making *making)
+static int build_instance(struct builder *builder)
 {
-    const State__BusEvent *event = making->event;
+    const State__BusEvent *event = builder->event;
     scope(text_free) char *cluster_arn = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
     Ecs__ContainerInstance *instance;
@@ -150,25 +151,25 @@ static int make_instance(struct making *making)
     if (!event->worker || !event->usage || provider_is_fargate(event->worker->capacity_provider))
         return 0;
     worker = (State__Worker *)message_copy(&event->worker->base);
-    r = render_instance_as(making->render, making->cluster, worker, event->usage, &instance);
+    r = render_instance_as(builder->render, builder->cluster, worker, event->usage, &instance);
     if (r < 0)
         return err_up(r);
-    making->detail = detail_of(&instance->base, event->time_ms);
-    making->resource = steal(instance->container_instance_arn);
+    builder->detail = detail_of(&instance->base, event->time_ms);
+    builder->resource = steal(instance->container_instance_arn);
     message_free(&instance->base);
-    cluster_arn = arn_cluster(making->render->settings, making->cluster->name);
-    put_text(making->detail, "clusterArn", cluster_arn);
-    trim_resources(json_object_get(making->detail, "registeredResources"));
-    trim_resources(json_object_get(making->detail, "remainingResources"));
+    cluster_arn = arn_cluster(builder->render->settings, builder->cluster->name);
+    put_text(builder->detail, "clusterArn", cluster_arn);
+    trim_resources(json_object_get(builder->detail, "registeredResources"));
+    trim_resources(json_object_get(builder->detail, "remainingResources"));
     return 0;
 }
 
-/* ECS's reason for a placement failure, from the text of the service's event
- * (scheduler/service/event_text.c). Gives. */
+/* Derive ECS's reason for a placement failure from the text of the service event
+ * (scheduler/service/event_text.c). The caller frees the result. */
 static char *unplaced_reason(const char *text)
 {
     static const struct {
-        const char *words, *reason;
+        const char *phrase, *reason;
     } known[] = {
         {"has insufficient CPU", "RESOURCE:CPU"},
         {"has insufficient memory", "RESOURCE:MEMORY"},
@@ -185,38 +186,38 @@ static char *unplaced_reason(const char *text)
         return mem_format("%.*s", (int)strcspn(quoted, "\""), quoted);
     }
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (strstr(text, known[i].words))
+        if (strstr(text, known[i].phrase))
             return mem_string(known[i].reason);
     return mem_string(text);
 }
 
-static void add_unplaced(struct making *making)
+static void add_unplaced(struct builder *builder)
 {
     static const char before[] = "(container-instance ";
-    const char *text = making->event->text, *closest = strstr(text, before);
+    const char *text = builder->event->text, *closest = strstr(text, before);
     scope(text_free) char *reason = unplaced_reason(text), *id = NULL, *arn = NULL;
 
     if (closest) {
         id = mem_format("%.*s", ARN_ID_CHARS, closest + strlen(before));
-        arn = arn_container_instance(making->render->settings, making->cluster->name, id);
-        json_object_set_new(making->detail, "containerInstanceArns", json_pack("[s]", arn));
+        arn = arn_container_instance(builder->render->settings, builder->cluster->name, id);
+        json_object_set_new(builder->detail, "containerInstanceArns", json_pack("[s]", arn));
     }
     if (*reason)
-        put_text(making->detail, "reason", reason);
+        put_text(builder->detail, "reason", reason);
 }
 
-static void add_rollout(struct making *making)
+static void add_rollout(struct builder *builder)
 {
-    const State__BusEvent *event = making->event;
-    scope(text_free) char *usual =
+    const State__BusEvent *event = builder->event;
+    scope(text_free) char *default_reason =
         mem_format("ECS deployment %s %s.", event->id,
                    event->type == STATE_CHANGE_DEPLOYMENT_COMPLETED ? "completed"
                    : event->type == STATE_CHANGE_DEPLOYMENT_FAILED  ? "failed"
                                                                     : "in progress");
 
-    put_text(making->detail, "deploymentId", event->id);
-    put_time(making->detail, "updatedAt", (int64_t)event->time_ms);
-    put_text(making->detail, "reason", text_or(event->text, usual));
+    put_text(builder->detail, "deploymentId", event->id);
+    put_time(builder->detail, "updatedAt", (int64_t)event->time_ms);
+    put_text(builder->detail, "reason", text_or(event->text, default_reason));
 }
 
 static const char *severity_of(uint32_t type)
@@ -226,34 +227,35 @@ static const char *severity_of(uint32_t type)
     return type == STATE_CHANGE_START_IMPAIRED ? "WARN" : "INFO";
 }
 
-/* An action of a service, or a change of its deployment. */
-static int make_service(struct making *making)
+/* Build a service action event or a deployment state change event. */
+static int build_service(struct builder *builder)
 {
-    const State__BusEvent *event = making->event;
-    const State__Settings *settings = making->render->settings;
-    scope(text_free) char *cluster_arn = arn_cluster(settings, making->cluster->name);
+    const State__BusEvent *event = builder->event;
+    const State__Settings *settings = builder->render->settings;
+    scope(text_free) char *cluster_arn = arn_cluster(settings, builder->cluster->name);
     scope(service_record_free) State__Service *service = NULL;
-    int r = table_service(making->render->txn, event->service_seq, &service);
+    int r = table_service(builder->render->txn, event->service_seq, &service);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    making->resource = arn_service(settings, making->cluster->name, service->name);
-    making->detail = json_pack("{s:s,s:s,s:s}", "eventType", severity_of(event->type), "eventName",
-                               state_change_name((enum state_change_type)event->type), "clusterArn",
-                               cluster_arn);
+    builder->resource = arn_service(settings, builder->cluster->name, service->name);
+    builder->detail = json_pack("{s:s,s:s,s:s}", "eventType", severity_of(event->type), "eventName",
+                                state_change_name((enum state_change_type)event->type),
+                                "clusterArn", cluster_arn);
     if (event_kind_of(event->type) == EVENT_DEPLOYMENT) {
-        add_rollout(making);
+        add_rollout(builder);
         return 0;
     }
     if (event->type == STATE_CHANGE_PLACEMENT_FAILURE)
-        add_unplaced(making);
-    put_time(making->detail, "createdAt", (int64_t)event->time_ms);
+        add_unplaced(builder);
+    put_time(builder->detail, "createdAt", (int64_t)event->time_ms);
     return 0;
 }
 
 /* ---- whole events */
 
-/* It is made of what the log of state changes has, so that `cais events` shows the same id. */
+/* The id depends only on fields of the state change log, so that `cais events` shows the same
+ * id. */
 static void ecs_event_id(const State__BusEvent *event, char out[EVENT_ID_BYTES])
 {
     uint64_t state = event->status ? event->status->version : 0;
@@ -266,22 +268,22 @@ static void ecs_event_id(const State__BusEvent *event, char out[EVENT_ID_BYTES])
     event_id_of(unique, out);
 }
 
-static void wrap(const struct making *making, struct event_json *out)
+static void wrap(const struct builder *builder, struct event_json *out)
 {
-    const State__BusEvent *event = making->event;
+    const State__BusEvent *event = builder->event;
     scope(buffer_fini) struct buffer detail = {0};
     char id[EVENT_ID_BYTES];
 
     ecs_event_id(event, id);
-    document_print(making->detail, &detail);
-    out->order = event_order_of(making->resource);
+    document_print(builder->detail, &detail);
+    out->order = event_order_of(builder->resource);
     out->text = event_envelope_print(
-        making->render->settings,
+        builder->render->settings,
         &(struct envelope){.id = id,
                            .detail_type = detail_types[event_kind_of(event->type)],
                            .source = ECS_SOURCE,
                            .time_ms = event->time_ms,
-                           .resources = &making->resource,
+                           .resources = &builder->resource,
                            .resource_count = 1,
                            .detail = buffer_text(&detail)});
 }
@@ -307,7 +309,7 @@ int event_json_print(struct render *render, const State__BusEvent *event, struct
 {
     enum event_kind kind = event_kind_of(event->type);
     scope(cluster_record_free) State__Cluster *cluster = NULL;
-    struct making making = {.render = render, .event = event};
+    struct builder builder = {.render = render, .event = event};
     int r;
 
     *out = (struct event_json){0};
@@ -319,13 +321,13 @@ int event_json_print(struct render *render, const State__BusEvent *event, struct
     r = table_cluster(render->txn, event->cluster_seq, &cluster);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    making.cluster = cluster;
-    r = kind == EVENT_TASK       ? make_task(&making)
-        : kind == EVENT_INSTANCE ? make_instance(&making)
-                                 : make_service(&making);
-    if (r == 0 && making.detail)
-        wrap(&making, out);
-    document_free(making.detail);
-    free(making.resource);
+    builder.cluster = cluster;
+    r = kind == EVENT_TASK       ? build_task(&builder)
+        : kind == EVENT_INSTANCE ? build_instance(&builder)
+                                 : build_service(&builder);
+    if (r == 0 && builder.detail)
+        wrap(&builder, out);
+    document_free(builder.detail);
+    free(builder.resource);
     return err_up(r);
 }

@@ -1,12 +1,12 @@
 /*
- * The JSON of the events on the bus: those of PutEvents, and the four kinds of ECS.
+ * Builds the JSON of bus events: those from PutEvents, and the four kinds of ECS events.
  */
 #pragma once
 
 #include "server/api/render.h"
 #include "server/api/state/state_changes.h"
 
-/* The kinds of events, as rules listen to them. These values are stored. */
+/* The kinds of events that rules listen to. These values are stored. */
 enum event_kind {
     EVENT_CUSTOM,
     EVENT_TASK,
@@ -16,21 +16,22 @@ enum event_kind {
     EVENT_KINDS,
 };
 
-/* type: as state.BusEvent has it. */
+/* `type` is state.BusEvent.type. */
 enum event_kind event_kind_of(uint32_t type);
 
-/* A bit for each kind of which this pattern may match an event. */
+/* Return a bitmask of the event kinds that this pattern may match. */
 uint32_t event_kinds_of_pattern(const char *pattern);
 
 struct event_json {
-    char *text;     /* NULL: ECS has no such event, or its resource is forgotten. */
+    char *text;     /* NULL if ECS has no such event, or its resource was removed. */
     uint64_t order; /* As in state.Invocation. */
 };
 
-/* Print an event. Of `render` it needs the transaction and the settings. Gives out->text. */
+/* Print an event. Only the transaction and settings of `render` are used. The caller frees
+ * out->text. */
 int event_json_print(struct render *render, const State__BusEvent *event, struct event_json *out);
 
-/* The same for an entry of the log of state changes. The log has only the statuses, so the rest is
- * taken from the records of now, less what has visibly come since. */
+/* Like event_json_print(), for an entry of the state change log. The log has only statuses, so the
+ * rest comes from the current records, minus any changes that are evidently newer. */
 int event_json_of_change(struct render *render, const struct state_change *change,
                          struct event_json *out);

@@ -1,4 +1,4 @@
-/* Makes an event of ECS from an entry of the log of state changes, for `cais events`. */
+/* Builds an ECS event from an entry of the state change log, for `cais events`. */
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -14,7 +14,7 @@ static void rewind_container(State__Container *container, State__TaskState state
     message_set_text(&container->reason, mem_string(""));
 }
 
-/* Take back what a task's status has got since an entry. */
+/* Undo the changes to a task's status that came after a log entry. */
 static void rewind_task(State__TaskStatus *status, const struct state_change *change)
 {
     State__TaskState state = change->task.state;
@@ -73,13 +73,14 @@ static int read_instance(struct txn *txn, const struct state_change *change, Sta
     return 0;
 }
 
-static int find_unplaced(void *context, const State__ServiceEvent *told)
+static int find_unplaced(void *context, const State__ServiceEvent *service_event)
 {
     State__BusEvent *event = context;
 
-    if (told->created_ms != event->time_ms || !strstr(told->message, "was unable to place"))
-        return told->created_ms < event->time_ms ? WALK_STOP : WALK_ON;
-    message_set_text(&event->text, mem_string(told->message));
+    if (service_event->created_ms != event->time_ms ||
+        !strstr(service_event->message, "was unable to place"))
+        return service_event->created_ms < event->time_ms ? WALK_STOP : WALK_CONTINUE;
+    message_set_text(&event->text, mem_string(service_event->message));
     return WALK_STOP;
 }
 
@@ -88,7 +89,7 @@ static int find_failed(void *context, const State__Deployment *deployment)
     State__BusEvent *event = context;
 
     if (strcmp(deployment->id, event->id) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     message_set_text(&event->text, mem_string(deployment->rollout_reason));
     return WALK_STOP;
 }

@@ -1,4 +1,4 @@
-/* Does an object fit a pattern? */
+/* Matches an object against a pattern. */
 #include <math.h>
 #include <string.h>
 #include <strings.h>
@@ -7,33 +7,35 @@
 #include "proto/network/cidr.h"
 #include "server/api/events/content/pattern.h"
 
-/* The first name in an object; NULL for any other value. */
+/* Return an object's first key, or NULL for any other value. */
 static const char *operator_of(const json_t *value)
 {
     return json_object_iter_key(json_object_iter((json_t *)(uintptr_t)value));
 }
 
-/* ---- the cost */
+/* ---- cost limit */
 
-/* The lists of a pattern and of an object multiply, so a match has only so many steps. A step is a
- * comparison, or some bytes of the texts in one. */
+/* The array lengths of a pattern and an object multiply, so a match has a step budget. A step is
+ * one comparison, or STEP_BYTES of the strings compared. */
 enum { MATCH_STEPS = 4 << 20, STEP_BYTES = 16 };
 
 struct match {
-    double accuracy;
-    size_t steps, most;
+    double tolerance;
+    size_t steps, max_steps;
 };
 
-/* False: the steps are used up, and what the match finds from now on means nothing. */
-static bool take_step(struct match *match, size_t bytes)
+/* Charge one comparison. Return false if the budget is exhausted, after which the match's result is
+ * meaningless. */
+static bool charge_step(struct match *match, size_t bytes)
 {
     match->steps += 1 + bytes / STEP_BYTES;
-    return match->steps <= match->most;
+    return match->steps <= match->max_steps;
 }
 
-/* ---- texts */
+/* ---- strings */
 
-/* Copy what comes before the next '*' or the end, and move *pattern there. Returns its length. */
+/* Copy the pattern up to the next '*' or its end, and advance *pattern there. Return the length
+ * copied. */
 static size_t read_piece(const char **pattern, char *out)
 {
     const char *at = *pattern;
@@ -47,10 +49,10 @@ static size_t read_piece(const char **pattern, char *out)
     return len;
 }
 
-/* '*' stands for any characters, and '\' makes the next one plain. The first and the last piece are
- * at the ends of the text. For each other the earliest place is the best, so none is tried twice.
- */
-static bool fits_wildcard(const char *pattern, const char *text, size_t text_len)
+/* '*' matches any characters, and '\' escapes the next one. The first and last pieces are anchored
+ * at the ends of the text. For every other piece the earliest match is best, so there is no
+ * backtracking. */
+static bool matches_wildcard(const char *pattern, const char *text, size_t text_len)
 {
     scope(text_free) char *piece = mem_string(pattern);
     const char *end = text + text_len;
@@ -80,23 +82,23 @@ static bool is_in_block(const char *block, const char *address)
            cidr_covers(&outer, &inner);
 }
 
-static bool fits_text(const char *kind, const json_t *operand, const json_t *value,
-                      struct match *match)
+static bool matches_text(const char *kind, const json_t *operand, const json_t *value,
+                         struct match *match)
 {
     const json_t *caseless = json_object_get(operand, "equals-ignore-case");
     const char *wanted = json_string_value(caseless ? caseless : operand);
     const char *text = json_string_value(value);
     int (*compare)(const char *, const char *, size_t) = caseless ? strncasecmp : strncmp;
-    size_t len = wanted ? strlen(wanted) : 0, all = json_string_length(value);
+    size_t len = wanted ? strlen(wanted) : 0, text_len = json_string_length(value);
 
-    if (!wanted || !take_step(match, len))
+    if (!wanted || !charge_step(match, len))
         return false;
     if (strcmp(kind, "prefix") == 0)
         return compare(text, wanted, len) == 0;
     if (strcmp(kind, "suffix") == 0)
-        return all >= len && compare(text + all - len, wanted, len) == 0;
+        return text_len >= len && compare(text + text_len - len, wanted, len) == 0;
     if (strcmp(kind, "wildcard") == 0)
-        return take_step(match, all) && fits_wildcard(wanted, text, all);
+        return charge_step(match, text_len) && matches_wildcard(wanted, text, text_len);
     if (strcmp(kind, "cidr") == 0)
         return is_in_block(wanted, text);
     return strcasecmp(text, wanted) == 0;
@@ -106,34 +108,35 @@ static bool fits_text(const char *kind, const json_t *operand, const json_t *val
 
 static bool is_equal(const json_t *one, const json_t *other, struct match *match)
 {
-    if (!take_step(match, json_string_length(one)))
+    if (!charge_step(match, json_string_length(one)))
         return false;
     if (json_is_integer(one) && json_is_integer(other))
         return json_equal(one, other);
     if (json_is_number(one) && json_is_number(other))
-        return fabs(json_number_value(one) - json_number_value(other)) <= match->accuracy;
+        return fabs(json_number_value(one) - json_number_value(other)) <= match->tolerance;
     return json_equal(one, other);
 }
 
 static bool is_in_range(const json_t *range, const json_t *value, struct match *match)
 {
-    bool fits = json_is_number(value);
+    bool matches = json_is_number(value);
 
-    for (size_t i = 0; fits && i + 1 < json_array_size(range); i += 2) {
+    for (size_t i = 0; matches && i + 1 < json_array_size(range); i += 2) {
         const char *comparison = json_string_value(json_array_get(range, i));
-        double apart = json_number_value(value) - json_number_value(json_array_get(range, i + 1));
+        double difference =
+            json_number_value(value) - json_number_value(json_array_get(range, i + 1));
 
-        fits = comparison && strchr(comparison, fabs(apart) <= match->accuracy ? '='
-                                                : apart < 0                    ? '<'
-                                                                               : '>');
+        matches = comparison && strchr(comparison, fabs(difference) <= match->tolerance ? '='
+                                                   : difference < 0                     ? '<'
+                                                                                        : '>');
     }
-    return fits;
+    return matches;
 }
 
-static bool is_unlike(const json_t *these, const json_t *value, struct match *match)
+static bool matches_anything_but(const json_t *excluded, const json_t *value, struct match *match)
 {
-    const char *kind = operator_of(these);
-    const json_t *list = kind ? json_object_get(these, kind) : these;
+    const char *kind = operator_of(excluded);
+    const json_t *list = kind ? json_object_get(excluded, kind) : excluded;
     size_t count = json_is_array(list) ? json_array_size(list) : 1;
 
     if (kind && !json_is_string(value))
@@ -141,19 +144,19 @@ static bool is_unlike(const json_t *these, const json_t *value, struct match *ma
     for (size_t i = 0; i < count; i++) {
         const json_t *one = json_is_array(list) ? json_array_get(list, i) : list;
 
-        if (kind ? fits_text(kind, one, value, match) : is_equal(one, value, match))
+        if (kind ? matches_text(kind, one, value, match) : is_equal(one, value, match))
             return false;
     }
     return true;
 }
 
-/* value NULL: the object has no such leaf. */
-static bool fits_one(const json_t *wanted, const json_t *value, struct match *match)
+/* `value` is NULL if the object has no such leaf. */
+static bool matches_one(const json_t *wanted, const json_t *value, struct match *match)
 {
     const char *kind = operator_of(wanted);
     const json_t *operand = kind ? json_object_get(wanted, kind) : NULL;
 
-    if ((kind || !value) && !take_step(match, 0))
+    if ((kind || !value) && !charge_step(match, 0))
         return false;
     if (kind && strcmp(kind, "exists") == 0)
         return json_is_true(operand) == (value != NULL);
@@ -164,51 +167,51 @@ static bool fits_one(const json_t *wanted, const json_t *value, struct match *ma
     if (strcmp(kind, "numeric") == 0)
         return is_in_range(operand, value, match);
     if (strcmp(kind, "anything-but") == 0)
-        return is_unlike(operand, value, match);
-    return json_is_string(value) && fits_text(kind, operand, value, match);
+        return matches_anything_but(operand, value, match);
+    return json_is_string(value) && matches_text(kind, operand, value, match);
 }
 
 /* ---- objects */
 
-static bool fits_object(const json_t *pattern, const json_t *object, struct match *match);
+static bool matches_object(const json_t *pattern, const json_t *object, struct match *match);
 
-/* `wanted` is a pattern, or the list of a leaf. An empty list is as good as nothing, and so is an
- * object where a leaf is expected. The parser bounds how deep lists are nested. */
-static bool fits_member(const json_t *wanted, const json_t *value, struct match *match)
+/* `wanted` is a pattern or a leaf's array. An empty array counts as absent, and so does an object
+ * where a leaf is expected. The parser limits how deeply arrays nest. */
+static bool matches_member(const json_t *wanted, const json_t *value, struct match *match)
 {
     const json_t *one;
     size_t i;
 
-    if (!take_step(match, 0))
+    if (!charge_step(match, 0))
         return false;
     if (json_array_size(value) > 0) {
-        json_array_foreach(value, i, one) if (fits_member(wanted, one, match)) return true;
+        json_array_foreach(value, i, one) if (matches_member(wanted, one, match)) return true;
         return false;
     }
     if (json_is_object(wanted))
-        return fits_object(wanted, value, match);
+        return matches_object(wanted, value, match);
     if (json_is_object(value) || json_is_array(value))
         value = NULL;
-    json_array_foreach(wanted, i, one) if (fits_one(one, value, match)) return true;
+    json_array_foreach(wanted, i, one) if (matches_one(one, value, match)) return true;
     return false;
 }
 
-static bool fits_choice(const json_t *choices, const json_t *object, struct match *match)
+static bool matches_choice(const json_t *choices, const json_t *object, struct match *match)
 {
     const json_t *choice;
     size_t i;
 
-    json_array_foreach(choices, i, choice) if (fits_object(choice, object, match)) return true;
+    json_array_foreach(choices, i, choice) if (matches_object(choice, object, match)) return true;
     return false;
 }
 
-/* "detail.state" is a member of that name, or else the member "state" of "detail". */
+/* "detail.state" is the member with that exact name, or else the member "state" of "detail". */
 static const json_t *member_of(const json_t *object, const char *name, struct match *match)
 {
     const json_t *value;
     const char *dot;
 
-    if (!object || !take_step(match, strlen(name)))
+    if (!object || !charge_step(match, strlen(name)))
         return NULL;
     value = json_object_get(object, name);
     dot = value ? NULL : strchr(name, '.');
@@ -217,8 +220,8 @@ static const json_t *member_of(const json_t *object, const char *name, struct ma
     return member_of(json_object_getn(object, name, (size_t)(dot - name)), dot + 1, match);
 }
 
-/* object: also NULL, which has nothing. */
-static bool fits_object(const json_t *pattern, const json_t *object, struct match *match)
+/* `object` may be NULL, which counts as empty. */
+static bool matches_object(const json_t *pattern, const json_t *object, struct match *match)
 {
     const char *name;
     json_t *wanted;
@@ -227,45 +230,45 @@ static bool fits_object(const json_t *pattern, const json_t *object, struct matc
     {
         bool is_choice = strcmp(name, "$or") == 0 && json_is_object(json_array_get(wanted, 0));
 
-        if (is_choice ? !fits_choice(wanted, object, match)
-                      : !fits_member(wanted, member_of(object, name, match), match))
+        if (is_choice ? !matches_choice(wanted, object, match)
+                      : !matches_member(wanted, member_of(object, name, match), match))
             return false;
     }
     return true;
 }
 
-enum pattern_fit event_pattern_match_within(const struct pattern_dialect *dialect,
-                                            const json_t *pattern, const json_t *object,
-                                            size_t most, size_t *steps)
+enum event_pattern_result event_pattern_match_within(const struct pattern_dialect *dialect,
+                                                     const json_t *pattern, const json_t *object,
+                                                     size_t max_steps, size_t *steps)
 {
-    size_t left = most > *steps ? most - *steps : 0;
-    struct match match = {.accuracy = dialect->accuracy,
-                          .most = left < MATCH_STEPS ? left : MATCH_STEPS};
-    bool fits =
-        json_is_object(pattern) && json_is_object(object) && fits_object(pattern, object, &match);
+    size_t left = max_steps > *steps ? max_steps - *steps : 0;
+    struct match match = {.tolerance = dialect->tolerance,
+                          .max_steps = left < MATCH_STEPS ? left : MATCH_STEPS};
+    bool matches = json_is_object(pattern) && json_is_object(object) &&
+                   matches_object(pattern, object, &match);
 
     *steps += match.steps;
-    if (match.steps > match.most)
-        return PATTERN_TOO_COSTLY;
-    return fits ? PATTERN_FITS : PATTERN_DIFFERS;
+    if (match.steps > match.max_steps)
+        return EVENT_PATTERN_TOO_COSTLY;
+    return matches ? EVENT_PATTERN_MATCH : EVENT_PATTERN_NO_MATCH;
 }
 
-enum pattern_fit event_pattern_match(const struct pattern_dialect *dialect, const json_t *pattern,
-                                     const json_t *object)
+enum event_pattern_result event_pattern_match(const struct pattern_dialect *dialect,
+                                              const json_t *pattern, const json_t *object)
 {
     return event_pattern_match_within(dialect, pattern, object, SIZE_MAX, &(size_t){0});
 }
 
-bool event_pattern_fits(const struct pattern_dialect *dialect, const json_t *pattern,
-                        const json_t *object)
+bool event_pattern_matches(const struct pattern_dialect *dialect, const json_t *pattern,
+                           const json_t *object)
 {
-    return event_pattern_match(dialect, pattern, object) == PATTERN_FITS;
+    return event_pattern_match(dialect, pattern, object) == EVENT_PATTERN_MATCH;
 }
 
-bool event_pattern_admits(const json_t *pattern, const char *name, const char *text)
+bool event_pattern_may_match(const json_t *pattern, const char *name, const char *text)
 {
     const json_t *wanted = json_object_get(pattern, name);
     scope(document_free) json_t *value = json_string(text);
 
-    return !wanted || fits_member(wanted, value, &(struct match){.most = MATCH_STEPS});
+    return !wanted || matches_member(wanted, value, &(struct match){.max_steps = MATCH_STEPS});
 }

@@ -1,4 +1,4 @@
-/* InvokeTargets: the leader's commands, which route events and end invocations. */
+/* InvokeTargets: applies the leader's commands that route events and finish invocations. */
 #include <string.h>
 
 #include "proto/base/rng.h"
@@ -11,8 +11,8 @@
 
 enum {
     RETRY_FIRST_MS = 1000,
-    RETRY_DOUBLINGS = 9, /* 185 attempts then take about a day. */
-    LOST_TOLD = 10,
+    RETRY_DOUBLINGS = 9, /* With this cap, 185 attempts take about a day. */
+    LOST_REPORTED_MAX = 10,
     ERROR_BYTES = 1024,
 };
 
@@ -34,7 +34,7 @@ static int route_event(struct apply *a, const Command__MatchedEvent *matched)
 
 static int route_events(struct apply *a, const Command__RouteEvents *body)
 {
-    int r = bus_take(a, body->first, body->last);
+    int r = bus_remove_oldest(a, body->first, body->last);
 
     for (size_t i = 0; i < body->n_events && r == 0; i++)
         r = route_event(a, body->events[i]);
@@ -43,93 +43,96 @@ static int route_events(struct apply *a, const Command__RouteEvents *body)
 
 /* ---- EndInvocations */
 
-/* The attempts of one command. Those of a target mostly follow each other. */
-struct ending {
+/* State for the attempts in one command. Attempts for the same target are usually adjacent. */
+struct attempt_batch {
     struct apply *a;
     State__Bus *bus;
-    State__TargetBacklog *backlog; /* Of the last attempt; NULL: its target is gone. */
-    bool has_asked;                /* Whether that target may use its dead letter queue, */
-    const char *refusal;           /* and why not. */
+    State__TargetBacklog *backlog; /* The last attempt's backlog; NULL if its target is gone. */
+    bool dead_letter_checked; /* Whether that target's access to its dead letter queue was checked.
+                               */
+    const char *refusal;      /* Why access is denied, or NULL. */
     Command__LostInvocations *lost;
 };
 
-static void tell_lost(struct ending *ending, const State__Invocation *invocation,
-                      const char *dead_letter)
+static void report_lost(struct attempt_batch *attempt_batch, const State__Invocation *invocation,
+                        const char *dead_letter)
 {
     Command__LostInvocation *lost;
 
-    if (ending->lost->n_lost == LOST_TOLD)
+    if (attempt_batch->lost->n_lost == LOST_REPORTED_MAX)
         return;
     lost = (Command__LostInvocation *)message_new(&command__lost_invocation__descriptor);
-    text_set(&lost->source_arn, ending->backlog->source_arn);
-    text_set(&lost->target_arn, ending->backlog->target->arn);
+    text_set(&lost->source_arn, attempt_batch->backlog->source_arn);
+    text_set(&lost->target_arn, attempt_batch->backlog->target->arn);
     text_set(&lost->error, invocation->error);
     text_set(&lost->dead_letter, dead_letter);
     lost->attempts = invocation->attempts;
-    ADD(ending->lost, lost, lost);
+    ADD(attempt_batch->lost, lost, lost);
 }
 
-/* Apply asks this, and not the leader, since the target may be changed while an attempt is under
- * way. A rule sends as the service, and only the queue's policy decides. */
-static int ask_for_dead_letters(struct ending *ending)
+/* Check access to the dead letter queue. Apply does this rather than the leader, because the target
+ * may change while an attempt is in flight. A rule sends as the service, so only the queue's policy
+ * decides. */
+static int check_dead_letter_access(struct attempt_batch *attempt_batch)
 {
-    const State__TargetBacklog *backlog = ending->backlog;
-    struct target_rights rights = {.txn = ending->a->txn, .backlog = backlog};
-    scope(text_free) char *why = NULL;
+    const State__TargetBacklog *backlog = attempt_batch->backlog;
+    struct target_rights rights = {.txn = attempt_batch->a->txn, .backlog = backlog};
+    scope(text_free) char *error = NULL;
     int r;
 
-    ending->has_asked = true;
-    ending->refusal = target_dead_letter_arn(backlog->target) ? NULL : "none";
-    if (ending->refusal || !source_is_schedule(backlog->source_arn))
+    attempt_batch->dead_letter_checked = true;
+    attempt_batch->refusal = target_dead_letter_arn(backlog->target) ? NULL : "none";
+    if (attempt_batch->refusal || !source_is_schedule(backlog->source_arn))
         return 0;
-    r = apply_settings(ending->a, &rights.settings);
+    r = apply_settings(attempt_batch->a, &rights.settings);
     if (r >= 0)
         r = target_rights_read(&rights);
     if (r >= 0)
-        r = target_dead_letter_refusal(&rights, &why);
-    if (why)
-        ending->refusal = apply_text(ending->a, "%s", why);
+        r = target_dead_letter_refusal(&rights, &error);
+    if (error)
+        attempt_batch->refusal = apply_text(attempt_batch->a, "%s", error);
     target_rights_fini(&rights);
     return err_up(r);
 }
 
-/* A rule's dead letter is the event; a schedule's is its input. */
-static int give_up(struct ending *ending, const State__Invocation *invocation,
+/* Give up on an invocation. A rule's dead letter is the event, and a schedule's is its input. */
+static int give_up(struct attempt_batch *attempt_batch, const State__Invocation *invocation,
                    const Command__Attempt *attempt, const char *exhausted)
 {
-    State__TargetBacklog *backlog = ending->backlog;
+    State__TargetBacklog *backlog = attempt_batch->backlog;
     bool is_input = attempt->has_input && source_is_schedule(backlog->source_arn);
-    int r = ending->has_asked ? 0 : ask_for_dead_letters(ending);
-    const char *why = ending->refusal;
+    int r = attempt_batch->dead_letter_checked ? 0 : check_dead_letter_access(attempt_batch);
+    const char *error = attempt_batch->refusal;
 
-    if (r == 0 && !why)
-        r = invocation_dead_letter(ending->a, backlog, invocation,
-                                   is_input ? attempt->input : invocation->event, exhausted, &why);
+    if (r == 0 && !error)
+        r = invocation_dead_letter(attempt_batch->a, backlog, invocation,
+                                   is_input ? attempt->input : invocation->event, exhausted,
+                                   &error);
     if (r < 0)
         return err_up(r);
-    ending->bus->given_up++;
-    tell_lost(ending, invocation, text_or(why, "sent"));
-    return err_up(backlog_remove(ending->a, backlog, invocation));
+    attempt_batch->bus->given_up++;
+    report_lost(attempt_batch, invocation, text_or(error, "sent"));
+    return err_up(backlog_remove(attempt_batch->a, backlog, invocation));
 }
 
-/* The pause doubles with each attempt. A part of it is random, so that invocations which have
- * failed together do not all come again together. */
-static uint64_t pause_ms(const struct apply *a, const State__Invocation *invocation)
+/* Return the retry delay, which doubles with each attempt. Jitter keeps invocations that failed
+ * together from all retrying together. */
+static uint64_t backoff_ms(const struct apply *a, const State__Invocation *invocation)
 {
     uint32_t doublings = invocation->attempts - 1;
-    uint64_t whole_ms = (uint64_t)RETRY_FIRST_MS
-                        << (doublings < RETRY_DOUBLINGS ? doublings : RETRY_DOUBLINGS);
+    uint64_t full_ms = (uint64_t)RETRY_FIRST_MS
+                       << (doublings < RETRY_DOUBLINGS ? doublings : RETRY_DOUBLINGS);
     struct rng rng;
 
     rng_seed(&rng, a->now_ms ^ invocation->seq);
-    return whole_ms - rng_below(&rng, whole_ms / 4);
+    return full_ms - rng_below(&rng, full_ms / 4);
 }
 
-static int fail(struct ending *ending, State__Invocation *invocation,
-                const Command__Attempt *attempt, const struct verdict *verdict)
+static int handle_failure(struct attempt_batch *attempt_batch, State__Invocation *invocation,
+                          const Command__Attempt *attempt, const struct verdict *verdict)
 {
-    const Events__Target *target = ending->backlog->target;
-    uint64_t now_ms = ending->a->now_ms, wait_ms;
+    const Events__Target *target = attempt_batch->backlog->target;
+    uint64_t now_ms = attempt_batch->a->now_ms, wait_ms;
     uint64_t end_ms = invocation->created_ms + target_retry_age_ms(target);
 
     invocation->attempts++;
@@ -137,20 +140,21 @@ static int fail(struct ending *ending, State__Invocation *invocation,
     text_set(&invocation->error, verdict->error);
     text_cut(invocation->error, ERROR_BYTES);
     if (verdict->outcome != COMMAND__ATTEMPT_OUTCOME__ATTEMPT_FAILED)
-        return err_up(give_up(ending, invocation, attempt, NULL));
+        return err_up(give_up(attempt_batch, invocation, attempt, NULL));
     if (invocation->attempts > target_retry_attempts(target))
-        return err_up(give_up(ending, invocation, attempt, "MaximumRetryAttempts"));
+        return err_up(give_up(attempt_batch, invocation, attempt, "MaximumRetryAttempts"));
     if (now_ms >= end_ms)
-        return err_up(give_up(ending, invocation, attempt, "MaximumEventAgeInSeconds"));
-    wait_ms = pause_ms(ending->a, invocation);
+        return err_up(give_up(attempt_batch, invocation, attempt, "MaximumEventAgeInSeconds"));
+    wait_ms = backoff_ms(attempt_batch->a, invocation);
     if (wait_ms < attempt->retry_after_ms)
         wait_ms = attempt->retry_after_ms;
     invocation->retry_ms = wait_ms < end_ms - now_ms ? now_ms + wait_ms : end_ms;
-    ending->bus->retried++;
-    return err_up(table_put_invocation(ending->a->txn, attempt->target_seq, invocation));
+    attempt_batch->bus->retried++;
+    return err_up(table_put_invocation(attempt_batch->a->txn, attempt->target_seq, invocation));
 }
 
-/* Apply sends only a target's oldest invocation, so none overtakes one that has found it full. */
+/* Find an attempt's invocation. Apply sends only a target's oldest invocation, so that none
+ * overtakes one that found the target full. */
 static int find_invocation(struct txn *txn, const Command__Attempt *attempt,
                            State__Invocation **out)
 {
@@ -165,47 +169,47 @@ static int find_invocation(struct txn *txn, const Command__Attempt *attempt,
                : TABLE_ABSENT;
 }
 
-static int end_attempt(struct ending *ending, const Command__Attempt *attempt)
+static int end_attempt(struct attempt_batch *attempt_batch, const Command__Attempt *attempt)
 {
     struct verdict verdict = {attempt->outcome, attempt->error_code, attempt->error};
     scope(invocation_record_free) State__Invocation *invocation = NULL;
-    int r = find_invocation(ending->a->txn, attempt, &invocation);
+    int r = find_invocation(attempt_batch->a->txn, attempt, &invocation);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     if (attempt->outcome == COMMAND__ATTEMPT_OUTCOME__ATTEMPT_EXPIRED) {
         if (!*invocation->error)
             text_set(&invocation->error, "The event has waited too long for its turn.");
-        return err_up(give_up(ending, invocation, attempt, "MaximumEventAgeInSeconds"));
+        return err_up(give_up(attempt_batch, invocation, attempt, "MaximumEventAgeInSeconds"));
     }
     if (attempt->outcome == COMMAND__ATTEMPT_OUTCOME__ATTEMPT_SEND)
-        r = invocation_send(ending->a, ending->backlog, invocation,
+        r = invocation_send(attempt_batch->a, attempt_batch->backlog, invocation,
                             attempt->has_input ? attempt->input : invocation->event, &verdict);
     if (r < 0)
         return err_up(r);
     if (verdict.outcome != COMMAND__ATTEMPT_OUTCOME__ATTEMPT_DELIVERED)
-        return err_up(fail(ending, invocation, attempt, &verdict));
-    ending->bus->delivered++;
-    return err_up(backlog_remove(ending->a, ending->backlog, invocation));
+        return err_up(handle_failure(attempt_batch, invocation, attempt, &verdict));
+    attempt_batch->bus->delivered++;
+    return err_up(backlog_remove(attempt_batch->a, attempt_batch->backlog, invocation));
 }
 
-static int leave_target(struct ending *ending)
+static int flush_backlog(struct attempt_batch *attempt_batch)
 {
-    scope(target_backlog_record_free) State__TargetBacklog *backlog = steal(ending->backlog);
+    scope(target_backlog_record_free) State__TargetBacklog *backlog = steal(attempt_batch->backlog);
 
-    return backlog ? err_up(backlog_store(ending->a, backlog)) : 0;
+    return backlog ? err_up(backlog_store(attempt_batch->a, backlog)) : 0;
 }
 
-static int turn_to_target(struct ending *ending, uint64_t target_seq)
+static int switch_backlog(struct attempt_batch *attempt_batch, uint64_t target_seq)
 {
     int r;
 
-    if (ending->backlog && ending->backlog->target_seq == target_seq)
+    if (attempt_batch->backlog && attempt_batch->backlog->target_seq == target_seq)
         return 0;
-    ending->has_asked = false;
-    r = leave_target(ending);
+    attempt_batch->dead_letter_checked = false;
+    r = flush_backlog(attempt_batch);
     if (r == 0)
-        r = table_target_backlog(ending->a->txn, target_seq, &ending->backlog);
+        r = table_target_backlog(attempt_batch->a->txn, target_seq, &attempt_batch->backlog);
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -213,19 +217,19 @@ static int end_invocations(struct apply *a, const Command__EndInvocations *body)
 {
     scope(message_free) ProtobufCMessage *lost =
         message_new(&command__lost_invocations__descriptor);
-    struct ending ending = {.a = a, .lost = (Command__LostInvocations *)lost};
-    int r = bus_hold(a, &ending.bus);
+    struct attempt_batch attempt_batch = {.a = a, .lost = (Command__LostInvocations *)lost};
+    int r = bus_hold(a, &attempt_batch.bus);
 
     for (size_t i = 0; i < body->n_attempts && r == 0; i++) {
         const Command__Attempt *attempt = body->attempts[i];
 
-        r = turn_to_target(&ending, attempt->target_seq);
-        if (r == 0 && ending.backlog)
-            r = end_attempt(&ending, attempt);
+        r = switch_backlog(&attempt_batch, attempt->target_seq);
+        if (r == 0 && attempt_batch.backlog)
+            r = end_attempt(&attempt_batch, attempt);
     }
     if (r == 0)
-        r = leave_target(&ending);
-    target_backlog_record_free(ending.backlog);
+        r = flush_backlog(&attempt_batch);
+    target_backlog_record_free(attempt_batch.backlog);
     apply_answer(a, lost);
     return err_up(r);
 }

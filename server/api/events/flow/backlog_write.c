@@ -53,7 +53,7 @@ int backlog_drop(struct apply *a, uint64_t target_seq)
     return err_up(r < 0 ? r : backlog_store(a, backlog));
 }
 
-static int keep_first(void *context, const State__Invocation *invocation)
+static int copy_first(void *context, const State__Invocation *invocation)
 {
     *(State__Invocation **)context = (State__Invocation *)message_copy(&invocation->base);
     return WALK_STOP;
@@ -61,12 +61,12 @@ static int keep_first(void *context, const State__Invocation *invocation)
 
 int backlog_oldest(struct txn *txn, uint64_t target_seq, State__Invocation **out)
 {
-    return err_up(table_invocations(txn, target_seq, keep_first, out));
+    return err_up(table_invocations(txn, target_seq, copy_first, out));
 }
 
 /* ---- adding */
 
-static bool has_room(const State__Bus *bus, const State__TargetBacklog *backlog, size_t bytes)
+static bool has_space(const State__Bus *bus, const State__TargetBacklog *backlog, size_t bytes)
 {
     bool is_crowded = bus->invocations > QUOTA_BACKLOGS_EVENTS / 2 ||
                       bus->invocation_bytes > QUOTA_BACKLOGS_BYTES / 2;
@@ -87,7 +87,7 @@ static int append(struct apply *a, State__TargetBacklog *backlog, const char *ev
 
     if (r < 0)
         return err_up(r);
-    if (!has_room(bus, backlog, bytes)) {
+    if (!has_space(bus, backlog, bytes)) {
         bus->dropped_invocations++;
         text_set(&bus->dropped_source, backlog->source_arn);
         return 0;
@@ -104,10 +104,11 @@ static int append(struct apply *a, State__TargetBacklog *backlog, const char *ev
     return err_up(r < 0 ? r : backlog_store(a, backlog));
 }
 
-/* Attempts that ask apply to send may be under way, with the input and the rights that the leader
- * has found for the former target. Counting one for the oldest invocation voids them all, since
- * apply sends no other. That of a task has to stay: the count is in its client token. */
-static int void_sends(struct apply *a, const State__TargetBacklog *former)
+/* Invalidate in-flight attempts that ask apply to send, because they carry the input and
+ * permissions that the leader computed for the old target. Incrementing the oldest invocation's
+ * attempt count invalidates them all, since apply sends no other. A RunTask target's count must not
+ * change, because it is part of the client token. */
+static int invalidate_sends(struct apply *a, const State__TargetBacklog *former)
 {
     enum target_kind kind = target_kind_of(former->target->arn);
     scope(invocation_record_free) State__Invocation *oldest = NULL;
@@ -122,8 +123,8 @@ static int void_sends(struct apply *a, const State__TargetBacklog *former)
     return err_up(table_put_invocation(a->txn, former->target_seq, oldest));
 }
 
-/* `backlog` says where the target is now, and gets its counts here. With an event that is added;
- * without one, a backlog is rewritten if there is one. */
+/* `backlog` describes the current target, and gets its counts here. Append `event` if it is not
+ * NULL; otherwise rewrite the stored backlog, if there is one. */
 static int update(struct apply *a, State__TargetBacklog *backlog, const char *event, uint64_t order)
 {
     scope(target_backlog_record_free) State__TargetBacklog *stored = NULL;
@@ -140,7 +141,7 @@ static int update(struct apply *a, State__TargetBacklog *backlog, const char *ev
     backlog->version = stored->version;
     if (message_equals(&backlog->base, &stored->base))
         return 0;
-    r = void_sends(a, stored);
+    r = invalidate_sends(a, stored);
     return err_up(r < 0 ? r : backlog_store(a, backlog));
 }
 
@@ -192,7 +193,7 @@ int backlog_add_for_rule(struct apply *a, const State__EventRule *rule, const ch
     return err_up(update_rule(a, rule, event, order));
 }
 
-int backlog_follow_rule(struct apply *a, const State__EventRule *rule)
+int backlog_update_for_rule(struct apply *a, const State__EventRule *rule)
 {
     return err_up(update_rule(a, rule, NULL, 0));
 }
@@ -202,7 +203,7 @@ int backlog_add_for_schedule(struct apply *a, const State__Schedule *schedule, c
     return err_up(update_schedule(a, schedule, event));
 }
 
-int backlog_follow_schedule(struct apply *a, const State__Schedule *schedule)
+int backlog_update_for_schedule(struct apply *a, const State__Schedule *schedule)
 {
     return err_up(update_schedule(a, schedule, NULL));
 }

@@ -1,31 +1,31 @@
 /*
- * The events that wait for each target, within apply only.
+ * The per-target queues of undelivered events. For use within apply only.
  *
- * A target has a backlog only while something waits for it, so the leader never walks over idle
- * rules and schedules.
+ * A target has a backlog only while events are queued for it, so the leader never walks idle rules
+ * and schedules.
  */
 #pragma once
 
 #include "server/api/events/flow/bus_write.h"
 
-/* Add an event for each target of a rule, or for that of a schedule. Copies. What finds no room is
- * dropped and counted. */
+/* Queue a copy of an event for each target of a rule, or for a schedule's target. An event that
+ * does not fit is dropped and counted. */
 int backlog_add_for_rule(struct apply *a, const State__EventRule *rule, const char *event,
                          uint64_t order);
 int backlog_add_for_schedule(struct apply *a, const State__Schedule *schedule, const char *event);
 
-/* A target was changed: what waits for it goes to where it is now. */
-int backlog_follow_rule(struct apply *a, const State__EventRule *rule);
-int backlog_follow_schedule(struct apply *a, const State__Schedule *schedule);
+/* Update the backlogs after targets changed, so that queued events go to the new targets. */
+int backlog_update_for_rule(struct apply *a, const State__EventRule *rule);
+int backlog_update_for_schedule(struct apply *a, const State__Schedule *schedule);
 
-/* A target was removed, and what waits for it is. */
+/* Drop the backlog of a removed target. */
 int backlog_drop(struct apply *a, uint64_t target_seq);
 
-/* Gives *out, which stays NULL if nothing waits for the target. */
+/* Read a target's oldest invocation. *out stays NULL if there is none. The caller frees *out. */
 int backlog_oldest(struct txn *txn, uint64_t target_seq, State__Invocation **out);
 
-/* Remove an invocation, and count that in its backlog, which the caller has to store. */
+/* Remove an invocation and update the counts of its backlog, which the caller must store. */
 int backlog_remove(struct apply *a, State__TargetBacklog *backlog,
                    const State__Invocation *invocation);
-/* Write a backlog that is in the tables; one that is empty is removed. */
+/* Write back a backlog that is in the tables, or delete it if it is empty. */
 int backlog_store(struct apply *a, State__TargetBacklog *backlog);

@@ -5,20 +5,20 @@
 #include "server/api/events/content/event_json.h"
 
 struct held_bus {
-    State__Bus *record; /* NULL: there is none. */
+    State__Bus *record; /* NULL if it does not exist yet. */
     bool is_changed;
-    int failure; /* Of a function that cannot return it. */
-    State__BusEvent **noted;
-    size_t n_noted;
+    int failure; /* Deferred error from a function that cannot return one. */
+    State__BusEvent **pending;
+    size_t n_pending;
 };
 
 void held_bus_free(struct held_bus *held)
 {
     if (!held)
         return;
-    for (size_t i = 0; i < held->n_noted; i++)
-        bus_event_record_free(held->noted[i]);
-    free(held->noted);
+    for (size_t i = 0; i < held->n_pending; i++)
+        bus_event_record_free(held->pending[i]);
+    free(held->pending);
     bus_record_free(held->record);
     free(held);
 }
@@ -63,7 +63,7 @@ int bus_listen(struct apply *a, uint32_t kinds_before, uint32_t kinds)
     return 0;
 }
 
-static bool is_heard(struct apply *a, uint32_t type)
+static bool has_listeners(struct apply *a, uint32_t type)
 {
     const State__Bus *bus = load(a)->record;
     enum event_kind kind;
@@ -76,7 +76,7 @@ static bool is_heard(struct apply *a, uint32_t type)
 
 /* ---- adding and removing events */
 
-/* The event has all but its number and time. */
+/* Append an event whose fields are all set except its seq and time. */
 static int add(struct apply *a, State__BusEvent *event)
 {
     State__Bus *bus;
@@ -100,14 +100,14 @@ int bus_put(struct apply *a, const Events__PutEventsEntry *entry, const char *id
 {
     State__BusEvent event = STATE__BUS_EVENT__INIT;
 
-    if (!is_heard(a, 0))
+    if (!has_listeners(a, 0))
         return 0;
     event.entry = (Events__PutEventsEntry *)(uintptr_t)entry;
     event.id = (char *)(uintptr_t)id;
     return out_up(add(a, &event));
 }
 
-int bus_take(struct apply *a, uint64_t first, uint64_t last)
+int bus_remove_oldest(struct apply *a, uint64_t first, uint64_t last)
 {
     struct held_bus *held = load(a);
     State__Bus *bus = held->record;
@@ -129,10 +129,10 @@ int bus_take(struct apply *a, uint64_t first, uint64_t last)
     return err_up(r);
 }
 
-/* ---- events of ECS. They are written when it is certain that the command is not refused. */
+/* ---- ECS events, written only once it is certain that the command is not refused */
 
-static State__BusEvent *note(struct apply *a, enum state_change_type type, uint64_t cluster_seq,
-                             uint64_t service_seq, const char *id)
+static State__BusEvent *add_pending(struct apply *a, enum state_change_type type,
+                                    uint64_t cluster_seq, uint64_t service_seq, const char *id)
 {
     State__BusEvent *event = (State__BusEvent *)message_new(&state__bus_event__descriptor);
 
@@ -140,8 +140,9 @@ static State__BusEvent *note(struct apply *a, enum state_change_type type, uint6
     event->cluster_seq = cluster_seq;
     event->service_seq = service_seq;
     text_set(&event->id, id);
-    a->bus->noted = message_room(a->bus->noted, a->bus->n_noted, sizeof(State__BusEvent *));
-    a->bus->noted[a->bus->n_noted++] = event;
+    a->bus->pending =
+        message_array_grow(a->bus->pending, a->bus->n_pending, sizeof(State__BusEvent *));
+    a->bus->pending[a->bus->n_pending++] = event;
     return event;
 }
 
@@ -152,14 +153,14 @@ void bus_note_task(struct apply *a, const State__Task *task, const State__TaskSt
     struct loaded *usage;
     int r;
 
-    if (!is_heard(a, STATE_CHANGE_TASK))
+    if (!has_listeners(a, STATE_CHANGE_TASK))
         return;
     r = load_usage(a, task->worker_seq, &usage);
     if (r < 0)
         a->bus->failure = err_up(r);
     untagged = *task;
     untagged.n_tags = 0;
-    event = note(a, STATE_CHANGE_TASK, task->cluster_seq, task->service_seq, task->id);
+    event = add_pending(a, STATE_CHANGE_TASK, task->cluster_seq, task->service_seq, task->id);
     event->task = (State__Task *)message_copy(&untagged.base);
     event->status = (State__TaskStatus *)message_copy(&status->base);
     event->connected = r == 0 && usage->usage->connected;
@@ -169,9 +170,9 @@ void bus_note_instance(struct apply *a, const State__Worker *worker, bool connec
 {
     State__BusEvent *event;
 
-    if (!is_heard(a, STATE_CHANGE_INSTANCE))
+    if (!has_listeners(a, STATE_CHANGE_INSTANCE))
         return;
-    event = note(a, STATE_CHANGE_INSTANCE, worker->cluster_seq, 0, worker->id);
+    event = add_pending(a, STATE_CHANGE_INSTANCE, worker->cluster_seq, 0, worker->id);
     event->worker = (State__Worker *)message_copy(&worker->base);
     event->connected = connected;
 }
@@ -179,12 +180,12 @@ void bus_note_instance(struct apply *a, const State__Worker *worker, bool connec
 void bus_note_service(struct apply *a, const State__Service *service, enum state_change_type type,
                       const char *id, const char *text)
 {
-    if (is_heard(a, type))
-        text_set(&note(a, type, service->cluster_seq, service->seq, id)->text, text);
+    if (has_listeners(a, type))
+        text_set(&add_pending(a, type, service->cluster_seq, service->seq, id)->text, text);
 }
 
-/* An instance's event has the resources that the command leaves it. Its version is the command's
- * index, which grows with each event. */
+/* An instance's event carries its resource usage at the end of the command. Its version is the
+ * command's index, which increases with each event. */
 static int add_usage(struct apply *a, State__BusEvent *event)
 {
     int r = table_worker_usage(a->txn, event->worker->seq, &event->usage);
@@ -203,8 +204,8 @@ int bus_write(struct apply *a)
     struct held_bus *held = a->bus;
     int r = held ? held->failure : 0;
 
-    for (size_t i = 0; held && i < held->n_noted && r >= 0; i++) {
-        State__BusEvent *event = held->noted[i];
+    for (size_t i = 0; held && i < held->n_pending && r >= 0; i++) {
+        State__BusEvent *event = held->pending[i];
 
         r = event->worker ? add_usage(a, event) : 0;
         if (r == 0)

@@ -31,20 +31,20 @@ static int to_queue(struct apply *a, const State__TargetBacklog *backlog, const 
     const struct queue_sender sender = {source_service(backlog->source_arn), backlog->source_arn,
                                         text_or(target->role_arn, NULL)};
     struct queue_sending message = {.body = body};
-    const char *why = "";
+    const char *error_text = "";
     int r;
 
     if (target->sqs_parameters)
         message.group_id = text_or(target->sqs_parameters->message_group_id, NULL);
-    /* Without this a FIFO queue would need to deduplicate by content, and would take a constant
-     * Input only once in five minutes. */
+    /* Otherwise a FIFO queue would have to deduplicate by content, and would accept a constant
+     * Input only once every five minutes. */
     if (target_is_fifo(target->arn))
         message.deduplication_id = id;
-    r = sqs_send(a, target->arn, &sender, &message, &why);
-    *out = r == SEND_FULL       ? full(why)
-           : r == SEND_NO_QUEUE ? refused("NO_RESOURCE", why)
-           : r == SEND_DENIED   ? refused("NO_PERMISSIONS", why)
-           : r == SEND_INVALID  ? refused("INVALID_PARAMETER", why)
+    r = sqs_send(a, target->arn, &sender, &message, &error_text);
+    *out = r == SEND_FULL       ? full(error_text)
+           : r == SEND_NO_QUEUE ? refused("NO_RESOURCE", error_text)
+           : r == SEND_DENIED   ? refused("NO_PERMISSIONS", error_text)
+           : r == SEND_INVALID  ? refused("INVALID_PARAMETER", error_text)
                                 : delivered;
     return r < 0 ? err_up(r) : 0;
 }
@@ -57,7 +57,7 @@ struct dead_letter {
     size_t count;
 };
 
-/* Borrows both texts. An attribute cannot be empty. */
+/* Borrows both strings. Skips empty values, which attributes cannot have. */
 static void add_attribute(struct dead_letter *letter, const char *name, const char *text)
 {
     size_t at = letter->count;
@@ -75,13 +75,13 @@ static void add_attribute(struct dead_letter *letter, const char *name, const ch
 
 int invocation_dead_letter(struct apply *a, const State__TargetBacklog *backlog,
                            const State__Invocation *invocation, const char *body,
-                           const char *exhausted, const char **out_why)
+                           const char *exhausted, const char **out_error)
 {
     bool is_schedule = source_is_schedule(backlog->source_arn);
     const struct queue_sender sender = {source_service(backlog->source_arn), backlog->source_arn,
                                         is_schedule ? backlog->target->role_arn : NULL};
     struct dead_letter letter = {0};
-    const char *why = "";
+    const char *error_text = "";
     int r;
 
     add_attribute(&letter, is_schedule ? "SCHEDULE_ARN" : "RULE_ARN", backlog->source_arn);
@@ -92,21 +92,23 @@ int invocation_dead_letter(struct apply *a, const State__TargetBacklog *backlog,
     add_attribute(&letter, "RETRY_ATTEMPTS",
                   apply_text(a, "%" PRIu32, invocation->attempts - (invocation->attempts > 0)));
     r = sqs_send(a, target_dead_letter_arn(backlog->target), &sender,
-                 &(struct queue_sending){body, letter.list, .attribute_count = letter.count}, &why);
+                 &(struct queue_sending){body, letter.list, .attribute_count = letter.count},
+                 &error_text);
     if (r > 0)
-        *out_why = why;
+        *out_error = error_text;
     return r < 0 ? err_up(r) : 0;
 }
 
 /* ---- topics, and the bus */
 
-/* Room is asked for first, since a topic counts what it does not take as lost. */
+/* Check for space first, because a topic counts a message that it rejects as lost. */
 static int to_topic(struct apply *a, const char *arn, const char *id, const char *body,
                     struct verdict *out)
 {
     struct topic_reference reference;
-    int r = topic_reference_read(arn, &reference)
-                ? messages_room(a, reference.topic, 1, strlen(body) + strlen(arn) + EVENT_ID_BYTES)
+    int r = topic_reference_parse(arn, &reference)
+                ? messages_check_space(a, reference.topic, 1,
+                                       strlen(body) + strlen(arn) + EVENT_ID_BYTES)
                 : PUBLISH_NO_TOPIC;
 
     if (r == 0)
@@ -148,7 +150,7 @@ int invocation_send(struct apply *a, const State__TargetBacklog *backlog,
         return err_up(to_topic(a, target->arn, id, body, out));
     if (kind == TARGET_BUS && backlog->event)
         return err_up(to_bus(a, backlog, id, text_or(target->input, NULL) ? body : "{}", out));
-    /* The target was changed meanwhile, to one that the leader invokes itself. */
+    /* The target has since changed to one that the leader invokes itself. */
     *out =
         (struct verdict){COMMAND__ATTEMPT_OUTCOME__ATTEMPT_FAILED, "", "The target has changed."};
     return 0;

@@ -41,8 +41,8 @@ int timer_reset(struct apply *a, State__Timing **timing, bool runs, const char *
 
 /* ---- runs */
 
-static int move_on(struct apply *a, State__Timing *timing, const State__Timer *timer,
-                   const Command__TimerRun *run)
+static int advance_timer(struct apply *a, State__Timing *timing, const State__Timer *timer,
+                         const Command__TimerRun *run)
 {
     int r;
 
@@ -66,7 +66,7 @@ static int run_rule(struct apply *a, const State__Timer *timer, const Command__T
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    r = move_on(a, rule->timing, timer, run);
+    r = advance_timer(a, rule->timing, timer, run);
     if (r == 0 && *run->event)
         r = backlog_add_for_rule(a, rule, run->event, event_order_of(timer->name));
     return err_up(r < 0 ? r : table_put_event_rule(a->txn, rule));
@@ -80,7 +80,7 @@ static int run_schedule(struct apply *a, const State__Timer *timer, const Comman
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    r = move_on(a, schedule->timing, timer, run);
+    r = advance_timer(a, schedule->timing, timer, run);
     if (r == 0)
         r = table_schedules_are_deleted(a->txn, timer->group, &is_deleted);
     if (r == 0 && *run->event && !is_deleted)

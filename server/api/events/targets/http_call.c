@@ -10,9 +10,10 @@
 
 #define UNRESERVED "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
 
-enum { VALUE_CHARS = 2048 }; /* What an event puts into a URL or a header is cut there. */
+enum { VALUE_CHARS = 2048 }; /* Event values in a URL or header are truncated to this. */
 
-/* A parameter's value: what it names in the event if it is a path, or else itself. Gives. */
+/* Return a parameter's value: what it selects in the event if it is a JSON path, or else the
+ * parameter itself. The caller frees the result. */
 static char *value_of(const json_t *event, const char *parameter)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -38,7 +39,7 @@ static void put_encoded(const char *text, struct buffer *url)
             buffer_append_format(url, "%%%02X", (unsigned char)*at);
 }
 
-/* Servers resolve the segments "." and "..", however they are encoded. */
+/* Count the "." and ".." segments, which servers resolve however they are encoded. */
 static size_t count_dot_segments(const char *url)
 {
     size_t count = 0;
@@ -52,7 +53,7 @@ static size_t count_dot_segments(const char *url)
     return count;
 }
 
-/* Each * behind the host takes the next of the target's values. */
+/* Replace each * after the host with the target's next path parameter value. */
 static void put_endpoint(const char *endpoint, const Events__HttpParameters *http,
                          const json_t *event, struct buffer *url)
 {
@@ -104,7 +105,8 @@ static void put_queries(const Events__ConnectionHttpParameters *shared,
 
 /* ---- headers */
 
-/* Of two with one name the first counts. Nothing in a value can end its line. */
+/* Add a header unless one with that name exists. Control characters are replaced, so a value cannot
+ * end its line. */
 static void add_header(struct http_call *call, const char *name, const char *value)
 {
     size_t len = strlen(text_or(name, ""));
@@ -139,8 +141,8 @@ static void add_authorization(struct http_call *call, const Events__AuthParamete
     add_header(call, "Authorization", buffer_text(&value));
 }
 
-/* What the connection says goes before what the target says. */
-bool http_call_write(const State__ApiDestination *destination,
+/* The connection's parameters take precedence over the target's. */
+bool http_call_build(const State__ApiDestination *destination,
                      const State__EventConnection *connection, const Events__Target *target,
                      const char *event_text, struct http_call *out)
 {

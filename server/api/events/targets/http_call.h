@@ -1,5 +1,5 @@
 /*
- * The HTTP request by which an API destination is invoked.
+ * The HTTP request that invokes an API destination.
  */
 #pragma once
 
@@ -12,10 +12,10 @@ struct http_call {
     size_t n_headers;
 };
 
-/* Put together what the destination, its connection and the target say. The values of the target's
- * HttpParameters may be paths into the event. False: they would lead it to another path.
- * Release out with http_call_fini() in either case. */
-bool http_call_write(const State__ApiDestination *destination,
+/* Build the request from the destination, its connection and the target. The values in the target's
+ * HttpParameters may be JSON paths into the event. Return false if they would add "." or ".."
+ * segments to the URL. Release `out` with http_call_fini() in either case. */
+bool http_call_build(const State__ApiDestination *destination,
                      const State__EventConnection *connection, const Events__Target *target,
                      const char *event, struct http_call *out);
 void http_call_fini(struct http_call *call);

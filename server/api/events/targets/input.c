@@ -8,18 +8,18 @@
 #include "server/api/events/content/document.h"
 #include "server/api/events/names.h"
 
-enum place {
-    IN_PLAIN_TEXT, /* The template is no JSON. */
+enum syntax {
+    IN_PLAIN_TEXT, /* The template is not JSON. */
     IN_JSON,
     IN_JSON_STRING,
 };
 
-static void put_value(const json_t *value, enum place place, struct buffer *out)
+static void put_value(const json_t *value, enum syntax syntax, struct buffer *out)
 {
     scope(buffer_fini) struct buffer printed = {0}, quoted = {0};
     const char *text = json_string_value(value);
 
-    if (place == IN_JSON) {
+    if (syntax == IN_JSON) {
         document_print(value, out);
         return;
     }
@@ -27,7 +27,7 @@ static void put_value(const json_t *value, enum place place, struct buffer *out)
         document_print(value, &printed);
         text = buffer_text(&printed);
     }
-    if (place == IN_PLAIN_TEXT) {
+    if (syntax == IN_PLAIN_TEXT) {
         buffer_append_text(out, text);
         return;
     }
@@ -35,8 +35,8 @@ static void put_value(const json_t *value, enum place place, struct buffer *out)
     buffer_append(out, quoted.base + 1, quoted.len - 2);
 }
 
-/* Replace each <name> of a variable by its value. Other angle brackets stay. */
-static void fill(const char *template, enum place place, const json_t *variables,
+/* Replace each <name> that names a variable with its value. Other angle brackets are unchanged. */
+static void fill(const char *template, enum syntax syntax, const json_t *variables,
                  struct buffer *out)
 {
     for (const char *at = template; *at && out->len <= EVENTS_EVENT_BYTES; at++) {
@@ -45,20 +45,20 @@ static void fill(const char *template, enum place place, const json_t *variables
             len > 0 && at[1 + len] == '>' ? json_object_getn(variables, at + 1, len) : NULL;
 
         if (value) {
-            put_value(value, place, out);
+            put_value(value, syntax, out);
             at += len + 1;
             continue;
         }
-        if (*at == '"' && place != IN_PLAIN_TEXT)
-            place = place == IN_JSON ? IN_JSON_STRING : IN_JSON;
-        else if (*at == '\\' && at[1] && place == IN_JSON_STRING)
+        if (*at == '"' && syntax != IN_PLAIN_TEXT)
+            syntax = syntax == IN_JSON ? IN_JSON_STRING : IN_JSON;
+        else if (*at == '\\' && at[1] && syntax == IN_JSON_STRING)
             buffer_append(out, at++, 1);
         buffer_append(out, at, 1);
     }
 }
 
-/* Takes value. A path that names nothing is an empty text. */
-static void define(json_t *variables, const char *name, json_t *value)
+/* Takes ownership of `value`. A path that selects nothing gives an empty string. */
+static void set_variable(json_t *variables, const char *name, json_t *value)
 {
     json_object_set_new(variables, text_or(name, ""), value ? value : json_string(""));
 }
@@ -74,32 +74,32 @@ static void transform(const State__TargetBacklog *backlog, const State__Invocati
     json_t *envelope = json_copy(event);
 
     for (size_t i = 0; i < transformer->n_input_paths_map; i++)
-        define(variables, transformer->input_paths_map[i]->key,
-               json_path_find(event, transformer->input_paths_map[i]->value));
+        set_variable(variables, transformer->input_paths_map[i]->key,
+                     json_path_find(event, transformer->input_paths_map[i]->value));
     json_object_del(envelope, "detail");
     timestamp_print((int64_t)invocation->created_ms, &time);
-    define(variables, "aws.events.rule-arn", json_string(backlog->source_arn));
-    define(variables, "aws.events.rule-name", json_string(source_name(backlog->source_arn)));
-    define(variables, "aws.events.event", envelope);
-    define(variables, "aws.events.event.json", json_incref(event));
-    define(variables, "aws.events.event.ingestion-time", json_string(buffer_text(&time)));
+    set_variable(variables, "aws.events.rule-arn", json_string(backlog->source_arn));
+    set_variable(variables, "aws.events.rule-name", json_string(source_name(backlog->source_arn)));
+    set_variable(variables, "aws.events.event", envelope);
+    set_variable(variables, "aws.events.event.json", json_incref(event));
+    set_variable(variables, "aws.events.event.ingestion-time", json_string(buffer_text(&time)));
     fill(template, first && strchr("{[\"", first) ? IN_JSON : IN_PLAIN_TEXT, variables, out);
 }
 
-/* A schedule's Input may name the run. */
+/* A schedule's Input may use variables that describe the run. */
 static void fill_context(const State__TargetBacklog *backlog, const State__Invocation *invocation,
                          const json_t *event, struct buffer *out)
 {
     scope(document_free) json_t *variables = json_object();
 
-    define(variables, "aws.scheduler.schedule-arn", json_string(backlog->source_arn));
-    define(variables, "aws.scheduler.scheduled-time", json_path_find(event, "$.time"));
-    define(variables, "aws.scheduler.execution-id", json_path_find(event, "$.id"));
-    define(variables, "aws.scheduler.attempt-number", json_integer(invocation->attempts + 1));
+    set_variable(variables, "aws.scheduler.schedule-arn", json_string(backlog->source_arn));
+    set_variable(variables, "aws.scheduler.scheduled-time", json_path_find(event, "$.time"));
+    set_variable(variables, "aws.scheduler.execution-id", json_path_find(event, "$.id"));
+    set_variable(variables, "aws.scheduler.attempt-number", json_integer(invocation->attempts + 1));
     fill(backlog->target->input, IN_PLAIN_TEXT, variables, out);
 }
 
-static void take_part(const json_t *event, const char *path, struct buffer *out)
+static void select_part(const json_t *event, const char *path, struct buffer *out)
 {
     scope(document_free) json_t *part = json_path_find(event, path);
 
@@ -127,7 +127,7 @@ int target_input(const State__TargetBacklog *backlog, const State__Invocation *i
     if (input)
         fill_context(backlog, invocation, event, &text);
     else if (path)
-        take_part(event, path, &text);
+        select_part(event, path, &text);
     else
         transform(backlog, invocation, event, &text);
     if (text.len > EVENTS_EVENT_BYTES)

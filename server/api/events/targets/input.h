@@ -1,9 +1,9 @@
 /*
- * What a target gets in place of the event: its constant Input, the part that its InputPath names,
- * or what its InputTransformer makes.
+ * The input that a target gets instead of the event: its constant Input, the part that its
+ * InputPath selects, or the output of its InputTransformer.
  *
- * A value that is put into a JSON string of the template is escaped, so an event cannot add members
- * to what a target gets.
+ * A value inserted into a JSON string of the template is escaped, so an event cannot inject members
+ * into the target's input.
  */
 #pragma once
 
@@ -13,6 +13,7 @@ enum input_outcome {
     INPUT_TOO_LARGE = 1,
 };
 
-/* Gives *out, which stays NULL if the target gets the event as it is. */
+/* Build the target's input. *out stays NULL if the target gets the event unchanged. The caller
+ * frees *out. */
 int target_input(const State__TargetBacklog *backlog, const State__Invocation *invocation,
                  char **out);

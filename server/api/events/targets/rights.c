@@ -16,35 +16,36 @@
 #include "server/api/sns/tables.h"
 #include "server/api/sqs/api.h"
 
-/* What a role's or topic's own policy says to a question that comes from this source. */
-static enum policy_verdict ask_resource(const State__Settings *settings, const char *document,
-                                        enum policy_kind kind, struct policy_question question,
-                                        const char *source_arn)
+/* Evaluate a role's or topic's own policy for a request from this source. */
+static enum policy_verdict evaluate_resource_policy(const State__Settings *settings,
+                                                    const char *document, enum policy_kind kind,
+                                                    struct policy_request query,
+                                                    const char *source_arn)
 {
     const struct policy_key keys[] = {
         {"aws:SourceArn", (const char *const[]){source_arn}, 1},
         {"aws:SourceAccount", (const char *const[]){settings->account}, 1},
     };
     scope(policy_free) struct policy *policy = NULL;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     struct policy_decision decision;
 
     if (!text_or(document, NULL))
         return POLICY_NOT_ALLOWED;
-    if (policy_parse((struct bytes){document, strlen(document)}, kind, &policy, &why) != 0)
+    if (policy_parse((struct bytes){document, strlen(document)}, kind, &policy, &error) != 0)
         return POLICY_DENIED;
-    question.lenient = settings->level < LEVEL_STRICT_POLICIES;
-    question.keys = keys;
-    question.key_count = sizeof keys / sizeof *keys;
-    policy_decide(
-        &(struct policy_set){.resource = &(struct policy_named){policy, question.resource}},
-        &question, &decision);
+    query.lenient = settings->level < LEVEL_STRICT_POLICIES;
+    query.keys = keys;
+    query.key_count = sizeof keys / sizeof *keys;
+    policy_decide(&(struct policy_set){.resource = &(struct policy_named){policy, query.resource}},
+                  &query, &decision);
     return decision.verdict;
 }
 
 /* ---- the role */
 
-/* To a trust policy the source of a schedule is its group. Gives. */
+/* Return the source ARN as a trust policy sees it, which for a schedule is its group. The caller
+ * frees the result. */
 static char *trusted_source(const State__Settings *settings, const char *source_arn)
 {
     const char *group = strchr(source_arn, '/');
@@ -57,34 +58,34 @@ static char *trusted_source(const State__Settings *settings, const char *source_
 }
 
 int role_trust_refusal(struct txn *txn, const State__Settings *settings, const char *role_arn,
-                       const char *source_arn, char **out_why)
+                       const char *source_arn, char **out_error)
 {
     scope(text_free) char *source = trusted_source(settings, source_arn);
 
     return err_up(role_trust_refusal_to(txn, settings, role_arn, source_service(source_arn), source,
-                                        out_why));
+                                        out_error));
 }
 
 int role_trust_refusal_to(struct txn *txn, const State__Settings *settings, const char *role_arn,
-                          const char *service, const char *source, char **out_why)
+                          const char *service, const char *source, char **out_error)
 {
     scope(identity_record_free) State__Identity *role = NULL;
     scope(text_free) char *arn = NULL;
-    struct policy_question question = {.principal = {.service = service},
-                                       .action = "sts:AssumeRole"};
+    struct policy_request query = {.principal = {.service = service}, .action = "sts:AssumeRole"};
     int r = task_role(txn, text_or(role_arn, ""), &role);
 
     if (r > 0)
-        *out_why =
+        *out_error =
             mem_format("There is no role %.200s: aws iam create-role.", text_or(role_arn, ""));
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    question.resource = arn = identity_arn(settings, role);
-    if (ask_resource(settings, role->trust_policy, POLICY_TRUST, question, source) !=
+    query.resource = arn = identity_arn(settings, role);
+    if (evaluate_resource_policy(settings, role->trust_policy, POLICY_TRUST, query, source) !=
         POLICY_ALLOWED)
-        *out_why = mem_format("The trust policy of the role %s has to allow sts:AssumeRole to the "
-                              "Service %s: aws iam update-assume-role-policy.",
-                              role->name, question.principal.service);
+        *out_error =
+            mem_format("The trust policy of the role %s has to allow sts:AssumeRole to the "
+                       "Service %s: aws iam update-assume-role-policy.",
+                       role->name, query.principal.service);
     return 0;
 }
 
@@ -108,7 +109,7 @@ void target_rights_fini(struct target_rights *rights)
 
 /* ---- the target */
 
-/* Say what the role needs for it. */
+/* Collect the permissions that the role needs to invoke the target. */
 static int find_needs(const State__TargetBacklog *backlog, struct access *access)
 {
     const char *arn = backlog->target->arn;
@@ -117,11 +118,12 @@ static int find_needs(const State__TargetBacklog *backlog, struct access *access
 
     switch (target_kind_of(arn)) {
     case TARGET_CLUSTER:
-        return err_up(access_ask(access));
+        return err_up(access_collect(access));
     case TARGET_QUEUE:
-        return err_up(access_queue_action(access, "sqs:SendMessage", arn_behind(arn, "sqs")));
+        return err_up(
+            access_queue_action(access, "sqs:SendMessage", arn_resource_part(arn, "sqs")));
     case TARGET_TOPIC:
-        return err_up(access_topic_action(access, "sns:Publish", arn_behind(arn, "sns")));
+        return err_up(access_topic_action(access, "sns:Publish", arn_resource_part(arn, "sns")));
     case TARGET_BUS:
         need = access_action(access, "events:PutEvents",
                              access_arn(access, "events", "event-bus/" DEFAULT_BUS));
@@ -135,7 +137,7 @@ static int find_needs(const State__TargetBacklog *backlog, struct access *access
                                         source_name(backlog->source_arn)));
     case TARGET_DESTINATION:
         access_action(access, "events:InvokeApiDestination",
-                      access_arn(access, "events", "%s", arn_behind(arn, "events")));
+                      access_arn(access, "events", "%s", arn_resource_part(arn, "events")));
         break;
     case TARGET_UNKNOWN:
         break;
@@ -144,7 +146,7 @@ static int find_needs(const State__TargetBacklog *backlog, struct access *access
 }
 
 static int role_refusal(const struct target_rights *rights, const ProtobufCMessage *request,
-                        char **out_why)
+                        char **out_error)
 {
     struct access access = {.operation = request ? operation_of_request(request->descriptor) : NULL,
                             .request = request,
@@ -153,57 +155,60 @@ static int role_refusal(const struct target_rights *rights, const ProtobufCMessa
     int r = find_needs(rights->backlog, &access);
 
     if (r == 0)
-        *out_why = service_role_refusal(rights->role, &access);
+        *out_error = service_role_refusal(rights->role, &access);
     access_fini(&access);
     return err_up(r);
 }
 
-/* A topic's policy has to allow the service. A role it only may deny. */
-static int topic_refusal(const struct target_rights *rights, char **out_why)
+/* A topic's policy must explicitly allow the service. For a role it is enough that the policy does
+ * not deny. */
+static int topic_refusal(const struct target_rights *rights, char **out_error)
 {
     const char *source_arn = rights->backlog->source_arn, *policy;
     const char *role = rights->role ? rights->role->arn : NULL;
-    struct policy_question question = {
+    struct policy_request query = {
         .principal = {role, role, role ? NULL : source_service(source_arn)},
         .action = "sns:Publish"};
     scope(topic_record_free) State__Topic *topic = NULL;
     scope(text_free) char *arn = NULL;
     struct topic_reference reference;
     enum policy_verdict verdict;
-    int r = topic_reference_read(rights->backlog->target->arn, &reference)
+    int r = topic_reference_parse(rights->backlog->target->arn, &reference)
                 ? table_get(rights->txn, &topic_table, key_text(reference.topic), &topic)
                 : TABLE_ABSENT;
 
-    if (r != 0) /* That it is missing is found when it is sent to. */
+    if (r != 0) /* A missing topic is detected when sending. */
         return r < 0 ? err_up(r) : 0;
-    question.resource = arn = topic_arn(rights->settings, topic->name);
+    query.resource = arn = topic_arn(rights->settings, topic->name);
     policy = attributes_get(topic->attributes, topic->n_attributes, "Policy");
-    verdict = ask_resource(rights->settings, policy, POLICY_RESOURCE, question, source_arn);
+    verdict =
+        evaluate_resource_policy(rights->settings, policy, POLICY_RESOURCE, query, source_arn);
     if (role ? verdict == POLICY_DENIED : verdict != POLICY_ALLOWED)
-        *out_why = mem_format("The policy of the topic %s has to allow sns:Publish to %s: aws sns "
-                              "set-topic-attributes --attribute-name Policy.",
-                              topic->name, role ? role : question.principal.service);
+        *out_error =
+            mem_format("The policy of the topic %s has to allow sns:Publish to %s: aws sns "
+                       "set-topic-attributes --attribute-name Policy.",
+                       topic->name, role ? role : query.principal.service);
     return 0;
 }
 
 int target_refusal(const struct target_rights *rights, const ProtobufCMessage *request,
-                   char **out_why)
+                   char **out_error)
 {
     enum target_kind kind = target_kind_of(rights->backlog->target->arn);
     int r = 0;
 
     if (rights->untrusted)
-        *out_why = mem_string(rights->untrusted);
+        *out_error = mem_string(rights->untrusted);
     else if (rights->role)
-        r = role_refusal(rights, request, out_why);
+        r = role_refusal(rights, request, out_error);
     else if (target_needs_role(kind))
-        *out_why = mem_string("Neither the target nor its rule has a RoleArn.");
-    if (r == 0 && !*out_why && kind == TARGET_TOPIC)
-        r = topic_refusal(rights, out_why);
+        *out_error = mem_string("Neither the target nor its rule has a RoleArn.");
+    if (r == 0 && !*out_error && kind == TARGET_TOPIC)
+        r = topic_refusal(rights, out_error);
     return err_up(r);
 }
 
-int target_dead_letter_refusal(const struct target_rights *rights, char **out_why)
+int target_dead_letter_refusal(const struct target_rights *rights, char **out_error)
 {
     const char *queue = target_dead_letter_arn(rights->backlog->target), *name;
     struct access access = {.settings = rights->settings, .txn = rights->txn};
@@ -212,16 +217,16 @@ int target_dead_letter_refusal(const struct target_rights *rights, char **out_wh
     if (!queue || !source_is_schedule(rights->backlog->source_arn))
         return 0;
     if (!rights->role) {
-        *out_why = mem_string(text_or(rights->untrusted, "The target has no role."));
+        *out_error = mem_string(text_or(rights->untrusted, "The target has no role."));
         return 0;
     }
-    name = text_or(arn_behind(queue, "sqs"), "");
+    name = text_or(arn_resource_part(queue, "sqs"), "");
     if (rights->settings->level >= LEVEL_STRICT_POLICIES)
         r = access_queue_action(&access, "sqs:SendMessage", name);
-    else /* As 0.2.0 applies it: without the queue's tags. */
+    else /* Match how 0.2.0 applies this: without the queue's tags. */
         access_action(&access, "sqs:SendMessage", access_arn(&access, "sqs", "%s", name));
     if (r == 0)
-        *out_why = service_role_refusal(rights->role, &access);
+        *out_error = service_role_refusal(rights->role, &access);
     access_fini(&access);
     return err_up(r);
 }

@@ -7,16 +7,17 @@
 #include "server/api/events/names.h"
 #include "server/api/operation.h"
 
-enum { STARTED_BY_CHARS = 36 }; /* AWS cuts it there, and people look for what is left. */
+/* AWS truncates it here, and users search for the truncated value. */
+enum { STARTED_BY_CHARS = 36 };
 
 static char *unless_empty(char *text)
 {
     return text && *text ? text : NULL;
 }
 
-/* A request that borrows all it has from the parameters. Tags and the network are other messages
- * there. */
-static Ecs__RunTaskRequest borrowing(const Events__EcsParameters *ecs)
+/* Build a request that borrows its fields from the parameters. Tags and the network configuration
+ * are omitted, because their message types differ. */
+static Ecs__RunTaskRequest borrowed_request(const Events__EcsParameters *ecs)
 {
     Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
 
@@ -45,7 +46,7 @@ static Ecs__RunTaskRequest borrowing(const Events__EcsParameters *ecs)
 
 static Ecs__RunTaskRequest *request_new(const char *cluster, const Events__EcsParameters *ecs)
 {
-    Ecs__RunTaskRequest borrowed = borrowing(ecs);
+    Ecs__RunTaskRequest borrowed = borrowed_request(ecs);
     Ecs__RunTaskRequest *request = (Ecs__RunTaskRequest *)message_copy(&borrowed.base);
 
     request->cluster = mem_string(cluster);
@@ -68,7 +69,7 @@ char *run_task_request(const Events__Target *target, const char *overrides, Prot
     if (overrides &&
         json_parse(&ecs__task_override__descriptor, (struct bytes){overrides, strlen(overrides)},
                    &parsed, &problem) != 0)
-        return mem_format("The input of a cluster is RunTask's overrides, such as "
+        return mem_format("The input of a cluster target must be RunTask's overrides, such as "
                           "{\"containerOverrides\": [...]}: %s",
                           problem->text);
     request = &request_new(target->arn, target->ecs_parameters)->base;

@@ -1,14 +1,14 @@
 /*
- * The RunTask by which a target that is a cluster is invoked.
+ * Builds the RunTask request that invokes a cluster target.
  */
 #pragma once
 
 #include "proto/events.pb-c.h"
 
-/* Make and validate the request, without startedBy and clientToken. overrides: the JSON of
- * RunTask's member of that name, or NULL. Returns NULL and gives *out, an ecs.RunTaskRequest; or
- * gives a sentence that says what is wrong. */
+/* Build and validate the request, without startedBy and clientToken. `overrides` is the JSON of
+ * RunTask's member of that name, or NULL. Return NULL and set *out to an ecs.RunTaskRequest, or
+ * return an error message. The caller frees either. */
 char *run_task_request(const Events__Target *target, const char *overrides, ProtobufCMessage **out);
 
-/* The startedBy of the tasks of this rule or schedule. Gives. */
+/* Return the startedBy value for the tasks of this rule or schedule. The caller frees it. */
 char *run_task_started_by(const char *source_arn);

@@ -1,5 +1,5 @@
 /*
- * A target of a rule or schedule: what kind of thing it is, and whether it is well formed.
+ * The target of a rule or schedule: its kind, and its validation.
  */
 #pragma once
 
@@ -10,42 +10,43 @@
 
 enum target_kind {
     TARGET_UNKNOWN,
-    TARGET_CLUSTER, /* It runs tasks there. */
+    TARGET_CLUSTER, /* Runs tasks in an ECS cluster. */
     TARGET_QUEUE,
     TARGET_TOPIC,
-    TARGET_BUS,         /* Of schedules only. */
-    TARGET_LOG_GROUP,   /* This and the next: of rules only. */
-    TARGET_DESTINATION, /* An API destination: an HTTP endpoint. */
+    TARGET_BUS,         /* Schedules only. */
+    TARGET_LOG_GROUP,   /* Rules only. */
+    TARGET_DESTINATION, /* An API destination (HTTP endpoint). Rules only. */
 };
 
-/* By its ARN, which may be NULL. */
+/* Classify a target by its ARN, which may be NULL. */
 enum target_kind target_kind_of(const char *arn);
 
 bool target_is_fifo(const char *queue_arn);
 
-/* Whether it is invoked as a role only. */
+/* Return whether this kind of target can only be invoked with a role. */
 static inline bool target_needs_role(enum target_kind kind)
 {
     return kind == TARGET_CLUSTER || kind == TARGET_DESTINATION;
 }
 
-/* A schedule's target, which may be NULL, in the form of a rule's. Gives. */
+/* Convert a schedule's target, which may be NULL, to a rule's target. The caller frees the
+ * result. */
 Events__Target *target_of_schedule(const Scheduler__Target *target);
 
-/* How often, and for how long, a failed invocation is repeated. */
+/* Return how often, and for how long, a failed invocation is retried. */
 uint32_t target_retry_attempts(const Events__Target *target);
 uint64_t target_retry_age_ms(const Events__Target *target);
 
-/* The ARN of its dead letter queue, borrowed; NULL: it has none. */
+/* Return the borrowed ARN of the target's dead letter queue, or NULL if it has none. */
 const char *target_dead_letter_arn(const Events__Target *target);
 
-/* Check all that the targets of rules and of schedules have in common. */
+/* Validate everything that rule targets and schedule targets have in common. */
 void check_event_target(struct check *check, const Events__Target *target);
 
-/* An IAM role's ARN; absent is fine. */
+/* Validate an optional IAM role ARN. */
 void check_role_arn(struct check *check, const char *arn);
 
-/* A header that a user adds to requests. */
+/* Validate a header that a user adds to requests. */
 void check_http_header(struct check *check, const char *name, const char *value);
 
 static inline void event_target_free(Events__Target *target)

@@ -4,7 +4,7 @@
 #include "server/api/state/apply_internal.h"
 #include "storage/record.h"
 
-enum { SEQ_SHIFT = 8 }; /* A command begins fewer than 256 actions. */
+enum { SEQ_SHIFT = 8 }; /* A command starts fewer than 256 actions. */
 
 static int put(struct txn *txn, const Impair__Injection *injection)
 {
@@ -14,7 +14,7 @@ static int put(struct txn *txn, const Impair__Injection *injection)
     return err_up(record_put(txn, TABLE_INJECTION, &key, &injection->base));
 }
 
-static int come_after(void *context, const Impair__Injection *other)
+static int bump_seq(void *context, const Impair__Injection *other)
 {
     Impair__Injection *injection = context;
 
@@ -23,14 +23,15 @@ static int come_after(void *context, const Impair__Injection *other)
     return 0;
 }
 
-/* A seq follows from the log's index, so machines never take a new injection for a past one. */
+/* The seq is derived from the Raft log index, so machines never confuse a new injection with a past
+ * one. */
 int injection_add(struct apply *a, Impair__Injection *injection)
 {
     int r;
 
     injection->seq = a->index << SEQ_SHIFT;
     injection->began_ms = a->now_ms;
-    r = table_injections(a->txn, come_after, injection);
+    r = table_injections(a->txn, bump_seq, injection);
     return err_up(r < 0 ? r : put(a->txn, injection));
 }
 
@@ -57,10 +58,11 @@ static void build_report(Command__Command *out, const ProtobufCMessage *request,
 
 const struct operation report_impairment_operation = {.name = "ReportImpairment",
                                                       .request = &impair__report__descriptor,
-                                                      .way = OPERATION_CHANGES,
+                                                      .kind = OPERATION_CHANGES,
                                                       .build = build_report};
 
-static int note(struct apply *a, const Impair__Report *report, const Impair__Outcome *outcome)
+static int record_outcome(struct apply *a, const Impair__Report *report,
+                          const Impair__Outcome *outcome)
 {
     scope(injection_free) Impair__Injection *injection = NULL;
     int r = table_injection(a->txn, outcome->injection_seq, &injection);
@@ -80,6 +82,6 @@ int apply_report_impairment(struct apply *a, const void *message)
     int r = 0;
 
     for (size_t i = 0; i < report->n_outcomes && r == 0; i++)
-        r = note(a, report, report->outcomes[i]);
+        r = record_outcome(a, report, report->outcomes[i]);
     return err_up(r);
 }

@@ -1,5 +1,5 @@
 /*
- * What apply writes of injections (injections.h).
+ * Apply's writes of injections (injections.h).
  */
 #pragma once
 
@@ -8,12 +8,13 @@
 
 struct apply;
 
-/* Store a new one. Sets its seq and its time. */
+/* Store a new injection, and set its seq and start time. */
 int injection_add(struct apply *a, Impair__Injection *injection);
 
-/* Its machines undo the fault. Fine if there is none. */
+/* Delete an injection, so that its machines undo the fault. It need not exist. */
 int injection_end(struct apply *a, uint64_t seq);
 
-/* Of an impair.Report. Internal: clients cannot ask for it, but any manager may. */
+/* The operation for an impair.Report. It is internal: any manager may request it, but clients
+ * cannot. */
 extern const struct operation report_impairment_operation;
 command_applier apply_report_impairment;

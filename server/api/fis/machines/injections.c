@@ -42,9 +42,9 @@ int table_injections(struct txn *txn,
     return err_up(record_walk(txn, TABLE_INJECTION, &(struct key){0}, 0, each_record, &walk));
 }
 
-/* ---- how it stands */
+/* ---- progress */
 
-/* Managers' parts are the first. */
+/* Return the first part with this progress. Managers' parts come first. */
 static const Impair__Part *first_with(const Impair__Injection *injection, Impair__Progress progress)
 {
     for (size_t i = 0; i < injection->n_parts; i++)
@@ -53,7 +53,7 @@ static const Impair__Part *first_with(const Impair__Injection *injection, Impair
     return NULL;
 }
 
-static char *blame(const Impair__Part *part, const char *problem)
+static char *format_failure(const Impair__Part *part, const char *problem)
 {
     if (*part->task_id)
         return mem_format("Task %s on worker %s: %s.", part->task_id, part->name, problem);
@@ -62,24 +62,24 @@ static char *blame(const Impair__Part *part, const char *problem)
 
 uint64_t injection_remaining_ms(const Impair__Injection *injection, uint64_t now_ms)
 {
-    uint64_t past_ms = now_ms > injection->began_ms ? now_ms - injection->began_ms : 0;
+    uint64_t elapsed_ms = now_ms > injection->began_ms ? now_ms - injection->began_ms : 0;
 
-    return past_ms < injection->duration_ms ? injection->duration_ms - past_ms : 0;
+    return elapsed_ms < injection->duration_ms ? injection->duration_ms - elapsed_ms : 0;
 }
 
-bool injection_is_done(const Impair__Injection *injection, uint64_t now_ms, char **out_why)
+bool injection_is_done(const Impair__Injection *injection, uint64_t now_ms, char **out_error)
 {
     const Impair__Part *failed = first_with(injection, IMPAIR__PROGRESS__FAILED);
     const Impair__Part *late = first_with(injection, IMPAIR__PROGRESS__ORDERED);
 
     if (failed)
-        *out_why = blame(failed, failed->problem);
+        *out_error = format_failure(failed, failed->problem);
     else if (late && now_ms >= injection->began_ms + INJECTION_BEGIN_MS)
-        *out_why = blame(late, "it has not said that the fault has begun");
+        *out_error = format_failure(late, "it has not said that the fault has begun");
     return !failed && !late && injection_remaining_ms(injection, now_ms) == 0;
 }
 
-bool injection_is_cleared(const Impair__Injection *injection)
+bool injection_may_proceed(const Impair__Injection *injection)
 {
     const Impair__Part *late = first_with(injection, IMPAIR__PROGRESS__ORDERED);
 

@@ -1,9 +1,9 @@
 /*
- * Injections: the faults that running actions have put on machines (proto/impair.proto). Reads;
- * inject.h has what apply does with them.
+ * Injections: the faults that running actions have put on machines (proto/impair.proto). This file
+ * has the reads, and inject.h has apply's writes.
  *
- * Managers come first: until all that are to fall silent have agreed, workers are told nothing. So
- * a manager that refuses costs no task.
+ * Managers go first: workers get no orders until every manager that must go silent has agreed. So
+ * if a manager refuses, no task is affected.
  */
 #pragma once
 
@@ -14,7 +14,7 @@
 #include "proto/impair.pb-c.h"
 #include "storage/env/env.h"
 
-enum { INJECTION_BEGIN_MS = 15000 }; /* A part that has not begun by then has failed. */
+enum { INJECTION_BEGIN_MS = 15000 }; /* A part that has not started by then has failed. */
 
 static inline void injection_free(Impair__Injection *injection)
 {
@@ -23,22 +23,24 @@ static inline void injection_free(Impair__Injection *injection)
 
 SCOPED(Impair__Injection *, injection_free);
 
-/* Gives *out. TABLE_ABSENT. */
+/* Read an injection, or return TABLE_ABSENT. The caller frees *out. */
 int table_injection(struct txn *txn, uint64_t seq, Impair__Injection **out);
 
-/* The oldest first. `each` borrows, and returns as in other walks. */
+/* Walk the injections, oldest first. `each` borrows the record, and returns the same values as
+ * other walk callbacks. */
 int table_injections(struct txn *txn,
                      int (*each)(void *context, const Impair__Injection *injection), void *context);
 
-/* Whether all parts have begun and the time is up. If one has failed, *out_why is given a sentence.
- */
-bool injection_is_done(const Impair__Injection *injection, uint64_t now_ms, char **out_why);
+/* Return whether all parts have started and the duration is over. If a part has failed, set
+ * *out_error to a message that the caller frees. */
+bool injection_is_done(const Impair__Injection *injection, uint64_t now_ms, char **out_error);
 
-/* Whether machines are to do it now: all managers have agreed, and no part has failed. */
-bool injection_is_cleared(const Impair__Injection *injection);
+/* Return whether machines may inject the fault now: all managers have agreed, and no part has
+ * failed. */
+bool injection_may_proceed(const Impair__Injection *injection);
 
 uint64_t injection_remaining_ms(const Impair__Injection *injection, uint64_t now_ms);
 
-/* The part of the report's author that this outcome would change; NULL: none. */
+/* Return the reporting machine's part if this outcome would change it, or NULL. */
 Impair__Part *injection_part_changed(const Impair__Injection *injection,
                                      const Impair__Report *report, const Impair__Outcome *outcome);

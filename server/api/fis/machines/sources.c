@@ -21,7 +21,7 @@ static bool read_block(const char *source, struct cidr *out)
     return (cidr_parse(source, out) || cidr_of_address(source, out)) && !out->is_ipv6;
 }
 
-/* AWS also takes the names of domains, and of two of its services. */
+/* AWS also accepts domain names and the names of two of its services. */
 static bool may_be_zone(const char *source)
 {
     return !strpbrk(source, ".:/ ") && strcmp(source, "S3") != 0 && strcmp(source, "DYNAMODB") != 0;
@@ -46,7 +46,7 @@ static void add_block(Impair__Packets *packets, uint32_t address, uint32_t bits)
 
     block->address = address;
     block->bits = bits;
-    packets->peers = message_room(packets->peers, packets->n_peers, sizeof(Impair__Block *));
+    packets->peers = message_array_grow(packets->peers, packets->n_peers, sizeof(Impair__Block *));
     packets->peers[packets->n_peers++] = block;
 }
 
@@ -95,7 +95,8 @@ static void add_cohort(const Network__Cohort *cohort, const struct cidr *block,
     }
 }
 
-/* Tasks do not have the addresses of their subnets. *map is read when it is first needed. */
+/* Add a block and the tasks of the subnets that it covers, because tasks' real addresses are not
+ * within their subnets. *map is read on first use. */
 static int add_with_tasks(struct txn *txn, const struct cidr *block, Network__Map **map,
                           Impair__Packets *packets)
 {

@@ -17,14 +17,14 @@ struct search {
     const State__Settings *settings;
     const Fis__Target *target;
     const struct resource_type *type;
-    const State__Cluster *cluster; /* While its tasks are looked at. */
+    const State__Cluster *cluster; /* The cluster whose tasks are being scanned. */
     struct candidates *found;
 };
 
-/* A resource as a target sees it. All is borrowed. */
+/* A resource as a target sees it. All fields are borrowed. */
 struct resource {
     const char *arn;
-    const char *values[FILTER_PATHS]; /* For the paths of its type. */
+    const char *values[FILTER_PATHS]; /* One value for each filter path of its type. */
     const void *tags;                 /* An array of messages with a key and a value. */
     size_t tag_count;
     bool has_power_tag;
@@ -36,12 +36,12 @@ void candidates_add(struct candidates *candidates, char *arn, const char *zone, 
                     uint64_t seq)
 {
     candidates->items =
-        message_room(candidates->items, candidates->count, sizeof *candidates->items);
+        message_array_grow(candidates->items, candidates->count, sizeof *candidates->items);
     candidates->items[candidates->count++] =
         (struct candidate){arn, mem_string(zone), mem_string(name), seq};
 }
 
-void candidates_cut(struct candidates *candidates, size_t count)
+void candidates_truncate(struct candidates *candidates, size_t count)
 {
     while (candidates->count > count) {
         struct candidate *last = &candidates->items[--candidates->count];
@@ -54,20 +54,20 @@ void candidates_cut(struct candidates *candidates, size_t count)
 
 void candidates_fini(struct candidates *candidates)
 {
-    candidates_cut(candidates, 0);
+    candidates_truncate(candidates, 0);
     free(candidates->items);
 }
 
-/* ---- does a resource fit? */
+/* ---- matching resources */
 
-/* Region and account are not looked at. */
-static bool fits_arns(const struct search *search, const char *arn)
+/* The region and account are ignored. */
+static bool matches_arns(const struct search *search, const char *arn)
 {
     const char *service = search->type->service;
 
     for (size_t i = 0; i < search->target->n_resource_arns; i++)
-        if (text_same(arn_behind(search->target->resource_arns[i], service),
-                      arn_behind(arn, service)))
+        if (text_same(arn_resource_part(search->target->resource_arns[i], service),
+                      arn_resource_part(arn, service)))
             return true;
     return search->target->n_resource_arns == 0;
 }
@@ -83,7 +83,7 @@ static bool has_tag(const struct resource *resource, const Ecs__MapEntry *wanted
            text_same(wanted->value, POWER_VALUE);
 }
 
-static bool passes(const Fis__Filter *filter, const char *value)
+static bool passes_filter(const Fis__Filter *filter, const char *value)
 {
     for (size_t i = 0; i < filter->n_values; i++)
         if (text_same(filter->values[i], value))
@@ -91,7 +91,7 @@ static bool passes(const Fis__Filter *filter, const char *value)
     return false;
 }
 
-static bool fits(const struct search *search, const struct resource *resource)
+static bool matches(const struct search *search, const struct resource *resource)
 {
     const Fis__Target *target = search->target;
 
@@ -101,23 +101,24 @@ static bool fits(const struct search *search, const struct resource *resource)
     for (size_t i = 0; i < target->n_filters; i++) {
         int path = resource_type_path(search->type, target->filters[i]->path);
 
-        if (path < 0 || !passes(target->filters[i], resource->values[path]))
+        if (path < 0 || !passes_filter(target->filters[i], resource->values[path]))
             return false;
     }
-    return fits_arns(search, resource->arn);
+    return matches_arns(search, resource->arn);
 }
 
-/* A parameter that is not given fits all. It may be the ARN of a resource of the parameter's kind,
- * and that of a service may name its cluster too. name NULL: the resource has none. */
-static bool fits_parameter(const struct search *search, const char *parameter, const char *name)
+/* Match a target parameter against a resource's name, which is NULL if it has none. An absent
+ * parameter matches everything. The parameter may be the ARN of a resource of that kind, and a
+ * service's ARN may include its cluster. */
+static bool matches_parameter(const struct search *search, const char *parameter, const char *name)
 {
-    const char *asked =
+    const char *requested =
         map_value(search->target->parameters, search->target->n_parameters, parameter);
-    const char *resource = asked ? arn_behind(asked, search->type->service) : NULL;
+    const char *resource = requested ? arn_resource_part(requested, search->type->service) : NULL;
     scope(text_free) char *plain = NULL, *in_cluster = NULL;
 
     if (!resource || !name)
-        return !asked || (name && text_same(asked, name));
+        return !requested || (name && text_same(requested, name));
     plain = mem_format("%s/%s", parameter, name);
     if (search->cluster)
         in_cluster = mem_format("%s/%s/%s", parameter, search->cluster->name, name);
@@ -141,9 +142,9 @@ static int read_running(struct txn *txn, uint64_t seq, State__Task **out_task,
     return render_up(r);
 }
 
-static int look_at_task(void *context, struct txn *txn, uint64_t seq)
+static int visit_task(void *context, struct txn *txn, uint64_t seq)
 {
-    static const char of_service[] = "service:";
+    static const char service_prefix[] = "service:";
     struct search *search = context;
     scope(task_record_free) State__Task *task = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -151,33 +152,33 @@ static int look_at_task(void *context, struct txn *txn, uint64_t seq)
     int r = read_running(txn, seq, &task, &worker);
 
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
-    if (!fits_parameter(search, "service",
-                        task->service_seq &&
-                                strncmp(task->group, of_service, strlen(of_service)) == 0
-                            ? task->group + strlen(of_service)
-                            : NULL))
-        return WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
+    if (!matches_parameter(search, "service",
+                           task->service_seq &&
+                                   strncmp(task->group, service_prefix, strlen(service_prefix)) == 0
+                               ? task->group + strlen(service_prefix)
+                               : NULL))
+        return WALK_CONTINUE;
     arn = arn_task(search->settings, search->cluster->name, task->id);
     definition = arn_task_definition(search->settings, task->family, task->revision);
-    if (fits(search, &(struct resource){arn,
-                                        {worker->zone, "RUNNING", task->group, task->started_by,
-                                         definition, task->capacity_provider},
-                                        task->tags,
-                                        .tag_count = task->n_tags}))
+    if (matches(search, &(struct resource){arn,
+                                           {worker->zone, "RUNNING", task->group, task->started_by,
+                                            definition, task->capacity_provider},
+                                           task->tags,
+                                           .tag_count = task->n_tags}))
         candidates_add(search->found, steal(arn), worker->zone, worker->name, seq);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-static int look_in_cluster(void *context, const State__Cluster *cluster)
+static int scan_cluster_tasks(void *context, const State__Cluster *cluster)
 {
     struct search *search = context;
 
     search->cluster = cluster;
-    return fits_parameter(search, "cluster", cluster->name)
-               ? err_up(table_tasks_of_cluster(search->txn, cluster->seq, false, 0, look_at_task,
+    return matches_parameter(search, "cluster", cluster->name)
+               ? err_up(table_tasks_of_cluster(search->txn, cluster->seq, false, 0, visit_task,
                                                search))
-               : WALK_ON;
+               : WALK_CONTINUE;
 }
 
 static int count_task(void *context, struct txn *txn, uint64_t seq)
@@ -186,7 +187,7 @@ static int count_task(void *context, struct txn *txn, uint64_t seq)
     int r = table_task_status(txn, seq, &status);
 
     *(uint32_t *)context += r == 0 && status->state == STATE__TASK_STATE__TASK_RUNNING;
-    return r < 0 ? err_up(r) : WALK_ON;
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
 struct task_count {
@@ -196,9 +197,10 @@ struct task_count {
 
 static int count_in_cluster(void *context, const State__Cluster *cluster)
 {
-    struct task_count *of = context;
+    struct task_count *total = context;
 
-    return err_up(table_tasks_of_cluster(of->txn, cluster->seq, false, 0, count_task, &of->count));
+    return err_up(
+        table_tasks_of_cluster(total->txn, cluster->seq, false, 0, count_task, &total->count));
 }
 
 int candidates_count_tasks(struct txn *txn, uint32_t *out)
@@ -211,7 +213,7 @@ int candidates_count_tasks(struct txn *txn, uint32_t *out)
     return err_up(r);
 }
 
-static int look_at_cluster(void *context, const State__Cluster *cluster)
+static int visit_cluster(void *context, const State__Cluster *cluster)
 {
     struct search *search = context;
     scope(text_free) char *arn = arn_cluster(search->settings, cluster->name);
@@ -220,9 +222,9 @@ static int look_at_cluster(void *context, const State__Cluster *cluster)
                                       cluster->spec ? cluster->spec->tags : NULL,
                                       .tag_count = cluster->spec ? cluster->spec->n_tags : 0};
 
-    if (cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE && fits(search, &resource))
+    if (cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE && matches(search, &resource))
         candidates_add(search->found, steal(arn), NULL, cluster->name, cluster->seq);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 /* ---- workers and subnets */
@@ -237,7 +239,7 @@ struct worker_walk {
     void *context;
 };
 
-static int if_connected(void *context, struct txn *txn, uint64_t seq)
+static int visit_if_connected(void *context, struct txn *txn, uint64_t seq)
 {
     const struct worker_walk *walk = context;
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -247,16 +249,17 @@ static int if_connected(void *context, struct txn *txn, uint64_t seq)
     if (r == 0)
         r = table_worker_usage(txn, seq, &usage);
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_ON;
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
     return worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE && usage->connected
                ? walk->each(walk->context, worker)
-               : WALK_ON;
+               : WALK_CONTINUE;
 }
 
 int connected_workers(struct txn *txn, int (*each)(void *context, const State__Worker *worker),
                       void *context)
 {
-    return err_up(table_all_workers(txn, 0, if_connected, &(struct worker_walk){each, context}));
+    return err_up(
+        table_all_workers(txn, 0, visit_if_connected, &(struct worker_walk){each, context}));
 }
 
 static bool allows_faults(const State__Worker *worker)
@@ -267,7 +270,7 @@ static bool allows_faults(const State__Worker *worker)
     return false;
 }
 
-static int look_at_worker(void *context, const State__Worker *worker)
+static int visit_worker(void *context, const State__Worker *worker)
 {
     struct search *search = context;
     scope(text_free) char *arn = machine_arn(search->settings, worker->name);
@@ -279,12 +282,12 @@ static int look_at_worker(void *context, const State__Worker *worker)
         worker->n_tags,
         allows_faults(worker)};
 
-    if ((is_spot || search->type->kind == RESOURCE_INSTANCE) && fits(search, &resource))
+    if ((is_spot || search->type->kind == RESOURCE_INSTANCE) && matches(search, &resource))
         candidates_add(search->found, steal(arn), worker->zone, worker->name, worker->seq);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-static int look_at_subnets(struct search *search)
+static int scan_subnets(struct search *search)
 {
     scope(inventory_fini) struct inventory inventory = {0};
     int r = inventory_read(&inventory, search->txn, search->settings);
@@ -299,8 +302,8 @@ static int look_at_subnets(struct search *search)
                                           subnet->tags,
                                           .tag_count = subnet->n_tags};
 
-        if (fits_parameter(search, "availabilityZoneIdentifier", subnet->zone) &&
-            fits_parameter(search, "vpc", subnet->vpc_id) && fits(search, &resource))
+        if (matches_parameter(search, "availabilityZoneIdentifier", subnet->zone) &&
+            matches_parameter(search, "vpc", subnet->vpc_id) && matches(search, &resource))
             candidates_add(search->found, mem_string(resource.arn), subnet->zone, subnet->id, 0);
     }
     return 0;
@@ -314,14 +317,14 @@ int candidates_find(struct txn *txn, const State__Settings *settings, const Fis_
 
     switch (search.type->kind) {
     case RESOURCE_TASK:
-        return err_up(table_clusters(txn, 0, look_in_cluster, &search));
+        return err_up(table_clusters(txn, 0, scan_cluster_tasks, &search));
     case RESOURCE_CLUSTER:
-        return err_up(table_clusters(txn, 0, look_at_cluster, &search));
+        return err_up(table_clusters(txn, 0, visit_cluster, &search));
     case RESOURCE_INSTANCE:
     case RESOURCE_SPOT_INSTANCE:
-        return err_up(connected_workers(txn, look_at_worker, &search));
+        return err_up(connected_workers(txn, visit_worker, &search));
     case RESOURCE_SUBNET:
-        return err_up(look_at_subnets(&search));
+        return err_up(scan_subnets(&search));
     case RESOURCE_FOREIGN:
         break;
     }

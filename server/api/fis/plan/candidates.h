@@ -1,41 +1,43 @@
 /*
- * Finds the resources that a target's ARNs, tags, filters and parameters describe.
+ * Finds the resources that match a target's ARNs, tags, filters and parameters.
  */
 #pragma once
 
 #include "server/api/fis/catalog.h"
 #include "storage/env/env.h"
 
-/* By this tag AWS's scenario "AZ Availability: Power Interruption" finds instances. A worker whose
- * operator allows faults has it, unless it has been given another value. */
+/* The tag by which AWS's scenario "AZ Availability: Power Interruption" finds instances. A worker
+ * whose operator allows faults has it implicitly, unless the tag is set to another value. */
 #define POWER_TAG   "AzImpairmentPower"
 #define POWER_VALUE "StopInstances"
 
 struct candidate {
     char *arn;
-    char *zone;   /* NULL: it is a cluster. */
-    char *name;   /* Of the cluster, of the worker, or of the worker that has the task. */
-    uint64_t seq; /* Of the task, cluster or worker. */
+    char *zone;   /* NULL for a cluster. */
+    char *name;   /* The name of the cluster, the worker, or the task's worker. */
+    uint64_t seq; /* The seq of the task, cluster or worker. */
 };
 
-/* Starts as zeros. */
+/* Zero-initialized means empty. */
 struct candidates {
     struct candidate *items;
     size_t count;
 };
 
-/* Add those of a valid target. Only tasks that run and workers that are connected are found. */
+/* Add the resources that match a valid target. Only running tasks and connected workers are
+ * found. */
 int candidates_find(struct txn *txn, const State__Settings *settings, const Fis__Target *target,
                     struct candidates *out);
 
-/* How many tasks a target could find in all: those that run, and have not been asked to stop. */
+/* Count all tasks that a target could find: those that are running and have not been asked to
+ * stop. */
 int candidates_count_tasks(struct txn *txn, uint32_t *out);
 
-/* Copies the texts; takes arn. */
+/* Copies `zone` and `name`. Takes ownership of `arn`. */
 void candidates_add(struct candidates *candidates, char *arn, const char *zone, const char *name,
                     uint64_t seq);
-/* Keep the first so many. */
-void candidates_cut(struct candidates *candidates, size_t count);
+/* Keep only the first `count` candidates. */
+void candidates_truncate(struct candidates *candidates, size_t count);
 void candidates_fini(struct candidates *candidates);
 
 static inline void candidates_fini_scoped(struct candidates *candidates)
@@ -43,9 +45,9 @@ static inline void candidates_fini_scoped(struct candidates *candidates)
     candidates_fini(candidates);
 }
 
-/* The ARN of a worker or manager as an instance. Gives. */
+/* Return the instance ARN of a worker or manager. The caller frees it. */
 char *machine_arn(const State__Settings *settings, const char *name);
 
-/* Call `each` with all workers that are registered and connected. */
+/* Call `each` for every worker that is registered and connected. */
 int connected_workers(struct txn *txn, int (*each)(void *context, const State__Worker *worker),
                       void *context);

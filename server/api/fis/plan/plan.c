@@ -14,41 +14,41 @@
 
 enum { PLAN_BYTES = LIMIT_COMMAND_BYTES / 2 };
 
-struct planning {
+struct planner {
     struct txn *txn;
     const State__Settings *settings;
-    const struct plan_world *world;
+    const struct plan_inputs *inputs;
     const Fis__Experiment *experiment;
     struct rng rng;
-    struct candidates chosen[FIS_TARGETS]; /* For each target. */
+    struct candidates chosen[FIS_TARGETS]; /* One list per target. */
     Experiment__Plan *plan;
 };
 
-/* The first problem counts. Takes it. */
-static void fail(struct planning *planning, char *problem)
+/* Record a problem, unless there already is one. Takes ownership of `problem`. */
+static void fail(struct planner *planner, char *problem)
 {
-    if (*planning->plan->problem)
+    if (*planner->plan->problem)
         free(problem);
     else
-        message_set_text(&planning->plan->problem, problem);
+        message_set_text(&planner->plan->problem, problem);
 }
 
-static void keep_random(struct planning *planning, struct candidates *candidates, size_t count)
+static void select_random(struct planner *planner, struct candidates *candidates, size_t count)
 {
     for (size_t i = 0; i < count && count < candidates->count; i++) {
         struct candidate *other =
-            &candidates->items[i + rng_below(&planning->rng, candidates->count - i)];
+            &candidates->items[i + rng_below(&planner->rng, candidates->count - i)];
         struct candidate held = candidates->items[i];
 
         candidates->items[i] = *other;
         *other = held;
     }
-    candidates_cut(candidates, count);
+    candidates_truncate(candidates, count);
 }
 
 /* ---- targets */
 
-static void list_resolved(struct planning *planning, const Fis__NamedTarget *target,
+static void list_resolved(struct planner *planner, const Fis__NamedTarget *target,
                           const struct candidate *candidate)
 {
     Fis__ResolvedTarget *resolved = (void *)message_new(&fis__resolved_target__descriptor);
@@ -60,35 +60,37 @@ static void list_resolved(struct planning *planning, const Fis__NamedTarget *tar
         ADD(resolved, target_information, map_entry_new("availabilityZone", candidate->zone));
     if (resource_type_named(resolved->resource_type)->kind == RESOURCE_TASK)
         ADD(resolved, target_information, map_entry_new("worker", candidate->name));
-    ADD(planning->plan->targets, resolved, resolved);
+    ADD(planner->plan->targets, resolved, resolved);
 }
 
-static void fail_empty(struct planning *planning, const Fis__NamedTarget *target, size_t found)
+static void fail_empty(struct planner *planner, const Fis__NamedTarget *target, size_t found)
 {
     const char *type = target->value->resource_type;
-    scope(text_free) char *rights = resource_type_seen_by(resource_type_named(type));
+    scope(text_free) char *permissions =
+        resource_type_describe_permissions(resource_type_named(type));
 
-    if (text_same(planning->experiment->experiment_options->empty_target_resolution_mode,
+    if (text_same(planner->experiment->experiment_options->empty_target_resolution_mode,
                   EMPTY_SKIPS))
         return;
     if (resource_type_named(type)->kind == RESOURCE_FOREIGN)
-        fail(planning,
+        fail(planner,
              mem_format("The target %s is empty, since Cais has no resources of the type %s for "
                         "experiments. Remove it, or set emptyTargetResolutionMode to skip.",
                         target->name, type));
     else if (found > 0)
-        fail(planning,
+        fail(planner,
              mem_format("The target %s is empty: %s of %zu is less than one. Use COUNT(1).",
                         target->name, target->value->selection_mode, found));
     else
-        fail(planning, mem_format("The target %s is empty: no resource of the type %s fits it, or "
-                                  "the role lacks %s. Correct that, or set "
-                                  "emptyTargetResolutionMode to skip.",
-                                  target->name, type, rights));
+        fail(planner, mem_format("The target %s is empty: no resource of the type %s fits it, or "
+                                 "the role lacks %s. Correct that, or set "
+                                 "emptyTargetResolutionMode to skip.",
+                                 target->name, type, permissions));
 }
 
-/* Does a target of instances mean whole zones? A manager has no tags but that of AWS's scenario,
- * and whatever else narrows the target down does not describe it. */
+/* Return whether an instance target means whole zones, including their managers. A manager has only
+ * the tag of AWS's scenario, so any other tag or filter that narrows the target excludes
+ * managers. */
 static bool means_zones(const struct resource_type *type, const Fis__Target *target)
 {
     bool has_zones = false;
@@ -107,67 +109,66 @@ static bool means_zones(const struct resource_type *type, const Fis__Target *tar
     return has_zones && target->n_resource_arns == 0 && text_same(target->selection_mode, "ALL");
 }
 
-/* The zones whose managers go down with the target. */
+/* Collect the zones whose managers go down with the target. */
 static void add_zones(const Fis__Target *target, const struct candidates *chosen, struct zones *out)
 {
     const struct resource_type *type = resource_type_named(target->resource_type);
-    bool takes_zones = type->kind == RESOURCE_SUBNET ||
-                       (type->kind == RESOURCE_INSTANCE && means_zones(type, target));
+    bool includes_zones = type->kind == RESOURCE_SUBNET ||
+                          (type->kind == RESOURCE_INSTANCE && means_zones(type, target));
 
-    for (size_t i = 0; takes_zones && i < chosen->count; i++)
+    for (size_t i = 0; includes_zones && i < chosen->count; i++)
         zones_add(out, chosen->items[i].zone);
 }
 
-static void list_managers(struct planning *planning, const Fis__NamedTarget *target,
+static void list_managers(struct planner *planner, const Fis__NamedTarget *target,
                           const struct candidates *chosen)
 {
     scope(zones_fini) struct zones zones = {0};
-    const Experiment__Targets *targets = planning->plan->targets;
+    const Experiment__Targets *targets = planner->plan->targets;
 
     add_zones(target->value, chosen, &zones);
-    for (size_t i = 0; i < planning->world->manager_count; i++) {
-        const Experiment__Manager *manager = planning->world->managers[i];
-        scope(text_free) char *arn = machine_arn(planning->settings, manager->name);
+    for (size_t i = 0; i < planner->inputs->manager_count; i++) {
+        const Experiment__Manager *manager = planner->inputs->managers[i];
+        scope(text_free) char *arn = machine_arn(planner->settings, manager->name);
 
         if (!zones_have(&zones, manager->zone))
             continue;
-        list_resolved(planning, target, &(struct candidate){.arn = arn, .zone = manager->zone});
+        list_resolved(planner, target, &(struct candidate){.arn = arn, .zone = manager->zone});
         ADD(targets->resolved[targets->n_resolved - 1], target_information,
             map_entry_new("manager", manager->name));
     }
 }
 
-static int resolve(struct planning *planning, const Fis__NamedTarget *target,
-                   struct candidates *out)
+static int resolve(struct planner *planner, const Fis__NamedTarget *target, struct candidates *out)
 {
     struct selection selection = {0};
     size_t found;
-    int r = candidates_find(planning->txn, planning->settings, target->value, out);
+    int r = candidates_find(planner->txn, planner->settings, target->value, out);
 
     if (r == 0)
-        r = sight_narrow(planning->txn, planning->settings, planning->experiment, target, out);
+        r = visibility_filter(planner->txn, planner->settings, planner->experiment, target, out);
     if (r < 0)
         return err_up(r);
     found = out->count;
-    (void)selection_read(target->value->selection_mode, &selection);
-    keep_random(planning, out, selection_size(selection, found));
+    (void)selection_parse(target->value->selection_mode, &selection);
+    select_random(planner, out, selection_size(selection, found));
     if (out->count == 0)
-        fail_empty(planning, target, found);
+        fail_empty(planner, target, found);
     if (out->count > FIS_RESOURCES) {
-        fail(planning, mem_format("The target %s has %zu resources, and the limit is %d. Choose "
-                                  "fewer with selectionMode.",
-                                  target->name, out->count, FIS_RESOURCES));
+        fail(planner, mem_format("The target %s has %zu resources, and the limit is %d. Choose "
+                                 "fewer with selectionMode.",
+                                 target->name, out->count, FIS_RESOURCES));
         return 0;
     }
     for (size_t i = 0; i < out->count; i++)
-        list_resolved(planning, target, &out->items[i]);
-    list_managers(planning, target, out);
+        list_resolved(planner, target, &out->items[i]);
+    list_managers(planner, target, out);
     return 0;
 }
 
 /* ---- steps */
 
-static void aim_at_workers(Experiment__Step *step, const struct candidates *workers)
+static void target_workers(Experiment__Step *step, const struct candidates *workers)
 {
     for (size_t i = 0; i < workers->count; i++) {
         ADD(step, arns, mem_string(workers->items[i].arn));
@@ -175,7 +176,7 @@ static void aim_at_workers(Experiment__Step *step, const struct candidates *work
     }
 }
 
-static void aim_at_tasks(Experiment__Step *step, const struct candidates *tasks)
+static void target_tasks(Experiment__Step *step, const struct candidates *tasks)
 {
     for (size_t i = 0; i < tasks->count; i++) {
         ADD(step, arns, mem_string(tasks->items[i].arn));
@@ -183,90 +184,90 @@ static void aim_at_tasks(Experiment__Step *step, const struct candidates *tasks)
     }
 }
 
-static void aim_at_alarms(const struct planning *planning, Experiment__Step *step, const char *list)
+static void target_alarms(const struct planner *planner, Experiment__Step *step, const char *list)
 {
     for (;;) {
         scope(text_free) char *arn = comma_list_next(&list);
 
         if (!arn)
             return;
-        ADD(step, arns, alarm_arn(planning->settings, alarm_of_arn(arn)));
+        ADD(step, arns, alarm_arn(planner->settings, alarm_name_from_arn(arn)));
     }
 }
 
-/* Gathers the container instances of a cluster, which Fargate's workers are not; or else the
- * workers of zones. */
-struct gathering {
+/* Collects the container instances of a cluster, which excludes Fargate workers, or else the
+ * workers of some zones. */
+struct collector {
     const State__Settings *settings;
     const struct candidate *cluster;
     const struct zones *zones;
     struct candidates *workers;
 };
 
-static int gather(void *context, const State__Worker *worker)
+static int collect_worker(void *context, const State__Worker *worker)
 {
-    const struct gathering *of = context;
+    const struct collector *state = context;
 
-    if (of->cluster && worker->cluster_seq == of->cluster->seq &&
+    if (state->cluster && worker->cluster_seq == state->cluster->seq &&
         worker->status == STATE__WORKER_STATUS__WORKER_ACTIVE &&
         !provider_is_fargate(worker->capacity_provider))
-        candidates_add(of->workers,
-                       arn_container_instance(of->settings, of->cluster->name, worker->id),
+        candidates_add(state->workers,
+                       arn_container_instance(state->settings, state->cluster->name, worker->id),
                        worker->zone, worker->name, worker->seq);
-    else if (of->zones && zones_have(of->zones, worker->zone))
-        candidates_add(of->workers, machine_arn(of->settings, worker->name), worker->zone,
+    else if (state->zones && zones_have(state->zones, worker->zone))
+        candidates_add(state->workers, machine_arn(state->settings, worker->name), worker->zone,
                        worker->name, worker->seq);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-/* The share is rounded down, but is one worker at least. */
-static int aim_at_share(struct planning *planning, Experiment__Step *step,
-                        const struct candidate *cluster, uint32_t percent)
+/* Select a percentage of the cluster's workers, rounded down but at least one. */
+static int target_worker_share(struct planner *planner, Experiment__Step *step,
+                               const struct candidate *cluster, uint32_t percent)
 {
     scope(candidates_fini) struct candidates workers = {0};
-    int r = connected_workers(planning->txn, gather,
-                              &(struct gathering){planning->settings, cluster, NULL, &workers});
+    int r = connected_workers(planner->txn, collect_worker,
+                              &(struct collector){planner->settings, cluster, NULL, &workers});
     size_t share = workers.count * percent / 100;
 
     if (workers.count == 0)
-        fail(planning,
+        fail(planner,
              mem_format("The cluster %s has no ACTIVE container instance to drain: cais workers.",
                         cluster->name));
-    keep_random(planning, &workers, share > 0 ? share : 1);
-    aim_at_workers(step, &workers);
+    select_random(planner, &workers, share > 0 ? share : 1);
+    target_workers(step, &workers);
     return err_up(r);
 }
 
-static int aim_at_machines(struct planning *planning, Experiment__Step *step,
+static int target_machines(struct planner *planner, Experiment__Step *step,
                            const Fis__Target *target, const struct candidates *chosen)
 {
-    scope(candidates_fini) struct candidates of_zones = {0};
+    scope(candidates_fini) struct candidates zone_workers = {0};
     scope(zones_fini) struct zones zones = {0};
     bool is_subnet = resource_type_named(target->resource_type)->kind == RESOURCE_SUBNET;
     int r = 0;
 
     add_zones(target, chosen, &zones);
     if (is_subnet)
-        r = connected_workers(planning->txn, gather,
-                              &(struct gathering){planning->settings, NULL, &zones, &of_zones});
-    aim_at_workers(step, is_subnet ? &of_zones : chosen);
+        r = connected_workers(planner->txn, collect_worker,
+                              &(struct collector){planner->settings, NULL, &zones, &zone_workers});
+    target_workers(step, is_subnet ? &zone_workers : chosen);
     for (size_t i = 0; i < zones.count; i++)
         ADD(step, zones, mem_string(zones.names[i]));
-    for (size_t i = 0; i < planning->world->manager_count; i++) {
-        const Experiment__Manager *manager = planning->world->managers[i];
+    for (size_t i = 0; i < planner->inputs->manager_count; i++) {
+        const Experiment__Manager *manager = planner->inputs->managers[i];
 
         if (zones_have(&zones, manager->zone)) {
-            ADD(step, arns, machine_arn(planning->settings, manager->name));
+            ADD(step, arns, machine_arn(planner->settings, manager->name));
             ADD(step, managers, manager->id);
         }
     }
     return err_up(r);
 }
 
-static int aim(struct planning *planning, const Fis__ExperimentAction *action,
-               Experiment__Step *step)
+static int plan_step(struct planner *planner, const Fis__ExperimentAction *action,
+                     Experiment__Step *step)
 {
-    const Fis__Experiment *experiment = planning->experiment;
+    const Fis__Experiment *experiment = planner->experiment;
     const struct candidates *chosen;
     size_t at = 0;
     int r = 0;
@@ -274,25 +275,26 @@ static int aim(struct planning *planning, const Fis__ExperimentAction *action,
     while (action->n_targets > 0 &&
            !text_same(experiment->targets[at]->name, action->targets[0]->value))
         at++;
-    chosen = &planning->chosen[at];
+    chosen = &planner->chosen[at];
     switch (action_type_named(action->action_id)->effect) {
     case EFFECT_ASSERT_ALARMS:
-        aim_at_alarms(planning, step, action_parameter(action, "alarmArns"));
+        target_alarms(planner, step, action_parameter(action, "alarmArns"));
         break;
     case EFFECT_STOP_TASKS:
     case EFFECT_IN_TASKS:
-        aim_at_tasks(step, chosen);
+        target_tasks(step, chosen);
         break;
     case EFFECT_DRAIN:
         for (size_t i = 0; r == 0 && i < chosen->count; i++)
-            r = aim_at_share(planning, step, &chosen->items[i],
-                             parameter_number(action_parameter(action, "drainagePercentage")));
+            r = target_worker_share(
+                planner, step, &chosen->items[i],
+                parameter_number(action_parameter(action, "drainagePercentage")));
         break;
     case EFFECT_INTERRUPT_SPOT:
-        aim_at_workers(step, chosen);
+        target_workers(step, chosen);
         break;
     case EFFECT_POWER_LOSS:
-        r = aim_at_machines(planning, step, experiment->targets[at]->value, chosen);
+        r = target_machines(planner, step, experiment->targets[at]->value, chosen);
         break;
     case EFFECT_WAIT:
     case EFFECT_FOREIGN:
@@ -301,46 +303,46 @@ static int aim(struct planning *planning, const Fis__ExperimentAction *action,
     return err_up(r);
 }
 
-/* ---- the whole */
+/* ---- the whole plan */
 
 static int count_worker(void *context, const State__Worker *worker)
 {
     (void)worker;
     ++*(uint32_t *)context;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-static int fill_in(struct planning *planning)
+static int build_plan(struct planner *planner)
 {
-    const Fis__Experiment *experiment = planning->experiment;
-    Experiment__Plan *plan = planning->plan;
-    int r = connected_workers(planning->txn, count_worker, &plan->workers);
+    const Fis__Experiment *experiment = planner->experiment;
+    Experiment__Plan *plan = planner->plan;
+    int r = connected_workers(planner->txn, count_worker, &plan->workers);
 
     if (r == 0)
-        r = candidates_count_tasks(planning->txn, &plan->tasks);
-    plan->limit_percent = planning->world->limit_percent;
+        r = candidates_count_tasks(planner->txn, &plan->tasks);
+    plan->limit_percent = planner->inputs->limit_percent;
     plan->targets = (void *)message_new(&experiment__targets__descriptor);
     for (size_t i = 0; r == 0 && i < experiment->n_targets; i++)
-        r = resolve(planning, experiment->targets[i], &planning->chosen[i]);
+        r = resolve(planner, experiment->targets[i], &planner->chosen[i]);
     for (size_t i = 0; r == 0 && !*plan->problem && i < experiment->n_actions; i++) {
         ADD(plan, steps, (void *)message_new(&experiment__step__descriptor));
-        r = aim(planning, experiment->actions[i]->value, plan->steps[i]);
+        r = plan_step(planner, experiment->actions[i]->value, plan->steps[i]);
     }
     return err_up(r);
 }
 
 int experiment_plan(struct txn *txn, const State__Settings *settings,
-                    const struct plan_world *world, const Fis__Experiment *experiment,
+                    const struct plan_inputs *inputs, const Fis__Experiment *experiment,
                     uint64_t seed, Experiment__Plan **out)
 {
     scope(message_free) ProtobufCMessage *plan = message_new(&experiment__plan__descriptor);
-    struct planning planning = {txn, settings, world, experiment, .plan = (Experiment__Plan *)plan};
+    struct planner planner = {txn, settings, inputs, experiment, .plan = (Experiment__Plan *)plan};
     int r;
 
-    rng_seed(&planning.rng, seed);
-    r = fill_in(&planning);
+    rng_seed(&planner.rng, seed);
+    r = build_plan(&planner);
     for (size_t i = 0; i < FIS_TARGETS; i++)
-        candidates_fini(&planning.chosen[i]);
+        candidates_fini(&planner.chosen[i]);
     if (r < 0)
         return err_up(r);
     if (protobuf_c_message_get_packed_size(plan) <= PLAN_BYTES) {

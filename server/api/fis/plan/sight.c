@@ -14,7 +14,7 @@ struct viewer {
     const struct resource_type *type;
 };
 
-int sight_put_worker_tags(struct access *access, struct access_need *need, uint64_t worker_seq)
+int visibility_put_worker_tags(struct access *access, struct access_need *need, uint64_t worker_seq)
 {
     scope(worker_record_free) State__Worker *worker = NULL;
     int r = table_worker(access->txn, worker_seq, &worker);
@@ -30,10 +30,10 @@ int sight_put_worker_tags(struct access *access, struct access_need *need, uint6
     return r < 0 ? err_up(r) : 0;
 }
 
-/* An ARN of another service than ECS gets no keys. */
+/* Require a permission on an ARN. Only ECS ARNs get condition keys. */
 static int need_on(struct access *access, const char *permission, const char *arn)
 {
-    const char *in_ecs = arn_behind(arn, "ecs");
+    const char *in_ecs = arn_resource_part(arn, "ecs");
     const char *cluster = in_ecs ? strchr(in_ecs, '/') : NULL;
     struct access_need *need = access_action(access, permission, arn);
 
@@ -43,19 +43,19 @@ static int need_on(struct access *access, const char *permission, const char *ar
         access, need, access_text(access, "%.*s", (int)strcspn(cluster + 1, "/"), cluster + 1)));
 }
 
-/* EC2's calls that describe take no resource. */
+/* EC2's Describe calls take no resource. */
 static int need_to_describe(struct access *access, const struct resource_type *type,
                             const struct candidate *candidate)
 {
-    const char *arn = arn_behind(candidate->arn, "ecs") ? candidate->arn : "*";
+    const char *arn = arn_resource_part(candidate->arn, "ecs") ? candidate->arn : "*";
     int r = 0;
 
-    for (size_t i = 0; r == 0 && type->seen_by[i]; i++)
-        r = need_on(access, type->seen_by[i], arn);
+    for (size_t i = 0; r == 0 && type->describe_permissions[i]; i++)
+        r = need_on(access, type->describe_permissions[i], arn);
     return err_up(r);
 }
 
-/* Actions on a cluster or a subnet are done to its machines. */
+/* Actions on a cluster or a subnet apply to its machines. */
 static int need_to_act(struct access *access, const struct resource_type *type,
                        const struct candidate *candidate, const char *permission)
 {
@@ -69,23 +69,24 @@ static int need_to_act(struct access *access, const struct resource_type *type,
     case RESOURCE_TASK:
         return err_up(need_on(access, permission, candidate->arn));
     default:
-        return err_up(sight_put_worker_tags(
+        return err_up(visibility_put_worker_tags(
             access, access_action(access, permission, candidate->arn), candidate->seq));
     }
 }
 
-/* action: NULL asks whether the role may describe the candidate. */
-static int ask_role(const struct viewer *viewer, const struct candidate *candidate,
-                    const struct action_type *action, bool *out_may)
+/* Check whether the role may perform `action` on the candidate or, if `action` is NULL, describe
+ * it. */
+static int role_allows(const struct viewer *viewer, const struct candidate *candidate,
+                       const struct action_type *action, bool *out_allowed)
 {
     struct access access = {.txn = viewer->txn, .settings = viewer->settings};
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     int r = action ? need_to_act(&access, viewer->type, candidate, action->permissions[0])
                    : need_to_describe(&access, viewer->type, candidate);
 
     if (r == 0) {
-        why = service_role_refusal(viewer->role, &access);
-        *out_may = !why;
+        error = service_role_refusal(viewer->role, &access);
+        *out_allowed = !error;
     }
     access_fini(&access);
     return err_up(r);
@@ -94,7 +95,7 @@ static int ask_role(const struct viewer *viewer, const struct candidate *candida
 static int may_see(const struct viewer *viewer, const Fis__Experiment *experiment,
                    const char *target_name, const struct candidate *candidate, bool *out)
 {
-    int r = ask_role(viewer, candidate, NULL, out);
+    int r = role_allows(viewer, candidate, NULL, out);
 
     for (size_t i = 0; r == 0 && !*out && i < experiment->n_actions; i++) {
         const Fis__ExperimentAction *action = experiment->actions[i]->value;
@@ -102,14 +103,14 @@ static int may_see(const struct viewer *viewer, const Fis__Experiment *experimen
 
         if (type->permissions[0] && action->n_targets > 0 &&
             text_same(action->targets[0]->value, target_name))
-            r = ask_role(viewer, candidate, type, out);
+            r = role_allows(viewer, candidate, type, out);
     }
     return err_up(r);
 }
 
-int sight_narrow(struct txn *txn, const State__Settings *settings,
-                 const Fis__Experiment *experiment, const Fis__NamedTarget *target,
-                 struct candidates *candidates)
+int visibility_filter(struct txn *txn, const State__Settings *settings,
+                      const Fis__Experiment *experiment, const Fis__NamedTarget *target,
+                      struct candidates *candidates)
 {
     struct viewer viewer = {txn, settings, NULL, resource_type_named(target->value->resource_type)};
     size_t kept = 0;
@@ -117,15 +118,15 @@ int sight_narrow(struct txn *txn, const State__Settings *settings,
 
     for (size_t i = 0; r == 0 && i < candidates->count; i++) {
         struct candidate held = candidates->items[i];
-        bool is_seen = false;
+        bool is_visible = false;
 
-        r = may_see(&viewer, experiment, target->name, &held, &is_seen);
-        if (is_seen) {
+        r = may_see(&viewer, experiment, target->name, &held, &is_visible);
+        if (is_visible) {
             candidates->items[i] = candidates->items[kept];
             candidates->items[kept++] = held;
         }
     }
     principal_free(viewer.role);
-    candidates_cut(candidates, kept);
+    candidates_truncate(candidates, kept);
     return r < 0 ? err_up(r) : 0;
 }

@@ -1,17 +1,18 @@
 /*
- * What an experiment's role may see: the resources that it may describe, and those on which it may
- * carry out one of the target's actions. Targets find nothing else, so that neither a preview nor a
- * log nor the reason of a failure tells of such a resource, not even that it exists.
+ * Limits targets to what the experiment's role may see: the resources that it may describe, and
+ * those on which it may perform one of the target's actions. Targets find nothing else, so no
+ * preview, log or failure reason reveals even the existence of any other resource.
  */
 #pragma once
 
 #include "server/api/access.h"
 #include "server/api/fis/plan/candidates.h"
 
-/* Drop those candidates of one of the experiment's targets that its role may not see. */
-int sight_narrow(struct txn *txn, const State__Settings *settings,
-                 const Fis__Experiment *experiment, const Fis__NamedTarget *target,
-                 struct candidates *candidates);
+/* Remove the candidates of a target that the experiment's role may not see. */
+int visibility_filter(struct txn *txn, const State__Settings *settings,
+                      const Fis__Experiment *experiment, const Fis__NamedTarget *target,
+                      struct candidates *candidates);
 
-/* Give a need on a worker's machine the keys of its tags. */
-int sight_put_worker_tags(struct access *access, struct access_need *need, uint64_t worker_seq);
+/* Add a worker's tags as condition keys to a required permission on its machine. */
+int visibility_put_worker_tags(struct access *access, struct access_need *need,
+                               uint64_t worker_seq);

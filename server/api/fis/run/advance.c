@@ -21,26 +21,27 @@ static bool skips_all(const struct run *run)
     return text_same(run->shown->experiment_options->actions_mode, MODE_SKIP_ALL);
 }
 
-/* ---- the begin */
+/* ---- starting */
 
-/* All that can be known beforehand is asked now, so that no experiment fails halfway for it. */
-static int find_obstacle(struct run *run, char **out_why)
+/* Check everything that can be known in advance, so that it does not make the experiment fail
+ * halfway. */
+static int check_preconditions(struct run *run, char **out_error)
 {
-    int r = stop_conditions_problem(run->a->txn, run->shown, out_why);
+    int r = stop_conditions_problem(run->a->txn, run->shown, out_error);
 
-    for (size_t i = 0; r == 0 && !*out_why && !skips_all(run) && i < run->shown->n_actions; i++)
-        r = rights_of_action(run, i, out_why);
-    if (r == 0 && !*out_why)
-        r = blast_radius_of_managers(run, out_why);
-    if (r == 0 && !*out_why)
-        r = blast_radius_of_shares(run, out_why);
+    for (size_t i = 0; r == 0 && !*out_error && !skips_all(run) && i < run->shown->n_actions; i++)
+        r = rights_check_action(run, i, out_error);
+    if (r == 0 && !*out_error)
+        r = blast_radius_of_managers(run, out_error);
+    if (r == 0 && !*out_error)
+        r = blast_radius_of_shares(run, out_error);
     return err_up(r);
 }
 
 static int begin(struct run *run)
 {
     const Experiment__Plan *plan = run->command->plan;
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     int r;
 
     SET(run->shown, start_time, (int64_t)run->a->now_ms);
@@ -57,23 +58,23 @@ static int begin(struct run *run)
                               text_or(plan->problem, "The plan does not fit the actions.")));
     for (size_t i = 0; i < plan->n_steps; i++)
         ADD(run->state, steps, (void *)message_copy(&plan->steps[i]->base));
-    r = find_obstacle(run, &why);
-    if (r < 0 || why)
-        return err_up(r < 0 ? r : run_end(run, STATUS(failed), why));
+    r = check_preconditions(run, &error);
+    if (r < 0 || error)
+        return err_up(r < 0 ? r : run_end(run, STATUS(failed), error));
     state_set(run->shown->state, STATUS(running), "The experiment is running.");
     return 0;
 }
 
 /* ---- actions */
 
-static int fail_action(struct run *run, size_t index, const char *why)
+static int fail_action(struct run *run, size_t index, const char *error)
 {
-    int r = run_end_action(run, index, STATUS(failed), why);
+    int r = run_end_action(run, index, STATUS(failed), error);
 
     return err_up(r < 0 ? r
                         : run_end(run, STATUS(failed),
                                   apply_text(run->a, "The action %s failed. %s",
-                                             run->shown->actions[index]->name, why)));
+                                             run->shown->actions[index]->name, error)));
 }
 
 static bool may_start(const struct run *run, const Fis__ExperimentAction *action)
@@ -86,11 +87,11 @@ static bool may_start(const struct run *run, const Fis__ExperimentAction *action
     return true;
 }
 
-/* NULL: it is not skipped. */
+/* Return why the action is skipped, or NULL if it is not. */
 static const char *reason_to_skip(const struct run *run, size_t index)
 {
     const struct action_type *type = action_type_named(action_at(run, index)->action_id);
-    scope(text_free) char *rights = NULL;
+    scope(text_free) char *permissions = NULL;
 
     if (skips_all(run))
         return "The actionsMode is skip-all.";
@@ -99,39 +100,40 @@ static const char *reason_to_skip(const struct run *run, size_t index)
                           type->id);
     if (!type->resource_type || run->state->steps[index]->n_arns > 0)
         return NULL;
-    rights = resource_type_seen_by(resource_type_named(type->resource_type));
+    permissions = resource_type_describe_permissions(resource_type_named(type->resource_type));
     return apply_text(run->a, "Its target is empty: nothing fits it, or the role lacks %s.",
-                      rights);
+                      permissions);
 }
 
-/* The role and the managers may have changed since the experiment began. */
+/* Start an action. Check the role and the managers again, because they may have changed since the
+ * experiment started. */
 static int start_action(struct run *run, size_t index)
 {
     Fis__ExperimentAction *action = action_at(run, index);
     Experiment__Step *step = run->state->steps[index];
     const char *skipped = reason_to_skip(run, index);
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     int r;
 
     if (skipped)
         return err_up(run_end_action(run, index, STATUS(skipped), skipped));
-    r = rights_of_action(run, index, &why);
-    if (r == 0 && !why && step->n_managers > 0)
-        r = blast_radius_of_managers(run, &why);
-    if (r == 0 && !why) {
+    r = rights_check_action(run, index, &error);
+    if (r == 0 && !error && step->n_managers > 0)
+        r = blast_radius_of_managers(run, &error);
+    if (r == 0 && !error) {
         SET(action, start_time, (int64_t)run->a->now_ms);
         state_set(action->state, STATUS(running), "The action is running.");
         experiment_log_action_start(run, run->shown->actions[index], step);
-        r = effect_of(action)->begin(run, action, step, &why);
+        r = effect_of(action)->begin(run, action, step, &error);
     }
-    return err_up(r == 0 && why ? fail_action(run, index, why) : r);
+    return err_up(r == 0 && error ? fail_action(run, index, error) : r);
 }
 
 static int end_if_done(struct run *run, size_t index)
 {
     struct progress progress = {0};
-    int r = effect_look(run->a->txn, action_at(run, index), run->state->steps[index],
-                        run->a->now_ms, &progress);
+    int r = effect_check_progress(run->a->txn, action_at(run, index), run->state->steps[index],
+                                  run->a->now_ms, &progress);
 
     if (r == 0 && progress.problem)
         r = fail_action(run, index, progress.problem);
@@ -164,26 +166,27 @@ static int complete(struct run *run)
     return err_up(r < 0 ? r : run_end(run, STATUS(completed), reason));
 }
 
-/* An action that ends may let one start that comes before it in the list. */
-static int go_on(struct run *run)
+/* Start and end actions until nothing changes. An action that ends may unblock one that is earlier
+ * in the list. */
+static int advance_actions(struct run *run)
 {
-    scope(text_free) char *why = NULL;
-    bool has_moved = true;
-    int r = stop_conditions_problem(run->a->txn, run->shown, &why);
+    scope(text_free) char *error = NULL;
+    bool made_progress = true;
+    int r = stop_conditions_problem(run->a->txn, run->shown, &error);
 
-    if (r == 0 && why)
-        return err_up(run_end(run, STATUS(failed), why));
-    while (r == 0 && has_moved) {
-        has_moved = false;
+    if (r == 0 && error)
+        return err_up(run_end(run, STATUS(failed), error));
+    while (r == 0 && made_progress) {
+        made_progress = false;
         for (size_t i = 0; r == 0 && !run_has_ended(run) && i < run->shown->n_actions; i++) {
             const Fis__ExperimentAction *action = action_at(run, i);
-            Fis__Status__Value was = action->state->status;
+            Fis__Status__Value previous = action->state->status;
 
-            if (was == STATUS(pending) && may_start(run, action))
+            if (previous == STATUS(pending) && may_start(run, action))
                 r = start_action(run, i);
-            else if (was == STATUS(running))
+            else if (previous == STATUS(running))
                 r = end_if_done(run, i);
-            has_moved |= action->state->status != was;
+            made_progress |= action->state->status != previous;
         }
     }
     if (r < 0 || run_has_ended(run) || count_actions(run, STATUS(running)) > 0)
@@ -193,8 +196,8 @@ static int go_on(struct run *run)
 
 /* ---- the command */
 
-/* Should an action have started long ago? Nobody expects it now, least of all in a cluster that is
- * coming back from a disaster. */
+/* Return whether an action should have started long ago. Nobody expects it any more, least of all
+ * in a cluster that is recovering from a disaster. */
 static bool is_overdue(const struct run *run)
 {
     uint64_t now_ms = run->a->now_ms;
@@ -211,7 +214,7 @@ static bool is_overdue(const struct run *run)
 bool experiment_has_expired(const Fis__Experiment *experiment, uint64_t now_ms)
 {
     return status_is_final(experiment->state->status) &&
-           now_ms > (uint64_t)experiment->end_time + FIS_KEPT_DAYS * DAY_MS;
+           now_ms > (uint64_t)experiment->end_time + FIS_RETAINED_DAYS * DAY_MS;
 }
 
 int experiment_is_due(struct txn *txn, const Fis__Experiment *experiment,
@@ -222,7 +225,8 @@ int experiment_is_due(struct txn *txn, const Fis__Experiment *experiment,
 
     for (size_t i = 0; r == 0 && !progress.is_done && !progress.problem && i < run->n_steps; i++)
         if (experiment->actions[i]->value->state->status == STATUS(running))
-            r = effect_look(txn, experiment->actions[i]->value, run->steps[i], now_ms, &progress);
+            r = effect_check_progress(txn, experiment->actions[i]->value, run->steps[i], now_ms,
+                                      &progress);
     *out = progress.is_done || progress.problem;
     free(progress.problem);
     return err_up(r);
@@ -239,7 +243,7 @@ int experiment_advance(struct apply *a, const Command__AdvanceExperiment *comman
         return err_up(table_del_experiment(a->txn, command->id));
     if (!run.state)
         return 0;
-    experiment_log_forget(&run, command->delivered);
+    experiment_log_trim(&run, command->delivered);
     if (is_overdue(&run))
         r = run_end(&run, STATUS(failed),
                     "Its next action is more than five minutes late: the cluster had no leader, "
@@ -247,6 +251,6 @@ int experiment_advance(struct apply *a, const Command__AdvanceExperiment *comman
     else if (run.shown->state->status == STATUS(pending) && command->plan)
         r = begin(&run);
     if (r == 0 && run.shown->state->status == STATUS(running))
-        r = go_on(&run);
+        r = advance_actions(&run);
     return err_up(r < 0 ? r : run_save(&run));
 }

@@ -1,6 +1,6 @@
 /*
- * Takes an experiment as far as it can go: it begins with the leader's plan, an action starts when
- * those of its startAfter have ended, and the first that fails ends the experiment.
+ * Advances an experiment as far as possible. It starts with the leader's plan, each action starts
+ * when those in its startAfter have ended, and the first failed action ends the experiment.
  */
 #pragma once
 
@@ -9,12 +9,12 @@
 
 struct apply;
 
-/* Applies the command. */
+/* Apply an AdvanceExperiment command. */
 int experiment_advance(struct apply *a, const Command__AdvanceExperiment *command);
 
-/* Would the command change an experiment that is running? Only reads. */
+/* Set *out to whether the command would change a running experiment. Read-only. */
 int experiment_is_due(struct txn *txn, const Fis__Experiment *experiment,
                       const Experiment__Run *run, uint64_t now_ms, bool *out);
 
-/* Would it remove an experiment, as it has ended long ago? */
+/* Return whether the experiment ended so long ago that the command would delete it. */
 bool experiment_has_expired(const Fis__Experiment *experiment, uint64_t now_ms);

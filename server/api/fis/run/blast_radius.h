@@ -1,16 +1,18 @@
 /*
- * The limit to what experiments may take down. An experiment counts with all that any of its
- * actions is aimed at, from its begin to its end, and together with all others that run.
+ * Limits how much experiments may take down. From start to end, an experiment counts with
+ * everything that any of its actions targets, together with all other running experiments.
  *
- * Each function gives *out_why, a sentence with the mend, or leaves it NULL: it may.
+ * Each function leaves *out_error NULL if the experiment may proceed, or sets it to an error
+ * message that includes the fix and that the caller frees.
  */
 #pragma once
 
 #include "server/api/fis/run/run.h"
 
-/* Do its tasks and workers fit within the plan's share? One of each does, unless that is 0.
- * Workers that are DRAINING count as hit, and so do a worker's tasks if tasks are aimed at too. */
-int blast_radius_of_shares(const struct run *run, char **out_why);
+/* Check that the targeted tasks and workers are within the plan's percentage. One of each is always
+ * allowed, unless the percentage is 0. DRAINING workers count as hit, and so do a worker's tasks if
+ * tasks are targeted too. */
+int blast_radius_of_shares(const struct run *run, char **out_error);
 
-/* Does a majority of the voters stay? Those that do not answer are not counted on. */
-int blast_radius_of_managers(const struct run *run, char **out_why);
+/* Check that a majority of the voters stays up. Unresponsive voters count as down. */
+int blast_radius_of_managers(const struct run *run, char **out_error);

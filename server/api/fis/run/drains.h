@@ -1,5 +1,6 @@
 /*
- * An action that drains workers activates them again at its end, but only while they are its own.
+ * An action that drains workers reactivates them when it ends, but only if nobody else has set
+ * their status since.
  */
 #pragma once
 
@@ -7,5 +8,6 @@
 
 struct apply;
 
-/* A request has set this worker's status, even if to the one that it had: no action undoes that. */
-int experiments_hear_status(struct apply *a, uint64_t worker_seq);
+/* Record that a request set this worker's status, even to the same value, so that no action reverts
+ * it. */
+int experiments_on_worker_status(struct apply *a, uint64_t worker_seq);

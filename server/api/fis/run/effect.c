@@ -1,4 +1,4 @@
-/* The actions that are changes of the tables, or only read them. */
+/* The actions that only change or read the tables. */
 #include "server/api/fis/run/effect.h"
 
 #include "server/api/cloudwatch/alarms/names.h"
@@ -10,8 +10,8 @@
 #define ACTIVE   STATE__WORKER_STATUS__WORKER_ACTIVE
 #define DRAINING STATE__WORKER_STATUS__WORKER_DRAINING
 
-static void last_for(const struct run *run, const Fis__ExperimentAction *action,
-                     const char *parameter, Experiment__Step *step)
+static void set_duration(const struct run *run, const Fis__ExperimentAction *action,
+                         const char *parameter, Experiment__Step *step)
 {
     step->until_ms = run->a->now_ms + parameter_duration_ms(action_parameter(action, parameter));
 }
@@ -22,8 +22,8 @@ static int begin_wait(struct run *run, Fis__ExperimentAction *action, Experiment
                       char **out_problem)
 {
     (void)out_problem;
-    last_for(run, action, "duration", step);
-    effect_tell(run, action, "A pause of %s.", action_parameter(action, "duration"));
+    set_duration(run, action, "duration", step);
+    effect_set_reason(run, action, "A pause of %s.", action_parameter(action, "duration"));
     return 0;
 }
 
@@ -35,7 +35,7 @@ static int begin_assertion(struct run *run, Fis__ExperimentAction *action, Exper
     const char *states = action_parameter(action, "alarmStates");
 
     for (size_t i = 0; i < step->n_arns && !*out_problem; i++) {
-        const char *name = text_or(alarm_of_arn(step->arns[i]), "");
+        const char *name = text_or(alarm_name_from_arn(step->arns[i]), "");
         State__Alarm *alarm;
         int r = table_alarm(run->a->txn, name, &alarm);
 
@@ -49,7 +49,7 @@ static int begin_assertion(struct run *run, Fis__ExperimentAction *action, Exper
                                       alarm_state_name(alarm->state), states);
         message_free(&alarm->base);
     }
-    effect_tell(run, action, "Each alarm is in one of the states %s.", states);
+    effect_set_reason(run, action, "Each alarm is in one of the states %s.", states);
     return 0;
 }
 
@@ -63,25 +63,25 @@ static int begin_stop(struct run *run, Fis__ExperimentAction *action, Experiment
 
     for (size_t i = 0; i < step->n_task_seqs; i++) {
         struct task_pair pair;
-        bool was_asked = false;
+        bool was_stopped = false;
         int r = task_load(run->a, step->task_seqs[i], &pair);
 
         if (r == 0)
             r = task_ask_to_stop(run->a, &pair, STATE__STOP_CODE__STOP_USER_INITIATED, reason,
-                                 &was_asked);
+                                 &was_stopped);
         if (r < 0)
             return err_up(r);
-        stopped += was_asked;
+        stopped += was_stopped;
     }
     if (stopped == 0)
         *out_problem = mem_string("Its tasks have all stopped since the experiment began.");
-    effect_tell(run, action, "Tasks stopped: %zu of %zu.", stopped, step->n_task_seqs);
+    effect_set_reason(run, action, "Tasks stopped: %zu of %zu.", stopped, step->n_task_seqs);
     return 0;
 }
 
 /* ---- aws:ecs:drain-container-instances, aws:ec2:send-spot-instance-interruptions */
 
-/* Drain those of the step's workers that are still ACTIVE, and keep only them in it. */
+/* Drain the step's workers that are still ACTIVE, and remove the others from the step. */
 static int drain(struct run *run, Experiment__Step *step, bool reclaims, char **out_problem)
 {
     size_t kept = 0;
@@ -107,16 +107,16 @@ static int drain(struct run *run, Experiment__Step *step, bool reclaims, char **
 static int begin_drain(struct run *run, Fis__ExperimentAction *action, Experiment__Step *step,
                        char **out_problem)
 {
-    size_t asked = step->n_worker_seqs;
+    size_t requested = step->n_worker_seqs;
     int r;
 
-    last_for(run, action, "duration", step);
+    set_duration(run, action, "duration", step);
     r = drain(run, step, false, out_problem);
-    effect_tell(run, action, "Workers drained: %zu of %zu.", step->n_worker_seqs, asked);
+    effect_set_reason(run, action, "Workers drained: %zu of %zu.", step->n_worker_seqs, requested);
     return err_up(r);
 }
 
-static int give_up_worker(struct run *run, const void *worker_seq)
+static int release_worker(struct run *run, const void *worker_seq)
 {
     bool has_changed = false;
 
@@ -137,12 +137,12 @@ static int give_up_worker(struct run *run, const void *worker_seq)
     return has_changed ? err_up(run_save(run)) : 0;
 }
 
-int experiments_hear_status(struct apply *a, uint64_t worker_seq)
+int experiments_on_worker_status(struct apply *a, uint64_t worker_seq)
 {
-    return err_up(runs_each(a, give_up_worker, &worker_seq));
+    return err_up(runs_each(a, release_worker, &worker_seq));
 }
 
-/* A worker that has been reclaimed or deregistered meanwhile stays so. */
+/* A worker that was reclaimed or deregistered in the meantime is not reactivated. */
 static int end_drain(struct run *run, const Fis__ExperimentAction *action, Experiment__Step *step)
 {
     for (size_t i = 0; i < step->n_worker_seqs; i++) {
@@ -161,18 +161,19 @@ static int end_drain(struct run *run, const Fis__ExperimentAction *action, Exper
 static int begin_interruption(struct run *run, Fis__ExperimentAction *action,
                               Experiment__Step *step, char **out_problem)
 {
-    size_t asked = step->n_worker_seqs;
+    size_t requested = step->n_worker_seqs;
     int r;
 
-    last_for(run, action, "durationBeforeInterruption", step);
+    set_duration(run, action, "durationBeforeInterruption", step);
     r = drain(run, step, true, out_problem);
-    effect_tell(run, action,
-                "Workers reclaimed: %zu of %zu. They stay DRAINING until `cais workers activate`.",
-                step->n_worker_seqs, asked);
+    effect_set_reason(
+        run, action,
+        "Workers reclaimed: %zu of %zu. They stay DRAINING until `cais workers activate`.",
+        step->n_worker_seqs, requested);
     return err_up(r);
 }
 
-/* ---- all of them */
+/* ---- dispatch */
 
 const struct effect *effect_of(const Fis__ExperimentAction *action)
 {
@@ -189,13 +190,13 @@ const struct effect *effect_of(const Fis__ExperimentAction *action)
                                                                 : &effects[kind];
 }
 
-int effect_look(struct txn *txn, const Fis__ExperimentAction *action, const Experiment__Step *step,
-                uint64_t now_ms, struct progress *out)
+int effect_check_progress(struct txn *txn, const Fis__ExperimentAction *action,
+                          const Experiment__Step *step, uint64_t now_ms, struct progress *out)
 {
     const struct effect *effect = effect_of(action);
 
-    if (effect->look)
-        return err_up(effect->look(txn, step, now_ms, out));
+    if (effect->check_progress)
+        return err_up(effect->check_progress(txn, step, now_ms, out));
     out->is_done = now_ms >= step->until_ms;
     return 0;
 }

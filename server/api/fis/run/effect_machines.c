@@ -1,4 +1,4 @@
-/* The actions that workers and managers carry out: each is an injection (machines/injections.h). */
+/* The actions that workers and managers carry out. Each is an injection (machines/injections.h). */
 #include <string.h>
 
 #include "proto/task/attributes.h"
@@ -12,14 +12,14 @@ enum { PROTOCOL_TCP = 6, PROTOCOL_UDP = 17 };
 
 #define NEW(Type, type) ((Impair__##Type *)message_new(&impair__##type##__descriptor))
 
-/* ---- the fault. A parameter that the action does not have is NULL, or 0. */
+/* ---- the fault; a parameter that the action does not have reads as NULL or 0 */
 
 static uint32_t number(const Fis__ExperimentAction *action, const char *name)
 {
     return parameter_number(action_parameter(action, name));
 }
 
-static bool says(const Fis__ExperimentAction *action, const char *name, const char *value)
+static bool parameter_is(const Fis__ExperimentAction *action, const char *name, const char *value)
 {
     return text_same(action_parameter(action, name), value);
 }
@@ -32,13 +32,13 @@ static Impair__Packets *packets_of(const Fis__ExperimentAction *action)
     packets->jitter_ms = number(action, "jitterMilliseconds");
     packets->port = number(action, "port");
     packets->loss_percent = packets->port ? 100 : number(action, "lossPercent");
-    packets->is_ingress = says(action, "trafficType", "ingress");
+    packets->is_ingress = parameter_is(action, "trafficType", "ingress");
     if (packets->port)
-        packets->protocol = says(action, "protocol", "udp") ? PROTOCOL_UDP : PROTOCOL_TCP;
+        packets->protocol = parameter_is(action, "protocol", "udp") ? PROTOCOL_UDP : PROTOCOL_TCP;
     return packets;
 }
 
-/* Gives. */
+/* The caller frees the result. */
 static Impair__Fault *fault_of(const Fis__ExperimentAction *action)
 {
     Impair__Fault *fault = NEW(Fault, fault);
@@ -60,7 +60,7 @@ static Impair__Fault *fault_of(const Fis__ExperimentAction *action)
         fault->kind_case = IMPAIR__FAULT__KIND_KILL_PROCESS;
         fault->kill_process = NEW(KillProcess, kill_process);
         text_set(&fault->kill_process->name, action_parameter(action, "processName"));
-        fault->kill_process->is_forced = says(action, "signal", "SIGKILL");
+        fault->kill_process->is_forced = parameter_is(action, "signal", "SIGKILL");
     } else {
         fault->kind_case = IMPAIR__FAULT__KIND_PACKETS;
         fault->packets = packets_of(action);
@@ -74,7 +74,7 @@ static uint64_t duration_ms_of(const Fis__ExperimentAction *action)
                                          action_parameter(action, "startInstancesAfterDuration")));
 }
 
-/* ---- its parts. What is down already gets none. */
+/* ---- the injection's parts; anything that is already down gets none */
 
 static Impair__Part *add_part(Impair__Injection *injection, const char *name)
 {
@@ -97,7 +97,7 @@ static void add_managers(const struct run *run, const Experiment__Step *step,
     }
 }
 
-/* task_id: "" for the whole machine. */
+/* `task_id` is "" for the whole machine. */
 static int add_worker(struct apply *a, uint64_t worker_seq, const char *task_id,
                       Impair__Injection *injection, char **out_problem)
 {
@@ -145,10 +145,12 @@ static int add_parts(struct run *run, Fis__ExperimentAction *action, const Exper
     if (r == 0 && !*out_problem && injection->n_parts == 0)
         *out_problem = mem_string("All of its target has stopped since the experiment began.");
     if (step->n_task_seqs > 0)
-        effect_tell(run, action, "Tasks hit: %zu of %zu.", injection->n_parts, step->n_task_seqs);
+        effect_set_reason(run, action, "Tasks hit: %zu of %zu.", injection->n_parts,
+                          step->n_task_seqs);
     else
-        effect_tell(run, action, "Without power: %zu of %zu workers, and %zu of %zu managers.",
-                    injection->n_parts - managers, step->n_worker_seqs, managers, step->n_managers);
+        effect_set_reason(
+            run, action, "Without power: %zu of %zu workers, and %zu of %zu managers.",
+            injection->n_parts - managers, step->n_worker_seqs, managers, step->n_managers);
     return err_up(r);
 }
 
@@ -175,8 +177,8 @@ static int begin(struct run *run, Fis__ExperimentAction *action, Experiment__Ste
     return err_up(r);
 }
 
-static int look(struct txn *txn, const Experiment__Step *step, uint64_t now_ms,
-                struct progress *out)
+static int check_injection(struct txn *txn, const Experiment__Step *step, uint64_t now_ms,
+                           struct progress *out)
 {
     scope(injection_free) Impair__Injection *injection = NULL;
     int r = table_injection(txn, step->injection_seq, &injection);
@@ -194,4 +196,4 @@ static int end(struct run *run, const Fis__ExperimentAction *action, Experiment_
     return err_up(injection_end(run->a, step->injection_seq));
 }
 
-const struct effect effect_on_machines = {begin, look, end};
+const struct effect effect_on_machines = {begin, check_injection, end};

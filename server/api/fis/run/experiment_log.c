@@ -9,7 +9,8 @@
 #include "server/api/logs/names.h"
 
 enum {
-    WAITING_BYTES = 768 << 10, /* Beyond them lines are dropped, and the last record says so. */
+    QUEUED_BYTES_MAX =
+        768 << 10, /* Lines beyond this are dropped, which the last record reports. */
     PAGE_RESOURCES = 100,
 };
 
@@ -81,7 +82,7 @@ static void put_state(struct buffer *out, const char *name, const Fis__State *st
 
 /* ---- records */
 
-/* Gives a record up to the first member of its details. */
+/* Start a record, up to the first member of its details. Pass the result to line_end(). */
 static struct buffer line_begin(const struct run *run, const char *type)
 {
     struct buffer out = {0};
@@ -95,7 +96,7 @@ static struct buffer line_begin(const struct run *run, const char *type)
     return out;
 }
 
-/* Takes the record. The last one always finds room. */
+/* Finish and queue a record, and free the buffer. The experiment's last record is never dropped. */
 static void line_end(struct run *run, struct buffer *record)
 {
     size_t bytes = record->len;
@@ -104,7 +105,7 @@ static void line_end(struct run *run, struct buffer *record)
     buffer_append_text(record, "}}");
     for (size_t i = 0; i < run->state->n_lines; i++)
         bytes += strlen(run->state->lines[i]->text);
-    if (bytes > WAITING_BYTES && !run_has_ended(run)) {
+    if (bytes > QUEUED_BYTES_MAX && !run_has_ended(run)) {
         run->state->dropped++;
     } else if (group_arn(run->shown)) {
         line = (void *)message_new(&experiment__log_line__descriptor);
@@ -132,7 +133,7 @@ static void put_resource(struct buffer *out, const char *arn, bool is_plain)
     buffer_append_text(out, is_plain ? "" : "}");
 }
 
-/* One record for each page of a target's resources, which follow each other. */
+/* Log one record per page of a target's resources, which are contiguous in `resolved`. */
 static void log_target(struct run *run, const Fis__NamedTarget *target,
                        Fis__ResolvedTarget *const *resolved, size_t first, size_t count)
 {
@@ -221,7 +222,7 @@ void experiment_log_end(struct run *run)
     line_end(run, &out);
 }
 
-void experiment_log_forget(struct run *run, uint64_t delivered)
+void experiment_log_trim(struct run *run, uint64_t delivered)
 {
     Experiment__Run *state = run->state;
     size_t count = 0;

@@ -1,13 +1,14 @@
 /*
- * The log of an experiment: JSON records in the format of AWS's experiment logs, and "alarm-state",
- * which is Cais's own. They wait in the experiment's run until the leader has delivered them.
- * Without a log group none are made.
+ * An experiment's log: JSON records in the format of AWS's experiment logs, plus Cais's own
+ * "alarm-state". They are queued in the experiment's run until the leader has delivered them.
+ * Without a log group, none are stored.
  */
 #pragma once
 
 #include "server/api/fis/run/run.h"
 
-/* The name of its log group. Gives; NULL: it has none. */
+/* Return the name of the experiment's log group, or NULL if it has none. The caller frees the
+ * result. */
 char *experiment_log_group(const Fis__Experiment *experiment);
 
 void experiment_log_start(struct run *run);
@@ -18,5 +19,5 @@ void experiment_log_action_start(struct run *run, const Fis__NamedExperimentActi
 void experiment_log_action_end(struct run *run, const Fis__NamedExperimentAction *action);
 void experiment_log_end(struct run *run);
 
-/* Forget the lines before this one, counted from the experiment's first. */
-void experiment_log_forget(struct run *run, uint64_t delivered);
+/* Discard the lines before line `delivered`, counted from the experiment's first line. */
+void experiment_log_trim(struct run *run, uint64_t delivered);

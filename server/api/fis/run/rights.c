@@ -11,7 +11,7 @@
 #include "server/api/iam/service_role.h"
 #include "server/api/logs/tables.h"
 
-int rights_of_trust(const struct run *run, char **out_why)
+int rights_check_trust(const struct run *run, char **out_error)
 {
     scope(text_free) char *source = NULL;
     const State__Settings *settings;
@@ -21,39 +21,39 @@ int rights_of_trust(const struct run *run, char **out_why)
         return err_up(r);
     source = fis_arn(settings, "experiment", run->shown->id);
     return err_up(role_trust_refusal_to(run->a->txn, settings, run->shown->role_arn, FIS_PRINCIPAL,
-                                        source, out_why));
+                                        source, out_error));
 }
 
-/* Ask the role for all that access needs. */
-static int ask_role(const struct run *run, struct access *access, char **out_why)
+/* Check that the role has all permissions in `access`. */
+static int check_role_access(const struct run *run, struct access *access, char **out_error)
 {
-    scope(text_free) char *why = NULL;
+    scope(text_free) char *error = NULL;
     struct principal *role = NULL;
-    int r = rights_of_trust(run, out_why);
+    int r = rights_check_trust(run, out_error);
 
-    if (r < 0 || *out_why)
+    if (r < 0 || *out_error)
         return err_up(r);
     r = service_role_find(access->txn, access->settings, run->shown->role_arn, &role);
-    if (r != 0) /* It has just been found to trust the service. */
+    if (r != 0) /* The trust check has just found the role. */
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-    why = service_role_refusal(role, access);
+    error = service_role_refusal(role, access);
     principal_free(role);
-    if (why)
-        *out_why = mem_format(
-            "The experiment's role needs more rights (aws iam put-role-policy): %s", why);
+    if (error)
+        *out_error = mem_format(
+            "The experiment's role needs more rights (aws iam put-role-policy): %s", error);
     return 0;
 }
 
-/* The ARNs of a step's instances come in the order of its workers, before those of managers. */
+/* A step's instance ARNs are in the order of its workers, followed by those of managers. */
 static int need_resource(struct access *access, const char *permission,
                          const Experiment__Step *step, size_t index)
 {
-    const char *in_ecs = arn_behind(step->arns[index], "ecs");
+    const char *in_ecs = arn_resource_part(step->arns[index], "ecs");
     const char *cluster = in_ecs ? strchr(in_ecs, '/') : NULL;
     struct access_need *need;
 
     if (cluster && strcmp(permission, "ssm:SendCommand") == 0) {
-        /* In AWS it goes to an agent in the task, and policies are written for that. */
+        /* In AWS the command goes to an agent in the task, and policies are written for that. */
         access_action(access, permission,
                       access_arn(access, "ssm", "managed-instance%s", strrchr(cluster, '/')));
         return 0;
@@ -64,11 +64,11 @@ static int need_resource(struct access *access, const char *permission,
             access, need,
             access_text(access, "%.*s", (int)strcspn(cluster + 1, "/"), cluster + 1)));
     return index < step->n_worker_seqs
-               ? err_up(sight_put_worker_tags(access, need, step->worker_seqs[index]))
+               ? err_up(visibility_put_worker_tags(access, need, step->worker_seqs[index]))
                : 0;
 }
 
-int rights_of_action(const struct run *run, size_t index, char **out_why)
+int rights_check_action(const struct run *run, size_t index, char **out_error)
 {
     const struct action_type *type =
         action_type_named(run->shown->actions[index]->value->action_id);
@@ -80,12 +80,12 @@ int rights_of_action(const struct run *run, size_t index, char **out_why)
         for (size_t j = 0; r == 0 && type->permissions[j]; j++)
             r = need_resource(&access, type->permissions[j], step, i);
     if (r == 0)
-        r = ask_role(run, &access, out_why);
+        r = check_role_access(run, &access, out_error);
     access_fini(&access);
     return err_up(r);
 }
 
-int rights_of_log(const struct run *run, char **out_why)
+int rights_check_log(const struct run *run, char **out_error)
 {
     scope(text_free) char *name = experiment_log_group(run->shown);
     scope(log_group_record_free) State__LogGroup *group = NULL;
@@ -96,13 +96,13 @@ int rights_of_log(const struct run *run, char **out_why)
         return 0;
     r = table_log_group(access.txn, name, &group);
     if (r > 0)
-        *out_why = mem_format("There is no log group %s: aws logs create-log-group.", name);
+        *out_error = mem_format("There is no log group %s: aws logs create-log-group.", name);
     if (r == 0)
         r = apply_settings(run->a, &access.settings);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     access_action(&access, "logs:CreateLogDelivery", "*");
-    r = ask_role(run, &access, out_why);
+    r = check_role_access(run, &access, out_error);
     access_fini(&access);
     return err_up(r);
 }

@@ -1,16 +1,16 @@
 /*
- * Whether an experiment may act as its role. Each function gives *out_why, a sentence with the
- * mend, or leaves it NULL: it may.
+ * Checks whether an experiment may act as its role. Each function leaves *out_error NULL if it may,
+ * or sets it to an error message that includes the fix and that the caller frees.
  */
 #pragma once
 
 #include "server/api/fis/run/run.h"
 
-/* Does the role exist, and trust the service? */
-int rights_of_trust(const struct run *run, char **out_why);
+/* Check that the role exists and trusts the service. */
+int rights_check_trust(const struct run *run, char **out_error);
 
-/* That, and does it allow the action with this index on all that it is aimed at? */
-int rights_of_action(const struct run *run, size_t index, char **out_why);
+/* Check the trust, and that the role allows the action at `index` on all its targets. */
+int rights_check_action(const struct run *run, size_t index, char **out_error);
 
-/* That, and does it allow to write the experiment's log, to a group that exists? */
-int rights_of_log(const struct run *run, char **out_why);
+/* Check the trust, that the log group exists, and that the role may write the experiment's log. */
+int rights_check_log(const struct run *run, char **out_error);

@@ -80,11 +80,11 @@ int run_end(struct run *run, Fis__Status__Value status, const char *reason)
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < run->shown->n_actions; i++) {
-        Fis__Status__Value was = run->shown->actions[i]->value->state->status;
+        Fis__Status__Value previous = run->shown->actions[i]->value->state->status;
 
-        if (was == STATUS(running))
+        if (previous == STATUS(running))
             r = run_end_action(run, i, STATUS(stopped), NULL);
-        else if (was == STATUS(pending))
+        else if (previous == STATUS(pending))
             r = run_end_action(run, i, STATUS(cancelled),
                                "The experiment ended before the action started.");
     }

@@ -4,19 +4,20 @@
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/fis/run/experiment_log.h"
 
-/* NULL: this condition has no alarm. */
-static const char *name_at(const Fis__Experiment *experiment, size_t index)
+/* Return the name of a stop condition's alarm, or NULL if it has none. */
+static const char *alarm_name_at(const Fis__Experiment *experiment, size_t index)
 {
-    return alarm_of_arn(experiment->stop_conditions[index]->value);
+    return alarm_name_from_arn(experiment->stop_conditions[index]->value);
 }
 
-static int hear(struct run *run, const void *context)
+static int handle_alarm(struct run *run, const void *context)
 {
     const State__Alarm *alarm = context;
     size_t i = 0;
     int r = 0;
 
-    while (i < run->shown->n_stop_conditions && !text_same(name_at(run->shown, i), alarm->name))
+    while (i < run->shown->n_stop_conditions &&
+           !text_same(alarm_name_at(run->shown, i), alarm->name))
         i++;
     if (i == run->shown->n_stop_conditions || run->shown->state->status != STATUS(running))
         return 0;
@@ -29,15 +30,15 @@ static int hear(struct run *run, const void *context)
     return err_up(r < 0 ? r : run_save(run));
 }
 
-int experiments_hear_alarm(struct apply *a, const State__Alarm *alarm)
+int experiments_on_alarm(struct apply *a, const State__Alarm *alarm)
 {
-    return err_up(runs_each(a, hear, alarm));
+    return err_up(runs_each(a, handle_alarm, alarm));
 }
 
-int stop_conditions_problem(struct txn *txn, const Fis__Experiment *experiment, char **out_why)
+int stop_conditions_problem(struct txn *txn, const Fis__Experiment *experiment, char **out_error)
 {
-    for (size_t i = 0; i < experiment->n_stop_conditions && !*out_why; i++) {
-        const char *name = name_at(experiment, i);
+    for (size_t i = 0; i < experiment->n_stop_conditions && !*out_error; i++) {
+        const char *name = alarm_name_at(experiment, i);
         State__Alarm *alarm;
         int r;
 
@@ -45,16 +46,17 @@ int stop_conditions_problem(struct txn *txn, const Fis__Experiment *experiment, 
             continue;
         r = table_alarm(txn, name, &alarm);
         if (r > 0)
-            *out_why = mem_format("The alarm %.255s of a stop condition does not exist: aws "
-                                  "cloudwatch put-metric-alarm.",
-                                  name);
+            *out_error = mem_format("The alarm %.255s of a stop condition does not exist: aws "
+                                    "cloudwatch put-metric-alarm.",
+                                    name);
         if (r != 0)
             return r < 0 ? err_up(r) : 0;
         if (experiment->state->status == STATUS(pending) &&
             alarm->state != STATE__ALARM_STATE__ALARM_OK)
-            *out_why = mem_format("The alarm %s of a stop condition is in the state %s. Start the "
-                                  "experiment again when it is OK.",
-                                  name, alarm_state_name(alarm->state));
+            *out_error =
+                mem_format("The alarm %s of a stop condition is in the state %s. Start the "
+                           "experiment again when it is OK.",
+                           name, alarm_state_name(alarm->state));
         message_free(&alarm->base);
     }
     return 0;
@@ -63,7 +65,7 @@ int stop_conditions_problem(struct txn *txn, const Fis__Experiment *experiment, 
 int stop_conditions_log(struct run *run)
 {
     for (size_t i = 0; i < run->shown->n_stop_conditions; i++) {
-        const char *name = name_at(run->shown, i);
+        const char *name = alarm_name_at(run->shown, i);
         State__Alarm *alarm;
         int r = name ? table_alarm(run->a->txn, name, &alarm) : TABLE_ABSENT;
 

@@ -1,6 +1,6 @@
 /*
- * The alarms that stop experiments. An experiment is stopped by the very command that puts one of
- * them into ALARM, so that it misses none, however short.
+ * The alarms that stop experiments. The same command that puts such an alarm into ALARM stops the
+ * experiment, so even the briefest alarm is not missed.
  */
 #pragma once
 
@@ -11,11 +11,12 @@
 struct apply;
 struct run;
 
-/* An alarm's state has changed. */
-int experiments_hear_alarm(struct apply *a, const State__Alarm *alarm);
+/* Handle a change of an alarm's state. */
+int experiments_on_alarm(struct apply *a, const State__Alarm *alarm);
 
-/* Gives *out_why unless all of an experiment's alarms exist, and, if it has not begun, are OK. */
-int stop_conditions_problem(struct txn *txn, const Fis__Experiment *experiment, char **out_why);
+/* Check that all of an experiment's alarms exist and, if it has not started, that they are OK.
+ * Otherwise set *out_error to a message that the caller frees. */
+int stop_conditions_problem(struct txn *txn, const Fis__Experiment *experiment, char **out_error);
 
-/* Write into the experiment's log how its alarms stand. */
+/* Write the states of the experiment's alarms to its log. */
 int stop_conditions_log(struct run *run);

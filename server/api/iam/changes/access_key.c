@@ -1,4 +1,4 @@
-/* Access keys of users. Those that `cais keys` made have no user, and are not seen here. */
+/* Users' access keys. Keys created with `cais keys` have no user, and are not visible here. */
 #include <string.h>
 
 #include "server/api/iam/changes/apply.h"
@@ -14,8 +14,8 @@ static inline void access_key_free(State__AccessKey *key)
 
 SCOPED(State__AccessKey *, access_key_free);
 
-/* The user that a request names. The manager that took it has put the caller's name in, if that is
- * a user. */
+/* Find the user that a request names. The manager that received the request has already defaulted
+ * it to the caller, if the caller is a user. */
 static int find_user(struct apply *a, const void *request, State__Identity **out)
 {
     const char *name = iam_text(request, "user_name");
@@ -25,12 +25,12 @@ static int find_user(struct apply *a, const void *request, State__Identity **out
     return out_up(find_identity(a, request, out));
 }
 
-/* ---- the keys of a user */
+/* ---- a user's keys */
 
 struct keys {
     const char *user;
     size_t count;
-    char *first; /* The first key's id behind `after`, owned. */
+    char *first; /* Owned id of the first key after `after`. */
     const char *after;
 };
 
@@ -39,11 +39,11 @@ static int each_key(void *context, const State__AccessKey *key)
     struct keys *keys = context;
 
     if (strcasecmp(key->user, keys->user) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     keys->count++;
     if (!keys->first && strcmp(key->id, keys->after) > 0)
         keys->first = mem_string(key->id);
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 int count_keys(struct apply *a, const char *user, size_t *out)
@@ -56,7 +56,7 @@ int count_keys(struct apply *a, const char *user, size_t *out)
     return err_up(r);
 }
 
-static int keep_key(struct apply *a, const State__AccessKey *key)
+static int store_key(struct apply *a, const State__AccessKey *key)
 {
     int r = table_add_access_key(a->txn, key);
 
@@ -72,10 +72,10 @@ static int rename_key(struct apply *a, const char *id, const char *user)
         return r < 0 ? err_up(r) : 0;
     text_set(&key->user, user);
     text_set(&key->name, user);
-    return err_up(keep_key(a, key));
+    return err_up(store_key(a, key));
 }
 
-int rename_in_keys(struct apply *a, const char *before, const char *now)
+int rename_in_keys(struct apply *a, const char *before, const char *new_name)
 {
     scope(text_free) char *id = mem_string("");
     int r = 0;
@@ -87,14 +87,14 @@ int rename_in_keys(struct apply *a, const char *before, const char *now)
         free(id);
         id = keys.first;
         if (r == 0 && id)
-            r = rename_key(a, id, now);
+            r = rename_key(a, id, new_name);
     }
     return err_up(r);
 }
 
 /* ---- changes */
 
-static int answer_key(struct apply *a, const State__AccessKey *key)
+static int set_key_response(struct apply *a, const State__AccessKey *key)
 {
     Iam__CreateAccessKeyResponse response = IAM__CREATE_ACCESS_KEY_RESPONSE__INIT;
     Iam__AccessKey out = IAM__ACCESS_KEY__INIT;
@@ -113,7 +113,7 @@ int change_create_key(struct apply *a, const char *id, const void *message)
 {
     const Iam__CreateAccessKeyRequest *request = message;
     scope(identity_record_free) State__Identity *user = NULL;
-    scope(access_key_free) State__AccessKey *known = NULL;
+    scope(access_key_free) State__AccessKey *existing = NULL;
     State__AccessKey key = STATE__ACCESS_KEY__INIT;
     size_t count;
     int r = find_user(a, request, &user);
@@ -127,21 +127,21 @@ int change_create_key(struct apply *a, const char *id, const void *message)
     if (strlen(id) != ACCESS_KEY_ID_CHARS || !request->secret ||
         strlen(request->secret) != ACCESS_KEY_SECRET_CHARS)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                            "An access key has an id and a secret.");
-    r = table_access_key(a->txn, id, &known);
+                            "An access key must have an id and a secret.");
+    r = table_access_key(a->txn, id, &existing);
     if (r <= 0)
         return r < 0 ? err_up(r)
                      : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                                    "There is an access key of this id already. Try again.");
+                                    "An access key with this id already exists. Try again.");
     key.id = (char *)id;
     key.secret = request->secret;
     key.name = key.user = user->name;
     key.created_ms = a->now_ms;
-    answer_key(a, &key);
-    return err_up(keep_key(a, &key));
+    set_key_response(a, &key);
+    return err_up(store_key(a, &key));
 }
 
-/* The key that a request names, of the user that it names. */
+/* Find the key that a request names. It must belong to the request's user. */
 static int find_key(struct apply *a, const void *request, State__AccessKey **out)
 {
     const char *id = iam_text(request, "access_key_id");
@@ -172,8 +172,8 @@ int change_update_key(struct apply *a, const char *id, const void *request)
     if (r != 0)
         return out_up(r);
     key->inactive = !status || strcmp(status, "Active") != 0;
-    answer_done(a, request);
-    return err_up(keep_key(a, key));
+    set_empty_response(a, request);
+    return err_up(store_key(a, key));
 }
 
 int change_delete_key(struct apply *a, const char *id, const void *request)
@@ -184,7 +184,7 @@ int change_delete_key(struct apply *a, const char *id, const void *request)
     (void)id;
     if (r != 0)
         return out_up(r);
-    answer_done(a, request);
+    set_empty_response(a, request);
     r = table_del_access_key(a->txn, key->id);
     return r < 0 ? err_up(r) : err_up(identities_changed(a));
 }

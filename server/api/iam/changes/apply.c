@@ -1,4 +1,4 @@
-/* ChangeIdentity: finds what a change is about, and hands it to the file that makes it. */
+/* ChangeIdentity: looks up the subject of a change and dispatches it to its handler. */
 #include "server/api/iam/changes/apply.h"
 
 #include <string.h>
@@ -10,7 +10,7 @@
 
 enum { LEVEL_IDENTITIES = 2 };
 
-/* ---- finding */
+/* ---- lookups */
 
 int find_identity(struct apply *a, const void *request, State__Identity **out)
 {
@@ -19,11 +19,11 @@ int find_identity(struct apply *a, const void *request, State__Identity **out)
     int r = table_identity(a->txn, subject.kind, name, out);
 
     return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, NO_IDENTITY,
-                                identity_word(subject.kind), name)
+                                identity_kind_name(subject.kind), name)
                  : err_up(r);
 }
 
-int find_own_identity(struct apply *a, const void *request, State__Identity **out)
+int find_modifiable_identity(struct apply *a, const void *request, State__Identity **out)
 {
     scope(identity_record_free) State__Identity *record = NULL;
     int r = find_identity(a, request, &record);
@@ -45,14 +45,14 @@ int find_managed_policy(struct apply *a, const char *arn, State__ManagedPolicy *
 
     if (r > 0 && arn && is_aws_policy(arn))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                            "Policy %.300s is one of AWS's, which cannot be changed.", arn);
+                            "Policy %.300s is managed by AWS and cannot be changed.", arn);
     return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                                 "Policy %.300s was not found.", arn ? arn : "")
                  : err_up(r);
 }
 
-/* AWS's own are in the program, and another version may have more of them: that this one is there
- * was looked at before the command was made. */
+/* AWS-managed policies are compiled in, and another version may have more of them. So their
+ * existence is checked before the command is built, and not here. */
 int find_attachable(struct apply *a, const char *arn, char **out_arn)
 {
     scope(managed_policy_record_free) State__ManagedPolicy *record = NULL;
@@ -75,7 +75,7 @@ int find_attachable(struct apply *a, const char *arn, char **out_arn)
     return 0;
 }
 
-/* ---- storing */
+/* ---- storage */
 
 int identities_changed(struct apply *a)
 {
@@ -87,7 +87,7 @@ int identities_changed(struct apply *a)
                                              : err_up(apply_next_seq(a, COUNTER_IDENTITY, &count));
 }
 
-int keep_identity(struct apply *a, const State__Identity *record)
+int store_identity(struct apply *a, const State__Identity *record)
 {
     int r = table_put_identity(a->txn, record);
 
@@ -101,7 +101,7 @@ int drop_identity(struct apply *a, const State__Identity *record)
     return r < 0 ? err_up(r) : err_up(identities_changed(a));
 }
 
-int keep_managed_policy(struct apply *a, const State__ManagedPolicy *record)
+int store_managed_policy(struct apply *a, const State__ManagedPolicy *record)
 {
     int r = table_put_managed_policy(a->txn, record);
 
@@ -115,9 +115,9 @@ int drop_managed_policy(struct apply *a, const State__ManagedPolicy *record)
     return r < 0 ? err_up(r) : err_up(identities_changed(a));
 }
 
-/* ---- answers and checks */
+/* ---- responses and checks */
 
-void answer_done(struct apply *a, const void *request)
+void set_empty_response(struct apply *a, const void *request)
 {
     const ProtobufCMessage *message = request;
     const struct operation *operation = operation_of_request(message->descriptor);
@@ -126,10 +126,10 @@ void answer_done(struct apply *a, const void *request)
     apply_answer(a, response);
 }
 
-int refuse_quota(struct apply *a, const char *quota, size_t most)
+int refuse_quota(struct apply *a, const char *quota, size_t limit)
 {
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                        "Cannot exceed quota for %s: %zu", quota, most);
+                        "Cannot exceed quota for %s: %zu", quota, limit);
 }
 
 int check_created(struct apply *a, const char *id, const char *name)
@@ -137,7 +137,7 @@ int check_created(struct apply *a, const char *id, const char *name)
     return key_name_fits(id) && key_name_fits(name)
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                              "What is created needs a name and an id.");
+                              "A new resource must have a name and an id.");
 }
 
 const char *path_of(const void *request)
@@ -147,7 +147,7 @@ const char *path_of(const void *request)
     return path && *path ? path : "/";
 }
 
-/* ---- texts of a record */
+/* ---- sorted string lists in a record */
 
 bool text_find(const struct text_list *list, const char *text, size_t *out_at)
 {
@@ -195,7 +195,7 @@ static const struct {
     CHANGE(update_user, change_update_identity),
     CHANGE(update_group, change_update_identity),
     CHANGE(update_role, change_update_role),
-    CHANGE(update_role_description, change_describe_role),
+    CHANGE(update_role_description, change_role_description),
     CHANGE(update_assume_role_policy, change_trust),
     CHANGE(delete_user, change_delete_identity),
     CHANGE(delete_group, change_delete_identity),

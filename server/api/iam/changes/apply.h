@@ -1,6 +1,6 @@
 /*
- * What the files that apply IAM's changes share: how to find and keep what a request is about, and
- * the changes that each of them makes.
+ * Helpers shared by the files that apply IAM changes: finding and storing a request's subject, and
+ * the change handlers.
  */
 #pragma once
 
@@ -10,57 +10,59 @@
 #include "server/api/iam/tables_write.h"
 #include "server/api/state/apply_internal.h"
 
-/* ---- what a request is about: they refuse if it is not there. Give. */
+/* ---- lookups: each refuses if the resource does not exist; the caller frees the results */
 
 int find_identity(struct apply *a, const void *request, State__Identity **out);
-/* The same, but refuses a service-linked role: its service looks after it. */
-int find_own_identity(struct apply *a, const void *request, State__Identity **out);
+/* Like find_identity(), but also refuse a service-linked role, which only its service may
+ * change. */
+int find_modifiable_identity(struct apply *a, const void *request, State__Identity **out);
 int find_managed_policy(struct apply *a, const char *arn, State__ManagedPolicy **out);
-/* The ARN of a policy that a request attaches, as the policy itself has it. */
+/* Get the canonical ARN of a policy that a request attaches. */
 int find_attachable(struct apply *a, const char *arn, char **out_arn);
 
-/* ---- storing: each change of a record goes this way, so that managers see that something has
- * changed (COUNTER_IDENTITY) */
+/* ---- storage: every record change goes through these, so that managers notice it
+ * (COUNTER_IDENTITY) */
 
-int keep_identity(struct apply *a, const State__Identity *record);
+int store_identity(struct apply *a, const State__Identity *record);
 int drop_identity(struct apply *a, const State__Identity *record);
-int keep_managed_policy(struct apply *a, const State__ManagedPolicy *record);
+int store_managed_policy(struct apply *a, const State__ManagedPolicy *record);
 int drop_managed_policy(struct apply *a, const State__ManagedPolicy *record);
 
-/* ---- answers */
+/* ---- responses */
 
-/* Answer a request whose response has no members. */
-void answer_done(struct apply *a, const void *request);
-/* Refuse for a quota: "Cannot exceed quota for AccessKeysPerUser: 2". */
-int refuse_quota(struct apply *a, const char *quota, size_t most);
+/* Set an empty response. */
+void set_empty_response(struct apply *a, const void *request);
+/* Refuse because of a quota, as in "Cannot exceed quota for AccessKeysPerUser: 2". */
+int refuse_quota(struct apply *a, const char *quota, size_t limit);
 
-/* Refuse an id or name that is none. Validators have seen to that, but apply bears any command. */
+/* Refuse an invalid id or name. Validation has already checked them, but apply must tolerate any
+ * command. */
 int check_created(struct apply *a, const char *id, const char *name);
 
-/* The path that a request asks for, or "/". Borrowed. */
+/* Return the request's path, or "/". The result is borrowed. */
 const char *path_of(const void *request);
 
-/* ---- texts of a record, sorted */
+/* ---- sorted string lists in a record */
 
 struct text_list {
-    char ***texts; /* In the record, as is their count. */
+    char ***texts; /* Both fields point into the record. */
     size_t *count;
 };
 
-/* The position of a text, or that which it would have, regardless of case. */
+/* Find a string, ignoring case. *out_at is its index, or the index at which to insert it. */
 bool text_find(const struct text_list *list, const char *text, size_t *out_at);
-/* Copies. */
+/* Copies `text`. */
 void text_insert(const struct text_list *list, size_t at, const char *text);
 void text_remove(const struct text_list *list, size_t at);
 
-/* ---- changes, by the files that have them. id: of what is created. */
+/* ---- change handlers, ordered by file; `id` is the id for a new resource */
 
 typedef int iam_change(struct apply *a, const char *id, const void *request);
 
 /* identity.c */
 iam_change change_create_identity, change_update_identity, change_delete_identity, change_tag,
-    change_untag, change_update_role, change_describe_role, change_trust, change_create_linked_role,
-    change_delete_linked_role;
+    change_untag, change_update_role, change_role_description, change_trust,
+    change_create_linked_role, change_delete_linked_role;
 /* membership.c */
 iam_change change_join, change_leave;
 /* access_key.c */
@@ -72,13 +74,14 @@ iam_change change_put_policy, change_delete_inline, change_attach, change_detach
 iam_change change_create_policy, change_delete_policy, change_create_version, change_delete_version,
     change_default_version, change_tag_policy, change_untag_policy;
 
-/* A user or group has another name from now on: tell its keys, or its members. */
-int rename_in_keys(struct apply *a, const char *before, const char *now);
-int rename_in_members(struct apply *a, const char *before, const char *now);
-/* How many keys a user has. */
+/* Propagate the new name of a user to its keys, or of a group to its members. */
+int rename_in_keys(struct apply *a, const char *before, const char *new_name);
+int rename_in_members(struct apply *a, const char *before, const char *new_name);
+/* Count a user's access keys. */
 int count_keys(struct apply *a, const char *user, size_t *out);
-/* Has the group a member? */
+/* Set *out to whether the group has any members. */
 int has_members(struct apply *a, const char *group, bool *out);
-/* A user has another ARN from now on, or a user or role was deleted (now NULL): rewrite the trust
- * policies that name it (trust.c). */
-int trust_follow(struct apply *a, const State__Identity *before, const State__Identity *now);
+/* Rewrite the trust policies that name an identity, after a user's ARN changed or a user or role
+ * was deleted (`after` is NULL). See trust.c. */
+int trust_update_principals(struct apply *a, const State__Identity *before,
+                            const State__Identity *after);

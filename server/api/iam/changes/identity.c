@@ -1,4 +1,4 @@
-/* Users, groups and roles: they are made, changed and deleted. */
+/* Creates, updates and deletes users, groups and roles. */
 #include <string.h>
 #include <strings.h>
 
@@ -16,8 +16,8 @@ static int conflict(struct apply *a, const char *what)
 
 /* ---- creation */
 
-/* "User", as refusals begin. Static. */
-static const char *capital_word(State__IdentityKind kind)
+/* Return a static capitalized kind name, such as "User", for the start of a refusal. */
+static const char *capitalized_kind(State__IdentityKind kind)
 {
     static const char *const words[] = {[STATE__IDENTITY_KIND__IDENTITY_USER] = "User",
                                         [STATE__IDENTITY_KIND__IDENTITY_GROUP] = "Group",
@@ -26,18 +26,19 @@ static const char *capital_word(State__IdentityKind kind)
     return words[kind];
 }
 
-static int check_free(struct apply *a, State__IdentityKind kind, const char *name)
+static int check_name_unused(struct apply *a, State__IdentityKind kind, const char *name)
 {
-    scope(identity_record_free) State__Identity *known = NULL;
-    int r = table_identity(a->txn, kind, name, &known);
+    scope(identity_record_free) State__Identity *existing = NULL;
+    int r = table_identity(a->txn, kind, name, &existing);
 
     if (r == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_EXISTS,
-                            "%s with name %s already exists.", capital_word(kind), known->name);
+                            "%s with name %s already exists.", capitalized_kind(kind),
+                            existing->name);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int check_room(struct apply *a, State__IdentityKind kind)
+static int check_quota(struct apply *a, State__IdentityKind kind)
 {
     static const char *const quotas[] = {[STATE__IDENTITY_KIND__IDENTITY_USER] = "UsersPerAccount",
                                          [STATE__IDENTITY_KIND__IDENTITY_GROUP] =
@@ -51,17 +52,18 @@ static int check_room(struct apply *a, State__IdentityKind kind)
     return err_up(r);
 }
 
-/* A record that is not stored yet; checked but for what its kind alone has. Gives. */
-static int make(struct apply *a, const char *id, const struct iam_subject *subject,
-                const char *path, State__Identity **out)
+/* Build a record without storing it, and run the checks common to all kinds. The caller frees
+ * *out. */
+static int new_identity(struct apply *a, const char *id, const struct iam_subject *subject,
+                        const char *path, State__Identity **out)
 {
     State__Identity *record;
     int r = check_created(a, id, subject->name);
 
     if (r == 0)
-        r = check_free(a, subject->kind, subject->name);
+        r = check_name_unused(a, subject->kind, subject->name);
     if (r == 0)
-        r = check_room(a, subject->kind);
+        r = check_quota(a, subject->kind);
     if (r != 0)
         return out_up(r);
     record = mem_new(State__Identity);
@@ -75,7 +77,7 @@ static int make(struct apply *a, const char *id, const struct iam_subject *subje
     return 0;
 }
 
-static void take_role(State__Identity *record, const Iam__CreateRoleRequest *request)
+static void set_role_fields(State__Identity *record, const Iam__CreateRoleRequest *request)
 {
     text_set(&record->trust_policy, request->assume_role_policy_document);
     text_set(&record->description, request->description);
@@ -83,8 +85,8 @@ static void take_role(State__Identity *record, const Iam__CreateRoleRequest *req
         request->has_max_session_duration ? (uint32_t)request->max_session_duration : SESSION_S;
 }
 
-/* What CreateUser, CreateGroup and CreateRole answer, and some others. */
-static int answer_identity(struct apply *a, const State__Identity *record)
+/* Set the response of CreateUser, CreateGroup, CreateRole and some other operations. */
+static int set_identity_response(struct apply *a, const State__Identity *record)
 {
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
@@ -121,7 +123,7 @@ int change_create_identity(struct apply *a, const char *id, const void *request)
     scope(text_free) char *arn = NULL;
     size_t tag_count;
     Secrets__Tag *const *tags = iam_tags(request, &tag_count);
-    int r = make(a, id, &subject, path_of(request), &record);
+    int r = new_identity(a, id, &subject, path_of(request), &record);
 
     if (r == 0)
         r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, tags, tag_count);
@@ -131,9 +133,9 @@ int change_create_identity(struct apply *a, const char *id, const void *request)
         return out_up(r);
     text_set(&record->boundary, arn);
     if (subject.kind == STATE__IDENTITY_KIND__IDENTITY_ROLE)
-        take_role(record, request);
-    r = answer_identity(a, record);
-    return r < 0 ? err_up(r) : err_up(keep_identity(a, record));
+        set_role_fields(record, request);
+    r = set_identity_response(a, record);
+    return r < 0 ? err_up(r) : err_up(store_identity(a, record));
 }
 
 /* ---- service-linked roles */
@@ -151,12 +153,14 @@ int change_create_linked_role(struct apply *a, const char *id, const void *messa
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
                             "There is no service-linked role for %.128s.", service);
     r = table_identity(a->txn, subject.kind, subject.name, &record);
-    if (r == 0) /* Scripts look for these words. */
+    if (r == 0) /* Scripts match this text. */
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
                             "Service role name %s has been taken in this account, please try a "
                             "different suffix.",
                             subject.name);
-    r = r < 0 ? r : make(a, id, &subject, apply_text(a, LINKED_ROLE_PATH "%s/", service), &record);
+    r = r < 0 ? r
+              : new_identity(a, id, &subject, apply_text(a, LINKED_ROLE_PATH "%s/", service),
+                             &record);
     if (r != 0)
         return out_up(r);
     text_set(&record->description, request->description);
@@ -166,8 +170,8 @@ int change_create_linked_role(struct apply *a, const char *id, const void *messa
                         "\"Principal\":{\"Service\":\"%s\"},\"Action\":\"sts:AssumeRole\"}]}",
                         service));
     record->session_s = SESSION_S;
-    r = answer_identity(a, record);
-    return r < 0 ? err_up(r) : err_up(keep_identity(a, record));
+    r = set_identity_response(a, record);
+    return r < 0 ? err_up(r) : err_up(store_identity(a, record));
 }
 
 int change_delete_linked_role(struct apply *a, const char *id, const void *request)
@@ -180,25 +184,25 @@ int change_delete_linked_role(struct apply *a, const char *id, const void *reque
         return out_up(r);
     if (!is_linked_role(record))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                            "The role %s is no service-linked one: DeleteRole deletes it.",
+                            "The role %s is not a service-linked role: use DeleteRole.",
                             record->name);
     response.deletion_task_id =
         (char *)apply_text(a, "task%s%s/%s", record->path, record->name, id);
     apply_answer(a, &response.base);
     r = drop_identity(a, record);
-    return r < 0 ? err_up(r) : err_up(trust_follow(a, record, NULL));
+    return r < 0 ? err_up(r) : err_up(trust_update_principals(a, record, NULL));
 }
 
 /* ---- changes */
 
-/* Another name: the record goes to another place. */
+/* Rename an identity, which moves its record to a new key. */
 static int rename_identity(struct apply *a, State__Identity *record, const char *name)
 {
     scope(text_free) char *before = mem_string(record->name);
     int r = check_created(a, record->id, name);
 
     if (r == 0 && strcasecmp(record->name, name) != 0)
-        r = check_free(a, record->kind, name);
+        r = check_name_unused(a, record->kind, name);
     if (r == 0)
         r = drop_identity(a, record);
     if (r != 0)
@@ -229,9 +233,9 @@ int change_update_identity(struct apply *a, const char *id, const void *request)
         return out_up(r);
     if (path && *path)
         text_set(&record->path, path);
-    answer_done(a, request);
-    r = keep_identity(a, record);
-    return r < 0 ? err_up(r) : err_up(trust_follow(a, before, record));
+    set_empty_response(a, request);
+    r = store_identity(a, record);
+    return r < 0 ? err_up(r) : err_up(trust_update_principals(a, before, record));
 }
 
 int change_update_role(struct apply *a, const char *id, const void *message)
@@ -247,11 +251,11 @@ int change_update_role(struct apply *a, const char *id, const void *message)
         text_set(&record->description, request->description);
     record->session_s =
         request->has_max_session_duration ? (uint32_t)request->max_session_duration : SESSION_S;
-    answer_done(a, request);
-    return err_up(keep_identity(a, record));
+    set_empty_response(a, request);
+    return err_up(store_identity(a, record));
 }
 
-int change_describe_role(struct apply *a, const char *id, const void *request)
+int change_role_description(struct apply *a, const char *id, const void *request)
 {
     scope(identity_record_free) State__Identity *record = NULL;
     int r = find_identity(a, request, &record);
@@ -260,24 +264,24 @@ int change_describe_role(struct apply *a, const char *id, const void *request)
     if (r != 0)
         return out_up(r);
     text_set(&record->description, iam_text(request, "description"));
-    r = answer_identity(a, record);
-    return r < 0 ? err_up(r) : err_up(keep_identity(a, record));
+    r = set_identity_response(a, record);
+    return r < 0 ? err_up(r) : err_up(store_identity(a, record));
 }
 
 int change_trust(struct apply *a, const char *id, const void *request)
 {
     scope(identity_record_free) State__Identity *record = NULL;
-    int r = find_own_identity(a, request, &record);
+    int r = find_modifiable_identity(a, request, &record);
 
     (void)id;
     if (r != 0)
         return out_up(r);
     text_set(&record->trust_policy, iam_text(request, "policy_document"));
-    answer_done(a, request);
-    return err_up(keep_identity(a, record));
+    set_empty_response(a, request);
+    return err_up(store_identity(a, record));
 }
 
-/* Remove the tag of this key. From level 3 on its case does not count, as in IAM. */
+/* Remove the tag with this key. From level 3 on, case is ignored, as in IAM. */
 static int drop_tag(struct apply *a, State__Identity *record, const char *key)
 {
     enum { LEVEL_TAGS_IGNORE_CASE = 3 };
@@ -314,8 +318,8 @@ int change_tag(struct apply *a, const char *id, const void *request)
                         tags, count);
     if (r != 0)
         return out_up(r);
-    answer_done(a, request);
-    return err_up(keep_identity(a, record));
+    set_empty_response(a, request);
+    return err_up(store_identity(a, record));
 }
 
 int change_untag(struct apply *a, const char *id, const void *request)
@@ -330,14 +334,14 @@ int change_untag(struct apply *a, const char *id, const void *request)
         r = drop_tag(a, record, keys[i]);
     if (r != 0)
         return out_up(r);
-    answer_done(a, request);
-    return err_up(keep_identity(a, record));
+    set_empty_response(a, request);
+    return err_up(store_identity(a, record));
 }
 
 /* ---- deletion */
 
-/* Refuse while something is left that its owner has to remove first. */
-static int check_bare(struct apply *a, const State__Identity *record)
+/* Refuse while the identity still has something that must be removed first. */
+static int check_deletable(struct apply *a, const State__Identity *record)
 {
     size_t keys = 0;
     bool members = false;
@@ -373,7 +377,7 @@ static int find_oldest(void *context, const State__Identity *record)
     return 0;
 }
 
-static int make_room_for_former(struct apply *a)
+static int evict_oldest_former_role(struct apply *a)
 {
     struct oldest oldest = {0};
     size_t count;
@@ -389,12 +393,12 @@ static int make_room_for_former(struct apply *a)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* What nobody has made restricts no task, since files name roles that only AWS has. A role that is
- * deleted must not become such a one. */
+/* Remember a deleted role. A role that was never created does not restrict tasks, because users'
+ * files name roles that exist only in AWS. A deleted role must not be treated that way. */
 static int remember_role(struct apply *a, const State__Identity *role)
 {
     State__Identity former = STATE__IDENTITY__INIT;
-    int r = make_room_for_former(a);
+    int r = evict_oldest_former_role(a);
 
     former.kind = STATE__IDENTITY_KIND__IDENTITY_FORMER_ROLE;
     former.name = role->name;
@@ -407,17 +411,17 @@ static int remember_role(struct apply *a, const State__Identity *role)
 int change_delete_identity(struct apply *a, const char *id, const void *request)
 {
     scope(identity_record_free) State__Identity *record = NULL;
-    int r = find_own_identity(a, request, &record);
+    int r = find_modifiable_identity(a, request, &record);
 
     (void)id;
     if (r == 0)
-        r = check_bare(a, record);
+        r = check_deletable(a, record);
     if (r != 0)
         return out_up(r);
     if (record->kind == STATE__IDENTITY_KIND__IDENTITY_ROLE)
         r = remember_role(a, record);
-    answer_done(a, request);
+    set_empty_response(a, request);
     if (r >= 0)
         r = drop_identity(a, record);
-    return r < 0 ? err_up(r) : err_up(trust_follow(a, record, NULL));
+    return r < 0 ? err_up(r) : err_up(trust_update_principals(a, record, NULL));
 }

@@ -1,4 +1,4 @@
-/* Managed policies that users make, and their versions. */
+/* Customer-managed policies and their versions. */
 #include <string.h>
 
 #include "server/api/iam/changes/apply.h"
@@ -10,7 +10,7 @@
 
 /* ---- versions */
 
-/* Its position; the number of versions if there is none. */
+/* Return the index of a version, or n_versions if it does not exist. */
 static size_t version_at(const State__ManagedPolicy *record, const char *id)
 {
     uint32_t number = version_number(id ? id : "");
@@ -21,7 +21,7 @@ static size_t version_at(const State__ManagedPolicy *record, const char *id)
     return at;
 }
 
-static int no_version(struct apply *a, const void *request)
+static int refuse_no_version(struct apply *a, const void *request)
 {
     const char *arn = iam_text(request, "policy_arn"), *id = iam_text(request, "version_id");
 
@@ -66,7 +66,7 @@ int change_create_version(struct apply *a, const char *id, const void *message)
     message_set_text(&response.policy_version->document, NULL);
     apply_answer(a, &response.base);
     message_free(&response.policy_version->base);
-    return err_up(keep_managed_policy(a, record));
+    return err_up(store_managed_policy(a, record));
 }
 
 int change_delete_version(struct apply *a, const char *id, const void *request)
@@ -80,7 +80,7 @@ int change_delete_version(struct apply *a, const char *id, const void *request)
         return out_up(r);
     at = version_at(record, iam_text(request, "version_id"));
     if (at == record->n_versions)
-        return no_version(a, request);
+        return refuse_no_version(a, request);
     if (record->versions[at]->number == record->default_version)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
                             "Cannot delete the default version of a policy.");
@@ -89,8 +89,8 @@ int change_delete_version(struct apply *a, const char *id, const void *request)
     memmove(record->versions + at, record->versions + at + 1,
             (record->n_versions - at) * sizeof *record->versions);
     record->updated_ms = a->now_ms;
-    answer_done(a, request);
-    return err_up(keep_managed_policy(a, record));
+    set_empty_response(a, request);
+    return err_up(store_managed_policy(a, record));
 }
 
 int change_default_version(struct apply *a, const char *id, const void *request)
@@ -104,25 +104,25 @@ int change_default_version(struct apply *a, const char *id, const void *request)
         return out_up(r);
     at = version_at(record, iam_text(request, "version_id"));
     if (at == record->n_versions)
-        return no_version(a, request);
+        return refuse_no_version(a, request);
     record->default_version = record->versions[at]->number;
     record->updated_ms = a->now_ms;
-    answer_done(a, request);
-    return err_up(keep_managed_policy(a, record));
+    set_empty_response(a, request);
+    return err_up(store_managed_policy(a, record));
 }
 
 /* ---- policies */
 
-static int check_free(struct apply *a, const char *name)
+static int check_can_create(struct apply *a, const char *name)
 {
-    scope(managed_policy_record_free) State__ManagedPolicy *known = NULL;
+    scope(managed_policy_record_free) State__ManagedPolicy *existing = NULL;
     size_t count;
-    int r = table_managed_policy(a->txn, name, &known);
+    int r = table_managed_policy(a->txn, name, &existing);
 
     if (r == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_EXISTS,
                             "A policy called %s already exists. Duplicate names are not allowed.",
-                            known->name);
+                            existing->name);
     r = r < 0 ? r : table_managed_policy_count(a->txn, &count);
     if (r < 0)
         return err_up(r);
@@ -139,7 +139,7 @@ int change_create_policy(struct apply *a, const char *id, const void *message)
 
     state__managed_policy__init(record);
     if (r == 0)
-        r = check_free(a, request->policy_name);
+        r = check_can_create(a, request->policy_name);
     if (r == 0)
         r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
                      request->n_tags);
@@ -156,7 +156,7 @@ int change_create_policy(struct apply *a, const char *id, const void *message)
     response.policy = describe_policy(settings, record);
     apply_answer(a, &response.base);
     message_free(&response.policy->base);
-    return err_up(keep_managed_policy(a, record));
+    return err_up(store_managed_policy(a, record));
 }
 
 int change_delete_policy(struct apply *a, const char *id, const void *request)
@@ -184,7 +184,7 @@ int change_delete_policy(struct apply *a, const char *id, const void *request)
                             "This policy has more than one version. Before you delete a policy, "
                             "you must delete the policy's versions. The default version is deleted "
                             "with the policy.");
-    answer_done(a, request);
+    set_empty_response(a, request);
     return err_up(drop_managed_policy(a, record));
 }
 
@@ -203,8 +203,8 @@ int change_tag_policy(struct apply *a, const char *id, const void *request)
                         tags, count);
     if (r != 0)
         return out_up(r);
-    answer_done(a, request);
-    return err_up(keep_managed_policy(a, record));
+    set_empty_response(a, request);
+    return err_up(store_managed_policy(a, record));
 }
 
 int change_untag_policy(struct apply *a, const char *id, const void *request)
@@ -219,6 +219,6 @@ int change_untag_policy(struct apply *a, const char *id, const void *request)
         return out_up(r);
     for (size_t i = 0; i < count; i++)
         tags_drop(&(struct tag_list){&record->tags, &record->n_tags}, keys[i]);
-    answer_done(a, request);
-    return err_up(keep_managed_policy(a, record));
+    set_empty_response(a, request);
+    return err_up(store_managed_policy(a, record));
 }

@@ -1,4 +1,4 @@
-/* Which users are in which groups: their records say it. */
+/* Group membership, which is stored in the users' records. */
 #include <string.h>
 
 #include "server/api/iam/changes/apply.h"
@@ -17,7 +17,7 @@ static int find_group(struct apply *a, const char *name, State__Identity **out)
                  : err_up(r);
 }
 
-/* The user and the group of a request. */
+/* Find the user and the group of a request. */
 static int find_both(struct apply *a, const void *request, State__Identity **out_user,
                      State__Identity **out_group)
 {
@@ -41,11 +41,11 @@ int change_join(struct apply *a, const char *id, const void *request)
     is_member = text_find(&groups, group->name, &at);
     if (!is_member && user->n_groups >= QUOTA_MEMBERSHIPS)
         return refuse_quota(a, "GroupsPerUser", QUOTA_MEMBERSHIPS);
-    answer_done(a, request);
+    set_empty_response(a, request);
     if (is_member)
         return 0;
     text_insert(&groups, at, group->name);
-    return err_up(keep_identity(a, user));
+    return err_up(store_identity(a, user));
 }
 
 int change_leave(struct apply *a, const char *id, const void *request)
@@ -58,37 +58,38 @@ int change_leave(struct apply *a, const char *id, const void *request)
     (void)id;
     if (r != 0)
         return out_up(r);
-    answer_done(a, request);
+    set_empty_response(a, request);
     groups = groups_of(user);
     if (!text_find(&groups, group->name, &at))
         return 0;
     text_remove(&groups, at);
-    return err_up(keep_identity(a, user));
+    return err_up(store_identity(a, user));
 }
 
 /* ---- members */
 
 struct search {
     const char *group;
-    char *user; /* The first member found, owned. */
+    char *user; /* Owned name of the first member found. */
 };
 
-static int take_member(void *context, const State__Identity *user)
+static int match_member(void *context, const State__Identity *user)
 {
     struct search *search = context;
 
     for (size_t i = 0; i < user->n_groups && !search->user; i++)
         if (strcasecmp(user->groups[i], search->group) == 0)
             search->user = mem_string(user->name);
-    return search->user ? WALK_STOP : WALK_ON;
+    return search->user ? WALK_STOP : WALK_CONTINUE;
 }
 
-/* The first member behind this user; NULL: there is none. Gives. */
+/* Find the group's first member after the user `after`. *out is NULL if there is none. The caller
+ * frees *out. */
 static int next_member(struct apply *a, const char *group, const char *after, char **out)
 {
     struct search search = {.group = group};
     int r =
-        table_identities(a->txn, STATE__IDENTITY_KIND__IDENTITY_USER, after, take_member, &search);
+        table_identities(a->txn, STATE__IDENTITY_KIND__IDENTITY_USER, after, match_member, &search);
 
     *out = search.user;
     return err_up(r);
@@ -103,7 +104,8 @@ int has_members(struct apply *a, const char *group, bool *out)
     return err_up(r);
 }
 
-static int rename_group_of(struct apply *a, const char *user, const char *before, const char *now)
+static int rename_group_of(struct apply *a, const char *user, const char *before,
+                           const char *new_name)
 {
     scope(identity_record_free) State__Identity *record = NULL;
     struct text_list groups;
@@ -115,12 +117,12 @@ static int rename_group_of(struct apply *a, const char *user, const char *before
     groups = groups_of(record);
     if (text_find(&groups, before, &at))
         text_remove(&groups, at);
-    (void)text_find(&groups, now, &at);
-    text_insert(&groups, at, now);
-    return err_up(keep_identity(a, record));
+    (void)text_find(&groups, new_name, &at);
+    text_insert(&groups, at, new_name);
+    return err_up(store_identity(a, record));
 }
 
-int rename_in_members(struct apply *a, const char *before, const char *now)
+int rename_in_members(struct apply *a, const char *before, const char *new_name)
 {
     scope(text_free) char *user = mem_string("");
     int r = 0;
@@ -132,7 +134,7 @@ int rename_in_members(struct apply *a, const char *before, const char *now)
         free(user);
         user = next;
         if (r == 0 && user)
-            r = rename_group_of(a, user, before, now);
+            r = rename_group_of(a, user, before, new_name);
     }
     return err_up(r);
 }

@@ -1,4 +1,5 @@
-/* Policies of users, groups and roles: their own, those that are attached, and boundaries. */
+/* The policies of users, groups and roles: inline policies, attached policies and permissions
+ * boundaries. */
 #include <string.h>
 
 #include "server/api/iam/changes/apply.h"
@@ -7,7 +8,7 @@
 
 /* ---- inline policies, sorted by name */
 
-/* The position of a policy, or that which it would have. */
+/* Find an inline policy. *out_at is its index, or the index at which to insert it. */
 static bool find_inline(const State__Identity *record, const char *name, size_t *out_at)
 {
     size_t at = 0;
@@ -46,7 +47,7 @@ int change_put_policy(struct apply *a, const char *id, const void *request)
     const char *name = iam_text(request, "policy_name");
     scope(identity_record_free) State__Identity *record = NULL;
     size_t at;
-    int r = find_own_identity(a, request, &record);
+    int r = find_modifiable_identity(a, request, &record);
 
     if (r == 0)
         r = check_created(a, record->id, name);
@@ -59,9 +60,10 @@ int change_put_policy(struct apply *a, const char *id, const void *request)
     if (inline_chars(record) > inline_quota(record->kind))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "Maximum policy size of %zu bytes exceeded for %s %s",
-                            inline_quota(record->kind), identity_word(record->kind), record->name);
-    answer_done(a, request);
-    return err_up(keep_identity(a, record));
+                            inline_quota(record->kind), identity_kind_name(record->kind),
+                            record->name);
+    set_empty_response(a, request);
+    return err_up(store_identity(a, record));
 }
 
 int change_delete_inline(struct apply *a, const char *id, const void *request)
@@ -69,20 +71,20 @@ int change_delete_inline(struct apply *a, const char *id, const void *request)
     const char *name = iam_text(request, "policy_name");
     scope(identity_record_free) State__Identity *record = NULL;
     size_t at;
-    int r = find_own_identity(a, request, &record);
+    int r = find_modifiable_identity(a, request, &record);
 
     (void)id;
     if (r != 0)
         return out_up(r);
     if (!find_inline(record, name ? name : "", &at))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, NO_INLINE_POLICY,
-                            identity_word(record->kind), name ? name : "");
+                            identity_kind_name(record->kind), name ? name : "");
     state__inline_policy__free_unpacked(record->policies[at], NULL);
     record->n_policies--;
     memmove(record->policies + at, record->policies + at + 1,
             (record->n_policies - at) * sizeof *record->policies);
-    answer_done(a, request);
-    return err_up(keep_identity(a, record));
+    set_empty_response(a, request);
+    return err_up(store_identity(a, record));
 }
 
 /* ---- attached policies */
@@ -103,7 +105,7 @@ int change_attach(struct apply *a, const char *id, const void *request)
     struct text_list attached;
     bool is_attached;
     size_t at;
-    int r = find_own_identity(a, request, &record);
+    int r = find_modifiable_identity(a, request, &record);
 
     (void)id;
     if (r == 0)
@@ -114,11 +116,11 @@ int change_attach(struct apply *a, const char *id, const void *request)
     is_attached = text_find(&attached, arn, &at);
     if (!is_attached && record->n_attached_policies >= QUOTA_ATTACHED)
         return refuse_quota(a, quotas[record->kind], QUOTA_ATTACHED);
-    answer_done(a, request);
+    set_empty_response(a, request);
     if (is_attached)
         return 0;
     text_insert(&attached, at, arn);
-    return err_up(keep_identity(a, record));
+    return err_up(store_identity(a, record));
 }
 
 int change_detach(struct apply *a, const char *id, const void *request)
@@ -128,7 +130,7 @@ int change_detach(struct apply *a, const char *id, const void *request)
     const State__Settings *settings;
     struct text_list attached;
     size_t at;
-    int r = find_own_identity(a, request, &record);
+    int r = find_modifiable_identity(a, request, &record);
 
     (void)id;
     if (r == 0)
@@ -136,13 +138,13 @@ int change_detach(struct apply *a, const char *id, const void *request)
     if (r != 0)
         return out_up(r);
     attached = attached_to(record);
-    arn = policy_arn_here(settings, iam_text(request, "policy_arn"));
+    arn = policy_arn_in_account(settings, iam_text(request, "policy_arn"));
     if (!text_find(&attached, arn, &at))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                             "Policy %.300s was not found.", arn);
     text_remove(&attached, at);
-    answer_done(a, request);
-    return err_up(keep_identity(a, record));
+    set_empty_response(a, request);
+    return err_up(store_identity(a, record));
 }
 
 /* ---- boundaries */
@@ -151,7 +153,7 @@ int change_put_boundary(struct apply *a, const char *id, const void *request)
 {
     scope(identity_record_free) State__Identity *record = NULL;
     scope(text_free) char *arn = NULL;
-    int r = find_own_identity(a, request, &record);
+    int r = find_modifiable_identity(a, request, &record);
 
     (void)id;
     if (r == 0)
@@ -159,19 +161,19 @@ int change_put_boundary(struct apply *a, const char *id, const void *request)
     if (r != 0)
         return out_up(r);
     text_set(&record->boundary, arn);
-    answer_done(a, request);
-    return err_up(keep_identity(a, record));
+    set_empty_response(a, request);
+    return err_up(store_identity(a, record));
 }
 
 int change_delete_boundary(struct apply *a, const char *id, const void *request)
 {
     scope(identity_record_free) State__Identity *record = NULL;
-    int r = find_own_identity(a, request, &record);
+    int r = find_modifiable_identity(a, request, &record);
 
     (void)id;
     if (r != 0)
         return out_up(r);
     text_set(&record->boundary, "");
-    answer_done(a, request);
-    return err_up(keep_identity(a, record));
+    set_empty_response(a, request);
+    return err_up(store_identity(a, record));
 }

@@ -1,7 +1,7 @@
 /*
- * Trust policies name users and roles by ARN, and mean those who have the ARN now. As in AWS, the
- * ARN of a deleted one is replaced by its unique id, which stands for nobody, and that of a renamed
- * one by the new ARN.
+ * Trust policies name users and roles by ARN, and match whichever identity currently has that ARN.
+ * So, as in AWS, the ARN of a deleted identity is replaced by its unique id, which matches nobody,
+ * and that of a renamed identity by its new ARN.
  */
 #include <jansson.h>
 #include <string.h>
@@ -15,12 +15,12 @@ SCOPED(json_t *, json_decref);
 
 struct rewrite {
     const char *arn, *replacement;
-    const char *sessions; /* Of a role: what the ARNs of its sessions begin with. Else NULL. */
+    const char *sessions; /* For a role, the prefix of its session ARNs. Otherwise NULL. */
     State__Identity **changed;
     size_t changed_count;
 };
 
-/* A list, or one value in place of it. NULL: there are no more. */
+/* Iterate over an array, or a single value in its place. Return NULL past the end. */
 static json_t *item_at(json_t *json, size_t index)
 {
     if (json_is_array(json))
@@ -32,19 +32,20 @@ static bool rewrite_principal(const struct rewrite *rewrite, json_t *principal)
 {
     const char *text = text_or(json_string_value(principal), "");
     size_t len = rewrite->sessions ? strlen(rewrite->sessions) : 0;
-    scope(text_free) char *now = NULL;
+    scope(text_free) char *rewritten = NULL;
 
     if (strcmp(text, rewrite->arn) == 0)
-        now = mem_string(rewrite->replacement);
+        rewritten = mem_string(rewrite->replacement);
     else if (len > 0 && strncmp(text, rewrite->sessions, len) == 0)
-        now = mem_format("%s:%s", rewrite->replacement, text + len);
-    return now && json_string_set(principal, now) == 0;
+        rewritten = mem_format("%s:%s", rewrite->replacement, text + len);
+    return rewritten && json_string_set(principal, rewritten) == 0;
 }
 
-/* Gives; NULL: the document does not name the identity. */
+/* Return the rewritten document, or NULL if it does not name the identity. The caller frees the
+ * result. */
 static char *rewrite_document(const struct rewrite *rewrite, const char *document)
 {
-    const char *begin = strchr(document, '{'); /* After a byte order mark. */
+    const char *begin = strchr(document, '{'); /* Skips any byte order mark. */
     scope(json_decref) json_t *json = begin ? json_loads(begin, 0, NULL) : NULL;
     json_t *statements = json_object_get(json, "Statement"), *statement, *principal;
     bool changed = false;
@@ -58,7 +59,7 @@ static char *rewrite_document(const struct rewrite *rewrite, const char *documen
     return changed ? json_dumps(json, JSON_COMPACT) : NULL;
 }
 
-/* Parsing is dear. A document without escapes has what it names as it is. */
+/* Avoid expensive parsing: a document without escapes contains its ARNs literally. */
 static bool may_name(const struct rewrite *rewrite, const char *document)
 {
     return strchr(document, '\\') || strstr(document, rewrite->arn) ||
@@ -74,16 +75,17 @@ static int rewrite_role(void *context, const State__Identity *role)
     State__Identity *copy;
 
     if (!document)
-        return WALK_ON;
+        return WALK_CONTINUE;
     copy = (State__Identity *)message_copy(&role->base);
     message_set_text(&copy->trust_policy, document);
     rewrite->changed =
-        message_room(rewrite->changed, rewrite->changed_count, sizeof(State__Identity *));
+        message_array_grow(rewrite->changed, rewrite->changed_count, sizeof(State__Identity *));
     rewrite->changed[rewrite->changed_count++] = copy;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-int trust_follow(struct apply *a, const State__Identity *before, const State__Identity *now)
+int trust_update_principals(struct apply *a, const State__Identity *before,
+                            const State__Identity *after)
 {
     scope(text_free) char *arn = NULL, *new_arn = NULL;
     const State__Settings *settings;
@@ -94,8 +96,8 @@ int trust_follow(struct apply *a, const State__Identity *before, const State__Id
         before->kind == STATE__IDENTITY_KIND__IDENTITY_GROUP)
         return err_up(r);
     rewrite.arn = arn = identity_arn(settings, before);
-    new_arn = now ? identity_arn(settings, now) : NULL;
-    rewrite.replacement = now ? new_arn : before->id;
+    new_arn = after ? identity_arn(settings, after) : NULL;
+    rewrite.replacement = after ? new_arn : before->id;
     if (before->kind == STATE__IDENTITY_KIND__IDENTITY_ROLE)
         rewrite.sessions =
             apply_text(a, "arn:aws:sts::%s:assumed-role/%s/", settings->account, before->name);
@@ -104,7 +106,7 @@ int trust_follow(struct apply *a, const State__Identity *before, const State__Id
                              &rewrite);
     for (size_t i = 0; i < rewrite.changed_count; i++) {
         if (r == 0)
-            r = keep_identity(a, rewrite.changed[i]);
+            r = store_identity(a, rewrite.changed[i]);
         identity_record_free(rewrite.changed[i]);
     }
     free(rewrite.changed);

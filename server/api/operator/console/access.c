@@ -2,7 +2,7 @@
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/sessions.h"
 
-/* The lines are guarded as they are from a session that reads them. */
+/* The lines need the same permissions as when a session reads them. */
 int access_get_task_output(struct access *access)
 {
     const Operator__GetTaskOutputRequest *request = (const void *)access->request;

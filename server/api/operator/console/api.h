@@ -1,8 +1,8 @@
 /*
- * The operations that the console needs beside those of AWS's APIs. Each makes one small answer of
- * what would otherwise take many calls.
+ * The operations that the console needs in addition to AWS's APIs. Each returns in one small
+ * response what would otherwise take many calls.
  *
- * CheckAccess and GetTaskOutput have no renderer: the API's front answers them
+ * CheckAccess and GetTaskOutput have no renderer, because the API front end handles them
  * (server/manager/console/console.h).
  */
 #pragma once
@@ -25,4 +25,4 @@ validate_operation validate_get_task_output;
 int render_get_overview(struct render *render);
 int render_list_task_summaries(struct render *render);
 
-access_asker access_get_task_output;
+access_collector access_get_task_output;

@@ -1,20 +1,20 @@
-/* GetOverview: zones, workers and services of all clusters, in one answer. */
+/* GetOverview: the zones, workers and services of all clusters, in one response. */
 #include <errno.h>
 
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/console/summaries.h"
 
-int summary_cluster(struct txn *txn, uint64_t cluster_seq, State__Cluster **kept, char **out)
+int summary_cluster(struct txn *txn, uint64_t cluster_seq, State__Cluster **cached, char **out)
 {
     int r = 0;
 
-    if (!*kept || (*kept)->seq != cluster_seq) {
-        cluster_record_free(steal(*kept));
-        r = table_cluster(txn, cluster_seq, kept);
+    if (!*cached || (*cached)->seq != cluster_seq) {
+        cluster_record_free(steal(*cached));
+        r = table_cluster(txn, cluster_seq, cached);
     }
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    *out = mem_string((*kept)->name);
+    *out = mem_string((*cached)->name);
     return 0;
 }
 

@@ -1,13 +1,14 @@
-/* The services of an overview, and the condition that each is in. */
+/* The services of an overview, and the condition of each. */
 #include <stdlib.h>
 
 #include "proto/codec/message.h"
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/console/summaries.h"
 
-enum { EVENTS_SEARCHED = 20 }; /* The newest ones, for a condition's reason. */
+/* How many of the newest events are searched for a condition's reason. */
+enum { EVENTS_SEARCHED = 20 };
 
-/* The worst first. */
+/* Worst first. */
 enum condition { FAILING, WAITING, DEPLOYING, SCALING, STEADY };
 
 static const char *const condition_names[] = {"FAILING", "WAITING", "DEPLOYING", "SCALING",
@@ -27,19 +28,21 @@ struct rows {
     size_t count;
 };
 
-/* What the deployments and events of one service say. */
+/* What one service's deployments and events show. */
 struct findings {
     const State__Service *service;
     Operator__ServiceSummary *summary;
     uint32_t running, pending;
-    bool fails; /* Its primary deployment has failed, or tasks have since the last healthy one. */
-    bool is_short; /* Of tasks that are placed. */
-    bool rolls;
-    const char *sought; /* How the event that is the reason goes on after the service's name. */
+    /* Its primary deployment failed, or tasks have failed since the last healthy one. */
+    bool is_failing;
+    bool is_short; /* Fewer tasks are placed than desired. */
+    bool is_deploying;
+    const char
+        *reason_prefix; /* The text after the service's name in the event that gives the reason. */
     size_t searched;
 };
 
-static int note_deployment(void *context, const State__Deployment *deployment)
+static int add_deployment(void *context, const State__Deployment *deployment)
 {
     struct findings *findings = context;
     uint32_t desired = findings->service->desired_count;
@@ -47,40 +50,40 @@ static int note_deployment(void *context, const State__Deployment *deployment)
     findings->running += deployment->running_count;
     findings->pending += deployment->pending_count;
     if (deployment->seq != findings->service->primary_deployment_seq)
-        return WALK_ON;
+        return WALK_CONTINUE;
     message_set_text(&findings->summary->task_definition,
                      mem_format("%s:%u", deployment->family, deployment->revision));
-    if (deployment->task_set) /* It has only a share of the desired count. */
-        return WALK_ON;
-    findings->rolls = deployment->rollout_state == STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS;
+    if (deployment->task_set) /* A task set has only a share of the desired count. */
+        return WALK_CONTINUE;
+    findings->is_deploying = deployment->rollout_state == STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS;
     findings->is_short = deployment->running_count + deployment->pending_count < desired;
-    findings->fails = deployment->rollout_state == STATE__ROLLOUT_STATE__ROLLOUT_FAILED ||
-                      (deployment->failed_tasks > 0 && !findings->service->steady);
-    return WALK_ON;
+    findings->is_failing = deployment->rollout_state == STATE__ROLLOUT_STATE__ROLLOUT_FAILED ||
+                           (deployment->failed_tasks > 0 && !findings->service->steady);
+    return WALK_CONTINUE;
 }
 
-/* What came before the last steady state is over. */
-static int note_event(void *context, const State__ServiceEvent *event)
+/* Events before the last steady state no longer apply. */
+static int find_reason(void *context, const State__ServiceEvent *event)
 {
     struct findings *findings = context;
-    const char *text = strchrnul(event->message, ')'); /* Behind "(service NAME". */
+    const char *text = strchrnul(event->message, ')'); /* After "(service NAME". */
 
-    if (strncmp(text, findings->sought, strlen(findings->sought)) == 0) {
+    if (strncmp(text, findings->reason_prefix, strlen(findings->reason_prefix)) == 0) {
         findings->summary->reason = mem_string(event->message);
         return WALK_STOP;
     }
     if (strstr(event->message, "has reached a steady state"))
         return WALK_STOP;
-    return ++findings->searched < EVENTS_SEARCHED ? WALK_ON : WALK_STOP;
+    return ++findings->searched < EVENTS_SEARCHED ? WALK_CONTINUE : WALK_STOP;
 }
 
 static enum condition condition_of(const struct findings *findings)
 {
-    if (findings->fails)
+    if (findings->is_failing)
         return FAILING;
     if (findings->summary->reason)
         return WAITING;
-    if (findings->rolls)
+    if (findings->is_deploying)
         return DEPLOYING;
     return findings->running == findings->service->desired_count ? STEADY : SCALING;
 }
@@ -88,11 +91,11 @@ static enum condition condition_of(const struct findings *findings)
 static int examine(struct txn *txn, const State__Service *service, struct row *row)
 {
     struct findings findings = {.service = service, .summary = row->summary};
-    int r = table_deployments(txn, service->seq, note_deployment, &findings);
+    int r = table_deployments(txn, service->seq, add_deployment, &findings);
 
-    findings.sought = findings.fails ? ") (task " : ") was unable to ";
-    if (r == 0 && (findings.fails || findings.is_short))
-        r = table_service_events(txn, service->seq, note_event, &findings);
+    findings.reason_prefix = findings.is_failing ? ") (task " : ") was unable to ";
+    if (r == 0 && (findings.is_failing || findings.is_short))
+        r = table_service_events(txn, service->seq, find_reason, &findings);
     row->condition = condition_of(&findings);
     row->summary->name = mem_string(service->name);
     row->summary->condition = mem_string(condition_names[row->condition]);
@@ -110,7 +113,7 @@ static int add_service(void *context, const State__Service *service)
     int r;
 
     if (service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE)
-        return WALK_ON;
+        return WALK_CONTINUE;
     summary = message_new(&operator__service_summary__descriptor);
     row.summary = (Operator__ServiceSummary *)summary;
     r = examine(rows->txn, service, &row);
@@ -121,11 +124,11 @@ static int add_service(void *context, const State__Service *service)
     rows->response->service_count++;
     rows->response->troubled_services += row.condition <= WAITING;
     if (!summary_matches(service->name, rows->request->match))
-        return WALK_ON;
+        return WALK_CONTINUE;
     row.summary = (Operator__ServiceSummary *)steal(summary);
-    rows->all = message_room(rows->all, rows->count, sizeof *rows->all);
+    rows->all = message_array_grow(rows->all, rows->count, sizeof *rows->all);
     rows->all[rows->count++] = row;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
 static int compare(const void *a, const void *b)
@@ -142,7 +145,8 @@ int summarize_services(struct txn *txn, const Operator__GetOverviewRequest *requ
                        Operator__GetOverviewResponse *response)
 {
     struct rows rows = {.txn = txn, .request = request, .response = response};
-    size_t most = request->has_max_services ? (size_t)request->max_services : OVERVIEW_ROWS_DEFAULT;
+    size_t max_rows =
+        request->has_max_services ? (size_t)request->max_services : OVERVIEW_ROWS_DEFAULT;
     int r = table_services(txn, 0, 0, add_service, &rows);
 
     response->has_service_count = response->has_troubled_services = true;
@@ -150,7 +154,7 @@ int summarize_services(struct txn *txn, const Operator__GetOverviewRequest *requ
     if (rows.count > 1)
         qsort(rows.all, rows.count, sizeof *rows.all, compare);
     for (size_t i = 0; i < rows.count; i++) {
-        if (i < most)
+        if (i < max_rows)
             ADD(response, services, rows.all[i].summary);
         else
             message_free(&rows.all[i].summary->base);

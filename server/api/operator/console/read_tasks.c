@@ -7,12 +7,12 @@
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/console/summaries.h"
 
-enum { CANDIDATES_MAX = 2048 }; /* Tasks that are looked at for one page. */
+enum { CANDIDATES_MAX = 2048 }; /* Tasks examined per page. */
 
-/* The tables are walked from old to new, so this ring keeps the newest of those that count. */
+/* The tables are walked from oldest to newest, so this ring buffer keeps the newest candidates. */
 struct candidates {
     uint64_t before;
-    size_t count; /* Of all, also those that were overwritten. */
+    size_t count; /* The total, including overwritten entries. */
     uint64_t seqs[CANDIDATES_MAX];
 };
 
@@ -24,10 +24,10 @@ static int add_candidate(void *context, struct txn *txn, uint64_t seq)
     if (seq >= candidates->before)
         return WALK_STOP;
     candidates->seqs[candidates->count++ % CANDIDATES_MAX] = seq;
-    return WALK_ON;
+    return WALK_CONTINUE;
 }
 
-/* A service or worker that is not there has no tasks. */
+/* A service or worker that does not exist has no tasks. */
 static int find_candidates(struct txn *txn, const Operator__ListTaskSummariesRequest *request,
                            struct candidates *out)
 {
@@ -52,7 +52,7 @@ static int find_candidates(struct txn *txn, const Operator__ListTaskSummariesReq
     return r < 0 ? err_up(r) : 0;
 }
 
-static bool fits(const State__Task *task, const char *match)
+static bool task_matches(const State__Task *task, const char *match)
 {
     return summary_matches(task->group, match) || summary_matches(task->family, match) ||
            summary_matches(task->id, match);
@@ -89,8 +89,8 @@ static int add_worker(struct txn *txn, uint64_t worker_seq, Operator__TaskSummar
     return 0;
 }
 
-/* Add the task if it fits the request. cluster: as summary_cluster() has it. */
-static int consider(struct render *render, uint64_t seq, State__Cluster **cluster)
+/* Add the task if it matches the request. `cluster` is the cache for summary_cluster(). */
+static int add_if_matching(struct render *render, uint64_t seq, State__Cluster **cluster)
 {
     const Operator__ListTaskSummariesRequest *request = render->request;
     Operator__ListTaskSummariesResponse *response = render->response;
@@ -105,7 +105,7 @@ static int consider(struct render *render, uint64_t seq, State__Cluster **cluste
         r = table_task(render->txn, seq, &task);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (!fits(task, request->match))
+    if (!task_matches(task, request->match))
         return 0;
     summary = summary_of(task, status);
     ADD(response, tasks, summary);
@@ -118,12 +118,12 @@ static int fill_page(struct render *render, const struct candidates *candidates)
     const Operator__ListTaskSummariesRequest *request = render->request;
     Operator__ListTaskSummariesResponse *response = render->response;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
-    size_t most = request->has_max_results ? (size_t)request->max_results : TASK_SUMMARIES_MAX;
+    size_t max_rows = request->has_max_results ? (size_t)request->max_results : TASK_SUMMARIES_MAX;
     size_t oldest = candidates->count > CANDIDATES_MAX ? candidates->count - CANDIDATES_MAX : 0;
     size_t at = candidates->count;
 
-    while (at > oldest && response->n_tasks < most) {
-        int r = consider(render, candidates->seqs[--at % CANDIDATES_MAX], &cluster);
+    while (at > oldest && response->n_tasks < max_rows) {
+        int r = add_if_matching(render, candidates->seqs[--at % CANDIDATES_MAX], &cluster);
 
         if (r < 0)
             return err_up(r);

@@ -1,4 +1,4 @@
-/* The zones of an overview, with their workers and what runs on them. */
+/* The zones of an overview, with their workers and the tasks on them. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -10,8 +10,8 @@
 #include "server/api/operator/tables.h"
 
 enum {
-    WORKER_TASKS_MAX = 48, /* Of which the groups are told, */
-    ALL_TASKS_MAX = 5000,  /* and so many of all workers together. */
+    WORKER_TASKS_MAX = 48, /* Tasks per worker whose groups are reported. */
+    ALL_TASKS_MAX = 5000,  /* The same limit for all workers together. */
 };
 
 struct zones {
@@ -22,7 +22,7 @@ struct zones {
 
 /* ---- counting */
 
-/* The entry of this zone; makes it if there is none. Borrowed. */
+/* Return a zone's entry, creating it if necessary. The result is borrowed. */
 static Operator__ZoneSummary *zone_named(Operator__GetOverviewResponse *response, const char *name)
 {
     Operator__ZoneSummary *zone;
@@ -71,7 +71,7 @@ static int add_worker(void *context, struct txn *txn, uint64_t seq)
     int r = table_worker(txn, seq, &worker);
 
     if (r == 0 && worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
-        return WALK_ON;
+        return WALK_CONTINUE;
     if (r == 0)
         r = table_worker_usage(txn, seq, &usage);
     if (r != 0)
@@ -82,15 +82,15 @@ static int add_worker(void *context, struct txn *txn, uint64_t seq)
     zone->running_tasks += as_count(usage->running_tasks);
     zone->pending_tasks += as_count(usage->pending_tasks);
     if (!summary_matches(worker->name, match) && strcmp(worker->id, match) != 0)
-        return WALK_ON;
+        return WALK_CONTINUE;
     zone->matching_workers++;
     summary = summary_of(worker, usage);
-    zone->workers = message_room(zone->workers, zone->n_workers, sizeof *zone->workers);
+    zone->workers = message_array_grow(zone->workers, zone->n_workers, sizeof *zone->workers);
     zone->workers[zone->n_workers++] = summary;
     return err_up(summary_cluster(txn, worker->cluster_seq, &zones->cluster, &summary->cluster));
 }
 
-/* ---- choosing */
+/* ---- selecting workers */
 
 static bool is_in_trouble(const Operator__WorkerSummary *worker)
 {
@@ -114,11 +114,11 @@ static int compare_zones(const void *a, const void *b)
                   (*(Operator__ZoneSummary *const *)b)->name);
 }
 
-static void keep_first(Operator__ZoneSummary *zone, size_t most)
+static void keep_first(Operator__ZoneSummary *zone, size_t max_rows)
 {
     if (zone->n_workers > 1)
         qsort(zone->workers, zone->n_workers, sizeof *zone->workers, compare_workers);
-    while (zone->n_workers > most)
+    while (zone->n_workers > max_rows)
         message_free(&zone->workers[--zone->n_workers]->base);
 }
 
@@ -152,10 +152,10 @@ static int add_task(void *context, struct txn *txn, uint64_t seq)
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     group_named(grouping->worker, task->group)->count++;
-    return --grouping->left > 0 ? WALK_ON : WALK_STOP;
+    return --grouping->left > 0 ? WALK_CONTINUE : WALK_STOP;
 }
 
-/* *left: how many tasks may still be read. */
+/* *left is the number of tasks that may still be read. */
 static int add_tasks(struct txn *txn, const Operator__ZoneSummary *zone, size_t *left)
 {
     for (size_t i = 0; i < zone->n_workers && *left >= WORKER_TASKS_MAX; i++) {
@@ -191,7 +191,8 @@ int summarize_zones(struct txn *txn, const Operator__GetOverviewRequest *request
                     Operator__GetOverviewResponse *response)
 {
     struct zones zones = {.request = request, .response = response};
-    size_t most = request->has_max_workers ? (size_t)request->max_workers : OVERVIEW_ROWS_DEFAULT;
+    size_t max_rows =
+        request->has_max_workers ? (size_t)request->max_workers : OVERVIEW_ROWS_DEFAULT;
     size_t tasks_left = request->tasks ? ALL_TASKS_MAX : 0;
     int r = table_all_workers(txn, 0, add_worker, &zones);
 
@@ -199,7 +200,7 @@ int summarize_zones(struct txn *txn, const Operator__GetOverviewRequest *request
     if (response->n_zones > 1)
         qsort(response->zones, response->n_zones, sizeof *response->zones, compare_zones);
     for (size_t i = 0; i < response->n_zones && r == 0; i++) {
-        keep_first(response->zones[i], most);
+        keep_first(response->zones[i], max_rows);
         r = add_status(txn, response->zones[i]);
         if (r == 0)
             r = add_tasks(txn, response->zones[i], &tasks_left);

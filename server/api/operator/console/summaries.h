@@ -1,6 +1,6 @@
 /*
- * The parts of GetOverview. Each looks at every service or worker once, and at no task but those
- * that it lists.
+ * The parts of GetOverview. Each reads every service or worker once, and only the tasks that it
+ * lists.
  */
 #pragma once
 
@@ -14,12 +14,13 @@ int summarize_services(struct txn *txn, const Operator__GetOverviewRequest *requ
 int summarize_zones(struct txn *txn, const Operator__GetOverviewRequest *request,
                     Operator__GetOverviewResponse *response);
 
-/* Whether a name fits a request's `match`, which may be NULL. */
+/* Return whether a name contains a request's `match`, ignoring case. A NULL `match` matches
+ * everything. */
 static inline bool summary_matches(const char *name, const char *match)
 {
     return !match || strcasestr(name, match);
 }
 
-/* The name of a cluster. *kept is the one that was read last, or NULL; the caller frees it. Gives
+/* Get a cluster's name. *cached is the last cluster read, or NULL. The caller frees *cached and
  * *out. */
-int summary_cluster(struct txn *txn, uint64_t cluster_seq, State__Cluster **kept, char **out);
+int summary_cluster(struct txn *txn, uint64_t cluster_seq, State__Cluster **cached, char **out);

@@ -26,11 +26,11 @@ void validate_list_task_summaries(struct check *check, const void *request)
                 TASK_SUMMARIES_MAX);
     check_range(check, "before", body->has_before, body->before, 1, INT64_MAX);
     if (body->cluster && !body->service)
-        check_parameter(check, "cluster is that of a service: give service too.");
+        check_parameter(check, "cluster is only valid together with service.");
     if (body->worker && body->service)
-        check_parameter(check, "Give either service or worker, not both.");
+        check_parameter(check, "Specify either service or worker, not both.");
     if (body->worker && !id_is_valid(body->worker))
-        check_parameter(check, "worker is a worker's id, of 32 hex digits.");
+        check_parameter(check, "worker must be a worker id of 32 hex digits.");
 }
 
 void validate_check_access(struct check *check, const void *request)
@@ -52,8 +52,8 @@ void validate_get_task_output(struct check *check, const void *request)
     check_count(check, "tasks", body->n_tasks, OUTPUT_TASKS_MAX);
     for (size_t i = 0; i < body->n_tasks; i++) {
         if (!body->tasks[i]->task || !id_is_valid(body->tasks[i]->task))
-            check_parameter(check, "task is a task's whole id, of 32 hex digits.");
+            check_parameter(check, "task must be a full task id of 32 hex digits.");
         if (body->tasks[i]->cursor.len > CURSOR_BYTES)
-            check_parameter(check, "cursor is none that an answer has given.");
+            check_parameter(check, "cursor must come from an earlier response.");
     }
 }

@@ -1,7 +1,7 @@
 /*
- * The operator's operations about cost: GetCost, GetPrices and PutPrices (docs/reference/cost.md).
- * Each manager works out GetCost from its own ledger (server/manager/cost); here the answers are
- * merged.
+ * The operator's cost operations: GetCost, GetPrices and PutPrices (docs/reference/cost.md). Each
+ * manager computes GetCost from its own usage store (server/manager/cost), and this module merges
+ * the results.
  */
 #pragma once
 
@@ -18,8 +18,8 @@ int render_get_prices(struct render *render);
 command_applier apply_put_prices;
 
 enum {
-    COST_ROWS_MOST = 10000, /* Of one answer. */
-    COST_ADVICE_MOST = 200,
+    COST_ROWS_MAX = 10000, /* Per response. */
+    COST_ADVICE_MAX = 200,
 };
 
 enum cost_dimension {
@@ -30,5 +30,5 @@ enum cost_dimension {
     COST_BY_ZONE = 1 << 4,
 };
 
-/* The dimension that a member of groupBy names; 0: none. */
+/* Return the dimension that a groupBy entry names, or 0. */
 unsigned cost_dimension_named(const char *name);

@@ -1,4 +1,4 @@
-/* PutPrices. */
+/* Applies PutPrices. */
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/tables_write.h"
 #include "server/api/state/apply_internal.h"
@@ -11,15 +11,15 @@ int apply_put_prices(struct apply *a, const void *message)
     scope(prices_free) Operator__GetPricesResponse *before = NULL;
     int r;
 
-    if (!request || request->n_prices > PRICES_MOST)
+    if (!request || request->n_prices > PRICES_MAX)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "That is no list of prices.");
+                            "The price list is missing or too long.");
     r = table_prices(a->txn, &before);
     if (r < 0)
         return err_up(r);
     if (request->has_version && request->version != before->version)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
-                            "the prices were changed meanwhile: look at them, and try again");
+                            "the prices were changed concurrently: review them and try again");
     after.currency = request->n_prices > 0 ? request->currency : NULL;
     after.prices = request->prices;
     after.n_prices = request->n_prices;

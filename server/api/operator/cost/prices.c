@@ -10,7 +10,7 @@ void prices_free(Operator__GetPricesResponse *prices)
     message_free((ProtobufCMessage *)prices);
 }
 
-/* How specific a price is, from 1 on; 0: it does not hold for this place. */
+/* Return how specific a price is, from 1 up, or 0 if it does not match. */
 static unsigned rank_of(const Operator__Price *price, const char *launch_type, bool spot,
                         const char *zone)
 {

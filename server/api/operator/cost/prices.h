@@ -1,5 +1,5 @@
 /*
- * The prices that the operator has set, which are one record of the replicated state.
+ * The prices that the operator has set, stored as one record of the replicated state.
  */
 #pragma once
 
@@ -7,22 +7,22 @@
 #include "proto/operator.pb-c.h"
 #include "storage/env/env.h"
 
-enum { PRICES_MOST = 200 };
+enum { PRICES_MAX = 200 };
 
-/* Gives *out, which is empty if prices were never set. */
+/* Read the prices, which are empty if they were never set. The caller frees *out. */
 int table_prices(struct txn *txn, Operator__GetPricesResponse **out);
 
-void prices_free(Operator__GetPricesResponse *prices); /* NULL is fine. */
+void prices_free(Operator__GetPricesResponse *prices); /* Accepts NULL. */
 SCOPED(Operator__GetPricesResponse *, prices_free);
 
 enum priced { PRICED_VCPU, PRICED_GB, PRICED_GPU, PRICED_COUNT };
 
-/* What an hour of each resource costs in one place. */
+/* The hourly cost of each resource for one launch type, Spot setting and zone. */
 struct hourly_rates {
     double rate[PRICED_COUNT]; /* 0 if it is not set. */
     bool is_set[PRICED_COUNT];
 };
 
-/* Each rate is that of the most specific price that has one and holds for this place. */
+/* Take each rate from the most specific matching price that sets it. */
 struct hourly_rates prices_find(const Operator__GetPricesResponse *prices, const char *launch_type,
                                 bool spot, const char *zone);

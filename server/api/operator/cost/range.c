@@ -61,14 +61,14 @@ const char *cost_range_of(const Operator__GetCostRequest *request, uint64_t now_
         return "the manager's clock is far in the future";
     until_s = is_open ? now_s + 1 : round_up((uint64_t)request->until, 1000) / 1000;
     if (until_s <= oldest_s)
-        return "costs are kept for 800 days: until is before that";
+        return "until is too early: costs are kept for 800 days";
     since_s = request->has_since ? (uint64_t)request->since / 1000 : month_of(until_s - 1).begin_s;
     if (since_s >= until_s)
         return "since is in the future";
     since_s = since_s < oldest_s ? oldest_s : since_s;
     is_old = since_s < days_before(now_s, COST_HOURS_KEPT_DAYS);
     if (is_old && period == COST_HOUR)
-        return "hours are kept for 62 days: ask for days or months, or for a later time";
+        return "hourly costs are kept for 62 days: use days or months, or a later time";
 
     since_s -= since_s % COST_HOUR_S;
     until_s = round_up(until_s, COST_HOUR_S);

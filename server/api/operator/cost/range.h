@@ -1,6 +1,6 @@
 /*
- * The time that GetCost is asked about, and its periods. Times are seconds since the epoch; days
- * and months are those of UTC.
+ * The time range of a GetCost request, and its periods. Times are seconds since the epoch. Days and
+ * months are in UTC.
  */
 #pragma once
 
@@ -11,25 +11,25 @@
 enum {
     COST_HOUR_S = 60 * 60,
     COST_DAY_S = 24 * COST_HOUR_S,
-    COST_HOURS_KEPT_DAYS = 62, /* Of what is older only whole days are known. */
+    COST_HOURS_KEPT_DAYS = 62, /* Older data has only daily resolution. */
     COST_KEPT_DAYS = 800,
 };
 
 enum cost_period { COST_WHOLE, COST_HOUR, COST_DAY, COST_MONTH };
 
-/* COST_WHOLE: the name is NULL, or none of "hour", "day" and "month". */
+/* Return COST_WHOLE if `name` is NULL or is not "hour", "day" or "month". */
 enum cost_period cost_period_named(const char *name);
 
 struct cost_range {
     uint32_t since_s, until_s; /* Multiples of step_s. */
-    uint32_t step_s;           /* An hour or a day: the longest that every period is made of. */
+    uint32_t step_s;           /* An hour or a day: the longest unit that divides every period. */
     enum cost_period period;
 };
 
-/* Widen a request's times to what the ledger can tell apart, and cut off what it cannot have.
- * Returns NULL, or why there is no such range (static). */
+/* Round a request's range outward to the usage store's resolution, and clip it to the retention
+ * period. Return NULL, or a static error message. */
 const char *cost_range_of(const Operator__GetCostRequest *request, uint64_t now_ms,
                           struct cost_range *out);
 
-/* The end of the period that begins at this time. */
+/* Return the end of the period that starts at `begin_s`. */
 uint32_t cost_period_end(const struct cost_range *range, uint32_t begin_s);

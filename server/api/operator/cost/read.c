@@ -1,14 +1,14 @@
 /*
- * Answers GetCost from what all managers have found. Their ledgers are copies of each other, of
- * which some may have gaps, so nothing is added up: each period is taken from the one that has
- * recorded most of it.
+ * Renders GetCost from the reports of all managers. Their usage stores are copies of each other,
+ * some with gaps, so nothing is summed: each period comes from the manager that recorded the most
+ * of it.
  */
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/range.h"
 
-/* The ledger is written each minute; a longer silence before now is a gap. */
+/* The usage store is written every minute. Anything missing for longer than this is a gap. */
 enum { LATE_MS = 3 * 60 * 1000 };
 
 struct reports {
@@ -16,7 +16,7 @@ struct reports {
     size_t count;
 };
 
-/* Above 0: the first is to be believed rather than the second. */
+/* Return a positive value if `a` is more trustworthy than `b`. */
 static int compare_findings(const Operator__CostFinding *a, const Operator__CostFinding *b)
 {
     if (a->prices_version != b->prices_version)
@@ -24,7 +24,8 @@ static int compare_findings(const Operator__CostFinding *a, const Operator__Cost
     return b->is_behind - a->is_behind;
 }
 
-/* Those by the newest prices, and of them those of managers that have caught up, if any has. */
+/* Select the reports that use the newest prices and, among those, the ones from managers that have
+ * caught up, if there are any. */
 static int choose_reports(struct render *render, struct reports *out)
 {
     Operator__GetCostResponse *response = render->response;
@@ -45,17 +46,17 @@ static int choose_reports(struct render *render, struct reports *out)
     }
     if (!best && render->part_count > 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVER,
-                             "no manager that keeps metrics has answered in time");
+                             "no manager that keeps metrics responded in time");
     for (size_t i = 0; i < out->count; i++)
         if (!out->items[i])
             return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                                 "one period has more rows than an answer holds (%d at most): "
-                                 "group by less, or ask for one cluster",
-                                 COST_ROWS_MOST);
+                                 "one period has too many rows for a response (%d at most): group "
+                                 "by fewer dimensions, or select one cluster",
+                                 COST_ROWS_MAX);
     return 0;
 }
 
-static void note_recorded(const struct reports *reports, Operator__GetCostResponse *response)
+static void merge_recorded_range(const struct reports *reports, Operator__GetCostResponse *response)
 {
     for (size_t i = 0; i < reports->count; i++) {
         const Operator__GetCostResponse *report = reports->items[i];
@@ -69,7 +70,7 @@ static void note_recorded(const struct reports *reports, Operator__GetCostRespon
     }
 }
 
-/* The time before the first record is no gap: the cluster may not have existed. */
+/* Time before the first record is not a gap, because the cluster may not have existed yet. */
 static int64_t missing_seconds(const struct render *render, const Operator__CostPeriod *period)
 {
     const Operator__GetCostResponse *response = render->response;
@@ -85,8 +86,8 @@ static int64_t missing_seconds(const struct render *render, const Operator__Cost
                : 0;
 }
 
-/* Every report has the period of this index. */
-static void take_period(struct render *render, const struct reports *reports, size_t index)
+/* Add the period at `index`, which every report has, from the most complete report. */
+static void add_period(struct render *render, const struct reports *reports, size_t index)
 {
     Operator__GetCostResponse *response = render->response;
     const Operator__GetCostResponse *best = reports->items[0];
@@ -125,9 +126,9 @@ static void merge(struct render *render, const struct reports *reports)
         if (recorded_seconds(reports->items[i], shortest->n_periods) >
             recorded_seconds(fullest, shortest->n_periods))
             fullest = reports->items[i];
-    note_recorded(reports, response);
+    merge_recorded_range(reports, response);
     for (size_t i = 0; i < shortest->n_periods; i++)
-        take_period(render, reports, i);
+        add_period(render, reports, i);
     for (size_t i = 0; i < fullest->n_advice; i++)
         ADD(response, advice, (Operator__CostAdvice *)message_copy(&fullest->advice[i]->base));
     response->currency = mem_string(fullest->currency);
@@ -140,11 +141,11 @@ int render_get_cost(struct render *render)
 {
     struct reports reports = {0};
     struct cost_range range;
-    const char *why = cost_range_of(render->request, render->now_ms, &range);
+    const char *error = cost_range_of(render->request, render->now_ms, &range);
     int r;
 
-    if (why)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", why);
+    if (error)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", error);
     r = choose_reports(render, &reports);
     if (r == 0 && reports.count > 0)
         merge(render, &reports);

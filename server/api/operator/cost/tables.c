@@ -1,4 +1,4 @@
-/* The one record of prices. */
+/* The single record of prices. */
 #include "proto/base/err.h"
 #include "proto/codec/message.h"
 #include "server/api/operator/cost/tables_write.h"

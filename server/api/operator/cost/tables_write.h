@@ -1,5 +1,5 @@
 /*
- * Prices. Typed writes: state/tables_write.h has their rules.
+ * Typed writes of prices. The conventions are in state/tables_write.h.
  */
 #pragma once
 

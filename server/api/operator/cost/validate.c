@@ -1,11 +1,11 @@
-/* The form of GetCost and PutPrices. */
+/* Validates GetCost and PutPrices. */
 #include <string.h>
 
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/prices.h"
 #include "server/api/operator/cost/range.h"
 
-#define RATE_MOST 1e9 /* Sums stay finite. */
+#define RATE_MAX 1e9 /* Keeps sums finite. */
 
 unsigned cost_dimension_named(const char *name)
 {
@@ -22,18 +22,18 @@ void validate_get_cost(struct check *check, const void *request)
     const Operator__GetCostRequest *body = request;
 
     if (body->period && cost_period_named(body->period) == COST_WHOLE)
-        check_parameter(check, "the period is hour, day or month, not \"" QUOTED "\"",
+        check_parameter(check, "the period must be hour, day or month, not \"" QUOTED "\"",
                         body->period);
     for (size_t i = 0; i < body->n_group_by; i++)
         if (!cost_dimension_named(body->group_by[i]))
-            check_parameter(check,
-                            "groupBy has cluster, service, launchType, spot and zone, not "
-                            "\"" QUOTED "\"",
-                            body->group_by[i]);
+            check_parameter(
+                check,
+                "groupBy must be cluster, service, launchType, spot or zone, not \"" QUOTED "\"",
+                body->group_by[i]);
     if (body->since < 0 || body->until < 0)
         check_parameter(check, "since and until cannot be before 1970");
     if (body->has_since && body->has_until && body->since >= body->until)
-        check_parameter(check, "since has to be before until");
+        check_parameter(check, "since must be before until");
     check_name(check, "cluster", body->cluster);
     check_name(check, "service", body->service);
     check_range(check, "adviceAfterSeconds", body->has_advice_after_seconds,
@@ -47,8 +47,8 @@ void validate_get_prices(struct check *check, const void *request)
 
 static void check_rate(struct check *check, const char *member, double rate)
 {
-    if (!(rate >= 0 && rate <= RATE_MOST))
-        check_parameter(check, "%s has to be from 0 to %.0f", member, RATE_MOST);
+    if (!(rate >= 0 && rate <= RATE_MAX))
+        check_parameter(check, "%s must be from 0 to %.0f", member, RATE_MAX);
 }
 
 static void check_price(struct check *check, const Operator__Price *price)
@@ -57,8 +57,8 @@ static void check_price(struct check *check, const Operator__Price *price)
     bool may_be_spot = !type || strcmp(type, "FARGATE") == 0;
 
     if (!may_be_spot && strcmp(type, "EC2") != 0 && strcmp(type, "EXTERNAL") != 0)
-        check_parameter(check, "the launch type is EC2, FARGATE or EXTERNAL, not \"" QUOTED "\"",
-                        type);
+        check_parameter(
+            check, "the launch type must be EC2, FARGATE or EXTERNAL, not \"" QUOTED "\"", type);
     if (!may_be_spot && price->has_spot && price->spot)
         check_parameter(check, "only tasks of the launch type FARGATE run on Spot");
     if (price->zone && !*price->zone)
@@ -76,7 +76,7 @@ static bool are_equal(const char *a, const char *b)
     return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
-static bool hold_for_the_same(const Operator__Price *a, const Operator__Price *b)
+static bool have_same_conditions(const Operator__Price *a, const Operator__Price *b)
 {
     return are_equal(a->launch_type, b->launch_type) && are_equal(a->zone, b->zone) &&
            a->has_spot == b->has_spot && a->spot == b->spot;
@@ -93,11 +93,11 @@ void validate_put_prices(struct check *check, const void *request)
 
     if (body->currency ? !is_currency(body->currency) : body->n_prices > 0)
         check_parameter(check, "prices need a currency of three capital letters, such as EUR");
-    check_count(check, "prices", body->n_prices, PRICES_MOST);
+    check_count(check, "prices", body->n_prices, PRICES_MAX);
     for (size_t i = 0; i < body->n_prices && !check->problem; i++) {
         check_price(check, body->prices[i]);
         for (size_t n = 0; n < i; n++)
-            if (hold_for_the_same(body->prices[i], body->prices[n]))
+            if (have_same_conditions(body->prices[i], body->prices[n]))
                 check_parameter(check, "prices %zu and %zu have the same conditions", n + 1, i + 1);
     }
 }

@@ -1,6 +1,7 @@
 /*
- * A deployment that fails: the service gets a new revision of its task definition, whose program
- * does not exist. At the end it gets the old one back, and the bad one is deregistered.
+ * A failing deployment: the service gets a new task definition revision whose program does not
+ * exist. When the fault ends, the service gets the old revision back and the bad one is
+ * deregistered.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -12,60 +13,61 @@
 
 #define MISSING_PROGRAM "/cais-lab/bad-version"
 
-/* It belongs to the errands, and the last of them frees it. */
+/* Owned by the background jobs; the last one frees it. */
 struct versions {
     char *cluster, *service;
-    char *good, *bad; /* ARNs; NULL: not known, or not made. */
+    char *good, *bad; /* ARNs; NULL if not known or not created. */
 };
 
 struct bad_version {
     struct versions *versions;
 };
 
-/* ---- in the thread */
+/* ---- in the worker thread */
 
 static const char *revision_of(const char *arn)
 {
     return strrchr(arn, '/') ? strrchr(arn, '/') + 1 : arn;
 }
 
-/* The ARN of the service's task definition. Gives; NULL, and *out_problem is given. */
-static char *find_deployed(struct errand *errand, const struct versions *versions,
+/* Return the ARN of the service's task definition, or NULL with a message in *out_problem. The
+ * caller frees either. */
+static char *find_deployed(struct fault_job *job, const struct versions *versions,
                            char **out_problem)
 {
-    json_t *answer = errand_ask_ecs(
-        errand, "DescribeServices",
+    json_t *response = fault_job_call_ecs(
+        job, "DescribeServices",
         json_pack("{s:s, s:[s]}", "cluster", versions->cluster, "services", versions->service),
         out_problem);
-    const json_t *service = json_array_get(json_object_get(answer, "services"), 0);
+    const json_t *service = json_array_get(json_object_get(response, "services"), 0);
     char *arn = mem_string(reply_text(service, "taskDefinition"));
 
-    if (answer && !arn)
+    if (response && !arn)
         *out_problem = mem_format(service ? "%s has no task definition: its task sets have them"
-                                          : "there is no service %s",
+                                          : "service %s does not exist",
                                   versions->service);
-    json_decref(answer);
+    json_decref(response);
     return arn;
 }
 
-/* Returns NULL, or gives the problem. */
-static char *change(struct errand *errand, const char *action, json_t *request)
+/* Return NULL, or an error message that the caller frees. */
+static char *change(struct fault_job *job, const char *action, json_t *request)
 {
     char *problem = NULL;
 
-    json_decref(errand_ask_ecs(errand, action, request, &problem));
+    json_decref(fault_job_call_ecs(job, action, request, &problem));
     return problem;
 }
 
-static char *deploy(struct errand *errand, const struct versions *versions, const char *arn)
+static char *deploy(struct fault_job *job, const struct versions *versions, const char *arn)
 {
-    return change(errand, "UpdateService",
+    return change(job, "UpdateService",
                   json_pack("{s:s, s:s, s:s}", "cluster", versions->cluster, "service",
                             versions->service, "taskDefinition", arn));
 }
 
 /* Turn a described task definition into the request for a bad revision. */
-static void spoil(json_t *definition)
+static void make_broken(json_t *definition)
 {
     static const char *const described[] = {
         "taskDefinitionArn", "revision",     "status",       "requiresAttributes",
@@ -83,63 +85,63 @@ static void spoil(json_t *definition)
     }
 }
 
-/* Gives the ARN; NULL, and *out_problem is given. */
-static char *register_bad(struct errand *errand, const char *good, char **out_problem)
+/* Return the new ARN, or NULL with a message in *out_problem. The caller frees either. */
+static char *register_bad(struct fault_job *job, const char *good, char **out_problem)
 {
-    json_t *answer = errand_ask_ecs(errand, "DescribeTaskDefinition",
-                                    json_pack("{s:s}", "taskDefinition", good), out_problem);
-    json_t *definition = json_incref(json_object_get(answer, "taskDefinition"));
+    json_t *response = fault_job_call_ecs(job, "DescribeTaskDefinition",
+                                          json_pack("{s:s}", "taskDefinition", good), out_problem);
+    json_t *definition = json_incref(json_object_get(response, "taskDefinition"));
     char *arn;
 
-    json_decref(answer);
+    json_decref(response);
     if (!definition)
         return NULL;
-    spoil(definition);
-    answer = errand_ask_ecs(errand, "RegisterTaskDefinition", definition, out_problem);
-    arn = mem_string(reply_text(json_object_get(answer, "taskDefinition"), "taskDefinitionArn"));
-    json_decref(answer);
+    make_broken(definition);
+    response = fault_job_call_ecs(job, "RegisterTaskDefinition", definition, out_problem);
+    arn = mem_string(reply_text(json_object_get(response, "taskDefinition"), "taskDefinitionArn"));
+    json_decref(response);
     return arn;
 }
 
-static char *go_bad(struct errand *errand, void *own)
+static char *deploy_bad(struct fault_job *job, void *own)
 {
     struct versions *versions = own;
     char *problem = NULL;
 
-    versions->good = find_deployed(errand, versions, &problem);
-    versions->bad = versions->good ? register_bad(errand, versions->good, &problem) : NULL;
+    versions->good = find_deployed(job, versions, &problem);
+    versions->bad = versions->good ? register_bad(job, versions->good, &problem) : NULL;
     if (!versions->bad)
         return problem;
-    problem = deploy(errand, versions, versions->bad);
+    problem = deploy(job, versions, versions->bad);
     if (!problem)
-        errand_say(errand, "%s deploys %s, whose tasks cannot start", versions->service,
-                   revision_of(versions->bad));
+        fault_job_report(job, "%s deploys %s, whose tasks cannot start", versions->service,
+                         revision_of(versions->bad));
     return problem;
 }
 
-/* A service that was rolled back, or has got another version, stays as it is. */
-static char *undo(struct errand *errand, const struct versions *versions)
+/* A service that was rolled back, or has another version by now, is left alone. */
+static char *undo(struct fault_job *job, const struct versions *versions)
 {
     char *problem = NULL;
-    scope(text_free) char *deployed = find_deployed(errand, versions, &problem);
+    scope(text_free) char *deployed = find_deployed(job, versions, &problem);
 
     if (deployed && strcmp(deployed, versions->bad) == 0) {
-        problem = deploy(errand, versions, versions->good);
+        problem = deploy(job, versions, versions->good);
         if (!problem)
-            errand_say(errand, "%s goes back to %s", versions->service,
-                       revision_of(versions->good));
+            fault_job_report(job, "%s goes back to %s", versions->service,
+                             revision_of(versions->good));
     } else if (deployed) {
-        errand_say(errand, "%s stays at %s", versions->service, revision_of(deployed));
+        fault_job_report(job, "%s stays at %s", versions->service, revision_of(deployed));
     }
     return problem ? problem
-                   : change(errand, "DeregisterTaskDefinition",
+                   : change(job, "DeregisterTaskDefinition",
                             json_pack("{s:s}", "taskDefinition", versions->bad));
 }
 
-static char *go_back(struct errand *errand, void *own)
+static char *restore_good(struct fault_job *job, void *own)
 {
     const struct versions *versions = own;
-    scope(text_free) char *problem = versions->bad ? undo(errand, versions) : NULL;
+    scope(text_free) char *problem = versions->bad ? undo(job, versions) : NULL;
 
     if (!problem)
         return NULL;
@@ -147,13 +149,13 @@ static char *go_back(struct errand *errand, void *own)
                       revision_of(versions->good), revision_of(versions->bad));
 }
 
-/* ---- in the loop */
+/* ---- on the loop */
 
-static void free_versions(struct errand *errand, struct daemon *daemon, void *own)
+static void free_versions(struct fault_job *job, struct daemon *daemon, void *own)
 {
     struct versions *versions = own;
 
-    (void)errand, (void)daemon;
+    (void)job, (void)daemon;
     free(versions->cluster);
     free(versions->service);
     free(versions->good);
@@ -168,14 +170,14 @@ static void read_service(struct fault *fault, struct words *words, const struct 
     target->is_loose = true;
     if (!*target->service || target->count > 0 || target->choice != TARGET_NAMED ||
         strcmp(target->place, "*") != 0)
-        words_refuse(words, "bad-version: expected a service's name alone");
+        words_refuse(words, "bad-version: expected only a service name");
 }
 
-static const char *cluster_of(const struct target *target, const struct roster *roster)
+static const char *cluster_of(const struct target *target, const struct lab_inventory *inventory)
 {
-    for (size_t i = 0; i < roster->count; i++)
-        if (target_has_task(target, &roster->tasks[i]))
-            return roster->tasks[i].spec->assignment->cluster;
+    for (size_t i = 0; i < inventory->count; i++)
+        if (target_has_task(target, &inventory->tasks[i]))
+            return inventory->tasks[i].spec->assignment->cluster;
     return "default";
 }
 
@@ -185,14 +187,14 @@ static char *begin(struct fault *fault, struct daemon *daemon)
     struct bad_version *own = fault->own;
     const struct fault *other;
 
-    for (size_t i = 0; (other = ledger_at(daemon->ledger, i)); i++)
+    for (size_t i = 0; (other = active_faults_at(daemon->active_faults, i)); i++)
         if (other->kind == fault->kind && strcmp(other->targets[0].service, target->service) == 0)
-            return mem_format("%s has a bad version already", target->service);
+            return mem_format("%s already has a bad version", target->service);
     own->versions = mem_new(struct versions);
-    own->versions->cluster = mem_string(cluster_of(target, &daemon->roster));
+    own->versions->cluster = mem_string(cluster_of(target, &daemon->inventory));
     own->versions->service = mem_string(target->service);
-    errands_add(daemon->errands, fault,
-                (struct errand_plan){ERRAND_CLUSTER, go_bad, NULL, own->versions});
+    fault_jobs_add(daemon->jobs, fault,
+                   (struct fault_job_plan){FAULT_JOB_CLUSTER, deploy_bad, NULL, own->versions});
     return NULL;
 }
 
@@ -200,8 +202,9 @@ static void end(struct fault *fault, struct daemon *daemon)
 {
     struct bad_version *own = fault->own;
 
-    errands_add(daemon->errands, fault,
-                (struct errand_plan){ERRAND_CLUSTER, go_back, free_versions, own->versions});
+    fault_jobs_add(
+        daemon->jobs, fault,
+        (struct fault_job_plan){FAULT_JOB_CLUSTER, restore_good, free_versions, own->versions});
 }
 
 static char *lacks(const struct layout_options *options)

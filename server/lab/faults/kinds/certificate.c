@@ -1,9 +1,8 @@
 /*
- * A certificate that has run out, as after months without power.
+ * An expired certificate, as after months without power.
  *
- * A node renews its certificate in time as long as it runs. So the lab kills it, replaces the
- * stored certificate by one of the cluster's own authority that ended a day ago, and starts it
- * again.
+ * A running node renews its certificate in time. So the lab kills the node, replaces its stored
+ * certificate with one from the cluster's own authority that expired a day ago, and restarts it.
  */
 #include <errno.h>
 #include <signal.h>
@@ -19,27 +18,27 @@
 #include "server/worker/session/worker_store.h"
 #include "storage/files/file.h"
 
-enum { AGO_S = 24 * 60 * 60 };
+enum { EXPIRED_FOR_S = 24 * 60 * 60 };
 
 static struct bytes bytes_of(const struct buffer *buffer)
 {
     return (struct bytes){buffer->base, buffer->len};
 }
 
-/* Append a certificate for the holder of `present` that has run out. */
-static int issue_expired(const struct authority *authority, struct bytes present,
+/* Append an expired certificate for the holder of `current`. */
+static int issue_expired(const struct authority *authority, struct bytes current,
                          const struct buffer *request, struct buffer *out)
 {
     struct identity self;
     struct authority_grant grant;
 
-    if (identity_of_pem(present, &self) != 0)
+    if (identity_of_pem(current, &self) != 0)
         return err_new(-EUCLEAN);
     grant = (struct authority_grant){.cluster = self.cluster,
                                      .role = self.role,
                                      .id = self.id,
                                      .worker_id = self.worker_id,
-                                     .now_s = time(NULL) - AUTHORITY_LIFE_S - AGO_S};
+                                     .now_s = time(NULL) - AUTHORITY_LIFE_S - EXPIRED_FOR_S};
     return authority_issue(authority, &grant, bytes_of(request), out) == 0 ? 0 : err_new(-EUCLEAN);
 }
 
@@ -54,43 +53,43 @@ static int read_identity(const char *dir, const char *name, struct buffer *out)
 
 static int write_identity(const char *dir, const struct buffer *text)
 {
-    scope(text_free) char *draft = mem_format("%s/identity/.draft", dir);
+    scope(text_free) char *temp_path = mem_format("%s/identity/.draft", dir);
     scope(text_free) char *path = mem_format("%s/identity/current.pem", dir);
 
-    return err_up(file_replace_via(path, draft, bytes_of(text), 0600, FILE_NO_SYNC));
+    return err_up(file_replace_via(path, temp_path, bytes_of(text), 0600, FILE_NO_SYNC));
 }
 
 static int expire_manager(const struct authority *authority, const char *dir)
 {
-    scope(pem_wipe) struct buffer present = {0};
+    scope(pem_wipe) struct buffer current = {0};
     scope(pem_wipe) struct buffer next = {0}; /* A key, then its certificate. */
     scope(buffer_fini) struct buffer request = {0};
-    int r = read_identity(dir, "current.pem", &present);
+    int r = read_identity(dir, "current.pem", &current);
 
     if (r == -ENOENT)
-        r = read_identity(dir, "cert.pem", &present);
+        r = read_identity(dir, "cert.pem", &current);
     if (r < 0)
         return err_up(r);
     authority_request(&next, &request);
-    r = issue_expired(authority, bytes_of(&present), &request, &next);
+    r = issue_expired(authority, bytes_of(&current), &request, &next);
     return err_up(r < 0 ? r : write_identity(dir, &next));
 }
 
 /* ---- a worker's database */
 
-/* The worker keeps its key, by which managers know it. Its pass would have run out, too. */
+/* The worker keeps its key, by which the managers identify it. Its pass would have expired too. */
 static int replace_credentials(const struct authority *authority, struct store *store,
                                Supervise__Credentials credentials)
 {
     const struct bytes key = {credentials.key.data, credentials.key.len};
-    const struct bytes present = {credentials.certificate.data, credentials.certificate.len};
+    const struct bytes current = {credentials.certificate.data, credentials.certificate.len};
     scope(buffer_fini) struct buffer request = {0};
     scope(buffer_fini) struct buffer next = {0};
     int r;
 
     if (authority_request_again(key, &request) != 0)
         return err_new(-EUCLEAN);
-    r = issue_expired(authority, present, &request, &next);
+    r = issue_expired(authority, current, &request, &next);
     if (r < 0)
         return err_up(r);
     credentials.certificate = (ProtobufCBinaryData){next.len, next.base};
@@ -116,7 +115,8 @@ static int expire_worker(const struct authority *authority, const char *dir)
 
 /* ---- the fault */
 
-/* A manager signs for itself by the authority in its own tables, so it has to have that. */
+/* A manager renews its certificate with the authority in its own tables, so it must have that
+ * authority. */
 static int find_authority(const struct daemon *daemon, size_t node, struct authority **out)
 {
     bool is_manager = daemon->layout->nodes[node].manager;
@@ -141,7 +141,7 @@ static int expire(struct daemon *daemon, size_t node)
     if (r < 0)
         return err_up(r);
     supervisor_signal(daemon->supervisor, node, SIGKILL);
-    if (supervisor_pid(daemon->supervisor, node) > 0) /* It has just ended by itself. */
+    if (supervisor_pid(daemon->supervisor, node) > 0) /* It has just exited by itself. */
         return err_new(-ESRCH);
     r = daemon->layout->nodes[node].manager ? expire_manager(authority, dir)
                                             : expire_worker(authority, dir);
@@ -152,8 +152,8 @@ static int expire(struct daemon *daemon, size_t node)
 static const char *explain(int r)
 {
     if (r == -ENOKEY)
-        return "its files are enciphered, and the lab does not use their key";
-    return r == -ENOENT ? "it has not quite joined the cluster; try again in a moment"
+        return "its files are encrypted, and the lab does not use their key";
+    return r == -ENOENT ? "it has not finished joining the cluster; try again in a moment"
                         : strerror(-r);
 }
 
@@ -171,17 +171,17 @@ static char *begin_expiry(struct fault *fault, struct daemon *daemon)
         const char *name = daemon->layout->nodes[i].name;
         int r;
 
-        if (!target_has_node(&fault->targets[0], &daemon->roster, i) ||
+        if (!target_has_node(&fault->targets[0], &daemon->inventory, i) ||
             supervisor_state(daemon->supervisor, i) != PROC_RUNNING)
             continue;
         r = expire(daemon, i);
         count += r == 0;
         if (r == 0) {
-            fault_say(fault, "%s starts again, with a certificate that ran out a day ago", name);
+            fault_report(fault, "%s restarts with a certificate that expired a day ago", name);
             continue;
         }
         why = explain(r);
-        fault_say(fault, "not reached: %s: %s", name, why);
+        fault_report(fault, "not reached: %s: %s", name, why);
     }
     return count > 0 ? NULL : mem_format("%s: %s", fault->text, why);
 }
@@ -189,7 +189,7 @@ static char *begin_expiry(struct fault *fault, struct daemon *daemon)
 const struct fault_kind fault_expire_certificate = {
     .name = "expire-certificate",
     .usage = "TARGET",
-    .summary = "nodes start again with certificates that have run out, and get new ones themselves",
+    .summary = "nodes restart with expired certificates, and renew them themselves",
     .read = read_expiry,
     .begin = begin_expiry,
 };

@@ -1,5 +1,5 @@
 /*
- * Processes that die by SIGKILL: once, or again and again.
+ * Processes that are killed with SIGKILL, once or repeatedly.
  */
 #include <signal.h>
 #include <stdlib.h>
@@ -14,18 +14,18 @@ enum { EVERY_MS = 1000 };
 struct crash_loop {
     unsigned every_ms;
     uint64_t crashed_ms;
-    bool *owed; /* By node: it was killed, and is to be started again. */
+    bool *needs_restart; /* Indexed by node: it was killed and must be restarted. */
 };
 
-/* Returns how many. */
+/* Return the number of tasks killed. */
 static size_t kill_tasks(struct fault *fault, struct daemon *daemon)
 {
     scope(programs_fini) struct programs programs =
-        programs_of(&fault->targets[0], &daemon->roster);
+        programs_of(&fault->targets[0], &daemon->inventory);
 
     if (programs_signal(programs, SIGKILL) == 0)
         return 0;
-    programs_tell(programs, fault, daemon->layout, "is killed", "are killed");
+    programs_report(programs, fault, daemon->layout, "is killed", "are killed");
     return programs.count;
 }
 
@@ -34,7 +34,7 @@ static char *begin_kill(struct fault *fault, struct daemon *daemon)
     return kill_tasks(fault, daemon) ? NULL : mem_format("%s: nothing runs there", fault->text);
 }
 
-/* ---- again and again */
+/* ---- crash-loop */
 
 static void read_loop(struct fault *fault, struct words *words, const struct layout *layout)
 {
@@ -55,8 +55,8 @@ static size_t kill_nodes(struct fault *fault, struct daemon *daemon)
 
         if (!fault->targets[0].nodes[i] || supervisor_signal(daemon->supervisor, i, SIGKILL) < 0)
             continue;
-        fault_say(fault, "%s killed (pid %d)", daemon->layout->nodes[i].name, (int)pid);
-        loop->owed[i] = true;
+        fault_report(fault, "%s killed (pid %d)", daemon->layout->nodes[i].name, (int)pid);
+        loop->needs_restart[i] = true;
         count++;
     }
     return count;
@@ -65,9 +65,9 @@ static size_t kill_nodes(struct fault *fault, struct daemon *daemon)
 static void start_nodes(struct crash_loop *loop, struct daemon *daemon)
 {
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
-        if (loop->owed[i])
+        if (loop->needs_restart[i])
             power_start(daemon->power, i);
-        loop->owed[i] = false;
+        loop->needs_restart[i] = false;
     }
 }
 
@@ -82,17 +82,17 @@ static char *begin_loop(struct fault *fault, struct daemon *daemon)
 {
     struct crash_loop *loop = fault->own;
 
-    loop->owed = mem_new_array(bool, daemon->layout->node_count);
+    loop->needs_restart = mem_new_array(bool, daemon->layout->node_count);
     if (crash(fault, daemon) == 0) {
-        free(loop->owed);
+        free(loop->needs_restart);
         return mem_format("%s: nothing runs there", fault->text);
     }
-    fault_say(fault, "and again every %u ms", loop->every_ms);
+    fault_report(fault, "and again every %u ms", loop->every_ms);
     return NULL;
 }
 
-/* Nodes are dead for half of the time. Tasks are replaced by their service. */
-static bool keep_loop(struct fault *fault, struct daemon *daemon)
+/* Nodes are dead for half of each period. Tasks are replaced by their service. */
+static bool maintain_loop(struct fault *fault, struct daemon *daemon)
 {
     struct crash_loop *loop = fault->own;
     uint64_t since_ms = uv_now(&daemon->loop) - loop->crashed_ms;
@@ -100,7 +100,7 @@ static bool keep_loop(struct fault *fault, struct daemon *daemon)
     if (since_ms >= loop->every_ms / 2)
         start_nodes(loop, daemon);
     if (since_ms >= loop->every_ms) {
-        target_choose_again(&fault->targets[0], &daemon->roster, &fault->rng);
+        target_choose_again(&fault->targets[0], &daemon->inventory, &fault->rng);
         crash(fault, daemon);
     }
     return true;
@@ -111,13 +111,13 @@ static void end_loop(struct fault *fault, struct daemon *daemon)
     struct crash_loop *loop = fault->own;
 
     start_nodes(loop, daemon);
-    free(loop->owed);
+    free(loop->needs_restart);
 }
 
 const struct fault_kind fault_kill = {
     .name = "kill",
     .usage = "TASKS",
-    .summary = "the programs of tasks die by SIGKILL, once",
+    .summary = "the programs of tasks are killed with SIGKILL, once",
     .claims = fault_claims_tasks,
     .lacks = programs_lack,
     .read = fault_read_tasks,
@@ -127,10 +127,10 @@ const struct fault_kind fault_kill = {
 const struct fault_kind fault_crash_loop = {
     .name = "crash-loop",
     .usage = "TARGET [every 1s]",
-    .summary = "tasks, or the processes of nodes, die again and again",
+    .summary = "tasks or node processes are killed repeatedly",
     .own_size = sizeof(struct crash_loop),
     .read = read_loop,
     .begin = begin_loop,
-    .keep = keep_loop,
+    .maintain = maintain_loop,
     .end = end_loop,
 };

@@ -1,5 +1,5 @@
 /*
- * Faults of disks, clocks and descriptors: each is a defect (server/lab/hardware/hardware.h).
+ * Disk, clock and file descriptor faults. Each is a defect (server/lab/hardware/hardware.h).
  */
 #include <string.h>
 
@@ -28,27 +28,27 @@ static struct defect *read_defect(struct fault *fault, struct words *words,
     return fault->own;
 }
 
-/* A time above 0 that may be left out. */
-static unsigned read_time_or(unsigned usual_ms, struct words *words, unsigned most_ms)
+/* Parse an optional duration above 0. */
+static unsigned read_time_or(unsigned default_ms, struct words *words, unsigned max_ms)
 {
     unsigned ms;
 
-    if (words->next == words->count || words_are(words, "for"))
-        return usual_ms;
-    ms = words_time(words, most_ms);
+    if (words->next == words->count || words_peek(words, "for"))
+        return default_ms;
+    ms = words_time(words, max_ms);
     if (ms == 0)
         words_refuse(words, "%s: expected a time above 0", words->text);
     return ms;
 }
 
-/* Unlike other times, it may be days or years. */
+/* Unlike other durations, an offset may be days or years. */
 static int64_t read_offset_ms(struct words *words)
 {
     static const struct {
         const char *unit;
         int64_t ms;
     } units[] = {{"ms", 1}, {"s", 1000}, {"min", 60000}, {"h", 3600000}, {"d", DAY_MS}};
-    const char *text = words_next(words, "by how much, such as 30s, 5min, 1h or 100d");
+    const char *text = words_next(words, "an offset, such as 30s, 5min, 1h or 100d");
     uint64_t value;
     const char *unit = number_scan(text, 1, INT64_MAX, &value);
 
@@ -97,7 +97,7 @@ static void read_jump(struct fault *fault, struct words *words, const struct lay
     struct defect *defect = read_defect(fault, words, layout);
 
     defect->clock_ms = read_offset_ms(words);
-    defect->jump_ms = words_take(words, "every") ? words_time(words, JUMP_MAX_MS) : JUMP_MS;
+    defect->jump_ms = words_accept(words, "every") ? words_time(words, JUMP_MAX_MS) : JUMP_MS;
     if (defect->jump_ms < JUMP_MIN_MS)
         words_refuse(words, "every: expected at least %dms", JUMP_MIN_MS);
 }
@@ -121,25 +121,26 @@ static char *begin_defect(struct fault *fault, struct daemon *daemon)
 
 static void end_defect(struct fault *fault, struct daemon *daemon)
 {
-    hardware_mend(daemon->hardware, fault, fault->own);
+    hardware_repair(daemon->hardware, fault, fault->own);
 }
 
-char *fault_library_misses(const struct layout_options *options)
+char *fault_library_limitations(const struct layout_options *options)
 {
     if (strcmp(options->runtime, "hollow") == 0)
         return NULL;
     return mem_string(options->preload_tasks
-                          ? "static programs, and those in Go"
+                          ? "statically linked programs and Go programs"
                           : "tasks, unless the lab is started with --preload-tasks");
 }
 
-#define BY_LIBRARY .preloads = true, .objects_to = sheets_objection, .misses = fault_library_misses
-#define DEFECT     .own_size = sizeof(struct defect), .begin = begin_defect, .end = end_defect
+#define BY_LIBRARY                                                                                 \
+    .preloads = true, .check_dir = defect_files_check_dir, .limitations = fault_library_limitations
+#define DEFECT .own_size = sizeof(struct defect), .begin = begin_defect, .end = end_defect
 
 const struct fault_kind fault_slow_disk = {
     .name = "slow-disk",
     .usage = "TARGET [100ms]",
-    .summary = "each sync of a file takes so much longer",
+    .summary = "each file sync takes this much longer",
     BY_LIBRARY,
     .read = read_slow_disk,
     DEFECT,
@@ -157,7 +158,7 @@ const struct fault_kind fault_full_disk = {
 const struct fault_kind fault_dead_disk = {
     .name = "dead-disk",
     .usage = "TARGET",
-    .summary = "every change of a file fails; heal starts the nodes that have ended",
+    .summary = "every file write fails; heal restarts the nodes that have exited",
     BY_LIBRARY,
     .read = read_dead_disk,
     DEFECT,
@@ -184,7 +185,7 @@ const struct fault_kind fault_clock_behind = {
 const struct fault_kind fault_clock_jump = {
     .name = "clock-jump",
     .usage = "TARGET 5min [every 2s]",
-    .summary = "the clock jumps forward and back again, in turn",
+    .summary = "the clock repeatedly jumps forward and back",
     BY_LIBRARY,
     .read = read_jump,
     DEFECT,
@@ -193,7 +194,7 @@ const struct fault_kind fault_clock_jump = {
 const struct fault_kind fault_time_server_down = {
     .name = "time-server-down",
     .usage = "TARGET [100ms]",
-    .summary = "clocks drift apart, gaining up to so much each second, and step back at heal",
+    .summary = "clocks drift apart, gaining up to this much per second, and step back on heal",
     BY_LIBRARY,
     .read = read_drift,
     DEFECT,

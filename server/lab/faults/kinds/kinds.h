@@ -1,17 +1,17 @@
 /*
- * The kinds of faults (server/lab/faults/fault.h).
+ * The fault kinds (server/lab/faults/fault.h).
  */
 #pragma once
 
 #include "server/lab/faults/fault.h"
 
-/* Of tasks and processes. */
+/* Tasks and processes. */
 extern const struct fault_kind fault_pause, fault_stop, fault_cont;
 extern const struct fault_kind fault_kill, fault_crash_loop;
 extern const struct fault_kind fault_out_of_memory;
 extern const struct fault_kind fault_bad_version;
 
-/* Of traffic. */
+/* Traffic. */
 extern const struct fault_kind fault_delay;
 extern const struct fault_kind fault_cut;
 extern const struct fault_kind fault_reset;
@@ -20,15 +20,15 @@ extern const struct fault_kind fault_bandwidth;
 extern const struct fault_kind fault_flap;
 extern const struct fault_kind fault_latencies;
 
-/* Of servers that others need. */
+/* Servers that others depend on. */
 extern const struct fault_kind fault_dns_down, fault_registry_down;
 
-/* Of disks. */
+/* Disks. */
 extern const struct fault_kind fault_slow_disk;
 extern const struct fault_kind fault_full_disk;
 extern const struct fault_kind fault_dead_disk;
 
-/* Of clocks and resources. */
+/* Clocks and resources. */
 extern const struct fault_kind fault_clock_ahead;
 extern const struct fault_kind fault_clock_behind;
 extern const struct fault_kind fault_clock_jump;
@@ -37,11 +37,12 @@ extern const struct fault_kind fault_no_descriptors;
 extern const struct fault_kind fault_expire_certificate;
 extern const struct fault_kind fault_steal_cpu, fault_steal_memory;
 
-/* Of machines and zones. */
+/* Machines and zones. */
 extern const struct fault_kind fault_outage, fault_rolling_reboot;
 extern const struct fault_kind fault_reclaim_spot;
 extern const struct fault_kind fault_two_zones, fault_brown_out;
 
-/* As fault_kind.misses: of the kinds of traffic, and of those that need the preloaded library. */
-char *fault_traffic_misses(const struct layout_options *options);
-char *fault_library_misses(const struct layout_options *options);
+/* fault_kind.limitations callbacks for the traffic kinds, and for the kinds that need the preloaded
+ * library. */
+char *fault_traffic_limitations(const struct layout_options *options);
+char *fault_library_limitations(const struct layout_options *options);

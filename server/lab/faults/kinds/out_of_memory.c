@@ -1,9 +1,9 @@
 /*
- * A task runs into its limit of memory, and the kernel kills its program.
+ * A task hits its memory limit, and the kernel kills its program.
  *
- * A child of the daemon joins the program's control group and fills a file in memory. The file
- * counts for the group but not for the child, so the kernel chooses the program. A high limit is
- * lowered first: the machine does not have to give a task gigabytes for this.
+ * A child of the daemon joins the program's cgroup and fills a memfd. The file is charged to the
+ * cgroup but not to the child, so the OOM killer chooses the program. A high limit is lowered
+ * first, so that the machine need not give a task gigabytes for this.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -26,12 +26,12 @@
 #include "storage/files/file.h"
 
 enum {
-    ROOM_BYTES = 48 << 20, /* What the lowered limit leaves free. */
+    HEADROOM_BYTES = 48 << 20, /* Headroom that the lowered limit leaves. */
     DEATH_MS = 12000,
     VALUE_SIZE = 32,
 };
 
-/* The files of a control group. */
+/* The names of a cgroup's memory files. */
 struct controls {
     const char *usage, *limit, *swap;
 };
@@ -51,7 +51,7 @@ struct victims {
     size_t count;
 };
 
-/* ---- control groups */
+/* ---- cgroups */
 
 static bool read_value(const char *dir, const char *name, char out[VALUE_SIZE])
 {
@@ -67,9 +67,9 @@ static bool write_value(const char *dir, const char *name, const char *value)
     return file_write_setting(path, value) == 0;
 }
 
-/* ---- in the thread */
+/* ---- in the worker thread */
 
-/* Start a small program that joins the group and fills a file in memory. Returns its pid, or 0. */
+/* Start a small program that joins the cgroup and fills a memfd. Return its pid, or 0. */
 static pid_t start_filling(const char *group, uint64_t bytes)
 {
     static char script[] = "echo 0 >\"$1\"/cgroup.procs && exec head -c \"$2\" /dev/zero";
@@ -86,7 +86,7 @@ static pid_t start_filling(const char *group, uint64_t bytes)
     return file >= 0 && spawn_start(&spawn, &pid) == 0 ? pid : 0;
 }
 
-/* Returns whether the program has died. */
+/* Return whether the program has died. */
 static bool fill_until_dead(const struct victim *victim, uint64_t limit_bytes)
 {
     scope(text_free) char *process = mem_format("/proc/%d", (int)victim->program.pid);
@@ -107,7 +107,7 @@ static bool fill_until_dead(const struct victim *victim, uint64_t limit_bytes)
     return death.revents != 0;
 }
 
-/* The group gets its settings back, for a program that its restart policy starts again. */
+/* The cgroup's settings are restored afterwards, for a program that its restart policy restarts. */
 static bool exhaust(const struct victim *victim)
 {
     char usage[VALUE_SIZE], limit[VALUE_SIZE], swap[VALUE_SIZE], lowered[VALUE_SIZE];
@@ -119,7 +119,7 @@ static bool exhaust(const struct victim *victim)
     if (!read_value(victim->group, controls->usage, usage) ||
         !read_value(victim->group, controls->limit, limit))
         return proc_state(&victim->program) == PROC_GONE;
-    bytes = number_prefix(usage) + ROOM_BYTES;
+    bytes = number_prefix(usage) + HEADROOM_BYTES;
     snprintf(lowered, sizeof lowered, "%" PRIu64, bytes);
     if ((strcmp(limit, "max\n") == 0 || number_prefix(limit) > bytes) &&
         !write_value(victim->group, controls->limit, lowered))
@@ -132,8 +132,9 @@ static bool exhaust(const struct victim *victim)
     return is_dead;
 }
 
-/* The supervisor stands still meanwhile. It could not remove a group that the filler is in. */
-static bool exhaust_unseen(const struct victim *victim)
+/* The supervisor is stopped meanwhile, because it could not remove a cgroup that contains the
+ * filler. */
+static bool exhaust_while_stopped(const struct victim *victim)
 {
     bool was_running = proc_state(&victim->supervisor) == PROC_RUNNING, is_dead;
 
@@ -144,34 +145,34 @@ static bool exhaust_unseen(const struct victim *victim)
     return is_dead;
 }
 
-static char *exhaust_all(struct errand *errand, void *own)
+static char *exhaust_all(struct fault_job *job, void *own)
 {
     const struct victims *victims = own;
 
-    (void)errand;
+    (void)job;
     for (size_t i = 0; i < victims->count; i++)
-        if (!exhaust_unseen(&victims->all[i]))
+        if (!exhaust_while_stopped(&victims->all[i]))
             return mem_format("the kernel has not killed the program of task %s in %s",
                               victims->all[i].id, victims->all[i].group);
     return NULL;
 }
 
-/* ---- in the loop */
+/* ---- on the loop */
 
-static void free_victims(struct errand *errand, struct daemon *daemon, void *own)
+static void free_victims(struct fault_job *job, struct daemon *daemon, void *own)
 {
     struct victims *victims = own;
 
-    (void)errand, (void)daemon;
+    (void)job, (void)daemon;
     for (size_t i = 0; i < victims->count; i++)
         free(victims->all[i].group);
     free(victims->all);
     free(victims);
 }
 
-/* The program is that of the first essential container. Real containers have groups of their own
- * below the task's. */
-static void add_victim(struct victims *victims, const struct roster_task *task)
+/* The victim is the program of the first essential container. Real containers have their own
+ * cgroups under the task's. */
+static void add_victim(struct victims *victims, const struct lab_task *task)
 {
     const char *group = task->spec->cgroups[task->spec->n_cgroups - 1];
     struct victim *victim = &victims->all[victims->count];
@@ -188,23 +189,23 @@ static void add_victim(struct victims *victims, const struct roster_task *task)
 static char *begin(struct fault *fault, struct daemon *daemon)
 {
     scope(programs_fini) struct programs programs =
-        programs_of(&fault->targets[0], &daemon->roster);
+        programs_of(&fault->targets[0], &daemon->inventory);
     struct victims *victims;
 
     if (programs.count == 0)
         return mem_format("%s: no task runs there", fault->text);
     for (size_t i = 0; i < programs.count; i++)
         if (programs.tasks[i]->spec->n_cgroups == 0)
-            return mem_format("out-of-memory: the tasks of %s have no control groups; its log says "
-                              "why, at cgroup.none",
-                              daemon->layout->nodes[programs.tasks[i]->node].name);
+            return mem_format(
+                "out-of-memory: the tasks of %s have no control groups; see cgroup.none in its log",
+                daemon->layout->nodes[programs.tasks[i]->node].name);
     victims = mem_new(struct victims);
     victims->all = mem_new_array(struct victim, programs.count);
     for (size_t i = 0; i < programs.count; i++)
         add_victim(victims, programs.tasks[i]);
-    programs_tell(programs, fault, daemon->layout, "runs out of memory", "run out of memory");
-    errands_add(daemon->errands, fault,
-                (struct errand_plan){ERRAND_MACHINES, exhaust_all, free_victims, victims});
+    programs_report(programs, fault, daemon->layout, "runs out of memory", "run out of memory");
+    fault_jobs_add(daemon->jobs, fault,
+                   (struct fault_job_plan){FAULT_JOB_MACHINES, exhaust_all, free_victims, victims});
     return NULL;
 }
 
@@ -213,15 +214,14 @@ static char *lacks(const struct layout_options *options)
     if (access("/sys/fs/cgroup/memory", W_OK) == 0 ||
         access("/sys/fs/cgroup/cgroup.subtree_control", W_OK) == 0)
         return programs_lack(options);
-    return mem_string("tasks have no limit of memory that the kernel kills for, since this user "
-                      "cannot make control groups; start the lab as root, or within "
-                      "deploy/rootless");
+    return mem_string("tasks have no enforced memory limit, because this user cannot create "
+                      "control groups; start the lab as root, or within deploy/rootless");
 }
 
 const struct fault_kind fault_out_of_memory = {
     .name = "out-of-memory",
     .usage = "TARGET",
-    .summary = "tasks reach their limit of memory, and the kernel kills their programs, once",
+    .summary = "tasks hit their memory limit, and the kernel kills their programs, once",
     .lacks = lacks,
     .read = fault_read_any,
     .begin = begin,

@@ -1,5 +1,5 @@
 /*
- * Machines that lose their power: all at once, or one after the other.
+ * Machines that lose power, all at once or one after the other.
  */
 #include <stdlib.h>
 
@@ -15,8 +15,8 @@ struct outage {
 
 struct reboot {
     unsigned every_ms;
-    bool *waiting; /* By node. */
-    bool *off;     /* Marks the one that is off; NULL: none. */
+    bool *waiting; /* Indexed by node. */
+    bool *off;     /* Marks the node that is off; NULL if none is. */
     uint64_t cut_ms;
 };
 
@@ -24,7 +24,7 @@ static char *begin_outage(struct fault *fault, struct daemon *daemon)
 {
     struct outage *outage = fault->own;
 
-    outage->nodes = target_machines(&fault->targets[0], &daemon->roster);
+    outage->nodes = target_machines(&fault->targets[0], &daemon->inventory);
     power_cut(daemon->power, fault, outage->nodes);
     return NULL;
 }
@@ -37,7 +37,7 @@ static void end_outage(struct fault *fault, struct daemon *daemon)
     free(outage->nodes);
 }
 
-/* ---- one after the other */
+/* ---- rolling-reboot */
 
 static void read_reboot(struct fault *fault, struct words *words, const struct layout *layout)
 {
@@ -45,7 +45,7 @@ static void read_reboot(struct fault *fault, struct words *words, const struct l
     ((struct reboot *)fault->own)->every_ms = fault_read_period(words, REBOOT_EVERY_MS);
 }
 
-/* False: all have had their turn. */
+/* Return false if every node has had its turn. */
 static bool cut_next(struct fault *fault, struct daemon *daemon)
 {
     struct reboot *reboot = fault->own;
@@ -77,7 +77,7 @@ static char *begin_reboot(struct fault *fault, struct daemon *daemon)
     struct reboot *reboot = fault->own;
     size_t count = 0;
 
-    reboot->waiting = target_machines(&fault->targets[0], &daemon->roster);
+    reboot->waiting = target_machines(&fault->targets[0], &daemon->inventory);
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
         reboot->waiting[i] &= supervisor_state(daemon->supervisor, i) != PROC_GONE;
         count += reboot->waiting[i];
@@ -86,20 +86,20 @@ static char *begin_reboot(struct fault *fault, struct daemon *daemon)
         free(reboot->waiting);
         return mem_format("%s: nothing runs there", fault->text);
     }
-    fault_say(fault, "%zu to reboot, one every %u ms", count, reboot->every_ms);
+    fault_report(fault, "%zu to reboot, one every %u ms", count, reboot->every_ms);
     cut_next(fault, daemon);
     return NULL;
 }
 
-/* A machine is off for half of its turn. The next one waits if it is slow to come back. */
-static bool keep_reboot(struct fault *fault, struct daemon *daemon)
+/* A machine is off for half of its period. If it is slow to come back, the next one waits. */
+static bool maintain_reboot(struct fault *fault, struct daemon *daemon)
 {
     const struct reboot *reboot = fault->own;
     uint64_t since_ms = uv_now(&daemon->loop) - reboot->cut_ms;
 
     if (since_ms >= reboot->every_ms / 2)
         restore_last(fault, daemon);
-    return since_ms < reboot->every_ms || errands_has(daemon->errands, fault) ||
+    return since_ms < reboot->every_ms || fault_jobs_has(daemon->jobs, fault) ||
            cut_next(fault, daemon);
 }
 
@@ -112,7 +112,7 @@ static void end_reboot(struct fault *fault, struct daemon *daemon)
 const struct fault_kind fault_outage = {
     .name = "outage",
     .usage = "TARGET",
-    .summary = "machines lose their power, with their tasks and links",
+    .summary = "machines lose power, along with their tasks and links",
     .own_size = sizeof(struct outage),
     .read = fault_read_any,
     .begin = begin_outage,
@@ -122,10 +122,10 @@ const struct fault_kind fault_outage = {
 const struct fault_kind fault_rolling_reboot = {
     .name = "rolling-reboot",
     .usage = "TARGET [every 5s]",
-    .summary = "machines lose their power and start again, one after the other",
+    .summary = "machines lose power and restart, one after the other",
     .own_size = sizeof(struct reboot),
     .read = read_reboot,
     .begin = begin_reboot,
-    .keep = keep_reboot,
+    .maintain = maintain_reboot,
     .end = end_reboot,
 };

@@ -1,5 +1,5 @@
 /*
- * What plain orders need to know of pauses.
+ * What plain orders need to know about pause faults.
  */
 #pragma once
 
@@ -7,5 +7,5 @@
 
 #include "server/lab/faults/ledger.h"
 
-/* A fault in force that has stopped this node's process; NULL: none. */
-const struct fault *pause_of_node(const struct ledger *ledger, size_t node);
+/* Return an active fault that has stopped this node's process, or NULL. */
+const struct fault *pause_of_node(const struct active *active, size_t node);

@@ -1,5 +1,5 @@
 /*
- * Servers that tasks and workers need are gone: those of names, and registries of images.
+ * Outages of the servers that tasks and workers depend on: DNS servers and image registries.
  */
 #include <errno.h>
 #include <string.h>
@@ -11,15 +11,15 @@
 #include "server/lab/filters/whereabouts.h"
 #include "server/worker/impair/offline.h"
 
-#define MEND "containers need root or deploy/rootless, and a new lab without --runtime process"
+#define HINT "containers need root or deploy/rootless, and a new lab without --runtime process"
 
-/* ---- names */
+/* ---- DNS */
 
 static char *dns_lacks(const struct layout_options *options)
 {
     return layout_has_containers(options)
                ? NULL
-               : mem_string("plain processes ask the machine's own name servers; " MEND);
+               : mem_string("plain processes use the machine's own DNS servers; " HINT);
 }
 
 static void read_dns(struct fault *fault, struct words *words, const struct layout *layout)
@@ -30,7 +30,7 @@ static void read_dns(struct fault *fault, struct words *words, const struct layo
 static bool has_worker(const struct target *target, const struct daemon *daemon)
 {
     for (size_t i = daemon->layout->manager_count; i < daemon->layout->node_count; i++)
-        if (target_has_node(target, &daemon->roster, i))
+        if (target_has_node(target, &daemon->inventory, i))
             return true;
     return false;
 }
@@ -41,54 +41,55 @@ static char *begin_dns(struct fault *fault, struct daemon *daemon)
     scope(text_free) char *lack = filters_lack(daemon->filters);
     size_t reached = 0, missed = 0;
 
-    for (size_t i = 0; i < daemon->roster.count; i++) {
-        const struct roster_task *task = &daemon->roster.tasks[i];
+    for (size_t i = 0; i < daemon->inventory.count; i++) {
+        const struct lab_task *task = &daemon->inventory.tasks[i];
 
         if (target_has_task(target, task))
-            ++*(whereabouts_is_on_machine(task) ? &missed : &reached);
+            ++*(task_location_is_on_machine(task) ? &missed : &reached);
     }
     if (lack)
         return mem_format("%s: %s", fault->text, lack);
     if (!has_worker(target, daemon))
         return mem_format("%s: no task can run there", fault->text);
     if (reached == 0 && missed > 0)
-        return mem_format("%s: these tasks ask the machine's own name servers, as plain processes "
+        return mem_format("%s: these tasks use the machine's own DNS servers, as plain processes "
                           "and networkMode host do",
                           fault->text);
-    filters_silence_names(daemon->filters, target);
-    fault_say(fault, "tasks whose queries for names get no answer: %zu", reached);
+    filters_block_dns(daemon->filters, target);
+    fault_report(fault, "tasks whose DNS queries get no answer: %zu", reached);
     if (missed > 0)
-        fault_say(fault, "not reached, since they ask the machine's own name servers: %zu", missed);
+        fault_report(fault, "not affected, because they use the machine's own DNS servers: %zu",
+                     missed);
     return NULL;
 }
 
-static bool keep_dns(struct fault *fault, struct daemon *daemon)
+static bool maintain_dns(struct fault *fault, struct daemon *daemon)
 {
     (void)fault;
-    filters_follow_roster(daemon->filters);
+    filters_sync_tasks(daemon->filters);
     return true;
 }
 
 static void end_dns(struct fault *fault, struct daemon *daemon)
 {
-    filters_restore_names(daemon->filters, &fault->targets[0]);
+    filters_unblock_dns(daemon->filters, &fault->targets[0]);
 }
 
 const struct fault_kind fault_dns_down = {
     .name = "dns-down",
     .usage = "TARGET",
-    .summary = "the queries of containers for names get no answer",
+    .summary = "DNS queries from containers get no answer",
     .lacks = dns_lacks,
     .filters = FAULT_FILTERS_ONLY,
     .read = read_dns,
     .begin = begin_dns,
-    .keep = keep_dns,
+    .maintain = maintain_dns,
     .end = end_dns,
 };
 
 /* ---- registries */
 
-/* Marks by node. A worker stays offline when the target's tasks have left it. */
+/* Indexed by node. A worker stays offline even after the target's tasks have left it. */
 struct outage {
     bool *is_offline;
 };
@@ -96,7 +97,7 @@ struct outage {
 static char *registry_lacks(const struct layout_options *options)
 {
     return layout_has_containers(options) ? NULL
-                                          : mem_string("plain processes have no images; " MEND);
+                                          : mem_string("plain processes have no images; " HINT);
 }
 
 static void read_registry(struct fault *fault, struct words *words, const struct layout *layout)
@@ -104,7 +105,7 @@ static void read_registry(struct fault *fault, struct words *words, const struct
     char all[] = "*";
     struct words implied = {0};
 
-    if (words->next < words->count && !words_are(words, "for")) {
+    if (words->next < words->count && !words_peek(words, "for")) {
         fault_read_target(fault, words, layout);
         return;
     }
@@ -120,7 +121,7 @@ static int take_offline(struct fault *fault, const struct daemon *daemon, size_t
 
     *out_count = 0;
     for (size_t i = daemon->layout->manager_count; i < daemon->layout->node_count; i++) {
-        if (!outage->is_offline[i] && target_has_node(&fault->targets[0], &daemon->roster, i)) {
+        if (!outage->is_offline[i] && target_has_node(&fault->targets[0], &daemon->inventory, i)) {
             scope(text_free) char *dir = daemon_node_dir(daemon, i);
             int r = offline_set(dir, true);
 
@@ -137,7 +138,7 @@ static bool another_holds(const struct fault *fault, const struct daemon *daemon
 {
     const struct fault *other;
 
-    for (size_t i = 0; (other = ledger_at(daemon->ledger, i)); i++)
+    for (size_t i = 0; (other = active_faults_at(daemon->active_faults, i)); i++)
         if (other->kind == fault->kind && ((struct outage *)other->own)->is_offline[node])
             return true;
     return false;
@@ -153,8 +154,8 @@ static void end_registry(struct fault *fault, struct daemon *daemon)
             outage->is_offline[i] && !another_holds(fault, daemon, i) ? offline_set(dir, false) : 0;
 
         if (r < 0 && r != -ENOENT)
-            fault_say(fault, "%s is still without registries: %s", daemon->layout->nodes[i].name,
-                      strerror(-r));
+            fault_report(fault, "%s still cannot reach registries: %s",
+                         daemon->layout->nodes[i].name, strerror(-r));
     }
     free(steal(outage->is_offline));
 }
@@ -171,11 +172,11 @@ static char *begin_registry(struct fault *fault, struct daemon *daemon)
         end_registry(fault, daemon);
         return mem_format("%s: %s", fault->text, r < 0 ? strerror(-r) : "no worker is there");
     }
-    fault_say(fault, "workers that reach no registry: %zu", count);
+    fault_report(fault, "workers that cannot reach any registry: %zu", count);
     return NULL;
 }
 
-static bool keep_registry(struct fault *fault, struct daemon *daemon)
+static bool maintain_registry(struct fault *fault, struct daemon *daemon)
 {
     size_t count;
 
@@ -186,11 +187,11 @@ static bool keep_registry(struct fault *fault, struct daemon *daemon)
 const struct fault_kind fault_registry_down = {
     .name = "registry-down",
     .usage = "[TARGET]",
-    .summary = "workers cannot pull images, and go on with those that they have",
+    .summary = "workers cannot pull images, and keep using the ones they have",
     .own_size = sizeof(struct outage),
     .lacks = registry_lacks,
     .read = read_registry,
     .begin = begin_registry,
-    .keep = keep_registry,
+    .maintain = maintain_registry,
     .end = end_registry,
 };

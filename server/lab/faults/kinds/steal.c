@@ -1,5 +1,5 @@
 /*
- * Processor time and memory are taken away, as by a greedy neighbour (server/lab/steal).
+ * CPU time and memory are taken away, as by a noisy neighbour (server/lab/steal).
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -26,11 +26,11 @@ struct theft {
     unsigned percent;
     struct squeezed *squeezed;
     size_t count;
-    bool has_failed; /* For a latecomer, and that was logged. */
+    bool has_failed; /* Limiting a later process failed, and this was logged. */
 };
 
 static void read_theft(struct fault *fault, struct words *words, const struct layout *layout,
-                       unsigned usual, unsigned most)
+                       unsigned default_percent, unsigned max_percent)
 {
     struct theft *theft = fault->own;
     unsigned long percent;
@@ -38,17 +38,17 @@ static void read_theft(struct fault *fault, struct words *words, const struct la
     char *end;
 
     fault_read_target(fault, words, layout);
-    theft->percent = usual;
-    if (words->next >= words->count || words_are(words, "for"))
+    theft->percent = default_percent;
+    if (words->next >= words->count || words_peek(words, "for"))
         return;
-    word = words_next(words, "a share");
+    word = words_next(words, "a percentage");
     percent = strtoul(word, &end, 10);
-    if (strcmp(end, "%") != 0 || percent < 1 || percent > most)
-        words_refuse(words, "%s: expected a share from 1%% to %u%%", word, most);
+    if (strcmp(end, "%") != 0 || percent < 1 || percent > max_percent)
+        words_refuse(words, "%s: expected a percentage from 1%% to %u%%", word, max_percent);
     theft->percent = (unsigned)percent;
 }
 
-/* ---- the processor */
+/* ---- CPU */
 
 static void read_cpu(struct fault *fault, struct words *words, const struct layout *layout)
 {
@@ -62,8 +62,8 @@ static char *begin_cpu(struct fault *fault, struct daemon *daemon)
 
     if (count == 0)
         return mem_format("%s: nothing runs there", fault->text);
-    fault_say(fault, "%zu %s still for %u ms of every 100", count,
-              count == 1 ? "process stands" : "processes stand", theft->percent);
+    fault_report(fault, "%zu %s frozen for %u ms of every 100", count,
+                 count == 1 ? "process is" : "processes are", theft->percent);
     return NULL;
 }
 
@@ -75,7 +75,7 @@ static void end_cpu(struct fault *fault, struct daemon *daemon)
 const struct fault_kind fault_steal_cpu = {
     .name = "steal-cpu",
     .usage = "TARGET [80%]",
-    .summary = "tasks or machines lose a share of their processor time",
+    .summary = "tasks or machines lose a share of their CPU time",
     .own_size = sizeof(struct theft),
     .read = read_cpu,
     .begin = begin_cpu,
@@ -97,19 +97,20 @@ static bool has(const struct theft *theft, pid_t pid)
     return false;
 }
 
-/* One fault at a time changes a limit, so that each knows what to restore. */
-static bool is_taken(const struct fault *fault, const struct daemon *daemon, pid_t pid)
+/* Only one fault at a time changes a process's limit, so that each knows what to restore. */
+static bool is_limited(const struct fault *fault, const struct daemon *daemon, pid_t pid)
 {
     const struct fault *other;
 
-    for (size_t i = 0; (other = ledger_at(daemon->ledger, i)); i++)
+    for (size_t i = 0; (other = active_faults_at(daemon->active_faults, i)); i++)
         if (other->kind == fault->kind && has(other->own, pid))
             return true;
     return has(fault->own, pid);
 }
 
-/* task: NULL for a node. Returns NULL, or gives why not. */
-static char *take(struct fault *fault, pid_t pid, const struct roster_task *task, const char *name)
+/* `task` is NULL for a node. Return NULL, or an error message that the caller frees. */
+static char *limit_memory(struct fault *fault, pid_t pid, const struct lab_task *task,
+                          const char *name)
 {
     const uint64_t machine_bytes = (uint64_t)LAUNCH_MEMORY_MIB * MIB;
     struct theft *theft = fault->own;
@@ -117,17 +118,17 @@ static char *take(struct fault *fault, pid_t pid, const struct roster_task *task
     int r = task ? squeeze_task(task, machine_bytes, theft->percent, &squeeze)
                  : squeeze_node(pid, machine_bytes, theft->percent, &squeeze);
 
-    if (r == -ESRCH) /* It is starting or ending. keep_memory() looks again. */
+    if (r == -ESRCH) /* The process is starting or exiting. maintain_memory() tries again. */
         return NULL;
     if (r < 0)
         return mem_format("the memory of %s cannot be limited: %s", name, strerror(-r));
     theft->squeezed = mem_resize(theft->squeezed, theft->count + 1, sizeof *theft->squeezed);
     theft->squeezed[theft->count++] = (struct squeezed){pid, squeeze};
-    fault_say(fault, "%s may grow by %" PRIu64 " MiB", name, squeeze_left_bytes(squeeze) / MIB);
+    fault_report(fault, "%s may grow by %" PRIu64 " MiB", name, squeeze_left_bytes(squeeze) / MIB);
     return NULL;
 }
 
-/* Takes problem. */
+/* Takes ownership of `problem`. */
 static void keep_first(char **first, char *problem)
 {
     if (*first)
@@ -136,8 +137,8 @@ static void keep_first(char **first, char *problem)
         *first = problem;
 }
 
-/* Returns NULL, or gives the first failure. */
-static char *take_from_all(struct fault *fault, struct daemon *daemon)
+/* Return NULL, or the first error message, which the caller frees. */
+static char *limit_all(struct fault *fault, struct daemon *daemon)
 {
     const struct target *target = &fault->targets[0];
     char *problem = NULL;
@@ -145,14 +146,14 @@ static char *take_from_all(struct fault *fault, struct daemon *daemon)
     for (size_t i = 0; i < daemon->layout->node_count && !target_is_of_tasks(target); i++) {
         pid_t pid = target->nodes[i] ? supervisor_pid(daemon->supervisor, i) : 0;
 
-        if (pid > 0 && !is_taken(fault, daemon, pid))
-            keep_first(&problem, take(fault, pid, NULL, daemon->layout->nodes[i].name));
+        if (pid > 0 && !is_limited(fault, daemon, pid))
+            keep_first(&problem, limit_memory(fault, pid, NULL, daemon->layout->nodes[i].name));
     }
-    for (size_t i = 0; i < daemon->roster.count; i++) {
-        const struct roster_task *task = &daemon->roster.tasks[i];
+    for (size_t i = 0; i < daemon->inventory.count; i++) {
+        const struct lab_task *task = &daemon->inventory.tasks[i];
 
-        if (target_has_task(target, task) && !is_taken(fault, daemon, task->supervisor.pid))
-            keep_first(&problem, take(fault, task->supervisor.pid, task, task->id));
+        if (target_has_task(target, task) && !is_limited(fault, daemon, task->supervisor.pid))
+            keep_first(&problem, limit_memory(fault, task->supervisor.pid, task, task->id));
     }
     return problem;
 }
@@ -162,7 +163,8 @@ static void end_memory(struct fault *fault, struct daemon *daemon)
     struct theft *theft = fault->own;
 
     (void)daemon;
-    while (theft->count > 0) /* A task may have inherited its worker's limit. */
+    /* Restore in reverse order, because a task may have inherited its worker's limit. */
+    while (theft->count > 0)
         squeeze_end(theft->squeezed[--theft->count].squeeze);
     free(theft->squeezed);
 }
@@ -170,19 +172,20 @@ static void end_memory(struct fault *fault, struct daemon *daemon)
 static char *begin_memory(struct fault *fault, struct daemon *daemon)
 {
     const struct theft *theft = fault->own;
-    char *problem = take_from_all(fault, daemon);
+    char *problem = limit_all(fault, daemon);
 
     if (!problem && theft->count == 0)
-        problem = mem_format("%s: nothing runs there whose memory is not taken yet", fault->text);
+        problem =
+            mem_format("%s: nothing runs there whose memory is not already limited", fault->text);
     if (problem)
         end_memory(fault, daemon);
     return problem;
 }
 
-static bool keep_memory(struct fault *fault, struct daemon *daemon)
+static bool maintain_memory(struct fault *fault, struct daemon *daemon)
 {
     struct theft *theft = fault->own;
-    scope(text_free) char *problem = take_from_all(fault, daemon);
+    scope(text_free) char *problem = limit_all(fault, daemon);
 
     if (problem && !theft->has_failed)
         log_warning("lab.memory_not_taken number=%u error=\"%s\"", fault->number, problem);
@@ -197,6 +200,6 @@ const struct fault_kind fault_steal_memory = {
     .own_size = sizeof(struct theft),
     .read = read_memory,
     .begin = begin_memory,
-    .keep = keep_memory,
+    .maintain = maintain_memory,
     .end = end_memory,
 };

@@ -1,5 +1,5 @@
 /*
- * The faults of traffic: each is a rule between two ends (server/lab/traffic/conditions.h).
+ * Traffic faults. Each is a rule between two endpoints (server/lab/traffic/conditions.h).
  */
 #include "server/lab/traffic/traffic.h"
 
@@ -16,21 +16,21 @@ enum { FLAP_MS = 2000, FLAP_MIN_MS = 200, FLAP_MAX_MS = 60 * 60 * 1000 };
 
 struct own {
     struct traffic_rule rule;
-    bool may_be_partial; /* Nothing in the words asks for tasks. */
+    bool may_be_partial; /* The statement does not explicitly ask for tasks. */
     struct latencies latencies;
-    unsigned every_ms; /* Of a flap, */
-    bool is_cut;       /* which is in this half of its period. */
+    unsigned every_ms; /* The period of a flap. */
+    bool is_cut;       /* The flap is in the half of its period in which traffic is cut. */
 };
 
-/* ---- reading */
+/* ---- parsing */
 
 static const char *word_at(const struct words *words, size_t ahead)
 {
     return words->next + ahead < words->count ? words->all[words->next + ahead] : "";
 }
 
-/* Whether an end begins here, and not what follows the ends. */
-static bool is_at_end(const struct words *words)
+/* Return whether an endpoint starts here, rather than the arguments after the endpoints. */
+static bool is_at_endpoint(const struct words *words)
 {
     static const char *const others[] = {"", "one-way", "for", "every", "jitter", "loss"};
     const char *word = word_at(words, 0);
@@ -42,7 +42,7 @@ static bool is_at_end(const struct words *words)
            strcmp(word_at(words, 1), "of") == 0;
 }
 
-/* Plain orders have two ends of nodes and a time; all beyond that is the fault's. */
+/* A plain order has two node endpoints and a time. Anything beyond that makes it a fault. */
 static bool claims(const struct words *words)
 {
     static const char *const plain[] = {"one-way", "worker", "manager"};
@@ -59,14 +59,14 @@ static bool claims(const struct words *words)
     return false;
 }
 
-static struct rule_end read_end(struct fault *fault, struct words *words,
-                                const struct layout *layout)
+static struct rule_end read_endpoint(struct fault *fault, struct words *words,
+                                     const struct layout *layout)
 {
-    if (words_take(words, "balancer"))
+    if (words_accept(words, "balancer"))
         return (struct rule_end){.kind = RULE_BALANCERS};
-    if (words_take(words, "outside"))
+    if (words_accept(words, "outside"))
         return (struct rule_end){.kind = RULE_OUTSIDE};
-    if (!is_at_end(words))
+    if (!is_at_endpoint(words))
         words_refuse(words, "%s: expected %s %s", words->text, fault->kind->name,
                      fault->kind->usage);
     return (struct rule_end){RULE_TARGET, fault_read_target(fault, words, layout)};
@@ -82,33 +82,33 @@ static bool lacks_tasks(struct rule_end end)
     return end.kind == RULE_BALANCERS || end.kind == RULE_OUTSIDE;
 }
 
-/* Read "[tasks|all] A [B]". of_tasks: whether it is `all` without either word; else it is of links
- * alone, as a plain order is. */
-static struct traffic_rule *read_ends(struct fault *fault, struct words *words,
-                                      const struct layout *layout, bool of_tasks)
+/* Parse "[tasks|all] A [B]". If `of_tasks`, the default without either word is `all`; otherwise it
+ * is only the links between nodes, like a plain order. */
+static struct traffic_rule *read_endpoints(struct fault *fault, struct words *words,
+                                           const struct layout *layout, bool of_tasks)
 {
     struct own *own = fault->own;
     struct traffic_rule *rule = &own->rule;
-    bool tasks = words_take(words, "tasks"), all = !tasks && words_take(words, "all");
+    bool tasks = words_accept(words, "tasks"), all = !tasks && words_accept(words, "all");
 
-    rule->a = read_end(fault, words, layout);
-    if (is_at_end(words))
-        rule->b = read_end(fault, words, layout);
-    rule->of_links = !tasks && is_of_nodes(rule->a) && is_of_nodes(rule->b);
-    rule->of_tasks = of_tasks || all || !rule->of_links;
-    fault->needs_relay = rule->of_tasks;
-    own->may_be_partial = rule->of_links && !all;
-    if (all && !rule->of_links)
+    rule->a = read_endpoint(fault, words, layout);
+    if (is_at_endpoint(words))
+        rule->b = read_endpoint(fault, words, layout);
+    rule->affects_links = !tasks && is_of_nodes(rule->a) && is_of_nodes(rule->b);
+    rule->affects_tasks = of_tasks || all || !rule->affects_links;
+    fault->needs_relay = rule->affects_tasks;
+    own->may_be_partial = rule->affects_links && !all;
+    if (all && !rule->affects_links)
         words_refuse(words, "all: managers and workers have links only between nodes and zones");
     if (lacks_tasks(rule->a) && lacks_tasks(rule->b))
         words_refuse(words, "%s: expected tasks, nodes or a zone at one end", words->text);
-    rule->one_way = words_take(words, "one-way");
+    rule->one_way = words_accept(words, "one-way");
     return rule;
 }
 
-static void read_way(struct traffic_rule *rule, struct words *words)
+static void read_one_way(struct traffic_rule *rule, struct words *words)
 {
-    rule->one_way |= words_take(words, "one-way");
+    rule->one_way |= words_accept(words, "one-way");
 }
 
 static uint64_t read_time(struct words *words)
@@ -116,62 +116,62 @@ static uint64_t read_time(struct words *words)
     return quantity_us(words, words_next(words, "a time, such as 80ms"));
 }
 
-static unsigned read_share(struct words *words)
+static unsigned read_percentage(struct words *words)
 {
-    return quantity_ppm(words, words_next(words, "a share, such as 5%"));
+    return quantity_ppm(words, words_next(words, "a percentage, such as 5%"));
 }
 
 static void read_delay(struct fault *fault, struct words *words, const struct layout *layout)
 {
-    struct traffic_rule *rule = read_ends(fault, words, layout, false);
+    struct traffic_rule *rule = read_endpoints(fault, words, layout, false);
 
-    rule->line.delay_us = read_time(words);
-    if (words_take(words, "jitter"))
-        rule->line.jitter_us = read_time(words);
-    if (words_take(words, "loss"))
-        rule->line.loss_ppm = read_share(words);
-    if (line_is_clear(rule->line))
+    rule->impairment.delay_us = read_time(words);
+    if (words_accept(words, "jitter"))
+        rule->impairment.jitter_us = read_time(words);
+    if (words_accept(words, "loss"))
+        rule->impairment.loss_ppm = read_percentage(words);
+    if (impairment_is_none(rule->impairment))
         words_refuse(words, "%s: expected a time above 0", words->text);
-    read_way(rule, words);
+    read_one_way(rule, words);
 }
 
 static void read_cut(struct fault *fault, struct words *words, const struct layout *layout)
 {
-    read_ends(fault, words, layout, false)->line.cut = true;
+    read_endpoints(fault, words, layout, false)->impairment.cut = true;
 }
 
 static void read_reset(struct fault *fault, struct words *words, const struct layout *layout)
 {
-    if (read_ends(fault, words, layout, false)->one_way)
+    if (read_endpoints(fault, words, layout, false)->one_way)
         words_refuse(words, "one-way: a reset breaks both directions");
 }
 
 static void read_loss(struct fault *fault, struct words *words, const struct layout *layout)
 {
-    struct traffic_rule *rule = read_ends(fault, words, layout, true);
+    struct traffic_rule *rule = read_endpoints(fault, words, layout, true);
 
-    rule->line.loss_ppm = read_share(words);
-    read_way(rule, words);
+    rule->impairment.loss_ppm = read_percentage(words);
+    read_one_way(rule, words);
 }
 
 static void read_bandwidth(struct fault *fault, struct words *words, const struct layout *layout)
 {
-    struct traffic_rule *rule = read_ends(fault, words, layout, true);
+    struct traffic_rule *rule = read_endpoints(fault, words, layout, true);
 
-    rule->line.rate_bps = quantity_bps(words, words_next(words, "a rate, such as 10mbit"));
-    read_way(rule, words);
+    rule->impairment.rate_bps = quantity_bps(words, words_next(words, "a rate, such as 10mbit"));
+    read_one_way(rule, words);
 }
 
 static void read_flap(struct fault *fault, struct words *words, const struct layout *layout)
 {
     struct own *own = fault->own;
 
-    read_ends(fault, words, layout, true)->line.cut = true;
+    read_endpoints(fault, words, layout, true)->impairment.cut = true;
     own->is_cut = true;
-    own->every_ms = words_take(words, "every") ? words_time(words, FLAP_MAX_MS) : FLAP_MS;
+    own->every_ms = words_accept(words, "every") ? words_time(words, FLAP_MAX_MS) : FLAP_MS;
     if (own->every_ms < FLAP_MIN_MS)
         words_refuse(words, "every: expected at least %dms", FLAP_MIN_MS);
-    read_way(&own->rule, words);
+    read_one_way(&own->rule, words);
 }
 
 static void read_latencies(struct fault *fault, struct words *words, const struct layout *layout)
@@ -180,16 +180,16 @@ static void read_latencies(struct fault *fault, struct words *words, const struc
 
     fault->needs_relay = true;
     latencies_read(words, layout->options.zones, &own->latencies);
-    own->rule =
-        (struct traffic_rule){.of_tasks = true, .of_links = true, .latencies = &own->latencies};
+    own->rule = (struct traffic_rule){
+        .affects_tasks = true, .affects_links = true, .latencies = &own->latencies};
 }
 
-/* ---- acting */
+/* ---- applying */
 
-char *fault_traffic_misses(const struct layout_options *options)
+char *fault_traffic_limitations(const struct layout_options *options)
 {
     if (layout_has_relay(options))
-        return mem_string("UDP of plain processes");
+        return mem_string("UDP traffic of plain processes");
     if (strcmp(options->runtime, "runc") == 0 || strcmp(options->runtime, "hollow") == 0)
         return NULL;
     return mem_string("tasks that are plain processes, unless the lab is started with --relay");
@@ -199,7 +199,7 @@ static char *impose(struct fault *fault, struct daemon *daemon)
 {
     struct own *own = fault->own;
 
-    return traffic_impose(daemon->traffic, fault, &own->rule, own->may_be_partial);
+    return traffic_add_rule(daemon->traffic, fault, &own->rule, own->may_be_partial);
 }
 
 static char *begin_rule(struct fault *fault, struct daemon *daemon)
@@ -211,18 +211,18 @@ static char *begin_rule(struct fault *fault, struct daemon *daemon)
     if (problem)
         return problem;
     if (trips)
-        fault_say(fault, "round trips: %s", trips);
+        fault_report(fault, "round trips: %s", trips);
     else
-        fault_say(fault, "%s (%s)", fault->text,
-                  !rule->of_links  ? "tasks and load balancers"
-                  : rule->of_tasks ? "tasks, load balancers, managers and workers"
-                                   : "managers and workers; `all` includes tasks");
+        fault_report(fault, "%s (%s)", fault->text,
+                     !rule->affects_links  ? "tasks and load balancers"
+                     : rule->affects_tasks ? "tasks, load balancers, managers and workers"
+                                           : "managers and workers; `all` includes tasks");
     return NULL;
 }
 
 static void end_rule(struct fault *fault, struct daemon *daemon)
 {
-    traffic_lift(daemon->traffic, fault);
+    traffic_remove_rules(daemon->traffic, fault);
 }
 
 static char *begin_reset(struct fault *fault, struct daemon *daemon)
@@ -230,7 +230,7 @@ static char *begin_reset(struct fault *fault, struct daemon *daemon)
     return traffic_reset(daemon->traffic, fault, &((struct own *)fault->own)->rule);
 }
 
-static bool keep_flap(struct fault *fault, struct daemon *daemon)
+static bool maintain_flap(struct fault *fault, struct daemon *daemon)
 {
     struct own *own = fault->own;
     bool is_cut = (uv_now(&daemon->loop) - fault->began_ms) / own->every_ms % 2 == 0;
@@ -247,11 +247,11 @@ static bool keep_flap(struct fault *fault, struct daemon *daemon)
 const struct fault_kind fault_delay = {
     .name = "delay",
     .usage = "[tasks|all] A [B] 80ms [jitter 10ms] [loss 5%] [one-way]",
-    .summary = "traffic arrives late; A and B are targets, `balancer` or `outside`",
+    .summary = "traffic is delayed; A and B are targets, `balancer` or `outside`",
     .own_size = sizeof(struct own),
     .claims = claims,
     .filters = FAULT_FILTERS_TOO,
-    .misses = fault_traffic_misses,
+    .limitations = fault_traffic_limitations,
     .read = read_delay,
     .begin = begin_rule,
     .end = end_rule,
@@ -260,11 +260,11 @@ const struct fault_kind fault_delay = {
 const struct fault_kind fault_cut = {
     .name = "cut",
     .usage = "[tasks|all] A [B] [one-way]",
-    .summary = "no traffic passes, and nobody is told",
+    .summary = "all traffic is silently dropped",
     .own_size = sizeof(struct own),
     .claims = claims,
     .filters = FAULT_FILTERS_TOO,
-    .misses = fault_traffic_misses,
+    .limitations = fault_traffic_limitations,
     .read = read_cut,
     .begin = begin_rule,
     .end = end_rule,
@@ -273,11 +273,11 @@ const struct fault_kind fault_cut = {
 const struct fault_kind fault_reset = {
     .name = "reset",
     .usage = "[tasks|all] A [B]",
-    .summary = "the connections that are open break, once",
+    .summary = "open connections are reset, once",
     .own_size = sizeof(struct own),
     .claims = claims,
     .filters = FAULT_FILTERS_TOO,
-    .misses = fault_traffic_misses,
+    .limitations = fault_traffic_limitations,
     .read = read_reset,
     .begin = begin_reset,
 };
@@ -285,10 +285,10 @@ const struct fault_kind fault_reset = {
 const struct fault_kind fault_loss = {
     .name = "loss",
     .usage = "[tasks|all] A [B] 5% [one-way]",
-    .summary = "packets are lost, so connections stall until they are sent again",
+    .summary = "packets are lost, so connections stall until they are retransmitted",
     .own_size = sizeof(struct own),
     .filters = FAULT_FILTERS_TOO,
-    .misses = fault_traffic_misses,
+    .limitations = fault_traffic_limitations,
     .read = read_loss,
     .begin = begin_rule,
     .end = end_rule,
@@ -297,10 +297,10 @@ const struct fault_kind fault_loss = {
 const struct fault_kind fault_bandwidth = {
     .name = "bandwidth",
     .usage = "[tasks|all] A [B] 10mbit [one-way]",
-    .summary = "traffic passes at this rate at most",
+    .summary = "traffic is limited to this rate",
     .own_size = sizeof(struct own),
     .filters = FAULT_FILTERS_TOO,
-    .misses = fault_traffic_misses,
+    .limitations = fault_traffic_limitations,
     .read = read_bandwidth,
     .begin = begin_rule,
     .end = end_rule,
@@ -309,13 +309,13 @@ const struct fault_kind fault_bandwidth = {
 const struct fault_kind fault_flap = {
     .name = "flap",
     .usage = "[tasks|all] A [B] [every 2s] [one-way]",
-    .summary = "traffic is cut and passes in turn",
+    .summary = "traffic is alternately cut and restored",
     .own_size = sizeof(struct own),
     .filters = FAULT_FILTERS_TOO,
-    .misses = fault_traffic_misses,
+    .limitations = fault_traffic_limitations,
     .read = read_flap,
     .begin = begin_rule,
-    .keep = keep_flap,
+    .maintain = maintain_flap,
     .end = end_rule,
 };
 
@@ -325,7 +325,7 @@ const struct fault_kind fault_latencies = {
     .summary = "zones are as far apart as real ones, for tasks, managers and workers",
     .own_size = sizeof(struct own),
     .filters = FAULT_FILTERS_TOO,
-    .misses = fault_traffic_misses,
+    .limitations = fault_traffic_limitations,
     .read = read_latencies,
     .begin = begin_rule,
     .end = end_rule,

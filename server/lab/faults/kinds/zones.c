@@ -1,5 +1,5 @@
 /*
- * Faults that are made of others (ledger_add_part()).
+ * Faults that are composed of others (active_faults_add_part()).
  */
 #include <stdlib.h>
 
@@ -7,8 +7,8 @@
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
 
-/* The ledger ends the parts. */
-static void end_whole(struct fault *fault, struct daemon *daemon)
+/* The parts are ended by active_faults_end(). */
+static void end_composite(struct fault *fault, struct daemon *daemon)
 {
     (void)fault, (void)daemon;
 }
@@ -17,7 +17,7 @@ static void end_whole(struct fault *fault, struct daemon *daemon)
 
 static void read_two_zones(struct fault *fault, struct words *words, const struct layout *layout)
 {
-    if (words_take(words, "but"))
+    if (words_accept(words, "but"))
         target_read_zone(words, layout, &fault->targets[fault->target_count++]);
 }
 
@@ -39,14 +39,14 @@ static char *begin_two_zones(struct fault *fault, struct daemon *daemon)
         if (!is_spared(fault, layout, zone))
             zones[count++] = zone;
     if (count < 2)
-        return mem_format("%s: no two zones are left", fault->text);
+        return mem_format("%s: fewer than two zones are left", fault->text);
     for (unsigned i = 0, wanted = 2; i < count && !problem; i++) {
         scope(text_free) char *part = mem_format("outage zone:%s", layout->zones[zones[i]]);
 
         if (rng_below(&fault->rng, count - i) >= wanted)
             continue;
-        fault_say(fault, "%s fails", layout->zones[zones[i]]);
-        problem = ledger_add_part(daemon->ledger, fault, part);
+        fault_report(fault, "%s fails", layout->zones[zones[i]]);
+        problem = active_faults_add_part(daemon->active_faults, fault, part);
         wanted--;
     }
     return problem;
@@ -59,7 +59,7 @@ static char *lacks_zones(const struct layout_options *options)
 
 /* ---- brown-out */
 
-/* Workers still answer within the three seconds after which they are given up. */
+/* Workers still respond within the three seconds after which they are declared lost. */
 static const struct {
     const char *kind, *scope, *arguments;
 } brown_parts[] = {
@@ -84,21 +84,21 @@ static char *begin_brown_out(struct fault *fault, struct daemon *daemon)
         scope(text_free) char *part =
             mem_format("%s %s%s %s", brown_parts[i].kind, of_tasks ? "" : brown_parts[i].scope,
                        target, brown_parts[i].arguments);
-        scope(text_free) char *problem = ledger_add_part(daemon->ledger, fault, part);
+        scope(text_free) char *problem = active_faults_add_part(daemon->active_faults, fault, part);
 
         if (problem)
-            fault_say(fault, "left out: %s", problem);
+            fault_report(fault, "skipped: %s", problem);
         has_any |= !problem;
         if (!first)
             first = steal(problem);
     }
-    return has_any ? NULL : mem_format("%s: no part of it can be done; %s", fault->text, first);
+    return has_any ? NULL : mem_format("%s: no part of it is possible; %s", fault->text, first);
 }
 
-static char *brown_out_misses(const struct layout_options *options)
+static char *brown_out_limitations(const struct layout_options *options)
 {
-    scope(text_free) char *traffic = fault_traffic_misses(options);
-    scope(text_free) char *disks = fault_library_misses(options);
+    scope(text_free) char *traffic = fault_traffic_limitations(options);
+    scope(text_free) char *disks = fault_library_limitations(options);
 
     if (!disks)
         return NULL;
@@ -110,21 +110,21 @@ static char *brown_out_misses(const struct layout_options *options)
 const struct fault_kind fault_two_zones = {
     .name = "two-zones",
     .usage = "[but ZONE]",
-    .summary = "two zones lose their power, and with them the managers' majority",
+    .summary = "two zones lose power, and with them the managers' majority",
     .lacks = lacks_zones,
     .read = read_two_zones,
     .begin = begin_two_zones,
-    .end = end_whole,
+    .end = end_composite,
 };
 
 const struct fault_kind fault_brown_out = {
     .name = "brown-out",
     .usage = "TARGET",
-    .summary = "slow and lossy, but alive: traffic, disks and processors at once",
+    .summary = "slow and lossy, but alive: traffic, disks and CPU at once",
     .preloads = true,
     .filters = FAULT_FILTERS_TOO,
-    .misses = brown_out_misses,
+    .limitations = brown_out_limitations,
     .read = read_brown_out,
     .begin = begin_brown_out,
-    .end = end_whole,
+    .end = end_composite,
 };

@@ -1,5 +1,5 @@
 /*
- * A clock that is wrong. Steady clocks stay as they are, as on a real machine.
+ * Simulates a wrong wall clock. Monotonic clocks are unaffected, as on a real machine.
  */
 #include <pthread.h>
 #include <semaphore.h>
@@ -12,7 +12,7 @@
 
 enum {
     SECOND_NS = 1000000000,
-    UPTIME_MAX_S = 10 * 365 * 24 * 60 * 60, /* A deadline beyond this is by the wall clock. */
+    UPTIME_MAX_S = 10 * 365 * 24 * 60 * 60, /* A deadline beyond this must be a wall clock time. */
 };
 
 HIDES(clock_gettime);
@@ -36,11 +36,11 @@ static struct timespec shifted(struct timespec time, int64_t by_ms)
 
 /* ---- reading */
 
-/* Allocators read the clock when they begin, and dlsym() may allocate: so the kernel is asked until
- * the library has begun. */
+/* Allocators read the clock during their initialization, and dlsym() may allocate, so use the
+ * system call until the library is initialized. */
 static int read_clock(clockid_t clock, struct timespec *out)
 {
-    int r = preload.sheet ? next_clock_gettime()(clock, out)
+    int r = preload.table ? next_clock_gettime()(clock, out)
                           : (int)syscall(SYS_clock_gettime, clock, out);
 
     if (r == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_TAI))
@@ -58,7 +58,7 @@ EXPORTED int timespec_get(struct timespec *out, int base)
     return base == TIME_UTC && read_clock(CLOCK_REALTIME, out) == 0 ? base : 0;
 }
 
-/* glibc declares that gettimeofday() gets no NULL, but the kernel takes one. */
+/* glibc declares gettimeofday()'s argument nonnull, but the kernel accepts NULL. */
 EXPORTED int time_of_day(struct timeval *out, struct timezone *out_zone) __asm__("gettimeofday");
 int time_of_day(struct timeval *out, struct timezone *out_zone)
 {
@@ -82,9 +82,9 @@ EXPORTED time_t time(time_t *out)
     return now.tv_sec;
 }
 
-/* ---- waiting: the kernel has the right time, and would end a wait too early or too late */
+/* ---- waiting: the kernel has the right time, so it would end a wait too early or too late */
 
-/* A condition variable does not tell its clock, so the size of the deadline does. */
+/* A condition variable does not reveal its clock, so infer it from the size of the deadline. */
 static struct timespec real(const struct timespec *deadline)
 {
     bool is_date = deadline->tv_sec > UPTIME_MAX_S && deadline->tv_sec < INT64_MAX / 2;

@@ -16,9 +16,10 @@
 
 enum { BLOCK_BYTES = 4096, STEP_MS = 10 };
 
-/* On a full disk a process can use again what it has freed itself, as with a reserve. */
-static _Atomic int64_t room_bytes;
-static _Atomic uint32_t room_since; /* The value of sheet_row.full that the room belongs to. */
+/* On a full disk a process can reuse the space that it has freed itself, like a reserve. */
+static _Atomic int64_t reserve_bytes;
+/* The value of defect_row.full for which reserve_bytes is valid. */
+static _Atomic uint32_t reserve_generation;
 
 static void errno_restore(int before)
 {
@@ -52,7 +53,7 @@ static bool is_on_disk(int fd, struct stat *out)
     }
 }
 
-/* A node's log stays well, so that it can say what happens to it. */
+/* A node's log is exempt, so that it can report what happens to the node. */
 static bool file_is_on_disk(int fd, struct stat *out)
 {
     return (*preload.task || fd > STDERR_FILENO) && is_on_disk(fd, out);
@@ -96,27 +97,27 @@ static int64_t in_blocks(int64_t bytes)
     return (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
 }
 
-static int64_t room(const struct symptoms *now)
+static int64_t reserve(const struct symptoms *now)
 {
-    if (atomic_exchange(&room_since, now->full) != now->full)
-        room_bytes = 0;
-    return room_bytes;
+    if (atomic_exchange(&reserve_generation, now->full) != now->full)
+        reserve_bytes = 0;
+    return reserve_bytes;
 }
 
-static int take_room(const struct symptoms *now, int64_t bytes)
+static int consume_reserve(const struct symptoms *now, int64_t bytes)
 {
     if (!now->full || bytes <= 0)
         return 0;
-    if (room(now) < bytes)
+    if (reserve(now) < bytes)
         return ENOSPC;
-    room_bytes -= bytes;
+    reserve_bytes -= bytes;
     return 0;
 }
 
-static void give_room(const struct symptoms *now, int64_t bytes)
+static void add_to_reserve(const struct symptoms *now, int64_t bytes)
 {
-    if (now->full && bytes > 0 && room(now) < INT64_MAX - bytes)
-        room_bytes += bytes;
+    if (now->full && bytes > 0 && reserve(now) < INT64_MAX - bytes)
+        reserve_bytes += bytes;
 }
 
 static int64_t used_by(const struct stat *file)
@@ -124,7 +125,7 @@ static int64_t used_by(const struct stat *file)
     return file->st_blocks * S_BLKSIZE;
 }
 
-bool disk_is_full(int dir, const char *path, size_t *out_room)
+bool disk_is_full(int dir, const char *path, size_t *out_free_bytes)
 {
     KEEP_ERRNO;
     const struct symptoms now = preload_symptoms();
@@ -133,13 +134,13 @@ bool disk_is_full(int dir, const char *path, size_t *out_room)
     if (!now.full ||
         !(*path ? place_of(dir, path, 0, &file) == PLACE_DISK : is_on_disk(dir, &file)))
         return false;
-    *out_room = room(&now) > 0 ? (size_t)room(&now) : 0;
+    *out_free_bytes = reserve(&now) > 0 ? (size_t)reserve(&now) : 0;
     return true;
 }
 
 /* ---- open files */
 
-/* Waits in steps, so that it ends when the disk is healed. */
+/* Sleep in steps, so that the wait ends when the disk is healed. */
 static void wait_for_sync(void)
 {
     for (uint32_t waited_ms = 0, all_ms; waited_ms < (all_ms = preload_symptoms().sync_ms);
@@ -170,9 +171,9 @@ int disk_write(int fd, off_t offset, size_t len)
         offset = file.st_size;
     else if (offset == DISK_AT_POSITION)
         offset = lseek(fd, 0, SEEK_CUR);
-    if (len > INT_MAX) /* Those who copy a file ask for any amount. */
+    if (len > INT_MAX) /* Programs that copy a file request an arbitrarily large amount. */
         len = INT_MAX;
-    return take_room(&now, in_blocks(offset + (off_t)len) - in_blocks(file.st_size));
+    return consume_reserve(&now, in_blocks(offset + (off_t)len) - in_blocks(file.st_size));
 }
 
 int disk_allocate(int fd, off_t offset, off_t len)
@@ -183,7 +184,7 @@ int disk_allocate(int fd, off_t offset, off_t len)
 
     if (!(now.is_dead || now.full) || !file_is_on_disk(fd, &file))
         return 0;
-    return now.is_dead ? EIO : take_room(&now, in_blocks(offset + len) - used_by(&file));
+    return now.is_dead ? EIO : consume_reserve(&now, in_blocks(offset + len) - used_by(&file));
 }
 
 int disk_truncate(int fd, off_t size)
@@ -196,7 +197,7 @@ int disk_truncate(int fd, off_t size)
         return 0;
     if (now.is_dead)
         return EIO;
-    give_room(&now, used_by(&file) - in_blocks(size));
+    add_to_reserve(&now, used_by(&file) - in_blocks(size));
     return 0;
 }
 
@@ -216,8 +217,8 @@ int disk_sync(int fd)
 
 /* ---- paths */
 
-/* What stdio writes does not pass this library. So a full disk also refuses to open what is likely
- * to be written that way: any stream, and a task's new or emptied files, as those of a shell. */
+/* stdio's writes bypass this library. So a full disk also refuses to open files that are likely to
+ * be written that way: any stream, and a task's new or truncated files, such as a shell's. */
 static int open_to_write(int dir, const char *path, int flags, bool is_stream)
 {
     KEEP_ERRNO;
@@ -235,9 +236,10 @@ static int open_to_write(int dir, const char *path, int flags, bool is_stream)
     if (now.is_dead)
         return EIO;
     if (!is_new && flags & O_TRUNC)
-        give_room(&now, used_by(&file));
-    return (is_stream || (*preload.task && (is_new || flags & O_TRUNC))) && room(&now) <= 0 ? ENOSPC
-                                                                                            : 0;
+        add_to_reserve(&now, used_by(&file));
+    return (is_stream || (*preload.task && (is_new || flags & O_TRUNC))) && reserve(&now) <= 0
+               ? ENOSPC
+               : 0;
 }
 
 int disk_open(int dir, const char *path, int flags)
@@ -263,7 +265,7 @@ int disk_make_directory(int dir, const char *path)
     if (!(now.is_dead || now.full) || place_of(dir, path, O_NOFOLLOW, &file) != PLACE_MISSING ||
         !parent_is_on_disk(dir, path))
         return 0;
-    return now.is_dead ? EIO : take_room(&now, BLOCK_BYTES);
+    return now.is_dead ? EIO : consume_reserve(&now, BLOCK_BYTES);
 }
 
 int disk_remove(int dir, const char *path, bool frees)
@@ -277,6 +279,6 @@ int disk_remove(int dir, const char *path, bool frees)
     if (now.is_dead)
         return EIO;
     if (frees && S_ISREG(file.st_mode) && file.st_nlink == 1)
-        give_room(&now, used_by(&file));
+        add_to_reserve(&now, used_by(&file));
     return 0;
 }

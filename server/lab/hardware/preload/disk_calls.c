@@ -1,5 +1,5 @@
 /*
- * The functions of the C library that change files, or tell of free space.
+ * Wrappers for the C library functions that modify files or report free space.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +21,8 @@ static bool fails(int error)
     return error != 0;
 }
 
-/* Defines a function that returns -1 if `verdict` is an errno, and else calls the hidden one. */
+/* Define a function that returns -1 if `verdict` is an errno, and otherwise calls the real
+ * function. */
 #define GUARDED(type, name, parameters, arguments, verdict)                                        \
     HIDES(name);                                                                                   \
     type name parameters                                                                           \
@@ -143,25 +144,25 @@ EXPORTED_64(fopen);
 
 /* ---- free space */
 
-static int tell_room(int r, int dir, const char *path, struct statvfs *space)
+static int adjust_free_space(int r, int dir, const char *path, struct statvfs *space)
 {
-    size_t room;
+    size_t free_bytes;
 
-    if (r == 0 && space->f_frsize > 0 && disk_is_full(dir, path, &room))
-        space->f_bavail = space->f_bfree = room / space->f_frsize;
+    if (r == 0 && space->f_frsize > 0 && disk_is_full(dir, path, &free_bytes))
+        space->f_bavail = space->f_bfree = free_bytes / space->f_frsize;
     return r;
 }
 
 HIDES(statvfs);
 int statvfs(const char *path, struct statvfs *out)
 {
-    return tell_room(next_statvfs()(path, out), AT_FDCWD, path, out);
+    return adjust_free_space(next_statvfs()(path, out), AT_FDCWD, path, out);
 }
 
 HIDES(fstatvfs);
 int fstatvfs(int fd, struct statvfs *out)
 {
-    return tell_room(next_fstatvfs()(fd, out), fd, "", out);
+    return adjust_free_space(next_fstatvfs()(fd, out), fd, "", out);
 }
 
 EXPORTED int statvfs64(const char *path, struct statvfs64 *out)

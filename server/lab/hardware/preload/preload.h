@@ -1,9 +1,10 @@
 /*
- * The library that a lab preloads into its nodes (LD_PRELOAD), and into tasks if it was asked to.
- * It stands between a program and the C library, and does what the machine's sheet says.
+ * The library that a lab preloads (LD_PRELOAD) into its nodes, and into tasks on request. It sits
+ * between a program and the C library, and applies the defects in the machine's defect table.
  *
- * It is linked to no C library, so that it loads beside any version of glibc or musl. Its functions
- * are called in signal handlers and between fork and exec: they take no lock and allocate nothing.
+ * It is not linked against a C library, so that it loads with any version of glibc or musl. Its
+ * functions are called in signal handlers and between fork and exec, so they take no locks and
+ * allocate nothing.
  */
 #pragma once
 
@@ -14,12 +15,13 @@
 
 #define EXPORTED __attribute__((visibility("default")))
 
-/* With 64 bits, NAME64 is another name of the same function. */
+/* On a 64-bit system, NAME64 is an alias of the same function. */
 #define EXPORTED_64(name) EXPORTED __typeof__(name##64) name##64 __attribute__((alias(#name)))
-_Static_assert(sizeof(long) == 8, "off_t and time_t have one size only with 64 bits");
+_Static_assert(sizeof(long) == 8, "off_t and time_t have a single size only on 64-bit systems");
 
-/* Declares next_NAME(), which returns the function that ours hides. It is looked up when the
- * library is loaded, or by the first call if another library's constructor makes that. */
+/* Declare next_NAME(), which returns the real function that the wrapper hides. It is looked up when
+ * the library is loaded, or on the first call if another library's constructor makes that call
+ * earlier. */
 #define HIDES(name)                                                                                \
     static __typeof__(&name) next_##name(void)                                                     \
     {                                                                                              \
@@ -37,7 +39,7 @@ _Static_assert(sizeof(long) == 8, "off_t and time_t have one size only with 64 b
 
 void *preload_next(const char *name);
 
-/* A row of the sheet, as it is at one moment. */
+/* A snapshot of a defect table row. */
 struct symptoms {
     int64_t clock_ms;
     uint32_t sync_ms;
@@ -45,15 +47,15 @@ struct symptoms {
     bool is_dead;
 };
 
-/* What is wrong for this process now. */
+/* Return the defects that currently apply to this process. */
 struct symptoms preload_symptoms(void);
 
 /* Constant once the library's constructor has run. */
 struct preload {
-    const struct sheet *sheet; /* NULL: there is none. */
-    char path[SHEET_PATH_SIZE];
-    char task[SHEET_ID_SIZE]; /* "": this is a node's process. */
-    uint64_t device;          /* Of the file system with the lab's directory. */
+    const struct defect_table *table; /* NULL if there is no table. */
+    char path[DEFECT_TABLE_PATH_SIZE];
+    char task[DEFECT_TABLE_ID_SIZE]; /* "" in a node's process. */
+    uint64_t device; /* The device of the file system that has the lab's directory. */
 };
 
 extern struct preload preload;

@@ -1,10 +1,10 @@
 /*
- * Chaos: faults drawn by the seed, at even intervals.
+ * Chaos: random faults, determined by the seed, at even intervals.
  *
- * The entries of the menu are dealt like cards, so each comes before any comes twice. A fault lasts
- * for half an interval up to two, so two may be in force, but never in one zone. Every fault is
- * undone, and nodes that died of it are started again. A node that dies of a fault that should not
- * kill it is a failure.
+ * The menu is shuffled like a deck of cards, so every entry is used before any repeats. A fault
+ * lasts from half an interval to two intervals, so two may be active at once, but never in the same
+ * zone. Every fault is undone, and nodes that it killed are restarted. If a node dies of a fault
+ * that should not kill it, the step fails.
  */
 #include <string.h>
 
@@ -14,22 +14,22 @@
 #include "server/lab/rehearsal/play/play.h"
 
 enum {
-    AT_ONCE = 2,
-    DRAWS = 20,         /* For one interval, while faults are refused. */
-    DYING_MS = 5000,    /* A node may still die of a fault for so long after its end. */
-    LAST_LOOK_MS = 200, /* At the end: the interval of looking whether all nodes run. */
+    ACTIVE_MAX = 2,
+    DRAWS = 20,          /* Attempts per interval while faults are refused. */
+    DYING_MS = 5000,     /* A node may still die of a fault this long after the fault ended. */
+    FINAL_POLL_MS = 200, /* Interval of the final check that all nodes are running. */
 };
 
 #define ALL_ZONES ((1U << LAYOUT_ZONES_MAX) - 1)
 
-/* A fault that was drawn. All zeroes: none. */
-struct blow {
+/* A fault that was drawn. All zeroes means none. */
+struct drawn {
     const struct chaos_entry *entry;
     char *statement;
-    char *undo;     /* NULL: nothing is to be undone. */
-    unsigned zones; /* A bit for each zone whose nodes it concerns. */
+    char *undo;     /* NULL if there is nothing to undo. */
+    unsigned zones; /* One bit for each zone whose nodes it affects. */
     unsigned number;
-    unsigned ms; /* How long it is to last. */
+    unsigned ms; /* Planned duration. */
     int64_t until_ms;
 };
 
@@ -37,22 +37,24 @@ struct chaos {
     struct rehearsal *rehearsal;
     const struct scenario_step *step;
     struct rng rng;
-    int64_t began_ms;
-    int64_t earliest_ms; /* For the next fault: one that began late still has half an interval. */
+    int64_t start_ms;
+    /* Earliest start of the next fault, so that a late fault still gets half an interval. */
+    int64_t earliest_ms;
     size_t deck[CHAOS_MENU_MAX]; /* Indexes into the menu. */
     size_t deck_count;
-    struct blow blows[AT_ONCE];
-    bool *ran; /* By node: it ran at the beginning. */
-    int64_t excused_until_ms[LAYOUT_ZONES_MAX];
-    unsigned dealt;
-    uint64_t kinds; /* The bits of the kinds that were dealt. */
+    struct drawn active[ACTIVE_MAX];
+    bool *was_running; /* By node: whether it was running at the start. */
+    int64_t may_die_until_ms[LAYOUT_ZONES_MAX];
+    unsigned injected_count;
+    uint64_t kinds; /* Bit mask of the kinds that were injected. */
     unsigned kind_count;
 };
 
 /* ---- statements */
 
-/* Gives a scenario whose second step is this statement; NULL, and gives *out_problem. As the first,
- * `latencies` would be an option of the lab. */
+/* Return a scenario whose second step is this statement, or NULL with an error message in
+ * *out_problem. The caller frees either. As the first statement, `latencies` would be parsed as a
+ * lab option. */
 static struct scenario *parse(const struct chaos *chaos, const char *statement, char **out_problem)
 {
     scope(text_free) char *text = mem_format("heal; %s", statement);
@@ -63,36 +65,37 @@ static struct scenario *parse(const struct chaos *chaos, const char *statement, 
     return scenario;
 }
 
-/* Returns NULL, or gives why it was not done. `said` may be NULL. */
-static char *carry_out(struct chaos *chaos, const char *statement, json_t *said)
+/* Return NULL, or an error message that the caller frees. `output` may be NULL. */
+static char *run_statement(struct chaos *chaos, const char *statement, json_t *output)
 {
     char *problem;
     scope(scenario_free) struct scenario *scenario = parse(chaos, statement, &problem);
 
-    return scenario ? play_order_quietly(chaos->rehearsal, &scenario->steps[1], said) : problem;
+    return scenario ? play_order_quietly(chaos->rehearsal, &scenario->steps[1], output) : problem;
 }
 
-/* The kind of a fault of the ledger; NULL for a plain order. Gives *out_problem, or NULL. */
-static const struct fault_kind *kind_of(const struct chaos *chaos, const struct blow *blow,
+/* Return the fault's kind, or NULL for a plain order. Sets *out_problem to NULL or to an error
+ * message that the caller frees. */
+static const struct fault_kind *kind_of(const struct chaos *chaos, const struct drawn *drawn,
                                         char **out_problem)
 {
-    scope(scenario_free) struct scenario *scenario = parse(chaos, blow->statement, out_problem);
+    scope(scenario_free) struct scenario *scenario = parse(chaos, drawn->statement, out_problem);
 
     return scenario && scenario->steps[1].kind == SCENARIO_FAULT
-               ? fault_kind_named(blow->entry->kind)
+               ? fault_kind_named(drawn->entry->kind)
                : NULL;
 }
 
 /* ---- drawing */
 
-static void blow_fini(struct blow *blow)
+static void drawn_fini(struct drawn *drawn)
 {
-    free(blow->statement);
-    free(blow->undo);
-    *blow = (struct blow){0};
+    free(drawn->statement);
+    free(drawn->undo);
+    *drawn = (struct drawn){0};
 }
 
-/* Half of the faults of managers go to the leader. */
+/* Half of the manager faults target the leader. */
 static size_t draw_manager(const struct chaos *chaos, struct rng *rng)
 {
     const struct layout *layout = chaos->rehearsal->scenario->layout;
@@ -105,47 +108,50 @@ static size_t draw_manager(const struct chaos *chaos, struct rng *rng)
     return node;
 }
 
-/* Gives the words of a target; NULL: the lab has none such. */
-static char *draw_target(const struct chaos *chaos, enum chaos_aim aim, struct rng *rng,
-                         unsigned *out_zones)
+/* Return the text of a random target, or NULL if the lab has no such target. The caller frees the
+ * result. */
+static char *draw_target(const struct chaos *chaos, enum chaos_target_type target_type,
+                         struct rng *rng, unsigned *out_zones)
 {
     const struct scenario *scenario = chaos->rehearsal->scenario;
     const struct layout *layout = scenario->layout;
     size_t index;
 
-    if (aim == CHAOS_LAB) {
+    if (target_type == CHAOS_LAB) {
         *out_zones = ALL_ZONES;
         return mem_string("");
     }
-    if (aim == CHAOS_SERVICE || aim == CHAOS_ONE_TASK) {
+    if (target_type == CHAOS_SERVICE || target_type == CHAOS_ONE_TASK) {
         if (chaos->step->service_count == 0)
             return NULL;
-        return mem_format("%sservice:%s", aim == CHAOS_ONE_TASK ? "one of " : "",
+        return mem_format("%sservice:%s", target_type == CHAOS_ONE_TASK ? "one of " : "",
                           scenario->services[rng_below(rng, chaos->step->service_count)]);
     }
-    if (aim == CHAOS_ZONE || aim == CHAOS_ZONE_NAME) {
+    if (target_type == CHAOS_ZONE || target_type == CHAOS_ZONE_NAME) {
         index = rng_below(rng, layout->options.zones);
         *out_zones = 1U << index;
-        return mem_format("%s%s", aim == CHAOS_ZONE ? "zone:" : "", layout->zones[index]);
+        return mem_format("%s%s", target_type == CHAOS_ZONE ? "zone:" : "", layout->zones[index]);
     }
-    if (aim == CHAOS_WORKER && layout->options.workers == 0)
+    if (target_type == CHAOS_WORKER && layout->options.workers == 0)
         return NULL;
-    index = aim == CHAOS_MANAGER ? draw_manager(chaos, rng)
-                                 : layout->manager_count + rng_below(rng, layout->options.workers);
+    index = target_type == CHAOS_MANAGER
+                ? draw_manager(chaos, rng)
+                : layout->manager_count + rng_below(rng, layout->options.workers);
     *out_zones = 1U << layout->nodes[index].zone;
     return mem_string(layout->nodes[index].name);
 }
 
-/* Fills *out, on failure too. Returns NULL, or gives why this lab cannot do it. */
-static char *draw(const struct chaos *chaos, size_t index, struct rng *rng, struct blow *out)
+/* Fills *out, even on failure. Returns NULL, or the reason why this lab cannot inject the fault,
+ * which the caller frees. */
+static char *draw(const struct chaos *chaos, size_t index, struct rng *rng, struct drawn *out)
 {
     const struct chaos_entry *entry = out->entry = &chaos_menu[index];
-    scope(text_free) char *target = draw_target(chaos, entry->aim, rng, &out->zones);
+    scope(text_free) char *target = draw_target(chaos, entry->target_type, rng, &out->zones);
     const struct fault_kind *kind;
     char *problem;
 
     if (!target)
-        return mem_string("it would have no target");
+        return mem_string("it has no possible target");
     out->statement = chaos_menu_statement(entry, target);
     kind = kind_of(chaos, out, &problem);
     if (kind && kind->end)
@@ -156,7 +162,7 @@ static char *draw(const struct chaos *chaos, size_t index, struct rng *rng, stru
                                : problem;
 }
 
-/* A kind that was asked for by name and cannot be done is a failure. */
+/* Build the deck. The step fails if a kind that was requested by name is unavailable. */
 static void make_deck(struct chaos *chaos)
 {
     struct chaos_choice choice = chaos->step->chaos;
@@ -166,23 +172,23 @@ static void make_deck(struct chaos *chaos)
 
     rng_seed(&any, 1);
     for (size_t i = 0; i < chaos_menu_count; i++) {
-        struct blow blow = {0};
+        struct drawn drawn = {0};
 
         if (!chaos_menu_has(choice, i))
             continue;
-        problems[i] = draw(chaos, i, &any, &blow);
-        blow_fini(&blow);
+        problems[i] = draw(chaos, i, &any, &drawn);
+        drawn_fini(&drawn);
         if (problems[i])
             continue;
         chaos->deck[chaos->deck_count++] = i;
-        covered |= chaos_menu_named(chaos_menu[i].kind);
+        covered |= chaos_menu_mask(chaos_menu[i].kind);
     }
     for (size_t i = 0; i < chaos_menu_count; i++) {
         if (problems[i] && !(covered >> i & 1))
-            account_tell(chaos->rehearsal->account, choice.named ? ACCOUNT_FAILED : ACCOUNT_SAID,
-                         chaos->rehearsal->at, "%s is left out: %s", chaos_menu[i].kind,
+            timeline_log(chaos->rehearsal->timeline, choice.mask ? TIMELINE_FAILED : TIMELINE_INFO,
+                         chaos->rehearsal->step_index, "%s is skipped: %s", chaos_menu[i].kind,
                          problems[i]);
-        covered |= problems[i] ? chaos_menu_named(chaos_menu[i].kind) : 0;
+        covered |= problems[i] ? chaos_menu_mask(chaos_menu[i].kind) : 0;
         free(problems[i]);
     }
 }
@@ -199,8 +205,8 @@ static void shuffle(struct chaos *chaos)
 
 /* ---- undoing */
 
-/* Gives marks by node: whether its process is in this state. */
-static bool *nodes_that_are(const struct chaos *chaos, const char *state)
+/* Return, for each node, whether its process is in this state. The caller frees the result. */
+static bool *nodes_in_state(const struct chaos *chaos, const char *state)
 {
     static const char *const lists[] = {"managers", "workers"};
     const struct layout *layout = chaos->rehearsal->scenario->layout;
@@ -221,167 +227,168 @@ static bool *nodes_that_are(const struct chaos *chaos, const char *state)
     return marks;
 }
 
-static void revive(struct chaos *chaos, size_t node)
+static void restart_node(struct chaos *chaos, size_t node)
 {
     const struct layout_node *dead = &chaos->rehearsal->scenario->layout->nodes[node];
     scope(text_free) char *statement = mem_format("start %s", dead->name);
     scope(text_free) char *problem = NULL;
 
-    if (account_now_ms() > chaos->excused_until_ms[dead->zone])
-        play_fail(chaos->rehearsal, "%s has ended, though no fault was to end it", dead->name);
-    problem = carry_out(chaos, statement, NULL);
-    play_say(chaos->rehearsal, "%s%s%s", statement, problem ? ": " : "", problem ? problem : "");
+    if (timeline_now_ms() > chaos->may_die_until_ms[dead->zone])
+        play_fail(chaos->rehearsal, "%s has exited, although no fault should have killed it",
+                  dead->name);
+    problem = run_statement(chaos, statement, NULL);
+    play_log(chaos->rehearsal, "%s%s%s", statement, problem ? ": " : "", problem ? problem : "");
 }
 
-/* Start the dead nodes of the zones in which no fault is in force. */
-static void revive_all(struct chaos *chaos)
+/* Restart the dead nodes in zones that have no active fault. */
+static void restart_dead_nodes(struct chaos *chaos)
 {
     const struct layout *layout = chaos->rehearsal->scenario->layout;
-    bool *is_dead = nodes_that_are(chaos, "dead");
+    bool *is_dead = nodes_in_state(chaos, "dead");
     unsigned busy = 0;
 
-    for (size_t i = 0; i < AT_ONCE; i++)
-        busy |= chaos->blows[i].zones;
+    for (size_t i = 0; i < ACTIVE_MAX; i++)
+        busy |= chaos->active[i].zones;
     for (size_t i = 0; i < layout->node_count; i++)
-        if (chaos->ran[i] && is_dead[i] && !(busy >> layout->nodes[i].zone & 1))
-            revive(chaos, i);
+        if (chaos->was_running[i] && is_dead[i] && !(busy >> layout->nodes[i].zone & 1))
+            restart_node(chaos, i);
     free(is_dead);
 }
 
-/* A refusal is only told: some faults end by themselves, or with their task. */
-static void undo(struct chaos *chaos, struct blow *blow)
+/* A refusal is only logged, because some faults end by themselves or with their task. */
+static void undo(struct chaos *chaos, struct drawn *drawn)
 {
-    scope(text_free) char *problem = blow->undo ? carry_out(chaos, blow->undo, NULL) : NULL;
+    scope(text_free) char *problem = drawn->undo ? run_statement(chaos, drawn->undo, NULL) : NULL;
 
-    if (blow->undo)
-        play_say(chaos->rehearsal, "fault %u ends: %s", blow->number,
-                 problem ? problem : blow->undo);
+    if (drawn->undo)
+        play_log(chaos->rehearsal, "fault %u ends: %s", drawn->number,
+                 problem ? problem : drawn->undo);
     for (unsigned zone = 0; zone < LAYOUT_ZONES_MAX; zone++)
-        if (blow->entry->ends_nodes && (blow->zones >> zone & 1))
-            chaos->excused_until_ms[zone] = account_now_ms() + DYING_MS;
-    blow_fini(blow);
-    revive_all(chaos);
+        if (drawn->entry->kills_nodes && (drawn->zones >> zone & 1))
+            chaos->may_die_until_ms[zone] = timeline_now_ms() + DYING_MS;
+    drawn_fini(drawn);
+    restart_dead_nodes(chaos);
 }
 
-static void rest_until(struct chaos *chaos, int64_t until_ms)
+static void sleep_until(struct chaos *chaos, int64_t until_ms)
 {
-    int64_t now_ms = account_now_ms();
+    int64_t now_ms = timeline_now_ms();
 
     if (until_ms > now_ms)
-        play_rest(chaos->rehearsal, (unsigned)(until_ms - now_ms));
+        play_sleep(chaos->rehearsal, (unsigned)(until_ms - now_ms));
 }
 
-/* Let time pass, and undo the faults whose time is over. */
-static void pass(struct chaos *chaos, int64_t until_ms)
+/* Sleep until `until_ms`, undoing faults as they expire. */
+static void advance_to(struct chaos *chaos, int64_t until_ms)
 {
     for (;;) {
-        struct blow *next = NULL;
+        struct drawn *next = NULL;
 
-        for (struct blow *blow = chaos->blows; blow < chaos->blows + AT_ONCE; blow++)
-            if (blow->entry && blow->until_ms <= (next ? next->until_ms : until_ms))
-                next = blow;
-        rest_until(chaos, next ? next->until_ms : until_ms);
+        for (struct drawn *drawn = chaos->active; drawn < chaos->active + ACTIVE_MAX; drawn++)
+            if (drawn->entry && drawn->until_ms <= (next ? next->until_ms : until_ms))
+                next = drawn;
+        sleep_until(chaos, next ? next->until_ms : until_ms);
         if (!next)
             return;
         undo(chaos, next);
     }
 }
 
-/* ---- dealing */
+/* ---- injecting */
 
-static bool are_at_odds(const struct blow *a, const struct blow *b)
+static bool are_in_conflict(const struct drawn *a, const struct drawn *b)
 {
-    return (a->zones & b->zones) || chaos_menu_clash(a->entry, b->entry) ||
+    return (a->zones & b->zones) || chaos_menu_conflicts(a->entry, b->entry) ||
            strcmp(a->statement, b->statement) == 0;
 }
 
-/* Returns whether the fault has begun. Takes the blow then. */
-static bool strike(struct chaos *chaos, struct blow *blow)
+/* Return whether the fault was injected. If so, takes ownership of the contents of `fault`. */
+static bool inject(struct chaos *chaos, struct drawn *drawn)
 {
-    struct blow *place = &chaos->blows[blow->number % AT_ONCE];
-    uint64_t kind = chaos_menu_named(blow->entry->kind);
-    json_t *said = json_array();
+    struct drawn *slot = &chaos->active[drawn->number % ACTIVE_MAX];
+    uint64_t kind = chaos_menu_mask(drawn->entry->kind);
+    json_t *output = json_array();
     scope(text_free) char *problem = NULL;
 
-    for (struct blow *other = chaos->blows; other < chaos->blows + AT_ONCE; other++)
-        if (other->entry && (other == place || are_at_odds(other, blow)))
+    for (struct drawn *other = chaos->active; other < chaos->active + ACTIVE_MAX; other++)
+        if (other->entry && (other == slot || are_in_conflict(other, drawn)))
             undo(chaos, other);
-    problem = carry_out(chaos, blow->statement, said);
-    if (problem && strstr(problem, blow->statement))
-        play_say(chaos->rehearsal, "not now: %s", problem);
+    problem = run_statement(chaos, drawn->statement, output);
+    if (problem && strstr(problem, drawn->statement))
+        play_log(chaos->rehearsal, "not now: %s", problem);
     else if (problem)
-        play_say(chaos->rehearsal, "not now: %s: %s", blow->statement, problem);
+        play_log(chaos->rehearsal, "not now: %s: %s", drawn->statement, problem);
     else
-        play_say(chaos->rehearsal, "fault %u of %u: %s", blow->number, chaos->step->count,
-                 blow->statement);
-    for (size_t i = 0; i < json_array_size(said); i++)
-        play_say(chaos->rehearsal, "  %s", json_string_value(json_array_get(said, i)));
-    json_decref(said);
+        play_log(chaos->rehearsal, "fault %u of %u: %s", drawn->number, chaos->step->count,
+                 drawn->statement);
+    for (size_t i = 0; i < json_array_size(output); i++)
+        play_log(chaos->rehearsal, "  %s", json_string_value(json_array_get(output, i)));
+    json_decref(output);
     if (problem)
         return false;
-    *place = *blow;
-    place->until_ms = account_now_ms() + blow->ms;
-    chaos->dealt++;
+    *slot = *drawn;
+    slot->until_ms = timeline_now_ms() + drawn->ms;
+    chaos->injected_count++;
     chaos->kind_count += !(chaos->kinds & kind);
     chaos->kinds |= kind;
     return true;
 }
 
-/* Each fault has random numbers of its own, so that a refusal changes none of the later ones. */
-static void deal(struct chaos *chaos, unsigned index)
+/* Each fault has its own random generator, so that a refusal does not change later faults. */
+static void inject_next(struct chaos *chaos, unsigned index)
 {
     unsigned interval_ms = chaos->step->ms / chaos->step->count, ms;
-    int64_t at_ms = chaos->began_ms + (int64_t)index * interval_ms;
+    int64_t at_ms = chaos->start_ms + (int64_t)index * interval_ms;
     struct rng rng;
 
     if (index % chaos->deck_count == 0)
         shuffle(chaos);
     rng_seed(&rng, rng_next(&chaos->rng));
     ms = interval_ms / 2 + (unsigned)rng_below(&rng, interval_ms * 3 / 2);
-    pass(chaos, at_ms > chaos->earliest_ms ? at_ms : chaos->earliest_ms);
+    advance_to(chaos, at_ms > chaos->earliest_ms ? at_ms : chaos->earliest_ms);
     for (unsigned i = 0; i < DRAWS && !chaos->rehearsal->interrupted; i++) {
         size_t card = i == 0 ? index % chaos->deck_count : rng_below(&rng, chaos->deck_count);
-        struct blow blow = {.number = index + 1, .ms = ms};
-        scope(text_free) char *problem = draw(chaos, chaos->deck[card], &rng, &blow);
+        struct drawn drawn = {.number = index + 1, .ms = ms};
+        scope(text_free) char *problem = draw(chaos, chaos->deck[card], &rng, &drawn);
 
-        if (!problem && strike(chaos, &blow))
+        if (!problem && inject(chaos, &drawn))
             break;
-        blow_fini(&blow);
+        drawn_fini(&drawn);
     }
-    chaos->earliest_ms = account_now_ms() + interval_ms / 2;
+    chaos->earliest_ms = timeline_now_ms() + interval_ms / 2;
 }
 
-/* The name of a node that ran at the beginning and does not now; NULL: none. */
+/* Return the name of a node that was running at the start but is not now, or NULL. */
 static const char *find_missing(const struct chaos *chaos)
 {
     const struct layout *layout = chaos->rehearsal->scenario->layout;
-    bool *runs = nodes_that_are(chaos, "running");
+    bool *is_running = nodes_in_state(chaos, "running");
     const char *missing = NULL;
 
     for (size_t i = 0; i < layout->node_count && !missing; i++)
-        if (chaos->ran[i] && !runs[i])
+        if (chaos->was_running[i] && !is_running[i])
             missing = layout->nodes[i].name;
-    free(runs);
+    free(is_running);
     return missing;
 }
 
-static void conclude(struct chaos *chaos)
+static void finish_chaos(struct chaos *chaos)
 {
-    int64_t until_ms = account_now_ms() + DYING_MS;
+    int64_t until_ms = timeline_now_ms() + DYING_MS;
     const char *missing;
 
     do {
-        play_rest(chaos->rehearsal, LAST_LOOK_MS);
-        revive_all(chaos);
+        play_sleep(chaos->rehearsal, FINAL_POLL_MS);
+        restart_dead_nodes(chaos);
         missing = find_missing(chaos);
-    } while (missing && account_now_ms() < until_ms && !chaos->rehearsal->interrupted);
+    } while (missing && timeline_now_ms() < until_ms && !chaos->rehearsal->interrupted);
     if (missing)
-        play_fail(chaos->rehearsal, "%s does not run again", missing);
-    if (chaos->dealt < chaos->step->count)
-        play_fail(chaos->rehearsal, "only %u of %u faults could be done", chaos->dealt,
+        play_fail(chaos->rehearsal, "%s is not running again", missing);
+    if (chaos->injected_count < chaos->step->count)
+        play_fail(chaos->rehearsal, "only %u of %u faults could be injected", chaos->injected_count,
                   chaos->step->count);
     else
-        play_say(chaos->rehearsal, "%u faults of %u kinds are over", chaos->dealt,
+        play_log(chaos->rehearsal, "%u faults of %u kinds are over", chaos->injected_count,
                  chaos->kind_count);
 }
 
@@ -392,16 +399,16 @@ void play_chaos(struct rehearsal *rehearsal, const struct scenario_step *step)
 
     rng_seed(&chaos.rng, rng_next(&rehearsal->rng));
     make_deck(&chaos);
-    chaos.ran = nodes_that_are(&chaos, "running");
-    chaos.began_ms = account_now_ms();
-    end_ms = chaos.began_ms + step->ms;
+    chaos.was_running = nodes_in_state(&chaos, "running");
+    chaos.start_ms = timeline_now_ms();
+    end_ms = chaos.start_ms + step->ms;
     for (unsigned i = 0; i < step->count && chaos.deck_count > 0 && !rehearsal->interrupted; i++)
-        deal(&chaos, i);
-    if (chaos.dealt > 0)
-        pass(&chaos, end_ms > chaos.earliest_ms ? end_ms : chaos.earliest_ms);
-    for (struct blow *blow = chaos.blows; blow < chaos.blows + AT_ONCE; blow++)
-        if (blow->entry)
-            undo(&chaos, blow);
-    conclude(&chaos);
-    free(chaos.ran);
+        inject_next(&chaos, i);
+    if (chaos.injected_count > 0)
+        advance_to(&chaos, end_ms > chaos.earliest_ms ? end_ms : chaos.earliest_ms);
+    for (struct drawn *drawn = chaos.active; drawn < chaos.active + ACTIVE_MAX; drawn++)
+        if (drawn->entry)
+            undo(&chaos, drawn);
+    finish_chaos(&chaos);
+    free(chaos.was_running);
 }

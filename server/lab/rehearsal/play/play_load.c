@@ -1,5 +1,5 @@
 /*
- * Aims a scenario's loads at their services, and begins and ends them.
+ * Starts and stops a scenario's loads, and finds the addresses that they go to.
  */
 #include <errno.h>
 #include <string.h>
@@ -17,12 +17,14 @@
 #include "server/lab/rehearsal/play/play.h"
 
 enum {
-    OPEN_MS = 30 * 1000,
-    READY_MS = 30 * 1000, /* The load begins after this time, even if the service is not ready. */
-    SILENT_MS = 3000,     /* After this time it says what it waits for. */
+    OPEN_TIMEOUT_MS = 30 * 1000,
+    SERVICE_READY_MS =
+        30 * 1000,    /* After this time the load starts even if the service is not ready. */
+    SILENT_MS = 3000, /* After this time the reason for waiting is logged. */
     PROBE_MS = 250,
-    PROBES = 40, /* One of three nodes of a load balancer is missed once in ten million times. */
-    PROBING_MS = 3000, /* A slow service gets fewer. */
+    /* This many probes miss one of three load balancer nodes once in ten million times. */
+    PROBES = 40,
+    PROBING_MS = 3000, /* Time limit for those probes, so a slow service gets fewer. */
     FIRST_PORT = 20000,
     PORTS = 10000,
 };
@@ -33,15 +35,16 @@ static bool is_free(unsigned port)
 {
     const struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool is = fd >= 0 && bind(fd, &at, sizeof at) == 0;
+    bool is_bound = fd >= 0 && bind(fd, &at, sizeof at) == 0;
 
     if (fd >= 0)
         close(fd);
-    return is;
+    return is_bound;
 }
 
-/* A port that nobody on this machine has: requests must not reach another program, or another lab.
- * Those of a lab's services are a step apart, since a new listener is not bound at once. */
+/* Return a port that is unused on this machine, so that requests cannot reach another program or
+ * lab. Each service of a lab searches different ports, because a new listener is not bound
+ * immediately. */
 static unsigned free_port(const struct rehearsal *rehearsal, size_t service)
 {
     unsigned offset = rehearsal->scenario->layout->options.api_port + (unsigned)service;
@@ -51,10 +54,10 @@ static unsigned free_port(const struct rehearsal *rehearsal, size_t service)
     return FIRST_PORT + offset % PORTS;
 }
 
-void play_open(struct rehearsal *rehearsal, size_t service)
+void play_open_balancer(struct rehearsal *rehearsal, size_t service)
 {
     const struct scenario *scenario = rehearsal->scenario;
-    char **why_direct = &rehearsal->services[service].why_direct;
+    char **balancer_error = &rehearsal->services[service].balancer_error;
     scope(text_free) char *port = mem_format("%u", free_port(rehearsal, service));
     scope(text_free) char *problem = NULL;
     const char *const argv[] = {"/proc/self/exe",
@@ -71,55 +74,55 @@ void play_open(struct rehearsal *rehearsal, size_t service)
                                 scenario->services[service],
                                 NULL};
 
-    free(steal(*why_direct));
-    if (!machine_balances())
-        *why_direct = mem_string("HAProxy is not installed");
-    else if (program_run(&(struct program){.argv = argv, .timeout_ms = OPEN_MS}, NULL, &problem) !=
-             0)
-        *why_direct =
+    free(steal(*balancer_error));
+    if (!machine_has_haproxy())
+        *balancer_error = mem_string("HAProxy is not installed");
+    else if (program_run(&(struct program){.argv = argv, .timeout_ms = OPEN_TIMEOUT_MS}, NULL,
+                         &problem) != 0)
+        *balancer_error =
             mem_string(strstr(problem, "cais lab ") ? strstr(problem, "cais lab ") : problem);
 }
 
 static void await_stable(struct rehearsal *rehearsal, size_t service)
 {
-    int64_t until = account_now_ms() + READY_MS;
+    int64_t until = timeline_now_ms() + SERVICE_READY_MS;
     scope(buffer_fini) struct buffer found = {0};
 
-    while (!play_is_stable(rehearsal, service, &found) && account_now_ms() < until &&
-           play_rest(rehearsal, 1))
+    while (!play_is_stable(rehearsal, service, &found) && timeline_now_ms() < until &&
+           play_sleep(rehearsal, 1))
         buffer_clear(&found);
 }
 
-/* HOST:PORT of the service's load balancer, which is made if there is none. Gives; NULL: why_direct
- * says why there is none. */
+/* Return HOST:PORT of the service's load balancer, creating one if needed. On failure, sets
+ * balancer_error and returns NULL. The caller frees the result. */
 static char *find_balancer(struct rehearsal *rehearsal, size_t service)
 {
     struct played_service *played = &rehearsal->services[service];
     const char *name = rehearsal->scenario->services[service];
     char *address = service_address(&rehearsal->api, name);
 
-    if (address || played->why_direct)
+    if (address || played->balancer_error)
         return address;
     if (service_group_count(&rehearsal->api, name) == 0) {
-        play_open(rehearsal, service);
-        if (played->why_direct)
+        play_open_balancer(rehearsal, service);
+        if (played->balancer_error)
             return NULL;
-        play_say(rehearsal, "%s gets a load balancer, for which its tasks are replaced", name);
+        play_log(rehearsal, "adding a load balancer to %s, which replaces its tasks", name);
         played->has_seen = false;
         await_stable(rehearsal, service);
         address = service_address(&rehearsal->api, name);
     }
     if (!address)
-        played->why_direct = mem_string("no manager tells of a node that serves one");
+        played->balancer_error = mem_string("no manager reports a node that serves one");
     return address;
 }
 
-/* ---- waiting for the beginning */
+/* ---- waiting for readiness */
 
-/* A service that hangs is there, and a scenario may want to measure just that. */
-static bool is_there(const char *address, const char *path)
+/* A hanging service counts as reachable, because a scenario may want to measure exactly that. */
+static bool is_reachable(const char *address, const char *path)
 {
-    scope(answer_fini) struct answer answer = {0};
+    scope(response_parser_fini) struct response_parser answer = {0};
     int r = client_fetch(address, path, PROBE_MS, &answer);
 
     return r == -ETIMEDOUT || (r == 0 && answer.status != 503);
@@ -128,12 +131,12 @@ static bool is_there(const char *address, const char *path)
 static bool is_balancer_ready(struct rehearsal *rehearsal, const char *name, const char *address,
                               const char *path)
 {
-    int64_t until = account_now_ms() + PROBING_MS;
+    int64_t until = timeline_now_ms() + PROBING_MS;
 
-    if (!service_targets_are_judged(&rehearsal->api, name))
+    if (!service_targets_are_checked(&rehearsal->api, name))
         return false;
-    for (int i = 0; i < PROBES && account_now_ms() < until; i++)
-        if (!is_there(address, path))
+    for (int i = 0; i < PROBES && timeline_now_ms() < until; i++)
+        if (!is_reachable(address, path))
             return false;
     return true;
 }
@@ -141,66 +144,66 @@ static bool is_balancer_ready(struct rehearsal *rehearsal, const char *name, con
 static bool are_tasks_ready(struct rehearsal *rehearsal, const char *name, const char *path)
 {
     struct service_tasks tasks = {0};
-    bool are = service_tasks_look(&rehearsal->api, name, &tasks) && tasks.count > 0 &&
-               (long)tasks.count >= service_wanted(&rehearsal->api, name);
+    bool are_ready = service_tasks_list(&rehearsal->api, name, &tasks) && tasks.count > 0 &&
+                     (long)tasks.count >= service_desired_count(&rehearsal->api, name);
 
-    for (size_t i = 0; are && i < tasks.count; i++)
-        are = tasks.all[i].address && is_there(tasks.all[i].address, path);
+    for (size_t i = 0; are_ready && i < tasks.count; i++)
+        are_ready = tasks.all[i].address && is_reachable(tasks.all[i].address, path);
     service_tasks_fini(&tasks);
-    return are;
+    return are_ready;
 }
 
-/* Returns whether there was a task that failed or has no place. */
-static bool tell_trouble(struct rehearsal *rehearsal, const char *name)
+/* Log a task that failed or could not be placed. Returns whether there was one. */
+static bool log_failure_event(struct rehearsal *rehearsal, const char *name)
 {
-    scope(text_free) char *trouble = service_trouble(&rehearsal->api, name);
+    scope(text_free) char *event = service_failure_event(&rehearsal->api, name);
 
-    if (trouble)
-        play_say(rehearsal, "still waiting for %s: %s", name, trouble);
-    return trouble != NULL;
+    if (event)
+        play_log(rehearsal, "still waiting for %s: %s", name, event);
+    return event != NULL;
 }
 
-/* Returns whether the first task refuses connections. */
-static bool tell_refusal(struct rehearsal *rehearsal, const char *name)
+/* Log and return whether the first task refuses connections. */
+static bool log_refusal(struct rehearsal *rehearsal, const char *name)
 {
-    scope(answer_fini) struct answer answer = {0};
+    scope(response_parser_fini) struct response_parser answer = {0};
     struct service_tasks tasks = {0};
-    bool refuses = service_tasks_look(&rehearsal->api, name, &tasks) && tasks.count > 0 &&
+    bool refuses = service_tasks_list(&rehearsal->api, name, &tasks) && tasks.count > 0 &&
                    tasks.all[0].address &&
                    client_fetch(tasks.all[0].address, "/", PROBE_MS, &answer) == -ECONNREFUSED;
 
     if (refuses)
-        play_say(rehearsal,
-                 "still waiting for %s: nobody listens at %s; a program has to listen at $HOST "
+        play_log(rehearsal,
+                 "still waiting for %s: nothing listens on %s; the program must listen on $HOST "
                  "and $PORT",
                  name, tasks.all[0].address);
     service_tasks_fini(&tasks);
     return refuses;
 }
 
-/* balancer: NULL if the tasks are asked. */
+/* `balancer` is NULL if requests go directly to the tasks. */
 static void await_ready(struct rehearsal *rehearsal, size_t service, const char *balancer,
                         const char *path)
 {
     const char *name = rehearsal->scenario->services[service];
-    int64_t began_ms = account_now_ms();
-    bool told_trouble = false, told_refusal = false;
+    int64_t start_ms = timeline_now_ms();
+    bool logged_failure = false, logged_refusal = false;
 
     while (balancer ? !is_balancer_ready(rehearsal, name, balancer, path)
                     : !are_tasks_ready(rehearsal, name, path)) {
-        int64_t waited_ms = account_now_ms() - began_ms;
+        int64_t waited_ms = timeline_now_ms() - start_ms;
 
-        if (!play_rest(rehearsal, 1))
+        if (!play_sleep(rehearsal, 1))
             return;
-        if (waited_ms >= READY_MS) {
-            play_say(rehearsal, "%s is not ready after %d s; the scenario goes on all the same",
-                     name, READY_MS / 1000);
+        if (waited_ms >= SERVICE_READY_MS) {
+            play_log(rehearsal, "%s is not ready after %d s; continuing anyway", name,
+                     SERVICE_READY_MS / 1000);
             return;
         }
-        if (waited_ms < SILENT_MS || !rehearsal->scenario->uses[service].is_users)
+        if (waited_ms < SILENT_MS || !rehearsal->scenario->uses[service].is_user_defined)
             continue;
-        told_trouble = told_trouble || tell_trouble(rehearsal, name);
-        told_refusal = told_refusal || tell_refusal(rehearsal, name);
+        logged_failure = logged_failure || log_failure_event(rehearsal, name);
+        logged_refusal = logged_refusal || log_refusal(rehearsal, name);
     }
 }
 
@@ -212,8 +215,9 @@ char *play_url(struct rehearsal *rehearsal, size_t service, bool awaits, bool by
         balancer && by_name ? service_named_address(&rehearsal->api, name) : NULL;
 
     if (!balancer || (by_name && !named)) {
-        play_fail(rehearsal, "%s has no load balancer at which it could be called: %s", name,
-                  balancer ? "no manager tells its name" : rehearsal->services[service].why_direct);
+        play_fail(rehearsal, "%s has no load balancer through which it can be called: %s", name,
+                  balancer ? "no manager reports its name"
+                           : rehearsal->services[service].balancer_error);
         return NULL;
     }
     if (awaits)
@@ -223,7 +227,7 @@ char *play_url(struct rehearsal *rehearsal, size_t service, bool awaits, bool by
 
 /* ---- loads */
 
-static size_t where(void *owner, size_t turn, struct sockaddr_in *out)
+static size_t pick_address(void *owner, size_t turn, struct sockaddr_in *out)
 {
     const struct played_service *played = owner;
 
@@ -233,7 +237,7 @@ static size_t where(void *owner, size_t turn, struct sockaddr_in *out)
     return 1;
 }
 
-static void aim(struct rehearsal *rehearsal, const struct scenario_step *step)
+static void choose_destination(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
     struct played_service *played = &rehearsal->services[step->service];
     const char *name = rehearsal->scenario->services[step->service];
@@ -241,20 +245,20 @@ static void aim(struct rehearsal *rehearsal, const struct scenario_step *step)
     scope(text_free) char *balancer = is_store ? NULL : find_balancer(rehearsal, step->service);
 
     await_ready(rehearsal, step->service, balancer, step->load.path);
-    if (balancer && discovery_read_address(balancer, &played->balancer)) {
-        play_say(rehearsal, "to its load balancer, http://%s%s", balancer, step->load.path);
+    if (balancer && discovery_parse_address(balancer, &played->balancer)) {
+        play_log(rehearsal, "to its load balancer, http://%s%s", balancer, step->load.path);
         return;
     }
     discovery_free(played->tasks);
     played->tasks = discovery_new(rehearsal->options.endpoint, name);
     if (is_store)
-        play_say(rehearsal, "a client writes %u keys a second to its task", step->load.rate);
+        play_log(rehearsal, "a client writes %u keys a second to its task", step->load.rate);
     else
-        play_say(rehearsal, "to its tasks in turn, without a load balancer: %s",
-                 played->why_direct ? played->why_direct : "its address is not IPv4");
+        play_log(rehearsal, "to its tasks in turn, without a load balancer: %s",
+                 played->balancer_error ? played->balancer_error : "its address is not IPv4");
 }
 
-/* The keys of an earlier run on the same volume are lower. */
+/* Uses the time, so that the keys of an earlier run on the same volume are lower. */
 static uint64_t first_key(void)
 {
     return clock_read_us(CLOCK_REALTIME);
@@ -263,56 +267,58 @@ static uint64_t first_key(void)
 static bool open_load(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
     struct played_service *played = &rehearsal->services[step->service];
-    json_t *service = play_find(rehearsal, step);
+    json_t *service = play_find_service(rehearsal, step);
     int r;
 
     if (!service)
         return false;
     json_decref(service);
     descriptors_raise();
-    aim(rehearsal, step);
+    choose_destination(rehearsal, step);
     played->first_key = rehearsal->scenario->uses[step->service].is_store ? first_key() : 0;
-    r = load_open(
-        &(struct load_options){rehearsal->account->began_ms, where, played, played->first_key},
-        &played->load);
+    r = load_open(&(struct load_options){rehearsal->timeline->start_ms, pick_address, played,
+                                         played->first_key},
+                  &played->load);
     if (r < 0)
-        play_fail(rehearsal, "the load cannot begin: %s", strerror(-r));
+        play_fail(rehearsal, "cannot start the load: %s", strerror(-r));
     return r == 0;
 }
 
-/* Returns the time up to which the tally is complete. */
-static uint64_t settle(struct rehearsal *rehearsal, struct load *load)
+/* Wait for the requests that are due by now. Returns the time up to which the statistics are
+ * complete. */
+static uint64_t await_requests(struct rehearsal *rehearsal, struct load *load)
 {
     uint64_t now_us = load_now_us(load);
 
-    while (!load_is_settled(load, now_us) && play_rest(rehearsal, 1))
+    while (!load_is_done_until(load, now_us) && play_sleep(rehearsal, 1))
         continue;
     return now_us;
 }
 
-struct tally play_tally(struct rehearsal *rehearsal, size_t service, struct tally_span *out_span)
+struct load_stats play_load_stats(struct rehearsal *rehearsal, size_t service,
+                                  struct load_stats_span *out_span)
 {
     struct played_service *played = &rehearsal->services[service];
 
-    *out_span = (struct tally_span){played->from_us, 0};
+    *out_span = (struct load_stats_span){played->from_us, 0};
     if (!played->load)
-        return (struct tally){0};
-    out_span->until_us = settle(rehearsal, played->load);
-    return load_tally(played->load);
+        return (struct load_stats){0};
+    out_span->until_us = await_requests(rehearsal, played->load);
+    return load_copy_stats(played->load);
 }
 
-static void tell_sum(struct rehearsal *rehearsal, size_t service)
+static void log_summary(struct rehearsal *rehearsal, size_t service)
 {
-    struct tally_span span;
-    struct tally tally = play_tally(rehearsal, service, &span);
-    const struct tally_sum sum = tally_sum(&tally, span);
-    scope(text_free) char *text = tally_text(&sum);
+    struct load_stats_span span;
+    struct load_stats stats = play_load_stats(rehearsal, service, &span);
+    const struct load_stats_summary sum = load_stats_summary(&stats, span);
+    scope(text_free) char *text = load_stats_format(&sum);
 
-    play_say(rehearsal, "%s", text);
-    tally_fini(&tally);
+    play_log(rehearsal, "%s", text);
+    load_stats_fini(&stats);
 }
 
-void play_anew(struct rehearsal *rehearsal, const struct scenario_step *step)
+void play_reset_stats(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
     struct played_service *played = &rehearsal->services[step->service];
 
@@ -327,7 +333,7 @@ void play_load(struct rehearsal *rehearsal, const struct scenario_step *step)
 
     if (!played->load && (step->load.rate == 0 || !open_load(rehearsal, step)))
         return;
-    from_us = load_follow(played->load, &step->load);
+    from_us = load_set_plan(played->load, &step->load);
     if (step->load.rate > 0) {
         played->from_us = from_us;
         played->off_us = 0;
@@ -335,24 +341,24 @@ void play_load(struct rehearsal *rehearsal, const struct scenario_step *step)
     }
     if (played->off_us == 0)
         played->off_us = from_us;
-    tell_sum(rehearsal, step->service);
+    log_summary(rehearsal, step->service);
 }
 
 void play_end_loads(struct rehearsal *rehearsal)
 {
     for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++)
         if (rehearsal->services[i].load)
-            load_follow(rehearsal->services[i].load, &(struct load_plan){0});
+            load_set_plan(rehearsal->services[i].load, &(struct load_plan){0});
     for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++) {
         struct played_service *played = &rehearsal->services[i];
 
         if (played->load) {
-            settle(rehearsal, played->load);
-            load_close(played->load, &rehearsal->account->tallies[i]);
-            rehearsal->account->tallies[i].is_direct = played->tasks != NULL;
-            rehearsal->account->tallies[i].off_us = played->off_us;
+            await_requests(rehearsal, played->load);
+            load_close(played->load, &rehearsal->timeline->stats[i]);
+            rehearsal->timeline->stats[i].is_direct = played->tasks != NULL;
+            rehearsal->timeline->stats[i].off_us = played->off_us;
         }
         discovery_free(played->tasks);
-        free(played->why_direct);
+        free(played->balancer_error);
     }
 }

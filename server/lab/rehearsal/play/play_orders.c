@@ -10,27 +10,28 @@
 #include "server/lab/control.h"
 #include "server/lab/rehearsal/play/play.h"
 
-enum { ORDER_MS = 30 * 1000 };
+enum { ORDER_TIMEOUT_MS = 30 * 1000 };
 
-/* Send a request to the lab. Takes the question. Gives the answer, or one with an error. */
-static json_t *ask_lab(const struct rehearsal *rehearsal, json_t *question)
+/* Send a request to the lab. Takes ownership of `request`. Returns the response, or a substitute
+ * with an error. The caller frees the result. */
+static json_t *query_lab(const struct rehearsal *rehearsal, json_t *request)
 {
-    json_t *answer = NULL;
-    int r = control_ask(rehearsal->options.dir, question, ORDER_MS, &answer);
+    json_t *response = NULL;
+    int r = control_request(rehearsal->options.dir, request, ORDER_TIMEOUT_MS, &response);
 
-    json_decref(question);
+    json_decref(request);
     if (r == 0)
-        return answer;
+        return response;
     return json_pack("{s:b, s:s}", "ok", 0, "error",
-                     r == CONTROL_ABSENT ? "the lab has ended" : strerror(-r));
+                     r == CONTROL_ABSENT ? "the lab has stopped" : strerror(-r));
 }
 
 json_t *play_status(const struct rehearsal *rehearsal)
 {
-    json_t *answer = ask_lab(rehearsal, json_pack("{s:s}", "verb", "status"));
-    json_t *status = json_incref(json_object_get(answer, "status"));
+    json_t *response = query_lab(rehearsal, json_pack("{s:s}", "verb", "status"));
+    json_t *status = json_incref(json_object_get(response, "status"));
 
-    json_decref(answer);
+    json_decref(response);
     return status;
 }
 
@@ -40,9 +41,9 @@ void play_note_term(struct rehearsal *rehearsal, const json_t *status)
         rehearsal->term = reply_number(status, "term");
 }
 
-/* ---- what the words mean now */
+/* ---- resolving arguments at run time */
 
-/* Choose a running node at random; NULL: none. */
+/* Choose a running node at random; NULL if there is none. */
 static const char *choose(struct rehearsal *rehearsal, const json_t *nodes)
 {
     const char *names[LAYOUT_ZONES_MAX * LAYOUT_ZONE_WORKERS_MAX];
@@ -58,7 +59,7 @@ static const char *choose(struct rehearsal *rehearsal, const json_t *nodes)
     return count > 0 ? names[rng_below(&rehearsal->rng, count)] : NULL;
 }
 
-/* The zone that a word names, or in which the node is that it names. */
+/* Return the zone that `word` names, or the zone of the node that it names. */
 static const char *zone_of(const struct layout *layout, const char *word)
 {
     size_t node;
@@ -68,7 +69,7 @@ static const char *zone_of(const struct layout *layout, const char *word)
     return text_starts_with(word, "zone:") ? word + strlen("zone:") : word;
 }
 
-/* The node or zone that a word means; "": none. */
+/* Return the node or zone that `word` refers to, or "" if there is none. */
 static const char *resolve(struct rehearsal *rehearsal, const char *word, const json_t *status)
 {
     bool is_zone = strcmp(word, "zone of leader") == 0 || strcmp(word, "random zone") == 0;
@@ -92,31 +93,31 @@ static const char *resolve(struct rehearsal *rehearsal, const char *word, const 
     return rehearsal->old;
 }
 
-/* ---- requests: each returns NULL, or gives why it was not done */
+/* ---- requests: each returns NULL, or an error message that the caller frees */
 
-/* Takes the question. `said` may be NULL. */
-static char *send_order(struct rehearsal *rehearsal, json_t *question, json_t *said)
+/* Takes ownership of `request`. `output` may be NULL. */
+static char *send_order(struct rehearsal *rehearsal, json_t *request, json_t *output)
 {
-    json_t *answer = ask_lab(rehearsal, question);
-    char *error = mem_string(reply_text(answer, "error"));
+    json_t *response = query_lab(rehearsal, request);
+    char *error = mem_string(reply_text(response, "error"));
 
-    if (reply_text(answer, "chosen"))
-        snprintf(rehearsal->old, sizeof rehearsal->old, "%s", reply_text(answer, "chosen"));
-    json_array_extend(said, json_object_get(answer, "said"));
-    json_decref(answer);
+    if (reply_text(response, "chosen"))
+        snprintf(rehearsal->old, sizeof rehearsal->old, "%s", reply_text(response, "chosen"));
+    json_array_extend(output, json_object_get(response, "said"));
+    json_decref(response);
     return error;
 }
 
-/* Takes the arguments. */
-static json_t *question_of(const struct scenario_step *step, json_t *args)
+/* Takes ownership of `args`. */
+static json_t *order_request(const struct scenario_step *step, json_t *args)
 {
-    return json_pack("{s:s, s:o, s:b, s:b}", "verb", step->verb, "args", args, "one_way",
-                     step->one_way, "tasks", step->tasks);
+    return json_pack("{s:s, s:o, s:b, s:b}", "verb", step->command, "args", args, "one_way",
+                     step->one_way, "tasks", step->kills_tasks);
 }
 
-/* It is done if it applies to one of the nodes. */
+/* Succeeds if the order applies to at least one node. */
 static char *send_to_each(struct rehearsal *rehearsal, const struct scenario_step *step,
-                          const json_t *nodes, json_t *said)
+                          const json_t *nodes, json_t *output)
 {
     scope(text_free) char *error = mem_format("there is no %s", step->args[0] + strlen("every "));
     size_t done = 0, i;
@@ -125,25 +126,26 @@ static char *send_to_each(struct rehearsal *rehearsal, const struct scenario_ste
     json_array_foreach(nodes, i, node)
     {
         free(error);
-        error = send_order(rehearsal, question_of(step, json_pack("[s]", reply_text(node, "name"))),
-                           NULL);
+        error = send_order(rehearsal,
+                           order_request(step, json_pack("[s]", reply_text(node, "name"))), NULL);
         done += !error;
     }
     if (done == 0)
         return steal(error);
-    json_array_append_new(said, json_sprintf("done to %zu of %zu", done, json_array_size(nodes)));
+    json_array_append_new(output,
+                          json_sprintf("applied to %zu of %zu", done, json_array_size(nodes)));
     return NULL;
 }
 
 static char *send_plain(struct rehearsal *rehearsal, const struct scenario_step *step,
-                        const json_t *status, json_t *said)
+                        const json_t *status, json_t *output)
 {
     json_t *args;
 
     if (strcmp(step->args[0], "every worker") == 0)
-        return send_to_each(rehearsal, step, json_object_get(status, "workers"), said);
+        return send_to_each(rehearsal, step, json_object_get(status, "workers"), output);
     if (strcmp(step->args[0], "every manager") == 0)
-        return send_to_each(rehearsal, step, json_object_get(status, "managers"), said);
+        return send_to_each(rehearsal, step, json_object_get(status, "managers"), output);
     args = json_array();
     for (size_t i = 0; i < step->arg_count; i++) {
         const char *name = resolve(rehearsal, step->args[i], status);
@@ -155,11 +157,11 @@ static char *send_plain(struct rehearsal *rehearsal, const struct scenario_step 
         json_array_append_new(
             args, json_string(step->of_zone ? zone_of(rehearsal->scenario->layout, name) : name));
     }
-    return send_order(rehearsal, question_of(step, args), said);
+    return send_order(rehearsal, order_request(step, args), output);
 }
 
 char *play_order_quietly(struct rehearsal *rehearsal, const struct scenario_step *step,
-                         json_t *said)
+                         json_t *output)
 {
     json_t *status = play_status(rehearsal);
     char *error;
@@ -170,26 +172,26 @@ char *play_order_quietly(struct rehearsal *rehearsal, const struct scenario_step
                            json_pack("{s:s, s:[o], s:s, s:I}", "verb", "inject", "args",
                                      reply_string(step->text), "old", rehearsal->old, "seed",
                                      (json_int_t)(rng_next(&rehearsal->rng) >> 1)),
-                           said);
+                           output);
     else if (step->kind == SCENARIO_HEAL)
         error = send_order(rehearsal,
                            json_pack("{s:s, s:[o]}", "verb", "withdraw", "args",
                                      reply_string(step->text + strlen("heal "))),
-                           said);
+                           output);
     else
-        error = send_plain(rehearsal, step, status, said);
+        error = send_plain(rehearsal, step, status, output);
     json_decref(status);
     return error;
 }
 
 void play_order(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
-    json_t *said = json_array();
-    scope(text_free) char *error = play_order_quietly(rehearsal, step, said);
+    json_t *output = json_array();
+    scope(text_free) char *error = play_order_quietly(rehearsal, step, output);
 
-    for (size_t i = 0; i < json_array_size(said); i++)
-        play_say(rehearsal, "%s", json_string_value(json_array_get(said, i)));
+    for (size_t i = 0; i < json_array_size(output); i++)
+        play_log(rehearsal, "%s", json_string_value(json_array_get(output, i)));
     if (error)
         play_fail(rehearsal, "%s", error);
-    json_decref(said);
+    json_decref(output);
 }

@@ -1,5 +1,5 @@
 /*
- * Makes a scenario's services, scales them, and deploys new revisions.
+ * Creates a scenario's services, scales them, and deploys new revisions.
  */
 #include <ctype.h>
 #include <string.h>
@@ -10,37 +10,38 @@
 #include "server/lab/rehearsal/play/play.h"
 
 enum {
-    PATIENCE_MS = 20 * 1000, /* How long to retry while there is no leader, */
-    AGAIN_MS = 200,          /* and the interval. */
+    RETRY_TIMEOUT_MS = 20 * 1000, /* How long to retry while there is no leader. */
+    RETRY_INTERVAL_MS = 200,
 };
 
-/* Call an action until it is done or refused. Takes the request. Gives the answer; NULL, after
- * telling why unless the error is the expected one. */
-static json_t *insist(struct rehearsal *rehearsal, const char *action, json_t *request,
-                      const char *expected)
+/* Retry an action until it succeeds or is refused. Takes ownership of `request`. Returns the
+ * response, which the caller frees. On error, returns NULL and logs a failure, unless the error
+ * contains `expected`. */
+static json_t *call_with_retry(struct rehearsal *rehearsal, const char *action, json_t *request,
+                               const char *expected)
 {
-    int64_t until = account_now_ms() + PATIENCE_MS;
+    int64_t until = timeline_now_ms() + RETRY_TIMEOUT_MS;
     struct service_refusal refusal = {0};
-    json_t *answer;
+    json_t *response;
 
     do {
         free(steal(refusal.text));
-        answer = service_ask(&rehearsal->api, action, json_incref(request), &refusal);
-    } while (!answer && refusal.passes && account_now_ms() < until &&
-             play_rest(rehearsal, AGAIN_MS));
-    if (!answer && !(expected && strstr(refusal.text, expected)))
+        response = service_call(&rehearsal->api, action, json_incref(request), &refusal);
+    } while (!response && refusal.is_transient && timeline_now_ms() < until &&
+             play_sleep(rehearsal, RETRY_INTERVAL_MS));
+    if (!response && !(expected && strstr(refusal.text, expected)))
         play_fail(rehearsal, "%s", refusal.text);
     free(refusal.text);
     json_decref(request);
-    return answer;
+    return response;
 }
 
-static bool act(struct rehearsal *rehearsal, const char *action, json_t *request)
+static bool call_action(struct rehearsal *rehearsal, const char *action, json_t *request)
 {
-    json_t *answer = insist(rehearsal, action, request, NULL);
+    json_t *response = call_with_retry(rehearsal, action, request, NULL);
 
-    json_decref(answer);
-    return answer != NULL;
+    json_decref(response);
+    return response != NULL;
 }
 
 static const char *name_of(const struct rehearsal *rehearsal, const struct scenario_step *step)
@@ -48,25 +49,27 @@ static const char *name_of(const struct rehearsal *rehearsal, const struct scena
     return rehearsal->scenario->services[step->service];
 }
 
-/* Gives *out: the service, or NULL if there is none. Returns false if that is not known. */
-static bool find(struct rehearsal *rehearsal, const char *name, json_t **out)
+/* Set *out to the service, which the caller frees, or to NULL if it does not exist. Returns false
+ * if that is unknown. */
+static bool lookup_service(struct rehearsal *rehearsal, const char *name, json_t **out)
 {
-    size_t failures = account_count(rehearsal->account, ACCOUNT_FAILED);
-    json_t *answer = insist(rehearsal, "DescribeServices", json_pack("{s:[s]}", "services", name),
-                            "Cluster not found");
+    size_t failures = timeline_count(rehearsal->timeline, TIMELINE_FAILED);
+    json_t *response = call_with_retry(rehearsal, "DescribeServices",
+                                       json_pack("{s:[s]}", "services", name), "Cluster not found");
 
-    *out = json_incref(service_active_in(answer));
-    json_decref(answer);
-    return account_count(rehearsal->account, ACCOUNT_FAILED) == failures;
+    *out = json_incref(service_active_in(response));
+    json_decref(response);
+    return timeline_count(rehearsal->timeline, TIMELINE_FAILED) == failures;
 }
 
-json_t *play_find(struct rehearsal *rehearsal, const struct scenario_step *step)
+json_t *play_find_service(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
     const char *name = name_of(rehearsal, step);
     json_t *service;
 
-    if (find(rehearsal, name, &service) && !service)
-        play_fail(rehearsal, "there is no service %s; `service %s count 3` makes one", name, name);
+    if (lookup_service(rehearsal, name, &service) && !service)
+        play_fail(rehearsal, "there is no service %s; `service %s count 3` creates one", name,
+                  name);
     return service;
 }
 
@@ -81,24 +84,24 @@ static json_t *subnets_of(const struct layout *layout)
     return json_pack("{s:{s:o}}", "awsvpcConfiguration", "subnets", subnets);
 }
 
-/* Register the definition, and name it in the request. Takes the definition. `service` is NULL if
- * the request makes it. */
+/* Register the definition and refer to it in `request`. Takes ownership of `definition`. `service`
+ * is NULL if the request creates the service. */
 static bool add_definition(struct rehearsal *rehearsal, json_t *definition, const json_t *service,
                            json_t *request)
 {
-    json_t *answer = insist(rehearsal, "RegisterTaskDefinition", definition, NULL);
-    const json_t *made = json_object_get(answer, "taskDefinition");
-    const char *mode = reply_text(made, "networkMode");
+    json_t *response = call_with_retry(rehearsal, "RegisterTaskDefinition", definition, NULL);
+    const json_t *registered = json_object_get(response, "taskDefinition");
+    const char *mode = reply_text(registered, "networkMode");
 
-    json_object_set(request, "taskDefinition", json_object_get(made, "taskDefinitionArn"));
+    json_object_set(request, "taskDefinition", json_object_get(registered, "taskDefinitionArn"));
     if (mode && strcmp(mode, "awsvpc") == 0 && !json_object_get(service, "networkConfiguration"))
         json_object_set_new(request, "networkConfiguration",
                             subnets_of(rehearsal->scenario->layout));
-    json_decref(answer);
-    return answer != NULL;
+    json_decref(response);
+    return response != NULL;
 }
 
-/* MY_DB_URL for the service my-db. Gives. */
+/* Return MY_DB_URL for the service my-db. The caller frees the result. */
 static char *url_variable_of(const char *service)
 {
     char *name = mem_format("%s_URL", service);
@@ -108,8 +111,8 @@ static char *url_variable_of(const char *service)
     return name;
 }
 
-/* Tell a user's program where the services are that it calls. Returns false after telling why not.
- */
+/* Pass a user's program the addresses of the services that it calls. Logs a failure and returns
+ * false on error. */
 static bool add_addresses(struct rehearsal *rehearsal, const struct scenario_step *step,
                           json_t *definition)
 {
@@ -126,7 +129,7 @@ static bool add_addresses(struct rehearsal *rehearsal, const struct scenario_ste
         if (!url)
             return false;
         definition_set_variable(definition, name, url);
-        play_say(rehearsal, "%s=%s", name, url);
+        play_log(rehearsal, "%s=%s", name, url);
     }
     return true;
 }
@@ -140,7 +143,9 @@ static bool add_program(struct rehearsal *rehearsal, const struct scenario_step 
             : definition_of_sample(rehearsal->scenario, step, rehearsal->options.endpoint);
 
     if (!definition) {
-        play_fail(rehearsal, "samples run this program, whose file is gone or has no UTF-8 name");
+        play_fail(
+            rehearsal,
+            "samples run the cais executable, but its file is missing or its path is not UTF-8");
         return false;
     }
     if (step->program.text && !add_addresses(rehearsal, step, definition)) {
@@ -148,20 +153,20 @@ static bool add_program(struct rehearsal *rehearsal, const struct scenario_step 
         return false;
     }
     if (step->program.source != SCENARIO_FILE)
-        definition_fit_balancer(definition, service);
+        definition_match_balancer(definition, service);
     return add_definition(rehearsal, definition, service, request);
 }
 
-/* Register what the service runs once more. */
+/* Register the service's current definition again, as a new revision. */
 static bool add_revision(struct rehearsal *rehearsal, const json_t *service, json_t *request)
 {
-    json_t *answer =
-        insist(rehearsal, "DescribeTaskDefinition",
-               json_pack("{s:s?}", "taskDefinition", reply_text(service, "taskDefinition")), NULL);
+    json_t *response = call_with_retry(
+        rehearsal, "DescribeTaskDefinition",
+        json_pack("{s:s?}", "taskDefinition", reply_text(service, "taskDefinition")), NULL);
     bool is_added =
-        answer && add_definition(rehearsal, definition_request(answer), service, request);
+        response && add_definition(rehearsal, definition_request(response), service, request);
 
-    json_decref(answer);
+    json_decref(response);
     return is_added;
 }
 
@@ -183,13 +188,13 @@ static void add_placement(const struct layout *layout, const struct scenario_ste
             json_pack("[{s:s, s:o}]", "type", "memberOf", "expression", expression));
 }
 
-static json_t *staying_tags(void)
+static json_t *never_lost_tags(void)
 {
     return json_pack("[{s:s, s:s}]", "key", "cais:lost-after", "value", "never");
 }
 
-/* A store's old task ends before the new one starts. */
-static json_t *deployments_of(const struct scenario_use *use)
+/* A store's old task stops before the new one starts. */
+static json_t *deployment_config(const struct scenario_use *use)
 {
     return json_pack("{s:i, s:i, s:{s:b, s:b}}", "minimumHealthyPercent", use->is_store ? 0 : 100,
                      "maximumPercent", use->is_store ? 100 : 200, "deploymentCircuitBreaker",
@@ -200,31 +205,31 @@ static bool scale(struct rehearsal *rehearsal, const struct scenario_step *step,
 {
     json_object_set_new(request, "service", json_string(name_of(rehearsal, step)));
     json_object_set_new(request, "desiredCount", json_integer(step->count));
-    return act(rehearsal, "UpdateService", request);
+    return call_action(rehearsal, "UpdateService", request);
 }
 
-/* A service that will be loaded or called gets its load balancer before its tasks, since that would
- * replace them. The token lets a call be repeated whose answer was lost. */
+/* A service that will get load or calls gets its load balancer before it has tasks, because adding
+ * one replaces them. The client token makes it safe to retry a call whose response was lost. */
 static bool create(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
     const struct scenario_use *use = &rehearsal->scenario->uses[step->service];
-    bool opens = use->is_addressed || (use->is_loaded && !use->is_store);
-    json_t *request =
-        json_pack("{s:s, s:i, s:o, s:o}", "serviceName", name_of(rehearsal, step), "desiredCount",
-                  opens ? 0 : (int)step->count, "deploymentConfiguration", deployments_of(use),
-                  "clientToken", json_sprintf("rehearsal-%lld", (long long)account_now_ms()));
-    bool is_made;
+    bool needs_balancer = use->is_addressed || (use->is_loaded && !use->is_store);
+    json_t *request = json_pack("{s:s, s:i, s:o, s:o}", "serviceName", name_of(rehearsal, step),
+                                "desiredCount", needs_balancer ? 0 : (int)step->count,
+                                "deploymentConfiguration", deployment_config(use), "clientToken",
+                                json_sprintf("rehearsal-%lld", (long long)timeline_now_ms()));
+    bool is_created;
 
     add_placement(rehearsal->scenario->layout, step, request);
     if (step->program.stays)
-        json_object_set_new(request, "tags", staying_tags());
-    is_made = act(rehearsal, "CreateCluster", json_object()) &&
-              add_program(rehearsal, step, NULL, request) &&
-              act(rehearsal, "CreateService", json_incref(request));
+        json_object_set_new(request, "tags", never_lost_tags());
+    is_created = call_action(rehearsal, "CreateCluster", json_object()) &&
+                 add_program(rehearsal, step, NULL, request) &&
+                 call_action(rehearsal, "CreateService", json_incref(request));
     json_decref(request);
-    if (!is_made || !opens)
-        return is_made;
-    play_open(rehearsal, step->service);
+    if (!is_created || !needs_balancer)
+        return is_created;
+    play_open_balancer(rehearsal, step->service);
     return scale(rehearsal, step, json_object());
 }
 
@@ -232,14 +237,15 @@ static bool update(struct rehearsal *rehearsal, const struct scenario_step *step
                    const json_t *service)
 {
     json_t *request = json_object();
-    bool is_done =
-        step->program.source == SCENARIO_AS_IT_IS || add_program(rehearsal, step, service, request);
+    bool is_done = step->program.source == SCENARIO_UNCHANGED ||
+                   add_program(rehearsal, step, service, request);
 
     add_placement(rehearsal->scenario->layout, step, request);
     if (is_done && step->program.stays)
-        is_done = act(rehearsal, "TagResource",
-                      json_pack("{s:s?, s:o}", "resourceArn", reply_text(service, "serviceArn"),
-                                "tags", staying_tags()));
+        is_done =
+            call_action(rehearsal, "TagResource",
+                        json_pack("{s:s?, s:o}", "resourceArn", reply_text(service, "serviceArn"),
+                                  "tags", never_lost_tags()));
     is_done = is_done && scale(rehearsal, step, json_incref(request));
     json_decref(request);
     return is_done;
@@ -248,11 +254,11 @@ static bool update(struct rehearsal *rehearsal, const struct scenario_step *step
 void play_service(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
     json_t *service;
-    bool is_done = find(rehearsal, name_of(rehearsal, step), &service) &&
+    bool is_done = lookup_service(rehearsal, name_of(rehearsal, step), &service) &&
                    (service ? update(rehearsal, step, service) : create(rehearsal, step));
 
-    if (is_done && !service && strcmp(step->verb, "scale") == 0)
-        play_say(rehearsal, "there was no service %s, so one is made, of small web servers",
+    if (is_done && !service && strcmp(step->command, "scale") == 0)
+        play_log(rehearsal, "service %s did not exist, so it was created with small web servers",
                  name_of(rehearsal, step));
     rehearsal->services[step->service].has_seen = false;
     json_decref(service);
@@ -262,7 +268,7 @@ void play_service(struct rehearsal *rehearsal, const struct scenario_step *step)
 
 void play_deploy(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
-    json_t *service = play_find(rehearsal, step);
+    json_t *service = play_find_service(rehearsal, step);
     json_t *request = json_pack("{s:s}", "service", name_of(rehearsal, step));
     bool is_added =
         service && (step->program.definition ? add_program(rehearsal, step, service, request)
@@ -270,8 +276,8 @@ void play_deploy(struct rehearsal *rehearsal, const struct scenario_step *step)
     const char *arn = reply_text(request, "taskDefinition");
 
     rehearsal->services[step->service].has_seen = false;
-    if (is_added && act(rehearsal, "UpdateService", json_incref(request)) && arn)
-        play_say(rehearsal, "%s rolls out", strchr(arn, '/') ? strchr(arn, '/') + 1 : arn);
+    if (is_added && call_action(rehearsal, "UpdateService", json_incref(request)) && arn)
+        play_log(rehearsal, "rolling out %s", strchr(arn, '/') ? strchr(arn, '/') + 1 : arn);
     json_decref(request);
     json_decref(service);
 }

@@ -1,6 +1,6 @@
 /*
- * Parses the command behind `runs`. It is a line for the shell, so it is not split into words, and
- * a `;` or `#` ends it only where it would end the shell's command.
+ * Parses the command after `runs`. It is a shell command line, so it is not split into words, and
+ * `;` or `#` ends it only where the shell would end the command.
  */
 #include <string.h>
 
@@ -12,9 +12,9 @@
 #define BLANKS " \t\r"
 
 struct shell_line {
-    size_t len; /* Without the blanks at its end. */
+    size_t len; /* Excludes trailing blanks. */
     bool is_compound;
-    const char *problem; /* NULL: none. */
+    const char *problem; /* Error message, or NULL. */
 };
 
 /* U+2018 to U+201F. */
@@ -38,7 +38,7 @@ static struct shell_line scan(const char *text)
 
         if (*at == '\\' && quote != '\'') {
             if (is_line_end(at[1]))
-                line.problem = "the command has to be on one line";
+                line.problem = "the command must be on one line";
             else
                 at++;
         } else if (quote) {
@@ -48,7 +48,7 @@ static struct shell_line scan(const char *text)
         } else if (*at == '\'' || *at == '"') {
             quote = *at;
         } else if (is_curly_quote(at)) {
-            line.problem = "the shell does not know curly quotes; type ' or \"";
+            line.problem = "the shell does not accept curly quotes; use ' or \"";
         } else if (strchr(BLANKS, *at)) {
             continue;
         } else if (strchr("&|(", *at) && !strchr("<>", before)) {
@@ -69,18 +69,18 @@ static bool is_word(const char *at, const char *word)
 const char *reading_find_command(const char *statement, size_t *out_len)
 {
     const char *at = statement + strspn(statement, BLANKS);
-    bool is_name = true; /* The next word is one, and may be `runs`. */
+    bool is_name = true; /* The next word is a name, which could itself be `runs`. */
 
     if (!is_word(at, "service") && !is_word(at, "deploy"))
         return NULL;
-    for (bool is_behind_runs = false;;) {
+    for (bool is_after_runs = false;;) {
         at += strcspn(at, BLANKS "#;\n");
         at += strspn(at, BLANKS);
         if (!*at || strchr("#;\n", *at))
             return NULL;
-        if (is_behind_runs)
+        if (is_after_runs)
             break;
-        is_behind_runs = !is_name && is_word(at, "runs");
+        is_after_runs = !is_name && is_word(at, "runs");
         is_name = !is_name && (is_word(at, "calls") || is_word(at, "from"));
     }
     *out_len = scan(at).len;

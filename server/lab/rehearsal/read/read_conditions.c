@@ -7,9 +7,10 @@
 
 #define DIGITS "0123456789"
 
-/* ---- of requests */
+/* ---- request conditions */
 
-/* A number from 0 to 100 with up to four decimals and then the suffix, in millionths of 100. */
+/* Parse a percentage from 0 to 100 with up to four decimals, followed by `suffix`. The result is in
+ * millionths. */
 static bool parse_percent(const char *text, const char *suffix, unsigned *out)
 {
     size_t whole = strspn(text, DIGITS);
@@ -29,10 +30,10 @@ static bool parse_percent(const char *text, const char *suffix, unsigned *out)
 
 static void read_share(struct words *words, struct objective *out)
 {
-    const char *text = words_next(words, "a share, such as 99.9%");
+    const char *text = words_next(words, "a percentage, such as 99.9%");
 
     if (!parse_percent(text, "%", &out->share))
-        words_refuse(words, "%s: expected a share, such as 99.9%%", text);
+        words_refuse(words, "%s: expected a percentage, such as 99.9%%", text);
 }
 
 static void read_time(struct words *words, struct objective *out)
@@ -44,8 +45,8 @@ static void read_time(struct words *words, struct objective *out)
 
 static void read_bound(struct words *words, struct objective *out)
 {
-    out->is_lower_bound = words_take(words, "over");
-    if (!out->is_lower_bound && !words_take(words, "under"))
+    out->is_lower_bound = words_accept(words, "over");
+    if (!out->is_lower_bound && !words_accept(words, "under"))
         words_refuse(words, "%s: expected under or over, and a time", words->text);
     read_time(words, out);
 }
@@ -53,33 +54,33 @@ static void read_bound(struct words *words, struct objective *out)
 static void read_answers(struct words *words, struct objective *out)
 {
     out->kind = OBJECTIVE_ANSWERS;
-    if (words_take(words, "at"))
-        words_need(words, "least");
+    if (words_accept(words, "at"))
+        words_expect(words, "least");
     read_share(words, out);
-    if (words_take(words, "under"))
+    if (words_accept(words, "under"))
         read_time(words, out);
 }
 
 static void read_lost(struct words *words, struct objective *out)
 {
-    words_need(words, "at");
-    out->is_lower_bound = words_take(words, "least");
+    words_expect(words, "at");
+    out->is_lower_bound = words_accept(words, "least");
     if (!out->is_lower_bound)
-        words_need(words, "most");
+        words_expect(words, "most");
     if (words->next < words->count && strpbrk(words->all[words->next], "%.")) {
         out->kind = OBJECTIVE_LOST_SHARE;
         read_share(words, out);
     } else {
         out->kind = OBJECTIVE_LOST_COUNT;
-        out->count = words_number(words, TALLY_REQUESTS_MAX);
+        out->count = words_number(words, LOAD_STATS_REQUESTS_MAX);
     }
 }
 
-static bool take_gap(struct words *words)
+static bool accept_gap(struct words *words)
 {
-    if (!words_take(words, "longest"))
-        return words_take(words, "gap");
-    words_need(words, "gap");
+    if (!words_accept(words, "longest"))
+        return words_accept(words, "gap");
+    words_expect(words, "gap");
     return true;
 }
 
@@ -87,12 +88,12 @@ static void read_objective(struct words *words, struct objective *out)
 {
     const char *word;
 
-    if (take_gap(words)) {
+    if (accept_gap(words)) {
         out->kind = OBJECTIVE_GAP;
         read_bound(words, out);
         return;
     }
-    word = words_next(words, "running, stable, answers, lost or the like");
+    word = words_next(words, "running, stable, answers, lost or another condition");
     if (strcmp(word, "answers") == 0) {
         read_answers(words, out);
     } else if (strcmp(word, "lost") == 0) {
@@ -108,16 +109,17 @@ static void read_objective(struct words *words, struct objective *out)
     }
 }
 
-/* ---- of services */
+/* ---- service conditions */
 
-static bool sees_all(const struct scenario_step *step)
+static bool records_baseline(const struct scenario_step *step)
 {
     return (step->kind == SCENARIO_WAIT || step->kind == SCENARIO_EXPECT) &&
            (step->condition == SCENARIO_STABLE ||
             (step->condition == SCENARIO_RUNNING && step->zone < 0));
 }
 
-/* "restarted" refers to tasks that were seen running before, so there must be a `wait` for that. */
+/* "restarted" compares with tasks that were seen running earlier, so a `wait` for them must come
+ * first. */
 static void check_was_seen(struct reading *reading, size_t service)
 {
     const struct scenario *scenario = reading->scenario;
@@ -125,30 +127,30 @@ static void check_was_seen(struct reading *reading, size_t service)
     for (size_t i = scenario->step_count - 1; i-- > 0;) {
         const struct scenario_step *step = &scenario->steps[i];
 
-        if (step->service == SCENARIO_EVERY ? service >= step->service_count
-                                            : step->service != service)
+        if (step->service == SCENARIO_ALL_SERVICES ? service >= step->service_count
+                                                   : step->service != service)
             continue;
         if (step->kind == SCENARIO_SERVICE || step->kind == SCENARIO_DEPLOY)
             break;
-        if (sees_all(step))
+        if (records_baseline(step))
             return;
     }
-    words_refuse(&reading->words, "restarted since when? First say `wait until %s running N`",
+    words_refuse(&reading->words, "restarted since when? Add `wait until %s running N` first",
                  scenario->services[service]);
 }
 
-/* "task of web", or "task" alone for every service. */
+/* Parse "task of web", or "task" alone for every service. */
 static void read_task_condition(struct reading *reading, enum scenario_condition condition)
 {
     struct scenario_step *step = last_step(reading);
 
-    words_need(&reading->words, "task");
-    if (words_take(&reading->words, "of"))
+    words_expect(&reading->words, "task");
+    if (words_accept(&reading->words, "of"))
         step->service = reading_service_name(reading);
     step->condition = condition;
-    words_need(&reading->words, condition == SCENARIO_ANSWERS ? "answers" : "restarted");
+    words_expect(&reading->words, condition == SCENARIO_ANSWERS ? "answers" : "restarted");
     for (size_t i = 0; condition != SCENARIO_ANSWERS && i < reading->scenario->service_count; i++)
-        if (step->service == i || step->service == SCENARIO_EVERY)
+        if (step->service == i || step->service == SCENARIO_ALL_SERVICES)
             check_was_seen(reading, i);
 }
 
@@ -156,19 +158,19 @@ static void read_every(struct reading *reading)
 {
     struct words *words = &reading->words;
 
-    if (words_take(words, "worker")) {
-        words_need(words, "connected");
+    if (words_accept(words, "worker")) {
+        words_expect(words, "connected");
         last_step(reading)->condition = SCENARIO_CONNECTED;
-    } else if (words_take(words, "service")) {
-        words_need(words, "stable");
+    } else if (words_accept(words, "service")) {
+        words_expect(words, "stable");
         last_step(reading)->condition = SCENARIO_STABLE;
     } else {
         read_task_condition(reading, SCENARIO_ANSWERS);
     }
 }
 
-/* A tally that has overflowed meets nothing, and nobody should wait an hour to learn that. */
-static void check_fits_tally(struct reading *reading, size_t service)
+/* Overflowed statistics meet no objective, so refuse now instead of after an hour's run. */
+static void check_request_count(struct reading *reading, size_t service)
 {
     const struct scenario *scenario = reading->scenario;
     uint64_t rate = 0, requests = 0;
@@ -181,10 +183,10 @@ static void check_fits_tally(struct reading *reading, size_t service)
         else if (step->kind == SCENARIO_PAUSE || step->kind == SCENARIO_CHAOS)
             requests += rate * step->ms / 1000;
     }
-    if (requests > TALLY_REQUESTS_MAX)
+    if (requests > LOAD_STATS_REQUESTS_MAX)
         words_refuse(&reading->words,
-                     "%s has had more than the %d requests that are counted; lower the rate",
-                     scenario->services[service], TALLY_REQUESTS_MAX);
+                     "%s gets more than the %d requests that can be counted; lower the rate",
+                     scenario->services[service], LOAD_STATS_REQUESTS_MAX);
 }
 
 static void read_service_condition(struct reading *reading)
@@ -195,43 +197,43 @@ static void read_service_condition(struct reading *reading)
     struct scenario_use *use = &reading->scenario->uses[service];
     const char *name = reading->scenario->services[service];
 
-    if (words_take(words, "running")) {
+    if (words_accept(words, "running")) {
         step->condition = SCENARIO_RUNNING;
         step->count = words_number(words, SCENARIO_TASKS_MAX);
-        step->zone = words_take(words, "in") ? reading_zone(reading) : -1;
-    } else if (words_take(words, "stable")) {
+        step->zone = words_accept(words, "in") ? reading_zone(reading) : -1;
+    } else if (words_accept(words, "stable")) {
         step->condition = SCENARIO_STABLE;
-    } else if (words_take(words, "rolled")) {
-        words_need(words, "back");
+    } else if (words_accept(words, "rolled")) {
+        words_expect(words, "back");
         step->condition = SCENARIO_ROLLED_BACK;
         use->rolls_back = true;
-    } else if (words_take(words, "kept")) {
-        words_need(words, "its");
-        words_need(words, "writes");
-        step->condition = SCENARIO_KEPT;
+    } else if (words_accept(words, "kept")) {
+        words_expect(words, "its");
+        words_expect(words, "writes");
+        step->condition = SCENARIO_WRITES_KEPT;
         if (!use->is_store)
-            words_refuse(words, "which writes? First say `store %s`", name);
+            words_refuse(words, "which writes? Add `store %s` first", name);
     } else {
         step->condition = SCENARIO_OBJECTIVE;
         read_objective(words, &step->objective);
         if (!use->is_loaded)
-            words_refuse(words, "of which requests? First say `load %s 100/s`", name);
-        check_fits_tally(reading, service);
+            words_refuse(words, "which requests? Add `load %s 100/s` first", name);
+        check_request_count(reading, service);
     }
 }
 
-/* ---- of the cluster */
+/* ---- cluster conditions */
 
-/* Returns false if it is about a service of that name. */
+/* Returns false if the condition is about a service named `history`. */
 static bool read_history(struct reading *reading)
 {
     struct scenario_step *step = last_step(reading);
     struct words *words = &reading->words;
     size_t first = words->next;
 
-    if (words_take(words, "history") && words_take(words, "linearizable")) {
+    if (words_accept(words, "history") && words_accept(words, "linearizable")) {
         step->condition = SCENARIO_LINEARIZABLE;
-    } else if (words->next > first && take_gap(words)) {
+    } else if (words->next > first && accept_gap(words)) {
         step->condition = SCENARIO_HISTORY_GAP;
         read_bound(words, &step->objective);
     } else {
@@ -242,11 +244,11 @@ static bool read_history(struct reading *reading)
     return true;
 }
 
-/* A service may be called `some`. */
-static bool take_some(struct words *words)
+/* A service may be named `some`. */
+static bool accept_some(struct words *words)
 {
     return words->next + 1 < words->count && strcmp(words->all[words->next + 1], "task") == 0 &&
-           words_take(words, "some");
+           words_accept(words, "some");
 }
 
 static void read_condition(struct reading *reading)
@@ -254,16 +256,16 @@ static void read_condition(struct reading *reading)
     struct scenario_step *step = last_step(reading);
     struct words *words = &reading->words;
 
-    if (words_take(words, "leader")) {
+    if (words_accept(words, "leader")) {
         step->condition = SCENARIO_LEADER;
-    } else if (words_take(words, "new")) {
-        words_need(words, "leader");
+    } else if (words_accept(words, "new")) {
+        words_expect(words, "leader");
         step->condition = SCENARIO_NEW_LEADER;
-    } else if (words_take(words, "every")) {
+    } else if (words_accept(words, "every")) {
         read_every(reading);
-    } else if (words_take(words, "no")) {
-        read_task_condition(reading, SCENARIO_RESTARTED);
-    } else if (take_some(words)) {
+    } else if (words_accept(words, "no")) {
+        read_task_condition(reading, SCENARIO_NONE_RESTARTED);
+    } else if (accept_some(words)) {
         read_task_condition(reading, SCENARIO_SOME_RESTARTED);
     } else if (!read_history(reading)) {
         read_service_condition(reading);
@@ -272,8 +274,8 @@ static void read_condition(struct reading *reading)
 
 /* ---- statements */
 
-/* Whether it judges what has happened, which waiting cannot mend. */
-static bool is_of_the_past(enum scenario_condition condition)
+/* Return whether the condition is about past events, which waiting cannot change. */
+static bool is_about_the_past(enum scenario_condition condition)
 {
     return condition == SCENARIO_OBJECTIVE || condition == SCENARIO_LINEARIZABLE ||
            condition == SCENARIO_HISTORY_GAP;
@@ -284,29 +286,29 @@ static void read_within(struct reading *reading, bool waits)
     struct scenario_step *step = last_step(reading);
     struct words *words = &reading->words;
 
-    if (words_take(words, "within"))
+    if (words_accept(words, "within"))
         step->ms = words_time(words, READING_TIME_MAX_MS);
     else if (waits)
-        step->ms = READING_WITHIN_MS;
-    if (step->ms > 0 && is_of_the_past(step->condition))
+        step->ms = READING_DEFAULT_WITHIN_MS;
+    if (step->ms > 0 && is_about_the_past(step->condition))
         words_refuse(words,
-                     "this judges what has happened: `wait` for a time, and then `expect` it");
+                     "this condition is about past events: `wait` for a time, then `expect` it");
 }
 
 void reading_expect(struct reading *reading)
 {
     last_step(reading)->kind = SCENARIO_EXPECT;
     read_condition(reading);
-    read_within(reading, last_step(reading)->condition == SCENARIO_KEPT);
+    read_within(reading, last_step(reading)->condition == SCENARIO_WRITES_KEPT);
 }
 
 void reading_wait(struct reading *reading)
 {
     struct scenario_step *step = last_step(reading);
 
-    if (words_are(&reading->words, "for"))
-        words_refuse(&reading->words, "for: say `wait 5s`, or `wait until` and a condition");
-    if (!words_take(&reading->words, "until")) {
+    if (words_peek(&reading->words, "for"))
+        words_refuse(&reading->words, "for: use `wait 5s`, or `wait until` and a condition");
+    if (!words_accept(&reading->words, "until")) {
         step->kind = SCENARIO_PAUSE;
         step->ms = words_time(&reading->words, READING_TIME_MAX_MS);
         return;

@@ -1,5 +1,5 @@
 /*
- * Parses the statements that make and change services, and that load them.
+ * Parses the statements that create and change services and put load on them.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #include "server/lab/load/sample.h"
 #include "server/lab/rehearsal/read/reading.h"
 
-enum { USUAL_COUNT = 3, TIMEOUT_MS = 1000, TIMEOUT_MAX_MS = 60 * 1000, WRITES_A_SECOND = 20 };
+enum { DEFAULT_COUNT = 3, TIMEOUT_MS = 1000, TIMEOUT_MAX_MS = 60 * 1000, WRITES_PER_SECOND = 20 };
 
 static bool is_name(const char *text)
 {
@@ -32,10 +32,11 @@ size_t reading_service_name(struct reading *reading)
         if (strcmp(scenario->services[i], name) == 0)
             return i;
     if (*name && !is_name(name))
-        words_refuse(&reading->words, "%s: a service's name has up to %d letters, digits, - and _",
-                     name, SCENARIO_SERVICE_SIZE - 1);
+        words_refuse(&reading->words,
+                     "%s: a service name must have at most %d letters, digits, - and _", name,
+                     SCENARIO_SERVICE_SIZE - 1);
     else if (scenario->service_count == SCENARIO_SERVICES_MAX)
-        words_refuse(&reading->words, "%s: a scenario has up to %d services", name,
+        words_refuse(&reading->words, "%s: a scenario must have at most %d services", name,
                      SCENARIO_SERVICES_MAX);
     else
         snprintf(scenario->services[scenario->service_count++], SCENARIO_SERVICE_SIZE, "%s", name);
@@ -57,7 +58,7 @@ static bool has_more(const struct words *words)
     return words->next < words->count && !words->problem;
 }
 
-/* A path goes into requests and into a line for the shell as it is. */
+/* The path is inserted unescaped into HTTP requests and into a shell command. */
 static void read_path(struct words *words, char out[LOAD_PATH_SIZE])
 {
     const char *path = words_next(words, "a path, such as /health");
@@ -67,18 +68,18 @@ static void read_path(struct words *words, char out[LOAD_PATH_SIZE])
         is_plain = is_plain && *at > ' ' && *at < 0x7f && *at != '\'';
     if (!is_plain)
         words_refuse(words,
-                     "%s: expected a path that begins with /, of up to %d characters; write %%XX "
-                     "for ' and for what is not ASCII",
+                     "%s: expected a path that starts with / and has at most %d characters; write "
+                     "%%XX for ' and non-ASCII characters",
                      path, LOAD_PATH_SIZE - 1);
     snprintf(out, LOAD_PATH_SIZE, "%s", path);
 }
 
-static void need_processes(struct reading *reading, const char *what)
+static void require_process_runtime(struct reading *reading, const char *what)
 {
     const char *runtime = reading->options.runtime;
 
     if (strcmp(runtime, "runc") == 0 || strcmp(runtime, "hollow") == 0)
-        words_refuse(&reading->words, "%s: needs the runtime process or mixed, and not %s", what,
+        words_refuse(&reading->words, "%s: needs the runtime process or mixed, not %s", what,
                      runtime);
 }
 
@@ -86,23 +87,23 @@ static void need_processes(struct reading *reading, const char *what)
 
 static void read_file(struct words *words, struct scenario_program *out)
 {
-    const char *name = words_next(words, "the file of a task definition");
+    const char *name = words_next(words, "a task definition file");
 
     if (*name == '"' || *name == '\'')
-        words_refuse(words, "from: expected a file's name without quotes and blanks");
+        words_refuse(words, "from: expected a file name without quotes or spaces");
     out->source = SCENARIO_FILE;
     out->text = mem_string(name);
 }
 
-/* Returns false if the next word is neither `from` nor `runs`. */
+/* Returns false if the next word is neither `from` nor `lab_is_running`. */
 static bool read_source(struct reading *reading, struct scenario_program *out)
 {
     if (out->text)
         return false;
-    if (words_take(&reading->words, "from")) {
+    if (words_accept(&reading->words, "from")) {
         read_file(&reading->words, out);
-    } else if (words_take(&reading->words, "runs")) {
-        need_processes(reading, "runs");
+    } else if (words_accept(&reading->words, "runs")) {
+        require_process_runtime(reading, "runs");
         reading_command(&reading->words, out);
     }
     return out->text != NULL;
@@ -135,22 +136,22 @@ static void read_worker(struct reading *reading, struct scenario_program *out)
     snprintf(out->worker, sizeof out->worker, "%s", name);
 }
 
-/* An option of services and stores. Returns false if the next word is none. */
+/* Parse an option common to services and stores. Returns false if the next word is not one. */
 static bool read_option(struct reading *reading, struct scenario_step *step)
 {
     struct scenario_program *program = &step->program;
     struct words *words = &reading->words;
 
-    if (words_take(words, "in")) {
+    if (words_accept(words, "in")) {
         step->zone = reading_zone(reading);
-    } else if (words_take(words, "on")) {
+    } else if (words_accept(words, "on")) {
         read_worker(reading, program);
-    } else if (words_take(words, "stays")) {
+    } else if (words_accept(words, "stays")) {
         program->stays = true;
-    } else if (words_take(words, "warm-up")) {
-        need_processes(reading, "warm-up");
+    } else if (words_accept(words, "warm-up")) {
+        require_process_runtime(reading, "warm-up");
         program->warm_up_ms = words_time(words, READING_TIME_MAX_MS);
-    } else if (words_take(words, "health-check")) {
+    } else if (words_accept(words, "health-check")) {
         program->has_health_check = true;
         if (has_more(words) && *words->all[words->next] == '/')
             read_path(words, program->health_path);
@@ -163,28 +164,29 @@ static bool read_option(struct reading *reading, struct scenario_step *step)
 static void check_program(struct reading *reading, struct scenario_program *program)
 {
     struct words *words = &reading->words;
-    bool is_of_sample = program->calls > 0 || program->warm_up_ms > 0;
+    bool has_sample_options = program->calls > 0 || program->warm_up_ms > 0;
 
     if (program->text && (program->calls > 1 || program->warm_up_ms > 0))
-        words_refuse(words, "warm-up and a number of calls are for samples, and not for `from` or "
-                            "`runs`");
+        words_refuse(
+            words, "warm-up and a number of calls apply only to samples, not to `from` or `runs`");
     if (program->calls > 0 && !program->text)
-        need_processes(reading, "calls");
+        require_process_runtime(reading, "calls");
     if (program->calls > 0 && strcmp(reading->options.runtime, "hollow") == 0)
-        words_refuse(words, "calls: hollow tasks call nobody; choose another runtime");
+        words_refuse(words, "calls: hollow tasks cannot make calls; choose another runtime");
     if (program->has_health_check && program->source == SCENARIO_FILE)
-        words_refuse(words, "health-check: give the definition in %s a healthCheck", program->text);
-    if (!program->text && (is_of_sample || program->has_health_check))
+        words_refuse(words, "health-check: add a healthCheck to the definition in %s instead",
+                     program->text);
+    if (!program->text && (has_sample_options || program->has_health_check))
         program->source = SCENARIO_SAMPLE;
 }
 
-/* known: how many services the statements before have named. */
+/* `known` is the number of services named by earlier statements. */
 static void note_uses(struct reading *reading, const struct scenario_step *step, size_t known)
 {
     struct scenario *scenario = reading->scenario;
     struct scenario_use *use = &scenario->uses[step->service];
 
-    use->is_users |= step->program.text != NULL;
+    use->is_user_defined |= step->program.text != NULL;
     if (!step->program.text) {
         use->calls |= step->program.calls > 0;
         return;
@@ -194,8 +196,8 @@ static void note_uses(struct reading *reading, const struct scenario_step *step,
         if (!(step->program.callees & 1U << i))
             continue;
         scenario->uses[i].is_addressed = true;
-        if (i >= known && !reading->runs)
-            words_refuse(&reading->words, "calls: `service %s` has to come first",
+        if (i >= known && !reading->lab_is_running)
+            words_refuse(&reading->words, "calls: `service %s` must come first",
                          scenario->services[i]);
     }
 }
@@ -208,7 +210,7 @@ static struct scenario_step *begin_step(struct reading *reading, enum scenario_k
 
     step->kind = kind;
     step->service = reading_service_name(reading);
-    reading->scenario->uses[step->service].is_made |= kind == SCENARIO_SERVICE;
+    reading->scenario->uses[step->service].is_created |= kind == SCENARIO_SERVICE;
     return step;
 }
 
@@ -218,11 +220,11 @@ void reading_service(struct reading *reading)
     struct scenario_step *step = begin_step(reading, SCENARIO_SERVICE);
     struct words *words = &reading->words;
 
-    step->count = USUAL_COUNT;
+    step->count = DEFAULT_COUNT;
     do {
-        if (words_take(words, "count"))
+        if (words_accept(words, "count"))
             step->count = words_number(words, SCENARIO_TASKS_MAX);
-        else if (words_take(words, "calls"))
+        else if (words_accept(words, "calls"))
             read_calls(reading, &step->program);
         else if (!read_source(reading, &step->program) && !read_option(reading, step))
             words_refuse(words,
@@ -247,17 +249,17 @@ void reading_store(struct reading *reading)
     struct scenario_use *use = &reading->scenario->uses[step->service];
     struct words *words = &reading->words;
 
-    need_processes(reading, "store");
+    require_process_runtime(reading, "store");
     if (use->is_loaded)
-        words_refuse(words, "%s: comes once, and before its `load`", words->text);
+        words_refuse(words, "%s: must appear only once, and before its `load`", words->text);
     use->is_store = use->is_loaded = true;
     step->count = 1;
     step->program.source = SCENARIO_STORE;
-    step->load = (struct load_plan){WRITES_A_SECOND, TIMEOUT_MS, "/"};
+    step->load = (struct load_plan){WRITES_PER_SECOND, TIMEOUT_MS, "/"};
     while (has_more(words)) {
-        if (words_take(words, "forgets"))
-            step->program.forgets = true;
-        else if (words_take(words, "local"))
+        if (words_accept(words, "forgets"))
+            step->program.in_memory = true;
+        else if (words_accept(words, "local"))
             step->program.is_local = true;
         else if (!read_option(reading, step))
             words_refuse(words,
@@ -289,9 +291,9 @@ static void read_plan(struct words *words, bool is_store, struct load_plan *out)
 {
     *out = (struct load_plan){read_rate(words), TIMEOUT_MS, "/"};
     while (has_more(words)) {
-        if (words_take(words, "timeout"))
+        if (words_accept(words, "timeout"))
             out->timeout_ms = words_time(words, TIMEOUT_MAX_MS);
-        else if (!is_store && words_take(words, "path"))
+        else if (!is_store && words_accept(words, "path"))
             read_path(words, out->path);
         else
             words_refuse(words, "%s: expected %stimeout", words->all[words->next],
@@ -308,12 +310,12 @@ void reading_load(struct reading *reading)
     struct words *words = &reading->words;
 
     if (strcmp(reading->options.runtime, "hollow") == 0)
-        words_refuse(words, "load: hollow tasks answer nothing; choose another runtime");
-    if (words_take(words, "anew"))
-        step->kind = SCENARIO_ANEW;
-    else if (!words_take(words, "off"))
+        words_refuse(words, "load: hollow tasks do not answer requests; choose another runtime");
+    if (words_accept(words, "anew"))
+        step->kind = SCENARIO_RESET_STATS;
+    else if (!words_accept(words, "off"))
         read_plan(words, use->is_store, &step->load);
     if (step->load.rate == 0 && !use->is_loaded)
-        words_refuse(words, "%s: there was no load yet", words->text);
+        words_refuse(words, "%s: no load has been started yet", words->text);
     use->is_loaded = true;
 }

@@ -1,20 +1,20 @@
 /*
- * What the parts of the parser of scenarios share (server/lab/rehearsal/scenario.c). Each reader
- * takes the words behind its verb, and fills the last step.
+ * Shared by the files of the scenario parser (server/lab/rehearsal/scenario.c). Each parser
+ * consumes the words after its keyword and fills in the last step.
  */
 #pragma once
 
 #include "server/lab/faults/tokenizer.h"
 #include "server/lab/rehearsal/scenario.h"
 
-enum { READING_WITHIN_MS = 30 * 1000, READING_TIME_MAX_MS = 60 * 60 * 1000 };
+enum { READING_DEFAULT_WITHIN_MS = 30 * 1000, READING_TIME_MAX_MS = 60 * 60 * 1000 };
 
 struct reading {
     struct scenario *scenario;
     struct layout_options options;
-    bool runs;          /* The lab exists already. */
-    bool has_chosen;    /* `old` has a meaning: there was a random choice. */
-    struct words words; /* Of the present statement. */
+    bool lab_is_running; /* The lab already exists. */
+    bool has_chosen;     /* A node has been chosen, so `old` refers to something. */
+    struct words words;  /* Words of the current statement. */
 };
 
 static inline struct scenario_step *last_step(struct reading *reading)
@@ -24,10 +24,10 @@ static inline struct scenario_step *last_step(struct reading *reading)
 
 /* ---- read_services.c */
 
-/* Take a service's name, and return its index. */
+/* Parse a service name and return its index. */
 size_t reading_service_name(struct reading *reading);
 
-/* Take a zone's name, and return its index. */
+/* Parse a zone name and return its index. */
 int reading_zone(struct reading *reading);
 
 void reading_service(struct reading *reading);
@@ -38,10 +38,11 @@ void reading_load(struct reading *reading);
 
 /* ---- read_command.c */
 
-/* The command of the statement that a text begins with; NULL: it has none. Borrowed. */
+/* Find the command after `lab_is_running` in the statement that starts at `statement`. Returns a
+ * pointer into that string, or NULL. */
 const char *reading_find_command(const char *statement, size_t *out_len);
 
-/* Take that command, which is one word. */
+/* Parse that command, which counts as one word. */
 void reading_command(struct words *words, struct scenario_program *out);
 
 /* ---- read_conditions.c */

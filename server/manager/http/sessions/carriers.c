@@ -16,32 +16,33 @@
 #include "server/net/tcp.h"
 
 enum {
-    LEAVE_MS = 1000, /* A client has so long to read the end and hang up. */
-    DEAD_S = 60,     /* A client whose machine is gone is noticed after so long. */
+    LINGER_MS = 1000, /* Time for a client to read the last bytes and disconnect. */
+    KEEPALIVE_S = 60, /* Time after which a client on a dead machine is detected. */
 };
 
-struct carriers {
-    pthread_mutex_t lock; /* Guards what follows. */
+struct session_proxies {
+    pthread_mutex_t lock; /* Guards the fields below. */
     pthread_cond_t ended;
     struct list running;
-    size_t count; /* Of all that are not freed. */
+    size_t count; /* Proxies that have not been freed. */
     bool is_stopped;
 };
 
-struct carrier {
+struct session_proxy {
     struct list link;
-    struct carriers *carriers;
+    struct session_proxies *session_proxies;
     struct MHD_UpgradeResponseHandle *upgrade;
-    int client;       /* libmicrohttpd's: the connection, or with TLS a socket that leads to it. */
-    int network;      /* libmicrohttpd's: the connection itself. */
-    int manager;      /* -1: it has said all. */
-    struct buffer up; /* For the manager. */
-    struct buffer down; /* For the client. */
+    /* Owned by libmicrohttpd: the connection, or with TLS a socket for its plaintext. */
+    int client;
+    int network;        /* Owned by libmicrohttpd: the TCP connection itself. */
+    int manager;        /* -1 after the manager has sent everything. */
+    struct buffer up;   /* Bytes for the manager. */
+    struct buffer down; /* Bytes for the client. */
 };
 
-/* ---- carrying */
+/* ---- forwarding */
 
-/* False: that end has gone. */
+/* Return false if that end has disconnected. */
 static bool receive(int fd, struct buffer *out)
 {
     uint8_t piece[ASK_PIECE_BYTES];
@@ -61,7 +62,7 @@ static bool send_some(int fd, struct buffer *bytes)
     return n >= 0 || errno == EAGAIN || errno == EINTR;
 }
 
-/* An end is read when its last piece has been passed on, and written to when a piece waits. */
+/* Read an end once its previous data has been forwarded, and write to it when data is waiting. */
 static struct pollfd interest(int fd, const struct buffer *from, const struct buffer *to)
 {
     short events = (short)((from->len == 0 ? POLLIN : 0) | (to->len > 0 ? POLLOUT : 0));
@@ -69,190 +70,191 @@ static struct pollfd interest(int fd, const struct buffer *from, const struct bu
     return (struct pollfd){.fd = events ? fd : -1, .events = events};
 }
 
-/* What a manager that has stopped listening has said is still passed on. */
-static void serve_manager(struct carrier *carrier)
+/* Output from a manager that has stopped reading is still forwarded. */
+static void serve_manager(struct session_proxy *session_proxy)
 {
-    if (carrier->up.len > 0 && !send_some(carrier->manager, &carrier->up))
-        buffer_clear(&carrier->up);
-    if (carrier->down.len > 0 || receive(carrier->manager, &carrier->down))
+    if (session_proxy->up.len > 0 && !send_some(session_proxy->manager, &session_proxy->up))
+        buffer_clear(&session_proxy->up);
+    if (session_proxy->down.len > 0 || receive(session_proxy->manager, &session_proxy->down))
         return;
-    close(carrier->manager);
-    carrier->manager = -1;
+    close(session_proxy->manager);
+    session_proxy->manager = -1;
 }
 
-static bool serve_client(struct carrier *carrier)
+static bool serve_client(struct session_proxy *session_proxy)
 {
-    return (carrier->down.len == 0 || send_some(carrier->client, &carrier->down)) &&
-           (carrier->up.len > 0 || receive(carrier->client, &carrier->up));
+    return (session_proxy->down.len == 0 ||
+            send_some(session_proxy->client, &session_proxy->down)) &&
+           (session_proxy->up.len > 0 || receive(session_proxy->client, &session_proxy->up));
 }
 
-/* Wait, and move what can be moved. False: the client has gone, or the time is over. With TLS,
- * libmicrohttpd 0.9.75 does not pass on that a client has hung up, so its connection is watched
- * too. */
-static bool step(struct carrier *carrier, int timeout_ms)
+/* Poll and forward what is ready. Return false if the client disconnected or the timeout expired.
+ * With TLS, libmicrohttpd 0.9.75 does not pass on a client's disconnect, so the TCP connection is
+ * watched too. */
+static bool step(struct session_proxy *session_proxy, int timeout_ms)
 {
     struct pollfd ends[] = {
-        {.fd = carrier->network, .events = POLLRDHUP},
-        interest(carrier->client, &carrier->up, &carrier->down),
-        interest(carrier->manager, &carrier->down, &carrier->up),
+        {.fd = session_proxy->network, .events = POLLRDHUP},
+        interest(session_proxy->client, &session_proxy->up, &session_proxy->down),
+        interest(session_proxy->manager, &session_proxy->down, &session_proxy->up),
     };
     int n = poll(ends, sizeof ends / sizeof *ends, timeout_ms);
 
     if (n <= 0 || ends[0].revents)
         return n < 0 && errno == EINTR;
     if (ends[2].revents)
-        serve_manager(carrier);
-    return !ends[1].revents || serve_client(carrier);
+        serve_manager(session_proxy);
+    return !ends[1].revents || serve_client(session_proxy);
 }
 
-/* The client hangs up first if it can: closing upon unread input would reset the connection, and
- * lose the end of the answer. */
-static void carry(struct carrier *carrier)
+/* Let the client disconnect first if it can: closing with unread input would reset the connection
+ * and lose the end of the response. */
+static void forward(struct session_proxy *session_proxy)
 {
-    bool goes_on = true;
+    bool is_open = true;
 
-    while (goes_on) {
-        bool is_told = carrier->manager < 0 && carrier->down.len == 0;
+    while (is_open) {
+        bool is_drained = session_proxy->manager < 0 && session_proxy->down.len == 0;
 
-        if (carrier->manager < 0)
-            buffer_clear(&carrier->up);
-        goes_on = step(carrier, is_told ? LEAVE_MS : -1);
+        if (session_proxy->manager < 0)
+            buffer_clear(&session_proxy->up);
+        is_open = step(session_proxy, is_drained ? LINGER_MS : -1);
     }
 }
 
-/* ---- a session's life */
+/* ---- session lifecycle */
 
-/* MHD_upgrade_action() of 0.9.75 still uses the connection after the daemon's thread may have begun
- * to free it: the lock holds that thread up, in carriers_await_closing(). */
-static void end(struct carrier *carrier)
+/* In 0.9.75, MHD_upgrade_action() still uses the connection after the daemon's thread may have
+ * started to free it. The lock blocks that thread in session_proxies_await_closing(). */
+static void end(struct session_proxy *session_proxy)
 {
-    struct carriers *carriers = carrier->carriers;
+    struct session_proxies *session_proxies = session_proxy->session_proxies;
 
-    pthread_mutex_lock(&carriers->lock);
-    MHD_upgrade_action(carrier->upgrade, MHD_UPGRADE_ACTION_CLOSE);
-    list_remove(&carrier->link);
-    pthread_mutex_unlock(&carriers->lock);
-    carrier_free(carrier);
+    pthread_mutex_lock(&session_proxies->lock);
+    MHD_upgrade_action(session_proxy->upgrade, MHD_UPGRADE_ACTION_CLOSE);
+    list_remove(&session_proxy->link);
+    pthread_mutex_unlock(&session_proxies->lock);
+    session_proxy_free(session_proxy);
 }
 
 static void *run(void *context)
 {
-    carry(context);
+    forward(context);
     end(context);
     return NULL;
 }
 
-void carrier_start(struct carrier *carrier, struct MHD_Connection *connection, MHD_socket client,
-                   struct MHD_UpgradeResponseHandle *upgrade)
+void session_proxy_start(struct session_proxy *session_proxy, struct MHD_Connection *connection,
+                         MHD_socket client, struct MHD_UpgradeResponseHandle *upgrade)
 {
-    struct carriers *carriers = carrier->carriers;
+    struct session_proxies *session_proxies = session_proxy->session_proxies;
     pthread_t thread;
     bool is_stopped;
 
-    carrier->upgrade = upgrade;
-    carrier->client = client;
-    carrier->network =
+    session_proxy->upgrade = upgrade;
+    session_proxy->client = client;
+    session_proxy->network =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    tcp_probe(carrier->network, DEAD_S);
-    pthread_mutex_lock(&carriers->lock);
-    is_stopped = carriers->is_stopped;
-    list_append(&carriers->running, &carrier->link);
-    pthread_mutex_unlock(&carriers->lock);
-    if (is_stopped || pthread_create(&thread, NULL, run, carrier) != 0)
-        end(carrier);
+    tcp_set_keepalive(session_proxy->network, KEEPALIVE_S);
+    pthread_mutex_lock(&session_proxies->lock);
+    is_stopped = session_proxies->is_stopped;
+    list_append(&session_proxies->running, &session_proxy->link);
+    pthread_mutex_unlock(&session_proxies->lock);
+    if (is_stopped || pthread_create(&thread, NULL, run, session_proxy) != 0)
+        end(session_proxy);
     else
         pthread_detach(thread);
 }
 
-static bool take_place(struct carriers *carriers)
+static bool reserve_slot(struct session_proxies *session_proxies)
 {
-    bool has_room;
+    bool has_slot;
 
-    pthread_mutex_lock(&carriers->lock);
-    has_room = carriers->count < REMOTE_SESSIONS_MAX;
-    carriers->count += has_room;
-    pthread_mutex_unlock(&carriers->lock);
-    return has_room;
+    pthread_mutex_lock(&session_proxies->lock);
+    has_slot = session_proxies->count < REMOTE_SESSIONS_MAX;
+    session_proxies->count += has_slot;
+    pthread_mutex_unlock(&session_proxies->lock);
+    return has_slot;
 }
 
-int carrier_new(struct carriers *carriers, const char *dir, struct bytes frames,
-                struct carrier **out)
+int session_proxy_new(struct session_proxies *session_proxies, const char *dir, struct bytes frames,
+                      struct session_proxy **out)
 {
-    struct carrier *carrier;
+    struct session_proxy *session_proxy;
     int r;
 
-    if (!take_place(carriers))
+    if (!reserve_slot(session_proxies))
         return err_new(-EAGAIN);
-    carrier = mem_new(struct carrier);
-    carrier->carriers = carriers;
-    carrier->manager = -1;
-    list_init(&carrier->link);
-    buffer_append(dir ? &carrier->up : &carrier->down, frames.base, frames.len);
-    r = dir ? local_dial(dir, ASK_SOCKET, &carrier->manager) : 0;
+    session_proxy = mem_new(struct session_proxy);
+    session_proxy->session_proxies = session_proxies;
+    session_proxy->manager = -1;
+    list_init(&session_proxy->link);
+    buffer_append(dir ? &session_proxy->up : &session_proxy->down, frames.base, frames.len);
+    r = dir ? local_dial(dir, ASK_SOCKET, &session_proxy->manager) : 0;
     if (r < 0) {
-        carrier_free(carrier);
+        session_proxy_free(session_proxy);
         return err_up(r);
     }
-    *out = carrier;
+    *out = session_proxy;
     return 0;
 }
 
-void carrier_free(struct carrier *carrier)
+void session_proxy_free(struct session_proxy *session_proxy)
 {
-    struct carriers *carriers;
+    struct session_proxies *session_proxies;
 
-    if (!carrier)
+    if (!session_proxy)
         return;
-    carriers = carrier->carriers;
-    if (carrier->manager >= 0)
-        close(carrier->manager);
-    buffer_fini(&carrier->up);
-    buffer_fini(&carrier->down);
-    free(carrier);
-    pthread_mutex_lock(&carriers->lock);
-    carriers->count--;
-    pthread_cond_broadcast(&carriers->ended);
-    pthread_mutex_unlock(&carriers->lock);
+    session_proxies = session_proxy->session_proxies;
+    if (session_proxy->manager >= 0)
+        close(session_proxy->manager);
+    buffer_fini(&session_proxy->up);
+    buffer_fini(&session_proxy->down);
+    free(session_proxy);
+    pthread_mutex_lock(&session_proxies->lock);
+    session_proxies->count--;
+    pthread_cond_broadcast(&session_proxies->ended);
+    pthread_mutex_unlock(&session_proxies->lock);
 }
 
-/* ---- all of them */
+/* ---- the set of proxies */
 
-struct carriers *carriers_new(void)
+struct session_proxies *session_proxies_new(void)
 {
-    struct carriers *carriers = mem_new(struct carriers);
+    struct session_proxies *session_proxies = mem_new(struct session_proxies);
 
-    must_succeed(pthread_mutex_init(&carriers->lock, NULL));
-    must_succeed(pthread_cond_init(&carriers->ended, NULL));
-    list_init(&carriers->running);
-    return carriers;
+    must_succeed(pthread_mutex_init(&session_proxies->lock, NULL));
+    must_succeed(pthread_cond_init(&session_proxies->ended, NULL));
+    list_init(&session_proxies->running);
+    return session_proxies;
 }
 
-void carriers_await_closing(struct carriers *carriers)
+void session_proxies_await_closing(struct session_proxies *session_proxies)
 {
-    pthread_mutex_lock(&carriers->lock);
-    pthread_mutex_unlock(&carriers->lock);
+    pthread_mutex_lock(&session_proxies->lock);
+    pthread_mutex_unlock(&session_proxies->lock);
 }
 
-void carriers_stop(struct carriers *carriers)
+void session_proxies_stop(struct session_proxies *session_proxies)
 {
-    pthread_mutex_lock(&carriers->lock);
-    carriers->is_stopped = true;
-    list_each (link, &carriers->running)
-        shutdown(list_entry(link, struct carrier, link)->network, SHUT_RDWR);
-    while (!list_is_empty(&carriers->running))
-        pthread_cond_wait(&carriers->ended, &carriers->lock);
-    pthread_mutex_unlock(&carriers->lock);
+    pthread_mutex_lock(&session_proxies->lock);
+    session_proxies->is_stopped = true;
+    list_each (link, &session_proxies->running)
+        shutdown(list_entry(link, struct session_proxy, link)->network, SHUT_RDWR);
+    while (!list_is_empty(&session_proxies->running))
+        pthread_cond_wait(&session_proxies->ended, &session_proxies->lock);
+    pthread_mutex_unlock(&session_proxies->lock);
 }
 
-void carriers_free(struct carriers *carriers)
+void session_proxies_free(struct session_proxies *session_proxies)
 {
-    if (!carriers)
+    if (!session_proxies)
         return;
-    pthread_mutex_lock(&carriers->lock);
-    while (carriers->count > 0)
-        pthread_cond_wait(&carriers->ended, &carriers->lock);
-    pthread_mutex_unlock(&carriers->lock);
-    pthread_cond_destroy(&carriers->ended);
-    pthread_mutex_destroy(&carriers->lock);
-    free(carriers);
+    pthread_mutex_lock(&session_proxies->lock);
+    while (session_proxies->count > 0)
+        pthread_cond_wait(&session_proxies->ended, &session_proxies->lock);
+    pthread_mutex_unlock(&session_proxies->lock);
+    pthread_cond_destroy(&session_proxies->ended);
+    pthread_mutex_destroy(&session_proxies->lock);
+    free(session_proxies);
 }

@@ -1,9 +1,9 @@
 /*
- * Carries the bytes of operators' sessions between upgraded HTTP connections and this manager's
- * DIR/ask.sock (server/manager/remote/remote.h), where they are sessions like any other.
+ * Proxies operators' sessions between upgraded HTTP connections and this manager's DIR/ask.sock
+ * (server/manager/remote/remote.h), where they are ordinary sessions.
  *
- * Each session has a thread, with one piece on its way in each direction: a slow end slows the
- * other one. All functions are for any thread.
+ * Each session has a thread, with one buffer in flight in each direction, so a slow end slows the
+ * other. All functions are thread-safe.
  */
 #pragma once
 
@@ -11,27 +11,28 @@
 
 #include "proto/base/bytes.h"
 
-struct carriers;
-struct carrier;
+struct session_proxies;
+struct session_proxy;
 
-struct carriers *carriers_new(void);
+struct session_proxies *session_proxies_new(void);
 
-/* End all sessions, and wait for their threads. Call it before the daemons are stopped. */
-void carriers_stop(struct carriers *carriers);
-void carriers_free(struct carriers *carriers);
+/* End all sessions and wait for their threads. Call this before the daemons are stopped. */
+void session_proxies_stop(struct session_proxies *session_proxies);
+void session_proxies_free(struct session_proxies *session_proxies);
 
-/* Call it for each connection that libmicrohttpd closes. It waits until no thread uses that
- * connection any more. */
-void carriers_await_closing(struct carriers *carriers);
+/* Wait until no thread uses a connection that libmicrohttpd is closing. Call this for each such
+ * connection. */
+void session_proxies_await_closing(struct session_proxies *session_proxies);
 
-/* Prepare a session that begins by sending these frames to the manager in `dir`. With dir NULL they
- * are the whole answer, and go to the client. Copies. Gives *out. -EAGAIN: there are too many. */
-int carrier_new(struct carriers *carriers, const char *dir, struct bytes frames,
-                struct carrier **out);
+/* Prepare a session that starts by sending `frames` to the manager in `dir`. If `dir` is NULL, the
+ * frames are the whole response and go to the client. Copies `frames`. The caller frees *out.
+ * Return -EAGAIN if there are too many sessions. */
+int session_proxy_new(struct session_proxies *session_proxies, const char *dir, struct bytes frames,
+                      struct session_proxy **out);
 
-/* Begin, from the handler of an upgrade. Takes carrier. */
-void carrier_start(struct carrier *carrier, struct MHD_Connection *connection, MHD_socket client,
-                   struct MHD_UpgradeResponseHandle *upgrade);
+/* Start the session from an upgrade handler. Takes ownership of `session_proxy`. */
+void session_proxy_start(struct session_proxy *session_proxy, struct MHD_Connection *connection,
+                         MHD_socket client, struct MHD_UpgradeResponseHandle *upgrade);
 
-/* Free one that was not started. NULL is fine. */
-void carrier_free(struct carrier *carrier);
+/* Free a proxy that was not started. Accepts NULL. */
+void session_proxy_free(struct session_proxy *session_proxy);

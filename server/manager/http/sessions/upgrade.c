@@ -1,8 +1,8 @@
 /*
- * Answers a call that opens a session (server/api/operator/sessions.h), once this manager's tables
- * are up to date. First it finds the task that the question means, and then asks policies about
- * that one. The question that goes on is the one that was judged, so no name can come to mean
- * another task on the way.
+ * Handles a call that opens a session (server/api/operator/sessions.h), once this manager's tables
+ * are up to date. It first resolves the task that the request refers to, and then authorizes access
+ * to that task. The resolved request is the one that is forwarded, so a name cannot come to mean
+ * another task in between.
  */
 #include <errno.h>
 #include <string.h>
@@ -20,53 +20,54 @@
 #include "server/net/grpc/frame.h"
 #include "server/net/local.h"
 
-struct opening {
+struct session_target {
     Ask__Question *question;
-    Ask__Tasks *tasks; /* The whole answer, if the question is for a service's tasks; or NULL. */
-    char *problem;     /* Why it has no answer; or NULL. */
+    /* The whole response if the request lists a service's tasks; otherwise NULL. */
+    Ask__Tasks *tasks;
+    char *problem; /* An error message, or NULL. */
 };
 
-static void opening_fini_scoped(struct opening *opening)
+static void opening_fini_scoped(struct session_target *session_target)
 {
-    message_free((ProtobufCMessage *)opening->question);
-    message_free((ProtobufCMessage *)opening->tasks);
-    free(opening->problem);
+    message_free((ProtobufCMessage *)session_target->question);
+    message_free((ProtobufCMessage *)session_target->tasks);
+    free(session_target->problem);
 }
 
-/* ---- what is meant */
+/* ---- resolving the target */
 
-/* A worker takes the beginning of an id for the whole, while policies know whole ids only. */
-static int complete_id(struct txn *txn, struct opening *opening, char **id)
+/* A worker accepts an id prefix, but policies only match full ids. */
+static int complete_id(struct txn *txn, struct session_target *session_target, char **id)
 {
     scope(task_record_free) State__Task *task = NULL;
     uint64_t seq;
-    int r = **id ? table_task_seq_like(txn, *id, &seq) : TABLE_SEVERAL;
+    int r = **id ? table_task_seq_by_prefix(txn, *id, &seq) : TABLE_SEVERAL;
 
     if (r == 0)
         r = table_task(txn, seq, &task);
     if (r == 0)
         message_set_text(id, mem_string(task->id));
     if (r == TABLE_SEVERAL)
-        opening->problem = mem_format("several tasks begin with \"%s\"", *id);
+        session_target->problem = mem_format("several tasks begin with \"%s\"", *id);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int complete_ids(struct env *env, struct opening *opening)
+static int complete_ids(struct env *env, struct session_target *session_target)
 {
-    Ask__Question *question = opening->question;
+    Ask__Question *question = session_target->question;
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(env, &txn);
 
     if (r == 0)
-        r = complete_id(txn, opening, &question->task);
-    for (size_t i = 0; i < question->logs->n_tasks && r == 0 && !opening->problem; i++)
-        r = complete_id(txn, opening, &question->logs->tasks[i]);
+        r = complete_id(txn, session_target, &question->task);
+    for (size_t i = 0; i < question->logs->n_tasks && r == 0 && !session_target->problem; i++)
+        r = complete_id(txn, session_target, &question->logs->tasks[i]);
     return err_up(r);
 }
 
-static int resolve(struct env *env, struct opening *opening)
+static int resolve(struct env *env, struct session_target *session_target)
 {
-    Ask__Question *question = opening->question;
+    Ask__Question *question = session_target->question;
     scope(text_free) char *worker_id = NULL, *worker = NULL;
     int r = ASK_TASKS_NONE;
 
@@ -74,16 +75,16 @@ static int resolve(struct env *env, struct opening *opening)
         return 0;
     if (question->what_case == ASK__QUESTION__WHAT_LOGS && question->logs->list &&
         !*question->worker)
-        r = ask_tasks(env, question, &opening->tasks);
+        r = ask_tasks(env, question, &session_target->tasks);
     if (r != ASK_TASKS_NONE)
         return r < 0 ? err_up(r) : 0;
-    r = ask_find(env, question, &worker_id, &worker, &opening->problem);
+    r = ask_find(env, question, &worker_id, &worker, &session_target->problem);
     if (r == 0 && question->what_case == ASK__QUESTION__WHAT_LOGS)
-        r = complete_ids(env, opening);
+        r = complete_ids(env, session_target);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int takes_commands(struct env *env, const char *id, bool *out)
+static int is_exec_enabled(struct env *env, const char *id, bool *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(task_record_free) State__Task *task = NULL;
@@ -98,28 +99,30 @@ static int takes_commands(struct env *env, const char *id, bool *out)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Policies may forbid enableExecuteCommand, so it counts for callers who have policies. */
-static int check_enabled(const struct exchange *exchange, struct opening *opening)
+/* Policies may forbid enableExecuteCommand, so it is enforced for callers that have policies. */
+static int check_enabled(const struct http_exchange *exchange,
+                         struct session_target *session_target)
 {
     const enum caller_kind kind = exchange->caller.kind;
-    const char *task = opening->question->task;
+    const char *task = session_target->question->task;
     bool is_enabled = true;
     int r = 0;
 
-    if (opening->question->what_case == ASK__QUESTION__WHAT_EXEC && !opening->problem &&
-        (kind == CALLER_USER || kind == CALLER_ROLE))
-        r = takes_commands(exchange->api->config.env, task, &is_enabled);
+    if (session_target->question->what_case == ASK__QUESTION__WHAT_EXEC &&
+        !session_target->problem && (kind == CALLER_USER || kind == CALLER_ROLE))
+        r = is_exec_enabled(exchange->api->config.env, task, &is_enabled);
     if (!is_enabled)
-        opening->problem = mem_format("task %s was started without enableExecuteCommand, which "
-                                      "users and roles need: start it anew with that",
-                                      task);
+        session_target->problem =
+            mem_format("task %s was started without enableExecuteCommand, which users and roles "
+                       "need: start it again with that option",
+                       task);
     return err_up(r);
 }
 
 /* ---- the session */
 
-/* For the leader's log. Gives. */
-static char *name_of_caller(const struct exchange *exchange)
+/* Describe the caller for the leader's log. The caller of this function frees the result. */
+static char *name_of_caller(const struct http_exchange *exchange)
 {
     const struct caller *caller = &exchange->caller;
     char source[INET6_ADDRSTRLEN];
@@ -129,41 +132,43 @@ static char *name_of_caller(const struct exchange *exchange)
                       request_source(exchange->connection, source));
 }
 
-static int prepare_carrier(struct exchange *exchange, const struct opening *opening)
+static int prepare_proxy(struct http_exchange *exchange,
+                         const struct session_target *session_target)
 {
     scope(buffer_fini) struct buffer packed = {0};
     Ask__Frame frame = ASK__FRAME__INIT;
 
-    if (opening->tasks) {
+    if (session_target->tasks) {
         frame.body_case = ASK__FRAME__BODY_TASKS;
-        frame.tasks = opening->tasks;
+        frame.tasks = session_target->tasks;
     } else {
-        message_set_text(&opening->question->by, name_of_caller(exchange));
+        message_set_text(&session_target->question->by, name_of_caller(exchange));
         frame.body_case = ASK__FRAME__BODY_QUESTION;
-        frame.question = opening->question;
+        frame.question = session_target->question;
     }
     ask__frame__pack(&frame, frame_open(&packed, ask__frame__get_packed_size(&frame)));
-    return err_up(carrier_new(exchange->api->carriers,
-                              opening->tasks ? NULL : exchange->api->config.operator_dir,
-                              (struct bytes){packed.base, packed.len}, &exchange->carrier));
+    return err_up(
+        session_proxy_new(exchange->api->session_proxies,
+                          session_target->tasks ? NULL : exchange->api->config.operator_dir,
+                          (struct bytes){packed.base, packed.len}, &exchange->session_proxy));
 }
 
-/* A client sends nothing before it has the answer's head, so there are no early bytes. */
-static void upgraded(void *context, struct MHD_Connection *connection, void *held,
-                     const char *early, size_t early_len, MHD_socket client,
-                     struct MHD_UpgradeResponseHandle *upgrade)
+/* A client sends nothing before it has the response headers, so there is no early data. */
+static void on_upgraded(void *context, struct MHD_Connection *connection, void *request_context,
+                        const char *early, size_t early_len, MHD_socket client,
+                        struct MHD_UpgradeResponseHandle *upgrade)
 {
-    struct exchange *exchange = held;
+    struct http_exchange *exchange = request_context;
 
     (void)context;
     (void)early;
     (void)early_len;
-    carrier_start(steal(exchange->carrier), connection, client, upgrade);
+    session_proxy_start(steal(exchange->session_proxy), connection, client, upgrade);
 }
 
-static enum MHD_Result switch_protocols(struct exchange *exchange)
+static enum MHD_Result switch_protocols(struct http_exchange *exchange)
 {
-    struct MHD_Response *response = MHD_create_response_for_upgrade(upgraded, NULL);
+    struct MHD_Response *response = MHD_create_response_for_upgrade(on_upgraded, NULL);
 
     mem_must_have(response);
     MHD_add_response_header(response, MHD_HTTP_HEADER_UPGRADE, ASK_PROTOCOL);
@@ -171,7 +176,7 @@ static enum MHD_Result switch_protocols(struct exchange *exchange)
     return answer_with(exchange, MHD_HTTP_SWITCHING_PROTOCOLS, response);
 }
 
-static bool wants_upgrade(const struct exchange *exchange)
+static bool wants_upgrade(const struct http_exchange *exchange)
 {
     const char *protocol =
         MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_UPGRADE);
@@ -180,38 +185,40 @@ static bool wants_upgrade(const struct exchange *exchange)
            strcasecmp(protocol, ASK_PROTOCOL) == 0;
 }
 
-static enum MHD_Result open_session(struct exchange *exchange, struct opening *opening)
+static enum MHD_Result open_session(struct http_exchange *exchange,
+                                    struct session_target *session_target)
 {
-    int r = check_enabled(exchange, opening);
+    int r = check_enabled(exchange, session_target);
 
-    if (r == 0 && opening->problem)
+    if (r == 0 && session_target->problem)
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s",
-                              opening->problem);
+                              session_target->problem);
     if (r == 0)
-        r = prepare_carrier(exchange, opening);
+        r = prepare_proxy(exchange, session_target);
     if (r == 0)
         return switch_protocols(exchange);
     return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
                           "This manager cannot open a session, so " NOTHING_DONE ": %s.",
-                          r == -EAGAIN ? "it has too many" : strerror(-r));
+                          r == -EAGAIN ? "too many are open" : strerror(-r));
 }
 
-enum MHD_Result answer_upgrade(struct exchange *exchange)
+enum MHD_Result answer_upgrade(struct http_exchange *exchange)
 {
-    const struct waiting *waiting = exchange->waiting;
-    scope(opening_fini) struct opening opening = {.question = session_question(waiting->request)};
+    const struct pending_call *pending = exchange->pending;
+    scope(opening_fini) struct session_target session_target = {
+        .question = session_question(pending->request)};
     scope(problem_free) Command__Problem *refusal = NULL;
 
     if (!wants_upgrade(exchange))
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                              "%s needs the header \"Upgrade: " ASK_PROTOCOL "\", at the API's "
-                              "port. A proxy on the way has to pass it on.",
+                              "%s needs the header \"Upgrade: " ASK_PROTOCOL
+                              "\" on the API port. Any proxy in between must forward it.",
                               exchange->operation->name);
-    if (resolve(exchange->api->config.env, &opening) < 0)
+    if (resolve(exchange->api->config.env, &session_target) < 0)
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
                               "The state of this manager could not be read.");
-    exchange->subject = opening.question;
-    refusal = authorize(exchange, waiting->session, waiting->request);
+    exchange->subject = session_target.question;
+    refusal = authorize(exchange, pending->session, pending->request);
     exchange->subject = NULL;
-    return refusal ? answer_problem(exchange, refusal) : open_session(exchange, &opening);
+    return refusal ? answer_problem(exchange, refusal) : open_session(exchange, &session_target);
 }

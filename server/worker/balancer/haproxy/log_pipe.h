@@ -1,8 +1,9 @@
 /*
- * The named pipe to which HAProxy writes a line for requests (proxy_log.h), as its standard output.
+ * The named pipe that is HAProxy's standard output, to which it logs a line per request
+ * (proxy_log.h).
  *
- * HAProxy never waits for it: a line that does not fit is dropped, and HAProxy counts it. HAProxy
- * keeps the pipe open for reading too, so lines wait in it while no agent runs.
+ * HAProxy never blocks on the pipe: it drops and counts a line that does not fit. HAProxy also
+ * holds the pipe open for reading, so lines stay buffered while no agent is running.
  */
 #pragma once
 
@@ -11,15 +12,16 @@
 
 struct log_pipe;
 
-/* Whole lines, each with its newline. Borrowed, and may be changed. */
+/* Receives whole lines, each with its newline. They are borrowed, and may be modified. */
 typedef void log_pipe_lines(void *context, char *lines, size_t len);
 
-/* Open the pipe in this directory, or make it. Gives *out. */
-int log_pipe_open(uv_loop_t *loop, const char *dir, log_pipe_lines *take, void *context,
+/* Open the pipe in `dir`, creating it if necessary. Close *out with log_pipe_close(). */
+int log_pipe_open(uv_loop_t *loop, const char *dir, log_pipe_lines *on_lines, void *context,
                   struct log_pipe **out);
 
-/* Takes pipe; take() is not called any more. */
+/* Close and free `pipe`. The callback is not called again. */
 void log_pipe_close(struct log_pipe *pipe);
 
-/* Open the pipe once more, for a process that is to write. Gives *out_fd. */
-int log_pipe_dial(const char *dir, int *out_fd);
+/* Open another descriptor for the pipe, for a process that will write to it. The caller closes
+ * *out_fd. */
+int log_pipe_open_fd(const char *dir, int *out_fd);

@@ -5,118 +5,122 @@
 #include "proto/base/mem.h"
 #include "server/worker/balancer/haproxy/master_ask.h"
 
-enum { OLD_PATIENCE_MS = 200 };
+enum { OLD_TIMEOUT_MS = 200 };
 
-struct look {
+struct proxy_poll {
     uv_loop_t *loop;
     char *dir;
-    struct master_ask *asking;
-    struct seen seen;
-    size_t next; /* Process to ask: 0 is the worker that serves, then the old ones. */
-    look_done *done;
+    struct master_request *request;
+    struct poll_result result;
+    size_t next; /* The process to query: 0 is the serving worker, followed by the old ones. */
+    proxy_poll_done *done;
     void *context;
 };
 
-static void release(struct look *look)
+static void free_poll(struct proxy_poll *polling)
 {
-    free(look->seen.rows);
-    free(look->seen.traffic);
-    free(look->dir);
-    free(look);
+    free(polling->result.rows);
+    free(polling->result.traffic);
+    free(polling->dir);
+    free(polling);
 }
 
-static void finish(struct look *look, bool is_good)
+static void finish(struct proxy_poll *polling, bool is_good)
 {
-    look->done(look->context, is_good ? &look->seen : NULL);
-    release(look);
+    polling->done(polling->context, is_good ? &polling->result : NULL);
+    free_poll(polling);
 }
 
-static pid_t process_of(const struct look *look)
+static pid_t process_of(const struct proxy_poll *polling)
 {
-    const struct processes *all = &look->seen.processes;
+    const struct processes *all = &polling->result.processes;
 
-    return look->next == 0 ? all->worker : all->old[look->next - 1];
+    return polling->next == 0 ? all->worker : all->old[polling->next - 1];
 }
 
 static void add_row(void *context, const struct server_row *row)
 {
-    struct look *look = context;
-    struct seen *seen = &look->seen;
+    struct proxy_poll *polling = context;
+    struct poll_result *result = &polling->result;
 
-    seen->rows = mem_resize(seen->rows, seen->count + 1, sizeof *seen->rows);
-    seen->rows[seen->count++] = (struct seen_row){process_of(look), *row};
+    result->rows = mem_resize(result->rows, result->count + 1, sizeof *result->rows);
+    result->rows[result->count++] = (struct polled_server){process_of(polling), *row};
 }
 
 static void add_traffic(void *context, const struct traffic_row *row)
 {
-    struct look *look = context;
-    struct seen *seen = &look->seen;
+    struct proxy_poll *polling = context;
+    struct poll_result *result = &polling->result;
 
-    seen->traffic = mem_resize(seen->traffic, seen->traffic_count + 1, sizeof *seen->traffic);
-    seen->traffic[seen->traffic_count++] = (struct seen_traffic){process_of(look), *row};
+    result->traffic =
+        mem_resize(result->traffic, result->traffic_count + 1, sizeof *result->traffic);
+    result->traffic[result->traffic_count++] = (struct polled_traffic){process_of(polling), *row};
 }
 
-static void ask_next(struct look *look);
+static void query_next(struct proxy_poll *polling);
 
-/* An old process may have ended meanwhile, and HAProxy says so: then nothing is left there. */
-static void answered(void *context, int r, const char *text)
+/* An old process may have exited meanwhile. HAProxy then responds with an error, and the process
+ * has no sessions left. */
+static void on_stats(void *context, int r, const char *text)
 {
-    struct look *look = context;
-    const struct stat_reader reader = {add_row, add_traffic, look};
+    struct proxy_poll *polling = context;
+    const struct stat_reader reader = {add_row, add_traffic, polling};
     bool is_read = r == 0 && stat_read(text, &reader);
 
-    look->asking = NULL;
-    look->seen.is_partial |= r < 0;
-    if (!is_read && look->next == 0) {
-        finish(look, false);
+    polling->request = NULL;
+    polling->result.is_partial |= r < 0;
+    if (!is_read && polling->next == 0) {
+        finish(polling, false);
         return;
     }
-    if (look->next++ == 0)
-        shape_read(text, look->seen.shape);
-    ask_next(look);
+    if (polling->next++ == 0)
+        shape_read(text, polling->result.shape);
+    query_next(polling);
 }
 
-static void ask_next(struct look *look)
+static void query_next(struct proxy_poll *polling)
 {
     scope(text_free) char *command = NULL;
 
-    if (look->next > look->seen.processes.old_count || look->seen.processes.worker == 0) {
-        finish(look, true);
+    if (polling->next > polling->result.processes.old_count ||
+        polling->result.processes.worker == 0) {
+        finish(polling, true);
         return;
     }
-    command =
-        mem_format("@!%d show stat -1 7 -1\n@!%d show info", process_of(look), process_of(look));
-    look->asking = master_ask(look->loop, look->dir, command, answered, look);
-    if (look->next > 0)
-        master_ask_hurry(look->asking, OLD_PATIENCE_MS);
+    command = mem_format("@!%d show stat -1 7 -1\n@!%d show info", process_of(polling),
+                         process_of(polling));
+    polling->request = master_request(polling->loop, polling->dir, command, on_stats, polling);
+    if (polling->next > 0)
+        master_request_set_timeout(polling->request, OLD_TIMEOUT_MS);
 }
 
-static void listed(void *context, int r, const char *text)
+static void on_process_list(void *context, int r, const char *text)
 {
-    struct look *look = context;
+    struct proxy_poll *polling = context;
 
-    look->asking = NULL;
-    if (r < 0 || !processes_read(text, &look->seen.processes))
-        finish(look, false);
+    polling->request = NULL;
+    if (r < 0 || !processes_read(text, &polling->result.processes))
+        finish(polling, false);
     else
-        ask_next(look);
+        query_next(polling);
 }
 
-struct look *look_start(uv_loop_t *loop, const char *dir, look_done *done, void *context)
+struct proxy_poll *proxy_poll_start(uv_loop_t *loop, const char *dir, proxy_poll_done *done,
+                                    void *context)
 {
-    struct look *look = mem_new(struct look);
+    struct proxy_poll *polling = mem_new(struct proxy_poll);
 
-    look->loop = loop;
-    look->dir = mem_string(dir);
-    look->done = done;
-    look->context = context;
-    look->asking = master_ask(loop, dir, "show proc", listed, look);
-    return look;
+    polling->loop = loop;
+    polling->dir = mem_string(dir);
+    polling->done = done;
+    polling->context = context;
+    polling->request = master_request(loop, dir, "show proc", on_process_list, polling);
+    return polling;
 }
 
-void look_cancel(struct look *look)
+void proxy_poll_cancel(struct proxy_poll *polling)
 {
-    if (look->asking)
-        master_ask_cancel(look->asking);
-    release(look);
+    if (polling->request)
+        master_request_cancel(polling->request);
+    free_poll(polling);
 }

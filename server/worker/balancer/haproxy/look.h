@@ -1,6 +1,5 @@
 /*
- * A look at all of HAProxy's processes: which there are, what each has in its slots, and what it
- * has counted.
+ * Polls all HAProxy processes: which exist, the state of their slots, and their counters.
  */
 #pragma once
 
@@ -8,34 +7,35 @@
 
 #include "server/worker/balancer/haproxy/master_answers.h"
 
-struct seen_row {
+struct polled_server {
     pid_t pid;
     struct server_row server;
 };
 
-struct seen_traffic {
+struct polled_traffic {
     pid_t pid;
     struct traffic_row traffic;
 };
 
-struct seen {
+struct poll_result {
     struct processes processes;
-    char shape[SHAPE_CHARS + 1]; /* Of the worker that serves. */
-    bool is_partial;   /* A process that was replaced does not answer: it may have sessions. */
-    bool is_old_asked; /* Clients of processes that were replaced may send them more requests. */
-    struct seen_row *rows;
+    char shape[SHAPE_CHARS + 1]; /* The shape of the serving worker's configuration. */
+    bool is_partial;             /* A replaced process did not respond, and may have sessions. */
+    bool old_may_get_requests;   /* Clients of replaced processes may still send them requests. */
+    struct polled_server *rows;
     size_t count;
-    struct seen_traffic *traffic;
+    struct polled_traffic *traffic;
     size_t traffic_count;
 };
 
-struct look;
+struct proxy_poll;
 
-/* seen: NULL if HAProxy does not answer. Borrowed. */
-typedef void look_done(void *context, const struct seen *seen);
+/* `result` is borrowed, and is NULL if HAProxy did not respond. */
+typedef void proxy_poll_done(void *context, const struct poll_result *result);
 
-/* Begin. done() is called once, later; until then the handle is good. */
-struct look *look_start(uv_loop_t *loop, const char *dir, look_done *done, void *context);
+/* Start a poll. done() is called once, asynchronously; the handle is valid until then. */
+struct proxy_poll *proxy_poll_start(uv_loop_t *loop, const char *dir, proxy_poll_done *done,
+                                    void *context);
 
-/* done() is not called any more. Takes look. */
-void look_cancel(struct look *look);
+/* Cancel and free the poll. done() is not called. */
+void proxy_poll_cancel(struct proxy_poll *polling);

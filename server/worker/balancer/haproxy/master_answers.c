@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIELD_MOST = 128 };
+enum { MAX_FIELD_BYTES = 128 };
 
 /* ---- show proc */
 
@@ -27,7 +27,7 @@ static void read_process(const char *line, bool is_old, struct processes *out)
         sscanf(line, "%*d master %" SCNu32 " [failed: %" SCNu32 "]", &out->reloads, &out->failures);
     } else if (strcmp(type, "worker") == 0 && !is_old) {
         out->worker = pid;
-    } else if (strcmp(type, "worker") == 0 && out->old_count < OLD_WORKERS_MOST) {
+    } else if (strcmp(type, "worker") == 0 && out->old_count < MAX_OLD_WORKERS) {
         out->old[out->old_count++] = pid;
     }
 }
@@ -64,8 +64,8 @@ enum column {
     IDLE_CONNECTIONS,
     BYTES_IN,
     BYTES_OUT,
-    ANSWERS, /* And those of the other classes. */
-    COLUMNS = ANSWERS + ANSWER_CLASSES,
+    RESPONSES, /* Followed by the columns of the other status classes. */
+    COLUMNS = RESPONSES + STATUS_CLASSES,
 };
 
 static const char *const names[COLUMNS] = {
@@ -73,31 +73,32 @@ static const char *const names[COLUMNS] = {
     "econ",   "conn_tot", "connect",  "used_conn_cur", "srv_icur", "bin",
     "bout",   "hrsp_2xx", "hrsp_3xx", "hrsp_4xx",      "hrsp_5xx"};
 
-enum { FIELDS_MOST = 256 };
+enum { MAX_FIELDS = 256 };
 
-/* Which of our columns each field of a line is; COLUMNS: none. */
+/* Maps each CSV field to its column, or to COLUMNS if it is not needed. */
 struct header {
-    enum column column[FIELDS_MOST];
+    enum column column[MAX_FIELDS];
 };
 
 struct line {
-    char fields[COLUMNS][FIELD_MOST];
+    char fields[COLUMNS][MAX_FIELD_BYTES];
 };
 
-/* Fields with commas are quoted, and none of ours has any, but descriptions before them may. */
+/* Fields with commas are quoted. None of the needed fields has any, but descriptions before them
+ * may. */
 static void read_line(const char *line, const struct header *header, struct line *out)
 {
     size_t lens[COLUMNS + 1] = {0};
     bool is_quoted = false;
 
-    for (size_t at = 0; *line && *line != '\n' && at < FIELDS_MOST; line++) {
+    for (size_t at = 0; *line && *line != '\n' && at < MAX_FIELDS; line++) {
         enum column column = header->column[at];
 
         if (*line == '"')
             is_quoted = !is_quoted;
         else if (*line == ',' && !is_quoted)
             at++;
-        else if (column != COLUMNS && lens[column] < FIELD_MOST - 1)
+        else if (column != COLUMNS && lens[column] < MAX_FIELD_BYTES - 1)
             out->fields[column][lens[column]++] = *line;
     }
     for (size_t i = 0; i < COLUMNS; i++)
@@ -112,12 +113,12 @@ static enum column column_of(const char *name, size_t len)
     return COLUMNS;
 }
 
-/* False: a column is missing. */
+/* Return false if a column is missing. */
 static bool read_header(const char *text, struct header *out)
 {
     size_t found = 0;
 
-    for (size_t at = 0; at < FIELDS_MOST; at++) {
+    for (size_t at = 0; at < MAX_FIELDS; at++) {
         size_t len = strcspn(text, ",\n");
 
         out->column[at] = column_of(text, len);
@@ -156,7 +157,7 @@ static uint64_t number_in(const struct line *line, size_t column)
     return strtoull(line->fields[column], NULL, 10);
 }
 
-/* A backend's line follows those of its servers, and ends the sum. */
+/* A backend's row follows its servers' rows and completes the sum. */
 static void add_traffic(const struct line *line, const struct stat_reader *reader,
                         struct traffic_row *sum)
 {
@@ -167,8 +168,8 @@ static void add_traffic(const struct line *line, const struct stat_reader *reade
     if (group != sum->seq)
         *sum = (struct traffic_row){.of = TRAFFIC_OF_GROUP, .seq = group};
     if (strcmp(line->fields[SERVER], "BACKEND") != 0) {
-        for (size_t i = 0; i < ANSWER_CLASSES; i++)
-            sum->answers[i] += number_in(line, ANSWERS + i);
+        for (size_t i = 0; i < STATUS_CLASSES; i++)
+            sum->responses[i] += number_in(line, RESPONSES + i);
         sum->open_connections +=
             number_in(line, USED_CONNECTIONS) + number_in(line, IDLE_CONNECTIONS);
         return;
@@ -242,7 +243,8 @@ bool stat_read(const char *text, const struct stat_reader *reader)
 bool session_read(const char **text, struct session_row *out)
 {
     while (*text && **text) {
-        char line[FIELD_MOST * 2]; /* Or else sscanf() measures the whole answer each time. */
+        /* Copy the line, or sscanf() would call strlen() on the whole response each time. */
+        char line[MAX_FIELD_BYTES * 2];
         struct session_row row = {0};
         int count;
 

@@ -11,134 +11,135 @@
 #include "proto/base/must.h"
 #include "server/net/local.h"
 
-enum { PATIENCE_MS = 5000 };
+enum { TIMEOUT_MS = 5000 };
 
-struct master_ask {
+struct master_request {
     uv_pipe_t pipe;
     uv_timer_t timer;
-    uv_write_t writing;
-    uv_shutdown_t ending;
+    uv_write_t write_request;
+    uv_shutdown_t shutdown_request;
     char *command;
-    struct buffer answer;
-    char space[1 << 14];
-    master_answered *done; /* NULL: called, or cancelled. */
+    struct buffer response;
+    char read_buffer[1 << 14];
+    master_response_fn *done; /* NULL once called or cancelled. */
     void *context;
     int open_handles;
-    int r; /* Of the dialling. */
+    int r; /* The result of connecting. */
 };
 
-static void closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
-    struct master_ask *ask = handle->data;
+    struct master_request *request = handle->data;
 
-    if (--ask->open_handles > 0)
+    if (--request->open_handles > 0)
         return;
-    buffer_fini(&ask->answer);
-    free(ask->command);
-    free(ask);
+    buffer_fini(&request->response);
+    free(request->command);
+    free(request);
 }
 
-static void finish(struct master_ask *ask, int r)
+static void finish(struct master_request *request, int r)
 {
-    master_answered *done = steal(ask->done);
+    master_response_fn *done = steal(request->done);
 
-    if (!uv_is_closing((uv_handle_t *)&ask->timer)) {
-        uv_close((uv_handle_t *)&ask->pipe, closed);
-        uv_close((uv_handle_t *)&ask->timer, closed);
+    if (!uv_is_closing((uv_handle_t *)&request->timer)) {
+        uv_close((uv_handle_t *)&request->pipe, on_closed);
+        uv_close((uv_handle_t *)&request->timer, on_closed);
     }
     if (done)
-        done(ask->context, r, buffer_text(&ask->answer));
+        done(request->context, r, buffer_text(&request->response));
 }
 
-static void time_is_over(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
-    struct master_ask *ask = timer->data;
+    struct master_request *request = timer->data;
 
-    finish(ask, ask->r < 0 ? ask->r : -ETIMEDOUT);
+    finish(request, request->r < 0 ? request->r : -ETIMEDOUT);
 }
 
-static void make_room(uv_handle_t *handle, size_t hint, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, size_t hint, uv_buf_t *out)
 {
-    struct master_ask *ask = handle->data;
+    struct master_request *request = handle->data;
 
     (void)hint;
-    *out = uv_buf_init(ask->space, sizeof ask->space);
+    *out = uv_buf_init(request->read_buffer, sizeof request->read_buffer);
 }
 
-static void read_some(uv_stream_t *stream, ssize_t len, const uv_buf_t *bytes)
+static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *bytes)
 {
-    struct master_ask *ask = stream->data;
+    struct master_request *request = stream->data;
 
     if (len > 0)
-        buffer_append(&ask->answer, bytes->base, (size_t)len);
+        buffer_append(&request->response, bytes->base, (size_t)len);
     else if (len < 0)
-        finish(ask, len == UV_EOF ? 0 : (int)len);
+        finish(request, len == UV_EOF ? 0 : (int)len);
 }
 
-static void written(uv_write_t *writing, int status)
+static void on_write_done(uv_write_t *write_request, int status)
 {
-    struct master_ask *ask = writing->data;
+    struct master_request *request = write_request->data;
 
     if (status < 0 && status != UV_ECANCELED)
-        finish(ask, status);
+        finish(request, status);
 }
 
-/* The end of what we say is what makes HAProxy hang up behind its answer. */
-static void say(struct master_ask *ask)
+/* Shutting down the write side makes HAProxy close the connection after its response. */
+static void send_command(struct master_request *request)
 {
-    uv_buf_t bytes = uv_buf_init(ask->command, (unsigned)strlen(ask->command));
+    uv_buf_t bytes = uv_buf_init(request->command, (unsigned)strlen(request->command));
 
-    uv_write(&ask->writing, (uv_stream_t *)&ask->pipe, &bytes, 1, written);
-    uv_shutdown(&ask->ending, (uv_stream_t *)&ask->pipe, NULL);
-    uv_read_start((uv_stream_t *)&ask->pipe, make_room, read_some);
+    uv_write(&request->write_request, (uv_stream_t *)&request->pipe, &bytes, 1, on_write_done);
+    uv_shutdown(&request->shutdown_request, (uv_stream_t *)&request->pipe, NULL);
+    uv_read_start((uv_stream_t *)&request->pipe, on_alloc, on_read);
 }
 
-struct master_ask *master_ask_at(uv_loop_t *loop, const char *dir, const char *socket,
-                                 const char *command, master_answered *done, void *context)
+struct master_request *master_request_at(uv_loop_t *loop, const char *dir, const char *socket,
+                                         const char *command, master_response_fn *done,
+                                         void *context)
 {
-    struct master_ask *ask = mem_new(struct master_ask);
+    struct master_request *request = mem_new(struct master_request);
     int fd;
 
-    ask->done = done;
-    ask->context = context;
-    ask->command = mem_format("%s\n", command);
-    ask->pipe.data = ask->timer.data = ask->writing.data = ask;
-    ask->open_handles = 2;
-    must_succeed(uv_pipe_init(loop, &ask->pipe, 0));
-    must_succeed(uv_timer_init(loop, &ask->timer));
-    ask->pipe.data = ask->timer.data = ask;
-    ask->r = local_dial(dir, socket, &fd);
-    if (ask->r == 0) {
-        ask->r = uv_pipe_open(&ask->pipe, fd);
-        if (ask->r < 0)
+    request->done = done;
+    request->context = context;
+    request->command = mem_format("%s\n", command);
+    request->pipe.data = request->timer.data = request->write_request.data = request;
+    request->open_handles = 2;
+    must_succeed(uv_pipe_init(loop, &request->pipe, 0));
+    must_succeed(uv_timer_init(loop, &request->timer));
+    request->pipe.data = request->timer.data = request;
+    request->r = local_dial(dir, socket, &fd);
+    if (request->r == 0) {
+        request->r = uv_pipe_open(&request->pipe, fd);
+        if (request->r < 0)
             close(fd);
     }
-    uv_timer_start(&ask->timer, time_is_over, ask->r < 0 ? 0 : PATIENCE_MS, 0);
-    if (ask->r == 0)
-        say(ask);
-    return ask;
+    uv_timer_start(&request->timer, on_timeout, request->r < 0 ? 0 : TIMEOUT_MS, 0);
+    if (request->r == 0)
+        send_command(request);
+    return request;
 }
 
-struct master_ask *master_ask(uv_loop_t *loop, const char *dir, const char *command,
-                              master_answered *done, void *context)
+struct master_request *master_request(uv_loop_t *loop, const char *dir, const char *command,
+                                      master_response_fn *done, void *context)
 {
-    return master_ask_at(loop, dir, MASTER_SOCKET, command, done, context);
+    return master_request_at(loop, dir, MASTER_SOCKET, command, done, context);
 }
 
-struct master_ask *master_ask_worker(uv_loop_t *loop, const char *dir, const char *commands,
-                                     master_answered *done, void *context)
+struct master_request *master_request_worker(uv_loop_t *loop, const char *dir, const char *commands,
+                                             master_response_fn *done, void *context)
 {
-    return master_ask_at(loop, dir, WORKER_SOCKET, commands, done, context);
+    return master_request_at(loop, dir, WORKER_SOCKET, commands, done, context);
 }
 
-void master_ask_hurry(struct master_ask *ask, uint64_t patience_ms)
+void master_request_set_timeout(struct master_request *request, uint64_t timeout_ms)
 {
-    if (ask->r == 0)
-        uv_timer_start(&ask->timer, time_is_over, patience_ms, 0);
+    if (request->r == 0)
+        uv_timer_start(&request->timer, on_timeout, timeout_ms, 0);
 }
 
-void master_ask_cancel(struct master_ask *ask)
+void master_request_cancel(struct master_request *request)
 {
-    ask->done = NULL;
-    finish(ask, 0);
+    request->done = NULL;
+    finish(request, 0);
 }

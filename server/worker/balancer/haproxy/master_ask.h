@@ -1,9 +1,9 @@
 /*
- * One command to HAProxy's master process, by its socket in the node's directory. "@!PID COMMAND"
- * goes to one of its workers.
+ * Sends one command to HAProxy's master process, through its socket in the node's directory. "@!PID
+ * COMMAND" addresses one of its workers.
  *
- * The master makes a connection to the worker for each such command, and waits for its answer
- * before it reads the next. Many commands are far faster at the worker's own socket.
+ * For each such command the master opens a connection to the worker, and waits for the response
+ * before it reads the next command. Batches are much faster on the worker's own socket.
  */
 #pragma once
 
@@ -12,25 +12,29 @@
 #define MASTER_SOCKET "master.sock"
 #define WORKER_SOCKET "worker.sock"
 
-struct master_ask;
+struct master_request;
 
-/* Borrows text. r < 0: there was no answer, or no whole one. */
-typedef void master_answered(void *context, int r, const char *text);
+/* `text` is borrowed. `r` is negative if the response is missing or incomplete. */
+typedef void master_response_fn(void *context, int r, const char *text);
 
-/* Ask. Copies the command. done() is called once, later. Gives a handle that is good until then. */
-struct master_ask *master_ask(uv_loop_t *loop, const char *dir, const char *command,
-                              master_answered *done, void *context);
+/* Send a command, which is copied. done() is called once, asynchronously; the returned handle is
+ * valid until then. */
+struct master_request *master_request(uv_loop_t *loop, const char *dir, const char *command,
+                                      master_response_fn *done, void *context);
 
-/* The same of the worker that serves, whichever it is by then. Commands have ";" between them. */
-struct master_ask *master_ask_worker(uv_loop_t *loop, const char *dir, const char *commands,
-                                     master_answered *done, void *context);
+/* Like master_request(), but to whichever worker is serving at the time. Commands are separated by
+ * ";". */
+struct master_request *master_request_worker(uv_loop_t *loop, const char *dir, const char *commands,
+                                             master_response_fn *done, void *context);
 
-/* The same at any socket in the directory whose server answers a line and hangs up. */
-struct master_ask *master_ask_at(uv_loop_t *loop, const char *dir, const char *socket,
-                                 const char *command, master_answered *done, void *context);
+/* Like master_request(), but to any socket in `dir` whose server responds to one line and then
+ * closes the connection. */
+struct master_request *master_request_at(uv_loop_t *loop, const char *dir, const char *socket,
+                                         const char *command, master_response_fn *done,
+                                         void *context);
 
-/* Wait no longer than this for the answer. */
-void master_ask_hurry(struct master_ask *ask, uint64_t patience_ms);
+/* Set the response timeout. */
+void master_request_set_timeout(struct master_request *request, uint64_t timeout_ms);
 
-/* done() is not called any more. Takes ask. */
-void master_ask_cancel(struct master_ask *ask);
+/* Cancel and free the request. done() is not called. */
+void master_request_cancel(struct master_request *request);

@@ -19,12 +19,12 @@
 
 enum { LOG_MODE = 0640 };
 
-/* The process, for as long as we watch it. */
+/* The master process, for as long as it is watched. */
 struct watched {
-    struct proxy *proxy; /* NULL: closed. */
+    struct proxy *proxy; /* NULL once closed. */
     uv_poll_t poll;
-    uv_process_t child; /* If this agent has started it. */
-    int pidfd;          /* Readable when the process has ended. */
+    uv_process_t child; /* Used only if this agent started the process. */
+    int pidfd;          /* Becomes readable when the process exits. */
     pid_t pid;
     int open_handles;
 };
@@ -33,7 +33,7 @@ struct proxy {
     uv_loop_t *loop;
     char *dir;
     struct watched *watched;
-    void (*gone)(void *context);
+    void (*on_exited)(void *context);
     void *context;
 };
 
@@ -44,7 +44,7 @@ char *proxy_program(void)
 
 /* ---- watching */
 
-static void watched_closed(uv_handle_t *handle)
+static void on_watched_closed(uv_handle_t *handle)
 {
     struct watched *watched = handle->data;
 
@@ -55,7 +55,7 @@ static void watched_closed(uv_handle_t *handle)
     free(watched);
 }
 
-static void forget(struct proxy *proxy)
+static void unwatch(struct proxy *proxy)
 {
     struct watched *watched = steal(proxy->watched);
 
@@ -63,30 +63,31 @@ static void forget(struct proxy *proxy)
         return;
     watched->proxy = NULL;
     if (watched->child.data)
-        uv_close((uv_handle_t *)&watched->child, watched_closed);
-    uv_close((uv_handle_t *)&watched->poll, watched_closed);
+        uv_close((uv_handle_t *)&watched->child, on_watched_closed);
+    uv_close((uv_handle_t *)&watched->poll, on_watched_closed);
 }
 
-static void ended(uv_poll_t *poll, int status, int events)
+static void on_process_exit(uv_poll_t *poll, int status, int events)
 {
     struct watched *watched = poll->data;
     struct proxy *proxy = watched->proxy;
 
     (void)status, (void)events;
+    /* libuv does not reap a child once its handle is closed. */
     if (watched->child.data)
-        waitpid(watched->pid, NULL, WNOHANG); /* libuv does not, once its handle is closed. */
-    forget(proxy);
-    proxy->gone(proxy->context);
+        waitpid(watched->pid, NULL, WNOHANG);
+    unwatch(proxy);
+    proxy->on_exited(proxy->context);
 }
 
-/* Takes watched, whose pidfd is that of the process. */
+/* Takes ownership of `watched`, whose pidfd must refer to the process. */
 static void watch(struct proxy *proxy, struct watched *watched)
 {
     watched->proxy = proxy;
     watched->poll.data = watched;
     watched->open_handles += 1;
     must_succeed(uv_poll_init(proxy->loop, &watched->poll, watched->pidfd));
-    must_succeed(uv_poll_start(&watched->poll, UV_READABLE, ended));
+    must_succeed(uv_poll_start(&watched->poll, UV_READABLE, on_process_exit));
     proxy->watched = watched;
 }
 
@@ -97,17 +98,17 @@ void proxy_adopt(struct proxy *proxy, pid_t master)
 
     if (proxy->watched && proxy->watched->pid == master)
         return;
-    forget(proxy);
+    unwatch(proxy);
     pidfd = pidfd_open(master, 0);
     if (pidfd < 0)
-        return; /* It has ended already; the next question finds nobody. */
+        return; /* It has already exited; the next poll will get no response. */
     watched = mem_new(struct watched);
     watched->pidfd = pidfd;
     watched->pid = master;
     watch(proxy, watched);
 }
 
-bool proxy_lives(const struct proxy *proxy)
+bool proxy_is_running(const struct proxy *proxy)
 {
     return proxy->watched != NULL;
 }
@@ -116,7 +117,8 @@ bool proxy_lives(const struct proxy *proxy)
 
 static int spawn(struct proxy *proxy, const char *program, int requests, int log)
 {
-    /* Absolute, so that the command line says whose it is; sockets have short paths. */
+    /* The path is absolute so that the command line identifies the node. Socket paths are relative
+     * to stay short. */
     scope(text_free) char *file = mem_format("%s/" PROXY_FILE, proxy->dir);
     char *arguments[] = {
         (char *)program, "-W", "-S", ("unix@" MASTER_SOCKET ",mode,600"), "-f", file, NULL};
@@ -145,9 +147,9 @@ static int spawn(struct proxy *proxy, const char *program, int requests, int log
     if (watched->pidfd < 0) {
         if (r == 0) {
             r = -errno;
-            kill(watched->pid, SIGKILL); /* Nobody would watch it. */
+            kill(watched->pid, SIGKILL); /* Nothing would watch it. */
         }
-        uv_close((uv_handle_t *)&watched->child, watched_closed);
+        uv_close((uv_handle_t *)&watched->child, on_watched_closed);
         return err_new(r);
     }
     watch(proxy, watched);
@@ -163,22 +165,23 @@ int proxy_start(struct proxy *proxy)
 
     if (!program)
         return err_new(-ENOENT);
-    r = log_pipe_dial(proxy->dir, &requests);
+    r = log_pipe_open_fd(proxy->dir, &requests);
     if (r < 0)
         return err_up(r);
     log = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, LOG_MODE);
     if (log < 0)
         return err_new(-errno);
-    forget(proxy);
+    unwatch(proxy);
     r = spawn(proxy, program, requests, log);
-    (void)fcntl(requests, F_SETFL, O_NONBLOCK); /* libuv has made it block, for both of us. */
+    /* libuv cleared O_NONBLOCK, which the child's descriptor shares. */
+    (void)fcntl(requests, F_SETFL, O_NONBLOCK);
     close(log);
     return err_up(r);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-void proxy_end(struct proxy *proxy)
+void proxy_stop(struct proxy *proxy)
 {
     if (proxy->watched)
         pidfd_send_signal(proxy->watched->pidfd, SIGTERM, NULL, 0);
@@ -190,7 +193,7 @@ struct proxy *proxy_new(uv_loop_t *loop, const struct proxy_config *config)
 
     proxy->loop = loop;
     proxy->dir = mem_string(config->dir);
-    proxy->gone = config->gone;
+    proxy->on_exited = config->on_exited;
     proxy->context = config->context;
     return proxy;
 }
@@ -199,7 +202,7 @@ void proxy_close(struct proxy *proxy)
 {
     if (!proxy)
         return;
-    forget(proxy);
+    unwatch(proxy);
     free(proxy->dir);
     free(proxy);
 }

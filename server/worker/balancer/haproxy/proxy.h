@@ -1,6 +1,6 @@
 /*
- * HAProxy's master process. It leads a session of its own and outlives the agent; the next agent
- * finds it by its socket (master_ask.h) and takes it over.
+ * HAProxy's master process. It runs in its own session and outlives the agent; the next agent finds
+ * it through its socket (master_request.h) and adopts it.
  */
 #pragma once
 
@@ -11,30 +11,31 @@
 #define PROXY_FILE "haproxy.cfg"
 #define PROXY_LOG  "haproxy.log"
 
-/* The program, as an absolute path, or NULL: it is not installed. Gives. */
+/* Return the absolute path of haproxy, or NULL if it is not installed. The caller frees the
+ * result. */
 char *proxy_program(void);
 
 struct proxy;
 
 struct proxy_config {
-    const char *dir; /* With its files. Copied. */
-    void (*gone)(void *context);
+    const char *dir; /* The directory with HAProxy's files. Copied. */
+    void (*on_exited)(void *context);
     void *context;
 };
 
 struct proxy *proxy_new(uv_loop_t *loop, const struct proxy_config *config);
 
-/* Start it; it needs a moment until it answers. -ENOENT: it is not installed. */
+/* Start HAProxy, which takes a moment before it responds. Return -ENOENT if it is not installed. */
 int proxy_start(struct proxy *proxy);
 
-/* Watch the process that answers, if it is another than we know. */
+/* Start watching the process `master`, unless it is already being watched. */
 void proxy_adopt(struct proxy *proxy, pid_t master);
 
-/* Whether there is a process, as far as we know. */
-bool proxy_lives(const struct proxy *proxy);
+/* Return whether a master process is known to be running. */
+bool proxy_is_running(const struct proxy *proxy);
 
-/* End it: it cuts all connections. gone() follows. */
-void proxy_end(struct proxy *proxy);
+/* Terminate HAProxy, which cuts all connections. on_exited() is called afterwards. */
+void proxy_stop(struct proxy *proxy);
 
-/* Takes proxy; the process goes on. NULL is fine. */
+/* Free `proxy`, which may be NULL. The process keeps running. */
 void proxy_close(struct proxy *proxy);

@@ -8,11 +8,11 @@
 #include "server/worker/balancer/haproxy/proxy_words.h"
 
 #define GROUP_COOKIE "AWSALBTG"
-#define OWN          ".own" /* Ends the key of a group's weight alone. */
+#define OWN          ".own" /* Key suffix for a group's own (not cumulative) weight. */
 
 enum { STICKY_S = 86400 };
 
-/* ---- who gets what */
+/* ---- shares of target groups */
 
 static const Balancer__TargetGroup *group_of(const struct actions *actions, const char *arn)
 {
@@ -24,8 +24,8 @@ static const Balancer__TargetGroup *group_of(const struct actions *actions, cons
     return NULL;
 }
 
-/* The last action decides; those before it only look at who asks, which nodes do not do. */
-static const Elbv2__Action *decisive(const struct actions *actions)
+/* The last action decides. Those before it only authenticate the client, which nodes do not do. */
+static const Elbv2__Action *final_action(const struct actions *actions)
 {
     const Elbv2__Action *last = NULL;
 
@@ -40,15 +40,15 @@ static bool is_type(const Elbv2__Action *action, const char *type)
     return action && action->type && strcmp(action->type, type) == 0;
 }
 
-size_t actions_shares(const struct actions *actions, struct share out[SHARES_MOST])
+size_t actions_shares(const struct actions *actions, struct share out[MAX_SHARES])
 {
-    const Elbv2__Action *action = decisive(actions);
+    const Elbv2__Action *action = final_action(actions);
     const Elbv2__ForwardActionConfig *forward = action ? action->forward_config : NULL;
     size_t count = 0;
 
     if (!is_type(action, "forward"))
         return 0;
-    for (size_t i = 0; forward && i < forward->n_target_groups && count < SHARES_MOST; i++) {
+    for (size_t i = 0; forward && i < forward->n_target_groups && count < MAX_SHARES; i++) {
         const Elbv2__TargetGroupTuple *tuple = forward->target_groups[i];
         uint32_t weight = tuple->has_weight && tuple->weight >= 0 ? (uint32_t)tuple->weight : 1;
 
@@ -62,7 +62,7 @@ size_t actions_shares(const struct actions *actions, struct share out[SHARES_MOS
     return count;
 }
 
-/* ---- answers */
+/* ---- responses */
 
 static void append_if(struct buffer *out, const struct actions *actions)
 {
@@ -70,9 +70,9 @@ static void append_if(struct buffer *out, const struct actions *actions)
         buffer_append_format(out, " if { var(txn.do) -m int %zu }", actions->number);
 }
 
-void actions_append_note(struct buffer *out, const struct actions *actions)
+void actions_append_log_vars(struct buffer *out, const struct actions *actions)
 {
-    const Elbv2__Action *action = decisive(actions);
+    const Elbv2__Action *action = final_action(actions);
     size_t number = actions->number;
 
     buffer_append_format(out, "    http-request set-var(txn.priority) int(%u)",
@@ -104,7 +104,8 @@ static void append_fixed(struct buffer *out, const struct actions *actions,
 
 /* ---- redirects */
 
-/* Append a part of the location, in which #{...} stands for what was asked for. */
+/* Append a part of the redirect location, in which #{...} stands for a part of the original
+ * request. */
 static void append_part(struct buffer *out, const struct actions *actions, const char *part,
                         bool has_query)
 {
@@ -168,7 +169,7 @@ static void append_location(struct buffer *out, const struct actions *actions,
         buffer_append_format(out, "\\x3f%s", buffer_text(&query));
 }
 
-/* HAProxy's formats have no conditions, so a request without a query has a line of its own. */
+/* HAProxy's formats have no conditionals, so requests without a query get a separate line. */
 static void append_redirect(struct buffer *out, const struct actions *actions,
                             const Elbv2__RedirectActionConfig *to)
 {
@@ -194,26 +195,26 @@ static char *weight_key(const struct actions *actions, size_t i)
 
 void actions_each_weight(const struct actions *actions, weight_each *each, void *context)
 {
-    struct share shares[SHARES_MOST];
+    struct share shares[MAX_SHARES];
     size_t count = actions_shares(actions, shares);
-    uint64_t whole = 0, sum = 0;
+    uint64_t total = 0, sum = 0;
 
     for (size_t i = 0; i < count; i++)
-        whole += shares[i].weight;
+        total += shares[i].weight;
     for (size_t i = 0; i < count && count > 1; i++) {
         scope(text_free) char *key = weight_key(actions, i);
 
         scope(text_free) char *own = mem_format("%s" OWN, key);
 
         sum += shares[i].weight;
-        each(context, key, whole ? (uint32_t)(sum * WEIGHTS_WHOLE / whole) : 0);
+        each(context, key, total ? (uint32_t)(sum * WEIGHTS_TOTAL / total) : 0);
         each(context, own, shares[i].weight);
     }
 }
 
 static const Elbv2__TargetGroupStickinessConfig *stickiness_of(const struct actions *actions)
 {
-    const Elbv2__Action *action = decisive(actions);
+    const Elbv2__Action *action = final_action(actions);
     const Elbv2__ForwardActionConfig *forward = action ? action->forward_config : NULL;
     const Elbv2__TargetGroupStickinessConfig *sticky =
         forward ? forward->target_group_stickiness_config : NULL;
@@ -237,10 +238,10 @@ static void append_group_cookie(struct buffer *out, const struct actions *action
     }
 }
 
-void actions_append_answer(struct buffer *out, const struct actions *actions)
+void actions_append_response(struct buffer *out, const struct actions *actions)
 {
-    const Elbv2__Action *action = decisive(actions);
-    struct share shares[SHARES_MOST];
+    const Elbv2__Action *action = final_action(actions);
+    struct share shares[MAX_SHARES];
 
     if (is_type(action, "fixed-response") && action->fixed_response_config)
         append_fixed(out, actions, action->fixed_response_config);
@@ -261,7 +262,7 @@ static void append_choice(struct buffer *out, const struct actions *actions, uin
     buffer_append_format(out, "%s\n", condition);
 }
 
-/* A client that has a group's cookie stays there while the group gets anything at all. */
+/* A client with a group's cookie stays with that group as long as its weight is not zero. */
 static void append_sticky_choices(struct buffer *out, const struct actions *actions,
                                   const struct share *shares, size_t count, const char *cookie)
 {
@@ -278,7 +279,7 @@ static void append_sticky_choices(struct buffer *out, const struct actions *acti
 
 void actions_append_forward(struct buffer *out, const struct actions *actions)
 {
-    struct share shares[SHARES_MOST];
+    struct share shares[MAX_SHARES];
     size_t count = actions_shares(actions, shares);
 
     if (count == 1) {

@@ -1,10 +1,9 @@
 /*
- * What a listener does with a request, in HAProxy's words. A listener has the actions of its
- * default and of its rules: number 0 and from 1 on. The variable txn.do says which holds for a
- * request.
+ * Renders a listener's actions as HAProxy configuration. Each list of actions has a number: 0 for
+ * the listener's default, and 1 and up for its rules. The variable txn.do holds the number that
+ * applies to a request.
  *
- * How much each of several target groups gets stands in a map, which can be changed without a
- * reload.
+ * The weights of multiple target groups are kept in a map, which can be changed without a reload.
  */
 #pragma once
 
@@ -13,8 +12,8 @@
 
 #define WEIGHTS_FILE "weights.map"
 
-/* A stickiness cookie has a twin for requests from other sites: the end of its name, and of its
- * Set-Cookie. */
+/* Each stickiness cookie has a twin for cross-site requests. These are the suffixes of its name and
+ * of its Set-Cookie header. */
 #define CORS            "CORS"
 #define CORS_ATTRIBUTES ";\\ SameSite=None;\\ Secure"
 
@@ -23,7 +22,7 @@ struct actions {
     const Balancer__Listener *listener;
     Elbv2__Action *const *items;
     size_t count;
-    size_t number; /* 0: the default's. */
+    size_t number; /* 0 for the default actions. */
 };
 
 struct share {
@@ -31,21 +30,23 @@ struct share {
     uint32_t weight;
 };
 
-/* Fill in the groups of the configuration that the actions forward to. Returns how many. */
-enum { SHARES_MOST = 16 };
-size_t actions_shares(const struct actions *actions, struct share out[SHARES_MOST]);
+/* actions_shares() fills in the configuration's groups that the actions forward to, and returns
+ * their count. */
+enum { MAX_SHARES = 16 };
+size_t actions_shares(const struct actions *actions, struct share out[MAX_SHARES]);
 
-/* Append the lines that note the rule and its action for the access log (proxy_log.h). */
-void actions_append_note(struct buffer *out, const struct actions *actions);
+/* Append the lines that record the rule and its action for the access log (proxy_log.h). */
+void actions_append_log_vars(struct buffer *out, const struct actions *actions);
 
-/* Append the lines that answer a request, or change it. */
-void actions_append_answer(struct buffer *out, const struct actions *actions);
+/* Append the lines that respond to a request or modify it. */
+void actions_append_response(struct buffer *out, const struct actions *actions);
 
-/* Append the lines that choose a backend. Must come behind all answers. */
+/* Append the lines that choose a backend. They must come after all actions_append_response()
+ * lines. */
 void actions_append_forward(struct buffer *out, const struct actions *actions);
 
-/* Call each(context, key, value) for what stands in the map: how much of WEIGHTS_WHOLE all groups
- * up to one get, and each group's weight alone. */
-enum { WEIGHTS_WHOLE = 1000000 };
+/* actions_each_weight() calls each(context, key, value) for every map entry: each group's
+ * cumulative share of WEIGHTS_TOTAL, and its own weight. */
+enum { WEIGHTS_TOTAL = 1000000 };
 typedef void weight_each(void *context, const char *key, uint32_t value);
 void actions_each_weight(const struct actions *actions, weight_each *each, void *context);

@@ -18,9 +18,9 @@ enum {
     FOREVER_S = 2000000, /* HAProxy counts milliseconds in 31 bits. */
 };
 
-/* ---- whose group it is */
+/* ---- finding a group's listener */
 
-static bool names(Elbv2__Action *const *actions, size_t count, const char *arn)
+static bool mentions_group(Elbv2__Action *const *actions, size_t count, const char *arn)
 {
     for (size_t i = 0; i < count; i++) {
         const Elbv2__ForwardActionConfig *forward = actions[i]->forward_config;
@@ -35,28 +35,28 @@ static bool names(Elbv2__Action *const *actions, size_t count, const char *arn)
     return false;
 }
 
-static bool leads_to(const Balancer__Listener *listener, const char *arn)
+static bool forwards_to(const Balancer__Listener *listener, const char *arn)
 {
     for (size_t i = 0; i < listener->n_rules; i++)
-        if (names(listener->rules[i]->actions, listener->rules[i]->n_actions, arn))
+        if (mentions_group(listener->rules[i]->actions, listener->rules[i]->n_actions, arn))
             return true;
-    return names(listener->default_actions, listener->n_default_actions, arn);
+    return mentions_group(listener->default_actions, listener->n_default_actions, arn);
 }
 
-/* A group belongs to one load balancer, whose attributes each of its listeners has. NULL: no
- * listener leads to it. */
+/* Return a listener that forwards to the group, or NULL. Any will do: a group belongs to one load
+ * balancer, and every listener carries that load balancer's attributes. */
 static const Balancer__Listener *listener_of(const struct proxy_file *file,
                                              const Balancer__TargetGroup *group)
 {
     const Balancer__Configuration *all = file->configuration;
 
     for (size_t i = 0; i < all->n_listeners; i++)
-        if (leads_to(all->listeners[i], group->arn))
+        if (forwards_to(all->listeners[i], group->arn))
             return all->listeners[i];
     return NULL;
 }
 
-static uint32_t idle_of(const Balancer__Listener *listener, bool is_opaque)
+static uint32_t idle_timeout_of(const Balancer__Listener *listener, bool is_opaque)
 {
     if (!listener)
         return IDLE_S;
@@ -64,7 +64,7 @@ static uint32_t idle_of(const Balancer__Listener *listener, bool is_opaque)
                      : SETTING_NUMBER(listener, "idle_timeout.timeout_seconds", IDLE_S);
 }
 
-/* ---- who gets a request */
+/* ---- choosing a target */
 
 static const char *algorithm_of(const Balancer__TargetGroup *group)
 {
@@ -75,9 +75,10 @@ static const char *algorithm_of(const Balancer__TargetGroup *group)
     return strcmp(type, "weighted_random") == 0 ? "random(1)" : "roundrobin";
 }
 
-/* HAProxy sets its cookie only when the date in it, which counts in steps of four seconds, is past.
- * The other answers repeat the request's, so that each renews its Max-Age. */
-static void append_renewal(struct buffer *out, const char *name, uint32_t life_s)
+/* HAProxy sets its cookie only when the date in it, which advances in steps of four seconds, is out
+ * of date. Other responses repeat the request's cookie, so that every response renews its
+ * Max-Age. */
+static void append_renewal(struct buffer *out, const char *name, uint32_t lifetime_s)
 {
     buffer_append_format(
         out,
@@ -86,53 +87,53 @@ static void append_renewal(struct buffer *out, const char *name, uint32_t life_s
         "    acl sticks var(" ANSWERED ") -m found\n"
         "    http-after-response add-header Set-Cookie %1$s=%%[var(txn.cookie)];\\ path=/;\\ "
         "Max-Age=%2$u if sticks !{ res.cook(%1$s) -m found }\n",
-        name, life_s);
+        name, lifetime_s);
 }
 
-/* Browsers send only the second cookie with requests from other sites. */
-static void append_own_cookie(struct buffer *out, uint32_t life_s)
+/* Browsers send only the second (CORS) cookie with cross-site requests. */
+static void append_own_cookie(struct buffer *out, uint32_t lifetime_s)
 {
     buffer_append_text(out, "    http-request add-header Cookie " OWN_COOKIE
                             "=%[req.cook(" OWN_COOKIE CORS ")] if { req.cook(" OWN_COOKIE CORS
                             ") -m found } !{ req.cook(" OWN_COOKIE ") -m found }\n");
-    append_renewal(out, OWN_COOKIE, life_s);
+    append_renewal(out, OWN_COOKIE, lifetime_s);
     buffer_append_format(out,
                          "    http-after-response add-header Set-Cookie " OWN_COOKIE CORS
                          "=%%[var(txn.cookie)];\\ path=/;\\ Max-Age=%u" CORS_ATTRIBUTES
                          " if sticks\n",
-                         life_s);
+                         lifetime_s);
 }
 
-/* Ours counts only while the client has the application's, too: without that it is emptied, and set
- * anew for the target that the request goes to. */
-static void append_app_cookie(struct buffer *out, const char *name, uint32_t life_s)
+/* The balancer's cookie counts only while the client also has the application's. Otherwise it is
+ * emptied, and set again for the target that gets the request. */
+static void append_app_cookie(struct buffer *out, const char *name, uint32_t lifetime_s)
 {
     buffer_append_text(out, "    http-request replace-header Cookie ^(.*)" APP_COOKIE
                             "=[^;]*(.*)$ \\1" APP_COOKIE "=\\2 if !{ req.cook(");
     word_append_argument(out, name);
     buffer_append_text(out, ") -m found }\n");
-    append_renewal(out, APP_COOKIE, life_s);
+    append_renewal(out, APP_COOKIE, lifetime_s);
 }
 
 static void append_cookie(struct buffer *out, const struct proxy_file *file,
                           const Balancer__TargetGroup *group)
 {
     bool is_own = !SETTING_IS(group, "stickiness.type", "app_cookie");
-    uint32_t life_s = SETTING_NUMBER(group,
-                                     is_own ? "stickiness.lb_cookie.duration_seconds"
-                                            : "stickiness.app_cookie.duration_seconds",
-                                     DAY_S);
+    uint32_t lifetime_s = SETTING_NUMBER(group,
+                                         is_own ? "stickiness.lb_cookie.duration_seconds"
+                                                : "stickiness.app_cookie.duration_seconds",
+                                         DAY_S);
 
     buffer_append_format(out,
                          "    cookie %s insert indirect dynamic maxidle %us attr Max-Age=%u\n"
                          "    dynamic-cookie-key ",
-                         is_own ? OWN_COOKIE : APP_COOKIE, life_s, life_s);
+                         is_own ? OWN_COOKIE : APP_COOKIE, lifetime_s, lifetime_s);
     word_append(out, *file->configuration->cookie_key ? file->configuration->cookie_key : "cais");
     buffer_append_text(out, "\n");
     if (is_own)
-        append_own_cookie(out, life_s);
+        append_own_cookie(out, lifetime_s);
     else
-        append_app_cookie(out, SETTING(group, "stickiness.app_cookie.cookie_name"), life_s);
+        append_app_cookie(out, SETTING(group, "stickiness.app_cookie.cookie_name"), lifetime_s);
 }
 
 static void append_choice(struct buffer *out, const struct proxy_file *file,
@@ -201,16 +202,16 @@ static void append_slots(struct buffer *out, const struct slots *slots)
     }
 }
 
-/* A request is tried at another target only if the first took no connection (HAProxy's default):
- * one that crashes its target would crash the next. A target that takes no connection is a bad
- * gateway, as with ELB, and 503 says that there is none. */
+/* A request is retried at another target only if connecting to the first failed (HAProxy's
+ * default): a request that crashes its target would crash the next. As with ELB, a failed
+ * connection is a 502, and 503 means that there is no target. */
 static void append_failures(struct buffer *out)
 {
     buffer_append_text(out, "    http-after-response set-status 502 if { status 503 } !{ "
                             "var(" ANSWERED ") -m found } { nbsrv gt 0 }\n");
 }
 
-/* A client on this machine may ask how often its request was repeated. */
+/* A local client can ask how often its request was retried. */
 static void append_retries(struct buffer *out)
 {
     buffer_append_text(out, "    http-request set-var(txn.asks) int(1) if { src 127.0.0.0/8 } "
@@ -219,8 +220,8 @@ static void append_retries(struct buffer *out)
                             "if { var(txn.asks) -m found }\n");
 }
 
-/* A connection of a network load balancer lives on TCP keepalives, which HAProxy does not see. So
- * it does not count how long there is no data, and the kernel finds out whether the peers live. */
+/* A network load balancer's connection can be kept alive by TCP keepalives, which HAProxy does not
+ * see. So HAProxy applies no idle timeout, and the kernel detects dead peers. */
 static void append_lifetime(struct buffer *out, uint32_t idle_s)
 {
     buffer_append_format(out,
@@ -237,14 +238,15 @@ void proxy_group_append(struct buffer *out, const struct proxy_file *file,
     bool is_opaque = protocol_is_opaque(group->protocol);
 
     buffer_append_format(out, "\nbackend g%" PRIu64 "\n    mode %s\n    timeout server %us\n",
-                         group->seq, is_opaque ? "tcp" : "http", idle_of(listener, is_opaque));
+                         group->seq, is_opaque ? "tcp" : "http",
+                         idle_timeout_of(listener, is_opaque));
     append_choice(out, file, group);
     if (!is_opaque) {
         proxy_log_append_backend(out, listener);
         append_failures(out);
         append_retries(out);
     } else {
-        append_lifetime(out, idle_of(listener, true));
+        append_lifetime(out, idle_timeout_of(listener, true));
     }
     if (proxy_group_has_source(file, slots_of(file, group)))
         buffer_append_format(out, "    source %s\n", file->source);

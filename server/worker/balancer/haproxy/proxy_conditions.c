@@ -7,30 +7,30 @@
 #include "proto/base/mem.h"
 #include "server/worker/balancer/haproxy/proxy_words.h"
 
-/* One condition's values: one that matches is enough. */
+/* The values of one condition, any of which may match. */
 struct values {
     char **items;
     size_t count;
 };
 
-/* ELBv2 has an old and a new place for the values of hosts and paths. */
+/* ELBv2 has an old and a new member for the values of host and path conditions. */
 #define VALUES(config, old)                                                                        \
     ((config) && (config)->n_values ? (struct values){(config)->values, (config)->n_values} : (old))
 
 static void append_pattern(struct buffer *out, const char *before, const char *text,
-                           enum wild_in in, const char *after)
+                           enum wildcard_context in, const char *after)
 {
     scope(buffer_fini) struct buffer pattern = {0};
 
     buffer_append_text(&pattern, before);
-    wild_append(&pattern, text, in);
+    wildcard_append(&pattern, text, in);
     buffer_append_text(&pattern, after);
     buffer_append_text(out, " ");
     word_append(out, buffer_text(&pattern));
 }
 
 static void append_values(struct buffer *out, const char *fetch, struct values values,
-                          enum wild_in in)
+                          enum wildcard_context in)
 {
     buffer_append_format(out, "%s -m reg --", fetch);
     for (size_t i = 0; i < values.count; i++)
@@ -39,14 +39,14 @@ static void append_values(struct buffer *out, const char *fetch, struct values v
 
 /* ---- paths */
 
-/* Slashes in a row count as one, but for a condition that asks for such. */
+/* Consecutive slashes count as one, unless the condition itself contains "//". */
 static void append_path(struct buffer *out, struct values values)
 {
     bool has_slashes = false;
 
     for (size_t i = 0; i < values.count; i++)
         has_slashes |= strstr(values.items[i], "//") != NULL;
-    append_values(out, has_slashes ? "var(txn.path)" : "var(txn.merged)", values, WILD_WHOLE);
+    append_values(out, has_slashes ? "var(txn.path)" : "var(txn.merged)", values, WILDCARD_WHOLE);
 }
 
 static bool has_path_condition(const Balancer__Listener *listener)
@@ -62,9 +62,10 @@ static bool has_path_condition(const Balancer__Listener *listener)
     return false;
 }
 
-/* HAProxy normalizes only the request itself, so what was sent is put back afterwards. Servers
- * differ in where /a//../b leads: no rule could be right for all of them. The decoding has no
- * condition, since with one HAProxy 2.6 and 3.0 merge slashes instead. */
+/* HAProxy can only normalize the request itself, so the original path is restored afterwards. Paths
+ * like /a//../b are denied: servers resolve them differently, so no rule could be right for all.
+ * The decoding line has no condition, because with one HAProxy 2.6 and 3.0 merge slashes
+ * instead. */
 void conditions_append_paths(struct buffer *out, const Balancer__Listener *listener)
 {
     if (!has_path_condition(listener))
@@ -102,7 +103,7 @@ static void append_header(struct buffer *out, const Elbv2__HttpHeaderConditionCo
     }
     buffer_append_text(out, "req.fhdr(");
     word_append_argument(out, header->http_header_name);
-    append_values(out, ") -i", (struct values){header->values, header->n_values}, WILD_WHOLE);
+    append_values(out, ") -i", (struct values){header->values, header->n_values}, WILDCARD_WHOLE);
 }
 
 /* ---- queries */
@@ -116,24 +117,24 @@ static void append_query(struct buffer *out, const Elbv2__QueryStringConditionCo
 
         buffer_append_text(&before, "(?:\\A|&)");
         if (pair->key && *pair->key) {
-            wild_append(&before, pair->key, WILD_PAIR);
+            wildcard_append(&before, pair->key, WILDCARD_PAIR);
             buffer_append_text(&before, "=");
         } else {
             buffer_append_text(&before, "(?:[^&=]*=)?");
         }
-        append_pattern(out, buffer_text(&before), pair->value ? pair->value : "", WILD_PAIR,
+        append_pattern(out, buffer_text(&before), pair->value ? pair->value : "", WILDCARD_PAIR,
                        "(?:&|\\z)");
     }
 }
 
 /* ---- addresses */
 
-static bool is_prefix(const char *text, long most)
+static bool is_prefix(const char *text, long max_bits)
 {
     char *end;
     long bits = strtol(text, &end, 10);
 
-    return *text >= '0' && *text <= '9' && !*end && bits <= most;
+    return *text >= '0' && *text <= '9' && !*end && bits <= max_bits;
 }
 
 static bool is_network(const char *text)
@@ -141,28 +142,28 @@ static bool is_network(const char *text)
     scope(text_free) char *address = mem_string(text);
     char *slash = strchr(address, '/');
     uint8_t bytes[16];
-    bool is_4;
+    bool is_ipv4;
 
     if (slash)
         *slash = '\0';
-    is_4 = inet_pton(AF_INET, address, bytes) == 1;
-    if (!is_4 && inet_pton(AF_INET6, address, bytes) != 1)
+    is_ipv4 = inet_pton(AF_INET, address, bytes) == 1;
+    if (!is_ipv4 && inet_pton(AF_INET6, address, bytes) != 1)
         return false;
-    return !slash || is_prefix(slash + 1, is_4 ? 32 : 128);
+    return !slash || is_prefix(slash + 1, is_ipv4 ? 32 : 128);
 }
 
 static void append_sources(struct buffer *out, const Elbv2__SourceIpConditionConfig *sources)
 {
-    size_t good = 0;
+    size_t valid_count = 0;
 
     for (size_t i = 0; i < sources->n_values; i++)
         if (is_network(sources->values[i]))
-            buffer_append_format(out, "%s %s", good++ ? "" : "src --", sources->values[i]);
-    if (!good)
+            buffer_append_format(out, "%s %s", valid_count++ ? "" : "src --", sources->values[i]);
+    if (!valid_count)
         buffer_append_text(out, "always_false");
 }
 
-/* ---- */
+/* ---- whole conditions */
 
 static void append_condition(struct buffer *out, const Elbv2__RuleCondition *condition)
 {
@@ -171,12 +172,12 @@ static void append_condition(struct buffer *out, const Elbv2__RuleCondition *con
 
     if (strcmp(field, "host-header") == 0)
         append_values(out, "req.fhdr(host) -i", VALUES(condition->host_header_config, old),
-                      WILD_HOST);
+                      WILDCARD_HOST);
     else if (strcmp(field, "path-pattern") == 0)
         append_path(out, VALUES(condition->path_pattern_config, old));
     else if (strcmp(field, "http-request-method") == 0)
         append_values(out, "method", VALUES(condition->http_request_method_config, old),
-                      WILD_WHOLE);
+                      WILDCARD_WHOLE);
     else if (condition->http_header_config)
         append_header(out, condition->http_header_config);
     else if (condition->query_string_config)

@@ -13,8 +13,8 @@
 #include "server/worker/balancer/haproxy/proxy_words.h"
 
 enum {
-    DESCRIPTORS = 1 << 18,  /* HAProxy takes memory for as many as it may open. */
-    CERTIFICATE_BYTES = 16, /* Of the digest that is a certificate's name. */
+    DESCRIPTORS = 1 << 18,  /* HAProxy allocates memory for as many descriptors as it may open. */
+    CERTIFICATE_BYTES = 16, /* Digest bytes used in a certificate's file name. */
 };
 
 bool protocol_is_opaque(const char *protocol)
@@ -58,33 +58,34 @@ static void append_global(struct buffer *out, const struct proxy_file *file)
                             "    option redispatch 1\n");
 }
 
-/* For checks that need more than the agent speaks: it names a target, and HAProxy asks there. */
+/* Append the frontend for health checks that need TLS or HTTP/2, which the agent does not speak.
+ * The agent names a target, and HAProxy forwards the request there. */
 static void append_probe(struct buffer *out, const struct proxy_file *file)
 {
     static const struct {
         const char *name, *options;
-    } ways[] = {{"tls", "ssl verify none alpn http/1.1"},
-                {"tls" PROBE_WITH_PROXY, "ssl verify none alpn http/1.1 send-proxy-v2"},
-                {"tls2", "ssl verify none alpn h2"},
-                {"h2", "proto h2"}};
+    } backends[] = {{"tls", "ssl verify none alpn http/1.1"},
+                    {"tls" PROBE_WITH_PROXY, "ssl verify none alpn http/1.1 send-proxy-v2"},
+                    {"tls2", "ssl verify none alpn h2"},
+                    {"h2", "proto h2"}};
 
     buffer_append_text(out, "\nfrontend probe\n"
                             "    bind unix@" PROBE_SOCKET " mode 600\n"
                             "    http-request set-dst req.hdr(x-cais-address)\n"
                             "    http-request set-dst-port req.hdr(x-cais-port)\n"
                             "    use_backend probe-%[req.hdr(x-cais-way)]\n");
-    for (size_t i = 0; i < sizeof ways / sizeof *ways; i++) {
+    for (size_t i = 0; i < sizeof backends / sizeof *backends; i++) {
         buffer_append_format(out,
                              "\nbackend probe-%s\n    retries 0\n"
                              "    http-request del-header x-cais- -m beg\n"
                              "    http-response set-header " PROBE_ANSWERED " yes\n"
                              "    server target 0.0.0.0:0 %s\n",
-                             ways[i].name, ways[i].options);
+                             backends[i].name, backends[i].options);
         if (file->source)
             buffer_append_format(out,
                                  "    use-server near if { dst " SOURCE_REACHES " }\n"
                                  "    server near 0.0.0.0:0 %s weight 0 source %s\n",
-                                 ways[i].options, file->source);
+                                 backends[i].options, file->source);
     }
 }
 

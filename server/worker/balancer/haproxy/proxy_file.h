@@ -1,15 +1,15 @@
 /*
- * HAProxy's configuration file for what a node serves.
+ * Renders HAProxy's configuration file for everything that a node serves.
  *
- * A part of it can be changed while HAProxy runs: which targets the slots have, the weights of
- * groups, and what is in a certificate. The rest is the file's shape. When that changes, HAProxy
- * has to be reloaded.
+ * Some of it can be changed while HAProxy runs: the targets in the slots, the weights of groups,
+ * and the content of certificates. The rest is called the file's shape. When the shape changes,
+ * HAProxy must be reloaded.
  *
  *   frontend lN   a listener, by its number
  *   backend gN    a target group
  *   server sI     a slot, counted from 0
- *   backend shape has a server by the name of the shape's digest, so that HAProxy can tell what it
- *                 runs with, whatever became of the file
+ *   backend shape has a server named after the shape's digest, so that HAProxy can report which
+ *                 configuration it runs, whatever has happened to the file
  */
 #pragma once
 
@@ -19,21 +19,23 @@
 #include "proto/base/bytes.h"
 #include "server/worker/balancer/slots.h"
 
-/* Clients of a process that was replaced are told to come again within this time. If it hung up on
- * all at once, it would meet some of their requests. */
+/* A replaced process spreads the closing of its client connections over this time. Closing them all
+ * at once would race with some of their requests. */
 enum { PROXY_CLOSE_S = 5 };
 
-/* Global lines. A request's line and headers may have 80 KiB, as with ALB (16 and 64), and what
- * rules add to them 16; each header costs HAProxy 4 bytes more. */
+/* Lines for the global section. A request line and its headers may total 80 KiB, as with ALB (16 +
+ * 64), and rules may add 16 KiB. Each header costs HAProxy 4 more bytes. */
 #define PROXY_HEADER_LIMITS                                                                        \
     "    tune.bufsize 102400\n    tune.maxrewrite 16384\n    tune.http.maxhdr 1024\n"
 
 #define PROBE_SOCKET     "probe.sock"
-#define PROBE_ANSWERED   "X-Cais-Answered" /* The target has, and not HAProxy in its place. */
-#define PROBE_WITH_PROXY "-proxy"          /* Ends the name of a way that sends the PROXY header. */
+/* Marks a response from the target, as opposed to HAProxy's own. */
+#define PROBE_ANSWERED   "X-Cais-Answered"
+#define PROBE_WITH_PROXY "-proxy" /* Name suffix of a probe backend that sends the PROXY header.   \
+                                   */
 
-/* A request from a loopback address that has this header gets it back with HAProxy's count of
- * retries, behind a + if they led to another target. */
+/* If a request from a loopback address has this header, the response has it too, with HAProxy's
+ * retry count. The count is prefixed with + if a retry went to another target. */
 #define PROXY_RETRIES "X-Cais-Retries"
 
 /* How much of a listener can be served. */
@@ -41,36 +43,39 @@ enum listener_use { LISTENER_WHOLE, LISTENER_WITHOUT_IPV6, LISTENER_LEFT_OUT };
 
 struct proxy_file {
     const Balancer__Configuration *configuration;
-    const enum listener_use *uses; /* For each listener. NULL: all are whole. */
-    const struct slots *slots;     /* For each group, in the same order. */
-    const char *user;              /* Whom its workers become, or NULL. */
-    const char *source;            /* As in source.h; NULL: none. */
+    const enum listener_use *uses; /* One per listener. NULL means LISTENER_WHOLE for all. */
+    const struct slots *slots;     /* One per group, in the same order. */
+    const char *user;              /* The user that HAProxy's workers switch to, or NULL. */
+    const char *source;            /* As in source.h; may be NULL. */
 };
 
-/* Append the file, with slots as they are wanted. */
+/* Append the file, with the slots in their desired state. */
 void proxy_file_append(struct buffer *out, const struct proxy_file *file);
 
-/* The digest of its shape. Gives. */
+/* Return the digest of the file's shape. The caller frees the result. */
 char *proxy_file_shape(const struct proxy_file *file);
 
-/* Append the map of weights, a line for each key. */
+/* Append the weights map, one line per key. */
 void proxy_file_append_weights(struct buffer *out, const struct proxy_file *file);
 
-/* A file's part for one listener or target group. */
+/* Append the file's section for one listener or target group. */
 void proxy_listener_append(struct buffer *out, const struct proxy_file *file,
                            const Balancer__Listener *listener, enum listener_use use);
 void proxy_group_append(struct buffer *out, const struct proxy_file *file,
                         const Balancer__TargetGroup *group);
 
-/* Append the lines by which TCP probes a peer, and gives up one that is silent for idle_s. side:
- * "cli" or "srv". The peer's line needs `tcp-ut` with that time, too. */
+/* Append the lines that enable TCP keepalives and drop a peer that is silent for `idle_s`. `side`
+ * is "cli" or "srv". The peer's bind or server line also needs `tcp-ut` with that time. */
 void proxy_append_keepalive(struct buffer *out, const char *side, uint32_t idle_s);
 
-/* Whether a group's targets are called from the file's source. slots may be NULL. */
+/* Return whether connections to a group's targets use the file's source address. `slots` may be
+ * NULL. */
 bool proxy_group_has_source(const struct proxy_file *file, const struct slots *slots);
 
-/* Whether a listener or target group passes on bytes, and does not know HTTP. */
+/* Return whether a listener or target group with this protocol forwards raw bytes instead of
+ * HTTP. */
 bool protocol_is_opaque(const char *protocol);
 
-/* The name of a certificate's file in the folder "certificates". Gives. */
+/* Return the name of a certificate's file in the "certificates" directory. The caller frees the
+ * result. */
 char *certificate_file(const char *arn);

@@ -20,17 +20,17 @@ static uint32_t tcp_idle_s(const Balancer__Listener *listener)
 
 /* ---- TLS */
 
-/* For a policy that only a newer manager knows. */
-#define OTHER_POLICY "ELBSecurityPolicy-TLS13-1-2-Res-2021-06"
+/* The fallback for a policy that only a newer manager knows. */
+#define FALLBACK_POLICY "ELBSecurityPolicy-TLS13-1-2-Res-2021-06"
 
 /* HAProxy has one option for the ciphers of TLS 1.3, and one for the older ones. */
-static void append_ciphers(struct buffer *out, const char *ciphers, bool are_of_1_3)
+static void append_ciphers(struct buffer *out, const char *ciphers, bool for_tls_1_3)
 {
-    const char *before = are_of_1_3 ? " ciphersuites " : " ciphers ";
+    const char *before = for_tls_1_3 ? " ciphersuites " : " ciphers ";
 
     for (size_t len; *ciphers; ciphers += len + (ciphers[len] == ' ')) {
         len = strcspn(ciphers, " ");
-        if ((strncmp(ciphers, "TLS_", strlen("TLS_")) == 0) != are_of_1_3)
+        if ((strncmp(ciphers, "TLS_", strlen("TLS_")) == 0) != for_tls_1_3)
             continue;
         buffer_append_format(out, "%s%.*s", before, (int)len, ciphers);
         before = ":";
@@ -40,7 +40,7 @@ static void append_ciphers(struct buffer *out, const char *ciphers, bool are_of_
 static void append_policy(struct buffer *out, const char *name)
 {
     const struct ssl_policy *named = ssl_policy_named(name);
-    const struct ssl_policy *policy = named ? named : ssl_policy_named(OTHER_POLICY);
+    const struct ssl_policy *policy = named ? named : ssl_policy_named(FALLBACK_POLICY);
     const char *space = strrchr(policy->protocols, ' ');
     const char *oldest = space ? space + 1 : policy->protocols;
 
@@ -51,7 +51,8 @@ static void append_policy(struct buffer *out, const char *name)
         buffer_append_format(out, " curves %s", policy->curve);
     append_ciphers(out, policy->ciphers, true);
     append_ciphers(out, policy->ciphers, false);
-    if (strstr(policy->protocols, "TLSv1.1")) /* At no other level has OpenSSL 3 TLS before 1.2. */
+    /* OpenSSL 3 allows TLS before 1.2 only at security level 0. */
+    if (strstr(policy->protocols, "TLSv1.1"))
         buffer_append_text(out, ":@SECLEVEL=0");
 }
 
@@ -70,7 +71,7 @@ static const char *alpn_of(const Balancer__Listener *listener)
     return strcmp(policy, "HTTP2Preferred") == 0 ? "h2,http/1.1" : NULL;
 }
 
-/* second_address may be empty. HAProxy takes what follows the last colon for the port. */
+/* `second_address` may be empty. HAProxy treats whatever follows the last colon as the port. */
 static void append_bind(struct buffer *out, const Balancer__Listener *listener, const char *address,
                         const char *second_address)
 {
@@ -86,7 +87,8 @@ static void append_bind(struct buffer *out, const Balancer__Listener *listener, 
     }
     if (protocol_is_opaque(listener->protocol))
         buffer_append_format(out, " tcp-ut %us", tcp_idle_s(listener));
-    else /* A reload would answer 408 to a client that was accepted just before its request. */
+    /* Otherwise a reload would answer 408 to a client accepted just before it sent its request. */
+    else
         buffer_append_text(out, " defer-accept");
     if (strcmp(listener->protocol, "HTTPS") == 0 || strcmp(listener->protocol, "TLS") == 0) {
         buffer_append_format(out, " ssl crt-list certificates/l%" PRIu64 ".list", listener->seq);
@@ -110,8 +112,8 @@ static void append_forwarded_for(struct buffer *out, const Balancer__Listener *l
         buffer_append_format(out, "    http-request del-header %s\n", header);
     if (strcmp(mode, "remove") == 0 || strcmp(mode, "preserve") == 0)
         return;
-    /* To print an address costs more than to add a header, so that is done once for a connection.
-     * What earlier proxies said comes first, in the same line. */
+    /* Formatting an address costs more than adding a header, so it is done once per connection.
+     * Values from earlier proxies come first, in the same header line. */
     buffer_append_format(out, "    tcp-request connection set-var-fmt(sess.client) %s\n", client);
     if (has_port && *listener->ipv6_address)
         buffer_append_text(out, "    tcp-request connection set-var-fmt(sess.client) "
@@ -143,7 +145,8 @@ static void append_request_headers(struct buffer *out, const Balancer__Listener 
                  "    http-request set-header X-Amzn-Tls-Cipher-Suite %[ssl_fc_cipher]\n");
 }
 
-/* Unless it is preserved, Host has no port at the usual ones, and always one at the others. */
+/* Unless the Host header is preserved, it has no port for listeners on 80 and 443, and always has
+ * one for other listeners. */
 static void append_host(struct buffer *out, const Balancer__Listener *listener)
 {
     if (!SETTING_IS(listener, "routing.http.preserve_host_header.enabled", "false"))
@@ -191,7 +194,7 @@ static void append_response_headers(struct buffer *out, const Balancer__Listener
 
 /* ---- rules */
 
-/* The first rule that matches says what is done. */
+/* The first matching rule decides the action. */
 static void append_rules(struct buffer *out, const Balancer__Listener *listener)
 {
     conditions_append_paths(out, listener);
@@ -240,7 +243,8 @@ static void append_weights(struct buffer *out, const struct actions *actions)
     actions_each_weight(actions, append_weight, out);
 }
 
-/* Draw a number for each request or connection, if there are groups to choose from. */
+/* Draw a random number for each request or connection, if there are several groups to choose
+ * from. */
 static void append_pick(struct buffer *out, const struct proxy_file *file,
                         const Balancer__Listener *listener, const char *rules)
 {
@@ -248,13 +252,13 @@ static void append_pick(struct buffer *out, const struct proxy_file *file,
 
     append_actions(&weights, file, listener, append_weights);
     if (weights.len > 0)
-        buffer_append_format(out, "    %s set-var(txn.pick) rand(%d)\n", rules, WEIGHTS_WHOLE);
+        buffer_append_format(out, "    %s set-var(txn.pick) rand(%d)\n", rules, WEIGHTS_TOTAL);
 }
 
-/* ---- */
+/* ---- frontends */
 
-/* A connection has so much time from its beginning; the answer after that is the last. */
-static void append_age(struct buffer *out, const Balancer__Listener *listener)
+/* Limit a connection's lifetime: the first response after the limit closes it. */
+static void append_max_age(struct buffer *out, const Balancer__Listener *listener)
 {
     uint32_t age_s = SETTING_NUMBER(listener, "client_keep_alive.seconds", CLIENT_S);
 
@@ -276,14 +280,14 @@ static void append_http(struct buffer *out, const struct proxy_file *file,
                          idle_s, idle_s, idle_s);
     if (SETTING_IS(listener, "routing.http.drop_invalid_header_fields.enabled", "true"))
         buffer_append_text(out, "    option http-restrict-req-hdr-names delete\n");
-    append_age(out, listener);
+    append_max_age(out, listener);
     append_rules(out, listener);
     append_request_headers(out, listener);
     proxy_log_append_frontend(out, listener);
     if (listener_has_access_log(listener))
-        append_actions(out, file, listener, actions_append_note);
+        append_actions(out, file, listener, actions_append_log_vars);
     append_pick(out, file, listener, "http-request");
-    append_actions(out, file, listener, actions_append_answer);
+    append_actions(out, file, listener, actions_append_response);
     append_host(out, listener);
     append_response_headers(out, listener);
 }

@@ -6,13 +6,13 @@
 
 #include "server/worker/balancer/haproxy/proxy_settings.h"
 
-enum { CLIENT_HAS_GONE = 460, STATUS_MOST = 999 };
+enum { STATUS_CLIENT_CLOSED = 460, MAX_STATUS = 999 };
 
 static const char *const formats[FIELD_METHOD] = {
     [FIELD_FRONTEND] = "%f",
     [FIELD_BACKEND] = "%b",
     [FIELD_STATUS] = "%ST",
-    [FIELD_ENDING] = "%ts",
+    [FIELD_TERMINATION] = "%ts",
     [FIELD_TARGET_MS] = "%Tr",
     [FIELD_ANSWERED] = ("%[var(" ANSWERED ")]"),
     [FIELD_END_US] = "%[date(0,us)]",
@@ -21,7 +21,7 @@ static const char *const formats[FIELD_METHOD] = {
     [FIELD_HEAD_MS] = "%TR",
     [FIELD_QUEUE_MS] = "%Tw",
     [FIELD_CONNECT_MS] = "%Tc",
-    [FIELD_WHOLE_MS] = "%Ta",
+    [FIELD_TOTAL_MS] = "%Ta",
     [FIELD_RECEIVED] = "%U",
     [FIELD_SENT] = "%B",
     [FIELD_CIPHER] = "%sslc",
@@ -31,12 +31,12 @@ static const char *const formats[FIELD_METHOD] = {
     [FIELD_ACTION] = "%[var(txn.action)]",
 };
 
-/* Headers are gone when the line is written, so variables keep them. In base64 these have 3,660
- * bytes at most, which leaves enough of PIPE_BUF for the other fields. */
+/* Headers are gone by the time the line is written, so they are saved in variables. In base64 these
+ * total at most 3,660 bytes, which leaves enough of PIPE_BUF for the other fields. */
 static const struct {
     const char *rules, *sample;
-    unsigned most;
-} texts[LONG_FIELDS] = {
+    unsigned max_bytes;
+} captures[LONG_FIELDS] = {
     [FIELD_METHOD] = {"http-request", "method", 24},
     [FIELD_HOST] = {"http-request", "req.fhdr(host)", 132},
     [FIELD_PATH] = {"http-request", "pathq", 1500},
@@ -71,7 +71,7 @@ void proxy_log_append_frontend(struct buffer *out, const Balancer__Listener *lis
     }
     for (int i = FIELD_METHOD; i < count; i++)
         buffer_append_format(out, "    %s set-var(txn.field%d) %s,bytes(0,%u),base64\n",
-                             texts[i].rules, i, texts[i].sample, texts[i].most);
+                             captures[i].rules, i, captures[i].sample, captures[i].max_bytes);
 }
 
 void proxy_log_append_backend(struct buffer *out, const Balancer__Listener *listener)
@@ -88,7 +88,7 @@ void proxy_log_append_backend(struct buffer *out, const Balancer__Listener *list
 
 /* ---- reading */
 
-/* -1: it is no number, or one below 0. */
+/* Return -1 if `text` is not a non-negative number. */
 static int64_t number_of(const char *text)
 {
     char *end;
@@ -102,7 +102,7 @@ int64_t request_line_number(const struct request_line *line, enum request_field 
     return number_of(line->fields[field]);
 }
 
-/* The number in the name of a frontend or backend; 0: it is the name of something else. */
+/* Return the number in the name of a frontend or backend, or 0 if the name has another form. */
 static uint64_t seq_of(const char *name, char letter)
 {
     int64_t seq = *name == letter ? number_of(name + 1) : -1;
@@ -110,14 +110,15 @@ static uint64_t seq_of(const char *name, char letter)
     return seq < 0 ? 0 : (uint64_t)seq;
 }
 
-/* HAProxy has 400 or 503 for a client that left while a target was asked. */
+/* HAProxy logs 400 or 503 for a client that disconnected while a target had its request; an ALB
+ * logs 460. */
 static unsigned status_of(const struct request_line *line)
 {
     int64_t status = request_line_number(line, FIELD_STATUS);
 
-    if (line->weight == 0 && line->group && *line->fields[FIELD_ENDING] == 'C')
-        return CLIENT_HAS_GONE;
-    return status < 0 || status > STATUS_MOST ? 0 : (unsigned)status;
+    if (line->weight == 0 && line->group && *line->fields[FIELD_TERMINATION] == 'C')
+        return STATUS_CLIENT_CLOSED;
+    return status < 0 || status > MAX_STATUS ? 0 : (unsigned)status;
 }
 
 bool request_line_read(char *text, struct request_line *out)

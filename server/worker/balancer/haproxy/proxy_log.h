@@ -1,14 +1,14 @@
 /*
- * The lines that HAProxy writes for requests: what makes it write them, and how they are read.
- * Pure.
+ * HAProxy's request log lines: the configuration that produces them, and their parser. Does no I/O.
  *
- * A short line says how a request was answered. HAProxy writes one for each answer of its own, and
- * for each answer of a target while the group gets fewer than SAMPLED_FROM requests a second.
- * Beyond that it draws lots, so that it writes about as many lines, and each says for how many
- * answers it stands. A load balancer with an access log has a long line for every request.
+ * A short line records how a request was answered. HAProxy writes one for each of its own
+ * responses, and for each target response while the group gets fewer than SAMPLED_FROM requests per
+ * second. Above that rate it samples at random, so that it writes about as many lines, and each
+ * line carries the number of responses that it represents. A load balancer with an access log gets
+ * a long line for every request.
  *
- * What clients have sent is cut to a length, and in base64: it cannot leave its field, and a line
- * is short enough for a pipe to keep it in one piece.
+ * Data sent by clients is truncated and base64-encoded, so it cannot escape its field, and a line
+ * is short enough for an atomic write to a pipe.
  */
 #pragma once
 
@@ -18,25 +18,26 @@
 #include "proto/balancer.pb-c.h"
 #include "proto/base/bytes.h"
 
-/* Set once a target has answered: for how many answers this one stands. */
+/* HAProxy variable that is set once a target has responded. Its value is the number of responses
+ * that this one represents. */
 #define ANSWERED "txn.answered"
 
 enum { SAMPLED_FROM = 100 };
 
 bool listener_has_access_log(const Balancer__Listener *listener);
 
-/* Append the lines for an HTTP frontend. They go behind those that change a request's headers, and
- * before those that answer it. */
+/* Append the logging lines for an HTTP frontend. They go after the lines that change a request's
+ * headers, and before those that respond to it. */
 void proxy_log_append_frontend(struct buffer *out, const Balancer__Listener *listener);
 
-/* Append those for an HTTP backend. listener: one that leads to it, or NULL. */
+/* Append the logging lines for an HTTP backend. `listener` is one that forwards to it, or NULL. */
 void proxy_log_append_backend(struct buffer *out, const Balancer__Listener *listener);
 
 enum request_field {
     FIELD_FRONTEND,
     FIELD_BACKEND,
     FIELD_STATUS,
-    FIELD_ENDING, /* HAProxy's termination state. */
+    FIELD_TERMINATION, /* HAProxy's termination state. */
     FIELD_TARGET_MS,
     FIELD_ANSWERED,
     SHORT_FIELDS,
@@ -47,7 +48,7 @@ enum request_field {
     FIELD_HEAD_MS,
     FIELD_QUEUE_MS,
     FIELD_CONNECT_MS,
-    FIELD_WHOLE_MS,
+    FIELD_TOTAL_MS,
     FIELD_RECEIVED,
     FIELD_SENT,
     FIELD_CIPHER,
@@ -56,7 +57,7 @@ enum request_field {
     FIELD_PRIORITY,
     FIELD_ACTION,
 
-    FIELD_METHOD, /* From here on in base64. */
+    FIELD_METHOD, /* This and the following fields are in base64. */
     FIELD_HOST,
     FIELD_PATH,
     FIELD_VERSION,
@@ -69,16 +70,18 @@ enum request_field {
 
 struct request_line {
     uint64_t listener;
-    uint64_t group;    /* 0: the request went to none. */
-    unsigned status;   /* As an ALB would have it; 0: there was no answer. */
-    uint32_t weight;   /* For how many answers of targets it stands; 0: no target has answered. */
-    int64_t target_ms; /* Until the target's headers were there; below 0: they never were. */
+    uint64_t group;  /* 0 if the request went to no group. */
+    unsigned status; /* The status that an ALB would log; 0 if there was no response. */
+    /* Number of target responses that the line represents; 0 if no target responded. */
+    uint32_t weight;
+    int64_t target_ms; /* Time until the target's headers arrived; negative if they never did. */
     bool is_long;
-    const char *fields[LONG_FIELDS]; /* "-": it has no value. */
+    const char *fields[LONG_FIELDS]; /* "-" means no value. */
 };
 
-/* Read a line without its newline. Changes it, and out borrows it. False: it is no such line. */
+/* Parse a line without its newline. Modifies `text`, and *out points into it. Return false if it is
+ * not a request line. */
 bool request_line_read(char *text, struct request_line *out);
 
-/* A field that is a number; -1 if it has no value. */
+/* Return a numeric field, or -1 if it has no value. */
 int64_t request_line_number(const struct request_line *line, enum request_field field);

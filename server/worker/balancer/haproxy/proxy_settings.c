@@ -20,11 +20,11 @@ bool setting_is(Elbv2__Attribute *const *attributes, size_t count, const char *k
 uint32_t setting_number(Elbv2__Attribute *const *attributes, size_t count, const char *key,
                         uint32_t otherwise)
 {
-    enum { DIGITS_MOST = 9 };
+    enum { MAX_DIGITS = 9 };
     const char *text = setting_text(attributes, count, key);
     size_t len = strlen(text);
 
-    if (len == 0 || len > DIGITS_MOST || strspn(text, "0123456789") != len)
+    if (len == 0 || len > MAX_DIGITS || strspn(text, "0123456789") != len)
         return otherwise;
     return (uint32_t)strtoul(text, NULL, 10);
 }

@@ -1,6 +1,6 @@
 /*
- * Attributes of load balancers, listeners and target groups, as a node is told them: all, with
- * their defaults.
+ * Looks up attributes of load balancers, listeners and target groups. A node receives all
+ * attributes, with defaults filled in.
  */
 #pragma once
 
@@ -9,13 +9,13 @@
 
 #include "proto/elbv2.pb-c.h"
 
-/* The value; "" if there is no such attribute. Borrowed. */
+/* Return the attribute's value (borrowed), or "" if there is no such attribute. */
 const char *setting_text(Elbv2__Attribute *const *attributes, size_t count, const char *key);
 
 bool setting_is(Elbv2__Attribute *const *attributes, size_t count, const char *key,
                 const char *value);
 
-/* The number; `otherwise` if there is none. */
+/* Return the attribute as a number, or `otherwise` if it is missing or not a number. */
 uint32_t setting_number(Elbv2__Attribute *const *attributes, size_t count, const char *key,
                         uint32_t otherwise);
 

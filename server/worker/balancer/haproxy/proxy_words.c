@@ -46,13 +46,13 @@ void word_append_argument(struct buffer *out, const char *text)
 
 /* ---- wildcards */
 
-static void append_literal(struct buffer *out, char c, enum wild_in in)
+static void append_literal(struct buffer *out, char c, enum wildcard_context in)
 {
     unsigned char byte = (unsigned char)c;
 
     if (is_plain(c))
         buffer_append(out, &c, 1);
-    else if (in != WILD_PAIR)
+    else if (in != WILDCARD_PAIR)
         buffer_append_format(out, "\\x%02x", byte);
     else if (c == ' ')
         buffer_append_text(out, "(?:\\+|%20)");
@@ -60,33 +60,33 @@ static void append_literal(struct buffer *out, char c, enum wild_in in)
         buffer_append_format(out, "(?:\\x%02x|%%%02x)", byte, byte);
 }
 
-/* Append what stands before the next *, or the end. Returns where that is. */
-static const char *append_segment(struct buffer *out, const char *text, enum wild_in in)
+/* Append the pattern up to the next * or the end, and return that position. */
+static const char *append_segment(struct buffer *out, const char *text, enum wildcard_context in)
 {
     for (; *text && *text != '*'; text++) {
-        if (in == WILD_PAIR && *text == '\\' && text[1])
+        if (in == WILDCARD_PAIR && *text == '\\' && text[1])
             append_literal(out, *++text, in);
         else if (*text == '?')
-            buffer_append_text(out, in == WILD_PAIR ? "[^&]" : ".");
+            buffer_append_text(out, in == WILDCARD_PAIR ? "[^&]" : ".");
         else
             append_literal(out, *text, in);
     }
     return text;
 }
 
-static bool has_star_after(const char *text, enum wild_in in)
+static bool has_star_after(const char *text, enum wildcard_context in)
 {
     for (; *text && *text != '*'; text++)
-        if (in == WILD_PAIR && *text == '\\' && text[1])
+        if (in == WILDCARD_PAIR && *text == '\\' && text[1])
             text++;
     return *text == '*';
 }
 
-/* Between two stars the first place that fits is as good as any later one, so the expression never
- * comes back to it: (?>...). */
-void wild_append(struct buffer *out, const char *text, enum wild_in in)
+/* Between two stars the first match is as good as any later one, so an atomic group (?>...)
+ * prevents backtracking. */
+void wildcard_append(struct buffer *out, const char *text, enum wildcard_context in)
 {
-    const char *any = in == WILD_PAIR ? "[^&]*" : ".*";
+    const char *any = in == WILDCARD_PAIR ? "[^&]*" : ".*";
 
     text = append_segment(out, text, in);
     while (*text == '*') {
@@ -97,6 +97,6 @@ void wild_append(struct buffer *out, const char *text, enum wild_in in)
         if (!is_last)
             buffer_append_text(out, ")");
     }
-    if (in == WILD_HOST)
+    if (in == WILDCARD_HOST)
         buffer_append_text(out, "(?::[0-9]*)?");
 }

@@ -1,29 +1,31 @@
 /*
- * Users' texts as words of HAProxy's configuration. Whatever byte has a meaning there is written as
- * \xHH, so a text stays one word, and matches itself.
+ * Escapes user-supplied strings for HAProxy's configuration. Every byte with a special meaning is
+ * written as \xHH, so a string stays one word and matches itself.
  */
 #pragma once
 
 #include "proto/base/bytes.h"
 
-/* Append a text as one word. */
+/* Append a string as one word. */
 void word_append(struct buffer *out, const char *text);
 
-/* The same where HAProxy reads a format, in which % begins a variable. */
+/* Like word_append(), for places where HAProxy expects a format, in which % starts a variable. */
 void word_append_format(struct buffer *out, const char *text);
 
-/* Append a text as an argument between ( and ) within a word, where HAProxy reads quotes once more.
- */
+/* Append a string as an argument between ( and ) within a word, where HAProxy parses quotes a
+ * second time. */
 void word_append_argument(struct buffer *out, const char *text);
 
-/* What ELBv2's wildcards are to match. */
-enum wild_in {
-    WILD_WHOLE, /* A path or a header's value. */
-    WILD_HOST,  /* A Host header, which may end with a port. */
-    WILD_PAIR,  /* What stands between two & of a query. \ escapes a wildcard, and what a text has
-                 * may have come as %HH. */
+/* The context in which ELBv2's wildcards are matched. */
+enum wildcard_context {
+    WILDCARD_WHOLE, /* A path or a header's value. */
+    WILDCARD_HOST,  /* A Host header, which may end with a port. */
+    /* The part of a query between two &. A \ escapes a wildcard, and characters may also arrive as
+     * %HH. */
+    WILDCARD_PAIR,
 };
 
-/* Append a regular expression for a text in which * is any text and ? any byte. Its time grows with
- * the length of what is matched, and of the text, but not with the number of wildcards. */
-void wild_append(struct buffer *out, const char *text, enum wild_in in);
+/* Append a regular expression for a pattern in which * matches any string and ? any byte. Matching
+ * time grows with the lengths of the input and the pattern, but not with the number of
+ * wildcards. */
+void wildcard_append(struct buffer *out, const char *text, enum wildcard_context in);

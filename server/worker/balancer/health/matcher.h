@@ -1,5 +1,5 @@
 /*
- * The codes that a target group takes for success: "200", "200,202" or "200-299".
+ * Matches the status codes that a target group counts as success: "200", "200,202" or "200-299".
  */
 #pragma once
 

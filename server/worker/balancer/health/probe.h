@@ -1,8 +1,8 @@
 /*
- * One health check of a target: a connection, or an HTTP request over it.
+ * One health check of a target: a TCP connection, or an HTTP request over it.
  *
- * What needs TLS or HTTP/2 goes by HAProxy's own door for this (PROBE_SOCKET in proxy_file.h),
- * which speaks both.
+ * Checks that need TLS or HTTP/2 go through a dedicated HAProxy frontend (PROBE_SOCKET in
+ * proxy_file.h), which speaks both.
  */
 #pragma once
 
@@ -17,22 +17,25 @@ struct probe;
 struct probe_config {
     const char *address;
     uint32_t port;
-    const char *path;    /* NULL: a connection is enough. */
-    const char *matcher; /* Codes that are fine (matcher.h). */
-    const char *way;     /* The backend of HAProxy's door: "tls", "tls2" or "h2"; NULL: directly. */
-    bool is_grpc;        /* The codes are gRPC's. */
-    bool sends_proxy;    /* The connection begins with the PROXY protocol's header. */
-    const char *dir;     /* Where that door is. */
-    const char *source;  /* As in source.h; NULL: none. Borrowed during probe_start(). */
+    const char *path;    /* NULL if connecting is enough. */
+    const char *matcher; /* The codes that count as success (matcher.h). */
+    /* The HAProxy probe backend: "tls", "tls2" or "h2". NULL to connect directly. */
+    const char *backend;
+    bool is_grpc;       /* The codes are gRPC status codes. */
+    bool sends_proxy;   /* Start the connection with a PROXY protocol header. */
+    const char *dir;    /* The directory that contains PROBE_SOCKET. */
+    const char *source; /* As in source.h; may be NULL. Borrowed during probe_start(). */
     uint64_t timeout_ms;
 
-    /* How it ended, once, later. Borrows text, which is for users. */
+    /* Called once, asynchronously, with the result. `text` is a borrowed, user-facing
+     * description. */
     void (*done)(void *context, enum check_result result, const char *text);
     void *context;
 };
 
-/* Begin. Copies what is pointed to. */
+/* Start a check. Copies the strings in `config`. */
 struct probe *probe_start(uv_loop_t *loop, const struct probe_config *config);
 
-/* done() is not called any more. Takes probe; not from within done(), nor after it. */
+/* Cancel and free `probe`; done() is not called. Must not be called from within done() or after
+ * it. */
 void probe_cancel(struct probe *probe);

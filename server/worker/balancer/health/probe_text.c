@@ -9,7 +9,7 @@
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/health/matcher.h"
 
-/* A path ends with a space, and is the user's text. */
+/* The path is user input and a space would end it, so unsafe bytes are percent-encoded. */
 static void append_path(struct buffer *out, const char *path)
 {
     if (*path != '/')
@@ -24,7 +24,7 @@ static void append_path(struct buffer *out, const char *path)
 
 static void append_http(struct buffer *out, const struct probe_config *config)
 {
-    static const char nothing[5]; /* An empty message of gRPC. */
+    static const char empty_message[5]; /* An empty gRPC message. */
 
     buffer_append_text(out, config->is_grpc ? "POST " : "GET ");
     append_path(out, config->path);
@@ -32,9 +32,9 @@ static void append_http(struct buffer *out, const struct probe_config *config)
                          " HTTP/1.1\r\nHost: %s:%u\r\nUser-Agent: ELB-HealthChecker/2.0\r\n"
                          "Connection: close\r\n",
                          config->address, config->port);
-    if (config->way)
+    if (config->backend)
         buffer_append_format(out, "X-Cais-Address: %s\r\nX-Cais-Port: %u\r\nX-Cais-Way: %s%s\r\n",
-                             config->address, config->port, config->way,
+                             config->address, config->port, config->backend,
                              config->sends_proxy ? PROBE_WITH_PROXY : "");
     if (!config->is_grpc) {
         buffer_append_text(out, "\r\n");
@@ -43,8 +43,8 @@ static void append_http(struct buffer *out, const struct probe_config *config)
     buffer_append_format(out,
                          "Content-Type: application/grpc\r\nTE: trailers\r\n"
                          "Content-Length: %zu\r\n\r\n",
-                         sizeof nothing);
-    buffer_append(out, nothing, sizeof nothing);
+                         sizeof empty_message);
+    buffer_append(out, empty_message, sizeof empty_message);
 }
 
 void probe_request(struct buffer *out, const struct probe_config *config)
@@ -52,14 +52,14 @@ void probe_request(struct buffer *out, const struct probe_config *config)
     /* Version 2 of the PROXY protocol: its signature, the command LOCAL, and no addresses. */
     static const char local[] = "\r\n\r\n\0\r\nQUIT\n\x20\0\0\0";
 
-    if (config->sends_proxy && !config->way)
+    if (config->sends_proxy && !config->backend)
         buffer_append(out, local, sizeof local - 1);
     if (config->path)
         append_http(out, config);
 }
 
-/* The length of the header lines at `at`, with the empty line behind them; 0: they are not whole.
- */
+/* Return the length of the header lines at `at`, including the final empty line, or 0 if they are
+ * incomplete. */
 static size_t lines_len(const char *at)
 {
     const char *end = strstr(at, "\r\n\r\n");
@@ -77,8 +77,8 @@ static bool find_grpc_in(const char *lines, uint32_t *out)
     return at != NULL;
 }
 
-/* The last chunk of a body, which is empty and has the trailers behind it; NULL: it has not come.
- */
+/* Return the last chunk of a body, which is empty and followed by the trailers, or NULL if it has
+ * not arrived. */
 static const char *last_chunk(const char *at, const char *end)
 {
     for (;;) {
@@ -94,44 +94,45 @@ static const char *last_chunk(const char *at, const char *end)
     }
 }
 
-/* gRPC's code is a header, or else a trailer. The messages between them can have any bytes. */
-static bool find_grpc(const char *answer, size_t len, uint32_t *out)
+/* The gRPC status is in a header or else a trailer. The messages between them can contain any
+ * bytes. */
+static bool find_grpc_status(const char *response, size_t len, uint32_t *out)
 {
-    const char *last = last_chunk(answer + lines_len(answer), answer + len);
+    const char *last = last_chunk(response + lines_len(response), response + len);
 
-    return find_grpc_in(answer, out) || (last && find_grpc_in(last, out));
+    return find_grpc_in(response, out) || (last && find_grpc_in(last, out));
 }
 
-/* Without this header HAProxy speaks for itself. */
-static bool is_of_target(const struct probe_config *config, const char *answer)
+/* Without PROBE_ANSWERED, the response is HAProxy's own. */
+static bool is_from_target(const struct probe_config *config, const char *response)
 {
-    return !config->way || strcasestr(answer, "\n" PROBE_ANSWERED ":");
+    return !config->backend || strcasestr(response, "\n" PROBE_ANSWERED ":");
 }
 
-static bool find_http(const char *answer, uint32_t *out)
+static bool find_http_status(const char *response, uint32_t *out)
 {
     unsigned code;
 
-    if (sscanf(answer, "HTTP/%*u.%*u %3u", &code) != 1)
+    if (sscanf(response, "HTTP/%*u.%*u %3u", &code) != 1)
         return false;
     *out = code;
     return true;
 }
 
-bool probe_judge(const struct probe_config *config, struct buffer *answer, bool is_over,
-                 enum check_result *out, char **out_text)
+bool probe_evaluate(const struct probe_config *config, struct buffer *response, bool is_eof,
+                    enum check_result *out, char **out_text)
 {
-    const char *text = buffer_text(answer);
+    const char *text = buffer_text(response);
     uint32_t code = 0;
 
-    if (!strstr(text, config->way ? "\r\n\r\n" : "\n") && !is_over)
+    if (!strstr(text, config->backend ? "\r\n\r\n" : "\n") && !is_eof)
         return false;
-    if (!is_of_target(config, text) || !find_http(text, &code)) {
+    if (!is_from_target(config, text) || !find_http_status(text, &code)) {
         *out = CHECK_FAILED;
-        *out_text = mem_string("Health checks failed: there is no answer by HTTP");
+        *out_text = mem_string("Health checks failed: no HTTP response");
         return true;
     }
-    if (config->is_grpc && !find_grpc(text, answer->len, &code) && !is_over)
+    if (config->is_grpc && !find_grpc_status(text, response->len, &code) && !is_eof)
         return false;
     *out = matcher_has(config->matcher, code) ? CHECK_GOOD : CHECK_MISMATCH;
     *out_text = mem_format("Health checks failed with these codes: [%u]", code);

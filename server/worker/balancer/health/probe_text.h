@@ -1,5 +1,5 @@
 /*
- * What a health check says, and how it reads the answer.
+ * Builds a health check's request and evaluates the response.
  */
 #pragma once
 
@@ -8,10 +8,10 @@
 #include "proto/base/bytes.h"
 #include "server/worker/balancer/health/probe.h"
 
-/* Append all that is sent, which may be nothing. */
+/* Append the bytes to send, which may be none. */
 void probe_request(struct buffer *out, const struct probe_config *config);
 
-/* Judge what has come so far. False: there has to be more. Gives *out_text. is_over: there is none.
- */
-bool probe_judge(const struct probe_config *config, struct buffer *answer, bool is_over,
-                 enum check_result *out, char **out_text);
+/* Evaluate the response received so far; `is_eof` means that no more will come. Return false if
+ * more is needed. The caller frees *out_text. */
+bool probe_evaluate(const struct probe_config *config, struct buffer *response, bool is_eof,
+                    enum check_result *out, char **out_text);

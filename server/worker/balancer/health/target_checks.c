@@ -15,12 +15,12 @@ enum { SECOND_MS = 1000, INTERVAL_S = 30, TIMEOUT_S = 5, HEALTHY = 5, UNHEALTHY 
 struct target_checks {
     uv_loop_t *loop;
     uv_timer_t timer;
-    struct probe *probe; /* Under way, or NULL. */
+    struct probe *probe; /* The check in progress, or NULL. */
     struct verdict_rules rules;
     struct verdict verdict;
-    bool is_off; /* The group wants no checks. */
+    bool is_disabled; /* Health checks are disabled for the group. */
     char *address, *path, *matcher, *dir, *source;
-    const char *way;
+    const char *backend;
     uint32_t port, check_port;
     bool is_grpc, sends_proxy;
     uint64_t timeout_ms;
@@ -37,7 +37,7 @@ static void set_text(char **to, const char *text)
     *to = mem_string(text);
 }
 
-static const char *way_of(const Balancer__TargetGroup *group, bool is_tls)
+static const char *probe_backend_of(const Balancer__TargetGroup *group, bool is_tls)
 {
     bool is_http_2 = strcmp(group->protocol_version, "HTTP2") == 0 ||
                      strcmp(group->protocol_version, "GRPC") == 0;
@@ -49,10 +49,10 @@ static const char *way_of(const Balancer__TargetGroup *group, bool is_tls)
 
 static void use_matcher(struct target_checks *checks, const Elbv2__Matcher *matcher, bool is_opaque)
 {
-    const char *usual = checks->is_grpc ? "12" : is_opaque ? "200-399" : "200";
+    const char *default_codes = checks->is_grpc ? "12" : is_opaque ? "200-399" : "200";
     const char *given = !matcher ? NULL : checks->is_grpc ? matcher->grpc_code : matcher->http_code;
 
-    set_text(&checks->matcher, given && *given ? given : usual);
+    set_text(&checks->matcher, given && *given ? given : default_codes);
 }
 
 static void use_target(struct target_checks *checks, const Balancer__TargetGroup *group,
@@ -68,7 +68,7 @@ static void use_target(struct target_checks *checks, const Balancer__TargetGroup
     checks->is_grpc = strcmp(group->protocol_version, "GRPC") == 0;
     checks->sends_proxy = SETTING_IS(group, "proxy_protocol_v2.enabled", "true");
     set_text(&checks->path, strcmp(protocol, "TCP") == 0 ? NULL : path);
-    checks->way = checks->path ? way_of(group, strcmp(protocol, "HTTPS") == 0) : NULL;
+    checks->backend = checks->path ? probe_backend_of(group, strcmp(protocol, "HTTPS") == 0) : NULL;
     use_matcher(checks, check->matcher, protocol_is_opaque(group->protocol));
 }
 
@@ -81,11 +81,12 @@ static uint32_t or_else(bool has, int32_t value, uint32_t otherwise)
 
 void target_checks_use(struct target_checks *checks, const Balancer__TargetGroup *group)
 {
-    static const Elbv2__ModifyTargetGroupRequest usual = ELBV2__MODIFY_TARGET_GROUP_REQUEST__INIT;
+    static const Elbv2__ModifyTargetGroupRequest defaults =
+        ELBV2__MODIFY_TARGET_GROUP_REQUEST__INIT;
     const Elbv2__ModifyTargetGroupRequest *check =
-        group->health_check ? group->health_check : &usual;
+        group->health_check ? group->health_check : &defaults;
 
-    checks->is_off = check->has_health_check_enabled && !check->health_check_enabled;
+    checks->is_disabled = check->has_health_check_enabled && !check->health_check_enabled;
     checks->timeout_ms = COUNT(check, health_check_timeout_seconds, TIMEOUT_S) * SECOND_MS;
     checks->rules = (struct verdict_rules){
         .interval_ms = COUNT(check, health_check_interval_seconds, INTERVAL_S) * SECOND_MS,
@@ -99,10 +100,10 @@ void target_checks_use(struct target_checks *checks, const Balancer__TargetGroup
 
 static void check(uv_timer_t *timer);
 
-static void checked(void *context, enum check_result result, const char *text)
+static void on_check_done(void *context, enum check_result result, const char *text)
 {
     struct target_checks *checks = context;
-    bool has_changed = verdict_take(&checks->verdict, &checks->rules, clock_steady_ms(), result);
+    bool has_changed = verdict_record(&checks->verdict, &checks->rules, clock_steady_ms(), result);
 
     checks->probe = NULL;
     set_text(&checks->text, result == CHECK_GOOD ? "" : text);
@@ -119,27 +120,27 @@ static void check(uv_timer_t *timer)
         .port = checks->check_port,
         .path = checks->path,
         .matcher = checks->matcher,
-        .way = checks->way,
+        .backend = checks->backend,
         .is_grpc = checks->is_grpc,
         .sends_proxy = checks->sends_proxy,
         .dir = checks->dir,
         .source = checks->source,
         .timeout_ms = checks->timeout_ms,
-        .done = checked,
+        .done = on_check_done,
         .context = checks,
     };
 
-    if (checks->is_off)
+    if (checks->is_disabled)
         uv_timer_start(timer, check, checks->rules.interval_ms, 0);
     else
         checks->probe = probe_start(checks->loop, &config);
 }
 
-/* ---- what is known */
+/* ---- results */
 
 State__HealthState target_health(const struct target_checks *checks)
 {
-    return checks->is_off ? STATE__HEALTH_STATE__HEALTH_HEALTHY : checks->verdict.health;
+    return checks->is_disabled ? STATE__HEALTH_STATE__HEALTH_HEALTHY : checks->verdict.health;
 }
 
 const char *target_reason(const struct target_checks *checks)
@@ -149,14 +150,14 @@ const char *target_reason(const struct target_checks *checks)
                : "";
 }
 
-const char *target_text(const struct target_checks *checks)
+const char *target_health_description(const struct target_checks *checks)
 {
     return checks->text && target_health(checks) != STATE__HEALTH_STATE__HEALTH_HEALTHY
                ? checks->text
                : "";
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct target_checks *target_checks_new(uv_loop_t *loop, const struct target_checks_config *config)
 {
@@ -178,7 +179,7 @@ struct target_checks *target_checks_new(uv_loop_t *loop, const struct target_che
     return checks;
 }
 
-static void closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
     struct target_checks *checks = handle->data;
 
@@ -197,5 +198,5 @@ void target_checks_close(struct target_checks *checks)
         return;
     if (checks->probe)
         probe_cancel(checks->probe);
-    uv_close((uv_handle_t *)&checks->timer, closed);
+    uv_close((uv_handle_t *)&checks->timer, on_closed);
 }

@@ -1,5 +1,5 @@
 /*
- * The health checks of one target, one after the other for as long as it is there.
+ * Runs the health checks of one target, one after another, for as long as the target exists.
  */
 #pragma once
 
@@ -12,27 +12,27 @@
 struct target_checks;
 
 struct target_checks_config {
-    const Balancer__TargetGroup *group; /* How it is checked. Copies what it needs. */
+    const Balancer__TargetGroup *group; /* The health check settings; the needed ones are copied. */
     const char *address;
     uint32_t port;
     const char *dir, *source;       /* As in probe_config. */
-    State__HealthState health;      /* As it is known already, or UNKNOWN. */
-    void (*changed)(void *context); /* Its health has. */
+    State__HealthState health;      /* The health known so far, or UNKNOWN. */
+    void (*changed)(void *context); /* Called when the target's health has changed. */
     void *context;
 };
 
-/* Begin at once. Gives. */
+/* Start checking at once. Free the result with target_checks_close(). */
 struct target_checks *target_checks_new(uv_loop_t *loop, const struct target_checks_config *config);
 
-/* The group's settings may be others now. */
+/* Apply the group's settings, which may have changed. */
 void target_checks_use(struct target_checks *checks, const Balancer__TargetGroup *group);
 
 State__HealthState target_health(const struct target_checks *checks);
 
-/* ELBv2's code for why it is not healthy, and words for users; "" if there is nothing to say.
- * Borrowed until the next check. */
+/* Return ELBv2's reason code, or the user-facing description, for a target that is not healthy;
+ * otherwise "". The strings are valid until the next check. */
 const char *target_reason(const struct target_checks *checks);
-const char *target_text(const struct target_checks *checks);
+const char *target_health_description(const struct target_checks *checks);
 
-/* Takes checks; freed by a later iteration of the loop. NULL is fine. */
+/* Close `checks`, which may be NULL. It is freed in a later iteration of the loop. */
 void target_checks_close(struct target_checks *checks);

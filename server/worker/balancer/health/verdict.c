@@ -1,8 +1,8 @@
 #include "server/worker/balancer/health/verdict.h"
 
 enum {
-    NEW_FIRST_MS = 20, /* Between the first checks of a new target; then ever longer. */
-    NEW_MOST_MS = 1000,
+    NEW_FIRST_MS = 20, /* Initial delay between a new target's checks, which then grows. */
+    NEW_MAX_MS = 1000,
 };
 
 static bool change(struct verdict *verdict, State__HealthState health, enum check_result result)
@@ -16,8 +16,8 @@ static bool is_unknown(const struct verdict *verdict)
     return verdict->health == STATE__HEALTH_STATE__HEALTH_UNKNOWN;
 }
 
-static bool take_failure(struct verdict *verdict, const struct verdict_rules *rules,
-                         uint64_t now_ms, enum check_result result)
+static bool record_failure(struct verdict *verdict, const struct verdict_rules *rules,
+                           uint64_t now_ms, enum check_result result)
 {
     if (verdict->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY) {
         verdict->streak = 0;
@@ -32,7 +32,7 @@ static bool take_failure(struct verdict *verdict, const struct verdict_rules *ru
     return change(verdict, STATE__HEALTH_STATE__HEALTH_UNHEALTHY, result);
 }
 
-static bool take_success(struct verdict *verdict, const struct verdict_rules *rules)
+static bool record_success(struct verdict *verdict, const struct verdict_rules *rules)
 {
     if (verdict->health == STATE__HEALTH_STATE__HEALTH_HEALTHY) {
         verdict->streak = 0;
@@ -43,13 +43,13 @@ static bool take_success(struct verdict *verdict, const struct verdict_rules *ru
     return change(verdict, STATE__HEALTH_STATE__HEALTH_HEALTHY, CHECK_GOOD);
 }
 
-bool verdict_take(struct verdict *verdict, const struct verdict_rules *rules, uint64_t now_ms,
-                  enum check_result result)
+bool verdict_record(struct verdict *verdict, const struct verdict_rules *rules, uint64_t now_ms,
+                    enum check_result result)
 {
-    if (result == CHECK_NOT_MADE)
+    if (result == CHECK_NOT_RUN)
         return false;
-    return result == CHECK_GOOD ? take_success(verdict, rules)
-                                : take_failure(verdict, rules, now_ms, result);
+    return result == CHECK_GOOD ? record_success(verdict, rules)
+                                : record_failure(verdict, rules, now_ms, result);
 }
 
 uint64_t verdict_pause_ms(struct verdict *verdict, const struct verdict_rules *rules)
@@ -58,7 +58,7 @@ uint64_t verdict_pause_ms(struct verdict *verdict, const struct verdict_rules *r
 
     if (!is_unknown(verdict))
         return rules->interval_ms;
-    verdict->pause_ms = pause_ms * 3 / 2 < NEW_MOST_MS ? pause_ms * 3 / 2 : NEW_MOST_MS;
+    verdict->pause_ms = pause_ms * 3 / 2 < NEW_MAX_MS ? pause_ms * 3 / 2 : NEW_MAX_MS;
     return pause_ms;
 }
 
@@ -66,7 +66,7 @@ const char *check_reason(enum check_result result)
 {
     switch (result) {
     case CHECK_GOOD:
-    case CHECK_NOT_MADE:
+    case CHECK_NOT_RUN:
         return "";
     case CHECK_MISMATCH:
         return "Target.ResponseCodeMismatch";

@@ -1,9 +1,9 @@
 /*
- * How a target is, as its health checks have it. Pure: results and times come in.
+ * Derives a target's health from its check results. Does no I/O: results and times are passed in.
  *
- * A new target is checked again and again at once, and its first success is enough, as ELB has it.
- * Its failures count only as often as the checks' interval has passed: who starts slowly is not yet
- * unhealthy. From then on, as many results in a row as the group says turn it round.
+ * A new target is checked in quick succession, and its first success makes it healthy, as in ELB.
+ * Its failures count only once per check interval, so a slow starter is not yet unhealthy. After
+ * that, the state changes after as many consecutive results as the group specifies.
  */
 #pragma once
 
@@ -14,10 +14,10 @@
 
 enum check_result {
     CHECK_GOOD,
-    CHECK_MISMATCH, /* It answered with another code. */
+    CHECK_MISMATCH, /* The target responded with an unexpected code. */
     CHECK_TIMEOUT,
-    CHECK_FAILED,   /* No connection, or no answer that can be read. */
-    CHECK_NOT_MADE, /* Nobody asked the target: it says nothing of it. */
+    CHECK_FAILED,  /* No connection, or no readable response. */
+    CHECK_NOT_RUN, /* The check never reached the target, so it does not count. */
 };
 
 struct verdict_rules {
@@ -28,18 +28,18 @@ struct verdict_rules {
 
 struct verdict {
     State__HealthState health; /* UNKNOWN until a check has succeeded, or enough have failed. */
-    enum check_result last;    /* The result that made it unhealthy. */
-    uint32_t streak;           /* Results in a row that speak against `health`. */
-    uint64_t counts_from_ms;   /* A new target's next failure counts from then on. */
-    uint64_t pause_ms;         /* Between a new target's checks. */
+    enum check_result last;    /* The result that made the target unhealthy. */
+    uint32_t streak;           /* Consecutive results that contradict `health`. */
+    uint64_t counts_from_ms;   /* A new target's next failure counts only from this time on. */
+    uint64_t pause_ms;         /* Delay between a new target's checks. */
 };
 
-/* Note a check's result. Returns whether `health` has changed. */
-bool verdict_take(struct verdict *verdict, const struct verdict_rules *rules, uint64_t now_ms,
-                  enum check_result result);
+/* Record a check's result. Return whether `health` has changed. */
+bool verdict_record(struct verdict *verdict, const struct verdict_rules *rules, uint64_t now_ms,
+                    enum check_result result);
 
-/* How long to wait for the next check after one has ended. */
+/* Return the delay between the end of one check and the start of the next. */
 uint64_t verdict_pause_ms(struct verdict *verdict, const struct verdict_rules *rules);
 
-/* ELBv2's code for why it is unhealthy. */
+/* Return ELBv2's reason code for an unhealthy result. */
 const char *check_reason(enum check_result result);

@@ -1,5 +1,6 @@
 /*
- * The datagrams of flows. Nothing is queued: what the kernel does not take at once is lost.
+ * Forwards the datagrams of flows. Nothing is queued: a datagram that the kernel does not accept at
+ * once is dropped.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -14,7 +15,7 @@
 #include "server/worker/balancer/udp/relay_internal.h"
 #include "storage/files/file.h"
 
-enum { BATCH_MOST = 32 }; /* Datagrams from one socket, before the others have their turn. */
+enum { MAX_BATCH = 32 }; /* Datagrams read from one socket before other sockets are served. */
 
 /* The PROXY protocol's header, version 2, for UDP over IPv4. */
 struct proxy_header {
@@ -23,7 +24,7 @@ struct proxy_header {
     in_port_t source_port, destination_port;
 };
 
-/* Room for the one control message of a port's datagrams. */
+/* Space for the single control message of a port's datagrams. */
 union pktinfo_space {
     struct cmsghdr header;
     uint8_t bytes[CMSG_SPACE(sizeof(struct in_pktinfo))];
@@ -46,9 +47,9 @@ static void mark_used(struct flow *flow)
     list_append(&flow->port->flows, &flow->link);
 }
 
-/* ---- the end of a flow */
+/* ---- closing a flow */
 
-static void flow_closed(uv_handle_t *poll)
+static void on_flow_closed(uv_handle_t *poll)
 {
     free(poll->data);
 }
@@ -59,28 +60,29 @@ void udp_flow_close(struct flow *flow)
     list_remove(&flow->link);
     flow->port->flow_count--;
     flow->port->relay->flow_count--;
-    uv_close((uv_handle_t *)&flow->poll, flow_closed);
+    uv_close((uv_handle_t *)&flow->poll, on_flow_closed);
     close(flow->fd);
 }
 
-/* The port with the most flows loses one, so a flood at one listener leaves the others theirs. */
-static void evict_one(struct port *asking)
+/* Evict from the port with the most flows, so that a flood at one listener does not affect the
+ * others. */
+static void evict_one(struct port *requester)
 {
-    struct port *fullest = asking;
+    struct port *fullest = requester;
 
-    list_each (link, &asking->relay->ports) {
+    list_each (link, &requester->relay->ports) {
         struct port *port = list_entry(link, struct port, link);
 
         if (port->flow_count > fullest->flow_count)
             fullest = port;
     }
     udp_flow_close(list_entry(fullest->flows.next, struct flow, link));
-    asking->relay->evicted_flows++;
+    requester->relay->evicted_flows++;
 }
 
 /* ---- from targets to clients */
 
-/* From the address that the client has called. */
+/* Send from the address that the client sent to. */
 static void send_to_client(const struct flow *flow, struct iovec datagram)
 {
     const struct in_pktinfo from = {.ipi_spec_dst = flow->key.local};
@@ -102,16 +104,17 @@ static void send_to_client(const struct flow *flow, struct iovec datagram)
         flow->port->bytes += datagram.iov_len;
 }
 
-/* An error is the target's refusal, by ICMP. The client's next datagram begins a new flow. */
-static void flow_readable(uv_poll_t *poll, int status, int events)
+/* An error means that the target refused a datagram by ICMP. The client's next datagram starts a
+ * new flow. */
+static void on_flow_readable(uv_poll_t *poll, int status, int events)
 {
     struct flow *flow = poll->data;
     uint8_t *datagram = flow->port->relay->datagram;
     bool has_failed = status < 0;
 
     (void)events;
-    for (int i = 0; i < BATCH_MOST; i++) {
-        ssize_t len = recv(flow->fd, datagram, DATAGRAM_MOST, 0);
+    for (int i = 0; i < MAX_BATCH; i++) {
+        ssize_t len = recv(flow->fd, datagram, MAX_DATAGRAM_BYTES, 0);
 
         if (len < 0 && errno == EAGAIN)
             break;
@@ -125,9 +128,10 @@ static void flow_readable(uv_poll_t *poll, int status, int events)
         mark_used(flow);
 }
 
-/* ---- the beginning of a flow */
+/* ---- opening a flow */
 
-/* Routers may fragment what it sends: "fragmentation needed" would look like a refusal. */
+/* Allow routers to fragment the datagrams, because "fragmentation needed" would look like a
+ * refusal. */
 static int connect_target(const Balancer__UdpTarget *target, const char *source, int *out)
 {
     static const int fragments = IP_PMTUDISC_DONT;
@@ -148,7 +152,7 @@ static int connect_target(const Balancer__UdpTarget *target, const char *source,
     return 0;
 }
 
-/* NULL: there is no target, or no way to it. */
+/* Return NULL if there is no target or it is unreachable. */
 static struct flow *flow_open(struct port *port, const struct flow_key *key)
 {
     struct udp_relay *relay = port->relay;
@@ -169,7 +173,7 @@ static struct flow *flow_open(struct port *port, const struct flow_key *key)
                           .sends_proxy = choice.group->sends_proxy,
                           .fd = fd};
     must_succeed(uv_poll_init(port->poll.loop, &flow->poll, fd));
-    must_succeed(uv_poll_start(&flow->poll, UV_READABLE, flow_readable));
+    must_succeed(uv_poll_start(&flow->poll, UV_READABLE, on_flow_readable));
     flow->poll.data = flow;
     must_do(tsearch(flow, &port->flow_tree, compare_keys) != NULL);
     list_append(&port->flows, &flow->link);
@@ -202,10 +206,10 @@ static void send_to_target(struct flow *flow, struct iovec datagram)
         udp_flow_close(flow);
 }
 
-/* Read into the relay's buffer. Returns the length, or -1: nothing waits. */
+/* Read a datagram into the relay's buffer. Return its length, or -1 if none is waiting. */
 static ssize_t receive_from_client(const struct port *port, struct flow_key *out)
 {
-    struct iovec space = {port->relay->datagram, DATAGRAM_MOST};
+    struct iovec space = {port->relay->datagram, MAX_DATAGRAM_BYTES};
     union pktinfo_space control = {.bytes = {0}};
     struct sockaddr_in from;
     struct in_pktinfo to;
@@ -230,8 +234,8 @@ void udp_port_readable(uv_poll_t *poll, int status, int events)
     struct flow_key key;
     ssize_t len;
 
-    (void)status, (void)events; /* A socket that is not connected gets no errors. */
-    for (int i = 0; i < BATCH_MOST && (len = receive_from_client(port, &key)) >= 0; i++) {
+    (void)status, (void)events; /* An unconnected socket gets no errors. */
+    for (int i = 0; i < MAX_BATCH && (len = receive_from_client(port, &key)) >= 0; i++) {
         struct flow **found = tfind(&key, &port->flow_tree, compare_keys);
         struct flow *flow = found ? *found : flow_open(port, &key);
 

@@ -36,7 +36,7 @@ void udp_plan_sort(Balancer__UdpPlan *plan)
 
 const Balancer__UdpGroup *udp_plan_group(const Balancer__UdpPlan *plan, uint64_t seq)
 {
-    const Balancer__UdpGroup like = {.seq = seq}, *key = &like, *const * found;
+    const Balancer__UdpGroup wanted = {.seq = seq}, *key = &wanted, *const * found;
 
     if (plan->n_groups == 0)
         return NULL;
@@ -47,7 +47,7 @@ const Balancer__UdpGroup *udp_plan_group(const Balancer__UdpPlan *plan, uint64_t
 
 const Balancer__UdpTarget *udp_plan_target(const Balancer__UdpGroup *group, uint64_t number)
 {
-    const Balancer__UdpTarget like = {.number = number}, *key = &like, *const * found;
+    const Balancer__UdpTarget wanted = {.number = number}, *key = &wanted, *const * found;
 
     if (!group || group->n_targets == 0)
         return NULL;
@@ -56,7 +56,7 @@ const Balancer__UdpTarget *udp_plan_target(const Balancer__UdpGroup *group, uint
     return found ? *found : NULL;
 }
 
-/* ---- the choice */
+/* ---- choosing a target */
 
 static uint64_t hash(uint64_t value)
 {
@@ -69,14 +69,14 @@ static uint64_t hash(uint64_t value)
 static const Balancer__UdpGroup *choose_group(const Balancer__UdpPlan *plan,
                                               const Balancer__UdpPort *port, uint64_t client_hash)
 {
-    uint64_t whole = 0, point;
+    uint64_t total = 0, point;
     size_t i = 0;
 
     for (size_t j = 0; j < port->n_shares; j++)
-        whole += port->shares[j]->weight;
-    if (whole == 0)
+        total += port->shares[j]->weight;
+    if (total == 0)
         return NULL;
-    for (point = client_hash % whole; point >= port->shares[i]->weight; i++)
+    for (point = client_hash % total; point >= port->shares[i]->weight; i++)
         point -= port->shares[i]->weight;
     return udp_plan_group(plan, port->shares[i]->group_seq);
 }
@@ -113,7 +113,8 @@ struct udp_plan_choice udp_plan_choose(const Balancer__UdpPlan *plan, const Bala
 
 /* ---- targets that have flows, sorted by group and number */
 
-/* Whether it is there. *out_index is its position, or where it belongs. */
+/* Return whether the target is in the set. *out_index is its position, or where it would be
+ * inserted. */
 static bool find_busy(const Balancer__UdpStatus *status, uint64_t group_seq, uint64_t number,
                       size_t *out_index)
 {

@@ -12,8 +12,9 @@
 #include "storage/files/file.h"
 
 enum {
-    RECEIVE_BYTES = 4 << 20, /* For bursts at a port. The kernel cuts it to net.core.rmem_max. */
-    SWEEPS = 32,             /* Within the time after which a flow is idle. */
+    /* Absorbs bursts at a port. The kernel caps it at net.core.rmem_max. */
+    RECEIVE_BYTES = 4 << 20,
+    SWEEPS = 32, /* Sweeps for idle flows per idle timeout. */
 };
 
 /* ---- ports */
@@ -74,10 +75,11 @@ static void close_ports(struct list *ports)
     }
 }
 
-/* Move the port that this describes, if there is one, from `former` to the relay. */
-static bool reuse_port(struct udp_relay *relay, struct list *former, const Balancer__UdpPort *plan)
+/* Move the port that matches `plan`, if any, from `previous` to the relay. */
+static bool reuse_port(struct udp_relay *relay, struct list *previous,
+                       const Balancer__UdpPort *plan)
 {
-    list_each (link, former) {
+    list_each (link, previous) {
         struct port *port = list_entry(link, struct port, link);
 
         if (port->plan->listener_seq != plan->listener_seq || port->plan->port != plan->port ||
@@ -91,18 +93,18 @@ static bool reuse_port(struct udp_relay *relay, struct list *former, const Balan
     return false;
 }
 
-/* Ports are closed first, since another listener may have their address now. */
+/* Old ports are closed first, because another listener may now have their address. */
 static void use_ports(struct udp_relay *relay, const Balancer__UdpPlan *plan,
                       Balancer__UdpStatus *status)
 {
     bool *is_open = mem_new_array(bool, plan->n_ports + 1);
-    struct list former;
+    struct list previous;
 
-    list_init(&former);
-    list_splice(&former, &relay->ports);
+    list_init(&previous);
+    list_splice(&previous, &relay->ports);
     for (size_t i = 0; i < plan->n_ports; i++)
-        is_open[i] = reuse_port(relay, &former, plan->ports[i]);
-    close_ports(&former);
+        is_open[i] = reuse_port(relay, &previous, plan->ports[i]);
+    close_ports(&previous);
     status->errors = mem_new_array(uint32_t, plan->n_ports + 1);
     status->n_errors = plan->n_ports;
     for (size_t i = 0; i < plan->n_ports; i++)
@@ -177,7 +179,7 @@ Balancer__UdpStatus *udp_relay_use(struct udp_relay *relay, Balancer__UdpPlan *p
     return status;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct udp_relay *udp_relay_open(uv_loop_t *loop, struct udp_relay_limits limits)
 {

@@ -1,12 +1,12 @@
 /*
- * Forwards the datagrams of UDP listeners, which HAProxy cannot (decision 103).
+ * Forwards the datagrams of UDP listeners, which HAProxy cannot do (decision 103).
  *
  *   client ──> port ──> flow ──> target
  *
- * A port is the socket of a listener at one address. A flow is what one client address and port
- * sends there. It has a socket of its own that is connected to its target, so the kernel tells the
- * answers apart. A flow ends when it is idle, when its target refuses a datagram, when the plan
- * says so, or to make room for a new one.
+ * A port is a listener's socket at one address. A flow is the traffic from one client address and
+ * port to it. Each flow has its own socket connected to its target, so the kernel demultiplexes the
+ * replies. A flow ends when it is idle, when its target refuses a datagram, when the plan requires
+ * it, or when it is evicted for a new one.
  */
 #pragma once
 
@@ -17,16 +17,16 @@
 struct udp_relay;
 
 struct udp_relay_limits {
-    size_t flows;     /* Of all ports together; at least 1. */
+    size_t flows;     /* Across all ports; at least 1. */
     uint64_t idle_ms; /* A flow ends after this long without a datagram. */
 };
 
-/* Serves nothing yet. The caller closes the result. */
+/* Create a relay that serves nothing yet. The caller closes the result. */
 struct udp_relay *udp_relay_open(uv_loop_t *loop, struct udp_relay_limits limits);
 
-/* Serve this plan in place of the last one; ports that both have keep their flows. Takes plan. The
- * caller frees the result. */
+/* Replace the current plan; ports that are in both plans keep their flows. Takes ownership of
+ * `plan`. The caller frees the result. */
 Balancer__UdpStatus *udp_relay_use(struct udp_relay *relay, Balancer__UdpPlan *plan);
 
-/* End all flows. Takes relay, which a later iteration of the loop frees. */
+/* End all flows and close `relay`. It is freed in a later iteration of the loop. */
 void udp_relay_close(struct udp_relay *relay);

@@ -9,26 +9,27 @@
 #include "proto/base/list.h"
 #include "server/worker/balancer/udp/relay.h"
 
-enum { DATAGRAM_MOST = 65536 };
+enum { MAX_DATAGRAM_BYTES = 65536 };
 
 struct udp_relay {
-    uv_timer_t timer; /* For flows that are idle. */
+    uv_timer_t timer; /* Expires idle flows. */
     struct udp_relay_limits limits;
-    Balancer__UdpPlan *plan; /* As sorted by udp_plan_sort(). NULL: none yet. */
+    Balancer__UdpPlan *plan; /* Sorted by udp_plan_sort(); NULL until the first plan. */
     struct list ports;
     size_t flow_count;
     uint64_t evicted_flows; /* Since the last status. */
-    uint8_t datagram[DATAGRAM_MOST];
+    uint8_t datagram[MAX_DATAGRAM_BYTES];
 };
 
 struct port {
     struct list link;
     struct udp_relay *relay;
-    const Balancer__UdpPort *plan; /* Borrowed from the relay's. */
+    const Balancer__UdpPort *plan; /* Points into the relay's plan. */
     int fd;
     uv_poll_t poll;
     struct list flows; /* The least recently used comes first. */
-    void *flow_tree;   /* The same for tsearch(3), whose time no client can make worse. */
+    /* The same flows in a tsearch(3) tree, whose lookups no client can slow down. */
+    void *flow_tree;
     size_t flow_count;
     uint64_t new_flows, bytes; /* Since the last status. */
 };
@@ -39,19 +40,20 @@ struct flow_key {
 };
 
 struct flow {
-    struct flow_key key; /* First: the tree compares flows as keys. */
+    struct flow_key key; /* Must be first: the tree compares flows as keys. */
     struct list link;
     struct port *port;
     uint64_t group_seq, target_number;
     uint64_t used_ms;
     bool sends_proxy;
-    bool is_orphan; /* The plan has its target no more, so only answers keep it from expiring. */
+    /* Its target is no longer in the plan, so only replies keep it from expiring. */
+    bool is_orphan;
     int fd;
     uv_poll_t poll;
 };
 
-/* Forward the datagrams that wait at a port: its uv_poll_cb. */
+/* The uv_poll_cb of a port: forward the datagrams that are waiting. */
 void udp_port_readable(uv_poll_t *poll, int status, int events);
 
-/* Takes flow, which a later iteration of the loop frees. */
+/* Close `flow`. It is freed in a later iteration of the loop. */
 void udp_flow_close(struct flow *flow);

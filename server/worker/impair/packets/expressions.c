@@ -14,16 +14,16 @@
 #include <sys/param.h>
 
 enum {
-    LOOPBACK_INDEX = 1, /* In every namespace. */
-    MLD_2_REPORT = 143, /* The last type of ICMPv6 by which neighbours find each other. */
+    LOOPBACK_INDEX = 1, /* The same in every namespace. */
+    MLD_2_REPORT = 143, /* The last ICMPv6 type that is used for neighbour discovery. */
 };
 
-/* The two nests of an expression that is being written. */
+/* The two nested attributes of an expression that is being written. */
 struct expression {
     struct nlattr *element, *data;
 };
 
-static struct expression begin(struct nlmsghdr *rule, const char *name)
+static struct expression begin_expression(struct nlmsghdr *rule, const char *name)
 {
     struct expression expression = {.element = mnl_attr_nest_start(rule, NFTA_LIST_ELEM)};
 
@@ -32,7 +32,7 @@ static struct expression begin(struct nlmsghdr *rule, const char *name)
     return expression;
 }
 
-static void end(struct nlmsghdr *rule, struct expression expression)
+static void end_expression(struct nlmsghdr *rule, struct expression expression)
 {
     mnl_attr_nest_end(rule, expression.data);
     mnl_attr_nest_end(rule, expression.element);
@@ -43,31 +43,31 @@ static void put_number(struct nlmsghdr *rule, uint16_t type, uint32_t number)
     mnl_attr_put_u32(rule, type, htonl(number));
 }
 
-/* ---- one register is loaded, and compared */
+/* ---- loading and comparing a register */
 
 static void load_meta(struct nlmsghdr *rule, enum nft_meta_keys key)
 {
-    struct expression meta = begin(rule, "meta");
+    struct expression meta = begin_expression(rule, "meta");
 
     put_number(rule, NFTA_META_KEY, key);
     put_number(rule, NFTA_META_DREG, NFT_REG_1);
-    end(rule, meta);
+    end_expression(rule, meta);
 }
 
 static void load_payload(struct nlmsghdr *rule, enum nft_payload_bases base, size_t at, size_t len)
 {
-    struct expression payload = begin(rule, "payload");
+    struct expression payload = begin_expression(rule, "payload");
 
     put_number(rule, NFTA_PAYLOAD_BASE, base);
     put_number(rule, NFTA_PAYLOAD_OFFSET, (uint32_t)at);
     put_number(rule, NFTA_PAYLOAD_LEN, (uint32_t)len);
     put_number(rule, NFTA_PAYLOAD_DREG, NFT_REG_1);
-    end(rule, payload);
+    end_expression(rule, payload);
 }
 
 static void compare(struct nlmsghdr *rule, enum nft_cmp_ops op, const void *value, size_t len)
 {
-    struct expression cmp = begin(rule, "cmp");
+    struct expression cmp = begin_expression(rule, "cmp");
     struct nlattr *data;
 
     put_number(rule, NFTA_CMP_SREG, NFT_REG_1);
@@ -75,10 +75,10 @@ static void compare(struct nlmsghdr *rule, enum nft_cmp_ops op, const void *valu
     data = mnl_attr_nest_start(rule, NFTA_CMP_DATA);
     mnl_attr_put(rule, NFTA_DATA_VALUE, len, value);
     mnl_attr_nest_end(rule, data);
-    end(rule, cmp);
+    end_expression(rule, cmp);
 }
 
-/* The ends are in network byte order. */
+/* `first` and `last` are in network byte order. */
 static void compare_range(struct nlmsghdr *rule, const void *first, const void *last, size_t len)
 {
     if (memcmp(first, last, len) == 0) {
@@ -110,7 +110,7 @@ static void match_block(struct nlmsghdr *rule, const struct packets_block *block
     compare_range(rule, first, last, len);
 }
 
-/* TCP has its ports where UDP has. */
+/* TCP's ports are at the same offsets as UDP's. */
 static void match_ports(struct nlmsghdr *rule, struct packets_ports ports, bool is_source)
 {
     uint16_t first = htons(ports.first), last = htons(ports.last);
@@ -125,12 +125,12 @@ static void match_ports(struct nlmsghdr *rule, struct packets_ports ports, bool 
 
 static void match_flow(struct nlmsghdr *rule, bool is_from_caller)
 {
-    struct expression ct = begin(rule, "ct");
+    struct expression ct = begin_expression(rule, "ct");
     uint8_t direction = is_from_caller ? IP_CT_DIR_ORIGINAL : IP_CT_DIR_REPLY;
 
     put_number(rule, NFTA_CT_KEY, NFT_CT_DIRECTION);
     put_number(rule, NFTA_CT_DREG, NFT_REG_1);
-    end(rule, ct);
+    end_expression(rule, ct);
     compare(rule, NFT_CMP_EQ, &direction, sizeof direction);
 }
 
@@ -140,10 +140,10 @@ void expressions_protocol(struct nlmsghdr *rule, uint8_t protocol, bool is_equal
     compare(rule, is_equal ? NFT_CMP_EQ : NFT_CMP_NEQ, &protocol, sizeof protocol);
 }
 
-void expressions_match(struct nlmsghdr *rule, struct vantage vantage,
+void expressions_match(struct nlmsghdr *rule, struct chain_view view,
                        const struct packets_match *match)
 {
-    bool is_in = vantage.direction == PACKETS_IN;
+    bool is_in = view.direction == PACKETS_IN;
 
     match_block(rule, &match->peer, is_in);
     match_block(rule, &match->own, !is_in);
@@ -170,7 +170,7 @@ void expressions_neighbour_discovery(struct nlmsghdr *rule)
 
 static void put_verdict(struct nlmsghdr *rule, int code, const char *chain)
 {
-    struct expression immediate = begin(rule, "immediate");
+    struct expression immediate = begin_expression(rule, "immediate");
     struct nlattr *data, *verdict;
 
     put_number(rule, NFTA_IMMEDIATE_DREG, NFT_REG_VERDICT);
@@ -181,7 +181,7 @@ static void put_verdict(struct nlmsghdr *rule, int code, const char *chain)
         mnl_attr_put_strz(rule, NFTA_VERDICT_CHAIN, chain);
     mnl_attr_nest_end(rule, verdict);
     mnl_attr_nest_end(rule, data);
-    end(rule, immediate);
+    end_expression(rule, immediate);
 }
 
 void expressions_accept(struct nlmsghdr *rule)
@@ -194,14 +194,14 @@ void expressions_goto(struct nlmsghdr *rule, const char *chain)
     put_verdict(rule, NFT_GOTO, chain);
 }
 
-/* This is the target of iptables, which more kernels have than the expression `queue`. */
+/* Uses the iptables target, which more kernels support than the nftables `queue` expression. */
 void expressions_queue(struct nlmsghdr *rule, uint16_t queue)
 {
     struct xt_NFQ_info_v3 info = {.queuenum = queue, .queues_total = 1, .flags = NFQ_FLAG_BYPASS};
-    struct expression target = begin(rule, "target");
+    struct expression target = begin_expression(rule, "target");
 
     mnl_attr_put_strz(rule, NFTA_TARGET_NAME, "NFQUEUE");
     put_number(rule, NFTA_TARGET_REV, 3);
     mnl_attr_put(rule, NFTA_TARGET_INFO, sizeof info, &info);
-    end(rule, target);
+    end_expression(rule, target);
 }

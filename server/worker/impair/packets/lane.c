@@ -17,7 +17,7 @@
 #include "server/worker/network/routes/netlink.h"
 
 enum {
-    QUEUE_FIRST = 0xc000, /* Other programs take low numbers. */
+    QUEUE_FIRST = 0xc000, /* Other programs use low queue numbers. */
     QUEUE_COUNT = 0x4000,
     QUEUE_TRIES = 64,
 
@@ -25,11 +25,12 @@ enum {
     HELD_BYTES_MAX = 128 << 20,
     SOCKET_BYTES = 4 << 20,
 
-    /* A lane with a bandwidth overflows when it has both this much to send and so many packets. */
+    /* A lane with a bandwidth limit overflows when its backlog reaches both this duration and this
+     * many packets. */
     BACKLOG_NS = 200 * 1000 * 1000,
     BACKLOG_PACKETS = 16,
 
-    /* From this rate on, 64 KiB in one piece take half a millisecond at most. */
+    /* At this rate or above, sending 64 KiB in one piece takes at most half a millisecond. */
     UNSEGMENTED_BITS_PER_S = 1000 * 1000 * 1000,
 
     READ_MESSAGES = 64,
@@ -57,7 +58,7 @@ struct lane {
     size_t capacity; /* A power of two. */
     size_t first, count, bytes;
     uint32_t last_id;
-    uint64_t idle_ns; /* When all that is held has been sent, at the lane's bandwidth. */
+    uint64_t idle_ns; /* When all held packets will have been sent, at the lane's bandwidth. */
 
     alignas(struct nlmsghdr) char verdicts[VERDICTS * VERDICT_BYTES];
     size_t verdicts_len;
@@ -83,7 +84,7 @@ static struct nlmsghdr *begin_message(const struct lane *lane, void *at, uint16_
 
 /* ---- verdicts */
 
-/* If this fails, the next verdict for a batch covers these packets too. */
+/* If this fails, the next batch verdict covers these packets too. */
 static void send_verdicts(struct lane *lane)
 {
     if (lane->verdicts_len > 0)
@@ -91,7 +92,8 @@ static void send_verdicts(struct lane *lane)
     lane->verdicts_len = 0;
 }
 
-/* type: NFQNL_MSG_VERDICT for one packet, NFQNL_MSG_VERDICT_BATCH for all up to it. */
+/* `type` is NFQNL_MSG_VERDICT for one packet, or NFQNL_MSG_VERDICT_BATCH for all packets up to
+ * `id`. */
 static void add_verdict(struct lane *lane, uint16_t type, uint32_t id, uint32_t verdict)
 {
     struct nlmsghdr *message = begin_message(lane, lane->verdicts + lane->verdicts_len, type);
@@ -130,7 +132,7 @@ uint64_t lane_release(struct lane *lane, uint64_t now_ns)
     return lane->count > 0 ? held_at(lane, 0)->due_ns : UINT64_MAX;
 }
 
-/* ---- packets that come */
+/* ---- incoming packets */
 
 static void hold(struct lane *lane, struct held packet)
 {
@@ -155,30 +157,30 @@ static bool is_full(const struct lane *lane, uint64_t now_ns)
            (lane->count >= BACKLOG_PACKETS && lane->idle_ns > now_ns + BACKLOG_NS);
 }
 
-/* When a packet that comes now has been sent and has made its way. */
+/* Return when a packet that arrives now is due, after its transmission time and delay. */
 static uint64_t schedule(struct lane *lane, uint32_t len, uint64_t now_ns)
 {
     const struct packets_effect *effect = &lane->effect;
-    uint64_t way_us = effect->delay_us;
+    uint64_t delay_us = effect->delay_us;
 
     if (effect->bits_per_s) {
         lane->idle_ns = MAX(lane->idle_ns, now_ns) + 8 * NS_PER_S * len / effect->bits_per_s;
         now_ns = lane->idle_ns;
     }
     if (effect->jitter_us) {
-        way_us += rng_below(&lane->rng, 2 * (uint64_t)effect->jitter_us + 1);
-        way_us -= MIN(way_us, effect->jitter_us);
+        delay_us += rng_below(&lane->rng, 2 * (uint64_t)effect->jitter_us + 1);
+        delay_us -= MIN(delay_us, effect->jitter_us);
     }
-    return now_ns + way_us * NS_PER_US;
+    return now_ns + delay_us * NS_PER_US;
 }
 
-/* A lost packet waits for its turn too: the kernel would search the whole queue for a single one.
- */
+/* A lost packet also waits its turn: dropping it alone would make the kernel search the whole
+ * queue. */
 static void admit(struct lane *lane, uint32_t id, uint32_t len, uint64_t now_ns)
 {
     bool is_lost;
 
-    /* The kernel also numbers those for which the socket had no room. */
+    /* The kernel also numbers the packets that did not fit into the socket's buffer. */
     if (id != lane->last_id + 1)
         atomic_fetch_add(&lane->overflow, id - lane->last_id - 1);
     lane->last_id = id;
@@ -194,7 +196,8 @@ static void admit(struct lane *lane, uint32_t id, uint32_t len, uint64_t now_ns)
                              .is_lost = is_lost});
 }
 
-/* Other messages say that a verdict has found no packet, as when an interface has gone down. */
+/* Other messages report that a verdict matched no packet, for example after an interface went
+ * down. */
 static void read_message(struct lane *lane, const struct nlmsghdr *message, uint64_t now_ns)
 {
     struct nfqnl_msg_packet_hdr header;
@@ -228,10 +231,10 @@ bool lane_receive(struct lane *lane)
     return count == READ_MESSAGES;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* TCP hands over up to 64 KiB in one piece, which the kernel cuts into packets unless it is told
- * not to. Loss and a low bandwidth need those packets. */
+/* TCP hands over up to 64 KiB in one piece, which the kernel segments into packets unless told not
+ * to. Loss and low bandwidth need the individual packets. */
 static bool needs_segments(const struct packets_effect *effect)
 {
     return effect->loss_ppm < PACKETS_ALL_LOST &&
@@ -239,7 +242,8 @@ static bool needs_segments(const struct packets_effect *effect)
             (effect->bits_per_s && effect->bits_per_s < UNSEGMENTED_BITS_PER_S));
 }
 
-/* Without a byte of the packet the kernel would not tell its length. -EPERM: the queue is taken. */
+/* One byte of each packet is copied, or the kernel would not report its length. Return -EPERM if
+ * the queue is in use. */
 static int bind_queue(struct lane *lane)
 {
     alignas(struct nlmsghdr) char bytes[MESSAGE_BYTES] = {0};

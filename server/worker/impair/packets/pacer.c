@@ -17,19 +17,21 @@
 
 #define NS_PER_S UINT64_C(1000000000)
 
-/* Rounds begin at least so far apart, or each packet of a flood would wake the thread twice. */
+/* Minimum time between the starts of rounds; otherwise each packet of a flood would wake the thread
+ * twice. */
 enum { ROUND_NS = 50 * 1000 };
 
 struct pacer {
     pthread_t thread;
-    int bell;                  /* An eventfd that calls the thread to the barrier. */
-    pthread_barrier_t barrier; /* Met once when a pause begins, and once when it ends. */
+    int wake_fd; /* An eventfd that tells the thread to go to the barrier. */
+    /* Both threads wait here once when a pause starts, and once when it ends. */
+    pthread_barrier_t barrier;
 
-    /* Changed during a pause. */
-    bool is_over;
+    /* The following fields are changed only during a pause. */
+    bool is_stopping;
     size_t count;
     struct lane *lanes[PACKETS_LANES_MAX];
-    struct pollfd polled[PACKETS_LANES_MAX + 1]; /* The bell is behind the lanes. */
+    struct pollfd polled[PACKETS_LANES_MAX + 1]; /* `wake_fd` comes after the lanes. */
 };
 
 static struct timespec timespec_of(uint64_t ns)
@@ -37,7 +39,7 @@ static struct timespec timespec_of(uint64_t ns)
     return (struct timespec){.tv_sec = (time_t)(ns / NS_PER_S), .tv_nsec = (long)(ns % NS_PER_S)};
 }
 
-static void await(struct pacer *pacer, uint64_t until_ns)
+static void wait_until(struct pacer *pacer, uint64_t until_ns)
 {
     uint64_t now_ns = lane_now_ns();
     struct timespec timeout = timespec_of(until_ns - MIN(until_ns, now_ns));
@@ -45,7 +47,7 @@ static void await(struct pacer *pacer, uint64_t until_ns)
     ppoll(pacer->polled, pacer->count + 1, until_ns == UINT64_MAX ? NULL : &timeout, NULL);
 }
 
-/* Returns when the next round is due, unless packets come before. */
+/* Return when the next round is due, unless packets arrive earlier. */
 static uint64_t serve_round(struct pacer *pacer)
 {
     uint64_t earliest_ns = lane_now_ns() + ROUND_NS, due_ns = UINT64_MAX;
@@ -71,13 +73,13 @@ static uint64_t serve_round(struct pacer *pacer)
 static void *run(void *context)
 {
     struct pacer *pacer = context;
-    eventfd_t rings;
+    eventfd_t wakeups;
 
     prctl(PR_SET_NAME, "packets");
-    punctual_begin();
-    while (!pacer->is_over) {
-        await(pacer, serve_round(pacer));
-        if (pacer->polled[pacer->count].revents && eventfd_read(pacer->bell, &rings) == 0) {
+    low_latency_enable();
+    while (!pacer->is_stopping) {
+        wait_until(pacer, serve_round(pacer));
+        if (pacer->polled[pacer->count].revents && eventfd_read(pacer->wake_fd, &wakeups) == 0) {
             pthread_barrier_wait(&pacer->barrier);
             pthread_barrier_wait(&pacer->barrier);
         }
@@ -85,7 +87,7 @@ static void *run(void *context)
     return NULL;
 }
 
-/* The process's signals are for its other threads. */
+/* Block all signals in the new thread, so that the process's other threads handle them. */
 static int start_thread(struct pacer *pacer)
 {
     sigset_t all, before;
@@ -101,7 +103,7 @@ static int start_thread(struct pacer *pacer)
 static void pacer_free(struct pacer *pacer)
 {
     pthread_barrier_destroy(&pacer->barrier);
-    file_close(pacer->bell);
+    file_close(pacer->wake_fd);
     free(pacer);
 }
 
@@ -111,9 +113,9 @@ int pacer_open(struct pacer **out)
     int r;
 
     must_do(pthread_barrier_init(&pacer->barrier, NULL, 2) == 0);
-    pacer->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    pacer->polled[0] = (struct pollfd){.fd = pacer->bell, .events = POLLIN};
-    r = pacer->bell < 0 ? err_new(-errno) : start_thread(pacer);
+    pacer->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    pacer->polled[0] = (struct pollfd){.fd = pacer->wake_fd, .events = POLLIN};
+    r = pacer->wake_fd < 0 ? err_new(-errno) : start_thread(pacer);
     if (r < 0) {
         pacer_free(pacer);
         return err_up(r);
@@ -127,7 +129,7 @@ void pacer_close(struct pacer *pacer)
     if (!pacer)
         return;
     pacer_pause(pacer);
-    pacer->is_over = true;
+    pacer->is_stopping = true;
     pacer_resume(pacer, NULL, 0);
     pthread_join(pacer->thread, NULL);
     pacer_free(pacer);
@@ -135,7 +137,7 @@ void pacer_close(struct pacer *pacer)
 
 void pacer_pause(struct pacer *pacer)
 {
-    eventfd_write(pacer->bell, 1);
+    eventfd_write(pacer->wake_fd, 1);
     pthread_barrier_wait(&pacer->barrier);
 }
 
@@ -146,7 +148,7 @@ void pacer_resume(struct pacer *pacer, struct lane *const *lanes, size_t count)
         pacer->lanes[i] = lanes[i];
         pacer->polled[i] = (struct pollfd){.fd = lane_fd(lanes[i]), .events = POLLIN};
     }
-    pacer->polled[count] = (struct pollfd){.fd = pacer->bell, .events = POLLIN};
+    pacer->polled[count] = (struct pollfd){.fd = pacer->wake_fd, .events = POLLIN};
     pacer->count = count;
     pthread_barrier_wait(&pacer->barrier);
 }

@@ -1,8 +1,8 @@
 /*
- * A thread that serves lanes: it reads their packets as they come, and lets them go on time.
+ * A thread that serves lanes: it receives their packets as they arrive, and releases them on time.
  *
- * It has the lowest real-time priority if the process may give it that, so that delays are exact on
- * a busy machine. It sleeps unless packets come.
+ * It runs at the lowest real-time priority if the process is allowed to, so that delays are
+ * accurate on a busy machine. It sleeps while no packets arrive.
  */
 #pragma once
 
@@ -10,12 +10,12 @@
 
 struct pacer;
 
-/* Gives *out, which has no lanes. */
+/* Start a pacer without lanes. Close *out with pacer_close(). */
 int pacer_open(struct pacer **out);
-void pacer_close(struct pacer *pacer); /* NULL is fine. */
+void pacer_close(struct pacer *pacer); /* Accepts NULL. */
 
-/* Make the thread stand still, so that the caller may use the lanes. */
+/* Pause the thread, so that the caller may use the lanes. */
 void pacer_pause(struct pacer *pacer);
 
-/* Go on with these lanes, which are the thread's until the next pause. Copies the list. */
+/* Resume with these lanes, which belong to the thread until the next pause. Copies the list. */
 void pacer_resume(struct pacer *pacer, struct lane *const *lanes, size_t count);

@@ -12,26 +12,26 @@
 #include "server/worker/network/network_namespace.h"
 #include "storage/files/file.h"
 
-/* What a lane is for. */
+/* The stage and effect that a lane serves. */
 struct purpose {
     enum stage stage;
     struct packets_effect effect;
-    bool is_used;   /* By the rules in force. */
-    bool is_wanted; /* By those that are being set. */
+    bool is_used;   /* The current rules use the lane. */
+    bool is_wanted; /* The rules being set use the lane. */
 };
 
 struct packets {
-    int space;
+    int netns_fd;
     struct rng rng;
     struct sorter *sorter;
     struct pacer *pacer;
     struct lane *lanes[PACKETS_LANES_MAX];
     struct purpose purposes[PACKETS_LANES_MAX];
     size_t lane_count;
-    struct packets_counts before; /* Of lanes that are closed. */
+    struct packets_counts closed_counts; /* Counters of lanes that have been closed. */
 };
 
-/* The next rules, while they are worked out. */
+/* The next rules, while they are being built. */
 struct draft {
     struct packets *packets;
     const struct packets_rule *rules;
@@ -51,7 +51,7 @@ bool packets_effect_is_none(const struct packets_effect *effect)
     return packets_effect_equals(effect, &(struct packets_effect){.share = effect->share});
 }
 
-/* The part of a rule's effect that a stage of its direction brings about. */
+/* Return the part of a rule's effect that this stage applies. */
 static struct packets_effect effect_in(enum stage stage, struct packets_effect effect)
 {
     if (effect.loss_ppm >= PACKETS_ALL_LOST)
@@ -65,7 +65,7 @@ static struct packets_effect effect_in(enum stage stage, struct packets_effect e
 
 /* ---- lanes */
 
-/* This thread is in the namespace. */
+/* Find or open the lane for an effect. The calling thread must be in the namespace. */
 static int want_lane(struct packets *packets, enum stage stage, const struct packets_effect *effect,
                      uint16_t *out_queue)
 {
@@ -90,7 +90,7 @@ static int want_lane(struct packets *packets, enum stage stage, const struct pac
     return 0;
 }
 
-/* Hand the new lanes to the thread, and close those that no rule leads to and that are empty. */
+/* Hand the new lanes to the pacer, and close empty lanes that no rule uses. */
 static void renew_lanes(struct packets *packets)
 {
     size_t kept = 0;
@@ -104,7 +104,7 @@ static void renew_lanes(struct packets *packets)
             packets->purposes[kept] = purpose;
             packets->lanes[kept++] = lane;
         } else {
-            lane_count(lane, &packets->before);
+            lane_count(lane, &packets->closed_counts);
             lane_close(lane);
         }
     }
@@ -114,7 +114,7 @@ static void renew_lanes(struct packets *packets)
 
 /* ---- rules */
 
-/* Rules without an effect are left out at the end of a stage. */
+/* Rules without an effect are omitted at the end of a stage. */
 static int draft_stage(struct draft *draft, enum stage stage)
 {
     enum packets_direction direction = stage == STAGE_IN ? PACKETS_IN : PACKETS_OUT;
@@ -156,7 +156,7 @@ int packets_set(struct packets *packets, const struct packets_rule *rules, size_
     if (count > PACKETS_RULES_MAX)
         return err_new(-E2BIG);
     draft.sortings = mem_new_array(struct sorting, count * STAGES);
-    r = space_run_in(packets->space, draft_stages, &draft);
+    r = netns_run_in(packets->netns_fd, draft_stages, &draft);
     renew_lanes(packets);
     if (r == 0)
         r = sorter_set(packets->sorter, draft.sortings, draft.count);
@@ -172,7 +172,7 @@ int packets_set(struct packets *packets, const struct packets_rule *rules, size_
     return err_up(r);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static int open_sorter(void *context)
 {
@@ -186,11 +186,11 @@ int packets_open(const struct packets_config *config, struct packets **out)
     scope(packets_close) struct packets *packets = mem_new(struct packets);
     int r;
 
-    packets->space = -1;
+    packets->netns_fd = -1;
     rng_seed(&packets->rng, config->seed);
-    r = space_open(config->space, &packets->space);
+    r = netns_open(config->netns_path, &packets->netns_fd);
     if (r == 0)
-        r = space_run_in(packets->space, open_sorter, packets);
+        r = netns_run_in(packets->netns_fd, open_sorter, packets);
     if (r == 0)
         r = pacer_open(&packets->pacer);
     if (r < 0)
@@ -199,7 +199,7 @@ int packets_open(const struct packets_config *config, struct packets **out)
     return 0;
 }
 
-/* The tables go last, since the kernel drops what is queued then. */
+/* The tables are removed last, because the kernel then drops all queued packets. */
 void packets_close(struct packets *packets)
 {
     if (!packets)
@@ -210,13 +210,13 @@ void packets_close(struct packets *packets)
     for (size_t i = 0; i < packets->lane_count; i++)
         lane_close(packets->lanes[i]);
     sorter_close(packets->sorter);
-    file_close(packets->space);
+    file_close(packets->netns_fd);
     free(packets);
 }
 
 struct packets_counts packets_count(const struct packets *packets)
 {
-    struct packets_counts sum = packets->before;
+    struct packets_counts sum = packets->closed_counts;
 
     for (size_t i = 0; i < packets->lane_count; i++)
         lane_count(packets->lanes[i], &sum);
@@ -232,16 +232,16 @@ char *packets_explain(int error)
     case EACCES:
         return mem_string("packets can be impaired only by root, or within deploy/rootless");
     case E2BIG:
-        return mem_format("one network can have %d rules with %d different effects at most",
+        return mem_format("a network can have at most %d rules with %d different effects",
                           PACKETS_RULES_MAX, PACKETS_LANES_MAX);
     case ENOENT:
     case EINVAL:
     case EOPNOTSUPP:
     case EPROTONOSUPPORT:
-        return mem_format("the kernel cannot do it (%s): it needs Linux 5.13, the modules "
-                          "nfnetlink_queue, nft_compat and xt_NFQUEUE, and for resets "
-                          "CONFIG_INET_DIAG_DESTROY",
-                          strerror(-error));
+        return mem_format(
+            "the kernel does not support it (%s): it needs Linux 5.13, the modules "
+            "nfnetlink_queue, nft_compat and xt_NFQUEUE, and for resets CONFIG_INET_DIAG_DESTROY",
+            strerror(-error));
     default:
         return mem_format("packets cannot be impaired: %s", strerror(-error));
     }

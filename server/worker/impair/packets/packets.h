@@ -1,19 +1,19 @@
 /*
- * Delays, drops and throttles the packets of one network namespace, also those of connections that
- * are open (docs/dev/decisions/0101-packets-wait-in-the-kernel.md).
+ * Delays, drops and throttles the packets of one network namespace, including those of open
+ * connections (docs/dev/decisions/0101-packets-wait-in-the-kernel.md).
  *
- * Rules of nftables put the packets into queues of the kernel, and a thread lets them go when they
- * are due. Rules and queues belong to this process's sockets, so the kernel removes them when it
- * dies. While the process is stopped, the packets that its rules match wait. The effects of several
- * owners add up.
+ * nftables rules put the packets into kernel queues, and a thread releases them when they are due.
+ * The rules and queues belong to this process's sockets, so the kernel removes them when it dies.
+ * While the process is stopped, packets that match its rules wait. The effects of several owners
+ * add up.
  *
- * TCP sends next to nothing while its packets wait in its own namespace. So the delay of a rule for
- * PACKETS_OUT is added to the packets that come back: round trips take as long as was asked, but
- * the peer gets its data early. Other protocols wait on their way out, and fill their socket's
- * buffer meanwhile.
+ * TCP sends almost nothing while its packets wait in its own namespace. So the delay of a
+ * PACKETS_OUT rule is applied to the returning packets instead: round trips take as long as
+ * requested, but the peer gets its data early. Other protocols are delayed on the way out, and fill
+ * their socket's buffer meanwhile.
  *
- * Calls need CAP_NET_ADMIN over the namespace, and may block for tens of milliseconds: do not make
- * them in a loop's thread. One thread at a time may use a `struct packets`.
+ * Calls need CAP_NET_ADMIN over the namespace and may block for tens of milliseconds, so do not
+ * make them on an event loop's thread. Only one thread at a time may use a `struct packets`.
  */
 #pragma once
 
@@ -25,47 +25,48 @@
 
 enum {
     PACKETS_RULES_MAX = 8192,
-    PACKETS_LANES_MAX = 256,    /* Different effects, and those before whose packets wait. */
-    PACKETS_ALL_LOST = 1000000, /* A loss that is a cut. */
+    /* Distinct effects, including old ones that still have packets waiting. */
+    PACKETS_LANES_MAX = 256,
+    PACKETS_ALL_LOST = 1000000, /* The loss rate that drops every packet. */
 };
 
 enum packets_direction { PACKETS_OUT, PACKETS_IN };
 enum packets_caller { PACKETS_EITHER_CALLS, PACKETS_WE_CALL, PACKETS_PEER_CALLS };
 
-/* A block of addresses. Zeroes: all of both families. */
+/* A block of addresses. Zeroed, it matches all addresses of both families. */
 struct packets_block {
     uint8_t family; /* AF_INET or AF_INET6. */
     uint8_t prefix; /* In bits. */
     uint8_t address[16];
 };
 
-/* Zeroes: all. Otherwise only packets of TCP and UDP match. */
+/* A port range. Zeroed, it matches everything; otherwise only TCP and UDP packets match. */
 struct packets_ports {
     uint16_t first, last;
 };
 
-/* Which packets are meant, as the namespace's sockets see them. Zeroes: all, except those that stay
- * on the loopback. */
+/* Selects packets, as the namespace's sockets see them. Zeroed, it matches all packets except
+ * loopback traffic. */
 struct packets_match {
     struct packets_block peer, own;
     struct packets_ports peer_ports, own_ports;
-    uint8_t protocol;           /* IPPROTO_TCP or the like; 0: any. */
-    enum packets_caller caller; /* Who has begun the connection. */
+    uint8_t protocol;           /* IPPROTO_TCP or similar; 0 for any. */
+    enum packets_caller caller; /* Which side opened the connection. */
 
-    /* Also what stays on the loopback. Both ends are in the namespace then, so name the peer's
-     * port. A task's queries to its name server leave by its interface, as far as rules can tell.
-     */
+    /* Also match loopback traffic. Both ends are then in the namespace, so specify the peer's port.
+     * As far as rules can tell, a task's queries to its DNS server leave through its interface. */
     bool with_loopback;
 };
 
-/* What happens to them. Zeroes: nothing, and later rules are not asked. */
+/* What happens to matching packets. Zeroed, nothing happens and later rules are skipped. */
 struct packets_effect {
     uint32_t delay_us;
-    uint32_t jitter_us;  /* Up to so much more or less. No packet overtakes another. */
-    uint32_t loss_ppm;   /* Of a million. The sender is not told. */
-    uint64_t bits_per_s; /* 0: no limit. */
+    /* The delay varies by up to this much either way. Packets are never reordered. */
+    uint32_t jitter_us;
+    uint32_t loss_ppm;   /* In parts per million. The sender is not notified. */
+    uint64_t bits_per_s; /* 0 for no limit. */
 
-    /* Rules of one direction with equal effects, this number included, share a queue and its
+    /* Rules with the same direction and equal effects, including this number, share a queue and its
      * bandwidth. */
     uint64_t share;
 };
@@ -77,45 +78,47 @@ struct packets_rule {
 };
 
 struct packets_config {
-    const char *space; /* Path of the namespace; NULL: that of this thread. */
-    uint64_t seed;     /* For loss and jitter. */
+    const char *netns_path; /* Path of the namespace; NULL for this thread's. */
+    uint64_t seed;          /* For loss and jitter. */
 };
 
 struct packets_counts {
     uint64_t passed;
-    uint64_t lost;     /* As a rule has asked. */
-    uint64_t overflow; /* Dropped since a queue was full. */
+    uint64_t lost;     /* Dropped as a rule requested. */
+    uint64_t overflow; /* Dropped because a queue was full. */
 };
 
 struct packets;
 
-/* Gives *out, which has no rules yet and keeps the namespace alive. -ESRCH: there is no such
- * namespace. */
+/* Create *out, which has no rules yet and keeps the namespace alive until packets_close(). Return
+ * -ESRCH if there is no such namespace. */
 int packets_open(const struct packets_config *config, struct packets **out);
 
-/* Replace all rules at once. For each packet the first one that matches counts. Packets that wait
- * keep their time. Borrows. -E2BIG: too many rules or effects. On failure the old rules stay. */
+/* Replace all rules atomically. For each packet the first matching rule applies. Waiting packets
+ * keep their due time. Borrows `rules`. Return -E2BIG for too many rules or effects. On failure the
+ * old rules stay. */
 int packets_set(struct packets *packets, const struct packets_rule *rules, size_t count);
 
 struct packets_counts packets_count(const struct packets *packets);
 
-/* Remove the rules, and let go what waits. Takes packets; NULL is fine. */
+/* Remove the rules, release waiting packets, and free `packets`, which may be NULL. */
 void packets_close(struct packets *packets);
 
-/* Break the namespace's TCP connections for which the first rule that matches has any effect,
- * whatever its direction. The peer gets a reset, and the program here ECONNABORTED. Adds their
- * number to *count. space: as above. */
-int packets_reset(const char *space, const struct packets_rule *rules, size_t rule_count,
+/* Reset the namespace's TCP connections whose first matching rule has any effect, in either
+ * direction. The peer gets a reset, and the local program gets ECONNABORTED. Adds their number to
+ * *count. `netns_path` is as in packets_config. */
+int packets_reset(const char *netns_path, const struct packets_rule *rules, size_t rule_count,
                   size_t *count);
 
-/* What a failure of the calls above means, with the mend if there is one. Gives. */
+/* Return a message for an error from the calls above, with a fix if there is one. The caller frees
+ * the result. */
 char *packets_explain(int error);
 
-/* Whether two effects are the same, and whether one does nothing. */
+/* Return whether two effects are equal, and whether an effect does nothing. */
 bool packets_effect_equals(const struct packets_effect *a, const struct packets_effect *b);
 bool packets_effect_is_none(const struct packets_effect *effect);
 
-/* Read "10.0.0.0/8", "fd00::/8" or a single address. False: it is none of these. */
+/* Parse "10.0.0.0/8", "fd00::/8" or a single address. Return false if `text` is invalid. */
 bool packets_block_parse(const char *text, struct packets_block *out);
 
 SCOPED(struct packets *, packets_close);

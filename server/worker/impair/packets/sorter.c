@@ -1,8 +1,8 @@
 /*
- * There is a table for each family. A stage is a chain at a hook, which leads to one of two lists
- * of rules. New rules are written into the other list, in as many transactions as they need, and
- * the last one switches over. The chains at the hooks stay, since the kernel drops all queued
- * packets of a namespace when one is removed.
+ * There is one table per address family. A stage is a base chain that jumps to one of two rule
+ * lists. New rules are written into the inactive list, in as many transactions as needed, and the
+ * last transaction switches over. The base chains are never removed, because the kernel drops all
+ * queued packets of a namespace when one is.
  */
 #include "server/worker/impair/packets/sorter.h"
 
@@ -22,11 +22,12 @@
 
 enum {
     MESSAGE_BYTES = 2048,
-    BATCH_BYTES = 128 << 10, /* With the switch-over, it fits a socket's default buffer. */
+    /* Together with the switch-over, this fits a socket's default buffer. */
+    BATCH_BYTES = 128 << 10,
 };
 
-/* Packets are seen as sockets see them: before addresses are translated on the way out (at -100),
- * and after that on the way in (at 100). Connections are known from -200 on. */
+/* The priorities make rules see packets as sockets do: before address translation on the way out
+ * (at -100), and after it on the way in (at 100). Connection tracking is available from -200 on. */
 static const struct {
     const char *name;
     enum packets_direction direction;
@@ -34,7 +35,7 @@ static const struct {
 } stages[STAGES] = {
     [STAGE_OUT] = {"out", PACKETS_OUT, -140},
     [STAGE_OUT_DELAY] = {"out-delay", PACKETS_OUT, -139},
-    [STAGE_ANSWERS] = {"answers", PACKETS_IN, 140},
+    [STAGE_REPLIES] = {"answers", PACKETS_IN, 140},
     [STAGE_IN] = {"in", PACKETS_IN, 141},
 };
 
@@ -44,10 +45,10 @@ _Static_assert(AF_INET == NFPROTO_IPV4 && AF_INET6 == NFPROTO_IPV6, "they are us
 struct sorter {
     struct mnl_socket *socket;
     char table[sizeof "cais-impair-4294967295"];
-    unsigned list; /* The one in use, 0 or 1. */
+    unsigned list; /* The active rule list, 0 or 1. */
 };
 
-/* A transaction, while it is written. */
+/* A transaction that is being built. */
 struct batch {
     const struct sorter *sorter;
     struct buffer messages;
@@ -113,22 +114,24 @@ static struct nlmsghdr *begin_command(struct batch *batch, enum nf_tables_msg_ty
     return message;
 }
 
-/* The kernel is done when the batch is sent, and answers only what has failed. */
+/* The kernel has processed the batch by the time it is sent, and responds only to failed
+ * messages. */
 static int read_failures(const struct sorter *sorter)
 {
     struct {
         struct nlmsghdr header;
         struct nlmsgerr body;
-    } answer;
+    } response;
     int r = 0;
 
     for (;;) {
-        ssize_t len = recv(mnl_socket_get_fd(sorter->socket), &answer, sizeof answer, MSG_DONTWAIT);
+        ssize_t len =
+            recv(mnl_socket_get_fd(sorter->socket), &response, sizeof response, MSG_DONTWAIT);
 
         if (len < 0 && errno != ENOBUFS)
             return errno == EAGAIN ? err_new(r) : err_new(-errno);
-        if (r == 0 && len == sizeof answer && answer.header.nlmsg_type == NLMSG_ERROR)
-            r = answer.body.error;
+        if (r == 0 && len == sizeof response && response.header.nlmsg_type == NLMSG_ERROR)
+            r = response.body.error;
     }
 }
 
@@ -181,7 +184,7 @@ static void add_sorting_for(struct batch *batch, const struct sorting *sorting, 
     struct packets_match match = *sorting->match;
 
     match.protocol = protocol;
-    expressions_match(rule.message, (struct vantage){family, stages[sorting->stage].direction},
+    expressions_match(rule.message, (struct chain_view){family, stages[sorting->stage].direction},
                       &match);
     if (sorting->queue)
         expressions_queue(rule.message, sorting->queue);
@@ -226,8 +229,8 @@ static void add_switch_over(struct batch *batch, struct chain chain)
         add_rule(batch, rule);
     }
     rule = begin_rule(batch, chain.family, hooked);
-    if (chain.stage == STAGE_OUT_DELAY || chain.stage == STAGE_ANSWERS)
-        expressions_protocol(rule.message, IPPROTO_TCP, chain.stage == STAGE_ANSWERS);
+    if (chain.stage == STAGE_OUT_DELAY || chain.stage == STAGE_REPLIES)
+        expressions_protocol(rule.message, IPPROTO_TCP, chain.stage == STAGE_REPLIES);
     expressions_goto(rule.message, list_name(chain.stage, !batch->sorter->list).text);
     add_rule(batch, rule);
 }
@@ -236,7 +239,7 @@ static int write_lists(struct batch *batch, const struct sorting *sortings, size
 {
     int r = 0;
 
-    /* A call that has failed may have left rules there. */
+    /* A failed call may have left rules in the inactive list. */
     for (size_t i = 0; i < CHAINS; i++)
         add_flush(batch, chain_at(i).family,
                   list_name(chain_at(i).stage, !batch->sorter->list).text);
@@ -265,7 +268,7 @@ int sorter_set(struct sorter *sorter, const struct sorting *sortings, size_t cou
     return 0;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void add_table(struct batch *batch, uint8_t family)
 {

@@ -1,18 +1,19 @@
 /*
- * The tables of nftables that sort a namespace's packets into queues. They belong to the sorter's
- * socket: nobody else can change them, and the kernel removes them when it is closed.
+ * The nftables tables that sort a namespace's packets into queues. They are owned by the sorter's
+ * socket: no other process can change them, and the kernel removes them when it is closed.
  *
- * They are written by netlink, since a table of the program nft would end with that program.
+ * They are written through netlink, because an owned table created by the nft program would vanish
+ * when nft exits.
  */
 #pragma once
 
 #include "server/worker/impair/packets/packets.h"
 
-/* A packet passes each stage of its direction, so it can be in one queue of each. */
+/* A packet passes through every stage of its direction, so it can wait in one queue per stage. */
 enum stage {
-    STAGE_OUT,       /* Loss and bandwidth of what leaves. */
-    STAGE_OUT_DELAY, /* Its delay, unless it is TCP. */
-    STAGE_ANSWERS,   /* The delay of TCP that leaves, for the packets that come back. */
+    STAGE_OUT,       /* Loss and bandwidth of outgoing packets. */
+    STAGE_OUT_DELAY, /* Delay of outgoing packets other than TCP. */
+    STAGE_REPLIES,   /* Delay of outgoing TCP, applied to the returning packets. */
     STAGE_IN,
     STAGES,
 };
@@ -20,16 +21,17 @@ enum stage {
 struct sorting {
     enum stage stage;
     const struct packets_match *match;
-    uint16_t queue; /* 0: the packets pass. */
+    uint16_t queue; /* 0 lets the packets pass. */
 };
 
 struct sorter;
 
-/* Make the tables in this thread's network namespace. Gives *out. */
+/* Create the tables in this thread's network namespace. Close *out with sorter_close(). */
 int sorter_open(struct sorter **out);
-void sorter_close(struct sorter *sorter); /* NULL is fine. */
+void sorter_close(struct sorter *sorter); /* Accepts NULL. */
 
-/* Replace all rules at once. In each stage the first that matches counts. Borrows. */
+/* Replace all rules atomically. In each stage the first matching rule applies. Borrows
+ * `sortings`. */
 int sorter_set(struct sorter *sorter, const struct sorting *sortings, size_t count);
 
 SCOPED(struct sorter *, sorter_close);

@@ -12,12 +12,12 @@
 #define NET_BITS 0x7f00ff00u
 
 enum {
-    SLOTS = CONNECT_TARGETS_MOST + 8, /* HAProxy adds new targets before it removes old ones. */
-    FOREVER_S = 2000000,              /* HAProxy counts milliseconds in 31 bits. */
+    SLOTS = CONNECT_TARGETS_MAX + 8, /* HAProxy adds new targets before it removes old ones. */
+    FOREVER_S = 2000000,             /* HAProxy counts milliseconds in 31 bits. */
     DESCRIPTORS = 32768,
 };
 
-_Static_assert(CONNECT_ENDPOINTS_MOST < 254, "endpoints have the addresses before .254");
+_Static_assert(CONNECT_ENDPOINTS_MAX < 254, "endpoints have the addresses before .254");
 
 bool connect_is_wanted(const Worker__Assignment *assignment)
 {
@@ -34,7 +34,7 @@ static bool is_name(const char *text)
 
 bool connect_is_valid(const Worker__Connect *connect)
 {
-    bool is_valid = connect->n_endpoints <= CONNECT_ENDPOINTS_MOST;
+    bool is_valid = connect->n_endpoints <= CONNECT_ENDPOINTS_MAX;
 
     for (size_t i = 0; i < connect->n_endpoints && is_valid; i++) {
         const State__Endpoint *endpoint = connect->endpoints[i];
@@ -54,7 +54,8 @@ struct sockaddr_in connect_listener(size_t endpoint_index)
 
 /* ---- names and rules */
 
-/* The first endpoint with this name, and with this port unless that is 0; or their count. */
+/* Return the index of the first endpoint with this name, and with this port unless that is 0.
+ * Return the endpoint count if there is none. */
 static size_t find(const Worker__Connect *connect, const char *name, uint32_t port)
 {
     size_t at = 0;
@@ -79,7 +80,7 @@ void connect_write_hosts(const Worker__Connect *connect, struct buffer *out)
     }
 }
 
-/* Other ports of these addresses are refused: they would lead to the task's own listeners. */
+/* Other ports on these addresses are refused, because they would reach the task's own listeners. */
 void connect_write_rules(const Worker__Connect *connect, struct buffer *out)
 {
     buffer_append_format(
@@ -108,9 +109,10 @@ void connect_write_rules(const Worker__Connect *connect, struct buffer *out)
 
 /* ---- HAProxy */
 
-/* Targets are asked for each second, which is within the 1.5 s that a task serves on after it has
- * left the answers. Only an answer changes them: they stay while nobody gives one. Only failed
- * connections are retried: a request that crashes its task would crash the next. */
+/* Targets are resolved every second, which is within the 1.5 s that a task keeps serving after it
+ * has been removed from the DNS answers. Only an answer changes the targets, so they stay while no
+ * server responds. Only failed connections are retried: a request that crashes its task would crash
+ * the next. */
 static void write_common(const struct connect_config *config, struct buffer *out)
 {
     buffer_append_format(out,
@@ -134,7 +136,7 @@ static void write_common(const struct connect_config *config, struct buffer *out
                          "    option redispatch 1\n"
                          "    option contstats\n"
                          "    balance roundrobin\n",
-                         DESCRIPTORS, config->stats_fd, config->name_server, FOREVER_S);
+                         DESCRIPTORS, config->stats_fd, config->dns_server, FOREVER_S);
 }
 
 static uint32_t bounded_s(uint32_t timeout_s)
@@ -157,9 +159,9 @@ static void write_protocol(const State__Endpoint *endpoint, struct buffer *out)
                                                                                       : "http");
 }
 
-/* Health is the managers' to tell, so a target is checked only after it has failed calls, until it
- * takes connections again. The backup refuses all: HAProxy then tries again each second, so that a
- * call waits for a target, as when the proxy has just started. */
+/* The managers decide on health, so a target is checked only after connections to it have failed,
+ * until it accepts them again. The backup server refuses everything: HAProxy then retries every
+ * second, so that a request waits for a target, for example when the proxy has just started. */
 static void write_targets(const State__Endpoint *endpoint, uint8_t share, struct buffer *out)
 {
     scope(text_free) char *name = connect_targets_name(endpoint->registry_seq, share);
@@ -174,7 +176,7 @@ static void write_targets(const State__Endpoint *endpoint, uint8_t share, struct
         endpoint->protocol == STATE__ENDPOINT_PROTOCOL__ENDPOINT_HTTP2 ? " proto h2" : "");
 }
 
-/* A task's id begins with the time, and only its end is random. */
+/* A task's id starts with a timestamp; only its end is random. */
 static uint8_t share_of(const char *task_id)
 {
     return (uint8_t)strtoul(task_id + strlen(task_id) - 2, NULL, 16);
@@ -188,9 +190,9 @@ void connect_write_config(const struct connect_config *config, struct buffer *ou
 
         buffer_append_format(out, "\nlisten %s:%" PRIx64 "\n", endpoint->discovery_name,
                              endpoint->registry_seq);
-        for (size_t j = 0; j < config->space_count; j++)
+        for (size_t j = 0; j < config->netns_count; j++)
             buffer_append_format(out, "    bind fd@%d\n",
-                                 config->listeners[i * config->space_count + j]);
+                                 config->listeners[i * config->netns_count + j]);
         write_protocol(endpoint, out);
         write_targets(endpoint, share_of(config->task_id), out);
     }

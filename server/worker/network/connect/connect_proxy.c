@@ -30,25 +30,26 @@
 
 enum {
     NOBODY = 65534,
-    AGAIN_MS = 50,        /* Until it is started again; twice as long after each short life. */
-    SHORT_MS = 10000,     /* A proxy that ends sooner has had a short life. */
-    SHORT_LIVES_MOST = 6, /* In a row. */
-    CANNOT_RUN = 127,     /* The child's exit status. */
+    RESTART_MS = 50,       /* Restart delay, which doubles after each early exit. */
+    EARLY_EXIT_MS = 10000, /* An exit sooner than this after the start is an early exit. */
+    MAX_EARLY_EXITS = 6,   /* Consecutive early exits before giving up. */
+    CANNOT_RUN = 127,      /* The child's exit status. */
 };
 
 struct connect_proxy {
     const Supervise__Spec *spec;
     char *program;
-    int space; /* The network namespace that it runs in. */
-    int file;  /* Its configuration. It gets this open, since it may not enter the directory. */
+    int netns_fd; /* The network namespace that it runs in. */
+    /* The configuration, passed as an open file because the proxy may not enter the directory. */
+    int file;
     int stats;
     int *listeners;
     size_t listener_count;
     struct log_stream log;
-    pid_t pid;           /* 0: it does not run. */
-    uint64_t started_ms; /* clock_steady_ms(), as the next. */
-    uint64_t again_ms;   /* When to start it again; 0: never. */
-    unsigned short_lives;
+    pid_t pid;           /* 0 if it is not running. */
+    uint64_t started_ms; /* This and `restart_ms` are in clock_steady_ms() time. */
+    uint64_t restart_ms; /* When to restart the proxy; 0 for never. */
+    unsigned early_exits;
 };
 
 bool connect_is_offered(void)
@@ -60,9 +61,9 @@ bool connect_is_offered(void)
 
 /* ---- the task's namespaces */
 
-/* Fills out with one container for each namespace, and returns their count. */
-static size_t list_spaces(const Supervise__Network *network,
-                          const Supervise__ContainerNetwork *out[LIMIT_CONTAINERS])
+/* Fill `out` with one container per namespace, and return their count. */
+static size_t list_namespaces(const Supervise__Network *network,
+                              const Supervise__ContainerNetwork *out[LIMIT_CONTAINERS])
 {
     size_t count = 0;
 
@@ -76,40 +77,41 @@ static size_t list_spaces(const Supervise__Network *network,
     return count;
 }
 
-struct ruling {
+struct rules_job {
     struct buffer rules;
     char *problem;
 };
 
 static int apply_rules(void *context)
 {
-    struct ruling *ruling = context;
+    struct rules_job *rules_job = context;
 
-    return nft_apply(&ruling->rules, 0, &ruling->problem);
+    return nft_apply(&rules_job->rules, 0, &rules_job->problem);
 }
 
 char *connect_prepare(const Supervise__Spec *spec, const Supervise__Network *network)
 {
-    const Supervise__ContainerNetwork *spaces[LIMIT_CONTAINERS];
-    size_t count = list_spaces(network, spaces);
-    struct ruling ruling = {0};
+    const Supervise__ContainerNetwork *namespaces[LIMIT_CONTAINERS];
+    size_t count = list_namespaces(network, namespaces);
+    struct rules_job rules_job = {0};
     int r = 0;
 
     if (!connect_is_wanted(spec->assignment))
         return NULL;
-    if (count > 0 && !network->resolves) /* Its proxy would never find a target. */
-        return mem_string("Service Connect needs the worker's name server, which does not run: "
+    if (count > 0 && !network->resolves) /* The proxy would never find a target. */
+        return mem_string("Service Connect needs the worker's DNS server, which is not running: "
                           "see names.down in the worker's log");
-    connect_write_rules(spec->assignment->connect, &ruling.rules);
+    connect_write_rules(spec->assignment->connect, &rules_job.rules);
     for (size_t i = 0; i < count && r == 0; i++)
-        r = space_run(spaces[i]->namespace_path, apply_rules, &ruling);
-    buffer_fini(&ruling.rules);
-    return r < 0 ? mem_format("rules of Service Connect: %s", strerror(-r)) : ruling.problem;
+        r = netns_run(namespaces[i]->namespace_path, apply_rules, &rules_job);
+    buffer_fini(&rules_job.rules);
+    return r < 0 ? mem_format("cannot apply the Service Connect rules: %s", strerror(-r))
+                 : rules_job.problem;
 }
 
 /* ---- sockets and files */
 
-/* Returns a descriptor, or -errno. */
+/* Return a descriptor, or -errno. */
 static int listen_at(const void *address, socklen_t len)
 {
     int family = ((const struct sockaddr *)address)->sa_family;
@@ -127,16 +129,16 @@ static int listen_here(void *context)
     return listen_at(context, sizeof(struct sockaddr_in));
 }
 
-static int open_sockets(struct connect_proxy *proxy, const Supervise__ContainerNetwork **spaces,
-                        size_t space_count)
+static int open_sockets(struct connect_proxy *proxy, const Supervise__ContainerNetwork **namespaces,
+                        size_t netns_count)
 {
     static const struct sockaddr_un stats = {.sun_family = AF_UNIX, .sun_path = CONNECT_SOCKET};
-    size_t count = proxy->spec->assignment->connect->n_endpoints * space_count;
+    size_t count = proxy->spec->assignment->connect->n_endpoints * netns_count;
 
     proxy->listeners = mem_new_array(int, count);
     for (size_t i = 0; i < count; i++) {
-        struct sockaddr_in at = connect_listener(i / space_count);
-        int fd = space_run(spaces[i % space_count]->namespace_path, listen_here, &at);
+        struct sockaddr_in at = connect_listener(i / netns_count);
+        int fd = netns_run(namespaces[i % netns_count]->namespace_path, listen_here, &at);
 
         if (fd < 0)
             return err_up(fd);
@@ -146,25 +148,25 @@ static int open_sockets(struct connect_proxy *proxy, const Supervise__ContainerN
     return proxy->stats < 0 ? err_up(proxy->stats) : 0;
 }
 
-/* The worker's name server is at the gateway. */
-static int write_file(struct connect_proxy *proxy, const char *address, size_t space_count)
+/* The worker's DNS server is at the gateway's address. */
+static int write_file(struct connect_proxy *proxy, const char *address, size_t netns_count)
 {
     scope(buffer_fini) struct buffer text = {0};
-    char name_server[INET_ADDRSTRLEN];
+    char dns_server[INET_ADDRSTRLEN];
     struct in_addr gateway;
     int r;
 
     if (inet_pton(AF_INET, address, &gateway) != 1)
         return err_new(-EINVAL);
-    gateway.s_addr = htonl(place_bridge_address(ntohl(gateway.s_addr)));
+    gateway.s_addr = htonl(worker_net_bridge_address(ntohl(gateway.s_addr)));
     connect_write_config(
         &(struct connect_config){.connect = proxy->spec->assignment->connect,
-                                 .name_server =
-                                     inet_ntop(AF_INET, &gateway, name_server, sizeof name_server),
+                                 .dns_server =
+                                     inet_ntop(AF_INET, &gateway, dns_server, sizeof dns_server),
                                  .task_id = proxy->spec->task_id,
                                  .stats_fd = proxy->stats,
                                  .listeners = proxy->listeners,
-                                 .space_count = space_count},
+                                 .netns_count = netns_count},
         &text);
     r = file_write(CONNECT_FILE, O_CREAT | O_TRUNC, 0600, (struct bytes){text.base, text.len});
     if (r < 0)
@@ -173,7 +175,7 @@ static int write_file(struct connect_proxy *proxy, const char *address, size_t s
     return proxy->file < 0 || fchmod(proxy->file, 0644) < 0 ? err_new(-errno) : 0;
 }
 
-/* ---- the child. Each step returns NULL, or the word for what failed, with errno set. */
+/* ---- the child. Each step returns NULL, or a description of what failed, with errno set. */
 
 static const char *pass_files(const struct connect_proxy *proxy)
 {
@@ -188,8 +190,8 @@ static const char *pass_files(const struct connect_proxy *proxy)
     return NULL;
 }
 
-/* A user namespace may have no id for nobody (EINVAL), and forbid changing groups (EPERM): there we
- * are an ordinary user of the machine already. */
+/* A user namespace may have no id for user nobody (EINVAL), and may forbid changing groups (EPERM).
+ * In that case this process is already an unprivileged user on the host. */
 static const char *drop_privileges(void)
 {
     if ((setgroups(0, NULL) < 0 && errno != EPERM) || (setgid(NOBODY) < 0 && errno != EINVAL) ||
@@ -198,15 +200,15 @@ static const char *drop_privileges(void)
     return NULL;
 }
 
-/* The variable lets task_kill() find it, too. */
-static const char *become(const struct connect_proxy *proxy, pid_t supervisor)
+/* The environment variable lets task_kill() find the proxy too. */
+static const char *exec_proxy(const struct connect_proxy *proxy, pid_t supervisor)
 {
     char *argv[] = {proxy->program, "-db", "-f", mem_format("/proc/self/fd/%d", proxy->file), NULL};
     char *environment[] = {mem_format("CAIS_TASK_ID=%s", proxy->spec->task_id), NULL};
     const char *failed = pass_files(proxy);
     sigset_t none;
 
-    if (!failed && (setns(proxy->space, CLONE_NEWNET) < 0 || chdir("/") < 0))
+    if (!failed && (setns(proxy->netns_fd, CLONE_NEWNET) < 0 || chdir("/") < 0))
         failed = "enter the task's network";
     if (!failed)
         failed = drop_privileges();
@@ -227,7 +229,7 @@ static int start(struct connect_proxy *proxy)
     if (pid < 0)
         return err_new(-errno);
     if (pid == 0) {
-        const char *failed = become(proxy, supervisor);
+        const char *failed = exec_proxy(proxy, supervisor);
 
         fprintf(stderr, "%s: %s\n", failed, strerror(errno));
         _exit(CANNOT_RUN);
@@ -237,18 +239,18 @@ static int start(struct connect_proxy *proxy)
     return 0;
 }
 
-/* ---- its life */
+/* ---- lifecycle */
 
-static int set_up(struct connect_proxy *proxy, const Supervise__ContainerNetwork **spaces,
-                  size_t space_count)
+static int set_up(struct connect_proxy *proxy, const Supervise__ContainerNetwork **namespaces,
+                  size_t netns_count)
 {
     const struct log_source source = {proxy->spec->task_id, CONNECT_PROXY, "stderr", false};
     int r;
 
-    proxy->space = open(spaces[0]->namespace_path, O_RDONLY | O_CLOEXEC);
-    r = proxy->space < 0 ? err_new(-errno) : open_sockets(proxy, spaces, space_count);
+    proxy->netns_fd = open(namespaces[0]->namespace_path, O_RDONLY | O_CLOEXEC);
+    r = proxy->netns_fd < 0 ? err_new(-errno) : open_sockets(proxy, namespaces, netns_count);
     if (r == 0)
-        r = write_file(proxy, spaces[0]->interface->address, space_count);
+        r = write_file(proxy, namespaces[0]->interface->address, netns_count);
     if (r == 0)
         r = log_stream_open(&proxy->log, proxy->spec->proxy_log, &source);
     return err_up(r < 0 ? r : start(proxy));
@@ -257,25 +259,26 @@ static int set_up(struct connect_proxy *proxy, const Supervise__ContainerNetwork
 char *connect_proxy_open(const Supervise__Spec *spec, const Supervise__Network *network,
                          struct connect_proxy **out)
 {
-    const Supervise__ContainerNetwork *spaces[LIMIT_CONTAINERS];
-    size_t space_count = list_spaces(network, spaces);
+    const Supervise__ContainerNetwork *namespaces[LIMIT_CONTAINERS];
+    size_t netns_count = list_namespaces(network, namespaces);
     struct connect_proxy *proxy;
     char *problem = NULL;
     int r;
 
-    if (!connect_is_wanted(spec->assignment) || space_count == 0)
+    if (!connect_is_wanted(spec->assignment) || netns_count == 0)
         return NULL;
     proxy = mem_new(struct connect_proxy);
     *proxy = (struct connect_proxy){.spec = spec,
                                     .program = proxy_program(),
-                                    .space = -1,
+                                    .netns_fd = -1,
                                     .file = -1,
                                     .stats = -1,
                                     .log = {.ends = {-1, -1}, .file.fd = -1}};
     if (!proxy->program)
         problem = mem_string("Service Connect needs haproxy, which is not installed");
-    else if ((r = set_up(proxy, spaces, space_count)) < 0)
-        problem = mem_format("the proxy of Service Connect: %s (%s)", strerror(-r), err_trace());
+    else if ((r = set_up(proxy, namespaces, netns_count)) < 0)
+        problem = mem_format("cannot start the Service Connect proxy: %s (%s)", strerror(-r),
+                             err_trace());
     if (problem)
         connect_proxy_close(proxy);
     else
@@ -291,7 +294,7 @@ void connect_proxy_close(struct connect_proxy *proxy)
         close(proxy->listeners[i]);
     file_close(proxy->stats);
     file_close(proxy->file);
-    file_close(proxy->space);
+    file_close(proxy->netns_fd);
     log_stream_close(&proxy->log);
     free(proxy->listeners);
     free(proxy->program);
@@ -305,23 +308,23 @@ char *connect_proxy_exited(struct connect_proxy *proxy, pid_t pid, int code)
     if (!proxy || pid != proxy->pid)
         return NULL;
     proxy->pid = 0;
-    proxy->short_lives = now_ms < proxy->started_ms + SHORT_MS ? proxy->short_lives + 1 : 0;
-    if (proxy->short_lives >= SHORT_LIVES_MOST)
-        return mem_format("The proxy of Service Connect exited %d times in a row, last with code "
-                          "%d: see the log of " CONNECT_PROXY,
-                          SHORT_LIVES_MOST, code);
-    proxy->again_ms = now_ms + ((uint64_t)AGAIN_MS << proxy->short_lives);
+    proxy->early_exits = now_ms < proxy->started_ms + EARLY_EXIT_MS ? proxy->early_exits + 1 : 0;
+    if (proxy->early_exits >= MAX_EARLY_EXITS)
+        return mem_format("The Service Connect proxy exited %d times in a row, last with code %d: "
+                          "see the log of " CONNECT_PROXY,
+                          MAX_EARLY_EXITS, code);
+    proxy->restart_ms = now_ms + ((uint64_t)RESTART_MS << proxy->early_exits);
     return NULL;
 }
 
 void connect_proxy_tick(struct connect_proxy *proxy, uint64_t now_ms, uint64_t *next_ms)
 {
-    if (!proxy || !proxy->again_ms)
+    if (!proxy || !proxy->restart_ms)
         return;
-    if (proxy->again_ms <= now_ms)
-        proxy->again_ms = start(proxy) < 0 ? now_ms + AGAIN_MS : 0;
-    if (proxy->again_ms && proxy->again_ms < *next_ms)
-        *next_ms = proxy->again_ms;
+    if (proxy->restart_ms <= now_ms)
+        proxy->restart_ms = start(proxy) < 0 ? now_ms + RESTART_MS : 0;
+    if (proxy->restart_ms && proxy->restart_ms < *next_ms)
+        *next_ms = proxy->restart_ms;
 }
 
 struct pollfd connect_proxy_poll(const struct connect_proxy *proxy)
@@ -329,8 +332,8 @@ struct pollfd connect_proxy_poll(const struct connect_proxy *proxy)
     return (struct pollfd){.fd = proxy ? proxy->log.ends[0] : -1, .events = POLLIN};
 }
 
-void connect_proxy_take_log(struct connect_proxy *proxy)
+void connect_proxy_drain_log(struct connect_proxy *proxy)
 {
     if (proxy)
-        log_stream_take(&proxy->log);
+        log_stream_drain(&proxy->log);
 }

@@ -19,12 +19,12 @@
 #include "storage/files/file.h"
 
 enum {
-    PATIENCE_MS = 200,
-    ANSWER_BYTES_MOST = 1 << 20,
+    TIMEOUT_MS = 200,
+    MAX_RESPONSE_BYTES = 1 << 20,
     CLASSES = 4,
 };
 
-/* Columns of `show stat`, which keep their places: HAProxy's management guide, 9.1. */
+/* Columns of `show stat`, whose positions are stable: see HAProxy's management guide, 9.1. */
 enum column {
     PXNAME = 0,
     SVNAME = 1,
@@ -58,7 +58,7 @@ static Worker__EndpointUsage *endpoint_new(uint64_t registry_seq, char *const ro
     return endpoint;
 }
 
-/* The row of a section's backend follows that of its frontend. Cuts the line. */
+/* A section's backend row follows its frontend row. Modifies `line`. */
 static void read_row(char *line, Worker__ProxyUsage *out)
 {
     Worker__EndpointUsage *last = out->n_endpoints ? out->endpoints[out->n_endpoints - 1] : NULL;
@@ -74,16 +74,16 @@ static void read_row(char *line, Worker__ProxyUsage *out)
     if (strcmp(row[SVNAME], "BACKEND") == 0 && last && last->registry_seq == seq)
         last->response_ms = (uint32_t)number_prefix(row[RTIME]);
     if (strcmp(row[SVNAME], "FRONTEND") != 0 || number_prefix(row[CONN_TOT]) == 0 ||
-        out->n_endpoints == CONNECT_ENDPOINTS_MOST)
+        out->n_endpoints == CONNECT_ENDPOINTS_MAX)
         return;
-    out->endpoints = message_room(out->endpoints, out->n_endpoints, sizeof *out->endpoints);
+    out->endpoints = message_array_grow(out->endpoints, out->n_endpoints, sizeof *out->endpoints);
     out->endpoints[out->n_endpoints++] = endpoint_new(seq, row);
 }
 
 Worker__ProxyUsage *connect_usage_read(const char *text)
 {
-    static const char pid_is[] = "\nPid: ", age_is[] = "\nUptime_sec: ";
-    const char *pid = strstr(text, pid_is), *age = strstr(text, age_is);
+    static const char pid_label[] = "\nPid: ", age_label[] = "\nUptime_sec: ";
+    const char *pid = strstr(text, pid_label), *age = strstr(text, age_label);
     scope(text_free) char *lines = NULL;
     Worker__ProxyUsage *usage;
 
@@ -91,21 +91,21 @@ Worker__ProxyUsage *connect_usage_read(const char *text)
         return NULL;
     usage = mem_new(Worker__ProxyUsage);
     worker__proxy_usage__init(usage);
-    usage->pid = (uint32_t)number_prefix(pid + strlen(pid_is));
-    usage->age_s = (uint32_t)number_prefix(age + strlen(age_is));
+    usage->pid = (uint32_t)number_prefix(pid + strlen(pid_label));
+    usage->age_s = (uint32_t)number_prefix(age + strlen(age_label));
     lines = mem_string(text);
     for (char *rest = lines, *line; (line = strsep(&rest, "\n"));)
         read_row(line, usage);
     return usage;
 }
 
-/* False: the answer has not ended in time. */
+/* Return false if the response did not end in time. */
 static bool receive(int fd, struct buffer *out)
 {
-    uint64_t until_ms = clock_steady_ms() + PATIENCE_MS;
+    uint64_t until_ms = clock_steady_ms() + TIMEOUT_MS;
 
     for (uint64_t now_ms;
-         (now_ms = clock_steady_ms()) < until_ms && out->len < ANSWER_BYTES_MOST;) {
+         (now_ms = clock_steady_ms()) < until_ms && out->len < MAX_RESPONSE_BYTES;) {
         struct pollfd waiting = {.fd = fd, .events = POLLIN};
         char bytes[8192];
         ssize_t n =
@@ -118,18 +118,19 @@ static bool receive(int fd, struct buffer *out)
     return false;
 }
 
-Worker__ProxyUsage *connect_usage_ask(const char *task_path)
+Worker__ProxyUsage *connect_usage_query(const char *task_path)
 {
-    static const char question[] = "show stat -1 3 -1;show info\n"; /* 3: frontends and backends. */
-    scope(file_close) int folder = open(task_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    /* 3 selects frontends and backends. */
+    static const char command[] = "show stat -1 3 -1;show info\n";
+    scope(file_close) int dir_fd = open(task_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     scope(file_close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    scope(buffer_fini) struct buffer answer = {0};
+    scope(buffer_fini) struct buffer response = {0};
     struct sockaddr_un at = {.sun_family = AF_UNIX};
 
-    /* The task's own path may be too long for a socket. */
-    snprintf(at.sun_path, sizeof at.sun_path, "/proc/self/fd/%d/" CONNECT_SOCKET, folder);
-    if (folder < 0 || fd < 0 || connect(fd, (struct sockaddr *)&at, sizeof at) < 0 ||
-        send(fd, question, strlen(question), MSG_NOSIGNAL) < 0 || !receive(fd, &answer))
+    /* The task's own path may be too long for a socket address. */
+    snprintf(at.sun_path, sizeof at.sun_path, "/proc/self/fd/%d/" CONNECT_SOCKET, dir_fd);
+    if (dir_fd < 0 || fd < 0 || connect(fd, (struct sockaddr *)&at, sizeof at) < 0 ||
+        send(fd, command, strlen(command), MSG_NOSIGNAL) < 0 || !receive(fd, &response))
         return NULL;
-    return connect_usage_read(buffer_text(&answer));
+    return connect_usage_read(buffer_text(&response));
 }

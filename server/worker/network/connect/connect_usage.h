@@ -1,13 +1,14 @@
 /*
- * What a task's proxy of Service Connect has counted.
+ * Reads the counters of a task's Service Connect proxy.
  */
 #pragma once
 
 #include "proto/worker.pb-c.h"
 
-/* Ask the proxy of the task with this directory. Gives, or NULL: there is none, or it did not
- * answer at once. May block for a moment. */
-Worker__ProxyUsage *connect_usage_ask(const char *task_path);
+/* Query the proxy of the task in `task_path`. Return NULL if there is none or it did not respond
+ * promptly. May block briefly. The caller frees the result. */
+Worker__ProxyUsage *connect_usage_query(const char *task_path);
 
-/* Read HAProxy's answer to `show stat` and `show info`. Gives, or NULL: this is no whole answer. */
+/* Parse HAProxy's response to `show stat` and `show info`. Return NULL if it is incomplete. The
+ * caller frees the result. */
 Worker__ProxyUsage *connect_usage_read(const char *text);

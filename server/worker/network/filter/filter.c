@@ -18,16 +18,16 @@
 #include "storage/files/file.h"
 
 enum {
-    LOOK_AGAIN_US = 10000,
+    POLL_US = 10000,
 };
 
 struct filter_change {
     char *dir, *table;
     int lock_fd;
-    Supervise__Ruleset *before; /* NULL: unknown. */
+    Supervise__Ruleset *before; /* NULL if unknown. */
     Supervise__Ruleset *after;
     struct buffer difference; /* nft's commands. */
-    size_t inet_len;          /* Those for the table of that family come first. */
+    size_t inet_len;          /* Length of the commands for the inet table, which come first. */
 };
 
 static void peer_free(Network__Peer *peer)
@@ -36,12 +36,12 @@ static void peer_free(Network__Peer *peer)
 }
 SCOPED(Network__Peer *, peer_free);
 
-/* ---- what the filter is to hold */
+/* ---- computing the desired rules */
 
-/* All that a change follows from, but for the map. */
+/* All inputs of a change except the map. */
 struct facts {
-    const struct place *place;     /* Locked; NULL: the worker has none. */
-    const struct records *records; /* Of the place. NULL: they have not been read. */
+    const struct worker_net *net;  /* Locked; NULL if the worker has no network. */
+    const struct records *records; /* The records of `net`; NULL if they have not been read. */
     Network__Peer *worker;
     struct records read, hosts;
     Supervise__Network **networks;
@@ -66,26 +66,26 @@ static inline void facts_fini_scoped(struct facts *facts)
 
 static int find_bridge(struct facts *facts, struct filter_input *out)
 {
-    const struct place *place = facts->place;
-    int r = place ? kernel_mac(place->name, facts->mac) : -ENODEV;
+    const struct worker_net *net = facts->net;
+    int r = net ? kernel_mac(net->name, facts->mac) : -ENODEV;
 
     if (r < 0)
         return r == -ENODEV ? 0 : err_up(r);
-    facts->bridge = (struct filter_bridge){place->name, facts->mac, place->subnet, place->prefix};
-    if (kernel_spares_rewriting())
+    facts->bridge = (struct filter_bridge){net->name, facts->mac, net->subnet, net->prefix};
+    if (kernel_avoids_rewriting())
         facts->bridge.mac = NULL;
     out->bridge = &facts->bridge;
     return 0;
 }
 
-/* The records of 0.1.0 have no ports. A task whose namespace is gone has none to guard. */
+/* Records of version 0.1.0 have no ports. A task whose namespace is gone has no port to filter. */
 static int find_networks(const char *dir, struct facts *facts, struct filter_input *out)
 {
     const struct records *records = facts->records ? facts->records : &facts->read;
     int r = filter_read_hosts(dir, &facts->hosts);
 
-    if (r == 0 && facts->place && !facts->records)
-        r = records_read(facts->place, &facts->read);
+    if (r == 0 && facts->net && !facts->records)
+        r = records_read(facts->net, &facts->read);
     if (r < 0)
         return err_up(r);
     facts->networks = mem_new_array(Supervise__Network *, records->count + facts->hosts.count);
@@ -101,8 +101,8 @@ static int find_networks(const char *dir, struct facts *facts, struct filter_inp
     return 0;
 }
 
-static int work_out(const char *dir, const Network__Map *map, struct facts *facts,
-                    Supervise__Ruleset **out)
+static int compute_rules(const char *dir, const Network__Map *map, struct facts *facts,
+                         Supervise__Ruleset **out)
 {
     struct filter_input input = {.map = map};
     int r;
@@ -122,7 +122,7 @@ static int work_out(const char *dir, const Network__Map *map, struct facts *fact
         return err_up(r);
     input.own = map_peer(map, facts->worker->worker_id);
     input.addresses = facts->addresses;
-    input.balances = filter_has_listeners(dir);
+    input.serves_balancers = filter_has_listeners(dir);
     *out = filter_rules(&input);
     return 0;
 }
@@ -142,7 +142,7 @@ void filter_change_close(struct filter_change *change)
     free(change);
 }
 
-/* Forget what was applied if the kernel's table has more or less than that. */
+/* Discard the record of what was applied if the size of the kernel's table differs from it. */
 static int verify(struct filter_change *change, enum ruleset_family family)
 {
     size_t size;
@@ -156,13 +156,13 @@ static int verify(struct filter_change *change, enum ruleset_family family)
     return err_up(r);
 }
 
-static int find_difference(struct filter_change *change, bool doubts)
+static int find_difference(struct filter_change *change, bool verifies)
 {
     int r = 0;
 
     change->table = filter_table_name(change->dir);
     change->before = filter_read_applied(change->dir);
-    for (enum ruleset_family family = FAMILY_INET; doubts && r == 0 && family <= FAMILY_BRIDGE;
+    for (enum ruleset_family family = FAMILY_INET; verifies && r == 0 && family <= FAMILY_BRIDGE;
          family++)
         r = verify(change, family);
     if (r < 0)
@@ -172,22 +172,22 @@ static int find_difference(struct filter_change *change, bool doubts)
     change->inet_len = change->difference.len;
     ruleset_write_table_change(change->table, FAMILY_BRIDGE, change->before, change->after,
                                &change->difference);
-    return change->difference.len > 0 ? err_up(filter_forget_applied(change->dir)) : 0;
+    return change->difference.len > 0 ? err_up(filter_invalidate_applied(change->dir)) : 0;
 }
 
-/* The saved map is read under the lock, so no change goes back to an older one. Without any map
- * the kernel keeps what it has. */
-static int change_open(const char *dir, const Network__Map *map, struct facts *facts, bool doubts,
+/* The saved map is read under the lock, so no change can go back to an older map. Without any map
+ * the kernel's rules stay as they are. */
+static int change_open(const char *dir, const Network__Map *map, struct facts *facts, bool verifies,
                        struct filter_change **out)
 {
     scope(filter_change_close) struct filter_change *change = mem_new(struct filter_change);
-    scope(text_free) char *folder = filter_path(dir, "");
+    scope(text_free) char *directory = filter_path(dir, "");
     scope(map_free) Network__Map *saved = NULL;
     int r;
 
     change->dir = mem_string(dir);
     change->lock_fd = -1;
-    r = folder_lock(folder, &change->lock_fd);
+    r = network_lock_directory(directory, &change->lock_fd);
     if (r < 0 && r != -ENOENT)
         return err_new(r);
     if (r == 0 && !map)
@@ -196,19 +196,19 @@ static int change_open(const char *dir, const Network__Map *map, struct facts *f
         *out = NULL;
         return 0;
     }
-    r = work_out(dir, map, facts, &change->after);
+    r = compute_rules(dir, map, facts, &change->after);
     if (r == 0)
-        r = find_difference(change, doubts);
+        r = find_difference(change, verifies);
     if (r == 0)
         *out = steal(change);
     return err_up(r);
 }
 
-int filter_change_open(const struct place *place, const struct records *records,
+int filter_change_open(const struct worker_net *net, const struct records *records,
                        struct filter_change **out)
 {
-    scope(facts_fini) struct facts facts = {.place = place, .records = records};
-    scope(text_free) char *dir = mem_format("%s/worker", place->path);
+    scope(facts_fini) struct facts facts = {.net = net, .records = records};
+    scope(text_free) char *dir = mem_format("%s/worker", net->path);
 
     return err_up(change_open(dir, NULL, &facts, false, out));
 }
@@ -229,7 +229,7 @@ void filter_change_done(struct filter_change *change)
         filter_write_applied(change->dir, change->after);
 }
 
-/* A change of the map leaves the bridge's table alone, unless ACLs come or go. */
+/* A map change does not touch the bridge table, unless ACLs are added or removed. */
 static int apply_difference(const struct filter_change *change, char **out_problem)
 {
     scope(text_free) char *chain = NULL;
@@ -240,7 +240,7 @@ static int apply_difference(const struct filter_change *change, char **out_probl
     return kernel_apply(chain, &change->difference, change->lock_fd, out_problem);
 }
 
-static int carry_out(struct filter_change *change, char **out_problem)
+static int apply_change(struct filter_change *change, char **out_problem)
 {
     scope(buffer_fini) struct buffer all = {0};
     scope(text_free) char *refused = NULL;
@@ -255,20 +255,20 @@ static int carry_out(struct filter_change *change, char **out_problem)
     return r < 0 ? err_up(r) : r;
 }
 
-/* The place's lock also waits for an nft that a killed process has left at work. */
-int filter_update(const char *dir, const Network__Map *map, bool doubts, char **out_problem)
+/* Locking the worker network also waits for any nft that a killed process left running. */
+int filter_update(const char *dir, const Network__Map *map, bool verifies, char **out_problem)
 {
-    scope(place_free) struct place *place = NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
     scope(facts_fini) struct facts facts = {0};
     scope(filter_change_close) struct filter_change *change = NULL;
-    int r = place_find(dir, &place) == PLACE_ABSENT ? -ENOENT : place_lock(place);
+    int r = worker_net_find(dir, &net) == WORKER_NET_ABSENT ? -ENOENT : worker_net_lock(net);
 
     if (r < 0 && r != -ENOENT)
         return err_new(r);
-    facts.place = r == 0 ? place : NULL;
-    r = change_open(dir, map, &facts, doubts, &change);
+    facts.net = r == 0 ? net : NULL;
+    r = change_open(dir, map, &facts, verifies, &change);
     if (r == 0 && change && change->difference.len > 0)
-        r = carry_out(change, out_problem);
+        r = apply_change(change, out_problem);
     return r < 0 ? err_up(r) : r;
 }
 
@@ -286,7 +286,7 @@ void filter_remove(const char *dir)
 
 /* ---- new tasks */
 
-/* What a new task has to wait for. Gives; NULL: nothing. */
+/* Return what a new task has to wait for, or NULL. The caller frees the result. */
 static char *find_missing(const char *dir, const Network__Peer *worker,
                           const Network__Attachment *attachment)
 {
@@ -297,51 +297,50 @@ static char *find_missing(const char *dir, const Network__Peer *worker,
         return map && map_peer(map, worker->worker_id) ? NULL : mem_string("its own groups");
     if (!map)
         return mem_string("the task's subnet and groups");
-    id = layout_lacks(map->layout, attachment);
+    id = layout_find_missing(map->layout, attachment);
     return mem_string(id);
 }
 
-static const char *first_made(const Network__Attachment *attachment)
+static const char *first_custom_id(const Network__Attachment *attachment)
 {
     for (size_t i = 0; i < attachment->n_group_ids; i++)
-        if (vpc_id_is_made(attachment->group_ids[i]))
+        if (vpc_id_is_user_created(attachment->group_ids[i]))
             return attachment->group_ids[i];
-    return vpc_id_is_made(attachment->subnet_id) ? attachment->subnet_id : NULL;
+    return vpc_id_is_user_created(attachment->subnet_id) ? attachment->subnet_id : NULL;
 }
 
-static int refuse_made(const Network__Attachment *attachment, char **out_problem)
+static int refuse_custom_ids(const Network__Attachment *attachment, char **out_problem)
 {
-    const char *id = attachment ? first_made(attachment) : NULL;
+    const char *id = attachment ? first_custom_id(attachment) : NULL;
 
     if (!id)
         return 0;
-    *out_problem = mem_format("%s needs a packet filter, and this worker has none: `cais worker "
-                              "--check` says why",
-                              id);
+    *out_problem = mem_format(
+        "%s needs a packet filter, but this worker has none: `cais worker --check` shows why", id);
     return FILTER_REFUSED;
 }
 
-int filter_await(const char *dir, const Network__Attachment *attachment, unsigned patience_ms,
+int filter_await(const char *dir, const Network__Attachment *attachment, unsigned timeout_ms,
                  char **out_problem)
 {
-    const uint64_t deadline_ms = clock_steady_ms() + patience_ms;
+    const uint64_t deadline_ms = clock_steady_ms() + timeout_ms;
     scope(peer_free) Network__Peer *worker = NULL;
     int r = filter_read_worker(dir, &worker);
 
     if (r < 0)
-        return r == -ENOENT ? refuse_made(attachment, out_problem) : err_up(r);
+        return r == -ENOENT ? refuse_custom_ids(attachment, out_problem) : err_up(r);
     while (attachment || worker->n_group_ids > 0) {
         scope(text_free) char *missing = find_missing(dir, worker, attachment);
 
         if (!missing)
             break;
         if (clock_steady_ms() >= deadline_ms) {
-            *out_problem = mem_format("the worker has not heard of %s from the managers, and does "
+            *out_problem = mem_format("the worker has not received %s from the managers, and does "
                                       "not start a task unfiltered",
                                       missing);
             return FILTER_REFUSED;
         }
-        usleep(LOOK_AGAIN_US);
+        usleep(POLL_US);
     }
     return 0;
 }

@@ -1,15 +1,15 @@
 /*
- * Keeps the kernel's packet filter in line with the map of the network and a worker's tasks
- * (filter_rules.h). The agent does so when the map changes, and so does each process that makes or
- * removes a task's network, also while there is no agent.
+ * Keeps the kernel's packet filter in sync with the network map and a worker's tasks
+ * (filter_rules.h). The agent updates it when the map changes, and so does every process that
+ * creates or removes a task's network, even while no agent is running.
  *
- *   DIR/filter/      locked during a change. A worker without this folder does not filter
+ *   DIR/filter/      locked during a change. A worker without this directory does not filter
  *     worker           its id, and the groups that it was started with
- *     node             exists while its listeners may be there
- *     hosts/ID         the ports of a task of mode host
- *     applied          what the kernel has. Absent: nothing. Empty: unknown
+ *     node             exists while it may have load balancer listeners
+ *     hosts/ID         the ports of a task in host mode
+ *     applied          the kernel's rules. If absent, there are none; if empty, they are unknown
  *
- * Whoever locks the worker's place does so first. All calls may block.
+ * A process that also locks the worker network must lock that first. All calls may block.
  */
 #pragma once
 
@@ -21,64 +21,67 @@
 #include "server/worker/network/network_record.h"
 
 enum filter_outcome {
-    FILTER_REFUSED = 1, /* *out_problem says why. */
+    FILTER_REFUSED = 1, /* *out_problem is the reason. */
 };
 
 enum {
-    FILTER_WAIT_MS = 10000, /* For a map that knows a task's subnet and groups. */
+    FILTER_WAIT_MS = 10000, /* Timeout for a map that has a task's subnet and groups. */
 };
 
-/* Why this process cannot filter, and the mend; NULL: it can. Asks the kernel. Gives. */
+/* Return NULL if this process can filter, or else the reason and a fix, which the caller frees.
+ * Queries the kernel. */
 char *filter_impaired(void);
 
 /* ---- for the agent */
 
-/* From now on the worker filters. Copies worker, of which id and groups count. */
-int filter_begin(const char *dir, const Network__Peer *worker, bool balances);
+/* Enable filtering for the worker. Copies `worker`, of which only the id and groups are used. */
+int filter_enable(const char *dir, const Network__Peer *worker, bool serves_balancers);
 
-/* The worker cannot filter, so its tasks are not to try. Rules that are in force are kept up. */
-int filter_give_up(const char *dir);
+/* Record that the worker cannot filter, so that its tasks do not try. Rules that are already in
+ * force are still maintained. */
+int filter_disable(const char *dir);
 
 bool filter_is_on(const char *dir);
 
-/* Apply what differs. map: NULL for the saved one. With `doubts`, also restore what others have
- * removed. FILTER_REFUSED gives *out_problem. */
-int filter_update(const char *dir, const Network__Map *map, bool doubts, char **out_problem);
+/* Apply the differences. A NULL `map` means the saved one. With `verifies`, also restore what other
+ * programs have removed. On FILTER_REFUSED the caller frees *out_problem. */
+int filter_update(const char *dir, const Network__Map *map, bool verifies, char **out_problem);
 
-/* The worker's listeners have ended: guard them no longer. */
+/* Stop filtering the worker's listeners, which have closed. */
 int filter_end_listeners(const char *dir, char **out_problem);
 
-/* Remove the tables of a worker whose directory, a resolved path, is gone. */
+/* Remove the tables of a worker whose directory is gone. `dir` must be a resolved path. */
 void filter_remove(const char *dir);
 
 /* ---- for a task */
 
-/* Wait until the saved map has what the rules of a new task need. attachment may be NULL.
- * FILTER_REFUSED gives *out_problem. */
-int filter_await(const char *dir, const Network__Attachment *attachment, unsigned patience_ms,
+/* Wait until the saved map has everything that a new task's rules need. `attachment` may be NULL.
+ * On FILTER_REFUSED the caller frees *out_problem. */
+int filter_await(const char *dir, const Network__Attachment *attachment, unsigned timeout_ms,
                  char **out_problem);
 
-/* Fill in the ports at the bridge of the containers that have an interface and none yet. */
+/* Fill in the bridge port of each container that has an interface but no port yet. */
 int filter_find_ports(Supervise__Network *network);
 
-/* Guard the ports of a task of mode host, and end that. Fine if the task is no such one. */
+/* Start and stop filtering the ports of a task in host mode. Both do nothing for other tasks. */
 int filter_add_host(const char *dir, const Supervise__Network *network, char **out_problem);
 int filter_remove_host(const char *dir, const char *task_id, char **out_problem);
 
-/* ---- a change, for those who call nft anyway */
+/* ---- a change, for callers that run nft anyway */
 
 struct filter_change;
 
-/* Lock the filter, and work out what it is to hold. The place is locked, and the records are all of
- * its own. Gives *out, which is NULL if the worker does not filter: the calls below take that. */
-int filter_change_open(const struct place *place, const struct records *records,
+/* Lock the filter and compute its desired rules. `net` must be locked, and `records` must be all of
+ * its records. The caller closes *out, which is NULL if the worker does not filter; the functions
+ * below accept that. */
+int filter_change_open(const struct worker_net *net, const struct records *records,
                        struct filter_change **out);
 
-/* Append nft's commands: those for what differs; or, if nft has refused these, those that replace
- * all. */
+/* Append the nft commands for the differences or, with `replaces` (after nft has refused those),
+ * the commands that replace everything. */
 void filter_change_write(const struct filter_change *change, bool replaces, struct buffer *out);
 
-/* nft has carried them out. */
+/* Record that nft has executed the commands. */
 void filter_change_done(struct filter_change *change);
 
 void filter_change_close(struct filter_change *change);

@@ -1,10 +1,11 @@
 /*
- * The table of family bridge. It sees each frame that a task sends, and knows no connections.
+ * The table of family bridge. It sees every frame that a task sends, and has no connection
+ * tracking.
  *
- * A frame passes only with the addresses of the task at that port. A packet for a neighbour gets
- * the bridge's own MAC address as its destination, so that the machine routes it, through the table
- * of family inet. TCP segments that open no connection are spared that, unless an ACL wants to see
- * them. Of broadcasts and multicasts only ARP and neighbour discovery pass.
+ * A frame passes only if it has the addresses of the task at that port. A packet for a neighbour
+ * gets the bridge's own MAC address as its destination, so that the host routes it through the
+ * table of family inet. TCP segments that do not open a connection skip that, unless an ACL must
+ * see them. The only broadcasts and multicasts that pass are ARP and neighbour discovery.
  */
 #include <arpa/inet.h>
 #include <netinet/ether.h>
@@ -14,7 +15,8 @@
 #include "proto/network/map_merge.h"
 #include "server/worker/network/filter/filter_draft.h"
 
-/* The hook sees the ports of all bridges of the machine. The most frequent frames come first. */
+/* The hook sees the ports of all bridges on the machine. The most frequent frames are matched
+ * first. */
 static const char from_ports[] = "iifname . ether saddr . ip saddr @bound-ipv4 goto sent-ipv4\n"
                                  "iifname != @ports accept\n"
                                  "iifname . ether saddr . ip6 saddr @bound-ipv6 goto sent-ipv6\n"
@@ -22,14 +24,14 @@ static const char from_ports[] = "iifname . ether saddr . ip saddr @bound-ipv4 g
                                  "iifname . arp saddr ether . arp saddr ip @bound-ipv4 accept\n"
                                  "drop\n";
 
-/* nft 1.0.6 has no name for the target of an advertisement: these are its last 32 bits. */
+/* nft 1.0.6 has no name for an advertisement's target address; @th,160,32 is its last 32 bits. */
 static const char discovery[] =
     "icmpv6 type nd-neighbor-solicit accept\n"
     "icmpv6 type nd-neighbor-advert iifname . @th,160,32 @targets accept\n"
     "icmpv6 type nd-neighbor-advert drop\n"
     "ip6 saddr fe80::/10 drop\n";
 
-/* All fragments of a packet have to go the same way. */
+/* All fragments of a packet must take the same path. */
 static const char unicast_ipv4[] = "ip frag-off & 0x3fff == 0 " NOT_FIRST_SYN
                                    " ip saddr != @acl-ipv4 ip daddr != @acl-ipv4 accept\n";
 static const char unicast_ipv6[] =
@@ -39,7 +41,8 @@ struct bridge_sets {
     Supervise__FilterSet *ports, *bound_ipv4, *bound_ipv6, *targets, *acl_ipv4, *acl_ipv6;
 };
 
-/* The address that Linux makes of a MAC address (RFC 4291, appendix A). Returns out. */
+/* Compute the link-local address that Linux derives from a MAC address (RFC 4291, appendix A).
+ * Return `out`. */
 static const char *link_local(const char *mac, char out[INET6_ADDRSTRLEN])
 {
     struct ether_addr parsed = {0};
@@ -68,7 +71,7 @@ static void bind_addresses(const struct bridge_sets *sets, const struct endpoint
     filter_set_add(sets->targets, "\"%s\" . %#x", port, endpoint->address);
 }
 
-/* A subnet that the layout lacks counts as one whose ACL drops everything. */
+/* A subnet that is missing from the layout is treated as having an ACL that drops everything. */
 static bool has_acl(const struct draft *draft, const struct endpoint *endpoint)
 {
     const Network__Subnet *subnet;
@@ -108,14 +111,14 @@ static void add_sets(struct draft *draft)
     }
 }
 
-static void add_sent(struct draft *draft, const char *name, const char *first, const char *spared)
+static void add_sent(struct draft *draft, const char *name, const char *first, const char *shortcut)
 {
     const char *mac = draft->input->bridge->mac;
     scope(buffer_fini) struct buffer rules = {0};
 
     buffer_append_format(&rules, "%smeta pkttype host accept\nmeta pkttype != other drop\n", first);
     if (mac)
-        buffer_append_format(&rules, "%smeta pkttype set host ether daddr set %s\n", spared, mac);
+        buffer_append_format(&rules, "%smeta pkttype set host ether daddr set %s\n", shortcut, mac);
     ruleset_add_chain(draft->ruleset, FAMILY_BRIDGE, name, "", buffer_text(&rules));
 }
 

@@ -1,8 +1,8 @@
 /*
- * A ruleset while it is worked out: what the files behind filter_rules.h share.
+ * A ruleset under construction, shared by the files that implement filter_rules.h.
  *
- * Sets and chains are added when a rule first names them, so a worker holds only what its own tasks
- * need.
+ * Sets and chains are added when a rule first refers to them, so a worker holds only what its own
+ * tasks need.
  */
 #pragma once
 
@@ -10,22 +10,22 @@
 #include "server/worker/network/filter/filter_rules.h"
 #include "server/worker/network/filter/ruleset.h"
 
-/* A bit of the packet's mark: it comes from this machine, or from a bridge container of any of its
- * workers. Their source addresses do not tell. */
+/* A bit in the packet mark: the packet comes from this machine, or from a bridge container of any
+ * of its workers. Source addresses cannot show that. */
 #define MARK_HERE "0x20000000"
 #define SET_HERE  "meta mark set meta mark | " MARK_HERE
 #define IS_HERE   "meta mark & " MARK_HERE " != 0"
 
-/* A TCP segment that opens a connection, and any other. */
+/* Match a TCP segment that opens a connection, and any other segment. */
 #define IS_FIRST_SYN  "tcp flags & (syn | ack) == syn"
 #define NOT_FIRST_SYN "tcp flags & (syn | ack) != syn"
 
-/* A network namespace at the worker's bridge. */
+/* A network namespace on the worker's bridge. */
 struct endpoint {
     uint32_t address;
     bool has_ipv6;
     const char *mac, *port;
-    const Network__Attachment *attachment; /* NULL: a container of a bridge task. */
+    const Network__Attachment *attachment; /* NULL for a container of a bridge task. */
 };
 
 struct draft {
@@ -43,10 +43,10 @@ struct name {
     char text[96];
 };
 
-/* ID-SUFFIX. An id that nft would not take as it is stands there by its hash. */
+/* Return ID-SUFFIX. An id that is not a valid nft name is replaced by its hash. */
 struct name name_of(const char *id, const char *suffix);
 
-/* KIND-HASH, for what has no id. */
+/* Return KIND-HASH, for objects that have no id. */
 struct name name_by_hash(const char *kind, const char *text);
 
 /* ---- members (filter_members.c) */
@@ -55,43 +55,44 @@ enum members_kind {
     OF_GROUP,
     OF_SUBNET,
     OF_VPC,
-    OF_BLOCK,    /* Of the subnets of a VPC that a block covers whole. */
+    OF_BLOCK,    /* The members of those subnets of a VPC that a block covers entirely. */
     OF_MACHINES, /* All workers' machines. */
 };
 
-/* Tasks and machines that a rule may mean. */
+/* The tasks and machines that a rule can refer to. */
 struct members {
     enum members_kind kind;
-    const char *id; /* Of the group, the subnet or the VPC. */
+    const char *id; /* The id of the group, subnet or VPC. */
     const struct cidr *block;
 };
 
 enum direction {
-    INGRESS, /* The other side is the packet's source, */
-    EGRESS,  /* or its destination. */
+    INGRESS, /* The other side is the packet's source. */
+    EGRESS,  /* The other side is the packet's destination. */
 };
 
-/* "saddr" or "daddr". */
+/* Return "saddr" or "daddr". */
 const char *other_side(enum direction direction);
 
-/* Append the rules that go on with `rest` if the other side of a packet of this family is one of
- * the members. */
+/* Append rules that continue with `rest` if the other side of a packet of this family is one of the
+ * members. */
 void members_match(struct draft *draft, const struct members *members, enum direction direction,
                    bool is_ipv6, const char *rest, struct buffer *out);
 
-/* Whether the block covers a subnet of the VPC whole. */
+/* Return whether the block entirely covers any subnet of the VPC. */
 bool block_has_subnets(const Network__Layout *layout, const char *vpc_id, const struct cidr *block);
 
-/* The id of the group that an attachment means by this one. */
-const char *group_meant(const char *id);
+/* Return the id of the group that `id` stands for in an attachment. */
+const char *resolve_group_id(const char *id);
 
-/* ---- chains that decide (filter_policy.c) */
+/* ---- policy chains (filter_policy.c) */
 
-/* For all packets of the tasks with this attachment. */
+/* Return the chain for all packets of the tasks with this attachment. */
 struct name tasks_chain(struct draft *draft, const Network__Attachment *attachment,
                         enum direction direction);
 
-/* For what these groups alone guard: a machine's ports or containers, or a listener. */
+/* Return the chain for traffic that only these groups protect: a machine's ports or containers, or
+ * a listener. */
 struct name groups_chain(struct draft *draft, char *const *group_ids, size_t count,
                          enum direction direction);
 

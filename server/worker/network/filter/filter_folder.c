@@ -28,7 +28,8 @@ char *filter_path(const char *dir, const char *name)
     return mem_format("%s/filter/%s", dir, name);
 }
 
-/* A node that runs no containers has no bridge to name them after. */
+/* The name comes from the directory, because a balancer node without containers has no bridge to
+ * name the tables after. */
 char *filter_table_name(const char *dir)
 {
     scope(text_free) char *resolved = realpath(dir, NULL);
@@ -36,7 +37,7 @@ char *filter_table_name(const char *dir)
     return mem_string(name_by_hash("cais-filter", resolved ? resolved : dir).text);
 }
 
-static int make_empty(const char *dir, const char *name)
+static int create_empty(const char *dir, const char *name)
 {
     scope(text_free) char *path = filter_path(dir, name);
     scope(file_close) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -44,7 +45,7 @@ static int make_empty(const char *dir, const char *name)
     return fd < 0 ? err_new(-errno) : 0;
 }
 
-static int make_folder(const char *dir, const char *name)
+static int create_directory(const char *dir, const char *name)
 {
     scope(text_free) char *path = filter_path(dir, name);
 
@@ -58,7 +59,7 @@ static bool exists(const char *dir, const char *name)
     return access(path, F_OK) == 0;
 }
 
-/* Returns whether it was there. */
+/* Return whether the file existed. */
 static bool remove_file(const char *dir, const char *name)
 {
     scope(text_free) char *path = filter_path(dir, name);
@@ -68,37 +69,37 @@ static bool remove_file(const char *dir, const char *name)
 
 /* ---- the worker */
 
-/* The machine may have been started anew since anything was applied. */
-int filter_begin(const char *dir, const Network__Peer *worker, bool balances)
+/* The machine may have rebooted since the rules were last applied. */
+int filter_enable(const char *dir, const Network__Peer *worker, bool serves_balancers)
 {
-    scope(text_free) char *folder = filter_path(dir, "");
+    scope(text_free) char *directory = filter_path(dir, "");
     scope(file_close) int lock_fd = -1;
-    int r = make_folder(dir, "");
+    int r = create_directory(dir, "");
 
     if (r == 0)
-        r = folder_lock(folder, &lock_fd);
+        r = network_lock_directory(directory, &lock_fd);
     if (r == 0)
-        r = make_folder(dir, hosts_name);
+        r = create_directory(dir, hosts_name);
     if (r == 0 && exists(dir, applied_name))
-        r = filter_forget_applied(dir);
-    if (r == 0 && balances)
-        r = make_empty(dir, node_name);
-    if (r == 0 && !balances)
+        r = filter_invalidate_applied(dir);
+    if (r == 0 && serves_balancers)
+        r = create_empty(dir, node_name);
+    if (r == 0 && !serves_balancers)
         remove_file(dir, node_name);
     if (r == 0)
-        r = message_file_write(folder, worker_name, &worker->base);
+        r = message_file_write(directory, worker_name, &worker->base);
     return r < 0 ? err_new(r) : 0;
 }
 
-int filter_give_up(const char *dir)
+int filter_disable(const char *dir)
 {
-    scope(text_free) char *folder = filter_path(dir, "");
+    scope(text_free) char *directory = filter_path(dir, "");
     scope(text_free) char *table = filter_table_name(dir);
     size_t size;
 
     if (exists(dir, applied_name) && kernel_table_size(table, FAMILY_INET, &size) == 0 && size > 0)
         return 0;
-    return err_up(tree_remove(folder));
+    return err_up(tree_remove(directory));
 }
 
 bool filter_is_on(const char *dir)
@@ -108,9 +109,9 @@ bool filter_is_on(const char *dir)
 
 int filter_read_worker(const char *dir, Network__Peer **out)
 {
-    scope(text_free) char *folder = filter_path(dir, "");
+    scope(text_free) char *directory = filter_path(dir, "");
     ProtobufCMessage *message;
-    int r = message_file_read(folder, worker_name, &network__peer__descriptor, &message);
+    int r = message_file_read(directory, worker_name, &network__peer__descriptor, &message);
 
     if (r != 0)
         return r < 0 ? err_up(r) : err_new(r == MESSAGE_FILE_ABSENT ? -ENOENT : -EBADMSG);
@@ -130,7 +131,7 @@ int filter_end_listeners(const char *dir, char **out_problem)
     return r < 0 ? err_up(r) : r;
 }
 
-/* ---- tasks of mode host */
+/* ---- tasks in host mode */
 
 static bool has_ports(const Supervise__Network *network)
 {
@@ -140,7 +141,7 @@ static bool has_ports(const Supervise__Network *network)
     return false;
 }
 
-/* Returns whether there was one. */
+/* Return whether the task had a file. */
 static bool remove_host(const char *dir, const char *task_id)
 {
     scope(text_free) char *name = mem_format("%s/%s", hosts_name, task_id);
@@ -150,12 +151,12 @@ static bool remove_host(const char *dir, const char *task_id)
 
 int filter_add_host(const char *dir, const Supervise__Network *network, char **out_problem)
 {
-    scope(text_free) char *folder = filter_path(dir, hosts_name);
+    scope(text_free) char *directory = filter_path(dir, hosts_name);
     int r;
 
     if (!has_ports(network) || !filter_is_on(dir))
         return 0;
-    r = message_file_write(folder, network->task_id, &network->base);
+    r = message_file_write(directory, network->task_id, &network->base);
     if (r == 0)
         r = filter_update(dir, NULL, false, out_problem);
     if (r != 0)
@@ -173,7 +174,7 @@ int filter_remove_host(const char *dir, const char *task_id, char **out_problem)
 /* The file of a task that the worker no longer knows is removed. */
 static int read_host(const char *dir, const char *task_id, struct records *out)
 {
-    scope(text_free) char *folder = filter_path(dir, hosts_name);
+    scope(text_free) char *directory = filter_path(dir, hosts_name);
     scope(text_free) char *task = task_dir_path(dir, task_id);
     ProtobufCMessage *message;
     int r;
@@ -182,7 +183,7 @@ static int read_host(const char *dir, const char *task_id, struct records *out)
         remove_host(dir, task_id);
         return 0;
     }
-    r = message_file_read(folder, task_id, &supervise__network__descriptor, &message);
+    r = message_file_read(directory, task_id, &supervise__network__descriptor, &message);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     out->list = mem_resize(out->list, out->count + 1, sizeof *out->list);
@@ -193,39 +194,39 @@ static int read_host(const char *dir, const char *task_id, struct records *out)
 int filter_read_hosts(const char *dir, struct records *out)
 {
     scope(text_free) char *path = filter_path(dir, hosts_name);
-    scope(directory_close) DIR *folder = opendir(path);
-    int r = folder ? 0 : err_new(-errno);
+    scope(directory_close) DIR *stream = opendir(path);
+    int r = stream ? 0 : err_new(-errno);
 
     *out = (struct records){0};
-    for (const char *entry; r == 0 && (entry = directory_read(folder));)
+    for (const char *entry; r == 0 && (entry = directory_read(stream));)
         if (id_is_valid(entry))
             r = read_host(dir, entry, out);
     return err_up(r);
 }
 
-/* ---- what the kernel has */
+/* ---- the applied rules */
 
 Supervise__Ruleset *filter_read_applied(const char *dir)
 {
-    scope(text_free) char *folder = filter_path(dir, "");
+    scope(text_free) char *directory = filter_path(dir, "");
     ProtobufCMessage *message = NULL;
-    int r = message_file_read(folder, applied_name, &supervise__ruleset__descriptor, &message);
+    int r = message_file_read(directory, applied_name, &supervise__ruleset__descriptor, &message);
 
     return r == MESSAGE_FILE_ABSENT ? ruleset_new() : (Supervise__Ruleset *)message;
 }
 
-int filter_forget_applied(const char *dir)
+int filter_invalidate_applied(const char *dir)
 {
-    return err_up(make_empty(dir, applied_name));
+    return err_up(create_empty(dir, applied_name));
 }
 
-/* If this fails it stays unknown, and the next change replaces all. */
+/* If this fails the rules stay unknown, and the next change replaces everything. */
 void filter_write_applied(const char *dir, const Supervise__Ruleset *ruleset)
 {
-    scope(text_free) char *folder = filter_path(dir, "");
+    scope(text_free) char *directory = filter_path(dir, "");
 
     if (ruleset->n_chains == 0)
         remove_file(dir, applied_name);
     else
-        (void)message_file_write(folder, applied_name, &ruleset->base);
+        (void)message_file_write(directory, applied_name, &ruleset->base);
 }

@@ -1,5 +1,5 @@
 /*
- * The files of DIR/filter (filter.h).
+ * The files in DIR/filter (filter.h).
  */
 #pragma once
 
@@ -7,23 +7,26 @@
 #include "proto/supervise.pb-c.h"
 #include "server/worker/network/network_record.h"
 
-/* The path of a file there, or with "" of the folder. Gives. */
+/* Return the path of a file there, or of the directory itself for "". The caller frees the
+ * result. */
 char *filter_path(const char *dir, const char *name);
 
-/* The name of the worker's tables. Gives. */
+/* Return the name of the worker's tables. The caller frees the result. */
 char *filter_table_name(const char *dir);
 
-/* Gives *out. -ENOENT: the worker does not filter. */
+/* The caller frees *out. Return -ENOENT if the worker does not filter. */
 int filter_read_worker(const char *dir, Network__Peer **out);
 
 bool filter_has_listeners(const char *dir);
 
-/* The networks of the tasks of mode host. *out needs records_free() on failure, too. */
+/* Read the networks of the tasks in host mode. Call records_free() on *out even after a failure. */
 int filter_read_hosts(const char *dir, struct records *out);
 
-/* What the kernel has. Gives; NULL: unknown. */
+/* Return the rules that the kernel has, or NULL if they are unknown. The caller frees the
+ * result. */
 Supervise__Ruleset *filter_read_applied(const char *dir);
 
-/* Call the first before the kernel's rules change, and the second when they have. */
-int filter_forget_applied(const char *dir);
+/* Call filter_invalidate_applied() before changing the kernel's rules, and filter_write_applied()
+ * afterwards. */
+int filter_invalidate_applied(const char *dir);
 void filter_write_applied(const char *dir, const Supervise__Ruleset *ruleset);

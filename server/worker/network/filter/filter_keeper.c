@@ -18,39 +18,39 @@
 #include "server/worker/network/nft.h"
 #include "storage/files/file.h"
 
-struct keeper {
+struct reconciler {
     char *dir, *table, *worker_id, *impairment;
     struct worker_groups groups;
-    bool runs_containers, balances;
+    bool runs_containers, serves_balancers;
     bool is_prepared;
-    bool had_table; /* After the last round. */
+    bool had_table; /* As of the last round. */
     bool has_warned_of_listeners, has_warned_of_groups;
-    uint32_t generation; /* The kernel's, when its tables were last found to be right. */
+    uint32_t generation; /* The kernel's generation when its tables were last verified. */
 };
 
-static int prepare(struct keeper *keeper)
+static int prepare(struct reconciler *reconciler)
 {
     Network__Peer worker = NETWORK__PEER__INIT;
     char *group_ids[LIMIT_SECURITY_GROUPS];
     int r;
 
-    for (size_t i = 0; i < keeper->groups.count; i++)
-        group_ids[i] = keeper->groups.ids[i];
-    worker.worker_id = keeper->worker_id;
+    for (size_t i = 0; i < reconciler->groups.count; i++)
+        group_ids[i] = reconciler->groups.ids[i];
+    worker.worker_id = reconciler->worker_id;
     worker.group_ids = group_ids;
-    worker.n_group_ids = keeper->groups.count;
-    r = (keeper->runs_containers || keeper->balances) && !keeper->impairment
-            ? filter_begin(keeper->dir, &worker, keeper->balances)
-            : filter_give_up(keeper->dir);
-    keeper->is_prepared = r == 0;
+    worker.n_group_ids = reconciler->groups.count;
+    r = (reconciler->runs_containers || reconciler->serves_balancers) && !reconciler->impairment
+            ? filter_enable(reconciler->dir, &worker, reconciler->serves_balancers)
+            : filter_disable(reconciler->dir);
+    reconciler->is_prepared = r == 0;
     return err_up(r);
 }
 
-/* ---- what users might take for guarded, and is not */
+/* ---- warnings about traffic that users may wrongly believe is filtered */
 
-static void warn(const char *what, const char *why)
+static void warn(const char *what, const char *reason)
 {
-    log_warning("filter.absent unguarded=%s error=\"%s\"", what, why);
+    log_warning("filter.absent unguarded=%s error=\"%s\"", what, reason);
 }
 
 static bool has_guarded_listeners(const struct map_round *round)
@@ -67,58 +67,62 @@ static bool has_guarded_listeners(const struct map_round *round)
     return false;
 }
 
-static void warn_of_unguarded(struct keeper *keeper, const struct map_round *round)
+static void warn_of_unguarded(struct reconciler *reconciler, const struct map_round *round)
 {
-    if (keeper->impairment && !keeper->has_warned_of_listeners && has_guarded_listeners(round)) {
-        warn("listeners", keeper->impairment);
-        keeper->has_warned_of_listeners = true;
+    if (reconciler->impairment && !reconciler->has_warned_of_listeners &&
+        has_guarded_listeners(round)) {
+        warn("listeners", reconciler->impairment);
+        reconciler->has_warned_of_listeners = true;
     }
-    if (!keeper->runs_containers && !keeper->has_warned_of_groups && round->own->n_group_ids > 0) {
-        warn("tasks", "the worker's groups guard the ports of containers, not of plain processes");
-        keeper->has_warned_of_groups = true;
+    if (!reconciler->runs_containers && !reconciler->has_warned_of_groups &&
+        round->own->n_group_ids > 0) {
+        warn(
+            "tasks",
+            "the worker's security groups protect the ports of containers, not of plain processes");
+        reconciler->has_warned_of_groups = true;
     }
 }
 
 /* ---- rounds */
 
-/* To list the tables is costly, and needless while nobody has changed any. */
-static int update(struct keeper *keeper, const struct map_round *round, char **out_problem)
+/* Listing the tables is expensive, and unnecessary while none has changed. */
+static int update(struct reconciler *reconciler, const struct map_round *round, char **out_problem)
 {
     uint32_t generation = round->is_check ? kernel_generation() : 0;
-    bool doubts = round->is_check && (generation == 0 || generation != keeper->generation);
-    int r = filter_update(keeper->dir, round->map, doubts, out_problem);
+    bool verifies = round->is_check && (generation == 0 || generation != reconciler->generation);
+    int r = filter_update(reconciler->dir, round->map, verifies, out_problem);
 
-    keeper->had_table = nft_has_table(NFPROTO_INET, keeper->table);
-    if (r == 0 && doubts)
-        keeper->generation = generation;
+    reconciler->had_table = nft_has_table(NFPROTO_INET, reconciler->table);
+    if (r == 0 && verifies)
+        reconciler->generation = generation;
     return r < 0 ? err_up(r) : r;
 }
 
-static char *keep(void *context, const struct map_round *round)
+static char *reconcile(void *context, const struct map_round *round)
 {
-    struct keeper *keeper = context;
+    struct reconciler *reconciler = context;
     char *problem = NULL;
-    int r = keeper->is_prepared ? 0 : prepare(keeper);
+    int r = reconciler->is_prepared ? 0 : prepare(reconciler);
 
     if (round->own)
-        warn_of_unguarded(keeper, round);
-    if (r == 0 && round->map && filter_is_on(keeper->dir))
-        r = update(keeper, round, &problem);
+        warn_of_unguarded(reconciler, round);
+    if (r == 0 && round->map && filter_is_on(reconciler->dir))
+        r = update(reconciler, round, &problem);
     return r < 0 ? mem_format("%s (%s)", strerror(-r), err_trace()) : problem;
 }
 
-static bool has_lost(void *context)
+static bool has_drifted(void *context)
 {
-    struct keeper *keeper = context;
-    bool had_table = keeper->had_table;
+    struct reconciler *reconciler = context;
+    bool had_table = reconciler->had_table;
 
-    keeper->had_table = had_table && nft_has_table(NFPROTO_INET, keeper->table);
-    return had_table && !keeper->had_table;
+    reconciler->had_table = had_table && nft_has_table(NFPROTO_INET, reconciler->table);
+    return had_table && !reconciler->had_table;
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-static bool proxy_answers(const char *dir)
+static bool proxy_is_listening(const char *dir)
 {
     scope(text_free) char *node = mem_format("%s/balancer", dir);
     scope(file_close) int fd = -1;
@@ -128,19 +132,20 @@ static bool proxy_answers(const char *dir)
 }
 
 /* Tasks and HAProxy outlive the agent, and so do their rules. */
-static void close_keeper(void *context)
+static void close_reconciler(void *context)
 {
-    struct keeper *keeper = context;
+    struct reconciler *reconciler = context;
     scope(text_free) char *problem = NULL;
-    int r = proxy_answers(keeper->dir) ? 0 : filter_end_listeners(keeper->dir, &problem);
+    int r =
+        proxy_is_listening(reconciler->dir) ? 0 : filter_end_listeners(reconciler->dir, &problem);
 
     if (r != 0)
         log_error("filter.left_behind error=\"%s\"", r < 0 ? strerror(-r) : problem);
-    free(keeper->impairment);
-    free(keeper->worker_id);
-    free(keeper->table);
-    free(keeper->dir);
-    free(keeper);
+    free(reconciler->impairment);
+    free(reconciler->worker_id);
+    free(reconciler->table);
+    free(reconciler->dir);
+    free(reconciler);
 }
 
 static void read_groups(const Worker__RegisterRequest *identity, struct worker_groups *out)
@@ -154,23 +159,23 @@ static void read_groups(const Worker__RegisterRequest *identity, struct worker_g
     }
 }
 
-struct map_keeper filter_keeper_open(const struct filter_keeper_config *config)
+struct map_reconciler filter_reconciler_open(const struct filter_reconciler_config *config)
 {
-    struct keeper *keeper = mem_new(struct keeper);
+    struct reconciler *reconciler = mem_new(struct reconciler);
 
-    keeper->dir = mem_string(config->dir);
-    keeper->table = filter_table_name(config->dir);
-    keeper->worker_id = mem_string(config->identity->worker_id);
-    keeper->impairment = mem_string(config->impairment);
-    keeper->runs_containers = config->runs_containers;
-    keeper->balances = config->balances;
-    read_groups(config->identity, &keeper->groups);
-    if (keeper->runs_containers && keeper->impairment)
-        warn("tasks", keeper->impairment);
-    (void)prepare(keeper); /* The first round tries again, and tells. */
-    return (struct map_keeper){.name = "filter",
-                               .keep = keep,
-                               .close = close_keeper,
-                               .context = keeper,
-                               .has_lost = has_lost};
+    reconciler->dir = mem_string(config->dir);
+    reconciler->table = filter_table_name(config->dir);
+    reconciler->worker_id = mem_string(config->identity->worker_id);
+    reconciler->impairment = mem_string(config->impairment);
+    reconciler->runs_containers = config->runs_containers;
+    reconciler->serves_balancers = config->serves_balancers;
+    read_groups(config->identity, &reconciler->groups);
+    if (reconciler->runs_containers && reconciler->impairment)
+        warn("tasks", reconciler->impairment);
+    (void)prepare(reconciler); /* The first round retries, and reports any error. */
+    return (struct map_reconciler){.name = "filter",
+                                   .reconcile = reconcile,
+                                   .close = close_reconciler,
+                                   .context = reconciler,
+                                   .has_drifted = has_drifted};
 }

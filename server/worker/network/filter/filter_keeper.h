@@ -1,5 +1,5 @@
 /*
- * The keeper (map_watch.h) that has the packet filter follow the map.
+ * The reconciler (map_watch.h) that keeps the packet filter in sync with the map.
  */
 #pragma once
 
@@ -8,13 +8,14 @@
 #include "proto/worker.pb-c.h"
 #include "server/worker/network/map/map_watch.h"
 
-/* Copied. */
-struct filter_keeper_config {
+/* The reconciler copies what it needs. */
+struct filter_reconciler_config {
     const char *dir;
     const Worker__RegisterRequest *identity;
-    bool runs_containers, balances;
-    const char *impairment; /* From filter_impaired(), if it does one of the two. */
+    bool runs_containers, serves_balancers;
+    /* From filter_impaired(), if the worker runs containers or serves load balancers. */
+    const char *impairment;
 };
 
-/* Call before tasks are started. May block. The keeper's close() frees it. */
-struct map_keeper filter_keeper_open(const struct filter_keeper_config *config);
+/* Call before tasks are started. May block. The reconciler's close() frees it. */
+struct map_reconciler filter_reconciler_open(const struct filter_reconciler_config *config);

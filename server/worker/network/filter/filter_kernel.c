@@ -25,8 +25,8 @@
 #include "storage/files/file.h"
 
 enum {
-    ANSWER_BYTES = 8192,
-    ADDRESSES_SPARE = 16, /* For those that come between two questions. */
+    RESPONSE_BYTES = 8192,
+    ADDRESSES_SPARE = 16, /* For addresses that are added between the two ioctl() calls. */
 };
 
 /* ---- nft */
@@ -47,7 +47,7 @@ int kernel_table_size(const char *table, enum ruleset_family family, size_t *out
 
 /* ---- what this kernel can do */
 
-/* The machine's own namespace maps all ids (user_namespaces(7)). */
+/* The host's own namespace maps all ids (user_namespaces(7)). */
 static bool is_in_user_namespace(void)
 {
     char map[64];
@@ -57,13 +57,13 @@ static bool is_in_user_namespace(void)
     return sscanf(map, "%*u %*u %lu", &count) == 1 && count != UINT32_MAX;
 }
 
-bool kernel_spares_rewriting(void)
+bool kernel_avoids_rewriting(void)
 {
     return is_in_user_namespace() && sysctl_is("bridge", ".", "bridge-nf-call-iptables", 1) &&
            sysctl_is("bridge", ".", "bridge-nf-call-ip6tables", 1);
 }
 
-/* One of each kind that the rules use. */
+/* One sample of each feature that the rules use. */
 static const char sample[] = "table inet cais-trial {\n"
                              "  map senders { type ipv6_addr : verdict; }\n"
                              "  chain from-tasks {\n"
@@ -82,13 +82,13 @@ static const char sample[] = "table inet cais-trial {\n"
 static const char rewriting[] = "add rule bridge cais-trial from-ports "
                                 "meta pkttype set host ether daddr set 02:00:00:00:00:01\n";
 
-/* With --check the kernel takes the commands, and loads the modules for them, but keeps nothing.
- * Gives the first line of what went wrong, or NULL. */
+/* With --check the kernel validates the commands and loads the modules for them, but stores
+ * nothing. Return NULL, or the first line of the error, which the caller frees. */
 static char *try_sample(void)
 {
     const char *argv[] = {NFT_PROGRAM, "--check", "-f", "-", NULL};
     scope(text_free) char *commands =
-        mem_format("%s%s", sample, kernel_spares_rewriting() ? "" : rewriting);
+        mem_format("%s%s", sample, kernel_avoids_rewriting() ? "" : rewriting);
     const struct program program = {
         .argv = argv, .input = {commands, strlen(commands)}, .timeout_ms = NFT_TIMEOUT_MS};
     char *problem = NULL;
@@ -104,64 +104,65 @@ char *filter_impaired(void)
     scope(text_free) char *problem = NULL;
 
     if (geteuid() != 0)
-        return mem_string("a filter needs root");
+        return mem_string("packet filtering needs root");
     if (access(NFT_PROGRAM, X_OK) < 0)
-        return mem_string("a filter needs " NFT_PROGRAM ": install nftables");
+        return mem_string("packet filtering needs " NFT_PROGRAM ": install nftables");
     problem = try_sample();
     if (!problem)
         return NULL;
     return mem_format(
-        "a filter needs nftables 1.0.6, and a kernel with nf_tables for the families "
-        "inet and bridge%s (%s)",
+        "packet filtering needs nftables 1.0.6, and a kernel with nf_tables for the families inet "
+        "and bridge%s (%s)",
         is_in_user_namespace() ? "; without real root also `modprobe br_netfilter`" : "", problem);
 }
 
 /* ---- netlink */
 
-/* A request that the kernel answers with one message, and the 32 bits that are wanted of that. */
-struct question {
+/* A request that the kernel answers with one message, and the 32-bit attribute to extract from
+ * it. */
+struct query {
     int protocol;
     struct nlmsghdr *request;
-    size_t header_bytes; /* What the answer has before its attributes. */
+    size_t header_bytes; /* Size of the response's header, before its attributes. */
     unsigned short attribute;
 };
 
-static int find_attribute(const struct question *question, const uint8_t *answer, size_t len,
+static int find_attribute(const struct query *query, const uint8_t *response, size_t len,
                           uint32_t *out)
 {
     struct rtattr attribute;
 
-    for (size_t at = NLMSG_SPACE(question->header_bytes);
-         at + sizeof attribute + sizeof *out <= len; at += RTA_ALIGN(attribute.rta_len)) {
-        memcpy(&attribute, answer + at, sizeof attribute);
+    for (size_t at = NLMSG_SPACE(query->header_bytes); at + sizeof attribute + sizeof *out <= len;
+         at += RTA_ALIGN(attribute.rta_len)) {
+        memcpy(&attribute, response + at, sizeof attribute);
         if (attribute.rta_len < sizeof attribute)
             break;
-        if (attribute.rta_type == question->attribute) {
-            memcpy(out, answer + at + sizeof attribute, sizeof *out);
+        if (attribute.rta_type == query->attribute) {
+            memcpy(out, response + at + sizeof attribute, sizeof *out);
             return 0;
         }
     }
     return -ENODATA;
 }
 
-static int ask(const struct question *question, uint32_t *out)
+static int run_query(const struct query *query, uint32_t *out)
 {
-    scope(file_close) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, question->protocol);
+    scope(file_close) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, query->protocol);
     union {
         struct nlmsghdr header;
-        uint8_t bytes[ANSWER_BYTES];
-    } answer;
+        uint8_t bytes[RESPONSE_BYTES];
+    } response;
     ssize_t len;
 
-    question->request->nlmsg_flags = NLM_F_REQUEST;
-    if (fd < 0 || send(fd, question->request, question->request->nlmsg_len, 0) < 0)
+    query->request->nlmsg_flags = NLM_F_REQUEST;
+    if (fd < 0 || send(fd, query->request, query->request->nlmsg_len, 0) < 0)
         return -errno;
-    len = recv(fd, &answer, sizeof answer, 0);
+    len = recv(fd, &response, sizeof response, 0);
     if (len < 0)
         return -errno;
-    if ((size_t)len < sizeof answer.header || answer.header.nlmsg_type == NLMSG_ERROR)
+    if ((size_t)len < sizeof response.header || response.header.nlmsg_type == NLMSG_ERROR)
         return -ENODATA;
-    return find_attribute(question, answer.bytes, (size_t)len, out);
+    return find_attribute(query, response.bytes, (size_t)len, out);
 }
 
 uint32_t kernel_generation(void)
@@ -173,15 +174,15 @@ uint32_t kernel_generation(void)
         .header = {.nlmsg_len = sizeof request,
                    .nlmsg_type = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETGEN},
     };
-    const struct question question = {NETLINK_NETFILTER, &request.header, sizeof request.body,
-                                      NFTA_GEN_ID};
+    const struct query query = {NETLINK_NETFILTER, &request.header, sizeof request.body,
+                                NFTA_GEN_ID};
     uint32_t generation = 0;
 
-    return ask(&question, &generation) == 0 ? ntohl(generation) : 0;
+    return run_query(&query, &generation) == 0 ? ntohl(generation) : 0;
 }
 
-/* In a task's namespace: the number that the other end of its interface has on the machine. */
-static int find_other_end(void *out_index)
+/* Find the host's index of the peer of a task's interface. Runs in the task's namespace. */
+static int find_peer_index(void *out_index)
 {
     struct {
         struct nlmsghdr header;
@@ -190,10 +191,9 @@ static int find_other_end(void *out_index)
         .header = {.nlmsg_len = sizeof request, .nlmsg_type = RTM_GETLINK},
         .body = {.ifi_index = (int)if_nametoindex("eth0")},
     };
-    const struct question question = {NETLINK_ROUTE, &request.header, sizeof request.body,
-                                      IFLA_LINK};
+    const struct query query = {NETLINK_ROUTE, &request.header, sizeof request.body, IFLA_LINK};
 
-    return ask(&question, out_index);
+    return run_query(&query, out_index);
 }
 
 int filter_find_ports(Supervise__Network *network)
@@ -206,7 +206,7 @@ int filter_find_ports(Supervise__Network *network)
 
         if (!container->interface || *container->port)
             continue;
-        r = space_run(container->namespace_path, find_other_end, &index);
+        r = netns_run(container->namespace_path, find_peer_index, &index);
         if (r < 0)
             return err_new(r);
         if (!if_indextoname(index, name))
@@ -232,17 +232,17 @@ int kernel_mac(const char *interface, char out[MAC_TEXT_BYTES])
     return 0;
 }
 
-/* getifaddrs() would also list the links, of which each task has one. */
+/* getifaddrs() would also list the links, and there is one per task. */
 int kernel_addresses(uint32_t **out, size_t *out_count)
 {
     scope(file_close) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    scope(buffer_fini) struct buffer room = {0};
+    scope(buffer_fini) struct buffer storage = {0};
     struct ifconf list = {0};
 
     if (fd < 0 || ioctl(fd, SIOCGIFCONF, &list) < 0)
         return err_new(-errno);
     list.ifc_len += (int)(ADDRESSES_SPARE * sizeof *list.ifc_req);
-    list.ifc_buf = (char *)buffer_extend(&room, (size_t)list.ifc_len);
+    list.ifc_buf = (char *)buffer_extend(&storage, (size_t)list.ifc_len);
     if (ioctl(fd, SIOCGIFCONF, &list) < 0)
         return err_new(-errno);
     *out_count = (size_t)list.ifc_len / sizeof *list.ifc_req;

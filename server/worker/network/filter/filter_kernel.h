@@ -1,5 +1,5 @@
 /*
- * What the filter asks of the kernel and tells it. All calls may block.
+ * The filter's interface to the kernel. All calls may block.
  */
 #pragma once
 
@@ -14,22 +14,24 @@ enum {
     MAC_TEXT_BYTES = 18,
 };
 
-/* Carry out commands in one transaction. chain and held_fd: as for nft_apply_within(); chain is
- * NULL if they may concern both tables. FILTER_REFUSED gives *out_problem. */
+/* Run commands in one transaction. `chain` and `held_fd` are as for nft_apply_within(); `chain` is
+ * NULL if the commands may affect both tables. On FILTER_REFUSED the caller frees *out_problem. */
 int kernel_apply(const char *chain, const struct buffer *commands, int held_fd, char **out_problem);
 
-/* The number of a table's rules and elements together; 0 if there is no such table. */
+/* Count a table's rules and elements. The count is 0 if there is no such table. */
 int kernel_table_size(const char *table, enum ruleset_family family, size_t *out);
 
-/* A number that changes with any table of this network namespace; 0: unknown. */
+/* Return a number that changes whenever any table in this network namespace does, or 0 if it is
+ * unknown. */
 uint32_t kernel_generation(void);
 
-/* Newer kernels let no rule rewrite a frame within a user namespace. Whether this process is in
- * one, and br_netfilter shows bridged packets to the family inet, so that no rule has to. */
-bool kernel_spares_rewriting(void);
+/* Newer kernels do not let a rule rewrite a frame within a user namespace. Return whether this
+ * process is in one and br_netfilter passes bridged packets to the inet family, so that no
+ * rewriting is needed. */
+bool kernel_avoids_rewriting(void);
 
-/* -ENODEV: there is no such interface. */
+/* Return -ENODEV if there is no such interface. */
 int kernel_mac(const char *interface, char out[MAC_TEXT_BYTES]);
 
-/* The machine's IPv4 addresses. Gives *out. */
+/* List the machine's IPv4 addresses. The caller frees *out. */
 int kernel_addresses(uint32_t **out, size_t *out_count);

@@ -1,4 +1,4 @@
-/* Finds the addresses of the tasks and machines that a rule means. */
+/* Finds the addresses of the tasks and machines that a rule refers to. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "server/worker/network/filter/filter_draft.h"
 
 enum {
-    ID_MOST = 64,
+    MAX_ID_CHARS = 64,
 };
 
 /* ---- names */
@@ -34,10 +34,11 @@ struct name name_by_hash(const char *kind, const char *text)
 struct name name_of(const char *id, const char *suffix)
 {
     size_t len = strspn(id, "abcdefghijklmnopqrstuvwxyz0123456789-");
-    bool is_plain = *id >= 'a' && !id[len] && len <= ID_MOST;
+    bool is_plain = *id >= 'a' && !id[len] && len <= MAX_ID_CHARS;
     struct name hashed = name_by_hash("id", id), name;
 
-    snprintf(name.text, sizeof name.text, "%.*s-%s", ID_MOST, is_plain ? id : hashed.text, suffix);
+    snprintf(name.text, sizeof name.text, "%.*s-%s", MAX_ID_CHARS, is_plain ? id : hashed.text,
+             suffix);
     return name;
 }
 
@@ -53,22 +54,23 @@ static struct name set_name(const struct members *members, bool is_ipv6)
     return name_by_hash("block", key);
 }
 
-/* ---- who is a member */
+/* ---- membership */
 
-const char *group_meant(const char *id)
+const char *resolve_group_id(const char *id)
 {
-    return vpc_id_is_made(id) ? id : DEFAULT_GROUP_ID;
+    return vpc_id_is_user_created(id) ? id : DEFAULT_GROUP_ID;
 }
 
 static bool has_group(char *const *ids, size_t count, const char *id)
 {
     for (size_t i = 0; i < count; i++)
-        if (!strcmp(group_meant(ids[i]), id))
+        if (!strcmp(resolve_group_id(ids[i]), id))
             return true;
     return count == 0 && !strcmp(id, DEFAULT_GROUP_ID);
 }
 
-/* The subnet that stands for the zones' has all addresses of the default VPC. */
+/* The subnet without an id stands for the zones' subnets, and has all addresses of the default
+ * VPC. */
 static bool covers_subnet(const char *vpc_id, const struct cidr *block,
                           const Network__Subnet *subnet)
 {
@@ -142,15 +144,15 @@ static bool has_this_machine(const struct draft *draft, const struct members *me
     return members->kind == OF_MACHINES;
 }
 
-/* ---- their addresses */
+/* ---- members' addresses */
 
-/* Of its own subnet a worker knows better than the map, and sooner. */
+/* For its own subnet, a worker's records are more accurate and more recent than the map. */
 static bool is_own(const struct filter_bridge *bridge, uint32_t address)
 {
     return bridge && (address ^ bridge->subnet) >> (32 - bridge->prefix) == 0;
 }
 
-static void add_others_tasks(const struct draft *draft, const struct members *members,
+static void add_remote_tasks(const struct draft *draft, const struct members *members,
                              Supervise__FilterSet *set)
 {
     const Network__Map *map = draft->input->map;
@@ -200,12 +202,12 @@ static void add_machine(const Network__Peer *peer, Supervise__FilterSet *set)
 
 static int compare_peer(const void *seq, const void *peer)
 {
-    uint64_t wanted = *(const uint64_t *)seq, its = (*(Network__Peer *const *)peer)->seq;
+    uint64_t wanted = *(const uint64_t *)seq, actual = (*(Network__Peer *const *)peer)->seq;
 
-    return (wanted > its) - (wanted < its);
+    return (wanted > actual) - (wanted < actual);
 }
 
-/* A listener may have another address than its worker. */
+/* A listener may have a different address than its worker. */
 static void add_node(const Network__Map *map, const Network__Node *node, Supervise__FilterSet *set)
 {
     Network__Peer **peer = map->n_peers ? bsearch(&node->worker_seq, map->peers, map->n_peers,
@@ -238,7 +240,7 @@ static void add_set(struct draft *draft, const struct members *members, bool is_
                                                 is_ipv6 ? "type ipv6_addr" : "type ipv4_addr");
 
     set->ipv6 = is_ipv6;
-    add_others_tasks(draft, members, set);
+    add_remote_tasks(draft, members, set);
     add_own_tasks(draft, members, set);
     add_machines(draft, members, set);
 }

@@ -1,7 +1,7 @@
 /*
- * The chains that decide. A group's chain accepts or returns; those of an ACL and of a subnet drop
- * or return. Tasks with equal attachments share a chain that goes through them in this order: the
- * ACL, connections that are there already, the subnet, the groups.
+ * The policy chains. A group's chain accepts or returns; the chains of an ACL and of a subnet drop
+ * or return. Tasks with equal attachments share a chain that checks, in this order: the ACL,
+ * established connections, the subnet, the groups.
  */
 #include <netinet/in.h>
 #include <string.h>
@@ -14,13 +14,14 @@
 enum {
     PORT_LAST = 65535,
     BYTE_LAST = 255,
-    PREFIX_LONGEST = 128,
+    MAX_PREFIX = 128,
 };
 
-/* Whom a chain speaks of. */
+/* The traffic that a chain applies to. */
 struct side {
     enum direction direction;
-    bool is_public; /* What comes by a public address matches the addresses of blocks alone. */
+    /* Traffic through a public address matches only the addresses of CIDR blocks. */
+    bool is_public;
 };
 
 static const char *suffix_of(struct side side)
@@ -78,7 +79,7 @@ static bool write_icmp(const Network__Rule *rule, bool is_ipv6, struct buffer *o
            rule->from_port <= BYTE_LAST && rule->to_port <= BYTE_LAST;
 }
 
-/* Append what a rule asks of protocol and ports. False: no packet of this family has it. */
+/* Append a rule's protocol and port match. Return false if no packet of this family can match. */
 static bool write_service(const Network__Rule *rule, bool is_ipv6, struct buffer *out)
 {
     if (rule->protocol == -1)
@@ -91,7 +92,7 @@ static bool write_service(const Network__Rule *rule, bool is_ipv6, struct buffer
     return rule->protocol >= 0 && rule->protocol <= BYTE_LAST;
 }
 
-/* A rule, and whose it is. */
+/* A rule, with its context and verdict. */
 struct clause {
     const Network__Rule *rule;
     const char *vpc_id;
@@ -145,14 +146,14 @@ static struct name group_chain(struct draft *draft, const Network__Group *group,
     return name;
 }
 
-/* Append the end of a chain: what none of the groups accepts is dropped. A group that the layout
- * lacks accepts nothing. */
+/* Append the end of a chain, which drops whatever none of the groups accepts. A group that is
+ * missing from the layout accepts nothing. */
 static void write_groups(struct draft *draft, char *const *ids, size_t count, struct side side,
                          struct buffer *out)
 {
     for (size_t i = 0; i < (count ? count : 1); i++) {
         const Network__Group *group =
-            layout_group(draft->layout, count ? group_meant(ids[i]) : DEFAULT_GROUP_ID);
+            layout_group(draft->layout, count ? resolve_group_id(ids[i]) : DEFAULT_GROUP_ID);
 
         if (group)
             buffer_append_format(out, "jump %s\n", group_chain(draft, group, side).text);
@@ -160,12 +161,12 @@ static void write_groups(struct draft *draft, char *const *ids, size_t count, st
     buffer_append_text(out, "drop\n");
 }
 
-static struct name name_by_groups(const char *kind, const char *more, char *const *ids,
+static struct name name_by_groups(const char *kind, const char *key_prefix, char *const *ids,
                                   size_t count, struct side side)
 {
     scope(buffer_fini) struct buffer key = {0};
 
-    buffer_append_text(&key, more);
+    buffer_append_text(&key, key_prefix);
     for (size_t i = 0; i < count; i++)
         buffer_append_format(&key, " %s", ids[i]);
     return name_of(name_by_hash(kind, buffer_text(&key)).text, suffix_of(side));
@@ -188,7 +189,7 @@ struct name groups_chain(struct draft *draft, char *const *group_ids, size_t cou
 
 /* ---- ACLs */
 
-/* As in AWS, what stays within a subnet does not pass its ACL. */
+/* As in AWS, traffic within a subnet is not subject to its ACL. */
 static struct name acl_chain(struct draft *draft, const Network__Attachment *attachment,
                              const Network__Subnet *subnet, enum direction direction)
 {
@@ -213,24 +214,24 @@ static struct name acl_chain(struct draft *draft, const Network__Attachment *att
     return name;
 }
 
-/* ---- subnets that users have made */
+/* ---- user-created subnets */
 
-/* Of the cluster, all machines are within reach, and the tasks of the same VPC. In the default VPC
- * that is left to the tasks of the others. */
+/* Within the cluster, all machines and the tasks of the same VPC are reachable. For the default
+ * VPC, this is enforced by the tasks of the other VPCs. */
 static void write_cluster(struct draft *draft, const Network__Subnet *subnet,
                           enum direction direction, struct buffer *out)
 {
     const struct members machines = {.kind = OF_MACHINES};
     const struct members vpc = {.kind = OF_VPC, .id = subnet->vpc_id};
-    bool is_made = vpc_id_is_made(subnet->vpc_id);
+    bool is_custom = vpc_id_is_user_created(subnet->vpc_id);
 
     match_both_families(draft, &machines, direction, "return", out);
-    if (is_made)
+    if (is_custom)
         match_both_families(draft, &vpc, direction, "return", out);
     buffer_append_format(out,
                          "ip %1$s " VPC_ADDRESSES " %2$s\n"
                          "ip6 %1$s " VPC_IPV6_ADDRESSES " %2$s\n",
-                         other_side(direction), is_made ? "drop" : "return");
+                         other_side(direction), is_custom ? "drop" : "return");
 }
 
 /* The longest prefix comes first. */
@@ -240,21 +241,21 @@ static void write_routes(const Network__Subnet *subnet, struct side side, struct
 
     for (size_t i = 0; i < subnet->n_routes; i++)
         if (!cidr_parse(subnet->routes[i]->cidr, &blocks[i]))
-            blocks[i].prefix = PREFIX_LONGEST + 1;
-    for (int prefix = PREFIX_LONGEST; prefix >= 0; prefix--) {
+            blocks[i].prefix = MAX_PREFIX + 1;
+    for (int prefix = MAX_PREFIX; prefix >= 0; prefix--) {
         for (size_t i = 0; i < subnet->n_routes; i++) {
             const Network__Route *route = subnet->routes[i];
-            bool leads =
+            bool is_routed =
                 (route->internet && side.is_public) || (route->nat && side.direction == EGRESS);
 
             if (blocks[i].prefix == prefix)
-                match_block(&blocks[i], side.direction, leads ? "return" : "drop", out);
+                match_block(&blocks[i], side.direction, is_routed ? "return" : "drop", out);
         }
     }
     free(blocks);
 }
 
-/* With EGRESS, is_public says that the task has a public address. */
+/* For EGRESS, `is_public` means that the task has a public address. */
 static struct name subnet_chain(struct draft *draft, const Network__Subnet *subnet,
                                 struct side side)
 {
@@ -277,21 +278,22 @@ static struct name subnet_chain(struct draft *draft, const Network__Subnet *subn
 
 static struct name tasks_name(const Network__Attachment *attachment, struct side side)
 {
-    scope(text_free) char *more =
+    scope(text_free) char *key_prefix =
         mem_format("%s %d", attachment->subnet_id, attachment->public_address);
 
-    return name_by_groups("tasks", more, attachment->group_ids, attachment->n_group_ids, side);
+    return name_by_groups("tasks", key_prefix, attachment->group_ids, attachment->n_group_ids,
+                          side);
 }
 
-/* Append what decides on a new connection. */
+/* Append the rules that decide on a new connection. */
 static void write_admission(struct draft *draft, const Network__Attachment *attachment,
                             const Network__Subnet *subnet, struct side side, struct buffer *out)
 {
-    const struct side way = {side.direction, side.direction == EGRESS ? attachment->public_address
-                                                                      : side.is_public};
+    const struct side subnet_side = {
+        side.direction, side.direction == EGRESS ? attachment->public_address : side.is_public};
 
-    if (vpc_id_is_made(subnet->id))
-        buffer_append_format(out, "jump %s\n", subnet_chain(draft, subnet, way).text);
+    if (vpc_id_is_user_created(subnet->id))
+        buffer_append_format(out, "jump %s\n", subnet_chain(draft, subnet, subnet_side).text);
     write_groups(draft, attachment->group_ids, attachment->n_group_ids, side, out);
 }
 

@@ -1,7 +1,6 @@
 /*
- * The chains at the kernel's hooks, which lead each packet to the chain that decides on it
- * (filter_policy.c). Connections are known from priority -200 on, and destinations are translated
- * at -100.
+ * The base chains, which dispatch each packet to its policy chain (filter_policy.c). Connection
+ * tracking runs at priority -200, and destinations are translated at -100.
  */
 #include "server/worker/network/filter/filter_rules.h"
 
@@ -17,7 +16,7 @@
 
 /* ---- the layout */
 
-static bool lets_all_pass(Network__Rule *const *rules, size_t count)
+static bool allows_everything(Network__Rule *const *rules, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         if (rules[i]->protocol == -1 && !strcmp(rules[i]->cidr, "0.0.0.0/0"))
@@ -32,25 +31,26 @@ bool layout_is_open(const Network__Layout *layout)
     for (size_t i = 0; i < layout->n_subnets; i++) {
         const Network__Subnet *subnet = layout->subnets[i];
 
-        if (vpc_id_is_made(subnet->id) || subnet->acl || *subnet->ipv6_cidr)
+        if (vpc_id_is_user_created(subnet->id) || subnet->acl || *subnet->ipv6_cidr)
             return false;
     }
     return !layout->default_subnet->acl && layout->n_groups == 1 && group &&
-           lets_all_pass(group->ingress, group->n_ingress) &&
-           lets_all_pass(group->egress, group->n_egress);
+           allows_everything(group->ingress, group->n_ingress) &&
+           allows_everything(group->egress, group->n_egress);
 }
 
-const char *layout_lacks(const Network__Layout *layout, const Network__Attachment *attachment)
+const char *layout_find_missing(const Network__Layout *layout,
+                                const Network__Attachment *attachment)
 {
     if (!layout_subnet(layout, attachment))
         return attachment->subnet_id;
     for (size_t i = 0; i < attachment->n_group_ids; i++)
-        if (!layout_group(layout, group_meant(attachment->group_ids[i])))
+        if (!layout_group(layout, resolve_group_id(attachment->group_ids[i])))
             return attachment->group_ids[i];
     return NULL;
 }
 
-/* ---- what this machine has */
+/* ---- local workers and endpoints */
 
 static bool is_local(const struct filter_input *input, const Network__Peer *peer)
 {
@@ -94,9 +94,10 @@ static void add_endpoint(struct draft *draft, const Supervise__ContainerNetwork 
 
 static void find_endpoints(struct draft *draft, const Supervise__Network *network)
 {
-    static const Network__Attachment by_default = {.vpc_id = VPC_ID, .subnet_id = ""};
+    static const Network__Attachment default_attachment = {.vpc_id = VPC_ID, .subnet_id = ""};
     bool is_shared = network->mode == ECS__NETWORK_MODE__VALUE__awsvpc;
-    const Network__Attachment *attachment = network->attachment ? network->attachment : &by_default;
+    const Network__Attachment *attachment =
+        network->attachment ? network->attachment : &default_attachment;
 
     for (size_t i = 0; i < network->n_containers; i++) {
         if (!network->containers[i]->interface)
@@ -107,7 +108,7 @@ static void find_endpoints(struct draft *draft, const Supervise__Network *networ
     }
 }
 
-/* The bridge in nft's words. */
+/* The bridge's addresses, formatted for nft. */
 struct bridge_texts {
     char *block, *block6;
     char gateway[CIDR_TEXT_BYTES], gateway6[CIDR_TEXT_BYTES], broadcast[CIDR_TEXT_BYTES];
@@ -150,7 +151,7 @@ static struct name worker_chain(struct draft *draft, enum direction direction)
     return groups_chain(draft, own->group_ids, own->n_group_ids, direction);
 }
 
-/* ---- tasks at the bridge */
+/* ---- tasks on the bridge */
 
 static void add_task_maps(struct draft *draft, enum direction direction, const char *name,
                           const char *name6)
@@ -184,9 +185,9 @@ static void add_containers(struct draft *draft)
             filter_set_add_address(set, draft->endpoints[i].address);
 }
 
-/* What a task may have of its gateway is up to the worker's other table (network_rules.h), but
- * a listener on all addresses is there too, so outbound rules judge new TCP connections. The
- * containers of one worker are not filtered from each other, as within an instance of AWS. */
+/* The worker's other table (network_rules.h) decides what a task may reach at its gateway. But a
+ * listener on all addresses is reachable there too, so outbound rules apply to new TCP connections.
+ * The containers of one worker are not filtered from each other, as within an AWS instance. */
 static void add_from_tasks(struct draft *draft, const struct bridge_texts *texts)
 {
     scope(buffer_fini) struct buffer rules = {0};
@@ -209,8 +210,8 @@ static void add_from_tasks(struct draft *draft, const struct bridge_texts *texts
     add_chain(draft, "from-tasks", "prerouting priority -150", &rules);
 }
 
-/* What came by a published port has been judged there. An address that no task has is left to the
- * other table, which tells the caller so. */
+/* Traffic through a published port has already been filtered there. An address that no task has is
+ * left to the other table, which sends the client a rejection. */
 static void add_to_tasks(struct draft *draft)
 {
     scope(buffer_fini) struct buffer rules = {0};
@@ -225,8 +226,8 @@ static void add_to_tasks(struct draft *draft)
     add_chain(draft, "to-tasks", "", &rules);
 }
 
-/* With br_netfilter what is bridged comes by here too, whatever its destination. Routed packets
- * have a lower hop limit. */
+/* With br_netfilter, bridged packets pass through here too, whatever their destination. Routed
+ * packets have a lower hop limit. */
 static void add_forwarded(struct draft *draft, const struct bridge_texts *texts)
 {
     scope(buffer_fini) struct buffer rules = {0};
@@ -243,8 +244,9 @@ static void add_forwarded(struct draft *draft, const struct bridge_texts *texts)
     add_chain(draft, "forwarded", "forward priority 0", &rules);
 }
 
-/* The machine would tell neighbours to talk to each other directly, as they believe they do. After
- * a translation oifname is still that of the first destination, so the address has to tell. */
+/* Drop the host's redirects, which would tell neighbours to talk directly, as they believe they
+ * already do. After address translation `oifname` is still that of the original destination, so the
+ * rules match on the address. */
 static void add_from_machine(struct draft *draft, const struct bridge_texts *texts)
 {
     scope(buffer_fini) struct buffer rules = {0};
@@ -280,7 +282,7 @@ static void guard_bridge(struct draft *draft)
     draft_bridge_table(draft);
 }
 
-/* ---- ports of the machine */
+/* ---- host ports */
 
 /* Call each(context, binding) for the ports of the worker's tasks of this mode. */
 static void each_binding(const struct draft *draft, Ecs__NetworkMode__Value mode,
@@ -302,7 +304,8 @@ static void add_published_port(void *set, const State__Binding *binding)
                        binding->host_port + i);
 }
 
-/* This comes after the chains from-tasks of all workers, which mark their containers' packets. */
+/* These chains run after the from-tasks chains of all workers, which mark their containers'
+ * packets. */
 static void guard_published_ports(struct draft *draft)
 {
     static const char is_published[] = "ip daddr . meta l4proto . th dport @published";
@@ -334,8 +337,8 @@ static void write_host_port(void *context, const State__Binding *binding)
     buffer_append_format(ports->rules, " goto %s\n", worker_chain(ports->draft, INGRESS).text);
 }
 
-/* A host task listens on all addresses. Its containers find each other at localhost, and the
- * addresses of a lab's workers are beyond that. */
+/* A host-mode task listens on all addresses. Its containers reach each other at localhost, and the
+ * addresses of a lab's workers are outside 127.0.0.0/16. */
 static void write_host_ports(struct draft *draft, struct buffer *out)
 {
     scope(buffer_fini) struct buffer rules = {0};
@@ -353,7 +356,7 @@ static void write_host_ports(struct draft *draft, struct buffer *out)
     buffer_append(out, rules.base, rules.len);
 }
 
-/* Nothing for 0.0.0.0, which stands for all addresses. */
+/* Writes nothing for 0.0.0.0, which stands for all addresses. */
 static void write_listener_address(const Network__Listener *listener, struct buffer *out)
 {
     char text[CIDR_TEXT_BYTES];
@@ -389,7 +392,7 @@ static void guard_listening_ports(struct draft *draft)
 
     buffer_append_text(&rules, "iifname \"lo\" " SET_HERE "\n");
     unguarded_len = rules.len;
-    for (size_t i = 0; input->balances && input->own && i < draft->layout->n_nodes; i++)
+    for (size_t i = 0; input->serves_balancers && input->own && i < draft->layout->n_nodes; i++)
         if (draft->layout->nodes[i]->worker_seq == input->own->seq)
             write_listeners(draft, draft->layout->nodes[i], &rules);
     if (worker_has_groups(draft))
@@ -398,11 +401,11 @@ static void guard_listening_ports(struct draft *draft)
         add_chain(draft, "to-machine", "input priority 0", &rules);
 }
 
-/* ---- all of it */
+/* ---- the whole ruleset */
 
-/* Accepts the packets of connections that have been admitted. The machine sees no more than the
- * first segment of a connection between neighbours (filter_bridge.c), so it takes the others for
- * granted, and judges a first one whatever it remembers. */
+/* Add the chain that accepts the packets of admitted connections. The host sees only the first
+ * segment of a connection between neighbours (filter_bridge.c). So it accepts the later segments
+ * unchecked, and evaluates a first segment regardless of the conntrack state. */
 static void add_ongoing(struct draft *draft)
 {
     scope(buffer_fini) struct buffer rules = {0};

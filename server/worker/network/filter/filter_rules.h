@@ -1,10 +1,10 @@
 /*
- * Works out a worker's ruleset from the map of the network and its own tasks. Pure.
+ * Computes a worker's ruleset from the network map and its own tasks. Does no I/O.
  *
- * docs/reference/security-groups.md says what passes, and decision 0077 why it is made this way. In
- * the table of family inet what a task sends is judged before any address is translated, and what
- * it gets after that. The table of family bridge binds addresses to ports, and sends neighbours'
- * packets through the machine's routing, so that the other table sees them.
+ * docs/reference/security-groups.md describes what passes, and decision 0077 explains the design.
+ * The inet table filters a task's outgoing packets before any address translation, and its incoming
+ * packets after it. The bridge table binds addresses to ports, and sends packets between neighbours
+ * through the host's routing, so that the inet table sees them.
  */
 #pragma once
 
@@ -15,35 +15,39 @@
 #include "proto/network.pb-c.h"
 #include "proto/supervise.pb-c.h"
 
-/* The chain that every table of family inet has. */
+/* The chain that every inet table has. */
 #define FILTER_ONGOING "ongoing"
 
 struct filter_bridge {
     const char *name;
-    const char *mac; /* NULL: frames stay as they are, since br_netfilter shows them to inet. */
-    uint32_t subnet; /* The next address is the tasks' gateway. */
+    /* NULL if frames are not rewritten, because br_netfilter passes them to the inet table. */
+    const char *mac;
+    uint32_t subnet; /* The address after this is the tasks' gateway. */
     int prefix;
 };
 
-/* All of it is borrowed. */
+/* All fields are borrowed. */
 struct filter_input {
-    const Network__Map *map;             /* Complete and sound. */
-    const Network__Peer *own;            /* Within map. NULL: it does not have this worker yet. */
-    const struct filter_bridge *bridge;  /* NULL: there is none. */
-    Supervise__Network *const *networks; /* Of this worker's tasks, of any mode. */
+    const Network__Map *map; /* Complete and validated. */
+    /* Points into `map`; NULL if the map does not have this worker yet. */
+    const Network__Peer *own;
+    const struct filter_bridge *bridge;  /* NULL if there is no bridge. */
+    Supervise__Network *const *networks; /* The networks of this worker's tasks, in any mode. */
     size_t network_count;
-    const uint32_t *addresses; /* This machine's: workers that have one of them share it. */
+    /* This machine's addresses. Workers with one of them are on the same machine. */
+    const uint32_t *addresses;
     size_t address_count;
-    bool balances; /* Its listeners are there. */
+    bool serves_balancers; /* The worker has load balancer listeners. */
 };
 
-/* Whether nothing is to be filtered anywhere: users have made nothing, and the default group lets
- * everything pass. */
+/* Return whether nothing needs filtering anywhere: users have created no network resources, and the
+ * default group allows everything. */
 bool layout_is_open(const Network__Layout *layout);
 
-/* The id of a subnet or group of the attachment that the layout lacks, borrowed from it; or NULL.
- */
-const char *layout_lacks(const Network__Layout *layout, const Network__Attachment *attachment);
+/* Return the id of a subnet or group of the attachment that is missing from the layout, or NULL.
+ * The id is borrowed from `attachment`. */
+const char *layout_find_missing(const Network__Layout *layout,
+                                const Network__Attachment *attachment);
 
-/* Gives. It is empty if there is nothing to guard. */
+/* The caller frees the result, which is empty if there is nothing to filter. */
 Supervise__Ruleset *filter_rules(const struct filter_input *input);

@@ -12,24 +12,24 @@
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/file.h"
 
-/* The copy is not synced, so that no task waits for the disk. These many addresses are passed over,
- * since tasks may have got them in the seconds before a power cut. */
+/* The copy is not synced, so that no task waits for the disk. This many addresses are skipped,
+ * because tasks may have got them in the seconds before a power loss. */
 enum {
-    PASSED_OVER = 64,
+    SKIPPED_ADDRESSES = 64,
 };
 
 static const char copy_name[] = "last-address";
 
-static bool read_copy(const struct place *place, uint32_t *out)
+static bool read_copy(const struct worker_net *net, uint32_t *out)
 {
-    scope(text_free) char *dir = mem_format("%s/worker", place->path);
+    scope(text_free) char *dir = mem_format("%s/worker", net->path);
     scope(message_free) ProtobufCMessage *copy = NULL;
 
     return message_file_read(dir, copy_name, &state__network_interface__descriptor, &copy) == 0 &&
            ipv4_parse(((State__NetworkInterface *)copy)->address, out);
 }
 
-static int tell_plugin(const char *leases, uint32_t address)
+static int write_plugin_state(const char *leases, uint32_t address)
 {
     scope(text_free) char *path = mem_format("%s/last_reserved_ip.0", leases);
     char text[CIDR_TEXT_BYTES];
@@ -38,23 +38,23 @@ static int tell_plugin(const char *leases, uint32_t address)
     return err_up(file_write(path, O_CREAT, 0600, (struct bytes){text, len}));
 }
 
-/* Tasks have the subnet's addresses but for the first two and the last. */
-int last_address_recall(const struct place *place)
+/* Tasks get all of the subnet's addresses except the first two and the last. */
+int last_address_restore(const struct worker_net *net)
 {
-    scope(text_free) char *leases = mem_format("%s/leases", place->path);
-    const uint32_t first = place->subnet + 2, count = (UINT32_MAX >> place->prefix) - 2;
+    scope(text_free) char *leases = mem_format("%s/leases", net->path);
+    const uint32_t first = net->subnet + 2, count = (UINT32_MAX >> net->prefix) - 2;
     uint32_t last;
 
     if (mkdir(leases, 0700) < 0)
         return errno == EEXIST ? 0 : err_new(-errno);
-    if (!read_copy(place, &last) || last - first >= count)
+    if (!read_copy(net, &last) || last - first >= count)
         return 0;
-    return err_up(tell_plugin(leases, first + (last - first + PASSED_OVER) % count));
+    return err_up(write_plugin_state(leases, first + (last - first + SKIPPED_ADDRESSES) % count));
 }
 
-void last_address_keep(const struct place *place, const Supervise__Network *network)
+void last_address_save(const struct worker_net *net, const Supervise__Network *network)
 {
-    scope(text_free) char *dir = mem_format("%s/worker", place->path);
+    scope(text_free) char *dir = mem_format("%s/worker", net->path);
     const State__NetworkInterface *last = NULL;
 
     for (size_t i = 0; i < network->n_containers; i++)

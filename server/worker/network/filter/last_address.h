@@ -1,18 +1,19 @@
 /*
- * Keeps an address from coming back soon: other workers take it for its former task's until the map
- * says otherwise.
+ * Prevents an address from being reused soon, because other workers attribute it to its previous
+ * task until the map says otherwise.
  *
- * The plugin host-local gives out the address after the one that it gave last. It keeps that in the
- * worker's place, which goes with a restart of the machine or with the worker's last task. So
- * DIR/last-address has a copy.
+ * The host-local plugin assigns the address after the last one that it assigned. It stores that in
+ * the worker network's directory, which disappears on a reboot or with the worker's last task. So
+ * DIR/last-address holds a copy.
  */
 #pragma once
 
 #include "proto/supervise.pb-c.h"
 #include "server/worker/network/network_subnet.h"
 
-/* Call before addresses are given out. The place is locked. */
-int last_address_recall(const struct place *place);
+/* Call before addresses are assigned. `net` must be locked. */
+int last_address_restore(const struct worker_net *net);
 
-/* Call when a task has its addresses. A full disk does not keep it from starting. */
-void last_address_keep(const struct place *place, const Supervise__Network *network);
+/* Call when a task has its addresses. Errors are ignored, so a full disk does not prevent the task
+ * from starting. */
+void last_address_save(const struct worker_net *net, const Supervise__Network *network);

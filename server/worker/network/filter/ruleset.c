@@ -14,8 +14,8 @@ enum {
 
 #define APPEND(message, member, item)                                                              \
     do {                                                                                           \
-        (message)->member =                                                                        \
-            message_room((message)->member, (message)->n_##member, sizeof(message)->member[0]);    \
+        (message)->member = message_array_grow((message)->member, (message)->n_##member,           \
+                                               sizeof(message)->member[0]);                        \
         (message)->member[(message)->n_##member++] = (item);                                       \
     } while (0)
 
@@ -89,7 +89,7 @@ void ruleset_add_chain(Supervise__Ruleset *ruleset, enum ruleset_family family, 
     APPEND(ruleset, chains, chain);
 }
 
-/* ---- order */
+/* ---- sorting */
 
 static int compare_addresses(const void *a, const void *b)
 {

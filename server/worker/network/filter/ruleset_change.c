@@ -1,7 +1,7 @@
 /*
- * The commands of a change come in an order in which nothing is named before it is made, and
- * nothing is deleted while it is named. A set's type and a chain's hook follow from its name, so
- * neither ever changes.
+ * The commands of a change are ordered so that nothing is referenced before it is created, and
+ * nothing is deleted while it is referenced. A set's type and a chain's hook are determined by its
+ * name, so neither ever changes.
  */
 #include <string.h>
 
@@ -9,15 +9,15 @@
 #include "proto/network/cidr.h"
 #include "server/worker/network/filter/ruleset.h"
 
-/* The change of one table. */
+/* The change to one table. */
 struct change {
     enum ruleset_family family;
-    const char *table; /* With its family: "inet cais-filter-1c291ca3". */
+    const char *table; /* Includes the family: "inet cais-filter-1c291ca3". */
     const Supervise__Ruleset *before, *after;
     struct buffer *out;
 };
 
-static bool concerns(const struct change *change, protobuf_c_boolean of_bridge)
+static bool is_in_family(const struct change *change, protobuf_c_boolean of_bridge)
 {
     return !of_bridge == (change->family == FAMILY_INET);
 }
@@ -44,7 +44,7 @@ static const char *kind_of(const Supervise__FilterSet *set)
 
 /* ---- elements */
 
-/* Append the addresses of `set` that `other` lacks, each with a comma. */
+/* Append the addresses of `set` that are missing from `other`, each followed by a comma. */
 static void list_addresses(const Supervise__FilterSet *set, const Supervise__FilterSet *other,
                            struct buffer *out)
 {
@@ -75,8 +75,8 @@ static void list_elements(const Supervise__FilterSet *set, const Supervise__Filt
     }
 }
 
-/* Add or delete what `set` has and `other` lacks. */
-static void write_elements(const struct change *change, const char *verb,
+/* Add or delete the elements that are in `set` but not in `other`. */
+static void write_elements(const struct change *change, const char *command,
                            const Supervise__FilterSet *set, const Supervise__FilterSet *other)
 {
     scope(buffer_fini) struct buffer list = {0};
@@ -84,18 +84,18 @@ static void write_elements(const struct change *change, const char *verb,
     list_addresses(set, other, &list);
     list_elements(set, other, &list);
     if (list.len > 0)
-        buffer_append_format(change->out, "%s element %s %s {%s }\n", verb, change->table,
+        buffer_append_format(change->out, "%s element %s %s {%s }\n", command, change->table,
                              set->name, buffer_text(&list));
 }
 
-/* ---- what comes or changes */
+/* ---- additions and changes */
 
-static void make_chains(const struct change *change)
+static void create_chains(const struct change *change)
 {
     for (size_t i = 0; i < change->after->n_chains; i++) {
         const Supervise__FilterChain *chain = change->after->chains[i];
 
-        if (!concerns(change, chain->of_bridge) || find_chain(change->before, chain->name))
+        if (!is_in_family(change, chain->of_bridge) || find_chain(change->before, chain->name))
             continue;
         buffer_append_format(change->out, "add chain %s %s", change->table, chain->name);
         if (*chain->hook)
@@ -111,7 +111,7 @@ static void fill_sets(const struct change *change)
     for (size_t i = 0; i < change->after->n_sets; i++) {
         const Supervise__FilterSet *set = change->after->sets[i], *before;
 
-        if (!concerns(change, set->of_bridge))
+        if (!is_in_family(change, set->of_bridge))
             continue;
         before = ruleset_set(change->before, set->name);
         if (before)
@@ -136,7 +136,8 @@ static void fill_chains(const struct change *change)
         const Supervise__FilterChain *chain = change->after->chains[i];
         const Supervise__FilterChain *before = find_chain(change->before, chain->name);
 
-        if (!concerns(change, chain->of_bridge) || (before && !strcmp(before->rules, chain->rules)))
+        if (!is_in_family(change, chain->of_bridge) ||
+            (before && !strcmp(before->rules, chain->rules)))
             continue;
         if (before)
             buffer_append_format(change->out, "flush chain %s %s\n", change->table, chain->name);
@@ -144,24 +145,25 @@ static void fill_chains(const struct change *change)
     }
 }
 
-/* ---- what goes */
+/* ---- removals */
 
-static void end_chains(const struct change *change, const char *verb)
+static void remove_chains(const struct change *change, const char *command)
 {
     for (size_t i = 0; i < change->before->n_chains; i++) {
         const Supervise__FilterChain *chain = change->before->chains[i];
 
-        if (concerns(change, chain->of_bridge) && !find_chain(change->after, chain->name))
-            buffer_append_format(change->out, "%s chain %s %s\n", verb, change->table, chain->name);
+        if (is_in_family(change, chain->of_bridge) && !find_chain(change->after, chain->name))
+            buffer_append_format(change->out, "%s chain %s %s\n", command, change->table,
+                                 chain->name);
     }
 }
 
-static void end_sets(const struct change *change)
+static void remove_sets(const struct change *change)
 {
     for (size_t i = 0; i < change->before->n_sets; i++) {
         const Supervise__FilterSet *set = change->before->sets[i];
 
-        if (concerns(change, set->of_bridge) && !ruleset_set(change->after, set->name))
+        if (is_in_family(change, set->of_bridge) && !ruleset_set(change->after, set->name))
             buffer_append_format(change->out, "delete %s %s %s\n", kind_of(set), change->table,
                                  set->name);
     }
@@ -176,20 +178,22 @@ void ruleset_write_table_change(const char *name, enum ruleset_family family,
     static const Supervise__Ruleset empty;
     scope(text_free) char *table = mem_format("%s %s", ruleset_family_name(family), name);
     const struct change change = {family, table, before ? before : &empty, after, out};
-    bool was = ruleset_has_table(change.before, family), is = ruleset_has_table(after, family);
+    bool had_table = ruleset_has_table(change.before, family),
+         has_table = ruleset_has_table(after, family);
 
-    if (!before || was != is) /* To add it first makes the deletion fine if there is none. */
+    /* Adding the table first makes the deletion succeed even if it does not exist. */
+    if (!before || had_table != has_table)
         buffer_append_format(out, "add table %1$s\ndelete table %1$s\n", table);
-    if (!is)
+    if (!has_table)
         return;
-    if (!was)
+    if (!had_table)
         buffer_append_format(out, "add table %s\n", table);
-    make_chains(&change);
+    create_chains(&change);
     fill_sets(&change);
     fill_chains(&change);
-    end_chains(&change, "flush");
-    end_sets(&change);
-    end_chains(&change, "delete");
+    remove_chains(&change, "flush");
+    remove_sets(&change);
+    remove_chains(&change, "delete");
 }
 
 void ruleset_write_change(const char *table, const Supervise__Ruleset *before,

@@ -13,9 +13,9 @@
 #include "server/worker/supervisor/message_file.h"
 
 enum {
-    CALL_MS = 60000, /* Longer than a leader lets a call wait. */
-    AGAIN_FIRST_MS = 50,
-    AGAIN_MOST_MS = 5000,
+    CALL_MS = 60000, /* Longer than a leader holds a call open. */
+    FIRST_RETRY_MS = 50,
+    MAX_RETRY_MS = 5000,
 };
 
 static const char file_name[] = "network-map";
@@ -26,28 +26,30 @@ struct map_watch {
     uv_timer_t timer; /* Wakes the loop for the next turn. */
     uv_work_t work;
 
-    /* While a round runs these belong to its thread. */
+    /* While a round runs, these fields belong to its thread. */
     Network__Map *map;
     Network__Host *host;
-    bool is_saved, is_check, is_unserved;
-    char *problems[MAP_KEEPERS + 1]; /* Of the last round; the last is of saving. */
-    char *missing_group;             /* One of this worker's that the map lacks, as last logged. */
+    bool is_saved, is_check, is_unsupported;
+    /* The last round's errors, one per reconciler; the final entry is for saving the map. */
+    char *problems[MAP_RECONCILERS + 1];
+    /* The group of this worker that was last logged as missing from the map. */
+    char *missing_group;
 
-    Network__Map *answer;    /* It has come, and is not merged yet. */
-    uint64_t check_ms;       /* When keepers run next, if nothing changes. */
-    uint64_t glance_ms;      /* When they are asked next what they have lost. */
+    Network__Map *response;  /* A response that has not been merged yet. */
+    uint64_t check_ms;       /* When the reconcilers run next, if nothing changes. */
+    uint64_t drift_check_ms; /* When they are next checked for drift. */
     uint64_t call_ms;        /* When the leader may be called again. */
-    uint64_t pause_ms;       /* After the next failed call. */
-    struct watch_call *call; /* The one whose answer counts; NULL: none waits. */
-    unsigned call_count;     /* With those that it has replaced. */
-    bool was_unserved;       /* So says the last answer. */
+    uint64_t retry_ms;       /* Backoff after the next failed call. */
+    struct watch_call *call; /* The call whose response counts; NULL if none is pending. */
+    unsigned call_count;     /* Includes the calls that `call` has replaced. */
+    bool was_unsupported;    /* According to the last response. */
     bool is_registered, is_working;
     bool is_closed, is_timer_open;
 };
 
 struct watch_call {
     struct map_watch *watch;
-    Network__Host *host; /* What it has told the leader. */
+    Network__Host *host; /* What the call reported to the leader. */
 };
 
 Network__Map *map_saved(const char *dir)
@@ -58,34 +60,34 @@ Network__Map *map_saved(const char *dir)
     if (message_file_read(dir, file_name, &network__map__descriptor, &message) != 0)
         return NULL;
     map = (Network__Map *)message;
-    if (map->complete && map_is_sound(map))
+    if (map->complete && map_is_valid(map))
         return map;
     map_free(map);
     return NULL;
 }
 
-static void release(struct map_watch *watch)
+static void free_if_done(struct map_watch *watch)
 {
     if (!watch->is_closed || watch->is_timer_open || watch->call_count || watch->is_working)
         return;
-    for (size_t i = 0; i < MAP_KEEPERS; i++)
-        if (watch->config.keepers[i].close)
-            watch->config.keepers[i].close(watch->config.keepers[i].context);
-    for (size_t i = 0; i <= MAP_KEEPERS; i++)
+    for (size_t i = 0; i < MAP_RECONCILERS; i++)
+        if (watch->config.reconcilers[i].close)
+            watch->config.reconcilers[i].close(watch->config.reconcilers[i].context);
+    for (size_t i = 0; i <= MAP_RECONCILERS; i++)
         free(watch->problems[i]);
     free(watch->missing_group);
     map_free(watch->map);
-    map_free(watch->answer);
+    map_free(watch->response);
     message_free(&watch->host->base);
     free(watch->worker_id);
     free(watch->dir);
     free(watch);
 }
 
-/* ---- rounds, on a thread of the pool */
+/* ---- rounds, on a pool thread */
 
-/* A problem is logged when it begins, changes or ends. Takes problem. */
-static void tell(char **before, const char *name, char *problem)
+/* Log a problem when it starts, changes or ends. Takes ownership of `problem`. */
+static void update_problem(char **before, const char *name, char *problem)
 {
     if (problem && (!*before || strcmp(*before, problem) != 0))
         log_error("network.behind part=%s error=\"%s\"", name, problem);
@@ -95,18 +97,19 @@ static void tell(char **before, const char *name, char *problem)
     *before = problem;
 }
 
-/* The file comes first: an agent that is killed half way must not go back to an older map. */
+/* The map is saved first: an agent that is killed halfway must not go back to an older map. */
 static void save(struct map_watch *watch)
 {
     int r = message_file_write(watch->dir, file_name, &watch->map->base);
 
     watch->is_saved = r == 0;
-    tell(&watch->problems[MAP_KEEPERS], "map", r < 0 ? mem_string(strerror(-r)) : NULL);
+    update_problem(&watch->problems[MAP_RECONCILERS], "map",
+                   r < 0 ? mem_string(strerror(-r)) : NULL);
 }
 
-/* A flag may name a group that is not there. That admits nobody, and the operator has to know why.
- */
-static void tell_missing_group(struct map_watch *watch, const Network__Peer *own)
+/* A flag may name a group that does not exist. Such a group allows nothing, and the operator needs
+ * to know why. */
+static void log_missing_group(struct map_watch *watch, const Network__Peer *own)
 {
     const char *missing = NULL;
 
@@ -114,8 +117,8 @@ static void tell_missing_group(struct map_watch *watch, const Network__Peer *own
         if (!layout_group(watch->map->layout, own->group_ids[i]))
             missing = own->group_ids[i];
     if (missing && (!watch->missing_group || strcmp(missing, watch->missing_group) != 0))
-        log_error("network.group_missing group=%s help=\"it admits nobody: correct "
-                  "--security-groups\"",
+        log_error("network.group_missing group=%s help=\"a missing group allows no traffic: "
+                  "correct --security-groups\"",
                   missing);
     free(watch->missing_group);
     watch->missing_group = mem_string(missing);
@@ -129,18 +132,19 @@ static void run_round(uv_work_t *work)
         .own = watch->map ? map_peer(watch->map, watch->worker_id) : NULL,
         .host = watch->host,
         .is_check = watch->is_check,
-        .is_unserved = watch->is_unserved,
+        .is_unsupported = watch->is_unsupported,
     };
 
     if (watch->map && !watch->is_saved && watch->config.has_readers)
         save(watch);
     if (round.own)
-        tell_missing_group(watch, round.own);
-    for (size_t i = 0; i < MAP_KEEPERS; i++) {
-        const struct map_keeper *keeper = &watch->config.keepers[i];
+        log_missing_group(watch, round.own);
+    for (size_t i = 0; i < MAP_RECONCILERS; i++) {
+        const struct map_reconciler *reconciler = &watch->config.reconcilers[i];
 
-        if (keeper->keep)
-            tell(&watch->problems[i], keeper->name, keeper->keep(keeper->context, &round));
+        if (reconciler->reconcile)
+            update_problem(&watch->problems[i], reconciler->name,
+                           reconciler->reconcile(reconciler->context, &round));
     }
 }
 
@@ -148,13 +152,13 @@ static void run_round(uv_work_t *work)
 
 static bool has_problem(const struct map_watch *watch)
 {
-    for (size_t i = 0; i <= MAP_KEEPERS; i++)
+    for (size_t i = 0; i <= MAP_RECONCILERS; i++)
         if (watch->problems[i])
             return true;
     return false;
 }
 
-static void round_done(uv_work_t *work, int status)
+static void on_round_done(uv_work_t *work, int status)
 {
     struct map_watch *watch = work->data;
 
@@ -164,31 +168,31 @@ static void round_done(uv_work_t *work, int status)
         watch->check_ms = clock_steady_ms() + MAP_RETRY_MS;
     else if (watch->is_check)
         watch->check_ms = clock_steady_ms() + MAP_CHECK_MS;
-    release(watch);
+    free_if_done(watch);
 }
 
-/* Returns whether the map has changed. */
-static bool merge_answer(struct map_watch *watch)
+/* Return whether the map has changed. */
+static bool merge_response(struct map_watch *watch)
 {
-    Network__Map *answer = steal(watch->answer);
-    bool changes =
-        answer->complete || (watch->map && answer->version->number != watch->map->version->number);
+    Network__Map *response = steal(watch->response);
+    bool changes = response->complete ||
+                   (watch->map && response->version->number != watch->map->version->number);
 
-    if (!map_merge(&watch->map, answer) || !changes)
+    if (!map_merge(&watch->map, response) || !changes)
         return false;
     watch->is_saved = false;
     return true;
 }
 
-static bool finds_loss(struct map_watch *watch, uint64_t now_ms)
+static bool finds_drift(struct map_watch *watch, uint64_t now_ms)
 {
-    if (now_ms < watch->glance_ms)
+    if (now_ms < watch->drift_check_ms)
         return false;
-    watch->glance_ms = now_ms + MAP_GLANCE_MS;
-    for (size_t i = 0; i < MAP_KEEPERS; i++) {
-        const struct map_keeper *keeper = &watch->config.keepers[i];
+    watch->drift_check_ms = now_ms + MAP_DRIFT_CHECK_MS;
+    for (size_t i = 0; i < MAP_RECONCILERS; i++) {
+        const struct map_reconciler *reconciler = &watch->config.reconcilers[i];
 
-        if (keeper->has_lost && keeper->has_lost(keeper->context))
+        if (reconciler->has_drifted && reconciler->has_drifted(reconciler->context))
             return true;
     }
     return false;
@@ -196,54 +200,55 @@ static bool finds_loss(struct map_watch *watch, uint64_t now_ms)
 
 static void begin_round_if_due(struct map_watch *watch, uint64_t now_ms)
 {
-    bool has_changed = watch->answer && merge_answer(watch);
+    bool has_changed = watch->response && merge_response(watch);
 
-    has_changed |= watch->is_unserved != watch->was_unserved;
-    watch->is_unserved = watch->was_unserved;
-    watch->is_check = finds_loss(watch, now_ms) || now_ms >= watch->check_ms;
+    has_changed |= watch->is_unsupported != watch->was_unsupported;
+    watch->is_unsupported = watch->was_unsupported;
+    watch->is_check = finds_drift(watch, now_ms) || now_ms >= watch->check_ms;
     if (!has_changed && !watch->is_check)
         return;
     watch->is_working = true;
-    must_succeed(uv_queue_work(watch->timer.loop, &watch->work, run_round, round_done));
+    must_succeed(uv_queue_work(watch->timer.loop, &watch->work, run_round, on_round_done));
 }
 
 /* ---- calls */
 
-/* The leader changes, or is older than the map. */
-static void wait_a_while(struct map_watch *watch)
+/* Back off, because the leader is changing or is too old to have a map. */
+static void back_off(struct map_watch *watch)
 {
-    watch->call_ms = clock_steady_ms() + watch->pause_ms;
-    watch->pause_ms = 2 * watch->pause_ms < AGAIN_MOST_MS ? 2 * watch->pause_ms : AGAIN_MOST_MS;
+    watch->call_ms = clock_steady_ms() + watch->retry_ms;
+    watch->retry_ms = 2 * watch->retry_ms < MAX_RETRY_MS ? 2 * watch->retry_ms : MAX_RETRY_MS;
 }
 
-static void take_answer(struct map_watch *watch, enum grpc_status status, struct bytes reply)
+static void handle_response(struct map_watch *watch, enum grpc_status status, struct bytes reply)
 {
-    scope(map_free) Network__Map *answer =
+    scope(map_free) Network__Map *response =
         status == GRPC_OK ? network__map__unpack(&unpacking, reply.len, reply.base) : NULL;
 
     watch->call = NULL;
     if (status == GRPC_OK || status == GRPC_UNIMPLEMENTED)
-        watch->was_unserved = status == GRPC_UNIMPLEMENTED;
-    if (answer && map_is_sound(answer)) {
-        watch->answer = steal(answer);
-        watch->pause_ms = AGAIN_FIRST_MS;
+        watch->was_unsupported = status == GRPC_UNIMPLEMENTED;
+    if (response && map_is_valid(response)) {
+        watch->response = steal(response);
+        watch->retry_ms = FIRST_RETRY_MS;
     } else {
-        wait_a_while(watch);
+        back_off(watch);
     }
 }
 
-static void answered(void *context, enum grpc_status status, const char *text, struct bytes reply)
+static void on_response(void *context, enum grpc_status status, const char *text,
+                        struct bytes reply)
 {
     struct watch_call *call = context;
     struct map_watch *watch = call->watch;
 
     (void)text; /* The session reports failures. */
     if (call == watch->call)
-        take_answer(watch, status, reply);
+        handle_response(watch, status, reply);
     message_free(&call->host->base);
     free(call);
     watch->call_count--;
-    release(watch);
+    free_if_done(watch);
 }
 
 static void begin_call(struct map_watch *watch)
@@ -257,9 +262,9 @@ static void begin_call(struct map_watch *watch)
     request.host = watch->host;
     call->watch = watch;
     if (!manager_link_grpc_call(watch->config.link, "/worker.Dispatcher/Watch", &request.base,
-                                CALL_MS, answered, call)) {
+                                CALL_MS, on_response, call)) {
         free(call);
-        wait_a_while(watch);
+        back_off(watch);
         return;
     }
     call->host = (Network__Host *)message_copy(&watch->host->base);
@@ -267,7 +272,8 @@ static void begin_call(struct map_watch *watch)
     watch->call_count++;
 }
 
-/* What keepers have found out since the last call does not wait until that is answered. */
+/* What reconcilers have found since the last call is reported without waiting for that call's
+ * response. */
 static bool wants_call(const struct map_watch *watch)
 {
     return watch->is_registered &&
@@ -284,7 +290,7 @@ void map_watch_turn(struct map_watch *watch, bool is_registered)
     uint64_t now_ms = clock_steady_ms(), due_ms = watch->check_ms;
 
     if (is_registered && !watch->is_registered) {
-        watch->pause_ms = AGAIN_FIRST_MS;
+        watch->retry_ms = FIRST_RETRY_MS;
         watch->call_ms = now_ms;
     }
     watch->is_registered = is_registered;
@@ -294,14 +300,14 @@ void map_watch_turn(struct map_watch *watch, bool is_registered)
         return;
     if (wants_call(watch) && now_ms >= watch->call_ms)
         begin_call(watch);
-    if (watch->glance_ms < due_ms)
-        due_ms = watch->glance_ms;
+    if (watch->drift_check_ms < due_ms)
+        due_ms = watch->drift_check_ms;
     if (wants_call(watch) && watch->call_ms < due_ms)
         due_ms = watch->call_ms;
     must_succeed(uv_timer_start(&watch->timer, wake, due_ms > now_ms ? due_ms - now_ms : 0, 0));
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct map_watch *map_watch_open(uv_loop_t *loop, const struct map_watch_config *config)
 {
@@ -314,19 +320,19 @@ struct map_watch *map_watch_open(uv_loop_t *loop, const struct map_watch_config 
     watch->config.has_readers |= watch->map != NULL;
     watch->is_saved = true;
     watch->host = (Network__Host *)message_new(&network__host__descriptor);
-    watch->pause_ms = AGAIN_FIRST_MS;
+    watch->retry_ms = FIRST_RETRY_MS;
     must_succeed(uv_timer_init(loop, &watch->timer));
     watch->timer.data = watch->work.data = watch;
     watch->is_timer_open = true;
     return watch;
 }
 
-static void timer_closed(uv_handle_t *handle)
+static void on_timer_closed(uv_handle_t *handle)
 {
     struct map_watch *watch = handle->data;
 
     watch->is_timer_open = false;
-    release(watch);
+    free_if_done(watch);
 }
 
 void map_watch_close(struct map_watch *watch)
@@ -334,5 +340,5 @@ void map_watch_close(struct map_watch *watch)
     if (!watch)
         return;
     watch->is_closed = true;
-    uv_close((uv_handle_t *)&watch->timer, timer_closed);
+    uv_close((uv_handle_t *)&watch->timer, on_timer_closed);
 }

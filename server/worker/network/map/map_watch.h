@@ -1,11 +1,11 @@
 /*
- * Follows the map of the network (proto/network.proto) for a worker: keeps a Watch call waiting at
- * the leader, and has keepers bring the machine in line with what comes.
+ * Follows the network map (proto/network.proto) for a worker. Keeps a long-polling Watch call open
+ * to the leader, and runs reconcilers that bring the machine in line with each new map.
  *
- * The map is kept in DIR/network-map, where the processes that make tasks' networks read it, and
- * from where the next agent begins; a hollow worker needs none. The leader is asked for more only
- * when all keepers are done, so changes that come faster than they are carried out are carried out
- * together.
+ * The map is saved in DIR/network-map, where the processes that create tasks' networks read it, and
+ * from which the next agent starts; a hollow worker does not need the file. The leader is called
+ * again only when all reconcilers are done, so changes that arrive faster than they can be applied
+ * are batched.
  */
 #pragma once
 
@@ -17,55 +17,61 @@
 #include "server/worker/session/manager_link.h"
 
 enum {
-    MAP_KEEPERS = 6,
-    MAP_CHECK_MS = 10000, /* How often keepers run while nothing changes. */
-    MAP_RETRY_MS = 1000,  /* And while one of them fails. */
-    MAP_GLANCE_MS = 1000, /* How often they are asked has_lost(). */
+    MAP_RECONCILERS = 6,
+    MAP_CHECK_MS = 10000,      /* How often reconcilers run while nothing changes. */
+    MAP_RETRY_MS = 1000,       /* How often they run while one of them is failing. */
+    MAP_DRIFT_CHECK_MS = 1000, /* How often their has_drifted() is called. */
 };
 
-/* What a keeper works with. Borrowed during its run. */
+/* The input of a reconciler, borrowed during its run. */
 struct map_round {
-    const Network__Map *map;  /* Complete and sound. NULL: the worker has never had one. */
-    const Network__Peer *own; /* Within map. NULL: it does not have this worker yet. */
-    Network__Host *host;      /* On the heap. A keeper sets its part, and the leader is told. */
-    bool is_check;    /* The first run, or one by the clock: others may have changed the machine. */
-    bool is_unserved; /* The managers are of 0.1.0, and have no map. */
+    const Network__Map *map; /* Complete and validated; NULL if the worker has never had a map. */
+    /* Points into `map`; NULL if the map does not have this worker yet. */
+    const Network__Peer *own;
+    /* On the heap. Each reconciler sets its part, which is then reported to the leader. */
+    Network__Host *host;
+    /* The first run or a periodic one: other programs may have changed the machine. */
+    bool is_check;
+    bool is_unsupported; /* The managers are of version 0.1.0 and have no map. */
 };
 
-/* Something on the machine that follows the map. */
-struct map_keeper {
+/* Keeps one part of the machine in sync with the map. */
+struct map_reconciler {
     const char *name; /* For the log: "filter". */
 
-    /* Runs on a thread of the pool, one keeper after the other, and may block. Gives what went
-     * wrong, for people, or NULL. */
-    char *(*keep)(void *context, const struct map_round *round);
+    /* Runs on a pool thread, one reconciler after another, and may block. Returns NULL, or an error
+     * message that the caller frees. */
+    char *(*reconcile)(void *context, const struct map_round *round);
 
-    /* The agent ends, and its tasks may run on. Runs on the loop, when keep() has returned. */
+    /* Called when the agent exits; its tasks may keep running. Runs on the loop, after reconcile()
+     * has returned. */
     void (*close)(void *context);
     void *context;
 
-    /* Whether others have removed what it has made, so that a check is due at once. Runs on the
-     * loop between rounds, and does not block. May be NULL. */
-    bool (*has_lost)(void *context);
+    /* Returns whether other programs have removed what the reconciler created, so that a check is
+     * due at once. Runs on the loop between rounds, and must not block. May be NULL. */
+    bool (*has_drifted)(void *context);
 };
 
 struct map_watch_config {
-    struct manager_link *link; /* Borrowed until map_watch_close(), as the next. */
+    struct manager_link *link; /* Borrowed until map_watch_close(), as is `identity`. */
     const Worker__RegisterRequest *identity;
-    const char *dir;  /* The worker's. Copied. */
-    bool has_readers; /* Of the file. Without them it is kept up only if it is there already. */
-    struct map_keeper keepers[MAP_KEEPERS]; /* Those without keep() are left out. */
+    const char *dir; /* The worker's directory. Copied. */
+    /* Other processes read the map file. If not, it is updated only if it already exists. */
+    bool has_readers;
+    struct map_reconciler
+        reconcilers[MAP_RECONCILERS]; /* Entries without reconcile() are skipped. */
 };
 
 struct map_watch;
 
 struct map_watch *map_watch_open(uv_loop_t *loop, const struct map_watch_config *config);
 
-/* Call each turn. */
+/* Call on each turn. */
 void map_watch_turn(struct map_watch *watch, bool is_registered);
 
-/* Takes watch. Freed by a later iteration of the loop. NULL is fine. */
+/* Close `watch`, which may be NULL. It is freed in a later iteration of the loop. */
 void map_watch_close(struct map_watch *watch);
 
-/* The map that the worker with this directory has heard of last. Gives; NULL: none. */
+/* Return the last map that the worker in `dir` received, or NULL. The caller frees the result. */
 Network__Map *map_saved(const char *dir);

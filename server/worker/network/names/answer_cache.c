@@ -6,18 +6,20 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 
-struct kept {
-    struct dns_query question; /* First, so that a question finds it in the tree. */
+struct cache_entry {
+    /* Must be first, so that the tree can be searched with a question. */
+    struct dns_query question;
     struct list link;
-    struct list *queue; /* The one that it is in. */
-    uint64_t heard_ms;
+    struct list *queue; /* The queue that the entry is in. */
+    uint64_t received_ms;
     void *answer;
     size_t len;
 };
 
 struct answer_cache {
     void *tree;
-    struct list minor, major; /* Each by last use, the oldest first. */
+    /* Both are in order of last use, oldest first. `minor` is evicted first. */
+    struct list minor, major;
     size_t count, bytes;
 };
 
@@ -26,28 +28,28 @@ static int compare(const void *a, const void *b)
     return dns_query_compare(a, b);
 }
 
-static struct kept *find(const struct answer_cache *cache, const struct dns_query *question)
+static struct cache_entry *find(const struct answer_cache *cache, const struct dns_query *question)
 {
-    struct kept **found = tfind(question, &cache->tree, compare);
+    struct cache_entry **found = tfind(question, &cache->tree, compare);
 
     return found ? *found : NULL;
 }
 
-static void drop(struct answer_cache *cache, struct kept *kept)
+static void drop(struct answer_cache *cache, struct cache_entry *cache_entry)
 {
-    tdelete(kept, &cache->tree, compare);
-    list_remove(&kept->link);
+    tdelete(cache_entry, &cache->tree, compare);
+    list_remove(&cache_entry->link);
     cache->count--;
-    cache->bytes -= kept->len;
-    free(kept->answer);
-    free(kept);
+    cache->bytes -= cache_entry->len;
+    free(cache_entry->answer);
+    free(cache_entry);
 }
 
-static void drop_one(struct answer_cache *cache)
+static void evict_one(struct answer_cache *cache)
 {
     struct list *queue = list_is_empty(&cache->minor) ? &cache->major : &cache->minor;
 
-    drop(cache, list_entry(queue->next, struct kept, link));
+    drop(cache, list_entry(queue->next, struct cache_entry, link));
 }
 
 static bool is_major(const struct dns_query *question, struct bytes answer)
@@ -60,35 +62,35 @@ static bool is_major(const struct dns_query *question, struct bytes answer)
 void answer_cache_put(struct answer_cache *cache, const struct dns_query *question,
                       struct bytes answer, uint64_t now_ms)
 {
-    struct kept *kept = find(cache, question);
+    struct cache_entry *cache_entry = find(cache, question);
 
-    if (kept)
-        drop(cache, kept);
-    kept = mem_new(struct kept);
-    kept->question = *question;
-    kept->queue = is_major(question, answer) ? &cache->major : &cache->minor;
-    kept->heard_ms = now_ms;
-    kept->answer = mem_copy(answer.base, answer.len);
-    kept->len = answer.len;
-    mem_must_have(tsearch(kept, &cache->tree, compare));
-    list_append(kept->queue, &kept->link);
+    if (cache_entry)
+        drop(cache, cache_entry);
+    cache_entry = mem_new(struct cache_entry);
+    cache_entry->question = *question;
+    cache_entry->queue = is_major(question, answer) ? &cache->major : &cache->minor;
+    cache_entry->received_ms = now_ms;
+    cache_entry->answer = mem_copy(answer.base, answer.len);
+    cache_entry->len = answer.len;
+    mem_must_have(tsearch(cache_entry, &cache->tree, compare));
+    list_append(cache_entry->queue, &cache_entry->link);
     cache->count++;
-    cache->bytes += kept->len;
+    cache->bytes += cache_entry->len;
     while (cache->count > CACHE_ANSWERS || cache->bytes > CACHE_BYTES)
-        drop_one(cache);
+        evict_one(cache);
 }
 
 bool answer_cache_get(struct answer_cache *cache, const struct dns_query *question, uint64_t now_ms,
                       struct bytes *out, uint64_t *out_age_ms)
 {
-    struct kept *kept = find(cache, question);
+    struct cache_entry *cache_entry = find(cache, question);
 
-    if (!kept || now_ms - kept->heard_ms > CACHE_KEEP_MS)
+    if (!cache_entry || now_ms - cache_entry->received_ms > CACHE_KEEP_MS)
         return false;
-    list_remove(&kept->link);
-    list_append(kept->queue, &kept->link);
-    *out = (struct bytes){kept->answer, kept->len};
-    *out_age_ms = now_ms - kept->heard_ms;
+    list_remove(&cache_entry->link);
+    list_append(cache_entry->queue, &cache_entry->link);
+    *out = (struct bytes){cache_entry->answer, cache_entry->len};
+    *out_age_ms = now_ms - cache_entry->received_ms;
     return true;
 }
 
@@ -104,6 +106,6 @@ struct answer_cache *answer_cache_new(void)
 void answer_cache_free(struct answer_cache *cache)
 {
     while (cache && cache->count > 0)
-        drop_one(cache);
+        evict_one(cache);
     free(cache);
 }

@@ -1,9 +1,9 @@
 /*
- * The managers' last answer to each question. Pure.
+ * Caches the managers' last answer to each DNS question. Does no I/O.
  *
- * A full cache drops what was used least recently, and first of all what anybody can make up
- * without end: names that do not exist, and types that no name has. So a flood of those costs no
- * other task the answers that it may need when the managers are gone.
+ * A full cache evicts the least recently used entries, starting with those that anyone can generate
+ * without limit: names that do not exist, and types that no name has. So a flood of those does not
+ * cost other tasks the answers that they may need while the managers are unreachable.
  */
 #pragma once
 
@@ -20,10 +20,10 @@ struct answer_cache;
 struct answer_cache *answer_cache_new(void);
 void answer_cache_free(struct answer_cache *cache);
 
-/* Keep an answer, which has a header, in the place of an earlier one. Copies. */
+/* Store a copy of an answer, which must have a header, replacing any earlier one. */
 void answer_cache_put(struct answer_cache *cache, const struct dns_query *question,
                       struct bytes answer, uint64_t now_ms);
 
-/* False: there is none. *out is borrowed until the next answer_cache_put(). */
+/* Return false if there is no answer. *out is valid until the next answer_cache_put(). */
 bool answer_cache_get(struct answer_cache *cache, const struct dns_query *question, uint64_t now_ms,
                       struct bytes *out, uint64_t *out_age_ms);

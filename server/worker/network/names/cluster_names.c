@@ -7,24 +7,24 @@
 
 enum { CLASS_IN = 1 };
 
-/* It outlives a request that is cancelled after the managers were asked, and keeps its place among
- * the asker's questions. */
+/* A waiter outlives a request that is cancelled after the query was sent, and still counts towards
+ * the client's limit. */
 struct waiter {
     struct list link;
-    struct name_request *request; /* NULL: cancelled. */
+    struct name_request *request; /* NULL if cancelled. */
     struct dns_query question;
-    uint64_t asker, since_ms;
-    bool is_asked;
+    uint64_t client_id, since_ms;
+    bool is_sent;
 };
 
 struct cluster_names {
-    bool (*ask)(void *context, struct bytes query);
+    bool (*send_query)(void *context, struct bytes query);
     void *context;
     struct answer_cache *cache;
     struct list waiters;
-    size_t turn;
-    bool is_silent; /* The managers have failed to answer, so old answers are given at once. */
-    uint64_t heard_ms, probe_ms;
+    size_t rotation;
+    bool is_silent; /* The managers have failed to respond, so stale answers are served at once. */
+    uint64_t last_answer_ms, probe_ms;
 };
 
 /* ---- answering */
@@ -32,37 +32,37 @@ struct cluster_names {
 static void reply(struct cluster_names *names, struct name_request *request, struct bytes answer,
                   bool is_stale)
 {
-    const struct dns_reply fitting = {&request->query, answer, request->is_tcp, is_stale,
-                                      names->turn++};
+    const struct dns_reply adapted = {&request->query, answer, request->is_tcp, is_stale,
+                                      names->rotation++};
     scope(buffer_fini) struct buffer out = {0};
 
-    dns_reply_write(&fitting, &out);
+    dns_reply_write(&adapted, &out);
     request->read_bytes = answer.len;
     request->answer(request, (struct bytes){out.base, out.len});
 }
 
 static void reply_stale(struct cluster_names *names, struct name_request *request, uint64_t now_ms)
 {
-    struct bytes kept;
+    struct bytes cached;
     uint64_t age_ms;
 
-    if (answer_cache_get(names->cache, &request->query, now_ms, &kept, &age_ms))
-        reply(names, request, kept, true);
+    if (answer_cache_get(names->cache, &request->query, now_ms, &cached, &age_ms))
+        reply(names, request, cached, true);
     else
         name_request_fail(request, DNS_SERVFAIL);
 }
 
 /* ---- waiting */
 
-static bool ask_managers(struct cluster_names *names, const struct dns_query *query)
+static bool query_managers(struct cluster_names *names, const struct dns_query *query)
 {
     scope(buffer_fini) struct buffer out = {0};
 
     dns_query_write(query, &out);
-    return names->ask(names->context, (struct bytes){out.base, out.len});
+    return names->send_query(names->context, (struct bytes){out.base, out.len});
 }
 
-static void forget(struct waiter *waiter)
+static void waiter_free(struct waiter *waiter)
 {
     list_remove(&waiter->link);
     free(waiter);
@@ -73,45 +73,45 @@ static void cancel(void *work)
     struct waiter *waiter = work;
 
     waiter->request = NULL;
-    if (!waiter->is_asked)
-        forget(waiter);
+    if (!waiter->is_sent)
+        waiter_free(waiter);
 }
 
-/* A question that cannot be sent is like one that gets no answer. */
-static void ask_next_of(struct cluster_names *names, uint64_t asker)
+/* A query that cannot be sent is treated like one that gets no answer. */
+static void send_next_of(struct cluster_names *names, uint64_t client_id)
 {
     list_each (link, &names->waiters) {
         struct waiter *waiter = list_entry(link, struct waiter, link);
 
-        if (waiter->asker == asker && !waiter->is_asked) {
-            waiter->is_asked = true;
-            (void)ask_managers(names, &waiter->question);
+        if (waiter->client_id == client_id && !waiter->is_sent) {
+            waiter->is_sent = true;
+            (void)query_managers(names, &waiter->question);
             return;
         }
     }
 }
 
-/* Takes waiter. answer: NULL if the managers have given none. */
-static void release(struct cluster_names *names, struct waiter *waiter, const struct bytes *answer,
-                    uint64_t now_ms)
+/* Answer the waiter's request and free `waiter`. `answer` is NULL if the managers gave none. */
+static void complete_waiter(struct cluster_names *names, struct waiter *waiter,
+                            const struct bytes *answer, uint64_t now_ms)
 {
     if (waiter->request && answer)
         reply(names, waiter->request, *answer, false);
     else if (waiter->request)
         reply_stale(names, waiter->request, now_ms);
-    if (waiter->is_asked)
-        ask_next_of(names, waiter->asker);
-    forget(waiter);
+    if (waiter->is_sent)
+        send_next_of(names, waiter->client_id);
+    waiter_free(waiter);
 }
 
-static size_t questions_of(const struct cluster_names *names, uint64_t asker)
+static size_t count_in_flight(const struct cluster_names *names, uint64_t client_id)
 {
     size_t count = 0;
 
     list_each (link, &names->waiters) {
         const struct waiter *waiter = list_entry(link, struct waiter, link);
 
-        if (waiter->asker == asker && waiter->is_asked)
+        if (waiter->client_id == client_id && waiter->is_sent)
             count++;
     }
     return count;
@@ -120,19 +120,19 @@ static size_t questions_of(const struct cluster_names *names, uint64_t asker)
 static void wait_for_managers(struct cluster_names *names, struct name_request *request,
                               uint64_t now_ms)
 {
-    bool may_ask = questions_of(names, request->asker) < CLUSTER_QUESTIONS;
+    bool may_send = count_in_flight(names, request->client_id) < CLUSTER_QUESTIONS;
     struct waiter *waiter;
 
-    if (may_ask && !ask_managers(names, &request->query)) {
+    if (may_send && !query_managers(names, &request->query)) {
         reply_stale(names, request, now_ms);
         return;
     }
     waiter = mem_new(struct waiter);
     *waiter = (struct waiter){.request = request,
                               .question = request->query,
-                              .asker = request->asker,
+                              .client_id = request->client_id,
                               .since_ms = now_ms,
-                              .is_asked = may_ask};
+                              .is_sent = may_send};
     list_append(&names->waiters, &waiter->link);
     request->cancel = cancel;
     request->work = waiter;
@@ -143,45 +143,46 @@ static void probe(struct cluster_names *names, const struct dns_query *query, ui
     if (now_ms < names->probe_ms)
         return;
     names->probe_ms = now_ms + CLUSTER_PROBE_MS;
-    (void)ask_managers(names, query);
+    (void)query_managers(names, query);
 }
 
-void cluster_names_ask(struct cluster_names *names, struct name_request *request, uint64_t now_ms)
+void cluster_names_resolve(struct cluster_names *names, struct name_request *request,
+                           uint64_t now_ms)
 {
     const struct dns_query *query = &request->query;
-    struct bytes kept;
+    struct bytes cached;
     uint64_t age_ms;
-    bool is_kept = answer_cache_get(names->cache, query, now_ms, &kept, &age_ms);
+    bool is_cached = answer_cache_get(names->cache, query, now_ms, &cached, &age_ms);
 
     if (query->edns_version > 0) {
         name_request_fail(request, DNS_BADVERS);
     } else if (query->class != CLASS_IN) {
         name_request_fail(request, DNS_REFUSED);
-    } else if (is_kept && age_ms < CLUSTER_FRESH_MS) {
-        reply(names, request, kept, false);
-    } else if (is_kept && names->is_silent) {
+    } else if (is_cached && age_ms < CLUSTER_FRESH_MS) {
+        reply(names, request, cached, false);
+    } else if (is_cached && names->is_silent) {
         probe(names, query, now_ms);
-        reply(names, request, kept, true);
+        reply(names, request, cached, true);
     } else {
         wait_for_managers(names, request, now_ms);
     }
 }
 
-void cluster_names_heard(struct cluster_names *names, struct bytes answer, uint64_t now_ms)
+void cluster_names_receive(struct cluster_names *names, struct bytes answer, uint64_t now_ms)
 {
     struct dns_query question;
 
     if (!dns_query_of_answer(answer, &question))
         return;
     names->is_silent = dns_code_of(answer) != DNS_NOERROR && dns_code_of(answer) != DNS_NXDOMAIN;
-    names->heard_ms = now_ms;
+    names->last_answer_ms = now_ms;
     if (!names->is_silent)
         answer_cache_put(names->cache, &question, answer, now_ms);
     list_each (link, &names->waiters) {
         struct waiter *waiter = list_entry(link, struct waiter, link);
 
         if (dns_query_compare(&waiter->question, &question) == 0)
-            release(names, waiter, names->is_silent ? NULL : &answer, now_ms);
+            complete_waiter(names, waiter, names->is_silent ? NULL : &answer, now_ms);
     }
 }
 
@@ -191,8 +192,8 @@ void cluster_names_reset(struct cluster_names *names, uint64_t now_ms)
     list_each (link, &names->waiters) {
         struct waiter *waiter = list_entry(link, struct waiter, link);
 
-        waiter->is_asked = false; /* Or the next would be asked in vain. */
-        release(names, waiter, NULL, now_ms);
+        waiter->is_sent = false; /* Otherwise the client's next query would be sent in vain. */
+        complete_waiter(names, waiter, NULL, now_ms);
     }
 }
 
@@ -201,26 +202,26 @@ bool cluster_names_turn(struct cluster_names *names, uint64_t now_ms)
     list_each (link, &names->waiters) {
         struct waiter *waiter = list_entry(link, struct waiter, link);
         uint64_t waited_ms = now_ms - waiter->since_ms, age_ms;
-        struct bytes kept;
+        struct bytes cached;
 
         if (waited_ms < CLUSTER_STALE_MS)
             break;
-        names->is_silent |= now_ms - names->heard_ms >= CLUSTER_STALE_MS;
+        names->is_silent |= now_ms - names->last_answer_ms >= CLUSTER_STALE_MS;
         if (waited_ms >= CLUSTER_GIVE_UP_MS ||
-            answer_cache_get(names->cache, &waiter->question, now_ms, &kept, &age_ms))
-            release(names, waiter, NULL, now_ms);
+            answer_cache_get(names->cache, &waiter->question, now_ms, &cached, &age_ms))
+            complete_waiter(names, waiter, NULL, now_ms);
     }
     return !list_is_empty(&names->waiters);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-struct cluster_names *cluster_names_new(bool (*ask)(void *context, struct bytes query),
+struct cluster_names *cluster_names_new(bool (*send_query)(void *context, struct bytes query),
                                         void *context)
 {
     struct cluster_names *names = mem_new(struct cluster_names);
 
-    names->ask = ask;
+    names->send_query = send_query;
     names->context = context;
     names->cache = answer_cache_new();
     list_init(&names->waiters);
@@ -232,7 +233,7 @@ void cluster_names_free(struct cluster_names *names)
     if (!names)
         return;
     list_each (link, &names->waiters)
-        forget(list_entry(link, struct waiter, link));
+        waiter_free(list_entry(link, struct waiter, link));
     answer_cache_free(names->cache);
     free(names);
 }

@@ -4,7 +4,7 @@
 
 enum {
     LABEL_BYTES = 63,
-    OPT_BYTES = 11, /* The root's name, type, size, code, version, flags and length. */
+    OPT_BYTES = 11, /* The OPT record: root name, type, size, code, version, flags and length. */
     OPT_TYPE = 41,
 
     /* Offsets in the header. */
@@ -15,10 +15,10 @@ enum {
     AUTHORITIES = 8,
     ADDITIONALS = 10,
 
-    IS_ANSWER = 0x80, /* Of FLAGS, as the next two. */
+    IS_ANSWER = 0x80, /* This and the next two apply to the FLAGS byte. */
     OPCODE_SHIFT = 3,
     WANTS_RECURSION = 0x01,
-    HAS_RECURSION = 0x80, /* Of CODE. */
+    HAS_RECURSION = 0x80, /* A bit in the CODE byte. */
 };
 
 static uint16_t number_at(const uint8_t *at)
@@ -31,8 +31,8 @@ static uint8_t lower(uint8_t letter)
     return letter >= 'A' && letter <= 'Z' ? (uint8_t)(letter + 'a' - 'A') : letter;
 }
 
-/* The lengths of labels are below all letters, so whole names can be compared. */
-static int compare_letters(const uint8_t *a, const uint8_t *b, size_t len)
+/* Label lengths are smaller than all letters, so whole names can be compared. */
+static int compare_ignoring_case(const uint8_t *a, const uint8_t *b, size_t len)
 {
     for (size_t i = 0; i < len; i++)
         if (lower(a[i]) != lower(b[i]))
@@ -49,7 +49,7 @@ static bool has_header(struct bytes message, bool is_answer)
     return message.len >= DNS_HEADER_BYTES && !!(wire[FLAGS] & IS_ANSWER) == is_answer;
 }
 
-/* Returns the offset behind the only question, or 0. The first name of a message has nothing before
+/* Return the offset after the single question, or 0. The first name in a message has nothing before
  * it to point to, so it is never compressed. */
 static size_t read_question(struct bytes message, struct dns_query *out)
 {
@@ -122,15 +122,15 @@ int dns_query_compare(const struct dns_query *a, const struct dns_query *b)
         return a->type - b->type;
     if (a->class != b->class)
         return a->class - b->class;
-    return compare_letters(a->name, b->name, a->name_len);
+    return compare_ignoring_case(a->name, b->name, a->name_len);
 }
 
-static bool labels_are(const uint8_t *labels, const char *domain)
+static bool labels_equal(const uint8_t *labels, const char *domain)
 {
     for (; *labels; labels += 1 + *labels) {
         size_t len = strcspn(domain, ".");
 
-        if (len != *labels || compare_letters(labels + 1, (const uint8_t *)domain, len) != 0)
+        if (len != *labels || compare_ignoring_case(labels + 1, (const uint8_t *)domain, len) != 0)
             return false;
         domain += len + (domain[len] == '.');
     }
@@ -140,12 +140,13 @@ static bool labels_are(const uint8_t *labels, const char *domain)
 bool dns_query_is_in(const struct dns_query *query, const char *domain)
 {
     for (const uint8_t *labels = query->name; *labels; labels += 1 + *labels)
-        if (labels_are(labels, domain))
+        if (labels_equal(labels, domain))
             return true;
     return false;
 }
 
-/* A server that does not understand a query, as one without EDNS, may answer by a header alone. */
+/* A server that does not understand a query, such as one without EDNS support, may answer with only
+ * a header. */
 bool dns_query_is_answered(const struct dns_query *query, uint16_t id, struct bytes message)
 {
     const uint8_t *wire = message.base;

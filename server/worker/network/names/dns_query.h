@@ -1,7 +1,8 @@
 /*
- * The question of a DNS message (RFC 1035), and what its EDNS record asks for (RFC 6891). Pure.
+ * The question of a DNS message (RFC 1035), and the options of its EDNS record (RFC 6891). Does no
+ * I/O.
  *
- * This is all that the name server reads of what tasks and outside servers send.
+ * This is all that the DNS server parses of the messages from tasks and outside servers.
  */
 #pragma once
 
@@ -13,7 +14,7 @@
 enum {
     DNS_HEADER_BYTES = 12,
     DNS_NAME_BYTES = 255,
-    DNS_DATAGRAM_BYTES = 4096, /* The most that EDNS gets here. */
+    DNS_DATAGRAM_BYTES = 4096, /* The maximum EDNS payload size here. */
     DNS_MESSAGE_BYTES = 65535,
 };
 
@@ -28,42 +29,43 @@ enum dns_code {
 };
 
 enum dns_query_outcome {
-    DNS_QUERY_NONE = 1,    /* Too short for a header, or an answer: nothing is said to it. */
-    DNS_QUERY_INVALID = 2, /* Only id, opcode and recursion are set. */
+    DNS_QUERY_NONE = 1,    /* Too short for a header, or an answer; it gets no reply. */
+    DNS_QUERY_INVALID = 2, /* Only `id`, `opcode` and `wants_recursion` are set. */
 };
 
 struct dns_query {
     uint16_t id;
     uint8_t opcode;
     bool wants_recursion;
-    uint8_t name[DNS_NAME_BYTES]; /* As on the wire, in the letters that were sent. */
-    size_t name_len;              /* 0: there is no question. */
+    uint8_t name[DNS_NAME_BYTES]; /* In wire format, with the case that was sent. */
+    size_t name_len;              /* 0 if there is no question. */
     uint16_t type, class;
     bool has_edns;
     uint8_t edns_version;
-    uint16_t edns_bytes; /* The longest datagram that the client takes. */
+    uint16_t edns_bytes; /* The longest datagram that the client accepts. */
 };
 
-/* Read a query, which may be any bytes. Fills *out on failure too. */
+/* Parse a query from untrusted bytes. Fills *out even on failure. */
 int dns_query_parse(struct bytes message, struct dns_query *out);
 
-/* Read the question that an answer repeats. False: it is no answer with one question. */
+/* Parse the question that an answer repeats. Return false unless it is an answer with one
+ * question. */
 bool dns_query_of_answer(struct bytes answer, struct dns_query *out);
 
-/* Order by name, in letters of any case, then by type and class. */
+/* Compare by name, ignoring case, and by type and class. */
 int dns_query_compare(const struct dns_query *a, const struct dns_query *b);
 
-/* Whether the name is this domain ("example.org") or below it. */
+/* Return whether the name is this domain ("example.org") or below it. */
 bool dns_query_is_in(const struct dns_query *query, const char *domain);
 
-/* Whether the message answers this question, asked with this id. */
+/* Return whether `message` answers this question, sent with this id. */
 bool dns_query_is_answered(const struct dns_query *query, uint16_t id, struct bytes message);
 
-/* The code in the header of a message that has one. */
+/* Return the response code of a message, which must have a header. */
 enum dns_code dns_code_of(struct bytes message);
 
 /* Append the question as a query without id or EDNS. */
 void dns_query_write(const struct dns_query *query, struct buffer *out);
 
-/* Append an answer that has a code and no records. */
+/* Append an answer with a response code and no records. */
 void dns_query_fail(const struct dns_query *query, enum dns_code code, struct buffer *out);

@@ -15,15 +15,15 @@ static inline void packet_free(ldns_pkt *packet)
 }
 SCOPED(ldns_pkt *, packet_free);
 
-static size_t room_of(const struct dns_reply *reply)
+static size_t max_reply_bytes(const struct dns_reply *reply)
 {
-    size_t asked = reply->query->edns_bytes;
+    size_t requested = reply->query->edns_bytes;
 
     if (reply->is_tcp)
         return DNS_MESSAGE_BYTES;
-    if (asked < PLAIN_DATAGRAM_BYTES)
+    if (requested < PLAIN_DATAGRAM_BYTES)
         return PLAIN_DATAGRAM_BYTES;
-    return asked < DNS_DATAGRAM_BYTES ? asked : DNS_DATAGRAM_BYTES;
+    return requested < DNS_DATAGRAM_BYTES ? requested : DNS_DATAGRAM_BYTES;
 }
 
 static void push(ldns_pkt *packet, ldns_pkt_section section, ldns_rr *record)
@@ -35,7 +35,7 @@ static void push_copies(const struct dns_reply *reply, const ldns_rr_list *recor
                         ldns_pkt_section section, ldns_pkt *packet)
 {
     for (size_t i = 0; i < count; i++) {
-        size_t at = (reply->turn + i) % ldns_rr_list_rr_count(records);
+        size_t at = (reply->rotation + i) % ldns_rr_list_rr_count(records);
         ldns_rr *copy = ldns_rr_clone(ldns_rr_list_rr(records, at));
 
         mem_must_have(copy);
@@ -61,13 +61,13 @@ static ldns_rr *question_new(const struct dns_query *query)
     return question;
 }
 
-/* What a reply has of the answer. */
-struct share {
+/* How many of the answer's records a reply includes. */
+struct record_counts {
     size_t answers, additionals;
 };
 
 static ldns_pkt *packet_new(const struct dns_reply *reply, const ldns_pkt *answer,
-                            struct share share)
+                            struct record_counts counts)
 {
     const struct dns_query *query = reply->query;
     ldns_pkt *packet = ldns_pkt_new();
@@ -77,48 +77,49 @@ static ldns_pkt *packet_new(const struct dns_reply *reply, const ldns_pkt *answe
     ldns_pkt_set_qr(packet, true);
     ldns_pkt_set_rd(packet, query->wants_recursion);
     ldns_pkt_set_ra(packet, true);
-    ldns_pkt_set_tc(packet, !reply->is_tcp && share.answers < ldns_pkt_ancount(answer));
+    ldns_pkt_set_tc(packet, !reply->is_tcp && counts.answers < ldns_pkt_ancount(answer));
     ldns_pkt_set_rcode(packet, (uint8_t)ldns_pkt_get_rcode(answer));
     if (query->has_edns)
         ldns_pkt_set_edns_udp_size(packet, DNS_DATAGRAM_BYTES);
     push(packet, LDNS_SECTION_QUESTION, question_new(query));
-    push_copies(reply, ldns_pkt_answer(answer), share.answers, LDNS_SECTION_ANSWER, packet);
+    push_copies(reply, ldns_pkt_answer(answer), counts.answers, LDNS_SECTION_ANSWER, packet);
     push_copies(reply, ldns_pkt_authority(answer),
                 ldns_rr_list_rr_count(ldns_pkt_authority(answer)), LDNS_SECTION_AUTHORITY, packet);
-    push_copies(reply, ldns_pkt_additional(answer), share.additionals, LDNS_SECTION_ADDITIONAL,
+    push_copies(reply, ldns_pkt_additional(answer), counts.additionals, LDNS_SECTION_ADDITIONAL,
                 packet);
     return packet;
 }
 
-/* Append the reply if it fits. Returns its length, or SIZE_MAX if it cannot be written. */
-static size_t write_share(const struct dns_reply *reply, const ldns_pkt *answer, struct share share,
-                          struct buffer *out)
+/* Append the reply if it fits. Return its length, or SIZE_MAX if it cannot be encoded. */
+static size_t write_records(const struct dns_reply *reply, const ldns_pkt *answer,
+                            struct record_counts counts, struct buffer *out)
 {
-    scope(packet_free) ldns_pkt *packet = packet_new(reply, answer, share);
+    scope(packet_free) ldns_pkt *packet = packet_new(reply, answer, counts);
     uint8_t *wire = NULL;
     size_t len;
 
     if (ldns_pkt2wire(&wire, packet, &len) != LDNS_STATUS_OK)
         len = SIZE_MAX;
-    if (len <= room_of(reply))
+    if (len <= max_reply_bytes(reply))
         buffer_append(out, wire, len);
     free(wire);
     return len;
 }
 
-static bool write_most(const struct dns_reply *reply, const ldns_pkt *answer, struct buffer *out)
+static bool write_truncated(const struct dns_reply *reply, const ldns_pkt *answer,
+                            struct buffer *out)
 {
-    struct share share = {ldns_rr_list_rr_count(ldns_pkt_answer(answer)),
-                          ldns_rr_list_rr_count(ldns_pkt_additional(answer))};
-    size_t room = room_of(reply), len;
+    struct record_counts counts = {ldns_rr_list_rr_count(ldns_pkt_answer(answer)),
+                                   ldns_rr_list_rr_count(ldns_pkt_additional(answer))};
+    size_t max_bytes = max_reply_bytes(reply), len;
 
-    if (share.answers > room / RECORD_BYTES)
-        share = (struct share){room / RECORD_BYTES, 0};
-    while ((len = write_share(reply, answer, share, out)) > room) {
-        if (share.additionals > 0)
-            share.additionals = 0;
-        else if (share.answers > 0)
-            share.answers = share.answers * room / len;
+    if (counts.answers > max_bytes / RECORD_BYTES)
+        counts = (struct record_counts){max_bytes / RECORD_BYTES, 0};
+    while ((len = write_records(reply, answer, counts, out)) > max_bytes) {
+        if (counts.additionals > 0)
+            counts.additionals = 0;
+        else if (counts.answers > 0)
+            counts.answers = counts.answers * max_bytes / len;
         else
             return false;
     }
@@ -130,6 +131,6 @@ void dns_reply_write(const struct dns_reply *reply, struct buffer *out)
     scope(packet_free) ldns_pkt *answer = NULL;
 
     if (ldns_wire2pkt(&answer, reply->answer.base, reply->answer.len) != LDNS_STATUS_OK ||
-        !write_most(reply, answer, out))
+        !write_truncated(reply, answer, out))
         dns_query_fail(reply->query, DNS_SERVFAIL, out);
 }

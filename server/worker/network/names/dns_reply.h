@@ -1,5 +1,5 @@
 /*
- * Fits a manager's answer to the client that has asked. Pure.
+ * Adapts a manager's answer to the client that sent the query. Does no I/O.
  */
 #pragma once
 
@@ -9,12 +9,12 @@ enum { DNS_STALE_TTL_S = 30 }; /* RFC 8767, section 4. */
 
 struct dns_reply {
     const struct dns_query *query;
-    struct bytes answer; /* To the same question, at any length. */
+    struct bytes answer; /* The answer to the same question, of any length. */
     bool is_tcp;
-    bool is_stale; /* Its records live for DNS_STALE_TTL_S at most, and a second at least. */
-    size_t turn;   /* Which record comes first, since clients take that one. */
+    bool is_stale;   /* Clamp the records' TTLs to between 1 second and DNS_STALE_TTL_S. */
+    size_t rotation; /* Selects which record comes first, because clients use that one. */
 };
 
-/* Append the reply. If it is too long, the additional records are left out, and then as many others
- * as must be, which the reply says (TC). SERVFAIL if the answer cannot be read. */
+/* Append the reply. If it is too long, the additional records are omitted, and then as many others
+ * as necessary, which sets the TC flag. The reply is SERVFAIL if the answer cannot be parsed. */
 void dns_reply_write(const struct dns_reply *reply, struct buffer *out);

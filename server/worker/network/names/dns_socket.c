@@ -11,27 +11,27 @@
 enum {
     LENGTH_BYTES = 2,
     QUEUED_BYTES = 128 << 10,
-    TURN_BYTES = 16 << 10, /* Of a stream, before other sockets have their turn. */
+    READ_BATCH_BYTES = 16 << 10, /* Bytes read from a stream before other sockets are served. */
 };
 
 struct dns_socket {
     uv_poll_t poll;
-    int fd; /* -1: closed. */
+    int fd; /* -1 once closed. */
     struct dns_socket_owner owner;
     struct buffer in, out;
     bool is_stream, has_ended;
 };
 
-static void ready(uv_poll_t *poll, int status, int events);
+static void on_ready(uv_poll_t *poll, int status, int events);
 
-static void watch(struct dns_socket *socket)
+static void update_polling(struct dns_socket *socket)
 {
     int events = (socket->has_ended ? 0 : UV_READABLE) | (socket->out.len > 0 ? UV_WRITABLE : 0);
 
-    must_succeed(uv_poll_start(&socket->poll, events, ready));
+    must_succeed(uv_poll_start(&socket->poll, events, on_ready));
 }
 
-/* False: the socket has failed, which reading it will tell the owner. */
+/* Return false if the socket has failed. The owner finds out at the next read. */
 static bool flush(struct dns_socket *socket)
 {
     ssize_t sent = send(socket->fd, socket->out.base, socket->out.len, MSG_NOSIGNAL);
@@ -41,7 +41,7 @@ static bool flush(struct dns_socket *socket)
         buffer_clear(&socket->out);
     else if (sent > 0)
         buffer_consume(&socket->out, (size_t)sent);
-    watch(socket);
+    update_polling(socket);
     return !has_failed;
 }
 
@@ -74,22 +74,22 @@ static void deliver(struct dns_socket *socket)
     buffer_consume(&socket->in, at);
 }
 
-static void end(struct dns_socket *socket)
+static void handle_end(struct dns_socket *socket)
 {
     socket->has_ended = true;
-    watch(socket);
+    update_polling(socket);
     socket->owner.ended(socket->owner.context);
 }
 
 static void receive(struct dns_socket *socket)
 {
     uint8_t bytes[DNS_MESSAGE_BYTES];
-    ssize_t len = recv(socket->fd, bytes, socket->is_stream ? TURN_BYTES : sizeof bytes, 0);
+    ssize_t len = recv(socket->fd, bytes, socket->is_stream ? READ_BATCH_BYTES : sizeof bytes, 0);
 
     if (len < 0 && errno == EAGAIN) {
-        watch(socket);
+        update_polling(socket);
     } else if (len < 0 || (len == 0 && socket->is_stream)) {
-        end(socket);
+        handle_end(socket);
     } else if (socket->is_stream) {
         buffer_append(&socket->in, bytes, (size_t)len);
         deliver(socket);
@@ -98,14 +98,14 @@ static void receive(struct dns_socket *socket)
     }
 }
 
-static void ready(uv_poll_t *poll, int status, int events)
+static void on_ready(uv_poll_t *poll, int status, int events)
 {
     struct dns_socket *socket = poll->data;
 
     if (status < 0) {
         buffer_clear(&socket->out);
         if (!socket->has_ended)
-            end(socket);
+            handle_end(socket);
         return;
     }
     if (events & UV_WRITABLE)
@@ -124,11 +124,11 @@ struct dns_socket *dns_socket_open(uv_loop_t *loop, int fd, bool is_stream,
     socket->is_stream = is_stream;
     must_succeed(uv_poll_init(loop, &socket->poll, fd));
     socket->poll.data = socket;
-    watch(socket);
+    update_polling(socket);
     return socket;
 }
 
-static void closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
     struct dns_socket *socket = handle->data;
 
@@ -141,7 +141,7 @@ void dns_socket_close(struct dns_socket *socket)
 {
     if (!socket)
         return;
-    uv_close((uv_handle_t *)&socket->poll, closed);
+    uv_close((uv_handle_t *)&socket->poll, on_closed);
     close(socket->fd);
     socket->fd = -1;
 }

@@ -1,8 +1,8 @@
 /*
- * A connected socket on a loop that carries whole messages: as datagrams, or in a stream with two
- * bytes of length before each (RFC 1035, section 4.2.2).
+ * A connected socket on a loop that carries whole messages: as datagrams, or on a stream with a
+ * two-byte length prefix (RFC 1035, section 4.2.2).
  *
- * The owner is called from the loop alone, and may close the socket from any callback.
+ * The owner's callbacks are called only from the loop, and may close the socket.
  */
 #pragma once
 
@@ -14,20 +14,21 @@
 struct dns_socket;
 
 struct dns_socket_owner {
-    void (*received)(void *context, struct bytes message); /* Borrows. */
+    void (*received)(void *context, struct bytes message); /* Borrows `message`. */
 
-    /* Nothing more comes. A peer that has only closed its own direction can still be sent to. */
+    /* Nothing more will be received. Sending still works if the peer has only closed its own
+     * direction. */
     void (*ended)(void *context);
     void *context;
 };
 
-/* Takes fd, which may still be connecting. */
+/* Takes ownership of `fd`, which may still be connecting. */
 struct dns_socket *dns_socket_open(uv_loop_t *loop, int fd, bool is_stream,
                                    const struct dns_socket_owner *owner);
 
-/* Send a message, or queue it. Copies. False: it is dropped, since it is too long, the socket has
- * failed, or the peer does not read. */
+/* Send a message, or queue a copy of it. Return false if it is dropped because it is too long, the
+ * socket has failed, or the peer is not reading. */
 bool dns_socket_send(struct dns_socket *socket, struct bytes message);
 
-/* Takes socket; what is still queued is lost. NULL is fine. */
+/* Close and free `socket`, which may be NULL. Queued data is lost. */
 void dns_socket_close(struct dns_socket *socket);

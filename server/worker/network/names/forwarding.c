@@ -13,14 +13,15 @@
 
 enum {
     NEXT_MS = 1000,
-    LAST_MS = 8000, /* After the last server was asked. Clients have asked again by then. */
-    SHUN_MS = 30000,
+    /* Timeout after the last server was tried. Clients will have retried by then. */
+    LAST_MS = 8000,
+    AVOID_MS = 30000,
 };
 
 struct attempt {
     struct forwarding *forwarding;
     struct sockaddr_storage to;
-    struct dns_socket *socket; /* NULL: not asked yet, or it has failed. */
+    struct dns_socket *socket; /* NULL if the attempt has not started or has failed. */
     uint16_t id;
 };
 
@@ -29,14 +30,14 @@ struct forwarding {
     struct name_request *request;
     struct upstreams *upstreams;
     struct buffer message;
-    struct buffer failure; /* The last answer that was one; empty: none. */
-    struct attempt attempts[UPSTREAMS_MOST];
-    size_t count, asked;
+    struct buffer failure; /* The last error answer; empty if there is none. */
+    struct attempt attempts[MAX_UPSTREAMS];
+    size_t count, tried;
 };
 
-/* ---- the end */
+/* ---- finishing */
 
-static void closed(uv_handle_t *timer)
+static void on_closed(uv_handle_t *timer)
 {
     struct forwarding *forwarding = timer->data;
 
@@ -49,9 +50,9 @@ static void cancel(void *work)
 {
     struct forwarding *forwarding = work;
 
-    for (size_t i = 0; i < forwarding->asked; i++)
+    for (size_t i = 0; i < forwarding->tried; i++)
         dns_socket_close(forwarding->attempts[i].socket);
-    uv_close((uv_handle_t *)&forwarding->timer, closed);
+    uv_close((uv_handle_t *)&forwarding->timer, on_closed);
 }
 
 static void set_id(struct buffer *message, uint16_t id)
@@ -73,29 +74,29 @@ static void finish(struct forwarding *forwarding, struct buffer *answer)
 
 /* ---- attempts */
 
-static void ask_next(struct forwarding *forwarding);
+static void try_next(struct forwarding *forwarding);
 
-static void failed(void *context)
+static void on_attempt_failed(void *context)
 {
     struct attempt *attempt = context;
 
     dns_socket_close(steal(attempt->socket));
-    ask_next(attempt->forwarding);
+    try_next(attempt->forwarding);
 }
 
-/* Those that were asked before this one, and are still silent, are asked last for a while. */
-static void shun_before(const struct attempt *answered)
+/* Servers that were tried before this one and are still silent are tried last for a while. */
+static void avoid_earlier_servers(const struct attempt *answered)
 {
     const struct forwarding *forwarding = answered->forwarding;
     struct upstreams *upstreams = forwarding->upstreams;
 
     for (const struct attempt *attempt = forwarding->attempts; attempt < answered; attempt++)
         for (size_t i = 0; i < upstreams->count; i++)
-            if (attempt->socket && address_is(&attempt->to, &upstreams->list[i].address))
-                upstreams->list[i].shunned_until_ms = uv_now(forwarding->timer.loop) + SHUN_MS;
+            if (attempt->socket && address_equals(&attempt->to, &upstreams->list[i].address))
+                upstreams->list[i].avoid_until_ms = uv_now(forwarding->timer.loop) + AVOID_MS;
 }
 
-static void received(void *context, struct bytes message)
+static void on_received(void *context, struct bytes message)
 {
     struct attempt *attempt = context;
     struct forwarding *forwarding = attempt->forwarding;
@@ -108,15 +109,15 @@ static void received(void *context, struct bytes message)
     if (code == DNS_SERVFAIL || code == DNS_NOTIMP || code == DNS_REFUSED) {
         buffer_clear(&forwarding->failure);
         buffer_append(&forwarding->failure, message.base, message.len);
-        failed(attempt);
+        on_attempt_failed(attempt);
         return;
     }
-    shun_before(attempt);
+    avoid_earlier_servers(attempt);
     buffer_append(&answer, message.base, message.len);
     finish(forwarding, &answer);
 }
 
-/* Returns a descriptor, or -1. */
+/* Return a descriptor, or -1. */
 static int connect_to(const struct sockaddr_storage *to, bool is_tcp)
 {
     int type = is_tcp ? SOCK_STREAM : SOCK_DGRAM;
@@ -128,7 +129,7 @@ static int connect_to(const struct sockaddr_storage *to, bool is_tcp)
     return -1;
 }
 
-static bool ask(struct attempt *attempt)
+static bool start_attempt(struct attempt *attempt)
 {
     struct forwarding *forwarding = attempt->forwarding;
     struct buffer *message = &forwarding->message;
@@ -140,8 +141,9 @@ static bool ask(struct attempt *attempt)
     fd = connect_to(&attempt->to, is_tcp);
     if (fd < 0)
         return false;
-    attempt->socket = dns_socket_open(forwarding->timer.loop, fd, is_tcp,
-                                      &(struct dns_socket_owner){received, failed, attempt});
+    attempt->socket =
+        dns_socket_open(forwarding->timer.loop, fd, is_tcp,
+                        &(struct dns_socket_owner){on_received, on_attempt_failed, attempt});
     set_id(message, attempt->id);
     if (!dns_socket_send(attempt->socket, (struct bytes){message->base, message->len}))
         dns_socket_close(steal(attempt->socket));
@@ -150,41 +152,41 @@ static bool ask(struct attempt *attempt)
 
 static bool is_waiting(const struct forwarding *forwarding)
 {
-    for (size_t i = 0; i < forwarding->asked; i++)
+    for (size_t i = 0; i < forwarding->tried; i++)
         if (forwarding->attempts[i].socket)
             return true;
     return false;
 }
 
-static void waited(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
     struct forwarding *forwarding = timer->data;
 
-    if (forwarding->asked < forwarding->count)
-        ask_next(forwarding);
+    if (forwarding->tried < forwarding->count)
+        try_next(forwarding);
     else
         finish(forwarding, &forwarding->failure);
 }
 
-static void ask_next(struct forwarding *forwarding)
+static void try_next(struct forwarding *forwarding)
 {
-    bool has_asked = false;
+    bool has_started = false;
 
-    while (!has_asked && forwarding->asked < forwarding->count)
-        has_asked = ask(&forwarding->attempts[forwarding->asked++]);
+    while (!has_started && forwarding->tried < forwarding->count)
+        has_started = start_attempt(&forwarding->attempts[forwarding->tried++]);
     if (is_waiting(forwarding))
-        must_succeed(uv_timer_start(&forwarding->timer, waited,
-                                    forwarding->asked < forwarding->count ? NEXT_MS : LAST_MS, 0));
+        must_succeed(uv_timer_start(&forwarding->timer, on_timeout,
+                                    forwarding->tried < forwarding->count ? NEXT_MS : LAST_MS, 0));
     else
         finish(forwarding, &forwarding->failure);
 }
 
-static void add_attempts(struct forwarding *forwarding, bool shunned)
+static void add_attempts(struct forwarding *forwarding, bool avoided)
 {
     const struct upstreams *upstreams = forwarding->upstreams;
 
     for (size_t i = 0; i < upstreams->count; i++)
-        if ((upstreams->list[i].shunned_until_ms > uv_now(forwarding->timer.loop)) == shunned)
+        if ((upstreams->list[i].avoid_until_ms > uv_now(forwarding->timer.loop)) == avoided)
             forwarding->attempts[forwarding->count++] =
                 (struct attempt){.forwarding = forwarding, .to = upstreams->list[i].address};
 }
@@ -203,5 +205,5 @@ void forwarding_begin(uv_loop_t *loop, struct upstreams *upstreams, struct name_
     add_attempts(forwarding, true);
     request->cancel = cancel;
     request->work = forwarding;
-    ask_next(forwarding);
+    try_next(forwarding);
 }

@@ -1,9 +1,9 @@
 /*
- * Passes a query on to the machine's name servers, and their answer back, by the protocol by which
- * it came. Nothing is kept.
+ * Forwards a query to the host's DNS servers and relays their answer, over the protocol that the
+ * query came by. Nothing is cached.
  *
- * Servers are asked in their order: the next one when one fails, or has been silent for a second.
- * Each is asked from a new socket, whose port the kernel draws, and with a random id (RFC 5452).
+ * Servers are tried in order: the next one when a server fails or has been silent for a second.
+ * Each attempt uses a new socket, whose port the kernel randomizes, and a random id (RFC 5452).
  */
 #pragma once
 
@@ -12,6 +12,6 @@
 #include "server/worker/network/names/name_request.h"
 #include "server/worker/network/names/name_sources.h"
 
-/* Answers the request, now or later. Copies message; borrows upstreams until then. */
+/* Answer the request, now or later. Copies `message`, and borrows `upstreams` until then. */
 void forwarding_begin(uv_loop_t *loop, struct upstreams *upstreams, struct name_request *request,
                       struct bytes message);

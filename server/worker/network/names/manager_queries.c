@@ -10,16 +10,17 @@
 #include "server/worker/network/names/dns_query.h"
 
 enum {
-    CALLS_MOST = 1024,
+    MAX_CALLS = 1024,
     CALL_MS = 1500,
-    RETURN_MS = 5000, /* After a manager has failed, the one that answers is kept for so long. */
+    /* After a manager has failed, stay with the one that responds for this long. */
+    RETURN_MS = 5000,
 };
 
 struct manager_queries {
     struct manager_queries_config config;
-    struct grpc_client *client; /* NULL: not connected. */
-    char *manager;              /* The one to ask; NULL: none yet. */
-    uint64_t generation;        /* Counts the changes of it. */
+    struct grpc_client *client; /* NULL if not connected. */
+    char *manager;              /* The manager to query; NULL if none has been chosen yet. */
+    uint64_t generation;        /* Incremented whenever `manager` changes. */
     uint64_t return_ms;
     size_t calls;
     bool is_closed;
@@ -32,23 +33,23 @@ struct call {
     size_t tries;
 };
 
-/* ---- whom to ask */
+/* ---- choosing a manager */
 
-static void hang_up(struct manager_queries *queries)
+static void disconnect(struct manager_queries *queries)
 {
     if (queries->client)
         grpc_client_close(steal(queries->client));
 }
 
-static void lost(void *context, int reason, const char *text)
+static void on_connection_lost(void *context, int reason, const char *text)
 {
     (void)reason, (void)text; /* The session reports failures. */
-    hang_up(context);
+    disconnect(context);
 }
 
 static void change_to(struct manager_queries *queries, const char *manager)
 {
-    hang_up(queries);
+    disconnect(queries);
     free(queries->manager);
     queries->manager = mem_string(manager);
     queries->generation++;
@@ -56,7 +57,7 @@ static void change_to(struct manager_queries *queries, const char *manager)
 
 static void change_to_next(struct manager_queries *queries)
 {
-    const struct directory *managers = queries->config.managers;
+    const struct manager_list *managers = queries->config.managers;
     size_t next = 0;
 
     for (size_t i = 0; i < managers->count; i++)
@@ -66,10 +67,10 @@ static void change_to_next(struct manager_queries *queries)
     queries->return_ms = clock_steady_ms() + RETURN_MS;
 }
 
-/* Another manager may be cut off from the rest, and fall behind without end. */
+/* Any other manager may be partitioned from the rest, and fall behind indefinitely. */
 static void prefer_leader(struct manager_queries *queries, bool has_leader)
 {
-    const char *current = directory_current(queries->config.managers)->text;
+    const char *current = manager_list_current(queries->config.managers)->text;
 
     if (!queries->manager || (has_leader && clock_steady_ms() >= queries->return_ms &&
                               strcmp(queries->manager, current) != 0))
@@ -78,7 +79,7 @@ static void prefer_leader(struct manager_queries *queries, bool has_leader)
 
 /* ---- calls */
 
-static void release(struct manager_queries *queries)
+static void free_if_done(struct manager_queries *queries)
 {
     if (!queries->is_closed || queries->calls > 0)
         return;
@@ -94,7 +95,7 @@ static void finish(struct call *call, struct bytes answer)
         queries->config.answered(queries->config.context, answer);
     free(call);
     queries->calls--;
-    release(queries);
+    free_if_done(queries);
 }
 
 static void give_up(struct call *call)
@@ -105,7 +106,7 @@ static void give_up(struct call *call)
     finish(call, (struct bytes){answer.base, answer.len});
 }
 
-static grpc_called_fn called;
+static grpc_called_fn on_response;
 
 static bool send_call(struct call *call)
 {
@@ -113,20 +114,21 @@ static bool send_call(struct call *call)
     scope(buffer_fini) struct buffer query = {0}, packed = {0};
     Network__Dns request = NETWORK__DNS__INIT;
 
-    if (!queries->client && manager_link_grpc_open(queries->config.link, queries->manager, lost,
-                                                   queries, &queries->client) < 0)
+    if (!queries->client &&
+        manager_link_grpc_open(queries->config.link, queries->manager, on_connection_lost, queries,
+                               &queries->client) < 0)
         return false;
     dns_query_write(&call->query, &query);
     request.wire = (ProtobufCBinaryData){query.len, query.base};
     network__dns__pack(&request, buffer_extend(&packed, network__dns__get_packed_size(&request)));
     call->generation = queries->generation;
     grpc_client_call(queries->client, "/worker.Dispatcher/Resolve",
-                     (struct bytes){packed.base, packed.len}, CALL_MS, called, call);
+                     (struct bytes){packed.base, packed.len}, CALL_MS, on_response, call);
     return true;
 }
 
-/* One try more than there are managers, since the first may meet a connection that was dead. */
-static void try_on(struct call *call)
+/* Try once more than there are managers, because the first attempt may hit a dead connection. */
+static void try_managers(struct call *call)
 {
     while (call->tries++ <= call->queries->config.managers->count) {
         if (send_call(call))
@@ -143,7 +145,8 @@ static bool is_answer(const struct call *call, struct bytes answer)
            (dns_code_of(answer) == DNS_NOERROR || dns_code_of(answer) == DNS_NXDOMAIN);
 }
 
-static void called(void *context, enum grpc_status status, const char *text, struct bytes reply)
+static void on_response(void *context, enum grpc_status status, const char *text,
+                        struct bytes reply)
 {
     struct call *call = context;
     struct manager_queries *queries = call->queries;
@@ -159,26 +162,26 @@ static void called(void *context, enum grpc_status status, const char *text, str
     } else {
         if (call->generation == queries->generation)
             change_to_next(queries);
-        try_on(call);
+        try_managers(call);
     }
     message_free((ProtobufCMessage *)response);
 }
 
-void manager_queries_ask(struct manager_queries *queries, struct bytes query, bool has_leader)
+void manager_queries_send(struct manager_queries *queries, struct bytes query, bool has_leader)
 {
     struct call call = {.queries = queries};
 
     if (dns_query_parse(query, &call.query) != 0)
         return;
-    if (++queries->calls > CALLS_MOST) {
+    if (++queries->calls > MAX_CALLS) {
         give_up(mem_copy(&call, sizeof call));
         return;
     }
     prefer_leader(queries, has_leader);
-    try_on(mem_copy(&call, sizeof call));
+    try_managers(mem_copy(&call, sizeof call));
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct manager_queries *manager_queries_new(const struct manager_queries_config *config)
 {
@@ -190,7 +193,7 @@ struct manager_queries *manager_queries_new(const struct manager_queries_config 
 
 void manager_queries_close(struct manager_queries *queries)
 {
-    hang_up(queries);
+    disconnect(queries);
     queries->is_closed = true;
-    release(queries);
+    free_if_done(queries);
 }

@@ -1,6 +1,6 @@
 /*
- * Takes DNS queries to the managers, by the call Resolve on a connection of its own. The leader is
- * asked while the worker has one, and the others in turn when it fails.
+ * Sends DNS queries to the managers with the Resolve call, over a separate connection. It uses the
+ * leader while the worker has one, and the other managers in turn when that fails.
  */
 #pragma once
 
@@ -10,18 +10,19 @@
 struct manager_queries;
 
 struct manager_queries_config {
-    struct manager_link *link; /* Borrowed until manager_queries_close(), as the next. */
-    const struct directory *managers;
+    struct manager_link *link; /* Borrowed until manager_queries_close(), as is `managers`. */
+    const struct manager_list *managers;
 
-    /* The answer to a query; SERVFAIL if no manager has given one. Borrows. */
+    /* Receives the answer to a query, or SERVFAIL if no manager gave one. Borrows `answer`. */
     void (*answered)(void *context, struct bytes answer);
     void *context;
 };
 
 struct manager_queries *manager_queries_new(const struct manager_queries_config *config);
 
-/* answered() may be called from within. has_leader: the directory's current manager leads. */
-void manager_queries_ask(struct manager_queries *queries, struct bytes query, bool has_leader);
+/* Send a query; answered() may be called before this returns. `has_leader` means that the
+ * directory's current manager is the leader. */
+void manager_queries_send(struct manager_queries *queries, struct bytes query, bool has_leader);
 
-/* Takes queries; nothing is answered any more. */
+/* Close and free `queries`. No more answers are delivered. */
 void manager_queries_close(struct manager_queries *queries);

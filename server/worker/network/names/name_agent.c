@@ -18,45 +18,45 @@
 
 enum {
     BACKLOG = 1024,
-    AGAIN_MS = 1000, /* From one start to the next. */
+    RESTART_MS = 1000, /* Minimum time between starts. */
 };
 
 struct name_agent {
     struct name_agent_config config;
     uv_timer_t timer;
     struct manager_queries *queries;
-    struct line *line;  /* NULL: no server runs. */
-    struct line *older; /* To the server that is being replaced, or NULL. */
+    struct connection *connection; /* NULL if no server is running. */
+    struct connection *older; /* The connection to the server that is being replaced, or NULL. */
     uint64_t started_ms;
     bool is_registered;
     struct log_quota failed;
 };
 
 /* A connection to a server. */
-struct line {
+struct connection {
     struct name_agent *agent;
     struct dns_socket *socket;
-    bool is_to_child; /* This agent has started that server. */
+    bool is_to_child; /* This agent started that server. */
 };
 
-static void line_close(struct line *line)
+static void connection_close(struct connection *connection)
 {
-    if (line)
-        dns_socket_close(line->socket);
-    free(line);
+    if (connection)
+        dns_socket_close(connection->socket);
+    free(connection);
 }
 
 /* ---- starting */
 
-static void child_closed(uv_handle_t *child)
+static void on_child_closed(uv_handle_t *child)
 {
     free(child);
 }
 
-static void child_ended(uv_process_t *child, int64_t status, int signal)
+static void on_child_exit(uv_process_t *child, int64_t status, int signal)
 {
     (void)status, (void)signal;
-    uv_close((uv_handle_t *)child, child_closed);
+    uv_close((uv_handle_t *)child, on_child_closed);
 }
 
 static int spawn(struct name_agent *agent, int listener)
@@ -65,7 +65,7 @@ static int spawn(struct name_agent *agent, int listener)
     uv_stdio_container_t streams[] = {
         [NAME_SERVER_LISTENER] = {.flags = UV_INHERIT_FD, .data.fd = listener}};
     const uv_process_options_t options = {
-        .exit_cb = child_ended,
+        .exit_cb = on_child_exit,
         .file = "/proc/self/exe",
         .args = arguments,
         .env = environment,
@@ -79,42 +79,44 @@ static int spawn(struct name_agent *agent, int listener)
 
     child->data = agent;
     if (r < 0)
-        uv_close((uv_handle_t *)child, child_closed);
+        uv_close((uv_handle_t *)child, on_child_closed);
     return r < 0 ? err_new(r) : 0;
 }
 
-static void heard(void *context, struct bytes message);
-static void ended(void *context);
+static void on_message(void *context, struct bytes message);
+static void on_connection_ended(void *context);
 
-static int dial(struct name_agent *agent, bool is_to_child)
+static int connect_to_server(struct name_agent *agent, bool is_to_child)
 {
-    scope(text_free) char *program = name_line_program();
-    struct line *line;
+    scope(text_free) char *program = name_control_program_id();
+    struct connection *connection;
     int fd, r = local_dial(agent->config.dir, NAME_SOCKET, &fd);
 
     if (r < 0)
         return err_up(r);
-    agent->line = line = mem_new(struct line);
-    line->agent = agent;
-    line->is_to_child = is_to_child;
-    line->socket = dns_socket_open(agent->timer.loop, fd, true,
-                                   &(struct dns_socket_owner){heard, ended, line});
-    (void)name_line_send(line->socket, LINE_GREETING, text_bytes(program));
+    agent->connection = connection = mem_new(struct connection);
+    connection->agent = agent;
+    connection->is_to_child = is_to_child;
+    connection->socket =
+        dns_socket_open(agent->timer.loop, fd, true,
+                        &(struct dns_socket_owner){on_message, on_connection_ended, connection});
+    (void)name_control_send(connection->socket, NAME_CONTROL_GREETING, text_bytes(program));
     return 0;
 }
 
-static void try_again(uv_timer_t *timer);
+static void on_restart_timer(uv_timer_t *timer);
 
-static void start_later(struct name_agent *agent, const char *why)
+static void start_later(struct name_agent *agent, const char *reason)
 {
-    uint64_t now_ms = uv_now(agent->timer.loop), at_ms = agent->started_ms + AGAIN_MS, unsaid;
+    uint64_t now_ms = uv_now(agent->timer.loop), at_ms = agent->started_ms + RESTART_MS, suppressed;
 
-    if (log_quota_admits(&agent->failed, now_ms, &unsaid))
-        log_error("names.down error=\"%s\" unsaid=%" PRIu64, why, unsaid);
-    must_succeed(uv_timer_start(&agent->timer, try_again, at_ms > now_ms ? at_ms - now_ms : 0, 0));
+    if (log_quota_admits(&agent->failed, now_ms, &suppressed))
+        log_error("names.down error=\"%s\" unsaid=%" PRIu64, reason, suppressed);
+    must_succeed(
+        uv_timer_start(&agent->timer, on_restart_timer, at_ms > now_ms ? at_ms - now_ms : 0, 0));
 }
 
-/* The socket listens before the server runs, so nobody has to wait until it does. */
+/* The socket is listening before the server runs, so clients need not wait for it to start. */
 static void start(struct name_agent *agent)
 {
     scope(file_close) int listener = -1;
@@ -124,30 +126,30 @@ static void start(struct name_agent *agent)
     if (r == 0)
         r = spawn(agent, listener);
     if (r == 0)
-        r = dial(agent, true);
+        r = connect_to_server(agent, true);
     if (r < 0)
         start_later(agent, strerror(-r));
 }
 
-static void try_again(uv_timer_t *timer)
+static void on_restart_timer(uv_timer_t *timer)
 {
     start(timer->data);
 }
 
-/* ---- what servers say */
+/* ---- messages from servers */
 
-static void greeted(struct line *line, struct bytes program)
+static void handle_greeting(struct connection *connection, struct bytes program)
 {
-    struct name_agent *agent = line->agent;
-    scope(text_free) char *own = name_line_program();
+    struct name_agent *agent = connection->agent;
+    scope(text_free) char *own = name_control_program_id();
 
-    if (line != agent->line)
+    if (connection != agent->connection)
         return;
-    line_close(steal(agent->older));
-    if (line->is_to_child ||
+    connection_close(steal(agent->older));
+    if (connection->is_to_child ||
         (program.len == strlen(own) && memcmp(program.base, own, program.len) == 0))
         return;
-    agent->older = steal(agent->line);
+    agent->older = steal(agent->connection);
     start(agent);
 }
 
@@ -162,45 +164,45 @@ static void log_for_server(struct bytes body)
     log_relay(*level, event);
 }
 
-static void heard(void *context, struct bytes message)
+static void on_message(void *context, struct bytes message)
 {
-    struct line *line = context;
+    struct connection *connection = context;
     struct bytes body;
-    int kind = name_line_read(message, &body);
+    int kind = name_control_read(message, &body);
 
-    if (kind == LINE_GREETING)
-        greeted(line, body);
-    else if (kind == LINE_DNS)
-        manager_queries_ask(line->agent->queries, body, line->agent->is_registered);
-    else if (kind == LINE_EVENT)
+    if (kind == NAME_CONTROL_GREETING)
+        handle_greeting(connection, body);
+    else if (kind == NAME_CONTROL_DNS)
+        manager_queries_send(connection->agent->queries, body, connection->agent->is_registered);
+    else if (kind == NAME_CONTROL_EVENT)
         log_for_server(body);
 }
 
-static void ended(void *context)
+static void on_connection_ended(void *context)
 {
-    struct line *line = context;
-    struct name_agent *agent = line->agent;
+    struct connection *connection = context;
+    struct name_agent *agent = connection->agent;
 
-    if (line == agent->older) {
-        line_close(steal(agent->older));
+    if (connection == agent->older) {
+        connection_close(steal(agent->older));
         return;
     }
-    line_close(steal(agent->line));
-    start_later(agent, "it has ended");
+    connection_close(steal(agent->connection));
+    start_later(agent, "the DNS server exited");
 }
 
-/* An answer names its question, so it does no harm to a server that has not asked. */
-static void answered(void *context, struct bytes answer)
+/* An answer includes its question, so it is harmless to a server that did not ask it. */
+static void on_answer(void *context, struct bytes answer)
 {
     struct name_agent *agent = context;
 
-    if (agent->line)
-        (void)name_line_send(agent->line->socket, LINE_DNS, answer);
+    if (agent->connection)
+        (void)name_control_send(agent->connection->socket, NAME_CONTROL_DNS, answer);
     if (agent->older)
-        (void)name_line_send(agent->older->socket, LINE_DNS, answer);
+        (void)name_control_send(agent->older->socket, NAME_CONTROL_DNS, answer);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 struct name_agent *name_agent_open(uv_loop_t *loop, const struct name_agent_config *config)
 {
@@ -208,10 +210,10 @@ struct name_agent *name_agent_open(uv_loop_t *loop, const struct name_agent_conf
 
     agent->config = *config;
     agent->queries = manager_queries_new(
-        &(struct manager_queries_config){config->link, config->managers, answered, agent});
+        &(struct manager_queries_config){config->link, config->managers, on_answer, agent});
     must_succeed(uv_timer_init(loop, &agent->timer));
     agent->timer.data = agent;
-    if (dial(agent, false) < 0)
+    if (connect_to_server(agent, false) < 0)
         start(agent);
     return agent;
 }
@@ -221,13 +223,13 @@ void name_agent_turn(struct name_agent *agent, bool is_registered)
     agent->is_registered = is_registered;
 }
 
-static void let_child_go(uv_handle_t *handle, void *agent)
+static void close_child_handle(uv_handle_t *handle, void *agent)
 {
     if (handle->type == UV_PROCESS && handle->data == agent && !uv_is_closing(handle))
-        uv_close(handle, child_closed);
+        uv_close(handle, on_child_closed);
 }
 
-static void timer_closed(uv_handle_t *timer)
+static void on_timer_closed(uv_handle_t *timer)
 {
     free(timer->data);
 }
@@ -237,23 +239,23 @@ void name_agent_close(struct name_agent *agent)
     if (!agent)
         return;
     manager_queries_close(agent->queries);
-    line_close(agent->line);
-    line_close(agent->older);
-    uv_walk(agent->timer.loop, let_child_go, agent);
-    uv_close((uv_handle_t *)&agent->timer, timer_closed);
+    connection_close(agent->connection);
+    connection_close(agent->older);
+    uv_walk(agent->timer.loop, close_child_handle, agent);
+    uv_close((uv_handle_t *)&agent->timer, on_timer_closed);
 }
 
 /* ---- the cluster's domains */
 
-static char *keep_domains(void *dir, const struct map_round *round)
+static char *save_domains(void *dir, const struct map_round *round)
 {
     int r = round->map && round->map->layout ? name_sources_save(dir, round->map->layout) : 0;
 
-    return r < 0 ? mem_format("write the cluster's domains: %s", strerror(-r)) : NULL;
+    return r < 0 ? mem_format("cannot write the cluster's domains: %s", strerror(-r)) : NULL;
 }
 
-struct map_keeper name_agent_keeper(const char *dir)
+struct map_reconciler name_agent_reconciler(const char *dir)
 {
-    return (struct map_keeper){
-        .name = "names", .keep = keep_domains, .close = free, .context = mem_string(dir)};
+    return (struct map_reconciler){
+        .name = "names", .reconcile = save_domains, .close = free, .context = mem_string(dir)};
 }

@@ -11,9 +11,9 @@
 #include "server/net/local.h"
 #include "storage/files/file.h"
 
-enum { FOLLOW_MS = 5000 };
+enum { NOTIFY_TIMEOUT_MS = 5000 };
 
-bool name_line_send(struct dns_socket *socket, enum name_line_kind kind, struct bytes body)
+bool name_control_send(struct dns_socket *socket, enum name_control_kind kind, struct bytes body)
 {
     scope(buffer_fini) struct buffer message = {0};
 
@@ -22,7 +22,7 @@ bool name_line_send(struct dns_socket *socket, enum name_line_kind kind, struct 
     return dns_socket_send(socket, (struct bytes){message.base, message.len});
 }
 
-int name_line_read(struct bytes message, struct bytes *out_body)
+int name_control_read(struct bytes message, struct bytes *out_body)
 {
     const uint8_t *kind = message.base;
 
@@ -30,7 +30,7 @@ int name_line_read(struct bytes message, struct bytes *out_body)
     return message.len > 0 ? *kind : 0;
 }
 
-char *name_line_program(void)
+char *name_control_program_id(void)
 {
     struct stat file = {0};
 
@@ -38,24 +38,24 @@ char *name_line_program(void)
     return mem_format("%ju:%ju", (uintmax_t)file.st_dev, (uintmax_t)file.st_ino);
 }
 
-int name_line_hold(const char *dir)
+int name_control_hold(const char *dir)
 {
     int fd;
 
     return local_dial(dir, NAME_SOCKET, &fd) == 0 ? fd : -1;
 }
 
-void name_line_tell(const char *dir, const char *task_id, bool waits)
+void name_control_notify(const char *dir, const char *task_id, bool waits)
 {
-    const uint8_t head[] = {0, (uint8_t)(1 + strlen(task_id)), LINE_TASK};
+    const uint8_t head[] = {0, (uint8_t)(1 + strlen(task_id)), NAME_CONTROL_TASK};
     scope(buffer_fini) struct buffer message = {0};
-    scope(file_close) int fd = name_line_hold(dir);
+    scope(file_close) int fd = name_control_hold(dir);
     struct pollfd closed = {.fd = fd, .events = POLLIN};
 
     buffer_append(&message, head, sizeof head);
     buffer_append_text(&message, task_id);
     if (fd < 0 || send(fd, message.base, message.len, MSG_NOSIGNAL) < 0)
         return;
-    while (waits && poll(&closed, 1, FOLLOW_MS) < 0 && errno == EINTR)
+    while (waits && poll(&closed, 1, NOTIFY_TIMEOUT_MS) < 0 && errno == EINTR)
         ;
 }

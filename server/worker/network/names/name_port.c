@@ -16,9 +16,9 @@
 #include "storage/files/file.h"
 
 enum {
-    QUERY_BYTES = 1232,   /* No query with a name and options is longer. */
-    TURN_QUERIES = 16,    /* Of one socket, before others have their turn. */
-    CHARGED_BYTES = 1024, /* To read so much of an answer counts as one more query. */
+    QUERY_BYTES = 1232,     /* No query with a name and options is longer. */
+    QUERIES_PER_BATCH = 16, /* Queries read from one socket before other sockets are served. */
+    CHARGED_BYTES = 1024,   /* Each this many bytes of an answer count as one more query. */
     SECOND_MS = 1000,
     IDLE_MS = 15000, /* Longer than any request waits. */
 };
@@ -26,22 +26,22 @@ enum {
 struct name_port {
     struct name_port_config config;
     uv_poll_t udp, tcp;
-    uv_timer_t timer; /* Runs each second while there are connections, or the port is paused. */
+    uv_timer_t timer; /* Runs every second while there are connections or the port is paused. */
     int udp_fd, tcp_fd, open_handles;
     struct list requests, clients;
     size_t request_count, client_count;
-    uint64_t second_ms; /* When the present second began, */
-    size_t charged;     /* and the queries in it. */
+    uint64_t second_ms; /* When the current second started. */
+    size_t charged;     /* Queries counted in the current second. */
     bool is_paused;
     struct log_quota limited;
 };
 
-/* A connection by TCP. */
+/* A TCP connection. */
 struct client {
     struct list link;
     struct name_port *port;
     struct dns_socket *socket;
-    uint64_t heard_ms;
+    uint64_t last_query_ms;
     size_t request_count;
     bool has_ended;
 };
@@ -50,26 +50,26 @@ struct request {
     struct name_request base;
     struct list link;
     struct name_port *port;
-    struct client *client; /* NULL: it came by UDP, */
+    struct client *client; /* NULL if the request came over UDP, from the address `from`. */
     struct sockaddr_in from;
 };
 
 static void tick(uv_timer_t *timer);
-static void watch(struct name_port *port);
+static void update_polling(struct name_port *port);
 
 /* ---- limits */
 
-static void say_limited(struct name_port *port, const char *limit)
+static void log_limited(struct name_port *port, const char *limit)
 {
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    if (log_quota_admits(&port->limited, uv_now(port->timer.loop), &unsaid))
+    if (log_quota_admits(&port->limited, uv_now(port->timer.loop), &suppressed))
         log_warning("names.limited task=%s limit=%s unsaid=%" PRIu64, port->config.task_id, limit,
-                    unsaid);
+                    suppressed);
 }
 
-/* Count a query. False: the second's share is used up. Until it ends the sockets are not read, so
- * that a flood costs nothing. */
+/* Count a query, and return false if the current second's quota is used up. The sockets are then
+ * not read until that second ends, so a flood costs nothing. */
 static bool charge(struct name_port *port)
 {
     uint64_t now_ms = uv_now(port->timer.loop);
@@ -81,9 +81,9 @@ static bool charge(struct name_port *port)
     if (port->charged++ < PORT_QUERIES_PER_S)
         return true;
     if (!port->is_paused)
-        say_limited(port, "rate");
+        log_limited(port, "rate");
     port->is_paused = true;
-    watch(port);
+    update_polling(port);
     must_succeed(uv_timer_start(&port->timer, tick, port->second_ms + SECOND_MS - now_ms, 0));
     return false;
 }
@@ -105,8 +105,8 @@ static void request_cancel(struct request *request)
     request_free(request);
 }
 
-/* What the kernel does not take now is lost, as a datagram may be anywhere. */
-static void answer(struct name_request *base, struct bytes message)
+/* A datagram that the kernel does not accept at once is dropped, as it could be anywhere. */
+static void send_answer(struct name_request *base, struct bytes message)
 {
     struct request *request = list_entry(base, struct request, base);
     struct name_port *port = request->port;
@@ -120,9 +120,9 @@ static void answer(struct name_request *base, struct bytes message)
     request_free(request);
 }
 
-/* A new request displaces the oldest, so that those for a silent server keep no others out. */
-static void take(struct name_port *port, struct client *client, const struct sockaddr_in *from,
-                 struct bytes message)
+/* A new request displaces the oldest, so that requests for a silent server do not block others. */
+static void handle_query(struct name_port *port, struct client *client,
+                         const struct sockaddr_in *from, struct bytes message)
 {
     struct request *request;
     struct dns_query query;
@@ -131,15 +131,15 @@ static void take(struct name_port *port, struct client *client, const struct soc
     if (r == DNS_QUERY_NONE)
         return;
     if (port->request_count == PORT_REQUESTS) {
-        say_limited(port, "waiting");
+        log_limited(port, "waiting");
         request_cancel(list_entry(port->requests.next, struct request, link));
     }
     request = mem_new(struct request);
     request->base = (struct name_request){.query = query,
                                           .is_tcp = client,
                                           .vpc_id = port->config.vpc_id,
-                                          .asker = port->config.asker,
-                                          .answer = answer};
+                                          .client_id = port->config.client_id,
+                                          .answer = send_answer};
     request->port = port;
     request->client = client;
     list_append(&port->requests, &request->link);
@@ -151,16 +151,16 @@ static void take(struct name_port *port, struct client *client, const struct soc
     if (r != 0 || message.len > QUERY_BYTES)
         name_request_fail(&request->base, query.opcode ? DNS_NOTIMP : DNS_FORMERR);
     else
-        port->config.asked(port->config.context, &request->base, message);
+        port->config.on_query(port->config.context, &request->base, message);
 }
 
-static void datagrams_came(uv_poll_t *poll, int status, int events)
+static void on_datagrams(uv_poll_t *poll, int status, int events)
 {
     struct name_port *port = poll->data;
     uint8_t message[QUERY_BYTES + 1];
 
     (void)status, (void)events;
-    for (int i = 0; i < TURN_QUERIES && !port->is_paused; i++) {
+    for (int i = 0; i < QUERIES_PER_BATCH && !port->is_paused; i++) {
         struct sockaddr_in from;
         socklen_t from_len = sizeof from;
         ssize_t len =
@@ -168,8 +168,9 @@ static void datagrams_came(uv_poll_t *poll, int status, int events)
 
         if (len < 0)
             return;
-        (void)charge(port); /* This one has been read, and is the last. */
-        take(port, NULL, &from, (struct bytes){message, (size_t)len});
+        /* This query has already been read, so it is served even if it is the last. */
+        (void)charge(port);
+        handle_query(port, NULL, &from, (struct bytes){message, (size_t)len});
     }
 }
 
@@ -186,19 +187,19 @@ static void client_close(struct client *client)
     free(client);
 }
 
-static void client_asked(void *context, struct bytes message)
+static void on_client_query(void *context, struct bytes message)
 {
     struct client *client = context;
 
-    client->heard_ms = uv_now(client->port->timer.loop);
+    client->last_query_ms = uv_now(client->port->timer.loop);
     if (charge(client->port) && !client->has_ended)
-        take(client->port, client, NULL, message);
+        handle_query(client->port, client, NULL, message);
     else
         client_close(client);
 }
 
-/* It may have closed its own direction only, and wait for answers. */
-static void client_ended(void *context)
+/* The client may have closed only its own direction, and still be waiting for answers. */
+static void on_client_ended(void *context)
 {
     struct client *client = context;
 
@@ -207,7 +208,7 @@ static void client_ended(void *context)
         client_close(client);
 }
 
-static void client_came(uv_poll_t *poll, int status, int events)
+static void on_connection(uv_poll_t *poll, int status, int events)
 {
     struct name_port *port = poll->data;
     struct client *client;
@@ -217,26 +218,26 @@ static void client_came(uv_poll_t *poll, int status, int events)
     if (fd < 0)
         return;
     if (port->client_count == PORT_CONNECTIONS) {
-        say_limited(port, "connections");
+        log_limited(port, "connections");
         client_close(list_entry(port->clients.next, struct client, link));
     }
     client = mem_new(struct client);
     client->port = port;
-    client->heard_ms = uv_now(poll->loop);
+    client->last_query_ms = uv_now(poll->loop);
     client->socket = dns_socket_open(
-        poll->loop, fd, true, &(struct dns_socket_owner){client_asked, client_ended, client});
+        poll->loop, fd, true, &(struct dns_socket_owner){on_client_query, on_client_ended, client});
     list_append(&port->clients, &client->link);
     port->client_count++;
     if (!uv_is_active((uv_handle_t *)&port->timer))
         must_succeed(uv_timer_start(&port->timer, tick, SECOND_MS, 0));
 }
 
-static void watch(struct name_port *port)
+static void update_polling(struct name_port *port)
 {
     int events = port->is_paused ? 0 : UV_READABLE;
 
-    must_succeed(uv_poll_start(&port->udp, events, datagrams_came));
-    must_succeed(uv_poll_start(&port->tcp, events, client_came));
+    must_succeed(uv_poll_start(&port->udp, events, on_datagrams));
+    must_succeed(uv_poll_start(&port->tcp, events, on_connection));
 }
 
 static void tick(uv_timer_t *timer)
@@ -244,11 +245,11 @@ static void tick(uv_timer_t *timer)
     struct name_port *port = timer->data;
 
     port->is_paused = false;
-    watch(port);
+    update_polling(port);
     list_each (link, &port->clients) {
         struct client *client = list_entry(link, struct client, link);
 
-        if (uv_now(timer->loop) - client->heard_ms > IDLE_MS ||
+        if (uv_now(timer->loop) - client->last_query_ms > IDLE_MS ||
             (client->has_ended && client->request_count == 0))
             client_close(client);
     }
@@ -256,15 +257,15 @@ static void tick(uv_timer_t *timer)
         must_succeed(uv_timer_start(timer, tick, SECOND_MS, 0));
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-/* Bound to the loopback device, so that neighbours at the bridge cannot reach it. */
+/* Bound to the loopback device, so that neighbours on the bridge cannot reach it. */
 static int open_socket(int type, int *out)
 {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(SPACE_NAMES_PORT)};
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(NETNS_DNS_PORT)};
     const int yes = 1;
 
-    must_do(inet_pton(AF_INET, SPACE_METADATA_ADDRESS, &at.sin_addr) == 1);
+    must_do(inet_pton(AF_INET, NETNS_METADATA_ADDRESS, &at.sin_addr) == 1);
     *out = socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (*out < 0 || setsockopt(*out, SOL_SOCKET, SO_REUSEPORT, &yes, sizeof yes) < 0 ||
         setsockopt(*out, SOL_SOCKET, SO_BINDTODEVICE, "lo", sizeof "lo") < 0 ||
@@ -295,7 +296,7 @@ int name_port_open(uv_loop_t *loop, const struct name_port_config *config, struc
     int r;
 
     port->udp_fd = port->tcp_fd = -1;
-    r = space_run(config->space, open_sockets, port);
+    r = netns_run(config->netns_path, open_sockets, port);
     if (r < 0) {
         port_free(port);
         return err_up(r);
@@ -308,12 +309,12 @@ int name_port_open(uv_loop_t *loop, const struct name_port_config *config, struc
     must_succeed(uv_timer_init(loop, &port->timer));
     port->udp.data = port->tcp.data = port->timer.data = port;
     port->open_handles = 3;
-    watch(port);
+    update_polling(port);
     *out = port;
     return 0;
 }
 
-static void handle_closed(uv_handle_t *handle)
+static void on_handle_closed(uv_handle_t *handle)
 {
     struct name_port *port = handle->data;
 
@@ -327,7 +328,7 @@ void name_port_close(struct name_port *port)
         client_close(list_entry(link, struct client, link));
     list_each (link, &port->requests)
         request_cancel(list_entry(link, struct request, link));
-    uv_close((uv_handle_t *)&port->udp, handle_closed);
-    uv_close((uv_handle_t *)&port->tcp, handle_closed);
-    uv_close((uv_handle_t *)&port->timer, handle_closed);
+    uv_close((uv_handle_t *)&port->udp, on_handle_closed);
+    uv_close((uv_handle_t *)&port->tcp, on_handle_closed);
+    uv_close((uv_handle_t *)&port->timer, on_handle_closed);
 }

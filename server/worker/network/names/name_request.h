@@ -8,14 +8,16 @@
 struct name_request {
     struct dns_query query;
     bool is_tcp;
-    const char *vpc_id; /* Of its task; NULL: that is in none. */
-    uint64_t asker;     /* The same for all requests from one network namespace. */
-    size_t read_bytes;  /* Of a kept answer that was read for it: its task is charged for them. */
+    const char *vpc_id; /* The VPC of the task; NULL if it is in none. */
+    uint64_t client_id; /* The same for all requests from one network namespace. */
+    /* Bytes of a cached answer that were read for this request. The task is charged for them. */
+    size_t read_bytes;
 
-    /* Ends the request, and frees it. Borrows answer. */
+    /* Completes and frees the request. Borrows `answer`. */
     void (*answer)(struct name_request *request, struct bytes answer);
 
-    /* Set by whoever keeps the request for later: the client has gone, so forget it. */
+    /* Set by the code that holds the request for later. Called when the client has gone, to drop
+     * the request. */
     void (*cancel)(void *work);
     void *work;
 };

@@ -21,7 +21,7 @@
 
 enum {
     SWEEP_MS = 1000,
-    TURN_MS = 100, /* While requests wait for the managers. */
+    TURN_MS = 100, /* Tick interval while requests are waiting for the managers. */
 };
 
 struct name_server {
@@ -31,7 +31,7 @@ struct name_server {
     uv_poll_t listener;
     uv_timer_t sweep, turn;
     struct list callers;
-    struct caller *agent; /* One of them; NULL: it is gone. */
+    struct caller *agent; /* One of `callers`; NULL if the agent is gone. */
     struct name_sources *sources;
     struct cluster_names *cluster;
     struct served_tasks served;
@@ -46,7 +46,7 @@ struct caller {
 
 /* ---- queries */
 
-static void take_turn(uv_timer_t *timer)
+static void on_turn(uv_timer_t *timer)
 {
     struct name_server *server = timer->data;
 
@@ -54,28 +54,28 @@ static void take_turn(uv_timer_t *timer)
         uv_timer_stop(timer);
 }
 
-static bool ask_agent(void *context, struct bytes query)
+static bool query_agent(void *context, struct bytes query)
 {
     struct name_server *server = context;
 
     if (!uv_is_active((uv_handle_t *)&server->turn))
-        must_succeed(uv_timer_start(&server->turn, take_turn, TURN_MS, TURN_MS));
-    return server->agent && name_line_send(server->agent->socket, LINE_DNS, query);
+        must_succeed(uv_timer_start(&server->turn, on_turn, TURN_MS, TURN_MS));
+    return server->agent && name_control_send(server->agent->socket, NAME_CONTROL_DNS, query);
 }
 
-static void asked(void *context, struct name_request *request, struct bytes message)
+static void on_query(void *context, struct name_request *request, struct bytes message)
 {
     struct name_server *server = context;
 
     if (name_sources_is_ours(server->sources, &request->query, request->vpc_id))
-        cluster_names_ask(server->cluster, request, uv_now(&server->loop));
+        cluster_names_resolve(server->cluster, request, uv_now(&server->loop));
     else
         forwarding_begin(&server->loop, name_sources_upstreams(server->sources), request, message);
 }
 
-/* ---- the end */
+/* ---- exiting */
 
-/* The inode of the socket's file, or 0. */
+/* Return the inode of the socket file, or 0. */
 static ino_t socket_file(const char *dir)
 {
     scope(text_free) char *path = mem_format("%s/" NAME_SOCKET, dir);
@@ -89,32 +89,32 @@ struct supervisors {
     bool any;
 };
 
-static void look_for_supervisor(void *context, const char *task_id)
+static void check_supervisor(void *context, const char *task_id)
 {
     struct supervisors *found = context;
     scope(text_free) char *path = task_dir_path(found->dir, task_id);
 
-    found->any = found->any || task_dir_holder(path) > 0;
+    found->any = found->any || task_dir_lock_holder(path) > 0;
 }
 
-/* A task that still waits for its images will want the server, too. */
+/* A task that is still waiting for its images will need the server too. */
 static bool has_tasks(const struct name_server *server)
 {
     struct supervisors found = {server->dir, !list_is_empty(&server->served.tasks)};
 
     if (!found.any)
-        (void)task_dir_each(server->dir, look_for_supervisor, &found);
+        (void)task_dir_each(server->dir, check_supervisor, &found);
     return found.any;
 }
 
-static bool take_caller(struct name_server *server);
+static bool accept_caller(struct name_server *server);
 
-static void end_if_done(struct name_server *server)
+static void exit_if_done(struct name_server *server)
 {
     ino_t file;
     bool is_replaced;
 
-    if (!list_is_empty(&server->callers) || take_caller(server))
+    if (!list_is_empty(&server->callers) || accept_caller(server))
         return;
     file = socket_file(server->dir);
     is_replaced = file != 0 && file != server->socket_file;
@@ -146,41 +146,41 @@ static void caller_close(void *context)
     dns_socket_close(caller->socket);
     list_remove(&caller->link);
     free(caller);
-    end_if_done(server);
+    exit_if_done(server);
 }
 
 static void greet(struct caller *caller)
 {
-    scope(text_free) char *program = name_line_program();
+    scope(text_free) char *program = name_control_program_id();
 
     set_agent(caller->server, caller);
-    (void)name_line_send(caller->socket, LINE_GREETING, text_bytes(program));
+    (void)name_control_send(caller->socket, NAME_CONTROL_GREETING, text_bytes(program));
 }
 
-static void follow_task(struct caller *caller, struct bytes id)
+static void update_task(struct caller *caller, struct bytes id)
 {
     scope(text_free) char *task_id = mem_format("%.*s", (int)id.len, (const char *)id.base);
 
     if (id_is_valid(task_id))
-        served_tasks_follow(&caller->server->served, task_id);
+        served_tasks_update(&caller->server->served, task_id);
     caller_close(caller);
 }
 
-static void caller_said(void *context, struct bytes message)
+static void on_caller_message(void *context, struct bytes message)
 {
     struct caller *caller = context;
     struct bytes body;
-    int kind = name_line_read(message, &body);
+    int kind = name_control_read(message, &body);
 
-    if (kind == LINE_GREETING)
+    if (kind == NAME_CONTROL_GREETING)
         greet(caller);
-    else if (kind == LINE_DNS)
-        cluster_names_heard(caller->server->cluster, body, uv_now(&caller->server->loop));
-    else if (kind == LINE_TASK)
-        follow_task(caller, body);
+    else if (kind == NAME_CONTROL_DNS)
+        cluster_names_receive(caller->server->cluster, body, uv_now(&caller->server->loop));
+    else if (kind == NAME_CONTROL_TASK)
+        update_task(caller, body);
 }
 
-static bool take_caller(struct name_server *server)
+static bool accept_caller(struct name_server *server)
 {
     int fd = accept4(NAME_SERVER_LISTENER, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     struct caller *caller;
@@ -189,20 +189,21 @@ static bool take_caller(struct name_server *server)
         return false;
     caller = mem_new(struct caller);
     caller->server = server;
-    caller->socket = dns_socket_open(&server->loop, fd, true,
-                                     &(struct dns_socket_owner){caller_said, caller_close, caller});
+    caller->socket =
+        dns_socket_open(&server->loop, fd, true,
+                        &(struct dns_socket_owner){on_caller_message, caller_close, caller});
     list_append(&server->callers, &caller->link);
     return true;
 }
 
-static void caller_came(uv_poll_t *poll, int status, int events)
+static void on_connection(uv_poll_t *poll, int status, int events)
 {
     (void)status, (void)events;
-    (void)take_caller(poll->data);
+    (void)accept_caller(poll->data);
 }
 
-/* The server has no log of its own, and what happens while the agent is gone is not told. */
-static void tell_agent(void *context, enum log_level level, const char *event)
+/* The server has no log of its own, so events while the agent is gone are lost. */
+static void forward_log(void *context, enum log_level level, const char *event)
 {
     struct name_server *server = context;
     scope(buffer_fini) struct buffer body = {0};
@@ -210,35 +211,35 @@ static void tell_agent(void *context, enum log_level level, const char *event)
     *buffer_extend(&body, 1) = (uint8_t)level;
     buffer_append_text(&body, event);
     if (server->agent)
-        (void)name_line_send(server->agent->socket, LINE_EVENT,
-                             (struct bytes){body.base, body.len});
+        (void)name_control_send(server->agent->socket, NAME_CONTROL_EVENT,
+                                (struct bytes){body.base, body.len});
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
 static void sweep(uv_timer_t *timer)
 {
     struct name_server *server = timer->data;
 
     served_tasks_sweep(&server->served);
-    end_if_done(server);
+    exit_if_done(server);
 }
 
 static void serve(struct name_server *server)
 {
     server->socket_file = socket_file(server->dir);
     server->sources = name_sources_new(server->dir, "/etc/resolv.conf");
-    server->cluster = cluster_names_new(ask_agent, server);
+    server->cluster = cluster_names_new(query_agent, server);
     server->served = (struct served_tasks){
-        .loop = &server->loop, .dir = server->dir, .asked = asked, .context = server};
+        .loop = &server->loop, .dir = server->dir, .on_query = on_query, .context = server};
     list_init(&server->served.tasks);
     list_init(&server->callers);
     must_succeed(uv_timer_init(&server->loop, &server->sweep));
     must_succeed(uv_timer_init(&server->loop, &server->turn));
     server->listener.data = server->sweep.data = server->turn.data = server;
-    log_divert(tell_agent, server);
+    log_divert(forward_log, server);
     served_tasks_sweep(&server->served);
-    must_succeed(uv_poll_start(&server->listener, UV_READABLE, caller_came));
+    must_succeed(uv_poll_start(&server->listener, UV_READABLE, on_connection));
     must_succeed(uv_timer_start(&server->sweep, sweep, SWEEP_MS, SWEEP_MS));
     uv_run(&server->loop, UV_RUN_DEFAULT);
     log_divert(NULL, NULL);
@@ -263,7 +264,7 @@ int name_server_main(int argc, char **argv)
         fprintf(stderr, "usage: cais names DIR (started by the worker)\n");
         return 2;
     }
-    close_range(NAME_SERVER_LISTENER + 1, ~0U, 0); /* LMDB's is not closed by exec. */
+    close_range(NAME_SERVER_LISTENER + 1, ~0U, 0); /* LMDB's descriptor is not closed on exec. */
     prctl(PR_SET_NAME, "cais-names");
     descriptors_raise();
     server.dir = argv[1];

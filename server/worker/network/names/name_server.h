@@ -1,15 +1,15 @@
 /*
- * `cais names DIR`: the name server of a worker's containers.
+ * `cais names DIR`: the DNS server for a worker's containers.
  *
  *   task ──> name_port ──┬─> cluster_names ──> agent (name_agent) ──> any manager
- *                        └─> forwarding ─────> the machine's name servers
+ *                        └─> forwarding ─────> the host's DNS servers
  *
- * It is a process of its own, so that names resolve while the agent is stopped or gone. The agent
- * starts it, with the listening socket of name_line.h. It ends when nobody is connected there and
- * the worker has no task, or another server has taken its place.
+ * It is a separate process, so that names resolve while the agent is stopped or gone. The agent
+ * starts it with the listening socket of name_control.h. It exits when no client is connected
+ * there, and either the worker has no task or another server has replaced it.
  */
 #pragma once
 
-enum { NAME_SERVER_LISTENER = 3 }; /* The descriptor that it inherits. */
+enum { NAME_SERVER_LISTENER = 3 }; /* The descriptor that the server inherits. */
 
 int name_server_main(int argc, char **argv);

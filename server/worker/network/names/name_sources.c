@@ -13,24 +13,24 @@
 
 static const char domains_name[] = "domains";
 
-struct followed {
+struct watched_file {
     char *path;
-    struct stat seen; /* Zeroes: it was not there. */
+    struct stat last_stat; /* Zeroed if the file did not exist. */
 };
 
 struct name_sources {
     char *dir;
-    struct followed domains_file, resolv_conf;
-    Network__Layout *layout; /* Its domains alone. NULL: there are none. */
+    struct watched_file domains_file, resolv_conf;
+    Network__Layout *layout; /* Only its domains are set. NULL if there are none. */
     struct upstreams upstreams;
 };
 
-static bool has_changed(struct followed *file)
+static bool has_changed(struct watched_file *file)
 {
-    const struct stat before = file->seen, *now = &file->seen;
+    const struct stat before = file->last_stat, *now = &file->last_stat;
 
-    if (stat(file->path, &file->seen) < 0)
-        file->seen = (struct stat){0};
+    if (stat(file->path, &file->last_stat) < 0)
+        file->last_stat = (struct stat){0};
     return now->st_dev != before.st_dev || now->st_ino != before.st_ino ||
            now->st_size != before.st_size || now->st_ctim.tv_sec != before.st_ctim.tv_sec ||
            now->st_ctim.tv_nsec != before.st_ctim.tv_nsec;
@@ -38,7 +38,7 @@ static bool has_changed(struct followed *file)
 
 /* ---- the cluster's domains */
 
-/* Gives *out; NULL: there are none. */
+/* The caller frees *out, which is NULL if there are no domains. */
 static int read_domains(const char *dir, Network__Layout **out)
 {
     ProtobufCMessage *message = NULL;
@@ -49,7 +49,7 @@ static int read_domains(const char *dir, Network__Layout **out)
     return r < 0 ? err_up(r) : 0;
 }
 
-static void follow_domains(struct name_sources *sources)
+static void reload_domains(struct name_sources *sources)
 {
     Network__Layout *before = sources->layout;
 
@@ -58,7 +58,7 @@ static void follow_domains(struct name_sources *sources)
     if (read_domains(sources->dir, &sources->layout) == 0)
         message_free((ProtobufCMessage *)before);
     else
-        sources->domains_file.seen = (struct stat){0}; /* The next query tries again. */
+        sources->domains_file.last_stat = (struct stat){0}; /* The next query tries again. */
 }
 
 static bool has_domain_of(const Network__Layout *layout, const struct dns_query *query,
@@ -77,7 +77,7 @@ static bool has_domain_of(const Network__Layout *layout, const struct dns_query 
 bool name_sources_is_ours(struct name_sources *sources, const struct dns_query *query,
                           const char *vpc_id)
 {
-    follow_domains(sources);
+    reload_domains(sources);
     return sources->layout && has_domain_of(sources->layout, query, vpc_id);
 }
 
@@ -96,7 +96,7 @@ int name_sources_save(const char *dir, const Network__Layout *layout)
     return is_saved ? 0 : err_up(message_file_write(dir, domains_name, &domains.base));
 }
 
-/* ---- the machine's servers */
+/* ---- the host's servers */
 
 static void add_upstream(struct upstreams *upstreams, const char *host)
 {
@@ -104,14 +104,14 @@ static void add_upstream(struct upstreams *upstreams, const char *host)
                                    .ai_socktype = SOCK_DGRAM};
     struct addrinfo *found;
 
-    if (upstreams->count == UPSTREAMS_MOST || getaddrinfo(host, "53", &hints, &found) != 0)
+    if (upstreams->count == MAX_UPSTREAMS || getaddrinfo(host, "53", &hints, &found) != 0)
         return;
     memcpy(&upstreams->list[upstreams->count++].address, found->ai_addr, found->ai_addrlen);
     freeaddrinfo(found);
 }
 
-/* Without a server the machine's own is asked, as resolv.conf(5) says. */
-static void read_upstreams(struct followed *resolv_conf, struct upstreams *out)
+/* If no server is listed, use the local one, as resolv.conf(5) specifies. */
+static void read_upstreams(struct watched_file *resolv_conf, struct upstreams *out)
 {
     scope(file_fclose) FILE *file = fopen(resolv_conf->path, "re");
     char line[1024], host[64];
@@ -121,7 +121,8 @@ static void read_upstreams(struct followed *resolv_conf, struct upstreams *out)
         if (sscanf(line, "nameserver %63[^ \t\r\n#;]", host) == 1)
             add_upstream(out, host);
     if (!file)
-        resolv_conf->seen = (struct stat){0}; /* If it is there, the next query tries again. */
+        resolv_conf->last_stat =
+            (struct stat){0}; /* If the file exists, the next query tries again. */
     if (out->count == 0)
         add_upstream(out, "127.0.0.1");
 }

@@ -1,7 +1,7 @@
 /*
- * Says who is asked for a name: the managers for the cluster's domains, which are in DIR/domains,
- * and the servers of the machine's resolv.conf for all others. A file is read again as soon as it
- * has changed.
+ * Decides where a name is resolved: by the managers for the cluster's domains, which are listed in
+ * DIR/domains, and by the servers in the host's resolv.conf for all others. Each file is reread as
+ * soon as it has changed.
  */
 #pragma once
 
@@ -10,30 +10,32 @@
 #include "proto/network.pb-c.h"
 #include "server/worker/network/names/dns_query.h"
 
-enum { UPSTREAMS_MOST = 3 }; /* The C libraries take no more. */
+enum { MAX_UPSTREAMS = 3 }; /* The C libraries use no more than this. */
 
 struct upstream {
     struct sockaddr_storage address;
-    uint64_t shunned_until_ms; /* It was silent while another answered, and is asked last. */
+    /* The server was silent while another answered, so it is tried last until this time. */
+    uint64_t avoid_until_ms;
 };
 
 struct upstreams {
-    struct upstream list[UPSTREAMS_MOST];
+    struct upstream list[MAX_UPSTREAMS];
     size_t count;
 };
 
 struct name_sources;
 
-/* Copies both. */
+/* Copies both strings. */
 struct name_sources *name_sources_new(const char *dir, const char *resolv_conf);
 void name_sources_free(struct name_sources *sources);
 
-/* vpc_id: of the task that asks, or NULL. */
+/* Return whether the name is in one of the cluster's domains. `vpc_id` is that of the querying
+ * task, or NULL. */
 bool name_sources_is_ours(struct name_sources *sources, const struct dns_query *query,
                           const char *vpc_id);
 
-/* At least one. Borrowed from sources; the next call may change them. */
+/* Return at least one server. The result points into `sources`, and the next call may change it. */
 struct upstreams *name_sources_upstreams(struct name_sources *sources);
 
-/* Write the layout's domains to DIR/domains, unless they are there. */
+/* Write the layout's domains to DIR/domains, unless they are unchanged. */
 int name_sources_save(const char *dir, const Network__Layout *layout);

@@ -16,8 +16,8 @@
 struct served_task {
     struct list link;
     char *id;
-    char *vpc_id; /* NULL: it is a bridge task. */
-    char *space;  /* The path of its last namespace. */
+    char *vpc_id;     /* NULL for a bridge task. */
+    char *netns_path; /* The path of its last namespace. */
     struct name_port *ports[LIMIT_CONTAINERS];
     size_t count;
 };
@@ -35,44 +35,45 @@ static void drop(struct served_task *task)
     for (size_t i = 0; i < task->count; i++)
         name_port_close(task->ports[i]);
     list_remove(&task->link);
-    free(task->space);
+    free(task->netns_path);
     free(task->vpc_id);
     free(task->id);
     free(task);
 }
 
-/* The containers of an awsvpc task all name the same namespace. */
+/* The containers of an awsvpc task all have the same namespace. */
 static int open_ports(struct served_tasks *served, const Supervise__Network *network,
                       struct served_task *task)
 {
     for (size_t i = 0; i < network->n_containers && task->count < LIMIT_CONTAINERS; i++) {
         const Supervise__ContainerNetwork *container = network->containers[i];
-        const struct name_port_config port = {.space = container->namespace_path,
+        const struct name_port_config port = {.netns_path = container->namespace_path,
                                               .task_id = task->id,
                                               .vpc_id = task->vpc_id,
-                                              .asker = served->ports_opened,
-                                              .asked = served->asked,
+                                              .client_id = served->ports_opened,
+                                              .on_query = served->on_query,
                                               .context = served->context};
         int r;
 
-        if (!container->interface || (task->space && strcmp(task->space, port.space) == 0))
+        if (!container->interface ||
+            (task->netns_path && strcmp(task->netns_path, port.netns_path) == 0))
             continue;
         r = name_port_open(served->loop, &port, &task->ports[task->count]);
         if (r < 0)
             return err_up(r);
         served->ports_opened++;
         task->count++;
-        free(task->space);
-        task->space = mem_string(port.space);
+        free(task->netns_path);
+        task->netns_path = mem_string(port.netns_path);
     }
     return 0;
 }
 
-static int adopt(struct served_tasks *served, const struct place *place, const char *task_id)
+static int adopt(struct served_tasks *served, const struct worker_net *net, const char *task_id)
 {
     struct served_task *task;
     Supervise__Network *network;
-    int r = record_read(place, task_id, &network);
+    int r = record_read(net, task_id, &network);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
@@ -89,47 +90,47 @@ static int adopt(struct served_tasks *served, const struct place *place, const c
     return err_up(r);
 }
 
-static void try_to_adopt(struct served_tasks *served, const struct place *place,
+static void try_to_adopt(struct served_tasks *served, const struct worker_net *net,
                          const char *task_id)
 {
-    int r = adopt(served, place, task_id);
-    uint64_t unsaid;
+    int r = adopt(served, net, task_id);
+    uint64_t suppressed;
 
     if (r == 0)
         return;
     served->is_complete = false;
-    if (log_quota_admits(&served->failed, uv_now(served->loop), &unsaid))
+    if (log_quota_admits(&served->failed, uv_now(served->loop), &suppressed))
         log_error("names.unheard task=%s error=\"%s\" unsaid=%" PRIu64, task_id, strerror(-r),
-                  unsaid);
+                  suppressed);
 }
 
-void served_tasks_follow(struct served_tasks *served, const char *task_id)
+void served_tasks_update(struct served_tasks *served, const char *task_id)
 {
-    scope(place_free) struct place *place = NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
     struct served_task *task = find(served, task_id);
 
     if (task)
         drop(task);
-    if (place_find(served->dir, &place) == 0)
-        try_to_adopt(served, place, task_id);
+    if (worker_net_find(served->dir, &net) == 0)
+        try_to_adopt(served, net, task_id);
 }
 
 static void adopt_all(struct served_tasks *served)
 {
-    scope(place_free) struct place *place = NULL;
-    scope(directory_close) DIR *folder =
-        place_find(served->dir, &place) == 0 ? opendir(place->path) : NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
+    scope(directory_close) DIR *stream =
+        worker_net_find(served->dir, &net) == 0 ? opendir(net->path) : NULL;
 
-    served->is_complete = folder != NULL;
-    for (const char *entry; (entry = directory_read(folder));)
+    served->is_complete = stream != NULL;
+    for (const char *entry; (entry = directory_read(stream));)
         if (id_is_valid(entry) && !find(served, entry))
-            try_to_adopt(served, place, entry);
+            try_to_adopt(served, net, entry);
 }
 
 void served_tasks_sweep(struct served_tasks *served)
 {
     list_each (link, &served->tasks)
-        if (!space_is_there(list_entry(link, struct served_task, link)->space))
+        if (!netns_exists(list_entry(link, struct served_task, link)->netns_path))
             drop(list_entry(link, struct served_task, link));
     if (!served->is_complete)
         adopt_all(served);

@@ -1,6 +1,6 @@
 /*
- * The tasks that the name server answers, each with a port in each of its namespaces. They follow
- * the records of the worker's networks (network_record.h).
+ * The tasks that the DNS server serves, each with a port in each of its namespaces. They are kept
+ * in sync with the worker's network records (network_record.h).
  */
 #pragma once
 
@@ -10,20 +10,20 @@
 
 struct served_tasks {
     uv_loop_t *loop;
-    const char *dir; /* The worker's. */
-    void (*asked)(void *context, struct name_request *request, struct bytes message);
+    const char *dir; /* The worker's directory. */
+    void (*on_query)(void *context, struct name_request *request, struct bytes message);
     void *context;
 
     struct list tasks; /* Needs list_init(). */
     uint64_t ports_opened;
-    bool is_complete; /* Each task with a record is among them. */
+    bool is_complete; /* Every task with a record is in `tasks`. */
     struct log_quota failed;
 };
 
-/* The task's record has changed, or is gone. */
-void served_tasks_follow(struct served_tasks *served, const char *task_id);
+/* Call when the task's record has changed or is gone. */
+void served_tasks_update(struct served_tasks *served, const char *task_id);
 
-/* Catch up with what nobody has told, and with what has failed before. */
+/* Catch up with changes that were not notified, and retry earlier failures. */
 void served_tasks_sweep(struct served_tasks *served);
 
 void served_tasks_close(struct served_tasks *served);

@@ -24,25 +24,25 @@ enum {
 
 static const char conf[] = "ipv6/conf";
 
-bool ipv6_is_known(void)
+bool ipv6_is_supported(void)
 {
     return access("/proc/sys/net/ipv6", F_OK) == 0;
 }
 
-bool ipv6_is_offered(void)
+bool ipv6_is_enabled(void)
 {
     return sysctl_is(conf, "all", "disable_ipv6", 0);
 }
 
-int ipv6_distrust_neighbours(void)
+int ipv6_ignore_router_adverts(void)
 {
     int r = sysctl_set(conf, "default", "accept_ra", 0);
 
     return err_up(r < 0 ? r : sysctl_set(conf, "default", "accept_redirects", 0));
 }
 
-/* By netlink, since an address that is added by ioctl() cannot be used at once. Fine if it is
- * there. */
+/* Add an address unless it exists. Uses netlink, because an address added with ioctl() is not
+ * usable immediately. */
 static int add_address(unsigned device, const char *address, uint8_t prefix)
 {
     struct {
@@ -60,18 +60,19 @@ static int add_address(unsigned device, const char *address, uint8_t prefix)
     struct {
         struct nlmsghdr header;
         struct nlmsgerr result;
-    } answer;
+    } response;
     scope(file_close) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
 
     inet_pton(AF_INET6, address, &request.address);
     if (fd < 0 || send(fd, &request, sizeof request, 0) < 0 ||
-        recv(fd, &answer, sizeof answer, 0) < 0)
+        recv(fd, &response, sizeof response, 0) < 0)
         return err_new(-errno);
-    return answer.result.error < 0 && answer.result.error != -EEXIST ? err_new(answer.result.error)
-                                                                     : 0;
+    return response.result.error < 0 && response.result.error != -EEXIST
+               ? err_new(response.result.error)
+               : 0;
 }
 
-/* ---- a task */
+/* ---- task configuration */
 
 static int add_default_route(unsigned device, const char *gateway)
 {
@@ -90,15 +91,15 @@ static int configure(void *context)
     int r = add_address(device, ipv6_of_task(*ipv4, text), IPV6_PLACE_PREFIX);
 
     if (r == 0)
-        r = add_default_route(device, ipv6_of_task(place_bridge_address(*ipv4), text));
+        r = add_default_route(device, ipv6_of_task(worker_net_bridge_address(*ipv4), text));
     return err_up(r);
 }
 
-int ipv6_join(const char *space, State__NetworkInterface *interface)
+int ipv6_configure_task(const char *namespace_path, State__NetworkInterface *interface)
 {
     char text[CIDR_TEXT_BYTES];
     uint32_t ipv4;
-    int r = ipv4_parse(interface->address, &ipv4) ? space_run(space, configure, &ipv4)
+    int r = ipv4_parse(interface->address, &ipv4) ? netns_run(namespace_path, configure, &ipv4)
                                                   : err_new(-EINVAL);
 
     if (r == 0)
@@ -106,52 +107,52 @@ int ipv6_join(const char *space, State__NetworkInterface *interface)
     return err_up(r);
 }
 
-/* ---- the machine */
+/* ---- host configuration */
 
-/* When forwarding is switched on, the kernel drops the routes that it has learnt from router
- * advertisements and learns no more, except on interfaces that always accept them. "default" is
- * among these, and stands for interfaces that come later. */
-static int keep_listening_to_routers(void)
+/* Enabling forwarding makes the kernel drop routes from router advertisements and ignore new ones,
+ * except on interfaces that always accept them. "default" is one of the entries, and covers
+ * interfaces created later. */
+static int keep_accepting_router_adverts(void)
 {
-    scope(directory_close) DIR *folder = opendir("/proc/sys/net/ipv6/conf");
-    int r = folder ? 0 : err_new(-errno);
+    scope(directory_close) DIR *dir = opendir("/proc/sys/net/ipv6/conf");
+    int r = dir ? 0 : err_new(-errno);
 
-    for (const char *entry; r == 0 && (entry = directory_read(folder));)
+    for (const char *entry; r == 0 && (entry = directory_read(dir));)
         if (sysctl_is(conf, entry, "accept_ra", RA_UNLESS_FORWARDING) &&
             sysctl_is(conf, entry, "forwarding", 0))
             r = sysctl_set(conf, entry, "accept_ra", RA_ALWAYS);
     return err_up(r);
 }
 
-static int forward(void)
+static int enable_forwarding(void)
 {
-    int r = sysctl_is(conf, "all", "forwarding", 0) ? keep_listening_to_routers() : 0;
+    int r = sysctl_is(conf, "all", "forwarding", 0) ? keep_accepting_router_adverts() : 0;
 
     return err_up(r < 0 ? r : sysctl_set(conf, "all", "forwarding", 1));
 }
 
-/* To forward a packet the bridge asks for its neighbour from a link-local address, and the one that
- * the kernel makes is of no use for a second or two. */
-static int switch_on(const struct place *place, unsigned device)
+/* To forward a packet, the bridge sends neighbour solicitations from a link-local address. The one
+ * that the kernel generates is unusable for a second or two, so add a fixed one. */
+static int enable_on_bridge(const struct worker_net *net, unsigned device)
 {
     char gateway[CIDR_TEXT_BYTES];
-    int r = sysctl_set(conf, place->name, "accept_ra", 0);
+    int r = sysctl_set(conf, net->name, "accept_ra", 0);
 
     if (r == 0)
-        r = forward();
+        r = enable_forwarding();
     if (r == 0)
-        r = sysctl_set(conf, place->name, "disable_ipv6", 0);
+        r = sysctl_set(conf, net->name, "disable_ipv6", 0);
     if (r == 0)
         r = add_address(device, "fe80::1", 64);
     if (r == 0)
-        r = add_address(device, ipv6_of_task(place->subnet + 1, gateway), IPV6_PLACE_PREFIX);
+        r = add_address(device, ipv6_of_task(net->subnet + 1, gateway), IPV6_PLACE_PREFIX);
     return err_up(r);
 }
 
-int ipv6_switch(const struct place *place, bool on)
+int ipv6_set_enabled(const struct worker_net *net, bool on)
 {
-    unsigned device = on && ipv6_is_offered() ? if_nametoindex(place->name) : 0;
+    unsigned device = on && ipv6_is_enabled() ? if_nametoindex(net->name) : 0;
 
-    return err_up(device ? switch_on(place, device)
-                         : sysctl_set(conf, place->name, "disable_ipv6", 1));
+    return err_up(device ? enable_on_bridge(net, device)
+                         : sysctl_set(conf, net->name, "disable_ipv6", 1));
 }

@@ -1,9 +1,9 @@
 /*
- * IPv6 for the awsvpc tasks that ask for it. A task's address, and its gateway's, follow from their
- * IPv4 addresses (ipv6_of_task()), so nobody else can have them and they are used without duplicate
- * address detection.
+ * IPv6 for the awsvpc tasks that request it. The addresses of a task and its gateway are derived
+ * from their IPv4 addresses (ipv6_of_task()), so they are unique and skip duplicate address
+ * detection.
  *
- * A bridge has IPv6 only while such a task is at it.
+ * A bridge has IPv6 enabled only while such a task is attached to it.
  */
 #pragma once
 
@@ -13,20 +13,20 @@
 #include "server/worker/network/network_subnet.h"
 
 enum {
-    IPV6_PLACE_PREFIX = 96 + PLACE_PREFIX,
+    IPV6_PLACE_PREFIX = 96 + WORKER_NET_PREFIX,
 };
 
-/* Whether the kernel has IPv6 at all, and whether it is switched on besides. */
-bool ipv6_is_known(void);
-bool ipv6_is_offered(void);
+/* Return whether the kernel supports IPv6, and whether IPv6 is also enabled. */
+bool ipv6_is_supported(void);
+bool ipv6_is_enabled(void);
 
-/* In this thread's new namespace: believe no neighbour that says that it is a router. */
-int ipv6_distrust_neighbours(void);
+/* Ignore router advertisements and redirects in this thread's new network namespace. */
+int ipv6_ignore_router_adverts(void);
 
-/* Give the interface in this namespace its IPv6 address and a default route, and note the address
- * in `interface`. */
-int ipv6_join(const char *space, State__NetworkInterface *interface);
+/* Add the IPv6 address and a default route in the namespace at `namespace_path`, and record the
+ * address in `interface`. */
+int ipv6_configure_task(const char *namespace_path, State__NetworkInterface *interface);
 
-/* Switch IPv6 on or off at the bridge of a locked place, if there is a bridge. To switch it on its
- * rules must be there (ipv6_rules.h); the machine forwards IPv6 from then on. */
-int ipv6_switch(const struct place *place, bool on);
+/* Enable or disable IPv6 on the worker's bridge, if it exists. `net` must be locked. Enabling
+ * requires the bridge's rules (ipv6_rules.h), and leaves IPv6 forwarding on for the host. */
+int ipv6_set_enabled(const struct worker_net *net, bool on);

@@ -7,7 +7,8 @@
 #include "proto/network/cidr.h"
 #include "server/worker/network/public/ipv6.h"
 
-/* Where clouds tell a machine's secrets. For IPv6 each has an address of its own. */
+/* Cloud metadata endpoints, which serve the host's credentials. Each cloud has its own IPv6
+ * address. */
 #define CLOUD_METADATA                                                                             \
     "fd00:ec2::/32, fd20:ce::254, fd00:c1::a9fe:a9fe, fd00:a9fe:a9fe::1, fd00:42::42"
 
@@ -44,16 +45,16 @@ static const char table[] =
     "  }\n"
     "}\n";
 
-void ipv6_rules_write_table(const struct place *place, struct buffer *out)
+void ipv6_rules_write_table(const struct worker_net *net, struct buffer *out)
 {
     char subnet[CIDR_TEXT_BYTES];
 
-    ipv6_rules_write_removal(place, out);
-    buffer_append_format(out, table, place->name, ipv6_of_task(place->subnet, subnet),
+    ipv6_rules_write_removal(net, out);
+    buffer_append_format(out, table, net->name, ipv6_of_task(net->subnet, subnet),
                          IPV6_PLACE_PREFIX);
 }
 
-/* Of "[2001:db8::1]:4510". Other hosts are left out. */
+/* Add a set element for an endpoint such as "[2001:db8::1]:4510". Skips non-IPv6 hosts. */
 static void write_element(const char *bridge, const char *set, const char *text, struct buffer *out)
 {
     char host[INET6_ADDRSTRLEN], port[sizeof "65535"];
@@ -64,18 +65,18 @@ static void write_element(const char *bridge, const char *set, const char *text,
         buffer_append_format(out, "add element ip6 %s %s { %s . %s }\n", bridge, set, host, port);
 }
 
-void ipv6_rules_write_sets(const struct place *place, const Supervise__Apis *apis,
+void ipv6_rules_write_sets(const struct worker_net *net, const Supervise__Apis *apis,
                            const char *listeners, struct buffer *out)
 {
     buffer_append_format(out, "flush set ip6 %1$s kept_from\nflush set ip6 %1$s listeners\n",
-                         place->name);
+                         net->name);
     for (size_t i = 0; apis && i < apis->n_addresses; i++)
-        write_element(place->name, "kept_from", apis->addresses[i], out);
+        write_element(net->name, "kept_from", apis->addresses[i], out);
     for (const char *end; (end = strchr(listeners, '\n')); listeners = end + 1)
-        write_element(place->name, "listeners", listeners, out);
+        write_element(net->name, "listeners", listeners, out);
 }
 
-void ipv6_rules_write_removal(const struct place *place, struct buffer *out)
+void ipv6_rules_write_removal(const struct worker_net *net, struct buffer *out)
 {
-    buffer_append_format(out, "table ip6 %1$s\ndelete table ip6 %1$s\n", place->name);
+    buffer_append_format(out, "table ip6 %1$s\ndelete table ip6 %1$s\n", net->name);
 }

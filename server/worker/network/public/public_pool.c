@@ -18,7 +18,7 @@
 #include "server/worker/network/public/sysctl.h"
 #include "storage/files/file.h"
 
-/* ---- choosing; addresses are in network byte order */
+/* ---- choosing an address (in network byte order) */
 
 static in_addr_t ipv4_in(const struct sockaddr *address)
 {
@@ -29,7 +29,8 @@ static in_addr_t ipv4_in(const struct sockaddr *address)
     return in.sin_addr.s_addr;
 }
 
-static bool is_taken(const char *address, const struct publics *others, const struct ifaddrs *own)
+static bool is_taken(const char *address, const struct public_records *others,
+                     const struct ifaddrs *own)
 {
     in_addr_t numeric = inet_addr(address);
 
@@ -42,7 +43,8 @@ static bool is_taken(const char *address, const struct publics *others, const st
     return false;
 }
 
-/* The interface with ARP whose subnet has the address, or NULL. Within own. */
+/* Return the name of the ARP-capable interface whose subnet contains the address, or NULL. The
+ * result points into `own`. */
 static const char *device_towards(const char *address, const struct ifaddrs *own)
 {
     in_addr_t numeric = inet_addr(address);
@@ -55,8 +57,9 @@ static const char *device_towards(const char *address, const struct ifaddrs *own
     return NULL;
 }
 
-/* A segment may carry subnets in which the machine has no address: then it is taken to be the
- * worker's. Nobody asks there for a pool that is routed to the machine. */
+/* A segment may carry subnets in which the host has no address; then assume the worker's segment.
+ * This is harmless for a pool that is routed to the host, since nobody sends ARP requests for
+ * it. */
 static char *device_of(const char *address, const char *worker_address, const struct ifaddrs *own)
 {
     const char *label = device_towards(address, own);
@@ -66,8 +69,8 @@ static char *device_of(const char *address, const char *worker_address, const st
     return label ? mem_format("%.*s", (int)strcspn(label, ":"), label) : mem_string("");
 }
 
-/* The search begins where the task's id says, so that an address is not used again soon. */
-int pool_choose(const char *pool, const char *worker_address, const struct publics *others,
+/* The search starts at a hash of the task id, so that addresses are not reused soon. */
+int pool_choose(const char *pool, const char *worker_address, const struct public_records *others,
                 Supervise__Public *public)
 {
     uint32_t count = node_addresses_count(pool);
@@ -86,10 +89,10 @@ int pool_choose(const char *pool, const char *worker_address, const struct publi
         public->pooled = true;
     }
     freeifaddrs(own);
-    return public->pooled ? 0 : POOL_USED_UP;
+    return public->pooled ? 0 : POOL_EXHAUSTED;
 }
 
-/* ---- answering */
+/* ---- routes and proxy ARP */
 
 static void set_address(struct sockaddr *out, const char *address)
 {
@@ -98,34 +101,34 @@ static void set_address(struct sockaddr *out, const char *address)
     memcpy(out, &in, sizeof in);
 }
 
-static int change(unsigned long how, void *what)
+static int socket_ioctl(unsigned long request, void *argument)
 {
     scope(file_close) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
-    return fd < 0 || ioctl(fd, how, what) < 0 ? -errno : 0;
+    return fd < 0 || ioctl(fd, request, argument) < 0 ? -errno : 0;
 }
 
-/* The kernel answers as a proxy only for what it routes to another interface. */
-static int change_route(unsigned long how, const struct place *place, const char *address)
+/* The kernel answers proxy ARP only for addresses that it routes to another interface. */
+static int change_route(unsigned long request, const struct worker_net *net, const char *address)
 {
-    struct rtentry route = {.rt_flags = RTF_UP | RTF_HOST, .rt_dev = (char *)place->name};
+    struct rtentry route = {.rt_flags = RTF_UP | RTF_HOST, .rt_dev = (char *)net->name};
 
     set_address(&route.rt_dst, address);
-    return change(how, &route);
+    return socket_ioctl(request, &route);
 }
 
-static int change_proxy(unsigned long how, const Supervise__Public *public)
+static int change_proxy(unsigned long request, const Supervise__Public *public)
 {
     struct arpreq entry = {.arp_flags = ATF_PUBL | ATF_PERM};
 
     set_address(&entry.arp_pa, public->address);
     snprintf(entry.arp_dev, sizeof entry.arp_dev, "%s", public->device);
-    return change(how, &entry);
+    return socket_ioctl(request, &entry);
 }
 
-int pool_answer(const struct place *place, const Supervise__Public *public)
+int pool_claim(const struct worker_net *net, const Supervise__Public *public)
 {
-    int r = change_route(SIOCADDRT, place, public->address);
+    int r = change_route(SIOCADDRT, net, public->address);
 
     if (r < 0 && r != -EEXIST)
         return err_new(r);
@@ -134,7 +137,7 @@ int pool_answer(const struct place *place, const Supervise__Public *public)
     r = change_proxy(SIOCSARP, public);
     if (r < 0)
         return err_new(r);
-    /* By default a proxy lets a request wait for up to 0.8 s. */
+    /* By default the kernel delays proxy ARP replies by up to 0.8 s. */
     return err_up(sysctl_set("ipv4/neigh", public->device, "proxy_delay", 0));
 }
 
@@ -165,16 +168,16 @@ int pool_announce(const Supervise__Public *public)
     return 0;
 }
 
-static bool is_gone(int r)
+static bool is_removed(int r)
 {
     return r == 0 || r == -ENOENT || r == -ESRCH || r == -ENODEV;
 }
 
-int pool_withdraw(const struct place *place, const Supervise__Public *public)
+int pool_withdraw(const struct worker_net *net, const Supervise__Public *public)
 {
     int r = *public->device ? change_proxy(SIOCDARP, public) : 0;
 
-    if (is_gone(r))
-        r = change_route(SIOCDELRT, place, public->address);
-    return is_gone(r) ? 0 : err_new(r);
+    if (is_removed(r))
+        r = change_route(SIOCDELRT, net, public->address);
+    return is_removed(r) ? 0 : err_new(r);
 }

@@ -29,27 +29,28 @@ static const char *protocol_of(const State__Binding *binding)
     return binding->udp ? "udp" : "tcp";
 }
 
-/* ---- reserved ports: files of the place, such as reserved/tcp-80 */
+/* ---- reserved ports: files in the network directory, such as reserved/tcp-80 */
 
-static char *reservation_of(const struct place *place, const State__Binding *binding, uint32_t port)
+static char *reservation_of(const struct worker_net *net, const State__Binding *binding,
+                            uint32_t port)
 {
-    return mem_format("%s/reserved/%s-%u", place->path, protocol_of(binding), port);
+    return mem_format("%s/reserved/%s-%u", net->path, protocol_of(binding), port);
 }
 
-static bool is_reserved(const struct place *place, const State__Binding *binding, uint32_t port)
+static bool is_reserved(const struct worker_net *net, const State__Binding *binding, uint32_t port)
 {
-    scope(text_free) char *path = reservation_of(place, binding, port);
+    scope(text_free) char *path = reservation_of(net, binding, port);
 
     return access(path, F_OK) == 0;
 }
 
-static int reserve(const struct place *place, const State__Binding *binding, uint32_t port)
+static int reserve(const struct worker_net *net, const State__Binding *binding, uint32_t port)
 {
-    scope(text_free) char *folder = mem_format("%s/reserved", place->path);
-    scope(text_free) char *path = reservation_of(place, binding, port);
+    scope(text_free) char *dir = mem_format("%s/reserved", net->path);
+    scope(text_free) char *path = reservation_of(net, binding, port);
     scope(file_close) int fd = -1;
 
-    if (mkdir(folder, 0700) < 0 && errno != EEXIST)
+    if (mkdir(dir, 0700) < 0 && errno != EEXIST)
         return err_new(-errno);
     fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     return fd < 0 ? err_new(-errno) : 0;
@@ -79,13 +80,13 @@ static bool is_taken(const void *context, uint32_t first)
         if (network_has_ports(users->records->list[i], first, count, binding->udp))
             return true;
     for (uint32_t port = first; port < first + count; port++)
-        if (is_reserved(users->place, binding, port) ||
+        if (is_reserved(users->net, binding, port) ||
             !port_is_free(binding->address, port, binding->udp))
             return true;
     return false;
 }
 
-/* Give the binding dynamic ports. False: there are none. */
+/* Assign dynamic ports to the binding. Returns false if none are free. */
 static bool choose(const struct port_users *users, const Supervise__Public *own,
                    State__Binding *binding)
 {
@@ -93,7 +94,7 @@ static bool choose(const struct port_users *users, const Supervise__Public *own,
     struct rng rng;
 
     rng_seed(&rng, crc32c(binding->host_port, own->task_id, strlen(own->task_id)));
-    return port_is_free(binding->address, 0, binding->udp) && /* Else no port at all is. */
+    return port_is_free(binding->address, 0, binding->udp) && /* If this fails, no port is free. */
            port_choose(&rng, binding->address, binding->udp, is_taken, &search,
                        &binding->host_port) == 0;
 }
@@ -103,17 +104,17 @@ static bool find_port(const struct port_users *users, const Supervise__Public *o
 {
     const struct search search = {users, own, binding};
 
-    return (!users->balances && !is_taken(&search, binding->host_port)) ||
+    return (!users->has_balancer && !is_taken(&search, binding->host_port)) ||
            choose(users, own, binding);
 }
 
-static void note_left_out(Supervise__Public *public, const State__Binding *binding)
+static void note_unreachable_port(Supervise__Public *public, const State__Binding *binding)
 {
     message_set_text(&public->notice,
-                     mem_format("its port %u/%s is not reached at %s, where a task gets at most %d "
-                                "ports, if they are free: give the worker --public-addresses",
+                     mem_format("port %u/%s is not reachable at %s, where a task gets at most %d "
+                                "free ports: start the worker with --public-addresses",
                                 binding->container_port, protocol_of(binding), public->address,
-                                PUBLIC_PORTS_MOST));
+                                PUBLIC_PORTS_MAX));
 }
 
 static Supervise__ContainerNetwork *add_container(Supervise__Public *public,
@@ -131,7 +132,7 @@ static Supervise__ContainerNetwork *add_container(Supervise__Public *public,
 void public_ports_lend(const struct port_users *users, const Supervise__Network *network,
                        Supervise__Public *public)
 {
-    uint32_t room = PUBLIC_PORTS_MOST;
+    uint32_t ports_left = PUBLIC_PORTS_MAX;
 
     public->containers = mem_new_array(Supervise__ContainerNetwork *, network->n_containers);
     for (size_t i = 0; i < network->n_containers; i++) {
@@ -142,11 +143,11 @@ void public_ports_lend(const struct port_users *users, const Supervise__Network 
             State__Binding *binding = (State__Binding *)message_copy(&from->bindings[j]->base);
 
             message_set_text(&binding->address, mem_string(public->address));
-            if (count_of(binding) <= room && find_port(users, public, binding)) {
-                room -= count_of(binding);
+            if (count_of(binding) <= ports_left && find_port(users, public, binding)) {
+                ports_left -= count_of(binding);
                 container->bindings[container->n_bindings++] = binding;
             } else {
-                note_left_out(public, binding);
+                note_unreachable_port(public, binding);
                 message_free(&binding->base);
             }
         }
@@ -155,15 +156,15 @@ void public_ports_lend(const struct port_users *users, const Supervise__Network 
 
 /* ---- moving */
 
-static bool has_reserved(const struct place *place, const State__Binding *binding)
+static bool has_reserved(const struct worker_net *net, const State__Binding *binding)
 {
     for (uint32_t i = 0; i < count_of(binding); i++)
-        if (is_reserved(place, binding, binding->host_port + i))
+        if (is_reserved(net, binding, binding->host_port + i))
             return true;
     return false;
 }
 
-/* False: there is no other port for it. */
+/* Move the binding to other ports. Returns false if none are free. */
 static bool move_binding(const struct port_users *users, Supervise__Public *public,
                          State__Binding *binding)
 {
@@ -172,7 +173,7 @@ static bool move_binding(const struct port_users *users, Supervise__Public *publ
     public->given_up = mem_resize(public->given_up, public->n_given_up + 1, sizeof old);
     public->given_up[public->n_given_up++] = old;
     if (!choose(users, public, binding)) {
-        note_left_out(public, binding);
+        note_unreachable_port(public, binding);
         return false;
     }
     message_set_text(&public->notice,
@@ -183,7 +184,7 @@ static bool move_binding(const struct port_users *users, Supervise__Public *publ
     return true;
 }
 
-/* Take the task off all ports that are reserved. */
+/* Move the task off all reserved ports. */
 static void move(const struct port_users *users, Supervise__Public *public)
 {
     for (size_t i = 0; i < public->n_containers; i++) {
@@ -192,7 +193,7 @@ static void move(const struct port_users *users, Supervise__Public *public)
         for (size_t j = container->n_bindings; j-- > 0;) {
             State__Binding *binding = container->bindings[j];
 
-            if (!has_reserved(users->place, binding) || move_binding(users, public, binding))
+            if (!has_reserved(users->net, binding) || move_binding(users, public, binding))
                 continue;
             container->bindings[j] = container->bindings[--container->n_bindings];
             message_free(&binding->base);
@@ -200,11 +201,11 @@ static void move(const struct port_users *users, Supervise__Public *public)
     }
 }
 
-/* A supervisor without a state has not read the record yet, and one that is gone reports
- * nothing. */
-static void tell_supervisor(const struct place *place, const char *task_id)
+/* Signal the task's supervisor. One that has no state file has not read the record yet, and one
+ * that has exited reports nothing. */
+static void notify_supervisor(const struct worker_net *net, const char *task_id)
 {
-    scope(text_free) char *dir = mem_format("%s/worker", place->path);
+    scope(text_free) char *dir = mem_format("%s/worker", net->path);
     scope(text_free) char *path = task_dir_path(dir, task_id);
     scope(file_close) int pidfd = -1;
     Supervise__State *state;
@@ -216,22 +217,22 @@ static void tell_supervisor(const struct place *place, const char *task_id)
     message_free(&state->base);
 }
 
-/* The record keeps what was given up until the rules, the flows and the supervisor have
- * followed. */
-static int finish_move(const struct place *place, Supervise__Public *public, char **out_problem)
+/* The record lists the released ports until the rules, the flows and the supervisor have been
+ * updated. */
+static int finish_move(const struct worker_net *net, Supervise__Public *public, char **out_problem)
 {
-    int r = public_write(place, public);
+    int r = public_write(net, public);
 
     if (r == 0)
-        r = records_apply(place, out_problem);
+        r = records_apply(net, out_problem);
     for (size_t i = 0; i < public->n_given_up && r == 0; i++)
-        r = flows_forget_binding(public->given_up[i], out_problem);
+        r = flows_delete_binding(public->given_up[i], out_problem);
     if (r != 0)
         return r < 0 ? err_up(r) : RECORDS_REFUSED;
-    tell_supervisor(place, public->task_id);
+    notify_supervisor(net, public->task_id);
     while (public->n_given_up > 0)
         message_free(&public->given_up[--public->n_given_up]->base);
-    return err_up(public_write(place, public));
+    return err_up(public_write(net, public));
 }
 
 int public_ports_move(const struct port_users *users, char **out_problem)
@@ -243,14 +244,14 @@ int public_ports_move(const struct port_users *users, char **out_problem)
 
         move(users, public);
         if (public->n_given_up > 0)
-            r = finish_move(users->place, public, out_problem);
+            r = finish_move(users->net, public, out_problem);
     }
     return r < 0 ? err_up(r) : r;
 }
 
-/* ---- those who want ports */
+/* ---- reserving ports for other users */
 
-int public_ports_reserve_fixed(const struct place *place, const struct network_request *request,
+int public_ports_reserve_fixed(const struct worker_net *net, const struct network_request *request,
                                const Supervise__Network *network, bool *out_any)
 {
     bool is_host = request->mode == ECS__NETWORK_MODE__VALUE__host;
@@ -263,18 +264,18 @@ int public_ports_reserve_fixed(const struct place *place, const struct network_r
         for (size_t j = 0; j < container->n_bindings && r == 0; j++) {
             if (!is_host && request->containers[i]->port_mappings[j]->host_port <= 0)
                 continue;
-            r = reserve(place, container->bindings[j], container->bindings[j]->host_port);
+            r = reserve(net, container->bindings[j], container->bindings[j]->host_port);
             *out_any = true;
         }
     }
     return err_up(r);
 }
 
-/* TCP is not tried by binding, which could make a program fail that binds at that moment. */
+/* TCP ports are not probed with bind(), which could make a program's concurrent bind() fail. */
 static bool is_wanted(const struct port_users *users, const struct listeners *listeners,
                       const State__Binding *binding, uint32_t port)
 {
-    if (users->balances && port < PORT_DYNAMIC_FIRST)
+    if (users->has_balancer && port < PORT_DYNAMIC_FIRST)
         return true;
     if (!binding->udp)
         return listeners_reach(listeners, binding->address, port);
@@ -291,7 +292,7 @@ static int reserve_wanted(const struct port_users *users, const struct listeners
 
         for (uint32_t j = 0; j < count_of(binding) && r == 0; j++)
             if (is_wanted(users, listeners, binding, binding->host_port + j))
-                r = reserve(users->place, binding, binding->host_port + j);
+                r = reserve(users->net, binding, binding->host_port + j);
     }
     return err_up(r);
 }

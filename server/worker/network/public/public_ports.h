@@ -1,12 +1,12 @@
 /*
- * Ports of the worker's address that lead to awsvpc tasks without an address of the pool.
+ * Ports on the worker's address that are forwarded to awsvpc tasks without a pool address.
  *
- * Such a port is only lent. It is the container's own number if nobody else wants that, and a
- * dynamic port otherwise. When a bridge or host task or a program of the machine comes to want it,
- * the task is moved to a dynamic port and its supervisor is told. The number is then reserved while
- * the worker's place lasts, so that it is still free when its owner starts again.
+ * Such a port is only lent to the task. It is the container's own port number if that is free, and
+ * a dynamic port otherwise. When a bridge or host task or a host program needs it later, the task
+ * is moved to a dynamic port and its supervisor is notified. The port then stays reserved for as
+ * long as the worker's network directory exists, so that it is still free when its owner restarts.
  *
- * The place is locked during all calls.
+ * `net` must be locked during all calls.
  */
 #pragma once
 
@@ -15,29 +15,29 @@
 #include "server/worker/network/public/public_record.h"
 
 enum {
-    PUBLIC_PORTS_MOST = 100, /* Of one task. Each is an element of the packet filter's maps. */
+    PUBLIC_PORTS_MAX = 100, /* Per task. Each port is an element of the packet filter's maps. */
 };
 
-/* All who have ports of the worker's address. */
+/* All users of ports on the worker's address. */
 struct port_users {
-    const struct place *place;
+    const struct worker_net *net;
     const struct records *records;
-    const struct publics *publics;
-    bool balances; /* Listeners of load balancers may come to any port of the address. */
+    const struct public_records *publics;
+    bool has_balancer; /* Load balancer listeners may later use any port of the address. */
 };
 
-/* Add a binding at the record's address for each of the network's. One that finds no port is left
- * out, and the record's notice says so. */
+/* Add a binding on the record's address for each binding in `network`. A binding without a free
+ * port is omitted, and the record's notice says so. */
 void public_ports_lend(const struct port_users *users, const Supervise__Network *network,
                        Supervise__Public *public);
 
-/* Reserve the fixed ports of a bridge or host task. *out_any: whether it has any. */
-int public_ports_reserve_fixed(const struct place *place, const struct network_request *request,
+/* Reserve the fixed ports of a bridge or host task. Sets *out_any if it has any. */
+int public_ports_reserve_fixed(const struct worker_net *net, const struct network_request *request,
                                const Supervise__Network *network, bool *out_any);
 
-/* Reserve the lent ports at which programs of the machine have begun to listen. */
+/* Reserve the lent ports on which host programs have started to listen. */
 int public_ports_reserve_wanted(const struct port_users *users);
 
-/* Move all tasks off reserved ports, and finish the moves of processes that were killed.
- * RECORDS_REFUSED gives *out_problem. */
+/* Move all tasks off reserved ports, and finish moves that a killed process left incomplete. On
+ * RECORDS_REFUSED the caller frees *out_problem. */
 int public_ports_move(const struct port_users *users, char **out_problem);

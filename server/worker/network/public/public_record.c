@@ -12,11 +12,11 @@
 
 static const char file_name[] = "public";
 
-int public_read(const struct place *place, const char *task_id, Supervise__Public **out)
+int public_read(const struct worker_net *net, const char *task_id, Supervise__Public **out)
 {
-    scope(text_free) char *folder = mem_format("%s/%s", place->path, task_id);
+    scope(text_free) char *dir = mem_format("%s/%s", net->path, task_id);
     ProtobufCMessage *message;
-    int r = message_file_read(folder, file_name, &supervise__public__descriptor, &message);
+    int r = message_file_read(dir, file_name, &supervise__public__descriptor, &message);
 
     if (r < 0)
         return err_up(r);
@@ -24,11 +24,11 @@ int public_read(const struct place *place, const char *task_id, Supervise__Publi
     return 0;
 }
 
-int public_write(const struct place *place, const Supervise__Public *public)
+int public_write(const struct worker_net *net, const Supervise__Public *public)
 {
-    scope(text_free) char *folder = mem_format("%s/%s", place->path, public->task_id);
+    scope(text_free) char *dir = mem_format("%s/%s", net->path, public->task_id);
 
-    return err_up(message_file_write(folder, file_name, &public->base));
+    return err_up(message_file_write(dir, file_name, &public->base));
 }
 
 void public_free(Supervise__Public *public)
@@ -36,17 +36,17 @@ void public_free(Supervise__Public *public)
     message_free((ProtobufCMessage *)public);
 }
 
-int publics_read(const struct place *place, struct publics *out)
+int public_records_read(const struct worker_net *net, struct public_records *out)
 {
-    scope(directory_close) DIR *folder = opendir(place->path);
-    int r = folder ? 0 : err_new(-errno);
+    scope(directory_close) DIR *dir = opendir(net->path);
+    int r = dir ? 0 : err_new(-errno);
 
-    *out = (struct publics){0};
-    for (const char *entry; r == 0 && (entry = directory_read(folder));) {
+    *out = (struct public_records){0};
+    for (const char *entry; r == 0 && (entry = directory_read(dir));) {
         Supervise__Public *public = NULL;
 
         if (id_is_valid(entry))
-            r = public_read(place, entry, &public);
+            r = public_read(net, entry, &public);
         if (!public)
             continue;
         out->list = mem_resize(out->list, out->count + 1, sizeof *out->list);
@@ -55,9 +55,9 @@ int publics_read(const struct place *place, struct publics *out)
     return err_up(r);
 }
 
-void publics_free(struct publics publics)
+void public_records_free(struct public_records public_records)
 {
-    for (size_t i = 0; i < publics.count; i++)
-        public_free(publics.list[i]);
-    free(publics.list);
+    for (size_t i = 0; i < public_records.count; i++)
+        public_free(public_records.list[i]);
+    free(public_records.list);
 }

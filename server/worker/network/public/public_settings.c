@@ -27,19 +27,19 @@ char *public_pool_problem(const char *pool, const char *worker_address)
     if (count == 0)
         return mem_format("\"%s\" is not a list of at most %d IPv4 addresses, such as "
                           "192.0.2.7,192.0.2.100-192.0.2.120",
-                          pool, NODE_ADDRESSES_MOST);
+                          pool, NODE_ADDRESSES_MAX);
     for (uint32_t i = 0; i < count; i++) {
         char text[NODE_ADDRESS_CHARS + 1];
         uint32_t address;
 
         if (!node_address_at(pool, i, text) || !ipv4_parse(text, &address) ||
             !can_be_public(address))
-            return mem_format("%s cannot lead to a task: name no loopback or multicast addresses, "
-                              "and none of " VPC_ADDRESSES,
+            return mem_format("%s cannot be a task's public address: it must not be loopback, "
+                              "multicast or in " VPC_ADDRESSES,
                               text);
         if (!strcmp(text, worker_address))
-            return mem_format(
-                "%s is the worker's own --address: name addresses that no machine has", text);
+            return mem_format("%s is the worker's own --address: use addresses that no machine has",
+                              text);
     }
     return NULL;
 }
@@ -54,7 +54,8 @@ int public_settings_write(const char *dir, const char *pool, const char *balance
         return err_up(r);
     settings.pool = (char *)(pool ? pool : "");
     settings.balancer = (char *)(balancer ? balancer : "");
-    if (message_equals(&before->base, &settings.base)) /* So a worker starts on a full disk. */
+    /* Skipping the write lets a worker start on a full disk. */
+    if (message_equals(&before->base, &settings.base))
         return 0;
     return err_up(message_file_write(dir, file_name, &settings.base));
 }

@@ -1,6 +1,6 @@
 /*
- * What a worker's options say about public addresses. The agent writes it to DIR/public, where the
- * processes that make tasks' networks read it.
+ * A worker's options for public addresses. The agent writes them to DIR/public, where the processes
+ * that create task networks read them.
  */
 #pragma once
 
@@ -9,14 +9,14 @@
 #include "proto/base/scope.h"
 #include "proto/supervise.pb-c.h"
 
-/* Why this text of --public-addresses is no pool for the worker at this address. Gives; NULL: it is
- * one. */
+/* Validate the value of --public-addresses for a worker at `worker_address`. Return NULL, or an
+ * error message that the caller frees. */
 char *public_pool_problem(const char *pool, const char *worker_address);
 
-/* pool and balancer are the texts of --public-addresses and --balancer, or NULL. */
+/* Save the values of --public-addresses and --balancer. Either may be NULL. */
 int public_settings_write(const char *dir, const char *pool, const char *balancer);
 
-/* Gives *out, which is empty if nothing was written. */
+/* Read the settings, which are empty if none were saved. The caller frees *out. */
 int public_settings_read(const char *dir, Supervise__PublicSettings **out);
 
 void public_settings_free(Supervise__PublicSettings *settings);

@@ -25,9 +25,9 @@ static bool read_setting(const char *group, const char *device, const char *name
 
 bool sysctl_is(const char *group, const char *device, const char *name, int value)
 {
-    long now;
+    long current;
 
-    return read_setting(group, device, name, &now) && now == value;
+    return read_setting(group, device, name, &current) && current == value;
 }
 
 int sysctl_set(const char *group, const char *device, const char *name, int value)
@@ -39,11 +39,11 @@ int sysctl_set(const char *group, const char *device, const char *name, int valu
     return r == -ENOENT ? 0 : err_up(r);
 }
 
-int sysctl_raise(const char *group, const char *device, const char *name, int least)
+int sysctl_raise(const char *group, const char *device, const char *name, int minimum)
 {
-    long now;
+    long current;
 
-    if (!read_setting(group, device, name, &now) || now >= least)
+    if (!read_setting(group, device, name, &current) || current >= minimum)
         return 0;
-    return err_up(sysctl_set(group, device, name, least));
+    return err_up(sysctl_set(group, device, name, minimum));
 }

@@ -1,7 +1,7 @@
 /*
- * A worker comes to a subnet that no other has. It proposes the one that it holds, and the managers
- * grant it unless it is taken; then the worker moves to a free one, as soon as it has no tasks
- * there. Meanwhile marks in its place keep new tasks out.
+ * Agreement on a subnet that no other worker has. The worker proposes the subnet that it holds, and
+ * the managers grant it unless it is taken. In that case the worker moves to a free subnet as soon
+ * as it has no tasks. Until then, marker files in its network directory keep new tasks out.
  */
 #pragma once
 
@@ -11,29 +11,31 @@
 #include "server/worker/network/network_subnet.h"
 
 enum agreement_outcome {
-    AGREEMENT_AWAITED = 1,   /* The managers have not granted it yet. */
-    AGREEMENT_CONTESTED = 2, /* It is another's, and the worker cannot move. */
-    AGREEMENT_NEEDLESS = 3,  /* These managers agree on no subnets. */
+    AGREEMENT_PENDING = 1,    /* The managers have not granted the subnet yet. */
+    AGREEMENT_CONTESTED = 2,  /* The subnet belongs to another worker, and this one cannot move. */
+    AGREEMENT_NOT_NEEDED = 3, /* These managers do not assign subnets. */
 };
 
-/* A worker starts: unless it has tasks, new ones wait for agreement_seek(). */
-int agreement_begin(struct place *place);
+/* Call when the worker starts. Unless it has tasks, new tasks wait for agreement_update(). */
+int agreement_begin(struct worker_net *net);
 
-/* What a worker knows. */
-struct agreement_news {
-    const Network__Map *map;  /* NULL: none, and with is_unserved there will be none. */
-    const Network__Peer *own; /* Within map, or NULL. */
+/* The worker's current knowledge of the cluster. */
+struct agreement_input {
+    /* NULL if there is no map. With is_unserved there will never be one. */
+    const Network__Map *map;
+    const Network__Peer *own; /* Points into `map`, or is NULL. */
     bool is_unserved;
     const char *zone, *address;
 };
 
-/* Move the place if that is called for, and let tasks in or keep them out. 0: the subnet that the
- * place has afterwards is agreed. */
-int agreement_seek(struct place *place, const struct agreement_news *news);
+/* Move to another subnet if necessary, and admit or block new tasks. Returns 0 if the resulting
+ * subnet is granted. */
+int agreement_update(struct worker_net *net, const struct agreement_input *input);
 
-/* Whether a locked place takes new tasks: 0 if it does. While it is AGREEMENT_AWAITED it may move,
- * so whoever waits has to find it anew. */
-int agreement_admits(const struct place *place);
+/* Return 0 if the locked `net` accepts new tasks. It may move while the result is
+ * AGREEMENT_PENDING, so a caller that waits must look it up again. */
+int agreement_admits(const struct worker_net *net);
 
-/* Why the worker with this directory starts no tasks with networks. Gives; NULL: it does. */
+/* Return why the worker in `dir` cannot start tasks with networks, or NULL if it can. The caller
+ * frees the result. */
 char *agreement_refusal(const char *dir);

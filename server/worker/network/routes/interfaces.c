@@ -11,13 +11,13 @@
 #include "proto/codec/message.h"
 
 enum {
-    LOOPBACK = 1, /* Its index, in every namespace. */
+    LOOPBACK = 1, /* Index of the loopback interface in every namespace. */
 };
 
 /* ---- addresses */
 
-/* IFA_ADDRESS is the other end's if there is an IFA_LOCAL. */
-static void note_address(void *context, const struct nlmsghdr *message)
+/* If IFA_LOCAL is present, IFA_ADDRESS is the peer's address. */
+static void on_address(void *context, const struct nlmsghdr *message)
 {
     const struct ifaddrmsg *header = mnl_nlmsg_get_payload(message);
     struct interface_addresses *all = context;
@@ -30,7 +30,7 @@ static void note_address(void *context, const struct nlmsghdr *message)
         !netlink_attribute(message, sizeof *header, IFA_ADDRESS, found.address.bytes, len))
         return;
     found.address.prefix = (uint8_t)(8 * len);
-    all->list = message_room(all->list, all->count, sizeof found);
+    all->list = message_array_grow(all->list, all->count, sizeof found);
     all->list[all->count++] = found;
 }
 
@@ -40,7 +40,7 @@ int interface_addresses_read(struct netlink *netlink, struct interface_addresses
 
     *out = (struct interface_addresses){0};
     netlink_begin(netlink, RTM_GETADDR, NLM_F_DUMP, &all, sizeof all);
-    return err_up(netlink_ask(netlink, note_address, out));
+    return err_up(netlink_request(netlink, on_address, out));
 }
 
 void interface_addresses_free(struct interface_addresses addresses)
@@ -67,7 +67,7 @@ static int change_address(struct netlink *netlink, int device, uint16_t type, ui
     struct nlmsghdr *message = netlink_begin(netlink, type, flags, &header, sizeof header);
 
     mnl_attr_put(message, IFA_LOCAL, cidr_len(address), address->bytes);
-    return err_up(netlink_ask(netlink, NULL, NULL));
+    return err_up(netlink_request(netlink, NULL, NULL));
 }
 
 int interface_address_add(struct netlink *netlink, int device, const struct cidr *address)
@@ -82,7 +82,7 @@ int loopback_add(struct netlink *netlink, const struct cidr *address)
     return err_up(interface_address_add(netlink, LOOPBACK, address));
 }
 
-/* The last two errors are those of a machine without IPv6. */
+/* A host without IPv6 returns EOPNOTSUPP or ENXIO. */
 int loopback_remove(struct netlink *netlink, const struct cidr *address)
 {
     int r = change_address(netlink, LOOPBACK, RTM_DELADDR, 0, address);
@@ -92,14 +92,14 @@ int loopback_remove(struct netlink *netlink, const struct cidr *address)
 
 /* ---- the segment */
 
-static void note_interface(void *context, const struct nlmsghdr *message)
+static void on_interface(void *context, const struct nlmsghdr *message)
 {
     const struct ifinfomsg *header = mnl_nlmsg_get_payload(message);
     struct segment *segment = context;
 
     netlink_attribute(message, sizeof *header, IFLA_MTU, &segment->mtu, sizeof segment->mtu);
     if ((header->ifi_flags & (IFF_BROADCAST | IFF_NOARP)) != IFF_BROADCAST)
-        segment->prefix = 0; /* A tunnel, or the loopback: a next hop means nothing there. */
+        segment->prefix = 0; /* A next hop is meaningless on a tunnel or the loopback. */
 }
 
 static struct cidr link_local_of(const struct interface_addresses *addresses, int device)
@@ -124,7 +124,7 @@ int segment_read(struct netlink *netlink, const struct interface_addresses *addr
         segment.prefix = address->is_ipv6 ? 0 : own->prefix;
         segment.link_local = link_local_of(addresses, own->device);
         netlink_begin(netlink, RTM_GETLINK, 0, &header, sizeof header);
-        r = netlink_ask(netlink, note_interface, &segment);
+        r = netlink_request(netlink, on_interface, &segment);
     }
     if (r == 0)
         *out = segment;
@@ -133,7 +133,7 @@ int segment_read(struct netlink *netlink, const struct interface_addresses *addr
 
 /* ---- interfaces */
 
-int interface_make(struct netlink *netlink, const char *name, const char *kind)
+int interface_create(struct netlink *netlink, const char *name, const char *kind)
 {
     const struct ifinfomsg header = {0};
     struct nlmsghdr *message =
@@ -144,16 +144,16 @@ int interface_make(struct netlink *netlink, const char *name, const char *kind)
     info = mnl_attr_nest_start(message, IFLA_LINKINFO);
     mnl_attr_put_strz(message, IFLA_INFO_KIND, kind);
     mnl_attr_nest_end(message, info);
-    return err_up(netlink_ask(netlink, NULL, NULL));
+    return err_up(netlink_request(netlink, NULL, NULL));
 }
 
-int interface_raise(struct netlink *netlink, int device, uint32_t mtu)
+int interface_set_up(struct netlink *netlink, int device, uint32_t mtu)
 {
     const struct ifinfomsg header = {
         .ifi_index = device, .ifi_flags = IFF_UP, .ifi_change = IFF_UP};
 
     mnl_attr_put_u32(netlink_begin(netlink, RTM_SETLINK, 0, &header, sizeof header), IFLA_MTU, mtu);
-    return err_up(netlink_ask(netlink, NULL, NULL));
+    return err_up(netlink_request(netlink, NULL, NULL));
 }
 
 int interface_remove(struct netlink *netlink, const char *name)
@@ -163,6 +163,6 @@ int interface_remove(struct netlink *netlink, const char *name)
 
     mnl_attr_put_strz(netlink_begin(netlink, RTM_DELLINK, 0, &header, sizeof header), IFLA_IFNAME,
                       name);
-    r = netlink_ask(netlink, NULL, NULL);
+    r = netlink_request(netlink, NULL, NULL);
     return r == -ENODEV ? 0 : err_up(r);
 }

@@ -10,14 +10,14 @@
 
 enum {
     REQUEST_BYTES = 1024,
-    ANSWER_BYTES = 32768, /* The kernel puts no more into one datagram of a dump. */
+    RESPONSE_BYTES = 32768, /* The kernel's maximum for one datagram of a dump. */
 };
 
 struct netlink {
     struct mnl_socket *socket;
     uint32_t sequence;
     alignas(struct nlmsghdr) char request[REQUEST_BYTES];
-    alignas(struct nlmsghdr) char answer[ANSWER_BYTES];
+    alignas(struct nlmsghdr) char response[RESPONSE_BYTES];
 };
 
 int netlink_open(int bus, struct netlink **out)
@@ -50,35 +50,35 @@ struct nlmsghdr *netlink_begin(struct netlink *netlink, uint16_t type, uint16_t 
     return message;
 }
 
-/* Both an acknowledgement and the end of a dump begin with 0 or -errno. */
-static int verdict_of(const struct nlmsghdr *message)
+/* Both an acknowledgement and the end of a dump start with 0 or -errno. */
+static int result_of(const struct nlmsghdr *message)
 {
-    int verdict = -EBADMSG;
+    int result = -EBADMSG;
 
-    if (mnl_nlmsg_get_payload_len(message) >= sizeof verdict)
-        memcpy(&verdict, mnl_nlmsg_get_payload(message), sizeof verdict);
-    return verdict < 0 ? err_new(verdict) : 0;
+    if (mnl_nlmsg_get_payload_len(message) >= sizeof result)
+        memcpy(&result, mnl_nlmsg_get_payload(message), sizeof result);
+    return result < 0 ? err_new(result) : 0;
 }
 
-/* mnl_cb_run() is not used, since it gives up on a dump during which something changes, as it does
- * all the time where tasks come and go. */
-int netlink_ask(struct netlink *netlink, netlink_each *each, void *context)
+/* mnl_cb_run() is not used because it aborts a dump during which something changes, which happens
+ * constantly as tasks start and stop. */
+int netlink_request(struct netlink *netlink, netlink_each *each, void *context)
 {
     const struct nlmsghdr *request = (const struct nlmsghdr *)netlink->request;
 
     if (mnl_socket_sendto(netlink->socket, request, request->nlmsg_len) < 0)
         return err_new(-errno);
     for (;;) {
-        int left = (int)mnl_socket_recvfrom(netlink->socket, netlink->answer, ANSWER_BYTES);
+        int left = (int)mnl_socket_recvfrom(netlink->socket, netlink->response, RESPONSE_BYTES);
 
         if (left < 0 && errno != EINTR)
             return err_new(-errno);
-        for (const struct nlmsghdr *message = (const struct nlmsghdr *)netlink->answer;
+        for (const struct nlmsghdr *message = (const struct nlmsghdr *)netlink->response;
              mnl_nlmsg_ok(message, left); message = mnl_nlmsg_next(message, &left)) {
             if (message->nlmsg_seq != netlink->sequence)
                 continue;
             if (message->nlmsg_type == NLMSG_ERROR || message->nlmsg_type == NLMSG_DONE)
-                return err_up(verdict_of(message));
+                return err_up(result_of(message));
             if (each)
                 each(context, message);
         }

@@ -1,9 +1,10 @@
 /*
- * A worker's end of the overlay: a WireGuard interface, wgcais7-203 beside the bridge cais7-203.
+ * A worker's end of the overlay: a WireGuard interface, such as wgcais7-203 for the bridge
+ * cais7-203.
  *
- * It is the kernel's if that has WireGuard, and otherwise a TUN of wireguard-go, which runs by
- * itself until the interface is removed. `wg` sets up both kinds, so an agent need not know which
- * one its predecessor has made. All calls may block.
+ * It uses kernel WireGuard if available, and otherwise a TUN device of wireguard-go, which keeps
+ * running until the interface is removed. `wg` configures both, so an agent need not know which
+ * kind the previous agent created. All calls may block.
  */
 #pragma once
 
@@ -15,34 +16,35 @@
 
 enum {
     OVERLAY_PORT = 4514,
-    OVERLAY_PORTS = 16, /* From the first on, for several workers on one machine. */
+    OVERLAY_PORTS = 16, /* Consecutive ports to try, for several workers on one host. */
 };
 
-/* Why this machine can have no overlay, and what to do about it. Gives; NULL: it can. */
-char *overlay_impaired(void);
+/* Return why this host cannot have an overlay and how to fix that, or NULL if it can. The caller
+ * frees the result. */
+char *overlay_unavailable_reason(void);
 bool overlay_is_in_kernel(void);
 
 void overlay_public_key(const uint8_t private_key[OVERLAY_KEY_BYTES],
                         uint8_t out[OVERLAY_KEY_BYTES]);
 
-/* Gives. */
-char *overlay_name(const struct place *place);
+/* Return the interface name. The caller frees the result. */
+char *overlay_name(const struct worker_net *net);
 
-/* The worker's UDP port: the one that it has, or the first from `first` on that no other worker
- * here has reserved and no program uses. -EADDRINUSE: there is none. */
-int overlay_reserve_port(const struct place *place, uint16_t first, uint16_t *out);
+/* Reserve the worker's UDP port: its current one, or the lowest from `first` that no other local
+ * worker has reserved and no program uses. Returns -EADDRINUSE if there is none. */
+int overlay_reserve_port(const struct worker_net *net, uint16_t first, uint16_t *out);
 
-/* Append the configuration for `wg`. A peer can send from its subnet and its machine's addresses,
- * and WireGuard drops all else. */
+/* Append the configuration for `wg`. A peer may send from its subnet and its host's addresses;
+ * WireGuard drops everything else. */
 void overlay_write(const uint8_t private_key[OVERLAY_KEY_BYTES], uint16_t port,
-                   const struct ways *ways, struct buffer *out);
+                   const struct route_plan *plan, struct buffer *out);
 
-/* These give what went wrong, or NULL. */
+/* The following functions return NULL, or an error message that the caller frees. */
 
-/* Make the interface unless it is there, and raise it. segment_mtu: of the way that its packets
- * take. */
-char *overlay_raise(struct netlink *netlink, const struct place *place, uint32_t segment_mtu,
-                    int *out_device);
+/* Create the interface if it is missing, and bring it up. `segment_mtu` is the MTU of the
+ * underlying network. */
+char *overlay_bring_up(struct netlink *netlink, const struct worker_net *net, uint32_t segment_mtu,
+                       int *out_device);
 
-/* Peers that stay keep their sessions. */
-char *overlay_configure(const struct place *place, const struct buffer *configuration);
+/* Apply the configuration. Peers that remain keep their sessions. */
+char *overlay_configure(const struct worker_net *net, const struct buffer *configuration);

@@ -11,9 +11,10 @@
 #include "server/worker/network/routes/route_rules.h"
 #include "server/worker/network/routes/routing.h"
 
-static const char paved[] = "paved"; /* A mark, from before anything is made until all is gone. */
+/* Marker file that exists from before anything is created until everything is removed. */
+static const char applied_marker[] = "paved";
 
-/* The functions here give what went wrong, or NULL. */
+/* The functions in this file return NULL, or an error message that the caller frees. */
 static char *failure(const char *what, int r)
 {
     return r < 0 ? mem_format("%s: %s", what, strerror(-r)) : NULL;
@@ -26,85 +27,87 @@ static void wipe(struct buffer *buffer)
     buffer_fini(buffer);
 }
 
-static void remember(struct buffer *kept, const struct buffer *given)
+static void remember(struct buffer *saved, const struct buffer *given)
 {
-    wipe(kept);
-    buffer_append(kept, given->base, given->len);
+    wipe(saved);
+    buffer_append(saved, given->base, given->len);
 }
 
-static void forget(struct paving *paving)
+static void forget(struct route_applier *route_applier)
 {
-    wipe(&paving->table);
-    wipe(&paving->peers);
-    wipe(&paving->configuration);
+    wipe(&route_applier->table);
+    wipe(&route_applier->peers);
+    wipe(&route_applier->configuration);
 }
 
-void paving_fini(struct paving *paving)
+void route_applier_fini(struct route_applier *route_applier)
 {
-    forget(paving);
-    explicit_bzero(paving->private_key, sizeof paving->private_key);
+    forget(route_applier);
+    explicit_bzero(route_applier->private_key, sizeof route_applier->private_key);
 }
 
 /* ---- the packet filter */
 
-static char *run_nft(const struct place *place, const struct buffer *rules)
+static char *run_nft(const struct worker_net *net, const struct buffer *rules)
 {
     char *problem = NULL;
-    int r = records_run(place, rules, &problem);
+    int r = records_run(net, rules, &problem);
 
     return r < 0 ? failure("nft", r) : problem;
 }
 
-/* The place is locked. */
-static char *set_peers(const struct place *place, const struct buffer *rules)
+/* `net` must be locked. */
+static char *set_peers(const struct worker_net *net, const struct buffer *rules)
 {
     char *problem = NULL;
-    int r = records_apply_peers(place, rules, &problem);
+    int r = records_apply_peers(net, rules, &problem);
 
     return r < 0 ? failure("the worker's rules", r) : problem;
 }
 
-static char *follow_table(struct paving *paving, const struct place *place, const struct ways *ways)
+static char *apply_table(struct route_applier *route_applier, const struct worker_net *net,
+                         const struct route_plan *plan)
 {
     scope(buffer_fini) struct buffer rules = {0};
     char *problem;
 
-    route_rules_write_table(place, ways, &rules);
-    if (buffer_equals(&rules, &paving->table) && route_rules_exist(place->name))
+    route_rules_write_table(net, plan, &rules);
+    if (buffer_equals(&rules, &route_applier->table) && route_rules_exist(net->name))
         return NULL;
-    problem = run_nft(place, &rules);
+    problem = run_nft(net, &rules);
     if (!problem)
-        remember(&paving->table, &rules);
+        remember(&route_applier->table, &rules);
     return problem;
 }
 
-static char *follow_peers(struct paving *paving, struct place *place, const struct ways *ways)
+static char *apply_peers(struct route_applier *route_applier, struct worker_net *net,
+                         const struct route_plan *plan)
 {
     scope(buffer_fini) struct buffer rules = {0};
     char *problem;
 
-    route_rules_write_peers(place, ways, &rules);
-    if (buffer_equals(&rules, &paving->peers))
+    route_rules_write_peers(net, plan, &rules);
+    if (buffer_equals(&rules, &route_applier->peers))
         return NULL;
-    problem = failure(place->path, place_lock(place));
+    problem = failure(net->path, worker_net_lock(net));
     if (!problem)
-        problem = set_peers(place, &rules);
-    place_unlock(place);
+        problem = set_peers(net, &rules);
+    worker_net_unlock(net);
     if (!problem)
-        remember(&paving->peers, &rules);
+        remember(&route_applier->peers, &rules);
     return problem;
 }
 
 /* ---- interfaces */
 
-/* A machine without IPv6 refuses that address, and has no such routes then. */
+/* A host without IPv6 rejects the IPv6 address, and then gets no IPv6 routes. */
 static char *add_gateway(struct netlink *netlink, uint32_t subnet, bool *out_has_ipv6)
 {
     const struct cidr gateway = cidr_of_tasks(subnet + 1, 32, false);
     const struct cidr gateway6 = cidr_of_tasks(subnet + 1, 32, true);
 
     *out_has_ipv6 = loopback_add(netlink, &gateway6) == 0;
-    return failure("the gateway address cannot be added", loopback_add(netlink, &gateway));
+    return failure("cannot add the gateway address", loopback_add(netlink, &gateway));
 }
 
 static char *remove_gateway(struct netlink *netlink, uint32_t subnet)
@@ -113,80 +116,82 @@ static char *remove_gateway(struct netlink *netlink, uint32_t subnet)
     const struct cidr gateway6 = cidr_of_tasks(subnet + 1, 32, true);
     int r = loopback_remove(netlink, &gateway6);
 
-    return failure("the gateway address cannot be removed",
+    return failure("cannot remove the gateway address",
                    r < 0 ? r : loopback_remove(netlink, &gateway));
 }
 
-static char *remove_overlay(struct netlink *netlink, const struct place *place)
+static char *remove_overlay(struct netlink *netlink, const struct worker_net *net)
 {
-    scope(text_free) char *name = overlay_name(place);
+    scope(text_free) char *name = overlay_name(net);
 
-    return failure("the overlay cannot be removed", interface_remove(netlink, name));
+    return failure("cannot remove the overlay", interface_remove(netlink, name));
 }
 
-static char *configure_overlay(struct paving *paving, const struct place *place, int device,
-                               uint16_t port, const struct ways *ways)
+static char *configure_overlay(struct route_applier *route_applier, const struct worker_net *net,
+                               int device, uint16_t port, const struct route_plan *plan)
 {
     struct buffer configuration = {0};
     char *problem = NULL;
 
-    overlay_write(paving->private_key, port, ways, &configuration);
-    if (device != paving->device || !buffer_equals(&configuration, &paving->configuration))
-        problem = overlay_configure(place, &configuration);
-    if (!problem && device != paving->device)
-        log_info("network.overlay_up interface=wg%s port=%u", place->name, port);
+    overlay_write(route_applier->private_key, port, plan, &configuration);
+    if (device != route_applier->device ||
+        !buffer_equals(&configuration, &route_applier->configuration))
+        problem = overlay_configure(net, &configuration);
+    if (!problem && device != route_applier->device)
+        log_info("network.overlay_up interface=wg%s port=%u", net->name, port);
     if (!problem) {
-        remember(&paving->configuration, &configuration);
-        paving->device = device;
+        remember(&route_applier->configuration, &configuration);
+        route_applier->device = device;
     }
     wipe(&configuration);
     return problem;
 }
 
-static char *follow_overlay(struct paving *paving, const struct place *place,
-                            struct netlink *netlink, const struct segment *segment, uint16_t port,
-                            const struct ways *ways, int *out_device)
+static char *apply_overlay(struct route_applier *route_applier, const struct worker_net *net,
+                           struct netlink *netlink, const struct segment *segment, uint16_t port,
+                           const struct route_plan *plan, int *out_device)
 {
     char *problem;
 
-    if (port == 0 || ways_count(ways, WAY_OVERLAY) == 0)
-        return remove_overlay(netlink, place);
-    problem = overlay_raise(netlink, place, segment->mtu, out_device);
-    return problem ? problem : configure_overlay(paving, place, *out_device, port, ways);
+    if (port == 0 || route_plan_count(plan, PEER_ROUTE_OVERLAY) == 0)
+        return remove_overlay(netlink, net);
+    problem = overlay_bring_up(netlink, net, segment->mtu, out_device);
+    return problem ? problem : configure_overlay(route_applier, net, *out_device, port, plan);
 }
 
-/* ---- all of it */
+/* ---- applying and removing */
 
-/* The place is locked. */
-static char *remove_all(const struct place *place)
+/* `net` must be locked. */
+static char *remove_all(const struct worker_net *net)
 {
     scope(netlink_close) struct netlink *netlink = NULL;
-    scope(routing_free) struct routing there = {0};
+    scope(routing_free) struct routing current = {0};
     scope(buffer_fini) struct buffer table = {0}, peers = {0};
-    struct subnet_set by_hand;
+    struct subnet_set manual;
     char *problem = failure("netlink", netlink_open(NETLINK_ROUTE, &netlink));
 
-    route_rules_write_removal(place, &table);
-    route_rules_write_peers(place, &(struct ways){0}, &peers);
+    route_rules_write_removal(net, &table);
+    route_rules_write_peers(net, &(struct route_plan){0}, &peers);
     if (!problem)
-        problem = failure("routes cannot be read",
-                          routing_read(netlink, place->subnet, &there, &by_hand));
+        problem =
+            failure("cannot read routes", routing_read(netlink, net->subnet, &current, &manual));
     if (!problem)
-        problem = routing_change(netlink, place->subnet, &there, &(struct routing){0});
+        problem = routing_change(netlink, net->subnet, &current, &(struct routing){0});
     if (!problem)
-        problem = remove_overlay(netlink, place);
+        problem = remove_overlay(netlink, net);
     if (!problem)
-        problem = remove_gateway(netlink, place->subnet);
+        problem = remove_gateway(netlink, net->subnet);
     if (!problem)
-        problem = set_peers(place, &peers);
+        problem = set_peers(net, &peers);
     if (!problem)
-        problem = run_nft(place, &table);
-    return problem ? problem : failure(place->path, place_set_mark(place, paved, false));
+        problem = run_nft(net, &table);
+    return problem ? problem : failure(net->path, worker_net_set_mark(net, applied_marker, false));
 }
 
-int paving_remove(const struct place *place)
+int route_apply_remove(const struct worker_net *net)
 {
-    scope(text_free) char *problem = place_has_mark(place, paved) ? remove_all(place) : NULL;
+    scope(text_free) char *problem =
+        worker_net_has_mark(net, applied_marker) ? remove_all(net) : NULL;
 
     if (!problem)
         return 0;
@@ -194,48 +199,50 @@ int paving_remove(const struct place *place)
     return err_new(-EIO);
 }
 
-static char *follow_none(struct paving *paving, struct place *place)
+static char *apply_empty_plan(struct route_applier *route_applier, struct worker_net *net)
 {
     char *problem;
 
-    forget(paving);
-    if (!place_has_mark(place, paved))
+    forget(route_applier);
+    if (!worker_net_has_mark(net, applied_marker))
         return NULL;
-    problem = failure(place->path, place_lock(place));
+    problem = failure(net->path, worker_net_lock(net));
     if (!problem)
-        problem = remove_all(place);
-    place_unlock(place);
+        problem = remove_all(net);
+    worker_net_unlock(net);
     return problem;
 }
 
-char *paving_follow(struct paving *paving, struct place *place, struct netlink *netlink,
-                    const struct segment *segment, uint16_t port, struct ways *ways)
+char *route_apply(struct route_applier *route_applier, struct worker_net *net,
+                  struct netlink *netlink, const struct segment *segment, uint16_t port,
+                  struct route_plan *plan)
 {
-    scope(routing_free) struct routing there = {0}, wanted = {0};
-    scope(text_free) char *of_overlay = NULL;
+    scope(routing_free) struct routing current = {0}, wanted = {0};
+    scope(text_free) char *overlay_problem = NULL;
     struct routing_devices devices = {.segment = segment->device};
-    struct subnet_set by_hand;
+    struct subnet_set manual;
     char *problem;
 
-    if (ways->count == 0)
-        return follow_none(paving, place);
-    problem = failure(place->path, place_set_mark(place, paved, true));
+    if (plan->count == 0)
+        return apply_empty_plan(route_applier, net);
+    problem = failure(net->path, worker_net_set_mark(net, applied_marker, true));
     if (!problem)
-        problem = failure("routes cannot be read",
-                          routing_read(netlink, place->subnet, &there, &by_hand));
+        problem =
+            failure("cannot read routes", routing_read(netlink, net->subnet, &current, &manual));
     if (problem)
         return problem;
-    ways_yield(ways, &by_hand);
-    problem = follow_table(paving, place, ways);
+    route_plan_mark_manual(plan, &manual);
+    problem = apply_table(route_applier, net, plan);
     if (!problem)
-        problem = follow_peers(paving, place, ways);
+        problem = apply_peers(route_applier, net, plan);
     if (!problem)
-        problem = add_gateway(netlink, place->subnet, &devices.has_ipv6);
+        problem = add_gateway(netlink, net->subnet, &devices.has_ipv6);
     if (problem)
         return problem;
     /* Direct routes do not depend on the overlay. */
-    of_overlay = follow_overlay(paving, place, netlink, segment, port, ways, &devices.overlay);
-    routing_plan(ways, &devices, &wanted);
-    problem = routing_change(netlink, place->subnet, &there, &wanted);
-    return problem ? problem : steal(of_overlay);
+    overlay_problem =
+        apply_overlay(route_applier, net, netlink, segment, port, plan, &devices.overlay);
+    routing_build_entries(plan, &devices, &wanted);
+    problem = routing_change(netlink, net->subnet, &current, &wanted);
+    return problem ? problem : steal(overlay_problem);
 }

@@ -1,10 +1,10 @@
 /*
- * Brings the machine in line with a worker's ways: rules of the packet filter, the gateway address,
- * the overlay and routes, in this order, so that no packet takes a way before it is guarded. A
- * worker without ways has none of all that.
+ * Applies a worker's route plan to the host: packet filter rules, the gateway address, the overlay
+ * and routes. This order ensures that no packet uses a route before it is filtered. A worker with
+ * an empty plan has none of these.
  *
- * The gateway address is at the loopback interface too, since it is the source of the machine's own
- * packets also while there is no task, and so no bridge.
+ * The gateway address is also on the loopback interface, because it is the source of the host's own
+ * packets even while there is no task, and so no bridge.
  */
 #pragma once
 
@@ -14,21 +14,22 @@
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/network/routes/ways.h"
 
-/* What was last given to programs, which are run only when it changes. It begins all 0 but for the
- * key. */
-struct paving {
+/* The input last given to nft and wg, which are run only when it changes. Initially all 0 except
+ * for the key. */
+struct route_applier {
     uint8_t private_key[OVERLAY_KEY_BYTES];
     struct buffer table, peers, configuration;
-    int device; /* The overlay's interface that got the configuration. */
+    int device; /* The overlay interface that received the configuration. */
 };
 
-void paving_fini(struct paving *paving);
+void route_applier_fini(struct route_applier *route_applier);
 
-/* The place is not locked. port: of the overlay; 0: there can be none. Gives what went wrong first,
- * or NULL. */
-char *paving_follow(struct paving *paving, struct place *place, struct netlink *netlink,
-                    const struct segment *segment, uint16_t port, struct ways *ways);
+/* Apply `plan`. `net` must not be locked. `port` is the overlay's port, or 0 if there can be no
+ * overlay. Return NULL, or the first error message, which the caller frees. */
+char *route_apply(struct route_applier *route_applier, struct worker_net *net,
+                  struct netlink *netlink, const struct segment *segment, uint16_t port,
+                  struct route_plan *plan);
 
-/* Remove all of it for a place that is locked, with or without an agent. Fine if there is nothing.
- * A failure is logged. */
-int paving_remove(const struct place *place);
+/* Remove everything that was applied, with or without an agent. `net` must be locked. Succeeds if
+ * there is nothing to remove. Logs failures. */
+int route_apply_remove(const struct worker_net *net);

@@ -7,8 +7,8 @@
 #include "server/worker/network/routes/routing.h"
 
 /* %1$s is the name of the bridge, %2$s and %3$s are the subnet in both families, %4$s and %5$s the
- * gateway, %6$#x is the mark. The sets hold first addresses, which are found by a mask: that is
- * faster than ranges. `arriving` and `leaving` see addresses before they are translated. */
+ * gateway, %6$#x is the mark. The sets hold network addresses that are matched with a mask, which
+ * is faster than ranges. The chains `arriving` and `leaving` see addresses before NAT. */
 static const char table[] =
     "table inet %1$s-routes {\n"
     "  set subnets { type ipv4_addr; }\n"
@@ -58,7 +58,7 @@ static const char table[] =
     "  }\n"
     "}\n";
 
-/* table: "ip cais7-203". */
+/* `table_name` includes the family, as in "ip cais7-203". */
 static void write_element(const char *table_name, const char *set, const char *address,
                           struct buffer *out)
 {
@@ -74,52 +74,56 @@ static void write_machine(const char *table_name, const char *set,
         write_element(table_name, set, ipv4_print(machine->list[i], text), out);
 }
 
-void route_rules_write_peers(const struct place *place, const struct ways *ways, struct buffer *out)
+void route_rules_write_peers(const struct worker_net *net, const struct route_plan *plan,
+                             struct buffer *out)
 {
-    scope(text_free) char *name = mem_format("ip %s", place->name);
+    scope(text_free) char *name = mem_format("ip %s", net->name);
     char text[CIDR_TEXT_BYTES];
 
     buffer_append_format(out, "flush set %1$s peer_subnets\nflush set %1$s peer_addresses\n", name);
-    for (const struct way *way = ways->list; way < ways->list + ways->count; way++) {
-        write_element(name, "peer_subnets", ipv4_print(way->peer->host->subnet, text), out);
-        if (way_keeps_sources(way))
-            write_machine(name, "peer_addresses", &way->machine, out);
+    for (const struct peer_route *peer_route = plan->list; peer_route < plan->list + plan->count;
+         peer_route++) {
+        write_element(name, "peer_subnets", ipv4_print(peer_route->peer->host->subnet, text), out);
+        if (peer_route_keeps_sources(peer_route))
+            write_machine(name, "peer_addresses", &peer_route->machine, out);
     }
 }
 
-static void write_chains(const struct place *place, struct buffer *out)
+static void write_chains(const struct worker_net *net, struct buffer *out)
 {
-    const struct cidr subnet = cidr_of_tasks(place->subnet, WORKER_SUBNET_PREFIX, false);
-    const struct cidr subnet6 = cidr_of_tasks(place->subnet, WORKER_SUBNET_PREFIX, true);
+    const struct cidr subnet = cidr_of_tasks(net->subnet, WORKER_SUBNET_PREFIX, false);
+    const struct cidr subnet6 = cidr_of_tasks(net->subnet, WORKER_SUBNET_PREFIX, true);
     char texts[4][CIDR_TEXT_BYTES];
 
-    buffer_append_format(out, table, place->name, cidr_print(&subnet, texts[0]),
-                         cidr_print(&subnet6, texts[1]), ipv4_print(place->subnet + 1, texts[2]),
-                         ipv6_of_task(place->subnet + 1, texts[3]), ROUTING_MARK);
+    buffer_append_format(out, table, net->name, cidr_print(&subnet, texts[0]),
+                         cidr_print(&subnet6, texts[1]), ipv4_print(net->subnet + 1, texts[2]),
+                         ipv6_of_task(net->subnet + 1, texts[3]), ROUTING_MARK);
 }
 
-void route_rules_write_table(const struct place *place, const struct ways *ways, struct buffer *out)
+void route_rules_write_table(const struct worker_net *net, const struct route_plan *plan,
+                             struct buffer *out)
 {
-    scope(text_free) char *name = mem_format("inet %s-routes", place->name);
+    scope(text_free) char *name = mem_format("inet %s-routes", net->name);
     char text[CIDR_TEXT_BYTES];
 
-    route_rules_write_removal(place, out);
-    write_chains(place, out);
-    write_machine(name, "own", &ways->machine, out);
-    for (const struct way *way = ways->list; way < ways->list + ways->count; way++) {
-        if (way->is_by_hand || (way->kind != WAY_OVERLAY && way->kind != WAY_BLOCKED))
+    route_rules_write_removal(net, out);
+    write_chains(net, out);
+    write_machine(name, "own", &plan->machine, out);
+    for (const struct peer_route *peer_route = plan->list; peer_route < plan->list + plan->count;
+         peer_route++) {
+        if (peer_route->is_manual ||
+            (peer_route->kind != PEER_ROUTE_OVERLAY && peer_route->kind != PEER_ROUTE_BLOCKED))
             continue;
-        write_element(name, "subnets", ipv4_print(way->peer->host->subnet, text), out);
-        write_element(name, "subnets6", ipv6_of_task(way->peer->host->subnet, text), out);
-        if (way->kind == WAY_OVERLAY)
-            write_machine(name, "machines", &way->machine, out);
+        write_element(name, "subnets", ipv4_print(peer_route->peer->host->subnet, text), out);
+        write_element(name, "subnets6", ipv6_of_task(peer_route->peer->host->subnet, text), out);
+        if (peer_route->kind == PEER_ROUTE_OVERLAY)
+            write_machine(name, "machines", &peer_route->machine, out);
     }
 }
 
-void route_rules_write_removal(const struct place *place, struct buffer *out)
+void route_rules_write_removal(const struct worker_net *net, struct buffer *out)
 {
-    buffer_append_format(out, "table inet %1$s-routes\ndelete table inet %1$s-routes\n",
-                         place->name);
+    buffer_append_format(out, "table inet %1$s-routes\ndelete table inet %1$s-routes\n", net->name);
 }
 
 bool route_rules_exist(const char *bridge)

@@ -1,5 +1,5 @@
 /*
- * What the packet filter needs to know of the ways to other machines, as commands of nft.
+ * Generates the nft commands for the routes to other hosts.
  */
 #pragma once
 
@@ -7,25 +7,25 @@
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/network/routes/ways.h"
 
-/* Append what fills the sets peer_subnets and peer_addresses of the worker's own table
- * (network_rules.h): where its tasks go without masquerading. */
-void route_rules_write_peers(const struct place *place, const struct ways *ways,
+/* Append commands that fill the sets peer_subnets and peer_addresses in the worker's own table
+ * (network_rules.h): the destinations that its tasks reach without masquerading. */
+void route_rules_write_peers(const struct worker_net *net, const struct route_plan *plan,
                              struct buffer *out);
 
-/* Append what makes or replaces the table `inet cais7-203-routes`, which is there without tasks
- * too:
+/* Append commands that create or replace the table `inet cais7-203-routes`, which exists even
+ * without tasks. It ensures that:
  *
- *   * What belongs into the overlay neither leaves nor is taken by another way, also while the
- *     overlay is down. What comes out of it is for this worker alone.
- *   * Tasks call other machines through the overlay. But a machine calls published ports and
- *     public addresses beside it, so the answers go back that way: a firewall has to see both.
- *   * TCP sends no segments that are too long for the overlay.
- *   * Other machines and their tasks do not reach this one's programs at its gateway address. */
-void route_rules_write_table(const struct place *place, const struct ways *ways,
+ *   * Overlay traffic is neither sent nor accepted on another path, even while the overlay is
+ *     down. Traffic from the overlay can only reach this worker.
+ *   * Tasks reach other hosts through the overlay. Hosts reach published ports and public
+ *     addresses outside it, so replies return the same way: a firewall must see both directions.
+ *   * TCP segments fit the overlay's MTU.
+ *   * Other hosts and their tasks cannot reach this host's programs at its gateway address. */
+void route_rules_write_table(const struct worker_net *net, const struct route_plan *plan,
                              struct buffer *out);
 
-/* Append what removes that table. Fine if there is none. */
-void route_rules_write_removal(const struct place *place, struct buffer *out);
+/* Append commands that remove the table. They succeed if it does not exist. */
+void route_rules_write_removal(const struct worker_net *net, struct buffer *out);
 
-/* Whether the table is in the kernel: somebody may have flushed all rules. */
+/* Return whether the table is in the kernel. Someone may have flushed all rules. */
 bool route_rules_exist(const char *bridge);

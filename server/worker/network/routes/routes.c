@@ -21,31 +21,32 @@
 
 struct routes {
     char *dir, *zone, *address;
-    bool balances;
+    bool is_balancer_node;
     Network__Overlay overlay;
     uint16_t first_port;
     bool has_key;
     uint8_t public_key[OVERLAY_KEY_BYTES];
     int range_fd;
 
-    char bridge[IF_NAMESIZE]; /* As of the last round. */
-    struct paving paving;
-    struct buffer followed; /* What the last round that went well has carried out. */
-    char *no_overlay;       /* Why there is none; NULL: there can be one. */
-    char *told_lack;        /* What was logged last of ways that are missing, and */
-    bool told_contest;      /* of the subnet. */
+    char bridge[IF_NAMESIZE]; /* Bridge name in the last round. */
+    struct route_applier applier;
+    struct buffer last_input; /* The input of the last successful round. */
+    char *no_overlay;         /* Why there can be no overlay, or NULL. */
+    char *logged_missing;     /* The last message logged about missing routes. */
+    bool logged_conflict;     /* The subnet conflict has been logged. */
 };
 
-/* ---- what the worker says of itself */
+/* ---- the worker's description of itself */
 
-static void set_bytes(ProtobufCBinaryData *member, const void *bytes, size_t len)
+static void set_bytes(ProtobufCBinaryData *field, const void *bytes, size_t len)
 {
-    free(member->data);
-    *member = (ProtobufCBinaryData){len, len ? mem_copy(bytes, len) : NULL};
+    free(field->data);
+    *field = (ProtobufCBinaryData){len, len ? mem_copy(bytes, len) : NULL};
 }
 
-/* Gives why there can be no overlay, or NULL. */
-static char *find_overlay(const struct routes *routes, const struct place *place,
+/* Reserve the overlay's port. Return NULL, or the reason that there can be no overlay, which the
+ * caller frees. */
+static char *find_overlay(const struct routes *routes, const struct worker_net *net,
                           uint16_t *out_port)
 {
     char *why_not;
@@ -53,24 +54,25 @@ static char *find_overlay(const struct routes *routes, const struct place *place
 
     if (routes->overlay == NETWORK__OVERLAY__OVERLAY_NEVER)
         return mem_string("this worker has --overlay never");
-    if (loopback_is(routes->address) || !routes->has_key)
+    if (loopback_contains(routes->address) || !routes->has_key)
         return mem_string("no other machine can reach this worker");
-    why_not = overlay_impaired();
-    r = why_not ? 0 : overlay_reserve_port(place, routes->first_port, out_port);
+    why_not = overlay_unavailable_reason();
+    r = why_not ? 0 : overlay_reserve_port(net, routes->first_port, out_port);
     if (r < 0)
-        return mem_format("no UDP port from %u on can be had (%s): name another by --overlay-port",
-                          routes->first_port, strerror(-r));
+        return mem_format(
+            "no UDP port is available from %u up (%s): choose another with --overlay-port",
+            routes->first_port, strerror(-r));
     return why_not;
 }
 
-static void describe(struct routes *routes, const struct place *place,
+static void describe(struct routes *routes, const struct worker_net *net,
                      const struct segment *segment, Network__Host *out)
 {
     uint16_t port = 0;
 
     free(routes->no_overlay);
-    routes->no_overlay = find_overlay(routes, place, &port);
-    out->subnet = place->subnet;
+    routes->no_overlay = find_overlay(routes, net, &port);
+    out->subnet = net->subnet;
     out->segment_prefix = segment->prefix;
     set_bytes(&out->link_local, segment->link_local.bytes,
               segment->link_local.is_ipv6 ? sizeof segment->link_local.bytes : 0);
@@ -79,50 +81,54 @@ static void describe(struct routes *routes, const struct place *place,
     out->overlay_port = port;
 }
 
-/* ---- what it tells its operator. These last long, so they are no problems of the round, for which
- * all keepers would run each second. */
+/* ---- warnings for the operator. These conditions last long, so they are not errors of the round,
+ * which would rerun all reconcilers every second. */
 
-static void tell_contest(struct routes *routes, bool is_contested)
+static void log_conflict(struct routes *routes, bool is_contested)
 {
     scope(text_free) char *refusal =
-        is_contested && !routes->told_contest ? agreement_refusal(routes->dir) : NULL;
+        is_contested && !routes->logged_conflict ? agreement_refusal(routes->dir) : NULL;
 
     if (refusal)
         log_warning("network.subnet_contested reason=\"%s\"", refusal);
-    routes->told_contest = is_contested;
+    routes->logged_conflict = is_contested;
 }
 
-/* Gives; NULL: no way is missing. Who has switched the overlay off has routes of his own. */
-static char *lack_of(const struct routes *routes, const struct ways *ways)
+/* Describe the missing routes, or return NULL if there are none. The caller frees the result. An
+ * operator who disabled the overlay is assumed to provide routes. */
+static char *describe_missing_routes(const struct routes *routes, const struct route_plan *plan)
 {
-    const struct way *first = NULL;
+    const struct peer_route *first = NULL;
     size_t count = 0;
 
-    for (const struct way *way = ways->list; way < ways->list + ways->count; way++) {
-        bool is_meant = routes->overlay == NETWORK__OVERLAY__OVERLAY_NEVER ||
-                        way->peer->host->overlay == NETWORK__OVERLAY__OVERLAY_NEVER;
+    for (const struct peer_route *peer_route = plan->list; peer_route < plan->list + plan->count;
+         peer_route++) {
+        bool is_intended = routes->overlay == NETWORK__OVERLAY__OVERLAY_NEVER ||
+                           peer_route->peer->host->overlay == NETWORK__OVERLAY__OVERLAY_NEVER;
 
-        if (!way->is_by_hand &&
-            (way->kind == WAY_BLOCKED || (way->kind == WAY_OTHERS && !is_meant)) && count++ == 0)
-            first = way;
+        if (!peer_route->is_manual &&
+            (peer_route->kind == PEER_ROUTE_BLOCKED ||
+             (peer_route->kind == PEER_ROUTE_EXTERNAL && !is_intended)) &&
+            count++ == 0)
+            first = peer_route;
     }
     if (!first)
         return NULL;
     return mem_format("workers=%zu first=%s reason=\"%s\"", count, first->peer->address,
                       routes->no_overlay ? routes->no_overlay
-                                         : "that worker has no overlay, and its log says why");
+                                         : "that worker has no overlay; see its log");
 }
 
-static void tell_lack(struct routes *routes, const struct ways *ways)
+static void log_missing_routes(struct routes *routes, const struct route_plan *plan)
 {
-    char *lack = lack_of(routes, ways);
+    char *missing = describe_missing_routes(routes, plan);
 
-    if (lack && (!routes->told_lack || strcmp(lack, routes->told_lack) != 0))
-        log_warning("network.no_way %s", lack);
-    else if (!lack && routes->told_lack)
+    if (missing && (!routes->logged_missing || strcmp(missing, routes->logged_missing) != 0))
+        log_warning("network.no_way %s", missing);
+    else if (!missing && routes->logged_missing)
         log_info("network.all_ways");
-    free(routes->told_lack);
-    routes->told_lack = lack;
+    free(routes->logged_missing);
+    routes->logged_missing = missing;
 }
 
 /* ---- rounds */
@@ -132,46 +138,46 @@ static char *failure(const char *what, int r)
     return mem_format("%s: %s (%s)", what, strerror(-r), err_trace());
 }
 
-static int keep_for_balancer(const struct routes *routes, const struct place *place,
-                             const struct ways *ways)
+static int keep_for_balancer(const struct routes *routes, const struct worker_net *net,
+                             const struct route_plan *plan)
 {
-    if (routes->balances && ways->count > 0)
-        return err_up(range_keep(place, "balancer", "balancer"));
-    range_keep_no_more(place, "balancer");
+    if (routes->is_balancer_node && plan->count > 0)
+        return err_up(range_pin(net, "balancer", "balancer"));
+    range_unpin(net, "balancer");
     return 0;
 }
 
-/* Gives what went wrong, or NULL. */
-static char *follow(struct routes *routes, const struct map_round *round, struct place *place,
-                    struct netlink *netlink)
+/* Run one round. Return NULL, or an error message that the caller frees. */
+static char *run_round(struct routes *routes, const struct map_round *round, struct worker_net *net,
+                       struct netlink *netlink)
 {
-    const struct agreement_news news = {round->map, round->own, round->is_unserved, routes->zone,
-                                        routes->address};
-    scope(interface_addresses_free) struct interface_addresses here = {0};
-    scope(ways_free) struct ways ways = {0};
+    const struct agreement_input input = {round->map, round->own, round->is_unsupported,
+                                          routes->zone, routes->address};
+    scope(interface_addresses_free) struct interface_addresses local_addresses = {0};
+    scope(route_plan_free) struct route_plan plan = {0};
     struct segment segment = {0};
     struct cidr address;
     char *problem;
-    int agreed = agreement_seek(place, &news), r = agreed;
+    int agreed = agreement_update(net, &input), r = agreed;
 
     if (r >= 0)
-        r = interface_addresses_read(netlink, &here);
+        r = interface_addresses_read(netlink, &local_addresses);
     if (r == 0 && cidr_of_address(routes->address, &address))
-        r = segment_read(netlink, &here, &address, &segment);
+        r = segment_read(netlink, &local_addresses, &address, &segment);
     if (r < 0)
-        return failure("the worker's subnet and address cannot be looked at", r);
-    describe(routes, place, &segment, round->host);
-    tell_contest(routes, agreed == AGREEMENT_CONTESTED);
-    if (!round->map) /* Its file is lost, and routes stay as they are. */
+        return failure("cannot check the worker's subnet and address", r);
+    describe(routes, net, &segment, round->host);
+    log_conflict(routes, agreed == AGREEMENT_CONTESTED);
+    if (!round->map) /* The saved map is lost, so leave the routes unchanged. */
         return NULL;
-    if (agreed == 0 && !loopback_is(routes->address))
-        ways_find(round->map, round->own, &here, &ways);
-    r = keep_for_balancer(routes, place, &ways);
+    if (agreed == 0 && !loopback_contains(routes->address))
+        route_plan_build(round->map, round->own, &local_addresses, &plan);
+    r = keep_for_balancer(routes, net, &plan);
     if (r < 0)
-        return failure("the routes cannot be kept for the load balancers", r);
-    problem = paving_follow(&routes->paving, place, netlink, &segment,
-                            (uint16_t)round->host->overlay_port, &ways);
-    tell_lack(routes, &ways);
+        return failure("cannot retain the routes for the load balancers", r);
+    problem = route_apply(&routes->applier, net, netlink, &segment,
+                          (uint16_t)round->host->overlay_port, &plan);
+    log_missing_routes(routes, &plan);
     return problem;
 }
 
@@ -181,7 +187,7 @@ static void append_packed(const ProtobufCMessage *message, struct buffer *out)
                             buffer_extend(out, protobuf_c_message_get_packed_size(message)));
 }
 
-/* All of a round that routes depend on. Most rounds are about tasks. */
+/* Serialize the parts of a round that routes depend on. Most rounds only change tasks. */
 static void write_relevant(const struct map_round *round, struct buffer *out)
 {
     Network__Layout layout = NETWORK__LAYOUT__INIT;
@@ -189,7 +195,7 @@ static void write_relevant(const struct map_round *round, struct buffer *out)
     bool is_open = round->map && layout_is_open(round->map->layout);
 
     buffer_append(out, &is_open, sizeof is_open);
-    buffer_append(out, &round->is_unserved, sizeof round->is_unserved);
+    buffer_append(out, &round->is_unsupported, sizeof round->is_unsupported);
     if (!round->map)
         return;
     layout.nodes = round->map->layout->nodes;
@@ -201,56 +207,58 @@ static void write_relevant(const struct map_round *round, struct buffer *out)
     append_packed(&map.base, out);
 }
 
-static char *keep(void *context, const struct map_round *round)
+static char *reconcile(void *context, const struct map_round *round)
 {
     struct routes *routes = context;
     scope(buffer_fini) struct buffer relevant = {0};
     scope(netlink_close) struct netlink *netlink = NULL;
-    scope(place_free) struct place *place = NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
     char *problem;
     int r;
 
     write_relevant(round, &relevant);
-    if (!round->is_check && !routes->told_contest && buffer_equals(&relevant, &routes->followed))
+    if (!round->is_check && !routes->logged_conflict &&
+        buffer_equals(&relevant, &routes->last_input))
         return NULL;
-    buffer_clear(&routes->followed);
-    if (place_find(routes->dir, &place) == PLACE_ABSENT)
-        return mem_string("the worker's folder in /run/cais is gone: start the worker again");
+    buffer_clear(&routes->last_input);
+    if (worker_net_find(routes->dir, &net) == WORKER_NET_ABSENT)
+        return mem_string("the worker's directory in /run/cais is missing: restart the worker");
     r = netlink_open(NETLINK_ROUTE, &netlink);
     if (r < 0)
         return failure("netlink", r);
-    problem = follow(routes, round, place, netlink);
-    snprintf(routes->bridge, sizeof routes->bridge, "%s", place->name);
+    problem = run_round(routes, round, net, netlink);
+    snprintf(routes->bridge, sizeof routes->bridge, "%s", net->name);
     if (!problem)
-        buffer_append(&routes->followed, relevant.base, relevant.len);
+        buffer_append(&routes->last_input, relevant.base, relevant.len);
     return problem;
 }
 
-static bool has_lost(void *context)
+static bool rules_are_lost(void *context)
 {
     const struct routes *routes = context;
 
-    return routes->paving.table.len > 0 && !route_rules_exist(routes->bridge);
+    return routes->applier.table.len > 0 && !route_rules_exist(routes->bridge);
 }
 
-/* ---- life */
+/* ---- lifecycle */
 
-static int hold(const struct routes_config *config, int *out_fd)
+static int hold_subnet(const struct routes_config *config, int *out_fd)
 {
-    scope(place_free) struct place *place = NULL;
+    scope(worker_net_free) struct worker_net *net = NULL;
     int r = network_hold(config->dir, config->zone, config->address, out_fd);
 
     if (r == 0)
-        r = place_find(config->dir, &place) == 0 ? agreement_begin(place) : err_new(-ENOENT);
+        r = worker_net_find(config->dir, &net) == 0 ? agreement_begin(net) : err_new(-ENOENT);
     return err_up(r);
 }
 
-/* A node in a lab has no other machines to reach. */
+/* A load balancer node in a lab has no other hosts to reach. */
 static bool is_wanted(const struct routes_config *config)
 {
     scope(text_free) char *why_not = NULL;
 
-    if (!config->has_containers && (!config->balances || loopback_is(config->address)))
+    if (!config->has_containers &&
+        (!config->is_balancer_node || loopback_contains(config->address)))
         return false;
     if (network_offers_routes(&why_not))
         return true;
@@ -269,16 +277,16 @@ struct routes *routes_open(const struct routes_config *config)
     routes->dir = mem_string(config->dir);
     routes->zone = mem_string(config->zone);
     routes->address = mem_string(config->address);
-    routes->balances = config->balances;
+    routes->is_balancer_node = config->is_balancer_node;
     routes->overlay = config->overlay;
     routes->first_port = config->overlay_port;
     routes->has_key = config->private_key != NULL;
     routes->range_fd = -1;
     if (routes->has_key) {
-        memcpy(routes->paving.private_key, config->private_key, OVERLAY_KEY_BYTES);
+        memcpy(routes->applier.private_key, config->private_key, OVERLAY_KEY_BYTES);
         overlay_public_key(config->private_key, routes->public_key);
     }
-    r = hold(config, &routes->range_fd);
+    r = hold_subnet(config, &routes->range_fd);
     if (r == 0)
         return routes;
     log_warning("network.range_failed error=\"%s\"", err_trace());
@@ -290,25 +298,26 @@ void routes_close(struct routes *routes)
 {
     if (!routes)
         return;
-    if (routes->range_fd >= 0 && network_let_go(routes->dir, routes->range_fd) < 0)
+    if (routes->range_fd >= 0 && network_release(routes->dir, routes->range_fd) < 0)
         log_warning("network.range_failed error=\"%s\"", err_trace());
-    paving_fini(&routes->paving);
-    buffer_fini(&routes->followed);
+    route_applier_fini(&routes->applier);
+    buffer_fini(&routes->last_input);
     free(routes->no_overlay);
-    free(routes->told_lack);
+    free(routes->logged_missing);
     free(routes->dir);
     free(routes->zone);
     free(routes->address);
     free(routes);
 }
 
-static void close_keeper(void *context)
+static void close_reconciler(void *context)
 {
     routes_close(context);
 }
 
-struct map_keeper routes_keeper(struct routes *routes)
+struct map_reconciler routes_reconciler(struct routes *routes)
 {
-    return routes ? (struct map_keeper){"routes", keep, close_keeper, routes, has_lost}
-                  : (struct map_keeper){0};
+    return routes ? (struct map_reconciler){"routes", reconcile, close_reconciler, routes,
+                                            rules_are_lost}
+                  : (struct map_reconciler){0};
 }

@@ -1,9 +1,10 @@
 /*
- * Leads the traffic of a worker's tasks, and of its machine, to the tasks of other machines: a
- * keeper of the map (map_watch.h). It holds the worker's subnet and has it agreed (agreement.h),
- * finds the ways (ways.h), and makes routes, the overlay and rules for them (paving.h).
+ * Routes traffic from a worker's tasks and host to the tasks on other hosts. This is a reconciler
+ * of the network map (map_watch.h). It holds the worker's subnet and gets it granted
+ * (subnet_agreement.h), plans the routes (route_plan.h), and creates the routes, overlay and rules
+ * (route_apply.h).
  *
- * All that stays while the agent is gone, and goes with the worker's place.
+ * All of these stay while the agent is down, and are removed with the worker's network directory.
  */
 #pragma once
 
@@ -15,20 +16,22 @@
 struct routes;
 
 struct routes_config {
-    const char *dir, *zone, *address; /* The worker's. Copied. */
+    const char *dir, *zone, *address; /* The worker's settings. Copied. */
     bool has_containers;
-    bool balances; /* It is a node of load balancers, whose HAProxy outlives the agent. */
+    bool is_balancer_node; /* The worker is a load balancer node, whose HAProxy outlives the agent.
+                            */
     Network__Overlay overlay;
     uint16_t overlay_port;
-    const uint8_t *private_key; /* OVERLAY_KEY_BYTES. Copied. NULL: it has no overlay. */
+    const uint8_t *private_key; /* OVERLAY_KEY_BYTES long. Copied. NULL: no overlay. */
 };
 
-/* Call before the worker starts tasks; may block. Gives. NULL: this worker needs no routes, or can
- * have none, which is logged. */
+/* Call before the worker starts tasks; may block. The caller owns the result. Returns NULL if this
+ * worker needs no routes, or cannot have any, which is logged. */
 struct routes *routes_open(const struct routes_config *config);
 
-/* The keeper takes routes. Of NULL it is one that is left out. */
-struct map_keeper routes_keeper(struct routes *routes);
+/* Return a reconciler that takes ownership of `routes`. For NULL it is an empty one, which is
+ * skipped. */
+struct map_reconciler routes_reconciler(struct routes *routes);
 
-/* For routes that no keeper has taken. NULL is fine. */
+/* Close routes that no reconciler owns. Accepts NULL. */
 void routes_close(struct routes *routes);

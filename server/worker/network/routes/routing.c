@@ -15,10 +15,12 @@
 
 enum {
     PROTOCOL = 202,
-    METRIC_FIRST = 5000, /* A route by hand has less, and `unreachable` more (network_range.c). */
-    SUBNETS_FIRST = 20210000, /* Tables. */
+    /* Manual routes have a lower metric, and `unreachable` routes a higher one
+     * (network_range.c). */
+    METRIC_FIRST = 5000,
+    SUBNETS_FIRST = 20210000, /* First routing table numbers. */
     MACHINES_FIRST = 20220000,
-    RULE_PRIORITY = 32000, /* The table main has 32766. */
+    RULE_PRIORITY = 32000, /* The main table's rule has priority 32766. */
 };
 
 static_assert(sizeof(struct routing_entry) == sizeof(struct cidr) + 2 + 4 + 4 + 16 + 16, "padding");
@@ -40,7 +42,7 @@ static uint32_t table_of_machines(uint32_t subnet)
 
 static void append(struct routing *routing, struct routing_entry entry)
 {
-    routing->list = message_room(routing->list, routing->count, sizeof entry);
+    routing->list = message_array_grow(routing->list, routing->count, sizeof entry);
     routing->list[routing->count++] = entry;
 }
 
@@ -49,15 +51,16 @@ void routing_free(struct routing routing)
     free(routing.list);
 }
 
-/* ---- what is wanted */
+/* ---- desired entries */
 
-/* A route by hand wins in the table main by its metric, and the other tables must not hide it. */
-static void plan_subnet(const struct ways *ways, const struct way *way, bool is_ipv6, int device,
-                        const uint8_t *via, struct routing *out)
+/* A manual route wins in the main table through its metric, and the other tables must not override
+ * it. */
+static void plan_subnet(const struct route_plan *plan, const struct peer_route *peer_route,
+                        bool is_ipv6, int device, const uint8_t *via, struct routing *out)
 {
-    const struct cidr gateway = cidr_of_tasks(ways->subnet + 1, 32, is_ipv6);
+    const struct cidr gateway = cidr_of_tasks(plan->subnet + 1, 32, is_ipv6);
     struct routing_entry route = {
-        .block = cidr_of_tasks(way->peer->host->subnet, WORKER_SUBNET_PREFIX, is_ipv6),
+        .block = cidr_of_tasks(peer_route->peer->host->subnet, WORKER_SUBNET_PREFIX, is_ipv6),
         .table = RT_TABLE_MAIN,
         .device = device,
     };
@@ -66,31 +69,32 @@ static void plan_subnet(const struct ways *ways, const struct way *way, bool is_
     if (via)
         memcpy(route.via, via, cidr_len(&route.block));
     append(out, route);
-    route.table = table_of_subnets(ways->subnet);
-    if (!way->is_by_hand)
+    route.table = table_of_subnets(plan->subnet);
+    if (!peer_route->is_manual)
         append(out, route);
 }
 
-static void plan_direct(const struct ways *ways, const struct way *way,
+static void plan_direct(const struct route_plan *plan, const struct peer_route *peer_route,
                         const struct routing_devices *devices, struct routing *out)
 {
-    const ProtobufCBinaryData *link_local = &way->peer->host->link_local;
+    const ProtobufCBinaryData *link_local = &peer_route->peer->host->link_local;
 
-    plan_subnet(ways, way, false, devices->segment, way->address.bytes, out);
-    if (devices->has_ipv6 && link_local->len == sizeof way->address.bytes)
-        plan_subnet(ways, way, true, devices->segment, link_local->data, out);
+    plan_subnet(plan, peer_route, false, devices->segment, peer_route->address.bytes, out);
+    if (devices->has_ipv6 && link_local->len == sizeof peer_route->address.bytes)
+        plan_subnet(plan, peer_route, true, devices->segment, link_local->data, out);
 }
 
-static void plan_overlay(const struct ways *ways, const struct way *way,
+static void plan_overlay(const struct route_plan *plan, const struct peer_route *peer_route,
                          const struct routing_devices *devices, struct routing *out)
 {
-    plan_subnet(ways, way, false, devices->overlay, NULL, out);
+    plan_subnet(plan, peer_route, false, devices->overlay, NULL, out);
     if (devices->has_ipv6)
-        plan_subnet(ways, way, true, devices->overlay, NULL, out);
-    for (size_t i = 0; i < way->machine.count && !way->is_by_hand; i++)
-        append(out, (struct routing_entry){.block = cidr_of_tasks(way->machine.list[i], 32, false),
-                                           .table = table_of_machines(ways->subnet),
-                                           .device = devices->overlay});
+        plan_subnet(plan, peer_route, true, devices->overlay, NULL, out);
+    for (size_t i = 0; i < peer_route->machine.count && !peer_route->is_manual; i++)
+        append(out, (struct routing_entry){
+                        .block = cidr_of_tasks(peer_route->machine.list[i], 32, false),
+                        .table = table_of_machines(plan->subnet),
+                        .device = devices->overlay});
 }
 
 static void plan_rule(struct cidr from, uint32_t table, struct routing *out)
@@ -98,42 +102,43 @@ static void plan_rule(struct cidr from, uint32_t table, struct routing *out)
     append(out, (struct routing_entry){.block = from, .is_rule = true, .table = table});
 }
 
-static void plan_rules(const struct ways *ways, bool has_ipv6, struct routing *out)
+static void plan_rules(const struct route_plan *plan, bool has_ipv6, struct routing *out)
 {
-    const struct cidr subnet = cidr_of_tasks(ways->subnet, WORKER_SUBNET_PREFIX, false);
-    uint32_t table = table_of_subnets(ways->subnet);
+    const struct cidr subnet = cidr_of_tasks(plan->subnet, WORKER_SUBNET_PREFIX, false);
+    uint32_t table = table_of_subnets(plan->subnet);
 
     plan_rule(subnet, table, out);
-    plan_rule(subnet, table_of_machines(ways->subnet), out);
-    for (size_t i = 0; i < ways->machine.count; i++)
-        plan_rule(cidr_of_tasks(ways->machine.list[i], 32, false), table, out);
+    plan_rule(subnet, table_of_machines(plan->subnet), out);
+    for (size_t i = 0; i < plan->machine.count; i++)
+        plan_rule(cidr_of_tasks(plan->machine.list[i], 32, false), table, out);
     if (has_ipv6)
-        plan_rule(cidr_of_tasks(ways->subnet, WORKER_SUBNET_PREFIX, true), table, out);
+        plan_rule(cidr_of_tasks(plan->subnet, WORKER_SUBNET_PREFIX, true), table, out);
 }
 
-void routing_plan(const struct ways *ways, const struct routing_devices *devices,
-                  struct routing *out)
+void routing_build_entries(const struct route_plan *plan, const struct routing_devices *devices,
+                           struct routing *out)
 {
     *out = (struct routing){0};
-    for (const struct way *way = ways->list; way < ways->list + ways->count; way++) {
-        if (way->kind == WAY_DIRECT && devices->segment)
-            plan_direct(ways, way, devices, out);
-        else if (way->kind == WAY_OVERLAY && devices->overlay)
-            plan_overlay(ways, way, devices, out);
+    for (const struct peer_route *peer_route = plan->list; peer_route < plan->list + plan->count;
+         peer_route++) {
+        if (peer_route->kind == PEER_ROUTE_DIRECT && devices->segment)
+            plan_direct(plan, peer_route, devices, out);
+        else if (peer_route->kind == PEER_ROUTE_OVERLAY && devices->overlay)
+            plan_overlay(plan, peer_route, devices, out);
     }
     if (out->count > 0)
-        plan_rules(ways, devices->has_ipv6, out);
+        plan_rules(plan, devices->has_ipv6, out);
 }
 
-/* ---- what is there */
+/* ---- current entries */
 
-struct reading {
+struct dump_state {
     uint32_t subnet;
     struct routing *own;
-    struct subnet_set *by_hand;
+    struct subnet_set *manual;
 };
 
-static uint32_t number_in(const struct nlmsghdr *message, size_t header_len, uint16_t type)
+static uint32_t attribute_u32(const struct nlmsghdr *message, size_t header_len, uint16_t type)
 {
     uint32_t number = 0;
 
@@ -141,67 +146,68 @@ static uint32_t number_in(const struct nlmsghdr *message, size_t header_len, uin
     return number;
 }
 
-/* Wider routes do not count, since the kernel prefers ours to them. Neither do the subnets of
- * bridges and `unreachable`, which a worker here has until it finds that they are another's. */
-static bool is_by_hand(const struct rtmsg *header, uint32_t table)
+/* Wider routes do not count, because the kernel prefers ours. Nor do bridge subnets and
+ * `unreachable` routes, which a local worker has until it finds that the subnet belongs to
+ * another. */
+static bool is_manual_route(const struct rtmsg *header, uint32_t table)
 {
     return header->rtm_family == AF_INET && table == RT_TABLE_MAIN &&
            header->rtm_type == RTN_UNICAST && header->rtm_dst_len >= WORKER_SUBNET_PREFIX &&
            header->rtm_protocol != PROTOCOL && header->rtm_protocol != RTPROT_KERNEL;
 }
 
-static void note_route(void *context, const struct nlmsghdr *message)
+static void on_route(void *context, const struct nlmsghdr *message)
 {
     const struct rtmsg *header = mnl_nlmsg_get_payload(message);
-    struct reading *reading = context;
+    struct dump_state *dump_state = context;
     struct routing_entry route = {
         .block = {.is_ipv6 = header->rtm_family == AF_INET6, .prefix = header->rtm_dst_len},
-        .table = number_in(message, sizeof *header, RTA_TABLE),
-        .device = (int)number_in(message, sizeof *header, RTA_OIF),
+        .table = attribute_u32(message, sizeof *header, RTA_TABLE),
+        .device = (int)attribute_u32(message, sizeof *header, RTA_OIF),
     };
     size_t len = cidr_len(&route.block);
 
     netlink_attribute(message, sizeof *header, RTA_DST, route.block.bytes, len);
     netlink_attribute(message, sizeof *header, RTA_GATEWAY, route.via, len);
     netlink_attribute(message, sizeof *header, RTA_PREFSRC, route.source, len);
-    if (is_by_hand(header, route.table))
-        subnet_set_add(reading->by_hand, be32_get(route.block.bytes));
+    if (is_manual_route(header, route.table))
+        subnet_set_add(dump_state->manual, be32_get(route.block.bytes));
     if (header->rtm_protocol == PROTOCOL &&
-        number_in(message, sizeof *header, RTA_PRIORITY) == metric_of(reading->subnet))
-        append(reading->own, route);
+        attribute_u32(message, sizeof *header, RTA_PRIORITY) == metric_of(dump_state->subnet))
+        append(dump_state->own, route);
 }
 
-static void note_rule(void *context, const struct nlmsghdr *message)
+static void on_rule(void *context, const struct nlmsghdr *message)
 {
     const struct fib_rule_hdr *header = mnl_nlmsg_get_payload(message);
-    struct reading *reading = context;
+    struct dump_state *dump_state = context;
     struct cidr from = {.is_ipv6 = header->family == AF_INET6, .prefix = header->src_len};
-    uint32_t table = number_in(message, sizeof *header, FRA_TABLE);
+    uint32_t table = attribute_u32(message, sizeof *header, FRA_TABLE);
     uint8_t protocol = 0;
 
     netlink_attribute(message, sizeof *header, FRA_PROTOCOL, &protocol, sizeof protocol);
     netlink_attribute(message, sizeof *header, FRA_SRC, from.bytes, cidr_len(&from));
-    if (protocol == PROTOCOL &&
-        (table == table_of_subnets(reading->subnet) || table == table_of_machines(reading->subnet)))
-        plan_rule(from, table, reading->own);
+    if (protocol == PROTOCOL && (table == table_of_subnets(dump_state->subnet) ||
+                                 table == table_of_machines(dump_state->subnet)))
+        plan_rule(from, table, dump_state->own);
 }
 
 int routing_read(struct netlink *netlink, uint32_t subnet, struct routing *out,
-                 struct subnet_set *out_by_hand)
+                 struct subnet_set *out_manual)
 {
-    struct reading reading = {subnet, out, out_by_hand};
+    struct dump_state dump_state = {subnet, out, out_manual};
     const struct rtmsg routes = {.rtm_family = AF_UNSPEC};
     const struct fib_rule_hdr rules = {.family = AF_UNSPEC};
     int r;
 
     *out = (struct routing){0};
-    *out_by_hand = (struct subnet_set){0};
+    *out_manual = (struct subnet_set){0};
     netlink_begin(netlink, RTM_GETROUTE, NLM_F_DUMP, &routes, sizeof routes);
-    r = netlink_ask(netlink, note_route, &reading);
+    r = netlink_request(netlink, on_route, &dump_state);
     if (r < 0)
         return err_up(r);
     netlink_begin(netlink, RTM_GETRULE, NLM_F_DUMP, &rules, sizeof rules);
-    return err_up(netlink_ask(netlink, note_rule, &reading));
+    return err_up(netlink_request(netlink, on_rule, &dump_state));
 }
 
 /* ---- changes */
@@ -264,7 +270,7 @@ static char *change(struct netlink *netlink, uint32_t subnet, const struct routi
         begin_rule(netlink, subnet, entry, is_wanted);
     else
         begin_route(netlink, subnet, entry, is_wanted);
-    r = netlink_ask(netlink, NULL, NULL);
+    r = netlink_request(netlink, NULL, NULL);
     if (r == 0 || (is_wanted ? r == -EEXIST : r == -ESRCH || r == -ENOENT))
         return NULL;
     return mem_format(
@@ -272,8 +278,8 @@ static char *change(struct netlink *netlink, uint32_t subnet, const struct routi
         cidr_print(&entry->block, block), is_wanted ? "made" : "removed", strerror(-r));
 }
 
-/* By what makes it the same entry to the kernel, so that one which differs in the rest is replaced
- * without a gap. */
+/* Compare by the fields that identify an entry to the kernel, so that an entry that differs in
+ * other fields is replaced without a gap. */
 static int compare_keys(const void *a, const void *b)
 {
     return memcmp(a, b, offsetof(struct routing_entry, device));
@@ -292,8 +298,8 @@ static void sort(struct routing *routing)
         qsort(routing->list, routing->count, sizeof *routing->list, compare_keys);
 }
 
-/* Takes problem. */
-static void keep_first(char **first, char *problem)
+/* Takes ownership of `problem`. */
+static void keep_first_error(char **first, char *problem)
 {
     if (*first)
         free(problem);
@@ -301,21 +307,21 @@ static void keep_first(char **first, char *problem)
         *first = problem;
 }
 
-char *routing_change(struct netlink *netlink, uint32_t subnet, struct routing *there,
+char *routing_change(struct netlink *netlink, uint32_t subnet, struct routing *current,
                      struct routing *wanted)
 {
     char *problem = NULL;
 
-    sort(there);
+    sort(current);
     sort(wanted);
     for (size_t i = 0; i < wanted->count; i++) {
-        const struct routing_entry *entry = &wanted->list[i], *old = find(there, entry);
+        const struct routing_entry *entry = &wanted->list[i], *old = find(current, entry);
 
         if (!old || memcmp(old, entry, sizeof *entry) != 0)
-            keep_first(&problem, change(netlink, subnet, entry, true));
+            keep_first_error(&problem, change(netlink, subnet, entry, true));
     }
-    for (size_t i = 0; i < there->count; i++)
-        if (!find(wanted, &there->list[i]))
-            keep_first(&problem, change(netlink, subnet, &there->list[i], false));
+    for (size_t i = 0; i < current->count; i++)
+        if (!find(wanted, &current->list[i]))
+            keep_first_error(&problem, change(netlink, subnet, &current->list[i], false));
     return problem;
 }

@@ -1,13 +1,13 @@
 /*
- * A worker's routes and routing rules in the kernel. They have the protocol 202, and a metric and
- * tables that follow from its subnet. So it knows its own from those of the operator and of other
- * workers on this machine, and touches no others.
+ * A worker's routes and routing rules in the kernel. They use protocol 202, and a metric and tables
+ * derived from the worker's subnet. This tells them apart from those of the operator and of other
+ * workers on the host, which are never touched.
  *
- *   table main         peers' subnets, for the machine's own packets; their source is the gateway
- *   table of subnets   the same, for what comes from the worker's subnet or addresses: each
- *                      worker of a machine has an overlay of its own, and peers take no other's
- *   table of machines  the addresses of peers behind the overlay, for the packets of the worker's
- *                      subnet that have ROUTING_MARK (route_rules.h)
+ *   main table     peers' subnets, for the host's own packets; their source is the gateway
+ *   subnet table   the same, for packets from the worker's subnet or addresses: each worker on
+ *                  a host has its own overlay, and peers accept its packets only from that one
+ *   machine table  the addresses of peers behind the overlay, for packets from the worker's
+ *                  subnet that have ROUTING_MARK (route_rules.h)
  */
 #pragma once
 
@@ -17,18 +17,18 @@
 #include "server/worker/network/routes/ways.h"
 
 enum {
-    ROUTING_MARK = 0x10000000, /* A bit of a packet's mark: it takes the table of machines. */
+    ROUTING_MARK = 0x10000000, /* Packet mark bit that selects the machine table. */
 };
 
-/* A route, or with is_rule a rule that sends what comes from `block` to `table`. Entries are
- * compared as bytes, so there is no padding. */
+/* A route or, with is_rule, a rule that sends packets from `block` to `table`. Entries are compared
+ * as bytes, so the struct has no padding. */
 struct routing_entry {
     struct cidr block;
     bool is_rule;
     uint8_t unused;
     uint32_t table;
     int device;
-    uint8_t via[16], source[16]; /* Of the block's family. All 0: none. */
+    uint8_t via[16], source[16]; /* In the address family of `block`. All 0: none. */
 };
 
 struct routing {
@@ -39,21 +39,21 @@ struct routing {
 void routing_free(struct routing routing);
 SCOPED(struct routing, routing_free);
 
-/* Read the entries of the worker with this subnet, and into which subnets routes of others' making
- * lead. *out needs routing_free() on failure, too. */
+/* Read the entries of the worker with this subnet, and the set of subnets that have manually added
+ * routes. Call routing_free() on *out even after a failure. */
 int routing_read(struct netlink *netlink, uint32_t subnet, struct routing *out,
-                 struct subnet_set *out_by_hand);
+                 struct subnet_set *out_manual);
 
 struct routing_devices {
-    int segment, overlay; /* 0: there is none, and no route by it. */
+    int segment, overlay; /* Interface indexes. 0: none, so no routes use it. */
     bool has_ipv6;
 };
 
-/* The entries that these ways need. */
-void routing_plan(const struct ways *ways, const struct routing_devices *devices,
-                  struct routing *out);
+/* Build the entries that `plan` needs. */
+void routing_build_entries(const struct route_plan *plan, const struct routing_devices *devices,
+                           struct routing *out);
 
-/* Make the changes from what is there to what is wanted; sorts both. An entry that fails does not
- * keep the others from being made. Gives what went wrong first, or NULL. */
-char *routing_change(struct netlink *netlink, uint32_t subnet, struct routing *there,
+/* Change the kernel's entries from `current` to `wanted`, and sort both. Continues after an entry
+ * fails. Return NULL, or the first error message, which the caller frees. */
+char *routing_change(struct netlink *netlink, uint32_t subnet, struct routing *current,
                      struct routing *wanted);

@@ -14,7 +14,7 @@ enum {
     VPC_PREFIX_BITS = 10,
 };
 
-/* ---- the choice */
+/* ---- choosing the kind of route */
 
 static bool is_on_segment(const Network__Host *host, uint32_t own, uint32_t other)
 {
@@ -37,30 +37,31 @@ static bool has_overlay(const Network__Host *host)
            host->overlay_port <= UINT16_MAX;
 }
 
-static bool insists(const Network__Peer *peer)
+static bool requires_overlay(const Network__Peer *peer)
 {
     return peer->host->overlay == NETWORK__OVERLAY__OVERLAY_ALWAYS;
 }
 
-enum way_kind way_between(const Network__Peer *a, const Network__Peer *b)
+enum peer_route_kind peer_route_between(const Network__Peer *a, const Network__Peer *b)
 {
-    bool can = has_overlay(a->host) && has_overlay(b->host);
+    bool both_have_overlay = has_overlay(a->host) && has_overlay(b->host);
 
-    if (insists(a) || insists(b))
-        return can ? WAY_OVERLAY : WAY_BLOCKED;
+    if (requires_overlay(a) || requires_overlay(b))
+        return both_have_overlay ? PEER_ROUTE_OVERLAY : PEER_ROUTE_BLOCKED;
     if (share_segment(a, b))
-        return WAY_DIRECT;
-    return can ? WAY_OVERLAY : WAY_OTHERS;
+        return PEER_ROUTE_DIRECT;
+    return both_have_overlay ? PEER_ROUTE_OVERLAY : PEER_ROUTE_EXTERNAL;
 }
 
-bool way_keeps_sources(const struct way *way)
+bool peer_route_keeps_sources(const struct peer_route *peer_route)
 {
-    return way->kind == WAY_DIRECT || way->kind == WAY_OVERLAY || way->machine.is_guarded;
+    return peer_route->kind == PEER_ROUTE_DIRECT || peer_route->kind == PEER_ROUTE_OVERLAY ||
+           peer_route->machine.is_guarded;
 }
 
 /* ---- machines */
 
-/* A segment as wide as 10.64.0.0/10 would leave no subnet, so the address alone counts then. */
+/* A segment as wide as 10.64.0.0/10 would leave no free subnet, so then only the address counts. */
 static void add_segment(const Network__Peer *peer, struct subnet_set *out)
 {
     uint32_t prefix = peer->host->segment_prefix, address, size = WORKER_SUBNET_ADDRESSES;
@@ -96,7 +97,7 @@ static bool machine_has(const struct machine_addresses *machine, uint32_t addres
 
 static void machine_add(struct machine_addresses *machine, uint32_t address)
 {
-    machine->list = message_room(machine->list, machine->count, sizeof address);
+    machine->list = message_array_grow(machine->list, machine->count, sizeof address);
     machine->list[machine->count++] = address;
 }
 
@@ -125,118 +126,127 @@ static void add_node(struct machine_addresses *machine, const Network__Node *nod
     }
 }
 
-/* ---- all ways */
+/* ---- building the plan */
 
 static int compare_seq(const void *key, const void *item)
 {
-    uint64_t seq = *(const uint64_t *)key, other = ((const struct way *)item)->peer->seq;
+    uint64_t seq = *(const uint64_t *)key, other = ((const struct peer_route *)item)->peer->seq;
 
     return (seq > other) - (seq < other);
 }
 
-static void add_nodes(const Network__Layout *layout, const Network__Peer *own, struct ways *ways)
+static void add_nodes(const Network__Layout *layout, const Network__Peer *own,
+                      struct route_plan *route_plan)
 {
     for (size_t i = 0; i < layout->n_nodes; i++) {
         const Network__Node *node = layout->nodes[i];
-        struct way *way =
-            bsearch(&node->worker_seq, ways->list, ways->count, sizeof *way, compare_seq);
+        struct peer_route *peer_route = bsearch(&node->worker_seq, route_plan->list,
+                                                route_plan->count, sizeof *peer_route, compare_seq);
 
-        if (way)
-            add_node(&way->machine, node);
+        if (peer_route)
+            add_node(&peer_route->machine, node);
         else if (node->worker_seq == own->seq)
-            add_node(&ways->machine, node);
+            add_node(&route_plan->machine, node);
     }
 }
 
-/* With 0.1.0 tasks called other machines as their own, which works also where the overlay's port is
- * closed or the segment drops strange addresses. An upgrade keeps that until users ask for more. */
-static void leave_machines_out(const Network__Peer *own, struct ways *ways)
+/* In 0.1.0, tasks reached other hosts from their own host's address, which also works where the
+ * overlay's port is closed or the segment drops foreign addresses. An upgrade keeps this until
+ * users opt in to more. */
+static void omit_machine_addresses(const Network__Peer *own, struct route_plan *route_plan)
 {
-    for (size_t i = 0; i < ways->count; i++)
-        if (!insists(own) && !insists(ways->list[i].peer))
-            ways->list[i].machine.count = 0;
+    for (size_t i = 0; i < route_plan->count; i++)
+        if (!requires_overlay(own) && !requires_overlay(route_plan->list[i].peer))
+            route_plan->list[i].machine.count = 0;
 }
 
-static bool is_shared(const struct ways *ways, const struct way *way, uint32_t address)
+static bool is_shared(const struct route_plan *route_plan, const struct peer_route *peer_route,
+                      uint32_t address)
 {
-    for (const struct way *other = ways->list; other < ways->list + ways->count; other++)
-        if (other != way && machine_has(&other->machine, address))
+    for (const struct peer_route *other = route_plan->list;
+         other < route_plan->list + route_plan->count; other++)
+        if (other != peer_route && machine_has(&other->machine, address))
             return true;
-    return machine_has(&ways->machine, address);
+    return machine_has(&route_plan->machine, address);
 }
 
-/* Nobody knows which of several nodes holds the address that they share, and the overlay would lead
- * to one of them for good. So it is called beside the overlay, as any address outside. */
-static void leave_out_shared(struct ways *ways)
+/* It is unknown which of several nodes holds an address that they share, and the overlay would
+ * always pick the same one. So such an address is reached outside the overlay, like any external
+ * address. */
+static void omit_shared_addresses(struct route_plan *route_plan)
 {
-    struct machine_addresses *kept = mem_new_array(struct machine_addresses, ways->count);
+    struct machine_addresses *kept = mem_new_array(struct machine_addresses, route_plan->count);
 
-    for (size_t i = 0; i < ways->count; i++) {
-        const struct way *way = &ways->list[i];
+    for (size_t i = 0; i < route_plan->count; i++) {
+        const struct peer_route *peer_route = &route_plan->list[i];
 
-        kept[i].is_guarded = way->machine.is_guarded;
-        for (size_t j = 0; j < way->machine.count; j++) {
-            uint32_t address = way->machine.list[j];
-            bool is_workers = !way->address.is_ipv6 && address == be32_get(way->address.bytes);
+        kept[i].is_guarded = peer_route->machine.is_guarded;
+        for (size_t j = 0; j < peer_route->machine.count; j++) {
+            uint32_t address = peer_route->machine.list[j];
+            bool is_worker_address =
+                !peer_route->address.is_ipv6 && address == be32_get(peer_route->address.bytes);
 
-            if (way->kind != WAY_OVERLAY || is_workers || !is_shared(ways, way, address))
+            if (peer_route->kind != PEER_ROUTE_OVERLAY || is_worker_address ||
+                !is_shared(route_plan, peer_route, address))
                 machine_add(&kept[i], address);
         }
     }
-    for (size_t i = 0; i < ways->count; i++) {
-        free(ways->list[i].machine.list);
-        ways->list[i].machine = kept[i];
+    for (size_t i = 0; i < route_plan->count; i++) {
+        free(route_plan->list[i].machine.list);
+        route_plan->list[i].machine = kept[i];
     }
     free(kept);
 }
 
-void ways_find(const Network__Map *map, const Network__Peer *own,
-               const struct interface_addresses *here, struct ways *out)
+void route_plan_build(const Network__Map *map, const Network__Peer *own,
+                      const struct interface_addresses *local_addresses, struct route_plan *out)
 {
-    struct subnet_set of_machines;
+    struct subnet_set machine_subnets;
 
-    subnets_of_machines(map, &of_machines);
-    *out =
-        (struct ways){.subnet = own->host->subnet, .list = mem_new_array(struct way, map->n_peers)};
+    subnets_of_machines(map, &machine_subnets);
+    *out = (struct route_plan){.subnet = own->host->subnet,
+                               .list = mem_new_array(struct peer_route, map->n_peers)};
     add_worker(&out->machine, own);
     for (size_t i = 0; i < map->n_peers; i++) {
-        struct way way = {.peer = map->peers[i]};
-        uint32_t subnet = way.peer->host->subnet;
+        struct peer_route peer_route = {.peer = map->peers[i]};
+        uint32_t subnet = peer_route.peer->host->subnet;
 
-        if (way.peer == own || !worker_subnet_is_valid(subnet) ||
-            subnet_set_has(&of_machines, subnet) ||
-            !cidr_of_address(way.peer->address, &way.address) || is_loopback(&way.address) ||
-            interface_address_find(here, &way.address))
+        if (peer_route.peer == own || !worker_subnet_is_valid(subnet) ||
+            subnet_set_has(&machine_subnets, subnet) ||
+            !cidr_of_address(peer_route.peer->address, &peer_route.address) ||
+            is_loopback(&peer_route.address) ||
+            interface_address_find(local_addresses, &peer_route.address))
             continue;
-        way.kind = way_between(own, way.peer);
-        add_worker(&way.machine, way.peer);
-        out->list[out->count++] = way;
+        peer_route.kind = peer_route_between(own, peer_route.peer);
+        add_worker(&peer_route.machine, peer_route.peer);
+        out->list[out->count++] = peer_route;
     }
     add_nodes(map->layout, own, out);
-    leave_out_shared(out);
+    omit_shared_addresses(out);
     if (layout_is_open(map->layout))
-        leave_machines_out(own, out);
+        omit_machine_addresses(own, out);
 }
 
-void ways_free(struct ways ways)
+void route_plan_free(struct route_plan route_plan)
 {
-    for (size_t i = 0; i < ways.count; i++)
-        free(ways.list[i].machine.list);
-    free(ways.list);
-    free(ways.machine.list);
+    for (size_t i = 0; i < route_plan.count; i++)
+        free(route_plan.list[i].machine.list);
+    free(route_plan.list);
+    free(route_plan.machine.list);
 }
 
-void ways_yield(struct ways *ways, const struct subnet_set *by_hand)
+void route_plan_mark_manual(struct route_plan *route_plan, const struct subnet_set *manual)
 {
-    for (size_t i = 0; i < ways->count; i++)
-        ways->list[i].is_by_hand = subnet_set_has(by_hand, ways->list[i].peer->host->subnet);
+    for (size_t i = 0; i < route_plan->count; i++)
+        route_plan->list[i].is_manual =
+            subnet_set_has(manual, route_plan->list[i].peer->host->subnet);
 }
 
-size_t ways_count(const struct ways *ways, enum way_kind kind)
+size_t route_plan_count(const struct route_plan *route_plan, enum peer_route_kind kind)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < ways->count; i++)
-        count += ways->list[i].kind == kind;
+    for (size_t i = 0; i < route_plan->count; i++)
+        count += route_plan->list[i].kind == kind;
     return count;
 }

@@ -1,6 +1,6 @@
 /*
- * How a worker reaches the tasks of other machines. This follows from the map alone, so that both
- * ends come to the same choice.
+ * Plans how a worker reaches the tasks on other hosts. The plan depends only on the network map, so
+ * both ends make the same choice.
  */
 #pragma once
 
@@ -16,55 +16,56 @@ enum {
     OVERLAY_KEY_BYTES = 32,
 };
 
-enum way_kind {
-    WAY_DIRECT,  /* The two share a segment. */
-    WAY_OVERLAY, /* WireGuard. */
-    WAY_OTHERS,  /* They do not, and one has no overlay: the operator's routes may lead there. */
-    WAY_BLOCKED, /* One insists on the overlay, and the other has none. */
+enum peer_route_kind {
+    PEER_ROUTE_DIRECT,  /* The two workers share a network segment. */
+    PEER_ROUTE_OVERLAY, /* WireGuard. */
+    /* No shared segment, and one has no overlay. The operator's routes may connect them. */
+    PEER_ROUTE_EXTERNAL,
+    PEER_ROUTE_BLOCKED, /* One requires the overlay, and the other has none. */
 };
 
-/* The IPv4 addresses at which a machine is called: its worker's own, and those of the listeners
- * that groups guard. */
+/* The IPv4 addresses at which a host is reached: its worker's address, and those of listeners that
+ * security groups protect. */
 struct machine_addresses {
     uint32_t *list;
     size_t count;
-    bool is_guarded; /* Groups guard some of its ports. */
+    bool is_guarded; /* Security groups protect some of its ports. */
 };
 
-struct way {
+struct peer_route {
     const Network__Peer *peer;
-    struct cidr address; /* The peer's. */
-    enum way_kind kind;
+    struct cidr address; /* The peer's address. */
+    enum peer_route_kind kind;
     struct machine_addresses machine;
-    bool is_by_hand; /* A route of the operator's leads into its subnet: ways_yield(). */
+    bool is_manual; /* The operator has a route into its subnet; see route_plan_mark_manual(). */
 };
 
-struct ways {
-    uint32_t subnet; /* The worker's own, as the next. */
+struct route_plan {
+    uint32_t subnet; /* This worker's subnet; `machine` is its host. */
     struct machine_addresses machine;
-    struct way *list; /* In the order of the peers. */
+    struct peer_route *list; /* In the order of the peers. */
     size_t count;
 };
 
-/* The same for (a, b) as for (b, a). */
-enum way_kind way_between(const Network__Peer *a, const Network__Peer *b);
+/* Return the kind of route between two workers. Symmetric in `a` and `b`. */
+enum peer_route_kind peer_route_between(const Network__Peer *a, const Network__Peer *b);
 
-/* The subnets that no tasks may have, since workers' own networks are in them. */
+/* Find the subnets that tasks must not use because they overlap the workers' own networks. */
 void subnets_of_machines(const Network__Map *map, struct subnet_set *out);
 
-/* The ways from `own` to all peers that have a subnet and none of the addresses `here`. *out
- * borrows from the map. */
-void ways_find(const Network__Map *map, const Network__Peer *own,
-               const struct interface_addresses *here, struct ways *out);
-void ways_free(struct ways ways);
-SCOPED(struct ways, ways_free);
+/* Plan routes from `own` to all peers that have a subnet and whose address is not in
+ * `local_addresses`. *out borrows from the map. */
+void route_plan_build(const Network__Map *map, const Network__Peer *own,
+                      const struct interface_addresses *local_addresses, struct route_plan *out);
+void route_plan_free(struct route_plan route_plan);
+SCOPED(struct route_plan, route_plan_free);
 
-/* Mark the ways into these subnets as made by hand. */
-void ways_yield(struct ways *ways, const struct subnet_set *by_hand);
+/* Mark the routes to these subnets as manually configured. */
+void route_plan_mark_manual(struct route_plan *route_plan, const struct subnet_set *manual);
 
-size_t ways_count(const struct ways *ways, enum way_kind kind);
+size_t route_plan_count(const struct route_plan *route_plan, enum peer_route_kind kind);
 
-/* Whether awsvpc tasks keep their addresses when they call the peer's machine. They do if it has a
- * route back. If it may have none they do where groups guard it, for they would pass there as the
- * machine that they run on. */
-bool way_keeps_sources(const struct way *way);
+/* Return whether awsvpc tasks keep their source address when they connect to the peer's host. They
+ * do if it has a route back. If it may have none, they still do where security groups protect it,
+ * because they would otherwise be admitted as the host that they run on. */
+bool peer_route_keeps_sources(const struct peer_route *peer_route);

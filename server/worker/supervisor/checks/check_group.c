@@ -11,26 +11,26 @@
 #include "server/worker/runtime/cgroup.h"
 #include "storage/files/file.h"
 
-/* The cgroup v2 tree: where it is the only one, and where systemd mounts it beside v1. */
-static const char alone[] = "/sys/fs/cgroup";
-static const char beside[] = "/sys/fs/cgroup/unified";
+/* Mount points of the cgroup v2 tree on v2-only hosts and on hybrid systemd hosts. */
+static const char v2_root[] = "/sys/fs/cgroup";
+static const char hybrid_v2_root[] = "/sys/fs/cgroup/unified";
 
-static bool is_version_2(const char *place)
+static bool is_version_2(const char *root)
 {
     struct statfs fs;
 
-    return statfs(place, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
+    return statfs(root, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
 }
 
 bool check_group_is_inner(void)
 {
-    return is_version_2(alone);
+    return is_version_2(v2_root);
 }
 
-/* Make the missing parent groups of a path. */
-static void make_below(const char *place, char *path)
+/* Create a group and its missing parents. */
+static void create_groups(const char *root, char *path)
 {
-    for (char *at = path + strlen(place) + 1; (at = strchr(at, '/')); *at++ = '/') {
+    for (char *at = path + strlen(root) + 1; (at = strchr(at, '/')); *at++ = '/') {
         *at = '\0';
         mkdir(path, 0755);
     }
@@ -39,17 +39,20 @@ static void make_below(const char *place, char *path)
 
 int check_group_open(const Supervise__Spec *spec, const Supervise__Container *container)
 {
-    const char *place = is_version_2(alone) ? alone : is_version_2(beside) ? beside : NULL;
+    const char *root = is_version_2(v2_root)          ? v2_root
+                       : is_version_2(hybrid_v2_root) ? hybrid_v2_root
+                                                      : NULL;
     scope(text_free) char *path = NULL;
 
-    if (!place)
+    if (!root)
         return -1;
-    path = mem_format("%s%s/%s/" CHECK_GROUP, place, spec->cgroup_path, container->name);
-    make_below(place, path);
+    path = mem_format("%s%s/%s/" CHECK_GROUP, root, spec->cgroup_path, container->name);
+    create_groups(root, path);
     return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-/* Write to cgroup.kill (Linux 5.14), which no fork can escape. False: the kernel has none. */
+/* Write to cgroup.kill (Linux 5.14), which no fork can escape. Returns false if the kernel does not
+ * have it. */
 static bool kill_at_once(int group)
 {
     scope(file_close) int fd = openat(group, "cgroup.kill", O_WRONLY | O_CLOEXEC);
@@ -57,12 +60,12 @@ static bool kill_at_once(int group)
     return fd >= 0 && write(fd, "1", 1) == 1;
 }
 
-void check_group_kill(int group, pid_t but)
+void check_group_kill(int group, pid_t spared_pid)
 {
     scope(text_free) char *dir = NULL;
 
-    if (group < 0 || (!but && kill_at_once(group)))
+    if (group < 0 || (!spared_pid && kill_at_once(group)))
         return;
     dir = mem_format("/proc/self/fd/%d", group);
-    cgroup_kill_but(dir, but);
+    cgroup_kill_except(dir, spared_pid);
 }

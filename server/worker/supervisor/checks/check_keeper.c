@@ -8,15 +8,15 @@
 
 #include "server/worker/supervisor/process.h"
 
-/* Die with the supervisor. The agent finds what is left by its environment. */
-static void end_with(pid_t parent)
+/* Die with the supervisor. The agent finds any remaining processes by their environment. */
+static void die_with(pid_t parent)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent)
         _exit(128 + SIGKILL);
 }
 
-/* Reap children that have ended. True if the check was among them: gives its exit status. */
+/* Reap exited children. If the check was among them, store its exit status and return true. */
 static bool has_ended(pid_t check, int *out_code)
 {
     siginfo_t info = {0};
@@ -31,7 +31,7 @@ static bool has_ended(pid_t check, int *out_code)
     return false;
 }
 
-static _Noreturn void keep(pid_t check, const sigset_t *signals)
+static _Noreturn void supervise_check(pid_t check, const sigset_t *signals)
 {
     int code = 128 + SIGKILL;
 
@@ -41,9 +41,9 @@ static _Noreturn void keep(pid_t check, const sigset_t *signals)
     _exit(code);
 }
 
-pid_t check_keeper_begin(void)
+pid_t check_subreaper_start(void)
 {
-    pid_t parent = getppid(), keeper = getpid(), check;
+    pid_t parent = getppid(), subreaper = getpid(), check;
     sigset_t signals;
 
     sigemptyset(&signals);
@@ -54,8 +54,8 @@ pid_t check_keeper_begin(void)
         return -1;
     check = fork();
     if (check <= 0)
-        return check == 0 ? keeper : -1;
-    close_range(0, ~0U, 0); /* Or readers of the check's output would wait for us. */
-    end_with(parent);
-    keep(check, &signals);
+        return check == 0 ? subreaper : -1;
+    close_range(0, ~0U, 0); /* Otherwise readers of the check's output would never see EOF. */
+    die_with(parent);
+    supervise_check(check, &signals);
 }

@@ -7,49 +7,49 @@
 
 enum { CHECK_END_MS = 500 }; /* From killing a check's children until the check itself is killed. */
 
-static bool note_check(struct container *container, bool success)
+static bool record_result(struct container *container, bool success)
 {
-    bool news = health_checked(&container->health, success, clock_steady_ms());
+    bool changed = health_checked(&container->health, success, clock_steady_ms());
 
     container->report->health = container->health.state;
-    return news;
+    return changed;
 }
 
-/* Takes why. */
-static bool check_failed(struct container *container, char *why)
+/* Takes ownership of `reason`. */
+static bool check_failed(struct container *container, char *reason)
 {
-    scope(text_free) char *line = mem_format("%s\n", why);
+    scope(text_free) char *line = mem_format("%s\n", reason);
 
-    free(why);
+    free(reason);
     log_file_write(&container->logs[CONTAINER_HEALTH].file, line, strlen(line));
-    return note_check(container, false);
+    return record_result(container, false);
 }
 
 static bool start_check(struct container *container)
 {
-    int said = container->logs[CONTAINER_HEALTH].ends[1];
+    int output_fd = container->logs[CONTAINER_HEALTH].ends[1];
     char *failed;
 
-    if (container->check.pid) /* It was killed, but hangs in the kernel. */
-        return check_failed(container, mem_string("the check before this one has not ended yet"));
+    if (container->check.pid) /* The previous check was killed, but is stuck in the kernel. */
+        return check_failed(container, mem_string("the previous check has not exited yet"));
     container->kill_check_ms = 0;
-    failed = launch_check(container->task, container->spec, (const int[]){said, said},
+    failed = launch_check(container->task, container->spec, (const int[]){output_fd, output_fd},
                           &container->check);
     return failed && check_failed(container, failed);
 }
 
-/* The check counts as failed now, even if it takes a while to end. */
+/* The check counts as failed now, even if it takes a while to exit. */
 static bool check_timed_out(struct container *container, uint64_t now_ms)
 {
     uint32_t timeout_ms = container->spec->health_check->timeout_ms;
 
-    launch_break_off(&container->check);
+    launch_abort_check(&container->check);
     container->kill_check_ms = now_ms + CHECK_END_MS;
     return check_failed(
         container, mem_format("the check took longer than its timeout of %u s", timeout_ms / 1000));
 }
 
-static bool obey(struct container *container, uint64_t now_ms)
+static bool run_due_action(struct container *container, uint64_t now_ms)
 {
     switch (health_tick(&container->health, now_ms)) {
     case HEALTH_CHECK:
@@ -67,12 +67,12 @@ bool container_check_tick(struct container *container, uint64_t now_ms)
         launch_kill(&container->check);
         container->kill_check_ms = UINT64_MAX;
     }
-    return obey(container, now_ms);
+    return run_due_action(container, now_ms);
 }
 
 static bool check_launched(struct container *container, int code)
 {
-    char *failed = launch_conclude(&container->check, container->task, container->spec, code);
+    char *failed = launch_finish(&container->check, container->task, container->spec, code);
 
     if (failed)
         return check_failed(container, failed);
@@ -86,11 +86,11 @@ static bool check_exited(struct container *container, int code)
     launch_kill(&container->check); /* Kill what the check left running. */
     launch_end(&container->check);
     container->kill_check_ms = 0;
-    return note_check(container, code == 0);
+    return record_result(container, code == 0);
 }
 
 bool container_check_exited(struct container *container, int code)
 {
-    return launch_is_under_way(&container->check) ? check_launched(container, code)
-                                                  : check_exited(container, code);
+    return launch_is_in_progress(&container->check) ? check_launched(container, code)
+                                                    : check_exited(container, code);
 }

@@ -2,7 +2,7 @@
 
 enum {
     EARLY_FIRST_MS = 100,
-    EARLY_MOST_MS = 5000, /* Docker's start interval. */
+    EARLY_MAX_MS = 5000, /* Docker's start interval. */
 };
 
 void health_begin(struct health *health, const Supervise__HealthCheck *check, uint64_t now_ms)
@@ -13,7 +13,7 @@ void health_begin(struct health *health, const Supervise__HealthCheck *check, ui
     health->state = STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     health->early_ms = EARLY_FIRST_MS;
     health->due_ms = now_ms + EARLY_FIRST_MS;
-    health->counts_ms =
+    health->failures_count_from_ms =
         now_ms +
         (check->start_period_ms > check->interval_ms ? check->start_period_ms : check->interval_ms);
 }
@@ -24,7 +24,7 @@ void health_end(struct health *health)
     health->checking = false;
 }
 
-enum health_order health_tick(struct health *health, uint64_t now_ms)
+enum health_action health_tick(struct health *health, uint64_t now_ms)
 {
     if (health->due_ms == HEALTH_NEVER || health->due_ms > now_ms)
         return HEALTH_WAIT;
@@ -41,7 +41,7 @@ enum health_order health_tick(struct health *health, uint64_t now_ms)
 static bool is_early(const struct health *health)
 {
     return health->state == STATE__HEALTH_STATE__HEALTH_UNKNOWN &&
-           health->started_ms < health->counts_ms;
+           health->started_ms < health->failures_count_from_ms;
 }
 
 static uint64_t next_ms(struct health *health, uint64_t now_ms)
@@ -50,9 +50,10 @@ static uint64_t next_ms(struct health *health, uint64_t now_ms)
 
     if (!is_early(health))
         return now_ms + health->check->interval_ms;
-    health->early_ms = health->early_ms < EARLY_MOST_MS / 2 ? 2 * health->early_ms : EARLY_MOST_MS;
-    if (early_ms > health->counts_ms) /* The first check that counts must not be late. */
-        return health->counts_ms > now_ms ? health->counts_ms : now_ms;
+    health->early_ms = health->early_ms < EARLY_MAX_MS / 2 ? 2 * health->early_ms : EARLY_MAX_MS;
+    if (early_ms >
+        health->failures_count_from_ms) /* The first check that counts must not be late. */
+        return health->failures_count_from_ms > now_ms ? health->failures_count_from_ms : now_ms;
     return early_ms;
 }
 
@@ -60,7 +61,7 @@ bool health_checked(struct health *health, bool success, uint64_t now_ms)
 {
     State__HealthState before = health->state;
 
-    if (!health->checking) /* The check was ended because the container stops. */
+    if (!health->checking) /* The check was killed because the container is stopping. */
         return false;
     health->checking = false;
     if (success) {
